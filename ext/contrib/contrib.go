@@ -16,6 +16,7 @@ import (
 	_ "datapunk/ext/isn"
 	_ "datapunk/ext/lo"
 	_ "datapunk/ext/ltree"
+	_ "datapunk/ext/pg_hint_plan"
 	_ "datapunk/ext/pg_prewarm"
 	_ "datapunk/ext/pg_stat_statements"
 	_ "datapunk/ext/pg_trgm"

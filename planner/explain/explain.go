@@ -242,6 +242,10 @@ func (m *maker) node(p plan.Node) *Node {
 			in.Children = append(in.Children, m.subnodes()...)
 			return in
 		}
+	case *plan.RowKeys:
+		if len(x.Of) == 1 {
+			return m.node(x.Of[0])
+		}
 	case *plan.Filter:
 		if x.Once {
 			break

@@ -109,6 +109,22 @@ type Plan struct {
 	Fixed    bool         // it is good for the values alone that parameters had when it was made
 	// Handed is what it costs to give a row from one goroutine to another.
 	Handed float64
+	// Asked is what hints want of its runs, nil without hints.
+	Asked *Asked
+}
+
+// Asked stands in for the settings that a run would go by.
+type Asked struct {
+	Workers map[uint32]Workers // by the storage of a table
+	Gather  int64              // goroutines for the scans of others
+	Setup   float64            // the cost from which work is worth them
+	Rows    bool               // no segments are read
+}
+
+// Workers is how many goroutines may read a table; hard ones do so however little there is to do.
+type Workers struct {
+	Most int64
+	Hard bool
 }
 
 // Trees are the nodes that have none above them.

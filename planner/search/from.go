@@ -298,6 +298,7 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 			return best{}, err
 		}
 	}
+	s.ambiguous(leaves)
 	rels := make([]*relation, len(leaves))
 	home := map[expr.ColumnID]int{}
 	for i, item := range leaves {
@@ -544,11 +545,13 @@ func (s *Search) leaf(r *relation) (best, error) {
 	if err != nil {
 		return best{}, err
 	}
+	s.name(r.item, node)
 	ordered := s.orderedLeaf(node)
 	if ordered == nil {
 		if ordered, err = s.early(r, node); err != nil {
 			return best{}, err
 		}
+		s.name(r.item, ordered)
 	}
 	if sorted := s.sortedLeaf(node); sorted != nil {
 		ordered = s.sooner(ordered, sorted)

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/planner/hint"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -23,6 +24,7 @@ type keyFinder struct {
 	conds []expr.Expr
 	own   map[expr.ColumnID]bool
 	rows  float64
+	hint  *hint.Hint // about the table, or nil
 }
 
 // keySet is a way to find keys, and the conditions that all rows of these meet.
@@ -36,7 +38,7 @@ const worthKeys = 60
 
 // scan reads a table by the keys that several indexes find, if that costs less than the best other way does.
 func (k *keyFinder) scan(base func() *plan.Scan, best float64) (*plan.Scan, error) {
-	if best < worthKeys || len(k.table.Indexes) < 2 || k.opts.NoBitmapScan {
+	if !k.asked() && (best < worthKeys || len(k.table.Indexes) < 2 || k.opts.NoBitmapScan) {
 		return nil, nil
 	}
 	sets, err := k.sets()
@@ -57,13 +59,21 @@ func (k *keyFinder) scan(base func() *plan.Scan, best float64) (*plan.Scan, erro
 		}
 		chosen = *next
 	}
-	if _, ok := chosen.node.(*plan.RowKeys); !ok || total >= best {
+	switch _, several := chosen.node.(*plan.RowKeys); {
+	case !k.asked() && (!several || total >= best):
 		return nil, nil // one index alone is read better by itself
+	case !several:
+		chosen = *k.set(&plan.RowKeys{Of: []plan.Node{chosen.node}}, chosen.meets, chosen.node.Estimate().Rows)
 	}
 	n := base()
 	n.Found, n.Conds, n.Filter = chosen.node, chosen.meets, k.conds
 	n.Est = plan.Estimate{Rows: k.selected(k.rows, k.conds), Startup: chosen.node.Estimate().Total, Total: total}
 	return n, nil
+}
+
+// asked tells that a hint leaves no other way to use an index.
+func (k *keyFinder) asked() bool {
+	return k.hint != nil && k.hint.Ways&(hint.BitmapScan|hint.IndexScan) == hint.BitmapScan
 }
 
 // price is what it costs to find keys and to read their rows.
@@ -126,7 +136,7 @@ func (k *keyFinder) sets() (sets []keySet, err error) {
 			sets = append(sets, *k.set(n, []expr.Expr{c}, rows))
 		}
 	}
-	if len(k.conds) > 1 {
+	if len(k.conds) > 1 || k.asked() {
 		leaves, err := k.leaves(k.conds, k.conds)
 		return append(sets, leaves...), err
 	}
@@ -137,7 +147,7 @@ func (k *keyFinder) sets() (sets []keySet, err error) {
 func (k *keyFinder) leaves(conds, mine []expr.Expr) (leaves []keySet, err error) {
 	for _, oid := range k.table.Indexes {
 		index := k.catalog.Relation(oid)
-		if !k.usable(index) {
+		if !k.usable(index) || k.hint != nil && !k.allowsIndex(k.hint, index) {
 			continue
 		}
 		def := index.Index

@@ -9,6 +9,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/planner/cost"
 	"datapunk/planner/estimate"
+	"datapunk/planner/hint"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -115,7 +116,7 @@ func (s *Search) order(rels []*relation, joins []condition, halves []*half) (bes
 		// come too late, after the rows of two groups have been multiplied.
 		for _, cross := range []bool{false, true} {
 			known := table[set] != nil
-			if cross && known && len(groups) == 1 {
+			if cross && known && len(groups) == 1 && s.leading == nil {
 				break
 			}
 			parts = parts[:0]
@@ -125,7 +126,7 @@ func (s *Search) order(rels []*relation, joins []condition, halves []*half) (bes
 				if l == nil || r == nil || (!cross && !connected(joins, left, right) && r.deps&left == 0) {
 					continue
 				}
-				if cross && !worthCrossing(groups, left, right) && (known || bits.OnesCount64(set) > 3 || l.node.Estimate().Rows*r.node.Estimate().Rows > mostCrossed) {
+				if cross && !worthCrossing(groups, left, right) && (known || bits.OnesCount64(set) > 3 || l.node.Estimate().Rows*r.node.Estimate().Rows > mostCrossed) && !s.led(l.node, r.node) {
 					continue
 				}
 				parts = append(parts, left)
@@ -395,7 +396,7 @@ func (s *Search) greedy(rels []*relation, joins []condition) (plan.Node, error) 
 					if i == j || parts[i].deps&parts[j].set != 0 {
 						continue
 					}
-					if !cross && !connected(joins, parts[i].set, parts[j].set) && parts[j].deps&parts[i].set == 0 {
+					if !cross && !connected(joins, parts[i].set, parts[j].set) && parts[j].deps&parts[i].set == 0 && !s.led(parts[i].node, parts[j].node) {
 						continue
 					}
 					pair := [2]uint64{parts[i].set, parts[j].set}
@@ -412,8 +413,7 @@ func (s *Search) greedy(rels []*relation, joins []condition) (plan.Node, error) 
 						}
 						tried[pair] = node
 					}
-					if node != nil && (chosen == nil || node.Estimate().Rows < chosen.Estimate().Rows ||
-						node.Estimate().Rows == chosen.Estimate().Rows && node.Estimate().Total < chosen.Estimate().Total) {
+					if node != nil && (chosen == nil || s.before(node, chosen)) {
 						chosen, ci, cj = node, i, j
 					}
 				}
@@ -436,6 +436,15 @@ func (s *Search) greedy(rels []*relation, joins []condition) (plan.Node, error) 
 		parts = append(rest, merged)
 	}
 	return parts[0].node, nil
+}
+
+// before tells whether greedy makes one join rather than another: one that hints ask for, or else the one with fewer rows.
+func (s *Search) before(a, b plan.Node) bool {
+	if x, y := s.follows(a), s.follows(b); x != y {
+		return x
+	}
+	x, y := a.Estimate(), b.Estimate()
+	return x.Rows < y.Rows || x.Rows == y.Rows && x.Total < y.Total
 }
 
 const (
@@ -471,7 +480,8 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		}
 		rows = l.Rows - math.Min(rows, l.Rows*share)
 	}
-	rows = math.Max(rows, 1)
+	ask := s.askedOf(left, right)
+	rows = ask.rows(math.Max(rows, 1))
 	unread := 0.0
 	if l.Rows <= 1 && r.Total > worthDoubt && l.Total*worthGlance < r.Total && kind != logical.Full { // there may be no left row, and then the right side is not read
 		unread = perhapsUnread
@@ -481,6 +491,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 			j.Kind = kind
 		}
 		j.Est.Rows = rows
+		s.punish(ask, j)
 		node = cheaper(node, j)
 		if s.wants(j) {
 			ordered = s.sooner(ordered, j)
@@ -497,7 +508,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 				if lk, rk = widened(lk, rk); !sortable(a, b) {
 					a, b = lk, rk
 				}
-				if !s.opts.NoMergeJoin && sortable(a, b) && !estimate.Loose(call) {
+				if ask.ways&hint.MergeJoin != 0 && sortable(a, b) && !estimate.Loose(call) {
 					pairs = append(pairs, pair{i, call, a, b})
 				}
 			}
@@ -507,7 +518,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 				hash.On = append(hash.On, c)
 			}
 		}
-		hashed = len(hash.LeftKeys) > 0 && !s.opts.NoHashJoin
+		hashed = len(hash.LeftKeys) > 0 && ask.ways&hint.HashJoin != 0
 		if hashed {
 			hash.Est.Startup = (1 - unread) * (r.Total + r.Rows*s.cost.HashBuild)
 			dropped := 0.0
@@ -535,7 +546,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 	}
 	ties := s.ties(kind, on, leftCols, rightCols)
 	// Nested loop with an index lookup.
-	if in != nil && kind != logical.Full && !s.opts.NoNestLoop && !s.opts.NoIndexScan {
+	if in != nil && kind != logical.Full && ask.ways&hint.NestLoop != 0 && (!s.opts.NoIndexScan || s.opts.Hints != nil) {
 		most := math.Inf(1) // what it may cost for each left row
 		if node != nil && s.wanted == nil {
 			most = (node.Estimate().Total - l.Total) / l.Rows
@@ -555,7 +566,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		// If one run costs as much as another way does in all, no memo can help.
 		if found != nil && (node == nil || s.wanted != nil || l.Total+each.Total < node.Estimate().Total) {
 			j := &plan.Join{Method: plan.NestLoop, Left: left, Right: found, Params: s.params(found, leftCols), Ties: ties}
-			inner, total, _ := s.remembered(found, l.Rows, each.Total, half)
+			inner, total := s.repeated(ask, found, l.Rows, each.Total, half)
 			j.Right, j.Est.Total = inner, l.Total+total+rows*s.cost.OutputRow
 			if hashed && (kind == logical.Inner || kind == logical.Semi) {
 				j.Est.Total += s.spared(in.conds, on, l.Rows, leftCols, rightCols)
@@ -566,7 +577,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 	}
 	merge()
 	// Plain nested loop.
-	if node == nil || !s.opts.NoNestLoop && kind != logical.Full {
+	if node == nil || ask.ways&hint.NestLoop != 0 && kind != logical.Full {
 		if kind == logical.Full && !fullJoinable(on, leftCols, rightCols) {
 			return nil, nil, pgerr.New(pgerr.FeatureNotSupported, "FULL JOIN is only supported with merge-joinable or hash-joinable join conditions")
 		}
@@ -576,7 +587,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		}
 		again := l.Rows * (s.cost.KeptStart + r.Rows*s.cost.KeptRow) // the inner rows are kept after the first round
 		if lateral {
-			j.Right, again, _ = s.remembered(right, l.Rows, r.Total, false)
+			j.Right, again = s.repeated(ask, right, l.Rows, r.Total, false)
 		}
 		j.Est.Startup = l.Startup
 		if !lateral {

@@ -23,6 +23,7 @@ import (
 	"datapunk/catalog/stat"
 	"datapunk/planner/cost"
 	"datapunk/planner/estimate"
+	"datapunk/planner/hint"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
@@ -80,6 +81,8 @@ type Options struct {
 	Generic bool
 	// Rewritten hears of each part of the query when it is planned, or is nil.
 	Rewritten func(*logical.Query)
+	// Hints are those of the statement, or nil.
+	Hints *hint.List
 }
 
 // Search plans one statement.
@@ -125,6 +128,8 @@ type Search struct {
 	followed    []expr.Expr                                  // conditions that follow from others
 	substitutes []substitute
 	bindings    map[storedKey]expr.Expr // storedOf, kept
+	named       map[plan.Node][]string  // namesOf, kept
+	leading     *hint.Hint              // if the statement has all of its relations
 }
 
 // byDefault is what things take if no setting weighs them.
@@ -157,6 +162,7 @@ func (s *Search) Plan(q *logical.Query) (*plan.Plan, error) {
 	q = rewrite.Unread(rewrite.Outer(s.placed(q)), s.uniqueKeys)
 	s.collect(q, s.needed)
 	s.outermost = q
+	s.listen(q)
 	if len(q.Locks) > 0 { // rows are locked by what is read of them
 		s.opts.Columnar = nil
 	}
@@ -176,6 +182,7 @@ func (s *Search) Plan(q *logical.Query) (*plan.Plan, error) {
 	}
 	s.memoize() // all columns are known by now
 	s.spread(s.plan)
+	s.workers()
 	for _, n := range s.plan.Trees() {
 		heads(n)
 	}

@@ -190,7 +190,7 @@ func (s *Search) ordered(node plan.Node, keys []plan.SortKey, q *logical.Query) 
 		return node
 	}
 	scan, ok := node.(*plan.Scan)
-	if !ok || s.opts.NoIndexScan {
+	if !ok {
 		return nil
 	}
 	limit := math.Inf(1)
@@ -222,10 +222,17 @@ func (s *Search) ordered(node plan.Node, keys []plan.SortKey, q *logical.Query) 
 // forwards and backwards.
 func (s *Search) indexed(scan *plan.Scan) []*plan.Scan {
 	list, known := s.indexes[scan]
-	if known || s.opts.NoIndexScan {
+	if known {
 		return list
 	}
-	for _, n := range s.byIndex(scan) {
+	h := s.scanHint(&logical.TableRef{Alias: scan.Alias, Of: scan.Of})
+	if h != nil {
+		defer s.obey(h)()
+	}
+	if s.opts.NoIndexScan {
+		return nil
+	}
+	for _, n := range s.allowed(h, s.byIndex(scan), false) {
 		forth := *n
 		forth.Out = scan.Out
 		back := forth

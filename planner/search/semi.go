@@ -292,6 +292,7 @@ func (s *Search) half(j semi, left map[expr.ColumnID]bool) (*half, error) {
 		if h.right, err = s.unjoined(q, nil, func() (plan.Node, error) { return s.query(q) }); err != nil {
 			return nil, err
 		}
+		s.name(&logical.SubqueryRef{Alias: anySubquery}, h.right)
 		outer, _ := s.replaceOuter(q.Outer)
 		h.lateral = slices.ContainsFunc(outer, func(id expr.ColumnID) bool { return left[id] })
 		h.on, err = s.expressions(h.on)

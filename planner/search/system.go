@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/stat"
 	"datapunk/planner/estimate"
+	"datapunk/planner/hint"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -55,12 +56,13 @@ func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[ex
 		}
 	}
 	n.Est = plan.Estimate{Rows: s.selected(rows, conds), Total: rows * s.cost.SystemRow}
-	if s.opts.NoIndexScan {
+	h := s.scanHint(f)
+	if h == nil && s.opts.NoIndexScan || h != nil && h.Ways&(hint.IndexScan|hint.BitmapScan) == 0 {
 		return n
 	}
 	for _, oid := range f.Relation.Indexes {
 		index := s.catalog.Relation(oid)
-		if index == nil {
+		if index == nil || h != nil && !h.Allows(index.Name) {
 			continue
 		}
 		var columns []int16

@@ -267,6 +267,9 @@ func (s *Search) paths(f *logical.TableRef, conds []expr.Expr, outer map[expr.Co
 	if out, ordered, err = s.cheapPaths(f, conds, outer); err != nil {
 		return nil, nil, err
 	}
+	if h := s.scanHint(f); h != nil {
+		out, ordered = s.allowed(h, out, true), s.allowed(h, ordered, false)
+	}
 	if dear := s.dear(s.rows(f.Relation), conds); dear > 0 {
 		for _, n := range out {
 			n.Est.Total += dear
@@ -284,6 +287,10 @@ func (s *Search) paths(f *logical.TableRef, conds []expr.Expr, outer map[expr.Co
 func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[expr.ColumnID]bool) (out, ordered []*plan.Scan, err error) {
 	if err := catalog.Unreachable(s.catalog, f.Relation); err != nil {
 		return nil, nil, err
+	}
+	h := s.scanHint(f)
+	if h != nil {
+		defer s.obey(h)()
 	}
 	own := s.ownColumns(f)
 	rows := s.rows(f.Relation)
@@ -322,7 +329,7 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 		if err != nil {
 			return nil, nil, err
 		}
-		if ok {
+		if ok || n != nil && outer == nil && namesIndex(h) && access.Ability(index.Index).Ordered {
 			out = append(out, n)
 		}
 		if can := access.Ability(index.Index); n != nil && outer == nil && (can.Ordered || ok && can.ByRow) {
@@ -333,7 +340,7 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	for _, n := range out[1:] {
 		best = min(best, n.Est.Total)
 	}
-	k := &keyFinder{Search: s, f: f, table: table, conds: conds, own: own, rows: rows}
+	k := &keyFinder{Search: s, f: f, table: table, conds: conds, own: own, rows: rows, hint: h}
 	if n, err := k.scan(base, best); n != nil || err != nil {
 		return append(out, n), ordered, err
 	}

@@ -15,12 +15,17 @@ import (
 // example is a block of SQL in a page of the manual, and the block with its answer.
 var example = regexp.MustCompile("(?s)```sql\n(.*?)```\n(?:\n```\n(.*?)```\n)?")
 
-// TestManual runs the examples of the page about files, whose answers stand below them. /data is where its files are.
+// TestManual runs the examples of pages, whose answers stand below them. /data is where their files are.
 func TestManual(t *testing.T) {
 	if *oracle != "" {
-		t.Skip("PostgreSQL reads no files as tables")
+		t.Skip("PostgreSQL reads no files as tables, and hears no hints")
 	}
-	const page = "../../docs/files.md"
+	for _, name := range []string{"files", "hints"} {
+		t.Run(name, func(t *testing.T) { manual(t, "../../docs/"+name+".md") })
+	}
+}
+
+func manual(t *testing.T, page string) {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
@@ -28,7 +33,17 @@ func TestManual(t *testing.T) {
 	o := config.Options{}
 	url := startWithFiles(t, &o)
 	data := filepath.Join(o.Data, "files")
-	c, err := pgconn.Connect(t.Context(), url)
+	settings, err := pgconn.ParseConfig(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	heard := ""
+	settings.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
+		if heard += n.Severity + ":  " + n.Message + "\n"; n.Detail != "" {
+			heard += "DETAIL:  " + n.Detail + "\n"
+		}
+	}
+	c, err := pgconn.ConnectConfig(t.Context(), settings)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,6 +53,7 @@ func TestManual(t *testing.T) {
 		examples++
 		m := example.FindStringSubmatch(block)
 		got := shown(t, c, m[1], data)
+		got, heard = heard+got, ""
 		if got != m[2] && !*rewrite {
 			t.Errorf("%s\ngot\n%s\nthe page has\n%s", m[1], got, m[2])
 		}

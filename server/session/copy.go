@@ -214,7 +214,11 @@ func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *cop
 		if err != nil {
 			return nil, err
 		}
-		return s.plan(ctx, snapshot, query, nil)
+		hints, err := s.hintsOf(sql)
+		if err != nil {
+			return nil, err
+		}
+		return s.plan(ctx, snapshot, query, nil, hints)
 	})
 	if err != nil {
 		return "", err

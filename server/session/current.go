@@ -34,6 +34,7 @@ type current struct {
 	functions         int  // track_functions: 0 none, 1 those in procedural languages, 2 all
 	noViews           bool // restrict_nonsystem_relation_kind has views
 	stages            stages
+	hintTable         bool // hints are looked for in hint_plan.hints
 	metered           bool // pg_stat_statements counts statements
 	meteredUtility    bool // and others than queries
 }
@@ -53,6 +54,7 @@ func (s *Session) current() *current {
 		workers: s.integer("max_parallel_workers"), gather: s.integer("max_parallel_workers_per_gather")}
 	c.logging, c.stages = s.loggingNow(), s.stagesNow()
 	c.activities, c.querySize, c.counts = s.get("track_activities") == "on", int(s.integer("track_activity_query_size"))-1, s.get("track_counts") == "on"
+	c.hintTable = s.get(hintPlan+".enable_hint_table") == "on"
 	c.metered, c.meteredUtility = s.meteredNow()
 	c.functions = slices.Index([]string{"none", "pl", "all"}, s.get("track_functions"))
 	c.noViews = strings.Contains(s.get("restrict_nonsystem_relation_kind"), "view")

@@ -75,7 +75,7 @@ const (
 // lifted finds a text's statement and sets its parameters, or returns nil.
 func (s *Session) lifted(sql string) *lift {
 	l := &s.lifts.scratch
-	if s.failed || !s.current().conforming || s.current().stages != (stages{}) || !l.Lift(sql) {
+	if s.failed || !s.current().conforming || s.current().stages != (stages{}) || s.current().hintTable || !l.Lift(sql) {
 		return nil
 	}
 	snapshot, err := s.snapshot()

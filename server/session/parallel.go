@@ -15,15 +15,19 @@ const (
 // Spread is op.Session's. max_parallel_workers_per_gather bounds the goroutines of one operator,
 // max_parallel_workers those of all.
 func (o operators) Spread(span kv.Span, cost float64) (parts, workers int, release func()) {
+	return o.spread(span, cost, o.s.current().gather, o.s.planning().setup)
+}
+
+// spread gives up to gather goroutines to work that costs setup at least.
+func (o operators) spread(span kv.Span, cost float64, gather int64, setup float64) (parts, workers int, release func()) {
 	e, now := o.s.engine, o.s.current()
 	if parts = e.Parts; parts == 0 {
-		setup := o.s.planning().setup
 		if cost < setup {
 			return 0, 0, nil
 		}
 		parts = max(int(e.DB.ApproximateSize(span)/partBytes), int(min(cost/setup, mostParts)))
 	}
-	want := min(now.gather, int64(parts)/2)
+	want := min(gather, int64(parts)/2)
 	if want <= 0 {
 		return 0, 0, nil
 	}

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/planner/hint"
 	"datapunk/sql/deparse"
 	"datapunk/sql/logical"
 	"datapunk/types/format"
@@ -25,7 +26,7 @@ type ruled struct {
 // follow runs queries that rules have added to a statement.
 func (s *Session) follow(ctx context.Context, snapshot catalog.Snapshot, list []*logical.Query, params []*vector.Vector, answers bool) error {
 	for _, q := range list {
-		x, err := s.plan(ctx, snapshot, q, params)
+		x, err := s.plan(ctx, snapshot, q, params, nil)
 		if err != nil {
 			return err
 		}
@@ -43,14 +44,14 @@ func (s *Session) follow(ctx context.Context, snapshot catalog.Snapshot, list []
 }
 
 // rewritten plans a query after running what rules put before it.
-func (s *Session) rewritten(ctx context.Context, p *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector) (*execution, error) {
+func (s *Session) rewritten(ctx context.Context, p *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
 	if p.explained && len(query.Before)+len(query.After) > 0 {
 		return nil, pgerr.Unsupported("EXPLAIN of a statement to which rules add others")
 	}
 	if err := s.follow(ctx, snapshot, query.Before, params, p.answers); err != nil {
 		return nil, err
 	}
-	x, err := s.plan(ctx, snapshot, query, params)
+	x, err := s.plan(ctx, snapshot, query, params, hints)
 	if err == nil {
 		x.ruled = &ruled{ctx: ctx, after: query.After, answers: p.answers}
 	}

@@ -15,6 +15,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/planner/hint"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
 	"datapunk/server/client"
@@ -183,6 +184,10 @@ func (s *Session) prepareWith(ctx context.Context, p *Prepared, node *pg.Node, p
 }
 
 func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector, adjust func(*bind.Binder)) (*execution, error) {
+	hints, err := s.hintsOf(p.sql)
+	if err != nil {
+		return nil, err
+	}
 	var query *logical.Query
 	snapshot, err := s.locked(ctx, func(snapshot catalog.Snapshot) (uses []logical.Use, err error) {
 		b := s.binder(p.sql, snapshot, p.Params, false)
@@ -207,10 +212,10 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		return nil, err
 	}
 	if query.ByRules() {
-		return s.rewritten(ctx, p, snapshot, query, params)
+		return s.rewritten(ctx, p, snapshot, query, params, hints)
 	}
 	s.cursored = p.cursor
-	return s.plan(ctx, snapshot, query, params)
+	return s.plan(ctx, snapshot, query, params, hints)
 }
 
 // locked binds a statement and locks what it uses, and binds it again if something
@@ -240,7 +245,7 @@ func (s *Session) locked(ctx context.Context, bind func(catalog.Snapshot) ([]log
 
 // plan plans and builds a bound query whose relations are locked. The error is errMoved if the catalog has changed while the
 // locks of partitions were awaited.
-func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector) (*execution, error) {
+func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
 	if err := s.mayWrite(query); err != nil {
 		return nil, err
 	}
@@ -253,7 +258,9 @@ func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *lo
 	if err := s.followable(snapshot, query); err != nil {
 		return nil, err
 	}
-	p, err := s.planner(snapshot, params, len(params) > 0 && rewrite.Optional(query)).Plan(query)
+	p, err := s.hinted(hints, func() (*plan.Plan, error) {
+		return s.planner(snapshot, params, len(params) > 0 && rewrite.Optional(query)).With(hints).Plan(query)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -305,6 +312,9 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 	x := &execution{session: s, plan: p, catalog: snapshot, unreadable: populated(p, snapshot)}
 	x.calls = routines{s, x}
 	x.env = &op.Env{Env: &eval.Env{Env: new(function.Env)}, Session: operators{s}, Overtaken: &s.engine.Overtaken, Tally: s.tally, Resting: new(op.Resting)}
+	if p.Asked != nil {
+		x.env.Session = steered{operators{s}, p.Asked}
+	}
 	if err := x.prepare(ctx, params); err != nil {
 		return nil, err
 	}

@@ -77,6 +77,7 @@ type Session struct {
 	lifts         lifts
 	settingsNow   current
 	plans         planning
+	hinting       hinting
 	cursored      bool // the next query to be planned is a cursor's
 	interrupt     *interrupt
 	memory        *budget.Account

@@ -385,7 +385,7 @@ func (x state) settings() [][]any {
 		if about.Category == "" || !everything && setting.Private(d.Name) { // PostgreSQL shows it to SHOW alone
 			continue
 		}
-		if d.Extension != "" && !x.s.installed(d.Extension) {
+		if d.Extension != "" && !x.s.installed(d.Extension) && !(d.Extension == hintPlan && x.s.hearsHints()) {
 			continue
 		}
 		value := x.s.get(d.Name)

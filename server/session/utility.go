@@ -351,6 +351,10 @@ func (s *Session) load(file string) error {
 	switch {
 	case !s.user.Superuser && !strings.HasPrefix(file, "$libdir/plugins/"):
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "access to library \"%s\" is not allowed", file)
+	case name == hintPlan:
+		s.hinting.loaded = true
+		s.epoch++
+		return nil
 	case known, name == "plpgsql":
 		return nil
 	}

@@ -37,7 +37,19 @@ func Likeness(sql string, constants bool) (text string, number int64) {
 		}
 		h.Write(encoded)
 	}
-	return s.text(sql), int64(h.Sum64())
+	return s.text(sql, s.parameter), int64(h.Sum64())
+}
+
+// Pattern is a text with a question mark for each constant, without the semicolon at its end.
+func Pattern(sql string) string {
+	sql = strings.TrimRight(strings.TrimSpace(sql), "; \t\r\n")
+	tree, err := treeOf(sql)
+	if err != nil {
+		return sql
+	}
+	s := &shape{constants: true}
+	s.walk(tree.ProtoReflect(), false)
+	return s.text(sql, func() string { return "?" })
 }
 
 // shape takes out of a tree what differs between statements that are alike.
@@ -85,8 +97,14 @@ func (s *shape) walk(m protoreflect.Message, place bool) {
 	}
 }
 
-// text puts parameters in place of the constants.
-func (s *shape) text(sql string) string {
+// parameter is one that the statement does not have yet.
+func (s *shape) parameter() string {
+	s.params++
+	return "$" + strconv.Itoa(int(s.params))
+}
+
+// text puts something else in place of the constants.
+func (s *shape) text(sql string, instead func() string) string {
 	slices.Sort(s.at)
 	var out strings.Builder
 	done := 0
@@ -98,9 +116,8 @@ func (s *shape) text(sql string) string {
 		if end == at {
 			continue
 		}
-		s.params++
 		out.WriteString(sql[done:at])
-		out.WriteString("$" + strconv.Itoa(int(s.params)))
+		out.WriteString(instead())
 		done = end
 	}
 	return out.String() + sql[done:]
