@@ -153,6 +153,9 @@ func column(e expr.Expr) (*expr.Column, bool) {
 }
 
 func call(n *expr.Call, find Lookup) float64 {
+	if share, ok := asking(n); ok {
+		return share
+	}
 	if len(n.Args) != 2 {
 		return DefaultRange
 	}
@@ -169,6 +172,9 @@ func call(n *expr.Call, find Lookup) float64 {
 	}
 	c, ok := column(left)
 	if !ok {
+		if share, ok := worded(left, right); ok && op == "=" {
+			return share
+		}
 		return fallback(op)
 	}
 	k, known := find(c.ID)

@@ -25,16 +25,22 @@ func (s *Search) system(rel *desc.Relation) (float64, bool) {
 }
 
 // typical is what one can say of the columns of pg_catalog without having looked: kinds and
-// schemas are few, and to a table belong some columns.
+// schemas are few, names nearly all differ, and to a table belong some columns, few of them dropped or the system's.
 func typical(c logical.Col) *stat.Column {
 	distinct := 0.0
 	switch {
+	case c.Name == "attisdropped":
+		return &stat.Column{Distinct: 2, Width: 1, Common: vector.Value(types.BoolType, false), Frequencies: []float64{0.99}, N: 1}
+	case c.Name == "attnum":
+		return &stat.Column{Distinct: 20, Width: 2, Common: vector.Value(types.Int2, int16(1)), Frequencies: []float64{0.1}, N: 1, Bounds: usualNumbers, B: 2}
+	case c.Name == "relname", c.Name == "conname", c.Name == "typname":
+		distinct = -0.9
 	case c.Type == types.Char:
 		distinct = 4
 	case c.Type == types.BoolType:
 		distinct = 2
 	case strings.HasSuffix(c.Name, "namespace"):
-		distinct = 5
+		distinct = 2
 	case strings.HasSuffix(c.Name, "relid"):
 		distinct = -0.2
 	default:
@@ -42,6 +48,13 @@ func typical(c logical.Col) *stat.Column {
 	}
 	return &stat.Column{Distinct: distinct, Width: float64(c.Type.Len)}
 }
+
+// usualNumbers are the first and the last that columns of a table have.
+var usualNumbers = func() *vector.Vector {
+	v := vector.New(types.Int2, 2)
+	copy(vector.Of[int16](v), []int16{-2, 20})
+	return v
+}()
 
 // systemScan reads a computed table: by the columns of that of its indexes which
 // leaves the fewest rows, or all of it. outer are columns that a nested loop provides.
