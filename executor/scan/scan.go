@@ -490,6 +490,8 @@ func (s *Table) keep(budget int, size *int) (*vector.Batch, error) {
 		if *size = min(2**size, vector.Size); *size == vector.Size {
 			s.resume()
 		}
+	case budget > 1 && s.seen > many:
+		s.resume()
 	}
 	return nil, nil
 }
