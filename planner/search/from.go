@@ -88,6 +88,9 @@ func (s *Search) found(items []logical.FromItem, conds []expr.Expr) (best, error
 	if err != nil {
 		return b, err
 	}
+	if b, err = s.hedged(b, leaves, plain, semis, outer); err != nil {
+		return b, err
+	}
 	return s.listed(b, leaves, plain, semis, outer)
 }
 

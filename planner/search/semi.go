@@ -16,6 +16,7 @@ import (
 type semi struct {
 	kind  logical.JoinKind
 	query *logical.Query
+	said  expr.Expr // the condition that it stands for
 	on    []expr.Expr
 	known []expr.Expr // conditions that the left side meets anyway
 }
@@ -31,6 +32,7 @@ func (s *Search) semiJoins(conds []expr.Expr) (plain []expr.Expr, semis []semi) 
 			plain = append(plain, c)
 			continue
 		}
+		j.said = c
 		row := s.oneRow(j.query)
 		if row == nil || j.kind != logical.Semi {
 			semis, plain = append(semis, j), append(plain, s.outward(j)...)

@@ -1,0 +1,10 @@
+CREATE TABLE product (id int PRIMARY KEY);
+CREATE TABLE line (product int);
+CREATE INDEX ON line (product);
+INSERT INTO product SELECT generate_series(1, 8000);
+INSERT INTO line SELECT 1 + g % 6000 FROM generate_series(1, 12000) g;
+ANALYZE;
+SET enable_mergejoin = off;
+EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF, SUMMARY OFF) SELECT * FROM product p WHERE NOT EXISTS (SELECT FROM line WHERE product = p.id) ORDER BY id LIMIT 3;
+EXPLAIN (COSTS OFF) SELECT * FROM product p WHERE NOT EXISTS (SELECT FROM line WHERE product = p.id) AND id < 100 ORDER BY id LIMIT 3;
+EXPLAIN (COSTS OFF) SELECT * FROM product p WHERE NOT EXISTS (SELECT FROM line WHERE product = p.id) ORDER BY id;
