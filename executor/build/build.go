@@ -70,7 +70,11 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 		return scan.NewRowKeys(b.Env, n, list), err
 	case *plan.Append:
 		if n.Prune != nil {
-			return flow.NewChosen(b.Env, n, b.Catalog, b.Build), nil
+			chosen := flow.NewChosen(b.Env, n, b.Catalog, b.Build)
+			if n.Order != nil && !n.Apart {
+				return &merged{env: b.Env, node: n, chosen: chosen}, nil
+			}
+			return chosen, nil
 		}
 		list, err := b.all(n.List)
 		if err != nil {

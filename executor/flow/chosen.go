@@ -1,6 +1,8 @@
 package flow
 
 import (
+	"slices"
+
 	"datapunk/catalog"
 	"datapunk/executor/op"
 	"datapunk/planner/plan"
@@ -53,6 +55,7 @@ func (n *Chosen) choose() error {
 			n.kept = append(n.kept, at)
 		}
 	}
+	slices.Sort(n.kept) // the plan may have an order
 	n.known, n.epoch, n.execution = true, n.env.Epoch, n.env.Execution
 	return nil
 }
@@ -90,17 +93,40 @@ func (n *Chosen) Open() error {
 }
 
 // open opens the partition whose turn it is.
-func (n *Chosen) open() (err error) {
+func (n *Chosen) open() error {
 	if n.at == len(n.kept) {
 		return nil
 	}
-	in := &n.ins[n.kept[n.at]]
-	if *in == nil {
-		if *in, err = n.build(n.node.List[n.kept[n.at]]); err != nil {
-			return err
+	in, err := n.input(n.kept[n.at])
+	if err != nil {
+		return err
+	}
+	return in.Open()
+}
+
+// input is the operator of a partition, by its place.
+func (n *Chosen) input(at int) (in op.Operator, err error) {
+	if n.ins[at] == nil {
+		if in, err = n.build(n.node.List[at]); err != nil {
+			return nil, err
+		}
+		n.ins[at] = in
+	}
+	return n.ins[at], nil
+}
+
+// Inputs are the partitions that are left now, for somebody who reads them side by side in place of Open.
+func (n *Chosen) Inputs() (list []op.Operator, err error) {
+	if err := n.choose(); err != nil {
+		return nil, err
+	}
+	list = make([]op.Operator, len(n.kept))
+	for i, at := range n.kept {
+		if list[i], err = n.input(at); err != nil {
+			return nil, err
 		}
 	}
-	return (*in).Open()
+	return list, nil
 }
 
 // Next passes rows on.

@@ -14,6 +14,7 @@ import (
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/types"
 	"datapunk/types/format"
 )
 
@@ -21,6 +22,8 @@ import (
 type Options struct {
 	Analyze, Verbose, Costs, Timing bool
 	Buffers, WAL                    bool // counters that are 0 here
+	// Kept are the partitions that the statement's values leave of those that an Append may prune; nil shows them all.
+	Kept func(*plan.Append) []types.OID
 }
 
 // Actual is what running a node gave, over all its runs.
@@ -266,7 +269,7 @@ func (m *maker) node(p plan.Node) *Node {
 	if m.actual != nil && n.Actual == nil {
 		n.Actual = &Actual{}
 	}
-	for i, in := range p.Inputs() {
+	for i, in := range m.inputs(p) {
 		c := m.node(in)
 		c.Relation = [...]string{"Outer", "Inner"}[min(i, 1)]
 		n.Children = append(n.Children, c)
@@ -441,6 +444,7 @@ func (m *maker) describe(n *Node, p plan.Node) {
 		if m.passed(x.Out, x.List[0]); x.Family {
 			m.families(x)
 		}
+		n.removed(len(x.List) - len(n.Children))
 	case *plan.SetOp:
 		word := [...]string{logical.Union: "Union", logical.Intersect: "Intersect", logical.Except: "Except"}[x.Kind]
 		if x.All {

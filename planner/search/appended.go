@@ -19,7 +19,7 @@ func (s *Search) orderedFamily(a *plan.Append) plan.Node {
 	if len(s.wanted.keys) == 0 || s.wanted.groups && s.wanted.top == 0 {
 		return nil
 	}
-	o := &plan.Append{Family: true, Order: s.wanted.keys}
+	o := &plan.Append{Family: true, Order: s.wanted.keys, Prune: a.Prune, Leaves: a.Leaves}
 	o.Out = a.Out
 	layout := plan.Layout(a.Out)
 	for _, k := range o.Order {
@@ -38,6 +38,10 @@ func (s *Search) orderedFamily(a *plan.Append) plan.Node {
 		}
 	}
 	if list := s.inRanges(o.List, o.Order[0]); list != nil {
+		o.Leaves = make([]types.OID, len(list))
+		for i, n := range list {
+			o.Leaves[i] = partOf(n).Table.OID
+		}
 		o.List, o.Apart = list, true
 	}
 	for i, n := range o.List {
@@ -54,16 +58,22 @@ func (s *Search) orderedFamily(a *plan.Append) plan.Node {
 	return o
 }
 
+// partOf is the scan that a node is or sorts, or nil.
+func partOf(n plan.Node) *plan.Scan {
+	if sort, ok := n.(*plan.Sort); ok {
+		n = sort.Input
+	}
+	scan, _ := n.(*plan.Scan)
+	return scan
+}
+
 // inRanges puts the partitions of a table in the order of their ranges, if these lie by the first key of an order; else it is nil.
 func (s *Search) inRanges(list []plan.Node, first plan.SortKey) []plan.Node {
 	var of *logical.TableRef
 	places := map[types.OID]int{}
 	for i, n := range list {
-		if sort, ok := n.(*plan.Sort); ok {
-			n = sort.Input
-		}
-		scan, ok := n.(*plan.Scan)
-		if !ok || scan.Of == nil || of != nil && scan.Of != of {
+		scan := partOf(n)
+		if scan == nil || scan.Of == nil || of != nil && scan.Of != of {
 			return nil
 		}
 		of, places[scan.Table.OID] = scan.Of, i

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/planner/explain"
+	"datapunk/planner/plan"
 	"datapunk/server/client"
 	"datapunk/server/setting"
 	"datapunk/sql/parser"
@@ -174,6 +175,7 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 	if err != nil {
 		return err
 	}
+	o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, x.env.Params) }
 	tree := explain.Tree(x.plan, shown{s, snapshot}, o.Options, m.actual())
 	var lines []string
 	if o.markup != nil {

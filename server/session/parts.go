@@ -59,13 +59,21 @@ func (s *Session) lockParts(ctx context.Context, snapshot catalog.Snapshot, p *p
 	return uses, nil
 }
 
-// chosen lists the partitions that parameters leave, each behind those that it is a partition of.
-func (s *Session) chosen(snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) (uses []logical.Use) {
+// unpruned are the partitions that parameters leave.
+func (s *Session) unpruned(snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) []types.OID {
 	env := &eval.Env{Env: &s.env, Params: params}
 	kept, err := a.Prune.Leaves(snapshot, &s.env, func(e expr.Expr) (*vector.Vector, bool, error) {
 		v, ok := prune.Now(e, env)
 		return v, ok, nil
 	})
+	if err != nil {
+		return a.Leaves
+	}
+	return kept
+}
+
+// chosen lists them, each behind those that it is a partition of.
+func (s *Session) chosen(snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) (uses []logical.Use) {
 	var add func(t *desc.Relation)
 	add = func(t *desc.Relation) {
 		if t.OID != a.Prune.Top.OID {
@@ -73,10 +81,7 @@ func (s *Session) chosen(snapshot catalog.Snapshot, a *plan.Append, params []*ve
 			uses = append(uses, logical.Use{Relation: t.OID, Mode: a.Mode})
 		}
 	}
-	if err != nil {
-		kept = a.Leaves
-	}
-	for _, oid := range kept {
+	for _, oid := range s.unpruned(snapshot, a, params) {
 		add(snapshot.Relation(oid))
 	}
 	return uses
