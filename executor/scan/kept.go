@@ -18,6 +18,7 @@ type Kept struct {
 	keeper Keeper
 	part   int
 	parts  []keptPart
+	out    vector.Batch
 }
 
 type keptPart struct {
@@ -55,6 +56,9 @@ func (k *Kept) open(n int) (bool, error) {
 func (k *Kept) Next(budget int) (*vector.Batch, error) {
 	for {
 		b, err := k.parts[k.part].scan.Next(budget)
+		if b != nil && b.N > vector.Size {
+			return k.copied(b), err
+		}
 		if b != nil || err != nil {
 			return b, err
 		}
@@ -66,6 +70,20 @@ func (k *Kept) Next(budget int) (*vector.Batch, error) {
 			return nil, err
 		}
 	}
+}
+
+// copied is a batch of just the rows that count. Rows in memory lie in one batch, and an expression over some of them would need
+// room for all.
+func (k *Kept) copied(b *vector.Batch) *vector.Batch {
+	for i, c := range b.Cols {
+		if i == len(k.out.Cols) {
+			k.out.Cols = append(k.out.Cols, vector.New(c.Type, len(b.Sel)))
+		}
+		k.out.Cols[i].Init(c.Type, len(b.Sel))
+		k.out.Cols[i].Gather(0, c, b.Sel)
+	}
+	k.out.N = len(b.Sel)
+	return &k.out
 }
 
 // Close does nothing: the rows are somebody else's.
