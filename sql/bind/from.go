@@ -11,6 +11,7 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/vector"
 
@@ -607,6 +608,14 @@ func outColumns(fn *function.Func) []logical.Col {
 	return out
 }
 
+// aliased tells whether an item of FROM ends with an alias.
+func aliased(n *pg.Node) bool {
+	if j := n.GetJoinExpr(); j != nil {
+		return j.Alias != nil || aliased(j.Rarg)
+	}
+	return n.GetRangeVar().GetAlias() != nil || n.GetRangeSubselect().GetAlias() != nil || n.GetRangeFunction().GetAlias() != nil
+}
+
 func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 	j := &logical.Join{}
 	switch n.Jointype {
@@ -623,6 +632,12 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 		return nil, err
 	}
 	middle := len(s.items)
+	if s.items[middle-1].name == "asof" && !b.stored && b.viewDepth == 0 && aliased(n.Larg) {
+		if at := parser.AsOfJoin(b.sql); at >= 0 {
+			return nil, b.errorf(int32(at), pgerr.FeatureNotSupported, "ASOF JOIN is not supported").
+				WithDetail("The word would be taken for an alias. If it is meant as one, write AS before it.").WithHint("%s", parser.AsOfHint)
+		}
+	}
 	// LATERAL on the right of RIGHT and FULL JOIN cannot see the left.
 	if j.Kind == logical.Right || j.Kind == logical.Full {
 		for _, item := range s.items[first:] {

@@ -69,5 +69,8 @@ func translate(err error) error {
 			break
 		}
 	}
+	if strings.EqualFold(e.Message, `syntax error at or near "asof"`) {
+		result.Hint = AsOfHint
+	}
 	return result
 }
