@@ -148,6 +148,8 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 			return join.NewMerge(b.Env, n, in, right)
 		}
 		return join.NewNested(b.Env, n, in, right, b.another(n))
+	case *plan.AsOf:
+		return join.NewAsOf(b.Env, n, in, right)
 	case *plan.SetOp:
 		return setop.NewSetOp(b.Env, n, in, right), nil
 	case *plan.Distinct:

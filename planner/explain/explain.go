@@ -10,6 +10,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/budget"
+	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
@@ -437,6 +438,8 @@ func (m *maker) describe(n *Node, p plan.Node) {
 		}
 	case *plan.Join:
 		m.join(n, x)
+	case *plan.AsOf:
+		m.asOf(n, x)
 	case *plan.Append:
 		if n.Type = "Append"; x.Order != nil && !x.Apart {
 			n.Type = "Merge Append"
@@ -707,6 +710,27 @@ func (m *maker) join(n *Node, x *plan.Join) {
 	case plan.MergeJoin:
 		n.add("Merge Cond", keys())
 	}
+	if len(x.On) > 0 {
+		n.add("Join Filter", m.conds(x.On))
+	}
+}
+
+func (m *maker) asOf(n *Node, x *plan.AsOf) {
+	kind := "Inner"
+	if n.Type = "As-Of Join"; x.Kind == logical.Left {
+		n.Type, kind = "As-Of Left Join", "Left"
+	}
+	n.field("Node Type", "As-Of Join")
+	n.field("Join Type", kind)
+	var conds []expr.Expr
+	for i, c := range x.Compares {
+		call := *c
+		if call.Args = []expr.Expr{x.RightKeys[i], x.LeftKeys[i]}; i == len(x.Compares)-1 && (estimate.Operator(c)[0] == '>') != x.After {
+			slices.Reverse(call.Args)
+		}
+		conds = append(conds, &call)
+	}
+	n.add("Merge Cond", m.conds(conds))
 	if len(x.On) > 0 {
 		n.add("Join Filter", m.conds(x.On))
 	}

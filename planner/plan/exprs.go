@@ -94,6 +94,10 @@ func Expressions(n Node, fn func(expr.Expr)) {
 		all(n.LeftKeys)
 		all(n.RightKeys)
 		all(n.On)
+	case *AsOf:
+		all(n.LeftKeys)
+		all(n.RightKeys)
+		all(n.On)
 	case *Insert:
 		assigns(n.Change.Full)
 		all(n.Returning)

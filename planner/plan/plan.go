@@ -93,6 +93,9 @@ func (n *Nearest) Inputs() []Node { return []Node{n.Within, n.All} }
 // Inputs is the one input.
 func (u *Unary) Inputs() []Node { return []Node{u.Input} }
 
+// Below is where the input stands, for the planner to put another there.
+func (u *Unary) Below() *Node { return &u.Input }
+
 // Plan is a whole statement.
 type Plan struct {
 	Root     Node
@@ -454,6 +457,19 @@ type (
 		Filters []*KeyFilter
 	}
 
+	// AsOf joins each left row with one right row at most. Of those whose other keys equal its own, that is the last whose last key is
+	// not above its own; with After the first whose key is not below. Both inputs ascend by their keys, and a null matches nothing.
+	AsOf struct {
+		Base
+		Kind                logical.JoinKind // Inner or Left
+		Left, Right         Node
+		LeftKeys, RightKeys []expr.Expr
+		Compares            []*expr.Call // the conditions that the keys stand for
+		After               bool
+		Strict              bool        // the last keys must differ
+		On                  []expr.Expr // a right row that fails them is no match, and no other takes its place
+	}
+
 	// Append gives the rows of its inputs one after another, or in order.
 	Append struct {
 		Base
@@ -604,6 +620,9 @@ const (
 
 // Inputs are both sides.
 func (j *Join) Inputs() []Node { return []Node{j.Left, j.Right} }
+
+// Inputs are both sides.
+func (j *AsOf) Inputs() []Node { return []Node{j.Left, j.Right} }
 
 // Inputs are all members.
 func (a *Append) Inputs() []Node { return a.List }

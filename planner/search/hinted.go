@@ -200,18 +200,24 @@ type joinAsk struct {
 	memo, corrected *hint.Hint
 }
 
-// askedOf finds that out.
-func (s *Search) askedOf(left, right plan.Node) joinAsk {
-	ask := joinAsk{ways: hint.AnyJoin}
+// joinsAllowed are the methods that the settings allow.
+func (s *Search) joinsAllowed() hint.Ways {
+	ways := hint.AnyJoin
 	if s.opts.NoNestLoop {
-		ask.ways &^= hint.NestLoop
+		ways &^= hint.NestLoop
 	}
 	if s.opts.NoHashJoin {
-		ask.ways &^= hint.HashJoin
+		ways &^= hint.HashJoin
 	}
 	if s.opts.NoMergeJoin {
-		ask.ways &^= hint.MergeJoin
+		ways &^= hint.MergeJoin
 	}
+	return ways
+}
+
+// askedOf finds out what is wanted of a join.
+func (s *Search) askedOf(left, right plan.Node) joinAsk {
+	ask := joinAsk{ways: s.joinsAllowed()}
 	hints := s.opts.Hints
 	if hints == nil {
 		return ask

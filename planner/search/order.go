@@ -600,6 +600,15 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		}
 		keep(j)
 	}
+	if lateral && in != nil && s.mayPass(ask, node.Estimate().Total-l.Total) {
+		pass, err := s.joinLatest(kind, left, right, on, in, rows)
+		if err != nil {
+			return nil, nil, err
+		}
+		if node = cheaper(node, pass); pass != nil && s.wants(pass) {
+			ordered = s.sooner(ordered, pass)
+		}
+	}
 	parts, err := s.joinParts(kind, left, right, on, in, rows)
 	if parts != nil && parts.Est.Total < node.Estimate().Total*worthParting {
 		node = parts

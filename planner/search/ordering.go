@@ -379,6 +379,8 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 			moved = append(moved, k)
 		}
 		return sortedWithin(n.Input, moved, nulls, most)
+	case *plan.AsOf:
+		return !slices.ContainsFunc(keys, func(k plan.SortKey) bool { return !gives(n.Left, k.Expr) }) && sortedWithin(n.Left, keys, nulls, most)
 	case *plan.Join:
 		if !joinKeepsOrder(n) {
 			return false

@@ -30,7 +30,7 @@ func (s *Search) outsideOf(node plan.Node) outside {
 	case *plan.Scan:
 		o.steady = !n.RowMark && n.Cursor == ""
 	case *plan.SystemScan, *plan.Result, *plan.Values, *plan.Filter, *plan.Project, *plan.Limit, *plan.Sort, *plan.Unique, *plan.Distinct,
-		*plan.Aggregate, *plan.Window, *plan.Join, *plan.Append, *plan.SetOp, *plan.Memo:
+		*plan.Aggregate, *plan.Window, *plan.Join, *plan.AsOf, *plan.Append, *plan.SetOp, *plan.Memo:
 	default:
 		o.steady = false
 	}

@@ -127,9 +127,12 @@ type Search struct {
 	parts       map[plan.Node]byPartition                    // of those that read a partitioned table
 	followed    []expr.Expr                                  // conditions that follow from others
 	substitutes []substitute
-	bindings    map[storedKey]expr.Expr // storedOf, kept
-	named       map[plan.Node][]string  // namesOf, kept
-	leading     *hint.Hint              // if the statement has all of its relations
+	bindings    map[storedKey]expr.Expr    // storedOf, kept
+	latest      map[*logical.Query]*latest // latestOf, kept
+	dearest     float64                    // the most that a SELECT of the statement costs
+	changing    bool                       // rows that are read will be changed
+	named       map[plan.Node][]string     // namesOf, kept
+	leading     *hint.Hint                 // if the statement has all of its relations
 }
 
 // byDefault is what things take if no setting weighs them.
@@ -180,6 +183,7 @@ func (s *Search) Plan(q *logical.Query) (*plan.Plan, error) {
 			s.plan.Targets = append(s.plan.Targets, t)
 		}
 	}
+	s.common()
 	s.memoize() // all columns are known by now
 	s.spread(s.plan)
 	s.workers()

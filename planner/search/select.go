@@ -21,6 +21,20 @@ func (s *Search) selectQuery(q *logical.Query) (plan.Node, error) {
 	if q = s.ranked(s.limited(rewrite.Windows(rewrite.Steady(rewrite.Outer(rewrite.Having(q)))))); outermost {
 		s.outermost = q
 	}
+	node, err := s.joinedSelect(q)
+	if err != nil {
+		return nil, err
+	}
+	s.dearest = max(s.dearest, node.Estimate().Total)
+	return s.eager(q, node)
+}
+
+// joinedSelect plans one whose relations are all joined before they are grouped.
+func (s *Search) joinedSelect(q *logical.Query) (plan.Node, error) {
+	outermost := q == s.outermost
+	if q = rewrite.Determined(q, s.uniqueKeys); outermost {
+		s.outermost = q
+	}
 	around, apart, locks := s.wanted, s.apart, s.locks
 	s.wanted, s.apart, s.locks = s.want(q), len(q.Sets) > 0, q.Locks
 	node, once, err := s.behind(q.From, expr.Conjuncts(q.Where))
@@ -30,6 +44,9 @@ func (s *Search) selectQuery(q *logical.Query) (plan.Node, error) {
 	}
 	if q.Grouped { // which may give a row of none
 		node, once = gate(node, once), nil
+	}
+	if q, node, err = s.latestValues(q, node); err != nil {
+		return nil, err
 	}
 	node, err = s.selectFrom(q, node)
 	return gate(node, once), err

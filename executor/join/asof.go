@@ -1,0 +1,241 @@
+package join
+
+import (
+	"datapunk/executor/op"
+	"datapunk/executor/sort"
+	"datapunk/planner/plan"
+	"datapunk/sql/eval"
+	"datapunk/sql/logical"
+	"datapunk/types/vector"
+)
+
+// AsOf gives each left row the one right row that is the last before it, or the first after it. Both inputs come in the order
+// of their keys, of which the last one is the time. It holds a batch of each and one row more, however large they are.
+type AsOf struct {
+	env         *op.Env
+	node        *plan.AsOf
+	left, right *cursor
+	untimed     cursor // left without its last key
+	on          []*eval.Eval
+
+	// passed is the right row that was passed last, by its place in right or as one of the marks below.
+	passed  int
+	held    *cursor // its keys, once its batch is gone
+	heldRow *vector.Batch
+
+	out     *vector.Batch
+	lefts   []int32 // the left row of each row of out
+	rights  []int32 // the right rows that are still to be copied, -1 for none
+	source  *vector.Batch
+	matched []int32 // rows of out that have a right one
+	sel     []int32
+}
+
+// Marks of a passed row that is not in the right batch.
+const (
+	nonePassed = -1 - iota
+	heldPassed
+)
+
+// NewAsOf opens an as-of join.
+func NewAsOf(env *op.Env, node *plan.AsOf, left, right op.Operator) (*AsOf, error) {
+	l, err := newSide(env, node.Left, left, node.LeftKeys)
+	if err != nil {
+		return nil, err
+	}
+	r, err := newSide(env, node.Right, right, node.RightKeys)
+	if err != nil {
+		return nil, err
+	}
+	var leftOrder, rightOrder []sort.Key
+	for i, c := range node.Compares {
+		leftOrder = append(leftOrder, sort.NewKey(node.LeftKeys[i].Type(), c.Under(), false, false))
+		rightOrder = append(rightOrder, sort.NewKey(node.RightKeys[i].Type(), c.Under(), false, false))
+	}
+	a := &AsOf{env: env, node: node, left: newCursor(l, leftOrder), right: newCursor(r, rightOrder), held: newCursor(nil, rightOrder),
+		heldRow: newBatch(node.Right.Output()), out: newBatch(node.Out)}
+	a.on, err = op.Compile(node.On, plan.Layout(node.Out), env)
+	return a, err
+}
+
+// Open begins anew; an input is opened when its first row is needed.
+func (a *AsOf) Open() error {
+	a.Close()
+	a.passed = nonePassed
+	return nil
+}
+
+// Next gives joined rows.
+func (a *AsOf) Next(budget int) (*vector.Batch, error) {
+	l := a.left
+	if budget >= vector.Size && a.env.Whole && !l.opened {
+		l.all(a.node.Left)
+		a.right.all(a.node.Right)
+	}
+	for !l.ended {
+		if err := a.env.Interrupt(); err != nil {
+			return nil, err
+		}
+		if l.used() {
+			if err := l.next(); err != nil {
+				return nil, err
+			}
+			a.untimed = *l
+			a.untimed.order = l.order[:len(l.order)-1]
+			continue
+		}
+		if err := a.fill(vector.Fit(min(budget, vector.Size), l.batch, a.right.batch)); err != nil {
+			return nil, err
+		}
+		if err := a.test(); err != nil {
+			return nil, err
+		}
+		if a.out.Rows() > 0 {
+			return a.out, nil
+		}
+	}
+	return nil, nil
+}
+
+// fill joins rows of the left batch until there are as many as wanted.
+func (a *AsOf) fill(want int) error {
+	l := a.left
+	for _, c := range a.out.Cols {
+		c.Init(c.Type, want)
+	}
+	a.lefts, a.rights, a.matched = a.lefts[:0], a.rights[:0], a.matched[:0]
+	for ; !l.used() && len(a.lefts) < want; l.at++ {
+		from, row, err := a.find()
+		if err != nil {
+			return err
+		}
+		if from != nil {
+			if from != a.source {
+				a.copyRights()
+			}
+			a.source, a.matched = from, append(a.matched, int32(len(a.lefts)))
+		} else if a.node.Kind == logical.Inner {
+			continue
+		}
+		a.lefts, a.rights = append(a.lefts, l.sel[l.at]), append(a.rights, row)
+	}
+	a.copyRights()
+	for k, c := range a.out.Cols[:l.width] {
+		c.Gather(0, l.batch.Cols[k], a.lefts)
+	}
+	a.out.N, a.out.Sel = len(a.lefts), nil
+	return nil
+}
+
+// find moves the right side on to the left row at hand, and gives its match; -1 of no batch if it has none.
+func (a *AsOf) find() (from *vector.Batch, row int32, err error) {
+	l, r := a.left, a.right
+	if l.null(l.at) {
+		return nil, -1, nil
+	}
+	passEqual := a.node.After == a.node.Strict
+	for !r.ended {
+		if r.used() {
+			if err := a.load(); err != nil {
+				return nil, -1, err
+			}
+			continue
+		}
+		if !r.null(r.at) {
+			if order := l.compare(l.at, r, r.at); order < 0 || order == 0 && !passEqual {
+				break
+			}
+			a.passed = r.at
+		}
+		r.at++
+	}
+	at := a.passed
+	if a.node.After {
+		if at = r.at; r.ended {
+			at = nonePassed
+		}
+	}
+	switch {
+	case at >= 0 && a.untimed.compare(l.at, r, at) == 0:
+		return r.batch, r.sel[at], nil
+	case at == heldPassed && a.untimed.compare(l.at, a.held, 0) == 0:
+		return a.heldRow, 0, nil
+	}
+	return nil, -1, nil
+}
+
+// load reads the next right batch, and keeps what is still needed of the one before.
+func (a *AsOf) load() error {
+	a.copyRights()
+	if r := a.right; a.passed >= 0 {
+		a.held.hold(r, a.passed)
+		for k, c := range a.heldRow.Cols {
+			c.Init(c.Type, 1)
+			c.Set(0, r.batch.Cols[k], int(r.sel[a.passed]))
+		}
+		a.passed = heldPassed
+	}
+	if err := a.env.Interrupt(); err != nil {
+		return err
+	}
+	return a.right.next()
+}
+
+// copyRights copies the right rows that were found since it was last called.
+func (a *AsOf) copyRights() {
+	at := len(a.lefts) - len(a.rights)
+	for k, c := range a.out.Cols[a.left.width:] {
+		if a.source != nil {
+			c.Gather(at, a.source.Cols[k], a.rights)
+			continue
+		}
+		for i := range a.rights {
+			c.SetNull(at + i)
+		}
+	}
+	a.rights, a.source = a.rights[:0], nil
+}
+
+// test takes the right row from those that fail the conditions; an inner join drops them.
+func (a *AsOf) test() error {
+	if len(a.on) == 0 || len(a.matched) == 0 {
+		return nil
+	}
+	if a.sel == nil {
+		a.sel = make([]int32, 0, vector.Size)
+	}
+	kept, err := eval.Filter(a.on, a.out, a.matched, a.sel)
+	if re, ok := err.(*vector.RowError); ok {
+		err = re.Err
+	}
+	if err != nil {
+		return err
+	}
+	if a.node.Kind == logical.Inner {
+		if a.out.Sel = kept; len(kept) == 0 {
+			a.out.N, a.out.Sel = 0, nil
+		}
+		return nil
+	}
+	for _, row := range a.matched {
+		if len(kept) > 0 && kept[0] == row {
+			kept = kept[1:]
+			continue
+		}
+		for _, c := range a.out.Cols[a.left.width:] {
+			c.SetNull(int(row))
+		}
+	}
+	return nil
+}
+
+// Close closes the inputs.
+func (a *AsOf) Close() {
+	for _, c := range []*cursor{a.left, a.right} {
+		if c.opened {
+			c.in.Close()
+		}
+		c.reset()
+	}
+	a.source = nil
+}

@@ -1,0 +1,150 @@
+package search
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/planner/rewrite"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// partials computes aggregates in two steps: over the rows of tables that are grouped first (eager.go), and then over these
+// groups. Sums of floats are not, since their last digits depend on the order.
+type partials struct {
+	*Search
+	own      map[expr.ColumnID]bool // the columns of these tables
+	optional bool                   // a left join adds them, and may find no group
+	ref      *logical.SubqueryRef   // the first grouping, which gets the first steps
+	failed   bool
+}
+
+// split puts the second steps in the place of an expression's aggregates.
+func (p *partials) split(e expr.Expr) expr.Expr {
+	return expr.RewriteDown(e, func(e expr.Expr) expr.Expr {
+		a, ok := e.(*expr.Aggregate)
+		if !ok {
+			return nil
+		}
+		second := p.second(p.replace(a).(*expr.Aggregate))
+		if second == nil {
+			p.failed = true
+			return a
+		}
+		return second
+	})
+}
+
+// second is what gives an aggregate's value of the groups, or nil.
+func (p *partials) second(a *expr.Aggregate) expr.Expr {
+	if a.Func.OID >= desc.FirstUser || len(a.Direct) > 0 {
+		return nil
+	}
+	early := !a.Distinct && len(a.Order) == 0 && p.early(a)
+	switch name := a.Func.Name; {
+	case name == "min" || name == "max" || name == "bool_and" || name == "bool_or" || name == "every":
+		if !early {
+			return a // it does not care how often a value comes
+		}
+		return &expr.Aggregate{Typing: a.Typing, Func: a.Func, Args: []expr.Expr{p.first(a)}}
+	case name == "count" && a.Distinct:
+		return a
+	case !early:
+		return nil
+	case name == "count":
+		return p.count(a)
+	case a.T != types.Int8 && a.T != types.NumericType:
+		return nil
+	case name == "sum":
+		return p.as(a.T, p.sum(p.first(a)))
+	case name == "avg":
+		sum, count := *a, *a
+		sum.Func, count.Func = p.function("sum", a.Func.Args[0]), p.opts.Env.Functions.Func(countValues)
+		sum.Typing, count.Typing = expr.Of(sum.Func.Return), expr.Of(types.Int8)
+		divide := p.opts.Env.Functions.FindOperator("/", types.NumericType, types.NumericType)
+		return &expr.Call{Typing: a.Typing, Func: divide.Func, Operator: divide.OID, Form: expr.AsOperator, Args: []expr.Expr{p.sum(p.first(&sum)), p.sum(p.first(&count))}}
+	}
+	return nil
+}
+
+// countValues is count(x) in pg_proc.
+const countValues types.OID = 2147
+
+// early tells whether an aggregate can be computed before the join. It sees rows then that the join would drop, and must not fail
+// for them; it does not see the rows of nulls that a left join makes, and must not care for them.
+func (p *partials) early(a *expr.Aggregate) bool {
+	mentioned := map[expr.ColumnID]bool{}
+	expr.Columns(a, mentioned)
+	for id := range mentioned {
+		if !p.own[id] {
+			return false
+		}
+	}
+	return !mayFail(a) && (!p.optional || a.Star && a.Filter == nil || len(a.Args) == 1 && rewrite.NullWith(a.Args[0], among(p.own)))
+}
+
+// mayFail tells an aggregate that may raise an error for some row.
+func mayFail(a *expr.Aggregate) bool {
+	return a.Func.OID >= desc.FirstUser || !slices.Contains([]string{"count", "sum", "avg", "min", "max", "bool_and", "bool_or", "every"}, a.Func.Name) ||
+		a.Filter != nil && !harmless(a.Filter) || slices.ContainsFunc(a.Args, func(e expr.Expr) bool { return !harmless(e) })
+}
+
+// harmless is quiet, but for choices and for the arithmetic of numerics, which have room for 131,072 digits.
+func harmless(e expr.Expr) bool {
+	switch n := e.(type) {
+	case *expr.Case, *expr.Coalesce, *expr.And, *expr.Or, *expr.Not:
+	case *expr.Call:
+		if n.Func.OID >= desc.FirstUser || !slices.Contains([]string{"numeric_add", "numeric_sub", "numeric_mul", "int2_numeric", "int4_numeric", "int8_numeric"}, n.Func.Source) {
+			return quiet(e)
+		}
+	default:
+		return quiet(e)
+	}
+	ok := true
+	expr.Children(e, func(e expr.Expr) { ok = ok && harmless(e) })
+	return ok
+}
+
+// first adds an aggregate to the first grouping, and gives its column.
+func (p *partials) first(a *expr.Aggregate) *expr.Column {
+	q := p.ref.Query
+	at := slices.IndexFunc(q.Targets, func(t logical.Target) bool { return expr.Equal(t.Expr, a) })
+	if at < 0 {
+		at, q.Targets = len(q.Targets), append(q.Targets, logical.Target{ID: p.newID(), Name: a.Func.Name, Expr: a})
+		p.ref.Cols = append(p.ref.Cols, logical.Col{ID: p.newID(), Name: a.Func.Name, Type: a.T, Mod: a.M, Collation: a.C})
+	}
+	return &expr.Column{Typing: a.Typing, ID: p.ref.Cols[at].ID, Name: a.Func.Name}
+}
+
+// count adds counts up. A row for which a left join has found no group counts as one.
+func (p *partials) count(a *expr.Aggregate) expr.Expr {
+	or := func(e expr.Expr, n int64) expr.Expr {
+		return &expr.Coalesce{Typing: a.Typing, Args: []expr.Expr{e, expr.NewConst(types.Int8, n)}}
+	}
+	var each expr.Expr = p.first(a)
+	if p.optional && a.Star {
+		each = or(each, 1)
+	}
+	return or(p.as(types.Int8, p.sum(each)), 0)
+}
+
+// sum is the sum of bigints or numerics, a numeric.
+func (p *partials) sum(e expr.Expr) expr.Expr {
+	return &expr.Aggregate{Typing: expr.Of(types.NumericType), Func: p.function("sum", e.Type()), Args: []expr.Expr{e}}
+}
+
+// as gives a numeric as a bigint, or as it is.
+func (p *partials) as(t *types.Type, e expr.Expr) expr.Expr {
+	if t != types.Int8 {
+		return e
+	}
+	return &expr.Call{Typing: expr.Of(t), Func: p.function("int8", types.NumericType), Args: []expr.Expr{e}, Form: expr.AsCast}
+}
+
+// function is one of the server's own with one argument.
+func (p *partials) function(name string, arg *types.Type) *function.Func {
+	list := p.opts.Env.Functions.Named(name)
+	return list[slices.IndexFunc(list, func(f *function.Func) bool { return f.OID < desc.FirstUser && len(f.Args) == 1 && f.Args[0] == arg })]
+}

@@ -1,0 +1,18 @@
+CREATE TABLE trade (id int PRIMARY KEY, stock int8, at int, amount int);
+CREATE TABLE quote (id int PRIMARY KEY, stock int, at int, price int, note text);
+INSERT INTO trade SELECT g, nullif(g % 7, 3), nullif(g * 37 % 101, 9), g % 4 FROM generate_series(1, 120) g;
+INSERT INTO quote SELECT g, nullif(g % 5, 2), nullif(g * 53 % 97, 8), g % 11, nullif(repeat('n', g % 20), '') FROM generate_series(1, 1200) g;
+ANALYZE;
+EXPLAIN (COSTS OFF) SELECT count(*), sum(t.id * q.id), max(note) FROM trade t, LATERAL (SELECT * FROM quote q WHERE q.stock = t.stock AND q.at <= t.at ORDER BY q.at DESC, q.id DESC LIMIT 1) q;
+EXPLAIN (COSTS OFF) SELECT count(*), sum(t.id * q.id), sum(gap), count(one), count(q) FROM trade t LEFT JOIN LATERAL (SELECT id, t.at - q.at AS gap, 1 AS one FROM quote q WHERE q.stock = t.stock AND q.at < t.at ORDER BY q.at DESC, q.id DESC LIMIT 1) q ON true;
+EXPLAIN (COSTS OFF) SELECT count(*), sum(t.id * q.id) FROM trade t LEFT JOIN LATERAL (SELECT id, price FROM quote q WHERE q.stock = t.stock AND q.at > t.at ORDER BY q.at, note DESC, id LIMIT 1) q ON price > amount;
+EXPLAIN (COSTS OFF) SELECT count(*), sum(t.id * q.id) FROM trade t JOIN LATERAL (SELECT id FROM quote q WHERE q.stock = t.stock AND q.at >= t.at AND q.at < t.at + 2 AND price = 3 ORDER BY q.at, id LIMIT 1) q ON true;
+EXPLAIN (COSTS OFF) SELECT count(*), count(q.id) FROM trade t LEFT JOIN LATERAL (SELECT id FROM quote q WHERE q.stock = t.stock AND q.at <= t.at AND price < 0 ORDER BY q.at DESC, q.id DESC LIMIT 1) q ON true;
+EXPLAIN (COSTS OFF) SELECT stock, sum(amount * (SELECT price FROM quote q WHERE q.stock = t.stock AND q.at <= t.at ORDER BY q.at DESC, q.id DESC LIMIT 1)) FROM trade t GROUP BY stock;
+EXPLAIN (COSTS OFF) SELECT sum(p) FROM (SELECT DISTINCT id, CASE WHEN amount > 0 THEN (SELECT price / amount FROM quote q WHERE q.stock = t.stock AND q.at <= t.at ORDER BY q.at DESC, q.id DESC LIMIT 1) END AS p FROM trade t) s;
+EXPLAIN (COSTS OFF) SELECT sum(q.id) FROM trade t, LATERAL (SELECT id FROM quote q WHERE q.at < t.at ORDER BY q.at DESC, id LIMIT 1) q;
+EXPLAIN (COSTS OFF) SELECT sum(q.id) FROM trade t, LATERAL (SELECT id FROM quote q WHERE q.stock = t.stock AND q.at <= t.at AND price > amount ORDER BY q.at DESC, q.id DESC LIMIT 1) q;
+EXPLAIN (COSTS OFF) SELECT sum(q.id) FROM trade t, LATERAL (SELECT id FROM quote q WHERE q.stock = t.stock AND q.at <= t.at ORDER BY q.at, id LIMIT 1) q;
+EXPLAIN (COSTS OFF) SELECT * FROM trade t, LATERAL (SELECT price FROM quote q WHERE q.stock = t.stock AND q.at <= t.at ORDER BY q.at DESC, q.id DESC LIMIT 1) q WHERE t.id = 1;
+SET enable_mergejoin = off;
+EXPLAIN (COSTS OFF) SELECT * FROM trade t, LATERAL (SELECT price FROM quote q WHERE q.stock = t.stock AND q.at <= t.at ORDER BY q.at DESC, q.id DESC LIMIT 1) q;

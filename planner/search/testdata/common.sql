@@ -1,0 +1,14 @@
+CREATE TABLE customer (id int PRIMARY KEY, town text, name text);
+CREATE TABLE sale (id int PRIMARY KEY, customer int, amount int, price numeric(8,2), weight float8, loose numeric);
+INSERT INTO customer SELECT g, nullif('town ' || g % 3, 'town 0'), 'name ' || g FROM generate_series(1, 12) g;
+INSERT INTO sale SELECT g, nullif(g % 9, 4), nullif(g % 9 * (g % 5), 2), g % 77 / 7.0, g / 4.0, round(1 + g % 2, g % 3) FROM generate_series(1, 900) g;
+ANALYZE;
+SET seq_page_cost = 400; SET random_page_cost = 1600; SET cpu_tuple_cost = 4; SET cpu_index_tuple_cost = 2; SET cpu_operator_cost = 1;
+CREATE VIEW total AS SELECT customer, sum(price) AS spent, count(*) AS n FROM sale GROUP BY customer;
+EXPLAIN (COSTS OFF) SELECT amount, sum(weight) FROM sale s JOIN customer c ON c.id = s.customer WHERE amount > 9 AND town = 'town 1' GROUP BY amount HAVING sum(weight) > (SELECT sum(weight + s.id) / 20 FROM sale s JOIN customer c ON c.id = s.customer WHERE amount > 9 AND town = 'town 1');
+EXPLAIN (COSTS OFF) SELECT customer, n FROM total WHERE spent = (SELECT max(spent) FROM total);
+EXPLAIN (COSTS OFF) SELECT stddev(amount)::numeric(9,3) FROM sale s JOIN customer c ON c.id = s.customer WHERE amount > 9 AND town = 'town 1' UNION ALL SELECT stddev(price)::numeric(9,3) FROM sale s JOIN customer c ON c.id = s.customer WHERE amount > 9 AND town = 'town 1' UNION ALL SELECT stddev(price)::numeric(9,3) FROM sale s JOIN customer c ON c.id = s.customer WHERE amount > 9 AND town = 'town 2';
+EXPLAIN (COSTS OFF) SELECT count(*), (SELECT count(*) FROM sale a JOIN sale b ON a.id = b.amount) FROM sale a JOIN sale b ON a.id = b.amount;
+EXPLAIN (COSTS OFF) SELECT max(n), CASE WHEN max(n) < 0 THEN (SELECT max(x) FROM (SELECT sum(1 / amount) AS x FROM sale GROUP BY customer) s) END FROM total;
+SET enable_material = off;
+EXPLAIN (COSTS OFF) SELECT customer, n FROM total WHERE spent = (SELECT max(spent) FROM total);
