@@ -6,20 +6,22 @@ package main
 
 import (
 	"context"
+	"embed"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"log"
 	"math"
 	"os"
-	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
+
+//go:embed *.sql
+var files embed.FS
 
 var (
 	load = flag.Bool("load", false, "make the tables first")
@@ -33,9 +35,8 @@ var (
 func main() {
 	flag.Parse()
 	ctx := context.Background()
-	_, file, _, _ := runtime.Caller(0)
 	read := func(name string) string {
-		text, err := os.ReadFile(filepath.Join(filepath.Dir(file), name))
+		text, err := files.ReadFile(name)
 		if err != nil {
 			log.Fatal(err)
 		}
@@ -91,7 +92,7 @@ func main() {
 			}
 		}
 		note := ""
-		late := [2]bool{strings.Contains(answers[0], "57014"), strings.Contains(answers[1], "57014")}
+		late := [2]bool{strings.Contains(answers[0], "SQLSTATE 57014"), strings.Contains(answers[1], "SQLSTATE 57014")}
 		if late[0] && late[1] {
 			continue
 		}
