@@ -6,7 +6,7 @@ ANALYZE;
 SET seq_page_cost = 400; SET random_page_cost = 1600; SET cpu_tuple_cost = 4; SET cpu_index_tuple_cost = 2; SET cpu_operator_cost = 1;
 EXPLAIN (COSTS OFF) SELECT town, count(*), count(amount), sum(amount), sum(amount * price), avg(amount), avg(price), min(price), max(name) FROM customer c JOIN sale s ON s.customer = c.id GROUP BY town;
 EXPLAIN (COSTS OFF) SELECT c.id, name, count(*), count(s.id), sum(price) FILTER (WHERE amount > 9) FROM customer c LEFT JOIN sale s ON s.customer = c.id AND s.id > 5 AND c.id <> 2 GROUP BY c.id, name;
-EXPLAIN (COSTS OFF) SELECT count(*), sum(amount), avg(amount) FROM customer c JOIN sale s ON s.customer = c.id WHERE abs(c.id) <> c.id;
+EXPLAIN (COSTS OFF) SELECT count(*), sum(amount), avg(amount) FROM customer c JOIN sale s ON s.customer < c.id - 100;
 EXPLAIN (COSTS OFF) SELECT a.town, count(*) FROM customer a JOIN customer b USING (town) JOIN sale s ON s.customer = b.id GROUP BY 1 HAVING sum(price) > 0;
 EXPLAIN (COSTS OFF) SELECT town, sum(coalesce(amount, 1)) FROM customer c LEFT JOIN sale s ON s.customer = c.id GROUP BY town;
 EXPLAIN (COSTS OFF) SELECT town, sum(weight) FROM customer c JOIN sale s ON s.customer = c.id GROUP BY town;
