@@ -434,6 +434,8 @@ type Load interface {
 	// row's commit timestamp (a rebuild); 0 means the loading transaction: it and
 	// whoever learns of the storage by its commit see the row.
 	Add(ctx context.Context, key, value []byte, version Timestamp) error
+	// Squeeze asks for smaller files that take longer to write and to read. It comes before the first row.
+	Squeeze()
 	// Finish sorts and ingests. A key that came twice is ErrDuplicateKey.
 	Finish(ctx context.Context) error
 	// Abandon forgets everything; harmless after Finish.

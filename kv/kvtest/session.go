@@ -643,3 +643,5 @@ func (l *load) Finish(ctx context.Context) error {
 }
 
 func (l *load) Abandon() { l.rows = nil }
+
+func (l *load) Squeeze() {}

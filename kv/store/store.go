@@ -340,15 +340,20 @@ type Run struct {
 	size int64
 }
 
-// NewRun begins a file; keys must be set in order.
-func (s *Store) NewRun() (*Run, error) {
-	return s.newRun(s.opts.MakeWriterOptions(0, s.DB.TableFormat()))
+// NewRun begins a file; keys must be set in order. A file that meets no other in the store is never written again, so it is
+// compressed now: quickly, or with zstd if it is to be squeezed.
+func (s *Store) NewRun(squeezed bool) (*Run, error) {
+	options := s.opts.MakeWriterOptions(0, s.DB.TableFormat())
+	if options.Compression = sstable.FastestCompression; squeezed {
+		options.Compression = sstable.BalancedCompression
+	}
+	return s.newRun(options)
 }
 
 // NewWaste begins a file for Remove. It calls for no compaction: whoever makes several knows when it is worth one.
 func (s *Store) NewWaste() (*Run, error) {
 	options := s.opts.MakeWriterOptions(0, s.DB.TableFormat())
-	options.DeletionSizeRatioThreshold = math.MaxFloat32
+	options.DeletionSizeRatioThreshold, options.Compression = math.MaxFloat32, sstable.NoCompression
 	return s.newRun(options)
 }
 
@@ -364,8 +369,6 @@ func (s *Store) newRun(options sstable.WriterOptions) (*Run, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create %s: %w", path, err)
 	}
-	// Compressing takes a quarter of the writing; the compactions to come do it.
-	options.Compression = sstable.NoCompression
 	// The disk writes while there is more to come, so that Finish need not wait for all of it.
 	file = vfs.NewSyncingFile(file, vfs.SyncingFileOptions{BytesPerSync: 1 << 20})
 	w := sstable.NewWriter(objstorageprovider.NewFileWritable(file), options)

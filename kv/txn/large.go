@@ -172,7 +172,7 @@ func (p *spilling) write() (err error) {
 					return err
 				}
 			}
-			if out, err = set.Store.NewRun(); err != nil {
+			if out, err = set.Store.NewRun(false); err != nil {
 				return err
 			}
 			files = append(files, out)

@@ -25,6 +25,7 @@ type load struct {
 	straight *writing
 	written  []*store.Run // by straight, before a row came out of order
 	sorting  *sorting
+	squeezed bool
 	over     bool
 	err      error
 }
@@ -87,7 +88,7 @@ func (l *load) Add(ctx context.Context, key, value []byte, version kv.Timestamp)
 	case l.err != nil:
 	case inOrder:
 		if l.straight == nil {
-			l.straight = l.t.s.db.startWriting()
+			l.straight = l.t.s.db.startWriting(l.squeezed)
 		}
 		l.rows = l.straight.hand(l.rows)
 	default:
@@ -99,6 +100,9 @@ func (l *load) Add(ctx context.Context, key, value []byte, version kv.Timestamp)
 	}
 	return l.err
 }
+
+// Squeeze is kv.Load's.
+func (l *load) Squeeze() { l.squeezed = true }
 
 // leaveStraight ends the goroutine; what it wrote becomes an input of the merge.
 func (l *load) leaveStraight() (err error) {
@@ -201,6 +205,7 @@ func (l *load) Abandon() {
 // runWriter writes rows in order to as many runs as they fill.
 type runWriter struct {
 	store      *store.Store
+	squeezed   bool
 	runs       []*store.Run
 	last       []byte
 	key, value []byte
@@ -215,7 +220,7 @@ func (w *runWriter) set(key, value []byte, version kv.Timestamp) error {
 		if err := w.finish(); err != nil {
 			return err
 		}
-		run, err := w.store.NewRun()
+		run, err := w.store.NewRun(w.squeezed)
 		if err != nil {
 			return err
 		}
@@ -252,8 +257,8 @@ type writing struct {
 	err   error
 }
 
-func (db *DB) startWriting() *writing {
-	w := &writing{lists: make(chan *rowList, 2), free: make(chan *rowList, 4), out: runWriter{store: db.store}}
+func (db *DB) startWriting(squeezed bool) *writing {
+	w := &writing{lists: make(chan *rowList, 2), free: make(chan *rowList, 4), out: runWriter{store: db.store, squeezed: squeezed}}
 	w.done.Go(func() {
 		for l := range w.lists {
 			if w.err == nil {
