@@ -180,6 +180,8 @@ type anyAll struct {
 	among  *among // of items, nil: they are compared one by one
 	hashes []uint64
 	open   []int32
+	plain  bool // elements are compared as they are
+	coded  *byCode
 }
 
 func (c *compiler) anyAll(n *expr.AnyAll) (step, error) {
@@ -203,6 +205,8 @@ func (c *compiler) anyAll(n *expr.AnyAll) (step, error) {
 		return nil, err
 	}
 	s.op = op.(*call)
+	s.op.coded = never // its other operand changes with each element
+	_, s.plain = element.(*caseValue)
 	if f := n.Call.Func; f.Equality && !n.All || f.Inequality && n.All {
 		if _, plain := n.Call.Args[1].(*expr.CaseValue); plain {
 			s.under = n.Call.Under()
@@ -222,7 +226,25 @@ func (s *anyAll) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.out.Init(types.BoolType, rowsFor(b, sel))
+	if len(sel) > 1 && s.op.dear && pure(s.op.fn) && s.plain {
+		n := rowsFor(b, sel)
+		done, err := once(&s.coded, []*vector.Vector{left, arrays}, sel, n, &s.out, func(sel []int32) error {
+			_, err := s.rows(b, left, arrays, sel, n, nil)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		if done {
+			return result(&s.out, failed)
+		}
+	}
+	return s.rows(b, left, arrays, sel, rowsFor(b, sel), failed)
+}
+
+// rows compares some of n rows whose operands are there. failed is the error of a later row.
+func (s *anyAll) rows(b *vector.Batch, left, arrays *vector.Vector, sel []int32, n int, failed *vector.RowError) (_ *vector.Vector, err error) {
+	s.out.Init(types.BoolType, n)
 	if len(sel) == 0 {
 		return result(&s.out, failed)
 	}

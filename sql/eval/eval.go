@@ -519,6 +519,7 @@ type call struct {
 	dear   bool // a row may take long
 	step   int  // how many rows take little time, where they may take long
 	makes  bool // values of any length
+	coded  *byCode
 }
 
 func (c *compiler) call(n *expr.Call) (step, error) {
@@ -570,7 +571,23 @@ func (s *call) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	n := rowsFor(b, sel)
 	if constant {
 		sel, n = oneSel, 1
+	} else if s.dear && len(sel) > 1 && pure(s.fn) {
+		done, err := once(&s.coded, s.vals, sel, n, &s.out, func(sel []int32) error {
+			_, err := s.rows(b, sel, n, false, nil)
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+		if done {
+			return result(&s.out, failed)
+		}
 	}
+	return s.rows(b, sel, n, constant, failed)
+}
+
+// rows calls the function for some of n rows whose arguments are there. failed is the error of a later row.
+func (s *call) rows(b *vector.Batch, sel []int32, n int, constant bool, failed *vector.RowError) (*vector.Vector, error) {
 	s.out.Init(s.run.Return, n)
 	if s.fn.Strict {
 		nulls := false

@@ -15,6 +15,8 @@
 //	V3  A View of a vector points into that vector's heap, which lives until the
 //	    vector is reset; whoever keeps a value longer copies it.
 //	V4  The numbers of a constant vector are decimals, not scaled: goroutines may share it.
+//	V5  Rows that have the same code in the same Dictionary have the same value, in whichever
+//	    vector they stand. Nobody writes to a vector that has codes, but by Init.
 package vector
 
 import (
@@ -42,6 +44,7 @@ type Vector struct {
 	cap   int            // values allocated
 	heap  Heap           // bytes of views longer than 12
 	short []int64        // the values of a scaled column
+	codes *codes         // nil: it never had any
 }
 
 // New makes a vector for up to n values of a type.
@@ -56,6 +59,9 @@ func New(t *types.Type, n int) *Vector {
 func (v *Vector) Init(t *types.Type, n int) {
 	v.Type, v.Const = t, false
 	v.Nulls = v.Nulls[:0:cap(v.Nulls)]
+	if v.codes != nil {
+		v.codes.of = nil
+	}
 	if invariant.Enabled {
 		v.poison()
 	}

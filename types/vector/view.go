@@ -33,7 +33,7 @@ func (v *View) Words() (a, b uint64) {
 type Heap struct {
 	buffers [][]byte
 	size    int
-	lent    bool // the first buffer is somebody else's
+	lent    int // so many of the first buffers are somebody else's
 }
 
 // firstBuffer and lastBuffer bound how a heap grows, in bytes: fast until it holds more than a few
@@ -50,9 +50,8 @@ func (h *Heap) reset() bool {
 		return false
 	}
 	some := len(h.buffers) > 1 || len(h.buffers[0]) > 0
-	if h.lent {
-		h.buffers[0], h.lent = nil, false
-	}
+	clear(h.buffers[:h.lent])
+	h.lent = 0
 	largest := h.buffers[len(h.buffers)-1]
 	clear(h.buffers)
 	h.buffers, h.size = h.buffers[:0], 0
@@ -88,7 +87,7 @@ func (h *Heap) reserve(v *View, n int) []byte {
 	last := len(h.buffers) - 1
 	if last < 0 || cap(h.buffers[last])-len(h.buffers[last]) < n {
 		size := firstBuffer
-		if last >= 0 {
+		if last >= h.lent {
 			if size = 2 * cap(h.buffers[last]); size < fullerBuffer {
 				size = min(4*size, fullerBuffer)
 			}
@@ -111,7 +110,7 @@ func (v *Vector) Held(i int) *Vector {
 	c := New(v.Type, i+1)
 	c.Const = v.Const
 	if v.phys == types.Bytes && !v.Nulls.Get(i) {
-		if view := Of[View](v)[i]; !view.Inline() && (view.Buffer > 0 || !v.heap.lent) && cap(v.heap.buffers[view.Buffer]) > lastBuffer {
+		if view := Of[View](v)[i]; !view.Inline() && int(view.Buffer) >= v.heap.lent && cap(v.heap.buffers[view.Buffer]) > lastBuffer {
 			end := int(view.Offset + view.Len)
 			c.heap.adopt(v.heap.buffers[view.Buffer][:end:end])
 			view.Buffer = 0
@@ -128,7 +127,15 @@ func (v *Vector) Held(i int) *Vector {
 // Lend gives a vector that has no bytes yet some of its own to look at, which nobody writes as long as it has them. Rows are
 // views of them that Lent makes.
 func (v *Vector) Lend(buffer []byte) {
-	v.heap.buffers, v.heap.lent = append(v.heap.buffers[:0], buffer[:len(buffer):len(buffer)]), true
+	v.heap.buffers, v.heap.lent = append(v.heap.buffers[:0], buffer[:len(buffer):len(buffer)]), 1
+}
+
+// borrow makes the views of another heap good in this one, which has no bytes yet. The other one may grow, but is never reset.
+func (h *Heap) borrow(of *Heap) {
+	h.buffers, h.lent = h.buffers[:0], len(of.buffers)
+	for _, b := range of.buffers {
+		h.buffers = append(h.buffers, b[:len(b):len(b)])
+	}
 }
 
 // Lent is a view of a piece of what is lent.
@@ -162,7 +169,7 @@ func (h *Heap) adopt(buffer []byte) View {
 	if len(buffer) <= inline {
 		return h.put(buffer)
 	}
-	h.buffers, h.size, h.lent = append(h.buffers[:0], buffer), len(buffer), false
+	h.buffers, h.size, h.lent = append(h.buffers[:0], buffer), len(buffer), 0
 	v := View{Len: uint32(len(buffer))}
 	copy(v.Prefix[:], buffer)
 	return v
@@ -171,7 +178,7 @@ func (h *Heap) adopt(buffer []byte) View {
 // poison writes over all bytes and views, so that who keeps them longer than V3 allows is found.
 func (v *Vector) poison() {
 	for n, b := range v.heap.buffers {
-		if n == 0 && v.heap.lent {
+		if n < v.heap.lent {
 			continue
 		}
 		for i := range b {

@@ -1,0 +1,152 @@
+package eval
+
+import (
+	"bytes"
+
+	"datapunk/catalog/desc"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// byCode remembers what a step gave for each code of a dictionary (vector.Dictionary), so that a pattern is matched once for
+// each different text and not for each row. A code is computed at the first row that has it: no value is looked at that no
+// selected row has.
+type byCode struct {
+	of        *vector.Dictionary
+	constants []byte  // the step's other arguments
+	places    []int32 // by code: where values has the result, or unknown
+	values    *vector.Vector
+	n         int                // of them
+	own       *vector.Dictionary // of the results, whose codes are their places
+	fresh, at []int32
+	scratch   []byte
+	spent     int // on emptying places, less what the rows since have made up for
+}
+
+const unknown = -1
+
+// never stands for the memory of a step that is not to remember.
+var never = &byCode{}
+
+const (
+	// mostConstant and mostRemembered bound the bytes of a step's other arguments, and of the results that it keeps.
+	mostConstant   = 64 << 10
+	mostRemembered = 4 << 20
+	// placesPerRow is how many places can be emptied in the time of one row's call; a step gives up when it has emptied mostSpent more.
+	placesPerRow = 64
+	mostSpent    = 1 << 20
+)
+
+// pure tells the server's own functions that give the same for the same within a statement. Nobody can count their calls.
+func pure(f *function.Func) bool {
+	return f.OID < desc.FirstUser && f.Volatility != function.Volatile
+}
+
+// once computes a step for sel, of n rows, with one call for each code, if one argument has codes and the others are constants.
+// compute writes the results of some rows to out. If it is not done, the step is to compute all rows itself: it does so where a
+// row fails.
+func once(memory **byCode, args []*vector.Vector, sel []int32, n int, out *vector.Vector, compute func(sel []int32) error) (done bool, err error) {
+	d, codes := coded(args)
+	if d == nil || *memory == never {
+		return false, nil
+	}
+	if *memory == nil {
+		*memory = &byCode{}
+	}
+	m := *memory
+	if m.turnTo(d, args); m.spent > mostSpent {
+		*memory = never
+		return false, nil
+	}
+	m.spent = max(m.spent-placesPerRow*len(sel), 0)
+	if m.look(codes, sel, n); len(m.fresh) > 0 {
+		if err := compute(m.fresh); err != nil {
+			m.of = nil
+			if _, ofRow := err.(*vector.RowError); ofRow {
+				return false, nil
+			}
+			return false, err
+		}
+		m.keep(out)
+	}
+	out.Init(m.values.Type, n)
+	out.Choose(m.values, sel, m.at)
+	if out.Phys() != types.Bool {
+		copy(out.Code(m.own), m.at[:n])
+	}
+	return true, nil
+}
+
+// coded finds the one argument that is no constant, and gives its codes if it has some.
+func coded(args []*vector.Vector) (d *vector.Dictionary, codes []int32) {
+	for _, v := range args {
+		switch {
+		case v == nil || v.Const && v.HeapBytes() > mostConstant:
+			return nil, nil
+		case v.Const:
+		case d != nil || v.Phys() == types.Numeric: // numbers of one scale are quick as they are
+			return nil, nil
+		default:
+			if d, codes = v.Codes(); d == nil {
+				return nil, nil
+			}
+		}
+	}
+	return d, codes
+}
+
+// turnTo forgets the results unless they are of this dictionary and these constants.
+func (m *byCode) turnTo(d *vector.Dictionary, args []*vector.Vector) {
+	m.scratch = m.scratch[:0]
+	for _, v := range args {
+		switch {
+		case !v.Const:
+			m.scratch = append(m.scratch, 'c')
+		case v.Null(0):
+			m.scratch = append(m.scratch, 'n')
+		default:
+			m.scratch = vector.AppendDatum(append(m.scratch, 'v'), v, 0)
+		}
+	}
+	if d == m.of && bytes.Equal(m.scratch, m.constants) && (m.values == nil || m.values.HeapBytes() < mostRemembered) {
+		return
+	}
+	m.of, m.constants, m.scratch = d, m.scratch, m.constants
+	m.values, m.n, m.own = nil, 0, &vector.Dictionary{Len: d.Len} // vectors may have the bytes of the old values still
+	if cap(m.places) < d.Len {
+		m.places = make([]int32, d.Len)
+	}
+	m.places = m.places[:d.Len]
+	for i := range m.places {
+		m.places[i] = unknown
+	}
+	m.spent += d.Len
+}
+
+// look finds the place of each row's result, and lists the rows whose results are still to be put there.
+func (m *byCode) look(codes, sel []int32, n int) {
+	if len(m.at) < n {
+		m.at = make([]int32, max(n, vector.Size))
+	}
+	places, at, fresh := m.places, m.at, m.fresh[:0]
+	for _, i := range sel {
+		p := places[codes[i]]
+		if p == unknown {
+			p = int32(m.n + len(fresh))
+			places[codes[i]], fresh = p, append(fresh, i)
+		}
+		at[i] = p
+	}
+	m.fresh = fresh
+}
+
+// keep takes the results of the fresh rows.
+func (m *byCode) keep(results *vector.Vector) {
+	if m.values == nil {
+		m.values = vector.New(results.Type, len(m.fresh))
+	}
+	m.values.Grow(m.n + len(m.fresh))
+	m.values.Gather(m.n, results, m.fresh)
+	m.n += len(m.fresh)
+}

@@ -1,0 +1,139 @@
+package vector
+
+import "datapunk/types"
+
+// Dictionary stands for a list of values, in which rows of vectors have their places: their codes (V5). What depends on a
+// row's value alone need be found only once for each code. The values themselves are in the vectors as ever.
+type Dictionary struct {
+	Len int // codes are below it
+}
+
+type codes struct {
+	of     *Dictionary // nil: the rows have none
+	places []int32
+}
+
+// Codes gives the code of each row that has a value, NULL too. The dictionary is nil if the rows have none.
+func (v *Vector) Codes() (*Dictionary, []int32) {
+	if v.codes == nil || v.Const {
+		return nil, nil
+	}
+	return v.codes.of, v.codes.places
+}
+
+// Code gives room for the codes of all rows, which the caller is to fill in.
+func (v *Vector) Code(d *Dictionary) []int32 {
+	if v.codes == nil {
+		v.codes = &codes{}
+	}
+	if len(v.codes.places) < v.cap {
+		v.codes.places = make([]int32, v.cap)
+	}
+	v.codes.of = d
+	return v.codes.places
+}
+
+// Uncode takes the codes away, before rows are added that have none.
+func (v *Vector) Uncode() {
+	if v.codes != nil {
+		v.codes.of = nil
+	}
+}
+
+// Choose sets each row i of sel to row at[i] of src. v is empty (Init). src is no constant and is never emptied: the two share
+// their bytes.
+func (v *Vector) Choose(src *Vector, sel, at []int32) {
+	if len(src.Nulls) > 0 {
+		for _, i := range sel {
+			if src.Nulls.Get(int(at[i])) {
+				v.Nulls.Set(int(i))
+			}
+		}
+	}
+	switch v.phys {
+	case types.Bool:
+		choose[bool](v, src, sel, at)
+	case types.Int32, types.Float32:
+		choose[int32](v, src, sel, at)
+	case types.Int64, types.Float64:
+		choose[int64](v, src, sel, at)
+	case types.Bytes:
+		v.heap.borrow(&src.heap)
+		to, from, size := Of[View](v), Of[View](src), 0
+		for _, i := range sel {
+			to[i] = from[at[i]]
+			size += to[i].beside()
+		}
+		v.heap.size = size
+	default:
+		if src.form == scaled {
+			to := v.Scale(int(src.scale))
+			for _, i := range sel {
+				to[i] = src.short[at[i]]
+			}
+			return
+		}
+		for _, i := range sel {
+			v.Set(int(i), src, int(at[i]))
+		}
+	}
+}
+
+func choose[T any](v, src *Vector, sel, at []int32) {
+	to, from := Of[T](v), Of[T](src)
+	for _, i := range sel {
+		to[i] = from[at[i]]
+	}
+}
+
+// beside is how many bytes of a view lie in a heap.
+func (v *View) beside() int {
+	if v.Len <= inline {
+		return 0
+	}
+	return int(v.Len)
+}
+
+// Take is Gather into an empty vector that gets no other rows. The rows keep their codes. Their bytes are shared and not copied if
+// src is never emptied (still), or has only borrowed them itself.
+func (v *Vector) Take(src *Vector, rows []int32, still bool) {
+	whole := !src.Const && !anyBelowZero(rows)
+	if whole && v.phys == types.Bytes && (still || src.heap.lent == len(src.heap.buffers)) {
+		v.share(src, rows)
+	} else {
+		v.Gather(0, src, rows)
+	}
+	if d, from := src.Codes(); d != nil && whole {
+		to := v.Code(d)
+		for k, r := range rows {
+			to[k] = from[r]
+		}
+	}
+}
+
+func (v *Vector) share(src *Vector, rows []int32) {
+	v.heap.borrow(&src.heap)
+	to, from, size := Of[View](v)[:len(rows)], Of[View](src), 0
+	for k, r := range rows {
+		to[k] = from[r]
+		size += to[k].beside()
+	}
+	v.heap.size = size
+	if len(src.Nulls) == 0 {
+		return
+	}
+	for k, r := range rows {
+		if src.Nulls.Get(int(r)) {
+			v.Nulls.Set(k)
+			to[k] = View{}
+		}
+	}
+}
+
+func anyBelowZero(rows []int32) bool {
+	all := int32(0)
+	for _, r := range rows {
+		all |= r
+	}
+	return all < 0
+}
