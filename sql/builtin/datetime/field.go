@@ -12,25 +12,31 @@ func extract[T any](t function.Table, numericKey, floatKey string, f func(c *fun
 	kernel := func(put func(out *vector.Vector, i int, p datetime.Part)) function.Impl {
 		return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 			p, err := f(c, args[0].String(i), loop.At[T](args[1], i))
-			if err != nil {
-				return err
+			if err == nil {
+				put(out, i, p)
 			}
-			if p.IsNull() {
-				out.SetNull(i)
-				return nil
-			}
-			put(out, i, p)
-			return nil
+			return err
 		})
 	}
-	t[numericKey] = kernel(func(out *vector.Vector, i int, p datetime.Part) {
-		if v, scale, ok := p.Scaled(); ok {
-			out.SetScaled(i, v, scale)
-		} else {
-			loop.Put(out, i, p.Numeric())
-		}
-	})
-	t[floatKey] = kernel(func(out *vector.Vector, i int, p datetime.Part) { loop.Put(out, i, p.Float()) })
+	t[numericKey], t[floatKey] = kernel(putNumeric), kernel(putFloat)
+}
+
+func putNumeric(out *vector.Vector, i int, p datetime.Part) {
+	if p.IsNull() {
+		out.SetNull(i)
+	} else if v, scale, ok := p.Scaled(); ok {
+		out.SetScaled(i, v, scale)
+	} else {
+		loop.Put(out, i, p.Numeric())
+	}
+}
+
+func putFloat(out *vector.Vector, i int, p datetime.Part) {
+	if p.IsNull() {
+		out.SetNull(i)
+	} else {
+		loop.Put(out, i, p.Float())
+	}
 }
 
 func fields(t function.Table) {
@@ -49,19 +55,23 @@ func fields(t function.Table) {
 	extract(t, "extract_timetz", "timetz_part", func(_ *function.Call, name string, v clockTZ) (datetime.Part, error) {
 		return datetime.ExtractTimeTZ(name, v)
 	})
-	extract(t, "extract_timestamp", "timestamp_part", func(_ *function.Call, name string, v timestamp) (datetime.Part, error) {
+	local := func(_ *function.Call, name string, v timestamp) (datetime.Part, error) {
 		return datetime.ExtractTimestamp(name, v)
-	})
-	extract(t, "extract_timestamptz", "timestamptz_part", func(c *function.Call, name string, v timestamp) (datetime.Part, error) {
+	}
+	zoned := func(c *function.Call, name string, v timestamp) (datetime.Part, error) {
 		return datetime.ExtractTimestampTZ(name, v, zone(c))
-	})
+	}
+	t["extract_timestamp"], t["timestamp_part"] = byMinute(local, putNumeric), byMinute(local, putFloat)
+	t["extract_timestamptz"], t["timestamptz_part"] = byMinute(zoned, putNumeric), byMinute(zoned, putFloat)
 	extract(t, "extract_interval", "interval_part", func(_ *function.Call, name string, v interval) (datetime.Part, error) {
 		return datetime.ExtractInterval(name, v)
 	})
-	t["timestamp_trunc"] = function.Map2E(datetime.DateTrunc)
-	t["timestamptz_trunc"] = function.Map2C(func(c *function.Call, unit string, u timestamp) (timestamp, error) {
+	t["timestamp_trunc"] = byMinute(func(_ *function.Call, unit string, u timestamp) (timestamp, error) {
+		return datetime.DateTrunc(unit, u)
+	}, loop.Put[timestamp])
+	t["timestamptz_trunc"] = byMinute(func(c *function.Call, unit string, u timestamp) (timestamp, error) {
 		return datetime.DateTruncTZ(unit, u, zone(c))
-	})
+	}, loop.Put[timestamp])
 	t["timestamptz_trunc_zone"] = function.Map3C(func(_ *function.Call, unit string, u timestamp, name string) (timestamp, error) {
 		if !u.IsFinite() {
 			return u, nil // of any unit in any zone
