@@ -20,12 +20,15 @@ type Key struct {
 	prefix func(v *vector.Vector, i int) uint64
 	// exact: values with the same prefix are equal.
 	exact bool
+	// bytes: values are in the order of their bytes, the first of which are the prefix.
+	bytes bool
 }
 
 // NewKey makes a key.
 func NewKey(t *types.Type, collation types.OID, desc, nullsFirst bool) Key {
 	k := Key{compare: kernel.Comparer(t, collation), desc: desc, nullsFirst: nullsFirst}
 	k.prefix, k.exact = prefix(t.Root(), collation)
+	k.bytes = k.prefix != nil && t.Phys == types.Bytes
 	return k
 }
 
@@ -116,19 +119,21 @@ func prefix(t *types.Type, collation types.OID) (of func(*vector.Vector, int) ui
 		case !kernel.Bytewise(t), t.IsRange(), t.IsMultirange(), t.Collatable() && !collate.Bytewise(uint32(collation)):
 			return nil, false
 		}
-		return func(v *vector.Vector, i int) uint64 {
-			b := v.Bytes(i)
-			if len(b) >= 8 {
-				return binary.BigEndian.Uint64(b)
-			}
-			var p uint64
-			for k, c := range b {
-				p |= uint64(c) << (56 - 8*k)
-			}
-			return p
-		}, false
+		return func(v *vector.Vector, i int) uint64 { return eight(v.Bytes(i)) }, false
 	}
 	return nil, false
+}
+
+// eight is the first eight bytes as a number, with zeros behind fewer.
+func eight(b []byte) uint64 {
+	if len(b) >= 8 {
+		return binary.BigEndian.Uint64(b)
+	}
+	var p uint64
+	for k, c := range b {
+		p |= uint64(c) << (56 - 8*k)
+	}
+	return p
 }
 
 // float orders as kernel's floats do: −0 is 0, NaN is last.

@@ -2,6 +2,7 @@ package sort
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"datapunk/types/vector"
@@ -27,7 +28,7 @@ func ordered(out []int32, n int, keys []Key, cols []*vector.Vector, scratch *[]e
 		list = append(list, entry{row: int32(i)})
 	}
 	*scratch = list
-	list = arrange(list, list[n:2*n], keys, cols)
+	list = arrange(list, list[n:2*n], keys, cols, 0)
 	out = out[:0]
 	for _, e := range list {
 		out = append(out, e.row)
@@ -38,8 +39,12 @@ func ordered(out []int32, n int, keys []Key, cols []*vector.Vector, scratch *[]e
 // fewEntries are compared by all keys at once.
 const fewEntries = 32
 
-// arrange orders entries by some keys, and by their rows where these are equal. The result is one of the two lists.
-func arrange(list, other []entry, keys []Key, cols []*vector.Vector) []entry {
+// mostAlike is through how many bytes that texts have in common they are ordered by digits.
+const mostAlike = 256
+
+// arrange orders entries by some keys, and by their rows where these are equal. The texts of the first key have their first alike
+// bytes in common, and none is null then. The result is one of the two lists.
+func arrange(list, other []entry, keys []Key, cols []*vector.Vector, alike int) []entry {
 	byKeys := func(a, b entry) int {
 		for i := range keys {
 			if c := keys[i].Between(cols[i], int(a.row), cols[i], int(b.row)); c != 0 {
@@ -51,14 +56,14 @@ func arrange(list, other []entry, keys []Key, cols []*vector.Vector) []entry {
 	if len(keys) == 0 {
 		return list
 	}
-	if len(list) < fewEntries || keys[0].prefix == nil {
+	k, v := &keys[0], cols[0]
+	_, _, scaled := v.Scaled()
+	if len(list) < fewEntries || k.prefix == nil && !scaled || alike > mostAlike {
 		slices.SortFunc(list, byKeys)
 		return list
 	}
 	// By the first key's prefix first, which looks at nothing else, then each stretch of equal ones by the rest.
-	for i := range list {
-		list[i].short = keys[0].short(cols[0], int(list[i].row))
-	}
+	k.fill(list, v, alike)
 	if len(list) >= manyEntries {
 		if sorted := digits(list, other); &sorted[0] != &list[0] {
 			list, other = sorted, list
@@ -74,20 +79,66 @@ func arrange(list, other []entry, keys []Key, cols []*vector.Vector) []entry {
 			return cmp.Compare(a.row, b.row)
 		})
 	}
-	whole := keys[0].exact && !cols[0].Nulls.Any()
-	if whole && len(keys) == 1 {
+	exact := k.exact || scaled
+	if exact && len(keys) == 1 && len(v.Nulls) == 0 {
 		return list
 	}
 	for from, to := 0, 0; from < len(list); from = to {
 		for to = from + 1; to < len(list) && list[to].short == list[from].short; to++ {
 		}
-		switch part := list[from:to]; {
-		case len(part) == 1:
-		case whole:
-			copy(part, arrange(part, other[from:to], keys[1:], cols[1:]))
+		part := list[from:to]
+		if len(part) == 1 {
+			continue
+		}
+		nulls, shortest, longest := survey(part, v, k.bytes)
+		switch {
+		case nulls == len(part) || nulls == 0 && (exact || k.bytes && shortest == longest && longest <= alike+8): // all are equal
+			copy(part, arrange(part, other[from:to], keys[1:], cols[1:], 0))
+		case nulls == 0 && longest > alike+8:
+			copy(part, arrange(part, other[from:to], keys, cols, alike+8))
 		default:
 			slices.SortFunc(part, byKeys)
 		}
 	}
 	return list
+}
+
+// fill gives entries their prefixes: of texts the eight bytes behind those that are alike, of numerics of one scale their digits.
+func (k *Key) fill(list []entry, v *vector.Vector, alike int) {
+	turn := uint64(0)
+	if k.desc {
+		turn = ^turn
+	}
+	digits, _, scaled := v.Scaled()
+	for i := range list {
+		switch e, row := &list[i], int(list[i].row); {
+		case alike > 0:
+			b := v.Bytes(row)
+			e.short = eight(b[min(alike, len(b)):]) ^ turn
+		case !scaled:
+			e.short = k.short(v, row)
+		case !v.Null(row):
+			e.short = uint64(digits[row]) ^ sign ^ turn
+		case k.nullsFirst:
+			e.short = 0
+		default:
+			e.short = math.MaxUint64
+		}
+	}
+}
+
+// survey counts the nulls among some entries, and measures the others if they are texts.
+func survey(list []entry, v *vector.Vector, texts bool) (nulls, shortest, longest int) {
+	if len(v.Nulls) == 0 && !texts {
+		return 0, 0, 0
+	}
+	shortest = math.MaxInt
+	for _, e := range list {
+		if v.Null(int(e.row)) {
+			nulls++
+		} else if texts {
+			shortest, longest = min(shortest, v.Len(int(e.row))), max(longest, v.Len(int(e.row)))
+		}
+	}
+	return nulls, shortest, longest
 }
