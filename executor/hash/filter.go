@@ -89,6 +89,15 @@ func keepNumbers[T int16 | int32 | int64](f *Filter, v *vector.Vector, sel, out 
 	values, mask := vector.Of[T](v), v.Mask()
 	least, beyond, words, n := uint64(f.least), f.span+1, f.words, 0
 	out = slices.Grow(out[:0], len(sel))[:len(sel)]
+	if vector.IsSequence(sel) && !v.Const {
+		for i, x := range values[:len(sel)] {
+			if d := uint64(int64(x)) - least; d < beyond { // most are, or most are not
+				out[n] = int32(i)
+				n += int(words[d/64] >> (d % 64) & 1)
+			}
+		}
+		return out[:n]
+	}
 	for _, i := range sel {
 		d := min(uint64(int64(values[int(i)&mask]))-least, beyond)
 		out[n] = i

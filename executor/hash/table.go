@@ -28,9 +28,10 @@ type Table struct {
 	next    []int32
 	hashes  []uint64
 	scratch []uint64
-	rows    []int32
 	found   []int32
 	grouped int     // rows that Groups was asked for
+	dense   *dense  // in place of slots, of a sealed table
+	direct  *direct // nil: they are few yet
 	recent  *recent // nil: they are few yet, or their keys too long
 }
 
@@ -52,7 +53,7 @@ func New(keys []*types.Type, collations []types.OID) *Table {
 // Reader is the same table for another goroutine, while nothing is added.
 func (t *Table) Reader() *Table {
 	r := *t
-	r.scratch, r.rows, r.found, r.recent = nil, nil, nil, nil
+	r.scratch, r.found, r.recent, r.direct = nil, nil, nil, nil
 	return &r
 }
 
@@ -64,7 +65,7 @@ const entryBytes = 8 + 4 + 16
 
 // Size estimates the bytes held.
 func (t *Table) Size() int64 {
-	return int64(len(t.slots))*8 + int64(cap(t.next))*4 + int64(cap(t.hashes))*8 + spill.Size(t.Keys)
+	return int64(len(t.slots))*8 + int64(cap(t.next))*4 + int64(cap(t.hashes))*8 + spill.Size(t.Keys) + t.direct.size() + t.dense.size()
 }
 
 // Grown estimates the bytes held after n more rows.
@@ -73,13 +74,32 @@ func (t *Table) Grown(n int) int64 {
 }
 
 // Hashes are those of all rows.
-func (t *Table) Hashes() []uint64 { return t.hashes }
+func (t *Table) Hashes() []uint64 {
+	have := len(t.hashes)
+	t.hashes = slices.Grow(t.hashes, t.Len()-have)[:t.Len()]
+	sel := make([]int32, min(vector.Size, t.Len()-have))
+	for ; have < t.Len(); have += len(sel) {
+		sel = sel[:min(len(sel), t.Len()-have)]
+		for i := range sel {
+			sel[i] = int32(have + i)
+		}
+		for k, v := range t.Keys.Cols {
+			kernel.Hash(v, sel, t.hashes, k == 0, t.under[k])
+		}
+	}
+	return t.hashes
+}
 
 // Buckets is the number of chains that PostgreSQL would have: the power of two from the number of rows on, and never fewer than 1024.
 func (t *Table) Buckets() int { return max(1<<bits.Len(uint(max(t.Len(), 1)-1)), 1024) }
 
 // Distinct tells that no two rows have the same key, as far as can be seen from their slots.
-func (t *Table) Distinct() bool { return t.used == len(t.hashes) }
+func (t *Table) Distinct() bool {
+	if t.dense != nil {
+		return len(t.dense.heads)-1 == t.Len()
+	}
+	return t.used == len(t.hashes)
+}
 
 func (t *Table) resize(n int) {
 	t.slots, t.mask, t.used = make([]uint64, n), uint64(n-1), 0
@@ -153,59 +173,85 @@ func same(compare []kernel.Compare, a []*vector.Vector, i int, b []*vector.Vecto
 // Groups finds or adds the row of each of sel's keys, writing its number to out.
 func (t *Table) Groups(keys []*vector.Vector, n int, sel []int32, out []int32) []int32 {
 	out = slices.Grow(out[:0], len(sel))[:len(sel)]
-	left, places := sel, []int32(nil)
 	if before := t.grouped; before < begins {
 		if t.grouped += len(sel); t.grouped >= begins {
-			t.recent = newRecent(keys)
+			t.direct, t.recent = &direct{credit: freePlaces}, newRecent(keys)
 		}
 	}
-	known := t.recent.useful(keys)
-	if known {
-		left, places = t.recent.find(keys, n, sel, out)
+	switch {
+	case t.direct != nil && len(keys) > 0 && len(sel) > 1 && t.direct.place(keys, n, sel, t.Len()):
+		if left := t.direct.find(sel, out); len(left) > 0 {
+			t.found = t.findOrAdd(keys, n, left, t.found)
+			t.direct.learn(t.found, sel, out)
+		}
+	case t.recent.useful(keys):
+		left, places := t.recent.find(keys, n, sel, out)
+		t.found = t.findOrAdd(keys, n, left, t.found)
+		for p, i := range left {
+			out[places[p]] = t.found[p]
+			t.recent.keep(keys, i, t.found[p])
+		}
+		fill(out)
+	default:
+		out = t.findOrAdd(keys, n, sel, out)
 	}
-	hashes := t.Hash(keys, n, left)
-	t.found = t.Firsts(keys, left, hashes, t.found)
-	for p, i := range left {
-		row := t.found[p]
-		if row < 0 { // or it has come with these keys
-			row = t.First(keys, int(i), hashes[i])
-		}
-		if row < 0 {
-			t.rows = append(t.rows[:0], i)
-			t.Keys.AppendRows(keys, t.rows)
-			row = t.insert(hashes[i])
-		}
-		if !known {
-			out[p] = row
+	return out
+}
+
+// findOrAdd is Groups by the hashes of the keys.
+func (t *Table) findOrAdd(keys []*vector.Vector, n int, sel, out []int32) []int32 {
+	hashes := t.Hash(keys, n, sel)
+	out = t.Firsts(keys, sel, hashes, out)
+	for k, i := range sel {
+		if out[k] >= 0 {
 			continue
 		}
-		out[places[p]] = row
-		t.recent.keep(keys, i, row)
-	}
-	if known {
-		fill(out)
+		if out[k] = t.First(keys, int(i), hashes[i]); out[k] >= 0 { // it has come with these keys
+			continue
+		}
+		for c, v := range t.Keys.Cols {
+			v.Grow(t.Keys.N + 1)
+			v.Set(t.Keys.N, keys[c], int(i))
+		}
+		t.Keys.N++
+		out[k] = t.insert(hashes[i])
 	}
 	return out
 }
 
 // Lookup writes the row of each of sel's keys to out, -1 for a key that is not there.
-// The hashes, by row of keys, live until the next call.
+// The hashes, by row of keys, live until the next call. A sealed table may give none, and any row for a null.
 func (t *Table) Lookup(keys []*vector.Vector, n int, sel []int32, out []int32) (rows []int32, hashes []uint64) {
+	if t.dense != nil {
+		out = slices.Grow(out[:0], len(sel))[:len(sel)]
+		t.dense.firsts(keys[0], sel, out)
+		return out, nil
+	}
 	hashes = t.Hash(keys, n, sel)
 	return t.Firsts(keys, sel, hashes, out), hashes
 }
 
-// Add adds rows without looking for equal ones (the build side of a join).
-func (t *Table) Add(keys []*vector.Vector, n int, sel []int32) {
-	hashes := t.Hash(keys, n, sel)
-	t.Keys.AppendRows(keys, sel)
-	for _, i := range sel {
-		t.insert(hashes[i])
+// Add adds rows without looking for equal ones (the build side of a join). They are found once the table is sealed.
+func (t *Table) Add(keys []*vector.Vector, sel []int32) { t.Keys.AppendRows(keys, sel) }
+
+// Seal ends the adding. Only now is it known how many slots the rows need, if any.
+func (t *Table) Seal() {
+	n := t.Len()
+	t.next = make([]int32, n)
+	if len(t.Keys.Cols) == 1 {
+		if t.dense = newDense(t.Keys.Cols[0], n, t.next); t.dense != nil {
+			return
+		}
 	}
+	t.Hashes()
+	t.resize(2 << bits.Len(uint(max(n, 1)-1)))
 }
 
 func (t *Table) insert(h uint64) int32 {
 	row := int32(len(t.hashes))
+	if len(t.hashes) == cap(t.hashes) { // append would add only a quarter, and copy five times as much
+		t.hashes, t.next = slices.Grow(t.hashes, len(t.hashes)), slices.Grow(t.next, len(t.next))
+	}
 	t.hashes, t.next = append(t.hashes, h), append(t.next, 0)
 	if t.link(row, h); 2*t.used > len(t.slots) {
 		t.resize(2 * len(t.slots))
@@ -221,6 +267,9 @@ func (t *Table) First(keys []*vector.Vector, i int, hash uint64) int32 {
 
 // Next finds the next equal row after one.
 func (t *Table) Next(keys []*vector.Vector, i int, row int32) int32 {
+	if t.dense != nil {
+		return t.next[row]
+	}
 	return t.find(keys, i, t.next[row])
 }
 

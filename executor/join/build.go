@@ -10,8 +10,10 @@ import (
 
 // build is the right rows in memory.
 type build struct {
-	table   *hash.Table
-	rows    *vector.Batch
+	table *hash.Table
+	rows  *vector.Batch
+	// listed stands for the rows, whose numbers are their codes; nil if they are too many for that to be of use.
+	listed  *vector.Dictionary
 	matched marks // the rows that have met a match, where that matters
 }
 
@@ -34,15 +36,22 @@ func (h *Hash) fits(n int) bool {
 }
 
 // add copies right rows.
-func (h *Hash) add(cols, keys []*vector.Vector, n int, sel []int32) error {
-	h.build.table.Add(keys, n, sel)
+func (h *Hash) add(cols, keys []*vector.Vector, sel []int32) error {
+	h.build.table.Add(keys, sel)
 	h.build.rows.AppendRows(cols, sel)
 	h.buckets = max(h.buckets, h.build.table.Buckets())
-	return h.memory.Hold(h.build.table.Size() + spill.Size(h.build.rows))
+	return h.memory.Hold(h.build.table.Grown(0) + spill.Size(h.build.rows))
 }
+
+// mostListed is up to how many right rows have codes.
+const mostListed = 1 << 14
 
 // built ends the adding.
 func (h *Hash) built() {
+	h.build.table.Seal()
+	if h.build.listed = nil; h.build.rows.N <= mostListed {
+		h.build.listed = &vector.Dictionary{Len: h.build.rows.N}
+	}
 	if h.lonely() || h.node.Kind == logical.RightSemi {
 		h.build.matched = make(marks, h.build.rows.N/32+1)
 	}

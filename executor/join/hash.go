@@ -37,7 +37,10 @@ type Hash struct {
 
 	pairL, pairR []int32
 	pair, out    *vector.Batch
-	looked       []int // columns of a pair that the other conditions look at
+	through      vector.Batch // left columns as they came, and right ones of out
+	places       []int32      // by left row, its right one
+	handed       bool         // out is read after the next left rows are
+	looked       []int        // columns of a pair that the other conditions look at
 
 	spilled          bool
 	buckets, batches int
@@ -126,7 +129,7 @@ func (h *Hash) Open() error {
 					return next()
 				})
 			}
-			if err := h.add(cols, keys, b.N, sel[:n]); err != nil {
+			if err := h.add(cols, keys, sel[:n]); err != nil {
 				return err
 			}
 			sel = sel[n:]
@@ -255,6 +258,9 @@ func (h *Hash) probe(budget int) (*vector.Batch, error) {
 	chunked := h.pass != nil && h.pass.met != nil
 	outer := h.outer() && (!chunked || h.pass.last)
 	table := h.build.table
+	if h.at == 0 && h.chain == -2 && h.unique && !chunked && len(h.sel) <= budget && (together || simple && kind == logical.Semi) && !h.nullKeys() {
+		h.pairFirsts()
+	}
 	for h.at < len(h.sel) && len(h.pairL) < budget {
 		i := h.sel[h.at]
 		row := int32(-1)
@@ -316,25 +322,14 @@ func (h *Hash) probe(budget int) (*vector.Batch, error) {
 			}
 		}
 	}
-	n := len(h.pairL)
-	if n > 0 {
-		for k, c := range h.out.Cols {
-			c.Init(h.node.Out[k].T, n)
-			if k < h.left.width {
-				c.Gather(0, h.batch.Cols[k], h.pairL)
-			} else {
-				c.Gather(0, h.build.rows.Cols[k-h.left.width], h.pairR)
-			}
-		}
-		h.out.N = n
+	var out *vector.Batch
+	if len(h.pairL) > 0 {
+		out = h.joined()
 	}
 	if done {
 		h.probed()
 	}
-	if n == 0 {
-		return nil, nil
-	}
-	return h.out, nil
+	return out, nil
 }
 
 // probed leaves the left rows at hand.

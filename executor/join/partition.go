@@ -224,7 +224,7 @@ func (h *Hash) chunk(s *pass) error {
 			h.built()
 			return nil
 		}
-		if err := h.add(s.block.Cols, h.right.kept(s.block), s.block.N, sel); err != nil {
+		if err := h.add(s.block.Cols, h.right.kept(s.block), sel); err != nil {
 			return err
 		}
 		s.at += len(sel)

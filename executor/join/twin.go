@@ -26,7 +26,7 @@ func (h *Hash) Twin(env *op.Env) (op.Twin, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.build = build{table: h.build.table.Reader(), rows: h.build.rows, matched: h.build.matched}
+	t.build = build{table: h.build.table.Reader(), rows: h.build.rows, matched: h.build.matched, listed: h.build.listed}
 	return &hashTwin{t, left}, nil
 }
 
@@ -45,7 +45,7 @@ func (t *hashTwin) Into(b *vector.Batch) *vector.Batch {
 	if b == nil {
 		b = newBatch(t.node.Out)
 	}
-	t.out = b
+	t.out, t.handed = b, true
 	return b
 }
 

@@ -1,0 +1,227 @@
+package hash
+
+import (
+	"math"
+
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// direct finds the rows of keys in an array, without a hash and without a comparison. Each key column is an axis of it: its codes
+// (vector.Dictionary), or a stretch of whole numbers. The array only remembers what the table has said, and is emptied when an axis
+// changes.
+type direct struct {
+	axes []axis
+	rows []int32 // by place: one more than the table's row, 0: not known
+	at   []int32 // the places of the rows at hand
+	left []int32
+	// credit is how many places may be emptied: rows that were asked for earn it.
+	credit int
+	rest   int // batches to be left alone, since the keys have not fitted
+	pause  int // and how many the next time
+}
+
+type axis struct {
+	of    *vector.Dictionary // nil: numbers
+	least int64
+	size  int // places; of numbers, NULL has the last one
+}
+
+const (
+	// freePlaces may always be used, and placesPerRow for each row of the table, up to mostPlaces.
+	freePlaces, placesPerRow, mostPlaces = 1 << 14, 16, 1 << 22
+	// earned is how many places are emptied in the time that a row saves.
+	earned = 16
+	// mostPause is after how many batches at the latest it is tried again.
+	mostPause = 32
+)
+
+// size is the bytes beyond those that every table may have.
+func (d *direct) size() int64 {
+	if d == nil {
+		return 0
+	}
+	return 4 * int64(max(cap(d.rows)-freePlaces, 0))
+}
+
+// place finds where the keys of sel are in the array, for a table of so many rows. It is false if they have no places.
+func (d *direct) place(keys []*vector.Vector, n int, sel []int32, rows int) bool {
+	d.credit = min(d.credit+earned*len(sel), 2*mostPlaces)
+	if d.rest > 0 {
+		d.rest--
+		return false
+	}
+	for _, v := range keys {
+		if of, _ := v.Codes(); of == nil && !whole(v) {
+			return false
+		}
+	}
+	if len(d.at) < n {
+		d.at = make([]int32, max(n, vector.Size))
+	}
+	if d.axes != nil && d.fit(keys, sel) || d.lay(keys, sel, min(freePlaces+placesPerRow*rows, mostPlaces)) && d.fit(keys, sel) {
+		d.pause = 0
+		return true
+	}
+	d.rest, d.pause = d.pause, min(2*d.pause+1, mostPause)
+	return false
+}
+
+// whole tells columns of whole numbers, which are equal only if they lie alike.
+func whole(v *vector.Vector) bool {
+	p := v.Phys()
+	return !v.Const && (p == types.Bool || p == types.Int16 || p == types.Int32 || p == types.Int64)
+}
+
+// fit computes the places, unless a key lies beyond its axis.
+func (d *direct) fit(keys []*vector.Vector, sel []int32) bool {
+	for k, v := range keys {
+		a, before := &d.axes[k], int32(0)
+		if k > 0 {
+			before = int32(a.size)
+		}
+		of, codes := v.Codes()
+		ok := false
+		switch {
+		case a.of != nil:
+			if ok = of == a.of; ok {
+				for _, i := range sel {
+					d.at[i] = d.at[i]*before + codes[i]
+				}
+			}
+		case !whole(v):
+		case v.Phys() == types.Bool:
+			ok = along(a, vector.Of[uint8](v), v.Nulls, sel, d.at, before)
+		case v.Phys() == types.Int16:
+			ok = along(a, vector.Of[int16](v), v.Nulls, sel, d.at, before)
+		case v.Phys() == types.Int32:
+			ok = along(a, vector.Of[int32](v), v.Nulls, sel, d.at, before)
+		default:
+			ok = along(a, vector.Of[int64](v), v.Nulls, sel, d.at, before)
+		}
+		if !ok {
+			return false
+		}
+	}
+	return true
+}
+
+type integer interface{ uint8 | int16 | int32 | int64 }
+
+// along adds the places of numbers on their axis to those on the axes before, times before.
+func along[T integer](a *axis, values []T, nulls vector.Bitmap, sel, at []int32, before int32) bool {
+	least, null := uint64(a.least), uint64(a.size-1)
+	for _, i := range sel {
+		p := uint64(int64(values[i])) - least
+		if len(nulls) > 0 && nulls.Get(int(i)) {
+			p = null
+		} else if p >= null {
+			return false
+		}
+		at[i] = at[i]*before + int32(p)
+	}
+	return true
+}
+
+// lay makes new axes for the keys, and an empty array of no more than some places.
+func (d *direct) lay(keys []*vector.Vector, sel []int32, most int) bool {
+	most = min(most, d.credit)
+	// Best are axes that have the numbers of before too, and room for more.
+	for _, wide := range []bool{true, false} {
+		axes, places := make([]axis, len(keys)), 1
+		for k, v := range keys {
+			var old *axis
+			if wide && d.axes != nil {
+				old = &d.axes[k]
+			}
+			if axes[k] = axisOf(v, sel, old); axes[k].size > most/places {
+				places = 0
+				break
+			}
+			places *= axes[k].size
+		}
+		if places == 0 {
+			continue
+		}
+		if len(axes) == 1 && axes[0].of == nil && axes[0].least < math.MaxInt64-mostPlaces {
+			axes[0].size = min(4*places, most) // numbers tend to grow
+			places = axes[0].size
+		}
+		if d.axes, d.credit = axes, d.credit-places; cap(d.rows) < places {
+			d.rows = make([]int32, places)
+		} else {
+			d.rows = d.rows[:places]
+			clear(d.rows)
+		}
+		return true
+	}
+	return false
+}
+
+// axisOf is an axis for the rows of a column, and for the numbers of an old one if that is not nil. Its size is more than mostPlaces
+// if there is none.
+func axisOf(v *vector.Vector, sel []int32, old *axis) axis {
+	if of, _ := v.Codes(); of != nil {
+		return axis{of: of, size: of.Len}
+	}
+	var least, greatest int64
+	switch v.Phys() {
+	case types.Bool:
+		return axis{size: 3}
+	case types.Int16:
+		least, greatest = ends(vector.Of[int16](v), v.Nulls, sel)
+	case types.Int32:
+		least, greatest = ends(vector.Of[int32](v), v.Nulls, sel)
+	default:
+		least, greatest = ends(vector.Of[int64](v), v.Nulls, sel)
+	}
+	if old != nil && old.of == nil && old.size > 1 {
+		least, greatest = min(least, old.least), max(greatest, old.least+int64(old.size-2))
+	}
+	switch {
+	case least > greatest: // only nulls
+		return axis{size: 1}
+	case uint64(greatest)-uint64(least) > mostPlaces:
+		return axis{size: mostPlaces + 1}
+	}
+	return axis{least: least, size: int(greatest-least) + 2}
+}
+
+func ends[T integer](values []T, nulls vector.Bitmap, sel []int32) (least, greatest int64) {
+	least, greatest = math.MaxInt64, math.MinInt64
+	for _, i := range sel {
+		if len(nulls) == 0 || !nulls.Get(int(i)) {
+			least, greatest = min(least, int64(values[i])), max(greatest, int64(values[i]))
+		}
+	}
+	return least, greatest
+}
+
+// asked marks a place whose row the table is being asked for.
+const asked = -1
+
+// find writes the rows that it knows to out, and lists the first of sel for each place that it does not know.
+func (d *direct) find(sel, out []int32) (left []int32) {
+	rows, at := d.rows, d.at
+	left, out = d.left[:0], out[:len(sel)]
+	for k, i := range sel {
+		row := rows[at[i]]
+		if row == 0 {
+			rows[at[i]], left = asked, append(left, i)
+		}
+		out[k] = row - 1
+	}
+	d.left = left
+	return left
+}
+
+// learn takes the rows that the table has found for those left, and writes all to out.
+func (d *direct) learn(found, sel, out []int32) {
+	rows, at := d.rows, d.at
+	for k, i := range d.left {
+		rows[at[i]] = found[k] + 1
+	}
+	for k, i := range sel {
+		out[k] = rows[at[i]] - 1
+	}
+}

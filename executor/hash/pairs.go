@@ -1,0 +1,123 @@
+package hash
+
+import "sync/atomic"
+
+// Pairs is a set of pairs of a group and a 64-bit value: what count(DISTINCT …) of numbers keeps. The pairs stand in the slots
+// themselves, so that a look is one wait for memory. They are divided by their values into parts, each a table of its own: two sets are
+// joined part by part, within the processor's cache.
+type Pairs struct {
+	parts [1 << pairBits]pairPart
+	seed  uint64
+	n     int
+	slots int
+	homes []uint64
+	sink  int32
+}
+
+const pairBits = 4
+
+type pairPart struct {
+	slots []pair
+	used  int
+}
+
+type pair struct {
+	value uint64
+	group int32 // and one more, 0: the slot is empty
+}
+
+// seeds makes sets differ in where a pair lies. Else the pairs of a large one would all fall together in a small one.
+var seeds atomic.Uint64
+
+// NewPairs makes an empty set.
+func NewPairs() *Pairs { return &Pairs{seed: scramble(seeds.Add(1))} }
+
+func scramble(x uint64) uint64 {
+	x = (x ^ x>>32) * 0xd6e8feb86659fd93
+	x = (x ^ x>>32) * 0xd6e8feb86659fd93
+	return x ^ x>>32
+}
+
+func (p *Pairs) part(value uint64) *pairPart {
+	return &p.parts[value*0x9e3779b97f4a7c15>>(64-pairBits)]
+}
+
+func (p *Pairs) home(x pair) uint64 {
+	return scramble(x.value + uint64(x.group)*0x9e3779b97f4a7c15 ^ p.seed)
+}
+
+// Len is the number of pairs.
+func (p *Pairs) Len() int { return p.n }
+
+// Size is the bytes held.
+func (p *Pairs) Size() int64 { return 16 * int64(p.slots) }
+
+// Add adds the pairs that are not there yet.
+func (p *Pairs) Add(groups []int32, values []uint64) {
+	// The first loop asks for the memory of all slots, so that the waits overlap.
+	p.homes = p.homes[:0]
+	for k, value := range values {
+		h := p.home(pair{value, groups[k] + 1})
+		if slots := p.part(value).slots; len(slots) > 0 {
+			p.sink += slots[h&uint64(len(slots)-1)].group
+		}
+		p.homes = append(p.homes, h)
+	}
+	for k, value := range values {
+		part := p.part(value)
+		if 2*part.used >= len(part.slots) {
+			p.grow(part)
+		}
+		if part.put(pair{value, groups[k] + 1}, p.homes[k]) {
+			part.used++
+			p.n++
+		}
+	}
+}
+
+// put tells whether the pair is new.
+func (p *pairPart) put(x pair, home uint64) bool {
+	for mask := uint64(len(p.slots) - 1); ; home++ {
+		switch slot := &p.slots[home&mask]; {
+		case slot.value == x.value && slot.group == x.group:
+			return false
+		case slot.group == 0:
+			*slot = x
+			return true
+		}
+	}
+}
+
+func (p *Pairs) grow(part *pairPart) {
+	old := part.slots
+	part.slots = make([]pair, max(2*len(old), 4))
+	p.slots += len(part.slots) - len(old)
+	for _, x := range old {
+		if x.group != 0 {
+			part.put(x, p.home(x))
+		}
+	}
+}
+
+// Each gives all pairs, in no certain order, up to so many at once.
+func (p *Pairs) Each(most int, fn func(groups []int32, values []uint64) error) error {
+	var groups []int32
+	var values []uint64
+	for i := range p.parts {
+		for _, x := range p.parts[i].slots {
+			if x.group == 0 {
+				continue
+			}
+			if groups, values = append(groups, x.group-1), append(values, x.value); len(groups) == most {
+				if err := fn(groups, values); err != nil {
+					return err
+				}
+				groups, values = groups[:0], values[:0]
+			}
+		}
+	}
+	if len(groups) == 0 {
+		return nil
+	}
+	return fn(groups, values)
+}
