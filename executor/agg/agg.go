@@ -16,6 +16,8 @@
 package agg
 
 import (
+	"slices"
+
 	"datapunk/executor/hash"
 	"datapunk/executor/op"
 	"datapunk/executor/sort"
@@ -66,6 +68,8 @@ type call struct {
 	orders []*eval.Eval
 	run    function.Call
 	vals   []*vector.Vector
+	// What the filter has left of the rows at hand.
+	rows, groups []int32
 }
 
 // New opens an aggregation.
@@ -210,14 +214,22 @@ func (c *call) empty(g function.Aggregator) error {
 	if !ok {
 		return nil
 	}
-	direct := make([]*vector.Vector, len(c.direct))
-	for i, d := range c.direct {
-		var err error
-		if direct[i], err = d.Value(); err != nil {
-			return err
-		}
+	direct, err := c.constants()
+	if err != nil {
+		return err
 	}
 	return e.Empty(0, direct)
+}
+
+// constants computes direct arguments that need no row.
+func (c *call) constants() (direct []*vector.Vector, err error) {
+	direct = make([]*vector.Vector, len(c.direct))
+	for i, d := range c.direct {
+		if direct[i], err = d.Value(); err != nil {
+			return nil, err
+		}
+	}
+	return direct, nil
 }
 
 // finish feeds the aggregates of a set that wait for the end of a round; sets are those
@@ -378,19 +390,10 @@ func plain(err error) error {
 // add feeds rows to one call.
 func (c *call) add(b *vector.Batch, sel, groups []int32, g function.Aggregator, held keeper) error {
 	if c.filter != nil {
-		kept, err := eval.Filter([]*eval.Eval{c.filter}, b, sel, make([]int32, 0, len(sel)))
-		if err != nil {
+		var err error
+		if sel, groups, err = c.filtered(b, sel, groups); err != nil {
 			return plain(err)
 		}
-		mine := make([]int32, 0, len(kept))
-		k := 0
-		for _, r := range kept {
-			for sel[k] != r {
-				k++
-			}
-			mine = append(mine, groups[k])
-		}
-		sel, groups = kept, mine
 	}
 	if len(sel) == 0 {
 		return nil
@@ -406,6 +409,24 @@ func (c *call) add(b *vector.Batch, sel, groups []int32, g function.Aggregator, 
 		return held.add(c, b, groups, sel)
 	}
 	return g.Add(groups, c.vals, sel)
+}
+
+// filtered gives the rows that meet the call's FILTER, and their groups.
+func (c *call) filtered(b *vector.Batch, sel, groups []int32) (rows, of []int32, err error) {
+	v, err := c.filter.Run(b, sel)
+	if err != nil {
+		return nil, nil, err
+	}
+	c.rows, c.groups = slices.Grow(c.rows[:0], len(sel)), slices.Grow(c.groups[:0], len(sel))
+	rows, of = c.rows[:len(sel)], c.groups[:len(sel)]
+	ones, mask, n := vector.Of[uint8](v), v.Mask(), 0
+	for k, i := range sel {
+		rows[n], of[n] = i, groups[k]
+		if j := int(i) & mask; len(v.Nulls) == 0 || !v.Nulls.Get(j) {
+			n += int(ones[j])
+		}
+	}
+	return rows[:n], of[:n], nil
 }
 
 // Next gives groups.

@@ -1,6 +1,8 @@
 package agg
 
 import (
+	"slices"
+
 	"datapunk/executor/sort"
 	"datapunk/executor/spill"
 	"datapunk/sql/function"
@@ -18,6 +20,7 @@ type collector struct {
 	keys   []sort.Key // of DISTINCT: rows equal in all are one
 	places []int
 	last   []*vector.Vector
+	group  vector.Vector
 	// rows counts those without a null by group, where the aggregate expects to be told.
 	expecter function.Expecter
 	rows     []int64
@@ -66,20 +69,45 @@ func (k *collector) add(c *call, b *vector.Batch, groups, sel []int32) error {
 	if err != nil {
 		return err
 	}
+	return k.take(c, b, kept{groups: groups, sel: sel, args: c.vals, n: b.N}, orders)
+}
+
+// put takes rows from another kind of keeper. The call is ordered by its arguments, if at all, and its direct ones need no columns.
+func (k *collector) put(c *call, r kept) error {
+	return k.take(c, &vector.Batch{N: r.n}, r, r.args[:len(c.orders)])
+}
+
+func (k *collector) take(c *call, b *vector.Batch, r kept, orders []*vector.Vector) error {
 	if len(c.direct) > 0 {
-		if err := k.keep(c, b, groups, sel); err != nil {
+		if err := k.keep(c, b, r.groups, r.sel); err != nil {
 			return err
 		}
 	}
 	if k.expecter != nil {
-		k.count(groups, c.vals, sel)
+		k.count(r.groups, r.args, r.sel)
 	}
-	group := vector.New(types.Int4, b.N)
-	of := vector.Of[int32](group)
-	for i, r := range sel {
-		of[r] = groups[i]
+	return k.sorter.Add(slices.Concat([]*vector.Vector{r.column(&k.group)}, r.args, orders), r.sel)
+}
+
+// drain gives all rows in place of feeding the aggregate.
+func (k *collector) drain(fn func(kept) error) error {
+	if err := k.sorter.Finish(); err != nil {
+		return err
 	}
-	return k.sorter.Add(append(append([]*vector.Vector{group}, c.vals...), orders...), sel)
+	for {
+		b, err := k.sorter.Next(vector.Size)
+		if b == nil || err != nil {
+			return err
+		}
+		rows := &vector.Batch{}
+		for _, v := range b.Cols[:1+k.args] {
+			rows.Cols = append(rows.Cols, vector.New(v.Type, b.Rows()))
+		}
+		rows.AppendRows(b.Cols, b.Selection(nil))
+		if err := fn(kept{groups: vector.Of[int32](rows.Cols[0])[:rows.N], sel: rows.Selection(nil), args: rows.Cols[1:], n: rows.N}); err != nil {
+			return err
+		}
+	}
 }
 
 // keep computes the direct arguments of new groups.
@@ -127,7 +155,7 @@ func (k *collector) finish(c *call, g function.Aggregator, fed func() error) err
 	for group, n := range k.rows {
 		k.expecter.Expect(int32(group), n)
 	}
-	var groups, kept []int32
+	var groups, firsts []int32
 	// Direct arguments come before the others.
 	var args []*vector.Vector
 	for _, v := range k.direct.Cols {
@@ -145,8 +173,8 @@ func (k *collector) finish(c *call, g function.Aggregator, fed func() error) err
 		}
 		sel := b.Selection(nil)
 		if c.node.Distinct {
-			kept = k.distinct(b, sel, kept[:0])
-			sel = kept
+			firsts = k.distinct(b, sel, firsts[:0])
+			sel = firsts
 		}
 		groups = groups[:0]
 		of := vector.Of[int32](b.Cols[0])

@@ -8,38 +8,29 @@ import (
 	"datapunk/types/vector"
 )
 
-// keeper keeps the rows of a call until the input is at its end.
-type keeper interface {
-	add(c *call, b *vector.Batch, groups, sel []int32) error
-	// finish feeds the aggregate; fed is called after each batch.
-	finish(c *call, g function.Aggregator, fed func() error) error
-	close()
-}
-
-// keeperOf makes what a call needs, or nil.
-func keeperOf(space *spill.Space, c *call, g function.Aggregator, grouped bool) keeper {
-	if !c.node.Distinct && len(c.order) == 0 {
-		return nil
-	}
-	if o, ok := g.(function.Orderless); ok && o.Orderless() && len(c.order) == 0 && len(c.direct) == 0 {
-		return newDifferent(space, c, g, grouped)
-	}
-	return newCollector(space, c, g, grouped)
-}
-
-// different keeps the different arguments of a DISTINCT call by hash, for an aggregate that does not care about their order.
-// When the memory is full, they are sorted after all.
+// different keeps the different arguments of a DISTINCT call by hash, for an aggregate that does not care about their order, and
+// passes over nulls. When the memory is full, they are sorted after all.
 type different struct {
 	space   *spill.Space
 	memory  *spill.Memory
-	table   *hash.Table // of groups and arguments
-	grouped bool        // else it has no groups
-	sorted  *collector  // takes the rows once there is no memory
-	found   []int32
+	grouped bool // else it has no groups
+	// One of these has the rows.
+	pairs  *hash.Pairs // of groups and one argument that is a whole number
+	table  *hash.Table // of groups and arguments
+	sorted *collector  // once there is no memory
+
+	value  *vector.Vector // of pairs
+	group  vector.Vector
+	groups []int32
+	words  []uint64
 }
 
-func newDifferent(space *spill.Space, c *call, g function.Aggregator, grouped bool) *different {
+func newDifferent(space *spill.Space, c *call, grouped bool) *different {
 	d := &different{space: space, memory: space.Hashing(), grouped: grouped}
+	if args := c.node.Args; len(args) == 1 && whole(args[0].Type()) {
+		d.pairs, d.value = hash.NewPairs(), vector.New(args[0].Type(), 1)
+		return d
+	}
 	var keys []*types.Type
 	var collations []types.OID
 	if grouped {
@@ -53,50 +44,62 @@ func newDifferent(space *spill.Space, c *call, g function.Aggregator, grouped bo
 }
 
 func (d *different) add(c *call, b *vector.Batch, groups, sel []int32) error {
-	if d.sorted != nil {
-		return d.sorted.add(c, b, groups, sel)
-	}
-	keys := c.vals
-	if d.grouped {
-		group := vector.New(types.Int4, b.N)
-		of := vector.Of[int32](group)
-		for i, r := range sel {
-			of[r] = groups[i]
-		}
-		keys = append([]*vector.Vector{group}, keys...)
-	}
-	d.found = d.table.Groups(keys, b.N, sel, d.found)
-	size := d.table.Size()
-	if d.memory.Full(d.table.Len(), size) {
-		return d.sort(c)
-	}
-	return d.memory.Hold(size)
+	return d.put(c, kept{groups: groups, sel: sel, args: c.vals, n: b.N})
 }
 
-// sort gives what there is to a collector.
-func (d *different) sort(c *call) error {
-	d.sorted = newCollector(d.space, c, nil, d.grouped)
-	err := d.each(func(groups *vector.Vector, args []*vector.Vector, sel []int32) error {
-		return d.sorted.sorter.Add(append([]*vector.Vector{groups}, args...), sel)
-	})
-	d.table = nil
-	d.memory.Close()
+func (d *different) put(c *call, r kept) error {
+	var rows int
+	var size int64
+	switch {
+	case d.sorted != nil:
+		return d.sorted.put(c, r)
+	case d.pairs != nil:
+		d.words, d.groups = appendWords(d.words[:0], d.groups[:0], r)
+		d.pairs.Add(d.groups, d.words)
+		rows, size = d.pairs.Len(), d.pairs.Size()
+	default:
+		keys := r.args
+		if d.grouped {
+			keys = append([]*vector.Vector{r.column(&d.group)}, keys...)
+		}
+		d.groups = d.table.Groups(keys, r.n, r.sel, d.groups)
+		rows, size = d.table.Len(), d.table.Size()
+	}
+	if !d.memory.Full(rows, size) {
+		return d.memory.Hold(size)
+	}
+	sorted := newCollector(d.space, c, nil, d.grouped)
+	err := d.drain(func(r kept) error { return sorted.put(c, r) })
+	d.sorted = sorted
 	return err
 }
 
-// each gives the rows batch by batch.
-func (d *different) each(fn func(groups *vector.Vector, args []*vector.Vector, sel []int32) error) error {
-	rows := d.table.Keys
-	groups, args := vector.New(types.Int4, 1), rows.Cols
-	if groups.Const = !d.grouped; d.grouped {
-		groups, args = args[0], args[1:]
+func (d *different) drain(fn func(kept) error) error {
+	defer d.close()
+	switch {
+	case d.sorted != nil:
+		return d.sorted.drain(fn)
+	case d.pairs != nil:
+		return d.pairs.Each(vector.Size, func(groups []int32, words []uint64) error { return fn(keptWords(d.value, groups, words)) })
 	}
+	rows := d.table.Keys
 	for at := 0; at < rows.N; at += vector.Size {
-		sel := make([]int32, min(vector.Size, rows.N-at))
-		for i := range sel {
-			sel[i] = int32(at + i)
+		n := min(vector.Size, rows.N-at)
+		r := kept{groups: make([]int32, n), sel: vector.Sequence(nil, n), n: n}
+		from, args := make([]int32, n), rows.Cols
+		for i := range from {
+			from[i] = int32(at + i)
 		}
-		if err := fn(groups, args, sel); err != nil {
+		if d.grouped {
+			copy(r.groups, vector.Of[int32](args[0])[at:])
+			args = args[1:]
+		}
+		for _, v := range args {
+			part := vector.New(v.Type, n)
+			part.Take(v, from, true)
+			r.args = append(r.args, part)
+		}
+		if err := fn(r); err != nil {
 			return err
 		}
 	}
@@ -107,14 +110,8 @@ func (d *different) finish(c *call, g function.Aggregator, fed func() error) err
 	if d.sorted != nil {
 		return d.sorted.finish(c, g, fed)
 	}
-	defer d.close()
-	into := make([]int32, vector.Size)
-	return d.each(func(groups *vector.Vector, args []*vector.Vector, sel []int32) error {
-		of, mask := vector.Of[int32](groups), groups.Mask()
-		for i, r := range sel {
-			into[i] = of[int(r)&mask]
-		}
-		if err := g.Add(into[:len(sel)], args, sel); err != nil {
+	return d.drain(func(r kept) error {
+		if err := g.Add(r.groups, r.args, r.sel); err != nil {
 			return plain(err)
 		}
 		return fed()
@@ -122,6 +119,7 @@ func (d *different) finish(c *call, g function.Aggregator, fed func() error) err
 }
 
 func (d *different) close() {
+	d.pairs, d.table = nil, nil
 	if d.memory.Close(); d.sorted != nil {
 		d.sorted.close()
 	}

@@ -17,11 +17,14 @@ type set struct {
 	groups int
 	held   []keeper // of calls that need their rows sorted or distinct
 	// over takes the rows of groups for which there is no memory, once full.
-	over  *hash.Overflow
-	full  bool
-	added int // batches
-	state int64
-	into  []int32 // groups of the rows at hand
+	over   *hash.Overflow
+	full   bool
+	added  int // batches
+	state  int64
+	into   []int32 // groups of the rows at hand
+	firsts []int32 // of them, those that begin a group
+	// joined is, for each group of a share, which one it has become among those of all.
+	joined []int32
 }
 
 // newSet makes the set of a list of grouping expressions.
@@ -114,11 +117,13 @@ func (s *set) assign(mine, row []*vector.Vector, n int, sel []int32) (rows, grou
 
 // keep takes the dependent columns of groups that are new since there were before.
 func (s *set) keep(extra []*vector.Vector, rows, groups []int32, before int) {
+	s.firsts = s.firsts[:0]
 	for k, g := range groups {
-		if int(g) >= before && int(g) == s.extra.N {
-			s.extra.AppendRows(extra, rows[k:k+1])
+		if int(g) >= before && int(g) == s.extra.N+len(s.firsts) {
+			s.firsts = append(s.firsts, rows[k])
 		}
 	}
+	s.extra.AppendRows(extra, s.firsts)
 }
 
 // close forgets the rows of the collectors.

@@ -3,7 +3,6 @@ package agg
 import (
 	"datapunk/executor/op"
 	"datapunk/kv"
-	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
 
@@ -60,8 +59,9 @@ func (a *Aggregate) divide() (done bool, err error) {
 
 // orderless tells whether no call cares in which order its rows come.
 func (a *Aggregate) orderless() bool {
-	for _, g := range a.sets[0].aggs {
-		if o, ok := g.(function.Orderless); !ok || !o.Orderless() {
+	for i, g := range a.sets[0].aggs {
+		held := a.sets[0].held[i]
+		if _, joins := held.(joinable); !joins && (held != nil || !orderless(g)) {
 			return false
 		}
 	}
@@ -107,6 +107,11 @@ func (a *Aggregate) join(shares []*share, parts int) error {
 	}
 	for k, set := range a.sets {
 		for _, s := range shares {
+			if err := a.adopt(set, s.sets[k]); err != nil {
+				return err
+			}
+		}
+		for _, s := range shares {
 			if s.sets[k].over.Empty() {
 				continue
 			}
@@ -136,8 +141,11 @@ func (a *Aggregate) merge(into, of *set, from, to int32) error {
 				into.keep(of.extra.Cols, rows, groups, before)
 			}
 		}
+		of.joined = append(of.joined, groups...)
 		for i, g := range into.aggs {
-			g.Grow(into.groups)
+			if g.Grow(into.groups); into.held[i] != nil {
+				continue
+			}
 			for k, row := range rows {
 				if err := g.Merge(of.aggs[i], int(row), int(groups[k])); err != nil {
 					return plain(err)
@@ -151,6 +159,36 @@ func (a *Aggregate) merge(into, of *set, from, to int32) error {
 		}
 	}
 	return a.env.Interrupt()
+}
+
+// adopt takes the rows that the keepers of another set have, whose groups were merged.
+func (a *Aggregate) adopt(into, of *set) error {
+	for i, c := range a.calls {
+		to, ok := into.held[i].(joinable)
+		if !ok {
+			continue
+		}
+		if numbers, ok := to.(*ranked); ok {
+			if done, err := numbers.adopt(of.held[i].(*ranked), of.joined); err != nil {
+				return err
+			} else if done {
+				continue
+			}
+		}
+		err := of.held[i].(joinable).drain(func(r kept) error {
+			for k, g := range r.groups {
+				r.groups[k] = of.joined[g]
+			}
+			if err := to.put(c, r); err != nil {
+				return err
+			}
+			return a.env.Interrupt()
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // replay groups the rows that another set has on disk.

@@ -264,6 +264,15 @@ type Expecter interface {
 	Empty(group int32, direct []*vector.Vector) error
 }
 
+// Picker is an Expecter of one argument that needs only the values at some ranks. It may be given these in place of all rows.
+type Picker interface {
+	Expecter
+	// Ranks are those that a group needs, rising, from 0 on. It comes after Expect.
+	Ranks(group int32, direct []*vector.Vector) ([]int64, error)
+	// Pick gives their values, in the first rows of a vector.
+	Pick(group int32, values *vector.Vector)
+}
+
 // NewWindower makes the state of one window function call.
 type NewWindower func(c *Call) (Windower, error)
 

@@ -36,12 +36,12 @@ func agg(make func(*function.Call) function.Aggregator) function.Impl {
 	return function.Impl{Agg: func(c *function.Call) (function.Aggregator, error) { return make(c), nil }}
 }
 
-// grow extends a slice to n elements.
 // orderless is part of aggregators whose result does not depend on the order of rows.
 type orderless struct{}
 
 func (orderless) Orderless() bool { return true }
 
+// grow extends a slice to n elements.
 func grow[T any](s []T, n int) []T {
 	if n <= len(s) {
 		return s
@@ -52,7 +52,7 @@ func grow[T any](s []T, n int) []T {
 		clear(s[old:])
 		return s
 	}
-	return append(s, make([]T, n-len(s))...)
+	return append(make([]T, 0, max(n, 2*len(s))), s...)[:n]
 }
 
 // elemType is the element type of an array result.

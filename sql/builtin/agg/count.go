@@ -16,6 +16,10 @@ func (a *count) Grow(n int) { a.n = grow(a.n, n) }
 
 func (a *count) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	if a.star || len(args) == 0 || len(args[0].Nulls) == 0 {
+		if len(a.n) == 1 {
+			a.n[0] += int64(len(groups))
+			return nil
+		}
 		for _, g := range groups {
 			a.n[g]++
 		}

@@ -62,6 +62,14 @@ func (a *extremeOf[T]) Grow(n int) { a.best, a.some = grow(a.best, n), grow(a.so
 
 func (a *extremeOf[T]) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	values, nulls, mask := vector.Of[T](args[0]), args[0].Nulls, args[0].Mask()
+	if len(a.best) == 1 && !a.zeros && len(nulls) == 0 && len(sel) > 0 { // whole numbers of one group
+		least, greatest := values[int(sel[0])&mask], values[int(sel[0])&mask]
+		for _, i := range sel {
+			least, greatest = min(least, values[int(i)&mask]), max(greatest, values[int(i)&mask])
+		}
+		values, mask, sel = []T{least, greatest}, -1, []int32{0, 1}
+		groups = []int32{0, 0}
+	}
 	for k, i := range sel {
 		j, g := int(i)&mask, groups[k]
 		x := values[j]

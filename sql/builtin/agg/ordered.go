@@ -162,6 +162,20 @@ func (a *percentiles) Empty(group int32, direct []*vector.Vector) error {
 	return a.learn(int(group), direct[0], 0)
 }
 
+// Ranks is function.Picker's.
+func (a *percentiles) Ranks(group int32, direct []*vector.Vector) ([]int64, error) {
+	err := a.learn(int(group), direct[0], 0)
+	return a.state[group].ranks, err
+}
+
+// Pick is function.Picker's.
+func (a *percentiles) Pick(group int32, values *vector.Vector) {
+	s := &a.state[group]
+	for i := range s.ranks {
+		a.keep(s, values, i)
+	}
+}
+
 func (a *percentiles) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	for k, i := range sel {
 		g := int(groups[k])

@@ -38,6 +38,11 @@ func (a *sumInt[T]) Grow(n int) { a.sum, a.n = grow(a.sum, n), grow(a.n, n) }
 
 func (a *sumInt[T]) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	v, mask, nulls := vector.Of[T](args[0]), args[0].Mask(), args[0].Nulls
+	if len(nulls) == 0 && len(a.sum) == 1 {
+		sum, _ := total(v, mask, sel)
+		a.sum[0], a.n[0] = a.sum[0]+sum, a.n[0]+int64(len(sel))
+		return nil
+	}
 	if len(nulls) == 0 {
 		for k, i := range sel {
 			g := groups[k]
@@ -53,6 +58,15 @@ func (a *sumInt[T]) Add(groups []int32, args []*vector.Vector, sel []int32) erro
 		}
 	}
 	return nil
+}
+
+// total sums rows that are all of one group. The highest of their magnitudes is among the bits.
+func total[T int16 | int32 | int64](values []T, mask int, sel []int32) (sum, bits int64) {
+	for _, i := range sel {
+		x := int64(values[int(i)&mask])
+		sum, bits = sum+x, bits|(x^x>>63)
+	}
+	return sum, bits
 }
 
 func (a *sumInt[T]) Remove(group int32, args []*vector.Vector, row int32) error {
@@ -176,6 +190,10 @@ func addBatch[T int16 | int32 | int64](a *sumNumeric, groups []int32, values []T
 	a.batch = grow(a.batch, len(a.state))
 	clear(a.batch)
 	batch, bits := a.batch, int64(0)
+	if len(batch) == 1 {
+		batch[0].sum, bits = total(values, mask, sel)
+		batch[0].n, sel = int64(len(sel)), nil
+	}
 	for k, i := range sel {
 		x, p := int64(values[int(i)&mask]), &batch[groups[k]]
 		p.sum += x

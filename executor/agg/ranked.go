@@ -1,0 +1,260 @@
+package agg
+
+import (
+	"math/bits"
+	"slices"
+
+	"datapunk/executor/spill"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/types/vector"
+)
+
+// ranked keeps the numbers of a percentile. The aggregate wants those at a few ranks, which are found without putting the others
+// in order. When the memory is full, they are sorted after all.
+type ranked struct {
+	space   *spill.Space
+	memory  *spill.Memory
+	picker  function.Picker
+	grouped bool
+	parts   []numbers
+	rows    int
+	sorted  *collector // takes the rows once there is no memory
+	value   *vector.Vector
+}
+
+// numbers is some rows: none is null.
+type numbers struct {
+	words  []uint64
+	groups []int32
+}
+
+const (
+	// partRows is how many rows lie together at the most.
+	partRows = 16 * vector.Size
+	// rankedBytes is what a row takes, with its copy in the end.
+	rankedBytes = 8 + 4 + 8
+)
+
+// picks tells a call whose rows a ranked can keep: the fractions are the same for all groups.
+func picks(c *call, g function.Aggregator) bool {
+	if _, ok := g.(function.Picker); !ok || len(c.node.Args) != 1 || !wordy(c.node.Args[0].Type()) {
+		return false
+	}
+	columns := map[expr.ColumnID]bool{}
+	for _, e := range c.node.Direct {
+		if expr.Columns(e, columns); len(columns) > 0 || expr.HasSubquery(e) || expr.Calls(e, func(f *function.Func) bool { return f.Volatility == function.Volatile }) {
+			return false
+		}
+	}
+	return true
+}
+
+func newRanked(space *spill.Space, c *call, g function.Aggregator, grouped bool) *ranked {
+	return &ranked{space: space, memory: space.Sorting(), picker: g.(function.Picker), grouped: grouped, value: vector.New(c.node.Args[0].Type(), 1)}
+}
+
+func (k *ranked) add(c *call, b *vector.Batch, groups, sel []int32) error {
+	return k.put(c, kept{groups: groups, sel: sel, args: c.vals, n: b.N})
+}
+
+func (k *ranked) put(c *call, r kept) error {
+	if k.sorted != nil {
+		return k.sorted.put(c, r)
+	}
+	if n := len(k.parts); n == 0 {
+		k.parts = append(k.parts, numbers{})
+	} else if len(k.parts[n-1].words)+len(r.sel) > partRows {
+		k.parts = append(k.parts, numbers{make([]uint64, 0, partRows), make([]int32, 0, partRows)})
+	}
+	last := &k.parts[len(k.parts)-1]
+	k.rows -= len(last.words)
+	last.words, last.groups = appendWords(last.words, last.groups, r)
+	k.rows += len(last.words)
+	if size := rankedBytes * int64(k.rows); !k.memory.Full(k.rows, size) {
+		return k.memory.Hold(size)
+	}
+	sorted := newCollector(k.space, c, k.picker, k.grouped)
+	err := k.drain(func(r kept) error { return sorted.put(c, r) })
+	k.sorted = sorted
+	return err
+}
+
+func (k *ranked) drain(fn func(kept) error) error {
+	defer k.close()
+	if k.sorted != nil {
+		return k.sorted.drain(fn)
+	}
+	for _, p := range k.parts {
+		for at := 0; at < len(p.words); at += vector.Size {
+			to := min(at+vector.Size, len(p.words))
+			if err := fn(keptWords(k.value, p.groups[at:to], p.words[at:to])); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// adopt takes the rows of another one as they lie, if there is memory for them. into says which group each of its groups is here.
+func (k *ranked) adopt(other *ranked, into []int32) (bool, error) {
+	size := rankedBytes * int64(k.rows+other.rows)
+	if k.sorted != nil || other.sorted != nil || k.memory.Full(k.rows+other.rows, size) {
+		return false, nil
+	}
+	for _, p := range other.parts {
+		if k.grouped {
+			for i, g := range p.groups {
+				p.groups[i] = into[g]
+			}
+		}
+	}
+	k.parts, k.rows = append(k.parts, other.parts...), k.rows+other.rows
+	other.close()
+	return true, k.memory.Hold(size)
+}
+
+func (k *ranked) finish(c *call, g function.Aggregator, fed func() error) error {
+	if k.sorted != nil {
+		return k.sorted.finish(c, g, fed)
+	}
+	defer k.close()
+	direct, err := c.constants()
+	if err != nil {
+		return err
+	}
+	var found []uint64
+	for group, lists := range k.byGroup() {
+		rows := 0
+		for _, list := range lists {
+			rows += len(list)
+		}
+		k.picker.Expect(int32(group), int64(rows))
+		ranks, err := k.picker.Ranks(int32(group), direct)
+		if err != nil {
+			return err
+		}
+		if c.node.Order[0].Desc {
+			ranks = slices.Clone(ranks)
+			for i, r := range ranks {
+				ranks[i] = int64(rows) - 1 - r
+			}
+			slices.Reverse(ranks)
+		}
+		if found = appendRanks(found[:0], lists, ranks, 0); c.node.Order[0].Desc {
+			slices.Reverse(found)
+		}
+		fromWords(k.value, found)
+		if k.picker.Pick(int32(group), k.value); rows > vector.Size || group%vector.Size == 0 {
+			if err := fed(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// byGroup gives the words of each group, in one list or several.
+func (k *ranked) byGroup() [][][]uint64 {
+	if !k.grouped {
+		var lists [][]uint64
+		for _, p := range k.parts {
+			lists = append(lists, p.words)
+		}
+		return [][][]uint64{lists}
+	}
+	var at []int
+	for _, p := range k.parts {
+		for _, g := range p.groups {
+			for int(g) >= len(at) {
+				at = append(at, 0)
+			}
+			at[g]++
+		}
+	}
+	all, lists, out := make([]uint64, k.rows), make([][]uint64, len(at)), make([][][]uint64, len(at))
+	start := 0
+	for g, n := range at {
+		lists[g], out[g] = all[start:start+n], lists[g:g+1]
+		at[g], start = start, start+n
+	}
+	for _, p := range k.parts {
+		for i, g := range p.groups {
+			all[at[g]] = p.words[i]
+			at[g]++
+		}
+	}
+	k.parts = nil
+	return out
+}
+
+func (k *ranked) close() {
+	k.parts, k.rows = nil, 0
+	if k.memory.Close(); k.sorted != nil {
+		k.sorted.close()
+	}
+}
+
+const (
+	// fewWords are sorted. More are counted in buckets, by bucketBits of their bits.
+	fewWords   = 512
+	bucketBits = 11
+)
+
+// appendRanks appends the words that would stand at some ranks, which rise, if those of all lists were in order from rank first on.
+// It counts the words in buckets, and looks further only into those that have a rank.
+func appendRanks(out []uint64, lists [][]uint64, ranks []int64, first int64) []uint64 {
+	if len(ranks) == 0 {
+		return out
+	}
+	least, greatest, n := ^uint64(0), uint64(0), 0
+	for _, list := range lists {
+		n += len(list)
+		for _, w := range list {
+			least, greatest = min(least, w), max(greatest, w)
+		}
+	}
+	if least == greatest {
+		return append(out, slices.Repeat([]uint64{least}, len(ranks))...)
+	}
+	if n <= fewWords {
+		all := slices.Concat(lists...)
+		slices.Sort(all)
+		for _, r := range ranks {
+			out = append(out, all[r-first])
+		}
+		return out
+	}
+	shift := uint(max(bits.Len64(greatest-least)-bucketBits, 0)) & 63
+	var counts [1 << bucketBits]int64
+	for _, list := range lists {
+		for _, w := range list {
+			counts[(w-least)>>shift%(1<<bucketBits)]++
+		}
+	}
+	type bucket struct {
+		words []uint64
+		ranks []int64
+		first int64
+	}
+	var wanted []*bucket
+	var of [1 << bucketBits]*bucket
+	for b, count := range counts {
+		if here, _ := slices.BinarySearch(ranks, first+count); here > 0 {
+			of[b] = &bucket{make([]uint64, 0, count), ranks[:here], first}
+			wanted, ranks = append(wanted, of[b]), ranks[here:]
+		}
+		first += count
+	}
+	for _, list := range lists {
+		for _, w := range list {
+			if b := of[(w-least)>>shift%(1<<bucketBits)]; b != nil {
+				b.words = append(b.words, w)
+			}
+		}
+	}
+	for _, b := range wanted {
+		out = appendRanks(out, [][]uint64{b.words}, b.ranks, b.first)
+	}
+	return out
+}

@@ -1,0 +1,52 @@
+package agg
+
+import (
+	"cmp"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// TestRanks finds random ranks among words that lie evenly, in heaps, or all in one place, as sorting does.
+func TestRanks(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 5))
+	for round := range 100 {
+		lists, width := make([][]uint64, 1+r.IntN(3)), r.IntN(65)
+		for range 1 + r.IntN(5000) {
+			k, w := r.IntN(len(lists)), r.Uint64()>>width
+			if round%2 == 0 {
+				w >>= r.IntN(64)
+			}
+			lists[k] = append(lists[k], w)
+		}
+		all := slices.Sorted(slices.Values(slices.Concat(lists...)))
+		var ranks []int64
+		var want []uint64
+		for i, w := range all {
+			if i == 0 || i == len(all)-1 || r.IntN(500) == 0 {
+				ranks, want = append(ranks, int64(i)), append(want, w)
+			}
+		}
+		if got := appendRanks(nil, lists, ranks, 0); !slices.Equal(got, want) {
+			t.Fatalf("round %d: %v, not %v", round, got, want)
+		}
+	}
+}
+
+// TestWords: floats are in the order of their words, NaN last, and come back as they were.
+func TestWords(t *testing.T) {
+	floats := []float64{math.Inf(-1), -3, -1e-300, math.Copysign(0, -1), 0, 2.5, math.Inf(1), math.Copysign(math.NaN(), -1)}
+	v := vector.New(types.Float8, len(floats))
+	copy(vector.Of[float64](v), floats)
+	sel := vector.Sequence(nil, len(floats))
+	words, _ := appendWords(nil, nil, kept{groups: sel, sel: sel, args: []*vector.Vector{v}})
+	back := vector.New(types.Float8, 1)
+	fromWords(back, words)
+	if !slices.IsSorted(words) || slices.CompareFunc(vector.Of[float64](back)[:len(floats)], floats, cmp.Compare) != 0 {
+		t.Error(words, vector.Of[float64](back))
+	}
+}
