@@ -45,6 +45,9 @@ type Ability struct {
 	Holds bool
 	// Several: a row has any number of entries, or none.
 	Several bool
+	// Columnar: there are no entries. The index is made of its table's segments (index/column), by the scans that read them, and has
+	// plain columns for keys.
+	Columnar bool
 }
 
 // Finder is a Kind whose indexes are searched by operators of their classes. They may find more than is wanted: the

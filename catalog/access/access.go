@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/index"
+	"datapunk/index/bitmap"
 	"datapunk/index/btree"
 	"datapunk/index/extent"
 	"datapunk/index/hash"
@@ -34,6 +35,7 @@ var Methods = map[string]*Method{
 	"gist":   {Kind: extent.Kind{}, Options: 'g', Include: true, Several: true, Excludes: true},
 	"spgist": {Kind: extent.Kind{}, Options: 's', Include: true, Excludes: true},
 	"gin":    {Kind: inverted.Kind{}, Options: 'n', Several: true},
+	"bitmap": {Kind: bitmap.Kind{}, Options: 'm', Several: true},
 	"brin":   {Kind: extent.Kind{}, Options: 'b', Several: true},
 }
 

@@ -19,6 +19,8 @@ const (
 	gin    types.OID = 2742
 	brin   types.OID = 3580
 	spgist types.OID = 4000
+	// bitmap is Datapunk's own. Its indexes have the operator classes of btree, and pg_am lists it where there is one.
+	bitmap types.OID = 9901
 )
 
 func method(name string) types.OID {
@@ -64,7 +66,9 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 			replica = 'n'
 		}
 	case desc.Index:
-		am, rows = method(c.Index.Method), 0
+		if am, rows = method(c.Index.Method), 0; c.Index.Method == "bitmap" {
+			am = bitmap
+		}
 	case desc.SequenceKind:
 		pages, rows = 1, 1
 	}

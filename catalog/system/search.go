@@ -91,6 +91,12 @@ func addSearch(r *Rows, s *Source, table string) {
 			m := o.(*desc.TableMethod)
 			r.Add(m.OID, m.Name, m.Handler, byte('t'))
 		}
+		for o := range s.All(desc.ClassRelation) {
+			if x := o.(*desc.Relation).Index; x != nil && x.Method == "bitmap" {
+				r.Add(bitmap, x.Method, types.OID(0), byte('i'))
+				break
+			}
+		}
 	case "pg_ts_parser":
 		for o := range s.All(desc.ClassTSParser) {
 			p := o.(*desc.SearchParser)

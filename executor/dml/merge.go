@@ -23,7 +23,7 @@ import (
 type Merge struct {
 	*Change
 	whens []when
-	did   [4]int64 // inserted, updated, deleted, nothing
+	did   budget.Counts // inserted, updated, deleted, nothing
 	// tables are the rows that triggers read as such, by event.
 	tables map[desc.Fires]*transition
 }

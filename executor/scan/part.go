@@ -7,7 +7,6 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/tally"
 	"datapunk/kv"
-	"datapunk/sql/eval"
 	"datapunk/types/keycodec"
 	"datapunk/types/vector"
 )
@@ -92,23 +91,17 @@ func (s *Table) unread() (kv.Span, bool) {
 
 // Twin is op.Divisible's.
 func (s *Table) Twin(env *op.Env) (op.Twin, error) {
-	w := &Table{env: env, node: s.node, table: s.table, conds: s.conds, early: slices.Clone(s.early), late: s.late, batch: s.newBatch(),
+	w := &Table{env: env, node: s.node, table: s.table, conds: s.conds, steady: s.steady, batch: s.newBatch(),
 		counting: counting{tally: (*tally.Session)(nil).Of(0), begun: true, whole: &s.counting}}
 	w.segments.table, w.bounded = s.segments.table, s.bounded
-	w.late.out = nil // of its own
-	for i := range w.early {
-		w.early[i].out = nil
-	}
 	w.keyed = slices.Clone(s.keyed)
 	for i := range w.keyed {
 		w.keyed[i].out = nil
 	}
-	layout := eval.Layout{}
-	for i, c := range s.node.Out {
-		layout[c.ID] = i
-	}
 	var err error
-	w.filter, err = op.Compile(s.conds, layout, env)
+	if w.sieve, err = w.newSieve(s.conds, len(s.node.Numbers)); err == nil && s.bitmaps != nil {
+		w.bitmaps, err = w.newBitmaps()
+	}
 	return w, err
 }
 

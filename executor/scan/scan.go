@@ -32,7 +32,7 @@ type Table struct {
 	found  op.Operator  // gives the keys of the rows, or nil
 	ranges []limits
 	conds  []expr.Expr
-	filter []*eval.Eval // of them
+	sieve  // of them
 
 	spans    []kv.Span           // still to be read
 	made     []kv.Span           // all, whose memory the next ones take
@@ -48,6 +48,7 @@ type Table struct {
 	resting  bool       // the spare scanner outlives Close (op.Resting)
 	rows     kv.Batch
 	segments segments
+	bitmaps  *bitmaps // nil: none answer
 	bounded  []bound  // nil: nobody has looked for them
 	raw      [][]byte // their values
 	fetching fetching
@@ -61,16 +62,13 @@ type Table struct {
 	form     []byte // by which exact looks
 	last     []byte // key of the last row read, if they were asked for singly
 	heads    heads
-	eager    bool    // more rows may be looked at than are asked for
-	ahead    []int32 // those of the batch that are still to be given
-	// Of the output columns, those that the conditions need are decoded first.
-	early   []test
-	late    columns
-	onIndex columns     // those that the entries have, where others have one value
-	covered *table.Held // reads them, or all
-	fixed   []fixed     // these
-	keyed   []keyed
-	hashes  []uint64 // scratch of theirs
+	eager    bool        // more rows may be looked at than are asked for
+	ahead    []int32     // those of the batch that are still to be given
+	onIndex  columns     // those that the entries have, where others have one value
+	covered  *table.Held // reads them, or all
+	fixed    []fixed     // these
+	keyed    []keyed
+	hashes   []uint64 // scratch of theirs
 	counting
 }
 
@@ -147,42 +145,35 @@ func NewTable(env *op.Env, node *plan.Scan, catalog table.Catalog, found op.Oper
 		}
 		s.ranges = append(s.ranges, l)
 	}
-	layout := eval.Layout{}
 	var cols []*types.Type
-	for i, c := range node.Out {
-		layout[c.ID] = i
+	for _, c := range node.Out {
 		cols = append(cols, c.T)
 	}
 	s.conds = ordered(node.Filter)
 	s.steady = !slices.ContainsFunc(s.conds, func(e expr.Expr) bool {
 		return expr.HasSubquery(e) || eval.Volatile(e) || expr.Calls(e, func(f *function.Func) bool { return f.OID >= desc.FirstUser })
 	})
-	if s.filter, err = op.Compile(s.conds, layout, env); err != nil {
-		return nil, err
-	}
 	if s.entries, err = newEntries(env, node, t, s.index); err != nil {
 		return nil, err
 	}
 	s.batch = vector.NewBatch(cols, 1)
-	needed, decoded := map[expr.ColumnID]bool{}, map[int]bool{}
+	needed := map[expr.ColumnID]bool{}
 	for _, e := range node.Filter {
 		expr.Columns(e, needed)
 	}
 	for _, n := range node.Narrow {
 		k := keyed{from: n.Filter, place: n.Place, early: needed[node.Out[n.Place].ID]}
 		k.places, k.numbers = []int{n.Place}, []int16{node.Numbers[n.Place]}
-		decoded[n.Place] = true
 		s.keyed = append(s.keyed, k)
 	}
-	s.early = s.tests(s.conds, decoded)
+	if s.sieve, err = s.newSieve(s.conds, len(node.Numbers)); err != nil {
+		return nil, err
+	}
 	for i, n := range node.Numbers {
 		if at := slices.IndexFunc(node.Fixed, func(f plan.Fixed) bool { return f.Number == n }); at >= 0 {
 			s.fixed = append(s.fixed, fixed{i, node.Fixed[at].Value})
 		} else if node.Fixed != nil {
 			s.onIndex.places, s.onIndex.numbers = append(s.onIndex.places, i), append(s.onIndex.numbers, n)
-		}
-		if !decoded[i] {
-			s.late.places, s.late.numbers = append(s.late.places, i), append(s.late.numbers, n)
 		}
 	}
 	if numbers := node.Numbers; s.index != nil && node.IndexOnly {
@@ -236,8 +227,7 @@ func (s *Table) Open() error {
 	}
 	if s.node.Index == nil {
 		s.spans = append(s.spans, kv.Span{Start: prefix, End: keycodec.Successor(prefix)})
-		s.columnar()
-		return nil
+		return s.columnar()
 	}
 	if s.node.Index == plan.ByPlace {
 		return s.byPlace()
@@ -267,8 +257,7 @@ func (s *Table) Open() error {
 	if s.node.Reverse {
 		slices.Reverse(s.spans)
 	}
-	s.columnar()
-	return nil
+	return s.columnar()
 }
 
 // ask evaluates the conditions by which an index is searched. One scanner reads what it finds.
@@ -393,7 +382,11 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 				return nil, err
 			}
 			s.read(n)
-			s.reset(n)
+			if s.reset(n); s.node.Extremes && budget > 1 {
+				if done, err := s.extremes(); done || err != nil {
+					return s.batch, err
+				}
+			}
 			if err = s.narrow(n, nil); err != nil {
 				return nil, err
 			}
@@ -594,18 +587,29 @@ func (s *Table) columnsOf(sel []int32, numbers []int16, out []*vector.Vector) er
 func (s *Table) narrow(n int, key func(int) []byte) error {
 	buffer := s.sel
 	s.batch.N, s.sel = n, vector.Sequence(nil, n)
+	r := &s.sieve
+	if m := s.bitmaps; m != nil && s.segments.table != nil && m.used {
+		if r = &m.rest; len(r.filter) == 0 && r.late.numbers == nil && s.keyed == nil { // rows are only counted
+			from, _ := s.segments.scan.From()
+			s.batch.N = m.rows.Count(from, n)
+			s.sel = vector.Sequence(nil, s.batch.N)
+			return nil
+		}
+		s.sel = m.selection(s.segments.scan)
+		s.batch.Sel = s.sel
+	}
 	if err := s.sift(true); err != nil {
 		return err
 	}
-	for i := range s.early {
-		t := &s.early[i]
+	for i := range r.early {
+		t := &r.early[i]
 		if err := s.columnsOf(s.sel, t.numbers, t.of(s.batch)); err != nil {
 			return err
 		}
 		if s.batch.Sel != nil {
 			buffer = s.sel
 		}
-		sel, held, err := filter(s.filter[t.from:t.to], s.batch, s.sel, buffer)
+		sel, held, err := filter(r.filter[t.from:t.to], s.batch, s.sel, buffer)
 		if err != nil {
 			return err
 		}
@@ -622,7 +626,7 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 			s.batch.Cols[len(s.node.Numbers)].SetBytes(int(i), key(int(i)))
 		}
 	}
-	return s.columnsOf(s.sel, s.late.numbers, s.late.of(s.batch))
+	return s.columnsOf(s.sel, r.late.numbers, r.late.of(s.batch))
 }
 
 // sift drops the rows that no join above has a key for: before the conditions if there are few keys,
@@ -724,7 +728,7 @@ func (s *Table) filterRows(n int) (err error) {
 
 // filter narrows a batch; an evaluation error is held back behind the rows before it.
 func filter(conds []*eval.Eval, b *vector.Batch, sel, buffer []int32) ([]int32, error, error) {
-	if cap(buffer) < vector.Size {
+	if cap(buffer) < vector.Size || vector.IsSequence(buffer[:1]) { // which is everybody's
 		buffer = make([]int32, 0, vector.Size)
 	}
 	sel, err := eval.Filter(conds, b, sel, buffer)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/index/column"
+	"datapunk/internal/budget"
 	"datapunk/kv"
 	"datapunk/types/vector"
 )
@@ -11,25 +12,42 @@ import (
 // segments lets a scan read a table column by column (index/column), where rows are read in the order in which they lie and
 // nobody asks for the rows themselves.
 type segments struct {
-	table *column.Table // nil: the rows are read
-	scan  *column.Scan  // of the span at hand, if begun
-	begun bool
-	later *column.Table // to be read once many rows were looked at in vain
+	table  *column.Table // nil: the rows are read
+	scan   *column.Scan  // of the span at hand, if begun
+	begun  bool
+	later  *column.Table // to be read once many rows were looked at in vain
+	met    budget.Counts // by budget.Read and its kin
+	last   int           // one more than the segment of the last window
+	opened bool          // rows of it were read
 }
 
 // columnar finds the segments of the table, if the scan can use them.
-func (s *Table) columnar() {
+func (s *Table) columnar() (err error) {
 	n := s.node
 	s.segments.table, s.segments.later, s.segments.begun = nil, nil, false
 	if s.index != nil || s.points || len(s.spans) != 1 || n.RowMark || n.Reverse || n.Cursor != "" || s.env.Txn.Options().Isolation == kv.Serializable ||
 		slices.ContainsFunc(n.Numbers, func(n int16) bool { return n < 0 }) {
-		return
+		return nil
 	}
-	if t := s.env.Session.Segments(n.Table, s.env.View.Snapshot()); t != nil && t.Worth(s.table.Prefix, s.spans[0]) {
-		s.segments.table = t
-		s.bounds()
-		s.know()
+	t := s.env.Session.Segments(n.Table, s.env.View.Snapshot())
+	if t == nil || !t.Worth(s.table.Prefix, s.spans[0]) {
+		return nil
 	}
+	s.segments.table = t
+	s.bounds()
+	s.know()
+	if s.bitmaps, err = s.newBitmaps(); s.bitmaps == nil || err != nil {
+		return err
+	}
+	if s.setting("enable_bitmapscan") == "off" {
+		s.bitmaps = nil
+		return nil
+	}
+	for _, index := range s.bitmaps.indexes {
+		counts := s.env.Tally.Of(index)
+		counts.Now().Scans++
+	}
+	return nil
 }
 
 // few rows at once are a page of a list. Whoever has read many so wants them all.
@@ -40,9 +58,9 @@ const (
 
 // fewer goes on with the rows themselves where few are asked for: segments cost too much for a page of a list, and a cursor has to
 // know the key of the one row that it is at (Current).
-func (s *Table) fewer(budget int) error {
+func (s *Table) fewer(wanted int) error {
 	g := &s.segments
-	if g.begun && (budget > 1 || s.eager) {
+	if g.begun && (wanted > 1 || s.eager) {
 		return nil
 	}
 	span, some, err := g.left(s)
@@ -76,7 +94,7 @@ func (s *Table) window(limit int) (int, error) {
 			if len(s.spans) == 0 {
 				return 0, nil
 			}
-			g.begun = true
+			g.begun, g.last = true, 0
 			if s.span, s.spans = s.spans[0], s.spans[1:]; g.scan == nil {
 				g.scan = column.NewScan(g.table, s.env.View, s.table.Prefix, s.span)
 			} else {
@@ -90,7 +108,11 @@ func (s *Table) window(limit int) (int, error) {
 			g.begun = false
 			continue
 		}
-		if pass, err := s.hopeless(); err != nil || !pass {
+		pass, err := s.hopeless()
+		if m := s.bitmaps; m != nil && !pass && err == nil {
+			pass, err = m.answer(s)
+		}
+		if g.count(pass); err != nil || !pass {
 			return g.scan.N, err
 		}
 		s.read(g.scan.N)
@@ -98,6 +120,31 @@ func (s *Table) window(limit int) (int, error) {
 			return 0, err
 		}
 	}
+}
+
+// count notes a window, which is passed over or read.
+func (g *segments) count(passed bool) {
+	if at := g.scan.Segment() + 1; at != g.last {
+		g.last, g.opened = at, false
+		g.met[budget.Pruned]++
+	}
+	switch {
+	case passed:
+		g.met[budget.Passed] += int64(g.scan.N)
+	case !g.opened:
+		g.opened = true
+		g.met[budget.Pruned]--
+		g.met[budget.Read]++
+	}
+	g.met[budget.Changed] += int64(g.scan.Fresh)
+}
+
+// Usage tells how many segments all runs have read.
+func (s *Table) Usage() budget.Usage {
+	if s.segments.met == (budget.Counts{}) {
+		return budget.Usage{}
+	}
+	return budget.Usage{Kind: budget.Segments, Rows: s.segments.met}
 }
 
 // left is what is still to be read, if it is one span.

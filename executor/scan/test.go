@@ -3,9 +3,37 @@ package scan
 import (
 	"slices"
 
+	"datapunk/executor/op"
+	"datapunk/planner/plan"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/types"
 )
+
+// sieve is how rows are decoded and tested: the columns that conditions need come first.
+type sieve struct {
+	filter []*eval.Eval
+	early  []test
+	late   columns
+}
+
+// newSieve makes one for some conditions. Of the columns that these do not need, only the first so many are decoded.
+func (s *Table) newSieve(conds []expr.Expr, wanted int) (r sieve, err error) {
+	if r.filter, err = op.Compile(conds, plan.Layout(s.node.Out), s.env); err != nil {
+		return r, err
+	}
+	decoded := map[int]bool{}
+	for _, k := range s.keyed {
+		decoded[k.place] = true
+	}
+	r.early = s.tests(conds, decoded)
+	for i, n := range s.node.Numbers[:min(wanted, len(s.node.Numbers))] {
+		if !decoded[i] {
+			r.late.places, r.late.numbers = append(r.late.places, i), append(r.late.numbers, n)
+		}
+	}
+	return r, nil
+}
 
 // test is conditions that are tested together, and the columns that they are the first to need:
 // these are decoded of the rows that are still there.

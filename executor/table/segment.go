@@ -23,6 +23,9 @@ func (t *Table) DecodeWindow(ctx context.Context, w *column.Scan, sel []int32, n
 	if len(changed) == 0 {
 		return nil
 	}
+	for _, v := range out[:len(numbers)] {
+		v.Uncode()
+	}
 	return t.DecodeRows(w.Changed, changed, numbers, out)
 }
 

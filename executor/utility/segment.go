@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 
+	"datapunk/executor/spill"
 	"datapunk/executor/table"
 	"datapunk/index/column"
 	"datapunk/kv"
@@ -13,47 +14,68 @@ import (
 	"datapunk/types/vector"
 )
 
-// Segment writes what a view sees of a table, column by column, into a storage that the transaction has made.
-func Segment(ctx context.Context, txn kv.Txn, view kv.View, t *table.Table, storage kv.StorageID) (*column.Table, error) {
-	load := txn.NewLoad(storage)
+// Segmenting is the making of a table's column segments.
+type Segmenting struct {
+	Txn     kv.Txn
+	View    kv.View
+	Table   *table.Table
+	Old     *column.Table // the segments so far, or nil
+	Storage kv.StorageID  // for the new ones, which the transaction has made
+	Memory  *spill.Memory
+	// MostBytes ends a segment before it has all its rows.
+	MostBytes int
+}
+
+// Run makes the segments of what the view sees, where the old ones do not have that.
+func (s *Segmenting) Run(ctx context.Context) (*column.Table, error) {
+	t := s.Table
+	load := s.Txn.NewLoad(s.Storage)
 	defer load.Abandon()
+	load.Squeeze()
 	cols, read, some := columns(t)
 	kept := make([]*types.Type, len(cols))
 	for _, n := range some {
 		kept[n-1] = t.Types[n-1]
 	}
-	w := column.NewWriter(&column.Table{Storage: storage, Since: view.Snapshot(), Numbered: len(t.Key) == 0}, load, kept)
-	scan := view.Scan(kv.Span{Start: t.Prefix, End: keycodec.Successor(t.Prefix)}, kv.ScanOptions{})
-	defer scan.Close()
+	made := &column.Table{Since: s.View.Snapshot(), Numbered: len(t.Key) == 0}
+	w := column.NewWriter(made, s.Storage, load, kept)
+	w.MostBytes = s.MostBytes
 	var batch kv.Batch
 	rows := make([][]byte, 0, vector.Size)
-	for {
-		if err := scan.Next(ctx, &batch, vector.Size); err != nil {
-			return nil, err
+	err := made.Renew(ctx, s.Old, s.View, t.Prefix, w, func(span kv.Span) error {
+		scan := s.View.Scan(span, kv.ScanOptions{})
+		defer scan.Close()
+		for {
+			if err := scan.Next(ctx, &batch, vector.Size); err != nil || batch.Len() == 0 {
+				return err
+			}
+			n := batch.Len()
+			if err := s.Memory.Hold(w.Held() + copies*int64(len(batch.Values))); err != nil {
+				return err
+			}
+			rows = rows[:0]
+			for i := range n {
+				rows = append(rows, batch.Value(i))
+			}
+			for _, v := range read {
+				v.Init(v.Type, n)
+			}
+			if err := t.DecodeRows(rows, vector.Sequence(nil, n), some, read); err != nil {
+				return err
+			}
+			if err := w.Add(ctx, cols, n, func(i int) []byte { return batch.Key(i)[len(t.Prefix):] }); err != nil {
+				return err
+			}
 		}
-		n := batch.Len()
-		if n == 0 {
-			break
-		}
-		rows = rows[:0]
-		for i := range n {
-			rows = append(rows, batch.Value(i))
-		}
-		for _, v := range read {
-			v.Init(v.Type, n)
-		}
-		if err := t.DecodeRows(rows, vector.Sequence(nil, n), some, read); err != nil {
-			return nil, err
-		}
-		if err := w.Add(ctx, cols, n, func(i int) []byte { return batch.Key(i)[len(t.Prefix):] }); err != nil {
-			return nil, err
-		}
-	}
-	if err := w.Flush(ctx); err != nil {
+	})
+	if err != nil {
 		return nil, err
 	}
-	return w.Table, load.Finish(ctx)
+	return made, load.Finish(ctx)
 }
+
+// copies is how often the rows at hand are in memory on their way into a segment.
+const copies = 4
 
 // columns gives room for a row's columns, and which are not dropped.
 func columns(t *table.Table) (all, there []*vector.Vector, numbers []int16) {

@@ -171,7 +171,7 @@ func (b *Builder) Append(dst []byte) []byte {
 
 const (
 	mostChoices = 1 << 10 // different numbers
-	mostWords   = 1 << 14 // different texts
+	mostWords   = 1 << 15 // different texts
 	firstLook   = 1 << 12 // rows that tell whether there may be few
 )
 
@@ -216,7 +216,7 @@ func (b *Builder) worded() (places, ends []int64, list []byte) {
 		text := b.bytes[start:end]
 		p, there := at[string(text)]
 		if !there {
-			if p = int64(len(ends)); p == mostWords || i == firstLook && p > firstLook/2 {
+			if p = int64(len(ends)); p == mostWords || i >= firstLook && 8*p > 7*int64(i) {
 				return nil, nil, nil
 			}
 			list = append(list, text...)

@@ -15,7 +15,6 @@ package column
 
 import (
 	"encoding/binary"
-	"slices"
 
 	"datapunk/kv"
 	"datapunk/types"
@@ -35,7 +34,8 @@ const (
 	datums
 )
 
-// Column is one column of a segment, ready to be read. It shares the memory that it was opened with.
+// Column is one column of a segment, ready to be read. It never changes, and goroutines share it. It keeps the memory that it
+// was opened with, as do the vectors that it fills.
 type Column struct {
 	t      *types.Type
 	form   form
@@ -47,6 +47,9 @@ type Column struct {
 	choice []int64       // of numbers
 	views  []vector.View // of words
 	bytes  []byte        // of words, texts and datums
+	// listed stands for the choices or the words; NULL has the place behind them.
+	listed *vector.Dictionary
+	size   int // bytes of all this
 }
 
 // Open reads a column of a type.
@@ -55,6 +58,10 @@ func Open(t *types.Type, src []byte) (*Column, error) {
 	if !c.open(src) {
 		return nil, kv.ErrCorrupt
 	}
+	if n := len(c.choice) + len(c.views); n > 0 {
+		c.listed = &vector.Dictionary{Len: n + 1}
+	}
+	c.size = cap(src) + 8*len(c.nulls) + 8*len(c.choice) + 16*len(c.views) + 48*len(c.packed.blocks) + 256
 	return c, nil
 }
 
@@ -100,7 +107,6 @@ func (c *Column) open(src []byte) (ok bool) {
 		if !ok || !places || c.t.Phys != types.Bytes {
 			return false
 		}
-		rest = slices.Clone(rest) // vectors have them longer than the rest is needed
 		c.bytes, c.views = rest, make([]vector.View, max(ends.count, limit))
 		for i := range ends.count {
 			start, end := piece(&ends, i, len(rest))

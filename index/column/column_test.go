@@ -62,7 +62,7 @@ func TestColumns(t *testing.T) {
 				if col.form != c.want {
 					t.Errorf("form %d", col.form)
 				}
-				out := vector.New(typ, vector.Size)
+				out, byCode := vector.New(typ, vector.Size), map[int32]string{}
 				for range 30 {
 					n := 1 + r.IntN(vector.Size)
 					at, sel := Place{From: r.IntN(len(all) - n)}, vector.Sequence(nil, n)
@@ -84,7 +84,17 @@ func TestColumns(t *testing.T) {
 					if err := col.Read(out, at, n, sel); err != nil {
 						t.Fatal(err)
 					}
+					of, codes := out.Codes()
+					if (of != nil) != (c.want == choice || c.want == words) {
+						t.Fatal("codes", of)
+					}
 					for _, i := range sel {
+						if of != nil {
+							if before, seen := byCode[codes[i]]; seen && before != shown(out, int(i)) || int(codes[i]) >= of.Len {
+								t.Fatalf("code %d is of %q and of %q", codes[i], before, shown(out, int(i)))
+							}
+							byCode[codes[i]] = shown(out, int(i))
+						}
 						if got, want := shown(out, int(i)), all[at.of(i)]; got != want {
 							t.Fatalf("row %d is %q, not %q", at.of(i), got, want)
 						}

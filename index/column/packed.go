@@ -187,12 +187,38 @@ func readBlock[T number](b *packedBlock, at int, out []T) {
 		}
 	default:
 		// No number ends behind the last row's, and 8 bytes follow that: openPacked has seen to it.
-		width, mask, bit := b.width, uint64(1)<<b.width-1, uint(at)*b.width
+		width, mask, bit := b.width&63, uint64(1)<<b.width-1, uint(at)*b.width
 		_ = b.data[(bit+uint(len(out))*width)/8+7]
 		data := unsafe.Pointer(unsafe.SliceData(b.data))
+		if 4*width <= widest { // one load has four numbers
+			for ; len(out) >= 4; out, bit = out[4:], bit+4*width {
+				x := load(unsafe.Add(data, bit/8)) >> (bit % 8)
+				y := x >> (2 * width & 63)
+				out[0], out[1] = T(least+int64(x&mask)), T(least+int64(x>>width&mask))
+				out[2], out[3] = T(least+int64(y&mask)), T(least+int64(y>>width&mask))
+			}
+		} else if 2*width <= widest {
+			for ; len(out) >= 2; out, bit = out[2:], bit+2*width {
+				x := load(unsafe.Add(data, bit/8)) >> (bit % 8)
+				out[0], out[1] = T(least+int64(x&mask)), T(least+int64(x>>width&mask))
+			}
+		}
 		for i := range out {
 			out[i] = T(least + int64(load(unsafe.Add(data, bit/8))>>(bit%8)&mask))
 			bit += width
 		}
+	}
+}
+
+// pick reads those of n numbers, from one on, that sel names.
+func pick[T number](b *packedBlock, at, n int, sel []int32, out []T) {
+	least, width, mask := b.least, b.width, uint64(1)<<b.width-1
+	_ = b.data[uint(at+n)*width/8+7]
+	data := unsafe.Pointer(unsafe.SliceData(b.data))
+	out = out[:n]
+	for _, i := range sel {
+		to := &out[i] // it is one of the n before anything is loaded
+		bit := uint(at+int(i)) * width
+		*to = T(least + int64(load(unsafe.Add(data, bit/8))>>(bit%8)&mask))
 	}
 }

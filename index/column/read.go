@@ -22,72 +22,93 @@ func (p *Place) of(i int32) int {
 // worthAll is of how many rows that follow each other one must be wanted for all to be read: that takes a fraction of finding each.
 const worthAll = 4
 
-// Read reads those of the first n rows of out that sel names, and maybe others. out is empty (vector.Init).
+// Read reads those of the first n rows of out that sel names, and maybe others. out is empty (vector.Init). Choices and words
+// come with their codes.
 func (c *Column) Read(out *vector.Vector, at Place, n int, sel []int32) error {
 	dense := at.List == nil && worthAll*len(sel) >= n
-	if c.nulls != nil {
-		for _, i := range sel {
-			if c.nulls.Get(at.of(i)) {
-				out.SetNull(int(i))
+	var codes []int32
+	if c.listed != nil {
+		codes = out.Code(c.listed)
+		some(&c.packed, codes, at, n, sel, dense)
+	}
+	if dense && c.form != datums {
+		sel = vector.Sequence(nil, n)
+	}
+	if err := c.values(out, codes, at, n, sel, dense); err != nil || c.nulls == nil {
+		return err
+	}
+	for _, i := range sel {
+		if c.nulls.Get(at.of(i)) {
+			if out.SetNull(int(i)); codes != nil {
+				codes[i] = int32(c.listed.Len - 1)
 			}
 		}
 	}
+	return nil
+}
+
+// values reads what stands in the rows, null or not. codes are their places in the column's list, if it has one.
+func (c *Column) values(out *vector.Vector, codes []int32, at Place, n int, sel []int32, dense bool) error {
 	switch c.t.Phys {
 	case types.Bool:
-		numbersInto(c, vector.Of[uint8](out), at, n, sel, dense)
+		numbersInto(c, vector.Of[uint8](out), codes, at, n, sel, dense)
 	case types.Int16:
-		numbersInto(c, vector.Of[int16](out), at, n, sel, dense)
+		numbersInto(c, vector.Of[int16](out), codes, at, n, sel, dense)
 	case types.Int32, types.Float32:
-		numbersInto(c, vector.Of[int32](out), at, n, sel, dense)
+		numbersInto(c, vector.Of[int32](out), codes, at, n, sel, dense)
 	case types.Int64, types.Float64:
-		numbersInto(c, vector.Of[int64](out), at, n, sel, dense)
+		numbersInto(c, vector.Of[int64](out), codes, at, n, sel, dense)
 	case types.Numeric:
 		if !c.scaled {
 			return c.datums(out, at, sel)
 		}
 		if len(sel) > 0 {
-			numbersInto(c, out.Scale(c.scale), at, n, sel, dense)
+			numbersInto(c, out.Scale(c.scale), codes, at, n, sel, dense)
 		}
 	case types.Bytes:
-		c.bytesInto(out, at, n, sel, dense)
+		c.bytesInto(out, codes, at, n, sel, dense)
 	default:
 		return c.datums(out, at, sel)
 	}
 	return nil
 }
 
-func numbersInto[T number](c *Column, out []T, at Place, n int, sel []int32, dense bool) {
+func numbersInto[T number](c *Column, out []T, codes []int32, at Place, n int, sel []int32, dense bool) {
+	if c.form != choice {
+		some(&c.packed, out, at, n, sel, dense)
+		return
+	}
+	for _, i := range sel {
+		out[i] = T(c.choice[codes[i]])
+	}
+}
+
+// some reads the numbers of sel, or of all n rows if they are dense.
+func some[T number](p *packed, out []T, at Place, n int, sel []int32, dense bool) {
 	switch {
-	case c.form == choice:
-		for _, i := range sel {
-			out[i] = T(c.choice[c.packed.at(at.of(i))])
-		}
 	case dense:
-		read(&c.packed, at.From, out[:n])
+		read(p, at.From, out[:n])
+	case at.List == nil && at.From/blockRows == (at.From+n-1)/blockRows:
+		pick(&p.blocks[at.From/blockRows], at.From%blockRows, n, sel, out)
 	default:
 		for _, i := range sel {
-			out[i] = T(c.packed.at(at.of(i)))
+			out[i] = T(p.at(at.of(i)))
 		}
 	}
 }
 
 // bytesInto makes views of the column's own memory.
-func (c *Column) bytesInto(out *vector.Vector, at Place, n int, sel []int32, dense bool) {
+func (c *Column) bytesInto(out *vector.Vector, codes []int32, at Place, n int, sel []int32, dense bool) {
 	out.Lend(c.bytes)
 	views := vector.Of[vector.View](out)
 	switch {
 	case c.form == words && dense:
-		var room [256]int32
-		for from := 0; from < n; from += len(room) {
-			places := room[:min(len(room), n-from)]
-			read(&c.packed, at.From+from, places)
-			for i, w := range places {
-				views[from+i] = c.views[w]
-			}
+		for i, w := range codes[:n] {
+			views[i] = c.views[w]
 		}
 	case c.form == words:
 		for _, i := range sel {
-			views[i] = c.views[c.packed.at(at.of(i))]
+			views[i] = c.views[codes[i]]
 		}
 	case dense:
 		var room [257]int64 // where the text before ends, and each of these

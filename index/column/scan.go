@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"slices"
 	"sort"
 
 	"datapunk/kv"
@@ -27,33 +28,35 @@ type Scan struct {
 	batch        kv.Batch
 	change       int // of the batch
 	over         bool
-	columns      map[int]*opened
+	columns      []opened // by number
 	reader       kv.Scanner
 	place        []byte
 	arena        []byte
 	mixed        []int32
+	ends         []int    // of the changed rows in the arena
+	rowsAt       [][]byte // the memory of Changed
 }
 
 // Window is some rows that follow each other.
 type Window struct {
 	N int
-	// Changed are the rows that no segment has, by their places, as they are kept; nil if there are none.
+	// Fresh of them are in no segment. Changed has these at their places, as they are kept; it is nil if nothing has changed.
+	Fresh   int
 	Changed [][]byte
 	at      Place
 	within  []int32 // places of rows that the segment has, if there are others
 	beside  []int32 // of the others
 }
 
-// opened is a column of a segment, and the memory that it is in.
+// opened is a column of a segment.
 type opened struct {
 	segment int
-	batch   kv.Batch
 	column  *Column
 }
 
 // NewScan reads a span of a table's rows, whose keys all have a prefix.
 func NewScan(t *Table, view kv.View, prefix []byte, span kv.Span) *Scan {
-	s := &Scan{table: t, view: view, prefix: prefix, columns: map[int]*opened{}}
+	s := &Scan{table: t, view: view, prefix: prefix}
 	s.Again(span)
 	return s
 }
@@ -169,7 +172,7 @@ func (s *Scan) Left(ctx context.Context) (span kv.Span, some bool, err error) {
 
 // Next moves to the next window; N is 0 at the end.
 func (s *Scan) Next(ctx context.Context, limit int) error {
-	s.N, s.Changed, s.at.List = 0, nil, nil
+	s.N, s.Fresh, s.Changed, s.at.List = 0, 0, nil, nil
 	for s.N == 0 && s.segment < s.end {
 		if s.rows == 0 {
 			if err := s.begin(ctx); err != nil {
@@ -180,21 +183,39 @@ func (s *Scan) Next(ctx context.Context, limit int) error {
 		if err != nil {
 			return err
 		}
-		left := s.rows - s.row
-		switch {
-		case changed != nil:
-			if err := s.mix(ctx, min(limit, vector.Size)); err != nil {
+		limit = min(limit, vector.Size)
+		unchanged := s.rows - s.row
+		if changed != nil {
+			keys, err := s.open(ctx, 0, keyType(s.table))
+			if err != nil {
 				return err
 			}
-		case left == 0:
+			to, _ := keys.find(changed, s.row, s.rows)
+			unchanged = to - s.row
+		}
+		switch {
+		case changed != nil && unchanged < min(limit, worthAlone):
+			if err := s.mix(ctx, limit); err != nil {
+				return err
+			}
+		case unchanged == 0:
 			s.segment, s.row, s.rows = s.segment+1, 0, 0
-		default:
-			s.N, s.at, s.Changed = min(left, limit, vector.Size), Place{From: s.row}, nil
+		default: // within one block, whose least and greatest values are then those of the window
+			s.N, s.at, s.Changed = min(unchanged, limit, blockRows-s.row%blockRows), Place{From: s.row}, nil
 			s.row += s.N
 		}
 	}
 	return nil
 }
+
+// worthAlone is how many unchanged rows make a window of their own: those are read in less time than rows among changed ones.
+const worthAlone = 512
+
+// From is the window's first row in its segment. plain tells that the others follow it there, none changed.
+func (w *Window) From() (row int, plain bool) { return w.at.From, w.at.List == nil }
+
+// Segment is the place of the window's segment among those of the table.
+func (s *Scan) Segment() int { return s.segment }
 
 // changed is the next changed row's key, if it lies in this segment.
 func (s *Scan) changed(ctx context.Context) ([]byte, error) {
@@ -220,59 +241,74 @@ func (s *Scan) mix(ctx context.Context, limit int) error {
 	if err != nil {
 		return err
 	}
-	rows := s.rows
-	s.mixed, s.arena, s.Changed = s.mixed[:0], s.arena[:0], s.Changed[:0]
-	var ends [][2]int // of changed rows in the arena
+	s.mixed, s.arena, s.ends = s.mixed[:0], s.arena[:0], s.ends[:0]
+	merged := 0
 	for len(s.mixed) < limit {
 		key, err := s.changed(ctx)
 		if err != nil {
 			return err
 		}
-		to, there := rows, false
+		to, there := s.rows, false
 		if key != nil {
-			to, there = keys.find(key, s.row, rows)
+			to, there = keys.find(key, s.row, s.rows)
 		}
 		for ; s.row < to && len(s.mixed) < limit; s.row++ {
-			s.mixed, ends = append(s.mixed, int32(s.row)), append(ends, [2]int{})
+			s.mixed = append(s.mixed, int32(s.row))
 		}
-		if key == nil || s.row < to || len(s.mixed) == limit {
-			if key == nil {
-				break
-			}
-			continue
+		if key == nil || len(s.mixed) == limit {
+			break
 		}
 		if there {
 			s.row++
 		}
 		if value := s.batch.Value(s.change); len(value) > 0 {
-			start := len(s.arena)
 			s.arena = append(s.arena, value...)
-			s.mixed, ends = append(s.mixed, -1), append(ends, [2]int{start, len(s.arena)})
+			s.mixed, s.ends = append(s.mixed, -1), append(s.ends, len(s.arena))
 		}
 		s.change++
+		if merged++; len(s.arena) > vector.MaxBytes {
+			break
+		}
 	}
-	s.N, s.at.List, s.within, s.beside = len(s.mixed), s.mixed, s.within[:0], s.beside[:0]
-	s.Changed = make([][]byte, s.N)
-	for i, e := range ends {
-		if s.mixed[i] < 0 {
-			s.Changed[i] = s.arena[e[0]:e[1]]
+	s.table.Merged.Add(int64(merged))
+	s.N, s.at.List, s.Fresh = len(s.mixed), s.mixed, len(s.ends)
+	s.rowsAt = slices.Grow(s.rowsAt[:0], s.N)[:s.N]
+	s.Changed = s.rowsAt
+	start, ends := 0, s.ends
+	for i, row := range s.mixed {
+		if row < 0 {
+			s.Changed[i], start, ends = s.arena[start:ends[0]], ends[0], ends[1:]
 		}
 	}
 	return nil
 }
 
-// open reads a column of the segment at hand.
+// open gives a column of the segment at hand.
 func (s *Scan) open(ctx context.Context, column int, t *types.Type) (*Column, error) {
-	o := s.columns[column]
-	if o == nil {
-		o = &opened{segment: -1}
-		s.columns[column] = o
+	for len(s.columns) <= column {
+		s.columns = append(s.columns, opened{segment: -1})
 	}
-	segment := s.segment
-	if o.segment == segment {
+	o := &s.columns[column]
+	if o.segment == s.segment {
 		return o.column, nil
 	}
-	s.place = s.table.place(s.place[:0], segment, column)
+	segment := &s.table.Segments[s.segment]
+	name := columnName{segment.Storage, segment.Number, column}
+	c, _ := s.table.cache.get(name).(*Column)
+	if c == nil {
+		var err error
+		if c, err = s.fetch(ctx, segment, column, t); err != nil {
+			return nil, err
+		}
+		s.table.cache.put(name, c, c.size)
+	}
+	*o = opened{s.segment, c}
+	return c, nil
+}
+
+// fetch reads a column of a segment from the store.
+func (s *Scan) fetch(ctx context.Context, segment *Segment, column int, t *types.Type) (*Column, error) {
+	s.place = segment.place(s.place[:0], column)
 	span := kv.Span{Start: s.place, End: append(bytes.Clone(s.place), 0)}
 	if s.reader == nil || !s.reader.Again(span) {
 		if s.reader != nil {
@@ -280,20 +316,17 @@ func (s *Scan) open(ctx context.Context, column int, t *types.Type) (*Column, er
 		}
 		s.reader = s.view.Scan(span, kv.ScanOptions{Limit: 1})
 	}
-	if o.column != nil && o.column.form == texts && column != 0 {
-		o.batch = kv.Batch{} // vectors may have the bytes still
-	}
-	if err := s.reader.Next(ctx, &o.batch, 1); err != nil {
+	var own kv.Batch
+	if err := s.reader.Next(ctx, &own, 1); err != nil {
 		return nil, err
 	}
-	if o.batch.Len() == 0 {
+	if own.Len() == 0 {
 		return nil, kv.ErrCorrupt
 	}
-	c, err := Open(t, o.batch.Value(0))
-	if err != nil || c.count != s.table.Segments[segment].Rows {
+	c, err := Open(t, own.Value(0))
+	if err != nil || c.count != segment.Rows {
 		return nil, kv.ErrCorrupt
 	}
-	o.segment, o.column = segment, c
 	return c, nil
 }
 
@@ -336,7 +369,7 @@ func (c *Column) order(row int, key []byte) int {
 
 // Part divides rows of the window into those of the segment and those that have changed since.
 func (s *Scan) Part(sel []int32) (within, changed []int32) {
-	if s.at.List == nil {
+	if s.Fresh == 0 {
 		return sel, nil
 	}
 	s.within, s.beside = s.within[:0], s.beside[:0]
@@ -352,7 +385,7 @@ func (s *Scan) Part(sel []int32) (within, changed []int32) {
 
 // Read reads a column, by its number, of rows of the segment. There is none if the table got it later.
 func (s *Scan) Read(ctx context.Context, column int, out *vector.Vector, sel []int32) (there bool, err error) {
-	if column > s.table.Columns {
+	if column > s.table.Segments[s.segment].Columns {
 		return false, nil
 	}
 	c, err := s.open(ctx, column, out.Type)
@@ -365,7 +398,7 @@ func (s *Scan) Read(ctx context.Context, column int, out *vector.Vector, sel []i
 // Range is between which numbers the values of a column lie in the window, as far as is known without reading them: whole numbers
 // of the layout of its type, of numerics times ten to their scale. ok is false if it is not.
 func (s *Scan) Range(ctx context.Context, column int, t *types.Type) (least, greatest int64, scale int, ok bool, err error) {
-	if s.at.List != nil || column > s.table.Columns {
+	if s.at.List != nil || column > s.table.Segments[s.segment].Columns {
 		return 0, 0, 0, false, nil
 	}
 	c, err := s.open(ctx, column, t)
@@ -374,6 +407,22 @@ func (s *Scan) Range(ctx context.Context, column int, t *types.Type) (least, gre
 	}
 	least, greatest = c.packed.bounds(s.at.From, s.N)
 	return least, greatest, c.scale, true, nil
+}
+
+// Extremes makes the least and the greatest number that a column has in the window the first two rows of out, if these are known
+// without reading: the window is a whole block, and the column has no nulls.
+func (s *Scan) Extremes(ctx context.Context, column int, out *vector.Vector) (bool, error) {
+	least, greatest, _, ok, err := s.Range(ctx, column, out.Type)
+	if !ok || err != nil {
+		return false, err
+	}
+	c := *s.columns[column].column
+	if c.nulls != nil || s.at.From%blockRows != 0 || s.N != min(blockRows, c.count-s.at.From) {
+		return false, nil
+	}
+	var room [64]byte
+	c.packed, _, _ = openPacked(appendPacked(room[:0], []int64{least, greatest}))
+	return true, c.Read(out, Place{}, 2, vector.Sequence(nil, 2))
 }
 
 // Close ends the scan.

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"testing"
 
@@ -17,14 +18,20 @@ import (
 // TestScan changes a table at random, makes segments of it now and then, and lets views read it by them: each row has to be the
 // one that the view sees.
 func TestScan(t *testing.T) {
+	stayed := 0
+	defer func() {
+		if stayed < 100 {
+			t.Errorf("only %d segments were taken over", stayed)
+		}
+	}()
 	for _, numbered := range []bool{true, false} {
 		for seed := range uint64(20) {
 			r := rand.New(rand.NewPCG(seed, 1))
-			m := &model{T: t, db: kvtest.New(), prefix: kv.StoragePrefix(nil, 20), numbered: numbered}
+			m := &model{T: t, db: kvtest.New(), prefix: kv.StoragePrefix(nil, 2000), numbered: numbered, stayed: &stayed}
 			writer, reader := m.db.NewSession(), m.db.NewSession()
 			for step := range 60 {
 				tx := writer.Begin(kv.TxnOptions{})
-				for range r.IntN(30) {
+				for range r.IntN(1 + 30>>(step/15*2)) { // ever fewer, so that segments stay
 					from := r.IntN(500)
 					for i := from; i < from+1+r.IntN(1+r.IntN(30)); i++ {
 						key := m.key(i)
@@ -41,7 +48,7 @@ func TestScan(t *testing.T) {
 				}
 				_, err := tx.Commit(t.Context())
 				m.check(err)
-				if step%15 == 5 {
+				if step%6 == 5 {
 					m.build(reader, r)
 				}
 				tx = reader.Begin(kv.TxnOptions{})
@@ -58,6 +65,7 @@ type model struct {
 	prefix   []byte
 	numbered bool
 	table    *Table
+	stayed   *int // segments that were taken over
 }
 
 func (m *model) check(err error) {
@@ -76,7 +84,7 @@ func (m *model) key(i int) []byte {
 
 // rows gives keys and values as a scan of rows does.
 func (m *model) rows(view kv.View) (list []string) {
-	s := view.Scan(kv.Span{Start: m.prefix, End: kv.StoragePrefix(nil, 21)}, kv.ScanOptions{})
+	s := view.Scan(kv.Span{Start: m.prefix, End: kv.StoragePrefix(nil, 2001)}, kv.ScanOptions{})
 	defer s.Close()
 	var b kv.Batch
 	for {
@@ -91,52 +99,62 @@ func (m *model) rows(view kv.View) (list []string) {
 }
 
 func (m *model) build(s kv.Session, r *rand.Rand) {
-	m.check(m.db.Remember(20, m.db.Visible()))
+	m.check(m.db.Remember(2000, m.db.Visible()))
 	tx := s.Begin(kv.TxnOptions{})
 	view, err := tx.View(m.Context())
 	m.check(err)
 	id, err := tx.CreateStorage(m.Context())
 	m.check(err)
 	load := tx.NewLoad(id)
-	w := NewWriter(&Table{Storage: id, Since: view.Snapshot(), Numbered: m.numbered}, load, []*types.Type{types.Int4})
+	made := &Table{Since: view.Snapshot(), Numbered: m.numbered}
+	w := NewWriter(made, id, load, []*types.Type{types.Int4})
 	w.most = 1 + r.IntN(100)
-	scan := view.Scan(kv.Span{Start: m.prefix, End: kv.StoragePrefix(nil, 21)}, kv.ScanOptions{})
-	var b kv.Batch
-	v := vector.New(types.Int4, 1)
-	for {
-		m.check(scan.Next(m.Context(), &b, 1))
-		if b.Len() == 0 {
-			break
+	m.check(made.Renew(m.Context(), m.table, view, m.prefix, w, func(span kv.Span) error {
+		scan := view.Scan(span, kv.ScanOptions{})
+		defer scan.Close()
+		var b kv.Batch
+		for {
+			if err := scan.Next(m.Context(), &b, 1); err != nil || b.Len() == 0 {
+				return err
+			}
+			v := vector.Value(types.Int4, int32(binary.BigEndian.Uint32(b.Value(0))))
+			m.check(w.Add(m.Context(), []*vector.Vector{v}, 1, func(int) []byte { return b.Key(0)[len(m.prefix):] }))
 		}
-		v.Init(types.Int4, 1)
-		vector.Of[int32](v)[0] = int32(binary.BigEndian.Uint32(b.Value(0)))
-		m.check(w.Add(m.Context(), []*vector.Vector{v}, 1, func(int) []byte { return b.Key(0)[len(m.prefix):] }))
-	}
-	scan.Close()
-	m.check(w.Flush(m.Context()))
+	}))
 	m.check(load.Finish(m.Context()))
+	*m.stayed += len(made.Segments) - len(w.Made)
+	rows := len(m.rows(view))
 	view.Close()
 	_, err = tx.Commit(m.Context())
 	m.check(err)
-	if m.table, err = Decode(w.Table.Encode()); err != nil {
+	if m.table, err = Decode(made.Encode()); err != nil {
 		m.Fatal(err)
 	}
-	if m.table.Rows() != w.Table.Rows() || len(m.table.Segments) == 0 {
-		m.Fatalf("%d rows of %d", m.table.Rows(), w.Table.Rows())
+	if m.table.cache = (&Cache{Limit: 20 << 10}); !reflect.DeepEqual(m.table.Segments, made.Segments) || made.Rows() != rows {
+		m.Fatalf("%d rows of %d in %v", made.Rows(), rows, made.Segments)
+	}
+	staying := map[kv.StorageID]int{}
+	for _, s := range made.Segments {
+		staying[s.Storage]++
+	}
+	for _, s := range made.Segments {
+		if 2*staying[s.Storage] < s.Among {
+			m.Fatalf("%d of %d segments keep a storage", staying[s.Storage], s.Among)
+		}
 	}
 }
 
 // compare reads all segments at once or in parts.
 func (m *model) compare(tx kv.Txn, r *rand.Rand) {
 	m.Helper()
-	if m.table == nil {
+	if m.table == nil || len(m.table.Segments) == 0 {
 		return
 	}
 	view, err := tx.View(m.Context())
 	m.check(err)
 	defer view.Close()
 	var got []string
-	whole := kv.Span{Start: m.prefix, End: kv.StoragePrefix(nil, 21)}
+	whole := kv.Span{Start: m.prefix, End: kv.StoragePrefix(nil, 2001)}
 	parts := []kv.Span{whole}
 	for i := 100; i < 500; i += 1 + r.IntN(300) {
 		last := &parts[len(parts)-1]

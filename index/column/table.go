@@ -2,8 +2,9 @@ package column
 
 import (
 	"encoding/binary"
+	"math"
 	"slices"
-	"sync"
+	"sync/atomic"
 
 	"datapunk/kv"
 )
@@ -12,23 +13,42 @@ import (
 // the value a Table.
 const Directory kv.StorageID = 4
 
-// Table is the segments of a table: its rows as they were at a time. It is never changed; newer segments are another one.
+// Table is the segments of a table: its rows as they were at a time. Newer segments are another Table, which shares those with
+// this one in which nothing has changed.
 type Table struct {
-	Storage kv.StorageID // of the segments
-	Since   kv.Timestamp // what was committed later is not in them
+	Since    kv.Timestamp // what was committed later is not in them
+	Numbered bool         // rows lie by their numbers, not by a primary key
+	Segments []Segment
+
 	// Made is since when they are there, 0 if that was before the node's start. Until Rests newer ones are not worth the work, and from
 	// Old on they are even if little has changed; both in µs as the node counts them.
 	Made       kv.Timestamp
 	Rests, Old int64
-	Columns    int  // of the table then, dropped ones included
-	Numbered   bool // rows lie by their numbers, not by a primary key
-	Segments   []Segment
+	// Merged counts the changed rows that scans have put among those of the segments.
+	Merged atomic.Int64
+
+	older atomic.Pointer[Table] // for the snapshots before Since
+	cache *Cache                // nil: there is none
 }
 
-// Segment is some rows that follow each other.
+// Segment is some rows that follow each other. It answers for all keys up to the first one of the next segment.
 type Segment struct {
-	Rows  int
-	First []byte // key of the first one, without the storage's prefix
+	Rows    int
+	First   []byte // key of the first one, without the storage's prefix
+	Storage kv.StorageID
+	Number  int // in the storage
+	Among   int // how many were written into the storage
+	Columns int // of the table then, dropped ones included
+}
+
+// Storages lists where the segments are.
+func (t *Table) Storages() []kv.StorageID {
+	list := make([]kv.StorageID, len(t.Segments))
+	for i := range t.Segments {
+		list[i] = t.Segments[i].Storage
+	}
+	slices.Sort(list)
+	return slices.Compact(list)
 }
 
 // Rows is how many rows there are.
@@ -44,42 +64,58 @@ func Key(rows kv.StorageID) []byte {
 	return binary.BigEndian.AppendUint32(kv.StoragePrefix(nil, Directory), uint32(rows))
 }
 
-const tableVersion = 1
+// The forms of a table's value: all its segments are in one storage, or each says where it is.
+const (
+	together = 1
+	apart    = 2
+)
 
 // Encode is the table's value in the Directory.
 func (t *Table) Encode() []byte {
-	out := binary.BigEndian.AppendUint32([]byte{tableVersion, 0}, uint32(t.Storage))
+	out := []byte{apart, 0}
 	if t.Numbered {
 		out[1] = 1
 	}
 	out = binary.BigEndian.AppendUint64(out, uint64(t.Since))
-	out = binary.AppendUvarint(out, uint64(t.Columns))
 	for _, s := range t.Segments {
-		out = binary.AppendUvarint(binary.AppendUvarint(out, uint64(s.Rows)), uint64(len(s.First)))
+		for _, x := range []int{int(s.Storage), s.Number, s.Among, s.Columns, s.Rows, len(s.First)} {
+			out = binary.AppendUvarint(out, uint64(x))
+		}
 		out = append(out, s.First...)
 	}
 	return out
 }
 
-// Decode reads what Encode wrote.
+// Decode reads a table's value, of either form.
 func Decode(src []byte) (*Table, error) {
-	if len(src) < 15 || src[0] != tableVersion {
-		return nil, kv.ErrCorrupt
-	}
-	t := &Table{Numbered: src[1] != 0, Storage: kv.StorageID(binary.BigEndian.Uint32(src[2:])), Since: kv.Timestamp(binary.BigEndian.Uint64(src[6:]))}
 	ok := true
 	number := func() int {
 		x, n := binary.Uvarint(src)
-		if n <= 0 || x > 1<<30 {
+		if n <= 0 || x > math.MaxUint32 {
 			ok = false
 			return 0
 		}
 		src = src[n:]
 		return int(x)
 	}
-	src = src[14:]
-	for t.Columns = number(); ok && len(src) > 0; {
-		s := Segment{Rows: number()}
+	var t *Table
+	var s Segment
+	whole := len(src) >= 15 && src[0] == together
+	switch {
+	case whole:
+		t = &Table{Numbered: src[1] != 0, Since: kv.Timestamp(binary.BigEndian.Uint64(src[6:]))}
+		s.Storage, src = kv.StorageID(binary.BigEndian.Uint32(src[2:])), src[14:]
+		s.Columns = number()
+	case len(src) >= 10 && src[0] == apart:
+		t, src = &Table{Numbered: src[1] != 0, Since: kv.Timestamp(binary.BigEndian.Uint64(src[2:]))}, src[10:]
+	default:
+		return nil, kv.ErrCorrupt
+	}
+	for ok && len(src) > 0 {
+		if s.Number = len(t.Segments); !whole {
+			s.Storage, s.Number, s.Among, s.Columns = kv.StorageID(number()), number(), number(), number()
+		}
+		s.Rows = number()
 		n := number()
 		if !ok || n > len(src) || s.Rows > Rows {
 			return nil, kv.ErrCorrupt
@@ -90,69 +126,17 @@ func Decode(src []byte) (*Table, error) {
 	if !ok {
 		return nil, kv.ErrCorrupt
 	}
+	if whole {
+		for i := range t.Segments {
+			t.Segments[i].Among = len(t.Segments)
+		}
+	}
 	return t, nil
 }
 
-// Tables is what a node knows of the Directory.
-type Tables struct {
-	mu   sync.RWMutex
-	of   map[kv.StorageID]*Table
-	gone map[kv.StorageID]kv.Timestamp // since when tables have none any more: older snapshots may be reading them
-}
-
-// Of gives the segments of a table's rows, nil if there are none that a snapshot may use.
-func (t *Tables) Of(rows kv.StorageID, snapshot kv.Timestamp) *Table {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	if found := t.of[rows]; found != nil && found.Since <= snapshot {
-		return found
-	}
-	return nil
-}
-
-// Set notes newer segments.
-func (t *Tables) Set(rows kv.StorageID, table *Table) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.of == nil {
-		t.of, t.gone = map[kv.StorageID]*Table{}, map[kv.StorageID]kv.Timestamp{}
-	}
-	t.of[rows] = table
-	delete(t.gone, rows)
-}
-
-// Drop notes that a table has no segments from a time on.
-func (t *Tables) Drop(rows kv.StorageID, at kv.Timestamp) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.of, rows)
-	t.gone[rows] = at
-}
-
-// Unread tells whether no snapshot from the oldest one on can be reading segments of a table that has none, and forgets it then.
-func (t *Tables) Unread(rows kv.StorageID, oldest kv.Timestamp) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.of[rows] != nil || oldest < t.gone[rows] {
-		return false
-	}
-	delete(t.gone, rows)
-	return true
-}
-
-// Storages lists where the segments of all tables are.
-func (t *Tables) Storages() (list []kv.StorageID) {
-	t.mu.RLock()
-	defer t.mu.RUnlock()
-	for _, table := range t.of {
-		list = append(list, table.Storage)
-	}
-	return list
-}
-
 // place is the key of a column of a segment; column 0 is the keys of the rows.
-func (t *Table) place(dst []byte, segment, column int) []byte {
-	dst = binary.BigEndian.AppendUint32(kv.StoragePrefix(dst, t.Storage), uint32(segment))
+func (s *Segment) place(dst []byte, column int) []byte {
+	dst = binary.BigEndian.AppendUint32(kv.StoragePrefix(dst, s.Storage), uint32(s.Number))
 	return binary.BigEndian.AppendUint16(dst, uint16(column))
 }
 

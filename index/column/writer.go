@@ -10,24 +10,27 @@ import (
 	"datapunk/types/vector"
 )
 
-// mostBytes ends a segment before it has all its rows.
-const mostBytes = 32 << 20
-
-// Writer makes the segments of a table.
+// Writer makes segments in one storage.
 type Writer struct {
-	Table *Table
-	load  kv.Load
-	cols  []*Builder // nil: the column is left out
-	keys  *Builder
-	first []byte
-	key   []byte
-	value []byte
-	most  int // rows of a segment
+	// Made are the segments so far.
+	Made []Segment
+	// MostBytes ends a segment before it has all its rows.
+	MostBytes int
+
+	table   *Table
+	storage kv.StorageID
+	load    kv.Load
+	cols    []*Builder // nil: the column is left out
+	keys    *Builder
+	first   []byte
+	key     []byte
+	value   []byte
+	most    int // rows of a segment
 }
 
-// NewWriter fills a storage by a load. t says what is known before; a column without a type is left out.
-func NewWriter(t *Table, load kv.Load, columns []*types.Type) *Writer {
-	w := &Writer{Table: t, load: load, keys: NewBuilder(keyType(t)), most: Rows}
+// NewWriter fills a storage by a load with segments for a table. A column without a type is left out.
+func NewWriter(t *Table, storage kv.StorageID, load kv.Load, columns []*types.Type) *Writer {
+	w := &Writer{table: t, storage: storage, load: load, keys: NewBuilder(keyType(t)), most: Rows, MostBytes: 32 << 20}
 	w.keys.plain = true
 	for _, c := range columns {
 		if c == nil {
@@ -36,7 +39,6 @@ func NewWriter(t *Table, load kv.Load, columns []*types.Type) *Writer {
 			w.cols = append(w.cols, NewBuilder(c))
 		}
 	}
-	t.Columns = len(columns)
 	return w
 }
 
@@ -50,7 +52,7 @@ func keyType(t *Table) *types.Type {
 
 // Add adds n rows, which follow those before in the order of their keys. cols are by column, key gives a row's without the prefix.
 func (w *Writer) Add(ctx context.Context, cols []*vector.Vector, n int, key func(i int) []byte) error {
-	if w.keys.count+n > w.most || w.size() > mostBytes {
+	if w.keys.count+n > w.most || w.size() > w.MostBytes {
 		if err := w.Flush(ctx); err != nil {
 			return err
 		}
@@ -83,10 +85,22 @@ func (b *Builder) addKey(key []byte) {
 func (w *Writer) size() (n int) {
 	for _, b := range w.cols {
 		if b != nil {
-			n += len(b.bytes) + 8*len(b.numbers)
+			n += len(b.bytes) + 8*b.count
 		}
 	}
 	return n
+}
+
+// Held is about how many bytes the writer has, what it needs to end a segment included.
+func (w *Writer) Held() (n int64) {
+	largest := 0
+	for _, b := range w.cols {
+		if b != nil {
+			size := cap(b.bytes) + 8*cap(b.numbers) + 8*cap(b.ends)
+			n, largest = n+int64(size), max(largest, size)
+		}
+	}
+	return n + 4*int64(largest)
 }
 
 // Flush ends a segment.
@@ -94,8 +108,8 @@ func (w *Writer) Flush(ctx context.Context) error {
 	if w.keys.count == 0 {
 		return nil
 	}
-	segment := len(w.Table.Segments)
-	w.Table.Segments = append(w.Table.Segments, Segment{Rows: w.keys.count, First: w.first})
+	segment := Segment{Rows: w.keys.count, First: w.first, Storage: w.storage, Number: len(w.Made), Columns: len(w.cols)}
+	w.Made = append(w.Made, segment)
 	for column := range len(w.cols) + 1 {
 		b := w.keys
 		if column > 0 {
@@ -104,8 +118,8 @@ func (w *Writer) Flush(ctx context.Context) error {
 		if b == nil {
 			continue
 		}
-		w.key, w.value = w.Table.place(w.key[:0], segment, column), b.Append(w.value[:0])
-		if err := w.load.Add(ctx, w.key, w.value, w.Table.Since); err != nil {
+		w.key, w.value = segment.place(w.key[:0], column), b.Append(w.value[:0])
+		if err := w.load.Add(ctx, w.key, w.value, w.table.Since); err != nil {
 			return err
 		}
 		b.Reset()

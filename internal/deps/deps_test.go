@@ -65,6 +65,7 @@ var rules = map[string][]string{
 // foreign says which packages alone may import a library.
 var foreign = map[string][]string{
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
+	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/parquet"},
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/session", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }

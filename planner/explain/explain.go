@@ -34,6 +34,7 @@ type Actual struct {
 	Startup time.Duration // until the first row, of the first run
 	Total   time.Duration
 	Usage   budget.Usage
+	Workers int // goroutines that did parts of the work
 }
 
 // Property is one line about a node: a condition, a key.
@@ -278,6 +279,9 @@ func (m *maker) node(p plan.Node) *Node {
 	m.describe(n, p)
 	if n.Actual != nil && n.Actual.Loops > 0 && n.Actual.Usage.Kind != budget.HashJoin {
 		n.usage(n.Actual.Usage)
+	}
+	if n.Actual != nil && n.Actual.Workers > 0 {
+		n.Props = append(n.Props, Property{Name: "Workers Launched", Value: n.Actual.Workers})
 	}
 	m.output(n, p.Output())
 	n.Children = append(n.Children, m.subnodes()...)

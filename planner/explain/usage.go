@@ -58,6 +58,17 @@ func (n *Node) usage(u budget.Usage) {
 		fact("Cache Evictions", u.Rows[budget.Evictions])
 		fact("Cache Overflows", u.Rows[budget.Overflows])
 		fact("Peak Memory Usage", kb(u.Memory))
+	case budget.Segments:
+		text := fmt.Sprintf("Segments: read=%d pruned=%d", u.Rows[budget.Read], u.Rows[budget.Pruned])
+		if u.Rows[budget.Bitmapped] > 0 {
+			text += fmt.Sprintf(" bitmaps=%d", u.Rows[budget.Bitmapped])
+		}
+		line(fmt.Sprintf("%s  Rows Pruned: %d  Changed Rows: %d", text, u.Rows[budget.Passed], u.Rows[budget.Changed]))
+		fact("Segments by Bitmaps", u.Rows[budget.Bitmapped])
+		fact("Segments Read", u.Rows[budget.Read])
+		fact("Segments Pruned", u.Rows[budget.Pruned])
+		fact("Rows Pruned", u.Rows[budget.Passed])
+		fact("Changed Rows", u.Rows[budget.Changed])
 	case budget.Merge:
 		text := "Tuples:"
 		for i, what := range [...]string{"inserted", "updated", "deleted", "skipped"} {
@@ -66,7 +77,7 @@ func (n *Node) usage(u budget.Usage) {
 			}
 			fact("Tuples "+strings.ToUpper(what[:1])+what[1:], u.Rows[i])
 		}
-		if u.Rows != [4]int64{} {
+		if u.Rows != (budget.Counts{}) {
 			line(text)
 		}
 	}

@@ -262,6 +262,8 @@ type (
 		// Heads, if set, is of how many columns the index's keys begin with that the scan gives, one row for each of their values being
 		// enough: it passes over others like it.
 		Heads int
+		// Extremes: only the least and the greatest value of each column count. The scan may give other rows that have the same.
+		Extremes bool
 		// Narrow are the filters that joins above have for columns of the scan.
 		Narrow []Narrowed
 		// Most, if set, is how many rows may be read; then the scan fails (op.ErrMany).

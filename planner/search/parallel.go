@@ -96,6 +96,7 @@ func divide(n plan.Node) bool {
 		apart = divide(in) && apart
 	}
 	if n, ok := n.(*plan.Aggregate); ok {
+		extremes(n)
 		n.Shared = apart && shared(n)
 		if apart && len(n.Sorted) == len(n.Keys) && independent(n) {
 			n.Together = together(n, n.Input)
@@ -115,7 +116,7 @@ func shared(n *plan.Aggregate) bool {
 		return false
 	}
 	for _, c := range n.Calls {
-		if c.Distinct || len(c.Order) > 0 || len(c.Direct) > 0 {
+		if len(c.Order) > 0 && len(c.Direct) == 0 { // percentiles need no order of their rows
 			return false
 		}
 	}

@@ -26,6 +26,7 @@ type memory struct {
 	all        int64
 	blocks     int64 // cache of the store's blocks, outside of Go's heap
 	rows       int64 // cache of rows
+	columns    int64 // cache of the columns of segments
 	memtable   int64 // each of those that are written to disk when they are full, outside of the heap too
 	sorting    int64 // of the rows of a load
 	buffer     int64 // of one transaction's writes
@@ -46,7 +47,7 @@ const (
 
 func divide(all int64) memory {
 	all = max(all, leastMemory)
-	m := memory{all: all, blocks: all / 8, rows: all / 16, statements: all / 2, memtable: min(max(all/48, leastMemtable), mostMemtable),
+	m := memory{all: all, blocks: all / 8, rows: all / 16, columns: all / 12, statements: all / 2, memtable: min(max(all/48, leastMemtable), mostMemtable),
 		sorting: min(max(all/48, leastSort), mostSort), buffer: min(max(all/48, leastBuffer), mostBuffer)}
 	m.heap = all - m.blocks - 3*m.memtable
 	return m
@@ -68,6 +69,7 @@ func (n *Node) limits(o config.Options) (err error) {
 		limit = memoryOf(o).statements
 	}
 	n.engine.Memory, n.engine.SpillRows, n.engine.Parts, n.engine.Segmented = budget.New(limit), o.SpillRows, o.ScanParts, o.Segments
+	n.engine.CacheColumns(memoryOf(o).columns)
 	if n.engine.Temporary, err = spill.OpenDirectory(filepath.Join(o.Data, "temporary")); err != nil {
 		return err
 	}

@@ -10,6 +10,9 @@ import (
 // tendEvery is how often tables are looked over whose statistics may be stale.
 const tendEvery = 10 * time.Second
 
+// afterLoad is how soon that is done after many rows have come: a restore adds a key next, which writes them again.
+const afterLoad = time.Second
+
 // tend is autovacuum: it gathers statistics, and tells of what kv itself has removed.
 func (n *Node) tend(ctx context.Context) {
 	defer n.wait.Done()
@@ -24,6 +27,13 @@ func (n *Node) tend(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
+			n.engine.TidySegments()
+		case <-n.engine.Loads:
+			select {
+			case <-ctx.Done():
+				return
+			case <-time.After(afterLoad):
+			}
 		}
 		n.cleaned()
 		shared, err := n.engine.Catalog.Latest(0)

@@ -85,3 +85,22 @@ func TestVacuumBesideWriter(t *testing.T) {
 		t.Error(sum, n.SegmentScans(), err)
 	}
 }
+
+// TestSegmentsShown: USING columnar makes segments, which datapunk.segments and EXPLAIN tell of. Only those that have changed are made again.
+func TestSegmentsShown(t *testing.T) {
+	c := newColumnClient(t, config.Options{})
+	const all = "select string_agg(rows || '/' || changed_rows, ' ' order by segment) from datapunk.segments where relname = 'log'"
+	c.want("65536/0 4464/0", "create table log using columnar as select g as id, 'kind ' || g % 3 as kind from generate_series(1, 70000) g", "vacuum log", all)
+	c.want("id: packed, kind: dictionary|t", "select encodings, bytes between 70000 and 500000 from datapunk.segments s where s.segment = 1")
+	c.want("65536/0 4464/3", "insert into log values (70001, 'new'), (70002, 'new')", "delete from log where id = 66000", all)
+	c.want("Segments: read=1 pruned=1  Rows Pruned: ", "set max_parallel_workers_per_gather = 0", "explain analyze select count(*) from log where id > 69000")
+	c.want("65536/0 4465/0", "vacuum log", all)
+	c.want("1|70002", "select min(id), max(id) from log")
+	c.want("(actual rows=70 loops=1)", "explain (analyze, timing off) select min(id), max(id) from log") // two for each block
+	c.want("2|70001", "delete from log where id in (1, 70002)", "select min(id), max(id) from log")
+	c.want("2", "create view shown as select * from datapunk.segments", "select count(*) from shown")
+	c.want("0", "create role stranger", "set role stranger", "select count(*) from datapunk.segments")
+	c.want("mine", "reset role", "create schema datapunk", "create view datapunk.segments as select 'mine'", "table datapunk.segments")
+	c.want("cannot be given together", "create table both_ways (i int) using columnar with (datapunk.columnar = off)")
+	c.want("1", "create table small as select 1 i", "alter table small set access method columnar", "vacuum small", "select count(*) from shown where relname = 'small'")
+}

@@ -122,7 +122,7 @@ func (s *Session) vacuumStmt(ctx context.Context, sql string, n *pg.VacuumStmt) 
 			if rel.Partition == nil {
 				s.kept(rel, func(t *tally.Total) { t.Vacuumed(&t.Vacuum, s.engine.Now()) })
 			}
-			if columnar(rel) == "on" && s.engine.wantsSegments(snapshot, rel) {
+			if s.engine.vacuumsSegments(snapshot, rel) {
 				if err := s.segment(ctx, rel); err != nil {
 					return "", err
 				}

@@ -60,7 +60,8 @@ type population struct {
 	changed  int64 // rows written since the last ANALYZE
 	analyzed int64 // rows that it found
 	at       datetime.Timestamp
-	written  int64 // rows written since there are segments
+	written  int64              // rows written since there are segments
+	retry    datetime.Timestamp // before which none are made, since that has failed
 }
 
 func (c *counts) add(storage uint32, n, changed int64) {
@@ -69,7 +70,9 @@ func (c *counts) add(storage uint32, n, changed int64) {
 
 // analyzed sets the rows of a storage to what ANALYZE counted. Among them are own rows of its transaction, which add still brings.
 func (c *counts) analyzed(storage uint32, rows, own int64, now datetime.Timestamp) {
-	c.change(storage, func(k *population) { *k = population{rows: rows - own, analyzed: rows, at: now, written: k.written} })
+	c.change(storage, func(k *population) {
+		*k = population{rows: rows - own, analyzed: rows, at: now, written: k.written, retry: k.retry}
+	})
 }
 
 func (c *counts) change(storage uint32, fn func(*population)) {
@@ -102,6 +105,17 @@ func (c *counts) changed(storage uint32) int64 {
 // segmented notes that there are new segments of a storage.
 func (c *counts) segmented(storage uint32) {
 	c.change(storage, func(k *population) { k.written = 0 })
+}
+
+// failed notes that no segments of a storage are to be tried before a time, and retry tells it.
+func (c *counts) failed(storage uint32, until datetime.Timestamp) {
+	c.change(storage, func(k *population) { k.retry = until })
+}
+
+func (c *counts) retry(storage uint32) datetime.Timestamp {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	return c.mu.of[storage].retry
 }
 
 // written is how many rows were written since.

@@ -31,7 +31,9 @@ type readers struct {
 	values   func() ([]*vector.Vector, error) // of the parameters, or nil
 }
 
-func (r readers) Reads(function string) bool { return ingest.Reader(function) != nil }
+func (r readers) Reads(function string) bool {
+	return ingest.Reader(function) != nil || ownViews[function] != nil
+}
 
 // Find puts in the columns that the files of a call have now.
 func (r readers) Find(x *expr.FileRows) error {
@@ -90,6 +92,9 @@ func (o operators) Files(interrupt func() error, x *expr.FileRows, values []*vec
 
 // openFiles opens the files that a call reads.
 func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*vector.Vector) (format.Table, error) {
+	if view := ownViews[x.Function]; view != nil {
+		return viewed{view, s, s.env.Context}, nil
+	}
 	snapshot, err := s.snapshot()
 	if err != nil {
 		return nil, err

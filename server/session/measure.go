@@ -48,12 +48,13 @@ func (m *measures) actual() map[plan.Node]*explain.Actual {
 		if a.Startup == 0 {
 			a.Startup = o.Startup
 		}
-		if o.Usage.Memory+o.Usage.Disk >= a.Usage.Memory+a.Usage.Disk {
-			a.Usage = o.Usage
-		}
+		a.Usage = a.Usage.With(o.Usage)
 		if !o.twin {
 			a.Total += o.Total
-		} else if more := o.Total - twins[o.node]; more > 0 {
+			continue
+		}
+		a.Workers++
+		if more := o.Total - twins[o.node]; more > 0 {
 			a.Total, twins[o.node] = a.Total+more, o.Total
 		}
 	}

@@ -3,9 +3,12 @@ package session
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
 	"datapunk/catalog"
+	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
 	"datapunk/executor/utility"
@@ -15,7 +18,8 @@ import (
 	"datapunk/types"
 )
 
-// Large tables are kept column by column too (index/column). Their segments are made again when much has changed since.
+// Large tables are kept column by column too (index/column). Segments in which something has changed are made again when much has,
+// or when scans have spent enough on the changes.
 
 // Segments is op.Session's.
 func (o operators) Segments(t *desc.Relation, snapshot kv.Timestamp) *column.Table {
@@ -34,7 +38,7 @@ func (e *Engine) columnar(on bool) func(*desc.Relation) bool {
 	if !on {
 		return nil
 	}
-	return func(r *desc.Relation) bool { return e.segments.Of(kv.StorageID(r.Storage), ^kv.Timestamp(0)) != nil }
+	return func(r *desc.Relation) bool { return e.segments.Newest(kv.StorageID(r.Storage)) != nil }
 }
 
 // SegmentScans is how often scans have read segments.
@@ -42,7 +46,7 @@ func (e *Engine) SegmentScans() int64 { return e.segmentScans.Load() }
 
 // checkSegments compares the segments of a table, if it has some, with its rows.
 func (s *Session) checkSegments(ctx context.Context, r *desc.Relation, report func(format string, args ...any)) error {
-	segments := s.engine.segments.Of(kv.StorageID(r.Storage), ^kv.Timestamp(0))
+	segments := s.engine.segments.Newest(kv.StorageID(r.Storage))
 	if segments == nil {
 		return nil
 	}
@@ -105,20 +109,26 @@ const (
 	// segmentOld is after how many times as long, and after how many µs at least, they are made again if anything has changed:
 	// deleted rows are not forgotten before.
 	segmentOld, segmentAge = 200, 600e6
+	// segmentMerged is how many changed rows scans put among the others before new segments are worth their while.
+	segmentMerged = column.Rows
+	// segmentShare is the part of the memory of all statements that the rows of one segment may take, within bounds.
+	segmentShare, leastSegment, mostSegment = 32, 4 << 20, 128 << 20
+	// segmentFailed is for how many µs a table is left alone whose segments could not be made.
+	segmentFailed = 300e6
 )
 
 // patience is how many ms are waited for who writes to a table.
 const patience = 100
 
-// segment makes the segments of a table anew, as it is now. It leaves that for another time if somebody writes to it for long.
+// segment brings the segments of a table up to date. It leaves that for another time if somebody writes to it for long.
 func (s *Session) segment(ctx context.Context, rel *desc.Relation) error {
 	db, rows, begun := s.engine.DB, kv.StorageID(rel.Storage), s.engine.Now()
 	key := column.Key(rows)
-	before := s.engine.segments.Of(rows, ^kv.Timestamp(0))
+	before := s.engine.segments.Newest(rows)
 	if err := s.txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{Timeout: s.current().lockTimeout}); err != nil { // against another, and DropSegments
 		return err
 	}
-	old := s.engine.segments.Of(rows, ^kv.Timestamp(0))
+	old := s.engine.segments.Newest(rows)
 	if old != before {
 		return nil // another has made them meanwhile
 	}
@@ -144,12 +154,24 @@ func (s *Session) segment(ctx context.Context, rel *desc.Relation) error {
 	if err != nil {
 		return err
 	}
-	made, err := utility.Segment(ctx, s.txn, view, t, storage)
+	space := s.space()
+	defer space.Close()
+	memory := space.Sorting()
+	defer memory.Close()
+	work := utility.Segmenting{Txn: s.txn, View: view, Table: t, Old: old, Storage: storage, Memory: memory,
+		MostBytes: int(min(max(s.engine.Memory.Limit()/segmentShare, leastSegment), mostSegment))}
+	made, err := work.Run(ctx)
 	if err != nil {
 		return err
 	}
+	had, used := []kv.StorageID{storage}, made.Storages()
 	if old != nil {
-		s.txn.DropStorage(old.Storage)
+		had = append(had, old.Storages()...)
+	}
+	for _, id := range had {
+		if _, found := slices.BinarySearch(used, id); !found {
+			s.txn.DropStorage(id)
+		}
 	}
 	if err := s.txn.Put(key, made.Encode()); err != nil {
 		return err
@@ -185,11 +207,17 @@ func (s *Session) settled(ctx context.Context, rel *desc.Relation) (kv.View, err
 	return nil, nil
 }
 
-// columnar is what a table's parameter datapunk.columnar says: on, off or auto.
-func columnar(r *desc.Relation) string {
+// columnar tells whether a table is to have segments: on, off or auto, as its parameter datapunk.columnar says. An index that is made of
+// them turns auto into on.
+func columnar(snapshot catalog.Snapshot, r *desc.Relation) string {
 	for _, o := range r.Options {
-		if value, found := strings.CutPrefix(o, "datapunk.columnar="); found {
-			return strings.ToLower(value)
+		if value, found := strings.CutPrefix(strings.ToLower(o), "datapunk.columnar="); found && value != "auto" {
+			return value
+		}
+	}
+	for _, oid := range r.Indexes {
+		if x := snapshot.Relation(oid); x != nil && access.Ability(x.Index).Columnar {
+			return "on"
 		}
 	}
 	return "auto"
@@ -200,7 +228,7 @@ func (e *Engine) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool
 	if r.OID < desc.FirstUser || !r.HasRows() || r.Partition != nil || r.Persistence == desc.Temp || r.Storage == 0 {
 		return false
 	}
-	have, rows, wanted := e.segments.Of(kv.StorageID(r.Storage), ^kv.Timestamp(0)), statistics{e, snapshot, nil}.Rows(r.OID), columnar(r)
+	have, rows, wanted := e.segments.Newest(kv.StorageID(r.Storage)), statistics{e, snapshot, nil}.Rows(r.OID), columnar(snapshot, r)
 	switch {
 	case wanted == "off" || rows == 0 || have != nil && int64(e.Now()) < have.Rests:
 		return false
@@ -210,7 +238,16 @@ func (e *Engine) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool
 		return float64(e.counts.written(r.Storage)) > 2*rows
 	}
 	written := e.counts.written(r.Storage)
-	return float64(written) > segmentStale*rows || written > 0 && int64(e.Now()) > have.Old
+	return float64(written) > segmentStale*rows || have.Merged.Load() > segmentMerged || written > 0 && int64(e.Now()) > have.Old
+}
+
+// vacuumsSegments tells whether VACUUM is to bring a table's segments up to date, as it does where they were asked for.
+func (e *Engine) vacuumsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
+	wanted, have := columnar(snapshot, r), e.segments.Newest(kv.StorageID(r.Storage))
+	if have == nil {
+		return wanted == "on" && e.wantsSegments(snapshot, r)
+	}
+	return wanted == "on" && (e.counts.written(r.Storage) > 0 || have.Merged.Load() > 0)
 }
 
 // unsegmented lists the tables of a database whose segments are missing or stale.
@@ -220,7 +257,7 @@ func (e *Engine) unsegmented(database types.OID) (list []*desc.Relation) {
 		return nil // dropped
 	}
 	for o := range snapshot.All(desc.ClassRelation) {
-		if r := o.(*desc.Relation); e.wantsSegments(snapshot, r) {
+		if r := o.(*desc.Relation); e.wantsSegments(snapshot, r) && e.Now() >= e.counts.retry(r.Storage) {
 			list = append(list, r)
 		}
 	}
@@ -247,10 +284,28 @@ func (s *Session) segmentAlone(ctx context.Context, r *desc.Relation) error {
 		return nil // next time
 	}
 	if err != nil {
-		return err
+		s.engine.counts.failed(r.Storage, s.engine.Now()+segmentFailed)
+		return fmt.Errorf("column segments of table %s: %w", r.Name, err)
 	}
 	return s.commit(ctx)
 }
+
+// loaded notes that a commit has written rows. If they are many, the node is not to wait for its next round to make segments.
+func (e *Engine) loaded(rows int64) {
+	if rows < column.Rows {
+		return
+	}
+	select {
+	case e.Loads <- struct{}{}:
+	default:
+	}
+}
+
+// CacheColumns says how many bytes of segments are kept ready to be read.
+func (e *Engine) CacheColumns(bytes int64) { e.segments.Cache.Limit = bytes }
+
+// TidySegments forgets the segments that no snapshot can ask for, and the columns that nobody reads.
+func (e *Engine) TidySegments() { e.segments.Tidy(e.DB.Horizon()) }
 
 // DropSegments lets go of the segments of tables that are gone, that have other rows, or that shall have none, and of the deletions
 // that were kept for segments that nobody reads any more.
@@ -261,15 +316,16 @@ func (e *Engine) DropSegments(ctx context.Context) error {
 	}
 	owners := e.storages()
 	for rows, since := range remembered {
-		var r *desc.Relation
+		wanted := false
 		if owner, there := owners[rows]; there {
 			if snapshot, err := e.Catalog.Latest(owner.Database); err == nil {
-				r = snapshot.Relation(owner.Relation)
+				r := snapshot.Relation(owner.Relation)
+				wanted = r != nil && columnar(snapshot, r) != "off"
 			}
 		}
-		t := e.segments.Of(rows, ^kv.Timestamp(0))
+		t := e.segments.Newest(rows)
 		switch {
-		case t == nil || r == nil || columnar(r) == "off":
+		case t == nil || !wanted:
 			if err := e.dropSegmentsOf(ctx, rows, t); err != nil && !errors.Is(err, kv.ErrLockNotAvailable) {
 				return err
 			}
@@ -292,7 +348,7 @@ func (e *Engine) dropSegmentsOf(ctx context.Context, rows kv.StorageID, t *colum
 	if err := txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{Policy: kv.NoWait}); err != nil {
 		return err // they are being made
 	}
-	if e.segments.Of(rows, ^kv.Timestamp(0)) != t {
+	if e.segments.Newest(rows) != t {
 		return nil // they were made meanwhile
 	}
 	if t == nil {
@@ -301,7 +357,9 @@ func (e *Engine) dropSegmentsOf(ctx context.Context, rows kv.StorageID, t *colum
 		}
 		return e.DB.Forget(rows)
 	}
-	txn.DropStorage(t.Storage)
+	for _, id := range t.Storages() {
+		txn.DropStorage(id)
+	}
 	if err := txn.Delete(key, nil); err != nil {
 		return err
 	}

@@ -486,6 +486,7 @@ func (s *Session) commit(ctx context.Context) error {
 	if err == nil {
 		for _, c := range s.counts {
 			s.engine.counts.add(c.storage, c.n, c.changed)
+			s.engine.loaded(c.n)
 		}
 		s.committed = true
 		s.before = nil

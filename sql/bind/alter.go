@@ -319,7 +319,8 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		}
 		t.moved = true
 		method, err := b.tableMethod(c.Name, false)
-		return one(&logical.SetMethod{Method: method}), err
+		columns := &logical.SetOptions{Options: []string{columnar + "=on"}, Reset: !b.byColumns(c.Name)}
+		return append(one(&logical.SetMethod{Method: method}), columns), err
 	case pg.AlterTableType_AT_DropOids: // there are none any more
 		return nil, nil
 	case pg.AlterTableType_AT_SetRelOptions, pg.AlterTableType_AT_ResetRelOptions:

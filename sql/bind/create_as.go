@@ -42,6 +42,9 @@ func (b *Binder) CreateAs(n *pg.CreateTableAsStmt) (*logical.CreateTable, error)
 	if t.Options, err = storageParameters('t', into.Options); err != nil {
 		return nil, err
 	}
+	if t.Options, err = b.withMethod(t.Options, into.AccessMethod); err != nil {
+		return nil, err
+	}
 	switch into.OnCommit {
 	case pg.OnCommitAction_ONCOMMIT_DELETE_ROWS:
 		t.OnCommit = 'd'

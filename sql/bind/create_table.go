@@ -146,7 +146,9 @@ func (b *Binder) tableColumns(n *pg.CreateStmt) (t *logical.CreateTable, defs []
 	if len(t.Columns) > 1600 {
 		return nil, nil, 0, pgerr.New(pgerr.TooManyColumns, "tables can have at most 1600 columns")
 	}
-	t.Method, err = b.tableMethod(n.AccessMethod, n.Partspec != nil)
+	if t.Method, err = b.tableMethod(n.AccessMethod, n.Partspec != nil); err == nil {
+		t.Options, err = b.withMethod(t.Options, n.AccessMethod)
+	}
 	return t, defs, inherited, err
 }
 

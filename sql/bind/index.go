@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"datapunk/catalog/access"
@@ -25,7 +26,7 @@ func (b *Binder) tableMethod(name string, partitioned bool) (types.OID, error) {
 	switch {
 	case name != "" && partitioned:
 		return 0, pgerr.New(pgerr.FeatureNotSupported, "specifying a table access method is not supported on a partitioned table")
-	case name == "":
+	case name == "" || b.byColumns(name):
 		return 0, nil
 	case access.Methods[name] != nil:
 		return 0, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "access method \"%s\" is not of type %s", name, "TABLE")
@@ -137,6 +138,14 @@ func (b *Binder) newIndex(n *pg.IndexStmt, rel *desc.Relation, s *scope, exprs i
 		}
 		x.Def.Keys = append(x.Def.Keys, k)
 	}
+	if method.Kind.Ability().Columnar {
+		if n.WhereClause != nil {
+			return nil, pgerr.Newf(pgerr.FeatureNotSupported, "access method \"%s\" does not support partial indexes", n.AccessMethod)
+		}
+		if slices.ContainsFunc(x.Def.Keys, func(k desc.IndexKey) bool { return k.Column == 0 }) {
+			return nil, pgerr.Newf(pgerr.FeatureNotSupported, "access method \"%s\" does not support expressions", n.AccessMethod)
+		}
+	}
 	var include []string
 	for _, p := range n.IndexIncludingParams {
 		include = append(include, p.GetIndexElem().Name)
@@ -239,7 +248,7 @@ func (b *Binder) Indexable(method string, k *desc.IndexKey) error {
 	case b.ownDefault(method, t) != nil:
 		return b.ownClass(k, b.ownDefault(method, t))
 	case t.Undomained().Like != nil, t == types.Unknown: // values of a user's base type, or of none yet, have no order
-	case method == "btree":
+	case method == "btree" || method == "bitmap":
 		return keycodec.Supported(t)
 	case system.Provided(b.Catalog, system.OperatorClass(system.AccessMethod(method), t, "")):
 		return nil

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/types/term"
 
@@ -171,4 +172,21 @@ func (p *parameter) check(value string) error {
 		return pgerr.Newf(pgerr.InvalidParameterValue, "%s value must be a multiple of 4", p.name)
 	}
 	return nil
+}
+
+// byColumns tells the access method columnar, which is another word for datapunk.columnar = on, unless a user has made one of that
+// name.
+func (b *Binder) byColumns(method string) bool {
+	return method == "columnar" && b.Catalog.Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: method}) == nil
+}
+
+// withMethod adds the parameter that an access method stands for to those of a new table.
+func (b *Binder) withMethod(options []string, method string) ([]string, error) {
+	if !b.byColumns(method) {
+		return options, nil
+	}
+	if slices.ContainsFunc(options, func(o string) bool { return strings.HasPrefix(o, columnar+"=") }) {
+		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "parameter \"%s\" cannot be given together with USING %s", columnar, method)
+	}
+	return append(options, columnar+"=on"), nil
 }

@@ -1,0 +1,195 @@
+package scan
+
+import (
+	"slices"
+
+	"datapunk/catalog/access"
+	"datapunk/executor/op"
+	"datapunk/index/bitmap"
+	"datapunk/index/column"
+	"datapunk/internal/budget"
+	"datapunk/planner/plan"
+	"datapunk/sql/eval"
+	"datapunk/sql/expr"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// bitmaps answers conditions on the columns of bitmap indexes (index/bitmap) for whole segments. The scan tests the others.
+type bitmaps struct {
+	root    *bitCondition
+	rest    sieve
+	indexes []types.OID // whose columns are asked for
+	segment int         // one more than the segment at hand,
+	known   bool        // which has bitmaps of all these columns,
+	rows    bitmap.Bits // and these rows that meet the conditions
+	used    bool        // they answer for the window at hand
+}
+
+// bitCondition is an AND or an OR of others, or any condition on one column.
+type bitCondition struct {
+	of     []*bitCondition
+	or     bool
+	number int16
+	test   []*eval.Eval
+	values *vector.Batch // of the column, each once
+}
+
+// newBitmaps gives nil if no condition is answered.
+func (s *Table) newBitmaps() (*bitmaps, error) {
+	indexed := map[int16]types.OID{}
+	for _, x := range s.table.Indexes {
+		if def := x.Desc.Index; access.Ability(def).Columnar && !def.Invalid && !def.Unused {
+			for _, k := range def.Keys {
+				indexed[k.Column] = x.Desc.OID
+			}
+		}
+	}
+	if len(indexed) == 0 || !s.steady {
+		return nil, nil
+	}
+	m := &bitmaps{root: &bitCondition{}}
+	var rest []expr.Expr
+	for _, e := range s.conds {
+		var numbers []int16
+		c, err := s.bitCondition(e, indexed, &numbers)
+		if err != nil {
+			return nil, err
+		}
+		if c == nil {
+			rest = append(rest, e)
+			continue
+		}
+		m.root.of = append(m.root.of, c)
+		for _, n := range numbers {
+			if !slices.Contains(m.indexes, indexed[n]) {
+				m.indexes = append(m.indexes, indexed[n])
+			}
+		}
+	}
+	if m.root.of == nil {
+		return nil, nil
+	}
+	var err error
+	m.rest, err = s.newSieve(rest, len(s.node.Output()))
+	return m, err
+}
+
+// bitCondition gives nil for a condition that bitmaps do not answer. It adds the columns that it asks for to numbers.
+func (s *Table) bitCondition(e expr.Expr, indexed map[int16]types.OID, numbers *[]int16) (*bitCondition, error) {
+	mentioned := map[expr.ColumnID]bool{}
+	expr.Columns(e, mentioned)
+	var own []int
+	for i, n := range s.node.Numbers {
+		if mentioned[s.node.Out[i].ID] {
+			if own = append(own, i); indexed[n] == 0 {
+				return nil, nil
+			}
+		}
+	}
+	if len(own) == 1 {
+		col := s.node.Out[own[0]]
+		c := &bitCondition{number: s.node.Numbers[own[0]], values: vector.NewBatch([]*types.Type{col.T}, 1)}
+		*numbers = append(*numbers, c.number)
+		var err error
+		c.test, err = op.Compile([]expr.Expr{e}, plan.Layout([]plan.Column{col}), s.env)
+		return c, err
+	}
+	c := &bitCondition{}
+	var args []expr.Expr
+	switch e := e.(type) {
+	case *expr.And:
+		args = e.Args
+	case *expr.Or:
+		args, c.or = e.Args, true
+	}
+	for _, a := range args {
+		part, err := s.bitCondition(a, indexed, numbers)
+		if part == nil || err != nil {
+			return nil, err
+		}
+		c.of = append(c.of, part)
+	}
+	if c.of == nil {
+		return nil, nil
+	}
+	return c, nil
+}
+
+// answer finds out whether bitmaps answer for the window at hand, and tells whether it has no row then.
+func (m *bitmaps) answer(s *Table) (empty bool, err error) {
+	w := s.segments.scan
+	if at := w.Segment() + 1; at != m.segment {
+		var rows bitmap.Rows
+		if rows, m.known, err = m.root.rows(s); err != nil {
+			return false, err
+		}
+		if m.segment = at; m.known {
+			m.rows.Set(rows)
+			s.segments.met[budget.Bitmapped]++
+		}
+	}
+	from, plain := w.From()
+	m.used = m.known && plain
+	return m.used && m.rows.Count(from, w.N) == 0, nil
+}
+
+// selection is the rows of the window that meet the conditions, in memory of their own: the batch may be read after the next one is made.
+func (m *bitmaps) selection(w *column.Scan) []int32 {
+	from, _ := w.From()
+	return m.rows.Append(make([]int32, 0, m.rows.Count(from, w.N)), from, w.N)
+}
+
+// rows gives the rows of the segment at hand for which the condition is true. They are not known if a column has no bitmaps, or if
+// one of its values makes the condition fail: the scan finds out whether a row that counts has that value.
+func (c *bitCondition) rows(s *Table) (rows bitmap.Rows, known bool, err error) {
+	if c.of == nil {
+		return c.ofColumn(s)
+	}
+	for i, part := range c.of {
+		some, known, err := part.rows(s)
+		switch {
+		case !known || err != nil:
+			return rows, false, err
+		case i == 0:
+			rows = some
+		case c.or:
+			rows = rows.Or(some)
+		default:
+			rows = rows.And(some)
+		}
+	}
+	return rows, true, nil
+}
+
+func (c *bitCondition) ofColumn(s *Table) (rows bitmap.Rows, known bool, err error) {
+	ctx, v := s.env.Context, c.values.Cols[0]
+	values, err := bitmap.Of(ctx, s.segments.scan, int(c.number), v.Type)
+	if values == nil || err != nil {
+		return rows, false, err
+	}
+	col, err := s.segments.scan.Column(ctx, int(c.number), v.Type)
+	if err != nil {
+		return rows, false, err
+	}
+	var wanted []int32
+	for at := 0; at < len(values.Firsts); at += vector.Size {
+		n := min(vector.Size, len(values.Firsts)-at)
+		v.Init(v.Type, n)
+		if err := col.Read(v, column.Place{List: values.Firsts[at:]}, n, vector.Sequence(nil, n)); err != nil {
+			return rows, false, err
+		}
+		v.Uncode() // each is there once
+		c.values.N = n
+		met, err := eval.Filter(c.test, c.values, vector.Sequence(nil, n), make([]int32, 0, n))
+		if _, ofRow := err.(*vector.RowError); ofRow {
+			return rows, false, nil
+		} else if err != nil {
+			return rows, false, err
+		}
+		for _, i := range met {
+			wanted = append(wanted, int32(at)+i)
+		}
+	}
+	return values.With(wanted), true, nil
+}

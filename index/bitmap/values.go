@@ -1,0 +1,101 @@
+package bitmap
+
+import (
+	"context"
+	"math/bits"
+
+	"datapunk/index/column"
+	"datapunk/types"
+
+	"github.com/RoaringBitmap/roaring/v2"
+)
+
+// MostValues is how many different values a column of a segment may have, NULL among them. With more it has no bitmaps.
+const MostValues = 2048
+
+// Values is the bitmaps of one column of a segment. Nobody changes them.
+type Values struct {
+	// Firsts has, for each value, the first row with it.
+	Firsts []int32
+	rows   []*roaring.Bitmap
+}
+
+// Of gives the bitmaps of a column in the segment that a scan is at, nil if it has none.
+func Of(ctx context.Context, s *column.Scan, number int, t *types.Type) (*Values, error) {
+	made, err := s.Derived(ctx, number, t, func(c *column.Column) (any, int) {
+		places, firsts := c.Different(MostValues)
+		if places == nil {
+			return (*Values)(nil), 0
+		}
+		lists := make([][]uint32, len(firsts))
+		for row, p := range places {
+			lists[p] = append(lists[p], uint32(row))
+		}
+		v, size := &Values{Firsts: firsts}, 0
+		for _, list := range lists {
+			b := roaring.BitmapOf(list...)
+			b.RunOptimize()
+			v.rows, size = append(v.rows, b), size+int(b.GetSizeInBytes())+bitmapBytes
+		}
+		return v, size
+	})
+	v, _ := made.(*Values)
+	return v, err
+}
+
+// bitmapBytes is about what a bitmap takes besides its rows.
+const bitmapBytes = 200
+
+// Rows is some rows of a segment.
+type Rows struct{ set *roaring.Bitmap }
+
+// With gives the rows that have any of some values, by their places in Firsts.
+func (v *Values) With(places []int32) Rows {
+	list := make([]*roaring.Bitmap, len(places))
+	for i, p := range places {
+		list[i] = v.rows[p]
+	}
+	return Rows{roaring.FastOr(list...)}
+}
+
+// And gives the rows that are in both.
+func (r Rows) And(other Rows) Rows { return Rows{roaring.And(r.set, other.set)} }
+
+// Or gives the rows that are in either.
+func (r Rows) Or(other Rows) Rows { return Rows{roaring.Or(r.set, other.set)} }
+
+// Bits is rows as a scan asks for them, window by window.
+type Bits [column.Rows / 64]uint64
+
+// Set makes them those of r.
+func (b *Bits) Set(r Rows) {
+	clear(b[:])
+	r.set.WriteDenseTo(b[:])
+}
+
+// word has the bits of up to n rows from one on, as far as they are in one word, and tells how many those are.
+func (b *Bits) word(from, n int) (w uint64, rows int) {
+	rows = min(64-from%64, n)
+	return b[from/64] >> (from % 64) & (1<<rows - 1), rows
+}
+
+// Count is how many of n rows, from one on, are set.
+func (b *Bits) Count(from, n int) (count int) {
+	for at := 0; at < n; {
+		w, rows := b.word(from+at, n-at)
+		count, at = count+bits.OnesCount64(w), at+rows
+	}
+	return count
+}
+
+// Append appends those rows, counted from the first of the n.
+func (b *Bits) Append(sel []int32, from, n int) []int32 {
+	for at := 0; at < n; {
+		w, rows := b.word(from+at, n-at)
+		for ; w != 0; w &= w - 1 {
+			sel = append(sel, int32(at+bits.TrailingZeros64(w)))
+		}
+		at += rows
+	}
+	return sel
+}

@@ -1,0 +1,100 @@
+package column
+
+import (
+	"sync"
+
+	"datapunk/kv"
+)
+
+// Cache keeps opened columns, so that a query neither copies them out of the store nor makes their lists again. When it is full, it
+// forgets columns at random: scans go round and round, and would find nothing of a table a little too large if the oldest went first.
+type Cache struct {
+	// Limit is the most bytes that it holds. It is set before the first scan.
+	Limit int64
+
+	mu struct {
+		sync.Mutex
+		of   map[columnName]*cached
+		size int64
+	}
+}
+
+// columnName is where a column lies. Storages are never used twice, so a name stands for the same bytes for ever.
+type columnName struct {
+	storage kv.StorageID
+	segment int
+	column  int // below 0: what is derived from that one
+}
+
+type cached struct {
+	value any // a column, or what was derived from one
+	size  int64
+	idle  int // times that age has seen it since it was asked for
+}
+
+// entryBytes is about what the cache needs for each value, besides the value.
+const entryBytes = 100
+
+// mostIdle is how often age may find a column unused before its memory goes back.
+const mostIdle = 30
+
+func (c *Cache) get(name columnName) any {
+	if c == nil {
+		return nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	found := c.mu.of[name]
+	if found == nil {
+		return nil
+	}
+	found.idle = 0
+	return found.value
+}
+
+func (c *Cache) put(name columnName, value any, bytes int) {
+	size := int64(bytes) + entryBytes
+	if c == nil || size > c.Limit/4 {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.of == nil {
+		c.mu.of = map[columnName]*cached{}
+	}
+	if c.mu.of[name] != nil {
+		return
+	}
+	for other := range c.mu.of { // from anywhere on
+		if c.mu.size+size <= c.Limit {
+			break
+		}
+		c.forget(other)
+	}
+	c.mu.of[name] = &cached{value: value, size: size}
+	c.mu.size += size
+}
+
+// forget needs the lock.
+func (c *Cache) forget(name columnName) {
+	c.mu.size -= c.mu.of[name].size
+	delete(c.mu.of, name)
+}
+
+// age forgets the columns that are not live, and those that nobody has asked for in a long time.
+func (c *Cache) age(live func(columnName) bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for name, found := range c.mu.of {
+		if found.idle++; found.idle > mostIdle || !live(name) {
+			c.forget(name)
+		}
+	}
+}
+
+// Size is how many bytes it holds.
+func (c *Cache) Size() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.mu.size
+}

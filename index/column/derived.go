@@ -1,0 +1,66 @@
+package column
+
+import (
+	"context"
+
+	"datapunk/types"
+)
+
+// Derived gives what derive makes of a column of the segment at hand, and keeps it as columns are kept. derive tells its bytes too.
+// There is nothing if the table got the column later.
+func (s *Scan) Derived(ctx context.Context, column int, t *types.Type, derive func(*Column) (any, int)) (any, error) {
+	segment := &s.table.Segments[s.segment]
+	if column > segment.Columns {
+		return nil, nil
+	}
+	name := columnName{segment.Storage, segment.Number, -column}
+	if made := s.table.cache.get(name); made != nil {
+		return made, nil
+	}
+	c, err := s.open(ctx, column, t)
+	if err != nil {
+		return nil, err
+	}
+	made, size := derive(c)
+	s.table.cache.put(name, made, size)
+	return made, nil
+}
+
+// Column gives a column of the segment at hand, which has it.
+func (s *Scan) Column(ctx context.Context, column int, t *types.Type) (*Column, error) {
+	return s.open(ctx, column, t)
+}
+
+// Different numbers the different values of the column, NULL among them. It gives the number of each row's, and the first row of each
+// value; nothing if they are more than most. Values that are equal but look different count as two.
+func (c *Column) Different(most int) (places []uint16, firsts []int32) {
+	type value struct {
+		null   bool
+		number int64
+		text   string
+	}
+	seen := map[value]uint16{}
+	places = make([]uint16, c.count)
+	for row := range places {
+		var v value
+		switch {
+		case c.nulls.Get(row):
+			v.null = true
+		case c.form == texts || c.form == datums:
+			start, end := piece(&c.packed, row, len(c.bytes))
+			v.text = string(c.bytes[start:end])
+		default:
+			v.number = c.packed.at(row)
+		}
+		p, there := seen[v]
+		if !there {
+			if len(firsts) == most {
+				return nil, nil
+			}
+			p, firsts = uint16(len(firsts)), append(firsts, int32(row))
+			seen[v] = p
+		}
+		places[row] = p
+	}
+	return places, firsts
+}

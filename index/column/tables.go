@@ -1,0 +1,94 @@
+package column
+
+import (
+	"sync"
+
+	"datapunk/kv"
+)
+
+// Tables is what a node knows of the Directory.
+type Tables struct {
+	Cache Cache
+
+	mu   sync.RWMutex
+	of   map[kv.StorageID]*Table
+	gone map[kv.StorageID]kv.Timestamp // since when tables have none any more: older snapshots may be reading them
+}
+
+// Of gives the newest segments of a table's rows that a snapshot may use, nil if there are none.
+func (t *Tables) Of(rows kv.StorageID, snapshot kv.Timestamp) *Table {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	found := t.of[rows]
+	for found != nil && found.Since > snapshot {
+		found = found.older.Load()
+	}
+	return found
+}
+
+// Newest gives the segments of a table's rows as they are now, or nil.
+func (t *Tables) Newest(rows kv.StorageID) *Table { return t.Of(rows, ^kv.Timestamp(0)) }
+
+// Set notes newer segments. Those before stay for older snapshots, so that a long report does not fall back to rows.
+func (t *Tables) Set(rows kv.StorageID, table *Table) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.of == nil {
+		t.of, t.gone = map[kv.StorageID]*Table{}, map[kv.StorageID]kv.Timestamp{}
+	}
+	table.cache = &t.Cache
+	table.older.Store(t.of[rows])
+	t.of[rows] = table
+	delete(t.gone, rows)
+}
+
+// Drop notes that a table has no segments from a time on.
+func (t *Tables) Drop(rows kv.StorageID, at kv.Timestamp) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	delete(t.of, rows)
+	t.gone[rows] = at
+}
+
+// Tidy forgets what no snapshot from the oldest one on can ask for, and has the cache do so.
+func (t *Tables) Tidy(oldest kv.Timestamp) {
+	type name struct {
+		storage kv.StorageID
+		number  int
+	}
+	live := map[name]bool{}
+	t.mu.RLock()
+	for _, table := range t.of {
+		for ; table != nil; table = table.older.Load() {
+			if table.Since <= oldest {
+				table.older.Store(nil)
+			}
+			for _, s := range table.Segments {
+				live[name{s.Storage, s.Number}] = true
+			}
+		}
+	}
+	t.mu.RUnlock()
+	t.Cache.age(func(c columnName) bool { return live[name{c.storage, c.segment}] })
+}
+
+// Unread tells whether no snapshot from the oldest one on can be reading segments of a table that has none, and forgets it then.
+func (t *Tables) Unread(rows kv.StorageID, oldest kv.Timestamp) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.of[rows] != nil || oldest < t.gone[rows] {
+		return false
+	}
+	delete(t.gone, rows)
+	return true
+}
+
+// Storages lists where the segments of all tables are.
+func (t *Tables) Storages() (list []kv.StorageID) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for _, table := range t.of {
+		list = append(list, table.Storages()...)
+	}
+	return list
+}
