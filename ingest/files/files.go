@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/ingest/format"
+	"datapunk/ingest/format/arrow"
 	"datapunk/ingest/format/csv"
 	"datapunk/ingest/format/json"
 	"datapunk/ingest/format/parquet"
@@ -16,6 +17,7 @@ import (
 
 // Formats are those that there are, by the names that COPY and the functions read_… know.
 var Formats = map[string]format.Format{
+	"arrow":   arrow.Format{},
 	"csv":     csv.Format{},
 	"json":    json.Format{},
 	"parquet": parquet.Format{},

@@ -18,6 +18,7 @@ import (
 	"io"
 
 	"datapunk/types"
+	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
@@ -57,6 +58,16 @@ type Request struct {
 	Values  *format.Context // how values are read and written as text
 	// Interrupt gives an error if the work is to stop.
 	Interrupt func() error
+}
+
+// Neutral is Values without what a session may set: a file has the same texts whoever writes it.
+func (r *Request) Neutral() *format.Context {
+	if r.Values == nil {
+		return nil
+	}
+	v := *r.Values
+	v.Datetime, v.ByteaEscape, v.ExtraFloatDigits = &datetime.Style{}, false, 1
+	return &v
 }
 
 // Table is an opened file. Several goroutines may read it.

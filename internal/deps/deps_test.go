@@ -37,11 +37,12 @@ var rules = map[string][]string{
 	"types/ranges":          {"types", "types/vector", "types/datetime"},
 	"types/collate":         {},
 	"types/charset":         {"types/format"},
-	"ingest/format":         {"types", "types/vector", "types/format", "types/jsonb", "types/kernel"},
+	"ingest/format":         {"types", "types/vector", "types/datetime", "types/format", "types/jsonb", "types/kernel"},
 	"ingest/format/guess":   {"types", "types/vector", "types/numeric", "types/datetime"},
 	"ingest/format/lines":   {"ingest/format", "types/charset"},
 	"ingest/format/csv":     {"ingest/format", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format"},
 	"ingest/format/json":    {"ingest/format", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format", "types/jsonb"},
+	"ingest/format/arrow":   {"ingest/format", "types", "types/"},
 	"ingest/format/parquet": {"ingest/format", "types", "types/"},
 	"ingest/files":          {"ingest/format", "ingest/format/", "types", "types/vector"}, // which formats there are
 	"index":                 {"kv", "types", "types/keycodec", "types/term", "types/vector"},
@@ -66,7 +67,7 @@ var rules = map[string][]string{
 var foreign = map[string][]string{
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
-	"github.com/apache/arrow-go/v18":      {"ingest/format/parquet"},
+	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/parquet"},
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/session", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 

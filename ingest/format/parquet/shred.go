@@ -318,13 +318,3 @@ func (s *sink) large(d numeric.Decimal, precision, scale int) error {
 func restorable(t *types.Type) bool {
 	return types.Builtin(t.OID) == t && t.Category != 'S' && t != types.Bytea && t != types.JSON && !t.Unreadable() && !format.IsReg(t) && t.Kind != types.Pseudo
 }
-
-// neutral writes values as no setting changes them.
-func neutral(values *format.Context) *format.Context {
-	if values == nil {
-		return nil
-	}
-	v := *values
-	v.Datetime, v.ByteaEscape, v.ExtraFloatDigits = &datetime.Style{}, false, 1
-	return &v
-}

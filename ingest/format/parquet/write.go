@@ -68,7 +68,7 @@ func (Format) Write(to io.Writer, columns []format.Column, r *format.Request) (_
 		return nil, err
 	}
 	properties = append(properties, parquet.WithMaxRowGroupLength(int64(w.most)))
-	b := &shredder{values: neutral(r.Values), named: map[string]types.OID{}}
+	b := &shredder{values: r.Neutral(), named: map[string]types.OID{}}
 	var fields schema.FieldList
 	for _, c := range columns {
 		p, field, err := b.part(c.Name, c.Type, c.Mod, 0, 0)
