@@ -51,6 +51,7 @@ type Aggregate struct {
 	row    int     // its next group
 	rounds bool    // the groups made of the input have been given
 	stream *stream // nil: the input is read before any group is given
+	apart  *apart  // nil: the groups are in sets
 	out    *vector.Batch
 
 	buckets, batches int
@@ -432,6 +433,9 @@ func (c *call) filtered(b *vector.Batch, sel, groups []int32) (rows, of []int32,
 // Next gives groups.
 func (a *Aggregate) Next(budget int) (*vector.Batch, error) {
 	budget = min(budget, vector.Size)
+	if a.apart != nil {
+		return a.apart.next(a, budget)
+	}
 	if a.stream != nil && a.stream.enough == 0 {
 		if a.stream.enough = budget; budget == vector.Size { // maybe all
 			a.stream.enough = firstGroups
@@ -458,64 +462,69 @@ func (a *Aggregate) Next(budget int) (*vector.Batch, error) {
 			}
 			continue
 		}
-		rows := make([]int32, n)
-		for i := range rows {
-			rows[i] = int32(a.row + i)
-		}
-		at := 0
-		for k := range a.keys {
-			col := a.column(at, n)
-			place := -1
-			for i, key := range s.keys {
-				if key == k {
-					place = i
-				}
-			}
-			if place >= 0 {
-				col.Gather(0, s.table.Keys.Cols[place], rows)
-			} else {
-				for i := range n {
-					col.SetNull(i)
-				}
-			}
-			at++
-		}
-		for k := range a.extra {
-			a.column(at, n).Gather(0, s.extra.Cols[k], rows)
-			at++
-		}
-		for _, g := range s.aggs {
-			if err := room.For(resultSize(g, n, s.groups)); err != nil {
-				return nil, err
-			}
-			if err := g.Result(a.row, n, a.column(at, n)); err != nil {
-				return nil, plain(err)
-			}
-			at++
-		}
-		for _, keys := range a.node.Grouping {
-			bits := int32(0)
-			for _, k := range keys {
-				bits <<= 1
-				in := false
-				for _, have := range s.keys {
-					in = in || have == k
-				}
-				if !in {
-					bits |= 1
-				}
-			}
-			col := a.column(at, n)
-			for i := range n {
-				vector.Of[int32](col)[i] = bits
-			}
-			at++
-		}
 		a.row += n
-		a.out.N = n
-		return a.out, nil
+		return a.give(s, a.row-n, n)
 	}
 	return nil, nil
+}
+
+// give makes rows of n groups of a set, from one on.
+func (a *Aggregate) give(s *set, from, n int) (*vector.Batch, error) {
+	rows := make([]int32, n)
+	for i := range rows {
+		rows[i] = int32(from + i)
+	}
+	at := 0
+	for k := range a.keys {
+		col := a.column(at, n)
+		place := -1
+		for i, key := range s.keys {
+			if key == k {
+				place = i
+			}
+		}
+		if place >= 0 {
+			col.Gather(0, s.table.Keys.Cols[place], rows)
+		} else {
+			for i := range n {
+				col.SetNull(i)
+			}
+		}
+		at++
+	}
+	for k := range a.extra {
+		a.column(at, n).Gather(0, s.extra.Cols[k], rows)
+		at++
+	}
+	for _, g := range s.aggs {
+		if err := room.For(resultSize(g, n, s.groups)); err != nil {
+			return nil, err
+		}
+		if err := g.Result(from, n, a.column(at, n)); err != nil {
+			return nil, plain(err)
+		}
+		at++
+	}
+	for _, keys := range a.node.Grouping {
+		bits := int32(0)
+		for _, k := range keys {
+			bits <<= 1
+			in := false
+			for _, have := range s.keys {
+				in = in || have == k
+			}
+			if !in {
+				bits |= 1
+			}
+		}
+		col := a.column(at, n)
+		for i := range n {
+			vector.Of[int32](col)[i] = bits
+		}
+		at++
+	}
+	a.out.N, a.out.Sel = n, nil
+	return a.out, nil
 }
 
 func (a *Aggregate) column(at, n int) *vector.Vector {
@@ -563,7 +572,12 @@ func (a *Aggregate) forget() {
 		s.close()
 		s.over.Close()
 	}
-	a.sets = nil
+	if a.sets = nil; a.apart != nil {
+		for _, s := range a.apart.shares {
+			s.forget()
+		}
+		a.apart = nil
+	}
 	if a.memory != nil {
 		a.memory.Close()
 	}

@@ -3,6 +3,7 @@ package agg
 import (
 	"datapunk/executor/op"
 	"datapunk/kv"
+	"datapunk/planner/plan"
 	"datapunk/types/vector"
 )
 
@@ -11,6 +12,9 @@ type share struct {
 	*Aggregate
 	from op.Twin
 	made []portion
+	// Where groups stay apart: the part in which each appeared, and those that another share gives.
+	parts []int32
+	taken vector.Bitmap
 }
 
 // portion is the groups, by set, that first appeared in one part of the input.
@@ -23,7 +27,7 @@ type portion struct {
 // all: in the order in which they first appear.
 func (a *Aggregate) divide() (done bool, err error) {
 	in, ok := a.in.(op.Divisible)
-	if !ok || !a.node.Shared || !a.env.Whole || !a.orderless() {
+	if !ok || !a.node.Shared || !a.env.Whole || !a.orderless() || !a.worthSharing() {
 		return false, nil
 	}
 	parts, err := in.Divide(a.node.Est.Total, 0)
@@ -34,8 +38,9 @@ func (a *Aggregate) divide() (done bool, err error) {
 	defer func() {
 		a.beside = 0
 		for _, s := range shares {
-			a.beside += s.memory.Peak()
-			s.forget()
+			if a.beside += s.memory.Peak(); a.apart == nil {
+				s.forget()
+			}
 		}
 	}()
 	err = parts.Each(a.env, func(env *op.Env) (op.Worker, error) {
@@ -54,7 +59,26 @@ func (a *Aggregate) divide() (done bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	if a.staysApart(shares) {
+		return true, a.settle(shares, len(parts.Spans))
+	}
 	return true, a.join(shares, len(parts.Spans))
+}
+
+const (
+	// largeGroups is how many rows a group should have at least where the groups of all shares are put into one table.
+	largeGroups = 4
+	// groupBytes is about what a group takes, besides its columns.
+	groupBytes = 64
+)
+
+// worthSharing tells whether several goroutines are of use. For many groups they are only if these can stay apart.
+func (a *Aggregate) worthSharing() bool {
+	groups := a.node.Est.Rows
+	if len(a.keys) == 0 || groups*largeGroups <= a.node.Input.Estimate().Rows {
+		return true
+	}
+	return a.simple() && !a.memory.Full(int(groups), int64(min(groups*float64(groupBytes+plan.Width(a.node.Out)), 1<<60)))
 }
 
 // orderless tells whether no call cares in which order its rows come.

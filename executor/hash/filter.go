@@ -138,3 +138,6 @@ func (f *Filter) Keep(v *vector.Vector, sel []int32, hashes []uint64, out []int3
 	}
 	return out
 }
+
+// Size is the bytes held.
+func (f *Filter) Size() int { return 8 * len(f.words) }

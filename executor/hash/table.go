@@ -231,6 +231,16 @@ func (t *Table) Lookup(keys []*vector.Vector, n int, sel []int32, out []int32) (
 	return t.Firsts(keys, sel, hashes, out), hashes
 }
 
+// Common finds n rows of another table, from one on, in this one, and writes their rows here to out, or -1. Both tables have
+// grouped keys of the same types, and neither changes: several goroutines may ask at once.
+func (t *Table) Common(other *Table, from, n int, out []int32) []int32 {
+	sel := make([]int32, n)
+	for i := range sel {
+		sel[i] = int32(from + i)
+	}
+	return t.Firsts(other.Keys.Cols, sel, other.hashes, out)
+}
+
 // Add adds rows without looking for equal ones (the build side of a join). They are found once the table is sealed.
 func (t *Table) Add(keys []*vector.Vector, sel []int32) { t.Keys.AppendRows(keys, sel) }
 

@@ -12,13 +12,16 @@ import (
 // segments lets a scan read a table column by column (index/column), where rows are read in the order in which they lie and
 // nobody asks for the rows themselves.
 type segments struct {
-	table  *column.Table // nil: the rows are read
-	scan   *column.Scan  // of the span at hand, if begun
-	begun  bool
-	later  *column.Table // to be read once many rows were looked at in vain
-	met    budget.Counts // by budget.Read and its kin
-	last   int           // one more than the segment of the last window
-	opened bool          // rows of it were read
+	table   *column.Table // nil: the rows are read
+	scan    *column.Scan  // of the span at hand, if begun
+	begun   bool
+	later   *column.Table // to be read once many rows were looked at in vain
+	needles []needle
+	asked   int           // one more than the segment that they were looked for in,
+	lacks   bool          // and whether it lacks one
+	met     budget.Counts // by budget.Read and its kin
+	last    int           // one more than the segment of the last window
+	opened  bool          // rows of it were read
 }
 
 // columnar finds the segments of the table, if the scan can use them.
@@ -33,7 +36,7 @@ func (s *Table) columnar() (err error) {
 	if t == nil || !t.Worth(s.table.Prefix, s.spans[0]) {
 		return nil
 	}
-	s.segments.table = t
+	s.segments.table, s.segments.needles, s.segments.asked = t, s.needles(t), 0
 	s.bounds()
 	s.know()
 	if s.bitmaps, err = s.newBitmaps(); s.bitmaps == nil || err != nil {
@@ -109,6 +112,9 @@ func (s *Table) window(limit int) (int, error) {
 			continue
 		}
 		pass, err := s.hopeless()
+		if !pass && err == nil {
+			pass, err = s.lacking()
+		}
 		if m := s.bitmaps; m != nil && !pass && err == nil {
 			pass, err = m.answer(s)
 		}

@@ -39,13 +39,9 @@ func ordered(out []int32, n int, keys []Key, cols []*vector.Vector, scratch *[]e
 // fewEntries are compared by all keys at once.
 const fewEntries = 32
 
-// mostAlike is through how many bytes that texts have in common they are ordered by digits.
-const mostAlike = 256
-
-// arrange orders entries by some keys, and by their rows where these are equal. The texts of the first key have their first alike
-// bytes in common, and none is null then. The result is one of the two lists.
-func arrange(list, other []entry, keys []Key, cols []*vector.Vector, alike int) []entry {
-	byKeys := func(a, b entry) int {
+// comparing orders entries by the keys of their rows, and then by the rows.
+func comparing(keys []Key, cols []*vector.Vector) func(a, b entry) int {
+	return func(a, b entry) int {
 		for i := range keys {
 			if c := keys[i].Between(cols[i], int(a.row), cols[i], int(b.row)); c != 0 {
 				return c
@@ -53,6 +49,15 @@ func arrange(list, other []entry, keys []Key, cols []*vector.Vector, alike int) 
 		}
 		return cmp.Compare(a.row, b.row)
 	}
+}
+
+// mostAlike is through how many bytes that texts have in common they are ordered by digits.
+const mostAlike = 256
+
+// arrange orders entries by some keys, and by their rows where these are equal. The texts of the first key have their first alike
+// bytes in common, and none is null then. The result is one of the two lists.
+func arrange(list, other []entry, keys []Key, cols []*vector.Vector, alike int) []entry {
+	byKeys := comparing(keys, cols)
 	if len(keys) == 0 {
 		return list
 	}

@@ -70,5 +70,8 @@ func TestOrdered(t *testing.T) {
 		if got := ordered(nil, n, keys, cols, new([]entry)); !slices.Equal(got, want) {
 			t.Fatalf("round %d: another order", round)
 		}
+		if got := orderedApart(nil, n, keys, cols, new([]entry), 2+round%3); !slices.Equal(got, want) {
+			t.Fatalf("round %d: several goroutines give another order", round)
+		}
 	}
 }

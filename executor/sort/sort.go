@@ -12,6 +12,7 @@ import (
 	"datapunk/executor/flow"
 	"datapunk/executor/op"
 	"datapunk/internal/budget"
+	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -87,6 +88,9 @@ func (s *Sort) Open() error {
 		}
 	}
 	s.sorter = NewSorter(s.env.Space, s.types, s.keys, s.places, int(limit))
+	if s.env.Session != nil && s.pieces == nil {
+		s.sorter.Hire = s.hire
+	}
 	if err := s.in.Open(); err != nil {
 		return err
 	}
@@ -106,6 +110,15 @@ func (s *Sort) Open() error {
 	}
 	s.in.Close()
 	return s.finish()
+}
+
+// rowCost is about what ordering costs for each row, as the planner counts.
+const rowCost = 0.5
+
+// hire asks for goroutines to order rows.
+func (s *Sort) hire(rows int) (workers int, release func()) {
+	_, workers, release = s.env.Session.Spread(kv.Span{}, rowCost*float64(rows))
+	return workers, release
 }
 
 // columns are those of a batch, and the computed keys.

@@ -10,6 +10,9 @@ import (
 //
 //	Add … Add ──▶ Finish ──▶ Next … Next ──▶ Close
 type Sorter struct {
+	// Hire gives the goroutines that may order so many rows, until release: none if they are too few. It may be nil.
+	Hire func(rows int) (workers int, release func())
+
 	space  *spill.Space
 	memory *spill.Memory
 	types  []*types.Type
@@ -103,7 +106,18 @@ func (s *Sorter) keyColumns(b *vector.Batch) []*vector.Vector {
 
 // sort orders the rows in memory.
 func (s *Sorter) sort() {
-	s.order = ordered(s.order, s.rows.N, s.keys, s.keyColumns(s.rows), &s.scratch)
+	workers := 0
+	if s.Hire != nil && s.rows.N > fewEntries {
+		var release func()
+		if workers, release = s.Hire(s.rows.N); workers > 0 {
+			defer release()
+		}
+	}
+	if workers > 1 {
+		s.order = orderedApart(s.order, s.rows.N, s.keys, s.keyColumns(s.rows), &s.scratch, workers)
+	} else {
+		s.order = ordered(s.order, s.rows.N, s.keys, s.keyColumns(s.rows), &s.scratch)
+	}
 	if s.limit >= 0 && len(s.order) > s.limit {
 		s.order = s.order[:s.limit]
 	}

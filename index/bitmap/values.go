@@ -22,7 +22,7 @@ type Values struct {
 
 // Of gives the bitmaps of a column in the segment that a scan is at, nil if it has none.
 func Of(ctx context.Context, s *column.Scan, number int, t *types.Type) (*Values, error) {
-	made, err := s.Derived(ctx, number, t, func(c *column.Column) (any, int) {
+	made, err := s.Derived(ctx, column.Bitmaps, number, t, func(c *column.Column) (any, int) {
 		places, firsts := c.Different(MostValues)
 		if places == nil {
 			return (*Values)(nil), 0

@@ -23,7 +23,8 @@ type Cache struct {
 type columnName struct {
 	storage kv.StorageID
 	segment int
-	column  int // below 0: what is derived from that one
+	column  int
+	kind    Derivation
 }
 
 type cached struct {

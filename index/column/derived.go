@@ -6,14 +6,24 @@ import (
 	"datapunk/types"
 )
 
+// Derivation is a kind of thing that is made of a column.
+type Derivation uint8
+
+// The derivations; none is the column itself.
+const (
+	none Derivation = iota
+	Bitmaps
+	Bloom
+)
+
 // Derived gives what derive makes of a column of the segment at hand, and keeps it as columns are kept. derive tells its bytes too.
 // There is nothing if the table got the column later.
-func (s *Scan) Derived(ctx context.Context, column int, t *types.Type, derive func(*Column) (any, int)) (any, error) {
+func (s *Scan) Derived(ctx context.Context, kind Derivation, column int, t *types.Type, derive func(*Column) (any, int)) (any, error) {
 	segment := &s.table.Segments[s.segment]
 	if column > segment.Columns {
 		return nil, nil
 	}
-	name := columnName{segment.Storage, segment.Number, -column}
+	name := columnName{segment.Storage, segment.Number, column, kind}
 	if made := s.table.cache.get(name); made != nil {
 		return made, nil
 	}
@@ -30,6 +40,9 @@ func (s *Scan) Derived(ctx context.Context, column int, t *types.Type, derive fu
 func (s *Scan) Column(ctx context.Context, column int, t *types.Type) (*Column, error) {
 	return s.open(ctx, column, t)
 }
+
+// Rows is how many rows the column has.
+func (c *Column) Rows() int { return c.count }
 
 // Different numbers the different values of the column, NULL among them. It gives the number of each row's, and the first row of each
 // value; nothing if they are more than most. Values that are equal but look different count as two.

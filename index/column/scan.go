@@ -293,7 +293,7 @@ func (s *Scan) open(ctx context.Context, column int, t *types.Type) (*Column, er
 		return o.column, nil
 	}
 	segment := &s.table.Segments[s.segment]
-	name := columnName{segment.Storage, segment.Number, column}
+	name := columnName{segment.Storage, segment.Number, column, none}
 	c, _ := s.table.cache.get(name).(*Column)
 	if c == nil {
 		var err error

@@ -106,13 +106,9 @@ func divide(n plan.Node) bool {
 	return false
 }
 
-// manyGroups is how many rows a group should have at least for several goroutines to group them: each makes groups of its
-// own, which are merged.
-const manyGroups = 4
-
-// shared tells whether several goroutines may group the rows of an aggregation, and are of use.
+// shared tells whether several goroutines may group the rows of an aggregation.
 func shared(n *plan.Aggregate) bool {
-	if len(n.Sorted) > 0 || len(n.Keys) > 0 && n.Est.Rows*manyGroups > n.Input.Estimate().Rows {
+	if len(n.Sorted) > 0 {
 		return false
 	}
 	for _, c := range n.Calls {

@@ -95,10 +95,14 @@ func TestSegmentsShown(t *testing.T) {
 	c.want("65536/0 4464/3", "insert into log values (70001, 'new'), (70002, 'new')", "delete from log where id = 66000", all)
 	c.want("Segments: read=1 pruned=1  Rows Pruned: ", "set max_parallel_workers_per_gather = 0", "explain analyze select count(*) from log where id > 69000")
 	c.want("65536/0 4465/0", "vacuum log", all)
+	// Only Bloom filters tell which segment has a text.
+	c.want("", "create table key using columnar as select md5(g::text) from generate_series(1, 140000) g", "vacuum analyze key")
+	c.want("read=1 pruned=2", "explain analyze select * from key where md5 = md5('70000')")
+	c.want("2", "insert into key values (md5('7'))", "select count(*) from key where md5 = md5('7')")
 	c.want("1|70002", "select min(id), max(id) from log")
 	c.want("(actual rows=70 loops=1)", "explain (analyze, timing off) select min(id), max(id) from log") // two for each block
 	c.want("2|70001", "delete from log where id in (1, 70002)", "select min(id), max(id) from log")
-	c.want("2", "create view shown as select * from datapunk.segments", "select count(*) from shown")
+	c.want("2", "create view shown as select * from datapunk.segments", "select count(*) from shown where relname = 'log'")
 	c.want("0", "create role stranger", "set role stranger", "select count(*) from datapunk.segments")
 	c.want("mine", "reset role", "create schema datapunk", "create view datapunk.segments as select 'mine'", "table datapunk.segments")
 	c.want("cannot be given together", "create table both_ways (i int) using columnar with (datapunk.columnar = off)")

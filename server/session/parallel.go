@@ -25,7 +25,9 @@ func (o operators) spread(span kv.Span, cost float64, gather int64, setup float6
 		if cost < setup {
 			return 0, 0, nil
 		}
-		parts = max(int(e.DB.ApproximateSize(span)/partBytes), int(min(cost/setup, mostParts)))
+		if parts = int(min(cost/setup, mostParts)); span.Start != nil {
+			parts = max(parts, int(e.DB.ApproximateSize(span)/partBytes))
+		}
 	}
 	want := min(gather, int64(parts)/2)
 	if want <= 0 {
