@@ -37,6 +37,8 @@ type Executor struct {
 	Env                    *function.Env
 	Session                op.Session
 	Tally                  *tally.Session
+	Progress               *tally.Progress
+	Indexing               int // which command fills an index, as Progress has it
 	SearchPath             func() []types.OID
 	Sequences              function.Sequences
 	Catalog                catalog.Store

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/op"
 	"datapunk/executor/table"
+	"datapunk/executor/tally"
 	"datapunk/index"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -155,6 +156,9 @@ func (x *Executor) fill(from, to *desc.Relation, rows bool, indexes []types.OID,
 	if err != nil {
 		return err
 	}
+	if !rows && len(indexes) > 0 {
+		defer x.Progress.Begin(tally.Work{Command: "CREATE INDEX", Variant: x.Indexing, Relation: to.OID, Index: indexes[0], Storage: from.Storage})()
+	}
 	env := &op.Env{Env: &eval.Env{Env: x.Env}, Txn: x.Txn, Session: x.Session}
 	cols, layout := x.storedColumns(target)
 	builds := make([]*builder, 0, len(indexes))
@@ -214,6 +218,7 @@ func (x *Executor) fill(from, to *desc.Relation, rows bool, indexes []types.OID,
 		if err != nil {
 			return err
 		}
+		x.Progress.Note(to.OID, func(w *tally.Work) { w.Rows, w.Read = int64(total), batch.Len() == 0 })
 		if batch.Len() == 0 {
 			break
 		}

@@ -11,6 +11,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
+	"datapunk/executor/tally"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -59,8 +60,9 @@ type observed struct {
 // Analyze gathers the statistics of a table's columns and of expressions from a sample of its rows, and
 // those that objects ask for. What has no target of its own has the given one: how many common values
 // and parts of a histogram are kept.
-func Analyze(ctx context.Context, txn kv.Txn, t *table.Table, computed []Computed, objects []*desc.StatisticsObject, target int, random *rand.Rand) (*desc.Statistics, error) {
-	s, err := take(ctx, txn, t, SampleSize(t.Desc, target), random)
+func Analyze(ctx context.Context, txn kv.Txn, t *table.Table, computed []Computed, objects []*desc.StatisticsObject, target int, random *rand.Rand,
+	progress *tally.Progress) (*desc.Statistics, error) {
+	s, err := take(ctx, txn, t, SampleSize(t.Desc, target), random, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -163,7 +165,7 @@ func (s *sample) compute(c *Computed) (*sample, error) {
 }
 
 // take reads a table once and keeps that many of its rows (Vitter's algorithm R), in their order.
-func take(ctx context.Context, txn kv.Txn, t *table.Table, most int, random *rand.Rand) (*sample, error) {
+func take(ctx context.Context, txn kv.Txn, t *table.Table, most int, random *rand.Rand, progress *tally.Progress) (*sample, error) {
 	s := &sample{}
 	type row struct {
 		place int64 // in the table
@@ -177,6 +179,7 @@ func take(ctx context.Context, txn kv.Txn, t *table.Table, most int, random *ran
 		if err := scan.Next(ctx, &batch, 1024); err != nil {
 			return nil, err
 		}
+		progress.Note(t.Desc.OID, func(w *tally.Work) { w.Rows, w.Read = s.rows, batch.Len() == 0 })
 		if batch.Len() == 0 {
 			break
 		}

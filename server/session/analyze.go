@@ -244,6 +244,11 @@ func (s *Session) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, re
 	whole := func(storage uint32) kv.Span {
 		return kv.Span{Start: kv.StoragePrefix(nil, kv.StorageID(storage)), End: kv.StoragePrefix(nil, kv.StorageID(storage+1))}
 	}
+	if full {
+		defer s.working("CLUSTER", 2, rel)()
+	} else {
+		defer s.working("VACUUM", 0, rel)()
+	}
 	spans := []kv.Span{whole(rel.Storage)}
 	for _, oid := range rel.Indexes {
 		if x := snapshot.Relation(oid); x != nil && x.Storage != rel.Storage {
@@ -253,6 +258,7 @@ func (s *Session) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, re
 	if found, err = s.engine.DB.Vacuum(ctx, spans[0]); err != nil {
 		return found, err
 	}
+	s.progress.Note(rel.OID, func(w *tally.Work) { w.Rows, w.Read = found.Rows, true })
 	if _, err := s.engine.DB.Vacuum(ctx, spans[1:]...); err != nil {
 		return found, err
 	}
@@ -302,7 +308,8 @@ func (s *Session) analyzeTable(ctx context.Context, rel *desc.Relation, noted fu
 	if err != nil {
 		return err
 	}
-	found, err := utility.Analyze(ctx, s.txn, t, computed, objects, int(s.integer("default_statistics_target")), s.random)
+	defer s.working("ANALYZE", 0, rel)()
+	found, err := utility.Analyze(ctx, s.txn, t, computed, objects, int(s.integer("default_statistics_target")), s.random, &s.progress)
 	if err != nil {
 		return err
 	}

@@ -132,6 +132,13 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 			return "", err
 		}
 	}
+	progress, end := s.copying(n, query.Change.Table.Relation)
+	defer end()
+	if source != nil {
+		source = countedSource{source, progress}
+	}
+	counted := &countedRows{copying: progress, filtered: query.Where != nil && !instead}
+	rows.Rows = counted
 	if f.form != nil {
 		in, err := s.openForm(f, n.Filename, source, cols)
 		if err == nil {
@@ -141,12 +148,13 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 			return "", err
 		}
 		defer in.close()
-		rows.Rows = in
+		counted.Rows = in
 		x, err := s.execute(ctx, snapshot, p, nil)
 		if err != nil {
 			return "", err
 		}
 		defer x.close()
+		progress.x = x
 		if _, err = x.fetch(0, func(*vector.Batch) error { return nil }); err != nil {
 			return "", err
 		}
@@ -164,7 +172,7 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 	if f.Binary {
 		in.binary = utility.NewBinaryReader(source)
 	}
-	if rows.Rows = in; len(query.Change.Table.Relation.Triggers) > 0 {
+	if counted.Rows = in; len(query.Change.Table.Relation.Triggers) > 0 {
 		in.single = true
 		s.contexts = append(s.contexts, in)
 		defer func() { s.contexts = s.contexts[:len(s.contexts)-1] }()
@@ -174,7 +182,7 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 		return "", err
 	}
 	defer x.close()
-	x.env.Row = -1
+	x.env.Row, progress.x = -1, x
 	if _, err = x.fetch(0, func(*vector.Batch) error { return nil }); err != nil {
 		e := s.translate(ctx, err).(*pgerr.Error)
 		if where := in.whereOf(x.env.Row, e.Code); where != "" && (e.Where == "" || in.single && !strings.Contains(e.Where, "COPY ")) {
@@ -253,6 +261,9 @@ func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *cop
 	} else if err := s.results.CopyOut(len(x.columns), f.Binary); err != nil {
 		return "", err
 	}
+	progress, end := s.copying(n, relation)
+	defer end()
+	progress.x, out = x, &countedSink{copySink: out, copying: progress}
 	if f.form != nil {
 		return s.writeForm(x, f, out)
 	}

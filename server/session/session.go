@@ -99,6 +99,7 @@ type Session struct {
 	atLock        bool     // it waits for a lock, and says so
 	status        status
 	tally         *tally.Session
+	progress      tally.Progress
 	deadlocks     int64 // of kv's, counted so far
 	committed     bool  // the transaction that end forgets was committed
 

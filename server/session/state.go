@@ -45,6 +45,8 @@ func (x state) List(source string, arg any) ([][]any, error) {
 		return x.published(arg)
 	case "pg_stat_get_activity":
 		return x.activity(arg), nil
+	case "pg_stat_get_progress_info":
+		return x.progress(arg.(string))
 	case "pg_stat_get_backend_idset":
 		var list [][]any
 		for _, s := range x.sessions() {

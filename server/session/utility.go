@@ -277,7 +277,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 		w, extension, made = collector{w, run}, run.OID, func(id desc.ID) bool { return slices.Contains(run.made, id) }
 	}
 	return s.recorded(ctx, &ddl.Executor{Extension: extension, Made: made, Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
-		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
+		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.progress, Indexing: s.indexing(), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
 		ForOwner: s.forOwner, Sequences: sequences{s}, Catalog: s.engine.Catalog, Verifier: s.engine.Verifier, Sessions: others{s},
 		CheckSetting: s.check, CheckProcedure: s.checkProcedure, CheckDictionary: textSearch{s}.check,
 		CopyCells: func(from, to uint32) error { return s.copyCells(ctx, from, to) }, TempSchema: func() (types.OID, error) { return s.makeTemporary(ctx) }, Temporary: s.temporary(w.Snapshot().Schema)})

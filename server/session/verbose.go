@@ -60,6 +60,7 @@ func (s *Session) packed(name string, removed, rows, stay, pages int64, usage st
 
 // clustered tells of the work of do, which sorts a table, if it is asked to.
 func (s *Session) clustered(verbose bool, snapshot catalog.Snapshot, rel *desc.Relation, do func() error) error {
+	defer s.working("CLUSTER", 1, rel)()
 	if !verbose {
 		return do()
 	}

@@ -135,8 +135,8 @@ func Told(name string, columns ...*types.Type) function.Impl {
 }
 
 // empty are the set-returning functions about what does not exist here: files,
-// replication, subscriptions, TOAST, progress.
-const empty = `pg_stat_get_wal_senders pg_stat_get_wal_receiver pg_stat_get_subscription pg_stat_get_progress_info pg_get_replication_slots
+// replication, subscriptions, TOAST.
+const empty = `pg_stat_get_wal_senders pg_stat_get_wal_receiver pg_stat_get_subscription pg_get_replication_slots
 	pg_show_replication_origin_status
 	pg_get_shmem_allocations pg_get_backend_memory_contexts pg_stat_get_recovery_prefetch
 	 pg_get_multixact_members pg_get_wal_resource_managers
