@@ -19,6 +19,9 @@ import (
 // Catalog is what building needs to know.
 type Catalog = dml.Catalog
 
+// fewParts is how many tables of a family get their operators at once. Of more, each gets its own when it is read.
+const fewParts = 16
+
 // Builder builds one execution of a plan.
 type Builder struct {
 	Env     *op.Env
@@ -69,7 +72,7 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 		list, err := b.all(n.Of)
 		return scan.NewRowKeys(b.Env, n, list), err
 	case *plan.Append:
-		if n.Prune != nil {
+		if n.Prune != nil || len(n.Leaves) > fewParts {
 			chosen := flow.NewChosen(b.Env, n, b.Catalog, b.Build)
 			if n.Order != nil && !n.Apart {
 				return &merged{env: b.Env, node: n, chosen: chosen}, nil

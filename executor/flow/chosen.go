@@ -45,9 +45,12 @@ func (n *Chosen) choose() error {
 	if n.known && n.execution == n.env.Execution && !(n.outer && n.epoch != n.env.Epoch) {
 		return nil
 	}
-	set, err := n.node.Prune.Leaves(n.catalog, n.env.Env.Env, n.value)
-	if err != nil {
-		return err
+	set := n.node.Leaves
+	if n.node.Prune != nil {
+		var err error
+		if set, err = n.node.Prune.Leaves(n.catalog, n.env.Env.Env, n.value); err != nil {
+			return err
+		}
 	}
 	n.kept = n.kept[:0]
 	for _, oid := range set {

@@ -282,9 +282,25 @@ func fallback(op string) float64 {
 	return DefaultRange
 }
 
-// operators names the comparisons by the functions behind them: int4eq and the
+// ending names the comparisons by the functions behind them: int4eq and the
 // like end in the comparison's two letters.
-var suffixes = map[string]string{"eq": "=", "ne": "<>", "lt": "<", "le": "<=", "gt": ">", "ge": ">="}
+func ending(letters string) string {
+	switch letters {
+	case "eq":
+		return "="
+	case "ne":
+		return "<>"
+	case "lt":
+		return "<"
+	case "le":
+		return "<="
+	case "gt":
+		return ">"
+	case "ge":
+		return ">="
+	}
+	return ""
+}
 
 // partial tells of a function whose name ends like a comparison's, but which compares
 // something else than whole values: networks, areas, lengths, ranges.
@@ -340,10 +356,10 @@ func operator(n *expr.Call) string {
 	case "ts_match_vq", "ts_match_qv", "ts_match_tt", "ts_match_tq":
 		return "@@"
 	case "text_lt", "text_le", "text_gt", "text_ge":
-		return suffixes[source[5:]]
+		return ending(source[5:])
 	}
 	if i := len(source) - 2; i > 0 {
-		if op, ok := suffixes[source[i:]]; ok && n.T == types.BoolType && !partial(source) {
+		if op := ending(source[i:]); op != "" && n.T == types.BoolType && !partial(source) {
 			return op
 		}
 	}
@@ -360,10 +376,8 @@ func Equality(n *expr.Call) bool {
 func ranging(n *expr.Call) string {
 	op := Operator(n)
 	if op == "" && n.Operator != 0 && n.Func.OID < desc.FirstUser && (strings.HasPrefix(n.Func.Source, "date_") || strings.HasPrefix(n.Func.Source, "timestamp")) {
-		for suffix, o := range suffixes {
-			if strings.Contains(n.Func.Source, "_"+suffix+"_") {
-				op = o
-			}
+		if _, rest, _ := strings.Cut(n.Func.Source, "_"); len(rest) > 2 && rest[2] == '_' {
+			op = ending(rest[:2])
 		}
 	}
 	if op == "=" || op == "<>" || op != "" && op[0] != '<' && op[0] != '>' {

@@ -10,21 +10,19 @@ package rewrite
 import (
 	"slices"
 
-	"datapunk/sql/eval"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 )
 
 // Volatile tells whether an expression calls a volatile function, in a subquery too.
 func Volatile(e expr.Expr) bool {
-	if eval.Volatile(e) {
-		return true
-	}
 	found := false
 	expr.Walk(e, func(e expr.Expr) bool {
 		if sub, ok := e.(*expr.Subquery); ok && sub.Query.(*logical.Query).Volatile {
 			found = true
 		}
+		found = found || expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility == function.Volatile })
 		return !found
 	})
 	return found

@@ -303,10 +303,9 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 	}
 	s.ambiguous(leaves)
 	rels := make([]*relation, len(leaves))
-	home := map[expr.ColumnID]int{}
+	home := make(map[expr.ColumnID]int, width(leaves...))
 	for i, item := range leaves {
-		r := &relation{item: item, cols: map[expr.ColumnID]bool{}}
-		itemColumns(item, r.cols)
+		r := &relation{item: item, cols: columnsOfItem(item)}
 		if j, ok := item.(*logical.Join); ok {
 			s.standing(j, r.cols)
 		}
@@ -316,14 +315,13 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 		rels[i] = r
 	}
 	reach := func(e expr.Expr) uint64 {
-		set := map[expr.ColumnID]bool{}
-		expr.Columns(e, set)
 		var mask uint64
-		for id := range set {
+		expr.Mentions(e, func(id expr.ColumnID) bool {
 			if i, ok := home[id]; ok {
 				mask |= 1 << i
 			}
-		}
+			return false
+		})
 		return mask
 	}
 	var joins []condition
@@ -470,6 +468,26 @@ func (s *Search) filter(node plan.Node, conds []expr.Expr) plan.Node {
 	est.Rows = math.Max(est.Rows, 1)
 	f.Est = est
 	return f
+}
+
+// width is about how many columns items have.
+func width(items ...logical.FromItem) (n int) {
+	for _, item := range items {
+		switch f := item.(type) {
+		case *logical.TableRef:
+			n += len(f.Cols)
+		case *logical.Join:
+			n += width(f.Left, f.Right)
+		}
+	}
+	return n
+}
+
+// columnsOfItem are all columns of an item.
+func columnsOfItem(item logical.FromItem) map[expr.ColumnID]bool {
+	set := make(map[expr.ColumnID]bool, width(item))
+	itemColumns(item, set)
+	return set
 }
 
 // itemColumns adds all columns of an item, within joins too.
@@ -690,14 +708,5 @@ func onlyIn(e expr.Expr, side, other map[expr.ColumnID]bool) bool {
 	if c, ok := e.(*expr.Column); ok {
 		return side[c.ID] && !other[c.ID]
 	}
-	set := map[expr.ColumnID]bool{}
-	expr.Columns(e, set)
-	found := false
-	for id := range set {
-		if other[id] {
-			return false
-		}
-		found = found || side[id]
-	}
-	return found
+	return mentionsAny(e, side) && !mentionsAny(e, other)
 }

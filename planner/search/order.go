@@ -257,6 +257,9 @@ func (s *Search) try(table []*best, rels []*relation, joins []condition, set, le
 		return nil
 	}
 	lateral := r.deps&left != 0
+	if bits.OnesCount64(right) > 1 && !lateral && s.beaten(table[set], l.node, r.node) {
+		return nil
+	}
 	deps := (l.deps | r.deps) &^ set
 	on := between(joins, left, right)
 	var in *inside
@@ -335,6 +338,19 @@ func (s *Search) hopeless(t *best, left plan.Node) bool {
 		return s.part(left) >= est.Total+s.sortCost(est.Rows, 0)
 	}
 	return left.Estimate().Total >= est.Total
+}
+
+// beaten tells whether a join that reads both of its sides whole costs more than what was found, whatever its method.
+func (s *Search) beaten(t *best, left, right plan.Node) bool {
+	if t == nil || s.wanted != nil || s.opts.PartitionJoin {
+		return false
+	}
+	l, r := left.Estimate(), right.Estimate()
+	least := r.Total + min(r.Rows*s.cost.HashBuild, (l.Rows+r.Rows)*s.cost.MergeRow, l.Rows*(s.cost.KeptStart+r.Rows*s.cost.KeptRow))
+	if l.Rows <= 1 && r.Total > worthDoubt {
+		least *= 1 - perhapsUnread
+	}
+	return l.Total+least > t.node.Estimate().Total
 }
 
 // cheaper is the cheaper of two nodes, each of which may be nil.
@@ -671,7 +687,7 @@ func (s *Search) columnsOf(n plan.Node) map[expr.ColumnID]bool {
 }
 
 func columnSet(n plan.Node) map[expr.ColumnID]bool {
-	set := map[expr.ColumnID]bool{}
+	set := make(map[expr.ColumnID]bool, len(n.Output()))
 	for _, c := range n.Output() {
 		set[c.ID] = true
 	}
@@ -712,10 +728,7 @@ func (s *Search) matched(on []expr.Expr, right float64, leftCols, rightCols map[
 // equality takes an equality between the sides apart.
 func equality(c expr.Expr, left, right map[expr.ColumnID]bool) (*expr.Call, expr.Expr, expr.Expr, bool) {
 	call, ok := c.(*expr.Call)
-	if !ok || len(call.Args) != 2 || volatile(c) {
-		return nil, nil, nil, false
-	}
-	if !estimate.Equality(call) {
+	if !ok || len(call.Args) != 2 || !estimate.Equality(call) || volatile(c) {
 		return nil, nil, nil, false
 	}
 	a, b := under(call, call.Args[0]), under(call, call.Args[1])

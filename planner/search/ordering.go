@@ -437,15 +437,7 @@ func joinKeepsOrder(n *plan.Join) bool { return n.Method != plan.HashJoin && n.K
 
 // gives tells whether an expression is over a node's columns alone.
 func gives(node plan.Node, e expr.Expr) bool {
-	if e == nil {
-		return false
-	}
-	set := map[expr.ColumnID]bool{}
-	expr.Columns(e, set)
-	for _, c := range node.Output() {
-		delete(set, c.ID)
-	}
-	return len(set) == 0
+	return e != nil && !expr.Mentions(e, func(id expr.ColumnID) bool { return !carries(node, id) })
 }
 
 // leftKey is the left side's key of an inner join for the right side's, which is equal to

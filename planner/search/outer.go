@@ -18,12 +18,10 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 	if kind == logical.Right {
 		kind, left, right = logical.Left, right, left
 	}
-	leftCols, rightCols := map[expr.ColumnID]bool{}, map[expr.ColumnID]bool{}
-	itemColumns(left, leftCols)
-	itemColumns(right, rightCols)
+	leftCols, rightCols := columnsOfItem(left), columnsOfItem(right)
 	join := [2]expr.ColumnID{lowest(leftCols), lowest(rightCols)} // the same each time, whatever has been pulled up
-	s.outputs(left, leftCols)
-	s.outputs(right, rightCols)
+	s.pulledColumns(leftCols)
+	s.pulledColumns(rightCols)
 	if kind = s.strictest(join, kind, conds, leftCols, rightCols); kind == logical.Inner {
 		return s.ways([]logical.FromItem{left, right}, append(expr.Conjuncts(j.On), conds...))
 	}
@@ -60,8 +58,8 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 	if err != nil {
 		return best{}, err
 	}
-	for id := range columnSet(l.node) { // those of pulled-up subqueries too
-		leftCols[id] = true
+	for _, c := range l.node.Output() { // those of pulled-up subqueries too
+		leftCols[c.ID] = true
 	}
 	h, err := s.missing(kind, right, rightConds, keep, more, leftCols)
 	if err != nil {
@@ -192,6 +190,11 @@ func rightItem(item logical.FromItem) *logical.TableRef {
 // outputs is the columns by which an item is known outside, those of its pulled-up subqueries included.
 func (s *Search) outputs(item logical.FromItem, set map[expr.ColumnID]bool) {
 	itemColumns(item, set)
+	s.pulledColumns(set)
+}
+
+// pulledColumns adds what the columns of a set stand for.
+func (s *Search) pulledColumns(set map[expr.ColumnID]bool) {
 	if len(s.replaced) == 0 {
 		return
 	}

@@ -176,11 +176,7 @@ func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.T
 
 // same tells whether an expression has one value for all rows of a node, as those of an outer query's row do.
 func same(node plan.Node, e expr.Expr) bool {
-	own := map[expr.ColumnID]bool{}
-	for _, c := range node.Output() {
-		own[c.ID] = true
-	}
-	return !mentionsAny(e, own) && !expr.HasSubquery(e) && !volatile(e)
+	return !expr.Mentions(e, func(id expr.ColumnID) bool { return carries(node, id) }) && !expr.HasSubquery(e) && !volatile(e)
 }
 
 // sortKeys are the keys of ORDER BY over what the select list is computed from; nil
@@ -280,8 +276,9 @@ func (s *Search) byIndex(scan *plan.Scan) (list []*plan.Scan) {
 			continue
 		}
 		n := &plan.Scan{Table: scan.Table, Alias: scan.Alias, Of: scan.Of, Numbers: scan.Numbers, Given: scan.Given, Places: scan.Places}
-		n.Out = scan.Out
-		if n, ok, err := s.indexPath(f, index, n, scan.Given, own, s.rows(scan.Table)); err == nil && n != nil && (ok || !byRow) {
+		rows := s.rows(scan.Table)
+		n.Out, n.Est.Rows = scan.Out, s.selected(rows, scan.Given)
+		if n, ok, err := s.indexPath(f, index, n, scan.Given, own, rows); err == nil && n != nil && (ok || !byRow) {
 			list = append(list, n)
 		}
 	}

@@ -130,26 +130,27 @@ func (s *Search) uniqueKeys(f *logical.TableRef) (keys [][]int16) {
 func (s *Search) describe(f *logical.TableRef, conds []expr.Expr) {
 	rows := s.rows(f.Relation)
 	t := s.stats.Table(f.Relation.OID)
-	unique := map[int16]bool{}
+	unique := make([]int16, 0, 8)
 	var keys [][]int16
 	for _, oid := range f.Relation.Indexes {
 		x := s.catalog.Relation(oid)
 		if x == nil || !x.Index.Unique || x.Index.Invalid || x.Index.Predicate != "" {
 			continue
 		}
+		if len(x.Index.Keys) == 1 {
+			unique = append(unique, x.Index.Keys[0].Column)
+			continue
+		}
 		var columns []int16
 		for _, k := range x.Index.Keys {
 			columns = append(columns, k.Column)
 		}
-		switch {
-		case len(columns) == 1:
-			unique[columns[0]] = true
-		case !slices.Contains(columns, 0): // an expression
+		if !slices.Contains(columns, 0) { // an expression
 			keys = append(keys, columns)
 		}
 	}
 	for _, c := range f.Cols {
-		k := estimate.Column{Rows: rows, Unique: c.Number > 0 && unique[c.Number], Keys: keys, Table: t, Of: f, Number: c.Number, Env: s.opts.Env, Given: conds, ID: c.ID}
+		k := estimate.Column{Rows: rows, Unique: c.Number > 0 && slices.Contains(unique, c.Number), Keys: keys, Table: t, Of: f, Number: c.Number, Env: s.opts.Env, Given: conds, ID: c.ID}
 		if t != nil && c.Number > 0 {
 			k.Stats = t.Columns[c.Number]
 		}
@@ -296,14 +297,15 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	rows := s.rows(f.Relation)
 	table := f.Relation.At(s.opts.Snapshot)
 	read, numbers := s.readColumns(f)
+	places, selected := s.places(table), s.selected(rows, conds)
 	base := func() *plan.Scan {
-		n := &plan.Scan{Table: table, Alias: f.Alias, Of: f.Of, Numbers: numbers, Given: conds, Places: s.places(table)}
-		n.Out = read
+		n := &plan.Scan{Table: table, Alias: f.Alias, Of: f.Of, Numbers: numbers, Given: conds, Places: places}
+		n.Out, n.Est.Rows = read, selected
 		return n
 	}
 	seq := base()
 	seq.Filter = conds
-	seq.Est = plan.Estimate{Rows: s.selected(rows, conds), Total: s.throughout(f, rows, len(numbers), len(conds))}
+	seq.Est = plan.Estimate{Rows: selected, Total: s.throughout(f, rows, len(numbers), len(conds))}
 	if s.opts.NoSeqScan {
 		seq.Est.Total += cost.Disabled
 	}
@@ -369,7 +371,7 @@ func (s *Search) operator(oid types.OID) *function.Operator {
 	return s.opts.Env.Functions.Operator(oid)
 }
 
-// indexPath reads a table by one index.
+// indexPath reads a table by one index. n has the rows that the conditions leave.
 func (s *Search) indexPath(f *logical.TableRef, index *desc.Relation, n *plan.Scan, conds []expr.Expr, own map[expr.ColumnID]bool, rows float64) (*plan.Scan, bool, error) {
 	def := index.Index
 	can, finder := access.Ability(def), access.Finder(def)
@@ -496,7 +498,7 @@ func (s *Search) indexPath(f *logical.TableRef, index *desc.Relation, n *plan.Sc
 	if can.Several && !n.Bounded() && n.Ranges == nil {
 		return nil, false, nil // rows without terms have no entries
 	}
-	n.Est.Rows = math.Min(matched, s.selected(rows, conds))
+	n.Est.Rows = math.Min(matched, n.Est.Rows)
 	if finder != nil {
 		var again []expr.Expr // it finds what is near, too
 		for i, c := range n.Conds {
@@ -695,12 +697,5 @@ func (s *Search) places(table *desc.Relation) []desc.IndexKey {
 }
 
 func mentionsAny(e expr.Expr, cols map[expr.ColumnID]bool) bool {
-	set := map[expr.ColumnID]bool{}
-	expr.Columns(e, set)
-	for id := range set {
-		if cols[id] {
-			return true
-		}
-	}
-	return false
+	return expr.Mentions(e, func(id expr.ColumnID) bool { return cols[id] })
 }

@@ -30,6 +30,7 @@ type place struct {
 	above plan.Node
 	// narrowed: a hash join above may drop its rows before they are made (transfer.go).
 	narrowed bool
+	shape    uint64 // the same for nodes that may be the same
 }
 
 // common computes the nodes once that a plan has several times, where keeping their rows costs less than making them again.
@@ -43,7 +44,7 @@ func (s *Search) common() {
 
 // dearPlaces lists the dear joins and groupings that run once and take nothing from around them, the outer ones first.
 func (s *Search) dearPlaces() (list []place) {
-	seen := map[plan.Node]bool{}
+	seen, shapes := map[plan.Node]bool{}, map[plan.Node]uint64{}
 	var visit func(at place)
 	visit = func(at place) {
 		node := *at.node
@@ -54,6 +55,7 @@ func (s *Search) dearPlaces() (list []place) {
 		switch n := node.(type) {
 		case *plan.Join, *plan.Aggregate:
 			if n.Estimate().Total > worthSharing && len(list) < mostPlaces {
+				at.shape = shapeOf(node, shapes)
 				list = append(list, at)
 			}
 		case *plan.LockRows, *plan.RecursiveUnion, *plan.Nearest:
@@ -64,7 +66,7 @@ func (s *Search) dearPlaces() (list []place) {
 			if ok && i == 1 && len(j.Params) > 0 {
 				break
 			}
-			visit(place{in, node, at.narrowed || ok && i == 0 && j.Method == plan.HashJoin})
+			visit(place{node: in, above: node, narrowed: at.narrowed || ok && i == 0 && j.Method == plan.HashJoin})
 		}
 		if len(s.plan.Subplans) == 0 {
 			return
@@ -87,6 +89,21 @@ func (s *Search) dearPlaces() (list []place) {
 		}
 	}
 	return list
+}
+
+// shapeOf is a number made of the tables below a node and of how they hang together.
+func shapeOf(node plan.Node, known map[plan.Node]uint64) uint64 {
+	if scan, ok := node.(*plan.Scan); ok {
+		return uint64(scan.Table.OID)
+	}
+	shape, ok := known[node]
+	if !ok {
+		for _, in := range node.Inputs() {
+			shape = (shape ^ shapeOf(in, known) + 1) * 0x9e3779b97f4a7c15
+		}
+		known[node] = shape
+	}
+	return shape
 }
 
 // inputsOf are the fields in which a node has its inputs, for the nodes that queries are made of.
@@ -116,6 +133,9 @@ func (s *Search) shareOne(places []place) bool {
 		all, alike := *first.node, []place{first}
 		names := []likeness{{}}
 		for _, other := range places[i+1:] {
+			if other.shape != first.shape {
+				continue
+			}
 			l := likeness{}
 			if both := s.merge(all, *other.node, l); both != nil {
 				all, alike, names = both, append(alike, other), append(names, l)

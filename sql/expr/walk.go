@@ -21,7 +21,17 @@ func Walk(e Expr, fn func(Expr) bool) {
 	if e == nil || !fn(e) {
 		return
 	}
-	Children(e, func(child Expr) { Walk(child, fn) })
+	switch n := e.(type) { // the commonest go without Map
+	case *Column, *Const, *Param:
+	case *Call:
+		for _, a := range n.Args {
+			Walk(a, fn)
+		}
+	case *Cast:
+		Walk(n.Arg, fn)
+	default:
+		Children(e, func(child Expr) { Walk(child, fn) })
+	}
 }
 
 // Heavier tells whether e has more parts than most. What stands at two places counts twice.
@@ -334,6 +344,21 @@ func mapOrder(list []Order, fn func(Expr) Expr) ([]Order, bool) {
 		return list, false
 	}
 	return out, true
+}
+
+// Mentions tells whether e mentions a column that is fn's, in its subqueries too.
+func Mentions(e Expr, fn func(ColumnID) bool) bool {
+	found := false
+	Walk(e, func(e Expr) bool {
+		switch e := e.(type) {
+		case *Column:
+			found = found || fn(e.ID)
+		case *Subquery:
+			found = found || slices.ContainsFunc(e.Outer, fn)
+		}
+		return !found
+	})
+	return found
 }
 
 // Columns adds the columns that e mentions to set, outer references of
