@@ -86,7 +86,7 @@ func (s *Search) order(rels []*relation, joins []condition, halves []*half) (bes
 		node, err := s.written(rels, joins)
 		return best{node: node}, err
 	}
-	if n > s.opts.CollapseLimit {
+	if n > s.opts.CollapseLimit || len(halves) == 0 && s.ofCatalog(rels) {
 		node, err := s.greedy(rels, joins)
 		return best{node: node}, err
 	}

@@ -119,6 +119,24 @@ func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	return n
 }
 
+// mostOfCatalog is how many relations are ordered by dynamic programming if most are the catalog's. Such a statement is planned
+// for each run, and to look at all orders takes longer than any good one does.
+const mostOfCatalog = 6
+
+// ofCatalog tells a join of more of them.
+func (s *Search) ofCatalog(rels []*relation) bool {
+	n := 0
+	for _, r := range rels {
+		switch r.best.node.(type) {
+		case *plan.SystemScan:
+			n++
+		case *plan.Scan:
+			return false
+		}
+	}
+	return len(rels) > mostOfCatalog && 2*n > len(rels)
+}
+
 // usesOuter tells whether a lookup's keys mention the outer side of a loop.
 func (s *Search) usesOuter(n *plan.SystemScan, outer map[expr.ColumnID]bool) bool {
 	for _, k := range append([]expr.Expr{n.In}, n.Keys...) {
