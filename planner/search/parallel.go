@@ -41,7 +41,7 @@ func (s *Search) spread(p *plan.Plan) {
 		return
 	}
 	for _, n := range roots {
-		divide(n)
+		s.divide(n, false)
 	}
 	s.hide(p)
 	transfer(p.Root)
@@ -58,29 +58,30 @@ func (s *Search) spread(p *plan.Plan) {
 }
 
 // divide marks the nodes whose rows can be found in parts: scans of tables, and filters and joins over them
-// that look at one row after another. It tells whether the node is one.
-func divide(n plan.Node) bool {
+// that look at one row after another. It tells whether the node is one. alone: a setting leaves its tables to one goroutine.
+func (s *Search) divide(n plan.Node, alone bool) bool {
 	switch n := n.(type) {
 	case *plan.Scan:
-		n.Parallel = n.Cursor == "" && !n.RowMark && n.Found == nil && (n.Index == nil || n.Index.OID == n.Table.Primary) && anywhere(n.Filter)
+		alone = alone || s.opts.NoGatherMerge && n.Index != nil
+		n.Parallel = !alone && n.Cursor == "" && !n.RowMark && n.Found == nil && (n.Index == nil || n.Index.OID == n.Table.Primary) && anywhere(n.Filter)
 		return n.Parallel
 	case *plan.FileScan:
 		n.Parallel = anywhere(n.Filter)
 		return n.Parallel
 	case *plan.Filter:
-		n.Parallel = divide(n.Input) && anywhere(n.Conds)
+		n.Parallel = s.divide(n.Input, alone) && anywhere(n.Conds)
 		return n.Parallel
 	case *plan.Join:
-		left := divide(n.Left)
+		left := s.divide(n.Left, alone)
 		again := n.Method == plan.NestLoop && len(n.Params) > 0
 		if !again {
-			divide(n.Right)
+			s.divide(n.Right, alone)
 		}
 		switch {
 		case again:
 			n.Parallel = left && anywhere(n.On) && repeatable(n.Right)
 		case n.Method == plan.HashJoin:
-			apart := left && anywhere(n.LeftKeys) && anywhere(n.On)
+			apart := left && !s.opts.NoParallelHash && anywhere(n.LeftKeys) && anywhere(n.On)
 			switch n.Kind {
 			case logical.Full, logical.Right:
 			case logical.RightSemi, logical.RightAnti:
@@ -90,10 +91,12 @@ func divide(n plan.Node) bool {
 			}
 		}
 		return n.Parallel
+	case *plan.Append:
+		alone = alone || s.opts.NoParallelAppend
 	}
 	apart := true
 	for _, in := range n.Inputs() {
-		apart = divide(in) && apart
+		apart = s.divide(in, alone) && apart
 	}
 	if n, ok := n.(*plan.Aggregate); ok {
 		extremes(n)

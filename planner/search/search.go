@@ -48,6 +48,7 @@ type Options struct {
 	NoHashJoin, NoMergeJoin, NoNestLoop, NoIndexScan, NoBitmapScan, NoSeqScan, NoSort          bool
 	NoHashAgg, NoIncrementalSort, NoPruning, NoIndexOnlyScan, NoMaterial, NoMemoize, NoTidScan bool
 	PartitionJoin, PartitionAggregate                                                          bool
+	NoGatherMerge, NoParallelAppend, NoParallelHash                                            bool
 	// Checks says whose CHECK constraints conditions are compared with.
 	Checks Checks
 	// FromLimit is how many relations a FROM clause may have with those of the subqueries that are taken apart in it, 0: any number.
@@ -326,7 +327,7 @@ func (s *Search) query(q *logical.Query) (plan.Node, error) {
 		return nil, err
 	}
 	if s.opts.Rewritten != nil {
-		s.opts.Rewritten(rewrite.Outer(rewrite.Having(q)))
+		s.opts.Rewritten(rewrite.Determined(rewrite.Outer(rewrite.Having(q)), s.uniqueKeys))
 	}
 	var node plan.Node
 	var err error

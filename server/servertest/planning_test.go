@@ -78,7 +78,8 @@ func TestSteering(t *testing.T) {
 		}
 		return strings.Join(lines, "\n")
 	}
-	tried := map[string]bool{"default_statistics_target": true, "parallel_setup_cost": true, "parallel_tuple_cost": true} // ANALYZE's, and below
+	tried := map[string]bool{"default_statistics_target": true, "parallel_setup_cost": true, "parallel_tuple_cost": true,
+		"enable_gathermerge": true, "enable_parallel_append": true, "enable_parallel_hash": true} // ANALYZE's, and below
 	for _, s := range steering {
 		tried[s.name] = true
 		before := plan(s.sql)
@@ -112,6 +113,28 @@ func TestSpreadCosts(t *testing.T) {
 		run(t, conn, c.settings, "SELECT a FROM t WHERE a > 0")
 		if spread := n.Spread() > before; spread != c.spread {
 			t.Errorf("%s: done in parts: %v", c.settings, spread)
+		}
+	}
+}
+
+// TestSpreadSwitches: each of the settings for several goroutines takes them from one kind of node.
+func TestSpreadSwitches(t *testing.T) {
+	conn := plainConn(t, Start(t))
+	rows(t, conn, `CREATE TABLE t (a int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 20000); ANALYZE t;
+		SET parallel_setup_cost = 10; SET enable_mergejoin = off`)
+	for name, c := range map[string]struct{ sql, node string }{
+		"enable_gathermerge":     {"SELECT a FROM t WHERE a % 7 = 0 ORDER BY a", "Index Scan"},
+		"enable_parallel_append": {"SELECT a FROM t WHERE a % 7 = 0 UNION ALL SELECT 1", "Seq Scan"},
+		"enable_parallel_hash":   {"SELECT t.a FROM t JOIN t u ON u.a = t.a * t.a % 7 AND u.a < 5", "Hash Join"},
+	} {
+		for _, value := range []string{"off", "on"} {
+			rows(t, conn, "SET "+name+" = "+value)
+			plan := rows(t, conn, "EXPLAIN (ANALYZE, FORMAT YAML) "+c.sql)[0]
+			_, node, _ := strings.Cut(plan, c.node)
+			node, _, _ = strings.Cut(node, "Node Type")
+			if strings.Contains(node, "Workers Launched") != (value == "on") {
+				t.Errorf("%s = %s:\n%s", name, value, plan)
+			}
 		}
 	}
 }

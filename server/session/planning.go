@@ -33,6 +33,7 @@ func (s *Session) planning() *planning {
 			NoBitmapScan: s.get("enable_bitmapscan") == "off", NoSeqScan: s.get("enable_seqscan") == "off",
 			NoSort: s.get("enable_sort") == "off", NoIncrementalSort: s.get("enable_incremental_sort") == "off",
 			NoHashAgg: s.get("enable_hashagg") == "off", NoMaterial: s.get("enable_material") == "off", NoMemoize: s.get("enable_memoize") == "off", NoTidScan: s.get("enable_tidscan") == "off", NoPruning: s.get("enable_partition_pruning") == "off",
+			NoGatherMerge: s.get("enable_gathermerge") == "off", NoParallelAppend: s.get("enable_parallel_append") == "off", NoParallelHash: s.get("enable_parallel_hash") == "off",
 			PartitionJoin: s.get("enable_partitionwise_join") == "on", PartitionAggregate: s.get("enable_partitionwise_aggregate") == "on",
 			Checks:        map[string]search.Checks{"on": search.ChecksOfAll, "off": search.ChecksOfNone}[s.get("constraint_exclusion")],
 			CollapseLimit: s.collapseLimit(), FromLimit: s.fromLimit(), Rounds: s.real("recursive_worktable_factor"),
