@@ -196,13 +196,12 @@ func (t *Table) RowLocks(key []byte) (out []kv.LockInfo) {
 	sh := t.shard(hash)
 	sh.Lock()
 	defer sh.Unlock()
-	if l := sh.thin.find(hash); l != nil {
-		add((*t.owners.seats.Load())[l.seat], uint16(l.mask))
-	}
 	if obj := sh.find(hash, named); obj != nil {
 		for _, h := range obj.holders {
 			add(h.owner, h.mask)
 		}
+	} else if h, _ := t.lone(nil, sh.thin.find(hash), hash, named); h.owner != nil {
+		add(h.owner, h.mask)
 	}
 	return out
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"datapunk/internal/room"
 	"datapunk/kv"
 )
 
@@ -18,9 +19,14 @@ type Owner struct {
 	seat uint32        // in Table.owners
 	xid  atomic.Uint64
 
-	grants     []grant // of the transaction, in order
+	grants     []grant // of the transaction, in order, but for those on shelves
 	session    []grant // session-level advisory locks
-	lastMark   int
+	position   int     // of the next grant
+	thin       int     // how many of grants are thin
+	storages   uint64  // has the storageBit of each of these
+	shelves    []*shelf
+	grown      room.Growing  // by objects, which stay in memory
+	owed       int           // bytes that grown has not been told of
 	names      *names        // of thin grants, nil if they are not kept
 	patience   time.Duration // before it looks for a deadlock
 	victims    int64         // how often it was a deadlock's victim
@@ -42,11 +48,12 @@ type Owner struct {
 // grant is one entry of the log of what was gained. A fast grant names a slot, a thin
 // one a hash; a dead one was given back early.
 type grant struct {
-	obj  *object
-	hash uint64
-	mode uint8
-	slot int8
-	kind grantKind
+	obj      *object
+	hash     uint64
+	position int
+	mode     uint8
+	slot     int8
+	kind     grantKind
 }
 
 type grantKind uint8
@@ -114,13 +121,22 @@ func (o *Owner) SetPatience(ms int64) {
 func (o *Owner) SetXID(x kv.XID) { o.xid.Store(uint64(x)) }
 
 // Mark is a position for RollbackTo.
-func (o *Owner) Mark() int {
-	o.lastMark = len(o.grants)
-	return o.lastMark
+func (o *Owner) Mark() int { return o.position }
+
+// gain adds a grant to a log.
+func (o *Owner) gain(log *[]grant, g grant) {
+	g.position = o.position
+	o.position++
+	*log = append(*log, g)
 }
 
 // LockRow locks a key; dep is L3's timestamp, 0 if there is none.
 func (o *Owner) LockRow(ctx context.Context, key []byte, strength kv.Strength, wait kv.Wait) (dep kv.Timestamp, err error) {
+	if o.thin >= o.t.opts.MaxThin && o.t.opts.NewFile != nil {
+		if err := o.shelve(); err != nil {
+			return 0, err
+		}
+	}
 	o.buf = append(append(o.buf[:0], byte(kv.RowLock)), key...)
 	note := uint16(strength/kv.Writing) * writes
 	return o.acquire(ctx, maphash.Bytes(o.t.seed, o.buf), o.buf, uint8(strength%kv.Writing)+1, note, wait, &o.grants)
@@ -180,7 +196,7 @@ func (o *Owner) lockFast(id kv.ObjectID, mode kv.Mode, class *atomic.Int32) bool
 		}
 		s.mask |= bit
 		s.counts[mode] = 1
-		o.grants = append(o.grants, grant{mode: uint8(mode), slot: int8(i), kind: fastGrant})
+		o.gain(&o.grants, grant{mode: uint8(mode), slot: int8(i), kind: fastGrant})
 		return true
 	}
 	if free < 0 {
@@ -195,7 +211,7 @@ func (o *Owner) lockFast(id kv.ObjectID, mode kv.Mode, class *atomic.Int32) bool
 	}
 	f.slots[free] = slot{object: id, mask: bit}
 	f.slots[free].counts[mode] = 1
-	o.grants = append(o.grants, grant{mode: uint8(mode), slot: int8(free), kind: fastGrant})
+	o.gain(&o.grants, grant{mode: uint8(mode), slot: int8(free), kind: fastGrant})
 	return true
 }
 
@@ -311,7 +327,7 @@ func (o *Owner) giveBack(hash uint64, mode uint8, dep kv.Timestamp, log *[]grant
 	}
 	for i := len(*log) - 1; i >= 0; i-- {
 		if g := &(*log)[i]; g.kind == tableGrant && g.obj == obj && g.mode == mode {
-			*g = grant{}
+			*g = grant{position: g.position}
 			break
 		}
 	}
@@ -323,16 +339,16 @@ func (o *Owner) giveBack(hash uint64, mode uint8, dep kv.Timestamp, log *[]grant
 func (o *Owner) kill(match func(grant) bool) {
 	for i := len(o.grants) - 1; i >= 0; i-- {
 		if match(o.grants[i]) {
-			o.grants[i] = grant{}
+			o.grants[i] = grant{position: o.grants[i].position}
 			break
 		}
 	}
 	o.trim()
 }
 
-// trim forgets dead grants at the end that no mark counts.
+// trim forgets dead grants at the end.
 func (o *Owner) trim() {
-	for n := len(o.grants); n > o.lastMark && o.grants[n-1].kind == deadGrant; n-- {
+	for n := len(o.grants); n > 0 && o.grants[n-1].kind == deadGrant; n-- {
 		o.grants = o.grants[:n-1]
 	}
 }
@@ -374,25 +390,30 @@ func (o *Owner) UnlockAllAdvisory(dep kv.Timestamp) {
 	o.session = o.session[:0]
 }
 
+// keepGrants is for how many grants a transaction leaves room to the next one.
+const keepGrants = 1 << 12
+
 // ReleaseAll ends the transaction's locks; dep is its commit's timestamp, or
 // what it depended on itself.
 func (o *Owner) ReleaseAll(dep kv.Timestamp) {
-	o.lastMark = 0
 	o.RollbackTo(0, dep)
+	o.storages, o.owed, o.grown = 0, 0, room.Growing{}
+	if cap(o.grants) > keepGrants {
+		o.grants = nil
+	}
 	o.xid.Store(0)
 	o.era.Add(1)
 }
 
 // RollbackTo releases what was gained after a mark.
 func (o *Owner) RollbackTo(mark int, dep kv.Timestamp) {
-	o.lastMark = min(o.lastMark, mark)
-	for i := len(o.grants) - 1; i >= mark; i-- {
-		o.release(o.grants[i], dep)
-		o.grants[i] = grant{}
+	n := len(o.grants)
+	for ; n > 0 && o.grants[n-1].position >= mark; n-- {
+		o.release(o.grants[n-1], dep)
+		o.grants[n-1] = grant{}
 	}
-	if mark < len(o.grants) {
-		o.grants = o.grants[:mark]
-	}
+	o.grants = o.grants[:n]
+	o.unshelve(mark, dep)
 }
 
 func (o *Owner) release(g grant, dep kv.Timestamp) {
@@ -400,7 +421,7 @@ func (o *Owner) release(g grant, dep kv.Timestamp) {
 	case fastGrant:
 		o.releaseFast(g.slot, g.mode, dep)
 	case thinGrant:
-		if o.names != nil {
+		if o.thin--; o.names != nil {
 			o.names.pop()
 		}
 		o.t.noteDep(g.hash, dep)
@@ -423,20 +444,29 @@ func (o *Owner) release(g grant, dep kv.Timestamp) {
 
 // acquire is the whole of locking in the table. note is writes, or nothing.
 func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8, note uint16, wait kv.Wait, log *[]grant) (kv.Timestamp, error) {
+	if owed := o.owed; owed > 0 {
+		o.owed = 0
+		if err := o.grown.Add(owed); err != nil {
+			return 0, err
+		}
+	}
 	sh := o.t.shard(hash)
 	sh.Lock()
 	obj := sh.find(hash, key)
 	if obj == nil && kv.LockKind(key[0]) == kv.RowLock {
 		var gained bool
-		if obj, gained = sh.lockThin(o, hash, key, mode, note); obj == nil {
+		var err error
+		if obj, gained, err = sh.lockThin(o, hash, key, mode, note); obj == nil {
 			sh.Unlock()
 			if !gained {
-				return 0, nil
+				return 0, err
 			}
 			if o.names != nil {
 				o.names.push(key)
 			}
-			*log = append(*log, grant{hash: hash, mode: mode, kind: thinGrant})
+			o.thin++
+			o.storages |= storageBit(key)
+			o.gain(log, grant{hash: hash, mode: mode, kind: thinGrant})
 			return kv.Timestamp(o.t.dep(hash).Load()), nil
 		}
 	}
@@ -470,6 +500,7 @@ func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8
 		case kv.NoWait, kv.Skip:
 			sh.drop(obj)
 			sh.Unlock()
+			o.owed += objectBytes // the object stays with its holder
 			if wait.Policy == kv.Skip {
 				return 0, kv.ErrSkipped
 			}
@@ -490,7 +521,8 @@ func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8
 			sh.Unlock()
 		}
 	}
-	*log = append(*log, grant{obj: obj, mode: mode, kind: tableGrant})
+	o.gain(log, grant{obj: obj, mode: mode, kind: tableGrant})
+	o.owed += objectBytes
 	return kv.Timestamp(o.t.dep(hash).Load()), nil
 }
 

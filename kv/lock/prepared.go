@@ -86,7 +86,11 @@ func (o *Owner) Succeed(id kv.SessionID, reads func() kv.Timestamp) *Owner {
 
 // AppendLocks writes down the transaction's locks: mode, length of the key, key. Those of
 // rows are all there only in a table with Options.Named.
-func (o *Owner) AppendLocks(dst []byte) []byte {
+func (o *Owner) AppendLocks(dst []byte) ([]byte, error) {
+	dst, err := o.appendShelved(dst)
+	if err != nil {
+		return nil, err
+	}
 	var buf [16]byte
 	thin := 0
 	for _, g := range o.grants {
@@ -104,27 +108,40 @@ func (o *Owner) AppendLocks(dst []byte) []byte {
 			key = o.names.at(thin)
 			thin++
 		}
-		dst = binary.AppendUvarint(append(dst, g.mode), uint64(len(key)))
-		dst = append(dst, key...)
+		dst = appendLock(dst, g.mode, key)
 	}
-	return dst
+	return dst, nil
 }
 
-// Restore takes the locks that AppendLocks wrote, which nobody else can hold.
+func appendLock(dst []byte, mode uint8, key []byte) []byte {
+	return append(binary.AppendUvarint(append(dst, mode), uint64(len(key))), key...)
+}
+
+// cutLock reads what appendLock wrote.
+func cutLock(locks []byte) (mode uint8, key, rest []byte, ok bool) {
+	if len(locks) == 0 {
+		return 0, nil, nil, false
+	}
+	size, n := binary.Uvarint(locks[1:])
+	if n <= 0 || size == 0 || size > uint64(len(locks)-1-n) {
+		return 0, nil, nil, false
+	}
+	return locks[0], locks[1+n : 1+n+int(size)], locks[1+n+int(size):], true
+}
+
+// Restore takes the locks that AppendLocks wrote, which nobody else can hold. It makes no shelves: a node has to start on a full disk too.
 func (o *Owner) Restore(ctx context.Context, locks []byte) error {
 	now := kv.Wait{Policy: kv.NoWait}
 	for len(locks) > 0 {
-		mode := locks[0]
-		size, n := binary.Uvarint(locks[1:])
-		if n <= 0 || size == 0 || size > uint64(len(locks)-1-n) {
+		mode, key, rest, ok := cutLock(locks)
+		if !ok {
 			return kv.ErrCorrupt
 		}
-		key := locks[1+n : 1+n+int(size)]
-		locks = locks[1+n+int(size):]
+		locks = rest
 		var err error
 		switch kind := kv.LockKind(key[0]); {
 		case kind == kv.RowLock && mode-1 <= uint8(kv.Exclusive):
-			_, err = o.LockRow(ctx, key[1:], kv.Strength(mode-1), now)
+			_, err = o.acquire(ctx, maphash.Bytes(o.t.seed, key), key, mode, 0, now, &o.grants)
 		case kind == kv.RelationLock && mode-1 < uint8(kv.AccessExclusive) && len(key) == 13:
 			_, err = o.LockRelation(ctx, relationOf(key), kv.Mode(mode), now)
 		case kind == kv.AdvisoryLock && mode-1 < advisoryExclusive && len(key) == 14:

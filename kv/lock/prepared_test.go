@@ -46,7 +46,7 @@ func TestRestore(t *testing.T) {
 		t.Fatal(err)
 	}
 	other.ReleaseAll(0)
-	written := o.AppendLocks(nil)
+	written := locksOf(t, o)
 
 	again := named()
 	r := again.NewOwner(1, nil)
@@ -77,8 +77,17 @@ func TestRestore(t *testing.T) {
 	}
 	for n := range written {
 		o := named().NewOwner(1, nil)
-		if err := o.Restore(ctx, written[:n]); err == nil && !slices.Equal(o.AppendLocks(nil), written[:n]) {
+		if err := o.Restore(ctx, written[:n]); err == nil && !slices.Equal(locksOf(t, o), written[:n]) {
 			t.Errorf("%d of %d bytes are other locks", n, len(written))
 		}
 	}
+}
+
+func locksOf(t *testing.T, o *Owner) []byte {
+	t.Helper()
+	locks, err := o.AppendLocks(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return locks
 }

@@ -15,8 +15,8 @@
 //	    need not wait for whoever waits to delete what they refer to.
 //	L3  Whoever takes a lock over from a committed transaction learns a timestamp
 //	    at or above that commit (the "dependency"); learning a later one is safe.
-//	L4  Lock order: Owner.fast < shard in index order < Table.owners. No call out
-//	    of the package and no waiting happens under any of them.
+//	L4  Lock order: Owner.fast < shard in index order < Table.owners. No waiting
+//	    happens under any of them, and no call out of the package but to read a shelf.
 //
 // A relation lock in one of the three weak modes is kept in the owner's own
 // slots while no strong mode of (a hash class of) the relation is held or wanted;
@@ -55,6 +55,9 @@ type Options struct {
 	DeadlockAfter time.Duration
 	// Named: owners keep the keys of all row locks, for AppendLocks.
 	Named bool
+	// NewFile makes a file for the row locks of an owner that has MaxThin of them, at least 1, in memory. With nil all stay there.
+	NewFile func() (File, error)
+	MaxThin int
 }
 
 // Table is all locks of a node.
@@ -68,6 +71,10 @@ type Table struct {
 	owners    struct {
 		sync.Mutex
 		seats atomic.Pointer[[]*Owner] // nil: a free one
+	}
+	shelves struct {
+		sync.Mutex
+		list atomic.Pointer[[]*shelf] // of all owners, nil if there is none
 	}
 }
 
@@ -90,10 +97,14 @@ type object struct {
 }
 
 type holder struct {
-	owner  *Owner
-	mask   uint16     // bit m: holds mode m; and writes
-	counts *[9]uint32 // of relation and advisory locks
+	owner   *Owner
+	mask    uint16     // bit m: holds mode m; and writes
+	shelved uint16     // those modes of mask that the owner has on shelves
+	counts  *[9]uint32 // of relation and advisory locks
 }
+
+// objectBytes is about what an object takes, with its key, its place in the shard and a grant.
+const objectBytes = 256
 
 // writes is set in the mask of a row lock with kv.Writing, until all its modes are given back.
 const writes = 1
@@ -275,14 +286,14 @@ func (o *object) grant(w *Owner, mode uint8) {
 	}
 }
 
-// revoke takes a mode away whatever its count, and wakes whoever may go on.
+// revoke takes a mode away whatever its count, unless a shelf has it too, and wakes whoever may go on.
 func (s *shard) revoke(o *object, w *Owner, mode uint8) {
 	for i := range o.holders {
 		h := &o.holders[i]
 		if h.owner != w {
 			continue
 		}
-		h.mask &^= 1 << mode
+		h.mask &^= 1 << mode &^ h.shelved
 		if h.counts != nil {
 			h.counts[mode] = 0
 		}

@@ -76,23 +76,39 @@ func (t *thin) remove(hash uint64) {
 
 // lockThin grants a row lock that needs no object. obj is the one that it does need: the
 // lock has another owner.
-func (s *shard) lockThin(o *Owner, hash uint64, key []byte, mode uint8, note uint16) (obj *object, gained bool) {
+func (s *shard) lockThin(o *Owner, hash uint64, key []byte, mode uint8, note uint16) (obj *object, gained bool, err error) {
 	l := s.thin.find(hash)
-	switch {
-	case l == nil:
-		s.thin.put(thinLock{hash, o.seat, 1<<mode | uint32(note)})
-		return nil, true
-	case l.seat != o.seat:
-		obj = s.make(hash, key)
-		obj.holders = append(obj.holders, holder{owner: (*o.t.owners.seats.Load())[l.seat], mask: uint16(l.mask)})
-		s.thin.remove(hash)
-		return obj, false
-	case l.mask>>mode != 0: // as strong, or stronger
+	if l != nil && l.seat == o.seat {
+		if gained = l.mask>>mode == 0; gained { // else it holds as strong a mode, or a stronger one
+			l.mask |= 1 << mode
+		}
 		l.mask |= uint32(note)
-		return nil, false
+		return nil, gained, nil
 	}
-	l.mask |= 1<<mode | uint32(note)
-	return nil, true
+	h, err := o.t.lone(o, l, hash, key)
+	switch {
+	case err != nil:
+		return nil, false, err
+	case h.owner == nil:
+		s.thin.put(thinLock{hash, o.seat, 1<<mode | uint32(note)})
+		return nil, true, nil
+	case l != nil:
+		s.thin.remove(hash)
+	}
+	obj = s.make(hash, key)
+	obj.holders = append(obj.holders, h)
+	return obj, false, nil
+}
+
+// lone is who holds a row that has no object: by l, its thin lock or nil, and by shelves that are not asker's.
+func (t *Table) lone(asker *Owner, l *thinLock, hash uint64, key []byte) (h holder, err error) {
+	h.owner, h.mask, err = t.shelved(asker, hash, key)
+	h.shelved = h.mask &^ writes
+	if l != nil {
+		h.owner = (*t.owners.seats.Load())[l.seat]
+		h.mask |= uint16(l.mask)
+	}
+	return h, err
 }
 
 // unlockThin gives back what lockThin granted, wherever it is now.

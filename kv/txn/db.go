@@ -40,6 +40,7 @@ const (
 	defaultSort      = 64 << 20
 	defaultRowCache  = 64 << 20
 	keepBuffer       = 1 << 20 // a larger buffer is given back after its transaction
+	lockBytes        = 64      // about what a row lock takes in memory
 	backgroundEvery  = 200 * time.Millisecond
 )
 
@@ -51,7 +52,7 @@ type Options struct {
 	CacheBytes    int64       // blocks of the store
 	RowCacheBytes int64       // 0: 64 MB
 	MemtableBytes uint64      // 0: 32 MB
-	MaxBuffer     int         // of a transaction in memory; 0: 32 MB
+	MaxBuffer     int         // of a transaction's writes in memory, and as much of its row locks; 0: 32 MB
 	SortBytes     int         // of the rows of a load that are sorted in memory; 0: 64 MB
 	DeadlockAfter time.Duration
 	// MaxPrepared is how many transactions may be prepared at once. Above 0 every row lock
@@ -111,7 +112,7 @@ func Open(o Options) (kv.DB, error) {
 	}
 	db.serials = lock.NewSerials(db.set.Oracle.Visible)
 	db.locks = lock.NewTable(lock.Options{Clock: o.Clock, Applied: db.set.Oracle.NewestApplied, DeadlockAfter: o.DeadlockAfter,
-		Named: o.MaxPrepared > 0})
+		Named: o.MaxPrepared > 0, NewFile: db.lockFile, MaxThin: max(o.MaxBuffer/lockBytes, 1)})
 	if err := db.resume(); err != nil {
 		_ = st.Close()
 		return nil, err
@@ -120,6 +121,31 @@ func Open(o Options) (kv.DB, error) {
 	go db.background()
 	go db.reclaim()
 	return db, nil
+}
+
+// lockFile makes a file for the row locks of a large transaction.
+func (db *DB) lockFile() (lock.File, error) {
+	file, path, err := db.store.Spill()
+	return spilledLocks{file, path, db.store}, err
+}
+
+// spilledLocks is a lock.File in the store's directory.
+type spilledLocks struct {
+	vfs.File
+	path  string
+	store *store.Store
+}
+
+func (f spilledLocks) WriteAt(b []byte, at int64) (int, error) {
+	if err := f.store.Room(len(b)); err != nil {
+		return 0, err
+	}
+	return f.File.WriteAt(b, at)
+}
+
+func (f spilledLocks) Close() error {
+	defer f.store.RemoveSpill(f.path)
+	return f.File.Close()
 }
 
 // background syncs asynchronous commits and collects garbage.

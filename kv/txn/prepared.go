@@ -118,7 +118,11 @@ func (t *txn) Prepare(ctx context.Context, name string, note []byte) (err error)
 	if err := t.settle(); err != nil {
 		return err
 	}
-	record := &partition.Prepared{XID: t.xid, Created: t.created(0), Dropped: t.dropped(), Rest: t.rest(name, note)}
+	locks, err := t.s.owner.AppendLocks(nil)
+	if err != nil {
+		return err
+	}
+	record := &partition.Prepared{XID: t.xid, Created: t.created(0), Dropped: t.dropped(), Rest: t.rest(name, note, locks)}
 	for _, r := range t.runs {
 		record.Runs = append(record.Runs, r.entry)
 	}
@@ -213,11 +217,11 @@ func (db *DB) RollbackPrepared(ctx context.Context, x kv.XID) (err error) {
 
 // rest is a record's part that only this package reads: name, note, locks, what Serializable
 // watches, each behind its length; then the writes.
-func (t *txn) rest(name string, note []byte) (out []byte) {
+func (t *txn) rest(name string, note, locks []byte) (out []byte) {
 	section := func(b []byte) { out = append(binary.AppendUvarint(out, uint64(len(b))), b...) }
 	section([]byte(name))
 	section(note)
-	section(t.s.owner.AppendLocks(nil))
+	section(locks)
 	var noted []byte
 	if t.serial != nil {
 		noted = t.serial.Append([]byte{1})
