@@ -2,7 +2,7 @@ package spill
 
 import "datapunk/types/vector"
 
-// Cursor reads rows of a finished list by their numbers. It holds the block of the row
+// Cursor reads rows of a list by their numbers. It holds the block of the row
 // asked for last, so that its neighbours cost nothing.
 type Cursor struct {
 	Block *vector.Batch // the rows First to End-1
@@ -12,6 +12,7 @@ type Cursor struct {
 	rows   *Rows
 	age    int
 	reader *Reader
+	loose  bool // Block is the one that is being filled, which will be used again
 }
 
 // Cursor makes a cursor; the list need not be finished yet.
@@ -26,7 +27,7 @@ func (c *Cursor) Reset() {
 
 // At is the place in Block of a row there is; the block lives until the next call.
 func (c *Cursor) At(row int) (int, error) {
-	if row >= c.First && row < c.End {
+	if row >= c.First && row < c.End && !c.loose {
 		return row - c.First, nil
 	}
 	return c.move(row)
@@ -35,12 +36,20 @@ func (c *Cursor) At(row int) (int, error) {
 // move fetches the block of a row.
 func (c *Cursor) move(row int) (place int, err error) {
 	r := c.rows
-	if r.run == nil {
+	run := r.run
+	if r.writer != nil {
+		run = r.writer.run
+	}
+	if run == nil {
 		c.Block, c.First, c.End = r.rows, 0, r.n
 		return row, nil
 	}
+	if c.loose = row >= int(run.Rows); c.loose {
+		c.Block, c.First, c.End = r.writer.batch, int(run.Rows), r.n
+		return row - c.First, nil
+	}
 	if c.reader == nil {
-		c.reader = r.run.NewReader()
+		c.reader = run.NewReader()
 		r.readers++
 		if err := r.hold(); err != nil {
 			return 0, err

@@ -5,9 +5,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// Rows is a list of rows that is written once and then, or in memory meanwhile, read any
-// number of times: WITH queries, work tables of recursion, partitions of window functions, and the inner sides
-// of nested loops.
+// Rows is a list of rows that is written once, and read any number of times, meanwhile too: WITH queries, work tables
+// of recursion, partitions of window functions, the inner sides of nested loops, and what cursors keep.
 type Rows struct {
 	space   *Space
 	kind    Kind
@@ -26,10 +25,13 @@ func (s *Space) NewRows(k Kind, columns []*types.Type) *Rows {
 	return &Rows{space: s, kind: k, memory: s.Sorting(), types: columns, rows: vector.NewBatch(columns, 1)}
 }
 
+// RowsOf is a list of rows that are in memory, and in no account.
+func RowsOf(b *vector.Batch) *Rows { return &Rows{memory: &Memory{}, rows: b, n: b.N} }
+
 // Len is the number of rows.
 func (r *Rows) Len() int { return r.n }
 
-// Spilled tells whether rows go to disk: then they can be read once the list is finished.
+// Spilled tells whether rows go to disk.
 func (r *Rows) Spilled() bool { return r.writer != nil || r.run != nil }
 
 // Add copies rows to the end.
@@ -60,7 +62,7 @@ func (r *Rows) Add(cols []*vector.Vector, sel []int32) error {
 // hold counts the blocks of a list on disk: those being written, and one for each reader.
 func (r *Rows) hold() error { return r.memory.Hold(int64(2+r.readers) * r.memory.Block()) }
 
-// Finish ends the list; rows can be read then.
+// Finish ends the list, and writes its last rows.
 func (r *Rows) Finish() (err error) {
 	if r.writer != nil {
 		r.run, err = r.writer.Finish()

@@ -14,7 +14,7 @@
 //	F1  A file is removed when the last of its runs is released, and at the latest when
 //	    its statement's Space is closed, whatever happened; those of a node that died
 //	    are removed when the next one opens the Directory.
-//	F2  A run is read only after it is finished, and never changes afterwards.
+//	F2  A block never changes once it is written. Only Rows reads a run that is not finished.
 //	F3  The bytes on disk are read by the process that wrote them: they have no version.
 package spill
 

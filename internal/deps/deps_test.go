@@ -59,6 +59,7 @@ var rules = map[string][]string{
 	"executor/tally":        {"types", "types/datetime"},
 	"server/setting":        {},
 	"server/client":         {"types", "types/format", "types/vector"},
+	"server/cursor":         {"executor/spill", "types", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
 	"server/config":         {},
 }

@@ -11,6 +11,7 @@ import (
 	"math"
 	"runtime"
 	"runtime/metrics"
+	"slices"
 	"strconv"
 	"sync"
 
@@ -126,3 +127,28 @@ func (g *Growing) Add(n int) error {
 	}
 	return For(int64(n))
 }
+
+// Grow gives b with room for n bytes more.
+func Grow(b []byte, n int) ([]byte, error) {
+	if cap(b)-len(b) >= n {
+		return b, nil
+	}
+	return grow(b, n)
+}
+
+func grow(b []byte, n int) ([]byte, error) {
+	size := len(b) + max(n, len(b)/4)
+	if size < Large {
+		return slices.Grow(b, n), nil
+	}
+	size += slack
+	t, err := Take(int64(size))
+	if err != nil {
+		return b, err
+	}
+	defer t.Release()
+	return append(make([]byte, 0, size), b...), nil
+}
+
+// slack is for the short things that follow a long one: without it each would have all copied once more.
+const slack = 4 << 10

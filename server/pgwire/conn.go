@@ -17,13 +17,13 @@ import (
 	"io"
 	"net"
 	"os"
-	"slices"
 	"strconv"
 	"sync/atomic"
 	"time"
 	"unicode/utf8"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/server/auth"
 	"datapunk/server/client"
 	"datapunk/types"
@@ -65,6 +65,8 @@ type Session interface {
 	CloseStatement(name string)
 	ClosePortal(name string)
 	Sync(ctx context.Context) error
+	// Refuse fails the transaction for a message that cannot be acted on, and gives the error for the client.
+	Refuse(ctx context.Context, why error) error
 	Close()
 }
 
@@ -118,6 +120,7 @@ type Conn struct {
 	tls            *tls.Certificate // of the secured connection, or nil
 	in             *bufio.Reader
 	message        []byte
+	refused        error    // why the last message was read without being kept, or nil
 	values         [][]byte // of the Bind at hand, within message
 	out            []byte
 	start          int // of the message being written
@@ -411,10 +414,14 @@ func (c *Conn) readUpTo(limit int) (byte, []byte, error) {
 	if cap(c.message) > 1<<20 && n < 1<<16 {
 		c.message = make([]byte, 0, 1<<16)
 	}
-	c.message = c.message[:0]
+	c.message, c.refused = c.message[:0], nil
 	for len(c.message) < n {
 		have := len(c.message)
-		c.message = slices.Grow(c.message, min(n-have, 1<<20))[:min(n, have+1<<20)]
+		more := min(n-have, max(have, 1<<20))
+		if c.message, c.refused = room.Grow(c.message, more); c.refused != nil {
+			return kind, nil, c.discard(n - have)
+		}
+		c.message = c.message[:have+more]
 		if err := c.fill(c.message[have:]); err != nil {
 			return 0, nil, err
 		}
@@ -422,9 +429,24 @@ func (c *Conn) readUpTo(limit int) (byte, []byte, error) {
 	return kind, c.message, nil
 }
 
+// discard reads the rest of a message that there is no memory for.
+func (c *Conn) discard(n int) error {
+	for c.message = make([]byte, 1<<16); n > 0; n -= len(c.message) {
+		if err := c.fill(c.message[:min(n, len(c.message))]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // dispatch acts on one message.
 func (c *Conn) dispatch(ctx context.Context, kind byte, body []byte) error {
 	r := reader{body}
+	if c.refused != nil && (kind == 'Q' || kind == 'F') {
+		c.fail(c.session.Refuse(ctx, c.refused))
+		c.ready()
+		return nil
+	}
 	switch kind {
 	case 'Q':
 		sql, ok := r.string()
@@ -498,6 +520,9 @@ func (c *Conn) violation(message string) error {
 
 // extended acts on one message of the extended protocol.
 func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
+	if c.refused != nil {
+		return c.session.Refuse(ctx, c.refused)
+	}
 	switch kind {
 	case 'P':
 		name, ok1 := r.string()

@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"encoding/binary"
 	"errors"
 	"io"
 	"time"
@@ -59,6 +60,9 @@ func (s *copyIn) Next() ([]byte, error) {
 			return nil, errInterrupted
 		}
 		kind, body, err := s.conn.read()
+		if kind == 'd' && err == nil && s.conn.refused != nil {
+			return nil, s.conn.refused
+		}
 		if err != nil {
 			if ended := s.conn.session.Ended(); ended != nil { // not by the client
 				return nil, ended
@@ -99,6 +103,13 @@ func (c *Conn) CopyData(data []byte) error {
 		}
 	}
 	c.begin('d')
+	if len(data) > flushAt { // too long to be copied
+		binary.BigEndian.PutUint32(c.out[c.start+1:], uint32(4+len(data)))
+		if c.flush(); c.err == nil {
+			_, c.err = c.net.Write(data)
+		}
+		return c.err
+	}
 	c.out = append(c.out, data...)
 	c.end()
 	if len(c.out) > flushAt {

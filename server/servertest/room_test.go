@@ -80,3 +80,40 @@ func TestLongValues(t *testing.T) {
 		t.Logf("%v: %s", time.Since(start), sql)
 	}
 }
+
+// TestLongMessages: a message or a result that takes more than there is fails its transaction, and the session goes on.
+func TestLongMessages(t *testing.T) {
+	ctx := context.Background()
+	c := connect(t, Start(t))
+	run(t, c, "CREATE TABLE t (a text)")
+	run(t, c, "INSERT INTO t VALUES (repeat('x', 3000000))")
+	long := strings.Repeat("x", 3<<20)
+	defer debug.SetMemoryLimit(debug.SetMemoryLimit(-1))
+	for name, try := range map[string]func() error{
+		"statement": func() error { return c.PgConn().Exec(ctx, "SELECT '"+long+"'").Close() },
+		"parameter": func() error {
+			return c.PgConn().ExecParams(ctx, "SELECT length($1)", [][]byte{[]byte(long)}, nil, nil, nil).Read().Err
+		},
+		"result": func() error { return c.PgConn().Exec(ctx, "TABLE t").Close() },
+		"copy": func() error {
+			_, err := c.PgConn().CopyTo(ctx, io.Discard, "COPY t TO STDOUT")
+			return err
+		},
+	} {
+		run(t, c, "BEGIN")
+		limit := debug.SetMemoryLimit(1 << 20)
+		err := try()
+		debug.SetMemoryLimit(limit)
+		if code(err) != string(pgerr.OutOfMemory) || c.PgConn().TxStatus() != 'E' {
+			t.Errorf("%s without room: %v, status %c", name, err, c.PgConn().TxStatus())
+		}
+		run(t, c, "ROLLBACK")
+		if err := try(); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	var out strings.Builder
+	if _, err := c.PgConn().CopyTo(ctx, &out, "COPY (SELECT a, 1 FROM t, generate_series(1, 2)) TO STDOUT"); err != nil || out.String() != strings.Repeat(long[:3000000]+"\t1\n", 2) {
+		t.Errorf("%d bytes of two long lines: %v", out.Len(), err)
+	}
+}

@@ -3,16 +3,14 @@ package session
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
 
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
+	"datapunk/server/cursor"
 	"datapunk/sql/parser"
-	"datapunk/types"
-	"datapunk/types/vector"
 )
 
 // A portal that Bind made gives its rows in parts to Execute, and like a cursor that cannot go back to FETCH and MOVE.
@@ -51,26 +49,23 @@ func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit i
 		q.over, q.tag = true, q.run.tag()
 		return q.tag, false, nil
 	}
-	if q.run != nil {
-		q.run.env.Env.Env.Context = ctx
-	}
 	most := limit
 	if limit == 0 {
-		most = math.MaxInt64
+		most = cursor.All
 	}
-	rows, err := q.forward(most, s.results.Batch)
+	rows, err := q.move(ctx, cursor.Forward, most, s.results.Batch)
 	return recounted(cmp.Or(q.tag, "SELECT 0"), rows), limit > 0 && rows == limit, err
 }
 
 // readable makes a portal one whose rows can be read in parts.
 func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
-	node, c := q.prepared.statement.Node, &cursor{options: cursorNoScroll, made: s.stmtTime}
+	node, c := q.prepared.statement.Node, &reading{options: cursorNoScroll, made: s.stmtTime}
 	switch {
 	case q.over:
 		if q.prepared.Columns == nil {
 			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "portal \"%s\" cannot be run", name)
 		}
-		c.ended = true
+		c.Cursor = cursor.Over(nil, cursor.Ahead)
 	case q.prepared.Columns == nil:
 		return pgerr.New(pgerr.InternalError, "unsupported portal strategy")
 	case parser.IsQuery(node):
@@ -79,15 +74,12 @@ func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
 			return err
 		}
 		q.run, q.tag = x, "SELECT 0"
-		if writes(x.plan.Command) || x.ruled != nil || slices.ContainsFunc(x.plan.CTEs, func(c *plan.CTE) bool { return c.Changes }) {
-			c.kept = x.empty()
-			if _, err := x.fetch(0, func(b *vector.Batch) error {
-				c.keep(b)
-				return nil
-			}); err != nil {
+		if c.open(x); writes(x.plan.Command) || x.ruled != nil || slices.ContainsFunc(x.plan.CTEs, func(c *plan.CTE) bool { return c.Changes }) {
+			if err := c.Drain(); err != nil {
+				c.Close()
 				return err
 			}
-			q.tag, c.ended = x.tag(), true
+			q.tag = x.tag()
 		}
 	default:
 		kept, results := &keeping{Results: s.results}, s.results
@@ -97,14 +89,7 @@ func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
 		if q.tag, err = s.run(ctx, q.prepared.sql, q.prepared.statement); err != nil {
 			return err
 		}
-		if c.ended = true; kept.rows == nil {
-			var list []*types.Type
-			for _, col := range q.prepared.Columns {
-				list = append(list, col.Type)
-			}
-			kept.rows = vector.NewBatch(list, 0)
-		}
-		c.kept, c.have = kept.rows, int64(kept.rows.N)
+		c.Cursor = cursor.Over(kept.rows, cursor.Ahead)
 	}
 	q.cursor = c
 	return nil

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/utility"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/planner/plan"
 	"datapunk/server/client"
 	"datapunk/sql/expr"
@@ -299,9 +300,13 @@ func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *cop
 				if text, err = format.Text(text[:0], &s.format, b.Cols[i], r); err != nil {
 					return err
 				}
+				if line, err = room.Grow(line, escaped(f, text)); err != nil {
+					return err
+				}
 				line = f.AppendField(line, text, i, len(x.columns) == 1)
 			}
-			if err := out.CopyData(append(line, '\n')); err != nil {
+			line = append(line, '\n')
+			if err := out.CopyData(line); err != nil {
 				return err
 			}
 		}
@@ -314,4 +319,18 @@ func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *cop
 		return "", err
 	}
 	return fmt.Sprintf("COPY %d", x.rows), nil
+}
+
+// escaped is how many bytes a text takes in a line at the most.
+func escaped(f *copyFormat, text []byte) int {
+	if len(text) < room.Large {
+		return 2*len(text) + 2
+	}
+	n := len(text) + 2
+	for _, c := range text {
+		if c < ' ' || c == '\\' || c == f.Delimiter || c == f.Quote || c == f.Escape {
+			n++
+		}
+	}
+	return n
 }

@@ -9,8 +9,11 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/executor/procedure"
+	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/server/client"
+	"datapunk/server/cursor"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
@@ -209,6 +212,7 @@ type keeping struct {
 	client.Results
 	columns []client.Column
 	rows    *vector.Batch
+	grown   room.Growing
 }
 
 func (k *keeping) Columns(cols []client.Column) error {
@@ -222,6 +226,9 @@ func (k *keeping) Columns(cols []client.Column) error {
 }
 
 func (k *keeping) Batch(b *vector.Batch) error {
+	if err := k.grown.Add(2 * int(spill.Filled(b))); err != nil { // the rows are copied when they grow
+		return err
+	}
 	k.rows.AppendRows(b.Cols, b.Selection(nil))
 	return nil
 }
@@ -338,7 +345,7 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	if !s.steady {
 		s.txn.NextCommand()
 	}
-	c := &cursor{made: s.stmtTime}
+	c := &reading{made: s.stmtTime}
 	var x *execution
 	var err error
 	i.p.Params = typesOf(params)
@@ -363,10 +370,10 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "DECLARE SCROLL CURSOR ... FOR UPDATE/SHARE is not supported").WithDetail("Scrollable cursors must be READ ONLY.")
 	case scroll == 's':
 		c.options = cursorScroll
-		c.kept = x.empty()
 	case scroll == 'n' || writes(x.plan.Command):
 		c.options = cursorNoScroll
 	}
+	c.open(x)
 	name = s.portalName(name)
 	x.env.Params = slices.Clone(x.env.Params) // as they are now
 	for i, v := range x.env.Params {
@@ -397,10 +404,12 @@ func (i *inner) openKept(name string, params []*vector.Vector) (procedure.Cursor
 	if err := step.Close(nil); err != nil {
 		return nil, err
 	}
-	q := &Portal{prepared: &Prepared{sql: i.p.sql, statement: i.p.statement}, cursor: &cursor{options: cursorScroll, made: s.stmtTime, ended: true}, depth: len(s.savepoints)}
-	if step.kept != nil && step.kept.rows != nil {
-		q.prepared.Columns, q.cursor.kept, q.cursor.have = step.kept.columns, step.kept.rows, int64(step.kept.rows.N)
+	q := &Portal{prepared: &Prepared{sql: i.p.sql, statement: i.p.statement}, cursor: &reading{options: cursorScroll, made: s.stmtTime}, depth: len(s.savepoints)}
+	var rows *vector.Batch
+	if step.kept != nil {
+		q.prepared.Columns, rows = step.kept.columns, step.kept.rows
 	}
+	q.cursor.Cursor = cursor.Over(rows, cursor.Both)
 	name = s.portalName(name)
 	s.portals[name] = q
 	return &opened{s, name, q, fieldsOf(q.prepared.Columns)}, nil
@@ -430,10 +439,7 @@ func (o *opened) Columns() []types.Field { return o.columns }
 func (o *opened) Pin()                   { o.q.cursor.loop = true }
 
 func (o *opened) Move(direction pg.FetchDirection, count int64, out func(*vector.Batch) error) (int64, error) {
-	if o.q.run != nil {
-		o.q.run.env.Env.Env.Context = o.s.env.Context
-	}
-	return o.q.move(direction, count, out)
+	return o.q.move(o.s.env.Context, directions[direction], count, out)
 }
 
 func (o *opened) Close() {

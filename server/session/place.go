@@ -18,11 +18,10 @@ type place struct {
 	table  types.OID
 	locks  []*flow.LockRows
 	locked []*plan.LockRows
-	keys   [][]byte // of the rows a SCROLL cursor keeps
 }
 
 // follow notes the operators that know which row is the current one.
-func (c *cursor) follow(n plan.Node, o op.Operator) op.Operator {
+func (c *reading) follow(n plan.Node, o op.Operator) op.Operator {
 	switch x := o.(type) {
 	case *scan.Table:
 		if c.place.scans == nil {
@@ -36,7 +35,7 @@ func (c *cursor) follow(n plan.Node, o op.Operator) op.Operator {
 }
 
 // simple finds the scan of a plan each of whose rows is a row of it.
-func (c *cursor) simple(n plan.Node) {
+func (c *reading) simple(n plan.Node) {
 	for {
 		switch x := n.(type) {
 		case *plan.Scan:
@@ -76,7 +75,7 @@ func (o operators) CurrentRow(name string, table types.OID, tableName string) ([
 	if q.run == nil {
 		return nil, wrong("cursor \"%s\" is held from a previous transaction", name)
 	}
-	nowhere := c.at == 0 || c.at > c.have
+	nowhere := !c.OnRow()
 	if len(c.place.locks) > 0 {
 		var key []byte
 		found := 0
@@ -103,8 +102,6 @@ func (o operators) CurrentRow(name string, table types.OID, tableName string) ([
 		return nil, wrong("cursor \"%s\" is not a simply updatable scan of table \"%s\"", name, tableName)
 	case nowhere:
 		return nil, wrong("cursor \"%s\" is not positioned on a row", name)
-	case c.kept != nil:
-		return c.place.keys[c.at-1], nil
 	}
-	return c.place.scan.Current(), nil
+	return c.Key()
 }

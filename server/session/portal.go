@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/executor/procedure"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/planner/plan"
 	"datapunk/server/client"
 	"datapunk/sql/bind"
@@ -83,6 +84,8 @@ const (
 	mostRuns = planRuns << 8
 	// longRun is the time, in µs, beside which that of planning is nothing.
 	longRun = 10000
+	// parsing is how many times its length a parameter takes while it is read.
+	parsing = 2
 	// preparedBytes is about what a prepared statement takes beside its tree.
 	preparedBytes = 8 << 10
 )
@@ -92,10 +95,10 @@ type Portal struct {
 	prepared *Prepared
 	params   []*vector.Vector
 	run      *execution
-	cursor   *cursor // of DECLARE, or if its rows are read in parts, else nil
-	depth    int     // savepoints there were when it was made
-	over     bool    // the statement has run to its end, and all its rows are given
-	tag      string  // of the statement, once it has begun
+	cursor   *reading // of DECLARE, or if its rows are read in parts, else nil
+	depth    int      // savepoints there were when it was made
+	over     bool     // the statement has run to its end, and all its rows are given
+	tag      string   // of the statement, once it has begun
 }
 
 // Parse prepares a statement; declared are parameter types (0: to be inferred).
@@ -314,6 +317,9 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 			binary := len(formats) == 1 && formats[0] == 1 || len(formats) > 1 && formats[i] == 1
 			var err error
 			var text []byte // if it came as such
+			if err := room.For(int64(len(values[i])) * parsing); err != nil {
+				return err
+			}
 			switch {
 			case values[i] == nil:
 				err = format.SetNull(&s.format, t, v, 0)
@@ -592,6 +598,9 @@ func (s *Session) closePortal(name string) {
 	if q := s.portals[name]; q != nil {
 		if q.run != nil {
 			q.run.close()
+		}
+		if q.cursor != nil {
+			q.cursor.Close()
 		}
 		delete(s.portals, name)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/hint"
 	"datapunk/sql/deparse"
@@ -18,9 +19,8 @@ import (
 type ruled struct {
 	ctx     context.Context
 	after   []*logical.Query
-	answers bool          // the client gets the rows of SELECT too
-	kept    *vector.Batch // the rows of a query that is read in parts, once all is done
-	given   int
+	answers bool        // the client gets the rows of SELECT too
+	kept    *spill.Scan // the rows of a query that is read in parts, once all is done
 }
 
 // follow runs queries that rules have added to a statement.
@@ -63,27 +63,23 @@ func (s *Session) rewritten(ctx context.Context, p *Prepared, snapshot catalog.S
 func (x *execution) some(limit int64, out func(*vector.Batch) error) (ended bool, err error) {
 	r := x.ruled
 	if r.kept == nil {
-		r.kept = x.empty()
-		if _, err := x.fetch(0, func(b *vector.Batch) error {
-			r.kept.AppendRows(b.Cols, b.Selection(nil))
-			return nil
-		}); err != nil {
+		kept := x.env.Space.NewRows(spill.Kept, source{x}.Types())
+		if _, err := x.fetch(0, func(b *vector.Batch) error { return kept.Add(b.Cols, b.Selection(nil)) }); err != nil {
 			return false, err
 		}
+		r.kept = kept.Scan()
 	}
-	var rows []int32
-	for ; r.given < r.kept.N && limit > 0; limit-- {
-		rows = append(rows, int32(r.given))
-		r.given++
-	}
-	for len(rows) > 0 {
-		n := min(len(rows), vector.Size)
-		if err := out(&vector.Batch{Cols: r.kept.Cols, N: r.kept.N, Sel: rows[:n:n]}); err != nil {
+	for limit > 0 {
+		b, err := r.kept.Next(int(min(limit, vector.Size)))
+		if b == nil || err != nil {
+			return err == nil, err
+		}
+		if err := out(b); err != nil {
 			return false, err
 		}
-		rows = rows[n:]
+		limit -= int64(b.Rows())
 	}
-	return limit > 0, nil
+	return false, nil
 }
 
 // rule prints CREATE RULE; name is that of the relation.

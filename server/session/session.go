@@ -405,7 +405,9 @@ func (s *Session) Close() {
 	if s.interrupt != nil {
 		s.interrupt.detach()
 	}
-	s.closePortals()
+	for name := range s.portals { // those WITH HOLD too, which may have files
+		s.closePortal(name)
+	}
 }
 
 // forgetTemporary drops the temporary objects; what fails here the next start makes good.
@@ -596,6 +598,9 @@ func (s *Session) Sync(ctx context.Context) error {
 	}
 	return nil
 }
+
+// Refuse fails the transaction for a message that cannot be acted on (pgwire.Session).
+func (s *Session) Refuse(ctx context.Context, why error) error { return s.fail(ctx, why) }
 
 // fail makes an error of the client's and spoils the transaction.
 func (s *Session) fail(ctx context.Context, err error) error {

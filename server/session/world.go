@@ -17,6 +17,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
+	"datapunk/server/cursor"
 	"datapunk/server/setting"
 	"datapunk/sql/bind"
 	"datapunk/sql/expr"
@@ -307,10 +308,7 @@ func (r runner) Fetch(name string, count int64, check func([]types.Field) error,
 	if err := check(fieldsOf(q.prepared.Columns)); err != nil {
 		return err
 	}
-	if q.run != nil {
-		q.run.env.Env.Env.Context = ctx
-	}
-	_, err = q.move(pg.FetchDirection_FETCH_FORWARD, count, func(b *vector.Batch) error {
+	_, err = q.move(ctx, cursor.Forward, count, func(b *vector.Batch) error {
 		for k := range b.Rows() {
 			if err := fn(b.Cols, b.Row(k)); err != nil {
 				return err

@@ -645,8 +645,14 @@ func (s *call) compute(sel []int32) error {
 	}
 	const short, much = 1000, 10000 // µs
 	s.step = max(s.step, 1)
+	most := len(sel)
+	for _, v := range s.vals {
+		if s.makes && v != nil && v.Const { // each result may be as long, and memory is asked for with each step
+			most = min(most, 1+vector.MaxBytes/(1+v.HeapBytes()))
+		}
+	}
 	for at := s.env.Clock.Now(); ; {
-		n := min(s.step, len(sel))
+		n := min(s.step, len(sel), most)
 		if err := s.apply(sel[:n]); err != nil {
 			return err
 		}

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/bitstring"
@@ -30,6 +31,12 @@ func AppendBinary(dst []byte, ctx *Context, v *vector.Vector, i int) ([]byte, er
 	big := binary.BigEndian
 	if t.Form != nil && t.Form.Send == nil {
 		return nil, noBinary("output", v.Type.Undomained())
+	}
+	if v.Phys() == types.Bytes {
+		var err error
+		if dst, err = room.Grow(dst, v.Len(i)); err != nil {
+			return nil, err
+		}
 	}
 	switch v.Phys() {
 	case types.Bool:

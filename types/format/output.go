@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/bitstring"
@@ -26,8 +27,13 @@ const maxText = 1<<30 - 1
 // inner ones, so that each level may double the text.
 type tooLong struct{ have, more int }
 
-// Text is AppendText for any value that users made: 54000 if its text is too long.
+// Text is AppendText for any value that users made: 54000 if its text is too long, 53200 if there is no memory for it.
 func Text(dst []byte, ctx *Context, v *vector.Vector, i int) (out []byte, err error) {
+	if v.Phys() == types.Bytes {
+		if dst, err = reserve(dst, v, i); err != nil {
+			return dst, err
+		}
+	}
 	if t := v.Type.Root(); t.OID == types.OIDRecord || t.Kind == types.Composite || t.IsArray() {
 		defer func() {
 			if fault := recover(); fault != nil {
@@ -41,6 +47,22 @@ func Text(dst []byte, ctx *Context, v *vector.Vector, i int) (out []byte, err er
 		}()
 	}
 	return AppendText(dst, ctx, v, i), nil
+}
+
+// reserve makes room in dst for row i of v, a value of any length, as a text.
+func reserve(dst []byte, v *vector.Vector, i int) ([]byte, error) {
+	n := v.Len(i)
+	if len(dst)+n < room.Large {
+		return dst, nil
+	}
+	switch v.Type.Root().OID {
+	case types.OIDText, types.OIDVarchar, types.OIDBPChar, types.OIDJSON:
+	case types.OIDBit, types.OIDVarbit:
+		n *= 8
+	default:
+		n *= 2
+	}
+	return room.Grow(dst, n)
 }
 
 // AppendText appends the text of row i of v, which must not be null.

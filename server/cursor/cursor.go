@@ -1,0 +1,282 @@
+// Package cursor is a place in the rows of a query, which FETCH and MOVE change.
+//
+// A cursor reads no more of its Source than it is asked for. One that may go back, or that outlives its transaction, keeps the
+// rows that it has read: in memory up to work_mem, and then in a temporary file.
+//
+// Invariant: rows count from 1, in the order of the query. The place is 0 before the first row, and one more than there are
+// rows behind the last.
+package cursor
+
+import (
+	"math"
+
+	"datapunk/executor/spill"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// Out takes rows, which live until it returns.
+type Out = func(*vector.Batch) error
+
+// Source is a query under way.
+type Source interface {
+	// Types are those of its columns.
+	Types() []*types.Type
+	// Fetch gives up to limit rows (0: all), and tells whether the query is at its end.
+	Fetch(limit int64, out Out) (ended bool, err error)
+	// Reversible tells whether PostgreSQL would read the query backwards, and whether it gives the same rows after Restart.
+	Reversible() bool
+	Restart()
+	// Space makes memory and files for rows that are kept. The cursor closes it.
+	Space() *spill.Space
+}
+
+// Scroll is what a cursor was declared as.
+type Scroll uint8
+
+// Unsaid goes back if its Source is reversible.
+const (
+	Unsaid Scroll = iota
+	Both          // SCROLL
+	Ahead         // NO SCROLL
+)
+
+// Direction is that of FETCH.
+type Direction uint8
+
+// The directions.
+const (
+	Forward Direction = iota
+	Backward
+	Absolute
+	Relative
+)
+
+// All is the count of FETCH ALL.
+const All = math.MaxInt64
+
+// Cursor is the place.
+type Cursor struct {
+	source Source        // nil once the query is over and its rows are kept
+	key    func() []byte // of the row that the source gave last, or nil
+	scroll Scroll
+	kept   *kept // nil: rows pass through
+	have   int64 // rows read
+	at     int64
+	ended  bool // all rows are read
+}
+
+// New opens a cursor. key, if not nil, tells the key of the row that the source gave last.
+func New(source Source, scroll Scroll, key func() []byte) *Cursor {
+	c := &Cursor{source: source, scroll: scroll, key: key}
+	if scroll == Both {
+		c.keep()
+	}
+	return c
+}
+
+// Over opens a cursor on the rows of a statement that is over; rows is nil if there are none.
+func Over(rows *vector.Batch, scroll Scroll) *Cursor {
+	c := &Cursor{scroll: scroll, ended: true, kept: &kept{}}
+	if rows != nil {
+		c.kept, c.have = keptOf(rows), int64(rows.N)
+	}
+	return c
+}
+
+// Close forgets the rows that are kept.
+func (c *Cursor) Close() {
+	if c.kept != nil {
+		c.kept.close()
+	}
+}
+
+// GoesBack tells whether FETCH may go backwards.
+func (c *Cursor) GoesBack() bool {
+	return c.scroll == Both || c.scroll == Unsaid && c.source != nil && c.source.Reversible()
+}
+
+// OnRow tells whether the cursor is neither before the first row nor behind the last.
+func (c *Cursor) OnRow() bool { return c.at > 0 && c.at <= c.have }
+
+// Key is the key of the row that the cursor is on. New must have been given a way to tell it.
+func (c *Cursor) Key() ([]byte, error) {
+	if c.kept != nil {
+		return c.kept.key(c.at)
+	}
+	return c.key(), nil
+}
+
+// Drain runs the query to its end, and keeps the rows that the cursor can still come to.
+func (c *Cursor) Drain() error {
+	if c.kept == nil {
+		c.keep()
+	}
+	return c.read(All)
+}
+
+// Hold makes the cursor independent of its source, whose transaction is about to end.
+func (c *Cursor) Hold() error {
+	if c.key = nil; c.kept != nil {
+		c.kept.forgetKeys()
+	}
+	if c.GoesBack() {
+		if err := c.scrollable(); err != nil {
+			return err
+		}
+	}
+	if err := c.Drain(); err != nil {
+		return err
+	}
+	c.source = nil
+	return nil
+}
+
+// Move goes in a direction, and gives out the rows that it passes; of Absolute and Relative, the one that it comes to. It
+// returns how many. out may be nil.
+func (c *Cursor) Move(direction Direction, count int64, out Out) (int64, error) {
+	switch direction {
+	case Backward:
+		count = -min(max(count, -All), All-1)
+	case Absolute:
+		if count < 0 {
+			if err := c.scrollable(); err != nil {
+				return 0, err
+			}
+			if err := c.read(All); err != nil {
+				return 0, err
+			}
+			count = max(c.have+1+count, 0)
+		}
+		return c.seek(count, out)
+	case Relative:
+		if count != 0 {
+			return c.seek(max(c.at+min(count, All-c.at), 0), out)
+		}
+	}
+	switch {
+	case count > 0:
+		return c.forward(count, out)
+	case count < 0:
+		return c.backward(max(c.at+count, 0), out)
+	case !c.OnRow():
+		return 0, nil
+	}
+	return c.seek(c.at, out) // the current row again
+}
+
+// keep begins to keep the rows that are read from now on.
+func (c *Cursor) keep() { c.kept = newKept(c.source, c.have, c.key != nil) }
+
+// scrollable makes the cursor one that can go back, if it may. One that was not declared so reads its rows again, and keeps them.
+func (c *Cursor) scrollable() error {
+	if !c.GoesBack() {
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cursor can only scan forward").
+			WithHint("Declare it with SCROLL option to enable backward scan.")
+	}
+	if c.scroll == Both {
+		return nil
+	}
+	c.source.Restart()
+	c.scroll, c.have, c.ended = Both, 0, false
+	c.keep()
+	return c.read(c.at)
+}
+
+// read makes sure that a cursor that keeps its rows has read row n, if there is one.
+func (c *Cursor) read(n int64) error {
+	for !c.ended && c.have < n {
+		most := min(n-c.have, 1<<20)
+		if c.key != nil {
+			most = 1 // to know the key of each
+		}
+		ended, err := c.source.Fetch(most, func(b *vector.Batch) error {
+			c.have += int64(b.Rows())
+			return c.kept.add(b, c.key)
+		})
+		if err != nil {
+			return err
+		}
+		c.ended = ended
+	}
+	return nil
+}
+
+// forward goes on by up to n rows.
+func (c *Cursor) forward(n int64, out Out) (int64, error) {
+	if c.kept == nil {
+		return c.pass(n, out)
+	}
+	from, to := c.at, c.at+min(n, All-c.at-1)
+	if err := c.read(to); err != nil {
+		return 0, err
+	}
+	c.at = min(to, c.have+1)
+	passed := max(min(to, c.have)-from, 0)
+	return passed, c.kept.give(from+1, passed, 1, out)
+}
+
+// pass goes on by up to n rows that are not kept.
+func (c *Cursor) pass(n int64, out Out) (int64, error) {
+	if c.ended {
+		c.at = c.have + 1
+		return 0, nil
+	}
+	limit, before := n, c.have
+	if n >= All-1 {
+		limit = 0
+	}
+	count := func(b *vector.Batch) error {
+		if c.have += int64(b.Rows()); out == nil {
+			return nil
+		}
+		return out(b)
+	}
+	var err error
+	if c.key != nil && limit > 1 {
+		// The last row comes by itself, so that its key is known.
+		if c.ended, err = c.source.Fetch(limit-1, count); err == nil && !c.ended {
+			c.ended, err = c.source.Fetch(1, count)
+		}
+	} else {
+		c.ended, err = c.source.Fetch(limit, count)
+	}
+	if c.at = c.have; c.have-before < n {
+		c.at++
+	}
+	return c.have - before, err
+}
+
+// backward goes back to a place.
+func (c *Cursor) backward(to int64, out Out) (int64, error) {
+	if err := c.scrollable(); err != nil {
+		return 0, err
+	}
+	from := c.at
+	passed := max(from-max(to, 1), 0)
+	c.at = to
+	return passed, c.kept.give(from-1, passed, -1, out)
+}
+
+// seek goes to a row and gives it alone.
+func (c *Cursor) seek(to int64, out Out) (int64, error) {
+	if to <= c.at && c.at > 0 {
+		if err := c.scrollable(); err != nil {
+			return 0, err
+		}
+		if c.at = to; !c.OnRow() {
+			return 0, nil
+		}
+		return 1, c.kept.give(to, 1, 1, out)
+	}
+	if to == 0 {
+		return 0, nil
+	}
+	if skip := to - c.at - 1; skip > 0 {
+		if _, err := c.forward(skip, nil); err != nil {
+			return 0, err
+		}
+	}
+	return c.forward(1, out)
+}
