@@ -133,7 +133,7 @@ func (s *SetCall) Start(b *vector.Batch, i int32) error {
 			return nil
 		}
 	}
-	rows, err := s.call.Func.Impl.Set(&s.run, args)
+	rows, err := s.env.StartSet(s.call.Func, &s.run, args)
 	s.rows = rows
 	s.done = rows == nil
 	return err

@@ -4,11 +4,17 @@ import (
 	"context"
 	"fmt"
 	"runtime/debug"
+	"slices"
+	"sync"
 	"sync/atomic"
 
 	"datapunk/catalog/desc"
+	"datapunk/index/fulltext/analyze"
+	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -17,7 +23,8 @@ import (
 // wants to know of what.
 //
 // That is for work that has all it needs for itself: immutable functions ask nothing of the session, their arguments are
-// held (vector.Held), and the vector for the result is theirs until they are done.
+// held (vector.Held), and the vector for the result is theirs until they are done. Functions that are stable only because settings
+// say how values look get a copy of these (detached).
 
 // mostLeft is how many may be left behind at a time; when as many are, others are waited for.
 const mostLeft = 8
@@ -65,7 +72,112 @@ func (e *Env) leaves() bool { return e.Env != nil && e.Aside != nil && e.Context
 
 // parts tells whether a call for these rows is to be done aside; size is how long its arguments are.
 func (s *call) parts(sel []int32, size int) bool {
-	return size >= room.Large && len(sel) == 1 && s.fn.Volatility == function.Immutable && s.fn.OID < desc.FirstUser && s.env.leaves()
+	return size >= room.Large && len(sel) == 1 && s.env.leaves() && leavable(s.fn, s.vals)
+}
+
+// leavable tells whether a function can go on with these arguments when its session does something else.
+func leavable(fn *function.Func, args []*vector.Vector) bool {
+	if fn.OID >= desc.FirstUser {
+		return false
+	}
+	return fn.Volatility == function.Immutable ||
+		bySettings[fn.Name] && !slices.ContainsFunc(args, func(v *vector.Vector) bool { return v != nil && !selfContained(v.Type) })
+}
+
+// bySettings are the stable functions that may work long, and ask the session for nothing but its formats and text search.
+var bySettings = map[string]bool{
+	"anytextcat": true, "textanycat": true, "array_to_string": true, "concat": true, "concat_ws": true, "format": true,
+	"quote_literal": true, "quote_nullable": true, "array_to_json": true, "to_json": true, "to_jsonb": true,
+	"json_build_array": true, "json_build_object": true, "jsonb_build_array": true, "jsonb_build_object": true,
+	"jsonb_path_exists_tz": true, "jsonb_path_match_tz": true, "jsonb_path_query_array_tz": true, "jsonb_path_query_first_tz": true,
+	"to_tsvector": true, "json_to_tsvector": true, "jsonb_to_tsvector": true, "ts_headline": true, "ts_match_tt": true, "ts_match_tq": true,
+	"to_tsquery": true, "plainto_tsquery": true, "phraseto_tsquery": true, "websearch_to_tsquery": true,
+	"xml": true, "xml_is_well_formed": true,
+}
+
+// selfContained tells the types whose values are printed without a look at the catalog.
+func selfContained(t *types.Type) bool {
+	if t.Elem != nil {
+		t = t.Elem
+	}
+	return types.Builtin(t.OID) != nil && t.Kind != types.Composite && t.OID != types.OIDRecord && t.Name != "aclitem" && !format.IsReg(t)
+}
+
+// detached is what work that may be left behind has of the session. After end it gets nothing more from there.
+func (e *Env) detached() (env *function.Env, end func()) {
+	search := &lentSearch{Search: e.Search}
+	env = &function.Env{Context: e.Context, Search: search}
+	if e.Format != nil {
+		how := *e.Format
+		how.Names, how.Interrupt = nil, env.Interrupt
+		if how.Datetime != nil {
+			style := *how.Datetime
+			how.Datetime = &style
+		}
+		if tell := how.Notice; tell != nil {
+			how.Notice = func(notice *pgerr.Error) {
+				if env.Interrupt() == nil {
+					tell(notice)
+				}
+			}
+		}
+		env.Format = &how
+	}
+	return env, search.end
+}
+
+// lentSearch is the session's text search for as long as the session waits.
+type lentSearch struct {
+	function.Search
+	mu    sync.Mutex
+	ended bool
+}
+
+func (l *lentSearch) end() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.ended = true
+}
+
+func borrow[T any](l *lentSearch, ask func() (T, error)) (none T, err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.ended {
+		return none, context.Canceled
+	}
+	return ask()
+}
+
+func (l *lentSearch) Current() (types.OID, error) { return borrow(l, l.Search.Current) }
+
+func (l *lentSearch) Configuration(oid types.OID) (*analyze.Configuration, error) {
+	return borrow(l, func() (*analyze.Configuration, error) { return l.Search.Configuration(oid) })
+}
+
+func (l *lentSearch) Dictionary(oid types.OID) (*analyze.Dictionary, error) {
+	return borrow(l, func() (*analyze.Dictionary, error) { return l.Search.Dictionary(oid) })
+}
+
+// StartSet starts a call that returns a set. Some look at all of a long argument before their first row.
+func (e *Env) StartSet(fn *function.Func, c *function.Call, args []*vector.Vector) (function.Rows, error) {
+	long := func(v *vector.Vector) bool { return v.Phys() == types.Bytes && !v.Null(0) && v.Len(0) >= room.Large }
+	if !slices.ContainsFunc(args, long) || !e.leaves() || fn.Volatility != function.Immutable || fn.OID >= desc.FirstUser {
+		return fn.Impl.Set(c, args)
+	}
+	own, held := *c, make([]*vector.Vector, len(args))
+	for k, v := range args {
+		held[k] = v.Held(0)
+	}
+	own.State, own.Taken = nil, 0
+	var rows function.Rows
+	if _, err := e.aside(func() (err error) {
+		defer own.Taken.Release()
+		rows, err = fn.Impl.Set(&own, held)
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	return rows, nil
 }
 
 // aside calls the kernel for one row.
@@ -76,13 +188,21 @@ func (s *call) aside(row int32) error {
 			own.vals[k] = v.Held(int(row))
 		}
 	}
+	stable := s.fn.Volatility != function.Immutable
+	if stable {
+		env, end := s.env.detached()
+		defer end()
+		own.run.Env, own.run.State = env, nil // a state may point to the session
+	}
 	s.run.State, s.run.Taken, s.out = nil, 0, vector.Vector{}
 	gone, err := s.env.aside(func() error {
 		defer own.run.Taken.Release()
 		return own.fn.Impl.Eval(&own.run, own.vals, []int32{row}, &own.out)
 	})
 	if !gone {
-		s.run, s.out = own.run, own.out
+		if s.out = own.out; !stable {
+			s.run = own.run
+		}
 	}
 	return err
 }

@@ -60,3 +60,22 @@ func TestAside(t *testing.T) {
 	}()
 	_ = s.apply(oneSel)
 }
+
+// TestLeavable: a stable function is left behind only if neither it nor its arguments need the catalog.
+func TestLeavable(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		arg  *types.Type
+		want bool
+	}{
+		{"array_to_string", types.Builtin(types.Int4.Array), true},
+		{"concat", types.Text, true},
+		{"concat", types.Builtin(types.OIDRecord), false},
+		{"array_to_string", types.Builtin(types.Builtin(types.OIDRegclass).Array), false},
+		{"table_to_xml", types.Text, false},
+	} {
+		if got := leavable(&function.Func{OID: 1, Name: c.name, Volatility: function.Stable}, []*vector.Vector{vector.New(c.arg, 1)}); got != c.want {
+			t.Errorf("%s of %s: %v", c.name, c.arg.Name, got)
+		}
+	}
+}

@@ -520,8 +520,7 @@ func (s *cast) one(v *vector.Vector, i int) error {
 				return err
 			}
 		}
-		var err error
-		if s.buffer, err = format.Text(s.buffer[:0], s.env.Format, v, i); err != nil {
+		if err := s.print(v, i); err != nil {
 			return err
 		}
 		return s.parse(string(s.buffer), i)
@@ -532,15 +531,23 @@ func (s *cast) one(v *vector.Vector, i int) error {
 		}
 		target := s.t.Root().Elem
 		out := &array.Array{Dims: a.Dims, Elem: target.OID, N: a.N, Elems: vector.New(target, a.N)}
-		if a.N > 0 {
-			s.value.v = a.Elems
-			batch := vector.Batch{N: a.N}
-			r, err := s.elem.eval(&batch, vector.Sequence(nil, a.N))
+		for from := 0; from < a.N; from += castAtOnce {
+			n := min(a.N-from, castAtOnce)
+			if s.value.v = a.Elems; n < a.N {
+				if err := s.env.Interrupt(); err != nil {
+					return err
+				}
+				s.value.v = vector.New(a.Elems.Type, n)
+				for k := range n {
+					s.value.v.Set(k, a.Elems, from+k)
+				}
+			}
+			r, err := s.elem.eval(&vector.Batch{N: n}, vector.Sequence(nil, n))
 			if err != nil {
 				return plainError(err)
 			}
-			for k := range a.N {
-				out.Elems.Set(k, r, k)
+			for k := range n {
+				out.Elems.Set(from+k, r, k)
 			}
 		}
 		s.out.SetBytes(i, out.Bytes())
@@ -548,21 +555,37 @@ func (s *cast) one(v *vector.Vector, i int) error {
 	return nil
 }
 
+// castAtOnce is how many elements of an array are cast between two looks whether the statement is to stop.
+const castAtOnce = 1 << 14
+
+// print writes the text of row i to the buffer. Long values are printed aside, if that needs no names of the session's.
+func (s *cast) print(v *vector.Vector, i int) (err error) {
+	if v.Phys() != types.Bytes || v.Len(i) < room.Large || !s.env.leaves() || !selfContained(v.Type) {
+		s.buffer, err = format.Text(s.buffer[:0], s.env.Format, v, i)
+		return err
+	}
+	env, _ := s.env.detached()
+	v = v.Held(i)
+	var text []byte
+	gone, err := s.env.aside(func() (err error) {
+		text, err = format.Text(nil, env.Format, v, i)
+		return err
+	})
+	if !gone {
+		s.buffer = text
+	}
+	return err
+}
+
 // parse reads a text as a value for row i. Long documents are read aside: they need no names of the session's.
 func (s *cast) parse(text string, i int) error {
 	if len(text) < room.Large || s.t.OID != types.OIDJSON && s.t.OID != types.OIDXML || !s.env.leaves() {
 		return format.ParseText(s.env.Format, s.t, s.mod, text, &s.out, i)
 	}
-	how, out := *s.env.Format, s.out
-	how.Names, s.out = nil, vector.Vector{}
-	if tell := how.Notice; tell != nil {
-		how.Notice = func(notice *pgerr.Error) {
-			if s.env.Interrupt() == nil {
-				tell(notice)
-			}
-		}
-	}
-	gone, err := s.env.aside(func() error { return format.ParseText(&how, s.t, s.mod, text, &out, i) })
+	env, _ := s.env.detached()
+	out := s.out
+	s.out = vector.Vector{}
+	gone, err := s.env.aside(func() error { return format.ParseText(env.Format, s.t, s.mod, text, &out, i) })
 	if !gone {
 		s.out = out
 	}

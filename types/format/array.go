@@ -306,7 +306,9 @@ func appendLevel(dst []byte, ctx *Context, a *array.Array, level int, next *int,
 			continue
 		}
 		e := *next
-		*next++
+		if *next++; ctx.hasty && e%(1<<14) == 0 && ctx.Interrupt() != nil {
+			panic(stopped{})
+		}
 		if a.Elems.Null(e) {
 			dst = append(dst, "NULL"...)
 			continue

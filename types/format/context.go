@@ -46,6 +46,8 @@ type Context struct {
 	Interrupt func() error
 	// Notice tells the client something, from any goroutine; nil is nobody to tell.
 	Notice func(*pgerr.Error)
+	// hasty: Text prints a long value, and stops amid an array once Interrupt says so.
+	hasty bool
 }
 
 // Names resolves the names behind regclass and its kin, and user-defined types. A nil Names

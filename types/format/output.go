@@ -27,6 +27,9 @@ const maxText = 1<<30 - 1
 // inner ones, so that each level may double the text.
 type tooLong struct{ have, more int }
 
+// stopped is the panic of a text whose statement is to stop.
+type stopped struct{}
+
 // Text is AppendText for any value that users made: 54000 if its text is too long, 53200 if there is no memory for it.
 func Text(dst []byte, ctx *Context, v *vector.Vector, i int) (out []byte, err error) {
 	if v.Phys() == types.Bytes {
@@ -35,8 +38,14 @@ func Text(dst []byte, ctx *Context, v *vector.Vector, i int) (out []byte, err er
 		}
 	}
 	if t := v.Type.Root(); t.OID == types.OIDRecord || t.Kind == types.Composite || t.IsArray() {
+		if ctx != nil && ctx.Interrupt != nil && v.Len(i) >= room.Large {
+			own := *ctx
+			own.hasty, ctx = true, &own
+		}
 		defer func() {
-			if fault := recover(); fault != nil {
+			if fault := recover(); fault == (stopped{}) {
+				out, err = dst, ctx.Interrupt()
+			} else if fault != nil {
 				long, ok := fault.(tooLong)
 				if !ok {
 					panic(fault)
