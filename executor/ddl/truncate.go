@@ -108,13 +108,17 @@ func (x *Executor) truncating(list []*desc.Relation, kind desc.Fires) error {
 			if !t.On(kind|desc.OnTruncate) || t.Enabled != 0 && t.Enabled != 'A' {
 				continue
 			}
-			fire := func() error {
+			fire := func([]byte) error {
 				_, err := x.Session.Fire(&op.Firing{Trigger: t, Table: r, Event: desc.OnTruncate})
 				return err
 			}
+			var err error
 			if kind == 0 {
-				x.Session.Deferred(op.Constraint{}, &op.Env{Env: &eval.Env{Env: x.Env}}, fire)
-			} else if err := fire(); err != nil {
+				err = x.Session.Deferred(&op.Duty{Env: &op.Env{Env: &eval.Env{Env: x.Env}}, Run: fire}, nil)
+			} else {
+				err = fire(nil)
+			}
+			if err != nil {
 				return err
 			}
 		}

@@ -3,7 +3,6 @@ package dml
 import (
 	"bytes"
 
-	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/index"
 	"datapunk/kv"
@@ -19,11 +18,6 @@ func (w *Writer) later(x *table.Index, e index.Entry, keys []*vector.Vector, i i
 	if x.Later == nil || e.HasNull && !x.Desc.Index.NullsEqual {
 		return nil
 	}
-	values := make([]*vector.Vector, len(keys))
-	for k := range keys {
-		values[k] = vector.NewConst(keys[k], i)
-	}
-	check := op.Constraint{OID: x.Later.OID, Deferrable: true, Deferred: x.Later.Deferred}
 	// As the table stands, only a row of the same key makes the check worth waiting for.
 	bare := e.Key[:e.Bare:e.Bare]
 	scan := w.env.Txn.LatestScan(kv.Span{Start: bare, End: keycodec.Successor(bare)}, kv.ScanOptions{Limit: 1})
@@ -32,11 +26,7 @@ func (w *Writer) later(x *table.Index, e index.Entry, keys []*vector.Vector, i i
 	if err := scan.Next(w.env.Context, &batch, 1); err != nil {
 		return err
 	}
-	if batch.Len() > 0 {
-		check.Table = w.Table.Desc.OID
-	}
-	w.env.Session.Deferred(check, w.env, func() error { return w.alone(x, e, values) })
-	return nil
+	return w.checkLater(x, batch.Len() > 0, e, keys, i)
 }
 
 // alone tells whether an entry that was written is the only one of its key, if it is

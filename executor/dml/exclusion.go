@@ -3,7 +3,6 @@ package dml
 import (
 	"bytes"
 
-	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/index"
 	"datapunk/internal/pgerr"
@@ -72,10 +71,6 @@ func (w *Writer) excluding(x *table.Index, e index.Entry, keys []*vector.Vector,
 // excludedLater has row i looked at by the end of the statement or transaction, if it is still there. A
 // row that the transaction writes after it is reported by its own check.
 func (w *Writer) excludedLater(x *table.Index, e index.Entry, keys []*vector.Vector, i int) error {
-	values := make([]*vector.Vector, len(keys))
-	for k := range keys {
-		values[k] = vector.NewConst(keys[k], i)
-	}
 	c, err := w.exclusion(x)
 	if err != nil {
 		return err
@@ -84,23 +79,21 @@ func (w *Writer) excludedLater(x *table.Index, e index.Entry, keys []*vector.Vec
 	if err != nil {
 		return plain(err)
 	}
-	check := op.Constraint{OID: x.Later.OID, Deferrable: true, Deferred: x.Later.Deferred}
-	if doubtful {
-		check.Table = w.Table.Desc.OID
+	return w.checkLater(x, doubtful, e, keys, i)
+}
+
+// apart is that look, for an entry and the values of its keys.
+func (w *Writer) apart(x *table.Index, doubtful bool, e index.Entry, values []*vector.Vector) error {
+	// A row that was updated since may have an entry of the same key; it has another check.
+	mine, err := w.env.Txn.Latest(w.env.Context, e.Key)
+	if err != nil || !mine.Found || !bytes.Equal(mine.Value, e.Value) {
+		return err
 	}
-	w.env.Session.Deferred(check, w.env, func() error {
-		// A row that was updated since may have an entry of the same key; it has another check.
-		mine, err := w.env.Txn.Latest(w.env.Context, e.Key)
-		if err != nil || !mine.Found || !bytes.Equal(mine.Value, e.Value) {
-			return err
-		}
-		found, err := w.excluding(x, e, values, 0)
-		if found == nil || found.Own && !doubtful || err != nil {
-			return err
-		}
-		return w.exclusionError(x, values, 0, found.Keys)
-	})
-	return nil
+	found, err := w.excluding(x, e, values, 0)
+	if found == nil || found.Own && !doubtful || err != nil {
+		return err
+	}
+	return w.exclusionError(x, values, 0, found.Keys)
 }
 
 // exclusionError is the error of row i, which a row with the keys of there excludes.

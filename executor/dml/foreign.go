@@ -1,6 +1,7 @@
 package dml
 
 import (
+	"encoding/binary"
 	"strconv"
 	"strings"
 
@@ -19,21 +20,25 @@ type foreignKey struct {
 	from    *table.Table
 	def     *desc.ForeignKey
 	target  *targetKey
-	last    *reference // noted last, unless the key can be deferred
+	later   chore
+	head    []byte
+	cols    []*vector.Vector
+	last    reference // that was found last, unless the key can be deferred
 }
 
-// reference is what rows of one command point to that follow each other with the same values: rows
-// that are inserted together often do, and one look is enough for them.
+// reference is what a row points to, and when it was found there. Rows that are inserted together often point to the same,
+// and one look is enough for them.
 type reference struct {
 	vals      []*vector.Vector
-	rows      [][]byte // their keys
 	execution uint64
 	command   uint32
 }
 
 func newForeignKey(env *op.Env, catalog Catalog, from *table.Table, def *desc.ForeignKey) (*foreignKey, error) {
 	to, err := newTargetKey(env, catalog, def)
-	return &foreignKey{env: env, catalog: catalog, from: from, def: def, target: to}, err
+	k := &foreignKey{env: env, catalog: catalog, from: from, def: def, target: to}
+	k.later = chore{env: env, on: ofForeign(def, from), run: k.verify}
+	return k, err
 }
 
 // changed tells whether an update changed a referencing column.
@@ -49,48 +54,41 @@ func (k *foreignKey) changed(old, cols []*vector.Vector, i int) bool {
 // check verifies row i, which lies under key, at the end of the statement or transaction.
 func (k *foreignKey) check(cols []*vector.Vector, i int, key []byte) error {
 	nulls := 0
-	vals := make([]*vector.Vector, len(k.def.Columns))
-	for n, c := range k.def.Columns {
-		vals[n] = vector.NewConst(cols[c-1], i)
-		if vals[n].Null(0) {
+	k.cols = k.cols[:0]
+	for _, c := range k.def.Columns {
+		if k.cols = append(k.cols, cols[c-1]); cols[c-1].Null(i) {
 			nulls++
 		}
 	}
 	if nulls > 0 {
-		if k.def.Match == 'f' && nulls < len(vals) {
+		if k.def.Match == 'f' && nulls < len(k.cols) {
 			e := pgerr.Newf(pgerr.ForeignKeyViolation, "insert or update on table \"%s\" violates foreign key constraint \"%s\"", k.from.Desc.Name, k.def.Name).
 				WithDetail("MATCH FULL does not allow mixing of null and nonnull key values.")
 			return k.at(e)
 		}
 		return nil
 	}
-	r := &reference{vals, [][]byte{key}, k.env.Execution, k.env.Txn.Command()}
-	if l := k.last; l != nil && l.execution == r.execution && l.command == r.command && sameData(l.vals, vals) {
-		l.rows = append(l.rows, key)
-		return nil
-	}
-	if !k.def.Deferrable {
-		k.last = r
-	}
-	k.env.Session.Deferred(ofForeign(k.def, k.from), k.env, func() error {
-		if k.env.Txn.Command() > r.command+1 { // not right after the statement
-			if still, err := k.any(r); err != nil || !still {
-				return err
-			}
-		}
-		return k.look(vals)
-	})
-	return nil
+	k.head = append(binary.LittleEndian.AppendUint32(k.head[:0], k.env.Txn.Command()), key...)
+	return k.later.put(k.head, k.cols, i)
 }
 
-// any tells whether one of the rows points there yet.
-func (k *foreignKey) any(r *reference) (still bool, err error) {
-	for _, key := range r.rows {
-		if still, err = k.still(key, r.vals); still || err != nil {
-			break
+// verify is that check. head has the command that wrote the row, and its key.
+func (k *foreignKey) verify(head []byte, vals []*vector.Vector) error {
+	now := reference{vals, k.env.Execution, k.env.Txn.Command()}
+	if l := &k.last; l.vals != nil && l.execution == now.execution && l.command == now.command && sameData(l.vals, vals) {
+		k.target.count(true)
+		return nil
+	}
+	if now.command > binary.LittleEndian.Uint32(head)+1 { // not right after the statement
+		if still, err := k.still(head[4:], vals); err != nil || !still {
+			return err
 		}
 	}
-	return still, err
+	err := k.look(vals)
+	if err == nil && !k.def.Deferrable {
+		k.last = now
+	}
+	return err
 }
 
 // still tells whether a row that is to be checked has the values yet: it may be gone, and one that
@@ -148,6 +146,7 @@ func (k *foreignKey) look(vals []*vector.Vector) error {
 		return err
 	}
 	latest, err := txn.Latest(k.env.Context, key)
+	k.target.count(latest.Found)
 	switch {
 	case err != nil:
 		return err

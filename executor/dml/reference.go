@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
-	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/types/vector"
@@ -62,15 +61,34 @@ func (w *Writer) action(child *desc.Relation, def *desc.ForeignKey, old, cols []
 	if !changed {
 		return nil
 	}
-	var vals, fresh []*vector.Vector
-	for _, n := range def.Keys {
-		vals = append(vals, vector.NewConst(old[n-1], i))
-		if cols != nil {
-			fresh = append(fresh, vector.NewConst(cols[n-1], i))
+	var vals []*vector.Vector
+	for _, row := range [][]*vector.Vector{cols, old} {
+		for _, n := range def.Keys {
+			if row != nil {
+				vals = append(vals, row[n-1])
+			}
 		}
 	}
+	name := actionOf{def, cols != nil}
+	if w.actions[name] == nil {
+		if w.actions == nil {
+			w.actions = map[actionOf]*chore{}
+		}
+		w.actions[name] = w.newAction(child, def, name.update)
+	}
+	return w.actions[name].put(nil, vals, i)
+}
+
+// actionOf names what a foreign key does ON DELETE or ON UPDATE.
+type actionOf struct {
+	def    *desc.ForeignKey
+	update bool
+}
+
+// newAction makes its chore, whose values are the new key, if there is one, and then the old one.
+func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update bool) *chore {
 	action := def.OnDelete
-	if cols != nil {
+	if update {
 		action = def.OnUpdate
 	}
 	if action == 0 {
@@ -87,20 +105,20 @@ func (w *Writer) action(child *desc.Relation, def *desc.ForeignKey, old, cols []
 		}
 		return " WHERE " + strings.Join(parts, " AND ")
 	}
-	run := func(sql string, params []*vector.Vector) func() error {
-		return func() error {
-			return w.env.Runner.For(child.Owner, sql, params, func([]*vector.Vector, int) error { return nil })
-		}
+	old := func(vals []*vector.Vector) []*vector.Vector { return vals[len(vals)-len(def.Keys):] }
+	run := func(sql string, params []*vector.Vector) error {
+		return w.env.Runner.For(child.Owner, sql, params, func([]*vector.Vector, int) error { return nil })
 	}
-	var set []string
-	check := func() error {
+	pointing := "SELECT 1 FROM " + name + " x" + where(1) + " LIMIT 1 FOR KEY SHARE OF x"
+	check := func(_ []byte, vals []*vector.Vector) error {
+		vals = old(vals)
 		if action != 'r' { // whether another row has taken the key's place is a question of its own
 			if err := mayLook(w.env, w.catalog, w.Table.Desc, child, def); err != nil {
 				return err
 			}
 		}
 		found := false
-		err := w.env.Runner.For(child.Owner, "SELECT 1 FROM "+name+" x"+where(1)+" LIMIT 1 FOR KEY SHARE OF x", vals, func([]*vector.Vector, int) error {
+		err := w.env.Runner.For(child.Owner, pointing, vals, func([]*vector.Vector, int) error {
 			found = true
 			return nil
 		})
@@ -125,43 +143,41 @@ func (w *Writer) action(child *desc.Relation, def *desc.ForeignKey, old, cols []
 		e.Constraint = def.Name
 		return e
 	}
-	switch action {
-	case 'a':
-		w.env.Session.Deferred(ofForeign(def, w.Table), w.env, check)
-		return nil
-	case 'r':
-		w.env.Session.Deferred(op.Constraint{}, w.env, check)
-		return nil
-	case 'c':
-		if cols == nil {
-			w.env.Session.Deferred(op.Constraint{}, w.env, run("DELETE FROM "+name+where(1), vals))
-			return nil
+	c := &chore{env: w.env, run: check}
+	var set []string
+	switch {
+	case action == 'a':
+		c.on = ofForeign(def, w.Table)
+	case action == 'r':
+	case action == 'c':
+		sql := "DELETE FROM " + name + where(1)
+		if update {
+			for k, n := range def.Columns {
+				set = append(set, quoted(child.Columns[n-1].Name)+" = $"+strconv.Itoa(k+1))
+			}
+			sql = "UPDATE " + name + " SET " + strings.Join(set, ", ") + where(1+len(def.Keys))
 		}
-		for k, n := range def.Columns {
-			set = append(set, quoted(child.Columns[n-1].Name)+" = $"+strconv.Itoa(k+1))
+		c.run = func(_ []byte, vals []*vector.Vector) error { return run(sql, vals) }
+	default:
+		value, targets := " = NULL", def.Columns
+		if action == 'd' {
+			value = " = DEFAULT"
 		}
-		w.env.Session.Deferred(op.Constraint{}, w.env, run("UPDATE "+name+" SET "+strings.Join(set, ", ")+where(1+len(fresh)), append(fresh, vals...)))
-		return nil
-	}
-	value := " = NULL"
-	if action == 'd' {
-		value = " = DEFAULT"
-	}
-	targets := def.Columns
-	if cols == nil && len(def.SetColumns) > 0 {
-		targets = def.SetColumns
-	}
-	for _, n := range targets {
-		set = append(set, quoted(child.Columns[n-1].Name)+value)
-	}
-	update := run("UPDATE "+name+" SET "+strings.Join(set, ", ")+where(1), vals)
-	w.env.Session.Deferred(op.Constraint{}, w.env, func() error {
-		if err := update(); err != nil || action == 'n' {
-			return err
+		if !update && len(def.SetColumns) > 0 {
+			targets = def.SetColumns
 		}
-		return check() // the defaults may be what was there
-	})
-	return nil
+		for _, n := range targets {
+			set = append(set, quoted(child.Columns[n-1].Name)+value)
+		}
+		sql := "UPDATE " + name + " SET " + strings.Join(set, ", ") + where(1)
+		c.run = func(_ []byte, vals []*vector.Vector) error {
+			if err := run(sql, old(vals)); err != nil || action == 'n' {
+				return err
+			}
+			return check(nil, vals) // the defaults may be what was there
+		}
+	}
+	return c
 }
 
 // present tells whether the referenced key is there (again).
@@ -175,6 +191,7 @@ func (w *Writer) present(def *desc.ForeignKey, vals []*vector.Vector) (bool, err
 		return false, err
 	}
 	latest, err := w.env.Txn.Latest(w.env.Context, key)
+	k.count(latest.Found)
 	return latest.Found, err
 }
 

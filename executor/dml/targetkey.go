@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/op"
 	"datapunk/executor/table"
+	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -24,6 +25,7 @@ type targetKey struct {
 	table   *desc.Relation
 	route   *table.Route // into the partitions, nil if there are none
 	places  map[types.OID]*keyPlace
+	asked   *keyPlace // by the last find that gave a key
 }
 
 // keyPlace is the index of one table.
@@ -31,6 +33,7 @@ type keyPlace struct {
 	index   *table.Index
 	prefix  []byte
 	numbers []int16 // of the foreign key's Keys there
+	tally   tally.Relation
 }
 
 func newTargetKey(env *op.Env, catalog Catalog, def *desc.ForeignKey) (*targetKey, error) {
@@ -68,11 +71,21 @@ func (k *targetKey) find(vals []*vector.Vector) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	k.asked = p
 	key := append([]byte(nil), p.prefix...)
 	for _, c := range p.index.Keys {
 		key = keycodec.Append(key, c.Column, row[k.def.Keys[slices.Index(p.numbers, c.Number)]-1], 0)
 	}
 	return key, nil
+}
+
+// count tells pg_stat_* that the last key was looked up in its index.
+func (k *targetKey) count(found bool) {
+	c := k.asked.tally.Now()
+	if c.Scans++; found {
+		c.Read++
+		c.Fetched++
+	}
 }
 
 // place opens the index of a table that is the foreign key's, or a part of it.
@@ -101,6 +114,7 @@ func (k *targetKey) place(in *desc.Relation) (*keyPlace, error) {
 	if p.index == nil {
 		return nil, pgerr.Internal("foreign key %s has lost its index", k.def.Name)
 	}
+	p.tally = k.env.Tally.Of(p.index.Desc.OID)
 	for _, n := range k.def.Keys {
 		number, _ := in.Column(k.table.Columns[n-1].Name)
 		p.numbers = append(p.numbers, number)

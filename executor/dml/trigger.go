@@ -1,6 +1,7 @@
 package dml
 
 import (
+	"encoding/binary"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -24,6 +25,13 @@ type triggers struct {
 type trigger struct {
 	*desc.TriggerDef
 	when *eval.Eval // or nil
+	// later fires it after rows were changed, as firings like the given ones.
+	later []rowChore
+}
+
+type rowChore struct {
+	*chore
+	like op.Firing
 }
 
 func newTriggers(env *op.Env, catalog Catalog, table *desc.Relation) (*triggers, error) {
@@ -143,31 +151,68 @@ func (t *triggers) after(c *change, tables *transition) error {
 		if err != nil {
 			return err
 		}
-		if ok {
-			t.later(one, &op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: c.event, Columns: c.columns, Old: c.old, New: c.new, Number: c.number}, tables)
+		if !ok {
+			continue
+		}
+		var number [8]byte
+		binary.LittleEndian.PutUint64(number[:], c.number)
+		if err := t.afterRows(one, c, tables).put(number[:], slices.Concat(c.old, c.new), 0); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-func (t *triggers) later(one *trigger, f *op.Firing, tables *transition) {
-	if one.OldTable != "" || one.NewTable != "" {
-		f.OldRows, f.NewRows = tables.old, tables.new
+// afterRows is the chore that fires a trigger for changes like c. Its notes have the row's number, the old row and the new one.
+func (t *triggers) afterRows(one *trigger, c *change, tables *transition) *chore {
+	like := op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: c.event, Columns: c.columns}
+	like.OldRows, like.NewRows = tables.of(one)
+	one.later = slices.DeleteFunc(one.later, func(l rowChore) bool { // those of earlier statements
+		return l.like.Event == like.Event && (l.like.OldRows != like.OldRows || l.like.NewRows != like.NewRows)
+	})
+	for _, l := range one.later {
+		if l.like.Event == like.Event && slices.Equal(l.like.Columns, like.Columns) {
+			return l.chore
+		}
 	}
+	return t.newRowChore(one, like, len(c.old))
+}
+
+// newRowChore makes one; old is how many of a note's values are of the old row.
+func (t *triggers) newRowChore(one *trigger, like op.Firing, old int) *chore {
+	c := &chore{env: t.env, on: t.constraint(one), run: func(number []byte, vals []*vector.Vector) error {
+		f := like
+		if f.Number = binary.LittleEndian.Uint64(number); f.Event != desc.OnInsert {
+			f.Old = vals[:old:old]
+		}
+		if f.Event != desc.OnDelete {
+			f.New = vals[old:]
+		}
+		return t.fire(&f)
+	}}
+	one.later = append(one.later, rowChore{c, like})
+	return c
+}
+
+// constraint says when a trigger fires that does so after a change.
+func (t *triggers) constraint(one *trigger) op.Constraint {
 	on := op.Constraint{OID: one.Constraint, Deferrable: one.Deferrable, Deferred: one.Deferred}
 	if one.Deferrable {
 		on.Table = t.table.OID
 	}
-	t.env.Session.Deferred(on, t.env, func() error {
-		if f.Cancelled {
-			return nil
-		}
-		if f.OldRows != nil || f.NewRows != nil {
-			t.env.Session.Level(t.table.OID, f.Event, true)
-		}
-		_, err := t.env.Session.Fire(f)
-		return err
-	})
+	return on
+}
+
+// fire fires one that was put off.
+func (t *triggers) fire(f *op.Firing) error {
+	if f.Cancelled {
+		return nil
+	}
+	if f.OldRows != nil || f.NewRows != nil {
+		t.env.Session.Level(t.table.OID, f.Event, true)
+	}
+	_, err := t.env.Session.Fire(f)
+	return err
 }
 
 // statement fires the triggers for a whole statement, or has them fire at its end.
@@ -203,8 +248,12 @@ func (t *triggers) statement(kind desc.Fires, event desc.Fires, columns []int16,
 		}
 		f := &op.Firing{Trigger: one.TriggerDef, Table: t.table, Event: event}
 		if kind&desc.Before == 0 {
+			f.OldRows, f.NewRows = tables.of(one)
 			later = append(later, f)
-			t.later(one, f, tables)
+			duty := &op.Duty{Constraint: t.constraint(one), Env: t.env, Run: func([]byte) error { return t.fire(f) }}
+			if err := t.env.Session.Deferred(duty, nil); err != nil {
+				return err
+			}
 			continue
 		}
 		if _, err := t.env.Session.Fire(f); err != nil {
@@ -252,6 +301,14 @@ func (t *triggers) newTransition(event desc.Fires) *transition {
 		return nil
 	}
 	return &out
+}
+
+// of gives the tables if a trigger reads any.
+func (t *transition) of(one *trigger) (old, fresh *spill.Rows) {
+	if one.OldTable == "" && one.NewTable == "" {
+		return nil, nil
+	}
+	return t.old, t.new
 }
 
 // add keeps row i of the rows before and after a change.

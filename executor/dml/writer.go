@@ -63,6 +63,9 @@ type Writer struct {
 	bulk    *bulk // of an INSERT into a table made by the transaction, or nil
 	// exclusions are the EXCLUDE constraints that rows were checked by, by index.
 	exclusions map[types.OID]*table.Exclusion
+	// What is left to the end of the statement or transaction, made when the first row needs it.
+	entryChecks map[entryCheck]*chore
+	actions     map[actionOf]*chore
 }
 
 type indexExprs struct {

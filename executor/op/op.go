@@ -88,10 +88,9 @@ type Session interface {
 	// MayLook checks that the owner of a table may look for rows that foreign keys point to. Its error has
 	// a position if not even the table's name may be looked up.
 	MayLook(table *desc.Relation) error
-	// Deferred runs a check or action of a constraint at the end of the statement, or
-	// of the transaction if the constraint (the zero one is never) is deferred. Its
-	// env has the context of the statement that is under way then.
-	Deferred(constraint Constraint, env *Env, run func() error)
+	// Deferred has a duty run for a note, which is copied: at the end of the statement, or of the transaction if its
+	// constraint (the zero one is never) is deferred.
+	Deferred(duty *Duty, note []byte) error
 	// CurrentRow is the key of the row of a table that an open cursor is at.
 	CurrentRow(cursor string, table types.OID, name string) ([]byte, error)
 	// Member binds what a change needs for rows of a table that inherits from the one it
@@ -142,6 +141,13 @@ type Firing struct {
 	Number           uint64      // of the row, by which it has its ctid
 	OldRows, NewRows *spill.Rows // transition tables, or nil
 	Cancelled        bool
+}
+
+// Duty is a check or an action of a constraint, or a trigger, that is put off. It may be so for many rows, each with a note.
+type Duty struct {
+	Constraint Constraint
+	Env        *Env // has the context of the statement that is under way when it runs
+	Run        func(note []byte) error
 }
 
 // Constraint is what decides when a constraint is checked.

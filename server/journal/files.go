@@ -5,13 +5,15 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
 
 // Files is where logging_collector puts the log; see the settings of the same names.
 type Files struct {
-	Directory string
+	Data      string        // the data directory, whose current_logfiles names the files; "": none
+	Directory string        // in Data, unless it is absolute
 	Name      string        // log_filename, with strftime's escapes
 	Age       time.Duration // log_rotation_age, 0: never
 	Size      int64         // log_rotation_size in bytes, 0: any
@@ -19,70 +21,143 @@ type Files struct {
 	Mode      os.FileMode
 }
 
-// files are the open ones, by destination.
-type files struct {
+// collector has the open files, by destination. As in PostgreSQL, all begin anew at round times and are named after these, and
+// each one does when it has reached its size.
+type collector struct {
 	Files
 	open map[string]*logFile
+	next time.Time // when others begin; zero: never
 }
 
 type logFile struct {
 	*os.File
-	name string
+	name string // as log_directory has it
 	size int64
-	next time.Time // when another one begins
 }
 
-func openFiles(f Files) *files { return &files{Files: f, open: map[string]*logFile{}} }
+// collected are the destinations that have files.
+var collected = []string{"stderr", "csvlog", "jsonlog"}
 
 // suffixes of the files, beside that of log_filename.
 var suffixes = map[string]string{"csvlog": ".csv", "jsonlog": ".json"}
 
-// at gives the file for a line of n bytes; instead takes it if there is none to be had.
-func (f *files) at(destination string, now time.Time, n int, instead io.Writer) io.Writer {
-	old := f.open[destination]
-	aged := old != nil && !old.next.IsZero() && !now.Before(old.next)
-	if old != nil && !aged && (f.Size == 0 || old.size+int64(n) <= f.Size) {
-		old.size += int64(n)
-		return old
+// write writes a line; instead takes it if there is no file to be had.
+func (f *collector) write(destination string, now time.Time, line []byte, instead io.Writer) {
+	if !f.next.IsZero() && !now.Before(f.next) {
+		for _, d := range collected {
+			if f.open[d] != nil {
+				f.begin(d, f.round(now), f.Truncate)
+			}
+		}
+		f.schedule(now)
 	}
-	name := filepath.Join(f.Directory, stamp(f.Name, now))
+	if l := f.open[destination]; l == nil || f.Size > 0 && l.size >= f.Size {
+		f.begin(destination, now, false)
+	}
+	if l := f.open[destination]; l != nil {
+		l.size += int64(len(line))
+		instead = l
+	}
+	instead.Write(line)
+}
+
+// round is the last round time, by the clock on the wall.
+func (f *collector) round(now time.Time) time.Time {
+	_, offset := now.Zone()
+	age := int64(f.Age / time.Second)
+	return time.Unix(now.Unix()-(now.Unix()+int64(offset))%age, 0).In(now.Location())
+}
+
+func (f *collector) schedule(now time.Time) {
+	if f.next = (time.Time{}); f.Age > 0 {
+		f.next = f.round(now).Add(f.Age)
+	}
+}
+
+// begin opens the file of a time. If that fails the old one stays, and a later line tries again.
+func (f *collector) begin(destination string, at time.Time, truncate bool) {
+	name, old := filepath.Join(f.Directory, stamp(f.Name, at)), f.open[destination]
 	if suffix := suffixes[destination]; suffix != "" {
 		name = strings.TrimSuffix(name, ".log") + suffix
 	}
 	flags := os.O_WRONLY | os.O_CREATE | os.O_APPEND
-	if f.Truncate && aged && name != old.name {
+	if truncate && name != old.name {
 		flags |= os.O_TRUNC
 	}
-	if err := os.MkdirAll(f.Directory, 0o700); err != nil {
-		return instead
+	path := name
+	if !filepath.IsAbs(path) {
+		path = filepath.Join(f.Data, name)
 	}
-	file, err := os.OpenFile(name, flags, f.Mode)
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return
+	}
+	file, err := os.OpenFile(path, flags, f.Mode|0o200)
 	if err != nil {
-		if old != nil {
-			return old // as PostgreSQL, which tries again with the next line
-		}
-		return instead
+		return
 	}
-	if old != nil {
+	file.Chmod(f.Mode | 0o200) // whatever the umask is
+	l := &logFile{File: file, name: name}
+	if info, err := file.Stat(); err == nil {
+		l.size = info.Size()
+	}
+	if f.open[destination] = l; old != nil {
 		old.Close()
 	}
-	l := &logFile{File: file, name: name, size: int64(n)}
-	if info, err := file.Stat(); err == nil {
-		l.size += info.Size()
+	if old == nil || old.name != name {
+		f.list()
 	}
-	if f.Age > 0 { // at round times, by the clock on the wall
-		_, offset := now.Zone()
-		shift := time.Duration(offset) * time.Second
-		l.next = now.Add(shift).Truncate(f.Age).Add(f.Age - shift)
-	}
-	f.open[destination] = l
-	return l
 }
 
-func (f *files) close() {
+// rotate begins the files of some destinations, and closes the others.
+func (f *collector) rotate(destinations []string, now time.Time) {
+	for _, d := range collected {
+		if slices.Contains(destinations, d) {
+			f.begin(d, now, false)
+		} else if l := f.open[d]; l != nil {
+			l.Close()
+			delete(f.open, d)
+		}
+	}
+	f.list()
+	f.schedule(now)
+}
+
+// change takes new settings. Other files begin only if they are to have other names, or there are to be other ones.
+func (f *collector) change(to Files, destinations []string, now time.Time) {
+	old := f.Files
+	f.Files = to
+	others := slices.ContainsFunc(collected, func(d string) bool { return slices.Contains(destinations, d) != (f.open[d] != nil) })
+	if others || to.Directory != old.Directory || to.Name != old.Name {
+		f.rotate(destinations, now)
+	} else if to.Age != old.Age {
+		f.schedule(now)
+	}
+}
+
+// Current is the file in the data directory that names the files of the log.
+const Current = "current_logfiles"
+
+// list writes it.
+func (f *collector) list() {
+	if f.Data == "" {
+		return
+	}
+	var text []byte
+	for _, d := range collected {
+		if l := f.open[d]; l != nil {
+			text = fmt.Appendf(text, "%s %s\n", d, l.name)
+		}
+	}
+	if path := filepath.Join(f.Data, Current); os.WriteFile(path+".tmp", text, 0o600) == nil {
+		os.Rename(path+".tmp", path)
+	}
+}
+
+func (f *collector) close() {
 	for _, file := range f.open {
 		file.Close()
 	}
+	clear(f.open)
 }
 
 // stamp fills in the escapes of strftime that a file name may have.

@@ -1,5 +1,5 @@
 // Package journal writes the server's log as PostgreSQL writes its own, so that whatever reads that one (pgBadger,
-// shippers of logs, people) reads this one too: as text with a prefix, as csvlog and as jsonlog.
+// shippers of logs, people) reads this one too: as text with a prefix, as csvlog, as jsonlog and to syslog.
 //
 // What is worth a line is decided by those who have something to say; this package knows only how it looks and where
 // it goes. A line that cannot be written is lost: the log never stops the server.
@@ -9,6 +9,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -24,7 +25,7 @@ type Client struct {
 	PID            int32
 	Start          time.Time
 	Gone           bool     // his session has ended
-	lines          [3]int64 // so far, by destination: each counts its own
+	lines          [4]int64 // so far, by destination: each counts its own
 }
 
 // Line is one message. Fields that are not known are empty.
@@ -34,6 +35,7 @@ type Line struct {
 	Backend   string  // which part of the server, "": the one that listens, or the client's
 	Tag       string  // of the command that runs
 	XID       uint32
+	Virtual   uint32 // which of the session's transactions is under way, 0: none
 	Query     int64  // what pg_stat_statements calls statements of its kind
 	Statement string // that is to be shown with it
 	Verbosity string // log_error_verbosity of the session, "": the server's
@@ -44,13 +46,15 @@ const (
 	toText = iota
 	toCSV
 	toJSON
+	toSyslog
 )
 
 // Format is how lines look; see the settings of the same names.
 type Format struct {
-	Destinations []string // stderr, csvlog, jsonlog
-	Prefix       string   // log_line_prefix
-	Verbosity    string   // log_error_verbosity of the server
+	Destinations []string // stderr, csvlog, jsonlog, syslog
+	Syslog       Syslog
+	Prefix       string // log_line_prefix
+	Verbosity    string // log_error_verbosity of the server
 	Zone         *time.Location
 }
 
@@ -63,20 +67,17 @@ type Journal struct {
 		sync.Mutex
 		format Format
 		stderr io.Writer
-		files  *files // nil: all goes to stderr
-		own    Client // the server's lines
-		buffer []byte
+		files  *collector // nil: all goes to stderr
+		own    Client     // the server's lines
 	}
 }
 
 // New makes a journal that writes to stderr, or to files if there are any.
 func New(format Format, stderr io.Writer, files *Files, pid int, now func() time.Time) *Journal {
 	j := &Journal{now: now, start: now(), pid: pid}
-	j.mu.format, j.mu.stderr = format, stderr
-	if files != nil {
-		j.mu.files = openFiles(*files)
-	}
+	j.mu.stderr = stderr
 	j.mu.own = Client{PID: int32(pid), Start: j.start}
+	j.Change(format, files)
 	return j
 }
 
@@ -85,10 +86,30 @@ func (j *Journal) Change(format Format, files *Files) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.mu.format = format
-	if files != nil && j.mu.files != nil && j.mu.files.Files != *files {
-		j.mu.files.close()
-		j.mu.files = openFiles(*files)
+	if files == nil {
+		return
 	}
+	if j.mu.files == nil {
+		j.mu.files = &collector{open: map[string]*logFile{}}
+	}
+	j.mu.files.change(*files, format.Destinations, j.now().In(format.Zone))
+}
+
+// Rotate begins other files, and tells whether the log is in files at all.
+func (j *Journal) Rotate() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.mu.files != nil {
+		j.mu.files.rotate(j.mu.format.Destinations, j.now().In(j.mu.format.Zone))
+	}
+	return j.mu.files != nil
+}
+
+// OnStderr tells whether lines go to the process's own stderr.
+func (j *Journal) OnStderr() bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return j.mu.files == nil && slices.ContainsFunc(j.mu.format.Destinations, func(d string) bool { return d != "syslog" })
 }
 
 // Printf writes a line of the server's own.
@@ -108,24 +129,28 @@ func (j *Journal) Write(l *Line) {
 	if l.Verbosity == "" {
 		l.Verbosity = j.mu.format.Verbosity
 	}
+	var text []byte // made once, since its lines are numbered
+	plain := func() []byte {
+		if text == nil {
+			text = j.text(nil, l, c, now)
+		}
+		return text
+	}
+	if slices.Contains(j.mu.format.Destinations, "syslog") {
+		j.mu.format.Syslog.send(string(plain()), l, c, now.In(j.start.Location()))
+	}
 	for _, destination := range j.mu.format.Destinations {
-		var form func([]byte, *Line, *Client, time.Time) []byte
 		switch {
-		case destination == "stderr" || j.mu.files == nil: // as PostgreSQL without its collector
-			form, destination = j.text, "stderr"
+		case destination == "syslog":
+		case j.mu.files == nil: // as PostgreSQL without its collector: all destinations are one
+			j.mu.stderr.Write(plain())
+			return
 		case destination == "csvlog":
-			form = j.csv
+			j.mu.files.write(destination, now, j.csv(nil, l, c, now), j.mu.stderr)
+		case destination == "jsonlog":
+			j.mu.files.write(destination, now, j.json(nil, l, c, now), j.mu.stderr)
 		default:
-			form = j.json
-		}
-		j.mu.buffer = form(j.mu.buffer[:0], l, c, now)
-		out := j.mu.stderr
-		if j.mu.files != nil {
-			out = j.mu.files.at(destination, now, len(j.mu.buffer), j.mu.stderr)
-		}
-		out.Write(j.mu.buffer)
-		if j.mu.files == nil {
-			return // all destinations are one
+			j.mu.files.write(destination, now, plain(), j.mu.stderr)
 		}
 	}
 }
@@ -136,6 +161,7 @@ func (j *Journal) Close() {
 	defer j.mu.Unlock()
 	if j.mu.files != nil {
 		j.mu.files.close()
+		j.mu.files = nil
 	}
 }
 
@@ -158,7 +184,7 @@ const millis = "2006-01-02 15:04:05.000 MST"
 // text writes the lines of stderr: the message, and what belongs to it, each with the prefix.
 func (j *Journal) text(b []byte, l *Line, c *Client, now time.Time) []byte {
 	add := func(label, text string) {
-		if text != "" {
+		if text != "" || label == severity(l.Error) {
 			c.lines[toText]++
 			b = append(j.prefix(b, l, c, now), label...)
 			b = append(append(b, ":  "...), strings.ReplaceAll(text, "\n", "\n\t")...)
@@ -170,18 +196,14 @@ func (j *Journal) text(b []byte, l *Line, c *Client, now time.Time) []byte {
 	if l.Verbosity == "verbose" {
 		message = code(e) + ": " + message
 	}
-	if e.Position > 0 {
-		message += fmt.Sprintf(" at character %d", e.Position)
+	if at := cmp.Or(e.Position, e.InternalPosition); at > 0 {
+		message += fmt.Sprintf(" at character %d", at)
 	}
 	add(severity(e), message)
 	if l.Verbosity != "terse" {
 		add("DETAIL", cmp.Or(e.ForLog, e.Detail))
 		add("HINT", e.Hint)
-		if e.InternalQuery != "" && e.InternalPosition > 0 {
-			add("QUERY", fmt.Sprintf("%s at character %d", e.InternalQuery, e.InternalPosition))
-		} else {
-			add("QUERY", e.InternalQuery)
-		}
+		add("QUERY", e.InternalQuery)
 		add("CONTEXT", e.Where)
 	}
 	if l.Verbosity == "verbose" {

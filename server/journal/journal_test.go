@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/csv"
 	"encoding/json"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -84,17 +86,70 @@ func TestCollected(t *testing.T) {
 	}
 }
 
+// TestRotation has files begin at round times, behind their size, and when that is asked for.
 func TestRotation(t *testing.T) {
-	dir := t.TempDir()
-	now := noon
-	j := New(Format{Destinations: []string{"stderr"}, Zone: time.UTC}, nil, &Files{Directory: dir, Name: "%H%M%S.log", Age: time.Hour, Size: 200, Mode: 0o600}, 1, func() time.Time { return now })
-	for range 10 {
-		j.Printf("%s", strings.Repeat("x", 90))
-		now = now.Add(10 * time.Minute)
+	dir, now := t.TempDir(), noon.Add(7*time.Minute)
+	format, files := Format{Destinations: []string{"stderr"}, Zone: time.UTC}, Files{Data: dir, Directory: "log", Name: "%H%M.log", Age: time.Hour, Size: 10, Truncate: true, Mode: 0o600}
+	j := New(format, nil, &files, 1, func() time.Time { return now })
+	defer j.Close()
+	after := func(minutes time.Duration, text string) {
+		now = now.Add(minutes * time.Minute)
+		j.Printf("%s", text)
 	}
-	j.Close()
-	files, err := filepath.Glob(filepath.Join(dir, "*.log"))
-	if err != nil || len(files) != 5 {
-		t.Errorf("the files are %q, %v", files, err)
+	after(1, "a")
+	after(1, "b")  // passes the size
+	after(1, "c")  // 12:10
+	after(60, "d") // 13:10
+	now, files.Size = now.Add(time.Minute), 0
+	j.Change(format, &files)
+	after(1, "e")
+	j.Rotate()
+	after(1, "f")
+	got := map[string]string{}
+	read := func() {
+		names, _ := filepath.Glob(filepath.Join(dir, "log", "*"))
+		for _, name := range append(names, filepath.Join(dir, Current)) {
+			text, _ := os.ReadFile(name)
+			got[filepath.Base(name)] = strings.NewReplacer("LOG:  ", "", "\n", "").Replace(string(text))
+		}
+	}
+	want := map[string]string{"1207.log": "ab", "1210.log": "c", "1300.log": "de", "1312.log": "f", Current: "stderr log/1312.log"}
+	if read(); !maps.Equal(got, want) {
+		t.Errorf("the files are %q", got)
+	}
+	after(24*60, "g")
+	want["1300.log"], want[Current] = "g", "stderr log/1300.log"
+	if read(); !maps.Equal(got, want) {
+		t.Errorf("a day later the files are %q", got)
+	}
+}
+
+// messages are what a logger got.
+type messages []string
+
+func (m *messages) Write(b []byte) (int, error) {
+	*m = append(*m, string(b))
+	return len(b), nil
+}
+
+func TestSyslog(t *testing.T) {
+	const head = "<148>Mar  4 12:00:00 db[42]: "
+	for how, want := range map[Syslog]messages{
+		{Numbered: true, Split: true}: {"[1-1] ERROR:  a", "[1-2] \tb at character 2", "[1-3] QUERY:  q"},
+		{Split: true}:                 {"[1] ERROR:  a", "[2] \tb at character 2", "[3] QUERY:  q"},
+		{Numbered: true}:              {"[1] ERROR:  a\n\tb at character 2\nQUERY:  q"},
+		{}:                            {"ERROR:  a\n\tb at character 2\nQUERY:  q"},
+	} {
+		var got messages
+		how.To, how.Facility, how.Ident = &got, 2, "db"
+		j, out := journal(Format{Destinations: []string{"syslog"}, Syslog: how}, nil)
+		j.Write(&Line{Error: &pgerr.Error{Message: "a\nb", InternalQuery: "q", InternalPosition: 2}, Client: &Client{PID: 42}})
+		if !slices.EqualFunc(got, want, func(got, want string) bool { return got == head+want }) || out.Len() > 0 {
+			t.Errorf("%+v: %q, and %q on stderr", how, got, out)
+		}
+	}
+	words, letters := strings.Repeat("x", 800)+" "+strings.Repeat("y", 200), "x"+strings.Repeat("é", 500)
+	if got := split(words + "\n" + letters); !slices.Equal(got, []string{words[:800], words[800:], letters[:899], letters[899:]}) {
+		t.Errorf("long lines are cut into %q", got)
 	}
 }

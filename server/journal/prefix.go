@@ -105,5 +105,5 @@ func virtual(l *Line, c *Client) string {
 	if l.Client == nil || c.User == "" || c.Gone {
 		return ""
 	}
-	return fmt.Sprintf("%d/0", c.PID)
+	return fmt.Sprintf("%d/%d", c.PID, l.Virtual)
 }

@@ -45,7 +45,7 @@ func (j *Journal) csv(b []byte, l *Line, c *Client, now time.Time) []byte {
 	number(int64(l.XID), true)
 	b = append(append(b, ','), severity(e)...)
 	b = append(append(b, ','), code(e)...)
-	text(e.Message)
+	quoted(e.Message)
 	text(cmp.Or(e.ForLog, e.Detail))
 	text(e.Hint)
 	text(e.InternalQuery)
@@ -112,10 +112,11 @@ func (j *Journal) json(b []byte, l *Line, c *Client, now time.Time) []byte {
 	text("vxid", virtual(l, c))
 	number("txid", int64(l.XID))
 	text("error_severity", severity(e))
-	if e.Code != "" {
+	if code(e) != "00000" {
 		text("state_code", string(e.Code))
 	}
-	text("message", e.Message)
+	key("message")
+	b = jsonb.AppendQuoted(b, e.Message)
 	text("detail", cmp.Or(e.ForLog, e.Detail))
 	text("hint", e.Hint)
 	text("internal_query", e.InternalQuery)

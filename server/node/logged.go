@@ -1,11 +1,11 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -37,22 +37,24 @@ func (n *Node) conduct(o config.Options) error {
 		return fmt.Errorf("invalid value for parameter \"log_timezone\": %q", get("log_timezone"))
 	}
 	format := journal.Format{Prefix: get("log_line_prefix"), Verbosity: get("log_error_verbosity"), Zone: zone.Location()}
+	if n.logger == nil {
+		n.logger = &logger{path: cmp.Or(o.Syslog, systemLogger)}
+	}
+	facility, _ := strconv.Atoi(strings.TrimPrefix(strings.ToLower(get("syslog_facility")), "local"))
+	format.Syslog = journal.Syslog{To: n.logger, Facility: facility, Ident: get("syslog_ident"), Numbered: get("syslog_sequence_numbers") == "on", Split: get("syslog_split_messages") == "on"}
 	for _, name := range strings.Split(get("log_destination"), ",") {
 		switch name = strings.ToLower(strings.TrimSpace(name)); name {
-		case "stderr", "csvlog", "jsonlog":
+		case "stderr", "csvlog", "jsonlog", "syslog":
 			format.Destinations = append(format.Destinations, name)
 		case "":
 		default:
-			return fmt.Errorf("log_destination: %q is none of stderr, csvlog and jsonlog", name)
+			return fmt.Errorf("log_destination: %q is none of stderr, csvlog, jsonlog and syslog", name)
 		}
 	}
 	var files *journal.Files
-	if get("logging_collector") == "on" {
-		files = &journal.Files{Directory: get("log_directory"), Name: get("log_filename"), Age: time.Duration(number("log_rotation_age")) * time.Minute,
+	if get("logging_collector") == "on" && n.db != nil { // nothing is written to a directory that may be another node's
+		files = &journal.Files{Data: o.Data, Directory: get("log_directory"), Name: get("log_filename"), Age: time.Duration(number("log_rotation_age")) * time.Minute,
 			Size: number("log_rotation_size") << 10, Truncate: get("log_truncate_on_rotation") == "on", Mode: os.FileMode(number("log_file_mode"))}
-		if !filepath.IsAbs(files.Directory) {
-			files.Directory = filepath.Join(o.Data, files.Directory)
-		}
 	}
 	out := o.Log
 	if out == nil {
@@ -66,6 +68,13 @@ func (n *Node) conduct(o config.Options) error {
 	n.manners.Store(&manners{connections: get("log_connections") == "on", disconnections: get("log_disconnections") == "on", hostnames: get("log_hostname") == "on",
 		terms: termsNow(get, number), plain: o.Settings["ssl"] == "off"})
 	return nil
+}
+
+// announce tells the log of the node's start or stop, unless that is stderr, where the command does so.
+func (n *Node) announce(text string) {
+	if !n.journal.OnStderr() {
+		n.journal.Printf("%s", text)
+	}
 }
 
 // settingOf is a setting of the node's, which no session changes.
@@ -123,7 +132,7 @@ func (l *logged) doing() string {
 
 // say writes a line about a connection without a session.
 func (c *caller) say(tag, text string) {
-	c.journal.Write(&journal.Line{Error: &pgerr.Error{Severity: "LOG", Message: text}, Client: c.client, Tag: tag})
+	c.journal.Write(&journal.Line{Error: &pgerr.Error{Severity: "LOG", Message: text}, Client: c.client, Tag: tag, Virtual: 1})
 }
 
 // Refused logs why a client got no session (pgwire.Backend).
@@ -133,7 +142,7 @@ func (c *caller) Refused(user, database string, e *pgerr.Error) {
 	if c.authorized {
 		phase = "startup"
 	}
-	c.journal.Write(&journal.Line{Error: e, Client: c.client, Tag: phase})
+	c.journal.Write(&journal.Line{Error: e, Client: c.client, Tag: phase, Virtual: 1})
 }
 
 func portOf(c *journal.Client) string {
@@ -148,7 +157,8 @@ func (l *logged) say(e *pgerr.Error, statement string) {
 	l.client.User, l.client.Database, l.client.Application = l.Names()
 	line := &journal.Line{Error: e, Client: l.client, Tag: l.doing(), Statement: statement, Verbosity: l.Logging().Verbosity}
 	if !l.client.Gone {
-		line.XID, line.Query = l.XID(), l.QueryID()
+		line.Query = l.QueryID()
+		line.XID, line.Virtual = l.Transaction(e.Severity == "" || e.Severity == "ERROR" || e.Severity == "FATAL", l.idle)
 	}
 	l.node.journal.Write(line)
 }

@@ -53,6 +53,7 @@ type Node struct {
 
 	options       config.Options
 	journal       *journal.Journal
+	logger        *logger // of the system
 	configuration *session.Configuration
 	manners       atomic.Pointer[manners]
 	certificate   atomic.Pointer[tls.Certificate]
@@ -109,6 +110,7 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 			n.journal.Printf("could not write external PID file \"%s\": %v", n.pidFile, err)
 		}
 	}
+	n.announce("database system is ready to accept connections")
 	close(n.opened)
 	tending, cancel := context.WithCancel(ctx)
 	n.tending = cancel
@@ -141,10 +143,14 @@ func (n *Node) open(ctx context.Context, o config.Options) (err error) {
 	case err != nil:
 		return err
 	}
+	os.Remove(filepath.Join(o.Data, journal.Current)) // of an earlier start
+	if err := n.conduct(o); err != nil {
+		return err
+	}
 	if n.engine, err = newEngine(ctx, n.db); err != nil {
 		return err
 	}
-	n.engine.Configuration, n.engine.Reload = n.configuration, n.Reload
+	n.engine.Configuration, n.engine.Reload, n.engine.RotateLog = n.configuration, n.Reload, n.journal.Rotate
 	if err := n.limits(o); err != nil {
 		return err
 	}
@@ -341,13 +347,20 @@ func (n *Node) hangUp() {
 
 // Stop ends all connections and closes the store.
 func (n *Node) Stop() error {
+	defer n.logger.close()
+	defer n.journal.Close()
+	n.announce("received fast shutdown request")
 	n.tending()
 	n.hangUp()
 	n.wait.Wait()
 	if n.pidFile != "" {
 		os.Remove(n.pidFile)
 	}
-	return n.db.Close()
+	if err := n.db.Close(); err != nil {
+		return err
+	}
+	n.announce("database system is shut down")
+	return nil
 }
 
 // Trust says who may connect without a password, for the message of the start.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"net"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -349,5 +350,44 @@ func TestLogLogin(t *testing.T) {
 		"\tConnection matched pg_hba.conf line 2: \"host all all all scram-sha-256 # others\""}
 	if number == strconv.Itoa(os.Getpid()) || len(got) < 4 || !slices.Equal(got[1:4], want) {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// TestLogElsewhere has the log go to files and to a logger of the test's own, which starts anew on the way.
+func TestLogElsewhere(t *testing.T) {
+	data, socket := t.TempDir(), filepath.Join(t.TempDir(), "s")
+	listen := func() net.PacketConn {
+		os.Remove(socket)
+		l, err := net.ListenPacket("unixgram", socket)
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { l.Close() })
+		return l
+	}
+	hear := func(l net.PacketConn, want string) {
+		t.Helper()
+		b := make([]byte, 1024)
+		l.SetReadDeadline(time.Now().Add(time.Minute))
+		if n, _, err := l.ReadFrom(b); err != nil || !regexp.MustCompile(want).Match(b[:n]) {
+			t.Errorf("the logger got %q, want %s: %v", b[:n], want, err)
+		}
+	}
+	logger := listen()
+	c := connect(t, StartWith(t, config.Options{Data: data, Listen: "127.0.0.1:0", Syslog: socket, Settings: map[string]string{"log_destination": "syslog,csvlog",
+		"logging_collector": "on", "log_filename": "l.log", "log_line_prefix": "%v %x ", "syslog_ident": "db", "syslog_facility": "local1", "log_checkpoints": "off"}}))
+	hear(logger, `^<142>\w{3} [ \d]\d [\d:]{8} db\[\d+\]: \[1-1\]  0 LOG:  database system is ready to accept connections$`)
+	logger.Close()
+	logger = listen()
+	run(t, c, "CREATE TABLE t (a int PRIMARY KEY)")
+	if _, err := c.Exec(context.Background(), "INSERT INTO t VALUES (1), (1)"); err == nil {
+		t.Fatal("a key is there twice")
+	}
+	hear(logger, `^<140>.*: \[1-1\] \d+/[1-9]\d* [1-9]\d* ERROR:  duplicate key`)
+	var got string
+	err := c.QueryRow(context.Background(), `SELECT concat_ws(' ', pg_rotate_logfile(), pg_current_logfile(), pg_current_logfile('stderr'),
+		(SELECT string_agg(name, ',') FROM pg_ls_logdir()), pg_read_file(pg_current_logfile('csvlog')) ~ ',ERROR,23505,')`).Scan(&got)
+	if err != nil || got != "t log/l.csv l.csv t" {
+		t.Errorf("the log's files: %q, %v", got, err)
 	}
 }

@@ -117,3 +117,34 @@ func TestLongMessages(t *testing.T) {
 		t.Errorf("%d bytes of two long lines: %v", out.Len(), err)
 	}
 }
+
+// TestLongArguments: calls that are made aside, or in steps, since their arguments are long, give what others give.
+func TestLongArguments(t *testing.T) {
+	c := connect(t, Start(t))
+	run(t, c, "SET DateStyle = German")
+	run(t, c, "CREATE TABLE t AS SELECT array_agg(date '2000-01-01' + g % 9000) a FROM generate_series(1, 270000) g")
+	for _, test := range []string{
+		"left(array_to_string(a, ' '), 21) = '02.01.2000 03.01.2000'",
+		"concat(a) = a::text AND left(a::text, 11) = '{02.01.2000'",
+		"a::timestamp[]::date[] = a",
+		"ARRAY(SELECT unnest(a)) = a",
+	} {
+		var holds bool
+		if err := c.QueryRow(context.Background(), "SELECT "+test+" FROM t").Scan(&holds); err != nil || !holds {
+			t.Errorf("%s: %v", test, err)
+		}
+	}
+}
+
+// TestCancelAtEnd: what an implicit transaction leaves to its end can be cancelled.
+func TestCancelAtEnd(t *testing.T) {
+	c := connect(t, Start(t))
+	run(t, c, "CREATE TABLE t (a int)")
+	run(t, c, "CREATE FUNCTION quit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_cancel_backend(pg_backend_pid()), pg_sleep(60); RETURN NULL; END'")
+	run(t, c, "CREATE CONSTRAINT TRIGGER quit AFTER INSERT ON t INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION quit()")
+	for _, sql := range []string{"INSERT INTO t VALUES (1)", "DECLARE c CURSOR WITH HOLD FOR SELECT pg_cancel_backend(pg_backend_pid()), pg_sleep(60)"} {
+		if _, err := c.Exec(context.Background(), sql); code(err) != string(pgerr.QueryCanceled) {
+			t.Errorf("%s: %v", sql, err)
+		}
+	}
+}

@@ -8,17 +8,12 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/executor/agenda"
 	"datapunk/executor/op"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
-
-// pending is a check that waits for the end of the transaction.
-type pending struct {
-	constraint op.Constraint
-	run        func() error
-}
 
 // timing is what SET CONSTRAINTS said in this transaction. A value is never changed,
 // so that a savepoint can keep it.
@@ -42,15 +37,42 @@ func (s *Session) waits(c op.Constraint) bool {
 	return c.Deferred
 }
 
+// Deferred puts a duty off for a note (op.Session).
+func (o operators) Deferred(duty *op.Duty, note []byte) error {
+	s := o.s
+	switch {
+	case !s.waits(duty.Constraint):
+	case s.acting == restricted: // it would run for whoever ends the transaction
+		duty = &op.Duty{Env: duty.Env, Run: func([]byte) error {
+			return pgerr.Newf(pgerr.InsufficientPrivilege, "cannot fire deferred trigger within %s", restricted)
+		}}
+	default:
+		return s.deferred.Add(&s.agendas, duty, note)
+	}
+	return s.atEnd.Add(&s.agendas, duty, note)
+}
+
+// finishStatement does what was left to the end of the statement.
+func (s *Session) finishStatement() error { return s.workOff(&s.atEnd, false) }
+
 // checkDeferred makes the checks that have waited for the end of the transaction.
-func (s *Session) checkDeferred() error {
-	for len(s.deferred) > 0 {
-		check := s.deferred[0]
-		s.deferred = s.deferred[1:]
-		if s.dropped(check.constraint) {
+func (s *Session) checkDeferred() error { return s.workOff(&s.deferred, true) }
+
+// workOff runs the duties of a queue, also those that they add. The constraints of old ones may be gone.
+func (s *Session) workOff(q *agenda.Queue, old bool) error {
+	for !q.Empty() {
+		duty, note, err := q.Take(&s.agendas)
+		if err != nil {
+			return err
+		}
+		if old && s.dropped(duty.Constraint) {
 			continue
 		}
-		if err := check.run(); err != nil {
+		if err := s.env.Context.Err(); err != nil {
+			return err
+		}
+		duty.Env.Context = s.env.Context
+		if err := duty.Run(note); err != nil {
 			return err
 		}
 	}
@@ -101,12 +123,12 @@ func (s *Session) unchecked(change logical.Utility) error {
 			}
 		}
 	}
-	for _, p := range s.deferred {
-		if p.constraint.Table != 0 && slices.Contains(tables, p.constraint.Table) {
+	for duty := range s.deferred.Duties() {
+		if duty.Constraint.Table != 0 && slices.Contains(tables, duty.Constraint.Table) {
 			name := ""
 			if snapshot, err := s.snapshot(); err != nil {
 				return err
-			} else if r := snapshot.Relation(p.constraint.Table); r != nil {
+			} else if r := snapshot.Relation(duty.Constraint.Table); r != nil {
 				name = r.Name
 			}
 			return pgerr.Newf(pgerr.ObjectInUse, "cannot %s \"%s\" because it has pending trigger events", what, name)
@@ -180,12 +202,18 @@ func (s *Session) setConstraints(n *pg.ConstraintsSetStmt) error {
 	if n.Deferred {
 		return nil
 	}
-	var still []pending
-	for _, p := range s.deferred {
-		if s.waits(p.constraint) {
-			still = append(still, p)
-		} else {
-			s.atEnd = append(s.atEnd, p.run)
+	var still agenda.Queue
+	for all := s.deferred; !all.Empty(); {
+		duty, note, err := all.Take(&s.agendas)
+		if err != nil {
+			return err
+		}
+		to := &s.atEnd
+		if s.waits(duty.Constraint) {
+			to = &still
+		}
+		if err := to.Add(&s.agendas, duty, note); err != nil {
+			return err
 		}
 	}
 	s.deferred = still

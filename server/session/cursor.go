@@ -223,16 +223,28 @@ func reversible(root plan.Node) bool {
 	return again && back(root)
 }
 
+// toHold tells a cursor WITH HOLD whose query is still under way.
+func (q *Portal) toHold() bool { return q.cursor != nil && q.cursor.hold() && q.run != nil }
+
+// mustHold tells whether there is one.
+func (s *Session) mustHold() bool {
+	for _, q := range s.portals {
+		if q.toHold() {
+			return true
+		}
+	}
+	return false
+}
+
 // holdCursors reads what the cursors WITH HOLD have left, since their transaction is
 // about to end.
 func (s *Session) holdCursors(ctx context.Context) error {
 	for _, q := range s.portals {
-		c := q.cursor
-		if c == nil || !c.hold() || q.run == nil {
+		if !q.toHold() {
 			continue
 		}
 		q.run.env.Env.Env.Context = ctx
-		if err := c.Hold(); err != nil {
+		if err := q.cursor.Hold(); err != nil {
 			return err
 		}
 		q.run.close()

@@ -41,6 +41,8 @@ type Engine struct {
 	Configuration *Configuration
 	// Reload reads the configuration again, and whatever else may change while the node runs.
 	Reload func() error
+	// RotateLog has the log begin other files, and tells whether it is in files.
+	RotateLog func() bool
 	// Memory is the node's account, Temporary where its temporary files lie.
 	Memory    *budget.Account
 	Temporary *spill.Directory

@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
@@ -78,6 +79,11 @@ func (f files) Read(name string, offset, length int64) ([]byte, error) {
 	limit := length
 	if length < 0 {
 		limit = longestFile + 1
+	}
+	if info, err := file.Stat(); err == nil && info.Size() <= longestFile {
+		if err := room.For(3 * min(info.Size(), limit)); err != nil { // while it grows, and as a value
+			return nil, err
+		}
 	}
 	data, err := io.ReadAll(io.LimitReader(file, limit))
 	switch {
@@ -146,9 +152,31 @@ func (f files) Temporary(tablespace types.OID) ([]function.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	var out []function.File
+	return plainFiles(f.s.engine.Temporary.Path(), list)
+}
+
+// Logs lists the files in log_directory.
+func (f files) Logs() ([]function.File, error) {
+	name := f.s.get("log_directory")
+	directory := name
+	if !filepath.IsAbs(name) {
+		directory = filepath.Join(f.s.get("data_directory"), name)
+	}
+	entries, err := os.ReadDir(directory)
+	if err != nil {
+		return nil, fileFailure(err, "could not open directory \"%s\"", name)
+	}
+	var list []string
+	for _, e := range entries {
+		list = append(list, e.Name())
+	}
+	return plainFiles(directory, list)
+}
+
+// plainFiles tells of those among some names in a directory that are files, and not hidden.
+func plainFiles(directory string, list []string) (out []function.File, err error) {
 	for _, name := range list {
-		info, err := os.Stat(filepath.Join(f.s.engine.Temporary.Path(), name))
+		info, err := os.Stat(filepath.Join(directory, name))
 		if errors.Is(err, fs.ErrNotExist) { // it was removed meanwhile
 			continue
 		}

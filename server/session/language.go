@@ -7,6 +7,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/executor/agenda"
 	"datapunk/executor/op"
 	"datapunk/executor/procedure"
 	"datapunk/executor/spill"
@@ -152,7 +153,7 @@ type inner struct {
 func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 	s, node := i.s, i.p.statement.Node
 	step := &step{s: s, atEnd: s.atEnd, levels: s.levels}
-	s.atEnd, s.levels = nil, nil
+	s.atEnd, s.levels = agenda.Queue{}, nil
 	if !s.steady {
 		s.txn.NextCommand()
 	}
@@ -241,7 +242,7 @@ type step struct {
 	called *calling   // of CALL
 	kept   *keeping   // of what is no query
 	rows   int64
-	atEnd  []func() error // of the statement around
+	atEnd  agenda.Queue // of the statement around
 	levels map[tableEvent]*op.Level
 }
 

@@ -246,8 +246,24 @@ var transactionTags = map[pg.TransactionStmtKind]string{
 	pg.TransactionStmtKind_TRANS_STMT_COMMIT_PREPARED: "COMMIT PREPARED", pg.TransactionStmtKind_TRANS_STMT_ROLLBACK_PREPARED: "ROLLBACK PREPARED",
 }
 
-// XID is the number of the transaction, 0 if it has none.
-func (s *Session) XID() uint32 { return uint32(activity{s}.XID(false)) }
+// numbers are what the log tells of a transaction: its ID if it has one, and which of the session's it is.
+type numbers struct{ xid, virtual uint32 }
+
+// Transaction gives those that a line has. That of an error is about the transaction that it has ended; one before a statement
+// is about the transaction that the statement is going to be in. The first one is that of the login.
+func (s *Session) Transaction(failure, before bool) (xid, virtual uint32) {
+	switch {
+	case failure && !before:
+		return s.lost.xid, s.lost.virtual
+	case s.failed && len(s.savepoints) == 0:
+		return s.lost.xid, 0
+	case s.txn != nil:
+		return uint32(s.txn.Assigned()), s.begun + 1
+	case before:
+		return 0, s.begun + 2
+	}
+	return 0, 0
+}
 
 // QueryID is the number that pg_stat_statements has for statements like the one that runs, 0 if nobody asks for such numbers.
 func (s *Session) QueryID() int64 {

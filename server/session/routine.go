@@ -9,6 +9,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
+	"datapunk/executor/agenda"
 	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
 	"datapunk/server/client"
@@ -284,24 +285,12 @@ func (r *routines) start(b *body, params []*vector.Vector) (*execution, error) {
 // then, and not at the end of the statement that calls the function.
 func (s *Session) nested(run func() error) error {
 	atEnd, levels := s.atEnd, s.levels
-	s.atEnd, s.levels = nil, nil
+	s.atEnd, s.levels = agenda.Queue{}, nil
 	defer func() { s.atEnd, s.levels = atEnd, levels }()
 	if err := run(); err != nil {
 		return err
 	}
 	return s.finishStatement()
-}
-
-// finishStatement does what a statement left to its end.
-func (s *Session) finishStatement() error {
-	for len(s.atEnd) > 0 {
-		check := s.atEnd[0]
-		s.atEnd = s.atEnd[1:]
-		if err := check(); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // statement opens a query, or runs what is none.

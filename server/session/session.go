@@ -28,6 +28,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/executor/agenda"
 	"datapunk/executor/op"
 	"datapunk/executor/procedure"
 	"datapunk/executor/spill"
@@ -115,9 +116,12 @@ type Session struct {
 	savepoints  []savepoint
 	locals      map[string]*string       // values before SET LOCAL, restored at the end
 	before      map[string]*string       // values before SET in this transaction, for ROLLBACK
-	deferred    []pending                // checks of deferred constraints
+	deferred    agenda.Queue             // checks of deferred constraints
+	agendas     agenda.Store             // of deferred and atEnd
 	timing      timing                   // what SET CONSTRAINTS said
-	atEnd       []func() error           // of this statement
+	atEnd       agenda.Queue             // of this statement
+	begun       uint32                   // transactions so far
+	lost        numbers                  // of the transaction that the last error was in
 	depth       int                      // of functions within functions
 	transitions *transitions             // of the trigger that runs
 	triggers    int                      // within triggers
@@ -162,7 +166,7 @@ type savepoint struct {
 	name     string
 	mark     kv.Savepoint
 	writes   int // of the catalog writer
-	deferred []pending
+	deferred agenda.Queue
 	timing   timing
 	counts   int // row counts noted
 	notes    int // notifications announced
@@ -222,6 +226,7 @@ func (e *Engine) NewAs(pid int32, user, database string, options map[string]stri
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{}, drawn: map[types.OID]*drawn{}, started: e.Now(),
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.lots = e.Memory.Child(), e.Temporary, s.removed, s.random
+	s.agendas.Space = s.space
 	s.kv.OnLongWait(s.waited)
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
 	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: names{s}, Lax: new(atomic.Bool)}
@@ -445,6 +450,7 @@ func (s *Session) begin() {
 	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
 	s.txn = s.kv.Begin(options)
 	s.txnTime = s.stmtTime
+	s.begun++
 }
 
 // snapshot is the catalog as the transaction sees it.
@@ -475,6 +481,7 @@ func (s *Session) commit(ctx context.Context) error {
 	if s.txn == nil {
 		return nil
 	}
+	s.lost.xid, s.lost.virtual = s.Transaction(false, true) // should it fail
 	if err := s.checkDeferred(); err != nil {
 		s.end()
 		return err
@@ -520,7 +527,9 @@ func (s *Session) end() {
 		s.restore(name, old)
 	}
 	s.txn, s.writer, s.block, s.failed, s.readOnly, s.queried = nil, nil, false, false, false, false
-	s.savepoints, s.locals, s.before, s.deferred, s.atEnd, s.counts, s.spoiled = nil, nil, nil, nil, nil, nil, nil
+	s.savepoints, s.locals, s.before, s.counts, s.spoiled = nil, nil, nil, nil, nil
+	s.deferred, s.atEnd = agenda.Queue{}, agenda.Queue{}
+	s.agendas.Close()
 	s.timing, s.announced = timing{}, announced{}
 }
 
@@ -569,7 +578,7 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 		}
 		// A commit comes before its answer.
 		if i == n-1 && !s.block {
-			if err := s.holdCursors(ctx); err != nil {
+			if err := s.windUp(ctx); err != nil {
 				return s.fail(ctx, err)
 			}
 			if err := s.commit(ctx); err != nil {
@@ -583,12 +592,48 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 	return s.Sync(ctx)
 }
 
+// windUp does what an implicit transaction has left to its end. That may take long, so it can be cancelled. As in PostgreSQL,
+// statement_timeout does not count it.
+func (s *Session) windUp(ctx context.Context) error {
+	if s.deferred.Empty() && !s.mustHold() {
+		return nil
+	}
+	if _, within := ctx.(*interrupt); !within { // else a COMMIT is under way
+		i := s.statementContext(ctx)
+		ctx = i
+		s.enter(i)
+		defer s.exit(i)
+	}
+	if err := s.checkDeferred(); err != nil {
+		return s.translate(ctx, err)
+	}
+	if err := s.holdCursors(ctx); err != nil {
+		return s.translate(ctx, err)
+	}
+	return nil
+}
+
+// enter lets others cancel what the session does from now on, until exit.
+func (s *Session) enter(i *interrupt) {
+	s.mu.Lock()
+	s.mu.cancel = i.cancel
+	s.mu.Unlock()
+	s.env.Context = i
+}
+
+func (s *Session) exit(i *interrupt) {
+	s.env.Context = i.Context // what comes between statements is not cancelled with this one
+	s.mu.Lock()
+	s.mu.cancel = nil
+	s.mu.Unlock()
+}
+
 // Sync ends an implicit transaction.
 func (s *Session) Sync(ctx context.Context) error {
 	if s.block {
 		return nil
 	}
-	if err := s.holdCursors(ctx); err != nil {
+	if err := s.windUp(ctx); err != nil {
 		return s.fail(ctx, err)
 	}
 	s.closePortals()
@@ -605,7 +650,8 @@ func (s *Session) Refuse(ctx context.Context, why error) error { return s.fail(c
 // fail makes an error of the client's and spoils the transaction.
 func (s *Session) fail(ctx context.Context, err error) error {
 	err = s.translate(ctx, err)
-	s.atEnd = nil
+	s.atEnd = agenda.Queue{}
+	s.lost.xid, s.lost.virtual = s.Transaction(false, true)
 	if s.block {
 		if !s.failed {
 			s.spoiled = map[string]bool{}
@@ -646,16 +692,8 @@ func (s *Session) statement(ctx context.Context, run func(context.Context) error
 		stop := s.engine.after(ms, func() { i.cancel(errTimeout()) })
 		defer stop()
 	}
-	s.mu.Lock()
-	s.mu.cancel = i.cancel
-	s.mu.Unlock()
-	s.env.Context = ctx
-	defer func() {
-		s.env.Context = i.Context // what comes between statements is not cancelled with this one
-		s.mu.Lock()
-		s.mu.cancel = nil
-		s.mu.Unlock()
-	}()
+	s.enter(i)
+	defer s.exit(i)
 	defer func() {
 		for _, space := range s.lasting {
 			space.Close()

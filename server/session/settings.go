@@ -229,9 +229,7 @@ func (s *Session) value(d *setting.Setting, value string) (string, error) {
 	case "log_destination":
 		for _, word := range splitNames(value) {
 			switch word {
-			case "syslog":
-				return "", pgerr.Unsupported("%s = %s", d.Name, word)
-			case "", "stderr", "csvlog", "jsonlog":
+			case "", "stderr", "csvlog", "jsonlog", "syslog":
 			default:
 				return "", invalidValue(d, value).WithDetail("Unrecognized key word: \"%s\".", word)
 			}

@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"maps"
-	"slices"
 	"strconv"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -122,7 +121,7 @@ func (s *Session) transaction(ctx context.Context, n *pg.TransactionStmt) (strin
 
 // mark makes a savepoint.
 func (s *Session) mark(name string) {
-	p := savepoint{name: name, mark: s.txn.Savepoint(), deferred: slices.Clip(s.deferred), timing: s.timing, counts: len(s.counts), notes: len(s.announced.notes), listens: len(s.announced.listens), readOnly: s.readOnly, settings: maps.Clone(s.settings), locals: maps.Clone(s.locals)}
+	p := savepoint{name: name, mark: s.txn.Savepoint(), deferred: s.deferred, timing: s.timing, counts: len(s.counts), notes: len(s.announced.notes), listens: len(s.announced.listens), readOnly: s.readOnly, settings: maps.Clone(s.settings), locals: maps.Clone(s.locals)}
 	if s.writer != nil {
 		p.writes, p.catalog = s.writer.Mark(), s.writer.Snapshot()
 	}

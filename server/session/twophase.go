@@ -61,7 +61,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 		return err
 	}
 	for _, q := range s.portals {
-		if q.cursor != nil && q.cursor.hold() && q.run != nil {
+		if q.toHold() {
 			return pgerr.New(pgerr.FeatureNotSupported, "cannot PREPARE a transaction that has created a cursor WITH HOLD")
 		}
 	}

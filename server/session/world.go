@@ -13,7 +13,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
-	"datapunk/executor/op"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
@@ -207,6 +206,7 @@ func (a activity) Fate(xid uint64) (string, error) {
 
 func (a activity) StartTime() int64              { return int64(a.s.engine.Start) }
 func (a activity) ReloadTime() int64             { return int64(a.s.configured.at) }
+func (a activity) RotateLog() bool               { return a.s.engine.RotateLog() }
 func (a activity) Reload() bool                  { return a.s.engine.Reload() == nil }
 func (a activity) ClientAddress() netip.AddrPort { return a.s.view().client }
 func (a activity) ServerAddress() netip.AddrPort { return a.s.view().server }
@@ -434,24 +434,6 @@ func (o operators) MayLook(table *desc.Relation) error {
 		return nil
 	}).(error)
 	return refused
-}
-
-func (o operators) Deferred(constraint op.Constraint, env *op.Env, run func() error) {
-	now := func() error {
-		env.Context = o.s.env.Context
-		return run()
-	}
-	if o.s.waits(constraint) {
-		if o.s.acting == restricted { // it would run for whoever ends the transaction
-			o.s.atEnd = append(o.s.atEnd, func() error {
-				return pgerr.Newf(pgerr.InsufficientPrivilege, "cannot fire deferred trigger within %s", restricted)
-			})
-			return
-		}
-		o.s.deferred = append(o.s.deferred, pending{constraint, now})
-		return
-	}
-	o.s.atEnd = append(o.s.atEnd, now)
 }
 
 func (o operators) Member(table *desc.Relation) (*logical.Change, []plan.IndexExprs, error) {

@@ -150,6 +150,8 @@ type Activity interface {
 	ReloadTime() int64 // of the configuration
 	// Reload has the configuration read again, which each session minds with its next statement.
 	Reload() bool
+	// RotateLog has the server's log begin other files, and tells whether it is in files.
+	RotateLog() bool
 	// ClientAddress and ServerAddress are the ends of the connection, not valid if it is local.
 	ClientAddress() netip.AddrPort
 	ServerAddress() netip.AddrPort
@@ -257,6 +259,8 @@ type Files interface {
 	Stat(name string) (File, error)
 	// Temporary lists the temporary files in a tablespace.
 	Temporary(tablespace types.OID) ([]File, error)
+	// Logs lists the files in log_directory.
+	Logs() ([]File, error)
 }
 
 // Storage looks into what relations are kept in, for extensions that are about that.

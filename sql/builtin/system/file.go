@@ -94,4 +94,5 @@ func files(t function.Table) {
 		return rows(c, out), err
 	}}
 	t["pg_ls_tmpdir_noargs"], t["pg_ls_tmpdir_1arg"] = temporary, temporary
+	logFiles(t)
 }

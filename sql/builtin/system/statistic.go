@@ -140,12 +140,12 @@ const empty = `pg_stat_get_wal_senders pg_stat_get_wal_receiver pg_stat_get_subs
 	pg_show_replication_origin_status
 	pg_get_shmem_allocations pg_get_backend_memory_contexts pg_stat_get_recovery_prefetch
 	 pg_get_multixact_members pg_get_wal_resource_managers
-	pg_ls_waldir pg_ls_logdir pg_ls_archive_statusdir pg_ls_tmpdir_noargs pg_ls_logicalsnapdir pg_ls_logicalmapdir`
+	pg_ls_waldir pg_ls_archive_statusdir pg_ls_tmpdir_noargs pg_ls_logicalsnapdir pg_ls_logicalmapdir`
 
 // absent are the functions that are null for the same reason.
 const absent = `pg_stat_get_subscription_stats pg_stat_get_replication_slot pg_last_wal_receive_lsn pg_last_wal_replay_lsn
 	pg_last_xact_replay_timestamp pg_last_committed_xact pg_xact_commit_timestamp
-	pg_get_replica_identity_index pg_current_logfile pg_current_logfile_1arg`
+	pg_get_replica_identity_index`
 
 func nothing(t function.Table) {
 	for _, key := range strings.Fields(empty) {
