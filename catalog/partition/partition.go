@@ -60,15 +60,12 @@ type key struct{ types.OID }
 func Of(c catalog.Snapshot, table *desc.Relation) *Scheme {
 	return c.Memo(key{table.OID}, func() any {
 		table := cmp.Or(c.Relation(table.OID), table)
-		named := weak.Make(table)
-		if s, ok := schemes.Load(named); ok {
+		if s, ok := schemes.Load(weak.Make(table)); ok {
 			return s
 		}
 		s, lasts := schemeOf(c, table)
 		if lasts {
-			if _, known := schemes.LoadOrStore(named, s); !known {
-				runtime.AddCleanup(table, func(named weak.Pointer[desc.Relation]) { schemes.Delete(named) }, named)
-			}
+			remember(table, s)
 		}
 		return s
 	}).(*Scheme)
@@ -77,6 +74,33 @@ func Of(c catalog.Snapshot, table *desc.Relation) *Scheme {
 // schemes are those of tables by their descriptors (weak.Pointer[desc.Relation]), so that a change of anything else in the
 // catalog does not have them made anew.
 var schemes sync.Map
+
+func remember(table *desc.Relation, s *Scheme) {
+	named := weak.Make(table)
+	if _, known := schemes.LoadOrStore(named, s); !known {
+		runtime.AddCleanup(table, func(named weak.Pointer[desc.Relation]) { schemes.Delete(named) }, named)
+	}
+}
+
+// Grown says that a table has got one more partition: was and is are its descriptors before and now. Its scheme is then made of
+// the one before, so that adding thousands does not read the bounds of all for each.
+func Grown(was, is, partition *desc.Relation) {
+	known, ok := schemes.Load(weak.Make(was))
+	if !ok || partition.Bound == nil {
+		return
+	}
+	old := known.(*Scheme)
+	schemes.Delete(weak.Make(was)) // a transaction keeps all the descriptors that it has written
+	s := &Scheme{Def: is.Partition, Keys: old.Keys, Default: old.Default, values: maps.Clone(old.values), hashes: slices.Clone(old.hashes)}
+	if s.add(partition.OID, partition.Bound); len(s.ranges) == 0 {
+		s.ranges = old.ranges
+	} else {
+		at := old.behind(s.ranges[0].low)
+		s.ranges = slices.Concat(old.ranges[:at], s.ranges, old.ranges[at:])
+	}
+	s.finish()
+	remember(is, s)
+}
 
 // schemeOf makes the scheme of a table. lasts tells that it depends on nothing else in this state of the catalog.
 func schemeOf(c catalog.Snapshot, table *desc.Relation) (s *Scheme, lasts bool) {
@@ -93,6 +117,12 @@ func schemeOf(c catalog.Snapshot, table *desc.Relation) (s *Scheme, lasts bool) 
 		}
 	}
 	slices.SortFunc(s.ranges, func(a, b span) int { return bytes.Compare(a.low, b.low) })
+	s.finish()
+	return s, lasts
+}
+
+// finish completes a scheme that has all its bounds, with its ranges in order.
+func (s *Scheme) finish() {
 	slices.SortFunc(s.hashes, remainder.compare)
 	for _, h := range s.hashes {
 		if n := len(s.moduli); n == 0 || s.moduli[n-1] != h.modulus {
@@ -100,7 +130,6 @@ func schemeOf(c catalog.Snapshot, table *desc.Relation) (s *Scheme, lasts bool) 
 		}
 	}
 	s.arrange = sync.OnceValues(s.arranged)
-	return s, lasts
 }
 
 // Ranges are the partitions of a table by ranges, in their order.
@@ -215,10 +244,8 @@ func (s *Scheme) Overlap(b *desc.PartitionBound) (with types.OID, empty bool) {
 	if bytes.Compare(low, high) >= 0 {
 		return 0, true
 	}
-	for _, r := range s.ranges {
-		if bytes.Compare(low, r.high) < 0 && bytes.Compare(r.low, high) < 0 {
-			return r.partition, false
-		}
+	if at := s.behind(low); at < len(s.ranges) && bytes.Compare(s.ranges[at].low, high) < 0 {
+		return s.ranges[at].partition, false
 	}
 	return 0, false
 }

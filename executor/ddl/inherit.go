@@ -45,7 +45,14 @@ func (x *Executor) inherit(r *desc.Relation, u *logical.CreateTable) error {
 
 // adopt adds a child to a parent's list.
 func (x *Executor) adopt(parent, child types.OID) error {
-	return x.change(parent, func(p *desc.Relation) { p.Children = append(p.Children, child) })
+	var was *desc.Relation
+	err := x.change(parent, func(p *desc.Relation) {
+		was, p.Children = x.Writer.Snapshot().Relation(parent), append(p.Children, child)
+	})
+	if now := x.Writer.Snapshot(); err == nil {
+		partition.Grown(was, now.Relation(parent), now.Relation(child))
+	}
+	return err
 }
 
 // newBound computes a partition's bound, which may have no row in common with another's.
