@@ -426,7 +426,7 @@ func (n *Insert) update(t *target, key []byte, i int) (again bool, err error) {
 	if err := n.writer.seen(named, 0); err != nil {
 		return false, err
 	}
-	if err := t.referenced(old, fresh, 0); err != nil {
+	if err := t.actOn(old, fresh); err != nil {
 		return false, err
 	}
 	t.count(0, 1)

@@ -20,6 +20,9 @@ type triggers struct {
 	table  *desc.Relation
 	list   []*trigger
 	layout eval.Layout // of the new row's columns, then the old one's
+	// early tells that some fire before foreign keys act; waiting is what these have to do for the row at hand (early.go).
+	early   bool
+	waiting []func() error
 }
 
 type trigger struct {
@@ -62,6 +65,7 @@ func newTriggers(env *op.Env, catalog Catalog, table *desc.Relation) (*triggers,
 			}
 		}
 		t.list = append(t.list, one)
+		t.early = t.early || def.Type&(desc.ForRow|desc.Before) == desc.ForRow && def.Name < keyTriggers
 	}
 	if t.list == nil {
 		return nil, nil
@@ -147,6 +151,11 @@ func (t *triggers) after(c *change, tables *transition) error {
 		return nil
 	}
 	for _, one := range t.list {
+		if one.Name >= keyTriggers {
+			if err := t.keysTurn(); err != nil {
+				return err
+			}
+		}
 		ok, err := t.fits(one, desc.ForRow, c)
 		if err != nil {
 			return err
@@ -160,7 +169,7 @@ func (t *triggers) after(c *change, tables *transition) error {
 			return err
 		}
 	}
-	return nil
+	return t.keysTurn()
 }
 
 // afterRows is the chore that fires a trigger for changes like c. Its notes have the row's number, the old row and the new one.

@@ -436,7 +436,7 @@ func (c *Change) remove(row *vector.Batch, h held) error {
 		return err
 	}
 	c.touch(h.key)
-	if err := w.referenced(old, nil, 0); err != nil {
+	if err := w.actOn(old, nil); err != nil {
 		return err
 	}
 	if w.fires != nil || c.changed != nil {
@@ -511,7 +511,7 @@ func (c *Change) store(u updated) error {
 	}
 	c.touch(u.held.key)
 	w.counted(0, 1, 0)
-	if err := w.referenced(u.old, u.fresh, 0); err != nil {
+	if err := w.actOn(u.old, u.fresh); err != nil {
 		return err
 	}
 	if w.fires != nil || c.changed != nil {

@@ -381,7 +381,7 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 		if old != nil && !k.changed(old, cols, i) {
 			continue
 		}
-		if err := k.check(cols, i, key); err != nil {
+		if err := w.checkKey(k, cols, i, key); err != nil {
 			return nil, err
 		}
 	}
@@ -663,7 +663,7 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 	}
 	for _, k := range w.keys {
 		if k.changed(old, cols, i) {
-			if err := k.check(cols, i, key); err != nil {
+			if err := w.checkKey(k, cols, i, key); err != nil {
 				return err
 			}
 		}
