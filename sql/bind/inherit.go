@@ -263,6 +263,9 @@ func (b *Binder) partitionExpr(s *scope, place int, k *desc.PartitionKey, e *pg.
 		return err
 	}
 	k.Type, k.Collation = v.Type().OID, v.Collation()
+	if row, ok := v.(*expr.Row); ok && row.Whole {
+		return pgerr.Unsupported("a whole row as a partition key")
+	}
 	if v.Type().Kind == types.Pseudo {
 		return pgerr.Newf(pgerr.InvalidTableDefinition, "partition key column %d has pseudo-type %s", place, b.typeName(v.Type()))
 	}
