@@ -218,7 +218,9 @@ func (s *Table) Open() error {
 			return err
 		}
 		key, err := s.env.Session.CurrentRow(name, s.node.Table.OID, s.node.Table.Name)
-		s.spans, s.points = append(s.spans, kv.Span{Start: key}), true
+		if s.points = true; key != nil {
+			s.spans = append(s.spans, kv.Span{Start: key})
+		}
 		return err
 	}
 	if s.found != nil {

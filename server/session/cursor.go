@@ -52,8 +52,8 @@ func (c *reading) open(x *execution) {
 		scroll = cursor.Ahead
 	}
 	var key func() []byte
-	if c.place.scan != nil {
-		key = c.place.scan.Current
+	if c.place.scans != nil {
+		key = c.place.key
 	}
 	c.Cursor = cursor.New(source{x}, scroll, key)
 }

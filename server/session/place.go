@@ -1,59 +1,104 @@
 package session
 
 import (
+	"bytes"
+	"slices"
+
 	"datapunk/executor/flow"
 	"datapunk/executor/op"
 	"datapunk/executor/scan"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
 	"datapunk/types"
+	"datapunk/types/vector"
 )
 
 // place is how WHERE CURRENT OF finds the row that a cursor is at: by its row locks, or
-// if it has none, by the one table that it reads row for row.
+// if it has none, by the one table that it reads row for row, or the one family.
 type place struct {
-	scans  map[plan.Node]*scan.Table
-	scan   *scan.Table
-	table  types.OID
+	scans  map[plan.Node]bool // whose rows are the cursor's, or nil
+	scan   *scan.Table        // that of them which has given a row last
 	locks  []*flow.LockRows
 	locked []*plan.LockRows
+}
+
+// key is that of the row which a scan has given last.
+func (p *place) key() []byte {
+	if p.scan == nil {
+		return nil
+	}
+	return p.scan.Current()
+}
+
+// followed is a scan that tells its cursor when it gives rows.
+type followed struct {
+	*scan.Table
+	node  plan.Node
+	place *place
+}
+
+func (f followed) Next(budget int) (*vector.Batch, error) {
+	b, err := f.Table.Next(budget)
+	if b != nil && f.place.scans[f.node] {
+		f.place.scan = f.Table
+	}
+	return b, err
 }
 
 // follow notes the operators that know which row is the current one.
 func (c *reading) follow(n plan.Node, o op.Operator) op.Operator {
 	switch x := o.(type) {
 	case *scan.Table:
-		if c.place.scans == nil {
-			c.place.scans = map[plan.Node]*scan.Table{}
-		}
-		c.place.scans[n] = x
+		return followed{x, n, &c.place}
 	case *flow.LockRows:
 		c.place.locks, c.place.locked = append(c.place.locks, x), append(c.place.locked, n.(*plan.LockRows))
 	}
 	return o
 }
 
-// simple finds the scan of a plan each of whose rows is a row of it.
+// simple finds the scans of a plan each of whose rows is a row of one of them.
 func (c *reading) simple(n plan.Node) {
-	for {
+	scans := map[plan.Node]bool{}
+	var visit func(n plan.Node) bool
+	visit = func(n plan.Node) bool {
 		switch x := n.(type) {
 		case *plan.Scan:
-			c.place.scan, c.place.table = c.place.scans[n], x.Table.OID
-			return
+			scans[n] = true
+			return true
 		case *plan.Project:
-			if x.Sets {
-				return
-			}
-			n = x.Input
+			return !x.Sets && visit(x.Input)
 		case *plan.Filter:
-			n = x.Input
+			return visit(x.Input)
 		case *plan.Limit:
-			n = x.Input
-		default:
-			return
+			return visit(x.Input)
+		case *plan.Append:
+			return x.Family && (x.Order == nil || x.Apart) && !slices.ContainsFunc(x.List, func(n plan.Node) bool { return !visit(n) })
 		}
+		return false
 	}
+	if visit(n) {
+		c.place.scans = scans
+	}
+}
+
+// scanOf is a scan of a table in a plan that is fn's, or nil.
+func scanOf(root plan.Node, table types.OID, fn func(*plan.Scan) bool) (found *plan.Scan) {
+	plan.Walk(root, func(n plan.Node) {
+		if x, ok := n.(*plan.Scan); ok && x.Table.OID == table && fn(x) {
+			found = x
+		}
+	})
+	return found
+}
+
+// keyIn is a key if it is one of the table that a scan reads, else nil.
+func keyIn(x *plan.Scan, key []byte) []byte {
+	if bytes.HasPrefix(key, kv.StoragePrefix(nil, kv.StorageID(x.Table.Storage))) {
+		return key
+	}
+	return nil
 }
 
 // CurrentRow finds the row of WHERE CURRENT OF.
@@ -80,10 +125,10 @@ func (o operators) CurrentRow(name string, table types.OID, tableName string) ([
 		var key []byte
 		found := 0
 		for i, l := range c.place.locked {
-			for k := range l.Locks {
-				if l.Locks[k].Table.OID == table {
+			for k, lock := range l.Locks {
+				if x := scanOf(l, table, func(x *plan.Scan) bool { return x.RowMark && x.Out[len(x.Out)-1].ID == lock.Mark }); x != nil {
 					found++
-					key = c.place.locks[i].Current(k)
+					key = keyIn(x, c.place.locks[i].Current(k))
 				}
 			}
 		}
@@ -97,11 +142,13 @@ func (o operators) CurrentRow(name string, table types.OID, tableName string) ([
 		}
 		return key, nil
 	}
+	x := scanOf(q.run.plan.Root, table, func(x *plan.Scan) bool { return c.place.scans[x] })
 	switch {
-	case c.place.scan == nil || c.place.table != table:
+	case x == nil:
 		return nil, wrong("cursor \"%s\" is not a simply updatable scan of table \"%s\"", name, tableName)
 	case nowhere:
 		return nil, wrong("cursor \"%s\" is not positioned on a row", name)
 	}
-	return c.Key()
+	key, err := c.Key()
+	return keyIn(x, key), err
 }
