@@ -221,8 +221,8 @@ func (s *Search) resolve() {
 	}
 }
 
-// mostBet is how many times the cheapest plan's cost another one may have, if all of its rows had to be read, that is to be left
-// early: the first rows may be far, or many of them equal.
+// mostBet is how many times the cost of the cheapest plan with its sort another one may have, if all of its rows had to be read,
+// that is to be left early: the first rows may be far, or many of them equal.
 const mostBet = 100
 
 // prefer chooses between the cheapest node and the best that gives its rows as the query
@@ -235,16 +235,13 @@ func (s *Search) prefer(node, ordered plan.Node) plan.Node {
 		return node
 	}
 	n, otherwise := node.Estimate(), s.part(node)
-	if ordered.Estimate().Total > n.Total*mostBet {
-		return node
-	}
 	switch {
 	case s.wanted.groups:
 		otherwise = n.Total + s.cost.Group(n.Rows, s.groupsOf(s.wanted.keys, n.Rows))
 	case len(s.wanted.keys) > 0:
 		otherwise = n.Total + s.sortCost(n.Rows, s.wanted.top)
 	}
-	if s.part(ordered) < otherwise {
+	if s.part(ordered) < otherwise && ordered.Estimate().Total <= max(n.Total, otherwise)*mostBet {
 		return ordered
 	}
 	return node

@@ -2,3 +2,9 @@ CREATE TABLE sale (id int PRIMARY KEY, amount int) WITH (datapunk.columnar = on)
 INSERT INTO sale SELECT g, g % 1000 FROM generate_series(1, 20000) g;
 VACUUM ANALYZE sale;
 EXPLAIN (ANALYZE, COSTS OFF, TIMING OFF, SUMMARY OFF) SELECT id, count(*) FROM sale WHERE amount > (SELECT 1000) GROUP BY id;
+CREATE TABLE item (id int PRIMARY KEY, owner int, amount int) WITH (datapunk.columnar = on);
+CREATE INDEX ON item (owner);
+INSERT INTO item SELECT g, g % 197, g FROM generate_series(1, 20000) g;
+VACUUM ANALYZE item;
+EXPLAIN (COSTS OFF) SELECT owner, sum(amount) FROM item GROUP BY owner ORDER BY owner LIMIT 3;
+EXPLAIN (COSTS OFF) SELECT owner, amount FROM item ORDER BY owner, amount LIMIT 3;
