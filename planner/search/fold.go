@@ -2,6 +2,7 @@ package search
 
 import (
 	"math"
+	"slices"
 
 	"datapunk/catalog/desc"
 	"datapunk/planner/estimate"
@@ -57,21 +58,52 @@ func (s *Search) fold(e expr.Expr) expr.Expr {
 		if len(args) == 0 {
 			return e
 		}
-		for _, a := range args {
-			if _, ok := a.(*expr.Const); !ok {
+		return s.valueOf(e, args)
+	}), operators)
+}
+
+// valueOf is the value of an expression if its arguments are constants and it does not fail, else the expression.
+func (s *Search) valueOf(e expr.Expr, args []expr.Expr) expr.Expr {
+	for _, a := range args {
+		if _, ok := a.(*expr.Const); !ok {
+			return e
+		}
+	}
+	x, err := eval.Compile(e, nil, &eval.Env{Env: s.opts.Env})
+	if err != nil {
+		return e
+	}
+	v, err := x.Value()
+	if err != nil {
+		return e
+	}
+	return &expr.Const{Typing: expr.Typing{T: e.Type(), M: e.Mod(), C: e.Collation()}, Value: v}
+}
+
+// dated puts into conditions the values that dates and times have now: now() - interval '1 hour'. The result serves
+// estimates alone, since the plan may run later or in another time zone.
+func (s *Search) dated(conds []expr.Expr) []expr.Expr {
+	if s.opts.Env == nil {
+		return conds
+	}
+	out, own := conds, false
+	for i, c := range conds {
+		now := expr.Rewrite(c, func(e expr.Expr) expr.Expr {
+			n, ok := e.(*expr.Call)
+			if !ok || n.Func.Volatility == function.Volatile || n.Func.ReturnsSet || n.Func.OID >= desc.FirstUser ||
+				n.T != types.Date && n.T != types.Timestamp && n.T != types.Timestamptz {
 				return e
 			}
+			return s.valueOf(e, n.Args)
+		})
+		if now != c {
+			if !own {
+				out, own = slices.Clone(conds), true
+			}
+			out[i] = now
 		}
-		x, err := eval.Compile(e, nil, &eval.Env{Env: s.opts.Env})
-		if err != nil {
-			return e
-		}
-		v, err := x.Value()
-		if err != nil {
-			return e
-		}
-		return &expr.Const{Typing: expr.Typing{T: e.Type(), M: e.Mod(), C: e.Collation()}, Value: v}
-	}), operators)
+	}
+	return out
 }
 
 // sameBytes tells that a cast leaves the bytes of a value, or of each element, as they are.
@@ -82,7 +114,7 @@ func sameBytes(n *expr.Cast) bool {
 
 // share is the part of the rows for which conditions are true, with the parameters' values of now.
 func (s *Search) share(conds ...expr.Expr) float64 {
-	return estimate.All(s.known(s.valued(conds)), s.find)
+	return estimate.All(s.known(s.dated(s.valued(conds))), s.find)
 }
 
 // valued puts the parameters' values of now into conditions.
