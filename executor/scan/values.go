@@ -16,7 +16,13 @@ type Values struct {
 	batch *vector.Batch
 	at    int
 	held  error
+	// compiled are the expressions, row after row, of a short list that is read again and again, as that of a prepared INSERT.
+	compiled []*eval.Eval
+	opened   bool
 }
+
+// mostCompiled is how many expressions a short list has.
+const mostCompiled = 4096
 
 // NewValues makes the rows of VALUES.
 func NewValues(env *op.Env, cols []plan.Column, rows [][]expr.Expr) *Values {
@@ -38,8 +44,33 @@ func newBatch(cols []plan.Column, n int) *vector.Batch {
 
 // Open starts at the first row.
 func (v *Values) Open() error {
-	v.at, v.held = 0, nil
+	if n := len(v.rows) * len(v.cols); v.opened && v.compiled == nil && n <= mostCompiled {
+		v.compiled = make([]*eval.Eval, n)
+	}
+	v.at, v.held, v.opened = 0, nil, true
 	return nil
+}
+
+// compile prepares the expression for column k of the next row. Subqueries are prepared anew each time: they keep what they find.
+func (v *Values) compile(k int) (*eval.Eval, error) {
+	e, at := v.rows[v.at][k], v.at*len(v.cols)+k
+	if v.compiled != nil && v.compiled[at] != nil {
+		return v.compiled[at], nil
+	}
+	x, err := eval.Compile(e, nil, v.env.Env)
+	if err == nil && v.compiled != nil && !hasSubquery(e) {
+		v.compiled[at] = x
+	}
+	return x, err
+}
+
+func hasSubquery(e expr.Expr) (found bool) {
+	expr.Walk(e, func(e expr.Expr) bool {
+		_, is := e.(*expr.Subquery)
+		found = found || is
+		return !found
+	})
+	return found
 }
 
 // Next computes the next rows.
@@ -61,11 +92,11 @@ func (v *Values) Next(budget int) (*vector.Batch, error) {
 				v.batch.Cols[k].Set(v.batch.N, c.Value, 0)
 				continue
 			}
-			x, err := eval.Compile(e, nil, v.env.Env)
+			x, err := v.compile(k)
 			if err != nil {
 				return nil, err
 			}
-			value, err := x.Value()
+			value, err := x.First()
 			if err != nil {
 				if v.batch.N == 0 {
 					return nil, err
