@@ -21,7 +21,7 @@ import (
 // the store stops.
 //
 // The end: Pebble closes only after its compactions, which may take minutes. Once the store is
-// halted tables cannot be written, so that they end at once; the log has all that is not in one.
+// halted tables and spare logs cannot be written, so that they end at once; the log has all that is not in one.
 type fs struct {
 	vfs.FS
 	fail  func(error)
@@ -149,7 +149,9 @@ func (f *fs) zero(name string, size int64) error {
 	}
 	buf := make([]byte, zeroChunk)
 	for n := int64(0); n < size && err == nil; n += zeroChunk {
-		_, err = file.Write(buf)
+		if _, err = file.Write(buf); f.halt.Load() {
+			err = errClosing
+		}
 	}
 	if err == nil {
 		err = file.Sync()

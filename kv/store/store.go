@@ -215,12 +215,17 @@ func (s *Store) closeDB() error {
 // left as it is: it may not be able to close.
 func (s *Store) Close() error {
 	s.Stop()
-	s.volume.Close()
+	var freed sync.WaitGroup // removing a large file takes as long as the rest
+	freed.Go(s.volume.Close)
+	unlock := func() error {
+		freed.Wait()
+		return s.lock.Close()
+	}
 	if s.failure.Load() != &errClosing {
 		s.fs.stop()
-		return errors.Join(s.Failed(), s.lock.Close())
+		return errors.Join(s.Failed(), unlock())
 	}
-	return errors.Join(s.closeDB(), s.lock.Close())
+	return errors.Join(s.closeDB(), unlock())
 }
 
 // Stop makes every later call fail, before Close.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 	"sync"
+	"sync/atomic"
 
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
@@ -63,7 +64,11 @@ type spilling struct {
 	met   []kv.StorageID
 	run   run
 	err   error
+	// unwanted: the transaction is rolled back to before the buffer, so that the run need not be finished.
+	unwanted atomic.Bool
 }
+
+var errUnwanted = errors.New("kv: the run is not wanted any more")
 
 // spill empties the buffer into a run.
 func (t *txn) spill() error {
@@ -112,7 +117,9 @@ func (t *txn) written(key []byte, command uint32) (b *buffer, o *op) {
 
 // undoRuns goes back to a position that is in the store.
 func (t *txn) undoRuns(position int) error {
+	t.spilling.unwanted.Store(t.busy && position <= t.spilling.base)
 	err := t.settle()
+	t.spilling.unwanted.Store(false)
 	t.buf.clear()
 	var u partition.RunChanges
 	for n := len(t.runs); n > 0; n-- {
@@ -139,7 +146,7 @@ func (t *txn) settle() error {
 	p.done.Wait()
 	if p.err == nil {
 		t.runs = append(t.runs, p.run)
-	} else if t.fault == nil {
+	} else if t.fault == nil && p.err != errUnwanted {
 		t.fault = p.err
 	}
 	return t.fault
@@ -166,6 +173,9 @@ func (p *spilling) write() (err error) {
 	left := traces{met: p.met}
 	var spans []kv.Span
 	for n := buf.head[0]; n != noNode; n = buf.next(n) {
+		if p.unwanted.Load() {
+			return errUnwanted
+		}
 		if out == nil || out.Full() {
 			if out != nil {
 				if err = out.Finish(); err != nil {
