@@ -33,7 +33,7 @@ func (s *Session) lockTable(ctx context.Context, sql string, n *pg.LockStmt) (st
 		if err != nil {
 			return "", err
 		}
-		if !rel.IsTable() && rel.Kind != desc.ViewKind {
+		if rel.Kind != desc.Table && rel.Kind != desc.ViewKind {
 			return "", pgerr.Newf(pgerr.WrongObjectType, "cannot lock relation \"%s\"", rel.Name).WithDetail("This operation is not supported for %s.", kindWords[rel.Kind]+"s")
 		}
 		if err := s.lockAs(ctx, snapshot, rel, s.user.OID, kv.Mode(n.Mode), r.GetRangeVar().Inh, wait); err != nil {
@@ -47,7 +47,7 @@ func (s *Session) lockTable(ctx context.Context, sql string, n *pg.LockStmt) (st
 			return "", err
 		}
 		for _, need := range behind {
-			if rel := snapshot.Relation(need.Relation); rel.IsTable() || rel.Kind == desc.ViewKind {
+			if rel := snapshot.Relation(need.Relation); rel.Kind == desc.Table || rel.Kind == desc.ViewKind {
 				if err := s.lockAs(ctx, snapshot, rel, need.As, kv.Mode(n.Mode), true, wait); err != nil {
 					return "", err
 				}

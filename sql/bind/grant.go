@@ -130,6 +130,15 @@ var later = map[pg.ObjectType]granted{
 
 func (b *Binder) alterDefaultPrivileges(n *pg.AlterDefaultPrivilegesStmt) (logical.Utility, error) {
 	g := &logical.DefaultGrants{Roles: []types.OID{b.User}}
+	class := later[n.Action.Objtype]
+	for _, p := range n.Action.Privileges {
+		if len(p.GetAccessPriv().Cols) > 0 {
+			return nil, pgerr.New(pgerr.InvalidGrantOperation, "default privileges cannot be set for columns")
+		}
+	}
+	if err := b.grantWhat(&g.Grant, n.Action, class); err != nil {
+		return nil, err
+	}
 	for _, o := range n.Options {
 		d := o.GetDefElem()
 		items := d.Arg.GetList().Items
@@ -148,16 +157,10 @@ func (b *Binder) alterDefaultPrivileges(n *pg.AlterDefaultPrivilegesStmt) (logic
 			g.Schemas = append(g.Schemas, schema)
 		}
 	}
-	class := later[n.Action.Objtype]
-	for _, p := range n.Action.Privileges {
-		if len(p.GetAccessPriv().Cols) > 0 {
-			return nil, pgerr.New(pgerr.InvalidGrantOperation, "default privileges cannot be set for columns")
-		}
-	}
 	if class.letter == 'n' && g.Schemas != nil {
 		return nil, pgerr.New(pgerr.InvalidGrantOperation, "cannot use IN SCHEMA clause when using GRANT/REVOKE ON SCHEMAS")
 	}
-	return g, b.grantWhat(&g.Grant, n.Action, class)
+	return g, nil
 }
 
 func relationWord(word string) string {
