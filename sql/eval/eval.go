@@ -651,13 +651,17 @@ func (s *call) compute(sel []int32) error {
 			most = min(most, 1+vector.MaxBytes/(1+v.HeapBytes()))
 		}
 	}
+	var grown room.Growing // by results, each of which may be too short to ask for memory
 	for at := s.env.Clock.Now(); ; {
-		n := min(s.step, len(sel), most)
+		n, had := min(s.step, len(sel), most), s.out.HeapBytes()
 		if err := s.apply(sel[:n]); err != nil {
 			return err
 		}
 		if sel = sel[n:]; len(sel) == 0 {
 			return nil
+		}
+		if err := grown.Add(s.out.HeapBytes() - had); err != nil {
+			return err
 		}
 		now := s.env.Clock.Now()
 		switch took := now - at; {
