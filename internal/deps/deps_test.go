@@ -60,6 +60,7 @@ var rules = map[string][]string{
 	"server/setting":        {},
 	"server/client":         {"types", "types/format", "types/vector"},
 	"server/cursor":         {"executor/spill", "types", "types/vector"},
+	"server/transfer":       {"executor/utility", "server/client", "sql/logical", "types", "types/charset", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
 	"server/config":         {},
 }

@@ -10,16 +10,13 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/executor/utility"
 	"datapunk/internal/pgerr"
-	"datapunk/internal/room"
 	"datapunk/planner/plan"
 	"datapunk/server/client"
+	"datapunk/server/transfer"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
-	"datapunk/types/charset"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -115,14 +112,14 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 	var source client.CopySource
 	finish := func() error { return nil }
 	if n.IsProgram {
-		program, err := startProgram(ctx, n.Filename, true)
+		program, err := transfer.Start(ctx, n.Filename, true)
 		if err != nil {
 			return "", err
 		}
-		defer program.close()
-		source, finish = program, program.finish
+		defer program.Close()
+		source, finish = program, program.Finish
 	} else if n.Filename != "" && f.form == nil {
-		file, err := openCopy(n.Filename)
+		file, err := transfer.Open(n.Filename)
 		if err != nil {
 			return "", err
 		}
@@ -164,17 +161,10 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 		}
 		return fmt.Sprintf("COPY %d", x.env.Changed), nil
 	}
-	decode := s.encoding.Decode
-	if s.encoding.Embeds() { // whose bytes cannot be looked at one by one
-		source, decode = &decoded{CopySource: source, set: s.encoding}, charset.UTF8.Decode
-	}
-	in := &copyRows{source: source, format: &s.format, reader: utility.NewCopyReader(source, decode, f.CopyFormat), cols: cols, table: query.Change.Table.Relation.Name}
-	defer in.close()
-	if f.Binary {
-		in.binary = utility.NewBinaryReader(source)
-	}
-	if counted.Rows = in; len(query.Change.Table.Relation.Triggers) > 0 {
-		in.single = true
+	triggers := len(query.Change.Table.Relation.Triggers) > 0
+	in := transfer.NewRows(source, transfer.Into{Table: query.Change.Table.Relation.Name, Columns: cols, Single: triggers}, f.CopyFormat, &s.format, s.encoding)
+	defer in.Close()
+	if counted.Rows = in; triggers {
 		s.contexts = append(s.contexts, in)
 		defer func() { s.contexts = s.contexts[:len(s.contexts)-1] }()
 	}
@@ -186,7 +176,7 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 	x.env.Row, progress.x = -1, x
 	if _, err = x.fetch(0, func(*vector.Batch) error { return nil }); err != nil {
 		e := s.translate(ctx, err).(*pgerr.Error)
-		if where := in.whereOf(x.env.Row, e.Code); where != "" && (e.Where == "" || in.single && !strings.Contains(e.Where, "COPY ")) {
+		if where := in.WhereOf(x.env.Row, e.Code); where != "" && (e.Where == "" || triggers && !strings.Contains(e.Where, "COPY ")) {
 			e.WithWhere("%s", where)
 		}
 		return "", e
@@ -195,7 +185,7 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 		return "", err
 	}
 	if instead && query.Where == nil { // whatever the triggers say
-		return fmt.Sprintf("COPY %d", in.total), nil
+		return fmt.Sprintf("COPY %d", in.Total()), nil
 	}
 	return fmt.Sprintf("COPY %d", x.env.Changed), nil
 }
@@ -244,93 +234,39 @@ func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *cop
 	if err := f.resolve(columns, relation); err != nil {
 		return "", err
 	}
-	var out copySink = s.results
+	var out transfer.Sink = s.results
 	if n.IsProgram {
-		program, err := startProgram(ctx, n.Filename, false)
+		program, err := transfer.Start(ctx, n.Filename, false)
 		if err != nil {
 			return "", err
 		}
-		defer program.close()
+		defer program.Close()
 		out = program
 	} else if n.Filename != "" {
-		file, err := s.createCopy(n.Filename)
+		file, err := transfer.Create(n.Filename)
 		if err != nil {
 			return "", err
 		}
-		defer file.close()
+		defer file.Close()
 		out = file
 	} else if err := s.results.CopyOut(len(x.columns), f.Binary); err != nil {
 		return "", err
 	}
 	progress, end := s.copying(n, relation)
 	defer end()
-	progress.x, out = x, &countedSink{copySink: out, copying: progress}
+	progress.x, out = x, &countedSink{Sink: out, copying: progress}
 	if f.form != nil {
 		return s.writeForm(x, f, out)
 	}
-	if f.Binary {
-		return s.copyBinary(x, out)
-	}
-	var line []byte
-	if f.Header {
-		for i, c := range x.columns {
-			if i > 0 {
-				line = append(line, f.Delimiter)
-			}
-			line = f.AppendField(line, []byte(c.Name), -1, len(x.columns) == 1)
-		}
-		if err := out.CopyData(append(line, '\n')); err != nil {
-			return "", err
-		}
-	}
-	var text []byte
-	_, err = x.fetch(0, func(b *vector.Batch) error {
-		for k := range b.Rows() {
-			r := b.Row(k)
-			line = line[:0]
-			for i := range x.columns {
-				if i > 0 {
-					line = append(line, f.Delimiter)
-				}
-				if b.Cols[i].Null(r) {
-					line = append(line, f.Null...)
-					continue
-				}
-				var err error
-				if text, err = format.Text(text[:0], &s.format, b.Cols[i], r); err != nil {
-					return err
-				}
-				if line, err = room.Grow(line, escaped(f, text)); err != nil {
-					return err
-				}
-				line = f.AppendField(line, text, i, len(x.columns) == 1)
-			}
-			line = append(line, '\n')
-			if err := out.CopyData(line); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	w, err := transfer.NewWriter(out, &f.CopyFormat, &s.format, columns)
 	if err != nil {
 		return "", err
 	}
-	if err := out.CopyDone(); err != nil {
+	if _, err := x.fetch(0, w.Write); err != nil {
+		return "", err
+	}
+	if err := w.Finish(); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("COPY %d", x.rows), nil
-}
-
-// escaped is how many bytes a text takes in a line at the most.
-func escaped(f *copyFormat, text []byte) int {
-	if len(text) < room.Large {
-		return 2*len(text) + 2
-	}
-	n := len(text) + 2
-	for _, c := range text {
-		if c < ' ' || c == '\\' || c == f.Delimiter || c == f.Quote || c == f.Escape {
-			n++
-		}
-	}
-	return n
 }

@@ -12,6 +12,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
 	"datapunk/server/client"
+	"datapunk/server/transfer"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -172,7 +173,7 @@ func (r *formRows) close() {
 }
 
 // copyPieces is a sink for who writes bytes (io.Writer).
-type copyPieces struct{ out copySink }
+type copyPieces struct{ out transfer.Sink }
 
 func (w copyPieces) Write(b []byte) (int, error) {
 	if err := w.out.CopyData(b); err != nil {
@@ -182,7 +183,7 @@ func (w copyPieces) Write(b []byte) (int, error) {
 }
 
 // writeForm writes a query's rows in a format.
-func (s *Session) writeForm(x *execution, f *copyFormat, out copySink) (string, error) {
+func (s *Session) writeForm(x *execution, f *copyFormat, out transfer.Sink) (string, error) {
 	var columns []format.Column
 	for _, c := range x.columns {
 		t := c.Type

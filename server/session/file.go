@@ -12,6 +12,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/sql/function"
@@ -51,7 +52,7 @@ func (f files) path(name string) (string, error) {
 }
 
 func fileFailure(err error, format, name string) error {
-	code, text := systemError(err)
+	code, text := oserr.Describe(err)
 	return pgerr.Newf(code, format+": %s", name, text)
 }
 

@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/privilege"
 	ingest "datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
@@ -265,7 +266,7 @@ func glob(pattern string) ([]string, error) {
 func (d disk) Open(name string) (*format.File, error) {
 	file, err := os.OpenFile(d.path(name), os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe would wait for who writes to it
 	if err != nil {
-		return nil, fileError(name, "reading", "The PostgreSQL server process reads the file. You may want a client-side facility such as psql's \\copy.", err)
+		return nil, oserr.Open(name, "reading", "The PostgreSQL server process reads the file. You may want a client-side facility such as psql's \\copy.", err)
 	}
 	info, err := file.Stat()
 	switch {

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/executor/largeobject"
+	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -289,7 +290,7 @@ func (l largeObjects) Import(name string, oid types.OID) (types.OID, error) {
 	}
 	file, err := os.Open(name)
 	if err != nil {
-		code, text := systemError(err)
+		code, text := oserr.Describe(err)
 		return 0, pgerr.Newf(code, "could not open server file \"%s\": %s", name, text)
 	}
 	defer file.Close()
@@ -309,7 +310,7 @@ func (l largeObjects) Import(name string, oid types.OID) (types.OID, error) {
 			l.s.txn.NextCommand()
 			return oid, nil
 		default:
-			code, text := systemError(err)
+			code, text := oserr.Describe(err)
 			return 0, pgerr.Newf(code, "could not read server file \"%s\": %s", name, text)
 		}
 	}
@@ -323,7 +324,7 @@ func (l largeObjects) Export(oid types.OID, name string) error {
 	}
 	defer l.s.closeObject(int(descriptor))
 	failed := func(verb string, err error) error {
-		code, text := systemError(err)
+		code, text := oserr.Describe(err)
 		return pgerr.Newf(code, "could not %s server file \"%s\": %s", verb, name, text)
 	}
 	file, err := os.Create(name)

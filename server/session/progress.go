@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
 	"datapunk/server/client"
+	"datapunk/server/transfer"
 	"datapunk/types"
 	"datapunk/types/vector"
 
@@ -101,7 +102,7 @@ func (c *countedRows) Next(max int) (*vector.Batch, error) {
 }
 
 type countedSink struct {
-	copySink
+	transfer.Sink
 	*copying
 	bytes int64 // that are not noted yet
 }
@@ -113,7 +114,7 @@ func (c *countedSink) CopyData(b []byte) error {
 	if c.bytes += int64(len(b)); c.bytes >= notedBytes {
 		c.progress.Note(c.relation, func(w *tally.Work) { w.Rows, w.Bytes, c.bytes = int64(c.x.rows), w.Bytes+c.bytes, 0 })
 	}
-	return c.copySink.CopyData(b)
+	return c.Sink.CopyData(b)
 }
 
 // progress is pg_stat_get_progress_info. Of the work of others, only those who may read all statistics see more than that it is there.

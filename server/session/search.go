@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/executor/op"
 	"datapunk/index/fulltext/analyze"
+	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/fulltext"
 	"datapunk/sql/function"
@@ -112,7 +113,7 @@ func (f dictionarySource) File(name, kind, what string) (string, error) {
 		return text, nil
 	}
 	if err != nil {
-		_, text := systemError(err)
+		_, text := oserr.Describe(err)
 		return "", pgerr.Newf(pgerr.ConfigFileError, "could not open %s \"%s\": %s", what, path, text)
 	}
 	if !utf8.Valid(data) {

@@ -1,4 +1,4 @@
-package session
+package transfer
 
 import (
 	"bufio"
@@ -11,11 +11,12 @@ import (
 	"strings"
 	"syscall"
 
+	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 )
 
-// copyProgram is a command of the server's shell that a COPY reads from or writes to.
-type copyProgram struct {
+// Program is a command of the server's shell that a COPY reads from or writes to.
+type Program struct {
 	text   string
 	cmd    *exec.Cmd
 	ended  func() error // why the statement ended before its time, or nil
@@ -26,9 +27,9 @@ type copyProgram struct {
 	over   bool
 }
 
-// startProgram starts a command, which ends with the statement.
-func startProgram(ctx context.Context, text string, reads bool) (*copyProgram, error) {
-	p := &copyProgram{text: text, cmd: exec.CommandContext(ctx, "/bin/sh", "-c", text), ended: func() error { return context.Cause(ctx) }}
+// Start starts a command, which ends with the statement.
+func Start(ctx context.Context, text string, reads bool) (*Program, error) {
+	p := &Program{text: text, cmd: exec.CommandContext(ctx, "/bin/sh", "-c", text), ended: func() error { return context.Cause(ctx) }}
 	p.cmd.Stderr = os.Stderr
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	p.cmd.Cancel = p.kill
@@ -43,17 +44,17 @@ func startProgram(ctx context.Context, text string, reads bool) (*copyProgram, e
 		err = p.cmd.Start()
 	}
 	if err != nil {
-		code, why := systemError(err)
+		code, why := oserr.Describe(err)
 		return nil, pgerr.Newf(code, "could not execute command \"%s\": %s", text, why)
 	}
 	return p, nil
 }
 
 // kill ends the shell and what it has started.
-func (p *copyProgram) kill() error { return syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) }
+func (p *Program) kill() error { return syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) }
 
 // Next gives the next piece, which lives until the next call.
-func (p *copyProgram) Next() ([]byte, error) {
+func (p *Program) Next() ([]byte, error) {
 	n, err := p.from.Read(p.buffer)
 	if n > 0 {
 		return p.buffer[:n], nil
@@ -62,40 +63,40 @@ func (p *copyProgram) Next() ([]byte, error) {
 }
 
 // Interrupt ends a Next that waits for the program.
-func (p *copyProgram) Interrupt(now bool) {
+func (p *Program) Interrupt(now bool) {
 	if now {
 		p.from.Close()
 	}
 }
 
 // CopyData writes a piece.
-func (p *copyProgram) CopyData(data []byte) error {
+func (p *Program) CopyData(data []byte) error {
 	_, err := p.out.Write(data)
 	return p.broken(err)
 }
 
 // CopyDone ends the input and waits for the program.
-func (p *copyProgram) CopyDone() error {
+func (p *Program) CopyDone() error {
 	if err := p.broken(p.out.Flush()); err != nil {
 		return err
 	}
-	return p.finish()
+	return p.Finish()
 }
 
 // broken is the error of a program that does not take what it is given.
-func (p *copyProgram) broken(err error) error {
+func (p *Program) broken(err error) error {
 	if err == nil {
 		return nil
 	}
-	if failed := p.finish(); failed != nil {
+	if failed := p.Finish(); failed != nil {
 		return failed
 	}
-	_, why := systemError(err)
+	_, why := oserr.Describe(err)
 	return pgerr.Newf(pgerr.InternalError, "could not write to COPY program: %s", why)
 }
 
-// finish waits for the program's end, and tells if it failed.
-func (p *copyProgram) finish() error {
+// Finish waits for the program's end, and tells if it failed.
+func (p *Program) Finish() error {
 	if p.over {
 		return nil
 	}
@@ -125,10 +126,10 @@ func (p *copyProgram) finish() error {
 	}
 }
 
-// close ends a program that nobody has waited for.
-func (p *copyProgram) close() {
+// Close ends a program that nobody has waited for.
+func (p *Program) Close() {
 	if !p.over {
 		_ = p.kill()
-		_ = p.finish()
+		_ = p.Finish()
 	}
 }

@@ -1,4 +1,6 @@
-package session
+// Package transfer moves the data of a COPY: between rows and PostgreSQL's text, CSV and binary formats, and from and to files
+// and programs of the server. Who may do so, and where rows come from and go to, is the session's business.
+package transfer
 
 import (
 	"errors"
@@ -13,13 +15,14 @@ import (
 	"datapunk/server/client"
 	"datapunk/sql/logical"
 	"datapunk/types"
+	"datapunk/types/charset"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// copyRows turns lines into batches. Where nothing can tell how far it is, a goroutine reads
+// Rows turns lines into batches. Where nothing can tell how far it is, a goroutine reads
 // the next batch while one is inserted.
-type copyRows struct {
+type Rows struct {
 	source client.CopySource
 	format *format.Context
 	reader *utility.CopyReader
@@ -37,6 +40,29 @@ type copyRows struct {
 	done  sync.WaitGroup
 }
 
+// Into is what rows are read for.
+type Into struct {
+	Table   string
+	Columns []logical.Col
+	Single  bool // triggers are to see each line before the next is read
+}
+
+// NewRows begins to read what a source sends in a character set.
+func NewRows(source client.CopySource, into Into, layout utility.CopyFormat, values *format.Context, set *charset.Set) *Rows {
+	decode := set.Decode
+	if set.Embeds() { // whose bytes cannot be looked at one by one
+		source, decode = &decoded{CopySource: source, set: set}, charset.UTF8.Decode
+	}
+	c := &Rows{source: source, format: values, reader: utility.NewCopyReader(source, decode, layout), cols: into.Columns, table: into.Table, single: into.Single}
+	if layout.Binary {
+		c.binary = utility.NewBinaryReader(source)
+	}
+	return c
+}
+
+// Total is how many rows were given so far.
+func (c *Rows) Total() int { return c.total }
+
 // copied is a batch, and where its rows were.
 type copied struct {
 	vector.Batch
@@ -47,7 +73,7 @@ type copied struct {
 }
 
 // Next reads up to max lines (plan.Rows).
-func (c *copyRows) Next(max int) (*vector.Batch, error) {
+func (c *Rows) Next(max int) (*vector.Batch, error) {
 	switch {
 	case c.now != nil && c.now.err != nil:
 		return nil, nil // the end
@@ -78,7 +104,7 @@ func (c *copyRows) Next(max int) (*vector.Batch, error) {
 
 // independent tells whether the columns' values can be read without the session: no names of
 // objects, no conditions of domains.
-func (c *copyRows) independent() bool {
+func (c *Rows) independent() bool {
 	for _, col := range c.cols {
 		t := col.Type
 		if t.Elem != nil {
@@ -91,8 +117,8 @@ func (c *copyRows) independent() bool {
 	return true
 }
 
-// start begins to read ahead, which ends with the lines, an error, or close.
-func (c *copyRows) start(max int) {
+// start begins to read ahead, which ends with the lines, an error, or Close.
+func (c *Rows) start(max int) {
 	c.ahead, c.free, c.stop = make(chan *copied, 1), make(chan *copied, 3), make(chan struct{})
 	c.free <- nil
 	c.done.Go(func() {
@@ -110,8 +136,8 @@ func (c *copyRows) start(max int) {
 	})
 }
 
-// close ends the goroutine, which may be waiting for the client's next lines.
-func (c *copyRows) close() {
+// Close ends the goroutine, which may be waiting for the client's next lines.
+func (c *Rows) Close() {
 	if c.ahead != nil {
 		c.source.Interrupt(true)
 		close(c.stop)
@@ -122,7 +148,7 @@ func (c *copyRows) close() {
 	}
 }
 
-func (c *copyRows) readSafely(b *copied, max int) (out *copied) {
+func (c *Rows) readSafely(b *copied, max int) (out *copied) {
 	defer func() {
 		if fault := recover(); fault != nil {
 			out = &copied{fault: fmt.Sprintf("%v\n%s", fault, debug.Stack())}
@@ -135,7 +161,7 @@ func (c *copyRows) readSafely(b *copied, max int) (out *copied) {
 const storing = 6
 
 // read fills a batch, or a new one. Long lines come in smaller ones.
-func (c *copyRows) read(b *copied, max int) *copied {
+func (c *Rows) read(b *copied, max int) *copied {
 	if b == nil {
 		b = &copied{}
 		for _, col := range c.cols {
@@ -176,7 +202,7 @@ func (c *copyRows) read(b *copied, max int) *copied {
 }
 
 // next gives the fields of the next line; an error says where it is.
-func (c *copyRows) next() (fields []utility.Field, err error) {
+func (c *Rows) next() (fields []utility.Field, err error) {
 	var text []byte
 	if c.binary != nil {
 		fields, err = c.binary.Next(len(c.cols))
@@ -195,7 +221,7 @@ func (c *copyRows) next() (fields []utility.Field, err error) {
 }
 
 // line is the line, or the row in binary format, that was read last.
-func (c *copyRows) line() int {
+func (c *Rows) line() int {
 	if c.binary != nil {
 		return c.binary.Row
 	}
@@ -203,7 +229,7 @@ func (c *copyRows) line() int {
 }
 
 // row reads the fields of a line into row i.
-func (c *copyRows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
+func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 	if len(fields) > len(c.cols) {
 		return c.broken("extra data after last expected column")
 	}
@@ -233,19 +259,19 @@ func (c *copyRows) row(fields []utility.Field, cols []*vector.Vector, i int) err
 }
 
 // broken is the error of a line with too few or too many fields.
-func (c *copyRows) broken(what string) error {
+func (c *Rows) broken(what string) error {
 	return pgerr.New(pgerr.BadCopyFileFormat, what).WithWhere("COPY %s, line %d: \"%s\"", c.table, c.reader.Line, short(c.reader.Raw()))
 }
 
 // Where is the line that triggers are at (procedure.Context).
-func (c *copyRows) Where() string {
+func (c *Rows) Where() string {
 	if c.now == nil || c.now.N == 0 {
 		return ""
 	}
 	return c.where(c.now.N-1, true)
 }
 
-func (c *copyRows) where(row int, whole bool) string {
+func (c *Rows) where(row int, whole bool) string {
 	text := fmt.Sprintf("COPY %s, line %d", c.table, c.now.lines[row])
 	if whole && c.binary == nil {
 		text += ": \"" + short(c.now.texts[row]) + "\""
@@ -253,9 +279,9 @@ func (c *copyRows) where(row int, whole bool) string {
 	return text
 }
 
-// whereOf is the line of a row that the statement failed at, if it did at one. PostgreSQL stores
+// WhereOf is the line of a row that the statement failed at, if it did at one. PostgreSQL stores
 // rows many at a time if there are no triggers, and no longer has the text of a line when it enters its keys.
-func (c *copyRows) whereOf(row int, code pgerr.Code) string {
+func (c *Rows) WhereOf(row int, code pgerr.Code) string {
 	if c.now == nil || row < 0 || row >= c.now.N {
 		return ""
 	}
