@@ -149,7 +149,7 @@ func (b *Builder) Append(dst []byte) []byte {
 		}
 		if places, list := b.chosen(); list != nil {
 			how = choice
-			dst = appendPacked(appendPacked(dst, places), list)
+			dst = appendPacked(appendPlaces(dst, places), list)
 		} else {
 			how = numbers
 			dst = appendPacked(dst, b.numbers)
@@ -157,7 +157,7 @@ func (b *Builder) Append(dst []byte) []byte {
 	case b.t.Phys == types.Bytes:
 		if places, ends, list := b.worded(); ends != nil {
 			how = words
-			dst = append(appendPacked(appendPacked(dst, places), ends), list...)
+			dst = append(appendPacked(appendPlaces(dst, places), ends), list...)
 		} else {
 			how = texts
 			dst = append(appendPacked(dst, b.ends), b.bytes...)

@@ -61,23 +61,24 @@ func Open(t *types.Type, src []byte) (*Column, error) {
 	if n := len(c.choice) + len(c.views); n > 0 {
 		c.listed = &vector.Dictionary{Len: n + 1}
 	}
-	c.size = cap(src) + 8*len(c.nulls) + 8*len(c.choice) + 16*len(c.views) + 48*len(c.packed.blocks) + 256
+	c.size = cap(src) + 8*len(c.nulls) + 8*len(c.choice) + 16*len(c.views) + 128*len(c.packed.blocks) + 256
 	return c, nil
 }
 
-func (c *Column) open(src []byte) (ok bool) {
+// openHead reads what all forms begin with, and gives the rest.
+func (c *Column) openHead(src []byte) (rest []byte, ok bool) {
 	if len(src) < 8 {
-		return false
+		return nil, false
 	}
 	c.form, c.scaled, c.scale = form(src[0]), src[2] != 0, int(binary.LittleEndian.Uint16(src[3:]))
 	hasNulls := src[1] != 0
 	if src = src[8:]; hasNulls {
 		if len(src) < 4 {
-			return false
+			return nil, false
 		}
 		n := int(binary.LittleEndian.Uint32(src))
 		if n > Rows/64 || len(src) < 4+8*n {
-			return false
+			return nil, false
 		}
 		c.nulls = make(vector.Bitmap, n)
 		for i := range c.nulls {
@@ -86,9 +87,16 @@ func (c *Column) open(src []byte) (ok bool) {
 		src = src[4+8*n:]
 	}
 	if c.packed, src, ok = openPacked(src); !ok {
-		return false
+		return nil, false
 	}
 	c.count = c.packed.count
+	return src, true
+}
+
+func (c *Column) open(src []byte) (ok bool) {
+	if src, ok = c.openHead(src); !ok {
+		return false
+	}
 	switch c.form {
 	case numbers:
 		return c.whole()

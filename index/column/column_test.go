@@ -2,6 +2,7 @@ package column
 
 import (
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -23,6 +24,10 @@ func TestColumns(t *testing.T) {
 	}{
 		{"numbers", types.OIDInt4, numbers, func(int) string { return fmt.Sprint(r.IntN(1 << r.IntN(31))) }},
 		{"numbers of all widths", types.OIDInt8, numbers, func(i int) string { return fmt.Sprint(int64(r.Uint64()) >> min(i/300, 63)) }},
+		{"on a line", types.OIDInt8, numbers, func(i int) string { return fmt.Sprint(math.MaxInt64 - 123457*i - r.IntN(9)) }},
+		{"on a line of small ones", types.OIDInt2, numbers, func(i int) string { return fmt.Sprint(i*15/2 - 32000) }},
+		{"in runs", types.OIDInt4, numbers, func(i int) string { return fmt.Sprint(i / 70 * 7 % 100) }},
+		{"words in runs", types.OIDText, words, func(i int) string { return fmt.Sprint("word ", i/300%9) }},
 		{"small ones", types.OIDInt2, numbers, func(int) string { return fmt.Sprint(r.IntN(7) - 3) }},
 		{"yes and no", types.OIDBool, numbers, func(int) string { return []string{"t", "f"}[r.IntN(2)] }},
 		{"floats", types.OIDFloat8, numbers, func(int) string { return fmt.Sprint(r.NormFloat64()) }},
@@ -61,6 +66,9 @@ func TestColumns(t *testing.T) {
 				}
 				if col.form != c.want {
 					t.Errorf("form %d", col.form)
+				}
+				if want, ok := map[string]string{"on a line": "delta", "in runs": "run-length", "numbers": "packed"}[c.name]; ok && nulls == 0 && col.encoding() != want {
+					t.Errorf("encoded as %s", col.encoding())
 				}
 				out, byCode := vector.New(typ, vector.Size), map[int32]string{}
 				for range 30 {
@@ -127,6 +135,13 @@ func FuzzOpen(f *testing.F) {
 		b.Add(vector.Value(types.Int4, int32(i*i*i)), 1)
 	}
 	f.Add(b.Append(nil), byte(1))
+	for _, value := range []func(i int) int{func(i int) int { return 1000 * i }, func(i int) int { return i / 100 * 3 }} { // a line, and runs
+		b = NewBuilder(types.Int4)
+		for i := range 1100 {
+			b.Add(vector.Value(types.Int4, int32(value(i))), 1)
+		}
+		f.Add(b.Append(nil), byte(1))
+	}
 	f.Fuzz(func(t *testing.T, src []byte, kind byte) {
 		typ := []*types.Type{types.Text, types.Int4, types.NumericType, types.Builtin(types.OIDInterval)}[kind%4]
 		c, err := Open(typ, src)
@@ -148,6 +163,8 @@ func BenchmarkRead(b *testing.B) {
 		value func(v *vector.Vector, i int)
 	}{
 		{"12 bits", types.Int4, func(v *vector.Vector, i int) { vector.Of[int32](v)[i] = int32(rand.IntN(1 << 12)) }},
+		{"a line", types.Int8, func(v *vector.Vector, i int) { vector.Of[int64](v)[i] = int64(1000*i + rand.IntN(8)) }},
+		{"runs", types.Int4, func(v *vector.Vector, i int) { vector.Of[int32](v)[i] = int32(i / 100) }},
 		{"23 bits of a numeric", types.NumericType, func(v *vector.Vector, i int) { v.SetScaled(i, int64(rand.IntN(1<<23)), 2) }},
 		{"words", types.Text, func(v *vector.Vector, i int) {
 			v.SetString(i, []string{"AIR", "TRUCK", "RAIL", "DELIVER IN PERSON"}[rand.IntN(4)])
@@ -168,7 +185,7 @@ func BenchmarkRead(b *testing.B) {
 			}
 			src := build.Append(nil)
 			sel := vector.Sequence(nil, vector.Size)
-			b.SetBytes(int64(len(src)))
+			b.SetBytes(int64(Rows * max(c.typ.Phys.Width(), map[types.Phys]int{types.Bytes: 16, types.Numeric: 8}[c.typ.Phys]))) // of the vectors
 			for b.Loop() {
 				col, err := Open(c.typ, src)
 				if err != nil {

@@ -3,12 +3,10 @@ package column
 import (
 	"context"
 	"encoding/binary"
+	"slices"
 
 	"datapunk/kv"
 )
-
-// formNames are the forms as other databases call them.
-var formNames = map[form]string{numbers: "packed", choice: "dictionary", words: "dictionary", texts: "plain", datums: "plain"}
 
 // Span is where the segment's columns lie.
 func (s *Segment) Span() kv.Span {
@@ -16,8 +14,8 @@ func (s *Segment) Span() kv.Span {
 	return kv.Span{Start: s.place(nil, 0), End: next.place(nil, 0)}
 }
 
-// Forms reads the segment, and tells of each column how many bytes it has and in which form. Column 0 is the keys of the rows.
-func (s *Segment) Forms(ctx context.Context, view kv.View, tell func(column, bytes int, form string)) error {
+// Forms reads the segment, and tells of each column how many bytes it has and how it is encoded. Column 0 is the keys of the rows.
+func (s *Segment) Forms(ctx context.Context, view kv.View, tell func(column, bytes int, encoding string)) error {
 	scan := view.Scan(s.Span(), kv.ScanOptions{})
 	defer scan.Close()
 	var batch kv.Batch
@@ -26,9 +24,28 @@ func (s *Segment) Forms(ctx context.Context, view kv.View, tell func(column, byt
 			return err
 		}
 		key, value := batch.Key(0), batch.Value(0)
-		if len(value) == 0 {
+		var c Column
+		if _, ok := c.openHead(value); !ok {
 			return kv.ErrCorrupt
 		}
-		tell(int(binary.BigEndian.Uint16(key[len(key)-2:])), len(value), formNames[form(value[0])])
+		tell(int(binary.BigEndian.Uint16(key[len(key)-2:])), len(value), c.encoding())
 	}
+}
+
+// encoding is the column's form as other databases call it.
+func (c *Column) encoding() string {
+	blocks := c.packed.blocks
+	switch {
+	case c.form == texts || c.form == datums:
+		return "plain"
+	case !slices.ContainsFunc(blocks, func(b packedBlock) bool { return b.least != blocks[0].least || b.greatest != b.least }):
+		return "constant"
+	case c.form != numbers:
+		return "dictionary"
+	case c.packed.kind() == line:
+		return "delta"
+	case c.packed.kind() == runs:
+		return "run-length"
+	}
+	return "packed"
 }

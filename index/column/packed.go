@@ -2,12 +2,12 @@ package column
 
 import (
 	"encoding/binary"
-	"math/bits"
 	"unsafe"
 )
 
 // Whole numbers are kept in blocks. Each has its least and its greatest number, and the distances from the
 // least one in as few bits as the greatest needs, one behind the other. So any number can be read alone.
+// block.go has two more kinds of blocks.
 //
 //	count u32 | for each block: offset u32, width u8, least i64, greatest i64 | packed bits | 8 bytes 0
 
@@ -28,10 +28,17 @@ type packedBlock struct {
 	data            []byte // followed by 8 bytes at least
 	width           uint
 	least, greatest int64
+	base            int64 // of the distances
+	slope           int64
+	lined           bool
+	ends            []uint16 // of runs
 }
 
-// appendPacked appends the form of numbers.
-func appendPacked(dst []byte, values []int64) []byte {
+// appendPacked appends the form of numbers, and appendPlaces that of places in a list.
+func appendPacked(dst []byte, values []int64) []byte { return appendBlocks(dst, values, false) }
+func appendPlaces(dst []byte, values []int64) []byte { return appendBlocks(dst, values, true) }
+
+func appendBlocks(dst []byte, values []int64, places bool) []byte {
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(values)))
 	start := len(dst)
 	blocks := (len(values) + blockRows - 1) / blockRows
@@ -42,16 +49,13 @@ func appendPacked(dst []byte, values []int64) []byte {
 		for _, x := range part {
 			least, greatest = min(least, x), max(greatest, x)
 		}
-		width := uint(bits.Len64(uint64(greatest) - uint64(least)))
-		if width > widest {
-			width = 64
-		}
+		offset, kind := len(dst)-start, byte(0)
+		dst, kind = appendBlock(dst, part, least, greatest, places)
 		entry := dst[start+b*blockEntry:]
-		binary.LittleEndian.PutUint32(entry, uint32(len(dst)-start))
-		entry[4] = byte(width)
+		binary.LittleEndian.PutUint32(entry, uint32(offset))
+		entry[4] = kind
 		binary.LittleEndian.PutUint64(entry[5:], uint64(least))
 		binary.LittleEndian.PutUint64(entry[13:], uint64(greatest))
-		dst = appendBits(dst, part, uint64(least), width)
 	}
 	return append(dst, make([]byte, 8)...)
 }
@@ -95,12 +99,11 @@ func openPacked(src []byte) (p packed, rest []byte, ok bool) {
 	p.blocks = make([]packedBlock, blocks)
 	for b := range p.blocks {
 		entry, rows := src[b*blockEntry:], min(blockRows, p.count-b*blockRows)
-		width := uint(entry[4])
-		size := (rows*int(width) + 7) / 8
-		if int(binary.LittleEndian.Uint32(entry)) != end || width > 64 || width > widest && width != 64 || len(src)-end < size+8 {
+		p.blocks[b] = packedBlock{least: int64(binary.LittleEndian.Uint64(entry[5:])), greatest: int64(binary.LittleEndian.Uint64(entry[13:]))}
+		size, ok := p.blocks[b].open(src[end:], entry[4], rows)
+		if !ok || int(binary.LittleEndian.Uint32(entry)) != end {
 			return p, nil, false
 		}
-		p.blocks[b] = packedBlock{data: src[end:], width: width, least: int64(binary.LittleEndian.Uint64(entry[5:])), greatest: int64(binary.LittleEndian.Uint64(entry[13:]))}
 		end += size
 	}
 	return p, src[end+8:], true
@@ -112,15 +115,13 @@ func (p *packed) at(i int) int64 {
 	return b.at(i % blockRows)
 }
 
-func (b *packedBlock) at(i int) int64 {
-	switch b.width {
-	case 0:
-		return b.least
-	case 64:
-		return b.least + int64(binary.LittleEndian.Uint64(b.data[8*i:]))
+// packedAt is the base and distance i.
+func (b *packedBlock) packedAt(i int) int64 {
+	if b.width == 64 {
+		return b.base + int64(binary.LittleEndian.Uint64(b.data[8*i:]))
 	}
 	bit := uint(i) * b.width
-	return b.least + int64(binary.LittleEndian.Uint64(b.data[bit/8:])>>(bit%8)&(1<<b.width-1))
+	return b.base + int64(binary.LittleEndian.Uint64(b.data[bit/8:])>>(bit%8)&(1<<b.width-1))
 }
 
 // bounds are two numbers between which those from one on lie.
@@ -138,7 +139,7 @@ func (p *packed) bounds(from, n int) (least, greatest int64) {
 func (p *packed) limit() (n int, ok bool) {
 	for i := range p.blocks {
 		b := &p.blocks[i]
-		if b.width > 16 || b.least < 0 || b.least > Rows {
+		if b.lined || b.width > 16 || b.least < 0 || b.least > Rows {
 			return 0, false
 		}
 		n = max(n, int(b.least)+1<<b.width)
@@ -164,8 +165,9 @@ func read[T number](p *packed, from int, out []T) {
 	}
 }
 
-func readBlock[T number](b *packedBlock, at int, out []T) {
-	least := b.least
+// unpack is packedAt for the distances from one on.
+func unpack[T number](b *packedBlock, at int, out []T) {
+	least := b.base
 	switch b.width {
 	case 0:
 		for i := range out {
@@ -212,13 +214,17 @@ func readBlock[T number](b *packedBlock, at int, out []T) {
 
 // pick reads those of n numbers, from one on, that sel names.
 func pick[T number](b *packedBlock, at, n int, sel []int32, out []T) {
-	least, width, mask := b.least, b.width, uint64(1)<<b.width-1
+	if b.ends != nil { // all of them take less time than finding some
+		readBlock(b, at, out[:n])
+		return
+	}
+	least, slope, width, mask := b.base, b.slope, b.width, uint64(1)<<b.width-1
 	_ = b.data[uint(at+n)*width/8+7]
 	data := unsafe.Pointer(unsafe.SliceData(b.data))
 	out = out[:n]
 	for _, i := range sel {
 		to := &out[i] // it is one of the n before anything is loaded
 		bit := uint(at+int(i)) * width
-		*to = T(least + int64(load(unsafe.Add(data, bit/8))>>(bit%8)&mask))
+		*to = T(least + slope*int64(at+int(i))>>slopeBits + int64(load(unsafe.Add(data, bit/8))>>(bit%8)&mask))
 	}
 }

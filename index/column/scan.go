@@ -409,6 +409,9 @@ func (s *Scan) Range(ctx context.Context, column int, t *types.Type) (least, gre
 	return least, greatest, c.scale, true, nil
 }
 
+// Nulls tells whether a column that Range has spoken of has any in the segment.
+func (s *Scan) Nulls(column int) bool { return s.columns[column].column.nulls != nil }
+
 // Extremes makes the least and the greatest number that a column has in the window the first two rows of out, if these are known
 // without reading: the window is a whole block, and the column has no nulls.
 func (s *Scan) Extremes(ctx context.Context, column int, out *vector.Vector) (bool, error) {
