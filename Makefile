@@ -4,7 +4,7 @@ GO ?= go
 BIN := bin/datapunk
 PREFIX ?= /usr/local
 
-.PHONY: help build install package try-package demo test check oracle race invariants profile cliffs crash soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-files bench-apps bench-everyday calibrate clean
+.PHONY: help build install package try-package demo test check oracle race invariants profile cliffs crash soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-apps bench-everyday calibrate clean
 
 help: ## print this help
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -74,6 +74,9 @@ bench-mixed: build ## pgbench alone and beside a client that adds up all balance
 
 bench-growth: build ## TPC-H's queries 1, 9 and 18 and a count of different values at SCALES (1 3 10): time for each unit, and memory
 	@.ci/bench-growth.sh
+
+bench-orders: build ## joins of up to twelve skewed tables: the planner's order beside the best of random ones
+	@.ci/bench-orders.sh
 
 bench-apps: build ## two hundred questions of applications, asked of PostgreSQL 15 and Datapunk in turn: equal answers, ratios, estimates
 	@.ci/bench-apps.sh
