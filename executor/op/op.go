@@ -76,7 +76,9 @@ type Env struct {
 	Whole bool
 	// KeyFilters are what the hash joins under way have found out for scans.
 	KeyFilters map[*plan.KeyFilter]*hash.Filter
-	Replica    bool // session_replication_role: triggers fire that are for it, and no foreign keys are kept
+	// Worst is what the sorts under way can tell scans.
+	Worst   map[*plan.Best]*Worst
+	Replica bool // session_replication_role: triggers fire that are for it, and no foreign keys are kept
 }
 
 // Session is what operators ask of the session.

@@ -53,6 +53,7 @@ func (e *Env) Beside() *Env {
 	if env.KeyFilters == nil {
 		env.KeyFilters = map[*plan.KeyFilter]*hash.Filter{}
 	}
+	env.Worst = nil // twins have it from the scans that they help
 	env.Env, env.Resting, env.Tally = &values, new(Resting), new(tally.Session)
 	return &env
 }

@@ -94,6 +94,7 @@ func (s *Table) Twin(env *op.Env) (op.Twin, error) {
 	w := &Table{env: env, node: s.node, table: s.table, conds: s.conds, steady: s.steady, batch: s.newBatch(),
 		counting: counting{tally: (*tally.Session)(nil).Of(0), begun: true, whole: &s.counting}}
 	w.segments.table, w.segments.needles, w.bounded = s.segments.table, s.segments.needles, s.bounded
+	w.segments.worst = s.segments.worst
 	w.keyed = slices.Clone(s.keyed)
 	for i := range w.keyed {
 		w.keyed[i].out = nil

@@ -3,6 +3,7 @@ package scan
 import (
 	"slices"
 
+	"datapunk/executor/op"
 	"datapunk/index/column"
 	"datapunk/internal/budget"
 	"datapunk/kv"
@@ -16,6 +17,7 @@ type segments struct {
 	scan    *column.Scan  // of the span at hand, if begun
 	begun   bool
 	later   *column.Table // to be read once many rows were looked at in vain
+	worst   *op.Worst     // of a sort above, or nil
 	needles []needle
 	asked   int           // one more than the segment that they were looked for in,
 	lacks   bool          // and whether it lacks one
@@ -37,6 +39,9 @@ func (s *Table) columnar() (err error) {
 		return nil
 	}
 	s.segments.table, s.segments.needles, s.segments.asked = t, s.needles(t), 0
+	if s.segments.worst = nil; n.Best != nil && numbered(n.Out[n.Best.Place].T) && !slices.ContainsFunc(s.conds, fails) {
+		s.segments.worst = s.env.Worst[n.Best]
+	}
 	s.bounds()
 	s.know()
 	if s.bitmaps, err = s.newBitmaps(); s.bitmaps == nil || err != nil {
@@ -111,13 +116,7 @@ func (s *Table) window(limit int) (int, error) {
 			g.begun = false
 			continue
 		}
-		pass, err := s.hopeless()
-		if !pass && err == nil {
-			pass, err = s.lacking()
-		}
-		if m := s.bitmaps; m != nil && !pass && err == nil {
-			pass, err = m.answer(s)
-		}
+		pass, err := s.passes()
 		if g.count(pass); err != nil || !pass {
 			return g.scan.N, err
 		}
@@ -126,6 +125,20 @@ func (s *Table) window(limit int) (int, error) {
 			return 0, err
 		}
 	}
+}
+
+// passes tells whether no row of the window is wanted, as far as is known without reading it.
+func (s *Table) passes() (pass bool, err error) {
+	if pass, err = s.hopeless(); !pass && err == nil {
+		pass, err = s.beaten()
+	}
+	if !pass && err == nil {
+		pass, err = s.lacking()
+	}
+	if !pass && err == nil && s.bitmaps != nil {
+		return s.bitmaps.answer(s)
+	}
+	return pass, err
 }
 
 // count notes a window, which is passed over or read.

@@ -34,13 +34,14 @@ type Sort struct {
 	skip   *eval.Eval
 	sorter *Sorter
 	pieces *pieces // nil: the whole input is sorted at once
+	best   *plan.Best
 	usage  budget.Usage
 	out    vector.Batch
 }
 
 // New opens a sort.
 func New(env *op.Env, node *plan.Sort, in op.Operator) (*Sort, error) {
-	s := &Sort{env: env, in: in, width: len(node.Input.Output())}
+	s := &Sort{env: env, in: in, best: node.Best, width: len(node.Input.Output())}
 	layout := plan.Layout(node.Input.Output())
 	for _, c := range node.Input.Output() {
 		s.types = append(s.types, c.T)
@@ -88,6 +89,13 @@ func (s *Sort) Open() error {
 		}
 	}
 	s.sorter = NewSorter(s.env.Space, s.types, s.keys, s.places, int(limit))
+	if s.best != nil {
+		if s.env.Worst == nil {
+			s.env.Worst = map[*plan.Best]*op.Worst{}
+		}
+		s.sorter.worst = new(op.Worst)
+		s.env.Worst[s.best] = s.sorter.worst
+	}
 	if s.env.Session != nil && s.pieces == nil {
 		s.sorter.Hire = s.hire
 	}

@@ -1,6 +1,7 @@
 package sort
 
 import (
+	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -28,6 +29,7 @@ type Sorter struct {
 	cut     bool
 	best    bool // the first rows, as many as are wanted, are the best so far, in order
 	better  []int32
+	worst   *op.Worst // is told of the last of them, or nil
 	file    *spill.File
 	runs    []*spill.Run
 	merge   *merge
@@ -57,11 +59,19 @@ func (s *Sorter) Add(cols []*vector.Vector, sel []int32) error {
 		}
 		s.rows.AppendRows(cols, sel[:n])
 		sel = sel[n:]
-		if s.limit >= 0 && s.rows.N > max(4*s.limit, 4*vector.Size) {
+		if s.limit >= 0 && s.rows.N > max(4*s.limit, s.slack()) {
 			s.shorten()
 		}
 	}
 	return s.memory.Hold(spill.Size(s.rows) + int64(s.rows.N)*orderBytes)
+}
+
+// slack is how many rows are gathered at least before the best are found again: fewer, where a scan waits to hear of them.
+func (s *Sorter) slack() int {
+	if s.worst != nil && s.best {
+		return 64
+	}
+	return 4 * vector.Size
 }
 
 // among chooses the rows that come before the last of the best. One that equals it comes behind it.
@@ -130,6 +140,18 @@ func (s *Sorter) shorten() {
 	kept := vector.NewBatch(s.types, len(s.order))
 	kept.AppendRows(s.rows.Cols, s.order)
 	s.rows, s.best = kept, s.limit > 0 && kept.N == s.limit && len(s.keys) > 0
+	if !s.best || s.worst == nil {
+		return
+	}
+	switch v, last := kept.Cols[s.places[0]], kept.N-1; {
+	case v.Null(last):
+	case v.Phys() == types.Int16:
+		s.worst.Set(int64(vector.Of[int16](v)[last]))
+	case v.Phys() == types.Int32:
+		s.worst.Set(int64(vector.Of[int32](v)[last]))
+	case v.Phys() == types.Int64:
+		s.worst.Set(vector.Of[int64](v)[last])
+	}
 }
 
 // write makes a run of the rows in memory.

@@ -151,6 +151,12 @@ func (p *Plan) Trees() []Node {
 // KeyFilter stands for the values that the right side of a hash join has for one of its keys.
 type KeyFilter struct{ Key int }
 
+// Best stands for the rows that a sort with a limit has so far. Its first key is an output column of a scan.
+type Best struct {
+	Place            int
+	Desc, NullsFirst bool
+}
+
 // Narrowed is an output column of a scan whose rows a filter may drop.
 type Narrowed struct {
 	Filter *KeyFilter
@@ -262,6 +268,8 @@ type (
 		// Heads, if set, is of how many columns the index's keys begin with that the scan gives, one row for each of their values being
 		// enough: it passes over others like it.
 		Heads int
+		// Best is of a sort above that may tell which rows it does not want, or nil.
+		Best *Best
 		// Extremes: only the least and the greatest value of each column count. The scan may give other rows that have the same.
 		Extremes bool
 		// Narrow are the filters that joins above have for columns of the scan.
@@ -391,6 +399,7 @@ type (
 		Skip expr.Expr // OFFSET, added to Top
 		// Given is how many of the first keys the input is ordered by already: it is sorted piece by piece.
 		Given int
+		Best  *Best // or nil
 	}
 
 	// Sample is TABLESAMPLE of a scan.

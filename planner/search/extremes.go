@@ -1,6 +1,8 @@
 package search
 
 import (
+	"slices"
+
 	"datapunk/catalog/desc"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
@@ -21,4 +23,29 @@ func extremes(n *plan.Aggregate) {
 		}
 	}
 	scan.Extremes = true
+}
+
+// tellBest lets a sort that keeps its first rows tell the scan below it which values are too late, if rows go from one to the other as
+// they are.
+func tellBest(n *plan.Sort) {
+	if n.Top == nil || n.Given > 0 || len(n.Keys) == 0 {
+		return
+	}
+	in := n.Input
+	key, plain := n.Keys[0].Expr.(*expr.Column)
+	if p, ok := in.(*plan.Project); ok && plain {
+		at := slices.IndexFunc(p.Out, func(c plan.Column) bool { return c.ID == key.ID })
+		if at < 0 || slices.ContainsFunc(p.Exprs, func(e expr.Expr) bool { _, plain := e.(*expr.Column); return !plain }) {
+			return
+		}
+		in, key = p.Input, p.Exprs[at].(*expr.Column)
+	}
+	scan, ok := in.(*plan.Scan)
+	if !ok || !plain {
+		return
+	}
+	if at := slices.IndexFunc(scan.Out, func(c plan.Column) bool { return c.ID == key.ID }); at >= 0 && at < len(scan.Numbers) {
+		n.Best = &plan.Best{Place: at, Desc: n.Keys[0].Desc, NullsFirst: n.Keys[0].NullsFirst}
+		scan.Best = n.Best
+	}
 }

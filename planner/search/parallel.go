@@ -98,6 +98,9 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 	for _, in := range n.Inputs() {
 		apart = s.divide(in, alone) && apart
 	}
+	if n, ok := n.(*plan.Sort); ok {
+		tellBest(n)
+	}
 	if n, ok := n.(*plan.Aggregate); ok {
 		extremes(n)
 		n.Shared = apart && shared(n)

@@ -91,7 +91,7 @@ func TestSegmentsShown(t *testing.T) {
 	c := newColumnClient(t, config.Options{})
 	const all = "select string_agg(rows || '/' || changed_rows, ' ' order by segment) from datapunk.segments where relname = 'log'"
 	c.want("65536/0 4464/0", "create table log using columnar as select g as id, 'kind ' || g % 3 as kind from generate_series(1, 70000) g", "vacuum log", all)
-	c.want("id: packed, kind: dictionary|t", "select encodings, bytes between 70000 and 500000 from datapunk.segments s where s.segment = 1")
+	c.want("id: delta, kind: dictionary|t", "select encodings, bytes between 16384 and 30000 from datapunk.segments s where s.segment = 1")
 	c.want("65536/0 4464/3", "insert into log values (70001, 'new'), (70002, 'new')", "delete from log where id = 66000", all)
 	c.want("Segments: read=1 pruned=1  Rows Pruned: ", "set max_parallel_workers_per_gather = 0", "explain analyze select count(*) from log where id > 69000")
 	c.want("65536/0 4465/0", "vacuum log", all)
@@ -99,6 +99,11 @@ func TestSegmentsShown(t *testing.T) {
 	c.want("", "create table key using columnar as select md5(g::text) from generate_series(1, 140000) g", "vacuum analyze key")
 	c.want("read=1 pruned=2", "explain analyze select * from key where md5 = md5('70000')")
 	c.want("2", "insert into key values (md5('7'))", "select count(*) from key where md5 = md5('7')")
+	// A sort that keeps its first rows tells the scan which blocks come too late.
+	c.want("read=1 pruned=1", "explain analyze select * from log order by id, kind limit 3")
+	c.want("\n8\n9", "select id from log order by id limit 9")
+	c.want("", "create table gap using columnar as select nullif(-g, -30000) as i from generate_series(1, 40000) g", "vacuum gap")
+	c.want("t|-1", "select i is null, lead(i) over () from (select i from gap order by i desc limit 2) g")
 	c.want("1|70002", "select min(id), max(id) from log")
 	c.want("(actual rows=70 loops=1)", "explain (analyze, timing off) select min(id), max(id) from log") // two for each block
 	c.want("2|70001", "delete from log where id in (1, 70002)", "select min(id), max(id) from log")
