@@ -20,7 +20,7 @@ func TestManual(t *testing.T) {
 	if *oracle != "" {
 		t.Skip("PostgreSQL reads no files as tables, and hears no hints")
 	}
-	for _, name := range []string{"files", "hints"} {
+	for _, name := range []string{"analytics", "files", "hints"} {
 		t.Run(name, func(t *testing.T) { manual(t, "../../docs/"+name+".md") })
 	}
 }
