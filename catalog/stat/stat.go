@@ -3,6 +3,8 @@
 package stat
 
 import (
+	"sync"
+
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -60,7 +62,12 @@ type Column struct {
 	B           int // values in Bounds
 	// Elements are those of arrays, or the words of documents; nil if nothing is known of them.
 	Elements *Elements
+	// Keyed keeps, for whoever asks, the rows of other tables whose keys the common values are; by the tables' OIDs. It may be nil.
+	Keyed *sync.Map
 }
+
+// MostKeyed is for how many of the most common values Keyed has rows.
+const MostKeyed = min(100, vector.Size)
 
 // Elements tells how many rows of a column have an element, by its key (planner/estimate.ElementKey).
 type Elements struct {

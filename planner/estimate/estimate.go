@@ -48,6 +48,9 @@ type Column struct {
 	// Given are the conditions under which its table is read, where it is the column ID.
 	Given []expr.Expr
 	ID    expr.ColumnID
+	// Meets, of a primary key, tells which common values of another column are keys of rows that meet Given; nil if that is not known.
+	// It may be nil itself.
+	Meets func(*stat.Column) []int32
 }
 
 // left is how many of its values a column has where it was joined.
@@ -186,6 +189,9 @@ func call(n *expr.Call, find Lookup) float64 {
 		other, also := find(d.ID)
 		switch {
 		case Equality(n) && known && also:
+			if share, ok := popular(k, other, find); ok {
+				return share
+			}
 			return joined(k, other)
 		case Equality(n) && (known || also): // values of which nothing is known are among the column's
 			if also {

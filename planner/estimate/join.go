@@ -78,6 +78,47 @@ func together(key []int16, given map[int16]equaled) (product float64, all bool) 
 	return product, true
 }
 
+// Common values are looked up where a table has so many rows, and the most common one so many times as many as others.
+const leastPopular, leastSkew = 10_000, 2
+
+// popular is joined for a primary key and a column with common values, if it is known which of these the key's conditions leave.
+func popular(key, other Column, find Lookup) (share float64, ok bool) {
+	if key.Meets == nil {
+		key, other = other, key
+	}
+	of := other.Stats
+	if key.Meets == nil || key.Asked > 0 || key.Of == other.Of || of == nil || of.N == 0 || other.Rows < leastPopular || of.Frequencies[0]*Distinct(other) < leastSkew {
+		return 0, false
+	}
+	met := key.Meets(of)
+	if met == nil {
+		return 0, false
+	}
+	var own []expr.Expr // without conditions of joins
+	for _, e := range key.Given {
+		columns, alone := map[expr.ColumnID]bool{}, true
+		expr.Columns(e, columns)
+		for id := range columns {
+			k, _ := find(id)
+			alone = alone && k.Of == key.Of
+		}
+		if alone {
+			own = append(own, e)
+		}
+	}
+	tried := min(of.N, stat.MostKeyed)
+	left, matched, rest := max(key.Rows*All(own, find), 1), 0.0, 1-of.NullFraction
+	for _, i := range met {
+		matched += of.Frequencies[i]
+	}
+	for _, f := range of.Frequencies[:tried] {
+		rest -= f
+	}
+	// More rows than expected may meet the conditions, so one of the others is always reckoned with.
+	matched += max(rest, 0) * min(max(left-float64(len(met)), 1)/max(max(key.Rows, Distinct(other))-float64(tried), 1), 1)
+	return min(max(matched, 1/other.Rows)/left, 1), true
+}
+
 // joined is the share of all pairs of two columns' rows that have one value. Common values meet each other often; what is
 // rare in both is taken to be spread evenly. Where the same was asked of both, what is left on one side has its match among what
 // is left on the other.

@@ -72,6 +72,8 @@ type Options struct {
 	System func(*desc.Relation) (rows float64, ok bool)
 	// Columnar tells the tables that scans read column by column, or is nil.
 	Columnar func(*desc.Relation) bool
+	// Keyed gives the rows of a table whose primary key is a common value of some column, each at the value's place, or nil. It may be nil.
+	Keyed func(*desc.Relation, *stat.Column) *vector.Batch
 	// Env is by which constants are computed.
 	Env *function.Env
 	// Params are the values that parameters have now, or none: estimates go by them, but the

@@ -167,6 +167,12 @@ func (s *Search) describe(f *logical.TableRef, conds []expr.Expr) {
 			s.columns[c.ID] = k
 		}
 	}
+	for _, c := range f.Cols {
+		if k := s.columns[c.ID]; k.Unique && len(conds) > 0 && s.wholeKey(f, c) {
+			k.Meets = s.popular(f, k.Given)
+			s.columns[c.ID] = k
+		}
+	}
 	s.describeComputed(f, estimate.Column{Rows: rows, Table: t, Of: f, Env: s.opts.Env})
 }
 

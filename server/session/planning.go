@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/stat"
 	"datapunk/planner/cost"
 	"datapunk/planner/search"
 	"datapunk/sql/expr"
@@ -100,5 +101,6 @@ func (s *Session) planner(snapshot catalog.Snapshot, params []*vector.Vector, fi
 		env.Functions, o.Env = s.functions(snapshot), &env
 	}
 	o.System, o.Snapshot = tables{s, snapshot}.rows, s.behind(snapshot)
+	o.Keyed = func(rel *desc.Relation, common *stat.Column) *vector.Batch { return s.keyed(snapshot, rel, common) }
 	return search.New(snapshot, s.statistics(snapshot), o)
 }

@@ -2,6 +2,7 @@ package session
 
 import (
 	"slices"
+	"sync"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -42,7 +43,7 @@ func decodeStatistics(snapshot catalog.Snapshot, stored *desc.Statistics) *stat.
 }
 
 func (d *decoder) column(k *desc.ColumnStatistics, oid types.OID) *stat.Column {
-	c := &stat.Column{NullFraction: k.NullFraction, Width: k.Width, Distinct: k.Distinct, Frequencies: k.Frequencies}
+	c := &stat.Column{Keyed: new(sync.Map), NullFraction: k.NullFraction, Width: k.Width, Distinct: k.Distinct, Frequencies: k.Frequencies}
 	if k.Correlation != nil {
 		c.Correlation = *k.Correlation
 	}
