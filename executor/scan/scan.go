@@ -69,6 +69,10 @@ type Table struct {
 	fixed    []fixed     // these
 	keyed    []keyed
 	hashes   []uint64 // scratch of theirs
+	// Of a scan with a plan.Scan.Whole.
+	entriesRead int
+	triedWhole  bool
+	inMemory    *inMemory // nil: the index answers
 	counting
 }
 
@@ -115,7 +119,11 @@ func NewTable(env *op.Env, node *plan.Scan, catalog table.Catalog, found op.Oper
 	if err != nil {
 		return nil, err
 	}
-	s := &Table{env: env, node: node, table: t, found: found, counting: counting{tally: env.Tally.Of(node.Table.OID)}}
+	return newTable(env, node, t, found)
+}
+
+func newTable(env *op.Env, node *plan.Scan, t *table.Table, found op.Operator) (s *Table, err error) {
+	s = &Table{env: env, node: node, table: t, found: found, counting: counting{tally: env.Tally.Of(node.Table.OID)}}
 	if node.Index == plan.ByPlace {
 		s.tally = (*tally.Session)(nil).Of(0) // nobody counts them
 	} else if node.Index != nil {
@@ -205,6 +213,14 @@ func (s *Table) keyColumns() ([]table.KeyColumn, []byte) {
 func (s *Table) Open() error {
 	s.Pause()
 	s.opened++
+	if s.node.Whole != nil {
+		if err := s.impatient(); err != nil {
+			return err
+		}
+		if s.inMemory != nil {
+			return s.inMemory.open(s)
+		}
+	}
 	s.gathered()
 	s.spans, s.points, s.held, s.ahead, s.begun, s.entries.left, s.seen = s.made[:0], false, nil, nil, false, nil, 0
 	s.eager = s.env.Whole && s.steady
@@ -357,6 +373,9 @@ func (s *Table) Next(budget int) (*vector.Batch, error) {
 
 // next reads, decodes and filters a batch.
 func (s *Table) next(budget int) (*vector.Batch, error) {
+	if s.inMemory != nil {
+		return s.inMemory.give(s, budget), nil
+	}
 	if len(s.ahead) > 0 {
 		return s.some(budget), nil
 	}
@@ -767,7 +786,10 @@ func (s *Table) Close() {
 
 // Release is op.Releaser's.
 func (s *Table) Release() {
-	s.resting, s.opened = false, 0
+	if s.inMemory != nil {
+		s.inMemory.memory.Close()
+	}
+	s.resting, s.opened, s.entriesRead, s.triedWhole, s.inMemory = false, 0, 0, false, nil
 	s.release()
 }
 

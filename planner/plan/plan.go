@@ -268,6 +268,10 @@ type (
 		// Heads, if set, is of how many columns the index's keys begin with that the scan gives, one row for each of their values being
 		// enough: it passes over others like it.
 		Heads int
+		// Whole, if set, reads all rows that meet Filter, with the column of the one key behind the others. The scan may answer from
+		// these once it has made more lookups and read more entries than its Patience.
+		Whole    *Scan
+		Patience float64
 		// Best is of a sort above that may tell which rows it does not want, or nil.
 		Best *Best
 		// Extremes: only the least and the greatest value of each column count. The scan may give other rows that have the same.

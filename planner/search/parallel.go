@@ -55,6 +55,9 @@ func (s *Search) spread(p *plan.Plan) {
 		}
 	}
 	transferSets(p, p.Root)
+	for _, n := range roots {
+		s.patient(n)
+	}
 }
 
 // divide marks the nodes whose rows can be found in parts: scans of tables, and filters and joins over them

@@ -2,6 +2,7 @@ package servertest
 
 import (
 	"context"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -112,4 +113,31 @@ func TestSegmentsShown(t *testing.T) {
 	c.want("mine", "reset role", "create schema datapunk", "create view datapunk.segments as select 'mine'", "table datapunk.segments")
 	c.want("cannot be given together", "create table both_ways (i int) using columnar with (datapunk.columnar = off)")
 	c.want("1", "create table small as select 1 i", "alter table small set access method columnar", "vacuum small", "select count(*) from shown where relname = 'small'")
+}
+
+// TestPatience: a nested loop whose lookups find far more than was expected reads the segments once, and gives the same rows in the
+// same order. The planner counts on the rows that a table's largest customers have, unless the user may not see who they are.
+func TestPatience(t *testing.T) {
+	c := newColumnClient(t, config.Options{})
+	c.want("", "create table customer using columnar as select g as id, 'name ' || g as name, g % 10 as town from generate_series(1, 2000) g",
+		"create table sale using columnar as select g as id, nullif(case when g % 2 = 0 then g % 20 else g % 2000 end, 7) as customer, g % 11 as kind from generate_series(1, 30000) g",
+		"alter table customer add primary key (id)", "create index on sale (customer)", "vacuum analyze")
+	const popular = "explain select c.id from customer c join sale s on s.customer = c.id where c.name = 'name 4'"
+	many := regexp.MustCompile(`^.* rows=15\d\d `)
+	if plan := c.ask(popular); !many.MatchString(plan) {
+		t.Error(plan)
+	}
+	c.want("", "create role clerk", "grant select (id, name) on customer to clerk", "grant select on sale to clerk", "set role clerk")
+	if plan := c.ask(popular); many.MatchString(plan) || !strings.Contains(plan, "rows=") {
+		t.Error(plan)
+	}
+	c.want("", "reset role", "delete from sale where id = 40", "update sale set customer = 6 where id < 10",
+		"create function some_of() returns setof int8 language plpgsql stable rows 2 as "+
+			"'begin return query select nullif(g, 50) + case when g % 9 = 0 then 1::int8 << 32 else 0 end from generate_series(199, 0, -1) g; end'")
+	for _, sql := range []string{"select k, s.id from some_of() k left join sale s on s.customer = k and s.kind <> 3", "select k, c.name from some_of() k join customer c on c.id = k"} {
+		c.want("Segments: read=1", "reset datapunk.columnar", "explain analyze "+sql)
+		if got, want := c.ask(sql), c.ask("set datapunk.columnar = off", sql); got != want || len(got) < 1000 {
+			t.Errorf("%s gives %d bytes, and %d by the index", sql, len(got), len(want))
+		}
+	}
 }
