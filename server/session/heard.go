@@ -25,3 +25,16 @@ func (h *heard) take() []*pgerr.Error {
 	h.list = nil
 	return list
 }
+
+func (h *heard) count() int {
+	h.Lock()
+	defer h.Unlock()
+	return len(h.list)
+}
+
+// backTo forgets all but the first n.
+func (h *heard) backTo(n int) {
+	h.Lock()
+	defer h.Unlock()
+	h.list = h.list[:min(n, len(h.list))]
+}

@@ -226,6 +226,7 @@ func (s *Session) locked(ctx context.Context, bind func(catalog.Snapshot) ([]log
 		if err != nil {
 			return nil, err
 		}
+		said := s.heard.count()
 		uses, err := bind(snapshot)
 		if err != nil {
 			return nil, err
@@ -240,6 +241,7 @@ func (s *Session) locked(ctx context.Context, bind func(catalog.Snapshot) ([]log
 		if now.Version() == snapshot.Version() {
 			return snapshot, nil
 		}
+		s.heard.backTo(said) // its literals are read again, and say the same
 	}
 }
 

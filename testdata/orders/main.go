@@ -122,7 +122,7 @@ func main() {
 	}
 	do(c, "LOAD 'pg_hint_plan'")
 	const tooLong, tooSlow = 5 * time.Second, 10
-	logs, worst := 0.0, 0.0
+	logs, worst, compared := 0.0, 0.0, 0.0
 	fmt.Printf("%6s %10s %10s %7s\n", "tables", "planner ms", "best ms", "ratio")
 	for n := range *questions {
 		r := rand.New(rand.NewPCG(*seed, uint64(n)))
@@ -139,13 +139,18 @@ func main() {
 				best, hint = took, tried
 			}
 		}
+		if want == "" && hint == "" {
+			fmt.Printf("%6d no order ends in time\n%s\n", len(list), sql)
+			continue
+		}
+		compared++
 		ratio := float64(own) / float64(best)
 		logs, worst = logs+math.Log(ratio), max(worst, ratio)
 		if fmt.Printf("%6d %10.1f %10.1f %6.1fx\n", len(list), own.Seconds()*1000, best.Seconds()*1000, ratio); ratio > 3 {
 			fmt.Println(hint + sql)
 		}
 	}
-	if fmt.Printf("geometric mean %.2fx, at worst %.1fx\n", math.Exp(logs/float64(*questions)), worst); worst >= tooSlow {
+	if fmt.Printf("geometric mean %.2fx, at worst %.1fx\n", math.Exp(logs/compared), worst); worst >= tooSlow {
 		log.Fatal("a plan takes ten times as long as another")
 	}
 }
