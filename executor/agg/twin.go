@@ -9,6 +9,8 @@ import (
 // Rows that come in the order of all keys make whole groups in each part of the table, if the parts end where groups do. Then several
 // goroutines give groups without anything to join.
 
+var _ op.Divisible = (*Aggregate)(nil)
+
 // Divide is op.Divisible's.
 func (a *Aggregate) Divide(cost float64, _ int) (*op.Parts, error) {
 	in, ok := a.in.(op.Divisible)

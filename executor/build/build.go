@@ -14,6 +14,7 @@ import (
 	"datapunk/executor/window"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
+	"datapunk/sql/logical"
 )
 
 // Catalog is what building needs to know.
@@ -57,7 +58,9 @@ func (b *Builder) Build(n plan.Node) (op.Operator, error) {
 	}
 	if in, ok := o.(op.Divisible); ok && err == nil && n.Divisible() {
 		est := n.Estimate()
-		o = flow.NewGather(b.Env, in, est.Total-est.Rows*b.plan.Handed)
+		g := flow.NewGather(b.Env, in, est.Total-est.Rows*b.plan.Handed)
+		j, _ := n.(*plan.Join)
+		o, g.Rest = g, j != nil && (j.Kind == logical.Right || j.Kind == logical.Full)
 	}
 	return o, err
 }

@@ -15,6 +15,9 @@ import (
 // Gather lets several goroutines do the work of its input, from the table at its bottom up, each for
 // some parts of that table, if it is worth it. The rows come as if one had done it all.
 type Gather struct {
+	// Rest: the input has rows of its own to give when all parts are done.
+	Rest bool
+
 	env   *op.Env
 	in    op.Divisible
 	cost  float64 // of the input
@@ -42,7 +45,11 @@ func (g *Gather) Next(budget int) (*vector.Batch, error) {
 		}
 	}
 	if g.team != nil {
-		return g.team.next(budget)
+		if b, err := g.team.next(budget); b != nil || err != nil || !g.Rest {
+			return b, err
+		}
+		g.dismiss()
+		g.tried = true
 	}
 	return g.in.Next(budget)
 }

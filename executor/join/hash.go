@@ -22,6 +22,8 @@ type Hash struct {
 	memory      *spill.Memory
 	build       build
 	parts       []*part // to be joined, the next one last
+	divided     []*part // that twins join
+	helps       bool    // it probes the table of another join
 	pass        *pass   // nil: the left side itself is read
 
 	batch  *vector.Batch // left rows being probed
@@ -182,6 +184,9 @@ func (h *Hash) Next(budget int) (*vector.Batch, error) {
 				h.ended = true
 			}
 			if h.ended || h.spilled && h.pass == nil {
+				if h.ended && h.helps {
+					return nil, nil
+				}
 				if h.ended {
 					if out := h.remaining(budget); out != nil {
 						return out, nil
@@ -387,9 +392,10 @@ func (h *Hash) forget() {
 	if h.pass != nil {
 		h.pass.part.release()
 	}
-	for _, p := range h.parts {
+	for _, p := range append(h.parts, h.divided...) {
 		p.release()
 	}
+	h.divided = nil
 	h.parts, h.pass, h.build, h.batch = nil, nil, build{}, nil
 	if h.memory != nil {
 		h.memory.Close()

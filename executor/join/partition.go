@@ -76,6 +76,9 @@ func sequence(from, to int) []int32 {
 func (h *Hash) spill(first func() (*vector.Batch, []*vector.Vector, []*vector.Vector, []int32, error)) error {
 	h.spilled = true
 	est := h.node.Right.Estimate().Rows * float64(rowBytes(h.node.Right.Output()))
+	if h.node.Parallel && h.env.Whole { // each goroutine joins its pairs within what one may hold
+		est *= float64(1 + h.env.Space.Helpers)
+	}
 	bits := h.memory.Bits(int64(min(est, 1<<50)))
 	filters := h.filters(max(4*h.build.rows.N, int(min(2*h.node.Right.Estimate().Rows, 1<<30))))
 	right, err := h.divide(0, max(bits, h.memory.Bits(0)), func() (b *vector.Batch, cols, keys []*vector.Vector, sel []int32, err error) {

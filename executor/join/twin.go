@@ -3,21 +3,76 @@ package join
 import (
 	"datapunk/executor/op"
 	"datapunk/kv"
-	"datapunk/sql/logical"
 	"datapunk/types/vector"
 )
 
-// Divide is op.Divisible's: several goroutines can probe a table in memory.
+var _, _ op.Divisible = (*Hash)(nil), (*Nested)(nil)
+
+// Divide is op.Divisible's: several goroutines can probe a table in memory, or each join some pairs of partitions. The right rows
+// of a table that none of them meets are this join's own to give, afterwards.
 func (h *Hash) Divide(cost float64, together int) (*op.Parts, error) {
 	left, ok := h.left.in.(op.Divisible)
-	if !ok || h.node.Kind == logical.Full || h.spilled || h.batch != nil || h.ended {
+	switch {
+	case h.batch != nil || h.ended || h.pass != nil:
+		return nil, nil
+	case h.spilled:
+		return h.dividePairs(cost), nil
+	case !ok:
 		return nil, nil
 	}
 	return left.Divide(cost, together)
 }
 
+// dividePairs makes a part of each pair of partitions.
+func (h *Hash) dividePairs(cost float64) *op.Parts {
+	if len(h.parts) < 2 {
+		return nil
+	}
+	_, workers, release := h.env.Session.Spread(kv.Span{}, cost)
+	if workers == 0 {
+		return nil
+	}
+	p := &op.Parts{Workers: workers, Release: release}
+	for i := len(h.parts); i > 0; i-- {
+		p.Spans = append(p.Spans, op.Stretch(i-1, i))
+	}
+	h.divided, h.parts = h.parts, nil
+	return p
+}
+
+// pairTwin joins pairs of partitions of another join.
+type pairTwin struct {
+	*Hash
+	pairs []*part
+}
+
+func (t *pairTwin) Take(part kv.Span) {
+	from, to := op.Ends(part)
+	t.parts, t.batch, t.ended = append(t.parts, t.pairs[from:to]...), nil, false
+}
+
+func (t *pairTwin) Into(b *vector.Batch) *vector.Batch { return t.into(b) }
+func (t *pairTwin) Close()                             { t.forget() }
+
+// into is op.Twin's Into.
+func (h *Hash) into(b *vector.Batch) *vector.Batch {
+	if b == nil {
+		b = newBatch(h.node.Out)
+	}
+	h.out, h.handed = b, true
+	return b
+}
+
 // Twin is op.Divisible's.
 func (h *Hash) Twin(env *op.Env) (op.Twin, error) {
+	if h.spilled {
+		t, err := NewHash(env, h.node, nil, nil)
+		if err != nil {
+			return nil, err
+		}
+		t.spilled, t.memory = true, env.Space.Hashing()
+		return &pairTwin{t, h.divided}, nil
+	}
 	left, err := h.left.in.(op.Divisible).Twin(env)
 	if left == nil || err != nil {
 		return nil, err
@@ -27,6 +82,7 @@ func (h *Hash) Twin(env *op.Env) (op.Twin, error) {
 		return nil, err
 	}
 	t.build = build{table: h.build.table.Reader(), rows: h.build.rows, matched: h.build.matched, listed: h.build.listed}
+	t.helps = true
 	return &hashTwin{t, left}, nil
 }
 
@@ -41,13 +97,7 @@ func (t *hashTwin) Take(part kv.Span) {
 	t.batch, t.ended = nil, false
 }
 
-func (t *hashTwin) Into(b *vector.Batch) *vector.Batch {
-	if b == nil {
-		b = newBatch(t.node.Out)
-	}
-	t.out, t.handed = b, true
-	return b
-}
+func (t *hashTwin) Into(b *vector.Batch) *vector.Batch { return t.into(b) }
 
 func (t *hashTwin) Close() { t.from.Close() }
 

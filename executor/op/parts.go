@@ -1,6 +1,7 @@
 package op
 
 import (
+	"encoding/binary"
 	"maps"
 
 	"datapunk/executor/hash"
@@ -16,7 +17,7 @@ import (
 type Divisible interface {
 	Operator
 	// Divide cuts what is not read yet into parts, if that is worth it for work of this cost: else
-	// it returns nil. Rows that agree in so many first columns of the table's key come together, in one part. Afterwards the
+	// it returns nil. Rows that agree in so many first columns of the table's key, or of a sort's, come together, in one part. Afterwards the
 	// operator itself gives no more rows.
 	Divide(cost float64, together int) (*Parts, error)
 	// Twin makes an operator that does the same for part after part, with all that this one has
@@ -29,6 +30,16 @@ type Parts struct {
 	Spans   []kv.Span
 	Workers int // goroutines that may read them
 	Release func()
+}
+
+// Stretch is a part of what is no table: the things from one number up to another.
+func Stretch(from, to int) kv.Span {
+	return kv.Span{Start: binary.BigEndian.AppendUint64(nil, uint64(from)), End: binary.BigEndian.AppendUint64(nil, uint64(to))}
+}
+
+// Ends are the numbers of a Stretch.
+func Ends(part kv.Span) (from, to int) {
+	return int(binary.BigEndian.Uint64(part.Start)), int(binary.BigEndian.Uint64(part.End))
 }
 
 // Twin gives the rows of one part at a time. It is never opened.

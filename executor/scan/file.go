@@ -1,8 +1,6 @@
 package scan
 
 import (
-	"encoding/binary"
-
 	"datapunk/executor/op"
 	"datapunk/ingest/format"
 	"datapunk/kv"
@@ -198,8 +196,10 @@ func (f *File) Next(budget int) (*vector.Batch, error) {
 // Close closes the files.
 func (f *File) Close() { f.reading.close() }
 
+var _ op.Divisible = (*File)(nil)
+
 // Divide is op.Divisible's: each part of the files is one.
-func (f *File) Divide(cost float64) (*op.Parts, error) {
+func (f *File) Divide(cost float64, _ int) (*op.Parts, error) {
 	if f.held != nil || f.rows != nil || f.end-f.next < 2 {
 		return nil, nil
 	}
@@ -209,7 +209,7 @@ func (f *File) Divide(cost float64) (*op.Parts, error) {
 	}
 	p := &op.Parts{Workers: workers, Release: release}
 	for part := f.next; part < f.end; part++ {
-		p.Spans = append(p.Spans, kv.Span{Start: binary.BigEndian.AppendUint32(nil, uint32(part))})
+		p.Spans = append(p.Spans, op.Stretch(part, part+1))
 	}
 	f.next = f.end
 	return p, nil
@@ -227,8 +227,7 @@ type fileTwin struct{ *File }
 
 func (t fileTwin) Take(part kv.Span) {
 	t.rest()
-	t.next = int(binary.BigEndian.Uint32(part.Start))
-	t.end = t.next + 1
+	t.next, t.end = op.Ends(part)
 }
 
 func (t fileTwin) Into(b *vector.Batch) *vector.Batch {

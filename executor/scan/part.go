@@ -11,6 +11,8 @@ import (
 	"datapunk/types/vector"
 )
 
+var _ op.Divisible = (*Table)(nil)
+
 // Divide is op.Divisible's. Only the rows of a table in their own order are read in parts.
 func (s *Table) Divide(cost float64, together int) (*op.Parts, error) {
 	if s.index != nil || s.points || s.held != nil {

@@ -1,14 +1,19 @@
 package spill
 
-import "os"
+import (
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+)
 
 // File is one temporary file: blocks, one after another.
 type File struct {
 	space *Space
 	f     *os.File
 	size  int64
-	runs  int // not released
-	buf   []byte
+	runs  atomic.Int32 // not released
+	buf   []byte       // of its writers
 }
 
 // Create makes a file; it is removed when all its runs are released.
@@ -41,19 +46,23 @@ func (f *File) append(b []byte) (int64, error) {
 	return at, world("write to", "temporary file", err)
 }
 
-// read gives n bytes from at, in a buffer that the next read overwrites.
-func (f *File) read(at int64, n int) ([]byte, error) {
-	if cap(f.buf) < n {
-		f.buf = make([]byte, n)
+// buffers are for blocks on their way from a file, which several goroutines may read.
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// read gives some bytes of the file to use, which is not to keep them.
+func (f *File) read(at int64, n int, use func([]byte) error) error {
+	b := buffers.Get().(*[]byte)
+	defer buffers.Put(b)
+	*b = slices.Grow((*b)[:0], n)[:n]
+	if _, err := f.f.ReadAt(*b, at); err != nil {
+		return world("read", "temporary file", err)
 	}
-	b := f.buf[:n]
-	_, err := f.f.ReadAt(b, at)
-	return b, world("read", "temporary file", err)
+	return use(*b)
 }
 
 // release forgets a run, and the file with the last one.
 func (f *File) release() {
-	if f.runs--; f.runs <= 0 {
+	if f.runs.Add(-1) <= 0 {
 		f.remove()
 	}
 }

@@ -43,7 +43,7 @@ type Writer struct {
 
 // NewWriter begins a run of rows of the given types.
 func (f *File) NewWriter(columns []*types.Type, m *Memory) *Writer {
-	f.runs++
+	f.runs.Add(1)
 	return &Writer{run: &Run{file: f, types: columns}, batch: vector.NewBatch(columns, 1), target: m.Block(), rows: m.Chunk(vector.Size), buf: &f.buf}
 }
 
@@ -106,11 +106,7 @@ func (r *Reader) Next() (*vector.Batch, error) {
 	}
 	b := r.run.blocks[r.next]
 	r.next++
-	src, err := r.run.file.read(b.at, int(b.size))
-	if err != nil {
-		return nil, err
-	}
-	return r.batch, decode(r.batch, int(b.rows), src)
+	return r.batch, r.run.file.read(b.at, int(b.size), func(src []byte) error { return decode(r.batch, int(b.rows), src) })
 }
 
 // Seek makes Next give the block that has a row, and says which row is its first.

@@ -86,7 +86,9 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 		case n.Method == plan.HashJoin:
 			apart := left && !s.opts.NoParallelHash && anywhere(n.LeftKeys) && anywhere(n.On)
 			switch n.Kind {
-			case logical.Full, logical.Right:
+			case logical.Full, logical.Right: // whose last rows are of no part
+				n.Parallel = apart
+				return false
 			case logical.RightSemi, logical.RightAnti:
 				n.Shared = apart
 			default:
@@ -100,6 +102,10 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 	apart := true
 	for _, in := range n.Inputs() {
 		apart = s.divide(in, alone) && apart
+	}
+	if n, ok := n.(*plan.Window); ok {
+		n.Parallel = partitioned(n)
+		return n.Parallel
 	}
 	if n, ok := n.(*plan.Sort); ok {
 		tellBest(n)
@@ -115,6 +121,18 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 	return false
 }
 
+// partitioned tells whether several goroutines may each compute a window over some partitions, which a sort right below brings together.
+func partitioned(n *plan.Window) bool {
+	sort, ok := n.Input.(*plan.Sort)
+	if !ok || len(n.Partition) == 0 || len(sort.Keys) < len(n.Partition) || sort.Top != nil {
+		return false
+	}
+	for _, k := range sort.Keys[:len(n.Partition)] {
+		ok = ok && slices.ContainsFunc(n.Partition, func(e expr.Expr) bool { return expr.Equal(e, k.Expr) })
+	}
+	return ok && independent(n)
+}
+
 // shared tells whether several goroutines may group the rows of an aggregation.
 func shared(n *plan.Aggregate) bool {
 	if len(n.Sorted) > 0 {
@@ -128,8 +146,8 @@ func shared(n *plan.Aggregate) bool {
 	return independent(n)
 }
 
-// independent tells whether the groups of an aggregation can be computed by any goroutine.
-func independent(n *plan.Aggregate) bool {
+// independent tells whether the expressions of a node can be computed by any goroutine.
+func independent(n plan.Node) bool {
 	ok := true
 	plan.Expressions(n, func(e expr.Expr) { ok = ok && anywhere([]expr.Expr{e}) })
 	return ok
@@ -191,10 +209,14 @@ func anywhere(conds []expr.Expr) bool {
 	ok := true
 	for _, c := range conds {
 		expr.Walk(c, func(e expr.Expr) bool {
-			ok = ok && !expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility != function.Immutable || f.OID >= desc.FirstUser })
+			ok = ok && !expr.CallsItself(e, needsSession)
 			switch n := e.(type) {
 			case *expr.Subquery:
 				ok = false
+			case *expr.Aggregate:
+				ok = ok && !needsSession(n.Func)
+			case *expr.Window:
+				ok = ok && !needsSession(n.Func)
 			case *expr.Cast:
 				ok = ok && n.Method != expr.ToDomain // its checks may call any function
 			}
@@ -202,4 +224,9 @@ func anywhere(conds []expr.Expr) bool {
 		})
 	}
 	return ok
+}
+
+// needsSession tells functions that only the session's own goroutine may call.
+func needsSession(f *function.Func) bool {
+	return f.Volatility != function.Immutable || f.OID >= desc.FirstUser
 }

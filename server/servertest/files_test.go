@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -51,15 +52,16 @@ func TestFilesSpread(t *testing.T) {
 		var got [3]string
 		for k, table := range []string{"t", "read_csv('" + file + ".csv')", "read_parquet('" + file + ".parquet')"} {
 			sql := "SELECT string_agg(q::text, ' ') FROM (" + fmt.Sprintf(query, table) + ") q"
+			before := n.Spread()
 			if err := c.QueryRow(t.Context(), sql).Scan(&got[k]); err != nil {
 				t.Fatalf("%s: %v", sql, err)
+			}
+			if n.Spread() == before && strings.HasPrefix(query, "SELECT count") {
+				t.Errorf("%s: nothing was done in parts", sql)
 			}
 		}
 		if got[0] != got[1] || got[0] != got[2] {
 			t.Errorf("%s: the table gives %s, the files %s and %s", query, got[0], got[1], got[2])
 		}
-	}
-	if n.Spread() == 0 {
-		t.Error("nothing was done in parts")
 	}
 }
