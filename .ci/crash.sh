@@ -3,7 +3,8 @@
 # large transaction, every second time on a machine in distress: its disk fills, descriptors
 # run out, clients stall. The node has to outlive that, and serve again within seconds. After
 # each kill the stopped directory is checked, and after the restart the books must balance,
-# every acknowledged transaction be there, and every batch whole or absent.
+# every acknowledged transaction be there, and every batch whole or absent. With
+# ONLY=segments there are pgbench and the making of column segments alone, and rounds are short.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 bin=bin/datapunk
@@ -90,18 +91,21 @@ for t in pgbench_accounts pgbench_history bulk; do one "alter table $t set (data
 touch "$dir/batches"
 for round in $(seq "$rounds"); do
   while alive; do "$pgbench" -n -c 8 -T 60 --log --log-prefix="$dir/r$round" || sleep 0.1; done >/dev/null 2>&1 & loads=$!
-  ddl >/dev/null 2>&1 & loads="$loads $!"
-  copies "$round" >/dev/null 2>&1 & loads="$loads $!"
-  large "$round" >/dev/null 2>&1 & loads="$loads $!"
-  beside >/dev/null 2>&1 & loads="$loads $!"
   segments >/dev/null 2>&1 & loads="$loads $!"
-  distress=
-  if [ $((round % 2)) = 0 ]; then
-    for what in fill crowd stall; do $what >/dev/null 2>&1 & distress="$distress $!"; done
-    sleep 2
+  distress= seconds=0
+  if [ "${ONLY:-}" != segments ]; then
+    ddl >/dev/null 2>&1 & loads="$loads $!"
+    copies "$round" >/dev/null 2>&1 & loads="$loads $!"
+    large "$round" >/dev/null 2>&1 & loads="$loads $!"
+    beside >/dev/null 2>&1 & loads="$loads $!"
+    seconds=$((1 + RANDOM % 2))
+    if [ $((round % 2)) = 0 ]; then
+      for what in fill crowd stall; do $what >/dev/null 2>&1 & distress="$distress $!"; done
+      sleep 2
+    fi
   fi
-  sleep "$((1 + RANDOM % 2)).$((RANDOM % 100))"
-  [ $((round % 4)) != 0 ] || recovers
+  sleep "$seconds.$((30 + RANDOM % 70))"
+  [ $((round % 4)) != 0 ] || [ -z "$distress" ] || recovers
   kill -9 $node; wait $node 2>/dev/null || true
   wait $loads $distress 2>/dev/null || true
   "$bin" check "$dir/disk/data" >"$dir/check" 2>&1 || { echo "round $round: the directory is not sound:"; head -20 "$dir/check"; exit 1; }

@@ -16,6 +16,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -230,7 +231,7 @@ func newEngine(ctx context.Context, db kv.DB) (*session.Engine, error) {
 		zone = datetime.UTC
 	}
 	return &session.Engine{Context: ctx, DB: db, Catalog: catalog, Functions: functions, Now: moment, Zone: zone, Start: moment(), Entropy: rand.Reader, Aside: func(work func()) { go work() },
-		Loads:    make(chan struct{}, 1),
+		Cores: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), Loads: make(chan struct{}, 1),
 		Verifier: func(role, password string) (string, error) { return auth.Verifier(role, password, rand.Reader) },
 		System:   system.New(append(system.Tables(), functionTables(functions)...)...)}, nil
 }

@@ -52,11 +52,14 @@ type Engine struct {
 	Start     datetime.Timestamp
 	// Segmented: all tables have segments, which are made as soon as there are rows, for tests.
 	Segmented bool
+	// Cores is how many goroutines can run at once.
+	Cores int
 	// Loads hears of commits that have added many rows to a table, if it has room.
 	Loads chan struct{}
 	// Parts, if not 0, is into how many parts everything goes that several goroutines may do, for tests.
 	Parts int
 
+	writers  writers
 	workers  atomic.Int64 // goroutines that read for others
 	spread   atomic.Int64 // scans that had some
 	rows     rowNumbers

@@ -498,6 +498,9 @@ func (s *Session) commit(ctx context.Context) error {
 			s.engine.counts.add(c.storage, c.n, c.changed)
 			s.engine.loaded(c.n)
 		}
+		if len(s.counts) > 0 {
+			s.engine.writers.committed(s.engine.Now)
+		}
 		s.committed = true
 		s.before = nil
 	}
