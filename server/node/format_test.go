@@ -111,6 +111,40 @@ func TestFormat(t *testing.T) {
 	}
 }
 
+// TestFormatSegments opens a directory whose column segments have the first form of their directory's value, all in one storage. Rows
+// have changed since they were made. It reads them, renews them, and checks them.
+func TestFormatSegments(t *testing.T) {
+	o := config.Options{Data: filepath.Join(t.TempDir(), "data"), Listen: "127.0.0.1:0"}
+	if err := unpack("testdata/format-1-segments.tar.gz", o.Data); err != nil {
+		t.Fatal(err)
+	}
+	n, err := Start(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	conn, err := pgx.Connect(t.Context(), "postgres://postgres@"+n.Addr()+"/postgres?sslmode=disable")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, segment := range []string{"300 4", "297 0"} {
+		var got string
+		err := conn.QueryRow(t.Context(), "SELECT concat_ws(' ', count(kind), sum(price), sum(share)::numeric(8,3), max(note), sum(took), "+
+			"(SELECT rows || ' ' || changed_rows FROM datapunk.segments)) FROM sale").Scan(&got)
+		if want := "222 1934.75 42.429 note 99 12:22:30 " + segment; err != nil || got != want {
+			t.Errorf("got  %s, %v\nwant %s", got, err, want)
+		}
+		if _, err := conn.Exec(t.Context(), "VACUUM sale"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if conn.Close(t.Context()); n.SegmentScans() != 2 {
+		t.Errorf("%d scans read segments", n.SegmentScans())
+	}
+	if err := errors.Join(n.Stop(), Check(t.Context(), o.Data, func(string, float64) {}, t.Errorf)); err != nil {
+		t.Fatal(err)
+	}
+}
+
 func pack(dir, file string) error {
 	out, err := os.Create(file)
 	if err != nil {
