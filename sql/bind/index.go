@@ -28,7 +28,7 @@ func (b *Binder) tableMethod(name string, partitioned bool) (types.OID, error) {
 		return 0, pgerr.New(pgerr.FeatureNotSupported, "specifying a table access method is not supported on a partitioned table")
 	case name == "" || b.byColumns(name):
 		return 0, nil
-	case access.Methods[name] != nil:
+	case access.Methods[name] != nil && b.Catalog.Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}) == nil:
 		return 0, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "access method \"%s\" is not of type %s", name, "TABLE")
 	}
 	id, err := b.fixedNamed(desc.ClassAccessMethod, []string{name})
