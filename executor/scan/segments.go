@@ -11,7 +11,8 @@ import (
 )
 
 // segments lets a scan read a table column by column (index/column), where rows are read in the order in which they lie and
-// nobody asks for the rows themselves.
+// nobody asks for the rows themselves. A SERIALIZABLE transaction hears what was read from the scan for changed rows, which is always
+// ahead of the windows.
 type segments struct {
 	table   *column.Table // nil: the rows are read
 	scan    *column.Scan  // of the span at hand, if begun
@@ -30,7 +31,7 @@ type segments struct {
 func (s *Table) columnar() (err error) {
 	n := s.node
 	s.segments.table, s.segments.later, s.segments.begun = nil, nil, false
-	if s.index != nil || s.points || len(s.spans) != 1 || n.RowMark || n.Reverse || n.Cursor != "" || s.env.Txn.Options().Isolation == kv.Serializable ||
+	if s.index != nil || s.points || len(s.spans) != 1 || n.RowMark || n.Reverse || n.Cursor != "" ||
 		slices.ContainsFunc(n.Numbers, func(n int16) bool { return n < 0 }) {
 		return nil
 	}

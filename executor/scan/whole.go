@@ -6,6 +6,7 @@ import (
 	"datapunk/executor/hash"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
+	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/fit"
 	"datapunk/types/vector"
@@ -35,7 +36,9 @@ func (s *Table) impatient() error {
 	if work := float64(s.opened + s.entriesRead); s.triedWhole || work < n.Patience || work*wholeRows < n.Whole.Est.Rows {
 		return nil
 	}
-	s.triedWhole = true
+	if s.triedWhole = true; s.env.Txn.Options().Isolation == kv.Serializable {
+		return nil // it would answer for all rows of the table
+	}
 	whole, err := newTable(s.env, n.Whole, s.table, nil)
 	if err != nil {
 		return err

@@ -2,6 +2,7 @@ package servertest
 
 import (
 	"context"
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
@@ -138,6 +139,29 @@ func TestPatience(t *testing.T) {
 		c.want("Segments: read=1", "reset datapunk.columnar", "explain analyze "+sql)
 		if got, want := c.ask(sql), c.ask("set datapunk.columnar = off", sql); got != want || len(got) < 1000 {
 			t.Errorf("%s gives %d bytes, and %d by the index", sql, len(got), len(want))
+		}
+	}
+}
+
+// TestSegmentsSerializable: of two transactions that each read segments and write what the other has read, one fails, also where
+// the row that it writes was passed over, or is new.
+func TestSegmentsSerializable(t *testing.T) {
+	a := newColumnClient(t, config.Options{})
+	conn, err := pgx.ConnectConfig(t.Context(), a.conn.Config())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	b := columnClient{t, conn}
+	a.want("", "create table duty (id int primary key, hours int) using columnar", "insert into duty select g, 1 from generate_series(1, 5000) g")
+	for _, write := range []string{"update duty set hours = 9 where id = 400%d", "insert into duty values (900%d, 9)"} {
+		a.want("", "update duty set hours = 1 where hours > 1", "vacuum analyze duty")
+		for _, c := range []columnClient{a, b} {
+			c.want("Segments: read=0 pruned=1", "begin isolation level serializable", "explain analyze select count(*) from duty where hours > 5")
+		}
+		first, second := a.ask(fmt.Sprintf(write, 1)), b.ask(fmt.Sprintf(write, 2))
+		if all := first + second + a.ask("commit") + b.ask("commit"); strings.Count(all, "40001") != 1 {
+			t.Errorf("%s: %q", write, all)
 		}
 	}
 }
