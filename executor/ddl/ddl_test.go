@@ -1,0 +1,163 @@
+package ddl_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/catalog/store"
+	"datapunk/catalog/system"
+	"datapunk/executor/ddl"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/kvtest"
+	"datapunk/sql/bind"
+	"datapunk/sql/function"
+	"datapunk/sql/parser"
+	"datapunk/sql/sqltest"
+	"datapunk/types"
+)
+
+// site is an empty database and a transaction that changes its catalog, without a server.
+type site struct {
+	t *testing.T
+	*ddl.Executor
+}
+
+// defaults are the settings that the statements here ask for.
+type defaults struct{ function.Settings }
+
+func (defaults) Get(name string, _ bool) (string, bool, error) {
+	return map[string]string{"default_table_access_method": "heap"}[name], true, nil
+}
+
+func newSite(t *testing.T) site {
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	ctx, db, world := t.Context(), kvtest.New(), sqltest.New(t)
+	session := db.NewSession()
+	t.Cleanup(session.Close)
+	empty, err := store.Open(ctx, db, system.Objects(), system.Domains()...)
+	must(err)
+	txn := session.Begin(kv.TxnOptions{})
+	must(empty.Bootstrap(ctx, txn, map[types.OID][]desc.Object{
+		0: {&desc.Database{OID: desc.PostgresDatabase, Name: "postgres", Owner: desc.Superuser, Collate: "C", Ctype: "C"},
+			&desc.Role{OID: desc.Superuser, Name: "postgres", Superuser: true}},
+		desc.PostgresDatabase: {&desc.Schema{OID: types.Public, Name: "public", Owner: desc.Superuser}},
+	}))
+	_, err = txn.Commit(ctx)
+	must(err)
+	all, err := store.Open(ctx, db, system.Objects(), system.Domains()...)
+	must(err)
+	txn = session.Begin(kv.TxnOptions{})
+	writer, err := all.Begin(desc.PostgresDatabase, txn)
+	must(err)
+	world.Env.Settings = defaults{}
+	path, quiet := []types.OID{types.PgCatalog, types.Public}, func(*pgerr.Error) {}
+	return site{t, &ddl.Executor{Context: ctx, Txn: txn, Writer: writer, Catalog: all, Database: desc.PostgresDatabase, User: desc.Superuser,
+		Env: world.Env, Notice: quiet, SearchPath: func() []types.OID { return path },
+		Bind: func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder {
+			return bind.New(sql, bind.Options{Catalog: snapshot, Functions: world.Functions, Format: world.Env.Format, SearchPath: path,
+				User: desc.Superuser, SessionUser: desc.Superuser, Database: "postgres", Params: params, Infer: infer, Notice: quiet})
+		}}}
+}
+
+// try runs a statement. One that fails leaves nothing behind.
+func (s site) try(sql string) error {
+	list, err := parser.Parse(sql)
+	if err != nil {
+		return err
+	}
+	change, err := s.Bind(sql, s.Writer.Snapshot(), nil, false).Utility(list[0].Node)
+	if err != nil {
+		return err
+	}
+	mark := s.Writer.Mark()
+	if err = s.Run(change); err != nil {
+		s.Writer.RollbackTo(mark)
+	}
+	return err
+}
+
+func (s site) run(format string, args ...any) {
+	s.t.Helper()
+	sql := fmt.Sprintf(format, args...)
+	if err := s.try(sql); err != nil {
+		s.t.Fatalf("%s: %v", sql, err)
+	}
+}
+
+// relations names those that users have made, in order.
+func (s site) relations() string {
+	var names []string
+	for o := range s.Writer.Snapshot().All(desc.ClassRelation) {
+		if r := o.(*desc.Relation); r.OID >= desc.FirstUser {
+			names = append(names, r.Name)
+		}
+	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}
+
+func (s site) relation(name string) *desc.Relation {
+	return s.Writer.Snapshot().Find(desc.Lookup{Class: desc.ClassRelation, Namespace: types.Public, Name: name}).(*desc.Relation)
+}
+
+// TestDependents: what belongs to a table goes with it, and what only needs it does with CASCADE.
+func TestDependents(t *testing.T) {
+	s := newSite(t)
+	for _, c := range []struct {
+		sql  string
+		code pgerr.Code
+		left string
+	}{
+		{"CREATE TABLE t (a int PRIMARY KEY, b text UNIQUE, c int)", "", "t t_b_key t_pkey"},
+		{"CREATE TABLE t_b_key ()", pgerr.DuplicateTable, "t t_b_key t_pkey"},
+		{"CREATE VIEW v AS SELECT c FROM t", "", "t t_b_key t_pkey v"},
+		{"DROP INDEX t_b_key", pgerr.DependentObjectsStillExist, "t t_b_key t_pkey v"},
+		{"ALTER TABLE t DROP b", "", "t t_pkey v"},
+		{"ALTER TABLE t DROP c", pgerr.DependentObjectsStillExist, "t t_pkey v"},
+		{"DROP TABLE t", pgerr.DependentObjectsStillExist, "t t_pkey v"},
+		{"DROP TABLE t CASCADE", "", ""},
+	} {
+		if err := s.try(c.sql); (err == nil) != (c.code == "") || err != nil && !pgerr.Is(err, c.code) || s.relations() != c.left {
+			t.Fatalf("%s: %v, and there are %q", c.sql, err, s.relations())
+		}
+	}
+}
+
+// TestPartitionsAdded adds partitions out of order, one by one: each takes its place among the others, and keeps them off its values.
+func TestPartitionsAdded(t *testing.T) {
+	for strategy, bound := range map[string]func(int) string{
+		"RANGE": func(i int) string { return fmt.Sprintf("FROM (%d) TO (%d)", 10*i, 10*i+10) },
+		"LIST":  func(i int) string { return fmt.Sprintf("IN (%d, %d)", 10*i, 10*i+5) },
+		"HASH":  func(i int) string { return fmt.Sprintf("WITH (MODULUS 7, REMAINDER %d)", i) },
+	} {
+		s := newSite(t)
+		s.run("CREATE TABLE p (a int) PARTITION BY %s (a)", strategy)
+		var made []int
+		for _, i := range []int{3, 6, 0, 4, 1, 5, 2} {
+			s.run("CREATE TABLE p%d PARTITION OF p FOR VALUES %s", i, bound(i))
+			made = append(made, i)
+			var want []types.OID
+			for _, k := range slices.Sorted(slices.Values(made)) {
+				want = append(want, s.relation(fmt.Sprint("p", k)).OID)
+				err := s.try("CREATE TABLE again PARTITION OF p FOR VALUES " + bound(k))
+				if err == nil || !strings.Contains(err.Error(), fmt.Sprintf("would overlap partition \"p%d\"", k)) {
+					t.Errorf("%s: the bounds of p%d once more: %v", strategy, k, err)
+				}
+			}
+			if got := partition.Of(s.Writer.Snapshot(), s.relation("p")).Order(); !slices.Equal(got, want) {
+				t.Errorf("%s: partitions %v are in the order %v, want %v", strategy, made, got, want)
+			}
+		}
+	}
+}
