@@ -3,6 +3,7 @@ package desc
 import (
 	"slices"
 
+	"datapunk/catalog/token"
 	"datapunk/types"
 )
 
@@ -51,7 +52,7 @@ func (o *StatisticsObject) Needs() []Need {
 	needs := []Need{o.needsSchema()}
 	columns := slices.Clone(o.Columns)
 	for _, e := range o.Exprs {
-		columns = append(columns, MentionedColumns(e.Expr)...)
+		columns = append(columns, token.Columns(e.Expr)...)
 		needs = appendParts(needs, e.Expr)
 	}
 	if len(o.Columns) == 0 {

@@ -2,11 +2,10 @@ package desc
 
 import (
 	"math"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
+	"datapunk/catalog/token"
 	"datapunk/types"
 )
 
@@ -341,7 +340,7 @@ func (r *Relation) Needs() []Need {
 		if !c.Dropped && c.Collation >= FirstUser {
 			needs = append(needs, Need{On: ID{Class: ClassCollation, OID: c.Collation}, Sub: int16(i + 1)})
 		}
-		for _, oid := range Mentioned(c.Default) {
+		for _, oid := range token.Relations(c.Default) {
 			needs = append(needs, Need{On: ID{Class: ClassRelation, OID: oid}, Sub: int16(i + 1)})
 		}
 		needs = appendParts(needs, c.Default)
@@ -385,23 +384,6 @@ func (r *Relation) Needs() []Need {
 		}
 	}
 	return append(needs, r.Depends...)
-}
-
-// regclass finds the relations that a stored expression names by a constant.
-var regclass = regexp.MustCompile(`CAST\('(\d+)' AS "@t2205"\)`)
-
-// Mentioned lists the relations that a stored expression names, as nextval('s') does.
-func Mentioned(stored string) []types.OID {
-	if !strings.Contains(stored, `"@t2205"`) {
-		return nil
-	}
-	var list []types.OID
-	for _, m := range regclass.FindAllStringSubmatch(stored, -1) {
-		if n, err := strconv.ParseUint(m[1], 10, 32); err == nil {
-			list = append(list, types.OID(n))
-		}
-	}
-	return list
 }
 
 // Column finds a live column by name; the number is from 1, 0 if there is none.

@@ -1,12 +1,9 @@
 package desc
 
 import (
-	"fmt"
-	"regexp"
 	"slices"
-	"strconv"
-	"strings"
 
+	"datapunk/catalog/token"
 	"datapunk/types"
 )
 
@@ -119,7 +116,7 @@ func (t *Type) Needs() []Need {
 		needs = append(needs, Need{On: ID{Class: ClassType, OID: d.Base}})
 	}
 	needs = appendUsers(needs, ClassCollation, d.Collation)
-	for _, oid := range Mentioned(d.Default) {
+	for _, oid := range token.Relations(d.Default) {
 		needs = append(needs, Need{On: ID{Class: ClassRelation, OID: oid}})
 	}
 	needs = appendParts(needs, d.Default)
@@ -158,83 +155,33 @@ func (t *Type) Settled() *Type {
 	return c
 }
 
-// columnToken finds the columns that a stored expression names.
-var columnToken = regexp.MustCompile(`"@c(\d+)"`)
+// partClasses are the classes of what a stored expression names, by the kinds of their tokens.
+var partClasses = [256]types.OID{
+	token.Call: ClassProc, token.CastCall: ClassProc, token.ImpliedCall: ClassProc, token.SyntaxCall: ClassProc,
+	token.Operator: ClassOperator, token.Collation: ClassCollation, token.Attribute: ClassRelation,
+	token.Type: ClassType, token.Cast: ClassType, token.ImpliedCast: ClassType, token.Row: ClassType, token.ImpliedRow: ClassType,
+	token.Relabel: ClassType, token.ImpliedRelabel: ClassType, token.TextCast: ClassType, token.ImpliedTextCast: ClassType,
+}
 
-// partTokens are the classes of what a stored expression names, by the letters of their tokens.
-var partTokens = [256]types.OID{'f': ClassProc, 'x': ClassProc, 'i': ClassProc, 'q': ClassProc, 'o': ClassOperator, 'l': ClassCollation, 'a': ClassRelation,
-	't': ClassType, 'e': ClassType, 'j': ClassType, 'w': ClassType, 'y': ClassType, 'b': ClassType, 'k': ClassType, 'z': ClassType, 'v': ClassType}
-
-// registries are the classes of what constants of such types name. Relations are found by Mentioned.
+// registries are the classes of what constants of such types name. Relations are found by token.Relations.
 var registries = map[types.OID]types.OID{24: ClassProc, 2202: ClassProc, 2203: ClassOperator, 2204: ClassOperator, 2206: ClassType,
 	4191: ClassCollation, 3734: ClassTSConfig, 3769: ClassTSDictionary}
-
-// AttributeToken is how stored expressions name a column of a row value.
-func AttributeToken(relation types.OID, number int16) string {
-	return fmt.Sprintf(`"@a%d_%d"`, relation, number)
-}
-
-// ColumnToken is how stored expressions name a column of their relation.
-func ColumnToken(number int16) string { return fmt.Sprintf(`"@c%d"`, number) }
-
-// MentionedColumns lists the columns of its relation that a stored expression names.
-func MentionedColumns(stored string) (list []int16) {
-	for _, m := range columnToken.FindAllStringSubmatch(stored, -1) {
-		n, _ := strconv.ParseInt(m[1], 10, 16)
-		list = append(list, int16(n))
-	}
-	return list
-}
 
 // MentionedParts lists the users' objects, relations apart, and the attributes of rows that a stored expression names, each once.
 // Every change of a table asks it about all of its expressions, so it reads a text once.
 func MentionedParts(stored string) (list []ID) {
-	add := func(class types.OID, oid uint64, sub uint64) {
-		if id := (ID{Class: class, OID: types.OID(oid), Sub: int16(sub)}); class != 0 && id.OID >= FirstUser && !slices.Contains(list, id) {
+	add := func(class, oid types.OID, sub int16) {
+		if id := (ID{Class: class, OID: oid, Sub: sub}); class != 0 && oid >= FirstUser && !slices.Contains(list, id) {
 			list = append(list, id)
 		}
 	}
-	for rest := stored; ; {
-		before, token, found := strings.Cut(rest, `"@`)
-		if !found || token == "" {
-			return list
-		}
-		kind := token[0]
-		oid, end := leadingNumber(token[1:])
-		sub := uint64(0)
-		if kind == 'a' {
-			if !strings.HasPrefix(end, "_") {
-				end = ""
-			} else {
-				sub, end = leadingNumber(end[1:])
-			}
-		}
-		rest = token
-		if !strings.HasPrefix(end, `"`) {
-			continue
-		}
-		rest = end[1:]
-		add(partTokens[kind], oid, sub)
-		if kind == 't' && strings.HasPrefix(rest, ")") { // CAST('16385' AS "@t24")
-			if constant, cast := strings.CutSuffix(before, "' AS "); cast {
-				if i := strings.LastIndex(constant, "CAST('"); i >= 0 {
-					if named, more := leadingNumber(constant[i+len("CAST('"):]); more == "" {
-						add(registries[types.OID(oid)], named, 0)
-					}
-				}
-			}
+	for t := range token.All(stored) {
+		add(partClasses[t.Kind], t.Number, t.Sub)
+		if t.Constant != 0 {
+			add(registries[t.Number], t.Constant, 0)
 		}
 	}
-}
-
-// leadingNumber reads the digits that a text begins with, as an OID, and gives what follows them.
-func leadingNumber(s string) (n uint64, rest string) {
-	end := 0
-	for end < len(s) && s[end] >= '0' && s[end] <= '9' {
-		end++
-	}
-	n, _ = strconv.ParseUint(s[:end], 10, 32)
-	return n, s[end:]
+	return list
 }
 
 func appendParts(needs []Need, stored string) []Need {

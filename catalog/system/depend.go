@@ -1,10 +1,10 @@
 package system
 
 import (
-	"regexp"
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/types"
 )
 
@@ -272,21 +272,18 @@ func depends() Table {
 	}}
 }
 
-// columnToken is how stored text names a column of its relation (sql/deparse).
-var columnToken = regexp.MustCompile(`"@c([0-9]+)"`)
-
-// objectToken is how it names other objects; a sequence is a regclass constant.
-var objectToken = regexp.MustCompile(`"@([fto])([0-9]+)"|CAST\('([0-9]+)' AS "@t2205"\)`)
+// namedClasses are the classes of what pg_depend shows of a stored expression, besides relations.
+var namedClasses = map[token.Kind]types.OID{token.Call: desc.ClassProc, token.Type: desc.ClassType, token.Operator: desc.ClassOperator}
 
 // named lists the users' objects that a stored expression names, each once.
 func named(text string) []desc.ID {
 	var list []desc.ID
-	for _, m := range objectToken.FindAllStringSubmatch(text, -1) {
-		id := desc.ID{Class: desc.ClassRelation, OID: types.FactOID(m[3])}
-		if m[1] != "" {
-			id = desc.ID{Class: map[string]types.OID{"f": desc.ClassProc, "t": desc.ClassType, "o": desc.ClassOperator}[m[1]], OID: types.FactOID(m[2])}
+	for t := range token.All(text) {
+		id := desc.ID{Class: namedClasses[t.Kind], OID: t.Number}
+		if relation := t.NamedRelation(); relation != 0 {
+			id = desc.ID{Class: desc.ClassRelation, OID: relation}
 		}
-		if id.OID >= desc.FirstUser && !slices.Contains(list, id) {
+		if id.Class != 0 && id.OID >= desc.FirstUser && !slices.Contains(list, id) {
 			list = append(list, id)
 		}
 	}
@@ -296,8 +293,8 @@ func named(text string) []desc.ID {
 // mentioned lists the columns that a stored expression names, each once.
 func mentioned(text string) []int16 {
 	var list []int16
-	for _, m := range columnToken.FindAllStringSubmatch(text, -1) {
-		if n := int16(number(m[1])); n < desc.TableColumn && !slices.Contains(list, n) {
+	for _, n := range token.Columns(text) {
+		if n < desc.TableColumn && !slices.Contains(list, n) {
 			list = append(list, n)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
@@ -274,7 +275,7 @@ func (x *Executor) removeColumn(table types.OID, n int16) error {
 
 // mentionsColumn tells whether a stored expression mentions a column.
 func mentionsColumn(stored string, n int16) bool {
-	return strings.Contains(stored, desc.ColumnToken(n))
+	return strings.Contains(stored, token.ColumnText(n))
 }
 
 func needsColumn(v *desc.Relation, table types.OID, n int16) bool {

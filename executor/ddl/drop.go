@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/system"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
@@ -429,7 +430,7 @@ func otherParts(other desc.Object, on desc.ID) []doomed {
 		}
 	}
 	for i := range r.Columns {
-		if c := &r.Columns[i]; on.Sub == 0 && slices.Contains(desc.Mentioned(c.Default), on.OID) {
+		if c := &r.Columns[i]; on.Sub == 0 && slices.Contains(token.Relations(c.Default), on.OID) {
 			list = append(list, doomed{id: desc.ID{Class: desc.ClassAttrdef, OID: c.DefaultOID}, table: r, by: on})
 		}
 	}

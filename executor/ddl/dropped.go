@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/types"
 )
 
@@ -79,7 +80,7 @@ func (x *Executor) belongings(id desc.ID) (list []Dropped) {
 	case *desc.Relation:
 		if id.Sub > 0 {
 			c := o.Columns[id.Sub-1]
-			add(desc.ClassAttrdef, c.DefaultOID, len(desc.Mentioned(c.Default)) > 0)
+			add(desc.ClassAttrdef, c.DefaultOID, len(token.Relations(c.Default)) > 0)
 			return list
 		}
 		add(desc.ClassType, o.RowType, false)
@@ -88,7 +89,7 @@ func (x *Executor) belongings(id desc.ID) (list []Dropped) {
 			add(desc.ClassRewrite, o.View.RuleOID, true)
 		}
 		for _, c := range o.Columns {
-			add(desc.ClassAttrdef, c.DefaultOID, len(desc.Mentioned(c.Default)) > 0)
+			add(desc.ClassAttrdef, c.DefaultOID, len(token.Relations(c.Default)) > 0)
 		}
 		for _, k := range constraintsOf(o) {
 			add(desc.ClassConstraint, k.oid, k.kind == 'c')

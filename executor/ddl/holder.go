@@ -2,10 +2,10 @@ package ddl
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -93,12 +93,10 @@ func (x *Executor) notHeld(r *desc.Relation) error {
 	})
 }
 
-// arrayOf is the type that a stored ARRAY[…] has. It is that of its elements, which say themselves what they are made of.
-var arrayOf = regexp.MustCompile(`\]::"@t\d+"`)
-
 // makes tells whether a stored expression makes values of a type.
+// The type of an ARRAY[…] does not count: its elements say themselves what they are made of.
 func makes(stored string, t desc.ID) bool {
-	return names(stored, t) && names(arrayOf.ReplaceAllString(stored, "]"), t)
+	return names(stored, t) && names(token.WithoutArrayTypes(stored), t)
 }
 
 // maker describes the part of an object whose stored expression names a type, or is empty.

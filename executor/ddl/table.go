@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
@@ -157,8 +158,8 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 // nextvalOf is the stored default of a serial column: nextval(sequence), brought to
 // the column's type by the assignment.
 func nextvalOf(sequence types.OID) string {
-	const nextval = "1574" // pg_proc
-	return `"@f` + nextval + `"(CAST('` + strconv.FormatUint(uint64(sequence), 10) + `' AS "@t2205"))`
+	const nextval = 1574 // pg_proc
+	return token.Call.Text(nextval) + "(" + token.RelationConstant(sequence) + ")"
 }
 
 // constraints adds constraints to a table; fresh tells that it is empty.

@@ -5,6 +5,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/system"
+	"datapunk/catalog/token"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -177,7 +178,7 @@ func (r *Route) open(t *desc.Relation, numbers map[int16]int16) (*level, error) 
 			if l.scheme.Def.Strategy != 'h' {
 				continue
 			}
-			text = desc.ColumnToken(key.Column)
+			text = token.ColumnText(key.Column)
 		}
 		e, cols, err := r.stored(text, t)
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -828,8 +829,8 @@ func (b *Binder) position(location int32) int {
 
 // callToken reads the token of a stored function call and the form it tells.
 func callToken(name string) (types.OID, expr.Form, bool) {
-	for kind, form := range map[byte]expr.Form{'f': expr.AsCall, 'x': expr.AsCast, 'i': expr.Implied, 'q': expr.AsSQL} {
-		if oid, ok := token(name, kind); ok {
+	for kind, form := range map[token.Kind]expr.Form{token.Call: expr.AsCall, token.CastCall: expr.AsCast, token.ImpliedCall: expr.Implied, token.SyntaxCall: expr.AsSQL} {
+		if oid, ok := kind.Read(name); ok {
 			return oid, form, true
 		}
 	}
@@ -854,9 +855,9 @@ func (b *Binder) storedForm(call *expr.Call, name string) {
 // lost are left out, and new ones are null.
 func (b *Binder) storedRow(s *scope, name string, n *pg.FuncCall) (expr.Expr, bool, error) {
 	form := expr.AsCast
-	oid, ok := token(name, 'w')
+	oid, ok := token.Row.Read(name)
 	if !ok {
-		if oid, ok = token(name, 'y'); !ok {
+		if oid, ok = token.ImpliedRow.Read(name); !ok {
 			return nil, false, nil
 		}
 		form = expr.Implied
@@ -886,11 +887,10 @@ func (b *Binder) storedRow(s *scope, name string, n *pg.FuncCall) (expr.Expr, bo
 	return out, true, nil
 }
 
-// usersCast binds a cast that a user made, and may have dropped since: "@b25"(x) keeps the bytes,
-// "@z25"(x) goes by way of text; "@k…" and "@v…" are implied ones.
+// usersCast binds a cast that a user made, and may have dropped since.
 func (b *Binder) usersCast(s *scope, name string, n *pg.FuncCall) (expr.Expr, bool, error) {
-	for _, kind := range "bkzv" {
-		oid, ok := token(name, byte(kind))
+	for _, kind := range []token.Kind{token.Relabel, token.ImpliedRelabel, token.TextCast, token.ImpliedTextCast} {
+		oid, ok := kind.Read(name)
 		if !ok {
 			continue
 		}
@@ -899,10 +899,10 @@ func (b *Binder) usersCast(s *scope, name string, n *pg.FuncCall) (expr.Expr, bo
 			return nil, true, err
 		}
 		c := &expr.Cast{Typing: expr.Of(b.Catalog.Type(oid)), Arg: e, Form: expr.AsCast}
-		if kind == 'z' || kind == 'v' {
+		if kind == token.TextCast || kind == token.ImpliedTextCast {
 			c.Method = expr.ByIO
 		}
-		if kind == 'k' || kind == 'v' {
+		if kind == token.ImpliedRelabel || kind == token.ImpliedTextCast {
 			c.Form = expr.Implied
 		}
 		c.Explicit = c.Form == expr.AsCast
@@ -914,9 +914,9 @@ func (b *Binder) usersCast(s *scope, name string, n *pg.FuncCall) (expr.Expr, bo
 // storedCast binds a cast of a stored expression, "@e25"(x) or "@j25"(x, typmod).
 func (b *Binder) storedCast(s *scope, name string, n *pg.FuncCall) (expr.Expr, bool, error) {
 	form := expr.AsCast
-	oid, ok := token(name, 'e')
+	oid, ok := token.Cast.Read(name)
 	if !ok {
-		if oid, ok = token(name, 'j'); !ok {
+		if oid, ok = token.ImpliedCast.Read(name); !ok {
 			return b.usersCast(s, name, n)
 		}
 		form = expr.Implied

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/expr"
@@ -284,7 +285,7 @@ func (b *Binder) insertColumns(rel *desc.Relation, n *pg.InsertStmt) ([]int16, [
 
 func (b *Binder) columnOf(rel *desc.Relation, name string) (int16, *desc.Column) {
 	if b.stored {
-		if oid, ok := token(name, 'c'); ok && b.through[rel] != nil {
+		if oid, ok := token.Column.Read(name); ok && b.through[rel] != nil {
 			name = b.through[rel].view.Columns[oid-1].Name
 		} else if ok && int(oid) <= len(rel.Columns) {
 			return int16(oid), &rel.Columns[oid-1]

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -18,7 +19,7 @@ import (
 func (b *Binder) Collation(parts []string, location int32) (types.OID, error) {
 	name := parts[len(parts)-1]
 	if b.stored {
-		if oid, ok := token(name, 'l'); ok {
+		if oid, ok := token.Collation.Read(name); ok {
 			return oid, nil
 		}
 	}

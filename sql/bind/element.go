@@ -2,9 +2,9 @@ package bind
 
 import (
 	"slices"
-	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -71,7 +71,7 @@ func (b *Binder) partOf(c *desc.Column, path []*pg.Node, where int32) (*part, er
 // fieldCalled is fieldNamed for what may be a token of a stored statement.
 func (b *Binder) fieldCalled(t *types.Type, name string) int {
 	return slices.IndexFunc(t.Fields, func(f types.Field) bool {
-		return f.Name == name || b.stored && `"`+name+`"` == desc.AttributeToken(t.Rel, f.Number)
+		return f.Name == name || b.stored && name == token.AttributeName(t.Rel, f.Number)
 	})
 }
 
@@ -214,9 +214,9 @@ func (b *Binder) assignElement(s *scope, rel *desc.Relation, number int16, r *pg
 	name := rel.Columns[number-1].Name
 	if v := b.through[rel]; b.stored && v != nil {
 		n, _ := v.view.Column(name)
-		name = strings.Trim(desc.ColumnToken(n), `"`)
+		name = token.ColumnName(n)
 	} else if b.stored {
-		name = strings.Trim(desc.ColumnToken(number), `"`)
+		name = token.ColumnName(number)
 	}
 	if before >= 0 {
 		whole = out[before].Expr

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -404,7 +405,7 @@ func (b *Binder) fieldOf(e expr.Expr, name string, location int32) (expr.Expr, e
 		}
 	}
 	for i, f := range t.Fields {
-		if f.Name == name || b.stored && `"`+name+`"` == desc.AttributeToken(t.Rel, f.Number) {
+		if f.Name == name || b.stored && name == token.AttributeName(t.Rel, f.Number) {
 			if whole != nil && whole.Whole && len(whole.Fields) == len(t.Fields) {
 				return whole.Fields[i], nil
 			}

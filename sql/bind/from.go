@@ -2,10 +2,9 @@ package bind
 
 import (
 	"slices"
-	"strconv"
-	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/expr"
@@ -81,7 +80,7 @@ func (b *Binder) rangeVar(s *scope, n *pg.RangeVar) (logical.FromItem, error) {
 			}
 		}
 	} else if b.stored && n.Schemaname == "" {
-		if _, isToken := token(n.Relname, 'r'); !isToken {
+		if _, isToken := token.Relation.Read(n.Relname); !isToken {
 			for i := len(s.ctes) - 1; i >= 0; i-- {
 				if c := s.ctes[i]; c.Name == n.Relname {
 					return b.cteRef(s, c, n)
@@ -158,7 +157,7 @@ func (b *Binder) tableRef(q *query, rel *desc.Relation, n *pg.RangeVar) (*logica
 	if numbered != nil {
 		aliases = nil
 	}
-	if b.stored && strings.HasPrefix(t.Alias, "@n=") {
+	if b.stored && token.IsUnnamed(t.Alias) {
 		t.Alias, t.Aliased = rel.Name, false
 	}
 	live := 0
@@ -174,7 +173,7 @@ func (b *Binder) tableRef(q *query, rel *desc.Relation, n *pg.RangeVar) (*logica
 		if numbered != nil {
 			name, aliased = numbered[int16(i+1)].name, numbered[int16(i+1)].aliased
 		} else if b.stored { // the table of a change
-			name = "@c" + strconv.Itoa(i+1)
+			name = token.ColumnName(int16(i + 1))
 		}
 		live++
 		t.Cols = append(t.Cols, logical.Col{ID: b.newColumn(q), Name: name, Type: b.Catalog.Type(c.Type), Mod: c.Mod,
@@ -199,26 +198,21 @@ type storedName struct {
 	aliased bool
 }
 
-// numberedAliases reads the column aliases of a stored query: "@c3=name" for a name
-// the table gave, "@a3=name" for one the query gave.
+// numberedAliases reads the column aliases of a stored query.
 func (b *Binder) numberedAliases(aliases []string) map[int16]storedName {
 	if !b.stored {
 		return nil
 	}
 	var byNumber map[int16]storedName
 	for _, a := range aliases {
-		head, name, _ := strings.Cut(a, "=")
-		number, fromTable := token(head, 'c')
-		if !fromTable {
-			var ok bool
-			if number, ok = token(head, 'a'); !ok {
-				return nil
-			}
+		number, name, byQuery, ok := token.ReadColumnAlias(a)
+		if !ok {
+			return nil
 		}
 		if byNumber == nil {
 			byNumber = map[int16]storedName{}
 		}
-		byNumber[int16(number)] = storedName{name, !fromTable}
+		byNumber[number] = storedName{name, byQuery}
 	}
 	return byNumber
 }
@@ -252,7 +246,7 @@ func (b *Binder) viewRef(s *scope, rel *desc.Relation, n *pg.RangeVar) (logical.
 	if n.Alias != nil {
 		ref.Alias, aliases, ref.Aliased = n.Alias.Aliasname, names(n.Alias.Colnames), true
 	}
-	if b.stored && strings.HasPrefix(ref.Alias, "@n=") {
+	if b.stored && token.IsUnnamed(ref.Alias) {
 		ref.Alias, ref.Aliased = rel.Name, false
 	}
 	numbered := b.numberedAliases(aliases)
@@ -262,7 +256,7 @@ func (b *Binder) viewRef(s *scope, rel *desc.Relation, n *pg.RangeVar) (logical.
 		if numbered != nil {
 			name, aliased = numbered[int16(i+1)].name, numbered[int16(i+1)].aliased
 		} else if b.stored { // that of a change
-			name = "@c" + strconv.Itoa(i+1)
+			name = token.ColumnName(int16(i + 1))
 		} else if i < len(aliases) {
 			name, aliased = aliases[i], true
 		}
@@ -464,22 +458,14 @@ func (b *Binder) rangeFunction(s *scope, n *pg.RangeFunction) (logical.FromItem,
 
 // functionNames are the column aliases of functions in a stored query, by call and number
 // (logical.FunctionCall.Numbers).
-type functionNames map[[2]int]string
+type functionNames map[token.Place]string
 
-// functionAliases reads them: "@k0.2=name". It is nil if there are none.
+// functionAliases reads them. It is nil if there are none.
 func (b *Binder) functionAliases(aliases []string) functionNames {
-	if !b.stored || len(aliases) == 0 || !strings.HasPrefix(aliases[0], "@k") {
+	if !b.stored {
 		return nil
 	}
-	list := functionNames{}
-	for _, a := range aliases {
-		head, name, _ := strings.Cut(strings.TrimPrefix(a, "@k"), "=")
-		call, number, _ := strings.Cut(head, ".")
-		i, _ := strconv.Atoi(call)
-		k, _ := strconv.Atoi(number)
-		list[[2]int{i, k}] = name
-	}
-	return list
+	return token.ReadPlaces(aliases)
 }
 
 // give names the columns of a call. Those that came later to the relation whose rows it returns cannot be
@@ -489,7 +475,7 @@ func (f functionNames) give(call int, of *logical.FunctionCall, cols []logical.C
 		return
 	}
 	for k, number := range of.Numbers() {
-		name, there := f[[2]int{call, int(number)}]
+		name, there := f[token.Place{Item: call, Number: number}]
 		if cols[k].Hidden = !there; there {
 			cols[k].Name = name
 		}
@@ -780,8 +766,9 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 		s.items = append(s.items, merged)
 		if n.JoinUsingAlias != nil {
 			name := n.JoinUsingAlias.Aliasname
-			if j.UsingAlias = name; b.stored && strings.HasPrefix(name, "@u") { // it may have had none
-				_, j.UsingAlias, _ = strings.Cut(name, "=")
+			j.UsingAlias = name
+			if given, ok := token.ReadUsingAlias(name); ok && b.stored { // it may have had none
+				j.UsingAlias = given
 			}
 			s.items = append(s.items, &source{name: name, cols: merged.cols[:len(using)], exprs: merged.exprs, item: j, named: true, reach: true})
 		}
@@ -796,7 +783,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 			}
 		}
 		aliases := names(n.Alias.Colnames)
-		name, storedAlias := strings.CutPrefix(j.Alias, "@j=")
+		name, storedAlias := token.ReadJoinAlias(j.Alias)
 		if storedAlias = storedAlias && b.stored; storedAlias { // it hides nothing
 			j.Alias, all.name, all.named = name, "", false
 			nameByPlace(j, all.cols, aliases)
@@ -825,16 +812,12 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 	return j, nil
 }
 
-// nameByPlace names columns of a join by the aliases of a stored query: "@k0.2=name" (logical.Join.Place).
+// nameByPlace names columns of a join by the aliases of a stored query (logical.Join.Place).
 func nameByPlace(j *logical.Join, cols []logical.Col, aliases []string) {
-	byPlace := map[string]string{}
-	for _, a := range aliases {
-		place, name, _ := strings.Cut(strings.TrimPrefix(a, "@k"), "=")
-		byPlace[place] = name
-	}
+	byPlace := token.ReadPlaces(aliases)
 	for i := range cols {
 		item, number := j.Place(cols[i].ID)
-		if name, ok := byPlace[strconv.Itoa(item)+"."+strconv.Itoa(int(number))]; ok {
+		if name, ok := byPlace[token.Place{Item: item, Number: number}]; ok {
 			cols[i].Name, cols[i].Aliased = name, true
 		}
 	}
@@ -879,7 +862,7 @@ func usingColumn(cols []sideCol, name, side string) (sideCol, error) {
 // Relation finds a relation by a possibly qualified name.
 func (b *Binder) Relation(n *pg.RangeVar) (*desc.Relation, error) {
 	if b.stored {
-		if oid, ok := token(n.Relname, 'r'); ok {
+		if oid, ok := token.Relation.Read(n.Relname); ok {
 			if r := b.Catalog.Relation(oid); r != nil {
 				return r, nil
 			}

@@ -1,13 +1,12 @@
 package bind
 
 import (
-	"regexp"
 	"slices"
-	"strconv"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 
@@ -195,8 +194,6 @@ func likeIndex(from *desc.IndexDef, moved map[int16]int16) desc.IndexDef {
 	return def
 }
 
-var columnToken = regexp.MustCompile(`"@c(\d+)"`)
-
 // SameNames gives the numbers that a table's columns have in another that has the same names.
 func SameNames(from, to *desc.Relation) map[int16]int16 {
 	moved := map[int16]int16{}
@@ -221,12 +218,11 @@ func Moved(columns []int16, moved map[int16]int16) (list []int16) {
 
 // Renumbered gives the columns of a stored expression other numbers.
 func Renumbered(stored string, moved map[int16]int16) string {
-	return columnToken.ReplaceAllStringFunc(stored, func(s string) string {
-		n, _ := strconv.Atoi(s[3 : len(s)-1])
-		if to, found := moved[int16(n)]; found || n < desc.TableColumn {
-			return desc.ColumnToken(to)
+	return token.Renumber(stored, func(n int16) int16 {
+		if to, found := moved[n]; found || n < desc.TableColumn {
+			return to
 		}
-		return s
+		return n
 	})
 }
 

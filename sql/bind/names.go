@@ -2,11 +2,11 @@ package bind
 
 import (
 	"slices"
-	"strconv"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/expr"
@@ -172,12 +172,12 @@ func (b *Binder) storedNode(node *pg.Node, cols []logical.Col) (expr.Expr, error
 	for i, c := range cols {
 		tokens[i] = c
 		if c.Number > 0 {
-			tokens[i].Name = "@c" + strconv.Itoa(int(c.Number))
+			tokens[i].Name = token.ColumnName(c.Number)
 		}
 	}
 	src := &source{cols: tokens, visible: true, reach: true}
 	if len(cols) > 0 && cols[0].Of != 0 && !slices.ContainsFunc(cols, func(c logical.Col) bool { return c.Number == desc.TableColumn }) {
-		table := logical.Col{ID: inner.newColumn(q), Name: "@c" + strconv.Itoa(desc.TableColumn), Type: types.Oid, Mod: -1}
+		table := logical.Col{ID: inner.newColumn(q), Name: token.ColumnName(desc.TableColumn), Type: types.Oid, Mod: -1}
 		src.cols = append(src.cols, table)
 		src.exprs = map[expr.ColumnID]expr.Expr{table.ID: expr.NewConst(types.Oid, int64(cols[0].Of))}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -21,7 +22,7 @@ func (b *Binder) operatorName(list []*pg.Node, location int32) (string, *functio
 		return name, nil, nil
 	}
 	if b.stored {
-		if oid, ok := token(parts[0], 'o'); ok {
+		if oid, ok := token.Operator.Read(parts[0]); ok {
 			return name, b.Functions.Operator(oid), nil
 		}
 	}

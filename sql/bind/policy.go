@@ -3,11 +3,11 @@ package bind
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
@@ -242,7 +242,7 @@ func (b *Binder) policyCondition(q *query, rel *desc.Relation, cols []logical.Co
 	row := &source{name: "new", item: &logical.SubqueryRef{View: rel, Row: b.Catalog.Type(rel.RowType)}, named: true, reach: true}
 	for _, c := range cols {
 		if c.Number > 0 {
-			c.Name = "@c" + strconv.Itoa(int(c.Number))
+			c.Name = token.ColumnName(c.Number)
 		}
 		row.cols = append(row.cols, c)
 	}

@@ -3,9 +3,9 @@ package bind
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
@@ -329,7 +329,7 @@ func (w *rewriting) act(m *meeting, a *desc.RuleAction, cond expr.Expr, kind ori
 		q, err := bind(false)
 		return []product{{q, kind}}, false, err
 	}
-	oid, _ := token(name.Relname, 'r')
+	oid, _ := token.Relation.Read(name.Relname)
 	list, err = w.apply(w.Catalog.Relation(oid), command, kind, bind)
 	return list, answers, err
 }
@@ -433,7 +433,7 @@ func (m *meeting) scope(b *Binder) *scope {
 	fresh := &source{name: "new", item: item, named: true, reach: true, exprs: map[expr.ColumnID]expr.Expr{}}
 	offer := func(src *source, c logical.Col, value expr.Expr) {
 		if c.Number > 0 {
-			c.Name = "@c" + strconv.Itoa(int(c.Number))
+			c.Name = token.ColumnName(c.Number)
 		}
 		c.ID = b.newColumn(s.q)
 		src.cols, src.exprs[c.ID] = append(src.cols, c), value

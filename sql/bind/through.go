@@ -2,10 +2,10 @@ package bind
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/expr"
@@ -342,7 +342,7 @@ func (b *Binder) viewSource(q *query, v *through, f *face, n *pg.RangeVar) *sour
 			col.Name = aliases[i]
 		}
 		if b.stored {
-			col.Name = "@c" + strconv.Itoa(i+1)
+			col.Name = token.ColumnName(int16(i + 1))
 		}
 		src.cols, src.exprs[col.ID] = append(src.cols, col), f.columns[i]
 	}

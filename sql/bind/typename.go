@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -103,7 +104,7 @@ func (b *Binder) typeOfColumn(n *pg.TypeName) (*types.Type, error) {
 func (b *Binder) findType(parts []string, location int32) (*types.Type, error) {
 	name := parts[len(parts)-1]
 	if b.stored {
-		if oid, ok := token(name, 't'); ok {
+		if oid, ok := token.Type.Read(name); ok {
 			if t := b.Catalog.Type(oid); t != nil {
 				return t, nil
 			}
@@ -215,13 +216,4 @@ func (b *Binder) searched(name string, location int32) (types.OID, error) {
 		err = b.at(b.lookIn(oid), location)
 	}
 	return oid, err
-}
-
-// token reads an OID token of a stored expression: "@" kind number.
-func token(name string, kind byte) (types.OID, bool) {
-	if len(name) < 3 || name[0] != '@' || name[1] != kind {
-		return 0, false
-	}
-	n, err := strconv.ParseUint(name[2:], 10, 32)
-	return types.OID(n), err == nil
 }

@@ -2,8 +2,8 @@ package bind
 
 import (
 	"slices"
-	"strings"
 
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -178,7 +178,7 @@ func (b *Binder) xmlTable(s *scope, n *pg.RangeTableFunc) (logical.FromItem, err
 	called := ref.Alias
 	if n.Alias != nil {
 		called = n.Alias.Aliasname
-		if !b.stored || !strings.HasPrefix(called, "@n=") { // else it was given none
+		if !b.stored || !token.IsUnnamed(called) { // else it was given none
 			ref.Alias, ref.Aliased = called, true
 		}
 		aliases := names(n.Alias.Colnames)

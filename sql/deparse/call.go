@@ -1,15 +1,16 @@
 package deparse
 
 import (
+	"datapunk/catalog/token"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
 )
 
-func (p *printer) function(f *function.Func, kind byte) string {
+func (p *printer) function(f *function.Func, kind token.Kind) string {
 	if p.stored() {
-		return token(kind, f.OID)
+		return kind.Text(f.OID)
 	}
 	return p.names.Function(f)
 }
@@ -27,7 +28,8 @@ func (p *printer) arguments(args []expr.Expr, variadic bool) {
 }
 
 // forms are the token kinds of a call in stored form.
-var forms = [...]byte{expr.AsCall: 'f', expr.AsOperator: 'f', expr.AsCast: 'x', expr.Implied: 'i', expr.AsSQL: 'q', expr.AsKeyword: 'f'}
+var forms = [...]token.Kind{expr.AsCall: token.Call, expr.AsOperator: token.Call, expr.AsCast: token.CastCall,
+	expr.Implied: token.ImpliedCall, expr.AsSQL: token.SyntaxCall, expr.AsKeyword: token.Call}
 
 func (p *printer) call(n *expr.Call, implicit bool) {
 	switch {
@@ -117,15 +119,16 @@ func (p *printer) cast(n *expr.Cast, implicit bool) {
 		return
 	}
 	if p.stored() {
-		kinds := "ej"
+		kind, implied := token.Cast, token.ImpliedCast
 		if usersCast(n) {
-			kinds = map[expr.CastMethod]string{expr.Relabel: "bk", expr.ByIO: "zv"}[n.Method]
+			if kind, implied = token.Relabel, token.ImpliedRelabel; n.Method == expr.ByIO {
+				kind, implied = token.TextCast, token.ImpliedTextCast
+			}
 		}
-		kind := kinds[0]
 		if n.Form == expr.Implied {
-			kind = kinds[1]
+			kind = implied
 		}
-		p.write(token(kind, n.T.OID), "(")
+		p.write(kind.Text(n.T.OID), "(")
 		p.expr(n.Arg, true)
 		if n.M >= 0 {
 			p.write(", ", number(int(n.M)))

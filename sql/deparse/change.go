@@ -4,6 +4,7 @@ import (
 	"maps"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types/format"
@@ -37,7 +38,7 @@ func (p *printer) targetColumn(rel *desc.Relation, c logical.Col) string {
 	case c.Number <= 0:
 		return c.Name
 	case p.stored():
-		return "@c" + number(int(c.Number))
+		return token.ColumnName(c.Number)
 	}
 	return rel.Columns[c.Number-1].Name
 }
@@ -177,7 +178,7 @@ func (p *printer) changed(t *logical.TableRef) {
 		p.write("ONLY ")
 	}
 	if p.stored() {
-		p.write(token('r', t.Relation.OID), " AS ", format.QuoteIdent(p.alias[t]), " ")
+		p.write(token.Relation.Text(t.Relation.OID), " AS ", format.QuoteIdent(p.alias[t]), " ")
 		return
 	}
 	p.write(p.names.Relation(t.Relation), " ")

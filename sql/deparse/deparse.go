@@ -1,19 +1,7 @@
 // Package deparse prints bound expressions and queries as SQL, in two ways.
 //
 // Stored form is what the catalog keeps of defaults, CHECKs, index expressions and
-// views. Every name in it is an OID token, so that a rename breaks none:
-//
-//	"@c3"            column 3 of the relation, in an expression
-//	"@r16384"        a relation; its alias lists the columns as "@c3=name"
-//	OPERATOR("@o96".=)  an operator; the token decides, not the sign
-//	"@t23"           a type, "@t1043"(7) with its modifier as a number
-//	"@l950"          a collation
-//	"@w16385"(1, x, 2, y)  a row of a composite type, by the numbers of its columns; "@y…" by an implied cast
-//	(x)."@a16384_2"  the field of a row that is column 2 of the relation
-//	"@f1299"(…)      a function; "@x…" as explicit cast, "@i…" as implied cast, "@q…" in special syntax
-//	"@e25"(x, mod)   an explicit cast without function; "@j…" an implied one
-//	"@b25"(x)        one that a user made, of the same bytes; "@z…" by way of text; "@k…", "@v…" implied ones
-//
+// views. Every name in it is a token (catalog/token), so that a rename breaks none.
 // Operators are in parentheses and every cast is written; sql/bind reads the text
 // back to the same tree. Shown form is PostgreSQL's own layout, with today's names,
 // as pg_get_viewdef and its kin print it: a query read from stored form and shown
@@ -21,7 +9,6 @@
 package deparse
 
 import (
-	"strconv"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -227,10 +214,6 @@ func (p *printer) fail(what string, args ...any) {
 	if p.err == nil {
 		p.err = pgerr.Unsupported("storing "+what, args...)
 	}
-}
-
-func token(kind byte, oid types.OID) string {
-	return `"@` + string(kind) + strconv.FormatUint(uint64(oid), 10) + `"`
 }
 
 // need notes what a stored query depends on, once.

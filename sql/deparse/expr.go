@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -169,7 +169,7 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 		if s, ok := n.Array.(*expr.Subquery); !ok || s.Kind != expr.Scalar {
 			p.within(n.Array, n, true)
 		} else if p.stored() { // as it stands its rows would be compared
-			p.write(token('e', n.Array.Type().OID), "(")
+			p.write(token.Cast.Text(n.Array.Type().OID), "(")
 			p.expr(n.Array, true)
 			p.write(")")
 		} else {
@@ -239,7 +239,7 @@ func (p *printer) column(n *expr.Column) {
 	switch {
 	case p.numbers != nil:
 		if number, ok := p.numbers(n.ID); ok {
-			p.write(token('c', types.OID(number)))
+			p.write(token.Column.Text(types.OID(number)))
 			return
 		}
 	case p.named != nil:
@@ -253,7 +253,7 @@ func (p *printer) column(n *expr.Column) {
 	}
 	switch {
 	case p.free:
-		p.write(token('c', types.OID(n.ID)))
+		p.write(token.Column.Text(types.OID(n.ID)))
 	case p.subplan != nil:
 		p.write(format.QuoteIdent(n.Name))
 	case p.loose:
@@ -270,7 +270,7 @@ var storedFormat = &format.Context{ExtraFloatDigits: 3, Positions: true}
 func (p *printer) constant(n *expr.Const, label bool) {
 	if p.stored() {
 		if n.Value.Null(0) {
-			p.write("CAST(NULL AS ", token('t', n.T.OID), ")")
+			p.write("CAST(NULL AS ", token.Type.Text(n.T.OID), ")")
 		} else {
 			// The text form of the stored, session-independent styles.
 			mod := int32(-1)
@@ -346,9 +346,9 @@ func (p *printer) array(n *expr.Array) {
 func (p *printer) typeName(t *types.Type, mod int32) string {
 	if p.stored() {
 		if mod >= 0 {
-			return token('t', t.OID) + "(" + strconv.Itoa(int(mod)) + ")"
+			return token.Type.Text(t.OID) + "(" + strconv.Itoa(int(mod)) + ")"
 		}
-		return token('t', t.OID)
+		return token.Type.Text(t.OID)
 	}
 	return p.names.Type(t, mod)
 }
@@ -394,11 +394,11 @@ func (p *printer) row(n *expr.Row) {
 		return
 	}
 	if p.stored() && n.T != types.Record {
-		kind := byte('w')
+		kind := token.Row
 		if n.Form == expr.Implied {
-			kind = 'y'
+			kind = token.ImpliedRow
 		}
-		p.write(token(kind, n.T.OID), "(")
+		p.write(kind.Text(n.T.OID), "(")
 		for i, f := range n.Fields {
 			if i > 0 {
 				p.write(", ")
@@ -467,7 +467,7 @@ func (p *printer) field(n *expr.Field) {
 
 func (p *printer) fieldName(t *types.Type, i int) string {
 	if p.stored() {
-		return desc.AttributeToken(t.Rel, t.Fields[i].Number)
+		return token.AttributeText(t.Rel, t.Fields[i].Number)
 	}
 	return format.QuoteIdent(t.Fields[i].Name)
 }
@@ -477,7 +477,7 @@ func (p *printer) operator(c *expr.Call) string { return p.operatorNamed(c.Opera
 
 func (p *printer) operatorNamed(oid types.OID) string {
 	if p.stored() {
-		return "OPERATOR(" + token('o', oid) + ".=)"
+		return "OPERATOR(" + token.Operator.Text(oid) + ".=)"
 	}
 	return p.names.Operator(oid)
 }
@@ -514,7 +514,7 @@ func (p *printer) direction(desc, nullsFirst bool, using types.OID) {
 }
 
 func (p *printer) aggregate(n *expr.Aggregate) {
-	p.write(p.function(n.Func, 'f'), "(")
+	p.write(p.function(n.Func, token.Call), "(")
 	if n.Distinct {
 		p.write("DISTINCT ")
 	}
@@ -547,7 +547,7 @@ func (p *printer) filter(e expr.Expr) {
 }
 
 func (p *printer) window(n *expr.Window) {
-	p.write(p.function(n.Func, 'f'), "(")
+	p.write(p.function(n.Func, token.Call), "(")
 	if n.Star {
 		p.write("*")
 	} else {
@@ -670,7 +670,7 @@ func (p *printer) subquery(n *expr.Subquery) {
 // collation prints COLLATE's operand.
 func (p *printer) collation(oid types.OID) string {
 	if p.stored() {
-		return token('l', oid)
+		return token.Collation.Text(oid)
 	}
 	return p.names.Collation(oid)
 }

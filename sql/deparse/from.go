@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -82,12 +83,12 @@ func (p *printer) nameJoin(n *logical.Join) {
 	case !p.stored() && n.Alias != "":
 		p.nameCols(n, n.Alias, n.Cols)
 	case n.Alias != "":
-		p.alias[n] = "@j=" + n.Alias
+		p.alias[n] = token.JoinAlias(n.Alias)
 	}
 	of := ""
 	if p.stored() {
 		p.joins++
-		p.usingAlias[n] = "@u" + number(p.joins) + "=" + n.UsingAlias
+		p.usingAlias[n] = token.UsingAlias(p.joins, n.UsingAlias)
 		of = format.QuoteIdent(p.usingAlias[n]) + "."
 	}
 	for i, m := range n.Merged {
@@ -104,7 +105,7 @@ func (p *printer) nameJoin(n *logical.Join) {
 // relation is called by then.
 func (p *printer) storedAlias(alias string, aliased bool) string {
 	if p.stored() && !aliased {
-		return "@n=" + alias
+		return token.Unnamed(alias)
 	}
 	return alias
 }
@@ -261,7 +262,7 @@ func (p *printer) joinNames(n *logical.Join) {
 	for _, c := range n.Cols {
 		if c.Aliased {
 			item, at := n.Place(c.ID)
-			list = append(list, `"@k`+number(item)+"."+number(int(at))+"="+quoted(c.Name)+`"`)
+			list = append(list, quoted(token.Place{Item: item, Number: at}.Alias(c.Name)))
 		}
 	}
 	if list != nil {
@@ -294,12 +295,12 @@ func (p *printer) listed(f logical.FromItem, known bool) bool {
 }
 
 // relation prints a table or view by name. In stored form its alias lists the
-// columns by number, "@c" those named by the table and "@a" those by the query.
+// columns by number.
 func (p *printer) relation(f logical.FromItem, rel *desc.Relation, cols []logical.Col, aliased bool) {
 	alias := format.QuoteIdent(p.alias[f])
 	if p.stored() {
 		p.need(rel.ID())
-		p.write(token('r', rel.OID), " ", alias, "(")
+		p.write(token.Relation.Text(rel.OID), " ", alias, "(")
 		n := 0
 		for _, c := range cols {
 			if c.Number <= 0 {
@@ -308,7 +309,7 @@ func (p *printer) relation(f logical.FromItem, rel *desc.Relation, cols []logica
 			if n++; n > 1 {
 				p.write(", ")
 			}
-			p.write(`"`, map[bool]string{true: "@a", false: "@c"}[c.Aliased], number(int(c.Number)), "=", quoted(c.Name), `"`)
+			p.write(quoted(token.ColumnAlias(c.Number, c.Name, c.Aliased)))
 		}
 		p.write(")")
 		return
@@ -323,24 +324,15 @@ func (p *printer) relation(f logical.FromItem, rel *desc.Relation, cols []logica
 	}
 }
 
-// quoted doubles the quotes of a name.
-func quoted(name string) string {
-	out := ""
-	for _, r := range name {
-		if r == '"' {
-			out += `"`
-		}
-		out += string(r)
-	}
-	return out
-}
+// quoted puts a name in quotes, and doubles those that it has.
+func quoted(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 func notUnnest(c logical.FunctionCall) bool {
 	call, ok := c.Expr.(*expr.Call)
 	return !ok || call.Func.Name != "unnest" || call.Func.Schema != types.PgCatalog || len(call.Args) != 1 || c.Defined
 }
 
-// numberedNames lists the columns of functions in stored form: "@k1.2=name" is column 2 of the second call.
+// numberedNames lists the columns of functions in stored form, by their places.
 // That of WITH ORDINALITY is one of a call behind the last.
 func (p *printer) numberedNames(n *logical.FunctionRef) {
 	at := 0
@@ -350,7 +342,7 @@ func (p *printer) numberedNames(n *logical.FunctionRef) {
 		} else {
 			p.write("(")
 		}
-		p.write(`"@k`, strconv.Itoa(call), ".", strconv.Itoa(int(number)), "=", quoted(n.Cols[at].Name), `"`)
+		p.write(quoted(token.Place{Item: call, Number: number}.Alias(n.Cols[at].Name)))
 		at++
 	}
 	for i := range n.Calls {

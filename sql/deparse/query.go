@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -151,7 +152,7 @@ func (p *printer) trail(t *logical.Trail) {
 // mark prints a constant of CYCLE, where the grammar takes no cast.
 func (p *printer) mark(e expr.Expr) {
 	if c, ok := e.(*expr.Const); ok && p.stored() && !c.Value.Null(0) {
-		p.write(token('t', c.T.OID), " ", Literal(string(format.AppendText(nil, storedFormat, c.Value, 0))))
+		p.write(token.Type.Text(c.T.OID), " ", Literal(string(format.AppendText(nil, storedFormat, c.Value, 0))))
 		return
 	}
 	p.expr(e, false)

@@ -1,0 +1,85 @@
+package token
+
+import (
+	"strconv"
+	"strings"
+)
+
+// The aliases of a stored query carry a name beside what they mark. All here are without quotes.
+const (
+	unnamedMark = "@n="
+	joinMark    = "@j="
+	usingMark   = "@u"
+	placeMark   = "@k"
+)
+
+// Unnamed is the alias of an item of FROM that the query gave none: "@n=name".
+func Unnamed(name string) string { return unnamedMark + name }
+
+// IsUnnamed tells an alias that Unnamed made.
+func IsUnnamed(alias string) bool { return strings.HasPrefix(alias, unnamedMark) }
+
+// JoinAlias is the alias of a join, "@j=name". It hides nothing within the join.
+func JoinAlias(name string) string { return joinMark + name }
+
+// ReadJoinAlias gives the name in an alias that JoinAlias made.
+func ReadJoinAlias(alias string) (name string, ok bool) { return strings.CutPrefix(alias, joinMark) }
+
+// UsingAlias is the alias behind USING of a query's nth join: "@u1=name". The name may be empty.
+func UsingAlias(nth int, name string) string { return usingMark + strconv.Itoa(nth) + "=" + name }
+
+// ReadUsingAlias gives the name in an alias that UsingAlias made.
+func ReadUsingAlias(alias string) (name string, ok bool) {
+	if !strings.HasPrefix(alias, usingMark) {
+		return "", false
+	}
+	_, name, _ = strings.Cut(alias, "=")
+	return name, true
+}
+
+// ColumnAlias lists a column of a relation: "@c3=name" if the table gave the name, "@a3=name" if the query did.
+func ColumnAlias(number int16, name string, byQuery bool) string {
+	kind := Column
+	if byQuery {
+		kind = Attribute
+	}
+	return kind.prefix() + strconv.Itoa(int(number)) + "=" + name
+}
+
+// ReadColumnAlias takes apart what ColumnAlias made.
+func ReadColumnAlias(alias string) (number int16, name string, byQuery, ok bool) {
+	head, name, _ := strings.Cut(alias, "=")
+	n, ok := Column.Read(head)
+	if ok {
+		return int16(n), name, false, true
+	}
+	n, ok = Attribute.Read(head)
+	return int16(n), name, true, ok
+}
+
+// Place is a column of one of the items of a join, or of one of several calls in FROM. Items count from 0.
+type Place struct {
+	Item   int
+	Number int16
+}
+
+// Alias names the column at a place: "@k1.2=name" is column 2 of the second item.
+func (p Place) Alias(name string) string {
+	return placeMark + strconv.Itoa(p.Item) + "." + strconv.Itoa(int(p.Number)) + "=" + name
+}
+
+// ReadPlaces gives the names in aliases that Place.Alias made. It gives nil for other aliases.
+func ReadPlaces(aliases []string) map[Place]string {
+	if len(aliases) == 0 || !strings.HasPrefix(aliases[0], placeMark) {
+		return nil
+	}
+	names := map[Place]string{}
+	for _, alias := range aliases {
+		head, name, _ := strings.Cut(strings.TrimPrefix(alias, placeMark), "=")
+		item, number, _ := strings.Cut(head, ".")
+		i, _ := strconv.Atoi(item)
+		n, _ := strconv.Atoi(number)
+		names[Place{i, int16(n)}] = name
+	}
+	return names
+}
