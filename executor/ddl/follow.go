@@ -254,6 +254,11 @@ func (x *Executor) mayFollow(r *desc.Relation, a logical.Action, only, below boo
 			return refuse("cannot alter inherited column \"%s\"", c.Name)
 		case only:
 			return refuse("type of inherited column \"%s\" must be changed in child tables too", c.Name)
+		case !below:
+			if child := x.inheritsElsewhere(r, c.Name); child != nil {
+				return refuse("cannot alter inherited column \"%s\" of relation \"%s\"", c.Name, child.Name)
+			}
+			fallthrough
 		default:
 			return keyed(a.Column, c.Name, "alter")
 		}
@@ -319,6 +324,23 @@ func (x *Executor) mayFollow(r *desc.Relation, a logical.Action, only, below boo
 		}
 		if only && r.Partition != nil && hasConstraint(r, a.Name) {
 			return pgerr.New(pgerr.InvalidTableDefinition, "cannot remove constraint from only the partitioned table when partitions exist").WithHint("Do not specify the ONLY keyword.")
+		}
+	}
+	return nil
+}
+
+// inheritsElsewhere finds a descendant of a table that has a column also from a parent outside the table's family.
+func (x *Executor) inheritsElsewhere(r *desc.Relation, column string) *desc.Relation {
+	family := r.Family(x.Writer.Snapshot())
+	parents := map[types.OID]int{}
+	for _, member := range family {
+		for _, child := range member.Children {
+			parents[child]++
+		}
+	}
+	for _, member := range family[1:] {
+		if _, c := member.Column(column); c != nil && int(c.Inherited) > parents[member.OID] {
+			return member
 		}
 	}
 	return nil

@@ -286,6 +286,29 @@ func sameIndex(a, b *desc.IndexDef) bool {
 	})
 }
 
+// mergedCheck makes a check that a table only inherits its own too, if the table declares the same one.
+// The table's children have that check already.
+func (x *Executor) mergedCheck(table types.OID, c *logical.Constraint, fresh bool) (done bool, err error) {
+	r := x.Writer.Snapshot().Relation(table)
+	at := slices.IndexFunc(r.Checks, func(k desc.Check) bool { return k.Name == c.Name })
+	if c.Kind != 'c' || at < 0 {
+		return false, nil
+	}
+	conflict := func(with string) error {
+		return pgerr.Newf(pgerr.InvalidObjectDefinition, "constraint \"%s\" conflicts with %s constraint on relation \"%s\"", c.Name, with, r.Name)
+	}
+	switch k := &r.Checks[at]; {
+	case k.Inherited == 0 || k.Expr != c.Expr || !fresh && (!k.Foreign || r.Bound != nil):
+		return false, nil
+	case c.NoInherit:
+		return false, conflict("inherited")
+	case k.NotValid && !c.NotValid:
+		return false, conflict("NOT VALID")
+	}
+	x.notice(pgerr.SuccessfulCompletion, "merging constraint \"%s\" with inherited definition", c.Name)
+	return true, x.change(table, func(r *desc.Relation) { r.Checks[at].Foreign = r.Bound != nil })
+}
+
 // spread gives the children of a table a new constraint of it.
 func (x *Executor) spread(table types.OID, c *logical.Constraint, fresh bool) error {
 	r := x.Writer.Snapshot().Relation(table)

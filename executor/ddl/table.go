@@ -187,6 +187,9 @@ func (x *Executor) constraint(table types.OID, c *logical.Constraint, fresh bool
 			}
 		}
 	}
+	if done, err := x.mergedCheck(table, c, fresh); done || err != nil {
+		return err
+	}
 	if err := x.ownConstraint(table, c, fresh); err != nil || len(x.Writer.Snapshot().Relation(table).Children) == 0 {
 		return err
 	}
@@ -196,12 +199,6 @@ func (x *Executor) constraint(table types.OID, c *logical.Constraint, fresh bool
 // ownConstraint adds a constraint to one table, not to its children.
 func (x *Executor) ownConstraint(table types.OID, c *logical.Constraint, fresh bool) error {
 	r := x.Writer.Snapshot().Relation(table).Clone()
-	at := slices.IndexFunc(r.Checks, func(k desc.Check) bool { return k.Name == c.Name })
-	if at >= 0 && fresh && c.Kind == 'c' && r.Checks[at].Inherited > 0 && r.Checks[at].Expr == c.Expr {
-		x.notice(pgerr.SuccessfulCompletion, "merging constraint \"%s\" with inherited definition", c.Name)
-		r.Checks[at].Foreign = r.Bound != nil
-		return x.Writer.Put(x.Context, r)
-	}
 	if c.Name != "" && hasConstraint(r, c.Name) && (c.Kind != 'x' || x.Writer.Snapshot().RelationNamed(r.Schema, c.Name) == nil) {
 		return pgerr.Newf(pgerr.DuplicateObject, "constraint \"%s\" for relation \"%s\" already exists", c.Name, r.Name)
 	}

@@ -104,6 +104,10 @@ func (s *Session) unchecked(change logical.Utility) error {
 		if u.Bound != nil {
 			what, tables = "ALTER TABLE", s.altered(u)
 		}
+	case *logical.CreateTable:
+		if u.Bound != nil {
+			what, tables = "CREATE TABLE .. PARTITION OF", []types.OID{u.Parents[0].OID}
+		}
 	case *logical.Truncate:
 		what, tables = "TRUNCATE", u.Tables
 	case *logical.CreateIndex:

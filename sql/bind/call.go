@@ -111,7 +111,10 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 			return nil, err
 		}
 	}
-	if n == b.called && fn.Kind == function.Procedure && fn.Modes != "" {
+	if n == b.called && fn.Kind != function.Procedure {
+		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "%s is not a procedure", b.callText(parts, typesOf(written), argNames)).WithHint("To call a function, use SELECT.")
+	}
+	if n == b.called && fn.Modes != "" {
 		args, fn = inputs(fn, args), b.Functions.Func(fn.OID)
 	}
 	if err := b.calls(fn); err != nil {
@@ -144,9 +147,6 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "FILTER specified, but %s is not an aggregate function", name)
 	case fn.Kind == function.Procedure && n != b.called:
 		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "%s is a procedure", b.callText(parts, typesOf(written), argNames)).WithHint("To call a procedure, use CALL.")
-	}
-	if n == b.called && fn.Kind != function.Procedure {
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "%s is not a procedure", b.callText(parts, typesOf(written), argNames)).WithHint("To call a function, use SELECT.")
 	}
 	if fn.ReturnsSet {
 		if err := b.checkSet(q, sets, n.Location); err != nil {

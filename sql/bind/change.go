@@ -134,6 +134,11 @@ func (b *Binder) insertStmt(n *pg.InsertStmt, parent *scope) (*logical.Query, er
 	if err != nil {
 		return nil, err
 	}
+	if v := q.through; v != nil {
+		if err := v.fixedDefault(); err != nil {
+			return nil, err
+		}
+	}
 	parts, err := b.insertParts(rel, columns, subs, where)
 	if err != nil {
 		return nil, err
@@ -244,11 +249,14 @@ func (b *Binder) insertColumns(rel *desc.Relation, n *pg.InsertStmt) ([]int16, [
 	var subs [][]*pg.Node
 	if v := b.through[rel]; v != nil && len(n.Cols) == 0 {
 		for i, number := range v.levels[len(v.levels)-1].numbers {
-			if number == 0 {
-				if list := n.SelectStmt.GetSelectStmt().GetValuesLists(); len(list) > 0 && len(list[0].GetList().Items) > i {
+			if number == 0 || slices.Contains(columns, number) {
+				if list := n.SelectStmt.GetSelectStmt().GetValuesLists(); len(list) == 0 || len(list[0].GetList().Items) <= i {
+					break
+				}
+				if number == 0 {
 					return nil, nil, nil, v.fixedColumn(v.view.Columns[i].Name, "insert into")
 				}
-				break
+				return nil, nil, nil, v.assignedTwice(number)
 			}
 			columns, where = append(columns, number), append(where, -1)
 		}
@@ -263,7 +271,7 @@ func (b *Binder) insertColumns(rel *desc.Relation, n *pg.InsertStmt) ([]int16, [
 		return columns, where, nil, nil
 	}
 	seen := map[int16]bool{}
-	for _, c := range n.Cols {
+	for i, c := range n.Cols {
 		r := c.GetResTarget()
 		number, _ := b.columnOf(rel, r.Name)
 		if v := b.through[rel]; v != nil && number == 0 {
@@ -275,6 +283,9 @@ func (b *Binder) insertColumns(rel *desc.Relation, n *pg.InsertStmt) ([]int16, [
 			return nil, nil, nil, b.errorf(r.Location, pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", r.Name, rel.Name)
 		}
 		if whole, before := seen[number]; before && (whole || len(r.Indirection) == 0) {
+			if v := b.through[rel]; v != nil && !assigns(n.Cols[:i], r.Name) {
+				return nil, nil, nil, v.assignedTwice(number)
+			}
 			return nil, nil, nil, b.errorf(r.Location, pgerr.DuplicateColumn, "column \"%s\" specified more than once", r.Name)
 		}
 		seen[number] = len(r.Indirection) == 0
@@ -291,7 +302,19 @@ func (b *Binder) columnOf(rel *desc.Relation, name string) (int16, *desc.Column)
 			return int16(oid), &rel.Columns[oid-1]
 		}
 	}
+	if v := b.through[rel]; v != nil {
+		return v.column(name)
+	}
 	return rel.Column(name)
+}
+
+// assigns tells whether a list of targets names a column.
+func assigns(targets []*pg.Node, name string) bool {
+	return slices.ContainsFunc(targets, func(n *pg.Node) bool { return n.GetResTarget().Name == name })
+}
+
+func assignedTwice(column string) error {
+	return pgerr.Newf(pgerr.SyntaxError, "multiple assignments to same column \"%s\"", column)
 }
 
 // insertSource binds what is inserted and returns one expression for each listed
@@ -735,7 +758,10 @@ func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]lo
 		if len(r.Indirection) > 0 {
 			value, err = b.assignElement(s, rel, number, r, value, out, before)
 		} else if before >= 0 {
-			return nil, pgerr.Newf(pgerr.SyntaxError, "multiple assignments to same column \"%s\"", c.Name)
+			if v := b.through[rel]; v != nil && !assigns(nodes[:i], r.Name) {
+				return nil, v.assignedTwice(number)
+			}
+			return nil, assignedTwice(c.Name)
 		} else {
 			value, err = b.assign(value, rel, number, location(r.Val))
 		}

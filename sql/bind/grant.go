@@ -319,6 +319,8 @@ func (b *Binder) functionNamed(n *pg.ObjectWithArgs, word string, kinds []functi
 	for _, f := range all {
 		if n.ArgsUnspecified && (kinds == nil || slices.Contains(kinds, f.Kind)) || !n.ArgsUnspecified && slices.Equal(f.Args, args) {
 			found = append(found, f)
+		} else if mayListOutputs(n, word) && (word == "routine" || f.Kind == function.Procedure) && f.AllArgs != nil && slices.Equal(f.AllArgs, args) {
+			found = append(found, f)
 		}
 	}
 	shown := strings.Join(parts, ".")
@@ -329,6 +331,8 @@ func (b *Binder) functionNamed(n *pg.ObjectWithArgs, word string, kinds []functi
 	switch {
 	case len(found) == 1:
 		return found[0], nil
+	case len(found) > 1 && !n.ArgsUnspecified && mayListOutputs(n, word) && !slices.Equal(found[0].Args, found[1].Args):
+		return nil, pgerr.Newf(pgerr.AmbiguousFunction, "%s name \"%s\" is not unique", word, shown)
 	case len(found) > 1:
 		return nil, pgerr.Newf(pgerr.AmbiguousFunction, "%s name \"%s\" is not unique", word, shown).
 			WithHint("Specify the argument list to select the %s unambiguously.", word)
@@ -339,6 +343,13 @@ func (b *Binder) functionNamed(n *pg.ObjectWithArgs, word string, kinds []functi
 		words = []string{"*"}
 	}
 	return nil, pgerr.Newf(pgerr.UndefinedFunction, "%s %s(%s) does not exist", missing, shown, strings.Join(words, ", "))
+}
+
+// mayListOutputs tells a list of a procedure's arguments without IN and OUT. The SQL standard has OUT parameters in it too.
+func mayListOutputs(n *pg.ObjectWithArgs, word string) bool {
+	return (word == "procedure" || word == "routine") && len(n.Objfuncargs) > 0 && !slices.ContainsFunc(n.Objfuncargs, func(a *pg.Node) bool {
+		return a.GetFunctionParameter().GetMode() != pg.FunctionParameterMode_FUNC_PARAM_DEFAULT
+	})
 }
 
 func (b *Binder) database(name string) (*desc.Database, error) {

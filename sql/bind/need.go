@@ -118,12 +118,12 @@ func needWritten(q *query, column int16, privilege desc.Privilege) {
 		needColumn(q.need, column, privilege)
 		return
 	}
-	i := slices.Index(v.levels[len(v.levels)-1].numbers, column)
-	if i < 0 {
+	i, _ := v.view.Column(v.shape.Columns[column-1].Name)
+	if i == 0 {
 		return
 	}
 	for _, l := range v.levels {
-		needColumn(l.need, l.numbers[i], privilege)
+		needColumn(l.need, l.numbers[i-1], privilege)
 	}
 }
 

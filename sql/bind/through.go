@@ -70,7 +70,10 @@ func (b *Binder) writeThrough(q *query, view *desc.Relation, verb string, privil
 	for i, n := range base.numbers {
 		if n > 0 {
 			c := &v.shape.Columns[n-1]
-			if c.Name = view.Columns[i].Name; view.Columns[i].Default != "" {
+			if c.Name == "" {
+				c.Name = view.Columns[i].Name
+			}
+			if view.Columns[i].Default != "" {
 				c.Default = view.Columns[i].Default
 			}
 		}
@@ -311,6 +314,36 @@ func unwritable(view *desc.Relation, verb, why string) error {
 	doing := map[string][2]string{"insert into": {"inserting into", "INSERT"}, "update": {"updating", "UPDATE"}, "delete from": {"deleting from", "DELETE"}}[verb]
 	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot %s view \"%s\"", verb, view.Name).WithDetail("%s", why).
 		WithHint("To enable %s the view, provide an INSTEAD OF %s trigger or an unconditional ON %s DO INSTEAD rule.", doing[0], doing[1], doing[1])
+}
+
+// column finds the column of the table that a column of the view is, or gives 0. A view may show
+// a column twice; the shape then takes the name by which the statement writes it.
+func (v *through) column(name string) (int16, *desc.Column) {
+	i, _ := v.view.Column(name)
+	if i == 0 {
+		return 0, nil
+	}
+	n := v.levels[len(v.levels)-1].numbers[i-1]
+	if n == 0 {
+		return 0, nil
+	}
+	v.shape.Columns[n-1].Name = name
+	return n, &v.shape.Columns[n-1]
+}
+
+// assignedTwice is the error of two values for a column of the table, by two columns of the view.
+func (v *through) assignedTwice(number int16) error {
+	return assignedTwice(v.levels[len(v.levels)-1].rel.Columns[number-1].Name)
+}
+
+// fixedDefault is the error of a new row whose default would go to a column of the view that is no column of the table.
+func (v *through) fixedDefault() error {
+	for i, n := range v.levels[len(v.levels)-1].numbers {
+		if c := &v.view.Columns[i]; n == 0 && c.Default != "" {
+			return v.fixedColumn(c.Name, "insert into")
+		}
+	}
+	return nil
 }
 
 // fixedColumn is the error of a value for a column of the view that is no column of the

@@ -1,6 +1,8 @@
 package deparse
 
 import (
+	"strings"
+
 	"datapunk/catalog/token"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -169,7 +171,11 @@ func (p *printer) special(n *expr.Call) bool {
 		if !ok {
 			return false
 		}
-		p.write("EXTRACT(", format.QuoteIdent(field.Value.String(0)), " FROM ")
+		unit := field.Value.String(0)
+		if lower := strings.ToLower(unit); format.QuoteIdent(lower) != lower { // capitals alone need no quotes here
+			unit = format.QuoteIdent(unit)
+		}
+		p.write("EXTRACT(", unit, " FROM ")
 		p.expr(a[1], false)
 		p.write(")")
 	case name == "overlaps" && len(a) == 4:
