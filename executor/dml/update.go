@@ -593,7 +593,26 @@ func (c *Change) answer(changed []*vector.Vector, row *vector.Batch) error {
 	if c.returning.exprs == nil {
 		return nil
 	}
-	return c.returning.add(&vector.Batch{N: 1, Cols: slices.Concat(changed, row.Cols)}, 0)
+	cols := slices.Concat(changed, row.Cols)
+	if p, read := c.stamp(); read {
+		cols[len(changed)+p] = vector.Value(types.Xid, int64(uint32(c.env.Txn.XID())))
+	}
+	return c.returning.add(&vector.Batch{N: 1, Cols: cols}, 0)
+}
+
+// stamp finds in the input the system column that names this transaction once the row is changed:
+// xmin of an updated row, xmax of a deleted one.
+func (c *Change) stamp() (place int, read bool) {
+	name := "xmax"
+	if c.update {
+		name = "xmin"
+	}
+	for _, col := range c.change.Table.Cols {
+		if col.Number < 0 && col.Name == name {
+			place, read = c.layout[col.ID]
+		}
+	}
+	return place, read
 }
 
 // Close closes the input.
