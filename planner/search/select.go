@@ -73,6 +73,14 @@ func (s *Search) selectFrom(q *logical.Query, node plan.Node) (plan.Node, error)
 			order[k].Expr = s.replaceGrouped(order[k].Expr, below)
 		}
 		w.Order = order
+		for _, offset := range []*expr.Expr{&w.Frame.StartValue, &w.Frame.EndValue} {
+			if *offset == nil {
+				continue
+			}
+			if *offset, err = s.expression(*offset); err != nil {
+				return nil, err
+			}
+		}
 	}
 	if len(q.Locks) > 0 {
 		return s.lockedQuery(q, node, targets)
