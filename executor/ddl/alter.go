@@ -297,7 +297,7 @@ func identifies(r, index *desc.Relation) error {
 }
 
 func (x *Executor) setMark(r *desc.Relation, a *logical.SetMark) error {
-	if a.Clustered != nil || a.ReplicaBy != 0 {
+	if a.Clustered != nil || a.Replica != 0 {
 		for _, oid := range r.Indexes {
 			index := x.Writer.Snapshot().Relation(oid)
 			if index == nil {
@@ -312,7 +312,7 @@ func (x *Executor) setMark(r *desc.Relation, a *logical.SetMark) error {
 				if a.Clustered != nil {
 					i.Index.Clustered = oid == *a.Clustered
 				}
-				if a.ReplicaBy != 0 {
+				if a.Replica != 0 {
 					i.Index.Replica = oid == a.ReplicaBy
 				}
 			})

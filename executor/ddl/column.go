@@ -464,6 +464,12 @@ func (x *Executor) setNotNull(r *desc.Relation, a *logical.SetNotNull) error {
 				return pgerr.Newf(pgerr.InvalidTableDefinition, "column \"%s\" is in a primary key", c.Name)
 			}
 		}
+		for _, oid := range r.Indexes {
+			index := x.Writer.Snapshot().Relation(oid)
+			if index != nil && r.Replica == 'i' && index.Index.Replica && slices.ContainsFunc(index.Index.Keys, func(k desc.IndexKey) bool { return k.Column == a.Column }) {
+				return pgerr.Newf(pgerr.InvalidTableDefinition, "column \"%s\" is in index used as replica identity", c.Name)
+			}
+		}
 		return x.change(r.OID, func(r *desc.Relation) { r.Columns[a.Column-1].NotNull = false })
 	}
 	if err := x.noNulls(r, a.Column); err != nil {

@@ -264,6 +264,9 @@ func (x *Executor) mayFollow(r *desc.Relation, a logical.Action, only, below boo
 		}
 	case *logical.SetNotNull:
 		if a.NotNull {
+			if only && r.Partition != nil {
+				return x.notNullBelow(r, column(a.Column).Name)
+			}
 			return nil
 		}
 		if only && r.Partition != nil {
@@ -289,14 +292,8 @@ func (x *Executor) mayFollow(r *desc.Relation, a logical.Action, only, below boo
 			}
 		}
 		if only && a.Constraint.Kind == 'p' {
-			for _, oid := range r.Children {
-				for _, name := range a.Constraint.Columns {
-					child := x.Writer.Snapshot().Relation(oid)
-					if _, c := child.Column(name); c != nil && !c.NotNull {
-						return pgerr.New(pgerr.InvalidTableDefinition, "constraint must be added to child tables too").
-							WithDetail("Column \"%s\" of relation \"%s\" is not already NOT NULL.", name, child.Name).WithHint("Do not specify the ONLY keyword.")
-					}
-				}
+			if err := x.notNullBelow(r, a.Constraint.Columns...); err != nil {
+				return err
 			}
 		}
 		if only && (a.Constraint.Kind == 'c' && !a.Constraint.NoInherit) {
@@ -324,6 +321,20 @@ func (x *Executor) mayFollow(r *desc.Relation, a logical.Action, only, below boo
 		}
 		if only && r.Partition != nil && hasConstraint(r, a.Name) {
 			return pgerr.New(pgerr.InvalidTableDefinition, "cannot remove constraint from only the partitioned table when partitions exist").WithHint("Do not specify the ONLY keyword.")
+		}
+	}
+	return nil
+}
+
+// notNullBelow refuses to make columns NOT NULL in a table alone, unless they are so in its children.
+func (x *Executor) notNullBelow(r *desc.Relation, columns ...string) error {
+	for _, oid := range r.Children {
+		child := x.Writer.Snapshot().Relation(oid)
+		for _, name := range columns {
+			if _, c := child.Column(name); c != nil && !c.NotNull {
+				return pgerr.New(pgerr.InvalidTableDefinition, "constraint must be added to child tables too").
+					WithDetail("Column \"%s\" of relation \"%s\" is not already NOT NULL.", name, child.Name).WithHint("Do not specify the ONLY keyword.")
+			}
 		}
 	}
 	return nil

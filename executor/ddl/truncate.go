@@ -74,6 +74,13 @@ func (x *Executor) truncate(u *logical.Truncate) error {
 						WithHint("Truncate table \"%s\" at the same time, or use TRUNCATE ... CASCADE.", child.Name)
 				}
 				round = append(round, oid)
+				if child.Partition != nil { // its rows lie in its partitions
+					for _, part := range child.Family(x.Writer.Snapshot())[1:] {
+						if !chosen[part.OID] {
+							round = append(round, part.OID)
+						}
+					}
+				}
 			}
 		}
 		slices.Sort(round)
