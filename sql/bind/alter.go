@@ -805,6 +805,7 @@ func (t *alteration) identity(c *pg.AlterTableCmd, n int16, col *desc.Column) ([
 			return nil, err
 		}
 		a.Kind, a.Def, a.Add = k.GeneratedWhen[0], &def, true
+		t.number(n, &def)
 		col.Identity = a.Kind
 		for _, o := range k.Options {
 			if d := o.GetDefElem(); d.Defname == "sequence_name" {
@@ -831,7 +832,7 @@ func (t *alteration) identity(c *pg.AlterTableCmd, n int16, col *desc.Column) ([
 	}
 	col.Identity = a.Kind
 	was := t.sequence(n, col)
-	if was == nil { // the statement adds it: as on PostgreSQL, there is nothing yet that options could change
+	if was == nil { // the statement adds the column: as on PostgreSQL, there is nothing yet that options could change
 		return one(a), nil
 	}
 	def := *was

@@ -718,6 +718,11 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 	if columns := b.queriesOf(append(append([]expr.Expr(nil), agg.Args...), agg.Filter), q.depth); len(columns) > 0 {
 		owner = slices.MaxFunc(columns, func(a, c *query) int { return a.depth - c.depth })
 	}
+	for i := range agg.Direct {
+		if slices.ContainsFunc(b.queriesOf(agg.Direct[i:i+1], q.depth), func(of *query) bool { return of.depth > owner.depth }) {
+			return nil, b.errorf(location(n.Args[i]), pgerr.GroupingError, "outer-level aggregate cannot contain a lower-level variable in its direct arguments")
+		}
+	}
 	var nested *expr.Aggregate
 	found := func(e expr.Expr) {
 		if inner, ok := e.(*expr.Aggregate); ok && (nested == nil || inner.Position < nested.Position) {

@@ -121,7 +121,7 @@ func (b *Binder) parameters(f *desc.Function, list []*pg.Node) (results []*types
 		}
 		if a.Name != "" && slices.ContainsFunc(f.Args, func(o desc.Argument) bool {
 			// An input and a column of the result may have one name.
-			return o.Name == a.Name && !(o.Input() && o.Mode != 'b' && a.Mode == 't' || a.Input() && a.Mode != 'b' && o.Mode == 't')
+			return o.Name == a.Name && (o.Input() == a.Input() || o.Mode == 'b' || a.Mode == 'b')
 		}) {
 			return nil, invalid("parameter name \"%s\" used more than once", a.Name)
 		}

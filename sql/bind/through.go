@@ -261,6 +261,8 @@ func fixed(q *logical.Query, columns bool) string {
 		what = "that return set-returning functions"
 	case !single(q):
 		what = "that do not select from a single table or view"
+	case sampled(q.From[0]):
+		what = "containing TABLESAMPLE"
 	case columns && !slices.ContainsFunc(q.Targets, func(t logical.Target) bool { return !t.Junk && isColumn(q, t.Expr) }):
 		what = "that have no updatable columns"
 	default:
@@ -281,6 +283,11 @@ func single(q *logical.Query) bool {
 		return item.View != nil
 	}
 	return false
+}
+
+func sampled(item logical.FromItem) bool {
+	t, ok := item.(*logical.TableRef)
+	return ok && t.Sample != nil
 }
 
 func hasWindow(e expr.Expr) bool {
