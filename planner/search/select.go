@@ -598,10 +598,8 @@ func (s *Search) windows(node plan.Node, specs []logical.WindowSpec, targets []l
 		w := &plan.Window{Unary: plan.Unary{Input: node}, Partition: spec.Partition, Order: spec.Order, Frame: spec.Frame, Calls: calls[i]}
 		w.Out = append([]plan.Column(nil), node.Output()...)
 		for _, c := range calls[i] {
-			for _, a := range c.Args {
-				if err := s.subplans(a); err != nil {
-					return nil, err
-				}
+			if err := s.subplans(c); err != nil { // those of its arguments and of its FILTER
+				return nil, err
 			}
 			col := &expr.Column{Typing: typing(c), ID: s.newID(), Name: c.Func.Name}
 			w.Out = append(w.Out, plan.Column{ID: col.ID, Typing: col.Typing, Name: col.Name})
