@@ -700,7 +700,14 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 		}
 	}
 	if n.AggDistinct {
-		for _, a := range agg.Args {
+		for i, a := range agg.Args {
+			if a.Type() == types.Unknown { // a literal for a parameter of any type is compared as text
+				var err error
+				if a, err = b.resolveUnknown(a); err != nil {
+					return nil, err
+				}
+				agg.Args[i] = a
+			}
 			if _, _, err := b.ordering(a.Type(), false, n.Location); err != nil {
 				return nil, b.errorf(n.Location, pgerr.UndefinedFunction, "could not identify an equality operator for type %s", b.typeName(a.Type()))
 			}

@@ -543,6 +543,7 @@ func (b *Binder) newRow(q *query, change *logical.Change) error {
 		if v.fresh, err = b.face(q, v, ""); err != nil {
 			return err
 		}
+		v.shareSystemColumns()
 		change.NewRow = slices.DeleteFunc(slices.Clone(v.fresh.table.Cols), func(c logical.Col) bool { return c.Number < 0 })
 	}
 	for i := range rel.Columns {

@@ -175,6 +175,21 @@ func (b *Binder) behind(f *face, v *through, l level, query *logical.Query, verb
 	return out, nil
 }
 
+// shareSystemColumns lets the view's columns over the new row read the system columns of the statement's table.
+// A new row has none of its own.
+func (v *through) shareSystemColumns() {
+	var own []logical.Col
+	var shared []expr.Expr
+	for i, c := range v.fresh.table.Cols {
+		if c.Number < 0 {
+			own, shared = append(own, c), append(shared, columnOfRow(v.old.table.Cols[i]))
+		}
+	}
+	for i, e := range v.fresh.columns {
+		v.fresh.columns[i] = over(e, own, shared)
+	}
+}
+
 // over puts expressions in the place of columns.
 func over(e expr.Expr, cols []logical.Col, values []expr.Expr) expr.Expr {
 	return expr.Rewrite(e, func(e expr.Expr) expr.Expr {
