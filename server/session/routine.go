@@ -97,7 +97,7 @@ func (b *body) put(out *vector.Vector, i int, batch *vector.Batch, row int) {
 
 // whole tells that a single output column is all of a composite result.
 func (b *body) whole(cols []*vector.Vector) bool {
-	if len(cols) != 1 {
+	if len(cols) != 1 || b.Func.Kind == function.Procedure {
 		return false
 	}
 	t := cols[0].Type

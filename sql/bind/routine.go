@@ -101,7 +101,7 @@ func (b *Binder) returned(q *logical.Query) (*logical.Query, error) {
 		}
 		return b.cast(q, []types.Field{{Type: r.Return, Mod: -1}})
 	}
-	if len(list) == 1 {
+	if len(list) == 1 && r.Func.Kind != function.Procedure { // one column may be all of a function's row
 		if t := list[0].Expr.Type(); t == r.Return || r.Return != types.Record && t.Kind == types.Composite && b.canCoerce(t, r.Return, types.Assignment) || t == types.Record && r.Return == types.Record && len(r.Columns) != 1 {
 			return q, nil
 		}
