@@ -63,7 +63,7 @@ type Executor struct {
 	// that pg_event_trigger_table_rewrite_reason has; nil if there are no event triggers.
 	Dropping  func([]Dropped) error
 	Rewriting func(table types.OID, reasons int32) error
-	// Temporary is that schema, if it was made before the statement.
+	// Temporary is that schema, if it was made before the statement or a table of the statement is in it.
 	Temporary types.OID
 	// Extension is the one whose script the statement is of: it may drop its own members. Made tells what the script has made.
 	Extension types.OID

@@ -33,8 +33,11 @@ func (x *Executor) exclusionConstraint(r *desc.Relation, c *logical.Constraint, 
 	if err != nil {
 		return err
 	}
-	_, err = x.addIndex(r, u.Name, def, c.Options, space, fresh, u)
-	return err
+	index, err := x.addIndex(r, u.Name, def, c.Options, space, fresh, u)
+	if err != nil {
+		return err
+	}
+	return x.copiedComment(desc.ID{Class: desc.ClassRelation, OID: index}, c.Comment)
 }
 
 // excludes is the constraint that an index keeps, and their table, or nil: who needs the index gone

@@ -35,6 +35,9 @@ func (x *Executor) createIndex(u *logical.CreateIndex) error {
 		return err
 	}
 	made, err := x.addIndex(r.Clone(), name, u.Def, u.Options, space, false, nil)
+	if err == nil {
+		err = x.copiedComment(desc.ID{Class: desc.ClassRelation, OID: made}, u.Comment)
+	}
 	if err != nil || r.Partition == nil {
 		return err
 	}

@@ -53,7 +53,10 @@ func (x *Executor) createStatistics(u *logical.CreateStatistics) error {
 	if o.OID, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
 	}
-	return x.Writer.Put(x.Context, &o)
+	if err := x.Writer.Put(x.Context, &o); err != nil {
+		return err
+	}
+	return x.copiedComment(o.ID(), u.Comment)
 }
 
 func (x *Executor) freeStatisticsName(o *desc.StatisticsObject, table, columns string) string {

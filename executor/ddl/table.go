@@ -141,7 +141,7 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 		return err
 	}
 	for place, text := range u.Comments {
-		if err := x.Writer.Put(x.Context, &desc.Comment{On: desc.ID{Class: desc.ClassRelation, OID: r.OID, Sub: int16(place + 1)}, Text: text}); err != nil {
+		if err := x.copiedComment(desc.ID{Class: desc.ClassRelation, OID: r.OID, Sub: int16(place + 1)}, text); err != nil {
 			return err
 		}
 	}
@@ -152,7 +152,24 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 			return err
 		}
 	}
+	if u.Temp {
+		x.Temporary = schema
+	}
+	for _, s := range u.Statistics {
+		s.Object.Relation, s.Object.Schema = r.OID, r.Schema
+		if err := x.createStatistics(&s); err != nil {
+			return err
+		}
+	}
 	return nil
+}
+
+// copiedComment gives an object that LIKE has made the comment of its model, if that has one.
+func (x *Executor) copiedComment(on desc.ID, text string) error {
+	if text == "" {
+		return nil
+	}
+	return x.Writer.Put(x.Context, &desc.Comment{On: on, Text: text})
 }
 
 // nextvalOf is the stored default of a serial column: nextval(sequence), brought to
@@ -245,7 +262,7 @@ func (x *Executor) ownConstraint(table types.OID, c *logical.Constraint, fresh b
 		if !fresh && !c.NotValid {
 			return x.validateCheck(r, &r.Checks[len(r.Checks)-1])
 		}
-		return nil
+		return x.copiedComment(desc.ID{Class: desc.ClassConstraint, OID: oid}, c.Comment)
 	}
 	return x.foreignConstraint(r, c, numbers, oid, fresh)
 }
@@ -364,7 +381,10 @@ func (x *Executor) uniqueConstraint(r *desc.Relation, c *logical.Constraint, num
 	}
 	r = x.Writer.Snapshot().Relation(r.OID).Clone()
 	r.Uniques = append(r.Uniques, desc.Unique{OID: oid, Name: name, Index: index, Primary: primary, Deferrable: c.Deferrable, Deferred: c.Deferred, Columns: numbers, Parent: c.Part})
-	return x.Writer.Put(x.Context, r)
+	if err := x.Writer.Put(x.Context, r); err != nil {
+		return err
+	}
+	return x.copiedComment(desc.ID{Class: desc.ClassRelation, OID: index}, c.Comment)
 }
 
 // usingIndex makes a unique index the keeper of a constraint. It is built again if its

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -129,31 +130,54 @@ func (b *Binder) like(t *logical.CreateTable, n *pg.TableLikeClause, inherited [
 	if n.Options&likeConstraints != 0 {
 		for _, k := range rel.Checks {
 			c := logical.Constraint{Kind: 'c', Name: k.Name, NoInherit: k.NoInherit, Expr: Renumbered(k.Expr, moved)}
-			c.Mentions = Moved(k.Columns, moved)
+			c.Mentions, c.Comment = Moved(k.Columns, moved), comments[desc.ID{Class: desc.ClassConstraint, OID: k.OID}]
 			t.Constraints = append(t.Constraints, c)
 		}
 	}
 	if n.Options&likeIndexes != 0 {
-		b.likeIndexes(t, rel, moved)
+		b.likeIndexes(t, rel, moved, comments)
+	}
+	if n.Options&likeStatistics != 0 {
+		b.likeStatistics(t, rel, moved, comments)
 	}
 	return nil
 }
 
-func (b *Binder) likeIndexes(t *logical.CreateTable, rel *desc.Relation, moved map[int16]int16) {
+// likeStatistics copies the statistics objects of a relation, the oldest first. The copies get names of their own.
+func (b *Binder) likeStatistics(t *logical.CreateTable, rel *desc.Relation, moved map[int16]int16, comments map[desc.ID]string) {
+	var objects []*desc.StatisticsObject
+	for found := range b.Catalog.All(desc.ClassStatisticsObject) {
+		if o := found.(*desc.StatisticsObject); o.Relation == rel.OID {
+			objects = append(objects, o)
+		}
+	}
+	slices.SortFunc(objects, func(a, b *desc.StatisticsObject) int { return cmp.Compare(a.OID, b.OID) })
+	for _, old := range objects {
+		o := desc.StatisticsObject{Columns: Moved(old.Columns, moved), Exprs: slices.Clone(old.Exprs), Kinds: old.Kinds}
+		slices.Sort(o.Columns)
+		for i := range o.Exprs {
+			o.Exprs[i].Expr = Renumbered(o.Exprs[i].Expr, moved)
+		}
+		t.Statistics = append(t.Statistics, logical.CreateStatistics{Object: o, Comment: comments[old.ID()]})
+	}
+}
+
+func (b *Binder) likeIndexes(t *logical.CreateTable, rel *desc.Relation, moved map[int16]int16, comments map[desc.ID]string) {
 	constraint := map[string]bool{}
 	for _, u := range rel.Uniques {
 		constraint[u.Name] = true
+		comment := comments[desc.ID{Class: desc.ClassRelation, OID: u.Index}]
 		if u.Operators != nil {
 			index := b.Catalog.Relation(u.Index)
 			def := likeIndex(index.Index, moved)
-			c := logical.Constraint{Kind: 'x', Deferrable: u.Deferrable, Deferred: u.Deferred, Options: index.Options, Space: index.Space, Excludes: &def, Operators: u.Operators}
+			c := logical.Constraint{Kind: 'x', Deferrable: u.Deferrable, Deferred: u.Deferred, Options: index.Options, Space: index.Space, Excludes: &def, Operators: u.Operators, Comment: comment}
 			for _, n := range index.Index.Include {
 				c.Include = append(c.Include, rel.Columns[n-1].Name)
 			}
 			t.Constraints = append(t.Constraints, c)
 			continue
 		}
-		c := logical.Constraint{Kind: 'u', Deferrable: u.Deferrable, Deferred: u.Deferred}
+		c := logical.Constraint{Kind: 'u', Deferrable: u.Deferrable, Deferred: u.Deferred, Comment: comment}
 		if u.Primary {
 			c.Kind = 'p'
 		}
@@ -173,7 +197,7 @@ func (b *Binder) likeIndexes(t *logical.CreateTable, rel *desc.Relation, moved m
 		if x == nil || constraint[x.Name] {
 			continue
 		}
-		t.Indexes = append(t.Indexes, logical.CreateIndex{Def: likeIndex(x.Index, moved), Options: x.Options, Space: x.Space})
+		t.Indexes = append(t.Indexes, logical.CreateIndex{Def: likeIndex(x.Index, moved), Options: x.Options, Space: x.Space, Comment: comments[x.ID()]})
 	}
 }
 

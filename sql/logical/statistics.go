@@ -7,6 +7,7 @@ type (
 	CreateStatistics struct {
 		Object      desc.StatisticsObject
 		IfNotExists bool
+		Comment     string // that LIKE copies
 	}
 
 	// AlterStatistics sets how much ANALYZE is to find out for a statistics object.

@@ -32,6 +32,7 @@ type (
 		Partition   *desc.PartitionDef
 		Bound       *PartitionBound     // of a partition
 		Indexes     []CreateIndex       // of LIKE … INCLUDING INDEXES
+		Statistics  []CreateStatistics  // of LIKE … INCLUDING STATISTICS
 		Comments    map[int]string      // of LIKE … INCLUDING COMMENTS, by place of the column
 		Method      types.OID           // its access method, or 0
 		Space       types.OID           // the tablespace that it names, or 0
@@ -61,7 +62,8 @@ type (
 		Options     []string
 		Space       types.OID // as of CreateTable
 		IfNotExists bool
-		Only        bool // not on the partitions
+		Only        bool   // not on the partitions
+		Comment     string // that LIKE copies
 		// Concurrently: in several transactions, beside writers.
 		Concurrently bool
 	}
@@ -148,7 +150,8 @@ type Constraint struct {
 	// Excludes is the index of EXCLUDE, Operators are those of its keys.
 	Excludes  *desc.IndexDef
 	Operators []types.OID
-	Position  int // in the statement's text, for errors; 0: unknown
+	Position  int    // in the statement's text, for errors; 0: unknown
+	Comment   string // that LIKE copies: of a check, or else of the index
 }
 
 // Tag is the command tag.
