@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"crypto/rand"
 	"encoding/binary"
 	"testing"
 	"time"
@@ -132,7 +133,7 @@ func TestDroppedDisk(t *testing.T) {
 	}
 	load := tx.NewLoad(id)
 	for i := range 100_000 {
-		if err := load.Add(t.Context(), numbered(id, i), []byte("some bytes of a row"), 0); err != nil {
+		if err := load.Add(t.Context(), numbered(id, i), []byte(rand.Text()), 0); err != nil { // which does not shrink on disk
 			t.Fatal(err)
 		}
 	}
