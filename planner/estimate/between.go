@@ -48,6 +48,21 @@ type openBound struct {
 	sides [2]expr.ColumnID // bounded from above, and from below; 0: no column
 }
 
+// withinRow tells a condition on several columns of one row. It bounds none of them, since all change together.
+func withinRow(e expr.Expr, find Lookup) bool {
+	columns := map[expr.ColumnID]bool{}
+	expr.Columns(e, columns)
+	var table any
+	for id := range columns {
+		k, _ := find(id)
+		if k.Of == nil || table != nil && k.Of != table {
+			return false
+		}
+		table = k.Of
+	}
+	return len(columns) > 1
+}
+
 // add takes a comparison, and tells whether it makes a pair with one that was there, which is gone then.
 func (o *openBounds) add(e expr.Expr) bool {
 	n, ok := e.(*expr.Call)

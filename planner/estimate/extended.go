@@ -43,7 +43,7 @@ func All(conds []expr.Expr, find Lookup) float64 {
 			}
 			both[end] = min(both[end], share)
 			ends[id] = both
-		} else if share == DefaultRange && open.add(c) {
+		} else if share == DefaultRange && !withinRow(c, find) && open.add(c) {
 			s *= DefaultBetween
 		} else if !open.has(c) {
 			s *= share

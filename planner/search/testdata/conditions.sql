@@ -19,3 +19,4 @@ EXPLAIN SELECT nick FROM box WHERE done AND owner IN (1, 2, 3);
 EXPLAIN SELECT nick FROM box WHERE owner IN (1, 2, 3) AND size > 9900;
 EXPLAIN SELECT nick FROM box WHERE size > 9950;
 EXPLAIN SELECT nick FROM box WHERE size > 9950 AND kind > 2 AND nick LIKE '%7%';
+EXPLAIN SELECT nick FROM box WHERE owner < size AND size < id;
