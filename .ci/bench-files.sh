@@ -12,6 +12,8 @@ sql 5492 -c "copy (select * from read_csv('$dir/rows.csv', types => '{\"amount\"
 echo 'create table none (i int);' >"$dir/none.sql"
 touch "$dir/none.tsv"
 coproc duck { "$dir/duckdb" -schema "$dir/none.sql" -rows "$dir"; }
+# shellcheck disable=SC2154 # coproc sets it
+trap 'kill "$duck_PID" 2>/dev/null || true; stop' EXIT # which waits for all children
 read -r _ <&"${duck[0]}"
 printf '%-8s %-7s %10s %12s %8s\n' file query 'DuckDB ms' 'Datapunk ms' ratio
 for format in csv parquet; do
