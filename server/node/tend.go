@@ -10,8 +10,25 @@ import (
 // tendEvery is how often tables are looked over whose statistics may be stale.
 const tendEvery = 10 * time.Second
 
-// afterLoad is how soon that is done after many rows have come: a restore adds a key next, which writes them again.
+// afterLoad is how soon that is done after many rows have come, unless a statement runs then: a restore goes on with other tables and
+// with keys, which write the rows again.
 const afterLoad = time.Second
+
+// lull looks every so often whether the node is busy, until it is not or the next round is due. It is false if the node stops.
+func lull(ctx context.Context, every time.Duration, round <-chan time.Time, busy func() bool) bool {
+	for {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-round:
+			return true
+		case <-time.After(every):
+			if !busy() {
+				return true
+			}
+		}
+	}
+}
 
 // tend is autovacuum: it gathers statistics, and tells of what kv itself has removed.
 func (n *Node) tend(ctx context.Context) {
@@ -29,10 +46,8 @@ func (n *Node) tend(ctx context.Context) {
 		case <-tick.C:
 			n.engine.TidySegments()
 		case <-n.engine.Loads:
-			select {
-			case <-ctx.Done():
+			if !lull(ctx, afterLoad, tick.C, n.engine.Busy) {
 				return
-			case <-time.After(afterLoad):
 			}
 		}
 		n.cleaned()

@@ -1,8 +1,10 @@
 package session
 
 import (
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"sync"
 
 	"datapunk/types/datetime"
@@ -93,6 +95,14 @@ func (s *Session) resting() {
 	default:
 		m.state, m.xactStart = "idle", 0
 	}
+}
+
+// Busy tells whether some session runs a statement.
+func (e *Engine) Busy() bool {
+	e.mu.Lock()
+	sessions := slices.Collect(maps.Values(e.mu.sessions))
+	e.mu.Unlock()
+	return slices.ContainsFunc(sessions, func(s *Session) bool { return s.view().state == "active" })
 }
 
 // view copies the status.
