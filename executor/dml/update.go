@@ -47,6 +47,7 @@ type Change struct {
 	// Where nothing looks at a row once it is changed, the next one takes its memory.
 	current, fresh []*vector.Vector
 	was            []*vector.Vector // the table's columns of the row that is changed
+	one            vector.Batch
 	key            []byte
 	brief          bool
 }
@@ -209,10 +210,13 @@ func (c *Change) row(b *vector.Batch, i int) error {
 	// The input row as constants: one row of it may be replaced by the latest.
 	var row *vector.Batch
 	switch {
-	case c.brief && b.N == 1:
-		row = &vector.Batch{N: 1, Cols: slices.Clone(b.Cols)}
 	case c.brief:
-		row = &vector.Batch{N: 1, Cols: slices.Clone(again(&c.current, b.Cols, i))}
+		cols := b.Cols
+		if b.N > 1 {
+			cols = again(&c.current, cols, i)
+		}
+		c.one = vector.Batch{N: 1, Cols: append(c.one.Cols[:0], cols...)}
+		row = &c.one
 	default:
 		row = table.Constants(b, i)
 	}

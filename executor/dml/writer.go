@@ -61,6 +61,8 @@ type Writer struct {
 	fires   *triggers // or nil
 	tally   tally.Relation
 	bulk    *bulk // of an INSERT into a table made by the transaction, or nil
+	// goneKeys are the key columns of gone.
+	goneKeys []*vector.Vector
 	// exclusions are the EXCLUDE constraints that rows were checked by, by index.
 	exclusions map[types.OID]*table.Exclusion
 	// What is left to the end of the statement or transaction, made when the first row needs it.
@@ -252,6 +254,11 @@ func plain(err error) error {
 // indexKeys computes an index's key columns of row i; applies is false if its
 // predicate leaves the row out.
 func (w *Writer) indexKeys(x *table.Index, cols []*vector.Vector, i int) (keys []*vector.Vector, applies bool, err error) {
+	return w.appendKeys(nil, x, cols, i)
+}
+
+// appendKeys is indexKeys in the memory of keys.
+func (w *Writer) appendKeys(keys []*vector.Vector, x *table.Index, cols []*vector.Vector, i int) (_ []*vector.Vector, applies bool, err error) {
 	e := w.exprs[x.Desc.OID]
 	b, sel := w.one(cols, i)
 	if e != nil && e.predicate != nil {
@@ -263,7 +270,7 @@ func (w *Writer) indexKeys(x *table.Index, cols []*vector.Vector, i int) (keys [
 			return nil, false, nil
 		}
 	}
-	keys = make([]*vector.Vector, len(x.Keys))
+	keys = slices.Grow(keys, len(x.Keys))[:len(x.Keys)]
 	for k, c := range x.Keys {
 		if c.Number != 0 {
 			keys[k] = cols[c.Number-1]
@@ -540,19 +547,25 @@ func valueText(env *op.Env, vals []*vector.Vector, i int) string {
 func (w *Writer) remove(key []byte, old []*vector.Vector, i int, moved []byte) error {
 	rowKey := key[len(w.Table.Prefix):]
 	for _, x := range w.Table.Indexes {
-		keys, applies, err := w.indexKeys(x, old, i)
-		if err != nil {
+		if in, err := w.oldEntry(x, old, i, rowKey); err != nil {
 			return err
-		}
-		if !applies {
+		} else if !in {
 			continue
 		}
-		w.gone = x.Entry(w.gone, keys, old, i, rowKey)
 		if err := w.removeEntry(x, w.gone, rowKey); err != nil {
 			return err
 		}
 	}
 	return w.env.Txn.Delete(key, moved)
+}
+
+// oldEntry makes the entry that row i has in an index in w.gone, and tells whether it has one.
+func (w *Writer) oldEntry(x *table.Index, old []*vector.Vector, i int, rowKey []byte) (bool, error) {
+	keys, applies, err := w.appendKeys(w.goneKeys[:0], x, old, i)
+	if applies {
+		w.goneKeys, w.gone = keys, x.Entry(w.gone, keys, old, i, rowKey)
+	}
+	return applies, err
 }
 
 // removeEntry deletes a row's entry. A unique index that is being built may not have
@@ -598,13 +611,16 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 	}
 	spared := true // no index needed a change
 	for _, x := range w.Table.Indexes {
-		was, wasIn, err := w.indexKeys(x, old, i)
+		if w.spares(x, old, cols, i) {
+			continue
+		}
+		wasIn, err := w.oldEntry(x, old, i, rowKey)
 		if err != nil {
 			return err
 		}
 		var oldEntry index.Entry
 		if wasIn {
-			oldEntry = x.Entry(index.Entry{}, was, old, i, rowKey)
+			oldEntry = w.gone
 		}
 		if x.Desc.Index.Unready {
 			if wasIn {
@@ -677,6 +693,15 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 	return w.env.Txn.Put(key, w.buffer)
 }
 
+// spares tells, without making entries, that an update of row i changes none of an index.
+func (w *Writer) spares(x *table.Index, old, cols []*vector.Vector, i int) bool {
+	if e := w.exprs[x.Desc.OID]; e != nil && e.predicate != nil || x.Desc.Index.Unready {
+		return false
+	}
+	differs := func(n int16) bool { return n <= 0 || !sameDatum(old[n-1], i, cols[n-1], i) }
+	return !slices.ContainsFunc(x.Keys, func(k table.KeyColumn) bool { return differs(k.Number) }) && !slices.ContainsFunc(x.Include, differs)
+}
+
 // exchange gives a row other entries of an index that has several for it.
 func (w *Writer) exchange(old, next index.Entry) (changed bool, err error) {
 	gone, fresh := index.Changes(old, next)
@@ -699,5 +724,9 @@ func sameDatum(a *vector.Vector, i int, b *vector.Vector, j int) bool {
 	if an || bn {
 		return an && bn
 	}
-	return bytes.Equal(vector.AppendDatum(nil, a, i), vector.AppendDatum(nil, b, j))
+	if a.Type.Phys == types.Bytes && b.Type.Phys == types.Bytes {
+		return bytes.Equal(a.Bytes(i), b.Bytes(j))
+	}
+	var x, y [32]byte
+	return bytes.Equal(vector.AppendDatum(x[:0], a, i), vector.AppendDatum(y[:0], b, j))
 }
