@@ -25,6 +25,7 @@ type Owner struct {
 	thin       int     // how many of grants are thin
 	storages   uint64  // has the storageBit of each of these
 	shelves    []*shelf
+	unshelved  bool          // a shelf could not be made, so the transaction keeps as many thin grants as it may
 	grown      room.Growing  // by objects, which stay in memory
 	owed       int           // bytes that grown has not been told of
 	names      *names        // of thin grants, nil if they are not kept
@@ -54,6 +55,7 @@ type grant struct {
 	mode     uint8
 	slot     int8
 	kind     grantKind
+	writing  bool // a thin one was taken with kv.Writing
 }
 
 type grantKind uint8
@@ -132,9 +134,11 @@ func (o *Owner) gain(log *[]grant, g grant) {
 
 // LockRow locks a key; dep is L3's timestamp, 0 if there is none.
 func (o *Owner) LockRow(ctx context.Context, key []byte, strength kv.Strength, wait kv.Wait) (dep kv.Timestamp, err error) {
-	if o.thin >= o.t.opts.MaxThin && o.t.opts.NewFile != nil {
-		if err := o.shelve(); err != nil {
+	if o.crowded() {
+		if err := o.shelve(); err != nil && o.thin >= o.t.opts.MaxThin {
 			return 0, err
+		} else if err != nil {
+			o.unshelved = true
 		}
 	}
 	o.buf = append(append(o.buf[:0], byte(kv.RowLock)), key...)
@@ -397,7 +401,7 @@ const keepGrants = 1 << 12
 // what it depended on itself.
 func (o *Owner) ReleaseAll(dep kv.Timestamp) {
 	o.RollbackTo(0, dep)
-	o.storages, o.owed, o.grown = 0, 0, room.Growing{}
+	o.storages, o.owed, o.grown, o.unshelved = 0, 0, room.Growing{}, false
 	if cap(o.grants) > keepGrants {
 		o.grants = nil
 	}
@@ -466,7 +470,7 @@ func (o *Owner) acquire(ctx context.Context, hash uint64, key []byte, mode uint8
 			}
 			o.thin++
 			o.storages |= storageBit(key)
-			o.gain(log, grant{hash: hash, mode: mode, kind: thinGrant})
+			o.gain(log, grant{hash: hash, mode: mode, kind: thinGrant, writing: note != 0})
 			return kv.Timestamp(o.t.dep(hash).Load()), nil
 		}
 	}

@@ -11,8 +11,8 @@ import (
 	"datapunk/kv"
 )
 
-// A transaction may lock more rows than memory has room for. So an owner with Options.MaxThin thin locks moves them to a
-// shelf in its file. Memory keeps a filter of two bytes for each lock, which tells of most rows that they are not there.
+// A transaction may lock more rows than memory has room for. So an owner with many thin locks, Options.MaxThin at most,
+// moves them to a shelf in its file. Memory keeps a filter of two bytes for each lock, which tells of most rows that they are not there.
 //
 // An owner never looks at its own shelves: it takes a row that it meets again for a new one. Others look before they
 // lock a row that has no object. If the row is on a shelf they make its object, with the shelf's owner as a holder.
@@ -51,6 +51,17 @@ const (
 	bucketLocks = 128 // at most, on average
 	filterLocks = 4   // for each word of a filter
 )
+
+// fewThin is how many thin locks fit the processor's cache. Each one more waits for memory when it is taken and when it is given back.
+const fewThin = 1 << 15
+
+// crowded tells that the owner's thin locks are to go to a shelf. Others look at each shelf, so shelves grow with their number.
+func (o *Owner) crowded() bool {
+	if o.t.opts.NewFile == nil {
+		return false
+	}
+	return o.thin >= o.t.opts.MaxThin || !o.unshelved && o.thin >= fewThin<<min(len(o.shelves)/16, 16)
+}
 
 // storageBit sorts the keys of rows into 64 classes, by their storages.
 func storageBit(key []byte) uint64 { return 1 << (key[min(len(key)-1, kv.StorageLen)] % 64) }
@@ -148,19 +159,39 @@ func (o *Owner) shelve() (err error) {
 	}
 	o.shelves = append(o.shelves, s)
 	o.publish()
+	o.leaveThin()
+	o.grants = slices.DeleteFunc(o.grants, func(g grant) bool { return g.kind == thinGrant })
+	if o.thin, o.storages = 0, 0; o.names != nil {
+		*o.names = names{}
+	}
+	return nil
+}
+
+// leaveThin takes the owner's grants out of the thin tables. It goes through a whole table where that finds them all, since
+// a search for each waits for memory.
+func (o *Owner) leaveThin() {
+	var left [shardCount]int
 	for _, g := range o.grants {
 		if g.kind == thinGrant {
+			left[g.hash%shardCount]++
+		}
+	}
+	for i := range o.t.shards {
+		sh := &o.t.shards[i]
+		sh.Lock()
+		if sh.thin.removeAll(o.seat, left[i]) {
+			left[i] = 0
+		}
+		sh.Unlock()
+	}
+	for _, g := range o.grants {
+		if g.kind == thinGrant && left[g.hash%shardCount] > 0 {
 			sh := o.t.shard(g.hash)
 			sh.Lock()
 			sh.shelve(o, g)
 			sh.Unlock()
 		}
 	}
-	o.grants = slices.DeleteFunc(o.grants, func(g grant) bool { return g.kind == thinGrant })
-	if o.thin, o.storages = 0, 0; o.names != nil {
-		*o.names = names{}
-	}
-	return nil
 }
 
 // fill notes the thin grants in a shelf, and gives what its file is to have.
@@ -201,6 +232,9 @@ func (o *Owner) fill(s *shelf) []byte {
 func (o *Owner) writing(g grant) uint16 {
 	if kv.Strength(g.mode-1) < kv.NoKeyExclusive {
 		return 0
+	}
+	if g.writing {
+		return writes
 	}
 	sh := o.t.shard(g.hash)
 	sh.Lock()

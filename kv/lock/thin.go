@@ -1,5 +1,7 @@
 package lock
 
+import "math/bits"
+
 // thin is a shard's row locks that one owner holds and nobody else has asked for: a
 // table by hash, without keys and pointers, since a transaction may hold millions. A
 // lock becomes an object when a second owner comes to it.
@@ -18,7 +20,11 @@ type thinLock struct {
 	mask uint32 // as that of a holder
 }
 
-const firstThin = 16
+// The slots of a new table, and the most that an empty one keeps.
+const (
+	firstThin = 16
+	keepThin  = 4 * fewThin / shardCount
+)
 
 func (t *thin) place(hash uint64) int { return int(hash/shardCount) & (len(t.slots) - 1) }
 
@@ -69,9 +75,36 @@ func (t *thin) remove(hash uint64) {
 		}
 	}
 	t.slots[i] = thinLock{}
-	if t.n--; t.n == 0 && len(t.slots) > 1<<10 {
+	if t.n--; t.n == 0 && len(t.slots) > keepThin {
 		t.slots = nil
 	}
+}
+
+// removeAll takes out the locks of a seat if they have so many modes together, and the table is not mostly of others.
+func (t *thin) removeAll(seat uint32, modes int) bool {
+	const slotsEach = 32
+	if len(t.slots) > slotsEach*modes {
+		return false
+	}
+	var others []thinLock
+	for _, l := range t.slots {
+		if l.seat == seat {
+			modes -= bits.OnesCount32(l.mask &^ writes)
+		} else if l.mask != 0 {
+			others = append(others, l)
+		}
+	}
+	if modes != 0 {
+		return false
+	}
+	clear(t.slots)
+	if t.n = 0; len(t.slots) > keepThin {
+		t.slots = nil
+	}
+	for _, l := range others {
+		t.put(l)
+	}
+	return true
 }
 
 // lockThin grants a row lock that needs no object. obj is the one that it does need: the

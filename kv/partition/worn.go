@@ -21,6 +21,7 @@ type Stretch struct {
 	From, To kv.Timestamp
 	At       kv.Timestamp // snapshots from here on see the new versions
 	Rows     int64        // that were replaced or deleted, 0 if nobody counted them
+	dense    bool         // most blocks have new versions, so that it costs less to read all once than those twice
 }
 
 // worn is the stretches that wait, and the storages that were looked through not long ago.
@@ -36,6 +37,7 @@ const (
 	mostWorn  = 256                   // stretches from which on those of one storage are joined
 	wornSlice = 25 * time.Millisecond // of work, and twice as long a pause
 	wornRests = 20                    // as long as the look took
+	denseRow  = 256                   // bytes of files for each changed row, at most, in a dense stretch
 	nearby    = 8                     // entries are passed before a search for a key
 )
 
@@ -164,6 +166,7 @@ func (s *Set) Reclaim(ctx context.Context) error {
 		}
 		start := s.clock.Now()
 		whole := x.Span
+		x.dense = x.Rows*denseRow >= s.diskOf(whole)
 		var removed int64
 		var done kv.Cleaned
 		w := s.newWaste(ctx)
@@ -232,7 +235,7 @@ func (x *Stretch) clean(c *cleaner, until time.Time) (more bool, err error) {
 		x.Start = append(bytes.Clone(store.UserKey(c.prefix)), 0)
 		return false
 	}
-	if x.To == 0 {
+	if x.To == 0 || x.dense {
 		for more, n := c.it.First(), 1; more; n++ {
 			if more, err = c.key(); err != nil || !more || !next(n) {
 				return more, err

@@ -236,6 +236,9 @@ var errClosing = errors.New("closed by its owner")
 // Room is an error if the disk has none for so many bytes more.
 func (s *Store) Room(bytes int) error { return s.volume.Room(int64(bytes)) }
 
+// RoomForRun tells whether the disk has room for a run, and to spare.
+func (s *Store) RoomForRun() bool { return s.Room(2*runTargetBytes) == nil }
+
 // Spill makes a temporary file; it is gone after a restart.
 func (s *Store) Spill() (file vfs.File, path string, err error) {
 	if err := s.Room(runTargetBytes); err != nil {
@@ -355,10 +358,21 @@ func (s *Store) NewRun(squeezed bool) (*Run, error) {
 	return s.newRun(options)
 }
 
+// passing is the options of a file that the next compaction takes up. Its blocks have rows and not columns: short entries are
+// written in two thirds of the time, and searched more slowly.
+func (s *Store) passing() sstable.WriterOptions {
+	options := s.opts.MakeWriterOptions(0, sstable.TableFormatPebblev4)
+	options.Compression, options.DisableValueBlocks = sstable.FastestCompression, true
+	return options
+}
+
+// NewPassing begins a file that meets others in the store; keys must be set in order.
+func (s *Store) NewPassing() (*Run, error) { return s.newRun(s.passing()) }
+
 // NewWaste begins a file for Remove. It calls for no compaction: whoever makes several knows when it is worth one.
 func (s *Store) NewWaste() (*Run, error) {
-	options := s.opts.MakeWriterOptions(0, s.DB.TableFormat())
-	options.DeletionSizeRatioThreshold, options.Compression = math.MaxFloat32, sstable.NoCompression
+	options := s.passing()
+	options.DeletionSizeRatioThreshold = math.MaxFloat32
 	return s.newRun(options)
 }
 

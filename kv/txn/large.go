@@ -152,6 +152,25 @@ func (t *txn) settle() error {
 	return t.fault
 }
 
+// newFile begins a file of the run. One that replaces rows is soon written again, together with what it hides.
+func (p *spilling) newFile() (*store.Run, error) {
+	if len(p.met) > 0 {
+		return p.db.set.Store.NewPassing()
+	}
+	return p.db.set.Store.NewRun(false)
+}
+
+// lastRun sends a large buffer to a run before the commit. A batch would write each row to the log, into a memtable and from
+// there to a file, and keep other commits waiting meanwhile.
+func (t *txn) lastRun() error {
+	if t.buf.large && t.buf.size() > t.db().opts.MaxBuffer/4 && t.db().store.RoomForRun() {
+		if err := t.spill(); err != nil {
+			return err
+		}
+	}
+	return t.settle()
+}
+
 // write makes a run of the buffer: the operation at i gets the i-th provisional timestamp.
 func (p *spilling) write() (err error) {
 	buf, set := &p.buf, p.db.set
@@ -182,7 +201,7 @@ func (p *spilling) write() (err error) {
 					return err
 				}
 			}
-			if out, err = set.Store.NewRun(false); err != nil {
+			if out, err = p.newFile(); err != nil {
 				return err
 			}
 			files = append(files, out)
@@ -215,7 +234,10 @@ func (p *spilling) write() (err error) {
 		p.run.worn[i].From, p.run.worn[i].To = entry.First, entry.Last
 	}
 	return set.IngestRun(p.db.life, entry, files, func(yield func([]byte) bool) {
-		for n := buf.head[0]; n != noNode && yield(buf.key(n)); n = buf.next(n) {
+		for n := range int32(len(buf.nodes)) { // as they lie in memory
+			if !yield(buf.key(n)) {
+				return
+			}
 		}
 	})
 }

@@ -395,7 +395,7 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	if err := t.settle(); err != nil {
+	if err := t.lastRun(); err != nil {
 		return 0, err
 	}
 	if t.serial != nil {
