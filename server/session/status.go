@@ -102,7 +102,7 @@ func (e *Engine) Busy() bool {
 	e.mu.Lock()
 	sessions := slices.Collect(maps.Values(e.mu.sessions))
 	e.mu.Unlock()
-	return slices.ContainsFunc(sessions, func(s *Session) bool { return s.view().state == "active" })
+	return slices.ContainsFunc(sessions, (*Session).Busy)
 }
 
 // view copies the status.
