@@ -114,7 +114,20 @@ type Field struct {
 	Type   *Type
 	Mod    int32
 	Number int16 // of the column of its relation
+	// Under is the field's collation, or 0 for that of its type.
+	Under OID
 }
+
+// Collation is the one by which the field's values compare.
+func (f Field) Collation() OID {
+	if f.Under == 0 || f.Under == NoCollation || !f.Type.Collatable() {
+		return f.Type.Collation
+	}
+	return f.Under
+}
+
+// NoCollation stands for the collation of an expression whose operands have different ones (manual, 24.2.2). Nothing that is stored has it.
+const NoCollation OID = 1
 
 // The collations with fixed OIDs.
 const (

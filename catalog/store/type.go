@@ -133,7 +133,7 @@ func (s *snapshot) rowType(r *desc.Relation) *types.Type {
 		Len: -1, Category: 'C', Delim: ',', Align: 'd', Storage: 'x', Array: r.RowArray, Rel: r.OID}
 	for i := range r.Columns {
 		if c := &r.Columns[i]; !c.Dropped {
-			t.Fields = append(t.Fields, types.Field{Name: c.Name, Type: s.Type(c.Type), Mod: c.Mod, Number: int16(i + 1)})
+			t.Fields = append(t.Fields, types.Field{Name: c.Name, Type: s.Type(c.Type), Mod: c.Mod, Number: int16(i + 1), Under: c.Collation})
 		}
 	}
 	return t

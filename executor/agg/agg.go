@@ -64,6 +64,7 @@ type call struct {
 	node   *expr.Aggregate
 	args   []*eval.Eval
 	direct []*eval.Eval
+	inSets [][]*eval.Eval // the direct arguments in each grouping set, nil if there are none
 	filter *eval.Eval
 	order  []sort.Key
 	orders []*eval.Eval
@@ -130,6 +131,9 @@ func New(env *op.Env, node *plan.Aggregate, in op.Operator) (*Aggregate, error) 
 				c.run.Collation = e.Collation()
 			}
 		}
+		if c.inSets, err = directInSets(node, n, layout, env); err != nil {
+			return nil, err
+		}
 		a.calls = append(a.calls, c)
 	}
 	a.out = a.newOut()
@@ -178,8 +182,8 @@ func (a *Aggregate) begin() error {
 		}
 		lists = [][]int{all}
 	}
-	for _, list := range lists {
-		s, err := a.newSet(list)
+	for place, list := range lists {
+		s, err := a.newSet(place, list)
 		if err != nil {
 			return err
 		}
@@ -197,7 +201,7 @@ func (a *Aggregate) done() error {
 			s.groups = 1
 			for i, g := range s.aggs {
 				g.Grow(1)
-				if err := a.calls[i].empty(g); err != nil {
+				if err := a.calls[i].empty(g, s); err != nil {
 					return err
 				}
 			}
@@ -210,12 +214,12 @@ func (a *Aggregate) done() error {
 }
 
 // empty gives the direct arguments to an aggregate of no rows, which has to check them.
-func (c *call) empty(g function.Aggregator) error {
+func (c *call) empty(g function.Aggregator, s *set) error {
 	e, ok := g.(function.Expecter)
 	if !ok {
 		return nil
 	}
-	direct, err := c.constants()
+	direct, err := constants(c.directIn(s))
 	if err != nil {
 		return err
 	}
@@ -223,9 +227,9 @@ func (c *call) empty(g function.Aggregator) error {
 }
 
 // constants computes direct arguments that need no row.
-func (c *call) constants() (direct []*vector.Vector, err error) {
-	direct = make([]*vector.Vector, len(c.direct))
-	for i, d := range c.direct {
+func constants(args []*eval.Eval) (direct []*vector.Vector, err error) {
+	direct = make([]*vector.Vector, len(args))
+	for i, d := range args {
 		if direct[i], err = d.Value(); err != nil {
 			return nil, err
 		}

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/executor/sort"
 	"datapunk/executor/spill"
+	"datapunk/sql/eval"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -21,6 +22,8 @@ type collector struct {
 	places []int
 	last   []*vector.Vector
 	group  vector.Vector
+	// compute gives the direct arguments.
+	compute []*eval.Eval
 	// rows counts those without a null by group, where the aggregate expects to be told.
 	expecter function.Expecter
 	rows     []int64
@@ -29,7 +32,7 @@ type collector struct {
 // newCollector makes one. Its rows are: group, arguments, sort keys. Where there is one
 // group only they are not sorted by it.
 func newCollector(space *spill.Space, c *call, g function.Aggregator, grouped bool) *collector {
-	k := &collector{direct: &vector.Batch{}, args: len(c.node.Args)}
+	k := &collector{compute: c.direct, direct: &vector.Batch{}, args: len(c.node.Args)}
 	k.expecter, _ = g.(function.Expecter)
 	columns := []*types.Type{types.Int4}
 	for _, e := range c.node.Direct {
@@ -79,7 +82,7 @@ func (k *collector) put(c *call, r kept) error {
 
 func (k *collector) take(c *call, b *vector.Batch, r kept, orders []*vector.Vector) error {
 	if len(c.direct) > 0 {
-		if err := k.keep(c, b, r.groups, r.sel); err != nil {
+		if err := k.keep(b, r.groups, r.sel); err != nil {
 			return err
 		}
 	}
@@ -111,7 +114,7 @@ func (k *collector) drain(fn func(kept) error) error {
 }
 
 // keep computes the direct arguments of new groups.
-func (k *collector) keep(c *call, b *vector.Batch, groups, sel []int32) error {
+func (k *collector) keep(b *vector.Batch, groups, sel []int32) error {
 	var rows []int32
 	for i, g := range groups {
 		for len(k.first) <= int(g) {
@@ -125,7 +128,7 @@ func (k *collector) keep(c *call, b *vector.Batch, groups, sel []int32) error {
 	if len(rows) == 0 {
 		return nil
 	}
-	direct, err := run(c.direct, b, rows)
+	direct, err := run(k.compute, b, rows)
 	if err == nil {
 		k.direct.AppendRows(direct, rows)
 	}

@@ -32,7 +32,8 @@ type kept struct {
 }
 
 // keeperOf makes what a call needs, or nil.
-func keeperOf(space *spill.Space, c *call, g function.Aggregator, grouped bool) keeper {
+func keeperOf(space *spill.Space, c *call, g function.Aggregator, s *set) keeper {
+	grouped := len(s.keys) > 0
 	switch {
 	case !c.node.Distinct && len(c.order) == 0:
 		return nil
@@ -41,7 +42,9 @@ func keeperOf(space *spill.Space, c *call, g function.Aggregator, grouped bool) 
 	case picks(c, g):
 		return newRanked(space, c, g, grouped)
 	}
-	return newCollector(space, c, g, grouped)
+	k := newCollector(space, c, g, grouped)
+	k.compute = c.directIn(s)
+	return k
 }
 
 func orderless(g function.Aggregator) bool {

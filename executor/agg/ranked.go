@@ -119,7 +119,7 @@ func (k *ranked) finish(c *call, g function.Aggregator, fed func() error) error 
 		return k.sorted.finish(c, g, fed)
 	}
 	defer k.close()
-	direct, err := c.constants()
+	direct, err := constants(c.direct)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 // set is the groups of one grouping set.
 type set struct {
+	place  int   // among the grouping sets
 	keys   []int // places in the grouping expressions
 	table  *hash.Table
 	extra  *vector.Batch
@@ -28,8 +29,8 @@ type set struct {
 }
 
 // newSet makes the set of a list of grouping expressions.
-func (a *Aggregate) newSet(list []int) (*set, error) {
-	s := &set{keys: list}
+func (a *Aggregate) newSet(place int, list []int) (*set, error) {
+	s := &set{place: place, keys: list}
 	s.over = hash.NewOverflow(a.env.Space, spill.Group, a.memory, a.types)
 	return s, a.reset(s)
 }
@@ -57,7 +58,7 @@ func (a *Aggregate) reset(s *set) error {
 			return err
 		}
 		s.aggs = append(s.aggs, g)
-		s.held[i] = keeperOf(a.env.Space, c, g, len(s.keys) > 0)
+		s.held[i] = keeperOf(a.env.Space, c, g, s)
 	}
 	return nil
 }

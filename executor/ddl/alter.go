@@ -58,13 +58,11 @@ func (x *Executor) alter(u *logical.Alter) error {
 		}
 	}
 	for _, change := range append([]*logical.Alter{u}, u.Typed...) {
-		for _, a := range change.Actions {
-			if err := x.follow(change.Bound.OID, a, u.Only, false); err != nil {
-				return err
-			}
+		if err := x.actions(change.Bound.OID, change.Actions, u.Only); err != nil {
+			return err
 		}
 	}
-	if slices.ContainsFunc(u.Actions, func(a logical.Action) bool { _, ok := a.(*logical.SetType); return ok }) {
+	if slices.ContainsFunc(u.Actions, setsType) {
 		return x.stillComparable(u.Bound.OID)
 	}
 	return nil

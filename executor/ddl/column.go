@@ -338,7 +338,6 @@ func (x *Executor) setType(r *desc.Relation, a *logical.SetType) (err error) {
 	old := r
 	r = r.Clone()
 	col := &r.Columns[a.Column-1]
-	from := col.Type
 	col.Type, col.Mod, col.Collation = a.Type, a.Mod, a.Collation
 	if a.Default != "" {
 		col.Default = a.Default
@@ -347,21 +346,7 @@ func (x *Executor) setType(r *desc.Relation, a *logical.SetType) (err error) {
 	if err := x.retype(old, r, a); err != nil {
 		return err
 	}
-	if a.Using == "" && from == a.Type || r.Source != nil {
-		return x.Writer.Put(x.Context, r)
-	}
-	if err := x.rewrite(old, r, &changes{exprs: map[int16]string{a.Column: a.Using}}, nil); err != nil {
-		return err
-	}
-	r = x.Writer.Snapshot().Relation(r.OID)
-	for i := range r.Checks {
-		if slices.Contains(r.Checks[i].Columns, a.Column) {
-			if err := x.validateCheck(r, &r.Checks[i]); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return x.Writer.Put(x.Context, r)
 }
 
 // retype gives the new type of a column to r's checks and index keys; expressions over

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -63,6 +64,7 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 	if err != nil {
 		return err
 	}
+	r.OID = cmp.Or(u.OID, r.OID)
 	if r.View, r.Depends = u.View, u.Needs; r.View != nil {
 		if r.View.RuleOID, err = x.Writer.NewOID(x.Context); err != nil {
 			return err

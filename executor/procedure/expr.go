@@ -110,7 +110,7 @@ func (s scope) Variable(parts []string, strict bool) (expr.Expr, error) {
 			all.Typing = expr.Of(d.Type)
 		}
 		for i, f := range r.shape.fields {
-			all.Fields, all.Names = append(all.Fields, s.param(n, i, whole, f.Type, f.Mod, f.Type.Collation)), append(all.Names, f.Name)
+			all.Fields, all.Names = append(all.Fields, s.param(n, i, whole, f.Type, f.Mod, f.Collation())), append(all.Names, f.Name)
 		}
 		all.Of = s.param(n, present, whole, types.BoolType, -1, 0)
 		return all, nil
@@ -131,7 +131,7 @@ func (s scope) Variable(parts []string, strict bool) (expr.Expr, error) {
 	}
 	s.mention(n, r.shape)
 	f := &r.shape.fields[i]
-	return s.param(n, i, whole, f.Type, f.Mod, f.Type.Collation), nil
+	return s.param(n, i, whole, f.Type, f.Mod, f.Collation()), nil
 }
 
 func (s scope) mention(n int, shape *shape) {
@@ -344,7 +344,7 @@ func (f *frame) assigned(p *prepared, path []*pg.Node) (expr.Expr, []*pg.Node, e
 		}
 		s.mention(d.Record, r.shape)
 		to := &r.shape.fields[k]
-		return s.param(d.Record, k, whole, to.Type, to.Mod, to.Type.Collation), path[1:], nil
+		return s.param(d.Record, k, whole, to.Type, to.Mod, to.Collation()), path[1:], nil
 	}
 	return &expr.Param{Typing: expr.Of(d.Type)}, path, nil
 }

@@ -8,7 +8,6 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
-	"datapunk/types/collate"
 	"datapunk/types/record"
 	"datapunk/types/vector"
 )
@@ -71,9 +70,10 @@ func NewSetCall(env *op.Env, e expr.Expr, layout eval.Layout, columns []*types.T
 	if call.Func.Impl == nil || call.Func.Impl.Set == nil {
 		return nil, pgerr.Unsupported("function %s", call.Func.Name)
 	}
-	if s.call = call; collate.Loose(uint32(call.Under())) {
+	s.call = call
+	if fn := call.Func.Under(call.Under()); fn != call.Func {
 		refused := *call
-		refused.Func = call.Func.Refused()
+		refused.Func = fn
 		s.call = &refused
 	}
 	if len(columns) == 1 && columns[0] == call.T {

@@ -337,7 +337,7 @@ func Loose(n *expr.Call) bool { return collate.Loose(uint32(n.Under())) }
 
 func operator(n *expr.Call) string {
 	switch {
-	case n.Operator == 0:
+	case n.Operator == 0 || n.C == types.NoCollation:
 		return ""
 	case n.Func.OID >= desc.FirstUser && n.Func.Language != internal: // it may mean anything, unless an extension says what
 		if n.Func.Impl == nil {

@@ -263,7 +263,7 @@ func (x *execution) described() []types.Field {
 	if x.columns != nil && x.fields == nil {
 		x.fields = []types.Field{}
 		for _, t := range x.plan.Targets {
-			x.fields = append(x.fields, types.Field{Name: t.Name, Type: t.Expr.Type(), Mod: t.Expr.Mod()})
+			x.fields = append(x.fields, types.Field{Name: t.Name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Under: t.Expr.Collation()})
 		}
 	}
 	return x.fields

@@ -30,6 +30,7 @@ type program struct {
 	*procedure.Program
 	fn    *function.Func
 	args  []*types.Type
+	under types.OID   // the collation of the arguments
 	table types.OID   // whose trigger it is, or 0
 	row   desc.Object // the function in the catalog
 	rules rules
@@ -83,7 +84,7 @@ func (s *Session) program(c *function.Call, table types.OID) (*program, error) {
 	}
 	list := s.programs[c.Func.OID]
 	at := slices.IndexFunc(list, func(p *program) bool {
-		return p.fn == c.Func && p.Return == c.Return && p.table == table && slices.Equal(p.args, c.Args) && c.Columns == nil && p.agrees(snapshot)
+		return p.fn == c.Func && p.Return == c.Return && p.table == table && slices.Equal(p.args, c.Args) && p.under == c.Given() && c.Columns == nil && p.agrees(snapshot)
 	})
 	if at >= 0 {
 		c.State = list[at]
@@ -101,7 +102,7 @@ func (s *Session) program(c *function.Call, table types.OID) (*program, error) {
 		return same && p.fn != c.Func || p.row != row || !p.agrees(snapshot)
 	})
 	s.programs[c.Func.OID] = list
-	p, err := s.read(c.Func, c.Args, c.Return, "", by)
+	p, err := s.read(c, "", by)
 	if err != nil {
 		return nil, err
 	}
@@ -115,16 +116,17 @@ func (s *Session) program(c *function.Call, table types.OID) (*program, error) {
 	return p, nil
 }
 
-// read reads a function's text, for arguments of some types; create is the statement that makes it,
+// read reads a function's text, for the arguments of a call; create is the statement that makes it,
 // which has the body looked at.
-func (s *Session) read(f *function.Func, args []*types.Type, result *types.Type, create string, by rules) (*program, error) {
+func (s *Session) read(c *function.Call, create string, by rules) (*program, error) {
+	f, args, result := c.Func, c.Args, c.Return
 	snapshot, err := s.snapshot()
 	if err != nil {
 		return nil, err
 	}
 	b := s.binder("", snapshot, nil, false)
 	sig := &plpgsql.Signature{Name: f.Name, Return: result, Set: f.ReturnsSet, Procedure: f.Kind == function.Procedure && f.OID != 0, Trigger: result == types.Trigger, Check: create != "",
-		Strict: by.strict, Conflict: by.conflict,
+		Strict: by.strict, Conflict: by.conflict, Collation: c.Given(),
 		Shadows: func(e *pgerr.Error) error { return s.shadows(create, e) }}
 	sig.Polymorphic = f.Return != nil && f.Return.Polymorphic()
 	r := bind.RoutineFor(&function.Call{Func: f, Args: args, Return: result})
@@ -159,7 +161,7 @@ func (s *Session) read(f *function.Func, args []*types.Type, result *types.Type,
 	if err != nil {
 		return nil, err
 	}
-	p := &program{Program: procedure.New(tree, language{s}), fn: f, args: args, rules: by}
+	p := &program{Program: procedure.New(tree, language{s}), fn: f, args: args, under: c.Given(), rules: by}
 	p.Name, _ = s.format.Names.RegOut("regprocedure", f.OID)
 	p.Return, p.Set, p.Columns = result, f.ReturnsSet, r.Columns
 	if len(columns) > 1 || len(columns) == 1 && result == types.Record {
@@ -189,7 +191,7 @@ func (s *Session) checkProcedure(f *function.Func) error {
 	if result.Polymorphic() {
 		result = types.Int4
 	}
-	_, err := s.read(f, args, result, s.making, s.rules())
+	_, err := s.read(&function.Call{Func: f, Args: args, Return: result}, s.making, s.rules())
 	return err
 }
 
@@ -316,7 +318,7 @@ func (s *Session) do(ctx context.Context, n *pg.DoStmt) (string, error) {
 	}
 	f := &function.Func{Source: source, Kind: function.Procedure, Language: routine.PLpgSQL, Volatility: function.Volatile}
 	s.env.Context = ctx
-	p, err := s.read(f, nil, types.VoidType, f.Source, s.rules())
+	p, err := s.read(&function.Call{Func: f, Return: types.VoidType}, f.Source, s.rules())
 	if err != nil {
 		return "", err
 	}

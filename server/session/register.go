@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
+	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/collate"
@@ -116,6 +117,25 @@ func (n names) relation(snapshot catalog.Snapshot, text string) (*desc.Relation,
 		shown = strings.Join(parts, ".")
 	}
 	return nil, pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", shown)
+}
+
+// coming tells whether a text will name a table once that is made.
+func (n names) coming(snapshot catalog.Snapshot, t *logical.CreateTable, text string) bool {
+	schema, name, err := n.split(snapshot, text, true)
+	switch {
+	case err != nil || name != t.Name:
+		return false
+	case t.Temp:
+		return schema == 0 || schema == t.Schema
+	case schema != 0:
+		return schema == t.Schema
+	}
+	for _, s := range n.s.searchPath(snapshot, true) {
+		if s == t.Schema || snapshot.RelationNamed(s, name) != nil {
+			return s == t.Schema
+		}
+	}
+	return false
 }
 
 // RegIn finds what a reg* value names.

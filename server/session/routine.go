@@ -180,7 +180,7 @@ func (r *routines) body(c *function.Call) (*body, error) {
 	}
 	list := s.bodies[c.Func.OID]
 	at := slices.IndexFunc(list, func(b *body) bool {
-		return b.Func == c.Func && b.user == s.user.OID && b.Return == c.Return && slices.Equal(b.Args, c.Args) && c.Columns == nil
+		return b.Func == c.Func && b.user == s.user.OID && b.Return == c.Return && slices.Equal(b.Args, c.Args) && b.Collation == c.Given() && c.Columns == nil
 	})
 	if at >= 0 {
 		c.State = list[at]

@@ -221,6 +221,12 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 		return nil, err
 	}
 	b := s.binder(sql, w.Snapshot(), nil, false)
+	b.Itself = func(t *logical.CreateTable, text string) (named bool, err error) {
+		if named = (names{s: s}).coming(w.Snapshot(), t, text); named && t.OID == 0 {
+			t.OID, err = w.NewOID(ctx)
+		}
+		return named, err
+	}
 	change, err := b.Utility(node)
 	if err != nil && b.WantsTemporary {
 		if _, err := s.makeTemporary(ctx); err != nil {

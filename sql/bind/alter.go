@@ -87,11 +87,12 @@ func (b *Binder) alterTable(n *pg.AlterTableStmt) (logical.Utility, error) {
 		return nil, err
 	}
 	a.Bound = rel
-	if err := b.mayRetype(a, n.Cmds); err != nil {
+	read, err := b.mayRetype(a, n.Cmds)
+	if err != nil {
 		return nil, err
 	}
 	t := &alteration{b: b, rel: rel, columns: slices.Clone(rel.Columns), only: a.Only}
-	for _, c := range ordered(n.Cmds) {
+	for _, c := range ordered(n.Cmds, read) {
 		if rel.Source != nil {
 			for _, k := range slices.Concat(c.Def.GetColumnDef().GetConstraints(), []*pg.Node{c.Def}) {
 				if err := b.notOfForeign(k.GetConstraint()); err != nil {
@@ -108,8 +109,10 @@ func (b *Binder) alterTable(n *pg.AlterTableStmt) (logical.Utility, error) {
 	return a, nil
 }
 
-// mayRetype looks at the types that columns get before anything is done, and so at the columns as they are.
-func (b *Binder) mayRetype(a *logical.Alter, nodes []*pg.Node) error {
+// mayRetype looks at the types that columns get before anything is done, and so at the columns as they are. It gives the names of
+// the other columns that the new values are made of.
+func (b *Binder) mayRetype(a *logical.Alter, nodes []*pg.Node) (read []string, err error) {
+	var changed []string
 	for _, n := range nodes {
 		c := n.GetAlterTableCmd()
 		if c.Subtype != pg.AlterTableType_AT_AlterColumnType {
@@ -117,13 +120,22 @@ func (b *Binder) mayRetype(a *logical.Alter, nodes []*pg.Node) error {
 		}
 		t := &alteration{b: b, rel: a.Bound, columns: slices.Clone(a.Bound.Columns), only: a.Only}
 		if err := cmp.Or(permitted(t.rel, c.Subtype), t.keepsType(c)); err != nil {
-			return err
+			return nil, err
 		}
-		if _, err := t.retype(c); err != nil {
-			return err
+		r, err := t.retype(c)
+		if err != nil {
+			return nil, err
 		}
+		ids := map[expr.ColumnID]bool{}
+		expr.Columns(r.value, ids)
+		for _, col := range r.scope.items[0].cols {
+			if ids[col.ID] {
+				read = append(read, col.Name)
+			}
+		}
+		changed = append(changed, c.Name)
 	}
-	return nil
+	return slices.DeleteFunc(read, func(name string) bool { return slices.Contains(changed, name) }), nil
 }
 
 // late takes the place off errors of what PostgreSQL reads without the statement's text: the
@@ -143,15 +155,23 @@ func late(c *pg.AlterTableCmd, err error) error {
 	return e
 }
 
-// ordered are the actions in the order in which they are done.
-func ordered(nodes []*pg.Node) []*pg.AlterTableCmd {
+// ordered are the actions in the order in which they are done. The columns that USING reads are dropped after that.
+func ordered(nodes []*pg.Node, read []string) []*pg.AlterTableCmd {
 	cmds := make([]*pg.AlterTableCmd, len(nodes))
 	for i, n := range nodes {
 		cmds[i] = n.GetAlterTableCmd()
 	}
-	slices.SortStableFunc(cmds, func(a, b *pg.AlterTableCmd) int { return pass(a) - pass(b) })
+	turn := func(c *pg.AlterTableCmd) int {
+		if c.Subtype == pg.AlterTableType_AT_DropColumn && slices.Contains(read, c.Name) {
+			return 2*retypingPass + 1
+		}
+		return 2 * pass(c)
+	}
+	slices.SortStableFunc(cmds, func(a, b *pg.AlterTableCmd) int { return turn(a) - turn(b) })
 	return cmds
 }
+
+const retypingPass = 1
 
 // pass orders the actions as PostgreSQL does: what drops first, then types, new
 // columns, their attributes, constraints, and the rest.
@@ -166,7 +186,7 @@ func pass(c *pg.AlterTableCmd) int {
 		}
 		return 3
 	case pg.AlterTableType_AT_AlterColumnType:
-		return 1
+		return retypingPass
 	case pg.AlterTableType_AT_AddColumn:
 		return 2
 	case pg.AlterTableType_AT_SetNotNull, pg.AlterTableType_AT_AddIdentity, pg.AlterTableType_AT_SetIdentity:
@@ -281,7 +301,7 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		if t.rel.Partition != nil && k.Contype == pg.ConstrType_CONSTR_EXCLUSION {
 			return nil, b.errorf(k.Location, pgerr.FeatureNotSupported, "exclusion constraints are not supported on partitioned tables")
 		}
-		s := b.columnScope(t.rel.Name, t.columns)
+		s := b.columnScope(t.rel.Schema, t.rel.Name, t.columns)
 		x, err := b.constraint(s, k, nil)
 		if err != nil {
 			return nil, err
@@ -560,7 +580,7 @@ func (b *Binder) AddedSequences(n *pg.AlterTableStmt) (*desc.Relation, *logical.
 	adds := func(c *pg.AlterTableCmd) bool {
 		return c.Subtype == pg.AlterTableType_AT_AddColumn && c.Def.GetColumnDef() != nil
 	}
-	cmds := ordered(n.Cmds)
+	cmds := ordered(n.Cmds, nil)
 	if n.Objtype != pg.ObjectType_OBJECT_TABLE && n.Objtype != pg.ObjectType_OBJECT_FOREIGN_TABLE || !slices.ContainsFunc(cmds, adds) {
 		return nil, nil
 	}
@@ -615,7 +635,7 @@ func (t *alteration) addColumn(c *pg.AlterTableCmd) ([]logical.Action, error) {
 	if serial != nil {
 		made.Serial = append(made.Serial, *serial)
 	}
-	scope := b.columnScope(t.rel.Name, made.Columns)
+	scope := b.columnScope(t.rel.Schema, t.rel.Name, made.Columns)
 	if err := b.attributes(d.Constraints); err != nil {
 		return nil, err
 	}
@@ -658,7 +678,7 @@ type retyping struct {
 // retype binds ALTER COLUMN … TYPE as far as it can be refused without a look at what the column has besides.
 func (t *alteration) retype(c *pg.AlterTableCmd) (*retyping, error) {
 	b, d := t.b, c.Def.GetColumnDef()
-	s := b.columnScope(t.rel.Name, t.columns)
+	s := b.columnScope(t.rel.Schema, t.rel.Name, t.rel.Columns) // as they are before the statement
 	s.q.clause = inTransform
 	var e expr.Expr
 	if d.RawDefault != nil {

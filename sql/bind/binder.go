@@ -134,6 +134,8 @@ type Binder struct {
 	policing    []types.OID // tables whose policies are being bound
 	// WantsTemporary: something is to be made in the session's temporary schema, which is not there yet.
 	WantsTemporary bool
+	// Itself gives a table that is being made its OID if the text of a regclass names it, and tells whether it does.
+	Itself func(t *logical.CreateTable, text string) (bool, error)
 	// inlineBuiltins: those of PostgreSQL's functions whose body is SQL, which we have computed.
 	inlineBuiltins bool
 	// titles are the names of the columns of scalar subqueries, by which their own columns are called.

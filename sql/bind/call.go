@@ -711,6 +711,9 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 			if _, _, err := b.ordering(a.Type(), false, n.Location); err != nil {
 				return nil, b.errorf(n.Location, pgerr.UndefinedFunction, "could not identify an equality operator for type %s", b.typeName(a.Type()))
 			}
+			if err := b.decided(a, n.Location); err != nil {
+				return nil, err
+			}
 		}
 	}
 	c, err := b.combine(args, n.Location)
@@ -948,6 +951,9 @@ func (b *Binder) storedCast(s *scope, name string, n *pg.FuncCall) (expr.Expr, b
 	out, err := b.coerce(e, t, mod, types.Explicit, -1)
 	if err != nil {
 		return nil, true, err
+	}
+	if out == e && form == expr.Implied { // it tells e from another like it
+		return retyped(e, mod), true, nil
 	}
 	switch c := out.(type) {
 	case *expr.Cast:

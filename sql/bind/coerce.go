@@ -110,7 +110,7 @@ func ancestorRow(e expr.Expr, target *types.Type, form expr.Form) expr.Expr {
 	}
 	for _, f := range target.Fields {
 		i := fieldNamed(source, f.Name)
-		var field expr.Expr = &expr.Field{Typing: expr.Typing{T: f.Type, M: f.Mod, C: f.Type.Collation}, Arg: e, Index: i, Name: f.Name}
+		var field expr.Expr = &expr.Field{Typing: expr.Typing{T: f.Type, M: f.Mod, C: f.Collation()}, Arg: e, Index: i, Name: f.Name}
 		if whole {
 			field = row.Fields[i]
 		}
@@ -205,7 +205,7 @@ func (b *Binder) convert(e expr.Expr, target *types.Type, mod int32, context typ
 		return b.typeParam(p, target, location)
 	}
 	typing := expr.Of(target)
-	if typing.C != 0 && e.Collation() != 0 {
+	if typing.C != 0 && collationOf(e) != 0 {
 		typing.C = e.Collation()
 	}
 	if target.Kind == types.Domain {
@@ -394,6 +394,11 @@ func (b *Binder) readLiteral(c *expr.Const, target *types.Type, mod int32, conte
 			kept.Positions = true
 		}
 		style = &kept
+	}
+	if target == types.Regclass && b.making != nil && b.Itself != nil {
+		if named, err := b.Itself(b.making, c.Value.String(0)); named || err != nil {
+			return expr.NewConst(target, int64(b.making.OID)), err
+		}
 	}
 	if err := format.ParseText(style, target, mod, c.Value.String(0), v, 0); err != nil {
 		return nil, b.at(err, location)

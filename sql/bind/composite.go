@@ -53,7 +53,7 @@ func (b *Binder) alterComposite(n *pg.AlterTableStmt) (logical.Utility, error) {
 	}
 	a.Bound = rel
 	t := &alteration{b: b, rel: rel, columns: append([]desc.Column(nil), rel.Columns...)}
-	for _, c := range ordered(n.Cmds) {
+	for _, c := range ordered(n.Cmds, nil) {
 		list, err := t.attributeAction(c)
 		if err != nil {
 			return nil, err

@@ -71,7 +71,7 @@ func (b *Binder) CopyFrom(n *pg.CopyStmt) (*logical.Query, []logical.Col, error)
 // copyWhere binds WHERE of COPY FROM over the rows as they would be inserted, and turns it
 // into a condition on what is read.
 func (b *Binder) copyWhere(s *scope, node *pg.Node, change *logical.Change) error {
-	row := b.columnScope(change.Table.Relation.Name, change.Table.Relation.Columns)
+	row := b.columnScope(change.Table.Relation.Schema, change.Table.Relation.Name, change.Table.Relation.Columns)
 	row.q.clause, s.q.clause = inCopyWhere, inCopyWhere
 	row.q = s.q
 	e, err := b.expr(row, node)

@@ -3,7 +3,6 @@ package bind
 import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
-	"datapunk/sql/deparse"
 	"datapunk/sql/logical"
 	"datapunk/types"
 
@@ -66,6 +65,9 @@ func (b *Binder) CreateAs(n *pg.CreateTableAsStmt) (*logical.CreateTable, error)
 		if i < len(aliases) {
 			c.Name = aliases[i]
 		}
+		if c.Collation == types.NoCollation {
+			return nil, b.underived(pgerr.IndeterminateCollation, "column \""+c.Name+"\"", v.Expr.Type())
+		}
 		if v.Expr.Type().Kind == types.Pseudo {
 			return nil, pgerr.Newf(pgerr.InvalidTableDefinition, "column \"%s\" has pseudo-type %s", c.Name, b.typeName(v.Expr.Type()))
 		}
@@ -78,7 +80,7 @@ func (b *Binder) CreateAs(n *pg.CreateTableAsStmt) (*logical.CreateTable, error)
 	}
 	if view {
 		t.View = &desc.ViewDef{Empty: into.SkipData}
-		t.View.Query, t.Needs, err = deparse.StoredQuery(query)
+		t.View.Query, t.Needs, err = b.storedQuery(query)
 	}
 	return t, err
 }

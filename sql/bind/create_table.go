@@ -186,7 +186,7 @@ func (b *Binder) tableRest(t *logical.CreateTable, n *pg.CreateStmt, defs []*pg.
 	}
 	b.making = t
 	defer func() { b.making = nil }()
-	scope := b.columnScope(n.Relation.Relname, t.Columns)
+	scope := b.columnScope(t.Schema, n.Relation.Relname, t.Columns)
 	for i, d := range defs {
 		if i < inherited && t.Columns[i].Generated && t.Bound == nil {
 			if err := inheritsGenerated(&t.Columns[i], d.Constraints); err != nil {
@@ -299,9 +299,9 @@ func sequenceOf(t *types.Type) desc.SequenceDef {
 }
 
 // columnScope lets expressions mention the columns of a table.
-func (b *Binder) columnScope(name string, columns []desc.Column) *scope {
+func (b *Binder) columnScope(schema types.OID, name string, columns []desc.Column) *scope {
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}}
-	src := &source{name: name, visible: true, named: true, reach: true}
+	src := &source{schema: schema, name: name, visible: true, named: true, reach: true}
 	for i := range columns {
 		c := &columns[i]
 		if c.Dropped {

@@ -128,7 +128,7 @@ func (b *Binder) domainCheck(def *desc.DomainDef, k *pg.Constraint) (*desc.Check
 	case k.IsNoInherit:
 		return nil, pgerr.New(pgerr.InvalidObjectDefinition, "check constraints for domains cannot be marked NO INHERIT")
 	}
-	s := b.columnScope("", []desc.Column{{Name: "value", Type: def.Base, Mod: def.Mod, Collation: def.Collation}})
+	s := b.columnScope(0, "", []desc.Column{{Name: "value", Type: def.Base, Mod: def.Mod, Collation: def.Collation}})
 	s.items[0].cols = s.items[0].cols[:1] // and no tableoid
 	c, err := b.constraint(s, k, nil)
 	if err != nil {

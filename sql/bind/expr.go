@@ -135,30 +135,6 @@ func (b *Binder) exprs(s *scope, nodes []*pg.Node) ([]expr.Expr, error) {
 	return list, nil
 }
 
-// collated gives e the collation its operands agree on.
-func (b *Binder) collated(e expr.Expr, args []expr.Expr) (expr.Expr, error) {
-	if !e.Type().Collatable() {
-		return e, nil
-	}
-	c, err := b.combine(args, -1)
-	if err != nil || c == 0 || c == e.Collation() {
-		return e, err
-	}
-	switch n := e.(type) {
-	case *expr.Coalesce:
-		n.C = c
-	case *expr.Case:
-		n.C = c
-	case *expr.MinMax:
-		n.C = c
-	case *expr.NullIf:
-		n.C = c
-	case *expr.Array:
-		n.C = c
-	}
-	return e, nil
-}
-
 func (b *Binder) constant(n *pg.A_Const) (expr.Expr, error) {
 	if n.Isnull {
 		return expr.NullConst(types.Unknown), nil
@@ -409,7 +385,7 @@ func (b *Binder) fieldOf(e expr.Expr, name string, location int32) (expr.Expr, e
 			if whole != nil && whole.Whole && len(whole.Fields) == len(t.Fields) {
 				return whole.Fields[i], nil
 			}
-			return &expr.Field{Typing: expr.Typing{T: f.Type, M: f.Mod, C: f.Type.Collation}, Arg: e, Index: i, Name: f.Name}, nil
+			return &expr.Field{Typing: expr.Typing{T: f.Type, M: f.Mod, C: f.Collation()}, Arg: e, Index: i, Name: f.Name}, nil
 		}
 	}
 	if r, ok := e.(*expr.Row); ok {

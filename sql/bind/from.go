@@ -575,7 +575,7 @@ func (b *Binder) functionColumns(s *scope, e expr.Expr, name string, ref *logica
 	if t.Undomained().Kind == types.Composite {
 		var cols []logical.Col
 		for _, f := range t.Undomained().Fields {
-			cols = append(cols, logical.Col{Name: f.Name, Type: f.Type, Mod: f.Mod, Collation: f.Type.Collation})
+			cols = append(cols, logical.Col{Name: f.Name, Type: f.Type, Mod: f.Mod, Collation: f.Collation()})
 		}
 		return cols, false, nil
 	}

@@ -296,7 +296,7 @@ func (b *Binder) sqlBody(f *desc.Function, node *pg.Node) error {
 		if err != nil {
 			return err
 		}
-		text, needs, err := deparse.StoredQuery(q)
+		text, needs, err := b.storedQuery(q)
 		if err != nil {
 			return err
 		}

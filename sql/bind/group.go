@@ -23,14 +23,14 @@ func (b *Binder) groupBy(s *scope, n *pg.SelectStmt) error {
 		return nil
 	}
 	var sets [][]int
-	plain := true
+	plain := !slices.ContainsFunc(n.GroupClause, func(n *pg.Node) bool { return n.GetGroupingSet() != nil })
+	named := &outputKeys{apart: !plain}
 	for _, node := range n.GroupClause {
-		these, item, err := b.groupItem(s, node)
+		these, item, err := b.groupItem(s, named, node)
 		if err != nil {
 			return err
 		}
 		q.out.Groups = append(q.out.Groups, item)
-		plain = plain && node.GetGroupingSet() == nil
 		if sets == nil {
 			sets = these
 			continue
@@ -47,6 +47,7 @@ func (b *Binder) groupBy(s *scope, n *pg.SelectStmt) error {
 		}
 		sets = product
 	}
+	named.separate(q.out)
 	if n.GroupDistinct {
 		sets = distinctSets(sets)
 	}
@@ -87,11 +88,11 @@ next:
 }
 
 // groupItem returns the grouping sets of one item, and the item.
-func (b *Binder) groupItem(s *scope, node *pg.Node) ([][]int, logical.GroupItem, error) {
+func (b *Binder) groupItem(s *scope, named *outputKeys, node *pg.Node) ([][]int, logical.GroupItem, error) {
 	var item logical.GroupItem
 	g := node.GetGroupingSet()
 	if g == nil {
-		set, err := b.groupKeys(s, node)
+		set, err := b.groupKeys(s, named, node)
 		item.Keys = set
 		return [][]int{set}, item, err
 	}
@@ -101,7 +102,7 @@ func (b *Binder) groupItem(s *scope, node *pg.Node) ([][]int, logical.GroupItem,
 	case pg.GroupingSetKind_GROUPING_SET_ROLLUP, pg.GroupingSetKind_GROUPING_SET_CUBE:
 		var parts [][]int
 		for _, c := range g.Content {
-			set, err := b.groupKeys(s, c)
+			set, err := b.groupKeys(s, named, c)
 			if err != nil {
 				return nil, item, err
 			}
@@ -138,7 +139,7 @@ func (b *Binder) groupItem(s *scope, node *pg.Node) ([][]int, logical.GroupItem,
 		var sets [][]int
 		item.Kind = logical.GroupingSets
 		for _, c := range g.Content {
-			these, part, err := b.groupItem(s, c)
+			these, part, err := b.groupItem(s, named, c)
 			if err != nil {
 				return nil, item, err
 			}
@@ -155,11 +156,11 @@ func (b *Binder) groupItem(s *scope, node *pg.Node) ([][]int, logical.GroupItem,
 }
 
 // groupKeys returns the keys of an expression, or of (a, b).
-func (b *Binder) groupKeys(s *scope, node *pg.Node) ([]int, error) {
+func (b *Binder) groupKeys(s *scope, named *outputKeys, node *pg.Node) ([]int, error) {
 	if r := node.GetRowExpr(); r != nil && r.RowFormat == pg.CoercionForm_COERCE_IMPLICIT_CAST {
 		var set []int
 		for _, a := range r.Args {
-			k, err := b.groupKeys(s, a)
+			k, err := b.groupKeys(s, named, a)
 			if err != nil {
 				return nil, err
 			}
@@ -170,7 +171,7 @@ func (b *Binder) groupKeys(s *scope, node *pg.Node) ([]int, error) {
 	if l := node.GetList(); l != nil {
 		var set []int
 		for _, a := range l.Items {
-			k, err := b.groupKeys(s, a)
+			k, err := b.groupKeys(s, named, a)
 			if err != nil {
 				return nil, err
 			}
@@ -206,16 +207,39 @@ func (b *Binder) groupKeys(s *scope, node *pg.Node) ([]int, error) {
 	if bad != nil {
 		return nil, bad
 	}
-	if _, err := b.equality(e.Type(), location(node)); err != nil {
+	if err := b.groupable(e, location(node)); err != nil {
 		return nil, err
 	}
+	if place >= before { // an expression means the first output that shows it
+		place = slices.IndexFunc(q.out.Targets, func(t logical.Target) bool { return expr.Equal(t.Expr, e) })
+	}
 	for i, g := range q.out.GroupBy {
-		if expr.Equal(g, e) {
+		if expr.Equal(g, e) && (!named.apart || named.places[i] == place) {
 			return []int{i}, nil
 		}
 	}
-	q.out.GroupBy = append(q.out.GroupBy, e)
+	q.out.GroupBy, named.places = append(q.out.GroupBy, e), append(named.places, place)
 	return []int{len(q.out.GroupBy) - 1}, nil
+}
+
+// outputKeys are the outputs that the keys of GROUP BY name, -1 for none. In grouping sets two outputs are two keys though they show
+// the same: one may be null where the other is not.
+type outputKeys struct {
+	places []int
+	apart  bool
+}
+
+// separate makes such keys differ, by casts that change nothing. The first output stays as it is, and the rest of the query means it.
+func (k *outputKeys) separate(q *logical.Query) {
+	same := slices.Clone(q.GroupBy)
+	for i, place := range k.places {
+		for j, other := range k.places {
+			if other < place && expr.Equal(same[i], same[j]) {
+				q.GroupBy[i] = retyped(q.GroupBy[i], same[i].Mod())
+				q.Targets[place].Expr = q.GroupBy[i]
+			}
+		}
+	}
 }
 
 // checkGrouping verifies that a grouped query shows only what it groups by or

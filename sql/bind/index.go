@@ -69,7 +69,7 @@ func (b *Binder) createIndex(n *pg.IndexStmt) (logical.Utility, error) {
 	if rel.OID < desc.FirstUser && rel.Kind == desc.Table {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied: \"%s\" is a system catalog", rel.Name)
 	}
-	s := b.columnScope(rel.Name, rel.Columns)
+	s := b.columnScope(rel.Schema, rel.Name, rel.Columns)
 	x, err := b.indexExprs(s, n.IndexParams, n.WhereClause)
 	if err != nil {
 		return nil, err
@@ -179,6 +179,9 @@ func (b *Binder) indexKey(s *scope, method string, e *pg.IndexElem, exprs indexE
 	} else if err := b.computedKey(s, &k, e.Expr, exprs.keys[e.Expr]); err != nil {
 		return k, err
 	}
+	if e.Collation == nil && k.Collation == types.NoCollation {
+		return k, function.Undecided("index expression")
+	}
 	if e.Collation != nil {
 		var err error
 		if k.Collation, err = b.Collation(names(e.Collation), -1); err != nil {
@@ -273,7 +276,7 @@ func (b *Binder) computedKey(s *scope, k *desc.IndexKey, n *pg.Node, v expr.Expr
 	if !b.immutable(s, v) {
 		return pgerr.New(pgerr.InvalidObjectDefinition, "functions in index expression must be marked IMMUTABLE")
 	}
-	k.Type, k.Mod, k.Collation = v.Type().OID, v.Mod(), v.Collation()
+	k.Type, k.Mod, k.Collation = v.Type().OID, v.Mod(), collationOf(v)
 	// A column in parentheses, also with COLLATE, is a plain key.
 	s.q.clause = inIndexExpr
 	bare := v

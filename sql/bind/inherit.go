@@ -2,6 +2,7 @@ package bind
 
 import (
 	"slices"
+	"strconv"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
@@ -221,6 +222,9 @@ func (b *Binder) partitionBy(t *logical.CreateTable, s *scope, n *pg.PartitionSp
 			return err
 		}
 		typ := b.Catalog.Type(k.Type)
+		if len(e.Collation) == 0 && k.Collation == types.NoCollation {
+			return b.underived(pgerr.InvalidTableDefinition, "partition key column "+strconv.Itoa(len(p.Keys)+1), typ)
+		}
 		if len(e.Collation) > 0 {
 			var err error
 			if k.Collation, err = b.Collation(names(e.Collation), e.Location); err != nil {
@@ -262,7 +266,7 @@ func (b *Binder) partitionExpr(s *scope, place int, k *desc.PartitionKey, e *pg.
 		pgerr.Of(err).Position = 0
 		return err
 	}
-	k.Type, k.Collation = v.Type().OID, v.Collation()
+	k.Type, k.Collation = v.Type().OID, collationOf(v)
 	if row, ok := v.(*expr.Row); ok && row.Whole {
 		return pgerr.Unsupported("a whole row as a partition key")
 	}

@@ -9,6 +9,7 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/sql/routine"
 	"datapunk/types"
+	"datapunk/types/collate"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
@@ -29,12 +30,12 @@ func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
 		return nil
 	}
 	r := &Routine{Func: f, Return: c.T, Last: true}
-	q := b.bodyOf(s, r, c.Args, bareSelect)
+	q := b.bodyOf(s, r, c, bareSelect)
 	if q == nil || len(q.Targets) != 1 || q.From != nil || q.Aggregates || q.SetReturning || q.Windows != nil {
 		return nil
 	}
 	e := q.Targets[0].Expr
-	if e.Type() != c.T || expr.HasSubquery(e) || !steadyAs(e, f.Volatility, c.Args...) || f.Strict && !strict(e, c.Args) {
+	if e.Type() != c.T || expr.HasSubquery(e) || !steadyAs(e, f.Volatility, r.values...) || f.Strict && !strict(e, r.values) {
 		return nil
 	}
 	for i, a := range c.Args {
@@ -42,7 +43,29 @@ func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
 			return nil
 		}
 	}
+	if collationOf(c) == 0 {
+		return e
+	}
+	if e = standsFor(e, c.C); e != nil && b.isExplicitCollation(e) != b.isExplicitCollation(c) {
+		return nil
+	}
 	return e
+}
+
+// standsFor is e with another collation; nil if it would compare otherwise by that.
+func standsFor(e expr.Expr, collation types.OID) expr.Expr {
+	own := collationOf(e)
+	if own == 0 || own == collation {
+		return e
+	}
+	typing := expr.Typing{T: e.Type(), M: e.Mod(), C: collation}
+	if c, ok := e.(*expr.Const); ok {
+		return &expr.Const{Typing: typing, Value: c.Value}
+	}
+	if own == types.NoCollation || collation == types.NoCollation || !collate.Bytewise(uint32(own)) || !collate.Bytewise(uint32(collation)) {
+		return nil
+	}
+	return &expr.Cast{Typing: typing, Arg: e, Method: expr.Relabel, Form: expr.Implied}
 }
 
 // inlinedSet is the subquery that a call in FROM stands for, or nil.
@@ -58,7 +81,7 @@ func (b *Binder) inlinedSet(s *scope, c *expr.Call, cols []logical.Col) *logical
 	}
 	r := RoutineFor(&function.Call{Func: f, Return: c.T, Columns: c.Columns})
 	r.Last = true
-	q := b.bodyOf(s, r, c.Args, func(n *pg.SelectStmt) bool { return n.LockingClause == nil })
+	q := b.bodyOf(s, r, c, func(n *pg.SelectStmt) bool { return n.LockingClause == nil })
 	if q == nil {
 		return nil
 	}
@@ -76,7 +99,7 @@ func (b *Binder) inlinedSet(s *scope, c *expr.Call, cols []logical.Col) *logical
 
 // bodyOf binds a body that is one SELECT with the arguments in place of the parameters; nil if
 // it is not, or not fit, or does not bind: then the call will tell why.
-func (b *Binder) bodyOf(s *scope, r *Routine, args []expr.Expr, fit func(*pg.SelectStmt) bool) *logical.Query {
+func (b *Binder) bodyOf(s *scope, r *Routine, c *expr.Call, fit func(*pg.SelectStmt) bool) *logical.Query {
 	list, err := Body(r.Func)
 	if err != nil || len(list) != 1 {
 		return nil
@@ -85,8 +108,11 @@ func (b *Binder) bodyOf(s *scope, r *Routine, args []expr.Expr, fit func(*pg.Sel
 	if n == nil || n.IntoClause != nil || !fit(n) {
 		return nil
 	}
-	r.values, r.uses = args, make([]int, len(args))
-	for _, a := range args {
+	r.values, r.uses = make([]expr.Expr, len(c.Args)), make([]int, len(c.Args))
+	for i, a := range c.Args {
+		if r.values[i] = standsFor(a, c.C); r.values[i] == nil {
+			return nil
+		}
 		r.Args = append(r.Args, a.Type())
 	}
 	inner := *b

@@ -199,7 +199,7 @@ func (b *Binder) policyTexts(rel *desc.Relation, p *desc.Policy, using, check *p
 		if err != nil {
 			return err
 		}
-		text, _, needs, err := deparse.StoredRule(e, nil, &deparse.RuleRows{Relation: rel, New: t.Cols})
+		text, _, needs, err := b.storedRule(e, nil, &deparse.RuleRows{Relation: rel, New: t.Cols})
 		if err != nil {
 			return err
 		}

@@ -300,7 +300,7 @@ func publishedColumns(rel *desc.Relation, n *pg.PublicationTable) (list []int16,
 
 // publishedRows binds the condition on the rows of a table that are published: one that needs nothing but the row.
 func (b *Binder) publishedRows(rel *desc.Relation, node *pg.Node) (string, []int16, error) {
-	s := b.columnScope(rel.Name, rel.Columns)
+	s := b.columnScope(rel.Schema, rel.Name, rel.Columns)
 	s.q.clause = inWhere
 	e, err := b.expr(s, node)
 	if err != nil {

@@ -31,7 +31,7 @@ func (b *Binder) Retyped(before *Binder, stored string, from, to *desc.Relation,
 	}
 	inner := *b
 	inner.SearchPath = []types.OID{types.PgCatalog}
-	s := inner.columnScope(to.Name, to.Columns)
+	s := inner.columnScope(to.Schema, to.Name, to.Columns)
 	s.q.clause = inCheck
 	e, err = inner.expr(s, node)
 	if err == nil {

@@ -19,6 +19,8 @@ type Routine struct {
 	Return  *types.Type
 	Columns []types.Field
 	Last    bool // the statement gives the result
+	// Collation is that of the call, and so of all parameters that have one; 0 if they have their types'.
+	Collation types.OID
 
 	values []expr.Expr // of the parameters, where the body is put in place of the call
 	uses   []int       // how often each is mentioned
@@ -52,7 +54,11 @@ func (b *Binder) argument(s *scope, parts []string, location int32) (expr.Expr, 
 func (b *Binder) parameterOf(s *scope, n int) expr.Expr {
 	r := b.Routine
 	if r.values == nil {
-		return &expr.Param{Typing: expr.Of(r.Args[n-1]), N: n}
+		p := &expr.Param{Typing: expr.Of(r.Args[n-1]), N: n}
+		if p.C != 0 && r.Collation != 0 {
+			p.C = r.Collation
+		}
+		return p
 	}
 	r.uses[n-1]++
 	b.noteOuter(r.values[n-1], s)
@@ -240,7 +246,7 @@ func (r *Routine) complete() {
 
 // RoutineFor is a function as a call site has it.
 func RoutineFor(c *function.Call) *Routine {
-	r := &Routine{Func: c.Func, Args: c.Args, Return: c.Return, Columns: c.Func.Results()}
+	r := &Routine{Func: c.Func, Args: c.Args, Return: c.Return, Columns: c.Func.Results(), Collation: c.Given()}
 	if c.Columns != nil {
 		r.Columns = c.Columns
 	}

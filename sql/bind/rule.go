@@ -74,7 +74,7 @@ func (b *Binder) selectRule(rel *desc.Relation, n *pg.RuleStmt) (logical.Utility
 		return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "view rule for \"%s\" must be named \"%s\"", rel.Name, "_RETURN")
 	}
 	u := &logical.SelectRule{Relation: rel, Replace: n.Replace}
-	u.Query, u.Needs, err = deparse.StoredQuery(query)
+	u.Query, u.Needs, err = b.storedQuery(query)
 	return u, err
 }
 
@@ -187,7 +187,7 @@ func (b *Binder) ruleText(rel *desc.Relation, rule *desc.Rule, n *pg.RuleStmt) e
 	if err := b.ruleReturning(rel, rule, cond != nil, actions); err != nil {
 		return err
 	}
-	text, list, needs, err := deparse.StoredRule(cond, actions, rows)
+	text, list, needs, err := b.storedRule(cond, actions, rows)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"cmp"
+
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -69,6 +71,12 @@ func (b *Binder) setOperation(s *scope, n *pg.SelectStmt) error {
 				return err
 			} else if c != 0 {
 				collation = c
+			}
+			if collation == types.NoCollation && !b.stored && !(n.All && op.Kind == logical.Union) {
+				if err := cmp.Or(b.decided(pair[0], where), b.decided(pair[1], where)); err != nil {
+					return err
+				}
+				return b.conflict(pair[0].Collation(), pair[1].Collation(), where)
 			}
 		}
 		id := b.newColumn(q)

@@ -82,6 +82,11 @@ func (b *Binder) sortOf(e expr.Expr, sort *pg.SortBy) (logical.Sort, error) {
 	if err != nil {
 		return out, err
 	}
+	if out.Using == 0 {
+		if err := b.decided(e, where); err != nil {
+			return out, err
+		}
+	}
 	out.Operator = op
 	out.NullsFirst = out.Desc
 	switch sort.SortbyNulls {
@@ -244,7 +249,7 @@ func (b *Binder) distinct(s *scope, n *pg.SelectStmt) error {
 			if len(n.TargetList) == 1 || len(n.TargetList) == len(visibleTargets(q.out)) { // else a star stands for some
 				at = targetAt(n, min(i, len(n.TargetList)-1))
 			}
-			if _, err := b.equality(e.Type(), at); err != nil {
+			if err := b.groupable(e, at); err != nil {
 				return err
 			}
 		}
@@ -285,7 +290,7 @@ func (b *Binder) distinct(s *scope, n *pg.SelectStmt) error {
 			return err
 		}
 		q.out.Targets[p].Expr = e
-		if _, err := b.equality(e.Type(), location(n.DistinctClause[0])); err != nil {
+		if err := b.groupable(e, location(n.DistinctClause[0])); err != nil {
 			return err
 		}
 		q.out.On = append(q.out.On, targetColumn(q.out.Targets[p]))

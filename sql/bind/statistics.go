@@ -26,7 +26,7 @@ func (b *Binder) createStatistics(n *pg.CreateStatsStmt) (logical.Utility, error
 	if err != nil {
 		return placeless(nil, err)
 	}
-	scope := b.columnScope(rel.Name, rel.Columns)
+	scope := b.columnScope(rel.Schema, rel.Name, rel.Columns)
 	scope.q.clause = inStatistics
 	exprs := make([]expr.Expr, len(n.Exprs))
 	for i, e := range n.Exprs {

@@ -176,7 +176,7 @@ func (b *Binder) fieldsOf(e expr.Expr, location int32) ([]logical.Target, error)
 	var out []logical.Target
 	for i, f := range t.Fields {
 		out = append(out, logical.Target{Name: f.Name,
-			Expr: &expr.Field{Typing: expr.Typing{T: f.Type, M: f.Mod, C: f.Type.Collation}, Arg: e, Index: i, Name: f.Name}})
+			Expr: &expr.Field{Typing: expr.Typing{T: f.Type, M: f.Mod, C: f.Collation()}, Arg: e, Index: i, Name: f.Name}})
 	}
 	return out, nil
 }

@@ -6,8 +6,8 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
-	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 
@@ -62,9 +62,12 @@ func (b *Binder) createView(n *pg.ViewStmt) (logical.Utility, error) {
 		if t := t.Expr.Type(); t.Kind == types.Pseudo {
 			return nil, pgerr.Newf(pgerr.InvalidTableDefinition, "column \"%s\" has pseudo-type %s", name, b.typeName(t))
 		}
+		if collationOf(t.Expr) == types.NoCollation {
+			return nil, function.Undecided("view column \"" + name + "\"")
+		}
 		v.Columns = append(v.Columns, outputColumn(name, t.Expr))
 	}
-	if v.Query, v.Needs, err = deparse.StoredQuery(query); err != nil {
+	if v.Query, v.Needs, err = b.storedQuery(query); err != nil {
 		return nil, err
 	}
 	v.Temp = n.View.Relpersistence == "t"

@@ -192,7 +192,7 @@ func (b *Binder) windowSpec(s *scope, def *pg.WindowDef) (*logical.WindowSpec, e
 		if err != nil {
 			return nil, err
 		}
-		if _, err := b.equality(e.Type(), location(p)); err != nil {
+		if err := b.groupable(e, location(p)); err != nil {
 			return nil, err
 		}
 		spec.Partition = append(spec.Partition, e)

@@ -5,11 +5,13 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/format"
+	"datapunk/types/vector"
 )
 
 // alone prints an expression where the grammar takes the row of a table for all of its columns: its type says that it is not.
@@ -272,6 +274,11 @@ func (p *printer) constant(n *expr.Const, label bool) {
 		if n.Value.Null(0) {
 			p.write("CAST(NULL AS ", token.Type.Text(n.T.OID), ")")
 		} else {
+			if n.T == types.Regclass {
+				if oid := types.OID(vector.Of[int64](n.Value)[0]); oid >= desc.FirstUser {
+					p.need(desc.ID{Class: desc.ClassRelation, OID: oid})
+				}
+			}
 			// The text form of the stored, session-independent styles.
 			mod := int32(-1)
 			if n.T == types.IntervalType { // the only type whose constants have one

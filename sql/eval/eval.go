@@ -25,7 +25,6 @@ import (
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
-	"datapunk/types/collate"
 	"datapunk/types/record"
 	"datapunk/types/vector"
 )
@@ -396,6 +395,9 @@ func (c *compiler) step(e expr.Expr) (step, error) {
 		args, err := c.compileAll(n.Args)
 		return &coalesce{args: args, t: n.T}, err
 	case *expr.MinMax:
+		if n.C == types.NoCollation {
+			return nil, function.Undecided(function.Comparison)
+		}
 		args, err := c.compileAll(n.Args)
 		return newMinMax(n, args), err
 	case *expr.NullIf:
@@ -539,11 +541,7 @@ func (c *compiler) callOn(n *expr.Call, args ...step) (step, error) {
 		}
 		return nil, pgerr.Unsupported("function %s", n.Func.Name)
 	}
-	fn := n.Func
-	if collate.Loose(uint32(n.Under())) {
-		fn = fn.Refused()
-	}
-	s := &call{fn: fn, args: args, vals: make([]*vector.Vector, len(args)), env: c.env, stable: n.Func.Volatility != function.Volatile}
+	s := &call{fn: n.Func.Under(n.Under()), args: args, vals: make([]*vector.Vector, len(args)), env: c.env, stable: n.Func.Volatility != function.Volatile}
 	s.run = function.Call{Func: n.Func, Return: n.T, Mod: n.M, Collation: n.Under(), Variadic: n.Variadic, Implied: n.Form == expr.Implied, Columns: n.Columns, Env: c.env.Env}
 	s.dear, s.makes = long(n.T), n.T.Phys == types.Bytes
 	for _, a := range n.Args {

@@ -15,7 +15,6 @@ import (
 	"errors"
 	"strconv"
 
-	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -127,25 +126,11 @@ type Impl struct {
 	// Exact is what the function does, if it asks which characters a text has: that cannot be said under a nondeterministic
 	// collation.
 	Exact string
+	// Collated is what the function does, if it cannot do that with texts that have no collation.
+	Collated string
 	// Compares says that a function of an extension compares two values as their types.Form does, and how: =, <>, <, <=, >, >=, or
 	// cmp, which gives a number. Indexes, joins and sorts count on it.
 	Compares string
-}
-
-// Refused is the function under a nondeterministic collation: it fails where it is Exact.
-func (f *Func) Refused() *Func {
-	if f.Impl == nil || f.Impl.Exact == "" {
-		return f
-	}
-	err := pgerr.Newf(pgerr.FeatureNotSupported, "nondeterministic collations are not supported for %s", f.Impl.Exact)
-	r := *f
-	r.Impl = &Impl{CanRaise: true, Eval: func(_ *Call, _ []*vector.Vector, sel []int32, _ *vector.Vector) error {
-		if len(sel) == 0 {
-			return nil
-		}
-		return &vector.RowError{Row: int(sel[0]), Err: err}
-	}, Set: func(*Call, []*vector.Vector) (Rows, error) { return nil, err }}
-	return &r
 }
 
 // Table is kernels by pg_proc.prosrc, or by signature such as "sum(int4)" for

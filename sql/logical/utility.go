@@ -16,7 +16,8 @@ type Utility interface {
 type (
 	// CreateTable makes a table.
 	CreateTable struct {
-		Reads       []*Need // of the query whose rows it gets
+		Reads       []*Need   // of the query whose rows it gets
+		OID         types.OID // 0 unless its own expressions name it
 		Schema      types.OID
 		Name        string
 		IfNotExists bool

@@ -77,7 +77,7 @@ func (p *parse) declaration(name token) error {
 		return err
 	}
 	made := newDatum(name.text, line, d.Type, d.Mod)
-	made.Collation, made.Constant = d.Collation, constant
+	made.Collation, made.Constant = p.under(d.Collation), constant
 	if t, err = p.next(); err != nil {
 		return err
 	}

@@ -30,6 +30,8 @@ type Signature struct {
 	Trigger   bool
 	// Polymorphic: the call decides what is returned, whose type $0 has.
 	Polymorphic bool
+	// Collation is that of the call, and so of all variables that have one and name none; 0 if they have their types'.
+	Collation types.OID
 	// Check looks at the syntax of all SQL too, as CREATE FUNCTION does.
 	Check bool
 	// Shadows warns of a variable that hides another.
@@ -138,7 +140,17 @@ func (p *parse) name(name string, datum int) {
 
 // variable makes a variable of a type.
 func (p *parse) variable(name string, line Line, t *types.Type, mod int32) int {
-	return p.add(newDatum(name, line, t, mod))
+	d := newDatum(name, line, t, mod)
+	d.Collation = p.under(d.Collation)
+	return p.add(d)
+}
+
+// under is the collation of a variable whose type has one of its own.
+func (p *parse) under(own types.OID) types.OID {
+	if own == 0 || p.Collation == 0 {
+		return own
+	}
+	return p.Collation
 }
 
 func newDatum(name string, line Line, t *types.Type, mod int32) *Datum {

@@ -8,6 +8,7 @@ package order
 import (
 	"bytes"
 	"cmp"
+	"strings"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
@@ -102,6 +103,11 @@ func values(t function.Table) {
 	loop.All(t, "oidvector", vectors)
 	t["btarraycmp"], t["jsonb_cmp"], t["btoidvectorcmp"] = loop.Cmp(byType), loop.Cmp(documents), loop.Cmp(vectors)
 	t["array_larger"], t["array_smaller"] = loop.Pick(true, byType), loop.Pick(false, byType)
+	for _, name := range strings.Fields("array_eq array_ne array_lt array_le array_gt array_ge btarraycmp") {
+		impl := t[name]
+		impl.Collated = function.Comparison
+		t[name] = impl
+	}
 	t["aclitem_eq"] = loop.BytesEqual(loop.EQ)
 }
 

@@ -98,7 +98,7 @@ func registers(t function.Table) {
 		if !t.Collatable() && t != types.Unknown {
 			return "", false, pgerr.Newf(pgerr.DatatypeMismatch, "collations are not supported by type %s", format.TypeName(t, -1))
 		}
-		if c.Collation != 0 && c.Env.Format.Names != nil {
+		if c.Collation != 0 && c.Collation != types.NoCollation && c.Env.Format.Names != nil {
 			name, found := c.Env.Format.Names.RegOut("regcollation", c.Collation)
 			return name, found, nil
 		}

@@ -24,6 +24,12 @@ import (
 func Table() function.Table {
 	t := function.Table{}
 	comparisons(t)
+	for name, impl := range t {
+		if !strings.Contains(name, "_pattern_") {
+			impl.Collated = function.Comparison
+			t[name] = impl
+		}
+	}
 	hashes(t)
 	likes(t)
 	casts(t)
@@ -39,9 +45,14 @@ func Table() function.Table {
 	for what, names := range exact {
 		for _, name := range strings.Fields(names) {
 			impl := t[name]
-			impl.Exact = what
+			impl.Exact, impl.Collated = what, needsCollation[what]
 			t[name] = impl
 		}
+	}
+	for _, name := range []string{"lower", "upper", "initcap"} {
+		impl := t[name]
+		impl.Collated = name + "() function"
+		t[name] = impl
 	}
 	return t
 }
@@ -59,6 +70,9 @@ var exact = map[string]string{
 		textregexreplace_extended_no_n substring(text,text,text)`,
 	"substring searches": "textpos replace_text split_part text_starts_with text_to_array text_to_array_null text_to_table text_to_table_null",
 }
+
+// needsCollation is what those of exact are called where they have no collation. LIKE does without one.
+var needsCollation = map[string]string{"ILIKE": "ILIKE", "regular expressions": "regular expression", "substring searches": function.Comparison}
 
 // collated orders text under the call's collation.
 func collated(c *function.Call, a *vector.Vector, i int, b *vector.Vector, j int) int {

@@ -72,3 +72,53 @@ SELECT current_database(), n.nspname, c.relname, 'STRUCTURED', 'YES', NULL, NULL
        NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL
 FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_type t ON t.typrelid = c.oid
 WHERE c.relkind = 'c' AND (pg_has_role(t.typowner, 'USAGE') OR has_type_privilege(t.oid, 'USAGE'));
+
+CREATE VIEW routine_column_usage AS
+SELECT DISTINCT current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name), current_database(), np.nspname, p.proname,
+       current_database(), nt.nspname, t.relname, a.attname
+FROM pg_proc p
+     JOIN pg_namespace np ON np.oid = p.pronamespace
+     JOIN pg_depend d ON d.classid = 1255 AND d.objid = p.oid AND d.refclassid = 1259
+     JOIN pg_class t ON t.oid = d.refobjid
+     JOIN pg_namespace nt ON nt.oid = t.relnamespace
+     JOIN pg_attribute a ON a.attrelid = t.oid AND a.attnum = d.refobjsubid
+WHERE t.relkind IN ('r', 'v', 'f', 'p') AND pg_has_role(t.relowner, 'USAGE');
+
+CREATE VIEW routine_table_usage AS
+SELECT DISTINCT current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name), current_database(), np.nspname, p.proname,
+       current_database(), nt.nspname, t.relname
+FROM pg_proc p
+     JOIN pg_namespace np ON np.oid = p.pronamespace
+     JOIN pg_depend d ON d.classid = 1255 AND d.objid = p.oid AND d.refclassid = 1259
+     JOIN pg_class t ON t.oid = d.refobjid
+     JOIN pg_namespace nt ON nt.oid = t.relnamespace
+WHERE t.relkind IN ('r', 'v', 'f', 'p') AND pg_has_role(t.relowner, 'USAGE');
+
+CREATE VIEW routine_sequence_usage AS
+SELECT DISTINCT current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name), current_database(), np.nspname, p.proname,
+       current_database(), nt.nspname, t.relname
+FROM pg_proc p
+     JOIN pg_namespace np ON np.oid = p.pronamespace
+     JOIN pg_depend d ON d.classid = 1255 AND d.objid = p.oid AND d.refclassid = 1259
+     JOIN pg_class t ON t.oid = d.refobjid
+     JOIN pg_namespace nt ON nt.oid = t.relnamespace
+WHERE t.relkind = 'S' AND pg_has_role(t.relowner, 'USAGE');
+
+CREATE VIEW routine_routine_usage AS
+SELECT DISTINCT current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name), current_database(), nu.nspname, CAST(concat(u.proname, '_', u.oid) AS name)
+FROM pg_proc p
+     JOIN pg_namespace np ON np.oid = p.pronamespace
+     JOIN pg_depend d ON d.classid = 1255 AND d.objid = p.oid AND d.refclassid = 1255
+     JOIN pg_proc u ON u.oid = d.refobjid
+     JOIN pg_namespace nu ON nu.oid = u.pronamespace
+WHERE p.prokind IN ('f', 'p') AND u.prokind IN ('f', 'p') AND pg_has_role(u.proowner, 'USAGE');
+
+CREATE VIEW view_routine_usage AS
+SELECT DISTINCT current_database(), nv.nspname, v.relname, current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name)
+FROM pg_class v
+     JOIN pg_namespace nv ON nv.oid = v.relnamespace
+     JOIN pg_rewrite r ON r.ev_class = v.oid AND r.rulename = '_RETURN'
+     JOIN pg_depend d ON d.classid = 2618 AND d.objid = r.oid AND d.refclassid = 1255
+     JOIN pg_proc p ON p.oid = d.refobjid
+     JOIN pg_namespace np ON np.oid = p.pronamespace
+WHERE v.relkind = 'v' AND pg_has_role(p.proowner, 'USAGE');

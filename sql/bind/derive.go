@@ -1,0 +1,153 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/types"
+)
+
+// An expression takes its collation from its operands (manual, 24.2.2). One that is written with COLLATE wins, then any but the
+// default. Where two of the latter differ the expression has types.NoCollation, which is an error for whatever needs one.
+
+// collate gives a call the collation of its arguments.
+func (b *Binder) collate(call *expr.Call, location int32) error {
+	c, err := b.combine(call.Args, location)
+	if c != 0 {
+		call.C = c
+	}
+	return err
+}
+
+// collated gives e the collation its operands agree on.
+func (b *Binder) collated(e expr.Expr, args []expr.Expr) (expr.Expr, error) {
+	if !e.Type().Collatable() {
+		return e, nil
+	}
+	c, err := b.combine(args, -1)
+	if err != nil || c == 0 || c == e.Collation() {
+		return e, err
+	}
+	switch n := e.(type) {
+	case *expr.Coalesce:
+		n.C = c
+	case *expr.Case:
+		n.C = c
+	case *expr.MinMax:
+		n.C = c
+	case *expr.NullIf:
+		n.C = c
+	case *expr.Array:
+		n.C = c
+	}
+	return e, nil
+}
+
+// combine finds the collation of operands that are compared or joined.
+func (b *Binder) combine(args []expr.Expr, location int32) (types.OID, error) {
+	var implicit, explicit, none types.OID
+	for _, a := range args {
+		switch c := collationOf(a); {
+		case c == 0:
+		case c == types.NoCollation && !derives(a): // a conflict in another query yields to any collation here
+			none = c
+		case b.isExplicitCollation(a):
+			if explicit != 0 && explicit != c {
+				return 0, b.errorf(location, pgerr.CollationMismatch, "collation mismatch between explicit collations \"%s\" and \"%s\"",
+					b.collationName(explicit), b.collationName(c))
+			}
+			explicit = c
+		case implicit == 0 || implicit == types.DefaultCollation:
+			implicit = c
+		case c != types.DefaultCollation && c != implicit:
+			implicit = types.NoCollation
+		}
+	}
+	return cmp.Or(explicit, implicit, none), nil
+}
+
+// collationOf is the collation of e's values. That of a condition or a number tells only how it compares its arguments.
+func collationOf(e expr.Expr) types.OID {
+	if t := e.Type(); !t.Collatable() && t != types.Unknown {
+		return 0
+	}
+	return e.Collation()
+}
+
+// derives tells an expression that has its collation from operands of the same query.
+func derives(e expr.Expr) bool {
+	switch e.(type) {
+	case *expr.Column, *expr.Subquery, *expr.CaseValue, *expr.Field:
+		return false
+	}
+	return true
+}
+
+// isExplicitCollation tells whether e's collation was written with COLLATE, at
+// the top or in an argument. What was found of long expressions is kept, since what stands around them asks again.
+func (b *Binder) isExplicitCollation(e expr.Expr) bool {
+	found, seen := false, 0
+	expr.Walk(e, func(e expr.Expr) bool {
+		if explicit, known := b.collates[e]; known {
+			found = found || explicit
+			return false
+		}
+		seen++
+		if c, ok := e.(*expr.Cast); ok && c.Form == expr.AsSQL {
+			found = true
+		}
+		return !found && derives(e) && collationOf(e) != 0
+	})
+	if seen > 16 {
+		if b.collates == nil {
+			b.collates = map[expr.Expr]bool{}
+		}
+		b.collates[e] = found
+	}
+	return found
+}
+
+// decided refuses a key of a sort or a grouping that has no collation. What the catalog has is read in any case.
+func (b *Binder) decided(key expr.Expr, location int32) error {
+	if collationOf(key) != types.NoCollation || b.stored {
+		return nil
+	}
+	var met []types.OID
+	expr.Walk(key, func(e expr.Expr) bool {
+		c := collationOf(e)
+		if c != 0 && c != types.DefaultCollation && c != types.NoCollation && !slices.Contains(met, c) {
+			if met = append(met, c); len(met) == 2 {
+				if column, ok := e.(*expr.Column); ok && column.Position > 0 {
+					location = column.Position - 1
+				}
+			}
+		}
+		return c == types.NoCollation && derives(e)
+	})
+	if len(met) < 2 {
+		return function.Undecided(function.Comparison)
+	}
+	return b.conflict(met[0], met[1], location)
+}
+
+func (b *Binder) conflict(x, y types.OID, location int32) error {
+	return b.errorf(location, pgerr.CollationMismatch, "collation mismatch between implicit collations \"%s\" and \"%s\"", b.collationName(x), b.collationName(y)).
+		WithHint("You can choose the collation by applying the COLLATE clause to one or both expressions.")
+}
+
+// groupable refuses a key whose values cannot be told to be equal.
+func (b *Binder) groupable(key expr.Expr, location int32) error {
+	if _, err := b.equality(key.Type(), location); err != nil {
+		return err
+	}
+	return b.decided(key, location)
+}
+
+// underived is the error of a column or a key that would be stored without a collation.
+func (b *Binder) underived(code pgerr.Code, what string, t *types.Type) error {
+	return pgerr.Newf(code, "no collation was derived for %s with collatable type %s", what, b.typeName(t)).
+		WithHint("Use the COLLATE clause to set the collation explicitly.")
+}

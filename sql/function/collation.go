@@ -1,0 +1,51 @@
+package function
+
+import (
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	"datapunk/types/collate"
+	"datapunk/types/vector"
+)
+
+// Comparison is what most functions need a collation for.
+const Comparison = "string comparison"
+
+// Undecided is the error of something that needs a collation and has types.NoCollation.
+func Undecided(what string) error {
+	return pgerr.Newf(pgerr.IndeterminateCollation, "could not determine which collation to use for %s", what).
+		WithHint("Use the COLLATE clause to set the collation explicitly.")
+}
+
+// Under is the function as it runs under a collation. It fails if it is Exact and the collation nondeterministic, or if it is Collated
+// and there is none.
+func (f *Func) Under(collation types.OID) *Func {
+	switch {
+	case f.Impl == nil:
+	case collation == types.NoCollation && f.Impl.Collated != "":
+		return f.failing(Undecided(f.Impl.Collated))
+	case f.Impl.Exact != "" && collate.Loose(uint32(collation)):
+		return f.failing(pgerr.Newf(pgerr.FeatureNotSupported, "nondeterministic collations are not supported for %s", f.Impl.Exact))
+	}
+	return f
+}
+
+func (f *Func) failing(err error) *Func {
+	r := *f
+	r.Impl = &Impl{CanRaise: true, Eval: func(_ *Call, _ []*vector.Vector, sel []int32, _ *vector.Vector) error {
+		if len(sel) == 0 {
+			return nil
+		}
+		return &vector.RowError{Row: int(sel[0]), Err: err}
+	}, Set: func(*Call, []*vector.Vector) (Rows, error) { return nil, err }}
+	return &r
+}
+
+// Given is the collation that the arguments of a call give to a user's function, or 0.
+func (c *Call) Given() types.OID {
+	if c.Collation == types.NoCollation || !slices.ContainsFunc(c.Args, (*types.Type).Collatable) {
+		return 0
+	}
+	return c.Collation
+}
