@@ -136,16 +136,8 @@ func New(env *op.Env, node *plan.Aggregate, in op.Operator) (*Aggregate, error) 
 		}
 		a.calls = append(a.calls, c)
 	}
-	a.out = a.newOut()
+	a.out = op.NewBatch(a.node.Out, 1)
 	return a, nil
-}
-
-func (a *Aggregate) newOut() *vector.Batch {
-	b := &vector.Batch{}
-	for _, c := range a.node.Out {
-		b.Cols = append(b.Cols, vector.New(c.T, 1))
-	}
-	return b
 }
 
 // Open groups the whole input.

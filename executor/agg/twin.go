@@ -63,7 +63,7 @@ func (t *twin) Next(budget int) (*vector.Batch, error) {
 
 func (t *twin) Into(b *vector.Batch) *vector.Batch {
 	if b == nil {
-		b = t.newOut()
+		b = op.NewBatch(t.node.Out, 1)
 	}
 	t.out = b
 	return b

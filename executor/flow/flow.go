@@ -275,7 +275,7 @@ type Sets struct {
 // NewSets opens a set projection. A call within a larger expression is computed
 // first and the expression over its value.
 func NewSets(env *op.Env, node *plan.Project, in op.Operator) (*Sets, error) {
-	s := &Sets{env: env, node: node, in: in, out: newBatch(node.Out)}
+	s := &Sets{env: env, node: node, in: in, out: op.NewBatch(node.Out, 1)}
 	layout := eval.Layout(plan.Layout(node.Input.Output()))
 	width := len(node.Input.Output())
 	extended := eval.Layout{}
@@ -317,14 +317,6 @@ func NewSets(env *op.Env, node *plan.Project, in op.Operator) (*Sets, error) {
 		s.exprs = append(s.exprs, x)
 	}
 	return s, nil
-}
-
-func newBatch(cols []plan.Column) *vector.Batch {
-	b := &vector.Batch{}
-	for _, c := range cols {
-		b.Cols = append(b.Cols, vector.New(c.T, 1))
-	}
-	return b
 }
 
 // Open opens the input.

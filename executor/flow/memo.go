@@ -81,7 +81,7 @@ func (m *Memo) begin() bool {
 		for i, c := range m.node.Out {
 			m.rows[i] = vector.New(c.T, 1)
 		}
-		m.out.Cols = newBatch(m.node.Out).Cols
+		m.out.Cols = op.NewBatch(m.node.Out, 1).Cols
 	}
 	if hits, misses := m.usage.Rows[budget.Hits], m.usage.Rows[budget.Misses]; misses > tried && hits < misses/worthMemo {
 		if _, table := m.node.Input.(*plan.Scan); table {

@@ -6,6 +6,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/logical"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -39,21 +40,13 @@ const (
 
 // NewAsOf opens an as-of join.
 func NewAsOf(env *op.Env, node *plan.AsOf, left, right op.Operator) (*AsOf, error) {
-	l, err := newSide(env, node.Left, left, node.LeftKeys)
+	a := &AsOf{env: env, node: node, heldRow: op.NewBatch(node.Right.Output(), 1), out: op.NewBatch(node.Out, 1)}
+	var err error
+	a.left, a.right, a.held, err = newCursors(env, ordered{node.Left, left, node.LeftKeys}, ordered{node.Right, right, node.RightKeys},
+		func(i int, t *types.Type) sort.Key { return sort.NewKey(t, node.Compares[i].Under(), false, false) })
 	if err != nil {
 		return nil, err
 	}
-	r, err := newSide(env, node.Right, right, node.RightKeys)
-	if err != nil {
-		return nil, err
-	}
-	var leftOrder, rightOrder []sort.Key
-	for i, c := range node.Compares {
-		leftOrder = append(leftOrder, sort.NewKey(node.LeftKeys[i].Type(), c.Under(), false, false))
-		rightOrder = append(rightOrder, sort.NewKey(node.RightKeys[i].Type(), c.Under(), false, false))
-	}
-	a := &AsOf{env: env, node: node, left: newCursor(l, leftOrder), right: newCursor(r, rightOrder), held: newCursor(nil, rightOrder),
-		heldRow: newBatch(node.Right.Output()), out: newBatch(node.Out)}
 	a.on, err = op.Compile(node.On, plan.Layout(node.Out), env)
 	return a, err
 }

@@ -2,6 +2,7 @@ package join
 
 import (
 	"datapunk/executor/hash"
+	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -25,7 +26,7 @@ func (h *Hash) fresh() {
 		keys = append(keys, k.Type())
 		collations = append(collations, h.node.Equals[i].Under())
 	}
-	h.build = build{table: hash.New(keys, collations), rows: newBatch(h.node.Right.Output())}
+	h.build = build{table: hash.New(keys, collations), rows: op.NewBatch(h.node.Right.Output(), 1)}
 	h.rest = 0
 }
 

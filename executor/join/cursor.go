@@ -1,9 +1,12 @@
 package join
 
 import (
+	"datapunk/executor/op"
 	"datapunk/executor/sort"
 	"datapunk/internal/invariant"
 	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -24,6 +27,30 @@ type cursor struct {
 
 func newCursor(s *side, order []sort.Key) *cursor {
 	return &cursor{side: s, order: order, prefixes: make([][]uint64, len(order))}
+}
+
+// ordered is an input that comes in the order of some keys.
+type ordered struct {
+	node plan.Node
+	in   op.Operator
+	keys []expr.Expr
+}
+
+// newCursors opens both inputs of a join. order tells how the keys of each place compare. held has no input: it keeps keys of the right side.
+func newCursors(env *op.Env, l, r ordered, order func(place int, t *types.Type) sort.Key) (left, right, held *cursor, err error) {
+	var both [2]*cursor
+	for i, input := range []ordered{l, r} {
+		s, err := newSide(env, input.node, input.in, input.keys)
+		if err != nil {
+			return nil, nil, nil, err
+		}
+		var keys []sort.Key
+		for place, k := range input.keys {
+			keys = append(keys, order(place, k.Type()))
+		}
+		both[i] = newCursor(s, keys)
+	}
+	return both[0], both[1], newCursor(nil, both[1].order), nil
 }
 
 // firstAsk is how many rows are asked for first, then ever more: those above may want few.

@@ -71,7 +71,7 @@ func NewHash(env *op.Env, node *plan.Join, left, right op.Operator) (*Hash, erro
 	if h.on, err = op.Compile(node.On, plan.Layout(both), env); err != nil {
 		return nil, err
 	}
-	h.pair, h.out = newBatch(both), newBatch(node.Out)
+	h.pair, h.out = op.NewBatch(both, 1), op.NewBatch(node.Out, 1)
 	if h.own = h.left.width; h.marksOnly() {
 		h.own = 0
 	}

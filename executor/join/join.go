@@ -34,14 +34,6 @@ import (
 	"datapunk/types/vector"
 )
 
-func newBatch(cols []plan.Column) *vector.Batch {
-	b := &vector.Batch{}
-	for _, c := range cols {
-		b.Cols = append(b.Cols, vector.New(c.T, 1))
-	}
-	return b
-}
-
 // side is one input of a hash or merge join: how its keys are found, in its own batches and in
 // those that come back from disk.
 type side struct {

@@ -50,28 +50,21 @@ func NewMerge(env *op.Env, node *plan.Join, left, right op.Operator) (*Merge, er
 	m.outer = m.full || node.Kind == logical.Left || node.Kind == logical.Anti
 	m.once = node.Kind == logical.Semi || node.Kind == logical.Anti
 	m.ends = len(node.On) > 0 && node.Kind != logical.Inner
-	l, err := newSide(env, node.Left, left, node.LeftKeys)
+	var err error
+	m.left, m.right, m.held, err = newCursors(env, ordered{node.Left, left, node.LeftKeys}, ordered{node.Right, right, node.RightKeys},
+		func(i int, t *types.Type) sort.Key {
+			return sort.NewKey(t, node.Equals[i].C, node.Desc[i], node.Desc[i])
+		})
 	if err != nil {
 		return nil, err
 	}
-	r, err := newSide(env, node.Right, right, node.RightKeys)
-	if err != nil {
-		return nil, err
-	}
-	var leftOrder, rightOrder []sort.Key
-	for i, k := range node.LeftKeys {
-		desc := node.Desc[i]
-		leftOrder = append(leftOrder, sort.NewKey(k.Type(), node.Equals[i].C, desc, desc))
-		rightOrder = append(rightOrder, sort.NewKey(node.RightKeys[i].Type(), node.Equals[i].C, desc, desc))
-	}
-	m.left, m.right, m.held = newCursor(l, leftOrder), newCursor(r, rightOrder), newCursor(nil, rightOrder)
 	both := append(append([]plan.Column(nil), node.Left.Output()...), node.Right.Output()...)
 	if m.on, err = op.Compile(node.On, plan.Layout(both), env); err != nil {
 		return nil, err
 	}
-	m.out = newBatch(node.Out)
+	m.out = op.NewBatch(node.Out, 1)
 	if len(m.on) > 0 {
-		m.out = newBatch(both)
+		m.out = op.NewBatch(both, 1)
 	}
 	return m, nil
 }

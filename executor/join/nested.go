@@ -60,7 +60,7 @@ func NewNested(env *op.Env, node *plan.Join, left, right op.Operator, another fu
 	both := append(append([]plan.Column(nil), node.Left.Output()...), node.Right.Output()...)
 	var err error
 	n.on, err = op.Compile(node.On, plan.Layout(both), env)
-	n.out, n.pair = newBatch(both), &vector.Batch{Cols: make([]*vector.Vector, len(both))}
+	n.out, n.pair = op.NewBatch(both, 1), &vector.Batch{Cols: make([]*vector.Vector, len(both))}
 	needed := map[expr.ColumnID]bool{}
 	for _, e := range node.On {
 		expr.Columns(e, needed)

@@ -57,7 +57,7 @@ func (t *pairTwin) Close()                             { t.forget() }
 // into is op.Twin's Into.
 func (h *Hash) into(b *vector.Batch) *vector.Batch {
 	if b == nil {
-		b = newBatch(h.node.Out)
+		b = op.NewBatch(h.node.Out, 1)
 	}
 	h.out, h.handed = b, true
 	return b
@@ -141,7 +141,7 @@ func (t *nestedTwin) Take(part kv.Span) {
 
 func (t *nestedTwin) Into(b *vector.Batch) *vector.Batch {
 	if b == nil {
-		b = newBatch(append(append(t.node.Out[:0:0], t.node.Left.Output()...), t.node.Right.Output()...))
+		b = op.NewBatch(append(append(t.node.Out[:0:0], t.node.Left.Output()...), t.node.Right.Output()...), 1)
 	}
 	t.out = b
 	return b

@@ -209,3 +209,12 @@ func Drain(o Operator, fn func(*vector.Batch) error) error {
 
 // ErrMany ends a scan that reads more rows than its plan allows (plan.Scan.Most).
 var ErrMany = errors.New("more rows than may be read")
+
+// NewBatch makes an empty batch of some columns, with room for n rows.
+func NewBatch(cols []plan.Column, n int) *vector.Batch {
+	b := &vector.Batch{Cols: make([]*vector.Vector, len(cols))}
+	for i, c := range cols {
+		b.Cols[i] = vector.New(c.T, n)
+	}
+	return b
+}

@@ -71,7 +71,7 @@ func (r *reading) close() {
 
 // NewFile opens a file scan.
 func NewFile(env *op.Env, node *plan.FileScan) (*File, error) {
-	f := &File{env: env, node: node, batch: newBatch(node.Out, 1)}
+	f := &File{env: env, node: node, batch: op.NewBatch(node.Out, 1)}
 	var err error
 	if f.args, err = op.Compile(node.Rows.Args, nil, env); err != nil {
 		return nil, err
@@ -217,7 +217,7 @@ func (f *File) Divide(cost float64, _ int) (*op.Parts, error) {
 
 // Twin is op.Divisible's.
 func (f *File) Twin(env *op.Env) (op.Twin, error) {
-	w := &File{env: env, node: f.node, batch: newBatch(f.node.Out, 1),
+	w := &File{env: env, node: f.node, batch: op.NewBatch(f.node.Out, 1),
 		reading: reading{table: f.table, columns: f.columns, conditions: f.conditions}}
 	return fileTwin{w}, w.compile()
 }
@@ -232,7 +232,7 @@ func (t fileTwin) Take(part kv.Span) {
 
 func (t fileTwin) Into(b *vector.Batch) *vector.Batch {
 	if b == nil {
-		b = newBatch(t.node.Out, 1)
+		b = op.NewBatch(t.node.Out, 1)
 	}
 	t.batch, t.sel = b, b.Sel[:0]
 	return b

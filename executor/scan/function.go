@@ -207,7 +207,7 @@ func rowFields(call *expr.Call) (*vector.Batch, record.Names) {
 
 // NewFunction opens a function scan.
 func NewFunction(env *op.Env, node *plan.FunctionScan) (*Function, error) {
-	f := &Function{env: env, node: node, batch: newBatch(node.Out, 1)}
+	f := &Function{env: env, node: node, batch: op.NewBatch(node.Out, 1)}
 	at := 0
 	layout := eval.Layout{}
 	for i, c := range node.Out {

@@ -26,20 +26,12 @@ const mostCompiled = 4096
 
 // NewValues makes the rows of VALUES.
 func NewValues(env *op.Env, cols []plan.Column, rows [][]expr.Expr) *Values {
-	return &Values{env: env, cols: cols, rows: rows, batch: newBatch(cols, min(len(rows), vector.Size))}
+	return &Values{env: env, cols: cols, rows: rows, batch: op.NewBatch(cols, min(len(rows), vector.Size))}
 }
 
 // NewResult gives one row.
 func NewResult(env *op.Env, node *plan.Result) *Values {
 	return NewValues(env, node.Out, [][]expr.Expr{node.Exprs})
-}
-
-func newBatch(cols []plan.Column, n int) *vector.Batch {
-	b := &vector.Batch{}
-	for _, c := range cols {
-		b.Cols = append(b.Cols, vector.New(c.T, n))
-	}
-	return b
 }
 
 // Open starts at the first row.

@@ -64,10 +64,7 @@ func (t *twin) Take(part kv.Span) {
 
 func (t *twin) Into(b *vector.Batch) *vector.Batch {
 	if b == nil {
-		b = &vector.Batch{}
-		for _, v := range t.rows.Cols {
-			b.Cols = append(b.Cols, vector.New(v.Type, 1))
-		}
+		b = t.rows.Like()
 	}
 	t.out = b
 	return b

@@ -47,10 +47,7 @@ func (t *twin) Take(part kv.Span) {
 
 func (t *twin) Into(b *vector.Batch) *vector.Batch {
 	if b == nil {
-		b = &vector.Batch{}
-		for _, c := range t.node.Out {
-			b.Cols = append(b.Cols, vector.New(c.T, 1))
-		}
+		b = op.NewBatch(t.node.Out, 1)
 	}
 	t.into = b
 	return b

@@ -19,6 +19,15 @@ func NewBatch(columns []*types.Type, n int) *Batch {
 	return b
 }
 
+// Like makes an empty batch with columns of the same types.
+func (b *Batch) Like() *Batch {
+	like := &Batch{Cols: make([]*Vector, len(b.Cols))}
+	for i, v := range b.Cols {
+		like.Cols[i] = New(v.Type, 1)
+	}
+	return like
+}
+
 // Rows is how many rows count.
 func (b *Batch) Rows() int {
 	if b.Sel != nil {
