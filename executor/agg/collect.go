@@ -160,10 +160,7 @@ func (k *collector) finish(c *call, g function.Aggregator, fed func() error) err
 	}
 	var groups, firsts []int32
 	// Direct arguments come before the others.
-	var args []*vector.Vector
-	for _, v := range k.direct.Cols {
-		args = append(args, vector.New(v.Type, 1))
-	}
+	args := make([]*vector.Vector, len(k.direct.Cols))
 	direct := len(args)
 	for {
 		b, err := k.sorter.Next(vector.Size)
@@ -185,7 +182,11 @@ func (k *collector) finish(c *call, g function.Aggregator, fed func() error) err
 			groups = append(groups, of[r])
 		}
 		for n, v := range k.direct.Cols {
-			args[n].Init(v.Type, b.N)
+			if len(sel) > 0 && groups[0] == groups[len(sel)-1] { // one copy is enough for one group
+				args[n] = vector.NewConst(v, int(k.first[groups[0]]))
+				continue
+			}
+			args[n] = vector.New(v.Type, b.N)
 			for i, r := range sel {
 				args[n].Set(int(r), v, int(k.first[groups[i]]))
 			}

@@ -2,6 +2,7 @@ package array
 
 import (
 	"bytes"
+	"slices"
 
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -98,12 +99,33 @@ func amongMany(a, b [][]byte, all bool) bool {
 
 // within is among for decoded arrays.
 func within(order kernel.Compare, a, b *array.Array, all bool) bool {
+	if a.N*b.N > manyPairs && b.N > fewSought {
+		return withinMany(order, a, b, all)
+	}
 	for k := range b.N {
 		found := false
 		if !b.Elems.Null(k) {
 			for j := 0; j < a.N && !found; j++ {
 				found = !a.Elems.Null(j) && order(a.Elems, j, b.Elems, k) == 0
 			}
+		}
+		if found != all {
+			return !all
+		}
+	}
+	return all
+}
+
+// fewSought elements are found sooner one by one than the others are sorted.
+const fewSought = 64
+
+func withinMany(order kernel.Compare, a, b *array.Array, all bool) bool {
+	sorted := slices.DeleteFunc(slices.Clone(vector.Sequence(nil, a.N)), func(j int32) bool { return a.Elems.Null(int(j)) })
+	slices.SortFunc(sorted, func(x, y int32) int { return order(a.Elems, int(x), a.Elems, int(y)) })
+	for k := range b.N {
+		found := false
+		if !b.Elems.Null(k) {
+			_, found = slices.BinarySearchFunc(sorted, k, func(j int32, k int) int { return order(a.Elems, int(j), b.Elems, k) })
 		}
 		if found != all {
 			return !all
