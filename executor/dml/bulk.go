@@ -57,7 +57,10 @@ func (w *Writer) load(cols []*vector.Vector, i int, number uint64) error {
 		if !applies {
 			continue
 		}
-		e := x.Entry(w.bulk.entry, keys, cols, i, rowKey)
+		e, err := w.makeEntry(x, w.bulk.entry, keys, cols, i, rowKey)
+		if err != nil {
+			return err
+		}
 		w.bulk.entry = e
 		if err := e.Each(func(key []byte) error { return w.bulk.indexes[k].Add(ctx, key, e.Value, 0) }); err != nil {
 			return err

@@ -285,6 +285,38 @@ func (w *Writer) appendKeys(keys []*vector.Vector, x *table.Index, cols []*vecto
 	return keys, true, nil
 }
 
+// makeEntry makes what an index has for row i, in the memory of e. The millions of terms of a long value take seconds, and are left behind if
+// the statement ends first.
+func (w *Writer) makeEntry(x *table.Index, e index.Entry, keys, cols []*vector.Vector, i int, rowKey []byte) (index.Entry, error) {
+	if !x.Several || !slices.ContainsFunc(keys, func(v *vector.Vector) bool { return eval.IsLong(v, i) }) {
+		return x.Entry(e, keys, cols, i, rowKey), nil
+	}
+	held, row, made := make([]*vector.Vector, len(keys)), bytes.Clone(rowKey), new(index.Entry)
+	for k, v := range keys {
+		held[k] = v.Held(i)
+	}
+	if _, err := w.env.Leave(func() error {
+		*made = x.Entry(index.Entry{}, held, nil, i, row)
+		return nil
+	}); err != nil {
+		return index.Entry{}, err
+	}
+	return *made, nil
+}
+
+// each writes the keys of an entry, and looks now and then whether the statement is to stop.
+func (w *Writer) each(e *index.Entry, write func(key []byte) error) error {
+	n := 0
+	return e.Each(func(key []byte) error {
+		if n++; n%vector.Size == 0 {
+			if err := w.env.Interrupt(); err != nil {
+				return err
+			}
+		}
+		return write(key)
+	})
+}
+
 // conflict is a unique index that a new row collides with.
 type conflict struct {
 	index *table.Index // nil: the primary key
@@ -375,7 +407,10 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 		if !applies {
 			continue
 		}
-		e := x.Entry(index.Entry{}, keys, cols, i, rowKey)
+		e, err := w.makeEntry(x, index.Entry{}, keys, cols, i, rowKey)
+		if err != nil {
+			return nil, err
+		}
 		if c, err := w.unique(ctx, x, e, keys, cols, i, wait, arbiters, any); c != nil || err != nil {
 			return c, err
 		}
@@ -397,7 +432,7 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 		return nil, err
 	}
 	for _, e := range entries {
-		if err := e.Each(func(key []byte) error { return w.env.Txn.Put(key, e.Value) }); err != nil {
+		if err := w.each(&e, func(key []byte) error { return w.env.Txn.Put(key, e.Value) }); err != nil {
 			return nil, err
 		}
 	}
@@ -563,7 +598,8 @@ func (w *Writer) remove(key []byte, old []*vector.Vector, i int, moved []byte) e
 func (w *Writer) oldEntry(x *table.Index, old []*vector.Vector, i int, rowKey []byte) (bool, error) {
 	keys, applies, err := w.appendKeys(w.goneKeys[:0], x, old, i)
 	if applies {
-		w.goneKeys, w.gone = keys, x.Entry(w.gone, keys, old, i, rowKey)
+		w.goneKeys = keys
+		w.gone, err = w.makeEntry(x, w.gone, keys, old, i, rowKey)
 	}
 	return applies, err
 }
@@ -588,7 +624,7 @@ func (w *Writer) removeEntry(x *table.Index, e index.Entry, rowKey []byte) error
 			return nil
 		}
 	}
-	return e.Each(func(key []byte) error { return w.env.Txn.Delete(key, nil) })
+	return w.each(&e, func(key []byte) error { return w.env.Txn.Delete(key, nil) })
 }
 
 // replace writes row i of cols over the row old under key.
@@ -636,7 +672,9 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 		}
 		var entry index.Entry
 		if isIn {
-			entry = x.Entry(index.Entry{}, is, cols, i, rowKey)
+			if entry, err = w.makeEntry(x, index.Entry{}, is, cols, i, rowKey); err != nil {
+				return err
+			}
 		}
 		if x.Several {
 			changed, err := w.exchange(oldEntry, entry)
@@ -705,17 +743,11 @@ func (w *Writer) spares(x *table.Index, old, cols []*vector.Vector, i int) bool 
 // exchange gives a row other entries of an index that has several for it.
 func (w *Writer) exchange(old, next index.Entry) (changed bool, err error) {
 	gone, fresh := index.Changes(old, next)
-	for _, key := range gone {
-		if err := w.env.Txn.Delete(key, nil); err != nil {
-			return false, err
-		}
+	if err := w.each(&index.Entry{More: gone}, func(key []byte) error { return w.env.Txn.Delete(key, nil) }); err != nil {
+		return false, err
 	}
-	for _, key := range fresh {
-		if err := w.env.Txn.Put(key, next.Value); err != nil {
-			return false, err
-		}
-	}
-	return len(gone)+len(fresh) > 0, nil
+	err = w.each(&index.Entry{More: fresh}, func(key []byte) error { return w.env.Txn.Put(key, next.Value) })
+	return len(gone)+len(fresh) > 0, err
 }
 
 // sameDatum compares two values as they lie.

@@ -11,6 +11,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/types/array"
 	"datapunk/types/datetime"
 	"datapunk/types/fit"
@@ -28,6 +29,7 @@ type limits struct {
 	sought    []*eval.Eval
 	within    []*eval.Eval // of sought, or nil
 	zone      *datetime.Zone
+	env       *function.Env
 }
 
 // end is a plan.Bound.
@@ -37,7 +39,7 @@ type end struct {
 }
 
 func newLimits(r *plan.Range, env *op.Env) (limits, error) {
-	l := limits{Range: r}
+	l := limits{Range: r, env: env.Env.Env}
 	if env.Format != nil && env.Format.Datetime != nil {
 		l.zone = env.Format.Datetime.Zone
 	}
@@ -203,6 +205,11 @@ func united(spans []kv.Span, points bool) []kv.Span {
 
 // inForms are the key forms of an array's elements, in key order and each once.
 func (l *limits) inForms(v *vector.Vector, c table.KeyColumn, base []byte) ([][]byte, error) {
+	zone, base := l.zone, bytes.Clone(base)
+	return function.Apart(l.env, v, 0, func(v *vector.Vector, _ int) ([][]byte, error) { return formsOf(v, c, base, zone) })
+}
+
+func formsOf(v *vector.Vector, c table.KeyColumn, base []byte, zone *datetime.Zone) ([][]byte, error) {
 	a, err := array.Decode(v.Bytes(0), v.Type.Root().Elem)
 	if err != nil {
 		return nil, err
@@ -212,7 +219,7 @@ func (l *limits) inForms(v *vector.Vector, c table.KeyColumn, base []byte) ([][]
 		if a.Elems.Null(i) {
 			continue
 		}
-		e, w := fit.To(vector.NewConst(a.Elems, i), c.Type, l.zone, true)
+		e, w := fit.To(vector.NewConst(a.Elems, i), c.Type, zone, true)
 		if w == fit.Within {
 			forms = append(forms, keycodec.Append(base[:len(base):len(base)], c.Column, e, 0))
 		}

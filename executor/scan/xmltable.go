@@ -5,6 +5,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -64,7 +65,10 @@ func (t *xmlTable) open() (*xmlRows, error) {
 	if err != nil || v.Null(0) {
 		return nil, err
 	}
-	document, err := xml.Read(string(xml.AppendText(nil, v.String(0))), t.env.Format.Warn)
+	how := t.env.Formats(v, 0)
+	document, err := function.Apart(t.env.Env.Env, v, 0, func(v *vector.Vector, i int) (*xml.Node, error) {
+		return xml.Read(string(xml.AppendText(nil, v.String(i))), how.Warn)
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -22,7 +22,7 @@ type among struct {
 	under types.OID // the collation by which values are equal
 }
 
-func newAmong(items *array.Array, equal kernel.Compare, collation types.OID) *among {
+func newAmong(items *array.Array, equal kernel.Compare, collation types.OID, env *Env) (*among, error) {
 	a := &among{items: items.Elems, equal: equal, hash: make([]uint64, items.N), under: collation}
 	size := 2
 	for size < 2*items.N {
@@ -31,13 +31,18 @@ func newAmong(items *array.Array, equal kernel.Compare, collation types.OID) *am
 	a.slots = make([]int32, size)
 	kernel.Hash(items.Elems, vector.Sequence(nil, items.N), a.hash, true, collation)
 	for i := range items.N {
+		if i%vector.Size == vector.Size-1 {
+			if err := env.Interrupt(); err != nil {
+				return nil, err
+			}
+		}
 		if items.Elems.Null(i) {
 			a.nulls = true
 		} else if at, found := a.find(items.Elems, i, a.hash[i]); !found {
 			a.slots[at] = int32(i) + 1
 		}
 	}
-	return a
+	return a, nil
 }
 
 // equalizer compares values of two types whose equal values have the same hash; nil if they are not of such types.

@@ -2,11 +2,8 @@ package eval
 
 import (
 	"context"
-	"fmt"
-	"runtime/debug"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"datapunk/catalog/desc"
 	"datapunk/index/fulltext/analyze"
@@ -26,45 +23,9 @@ import (
 // held (vector.Held), and the vector for the result is theirs until they are done. Functions that are stable only because settings
 // say how values look get a copy of these (detached).
 
-// mostLeft is how many may be left behind at a time; when as many are, others are waited for.
-const mostLeft = 8
-
-// left is how many calls are still at work though their statements have ended.
-var left atomic.Int32
-
-// aside does the work unless the statement ends first: then it is left behind, and gone says so.
-func (e *Env) aside(work func() error) (gone bool, err error) {
-	if left.Load() >= mostLeft {
-		return false, work()
-	}
-	var fault string
-	var over atomic.Bool // for one of the two
-	done := make(chan error, 1)
-	e.Aside(func() {
-		var err error
-		defer func() {
-			// A fault ends the statement's session, as it would here, and not the node.
-			if f := recover(); f != nil {
-				fault = fmt.Sprintf("%v\n%s", f, debug.Stack())
-			}
-			if done <- err; over.Swap(true) {
-				left.Add(-1)
-			}
-		}()
-		err = work()
-	})
-	select {
-	case err = <-done:
-		if fault != "" {
-			panic(fault)
-		}
-		return false, err
-	case <-e.Context.Done():
-		if left.Add(1); over.Swap(true) {
-			left.Add(-1)
-		}
-		return true, context.Cause(e.Context)
-	}
+// IsLong tells a value on which a function may work for long.
+func IsLong(v *vector.Vector, i int) bool {
+	return v.Phys() == types.Bytes && v.Len(i) >= room.Large && !v.Null(i)
 }
 
 // leaves tells whether there is a way to leave work behind.
@@ -93,6 +54,7 @@ var bySettings = map[string]bool{
 	"to_tsvector": true, "json_to_tsvector": true, "jsonb_to_tsvector": true, "ts_headline": true, "ts_match_tt": true, "ts_match_tq": true,
 	"to_tsquery": true, "plainto_tsquery": true, "phraseto_tsquery": true, "websearch_to_tsquery": true,
 	"xml": true, "xml_is_well_formed": true,
+	"to_char": true, "to_date": true, "to_timestamp": true, "to_number": true,
 }
 
 // selfContained tells the types whose values are printed without a look at the catalog.
@@ -124,6 +86,15 @@ func (e *Env) detached() (env *function.Env, end func()) {
 		env.Format = &how
 	}
 	return env, search.end
+}
+
+// Formats are the session's formats for work on row i of v by function.Apart.
+func (e *Env) Formats(v *vector.Vector, i int) *format.Context {
+	if !IsLong(v, i) {
+		return e.Format
+	}
+	env, _ := e.detached()
+	return env.Format
 }
 
 // lentSearch is the session's text search for as long as the session waits.
@@ -160,7 +131,7 @@ func (l *lentSearch) Dictionary(oid types.OID) (*analyze.Dictionary, error) {
 
 // StartSet starts a call that returns a set. Some look at all of a long argument before their first row.
 func (e *Env) StartSet(fn *function.Func, c *function.Call, args []*vector.Vector) (function.Rows, error) {
-	long := func(v *vector.Vector) bool { return v.Phys() == types.Bytes && !v.Null(0) && v.Len(0) >= room.Large }
+	long := func(v *vector.Vector) bool { return IsLong(v, 0) }
 	if !slices.ContainsFunc(args, long) || !e.leaves() || fn.Volatility != function.Immutable || fn.OID >= desc.FirstUser {
 		return fn.Impl.Set(c, args)
 	}
@@ -170,7 +141,7 @@ func (e *Env) StartSet(fn *function.Func, c *function.Call, args []*vector.Vecto
 	}
 	own.State, own.Taken = nil, 0
 	var rows function.Rows
-	if _, err := e.aside(func() (err error) {
+	if _, err := e.Leave(func() (err error) {
 		defer own.Taken.Release()
 		rows, err = fn.Impl.Set(&own, held)
 		return err
@@ -195,7 +166,7 @@ func (s *call) aside(row int32) error {
 		own.run.Env, own.run.State = env, nil // a state may point to the session
 	}
 	s.run.State, s.run.Taken, s.out = nil, 0, vector.Vector{}
-	gone, err := s.env.aside(func() error {
+	gone, err := s.env.Leave(func() error {
 		defer own.run.Taken.Release()
 		return own.fn.Impl.Eval(&own.run, own.vals, []int32{row}, &own.out)
 	})

@@ -61,6 +61,21 @@ func TestAside(t *testing.T) {
 	_ = s.apply(oneSel)
 }
 
+// TestWeight: a long value counts where it lies in the rows that a scan has read, and among short ones.
+func TestWeight(t *testing.T) {
+	rows := make([]byte, 2*room.Large)
+	v := vector.New(types.Text, 2)
+	v.Lend(rows)
+	vector.Of[vector.View](v)[0], vector.Of[vector.View](v)[1] = vector.Lent(rows, 0, 20), vector.Lent(rows, 20, len(rows))
+	s := &call{vals: []*vector.Vector{v}}
+	if short := []int32{0}; weight(v, short) >= room.Large || s.hasLong(short) {
+		t.Error("a short value is taken for long")
+	}
+	if both := []int32{0, 1}; weight(v, both) < room.Large || !s.hasLong(both) {
+		t.Error("a long value is taken for short")
+	}
+}
+
 // TestLeavable: a stable function is left behind only if neither it nor its arguments need the catalog.
 func TestLeavable(t *testing.T) {
 	for _, c := range []struct {

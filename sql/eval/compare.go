@@ -265,7 +265,9 @@ func (s *anyAll) rows(b *vector.Batch, left, arrays *vector.Vector, sel []int32,
 				return result(&s.out, failed)
 			}
 			if s.equal != nil && s.items.N >= leastHashed {
-				s.among = newAmong(s.items, s.equal, s.under)
+				if s.among, err = newAmong(s.items, s.equal, s.under, s.op.env); err != nil {
+					return nil, err
+				}
 			}
 			if s.lasts() {
 				s.from, s.run = arrays, s.op.env.Execution
@@ -331,6 +333,9 @@ func (s *anyAll) seek(left *vector.Vector, i int, items *array.Array) {
 	}
 }
 
+// lookEvery is how many items rows are compared with between two looks whether the statement is to stop.
+const lookEvery = 64
+
 // test compares rows with the items until each is decided.
 func (s *anyAll) test(b *vector.Batch, sel []int32, items *array.Array, failed *vector.RowError) (*vector.RowError, error) {
 	values := vector.Of[bool](&s.out)
@@ -339,6 +344,11 @@ func (s *anyAll) test(b *vector.Batch, sel []int32, items *array.Array, failed *
 	}
 	open := append(s.open[:0], sel...)
 	for k := 0; k < items.N && len(open) > 0; k++ {
+		if k%lookEvery == lookEvery-1 {
+			if err := s.op.env.Interrupt(); err != nil {
+				return nil, err
+			}
+		}
 		s.value.v = vector.NewConst(items.Elems, k)
 		v, err := upTo(s.op, b, &open, &failed)
 		if err != nil {

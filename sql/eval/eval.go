@@ -686,9 +686,17 @@ func (s *call) apply(sel []int32) (err error) {
 	if s.dear {
 		for _, v := range s.vals {
 			if v != nil {
-				size += v.HeapBytes()
+				size += weight(v, sel)
 			}
 		}
+	}
+	if size >= room.Large && len(sel) > 1 && s.hasLong(sel) { // each may be left behind
+		for k := 0; k < len(sel) && err == nil; k++ {
+			if err = s.env.Interrupt(); err == nil {
+				err = s.apply(sel[k : k+1])
+			}
+		}
+		return err
 	}
 	if s.makes && size >= room.Large {
 		if err := s.run.Room(int64(size) * grows); err != nil {
@@ -709,6 +717,30 @@ func (s *call) apply(sel []int32) (err error) {
 		}
 	}
 	return err
+}
+
+// weight is about how many bytes some rows of a vector have, or more.
+func weight(v *vector.Vector, sel []int32) int {
+	size := v.HeapBytes()
+	if v.Phys() == types.Bytes && v.LentBytes() >= room.Large {
+		if v.Const {
+			sel = oneSel
+		}
+		for _, i := range sel {
+			size += v.Len(int(i))
+		}
+	}
+	return size
+}
+
+// hasLong tells whether one of the rows has a long argument of its own.
+func (s *call) hasLong(sel []int32) bool {
+	for _, v := range s.vals {
+		if v != nil && !v.Const && slices.ContainsFunc(sel, func(i int32) bool { return IsLong(v, int(i)) }) {
+			return true
+		}
+	}
+	return false
 }
 
 // firstRow is where the error of a constant stands: at the first row that counts.

@@ -1,10 +1,12 @@
 package eval
 
 import (
+	"cmp"
 	"strings"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 	"datapunk/types/xml"
@@ -69,19 +71,31 @@ func (s *markup) changed(vals []*vector.Vector, i int) (string, error) {
 	text := vals[0].String(i)
 	switch s.n.Op {
 	case expr.XMLParse:
-		return text, xml.Check(text, s.n.Document, s.env.Format.Warn)
+		return text, s.check(vals[0], i, s.n.Document, true)
 	case expr.XMLRoot:
 		return s.root(text, vals[1], i), nil
 	case expr.IsDocument:
-		if xml.Check(text, true, nil) != nil {
-			return "", nil
+		if s.check(vals[0], i, true, false) != nil {
+			return "", s.env.Interrupt()
 		}
 	case expr.XMLSerialize:
-		if s.n.Document && xml.Check(text, true, nil) != nil {
-			return "", pgerr.New(pgerr.NotAnXmlDocument, "not an XML document")
+		if s.n.Document && s.check(vals[0], i, true, false) != nil {
+			return "", cmp.Or[error](s.env.Interrupt(), pgerr.New(pgerr.NotAnXmlDocument, "not an XML document"))
 		}
 	}
 	return text, nil
+}
+
+// check tells whether a text is well-formed.
+func (s *markup) check(v *vector.Vector, i int, document, warns bool) error {
+	warn := s.env.Formats(v, i).Warn
+	if !warns {
+		warn = nil
+	}
+	_, err := function.Apart(s.env.Env, v, i, func(v *vector.Vector, i int) (bool, error) {
+		return true, xml.Check(v.String(i), document, warn)
+	})
+	return err
 }
 
 func concat(vals []*vector.Vector, i int) (text string, null bool) {

@@ -156,6 +156,9 @@ func appendBinaryArray(dst []byte, ctx *Context, t *types.Type, b []byte) ([]byt
 		dst = big.AppendUint32(big.AppendUint32(dst, uint32(d.Length)), uint32(d.Lower))
 	}
 	for k := range a.N {
+		if err := ctx.Stop(k); err != nil {
+			return nil, err
+		}
 		if dst, err = appendSized(dst, ctx, a.Elems, k); err != nil {
 			return nil, err
 		}
@@ -387,6 +390,9 @@ func parseBinaryArray(ctx *Context, t *types.Type, mod int32, m *message, out *v
 	}
 	elems := vector.New(t.Elem, n)
 	for k := range n {
+		if err := ctx.Stop(k); err != nil {
+			return err
+		}
 		if err := parseSized(ctx, t.Elem, mod, m, elems, k); err != nil {
 			return err
 		}

@@ -68,6 +68,15 @@ type Names interface {
 // defaults stands for a nil Context.
 var defaults = &Context{ExtraFloatDigits: 1}
 
+// Stop is for who goes through the elements of a value, and has come to the k-th: now and then it asks Interrupt.
+func (c *Context) Stop(k int) error {
+	const every = 1 << 8
+	if k%every != every-1 || c == nil || c.Interrupt == nil {
+		return nil
+	}
+	return c.Interrupt()
+}
+
 // typeName is a type's name as errors have it: with its schema where that is needed.
 func (c *Context) typeName(t *types.Type) string {
 	if c.Names != nil && types.Builtin(t.OID) == nil {

@@ -107,6 +107,9 @@ func appendXMLArray(dst []byte, ctx *Context, t *types.Type, b []byte) ([]byte, 
 		return dst, err
 	}
 	for k := range a.N {
+		if err := ctx.Stop(k); err != nil {
+			return dst, err
+		}
 		if a.Elems.Null(k) {
 			continue
 		}

@@ -227,6 +227,14 @@ func (v *Vector) Extend(i int, b []byte) {
 // HeapBytes is the memory behind the views.
 func (v *Vector) HeapBytes() int { return v.heap.size }
 
+// LentBytes is the memory behind the views that is somebody else's, as that of the rows which a scan has read.
+func (v *Vector) LentBytes() (n int) {
+	for _, b := range v.heap.buffers[:v.heap.lent] {
+		n += len(b)
+	}
+	return n
+}
+
 // NewConst makes a constant vector from row i of v; its memory is its own.
 func NewConst(v *Vector, i int) *Vector {
 	c := New(v.Type, 1)

@@ -139,6 +139,9 @@ func join(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) er
 	var b []byte
 	first := true
 	for k := range a.N {
+		if err := c.Env.Format.Stop(k); err != nil {
+			return err
+		}
 		null := a.Elems.Null(k)
 		if null && (len(args) < 3 || args[2].Null(i)) {
 			continue

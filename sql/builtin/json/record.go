@@ -24,7 +24,11 @@ func document(v *vector.Vector, i int) (*jsonb.Tree, error) {
 }
 
 // asked is document for who wants fields of an object: of jsonb, only these are read.
-func asked(v *vector.Vector, i int, fields []types.Field) (*jsonb.Tree, error) {
+func asked(c *function.Call, v *vector.Vector, i int, fields []types.Field) (*jsonb.Tree, error) {
+	return function.Apart(c.Env, v, i, func(v *vector.Vector, i int) (*jsonb.Tree, error) { return fieldsOf(v, i, fields) })
+}
+
+func fieldsOf(v *vector.Vector, i int, fields []types.Field) (*jsonb.Tree, error) {
 	if v.Type.Root() != types.JSONB || jsonb.KindOf(v.Bytes(i)) != jsonb.Object {
 		return document(v, i)
 	}
@@ -168,6 +172,9 @@ func (f *filler) array(t *types.Type, mod int32, tree *jsonb.Tree, out *vector.V
 	}
 	elems := vector.New(t.Elem, len(leaves))
 	for k, leaf := range leaves {
+		if err := f.env.Format.Stop(k); err != nil {
+			return err
+		}
 		if err := f.field(t.Elem, mod, leaf, elems, k); err != nil {
 			return err
 		}
@@ -265,7 +272,7 @@ func records(t function.Table) {
 		if err != nil {
 			return err
 		}
-		tree, err := asked(args[1], i, fields)
+		tree, err := asked(c, args[1], i, fields)
 		if err != nil {
 			return err
 		}
@@ -281,7 +288,7 @@ func records(t function.Table) {
 		if err != nil {
 			return err
 		}
-		tree, err := asked(args[0], i, fields)
+		tree, err := asked(c, args[0], i, fields)
 		if err != nil {
 			return err
 		}
@@ -323,7 +330,7 @@ func recordset(name string, at int) function.Impl {
 		if err != nil {
 			return nil, err
 		}
-		tree, err := document(args[at], 0)
+		tree, err := function.Apart(c.Env, args[at], 0, document)
 		if err != nil {
 			return nil, err
 		}

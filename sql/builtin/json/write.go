@@ -146,6 +146,9 @@ func (w Writer) number(dst []byte, v *vector.Vector, i int, ok bool) []byte {
 func (w Writer) level(dst []byte, a *array.Array, d int, next *int, pretty bool) (_ []byte, err error) {
 	dst = append(dst, '[')
 	for k := range a.Dims[d].Length {
+		if err := w.context().Stop(*next); err != nil {
+			return nil, err
+		}
 		if k > 0 {
 			dst = append(dst, ',')
 			if pretty {
@@ -211,7 +214,7 @@ func (w Writer) Value(v *vector.Vector, i int) ([]byte, error) {
 	case types.OIDJSONB:
 		return v.Bytes(i), nil
 	case types.OIDJSON:
-		return jsonb.Parse(v.String(i))
+		return jsonb.ParseUntil(v.String(i), w.Env.Interrupt)
 	case types.OIDBool:
 		return jsonb.Bool(loop.At[bool](v, i)), nil
 	case types.OIDInt2:
@@ -271,7 +274,10 @@ func (w Writer) valueLevel(a *array.Array, d int, next *int) ([]byte, error) {
 	}
 	list := make([][]byte, a.Dims[d].Length)
 	for k := range list {
-		var err error
+		err := w.context().Stop(*next)
+		if err != nil {
+			return nil, err
+		}
 		if d+1 < len(a.Dims) {
 			list[k], err = w.valueLevel(a, d+1, next)
 		} else {
