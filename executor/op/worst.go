@@ -5,6 +5,7 @@ import "sync/atomic"
 // Worst is the first key of the last row that a sort with a limit keeps so far (plan.Best), a whole number. Rows behind it are not
 // wanted. The sort sets it while goroutines read it.
 type Worst struct {
+	Rows  int64 // how many the sort keeps, negative for all
 	value atomic.Int64
 	known atomic.Bool
 }

@@ -145,21 +145,3 @@ func (s *Table) hopeless() (bool, error) {
 	}
 	return false, nil
 }
-
-// beaten tells whether all rows of the window would come behind those that a sort above has already.
-func (s *Table) beaten() (bool, error) {
-	if s.segments.worst == nil {
-		return false, nil
-	}
-	worst, known := s.segments.worst.Get()
-	if !known {
-		return false, nil
-	}
-	best := s.node.Best
-	number := int(s.node.Numbers[best.Place])
-	least, greatest, _, ok, err := s.segments.scan.Range(s.env.Context, number, s.node.Out[best.Place].T)
-	if !ok || err != nil || best.NullsFirst && s.segments.scan.Nulls(number) {
-		return false, err
-	}
-	return best.Desc && greatest < worst || !best.Desc && least > worst, nil
-}

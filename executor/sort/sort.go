@@ -93,7 +93,7 @@ func (s *Sort) Open() error {
 		if s.env.Worst == nil {
 			s.env.Worst = map[*plan.Best]*op.Worst{}
 		}
-		s.sorter.worst = new(op.Worst)
+		s.sorter.worst = &op.Worst{Rows: limit}
 		s.env.Worst[s.best] = s.sorter.worst
 	}
 	if s.env.Session != nil && s.pieces == nil {

@@ -103,6 +103,8 @@ func TestSegmentsShown(t *testing.T) {
 	c.want("2", "insert into key values (md5('7'))", "select count(*) from key where md5 = md5('7')")
 	// A sort that keeps its first rows tells the scan which blocks come too late.
 	c.want("read=1 pruned=1", "explain analyze select * from log order by id, kind limit 3")
+	c.want("read=1 pruned=1", "explain analyze select * from log order by id desc limit 3")
+	c.want("\n68004\n68003", "select id from log order by id desc limit 2000")
 	c.want("\n8\n9", "select id from log order by id limit 9")
 	c.want("", "create table gap using columnar as select nullif(-g, -30000) as i from generate_series(1, 40000) g", "vacuum gap")
 	c.want("t|-1", "select i is null, lead(i) over () from (select i from gap order by i desc limit 2) g")
