@@ -322,6 +322,9 @@ func partial(source string) bool {
 // internal is the language of functions that do what one of PostgreSQL's own does.
 const internal types.OID = 12
 
+// startsWith is the function of ^@, which is mostly called by its name.
+const startsWith types.OID = 3696
+
 // Operator is the comparison that a call means, or "". It is none that only holds for other texts too: values of which a
 // nondeterministic collation says that they are equal cannot stand for each other.
 func Operator(n *expr.Call) string {
@@ -337,7 +340,11 @@ func Loose(n *expr.Call) bool { return collate.Loose(uint32(n.Under())) }
 
 func operator(n *expr.Call) string {
 	switch {
-	case n.Operator == 0 || n.C == types.NoCollation:
+	case n.C == types.NoCollation:
+		return ""
+	case n.Func.OID == startsWith:
+		return "^@"
+	case n.Operator == 0:
 		return ""
 	case n.Func.OID >= desc.FirstUser && n.Func.Language != internal: // it may mean anything, unless an extension says what
 		if n.Func.Impl == nil {

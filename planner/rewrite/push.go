@@ -146,8 +146,8 @@ func moveInto(c expr.Expr, places map[expr.ColumnID]int, at func(int) expr.Expr)
 			own = true
 			to := at(i)
 			ok = ok && to != nil && to.Type() == n.T
-		case *expr.Subquery:
-			ok = false
+		case *expr.Subquery: // one that is a single value for all rows goes along
+			ok = ok && len(n.Outer) == 0 && (n.Kind == expr.Scalar || n.Kind == expr.ArrayOf)
 		}
 		return ok
 	})

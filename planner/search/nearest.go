@@ -15,54 +15,45 @@ import (
 )
 
 // nearest finds the first rows by their distance from a point by a gist index, which is searched in a circle that grows until it
-// has enough of them. Nil if the query asks for something else, or if to read everything costs less.
+// has enough of them. The table may be joined with others, or lie in a plain subquery. Nil if the query asks for something else,
+// or if to read everything costs less.
 //
 //	SELECT * FROM shop ORDER BY place <-> '(1,2)' LIMIT 5
 //	SELECT * FROM word ORDER BY word <-> 'pstgres' LIMIT 5	-- pg_trgm
 //	SELECT * FROM star ORDER BY place <-> '(1,2,3)' LIMIT 5	-- cube
 func (s *Search) nearest(q *logical.Query, otherwise func() (plan.Node, error)) (plan.Node, error) {
 	want, ok := s.count(q.Limit)
-	if !ok || q.WithTies || len(q.OrderBy) == 0 || !orderedFirst(q) || q.SetReturning || len(q.Locks)+len(q.CTEs) > 0 || q.Volatile || len(q.From) != 1 {
+	if !ok || len(q.OrderBy) == 0 || !orderedFirst(q) || q.SetReturning || len(q.Locks) > 0 || q.Volatile ||
+		slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return !c.Inlined() }) {
 		return nil, nil
 	}
-	t, ok := q.From[0].(*logical.TableRef)
 	first := q.OrderBy[0]
-	if !ok || t.Sample != nil || first.Desc || first.NullsFirst || s.opts.NoIndexScan || s.opts.Env == nil || s.opts.Env.Functions == nil {
+	if first.Desc || first.NullsFirst || s.opts.NoIndexScan || s.opts.Env == nil || s.opts.Env.Functions == nil {
 		return nil, nil
 	}
-	c := *q
-	n := &plan.Nearest{Count: q.Limit, Radius: s.newID(), Wide: s.newID()}
-	distance := s.replace(q.Targets[first.Target].Expr)
-	circle := s.around(distance, t, n)
-	if circle == nil {
-		circle = s.alike(distance, t, n)
-	}
-	if circle == nil || slices.ContainsFunc(q.Targets, func(t logical.Target) bool { return expr.HasSubquery(t.Expr) }) || q.Where != nil && expr.HasSubquery(q.Where) {
+	n := &plan.Nearest{Count: q.Limit}
+	c, t := s.circled(q, q.Targets[first.Target].Expr, n)
+	if c == nil {
 		return nil, nil
 	}
-	c.Where = expr.Conjoin(append(slices.Clip(expr.Conjuncts(q.Where)), circle...))
 	all, err := otherwise()
 	if err != nil {
 		return nil, err
 	}
 	before, scans := maps.Clone(s.plan.Subplans), s.opts.NoSeqScan
 	s.opts.NoSeqScan = true // how many rows a circle has nobody knows, but without an index it is of no use
-	within, err := s.selectQuery(&c)
+	within, err := s.selectQuery(c)
 	s.opts.NoSeqScan = scans
 	if err != nil {
 		return nil, err
 	}
-	rows, meet := s.rows(t.Relation), 1.0
-	plan.Walk(all, func(node plan.Node) {
-		if scan, ok := node.(*plan.Scan); ok {
-			meet = max(scan.Est.Rows, 1)
-		}
-	})
+	rows := s.rows(t.Relation)
+	meet := max(sortedRows(all), 1)
 	// A few circles are looked into, and the last has some times the rows that are wanted, and those among them that do not meet the
 	// query's other conditions.
 	const tries, extra = 6, 4
 	total := tries*s.cost.Extents + extra*want*max(rows/meet, 1)*(s.cost.FetchFar+s.cost.IndexRow)
-	if want > meet || total > all.Estimate().Total || !bounded(within, int(max(leastRead, rows/20, 20*want))) {
+	if want > meet || total > all.Estimate().Total || !bounded(within, t.Relation, int(max(leastRead, rows/20, 20*want))) {
 		s.plan.Subplans = before
 		return all, nil
 	}
@@ -71,14 +62,94 @@ func (s *Search) nearest(q *logical.Query, otherwise func() (plan.Node, error)) 
 	return n, nil
 }
 
+// circled is a copy of a query that gives only the rows within n's radius, and the table that the distance is of; nil if it is of none.
+func (s *Search) circled(q *logical.Query, distance expr.Expr, n *plan.Nearest) (*logical.Query, *logical.TableRef) {
+	c := *q
+	if column, ok := distance.(*expr.Column); ok && len(q.From) == 1 {
+		f, ok := q.From[0].(*logical.SubqueryRef)
+		if !ok || f.Barrier || !s.plain(f.Query) {
+			return nil, nil
+		}
+		at := slices.IndexFunc(f.Cols, func(c logical.Col) bool { return c.ID == column.ID })
+		if at < 0 {
+			return nil, nil
+		}
+		ref := *f
+		var t *logical.TableRef
+		if ref.Query, t = s.circled(f.Query, f.Query.Targets[at].Expr, n); t == nil {
+			return nil, nil
+		}
+		c.From = []logical.FromItem{&ref}
+		return &c, t
+	}
+	if _, ok := distance.(*expr.Call); !ok {
+		return nil, nil
+	}
+	distance = s.replace(distance)
+	own, named := map[expr.ColumnID]bool{}, map[expr.ColumnID]bool{}
+	for _, item := range q.From {
+		itemColumns(item, own)
+	}
+	expr.Columns(distance, named)
+	maps.DeleteFunc(named, func(id expr.ColumnID, _ bool) bool { return !own[id] })
+	t := keptTable(q.From, named)
+	if t == nil || t.Sample != nil {
+		return nil, nil
+	}
+	n.Radius, n.Wide = s.newID(), s.newID()
+	circle := s.around(distance, t, n)
+	if circle == nil {
+		circle = s.alike(distance, t, n)
+	}
+	if circle == nil {
+		return nil, nil
+	}
+	c.Where = expr.Conjoin(append(slices.Clip(expr.Conjuncts(q.Where)), circle...))
+	return &c, t
+}
+
+// keptTable is the table that has all of some columns, unless an outer join makes null rows of it.
+func keptTable(items []logical.FromItem, columns map[expr.ColumnID]bool) *logical.TableRef {
+	for _, item := range items {
+		switch f := item.(type) {
+		case *logical.TableRef:
+			has := 0
+			for _, c := range f.Cols {
+				if columns[c.ID] {
+					has++
+				}
+			}
+			if has > 0 && has == len(columns) {
+				return f
+			}
+		case *logical.Join:
+			sides := map[logical.JoinKind][]logical.FromItem{logical.Inner: {f.Left, f.Right}, logical.Left: {f.Left}}[f.Kind]
+			if t := keptTable(sides, columns); t != nil {
+				return t
+			}
+		}
+	}
+	return nil
+}
+
+// sortedRows is how many rows the largest sort of a plan gets.
+func sortedRows(node plan.Node) (rows float64) {
+	plan.Walk(node, func(n plan.Node) {
+		if sort, ok := n.(*plan.Sort); ok {
+			rows = max(rows, sort.Input.Estimate().Rows)
+		}
+	})
+	return rows
+}
+
 // leastRead is how many rows may be read in a circle at least.
 const leastRead = 1000
 
-// bounded lets the scan of a gist index read so many rows, and tells whether there is one.
-func bounded(node plan.Node, most int) bool {
+// bounded lets the scan of a table's gist index read so many rows, and tells whether there is one.
+func bounded(node plan.Node, table *desc.Relation, most int) bool {
 	found := false
 	plan.Walk(node, func(n plan.Node) {
-		if scan, ok := n.(*plan.Scan); ok && scan.Index != nil && len(scan.Range.Sought) > 0 {
+		if scan, ok := n.(*plan.Scan); ok && scan.Index != nil && (scan.Table == table || len(table.Children) > 0) && len(scan.Range.Sought) > 0 {
 			scan.Most, found = most, true
 		}
 	})

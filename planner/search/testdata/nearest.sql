@@ -6,3 +6,8 @@ EXPLAIN (COSTS OFF) SELECT id FROM shop ORDER BY place <-> '(30,40)' LIMIT 5;
 EXPLAIN (COSTS OFF) SELECT id FROM shop WHERE kind = 3 ORDER BY place <-> '(30,40)', id LIMIT 5;
 EXPLAIN (COSTS OFF) SELECT id FROM shop ORDER BY place <-> '(30,40)' LIMIT 15000;
 EXPLAIN (COSTS OFF) SELECT id FROM shop ORDER BY place <-> '(30,40)';
+CREATE TABLE kind (id int PRIMARY KEY, name text);
+INSERT INTO kind SELECT g, 'kind ' || g FROM generate_series(0, 999) g;
+ANALYZE kind;
+EXPLAIN (COSTS OFF) SELECT s.id, k.name FROM shop s LEFT JOIN kind k ON k.id = s.kind ORDER BY place <-> '(30,40)' LIMIT 5;
+EXPLAIN (COSTS OFF) SELECT * FROM (SELECT id, place <-> (SELECT place FROM shop WHERE id = 7) AS far FROM shop) s ORDER BY far LIMIT 5;
