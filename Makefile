@@ -4,7 +4,7 @@ GO ?= go
 BIN := bin/datapunk
 PREFIX ?= /usr/local
 
-.PHONY: help build install package try-package demo test check oracle race invariants profile cliffs crash soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-apps bench-everyday calibrate clean
+.PHONY: help build install package try-package demo test test-rare test-invariants long check oracle race invariants profile cliffs crash soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-apps bench-everyday calibrate clean
 
 help: ## print this help
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -27,10 +27,21 @@ demo: build ## start a node on a scratch directory with a sample database, and s
 	@testdata/demo/demo.sh $(BIN)
 
 test: ## run all tests, and say how often they went the rare ways
-	$(GO) test ./...
+	$(GO) test -skip '$(RARE)' ./...
+	@$(MAKE) --no-print-directory -j2 test-rare test-invariants
+
+# These tests run by themselves, since what they count is shown.
+RARE := ^Test(LogicSpilled|LockRecheck|AgainstModel)$$
+
+test-rare:
+	@said=$$($(GO) test -p 1 -v -run '$(RARE)' ./server/servertest ./kv/txn 2>&1) || { printf '%s\n' "$$said" | grep -vE '^ *(=== |--- PASS)'; exit 1; }; \
+		printf '%s\n' "$$said" | grep -oE '^ok.*|(statements|spilled|overtaken|splits): .*'
+
+test-invariants:
 	$(GO) test -tags invariants -run 'TestLogic$$' ./server/servertest
-	@$(GO) test -v -run 'Test(LogicSpilled|LockRecheck)$$' ./server/servertest | grep -oE '(statements|spilled|overtaken): .*'
-	@$(GO) test -v -short -run 'TestAgainstModel$$' ./kv/txn | grep -o 'splits: .*'
+
+long: ## run the random tests of transactions with all their rounds: crashes, and play against a model
+	$(GO) test ./kv/txn -long
 
 race: ## run all tests under the race detector
 	$(GO) test -race -timeout 60m ./...

@@ -310,10 +310,7 @@ func (f *linkFS) crash(cfg vfs.CrashCloneCfg) *linkFS {
 }
 
 func TestCrash(t *testing.T) {
-	rounds := 300
-	if testing.Short() || invariant.Race {
-		rounds = 30
-	}
+	rounds := howOften(30, 90, 300)
 	for _, mode := range []struct {
 		name   string
 		rows   int

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"datapunk/internal/invariant"
 	"datapunk/kv"
 	"datapunk/kv/kvtest"
 )
@@ -23,10 +22,7 @@ type actor struct {
 }
 
 func TestAgainstModel(t *testing.T) {
-	rounds := 150
-	if testing.Short() || invariant.Race {
-		rounds = 20
-	}
+	rounds := howOften(20, 60, 150)
 	defer func(n int) { manyGone = n }(manyGone)
 	manyGone = 1
 	var played int
