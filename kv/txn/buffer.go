@@ -25,6 +25,7 @@ type buffer struct {
 	seed  uint32
 	epoch uint32 // raised when nodes vanish
 	large bool   // enlarged
+	room  int    // for a size of so many bytes
 	loose
 	// fingers remember, by storage, where the last key went in: the next one often
 	// follows it.
@@ -115,18 +116,22 @@ func (b *buffer) clear() {
 	}
 }
 
-// enlarge makes room, once, for what a buffer of limit bytes will have if it goes on as it
-// began: growing step by step would copy it many times, and memory touched for the first
-// time is dear.
+// enlarge makes room for what a buffer of limit bytes will have if it goes on as it began, first for a quarter of that:
+// growing in small steps would copy it many times, and memory touched for the first time is dear.
 func (b *buffer) enlarge(limit int) {
-	n := float64(limit)*1.1/float64(b.size()) - 1
+	if b.room = limit; b.size() <= limit/4 {
+		b.room = limit / 4
+	}
+	n := max(float64(b.room)*1.1/float64(b.size())-1, 0)
 	more := func(have int) int { return int(float64(have)*n) + 1 }
 	b.data = slices.Grow(b.data, more(len(b.data)))
 	b.ops = slices.Grow(b.ops, more(len(b.ops)))
 	b.nodes = slices.Grow(b.nodes, more(len(b.nodes)))
 	b.tower = slices.Grow(b.tower, more(len(b.tower)))
-	b.large = true
-	b.enlist()
+	if !b.large {
+		b.large = true
+		b.enlist()
+	}
 }
 
 func (b *buffer) size() int {

@@ -25,6 +25,7 @@ type loose struct {
 	// greatest is the last of the keys of a table's storages, or noNode, or unknownNode after a rollback.
 	greatest [16]int32
 	items    []item
+	mixed    bool // a key came that is not greater than the one before
 }
 
 // table finds nodes: 32 bits of a key's hash, and the node's number plus 1; 0 is free. The nodes came in in their order.
@@ -45,7 +46,7 @@ func tableOf(key []byte) int { return int(key[kv.StorageLen-1] % 16) }
 
 // enlist begins with the nodes that are in the list.
 func (b *buffer) enlist() {
-	b.first = int32(len(b.nodes))
+	b.first, b.mixed = int32(len(b.nodes)), false
 	for i := range b.greatest {
 		b.greatest[i] = noNode
 		b.tables[i].n = 0
@@ -64,6 +65,7 @@ func (b *buffer) enlist() {
 // rise notes a node that has the greatest key.
 func (b *buffer) rise(n int32) {
 	key := b.key(n)
+	b.mixed = b.mixed || n > 0 && !b.below(n-1, key, b.nodes[n].start)
 	if top := &b.greatest[tableOf(key)]; *top == noNode || *top >= 0 && bytes.Compare(b.key(*top), key) < 0 {
 		*top = n
 	}
@@ -200,9 +202,10 @@ func (b *buffer) arrange(command uint32) {
 			b.items = append(b.items, item{x.start.bytes, x.start.storage, int32(i)})
 		}
 	}
-	n := len(b.items)
-	b.items = slices.Grow(b.items, n)
-	b.sort(b.items, b.items[n:2*n], kv.StorageLen)
+	if n := len(b.items); b.mixed {
+		b.items = slices.Grow(b.items, n)
+		b.sort(b.items, b.items[n:2*n], kv.StorageLen)
+	}
 	var way [maxHeight]int32
 	for i := range way {
 		way[i] = noNode

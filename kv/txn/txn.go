@@ -270,9 +270,9 @@ func (t *txn) write(key []byte, f mvcc.Flags, payload []byte) error {
 	t.gap.narrow(key)
 	t.buf.put(key, f, payload, t.command)
 	switch size := t.buf.size(); {
-	case size > t.s.db.opts.MaxBuffer:
+	case t.full(size):
 		return t.spill()
-	case size > keepBuffer && !t.buf.large:
+	case size > max(keepBuffer, t.buf.room):
 		t.buf.enlarge(t.s.db.opts.MaxBuffer)
 	}
 	return nil
