@@ -2,6 +2,7 @@ package routine
 
 import (
 	"slices"
+	"sort"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -12,6 +13,7 @@ import (
 // nearly all functions are the same: only the others are made anew.
 type kept struct {
 	descriptors []*desc.Function // by OID
+	settled     []bool           // of each, so that the descriptors that stay need not be read
 	users       function.Users
 }
 
@@ -23,10 +25,17 @@ func functions(own *function.Registry, c catalog.Snapshot) function.Users {
 	}
 	now := &kept{descriptors: make([]*desc.Function, 0, c.Count(desc.ClassProc))}
 	now.users.Funcs = make([]*function.Func, 0, c.Count(desc.ClassProc))
+	now.settled = make([]bool, 0, c.Count(desc.ClassProc))
 	gone, come := map[*function.Func]bool{}, []*function.Func(nil)
 	k := 0
 	for o := range c.All(desc.ClassProc) {
 		d := o.(*desc.Function)
+		if k < len(old.descriptors) && old.descriptors[k] == d && old.settled[k] {
+			now.descriptors, now.settled, now.users.Funcs = append(now.descriptors, d), append(now.settled, true), append(now.users.Funcs, old.users.Funcs[k])
+			k++
+			continue
+		}
+		now.settled = append(now.settled, settled(d))
 		for ; k < len(old.descriptors) && old.descriptors[k].OID < d.OID; k++ {
 			gone[old.users.Funcs[k]] = true
 		}
@@ -60,14 +69,12 @@ func settled(d *desc.Function) bool {
 func merged(old []*function.Func, gone map[*function.Func]bool, come []*function.Func) []*function.Func {
 	slices.SortFunc(come, function.ByName)
 	out := make([]*function.Func, 0, len(old)+len(come))
-	for _, f := range old {
-		if len(gone) > 0 && gone[f] {
-			continue
-		}
-		for len(come) > 0 && function.ByName(come[0], f) < 0 {
-			out, come = append(out, come[0]), come[1:]
-		}
-		out = append(out, f)
+	for _, f := range come {
+		at := sort.Search(len(old), func(i int) bool { return function.ByName(f, old[i]) < 0 })
+		out, old = append(append(out, old[:at]...), f), old[at:]
 	}
-	return append(out, come...)
+	if out = append(out, old...); len(gone) == 0 {
+		return out
+	}
+	return slices.DeleteFunc(out, func(f *function.Func) bool { return gone[f] })
 }
