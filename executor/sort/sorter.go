@@ -178,7 +178,9 @@ func (s *Sorter) write() error {
 	for _, v := range s.rows.Cols {
 		v.Init(v.Type, 1)
 	}
-	s.rows.N, s.best = 0, false
+	if s.rows.N, s.best = 0, false; s.full(1) { // memory has become scarce, and the room that was kept is too much now
+		s.rows, s.order, s.scratch = vector.NewBatch(s.types, 1), nil, nil
+	}
 	return nil
 }
 

@@ -19,6 +19,7 @@ package budget
 
 import (
 	"fmt"
+	"math"
 	"sync/atomic"
 
 	"datapunk/internal/room"
@@ -118,9 +119,26 @@ func (l Lease) Spare(limit int64) Lease {
 	return l
 }
 
-// Over tells whether n bytes would be more than the lease's own limit.
+// Over tells whether n bytes would be more than the lease's own limit, or than its share.
 func (l *Lease) Over(n int64) bool {
-	return l.limit > 0 && n > l.limit && (n > l.spare || l.account.scarce())
+	return l.limit > 0 && (n > l.limit && (n > l.spare || l.account.scarce()) || n > leastShare && n > l.share())
+}
+
+// Whatever its limit, a lease should keep to a part of what the others leave, so that there is some for those who come later.
+const (
+	shares     = 4
+	leastShare = 1 << 20
+)
+
+// share is that part.
+func (l *Lease) share() int64 {
+	least := int64(math.MaxInt64)
+	for a := l.account; a != nil; a = a.parent {
+		if a.limit > 0 {
+			least = min(least, (a.limit-a.used.Load()+l.held)/shares)
+		}
+	}
+	return least
 }
 
 // scarce tells whether an account, or one above it, has given away half of what it may.

@@ -87,3 +87,19 @@ func TestTogether(t *testing.T) {
 		t.Errorf("%d bytes are left", node.Used())
 	}
 }
+
+// TestShare: owners that spill when they are told to never meet the end of the account, however much each may hold.
+func TestShare(t *testing.T) {
+	node := New(512 << 20)
+	for range 20 {
+		l, n := node.Child().Lease(1<<30), int64(0)
+		for ; !l.Over(n + step); n += step {
+			if err := l.Set(n + step); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if n < leastShare {
+			t.Fatalf("a lease got %d bytes", n)
+		}
+	}
+}

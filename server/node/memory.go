@@ -45,11 +45,16 @@ const (
 	mostBuffer    = 32 << 20
 )
 
+// unmanaged is resident besides the heap and the caches: the program, the stacks of threads, what C allots, and the parts of huge pages
+// that Go counts as given back.
+const unmanaged = 160 << 20
+
 func divide(all int64) memory {
 	all = max(all, leastMemory)
-	m := memory{all: all, blocks: all / 8, rows: all / 16, columns: all / 12, statements: all / 2, memtable: min(max(all/48, leastMemtable), mostMemtable),
+	m := memory{all: all, blocks: all / 8, rows: all / 16, columns: all / 12, memtable: min(max(all/48, leastMemtable), mostMemtable),
 		sorting: min(max(all/48, leastSort), mostSort), buffer: min(max(all/48, leastBuffer), mostBuffer)}
-	m.heap = all - m.blocks - 3*m.memtable
+	m.heap = all - m.blocks - 3*m.memtable - min(all/8, unmanaged)
+	m.statements = min(all/2, (m.heap-m.rows-m.columns)*3/4) // the rest is the collector's headroom
 	return m
 }
 
@@ -153,6 +158,7 @@ func (n *Node) giveBack(ctx context.Context, m memory) {
 		dead := int64(free[3].Value.Uint64()) - int64(free[2].Value.Uint64()) // collected with the next cycle, at the least
 		if int64(free[0].Value.Uint64())+max(dead, 0) > m.all/giveBackShare && n.engine.Memory.Used() < m.all/giveBackShare {
 			debug.FreeOSMemory()
+			trimC()
 		}
 	}
 }

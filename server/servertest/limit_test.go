@@ -72,8 +72,10 @@ func TestLimits(t *testing.T) {
 	if err := do("RESET temp_file_limit; SET work_mem = '1GB'"); err != nil {
 		t.Fatal(err)
 	}
-	fails(sortBig, "53200", "out of memory")
-	fails("SELECT count(*) FROM (SELECT g FROM generate_series(1, 500000) g GROUP BY g) s", "53200", "out of memory")
+	if err := do(sortBig + "; SELECT count(*) FROM (SELECT g FROM generate_series(1, 500000) g GROUP BY g) s"); err != nil {
+		t.Errorf("what can spill does not where work_mem is more than the node has: %v", err)
+	}
+	fails("SELECT length(string_agg(repeat('x', 100), '')) FROM generate_series(1, 100000)", "53200", "out of memory")
 	if _, err := other.Exec(ctx, "SELECT 1"); err != nil {
 		t.Errorf("another session was harmed: %v", err)
 	}
