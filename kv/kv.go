@@ -117,6 +117,9 @@ type DB interface {
 	// Fate tells how a transaction ended.
 	Fate(XID) Fate
 
+	// Stream is the commits in their order; nil if the store keeps none.
+	Stream() Stream
+
 	// Prepared lists the prepared transactions, oldest first.
 	Prepared() []Prepared
 	// CommitPrepared commits one and returns when that is durable. applied, if not nil, is
@@ -202,6 +205,8 @@ type TxnOptions struct {
 	// DeadlockAfter is how many ms it waits for a lock before it looks for a deadlock,
 	// of which it is then the victim; 0: as the store does.
 	DeadlockAfter int64
+	// Local: what is written while this is set stays out of the Stream. It is for what each node makes for itself.
+	Local bool
 }
 
 // Cell is a value that transactions do not cover. Kept is what a crash leaves of it: a counter keeps a number some steps
@@ -271,6 +276,12 @@ type Txn interface {
 	// row lives on (an UPDATE of its key), or just the storage, which Latest reports to a waiter.
 	Delete(key, moved []byte) error
 
+	// Streamed tells whether the Stream takes what the transaction does. The transaction gets its number by the call.
+	Streamed() bool
+	// Note puts bytes into the Stream, among the transaction's writes, if it is Streamed. Readers find a commit with a
+	// landmark without reading the others.
+	Note(note []byte, landmark bool) error
+
 	// CreateStorage allots a storage id that vanishes unless the transaction
 	// commits; DropStorage removes one at commit, once no View can need it.
 	CreateStorage(ctx context.Context) (StorageID, error)
@@ -315,8 +326,11 @@ type Txn interface {
 }
 
 // Savepoint is a position in a transaction's writes, locks and hooks (storages
-// made and dropped among them).
-type Savepoint struct{ Writes, Locks, Hooks int }
+// made and dropped among them), and in its steps.
+type Savepoint struct {
+	Writes, Locks, Hooks int
+	Steps                int64
+}
 
 // View is what one statement sees: a snapshot and a command number (I2).
 type View interface {

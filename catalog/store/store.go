@@ -80,7 +80,7 @@ func Open(ctx context.Context, db kv.DB, system []desc.Object, domains ...*types
 		}
 		for i := range batch.Len() {
 			key := batch.Key(i)
-			if len(key) != len(prefix)+16 {
+			if len(key) != keyLen {
 				return nil, fmt.Errorf("%w: catalog key %x", kv.ErrCorrupt, key)
 			}
 			database := types.OID(binary.BigEndian.Uint32(key[4:]))

@@ -139,11 +139,7 @@ func (w *writer) Put(ctx context.Context, o desc.Object) error {
 	if err != nil {
 		return err
 	}
-	key := objectKey(w.database, o.ID())
-	if err := w.txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
-		return err
-	}
-	if err := w.txn.Put(key, value); err != nil {
+	if err := write(ctx, w.txn, objectKey(w.database, o.ID()), value); err != nil {
 		return err
 	}
 	w.add(change{w.database, o.ID(), o})
@@ -151,11 +147,7 @@ func (w *writer) Put(ctx context.Context, o desc.Object) error {
 }
 
 func (w *writer) Delete(ctx context.Context, id desc.ID) error {
-	key := objectKey(w.database, id)
-	if err := w.txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
-		return err
-	}
-	if err := w.txn.Delete(key, nil); err != nil {
+	if err := write(ctx, w.txn, objectKey(w.database, id), nil); err != nil {
 		return err
 	}
 	w.add(change{w.database, id, nil})
@@ -195,11 +187,7 @@ func (s *Store) Clone(ctx context.Context, txn kv.Txn, from, to types.OID, renew
 		if err != nil {
 			return err
 		}
-		key := objectKey(to, id)
-		if err := txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
-			return err
-		}
-		if err := txn.Put(key, value); err != nil {
+		if err := write(ctx, txn, objectKey(to, id), value); err != nil {
 			return err
 		}
 		changes = append(changes, change{to, id, o})
@@ -227,11 +215,7 @@ func (s *Store) Forget(ctx context.Context, txn kv.Txn, database types.OID) erro
 		if s.isSystem(o) {
 			continue
 		}
-		key := objectKey(database, id)
-		if err := txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
-			return err
-		}
-		if err := txn.Delete(key, nil); err != nil {
+		if err := write(ctx, txn, objectKey(database, id), nil); err != nil {
 			return err
 		}
 	}
@@ -253,11 +237,7 @@ func (s *Store) Bootstrap(ctx context.Context, txn kv.Txn, objects map[types.OID
 			if err != nil {
 				return err
 			}
-			key := objectKey(database, o.ID())
-			if err := txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
-				return err
-			}
-			if err := txn.Put(key, value); err != nil {
+			if err := write(ctx, txn, objectKey(database, o.ID()), value); err != nil {
 				return err
 			}
 			changes = append(changes, change{database, o.ID(), o})

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/note"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/op"
 	"datapunk/internal/pgerr"
@@ -94,7 +95,11 @@ func (x *Executor) truncate(u *logical.Truncate) error {
 	if err := x.truncating(list, desc.Before); err != nil {
 		return err
 	}
+	told := note.Truncation{Database: x.Writer.Snapshot().Database(), Cascade: u.Cascade, Restart: u.Restart}
 	for _, rel := range list {
+		if rel.Persistence == desc.Permanent {
+			told.Tables = append(told.Tables, rel.OID)
+		}
 		if err := x.Empty(rel.OID); err != nil {
 			return err
 		}
@@ -102,6 +107,11 @@ func (x *Executor) truncate(u *logical.Truncate) error {
 			if err := x.restart(rel.OID); err != nil {
 				return err
 			}
+		}
+	}
+	if told.Tables != nil {
+		if err := x.Txn.Note(told.Note(), false); err != nil {
+			return err
 		}
 	}
 	return x.truncating(list, 0)

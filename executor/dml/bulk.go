@@ -3,6 +3,7 @@ package dml
 import (
 	"errors"
 
+	"datapunk/catalog/note"
 	"datapunk/executor/table"
 	"datapunk/index"
 	"datapunk/internal/pgerr"
@@ -46,7 +47,7 @@ func (w *Writer) load(cols []*vector.Vector, i int, number uint64) error {
 	if err := w.mayIndex(); err != nil {
 		return err
 	}
-	if err := w.bulk.rows.Add(ctx, w.buffer[:n], w.buffer[n:], 0); err != nil {
+	if err := w.note(note.Inserted, w.bulk.rows.Add(ctx, w.buffer[:n], w.buffer[n:], 0)); err != nil {
 		return err
 	}
 	for k, x := range w.Table.Indexes {

@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/note"
 	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
@@ -68,6 +69,8 @@ type Writer struct {
 	// What is left to the end of the statement or transaction, made when the first row needs it.
 	entryChecks map[entryCheck]*chore
 	actions     map[actionOf]*chore
+	// For the stream: the row that is being changed, as it was, and the memory of notes.
+	former, noted []byte
 }
 
 type indexExprs struct {
@@ -428,7 +431,11 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 		}
 	}
 	w.buffer = w.Table.Codec.Encode(w.buffer[:0], rowcodec.Header{XMin: uint32(w.env.Txn.XID()), Number: number}, cols[:len(w.Table.Types)], i)
-	if err := w.env.Txn.Put(key, w.buffer); err != nil {
+	kind := note.Inserted
+	if old != nil {
+		kind = note.Updated
+	}
+	if err := w.note(kind, w.env.Txn.Put(key, w.buffer)); err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
@@ -591,7 +598,13 @@ func (w *Writer) remove(key []byte, old []*vector.Vector, i int, moved []byte) e
 			return err
 		}
 	}
-	return w.env.Txn.Delete(key, moved)
+	if err := w.remember(key, true); err != nil {
+		return err
+	}
+	if len(moved) > kv.StorageLen { // it stays in the table, and put tells the stream
+		return w.env.Txn.Delete(key, moved)
+	}
+	return w.note(note.Deleted, w.env.Txn.Delete(key, moved))
 }
 
 // oldEntry makes the entry that row i has in an index in w.gone, and tells whether it has one.
@@ -728,7 +741,10 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 		return err
 	}
 	w.buffer = w.Table.Codec.Encode(w.buffer[:0], rowcodec.Header{XMin: uint32(w.env.Txn.XID()), Number: number}, cols[:len(w.Table.Types)], i)
-	return w.env.Txn.Put(key, w.buffer)
+	if err := w.remember(key, false); err != nil {
+		return err
+	}
+	return w.note(note.Updated, w.env.Txn.Put(key, w.buffer))
 }
 
 // spares tells, without making entries, that an update of row i changes none of an index.

@@ -25,9 +25,10 @@ var rules = map[string][]string{
 	"kv/store":              {"kv"},
 	"kv/mvcc":               {"kv", "kv/store"},
 	"kv/lock":               {"kv"},
-	"kv/partition":          {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/router"},
+	"kv/partition":          {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/router", "kv/stream"},
+	"kv/stream":             {"kv", "kv/store"},
 	"kv/router":             {"kv"},
-	"kv/txn":                {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/partition"}, // Open wires them
+	"kv/txn":                {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/partition", "kv/stream"}, // Open wires them
 	"types":                 {},
 	"types/numeric":         {},
 	"types/datetime":        {"types/numeric"},
@@ -50,6 +51,7 @@ var rules = map[string][]string{
 	"catalog/access":        {"catalog/desc", "index", "index/", "kv", "types", "types/keycodec"},
 	"catalog/desc":          {"catalog/token", "types"},
 	"catalog/token":         {"types"},
+	"catalog/note":          {"kv", "types"},
 	"catalog/stat":          {"types", "types/vector"},
 	"sql/parser":            {},
 	"sql/expr":              {"sql/function", "types", "types/vector"},

@@ -197,6 +197,9 @@ func (m *memory) Metrics() kv.Metrics {
 	return out
 }
 
+// Stream is nil: this store keeps none.
+func (m *memory) Stream() kv.Stream { return nil }
+
 func (m *memory) Close() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -347,6 +347,11 @@ func (t *txn) forget(from int) {
 	t.events = t.events[:from]
 }
 
+// Streamed says no: the store in memory keeps no stream, so notes go nowhere.
+func (t *txn) Streamed() bool { t.XID(); return false }
+
+func (t *txn) Note([]byte, bool) error { return nil }
+
 func (t *txn) OnCommit(fn func(kv.Timestamp)) { t.events = append(t.events, event{hook: fn}) }
 
 func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/kv"
 	"datapunk/kv/store"
+	"datapunk/kv/stream"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -123,7 +124,22 @@ func (s *Set) UpdateCell(key []byte, fn func(kv.Cell) (kv.Cell, error)) (unsynce
 
 // keepCell writes what a crash leaves of a cell; it is in the log, but not synced, on return.
 func (s *Set) keepCell(key, value []byte) error {
-	return s.write(func(b *pebble.Batch) error { return b.Set(store.AppendBare(nil, key), value, nil) })
+	b := s.Store.NewBatch()
+	defer s.Discard(b)
+	if err := b.Set(store.AppendBare(nil, key), value, nil); err != nil {
+		return store.Wrap("write cell", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := s.Store.Failed()
+	var entry stream.Draft
+	if err == nil && s.Stream.Held() {
+		entry, err = stream.DraftCell(b, key, value)
+	}
+	if err == nil {
+		_, err = s.applyPlaced(b, &entry, 0, false)
+	}
+	return err
 }
 
 // settleCells writes the values of cells of which a crash would leave others.

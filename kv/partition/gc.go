@@ -91,6 +91,9 @@ func (s *Set) Collect() error {
 	if err := s.collectRuns(safe); err != nil {
 		return err
 	}
+	if err := s.trimStream(); err != nil {
+		return err
+	}
 	if s.slow.Load() {
 		return nil
 	}

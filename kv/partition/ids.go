@@ -90,9 +90,32 @@ func (s *Set) CreateStorage() (kv.StorageID, error) {
 	a.Lock()
 	defer a.Unlock()
 	id := kv.StorageID(a.storage)
+	return id, s.createStorage(id)
+}
+
+// RedoStorage is CreateStorage with the id that another store allotted.
+func (s *Set) RedoStorage(id kv.StorageID) error {
+	s.ids.Lock()
+	defer s.ids.Unlock()
+	return s.createStorage(id)
+}
+
+// PassXID makes sure that a number of another store's is not allotted here.
+func (s *Set) PassXID(x kv.XID) {
+	a := &s.ids
+	a.Lock()
+	defer a.Unlock()
+	if a.xid <= uint64(x) {
+		a.xid = uint64(x) + 1
+		a.xidCeiling = max(a.xidCeiling, a.xid) // NewXID writes it down
+	}
+}
+
+func (s *Set) createStorage(id kv.StorageID) error {
+	a := &s.ids
 	err := s.write(func(b *pebble.Batch) error {
-		if a.storage == a.storageCeiling {
-			a.storageCeiling += storageBlock
+		if uint64(id) >= a.storageCeiling {
+			a.storageCeiling = uint64(id) + storageBlock
 			if err := b.Set(store.AppendBare(nil, mvcc.MetaKey(tagStorage)), metaValue(a.storageCeiling), nil); err != nil {
 				return err
 			}
@@ -100,11 +123,11 @@ func (s *Set) CreateStorage() (kv.StorageID, error) {
 		return b.Set(storageKey(tagCreated, id), nil, nil)
 	})
 	if err != nil {
-		return 0, err
+		return err
 	}
-	a.storage++
+	a.storage = max(a.storage, uint64(id)+1)
 	s.young.change(func(l []kv.StorageID) []kv.StorageID { return append(l, id) })
-	return id, nil
+	return nil
 }
 
 // AdoptStorages adds to a commit's batch that its storages stay.

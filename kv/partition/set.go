@@ -26,6 +26,7 @@ import (
 	"datapunk/kv/mvcc"
 	"datapunk/kv/router"
 	"datapunk/kv/store"
+	"datapunk/kv/stream"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -41,6 +42,7 @@ const (
 	// tagPrepared is of transactions that outlive their sessions.
 	tagPrepared = 'p'
 	tagKept     = 'k' // storages whose deletions are kept
+	// Package stream has 'l'.
 )
 
 const (
@@ -67,6 +69,7 @@ type Set struct {
 	Slots  *mvcc.Slots
 	Runs   *mvcc.Runs
 	Reader mvcc.Reader
+	Stream *stream.Stream
 	clock  clock.Clock
 	table  atomic.Pointer[router.Table[*Partition]]
 
@@ -133,6 +136,9 @@ func Open(o Options) (*Set, error) {
 		return nil, err
 	}
 	if err := s.recoverPrepared(); err != nil {
+		return nil, err
+	}
+	if s.Stream, err = stream.Open(o.Store, o.Clock, s.underWay); err != nil {
 		return nil, err
 	}
 	if err := s.recoverRuns(); err != nil {
@@ -278,8 +284,10 @@ type Command struct {
 	// Worn is where it replaced or deleted rows that are not in Installs; 0 in place of timestamps is its own.
 	Worn    []Stretch
 	Applied func(kv.Timestamp) // under the commit mutex, before a snapshot can have it
+	Entry   stream.Draft       // of the stream, in the batch
 	TS      kv.Timestamp
-	cells   uint64 // writes of cells that are in the log before it
+	end     kv.Position // of the stream, with it
+	cells   uint64      // writes of cells that are in the log before it
 }
 
 // Install is a version on its way into the cache, its timestamp apart.
@@ -335,7 +343,8 @@ func (s *Set) Apply(c *Command) error {
 		binary.BigEndian.PutUint64(data[end-8:end], uint64(ts))
 	}
 	c.cells = s.cells.written.Load()
-	if err := s.apply(c.Batch, c.Sync); err != nil {
+	var err error
+	if c.end, err = s.applyPlaced(c.Batch, &c.Entry, ts, c.Sync); err != nil {
 		return err
 	}
 	table := s.table.Load()
@@ -417,6 +426,7 @@ func (s *Set) Wait(c *Command) error {
 		}
 		s.Oracle.Durable(c.TS)
 		s.cells.durable(c.cells)
+		s.Stream.Durable(c.end)
 	}
 	if c.TS%advanceEvery == 0 || s.commits.Load()%advanceEvery == 0 {
 		s.Slots.Advance()
@@ -441,6 +451,7 @@ func (s *Set) SyncLog() error {
 		return err
 	}
 	cells := s.cells.written.Load()
+	end, _ := s.Stream.Ends()
 	if err := s.Store.LogData(nil, pebble.Sync); err != nil {
 		s.Store.Fail(fmt.Errorf("sync of the log: %w", err))
 	}
@@ -448,6 +459,7 @@ func (s *Set) SyncLog() error {
 		return err
 	}
 	s.cells.durable(cells)
+	s.Stream.Durable(end)
 	return nil
 }
 

@@ -26,6 +26,7 @@ type load struct {
 	written  []*store.Run // by straight, before a row came out of order
 	sorting  *sorting
 	squeezed bool
+	streamed bool
 	over     bool
 	err      error
 }
@@ -35,7 +36,7 @@ const listBytes = 1 << 20
 
 // NewLoad fills a storage that this transaction created.
 func (t *txn) NewLoad(id kv.StorageID) kv.Load {
-	l := &load{t: t, id: id, rows: &rowList{}}
+	l := &load{t: t, id: id, rows: &rowList{}, streamed: t.Streamed()}
 	t.Fresh(id)
 	// A timestamp that this transaction's next view sees; nobody else can name
 	// the storage before the commit.
@@ -65,6 +66,9 @@ func (t *txn) abandonLoads(ids []kv.StorageID) {
 func (l *load) Add(ctx context.Context, key, value []byte, version kv.Timestamp) error {
 	if l.err == nil && l.over {
 		l.err = kv.ErrClosed
+	}
+	if l.err == nil && l.streamed {
+		l.err = l.t.log.Add(kv.StepLoad, key, value)
 	}
 	if l.err != nil {
 		return l.err
@@ -119,6 +123,9 @@ func (l *load) Finish(ctx context.Context) error {
 	}
 	if l.err == nil {
 		l.err = l.finish(ctx)
+	}
+	if l.err == nil && l.streamed {
+		l.err = l.t.log.Add(kv.StepLoaded, kv.StoragePrefix(nil, l.id), nil)
 	}
 	err := l.err
 	l.Abandon()

@@ -126,6 +126,9 @@ func (t *txn) Prepare(ctx context.Context, name string, note []byte) (err error)
 	for _, r := range t.runs {
 		record.Runs = append(record.Runs, r.entry)
 	}
+	if err := t.log.Keep(); err != nil {
+		return err
+	}
 	if err := db.set.KeepPrepared(record); err != nil {
 		return err
 	}
@@ -151,6 +154,7 @@ func (t *txn) depart(record *partition.Prepared) *session {
 		t.serial.Leave(own.id)
 	}
 	t.buf, t.serial, t.xid = buffer{}, nil, 0 // end would end them
+	t.log.Leave()
 	t.end(kv.InProgress)
 	s.db.set.Slots.Leave(own.slot)
 	s.db.set.Slots.Remove(own.slot)
@@ -162,6 +166,7 @@ func (db *DB) hold(record *partition.Prepared) *session {
 	s := &session{db: db, id: kv.SessionID(db.next.Add(1))}
 	t := &s.txn
 	t.s, t.open, t.xid, t.record = s, true, record.XID, record
+	db.set.Stream.Resume(&t.log, t.xid)
 	for _, e := range record.Runs {
 		t.runs = append(t.runs, run{entry: e})
 	}

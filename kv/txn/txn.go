@@ -11,6 +11,7 @@ import (
 	"datapunk/kv/mvcc"
 	"datapunk/kv/partition"
 	"datapunk/kv/store"
+	"datapunk/kv/stream"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -50,6 +51,7 @@ type txn struct {
 	garbage []mvcc.Stored
 	gap     gap
 	record  *partition.Prepared // of a prepared transaction, else nil
+	log     stream.Log
 }
 
 // event is what RollbackTo forgets besides writes and locks: a hook, a storage
@@ -83,6 +85,7 @@ func (t *txn) XID() kv.XID {
 	if t.xid == 0 {
 		t.xid = t.s.db.set.NewXID()
 		t.s.owner.SetXID(t.xid)
+		t.s.db.set.Stream.Begin(&t.log, t.xid)
 	}
 	return t.xid
 }
@@ -263,7 +266,11 @@ func (t *txn) write(key []byte, f mvcc.Flags, payload []byte) error {
 			return err
 		}
 	}
-	t.XID()
+	if t.Streamed() {
+		if err := t.log.Add(stepOf(f), key, payload); err != nil {
+			return err
+		}
+	}
 	if t.gap.has(t, key) {
 		f |= mvcc.First
 	}
@@ -286,11 +293,12 @@ func (t *txn) CreateStorage(ctx context.Context) (kv.StorageID, error) {
 		return 0, err
 	}
 	id, err := t.s.db.set.CreateStorage()
-	if err == nil {
-		t.events = append(t.events, event{created: id})
-		t.fresh = append(t.fresh, id)
+	if err != nil {
+		return 0, err
 	}
-	return id, err
+	t.events = append(t.events, event{created: id})
+	t.fresh = append(t.fresh, id)
+	return id, t.step(kv.StepCreate, id)
 }
 
 func (t *txn) Fresh(id kv.StorageID) bool {
@@ -301,6 +309,9 @@ func (t *txn) Fresh(id kv.StorageID) bool {
 
 func (t *txn) DropStorage(id kv.StorageID) {
 	t.events = append(t.events, event{dropped: id})
+	if err := t.step(kv.StepDrop, id); err != nil && t.fault == nil {
+		t.fault = err // for Commit
+	}
 }
 
 func (t *txn) UpdateCell(ctx context.Context, key []byte, fn func(kv.Cell) (kv.Cell, error)) error {
@@ -358,7 +369,7 @@ func (t *txn) runHooks(ts kv.Timestamp) {
 
 func (t *txn) Savepoint() kv.Savepoint {
 	t.fresh = t.fresh[:0]
-	return kv.Savepoint{Writes: t.position(), Locks: t.s.owner.Mark(), Hooks: len(t.events)}
+	return kv.Savepoint{Writes: t.position(), Locks: t.s.owner.Mark(), Hooks: len(t.events), Steps: t.log.Size()}
 }
 
 func (t *txn) RollbackTo(p kv.Savepoint) error {
@@ -371,6 +382,7 @@ func (t *txn) RollbackTo(p kv.Savepoint) error {
 	} else {
 		t.buf.truncate(p.Writes - t.base)
 	}
+	t.log.Truncate(p.Steps)
 	t.fresh = t.fresh[:0]
 	from := min(p.Hooks, len(t.events))
 	ids := t.created(from)
@@ -452,7 +464,7 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 
 // changesMore tells whether a commit without rows has something to write.
 func (t *txn) changesMore() bool {
-	if t.record != nil {
+	if t.record != nil || t.log.Size() > 0 {
 		return true
 	}
 	for _, e := range t.events {
@@ -531,10 +543,11 @@ func (t *txn) build(c *partition.Command) error {
 	if err := set.DropStorages(b, c.Dropped); err != nil {
 		return err
 	}
-	if t.record != nil {
-		return set.ForgetPrepared(b, t.record)
+	var err error
+	if c.Entry, err = t.log.Draft(b); err == nil && t.record != nil {
+		err = set.ForgetPrepared(b, t.record)
 	}
-	return nil
+	return err
 }
 
 // batch has room for a large buffer at once.
@@ -585,6 +598,7 @@ func (t *txn) end(f kv.Fate) {
 		t.serial = nil
 	}
 	t.fault, t.spilling.buf = nil, buffer{}
+	t.log.Discard()
 	t.buf.reset()
 	if cap(t.cmd.Installs) > partition.MaxInstall {
 		t.cmd.Installs, t.cmd.Patch = nil, nil

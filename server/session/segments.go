@@ -150,6 +150,10 @@ func (s *Session) segment(ctx context.Context, rel *desc.Relation) error {
 	if err != nil {
 		return err
 	}
+	defer s.txn.SetOptions(s.txn.Options())
+	local := s.txn.Options()
+	local.Local = true // each node makes its own segments
+	s.txn.SetOptions(local)
 	storage, err := s.txn.CreateStorage(ctx)
 	if err != nil {
 		return err
@@ -342,7 +346,7 @@ func (e *Engine) DropSegments(ctx context.Context) error {
 func (e *Engine) dropSegmentsOf(ctx context.Context, rows kv.StorageID, t *column.Table) error {
 	s := e.DB.NewSession()
 	defer s.Close()
-	txn := s.Begin(kv.TxnOptions{})
+	txn := s.Begin(kv.TxnOptions{Local: true})
 	defer txn.Rollback()
 	key := column.Key(rows)
 	if err := txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{Policy: kv.NoWait}); err != nil {

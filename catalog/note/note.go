@@ -1,0 +1,123 @@
+// Package note is what transactions tell the stream beside their writes (kv.Txn.Note), so that a reader knows what the
+// writes meant. docs/format/stream.md has the bytes.
+package note
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// Kind is the first byte of a note.
+type Kind byte
+
+// The kinds. The first four speak of the write just before them.
+const (
+	Inserted Kind = 'I'
+	Updated  Kind = 'U' // the row as it was follows, unless its key stays and identifies it
+	Deleted  Kind = 'D' // the row as it was follows
+	Replaced Kind = 'R' // a descriptor was written or deleted; what it was follows, nothing if it is new
+
+	Truncated Kind = 'T'
+	Said      Kind = 'M'
+	Relayed   Kind = 'O'
+)
+
+// Append appends a note of a write.
+func Append(dst []byte, kind Kind, before []byte) []byte {
+	return append(append(dst, byte(kind)), before...)
+}
+
+// Split takes a note apart.
+func Split(note []byte) (Kind, []byte) {
+	if len(note) == 0 {
+		return 0, nil
+	}
+	return Kind(note[0]), note[1:]
+}
+
+func corrupt(kind Kind) error {
+	return fmt.Errorf("%w: a note of kind %c in the stream", kv.ErrCorrupt, kind)
+}
+
+// Truncation is one TRUNCATE.
+type Truncation struct {
+	Database         types.OID
+	Cascade, Restart bool
+	Tables           []types.OID
+}
+
+// Note writes it down.
+func (t *Truncation) Note() []byte {
+	note := binary.BigEndian.AppendUint32([]byte{byte(Truncated), flag(t.Cascade), flag(t.Restart)}, uint32(t.Database))
+	for _, oid := range t.Tables {
+		note = binary.BigEndian.AppendUint32(note, uint32(oid))
+	}
+	return note
+}
+
+// ReadTruncation reads what follows the kind.
+func ReadTruncation(body []byte) (*Truncation, error) {
+	if len(body) < 6 || len(body)%4 != 2 {
+		return nil, corrupt(Truncated)
+	}
+	t := &Truncation{Cascade: body[0] == 1, Restart: body[1] == 1, Database: types.OID(binary.BigEndian.Uint32(body[2:]))}
+	for body = body[6:]; len(body) > 0; body = body[4:] {
+		t.Tables = append(t.Tables, types.OID(binary.BigEndian.Uint32(body)))
+	}
+	return t, nil
+}
+
+// Message is what pg_logical_emit_message was given.
+type Message struct {
+	Database      types.OID
+	Transactional bool // else it has a commit of its own
+	Prefix        string
+	Content       []byte
+}
+
+// Note writes it down.
+func (m *Message) Note() []byte {
+	note := binary.BigEndian.AppendUint32([]byte{byte(Said), flag(m.Transactional)}, uint32(m.Database))
+	note = binary.BigEndian.AppendUint32(note, uint32(len(m.Prefix)))
+	return append(append(note, m.Prefix...), m.Content...)
+}
+
+// ReadMessage reads what follows the kind. The content stays within body.
+func ReadMessage(body []byte) (*Message, error) {
+	if len(body) < 9 || int64(binary.BigEndian.Uint32(body[5:])) > int64(len(body)-9) {
+		return nil, corrupt(Said)
+	}
+	end := 9 + int(binary.BigEndian.Uint32(body[5:]))
+	return &Message{types.OID(binary.BigEndian.Uint32(body[1:])), body[0] == 1, string(body[9:end]), body[end:]}, nil
+}
+
+// Origin says that a transaction repeats one of another server. It comes last.
+type Origin struct {
+	Name     string
+	Position kv.Position // of the commit there
+	Time     int64       // of the commit there, in µs since 2000; 0 if it is not known
+}
+
+// Note writes it down.
+func (o *Origin) Note() []byte {
+	note := binary.BigEndian.AppendUint64([]byte{byte(Relayed)}, uint64(o.Position))
+	return append(binary.BigEndian.AppendUint64(note, uint64(o.Time)), o.Name...)
+}
+
+// ReadOrigin reads what follows the kind.
+func ReadOrigin(body []byte) (*Origin, error) {
+	if len(body) < 16 {
+		return nil, corrupt(Relayed)
+	}
+	return &Origin{string(body[16:]), kv.Position(binary.BigEndian.Uint64(body)), int64(binary.BigEndian.Uint64(body[8:]))}, nil
+}
+
+func flag(on bool) byte {
+	if on {
+		return 1
+	}
+	return 0
+}

@@ -1,0 +1,114 @@
+package store
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/note"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// keyLen is the length of a descriptor's key.
+const keyLen = kv.StorageLen + 16
+
+// write puts a descriptor under its key, or deletes it for a nil value. The stream hears what was there, so that its
+// readers can go back from the latest catalog.
+func write(ctx context.Context, txn kv.Txn, key, value []byte) (err error) {
+	if err := txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
+		return err
+	}
+	var before kv.Latest
+	if txn.Streamed() {
+		if before, err = txn.Latest(ctx, key); err != nil {
+			return err
+		}
+	}
+	if value == nil {
+		err = txn.Delete(key, nil)
+	} else {
+		err = txn.Put(key, value)
+	}
+	if err != nil || !txn.Streamed() {
+		return err
+	}
+	return txn.Note(note.Append(nil, note.Replaced, before.Value), true)
+}
+
+// Past is the catalog of one database as it was at a position of the stream. A reader of the stream moves it forward.
+type Past struct {
+	store *Store
+	now   *snapshot
+}
+
+// Past goes back to the catalog that the commits before a position left. Somebody must hold the stream from there on.
+func (s *Store) Past(ctx context.Context, database types.OID, at kv.Position) (*Past, error) {
+	latest, err := s.latest(database)
+	if err != nil {
+		return nil, err
+	}
+	stream := s.db.Stream()
+	if err := stream.Flush(); err != nil { // all that latest has is readable now
+		return nil, err
+	}
+	_, end := stream.Ends()
+	p := &Past{s, latest}
+	undone := map[[keyLen]byte]bool{} // the first change after the position knows what was there
+	var steps kv.StepReader
+	return p, stream.Landmarks(ctx, at, end, func(e *kv.Entry) error {
+		var key [keyLen]byte
+		for steps.Reset(e); ; {
+			step, err := steps.Next()
+			if step == nil {
+				return err
+			}
+			if step.Kind != kv.StepNote {
+				copy(key[:], step.Key)
+			} else if kind, before := note.Split(step.Value); kind == note.Replaced && !undone[key] {
+				undone[key] = true
+				if _, err := p.set(key[:], before); err != nil {
+					return err
+				}
+			}
+		}
+	})
+}
+
+// Snapshot is the catalog after the steps so far.
+func (p *Past) Snapshot() catalog.Snapshot { return p.now }
+
+// Apply takes a step that writes to Storage. It tells whether the step changed an object of the database itself.
+func (p *Past) Apply(step *kv.Step) (own bool, err error) {
+	if step.Kind == kv.StepDelete {
+		return p.set(step.Key, nil)
+	}
+	return p.set(step.Key, step.Value)
+}
+
+// set puts a stored descriptor in its place, or removes what is there for an empty value.
+func (p *Past) set(key, value []byte) (own bool, err error) {
+	if len(key) != keyLen {
+		return false, fmt.Errorf("%w: catalog key %x", kv.ErrCorrupt, key)
+	}
+	number := func(i int) types.OID { return types.OID(binary.BigEndian.Uint32(key[kv.StorageLen+4*i:])) }
+	database, id := number(0), desc.ID{Class: number(1), OID: number(2), Sub: int16(number(3))}
+	if id.Class == desc.ClassStatistics || database != 0 && database != p.now.database {
+		return false, nil
+	}
+	next := *p.now
+	next.own, next.shared, next.version = next.own.clone(), next.shared.clone(), p.store.draft()
+	if len(value) == 0 {
+		next.in(id.Class).remove(id)
+	} else {
+		object, err := decode(id.Class, value)
+		if err != nil {
+			return false, err
+		}
+		next.in(id.Class).put(object)
+	}
+	p.now = &next
+	return database != 0, nil
+}

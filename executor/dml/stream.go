@@ -1,0 +1,34 @@
+package dml
+
+import (
+	"datapunk/catalog/desc"
+	"datapunk/catalog/note"
+)
+
+// streamed tells whether the stream is to hear what the writes to the table mean.
+func (w *Writer) streamed() bool {
+	return w.env.Txn.Streamed() && w.Table.Desc.Persistence == desc.Permanent
+}
+
+// remember keeps the row under a key for the note of its change. The row is locked, and about to be written.
+func (w *Writer) remember(key []byte, moves bool) error {
+	w.former = nil
+	if by := w.Table.Desc.Replica; !w.streamed() || by == 'n' || !moves && by != 'f' && by != 'i' {
+		return nil
+	}
+	latest, err := w.env.Txn.Latest(w.env.Context, key)
+	w.former = latest.Value
+	return err
+}
+
+// note tells the stream what the last write did to a row, unless that write failed.
+func (w *Writer) note(kind note.Kind, failed error) error {
+	if failed != nil || !w.streamed() {
+		return failed
+	}
+	if kind == note.Inserted {
+		w.former = nil
+	}
+	w.noted = note.Append(w.noted[:0], kind, w.former)
+	return w.env.Txn.Note(w.noted, false)
+}

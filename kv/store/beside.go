@@ -1,0 +1,51 @@
+package store
+
+import (
+	"fmt"
+
+	"github.com/cockroachdb/errors/oserror"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Folder is a directory beside Pebble's, whose files outlive a restart. It is made with its first file.
+type Folder struct {
+	fs           vfs.FS
+	parent, path string
+}
+
+// Folder names one.
+func (s *Store) Folder(name string) Folder {
+	parent := s.fs.PathDir(s.tmp)
+	return Folder{s.fs.FS, parent, s.fs.PathJoin(parent, name)}
+}
+
+// Create makes an empty file.
+func (f Folder) Create(name string) (vfs.File, error) {
+	if err := f.fs.MkdirAll(f.path, 0o700); err != nil {
+		return nil, fmt.Errorf("make %s: %w", f.path, err)
+	}
+	return f.fs.Create(f.fs.PathJoin(f.path, name), vfs.WriteCategoryUnspecified)
+}
+
+// Open opens a file for reading.
+func (f Folder) Open(name string) (vfs.File, error) { return f.fs.Open(f.fs.PathJoin(f.path, name)) }
+
+// Remove removes a file. One that stays is found again by List.
+func (f Folder) Remove(name string) { _ = f.fs.Remove(f.fs.PathJoin(f.path, name)) }
+
+// Sync makes the names of the files durable, and that of the folder.
+func (f Folder) Sync() error {
+	if err := syncDir(f.fs, f.path); err != nil {
+		return err
+	}
+	return syncDir(f.fs, f.parent)
+}
+
+// List gives the names of the files.
+func (f Folder) List() ([]string, error) {
+	names, err := f.fs.List(f.path)
+	if oserror.IsNotExist(err) {
+		return nil, nil
+	}
+	return names, err
+}

@@ -1,0 +1,202 @@
+package stream
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"time"
+
+	"datapunk/kv"
+	"datapunk/kv/store"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Where the parts of an entry's value begin. The steps follow, unless they are in a file.
+const (
+	atXID, atTimestamp, atTime, atSize = 0, 8, 16, 24
+	headLen                            = 32
+)
+
+// numberedLen is the length of a key with a number.
+const numberedLen = len(prefix) + 1 + 8 + 1
+
+// Draft is an entry in a batch, ready but for its position and its time. The zero Draft is no entry.
+type Draft struct {
+	log     *Log
+	size    int64
+	head    int    // where the value begins in the batch
+	commits [3]int // where the position of the commit belongs in the batch; 0: nowhere
+}
+
+// Draft adds a transaction's entry to the batch of its commit, outside every lock.
+func (l *Log) Draft(b *pebble.Batch) (d Draft, err error) {
+	if l.Size() == 0 || !l.stream.Held() {
+		return d, nil
+	}
+	if l.named {
+		if err := l.seal(); err != nil {
+			return d, err
+		}
+	}
+	if d, err = draft(b, l.xid, l.Size(), l.tail); err != nil {
+		return d, err
+	}
+	d.log = l
+	if l.landmark {
+		err = b.Set(numbered(tagLandmark, kv.Position(0)), nil, nil)
+		d.commits[1] = b.Len() - 1 - 1 - 8 // before the value's length and the key's last byte
+	}
+	if l.named && err == nil {
+		err = b.Set(numbered(tagFile, l.xid), file{size: l.filed, landmark: l.landmark}.encode(), nil)
+		d.commits[2] = b.Len() - 8
+	}
+	return d, store.Wrap("commit", err)
+}
+
+// DraftCell adds the entry of a cell's change to a batch.
+func DraftCell(b *pebble.Batch, key, value []byte) (Draft, error) {
+	step := kv.AppendStep(nil, kv.StepCell, key, value)
+	return draft(b, 0, int64(len(step)), step)
+}
+
+func draft(b *pebble.Batch, x kv.XID, size int64, steps []byte) (Draft, error) {
+	op := b.SetDeferred(numberedLen, headLen+len(steps))
+	clear(op.Key)
+	op.Key[copy(op.Key, prefix)] = tagEntry
+	binary.BigEndian.PutUint64(op.Value[atXID:], uint64(x))
+	binary.BigEndian.PutUint64(op.Value[atSize:], uint64(size))
+	copy(op.Value[headLen:], steps)
+	d := Draft{size: size, head: b.Len() - len(op.Value)}
+	var length [binary.MaxVarintLen64]byte
+	d.commits[0] = d.head - binary.PutUvarint(length[:], uint64(len(op.Value))) - 1 - 8
+	return d, store.Wrap("commit", op.Finish())
+}
+
+// Place gives a batch its place at the end of the stream, and returns the new end. A batch without an entry takes as many
+// positions as it has bytes. The caller holds the commit mutex until it has applied the batch and called Placed.
+func (s *Stream) Place(b *pebble.Batch, d *Draft, ts kv.Timestamp) (kv.Position, error) {
+	end := kv.Position(s.written.Load())
+	if d.size == 0 {
+		end += kv.Position(b.Len())
+	} else {
+		end += kv.Position(d.size) + kv.CommitLen
+		data := b.Repr()
+		binary.BigEndian.PutUint64(data[d.head+atTimestamp:], uint64(ts))
+		binary.BigEndian.PutUint64(data[d.head+atTime:], uint64(s.clock.Now().UnixMicro()))
+		for _, at := range d.commits {
+			if at != 0 {
+				binary.BigEndian.PutUint64(data[at:], uint64(end-kv.CommitLen))
+			}
+		}
+	}
+	if end > s.ceiling { // R2
+		s.ceiling = end + ceilingAhead
+		return end, store.Wrap("commit", b.Set(key(tagCeiling), binary.BigEndian.AppendUint64(nil, uint64(s.ceiling)), nil))
+	}
+	return end, nil
+}
+
+// Placed notes that the batch is in the store's log.
+func (s *Stream) Placed(d *Draft, end kv.Position) {
+	if l := d.log; l != nil {
+		if l.named {
+			s.mu.Lock()
+			s.mu.files[l.xid] = file{size: l.filed, commit: end - kv.CommitLen}
+			s.mu.Unlock()
+		}
+		l.Leave()
+	}
+	s.written.Store(uint64(end))
+}
+
+// readAtOnce is about how many bytes of entries a reader copies before it lets go of the store. Its caller may be slow, and
+// an open iterator keeps files and memory.
+const readAtOnce = 1 << 20
+
+var errEnough = errors.New("stream: enough for now")
+
+// Read is that of kv.Stream.
+func (s *Stream) Read(ctx context.Context, from, to kv.Position, fn func(*kv.Entry) error) error {
+	to = min(to, kv.Position(s.durable.Load()))
+	var memory []byte
+	var commits []kv.Position
+	var ends []int // of the values in memory
+	var e kv.Entry
+	var steps bytes.Reader
+	for more := true; more && from < to; {
+		memory, commits, ends = memory[:0], commits[:0], ends[:0]
+		err := s.scan(numbered(tagEntry, from), numbered(tagEntry, max(to-kv.CommitLen+1, from)), func(rest, value []byte) error {
+			if len(rest) != 8 || len(value) < headLen {
+				return fmt.Errorf("%w: an entry of the stream after %v", kv.ErrCorrupt, from)
+			}
+			memory = append(memory, value...)
+			commits, ends = append(commits, kv.Position(binary.BigEndian.Uint64(rest))), append(ends, len(memory))
+			if len(memory) > readAtOnce {
+				return errEnough
+			}
+			return nil
+		})
+		if more = err == errEnough; err != nil && !more {
+			return err
+		}
+		if !s.has(from) { // asked after the scan, so that nothing was removed during it either
+			return kv.ErrGone
+		}
+		start := 0
+		for i, commit := range commits {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+			if err := s.give(&e, &steps, commit, memory[start:ends[i]], fn); err != nil {
+				return err
+			}
+			start, from = ends[i], commit+1
+		}
+	}
+	return nil
+}
+
+// give calls fn with the entry of a value.
+func (s *Stream) give(e *kv.Entry, steps *bytes.Reader, commit kv.Position, value []byte, fn func(*kv.Entry) error) error {
+	number := func(at int) uint64 { return binary.BigEndian.Uint64(value[at:]) }
+	steps.Reset(value[headLen:])
+	*e = kv.Entry{Start: commit - kv.Position(number(atSize)), End: commit + kv.CommitLen, XID: kv.XID(number(atXID)),
+		At: kv.Timestamp(number(atTimestamp)), Time: time.UnixMicro(int64(number(atTime))), Steps: steps}
+	if len(value) > headLen {
+		return fn(e)
+	}
+	f, err := s.folder.Open(fileName(e.XID))
+	if err != nil {
+		if !s.has(commit) {
+			return kv.ErrGone
+		}
+		return fmt.Errorf("open a file of the stream: %w", err)
+	}
+	defer f.Close()
+	e.Steps = f
+	return fn(e)
+}
+
+// Landmarks is that of kv.Stream.
+func (s *Stream) Landmarks(ctx context.Context, from, to kv.Position, fn func(*kv.Entry) error) error {
+	var commits []kv.Position
+	err := s.scan(numbered(tagLandmark, from), numbered(tagLandmark, max(to-kv.CommitLen+1, from)), func(rest, _ []byte) error {
+		if len(rest) != 8 {
+			return kv.ErrCorrupt
+		}
+		commits = append(commits, kv.Position(binary.BigEndian.Uint64(rest)))
+		return nil
+	})
+	if err == nil && !s.has(from) {
+		return kv.ErrGone
+	}
+	for _, commit := range commits {
+		if err == nil {
+			err = s.Read(ctx, commit, commit+kv.CommitLen, fn)
+		}
+	}
+	return err
+}

@@ -1,0 +1,206 @@
+package stream
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"slices"
+
+	"datapunk/kv"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Entries are removed when there are trimBytes of them, or after trimRounds calls of Trim. Each removal leaves a range
+// deletion in the store, and many of these would slow every read.
+const (
+	trimBytes  = 16 << 20
+	trimRounds = 150
+)
+
+func (s *Stream) recoverHolds() error {
+	s.mu.holds = map[string]*kv.Hold{}
+	err := s.scan(key(tagHold), key(tagHold+1), func(name, value []byte) error {
+		if len(value) < 8+1 {
+			return kv.ErrCorrupt
+		}
+		s.mu.holds[string(name)] = &kv.Hold{Name: string(name), From: kv.Position(binary.BigEndian.Uint64(value)), Lost: value[8] == 1, Note: bytes.Clone(value[9:])}
+		return nil
+	})
+	s.recount()
+	return err
+}
+
+// recount notes whether somebody holds the stream.
+func (s *Stream) recount() {
+	_, held := s.oldest()
+	s.held.Store(held)
+}
+
+// oldest is the position from which on the stream is held, or its end if nobody holds it.
+func (s *Stream) oldest() (from kv.Position, held bool) {
+	from = kv.Position(s.written.Load())
+	for _, h := range s.mu.holds {
+		if !h.Lost {
+			from, held = min(from, h.From), true
+		}
+	}
+	return from, held
+}
+
+// has tells whether all entries from a position on are there.
+func (s *Stream) has(from kv.Position) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	oldest, held := s.oldest()
+	return held && from >= oldest
+}
+
+// keep writes a hold down.
+func (s *Stream) keep(h *kv.Hold) error {
+	value := append(binary.BigEndian.AppendUint64(nil, uint64(h.From)), 0)
+	if h.Lost {
+		value[8] = 1
+	}
+	return s.write(func(b *pebble.Batch) error {
+		return b.Set(key(tagHold, []byte(h.Name)...), append(value, h.Note...), nil)
+	})
+}
+
+// Claim takes a name and holds the stream from its end on. The hold is in memory only, until it is advanced.
+func (s *Stream) Claim(name string, note []byte) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.holds[name] != nil {
+		return kv.ErrHeld
+	}
+	s.mu.holds[name] = &kv.Hold{Name: name, From: kv.Position(s.written.Load()), Note: bytes.Clone(note)}
+	s.held.Store(true)
+	return nil
+}
+
+// Share is that of kv.Stream, but not synced.
+func (s *Stream) Share(of, name string, note []byte) (kv.Position, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	other := s.mu.holds[of]
+	switch {
+	case other == nil:
+		return 0, kv.ErrNotHeld
+	case other.Lost:
+		return 0, kv.ErrGone
+	case s.mu.holds[name] != nil:
+		return 0, kv.ErrHeld
+	}
+	h := &kv.Hold{Name: name, From: other.From, Note: bytes.Clone(note)}
+	s.mu.holds[name] = h
+	return h.From, s.keep(h)
+}
+
+// change changes a hold and writes it down.
+func (s *Stream) change(name string, fn func(*kv.Hold) error) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	h := s.mu.holds[name]
+	if h == nil {
+		return kv.ErrNotHeld
+	}
+	if err := fn(h); err != nil {
+		return err
+	}
+	s.recount()
+	return s.keep(h)
+}
+
+// Advance is that of kv.Stream. A hold goes no further than the durable end.
+func (s *Stream) Advance(name string, to kv.Position, note []byte) error {
+	return s.change(name, func(h *kv.Hold) error {
+		if h.Lost {
+			return kv.ErrGone
+		}
+		if h.From = max(h.From, min(to, kv.Position(s.durable.Load()))); note != nil {
+			h.Note = bytes.Clone(note)
+		}
+		return nil
+	})
+}
+
+// Lose is that of kv.Stream.
+func (s *Stream) Lose(name string) error {
+	return s.change(name, func(h *kv.Hold) error {
+		h.Lost = true
+		return nil
+	})
+}
+
+// Release is that of kv.Stream, but not synced.
+func (s *Stream) Release(name string) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.holds[name] == nil {
+		return kv.ErrNotHeld
+	}
+	delete(s.mu.holds, name)
+	s.recount()
+	return s.write(func(b *pebble.Batch) error { return b.Delete(key(tagHold, []byte(name)...), nil) })
+}
+
+// Holds is that of kv.Stream.
+func (s *Stream) Holds() (list []kv.Hold) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, h := range s.mu.holds {
+		list = append(list, *h)
+	}
+	slices.SortFunc(list, func(a, b kv.Hold) int { return cmp.Compare(a.Name, b.Name) })
+	return list
+}
+
+// Trim removes the entries that nobody holds, if that is worth it. It returns the span of keys whose files may shrink, and
+// calls sync before it removes a file: until then a crash could bring the file's entry back. One call runs at a time.
+func (s *Stream) Trim(sync func() error) (freed *kv.Span, err error) {
+	s.mu.Lock()
+	from := s.mu.kept
+	to, _ := s.oldest()
+	var files []kv.XID
+	for x, f := range s.mu.files {
+		if f.commit != 0 && f.commit < to {
+			files = append(files, x)
+		}
+	}
+	s.mu.idle++
+	due := to > from && (len(files) > 0 || to-from >= trimBytes || s.mu.idle >= trimRounds)
+	if due {
+		s.mu.kept, s.mu.idle = to, 0
+		for _, x := range files {
+			delete(s.mu.files, x)
+		}
+	}
+	s.mu.Unlock()
+	if !due {
+		return nil, nil
+	}
+	if err := s.scan(numbered(tagEntry, from), numbered(tagEntry, to), func(_, _ []byte) error { return errEnough }); err != errEnough {
+		return nil, err // there is no entry
+	}
+	err = s.write(func(b *pebble.Batch) error {
+		for _, x := range files {
+			if err := b.Delete(numbered(tagFile, x), nil); err != nil {
+				return err
+			}
+		}
+		if err := b.DeleteRange(numbered(tagEntry, from), numbered(tagEntry, to), nil); err != nil {
+			return err
+		}
+		return b.DeleteRange(numbered(tagLandmark, from), numbered(tagLandmark, to), nil)
+	})
+	if err == nil && len(files) > 0 {
+		if err = sync(); err == nil {
+			for _, x := range files {
+				s.folder.Remove(fileName(x))
+			}
+		}
+	}
+	start := append([]byte(prefix), tagEntry)
+	return &kv.Span{Start: start, End: binary.BigEndian.AppendUint64(bytes.Clone(start), uint64(to))}, err
+}
