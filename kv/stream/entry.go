@@ -153,7 +153,7 @@ func (s *Stream) Read(ctx context.Context, from, to kv.Position, fn func(*kv.Ent
 			if err := s.give(&e, &steps, commit, memory[start:ends[i]], fn); err != nil {
 				return err
 			}
-			start, from = ends[i], commit+1
+			start, from = ends[i], commit+kv.CommitLen
 		}
 	}
 	return nil
