@@ -90,6 +90,9 @@ func columns(t *table.Table) (all, there []*vector.Vector, numbers []int16) {
 
 // CheckSegments compares a table's rows with what its segments say, and tells the first row that differs, counted from 0; -1: none does.
 func CheckSegments(ctx context.Context, view kv.View, t *table.Table, segments *column.Table) (row int, err error) {
+	if len(segments.Segments) == 0 { // the table was empty then, and is read row by row
+		return -1, nil
+	}
 	span := kv.Span{Start: t.Prefix, End: keycodec.Successor(t.Prefix)}
 	rows, scan := view.Scan(span, kv.ScanOptions{}), column.NewScan(segments, view, t.Prefix, span)
 	defer rows.Close()

@@ -32,6 +32,7 @@ func TestCheck(t *testing.T) {
 	for _, sql := range []string{"CREATE TABLE a (id int PRIMARY KEY, b text)", "CREATE INDEX ab ON a (lower(b)) WHERE id > 2",
 		"CREATE TABLE c (a_id int REFERENCES a)", "CREATE INDEX ah ON a USING hash (b)", "CREATE TABLE s (a int, b text, c numeric) WITH (datapunk.columnar = on)",
 		"INSERT INTO s SELECT g, 'x' || g, g / 7.0 FROM generate_series(1, 3000) g", "VACUUM s", "DELETE FROM s WHERE a % 3 = 0", "UPDATE s SET b = 'y' WHERE a % 7 = 0",
+		"CREATE TABLE e (a int) WITH (datapunk.columnar = on)", "INSERT INTO e VALUES (1)", "VACUUM e", "DELETE FROM e", "VACUUM e", "INSERT INTO e VALUES (2)",
 		"CREATE TABLE d (id int PRIMARY KEY DEFERRABLE, n numeric UNIQUE DEFERRABLE INITIALLY DEFERRED)", "INSERT INTO d SELECT g, g FROM generate_series(1, 9) g",
 		"UPDATE d SET id = id + 1, n = n + 1", "INSERT INTO a SELECT g, 'x' || g FROM generate_series(1, 100) g", "INSERT INTO c VALUES (7)"} {
 		if _, err := conn.Exec(ctx, sql); err != nil {
