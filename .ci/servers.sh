@@ -1,5 +1,6 @@
 # What the benchmarks against PostgreSQL 15 begin with: one at port 5491 and a node at 5492, on one file
-# system, their sockets in $dir. Both, and the directory, are gone at the end. The array options has more flags for the node.
+# system, their sockets in $dir. Both, and the directory, are gone at the end. The array options has more flags for the node,
+# pg_options for PostgreSQL.
 pg=/usr/lib/postgresql/15/bin
 dir=$(mktemp -d) node=
 chmod 755 "$dir"
@@ -14,7 +15,7 @@ trap stop EXIT
 sql() { PGOPTIONS='' psql -X -q -v ON_ERROR_STOP=1 -h "$dir" -p "$1" -U postgres "${@:2}"; }
 name() { [ "$1" = 5491 ] && echo PostgreSQL || echo Datapunk; }
 "${as[@]}" "$pg/initdb" -D "$dir/pg" -A trust --no-locale -E UTF8 >/dev/null
-"${as[@]}" "$pg/pg_ctl" -D "$dir/pg" -w -l "$dir/pg.log" -o "-p 5491 -k $dir -c listen_addresses= -c max_connections=200" start >/dev/null
+"${as[@]}" "$pg/pg_ctl" -D "$dir/pg" -w -l "$dir/pg.log" -o "-p 5491 -k $dir -c listen_addresses= -c max_connections=200 ${pg_options:-}" start >/dev/null
 cp bin/datapunk "$dir/datapunk"
 "${as[@]}" "$dir/datapunk" start --data "$dir/dp" --listen 127.0.0.1:5492 --socket "$dir" ${options[@]+"${options[@]}"} 2>"$dir/dp.log" &
 for _ in $(seq 100); do sql 5492 -c '' 2>/dev/null && break; sleep 0.05; done

@@ -1,9 +1,17 @@
 package desc
 
-import "datapunk/types"
+import (
+	"strconv"
 
-// ClassSubscription is pg_subscription.
-const ClassSubscription types.OID = 6100
+	"datapunk/types"
+)
+
+// The classes of subscriptions, their tables, and origins.
+const (
+	ClassSubscription    types.OID = 6100
+	ClassSubscribedTable types.OID = 6102
+	ClassOrigin          types.OID = 6000
+)
 
 // Subscription follows publications of another server (pg_subscription).
 type Subscription struct {
@@ -34,3 +42,41 @@ func (s *Subscription) Copy() PlainObject {
 	c := *s
 	return &c
 }
+
+// Origin is the name of the origin that knows how far the subscription is.
+func (s *Subscription) Origin() string { return "pg_" + strconv.FormatUint(uint64(s.OID), 10) }
+
+// SubscribedTable is a table that a subscription writes to (pg_subscription_rel).
+type SubscribedTable struct {
+	OID          types.OID `json:"oid"`
+	Subscription types.OID `json:"subscription"`
+	Relation     types.OID `json:"relation"`
+	Ready        bool      `json:"ready,omitempty"` // else its rows are still to be copied
+	From         uint64    `json:"from,omitempty"`  // the publisher's commits before this position are in the copy
+}
+
+// ID names it.
+func (t *SubscribedTable) ID() ID { return ID{Class: ClassSubscribedTable, OID: t.OID} }
+
+// Lookup is by subscription and table.
+func (t *SubscribedTable) Lookup() Lookup {
+	return PublishedIn(ClassSubscribedTable, t.Subscription, t.Relation)
+}
+
+// Needs is empty. One whose table is gone counts for nothing, and goes with the next refresh of its subscription.
+func (t *SubscribedTable) Needs() []Need { return nil }
+
+// Origin stands for a server whose commits are repeated here (pg_replication_origin). It belongs to no database.
+type Origin struct {
+	OID  types.OID `json:"oid"` // from 1, and given again
+	Name string    `json:"name"`
+}
+
+// ID names the origin.
+func (o *Origin) ID() ID { return ID{Class: ClassOrigin, OID: o.OID} }
+
+// Lookup is the origin's name.
+func (o *Origin) Lookup() Lookup { return Lookup{Class: ClassOrigin, Name: o.Name} }
+
+// Needs is empty.
+func (o *Origin) Needs() []Need { return nil }

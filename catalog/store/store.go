@@ -29,6 +29,8 @@ import (
 const (
 	Storage     kv.StorageID = 1 // descriptors
 	CellStorage kv.StorageID = 2 // the OID counter, sequences, row numbers
+	// OriginStorage has how far each replication origin is.
+	OriginStorage kv.StorageID = 5
 )
 
 // Store is the catalogs of a node.
@@ -151,6 +153,10 @@ func decode(class types.OID, value []byte) (desc.Object, error) {
 		object = &desc.PublicationSchema{}
 	case desc.ClassSubscription:
 		object = &desc.Subscription{}
+	case desc.ClassSubscribedTable:
+		object = &desc.SubscribedTable{}
+	case desc.ClassOrigin:
+		object = &desc.Origin{}
 	case desc.ClassCollation:
 		object = &desc.Collation{}
 	case desc.ClassForeignWrapper:
@@ -207,7 +213,8 @@ func shared(class types.OID) bool {
 	if desc.GrantedClass(class) == desc.ClassTablespace {
 		return true
 	}
-	return class == desc.ClassRole || class == desc.ClassDatabase || class == desc.ClassTablespace || class == desc.ClassSharedComment || class == desc.ClassParameter
+	return class == desc.ClassRole || class == desc.ClassDatabase || class == desc.ClassTablespace || class == desc.ClassSharedComment || class == desc.ClassParameter ||
+		class == desc.ClassOrigin
 }
 
 func objectKey(database types.OID, id desc.ID) []byte {

@@ -176,7 +176,8 @@ func (s *Store) Clone(ctx context.Context, txn kv.Txn, from, to types.OID, renew
 	}
 	var changes []change
 	for id, o := range source.own.objects.all() {
-		if s.isSystem(o) {
+		// A copy of a subscription would read the same slot as the original.
+		if s.isSystem(o) || id.Class == desc.ClassSubscription || id.Class == desc.ClassSubscribedTable || desc.CommentedClass(id.Class) == desc.ClassSubscription {
 			continue
 		}
 		o, err := renew(o)

@@ -58,10 +58,10 @@ func PublishedTables(s catalog.Snapshot, p *desc.Publication) []Published {
 		if !Publishable(r) || !p.ViaRoot && r.Partition != nil {
 			continue
 		}
-		by, in := publishes(s, p, r)
+		by, in := Publishes(s, p, r)
 		for above := r; above.Bound != nil; {
 			above = s.Relation(above.Parents[0])
-			of, also := publishes(s, p, above)
+			of, also := Publishes(s, p, above)
 			if also && p.ViaRoot { // that one stands for it
 				in = false
 				break
@@ -77,8 +77,8 @@ func PublishedTables(s catalog.Snapshot, p *desc.Publication) []Published {
 	return list
 }
 
-// publishes tells whether a publication names a table, or all of its schema.
-func publishes(s catalog.Snapshot, p *desc.Publication, r *desc.Relation) (by *desc.PublicationTable, in bool) {
+// Publishes tells whether a publication names a table, or all of its schema.
+func Publishes(s catalog.Snapshot, p *desc.Publication, r *desc.Relation) (by *desc.PublicationTable, in bool) {
 	if p.AllTables || s.Find(desc.PublishedIn(desc.ClassPublicationSchema, p.OID, r.Schema)) != nil {
 		return nil, true
 	}
@@ -86,20 +86,46 @@ func publishes(s catalog.Snapshot, p *desc.Publication, r *desc.Relation) (by *d
 	return by, in
 }
 
+// PublishedAs is the table under whose name a publication has the changes of another, and how many levels above that one it
+// is. It is nil if the publication does not have them.
+func PublishedAs(c catalog.Snapshot, p *desc.Publication, table *desc.Relation) (as *desc.Relation, height int) {
+	if !Publishable(table) || table.Partition != nil && !p.ViaRoot {
+		return nil, 0
+	}
+	for r, level := table, 0; ; r, level = c.Relation(r.Parents[0]), level+1 {
+		if _, in := Publishes(c, p, r); in && !p.ViaRoot {
+			return table, 0
+		} else if in {
+			as, height = r, level
+		}
+		if r.Bound == nil {
+			return as, height
+		}
+	}
+}
+
 // Identity are the columns by which those who follow a table know its rows; all tells that they are all of them.
 func Identity(s catalog.Snapshot, r *desc.Relation) (columns []int16, all bool) {
 	if r.Replica == 'f' {
 		return nil, true
 	}
-	for _, oid := range r.Indexes {
-		x := s.Relation(oid).Index
-		if r.Replica == 'i' && x.Replica || (r.Replica == 0 || r.Replica == 'd') && x.Primary && x.Immediate {
-			for _, k := range x.Keys {
-				columns = append(columns, k.Column)
-			}
+	if x := IdentityIndex(s, r); x != nil {
+		for _, k := range x.Index.Keys {
+			columns = append(columns, k.Column)
 		}
 	}
 	return columns, false
+}
+
+// IdentityIndex is the index that has a table's replica identity, or nil.
+func IdentityIndex(s catalog.Snapshot, r *desc.Relation) *desc.Relation {
+	for _, oid := range r.Indexes {
+		index := s.Relation(oid)
+		if x := index.Index; r.Replica == 'i' && x.Replica || (r.Replica == 0 || r.Replica == 'd') && x.Primary && x.Immediate {
+			return index
+		}
+	}
+	return nil
 }
 
 // Unfollowable tells why a table cannot be changed in a way that a publication has to tell of: "" if it can.
@@ -113,17 +139,21 @@ func Unfollowable(s catalog.Snapshot, r *desc.Relation, change desc.Privilege) (
 		if p.Without&change != 0 {
 			continue
 		}
-		by, in := publishes(s, p, r)
-		for above := r; !in && above.Bound != nil; {
-			above = s.Relation(above.Parents[0])
-			by, in = publishes(s, p, above)
-		}
-		switch {
-		case !in:
+		as, _ := PublishedAs(s, p, r)
+		if as == nil {
 			continue
-		case by != nil && !all && slices.ContainsFunc(by.Filter, func(n int16) bool { return !slices.Contains(columns, n) }):
+		}
+		// The numbers of columns are those of the table that the publication names.
+		var identity []int16
+		for i, c := range as.Columns {
+			if slices.ContainsFunc(columns, func(n int16) bool { return r.Columns[n-1].Name == c.Name }) {
+				identity = append(identity, int16(i+1))
+			}
+		}
+		switch by, _ := Publishes(s, p, as); {
+		case by != nil && !all && slices.ContainsFunc(by.Filter, func(n int16) bool { return !slices.Contains(identity, n) }):
 			return "Column used in the publication WHERE expression is not part of the replica identity.", false
-		case by != nil && by.Columns != nil && (all || slices.ContainsFunc(columns, func(n int16) bool { return !slices.Contains(by.Columns, n) })):
+		case by != nil && by.Columns != nil && (all || slices.ContainsFunc(identity, func(n int16) bool { return !slices.Contains(by.Columns, n) })):
 			return "Column list used by the publication does not cover the replica identity.", false
 		}
 		anonymous = anonymous || !all && columns == nil
@@ -150,6 +180,35 @@ func subscriptions() Table {
 				slot = *x.Slot
 			}
 			r.Add(x.OID, s.Database(), x.Skip, x.Name, x.Owner, x.Enabled, x.Binary, x.Stream, twoPhase, x.DisableOnError, x.Connection, slot, orElse(x.Commit, "off"), x.Publications)
+		}
+	}}
+}
+
+// subscribedTables is pg_subscription_rel.
+func subscribedTables() Table {
+	return Table{Name: "pg_subscription_rel", Fill: func(r *Rows, s *Source) {
+		for o := range s.All(desc.ClassSubscribedTable) {
+			t := o.(*desc.SubscribedTable)
+			if s.Relation(t.Relation) == nil || s.Get(desc.ClassSubscription, t.Subscription) == nil {
+				continue
+			}
+			state, from := byte('i'), any(nil)
+			if t.Ready {
+				state = 'r'
+			}
+			if t.From != 0 {
+				from = int64(t.From)
+			}
+			r.Add(t.Subscription, t.Relation, state, from)
+		}
+	}}
+}
+
+// origins is pg_replication_origin.
+func origins() Table {
+	return Table{Name: "pg_replication_origin", Fill: func(r *Rows, s *Source) {
+		for o := range s.All(desc.ClassOrigin) {
+			r.Add(o.ID().OID, o.(*desc.Origin).Name)
 		}
 	}}
 }

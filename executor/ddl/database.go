@@ -163,6 +163,9 @@ func (x *Executor) dropDatabase(u *logical.DropDatabase) error {
 	case d.OID == x.Database:
 		return pgerr.New(pgerr.ObjectInUse, "cannot drop the currently open database")
 	}
+	if err := x.Sessions.Follows(d); err != nil {
+		return err
+	}
 	if u.Force {
 		if n := x.Sessions.Prepared(d.OID); n > 0 {
 			e := pgerr.Newf(pgerr.ObjectInUse, "database \"%s\" is being used by prepared transactions", d.Name)
@@ -171,6 +174,9 @@ func (x *Executor) dropDatabase(u *logical.DropDatabase) error {
 		x.Sessions.End(d.OID)
 	}
 	if err := x.unused(d, "database"); err != nil {
+		return err
+	}
+	if err := x.Sessions.DropSlots(x.Context, d.OID); err != nil {
 		return err
 	}
 	source, err := x.Catalog.Latest(d.OID)

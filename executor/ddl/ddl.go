@@ -78,6 +78,10 @@ type Sessions interface {
 	Prepared(database types.OID) int
 	// End tells them to end.
 	End(database types.OID)
+	// Follows refuses a database that a subscription or the reader of a replication slot uses.
+	Follows(*desc.Database) error
+	// DropSlots drops its replication slots.
+	DropSlots(ctx context.Context, database types.OID) error
 }
 
 // Run runs a statement.

@@ -4,6 +4,8 @@
 package client
 
 import (
+	"errors"
+
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -50,3 +52,25 @@ type CopySource interface {
 	// it has returned.
 	Interrupt(now bool)
 }
+
+// Linker is Results that can exchange data with the client both ways at once, as replication does.
+type Linker interface {
+	// CopyBoth begins that. CopyDone of Results ends it.
+	CopyBoth() (Link, error)
+}
+
+// Link is such an exchange. One goroutine may take the client's data while another sends.
+type Link interface {
+	CopySource
+	// Send sends one piece, which is given in two parts. It may wait in a buffer until Flush.
+	Send(head, rest []byte) error
+	Flush() error
+	// Break makes all sending fail, also one that waits for the client. Any goroutine may call it.
+	Break()
+}
+
+// ErrLeft is what a Link says when the client has gone, with a word or without. That is how replication usually ends.
+var ErrLeft = errors.New("the client has left")
+
+// Replication is the option by which a client asks for a replication connection.
+const Replication = "replication"

@@ -119,6 +119,7 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 	go n.giveBack(tending, memoryOf(o))
 	go n.tend(tending)
 	go n.watch(tending)
+	n.replicate(tending)
 	return n, nil
 }
 
@@ -153,6 +154,9 @@ func (n *Node) open(ctx context.Context, o config.Options) (err error) {
 	}
 	n.engine.Configuration, n.engine.Reload, n.engine.RotateLog = n.configuration, n.Reload, n.journal.Rotate
 	if err := n.limits(o); err != nil {
+		return err
+	}
+	if err := n.openReplication(); err != nil {
 		return err
 	}
 	if err := n.engine.Recover(ctx); err != nil {

@@ -330,8 +330,11 @@ func (c *Conn) open(code uint32, body []byte) error {
 		case name == "database":
 			database = value
 		case name == "replication":
-			if value != "false" && value != "off" && value != "0" && value != "no" {
-				return fatal(pgerr.FeatureNotSupported, "replication connections are not supported")
+			if value == "database" {
+				options[client.Replication] = value
+			} else if value != "false" && value != "off" && value != "0" && value != "no" {
+				return fatal(pgerr.FeatureNotSupported, "physical replication connections are not supported").
+					WithHint("Use logical replication (replication=database), or datapunk backup.")
 			}
 		case name == "options":
 			if err := commandLine(value, options); err != nil {
@@ -458,7 +461,9 @@ func (c *Conn) dispatch(ctx context.Context, kind byte, body []byte) error {
 		if err == nil {
 			err = c.session.Simple(ctx, string(text))
 		}
-		if err != nil {
+		if errors.Is(err, client.ErrLeft) {
+			return err
+		} else if err != nil {
 			c.fail(err)
 		}
 		c.ready()

@@ -14,6 +14,7 @@ import (
 type copyIn struct {
 	conn *Conn
 	done bool
+	both bool // it is a link
 }
 
 var errInterrupted = errors.New("pgwire: nobody needs more of the COPY")
@@ -63,9 +64,12 @@ func (s *copyIn) Next() ([]byte, error) {
 		if kind == 'd' && err == nil && s.conn.refused != nil {
 			return nil, s.conn.refused
 		}
-		if err != nil {
+		if err != nil || kind == 'X' && s.both {
 			if ended := s.conn.session.Ended(); ended != nil { // not by the client
 				return nil, ended
+			}
+			if s.both {
+				return nil, client.ErrLeft
 			}
 			return nil, fatal(pgerr.ConnectionFailure, "unexpected EOF on client connection with an open transaction")
 		}

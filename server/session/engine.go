@@ -19,6 +19,8 @@ import (
 	"datapunk/index/column"
 	"datapunk/internal/budget"
 	"datapunk/kv"
+	"datapunk/server/replication/slot"
+	"datapunk/server/replication/subscriber"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -59,6 +61,11 @@ type Engine struct {
 	// Parts, if not 0, is into how many parts everything goes that several goroutines may do, for tests.
 	Parts int
 
+	// Slots and Subscribers are nil on a node that is only looked at.
+	Slots       *slot.Slots
+	Subscribers *subscriber.Workers
+
+	relays   relays
 	writers  writers
 	workers  atomic.Int64 // goroutines that read for others
 	spread   atomic.Int64 // scans that had some

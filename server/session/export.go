@@ -22,7 +22,7 @@ type exports struct {
 
 type exported struct {
 	view     kv.View
-	session  *Session
+	session  *Session // nil if it is no transaction's
 	database types.OID
 }
 
@@ -35,33 +35,41 @@ func (s *Session) export(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	x := &s.engine.exports
+	s.exports = true
+	return s.engine.exports.add(s.pid, exported{view, s, s.database.OID}), nil
+}
+
+// add gives a snapshot of a session's a name.
+func (x *exports) add(pid int32, e exported) string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.mu.last++
-	name := fmt.Sprintf("%08X-%08X-1", s.pid, x.mu.last)
+	name := fmt.Sprintf("%08X-%08X-1", pid, x.mu.last)
 	if x.mu.list == nil {
 		x.mu.list = map[string]exported{}
 	}
-	x.mu.list[name], s.exports = exported{view, s, s.database.OID}, true
-	return name, nil
+	x.mu.list[name] = e
+	return name
 }
 
-// withdraw ends what the transaction has exported.
-func (s *Session) withdraw() {
-	if !s.exports {
-		return
-	}
-	x := &s.engine.exports
+// remove closes some.
+func (x *exports) remove(meant func(string, exported) bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	for name, e := range x.mu.list {
-		if e.session == s {
+		if meant(name, e) {
 			e.view.Close()
 			delete(x.mu.list, name)
 		}
 	}
-	s.exports = false
+}
+
+// withdraw ends what the transaction has exported.
+func (s *Session) withdraw() {
+	if s.exports {
+		s.engine.exports.remove(func(_ string, e exported) bool { return e.session == s })
+		s.exports = false
+	}
 }
 
 // takeSnapshot is SET TRANSACTION SNAPSHOT.
@@ -70,8 +78,7 @@ func (s *Session) takeSnapshot(ctx context.Context, name string) error {
 	if err := s.tooLate(late, late); err != nil {
 		return err
 	}
-	o := s.txn.Options()
-	switch o.Isolation {
+	switch s.txn.Options().Isolation {
 	case kv.ReadCommitted:
 		return pgerr.New(pgerr.FeatureNotSupported, "a snapshot-importing transaction must have isolation level SERIALIZABLE or REPEATABLE READ")
 	case kv.Serializable:
@@ -87,7 +94,13 @@ func (s *Session) takeSnapshot(ctx context.Context, name string) error {
 	if e.database != s.database.OID {
 		return pgerr.New(pgerr.FeatureNotSupported, "cannot import a snapshot from a different database")
 	}
-	o.Snapshot = e.view.Snapshot()
+	return s.readAt(ctx, e.view.Snapshot())
+}
+
+// readAt makes a snapshot the transaction's. Somebody else holds it open meanwhile.
+func (s *Session) readAt(ctx context.Context, snapshot kv.Timestamp) error {
+	o := s.txn.Options()
+	o.Snapshot = snapshot
 	s.txn.SetOptions(o)
 	view, err := s.txn.View(ctx)
 	if err != nil {

@@ -14,6 +14,7 @@ import (
 	"datapunk/server/setting"
 	"datapunk/sql/parser"
 	"datapunk/types"
+	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -30,7 +31,7 @@ type hinting struct {
 
 // hearsHints tells whether the library is loaded, or the database has the extension.
 func (s *Session) hearsHints() bool {
-	preloaded := splitNames(s.get("shared_preload_libraries") + "," + s.get("session_preload_libraries"))
+	preloaded := format.SplitNames(s.get("shared_preload_libraries") + "," + s.get("session_preload_libraries"))
 	return s.hinting.loaded || slices.Contains(preloaded, hintPlan) || slices.Contains(preloaded, "$libdir/"+hintPlan) || s.installed(hintPlan)
 }
 

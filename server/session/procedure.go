@@ -20,6 +20,7 @@ import (
 	"datapunk/sql/plpgsql"
 	"datapunk/sql/routine"
 	"datapunk/types"
+	"datapunk/types/format"
 	"datapunk/types/record"
 	"datapunk/types/vector"
 )
@@ -198,7 +199,7 @@ func (s *Session) checkProcedure(f *function.Func) error {
 // shadows warns of a variable that hides another, if that is wanted.
 func (s *Session) shadows(create string, e *pgerr.Error) error {
 	for _, list := range []string{"errors", "warnings"} {
-		for _, what := range splitNames(s.settings["plpgsql.extra_"+list]) {
+		for _, what := range format.SplitNames(s.settings["plpgsql.extra_"+list]) {
 			if what != "all" && what != "shadowed_variables" {
 				continue
 			}

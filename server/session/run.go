@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
@@ -27,6 +26,7 @@ import (
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/datetime"
+	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -87,7 +87,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 	}
 	return bind.New(sql, bind.Options{Extension: extension, Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
 		Files: readers{s: s, snapshot: snapshot}, Transitions: read, SearchPath: s.searchPath(snapshot, true), TempSchema: s.temporary(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
-		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: largeObjects{s}.exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Unsecured: s.current().unsecured, Unforced: s.unforced})
+		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: largeObjects{s}.exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.depth == 0 && s.triggers == 0, Unsecured: s.current().unsecured, Unforced: s.unforced})
 }
 
 // latestRoutine is a function with its types as they are in a snapshot: another session may have changed the catalog since the
@@ -635,7 +635,7 @@ func columnsHeld(snapshot catalog.Snapshot, need *logical.Need, rel *desc.Relati
 func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.OID {
 	var out []types.OID
 	named := false
-	for _, name := range splitNames(s.get("search_path")) {
+	for _, name := range format.SplitNames(s.get("search_path")) {
 		if name == "$user" {
 			name = s.user.Name
 		}
@@ -655,41 +655,6 @@ func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.O
 	}
 	if oid := s.temporary(snapshot.Schema); oid != 0 && implicit && !slices.Contains(out, oid) {
 		out = append([]types.OID{oid}, out...)
-	}
-	return out
-}
-
-// splitNames splits a list of identifiers, quoted or not.
-func splitNames(list string) []string {
-	var out []string
-	for i := 0; i < len(list); {
-		for i < len(list) && (list[i] == ' ' || list[i] == ',') {
-			i++
-		}
-		if i >= len(list) {
-			break
-		}
-		if list[i] == '"' {
-			var b strings.Builder
-			for i++; i < len(list); i++ {
-				if list[i] == '"' {
-					if i+1 < len(list) && list[i+1] == '"' {
-						i++
-					} else {
-						break
-					}
-				}
-				b.WriteByte(list[i])
-			}
-			i++
-			out = append(out, b.String())
-			continue
-		}
-		start := i
-		for i < len(list) && list[i] != ',' {
-			i++
-		}
-		out = append(out, strings.ToLower(strings.TrimSpace(list[start:i])))
 	}
 	return out
 }

@@ -39,6 +39,7 @@ import (
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/server/client"
+	"datapunk/server/replication/sender"
 	"datapunk/server/setting"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
@@ -53,6 +54,7 @@ type Session struct {
 	engine   *Engine
 	kv       kv.Session
 	pid      int32
+	kind     string // clientBackend or one of its kin
 	user     *desc.Role
 	acting   string // for somebody else: within what, or ""
 	unforced bool   // policies hold for no owner of a table, not even a forced one
@@ -142,6 +144,10 @@ type Session struct {
 	channels    []string  // listened to
 	exports     bool      // the transaction's snapshot is given to others
 
+	relay    relay
+	exported *lent                         // by a replication connection's new slot, or nil
+	sending  atomic.Pointer[sender.Sender] // while that connection sends a slot's changes
+
 	statements map[string]*Prepared
 	stored     room.Growing             // by them
 	bodies     map[types.OID][]*body    // of SQL functions, by function
@@ -195,8 +201,30 @@ func (e *Engine) New(user, database string, options map[string]string) (*Session
 // PID is the number of the next session, or of a connection that may become one.
 func (e *Engine) PID() int32 { return e.pids.Add(1) + firstPID }
 
-// NewAs is New with a number that PID gave.
+// NewAs is New with a number that PID gave. The option client.Replication makes it a replication connection.
 func (e *Engine) NewAs(pid int32, user, database string, options map[string]string) (*Session, error) {
+	if _, asked := options[client.Replication]; !asked {
+		return e.open(pid, clientBackend, user, database, options)
+	}
+	options = maps.Clone(options)
+	delete(options, client.Replication)
+	return e.open(pid, walSender, user, database, options)
+}
+
+// NewWorker opens the session of a subscription's worker, with settings that its role need not be allowed to choose.
+func (e *Engine) NewWorker(user, database string, settings map[string]string) (*Session, error) {
+	s, err := e.open(e.PID(), applyWorker, user, database, nil)
+	for name, value := range settings {
+		if err == nil {
+			if err = s.assign(name, value, false, true); err != nil {
+				s.Close()
+			}
+		}
+	}
+	return s, err
+}
+
+func (e *Engine) open(pid int32, kind, user, database string, options map[string]string) (*Session, error) {
 	shared, err := e.Catalog.Latest(0)
 	if err != nil {
 		return nil, err
@@ -207,6 +235,9 @@ func (e *Engine) NewAs(pid int32, user, database string, options map[string]stri
 	}
 	if !role.Login {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" is not permitted to log in"}
+	}
+	if kind == walSender && !role.Superuser && !role.Replication {
+		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InsufficientPrivilege, Message: "must be superuser or replication role to start walsender"}
 	}
 	db, _ := shared.Find(desc.Lookup{Class: desc.ClassDatabase, Name: database}).(*desc.Database)
 	if db == nil {
@@ -222,7 +253,7 @@ func (e *Engine) NewAs(pid int32, user, database string, options map[string]stri
 	if err := e.mayConnect(shared, role, db); err != nil {
 		return nil, err
 	}
-	s := &Session{engine: e, tally: e.tally.Session(db.OID), kv: e.DB.NewSession(), pid: pid, login: role, user: role, database: db, settings: map[string]string{}, encoding: charset.UTF8,
+	s := &Session{engine: e, tally: e.tally.Session(db.OID), kv: e.DB.NewSession(), pid: pid, kind: kind, login: role, user: role, database: db, settings: map[string]string{}, encoding: charset.UTF8,
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{}, drawn: map[types.OID]*drawn{}, started: e.Now(),
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.lots = e.Memory.Child(), e.Temporary, s.removed, s.random
@@ -231,8 +262,8 @@ func (e *Engine) NewAs(pid int32, user, database string, options map[string]stri
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
 	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: names{s}, Lax: new(atomic.Bool)}
 	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: settings{s}, Names: names{s}, Sequences: sequences{s},
-		Locks: locks{s}, Activity: activity{s}, State: state{s}, Objects: objects{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s}, Routines: &routines{s: s}, Large: largeObjects{s}, Files: files{s}, Search: textSearch{s}, Storage: storage{s}, Aside: e.Aside}
-	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.add, decode, s.env.Interrupt
+		Locks: locks{s}, Activity: activity{s}, State: state{s}, Objects: objects{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s}, Routines: &routines{s: s}, Large: largeObjects{s}, Files: files{s}, Search: textSearch{s}, Storage: storage{s}, Replication: replication{s}, Aside: e.Aside}
+	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.add, fromEncoding, s.env.Interrupt
 	s.settings["session_authorization"] = user
 	if e.Zone != nil {
 		s.settings["timezone"] = e.Zone.Name()
@@ -267,13 +298,7 @@ func (e *Engine) NewAs(pid int32, user, database string, options map[string]stri
 	if e.mu.sessions == nil {
 		e.mu.sessions = map[int32]*Session{}
 	}
-	full := ""
-	switch free := s.integer("max_connections") - int64(len(e.mu.sessions)); {
-	case free <= 0:
-		full = "sorry, too many clients already"
-	case free <= s.integer("superuser_reserved_connections") && !role.Superuser:
-		full = "remaining connection slots are reserved for non-replication superuser connections"
-	}
+	full := s.noRoom()
 	if full != "" {
 		s.kv.Close()
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.TooManyConnections, Message: full}
@@ -282,6 +307,26 @@ func (e *Engine) NewAs(pid int32, user, database string, options map[string]stri
 	s.tally.Began()
 	s.resting()
 	return s, nil
+}
+
+// noRoom tells why there may be no further session of this one's kind, "" if there may. The engine is locked.
+func (s *Session) noRoom() string {
+	var same int64
+	for _, other := range s.engine.mu.sessions {
+		if other.kind == s.kind {
+			same++
+		}
+	}
+	switch free := s.integer("max_connections") - same; {
+	case s.kind == walSender && same >= s.integer("max_wal_senders"):
+		return "number of requested standby connections exceeds max_wal_senders (currently " + s.get("max_wal_senders") + ")"
+	case s.kind != clientBackend:
+	case free <= 0:
+		return "sorry, too many clients already"
+	case free <= s.integer("superuser_reserved_connections") && !s.login.Superuser:
+		return "remaining connection slots are reserved for non-replication superuser connections"
+	}
+	return ""
 }
 
 // PID is the number by which clients cancel the session.
@@ -436,6 +481,9 @@ func (s *Session) leave() {
 		}
 	})
 	s.deaf()
+	s.takeBack()
+	s.leaveOrigin()
+	s.dropTemporarySlots()
 	s.kv.UnlockAllAdvisory()
 	s.memory.Close()
 }
@@ -487,6 +535,10 @@ func (s *Session) commit(ctx context.Context) error {
 		return err
 	}
 	if err := s.endTemporary(ctx); err != nil {
+		s.end()
+		return err
+	}
+	if err := s.noteOrigin(ctx); err != nil {
 		s.end()
 		return err
 	}
@@ -544,6 +596,11 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	s.CloseStatement("")
 	s.closePortal("")
 	s.running(sql)
+	if s.kind == walSender {
+		if is, err := s.command(ctx, sql); is {
+			return err
+		}
+	}
 	if l := s.lifted(sql); l != nil {
 		s.phase = byWord
 		return s.inOne(ctx, 1, func(ctx context.Context, _ int) (string, error) {
@@ -653,6 +710,7 @@ func (s *Session) Refuse(ctx context.Context, why error) error { return s.fail(c
 // fail makes an error of the client's and spoils the transaction.
 func (s *Session) fail(ctx context.Context, err error) error {
 	err = s.translate(ctx, err)
+	s.dropTemporarySlots() // as PostgreSQL does after any error
 	s.atEnd = agenda.Queue{}
 	s.lost.xid, s.lost.virtual = s.Transaction(false, true)
 	if s.block {

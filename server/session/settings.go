@@ -15,6 +15,7 @@ import (
 	"datapunk/server/setting"
 	"datapunk/types/charset"
 	"datapunk/types/datetime"
+	"datapunk/types/format"
 )
 
 // get is a setting's value, normalized.
@@ -227,7 +228,7 @@ func (s *Session) value(d *setting.Setting, value string) (string, error) {
 		}
 		return z.Name(), nil
 	case "log_destination":
-		for _, word := range splitNames(value) {
+		for _, word := range format.SplitNames(value) {
 			switch word {
 			case "", "stderr", "csvlog", "jsonlog", "syslog":
 			default:
@@ -262,7 +263,7 @@ func (s *Session) value(d *setting.Setting, value string) (string, error) {
 			return "", invalidValue(d, value).WithDetail("Tablespace \"%s\" does not exist.", value)
 		}
 	case "temp_tablespaces":
-		for _, name := range splitNames(value) {
+		for _, name := range format.SplitNames(value) {
 			if name != "" && !s.hasTablespace(name) {
 				return "", pgerr.Newf(pgerr.UndefinedObject, "tablespace \"%s\" does not exist", name)
 			}
@@ -275,7 +276,7 @@ func (s *Session) value(d *setting.Setting, value string) (string, error) {
 			return "", err
 		}
 	case "restrict_nonsystem_relation_kind":
-		for _, kind := range splitNames(value) {
+		for _, kind := range format.SplitNames(value) {
 			if kind != "" && kind != "view" && kind != "foreign-table" {
 				return "", invalidValue(d, value).WithDetail("Unrecognized key word: \"%s\".", kind)
 			}
@@ -462,8 +463,8 @@ func (s *Session) apply(d *setting.Setting) {
 	}
 }
 
-// decode brings text of a character set to UTF8.
-func decode(name string, text []byte) ([]byte, error) {
+// fromEncoding brings text of a character set to UTF8.
+func fromEncoding(name string, text []byte) ([]byte, error) {
 	set := charset.Find(name)
 	if set == nil {
 		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid encoding name \"%s\"", name)

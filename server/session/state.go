@@ -229,7 +229,7 @@ func (x state) activity(arg any) [][]any {
 			continue
 		}
 		row := make([]any, 30)
-		row[0], row[1], row[2], row[17] = s.database.OID, s.pid, s.login.OID, "client backend"
+		row[0], row[1], row[2], row[17] = s.database.OID, s.pid, s.login.OID, s.kind
 		list = append(list, row)
 		v := s.view()
 		row[3] = v.application

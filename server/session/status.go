@@ -102,7 +102,7 @@ func (e *Engine) Busy() bool {
 	e.mu.Lock()
 	sessions := slices.Collect(maps.Values(e.mu.sessions))
 	e.mu.Unlock()
-	return slices.ContainsFunc(sessions, (*Session).Busy)
+	return slices.ContainsFunc(sessions, func(s *Session) bool { return s.Busy() && s.sending.Load() == nil }) // a sender never ends
 }
 
 // view copies the status.

@@ -60,6 +60,9 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	if err := s.checkDeferred(); err != nil {
 		return err
 	}
+	if err := s.noteOrigin(ctx); err != nil {
+		return err
+	}
 	for _, q := range s.portals {
 		if q.toHold() {
 			return pgerr.New(pgerr.FeatureNotSupported, "cannot PREPARE a transaction that has created a cursor WITH HOLD")

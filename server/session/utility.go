@@ -270,6 +270,17 @@ func (s *Session) change(ctx context.Context, w catalog.Writer, change logical.U
 		if u.Concurrently {
 			return s.dropConcurrently(ctx, w, u)
 		}
+		if len(u.Objects) == 1 && u.Objects[0].Class == desc.ClassSubscription {
+			return s.unsubscribe(ctx, w, u)
+		}
+	case *logical.CreatePlain:
+		if u.Object.ID().Class == desc.ClassSubscription {
+			return s.createSubscription(ctx, w, u)
+		}
+	case *logical.AlterPlain:
+		if u.Refresh != nil {
+			return s.alterSubscription(ctx, w, u)
+		}
 	}
 	return s.ddl(ctx, w).Run(change)
 }

@@ -187,6 +187,7 @@ var table = []Setting{
 	{Name: "vacuum_multixact_failsafe_age", Kind: Int, Default: "1600000000", Context: User, Max: 2.1e9, Harmless: true},
 	{Name: "vacuum_multixact_freeze_min_age", Kind: Int, Default: "5000000", Context: User, Max: 1e9, Harmless: true},
 	{Name: "vacuum_multixact_freeze_table_age", Kind: Int, Default: "150000000", Context: User, Max: 2e9, Harmless: true},
+	{Name: "wal_level", Kind: Enum, Default: "logical", Context: Startup, Options: []string{"minimal", "replica", "logical"}},
 	{Name: "work_mem", Kind: Int, Default: "4096", Context: User, Unit: "kB", Min: 64, Max: math.MaxInt32},
 	{Name: "xmlbinary", Kind: Enum, Default: "base64", Context: User, Options: []string{"base64", "hex"}},
 	{Name: "xmloption", Kind: Enum, Default: "content", Context: User, Options: []string{"content", "document"}},

@@ -68,6 +68,8 @@ type Options struct {
 	Fills, Expands types.OID
 	// Replica: session_replication_role is replica, which decides which rules hold.
 	Replica bool
+	// Applying: the statement repeats a publisher's change, which may give any value to an identity column.
+	Applying bool
 	// Unsecured: row_security is off, and a statement fails that policies would keep from rows.
 	Unsecured bool
 	// Unforced: policies hold for no owner of a table, as in the statements of foreign keys.

@@ -41,7 +41,7 @@ func (b *Binder) subscriptionOptions(list []*pg.Node, known ...string) (*subscri
 		case d.Defname == "slot_name", d.Defname == "synchronous_commit", d.Defname == "lsn":
 			text := optionText(d.Arg)
 			if d.Defname == "slot_name" && text != "none" {
-				if err := slotName(text); err != nil {
+				if err := SlotName(text); err != nil {
 					return nil, err
 				}
 			}
@@ -57,7 +57,8 @@ func (b *Binder) subscriptionOptions(list []*pg.Node, known ...string) (*subscri
 	return o, nil
 }
 
-func slotName(name string) error {
+// SlotName checks the name of a replication slot.
+func SlotName(name string) error {
 	switch {
 	case name == "":
 		return pgerr.Newf(pgerr.InvalidName, "replication slot name \"%s\" is too short", name)
@@ -83,7 +84,7 @@ func (o *subscriptionOptions) apply(s *desc.Subscription) {
 	}
 }
 
-// createSubscription binds CREATE SUBSCRIPTION. Nothing follows another server: one that would connect to it is refused.
+// createSubscription binds CREATE SUBSCRIPTION.
 func (b *Binder) createSubscription(n *pg.CreateSubscriptionStmt) (logical.Utility, error) {
 	o, err := b.subscriptionOptions(n.Options, "connect", "enabled", "create_slot", "slot_name", "copy_data", "synchronous_commit", "binary", "streaming", "two_phase", "disable_on_error")
 	if err != nil {
@@ -122,7 +123,15 @@ func (b *Binder) createSubscription(n *pg.CreateSubscriptionStmt) (logical.Utili
 		return nil, err
 	}
 	if connects {
-		return nil, pgerr.Unsupported("a subscription that connects to its publisher")
+		if s.TwoPhase {
+			return nil, pgerr.Unsupported("a subscription with two_phase")
+		}
+		s.Enabled = o.on("enabled", true)
+		r := &logical.Refresh{Subscription: s, Copy: o.on("copy_data", true), CreateSlot: o.on("create_slot", true)}
+		if r.CreateSlot {
+			r.Alone = "CREATE SUBSCRIPTION ... WITH (create_slot = true)"
+		}
+		return &logical.CreatePlain{What: "SUBSCRIPTION", Object: s, Refresh: r}, nil
 	}
 	return &logical.CreatePlain{What: "SUBSCRIPTION", Object: s, Done: func() {
 		b.warning(pgerr.Warning, "tables were not subscribed, you will have to run ALTER SUBSCRIPTION ... REFRESH PUBLICATION to subscribe the tables")
@@ -231,10 +240,16 @@ func (b *Binder) alterSubscription(n *pg.AlterSubscriptionStmt) (logical.Utility
 			return nil
 		})
 	case pg.AlterSubscriptionType_ALTER_SUBSCRIPTION_REFRESH:
-		if s := b.Catalog.Get(id.Class, id.OID).(*desc.Subscription); !s.Enabled {
+		s := b.Catalog.Get(id.Class, id.OID).(*desc.Subscription)
+		if !s.Enabled {
 			return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "ALTER SUBSCRIPTION ... REFRESH is not allowed for disabled subscriptions")
 		}
-		return nil, pgerr.Unsupported("a subscription that connects to its publisher")
+		o, err := b.subscriptionOptions(n.Options, "copy_data")
+		if err != nil {
+			return nil, err
+		}
+		a.Refresh = &logical.Refresh{Subscription: s, Copy: o.on("copy_data", true), Alone: "ALTER SUBSCRIPTION ... REFRESH"}
+		return change(func(*desc.Subscription) error { return nil })
 	}
 	return b.alterFollowed(a, n)
 }
@@ -276,15 +291,16 @@ func (b *Binder) alterFollowed(a *logical.AlterPlain, n *pg.AlterSubscriptionStm
 				return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot drop all the publications from a subscription")
 			}
 		}
-		if o.on("refresh", true) {
-			if s.Enabled {
-				return pgerr.Unsupported("a subscription that connects to its publisher")
-			}
+		if o.on("refresh", true) && !s.Enabled {
 			return pgerr.New(pgerr.SyntaxError, "ALTER SUBSCRIPTION with refresh is not allowed for disabled subscriptions").
 				WithHint("Use ALTER SUBSCRIPTION ... %s PUBLICATION ... WITH (refresh = false).", word)
 		}
 		s.Publications = list
 		return nil
+	}
+	// Where the change fails, it does so again when the statement runs, after the rights are checked.
+	if s := b.Catalog.Get(a.Object.Class, a.Object.OID).(*desc.Subscription).Copy(); o.on("refresh", true) && a.Change(s) == nil {
+		a.Refresh = &logical.Refresh{Subscription: s.(*desc.Subscription), Copy: o.on("copy_data", true), Alone: "ALTER SUBSCRIPTION with refresh"}
 	}
 	return a, nil
 }
@@ -301,10 +317,5 @@ func (b *Binder) dropSubscription(n *pg.DropSubscriptionStmt) (logical.Utility, 
 		return nil, err
 	}
 	d.Objects = []desc.ID{id}
-	s := b.Catalog.Get(id.Class, id.OID).(*desc.Subscription)
-	if s.Slot != nil && privilege.Inherits(b.Catalog, b.User, s.Owner) {
-		return nil, pgerr.Unsupported("dropping a replication slot of the publisher").
-			WithHint("Use %s to disable the subscription, and then use %s to disassociate it from the slot.", "ALTER SUBSCRIPTION ... DISABLE", "ALTER SUBSCRIPTION ... SET (slot_name = NONE)")
-	}
 	return d, nil
 }

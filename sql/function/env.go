@@ -31,6 +31,8 @@ type Env struct {
 	Files     Files
 	Search    Search
 	Storage   Storage
+	// Replication is nil outside a session.
+	Replication Replication
 	// Aside runs work in a goroutine that may outlive the statement; nil: there is none.
 	Aside func(work func())
 }
@@ -183,6 +185,13 @@ type State interface {
 	ResetStatements(user, database types.OID, id int64) error
 	// DumpTable has the rows of a table of the extension dumped whose script runs, or those that a condition tells.
 	DumpTable(table types.OID, condition string) error
+}
+
+// Replication is the stream of commits, and the slots, origins and subscriptions around it.
+type Replication interface {
+	// Call runs a function by its pg_proc.prosrc. An argument is nil, a bool, an int64, a string or a []*string. The rows are
+	// as those of State.List; a function that returns no set has exactly one.
+	Call(source string, args []any) ([][]any, error)
 }
 
 // Objects tells what an object is called: any row of any catalog.

@@ -11,6 +11,7 @@ type (
 		Done   func()                                  // tells of what is to be known then, or nil
 		// IfNotExists: one that is there is no error.
 		IfNotExists bool
+		Refresh     *Refresh // of a subscription that connects, else nil
 	}
 
 	// AlterPlain changes one.
@@ -20,6 +21,15 @@ type (
 		Change func(desc.PlainObject) error
 		// Validate: the statement changes options, which a foreign-data wrapper checks.
 		Validate bool
+		Refresh  *Refresh // as of CreatePlain
+	}
+
+	// Refresh asks the publisher of a subscription which tables it has.
+	Refresh struct {
+		Subscription *desc.Subscription // as it will be
+		Copy         bool               // the rows of tables that are new to it
+		CreateSlot   bool
+		Alone        string // what the statement is called, if it may be no part of a transaction block
 	}
 )
 

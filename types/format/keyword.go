@@ -65,3 +65,38 @@ func QuoteLiteral(s string) string {
 	}
 	return prefix + "'" + strings.ReplaceAll(s, "'", "''") + "'"
 }
+
+// SplitNames takes a list of names apart, as search_path has them: with commas between, and in quotes or folded to lower case.
+func SplitNames(list string) []string {
+	var out []string
+	for i := 0; i < len(list); {
+		for i < len(list) && (list[i] == ' ' || list[i] == ',') {
+			i++
+		}
+		if i >= len(list) {
+			break
+		}
+		if list[i] == '"' {
+			var b strings.Builder
+			for i++; i < len(list); i++ {
+				if list[i] == '"' {
+					if i+1 < len(list) && list[i+1] == '"' {
+						i++
+					} else {
+						break
+					}
+				}
+				b.WriteByte(list[i])
+			}
+			i++
+			out = append(out, b.String())
+			continue
+		}
+		start := i
+		for i < len(list) && list[i] != ',' {
+			i++
+		}
+		out = append(out, strings.ToLower(strings.TrimSpace(list[start:i])))
+	}
+	return out
+}

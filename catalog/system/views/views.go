@@ -2,7 +2,7 @@
 // tables of catalog/system, written from the manual's chapters 37, 53 and 54.
 //
 // A file holds CREATE VIEW statements. Names are looked up in pg_catalog, then in the
-// view's own schema. A view about what does not exist here (replication, say) is not
+// view's own schema. A view about what does not exist here (standbys, say) is not
 // written: catalog/system gives it no rows.
 package views
 

@@ -135,17 +135,15 @@ func Told(name string, columns ...*types.Type) function.Impl {
 }
 
 // empty are the set-returning functions about what does not exist here: files,
-// replication, subscriptions, TOAST.
-const empty = `pg_stat_get_wal_senders pg_stat_get_wal_receiver pg_stat_get_subscription pg_get_replication_slots
-	pg_show_replication_origin_status
+// standbys, TOAST.
+const empty = `pg_stat_get_wal_receiver
 	pg_get_shmem_allocations pg_get_backend_memory_contexts pg_stat_get_recovery_prefetch
 	 pg_get_multixact_members pg_get_wal_resource_managers
 	pg_ls_waldir pg_ls_archive_statusdir pg_ls_tmpdir_noargs pg_ls_logicalsnapdir pg_ls_logicalmapdir`
 
 // absent are the functions that are null for the same reason.
-const absent = `pg_stat_get_subscription_stats pg_stat_get_replication_slot pg_last_wal_receive_lsn pg_last_wal_replay_lsn
-	pg_last_xact_replay_timestamp pg_last_committed_xact pg_xact_commit_timestamp
-	pg_get_replica_identity_index`
+const absent = `pg_last_wal_receive_lsn pg_last_wal_replay_lsn
+	pg_last_xact_replay_timestamp pg_last_committed_xact pg_xact_commit_timestamp`
 
 func nothing(t function.Table) {
 	for _, key := range strings.Fields(empty) {
@@ -162,7 +160,5 @@ func nothing(t function.Table) {
 		loop.Put(out, i, false)
 		return nil
 	})
-	for _, key := range []string{"pg_is_wal_replay_paused", "pg_replication_origin_session_is_setup"} {
-		t[key] = no
-	}
+	t["pg_is_wal_replay_paused"] = no
 }

@@ -55,6 +55,7 @@ func Table() function.Table {
 	accessMethods(t)
 	maintenance(t)
 	nothing(t)
+	replication(t)
 	information(t)
 	send(t)
 	cstrings(t)
@@ -193,9 +194,7 @@ func sessions(t function.Table) {
 		return c.Env.Activity.Notify(strings.Clone(channel), strings.Clone(payload)) // which keeps them
 	})
 	nothing := void(func(*function.Call, []*vector.Vector, int) error { return nil })
-	for _, key := range []string{"pg_stat_clear_snapshot", "pg_stat_force_next_flush",
-		"pg_stat_reset_slru",
-		"pg_stat_reset_replication_slot", "pg_stat_reset_subscription_stats"} {
+	for _, key := range []string{"pg_stat_clear_snapshot", "pg_stat_force_next_flush", "pg_stat_reset_slru"} {
 		t[key] = nothing
 	}
 	t["pg_stat_reset_shared"] = void(func(c *function.Call, args []*vector.Vector, i int) error {

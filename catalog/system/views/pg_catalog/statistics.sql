@@ -205,7 +205,3 @@ FROM pg_statistic_ext s
      LEFT JOIN pg_namespace sn ON sn.oid = s.stxnamespace
      JOIN LATERAL (SELECT unnest(pg_get_statisticsobjdef_expressions(s.oid)) AS expr, unnest(d.stxdexpr)::pg_statistic AS a) e ON e.expr IS NOT NULL
 WHERE pg_has_role(c.relowner, 'USAGE') AND NOT (c.relrowsecurity AND row_security_active(c.oid));
-
-CREATE VIEW pg_stat_subscription AS
-SELECT s.oid AS subid, s.subname, w.pid, w.relid, w.received_lsn, w.last_msg_send_time, w.last_msg_receipt_time, w.latest_end_lsn, w.latest_end_time
-FROM pg_subscription s LEFT JOIN pg_stat_get_subscription(NULL) w(subid, relid, pid, received_lsn, last_msg_send_time, last_msg_receipt_time, latest_end_lsn, latest_end_time) ON w.subid = s.oid;

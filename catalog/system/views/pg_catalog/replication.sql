@@ -1,0 +1,28 @@
+-- Slots, those who read them, origins and subscriptions.
+
+CREATE VIEW pg_replication_slots AS
+SELECT s.slot_name, s.plugin, s.slot_type, s.datoid, d.datname AS database, s.temporary, s.active, s.active_pid, s.xmin, s.catalog_xmin,
+       s.restart_lsn, s.confirmed_flush_lsn, s.wal_status, s.safe_wal_size, s.two_phase
+FROM pg_get_replication_slots() s LEFT JOIN pg_database d ON d.oid = s.datoid;
+
+CREATE VIEW pg_stat_replication_slots AS
+SELECT t.slot_name, t.spill_txns, t.spill_count, t.spill_bytes, t.stream_txns, t.stream_count, t.stream_bytes, t.total_txns, t.total_bytes, t.stats_reset
+FROM pg_get_replication_slots() s, pg_stat_get_replication_slot(s.slot_name::text) t;
+
+CREATE VIEW pg_stat_replication AS
+SELECT a.pid, a.usesysid, r.rolname AS usename, a.application_name, a.client_addr, a.client_hostname, a.client_port, a.backend_start, a.backend_xmin,
+       w.state, w.sent_lsn, w.write_lsn, w.flush_lsn, w.replay_lsn, w.write_lag, w.flush_lag, w.replay_lag, w.sync_priority, w.sync_state, w.reply_time
+FROM pg_stat_get_wal_senders() w
+     JOIN pg_stat_get_activity(NULL) a ON a.pid = w.pid
+     LEFT JOIN pg_authid r ON r.oid = a.usesysid;
+
+CREATE VIEW pg_replication_origin_status AS
+SELECT o.local_id, o.external_id, o.remote_lsn, o.local_lsn FROM pg_show_replication_origin_status() o;
+
+CREATE VIEW pg_stat_subscription AS
+SELECT s.oid AS subid, s.subname, w.pid, w.relid, w.received_lsn, w.last_msg_send_time, w.last_msg_receipt_time, w.latest_end_lsn, w.latest_end_time
+FROM pg_subscription s LEFT JOIN pg_stat_get_subscription(NULL) w(subid, relid, pid, received_lsn, last_msg_send_time, last_msg_receipt_time, latest_end_lsn, latest_end_time) ON w.subid = s.oid;
+
+CREATE VIEW pg_stat_subscription_stats AS
+SELECT t.subid, s.subname, t.apply_error_count, t.sync_error_count, t.stats_reset
+FROM pg_subscription s, pg_stat_get_subscription_stats(s.oid) t;

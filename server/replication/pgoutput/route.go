@@ -1,0 +1,174 @@
+package pgoutput
+
+import (
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/note"
+	"datapunk/catalog/system"
+	"datapunk/internal/pgerr"
+	"datapunk/server/replication/decode"
+)
+
+// route is what the reader's publications make of the changes of one table.
+type route struct {
+	as      *desc.Relation // the table itself, or the partitioned one that stands for it
+	actions desc.Privilege
+	columns []int16 // of as, that are sent
+	places  []int   // for each column of as, where a row of the table has it; -1 for a dropped one
+	// filters are, by action, conditions of which a row has to meet one. An action without any takes all rows.
+	filters    map[desc.Privilege][]func(decode.Row) (bool, error)
+	introduced bool
+	old, new   decode.Row
+}
+
+const allActions = desc.Insert | desc.Update | desc.Delete | desc.Truncate
+
+// route finds that of a table.
+func (o *output) route(c catalog.Snapshot, table *desc.Relation) (*route, error) {
+	if c != o.catalog {
+		o.catalog = c
+		clear(o.routes)
+	}
+	if r := o.routes[table.OID]; r != nil {
+		return r, nil
+	}
+	r := &route{as: table}
+	var deciding []*desc.Publication // those that publish it as r.as
+	height := 0
+	for _, name := range o.publications {
+		p := system.PublicationNamed(c, name)
+		if p == nil {
+			return nil, pgerr.Newf(pgerr.UndefinedObject, "publication \"%s\" does not exist", name)
+		}
+		as, above := system.PublishedAs(c, p, table)
+		if as == nil {
+			continue
+		}
+		if r.actions |= allActions &^ p.Without; above > height {
+			r.as, height, deciding = as, above, nil
+		}
+		if above == height {
+			deciding = append(deciding, p)
+		}
+	}
+	if err := r.choose(c, table, deciding); err != nil {
+		return nil, err
+	}
+	if err := r.filter(o.session, c, deciding); err != nil {
+		return nil, err
+	}
+	o.routes[table.OID] = r
+	return r, nil
+}
+
+// choose finds the columns that are sent.
+func (r *route) choose(c catalog.Snapshot, table *desc.Relation, publications []*desc.Publication) error {
+	var all []int16
+	for i := range r.as.Columns {
+		column := &r.as.Columns[i]
+		r.places = append(r.places, slices.IndexFunc(table.Columns, func(x desc.Column) bool { return !x.Dropped && !column.Dropped && x.Name == column.Name }))
+		if !column.Dropped && !column.Generated {
+			all = append(all, int16(i+1))
+		}
+	}
+	for i, p := range publications {
+		columns := all
+		if by, _ := system.Publishes(c, p, r.as); by != nil && by.Columns != nil {
+			columns = slices.Sorted(slices.Values(by.Columns))
+		}
+		if i > 0 && !slices.Equal(columns, r.columns) {
+			return pgerr.Newf(pgerr.FeatureNotSupported, "cannot use different column lists for table \"%s.%s\" in different publications", c.Schema(r.as.Schema).Name, r.as.Name)
+		}
+		r.columns = columns
+	}
+	return nil
+}
+
+// filter compiles the conditions on rows.
+func (r *route) filter(s decode.Session, c catalog.Snapshot, publications []*desc.Publication) error {
+	r.filters = map[desc.Privilege][]func(decode.Row) (bool, error){}
+	var unfiltered desc.Privilege
+	for _, p := range publications {
+		by, _ := system.Publishes(c, p, r.as)
+		if by == nil || by.Where == "" {
+			unfiltered |= allActions &^ p.Without
+			continue
+		}
+		holds, err := s.Condition(c, r.as, by.Where)
+		if err != nil {
+			return err
+		}
+		for _, action := range []desc.Privilege{desc.Insert, desc.Update, desc.Delete} {
+			if p.Without&action == 0 {
+				r.filters[action] = append(r.filters[action], holds)
+			}
+		}
+	}
+	for action := range r.filters {
+		if unfiltered&action != 0 {
+			delete(r.filters, action)
+		}
+	}
+	return nil
+}
+
+// arrange gives a row of the table the columns of r.as, in the memory of another.
+func (r *route) arrange(memory *decode.Row, row decode.Row) decode.Row {
+	if row == nil {
+		return nil
+	}
+	*memory = slices.Grow((*memory)[:0], len(r.places)+1)
+	for _, place := range r.places {
+		if place < 0 {
+			*memory = append(*memory, nil)
+		} else {
+			*memory = append(*memory, row[place])
+		}
+	}
+	return *memory
+}
+
+// passes tells whether a row is published for an action.
+func (r *route) passes(action desc.Privilege, row decode.Row) (bool, error) {
+	for _, holds := range r.filters[action] {
+		if yes, err := holds(row); yes || err != nil {
+			return yes, err
+		}
+	}
+	return len(r.filters[action]) == 0, nil
+}
+
+// publish tells as which kind of message a change is sent, 0 if not at all, and with which rows. An update that moves a row
+// into what is published is an insertion, and one that moves it out a deletion.
+func (r *route) publish(c *decode.Change) (kind byte, old, new decode.Row, err error) {
+	action := desc.Update
+	switch c.Kind {
+	case note.Inserted:
+		action = desc.Insert
+	case note.Deleted:
+		action = desc.Delete
+	}
+	if r.actions&action == 0 {
+		return 0, nil, nil, nil
+	}
+	old, new = r.arrange(&r.old, c.Old), r.arrange(&r.new, c.New)
+	var was, is bool
+	if old != nil {
+		was, err = r.passes(action, old)
+	}
+	if new != nil && err == nil {
+		is, err = r.passes(action, new)
+	}
+	switch {
+	case err != nil:
+	case is && action == desc.Update && (was || old == nil):
+		return KindUpdate, old, new, nil
+	case is:
+		return KindInsert, nil, new, nil
+	case was:
+		return KindDelete, old, nil, nil
+	}
+	return 0, nil, nil, err
+}

@@ -1,0 +1,277 @@
+// Package slot keeps the node's replication slots. A slot is a hold on the stream with a database and an output plugin.
+//
+// Invariants:
+//
+//	L1  One session at a time uses a slot. A temporary slot is its session's until that ends or fails.
+//	L2  A slot's position is the commit before which its reader wants nothing again.
+package slot
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// holdPrefix sets the names of slots apart from those of other holds.
+const holdPrefix = "slot/"
+
+// Definition is what a slot is for. It is stored as the note of its hold.
+type Definition struct {
+	Plugin    string    `json:"plugin"`
+	Database  types.OID `json:"database"`
+	Temporary bool      `json:"temporary,omitempty"`
+}
+
+// Slot is a slot as it is at one moment.
+type Slot struct {
+	Definition
+	Name     string
+	Position kv.Position
+	Lost     bool  // the stream that it needs is gone
+	User     int32 // the session that has it, or 0
+	Totals   Totals
+}
+
+// Totals is what was decoded for a slot.
+type Totals struct {
+	Transactions, Bytes int64
+	Reset               int64 // when, in µs since 2000; 0: never
+}
+
+// Slots are those of a node.
+type Slots struct {
+	stream kv.Stream
+	most   int
+
+	mu    sync.Mutex
+	slots map[string]*Slot // without Position and Lost, which the stream knows
+	freed chan struct{}    // closed when a slot is given back
+}
+
+// Open finds the slots of a stream, of which there may be most. Temporary ones have lost their sessions, and go.
+func Open(stream kv.Stream, most int) (*Slots, error) {
+	s := &Slots{stream: stream, most: most, slots: map[string]*Slot{}, freed: make(chan struct{})}
+	for _, h := range stream.Holds() {
+		name, ours := strings.CutPrefix(h.Name, holdPrefix)
+		if !ours {
+			continue
+		}
+		slot := &Slot{Name: name}
+		if err := json.Unmarshal(h.Note, &slot.Definition); err != nil {
+			return nil, fmt.Errorf("%w: replication slot %s: %v", kv.ErrCorrupt, name, err)
+		}
+		if !slot.Temporary {
+			s.slots[name] = slot
+		} else if err := stream.Release(h.Name); err != nil {
+			return nil, err
+		}
+	}
+	if len(s.slots) > most {
+		return nil, fmt.Errorf("there are %d replication slots: increase max_replication_slots (currently %d)", len(s.slots), most)
+	}
+	return s, nil
+}
+
+// Stream is what the slots hold.
+func (s *Slots) Stream() kv.Stream { return s.stream }
+
+// List gives the slots by name.
+func (s *Slots) List() (list []Slot) {
+	holds := s.stream.Holds()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, h := range holds {
+		if name, ours := strings.CutPrefix(h.Name, holdPrefix); ours && s.slots[name] != nil {
+			slot := *s.slots[name]
+			slot.Position, slot.Lost = h.From, h.Lost
+			list = append(list, slot)
+		}
+	}
+	return list
+}
+
+// Find gives the slot of a name.
+func (s *Slots) Find(name string) (Slot, error) {
+	list := s.List()
+	if i := slices.IndexFunc(list, func(x Slot) bool { return x.Name == name }); i >= 0 {
+		return list[i], nil
+	}
+	return Slot{}, missing(name)
+}
+
+func missing(name string) error {
+	return pgerr.Newf(pgerr.UndefinedObject, "replication slot \"%s\" does not exist", name)
+}
+
+// Create makes a slot at the end of the stream for a session. seen is that of kv.Stream.Hold.
+func (s *Slots) Create(ctx context.Context, name string, d Definition, user int32, seen func(kv.Timestamp) error) (kv.Position, error) {
+	return s.add(name, d, user, func(note []byte) (kv.Position, error) { return s.stream.Hold(ctx, holdPrefix+name, note, seen) })
+}
+
+// Copy makes a slot at the position of another.
+func (s *Slots) Copy(of, name string, d Definition, user int32) (kv.Position, error) {
+	at, err := s.add(name, d, user, func(note []byte) (kv.Position, error) { return s.stream.Share(holdPrefix+of, holdPrefix+name, note) })
+	switch {
+	case errors.Is(err, kv.ErrNotHeld):
+		return 0, missing(of)
+	case errors.Is(err, kv.ErrGone):
+		return 0, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot copy a replication slot that doesn't reserve WAL")
+	}
+	return at, err
+}
+
+// add takes a name, and keeps it if hold succeeds.
+func (s *Slots) add(name string, d Definition, user int32, hold func(note []byte) (kv.Position, error)) (kv.Position, error) {
+	note, err := json.Marshal(d)
+	if err != nil {
+		return 0, err
+	}
+	s.mu.Lock()
+	switch {
+	case s.slots[name] != nil:
+		err = pgerr.Newf(pgerr.DuplicateObject, "replication slot \"%s\" already exists", name)
+	case len(s.slots) >= s.most:
+		err = pgerr.New(pgerr.ConfigurationLimitExceeded, "all replication slots are in use").WithHint("Free one or increase max_replication_slots.")
+	default:
+		s.slots[name] = &Slot{Definition: d, Name: name, User: user}
+	}
+	s.mu.Unlock()
+	if err != nil {
+		return 0, err
+	}
+	at, err := hold(note)
+	if err != nil {
+		s.forget(name)
+		return 0, err
+	}
+	s.Release(name)
+	return at, nil
+}
+
+func (s *Slots) forget(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.slots, name)
+	s.wake()
+}
+
+func (s *Slots) wake() {
+	close(s.freed)
+	s.freed = make(chan struct{})
+}
+
+// Acquire gives a slot to a session, until Release. With wait it waits while another session has the slot.
+func (s *Slots) Acquire(ctx context.Context, name string, user int32, wait bool) (Slot, error) {
+	for {
+		s.mu.Lock()
+		slot, freed, other := s.slots[name], s.freed, int32(0)
+		if slot != nil {
+			if other = slot.User; other == 0 || other == user {
+				slot.User, other = user, 0
+			}
+		}
+		s.mu.Unlock()
+		switch {
+		case slot == nil:
+			return Slot{}, missing(name)
+		case other == 0:
+			return s.Find(name)
+		case !wait:
+			return Slot{}, pgerr.Newf(pgerr.ObjectInUse, "replication slot \"%s\" is active for PID %d", name, other)
+		}
+		select {
+		case <-freed:
+		case <-ctx.Done():
+			return Slot{}, context.Cause(ctx)
+		}
+	}
+}
+
+// Release gives an acquired slot back.
+func (s *Slots) Release(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if slot := s.slots[name]; slot != nil && !slot.Temporary {
+		slot.User = 0
+		s.wake()
+	}
+}
+
+// Confirm moves an acquired slot forward.
+func (s *Slots) Confirm(name string, to kv.Position) error {
+	return Gone(name, s.stream.Advance(holdPrefix+name, to, nil))
+}
+
+// Gone words the error of a reader whose slot has lost the stream. It leaves other errors as they are.
+func Gone(name string, err error) error {
+	if !errors.Is(err, kv.ErrGone) {
+		return err
+	}
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot read from logical replication slot \"%s\"", name).
+		WithDetail("This slot has been invalidated because it exceeded the maximum reserved size.")
+}
+
+// Count changes the totals of a slot, if it is there.
+func (s *Slots) Count(name string, change func(*Totals)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if slot := s.slots[name]; slot != nil {
+		change(&slot.Totals)
+	}
+}
+
+// Decoded counts a transaction of so many bytes for a slot.
+func (s *Slots) Decoded(name string, bytes kv.Position) {
+	s.Count(name, func(t *Totals) { t.Transactions, t.Bytes = t.Transactions+1, t.Bytes+int64(bytes) })
+}
+
+// Drop removes a slot that no other session has.
+func (s *Slots) Drop(ctx context.Context, name string, user int32, wait bool) error {
+	if _, err := s.Acquire(ctx, name, user, wait); err != nil {
+		return err
+	}
+	defer s.forget(name)
+	return s.stream.Release(holdPrefix + name)
+}
+
+// Leave removes the temporary slots of a session, and gives back others that a fault has left with it.
+func (s *Slots) Leave(user int32) {
+	var own []Slot
+	s.mu.Lock()
+	for _, slot := range s.slots {
+		if slot.User == user {
+			own = append(own, *slot)
+		}
+	}
+	s.mu.Unlock()
+	for _, slot := range own {
+		if s.Release(slot.Name); slot.Temporary {
+			_ = s.stream.Release(holdPrefix + slot.Name) // else the next start does it
+			s.forget(slot.Name)
+		}
+	}
+}
+
+// Limit takes the stream from the slots that are more than so many bytes behind its end, and returns them.
+func (s *Slots) Limit(bytes int64) (lost []Slot, err error) {
+	end, _ := s.stream.Ends()
+	for _, slot := range s.List() {
+		if slot.Lost || int64(end-slot.Position) <= bytes {
+			continue
+		}
+		if err := s.stream.Lose(holdPrefix + slot.Name); err == nil {
+			lost = append(lost, slot)
+		} else if !errors.Is(err, kv.ErrNotHeld) {
+			return lost, err
+		}
+	}
+	return lost, nil
+}

@@ -1,0 +1,211 @@
+package subscriber
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/replication/pgoutput"
+	"datapunk/types"
+)
+
+// mostShapes is how many statements a table keeps. Updates that leave out other long values have other shapes.
+const mostShapes = 64
+
+var kindWords = map[byte]string{pgoutput.KindBegin: "BEGIN", pgoutput.KindCommit: "COMMIT", pgoutput.KindInsert: "INSERT", pgoutput.KindUpdate: "UPDATE",
+	pgoutput.KindDelete: "DELETE", pgoutput.KindTruncate: "TRUNCATE", pgoutput.KindRelation: "RELATION"}
+
+// applier repeats the messages of pgoutput in a round's session.
+type applier struct {
+	*round
+	targets  map[types.OID]*target // by the publisher's OID
+	prepared int                   // statements so far
+
+	// Of the transaction.
+	catalog catalog.Snapshot
+	commit  kv.Position
+	xid     uint32
+
+	message pgoutput.Message
+	values  []pgoutput.Value
+	shape   []byte
+	formats []int16
+	data    [][]byte
+}
+
+func newApplier(r *round) *applier { return &applier{round: r, targets: map[types.OID]*target{}} }
+
+// apply takes one message. Its error tells in which transaction, as ALTER SUBSCRIPTION … SKIP wants to know it.
+func (a *applier) apply(ctx context.Context, data []byte) error {
+	m := &a.message
+	if err := m.Read(data); err != nil {
+		return err
+	}
+	err := a.act(ctx, m)
+	if err == nil || err == errAgain {
+		return err
+	}
+	e := pgerr.Of(err)
+	where := fmt.Sprintf("processing remote data for replication origin \"%s\" during message type \"%s\"", a.subscription.Origin(), kindWords[m.Kind])
+	if t := a.targets[m.Table]; t != nil {
+		where += fmt.Sprintf(" for replication target relation \"%s\"", t.name)
+	}
+	e.Where = strings.TrimPrefix(fmt.Sprintf("%s\n%s in transaction %d, finished at %v", e.Where, where, a.xid, a.commit), "\n")
+	return e
+}
+
+func (a *applier) act(ctx context.Context, m *pgoutput.Message) (err error) {
+	switch m.Kind {
+	case pgoutput.KindRelation:
+		if old := a.targets[m.Relation.OID]; old != nil {
+			a.forget(old)
+		}
+		a.targets[m.Relation.OID] = &target{remote: m.Relation, name: Name{m.Relation.Schema, m.Relation.Name}}
+		return nil
+	case pgoutput.KindOrigin, pgoutput.KindType, pgoutput.KindMessage:
+		return nil
+	}
+	if a.busy.Swap(true) == (m.Kind == pgoutput.KindBegin) {
+		return pgerr.New(pgerr.ProtocolViolation, "the publisher's message does not fit its transaction")
+	}
+	switch {
+	case m.Kind == pgoutput.KindBegin:
+		if a.outdated() {
+			return errAgain
+		}
+		a.commit, a.xid = m.Commit, m.XID
+		a.catalog, err = a.Catalog.Latest(a.database)
+		return err
+	case m.Kind == pgoutput.KindCommit:
+		return a.finish(ctx, m)
+	case a.commit == kv.Position(a.subscription.Skip):
+		return nil
+	case m.Kind == pgoutput.KindTruncate:
+		return a.truncate(ctx, m)
+	}
+	return a.change(ctx, m)
+}
+
+// finish commits (B1). The first commit after ALTER SUBSCRIPTION … SKIP ends that, whether it was the one or not.
+func (a *applier) finish(ctx context.Context, m *pgoutput.Message) error {
+	skip := kv.Position(a.subscription.Skip)
+	if skip != 0 {
+		if err := a.amend(ctx, a.session, func(s *desc.Subscription) { s.Skip = 0 }); err != nil {
+			return err
+		}
+	}
+	a.session.Relayed(m.End, m.Time)
+	if err := a.session.Sync(ctx); err != nil {
+		return err
+	}
+	if skip == a.commit {
+		a.logf("logical replication completed skipping transaction at LSN %v", skip)
+	} else if skip != 0 {
+		a.Log(&pgerr.Error{Severity: "WARNING", Message: fmt.Sprintf("skip-LSN of subscription \"%s\" cleared", a.subscription.Name),
+			Detail: fmt.Sprintf("Remote transaction's finish WAL location (LSN) %v did not match skip-LSN %v.", a.commit, skip)})
+	}
+	a.applied.Store(uint64(m.End))
+	a.busy.Store(false)
+	return nil
+}
+
+// forget closes the statements of a table.
+func (a *applier) forget(t *target) {
+	for _, name := range t.statements {
+		if name != "" {
+			a.session.CloseStatement(name)
+		}
+	}
+	clear(t.statements)
+}
+
+// target is where the transaction's changes of a table go, or nil if they are not wanted (B3).
+func (a *applier) target(remote types.OID) (*target, error) {
+	t := a.targets[remote]
+	if t == nil {
+		return nil, pgerr.Newf(pgerr.ProtocolViolation, "no relation map entry for remote relation ID %d", remote)
+	}
+	if t.catalog != a.catalog {
+		a.forget(t)
+		if err := t.resolve(a.catalog); err != nil {
+			return nil, err
+		}
+	}
+	if state := a.tables[t.table.OID]; !state.Ready || uint64(a.commit) < state.From {
+		return nil, nil
+	}
+	return t, nil
+}
+
+// change inserts, updates or deletes a row. As in PostgreSQL, a row that is not there is no error.
+func (a *applier) change(ctx context.Context, m *pgoutput.Message) error {
+	t, err := a.target(m.Table)
+	if t == nil {
+		return err
+	}
+	if a.values, a.shape, err = t.arguments(m, a.values[:0], a.shape[:0]); err != nil {
+		return err
+	}
+	name, known := t.statements[string(a.shape)]
+	if !known {
+		if len(t.statements) >= mostShapes {
+			a.forget(t)
+		}
+		if sql, params := t.statement(a.shape); sql != "" {
+			a.prepared++
+			name = strconv.Itoa(a.prepared)
+			if err := a.session.Parse(ctx, name, sql, params); err != nil {
+				return err
+			}
+		}
+		t.statements[string(a.shape)] = name
+	}
+	if name == "" {
+		return nil
+	}
+	return a.execute(ctx, name, a.values)
+}
+
+func (a *applier) execute(ctx context.Context, statement string, values []pgoutput.Value) error {
+	a.formats, a.data = a.formats[:0], a.data[:0]
+	for _, v := range values {
+		format := int16(0)
+		if v.Kind == pgoutput.ValueBinary {
+			format = 1
+		}
+		a.formats, a.data = append(a.formats, format), append(a.data, v.Data)
+	}
+	if err := a.session.Bind(ctx, "", statement, a.formats, a.data); err != nil {
+		return err
+	}
+	_, err := a.session.Execute(ctx, "", 0)
+	return err
+}
+
+// truncate empties the tables that the publisher names, and no others: it has followed its own foreign keys already.
+func (a *applier) truncate(ctx context.Context, m *pgoutput.Message) error {
+	var tables []string
+	for _, oid := range m.Tables {
+		if t, err := a.target(oid); err != nil {
+			return err
+		} else if t != nil {
+			tables = append(tables, t.only())
+		}
+	}
+	if tables == nil {
+		return nil
+	}
+	sql := "TRUNCATE " + strings.Join(tables, ", ")
+	if m.Restart {
+		sql += " RESTART IDENTITY"
+	}
+	if err := a.session.Parse(ctx, "", sql, nil); err != nil {
+		return err
+	}
+	return a.execute(ctx, "", nil)
+}

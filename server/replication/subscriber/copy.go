@@ -1,0 +1,154 @@
+package subscriber
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"sync"
+
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/client"
+	"datapunk/types/format"
+	"datapunk/types/vector"
+)
+
+// copyBytes is how many bytes of rows go to the session at once.
+const copyBytes = 256 << 10
+
+// copyTables copies the tables that are not ready, each in a transaction of its own, and from one snapshot as long as none
+// fails. A table that fails is left out until a later round, so that it does not hold up the others.
+func (r *round) copyTables(ctx context.Context) error {
+	var p *Publisher
+	var at kv.Position
+	hangUp := func() {
+		if p != nil {
+			p.Close(ctx)
+			p = nil
+		}
+	}
+	defer hangUp()
+	defer r.note(func(s *Status) { s.Copying = 0 })
+	for _, oid := range slices.Sorted(maps.Keys(r.tables)) {
+		t := r.tables[oid]
+		if t.Ready {
+			continue
+		}
+		var err error
+		if p == nil {
+			if p, err = Connect(ctx, r.subscription.Connection, r.subscription.Name); err == nil {
+				at, err = p.freeze(ctx)
+			}
+			if err != nil {
+				return err
+			}
+		}
+		r.note(func(s *Status) { s.Copying = oid })
+		t.Ready, t.From = true, uint64(at)
+		if err = r.copyTable(ctx, p, &t); err == nil {
+			r.tables[oid] = t
+		} else if ctx.Err() != nil {
+			return err
+		} else {
+			hangUp()
+			if err := r.session.Simple(ctx, "ROLLBACK"); err != nil {
+				return err
+			}
+			r.failed(ctx, pgerr.Of(err), func(s *Status) { s.CopyErrors++ })
+			r.retry = r.Clock.Now().Add(r.Duration("wal_retrieve_retry_interval"))
+		}
+		if r.outdated() {
+			return errAgain
+		}
+	}
+	return nil
+}
+
+// copyTable copies one table, and writes its new state with its rows.
+func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedTable) error {
+	c, err := r.Catalog.Latest(r.database)
+	if err != nil {
+		return err
+	}
+	table := c.Relation(t.Relation)
+	if table == nil {
+		return nil // dropped, which the round is about to notice
+	}
+	name := Name{c.Schema(table.Schema).Name, table.Name}
+	r.logf("logical replication table synchronization worker for subscription \"%s\", table \"%s\" has started", r.subscription.Name, table.Name)
+	columns, query, err := p.source(ctx, r.subscription.Publications, name)
+	if err != nil {
+		return err
+	}
+	if _, err := localColumns(table, name, columns); err != nil {
+		return err
+	}
+	into := name.sql()
+	if len(columns) > 0 {
+		into += " (" + list(columns, format.QuoteIdent) + ")"
+	}
+	rows, to := io.Pipe()
+	copying, stop := context.WithCancel(ctx)
+	var beside sync.WaitGroup
+	beside.Go(func() {
+		w := bufio.NewWriterSize(to, copyBytes)
+		to.CloseWithError(cmp.Or(p.copyTo(copying, w, name, query), w.Flush()))
+	})
+	r.session.Attach(&results{rows: rows, buffer: make([]byte, copyBytes)})
+	err = r.session.Simple(ctx, "BEGIN; COPY "+into+" FROM STDIN")
+	r.session.Attach(&results{})
+	stop()
+	rows.Close()
+	beside.Wait()
+	if err == nil {
+		err = r.session.Amend(ctx, t.ID(), func(desc.Object) desc.Object { return t })
+	}
+	if err == nil {
+		err = r.session.Simple(ctx, "COMMIT")
+	}
+	if err == nil {
+		r.logf("logical replication table synchronization worker for subscription \"%s\", table \"%s\" has finished", r.subscription.Name, table.Name)
+	}
+	return err
+}
+
+// results is the client of a worker's session: it wants no answers, and may have rows for a COPY.
+type results struct {
+	rows   *io.PipeReader
+	buffer []byte
+}
+
+var errNoClient = errors.New("a subscription's worker has no client to copy with")
+
+func (*results) Columns([]client.Column) error { return nil }
+func (*results) Batch(*vector.Batch) error     { return nil }
+func (*results) Complete(string) error         { return nil }
+func (*results) Empty() error                  { return nil }
+func (*results) Notice(*pgerr.Error)           {}
+func (*results) Parameter(string, string)      {}
+func (*results) CopyOut(int, bool) error       { return errNoClient }
+func (*results) CopyData([]byte) error         { return errNoClient }
+func (*results) CopyDone() error               { return errNoClient }
+
+func (r *results) CopyIn(int, bool) (client.CopySource, error) {
+	if r.rows == nil {
+		return nil, errNoClient
+	}
+	return r, nil
+}
+
+func (r *results) Next() ([]byte, error) {
+	n, err := r.rows.Read(r.buffer)
+	return r.buffer[:n], err
+}
+
+func (r *results) Interrupt(now bool) {
+	if now {
+		r.rows.Close()
+	}
+}

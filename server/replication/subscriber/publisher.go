@@ -1,0 +1,210 @@
+package subscriber
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/replication/sender"
+	"datapunk/types/format"
+)
+
+// connectTimeout is how long a publisher has to answer, unless the connection string says.
+const connectTimeout = time.Minute
+
+// libpqOnly are words of a connection string that libpq knows. Our driver would send them to the server as settings.
+var libpqOnly = strings.Fields(`fallback_application_name gssencmode gsslib keepalives keepalives_count keepalives_idle keepalives_interval
+	sslcompression tcp_user_timeout`)
+
+// Publisher is a replication connection to the server that a subscription follows.
+type Publisher struct {
+	conn    *pgconn.PgConn
+	version int // its major one
+}
+
+// Connect opens one. The publisher knows it by the subscription's name.
+func Connect(ctx context.Context, connection, name string) (*Publisher, error) {
+	config, err := pgconn.ParseConfig(connection)
+	if err != nil {
+		return nil, pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax: %v", errors.Unwrap(err)) // err itself may show a password
+	}
+	settings := config.RuntimeParams
+	for _, word := range libpqOnly {
+		delete(settings, word)
+	}
+	if settings["application_name"] == "" {
+		settings["application_name"] = name
+	}
+	settings["replication"], settings["client_encoding"] = "database", "UTF8"
+	// Values have to come in forms that mean the same whatever the settings of both servers are.
+	settings["datestyle"], settings["intervalstyle"], settings["extra_float_digits"] = "ISO", "postgres", "3"
+	settings["search_path"], settings["standard_conforming_strings"] = `""`, "on"
+	if config.ConnectTimeout == 0 {
+		config.ConnectTimeout = connectTimeout
+	}
+	conn, err := pgconn.ConnectConfig(ctx, config)
+	if err != nil {
+		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not connect to the publisher")
+	}
+	p := &Publisher{conn: conn}
+	_, _ = fmt.Sscanf(conn.ParameterStatus("server_version"), "%d", &p.version) // without one it is taken for the oldest
+	return p, nil
+}
+
+// remote words what went wrong at the publisher or on the way to it, unless the caller was cancelled.
+func remote(ctx context.Context, code pgerr.Code, err error, what string, args ...any) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	why := err.Error()
+	if e := (*pgconn.PgError)(nil); errors.As(err, &e) {
+		why = strings.TrimSpace(e.Severity + ":  " + e.Message + "\n" + e.Detail)
+	}
+	return pgerr.Newf(code, "%s: %s", fmt.Sprintf(what, args...), why)
+}
+
+// Close ends the connection.
+func (p *Publisher) Close(ctx context.Context) { _ = p.conn.Close(ctx) }
+
+// ask runs a statement or command, and gives its rows.
+func (p *Publisher) ask(ctx context.Context, text string) ([][][]byte, error) {
+	results, err := p.conn.Exec(ctx, text).ReadAll()
+	if err != nil || len(results) == 0 {
+		return nil, err
+	}
+	return results[len(results)-1].Rows, nil
+}
+
+// list writes names for SQL, with commas between.
+func list(names []string, quote func(string) string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = quote(name)
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// quoted is a name for a command of the replication protocol, which has other keywords than SQL.
+func quoted(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+// Missing lists those of some publications that the publisher does not have.
+func (p *Publisher) Missing(ctx context.Context, publications []string) (missing []string, err error) {
+	rows, err := p.ask(ctx, "SELECT name FROM pg_catalog.unnest(ARRAY["+list(publications, format.QuoteLiteral)+"]) name WHERE name NOT IN (SELECT pubname FROM pg_catalog.pg_publication)")
+	if err != nil {
+		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not receive list of publications from the publisher")
+	}
+	for _, row := range rows {
+		missing = append(missing, string(row[0]))
+	}
+	return missing, nil
+}
+
+// Name is that of a table, which is the same at both servers.
+type Name struct{ Schema, Table string }
+
+func (n Name) String() string { return n.Schema + "." + n.Table }
+func (n Name) sql() string    { return format.QuoteIdent(n.Schema) + "." + format.QuoteIdent(n.Table) }
+
+// Tables lists those of some publications.
+func (p *Publisher) Tables(ctx context.Context, publications []string) (tables []Name, err error) {
+	rows, err := p.ask(ctx, "SELECT DISTINCT schemaname, tablename FROM pg_catalog.pg_publication_tables WHERE pubname IN ("+list(publications, format.QuoteLiteral)+") ORDER BY 1, 2")
+	if err != nil {
+		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not receive list of replicated tables from the publisher")
+	}
+	for _, row := range rows {
+		tables = append(tables, Name{string(row[0]), string(row[1])})
+	}
+	return tables, nil
+}
+
+// CreateSlot makes the slot of a subscription.
+func (p *Publisher) CreateSlot(ctx context.Context, name string) error {
+	if _, err := p.ask(ctx, sender.Create+" "+quoted(name)+" LOGICAL pgoutput NOEXPORT_SNAPSHOT"); err != nil {
+		return remote(ctx, pgerr.ProtocolViolation, err, "could not create replication slot \"%s\"", name)
+	}
+	return nil
+}
+
+// DropSlot drops it, once nobody reads it.
+func (p *Publisher) DropSlot(ctx context.Context, name string) error {
+	if _, err := p.ask(ctx, sender.Drop+" "+quoted(name)+" WAIT"); err != nil {
+		return remote(ctx, pgerr.ConnectionFailure, err, "could not drop replication slot \"%s\" on publisher", name)
+	}
+	return nil
+}
+
+// freeze begins a transaction that sees exactly the commits before the position that it returns. Only a new slot can tell
+// such a position. That slot goes with the connection.
+func (p *Publisher) freeze(ctx context.Context) (kv.Position, error) {
+	name := "pg_sync_" + strconv.Itoa(int(p.conn.PID()))
+	rows, err := p.ask(ctx, "BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ")
+	if err == nil {
+		rows, err = p.ask(ctx, sender.Create+" "+name+" TEMPORARY LOGICAL pgoutput USE_SNAPSHOT")
+	}
+	if err != nil {
+		return 0, remote(ctx, pgerr.ProtocolViolation, err, "could not create replication slot \"%s\"", name)
+	}
+	if len(rows) == 1 && len(rows[0]) > 1 {
+		if at, ok := sender.ParsePosition(string(rows[0][1])); ok {
+			return at, nil
+		}
+	}
+	return 0, pgerr.Newf(pgerr.ProtocolViolation, "the publisher gave no position for replication slot \"%s\"", name)
+}
+
+// source finds which columns of a table some publications have, and the query that gives their rows.
+func (p *Publisher) source(ctx context.Context, publications []string, table Name) (columns []string, query string, err error) {
+	oid := format.QuoteLiteral(table.sql()) + "::pg_catalog.regclass"
+	published := "FROM pg_catalog.pg_publication_tables WHERE pubname IN (" + list(publications, format.QuoteLiteral) + ") AND schemaname = " +
+		format.QuoteLiteral(table.Schema) + " AND tablename = " + format.QuoteLiteral(table.Table)
+	ask := "SELECT attname, relkind FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_class c ON c.oid = attrelid WHERE attrelid = " + oid + " AND attnum > 0 AND NOT attisdropped"
+	if p.version >= 12 {
+		ask += " AND attgenerated = ''"
+	}
+	var filters [][][]byte
+	if p.version >= 15 {
+		ask += " AND attname IN (SELECT pg_catalog.unnest(attnames) " + published + ")"
+		filters, err = p.ask(ctx, "SELECT DISTINCT rowfilter "+published)
+	}
+	var rows [][][]byte
+	if err == nil {
+		rows, err = p.ask(ctx, ask+" ORDER BY attnum")
+	}
+	if err != nil {
+		return nil, "", remote(ctx, pgerr.ConnectionFailure, err, "could not fetch table info for table \"%s\" from publisher", table)
+	}
+	only := "ONLY "
+	for _, row := range rows {
+		if columns = append(columns, string(row[0])); string(row[1]) == "p" {
+			only = ""
+		}
+	}
+	query = "SELECT " + list(columns, format.QuoteIdent) + " FROM " + only + table.sql()
+	var conditions []string
+	for _, row := range filters {
+		if row[0] == nil { // one publication has all rows
+			return columns, query, nil
+		}
+		conditions = append(conditions, string(row[0]))
+	}
+	if conditions != nil {
+		query += " WHERE " + strings.Join(conditions, " OR ")
+	}
+	return columns, query, nil
+}
+
+// copyTo writes the rows of a query as COPY does.
+func (p *Publisher) copyTo(ctx context.Context, w io.Writer, table Name, query string) error {
+	if _, err := p.conn.CopyTo(ctx, w, "COPY ("+query+") TO STDOUT"); err != nil {
+		return remote(ctx, pgerr.ConnectionFailure, err, "could not copy the initial contents of table \"%s\"", table)
+	}
+	return nil
+}

@@ -1,0 +1,189 @@
+// Package subscriber follows publications of other servers: it copies their tables, and then repeats their commits.
+//
+// Each enabled subscription has one worker (worker.go), which is a session of its owner. It copies the tables that are new
+// to the subscription (copy.go), and then turns the publisher's changes into prepared statements (apply.go).
+//
+// Invariants:
+//
+//	B1  A commit of the publisher's is one commit here, which also moves the subscription's origin. So none comes twice.
+//	B2  The publisher hears of a position only when all before it is durable here.
+//	B3  Nothing is applied while tables are copied. So a copy is never older than the origin, and its table takes exactly
+//	    the commits from the copy's position on.
+package subscriber
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/client"
+	"datapunk/types"
+)
+
+// tick is how often the catalog is asked whether a subscription has changed, and a publisher hears of what was applied.
+const tick = 100 * time.Millisecond
+
+// Session is a session of this node, as a worker uses it.
+type Session interface {
+	PID() int32
+	Attach(client.Results)
+	OnTerminate(func())
+	Ended() error
+	Simple(ctx context.Context, sql string) error
+	Parse(ctx context.Context, name, sql string, params []types.OID) error
+	Bind(ctx context.Context, portal, statement string, formats []int16, values [][]byte) error
+	Execute(ctx context.Context, portal string, limit int64) (suspended bool, err error)
+	CloseStatement(name string)
+	Sync(ctx context.Context) error
+	Close()
+
+	// Follow makes the session's commits those of a subscription's origin, and tells how far that is.
+	Follow(ctx context.Context, subscription types.OID) (kv.Position, error)
+	// Relayed says which commit of the origin the transaction repeats: its end, and its time in µs since 2000.
+	Relayed(end kv.Position, time int64)
+	// Amend changes a descriptor within the transaction, if it is still there. change returns a changed copy.
+	Amend(ctx context.Context, id desc.ID, change func(desc.Object) desc.Object) error
+}
+
+// Node is what workers need of theirs.
+type Node struct {
+	Catalog catalog.Store
+	Stream  kv.Stream
+	Clock   clock.Clock
+	// Open opens a session of a role, with settings that the role itself may not choose.
+	Open func(role *desc.Role, database *desc.Database, settings map[string]string) (Session, error)
+	// Duration is a setting of the node's that is a time.
+	Duration func(name string) time.Duration
+	Log      func(*pgerr.Error)
+}
+
+// Status is what pg_stat_subscription and pg_stat_subscription_stats show. Times are in µs since 2000, 0 if not known.
+type Status struct {
+	Subscription            types.OID
+	PID                     int32     // of the worker's session, 0 between two
+	Copying                 types.OID // the table, or 0
+	Received, Confirmed     kv.Position
+	Sent, Heard, Answered   int64
+	ApplyErrors, CopyErrors int64
+	Reset                   int64
+}
+
+// Workers are those of a node.
+type Workers struct {
+	Node
+	mu      sync.Mutex
+	workers map[types.OID]*worker // also those that have stopped, for their counts
+}
+
+// New makes a node's, which Run starts.
+func New(n Node) *Workers { return &Workers{Node: n, workers: map[types.OID]*worker{}} }
+
+// Run keeps a worker running for each enabled subscription, until the context ends.
+func (all *Workers) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	var enabled map[*desc.Subscription]types.OID
+	for version := uint64(0); all.sleep(ctx, tick); {
+		if now := all.Catalog.Version(); now != version {
+			version, enabled = now, all.survey()
+		}
+		all.mu.Lock()
+		for s, database := range enabled {
+			if w := all.worker(s.OID); w.stop == nil && (s != w.began || !all.Clock.Now().Before(w.notBefore)) {
+				own, stop := context.WithCancel(ctx)
+				w.began, w.database, w.stop, w.stopped = s, database, stop, make(chan struct{})
+				running.Go(func() { w.live(own) })
+			}
+		}
+		all.mu.Unlock()
+	}
+}
+
+func (n *Node) sleep(ctx context.Context, d time.Duration) bool {
+	over, stop := n.Clock.After(d)
+	defer stop()
+	select {
+	case <-over:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// survey finds the enabled subscriptions and their databases, and forgets the workers of those that are gone.
+func (all *Workers) survey() map[*desc.Subscription]types.OID {
+	enabled, there := map[*desc.Subscription]types.OID{}, map[types.OID]bool{}
+	shared, err := all.Catalog.Latest(0)
+	if err != nil {
+		return nil
+	}
+	for o := range shared.All(desc.ClassDatabase) {
+		c, err := all.Catalog.Latest(o.ID().OID)
+		if err != nil {
+			continue // dropped meanwhile
+		}
+		for o := range c.All(desc.ClassSubscription) {
+			s := o.(*desc.Subscription)
+			if there[s.OID] = true; s.Enabled {
+				enabled[s] = c.Database()
+			}
+		}
+	}
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	maps.DeleteFunc(all.workers, func(oid types.OID, w *worker) bool { return !there[oid] && w.stop == nil })
+	return enabled
+}
+
+// worker is that of a subscription. The caller holds the mutex.
+func (all *Workers) worker(subscription types.OID) *worker {
+	if all.workers[subscription] == nil {
+		all.workers[subscription] = &worker{Workers: all, oid: subscription, status: Status{Subscription: subscription}}
+	}
+	return all.workers[subscription]
+}
+
+// Halt stops the worker of a subscription that is about to be dropped, and waits for it. If the subscription stays, it gets
+// another after the pause that follows an error.
+func (all *Workers) Halt(ctx context.Context, s *desc.Subscription) error {
+	all.mu.Lock()
+	w := all.worker(s.OID)
+	w.began, w.notBefore = s, all.Clock.Now().Add(all.Duration("wal_retrieve_retry_interval"))
+	stop, stopped := w.stop, w.stopped
+	all.mu.Unlock()
+	if stop == nil {
+		return nil
+	}
+	stop()
+	select {
+	case <-stopped:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// List tells of the subscriptions that have had a worker.
+func (all *Workers) List() (list []Status) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	for _, oid := range slices.Sorted(maps.Keys(all.workers)) {
+		list = append(list, all.workers[oid].status)
+	}
+	return list
+}
+
+// Reset forgets the errors that were counted for a subscription.
+func (all *Workers) Reset(subscription types.OID, now int64) {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	s := &all.worker(subscription).status
+	s.ApplyErrors, s.CopyErrors, s.Reset = 0, 0, now
+}

@@ -1,0 +1,207 @@
+package subscriber
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
+	"datapunk/internal/pgerr"
+	"datapunk/server/replication/pgoutput"
+	"datapunk/types"
+	"datapunk/types/format"
+)
+
+// target is a table of the publisher's and the one here that takes its changes. It writes the statements for them.
+type target struct {
+	remote *pgoutput.Relation
+	name   Name
+
+	// The rest is known once a change has come, and holds for one state of the catalog.
+	catalog    catalog.Snapshot
+	table      *desc.Relation
+	columns    []*desc.Column    // for each of remote
+	key        []int             // the places, in a row of the publisher's, of the values by which a row is found
+	unique     bool              // they find one row at most, and are never null
+	unkeyed    error             // why no row can be found, or nil
+	statements map[string]string // their names, by shape
+}
+
+// localColumns finds the columns of a table that have some names.
+func localColumns(table *desc.Relation, name Name, names []string) (columns []*desc.Column, err error) {
+	var missing []string
+	for _, want := range names {
+		if i := slices.IndexFunc(table.Columns, func(c desc.Column) bool { return c.Name == want && !c.Dropped && !c.Generated }); i >= 0 {
+			columns = append(columns, &table.Columns[i])
+		} else {
+			missing = append(missing, `"`+want+`"`)
+		}
+	}
+	if len(missing) == 0 {
+		return columns, nil
+	}
+	word := "column"
+	if len(missing) > 1 {
+		word = "columns"
+	}
+	return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "logical replication target relation \"%s\" is missing replicated %s: %s", name, word, strings.Join(missing, ", "))
+}
+
+// Find is the table of a name that a subscription may write to, or nil if there is no relation of that name.
+func Find(c catalog.Snapshot, name Name) (*desc.Relation, error) {
+	schema, _ := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: name.Schema}).(*desc.Schema)
+	if schema == nil {
+		return nil, nil
+	}
+	r := c.RelationNamed(schema.OID, name.Table)
+	if r != nil && r.Kind != desc.Table {
+		return nil, pgerr.Newf(pgerr.WrongObjectType, "cannot use relation \"%s\" as logical replication target", name).
+			WithDetail("This operation is supported for tables only.")
+	}
+	return r, nil
+}
+
+// resolve finds the table here.
+func (t *target) resolve(c catalog.Snapshot) (err error) {
+	if t.table, err = Find(c, t.name); err != nil {
+		return err
+	} else if t.table == nil {
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "logical replication target relation \"%s\" does not exist", t.name)
+	}
+	var names []string
+	for _, column := range t.remote.Columns {
+		names = append(names, column.Name)
+	}
+	if t.columns, err = localColumns(t.table, t.name, names); err != nil {
+		return err
+	}
+	t.catalog, t.statements = c, map[string]string{}
+	t.unkeyed = t.findKey(names)
+	return nil
+}
+
+// findKey chooses the columns by which a row is found: this table's replica identity or primary key, else the publisher's.
+func (t *target) findKey(names []string) error {
+	own, _ := system.Identity(t.catalog, t.table)
+	if own == nil && t.table.Primary != 0 {
+		for _, k := range t.catalog.Relation(t.table.Primary).Index.Keys {
+			own = append(own, k.Column)
+		}
+	}
+	t.key, t.unique = nil, own != nil
+	for _, n := range own {
+		place := slices.Index(names, t.table.Columns[n-1].Name)
+		if place < 0 || !t.remote.Columns[place].Key {
+			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "publisher did not send replica identity column expected by the logical replication target relation \"%s\"", t.name)
+		}
+		t.key = append(t.key, place)
+	}
+	if t.unique {
+		return nil
+	}
+	if !t.remote.Full && t.table.Partition == nil { // partitions may have keys that their table lacks
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "logical replication target relation \"%s\" has neither REPLICA IDENTITY index nor PRIMARY KEY "+
+			"and published relation does not have REPLICA IDENTITY FULL", t.name)
+	}
+	for place, column := range t.remote.Columns {
+		if column.Key {
+			t.key = append(t.key, place)
+		}
+	}
+	return nil
+}
+
+// only is the table without those that inherit from it, but with its partitions.
+func (t *target) only() string {
+	if t.table.Partition != nil {
+		return t.name.sql()
+	}
+	return "ONLY " + t.name.sql()
+}
+
+// sought is the row of a message that has the key.
+func sought(m *pgoutput.Message) []pgoutput.Value {
+	if len(m.Old) > 0 {
+		return m.Old
+	}
+	return m.New
+}
+
+// arguments appends the values that a message's statement takes, and its shape: messages of one shape have one statement.
+func (t *target) arguments(m *pgoutput.Message, values []pgoutput.Value, shape []byte) ([]pgoutput.Value, []byte, error) {
+	if len(sought(m)) != len(t.columns) || m.Kind != pgoutput.KindDelete && len(m.New) != len(t.columns) {
+		return nil, nil, pgerr.Newf(pgerr.ProtocolViolation, "a row for logical replication target relation \"%s\" has another number of columns than its table", t.name)
+	}
+	shape = append(shape, m.Kind)
+	for _, v := range m.New {
+		if v.Kind == pgoutput.ValueUnchanged {
+			shape = append(shape, v.Kind)
+		} else {
+			values, shape = append(values, v), append(shape, '$')
+		}
+	}
+	if m.Kind == pgoutput.KindInsert {
+		return values, shape, nil
+	}
+	for _, place := range t.key {
+		values = append(values, sought(m)[place])
+	}
+	return values, shape, t.unkeyed
+}
+
+// statement writes that of a shape, and the types of its parameters. It is empty for an update that sets nothing.
+func (t *target) statement(shape []byte) (sql string, params []types.OID) {
+	param := func(c *desc.Column) string {
+		params = append(params, c.Type)
+		return fmt.Sprintf("$%d", len(params))
+	}
+	var names, values, assignments []string
+	for place, mark := range shape[1:] {
+		if c := t.columns[place]; mark != pgoutput.ValueUnchanged {
+			name, value := format.QuoteIdent(c.Name), param(c)
+			names, values, assignments = append(names, name), append(values, value), append(assignments, name+" = "+value)
+		}
+	}
+	switch {
+	case shape[0] == pgoutput.KindDelete:
+		sql = "DELETE FROM " + t.only()
+	case shape[0] == pgoutput.KindUpdate && names == nil:
+		return "", nil
+	case shape[0] == pgoutput.KindUpdate:
+		sql = "UPDATE " + t.only() + " SET " + strings.Join(assignments, ", ")
+	case names == nil:
+		return "INSERT INTO " + t.name.sql() + " DEFAULT VALUES", nil
+	default:
+		return "INSERT INTO " + t.name.sql() + " (" + strings.Join(names, ", ") + ") OVERRIDING SYSTEM VALUE VALUES (" + strings.Join(values, ", ") + ")", params
+	}
+	conditions := []string{"true"}
+	for _, place := range t.key {
+		c := t.columns[place]
+		name, value := format.QuoteIdent(c.Name), param(c)
+		equal := name + " " + t.equals(c) + " " + value
+		if !t.unique && !c.NotNull {
+			equal = "(" + equal + " OR " + name + " IS NOT DISTINCT FROM NULL AND " + value + " IS NOT DISTINCT FROM NULL)"
+		}
+		conditions = append(conditions, equal)
+	}
+	where := strings.Join(conditions, " AND ")
+	switch { // of several rows that are alike, the publisher has changed one
+	case t.unique:
+	case t.table.Partition != nil:
+		where += " AND (tableoid, ctid) = (SELECT tableoid, ctid FROM " + t.only() + " WHERE " + where + " LIMIT 1)"
+	default:
+		where = "ctid = (SELECT ctid FROM " + t.only() + " WHERE " + where + " LIMIT 1)"
+	}
+	return sql + " WHERE " + where, params
+}
+
+// equals is the operator by which a column is compared. The session has no search path, and an extension's type has its
+// operators in its own schema.
+func (t *target) equals(c *desc.Column) string {
+	if typ, ok := t.catalog.Get(desc.ClassType, t.catalog.Type(c.Type).Undomained().OID).(*desc.Type); ok && typ.Base != nil {
+		return "OPERATOR(" + format.QuoteIdent(t.catalog.Schema(typ.Schema).Name) + ".=)"
+	}
+	return "="
+}

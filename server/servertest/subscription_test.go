@@ -1,0 +1,299 @@
+package servertest
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/server/config"
+	"datapunk/server/node"
+)
+
+// end is a database at one end of a subscription.
+type end struct {
+	*testing.T
+	url  string
+	conn *pgconn.PgConn
+}
+
+func dialEnd(t *testing.T, url string) *end {
+	t.Helper()
+	conn, err := pgconn.Connect(context.Background(), url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close(context.Background()) })
+	return &end{t, url, conn}
+}
+
+// try runs a text, and gives the rows of its last statement as psql -At would, on one line.
+func (e *end) try(sql string) (string, error) {
+	results, err := e.conn.Exec(context.Background(), sql).ReadAll()
+	if err != nil {
+		return "", err
+	}
+	var rows []string
+	for _, row := range results[len(results)-1].Rows {
+		var values []string
+		for _, v := range row {
+			values = append(values, string(v))
+		}
+		rows = append(rows, strings.Join(values, "|"))
+	}
+	return strings.Join(rows, " "), nil
+}
+
+// do runs each text by itself, and gives what the last one does.
+func (e *end) do(texts ...string) (rows string) {
+	e.Helper()
+	for _, sql := range texts {
+		var err error
+		if rows, err = e.try(sql); err != nil {
+			e.Fatalf("%s: %v", sql, err)
+		}
+	}
+	return rows
+}
+
+// comes waits until a query gives some rows.
+func (e *end) comes(sql, want string) {
+	e.Helper()
+	got := e.do(sql)
+	for limit := time.Now().Add(30 * time.Second); got != want && time.Now().Before(limit); got = e.do(sql) {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if got != want {
+		e.Fatalf("%s: %q, want %q", sql, got, want)
+	}
+}
+
+// refuses wants a text to fail with some words.
+func (e *end) refuses(sql, words string) {
+	e.Helper()
+	if _, err := e.try(sql); err == nil || !strings.Contains(err.Error(), words) {
+		e.Errorf("%s: %v, want an error with %q", sql, err, words)
+	}
+}
+
+// freshEnd makes a database beside that of a URL, which is dropped when the test ends.
+func freshEnd(t *testing.T, server, name string) *end {
+	first := dialEnd(t, server)
+	first.do("CREATE DATABASE " + name)
+	t.Cleanup(func() {
+		first.comes("SELECT count(*) FROM pg_replication_slots WHERE active AND database = '"+name+"'", "0")
+		first.do("DROP DATABASE " + name + " WITH (FORCE)")
+	})
+	u, _ := url.Parse(server)
+	u.Path = name
+	return dialEnd(t, u.String())
+}
+
+// pair is a publisher and a subscriber.
+type pair struct{ pub, sub *end }
+
+func (p pair) both(sql string) { p.pub.do(sql); p.sub.do(sql) }
+
+// subscribe makes the subscription s, and waits for its copies.
+func (p pair) subscribe(publications, options string) {
+	p.sub.Helper()
+	p.sub.do(fmt.Sprintf("CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION %s %s", p.pub.url, publications, options))
+	p.sub.Cleanup(func() { p.sub.do("DROP SUBSCRIPTION IF EXISTS s") })
+	p.copied()
+}
+
+func (p pair) copied() {
+	p.sub.Helper()
+	p.sub.comes("SELECT count(*) FROM pg_subscription_rel WHERE srsubstate NOT IN ('r', 's')", "0")
+}
+
+// caughtUp waits until the publisher knows that the subscriber has all of its commits.
+func (p pair) caughtUp() {
+	p.pub.Helper()
+	at := p.pub.do("SELECT pg_current_wal_lsn()")
+	p.pub.comes("SELECT replay_lsn >= '"+at+"' AND state = 'streaming' FROM pg_stat_replication WHERE application_name = 's'", "t")
+}
+
+// alike waits until both give the same rows for each query.
+func (p pair) alike(queries ...string) {
+	p.pub.Helper()
+	for _, sql := range queries {
+		p.sub.comes(sql, p.pub.do(sql))
+	}
+}
+
+var subscriptionCases = map[string]func(pair){
+	"rows": func(p pair) {
+		p.both(`CREATE TYPE mood AS ENUM ('sad', 'ok'); CREATE TYPE pair AS (a int, b text); CREATE EXTENSION citext; CREATE SCHEMA "Odd Schema";
+			CREATE TABLE t (id int GENERATED ALWAYS AS IDENTITY PRIMARY KEY, m mood, p pair, j jsonb, ts timestamptz, f float8, b bytea, a text[], long text, g int GENERATED ALWAYS AS (id * 2) STORED);
+			CREATE TABLE "Odd Schema"."T's" ("the key" citext PRIMARY KEY, "select" varchar(3))`)
+		fill := `INSERT INTO t (m, p, j, ts, f, b, a, long) SELECT 'ok', (g, 'x,"y')::pair, '{"a": [1]}', '2020-01-02 03:04:05.6+02', 1 / 3.0, '\x00ff', '{"",NULL}',
+			(SELECT string_agg(md5(i::text), E'\t\n\\') FROM generate_series(1, 500) i) FROM generate_series(1, 20) g`
+		p.pub.do(fill, `INSERT INTO "Odd Schema"."T's" VALUES ('A', ''), ('b', NULL)`, "CREATE PUBLICATION p FOR ALL TABLES")
+		p.subscribe("p", "")
+		all := []string{"SELECT md5(t::text) FROM t ORDER BY id", `SELECT *, "select" IS NULL FROM "Odd Schema"."T's" ORDER BY 1`}
+		p.alike(all...)
+		for _, mode := range []string{"false", "true"} {
+			p.sub.do("ALTER SUBSCRIPTION s SET (binary = " + mode + ")")
+			p.pub.do(fill, "UPDATE t SET m = 'sad' WHERE id % 3 = 0", "UPDATE t SET id = DEFAULT WHERE id % 7 = 0", "DELETE FROM t WHERE id % 5 = 0",
+				`UPDATE "Odd Schema"."T's" SET "the key" = "the key" || 'é'`, `INSERT INTO "Odd Schema"."T's" VALUES ('`+mode+`', '')`)
+			p.alike(all...)
+		}
+		p.pub.do("BEGIN; TRUNCATE t; INSERT INTO t DEFAULT VALUES; COMMIT")
+		p.alike(all...)
+		p.caughtUp()
+		p.sub.comes("SELECT count(pid) FROM pg_stat_subscription WHERE subname = 's' AND received_lsn IS NOT NULL", "1")
+		p.sub.do("DROP SUBSCRIPTION s")
+		p.pub.comes("SELECT count(*) FROM pg_replication_slots WHERE database = current_database()", "0")
+		p.sub.comes("SELECT (SELECT count(*) FROM pg_replication_origin), count(*) FROM pg_subscription_rel", "0|0")
+	},
+	"without keys": func(p pair) {
+		p.both("CREATE TABLE t (a int, b text)")
+		p.pub.do("ALTER TABLE t REPLICA IDENTITY FULL", "INSERT INTO t VALUES (1, 'x'), (1, 'x'), (1, 'x'), (2, NULL), (2, NULL)", "CREATE PUBLICATION p FOR TABLE t")
+		p.subscribe("p", "")
+		p.pub.do("DELETE FROM t WHERE ctid = (SELECT min(ctid) FROM t WHERE a = 1)", "UPDATE t SET a = 3 WHERE ctid = (SELECT min(ctid) FROM t WHERE b IS NULL)")
+		p.sub.comes("SELECT * FROM t ORDER BY 1", "1|x 1|x 2| 3|")
+	},
+	"filters and other columns": func(p pair) {
+		p.pub.do("CREATE TABLE t (id int PRIMARY KEY, v text, secret text)", "INSERT INTO t VALUES (1, 'a', 's'), (20, 'b', 's'), (200, 'c', 's')",
+			"CREATE PUBLICATION low FOR TABLE t (id, v) WHERE (id < 10)", "CREATE PUBLICATION \"High One\" FOR TABLE t (id, v) WHERE (id > 100)")
+		p.sub.do("CREATE TABLE t (own text DEFAULT 'mine', v varchar, id bigint PRIMARY KEY)")
+		p.subscribe(`low, "High One"`, "")
+		p.sub.comes("SELECT * FROM t ORDER BY id", "mine|a|1 mine|c|200")
+		p.sub.do("UPDATE t SET own = 'kept' WHERE id = 200")
+		p.pub.do("UPDATE t SET id = 2 WHERE id = 20", "UPDATE t SET id = 30 WHERE id = 1", "UPDATE t SET v = 'C' WHERE id = 200")
+		p.sub.comes("SELECT * FROM t ORDER BY id", "mine|b|2 kept|C|200")
+	},
+	"partitions": func(p pair) {
+		p.pub.do(`CREATE TABLE t (k int PRIMARY KEY, v text) PARTITION BY RANGE (k); CREATE TABLE low PARTITION OF t FOR VALUES FROM (0) TO (10);
+			CREATE TABLE high PARTITION OF t DEFAULT; INSERT INTO t VALUES (1, 'a'), (12, 'b'); CREATE PUBLICATION p FOR TABLE t WITH (publish_via_partition_root)`)
+		p.sub.do(`CREATE TABLE t (v text, k int PRIMARY KEY) PARTITION BY HASH (k); CREATE TABLE t0 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 0);
+			CREATE TABLE t1 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 1)`)
+		p.subscribe("p", "")
+		p.pub.do("INSERT INTO t SELECT g, 'n' FROM generate_series(2, 5) g", "UPDATE t SET k = k + 20 WHERE k < 3", "UPDATE t SET k = k + 3 WHERE k < 10", "DELETE FROM t WHERE k = 12")
+		p.alike("SELECT k, v FROM t ORDER BY 1")
+		p.pub.do("TRUNCATE t")
+		p.sub.comes("SELECT count(*) FROM t", "0")
+	},
+	"triggers and foreign keys": func(p pair) {
+		p.both("CREATE TABLE t (id int PRIMARY KEY)")
+		p.sub.do(`CREATE TABLE absent (id int PRIMARY KEY); ALTER TABLE t ADD FOREIGN KEY (id) REFERENCES absent; CREATE TABLE fired (name text);
+			CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN INSERT INTO public.fired VALUES (TG_NAME); RETURN NEW; END $$;
+			CREATE TRIGGER usual AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION f(); CREATE TRIGGER replica AFTER INSERT ON t FOR EACH ROW EXECUTE FUNCTION f();
+			ALTER TABLE t ENABLE REPLICA TRIGGER replica`)
+		p.pub.do("CREATE PUBLICATION p FOR TABLE t")
+		p.subscribe("p", "WITH (copy_data = false)")
+		p.pub.do("INSERT INTO t VALUES (1)")
+		p.sub.comes("SELECT * FROM fired", "replica")
+	},
+	"refresh": func(p pair) {
+		p.both("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY)")
+		p.pub.do("CREATE PUBLICATION p FOR TABLE a; CREATE PUBLICATION q FOR TABLE b")
+		p.subscribe("p", "")
+		p.sub.do("ALTER SUBSCRIPTION s DISABLE")
+		p.pub.comes("SELECT active FROM pg_replication_slots WHERE slot_name = 's'", "f")
+		p.pub.do("INSERT INTO a VALUES (1); INSERT INTO b VALUES (1)") // it waits in the slot, and comes with the copy of b too
+		p.sub.do("ALTER SUBSCRIPTION s ENABLE", "ALTER SUBSCRIPTION s ADD PUBLICATION q")
+		p.pub.do("INSERT INTO b VALUES (2)")
+		p.alike("TABLE a", "TABLE b ORDER BY 1")
+		p.copied()
+		p.sub.refuses("BEGIN; ALTER SUBSCRIPTION s REFRESH PUBLICATION", "cannot run inside a transaction block")
+		p.sub.do("ROLLBACK", "ALTER SUBSCRIPTION s DROP PUBLICATION p")
+		p.pub.do("INSERT INTO a VALUES (3); INSERT INTO b VALUES (3)")
+		p.alike("TABLE b ORDER BY 1")
+		p.sub.comes("SELECT srrelid::regclass, (SELECT count(*) FROM a) FROM pg_subscription_rel", "b|1")
+		p.pub.do("CREATE TABLE c (id int); ALTER PUBLICATION q ADD TABLE c")
+		p.sub.refuses("ALTER SUBSCRIPTION s REFRESH PUBLICATION", `relation "public.c" does not exist`)
+	},
+	"conflicts": func(p pair) {
+		p.both("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
+		p.pub.do("CREATE PUBLICATION p FOR TABLE t")
+		p.sub.do(fmt.Sprintf("CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p WITH (disable_on_error)", p.pub.url))
+		defer p.sub.do("DROP SUBSCRIPTION s")
+		state := "SELECT subenabled, apply_error_count, sync_error_count FROM pg_subscription JOIN pg_stat_subscription_stats ON subid = oid"
+		p.sub.comes(state, "f|0|1")
+		p.sub.do("TRUNCATE t", "ALTER SUBSCRIPTION s ENABLE")
+		p.alike("TABLE t")
+		p.copied()
+		p.sub.do("INSERT INTO t VALUES (2)")
+		p.pub.do("SELECT pg_create_logical_replication_slot('watch', 'pgoutput', true)", "INSERT INTO t VALUES (3), (2)", "INSERT INTO t VALUES (4)")
+		p.sub.comes(state, "f|1|1")
+		commit := p.pub.do(`SELECT '0/0'::pg_lsn + ('x' || encode(substr(data, 2, 8), 'hex'))::bit(64)::bigint
+			FROM pg_logical_slot_peek_binary_changes('watch', NULL, NULL, 'proto_version', '1', 'publication_names', 'p') LIMIT 1`)
+		p.pub.do("SELECT pg_drop_replication_slot('watch')")
+		p.sub.do("ALTER SUBSCRIPTION s SKIP (lsn = '"+commit+"')", "ALTER SUBSCRIPTION s ENABLE")
+		p.sub.comes("TABLE t ORDER BY 1", "1 2 4")
+		p.sub.comes("SELECT subskiplsn FROM pg_subscription", "0/0")
+	},
+}
+
+// TestSubscriptions plays each case between two nodes. With an oracle it does so between a node and PostgreSQL, both ways.
+func TestSubscriptions(t *testing.T) {
+	ways := map[string][2]string{"": {Start(t), Start(t)}}
+	if *oracle != "" {
+		ways = map[string][2]string{"from PostgreSQL ": {*oracle, ways[""][0]}, "to PostgreSQL ": {ways[""][1], *oracle}}
+	}
+	for way, servers := range ways {
+		for name, play := range subscriptionCases {
+			t.Run(way+name, func(t *testing.T) { play(pair{freshEnd(t, servers[0], "publisher"), freshEnd(t, servers[1], "subscriber")}) })
+		}
+	}
+}
+
+// restartable is a node that a test stops and starts again, on the same directory and port.
+type restartable struct {
+	*testing.T
+	options config.Options
+	node    *node.Node
+}
+
+func startRestartable(t *testing.T, settings map[string]string) *restartable {
+	r := &restartable{T: t, options: config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Log: io.Discard, Settings: settings}}
+	r.restart()
+	t.Cleanup(func() { r.node.Stop() })
+	return r
+}
+
+func (r *restartable) restart() *end {
+	r.Helper()
+	var err error
+	if r.node != nil {
+		err = r.node.Stop()
+	}
+	if err == nil {
+		r.node, err = node.Start(context.Background(), r.options)
+	}
+	if err != nil {
+		r.Fatal(err)
+	}
+	r.options.Listen = r.node.Addr()
+	return dialEnd(r.T, URL(r.node))
+}
+
+// TestSubscriptionRestarts stops either node while rows without a key are on their way: each arrives once.
+func TestSubscriptionRestarts(t *testing.T) {
+	quick := map[string]string{"wal_retrieve_retry_interval": "20"}
+	from, to := startRestartable(t, quick), startRestartable(t, quick)
+	p := pair{dialEnd(t, URL(from.node)), dialEnd(t, URL(to.node))}
+	p.both("CREATE TABLE t (n int)")
+	p.pub.do("CREATE PUBLICATION p FOR TABLE t")
+	p.sub.do(fmt.Sprintf("CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p", p.pub.url))
+	for round := range 4 {
+		for i := range 50 {
+			p.pub.do(fmt.Sprintf("INSERT INTO t SELECT %d FROM generate_series(1, 20)", round*50+i))
+		}
+		if round%2 == 0 {
+			p.sub = to.restart()
+		} else {
+			p.pub.do("ALTER TABLE t RENAME n TO away", "ALTER TABLE t RENAME away TO n") // what waits in the slot needs the catalog of before
+			p.pub = from.restart()
+		}
+	}
+	p.caughtUp()
+	p.sub.comes("SELECT count(*), count(DISTINCT n) FROM t", "4000|200")
+}

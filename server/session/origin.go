@@ -1,0 +1,256 @@
+package session
+
+import (
+	"context"
+	"encoding/binary"
+	"strings"
+	"sync"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/note"
+	"datapunk/catalog/store"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// An origin stands for a server whose commits are repeated here. How far it is, is a row that those commits write, so that a
+// crash leaves both or neither.
+
+// relay is the origin of a session's commits, and which commit of it the transaction repeats.
+type relay struct {
+	origin *desc.Origin // nil: the commits are the node's own
+	end    kv.Position  // 0: it is not known
+	time   int64
+}
+
+// relays are the sessions that have set up an origin, by its OID.
+type relays struct {
+	sync.Mutex
+	by map[types.OID]int32
+}
+
+func progressKey(origin types.OID) []byte {
+	return binary.BigEndian.AppendUint32(kv.StoragePrefix(nil, store.OriginStorage), uint32(origin))
+}
+
+// originFunction runs the functions pg_replication_origin_…, and tells whether source is one.
+func (s *Session) originFunction(ctx context.Context, source string, args arguments) (rows [][]any, is bool, err error) {
+	if source == "pg_show_replication_origin_status" {
+		rows, err = s.originRows(ctx)
+		return rows, true, err
+	}
+	what, is := strings.CutPrefix(source, "pg_replication_origin_")
+	if !is {
+		return nil, false, nil
+	}
+	var result any = ""
+	switch what {
+	case "create":
+		if name := args.text(0); strings.HasPrefix(name, "pg_") {
+			err = pgerr.Newf(pgerr.ReservedName, "replication origin name \"%s\" is reserved", name).WithDetail("Origin names starting with \"pg_\" are reserved.")
+		} else {
+			result, err = s.createOrigin(ctx, name)
+		}
+	case "session_is_setup":
+		result = s.relay.origin != nil
+	case "xact_reset":
+		s.Relayed(0, 0)
+	case "session_reset", "session_progress", "xact_setup":
+		result, err = s.ownOrigin(ctx, what, args)
+	default:
+		result, err = s.namedOrigin(ctx, what, args)
+	}
+	return one(result), true, err
+}
+
+// ownOrigin runs the functions that are about the session's origin.
+func (s *Session) ownOrigin(ctx context.Context, what string, args arguments) (any, error) {
+	switch {
+	case s.relay.origin == nil:
+		return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "no replication origin is configured")
+	case what == "session_progress":
+		return s.shownProgress(ctx, s.relay.origin, args.flag(0))
+	case what == "xact_setup":
+		s.Relayed(args.position(0), args[1].(int64))
+	default:
+		s.leaveOrigin()
+	}
+	return "", nil
+}
+
+// namedOrigin runs the functions whose first argument names an origin.
+func (s *Session) namedOrigin(ctx context.Context, what string, args arguments) (any, error) {
+	o, err := s.findOrigin(args.text(0))
+	switch {
+	case err != nil, o == nil && what == "oid":
+		return nil, err
+	case o == nil:
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "replication origin \"%s\" does not exist", args[0])
+	case what == "oid":
+		return o.OID, nil
+	case what == "progress":
+		return s.shownProgress(ctx, o, args.flag(1))
+	case what == "session_setup":
+		return "", s.joinOrigin(o)
+	case what == "drop":
+		return "", s.dropOrigin(ctx, o)
+	}
+	if pid := s.engine.relays.user(o); pid != 0 {
+		return nil, originInUse(o, pid)
+	}
+	return "", s.setProgress(ctx, o, args.position(1))
+}
+
+func (s *Session) findOrigin(name string) (*desc.Origin, error) {
+	snapshot, err := s.snapshot()
+	if err != nil {
+		return nil, err
+	}
+	o, _ := snapshot.Find(desc.Lookup{Class: desc.ClassOrigin, Name: name}).(*desc.Origin)
+	return o, nil
+}
+
+// createOrigin makes one with the least number that is free.
+func (s *Session) createOrigin(ctx context.Context, name string) (types.OID, error) {
+	if s.readOnly {
+		return 0, notReadOnly("pg_replication_origin_create()")
+	}
+	w, err := s.changes()
+	if err == nil {
+		err = w.Lock(ctx, desc.ID{Class: desc.ClassOrigin}) // no origin has that number, so it stands for all
+	}
+	if err != nil {
+		return 0, err
+	}
+	o := &desc.Origin{OID: 1, Name: name}
+	if w.Snapshot().Find(o.Lookup()) != nil {
+		return 0, pgerr.New(pgerr.UniqueViolation, "duplicate key value violates unique constraint \"pg_replication_origin_roname_index\"").
+			WithDetail("Key (roname)=(%s) already exists.", name)
+	}
+	for w.Snapshot().Get(desc.ClassOrigin, o.OID) != nil {
+		o.OID++
+	}
+	return o.OID, w.Put(ctx, o)
+}
+
+func (s *Session) dropOrigin(ctx context.Context, o *desc.Origin) error {
+	if pid := s.engine.relays.user(o); pid != 0 {
+		return pgerr.Newf(pgerr.ObjectInUse, "could not drop replication origin with ID %d, in use by PID %d", o.OID, pid)
+	}
+	w, err := s.changes()
+	if err == nil {
+		err = s.setProgress(ctx, o, 0)
+	}
+	if err != nil {
+		return err
+	}
+	return w.Delete(ctx, o.ID())
+}
+
+func (r *relays) user(o *desc.Origin) int32 {
+	r.Lock()
+	defer r.Unlock()
+	return r.by[o.OID]
+}
+
+func originInUse(o *desc.Origin, pid int32) error {
+	return pgerr.Newf(pgerr.ObjectInUse, "replication origin with ID %d is already active for PID %d", o.OID, pid)
+}
+
+// joinOrigin makes an origin that of the session's commits.
+func (s *Session) joinOrigin(o *desc.Origin) error {
+	if s.relay.origin != nil {
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot setup replication origin when one is already setup")
+	}
+	r := &s.engine.relays
+	r.Lock()
+	defer r.Unlock()
+	if pid := r.by[o.OID]; pid != 0 {
+		return originInUse(o, pid)
+	}
+	if r.by == nil {
+		r.by = map[types.OID]int32{}
+	}
+	r.by[o.OID], s.relay = s.pid, relay{origin: o}
+	return nil
+}
+
+func (s *Session) leaveOrigin() {
+	if o, r := s.relay.origin, &s.engine.relays; o != nil {
+		r.Lock()
+		defer r.Unlock()
+		delete(r.by, o.OID)
+		s.relay = relay{}
+	}
+}
+
+// Relayed says which commit of the session's origin the transaction repeats (subscriber.Session).
+func (s *Session) Relayed(end kv.Position, time int64) { s.relay.end, s.relay.time = end, time }
+
+// noteOrigin is the last thing that a transaction with an origin writes.
+func (s *Session) noteOrigin(ctx context.Context) error {
+	r := &s.relay
+	if r.origin == nil || s.txn.Assigned() == 0 {
+		return nil
+	}
+	if r.end != 0 {
+		if err := s.setProgress(ctx, r.origin, r.end); err != nil {
+			return err
+		}
+	}
+	return s.txn.Note((&note.Origin{Name: r.origin.Name, Position: r.end, Time: r.time}).Note(), false)
+}
+
+// setProgress writes how far an origin is, and where the node's own stream was then. 0 removes the row.
+func (s *Session) setProgress(ctx context.Context, o *desc.Origin, remote kv.Position) error {
+	if s.readOnly {
+		return notReadOnly("a change of a replication origin")
+	}
+	key := progressKey(o.OID)
+	if err := s.txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{}); err != nil {
+		return err
+	}
+	if remote == 0 {
+		return s.txn.Delete(key, nil)
+	}
+	local, _ := s.engine.DB.Stream().Ends()
+	return s.txn.Put(key, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(remote)), uint64(local)))
+}
+
+// originProgress reads what setProgress wrote.
+func (s *Session) originProgress(ctx context.Context, o *desc.Origin) (remote, local kv.Position, err error) {
+	row, err := s.txn.Latest(ctx, progressKey(o.OID))
+	if err != nil || len(row.Value) != 16 {
+		return 0, 0, err
+	}
+	return kv.Position(binary.BigEndian.Uint64(row.Value)), kv.Position(binary.BigEndian.Uint64(row.Value[8:])), nil
+}
+
+// shownProgress is how far an origin is. With flush that is durable.
+func (s *Session) shownProgress(ctx context.Context, o *desc.Origin, flush bool) (any, error) {
+	remote, _, err := s.originProgress(ctx, o)
+	if err == nil && flush {
+		_, err = s.engine.streamEnd()
+	}
+	return lsn(remote), err
+}
+
+// originRows is pg_show_replication_origin_status.
+func (s *Session) originRows(ctx context.Context) (rows [][]any, err error) {
+	snapshot, err := s.snapshot()
+	if err != nil {
+		return nil, err
+	}
+	for x := range snapshot.All(desc.ClassOrigin) {
+		o := x.(*desc.Origin)
+		remote, local, err := s.originProgress(ctx, o)
+		if err != nil {
+			return nil, err
+		}
+		if remote != 0 || s.engine.relays.user(o) != 0 {
+			rows = append(rows, []any{o.OID, o.Name, int64(remote), int64(local)})
+		}
+	}
+	return rows, nil
+}

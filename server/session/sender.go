@@ -1,0 +1,250 @@
+package session
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"io"
+	"strconv"
+	"time"
+
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/store"
+	"datapunk/catalog/system"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/client"
+	"datapunk/server/replication/sender"
+	"datapunk/types"
+	"datapunk/types/datetime"
+	"datapunk/types/vector"
+)
+
+// The kinds of sessions, as pg_stat_activity has them.
+const (
+	clientBackend = "client backend"
+	walSender     = "walsender"
+	applyWorker   = "logical replication worker"
+)
+
+// lent is a snapshot that a new slot has exported. It is there until the connection's next command.
+type lent struct {
+	name    string
+	session kv.Session
+}
+
+// command runs a text if it is a command of the replication protocol, and tells whether it was.
+func (s *Session) command(ctx context.Context, text string) (is bool, err error) {
+	s.takeBack()
+	c, err := sender.Parse(text)
+	if err != nil {
+		return true, s.fail(ctx, err)
+	} else if c == nil {
+		return false, nil
+	}
+	if s.get("log_replication_commands") == "on" && s.onNotice != nil {
+		s.onNotice(&pgerr.Error{Severity: "LOG", Message: "received replication command: " + text})
+	}
+	// statement_timeout is not for these: a sender runs without end.
+	i := s.statementContext(ctx)
+	s.enter(i)
+	err = s.obey(i, c)
+	if s.exit(i); errors.Is(err, client.ErrLeft) {
+		return true, err
+	} else if err != nil {
+		e := pgerr.Of(s.fail(i, err))
+		if e.Severity == "FATAL" {
+			s.mu.Lock()
+			s.mu.ended = e
+			s.mu.Unlock()
+		}
+		return true, e
+	}
+	if err := s.results.Complete(c.Name); err != nil {
+		return true, err
+	}
+	return true, s.Sync(ctx)
+}
+
+func (s *Session) obey(ctx context.Context, c *sender.Command) error {
+	if s.failed {
+		return pgerr.New(pgerr.InFailedSqlTransaction, "current transaction is aborted, commands ignored until end of transaction block")
+	}
+	switch c.Name {
+	case sender.Identify:
+		id, err := s.systemID(ctx)
+		if err != nil {
+			return err
+		}
+		_, end := s.engine.DB.Stream().Ends()
+		return s.answer([]string{"systemid", "timeline", "xlogpos", "dbname"}, strconv.FormatUint(id, 10), int32(1), end.String(), s.database.Name)
+	case sender.Create:
+		return s.slotWithSnapshot(ctx, c)
+	case sender.Drop:
+		return s.engine.Slots.Drop(ctx, c.Slot, s.pid, c.Wait)
+	}
+	return s.send(ctx, c)
+}
+
+// answer sends the one row of a command: texts, numbers and nulls.
+func (s *Session) answer(names []string, values ...any) error {
+	var columns []client.Column
+	row := &vector.Batch{N: 1}
+	for i, value := range values {
+		v := vector.New(types.Text, 1)
+		switch value := value.(type) {
+		case string:
+			v.SetString(0, value)
+		case int32:
+			v = vector.Value(types.Int4, value)
+		default:
+			v.SetNull(0)
+		}
+		columns, row.Cols = append(columns, client.Column{Name: names[i], Type: v.Type, Mod: -1}), append(row.Cols, v)
+	}
+	if err := s.results.Columns(columns); err != nil {
+		return err
+	}
+	return s.results.Batch(row)
+}
+
+// systemID tells this node's data from that of others. It is drawn when it is first asked for.
+func (s *Session) systemID(ctx context.Context) (id uint64, err error) {
+	s.begin()
+	err = s.txn.UpdateCell(ctx, append(kv.StoragePrefix(nil, store.CellStorage), "system"...), func(c kv.Cell) (kv.Cell, error) {
+		if c.Value == nil {
+			c.Value = make([]byte, 8)
+			if _, err := io.ReadFull(s.engine.Entropy, c.Value); err != nil {
+				return c, err
+			}
+		}
+		id = binary.BigEndian.Uint64(c.Value) >> 1 // clients read it as a bigint
+		return c, nil
+	})
+	return id, err
+}
+
+// slotWithSnapshot is CREATE_REPLICATION_SLOT. Its snapshot sees exactly what the slot will not send.
+func (s *Session) slotWithSnapshot(ctx context.Context, c *sender.Command) error {
+	refuse := func(why string) error {
+		return pgerr.Newf(pgerr.InternalError, "CREATE_REPLICATION_SLOT ... (SNAPSHOT '%s') %s", c.Snapshot, why)
+	}
+	var seen func(kv.Timestamp) error
+	switch {
+	case c.Snapshot == "nothing":
+	case c.Snapshot == "export" && s.block:
+		return refuse("must not be called inside a transaction")
+	case c.Snapshot == "export":
+		seen = func(at kv.Timestamp) error { return s.lend(ctx, at) }
+	case !s.block:
+		return refuse("must be called inside a transaction")
+	case s.txn.Options().Isolation != kv.RepeatableRead:
+		return refuse("must be called in REPEATABLE READ isolation mode transaction")
+	case s.queried:
+		return refuse("must be called before any query")
+	case len(s.savepoints) > 0:
+		return refuse("must not be called in a subtransaction")
+	default:
+		seen = func(at kv.Timestamp) error {
+			s.queried = true
+			return s.readAt(ctx, at)
+		}
+	}
+	at, err := s.createSlot(ctx, c, seen)
+	if err != nil {
+		return err
+	}
+	snapshot := any(nil)
+	if s.exported != nil {
+		snapshot = s.exported.name
+	}
+	return s.answer([]string{"slot_name", "consistent_point", "snapshot_name", "output_plugin"}, c.Slot, at.String(), snapshot, c.Plugin)
+}
+
+// lend exports a snapshot that is no transaction's of the session.
+func (s *Session) lend(ctx context.Context, at kv.Timestamp) error {
+	own := s.engine.DB.NewSession()
+	view, err := own.Begin(kv.TxnOptions{Isolation: kv.RepeatableRead, ReadOnly: true, Snapshot: at}).View(ctx)
+	if err != nil {
+		own.Close()
+		return err
+	}
+	s.exported = &lent{s.engine.exports.add(s.pid, exported{view: view, database: s.database.OID}), own}
+	return nil
+}
+
+// takeBack ends what lend began.
+func (s *Session) takeBack() {
+	if s.exported != nil {
+		s.engine.exports.remove(func(name string, _ exported) bool { return name == s.exported.name })
+		s.exported.session.Close()
+		s.exported = nil
+	}
+}
+
+// send is START_REPLICATION.
+func (s *Session) send(ctx context.Context, c *sender.Command) error {
+	if err := s.alone(c.Name); err != nil {
+		return err
+	}
+	x, err := s.acquireSlot(ctx, c.Slot)
+	if err != nil {
+		return err
+	}
+	defer s.engine.Slots.Release(x.Name)
+	w := &sender.Sender{Slots: s.engine.Slots, Slot: x.Name, Clock: s.engine.Subscribers.Clock, Timeout: time.Duration(s.integer("wal_sender_timeout")) * time.Millisecond}
+	d, _, err := s.decoder(ctx, x, c.Options, w.Send)
+	if err != nil {
+		return err
+	}
+	d.From = c.From
+	link, err := s.results.(client.Linker).CopyBoth()
+	if err != nil {
+		return err
+	}
+	s.sending.Store(w)
+	defer s.sending.Store(nil)
+	if err = w.Run(ctx, link, d); errors.Is(err, sender.ErrSilent) {
+		err = &pgerr.Error{Severity: "FATAL", Code: pgerr.ConnectionFailure, Message: err.Error()}
+	}
+	if err == nil {
+		err = s.results.CopyDone()
+	}
+	if err == nil {
+		err = s.results.Complete("COPY 0")
+	}
+	return err
+}
+
+// senderRows is pg_stat_get_wal_senders.
+func (s *Session) senderRows() (rows [][]any, err error) {
+	snapshot, err := s.snapshot()
+	if err != nil {
+		return nil, err
+	}
+	for _, other := range (state{s}).sessions() {
+		if other.kind != walSender {
+			continue
+		}
+		row := make([]any, 12)
+		rows, row[0] = append(rows, row), other.pid
+		if !privilege.Inherits(snapshot, s.user.OID, system.ReadAllStats) {
+			continue
+		}
+		row[1], row[9], row[10] = "startup", 0, "async"
+		w := other.sending.Load()
+		if w == nil {
+			continue
+		}
+		now := w.Status()
+		if row[1], row[2], row[11] = "catchup", lsn(now.Sent), unlessZero(now.Replied); now.CaughtUp {
+			row[1] = "streaming"
+		}
+		for i, at := range now.Positions {
+			if row[3+i] = lsn(at); now.Lags[i] != 0 {
+				row[6+i] = datetime.Interval{Micros: now.Lags[i].Microseconds()}
+			}
+		}
+	}
+	return rows, nil
+}
