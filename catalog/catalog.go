@@ -69,8 +69,8 @@ type Store interface {
 	// it returns is to be called as the transaction is committed.
 	Publisher(database types.OID, changes []byte) (func(kv.Timestamp), error)
 	// Clone copies the objects of one database for CREATE DATABASE, each as renew makes
-	// it, which gives relations storages of their own.
-	Clone(ctx context.Context, txn kv.Txn, from, to types.OID, renew func(desc.Object) (desc.Object, error)) error
+	// it, which gives relations storages of their own. The snapshot may be of another store.
+	Clone(ctx context.Context, txn kv.Txn, from Snapshot, to types.OID, renew func(desc.Object) (desc.Object, error)) error
 	// Forget removes a dropped database's objects.
 	Forget(ctx context.Context, txn kv.Txn, database types.OID) error
 }

@@ -15,6 +15,7 @@ var (
 	ErrSkipped          = errors.New("kv: row is locked")                          // SKIP LOCKED
 	ErrDuplicateKey     = errors.New("kv: key loaded twice")
 	ErrReadOnly         = errors.New("kv: transaction is read only") // 25006
+	ErrTooOld           = errors.New("kv: that moment is not kept")  // 72000
 	ErrClosed           = errors.New("kv: store is closed")
 	ErrCorrupt          = errors.New("kv: data is corrupt") // XX001
 	ErrFormat           = errors.New("kv: unknown format version")

@@ -24,6 +24,7 @@ package kv
 import (
 	"context"
 	"encoding/binary"
+	"time"
 )
 
 // StorageID names one physical tree of keys: a table's primary rows, one index,
@@ -45,6 +46,12 @@ func StoragePrefix(dst []byte, id StorageID) []byte {
 // Timestamp is a hybrid logical clock value: milliseconds since the Unix epoch
 // shifted left by 16, plus a counter. Commit order is timestamp order.
 type Timestamp uint64
+
+// TimestampOf is the last timestamp of a time's millisecond.
+func TimestampOf(t time.Time) Timestamp { return Timestamp(t.UnixMilli())<<16 | (1<<16 - 1) }
+
+// Time is the start of a timestamp's millisecond.
+func (ts Timestamp) Time() time.Time { return time.UnixMilli(int64(ts >> 16)) }
 
 // XID is the number PostgreSQL users see as xmin and txid: given at a
 // transaction's first write, never reused, 3 at the least. The low 32 bits go
@@ -109,6 +116,8 @@ type DB interface {
 	Snapshots() map[SessionID]XID
 	// Horizon is the oldest snapshot any View may still read.
 	Horizon() Timestamp
+	// Linger keeps the horizon a while behind the clock from now on, so that transactions can read the past.
+	Linger(time.Duration)
 	// Visible is the watermark V: every commit at or below it is applied, and
 	// durable or asynchronous.
 	Visible() Timestamp
@@ -138,6 +147,8 @@ type DB interface {
 	Compact(ctx context.Context, spans ...Span) error
 	// Checkpoint writes what is in memory to files. Commits are durable without it.
 	Checkpoint() error
+	// Image makes a new directory that has all commits up to some moment of the call. It shares files with the store's.
+	Image(dir string) error
 	// Split cuts the partition that holds the key at it. Answers never change.
 	Split(ctx context.Context, key []byte) error
 	// Verify reads everything and checks checksums and key order; progress
@@ -205,6 +216,9 @@ type TxnOptions struct {
 	// DeadlockAfter is how many ms it waits for a lock before it looks for a deadlock,
 	// of which it is then the victim; 0: as the store does.
 	DeadlockAfter int64
+	// Past, if not 0, is the moment that the transaction reads, whatever else is set. It cannot write, and its first View
+	// is ErrTooOld if the horizon has passed the moment.
+	Past Timestamp
 	// Local: what is written while this is set stays out of the Stream. It is for what each node makes for itself.
 	Local bool
 }

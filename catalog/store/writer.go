@@ -154,11 +154,13 @@ func (w *writer) Delete(ctx context.Context, id desc.ID) error {
 	return nil
 }
 
+// OIDCell is the key of the cell that has the next OID.
+func OIDCell() []byte { return append(kv.StoragePrefix(nil, CellStorage), "oid"...) }
+
 // NewOID allots an OID from the node's counter.
 func (w *writer) NewOID(ctx context.Context) (types.OID, error) {
 	var oid uint32
-	key := append(kv.StoragePrefix(nil, CellStorage), "oid"...)
-	err := w.txn.UpdateCell(ctx, key, func(old kv.Cell) (kv.Cell, error) {
+	err := w.txn.UpdateCell(ctx, OIDCell(), func(old kv.Cell) (kv.Cell, error) {
 		oid = uint32(desc.FirstUser)
 		if len(old.Value) == 4 {
 			oid = binary.BigEndian.Uint32(old.Value)
@@ -169,13 +171,9 @@ func (w *writer) NewOID(ctx context.Context) (types.OID, error) {
 }
 
 // Clone copies the objects of one database to another.
-func (s *Store) Clone(ctx context.Context, txn kv.Txn, from, to types.OID, renew func(desc.Object) (desc.Object, error)) error {
-	source, err := s.latest(from)
-	if err != nil {
-		return err
-	}
+func (s *Store) Clone(ctx context.Context, txn kv.Txn, from catalog.Snapshot, to types.OID, renew func(desc.Object) (desc.Object, error)) error {
 	var changes []change
-	for id, o := range source.own.objects.all() {
+	for id, o := range from.(*snapshot).own.objects.all() {
 		// A copy of a subscription would read the same slot as the original.
 		if s.isSystem(o) || id.Class == desc.ClassSubscription || id.Class == desc.ClassSubscribedTable || desc.CommentedClass(id.Class) == desc.ClassSubscription {
 			continue

@@ -15,6 +15,10 @@ const usage = `usage: datapunk COMMAND [flags]
             --tls-cert FILE, --tls-key FILE, -c NAME=VALUE for any setting)
   sql       a small SQL shell (sql [URL]; without one it finds a node of
             this machine)
+  backup    have a running node copy itself (backup DIR [--keep TIME])
+  restore   make a node of a backup (restore DIR --data DIR [--at TIME]), or
+            bring --database NAME or --table NAME back into a running one
+  verify    read all of the backups in a directory, and list them (verify DIR)
   check     verify the directory of a stopped node (check DIR)
   version   print the version
 `
@@ -30,6 +34,12 @@ func main() {
 		err = start(os.Args[2:])
 	case "sql":
 		err = sql(os.Args[2:])
+	case "backup":
+		err = makeBackup(os.Args[2:])
+	case "restore":
+		err = restore(os.Args[2:])
+	case "verify":
+		err = verify(os.Args[2:])
 	case "check":
 		err = check(os.Args[2:])
 	case "version":

@@ -1,7 +1,6 @@
 package ddl
 
 import (
-	"bytes"
 	"strconv"
 
 	"datapunk/catalog/desc"
@@ -50,39 +49,11 @@ func (x *Executor) createDatabase(u *logical.CreateDatabase) error {
 	if d.Space == desc.GlobalSpace {
 		return pgerr.New(pgerr.InvalidParameterValue, "pg_global cannot be used as default tablespace")
 	}
-	if d.OID, err = x.Writer.NewOID(x.Context); err != nil {
+	source := Source{Txn: x.Txn}
+	if source.Catalog, err = x.Catalog.Latest(u.Template); err != nil {
 		return err
 	}
-	if err := x.Writer.Put(x.Context, &d); err != nil {
-		return err
-	}
-	if err := x.largeObjects(u.Template).Copy(x.Context, d.OID); err != nil {
-		return err
-	}
-	// Indexes that are a table's own rows share its storage.
-	storages := map[uint32]uint32{}
-	return x.Catalog.Clone(x.Context, x.Txn, u.Template, d.OID, func(o desc.Object) (desc.Object, error) {
-		r, ok := o.(*desc.Relation)
-		if !ok || !r.HasStorage() || r.OID < desc.FirstUser {
-			return o, nil
-		}
-		c := r.Clone()
-		if storages[r.Storage] == 0 {
-			made, err := x.Txn.CreateStorage(x.Context)
-			if err != nil {
-				return nil, err
-			}
-			storages[r.Storage] = uint32(made)
-			if err := x.CopyCells(r.Storage, uint32(made)); err != nil {
-				return nil, err
-			}
-			if err := x.copyStorage(kv.StorageID(r.Storage), made); err != nil {
-				return nil, err
-			}
-		}
-		c.Storage = storages[r.Storage]
-		return c, nil
-	})
+	return x.copyDatabase(d, source)
 }
 
 // unused makes sure that no other session uses a database, nor a prepared transaction.
@@ -108,30 +79,6 @@ func preparedDetail(e *pgerr.Error, n int) error {
 		return e.WithDetail("There is 1 prepared transaction using the database.")
 	}
 	return e.WithDetail("There are %d prepared transactions using the database.", n)
-}
-
-// copyStorage copies all entries of a storage into a new one.
-func (x *Executor) copyStorage(from, to kv.StorageID) error {
-	old, prefix := kv.StoragePrefix(nil, from), kv.StoragePrefix(nil, to)
-	load := x.Txn.NewLoad(to)
-	defer load.Abandon()
-	scan := x.Txn.LatestScan(kv.Span{Start: old, End: kv.StoragePrefix(nil, from+1)}, kv.ScanOptions{Versions: true})
-	defer scan.Close()
-	var batch kv.Batch
-	for {
-		if err := scan.Next(x.Context, &batch, 1024); err != nil {
-			return err
-		}
-		if batch.Len() == 0 {
-			return load.Finish(x.Context)
-		}
-		for i := range batch.Len() {
-			key := append(bytes.Clone(prefix), batch.Key(i)[len(old):]...)
-			if err := load.Add(x.Context, key, batch.Value(i), batch.Versions[i]); err != nil {
-				return err
-			}
-		}
-	}
 }
 
 func (x *Executor) alterDatabase(u *logical.AlterDatabase) error {

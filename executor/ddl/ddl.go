@@ -56,7 +56,7 @@ type Executor struct {
 	ForOwner func(owner types.OID) (restore func())
 	// CopyCells copies what is counted beside a storage to another's: a sequence's state, or
 	// the numbers of rows.
-	CopyCells func(from, to uint32) error
+	CopyCells func(source kv.Txn, from, to uint32) error
 	// TempSchema is the session's temporary schema, made when first asked for.
 	TempSchema func() (types.OID, error)
 	// Dropping is told what a statement drops, before it does, and Rewriting which table will be written again for the reasons

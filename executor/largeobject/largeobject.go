@@ -283,8 +283,8 @@ func oidOf(key []byte) types.OID { return types.OID(binary.BigEndian.Uint32(key[
 func (o Objects) end() []byte { return Objects{Database: o.Database + 1}.key(0) }
 
 // Copy gives a new database the objects of another.
-func (o Objects) Copy(ctx context.Context, to types.OID) error {
-	return each(ctx, Newest{o.Txn}, kv.Span{Start: o.key(0), End: o.end()}, func(key, value []byte) error {
+func (o Objects) Copy(ctx context.Context, from Source, to types.OID) error {
+	return each(ctx, from, kv.Span{Start: o.key(0), End: o.end()}, func(key, value []byte) error {
 		copied := append([]byte(nil), key...)
 		binary.BigEndian.PutUint32(copied[4:], uint32(to))
 		return o.Txn.Put(copied, value)

@@ -65,12 +65,14 @@ var rules = map[string][]string{
 	"server/cursor":         {"executor/spill", "types", "types/vector"},
 	"server/transfer":       {"executor/utility", "server/client", "sql/logical", "types", "types/charset", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
+	"server/backup":         {"kv", "types", "types/format"},
 	"server/config":         {},
 }
 
 // foreign says which packages alone may import a library.
 var foreign = map[string][]string{
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
+	"github.com/minio/minio-go/v7":        {"server/backup"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/parquet"},
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/session", "executor/procedure"}, // the last keeps parsed SQL for the session,

@@ -12,10 +12,12 @@ package kvtest
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"maps"
 	"slices"
 	"sort"
 	"sync"
+	"time"
 
 	"datapunk/internal/clock"
 	"datapunk/kv"
@@ -196,6 +198,12 @@ func (m *memory) Metrics() kv.Metrics {
 	out.Deadlocks = m.locks.Deadlocks()
 	return out
 }
+
+// Linger has nothing to do: this store keeps all versions.
+func (m *memory) Linger(time.Duration) {}
+
+// Image fails: this store has no files.
+func (m *memory) Image(string) error { return errors.ErrUnsupported }
 
 // Stream is nil: this store keeps none.
 func (m *memory) Stream() kv.Stream { return nil }

@@ -61,6 +61,9 @@ func (o *Oracle) Next() (ts, newCeiling kv.Timestamp) {
 	return ts, 0
 }
 
+// Last is the greatest timestamp that was handed out. Under the commit mutex.
+func (o *Oracle) Last() kv.Timestamp { return o.last }
+
 // Reserve returns the first of n consecutive timestamps. Under the commit mutex.
 func (o *Oracle) Reserve(n int) (first, newCeiling kv.Timestamp) {
 	first, newCeiling = o.Next()

@@ -37,6 +37,7 @@ type Slots struct {
 // NewSlots makes an empty set.
 func NewSlots(o *Oracle) *Slots {
 	s := &Slots{oracle: o}
+	s.horizon.Store(uint64(o.Visible())) // what was before the start may be gone
 	s.mu.list.Store(&[]*Slot{})
 	return s
 }
@@ -72,6 +73,21 @@ func (s *Slots) Enter(slot *Slot, min kv.Timestamp) kv.Timestamp {
 
 // Keep announces a snapshot that the slot's older one already protects.
 func (s *Slots) Keep(slot *Slot, snap kv.Timestamp) { slot.snap.Store(uint64(snap)) }
+
+// Reach announces a snapshot of the past, and tells whether the horizon has not passed it. If it has, the slot is empty.
+func (s *Slots) Reach(slot *Slot, snap kv.Timestamp) bool {
+	if slot.snap.Store(uint64(snap)); s.horizon.Load() <= uint64(snap) {
+		return true
+	}
+	s.Leave(slot)
+	return false
+}
+
+// Linger announces the oldest snapshot from one on that the horizon has not passed.
+func (s *Slots) Linger(slot *Slot, from kv.Timestamp) {
+	for !s.Reach(slot, max(from, kv.Timestamp(s.horizon.Load()))) {
+	}
+}
 
 // Leave says that nothing is read.
 func (s *Slots) Leave(slot *Slot) { slot.snap.Store(0) }

@@ -153,10 +153,14 @@ func Open(o Options) (*Set, error) {
 	return s, nil
 }
 
-// Stop lets no further command in; those that are applied may still be waited for.
+// Stop lets no further command in; those that are applied may still be waited for. It lowers the ceiling of timestamps to
+// the last one, so that those of the next start are not ahead of the clock.
 func (s *Set) Stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	_ = s.write(func(b *pebble.Batch) error { // else the higher one holds
+		return b.Set(store.AppendBare(nil, mvcc.MetaKey(tagTime)), metaValue(uint64(s.Oracle.Last())), nil)
+	})
 	s.Store.Stop()
 }
 

@@ -62,6 +62,7 @@ type Store struct {
 	volume  *volume.Volume
 	flushes flushes
 	sums    sync.Mutex
+	imaging sync.RWMutex // held shared while files are taken in
 }
 
 // Options for Pebble; the limits are named here.
@@ -470,5 +471,7 @@ func (s *Store) IngestRuns(ctx context.Context, runs []*Run) error {
 	for i, r := range runs {
 		paths[i] = r.path
 	}
+	s.imaging.RLock()
+	defer s.imaging.RUnlock()
 	return Wrap("ingest runs", s.DB.Ingest(ctx, paths))
 }

@@ -200,3 +200,15 @@ func (s *Stream) Landmarks(ctx context.Context, from, to kv.Position, fn func(*k
 	}
 	return err
 }
+
+// Newest is that of kv.Stream.
+func (s *Stream) Newest() (end kv.Position, err error) {
+	it, err := s.store.NewIter(&pebble.IterOptions{LowerBound: key(tagEntry), UpperBound: key(tagEntry + 1)})
+	if err != nil {
+		return 0, store.Wrap("read the stream", err)
+	}
+	if it.Last() && len(it.Key()) == numberedLen {
+		end = kv.Position(binary.BigEndian.Uint64(it.Key()[len(prefix)+1:])) + kv.CommitLen
+	}
+	return end, store.Wrap("read the stream", it.Close())
+}

@@ -79,6 +79,7 @@ type DB struct {
 	stopped sync.WaitGroup
 	next    atomic.Uint64
 
+	history          history
 	prepared         prepared
 	rollbacks, large atomic.Int64
 }
@@ -159,6 +160,7 @@ func (db *DB) background() {
 			return
 		case <-c:
 		}
+		db.linger()
 		if db.set.FlushAsync() != nil {
 			continue
 		}
@@ -255,6 +257,9 @@ func (db *DB) Compact(ctx context.Context, spans ...kv.Span) error {
 
 // Checkpoint writes what is in memory to files.
 func (db *DB) Checkpoint() error { return db.store.Checkpoint() }
+
+// Image makes a copy.
+func (db *DB) Image(dir string) error { return db.store.Image(dir) }
 
 // Split cuts a partition.
 func (db *DB) Split(ctx context.Context, key []byte) error {

@@ -65,6 +65,9 @@ type event struct {
 const noLimit = ^uint32(0) // a command above every one
 
 func (t *txn) begin(o kv.TxnOptions) {
+	if o.Past != 0 {
+		o.Isolation, o.ReadOnly = kv.RepeatableRead, true
+	}
 	t.open, t.options, t.command = true, o, 0
 	t.s.owner.SetPatience(o.DeadlockAfter)
 	t.buf.reset()
@@ -74,6 +77,9 @@ func (t *txn) begin(o kv.TxnOptions) {
 func (t *txn) Options() kv.TxnOptions { return t.options }
 
 func (t *txn) SetOptions(o kv.TxnOptions) {
+	if o.Past = t.options.Past; o.Past != 0 {
+		o.Isolation, o.ReadOnly = kv.RepeatableRead, true
+	}
 	if t.fixed != 0 {
 		o.Isolation, o.Observes, o.Deferrable, o.Snapshot = t.options.Isolation, t.options.Observes, t.options.Deferrable, t.options.Snapshot
 	}
@@ -117,7 +123,7 @@ func (t *txn) View(ctx context.Context) (kv.View, error) {
 
 func (t *txn) Newest(ctx context.Context) (kv.View, error) {
 	own, err := t.View(ctx)
-	if err != nil || t.options.Isolation == kv.ReadCommitted {
+	if err != nil || t.options.Isolation == kv.ReadCommitted || t.options.Past != 0 {
 		return own, err
 	}
 	defer own.Close()
@@ -136,6 +142,9 @@ func (t *txn) at(snap, since kv.Timestamp) *view {
 
 // fix takes the transaction's one snapshot.
 func (t *txn) fix(ctx context.Context) error {
+	if t.options.Past != 0 {
+		return t.reach()
+	}
 	if t.options.Isolation != kv.Serializable {
 		if t.fixed = t.options.Snapshot; t.fixed != 0 {
 			t.s.db.set.Slots.Keep(t.s.slot, t.fixed)

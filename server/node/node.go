@@ -60,6 +60,7 @@ type Node struct {
 	certificate   atomic.Pointer[tls.Certificate]
 	rules         atomic.Pointer[hba.Rules] // who may connect, nil: see Authenticate
 	tending       context.CancelFunc
+	endArchive    func()   // archives the last commits
 	passwords     bool     // TCP connections need one
 	secret        [32]byte // by which verifiers for unknown roles are made up
 
@@ -120,6 +121,10 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 	go n.tend(tending)
 	go n.watch(tending)
 	n.replicate(tending)
+	archiving, stop := context.WithCancel(ctx)
+	var archive sync.WaitGroup
+	archive.Go(func() { n.archive(archiving) })
+	n.endArchive = func() { stop(); archive.Wait() }
 	return n, nil
 }
 
@@ -159,6 +164,9 @@ func (n *Node) open(ctx context.Context, o config.Options) (err error) {
 	if err := n.openReplication(); err != nil {
 		return err
 	}
+	if err := n.openBackups(ctx, o); err != nil {
+		return err
+	}
 	if err := n.engine.Recover(ctx); err != nil {
 		return err
 	}
@@ -173,6 +181,7 @@ func (n *Node) open(ctx context.Context, o config.Options) (err error) {
 func (n *Node) Reload() error {
 	n.journal.Printf("received SIGHUP, reloading configuration files")
 	n.configuration.Reload(n.journal.Printf)
+	n.keepHistory()
 	o := n.options
 	o.Settings = n.configuration.Settings()
 	if err := n.conduct(o); err != nil {
@@ -358,6 +367,7 @@ func (n *Node) Stop() error {
 	n.tending()
 	n.hangUp()
 	n.wait.Wait()
+	n.endArchive()
 	if n.pidFile != "" {
 		os.Remove(n.pidFile)
 	}

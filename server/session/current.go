@@ -70,6 +70,7 @@ func (s *Session) current() *current {
 		c.options.Isolation = kv.ReadCommitted
 	}
 	c.options.ReadOnly, c.options.Deferrable = s.get("default_transaction_read_only") == "on", s.get("default_transaction_deferrable") == "on"
+	c.options.Past = s.asOf()
 	if after := s.get("deadlock_timeout"); after != "1000" { // by default it need not be so long here
 		c.options.DeadlockAfter = s.integer("deadlock_timeout")
 	}

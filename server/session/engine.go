@@ -61,7 +61,8 @@ type Engine struct {
 	// Parts, if not 0, is into how many parts everything goes that several goroutines may do, for tests.
 	Parts int
 
-	// Slots and Subscribers are nil on a node that is only looked at.
+	// These three are nil on a node that is only looked at.
+	Backups     *Backups
 	Slots       *slot.Slots
 	Subscribers *subscriber.Workers
 

@@ -58,6 +58,8 @@ func (s *Session) translate(ctx context.Context, err error) error {
 		return pgerr.New(pgerr.LockNotAvailable, "canceling statement due to lock timeout")
 	case errors.Is(err, kv.ErrLockNotAvailable):
 		return pgerr.New(pgerr.LockNotAvailable, "could not obtain lock")
+	case errors.Is(err, kv.ErrTooOld):
+		return errTooOld()
 	case errors.Is(err, kv.ErrReadOnly):
 		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute this statement in a read-only transaction")
 	case errors.Is(err, kv.ErrCorrupt):

@@ -68,6 +68,12 @@ func (s *Session) analyzeUtility(p *Prepared, declared []types.OID) error {
 }
 
 func (s *Session) analyzeCall(p *Prepared, n *pg.CallStmt, declared []types.OID) error {
+	if own, arguments, err := s.ownCall(n); err != nil {
+		return err
+	} else if own != nil {
+		_, err := s.analyzeQuery(p, arguments, declared)
+		return err
+	}
 	b, err := s.inferring(p, declared)
 	if err != nil {
 		return err

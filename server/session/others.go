@@ -53,12 +53,12 @@ func (o others) End(database types.OID) {
 
 // copyCells copies a sequence's state and the next number of a row from one storage to
 // another.
-func (s *Session) copyCells(ctx context.Context, from, to uint32) error {
+func (s *Session) copyCells(ctx context.Context, source kv.Txn, from, to uint32) error {
 	for _, kind := range []string{"seq", "row"} {
 		key := func(storage uint32) []byte {
 			return binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), kind...), storage)
 		}
-		cell, err := s.txn.ReadCell(key(from))
+		cell, err := source.ReadCell(key(from))
 		if err != nil {
 			return err
 		}

@@ -344,6 +344,11 @@ type calling struct {
 
 // callWith runs CALL, which may stand in a function whose variables or parameters it sees.
 func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, around *Prepared, params []*vector.Vector) (*calling, error) {
+	if own, arguments, err := s.ownCall(n); err != nil {
+		return nil, err
+	} else if own != nil {
+		return &calling{}, s.callOwn(ctx, sql, own, arguments, around, params)
+	}
 	snapshot, err := s.snapshot()
 	if err != nil {
 		return nil, err

@@ -25,6 +25,7 @@ const (
 	clientBackend = "client backend"
 	walSender     = "walsender"
 	applyWorker   = "logical replication worker"
+	restoreWorker = "restore worker"
 )
 
 // lent is a snapshot that a new slot has exported. It is there until the connection's next command.
@@ -72,7 +73,7 @@ func (s *Session) obey(ctx context.Context, c *sender.Command) error {
 	}
 	switch c.Name {
 	case sender.Identify:
-		id, err := s.systemID(ctx)
+		id, err := s.engine.SystemID(ctx)
 		if err != nil {
 			return err
 		}
@@ -108,19 +109,24 @@ func (s *Session) answer(names []string, values ...any) error {
 	return s.results.Batch(row)
 }
 
-// systemID tells this node's data from that of others. It is drawn when it is first asked for.
-func (s *Session) systemID(ctx context.Context) (id uint64, err error) {
-	s.begin()
-	err = s.txn.UpdateCell(ctx, append(kv.StoragePrefix(nil, store.CellStorage), "system"...), func(c kv.Cell) (kv.Cell, error) {
+// SystemID tells this node's data from that of others. It is drawn when it is first asked for.
+func (e *Engine) SystemID(ctx context.Context) (id uint64, err error) {
+	s := e.DB.NewSession()
+	defer s.Close()
+	txn := s.Begin(kv.TxnOptions{})
+	err = txn.UpdateCell(ctx, append(kv.StoragePrefix(nil, store.CellStorage), "system"...), func(c kv.Cell) (kv.Cell, error) {
 		if c.Value == nil {
 			c.Value = make([]byte, 8)
-			if _, err := io.ReadFull(s.engine.Entropy, c.Value); err != nil {
+			if _, err := io.ReadFull(e.Entropy, c.Value); err != nil {
 				return c, err
 			}
 		}
 		id = binary.BigEndian.Uint64(c.Value) >> 1 // clients read it as a bigint
 		return c, nil
 	})
+	if err == nil {
+		_, err = txn.Commit(ctx)
+	}
 	return id, err
 }
 

@@ -144,6 +144,7 @@ type Session struct {
 	channels    []string  // listened to
 	exports     bool      // the transaction's snapshot is given to others
 
+	past     past
 	relay    relay
 	exported *lent                         // by a replication connection's new slot, or nil
 	sending  atomic.Pointer[sender.Sender] // while that connection sends a slot's changes
@@ -243,7 +244,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if db == nil {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidCatalogName, Message: "database \"" + database + "\" does not exist"}
 	}
-	if db.NoConnect {
+	if db.NoConnect && kind != restoreWorker {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectNotInPrerequisiteState, Message: "database \"" + database + "\" is not currently accepting connections"}
 	}
 	var seed [16]byte
@@ -496,6 +497,7 @@ func (s *Session) begin() {
 	c := s.current()
 	options := c.options
 	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
+	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0
 	s.txn = s.kv.Begin(options)
 	s.txnTime = s.stmtTime
 	s.begun++
@@ -503,6 +505,12 @@ func (s *Session) begin() {
 
 // snapshot is the catalog as the transaction sees it.
 func (s *Session) snapshot() (catalog.Snapshot, error) {
+	if s.txn == nil {
+		s.past.at = s.current().options.Past
+	}
+	if s.past.at != 0 {
+		return s.pastCatalog(s.past.at)
+	}
 	if s.writer != nil {
 		if err := s.writer.Refresh(); err != nil {
 			return nil, err

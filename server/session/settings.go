@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/backup"
 	"datapunk/server/setting"
 	"datapunk/types/charset"
 	"datapunk/types/datetime"
@@ -221,6 +222,14 @@ func (s *Session) value(d *setting.Setting, value string) (string, error) {
 			return "", e
 		}
 		return z.Name(), nil
+	case asOfSetting:
+		return s.asOfValue(d, value)
+	case archiveSetting:
+		if value == "" {
+			return "", nil
+		}
+		_, err := backup.Open(value)
+		return value, err
 	case "log_timezone":
 		z, err := datetime.LoadZone(value)
 		if err != nil {

@@ -106,9 +106,9 @@ func (x state) List(source string, arg any) ([][]any, error) {
 		return [][]any{{p.mu.dropped, int64(max(p.mu.reset, x.s.engine.Start))}}, x.preloaded()
 	case "pg_stat_get_wal":
 		return [][]any{x.s.engine.logCounters()}, nil
-	case "pg_stat_get_archiver": // there is none
-		return [][]any{{0, nil, nil, 0, nil, nil, int64(x.s.engine.Start)}}, nil
-	case "pg_stat_get_slru": // nor these caches
+	case "pg_stat_get_archiver":
+		return [][]any{x.s.engine.archiverRow()}, nil
+	case "pg_stat_get_slru": // there are no such caches
 		var list [][]any
 		for _, name := range []string{"CommitTs", "MultiXactMember", "MultiXactOffset", "Notify", "Serial", "Subtrans", "Xact", "other"} {
 			list = append(list, []any{name, 0, 0, 0, 0, 0, 0, 0, int64(x.s.engine.Start)})

@@ -1,25 +1,17 @@
 package subscriber
 
 import (
-	"bufio"
-	"cmp"
 	"context"
-	"errors"
 	"io"
 	"maps"
 	"slices"
-	"sync"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
 	"datapunk/types/format"
-	"datapunk/types/vector"
 )
-
-// copyBytes is how many bytes of rows go to the session at once.
-const copyBytes = 256 << 10
 
 // copyTables copies the tables that are not ready, each in a transaction of its own, and from one snapshot as long as none
 // fails. A table that fails is left out until a later round, so that it does not hold up the others.
@@ -92,19 +84,13 @@ func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedT
 	if len(columns) > 0 {
 		into += " (" + list(columns, format.QuoteIdent) + ")"
 	}
-	rows, to := io.Pipe()
+	var local client.Local
+	r.session.Attach(&local)
 	copying, stop := context.WithCancel(ctx)
-	var beside sync.WaitGroup
-	beside.Go(func() {
-		w := bufio.NewWriterSize(to, copyBytes)
-		to.CloseWithError(cmp.Or(p.copyTo(copying, w, name, query), w.Flush()))
+	err = local.Pipe(func(w io.Writer) error { return p.copyTo(copying, w, name, query) }, func() error {
+		defer stop()
+		return r.session.Simple(ctx, "BEGIN; COPY "+into+" FROM STDIN")
 	})
-	r.session.Attach(&results{rows: rows, buffer: make([]byte, copyBytes)})
-	err = r.session.Simple(ctx, "BEGIN; COPY "+into+" FROM STDIN")
-	r.session.Attach(&results{})
-	stop()
-	rows.Close()
-	beside.Wait()
 	if err == nil {
 		err = r.session.Amend(ctx, t.ID(), func(desc.Object) desc.Object { return t })
 	}
@@ -115,40 +101,4 @@ func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedT
 		r.logf("logical replication table synchronization worker for subscription \"%s\", table \"%s\" has finished", r.subscription.Name, table.Name)
 	}
 	return err
-}
-
-// results is the client of a worker's session: it wants no answers, and may have rows for a COPY.
-type results struct {
-	rows   *io.PipeReader
-	buffer []byte
-}
-
-var errNoClient = errors.New("a subscription's worker has no client to copy with")
-
-func (*results) Columns([]client.Column) error { return nil }
-func (*results) Batch(*vector.Batch) error     { return nil }
-func (*results) Complete(string) error         { return nil }
-func (*results) Empty() error                  { return nil }
-func (*results) Notice(*pgerr.Error)           {}
-func (*results) Parameter(string, string)      {}
-func (*results) CopyOut(int, bool) error       { return errNoClient }
-func (*results) CopyData([]byte) error         { return errNoClient }
-func (*results) CopyDone() error               { return errNoClient }
-
-func (r *results) CopyIn(int, bool) (client.CopySource, error) {
-	if r.rows == nil {
-		return nil, errNoClient
-	}
-	return r, nil
-}
-
-func (r *results) Next() ([]byte, error) {
-	n, err := r.rows.Read(r.buffer)
-	return r.buffer[:n], err
-}
-
-func (r *results) Interrupt(now bool) {
-	if now {
-		r.rows.Close()
-	}
 }

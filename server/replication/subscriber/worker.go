@@ -15,6 +15,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/client"
 	"datapunk/server/replication/decode"
 	"datapunk/types"
 )
@@ -133,7 +134,7 @@ func (r *round) open() (Session, error) {
 		"synchronous_commit": cmp.Or(r.subscription.Commit, "off"), "client_encoding": "UTF8", "statement_timeout": "0",
 		"default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
 	if err == nil {
-		s.Attach(&results{})
+		s.Attach(&client.Local{})
 	}
 	return s, err
 }

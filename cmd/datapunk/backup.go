@@ -1,0 +1,153 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/server/backup"
+	"datapunk/server/node"
+)
+
+// targetOf reads the flags of a command, which may stand before and after its one target.
+func targetOf(flags *flag.FlagSet, args []string) (*backup.Target, error) {
+	if err := flags.Parse(args); err != nil {
+		return nil, err
+	}
+	name := flags.Arg(0)
+	if err := flags.Parse(flags.Args()[min(1, flags.NArg()):]); err != nil {
+		return nil, err
+	}
+	if name == "" || flags.NArg() > 0 {
+		return nil, fmt.Errorf("%s wants one directory, or s3://BUCKET/PREFIX", flags.Name())
+	}
+	if !strings.Contains(name, "://") {
+		var err error
+		if name, err = filepath.Abs(name); err != nil {
+			return nil, err
+		}
+	}
+	return backup.Open(name)
+}
+
+func interruptible() (context.Context, context.CancelFunc) {
+	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+}
+
+// call has a running node run a procedure, and prints what it says. An empty argument is null.
+func call(url, procedure string, arguments ...string) error {
+	ctx, stop := interruptible()
+	defer stop()
+	config, err := pgconn.ParseConfig(url)
+	if err != nil {
+		return err
+	}
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
+		fmt.Println(strings.TrimSpace(n.Message + "\n  " + n.Detail))
+	}
+	conn, err := pgconn.ConnectConfig(ctx, config)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	values, places := make([][]byte, len(arguments)), make([]string, len(arguments))
+	for i, text := range arguments {
+		if places[i] = fmt.Sprint("$", i+1); text != "" {
+			values[i] = []byte(text)
+		}
+	}
+	_, err = conn.ExecParams(ctx, "CALL datapunk."+procedure+"("+strings.Join(places, ", ")+")", values, nil, nil, nil).Close()
+	if e := (*pgconn.PgError)(nil); errors.As(err, &e) {
+		return errors.New(strings.Join(strings.Fields(e.Message+". "+e.Detail+" "+e.Hint), " "))
+	}
+	return err
+}
+
+// makeBackup has a running node copy itself.
+func makeBackup(args []string) error {
+	flags := flag.NewFlagSet("backup", flag.ContinueOnError)
+	url := flags.String("url", nearby(), "the node, as psql would find it")
+	keep := flags.String("keep", "", "afterwards remove what no restore within this `time` needs, such as '7 days'")
+	t, err := targetOf(flags, args)
+	if err != nil {
+		return err
+	}
+	return call(*url, "backup", t.Name, *keep)
+}
+
+// restore makes the directory of a node, or has a running node bring back a database or a table.
+func restore(args []string) error {
+	flags := flag.NewFlagSet("restore", flag.ContinueOnError)
+	data := flags.String("data", "", "restore the whole node into this empty `directory`")
+	database := flags.String("database", "", "restore this database into a running node")
+	table := flags.String("table", "", "restore this table into the database that --url names")
+	newName := flags.String("as", "", "the new `name` of the database or table")
+	moment := flags.String("at", "", "the `time`, such as '2026-03-01 14:30:00+01'; without it the latest")
+	url := flags.String("url", nearby(), "the running node, as psql would find it")
+	t, err := targetOf(flags, args)
+	if err != nil {
+		return err
+	}
+	var at backup.Moment
+	if *moment != "" {
+		if at.Time, err = node.ParseTime(*moment); err != nil {
+			return fmt.Errorf("--at: %w", err)
+		}
+		*moment = at.Time.Format(time.RFC3339Nano)
+	}
+	switch {
+	case *database != "" && *data+*table == "":
+		return call(*url, "restore_database", *database, *moment, *newName, t.Name)
+	case *table != "" && *data+*database == "":
+		return call(*url, "restore_table", *table, *moment, *newName, t.Name)
+	case *data == "" || *database+*table+*newName != "":
+		return errors.New("restore wants one of --data, --database and --table")
+	}
+	ctx, stop := interruptible()
+	defer stop()
+	r, err := node.Restore(ctx, t, at, *data)
+	if err != nil {
+		return err
+	}
+	fmt.Printf("restored %s from %s with %d commits of the archive, up to %s\n", *data, r.Backup.Name, r.Commits, shown(r.Last))
+	if !at.Time.IsZero() && !r.Reached {
+		fmt.Printf("%s has no later commit: if there were any before %s, they were not archived\n", t.Name, shown(at.Time))
+	}
+	return nil
+}
+
+func shown(t time.Time) string { return t.Local().Format("2006-01-02 15:04:05.000000-07:00") }
+
+// verify reads all that a target has, and lists its backups.
+func verify(args []string) error {
+	t, err := targetOf(flag.NewFlagSet("verify", flag.ContinueOnError), args)
+	if err != nil {
+		return err
+	}
+	ctx, stop := interruptible()
+	defer stop()
+	faults := 0
+	err = t.Verify(ctx, func(m *backup.Manifest, until time.Time) {
+		fmt.Printf("%s: %.1f MB, restores from %s to %s\n", m.Name, float64(m.Size())/(1<<20), shown(m.Time), shown(until))
+	}, func(err error) {
+		faults++
+		fmt.Println(err)
+	})
+	switch {
+	case err != nil:
+		return err
+	case faults > 0:
+		return fmt.Errorf("%d faults found in %s", faults, t.Name)
+	}
+	fmt.Println("no faults found in", t.Name)
+	return nil
+}

@@ -1,0 +1,234 @@
+package backup
+
+import (
+	"context"
+	"encoding/hex"
+	"encoding/json"
+	"io"
+	"sync"
+	"time"
+
+	"datapunk/kv"
+)
+
+// holdName is that of the archive's hold on the stream.
+const holdName = "archive"
+
+const (
+	archiveEvery = time.Second
+	retryAfter   = 10 * time.Second // a base backup that has failed
+	lastRound    = 5 * time.Second  // that the archive may take when the node stops
+	// batchBytes is about how much of the stream a batch has at most, unless one entry has more.
+	batchBytes = 64 << 20
+)
+
+// archive is the note of the hold.
+type archive struct {
+	Target string `json:"target"`
+	Line   string `json:"line"`
+	Based  bool   `json:"based,omitempty"` // the target has a backup of the line
+}
+
+func (a archive) note() []byte {
+	text, _ := json.Marshal(a)
+	return text
+}
+
+// archiveHold finds the hold; without one the archive has no line.
+func archiveHold(s kv.Stream) (h kv.Hold, a archive) {
+	for _, h := range s.Holds() {
+		if h.Name == holdName && json.Unmarshal(h.Note, &a) == nil {
+			return h, a
+		}
+	}
+	return kv.Hold{}, archive{}
+}
+
+// Counts is what pg_stat_archiver shows: how many batches went to the target and how often that failed, and the last of each.
+type Counts struct {
+	Archived, Failed         int64
+	LastArchived, LastFailed string
+	ArchivedAt, FailedAt     time.Time
+}
+
+// archival is the archive's state in memory.
+type archival struct {
+	round  sync.Mutex // held while a batch is written or the hold changes
+	target *Target    // of the hold, or nil; guarded by round
+
+	mu     sync.Mutex
+	line   string // whose hold is established: the stream is whole from it on
+	counts Counts
+}
+
+func (a *archival) established(line string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.line == line
+}
+
+// Counts tells what was archived since the start.
+func (k *Keeper) Counts() Counts {
+	k.archival.mu.Lock()
+	defer k.archival.mu.Unlock()
+	return k.archival.counts
+}
+
+// Archive keeps the stream in the target that wanted names, until the context ends; "" is none. A new line gets a backup to
+// start from. say hears what an operator should know, and of each failure once until it is another.
+func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(format string, args ...any)) {
+	var basing sync.WaitGroup
+	defer basing.Wait()
+	basing.Go(func() { k.base(ctx, say) })
+	for failure := ""; ; {
+		err := k.follow(ctx, wanted(), say)
+		if err == nil {
+			err = k.Flush(ctx)
+		}
+		switch {
+		case ctx.Err() != nil:
+		case err != nil && err.Error() != failure:
+			failure = err.Error()
+			say("archiving failed, and the stream is kept until it succeeds: %v", err)
+		case err == nil && failure != "":
+			failure = ""
+			say("archiving goes on")
+		}
+		if !sleep(ctx, k.Clock, archiveEvery) {
+			break
+		}
+	}
+	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastRound)
+	defer cancel()
+	if err := k.Flush(last); err != nil {
+		say("the last commits are archived after the next start: %v", err)
+	}
+}
+
+// follow brings the hold in line with the target that is wanted.
+func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...any)) (err error) {
+	x, stream := &k.archival, k.DB.Stream()
+	x.round.Lock()
+	_, a := archiveHold(stream)
+	if a.Line != "" && a.Target != wanted {
+		if x.target != nil {
+			_ = k.write(ctx) // the old target may be why another is wanted
+		}
+		say("archiving to %s has ended", a.Target)
+		x.target, a, err = nil, archive{}, stream.Release(holdName)
+	}
+	done := wanted == "" || x.target != nil
+	x.round.Unlock()
+	if done || err != nil {
+		return err
+	}
+	target, err := Open(wanted)
+	if err != nil {
+		return err
+	}
+	if a.Line == "" {
+		var line [8]byte
+		if _, err := io.ReadFull(k.Entropy, line[:]); err != nil {
+			return err
+		}
+		a = archive{Target: wanted, Line: hex.EncodeToString(line[:])}
+		if _, err := stream.Hold(ctx, holdName, a.note(), nil); err != nil {
+			return err
+		}
+		say("archiving to %s has begun", wanted)
+	}
+	x.round.Lock()
+	defer x.round.Unlock()
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.target, x.line = target, a.Line
+	return nil
+}
+
+// Flush archives all commits so far, if there is an archive.
+func (k *Keeper) Flush(ctx context.Context) error {
+	k.archival.round.Lock()
+	defer k.archival.round.Unlock()
+	if k.archival.target == nil {
+		return nil
+	}
+	return k.write(ctx)
+}
+
+// write writes batches up to the stream's end (K2).
+func (k *Keeper) write(ctx context.Context) error {
+	x, stream := &k.archival, k.DB.Stream()
+	end, durable := stream.Ends()
+	if durable < end {
+		if err := stream.Flush(); err != nil {
+			return err
+		}
+	}
+	h, a := archiveHold(stream)
+	var buffer []byte
+	for from := h.From; from < end; {
+		w := batchWriter{batch: batch{a.Line, from, from}, ctx: ctx, target: x.target}
+		err := stream.Read(ctx, from, end, func(e *kv.Entry) error {
+			if buffer == nil {
+				buffer = make([]byte, 64<<10)
+			}
+			if w.to-w.from > batchBytes {
+				return errEnough
+			}
+			return w.add(e, buffer)
+		})
+		if err == nil && w.to == from {
+			return nil // there is no entry
+		}
+		if err == nil || err == errEnough {
+			err = w.finish()
+		}
+		if k.count(w.batch, err); err != nil {
+			return err
+		}
+		if err := stream.Advance(holdName, w.to, nil); err != nil {
+			return err
+		}
+		from = w.to
+	}
+	return nil
+}
+
+func (k *Keeper) count(b batch, failed error) {
+	k.archival.mu.Lock()
+	defer k.archival.mu.Unlock()
+	if c := &k.archival.counts; failed == nil {
+		c.Archived, c.LastArchived, c.ArchivedAt = c.Archived+1, b.name(), k.Clock.Now()
+	} else {
+		c.Failed, c.LastFailed, c.FailedAt = c.Failed+1, b.name(), k.Clock.Now()
+	}
+}
+
+// base makes a backup for each line that has none.
+func (k *Keeper) base(ctx context.Context, say func(string, ...any)) {
+	x, stream := &k.archival, k.DB.Stream()
+	for wait := archiveEvery / 10; sleep(ctx, k.Clock, wait); {
+		_, a := archiveHold(stream)
+		if wait = archiveEvery; a.Line == "" || a.Based || !x.established(a.Line) {
+			continue
+		}
+		target, err := Open(a.Target)
+		var m *Manifest
+		if err == nil {
+			m, err = k.Backup(ctx, target, 0)
+		}
+		if err == nil {
+			x.round.Lock()
+			if _, now := archiveHold(stream); now.Line == m.Line && now.Line != "" {
+				now.Based = true
+				err = stream.Advance(holdName, 0, now.note())
+			}
+			x.round.Unlock()
+		}
+		if err == nil {
+			say("the archive in %s can restore any moment from %s on", a.Target, m.Time.Format(time.RFC3339Nano))
+		} else if wait = retryAfter; ctx.Err() == nil {
+			say("the archive has no backup to start from yet: %v", err)
+		}
+	}
+}

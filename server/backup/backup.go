@@ -1,0 +1,295 @@
+// Package backup keeps copies of a running node, and makes a node's directory of them as of any moment.
+//
+// A backup is the files of an image of the store, cut into chunks that backups share. The archive is the stream from before
+// a backup on (archive.go). A restore unpacks a backup and redoes the archive up to the moment (restore.go).
+// docs/format/backup.md has the bytes.
+//
+// Invariants:
+//
+//	K1  An object is written after all that it names, and removed before them. So whatever is listed is whole.
+//	K2  The archive's hold moves only when what it passes is in the target.
+//	K3  A line is the archive of one hold, and has no gap. A restored node begins another line.
+package backup
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+)
+
+// The folders of a target.
+const (
+	backupsFolder = "backups"
+	chunksFolder  = "chunks"
+)
+
+// version is that of the format.
+const version = 1
+
+// restShare is how many times as long as it has worked a backup rests, while others commit.
+const restShare = 3
+
+// busyAsked is how often a backup looks whether the one before it is done.
+const busyAsked = 50 * time.Millisecond
+
+// Manifest describes a backup.
+type Manifest struct {
+	Name    string    `json:"-"`
+	Version int       `json:"version"`
+	Time    time.Time `json:"time"` // no commit of the backup is later
+	// Line is the archive that goes on from the backup, or "". The backup has at least the commits before From.
+	Line  string      `json:"line,omitempty"`
+	From  kv.Position `json:"from,omitempty"`
+	Files []File      `json:"files"`
+	Added int64       `json:"added"` // bytes that it added to the target
+}
+
+// File is one of a backup.
+type File struct {
+	Path     string   `json:"path"` // within the data directory
+	Size     int64    `json:"size"`
+	Modified int64    `json:"modified"` // in ns since 1970
+	Chunks   []string `json:"chunks"`
+}
+
+// backupName is that of a manifest. Names sort by their times.
+func backupName(t time.Time) string {
+	return backupsFolder + "/" + t.UTC().Format("20060102T150405.000000Z")
+}
+
+// Size is how many bytes the files have.
+func (m *Manifest) Size() (bytes int64) {
+	for _, f := range m.Files {
+		bytes += f.Size
+	}
+	return bytes
+}
+
+// Backups lists those of a target, the oldest first.
+func (t *Target) Backups(ctx context.Context) (list []*Manifest, err error) {
+	names, err := t.list(ctx, backupsFolder)
+	for _, name := range names {
+		m, err := t.manifest(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, m)
+	}
+	return list, err
+}
+
+func (t *Target) manifest(ctx context.Context, name string) (*Manifest, error) {
+	text, err := t.read(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	m := &Manifest{Name: name}
+	if json.Unmarshal(text, m) != nil || slices.ContainsFunc(m.Files, File.strays) || strings.ContainsAny(m.Line, "/.") {
+		return nil, t.damaged(name, "is no manifest")
+	}
+	if m.Version != version {
+		return nil, pgerr.Unsupported("format %d of %s", m.Version, name)
+	}
+	return m, nil
+}
+
+// strays tells whether a file's names lead out of their directories.
+func (f File) strays() bool {
+	return !filepath.IsLocal(f.Path) || slices.ContainsFunc(f.Chunks, func(c string) bool { return strings.ContainsAny(c, "/.") })
+}
+
+// Keeper makes the backups and the archive of one node.
+type Keeper struct {
+	DB      kv.DB
+	Data    string // the node's directory
+	Scratch string // a directory within it, which a start empties
+	Clock   clock.Clock
+	Entropy io.Reader
+
+	busy     sync.Mutex // held through a backup
+	archival archival
+}
+
+// Backup copies the node to a target. With keep above 0 it then removes what no restore to a moment within that time needs.
+func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Manifest, error) {
+	for !k.busy.TryLock() { // one at a time, but this one may be cancelled while it waits
+		if !sleep(ctx, k.Clock, busyAsked) {
+			return nil, ctx.Err()
+		}
+	}
+	defer k.busy.Unlock()
+	m := &Manifest{Version: version}
+	if h, a := archiveHold(k.DB.Stream()); a.Line != "" && a.Target == t.Name && k.archival.established(a.Line) {
+		m.Line, m.From = a.Line, h.From
+	}
+	image := filepath.Join(k.Scratch, "image")
+	defer os.RemoveAll(image)
+	if err := k.DB.Image(image); err != nil {
+		return nil, err
+	}
+	m.Time = k.Clock.Now().UTC()
+	m.Name = backupName(m.Time)
+	c := copying{Keeper: k, target: t, manifest: m}
+	if err := c.all(ctx, image); err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(m)
+	if err == nil {
+		_, err = t.write(ctx, m.Name, text)
+	}
+	if err == nil && keep > 0 {
+		err = t.expire(ctx, m.Time.Add(-keep))
+	}
+	return m, err
+}
+
+// copying is a backup under way.
+type copying struct {
+	*Keeper
+	target   *Target
+	manifest *Manifest
+	there    map[string]bool // the target's chunks
+	before   map[string]File // the files of the last backup
+	buffer   []byte
+}
+
+// configures tells the files beside the store that a backup has too: settings, rules of who may connect, certificates.
+func configures(path string) bool {
+	return slices.Contains([]string{".conf", ".crt", ".key", ".pem"}, filepath.Ext(path))
+}
+
+func (c *copying) all(ctx context.Context, image string) error {
+	names, err := c.target.list(ctx, chunksFolder)
+	if err != nil {
+		return err
+	}
+	c.there, c.before, c.buffer = map[string]bool{}, map[string]File{}, make([]byte, chunkBytes)
+	for _, name := range names {
+		c.there[filepath.Base(name)] = true
+	}
+	if names, err = c.target.list(ctx, backupsFolder); err != nil {
+		return err
+	} else if len(names) > 0 {
+		if last, err := c.target.manifest(ctx, names[len(names)-1]); err == nil { // a damaged one only makes this backup slower
+			for _, f := range last.Files {
+				c.before[f.Path] = f
+			}
+		}
+	}
+	err = fs.WalkDir(os.DirFS(image), ".", func(path string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		return c.file(ctx, image, path)
+	})
+	for _, pattern := range []string{"*", "conf.d/*"} {
+		paths, _ := fs.Glob(os.DirFS(c.Data), pattern)
+		for _, path := range paths {
+			if err == nil && configures(path) {
+				err = c.file(ctx, c.Data, path)
+			}
+		}
+	}
+	return err
+}
+
+// file adds one. A file of rows never changes, so one that the last backup has is not read again.
+func (c *copying) file(ctx context.Context, dir, path string) error {
+	in, err := os.Open(filepath.Join(dir, path))
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	info, err := in.Stat()
+	if err != nil {
+		return err
+	}
+	f := File{Path: path, Modified: info.ModTime().UnixNano()}
+	missing := func(chunk string) bool { return !c.there[chunk] }
+	if old := c.before[path]; filepath.Ext(path) == ".sst" && old.Size == info.Size() && old.Modified == f.Modified && !slices.ContainsFunc(old.Chunks, missing) {
+		c.manifest.Files = append(c.manifest.Files, old)
+		return nil
+	}
+	for {
+		began := c.Clock.Now()
+		end, _ := c.DB.Stream().Ends()
+		n, err := io.ReadFull(in, c.buffer)
+		if n == 0 && err == io.EOF {
+			c.manifest.Files = append(c.manifest.Files, f)
+			return nil
+		} else if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
+			return err
+		}
+		chunk := digest(c.buffer[:n])
+		if missing(chunk) {
+			added, err := c.target.write(ctx, chunksFolder+"/"+chunk, c.buffer[:n])
+			if err != nil {
+				return err
+			}
+			c.there[chunk] = true
+			c.manifest.Added += added
+		}
+		f.Size, f.Chunks = f.Size+int64(n), append(f.Chunks, chunk)
+		if now, _ := c.DB.Stream().Ends(); now != end && !sleep(ctx, c.Clock, restShare*c.Clock.Now().Sub(began)) {
+			return ctx.Err()
+		}
+	}
+}
+
+// sleep tells whether the time passed before the context ended.
+func sleep(ctx context.Context, c clock.Clock, d time.Duration) bool {
+	over, stop := c.After(d)
+	defer stop()
+	select {
+	case <-over:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}
+
+// expire removes what only restores to moments before one would need.
+func (t *Target) expire(ctx context.Context, before time.Time) error {
+	list, err := t.Backups(ctx)
+	if err != nil {
+		return err
+	}
+	needed, from := map[string]bool{}, map[string]kv.Position{} // from where on the lines of backups are needed
+	for len(list) > 1 && !list[1].Time.After(before) {
+		if err := t.remove(ctx, list[0].Name); err != nil {
+			return err
+		}
+		from[list[0].Line], list = math.MaxUint64, list[1:]
+	}
+	for _, m := range slices.Backward(list) {
+		from[m.Line] = m.From
+		for _, f := range m.Files {
+			for _, chunk := range f.Chunks {
+				needed[chunksFolder+"/"+chunk] = true
+			}
+		}
+	}
+	chunks, err := t.list(ctx, chunksFolder)
+	for _, name := range chunks {
+		if err == nil && !needed[name] {
+			err = t.remove(ctx, name)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return t.expireBatches(ctx, from)
+}

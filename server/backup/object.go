@@ -1,0 +1,80 @@
+package backup
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"io/fs"
+	"sync"
+
+	"github.com/klauspost/compress/zstd"
+
+	"datapunk/internal/pgerr"
+)
+
+// chunkBytes is how large the pieces are into which files and long batches are cut.
+const chunkBytes = 4 << 20
+
+// The coders are made when the first object needs them, and take one core.
+var (
+	packer = sync.OnceValue(func() *zstd.Encoder {
+		e, _ := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1), zstd.WithEncoderCRC(false), zstd.WithZeroFrames(true))
+		return e
+	})
+	unpacker = sync.OnceValue(func() *zstd.Decoder {
+		d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(4*maxObject))
+		return d
+	})
+)
+
+// digest names a chunk by what it has.
+func digest(data []byte) string {
+	sum := sha256.Sum256(data)
+	return hex.EncodeToString(sum[:])
+}
+
+// seal is the checksum that ends an object. It covers the name too, so that one object cannot pass for another.
+func seal(name string, packed []byte) []byte {
+	h := sha256.New()
+	h.Write([]byte(name))
+	h.Write(packed)
+	return h.Sum(nil)
+}
+
+// write stores an object compressed, and tells how many bytes that took.
+func (t *Target) write(ctx context.Context, name string, data []byte) (int64, error) {
+	if err := ctx.Err(); err != nil {
+		return 0, err
+	}
+	packed := packer().EncodeAll(data, make([]byte, 0, len(data)/2))
+	packed = append(packed, seal(name, packed)...)
+	return int64(len(packed)), t.put(ctx, name, packed)
+}
+
+// read gives what write was given.
+func (t *Target) read(ctx context.Context, name string) ([]byte, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	stored, err := t.get(ctx, name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, t.damaged(name, "is missing")
+	} else if err != nil {
+		return nil, err
+	}
+	end := len(stored) - sha256.Size
+	if end < 0 || !bytes.Equal(stored[end:], seal(name, stored[:end])) {
+		return nil, t.damaged(name, "does not have its checksum")
+	}
+	data, err := unpacker().DecodeAll(stored[:end], nil)
+	if err != nil {
+		return nil, t.damaged(name, "cannot be unpacked")
+	}
+	return data, nil
+}
+
+func (t *Target) damaged(name, how string) error {
+	return pgerr.Newf(pgerr.DataCorrupted, "%s of %s %s", name, t.Name, how)
+}

@@ -1,0 +1,76 @@
+-- The statements that make a table again, in their order. :table is its OID, :name a new name as a text or NULL.
+-- Under a new name it gets its columns, its rows and its primary key, and all of its partitions' rows.
+-- kind: m must succeed; o may fail with a warning; O likewise, as the owner; c is a COPY of the rows of source, as the owner.
+WITH member AS (
+  SELECT c.*, t.level, coalesce(:name, c.oid::regclass::text) AS name, :name IS NOT NULL AS plain
+  FROM (SELECT relid::oid, level FROM pg_partition_tree(:table) WHERE :name IS NULL UNION SELECT :table, 0) t JOIN pg_class c ON c.oid = t.relid
+), col AS (
+  SELECT m.name, m.plain, a.*, pg_get_expr(d.adbin, d.adrelid) AS expression, quote_ident(a.attname) AS word
+  FROM member m JOIN pg_attribute a ON a.attrelid = m.oid AND a.attnum > 0 AND NOT a.attisdropped
+       LEFT JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
+), seq AS (
+  SELECT c.name, c.word, c.attrelid, c.attnum, c.attidentity, s.seqrelid, s.seqrelid::regclass::text AS sequence, s.seqtypid,
+         format('START %s INCREMENT %s MINVALUE %s MAXVALUE %s CACHE %s %s', seqstart, seqincrement, seqmin, seqmax, seqcache, CASE WHEN seqcycle THEN 'CYCLE' END) AS options
+  FROM col c JOIN pg_depend d ON d.refclassid = 'pg_class'::regclass AND d.refobjid = c.attrelid AND d.refobjsubid = c.attnum AND d.classid = 'pg_class'::regclass
+       JOIN pg_sequence s ON s.seqrelid = d.objid
+  WHERE NOT c.plain
+), own AS (SELECT * FROM member WHERE NOT plain),
+step (rank, level, kind, owner, statement, source) AS (
+  SELECT 1, m.level, 'm', 0::oid, format('CREATE %s TABLE %s (%s) %s %s', CASE m.relpersistence WHEN 'u' THEN 'UNLOGGED' END, m.name,
+    (SELECT string_agg(concat_ws(' ', c.word, format_type(c.atttypid, c.atttypmod),
+       CASE WHEN c.attcollation <> t.typcollation THEN 'COLLATE ' || c.attcollation::regcollation END, CASE WHEN c.attnotnull THEN 'NOT NULL' END,
+       CASE WHEN c.attgenerated <> '' AND NOT c.plain THEN 'GENERATED ALWAYS AS (' || c.expression || ') STORED' END), ', ' ORDER BY c.attnum)
+     FROM col c JOIN pg_type t ON t.oid = c.atttypid WHERE c.attrelid = m.oid),
+    CASE WHEN NOT m.plain THEN 'PARTITION BY ' || pg_get_partkeydef(m.oid) END, 'WITH (' || array_to_string(m.reloptions, ', ') || ')'), NULL::text
+  FROM member m
+  UNION ALL SELECT 2, m.level, 'm', 0, format('ALTER TABLE %s ATTACH PARTITION %s %s', i.inhparent::regclass, m.name, pg_get_expr(m.relpartbound, m.oid)), NULL
+  FROM own m JOIN pg_inherits i ON i.inhrelid = m.oid WHERE m.level > 0
+  UNION ALL SELECT 3, level, 'o', 0, format('ALTER TABLE %s OWNER TO %I', name, pg_get_userbyid(relowner)), NULL FROM own
+  UNION ALL SELECT 4, m.level, 'c', CASE WHEN m.plain THEN 0 ELSE m.relowner END, format('COPY %s %s FROM STDIN', m.name, '(' || x.list || ')'),
+    format('COPY (SELECT %s FROM %s %s) TO STDOUT', x.list, CASE WHEN m.relkind <> 'p' THEN 'ONLY' END, m.oid::regclass)
+  FROM member m, LATERAL (SELECT string_agg(word, ', ' ORDER BY attnum) AS list FROM col WHERE attrelid = m.oid AND (plain OR attgenerated = '')) x
+  WHERE m.plain OR m.relkind <> 'p'
+  UNION ALL SELECT 5, 0, 'o', 0, CASE s.attidentity
+      WHEN '' THEN format('CREATE SEQUENCE %1$s AS %2$s %3$s; ALTER SEQUENCE %1$s OWNER TO %4$I; ALTER SEQUENCE %1$s OWNED BY %5$s.%6$s',
+        s.sequence, format_type(s.seqtypid, NULL), s.options, pg_get_userbyid(m.relowner), s.name, s.word)
+      ELSE format('ALTER TABLE %s ALTER %s ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s %s)', s.name, s.word,
+        CASE s.attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, s.sequence, s.options) END
+    || coalesce('; SELECT setval(' || quote_literal(s.sequence) || ', ' || pg_sequence_last_value(s.seqrelid) || ')', ''), NULL
+  FROM seq s JOIN own m ON m.oid = s.attrelid
+  UNION ALL SELECT 6, 0, 'o', 0, format('ALTER TABLE ONLY %s ALTER %s SET DEFAULT %s', name, word, expression), NULL
+  FROM col WHERE NOT plain AND expression IS NOT NULL AND attgenerated = ''
+  UNION ALL SELECT CASE k.contype WHEN 'f' THEN 9 ELSE 7 END, m.level, CASE k.contype WHEN 'c' THEN 'O' ELSE 'o' END, m.relowner,
+    format('ALTER TABLE %s ADD %s %s', m.name, CASE WHEN NOT m.plain THEN 'CONSTRAINT ' || quote_ident(k.conname) END, pg_get_constraintdef(k.oid)), NULL
+  FROM member m JOIN pg_constraint k ON k.conrelid = m.oid
+  WHERE k.contype <> 't' AND (k.contype = 'p' OR NOT m.plain) AND (k.conparentid = 0 AND k.conislocal
+    OR m.level = 0 AND NOT EXISTS (SELECT FROM pg_constraint p WHERE p.oid = k.conparentid AND p.conrelid = m.oid))
+  UNION ALL SELECT 8, m.level, 'o', 0, replace(pg_get_indexdef(x.oid), ' ON ONLY ' || m.name || ' ', ' ON ' || m.name || ' '), NULL
+  FROM own m JOIN pg_index i ON i.indrelid = m.oid JOIN pg_class x ON x.oid = i.indexrelid
+  WHERE i.indisvalid AND (m.level = 0 OR NOT x.relispartition) AND NOT EXISTS (SELECT FROM pg_constraint WHERE conindid = x.oid AND contype IN ('p', 'u', 'x'))
+  UNION ALL SELECT 10, m.level, 'o', 0, pg_get_triggerdef(t.oid) || CASE WHEN t.tgenabled = 'O' THEN '' ELSE format('; ALTER TABLE %s %s TRIGGER %I', m.name,
+      CASE t.tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA' ELSE 'ENABLE ALWAYS' END, t.tgname) END, NULL
+  FROM own m JOIN pg_trigger t ON t.tgrelid = m.oid WHERE NOT t.tgisinternal AND (t.tgparentid = 0 OR m.level = 0)
+  UNION ALL SELECT 10, m.level, 'o', 0, pg_get_ruledef(r.oid), NULL FROM own m JOIN pg_rewrite r ON r.ev_class = m.oid
+  UNION ALL SELECT 10, m.level, 'o', 0, pg_get_statisticsobjdef(s.oid), NULL FROM own m JOIN pg_statistic_ext s ON s.stxrelid = m.oid
+  UNION ALL SELECT 10, level, 'o', 0, format('ALTER TABLE %s REPLICA IDENTITY %s', name, CASE relreplident WHEN 'f' THEN 'FULL' WHEN 'n' THEN 'NOTHING'
+      ELSE (SELECT 'USING INDEX ' || quote_ident(x.relname) FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid WHERE i.indrelid = own.oid AND i.indisreplident) END), NULL
+  FROM own WHERE relreplident <> 'd'
+  -- A policy that is left out could show rows that it had hidden, so these have to succeed.
+  UNION ALL SELECT 11, level, 'm', 0, format('ALTER TABLE %s %s ROW LEVEL SECURITY, %s FORCE ROW LEVEL SECURITY', name,
+      CASE WHEN relrowsecurity THEN 'ENABLE' ELSE 'DISABLE' END, CASE WHEN NOT relforcerowsecurity THEN 'NO' END), NULL
+  FROM own WHERE relrowsecurity OR relforcerowsecurity
+  UNION ALL SELECT 11, m.level, 'm', 0, format('CREATE POLICY %I ON %s AS %s FOR %s TO %s %s %s', p.polname, m.name,
+      CASE WHEN p.polpermissive THEN 'PERMISSIVE' ELSE 'RESTRICTIVE' END,
+      CASE p.polcmd WHEN 'r' THEN 'SELECT' WHEN 'a' THEN 'INSERT' WHEN 'w' THEN 'UPDATE' WHEN 'd' THEN 'DELETE' ELSE 'ALL' END,
+      (SELECT string_agg(CASE r WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(r)) END, ', ') FROM unnest(p.polroles) r),
+      'USING (' || pg_get_expr(p.polqual, m.oid) || ')', 'WITH CHECK (' || pg_get_expr(p.polwithcheck, m.oid) || ')'), NULL
+  FROM own m JOIN pg_policy p ON p.polrelid = m.oid
+  UNION ALL SELECT 12, 0, 'o', 0, format('GRANT %s %s ON %s TO %s %s', g.privilege_type, '(' || x.word || ')', x.name,
+      CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(g.grantee)) END, CASE WHEN g.is_grantable THEN 'WITH GRANT OPTION' END), NULL
+  FROM (SELECT name, NULL::text, relacl FROM own UNION ALL SELECT name, word, attacl FROM col WHERE NOT plain
+        UNION ALL SELECT 'SEQUENCE ' || s.sequence, NULL, c.relacl FROM seq s JOIN pg_class c ON c.oid = s.seqrelid) x (name, word, acl), aclexplode(x.acl) g
+  WHERE g.grantee <> g.grantor
+  UNION ALL SELECT 13, 0, 'o', 0, format('COMMENT ON %s IS %L', coalesce('COLUMN ' || m.name || '.' || c.word, 'TABLE ' || m.name), d.description), NULL
+  FROM own m JOIN pg_description d ON d.classoid = 'pg_class'::regclass AND d.objoid = m.oid LEFT JOIN col c ON c.attrelid = m.oid AND c.attnum = d.objsubid
+)
+SELECT kind, owner::text, statement, source FROM step ORDER BY rank, level, statement

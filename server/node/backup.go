@@ -1,0 +1,167 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/txn"
+	"datapunk/server/backup"
+	"datapunk/server/config"
+	"datapunk/server/session"
+	"datapunk/types/datetime"
+)
+
+// besideMemory is the memory by which a store is sized that is open beside the node's own.
+const besideMemory = "256"
+
+// openBackups prepares backups and restores. What one of before the start has left is removed.
+func (n *Node) openBackups(ctx context.Context, o config.Options) error {
+	scratch := filepath.Join(o.Data, "backing")
+	if err := cmp.Or(os.RemoveAll(scratch), os.Mkdir(scratch, 0o700)); err != nil {
+		return err
+	}
+	n.engine.Backups = &session.Backups{Keeper: &backup.Keeper{DB: n.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader}, Revive: n.revive}
+	n.keepHistory()
+	_, err := n.engine.SystemID(ctx) // every backup has to have it
+	return err
+}
+
+// keepHistory brings datapunk.history into effect.
+func (n *Node) keepHistory() { n.db.Linger(time.Duration(n.number("datapunk.history")) * time.Second) }
+
+// archive keeps the archive until the context ends.
+func (n *Node) archive(ctx context.Context) {
+	n.engine.Backups.Archive(ctx, func() string { return n.configuration.Setting("datapunk.archive") }, n.journal.Printf)
+}
+
+// offline opens the store of a directory that no node runs on.
+func offline(o config.Options) func(dir string) (kv.DB, error) {
+	return func(dir string) (kv.DB, error) {
+		o.Data = dir
+		options := storeOptions(o, nil, storeLog{})
+		options.Offline = true
+		return txn.Open(options)
+	}
+}
+
+// revive is that of session.Backups.
+func (n *Node) revive(ctx context.Context, t *backup.Target, at backup.Moment) (then *session.Engine, r backup.Restored, done func(), err error) {
+	dir, err := os.MkdirTemp(n.engine.Backups.Scratch, "restored-")
+	if err != nil {
+		return nil, r, nil, err
+	}
+	var db kv.DB
+	remove := func() {
+		if db != nil {
+			_ = db.Close() // it is about to go
+		}
+		_ = os.RemoveAll(dir) // else the next start does it
+	}
+	open := offline(config.Options{Settings: map[string]string{"datapunk.memory": besideMemory}})
+	if r, err = t.Restore(ctx, at, dir, open); err == nil {
+		db, err = open(dir)
+	}
+	if err == nil {
+		err = n.sameNode(ctx, db, t)
+	}
+	if err == nil {
+		then, err = newEngine(n.ctx, db)
+	}
+	if err != nil {
+		remove()
+		return nil, r, nil, err
+	}
+	then.Memory, then.Temporary = n.engine.Memory, n.engine.Temporary
+	return then, r, remove, nil
+}
+
+// sameNode refuses the store of another node, whose OIDs mean other things.
+func (n *Node) sameNode(ctx context.Context, db kv.DB, t *backup.Target) error {
+	own, err := n.engine.SystemID(ctx)
+	other, also := (&session.Engine{DB: db, Entropy: rand.Reader}).SystemID(ctx)
+	if err = cmp.Or(err, also); err != nil || own == other {
+		return err
+	}
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the backup in %s is of another node", t.Name).
+		WithHint("Restore it into a directory of its own with datapunk restore --data, start that, and use pg_dump.")
+}
+
+// Restore makes the directory of a node as it was at a moment. The directory must be empty or not there; after an error it is
+// empty again.
+func Restore(ctx context.Context, t *backup.Target, at backup.Moment, dir string) (r backup.Restored, err error) {
+	names, err := os.ReadDir(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return r, err
+	}
+	if len(names) > 1 || len(names) == 1 && names[0].Name() != "lost+found" {
+		return r, fmt.Errorf("%s is not empty", dir)
+	}
+	// A node refuses to start while its files are still below this one.
+	work := filepath.Join(dir, "restoring")
+	if err := os.MkdirAll(work, 0o700); err != nil {
+		return r, err
+	}
+	defer os.RemoveAll(work)
+	if r, err = t.Restore(ctx, at, work, offline(config.Defaults())); err != nil {
+		return r, err
+	}
+	// The copy must not write to the archive of the original, where its backups would pass for the original's.
+	auto := filepath.Join(work, config.AutoFile)
+	settings, err := config.ReadFile(auto)
+	if err == nil {
+		settings = slices.DeleteFunc(settings, func(e config.Entry) bool { return e.Name == "datapunk.archive" })
+		err = config.WriteFile(auto, append(settings, config.Entry{Name: "datapunk.archive"}))
+	}
+	if err != nil {
+		return r, err
+	}
+	return r, moveUp(work)
+}
+
+// moveUp moves the files of a node to the directory above, FORMAT last.
+func moveUp(dir string) error {
+	names, err := os.ReadDir(dir)
+	move := func(name string) error {
+		return os.Rename(filepath.Join(dir, name), filepath.Join(filepath.Dir(dir), name))
+	}
+	for _, e := range names {
+		if err == nil && e.Name() != "FORMAT" {
+			err = move(e.Name())
+		}
+	}
+	if err == nil {
+		err = move("FORMAT")
+	}
+	if err != nil {
+		return err
+	}
+	above, err := os.Open(filepath.Dir(dir))
+	if err != nil {
+		return err
+	}
+	return cmp.Or(above.Sync(), above.Close())
+}
+
+// ParseTime reads a time as SQL does. One without a zone is of this machine's.
+func ParseTime(text string) (time.Time, error) {
+	zone, err := datetime.LoadZone(localZone())
+	if err != nil {
+		zone = datetime.UTC
+	}
+	at, err := datetime.ParseTimestampTZ(text, -1, &datetime.Style{Zone: zone, Now: moment})
+	if err == nil && (at > 1<<62 || at < -1<<62) {
+		err = fmt.Errorf("%q is no moment", text)
+	}
+	return time.UnixMicro(int64(at) + 946684800e6), err
+}

@@ -1,0 +1,252 @@
+package servertest
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"datapunk/server/backup"
+	"datapunk/server/config"
+	"datapunk/server/node"
+)
+
+// now is the node's time, between two commits: a moment counts in milliseconds.
+func (e *end) now() string {
+	time.Sleep(2 * time.Millisecond)
+	defer time.Sleep(2 * time.Millisecond)
+	return e.do("SELECT clock_timestamp()")
+}
+
+// archiving starts a node with an archive, and waits for its first backup.
+func archiving(t *testing.T, settings ...string) (*restartable, *end, *backup.Target) {
+	target, err := backup.Open(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	o := config.Options{Settings: map[string]string{"datapunk.archive": target.Name, "max_prepared_transactions": "2"}}
+	for _, s := range settings {
+		o.Set(s)
+	}
+	n := startRestartable(t, o.Settings)
+	for list := []*backup.Manifest{}; len(list) == 0; time.Sleep(10 * time.Millisecond) {
+		if list, err = target.Backups(context.Background()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return n, n.restart(), target
+}
+
+// restoredAt restores a node, checks its directory and starts it. An empty moment is the latest.
+func restoredAt(t *testing.T, target *backup.Target, moment string) *end {
+	t.Helper()
+	var at backup.Moment
+	var err error
+	if moment != "" {
+		at.Time, err = node.ParseTime(moment)
+	}
+	dir := t.TempDir()
+	if err == nil {
+		_, err = node.Restore(context.Background(), target, at, dir)
+	}
+	if err == nil {
+		err = node.Check(context.Background(), dir, func(string, float64) {}, t.Errorf)
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return dialEnd(t, StartAt(t, dir))
+}
+
+// TestRestoreToMoments does something of each kind that the stream has, with backups in between and within, and restores the
+// node as it was after each.
+func TestRestoreToMoments(t *testing.T) {
+	n, db, target := archiving(t)
+	other := dialEnd(t, db.url)
+	const state = `SELECT (SELECT string_agg(relname, ',' ORDER BY relname) FROM pg_class WHERE relnamespace = 'public'::regnamespace),
+		count(*), md5(string_agg(t::text, '' ORDER BY id)), (SELECT count(*) FROM pg_largeobject) FROM t`
+	moments := map[string]string{}
+	note := func() { moments[db.now()] = db.do(state) }
+	db.do("CREATE TABLE t (id serial PRIMARY KEY, v text)", "INSERT INTO t (v) SELECT g FROM generate_series(1, 100) g")
+	note()
+	other.do("BEGIN; CREATE TABLE loaded AS SELECT g, md5(g::text) FROM generate_series(1, 80000) g; UPDATE t SET v = 'open' WHERE id < 10")
+	db.do("BEGIN; INSERT INTO t (v) VALUES ('prepared'); PREPARE TRANSACTION 'kept'", "BEGIN; DELETE FROM t WHERE id = 50; PREPARE TRANSACTION 'undone'")
+	db.do("CALL datapunk.backup()")
+	other.do("COMMIT")
+	db.do("ROLLBACK PREPARED 'undone'", "COMMIT PREPARED 'kept'", "UPDATE t SET v = 'after' WHERE id = 50", "CREATE INDEX ON t (v)", "SELECT lo_from_bytea(0, 'large')")
+	note()
+	db = n.restart()
+	db.do("ALTER TABLE t ALTER id TYPE bigint, ADD more int DEFAULT 7", "DROP TABLE loaded", "DELETE FROM t WHERE id % 2 = 0", "CREATE DATABASE second")
+	note()
+	db.do("TRUNCATE t", "INSERT INTO t (v) VALUES ('last')")
+	moments[""] = db.do(state)
+	n.restart() // a node archives all when it stops
+	for moment, want := range moments {
+		back := restoredAt(t, target, moment)
+		back.comes(state, want)
+		back.do("INSERT INTO t (v) VALUES ('the sequence goes on')", "CREATE TABLE fresh (a int PRIMARY KEY)")
+		back.comes("SELECT current_setting('datapunk.archive'), count(*) FROM pg_prepared_xacts", "|0")
+	}
+	if _, err := node.Restore(context.Background(), target, backup.Moment{Time: time.Unix(1e9, 0)}, t.TempDir()); err == nil || !strings.Contains(err.Error(), "no backup from before") {
+		t.Errorf("before the first backup: %v", err)
+	}
+}
+
+// TestBackupUnderLoad copies a node without an archive while transfers and loads go on.
+func TestBackupUnderLoad(t *testing.T) {
+	db := dialEnd(t, Start(t))
+	db.do("CREATE TABLE account (id int PRIMARY KEY, balance int); CREATE INDEX ON account (balance); INSERT INTO account SELECT g, 0 FROM generate_series(0, 99) g")
+	ctx, stop := context.WithCancel(context.Background())
+	var load sync.WaitGroup
+	for _, work := range []string{"UPDATE account SET balance = balance + CASE id WHEN %d %% 99 THEN 1 ELSE -1 END WHERE id IN (%[1]d %% 99, 99)",
+		"DROP TABLE IF EXISTS l; CREATE TABLE l AS SELECT g, %d FROM generate_series(1, 5000) g; CREATE INDEX ON l (g)"} {
+		client := dialEnd(t, db.url)
+		client.do(fmt.Sprintf(work, 0))
+		load.Go(func() {
+			for i := 0; ctx.Err() == nil; i++ {
+				if _, err := client.try(fmt.Sprintf(work, i)); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	targets := []string{t.TempDir(), t.TempDir()}
+	for _, dir := range targets {
+		db.do("CALL datapunk.backup('" + dir + "')")
+	}
+	stop()
+	load.Wait()
+	for _, dir := range targets {
+		target, _ := backup.Open(dir)
+		restoredAt(t, target, "").comes("SELECT sum(balance), count(*), (SELECT count(*) FROM l) FROM account", "0|100|5000")
+	}
+}
+
+// TestBackupsKept makes a second backup, which stores little; lets the first expire; and damages each object that is left.
+func TestBackupsKept(t *testing.T) {
+	ctx := context.Background()
+	n, db, target := archiving(t)
+	db.do("CREATE TABLE t AS SELECT g, md5(g::text) FROM generate_series(1, 80000) g", "CALL datapunk.backup()")
+	n.restart()
+	db = n.restart() // the log with the table's descriptor is in a file now
+	db.do("INSERT INTO t VALUES (0)", "CALL datapunk.backup(keep => '1 ms')", "INSERT INTO t SELECT * FROM t")
+	n.restart()
+	list, err := target.Backups(ctx)
+	if err != nil || len(list) != 2 || list[1].Added > list[0].Added/4 {
+		t.Fatalf("backups %+v, %v", list, err)
+	}
+	faults := func() (n int) {
+		if err := target.Verify(ctx, func(*backup.Manifest, time.Time) {}, func(error) { n++ }); err != nil {
+			t.Fatal(err)
+		}
+		return n
+	}
+	if faults() > 0 {
+		t.Fatal("a sound target has faults")
+	}
+	restoredAt(t, target, "").comes("SELECT count(*) FROM t", "160002")
+	filepath.WalkDir(target.Name, func(path string, d fs.DirEntry, _ error) error {
+		if data, _ := os.ReadFile(path); !d.IsDir() {
+			data[len(data)/3] ^= 4
+			if os.WriteFile(path, data, 0o600); faults() == 0 {
+				t.Errorf("a flipped bit of %s is not found", path)
+			}
+			data[len(data)/3] ^= 4
+			os.WriteFile(path, data, 0o600)
+		}
+		return nil
+	})
+}
+
+const film = `CREATE ROLE owner; CREATE ROLE guest; CREATE TABLE studio (id int PRIMARY KEY); INSERT INTO studio VALUES (1);
+	CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
+	CREATE TABLE film (id serial, no int GENERATED ALWAYS AS IDENTITY (START 5), "Title" text COLLATE "C" NOT NULL DEFAULT 'it''s' CHECK ("Title" <> ''),
+		studio int REFERENCES studio, twice int GENERATED ALWAYS AS (id * 2) STORED, PRIMARY KEY (id)) WITH (fillfactor = 70);
+	CREATE UNIQUE INDEX by_title ON film (lower("Title")) WHERE id > 0; CREATE TRIGGER touch BEFORE UPDATE ON film FOR EACH ROW EXECUTE FUNCTION touch();
+	ALTER TABLE film OWNER TO owner, ENABLE ROW LEVEL SECURITY, DISABLE TRIGGER touch; CREATE POLICY few ON film FOR SELECT TO guest USING (id < 2);
+	GRANT SELECT, UPDATE ("Title") ON film TO guest; COMMENT ON COLUMN film.no IS 'number';
+	INSERT INTO film ("Title", studio) VALUES (E'tab\there', 1), ('é', NULL);
+	CREATE TABLE log (at int PRIMARY KEY, v text) PARTITION BY RANGE (at); CREATE TABLE log1 PARTITION OF log FOR VALUES FROM (0) TO (10);
+	CREATE TABLE log2 PARTITION OF log DEFAULT; CREATE INDEX ON log (v); INSERT INTO log VALUES (1, 'a'), (20, 'b')`
+
+// filmNow is all that there is to know of the two tables.
+const filmNow = `SELECT x FROM (SELECT f::text FROM film f UNION ALL SELECT tableoid::regclass || l::text FROM log l
+	UNION ALL SELECT concat(relname, relkind, relowner::regrole, relacl, reloptions, relrowsecurity, pg_get_expr(relpartbound, oid)) FROM pg_class WHERE relnamespace = 'public'::regnamespace
+	UNION ALL SELECT indexdef FROM pg_indexes WHERE schemaname = 'public' UNION ALL SELECT conname || pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace = 'public'::regnamespace
+	UNION ALL SELECT concat(attname, attidentity, attgenerated, attnotnull, attcollation, attacl, col_description(attrelid, attnum)) FROM pg_attribute WHERE attrelid = 'film'::regclass
+	UNION ALL SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef UNION ALL SELECT p::text FROM pg_policies p UNION ALL SELECT concat(tgname, tgenabled) FROM pg_trigger WHERE NOT tgisinternal
+	) all_of (x) ORDER BY 1`
+
+// TestUndrop brings tables back from the past that the store keeps, and from the archive.
+func TestUndrop(t *testing.T) {
+	_, archived, _ := archiving(t)
+	for name, db := range map[string]*end{"archive": archived, "history": startRestartable(t, map[string]string{"datapunk.history": "3600"}).restart()} {
+		t.Run(name, func(t *testing.T) {
+			db.T = t
+			db.do("CREATE TABLE film (older int); DROP TABLE film", film)
+			want, before := db.do(filmNow), db.now()
+			db.do("DROP TABLE film, log", "CALL datapunk.undrop('film')", "CALL datapunk.undrop('public.log')")
+			db.comes(filmNow, want)
+			db.comes("INSERT INTO film DEFAULT VALUES RETURNING id > 2, no > 6", "t|t")
+			db.refuses("CALL datapunk.undrop('film')", "already exists")
+			db.refuses("CALL datapunk.undrop('never')", "no dropped table")
+
+			db.do("DELETE FROM log", `CALL datapunk.restore_table('log', '`+before+`', new_name => '"Old Log"')`)
+			db.comes(`TABLE "Old Log" ORDER BY 1`, "1|a 20|b")
+			db.do("BEGIN; DROP TABLE film, studio; COMMIT", "CALL datapunk.undrop('film')") // without its foreign key
+			db.comes("SELECT count(*) FROM film", "3")
+			db.refuses("SET ROLE owner; CALL datapunk.undrop('studio')", "must be superuser")
+		})
+	}
+}
+
+func TestRestoreDatabase(t *testing.T) {
+	_, first, _ := archiving(t)
+	first.do("CREATE DATABASE shop")
+	in := func(name string) *end { return dialEnd(t, strings.Replace(first.url, "/postgres?", "/"+name+"?", 1)) }
+	shop := in("shop")
+	shop.do(film, "SELECT lo_from_bytea(77, 'large')")
+	want, before := shop.do(filmNow), shop.now()
+	first.refuses("CALL datapunk.restore_database('shop', '"+before+"')", "already exists")
+	first.do("DROP DATABASE shop WITH (FORCE)", "DROP ROLE guest", "CALL datapunk.restore_database('shop', '"+before+"', 'back')")
+	back := in("back")
+	back.comes(filmNow, want)
+	back.comes("INSERT INTO film DEFAULT VALUES RETURNING id > 2, encode(lo_get(77), 'escape')", "t|large")
+
+	_, _, foreign := archiving(t)
+	first.refuses("CALL datapunk.restore_database('postgres', new_name => 'other', source => '"+foreign.Name+"')", "is of another node")
+}
+
+func TestAsOf(t *testing.T) {
+	n := startRestartable(t, map[string]string{"datapunk.history": "3600"})
+	db := n.restart()
+	db.do("CREATE TABLE t (id int PRIMARY KEY, v text); CREATE INDEX ON t (v); INSERT INTO t VALUES (1, 'a'), (2, 'b'); CREATE ROLE plain")
+	first := db.now()
+	db.do("UPDATE t SET v = 'A' WHERE id = 1", "DELETE FROM t WHERE id = 2", "ALTER TABLE t ADD more int DEFAULT 5, ALTER id TYPE bigint")
+	second := db.now()
+	db.do("PREPARE p AS SELECT v FROM t WHERE id = 1", "EXECUTE p", "TRUNCATE t", "VACUUM", "CREATE INDEX CONCURRENTLY ON t (more)", "DROP TABLE t", "CREATE TABLE later (a int)", "VACUUM")
+	for _, c := range [][3]string{{first, "1|a 2|b", "a"}, {second, "1|A|5", "A"}} {
+		db.do("SET datapunk.as_of = '" + c[0] + "'")
+		db.comes("TABLE t ORDER BY 1", c[1])
+		db.comes("EXECUTE p", c[2])
+		db.comes("SELECT id FROM t WHERE v = '"+c[2]+"'", "1")
+		db.refuses("TABLE later", "does not exist")
+	}
+	db.refuses("DELETE FROM t", "read-only")
+	db.refuses("BEGIN READ WRITE, ISOLATION LEVEL READ COMMITTED; DELETE FROM t", "read-only")
+	db.do("ROLLBACK", "SET datapunk.as_of = '2001-01-01'")
+	db.refuses("TABLE t", "no longer kept")
+	db.do("RESET datapunk.as_of", "INSERT INTO later VALUES (1)")
+	db.refuses("SET datapunk.as_of = 'tomorrow'", "invalid value")
+	db.refuses("SET datapunk.as_of = '"+first+"'; TABLE later", "inside a transaction block")
+	db.do("SET ROLE plain")
+	db.refuses("SET datapunk.as_of = '"+first+"'", "permission denied")
+	db = n.restart()
+	db.do("SET datapunk.as_of = '" + first + "'")
+	db.refuses("TABLE t", "no longer kept")
+}
