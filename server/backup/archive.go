@@ -132,10 +132,10 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 			return err
 		}
 		a = archive{Target: wanted, Line: hex.EncodeToString(line[:])}
+		say("archiving to %s begins when the transactions that are writing now have ended", wanted)
 		if _, err := stream.Hold(ctx, holdName, a.note(), nil); err != nil {
 			return err
 		}
-		say("archiving to %s has begun", wanted)
 	}
 	x.round.Lock()
 	defer x.round.Unlock()

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"datapunk/internal/clock"
@@ -40,9 +41,14 @@ func (n *Node) openBackups(ctx context.Context, o config.Options) error {
 // keepHistory brings datapunk.history into effect.
 func (n *Node) keepHistory() { n.db.Linger(time.Duration(n.number("datapunk.history")) * time.Second) }
 
-// archive keeps the archive until the context ends.
-func (n *Node) archive(ctx context.Context) {
-	n.engine.Backups.Archive(ctx, func() string { return n.configuration.Setting("datapunk.archive") }, n.journal.Printf)
+// archive keeps the archive until end is called.
+func (n *Node) archive(ctx context.Context) (end func()) {
+	ctx, stop := context.WithCancel(ctx)
+	var running sync.WaitGroup
+	running.Go(func() {
+		n.engine.Backups.Archive(ctx, func() string { return n.configuration.Setting("datapunk.archive") }, n.journal.Printf)
+	})
+	return func() { stop(); running.Wait() }
 }
 
 // offline opens the store of a directory that no node runs on.

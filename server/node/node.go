@@ -2,7 +2,7 @@
 // meet, and where their order of start and stop is written down.
 //
 // Start: listeners (57P03 until all is open), store, catalog, functions, engine. Stop:
-// listeners, statements (57P01), connections, store.
+// listeners, statements (57P01), connections, archive, store.
 package node
 
 import (
@@ -121,15 +121,12 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 	go n.tend(tending)
 	go n.watch(tending)
 	n.replicate(tending)
-	archiving, stop := context.WithCancel(ctx)
-	var archive sync.WaitGroup
-	archive.Go(func() { n.archive(archiving) })
-	n.endArchive = func() { stop(); archive.Wait() }
+	n.endArchive = n.archive(ctx)
 	return n, nil
 }
 
 func newNode(ctx context.Context) *Node {
-	n := &Node{failed: make(chan error, 1), ctx: ctx, opened: make(chan struct{}), gone: make(chan struct{})}
+	n := &Node{failed: make(chan error, 1), ctx: ctx, opened: make(chan struct{}), gone: make(chan struct{}), endArchive: func() {}}
 	n.mu.conns, n.mu.sessions = map[net.Conn]bool{}, map[int32]*entry{}
 	rand.Read(n.secret[:])
 	return n

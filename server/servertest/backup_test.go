@@ -250,3 +250,27 @@ func TestAsOf(t *testing.T) {
 	db.do("SET datapunk.as_of = '" + first + "'")
 	db.refuses("TABLE t", "no longer kept")
 }
+
+// TestLogicStreamed runs testdata/logic beside an archive and a slot. All that it does has to be decoded, and redone up to
+// moments in its midst. make long runs it.
+func TestLogicStreamed(t *testing.T) {
+	if os.Getenv("STREAMED") == "" {
+		t.Skip("STREAMED is not set")
+	}
+	n, db, target := archiving(t)
+	db.do("SELECT pg_create_logical_replication_slot('everything', 'test_decoding')")
+	began := time.Now()
+	logic(t, db.url, nil, func(*Block, []string) bool { return true }) // some answers tell of slots and settings
+	took := time.Since(began)
+	lines := 0
+	for more := 1; more > 0; lines += more {
+		fmt.Sscan(db.do("SELECT count(*) FROM pg_logical_slot_get_binary_changes('everything', NULL, 200000)"), &more)
+	}
+	if lines < 100000 {
+		t.Errorf("only %d lines were decoded", lines)
+	}
+	n.restart()
+	for _, share := range []time.Duration{1, 3, 5, 8} {
+		restoredAt(t, target, began.Add(took*share/8).Format(time.RFC3339Nano))
+	}
+}

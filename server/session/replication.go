@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -16,6 +17,12 @@ import (
 
 // replication runs the functions of the stream, of slots, origins and subscriptions (function.Replication).
 type replication struct{ s *Session }
+
+// What PostgreSQL 15 has.
+const (
+	walFileBytes                   = 16 << 20
+	controlVersion, catalogVersion = 1300, 202209061
+)
 
 // arguments are those of such a function.
 type arguments []any
@@ -59,6 +66,13 @@ func (x replication) Call(source string, values []any) ([][]any, error) {
 		return one(lsn(durable)), nil
 	case "pg_switch_wal": // there are no segments to switch, but all before the answer is durable
 		return one(lsn(written)), stream.Flush()
+	case "pg_walfile_name", "pg_walfile_name_offset": // monitors compare these, though there are no such files
+		at := uint64(args.position(0))
+		file := (at - 1) / walFileBytes
+		return one(fmt.Sprintf("%08X%08X%08X", 1, uint32(file>>8), file&0xff), int64(at%walFileBytes)), nil
+	case "pg_control_system":
+		id, err := s.engine.SystemID(ctx)
+		return one(controlVersion, catalogVersion, int64(id), int64(s.engine.Start)), err
 	case "pg_logical_emit_message_text", "pg_logical_emit_message_bytea":
 		return s.emit(ctx, &note.Message{Database: s.database.OID, Transactional: args.flag(0), Prefix: args.text(1), Content: []byte(args.text(2))})
 	case "pg_get_replica_identity_index":
