@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # DuckDB, which is asked inside a program of its own with two threads, against Datapunk, through psql: each query of one, then
-# of the other. Both have the tables in memory after the first time; as many rows must come. SUITE is tpch, or clicks: a wide log
+# of the other. Both have the tables in memory after the first time; the answers must be equal. SUITE is tpch, or clicks: a wide log
 # (testdata/clicks) of ROWS (5000000). SF (1), RUNS (3), DATA and QUERIES as for bench-tpch.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -36,14 +36,17 @@ for q in ${QUERIES:-$(basename -s .sql "$queries"/*.sql)}; do
   file=$queries/$q.sql a= b=
   for run in $(seq 0 "${RUNS:-3}"); do
     echo "$file" >&"${duck[1]}"
-    read -r ms there <&"${duck[0]}"
+    read -r ms <&"${duck[0]}"
     psql -X -At -v ON_ERROR_STOP=1 -h "$dir" -p 5492 -U postgres -c '\timing' -f "$file" >"$dir/answer"
     [ "$run" = 0 ] || a="$a $ms" b="$b $(awk '/^Time:/ { print int($2 + 0.5) }' "$dir/answer")"
-    [ "$(grep -cv '^Tim' "$dir/answer" || true)" = "$there" ] || wrong=1
   done
+  sql 5492 --csv -t -P 'null=\N' -f "$file" >"$dir/answer"
+  printf '%s\t%s\n' "$file" "$dir/answer" >&"${duck[1]}"
+  read -r difference <&"${duck[0]}"
+  [ -z "$difference" ] || wrong=1
   a=$(tr ' ' '\n' <<<"$a" | sort -n | awk 'NF' | awk '{ x[NR] = $1 } END { print x[int((NR + 1) / 2)] }')
   b=$(tr ' ' '\n' <<<"$b" | sort -n | awk 'NF' | awk '{ x[NR] = $1 } END { print x[int((NR + 1) / 2)] }')
-  printf '%-6s %10s %12s %7sx%s\n' "$q" "$a" "$b" "$(awk "BEGIN { printf \"%.2f\", ($a + 0.5) / ($b + 0.5) }")" "$([ $wrong = 0 ] || echo '  DIFFERENT')"
+  printf '%-6s %10s %12s %7sx%s\n' "$q" "$a" "$b" "$(awk "BEGIN { printf \"%.2f\", ($a + 0.5) / ($b + 0.5) }")" "${difference:+  DIFFERENT: $difference}"
   log=$(awk "BEGIN { print $log + log(($a + 0.5) / ($b + 0.5)) }") count=$((count + 1))
 done
 awk "BEGIN { printf \"geometric mean %.2fx\\n\", exp($log / $count) }"

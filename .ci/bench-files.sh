@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Reads a CSV and a Parquet file of ROWS (4000000) rows with DuckDB, in a program of its own with two threads, and with Datapunk: count, sum, groups
-# and a filter, one server after the other, and the ratio of their times.
+# and a filter, one server after the other, and the ratio of their times. The answers must be equal.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . .ci/servers.sh
@@ -16,6 +16,7 @@ coproc duck { "$dir/duckdb" -schema "$dir/none.sql" -rows "$dir"; }
 trap 'kill "$duck_PID" 2>/dev/null || true; stop' EXIT # which waits for all children
 read -r _ <&"${duck[0]}"
 printf '%-8s %-7s %10s %12s %8s\n' file query 'DuckDB ms' 'Datapunk ms' ratio
+wrong=0
 for format in csv parquet; do
   for query in 'count|count(*)|' 'sum|sum(quantity), sum(amount)|' 'group|city, kind, count(*), sum(quantity), max(moment)|group by city, kind' "filter|count(note), sum(amount)|where city = 'Essen' and quantity < 10"; do
     IFS='|' read -r name targets rest <<<"$query"
@@ -23,13 +24,18 @@ for format in csv parquet; do
     a= b=
     for run in $(seq 0 "${RUNS:-3}"); do
       echo "$dir/query.sql" >&"${duck[1]}"
-      read -r ms _ <&"${duck[0]}"
+      read -r ms <&"${duck[0]}"
       [ "$run" = 0 ] || a="$a $ms"
       ms=$(psql -X -At -v ON_ERROR_STOP=1 -h "$dir" -p 5492 -U postgres -c '\timing' -f "$dir/query.sql" | awk '/^Time:/ { print int($2 + 0.5) }')
       [ "$run" = 0 ] || b="$b $ms"
     done
+    sql 5492 --csv -t -P 'null=\N' -f "$dir/query.sql" >"$dir/answer"
+    printf '%s\t%s\n' "$dir/query.sql" "$dir/answer" >&"${duck[1]}"
+    read -r difference <&"${duck[0]}"
+    [ -z "$difference" ] || wrong=1
     a=$(tr ' ' '\n' <<<"$a" | awk 'NF' | sort -n | awk '{ x[NR] = $1 } END { print x[int((NR + 1) / 2)] }')
     b=$(tr ' ' '\n' <<<"$b" | awk 'NF' | sort -n | awk '{ x[NR] = $1 } END { print x[int((NR + 1) / 2)] }')
-    printf '%-8s %-7s %10s %12s %7sx\n' "$format" "$name" "$a" "$b" "$(awk "BEGIN { printf \"%.2f\", ($a + 0.5) / ($b + 0.5) }")"
+    printf '%-8s %-7s %10s %12s %7sx%s\n' "$format" "$name" "$a" "$b" "$(awk "BEGIN { printf \"%.2f\", ($a + 0.5) / ($b + 0.5) }")" "${difference:+  DIFFERENT: $difference}"
   done
 done
+exit $wrong

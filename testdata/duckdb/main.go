@@ -3,7 +3,8 @@
 //	duckdb -schema schema.sql -rows DIR
 //
 // loads the tables that the schema makes from DIR/TABLE.tsv, and says how many ms that took. For each file with a query that it reads
-// the name of, it prints how many ms the query took and how many rows it gave. So a script can ask both servers in turn.
+// the name of, it prints how many ms the query took. So a script can ask both servers in turn. A tab and the name of a CSV file may
+// follow the name: then it prints how that answer differs from DuckDB's, or an empty line.
 package main
 
 import (
@@ -15,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"time"
 
 	_ "github.com/duckdb/duckdb-go/v2"
@@ -52,39 +54,45 @@ func run(schema, rows string, threads int) error {
 	fmt.Println(time.Since(begun).Milliseconds())
 	files := bufio.NewScanner(os.Stdin)
 	for files.Scan() {
-		query, err := os.ReadFile(files.Text())
+		file, answer, compared := strings.Cut(files.Text(), "\t")
+		query, err := os.ReadFile(file)
 		if err != nil {
 			return err
 		}
-		begun := time.Now()
-		n, err := ask(db, string(query))
-		if err != nil {
-			return fmt.Errorf("%s: %w", files.Text(), err)
+		var reply any
+		if begun := time.Now(); compared {
+			reply, err = compare(db, string(query), answer)
+		} else {
+			err = ask(db, string(query))
+			reply = time.Since(begun).Milliseconds()
 		}
-		fmt.Println(time.Since(begun).Milliseconds(), n)
+		if err != nil {
+			return fmt.Errorf("%s: %w", file, err)
+		}
+		fmt.Println(reply)
 	}
 	return files.Err()
 }
 
-// ask reads all rows of a query, and tells how many there are.
-func ask(db *sql.DB, query string) (n int, err error) {
+// ask reads all rows of a query.
+func ask(db *sql.DB, query string) error {
 	rows, err := db.Query(query)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	defer rows.Close()
 	columns, err := rows.Columns()
 	if err != nil {
-		return 0, err
+		return err
 	}
 	values, places := make([]any, len(columns)), make([]any, len(columns))
 	for i := range values {
 		places[i] = &values[i]
 	}
-	for ; rows.Next(); n++ {
+	for rows.Next() {
 		if err := rows.Scan(places...); err != nil {
-			return n, err
+			return err
 		}
 	}
-	return n, rows.Err()
+	return rows.Err()
 }
