@@ -53,6 +53,8 @@ func (v *Vector) Choose(src *Vector, sel, at []int32) {
 	switch v.phys {
 	case types.Bool:
 		choose[bool](v, src, sel, at)
+	case types.Int16:
+		choose[int16](v, src, sel, at)
 	case types.Int32, types.Float32:
 		choose[int32](v, src, sel, at)
 	case types.Int64, types.Float64:

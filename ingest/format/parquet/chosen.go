@@ -19,12 +19,40 @@ type chosen struct {
 type test struct {
 	place int
 	met   func(v *vector.Vector, i int) bool
+	of    *vector.Dictionary
+	known []uint8 // by its codes: 0, or one more than how many rows are kept of one with the code
+}
+
+// choosy is a reader that can leave out the values of rows that are not wanted.
+type choosy interface{ want(rows []bool) }
+
+// keep drops the rows that do not meet the condition. It tests each code once.
+func (t *test) keep(v *vector.Vector, rows []int32) []int32 {
+	d, codes := v.Codes()
+	if d == nil {
+		return slices.DeleteFunc(rows, func(i int32) bool { return !t.met(v, int(i)) })
+	}
+	if d != t.of {
+		t.of, t.known = d, make([]uint8, d.Len)
+	}
+	n, known := 0, t.known
+	for _, i := range rows {
+		k := &known[codes[i]]
+		if *k == 0 {
+			if *k = 1; t.met(v, int(i)) {
+				*k = 2
+			}
+		}
+		rows[n] = i
+		n += int(*k) - 1
+	}
+	return rows[:n]
 }
 
 func (c *chosen) prepare(t *table, columns []int, conditions []format.Condition) {
 	for _, condition := range conditions {
 		if place := slices.Index(columns, condition.Column); place >= 0 {
-			c.tests = append(c.tests, test{place, condition.Test()})
+			c.tests = append(c.tests, test{place: place, met: condition.Test()})
 		}
 	}
 	if len(c.tests) == 0 {
@@ -39,7 +67,8 @@ func (c *chosen) prepare(t *table, columns []int, conditions []format.Condition)
 func (c *chosen) read(columns []reader, out []*vector.Vector, n int) (int, error) {
 	c.rows = append(c.rows[:0], vector.Sequence(nil, n)...)
 	done := make([]bool, len(columns))
-	for _, t := range c.tests {
+	for i := range c.tests {
+		t := &c.tests[i]
 		v := c.all[t.place]
 		if !done[t.place] {
 			v.Init(v.Type, n)
@@ -48,7 +77,7 @@ func (c *chosen) read(columns []reader, out []*vector.Vector, n int) (int, error
 			}
 			done[t.place] = true
 		}
-		c.rows = slices.DeleteFunc(c.rows, func(i int32) bool { return !t.met(v, int(i)) })
+		c.rows = t.keep(v, c.rows)
 	}
 	few := 2*len(c.rows) <= n
 	if !few {
@@ -62,8 +91,8 @@ func (c *chosen) read(columns []reader, out []*vector.Vector, n int) (int, error
 	for place, column := range columns {
 		v := c.all[place]
 		if !done[place] {
-			if l, ok := column.(*leaf); ok {
-				l.wanted = c.wanted
+			if l, ok := column.(choosy); ok {
+				l.want(c.wanted)
 			}
 			if !few {
 				if err := column.read(out[place], n); err != nil {
@@ -76,7 +105,7 @@ func (c *chosen) read(columns []reader, out []*vector.Vector, n int) (int, error
 				return 0, err
 			}
 		}
-		out[place].Gather(0, v, c.rows)
+		out[place].Take(v, c.rows, false)
 	}
 	return len(c.rows), nil
 }

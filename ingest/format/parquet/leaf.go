@@ -38,6 +38,8 @@ type leaf struct {
 type setter struct {
 	integer func(out *vector.Vector, i int, x int64) error
 	bytes   func(out *vector.Vector, i int, b []byte) error
+	// integers, if there is one, is integer for many rows at once. It may decline, and leave them to that.
+	integers func(out *vector.Vector, rows []int32, x []int64) bool
 }
 
 // open begins a row group.
@@ -68,6 +70,8 @@ func (l *leaf) read(out *vector.Vector, n int) error {
 	}
 	return nil
 }
+
+func (l *leaf) want(rows []bool) { l.wanted = rows }
 
 // levels makes room for those of n entries.
 func (l *leaf) levels(n int) (definitions, repetitions []int16) {
@@ -190,15 +194,16 @@ func (l *leaf) integers(logical schema.LogicalType, short bool) error {
 			out.SetScaled(i, x, scale)
 			return nil
 		}
+		l.set.integers = decimals(scale)
 	case schema.DateLogicalType:
-		l.kind, l.set.integer = types.Date, date
+		l.kind, l.set.integer, l.set.integers = types.Date, date, dates
 	case schema.TimeLogicalType:
 		l.kind, l.set.integer = types.Time, clock(unitOf(t.TimeUnit()))
 	case schema.TimestampLogicalType:
 		if l.kind = types.Timestamp; t.IsAdjustedToUTC() {
 			l.kind = types.Timestamptz
 		}
-		l.set.integer = moment(unitOf(t.TimeUnit()))
+		l.set.integer, l.set.integers = moment(unitOf(t.TimeUnit())), moments(unitOf(t.TimeUnit()))
 	case schema.IntLogicalType:
 		bits := int(t.BitWidth())
 		if !t.IsSigned() {

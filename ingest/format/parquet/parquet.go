@@ -1,5 +1,5 @@
-// Package parquet reads and writes Parquet files, by Apache's arrow-go. Of this the package reads columns page by page, and puts what is
-// nested together itself.
+// Package parquet reads and writes Parquet files, by Apache's arrow-go. Of this the package reads columns page by page. It decodes the
+// commonest pages itself, and puts what is nested together.
 //
 // A part is a row group. What a file says of itself is believed where nothing depends on it: pages have a greatest size, and
 // memory is taken for what is read. The library panics at some broken files; that is the file's error.
@@ -172,23 +172,36 @@ func (t *table) Read(part int, columns []int, conditions []format.Condition) (_ 
 	}
 	r.left = group.NumRows()
 	for _, c := range columns {
-		n := t.columns[c].node
-		var leaves []*leaf
-		for _, l := range n.leaves() {
-			opened, err := l.open(group)
-			if err != nil {
-				return nil, t.broken(r.where, err)
-			}
-			leaves = append(leaves, opened)
+		column, err := t.columns[c].node.open(group)
+		if err != nil {
+			return nil, t.broken(r.where, err)
 		}
-		if n.kind == scalar && n.elements == 0 {
-			r.columns = append(r.columns, leaves[0])
-		} else {
-			r.columns = append(r.columns, &assembler{node: n, leaves: leaves})
-		}
+		r.columns = append(r.columns, column)
 	}
 	r.chosen.prepare(t, columns, conditions)
 	return r, nil
+}
+
+// open begins a column of a row group.
+func (n *node) open(group *file.RowGroupReader) (reader, error) {
+	single := n.kind == scalar && n.elements == 0
+	if single {
+		if f, err := n.leaf.openFlat(group); f != nil || err != nil {
+			return f, err
+		}
+	}
+	var leaves []*leaf
+	for _, l := range n.leaves() {
+		opened, err := l.open(group)
+		if err != nil {
+			return nil, err
+		}
+		leaves = append(leaves, opened)
+	}
+	if single {
+		return leaves[0], nil
+	}
+	return &assembler{node: n, leaves: leaves}, nil
 }
 
 // Next reads rows into vectors.

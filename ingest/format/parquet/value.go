@@ -57,6 +57,14 @@ func date(out *vector.Vector, i int, x int64) error {
 	return nil
 }
 
+func dates(out *vector.Vector, rows []int32, x []int64) bool {
+	to := vector.Of[int32](out)
+	for k, i := range rows {
+		to[i] = int32(x[k] - epochDays)
+	}
+	return true
+}
+
 func clock(u unit) func(*vector.Vector, int, int64) error {
 	return func(out *vector.Vector, i int, x int64) error {
 		at, err := u.micros(x)
@@ -76,6 +84,37 @@ func moment(u unit) func(*vector.Vector, int, int64) error {
 		}
 		vector.Of[int64](out)[i] = at - epochMicros
 		return err
+	}
+}
+
+// moments declines those that are far enough away to overflow. It is nil for a unit that has to be divided.
+func moments(u unit) func(*vector.Vector, []int32, []int64) bool {
+	if u.part > 1 {
+		return nil
+	}
+	most := (math.MaxInt64 - epochMicros) / u.times
+	return func(out *vector.Vector, rows []int32, x []int64) bool {
+		to := vector.Of[int64](out)
+		for k, i := range rows {
+			if x[k] > most || x[k] < -most {
+				return false
+			}
+			to[i] = x[k]*u.times - epochMicros
+		}
+		return true
+	}
+}
+
+func decimals(scale int) func(*vector.Vector, []int32, []int64) bool {
+	return func(out *vector.Vector, rows []int32, x []int64) bool {
+		to := out.Scale(scale)
+		if to == nil {
+			return false
+		}
+		for k, i := range rows {
+			to[i] = x[k]
+		}
+		return true
 	}
 }
 

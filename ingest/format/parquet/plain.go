@@ -1,0 +1,108 @@
+package parquet
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"datapunk/types/vector"
+
+	"github.com/apache/arrow-go/v18/parquet"
+)
+
+// plain reads values of a column that lie one behind the other.
+type plain struct {
+	of      *leaf
+	data    []byte
+	wanted  []bool // rows whose values are to be set, if they are set one by one; nil: all
+	numbers []int64
+}
+
+// width is how many bytes a plain value takes at least, or 0 for those that plain does not read.
+func (l *leaf) width() int {
+	switch l.column.PhysicalType() {
+	case parquet.Types.Int32, parquet.Types.Float, parquet.Types.ByteArray:
+		return 4
+	case parquet.Types.Int64, parquet.Types.Double:
+		return 8
+	case parquet.Types.FixedLenByteArray:
+		return l.column.TypeLength()
+	}
+	return 0
+}
+
+// values gives the next values to some rows.
+func (p *plain) values(out *vector.Vector, rows []int32) error {
+	data, width := p.data, p.of.width()
+	if len(rows) > len(data)/width {
+		return errRuns
+	}
+	if p.of.set.bytes != nil {
+		return p.pieces(out, rows)
+	}
+	p.data = data[width*len(rows):]
+	switch {
+	case p.of.set.integer != nil:
+		return p.converted(out, rows, data, width)
+	case width == 4:
+		to := vector.Of[uint32](out)
+		for k, i := range rows {
+			to[i] = binary.LittleEndian.Uint32(data[4*k:])
+		}
+	default:
+		to := vector.Of[uint64](out)
+		for k, i := range rows {
+			to[i] = binary.LittleEndian.Uint64(data[8*k:])
+		}
+	}
+	return nil
+}
+
+// converted is values for whole numbers that are kept in another way here.
+func (p *plain) converted(out *vector.Vector, rows []int32, data []byte, width int) error {
+	p.numbers = slices.Grow(p.numbers[:0], len(rows))[:len(rows)]
+	numbers := p.numbers
+	if width == 4 {
+		for k := range numbers {
+			numbers[k] = int64(int32(binary.LittleEndian.Uint32(data[4*k:])))
+		}
+	} else {
+		for k := range numbers {
+			numbers[k] = int64(binary.LittleEndian.Uint64(data[8*k:]))
+		}
+	}
+	if all := p.of.set.integers; all != nil && all(out, rows, numbers) {
+		return nil
+	}
+	for k, i := range rows {
+		if p.wanted == nil || p.wanted[i] {
+			if err := p.of.set.integer(out, int(i), numbers[k]); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// pieces is values for bytes. Each has its length before it, unless all have the same.
+func (p *plain) pieces(out *vector.Vector, rows []int32) error {
+	data, size, varies := p.data, p.of.width(), p.of.column.PhysicalType() == parquet.Types.ByteArray
+	for _, i := range rows {
+		if varies {
+			if len(data) < 4 {
+				return errRuns
+			}
+			size, data = int(binary.LittleEndian.Uint32(data)), data[4:]
+		}
+		if size > len(data) {
+			return errRuns
+		}
+		if p.wanted == nil || p.wanted[i] {
+			if err := p.of.set.bytes(out, int(i), data[:size]); err != nil {
+				return err
+			}
+		}
+		data = data[size:]
+	}
+	p.data = data
+	return nil
+}
