@@ -24,6 +24,7 @@ type direct struct {
 type axis struct {
 	of    *vector.Dictionary // nil: numbers
 	least int64
+	scale int // of numerics
 	size  int // places; of numbers, NULL has the last one
 }
 
@@ -67,9 +68,13 @@ func (d *direct) place(keys []*vector.Vector, n int, sel []int32, rows int) bool
 	return false
 }
 
-// whole tells columns of whole numbers, which are equal only if they lie alike.
+// whole tells columns of whole numbers, which are equal only if they lie alike. Numerics of one scale are such.
 func whole(v *vector.Vector) bool {
 	p := v.Phys()
+	if p == types.Numeric && !v.Const {
+		_, _, ok := v.Scaled()
+		return ok
+	}
 	return !v.Const && (p == types.Bool || p == types.Int16 || p == types.Int32 || p == types.Int64)
 }
 
@@ -90,6 +95,9 @@ func (d *direct) fit(keys []*vector.Vector, sel []int32) bool {
 				}
 			}
 		case !whole(v):
+		case v.Phys() == types.Numeric:
+			values, scale, _ := v.Scaled()
+			ok = scale == a.scale && along(a, values, v.Nulls, sel, d.at, before)
 		case v.Phys() == types.Bool:
 			ok = along(a, vector.Of[uint8](v), v.Nulls, sel, d.at, before)
 		case v.Phys() == types.Int16:
@@ -165,7 +173,12 @@ func axisOf(v *vector.Vector, sel []int32, old *axis) axis {
 		return axis{of: of, size: of.Len}
 	}
 	var least, greatest int64
+	var scale int
 	switch v.Phys() {
+	case types.Numeric:
+		var values []int64
+		values, scale, _ = v.Scaled()
+		least, greatest = ends(values, v.Nulls, sel)
 	case types.Bool:
 		return axis{size: 3}
 	case types.Int16:
@@ -175,16 +188,16 @@ func axisOf(v *vector.Vector, sel []int32, old *axis) axis {
 	default:
 		least, greatest = ends(vector.Of[int64](v), v.Nulls, sel)
 	}
-	if old != nil && old.of == nil && old.size > 1 {
+	if old != nil && old.of == nil && old.size > 1 && old.scale == scale {
 		least, greatest = min(least, old.least), max(greatest, old.least+int64(old.size-2))
 	}
 	switch {
 	case least > greatest: // only nulls
-		return axis{size: 1}
+		return axis{scale: scale, size: 1}
 	case uint64(greatest)-uint64(least) > mostPlaces:
 		return axis{size: mostPlaces + 1}
 	}
-	return axis{least: least, size: int(greatest-least) + 2}
+	return axis{least: least, scale: scale, size: int(greatest-least) + 2}
 }
 
 func ends[T integer](values []T, nulls vector.Bitmap, sel []int32) (least, greatest int64) {

@@ -112,6 +112,10 @@ func compareScaled(op loop.Op) scaledKernel {
 			return false
 		}
 		r := vector.Of[bool](out)
+		if a.mask != 0 && b.mask == 0 && fa == 1 && b.values[0] <= lb && b.values[0] >= -lb {
+			loop.Against(op, a.values, b.values[0]*fb, sel, r)
+			return true
+		}
 		for _, i := range sel {
 			x, y := a.values[int(i)&a.mask], b.values[int(i)&b.mask]
 			if x > la || x < -la || y > lb || y < -lb {
