@@ -129,7 +129,11 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 		if n.Sets {
 			return flow.NewSets(b.Env, n, in)
 		}
-		return flow.NewProject(b.Env, n, in)
+		p, err := flow.NewProject(b.Env, n, in)
+		if err != nil || !n.Parallel {
+			return p, err
+		}
+		return setop.NewThin(p, n.Out), nil
 	case *plan.Limit:
 		return flow.NewLimit(b.Env, n, in)
 	case *plan.Memo:

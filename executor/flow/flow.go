@@ -108,6 +108,7 @@ func (t *filterTwin) Into(b *vector.Batch) *vector.Batch {
 
 // Project computes expressions.
 type Project struct {
+	node  *plan.Project
 	in    op.Operator
 	exprs []*eval.Eval
 	cols  []int // input place of a plain column, else -1
@@ -125,7 +126,7 @@ type Project struct {
 // NewProject opens a projection.
 func NewProject(env *op.Env, node *plan.Project, in op.Operator) (*Project, error) {
 	layout := plan.Layout(node.Input.Output())
-	p := &Project{in: in, cols: make([]int, len(node.Exprs)), exprs: make([]*eval.Eval, len(node.Exprs))}
+	p := &Project{node: node, in: in, cols: make([]int, len(node.Exprs)), exprs: make([]*eval.Eval, len(node.Exprs))}
 	for i, e := range node.Exprs {
 		p.cols[i] = -1
 		if c, ok := e.(*expr.Column); ok {
@@ -259,6 +260,40 @@ func (p *Project) rows(b *vector.Batch, sel []int32) ([]int32, error) {
 
 // Close closes the input.
 func (p *Project) Close() { p.in.Close() }
+
+// Divide is op.Divisible's.
+func (p *Project) Divide(cost float64, together int) (*op.Parts, error) {
+	if in, ok := p.in.(op.Divisible); ok && p.node.Parallel && p.held == nil && len(p.rest) == 0 {
+		return in.Divide(cost, together)
+	}
+	return nil, nil
+}
+
+// Twin is op.Divisible's.
+func (p *Project) Twin(env *op.Env) (op.Twin, error) {
+	in, err := p.in.(op.Divisible).Twin(env)
+	if in == nil || err != nil {
+		return nil, err
+	}
+	t, err := NewProject(env, p.node, in)
+	if err != nil {
+		return nil, err
+	}
+	t.most = vector.Size
+	return &projectTwin{t, in}, nil
+}
+
+// projectTwin computes into memory of its own, whose rows the operator above copies (setop.Thin).
+type projectTwin struct {
+	*Project
+	from op.Twin
+}
+
+func (t *projectTwin) Take(part kv.Span) { t.from.Take(part) }
+
+func (t *projectTwin) Into(*vector.Batch) *vector.Batch {
+	panic("the rows of a projection are not handed on")
+}
 
 // Sets is a projection with set-returning calls: each input row gives as many rows
 // as the longest of its sets, shorter ones padded with nulls.

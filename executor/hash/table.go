@@ -77,16 +77,7 @@ func (t *Table) Grown(n int) int64 {
 func (t *Table) Hashes() []uint64 {
 	have := len(t.hashes)
 	t.hashes = slices.Grow(t.hashes, t.Len()-have)[:t.Len()]
-	sel := make([]int32, min(vector.Size, t.Len()-have))
-	for ; have < t.Len(); have += len(sel) {
-		sel = sel[:min(len(sel), t.Len()-have)]
-		for i := range sel {
-			sel[i] = int32(have + i)
-		}
-		for k, v := range t.Keys.Cols {
-			kernel.Hash(v, sel, t.hashes, k == 0, t.under[k])
-		}
-	}
+	t.hashRows(have, t.Len())
 	return t.hashes
 }
 
@@ -243,19 +234,6 @@ func (t *Table) Common(other *Table, from, n int, out []int32) []int32 {
 
 // Add adds rows without looking for equal ones (the build side of a join). They are found once the table is sealed.
 func (t *Table) Add(keys []*vector.Vector, sel []int32) { t.Keys.AppendRows(keys, sel) }
-
-// Seal ends the adding. Only now is it known how many slots the rows need, if any.
-func (t *Table) Seal() {
-	n := t.Len()
-	t.next = make([]int32, n)
-	if len(t.Keys.Cols) == 1 {
-		if t.dense = newDense(t.Keys.Cols[0], n, t.next); t.dense != nil {
-			return
-		}
-	}
-	t.Hashes()
-	t.resize(2 << bits.Len(uint(max(n, 1)-1)))
-}
 
 func (t *Table) insert(h uint64) int32 {
 	row := int32(len(t.hashes))

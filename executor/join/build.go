@@ -4,6 +4,7 @@ import (
 	"datapunk/executor/hash"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
+	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -49,11 +50,27 @@ const mostListed = 1 << 14
 
 // built ends the adding.
 func (h *Hash) built() {
-	h.build.table.Seal()
+	h.seal()
 	if h.build.listed = nil; h.build.rows.N <= mostListed {
 		h.build.listed = &vector.Dictionary{Len: h.build.rows.N}
 	}
 	if h.lonely() || h.node.Kind == logical.RightSemi {
 		h.build.matched = make(marks, h.build.rows.N/32+1)
 	}
+}
+
+// sealCost is about what it costs to find a slot for a row, as the planner counts.
+const sealCost = 0.5
+
+// seal has several goroutines seal the table, if it is worth it. A pair of partitions is one goroutine's.
+func (h *Hash) seal() {
+	t := h.build.table
+	if (h.node.Parallel || h.node.Shared) && !h.spilled && h.env.Session != nil {
+		if _, workers, release := h.env.Session.Spread(kv.Span{}, sealCost*float64(t.Len())); workers > 0 {
+			defer release()
+			t.SealBy(workers, op.Together)
+			return
+		}
+	}
+	t.Seal()
 }

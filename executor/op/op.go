@@ -28,6 +28,7 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
+	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
 
@@ -122,6 +123,9 @@ type Session interface {
 	// Spread tells into how many parts a scan of a cost should go, and how many goroutines may
 	// read them: none if it is not worth it. They are given back by release.
 	Spread(span kv.Span, cost float64) (parts, workers int, release func())
+	// GiveWay may wait, so that short transactions get the processor. A long scan calls it again and again, from any goroutine, with
+	// what it returned before, or 0 at first.
+	GiveWay(ctx context.Context, since datetime.Timestamp) datetime.Timestamp
 }
 
 // Level is the state of a table's triggers for statements: however many statements change the

@@ -4,12 +4,22 @@ import (
 	"cmp"
 	"slices"
 
+	"datapunk/index/column"
+	"datapunk/kv"
 	"datapunk/types/vector"
 )
 
 // A sort with a limit wants the best rows only. It tells the scan the worst one that it has so far, and blocks behind that are
 // passed over. Where the best rows come last, as the newest of a log do, that is of no use: each block beats those before it. So a scan
-// without conditions first looks at the ranges of all blocks, and finds a value that enough rows are sure to reach.
+// first looks at the ranges of all blocks, and finds a value that enough rows are sure to reach. If it has conditions, it counts the rows of
+// the best blocks that meet them.
+
+// foresight is what a scan has found so. Its twins get it from there.
+type foresight struct {
+	looked   bool
+	foreseen bool  // it is known
+	reached  int64 // which place in the sort's order enough rows reach
+}
 
 // ranked is between which places the rows of the window come in the sort's order: the less, the better. ok is false if that is not known.
 // With nulls some rows may come behind last.
@@ -44,35 +54,105 @@ func (s *Table) beaten() (bool, error) {
 	return ok && (known && first > worst || g.foreseen && first > g.reached), err
 }
 
-// foresee finds the place that enough rows of the span reach, and goes back to its beginning.
-func (s *Table) foresee() error {
+// block is a window with unchanged rows, which come between two places of the sort's order.
+type block struct {
+	first, last int64
+	at          column.Mark
+}
+
+// mostTried is one of how many blocks may be read to count rows. They are read again afterwards.
+const mostTried = 8
+
+// foresee finds the place that enough rows of a span reach, once for each run. The scan's own window stays where it is.
+func (s *Table) foresee(span kv.Span) error {
 	g := &s.segments
-	if g.foreseen = false; g.worst == nil || g.worst.Rows < 0 || len(s.conds)+len(s.keyed) > 0 {
+	if g.looked || g.table == nil || g.worst == nil || g.worst.Rows < 0 || len(s.keyed) > 0 || !s.steady {
 		return nil
 	}
-	defer g.scan.Again(s.span)
-	type block struct{ last, rows int64 }
-	var blocks []block
-	for {
-		if err := cmp.Or(s.env.Interrupt(), g.scan.Next(s.env.Context, vector.Size)); err != nil {
-			return err
-		}
-		if g.scan.N == 0 {
-			break
-		}
-		if _, last, nulls, ok, err := s.ranked(); err != nil {
-			return err
-		} else if ok && !nulls {
-			blocks = append(blocks, block{last, int64(g.scan.N)})
-		}
+	own := g.scan
+	g.looked, g.scan = true, column.NewScan(g.table, s.env.View, s.table.Prefix, span)
+	defer func() {
+		g.scan.Close()
+		g.scan = own
+	}()
+	blocks, err := s.blocks()
+	if err != nil {
+		return err
 	}
-	slices.SortFunc(blocks, func(a, b block) int { return cmp.Compare(a.last, b.last) })
+	if len(s.conds) > 0 {
+		blocks = promising(blocks)
+	}
 	rows := int64(0)
 	for _, b := range blocks {
-		if rows += b.rows; rows >= g.worst.Rows {
+		g.scan.Return(b.at)
+		n, err := s.meeting()
+		if err != nil {
+			return err
+		}
+		if rows += int64(n); rows >= g.worst.Rows {
 			g.reached, g.foreseen = b.last, true
 			break
 		}
 	}
 	return nil
+}
+
+// blocks lists those that are left and may have rows to give, by their last places.
+func (s *Table) blocks() (list []block, err error) {
+	for scan := s.segments.scan; ; {
+		if err := cmp.Or(s.env.Interrupt(), scan.Next(s.env.Context, vector.Size)); err != nil {
+			return nil, err
+		}
+		if scan.N == 0 {
+			slices.SortFunc(list, func(a, b block) int { return cmp.Compare(a.last, b.last) })
+			return list, nil
+		}
+		if hopeless, err := s.hopeless(); err != nil {
+			return nil, err
+		} else if hopeless {
+			continue
+		}
+		if first, last, nulls, ok, err := s.ranked(); err != nil {
+			return nil, err
+		} else if ok && !nulls {
+			list = append(list, block{first, last, scan.Mark()})
+		}
+	}
+}
+
+// promising are the first few blocks, as far as each beats half of all.
+func promising(blocks []block) []block {
+	firsts := make([]int64, len(blocks))
+	for i, b := range blocks {
+		firsts[i] = b.first
+	}
+	slices.Sort(firsts)
+	n := 0
+	for n*mostTried < len(blocks) && blocks[n].last < firsts[len(firsts)/2] {
+		n++
+	}
+	return blocks[:n]
+}
+
+// meeting counts the rows of the window that meet all conditions.
+func (s *Table) meeting() (int, error) {
+	n := s.segments.scan.N
+	if len(s.conds) == 0 {
+		return n, nil
+	}
+	s.reset(n)
+	s.batch.N = n
+	sel, buffer := vector.Sequence(nil, n), s.sel
+	for i := range s.early {
+		t := &s.early[i]
+		err := s.columnsOf(sel, t.numbers, t.of(s.batch))
+		if err == nil { // an error in a row is the scan's to raise, when it gets there
+			sel, _, err = filter(s.filter[t.from:t.to], s.batch, sel, buffer)
+		}
+		if err != nil {
+			return 0, err
+		}
+		buffer = sel
+	}
+	return len(sel), s.env.Interrupt()
 }

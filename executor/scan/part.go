@@ -29,6 +29,9 @@ func (s *Table) Divide(cost float64, together int) (*op.Parts, error) {
 	if !ok {
 		return nil, nil
 	}
+	if err := s.foresee(span); err != nil {
+		return nil, err
+	}
 	n, workers, release := s.env.Session.Spread(span, cost)
 	if workers == 0 {
 		return nil, nil
@@ -96,7 +99,7 @@ func (s *Table) Twin(env *op.Env) (op.Twin, error) {
 	w := &Table{env: env, node: s.node, table: s.table, conds: s.conds, steady: s.steady, batch: s.newBatch(),
 		counting: counting{tally: (*tally.Session)(nil).Of(0), begun: true, whole: &s.counting}}
 	w.segments.table, w.segments.needles, w.bounded = s.segments.table, s.segments.needles, s.bounded
-	w.segments.worst = s.segments.worst
+	w.segments.worst, w.segments.foresight, w.yielding = s.segments.worst, s.segments.foresight, s.yields()
 	w.keyed = slices.Clone(s.keyed)
 	for i := range w.keyed {
 		w.keyed[i].out = nil

@@ -74,6 +74,8 @@ type Table struct {
 	triedWhole  bool
 	inMemory    *inMemory // nil: the index answers
 	counting
+	pace     pace
+	yielding bool // of a twin: what yields tells of the scan that it helps
 }
 
 // columns are some of a scan's output columns.
@@ -403,6 +405,7 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 				return nil, err
 			}
 			s.read(n)
+			s.giveWay(n)
 			if s.reset(n); s.node.Extremes && budget > 1 {
 				if done, err := s.extremes(); done || err != nil {
 					return s.batch, err
@@ -450,6 +453,7 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 				continue
 			}
 			s.read(n)
+			s.giveWay(n)
 			if s.seen += n; s.node.Most > 0 && s.seen > s.node.Most {
 				return nil, op.ErrMany
 			}

@@ -14,25 +14,24 @@ import (
 // nobody asks for the rows themselves. A SERIALIZABLE transaction hears what was read from the scan for changed rows, which is always
 // ahead of the windows.
 type segments struct {
-	table    *column.Table // nil: the rows are read
-	scan     *column.Scan  // of the span at hand, if begun
-	begun    bool
-	later    *column.Table // to be read once many rows were looked at in vain
-	worst    *op.Worst     // of a sort above, or nil
-	reached  int64         // the place in its order that enough rows of the span have,
-	foreseen bool          // if that is known
-	needles  []needle
-	asked    int           // one more than the segment that they were looked for in,
-	lacks    bool          // and whether it lacks one
-	met      budget.Counts // by budget.Read and its kin
-	last     int           // one more than the segment of the last window
-	opened   bool          // rows of it were read
+	table *column.Table // nil: the rows are read
+	scan  *column.Scan  // of the span at hand, if begun
+	begun bool
+	later *column.Table // to be read once many rows were looked at in vain
+	worst *op.Worst     // of a sort above, or nil
+	foresight
+	needles []needle
+	asked   int           // one more than the segment that they were looked for in,
+	lacks   bool          // and whether it lacks one
+	met     budget.Counts // by budget.Read and its kin
+	last    int           // one more than the segment of the last window
+	opened  bool          // rows of it were read
 }
 
 // columnar finds the segments of the table, if the scan can use them.
 func (s *Table) columnar() (err error) {
 	n := s.node
-	s.segments.table, s.segments.later, s.segments.begun = nil, nil, false
+	s.segments.table, s.segments.later, s.segments.begun, s.segments.foresight = nil, nil, false, foresight{}
 	if s.index != nil || s.points || len(s.spans) != 1 || n.RowMark || n.Reverse || n.Cursor != "" ||
 		slices.ContainsFunc(n.Numbers, func(n int16) bool { return n < 0 }) {
 		return nil
@@ -111,7 +110,7 @@ func (s *Table) window(limit int) (int, error) {
 			} else {
 				g.scan.Again(s.span)
 			}
-			if err := s.foresee(); err != nil {
+			if err := s.foresee(s.span); err != nil {
 				return 0, err
 			}
 		}

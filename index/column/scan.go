@@ -214,6 +214,17 @@ const worthAlone = 512
 // From is the window's first row in its segment. plain tells that the others follow it there, none changed.
 func (w *Window) From() (row int, plain bool) { return w.at.From, w.at.List == nil }
 
+// Mark is where a window without changed rows lies.
+type Mark struct{ segment, from, n int }
+
+// Mark is that of the window.
+func (s *Scan) Mark() Mark { return Mark{s.segment, s.at.From, s.N} }
+
+// Return makes an earlier window the one at hand. Next cannot go on from there.
+func (s *Scan) Return(m Mark) {
+	s.segment, s.N, s.Fresh, s.Changed, s.at = m.segment, m.n, 0, nil, Place{From: m.from}
+}
+
 // Segment is the place of the window's segment among those of the table.
 func (s *Scan) Segment() int { return s.segment }
 

@@ -361,7 +361,8 @@ type (
 		Once  bool // no condition looks at the rows: where one fails, none are read
 	}
 
-	// Project computes expressions, one for each output column.
+	// Project computes expressions, one for each output column. It is Parallel only where no row matters that equals an earlier one:
+	// goroutines drop those.
 	Project struct {
 		Unary
 		Exprs []expr.Expr

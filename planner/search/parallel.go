@@ -98,6 +98,15 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 		return n.Parallel
 	case *plan.Append:
 		alone = alone || s.opts.NoParallelAppend
+	case *plan.Distinct:
+		s.thin(n.Input, alone)
+		return false
+	case *plan.SetOp:
+		if !n.All {
+			s.thin(n.Left, alone)
+			s.thin(n.Right, alone)
+			return false
+		}
 	}
 	apart := true
 	for _, in := range n.Inputs() {
@@ -119,6 +128,23 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 		}
 	}
 	return false
+}
+
+// thin is divide for a node of whose equal rows only the first matters. Goroutines that compute its rows drop the repetitions among them.
+func (s *Search) thin(n plan.Node, alone bool) {
+	switch n := n.(type) {
+	case *plan.Append:
+		if n.Order == nil {
+			for _, in := range n.List {
+				s.thin(in, alone || s.opts.NoParallelAppend)
+			}
+			return
+		}
+	case *plan.Project:
+		n.Parallel = s.divide(n.Input, alone) && !n.Sets && anywhere(n.Exprs)
+		return
+	}
+	s.divide(n, alone)
 }
 
 // partitioned tells whether several goroutines may each compute a window over some partitions, which a sort right below brings together.

@@ -1,0 +1,87 @@
+package hash
+
+import (
+	"math/bits"
+
+	"datapunk/types/kernel"
+	"datapunk/types/vector"
+)
+
+// Crew runs work for each number below n, all at once, and waits for them.
+type Crew func(n int, work func(i int))
+
+// Seal ends the adding. Only now is it known how many slots the rows need, if any.
+func (t *Table) Seal() { t.SealBy(1, func(_ int, work func(int)) { work(0) }) }
+
+// SealBy is Seal by several goroutines. Each hashes some of the rows, and then fills some of the slots. Equal keys are found in the same
+// order however many they are.
+func (t *Table) SealBy(workers int, crew Crew) {
+	n := t.Len()
+	t.next = make([]int32, n)
+	if len(t.Keys.Cols) == 1 {
+		if t.dense = newDense(t.Keys.Cols[0], n, t.next); t.dense != nil {
+			return
+		}
+	}
+	size := 2 << bits.Len(uint(max(n, 1)-1))
+	if workers < 2 {
+		t.Hashes()
+		t.resize(size)
+		return
+	}
+	t.hashes, t.slots, t.mask, t.used = make([]uint64, n), make([]uint64, size), uint64(size-1), 0
+	crew(workers, func(i int) { t.hashRows(n*i/workers, n*(i+1)/workers) })
+	used, left := make([]int, workers), make([][]int32, workers)
+	crew(workers, func(i int) { used[i], left[i] = t.linkWithin(uint64(size*i/workers), uint64(size*(i+1)/workers)) })
+	for i := range workers {
+		t.used += used[i]
+		for _, row := range left[i] {
+			t.link(row, t.hashes[row])
+		}
+	}
+}
+
+// hashRows computes the hashes of the rows from one up to another.
+func (t *Table) hashRows(from, to int) {
+	sel := make([]int32, min(vector.Size, to-from))
+	for ; from < to; from += len(sel) {
+		sel = sel[:min(len(sel), to-from)]
+		for i := range sel {
+			sel[i] = int32(from + i)
+		}
+		for k, v := range t.Keys.Cols {
+			kernel.Hash(v, sel, t.hashes, k == 0, t.under[k])
+		}
+	}
+}
+
+// linkWithin links the rows whose hashes point to the slots from one up to another, and tells how many slots they use. It touches no
+// other slots: rows that would need one are left.
+func (t *Table) linkWithin(from, to uint64) (used int, left []int32) {
+	slots := t.slots[:to]
+	var own [256]int32
+	for first := 0; first < len(t.hashes); first += len(own) {
+		n := 0
+		for k, h := range t.hashes[first:min(first+len(own), len(t.hashes))] {
+			if own[n] = int32(first + k); h&t.mask-from < to-from { // no branch: it could not be foretold
+				n++
+			}
+		}
+		for _, row := range own[:n] {
+			h := t.hashes[row]
+			i := h & t.mask
+			for i < to && slots[i] != 0 && slots[i]>>32 != tag(h)>>32 {
+				i++
+			}
+			if i == to {
+				left = append(left, row)
+				continue
+			}
+			if slots[i] == 0 {
+				used++
+			}
+			t.next[row], slots[i] = int32(uint32(slots[i]))-1, tag(h)|uint64(uint32(row+1))
+		}
+	}
+	return used, left
+}
