@@ -23,7 +23,7 @@ func (k *known) one(t *types.Type) *types.Type {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	for _, w := range k.byOID[t.OID] {
-		if old := w.Value(); old != nil && reflect.DeepEqual(old, t) {
+		if old := w.Value(); old != nil && len(old.Labels) == len(t.Labels) && len(old.Fields) == len(t.Fields) && reflect.DeepEqual(old, t) {
 			return old
 		}
 	}
