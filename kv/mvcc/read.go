@@ -259,6 +259,7 @@ type Iter struct {
 	row    Found
 	newest kv.Timestamp // that Fill has come by
 	Before int          // entries of the store that were passed before the first row, in the first span
+	TooNew int          // versions that were passed, going forward, because they came after the snapshot
 
 	since kv.Timestamp // only what is newer, deleted rows too; 0: all that is there
 
@@ -383,6 +384,9 @@ func (i *Iter) Next() (bool, error) {
 			at, own, seen, _ = i.r.Runs.resolve(ts, kind, i.sight.Owner)
 		}
 		if !seen || (!own && at > i.sight.Snapshot) {
+			if seen {
+				i.TooNew++
+			}
 			ok = i.older(full, ts)
 			continue
 		}

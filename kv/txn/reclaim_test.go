@@ -104,6 +104,28 @@ func TestReclaim(t *testing.T) {
 	}
 }
 
+// Rows that came after a scan's snapshot are not taken for dead ones, which would have the table's files written again.
+func TestNewRowsAreNotDead(t *testing.T) {
+	db := openMem(t, nil).(*DB)
+	defer db.Close()
+	s, reader := db.NewSession(), db.NewSession()
+	defer s.Close()
+	defer reader.Close()
+	tx := reader.Begin(kv.TxnOptions{})
+	defer tx.Rollback()
+	v, err := tx.View(t.Context())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer v.Close()
+	change(t, s, 5, 100, put)
+	scan := v.Scan(kv.Span{Start: kv.StoragePrefix(nil, 5), End: kv.StoragePrefix(nil, 6)}, kv.ScanOptions{}).(*scanner)
+	defer scan.Close()
+	if err := scan.Next(t.Context(), &kv.Batch{}, 10); err != nil || scan.dead() > 1 {
+		t.Errorf("%d dead entries: %v", scan.dead(), err)
+	}
+}
+
 // Keys of deleted rows are written again without a look into the store for each.
 func TestRefill(t *testing.T) {
 	const rows = 15_000

@@ -294,12 +294,15 @@ func (s *scanner) Again(span kv.Span) bool {
 // manyDead is how many dead entries make it worth to clean what was read, if they are more than a quarter of the rows.
 const manyDead = 1 << 12
 
+// dead is how many entries of the store were passed that are no rows, and no rows of later snapshots either.
+func (s *scanner) dead() int { return s.it.Passed() - s.rows - s.it.TooNew }
+
 // notice tells of a span where most of the work was to pass what is dead.
 func (s *scanner) notice() {
 	if s.again || s.opts.Since != 0 || s.runs > 0 || len(s.span.Start) < kv.StorageLen {
 		return
 	}
-	dead := s.it.Passed() - s.rows
+	dead := s.dead()
 	if dead < manyDead || dead < s.rows/4 {
 		return
 	}
