@@ -1,6 +1,8 @@
 package scan
 
 import (
+	"slices"
+
 	"datapunk/executor/op"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -19,6 +21,8 @@ type Values struct {
 	// compiled are the expressions, row after row, of a short list that is read again and again, as that of a prepared INSERT.
 	compiled []*eval.Eval
 	opened   bool
+	// constant tells the columns that the batch has for all rows and that never change; nil until it has had all.
+	constant []bool
 }
 
 // mostCompiled is how many expressions a short list has.
@@ -74,12 +78,21 @@ func (v *Values) Next(budget int) (*vector.Batch, error) {
 	if n <= 0 {
 		return nil, nil
 	}
+	whole := n == len(v.rows)
+	if !whole {
+		v.constant = nil
+	}
 	for i, c := range v.cols {
-		v.batch.Cols[i].Init(c.T, n)
+		if v.constant == nil || !v.constant[i] {
+			v.batch.Cols[i].Init(c.T, n)
+		}
 	}
 	v.batch.N = 0
 	for ; v.batch.N < n; v.batch.N++ {
 		for k, e := range v.rows[v.at] {
+			if v.constant != nil && v.constant[k] {
+				continue
+			}
 			if c, ok := e.(*expr.Const); ok {
 				v.batch.Cols[k].Set(v.batch.N, c.Value, 0)
 				continue
@@ -100,7 +113,21 @@ func (v *Values) Next(budget int) (*vector.Batch, error) {
 		}
 		v.at++
 	}
+	if whole && v.constant == nil && v.compiled != nil {
+		v.noteConstants()
+	}
 	return v.batch, nil
+}
+
+// noteConstants finds the columns that need not be filled again.
+func (v *Values) noteConstants() {
+	v.constant = make([]bool, len(v.cols))
+	for k := range v.constant {
+		v.constant[k] = !slices.ContainsFunc(v.rows, func(row []expr.Expr) bool {
+			_, is := row[k].(*expr.Const)
+			return !is
+		})
+	}
 }
 
 // Close does nothing.
