@@ -36,6 +36,14 @@ func (s *Table) Divide(cost float64, together int) (*op.Parts, error) {
 	if workers == 0 {
 		return nil, nil
 	}
+	if !s.steady { // subqueries may have use for the goroutines first
+		if release(); !s.settle() {
+			return nil, nil
+		}
+		if n, workers, release = s.env.Session.Spread(span, cost); workers == 0 {
+			return nil, nil
+		}
+	}
 	spans, err := s.env.View.Parts(span, n)
 	if err != nil || len(spans) < 2 {
 		release()
@@ -96,7 +104,11 @@ func (s *Table) unread() (kv.Span, bool) {
 
 // Twin is op.Divisible's.
 func (s *Table) Twin(env *op.Env) (op.Twin, error) {
-	w := &Table{env: env, node: s.node, table: s.table, conds: s.conds, steady: s.steady, batch: s.newBatch(),
+	conds := s.conds
+	if !s.steady {
+		conds = s.settled
+	}
+	w := &Table{env: env, node: s.node, table: s.table, conds: conds, steady: s.steady, batch: s.newBatch(),
 		counting: counting{tally: (*tally.Session)(nil).Of(0), begun: true, whole: &s.counting}}
 	w.segments.table, w.segments.needles, w.bounded = s.segments.table, s.segments.needles, s.bounded
 	w.segments.worst, w.segments.foresight, w.yielding = s.segments.worst, s.segments.foresight, s.yields()
@@ -105,7 +117,7 @@ func (s *Table) Twin(env *op.Env) (op.Twin, error) {
 		w.keyed[i].out = nil
 	}
 	var err error
-	if w.sieve, err = w.newSieve(s.conds, len(s.node.Numbers)); err == nil && s.bitmaps != nil {
+	if w.sieve, err = w.newSieve(conds, len(s.node.Numbers)); err == nil && s.bitmaps != nil {
 		w.bitmaps, err = w.newBitmaps()
 	}
 	return w, err

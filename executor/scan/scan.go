@@ -74,6 +74,7 @@ type Table struct {
 	triedWhole  bool
 	inMemory    *inMemory // nil: the index answers
 	counting
+	settled  []expr.Expr // the conditions of twins, unless they are steady
 	pace     pace
 	yielding bool // of a twin: what yields tells of the scan that it helps
 }

@@ -43,6 +43,11 @@ func (s *Search) spread(p *plan.Plan) {
 	for _, n := range roots {
 		s.divide(n, false)
 	}
+	for _, sub := range p.Subplans {
+		if len(sub.Outer) == 0 && sub.Set == nil { // it runs once
+			s.divide(sub.Root, false)
+		}
+	}
 	s.hide(p)
 	transfer(p.Root)
 	for _, c := range p.CTEs {
@@ -66,7 +71,7 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 	switch n := n.(type) {
 	case *plan.Scan:
 		alone = alone || s.opts.NoGatherMerge && n.Index != nil
-		n.Parallel = !alone && n.Cursor == "" && !n.RowMark && n.Found == nil && (n.Index == nil || n.Index.OID == n.Table.Primary) && anywhere(n.Filter)
+		n.Parallel = !alone && n.Cursor == "" && !n.RowMark && n.Found == nil && (n.Index == nil || n.Index.OID == n.Table.Primary) && anywhere(s.beforehand(n.Filter))
 		return n.Parallel
 	case *plan.FileScan:
 		n.Parallel = anywhere(n.Filter)
@@ -128,6 +133,39 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 		}
 	}
 	return false
+}
+
+// beforehand are conditions without the subqueries that a scan can run beforehand: these have one value, and nobody can tell when they
+// have run.
+func (s *Search) beforehand(conds []expr.Expr) []expr.Expr {
+	if len(s.plan.Subplans) == 0 {
+		return conds
+	}
+	out := make([]expr.Expr, len(conds))
+	for i, c := range conds {
+		out[i] = expr.RewriteDown(c, func(e expr.Expr) expr.Expr {
+			sub, ok := e.(*expr.Subquery)
+			if !ok || sub.Kind == expr.Any || sub.Kind == expr.All || len(sub.Outer) > 0 {
+				return nil
+			}
+			p := s.plan.Subplans[sub]
+			if p == nil || len(p.Outer) > 0 {
+				return nil
+			}
+			plan.Walk(p.Root, func(n plan.Node) {
+				switch n.(type) {
+				case *plan.CTEScan, *plan.WorkTable: // whose rows are also others'
+					ok = false
+				}
+				ok = ok && independent(n)
+			})
+			if !ok {
+				return nil
+			}
+			return &expr.Const{Typing: sub.Typing}
+		})
+	}
+	return out
 }
 
 // thin is divide for a node of whose equal rows only the first matters. Goroutines that compute its rows drop the repetitions among them.

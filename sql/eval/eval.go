@@ -77,12 +77,13 @@ type Set interface {
 
 // Eval computes one expression.
 type Eval struct {
-	root     step
-	single   single // root, if it can be computed as one value
-	volatile bool
-	acts     bool // it calls functions that may do something, or see what others did
-	row      [1]int32
-	out      vector.Vector
+	root       step
+	single     single // root, if it can be computed as one value
+	volatile   bool
+	acts       bool // it calls functions that may do something, or see what others did
+	row        [1]int32
+	out        vector.Vector
+	subqueries []*subquery
 }
 
 // step is one node at run time.
@@ -118,7 +119,7 @@ func (c *compiler) whole(e expr.Expr) (*Eval, error) {
 		return nil, err
 	}
 	one, _ := singly(root)
-	out := &Eval{root: root, single: one}
+	out := &Eval{root: root, single: one, subqueries: c.subqueries}
 	if Volatile(e) {
 		out.volatile, out.acts = !alone(e), expr.Calls(e, func(f *function.Func) bool {
 			return f.Volatility == function.Volatile && !slices.Contains(idle, f.Source)
@@ -319,7 +320,8 @@ type compiler struct {
 	env    *Env
 	value  *caseValue // the nearest CaseValue
 	// assigned are the subqueries of SET (a, b) = (SELECT …), for CompileRow.
-	assigned map[*expr.Subquery]*assigned
+	assigned   map[*expr.Subquery]*assigned
+	subqueries []*subquery // all that were compiled
 }
 
 func (c *compiler) compileAll(list []expr.Expr) ([]step, error) {

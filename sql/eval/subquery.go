@@ -38,6 +38,7 @@ type input struct {
 
 func (c *compiler) subquery(n *expr.Subquery) (step, error) {
 	s := &subquery{n: n, env: c.env, layout: c.layout}
+	c.subqueries = append(c.subqueries, s)
 	need := append([]expr.ColumnID(nil), n.Outer...)
 	if n.Kind == expr.Any || n.Kind == expr.All {
 		set := map[expr.ColumnID]bool{}
@@ -64,6 +65,18 @@ func (c *compiler) subquery(n *expr.Subquery) (step, error) {
 	}
 	a.readers++
 	return a, nil
+}
+
+// Subqueries notes the values of the expression's subqueries, none of which may depend on a row. Each is run unless it was before.
+func (e *Eval) Subqueries(values map[*expr.Subquery]*vector.Vector) error {
+	for _, s := range e.subqueries {
+		v, err := s.eval(&vector.Batch{N: 1}, vector.Sequence(nil, 1))
+		if err != nil {
+			return err
+		}
+		values[s.n] = vector.NewConst(v, 0)
+	}
+	return nil
 }
 
 // assigned is the subquery of SET (a, b) = (SELECT …): it is run once for a row, of which each

@@ -15,77 +15,58 @@ import (
 // MapE and the numbered kin take functions that can fail; the error is put on its
 // row. MapN functions take the call first and null flags are handled by hand.
 
-// Values returns v's values as a slice of T and the mask of row numbers. Text is
-// gathered into fresh headers for the rows of sel. A single row needs only one: who changes rows computes them one by
-// one, of batches of any size.
-func Values[T any](v *vector.Vector, sel []int32) ([]T, int) {
-	var zero T
-	alone := 0 // the row that stands for all
-	if !v.Const && len(sel) == 1 {
-		alone = int(sel[0])
-	}
-	switch any(zero).(type) {
-	case string:
-		if v.Const || len(sel) == 1 {
-			s := []string{v.String(alone)}
-			return *(*[]T)(unsafe.Pointer(&s)), 0
-		}
-		s := make([]string, v.Cap())
-		for _, i := range sel {
-			s[i] = v.String(int(i))
-		}
-		return *(*[]T)(unsafe.Pointer(&s)), -1
-	case []byte:
-		if v.Const || len(sel) == 1 {
-			s := [][]byte{v.Bytes(alone)}
-			return *(*[]T)(unsafe.Pointer(&s)), 0
-		}
-		s := make([][]byte, v.Cap())
-		for _, i := range sel {
-			s[i] = v.Bytes(int(i))
-		}
-		return *(*[]T)(unsafe.Pointer(&s)), -1
-	}
-	return vector.Of[T](v), v.Mask()
+// argument reads the values of a vector as those of a Go type.
+type argument[T any] struct {
+	values []T
+	mask   int
+	of     *vector.Vector // in their place, if they are text or bytes
 }
 
-// results returns where to write the results of rows, the mask of row numbers, and whether flush must put them into out:
-// others are there already.
-func results[R any](out *vector.Vector, sel []int32) ([]R, int, bool) {
-	var zero R
-	switch any(zero).(type) {
-	case string, []byte:
-		if len(sel) == 1 {
-			return make([]R, 1), 0, true
-		}
-		return make([]R, out.Cap()), -1, true
+// long tells the Go types of types.Bytes.
+func long[T any]() bool {
+	switch any((*T)(nil)).(type) {
+	case *string, *[]byte:
+		return true
 	}
-	return vector.Of[R](out), -1, false
+	return false
 }
 
-func flush[R any](r []R, mask int, out *vector.Vector, sel []int32) {
-	switch r := any(r).(type) {
-	case []string:
-		for _, i := range sel {
-			out.SetString(int(i), r[int(i)&mask])
-		}
-	case [][]byte:
-		for _, i := range sel {
-			out.SetBytes(int(i), r[int(i)&mask])
-		}
+func argumentOf[T any](v *vector.Vector) argument[T] {
+	if long[T]() {
+		return argument[T]{of: v}
+	}
+	return argument[T]{values: vector.Of[T](v), mask: v.Mask()}
+}
+
+// at is the value of a row. A string lies in memory as the beginning of a slice does.
+func (a *argument[T]) at(i int) T {
+	if a.of == nil {
+		return a.values[i&a.mask]
+	}
+	b := a.of.Bytes(i)
+	return *(*T)(unsafe.Pointer(&b))
+}
+
+// result writes values of a Go type to a vector.
+type result[R any] argument[R]
+
+func resultOf[R any](out *vector.Vector) result[R] { return result[R](argumentOf[R](out)) }
+
+func (r *result[R]) set(i int, value R) {
+	if r.of == nil {
+		r.values[i] = value
+	} else {
+		r.of.SetString(i, *(*string)(unsafe.Pointer(&value)))
 	}
 }
 
 // Map1 is a strict function of one argument that cannot fail.
 func Map1[A, R any](f func(A) R) Impl {
 	return Impl{Eval: func(_ *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		a, ma := Values[A](args[0], sel)
-		r, mr, text := results[R](out, sel)
+		a := argumentOf[A](args[0])
+		r := resultOf[R](out)
 		for _, i := range sel {
-			r[int(i)&mr] = f(a[int(i)&ma])
-		}
-		if text {
-			flush(r, mr, out, sel)
+			r.set(int(i), f(a.at(int(i))))
 		}
 		return nil
 	}}
@@ -94,14 +75,11 @@ func Map1[A, R any](f func(A) R) Impl {
 // Map2 is a strict function of two arguments that cannot fail.
 func Map2[A, B, R any](f func(A, B) R) Impl {
 	return Impl{Eval: func(_ *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		a, ma := Values[A](args[0], sel)
-		b, mb := Values[B](args[1], sel)
-		r, mr, text := results[R](out, sel)
+		a := argumentOf[A](args[0])
+		b := argumentOf[B](args[1])
+		r := resultOf[R](out)
 		for _, i := range sel {
-			r[int(i)&mr] = f(a[int(i)&ma], b[int(i)&mb])
-		}
-		if text {
-			flush(r, mr, out, sel)
+			r.set(int(i), f(a.at(int(i)), b.at(int(i))))
 		}
 		return nil
 	}}
@@ -132,55 +110,49 @@ func Map0C[R any](f func(*Call) (R, error)) Impl {
 // Map1C is a strict function of one argument that sees its call.
 func Map1C[A, R any](f func(*Call, A) (R, error)) Impl {
 	return Impl{CanRaise: true, Eval: func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		a, ma := Values[A](args[0], sel)
-		return each(sel, out, func(i int) (R, error) { return f(call, a[i&ma]) })
+		a := argumentOf[A](args[0])
+		return each(sel, out, func(i int) (R, error) { return f(call, a.at(i)) })
 	}}
 }
 
 // Map2C is a strict function of two arguments that sees its call.
 func Map2C[A, B, R any](f func(*Call, A, B) (R, error)) Impl {
 	return Impl{CanRaise: true, Eval: func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		a, ma := Values[A](args[0], sel)
-		b, mb := Values[B](args[1], sel)
-		return each(sel, out, func(i int) (R, error) { return f(call, a[i&ma], b[i&mb]) })
+		a := argumentOf[A](args[0])
+		b := argumentOf[B](args[1])
+		return each(sel, out, func(i int) (R, error) { return f(call, a.at(i), b.at(i)) })
 	}}
 }
 
 // Map3C is a strict function of three arguments that sees its call.
 func Map3C[A, B, C, R any](f func(*Call, A, B, C) (R, error)) Impl {
 	return Impl{CanRaise: true, Eval: func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		a, ma := Values[A](args[0], sel)
-		b, mb := Values[B](args[1], sel)
-		c, mc := Values[C](args[2], sel)
-		return each(sel, out, func(i int) (R, error) { return f(call, a[i&ma], b[i&mb], c[i&mc]) })
+		a := argumentOf[A](args[0])
+		b := argumentOf[B](args[1])
+		c := argumentOf[C](args[2])
+		return each(sel, out, func(i int) (R, error) { return f(call, a.at(i), b.at(i), c.at(i)) })
 	}}
 }
 
 // Map4C is a strict function of four arguments that sees its call.
 func Map4C[A, B, C, D, R any](f func(*Call, A, B, C, D) (R, error)) Impl {
 	return Impl{CanRaise: true, Eval: func(call *Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		a, ma := Values[A](args[0], sel)
-		b, mb := Values[B](args[1], sel)
-		c, mc := Values[C](args[2], sel)
-		d, md := Values[D](args[3], sel)
-		return each(sel, out, func(i int) (R, error) { return f(call, a[i&ma], b[i&mb], c[i&mc], d[i&md]) })
+		a := argumentOf[A](args[0])
+		b := argumentOf[B](args[1])
+		c := argumentOf[C](args[2])
+		d := argumentOf[D](args[3])
+		return each(sel, out, func(i int) (R, error) { return f(call, a.at(i), b.at(i), c.at(i), d.at(i)) })
 	}}
 }
 
 func each[R any](sel []int32, out *vector.Vector, f func(i int) (R, error)) error {
-	r, mr, text := results[R](out, sel)
-	for k, i := range sel {
+	r := resultOf[R](out)
+	for _, i := range sel {
 		value, err := f(int(i))
 		if err != nil {
-			if text {
-				flush(r, mr, out, sel[:k])
-			}
 			return &vector.RowError{Row: int(i), Err: err}
 		}
-		r[int(i)&mr] = value
-	}
-	if text {
-		flush(r, mr, out, sel)
+		r.set(int(i), value)
 	}
 	return nil
 }

@@ -62,8 +62,24 @@ func (a *sumInt[T]) Add(groups []int32, args []*vector.Vector, sel []int32) erro
 
 // total sums rows that are all of one group. The highest of their magnitudes is among the bits.
 func total[T int16 | int32 | int64](values []T, mask int, sel []int32) (sum, bits int64) {
+	if mask != 0 && vector.IsSequence(sel) {
+		return totalOf(values[:len(sel)])
+	}
 	for _, i := range sel {
 		x := int64(values[int(i)&mask])
+		sum, bits = sum+x, bits|(x^x>>63)
+	}
+	return sum, bits
+}
+
+// totalOf is total for all values, four at a time.
+func totalOf[T int16 | int32 | int64](values []T) (sum, bits int64) {
+	for ; len(values) >= 4; values = values[4:] {
+		a, b, c, d := int64(values[0]), int64(values[1]), int64(values[2]), int64(values[3])
+		sum, bits = sum+((a+b)+(c+d)), bits|((a^a>>63)|(b^b>>63)|(c^c>>63)|(d^d>>63))
+	}
+	for _, value := range values {
+		x := int64(value)
 		sum, bits = sum+x, bits|(x^x>>63)
 	}
 	return sum, bits

@@ -23,7 +23,7 @@ func sequences(t function.Table) {
 
 // nextval takes the values of all rows at once while they are of one sequence, as in a column's default.
 func nextval(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-	of, mask := function.Values[int64](args[0], sel)
+	of, mask := vector.Of[int64](args[0]), args[0].Mask()
 	to := vector.Of[int64](out)
 	for len(sel) > 0 {
 		seq, n := of[int(sel[0])&mask], 1
