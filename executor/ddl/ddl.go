@@ -54,6 +54,8 @@ type Executor struct {
 	Sessions        Sessions
 	// ForOwner lets functions run as the owner of a table, until restore.
 	ForOwner func(owner types.OID) (restore func())
+	// PinSequence writes down where a sequence is. One that was never used is at its start, wherever that is.
+	PinSequence func(*desc.Relation) error
 	// CopyCells copies what is counted beside a storage to another's: a sequence's state, or
 	// the numbers of rows.
 	CopyCells func(source kv.Txn, from, to uint32) error

@@ -64,6 +64,11 @@ func (x *Executor) alterSequence(u *logical.AlterSequence) error {
 	if err := x.owns(r); err != nil {
 		return err
 	}
+	if r.Sequence.Start != u.Def.Start { // that is for later restarts only
+		if err := x.PinSequence(r); err != nil {
+			return err
+		}
+	}
 	r = r.Clone()
 	*r.Sequence = u.Def
 	if u.Owned != nil {

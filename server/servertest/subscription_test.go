@@ -163,6 +163,8 @@ var subscriptionCases = map[string]func(pair){
 		p.pub.do("CREATE TABLE t (id int PRIMARY KEY, v text, secret text)", "INSERT INTO t VALUES (1, 'a', 's'), (20, 'b', 's'), (200, 'c', 's')",
 			"CREATE PUBLICATION low FOR TABLE t (id, v) WHERE (id < 10)", "CREATE PUBLICATION \"High One\" FOR TABLE t (id, v) WHERE (id > 100)")
 		p.sub.do("CREATE TABLE t (own text DEFAULT 'mine', v varchar, id bigint PRIMARY KEY)")
+		p.pub.do("CREATE PUBLICATION whole FOR TABLE t")
+		p.sub.refuses("CREATE SUBSCRIPTION s CONNECTION '"+p.pub.url+"' PUBLICATION low, whole", "different column lists")
 		p.subscribe(`low, "High One"`, "")
 		p.sub.comes("SELECT * FROM t ORDER BY id", "mine|a|1 mine|c|200")
 		p.sub.do("UPDATE t SET own = 'kept' WHERE id = 200")
@@ -190,6 +192,15 @@ var subscriptionCases = map[string]func(pair){
 		p.subscribe("p", "WITH (copy_data = false)")
 		p.pub.do("INSERT INTO t VALUES (1)")
 		p.sub.comes("SELECT * FROM fired", "replica")
+	},
+	"a domain that asks": func(p pair) {
+		p.both(`CREATE TABLE known (id int); INSERT INTO known VALUES (1), (2);
+			CREATE FUNCTION is_known(int) RETURNS bool LANGUAGE sql AS 'SELECT bool_or(id = $1) FROM public.known';
+			CREATE DOMAIN id AS int CHECK (is_known(VALUE)); CREATE TABLE t (id id)`)
+		p.pub.do("CREATE PUBLICATION p FOR TABLE t")
+		p.subscribe("p", "")
+		p.pub.do("INSERT INTO t VALUES (1)", "INSERT INTO t VALUES (2)") // the second comes without a Parse
+		p.alike("TABLE t ORDER BY 1")
 	},
 	"refresh": func(p pair) {
 		p.both("CREATE TABLE a (id int PRIMARY KEY); CREATE TABLE b (id int PRIMARY KEY)")
@@ -296,4 +307,11 @@ func TestSubscriptionRestarts(t *testing.T) {
 	}
 	p.caughtUp()
 	p.sub.comes("SELECT count(*), count(DISTINCT n) FROM t", "4000|200")
+}
+
+// TestYoungerPublication reads changes from before one of the reader's publications was made.
+func TestYoungerPublication(t *testing.T) {
+	db := dialEnd(t, Start(t))
+	db.do("CREATE TABLE t (n int)", "SELECT pg_create_logical_replication_slot('s', 'pgoutput')", "INSERT INTO t VALUES (1)", "CREATE PUBLICATION p FOR TABLE t", "INSERT INTO t VALUES (2)")
+	db.comes("SELECT string_agg(chr(get_byte(data, 0)), '') FROM pg_logical_slot_get_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')", "BRIC")
 }

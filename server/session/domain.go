@@ -30,6 +30,7 @@ type domainCheck struct {
 // CheckDomain is the one place where values become a domain's: casts, input of any kind and
 // the elements of arrays and rows come here.
 func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
+	n.s.begin() // a parameter is read before its statement runs, and a constraint may run a query
 	snapshot, err := n.s.snapshot()
 	if err != nil {
 		return err

@@ -44,7 +44,7 @@ func (s *Session) originFunction(ctx context.Context, source string, args argume
 	if !is {
 		return nil, false, nil
 	}
-	var result any = ""
+	var result any
 	switch what {
 	case "create":
 		if name := args.text(0); strings.HasPrefix(name, "pg_") {
@@ -76,7 +76,7 @@ func (s *Session) ownOrigin(ctx context.Context, what string, args arguments) (a
 	default:
 		s.leaveOrigin()
 	}
-	return "", nil
+	return nil, nil
 }
 
 // namedOrigin runs the functions whose first argument names an origin.
@@ -92,14 +92,14 @@ func (s *Session) namedOrigin(ctx context.Context, what string, args arguments) 
 	case what == "progress":
 		return s.shownProgress(ctx, o, args.flag(1))
 	case what == "session_setup":
-		return "", s.joinOrigin(o)
+		return nil, s.joinOrigin(o)
 	case what == "drop":
-		return "", s.dropOrigin(ctx, o)
+		return nil, s.dropOrigin(ctx, o)
 	}
 	if pid := s.engine.relays.user(o); pid != 0 {
 		return nil, originInUse(o, pid)
 	}
-	return "", s.setProgress(ctx, o, args.position(1))
+	return nil, s.setProgress(ctx, o, args.position(1))
 }
 
 func (s *Session) findOrigin(name string) (*desc.Origin, error) {

@@ -36,7 +36,7 @@ func (a arguments) position(i int) kv.Position { return kv.Position(a[i].(int64)
 func one(values ...any) [][]any { return [][]any{values} }
 
 // void is the result of a function without one.
-func void(err error) ([][]any, error) { return one(""), err }
+func void(err error) ([][]any, error) { return one(nil), err }
 
 // lsn is a position as a value, null for 0.
 func lsn[P ~uint64](p P) any {

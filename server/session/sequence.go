@@ -43,8 +43,21 @@ func (q sequences) relation(oid types.OID, any desc.Privilege) (*desc.Relation, 
 	if held, _ := privilege.Held(snapshot, q.s.user.OID, rel.Owner, 's', rel.Grants); any != 0 && held&any == 0 {
 		return nil, nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for sequence %s", rel.Name)
 	}
-	key := binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), "seq"...), rel.Storage)
-	return rel, key, nil
+	return rel, sequenceKey(rel), nil
+}
+
+func sequenceKey(rel *desc.Relation) []byte {
+	return binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), "seq"...), rel.Storage)
+}
+
+// pin gives a sequence a cell if it has none.
+func (q sequences) pin(rel *desc.Relation) error {
+	return q.s.txn.UpdateCell(q.s.env.Context, sequenceKey(rel), func(c kv.Cell) (kv.Cell, error) {
+		if c.Value == nil {
+			c = kv.Cell{Value: sequenceCell(rel.Sequence.Start, false)}
+		}
+		return c, nil
+	})
 }
 
 // state is a sequence's last value, whether it was given out, and how many more may be before it is written.

@@ -244,6 +244,8 @@ func (s *Session) slotRows() (rows [][]any) {
 // decoding is the session as output plugins see it (decode.Session).
 type decoding struct{ *Session }
 
+func (d decoding) Latest() (catalog.Snapshot, error) { return d.engine.Catalog.Latest(d.database.OID) }
+
 func (d decoding) TypeName(c catalog.Snapshot, t *types.Type) string {
 	elem := t
 	if t.IsArray() {

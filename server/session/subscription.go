@@ -30,7 +30,7 @@ func (s *Session) subscribe(ctx context.Context, w catalog.Writer, change logica
 		return err
 	}
 	defer p.Close(ctx)
-	tables, err := s.publishedTables(ctx, w.Snapshot(), p, r.Subscription.Publications)
+	tables, err := s.publishedTables(ctx, w.Snapshot(), p, r)
 	if err != nil {
 		return err
 	}
@@ -50,9 +50,9 @@ func (s *Session) subscribe(ctx context.Context, w catalog.Writer, change logica
 	return err
 }
 
-// publishedTables are the tables here that have the names of those of some publications.
-func (s *Session) publishedTables(ctx context.Context, c catalog.Snapshot, p *subscriber.Publisher, publications []string) (tables []types.OID, err error) {
-	missing, err := p.Missing(ctx, publications)
+// publishedTables are the tables here that have the names of those of a subscription's publications.
+func (s *Session) publishedTables(ctx context.Context, c catalog.Snapshot, p *subscriber.Publisher, refresh *logical.Refresh) (tables []types.OID, err error) {
+	missing, err := p.Missing(ctx, refresh.Named)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (s *Session) publishedTables(ctx context.Context, c catalog.Snapshot, p *su
 	} else if len(missing) > 1 {
 		s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.UndefinedObject, Message: "publications " + names + " do not exist on the publisher"})
 	}
-	names, err := p.Tables(ctx, publications)
+	names, err := p.Tables(ctx, refresh.Subscription.Publications)
 	for _, name := range names {
 		r, err := subscriber.Find(c, name)
 		if err != nil {

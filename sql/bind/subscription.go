@@ -127,7 +127,7 @@ func (b *Binder) createSubscription(n *pg.CreateSubscriptionStmt) (logical.Utili
 			return nil, pgerr.Unsupported("a subscription with two_phase")
 		}
 		s.Enabled = o.on("enabled", true)
-		r := &logical.Refresh{Subscription: s, Copy: o.on("copy_data", true), CreateSlot: o.on("create_slot", true)}
+		r := &logical.Refresh{Subscription: s, Named: s.Publications, Copy: o.on("copy_data", true), CreateSlot: o.on("create_slot", true)}
 		if r.CreateSlot {
 			r.Alone = "CREATE SUBSCRIPTION ... WITH (create_slot = true)"
 		}
@@ -248,7 +248,7 @@ func (b *Binder) alterSubscription(n *pg.AlterSubscriptionStmt) (logical.Utility
 		if err != nil {
 			return nil, err
 		}
-		a.Refresh = &logical.Refresh{Subscription: s, Copy: o.on("copy_data", true), Alone: "ALTER SUBSCRIPTION ... REFRESH"}
+		a.Refresh = &logical.Refresh{Subscription: s, Named: s.Publications, Copy: o.on("copy_data", true), Alone: "ALTER SUBSCRIPTION ... REFRESH"}
 		return change(func(*desc.Subscription) error { return nil })
 	}
 	return b.alterFollowed(a, n)
@@ -301,6 +301,9 @@ func (b *Binder) alterFollowed(a *logical.AlterPlain, n *pg.AlterSubscriptionStm
 	// Where the change fails, it does so again when the statement runs, after the rights are checked.
 	if s := b.Catalog.Get(a.Object.Class, a.Object.OID).(*desc.Subscription).Copy(); o.on("refresh", true) && a.Change(s) == nil {
 		a.Refresh = &logical.Refresh{Subscription: s.(*desc.Subscription), Copy: o.on("copy_data", true), Alone: "ALTER SUBSCRIPTION with refresh"}
+		if n.Kind != pg.AlterSubscriptionType_ALTER_SUBSCRIPTION_DROP_PUBLICATION {
+			a.Refresh.Named = given
+		}
 	}
 	return a, nil
 }

@@ -28,6 +28,7 @@ type (
 	Refresh struct {
 		Subscription *desc.Subscription // as it will be
 		Copy         bool               // the rows of tables that are new to it
+		Named        []string           // publications of which it is told if they are missing
 		CreateSlot   bool
 		Alone        string // what the statement is called, if it may be no part of a transaction block
 	}

@@ -41,6 +41,8 @@ type Sink func(at kv.Position, x kv.XID, data []byte) error
 type Session interface {
 	Format() *format.Context
 	Encoding() *charset.Set
+	// Latest is the catalog of now.
+	Latest() (catalog.Snapshot, error)
 	// TypeName is a type of a catalog as format_type shows it.
 	TypeName(catalog.Snapshot, *types.Type) string
 	// Condition compiles a stored condition on the rows of a table.

@@ -40,7 +40,10 @@ func (o *output) route(c catalog.Snapshot, table *desc.Relation) (*route, error)
 	for _, name := range o.publications {
 		p := system.PublicationNamed(c, name)
 		if p == nil {
-			return nil, pgerr.Newf(pgerr.UndefinedObject, "publication \"%s\" does not exist", name)
+			if err := o.madeLater(name); err != nil {
+				return nil, err
+			}
+			continue
 		}
 		as, above := system.PublishedAs(c, p, table)
 		if as == nil {
@@ -61,6 +64,16 @@ func (o *output) route(c catalog.Snapshot, table *desc.Relation) (*route, error)
 	}
 	o.routes[table.OID] = r
 	return r, nil
+}
+
+// madeLater checks that a publication which was not there at a change is there now. It has nothing of that change then. To
+// fail instead would stop the slot for good.
+func (o *output) madeLater(name string) error {
+	now, err := o.session.Latest()
+	if err == nil && system.PublicationNamed(now, name) == nil {
+		return pgerr.Newf(pgerr.UndefinedObject, "publication \"%s\" does not exist", name)
+	}
+	return err
 }
 
 // choose finds the columns that are sent.

@@ -105,10 +105,13 @@ func (s *Sender) Run(ctx context.Context, link client.Link, d *decode.Decoder) e
 	var others sync.WaitGroup
 	others.Go(func() { stop(s.listen()) })
 	others.Go(func() { s.watch(ctx, stop) })
-	stop(s.stream(ctx))
-	link.Interrupt(true)
-	others.Wait()
-	link.Interrupt(false)
+	func() {
+		defer link.Interrupt(false)
+		defer others.Wait()
+		defer link.Interrupt(true)
+		defer stop(nil) // after a fault too
+		stop(s.stream(ctx))
+	}()
 	if err := context.Cause(ctx); err != io.EOF {
 		return slot.Gone(s.Slot, err)
 	}

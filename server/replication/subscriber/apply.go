@@ -139,13 +139,13 @@ func (a *applier) target(remote types.OID) (*target, error) {
 	if state := a.tables[t.table.OID]; !state.Ready || uint64(a.commit) < state.From {
 		return nil, nil
 	}
-	return t, nil
+	return t, a.unsecured(a.catalog, t.table)
 }
 
 // change inserts, updates or deletes a row. As in PostgreSQL, a row that is not there is no error.
 func (a *applier) change(ctx context.Context, m *pgoutput.Message) error {
 	t, err := a.target(m.Table)
-	if t == nil {
+	if t == nil || err != nil {
 		return err
 	}
 	if a.values, a.shape, err = t.arguments(m, a.values[:0], a.shape[:0]); err != nil {

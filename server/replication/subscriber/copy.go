@@ -13,6 +13,9 @@ import (
 	"datapunk/types/format"
 )
 
+// leastRound is how long the other tables get their changes at least, before a table that has failed is tried again.
+const leastRound = 5 * tick
+
 // copyTables copies the tables that are not ready, each in a transaction of its own, and from one snapshot as long as none
 // fails. A table that fails is left out until a later round, so that it does not hold up the others.
 func (r *round) copyTables(ctx context.Context) error {
@@ -52,7 +55,7 @@ func (r *round) copyTables(ctx context.Context) error {
 				return err
 			}
 			r.failed(ctx, pgerr.Of(err), func(s *Status) { s.CopyErrors++ })
-			r.retry = r.Clock.Now().Add(r.Duration("wal_retrieve_retry_interval"))
+			r.retry = r.Clock.Now().Add(max(r.Duration("wal_retrieve_retry_interval"), leastRound))
 		}
 		if r.outdated() {
 			return errAgain
@@ -78,6 +81,9 @@ func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedT
 		return err
 	}
 	if _, err := localColumns(table, name, columns); err != nil {
+		return err
+	}
+	if err := r.unsecured(c, table); err != nil {
 		return err
 	}
 	into := name.sql()

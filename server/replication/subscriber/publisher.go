@@ -97,7 +97,7 @@ func quoted(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""
 
 // Missing lists those of some publications that the publisher does not have.
 func (p *Publisher) Missing(ctx context.Context, publications []string) (missing []string, err error) {
-	rows, err := p.ask(ctx, "SELECT name FROM pg_catalog.unnest(ARRAY["+list(publications, format.QuoteLiteral)+"]) name WHERE name NOT IN (SELECT pubname FROM pg_catalog.pg_publication)")
+	rows, err := p.ask(ctx, "SELECT name FROM pg_catalog.unnest(ARRAY["+list(publications, format.QuoteLiteral)+"]::pg_catalog.text[]) name WHERE name NOT IN (SELECT pubname FROM pg_catalog.pg_publication)")
 	if err != nil {
 		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not receive list of publications from the publisher")
 	}
@@ -115,12 +115,20 @@ func (n Name) sql() string    { return format.QuoteIdent(n.Schema) + "." + forma
 
 // Tables lists those of some publications.
 func (p *Publisher) Tables(ctx context.Context, publications []string) (tables []Name, err error) {
-	rows, err := p.ask(ctx, "SELECT DISTINCT schemaname, tablename FROM pg_catalog.pg_publication_tables WHERE pubname IN ("+list(publications, format.QuoteLiteral)+") ORDER BY 1, 2")
+	what := "schemaname, tablename"
+	if p.version >= 15 {
+		what += ", attnames"
+	}
+	rows, err := p.ask(ctx, "SELECT DISTINCT "+what+" FROM pg_catalog.pg_publication_tables WHERE pubname IN ("+list(publications, format.QuoteLiteral)+") ORDER BY 1, 2")
 	if err != nil {
 		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not receive list of replicated tables from the publisher")
 	}
 	for _, row := range rows {
-		tables = append(tables, Name{string(row[0]), string(row[1])})
+		name := Name{string(row[0]), string(row[1])}
+		if n := len(tables); n > 0 && tables[n-1] == name {
+			return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cannot use different column lists for table \"%s\" in different publications", name)
+		}
+		tables = append(tables, name)
 	}
 	return tables, nil
 }

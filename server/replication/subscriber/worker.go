@@ -13,6 +13,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
@@ -165,6 +166,14 @@ func (r *round) run(ctx context.Context) (err error) {
 	return err
 }
 
+// unsecured refuses a table whose policies hold for the subscription's owner: they would leave changes out without a word.
+func (r *round) unsecured(c catalog.Snapshot, table *desc.Relation) error {
+	if owner := c.Role(r.subscription.Owner); owner != nil && privilege.Secured(c, owner.OID, table, false) {
+		return pgerr.Newf(pgerr.FeatureNotSupported, "user \"%s\" cannot replicate into relation with row-level security enabled: \"%s\"", owner.Name, table.Name)
+	}
+	return nil
+}
+
 // failed logs and counts an error, and disables a subscription that asks for it.
 func (r *round) failed(ctx context.Context, e *pgerr.Error, count func(*Status)) {
 	r.Log(e)
@@ -211,6 +220,7 @@ func (r *round) follow(ctx context.Context, stop context.CancelCauseFunc, from k
 	var beside sync.WaitGroup
 	beside.Go(func() { stop(r.confirm(ctx, f)) })
 	defer beside.Wait()
+	defer stop(nil) // after a fault too
 	a := newApplier(r)
 	for err == nil {
 		r.waiting.Store(decode.Micros(r.Clock.Now()))
@@ -248,9 +258,7 @@ func (r *round) confirm(ctx context.Context, f *feed) error {
 	var last time.Time
 	for r.sleep(ctx, tick) {
 		now := r.Clock.Now()
-		if r.outdated() || !r.retry.IsZero() && now.After(r.retry) && !r.busy.Load() {
-			return errAgain
-		}
+		over := r.outdated() || !r.retry.IsZero() && now.After(r.retry) && !r.busy.Load()
 		var silent time.Duration
 		if since := r.waiting.Load(); since != 0 {
 			silent = time.Duration(decode.Micros(now)-since) * time.Microsecond
@@ -261,19 +269,30 @@ func (r *round) confirm(ctx context.Context, f *feed) error {
 		}
 		ask := timeout > 0 && silent >= timeout/2 && now.Sub(last) >= timeout/4
 		at := kv.Position(r.applied.Load())
-		if !r.asked.Swap(false) && at == told && !ask && (interval == 0 || now.Sub(last) < interval) {
-			continue
-		}
-		if written, durable := r.Stream.Ends(); durable < written { // B2
-			if err := r.Stream.Flush(); err != nil {
+		if r.asked.Swap(false) || at != told || ask || interval > 0 && now.Sub(last) >= interval {
+			if err := r.tell(ctx, f, at, ask); err != nil {
 				return err
 			}
+			told, last = at, now
 		}
-		if err := f.confirm(at, decode.Micros(now), ask); err != nil {
-			return remote(ctx, pgerr.ConnectionFailure, err, "could not send data to WAL stream")
+		if over {
+			return errAgain
 		}
-		told, last = at, now
-		r.note(func(s *Status) { s.Received, s.Confirmed, s.Answered = max(s.Received, at), at, decode.Micros(now) })
 	}
+	return nil
+}
+
+// tell sends the publisher a position, once all before it is durable (B2).
+func (r *round) tell(ctx context.Context, f *feed, at kv.Position, ask bool) error {
+	if written, durable := r.Stream.Ends(); durable < written {
+		if err := r.Stream.Flush(); err != nil {
+			return err
+		}
+	}
+	now := decode.Micros(r.Clock.Now())
+	if err := f.confirm(at, now, ask); err != nil {
+		return remote(ctx, pgerr.ConnectionFailure, err, "could not send data to WAL stream")
+	}
+	r.note(func(s *Status) { s.Received, s.Confirmed, s.Answered = max(s.Received, at), at, now })
 	return nil
 }

@@ -32,9 +32,9 @@ type output struct {
 // Start is the decode.Plugin.
 func Start(session decode.Session, options []decode.Option, sink decode.Sink) (decode.Output, error) {
 	o := &output{session: session, sink: sink, xids: true}
-	var unused bool // rewrites of tables are not decoded, and transactions come whole
+	var rewrites, stream bool // a transaction comes whole, which a reader that allows streaming takes too
 	flags := map[string]*bool{"include-xids": &o.xids, "include-timestamp": &o.timestamps, "force-binary": &o.binary,
-		"skip-empty-xacts": &o.skipEmpty, "only-local": &o.onlyLocal, "include-rewrites": &unused, "stream-changes": &unused}
+		"skip-empty-xacts": &o.skipEmpty, "only-local": &o.onlyLocal, "include-rewrites": &rewrites, "stream-changes": &stream}
 	for _, option := range options {
 		value := "(null)"
 		on, ok := true, true
@@ -50,6 +50,9 @@ func Start(session decode.Session, options []decode.Option, sink decode.Sink) (d
 		default:
 			*flag = on
 		}
+	}
+	if rewrites {
+		return nil, pgerr.Unsupported("the option include-rewrites")
 	}
 	return o, nil
 }

@@ -36,7 +36,7 @@ func replication(t function.Table) {
 	for _, source := range strings.Fields(replicationRows) {
 		t[source] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 			list, err := replicate(c, source, args, i)
-			if err == nil {
+			if err == nil && c.Return != types.VoidType {
 				putRow(c, out, i, list[0])
 			}
 			return err
