@@ -8,12 +8,14 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/internal/pgerr"
 	"datapunk/server/backup"
 	"datapunk/server/node"
 )
@@ -67,7 +69,15 @@ func call(url, procedure string, arguments ...string) error {
 	}
 	_, err = conn.ExecParams(ctx, "CALL datapunk."+procedure+"("+strings.Join(places, ", ")+")", values, nil, nil, nil).Close()
 	if e := (*pgconn.PgError)(nil); errors.As(err, &e) {
-		return errors.New(strings.Join(strings.Fields(e.Message+". "+e.Detail+" "+e.Hint), " "))
+		return &pgerr.Error{Message: e.Message, Detail: e.Detail, Hint: e.Hint}
+	}
+	return err
+}
+
+// plainly words an error of SQL's for the shell: without its code, and with its detail and hint.
+func plainly(err error) error {
+	if e := (*pgerr.Error)(nil); errors.As(err, &e) {
+		return errors.New(strings.Join(slices.DeleteFunc([]string{e.Message, e.Detail, e.Hint}, func(s string) bool { return s == "" }), "\n  "))
 	}
 	return err
 }
@@ -100,7 +110,7 @@ func restore(args []string) error {
 	var at backup.Moment
 	if *moment != "" {
 		if at.Time, err = node.ParseTime(*moment); err != nil {
-			return fmt.Errorf("--at: %w", err)
+			return fmt.Errorf("--at: %w", plainly(err))
 		}
 		*moment = at.Time.Format(time.RFC3339Nano)
 	}
@@ -137,10 +147,10 @@ func verify(args []string) error {
 	defer stop()
 	faults := 0
 	err = t.Verify(ctx, func(m *backup.Manifest, until time.Time) {
-		fmt.Printf("%s: %.1f MB, restores from %s to %s\n", m.Name, float64(m.Size())/(1<<20), shown(m.Time), shown(until))
+		fmt.Printf("%s: %s, restores from %s to %s\n", m.Name, backup.Bytes(m.Size()), shown(m.Time), shown(until))
 	}, func(err error) {
 		faults++
-		fmt.Println(err)
+		fmt.Println(plainly(err))
 	})
 	switch {
 	case err != nil:

@@ -35,11 +35,11 @@ func main() {
 	case "sql":
 		err = sql(os.Args[2:])
 	case "backup":
-		err = makeBackup(os.Args[2:])
+		err = plainly(makeBackup(os.Args[2:]))
 	case "restore":
-		err = restore(os.Args[2:])
+		err = plainly(restore(os.Args[2:]))
 	case "verify":
-		err = verify(os.Args[2:])
+		err = plainly(verify(os.Args[2:]))
 	case "check":
 		err = check(os.Args[2:])
 	case "version":

@@ -15,6 +15,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"math"
@@ -76,6 +77,14 @@ func (m *Manifest) Size() (bytes int64) {
 		bytes += f.Size
 	}
 	return bytes
+}
+
+// Bytes writes a size for people.
+func Bytes(n int64) string {
+	if n < 10<<20 {
+		return fmt.Sprintf("%d kB", (n+1023)>>10)
+	}
+	return fmt.Sprintf("%d MB", n>>20)
 }
 
 // Backups lists those of a target, the oldest first.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -206,7 +205,7 @@ func (t *Target) Verify(ctx context.Context, found func(m *Manifest, until time.
 				}
 				read[chunk] = true
 				if _, err := t.read(ctx, chunksFolder+"/"+chunk); err != nil {
-					wrong(fmt.Errorf("%w (%s of %s)", err, f.Path, name))
+					wrong(pgerr.Of(err).WithDetail("It is a part of %s of %s.", f.Path, name))
 				}
 			}
 		}

@@ -61,7 +61,7 @@ func (s *Session) backup(ctx context.Context, args given) error {
 	}
 	m, err := s.engine.Backups.Backup(ctx, t, keep)
 	if err == nil {
-		s.inform("NOTICE", "%s of %s has %.1f MB, of which %.1f MB had to be stored", m.Name, t.Name, float64(m.Size())/(1<<20), float64(m.Added)/(1<<20))
+		s.inform("NOTICE", "%s of %s has %s, for which %s were stored", m.Name, t.Name, backup.Bytes(m.Size()), backup.Bytes(m.Added))
 	}
 	return ofTarget(ctx, t, err)
 }

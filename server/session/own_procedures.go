@@ -29,6 +29,8 @@ func init() {
 
 type parameter struct{ name, typ string }
 
+func (p parameter) String() string { return p.name + " " + p.typ }
+
 type ownProcedure struct {
 	parameters []parameter
 	required   int // the first so many may not be null
@@ -84,7 +86,7 @@ func (s *Session) ownCall(n *pg.CallStmt) (p *ownProcedure, arguments *pg.Node, 
 			place, value = slices.IndexFunc(p.parameters, func(x parameter) bool { return x.name == named.Name }), named.Arg
 		}
 		if place < 0 || place >= len(values) || values[place] != nil {
-			return nil, nil, pgerr.Newf(pgerr.UndefinedFunction, "procedure datapunk.%s does not take these arguments", word).WithHint("Its parameters are %v.", p.parameters)
+			return nil, nil, pgerr.Newf(pgerr.UndefinedFunction, "procedure datapunk.%s does not take these arguments", word).WithHint("Its parameters are %q.", p.parameters)
 		}
 		values[place] = value
 	}

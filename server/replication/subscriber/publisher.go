@@ -34,7 +34,9 @@ type Publisher struct {
 func Connect(ctx context.Context, connection, name string) (*Publisher, error) {
 	config, err := pgconn.ParseConfig(connection)
 	if err != nil {
-		return nil, pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax: %v", errors.Unwrap(err)) // err itself may show a password
+		const after = "`: " // the string itself, which may have a password
+		why := err.Error()
+		return nil, pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax%s", strings.TrimPrefix(why[max(strings.LastIndex(why, after), 0):], "`"))
 	}
 	settings := config.RuntimeParams
 	for _, word := range libpqOnly {
