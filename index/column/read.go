@@ -90,9 +90,26 @@ func some[T number](p *packed, out []T, at Place, n int, sel []int32, dense bool
 		read(p, at.From, out[:n])
 	case at.List == nil && at.From/blockRows == (at.From+n-1)/blockRows:
 		pick(&p.blocks[at.From/blockRows], at.From%blockRows, n, sel, out)
+	case at.List != nil && worthAll*len(sel) >= n:
+		stretches(p, out, at.List, sel)
 	default:
 		for _, i := range sel {
 			out[i] = T(p.at(at.of(i)))
+		}
+	}
+}
+
+// stretches reads the numbers of sel from their places in a list. Those between two changed rows follow each other, and are read at once.
+func stretches[T number](p *packed, out []T, list, sel []int32) {
+	for len(sel) > 0 {
+		i, row, n := sel[0], list[sel[0]], int32(1)
+		for int(n) < len(sel) && sel[n] == i+n && list[i+n] == row+n {
+			n++
+		}
+		if sel = sel[n:]; n == 1 {
+			out[i] = T(p.at(int(row)))
+		} else {
+			read(p, int(row), out[i:i+n])
 		}
 	}
 }

@@ -263,9 +263,11 @@ func (s *Scan) mix(ctx context.Context, limit int) error {
 		if key != nil {
 			to, there = keys.find(key, s.row, s.rows)
 		}
-		for ; s.row < to && len(s.mixed) < limit; s.row++ {
-			s.mixed = append(s.mixed, int32(s.row))
+		mixed, end := s.mixed, min(to, s.row+limit-len(s.mixed))
+		for row := s.row; row < end; row++ {
+			mixed = append(mixed, int32(row))
 		}
+		s.mixed, s.row = mixed, max(s.row, end)
 		if key == nil || len(s.mixed) == limit {
 			break
 		}
@@ -383,15 +385,17 @@ func (s *Scan) Part(sel []int32) (within, changed []int32) {
 	if s.Fresh == 0 {
 		return sel, nil
 	}
-	s.within, s.beside = s.within[:0], s.beside[:0]
+	within, changed = s.within[:0], s.beside[:0]
+	list := s.at.List
 	for _, i := range sel {
-		if s.at.List[i] < 0 {
-			s.beside = append(s.beside, i)
+		if list[i] < 0 {
+			changed = append(changed, i)
 		} else {
-			s.within = append(s.within, i)
+			within = append(within, i)
 		}
 	}
-	return s.within, s.beside
+	s.within, s.beside = within, changed
+	return within, changed
 }
 
 // Read reads a column, by its number, of rows of the segment. There is none if the table got it later.
