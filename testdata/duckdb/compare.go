@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"fmt"
 	"math"
+	"math/big"
 	"os"
 	"regexp"
 	"slices"
@@ -12,8 +13,13 @@ import (
 	"strings"
 )
 
-// null is how both answers write NULL.
-const null = `\N`
+const (
+	// null is how both answers write NULL.
+	null = `\N`
+	// float stands before DuckDB's floats, which may be off by a share of tolerance. It divides in floats.
+	float     = "float "
+	tolerance = 1e-10
+)
 
 var (
 	limit   = regexp.MustCompile(`(?i)\s+limit\s+\d+$`)
@@ -44,15 +50,16 @@ func compare(db *sql.DB, query, file string) (string, error) {
 			return fmt.Sprintf("row %d is %q, DuckDB has %q", i+1, row, want[i]), nil
 		}
 	}
-	if _, want, err = texts(db, unlimited); err != nil {
+	_, all, err := texts(db, unlimited)
+	if err != nil {
 		return "", err
 	}
 	for i, row := range got {
-		at := slices.IndexFunc(want, func(other []string) bool { return sameRow(row, other) })
+		at := slices.IndexFunc(all, func(other []string) bool { return sameRow(row, other) })
 		if at < 0 {
-			return fmt.Sprintf("row %d is %q, DuckDB has none such", i+1, row), nil
+			return fmt.Sprintf("row %d is %q, DuckDB has none such, and %q there", i+1, row, want[i]), nil
 		}
-		want[at] = nil
+		all[at] = nil
 	}
 	return "", nil
 }
@@ -82,14 +89,19 @@ func sortKeys(query string, names []string) (keys []int) {
 
 func sameRow(got, want []string) bool { return slices.EqualFunc(got, want, same) }
 
-// same tells whether PostgreSQL's text of a value means what DuckDB's does. DuckDB pads no char(n), and divides in floats.
+// same tells whether PostgreSQL's text of a value means what DuckDB's does. DuckDB pads no char(n).
 func same(got, want string) bool {
 	if strings.TrimRight(got, " ") == strings.TrimRight(want, " ") || got == "t" && want == "true" || got == "f" && want == "false" {
 		return true
 	}
-	a, errA := strconv.ParseFloat(got, 64)
-	b, errB := strconv.ParseFloat(want, 64)
-	return errA == nil && errB == nil && strings.ContainsAny(got+want, ".e") && math.Abs(a-b) <= 1e-13*math.Abs(b)
+	if want, ok := strings.CutPrefix(want, float); ok {
+		a, errA := strconv.ParseFloat(got, 64)
+		b, errB := strconv.ParseFloat(want, 64)
+		return errA == nil && errB == nil && math.Abs(a-b) <= tolerance*math.Abs(b)
+	}
+	a, isA := new(big.Rat).SetString(got)
+	b, isB := new(big.Rat).SetString(want)
+	return isA && isB && a.Cmp(b) == 0
 }
 
 func readCSV(file string) ([][]string, error) {
@@ -103,7 +115,9 @@ func readCSV(file string) ([][]string, error) {
 
 // texts are the names of a query's columns, and its rows as DuckDB writes them.
 func texts(db *sql.DB, query string) (names []string, all [][]string, err error) {
-	rows, err := db.Query("select coalesce(columns(*)::varchar, '" + null + "') as \"\\0\" from (" + query + "\n)")
+	rows, err := db.Query(fmt.Sprintf(`select coalesce(if(typeof(columns(*)) in ('FLOAT', 'DOUBLE'), '%s', '') || columns(*)::varchar, '%s') as "\0"
+		from (%s
+		)`, float, null, query))
 	if err != nil {
 		return nil, nil, err
 	}
