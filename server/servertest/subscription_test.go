@@ -251,7 +251,9 @@ func TestSubscriptions(t *testing.T) {
 	}
 	for way, servers := range ways {
 		for name, play := range subscriptionCases {
-			t.Run(way+name, func(t *testing.T) { play(pair{freshEnd(t, servers[0], "publisher"), freshEnd(t, servers[1], "subscriber")}) })
+			t.Run(way+name, func(t *testing.T) {
+				play(pair{freshEnd(t, servers[0], "publisher"), freshEnd(t, servers[1], "subscriber")})
+			})
 		}
 	}
 }
