@@ -8,6 +8,7 @@
 package clock
 
 import (
+	"context"
 	"sync"
 	"time"
 )
@@ -18,6 +19,18 @@ type Clock interface {
 	// After returns a channel that gets one value after d, and a function that
 	// gives the timer up; the function may be called at any time.
 	After(d time.Duration) (<-chan time.Time, func())
+}
+
+// Sleep waits for d to pass on a clock. It returns the context's error if that ends first.
+func Sleep(ctx context.Context, c Clock, d time.Duration) error {
+	over, stop := c.After(d)
+	defer stop()
+	select {
+	case <-over:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // Wall is the machine's clock.

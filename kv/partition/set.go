@@ -9,7 +9,7 @@
 //	P3  A partition map is swapped only under the commit mutex, so that no commit
 //	    installs into a cache that has been left.
 //
-// Lock order: cells, loading < commit mutex < cache shard.
+// Lock order: cells, loading < commit mutex < cache shard, the stream's mutex.
 package partition
 
 import (

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"datapunk/internal/clock"
 	"datapunk/kv"
 	"datapunk/kv/store"
 )
@@ -67,7 +68,7 @@ func (s *Set) giveBack(ctx context.Context) error {
 	if err := s.Store.FlushRows(ctx); err != nil {
 		return err
 	}
-	if err := s.pause(ctx, time.Second); err != nil {
+	if err := clock.Sleep(ctx, s.clock, time.Second); err != nil {
 		return err
 	}
 	for _, span := range spans {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"datapunk/internal/clock"
 	"datapunk/kv"
 	"datapunk/kv/stream"
 
@@ -58,7 +59,7 @@ func (s *Set) OutwaitWriters(ctx context.Context) error {
 		if oldest >= next {
 			return nil
 		}
-		if err := s.pause(ctx, writersAsked); err != nil {
+		if err := clock.Sleep(ctx, s.clock, writersAsked); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"datapunk/internal/clock"
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
 	"datapunk/kv/store"
@@ -250,7 +251,7 @@ func (w *sweeping) rest(ctx context.Context) error {
 	if w.set.clock.Now().Before(w.until) {
 		return ctx.Err()
 	}
-	err := w.set.pause(ctx, 2*wornSlice)
+	err := clock.Sleep(ctx, w.set.clock, 2*wornSlice)
 	w.until = w.set.clock.Now().Add(wornSlice)
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"datapunk/internal/clock"
 	"datapunk/kv"
 	"datapunk/kv/store"
 )
@@ -185,7 +186,7 @@ func (s *Set) Reclaim(ctx context.Context) error {
 			removed += c.bytes
 			done.Rows, done.Dead, done.Removed = done.Rows+c.stats.Rows, done.Dead+c.stats.Dead, done.Removed+c.stats.Removed
 			done.Work += s.clock.Now().Sub(from)
-			if err := s.pause(ctx, 2*wornSlice); err != nil {
+			if err := clock.Sleep(ctx, s.clock, 2*wornSlice); err != nil {
 				return w.end(err)
 			}
 		}
@@ -212,17 +213,6 @@ func (s *Set) Reclaim(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-func (s *Set) pause(ctx context.Context, d time.Duration) error {
-	c, stop := s.clock.After(d)
-	defer stop()
-	select {
-	case <-c:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
 }
 
 // clean goes on with a stretch until a time, if one is given; what is left of it is more.

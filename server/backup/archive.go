@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"datapunk/internal/clock"
 	"datapunk/kv"
 )
 
@@ -94,7 +95,7 @@ func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(for
 			failure = ""
 			say("archiving goes on")
 		}
-		if !sleep(ctx, k.Clock, archiveEvery) {
+		if clock.Sleep(ctx, k.Clock, archiveEvery) != nil {
 			break
 		}
 	}
@@ -207,7 +208,7 @@ func (k *Keeper) count(b batch, failed error) {
 // base makes a backup for each line that has none.
 func (k *Keeper) base(ctx context.Context, say func(string, ...any)) {
 	x, stream := &k.archival, k.DB.Stream()
-	for wait := archiveEvery / 10; sleep(ctx, k.Clock, wait); {
+	for wait := archiveEvery / 10; clock.Sleep(ctx, k.Clock, wait) == nil; {
 		_, a := archiveHold(stream)
 		if wait = archiveEvery; a.Line == "" || a.Based || !x.established(a.Line) {
 			continue

@@ -135,8 +135,8 @@ type Keeper struct {
 // Backup copies the node to a target. With keep above 0 it then removes what no restore to a moment within that time needs.
 func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Manifest, error) {
 	for !k.busy.TryLock() { // one at a time, but this one may be cancelled while it waits
-		if !sleep(ctx, k.Clock, busyAsked) {
-			return nil, ctx.Err()
+		if err := clock.Sleep(ctx, k.Clock, busyAsked); err != nil {
+			return nil, err
 		}
 	}
 	defer k.busy.Unlock()
@@ -252,21 +252,9 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 			c.manifest.Added += added
 		}
 		f.Size, f.Chunks = f.Size+int64(n), append(f.Chunks, chunk)
-		if now, _ := c.DB.Stream().Ends(); now != end && !sleep(ctx, c.Clock, restShare*c.Clock.Now().Sub(began)) {
+		if now, _ := c.DB.Stream().Ends(); now != end && clock.Sleep(ctx, c.Clock, restShare*c.Clock.Now().Sub(began)) != nil {
 			return ctx.Err()
 		}
-	}
-}
-
-// sleep tells whether the time passed before the context ended.
-func sleep(ctx context.Context, c clock.Clock, d time.Duration) bool {
-	over, stop := c.After(d)
-	defer stop()
-	select {
-	case <-over:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

@@ -90,7 +90,7 @@ func (all *Workers) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	var enabled map[*desc.Subscription]types.OID
-	for version := uint64(0); all.sleep(ctx, tick); {
+	for version := uint64(0); clock.Sleep(ctx, all.Clock, tick) == nil; {
 		if now := all.Catalog.Version(); now != version {
 			version, enabled = now, all.survey()
 		}
@@ -103,17 +103,6 @@ func (all *Workers) Run(ctx context.Context) {
 			}
 		}
 		all.mu.Unlock()
-	}
-}
-
-func (n *Node) sleep(ctx context.Context, d time.Duration) bool {
-	over, stop := n.Clock.After(d)
-	defer stop()
-	select {
-	case <-over:
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }
 

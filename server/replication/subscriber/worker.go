@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
@@ -90,13 +91,13 @@ type round struct {
 }
 
 // read finds a subscription that is enabled, and its tables.
-func (w *worker) read() (c catalog.Snapshot, s *desc.Subscription, tables map[types.OID]desc.SubscribedTable) {
+func (w *worker) read() (s *desc.Subscription, tables map[types.OID]desc.SubscribedTable) {
 	c, err := w.Catalog.Latest(w.database)
 	if err != nil {
-		return nil, nil, nil
+		return nil, nil
 	}
 	if s, _ = c.Get(desc.ClassSubscription, w.oid).(*desc.Subscription); s == nil || !s.Enabled {
-		return nil, nil, nil
+		return nil, nil
 	}
 	tables = map[types.OID]desc.SubscribedTable{}
 	for o := range c.All(desc.ClassSubscribedTable) {
@@ -104,7 +105,7 @@ func (w *worker) read() (c catalog.Snapshot, s *desc.Subscription, tables map[ty
 			tables[t.Relation] = *t
 		}
 	}
-	return c, s, tables
+	return s, tables
 }
 
 // outdated tells whether the subscription or its tables have changed since the round began.
@@ -113,7 +114,7 @@ func (r *round) outdated() bool {
 	if version == r.version.Load() {
 		return false
 	}
-	if _, s, tables := r.read(); s != r.subscription || !maps.Equal(tables, r.tables) {
+	if s, tables := r.read(); s != r.subscription || !maps.Equal(tables, r.tables) {
 		return true
 	}
 	r.version.Store(version)
@@ -141,7 +142,7 @@ func (r *round) open() (Session, error) {
 }
 
 func (r *round) run(ctx context.Context) (err error) {
-	if _, r.subscription, r.tables = r.read(); r.subscription == nil {
+	if r.subscription, r.tables = r.read(); r.subscription == nil {
 		return errAgain
 	}
 	if r.session, err = r.open(); err != nil {
@@ -256,7 +257,7 @@ func (r *round) take(ctx context.Context, a *applier, next item) error {
 func (r *round) confirm(ctx context.Context, f *feed) error {
 	var told kv.Position
 	var last time.Time
-	for r.sleep(ctx, tick) {
+	for clock.Sleep(ctx, r.Clock, tick) == nil {
 		now := r.Clock.Now()
 		over := r.outdated() || !r.retry.IsZero() && now.After(r.retry) && !r.busy.Load()
 		var silent time.Duration
