@@ -169,5 +169,5 @@ func ParseTime(text string) (time.Time, error) {
 	if err == nil && (at > 1<<62 || at < -1<<62) {
 		err = fmt.Errorf("%q is no moment", text)
 	}
-	return time.UnixMicro(int64(at) + 946684800e6), err
+	return at.GoTime().Local(), err
 }

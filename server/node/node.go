@@ -247,7 +247,7 @@ func newEngine(ctx context.Context, db kv.DB) (*session.Engine, error) {
 }
 
 // moment is the time, in µs since 2000-01-01.
-func moment() datetime.Timestamp { return datetime.Timestamp(time.Now().UnixMicro() - 946684800000000) }
+func moment() datetime.Timestamp { return datetime.TimestampOf(time.Now()) }
 
 // localZone is the system's time zone by name.
 func localZone() string {

@@ -32,7 +32,7 @@ func errTooOld() error {
 }
 
 // timeOf is a timestamp of PostgreSQL's as a time.
-func timeOf(micros int64) time.Time { return time.UnixMicro(micros - unixEpoch).UTC() }
+func timeOf(micros int64) time.Time { return datetime.Timestamp(micros).GoTime() }
 
 // asOfValue checks a value of the setting, and writes it so that it means the same whenever it is read.
 func (s *Session) asOfValue(d *setting.Setting, value string) (string, error) {

@@ -9,6 +9,7 @@ import (
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/charset"
+	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
@@ -74,4 +75,4 @@ type Change struct {
 }
 
 // Micros is a time as PostgreSQL counts it: in µs since 2000.
-func Micros(t time.Time) int64 { return t.UnixMicro() - 946684800e6 }
+func Micros(t time.Time) int64 { return int64(datetime.TimestampOf(t)) }
