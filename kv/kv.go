@@ -4,7 +4,8 @@
 // the caller encodes; a value is opaque. Everything above sees only this
 // package: no Pebble, no clock, no lock table. server/node builds the
 // implementation (kv/txn over kv/partition over kv/store); kv/kvtest is a second
-// one in memory. Both pass the conformance suite of kv/kvtest.
+// one in memory. Both pass the conformance suite of kv/kvtest. The suite leaves out
+// the stream and images, which only kv/txn has.
 //
 // Invariants:
 //
