@@ -63,6 +63,8 @@ type Store interface {
 	Latest(database types.OID) (Snapshot, error)
 	// Version changes with every committed change of any database.
 	Version() uint64
+	// Await returns once Version is another than the given one, or with the context's error.
+	Await(ctx context.Context, version uint64) error
 	// Begin starts a change set within a transaction, on top of the latest.
 	Begin(database types.OID, txn kv.Txn) (Writer, error)
 	// Publisher takes what a prepared transaction changed in a database (Writer.Changes). What
@@ -90,6 +92,11 @@ type Writer interface {
 	Lock(ctx context.Context, id desc.ID) error
 	Put(ctx context.Context, object desc.Object) error
 	Delete(ctx context.Context, id desc.ID) error
+	// PutOff lets Put keep further versions of an object that the transaction has written in memory, since a descriptor is
+	// written as a whole. Who asks for that must call Flush before the transaction is committed or prepared.
+	PutOff()
+	// Flush writes the last version of what was put off. Nothing may be rolled back to a savepoint afterwards.
+	Flush(ctx context.Context) error
 	// Mark and RollbackTo go with the transaction's savepoints.
 	Mark() int
 	RollbackTo(mark int)

@@ -91,15 +91,16 @@ type Type struct {
 	Shell     bool  // a name for what is still to be made
 	Base      *Type // of a domain
 	BaseMod   int32
-	NotNull   bool    // of a domain
-	Labels    []Label // of an enum, in order
-	Fields    []Field // of a composite
-	Subtype   *Type   // of a range or multirange
-	SubOrder  OID     // of a range or multirange: the collation by which bounds compare
-	Discrete  bool    // of a range or multirange: bounds are whole steps, and kept as [a,b)
-	Parts     *Type   // of a multirange: the type of its ranges
-	Multi     OID     // of a range: its multirange type
-	Input     OID     // pg_proc rows of the I/O functions
+	NotNull   bool                  // of a domain
+	Labels    []Label               // of an enum, in order
+	places    func() map[string]int // of many labels by their names, or nil
+	Fields    []Field               // of a composite
+	Subtype   *Type                 // of a range or multirange
+	SubOrder  OID                   // of a range or multirange: the collation by which bounds compare
+	Discrete  bool                  // of a range or multirange: bounds are whole steps, and kept as [a,b)
+	Parts     *Type                 // of a multirange: the type of its ranges
+	Multi     OID                   // of a range: its multirange type
+	Input     OID                   // pg_proc rows of the I/O functions
 	Output    OID
 	Receive   OID
 	Send      OID

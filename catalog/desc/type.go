@@ -146,6 +146,16 @@ func (t *Type) Clone() *Type {
 	return &c
 }
 
+// Appending copies the type so that one label may be appended, and nothing else be changed. The versions that one transaction
+// makes share their labels, as long as each is the first to go on from the one before it.
+func (t *Type) Appending() *Type {
+	c, n := *t, len(t.Labels)
+	if own := n > 0 && t.Labels[n-1].New; !own || n < cap(t.Labels) && t.Labels[:n+1][n].OID != 0 {
+		c.Labels = slices.Clip(t.Labels)
+	}
+	return &c
+}
+
 // Settled is the type as it is after the commit of the transaction that changed it.
 func (t *Type) Settled() *Type {
 	c := t.Clone()

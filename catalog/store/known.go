@@ -1,7 +1,6 @@
 package store
 
 import (
-	"reflect"
 	"runtime"
 	"slices"
 	"sync"
@@ -15,34 +14,41 @@ import (
 // holds values of it.
 type known struct {
 	mu    sync.Mutex
-	byOID map[types.OID][]weak.Pointer[types.Type] // several while a transaction changes one
+	types map[outline][]weak.Pointer[types.Type] // several while a transaction changes one
+}
+
+// outline tells most versions of a type apart without a look at their labels and fields.
+type outline struct {
+	oid            types.OID
+	labels, fields int
 }
 
 // one is the type that says the same as t, which is t itself if there was none.
 func (k *known) one(t *types.Type) *types.Type {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, w := range k.byOID[t.OID] {
-		if old := w.Value(); old != nil && len(old.Labels) == len(t.Labels) && len(old.Fields) == len(t.Fields) && reflect.DeepEqual(old, t) {
+	key := outline{t.OID, len(t.Labels), len(t.Fields)}
+	for _, w := range k.types[key] {
+		if old := w.Value(); old != nil && old.Alike(t) {
 			return old
 		}
 	}
-	if k.byOID == nil {
-		k.byOID = map[types.OID][]weak.Pointer[types.Type]{}
+	if k.types == nil {
+		k.types = map[outline][]weak.Pointer[types.Type]{}
 	}
-	k.byOID[t.OID] = append(k.byOID[t.OID], weak.Make(t))
-	runtime.AddCleanup(t, k.forget, t.OID)
+	k.types[key] = append(k.types[key], weak.Make(t))
+	runtime.AddCleanup(t, k.forget, key)
 	return t
 }
 
 // forget drops what nobody holds any more of a type.
-func (k *known) forget(oid types.OID) {
+func (k *known) forget(key outline) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	left := slices.DeleteFunc(k.byOID[oid], func(w weak.Pointer[types.Type]) bool { return w.Value() == nil })
+	left := slices.DeleteFunc(k.types[key], func(w weak.Pointer[types.Type]) bool { return w.Value() == nil })
 	if len(left) == 0 {
-		delete(k.byOID, oid)
+		delete(k.types, key)
 	} else {
-		k.byOID[oid] = left
+		k.types[key] = left
 	}
 }

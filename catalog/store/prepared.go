@@ -28,7 +28,10 @@ func (w *writer) Changes() ([]byte, error) {
 		return nil, nil
 	}
 	var list []kept
-	for _, c := range w.changes {
+	for i, c := range w.changes {
+		if i+1 < len(w.changes) && w.changes[i+1].id == c.id {
+			continue // replaced at once
+		}
 		k := kept{Database: c.database, ID: c.id}
 		if c.object != nil {
 			value, err := json.Marshal(c.object)

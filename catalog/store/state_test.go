@@ -81,7 +81,7 @@ func TestKnown(t *testing.T) {
 	for range 100 {
 		runtime.GC()
 		known.mu.Lock()
-		n := len(known.byOID)
+		n := len(known.types)
 		known.mu.Unlock()
 		if n == 0 {
 			return

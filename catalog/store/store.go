@@ -44,6 +44,7 @@ type Store struct {
 		shared    *state
 		databases map[types.OID]*state
 		version   uint64
+		advanced  chan struct{} // closed by the next version
 	}
 	drafts atomic.Uint64 // how many snapshots had changes of a transaction
 }
@@ -64,7 +65,7 @@ func Open(ctx context.Context, db kv.DB, system []desc.Object, domains ...*types
 	}
 	s.mu.shared = newState()
 	s.mu.databases = map[types.OID]*state{}
-	s.mu.version = 1
+	s.mu.version, s.mu.advanced = 1, make(chan struct{})
 	session := db.NewSession()
 	defer session.Close()
 	txn := session.Begin(kv.TxnOptions{ReadOnly: true})
@@ -235,6 +236,28 @@ func (s *Store) Version() uint64 {
 	return s.mu.version
 }
 
+// advance begins the next version. The caller holds the mutex.
+func (s *Store) advance() {
+	close(s.mu.advanced)
+	s.mu.version, s.mu.advanced = s.mu.version+1, make(chan struct{})
+}
+
+// Await returns once the version is another than the given one.
+func (s *Store) Await(ctx context.Context, version uint64) error {
+	s.mu.RLock()
+	now, advanced := s.mu.version, s.mu.advanced
+	s.mu.RUnlock()
+	if now != version {
+		return nil
+	}
+	select {
+	case <-advanced:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // Latest is the newest committed snapshot of a database.
 func (s *Store) Latest(database types.OID) (catalog.Snapshot, error) {
 	return s.latest(database)
@@ -293,7 +316,7 @@ func (s *Store) publish(database types.OID, changes []change) {
 		}
 	}
 	s.mu.databases[database], s.mu.shared = own, all
-	s.mu.version++
+	s.advance()
 }
 
 // state is one version of one database's objects, or of the shared ones.

@@ -97,9 +97,11 @@ func (s *snapshot) baseType(d *desc.Type) *types.Type {
 }
 
 func enum(d *desc.Type) *types.Type {
-	return &types.Type{OID: d.OID, Name: d.Name, Schema: d.Schema, Owner: d.Owner, Kind: types.Enum, Phys: types.Float64,
-		Len: 4, ByVal: true, Category: 'E', Delim: ',', Align: 'i', Storage: 'p', Array: d.Array, Labels: d.Labels,
+	t := &types.Type{OID: d.OID, Name: d.Name, Schema: d.Schema, Owner: d.Owner, Kind: types.Enum, Phys: types.Float64,
+		Len: 4, ByVal: true, Category: 'E', Delim: ',', Align: 'i', Storage: 'p', Array: d.Array,
 		Input: enumIn, Output: enumOut, Receive: enumRecv, Send: enumSend}
+	t.SetLabels(d.Labels)
+	return t
 }
 
 // domain takes the layout of its base.
@@ -110,7 +112,8 @@ func (s *snapshot) domain(d *desc.Type) *types.Type {
 	t.OID, t.Name, t.Schema, t.Owner, t.Kind, t.Array = d.OID, d.Name, d.Schema, d.Owner, types.Domain, d.Array
 	t.Base, t.BaseMod, t.NotNull, t.Collation, t.Preferred = base, def.Mod, def.NotNull, def.Collation, false
 	t.Input, t.Receive, t.ModIn, t.ModOut, t.Subscript = domainIn, domainRecv, 0, 0, 0
-	t.Elem, t.Labels, t.Fields, t.Rel = nil, nil, nil, 0
+	t.Elem, t.Fields, t.Rel = nil, nil, 0
+	t.SetLabels(nil)
 	return &t
 }
 

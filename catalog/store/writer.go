@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"iter"
+	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -22,6 +24,7 @@ type change struct {
 	database types.OID
 	id       desc.ID
 	object   desc.Object
+	waits    bool // it is not written to the transaction yet
 }
 
 // writer is one transaction's change set.
@@ -33,6 +36,7 @@ type writer struct {
 	view     *snapshot // base with the changes
 	changes  []change
 	hooked   bool
+	putsOff  bool
 }
 
 // Begin starts a change set on top of the latest version.
@@ -113,8 +117,8 @@ func (w *writer) add(c change) {
 // settled puts the commit's timestamp where relations wait for it, and takes off types
 // what counts within their transaction alone.
 func settled(changes []change, ts kv.Timestamp) []change {
-	for i, c := range changes {
-		switch o := c.object.(type) {
+	for i := range lastOfEach(changes) {
+		switch o := changes[i].object.(type) {
 		case *desc.Relation:
 			if o.Since == desc.Pending {
 				o = o.Clone()
@@ -135,22 +139,70 @@ func (w *writer) Lock(ctx context.Context, id desc.ID) error {
 }
 
 func (w *writer) Put(ctx context.Context, o desc.Object) error {
+	c := change{database: w.database, id: o.ID(), object: o, waits: w.mayWait(o)}
+	if !c.waits {
+		if err := w.write(ctx, o); err != nil {
+			return err
+		}
+	}
+	w.add(c)
+	return nil
+}
+
+func (w *writer) write(ctx context.Context, o desc.Object) error {
 	value, err := json.Marshal(o)
 	if err != nil {
 		return err
 	}
-	if err := write(ctx, w.txn, objectKey(w.database, o.ID()), value); err != nil {
-		return err
+	return write(ctx, w.txn, objectKey(w.database, o.ID()), value)
+}
+
+func (w *writer) PutOff() { w.putsOff = true }
+
+// mayWait tells a version that need not be written before the commit. The transaction has written an earlier one, and so holds the
+// object's lock. Readers of the stream need the catalog by which each row was written; but no row has a label that is new.
+func (w *writer) mayWait(o desc.Object) bool {
+	id := o.ID()
+	before := w.view.in(id.Class).objects.at(id)
+	if !w.putsOff || before == nil || before == w.base.in(id.Class).objects.at(id) {
+		return false
 	}
-	w.add(change{w.database, o.ID(), o})
+	if t, ok := o.(*desc.Type); ok && len(t.Labels) > len(before.(*desc.Type).Labels) {
+		return true
+	}
+	return !w.txn.Streamed()
+}
+
+func (w *writer) Flush(ctx context.Context) error {
+	for i := range lastOfEach(w.changes) {
+		if c := &w.changes[i]; c.waits {
+			if err := w.write(ctx, c.object); err != nil {
+				return err
+			}
+			c.waits = false
+		}
+	}
 	return nil
+}
+
+// lastOfEach gives the places of the changes that no later one replaces, from the end.
+func lastOfEach(changes []change) iter.Seq[int] {
+	return func(yield func(int) bool) {
+		seen := map[desc.ID]bool{}
+		for i, c := range slices.Backward(changes) {
+			if !seen[c.id] && !yield(i) {
+				return
+			}
+			seen[c.id] = true
+		}
+	}
 }
 
 func (w *writer) Delete(ctx context.Context, id desc.ID) error {
 	if err := write(ctx, w.txn, objectKey(w.database, id), nil); err != nil {
 		return err
 	}
-	w.add(change{w.database, id, nil})
+	w.add(change{database: w.database, id: id})
 	return nil
 }
 
@@ -189,7 +241,7 @@ func (s *Store) Clone(ctx context.Context, txn kv.Txn, from catalog.Snapshot, to
 		if err := write(ctx, txn, objectKey(to, id), value); err != nil {
 			return err
 		}
-		changes = append(changes, change{to, id, o})
+		changes = append(changes, change{database: to, id: id, object: o})
 	}
 	txn.OnCommit(func(kv.Timestamp) { s.publish(to, changes) })
 	return nil
@@ -222,7 +274,7 @@ func (s *Store) Forget(ctx context.Context, txn kv.Txn, database types.OID) erro
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		delete(s.mu.databases, database)
-		s.mu.version++
+		s.advance()
 	})
 	return nil
 }
@@ -239,7 +291,7 @@ func (s *Store) Bootstrap(ctx context.Context, txn kv.Txn, objects map[types.OID
 			if err := write(ctx, txn, objectKey(database, o.ID()), value); err != nil {
 				return err
 			}
-			changes = append(changes, change{database, o.ID(), o})
+			changes = append(changes, change{database: database, id: o.ID(), object: o})
 		}
 		txn.OnCommit(func(kv.Timestamp) { s.publish(database, changes) })
 	}

@@ -100,16 +100,17 @@ func (x *Executor) createType(u *logical.CreateType) error {
 	if t.Base != nil { // a shell
 		oids = oids[:1]
 	}
+	named := make(map[string]bool, len(t.Labels))
 	for i := range t.Labels {
 		l := &t.Labels[i]
 		if err := labelFits(l.Name); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(t.Labels[:i], func(o types.Label) bool { return o.Name == l.Name }) {
+		if named[l.Name] {
 			return pgerr.New(pgerr.UniqueViolation, "duplicate key value violates unique constraint \"pg_enum_typid_label_index\"").
 				WithDetail("Key (enumtypid, enumlabel)=(%d, %s) already exists.", t.OID, l.Name)
 		}
-		l.Position, l.Order = float64(i+1), float32(i+1)
+		l.Position, l.Order, named[l.Name] = float64(i+1), float32(i+1), true
 		oids = append(oids, &l.OID)
 	}
 	for _, oid := range oids {
@@ -182,7 +183,6 @@ func (x *Executor) alterEnum(u *logical.AlterEnum) error {
 	place := func(name string) int {
 		return slices.IndexFunc(t.Labels, func(l types.Label) bool { return l.Name == name })
 	}
-	t = t.Clone()
 	if u.Old != "" {
 		i := place(u.Old)
 		switch {
@@ -191,6 +191,7 @@ func (x *Executor) alterEnum(u *logical.AlterEnum) error {
 		case place(u.New) >= 0:
 			return pgerr.Newf(pgerr.DuplicateObject, "enum label \"%s\" already exists", u.New)
 		}
+		t = t.Clone()
 		t.Labels[i].Name = u.New
 		return x.Writer.Put(x.Context, t)
 	}
@@ -213,6 +214,11 @@ func (x *Executor) alterEnum(u *logical.AlterEnum) error {
 	l := types.Label{Name: u.New, New: true}
 	if l.OID, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
+	}
+	if at == len(t.Labels) {
+		t = t.Appending()
+	} else {
+		t = t.Clone()
 	}
 	if t.Labels, err = insertLabel(t.Labels, t.Gone, l, at); err != nil {
 		return err

@@ -528,8 +528,17 @@ func (s *Session) changes() (catalog.Writer, error) {
 			return nil, err
 		}
 		s.writer = w
+		w.PutOff() // until flushCatalog
 	}
 	return s.writer, s.writer.Refresh()
+}
+
+// flushCatalog writes the descriptors that wait for the transaction's end.
+func (s *Session) flushCatalog(ctx context.Context) error {
+	if s.writer == nil {
+		return nil
+	}
+	return s.writer.Flush(ctx)
 }
 
 // commit ends the transaction well.
@@ -547,6 +556,10 @@ func (s *Session) commit(ctx context.Context) error {
 		return err
 	}
 	if err := s.noteOrigin(ctx); err != nil {
+		s.end()
+		return err
+	}
+	if err := s.flushCatalog(ctx); err != nil {
 		s.end()
 		return err
 	}

@@ -88,7 +88,10 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	for _, c := range s.counts {
 		note.Rows = append(note.Rows, grown{c.storage, c.n, c.changed})
 	}
-	var err error
+	err := s.flushCatalog(ctx)
+	if err != nil {
+		return err
+	}
 	if s.writer != nil {
 		if note.Catalog, err = s.writer.Changes(); err != nil {
 			return err
