@@ -16,7 +16,8 @@ import (
 // Nearest finds the rows that are the nearest to a point: it looks around it in a circle that grows until it has enough of
 // them.
 //
-// Invariant: what lies in a circle is nearer than what lies outside. So when a circle has Count rows, these are the first.
+// Invariant: what lies in a circle is nearer than what lies outside. So when a circle has Count rows, these are the first. And the
+// first rows of a larger circle are those of a smaller one, in whatever order equally near ones come.
 type Nearest struct {
 	env         *op.Env
 	node        *plan.Nearest
@@ -25,6 +26,7 @@ type Nearest struct {
 	kept        *spill.Rows
 	rows        *spill.Scan
 	radius      float64 // that was large enough last time, 0 for none
+	given       int     // first rows that a smaller circle has given already
 }
 
 // How the circle grows.
@@ -52,11 +54,16 @@ func NewNearest(env *op.Env, node *plan.Nearest, within, all op.Operator) (*Near
 
 // Open finds the rows.
 func (n *Nearest) Open() error {
-	n.rows = nil
+	n.rows, n.given = nil, 0
 	want, err := Bound(n.count, "LIMIT")
 	if err != nil {
 		return err
 	}
+	return n.find(want)
+}
+
+// find looks for a circle with so many rows, or opens the plan that reads all.
+func (n *Nearest) find(want int64) error {
 	radius, small, large := n.radius, 0.0, 0.0
 	if radius == 0 {
 		radius = n.larger(0)
@@ -121,6 +128,26 @@ func (n *Nearest) look(radius float64) (int64, error) {
 
 // Next gives the rows that were found.
 func (n *Nearest) Next(budget int) (*vector.Batch, error) {
+	for {
+		for n.given > 0 {
+			b, err := n.next(min(n.given, vector.Size))
+			if b == nil || err != nil {
+				return nil, err
+			}
+			n.given -= b.Rows()
+		}
+		b, err := n.next(budget)
+		if b != nil || err != nil || n.rows == nil || !n.node.Endless {
+			return b, err
+		}
+		n.given = n.kept.Len()
+		if err := n.find(2*int64(n.given) + 1); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (n *Nearest) next(budget int) (*vector.Batch, error) {
 	if n.rows != nil {
 		return n.rows.Next(budget)
 	}

@@ -386,6 +386,9 @@ type (
 		Count        expr.Expr     // bigint
 		Radius, Wide expr.ColumnID // Wide is what boxes around the circle are made of
 		Farthest     float64       // 0, or the greatest distance that there may be
+		// Endless: Within and All have no LIMIT, and Count is only how many rows are likely to be asked for. Who asks for more than
+		// a circle has gets the rest of a larger one.
+		Endless bool
 	}
 
 	// Memo gives what its input gave before for the same values of outer columns.

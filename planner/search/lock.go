@@ -141,7 +141,8 @@ func (s *Search) mark(node plan.Node, t *logical.TableRef) (expr.ColumnID, bool)
 
 // refreshOutputs lets nodes above a scan pass its row mark on.
 func refreshOutputs(node plan.Node) {
-	if _, ok := node.(*plan.Distinct); ok { // its rows are not those of a table
+	switch node.(type) {
+	case *plan.Distinct, *plan.Nearest: // their rows are not those of a table
 		return
 	}
 	for _, i := range node.Inputs() {

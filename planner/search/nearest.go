@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -23,7 +24,7 @@ import (
 //	SELECT * FROM star ORDER BY place <-> '(1,2,3)' LIMIT 5	-- cube
 func (s *Search) nearest(q *logical.Query, otherwise func() (plan.Node, error)) (plan.Node, error) {
 	want, ok := s.count(q.Limit)
-	if !ok || len(q.OrderBy) == 0 || !orderedFirst(q) || q.SetReturning || len(q.Locks) > 0 || q.Volatile ||
+	if !ok || len(q.OrderBy) == 0 || !orderedFirst(q) || q.SetReturning || q.Volatile ||
 		slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return !c.Inlined() }) {
 		return nil, nil
 	}
@@ -57,9 +58,68 @@ func (s *Search) nearest(q *logical.Query, otherwise func() (plan.Node, error)) 
 		s.plan.Subplans = before
 		return all, nil
 	}
-	n.Within, n.All, n.Out = within, all, all.Output()
 	n.Est = plan.Estimate{Rows: min(want, all.Estimate().Rows), Startup: total, Total: total}
+	if len(q.Locks) > 0 {
+		if !belowLocks(n, within, all) {
+			s.plan.Subplans = before
+		}
+		return all, nil
+	}
+	n.Within, n.All, n.Out = within, all, all.Output()
 	return n, nil
+}
+
+// belowLocks puts n into the plan all, between its sort and its locks, and tells whether that could be done. A circle is read
+// more than once and has more rows than are wanted, so none may be locked there. And rows that are left out when they are locked
+// have to be replaced by the next ones.
+func belowLocks(n *plan.Nearest, within, all plan.Node) bool {
+	near, _ := ownLocks(within)
+	far, above := ownLocks(all)
+	if near == nil || far == nil || len(near.Locks) != len(far.Locks) || hasLocks(near.Input) || hasLocks(far.Input) {
+		return false
+	}
+	marks := map[expr.ColumnID]expr.ColumnID{}
+	for i, k := range far.Locks {
+		marks[k.Mark] = near.Locks[i].Mark
+	}
+	// Both have to give the same columns in the same order.
+	same := &plan.Project{Unary: plan.Unary{Input: near.Input}}
+	same.Out, same.Est = far.Input.Output(), *near.Input.Estimate()
+	layout := plan.Layout(near.Input.Output())
+	for _, c := range same.Out {
+		id := cmp.Or(marks[c.ID], c.ID)
+		if _, there := layout[id]; !there {
+			return false
+		}
+		same.Exprs = append(same.Exprs, &expr.Column{Typing: c.Typing, ID: id, Name: c.Name})
+	}
+	n.Within, n.All, n.Out, n.Endless = same, far.Input, same.Out, true
+	far.Input = n
+	for _, node := range above {
+		node.Estimate().Startup, node.Estimate().Total = n.Est.Startup, n.Est.Total
+	}
+	far.Est = n.Est
+	return true
+}
+
+// ownLocks finds the node that locks a query's rows, and those above it.
+func ownLocks(node plan.Node) (locks *plan.LockRows, above []plan.Node) {
+	for {
+		switch x := node.(type) {
+		case *plan.LockRows:
+			return x, above
+		case *plan.Project, *plan.Limit, *plan.Filter:
+			above, node = append(above, node), node.Inputs()[0]
+		default:
+			return nil, nil
+		}
+	}
+}
+
+// hasLocks tells a plan that locks rows.
+func hasLocks(node plan.Node) bool {
+	_, locks := node.(*plan.LockRows)
+	return locks || slices.ContainsFunc(node.Inputs(), hasLocks)
 }
 
 // circled is a copy of a query that gives only the rows within n's radius, and the table that the distance is of; nil if it is of none.

@@ -11,3 +11,5 @@ INSERT INTO kind SELECT g, 'kind ' || g FROM generate_series(0, 999) g;
 ANALYZE kind;
 EXPLAIN (COSTS OFF) SELECT s.id, k.name FROM shop s LEFT JOIN kind k ON k.id = s.kind ORDER BY place <-> '(30,40)' LIMIT 5;
 EXPLAIN (COSTS OFF) SELECT * FROM (SELECT id, place <-> (SELECT place FROM shop WHERE id = 7) AS far FROM shop) s ORDER BY far LIMIT 5;
+EXPLAIN (COSTS OFF) SELECT id FROM shop ORDER BY place <-> '(30,40)' LIMIT 5 FOR UPDATE SKIP LOCKED;
+EXPLAIN (COSTS OFF) SELECT s.id, k.name FROM shop s JOIN kind k ON k.id = s.kind ORDER BY place <-> '(30,40)' LIMIT 5 FOR SHARE;
