@@ -261,7 +261,7 @@ func (p *Project) rows(b *vector.Batch, sel []int32) ([]int32, error) {
 // Close closes the input.
 func (p *Project) Close() { p.in.Close() }
 
-// Divide is op.Divisible's.
+// Divide is op.Lending's.
 func (p *Project) Divide(cost float64, together int) (*op.Parts, error) {
 	if in, ok := p.in.(op.Divisible); ok && p.node.Parallel && p.held == nil && len(p.rest) == 0 {
 		return in.Divide(cost, together)
@@ -269,8 +269,8 @@ func (p *Project) Divide(cost float64, together int) (*op.Parts, error) {
 	return nil, nil
 }
 
-// Twin is op.Divisible's.
-func (p *Project) Twin(env *op.Env) (op.Twin, error) {
+// Lender is op.Lending's.
+func (p *Project) Lender(env *op.Env) (op.Lender, error) {
 	in, err := p.in.(op.Divisible).Twin(env)
 	if in == nil || err != nil {
 		return nil, err
@@ -280,20 +280,16 @@ func (p *Project) Twin(env *op.Env) (op.Twin, error) {
 		return nil, err
 	}
 	t.most = vector.Size
-	return &projectTwin{t, in}, nil
+	return &projectLender{t, in}, nil
 }
 
-// projectTwin computes into memory of its own, whose rows the operator above copies (setop.Thin).
-type projectTwin struct {
+// projectLender computes into memory of its own.
+type projectLender struct {
 	*Project
 	from op.Twin
 }
 
-func (t *projectTwin) Take(part kv.Span) { t.from.Take(part) }
-
-func (t *projectTwin) Into(*vector.Batch) *vector.Batch {
-	panic("the rows of a projection are not handed on")
-}
+func (t *projectLender) Take(part kv.Span) { t.from.Take(part) }
 
 // Sets is a projection with set-returning calls: each input row gives as many rows
 // as the longest of its sets, shorter ones padded with nulls.

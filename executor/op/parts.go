@@ -42,11 +42,24 @@ func Ends(part kv.Span) (from, to int) {
 	return int(binary.BigEndian.Uint64(part.Start)), int(binary.BigEndian.Uint64(part.End))
 }
 
-// Twin gives the rows of one part at a time. It is never opened.
-type Twin interface {
+// Lending is an operator that is divided as a Divisible is, but cannot hand rows to another goroutine. It takes one above it
+// that copies them (setop.Thin).
+type Lending interface {
+	Operator
+	Divide(cost float64, together int) (*Parts, error)
+	Lender(env *Env) (Lender, error)
+}
+
+// Lender gives the rows of one part at a time, which live until its next call. It is never opened.
+type Lender interface {
 	Operator
 	// Take begins a part.
 	Take(part kv.Span)
+}
+
+// Twin is a Lender whose rows can be handed to another goroutine.
+type Twin interface {
+	Lender
 	// Into makes the next rows go to a batch that no later call touches: one that Into returned
 	// before and whose rows have been read, or nil for a new one, which it returns.
 	Into(b *vector.Batch) *vector.Batch
