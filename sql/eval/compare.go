@@ -2,6 +2,7 @@ package eval
 
 import (
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/kernel"
@@ -9,15 +10,16 @@ import (
 )
 
 type minMax struct {
-	args    []step
-	less    kernel.Compare
-	t       *types.Type
-	greater bool
-	out     vector.Vector
+	args      []step
+	less      kernel.Compare
+	t         *types.Type
+	greater   bool
+	undecided bool // there is no collation, so that a second value is an error
+	out       vector.Vector
 }
 
 func newMinMax(n *expr.MinMax, args []step) step {
-	return &minMax{args: args, t: n.T, greater: n.Greatest, less: kernel.Comparer(n.T, n.C)}
+	return &minMax{args: args, t: n.T, greater: n.Greatest, undecided: n.C == types.NoCollation, less: kernel.Comparer(n.T, n.C)}
 }
 
 func (s *minMax) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
@@ -31,7 +33,7 @@ func (s *minMax) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, i := range sel {
+		for at, i := range sel {
 			k := int(i)
 			if v.Null(k) {
 				continue
@@ -39,6 +41,10 @@ func (s *minMax) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 			if s.out.Nulls.Get(k) {
 				s.out.Set(k, v, k)
 				continue
+			}
+			if s.undecided {
+				sel, failed = sel[:at], &vector.RowError{Row: k, Err: function.Undecided(function.Comparison)}
+				break
 			}
 			if c := s.less(v, k, &s.out, k); c < 0 && !s.greater || c > 0 && s.greater {
 				s.out.Set(k, v, k)

@@ -37,7 +37,8 @@ func newExtreme(c *function.Call, want int) function.Aggregator {
 	case types.Float64:
 		return &extremeOf[float64]{want: want, zeros: true, compare: compareZeros}
 	}
-	return &extreme{same: t.Phys == types.Bool || t == types.Text && !collate.Loose(uint32(c.Collation)), want: want, compare: kernel.Comparer(c.Args[0], c.Collation), best: vector.New(c.Args[0], 1), limit: firstLimit}
+	return &extreme{same: t.Phys == types.Bool || t == types.Text && !collate.Loose(uint32(c.Collation)), want: want, compare: kernel.Comparer(c.Args[0], c.Collation),
+		undecided: c.Collation == types.NoCollation, best: vector.New(c.Args[0], 1), limit: firstLimit}
 }
 
 // compareZeros has -0 before 0, so that the answer does not depend on which of them comes first.
@@ -110,12 +111,13 @@ const firstLimit = 1 << 20
 // extreme is min and max by a type's order. Values replaced stay in best's heap
 // until it passes limit.
 type extreme struct {
-	same    bool // equal values look alike
-	want    int
-	compare kernel.Compare
-	best    *vector.Vector
-	n       int
-	limit   int
+	same      bool // equal values look alike
+	undecided bool // there is no collation, so that a second value is an error
+	want      int
+	compare   kernel.Compare
+	best      *vector.Vector
+	n         int
+	limit     int
 }
 
 // Orderless tells whether it does not matter which of equal values is kept.
@@ -138,6 +140,9 @@ func (a *extreme) Add(groups []int32, args []*vector.Vector, sel []int32) error 
 			continue
 		}
 		g := int(groups[k])
+		if a.undecided && !a.best.Nulls.Get(g) {
+			return function.Undecided(function.Comparison)
+		}
 		if a.best.Nulls.Get(g) || a.compare(v, int(i), a.best, g)*a.want > 0 {
 			a.best.Set(g, v, int(i))
 		}
@@ -155,6 +160,9 @@ func (a *extreme) Add(groups []int32, args []*vector.Vector, sel []int32) error 
 
 func (a *extreme) Merge(other function.Aggregator, from, to int) error {
 	o := other.(*extreme)
+	if a.undecided && !o.best.Null(from) && !a.best.Null(to) {
+		return function.Undecided(function.Comparison)
+	}
 	if !o.best.Null(from) && (a.best.Null(to) || a.compare(o.best, from, a.best, to)*a.want > 0) {
 		a.best.Set(to, o.best, from)
 	}

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
+	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/kernel"
 	"datapunk/types/vector"
@@ -19,7 +20,8 @@ func containment(t function.Table) {
 // containing tells whether all (or any) elements of one array are in the other one, which is argument number of.
 func containing(of int, all bool) function.Impl {
 	return function.Impl{CanRaise: true, Eval: func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
-		in, wanted := side{values: args[of]}, side{values: args[1-of]}
+		none := c.Collation == types.NoCollation
+		in, wanted := side{values: args[of], decode: none}, side{values: args[1-of], decode: none}
 		order, err := equality(c, args[0].Type.Root().Elem)
 		for _, i := range sel {
 			if err == nil {
@@ -27,6 +29,9 @@ func containing(of int, all bool) function.Impl {
 			}
 			if err == nil {
 				err = wanted.read(int(i))
+			}
+			if err == nil && none {
+				err = undecided(func(order kernel.Compare) error { within(order, in.decoded, wanted.decoded, all); return nil })
 			}
 			if err != nil {
 				return &vector.RowError{Row: int(i), Err: err}
@@ -45,6 +50,7 @@ func containing(of int, all bool) function.Impl {
 type side struct {
 	values  *vector.Vector
 	ready   bool // a constant was read
+	decode  bool // in any case
 	pieces  [][]byte
 	decoded *array.Array
 }
@@ -54,7 +60,7 @@ func (s *side) read(i int) (err error) {
 		return nil
 	}
 	s.ready = s.values.Const
-	if elem := s.values.Type.Root().Elem; kernel.Bytewise(elem) {
+	if elem := s.values.Type.Root().Elem; kernel.Bytewise(elem) && !s.decode {
 		s.pieces, err = array.Pieces(s.pieces[:0], s.values.Bytes(i), elem)
 	} else {
 		s.decoded, err = read(s.values, i)

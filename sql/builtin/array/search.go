@@ -24,6 +24,16 @@ func equality(c *function.Call, elem *types.Type) (kernel.Compare, error) {
 	return order, nil
 }
 
+// undecided does work that has no collation, which fails if it compares two elements.
+func undecided(work func(order kernel.Compare) error) error {
+	compared := false
+	err := work(func(*vector.Vector, int, *vector.Vector, int) int { compared = true; return 0 })
+	if compared {
+		return function.Undecided(function.Comparison)
+	}
+	return err
+}
+
 // read decodes an array argument.
 func read(v *vector.Vector, i int) (*array.Array, error) {
 	return array.Decode(v.Bytes(i), v.Type.Root().Elem)
@@ -113,6 +123,9 @@ func comparing(refused string, fn func(a *array.Array, order kernel.Compare, arg
 		if refused != "" && len(a.Dims) > 1 {
 			return pgerr.New(pgerr.FeatureNotSupported, refused+" multidimensional arrays is not supported")
 		}
+		if c.Collation == types.NoCollation {
+			return undecided(func(order kernel.Compare) error { return fn(a, order, args, i, out) })
+		}
 		order, err := equality(c, a.Elems.Type)
 		if err != nil {
 			return err
@@ -132,6 +145,9 @@ func widthBucket(c *function.Call, args []*vector.Vector, i int, out *vector.Vec
 	}
 	if a.Elems.Nulls.Any() {
 		return pgerr.New(pgerr.NullValueNotAllowed, "thresholds array must not contain NULLs")
+	}
+	if c.Collation == types.NoCollation && a.N > 0 {
+		return function.Undecided(function.Comparison)
 	}
 	order := kernel.Comparer(a.Elems.Type, c.Collation)
 	low, high := 0, a.N

@@ -103,7 +103,7 @@ func values(t function.Table) {
 	loop.All(t, "oidvector", vectors)
 	t["btarraycmp"], t["jsonb_cmp"], t["btoidvectorcmp"] = loop.Cmp(byType), loop.Cmp(documents), loop.Cmp(vectors)
 	t["array_larger"], t["array_smaller"] = loop.Pick(true, byType), loop.Pick(false, byType)
-	for _, name := range strings.Fields("array_eq array_ne array_lt array_le array_gt array_ge btarraycmp") {
+	for _, name := range strings.Fields("array_eq array_ne array_lt array_le array_gt array_ge btarraycmp array_larger array_smaller") {
 		impl := t[name]
 		impl.Collated = function.Comparison
 		t[name] = impl
