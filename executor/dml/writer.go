@@ -291,7 +291,7 @@ func (w *Writer) appendKeys(keys []*vector.Vector, x *table.Index, cols []*vecto
 // makeEntry makes what an index has for row i, in the memory of e. The millions of terms of a long value take seconds, and are left behind if
 // the statement ends first.
 func (w *Writer) makeEntry(x *table.Index, e index.Entry, keys, cols []*vector.Vector, i int, rowKey []byte) (index.Entry, error) {
-	if !x.Several || !slices.ContainsFunc(keys, func(v *vector.Vector) bool { return eval.IsLong(v, i) }) {
+	if !x.Several || !slices.ContainsFunc(keys, func(v *vector.Vector) bool { return function.IsLong(v, i) }) {
 		return x.Entry(e, keys, cols, i, rowKey), nil
 	}
 	held, row, made := make([]*vector.Vector, len(keys)), bytes.Clone(rowKey), new(index.Entry)

@@ -23,11 +23,6 @@ import (
 // held (vector.Held), and the vector for the result is theirs until they are done. Functions that are stable only because settings
 // say how values look get a copy of these (detached).
 
-// IsLong tells a value on which a function may work for long.
-func IsLong(v *vector.Vector, i int) bool {
-	return v.Phys() == types.Bytes && v.Len(i) >= room.Large && !v.Null(i)
-}
-
 // leaves tells whether there is a way to leave work behind.
 func (e *Env) leaves() bool { return e.Env != nil && e.Aside != nil && e.Context != nil }
 
@@ -90,7 +85,7 @@ func (e *Env) detached() (env *function.Env, end func()) {
 
 // Formats are the session's formats for work on row i of v by function.Apart.
 func (e *Env) Formats(v *vector.Vector, i int) *format.Context {
-	if !IsLong(v, i) {
+	if !function.IsLong(v, i) {
 		return e.Format
 	}
 	env, _ := e.detached()
@@ -131,7 +126,7 @@ func (l *lentSearch) Dictionary(oid types.OID) (*analyze.Dictionary, error) {
 
 // StartSet starts a call that returns a set. Some look at all of a long argument before their first row.
 func (e *Env) StartSet(fn *function.Func, c *function.Call, args []*vector.Vector) (function.Rows, error) {
-	long := func(v *vector.Vector) bool { return IsLong(v, 0) }
+	long := func(v *vector.Vector) bool { return function.IsLong(v, 0) }
 	if !slices.ContainsFunc(args, long) || !e.leaves() || fn.Volatility != function.Immutable || fn.OID >= desc.FirstUser {
 		return fn.Impl.Set(c, args)
 	}

@@ -397,9 +397,6 @@ func (c *compiler) step(e expr.Expr) (step, error) {
 		args, err := c.compileAll(n.Args)
 		return &coalesce{args: args, t: n.T}, err
 	case *expr.MinMax:
-		if n.C == types.NoCollation {
-			return nil, function.Undecided(function.Comparison)
-		}
 		args, err := c.compileAll(n.Args)
 		return newMinMax(n, args), err
 	case *expr.NullIf:
@@ -738,7 +735,7 @@ func weight(v *vector.Vector, sel []int32) int {
 // hasLong tells whether one of the rows has a long argument of its own.
 func (s *call) hasLong(sel []int32) bool {
 	for _, v := range s.vals {
-		if v != nil && !v.Const && slices.ContainsFunc(sel, func(i int32) bool { return IsLong(v, int(i)) }) {
+		if v != nil && !v.Const && slices.ContainsFunc(sel, func(i int32) bool { return function.IsLong(v, int(i)) }) {
 			return true
 		}
 	}

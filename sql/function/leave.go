@@ -53,10 +53,15 @@ func (e *Env) Leave(work func() error) (gone bool, err error) {
 	}
 }
 
+// IsLong tells a value on which a function may work for long.
+func IsLong(v *vector.Vector, i int) bool {
+	return v.Phys() == types.Bytes && v.Len(i) >= room.Large && !v.Null(i)
+}
+
 // Apart makes something of row i of v. Work on a long value gets the value for itself, and is left behind if the statement ends
 // first: so it must touch nothing else that may change.
 func Apart[T any](e *Env, v *vector.Vector, i int, work func(v *vector.Vector, i int) (T, error)) (none T, err error) {
-	if v.Phys() != types.Bytes || v.Len(i) < room.Large || v.Null(i) {
+	if !IsLong(v, i) {
 		return work(v, i)
 	}
 	held, made := v.Held(i), new(T)
