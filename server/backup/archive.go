@@ -5,10 +5,12 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
 	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 )
 
@@ -76,20 +78,23 @@ func (k *Keeper) Counts() Counts {
 }
 
 // Archive keeps the stream in the target that wanted names, until the context ends; "" is none. A new line gets a backup to
-// start from. say hears what an operator should know, and of each failure once until it is another.
+// start from. say hears what an operator should know, and of each failure once until it is another. A panic is a failure as
+// any other.
 func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(format string, args ...any)) {
 	var basing sync.WaitGroup
 	defer basing.Wait()
 	basing.Go(func() { k.base(ctx, say) })
 	for failure := ""; ; {
-		err := k.follow(ctx, wanted(), say)
-		if err == nil {
-			err = k.Flush(ctx)
-		}
+		err := pgerr.Guard(func() error {
+			if err := k.follow(ctx, wanted(), say); err != nil {
+				return err
+			}
+			return k.Flush(ctx)
+		})
 		switch {
 		case ctx.Err() != nil:
-		case err != nil && err.Error() != failure:
-			failure = err.Error()
+		case err != nil && firstLine(err) != failure:
+			failure = firstLine(err)
 			say("archiving failed, and the stream is kept until it succeeds: %v", err)
 		case err == nil && failure != "":
 			failure = ""
@@ -101,26 +106,22 @@ func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(for
 	}
 	last, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastRound)
 	defer cancel()
-	if err := k.Flush(last); err != nil {
+	if err := pgerr.Guard(func() error { return k.Flush(last) }); err != nil {
 		say("the last commits are archived after the next start: %v", err)
 	}
 }
 
+// firstLine leaves out the stack of a panic, which looks different each time.
+func firstLine(err error) string {
+	line, _, _ := strings.Cut(err.Error(), "\n")
+	return line
+}
+
 // follow brings the hold in line with the target that is wanted.
-func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...any)) (err error) {
+func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...any)) error {
 	x, stream := &k.archival, k.DB.Stream()
-	x.round.Lock()
-	_, a := archiveHold(stream)
-	if a.Line != "" && a.Target != wanted {
-		if x.target != nil {
-			_ = k.write(ctx) // the old target may be why another is wanted
-		}
-		say("archiving to %s has ended", a.Target)
-		x.target, a, err = nil, archive{}, stream.Release(holdName)
-	}
-	done := wanted == "" || x.target != nil
-	x.round.Unlock()
-	if done || err != nil {
+	a, open, err := k.keepOnly(ctx, wanted, say)
+	if wanted == "" || open || err != nil {
 		return err
 	}
 	target, err := Open(wanted)
@@ -144,6 +145,22 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 	defer x.mu.Unlock()
 	x.target, x.line = target, a.Line
 	return nil
+}
+
+// keepOnly ends an archive in another target than the wanted one. It gives the archive that is left, and whether its target is open.
+func (k *Keeper) keepOnly(ctx context.Context, wanted string, say func(string, ...any)) (a archive, open bool, err error) {
+	x, stream := &k.archival, k.DB.Stream()
+	x.round.Lock()
+	defer x.round.Unlock()
+	if _, a = archiveHold(stream); a.Line == "" || a.Target == wanted {
+		return a, x.target != nil, nil
+	}
+	if x.target != nil {
+		_ = pgerr.Guard(func() error { return k.write(ctx) }) // the old target may be why another is wanted
+	}
+	say("archiving to %s has ended", a.Target)
+	x.target = nil
+	return archive{}, false, stream.Release(holdName)
 }
 
 // Flush archives all commits so far, if there is an archive.
@@ -207,29 +224,38 @@ func (k *Keeper) count(b batch, failed error) {
 
 // base makes a backup for each line that has none.
 func (k *Keeper) base(ctx context.Context, say func(string, ...any)) {
-	x, stream := &k.archival, k.DB.Stream()
 	for wait := archiveEvery / 10; clock.Sleep(ctx, k.Clock, wait) == nil; {
-		_, a := archiveHold(stream)
-		if wait = archiveEvery; a.Line == "" || a.Based || !x.established(a.Line) {
-			continue
-		}
-		target, err := Open(a.Target)
-		var m *Manifest
-		if err == nil {
-			m, err = k.Backup(ctx, target, 0)
-		}
-		if err == nil {
-			x.round.Lock()
-			if _, now := archiveHold(stream); now.Line == m.Line && now.Line != "" {
-				now.Based = true
-				err = stream.Advance(holdName, 0, now.note())
-			}
-			x.round.Unlock()
-		}
-		if err == nil {
-			say("the archive in %s can restore any moment from %s on", a.Target, m.Time.Format(time.RFC3339Nano))
-		} else if wait = retryAfter; ctx.Err() == nil {
+		wait = archiveEvery
+		if err := pgerr.Guard(func() error { return k.baseLine(ctx, say) }); err != nil && ctx.Err() == nil {
+			wait = retryAfter
 			say("the archive has no backup to start from yet: %v", err)
 		}
 	}
+}
+
+// baseLine makes the backup of the present line, if it needs one.
+func (k *Keeper) baseLine(ctx context.Context, say func(string, ...any)) error {
+	x, stream := &k.archival, k.DB.Stream()
+	_, a := archiveHold(stream)
+	if a.Line == "" || a.Based || !x.established(a.Line) {
+		return nil
+	}
+	target, err := Open(a.Target)
+	if err != nil {
+		return err
+	}
+	m, err := k.Backup(ctx, target, 0)
+	if err != nil {
+		return err
+	}
+	x.round.Lock()
+	defer x.round.Unlock()
+	if _, now := archiveHold(stream); now.Line == m.Line && now.Line != "" {
+		now.Based = true
+		if err := stream.Advance(holdName, 0, now.note()); err != nil {
+			return err
+		}
+	}
+	say("the archive in %s can restore any moment from %s on", a.Target, m.Time.Format(time.RFC3339Nano))
+	return nil
 }

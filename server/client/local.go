@@ -31,7 +31,7 @@ func (l *Local) Pipe(produce func(io.Writer) error, consume func() error) error 
 	var beside sync.WaitGroup
 	beside.Go(func() {
 		w := bufio.NewWriterSize(to, pipeBytes)
-		to.CloseWithError(cmp.Or(produce(w), w.Flush()))
+		to.CloseWithError(cmp.Or(pgerr.Guard(func() error { return produce(w) }), w.Flush()))
 	})
 	l.in, l.buffer = rows, make([]byte, pipeBytes)
 	defer func() {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -221,6 +222,24 @@ var subscriptionCases = map[string]func(pair){
 		p.pub.do("CREATE TABLE c (id int); ALTER PUBLICATION q ADD TABLE c")
 		p.sub.refuses("ALTER SUBSCRIPTION s REFRESH PUBLICATION", `relation "public.c" does not exist`)
 	},
+	"row security": func(p pair) {
+		p.both("CREATE TABLE t (id int PRIMARY KEY)")
+		p.pub.do("INSERT INTO t VALUES (1); CREATE PUBLICATION p FOR TABLE t")
+		p.sub.do("CREATE ROLE follower SUPERUSER LOGIN; GRANT ALL ON t TO follower; ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY open ON t USING (true)",
+			"SET ROLE follower", fmt.Sprintf("CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p WITH (disable_on_error, enabled = false)", p.pub.url), "RESET ROLE")
+		defer p.sub.do("DROP SUBSCRIPTION s", "DROP OWNED BY follower", "DROP ROLE follower")
+		state := "SELECT subenabled, apply_error_count, sync_error_count FROM pg_subscription JOIN pg_stat_subscription_stats ON subid = oid"
+		p.sub.do("ALTER ROLE follower NOSUPERUSER", "ALTER SUBSCRIPTION s ENABLE")
+		p.sub.comes(state, "f|0|1")
+		p.sub.do("ALTER ROLE follower BYPASSRLS", "ALTER SUBSCRIPTION s ENABLE")
+		p.pub.do("INSERT INTO t VALUES (2)")
+		p.alike("TABLE t ORDER BY 1")
+		p.sub.comes("SELECT srsubstate FROM pg_subscription_rel", "r")
+		p.sub.do("ALTER ROLE follower NOBYPASSRLS")
+		p.pub.do("DELETE FROM t")
+		p.sub.comes(state, "f|1|1")
+		p.sub.comes("SELECT count(*) FROM t", "2")
+	},
 	"conflicts": func(p pair) {
 		p.both("CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1)")
 		p.pub.do("CREATE PUBLICATION p FOR TABLE t")
@@ -243,16 +262,39 @@ var subscriptionCases = map[string]func(pair){
 	},
 }
 
+// workerErrors are those that a case is about. Any other fails it, though the worker tries again and may succeed then.
+var workerErrors = map[string][]string{
+	"conflicts":    slices.Repeat([]string{`ERROR:  duplicate key value violates unique constraint "t_pkey"`}, 2),
+	"row security": slices.Repeat([]string{`ERROR:  user "follower" cannot replicate into relation with row-level security enabled: "t"`}, 2),
+}
+
+// ofClient begins the lines that sessions log, and not those of workers.
+const ofClient = "client: "
+
 // TestSubscriptions plays each case between two nodes. With an oracle it does so between a node and PostgreSQL, both ways.
 func TestSubscriptions(t *testing.T) {
-	ways := map[string][2]string{"": {Start(t), Start(t)}}
+	log := &logText{}
+	logged := func() string {
+		return StartWith(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Log: log, Settings: map[string]string{"log_line_prefix": "%q" + ofClient}})
+	}
+	ways := map[string][2]string{"": {logged(), logged()}}
 	if *oracle != "" {
 		ways = map[string][2]string{"from PostgreSQL ": {*oracle, ways[""][0]}, "to PostgreSQL ": {ways[""][1], *oracle}}
 	}
 	for way, servers := range ways {
 		for name, play := range subscriptionCases {
 			t.Run(way+name, func(t *testing.T) {
+				log.take()
 				play(pair{freshEnd(t, servers[0], "publisher"), freshEnd(t, servers[1], "subscriber")})
+				if *oracle != "" && servers[1] == *oracle {
+					return // the worker is PostgreSQL's
+				}
+				got := slices.DeleteFunc(log.take(), func(line string) bool {
+					return !strings.HasPrefix(line, "ERROR:") && !strings.HasPrefix(line, "FATAL:")
+				})
+				if !slices.Equal(got, workerErrors[name]) {
+					t.Errorf("the worker's errors are %q, want %q", got, workerErrors[name])
+				}
 			})
 		}
 	}

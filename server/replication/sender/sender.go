@@ -103,7 +103,7 @@ func (s *Sender) Run(ctx context.Context, link client.Link, d *decode.Decoder) e
 	s.mu.Unlock()
 	ctx, stop := context.WithCancelCause(ctx)
 	var others sync.WaitGroup
-	others.Go(func() { stop(s.listen()) })
+	others.Go(func() { stop(pgerr.Guard(s.listen)) })
 	others.Go(func() { s.watch(ctx, stop) })
 	func() {
 		defer link.Interrupt(false)

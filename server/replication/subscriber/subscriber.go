@@ -103,6 +103,9 @@ func (all *Workers) Run(ctx context.Context) {
 			}
 		}
 		all.mu.Unlock()
+		if len(enabled) == 0 && all.Catalog.Await(ctx, version) != nil { // only a change of the catalog brings work
+			return
+		}
 	}
 }
 

@@ -219,7 +219,7 @@ func (r *round) follow(ctx context.Context, stop context.CancelCauseFunc, from k
 	}
 	r.applied.Store(uint64(from))
 	var beside sync.WaitGroup
-	beside.Go(func() { stop(r.confirm(ctx, f)) })
+	beside.Go(func() { stop(pgerr.Guard(func() error { return r.confirm(ctx, f) })) })
 	defer beside.Wait()
 	defer stop(nil) // after a fault too
 	a := newApplier(r)

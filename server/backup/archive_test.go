@@ -1,0 +1,47 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"datapunk/internal/clock"
+	"datapunk/kv"
+)
+
+// faulty is a store whose stream panics.
+type faulty struct{ kv.DB }
+
+type faultyStream struct{ kv.Stream }
+
+func (faulty) Stream() kv.Stream { return faultyStream{} }
+
+func (faultyStream) Holds() []kv.Hold { panic("a fault") }
+
+// TestArchiveFault: a panic in either goroutine of the archive is told, leaves no lock behind, and the archive tries again.
+func TestArchiveFault(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := &Keeper{DB: faulty{}, Clock: clock.Wall{}}
+		ctx, stop := context.WithTimeout(t.Context(), 5*time.Second/2)
+		defer stop()
+		var mu sync.Mutex
+		said, rounds := "", 0
+		k.Archive(ctx, func() string { rounds++; return "" }, func(format string, args ...any) {
+			mu.Lock()
+			defer mu.Unlock()
+			said += fmt.Sprintf(format, args...)
+		})
+		for _, want := range []string{"until it succeeds: ERROR: a fault", "to start from yet: ERROR: a fault"} {
+			if n := strings.Count(said, want); n != 1 {
+				t.Errorf("%q was said %d times: %s", want, n, said)
+			}
+		}
+		if rounds != 3 {
+			t.Errorf("%d rounds", rounds)
+		}
+	})
+}

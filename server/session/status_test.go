@@ -1,0 +1,22 @@
+package session
+
+import (
+	"testing"
+
+	"datapunk/server/replication/sender"
+)
+
+// An engine is busy while a statement runs, but not by a sender, which never ends.
+func TestEngineBusy(t *testing.T) {
+	var e Engine
+	idle, sending, running := &Session{}, &Session{}, &Session{}
+	sending.mu.cancel, running.mu.cancel = func(error) {}, func(error) {}
+	sending.sending.Store(&sender.Sender{})
+	e.mu.sessions = map[int32]*Session{1: idle, 2: sending}
+	if e.Busy() {
+		t.Error("an idle session and a sender make the engine busy")
+	}
+	if e.mu.sessions[3] = running; !e.Busy() {
+		t.Error("a statement does not make the engine busy")
+	}
+}
