@@ -108,6 +108,10 @@ func (x *Executor) addIndex(r *desc.Relation, name string, def desc.IndexDef, op
 	}
 	index.Index, index.Owner, index.Persistence, index.Options, index.Space = &def, r.Owner, r.Persistence, options, space
 	index.Depends = x.extendedNeeds(&def)
+	if fresh && r.Kind == desc.Table { // PostgreSQL reads an empty table as any other
+		scanned := x.Tally.Of(r.OID)
+		scanned.Now().Scans++
+	}
 	if !fresh && x.committed(r.OID) {
 		index.Since = desc.Pending
 	}
@@ -367,7 +371,11 @@ func beside(next func() (*kv.Batch, error), done func()) (func() (*kv.Batch, err
 	var worker sync.WaitGroup
 	worker.Go(func() {
 		for {
-			b, err := next()
+			var b *kv.Batch
+			err := pgerr.Guard(func() (err error) {
+				b, err = next()
+				return err
+			})
 			select {
 			case found <- read{b, err}:
 			case <-stop:
