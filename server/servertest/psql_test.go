@@ -66,9 +66,20 @@ func TestPsql(t *testing.T) {
 			t.Fatalf("%s", out)
 		}
 	}
+	const end = "-- the end of an answer"
+	var args []string // of one psql for all commands, since it takes longer to start than to answer
 	for _, command := range described {
-		got, want := plainOutput(run(urls[0], "-c", command)), plainOutput(run(urls[1], "-c", command))
-		if got != want {
+		args = append(args, "-c", command, "-c", `\echo `+end)
+	}
+	var answers [2][]string
+	for i, url := range urls {
+		out := run(url, args...)
+		if answers[i] = strings.Split(out, end+"\n"); len(answers[i]) != len(described)+1 {
+			t.Fatalf("%d answers to %d commands:\n%s", len(answers[i])-1, len(described), out)
+		}
+	}
+	for i, command := range described {
+		if got, want := plainOutput(answers[0][i]), plainOutput(answers[1][i]); got != want {
 			t.Errorf("%s:\n%s", command, difference(got, want))
 		}
 	}
