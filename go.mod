@@ -83,4 +83,5 @@ require (
 	github.com/RoaringBitmap/roaring/v2 v2.30.0
 	github.com/apache/arrow-go/v18 v18.9.0
 	github.com/minio/minio-go/v7 v7.4.1
+	go.etcd.io/raft/v3 v3.7.0
 )

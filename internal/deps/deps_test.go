@@ -29,6 +29,7 @@ var rules = map[string][]string{
 	"kv/stream":             {"kv", "kv/store"},
 	"kv/router":             {"kv"},
 	"kv/txn":                {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/partition", "kv/stream"}, // Open wires them
+	"cluster/consensus":     {"cluster/consensus/"},
 	"types":                 {},
 	"types/numeric":         {},
 	"types/datetime":        {"types/numeric"},
@@ -71,6 +72,7 @@ var rules = map[string][]string{
 
 // foreign says which packages alone may import a library.
 var foreign = map[string][]string{
+	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
 	"github.com/minio/minio-go/v7":        {"server/backup"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
