@@ -95,7 +95,11 @@ func (g *Group) sendImage(ctx context.Context, end context.CancelCauseFunc, to M
 	if _, err := conn.Write(appendFrame(appendGreeting(nil, laneImage), m)); err != nil {
 		return err
 	}
-	if !wanted.wait(ctx) {
+	select {
+	case <-wanted:
+	case <-kept: // it needs none
+		return nil
+	case <-ctx.Done():
 		return ctx.Err()
 	}
 	w := &imageWriter{conn: conn, piece: make([]byte, frameHead, frameHead+pieceBytes), rest: g.pacer(ctx)}
@@ -232,10 +236,12 @@ func (g *Group) receiveImage(ctx context.Context, end context.CancelFunc, from I
 		return err
 	}
 	g.mu.Lock()
-	wanted := g.core.WantsImage(m)
+	wanted, refused := g.core.WantsImage(m)
 	g.mu.Unlock()
-	if !wanted {
+	if refused {
 		return reply(replyRefused)
+	} else if !wanted {
+		return reply(replyKept)
 	}
 	if err := reply(replyWanted); err != nil {
 		return err

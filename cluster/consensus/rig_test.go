@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -45,6 +46,7 @@ type node struct {
 func newRig(t testing.TB, members int, election time.Duration) *rig {
 	r := &rig{t: t, election: election}
 	r.policy.Store(&Policy{Voters: 3, KeepBytes: 1 << 30})
+	_, r.forget = t.(*testing.B)
 	first := r.listen()
 	first.id, first.index = 1, 1
 	r.must(Found(first.dir, first.address))
@@ -90,13 +92,28 @@ func (r *rig) until(what string, holds func() bool) {
 	}
 }
 
+// listen takes any free port, or one of PORTS (as in 5700-5749).
+func listen() (l net.Listener, err error) {
+	var first, last int
+	_, _ = fmt.Sscanf(os.Getenv("PORTS"), "%d-%d", &first, &last)
+	for port := first; port <= last && l == nil; port++ {
+		l, err = net.Listen("tcp", fmt.Sprint("127.0.0.1:", port))
+	}
+	return l, err
+}
+
 // listen makes a node. Who dials it says its ID in the first byte.
 func (r *rig) listen() *node {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := listen()
 	r.must(err)
 	n := &node{rig: r, dir: r.t.TempDir() + "/log", address: l.Addr().String()}
 	r.nodes = append(r.nodes, n)
-	r.t.Cleanup(func() { l.Close(); n.stop() })
+	r.t.Cleanup(func() {
+		for _, n := range r.nodes { // all of them first: none may dial a port that is given up
+			n.stop()
+		}
+		l.Close()
+	})
 	go func() {
 		for {
 			conn, err := l.Accept()

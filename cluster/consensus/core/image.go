@@ -69,13 +69,16 @@ func (c *Core) heldForImages() uint64 {
 	return held
 }
 
-// WantsImage tells whether the image that comes with a message should be received.
-func (c *Core) WantsImage(m *Message) bool {
+// WantsImage tells whether the image that comes with a message should be received. If not, it is refused, or the log has its
+// entry already: then it counts as sent, and the leader goes on from there.
+func (c *Core) WantsImage(m *Message) (wanted, refused bool) {
 	if c.err != nil || m.kind != kindImage || m.To != c.self || !c.lineup.Knows(m.From) || m.term < c.log.state.Term {
-		return false
+		return false, true
 	}
-	at, err := decodeLineup(m.context)
-	return err == nil && at.find(c.self) != nil && m.logTerm != 0 && m.index > c.log.state.Commit && c.log.term(m.index) != m.logTerm
+	if at, err := decodeLineup(m.context); err != nil || at.find(c.self) == nil || m.logTerm == 0 {
+		return false, true
+	}
+	return m.index > c.log.state.Commit && c.log.term(m.index) != m.logTerm, false
 }
 
 // ImageReceived says that an image that was wanted is kept durably. It is good even if its sender leads no more.

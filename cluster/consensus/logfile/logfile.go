@@ -26,8 +26,10 @@ type Options struct {
 type Log struct {
 	o Options
 
-	file File // of the last segment; it and buf are Write's
-	buf  []byte
+	// These are Write's.
+	file  File // of the last segment
+	begun bool // a write failed, and may have left its record whole: the next try goes to the same place
+	buf   []byte
 
 	mu struct {
 		sync.Mutex
@@ -105,7 +107,8 @@ func (l *Log) Write(b *Batch) error {
 	if size <= keptBuffer {
 		l.buf = record
 	}
-	if _, err := l.file.WriteAt(record, s.end); err != nil {
+	_, err = l.file.WriteAt(record, s.end)
+	if l.begun = err != nil; l.begun {
 		return err
 	}
 	if err := final(l.file.Sync()); err != nil {

@@ -36,7 +36,7 @@ func (l *Log) segmentFor(size int64) (*segment, error) {
 	m := &l.mu
 	m.Lock()
 	s := m.segments[len(m.segments)-1]
-	if s.end+size <= s.size || s.end == headBytes || len(m.spares) == 0 && s.end < l.o.SegmentBytes {
+	if l.begun || s.end+size <= s.size || s.end == headBytes || len(m.spares) == 0 && s.end < l.o.SegmentBytes {
 		m.Unlock()
 		return s, nil
 	}

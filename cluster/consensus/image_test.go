@@ -1,0 +1,54 @@
+package consensus
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"testing"
+)
+
+func imageOf(t testing.TB, content []byte) []byte {
+	var wire bytes.Buffer
+	w := &imageWriter{conn: &wire, piece: make([]byte, frameHead, frameHead+16), rest: func() error { return nil }}
+	if _, err := w.Write(content); err != nil || w.finish() != nil {
+		t.Fatal(err)
+	}
+	return wire.Bytes()
+}
+
+func readImage(wire []byte) ([]byte, error) {
+	return io.ReadAll(&imageReader{r: bufio.NewReader(bytes.NewReader(wire))})
+}
+
+func TestImageIsWholeOrAnError(t *testing.T) {
+	for _, size := range []int{0, 1, 16, 50} {
+		content := bytes.Repeat([]byte{7}, size)
+		wire := imageOf(t, content)
+		if got, err := readImage(wire); err != nil || !bytes.Equal(got, content) {
+			t.Errorf("%d bytes: %v", size, err)
+		}
+		for i := range wire {
+			if _, err := readImage(wire[:i]); err == nil || errors.Is(err, io.EOF) {
+				t.Errorf("%d bytes, cut at %d: %v", size, i, err)
+			}
+			wire[i] ^= 4
+			if _, err := readImage(wire); err == nil {
+				t.Errorf("%d bytes, changed at %d", size, i)
+			}
+			wire[i] ^= 4
+		}
+	}
+}
+
+func FuzzFrames(f *testing.F) {
+	f.Add(imageOf(f, []byte("an image of a few pieces")))
+	f.Add(appendFrame(appendGreeting(nil, laneControl), nil))
+	f.Fuzz(func(t *testing.T, wire []byte) {
+		_, _ = readImage(wire)
+		r := bufio.NewReader(bytes.NewReader(wire))
+		for _, err := readGreeting(r); err == nil; {
+			_, err = readMessage(r, 1)
+		}
+	})
+}
