@@ -15,10 +15,11 @@ func processorTime() time.Duration {
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// BenchmarkCommit gives the processor time of a record of 300 bytes, over all members and their readers.
+// BenchmarkCommit gives the processor time of a record of 300 bytes, over all members and their readers. Proposers work
+// for so many microseconds before each record, which is not counted.
 func BenchmarkCommit(b *testing.B) {
-	for _, c := range [][2]int{{1, 1}, {1, 8}, {3, 1}, {3, 8}, {3, 32}} {
-		b.Run(fmt.Sprintf("members=%d/proposers=%d", c[0], c[1]), func(b *testing.B) {
+	for _, c := range [][3]int{{1, 1}, {1, 8}, {1, 8, 100}, {3, 1}, {3, 2, 100}, {3, 8}, {3, 8, 100}, {3, 32}, {3, 32, 100}} {
+		b.Run(fmt.Sprintf("members=%d/proposers=%d/work=%d", c[0], c[1], c[2]), func(b *testing.B) {
 			r := newRig(b, c[0], time.Second)
 			leader, tenure := r.leader()
 			record, first := make([]byte, 300), leader.Status().Last
@@ -31,6 +32,8 @@ func BenchmarkCommit(b *testing.B) {
 			for range c[1] {
 				all.Go(func() {
 					for done.Add(1) <= int64(b.N) {
+						for start := time.Now(); time.Since(start) < time.Duration(c[2])*time.Microsecond; {
+						}
 						commits.Lock()
 						ticket := tenure.Propose(record[:20], record[20:])
 						commits.Unlock()
@@ -43,7 +46,7 @@ func BenchmarkCommit(b *testing.B) {
 			}
 			all.Wait()
 			b.StopTimer()
-			b.ReportMetric(float64((processorTime()-before).Microseconds())/float64(b.N), "cpu-µs/op")
+			b.ReportMetric(float64((processorTime()-before).Microseconds())/float64(b.N)-float64(c[2]), "cpu-µs/op")
 			b.ReportMetric(float64(b.N)/float64(leader.Status().Last-first), "records/entry")
 		})
 	}

@@ -18,8 +18,9 @@ import (
 
 const (
 	pieceBytes   = 256 << 10
-	imageSilence = 5 // election timeouts after which an image's connection is given up
-	restFactor   = 4 // the sender rests for so many times as long as it has worked, while records are proposed
+	imageSilence = 5  // election timeouts after which an image's connection is given up
+	imageStall   = 60 // the same, while its sender is heard otherwise
+	restFactor   = 4  // the sender rests for so many times as long as it has worked, while records are proposed
 )
 
 var (
@@ -249,8 +250,10 @@ func (g *Group) receiveImage(ctx context.Context, end context.CancelFunc, from I
 	image := &imageReader{r: r}
 	g.every(ctx, func() bool { return reply(replyAlive) == nil })
 	g.every(ctx, func() bool { // a sender that still leads may take long to make the next piece
-		if n := image.waited.Load(); n > 0 && image.waited.CompareAndSwap(n, n+1) && n > 2*imageSilence && g.Status().Leader != from {
-			end()
+		if n := image.waited.Load(); n > 0 && image.waited.CompareAndSwap(n, n+1) {
+			if n > 2*imageStall || n > 2*imageSilence && g.Status().Leader != from {
+				end()
+			}
 		}
 		return true
 	})

@@ -6,6 +6,9 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"time"
+
+	"datapunk/internal/clock"
 )
 
 func imageOf(t testing.TB, content []byte) []byte {
@@ -37,6 +40,30 @@ func TestImageIsWholeOrAnError(t *testing.T) {
 				t.Errorf("%d bytes, changed at %d", size, i)
 			}
 			wire[i] ^= 4
+		}
+	}
+}
+
+// eager is a clock on which sleeping takes no real time.
+type eager struct{ *clock.Manual }
+
+func (c eager) After(d time.Duration) (<-chan time.Time, func()) {
+	c.Advance(d)
+	return c.Manual.After(0)
+}
+
+func TestPace(t *testing.T) {
+	for proposals, want := range []time.Duration{100 * time.Millisecond, 500 * time.Millisecond} {
+		c := eager{clock.NewManual(time.Time{})}
+		g := &Group{o: Options{Clock: c, Election: time.Second}}
+		rest := g.pacer(t.Context())
+		for range 100 {
+			c.Advance(time.Millisecond)
+			g.proposed.Add(uint64(proposals))
+			_ = rest()
+		}
+		if g.now() != want {
+			t.Errorf("with %d proposals a piece: %v", proposals, g.now())
 		}
 	}
 }

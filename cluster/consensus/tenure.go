@@ -96,8 +96,8 @@ func (t *Tenure) Propose(head, rest []byte) (ticket uint64) {
 	g.mu.Lock()
 	ticket = t.core.Propose(head, rest)
 	g.proposed.Add(1)
-	if g.core.Flushable() {
-		g.core.Flush(g.now())
+	if now := g.now(); g.core.Flushable(now) {
+		g.core.Flush(now)
 	}
 	g.unlock()
 	return ticket
@@ -112,7 +112,7 @@ func (t *Tenure) Await(ctx context.Context, ticket uint64, stage Stage) error {
 	g := t.g
 	g.mu.Lock()
 	if stage == Stored {
-		if t.core.WantStored(ticket); g.core.Flushable() {
+		if t.core.WantStored(ticket); g.core.Flushable(g.now()) {
 			g.core.Flush(g.now())
 		}
 		return t.await(ctx, &t.stored, ticket, t.core.Stored)

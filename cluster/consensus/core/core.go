@@ -155,7 +155,11 @@ func (c *Core) Due() time.Duration {
 	if c.tenure == nil {
 		return min(c.tickAt, c.election.standAt)
 	}
-	return min(c.tickAt, c.tenure.due())
+	due := min(c.tickAt, c.tenure.due())
+	if t := c.tenure; len(t.waiting) > 0 && t.lingerUntil > c.now {
+		due = min(due, t.lingerUntil)
+	}
+	return due
 }
 
 // Tick does what is due. Time that was missed is not made up for.
@@ -318,6 +322,11 @@ func (c *Core) deliver(r *pb.Message) {
 	}
 	m := fromRaft(r)
 	switch m.kind {
+	case kindAppend:
+		if t := c.tenure; t != nil && t.peer(m.To) != nil {
+			c.gather(t.peer(m.To), m)
+		}
+		return
 	case kindBeat:
 		m.stamp = uint64(c.now)
 	case kindBeaten:

@@ -67,7 +67,7 @@ func (c *Core) answer(m *Message) {
 		return
 	}
 	if p := t.peer(m.From); p != nil {
-		p.needs = commit
+		p.needs, p.hurry = commit, c.now+c.o.Election/ticks
 	}
 	switch m.term = 0; {
 	case c.now >= t.Lease:

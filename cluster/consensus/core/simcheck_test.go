@@ -46,7 +46,7 @@ func (n *node) propose(size int) uint64 {
 	}
 	be := binary.BigEndian
 	ticket := t.Propose(be.AppendUint32(be.AppendUint64(be.AppendUint64(nil, t.Term), t.ticket+1), uint32(size)), filler[:size])
-	if n.core.Flushable() {
+	if n.core.Flushable(n.clock()) {
 		n.core.Flush(n.clock())
 	}
 	return ticket

@@ -26,12 +26,14 @@ type Tenure struct {
 	round  bool          // heartbeats are to be sent at once
 
 	ticket      uint64
-	waiting     []parcel // not yet in the log
-	flying      []parcel // in the log
-	buffer      []byte   // for the next parcel
-	lastRecords uint64   // the index of the last committed entry with records
-	wantStored  uint64   // a ticket
-	wantApplied uint64   // an index
+	waiting     []parcel      // not yet in the log
+	flying      []parcel      // in the log
+	buffer      []byte        // for the next parcel
+	expected    uint64        // the ticket that the next entry waits for
+	lingerUntil time.Duration // and for how long
+	lastRecords uint64        // the index of the last committed entry with records
+	wantStored  uint64        // a ticket
+	wantApplied uint64        // an index
 	calmUntil   time.Duration
 }
 
@@ -39,12 +41,14 @@ type Tenure struct {
 type parcel struct {
 	data          []byte
 	bytes         int
+	postedAt      time.Duration
 	ticket, index uint64 // of its last record, and of its entry
 }
 
 const (
 	parcelBytes = 256 << 10 // a parcel of this size waits for nothing
-	leaseShare  = 70        // of 100 parts of the election timeout; the rest is for clocks that differ in pace
+	lingerLimit = 2 * time.Millisecond
+	leaseShare  = 70 // of 100 parts of the election timeout; the rest is for clocks that differ in pace
 	never       = time.Duration(math.MaxInt64)
 )
 
@@ -89,15 +93,27 @@ func (t *Tenure) Propose(head, rest []byte) uint64 {
 	return t.ticket
 }
 
-// Flushable tells whether Flush would put records into the log now. If not, they go when the entry before them is committed.
-func (c *Core) Flushable() bool {
+// Flushable tells whether Flush would put records into the log now. If not, they go by themselves: when the entry before them is
+// committed, and its proposers have come back or have had their time.
+func (c *Core) Flushable(now time.Duration) bool {
 	t := c.tenure
 	if t == nil || len(t.waiting) == 0 || c.handOver != nil {
 		return false
+	} else if t.waiting[0].bytes >= parcelBytes {
+		return true
 	}
-	n := len(t.flying)
-	return n == 0 || t.flying[n-1].index <= c.log.state.Commit || t.waiting[0].bytes >= parcelBytes ||
-		t.wantStored > t.flying[n-1].ticket && t.flying[n-1].index <= t.stored
+	if n := len(t.flying); n > 0 && t.flying[n-1].index > c.log.state.Commit {
+		return t.wantStored > t.flying[n-1].ticket && t.flying[n-1].index <= t.stored
+	}
+	return t.ticket >= t.expected || now >= t.lingerUntil
+}
+
+// linger has the next entry wait for as many new records as were just committed, for at most as long as that commit took.
+// Otherwise proposers fall into two halves that take turns, with twice the syncs and messages. One alone never waits.
+func (c *Core) linger(committed parcel) {
+	t := c.tenure
+	t.expected = t.ticket + committed.ticket - t.Committed
+	t.lingerUntil = c.now + min(c.now-committed.postedAt, lingerLimit)
 }
 
 // Flush goes on after Propose, WantStored or WantApplied.
@@ -124,13 +140,14 @@ func (c *Core) work() bool {
 		return true
 	}
 	c.account()
-	return c.workOnHandOver() || c.workOnRoster() || c.Flushable() && c.post()
+	return c.workOnHandOver() || c.workOnRoster() || c.Flushable(c.now) && c.post()
 }
 
 // post makes an entry of the first parcel that waits (K5).
 func (c *Core) post() bool {
 	t := c.tenure
 	p := t.waiting[0]
+	c.chooseNeeded()
 	if c.raft.Propose(p.data) != nil {
 		return false
 	}
@@ -139,7 +156,8 @@ func (c *Core) post() bool {
 	}
 	c.drain()
 	if !t.Over {
-		p.data, p.index = nil, c.log.last()
+		p.data, p.index, p.postedAt = nil, c.log.last(), c.now
+		t.lingerUntil = 0
 		t.waiting, t.flying = shift(t.waiting), append(t.flying, p)
 	}
 	return true
@@ -159,7 +177,8 @@ func (c *Core) account() {
 		if p.index <= t.stored {
 			t.Stored = p.ticket
 		}
-		if p.index <= commit && c.log.term(p.index) == t.Term { // a later leader may have put its own there
+		if p.ticket > t.Committed && p.index <= commit && c.log.term(p.index) == t.Term { // a later leader may have put its own there
+			c.linger(p)
 			t.Committed, t.lastRecords = p.ticket, p.index
 		}
 	}

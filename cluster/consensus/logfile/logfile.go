@@ -19,7 +19,7 @@ type Options struct {
 	Disk         Disk
 	SegmentBytes int64                 // 0: 16 MB
 	Seed         uint64                // of the salts
-	Room         func(bytes int) error // asked before files grow; may be nil
+	Room         func(bytes int) error // asked before files grow, except for votes and rosters; may be nil
 }
 
 // Log is an open log. Write, Tend and Read may run beside each other, but only Read beside itself.
@@ -98,7 +98,7 @@ func (l *Log) Write(b *Batch) error {
 	if err != nil {
 		return err
 	}
-	if s.end+size > s.size {
+	if s.end+size > s.size && slices.ContainsFunc(b.Entries, func(e Entry) bool { return !e.Change && len(e.Data) > 0 }) {
 		if err := l.room(s.end + size - s.size); err != nil {
 			return err
 		}

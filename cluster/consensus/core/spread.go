@@ -1,0 +1,129 @@
+package core
+
+import (
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+)
+
+// A message and a sync cost far more than the bytes in them. So a member hears at once only what somebody waits for: entries if
+// their majority needs it, and the commit index if a reader does. All else is gathered for a short time.
+const (
+	gatherTime = 10 * time.Millisecond // for entries
+	tellTime   = 5 * time.Millisecond  // for the commit index
+)
+
+// onlyCommits tells an append by which raft would only spread the commit index. That is left to spread. One that follows the
+// answer to a heartbeat finds out whether entries were lost.
+func (c *Core) onlyCommits(r *pb.Message) bool {
+	if len(r.Entries) > 0 || c.tenure == nil || c.cause != nil && (c.cause.kind == kindBeaten || c.cause.reject) {
+		return false
+	}
+	p := c.tenure.peer(ID(r.GetTo()))
+	return p == nil || p.sent == r.GetIndex()
+}
+
+// gather sends an append, or joins it to those that wait for the same member.
+func (c *Core) gather(p *peer, m *Message) {
+	if g := p.gathered; g != nil && m.index == p.sent && m.missing == 0 {
+		g.entries = append(g.entries, m.entries...)
+	} else {
+		c.sendGathered(p)
+		p.gathered = m
+	}
+	p.sent, p.gatheredBytes = m.index+uint64(len(m.entries)), p.gatheredBytes+m.Size()
+	if p.needed || c.now < p.hurry || c.cause != nil && c.cause.From == p.id && c.cause.reject || p.gatheredBytes >= parcelBytes {
+		c.sendGathered(p)
+	} else if p.tellAt == 0 {
+		p.tellAt = c.now + gatherTime
+	}
+}
+
+func (c *Core) sendGathered(p *peer) {
+	if m := p.gathered; m != nil {
+		p.gathered, p.gatheredBytes, m.commit = nil, 0, c.log.state.Commit
+		c.send(m)
+	}
+}
+
+// chooseNeeded picks the voters that make a majority with the leader: those that are furthest. If one of them stalls, another
+// overtakes it after gatherTime, and so takes its place. A leader whose own disk is slow does not count on itself.
+func (c *Core) chooseNeeded() {
+	t := c.tenure
+	sound := !c.disk.busy() || c.now-c.disk.since < gatherTime
+	enough := func(id ID) bool { return id == c.self && sound || id != c.self && t.peer(id).needed }
+	for _, p := range t.peers {
+		p.rank, p.needed = p.match<<1|bits(p.needed), false
+	}
+	for !c.lineup.majority(enough) {
+		var best *peer
+		for _, p := range t.peers {
+			if !p.needed && c.lineup.votes(p.id) && (best == nil || p.rank > best.rank) {
+				best = p
+			}
+		}
+		if best == nil {
+			return
+		}
+		best.needed = true
+	}
+}
+
+// spread sends what was gathered, and the commit index: at once if somebody waits for that, else when it is due.
+func (c *Core) spread() {
+	t := c.tenure
+	for _, p := range t.peers {
+		if t.wantApplied > t.Applied {
+			p.hurry = c.now + c.o.Election/ticks
+		}
+		due := p.tellAt != 0 && c.now >= p.tellAt
+		if due || p.needed || c.now < p.hurry {
+			c.sendGathered(p)
+		}
+		news := min(p.match, c.log.state.Commit) > p.told
+		switch {
+		case news && (due || p.told < max(p.needs, t.wantApplied, c.lineup.index)),
+			t.wantApplied > max(t.Applied, p.toldWant, p.applied) && p.told >= t.wantApplied:
+			c.tellCommit(p)
+		case news && p.tellAt == 0:
+			p.tellAt = c.now + tellTime
+		}
+	}
+}
+
+// tellCommit sends a heartbeat that wants no answer.
+func (c *Core) tellCommit(p *peer) {
+	c.send(&Message{kind: kindBeat, To: p.id, term: c.tenure.Term, commit: min(p.match, c.log.state.Commit)})
+}
+
+// tell adds the leader's part to a message, and notes what it says.
+func (c *Core) tell(m *Message) {
+	t := c.tenure
+	p := t.peer(m.To)
+	switch {
+	case p == nil:
+		return
+	case m.kind == kindAppend:
+		p.told = max(p.told, min(m.commit, m.index+uint64(len(m.entries))))
+	case m.kind == kindBeat:
+		if m.keep = c.keep; t.Applied < t.wantApplied {
+			m.want = t.wantApplied
+		}
+		p.told, p.toldWant = max(p.told, m.commit), m.want
+	default:
+		return
+	}
+	if p.gathered == nil {
+		p.tellAt = 0
+	}
+}
+
+func (t *Tenure) due() time.Duration {
+	due := never
+	for _, p := range t.peers {
+		if p.tellAt != 0 {
+			due = min(due, p.tellAt)
+		}
+	}
+	return due
+}
