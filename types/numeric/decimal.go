@@ -222,6 +222,9 @@ func (d Decimal) topDigits(n int) (weight int, value uint64, groups int) {
 		}
 		value = value*10 + uint64(c-'0')
 	}
+	if n == 1 {
+		return weight, value, 1
+	}
 	// groups that hold something: drop zero groups at the end unless more follow
 	groups = n
 	last := int(d.minScaleInternal()) // power of the last significant digit
@@ -242,14 +245,12 @@ func (d Decimal) minScaleInternal() int {
 	if d.big != nil {
 		z := new(big.Int).Set(d.big)
 		var r, q big.Int
-		for step := 64; step > 0; {
-			q.QuoRem(z, pow10(step), &r)
-			if r.Sign() != 0 {
-				step /= 2
-				continue
+		// There are no more zeros than zero bits, and their number is found bit by bit.
+		for step := 1 << bits.Len(z.TrailingZeroBits()) / 2; step > 0; step /= 2 {
+			if q.QuoRem(z, pow10(step), &r); r.Sign() == 0 {
+				z.Set(&q)
+				s -= step
 			}
-			z.Set(&q)
-			s -= step
 		}
 		return s
 	}
