@@ -128,6 +128,8 @@ func TestLongArguments(t *testing.T) {
 		"concat(a) = a::text AND left(a::text, 11) = '{02.01.2000'",
 		"a::timestamp[]::date[] = a",
 		"ARRAY(SELECT unnest(a)) = a",
+		"(ARRAY[a || NULL::date, NULL::date || a])[2:2][1:2]::text = '{{NULL,02.01.2000}}'",
+		"(SELECT array_agg(length(repeat('x', n))) FROM unnest('{1,20000000,2,NULL,17000000,3}'::int[]) n) = '{1,20000000,2,NULL,17000000,3}'",
 	} {
 		var holds bool
 		if err := c.QueryRow(context.Background(), "SELECT "+test+" FROM t").Scan(&holds); err != nil || !holds {

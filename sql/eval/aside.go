@@ -146,6 +146,26 @@ func (e *Env) StartSet(fn *function.Func, c *function.Call, args []*vector.Vecto
 	return rows, nil
 }
 
+// watched calls a kernel that may make long values of short arguments. It says so when it asks for their memory, and those
+// rows are computed aside.
+func (s *call) watched(sel []int32) error {
+	for len(sel) > 0 {
+		s.run.Watched = true
+		err := s.fn.Impl.Eval(&s.run, s.vals, sel, &s.out)
+		s.run.Watched = false
+		at, ok := err.(*vector.RowError)
+		if !ok || at.Err != function.ErrAside {
+			return err
+		}
+		s.run.Taken.Release()
+		if err := s.aside(int32(at.Row)); err != nil {
+			return err
+		}
+		sel = sel[slices.Index(sel, int32(at.Row))+1:]
+	}
+	return nil
+}
+
 // aside calls the kernel for one row.
 func (s *call) aside(row int32) error {
 	own := &call{fn: s.fn, run: s.run, out: s.out, vals: make([]*vector.Vector, len(s.vals))}

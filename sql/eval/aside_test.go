@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"datapunk/internal/room"
 	"datapunk/sql/function"
@@ -59,6 +60,30 @@ func TestAside(t *testing.T) {
 		}
 	}()
 	_ = s.apply(oneSel)
+}
+
+// TestWatched: a call that makes a very long value of short arguments ends with its statement too.
+func TestWatched(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	sizes := vector.New(types.Int4, 3)
+	copy(vector.Of[int32](sizes), []int32{1, 1 << 30, 2})
+	maker := function.Map1C(func(c *function.Call, size int32) (string, error) {
+		if err := c.Room(int64(size)); err != nil || size < room.Large {
+			return "short", err
+		}
+		cancel()
+		select {
+		case <-t.Context().Done():
+		case <-time.After(5 * time.Second):
+		}
+		return "long", nil
+	})
+	s := &call{fn: &function.Func{OID: 1, Volatility: function.Immutable, Impl: &maker}, dear: true, makes: true,
+		vals: []*vector.Vector{sizes}, env: &Env{Env: &function.Env{Context: ctx, Aside: func(work func()) { go work() }}}}
+	s.out.Init(types.Text, 3)
+	if err := s.apply([]int32{0, 1, 2}); !errors.Is(err, context.Canceled) {
+		t.Errorf("the call went on: %v", err)
+	}
 }
 
 // TestWeight: a long value counts where it lies in the rows that a scan has read, and among short ones.

@@ -1,6 +1,8 @@
 package eval
 
 import (
+	"slices"
+
 	"math"
 	"strconv"
 
@@ -69,39 +71,24 @@ func (s *arrayOf) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 // nest joins arrays of equal shape into one of a dimension more.
 func nest(elem *types.Type, vals []*vector.Vector, i int) ([]byte, error) {
 	var dims []array.Dim
-	var all *vector.Vector
-	n := 0
+	arrays := make([][]byte, len(vals))
 	for k, v := range vals {
-		if v.Null(i) {
-			return nil, pgerr.New(pgerr.ArraySubscriptError, "multidimensional arrays must have array expressions with matching dimensions")
-		}
-		a, err := array.Decode(v.Bytes(i), elem)
-		if err != nil {
-			return nil, err
+		var own []array.Dim
+		if !v.Null(i) {
+			arrays[k] = v.Bytes(i)
+			_, own, _ = array.Header(arrays[k])
 		}
 		if k == 0 {
-			dims = append([]array.Dim{{Length: int32(len(vals)), Lower: 1}}, a.Dims...)
-			all = vector.New(elem, a.N*len(vals))
+			dims = append([]array.Dim{{Length: int32(len(vals)), Lower: 1}}, own...)
 		}
-		same := len(dims) == len(a.Dims)+1
-		for d := 0; same && d < len(a.Dims); d++ {
-			same = dims[d+1] == a.Dims[d]
-		}
-		if !same {
+		if v.Null(i) || !slices.Equal(own, dims[1:]) {
 			return nil, pgerr.New(pgerr.ArraySubscriptError, "multidimensional arrays must have array expressions with matching dimensions")
 		}
-		for e := range a.N {
-			all.Set(n, a.Elems, e)
-			n++
-		}
 	}
-	if _, err := array.Count(dims); err != nil {
-		return nil, err
-	}
-	if n == 0 {
+	if len(dims) == 1 { // all are empty
 		dims = nil
 	}
-	return array.Append(nil, elem.OID, dims, all, vector.Sequence(nil, n)), nil
+	return array.Nest(elem.OID, dims, arrays)
 }
 
 // row is ROW(…); with of, the last argument is none of its fields: it is null where there

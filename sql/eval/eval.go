@@ -702,9 +702,12 @@ func (s *call) apply(sel []int32) (err error) {
 			return err
 		}
 	}
-	if s.parts(sel, size) {
+	switch {
+	case s.parts(sel, size):
 		err = s.aside(sel[0])
-	} else {
+	case s.makes && s.fn.Volatility == function.Immutable && s.env.leaves() && leavable(s.fn, s.vals):
+		err = s.watched(sel)
+	default:
 		err = s.fn.Impl.Eval(&s.run, s.vals, sel, &s.out)
 	}
 	s.run.Taken.Release()

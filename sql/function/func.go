@@ -160,10 +160,21 @@ type Call struct {
 	State   any
 	// Taken is the memory that the kernel has asked for, until it returns.
 	Taken room.Taken
+	// Watched: the caller would rather make the call once more, aside, than wait for something very long. See ErrAside.
+	Watched bool
 }
+
+// ErrAside is how Room tells the caller of a Watched call that the value at hand takes long to make.
+var ErrAside = errors.New("the call is to be made aside")
+
+// asideBytes take some ten milliseconds to fill.
+const asideBytes = 32 << 20
 
 // Room asks for memory for what a kernel is about to make, if that may be large; an error is to be returned.
 func (c *Call) Room(n int64) error {
+	if c.Watched && n >= asideBytes {
+		return ErrAside
+	}
 	t, err := room.Take(n)
 	c.Taken += t
 	return err

@@ -149,6 +149,8 @@ func Header(b []byte) (elem types.OID, dims []Dim, ok bool) {
 	return elem, dims, true
 }
 
+func corrupt() error { return pgerr.New(pgerr.DataCorrupted, "array value is corrupt") }
+
 // Decode reads an array whose elements have type elem.
 func Decode(b []byte, elem *types.Type) (*Array, error) {
 	a := &Array{}
@@ -160,7 +162,6 @@ func Decode(b []byte, elem *types.Type) (*Array, error) {
 
 // Read is Decode into an array whose memory is used again.
 func (a *Array) Read(b []byte, elem *types.Type) error {
-	corrupt := func() error { return pgerr.New(pgerr.DataCorrupted, "array value is corrupt") }
 	oid, dims, ok := Header(b)
 	if !ok {
 		return corrupt()
@@ -220,7 +221,7 @@ func Pieces(dst [][]byte, b []byte, elem *types.Type) ([][]byte, error) {
 		}
 	}
 	if !ok {
-		return nil, pgerr.New(pgerr.DataCorrupted, "array value is corrupt")
+		return nil, corrupt()
 	}
 	return dst, nil
 }

@@ -1,6 +1,7 @@
 package jsonb
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"strings"
@@ -11,6 +12,9 @@ import (
 // Compare orders two values as PostgreSQL's jsonb_cmp. An empty array at the top
 // is less than everything, which PostgreSQL keeps for old indexes.
 func Compare(a, b []byte) int {
+	if bytes.Equal(a, b) {
+		return 0
+	}
 	if emptyArray(a) && IsScalar(b) {
 		return -1
 	}

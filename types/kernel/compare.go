@@ -10,6 +10,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"math"
+	"slices"
 	"strings"
 
 	"datapunk/types"
@@ -152,41 +153,33 @@ func arrays(t *types.Type, collation types.OID) Compare {
 	elem := t.Elem
 	compare := Comparer(elem, collation)
 	return func(a *vector.Vector, i int, b *vector.Vector, j int) int {
-		x, errX := array.Decode(a.Bytes(i), elem)
-		y, errY := array.Decode(b.Bytes(j), elem)
-		if errX != nil || errY != nil {
+		var x, y array.Reader
+		if bytes.Equal(a.Bytes(i), b.Bytes(j)) || !x.Open(a.Bytes(i), elem) || !y.Open(b.Bytes(j), elem) {
 			return bytes.Compare(a.Bytes(i), b.Bytes(j))
 		}
-		for k := range min(x.N, y.N) {
-			switch xn, yn := x.Elems.Null(k), y.Elems.Null(k); {
-			case xn && yn:
-				continue
-			case xn:
-				return 1
-			case yn:
-				return -1
-			}
-			if c := compare(x.Elems, k, y.Elems, k); c != 0 {
-				return c
+		for n := min(x.Next(), y.Next()); n > 0; n = min(x.Next(), y.Next()) {
+			for k := range n {
+				switch xn, yn := x.Elems.Null(k), y.Elems.Null(k); {
+				case xn && yn:
+					continue
+				case xn:
+					return 1
+				case yn:
+					return -1
+				}
+				if c := compare(&x.Elems, k, &y.Elems, k); c != 0 {
+					return c
+				}
 			}
 		}
 		if x.N != y.N {
 			return cmp.Compare(x.N, y.N)
 		}
-		if len(x.Dims) != len(y.Dims) {
-			return cmp.Compare(len(x.Dims), len(y.Dims))
-		}
-		for k := range x.Dims {
-			if c := cmp.Compare(x.Dims[k].Length, y.Dims[k].Length); c != 0 {
-				return c
-			}
-		}
-		for k := range x.Dims {
-			if c := cmp.Compare(x.Dims[k].Lower, y.Dims[k].Lower); c != 0 {
-				return c
-			}
-		}
-		return 0
+		_, xs, _ := array.Header(a.Bytes(i))
+		_, ys, _ := array.Header(b.Bytes(j))
+		return cmp.Or(cmp.Compare(len(xs), len(ys)),
+			slices.CompareFunc(xs, ys, func(x, y array.Dim) int { return cmp.Compare(x.Length, y.Length) }),
+			slices.CompareFunc(xs, ys, func(x, y array.Dim) int { return cmp.Compare(x.Lower, y.Lower) }))
 	}
 }
 
@@ -312,6 +305,12 @@ func Hash(v *vector.Vector, sel []int32, hashes []uint64, first bool, collation 
 		}
 	case types.Bytes:
 		switch {
+		case v.Const && len(sel) > 1: // once, since it may be long
+			var h [1]uint64
+			Hash(v, vector.Sequence(nil, 1), h[:], true, collation)
+			for _, i := range sel {
+				put(i, h[0])
+			}
 		case t.Form != nil:
 			for _, i := range sel {
 				h := uint64(nullHash)
@@ -411,15 +410,16 @@ func hashArray(v *vector.Vector, i int, t *types.Type, collation types.OID) uint
 	if v.Null(i) {
 		return nullHash
 	}
-	a, err := array.Decode(v.Bytes(i), t.Elem)
-	if err != nil || a.N == 0 {
+	var a array.Reader
+	if !a.Open(v.Bytes(i), t.Elem) || a.N == 0 {
 		return mix(1)
 	}
-	hashes := make([]uint64, a.N)
-	Hash(a.Elems, vector.Sequence(nil, a.N), hashes, true, collation)
-	h := uint64(a.N)
-	for _, x := range hashes {
-		h = mix(h*31 + x)
+	h, hashes := uint64(a.N), make([]uint64, min(a.N, vector.Size))
+	for n := a.Next(); n > 0; n = a.Next() {
+		Hash(&a.Elems, vector.Sequence(nil, n), hashes, true, collation)
+		for _, x := range hashes[:n] {
+			h = mix(h*31 + x)
+		}
 	}
 	return h
 }

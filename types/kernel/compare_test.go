@@ -1,9 +1,12 @@
 package kernel
 
 import (
+	"cmp"
+	"runtime"
 	"testing"
 
 	"datapunk/types"
+	"datapunk/types/array"
 	"datapunk/types/vector"
 )
 
@@ -23,5 +26,42 @@ func TestCompareReads(t *testing.T) {
 		if _, _, ok := v.Scaled(); !ok {
 			t.Error("a column was changed by who read it")
 		}
+	}
+}
+
+// TestLongArrays: arrays of many batches are compared and hashed by all of their elements, and without memory for all.
+func TestLongArrays(t *testing.T) {
+	const n = 1 << 20
+	of := types.Builtin(types.Int4.Array)
+	with := func(change func(*vector.Vector)) *vector.Vector {
+		elems, v := vector.New(types.Int4, n), vector.New(of, 1)
+		change(elems)
+		v.SetBytes(0, array.FromVector(types.OIDInt4, elems, n))
+		return v
+	}
+	rising := []*vector.Vector{
+		with(func(*vector.Vector) {}),
+		with(func(v *vector.Vector) { vector.Of[int32](v)[n-1] = 1 }),
+		with(func(v *vector.Vector) { v.SetNull(n - 1) }),
+		with(func(v *vector.Vector) { v.SetNull(n - 2) }),
+	}
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	compare, hashes := Comparer(of, 0), map[[1]uint64]bool{}
+	for i, a := range rising {
+		for j, b := range rising {
+			if c := compare(a, 0, b, 0); c != cmp.Compare(i, j) {
+				t.Errorf("%d and %d: %d", i, j, c)
+			}
+		}
+		var h [1]uint64
+		Hash(a, []int32{0}, h[:], true, 0)
+		hashes[h] = true
+	}
+	if len(hashes) != len(rising) {
+		t.Errorf("%d hashes", len(hashes))
+	}
+	if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc > n {
+		t.Errorf("%d bytes were taken", after.TotalAlloc-before.TotalAlloc)
 	}
 }
