@@ -4,7 +4,7 @@ GO ?= go
 BIN := bin/datapunk
 PREFIX ?= /usr/local
 
-.PHONY: help build install package try-package demo test test-rare test-invariants long check oracle race invariants profile cliffs small crash replication restores soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-apps bench-everyday calibrate clean
+.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash replication restores soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-apps bench-everyday calibrate clean
 
 help: ## print this help
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -27,11 +27,18 @@ demo: build ## start a node on a scratch directory with a sample database, and s
 	@testdata/demo/demo.sh $(BIN)
 
 test: ## run all tests, and say how often they went the rare ways
-	$(GO) test -skip '$(RARE)' ./...
-	@$(MAKE) --no-print-directory -j2 test-rare test-invariants
+	$(GO) build ./...
+	@GOGC=300 $(MAKE) --no-print-directory -j2 test-server test-packages test-rare test-invariants
 
 # These tests run by themselves, since what they count is shown.
 RARE := ^Test(LogicSpilled|LockRecheck|AgainstModel)$$
+
+# The tests of a whole node take the longest and keep one processor busy: they begin first, and all others run beside them.
+test-server:
+	$(GO) test -skip '$(RARE)' ./server/servertest
+
+test-packages:
+	@$(GO) test -skip '$(RARE)' $$($(GO) list ./... | grep -v '/server/servertest$$')
 
 test-rare:
 	@said=$$($(GO) test -p 1 -v -run '$(RARE)' ./server/servertest ./kv/txn 2>&1) || { printf '%s\n' "$$said" | grep -vE '^ *(=== |--- PASS)'; exit 1; }; \
