@@ -22,8 +22,8 @@ import (
 const Large = 1 << 20
 
 // forced is the share of the limit from which on a request has the heap collected, if that may make room for it. For
-// smaller ones the runtime does so in time.
-const forced = 64
+// smaller ones the runtime does so in time, unless the heap is over the limit by another share already.
+const forced, overdue = 64, 8
 
 // heap is the process's memory.
 var heap struct {
@@ -60,7 +60,7 @@ func Take(n int64) (Taken, error) {
 	if limit == math.MaxInt64 {
 		return 0, nil
 	}
-	if more := heap.promised + n; used+more > limit && (n > limit/forced || live+more > limit) {
+	if more := heap.promised + n; used+more > limit && (n > limit/forced || live+more > limit || used > limit+limit/overdue) {
 		if n < limit {
 			runtime.GC()
 			_, used, _ = usage()
