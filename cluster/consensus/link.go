@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	queueBytes = 32 << 20 // more is dropped, as a network would
+	queueBytes = 32 << 20    // more is dropped, as a network would
+	dialGrace  = time.Second // what a dial may take longer than a write
 	writeBytes = 256 << 10
 	idleLimit  = 60 // election timeouts after which a link that is not used ends
 )
@@ -99,7 +100,7 @@ func (l *link) connect(ctx context.Context) bool {
 	ctx, hangUp := context.WithCancel(ctx)
 	defer hangUp()
 	l.pinged.Store(0)
-	l.blocked.Store(int64(g.now()) + 1)
+	l.blocked.Store(int64(g.now() + dialGrace))
 	g.mu.Lock()
 	to := l.to
 	l.hangUp = hangUp

@@ -100,7 +100,7 @@ func (w *world) isolate(n *node, out, in bool, span time.Duration) {
 	}
 }
 
-const faultKinds = 15
+const faultKinds = 18
 
 // fault does one harm, or one thing that an operator does.
 func (w *world) fault(kind int) {
@@ -163,6 +163,44 @@ func (w *world) fault(kind int) {
 			n.former, n.address = n.address, w.newAddress()
 			w.request(&Request{Action: Readdress, ID: n.id, Address: n.address}, nil)
 		}
+	default:
+		if leader := w.leader(); leader != nil && leader != other {
+			w.coincidence(kind, leader, other)
+		}
+	}
+}
+
+// coincidence does faults at moments that chance would seldom hit.
+func (w *world) coincidence(kind int, leader, other *node) {
+	switch kind {
+	case 15: // one member stands, and the others start anew and do not hear the leader again
+		w.sever(leader, other, 3*time.Second)
+		w.run(1500*ms, nil)
+		w.isolate(leader, true, false, 2*time.Second)
+		for _, n := range w.nodes {
+			if n != leader && n != other {
+				n.crash(false)
+				n.start()
+			}
+		}
+	case 16: // the leader has applied a change of the roster, and loses power before that is on its disk
+		before := leader.core.lineup
+		w.facts.removing[other.id] = true
+		w.request(&Request{Action: Remove, ID: other.id}, nil)
+		w.run(time.Second, func() bool { return leader.core == nil || leader.core.lineup != before })
+		leader.stuckUntil = w.now + time.Second
+		w.run(200*ms, nil)
+		leader.crash(true)
+		leader.start()
+	case 17: // a candidate loses power before its term is on its disk
+		leader.do(func() { leader.core.HandOver(leader.clock(), other.id, func(error) {}) })
+		if w.run(time.Second, func() bool { return other.core != nil && other.core.election.tries > 0 }) {
+			other.stuckUntil = w.now + 400*ms
+			w.isolate(other, true, false, 400*ms)
+			w.run(400*ms-1, nil)
+			other.crash(true)
+			other.start()
+		}
 	}
 }
 
@@ -192,6 +230,7 @@ func (w *world) schedule() {
 }
 
 // recover waits until a new record is applied by all members, the roster is as the policy wants it, and the removed know it.
+// One who knows none of those who are left has nobody to ask.
 func (w *world) recover() {
 	var tenure *Tenure
 	var ticket uint64
@@ -224,7 +263,7 @@ func (w *world) unwell(leader *node, t *Tenure, ticket uint64) string {
 	for _, n := range w.nodes {
 		m := l.find(n.id)
 		switch {
-		case m == nil && !n.removed:
+		case m == nil && !n.removed && slices.ContainsFunc(n.core.lineup.Members, func(m Member) bool { return l.find(m.ID) != nil }):
 			return fmt.Sprintf("%d does not know that it was removed", n.id)
 		case m == nil:
 		case n.core == nil || n.applied < leader.core.log.last() || len(n.wishes) > 0:
@@ -264,7 +303,7 @@ func setting(name string) uint64 {
 // TestSchedules plays SCHEDULES schedules, from the seed SEED on. One alone is traced.
 func TestSchedules(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
-	first, count := cmp.Or(setting("SEED"), 1), cmp.Or(setting("SCHEDULES"), 200)
+	first, count := cmp.Or(setting("SEED"), 1), cmp.Or(setting("SCHEDULES"), 300)
 	var entries, tenures, images, handOvers, swaps, freshes, failed int
 	for seed := first; seed < first+count && failed < 10; seed++ {
 		w := newWorld(seed)

@@ -39,3 +39,20 @@ func TestLostLogIsAnError(t *testing.T) {
 		t.Error("it goes on")
 	}
 }
+
+// The first that a leader hears of its successor may be a committed entry in the place of its own.
+func TestReplacedEntryIsNotAcknowledged(t *testing.T) {
+	w := newWorld(1)
+	w.grow(3)
+	w.run(2000*ms, nil)
+	n := w.leader()
+	c, tenure, last := n.core, n.tenure, n.core.log.last()
+	ticket := n.propose(1)
+	c.Receive(c.now, &Message{
+		kind: kindAppend, From: 2, To: c.self, term: tenure.Term + 1, index: last, logTerm: tenure.Term, commit: last + 1,
+		entries: []logfile.Entry{{Index: last + 1, Term: tenure.Term + 1}},
+	})
+	if !tenure.Over || tenure.Committed >= ticket || c.log.state.Commit != last+1 {
+		t.Errorf("%+v", tenure)
+	}
+}
