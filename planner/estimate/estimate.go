@@ -311,9 +311,12 @@ func ending(letters string) string {
 // partial tells of a function whose name ends like a comparison's, but which compares
 // something else than whole values: networks, areas, lengths, ranges.
 func partial(source string) bool {
-	for _, prefix := range []string{"network_su", "box_", "circle_", "line_", "lseg_", "path_", "point_"} {
-		if strings.HasPrefix(source, prefix) {
+	if i := strings.IndexByte(source, '_'); i >= 0 {
+		switch source[:i] {
+		case "box", "circle", "line", "lseg", "path", "point":
 			return true
+		case "network":
+			return strings.HasPrefix(source[i:], "_su")
 		}
 	}
 	return strings.HasSuffix(source, "range") || strings.HasSuffix(source, "circle")

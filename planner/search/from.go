@@ -165,7 +165,8 @@ func (s *Search) merged(j *logical.Join) {
 
 func (s *Search) substitute(id expr.ColumnID, e expr.Expr) {
 	if s.replaced == nil {
-		s.replaced = map[expr.ColumnID]expr.Expr{}
+		const most = 256 // each subplan copies it
+		s.replaced = make(map[expr.ColumnID]expr.Expr, min(s.mentions.named(), most))
 	}
 	if c, ok := e.(*expr.Column); ok && c.ID == id {
 		return

@@ -18,8 +18,12 @@ func (s *Search) hide(p *plan.Plan) {
 			users[id]++
 		}
 	}
+	own := map[expr.ColumnID]bool{}
+	note := func(e expr.Expr) { expr.Columns(e, own) }
 	visit := func(n plan.Node) {
-		for id := range mentioned(n) {
+		clear(own)
+		plan.Expressions(n, note)
+		for id := range own {
 			users[id]++
 		}
 		switch n := n.(type) {
@@ -106,7 +110,7 @@ func hideBelow(j *plan.Join, users map[expr.ColumnID]int) {
 
 // hideColumns puts the columns that nobody else mentions behind the others.
 func hideColumns(n *plan.Scan, users map[expr.ColumnID]int) {
-	if n.RowMark || n.Hidden > 0 || len(n.Numbers) != len(n.Out) {
+	if n.RowMark || n.Hidden > 0 || len(n.Numbers) != len(n.Out) || !slices.ContainsFunc(n.Out, func(c plan.Column) bool { return users[c.ID] == 1 }) {
 		return
 	}
 	own := mentioned(n)

@@ -99,7 +99,7 @@ type Search struct {
 	tables      map[*logical.CTE]*plan.RecursiveUnion
 	columns     map[expr.ColumnID]estimate.Column
 	needed      map[expr.ColumnID]bool
-	mentions    map[expr.ColumnID]int // how often the query names them
+	mentions    mentions // how often the query names them
 	nextID      expr.ColumnID
 	apart       bool                        // grouping sets need columns that stay different
 	barred      bool                        // conditions keep their order (logical.Query)
@@ -157,7 +157,7 @@ func New(snapshot catalog.Snapshot, stats stat.Source, opts Options) *Search {
 	}
 	return &Search{opts: opts, cost: opts.Costs, catalog: snapshot, stats: stats, ctes: map[*logical.CTE]*plan.CTE{},
 		tables: map[*logical.CTE]*plan.RecursiveUnion{}, columns: map[expr.ColumnID]estimate.Column{},
-		needed: map[expr.ColumnID]bool{}, mentions: map[expr.ColumnID]int{}, pulled: map[*logical.Query]bool{}, nextID: 1 << 24, outputOf: map[plan.Node]map[expr.ColumnID]bool{},
+		needed: map[expr.ColumnID]bool{}, pulled: map[*logical.Query]bool{}, nextID: ownIDs, outputOf: map[plan.Node]map[expr.ColumnID]bool{},
 		indexes: map[*plan.Scan][]*plan.Scan{}, shares: map[condList]float64{}, lookups: map[lookupKey]plan.Node{}, rounds: map[*plan.RecursiveUnion]bool{}, owned: map[*logical.TableRef]map[expr.ColumnID]bool{}, secured: map[*logical.TableRef][]expr.Expr{},
 		moved: map[*expr.Subquery]*expr.Subquery{}}
 }
@@ -658,12 +658,43 @@ func (s *Search) sort(node plan.Node, keys []plan.SortKey, q *logical.Query) pla
 
 // collect notes every column that any expression of a query mentions.
 func (s *Search) collect(q *logical.Query, set map[expr.ColumnID]bool) {
-	collector{set, s.mentions, s.uniqueKeys, map[*expr.Subquery]bool{}}.query(q)
+	collector{set, &s.mentions, s.uniqueKeys, map[*expr.Subquery]bool{}}.query(q)
+}
+
+// ownIDs is where the IDs of the columns begin that a search makes. The binder counts its own up from 0.
+const ownIDs = 1 << 24
+
+// mentions tells how often a statement names each of its columns, by their IDs.
+type mentions []int32
+
+func (m *mentions) add(id expr.ColumnID) {
+	if id < 0 || id >= ownIDs {
+		return
+	}
+	if more := int(id) + 1 - len(*m); more > 0 {
+		*m = append(*m, make(mentions, more)...)
+	}
+	(*m)[id]++
+}
+
+// named is how many columns are named at all.
+func (m mentions) named() (n int) {
+	for _, times := range m {
+		n += min(int(times), 1)
+	}
+	return n
+}
+
+func (m mentions) of(id expr.ColumnID) int {
+	if id < 0 || int(id) >= len(m) {
+		return 0
+	}
+	return int(m[id])
 }
 
 type collector struct {
 	set      map[expr.ColumnID]bool
-	mentions map[expr.ColumnID]int
+	mentions *mentions
 	keys     func(*logical.TableRef) [][]int16
 	seen     map[*expr.Subquery]bool // BETWEEN and others have one at two places
 }
@@ -674,7 +705,7 @@ func (c collector) query(q *logical.Query) {
 			switch n := e.(type) {
 			case *expr.Column:
 				c.set[n.ID] = true
-				c.mentions[n.ID]++
+				c.mentions.add(n.ID)
 			case *expr.Subquery:
 				if c.seen[n] {
 					return false

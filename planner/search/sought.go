@@ -79,7 +79,7 @@ func (s *Search) tells(n *plan.Scan, answered []expr.Expr) bool {
 		})
 	}
 	for i, number := range n.Numbers {
-		if id := n.Out[i].ID; times[id] < s.mentions[id] && !s.covers(n.Table, n.Index, []int16{number}) {
+		if id := n.Out[i].ID; times[id] < s.mentions.of(id) && !s.covers(n.Table, n.Index, []int16{number}) {
 			return false
 		}
 	}
