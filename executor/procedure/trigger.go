@@ -1,6 +1,7 @@
 package procedure
 
 import (
+	"bytes"
 	"slices"
 
 	"datapunk/internal/pgerr"
@@ -159,10 +160,27 @@ func (f *frame) triggerRow(t *Trigger) ([]*vector.Vector, error) {
 		if err != nil {
 			return nil, err
 		}
+		if v.v.Type == t.Row && f.untouchedNew(t, cols) {
+			return t.New, nil
+		}
 		v.row = &row{shape: &shape{fields: fields, of: v.v.Type}, fields: cols, present: true}
 	}
 	if v.row.shape == f.rowShape {
 		return v.row.whole(), nil
 	}
 	return f.fit(v.row, t.Row.Fields, "returned row structure does not match the structure of the triggering table")
+}
+
+// untouchedNew tells that an expression such as coalesce(NEW, OLD) has given NEW, and nothing was assigned to that. The caller has
+// to know that the trigger left its row alone.
+func (f *frame) untouchedNew(t *Trigger, cols []*vector.Vector) bool {
+	now := f.vars[f.Trigger.New].row
+	var x, y []byte
+	return t.New != nil && now != nil && slices.Equal(now.fields, t.New) && slices.EqualFunc(cols, t.New, func(a, b *vector.Vector) bool {
+		if a.Null(0) || b.Null(0) {
+			return a.Null(0) && b.Null(0)
+		}
+		x, y = vector.AppendDatum(x[:0], a, 0), vector.AppendDatum(y[:0], b, 0)
+		return bytes.Equal(x, y)
+	})
 }
