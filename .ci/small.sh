@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
 # A node with the memory that a machine of 2 GB gives it loads TPC-H, answers its queries, sorts ten times at once and updates all rows of
-# lineitem. No statement may fail, and the node must stay within the machine. MEMORY (1024) and MACHINE (2048) are MB; SF (1), PORT (5493)
+# lineitem. No statement may fail, and the node must stay within its memory. MEMORY (1024) is MB; SF (1), PORT (5493)
 # and DATA (a directory of rows made before) are as elsewhere.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-memory=${MEMORY:-1024} machine=${MACHINE:-2048} port=${PORT:-5493} dir=$(mktemp -d)
+memory=${MEMORY:-1024} port=${PORT:-5493} dir=$(mktemp -d)
 rows=${DATA:-$dir/rows}
 "${BIN:-bin/datapunk}" start --data "$dir/dp" --listen "127.0.0.1:$port" --socket "$dir" --memory "${memory}MB" 2>"$dir/log" &
 node=$!
@@ -36,5 +36,5 @@ for step in load queries sorts update; do
   $step
   most=$(awk '/VmHWM/ { print int($2 / 1024) }' "/proc/$node/status")
   printf '%-8s %8s %17s\n' $step $((SECONDS - start)) "$most"
-  [ "$most" -lt "$machine" ] || { echo "more than the machine has" >&2; exit 1; }
+  [ "$most" -le "$memory" ] || { echo "more than the node was given" >&2; exit 1; }
 done

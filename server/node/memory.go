@@ -46,14 +46,17 @@ const (
 )
 
 // unmanaged is resident besides the heap and the caches: the program, the stacks of threads, what C allots, and the parts of huge pages
-// that Go counts as given back.
-const unmanaged = 160 << 20
+// that Go counts as given back. The gaps that malloc leaves between the cache's blocks come on top, as a share of these.
+const (
+	unmanaged = 160 << 20
+	gapShare  = 3
+)
 
 func divide(all int64) memory {
 	all = max(all, leastMemory)
 	m := memory{all: all, blocks: all / 8, rows: all / 16, columns: all / 12, memtable: min(max(all/48, leastMemtable), mostMemtable),
 		sorting: min(max(all/48, leastSort), mostSort), buffer: min(max(all/48, leastBuffer), mostBuffer)}
-	m.heap = all - m.blocks - 3*m.memtable - min(all/8, unmanaged)
+	m.heap = all - m.blocks - 3*m.memtable - min(all/5, unmanaged+m.blocks/gapShare)
 	m.statements = min(all/2, (m.heap-m.rows-m.columns)*3/4) // the rest is the collector's headroom
 	return m
 }
