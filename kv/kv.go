@@ -92,10 +92,12 @@ const (
 // Durability says what Commit waits for.
 type Durability uint8
 
-// The durabilities (synchronous_commit).
+// The durabilities (synchronous_commit). On a node by itself the last two are Sync.
 const (
-	Sync  Durability = iota // the log is on disk
-	Async                   // the log is synced by a timer within 600 ms
+	Sync        Durability = iota // the log is on disk; in a cluster on the disks of a majority
+	Async                         // the log is synced by a timer within 600 ms
+	LocalSync                     // it is on this node's disk
+	RemoteApply                   // as Sync, and readers on the other nodes see the commit
 )
 
 // DB is one node's store.
@@ -212,6 +214,7 @@ type TxnOptions struct {
 	Deferrable bool
 	// Snapshot, if not 0, is what a RepeatableRead one reads instead of a new snapshot: that of a
 	// View which another transaction holds open until this one has its first.
+	// A ReadCommitted one reads it too, with each View, while the other's is open.
 	Snapshot   Timestamp
 	Durability Durability
 	// DeadlockAfter is how many ms it waits for a lock before it looks for a deadlock,

@@ -103,7 +103,7 @@ func (s *Set) UpdateCell(key []byte, fn func(kv.Cell) (kv.Cell, error)) (unsynce
 		fresh.Kept = fresh.Value
 	}
 	if old.Kept == nil || !bytes.Equal(fresh.Kept, old.Kept) {
-		if err := s.keepCell(key, fresh.Kept); err != nil {
+		if err := s.keepCell(key, old.Kept, fresh.Kept, nil); err != nil {
 			return false, err
 		}
 		fresh.write = s.cells.written.Add(1)
@@ -122,31 +122,47 @@ func (s *Set) UpdateCell(key []byte, fn func(kv.Cell) (kv.Cell, error)) (unsynce
 	return fresh.write > s.cells.synced.Load(), nil
 }
 
-// keepCell writes what a crash leaves of a cell; it is in the log, but not synced, on return.
-func (s *Set) keepCell(key, value []byte) error {
-	b := s.Store.NewBatch()
-	defer s.Discard(b)
-	if err := b.Set(store.AppendBare(nil, key), value, nil); err != nil {
+// RedoCell gives a cell the value that a record has.
+func (s *Set) RedoCell(key, value []byte, r *stream.Record) error {
+	c := &s.cells.stripes[maphash.Bytes(s.cells.seed, key)%cellStripes]
+	c.Lock()
+	defer c.Unlock()
+	delete(c.known, string(key))
+	return s.keepCell(key, nil, value, r)
+}
+
+// keepCell writes what a crash leaves of a cell; it is in the log, but not synced, on return. redone is the record that asks
+// a follower for it, else nil.
+func (s *Set) keepCell(key, old, value []byte, redone *stream.Record) (err error) {
+	c := Command{Batch: s.Store.NewBatch(), Durability: kv.Async}
+	defer s.Discard(c.Batch)
+	bare := store.AppendBare(nil, key)
+	if err := c.Batch.Set(bare, value, nil); err != nil {
 		return store.Wrap("write cell", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	err := s.Store.Failed()
-	var entry stream.Draft
-	if err == nil && s.Stream.Held() {
-		entry, err = stream.DraftCell(b, key, value)
+	switch {
+	case redone != nil:
+		c.Entry, err = stream.DraftCell(c.Batch, key, value, redone.Kept)
+		c.Entry.End, c.Entry.Time = redone.End, redone.Time
+	case s.Following():
+		return kv.ErrReadOnly
+	case s.Stream.Held() || s.member.recording:
+		c.Entry, err = stream.DraftCell(c.Batch, key, value, s.Stream.Held())
+		c.Undo = appendUndo(nil, bare, old)
 	}
-	if err == nil {
-		_, err = s.applyPlaced(b, &entry, 0, false)
+	if err != nil {
+		return err
 	}
-	return err
+	return s.applyBare(&c)
 }
 
 // settleCells writes the values of cells of which a crash would leave others.
 func (s *Set) settleCells(known map[string]*cell) error {
 	for key, c := range known {
 		if !bytes.Equal(c.Value, c.Kept) {
-			if err := s.keepCell([]byte(key), c.Value); err != nil {
+			if err := s.keepCell([]byte(key), c.Kept, c.Value, nil); err != nil {
 				return err
 			}
 			c.Kept, c.write = c.Value, s.cells.written.Add(1)

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"encoding/binary"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -9,29 +10,79 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
 	"datapunk/kv/store"
+	"datapunk/kv/stream"
 
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// idAllocator hands out XIDs and storage ids from persisted blocks.
-type idAllocator struct {
-	sync.Mutex
-	xid, xidCeiling         uint64
-	storage, storageCeiling uint64
+// A member of a cluster makes some things for itself alone. Their numbers lie apart from those that the leader allots.
+const (
+	firstOwnXID     kv.XID       = 1 << 62
+	firstOwnStorage kv.StorageID = 1 << 31
+)
+
+// OwnXID tells whether a number is that of a transaction which began to write on a follower.
+func OwnXID(x kv.XID) bool { return x >= firstOwnXID }
+
+// counter is the next number, and the ceiling that is written down.
+type counter struct {
+	tag           byte
+	next, ceiling uint64
 }
 
-func (a *idAllocator) open(s *Set) (err error) {
-	if a.xidCeiling, err = s.readMeta(tagXID); err != nil {
-		return err
+func (c *counter) write(b *pebble.Batch) error {
+	return b.Set(metaKey(c.tag), metaValue(c.ceiling), nil)
+}
+
+// idAllocator hands out XIDs and storage ids from persisted blocks. A leader announces each block before it uses it, and
+// the next leader begins with a new one.
+type idAllocator struct {
+	sync.Mutex
+	xid, storage, ownStorage counter
+	ownXIDs                  kv.XID
+}
+
+func (a *idAllocator) open(s *Set) error {
+	a.xid, a.storage, a.ownStorage = counter{tagXID, firstXID, 0}, counter{tagStorage, uint64(kv.FirstStorage), 0}, counter{tagLocal, uint64(firstOwnStorage), 0}
+	for _, c := range []*counter{&a.xid, &a.storage, &a.ownStorage} {
+		ceiling, err := s.readMeta(c.tag)
+		if err != nil {
+			return err
+		}
+		c.next = max(c.next, ceiling)
+		c.ceiling = c.next
 	}
-	if a.storageCeiling, err = s.readMeta(tagStorage); err != nil {
-		return err
-	}
-	a.xidCeiling = max(a.xidCeiling, firstXID)
-	a.storageCeiling = max(a.storageCeiling, uint64(kv.FirstStorage))
-	a.xid, a.storage = a.xidCeiling, a.storageCeiling
-	s.progress.open(kv.XID(a.xid))
+	s.progress.open(kv.XID(a.xid.next))
 	return nil
+}
+
+func (a *idAllocator) passCeilings() {
+	a.Lock()
+	defer a.Unlock()
+	a.xid.next, a.storage.next = a.xid.ceiling, a.storage.ceiling
+}
+
+// raise writes a counter's new ceiling down, and tells the other members of a cluster.
+func (s *Set) raise(c *counter, ceiling uint64) error {
+	a := &s.ids
+	c.ceiling = ceiling
+	if err := s.write(c.write); err != nil || c == &a.ownStorage || s.Tenure() == nil {
+		return err
+	}
+	return s.applyOwn(stream.Record{Kind: stream.Ceilings, Body: append(metaValue(a.xid.ceiling), metaValue(a.storage.ceiling)...)}, nil)
+}
+
+// AdoptCeilings takes those that a leader has announced.
+func (s *Set) AdoptCeilings(body []byte) error {
+	if len(body) != 16 {
+		return kv.ErrCorrupt
+	}
+	a := &s.ids
+	a.Lock()
+	defer a.Unlock()
+	a.xid.ceiling = max(a.xid.ceiling, binary.BigEndian.Uint64(body))
+	a.storage.ceiling = max(a.storage.ceiling, binary.BigEndian.Uint64(body[8:]))
+	return s.write(func(b *pebble.Batch) error { return errors.Join(a.xid.write(b), a.storage.write(b)) })
 }
 
 // NewXID allots a transaction's number and notes it as in progress. A block is
@@ -41,19 +92,21 @@ func (s *Set) NewXID() kv.XID {
 	a := &s.ids
 	a.Lock()
 	defer a.Unlock()
-	if a.xid == a.xidCeiling {
-		a.xidCeiling += xidBlock
-		if s.write(func(b *pebble.Batch) error {
-			return b.Set(store.AppendBare(nil, mvcc.MetaKey(tagXID)), metaValue(a.xidCeiling), nil)
-		}) == nil {
-			_ = s.SyncLog()
-		}
+	if s.Following() {
+		a.ownXIDs++
+		return firstOwnXID + a.ownXIDs
 	}
-	x := kv.XID(a.xid)
-	a.xid++
+	if a.xid.next == a.xid.ceiling && s.raise(&a.xid, a.xid.next+xidBlock) == nil {
+		_ = s.SyncLog()
+	}
+	x := kv.XID(a.xid.next)
+	a.xid.next++
 	s.progress.begin(x)
 	return x
 }
+
+// RedoXID notes a leader's transaction as in progress.
+func (s *Set) RedoXID(x kv.XID) { s.progress.begin(x) }
 
 // youngSet is the storages of transactions in progress: reads of them are not
 // cached, since a load may fill them past the cache.
@@ -84,48 +137,46 @@ func storageKey(tag byte, id kv.StorageID) []byte {
 	return store.AppendBare(nil, binary.BigEndian.AppendUint32(mvcc.MetaKey(tag), uint32(id)))
 }
 
-// CreateStorage allots an id and notes, in the log, that it is nobody's yet.
-func (s *Set) CreateStorage() (kv.StorageID, error) {
+// CreateStorage allots an id and notes, in the log, that it is nobody's yet. A local one is this node's alone.
+func (s *Set) CreateStorage(local bool) (kv.StorageID, error) {
 	a := &s.ids
 	a.Lock()
 	defer a.Unlock()
-	id := kv.StorageID(a.storage)
-	return id, s.createStorage(id)
+	c := &a.storage
+	if local && s.InCluster() {
+		c = &a.ownStorage
+	}
+	id := kv.StorageID(c.next)
+	return id, s.createStorage(c, id)
 }
 
 // RedoStorage is CreateStorage with the id that another store allotted.
 func (s *Set) RedoStorage(id kv.StorageID) error {
 	s.ids.Lock()
 	defer s.ids.Unlock()
-	return s.createStorage(id)
+	return s.createStorage(&s.ids.storage, id)
 }
 
 // PassXID makes sure that a number of another store's is not allotted here.
 func (s *Set) PassXID(x kv.XID) {
-	a := &s.ids
-	a.Lock()
-	defer a.Unlock()
-	if a.xid <= uint64(x) {
-		a.xid = uint64(x) + 1
-		a.xidCeiling = max(a.xidCeiling, a.xid) // NewXID writes it down
+	s.ids.Lock()
+	defer s.ids.Unlock()
+	if c := &s.ids.xid; c.next <= uint64(x) {
+		c.next = uint64(x) + 1
+		c.ceiling = max(c.ceiling, c.next) // NewXID writes it down
 	}
 }
 
-func (s *Set) createStorage(id kv.StorageID) error {
-	a := &s.ids
-	err := s.write(func(b *pebble.Batch) error {
-		if uint64(id) >= a.storageCeiling {
-			a.storageCeiling = uint64(id) + storageBlock
-			if err := b.Set(store.AppendBare(nil, mvcc.MetaKey(tagStorage)), metaValue(a.storageCeiling), nil); err != nil {
-				return err
-			}
+func (s *Set) createStorage(c *counter, id kv.StorageID) error {
+	if uint64(id) >= c.ceiling {
+		if err := s.raise(c, uint64(id)+storageBlock); err != nil {
+			return err
 		}
-		return b.Set(storageKey(tagCreated, id), nil, nil)
-	})
-	if err != nil {
+	}
+	if err := s.write(func(b *pebble.Batch) error { return b.Set(storageKey(tagCreated, id), nil, nil) }); err != nil {
 		return err
 	}
-	a.storage = max(a.storage, uint64(id)+1)
+	c.next = max(c.next, uint64(id)+1)
 	s.young.change(func(l []kv.StorageID) []kv.StorageID { return append(l, id) })
 	return nil
 }

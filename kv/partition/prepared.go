@@ -7,6 +7,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
 	"datapunk/kv/store"
+	"datapunk/kv/stream"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -35,8 +36,8 @@ func pieceKey(x kv.XID, i uint32) []byte {
 	return store.AppendBare(nil, binary.BigEndian.AppendUint32(key, i))
 }
 
-// KeepPrepared makes a prepared transaction durable.
-func (s *Set) KeepPrepared(p *Prepared) error {
+// KeepPrepared makes a prepared transaction durable. A leader proposes the record with the last piece.
+func (s *Set) KeepPrepared(p *Prepared, r stream.Record) error {
 	data := p.encode()
 	for last := false; !last; p.pieces++ {
 		n := min(pieceBytes, len(data))
@@ -46,7 +47,11 @@ func (s *Set) KeepPrepared(p *Prepared) error {
 			value[0] = 1
 		}
 		value = append(value, data[:n]...)
-		if err := s.write(func(b *pebble.Batch) error { return b.Set(pieceKey(p.XID, p.pieces), value, nil) }); err != nil {
+		write := s.write
+		if last {
+			write = func(fill func(*pebble.Batch) error) error { return s.applyOwn(r, fill) }
+		}
+		if err := write(func(b *pebble.Batch) error { return b.Set(pieceKey(p.XID, p.pieces), value, nil) }); err != nil {
 			return err
 		}
 		data = data[n:]
@@ -67,7 +72,7 @@ func (s *Set) ForgetPrepared(b *pebble.Batch, p *Prepared) error {
 // AbortPrepared makes durable that a prepared transaction will not be committed; its runs and
 // storages are the caller's to remove, or the next start's.
 func (s *Set) AbortPrepared(p *Prepared) error {
-	if err := s.write(func(b *pebble.Batch) error { return s.ForgetPrepared(b, p) }); err != nil {
+	if err := s.applyOwn(stream.Record{Kind: stream.Abort, XID: p.XID}, func(b *pebble.Batch) error { return s.ForgetPrepared(b, p) }); err != nil {
 		return err
 	}
 	return s.SyncLog()

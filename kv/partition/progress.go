@@ -44,7 +44,7 @@ func (p *progress) open(next kv.XID) {
 func (p *progress) begin(x kv.XID) {
 	p.Lock()
 	defer p.Unlock()
-	p.next = x + 1
+	p.next = max(p.next, x+1)
 	p.active[x] = struct{}{}
 	p.fates[x%known] = kv.InProgress
 }
@@ -181,7 +181,11 @@ func (p *progress) at(snap kv.Timestamp, own kv.XID) *kv.Progress {
 }
 
 // EndXID notes how a transaction ended of which Apply does not know: it has changed nothing.
-func (s *Set) EndXID(x kv.XID, f kv.Fate) { s.progress.end(x, f) }
+func (s *Set) EndXID(x kv.XID, f kv.Fate) {
+	if !OwnXID(x) {
+		s.progress.end(x, f)
+	}
+}
 
 // NextXID is the number that will be allotted next.
 func (s *Set) NextXID() kv.XID {

@@ -43,7 +43,7 @@ func (s *Set) IngestRun(ctx context.Context, e mvcc.RunEntry, files []*store.Run
 	if err := s.write(func(b *pebble.Batch) error { return b.Set(mvcc.RunKey(e.First), e.Encode(), nil) }); err != nil {
 		return err
 	}
-	if err := s.SyncLog(); err != nil {
+	if err := s.syncStore(); err != nil {
 		return err
 	}
 	s.Runs.Update(e)
@@ -63,7 +63,7 @@ func (s *Set) IngestRun(ctx context.Context, e mvcc.RunEntry, files []*store.Run
 // IngestLoad takes loaded files into a storage of a transaction in progress.
 func (s *Set) IngestLoad(ctx context.Context, files []*store.Run) error {
 	// The note that the storage is nobody's must be durable first.
-	if err := s.SyncLog(); err != nil {
+	if err := s.syncStore(); err != nil {
 		return err
 	}
 	s.loading.RLock()

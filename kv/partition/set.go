@@ -9,7 +9,7 @@
 //	P3  A partition map is swapped only under the commit mutex, so that no commit
 //	    installs into a cache that has been left.
 //
-// Lock order: cells, loading < commit mutex < cache shard, the stream's mutex.
+// Lock order: cells, ids, loading < commit mutex < cache shard, the stream's mutex.
 package partition
 
 import (
@@ -42,6 +42,10 @@ const (
 	// tagPrepared is of transactions that outlive their sessions.
 	tagPrepared = 'p'
 	tagKept     = 'k' // storages whose deletions are kept
+	tagLocal    = 'S' // ceiling of the ids of storages that are one member's own
+	tagMark     = 'm' // a member's last record
+	tagResume   = 'n' // where it goes on with the log
+	tagUndo     = 'u' // what a leader's commits have replaced
 	// Package stream has 'l'.
 )
 
@@ -106,6 +110,7 @@ type Set struct {
 	far      far
 	holes    holes
 	kept     kept
+	member   member
 
 	prepared []*Prepared // found by the start, until they are asked for
 }
@@ -115,6 +120,9 @@ type Options struct {
 	Store         *store.Store
 	Clock         clock.Clock
 	RowCacheBytes int64
+	// Follows: the set is a member of a cluster, whose last record ends at End.
+	Follows bool
+	End     kv.Position
 }
 
 // Open reads the node's own keys and cleans up after a crash.
@@ -141,6 +149,10 @@ func Open(o Options) (*Set, error) {
 	if s.Stream, err = stream.Open(o.Store, o.Clock, s.underWay); err != nil {
 		return nil, err
 	}
+	if o.Follows {
+		s.Stream.Join(o.End)
+		s.member.following.Store(true)
+	}
 	if err := s.recoverRuns(); err != nil {
 		return nil, err
 	}
@@ -159,7 +171,7 @@ func (s *Set) Stop() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	_ = s.write(func(b *pebble.Batch) error { // else the higher one holds
-		return b.Set(store.AppendBare(nil, mvcc.MetaKey(tagTime)), metaValue(uint64(s.Oracle.Last())), nil)
+		return b.Set(metaKey(tagTime), metaValue(uint64(s.Oracle.Last())), nil)
 	})
 	s.Store.Stop()
 }
@@ -171,14 +183,10 @@ func (s *Set) newPartition() *Partition {
 }
 
 func (s *Set) readMeta(tag byte) (uint64, error) {
-	value, closer, err := s.Store.Get(store.AppendBare(nil, mvcc.MetaKey(tag)))
-	if err == pebble.ErrNotFound {
-		return 0, nil
+	value, err := read(s.Store, metaKey(tag))
+	if value == nil {
+		return 0, err
 	}
-	if err != nil {
-		return 0, store.Wrap("read meta", err)
-	}
-	defer closer.Close()
 	if len(value) != 8 {
 		return 0, fmt.Errorf("%w: meta key %q", kv.ErrCorrupt, tag)
 	}
@@ -275,23 +283,31 @@ func (s *Set) fill(p *Partition, key []byte, snap kv.Timestamp) (v mvcc.Version,
 
 // Command is one transaction's writes, ready but for the timestamp.
 type Command struct {
-	Batch    *pebble.Batch
-	XID      kv.XID // 0 if it has none
-	Sync     bool
-	Patch    []int // ends, in the batch, of the versioned keys to patch
-	Values   []int // ends of the values whose last 8 bytes are the timestamp
-	Installs []Install
-	Safe     kv.Timestamp
-	Removed  int64           // garbage versions that the batch deletes
-	Runs     []mvcc.RunEntry // whose Commit becomes the timestamp
-	Dropped  []kv.StorageID
+	Batch      *pebble.Batch
+	XID        kv.XID   // 0 if it has none
+	Also       []kv.XID // of other transactions that a follower redoes with it
+	Durability kv.Durability
+	Patch      []int // ends, in the batch, of the versioned keys to patch
+	Values     []int // ends of the values whose last 8 bytes are the timestamp
+	Installs   []Install
+	Safe       kv.Timestamp
+	Removed    int64           // garbage versions that the batch deletes
+	Runs       []mvcc.RunEntry // whose Commit becomes the timestamp
+	Dropped    []kv.StorageID
 	// Worn is where it replaced or deleted rows that are not in Installs; 0 in place of timestamps is its own.
 	Worn    []Stretch
 	Applied func(kv.Timestamp) // under the commit mutex, before a snapshot can have it
 	Entry   stream.Draft       // of the stream, in the batch
+	Undo    []byte             // of a member: see Set.Undo
 	TS      kv.Timestamp
-	end     kv.Position // of the stream, with it
-	cells   uint64      // writes of cells that are in the log before it
+	cells   uint64  // writes of cells that are in the log before it
+	tenure  *tenure // in which it was proposed, or nil
+	ticket  uint64
+}
+
+// awaited tells whether others see the command only once it is durable.
+func (c *Command) awaited() bool {
+	return c.Durability != kv.Async && (c.Durability != kv.LocalSync || !c.Proposed())
 }
 
 // Install is a version on its way into the cache, its timestamp apart.
@@ -332,13 +348,10 @@ func (s *Set) Apply(c *Command) error {
 	if err := s.Store.Failed(); err != nil {
 		return err
 	}
-	ts, ceiling := s.Oracle.Next()
-	if ceiling != 0 {
-		if err := c.Batch.Set(store.AppendBare(nil, mvcc.MetaKey(tagTime)), metaValue(uint64(ceiling)), nil); err != nil {
-			return store.Wrap("commit", err)
-		}
+	if err := s.stamp(c); err != nil {
+		return err
 	}
-	c.TS = ts
+	ts := c.TS
 	data := c.Batch.Repr()
 	for _, end := range c.Patch {
 		store.PatchTimestamp(data[:end], ts)
@@ -347,8 +360,7 @@ func (s *Set) Apply(c *Command) error {
 		binary.BigEndian.PutUint64(data[end-8:end], uint64(ts))
 	}
 	c.cells = s.cells.written.Load()
-	var err error
-	if c.end, err = s.applyPlaced(c.Batch, &c.Entry, ts, c.Sync); err != nil {
+	if err := s.applyPlaced(c); err != nil {
 		return err
 	}
 	table := s.table.Load()
@@ -372,18 +384,30 @@ func (s *Set) Apply(c *Command) error {
 	for _, id := range c.Dropped {
 		s.mu.dropped = append(s.mu.dropped, droppedStorage{id, ts})
 	}
-	if c.XID != 0 {
+	if c.XID != 0 && !OwnXID(c.XID) {
 		s.progress.commit(c.XID, ts, c.Safe)
+	}
+	for _, x := range c.Also {
+		s.progress.commit(x, ts, c.Safe)
 	}
 	if c.Applied != nil {
 		c.Applied(ts)
 	}
-	s.Oracle.Applied(ts, c.Sync)
+	s.Oracle.Applied(ts, c.awaited())
 	s.commits.Add(1)
 	if c.Removed > 0 {
 		s.removed.Add(c.Removed)
 	}
 	return nil
+}
+
+// stamp gives a command its timestamp. Under the commit mutex.
+func (s *Set) stamp(c *Command) error {
+	var ceiling kv.Timestamp
+	if c.TS, ceiling = s.Oracle.Next(); ceiling == 0 {
+		return nil
+	}
+	return store.Wrap("commit", c.Batch.Set(metaKey(tagTime), metaValue(uint64(ceiling)), nil))
 }
 
 // Written is the timestamp of the last commit that may have written to a key's storage.
@@ -418,9 +442,19 @@ func (s *Set) apply(b *pebble.Batch, sync bool) error {
 	return s.Store.Failed()
 }
 
-// Wait waits until a command is durable.
-func (s *Set) Wait(c *Command) error {
-	if c.Sync {
+// durable waits until a command is as durable as it asks for, and lets others see it.
+func (s *Set) durable(c *Command) error {
+	switch {
+	case c.Durability == kv.Async:
+		return nil
+	case !c.awaited():
+		return s.await(c.tenure, c.ticket, kv.LocalSync)
+	case c.Proposed():
+		if err := s.await(c.tenure, c.ticket, kv.Sync); err != nil {
+			return err
+		}
+		s.Agreed(c.TS)
+	default:
 		if err := c.Batch.SyncWait(); err != nil {
 			s.Store.Fail(fmt.Errorf("sync of the log: %w", err))
 		}
@@ -428,9 +462,20 @@ func (s *Set) Wait(c *Command) error {
 			s.Oracle.Wake()
 			return err
 		}
-		s.Oracle.Durable(c.TS)
-		s.cells.durable(c.cells)
-		s.Stream.Durable(c.end)
+	}
+	s.Oracle.Durable(c.TS)
+	s.cells.durable(c.cells)
+	s.Stream.Durable(c.Entry.End)
+	if c.Durability == kv.RemoteApply && c.Proposed() {
+		return s.await(c.tenure, c.ticket, kv.RemoteApply)
+	}
+	return nil
+}
+
+// Wait waits until a command is durable.
+func (s *Set) Wait(c *Command) error {
+	if err := s.durable(c); err != nil {
+		return err
 	}
 	if c.TS%advanceEvery == 0 || s.commits.Load()%advanceEvery == 0 {
 		s.Slots.Advance()
@@ -449,22 +494,30 @@ func (s *Set) Wait(c *Command) error {
 	return nil
 }
 
-// SyncLog waits until everything applied so far is durable.
+// SyncLog waits until everything applied so far is durable: here, and in a cluster that this set leads.
 func (s *Set) SyncLog() error {
-	if err := s.Store.Failed(); err != nil {
-		return err
-	}
 	cells := s.cells.written.Load()
 	end, _ := s.Stream.Ends()
-	if err := s.Store.LogData(nil, pebble.Sync); err != nil {
-		s.Store.Fail(fmt.Errorf("sync of the log: %w", err))
+	if err := s.syncStore(); err != nil {
+		return err
 	}
-	if err := s.Store.Failed(); err != nil {
+	if err := s.awaitAll(); err != nil {
 		return err
 	}
 	s.cells.durable(cells)
 	s.Stream.Durable(end)
 	return nil
+}
+
+// syncStore waits until the store's own log is on disk.
+func (s *Set) syncStore() error {
+	if err := s.Store.Failed(); err != nil {
+		return err
+	}
+	if err := s.Store.LogData(nil, pebble.Sync); err != nil {
+		s.Store.Fail(fmt.Errorf("sync of the log: %w", err))
+	}
+	return s.Store.Failed()
 }
 
 // Discard gives a batch back. After a failure Pebble's log may still hold on to
@@ -501,6 +554,6 @@ func (s *Set) Reserve(n int) (first kv.Timestamp, err error) {
 		return first, nil
 	}
 	return first, s.write(func(b *pebble.Batch) error {
-		return b.Set(store.AppendBare(nil, mvcc.MetaKey(tagTime)), metaValue(uint64(ceiling)), nil)
+		return b.Set(metaKey(tagTime), metaValue(uint64(ceiling)), nil)
 	})
 }

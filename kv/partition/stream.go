@@ -6,28 +6,50 @@ import (
 
 	"datapunk/internal/clock"
 	"datapunk/kv"
-	"datapunk/kv/stream"
-
-	"github.com/cockroachdb/pebble/v2"
+	"datapunk/kv/store"
 )
 
 // writersAsked is how often OutwaitWriters looks whether they are done.
 const writersAsked = 5 * time.Millisecond
 
-// applyPlaced applies a batch at the end of the stream, and returns the new end. Under the commit mutex.
-func (s *Set) applyPlaced(b *pebble.Batch, entry *stream.Draft, ts kv.Timestamp, sync bool) (kv.Position, error) {
-	end, err := s.Stream.Place(b, entry, ts)
-	if err == nil {
-		err = s.apply(b, sync)
+// applyPlaced applies a command's batch at the end of the stream. Under the commit mutex.
+func (s *Set) applyPlaced(c *Command) error {
+	if err := s.enter(c); err != nil {
+		return store.Wrap("commit", err)
 	}
-	if err != nil {
-		return 0, err
+	if err := s.Stream.Place(c.Batch, &c.Entry, c.TS); err != nil {
+		return err
 	}
-	s.Stream.Placed(entry, end)
+	sync := c.Durability != kv.Async && !c.Proposed() // a cluster's log is synced in place of the store's
+	if err := s.apply(c.Batch, sync); err != nil {
+		return err
+	}
+	if c.Proposed() {
+		s.propose(c)
+	}
+	s.Stream.Placed(&c.Entry)
 	if !sync {
 		s.SyncSoon() // again, since a sync that began meanwhile does not know the new end
 	}
-	return end, nil
+	return nil
+}
+
+// applyBare applies a command without versions, not synced. Only a leader needs a timestamp for it. Under the commit mutex.
+func (s *Set) applyBare(c *Command) error {
+	if err := s.Store.Failed(); err != nil {
+		return err
+	}
+	if !s.member.recording {
+		return s.applyPlaced(c)
+	}
+	if err := s.stamp(c); err != nil {
+		return err
+	}
+	if err := s.applyPlaced(c); err != nil {
+		return err
+	}
+	s.Oracle.Applied(c.TS, false)
+	return nil
 }
 
 // SyncSoon has the log synced as for an asynchronous commit.

@@ -49,3 +49,21 @@ func (f Folder) List() ([]string, error) {
 	}
 	return names, err
 }
+
+// LinkInto gives another store's directory a folder with the same files. One that goes meanwhile is left out.
+func (f Folder) LinkInto(dir string) error {
+	names, err := f.List()
+	to := f.fs.PathJoin(dir, f.fs.PathBase(f.path))
+	if err == nil {
+		err = f.fs.MkdirAll(to, 0o700)
+	}
+	for _, name := range names {
+		if err == nil || oserror.IsNotExist(err) {
+			err = vfs.LinkOrCopy(f.fs, f.fs.PathJoin(f.path, name), f.fs.PathJoin(to, name))
+		}
+	}
+	if oserror.IsNotExist(err) {
+		return nil
+	}
+	return err
+}

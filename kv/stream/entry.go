@@ -23,25 +23,29 @@ const (
 // numberedLen is the length of a key with a number.
 const numberedLen = len(prefix) + 1 + 8 + 1
 
-// Draft is an entry in a batch, ready but for its position and its time. The zero Draft is no entry.
+// Draft is a commit on its way into the stream, ready but for its position and its time. If it is Kept, its entry is in the
+// batch. The zero Draft has no steps.
 type Draft struct {
+	Record
 	log     *Log
-	size    int64
 	head    int    // where the value begins in the batch
 	commits [3]int // where the position of the commit belongs in the batch; 0: nowhere
 }
 
-// Draft adds a transaction's entry to the batch of its commit, outside every lock.
-func (l *Log) Draft(b *pebble.Batch) (d Draft, err error) {
-	if l.Size() == 0 || !l.stream.Held() {
+// Draft makes that of a transaction, outside every lock. If it is kept, it adds the entry to the batch of the commit.
+func (l *Log) Draft(b *pebble.Batch, kept bool) (d Draft, err error) {
+	if l.Size() == 0 {
 		return d, nil
 	}
-	if l.named {
+	if l.named && kept {
 		if err := l.seal(); err != nil {
 			return d, err
 		}
 	}
-	if d, err = draft(b, l.xid, l.Size(), l.tail); err != nil {
+	if d.Record = l.Record(Commit); !kept {
+		return d, nil
+	}
+	if err := d.keep(b); err != nil {
 		return d, err
 	}
 	d.log = l
@@ -56,60 +60,82 @@ func (l *Log) Draft(b *pebble.Batch) (d Draft, err error) {
 	return d, store.Wrap("commit", err)
 }
 
-// DraftCell adds the entry of a cell's change to a batch.
-func DraftCell(b *pebble.Batch, key, value []byte) (Draft, error) {
-	step := kv.AppendStep(nil, kv.StepCell, key, value)
-	return draft(b, 0, int64(len(step)), step)
+// Record is what the log knows of a transaction's record. Steps that are in a file are not in its body.
+func (l *Log) Record(kind RecordKind) Record {
+	r := Record{Kind: kind, XID: l.xid, Size: l.Size(), Landmark: l.landmark}
+	if !l.named {
+		r.Body = l.tail
+	}
+	return r
 }
 
-func draft(b *pebble.Batch, x kv.XID, size int64, steps []byte) (Draft, error) {
-	op := b.SetDeferred(numberedLen, headLen+len(steps))
+// DraftCell makes that of a cell's change.
+func DraftCell(b *pebble.Batch, key, value []byte, kept bool) (d Draft, err error) {
+	d.Kind, d.Body = Commit, kv.AppendStep(nil, kv.StepCell, key, value)
+	if d.Size = int64(len(d.Body)); kept {
+		err = d.keep(b)
+	}
+	return d, err
+}
+
+// keep adds the entry to a batch.
+func (d *Draft) keep(b *pebble.Batch) error {
+	op := b.SetDeferred(numberedLen, headLen+len(d.Body))
 	clear(op.Key)
 	op.Key[copy(op.Key, prefix)] = tagEntry
-	binary.BigEndian.PutUint64(op.Value[atXID:], uint64(x))
-	binary.BigEndian.PutUint64(op.Value[atSize:], uint64(size))
-	copy(op.Value[headLen:], steps)
-	d := Draft{size: size, head: b.Len() - len(op.Value)}
+	binary.BigEndian.PutUint64(op.Value[atXID:], uint64(d.XID))
+	binary.BigEndian.PutUint64(op.Value[atSize:], uint64(d.Size))
+	copy(op.Value[headLen:], d.Body)
+	d.Kept, d.head = true, b.Len()-len(op.Value)
 	var length [binary.MaxVarintLen64]byte
 	d.commits[0] = d.head - binary.PutUvarint(length[:], uint64(len(op.Value))) - 1 - 8
-	return d, store.Wrap("commit", op.Finish())
+	return store.Wrap("commit", op.Finish())
 }
 
-// Place gives a batch its place at the end of the stream, and returns the new end. A batch without an entry takes as many
-// positions as it has bytes. The caller holds the commit mutex until it has applied the batch and called Placed.
-func (s *Stream) Place(b *pebble.Batch, d *Draft, ts kv.Timestamp) (kv.Position, error) {
-	end := kv.Position(s.written.Load())
-	if d.size == 0 {
-		end += kv.Position(b.Len())
-	} else {
-		end += kv.Position(d.size) + kv.CommitLen
+// Place gives a batch its place at the end of the stream, unless the draft has an End already. A batch without an entry takes
+// as many positions as it has bytes. The caller holds the commit mutex until it has applied the batch and called Placed.
+func (s *Stream) Place(b *pebble.Batch, d *Draft, ts kv.Timestamp) error {
+	switch written := kv.Position(s.written.Load()); {
+	case d.End != 0:
+	case d.Kept:
+		d.End = written + kv.Position(d.Size) + kv.CommitLen
+	default:
+		d.End = written + kv.Position(b.Len())
+	}
+	if d.Kept {
+		if d.Time == 0 {
+			d.Time = s.clock.Now().UnixMicro()
+		}
+		if d.XID == 0 {
+			ts = 0
+		}
 		data := b.Repr()
 		binary.BigEndian.PutUint64(data[d.head+atTimestamp:], uint64(ts))
-		binary.BigEndian.PutUint64(data[d.head+atTime:], uint64(s.clock.Now().UnixMicro()))
+		binary.BigEndian.PutUint64(data[d.head+atTime:], uint64(d.Time))
 		for _, at := range d.commits {
 			if at != 0 {
-				binary.BigEndian.PutUint64(data[at:], uint64(end-kv.CommitLen))
+				binary.BigEndian.PutUint64(data[at:], uint64(d.End-kv.CommitLen))
 			}
 		}
 	}
-	if end > s.ceiling { // R2
-		s.ceiling = end + ceilingAhead
-		return end, store.Wrap("commit", b.Set(key(tagCeiling), binary.BigEndian.AppendUint64(nil, uint64(s.ceiling)), nil))
+	if d.End > s.ceiling { // R2
+		s.ceiling = d.End + ceilingAhead
+		return store.Wrap("commit", b.Set(key(tagCeiling), binary.BigEndian.AppendUint64(nil, uint64(s.ceiling)), nil))
 	}
-	return end, nil
+	return nil
 }
 
 // Placed notes that the batch is in the store's log.
-func (s *Stream) Placed(d *Draft, end kv.Position) {
+func (s *Stream) Placed(d *Draft) {
 	if l := d.log; l != nil {
 		if l.named {
 			s.mu.Lock()
-			s.mu.files[l.xid] = file{size: l.filed, commit: end - kv.CommitLen}
+			s.mu.files[l.xid] = file{size: l.filed, commit: d.End - kv.CommitLen}
 			s.mu.Unlock()
 		}
 		l.Leave()
 	}
-	s.written.Store(uint64(end))
+	s.written.Store(uint64(d.End))
 }
 
 // readAtOnce is about how many bytes of entries a reader copies before it lets go of the store. Its caller may be slow, and

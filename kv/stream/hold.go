@@ -18,14 +18,29 @@ const (
 	trimRounds = 150
 )
 
+func holdValue(h *kv.Hold) []byte {
+	value := append(binary.BigEndian.AppendUint64(nil, uint64(h.From)), 0)
+	if h.Lost {
+		value[8] = 1
+	}
+	return append(value, h.Note...)
+}
+
+func readHold(name, value []byte) (*kv.Hold, error) {
+	if len(value) < 8+1 {
+		return nil, kv.ErrCorrupt
+	}
+	return &kv.Hold{Name: string(name), From: kv.Position(binary.BigEndian.Uint64(value)), Lost: value[8] == 1, Note: bytes.Clone(value[9:])}, nil
+}
+
 func (s *Stream) recoverHolds() error {
-	s.mu.holds = map[string]*kv.Hold{}
+	s.mu.holds, s.mu.claimed = map[string]*kv.Hold{}, map[string]bool{}
 	err := s.scan(key(tagHold), key(tagHold+1), func(name, value []byte) error {
-		if len(value) < 8+1 {
-			return kv.ErrCorrupt
+		h, err := readHold(name, value)
+		if err == nil {
+			s.mu.holds[h.Name] = h
 		}
-		s.mu.holds[string(name)] = &kv.Hold{Name: string(name), From: kv.Position(binary.BigEndian.Uint64(value)), Lost: value[8] == 1, Note: bytes.Clone(value[9:])}
-		return nil
+		return err
 	})
 	s.recount()
 	return err
@@ -58,13 +73,8 @@ func (s *Stream) has(from kv.Position) bool {
 
 // keep writes a hold down.
 func (s *Stream) keep(h *kv.Hold) error {
-	value := append(binary.BigEndian.AppendUint64(nil, uint64(h.From)), 0)
-	if h.Lost {
-		value[8] = 1
-	}
-	return s.write(func(b *pebble.Batch) error {
-		return b.Set(key(tagHold, []byte(h.Name)...), append(value, h.Note...), nil)
-	})
+	delete(s.mu.claimed, h.Name)
+	return s.write(func(b *pebble.Batch) error { return b.Set(key(tagHold, []byte(h.Name)...), holdValue(h), nil) })
 }
 
 // Claim takes a name and holds the stream from its end on. The hold is in memory only, until it is advanced.
@@ -75,6 +85,7 @@ func (s *Stream) Claim(name string, note []byte) error {
 		return kv.ErrHeld
 	}
 	s.mu.holds[name] = &kv.Hold{Name: name, From: kv.Position(s.written.Load()), Note: bytes.Clone(note)}
+	s.mu.claimed[name] = true
 	s.held.Store(true)
 	return nil
 }
@@ -141,6 +152,7 @@ func (s *Stream) Release(name string) error {
 		return kv.ErrNotHeld
 	}
 	delete(s.mu.holds, name)
+	delete(s.mu.claimed, name)
 	s.recount()
 	return s.write(func(b *pebble.Batch) error { return b.Delete(key(tagHold, []byte(name)...), nil) })
 }
@@ -162,6 +174,9 @@ func (s *Stream) Trim(sync func() error) (freed *kv.Span, err error) {
 	s.mu.Lock()
 	from := s.mu.kept
 	to, _ := s.oldest()
+	if s.mu.member {
+		to = min(to, s.mu.floor)
+	}
 	var files []kv.XID
 	for x, f := range s.mu.files {
 		if f.commit != 0 && f.commit < to {

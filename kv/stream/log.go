@@ -46,17 +46,24 @@ func (f file) encode() []byte {
 	return binary.BigEndian.AppendUint64(value, uint64(f.commit))
 }
 
+func readFile(value []byte) (file, error) {
+	if len(value) != fileLen {
+		return file{}, kv.ErrCorrupt
+	}
+	return file{int64(binary.BigEndian.Uint64(value)), value[8] == 1, kv.Position(binary.BigEndian.Uint64(value[9:]))}, nil
+}
+
 func fileName(x kv.XID) string { return strconv.FormatUint(uint64(x), 10) }
 
 func (s *Stream) recoverFiles(prepared func(kv.XID) bool) error {
 	s.mu.files = map[kv.XID]file{}
 	wanted := map[string]bool{}
 	err := s.scan(key(tagFile), key(tagFile+1), func(rest, value []byte) error {
-		if len(rest) != 8 || len(value) != fileLen {
+		f, err := readFile(value)
+		if len(rest) != 8 || err != nil {
 			return kv.ErrCorrupt
 		}
 		x := kv.XID(binary.BigEndian.Uint64(rest))
-		f := file{int64(binary.BigEndian.Uint64(value)), value[8] == 1, kv.Position(binary.BigEndian.Uint64(value[9:]))}
 		if f.commit == 0 && !prepared(x) {
 			return s.write(func(b *pebble.Batch) error { return b.Delete(numbered(tagFile, x), nil) })
 		}
@@ -75,9 +82,9 @@ func (s *Stream) recoverFiles(prepared func(kv.XID) bool) error {
 	return err
 }
 
-// Begin makes an empty log that of a transaction, if the stream is held. The transaction has just got its number (R3).
+// Begin makes an empty log that of a transaction, if anybody wants its steps. The transaction has just got its number (R3).
 func (s *Stream) Begin(l *Log, x kv.XID) {
-	if s.held.Load() {
+	if s.held.Load() || s.all.Load() {
 		l.stream, l.xid = s, x
 	}
 }

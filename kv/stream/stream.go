@@ -29,6 +29,9 @@ import (
 // prefix begins the stream's keys. They are among the node's own, and have no versions.
 const prefix = "\x00\x00\x00\x00l"
 
+// folderName is where the steps of large transactions are.
+const folderName = "stream"
+
 // The tags that follow the prefix in a key.
 const (
 	tagCeiling  = 'c'
@@ -52,6 +55,7 @@ type Stream struct {
 	clock  clock.Clock
 
 	held             atomic.Bool // somebody holds it
+	all              atomic.Bool // every transaction has a log
 	written, durable atomic.Uint64
 	ceiling          kv.Position // guarded by the commit mutex
 
@@ -63,16 +67,19 @@ type Stream struct {
 
 	mu struct {
 		sync.Mutex
-		holds map[string]*kv.Hold
-		files map[kv.XID]file
-		kept  kv.Position // entries before it are removed
-		idle  int         // calls of Trim since it removed something
+		holds   map[string]*kv.Hold
+		claimed map[string]bool // holds that are not written down yet
+		files   map[kv.XID]file
+		member  bool        // of a cluster
+		floor   kv.Position // from which on the cluster needs the entries
+		kept    kv.Position // entries before it are removed
+		idle    int         // calls of Trim since it removed something
 	}
 }
 
 // Open reads the stream's keys, and removes the files that belong to no entry and to no prepared transaction.
 func Open(st *store.Store, c clock.Clock, prepared func(kv.XID) bool) (*Stream, error) {
-	s := &Stream{store: st, folder: st.Folder("stream"), clock: c, ceiling: first}
+	s := &Stream{store: st, folder: st.Folder(folderName), clock: c, ceiling: first}
 	s.wake.moved = make(chan struct{})
 	err := s.scan(key(tagCeiling), key(tagCeiling+1), func(_, value []byte) error {
 		if len(value) != 8 {

@@ -31,6 +31,7 @@ import (
 	"datapunk/kv/lock"
 	"datapunk/kv/partition"
 	"datapunk/kv/store"
+	"datapunk/kv/stream"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -61,6 +62,11 @@ type Options struct {
 	// Offline: the store is only looked at. Prepared transactions take no locks, and there may
 	// be any number.
 	Offline bool
+	// Member: the directory is that of a member of a cluster. Only Join opens it for more than a look.
+	Member bool
+	// Waiting, if not nil, is given what makes images while Join waits for the log, and nil when that is over. The log may not
+	// get on before another member has an image.
+	Waiting func(image func(dir string) error)
 	Logger  store.Logger
 	OnFlush func(kv.Flush) // see store.Options
 	// OnFatal is called once when a write or sync failed: the process should end.
@@ -81,6 +87,8 @@ type DB struct {
 
 	history          history
 	prepared         prepared
+	replica          replica
+	rejoined         partition.Rejoined
 	rollbacks, large atomic.Int64
 }
 
@@ -88,6 +96,17 @@ var _ kv.DB = (*DB)(nil)
 
 // Open opens or makes the directory.
 func Open(o Options) (kv.DB, error) {
+	db, err := Join(newLifetime(), o, nil)
+	if err != nil {
+		return nil, err
+	}
+	return db, nil
+}
+
+// Join opens the directory of a member of a cluster, as a follower; without a log it is Open. If the store has led, Join waits
+// until the log tells what has become of its last commits.
+func Join(ctx context.Context, o Options, log kv.Log) (*DB, error) {
+	o.Member = o.Member || log != nil
 	if o.Clock == nil {
 		o.Clock = clock.Wall{}
 	}
@@ -107,10 +126,20 @@ func Open(o Options) (kv.DB, error) {
 		return nil, err
 	}
 	db.store = st
-	if db.set, err = partition.Open(partition.Options{Store: st, Clock: o.Clock, RowCacheBytes: o.RowCacheBytes}); err != nil {
+	if o.Member {
+		db.rejoined, err = partition.Rejoin(ctx, st, log, o.Waiting)
+	} else {
+		err = partition.Leave(st)
+	}
+	if err == nil {
+		db.set, err = partition.Open(partition.Options{Store: st, Clock: o.Clock, RowCacheBytes: o.RowCacheBytes, Follows: o.Member, End: db.rejoined.End})
+	}
+	if err != nil {
 		_ = st.Close()
 		return nil, err
 	}
+	// A founder that crashed before it led has what the first entry stands for.
+	db.replica = replica{db: db, log: log, next: max(db.rejoined.Index, 1) + 1, pieces: map[kv.XID]*stream.Pieced{}}
 	db.serials = lock.NewSerials(db.set.Oracle.Visible)
 	db.locks = lock.NewTable(lock.Options{Clock: o.Clock, Applied: db.set.Oracle.NewestApplied, DeadlockAfter: o.DeadlockAfter,
 		Named: o.MaxPrepared > 0, NewFile: db.lockFile, MaxThin: max(o.MaxBuffer/lockBytes, 1)})
@@ -258,8 +287,13 @@ func (db *DB) Compact(ctx context.Context, spans ...kv.Span) error {
 // Checkpoint writes what is in memory to files.
 func (db *DB) Checkpoint() error { return db.store.Checkpoint() }
 
-// Image makes a copy.
-func (db *DB) Image(dir string) error { return db.store.Image(dir) }
+// Image makes a copy. That of a leader has no commit which a majority lacks.
+func (db *DB) Image(dir string) error {
+	if err := db.store.Image(dir); err != nil || db.set.Tenure() == nil {
+		return err
+	}
+	return db.set.SyncLog()
+}
 
 // Split cuts a partition.
 func (db *DB) Split(ctx context.Context, key []byte) error {

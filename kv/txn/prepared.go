@@ -5,12 +5,14 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
 	"datapunk/kv/partition"
+	"datapunk/kv/stream"
 )
 
 // A prepared transaction is an ordinary one in a session of its own, which nobody uses but to
@@ -32,6 +34,7 @@ type holding struct {
 	kv.Prepared
 	session *session // nil until its record is durable
 	busy    bool
+	asleep  *about // on a follower: what the transaction gets when the store leads
 }
 
 // reserve takes a name before anything is written.
@@ -109,6 +112,31 @@ func (t *txn) Prepare(ctx context.Context, name string, note []byte) (err error)
 	if t.s.owner.Mixed() {
 		return kv.ErrMixedLocks
 	}
+	a := about{name: name, note: note}
+	if a.locks, err = t.s.owner.AppendLocks(nil); err != nil {
+		return err
+	}
+	if t.serial != nil {
+		a.noted = t.serial.Append([]byte{1})
+	}
+	return t.keep(ctx, h, a)
+}
+
+// prepareAsleep is Prepare for a transaction that a follower has redone. The leader has checked name and limit.
+func (t *txn) prepareAsleep(a about) (err error) {
+	db := t.db()
+	h, err := db.prepared.reserve(a.name, t.xid, math.MaxInt)
+	if err != nil {
+		return err
+	}
+	defer func() { db.prepared.leave(h, err != nil) }()
+	h.asleep = &a
+	return t.keep(db.life, h, a)
+}
+
+// keep makes the transaction durable, and takes it from its session.
+func (t *txn) keep(ctx context.Context, h *holding, a about) error {
+	db := t.db()
 	// It may stay for long, so that much is better in the store than in memory.
 	if t.buf.size() > keepBuffer {
 		if err := t.spill(); err != nil {
@@ -118,26 +146,38 @@ func (t *txn) Prepare(ctx context.Context, name string, note []byte) (err error)
 	if err := t.settle(); err != nil {
 		return err
 	}
-	locks, err := t.s.owner.AppendLocks(nil)
-	if err != nil {
-		return err
-	}
-	record := &partition.Prepared{XID: t.xid, Created: t.created(0), Dropped: t.dropped(), Rest: t.rest(name, note, locks)}
+	told := a.append(nil)
+	record := &partition.Prepared{XID: t.xid, Created: t.created(0), Dropped: t.dropped(), Rest: t.appendWrites(slices.Clip(told))}
 	for _, r := range t.runs {
 		record.Runs = append(record.Runs, r.entry)
 	}
 	if err := t.log.Keep(); err != nil {
 		return err
 	}
-	if err := db.set.KeepPrepared(record); err != nil {
+	shipped, err := t.ship(ctx)
+	if err == nil {
+		err = shipped.send(ctx, told)
+	}
+	if err == nil {
+		r := t.log.Record(stream.Prepare)
+		r.XID, r.Met = t.xid, t.met
+		err = db.set.KeepPrepared(record, r)
+	}
+	if err != nil {
+		shipped.scrap()
 		return err
 	}
 	record.Rest = nil
 	own := t.depart(record)
 	db.prepared.Lock()
 	defer db.prepared.Unlock()
-	h.session, h.Session, h.Note, h.Storages = own, own.id, slices.Clone(note), record.Created
+	h.session, h.Session, h.Note, h.Storages = own, own.id, slices.Clone(a.note), record.Created
 	return nil
+}
+
+// isPrepared tells whether a transaction is.
+func (db *DB) isPrepared(x kv.XID) bool {
+	return slices.ContainsFunc(db.Prepared(), func(p kv.Prepared) bool { return p.XID == x })
 }
 
 // depart moves the transaction to a session of its own. What may be waited for goes there as
@@ -220,33 +260,59 @@ func (db *DB) RollbackPrepared(ctx context.Context, x kv.XID) (err error) {
 	return nil
 }
 
-// rest is a record's part that only this package reads: name, note, locks, what Serializable
-// watches, each behind its length; then the writes.
-func (t *txn) rest(name string, note, locks []byte) (out []byte) {
-	section := func(b []byte) { out = append(binary.AppendUvarint(out, uint64(len(b))), b...) }
-	section([]byte(name))
-	section(note)
-	section(locks)
-	var noted []byte
-	if t.serial != nil {
-		noted = t.serial.Append([]byte{1})
+// about is what a prepared transaction has besides its writes.
+type about struct {
+	name        string
+	note, locks []byte
+	noted       []byte // what Serializable watches, behind one byte; empty at other levels
+}
+
+func appendSection(dst, b []byte) []byte {
+	return append(binary.AppendUvarint(dst, uint64(len(b))), b...)
+}
+
+func cutSection(data []byte) (section, rest []byte, err error) {
+	size, n := binary.Uvarint(data)
+	if n <= 0 || size > uint64(len(data)-n) {
+		return nil, nil, kv.ErrCorrupt
 	}
-	section(noted)
+	return data[n : n+int(size)], data[n+int(size):], nil
+}
+
+// append appends the four, each behind its length. In the record of the store the writes follow.
+func (a about) append(dst []byte) []byte {
+	for _, b := range [][]byte{[]byte(a.name), a.note, a.locks, a.noted} {
+		dst = appendSection(dst, b)
+	}
+	return dst
+}
+
+func readAbout(data []byte) (a about, rest []byte, err error) {
+	var name []byte
+	for _, b := range []*[]byte{&name, &a.note, &a.locks, &a.noted} {
+		if *b, data, err = cutSection(data); err != nil {
+			return a, nil, err
+		}
+	}
+	a.name = string(name)
+	return a, data, nil
+}
+
+func (t *txn) appendWrites(dst []byte) []byte {
 	t.buf.arrange(noLimit)
 	for n := t.buf.head[0]; n != noNode; n = t.buf.next(n) {
 		if o := t.buf.seen(n, noLimit); o != nil {
-			section(t.buf.key(n))
-			out = append(out, byte(o.flags&^mvcc.First))
-			section(t.buf.value(o))
+			dst = appendSection(append(appendSection(dst, t.buf.key(n)), byte(o.flags&^mvcc.First)), t.buf.value(o))
 		}
 	}
-	return out
+	return dst
 }
 
 // resume makes the transactions that were prepared before the start what they were.
 func (db *DB) resume() error {
 	found := db.set.Prepared()
-	if len(found) > db.opts.MaxPrepared && !db.opts.Offline {
+	asleep := db.opts.Offline || db.set.Following()
+	if len(found) > db.opts.MaxPrepared && !asleep {
 		return fmt.Errorf("%w: there are %d", kv.ErrPreparedLimit, len(found))
 	}
 	for _, record := range found {
@@ -256,56 +322,54 @@ func (db *DB) resume() error {
 		}
 		db.prepared.list = append(db.prepared.list, h)
 	}
+	if asleep {
+		return nil
+	}
+	return db.wakePrepared()
+}
+
+// wakePrepared gives the prepared transactions their locks, and lets Serializable watch them. Nobody may hold locks that
+// conflict with theirs.
+func (db *DB) wakePrepared() (err error) {
+	db.prepared.Lock()
+	defer db.prepared.Unlock()
+	for _, h := range db.prepared.list {
+		a, s := h.asleep, h.session
+		if a == nil {
+			continue
+		}
+		s.owner.SetXID(h.XID)
+		if err = s.owner.Restore(db.life, a.locks); err == nil && len(a.noted) > 0 {
+			s.txn.serial, err = db.serials.Restore(s.id, a.noted[1:])
+		}
+		if err != nil {
+			return fmt.Errorf("prepared transaction %d: %w", h.XID, err)
+		}
+		h.asleep = nil
+	}
 	return nil
 }
 
 func (db *DB) revive(record *partition.Prepared) (*holding, error) {
-	rest, bad := record.Rest, false
-	section := func() []byte {
-		size, n := binary.Uvarint(rest)
-		if n <= 0 || size > uint64(len(rest)-n) {
-			rest, bad = nil, true
-			return nil
-		}
-		b := rest[n : n+int(size)]
-		rest = rest[n+int(size):]
-		return b
-	}
-	name, note, locks, noted := section(), section(), section(), section()
-	if bad {
-		return nil, kv.ErrCorrupt
+	a, rest, err := readAbout(record.Rest)
+	if err != nil {
+		return nil, err
 	}
 	s := db.hold(record)
 	s.slot = &mvcc.Slot{} // it reads nothing
 	s.owner = db.locks.NewOwner(s.id, s.slot.Snapshot)
-	s.owner.SetXID(record.XID)
-	if !db.opts.Offline {
-		if err := s.owner.Restore(db.life, locks); err != nil {
-			return nil, err
-		}
-	}
 	t := &s.txn
-	if len(noted) > 0 {
-		var err error
-		if t.serial, err = db.serials.Restore(s.id, noted[1:]); err != nil {
-			return nil, err
-		}
-	}
-	t.buf.reset()
-	for len(rest) > 0 {
-		key := section()
-		if bad || len(rest) == 0 {
+	for t.buf.reset(); len(rest) > 0; {
+		var key, value []byte
+		if key, rest, err = cutSection(rest); err != nil || len(rest) == 0 {
 			return nil, kv.ErrCorrupt
 		}
 		flags := mvcc.Flags(rest[0])
-		rest = rest[1:]
-		if value := section(); !bad {
-			t.buf.put(key, flags, value, 0)
+		if value, rest, err = cutSection(rest[1:]); err != nil {
+			return nil, err
 		}
-	}
-	if bad {
-		return nil, kv.ErrCorrupt
+		t.buf.put(key, flags, value, 0)
 	}
 	record.Rest = nil
-	return &holding{session: s, Prepared: kv.Prepared{XID: record.XID, Name: string(name), Note: slices.Clone(note), Session: s.id, Storages: record.Created}}, nil
+	return &holding{session: s, asleep: &a, Prepared: kv.Prepared{XID: record.XID, Name: a.name, Note: slices.Clone(a.note), Session: s.id, Storages: record.Created}}, nil
 }

@@ -2,8 +2,6 @@ package txn
 
 import (
 	"context"
-	"errors"
-	"fmt"
 
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
@@ -85,10 +83,18 @@ func (c commits) Hold(ctx context.Context, name string, note []byte, seen func(k
 
 // synced makes a change of the holds durable, unless it failed.
 func (c commits) synced(err error) error {
-	if err != nil {
+	if err := c.announced(err); err != nil {
 		return err
 	}
 	return c.Flush()
+}
+
+// announced tells the other members of a cluster of a change of the holds, unless it failed.
+func (c commits) announced(err error) error {
+	if err != nil {
+		return err
+	}
+	return c.db.set.AnnounceHolds()
 }
 
 func (c commits) Share(of, name string, note []byte) (kv.Position, error) {
@@ -98,75 +104,8 @@ func (c commits) Share(of, name string, note []byte) (kv.Position, error) {
 
 func (c commits) Advance(name string, to kv.Position, note []byte) error {
 	defer c.db.set.SyncSoon()
-	return c.Stream.Advance(name, to, note)
+	return c.announced(c.Stream.Advance(name, to, note))
 }
 
 func (c commits) Lose(name string) error    { return c.synced(c.Stream.Lose(name)) }
 func (c commits) Release(name string) error { return c.synced(c.Stream.Release(name)) }
-
-// Redo commits asynchronously; Flush makes it durable.
-func (c commits) Redo(ctx context.Context, e *kv.Entry) error {
-	c.db.set.PassXID(e.XID)
-	s := c.db.NewSession().(*session)
-	defer s.Close()
-	s.Begin(kv.TxnOptions{Durability: kv.Async})
-	r := redoing{t: &s.txn, loads: map[kv.StorageID]kv.Load{}}
-	var steps kv.StepReader
-	for steps.Reset(e); ; {
-		step, err := steps.Next()
-		if step == nil && err == nil {
-			break
-		}
-		if err == nil {
-			err = errors.Join(ctx.Err(), r.step(ctx, step))
-		}
-		if err != nil {
-			return fmt.Errorf("redo the commit at %v: %w", e.Commit(), err)
-		}
-	}
-	for _, l := range r.loads {
-		l.Abandon()
-	}
-	_, err := r.t.Commit(ctx)
-	return err
-}
-
-// redoing is a transaction that does what another store's did. It takes no locks, since nobody else writes.
-type redoing struct {
-	t     *txn
-	loads map[kv.StorageID]kv.Load
-}
-
-func (r *redoing) step(ctx context.Context, step *kv.Step) error {
-	t, id := r.t, step.Storage()
-	switch step.Kind {
-	case kv.StepPut:
-		return t.Put(step.Key, step.Value)
-	case kv.StepDelete:
-		if len(step.Value) == 0 {
-			return t.Delete(step.Key, nil)
-		}
-		return t.Delete(step.Key, step.Value)
-	case kv.StepCreate:
-		if err := t.s.db.set.RedoStorage(id); err != nil {
-			return err
-		}
-		t.events = append(t.events, event{created: id})
-		return t.step(kv.StepCreate, id)
-	case kv.StepDrop:
-		t.DropStorage(id)
-	case kv.StepLoad:
-		if r.loads[id] == nil {
-			r.loads[id] = t.NewLoad(id)
-		}
-		return r.loads[id].Add(ctx, step.Key, step.Value, 0)
-	case kv.StepLoaded:
-		if l := r.loads[id]; l != nil {
-			delete(r.loads, id)
-			return l.Finish(ctx)
-		}
-	case kv.StepCell:
-		return t.UpdateCell(ctx, step.Key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: cloneBytes(step.Value)}, nil })
-	}
-	return nil
-}

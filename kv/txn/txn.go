@@ -52,6 +52,9 @@ type txn struct {
 	gap     gap
 	record  *partition.Prepared // of a prepared transaction, else nil
 	log     stream.Log
+	// redone is the record that a follower redoes by the transaction, else nil. also are the XIDs of those merged with it.
+	redone *stream.Record
+	also   []kv.XID
 }
 
 // event is what RollbackTo forgets besides writes and locks: a hook, a storage
@@ -91,7 +94,9 @@ func (t *txn) XID() kv.XID {
 	if t.xid == 0 {
 		t.xid = t.s.db.set.NewXID()
 		t.s.owner.SetXID(t.xid)
-		t.s.db.set.Stream.Begin(&t.log, t.xid)
+		if !partition.OwnXID(t.xid) {
+			t.s.db.set.Stream.Begin(&t.log, t.xid)
+		}
 	}
 	return t.xid
 }
@@ -108,9 +113,14 @@ func (t *txn) View(ctx context.Context) (kv.View, error) {
 		return nil, kv.ErrClosed
 	}
 	var snap kv.Timestamp
-	if t.options.Isolation == kv.ReadCommitted {
+	switch {
+	case t.options.Isolation == kv.ReadCommitted && t.options.Snapshot == 0:
 		snap = t.s.enter()
-	} else {
+	case t.options.Isolation == kv.ReadCommitted:
+		if snap = t.options.Snapshot; t.pinned == 0 {
+			t.s.db.set.Slots.Keep(t.s.slot, snap)
+		}
+	default:
 		if t.fixed == 0 {
 			if err := t.fix(ctx); err != nil {
 				return nil, err
@@ -249,6 +259,8 @@ func (t *txn) writable() error {
 		return kv.ErrClosed
 	case t.options.ReadOnly:
 		return kv.ErrReadOnly
+	case !t.options.Local && (t.s.db.set.Following() || partition.OwnXID(t.xid)):
+		return kv.ErrReadOnly
 	}
 	return nil
 }
@@ -301,7 +313,7 @@ func (t *txn) CreateStorage(ctx context.Context) (kv.StorageID, error) {
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	id, err := t.s.db.set.CreateStorage()
+	id, err := t.s.db.set.CreateStorage(t.options.Local)
 	if err != nil {
 		return 0, err
 	}
@@ -430,7 +442,7 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 			t.serial.Committed(set.Oracle.Visible())
 		}
 		t.runHooks(set.Oracle.Visible())
-		cells := t.cells && t.options.Durability == kv.Sync
+		cells := t.cells && t.options.Durability != kv.Async
 		t.finish(t.s.handOver(), kv.Committed)
 		if cells {
 			return 0, set.SyncLog()
@@ -444,13 +456,7 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 		return 0, err
 	}
 	c := &t.cmd
-	err := t.build(c)
-	if err == nil {
-		err = set.Apply(c)
-	}
-	if err != nil {
-		set.Discard(c.Batch)
-		c.Batch = nil
+	if err := t.apply(ctx, c); err != nil {
 		return 0, err
 	}
 	if len(t.runs) > 0 {
@@ -459,7 +465,7 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 	t.xid = 0 // Apply has ended it
 	t.s.depend(c.TS)
 	t.release(c.TS)
-	err = set.Wait(c)
+	err := set.Wait(c)
 	set.Grown(t.ids)
 	t.end(kv.Committed)
 	set.Discard(c.Batch)
@@ -471,9 +477,27 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 	return c.TS, nil
 }
 
+// apply makes the commit readable.
+func (t *txn) apply(ctx context.Context, c *partition.Command) error {
+	shipped, err := t.ship(ctx)
+	if err == nil {
+		if err = t.build(c); err == nil {
+			err = t.db().set.Apply(c)
+		}
+		if err != nil {
+			t.db().set.Discard(c.Batch)
+			c.Batch = nil
+		}
+	}
+	if err != nil || !c.Proposed() {
+		shipped.scrap()
+	}
+	return err
+}
+
 // changesMore tells whether a commit without rows has something to write.
 func (t *txn) changesMore() bool {
-	if t.record != nil || t.log.Size() > 0 {
+	if t.record != nil || t.redone != nil || t.log.Size() > 0 {
 		return true
 	}
 	for _, e := range t.events {
@@ -490,7 +514,7 @@ func (t *txn) db() *DB { return t.s.db }
 func (t *txn) build(c *partition.Command) error {
 	set := t.s.db.set
 	*c = partition.Command{
-		Batch: t.batch(), XID: t.xid, Sync: t.options.Durability == kv.Sync, Safe: set.Slots.Safe(),
+		Batch: t.batch(), XID: t.xid, Also: t.also, Durability: t.options.Durability, Safe: set.Slots.Safe(),
 		Patch: c.Patch[:0], Values: c.Values[:0], Installs: c.Installs[:0], Runs: c.Runs[:0],
 	}
 	if len(t.events) > 0 || t.serial != nil {
@@ -552,10 +576,31 @@ func (t *txn) build(c *partition.Command) error {
 	if err := set.DropStorages(b, c.Dropped); err != nil {
 		return err
 	}
-	var err error
-	if c.Entry, err = t.log.Draft(b); err == nil && t.record != nil {
-		err = set.ForgetPrepared(b, t.record)
+	if t.record != nil {
+		if err := set.ForgetPrepared(b, t.record); err != nil {
+			return err
+		}
 	}
+	return t.draft(c)
+}
+
+// draft adds what the stream and a cluster need of the commit.
+func (t *txn) draft(c *partition.Command) (err error) {
+	set := t.s.db.set
+	if r := t.redone; r != nil {
+		c.Entry, err = t.log.Draft(c.Batch, r.Kept)
+		c.Entry.End, c.Entry.Time = r.End, r.Time
+		return err
+	}
+	if (len(t.runs)+len(t.ids)+len(c.Dropped) > 0 || t.record != nil) && set.InCluster() {
+		if c.Undo, err = set.Undo(c.Batch); err != nil {
+			return err
+		}
+	}
+	if c.Entry, err = t.log.Draft(c.Batch, set.Stream.Held()); t.record != nil {
+		c.Entry.XID = t.xid // also without steps: the others have it prepared
+	}
+	c.Entry.Met = t.met
 	return err
 }
 
@@ -616,7 +661,7 @@ func (t *txn) end(f kv.Fate) {
 	t.open, t.xid, t.fixed, t.pinned, t.seen, t.base, t.cells = false, 0, 0, 0, 0, 0, false
 	clear(t.events)
 	t.events, t.runs, t.fresh, t.met = t.events[:0], t.runs[:0], t.fresh[:0], t.met[:0]
-	t.loads = t.loads[:0]
+	t.loads, t.redone, t.also = t.loads[:0], nil, nil
 	t.s.db.set.Slots.Leave(t.s.slot)
 }
 

@@ -1,0 +1,216 @@
+package partition
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+
+	"datapunk/kv"
+	"datapunk/kv/mvcc"
+	"datapunk/kv/store"
+	"datapunk/kv/stream"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// A store that has led may have commits that no majority got. So may an image of a leader. Before anything else looks at
+// such a store, it reads the log until that has its last record, or an entry of a later term. In the second case it takes back
+// all after the last record that the log has (C3). What is left is a store as after a crash, which Open cleans up as usual.
+
+func undoKey(ts kv.Timestamp) []byte {
+	return store.AppendBare(nil, binary.BigEndian.AppendUint64(mvcc.MetaKey(tagUndo), uint64(ts)))
+}
+
+// appendUndo appends the step that gives a key without versions its old value again. nil: it had none.
+func appendUndo(dst, encoded, old []byte) []byte {
+	if old == nil {
+		return kv.AppendStep(dst, kv.StepDelete, encoded, nil)
+	}
+	return kv.AppendStep(dst, kv.StepPut, encoded, old)
+}
+
+// Undo gives the steps that undo what a batch does to keys without versions. Nobody else may write these meanwhile.
+func (s *Set) Undo(b *pebble.Batch) (undo []byte, err error) {
+	for r := b.Reader(); ; {
+		_, key, _, more, err := r.Next()
+		if !more || err != nil {
+			return undo, store.Wrap("commit", err)
+		}
+		if _, _, versioned := store.Version(key); !versioned {
+			old, err := read(s.Store, key)
+			if err != nil {
+				return nil, err
+			}
+			undo = appendUndo(undo, key, old)
+		}
+	}
+}
+
+// read gives the value of an encoded key, nil if it has none.
+func read(st *store.Store, key []byte) ([]byte, error) {
+	value, closer, err := st.Get(key)
+	if err == pebble.ErrNotFound {
+		return nil, nil
+	} else if err != nil {
+		return nil, store.Wrap("read meta", err)
+	}
+	defer closer.Close()
+	return append([]byte{}, value...), nil
+}
+
+// readPlace reads the mark and where to resume. A store that never was a member has zeroes.
+func readPlace(st *store.Store) (m mark, r Resume, err error) {
+	a, err := read(st, markKey)
+	b, also := read(st, resumeKey)
+	if err = errors.Join(err, also); err != nil || a == nil && b == nil {
+		return m, r, err
+	}
+	if a == nil { // a founder has settled before it led
+		a = make([]byte, 16)
+	}
+	if len(a) != 16 || len(b) != 24 {
+		return m, r, fmt.Errorf("%w: the store's place in the cluster's log", kv.ErrCorrupt)
+	}
+	number := binary.BigEndian.Uint64
+	return mark{kv.Position(number(a)), number(a[8:])}, Resume{number(b), kv.Timestamp(number(b[8:])), kv.Position(number(b[16:]))}, nil
+}
+
+// Rejoined is what Rejoin has found and done.
+type Rejoined struct {
+	Index     uint64      // the store has the log up to here; 0: it never was a member
+	End       kv.Position // of its last record
+	TakenBack kv.Position // so many bytes of the stream
+}
+
+// Rejoin brings a member's store, which is not in use, to what the log has. Without a log it is ErrInDoubt if it needs one.
+// waiting is that of txn.Options.
+func Rejoin(ctx context.Context, st *store.Store, log kv.Log, waiting func(image func(string) error)) (Rejoined, error) {
+	m, r, err := readPlace(st)
+	if err != nil || m.term == 0 {
+		return Rejoined{Index: r.Index, End: m.end}, err
+	}
+	if r.At == 0 { // all rows would go
+		return Rejoined{}, fmt.Errorf("%w: the store has led, and does not say from when on", kv.ErrCorrupt)
+	}
+	last := r
+	if m.end > r.End {
+		if log == nil {
+			return Rejoined{}, kv.ErrInDoubt
+		}
+		if waiting != nil {
+			waiting(func(dir string) error { return stream.Image(st, dir) })
+		}
+		if last, err = lastCommitted(ctx, log, m, r); waiting != nil {
+			waiting(nil)
+		}
+		if err != nil {
+			return Rejoined{}, err
+		}
+	}
+	b := st.NewBatch()
+	defer b.Close()
+	end := min(last.End, m.end)
+	if end < m.end {
+		err = errors.Join(undoAfter(st, b, last.At), stream.TakeBack(st, b, end), removeAfter(ctx, st, last.At))
+	}
+	// The mark comes last: a crash before it has all of this done again. It loses its term in any case, since a follower does
+	// not keep At and End up.
+	if err = errors.Join(err, b.DeleteRange(metaKey(tagUndo), metaKey(tagUndo+1), nil), mark{end: end}.write(b)); err == nil {
+		err = st.Apply(b, pebble.Sync)
+	}
+	return Rejoined{r.Index, end, m.end - end}, store.Wrap("take back", err)
+}
+
+// lastCommitted finds the last record of a tenure that the log has, or one that is no earlier than the mark.
+func lastCommitted(ctx context.Context, log kv.Log, m mark, r Resume) (Resume, error) {
+	for r.End < m.end {
+		entries, err := log.Read(ctx, r.Index+1)
+		if err != nil {
+			return r, err
+		}
+		for _, e := range entries {
+			if e.Term > m.term {
+				return r, nil
+			}
+			for record, err := range stream.Records(e) {
+				if err != nil {
+					return r, err
+				}
+				if record.Placed() && record.End > r.End {
+					r.At, r.End = record.At, record.End
+				}
+			}
+			r.Index = e.Index
+		}
+	}
+	return r, nil
+}
+
+// undoAfter adds to a batch what undoes the commits after a timestamp, newest first.
+func undoAfter(st *store.Store, b *pebble.Batch, at kv.Timestamp) (err error) {
+	it, err := st.NewIter(&pebble.IterOptions{LowerBound: undoKey(at + 1), UpperBound: metaKey(tagUndo + 1)})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, it.Close()) }()
+	var steps kv.StepReader
+	for ok := it.Last(); ok; ok = it.Prev() {
+		undo, err := it.ValueAndErr()
+		steps.Reset(&kv.Entry{End: kv.Position(len(undo)) + kv.CommitLen, Steps: bytes.NewReader(undo)})
+		for err == nil {
+			var step *kv.Step
+			if step, err = steps.Next(); step == nil {
+				break
+			} else if step.Kind == kv.StepPut {
+				err = b.Set(step.Key, step.Value, nil)
+			} else {
+				err = b.Delete(step.Key, nil)
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeAfter removes the versions of the commits after a timestamp. It reads only the blocks that have some. Those of runs
+// stay: undo says that they were not committed, and a prepared transaction may still want them.
+func removeAfter(ctx context.Context, st *store.Store, at kv.Timestamp) (err error) {
+	it, err := st.NewIter(&pebble.IterOptions{PointKeyFilters: store.Between(at+1, math.MaxUint64)})
+	if err != nil {
+		return err
+	}
+	b := st.NewBatch()
+	defer func() { err = errors.Join(err, it.Close(), b.Close()) }()
+	for ok := it.First(); ok && err == nil; ok = it.Next() {
+		if ts, kind, versioned := store.Version(it.Key()); versioned && kind == store.Committed && ts > at {
+			err = b.Delete(it.Key(), nil)
+		}
+		if b.Len() > wasteBatch && err == nil {
+			err = errors.Join(ctx.Err(), st.Apply(b, pebble.NoSync))
+			b.Reset()
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return st.Apply(b, pebble.NoSync)
+}
+
+// Leave makes a store, which is not in use, that of a node by itself. All its commits count.
+func Leave(st *store.Store) error {
+	if _, r, err := readPlace(st); err != nil || r.Index == 0 {
+		return err
+	}
+	b := st.NewBatch()
+	defer b.Close()
+	err := errors.Join(b.Delete(markKey, nil), b.Delete(resumeKey, nil), b.DeleteRange(metaKey(tagUndo), metaKey(tagUndo+1), nil))
+	if err == nil {
+		err = st.Apply(b, pebble.Sync)
+	}
+	return store.Wrap("leave the cluster", err)
+}

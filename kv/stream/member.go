@@ -1,0 +1,147 @@
+package stream
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/store"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// In a cluster every member has the same stream, with the same positions and the same holds, so that a reader can go on at
+// the next leader. Only records move the stream's end. A member removes no entry that the holds in the committed log need.
+
+// Join makes the stream a member's. A position other than 0 is where its last record ends.
+func (s *Stream) Join(end kv.Position) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.member = true
+	if end != 0 {
+		s.written.Store(uint64(end))
+		s.durable.Store(uint64(end))
+	}
+}
+
+// LogAll gives every transaction a log from now on, whether or not somebody holds the stream.
+func (s *Stream) LogAll(on bool) { s.all.Store(on) }
+
+// Force makes an empty log that of a transaction which is redone.
+func (s *Stream) Force(l *Log, x kv.XID) { l.stream, l.xid = s, x }
+
+// pieceBytes is the size of the pieces in which a file of steps goes to the cluster's log.
+const pieceBytes = 512 << 10
+
+// Pieces calls fn with the steps piece by piece, if they are in a file. The log takes no more steps then.
+func (l *Log) Pieces(fn func(piece []byte) error) error {
+	if !l.named {
+		return nil
+	}
+	if err := l.seal(); err != nil {
+		return err
+	}
+	f, err := l.stream.folder.Open(fileName(l.xid))
+	if err != nil {
+		return fmt.Errorf("open a file of the stream: %w", err)
+	}
+	defer f.Close()
+	piece := make([]byte, min(pieceBytes, l.filed))
+	for at := int64(0); at < l.filed; at += pieceBytes {
+		piece = piece[:min(pieceBytes, l.filed-at)]
+		if n, err := f.ReadAt(piece, at); n < len(piece) {
+			return fmt.Errorf("read a file of the stream: %w", err)
+		}
+		if err := fn(piece); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// AppendHolds appends the body of a record of holds: from where on the stream is needed, and each hold that is written down.
+func (s *Stream) AppendHolds(dst []byte) []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	floor, _ := s.oldest()
+	dst = binary.BigEndian.AppendUint64(dst, uint64(floor))
+	for _, name := range slices.Sorted(maps.Keys(s.mu.holds)) {
+		if !s.mu.claimed[name] {
+			dst = kv.AppendStep(dst, kv.StepPut, []byte(name), holdValue(s.mu.holds[name]))
+		}
+	}
+	return dst
+}
+
+// Agree notes that a record of holds is committed.
+func (s *Stream) Agree(body []byte) error {
+	if len(body) < 8 {
+		return kv.ErrCorrupt
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.floor = kv.Position(binary.BigEndian.Uint64(body))
+	return nil
+}
+
+// Adopt makes the holds of a committed record this stream's.
+func (s *Stream) Adopt(body []byte) error {
+	if len(body) < 8 {
+		return kv.ErrCorrupt
+	}
+	holds := map[string]*kv.Hold{}
+	var steps kv.StepReader
+	for steps.Reset(&kv.Entry{End: kv.Position(len(body)-8) + kv.CommitLen, Steps: bytes.NewReader(body[8:])}); ; {
+		step, err := steps.Next()
+		if err != nil {
+			return err
+		} else if step == nil {
+			break
+		}
+		if holds[string(step.Key)], err = readHold(step.Key, step.Value); err != nil {
+			return err
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := s.write(func(b *pebble.Batch) (err error) {
+		for name := range s.mu.holds {
+			if holds[name] == nil {
+				err = errors.Join(err, b.Delete(key(tagHold, []byte(name)...), nil))
+			}
+		}
+		for name, h := range holds {
+			err = errors.Join(err, b.Set(key(tagHold, []byte(name)...), holdValue(h), nil))
+		}
+		return err
+	})
+	s.mu.holds = holds
+	s.recount()
+	return err
+}
+
+// TakeBack adds to a batch that a store, which is not in use, has no entry after a position.
+func TakeBack(st *store.Store, b *pebble.Batch, end kv.Position) error {
+	s := &Stream{store: st}
+	err := errors.Join(b.DeleteRange(numbered(tagEntry, end), key(tagEntry+1), nil), b.DeleteRange(numbered(tagLandmark, end), key(tagLandmark+1), nil))
+	return errors.Join(err, s.scan(key(tagFile), key(tagFile+1), func(rest, value []byte) error {
+		f, err := readFile(value)
+		if err != nil || f.commit < end {
+			return err
+		}
+		f.commit = 0 // the start keeps the file if its transaction is prepared again
+		return b.Set(key(tagFile, rest...), f.encode(), nil)
+	}))
+}
+
+// Image makes an image of a store, with the files of its stream.
+func Image(st *store.Store, dir string) error {
+	if err := st.Image(dir); err != nil {
+		return err
+	}
+	return st.Folder(folderName).LinkInto(dir)
+}

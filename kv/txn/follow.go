@@ -1,0 +1,287 @@
+package txn
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/partition"
+	"datapunk/kv/stream"
+)
+
+// replica is kv.Replica. It reads the records of the log one by one, and passes those that the store has, by their positions.
+type replica struct {
+	db     *DB
+	log    kv.Log
+	next   uint64 // index
+	term   uint64 // of the last entry
+	leads  bool
+	resume partition.Resume // as far as a leader has read; its Index is that of the last Settle
+	// pieces are those of transactions whose record has not come yet. They stay in the log, which is read again for them.
+	pieces map[kv.XID]*stream.Pieced
+
+	session *session
+	redo    redoing       // the transaction that is open, if its t is set
+	last    stream.Record // that it has taken
+	also    []kv.XID      // of those before
+	body    bytes.Reader
+}
+
+// Replica is the store as a member of a cluster.
+func (db *DB) Replica() kv.Replica { return &db.replica }
+
+// TakenBack is how many bytes of commits Open has taken back, since no majority had them.
+func (db *DB) TakenBack() int64 { return int64(db.rejoined.TakenBack) }
+
+// Next is that of kv.Replica.
+func (r *replica) Next() uint64 { return r.next }
+
+// Follow is that of kv.Replica.
+func (r *replica) Follow(ctx context.Context, entries []kv.LogEntry, w kv.Watcher) (err error) {
+	defer func() {
+		if err != nil && r.redo.t != nil {
+			r.abandon()
+		}
+	}()
+	for _, e := range entries {
+		if e.Term > r.term {
+			if r.leads {
+				return kv.ErrDeposed
+			}
+			r.term = e.Term
+			clear(r.pieces) // their leader is gone
+		}
+		for record, err := range stream.Records(e) {
+			if err == nil {
+				err = r.take(ctx, e.Index, record, w)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	if err := r.commit(ctx); err != nil || len(entries) == 0 {
+		return err
+	}
+	if r.next = entries[len(entries)-1].Index + 1; r.leads {
+		r.db.set.Agreed(r.resume.At)
+		return nil
+	}
+	o := r.db.set.Oracle // a local commit that waits for the disk keeps later ones from being seen
+	return o.WaitVisible(ctx, o.NewestApplied(), r.db.store.Failed)
+}
+
+// take does what a record asks for, unless the store has it.
+func (r *replica) take(ctx context.Context, index uint64, record *stream.Record, w kv.Watcher) error {
+	set := r.db.set
+	if record.Kind == stream.Piece {
+		if r.pieces[record.XID] == nil {
+			r.pieces[record.XID] = &stream.Pieced{}
+		}
+		r.pieces[record.XID].Add(index, record)
+		return nil
+	}
+	if written, _ := set.Stream.Ends(); r.leads && record.End > r.resume.End {
+		r.resume.At, r.resume.End = record.At, record.End
+	} else if !r.leads && record.End > written {
+		if err := r.perform(ctx, record, w); err != nil {
+			return fmt.Errorf("redo the record that ends at %v: %w", record.End, err)
+		}
+	}
+	delete(r.pieces, record.XID)
+	if record.Kind == stream.Holds {
+		return set.Stream.Agree(record.Body)
+	}
+	return nil
+}
+
+// mostMerged is how many bytes of small commits are redone as one, which costs less than each by itself.
+const mostMerged = 256 << 10
+
+// perform does what a record asks for. A crash before its mark is written has that done again, which does no harm.
+func (r *replica) perform(ctx context.Context, record *stream.Record, w kv.Watcher) (err error) {
+	set := r.db.set
+	plain := record.Kind == stream.Commit && record.XID != 0 && !record.Kept && !record.Landmark && int64(len(record.Body)) == record.Size
+	if !plain || r.redo.t != nil && r.redo.t.buf.size() > mostMerged {
+		if err := r.commit(ctx); err != nil {
+			return err
+		}
+	}
+	switch record.Kind {
+	case stream.Commit:
+		if record.XID == 0 {
+			return r.cell(record)
+		}
+		if err := r.unprepare(ctx, record.XID); err != nil { // its record has all its steps again
+			return err
+		}
+		if err := r.steps(ctx, record, w); err != nil || plain {
+			return err
+		}
+		return r.commit(ctx)
+	case stream.Prepare:
+		err = r.prepare(ctx, record)
+	case stream.Abort:
+		err = r.unprepare(ctx, record.XID)
+	case stream.Holds:
+		err = set.Stream.Adopt(record.Body)
+	case stream.Ceilings:
+		err = set.AdoptCeilings(record.Body)
+	}
+	if err != nil {
+		return err
+	}
+	return set.Pass(record)
+}
+
+// cell redoes a record that is no transaction's: a cell, or nothing at all.
+func (r *replica) cell(record *stream.Record) error {
+	var steps kv.StepReader
+	r.body.Reset(record.Body)
+	steps.Reset(&kv.Entry{End: kv.Position(len(record.Body)) + kv.CommitLen, Steps: &r.body})
+	switch step, err := steps.Next(); {
+	case err != nil:
+		return err
+	case step == nil:
+		return r.db.set.Pass(record)
+	default:
+		return r.db.set.RedoCell(step.Key, cloneBytes(step.Value), record)
+	}
+}
+
+// bytesOf gives the bytes of a record's steps, and of what follows them.
+func (r *replica) bytesOf(ctx context.Context, record *stream.Record) (data io.ReaderAt, size int64, err error) {
+	p := r.pieces[record.XID]
+	if record.Kind == stream.Commit && int64(len(record.Body)) == record.Size {
+		r.body.Reset(record.Body)
+		return &r.body, record.Size, nil
+	}
+	if p == nil || p.Size() < record.Size {
+		return nil, 0, fmt.Errorf("%w: the cluster's log lacks pieces of transaction %d", kv.ErrCorrupt, record.XID)
+	}
+	p.Read = func(index uint64) (kv.LogEntry, error) {
+		entries, err := r.log.Read(ctx, index)
+		if err != nil {
+			return kv.LogEntry{}, err
+		}
+		return entries[0], nil
+	}
+	return p, p.Size(), nil
+}
+
+// steps adds the steps of a record to the open transaction, and opens one if there is none. w may be nil.
+func (r *replica) steps(ctx context.Context, record *stream.Record, w kv.Watcher) error {
+	data, _, err := r.bytesOf(ctx, record)
+	if err != nil {
+		return err
+	}
+	set := r.db.set
+	if r.session == nil {
+		r.session = r.db.NewSession().(*session)
+	}
+	t := &r.session.txn
+	if r.redo.t == nil {
+		r.session.Begin(kv.TxnOptions{Durability: kv.Async, Local: true}) // its log gets the steps as they come
+		r.redo.begin(t)
+		t.xid, t.redone, r.redo.watcher, r.also = record.XID, &r.last, w, r.also[:0]
+		if w != nil {
+			t.OnCommit(w.Applied)
+		}
+	} else {
+		r.also = append(r.also, record.XID)
+	}
+	set.RedoXID(record.XID)
+	r.last = stream.Record{Kind: record.Kind, Kept: record.Kept, End: record.End, Time: record.Time}
+	if record.Kept || record.Kind == stream.Prepare {
+		if set.Stream.Force(&t.log, t.xid); record.Landmark {
+			t.log.Landmark()
+		}
+	}
+	for _, id := range record.Met {
+		if !slices.Contains(t.met, id) {
+			t.met = append(t.met, id)
+		}
+	}
+	r.redo.looks = data == io.ReaderAt(&r.body)
+	return r.redo.entry(ctx, &kv.Entry{Start: record.End - kv.CommitLen - kv.Position(record.Size), End: record.End, Steps: data})
+}
+
+// commit commits the open transaction, if there is one.
+func (r *replica) commit(ctx context.Context) error {
+	t := r.redo.t
+	if t == nil {
+		return nil
+	}
+	t.also = r.also
+	if _, err := t.Commit(ctx); err != nil {
+		return err
+	}
+	r.redo.t = nil
+	return nil
+}
+
+// abandon rolls the open transaction back.
+func (r *replica) abandon() {
+	r.redo.t.Rollback()
+	if r.redo.t = nil; r.redo.watcher != nil {
+		r.redo.watcher.Abandoned()
+	}
+}
+
+// prepare makes a transaction prepared here too. It gets its locks when this store leads.
+func (r *replica) prepare(ctx context.Context, record *stream.Record) error {
+	if r.db.isPrepared(record.XID) {
+		return nil
+	}
+	data, size, err := r.bytesOf(ctx, record)
+	if err != nil {
+		return err
+	}
+	rest := make([]byte, size-record.Size)
+	if _, err := data.ReadAt(rest, record.Size); err != nil {
+		return err
+	}
+	about, _, err := readAbout(rest)
+	if err == nil {
+		err = r.steps(ctx, record, nil)
+	}
+	if err == nil {
+		err = r.redo.t.prepareAsleep(about)
+	}
+	if err == nil {
+		r.redo.t = nil
+	}
+	return err
+}
+
+// unprepare forgets a prepared transaction, if there is one.
+func (r *replica) unprepare(ctx context.Context, x kv.XID) error {
+	if err := r.db.RollbackPrepared(ctx, x); !errors.Is(err, kv.ErrNotPrepared) {
+		return err
+	}
+	return nil
+}
+
+// Settle is that of kv.Replica.
+func (r *replica) Settle() (uint64, error) {
+	index := r.next - 1
+	for _, p := range r.pieces {
+		if first := p.First(); first != 0 {
+			index = min(index, first-1)
+		}
+	}
+	if index == r.resume.Index {
+		return index, nil
+	}
+	now := r.resume
+	now.Index = index
+	if err := r.db.set.Settle(now); err != nil {
+		return 0, err
+	}
+	r.resume = now
+	return index, nil
+}

@@ -1,0 +1,109 @@
+package txn
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"datapunk/kv"
+)
+
+// Redo commits asynchronously; Flush makes it durable.
+func (c commits) Redo(ctx context.Context, e *kv.Entry) error {
+	c.db.set.PassXID(e.XID)
+	s := c.db.NewSession().(*session)
+	defer s.Close()
+	s.Begin(kv.TxnOptions{Durability: kv.Async})
+	var r redoing
+	r.begin(&s.txn)
+	if err := r.entry(ctx, e); err != nil {
+		return fmt.Errorf("redo the commit at %v: %w", e.Commit(), err)
+	}
+	_, err := r.t.Commit(ctx)
+	return err
+}
+
+// redoing is a transaction that does what another store's did. It takes no locks, since nobody else writes.
+type redoing struct {
+	t       *txn
+	loads   map[kv.StorageID]kv.Load
+	steps   kv.StepReader
+	watcher kv.Watcher // or nil
+	// looks: a row that may be there is read before it is written. The cache then knows what the commit makes garbage.
+	looks bool
+}
+
+func (r *redoing) begin(t *txn) {
+	if r.t = t; r.loads == nil {
+		r.loads = map[kv.StorageID]kv.Load{}
+	}
+	clear(r.loads)
+}
+
+// entry redoes the steps of an entry.
+func (r *redoing) entry(ctx context.Context, e *kv.Entry) error {
+	t := r.t
+	for r.steps.Reset(e); ; {
+		step, err := r.steps.Next()
+		if step == nil && err == nil {
+			break
+		}
+		if err == nil && t.redone != nil {
+			err = t.log.Add(step.Kind, step.Key, step.Value)
+		}
+		if err == nil && r.watcher != nil {
+			err = r.watcher.Step(step)
+		}
+		if err == nil {
+			err = errors.Join(ctx.Err(), r.step(ctx, step))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	for _, l := range r.loads {
+		l.Abandon()
+	}
+	clear(r.loads)
+	return nil
+}
+
+func (r *redoing) step(ctx context.Context, step *kv.Step) error {
+	t, id := r.t, step.Storage()
+	if r.looks && step.Kind <= kv.StepDelete && slices.Contains(t.met, id) {
+		if _, _, _, _, err := t.db().set.Get(step.Key, t.db().set.Oracle.Visible()); err != nil {
+			return err
+		}
+	}
+	switch step.Kind {
+	case kv.StepPut:
+		return t.Put(step.Key, step.Value)
+	case kv.StepDelete:
+		if len(step.Value) == 0 {
+			return t.Delete(step.Key, nil)
+		}
+		return t.Delete(step.Key, step.Value)
+	case kv.StepCreate:
+		if err := t.s.db.set.RedoStorage(id); err != nil {
+			return err
+		}
+		t.events = append(t.events, event{created: id})
+		return t.step(kv.StepCreate, id)
+	case kv.StepDrop:
+		t.DropStorage(id)
+	case kv.StepLoad:
+		if r.loads[id] == nil {
+			r.loads[id] = t.NewLoad(id)
+		}
+		return r.loads[id].Add(ctx, step.Key, step.Value, 0)
+	case kv.StepLoaded:
+		if l := r.loads[id]; l != nil {
+			delete(r.loads, id)
+			return l.Finish(ctx)
+		}
+	case kv.StepCell:
+		return t.UpdateCell(ctx, step.Key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: cloneBytes(step.Value)}, nil })
+	}
+	return nil
+}
