@@ -1,0 +1,131 @@
+// Package link connects the nodes of a cluster. A link goes to the port at which the other node takes its clients. It
+// begins with a startup packet that no PostgreSQL client sends, and goes on with TLS 1.3, in which both show their
+// certificates and agree on what the link is for.
+package link
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"time"
+
+	"datapunk/cluster/trust"
+)
+
+// Code is that of the startup packet. It lies among those that PostgreSQL keeps for requests, far from the ones in use.
+const Code = 1234<<16 | 17488
+
+// Purpose is what a link is for, with the version of what is said on it.
+type Purpose string
+
+// The purposes. A link for Join is the only one that needs no certificate from who dials.
+const (
+	Join    Purpose = "datapunk-join/1"
+	Log     Purpose = "datapunk-log/1"
+	Call    Purpose = "datapunk-call/1"
+	Session Purpose = "datapunk-session/1"
+	Packets Purpose = "datapunk-packets/1"
+	Gossip  Purpose = "datapunk-gossip/1"
+)
+
+var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Packets), string(Gossip)}
+
+// The answers to the startup packet.
+const (
+	willing = 'S'
+	alone   = 'N'
+)
+
+// patience is how long the other node may take until a link stands.
+const patience = 5 * time.Second
+
+// Conn is a link.
+type Conn struct {
+	*tls.Conn
+	Purpose Purpose
+	Peer    uint64 // 0 for a node that wants to join
+}
+
+// Close does not say goodbye by TLS, which could wait for a node that does not read. What is said on a link marks its own end.
+func (c *Conn) Close() error { return c.NetConn().Close() }
+
+// End is one node's end of all its links.
+type End struct {
+	Cluster trust.Fingerprint
+	Own     []tls.Certificate // none for a node that wants to join
+}
+
+// ErrAlone: the node at an address is in no cluster, or not yet.
+var ErrAlone = errors.New("that node is in no cluster, or is starting")
+
+// Dial makes a link to the node at an address, which must be the member peer, or any for 0.
+func (e *End) Dial(ctx context.Context, address string, peer uint64, p Purpose) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	raw, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return nil, err
+	}
+	c := &Conn{Purpose: p}
+	// The chain is checked against the cluster's fingerprint, in place of the machine's authorities and a host's name.
+	c.Conn = tls.Client(raw, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{string(p)}, Certificates: e.Own, InsecureSkipVerify: true,
+		VerifyConnection: func(s tls.ConnectionState) (err error) {
+			if c.Peer, err = e.Cluster.Member(s.PeerCertificates); err == nil && peer != 0 && c.Peer != peer {
+				err = fmt.Errorf("node %d answers in place of node %d", c.Peer, peer)
+			}
+			return err
+		}})
+	stop := context.AfterFunc(ctx, func() { raw.Close() })
+	if err = knock(raw); err == nil {
+		err = c.Handshake()
+	}
+	if !stop() {
+		err = ctx.Err()
+	}
+	if err != nil {
+		raw.Close()
+		return nil, fmt.Errorf("%s: %w", address, err)
+	}
+	return c, nil
+}
+
+func knock(raw net.Conn) error {
+	if _, err := raw.Write(binary.BigEndian.AppendUint32([]byte{0, 0, 0, 8}, Code)); err != nil {
+		return err
+	}
+	var answer [1]byte
+	switch _, err := io.ReadFull(raw, answer[:]); {
+	case err != nil:
+		return err
+	case answer[0] == alone:
+		return ErrAlone
+	case answer[0] != willing:
+		return errors.New("that is no Datapunk node, or one from before clusters")
+	}
+	return nil
+}
+
+// Refuse answers the startup packet of a link on a node that is in no cluster.
+func Refuse(raw net.Conn) { _, _ = raw.Write([]byte{alone}) }
+
+// Accept makes a link of a connection whose startup packet was read.
+func (e *End) Accept(ctx context.Context, raw net.Conn) (*Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	if _, err := raw.Write([]byte{willing}); err != nil {
+		return nil, err
+	}
+	c := &Conn{}
+	c.Conn = tls.Server(raw, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: purposes, Certificates: e.Own, ClientAuth: tls.RequestClientCert,
+		SessionTicketsDisabled: true, VerifyConnection: func(s tls.ConnectionState) (err error) {
+			if c.Purpose = Purpose(s.NegotiatedProtocol); c.Purpose != Join {
+				c.Peer, err = e.Cluster.Member(s.PeerCertificates)
+			}
+			return err
+		}})
+	return c, c.HandshakeContext(ctx)
+}
