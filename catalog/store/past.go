@@ -2,8 +2,6 @@ package store
 
 import (
 	"context"
-	"encoding/binary"
-	"fmt"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -90,25 +88,20 @@ func (p *Past) Apply(step *kv.Step) (own bool, err error) {
 
 // set puts a stored descriptor in its place, or removes what is there for an empty value.
 func (p *Past) set(key, value []byte) (own bool, err error) {
-	if len(key) != keyLen {
-		return false, fmt.Errorf("%w: catalog key %x", kv.ErrCorrupt, key)
+	c, err := readChange(key, nil)
+	if err != nil || c.id.Class == desc.ClassStatistics || c.database != 0 && c.database != p.now.database {
+		return false, err
 	}
-	number := func(i int) types.OID { return types.OID(binary.BigEndian.Uint32(key[kv.StorageLen+4*i:])) }
-	database, id := number(0), desc.ID{Class: number(1), OID: number(2), Sub: int16(number(3))}
-	if id.Class == desc.ClassStatistics || database != 0 && database != p.now.database {
-		return false, nil
+	if c, err = readChange(key, value); err != nil {
+		return false, err
 	}
 	next := *p.now
 	next.own, next.shared, next.version = next.own.clone(), next.shared.clone(), p.store.draft()
-	if len(value) == 0 {
-		next.in(id.Class).remove(id)
+	if c.object == nil {
+		next.in(c.id.Class).remove(c.id)
 	} else {
-		object, err := decode(id.Class, value)
-		if err != nil {
-			return false, err
-		}
-		next.in(id.Class).put(object)
+		next.in(c.id.Class).put(c.object)
 	}
 	p.now = &next
-	return database != 0, nil
+	return c.database != 0, nil
 }

@@ -342,17 +342,21 @@ func newState() *state { return &state{counts: map[types.OID]int{}, known: &know
 
 func (st *state) addSystem(system []desc.Object) {
 	for _, o := range system {
-		// Of a system table that was changed, the privileges are kept.
 		if old, ok := st.objects.at(o.ID()).(*desc.Relation); ok {
-			r := o.(*desc.Relation).Clone()
-			r.Grants = old.Grants
-			for i := range min(len(r.Columns), len(old.Columns)) {
-				r.Columns[i].Grants = old.Columns[i].Grants
-			}
-			o = r
+			o = granted(o.(*desc.Relation), old)
 		}
 		st.put(o)
 	}
+}
+
+// granted is a system table with the privileges of its stored descriptor, of which nothing else counts.
+func granted(system, stored *desc.Relation) *desc.Relation {
+	r := system.Clone()
+	r.Grants = stored.Grants
+	for i := range min(len(r.Columns), len(stored.Columns)) {
+		r.Columns[i].Grants = stored.Columns[i].Grants
+	}
+	return r
 }
 
 // clone copies a state.

@@ -270,13 +270,15 @@ func (s *Store) Forget(ctx context.Context, txn kv.Txn, database types.OID) erro
 			return err
 		}
 	}
-	txn.OnCommit(func(kv.Timestamp) {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		delete(s.mu.databases, database)
-		s.advance()
-	})
+	txn.OnCommit(func(kv.Timestamp) { s.forget(database) })
 	return nil
+}
+
+func (s *Store) forget(database types.OID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.mu.databases, database)
+	s.mu.version++
 }
 
 // Bootstrap writes the objects of a new node: database 0 holds the shared ones.

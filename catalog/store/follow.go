@@ -1,0 +1,67 @@
+package store
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// readChange reads a stored descriptor, or for an empty value that it is gone.
+func readChange(key, value []byte) (c change, err error) {
+	if len(key) != keyLen {
+		return c, fmt.Errorf("%w: catalog key %x", kv.ErrCorrupt, key)
+	}
+	number := func(i int) types.OID { return types.OID(binary.BigEndian.Uint32(key[kv.StorageLen+4*i:])) }
+	c.database, c.id = number(0), desc.ID{Class: number(1), OID: number(2), Sub: int16(number(3))}
+	if len(value) > 0 {
+		c.object, err = decode(c.id.Class, value)
+	}
+	return c, err
+}
+
+// Redone is what the commits that a follower redoes do to the catalogs.
+type Redone struct {
+	Store   *Store
+	changes []change
+}
+
+// Step takes a step that writes to Storage.
+func (r *Redone) Step(step *kv.Step) error {
+	value := step.Value
+	if step.Kind == kv.StepDelete {
+		value = nil
+	}
+	c, err := readChange(step.Key, value)
+	if stored, ok := c.object.(*desc.Relation); ok && c.id.OID < desc.FirstUser {
+		if i := slices.IndexFunc(r.Store.system, func(o desc.Object) bool { return o.ID() == c.id }); i >= 0 {
+			c.object = granted(r.Store.system[i].(*desc.Relation), stored)
+		}
+	}
+	r.changes = append(r.changes, c)
+	return err
+}
+
+// Dirty tells whether there is something to publish.
+func (r *Redone) Dirty() bool { return len(r.changes) > 0 }
+
+// Forget forgets the steps so far.
+func (r *Redone) Forget() { r.changes = nil }
+
+// Publish lets everybody see the steps so far.
+func (r *Redone) Publish() {
+	database := types.OID(0)
+	for _, c := range r.changes { // most are of one, whose state is then copied once
+		database = max(database, c.database)
+	}
+	r.Store.publish(database, r.changes)
+	for _, c := range r.changes {
+		if c.id.Class == desc.ClassDatabase && c.object == nil {
+			r.Store.forget(c.id.OID)
+		}
+	}
+	r.Forget()
+}
