@@ -47,9 +47,9 @@ test-rare:
 test-invariants:
 	$(GO) test -tags invariants -run 'TestLogic$$' ./server/servertest
 
-long: ## run the random tests of transactions with all their rounds: crashes, and play against a model; and testdata/logic through the stream
+long: ## run the random tests of transactions with all their rounds: crashes, and play against a model; and testdata/logic through the stream, and on three nodes
 	$(GO) test ./kv/txn -long
-	STREAMED=1 $(GO) test -count=1 -run TestLogicStreamed ./server/servertest
+	STREAMED=1 CLUSTERED=1 $(GO) test -count=1 -timeout 30m -run 'TestLogic(Streamed|Cluster)' ./server/servertest
 
 race: ## run all tests under the race detector
 	$(GO) test -race -timeout 60m ./...

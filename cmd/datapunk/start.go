@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -47,6 +48,8 @@ func startFlags(o *config.Options, g *given) *flag.FlagSet {
 	flags.StringVar(&g.passwordFile, "password-file", "", "file with the superuser's password (or DATAPUNK_PASSWORD); TCP connections then need passwords")
 	flags.StringVar(&o.TLSCert, "tls-cert", "", "TLS certificate, instead of the self-signed one in the data directory")
 	flags.StringVar(&o.TLSKey, "tls-key", "", "its private key")
+	flags.StringVar(&o.Join, "join", "", "HOST or HOST:PORT of a node whose cluster a new directory joins, or several with commas")
+	flags.StringVar(&o.Token, "token", "", "what datapunk token has printed (or DATAPUNK_TOKEN)")
 	flags.Func("c", "name=value: a setting, for all sessions; may be repeated", o.Set)
 	flags.Func("memory", "how much the node may use of the machine's memory, as 2GB (half of it)", func(text string) error { return o.Set("datapunk.memory=" + text) })
 	flags.StringVar(&g.profiles, "pprof", "", "loopback HOST:PORT at which go tool pprof finds profiles")
@@ -75,6 +78,7 @@ func start(args []string) error {
 	if err := options.ReadPassword(given.passwordFile, os.Getenv("DATAPUNK_PASSWORD")); err != nil {
 		return err
 	}
+	options.Token = cmp.Or(options.Token, os.Getenv("DATAPUNK_TOKEN"))
 	if given.profiles != "" {
 		if err := serveProfiles(given.profiles); err != nil {
 			return err

@@ -27,6 +27,10 @@ var rules = map[string][]string{
 	"kv/lock":               {"kv"},
 	"kv/partition":          {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/router", "kv/stream"},
 	"kv/stream":             {"kv", "kv/store"},
+	"cluster/trust":         {},
+	"cluster/link":          {"cluster/trust"},
+	"cluster/gossip":        {"cluster/link"},
+	"server/member":         {"cluster/", "kv"},
 	"kv/router":             {"kv"},
 	"kv/txn":                {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/partition", "kv/stream"}, // Open wires them
 	"cluster/consensus":     {"cluster/consensus/"},
@@ -74,6 +78,7 @@ var rules = map[string][]string{
 var foreign = map[string][]string{
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
+	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 	"github.com/minio/minio-go/v7":        {"server/backup"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/parquet"},

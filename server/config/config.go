@@ -36,6 +36,8 @@ type Options struct {
 
 	// Password is that of the superuser; with it, every TCP connection needs one.
 	Password string
+	// Join is nodes of a cluster, with commas between them, which a new directory joins by Token.
+	Join, Token string
 	// TLSCert and TLSKey replace the certificate in the data directory.
 	TLSCert, TLSKey string
 }

@@ -34,7 +34,7 @@ func (n *Node) Certificate() *tls.Certificate {
 			return nil
 		}
 		return n.certificate.Load()
-	case <-n.gone:
+	case <-n.living.Done():
 		return nil
 	}
 }
@@ -58,11 +58,11 @@ func admission(c *session.Configuration, wanted bool) (*hba.Rules, error) {
 // Authenticate asks who wants to connect to prove that he may, as the rules of pg_hba.conf say (pgwire.Backend). Where there are
 // none, the unix socket trusts root and the user who runs the node, and TCP asks for a password if the node was given one.
 func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
-	n := o.Node
 	o.secured, _ = c.Conn.(*tls.Conn)
-	if err := n.starting(); err != nil {
+	if err := o.arrive(c); err != nil || o.carried {
 		return nil, err
 	}
+	n := o.service
 	shared, err := n.engine.Catalog.Latest(0)
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 		method = rule.Method
 	case local:
 		method = "peer"
-	case n.passwords:
+	case n.options.Password != "":
 		method = "scram-sha-256"
 	}
 	switch method {
@@ -154,13 +154,13 @@ func (n *Node) ruled(rules *hba.Rules, c pgwire.Client, shared catalog.Snapshot,
 }
 
 // verifier is that of a role which may prove itself by a password, or empty, with the reason.
-func (n *Node) verifier(user string, r *desc.Role) (verifier, hopeless string) {
+func (s *service) verifier(user string, r *desc.Role) (verifier, hopeless string) {
 	switch {
 	case r == nil:
 		return "", "Role \"" + user + "\" does not exist."
 	case r.Password == "":
 		return "", "User \"" + user + "\" has no password assigned."
-	case r.ValidUntil != nil && *r.ValidUntil <= int64(n.engine.Now()):
+	case r.ValidUntil != nil && *r.ValidUntil <= int64(s.engine.Now()):
 		return "", "User \"" + user + "\" has an expired password."
 	case !auth.Usable(r.Password):
 		return "", "User \"" + user + "\" does not have a valid SCRAM secret."
@@ -219,13 +219,14 @@ func peer(c *net.UnixConn) (int, error) {
 	return uid, err
 }
 
-// setPassword gives the superuser the password the node was started with.
-func (n *Node) setPassword(ctx context.Context, password string) error {
+// setPassword gives the superuser the password the node was started with. Unless it is to replace another, it does so only if
+// there is none: a failover must not bring an old one back.
+func (s *service) setPassword(ctx context.Context, replace bool) error {
+	password := s.options.Password
 	if password == "" {
 		return nil
 	}
-	n.passwords = true
-	s := n.db.NewSession()
-	defer s.Close()
-	return n.engine.SetPassword(ctx, s, password, func(verifier string) bool { return auth.Fits(verifier, password) })
+	own := s.db.NewSession()
+	defer own.Close()
+	return s.engine.SetPassword(ctx, own, password, func(verifier string) bool { return !replace && verifier != "" || auth.Fits(verifier, password) })
 }

@@ -27,26 +27,28 @@ import (
 const besideMemory = "256"
 
 // openBackups prepares backups and restores. What one of before the start has left is removed.
-func (n *Node) openBackups(ctx context.Context, o config.Options) error {
+func (s *service) openBackups(ctx context.Context, o config.Options) error {
 	scratch := filepath.Join(o.Data, "backing")
 	if err := cmp.Or(os.RemoveAll(scratch), os.Mkdir(scratch, 0o700)); err != nil {
 		return err
 	}
-	n.engine.Backups = &session.Backups{Keeper: &backup.Keeper{DB: n.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader}, Revive: n.revive}
-	n.keepHistory()
-	_, err := n.engine.SystemID(ctx) // every backup has to have it
+	s.engine.Backups = &session.Backups{Keeper: &backup.Keeper{DB: s.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader}, Revive: s.revive}
+	s.keepHistory()
+	_, err := s.engine.SystemID(ctx) // every backup has to have it
 	return err
 }
 
 // keepHistory brings datapunk.history into effect.
-func (n *Node) keepHistory() { n.db.Linger(time.Duration(n.number("datapunk.history")) * time.Second) }
+func (s *service) keepHistory() {
+	s.db.Linger(time.Duration(s.number("datapunk.history")) * time.Second)
+}
 
 // archive keeps the archive until end is called.
-func (n *Node) archive(ctx context.Context) (end func()) {
+func (s *service) archive(ctx context.Context) (end func()) {
 	ctx, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
-		n.engine.Backups.Archive(ctx, func() string { return n.configuration.Setting("datapunk.archive") }, n.journal.Printf)
+		s.engine.Backups.Archive(ctx, func() string { return s.configuration.Setting("datapunk.archive") }, s.journal.Printf)
 	})
 	return func() { stop(); running.Wait() }
 }
@@ -62,8 +64,8 @@ func offline(o config.Options) func(dir string) (kv.DB, error) {
 }
 
 // revive is that of session.Backups.
-func (n *Node) revive(ctx context.Context, t *backup.Target, at backup.Moment) (then *session.Engine, r backup.Restored, done func(), err error) {
-	dir, err := os.MkdirTemp(n.engine.Backups.Scratch, "restored-")
+func (s *service) revive(ctx context.Context, t *backup.Target, at backup.Moment) (then *session.Engine, r backup.Restored, done func(), err error) {
+	dir, err := os.MkdirTemp(s.engine.Backups.Scratch, "restored-")
 	if err != nil {
 		return nil, r, nil, err
 	}
@@ -79,22 +81,22 @@ func (n *Node) revive(ctx context.Context, t *backup.Target, at backup.Moment) (
 		db, err = open(dir)
 	}
 	if err == nil {
-		err = n.sameNode(ctx, db, t)
+		err = s.sameNode(ctx, db, t)
 	}
 	if err == nil {
-		then, err = newEngine(n.ctx, db)
+		then, err = newEngine(s.ctx, db)
 	}
 	if err != nil {
 		remove()
 		return nil, r, nil, err
 	}
-	then.Memory, then.Temporary = n.engine.Memory, n.engine.Temporary
+	then.Memory, then.Temporary = s.engine.Memory, s.engine.Temporary
 	return then, r, remove, nil
 }
 
 // sameNode refuses the store of another node, whose OIDs mean other things.
-func (n *Node) sameNode(ctx context.Context, db kv.DB, t *backup.Target) error {
-	own, err := n.engine.SystemID(ctx)
+func (s *service) sameNode(ctx context.Context, db kv.DB, t *backup.Target) error {
+	own, err := s.engine.SystemID(ctx)
 	other, also := (&session.Engine{DB: db, Entropy: rand.Reader}).SystemID(ctx)
 	if err = cmp.Or(err, also); err != nil || own == other {
 		return err

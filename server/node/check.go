@@ -3,12 +3,14 @@ package node
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"datapunk/catalog/desc"
 	"datapunk/kv"
 	"datapunk/kv/txn"
 	"datapunk/server/config"
+	"datapunk/server/member"
 )
 
 // Check verifies the directory of a stopped node: checksums and key order of all files,
@@ -20,8 +22,11 @@ func Check(ctx context.Context, data string, step func(what string, share float6
 	o.Data = data
 	var failed error
 	options := storeOptions(o, func(err error) { failed = err }, storeLog{})
-	options.Offline = true
+	options.Offline, options.Member = true, member.Is(data)
 	db, err := txn.Open(options)
+	if errors.Is(err, kv.ErrInDoubt) {
+		return errors.New("this node was its cluster's leader and did not stop cleanly: start it, let it meet the others, and stop it")
+	}
 	if err != nil {
 		return err
 	}

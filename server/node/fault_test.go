@@ -21,7 +21,7 @@ func TestFault(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer n.Stop()
-	n.engine.Functions.Named("pg_postmaster_start_time")[0].Impl = &function.Impl{
+	n.service.Load().engine.Functions.Named("pg_postmaster_start_time")[0].Impl = &function.Impl{
 		Eval: func(*function.Call, []*vector.Vector, []int32, *vector.Vector) error { panic("a fault") }}
 	connect := func() *pgx.Conn {
 		conn, err := pgx.Connect(ctx, "postgres://postgres@"+n.Addr()+"/postgres?sslmode=disable")

@@ -79,25 +79,39 @@ func (n *Node) acceptAt(l net.Listener) {
 			select {
 			case <-time.After(acceptPause):
 				continue
-			case <-n.gone:
+			case <-n.living.Done():
 				return
 			}
 		}
 		told = false
-		n.mu.Lock()
-		if n.mu.stopping {
-			n.mu.Unlock()
+		if !n.track(c) {
 			c.Close()
 			return
 		}
-		n.mu.conns[c] = true
-		n.mu.Unlock()
 		if t, ok := c.(*net.TCPConn); ok {
 			t.SetNoDelay(true)
 		}
-		n.wait.Add(1)
-		go n.serve(c)
+		n.wait.Go(func() {
+			defer n.untrack(c)
+			n.caller(c).serve()
+		})
 	}
+}
+
+// track has a connection closed when the node stops. It is false if that is past.
+func (n *Node) track(c net.Conn) bool {
+	n.conns.Lock()
+	defer n.conns.Unlock()
+	if n.conns.of != nil {
+		n.conns.of[c] = true
+	}
+	return n.conns.of != nil
+}
+
+func (n *Node) untrack(c net.Conn) {
+	n.conns.Lock()
+	defer n.conns.Unlock()
+	delete(n.conns.of, c)
 }
 
 func (n *Node) closeListeners() {

@@ -52,7 +52,7 @@ func (n *Node) conduct(o config.Options) error {
 		}
 	}
 	var files *journal.Files
-	if get("logging_collector") == "on" && n.db != nil { // nothing is written to a directory that may be another node's
+	if get("logging_collector") == "on" && n.owns.Load() { // nothing is written to a directory that may be another node's
 		files = &journal.Files{Data: o.Data, Directory: get("log_directory"), Name: get("log_filename"), Age: time.Duration(number("log_rotation_age")) * time.Minute,
 			Size: number("log_rotation_size") << 10, Truncate: get("log_truncate_on_rotation") == "on", Mode: os.FileMode(number("log_file_mode"))}
 	}

@@ -15,7 +15,6 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/internal/budget"
-	"datapunk/kv/txn"
 	"datapunk/server/config"
 )
 
@@ -71,19 +70,17 @@ func memoryOf(o config.Options) memory {
 
 // limits gives the engine its memory and its directory of temporary files, which is
 // emptied.
-func (n *Node) limits(o config.Options) (err error) {
+func (s *service) limits(o config.Options) (err error) {
 	limit := o.Memory
 	if limit == 0 {
 		limit = memoryOf(o).statements
 	}
-	n.engine.Memory, n.engine.SpillRows, n.engine.Parts, n.engine.Segmented = budget.New(limit), o.SpillRows, o.ScanParts, o.Segments
-	n.engine.CacheColumns(memoryOf(o).columns)
-	if n.engine.Temporary, err = spill.OpenDirectory(filepath.Join(o.Data, "temporary")); err != nil {
+	s.engine.Memory, s.engine.SpillRows, s.engine.Parts, s.engine.Segmented = budget.New(limit), o.SpillRows, o.ScanParts, o.Segments
+	s.engine.CacheColumns(memoryOf(o).columns)
+	if s.engine.Temporary, err = spill.OpenDirectory(filepath.Join(o.Data, "temporary")); err != nil {
 		return err
 	}
-	if db, ok := n.db.(*txn.DB); ok {
-		n.engine.Temporary.Room = db.Room
-	}
+	s.engine.Temporary.Room = s.db.Room
 	return nil
 }
 
@@ -146,8 +143,7 @@ const (
 )
 
 // giveBack returns memory that nobody uses to the system.
-func (n *Node) giveBack(ctx context.Context, m memory) {
-	defer n.wait.Done()
+func (s *service) giveBack(ctx context.Context, m memory) {
 	tick := time.NewTicker(giveBackEvery)
 	defer tick.Stop()
 	free := []metrics.Sample{{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}}
@@ -159,7 +155,7 @@ func (n *Node) giveBack(ctx context.Context, m memory) {
 		}
 		metrics.Read(free)
 		dead := int64(free[3].Value.Uint64()) - int64(free[2].Value.Uint64()) // collected with the next cycle, at the least
-		if int64(free[0].Value.Uint64())+max(dead, 0) > m.all/giveBackShare && n.engine.Memory.Used() < m.all/giveBackShare {
+		if int64(free[0].Value.Uint64())+max(dead, 0) > m.all/giveBackShare && s.engine.Memory.Used() < m.all/giveBackShare {
 			debug.FreeOSMemory()
 			trimC()
 		}
@@ -170,16 +166,16 @@ func (n *Node) giveBack(ctx context.Context, m memory) {
 func (n *Node) Heap() int64 { return memoryOf(n.options).heap }
 
 // Temporary is where temporary files lie, and how often they were needed.
-func (n *Node) Temporary() *spill.Directory { return n.engine.Temporary }
+func (n *Node) Temporary() *spill.Directory { return n.service.Load().engine.Temporary }
 
 // Overtaken counts the rows that changed while their locks were awaited.
-func (n *Node) Overtaken() *op.Overtaken { return &n.engine.Overtaken }
+func (n *Node) Overtaken() *op.Overtaken { return &n.service.Load().engine.Overtaken }
 
 // Memory is the account of what statements hold.
-func (n *Node) Memory() *budget.Account { return n.engine.Memory }
+func (n *Node) Memory() *budget.Account { return n.service.Load().engine.Memory }
 
 // Spread is how many scans went to several goroutines.
-func (n *Node) Spread() int64 { return n.engine.Spread() }
+func (n *Node) Spread() int64 { return n.service.Load().engine.Spread() }
 
 // SegmentScans is how often scans have read column segments.
-func (n *Node) SegmentScans() int64 { return n.engine.SegmentScans() }
+func (n *Node) SegmentScans() int64 { return n.service.Load().engine.SegmentScans() }

@@ -1,17 +1,14 @@
 // Package node is the composition root: the one place where the concrete parts
 // meet, and where their order of start and stop is written down.
 //
-// Start: listeners (57P03 until all is open), store, catalog, functions, engine. Stop:
-// listeners, statements (57P01), connections, archive, store.
+// Start: listeners (57P03 until all is open), the cluster's log if there is one, store, catalog, functions, engine. Stop:
+// statements (57P01), connections, archive, store, the cluster's log.
 package node
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/tls"
-	"encoding/binary"
-	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -20,20 +17,17 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"time"
 
 	"datapunk/catalog/store"
 	"datapunk/catalog/system"
 	"datapunk/ext"
-	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/kv/txn"
 	"datapunk/server/auth"
 	"datapunk/server/config"
 	"datapunk/server/hba"
 	"datapunk/server/journal"
-	"datapunk/server/pgwire"
+	"datapunk/server/member"
 	"datapunk/server/session"
 	"datapunk/sql/builtin"
 	"datapunk/sql/function"
@@ -42,15 +36,17 @@ import (
 
 // Node is a running node.
 type Node struct {
-	db        kv.DB
-	engine    *session.Engine
+	service   atomic.Pointer[service] // nil while no store is open
+	member    atomic.Pointer[member.Member]
+	founding  chan struct{} // has room for the one who founds a cluster
 	listeners []net.Listener
 	sockets   []string // paths
 	pidFile   string   // for others, "" if none is wanted
 	failed    chan error
 	ctx       context.Context
-	opened    chan struct{} // closed when the directory is open
-	gone      chan struct{} // closed when the node stops
+	opened    chan struct{}   // closed when the directory is open
+	living    context.Context // ends when the node stops
+	die       func()
 
 	options       config.Options
 	journal       *journal.Journal
@@ -59,25 +55,17 @@ type Node struct {
 	manners       atomic.Pointer[manners]
 	certificate   atomic.Pointer[tls.Certificate]
 	rules         atomic.Pointer[hba.Rules] // who may connect, nil: see Authenticate
-	tending       context.CancelFunc
-	endArchive    func()   // archives the last commits
-	passwords     bool     // TCP connections need one
-	secret        [32]byte // by which verifiers for unknown roles are made up
+	secret        [32]byte                  // by which verifiers for unknown roles are made up
+	owning        sync.Once
+	owns          atomic.Bool // the directory is this node's
+	pids          atomic.Int32
+	keys          sync.Map // cancelKey of a carried session → func()
 
-	mu struct {
+	conns struct {
 		sync.Mutex
-		stopping bool
-		conns    map[net.Conn]bool
-		sessions map[int32]*entry
+		of map[net.Conn]bool // of clients
 	}
-	wait sync.WaitGroup
-}
-
-// entry is a session and its cancel key.
-type entry struct {
-	session *session.Session
-	secret  uint32
-	conn    syscall.RawConn // of the client, or nil
+	wait sync.WaitGroup // for listeners and connections
 }
 
 // Start opens a node's directory and listens.
@@ -90,7 +78,7 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 	configuration.Fix("datapunk.memory", strconv.FormatInt(memoryOf(o).all>>20, 10))
 	o.Settings = configuration.Settings()
 	n := newNode(ctx)
-	n.configuration = configuration
+	n.configuration, n.options = configuration, o
 	n.rules.Store(rules)
 	if err := n.conduct(o); err != nil {
 		return nil, err
@@ -99,12 +87,8 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 		n.closeListeners()
 		return nil, err
 	}
-	if err := n.open(ctx, o); err != nil {
-		n.hangUp()
-		n.wait.Wait()
-		if n.db != nil {
-			n.db.Close()
-		}
+	if err := n.open(ctx); err != nil {
+		n.close()
 		return nil, err
 	}
 	if n.pidFile = configuration.Setting("external_pid_file"); n.pidFile != "" {
@@ -114,71 +98,46 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 	}
 	n.announce("database system is ready to accept connections")
 	close(n.opened)
-	tending, cancel := context.WithCancel(ctx)
-	n.tending = cancel
-	n.wait.Add(3)
-	go n.giveBack(tending, memoryOf(o))
-	go n.tend(tending)
-	go n.watch(tending)
-	n.replicate(tending)
-	n.endArchive = n.archive(ctx)
 	return n, nil
 }
 
 func newNode(ctx context.Context) *Node {
-	n := &Node{failed: make(chan error, 1), ctx: ctx, opened: make(chan struct{}), gone: make(chan struct{}), endArchive: func() {}}
-	n.mu.conns, n.mu.sessions = map[net.Conn]bool{}, map[int32]*entry{}
+	n := &Node{failed: make(chan error, 1), founding: make(chan struct{}, 1), ctx: ctx, opened: make(chan struct{})}
+	n.living, n.die = context.WithCancel(context.WithoutCancel(ctx))
+	n.conns.of = map[net.Conn]bool{}
 	rand.Read(n.secret[:])
 	return n
 }
 
-// open opens the directory and recovers what is in it.
-func (n *Node) open(ctx context.Context, o config.Options) (err error) {
-	options := storeOptions(o, n.fatal, storeLog{n.journal})
-	if settingOf(o, "log_checkpoints") == "on" {
-		options.OnFlush = (&checkpoints{Journal: n.journal, memory: memoryOf(o).all}).flushed
-	}
-	n.db, err = txn.Open(options)
-	switch {
-	case errors.Is(err, kv.ErrInUse):
-		return fmt.Errorf("the directory %s is used by another node", o.Data)
-	case errors.Is(err, kv.ErrPreparedLimit):
-		return fmt.Errorf("%w: increase max_prepared_transactions (currently %s)", err, cmp.Or(o.Settings["max_prepared_transactions"], "0"))
-	case err != nil:
+// open opens the directory.
+func (n *Node) open(ctx context.Context) error {
+	if member.Is(n.options.Data) || n.options.Join != "" {
+		if err := n.openMember(ctx); err != nil {
+			return err
+		}
+	} else if _, err := (host{n}).Open(ctx, nil, nil); err != nil {
 		return err
 	}
-	os.Remove(filepath.Join(o.Data, journal.Current)) // of an earlier start
-	if err := n.conduct(o); err != nil {
-		return err
-	}
-	if n.engine, err = newEngine(ctx, n.db); err != nil {
-		return err
-	}
-	n.engine.Configuration, n.engine.Reload, n.engine.RotateLog = n.configuration, n.Reload, n.journal.Rotate
-	if err := n.limits(o); err != nil {
-		return err
-	}
-	if err := n.openReplication(); err != nil {
-		return err
-	}
-	if err := n.openBackups(ctx, o); err != nil {
-		return err
-	}
-	if err := n.engine.Recover(ctx); err != nil {
-		return err
-	}
-	if err := n.setPassword(ctx, o.Password); err != nil {
-		return err
-	}
-	n.options = o
 	return n.certify()
+}
+
+// own notes that the directory is this node's, so that the log may go to files in it.
+func (n *Node) own() (err error) {
+	n.owning.Do(func() {
+		n.owns.Store(true)
+		os.Remove(filepath.Join(n.options.Data, journal.Current)) // of an earlier start
+		err = n.conduct(n.options)
+	})
+	return err
 }
 
 // Reload reads what may change while the node runs: the files of settings, the rules of who may connect, and the certificate.
 func (n *Node) Reload() error {
 	n.journal.Printf("received SIGHUP, reloading configuration files")
 	n.configuration.Reload(n.journal.Printf)
-	n.keepHistory()
+	if s := n.service.Load(); s != nil {
+		s.keepHistory()
+	}
 	o := n.options
 	o.Settings = n.configuration.Settings()
 	if err := n.conduct(o); err != nil {
@@ -241,7 +200,7 @@ func newEngine(ctx context.Context, db kv.DB) (*session.Engine, error) {
 		zone = datetime.UTC
 	}
 	return &session.Engine{Context: ctx, DB: db, Catalog: catalog, Functions: functions, Now: moment, Zone: zone, Start: moment(), Entropy: rand.Reader, Aside: func(work func()) { go work() },
-		Cores: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), Loads: make(chan struct{}, 1),
+		Cores: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), Loads: make(chan struct{}, 1), PIDs: new(atomic.Int32),
 		Verifier: func(role, password string) (string, error) { return auth.Verifier(role, password, rand.Reader) },
 		System:   system.New(append(system.Tables(), functionTables(functions)...)...)}, nil
 }
@@ -265,95 +224,60 @@ func localZone() string {
 	return "UTC"
 }
 
-func (n *Node) serve(c net.Conn) {
-	defer n.wait.Done()
-	defer func() {
-		n.mu.Lock()
-		delete(n.mu.conns, c)
-		n.mu.Unlock()
-	}()
-	defer func() {
-		// A fault of ours ends one connection, not the node.
-		if fault := recover(); fault != nil {
-			n.journal.Printf("internal error: %v\n%s", fault, stack())
-			c.Close()
-		}
-	}()
-	pgwire.Serve(n.ctx, c, n.caller(c))
-}
-
-// openSession opens a session, which Cancel finds.
-func (n *Node) openSession(pid int32, user, database string, options map[string]string) (*tracked, error) {
-	s, err := n.engine.NewAs(pid, user, database, options)
-	if err != nil {
-		return nil, err
-	}
-	var secret [4]byte
-	rand.Read(secret[:])
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.mu.sessions[s.PID()] = &entry{session: s, secret: binary.BigEndian.Uint32(secret[:])}
-	return &tracked{s, n}, nil
-}
-
-// tracked forgets its cancel key when it is closed.
-type tracked struct {
-	*session.Session
-	node *Node
-}
-
-func (t *tracked) Close() {
-	defer func() {
-		t.node.mu.Lock()
-		delete(t.node.mu.sessions, t.PID())
-		t.node.mu.Unlock()
-	}()
-	t.Session.Close()
-}
-
-// Secret is a session's cancel key.
-func (n *Node) Secret(pid int32) uint32 {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if e := n.mu.sessions[pid]; e != nil {
-		return e.secret
-	}
-	return 0
-}
-
 // starting refuses a client until the directory is open.
 func (n *Node) starting() error {
 	select {
 	case <-n.opened:
 		return nil
 	default:
-		return &pgerr.Error{Severity: "FATAL", Code: pgerr.CannotConnectNow, Message: "the database system is starting up"}
+		return errNotNow("the database system is starting up")
 	}
 }
+
+// stopping tells whether the node is.
+func (n *Node) stopping() bool { return n.living.Err() != nil }
 
 // Cancel ends a session's statement if the key is right.
 func (n *Node) Cancel(pid int32, secret uint32) {
-	n.mu.Lock()
-	e := n.mu.sessions[pid]
-	n.mu.Unlock()
-	if e != nil && e.secret == secret {
-		n.engine.Cancel(pid)
+	if cancel, carried := n.keys.Load(cancelKey{pid, secret}); carried {
+		cancel.(func())()
+	} else if s := n.service.Load(); s != nil {
+		if e := s.find(pid); e != nil && e.secret == secret {
+			s.engine.Cancel(pid)
+		}
 	}
 }
 
-// hangUp refuses new clients and ends the present ones' statements and waiting.
-func (n *Node) hangUp() {
+// close ends all connections, and closes what is open. A member listens until its store is closed, since the others call it
+// while it hands over.
+func (n *Node) close() (err error) {
+	n.die()
+	select {
+	case n.founding <- struct{}{}:
+	default: // a session founds a cluster, and may get that done while it is ended
+		if s := n.service.Load(); s != nil {
+			s.endSessions(session.ErrTerminated())
+		}
+	}
+	m := n.Member()
+	if m != nil {
+		m.Rest()
+	}
 	n.closeListeners()
-	close(n.gone)
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.mu.stopping = true
-	for _, e := range n.mu.sessions {
-		e.session.Terminate()
+	if s := n.service.Load(); m == nil && s != nil {
+		err = s.Close(nil)
 	}
-	for c := range n.mu.conns {
-		c.SetReadDeadline(time.Unix(1, 0)) // an idle connection stops reading
+	n.conns.Lock()
+	for c := range n.conns.of { // those without a session here
+		c.Close()
 	}
+	n.conns.of = nil
+	n.conns.Unlock()
+	if m != nil {
+		err = m.Close()
+	}
+	n.wait.Wait()
+	return err
 }
 
 // Stop ends all connections and closes the store.
@@ -361,14 +285,10 @@ func (n *Node) Stop() error {
 	defer n.logger.close()
 	defer n.journal.Close()
 	n.announce("received fast shutdown request")
-	n.tending()
-	n.hangUp()
-	n.wait.Wait()
-	n.endArchive()
 	if n.pidFile != "" {
-		os.Remove(n.pidFile)
+		defer os.Remove(n.pidFile)
 	}
-	if err := n.db.Close(); err != nil {
+	if err := n.close(); err != nil {
 		return err
 	}
 	n.announce("database system is shut down")
@@ -380,7 +300,7 @@ func (n *Node) Trust() string {
 	switch {
 	case n.rules.Load() != nil:
 		return n.rules.Load().File + " says who may connect"
-	case n.passwords:
+	case n.options.Password != "":
 		return "TCP connections need passwords"
 	}
 	return "loopback connections are trusted"

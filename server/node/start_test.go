@@ -22,6 +22,7 @@ func TestStarting(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := newNode(ctx)
+	n.options = o
 	if err := n.conduct(config.Options{Log: io.Discard}); err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +42,7 @@ func TestStarting(t *testing.T) {
 		}
 		secured <- err
 	}()
-	if err := n.open(ctx, o); err != nil {
+	if err := n.open(ctx); err != nil {
 		t.Fatal(err)
 	}
 	close(n.opened)
@@ -53,7 +54,6 @@ func TestStarting(t *testing.T) {
 		t.Fatal(err)
 	}
 	conn.Close(ctx)
-	n.tending = func() {}
 	if err := n.Stop(); err != nil {
 		t.Error(err)
 	}

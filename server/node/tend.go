@@ -31,10 +31,9 @@ func lull(ctx context.Context, every time.Duration, round <-chan time.Time, busy
 }
 
 // tend is autovacuum: it gathers statistics, and tells of what kv itself has removed.
-func (n *Node) tend(ctx context.Context) {
-	defer n.wait.Done()
+func (s *service) tend(ctx context.Context) {
 	every := tendEvery
-	if nap := time.Duration(numberOf(n.options, "autovacuum_naptime")) * time.Second; nap < every {
+	if nap := time.Duration(numberOf(s.options, "autovacuum_naptime")) * time.Second; nap < every {
 		every = nap
 	}
 	tick := time.NewTicker(every)
@@ -44,37 +43,37 @@ func (n *Node) tend(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			n.engine.TidySegments()
-		case <-n.engine.Loads:
-			if !lull(ctx, afterLoad, tick.C, n.engine.Busy) {
+			s.engine.TidySegments()
+		case <-s.engine.Loads:
+			if !lull(ctx, afterLoad, tick.C, s.engine.Busy) {
 				return
 			}
 		}
-		n.cleaned()
-		shared, err := n.engine.Catalog.Latest(0)
+		s.cleaned()
+		shared, err := s.engine.Catalog.Latest(0)
 		if err != nil {
 			continue
 		}
 		for o := range shared.All(desc.ClassDatabase) {
 			d := o.(*desc.Database)
-			if d.NoConnect || !n.engine.Untended(d.OID) {
+			if d.NoConnect || !s.engine.Untended(d.OID) {
 				continue
 			}
-			s, err := n.engine.New(shared.Role(desc.Superuser).Name, d.Name, map[string]string{"lock_timeout": "100", "application_name": "statistics"})
+			own, err := s.engine.New(shared.Role(desc.Superuser).Name, d.Name, map[string]string{"lock_timeout": "100", "application_name": "statistics"})
 			if err != nil {
 				continue // dropped, or its limit is reached
 			}
-			if err := s.Tend(ctx, n.analyzed); err != nil && ctx.Err() == nil {
-				n.journal.Printf("gathering statistics of database %s: %v", d.Name, err)
+			if err := own.Tend(ctx, s.analyzed); err != nil && ctx.Err() == nil {
+				s.journal.Printf("gathering statistics of database %s: %v", d.Name, err)
 			}
-			s.Close()
+			own.Close()
 		}
-		if err := n.engine.DropOrphans(ctx); err != nil && ctx.Err() == nil {
-			n.journal.Printf("dropping temporary tables of before the start: %v", err)
+		if err := s.engine.DropOrphans(ctx); err != nil && ctx.Err() == nil {
+			s.journal.Printf("dropping temporary tables of before the start: %v", err)
 		}
-		if err := n.engine.DropSegments(ctx); err != nil && ctx.Err() == nil {
-			n.journal.Printf("dropping column segments: %v", err)
+		if err := s.engine.DropSegments(ctx); err != nil && ctx.Err() == nil {
+			s.journal.Printf("dropping column segments: %v", err)
 		}
-		n.engine.Forget()
+		s.engine.Forget()
 	}
 }

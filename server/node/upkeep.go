@@ -10,13 +10,13 @@ import (
 )
 
 // analyzed runs an automatic ANALYZE, and logs it if it took long enough (log_autovacuum_min_duration).
-func (n *Node) analyzed(table *session.Upkept, do func() error) error {
-	took, usage, err := n.engine.Measured(do)
+func (s *service) analyzed(table *session.Upkept, do func() error) error {
+	took, usage, err := s.engine.Measured(do)
 	if err != nil {
 		return err
 	}
 	rate := func(bytes int64) float64 { return float64(bytes) / (1 << 20) / max(took.Seconds(), 1e-6) }
-	n.upkept(table, took, "automatic analyze of table \"%s\"\n"+
+	s.upkept(table, took, "automatic analyze of table \"%s\"\n"+
 		"avg read rate: %.3f MB/s, avg write rate: %.3f MB/s\n"+
 		"buffer usage: %d hits, %d misses, %d dirtied\n"+
 		"system usage: %s",
@@ -26,10 +26,10 @@ func (n *Node) analyzed(table *session.Upkept, do func() error) error {
 }
 
 // cleaned logs where the store has removed what nobody can see any more: PostgreSQL's automatic vacuum.
-func (n *Node) cleaned() {
-	for _, table := range n.engine.Cleaned() {
+func (s *service) cleaned() {
+	for _, table := range s.engine.Cleaned() {
 		c := &table.Cleaned
-		n.upkept(table, c.Took, "automatic vacuum of table \"%s\": index scans: 0\n"+
+		s.upkept(table, c.Took, "automatic vacuum of table \"%s\": index scans: 0\n"+
 			"pages: 0 removed, %d remain\n"+
 			"tuples: %d removed, %d remain, %d are dead but not yet removable\n"+
 			"system usage: CPU: user: %.2f s, system: 0.00 s, elapsed: %.2f s",

@@ -6,7 +6,6 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"syscall"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/journal"
 	"datapunk/server/pgwire"
+	"datapunk/server/session"
 )
 
 // watchEvery is how often the connections of busy sessions are looked at.
@@ -22,21 +22,28 @@ const watchEvery = 50 * time.Millisecond
 // caller is the node as one connection sees it: it knows whose session is opened.
 type caller struct {
 	*Node
-	conn   net.Conn
-	client *journal.Client
-	name   string // of the client's machine, if names are looked up and it has one
+	service *service // from its authentication on
+	conn    net.Conn
+	client  *journal.Client
+	name    string // of the client's machine, if names are looked up and it has one
 
 	secured *tls.Conn // nil without TLS
 	proof   string    // how the client proved who he is, "" if he was trusted
+
+	carried bool      // here by another node
+	key     cancelKey // that the leader gave, if the session was carried there
 
 	authorized bool // he may come in, if there is what he wants
 }
 
 func (n *Node) caller(conn net.Conn) *caller {
-	c := &caller{Node: n, conn: conn, client: &journal.Client{Host: "[local]", PID: int32(os.Getpid()), Start: time.Now()}}
-	if n.starting() == nil {
-		c.client.PID = n.engine.PID()
-	}
+	return &caller{Node: n, conn: conn, client: &journal.Client{Host: "[local]", Start: time.Now()}}
+}
+
+// Received notes a connection that is a client's (pgwire.Backend).
+func (c *caller) Received() {
+	n, conn := c.Node, c.conn
+	c.client.PID = session.NextPID(&n.pids)
 	if host, port, err := net.SplitHostPort(conn.RemoteAddr().String()); err == nil {
 		if n.manners.Load().hostnames {
 			c.name = hostname(n.ctx, net.DefaultResolver, host)
@@ -46,28 +53,39 @@ func (n *Node) caller(conn net.Conn) *caller {
 	if n.manners.Load().connections {
 		c.say("", "connection received: host="+c.client.Host+portOf(c.client))
 	}
-	return c
 }
+
+// serve talks to the client until it goes.
+func (c *caller) serve() {
+	defer func() {
+		c.keys.Delete(c.key)
+		if fault := recover(); fault != nil { // a fault of ours ends one connection, not the node
+			c.journal.Printf("internal error: %v\n%s", fault, stack())
+		}
+	}()
+	pgwire.Serve(c.ctx, c.conn, c)
+}
+
+// Secret is a session's cancel key (pgwire.Backend).
+func (c *caller) Secret(pid int32) uint32 { return c.service.find(pid).secret }
 
 // Open opens a session (pgwire.Backend).
 func (c *caller) Open(user, database string, options map[string]string) (pgwire.Session, error) {
-	if err := c.starting(); err != nil {
-		return nil, err
-	}
-	if c.client.PID == int32(os.Getpid()) { // he came before the node was open
-		c.client.PID = c.engine.PID()
+	if c.service.engine.Orphaned(c.client.PID) { // he came before the node knew of those
+		c.client.PID = c.service.engine.PID()
 	}
 	c.client.User, c.client.Database, c.authorized = user, database, true
 	if c.manners.Load().connections {
 		c.welcome(options["application_name"])
 	}
-	s, err := c.openSession(c.client.PID, user, database, options)
+	s, err := c.service.openSession(c.client.PID, user, database, options)
 	if err != nil {
 		return nil, err
 	}
-	c.mu.Lock()
-	own := c.mu.sessions[s.PID()]
-	c.mu.Unlock()
+	own := c.service.find(s.PID())
+	if c.key != (cancelKey{}) { // the client has the leader's
+		c.keyed(c.key, func() { c.service.engine.Cancel(s.PID()) })
+	}
 	own.session.Connected(c.conn.RemoteAddr(), c.conn.LocalAddr(), c.name)
 	if conn, ok := c.conn.(syscall.Conn); ok {
 		raw, err := conn.SyscallConn()
@@ -75,9 +93,9 @@ func (c *caller) Open(user, database string, options map[string]string) (pgwire.
 			s.Close()
 			return nil, err
 		}
-		c.mu.Lock()
+		c.service.mu.Lock()
 		own.conn = raw
-		c.mu.Unlock()
+		c.service.mu.Unlock()
 		if c.conn.RemoteAddr().Network() == "tcp" {
 			own.session.OnKeepalives((&keepalives{raw, map[int]int{}}).apply)
 		}
@@ -112,8 +130,7 @@ func (c *caller) welcome(application string) {
 
 // watch cancels the statements of clients that have gone, which would keep their locks
 // until they have something to send.
-func (n *Node) watch(ctx context.Context) {
-	defer n.wait.Done()
+func (s *service) watch(ctx context.Context) {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	var busy []*entry
@@ -124,13 +141,13 @@ func (n *Node) watch(ctx context.Context) {
 		case <-tick.C:
 		}
 		busy = busy[:0]
-		n.mu.Lock()
-		for _, e := range n.mu.sessions {
+		s.mu.Lock()
+		for _, e := range s.mu.sessions {
 			if e.conn != nil && e.session.Busy() {
 				busy = append(busy, e)
 			}
 		}
-		n.mu.Unlock()
+		s.mu.Unlock()
 		for _, e := range busy {
 			if gone(e.conn) {
 				e.session.Interrupt(&pgerr.Error{Severity: "FATAL", Code: pgerr.ConnectionFailure, Message: "connection to client lost"})

@@ -41,8 +41,8 @@ func (c *Conn) secure() error {
 }
 
 // authenticate lets a client prove that it is a role, where that is asked for.
-func (c *Conn) authenticate(user, database string) error {
-	x, err := c.backend.Authenticate(Client{c.net, user, database, c.tls})
+func (c *Conn) authenticate(user, database string, options map[string]string) error {
+	x, err := c.backend.Authenticate(Client{c.net, user, database, options, c.tls})
 	if err != nil || x == nil {
 		return err
 	}

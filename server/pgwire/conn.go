@@ -18,6 +18,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 	"unicode/utf8"
@@ -74,6 +75,8 @@ type Session interface {
 type Backend interface {
 	Open(user, database string, options map[string]string) (Session, error)
 	Cancel(pid int32, secret uint32)
+	// Received hears that the connection is a client's, and no probe's or other node's.
+	Received()
 	// Refused hears why a client gets no session.
 	Refused(user, database string, e *pgerr.Error)
 	// Terms are what holds for all connections.
@@ -85,12 +88,19 @@ type Backend interface {
 	Authenticate(c Client) (*auth.Exchange, error)
 	// Secret is the cancel key of a session.
 	Secret(pid int32) uint32
+	// Carry opens the session of a client that may come in on another node, or gives nil if Open is to do so here.
+	Carry(user, database string, options map[string]string) (*Far, error)
+	// Other takes a connection whose startup packet has nothing but a code, if it knows the code.
+	Other(c net.Conn, code uint32) bool
+	// HTTP answers a connection that begins with a request.
+	HTTP(c net.Conn, in io.Reader)
 }
 
 // Client is who wants a session.
 type Client struct {
 	Conn           net.Conn
 	User, Database string
+	Options        map[string]string
 	Certificate    *tls.Certificate // that it was shown, nil if the connection is not encrypted
 }
 
@@ -118,6 +128,7 @@ type Conn struct {
 	session        Session
 	user, database string           // as asked for
 	tls            *tls.Certificate // of the secured connection, or nil
+	greeted        bool             // by another node, which has said that it is ready
 	in             *bufio.Reader
 	message        []byte
 	refused        error    // why the last message was read without being kept, or nil
@@ -157,7 +168,9 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 		c.SetReadDeadline(time.Unix(1, 0))
 		c.SetWriteDeadline(time.Now().Add(lastWords)) // the client may not be reading
 	})
-	conn.ready()
+	if !conn.greeted {
+		conn.ready()
+	}
 	for {
 		kind, body, err := conn.next()
 		if err != nil {
@@ -272,8 +285,26 @@ func fatal(code pgerr.Code, message string, args ...any) *pgerr.Error {
 	return e
 }
 
+// other gives the backend a connection that does not speak this protocol, and tells whether it was one.
+func (c *Conn) other() bool {
+	head, _ := c.in.Peek(4)
+	switch string(head) {
+	case "GET ", "HEAD", "OPTI":
+		c.backend.HTTP(c.net, c.in)
+		return true
+	case "\x00\x00\x00\x08":
+		packet, err := c.in.Peek(8)
+		return err == nil && c.in.Buffered() == 8 && c.backend.Other(c.net, binary.BigEndian.Uint32(packet[4:]))
+	}
+	return false
+}
+
 // startup reads until the session is open.
 func (c *Conn) startup() error {
+	if c.other() {
+		return errDone
+	}
+	c.backend.Received()
 	for {
 		var head [4]byte
 		if _, err := io.ReadFull(c.in, head[:]); err != nil {
@@ -325,6 +356,8 @@ func (c *Conn) open(code uint32, body []byte) error {
 			return fatal(pgerr.ProtocolViolation, "invalid startup packet layout: expected terminator as last byte")
 		}
 		switch {
+		case strings.HasPrefix(name, settingPrefix):
+			options[name[len(settingPrefix):]] = value
 		case name == "user":
 			user = value
 		case name == "database":
@@ -362,21 +395,35 @@ func (c *Conn) open(code uint32, body []byte) error {
 		}
 		c.end()
 	}
-	if err := c.authenticate(user, database); err != nil {
+	if err := c.authenticate(user, database, options); err != nil {
 		return err
 	}
-	s, err := c.backend.Open(user, database, options)
+	far, err := c.backend.Carry(user, database, options)
+	if c.greeted = far != nil; c.greeted {
+		c.net.SetReadDeadline(time.Time{})
+		if !c.carry(far) {
+			return errDone
+		}
+	}
+	var s Session
+	if err == nil {
+		s, err = c.backend.Open(user, database, options)
+	}
 	if err != nil {
 		e := pgerr.Of(err)
 		e.Severity = "FATAL"
 		return e
 	}
-	c.session = s
-	c.begin('R')
-	c.int32(authOK)
-	c.end()
+	if c.session = s; !c.greeted {
+		c.begin('R')
+		c.int32(authOK)
+		c.end()
+	}
 	for _, p := range s.Parameters() {
 		c.Parameter(p[0], p[1])
+	}
+	if c.greeted {
+		return nil
 	}
 	c.begin('K')
 	c.int32(s.PID())

@@ -32,6 +32,9 @@ func (s *Session) vacuumStmt(ctx context.Context, sql string, n *pg.VacuumStmt) 
 		tag = "VACUUM"
 	}
 	given, err := vacuumGiven(sql, tag, n)
+	if err == nil {
+		err = s.notOnStandby(tag)
+	}
 	if err != nil {
 		return "", err
 	}

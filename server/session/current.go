@@ -74,8 +74,13 @@ func (s *Session) current() *current {
 	if after := s.get("deadlock_timeout"); after != "1000" { // by default it need not be so long here
 		c.options.DeadlockAfter = s.integer("deadlock_timeout")
 	}
-	if s.get("synchronous_commit") == "off" {
+	switch s.get("synchronous_commit") { // remote_write is on: a follower answers only once it has synced
+	case "off":
 		c.options.Durability = kv.Async
+	case "local":
+		c.options.Durability = kv.LocalSync
+	case "remote_apply":
+		c.options.Durability = kv.RemoteApply
 	}
 	return c
 }

@@ -54,6 +54,8 @@ type Engine struct {
 	Start     datetime.Timestamp
 	// Segmented: all tables have segments, which are made as soon as there are rows, for tests.
 	Segmented bool
+	// PIDs counts the sessions of the process.
+	PIDs *atomic.Int32
 	// Cores is how many goroutines can run at once.
 	Cores int
 	// Loads hears of commits that have added many rows to a table, if it has room.
@@ -61,11 +63,13 @@ type Engine struct {
 	// Parts, if not 0, is into how many parts everything goes that several goroutines may do, for tests.
 	Parts int
 
-	// These three are nil on a node that is only looked at.
+	// These are nil on a node that is only looked at.
+	Cluster     Cluster
 	Backups     *Backups
 	Slots       *slot.Slots
 	Subscribers *subscriber.Workers
 
+	role     role
 	relays   relays
 	writers  writers
 	workers  atomic.Int64 // goroutines that read for others
@@ -81,8 +85,8 @@ type Engine struct {
 	spending     spending
 	post         post
 	exports      exports
-	pids         atomic.Int32
-	orphans      []orphan // of the node's start, and then of who tends it
+	orphaned     atomic.Int32 // the greatest number in the name of an orphan
+	orphans      []orphan     // of the node's start, and then of who tends it
 	mu           struct {
 		sync.Mutex
 		sessions map[int32]*Session

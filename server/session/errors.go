@@ -20,7 +20,8 @@ func errTimeout() error {
 	return pgerr.New(pgerr.QueryCanceled, "canceling statement due to statement timeout")
 }
 
-func errTerminated() error {
+// ErrTerminated ends a session.
+func ErrTerminated() error {
 	return &pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection due to administrator command"}
 }
 
@@ -62,6 +63,13 @@ func (s *Session) translate(ctx context.Context, err error) error {
 		return errTooOld()
 	case errors.Is(err, kv.ErrReadOnly):
 		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute this statement in a read-only transaction")
+	case errors.Is(err, kv.ErrDeposed):
+		s.End(ErrDeposed())
+		return &pgerr.Error{Severity: "FATAL", Code: pgerr.TransactionResolutionUnknown, Message: "this node lost its place as leader before a majority had the transaction",
+			Detail: "The transaction may or may not have taken effect.", Hint: "Connect again, and look."}
+	case errors.Is(err, kv.ErrClosed) && s.engine.role.sure.Load() != nil:
+		s.End(ErrDeposed())
+		return ErrDeposed()
 	case errors.Is(err, kv.ErrCorrupt):
 		return pgerr.Newf(pgerr.DataCorrupted, "%v", err)
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):

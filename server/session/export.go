@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 
+	"datapunk/catalog"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -24,6 +25,7 @@ type exported struct {
 	view     kv.View
 	session  *Session // nil if it is no transaction's
 	database types.OID
+	catalog  catalog.Snapshot // on a follower, else nil
 }
 
 // export is pg_export_snapshot.
@@ -36,7 +38,7 @@ func (s *Session) export(ctx context.Context) (string, error) {
 		return "", err
 	}
 	s.exports = true
-	return s.engine.exports.add(s.pid, exported{view, s, s.database.OID}), nil
+	return s.engine.exports.add(s.pid, exported{view, s, s.database.OID, s.standby.catalog}), nil
 }
 
 // add gives a snapshot of a session's a name.
@@ -93,6 +95,9 @@ func (s *Session) takeSnapshot(ctx context.Context, name string) error {
 	}
 	if e.database != s.database.OID {
 		return pgerr.New(pgerr.FeatureNotSupported, "cannot import a snapshot from a different database")
+	}
+	if e.catalog != nil && s.standby.on {
+		s.standby.catalog = e.catalog
 	}
 	return s.readAt(ctx, e.view.Snapshot())
 }

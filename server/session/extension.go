@@ -39,14 +39,14 @@ type collector struct {
 }
 
 func (c collector) Put(ctx context.Context, o desc.Object) error {
-	if id := o.ID(); member(o) && c.Snapshot().Get(id.Class, id.OID) == nil {
+	if id := o.ID(); ownMember(o) && c.Snapshot().Get(id.Class, id.OID) == nil {
 		c.to.made = append(c.to.made, id)
 	}
 	return c.Writer.Put(ctx, o)
 }
 
-// member tells the objects that belong to an extension by themselves, and not by their table, say.
-func member(o desc.Object) bool {
+// ownMember tells the objects that belong to an extension by themselves, and not by their table, say.
+func ownMember(o desc.Object) bool {
 	switch o := o.(type) {
 	case *desc.Relation:
 		return o.Index == nil

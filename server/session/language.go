@@ -132,7 +132,7 @@ func (l language) End(rollback, chain bool) error {
 	}
 	s.begin()
 	if chain {
-		s.readOnly, mode.ReadOnly = mode.ReadOnly, false
+		s.readOnly, mode.ReadOnly, mode.Snapshot = mode.ReadOnly, false, 0
 		s.txn.SetOptions(mode)
 	}
 	return nil

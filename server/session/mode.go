@@ -29,7 +29,7 @@ func (s *Session) chain(n *pg.TransactionStmt, mode kv.TxnOptions) error {
 	}
 	s.begin()
 	s.block, s.readOnly = true, mode.ReadOnly
-	mode.ReadOnly = false
+	mode.ReadOnly, mode.Snapshot = false, 0
 	s.txn.SetOptions(mode)
 	return nil
 }
@@ -83,6 +83,9 @@ func (s *Session) isolation(value string) error {
 
 // writing sets whether the open transaction may write.
 func (s *Session) writing(readOnly bool) error {
+	if !readOnly && (s.standby.on || s.engine.Follows()) {
+		return pgerr.New(pgerr.FeatureNotSupported, "cannot set transaction read-write mode during recovery")
+	}
 	if s.txn == nil {
 		return nil
 	}

@@ -68,6 +68,9 @@ func weight(n client.Notification) int64 { return int64(len(n.Channel) + len(n.P
 // listen keeps a LISTEN or UNLISTEN for the commit.
 func (s *Session) listen(l listen) error {
 	s.begin()
+	if err := s.notOnStandby("LISTEN"); err != nil && !l.stop {
+		return err
+	}
 	if l.stop && len(s.channels) == 0 && len(s.announced.listens) == 0 {
 		return nil
 	}
@@ -86,6 +89,9 @@ func (s *Session) notify(channel, payload string) error {
 		return pgerr.New(pgerr.InvalidParameterValue, "payload string too long")
 	}
 	s.begin()
+	if err := s.notOnStandby("NOTIFY"); err != nil {
+		return err
+	}
 	a, n := &s.announced, client.Notification{PID: s.pid, Channel: channel, Payload: payload}
 	if a.seen[n] {
 		return nil

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/server/member"
 	"datapunk/sql/bind"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
@@ -24,6 +25,10 @@ func init() {
 		"restore_table":    {[]parameter{text("name"), moment, text("new_name"), text("source")}, 1, (*Session).restoreTable},
 		"restore_database": {[]parameter{text("name"), moment, text("new_name"), text("source")}, 1, (*Session).restoreDatabase},
 		"undrop":           {[]parameter{text("name"), text("new_name")}, 1, (*Session).undrop},
+		"token":            {[]parameter{{"valid", "interval"}}, 0, (*Session).token},
+		"remove_node":      {[]parameter{text("node")}, 1, onNode((*member.Member).Remove)},
+		"drain":            {[]parameter{text("node")}, 1, onNode((*member.Member).Drain)},
+		"undrain":          {[]parameter{text("node")}, 1, onNode((*member.Member).Undrain)},
 	}
 }
 
@@ -106,10 +111,10 @@ func (s *Session) callOwn(ctx context.Context, sql string, p *ownProcedure, argu
 	if snapshot, err := s.snapshot(); err != nil {
 		return err
 	} else if me := snapshot.Role(s.user.OID); me == nil || !me.Superuser {
-		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to back up or restore")
+		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to back up, to restore or to manage the cluster")
 	}
 	if len(s.contexts) > 0 {
-		return pgerr.New(pgerr.ActiveSqlTransaction, "a backup or restore cannot be executed from a function")
+		return pgerr.New(pgerr.ActiveSqlTransaction, "a procedure of schema datapunk cannot be executed from a function")
 	}
 	x, err := s.prepareWith(ctx, &Prepared{sql: sql, Params: around.Params}, arguments, params, func(*bind.Binder) {})
 	if err != nil {

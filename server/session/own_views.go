@@ -12,11 +12,13 @@ import (
 // binder takes their names as it does those of functions that read files, unless the user has such a relation.
 var ownViews map[string]*ownView
 
-func init() { ownViews = map[string]*ownView{"datapunk.segments": &segmentsView} }
+func init() {
+	ownViews = map[string]*ownView{"datapunk.segments": &segmentsView, "datapunk.nodes": nodesView(), "datapunk.quorum_status": quorumView()}
+}
 
 type ownView struct {
 	columns []format.Column
-	// rows adds the rows: int32, int64 and string as the columns lie. Columns that are not wanted may have any value.
+	// rows adds the rows: int32, int64, string and nil as the columns lie. Columns that are not wanted may have any value.
 	rows func(s *Session, ctx context.Context, wanted func(column string) bool, add func(row ...any)) error
 }
 
@@ -57,6 +59,8 @@ func (r *viewedRows) Next(out []*vector.Vector, max int) (int, error) {
 	for i, row := range r.rows[:n] {
 		for k, c := range r.columns {
 			switch x := row[c].(type) {
+			case nil:
+				out[k].SetNull(i)
 			case int32:
 				vector.Of[int32](out[k])[i] = x
 			case int64:

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
@@ -59,6 +60,19 @@ func (x replication) Call(source string, values []any) ([][]any, error) {
 	s, ctx, args := x.s, x.s.env.Context, arguments(values)
 	stream := s.engine.DB.Stream()
 	written, durable := stream.Ends()
+	switch follows := s.engine.Follows(); {
+	case source == "pg_promote":
+		done, err := s.promote(ctx, args.flag(0), args[1].(int64))
+		return one(done), err
+	case strings.HasPrefix(source, "pg_last_") && !follows:
+		return one(nil), nil
+	case source == "pg_last_xact_replay_timestamp":
+		return one(unlessZero(s.engine.role.replayed.Load())), nil
+	case strings.HasPrefix(source, "pg_last_"):
+		return one(lsn(written)), nil
+	case follows && (strings.HasPrefix(source, "pg_current_wal") || source == "pg_switch_wal"):
+		return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "recovery is in progress").WithHint("WAL control functions cannot be executed during recovery.")
+	}
 	switch source {
 	case "pg_current_wal_lsn", "pg_current_wal_insert_lsn":
 		return one(lsn(written)), nil

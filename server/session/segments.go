@@ -282,6 +282,7 @@ func (s *Session) tendSegments(ctx context.Context) error {
 func (s *Session) segmentAlone(ctx context.Context, r *desc.Relation) error {
 	s.begin()
 	defer s.end()
+	s.standby.on = false // it reads the newest rows, and writes what is this node's own
 	err := s.segment(ctx, r)
 	var e *pgerr.Error
 	if errors.Is(err, kv.ErrLockTimeout) || errors.As(err, &e) && e.Code == pgerr.LockNotAvailable {

@@ -145,6 +145,7 @@ type Session struct {
 	exports     bool      // the transaction's snapshot is given to others
 
 	past     past
+	standby  standby
 	relay    relay
 	exported *lent                         // by a replication connection's new slot, or nil
 	sending  atomic.Pointer[sender.Sender] // while that connection sends a slot's changes
@@ -199,8 +200,11 @@ func (e *Engine) New(user, database string, options map[string]string) (*Session
 	return e.NewAs(e.PID(), user, database, options)
 }
 
-// PID is the number of the next session, or of a connection that may become one.
-func (e *Engine) PID() int32 { return e.pids.Add(1) + firstPID }
+// NextPID is the number of the next session, or of a connection that may become one.
+func NextPID(count *atomic.Int32) int32 { return count.Add(1) + firstPID }
+
+// PID is the number of the next session.
+func (e *Engine) PID() int32 { return NextPID(e.PIDs) }
 
 // NewAs is New with a number that PID gave. The option client.Replication makes it a replication connection.
 func (e *Engine) NewAs(pid int32, user, database string, options map[string]string) (*Session, error) {
@@ -271,7 +275,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	}
 	s.configure()
 	s.given = map[string]string{}
-	for i, list := range [][]string{db.Config, role.Config, db.RoleConfig[strconv.FormatUint(uint64(role.OID), 10)]} {
+	for i, list := range configsOf(role, db) {
 		for _, c := range list {
 			if name, value, ok := strings.Cut(c, "="); ok {
 				s.given[strings.ToLower(name)] = [...]string{"database", "user", "database user"}[i]
@@ -308,6 +312,11 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	s.tally.Began()
 	s.resting()
 	return s, nil
+}
+
+// configsOf lists the settings of a database, of a role, and of the role in the database.
+func configsOf(role *desc.Role, db *desc.Database) [][]string {
+	return [][]string{db.Config, role.Config, db.RoleConfig[strconv.FormatUint(uint64(role.OID), 10)]}
 }
 
 // noRoom tells why there may be no further session of this one's kind, "" if there may. The engine is locked.
@@ -389,12 +398,16 @@ func (s *Session) Interrupt(cause error) {
 }
 
 // Terminate ends the session: the running statement, or the wait for the next one.
-func (s *Session) Terminate() {
+func (s *Session) Terminate() { s.End(ErrTerminated()) }
+
+// End is Terminate for a reason, which is a FATAL error.
+func (s *Session) End(why error) {
+	own := func() error { return new(*pgerr.Of(why)) } // where it ends a statement is added to it
 	s.mu.Lock()
-	s.mu.ended = errTerminated()
+	s.mu.ended = own()
 	wake := s.mu.wake
 	s.mu.Unlock()
-	s.Interrupt(errTerminated())
+	s.Interrupt(own())
 	if wake != nil {
 		wake()
 	}
@@ -404,7 +417,9 @@ func (s *Session) Terminate() {
 func (s *Session) OnTerminate(wake func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.mu.wake = wake
+	if s.mu.wake = wake; s.mu.ended != nil { // it was ended while it was being opened
+		wake()
+	}
 }
 
 // Ended is why the session must go, or nil.
@@ -486,6 +501,9 @@ func (s *Session) leave() {
 	s.leaveOrigin()
 	s.dropTemporarySlots()
 	s.kv.UnlockAllAdvisory()
+	if s.standby.aside != nil {
+		s.standby.aside.Close()
+	}
 	s.memory.Close()
 }
 
@@ -497,7 +515,8 @@ func (s *Session) begin() {
 	c := s.current()
 	options := c.options
 	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
-	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0
+	s.standby.on = s.engine.Follows()
+	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.on
 	s.txn = s.kv.Begin(options)
 	s.txnTime = s.stmtTime
 	s.begun++
@@ -510,6 +529,11 @@ func (s *Session) snapshot() (catalog.Snapshot, error) {
 	}
 	if s.past.at != 0 {
 		return s.pastCatalog(s.past.at)
+	}
+	if s.standby.on {
+		if then, err := s.standbyCatalog(); then != nil || err != nil {
+			return then, err
+		}
 	}
 	if s.writer != nil {
 		if err := s.writer.Refresh(); err != nil {
@@ -595,6 +619,9 @@ func (s *Session) end() {
 		s.committed = false
 		s.tally.End(committed, s.current().counts)
 		s.countDeadlocks()
+		if s.standby.on {
+			s.standby.end()
+		}
 	}
 	for name, old := range s.locals {
 		s.restore(name, old)
@@ -782,7 +809,10 @@ func (s *Session) statement(ctx context.Context, run func(context.Context) error
 		}
 		s.lasting, s.levels = nil, nil
 	}()
-	err := run(ctx)
+	err := s.assure(ctx)
+	if err == nil {
+		err = run(ctx)
+	}
 	s.passOn()
 	if err == nil {
 		err = s.finishStatement()

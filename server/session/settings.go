@@ -46,9 +46,11 @@ func (s *Session) show(d *setting.Setting) string {
 		return s.get("default_transaction_isolation")
 	case "transaction_read_only":
 		if s.txn == nil {
-			return s.get("default_transaction_read_only")
+			return onOff(s.get("default_transaction_read_only") == "on" || s.engine.Follows())
 		}
 		return onOff(s.readOnly)
+	case "in_hot_standby":
+		return onOff(s.engine.Follows())
 	case "transaction_deferrable":
 		if s.txn == nil {
 			return s.get("default_transaction_deferrable")

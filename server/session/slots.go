@@ -36,6 +36,9 @@ func (s *Session) slotFunction(ctx context.Context, source string, args argument
 	if me := snapshot.Role(s.user.OID); me == nil || !me.Superuser && !me.Replication {
 		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser or replication role to use replication slots")
 	}
+	if s.engine.Follows() {
+		return nil, pgerr.New(pgerr.FeatureNotSupported, "logical decoding cannot be used while in recovery")
+	}
 	if args[0] == nil {
 		return nil, pgerr.New(pgerr.NullValueNotAllowed, "slot name must not be null")
 	}

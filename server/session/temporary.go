@@ -129,11 +129,8 @@ type orphan struct {
 // that it needs, for days.
 const orphanPatience = time.Second
 
-// Recover drops the temporary relations that a crash has left.
-func (e *Engine) Recover(ctx context.Context) error {
-	if err := e.ReadSegments(ctx); err != nil {
-		return err
-	}
+// FindOrphans finds the temporary relations that a crash or another leader has left.
+func (e *Engine) FindOrphans() error {
 	shared, err := e.Catalog.Latest(0)
 	if err != nil {
 		return err
@@ -149,16 +146,17 @@ func (e *Engine) Recover(ctx context.Context) error {
 			}
 		}
 	}
-	if err := e.DropOrphans(ctx); err != nil {
-		return err
-	}
 	for _, o := range e.orphans { // no new session may want the name
 		if n, err := strconv.Atoi(strings.TrimPrefix(o.schema.Name, tempPrefix)); err == nil {
-			e.pids.Store(max(e.pids.Load(), int32(n)-firstPID))
+			e.orphaned.Store(max(e.orphaned.Load(), int32(n)))
+			e.PIDs.Add(max(int32(n)-firstPID-e.PIDs.Load(), 0))
 		}
 	}
 	return nil
 }
+
+// Orphaned tells whether a session of a number could meet an orphan of its name.
+func (e *Engine) Orphaned(pid int32) bool { return pid <= e.orphaned.Load() }
 
 // DropOrphans drops what temporary schemas of the time before the start are still there. It
 // leaves those that are locked to the next call.

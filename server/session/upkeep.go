@@ -63,8 +63,8 @@ func (e *Engine) Untended(database types.OID) bool {
 // Stale lists the tables of a database that have changed much since their statistics were gathered.
 func (e *Engine) Stale(database types.OID) (list []*desc.Relation) {
 	snapshot, err := e.Catalog.Latest(database)
-	if err != nil {
-		return nil // dropped
+	if err != nil || e.Follows() {
+		return nil // dropped, or the leader's to gather
 	}
 	all := e.upkeep()
 	for o := range snapshot.All(desc.ClassRelation) {

@@ -154,7 +154,7 @@ func (a activity) Terminate(pid int32) (bool, error) {
 	}
 	other.Terminate()
 	if other == a.s {
-		return true, errTerminated()
+		return true, ErrTerminated()
 	}
 	return true, nil
 }
@@ -179,7 +179,7 @@ func (a activity) BlockedBy(pid int32) []int32 {
 }
 
 func (a activity) XID(assign bool) uint64 {
-	if a.s.txn == nil {
+	if a.s.txn == nil || a.s.standby.on {
 		return 0
 	}
 	if assign {
@@ -211,7 +211,7 @@ func (a activity) Reload() bool                  { return a.s.engine.Reload() ==
 func (a activity) ClientAddress() netip.AddrPort { return a.s.view().client }
 func (a activity) ServerAddress() netip.AddrPort { return a.s.view().server }
 func (a activity) BackendStart() int64           { return int64(a.s.started) }
-func (a activity) Isolated() bool                { return false }
+func (a activity) Isolated() bool                { return a.s.engine.Follows() }
 
 func (a activity) Notify(channel, payload string) error { return a.s.notify(channel, payload) }
 

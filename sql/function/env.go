@@ -158,7 +158,7 @@ type Activity interface {
 	ClientAddress() netip.AddrPort
 	ServerAddress() netip.AddrPort
 	BackendStart() int64
-	Isolated() bool // a read-only replica; always false on one node
+	Isolated() bool // the node follows another
 	Notify(channel, payload string) error
 	Export() (string, error) // gives others the transaction's snapshot
 	// Unheard is the part of the room for notifications that is in use.

@@ -56,28 +56,39 @@ type Slots struct {
 	freed chan struct{}    // closed when a slot is given back
 }
 
-// Open finds the slots of a stream, of which there may be most. Temporary ones have lost their sessions, and go.
-func Open(stream kv.Stream, most int) (*Slots, error) {
-	s := &Slots{stream: stream, most: most, slots: map[string]*Slot{}, freed: make(chan struct{})}
-	for _, h := range stream.Holds() {
+// New makes the slots of a stream, of which there may be most. There are none before Load.
+func New(stream kv.Stream, most int) *Slots {
+	return &Slots{stream: stream, most: most, slots: map[string]*Slot{}, freed: make(chan struct{})}
+}
+
+// Load finds the slots, after a start or when the node becomes a leader. Temporary ones have lost their sessions, and go.
+func (s *Slots) Load() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, h := range s.stream.Holds() {
 		name, ours := strings.CutPrefix(h.Name, holdPrefix)
 		if !ours {
 			continue
 		}
 		slot := &Slot{Name: name}
 		if err := json.Unmarshal(h.Note, &slot.Definition); err != nil {
-			return nil, fmt.Errorf("%w: replication slot %s: %v", kv.ErrCorrupt, name, err)
+			return fmt.Errorf("%w: replication slot %s: %v", kv.ErrCorrupt, name, err)
 		}
 		if !slot.Temporary {
 			s.slots[name] = slot
-		} else if err := stream.Release(h.Name); err != nil {
-			return nil, err
+		} else if err := s.stream.Release(h.Name); err != nil {
+			return err
 		}
 	}
-	if len(s.slots) > most {
-		return nil, fmt.Errorf("there are %d replication slots: increase max_replication_slots (currently %d)", len(s.slots), most)
+	return nil
+}
+
+// Check is an error if there are more slots than there may be.
+func (s *Slots) Check() error {
+	if n := len(s.List()); n > s.most {
+		return fmt.Errorf("there are %d replication slots: increase max_replication_slots (currently %d)", n, s.most)
 	}
-	return s, nil
+	return nil
 }
 
 // Stream is what the slots hold.

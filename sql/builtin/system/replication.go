@@ -14,6 +14,7 @@ import (
 // The functions of the stream, of slots, origins and subscriptions. The session knows what they do (function.Replication).
 const (
 	replicationRows = `pg_current_wal_lsn pg_current_wal_insert_lsn pg_current_wal_flush_lsn pg_switch_wal pg_walfile_name pg_walfile_name_offset
+		pg_promote pg_last_wal_receive_lsn pg_last_wal_replay_lsn pg_last_xact_replay_timestamp
 		pg_control_system pg_get_replica_identity_index
 		pg_logical_emit_message_text pg_logical_emit_message_bytea
 		pg_create_logical_replication_slot pg_create_physical_replication_slot pg_drop_replication_slot pg_replication_slot_advance

@@ -142,8 +142,7 @@ const empty = `pg_stat_get_wal_receiver
 	pg_ls_waldir pg_ls_archive_statusdir pg_ls_tmpdir_noargs pg_ls_logicalsnapdir pg_ls_logicalmapdir`
 
 // absent are the functions that are null for the same reason.
-const absent = `pg_last_wal_receive_lsn pg_last_wal_replay_lsn
-	pg_last_xact_replay_timestamp pg_last_committed_xact pg_xact_commit_timestamp`
+const absent = `pg_last_committed_xact pg_xact_commit_timestamp`
 
 func nothing(t function.Table) {
 	for _, key := range strings.Fields(empty) {

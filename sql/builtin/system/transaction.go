@@ -3,6 +3,7 @@ package system
 import (
 	"math"
 
+	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
@@ -12,7 +13,14 @@ import (
 const firstNormal = 3
 
 func transactions(t function.Table) {
-	t["pg_current_xact_id"] = value(func(c *function.Call) int64 { return int64(c.Env.Activity.XID(true)) })
+	t["pg_current_xact_id"] = function.Row(func(c *function.Call, _ []*vector.Vector, i int, out *vector.Vector) error {
+		id := c.Env.Activity.XID(true)
+		if id == 0 && c.Env.Activity.Isolated() {
+			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute pg_current_xact_id() during recovery")
+		}
+		loop.Put(out, i, int64(id))
+		return nil
+	})
 	t["pg_current_xact_id_if_assigned"] = maybe(func(c *function.Call, _ []*vector.Vector, _ int) (int64, bool, error) {
 		id := c.Env.Activity.XID(false)
 		return int64(id), id != 0, nil

@@ -1,0 +1,185 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"datapunk/cluster/consensus"
+	"datapunk/cluster/link"
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+)
+
+// What only the leader can do, any member may ask of it.
+
+// request is such a question, and reply its answer.
+type (
+	request struct {
+		Do      string
+		ID      consensus.ID `json:",omitempty"`
+		Address string       `json:",omitempty"`
+	}
+	reply struct {
+		NotLeader bool   `json:",omitempty"`
+		Refusal   string `json:",omitempty"`
+		ID        consensus.ID
+		Roster    consensus.Roster
+		Status    consensus.Status
+	}
+)
+
+const (
+	doAdmit     = "admit"
+	doRemove    = "remove"
+	doDrain     = "drain"
+	doUndrain   = "undrain"
+	doReaddress = "readdress"
+	doHandOver  = "hand over"
+	doReport    = "report"
+)
+
+var errNoLeader = errors.New("the cluster has no leader that this node can reach")
+
+// askEvery is the pause between two searches for the leader.
+const askEvery = 50 * time.Millisecond
+
+// ask has the leader do something. It asks all members if it knows of no leader.
+func (m *Member) ask(ctx context.Context, q request) (reply, error) {
+	patient, cancel := context.WithTimeout(ctx, m.Patience())
+	defer cancel()
+	for {
+		s := m.group.Status()
+		for _, to := range s.Roster.Members {
+			if s.Leader != 0 && to.ID != s.Leader {
+				continue
+			}
+			switch r, err := m.askOne(patient, to, q); {
+			case err != nil, r.NotLeader:
+			case r.Refusal != "":
+				return r, errors.New(r.Refusal)
+			default:
+				return r, nil
+			}
+		}
+		if clock.Sleep(patient, m.Clock, askEvery) != nil {
+			if ctx.Err() != nil {
+				return reply{}, ctx.Err()
+			}
+			return reply{}, errNoLeader
+		}
+	}
+}
+
+func (m *Member) askOne(ctx context.Context, to consensus.Member, q request) (r reply, err error) {
+	if to.ID == m.self {
+		return m.do(ctx, q), nil
+	}
+	c, err := m.dialAt(ctx, to, link.Call)
+	if err != nil {
+		return r, err
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
+	if err := link.Send(c, q); err != nil {
+		return r, err
+	}
+	return r, link.Receive(c, &r)
+}
+
+// answer answers another member's request.
+func (m *Member) answer(c *link.Conn) {
+	ctx, cancel := context.WithTimeout(m.life, m.Patience())
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
+	var q request
+	if link.Receive(c, &q) == nil {
+		_ = link.Send(c, m.do(ctx, q)) // else it asks again
+	}
+}
+
+func (m *Member) do(ctx context.Context, q request) (r reply) {
+	var err error
+	if r.Status = m.group.Status(); r.Status.Leader != m.self {
+		return reply{NotLeader: true}
+	}
+	switch q.Do {
+	case doAdmit:
+		r.ID, r.Roster, err = m.group.Admit(ctx, q.Address)
+	case doRemove:
+		err = m.group.Remove(ctx, q.ID)
+	case doDrain, doUndrain:
+		err = m.group.Drain(ctx, q.ID, q.Do == doDrain)
+	case doReaddress:
+		err = m.group.Readdress(ctx, q.ID, q.Address)
+	case doHandOver:
+		if q.ID != m.self {
+			err = m.group.HandOver(ctx, q.ID)
+		}
+	case doReport:
+	default:
+		err = fmt.Errorf("the leader, of version %s, cannot %s", m.Version, q.Do)
+	}
+	if r.NotLeader = errors.Is(err, consensus.ErrNotLeader) || errors.Is(err, consensus.ErrDeposed) || ctx.Err() != nil && err != nil; err != nil {
+		r.Refusal = err.Error()
+	}
+	return r
+}
+
+// named finds a member by its number or its address.
+func (m *Member) named(name string) (consensus.ID, error) {
+	members := m.group.Status().Roster.Members
+	i := slices.IndexFunc(members, func(x consensus.Member) bool {
+		return name == x.Address || name == strconv.FormatUint(uint64(x.ID), 10)
+	})
+	if i < 0 {
+		return 0, pgerr.Newf(pgerr.UndefinedObject, "node \"%s\" does not exist", name).WithHint("datapunk.nodes has their numbers and addresses.")
+	}
+	return members[i].ID, nil
+}
+
+// order asks the leader for something in a user's name.
+func (m *Member) order(ctx context.Context, do string, id consensus.ID) error {
+	_, err := m.ask(ctx, request{Do: do, ID: id})
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "%v", err)
+}
+
+func (m *Member) orderOn(ctx context.Context, do, name string) error {
+	id, err := m.named(name)
+	if err != nil {
+		return err
+	}
+	return m.order(ctx, do, id)
+}
+
+// Remove takes a node out of the cluster for good.
+func (m *Member) Remove(ctx context.Context, name string) error {
+	return m.orderOn(ctx, doRemove, name)
+}
+
+// Drain has a node give up leading and voting, as far as others can take that over. Undrain ends it.
+func (m *Member) Drain(ctx context.Context, name string) error { return m.orderOn(ctx, doDrain, name) }
+
+// Undrain lets a node lead and vote again.
+func (m *Member) Undrain(ctx context.Context, name string) error {
+	return m.orderOn(ctx, doUndrain, name)
+}
+
+// Promote makes this node the leader. With wait it returns when sessions can write here.
+func (m *Member) Promote(ctx context.Context, wait bool) error {
+	if err := m.order(ctx, doHandOver, m.self); err != nil {
+		return err
+	}
+	for wait && m.State() != Leading {
+		if err := clock.Sleep(ctx, m.Clock, askEvery/5); err != nil {
+			return err
+		}
+	}
+	return nil
+}

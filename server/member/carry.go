@@ -1,0 +1,99 @@
+package member
+
+import (
+	"context"
+	"io"
+	"sync"
+
+	"datapunk/cluster/consensus"
+	"datapunk/cluster/link"
+	"datapunk/internal/clock"
+)
+
+// The link of a session that is carried to the leader may be silent for hours. Neither end would notice a node that is cut
+// off or paused, so each closes it by what the log knows of the other.
+
+// goneAfter is for how many election timeouts a node is not heard until its sessions are given up.
+const goneAfter = 3
+
+// watched is the links of sessions.
+type watched struct {
+	mu    sync.Mutex
+	links map[io.Closer]func(*consensus.Status) bool
+}
+
+// add has a link closed once gone says so. What it returns ends that.
+func (w *watched) add(c io.Closer, gone func(*consensus.Status) bool) (remove func()) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.links == nil {
+		w.links = map[io.Closer]func(*consensus.Status) bool{}
+	}
+	w.links[c] = gone
+	return func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		delete(w.links, c)
+	}
+}
+
+func (m *Member) watch() {
+	for w := &m.watched; clock.Sleep(m.life, m.Clock, m.Election/4) == nil; {
+		s := m.group.Status()
+		w.mu.Lock()
+		for c, gone := range w.links {
+			if gone(&s) {
+				c.Close()
+				delete(w.links, c)
+			}
+		}
+		w.mu.Unlock()
+	}
+}
+
+// Carrier is the link of a session to the leader.
+type Carrier struct {
+	*link.Conn
+	forget func()
+}
+
+// Close ends the session there.
+func (c *Carrier) Close() error {
+	c.forget()
+	return c.Conn.Close()
+}
+
+type canceller struct{ cancel func() }
+
+func (c *canceller) Close() error {
+	c.cancel()
+	return nil
+}
+
+// Carry makes a link for a session to the leader, or gives nil if no other node is known to lead.
+func (m *Member) Carry(ctx context.Context) (*Carrier, error) {
+	then := m.group.Status()
+	if then.Leader == 0 || then.Leader == m.self {
+		return nil, nil
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer m.watched.add(&canceller{cancel}, func(s *consensus.Status) bool { return s.Leader != then.Leader })()
+	c, err := m.dial(ctx, uint64(then.Leader), link.Session)
+	if err != nil {
+		return nil, err
+	}
+	heard, deposed := m.Clock.Now(), false
+	return &Carrier{c, m.watched.add(c, func(s *consensus.Status) bool {
+		if deposed { // one that hands over has had the time for its last words
+			return true
+		}
+		if deposed = s.Term != then.Term && s.Leader != 0; s.Leader == then.Leader {
+			heard = m.Clock.Now()
+		}
+		return m.Clock.Now().Sub(heard) > goneAfter*m.Election
+	})}, nil
+}
+
+// HasLeader tells whether this node knows of one.
+func (m *Member) HasLeader() bool { return m.group.Status().Leader != 0 }

@@ -1,0 +1,243 @@
+package member
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"datapunk/cluster/consensus"
+	"datapunk/internal/clock"
+	"datapunk/kv"
+)
+
+const (
+	readBytes   = 1 << 20
+	settleEvery = time.Second           // a start reads the log of about so long again
+	leaderReads = 50 * time.Millisecond // between two looks of a leader at its own entries
+	againAfter  = time.Second           // after an error that may pass
+)
+
+// committed is the log as a store reads it (kv.Log).
+type committed struct{ *consensus.Group }
+
+func (c committed) Read(ctx context.Context, from uint64) ([]kv.LogEntry, error) {
+	entries, err := c.Group.Read(ctx, from, readBytes)
+	out := make([]kv.LogEntry, len(entries))
+	for i, e := range entries {
+		out[i] = kv.LogEntry(e)
+	}
+	return out, err
+}
+
+// tenure is a leader's as its store uses it (kv.Tenure).
+type tenure struct{ *consensus.Tenure }
+
+func (t tenure) Await(ctx context.Context, ticket uint64, d kv.Durability) error {
+	stage := consensus.Committed
+	switch d {
+	case kv.LocalSync:
+		stage = consensus.Stored
+	case kv.RemoteApply:
+		stage = consensus.Applied
+	}
+	return t.Tenure.Await(ctx, ticket, stage)
+}
+
+// serving is an open store.
+type serving struct {
+	Store
+	tenure *consensus.Tenure // nil while it follows
+}
+
+// run keeps a store open and up with the log, until the context ends.
+func (m *Member) run(ctx context.Context, s *serving) error {
+	for ; ; s = nil {
+		var err error
+		if s == nil {
+			s, err = m.openStore(ctx)
+		}
+		if err == nil {
+			err = m.follow(ctx, s)
+			m.state.Store(int32(Opening))
+			if failed := m.closeStore(ctx, s); failed != nil {
+				return failed
+			}
+		}
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case errors.Is(err, kv.ErrDeposed):
+			m.Log("this node is no longer the leader")
+		case errors.Is(err, consensus.ErrImage):
+			if err := m.images.install(); err != nil {
+				return err
+			}
+		default:
+			return err
+		}
+	}
+}
+
+func (m *Member) openStore(ctx context.Context) (*serving, error) {
+	log := committed{m.group}
+	if !m.images.hasStore() { // the log of a new member is empty until it has got an image
+		_, err := log.Read(ctx, 1)
+		return nil, errors.Join(err, consensus.ErrImage)
+	}
+	s, err := m.Host.Open(ctx, log, m.images.from)
+	return &serving{Store: s}, err
+}
+
+// closeStore closes a store. A leader that stops gives its place to another, so that nobody has to wait for an election.
+func (m *Member) closeStore(ctx context.Context, s *serving) error {
+	m.images.from(nil)
+	r := s.Replica()
+	if ctx.Err() == nil {
+		r.Depose()
+		return s.Close(nil)
+	}
+	return s.Close(func() {
+		patient, cancel := context.WithTimeout(m.life, 2*m.Election)
+		defer cancel()
+		if s.tenure != nil && r.Rest() == nil {
+			for last := m.group.Status().Last; r.Next() <= last && m.step(patient, patient, s) == nil; {
+			}
+		}
+		_, _ = r.Settle() // else the next start reads more of the log
+		if s.tenure != nil {
+			r.Depose()
+			_ = m.group.HandOver(patient, 0) // there may be nobody to take it
+		}
+	})
+}
+
+// follow feeds a store with the log.
+func (m *Member) follow(ctx context.Context, s *serving) error {
+	m.images.from(s.Replica().Image)
+	m.group.Applied(s.Replica().Next() - 1)
+	if s.tenure == nil {
+		m.state.Store(int32(Following))
+	}
+	for {
+		err := m.period(ctx, s)
+		if err == nil {
+			var index uint64
+			if index, err = s.Replica().Settle(); err == nil {
+				m.images.released(index)
+				m.group.Release(index)
+				continue
+			}
+		}
+		switch {
+		case s.tenure != nil && over(s.tenure):
+			return kv.ErrDeposed
+		case ctx.Err() != nil, errors.Is(err, consensus.ErrImage), errors.Is(err, consensus.ErrClosed), errors.Is(err, kv.ErrDeposed), errors.Is(err, kv.ErrClosed), errors.Is(err, kv.ErrCorrupt):
+			return err
+		}
+		// The disk is full, or there are no descriptors. Readers go on meanwhile, and somebody else has to lead.
+		if text := err.Error(); m.trouble.Swap(&text) == nil {
+			m.Log("this node cannot follow the log, and will go on trying: %v", err)
+		}
+		patient, cancel := context.WithTimeout(ctx, againAfter)
+		_ = m.group.HandOver(patient, 0)
+		<-patient.Done()
+		cancel()
+	}
+}
+
+func over(t *consensus.Tenure) bool {
+	select {
+	case <-t.Over():
+		return true
+	default:
+		return false
+	}
+}
+
+// errSettle ends a period early.
+var errSettle = errors.New("member: it is time to settle")
+
+// period follows the log until it is time to settle.
+func (m *Member) period(ctx context.Context, s *serving) error {
+	period, cancel := context.WithTimeout(ctx, settleEvery)
+	defer cancel()
+	if t := s.tenure; t != nil {
+		m.running.Go(func() {
+			select {
+			case <-t.Over():
+				cancel()
+			case <-period.Done():
+			}
+		})
+	}
+	for period.Err() == nil {
+		if err := m.step(ctx, period, s); err == errSettle {
+			return nil
+		} else if err != nil && (period.Err() == nil || !errors.Is(err, context.DeadlineExceeded)) {
+			return err
+		}
+		if s.tenure != nil {
+			_ = clock.Sleep(period, m.Clock, leaderReads)
+		}
+	}
+	if s.tenure != nil && over(s.tenure) {
+		return kv.ErrDeposed
+	}
+	return ctx.Err()
+}
+
+// step follows some entries, for which it waits as long as waiting lasts. It is errSettle after an entry of the group's own,
+// since an image for a new member has to have it.
+func (m *Member) step(ctx, waiting context.Context, s *serving) error {
+	r := s.Replica()
+	entries, err := committed{m.group}.Read(waiting, r.Next())
+	if err != nil {
+		return err
+	}
+	var first *kv.LogEntry
+	var t *consensus.Tenure
+	own := false
+	for i, e := range entries {
+		if len(e.Data) > 0 {
+			continue
+		}
+		if own = true; s.tenure == nil {
+			if t = m.group.Leading(e.Term); t != nil {
+				first, entries = &entries[i], entries[:i]
+				break
+			}
+		}
+	}
+	if err := r.Follow(ctx, entries, s.Watcher()); err != nil {
+		return err
+	}
+	if first != nil {
+		if err := m.lead(ctx, s, t, *first); err != nil {
+			return err
+		}
+	}
+	m.group.Applied(r.Next() - 1)
+	if m.trouble.Load() != nil {
+		m.trouble.Store(nil)
+		m.Log("this node follows the log again")
+	}
+	if own && ctx != waiting {
+		return errSettle
+	}
+	return nil
+}
+
+// lead makes a store the leader's.
+func (m *Member) lead(ctx context.Context, s *serving, t *consensus.Tenure, first kv.LogEntry) error {
+	err := s.Lead(func() error { return s.Replica().Lead(ctx, tenure{t}, first) }, t.Sure)
+	if err != nil && !over(t) {
+		return fmt.Errorf("%w: become the leader: %w", kv.ErrClosed, err)
+	}
+	if s.tenure = t; err != nil {
+		return err
+	}
+	m.state.Store(int32(Leading))
+	m.Log("this node is the leader now, in term %d", first.Term)
+	return nil
+}

@@ -1,0 +1,254 @@
+package member
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"datapunk/cluster/consensus"
+	"datapunk/cluster/link"
+	"datapunk/cluster/trust"
+	"datapunk/internal/clock"
+)
+
+// How a directory becomes a member's: as the first of a cluster, or by a token. And how it becomes the only one.
+
+// create makes a member's folder, in place of what an attempt before has left. log makes the log in a directory.
+func create(data string, authority *trust.Authority, log func(dir string) error) error {
+	dir := filepath.Join(data, folder)
+	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o700)); err != nil {
+		return err
+	}
+	if err := log(filepath.Join(dir, logFolder)); err != nil {
+		return err
+	}
+	if err := writeAuthority(dir, authority); err != nil {
+		return err
+	}
+	return syncDirectory(data)
+}
+
+func writeAuthority(dir string, a *trust.Authority) error {
+	text, err := a.PEM()
+	path := filepath.Join(dir, authorityFile)
+	if err == nil {
+		err = writeFile(path+".new", bytes.NewReader(text))
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.Rename(path+".new", path), syncDirectory(dir))
+}
+
+// Found makes a running node the first of a cluster. Its sessions go on. Found waits for the transactions that write now;
+// after an error the node is by itself as before.
+func Found(ctx context.Context, o Options, store Store) (*Member, error) {
+	a, err := trust.New(o.Entropy)
+	if err != nil {
+		return nil, err
+	}
+	err = create(o.Data, a, func(dir string) error { return consensus.Found(dir, o.Address) })
+	var m *Member
+	if err == nil {
+		m, err = open(ctx, o)
+	}
+	s := &serving{Store: store}
+	for err == nil && s.tenure == nil {
+		if err = m.step(ctx, ctx, s); err != nil {
+			err = errors.Join(err, m.shut())
+		}
+	}
+	if err != nil {
+		dir := filepath.Join(o.Data, folder)
+		_ = os.Remove(filepath.Join(dir, authorityFile)) // first, so that what a crash leaves is no member's
+		return nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	m.start(s)
+	return m, nil
+}
+
+// Token lets nodes in for a while.
+func (m *Member) Token(life time.Duration) string { return m.authority.Token(m.Clock.Now().Add(life)) }
+
+// application and admission are what is said on a link for Join.
+type (
+	application struct{ Token, Address string }
+	admission   struct {
+		Refusal   string `json:",omitempty"`
+		Passing   bool   `json:",omitempty"` // it is worth trying again
+		ID        consensus.ID
+		Roster    consensus.Roster
+		Authority []byte
+	}
+)
+
+// joinPatience is how long a node tries to join: the others may be starting, or choosing a leader.
+const joinPatience = 30 * time.Second
+
+// Join makes an empty directory that of a new member. hosts are nodes of the cluster.
+func Join(ctx context.Context, o Options, hosts []string, token string) error {
+	if exists(filepath.Join(o.Data, parts[len(parts)-1])) || exists(filepath.Join(o.Data, "PG_VERSION")) {
+		return fmt.Errorf("%s has a database: a node joins with an empty directory, and gets all data from the cluster", o.Data)
+	}
+	if token == "" {
+		return errors.New("--join needs a token: run datapunk token on a node of the cluster, and give it by --token or DATAPUNK_TOKEN")
+	}
+	cluster, err := trust.FingerprintOf(token)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(o.Data, 0o700); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, joinPatience)
+	defer cancel()
+	for i := 0; ; i++ {
+		host := hosts[i%len(hosts)]
+		a, err := apply(ctx, &link.End{Cluster: cluster}, host, token, o)
+		switch {
+		case errors.Is(err, trust.ErrStranger):
+			return fmt.Errorf("cannot join %s: the token is of another cluster", host)
+		case err == nil && a.Refusal == "":
+			authority, err := trust.Parse(a.Authority)
+			if err != nil {
+				return err
+			}
+			o.Log("joined the cluster as node %d", a.ID)
+			return create(o.Data, authority, func(dir string) error { return consensus.Enter(dir, a.ID, a.Roster) })
+		case err == nil && !a.Passing:
+			return fmt.Errorf("cannot join %s: %s", host, a.Refusal)
+		case err == nil:
+			err = errors.New(a.Refusal)
+		}
+		if i < len(hosts) {
+			o.Log("could not join %s yet: %v", host, err)
+		}
+		if clock.Sleep(ctx, o.Clock, againAfter/2) != nil {
+			return fmt.Errorf("cannot join %s: %w", host, err)
+		}
+	}
+}
+
+func apply(ctx context.Context, end *link.End, host, token string, o Options) (a admission, err error) {
+	c, err := end.Dial(ctx, host, 0, link.Join)
+	if err != nil {
+		return a, err
+	}
+	defer c.Close()
+	defer context.AfterFunc(ctx, func() { c.Close() })()
+	if _, port, _ := net.SplitHostPort(o.Address); o.Guessed { // the cluster has just been reached from this address
+		own, _, _ := net.SplitHostPort(c.LocalAddr().String())
+		o.Address = net.JoinHostPort(own, port)
+	}
+	if err := link.Send(c, application{token, o.Address}); err != nil {
+		return a, err
+	}
+	return a, link.Receive(c, &a)
+}
+
+// letIn answers a node that wants to join.
+func (m *Member) letIn(c *link.Conn) {
+	ctx, cancel := context.WithTimeout(m.life, m.Patience())
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { _ = c.SetReadDeadline(time.Unix(1, 0)) })()
+	var asked application
+	if link.Receive(c, &asked) != nil {
+		return
+	}
+	var a admission
+	err := m.authority.Check(asked.Token, m.Clock.Now())
+	if err == nil {
+		err = m.reachable(ctx, asked.Address)
+	}
+	if err == nil {
+		var r reply
+		r, err = m.ask(ctx, request{Do: doAdmit, Address: asked.Address})
+		a.ID, a.Roster, a.Passing = r.ID, r.Roster, errors.Is(err, errNoLeader)
+	}
+	if err == nil {
+		a.Authority, err = m.authority.PEM()
+	}
+	if err != nil {
+		a = admission{Refusal: err.Error(), Passing: a.Passing}
+		m.Log("a node at %s was not let in: %v", c.RemoteAddr(), err)
+	}
+	_ = link.Send(c, a) // else it asks again
+}
+
+// reachable refuses an address that would never be of use.
+func (m *Member) reachable(ctx context.Context, address string) error {
+	const advice = "Give each node --listen with an address that the others reach, or -c datapunk.advertise=HOST:PORT"
+	own, _ := find(m.group.Status().Roster, m.self)
+	if loopback(own.Address) != loopback(address) {
+		return fmt.Errorf("of the addresses %s and %s one is for its own machine alone. %s", own.Address, address, advice)
+	}
+	c, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return fmt.Errorf("the cluster cannot reach the new node: %w. %s", err, advice)
+	}
+	return c.Close()
+}
+
+func loopback(address string) bool {
+	host, _, _ := net.SplitHostPort(address)
+	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
+}
+
+// readdress tells the cluster this node's address, if it has another one for it.
+func (m *Member) readdress() {
+	for m.life.Err() == nil {
+		own, known := find(m.group.Status().Roster, m.self)
+		want := m.Address
+		if _, port, _ := net.SplitHostPort(want); m.Guessed { // the host that the cluster has is the better guess
+			host, _, _ := net.SplitHostPort(own.Address)
+			want = net.JoinHostPort(host, port)
+		}
+		if !known || own.Address == want {
+			return
+		}
+		if _, err := m.ask(m.life, request{Do: doReaddress, ID: m.self, Address: want}); err == nil {
+			return
+		}
+		_ = clock.Sleep(m.life, m.Clock, againAfter)
+	}
+}
+
+// Isolated is what Isolate has found.
+type Isolated struct {
+	Last, Committed uint64 // entries of the log: all, and those known to have had a majority
+}
+
+// Isolate makes the stopped member of a directory the only one of its cluster. With dry it only looks.
+//
+// The cluster gets another authority, so that the nodes of before stay out if they come back.
+func Isolate(o Options, dry bool) (x Isolated, err error) {
+	if !Is(o.Data) {
+		return x, fmt.Errorf("%s is not the directory of a member of a cluster", o.Data)
+	}
+	held, err := lock(o.Data)
+	if err != nil {
+		return x, err
+	}
+	defer held.Close()
+	dir := filepath.Join(o.Data, folder)
+	if !exists(filepath.Join(o.Data, parts[len(parts)-1])) && !exists(filepath.Join(dir, receivedFolder)) && !exists(filepath.Join(dir, installingFolder)) {
+		return x, fmt.Errorf("the node of %s never got the cluster's data", o.Data)
+	}
+	if !dry {
+		a, err := trust.New(o.Entropy)
+		if err == nil {
+			err = writeAuthority(dir, a)
+		}
+		if err != nil {
+			return x, err
+		}
+	}
+	x.Last, x.Committed, err = consensus.Isolate(filepath.Join(dir, logFolder), dry)
+	return x, err
+}

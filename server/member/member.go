@@ -1,0 +1,299 @@
+// Package member is a node's part in a cluster. It ties the log (cluster/consensus) to the store (kv.Replica), and the node
+// to the others: it lets nodes in, fills them, and tells how they are. Decision 023 has the reasons.
+//
+// A member outlives its store. The store is closed and opened again when the member has lost its place as leader, or has
+// got an image; the log goes on meanwhile, so that the member still votes.
+package member
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"datapunk/cluster/consensus"
+	"datapunk/cluster/gossip"
+	"datapunk/cluster/link"
+	"datapunk/cluster/trust"
+	"datapunk/internal/clock"
+	"datapunk/kv"
+)
+
+// What a member has in the folder of its data directory.
+const (
+	folder        = "cluster"
+	authorityFile = "authority.key" // the last to be written: with it the directory is a member's
+	logFolder     = "log"
+)
+
+// Options of a member.
+type Options struct {
+	Data     string
+	Address  string // at which the others reach this node
+	Guessed  bool   // nobody has said so, and the node listens on all its addresses
+	Zone     string
+	Version  string
+	Election time.Duration
+	Policy   func() consensus.Policy
+	Clock    clock.Clock
+	Entropy  io.Reader
+	Log      func(format string, args ...any)
+	Host     Host
+}
+
+// Host is the node around a member.
+type Host interface {
+	// Open opens the store as a follower, and serves readers from it. While it waits for the log, image copies the store.
+	Open(ctx context.Context, log kv.Log, waiting func(image func(dir string) error)) (Store, error)
+	// Sessions is how many there are.
+	Sessions() int
+	// Fatal takes an error after which the member cannot go on.
+	Fatal(error)
+}
+
+// Store is an open store and all that is served from it.
+type Store interface {
+	Replica() kv.Replica
+	Watcher() kv.Watcher
+	// Lead calls lead, and lets sessions write afterwards. Each statement has to begin with a call of sure.
+	Lead(lead func() error, sure func(context.Context) error) error
+	// Close ends the sessions and closes the store. rest, if not nil, is called between the two.
+	Close(rest func()) error
+}
+
+// Member is one node of a cluster.
+type Member struct {
+	Options
+	dir       string
+	lock      io.Closer
+	authority *trust.Authority
+	end       link.End
+	self      consensus.ID
+	group     *consensus.Group
+	gossip    *gossip.Gossip
+	images    images
+	watched   watched
+
+	ready   chan struct{} // closed when links may be made
+	life    context.Context
+	endLife func()
+	running sync.WaitGroup // what ends with life
+	stop    func()         // ends following
+	stopped chan struct{}  // closed when the store is closed for good
+	state   atomic.Int32   // a State
+	trouble atomic.Pointer[string]
+}
+
+// State is what a member's store does.
+type State int32
+
+// The states.
+const (
+	Opening State = iota // it waits for an image, or for the log's word on its last commits
+	Following
+	Leading
+)
+
+// State is the member's.
+func (m *Member) State() State { return State(m.state.Load()) }
+
+// ID is the member's number.
+func (m *Member) ID() uint64 { return uint64(m.self) }
+
+// Is tells whether a data directory is a member's.
+func Is(data string) bool {
+	_, err := os.Stat(filepath.Join(data, folder, authorityFile))
+	return err == nil
+}
+
+// Open starts the member of a directory. Its store is opened when it can be.
+func Open(ctx context.Context, o Options) (*Member, error) {
+	m, err := open(ctx, o)
+	if err == nil {
+		m.start(nil)
+	}
+	return m, err
+}
+
+func open(ctx context.Context, o Options) (_ *Member, err error) {
+	m := &Member{Options: o, dir: filepath.Join(o.Data, folder), ready: make(chan struct{}), stopped: make(chan struct{})}
+	m.life, m.endLife = context.WithCancel(context.WithoutCancel(ctx))
+	if m.lock, err = lock(o.Data); err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			m.shut()
+		}
+	}()
+	path := filepath.Join(m.dir, authorityFile)
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return nil, err
+	}
+	if m.authority, err = trust.Parse(text); err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	if err := m.images.open(o.Data); err != nil {
+		return nil, err
+	}
+	m.group, err = consensus.Open(consensus.Options{Dir: filepath.Join(m.dir, logFolder), Clock: o.Clock, Election: o.Election, Policy: o.Policy, Log: o.Log,
+		SendImage: m.images.send, ReceiveImage: m.images.receive,
+		Dial: func(ctx context.Context, to consensus.Member) (net.Conn, error) {
+			c, err := m.dialAt(ctx, to, link.Log)
+			if err != nil {
+				return nil, err
+			}
+			return c, nil
+		}})
+	if err != nil {
+		return nil, err
+	}
+	m.self = m.group.Status().Self
+	own, err := m.authority.Issue(uint64(m.self), o.Entropy)
+	if err != nil {
+		return nil, err
+	}
+	m.end = link.End{Cluster: m.authority.Fingerprint(), Own: []tls.Certificate{own}}
+	close(m.ready)
+	m.gossip, err = gossip.Start(ctx, gossip.Options{Self: uint64(m.self), Clock: o.Clock, Dial: m.dial, Members: m.members, Facts: m.facts})
+	return m, err
+}
+
+// start begins to follow, with a store that is open already or with none.
+func (m *Member) start(s *serving) {
+	var ctx context.Context
+	ctx, m.stop = context.WithCancel(m.life)
+	m.running.Go(func() {
+		defer close(m.stopped)
+		if err := m.run(ctx, s); err != nil {
+			m.Host.Fatal(err)
+		}
+	})
+	m.running.Go(m.watch)
+	m.running.Go(m.readdress)
+	m.running.Go(func() {
+		select {
+		case err := <-m.group.Failed():
+			if errors.Is(err, consensus.ErrRemoved) {
+				err = fmt.Errorf("node %d was removed from its cluster: its directory is of no more use, and a new one can join", m.self)
+			}
+			m.Host.Fatal(err)
+		case <-m.life.Done():
+		}
+	})
+}
+
+// Rest closes the store. A leader gives its place to another first.
+func (m *Member) Rest() {
+	m.stop()
+	<-m.stopped
+}
+
+// Close stops the member.
+func (m *Member) Close() error {
+	m.Rest()
+	return m.shut()
+}
+
+func (m *Member) shut() (err error) {
+	if m.gossip != nil {
+		m.gossip.Close()
+	}
+	m.endLife()
+	if m.group != nil {
+		err = m.group.Close()
+	}
+	m.running.Wait()
+	return errors.Join(err, m.lock.Close())
+}
+
+func (m *Member) members() (ids []uint64) {
+	for _, x := range m.group.Status().Roster.Members {
+		ids = append(ids, uint64(x.ID))
+	}
+	return ids
+}
+
+func (m *Member) facts() gossip.Facts {
+	f := gossip.Facts{Zone: m.Zone, Version: m.Version, Sessions: m.Host.Sessions()}
+	if text := m.trouble.Load(); text != nil {
+		f.Trouble = *text
+	}
+	return f
+}
+
+// find looks a member up in a roster.
+func find(r consensus.Roster, id consensus.ID) (consensus.Member, bool) {
+	i := slices.IndexFunc(r.Members, func(x consensus.Member) bool { return x.ID == id })
+	if i < 0 {
+		return consensus.Member{}, false
+	}
+	return r.Members[i], true
+}
+
+func (m *Member) dial(ctx context.Context, id uint64, p link.Purpose) (*link.Conn, error) {
+	to, ok := find(m.group.Status().Roster, consensus.ID(id))
+	if !ok {
+		return nil, fmt.Errorf("node %d is not known here", id)
+	}
+	return m.dialAt(ctx, to, p)
+}
+
+func (m *Member) dialAt(ctx context.Context, to consensus.Member, p link.Purpose) (*link.Conn, error) {
+	select {
+	case <-m.ready:
+		return m.end.Dial(ctx, to.Address, uint64(to.ID), p)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// Serve takes a connection whose startup packet was that of a link, until it ends. session takes the link of a session that
+// another node carries here.
+func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
+	c, err := m.end.Accept(m.life, raw)
+	if err != nil {
+		return // who dials learns why
+	}
+	defer context.AfterFunc(m.life, func() { c.Close() })()
+	from := consensus.ID(c.Peer)
+	switch {
+	case c.Purpose == link.Join:
+		m.letIn(c)
+	case c.Purpose == link.Log: // also of a member that was removed, which is told so
+		m.group.Serve(from, c)
+	case !m.group.Status().Roster.Knows(from):
+	case c.Purpose == link.Call:
+		m.answer(c)
+	case c.Purpose == link.Session:
+		defer m.watched.add(c, func(s *consensus.Status) bool { return s.Peers[from].Silent > goneAfter*m.Election })()
+		session(c)
+	case c.Purpose == link.Packets, c.Purpose == link.Gossip:
+		m.gossip.Serve(c)
+	}
+}
+
+// ErrBehind: a node could not learn in time how far the leader is, or not get there.
+var ErrBehind = errors.New("member: no leader is known, or this node is far behind")
+
+// Patience is how long a client waits for a leader, or for its node to catch up.
+func (m *Member) Patience() time.Duration { return 10 * m.Election }
+
+// Fresh returns when the store has all that was committed a staleness ago.
+func (m *Member) Fresh(ctx context.Context, staleness time.Duration) error {
+	patient, cancel := context.WithTimeout(ctx, m.Patience())
+	defer cancel()
+	if err := m.group.Fresh(patient, staleness); err == nil || ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return ErrBehind
+}

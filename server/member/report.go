@@ -1,0 +1,101 @@
+package member
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"datapunk/cluster/consensus"
+	"datapunk/cluster/gossip"
+)
+
+// Report is how a cluster is, as one node sees it, and what to do about it.
+type Report struct {
+	State         string // healthy, degraded or no leader
+	Leader, Term  uint64
+	Voters, Alive int // of the voters
+	MayFail       int // so many more of them, before writes stop
+	Advice        string
+	Nodes         []Node
+}
+
+// Node is how one node is.
+type Node struct {
+	gossip.Facts
+	ID      uint64
+	Address string
+	Role    string // leader, voter or spare
+	State   string // ready, filling, behind, stuck, drained, cut off or dead
+	Behind  int64  // entries of the log that it has not applied; below 0 if that is not known
+	Advice  string
+}
+
+// farBehind is from how many entries on a node counts as behind.
+const farBehind = 10_000
+
+// Report asks the leader, if there is one, and adds what gossip knows.
+func (m *Member) Report(ctx context.Context) Report {
+	s := m.group.Status()
+	if s.Leader != 0 && s.Leader != m.self {
+		ctx, cancel := context.WithTimeout(ctx, m.Election)
+		defer cancel()
+		if r, err := m.ask(ctx, request{Do: doReport}); err == nil {
+			s = r.Status
+		}
+	}
+	return report(s, m.gossip.Alive(), m.Policy(), 2*m.Election)
+}
+
+// report makes a Report of a status, which has Peers if it is the leader's.
+func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.Policy, silence time.Duration) Report {
+	r := Report{State: "healthy", Leader: uint64(s.Leader), Term: s.Term}
+	for _, x := range s.Roster.Members {
+		facts, gossips := alive[uint64(x.ID)]
+		n := Node{Facts: facts, ID: uint64(x.ID), Address: x.Address, Role: "spare", State: "ready", Behind: -1}
+		peer, known := s.Peers[x.ID]
+		switch {
+		case x.ID == s.Leader:
+			n.Role, n.Behind, known, peer = "leader", 0, s.Self == s.Leader, consensus.Peer{Applied: s.Committed}
+		case x.Voter:
+			n.Role = "voter"
+		}
+		answers := known && peer.Silent <= silence || !known && gossips
+		if known && answers {
+			n.Behind = int64(s.Committed - min(peer.Applied, s.Committed))
+		}
+		switch {
+		case !answers && gossips:
+			n.State, n.Advice = "cut off", "The leader does not hear it, though others do. Look at the network between the two."
+		case !answers:
+			n.State, n.Advice = "dead", fmt.Sprintf("Start it again. If it is gone for good, CALL datapunk.remove_node('%d') and let a new node join.", x.ID)
+		case facts.Trouble != "":
+			n.State, n.Advice = "stuck", "It cannot follow: "+facts.Trouble
+		case peer.Filling || known && peer.Applied == 0:
+			n.State, n.Advice = "filling", "It gets a copy of the data. Wait."
+		case n.Behind >= farBehind:
+			n.State, n.Advice = "behind", "It is catching up. If it does not, its disk or processors are too slow."
+		case x.Drained:
+			n.State, n.Advice = "drained", fmt.Sprintf("CALL datapunk.undrain('%d') lets it lead and vote again.", x.ID)
+		}
+		if x.Voter {
+			if r.Voters++; answers {
+				r.Alive++
+			}
+		}
+		if n.State != "ready" && n.State != "drained" {
+			r.State, r.Advice = "degraded", fmt.Sprintf("Node %d is %s. %s", x.ID, n.State, n.Advice)
+		}
+		r.Nodes = append(r.Nodes, n)
+	}
+	majority := r.Voters/2 + 1
+	switch r.MayFail = max(r.Alive-majority, 0); {
+	case r.Alive < majority:
+		r.State, r.Advice = "no leader", fmt.Sprintf("%d of %d voters are alive, and writes need %d. Start the others. If they are gone for good, stop this node and run datapunk recover on its directory.",
+			r.Alive, r.Voters, majority)
+	case s.Leader == 0:
+		r.State, r.Advice = "no leader", "The nodes are choosing one. If that lasts, look at the network between them, and at their logs."
+	case r.State == "healthy" && r.Voters < policy.Voters:
+		r.State, r.Advice = "degraded", fmt.Sprintf("There are %d voters of %d. Let more nodes join: datapunk token, then datapunk start --join.", r.Voters, policy.Voters)
+	}
+	return r
+}

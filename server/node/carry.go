@@ -1,0 +1,193 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/netip"
+	"syscall"
+	"time"
+
+	"datapunk/cluster/link"
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/server/member"
+	"datapunk/server/pgwire"
+)
+
+// Where a client's session runs: on this node, or carried to the leader.
+
+// lookEvery is how often a client that waits for a leader looks for one.
+const lookEvery = 20 * time.Millisecond
+
+func errNotNow(message string) *pgerr.Error {
+	return &pgerr.Error{Severity: "FATAL", Code: pgerr.CannotConnectNow, Message: message}
+}
+
+func errNoLeader() error {
+	return errNotNow("this node has no leader, or has not caught up with it").
+		WithHint("datapunk status tells more. With the options -c default_transaction_read_only=on -c datapunk.max_staleness=-1 a session reads what this node has.")
+}
+
+// patiently calls try until it is done. A client waits through an election.
+func (c *caller) patiently(m *member.Member, try func(context.Context) (done bool, err error)) error {
+	ctx, cancel := context.WithTimeout(c.living, m.Patience())
+	defer cancel()
+	for {
+		if done, err := try(ctx); done {
+			return err
+		}
+		if clock.Sleep(ctx, clock.Wall{}, lookEvery) != nil {
+			return errNoLeader()
+		}
+	}
+}
+
+// arrive finds the service for a client. On a follower it waits until that has all roles and passwords that the leader has
+// now; only who asks for stale rows may come in without.
+func (c *caller) arrive(who pgwire.Client) error {
+	if err := c.starting(); err != nil {
+		return err
+	}
+	m := c.Member()
+	if c.service = c.Node.service.Load(); m == nil || c.carried {
+		if c.service == nil || c.carried && m.State() != member.Leading {
+			return errNotNow("the database system is shutting down")
+		}
+		return nil
+	}
+	return c.patiently(m, func(ctx context.Context) (bool, error) {
+		if c.service = c.Node.service.Load(); c.service == nil {
+			return false, nil
+		}
+		e := c.service.engine
+		if m.State() == member.Leading {
+			return e.Sure(ctx) == nil, nil
+		}
+		ctx, cancel := context.WithTimeout(ctx, 10*lookEvery)
+		defer cancel()
+		if m.Fresh(ctx, 0) == nil {
+			return c.service == c.Node.service.Load(), nil
+		}
+		reads, staleness := e.OnlyReads(who.User, who.Database, who.Options)
+		return reads && e.Follows() && (staleness < 0 || m.Fresh(ctx, staleness) == nil), nil
+	})
+}
+
+// introduction is what the leader is told of a carried client, before its startup packet.
+type introduction struct{ Remote, Local, Proof string }
+
+// Carry opens a session on the leader, unless it is to run here (pgwire.Backend).
+func (c *caller) Carry(user, database string, options map[string]string) (far *pgwire.Far, err error) {
+	m := c.Member()
+	if m == nil || c.carried || m.State() == member.Leading {
+		return nil, nil
+	}
+	if reads, _ := c.service.engine.OnlyReads(user, database, options); reads {
+		return nil, nil
+	}
+	err = c.patiently(m, func(ctx context.Context) (bool, error) {
+		if s := c.Node.service.Load(); s != nil && m.State() == member.Leading {
+			c.service = s
+			return true, nil
+		}
+		carrier, err := c.dialLeader(ctx)
+		if carrier == nil {
+			return false, err
+		}
+		defer context.AfterFunc(ctx, func() { carrier.Close() })()
+		if far, err = pgwire.Greet(carrier, user, database, options); err != nil {
+			carrier.Close()
+			var refusal *pgerr.Error
+			return errors.As(err, &refusal) && refusal.Code != pgerr.CannotConnectNow, err
+		}
+		return true, nil
+	})
+	if far != nil {
+		c.keyed(cancelKey{far.PID, far.Secret}, func() { c.cancelFar(far) })
+	}
+	return far, err
+}
+
+func (c *caller) dialLeader(ctx context.Context) (*member.Carrier, error) {
+	carrier, err := c.Member().Carry(ctx)
+	if carrier == nil {
+		return nil, err
+	}
+	if err := link.Send(carrier, introduction{c.conn.RemoteAddr().String(), c.conn.LocalAddr().String(), c.proof}); err != nil {
+		carrier.Close()
+		return nil, err
+	}
+	return carrier, nil
+}
+
+func (c *caller) cancelFar(far *pgwire.Far) {
+	ctx, cancel := context.WithTimeout(c.living, c.Member().Patience())
+	defer cancel()
+	if carrier, _ := c.dialLeader(ctx); carrier != nil { // else the session ends with its leader
+		defer carrier.Close()
+		defer context.AfterFunc(ctx, func() { carrier.Close() })()
+		pgwire.CancelFar(carrier, far.PID, far.Secret)
+	}
+}
+
+// cancelKey is what a client was given to cancel by.
+type cancelKey struct {
+	pid    int32
+	secret uint32
+}
+
+// keyed says what a key of the leader's does, for as long as the connection lasts.
+func (c *caller) keyed(key cancelKey, cancel func()) {
+	c.key = key
+	c.keys.Store(key, cancel)
+}
+
+// Other takes a connection that is no client's of PostgreSQL (pgwire.Backend).
+func (c *caller) Other(conn net.Conn, code uint32) bool {
+	m := c.Member()
+	switch {
+	case c.carried || code != link.Code:
+		return false
+	case m == nil:
+		link.Refuse(conn)
+	default:
+		c.untrack(c.conn) // links last until the member is closed
+		_ = conn.SetReadDeadline(time.Time{})
+		m.Serve(conn, c.Node.serveCarried)
+	}
+	return true
+}
+
+// serveCarried serves a session that another node carries here. That node has authenticated the client.
+func (n *Node) serveCarried(l *link.Conn) {
+	var who introduction
+	_ = l.SetReadDeadline(time.Now().Add(n.Terms().Startup))
+	if link.Receive(l, &who) != nil {
+		return
+	}
+	conn := carriedConn{l, addressOf(who.Remote), addressOf(who.Local)}
+	c := n.caller(conn)
+	c.carried, c.proof = true, who.Proof
+	c.serve()
+}
+
+// carriedConn is a link with the addresses of the client's own connection.
+type carriedConn struct {
+	*link.Conn
+	remote, local net.Addr
+}
+
+func (c carriedConn) RemoteAddr() net.Addr { return c.remote }
+func (c carriedConn) LocalAddr() net.Addr  { return c.local }
+
+func (c carriedConn) SyscallConn() (syscall.RawConn, error) {
+	return c.NetConn().(syscall.Conn).SyscallConn()
+}
+
+func addressOf(text string) net.Addr {
+	if a, err := netip.ParseAddrPort(text); err == nil {
+		return net.TCPAddrFromAddrPort(a)
+	}
+	return &net.UnixAddr{Name: text, Net: "unix"}
+}

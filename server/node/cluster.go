@@ -1,0 +1,149 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"datapunk/cluster/consensus"
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/member"
+	"datapunk/server/setting"
+)
+
+// The node as a member of a cluster (server/member).
+
+// host is the node as its member sees it (member.Host).
+type host struct{ *Node }
+
+func (h host) Open(ctx context.Context, log kv.Log, waiting func(image func(string) error)) (member.Store, error) {
+	s, err := h.openService(ctx, log, waiting)
+	if err != nil {
+		return nil, err
+	}
+	s.startWork()
+	h.service.Store(s)
+	return s, nil
+}
+
+func (h host) Sessions() int {
+	s := h.service.Load()
+	if s == nil {
+		return 0
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.mu.sessions)
+}
+
+func (h host) Fatal(err error) { h.fatal(err) }
+
+func (n *Node) memberOptions() (member.Options, error) {
+	address, guessed, err := n.advertised()
+	return member.Options{Data: n.options.Data, Address: address, Guessed: guessed, Zone: n.configuration.Setting("datapunk.zone"), Version: setting.Product,
+		Election: time.Duration(n.number("datapunk.election_timeout")) * time.Millisecond, Clock: clock.Wall{}, Entropy: rand.Reader, Log: n.journal.Printf, Host: host{n},
+		Policy: func() consensus.Policy {
+			return consensus.Policy{Voters: int(n.number("datapunk.voters")), ReplaceAfter: time.Duration(n.number("datapunk.replace_after")) * time.Second,
+				KeepBytes: n.number("datapunk.log_keep_size") << 20}
+		}}, err
+}
+
+// advertised is the address at which other nodes reach this one: the one that was given, or else that of a listener, one beyond
+// loopback if there is one. guessed: the listener has all addresses of the machine.
+func (n *Node) advertised() (address string, guessed bool, err error) {
+	var best *net.TCPAddr
+	for _, l := range n.listeners {
+		if a, ok := l.Addr().(*net.TCPAddr); ok && (best == nil || best.IP.IsLoopback() && !a.IP.IsLoopback()) {
+			best = a
+		}
+	}
+	if best == nil {
+		return "", false, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "a member of a cluster has to listen on a TCP address")
+	}
+	if given := n.configuration.Setting("datapunk.advertise"); given != "" {
+		return withPort(given, best.Port), false, nil
+	}
+	if !best.IP.IsUnspecified() {
+		return best.String(), false, nil
+	}
+	own := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: best.Port}
+	all, _ := net.InterfaceAddrs()
+	for _, a := range all {
+		if ip, ok := a.(*net.IPNet); ok && ip.IP.IsGlobalUnicast() && (own.IP.IsLoopback() || own.IP.To4() == nil && ip.IP.To4() != nil) {
+			own.IP = ip.IP
+		}
+	}
+	return own.String(), true, nil
+}
+
+// withPort gives a host a port, unless it has one.
+func withPort(host string, port int) string {
+	host = strings.TrimSpace(host)
+	if _, _, err := net.SplitHostPort(host); err == nil {
+		return host
+	}
+	return net.JoinHostPort(strings.Trim(host, "[]"), strconv.Itoa(port))
+}
+
+// postgresPort is that of a host to join that is given without one.
+const postgresPort = 5432
+
+// openMember starts the node as a member, after it has joined if it is new.
+func (n *Node) openMember(ctx context.Context) error {
+	o, err := n.memberOptions()
+	if err != nil {
+		return err
+	}
+	if !member.Is(o.Data) {
+		var hosts []string
+		for host := range strings.SplitSeq(n.options.Join, ",") {
+			hosts = append(hosts, withPort(host, postgresPort))
+		}
+		if err := member.Join(ctx, o, hosts, n.options.Token); err != nil {
+			return err
+		}
+	}
+	m, err := member.Open(ctx, o)
+	if err != nil {
+		return err
+	}
+	n.member.Store(m)
+	return n.own()
+}
+
+// Member is nil while the node is by itself (session.Cluster).
+func (n *Node) Member() *member.Member { return n.member.Load() }
+
+// Found makes the node the first of a cluster, unless it is in one (session.Cluster).
+func (s *service) Found(ctx context.Context) (*member.Member, error) {
+	select {
+	case s.founding <- struct{}{}:
+		defer func() { <-s.founding }()
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+	if m := s.Member(); m != nil {
+		return m, nil
+	}
+	o, err := s.memberOptions()
+	if err != nil {
+		return nil, err
+	}
+	m, err := member.Found(ctx, o, s)
+	if err != nil {
+		return nil, err
+	}
+	s.member.Store(m)
+	return m, nil
+}
+
+// Recover makes the stopped member of a directory the only one of its cluster. With dry it only looks.
+func Recover(data string, dry bool) (member.Isolated, error) {
+	return member.Isolate(member.Options{Data: data, Entropy: rand.Reader}, dry)
+}

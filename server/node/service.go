@@ -1,0 +1,229 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+	"syscall"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/txn"
+	"datapunk/server/session"
+)
+
+// service is an open store, and all that is served from it. A node by itself has one for all its life. A member of a cluster
+// gets another when it has lost its place as leader, or has got an image.
+type service struct {
+	*Node
+	db      *txn.DB
+	engine  *session.Engine
+	watcher kv.Watcher // of a member
+
+	endWork    func() // ends the work in the background, and waits for it
+	work       sync.WaitGroup
+	endArchive func() // archives the last commits
+
+	mu struct {
+		sync.Mutex
+		closing  bool
+		sessions map[int32]*entry
+		gone     sync.Cond // a session has ended
+	}
+}
+
+// entry is a session and its cancel key.
+type entry struct {
+	session *session.Session
+	secret  uint32
+	conn    syscall.RawConn // of the client, or nil
+}
+
+// openService opens the directory and recovers what is in it. With a log the store follows that; see member.Host.
+func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image func(string) error)) (_ *service, err error) {
+	o, s := n.options, &service{Node: n, endWork: func() {}, endArchive: func() {}}
+	s.mu.sessions, s.mu.gone.L = map[int32]*entry{}, &s.mu
+	options := storeOptions(o, n.fatal, storeLog{n.journal})
+	if settingOf(o, "log_checkpoints") == "on" {
+		options.OnFlush = (&checkpoints{Journal: n.journal, memory: memoryOf(o).all}).flushed
+	}
+	options.Waiting = waiting
+	switch s.db, err = txn.Join(ctx, options, log); {
+	case errors.Is(err, kv.ErrInUse):
+		return nil, fmt.Errorf("the directory %s is used by another node", o.Data)
+	case errors.Is(err, kv.ErrPreparedLimit):
+		return nil, fmt.Errorf("%w: increase max_prepared_transactions (currently %s)", err, cmp.Or(o.Settings["max_prepared_transactions"], "0"))
+	case err != nil:
+		return nil, err
+	}
+	if err := s.open(log != nil); err != nil {
+		s.db.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *service) open(follows bool) (err error) {
+	ctx, o := s.ctx, s.options
+	if err := s.own(); err != nil {
+		return err
+	}
+	if n := s.db.TakenBack(); n > 0 {
+		s.journal.Printf("took back %d bytes of commits that no majority had", n)
+	}
+	if s.engine, err = newEngine(ctx, s.db); err != nil {
+		return err
+	}
+	e := s.engine
+	e.Configuration, e.Reload, e.RotateLog, e.Cluster, e.PIDs = s.configuration, s.Reload, s.journal.Rotate, s, &s.pids
+	if follows {
+		s.watcher = e.Follow()
+	}
+	if err := s.limits(o); err != nil {
+		return err
+	}
+	s.openReplication()
+	if err := s.openBackups(ctx, o); err != nil {
+		return err
+	}
+	if err := e.ReadSegments(ctx); err != nil || follows {
+		return err
+	}
+	if err := cmp.Or(s.takeOver(), e.Slots.Check()); err != nil {
+		return err
+	}
+	if err := e.DropOrphans(ctx); err != nil {
+		return err
+	}
+	return s.setPassword(ctx, true)
+}
+
+// takeOver finds what the sessions of before have left: of the last start, or of the last leader.
+func (s *service) takeOver() error {
+	if err := s.engine.Slots.Load(); err != nil {
+		return err
+	}
+	return s.engine.FindOrphans()
+}
+
+// startWork begins the work in the background.
+func (s *service) startWork() {
+	ctx, cancel := context.WithCancel(s.ctx)
+	s.endWork = func() { cancel(); s.work.Wait() }
+	s.work.Go(func() { s.giveBack(ctx, memoryOf(s.options)) })
+	s.work.Go(func() { s.tend(ctx) })
+	s.work.Go(func() { s.watch(ctx) })
+	if !s.engine.Follows() {
+		s.replicate(ctx)
+		s.endArchive = s.archive(s.ctx)
+	}
+}
+
+// Replica and Watcher are those of member.Store.
+func (s *service) Replica() kv.Replica { return s.db.Replica() }
+func (s *service) Watcher() kv.Watcher { return s.watcher }
+
+// Lead is that of member.Store.
+func (s *service) Lead(lead func() error, sure func(context.Context) error) error {
+	if !s.engine.Follows() { // it is the first of its cluster
+		if err := lead(); err != nil {
+			return err
+		}
+		s.engine.Lead(sure)
+		return nil
+	}
+	s.endWork()
+	err := lead()
+	if errors.Is(err, kv.ErrLockNotAvailable) { // a reader is in the way of a prepared transaction, which gets its locks now
+		s.endSessions(&pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node becomes the leader"})
+		err = lead()
+		s.mu.Lock()
+		s.mu.closing = false
+		s.mu.Unlock()
+	}
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(s.takeOver(), s.setPassword(s.ctx, false)); err != nil {
+		return err
+	}
+	s.engine.Lead(sure)
+	s.startWork()
+	return nil
+}
+
+// endSessions ends all sessions, waits for them, and lets in no more.
+func (s *service) endSessions(why error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.closing = true
+	for _, e := range s.mu.sessions {
+		e.session.End(why)
+	}
+	for len(s.mu.sessions) > 0 {
+		s.mu.gone.Wait()
+	}
+}
+
+// Close is that of member.Store.
+func (s *service) Close(rest func()) error {
+	why := session.ErrTerminated()
+	if s.Node.service.Store(nil); !s.stopping() {
+		if why = session.ErrDeposed(); s.engine.Follows() {
+			why = &pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node was too far behind, and starts anew from a copy"}
+		}
+	}
+	var ended sync.WaitGroup
+	ended.Go(s.endWork)
+	s.endSessions(why)
+	ended.Wait()
+	s.endArchive()
+	if rest != nil {
+		rest()
+	}
+	return s.db.Close()
+}
+
+// openSession opens a session, which Cancel finds.
+func (s *service) openSession(pid int32, user, database string, options map[string]string) (*tracked, error) {
+	var secret [4]byte
+	rand.Read(secret[:])
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.mu.closing {
+		return nil, errNotNow("the database system is shutting down")
+	}
+	opened, err := s.engine.NewAs(pid, user, database, options)
+	if err != nil {
+		return nil, err
+	}
+	s.mu.sessions[pid] = &entry{session: opened, secret: binary.BigEndian.Uint32(secret[:])}
+	return &tracked{opened, s}, nil
+}
+
+// tracked forgets its cancel key when it is closed.
+type tracked struct {
+	*session.Session
+	node *service
+}
+
+func (t *tracked) Close() {
+	defer func() {
+		t.node.mu.Lock()
+		defer t.node.mu.Unlock()
+		delete(t.node.mu.sessions, t.PID())
+		t.node.mu.gone.Broadcast()
+	}()
+	t.Session.Close()
+}
+
+// find gives a session's entry, or nil.
+func (s *service) find(pid int32) *entry {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.mu.sessions[pid]
+}

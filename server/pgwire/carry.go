@@ -1,0 +1,190 @@
+package pgwire
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/binary"
+	"io"
+	"net"
+	"regexp"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"datapunk/internal/pgerr"
+)
+
+// A node that follows carries a session to the leader whole: after authentication it passes the bytes on, both ways.
+//
+// Clients do not say that they want a standby (target_session_attrs). They look at in_hot_standby, and ask
+// pg_is_in_recovery() if they were not told. So a carried client is not told, and its session stays here if that
+// question is the first thing that it says.
+
+// Far is a session on another node that is ready for its first query.
+type Far struct {
+	link     net.Conn
+	in       *bufio.Reader
+	greeting []byte // what the client is to be told first
+	PID      int32
+	Secret   uint32
+}
+
+// Greet opens a session at the other end of a link, which asks for no password. A refusal there is a *pgerr.Error.
+func Greet(link net.Conn, user, database string, options map[string]string) (*Far, error) {
+	c := &Conn{net: link, in: bufio.NewReaderSize(link, 16<<10), out: make([]byte, 4)}
+	c.int32(protocol3)
+	for name, value := range options {
+		c.string(settingPrefix + name)
+		c.string(value)
+	}
+	for _, text := range []string{"user", user, "database", database, ""} {
+		c.string(text)
+	}
+	binary.BigEndian.PutUint32(c.out, uint32(len(c.out)))
+	if c.flush(); c.err != nil {
+		return nil, c.err
+	}
+	far := &Far{link: link, in: c.in}
+	for {
+		kind, body, err := c.readUpTo(2 * maxStartup)
+		switch {
+		case err != nil:
+			return nil, io.ErrUnexpectedEOF
+		case kind == 'E':
+			return nil, readError(body)
+		case kind == 'S' && bytes.HasPrefix(body, []byte("in_hot_standby\x00")):
+			continue
+		case kind == 'K' && len(body) == 8:
+			far.PID, far.Secret = int32(binary.BigEndian.Uint32(body)), binary.BigEndian.Uint32(body[4:])
+		}
+		c.begin(kind)
+		c.out = append(c.out, body...)
+		if c.end(); kind == 'Z' {
+			far.greeting = c.out
+			return far, nil
+		}
+	}
+}
+
+// settingPrefix marks an option in the startup packet of a carried session, which the first node has read already.
+const settingPrefix = "\x01"
+
+func readError(body []byte) *pgerr.Error {
+	e := &pgerr.Error{Severity: "FATAL"}
+	for r := (reader{body}); ; {
+		letter, _ := r.byte()
+		text, ok := r.string()
+		switch {
+		case !ok:
+			return e
+		case letter == 'C':
+			e.Code = pgerr.Code(text)
+		case letter == 'M':
+			e.Message = text
+		case letter == 'D':
+			e.Detail = text
+		case letter == 'H':
+			e.Hint = text
+		}
+	}
+}
+
+// CancelFar asks the other end of a link to cancel what a session runs, and waits until it has.
+func CancelFar(link net.Conn, pid int32, secret uint32) {
+	var packet []byte
+	for _, n := range []uint32{16, codeCancel, uint32(pid), secret} {
+		packet = binary.BigEndian.AppendUint32(packet, n)
+	}
+	if _, err := link.Write(packet); err == nil {
+		_, _ = io.Copy(io.Discard, link)
+	}
+}
+
+// ofStandby is the first statements that mean the node at hand.
+var ofStandby = regexp.MustCompile(`(?i)^\s*select\s+(pg_catalog\.)?(pg_is_in_recovery|pg_promote)\s*\([^()]*\)[\s;]*\x00`)
+
+// longestProbe is the length of the longest message that is looked at for them.
+const longestProbe = 256
+
+// probes waits for the client's first message, and tells whether it is one of those.
+func (c *Conn) probes() bool {
+	head, err := c.in.Peek(5)
+	if err != nil || head[0] != 'Q' && head[0] != 'P' {
+		return false
+	}
+	n := binary.BigEndian.Uint32(head[1:])
+	if n < 4 || n > longestProbe {
+		return false
+	}
+	message, err := c.in.Peek(1 + int(n))
+	if err != nil {
+		return false
+	}
+	text := message[5:]
+	if message[0] == 'P' {
+		_, text, _ = bytes.Cut(text, []byte{0}) // the statement's name
+	}
+	return ofStandby.Match(text)
+}
+
+// carry passes bytes between the client and the leader until either goes. stays tells that the client wants this node in place
+// of the leader, and has been told nothing since its greeting.
+func (c *Conn) carry(far *Far) (stays bool) {
+	c.out = append(c.out, far.greeting...)
+	c.flush()
+	var leaving atomic.Bool // the link is closed from here
+	var down sync.WaitGroup
+	down.Go(func() {
+		var m messages
+		if _, _ = io.Copy(c.net, io.TeeReader(far.in, &m)); leaving.Load() {
+			return
+		}
+		_ = c.net.SetWriteDeadline(time.Now().Add(lastWords))
+		if m.between() && m.last != 'E' {
+			last := &Conn{net: c.net}
+			last.report('E', fatal(pgerr.ConnectionFailure, "terminating connection because the leader is gone").
+				WithDetail("A COMMIT that was under way may or may not have taken effect.").WithHint("Connect again: any node of the cluster takes the session."))
+			last.flush()
+		}
+		c.net.Close()
+	})
+	if stays = c.probes(); !stays {
+		if _, err := c.in.WriteTo(far.link); err != nil && !isTimeout(err) { // the other goroutine may have last words
+			_ = c.net.SetWriteDeadline(time.Now().Add(lastWords))
+			_ = far.link.SetReadDeadline(time.Now().Add(lastWords))
+			down.Wait()
+		}
+		_ = c.net.SetWriteDeadline(time.Unix(1, 0))
+	}
+	leaving.Store(true)
+	far.link.Close()
+	down.Wait()
+	return stays
+}
+
+func isTimeout(err error) bool {
+	e, ok := err.(net.Error)
+	return ok && e.Timeout()
+}
+
+// messages follows the borders of the messages that pass.
+type messages struct {
+	head [5]byte
+	have int // of head
+	left int // of the body
+	last byte
+}
+
+func (m *messages) between() bool { return m.have == 0 && m.left == 0 }
+
+func (m *messages) Write(b []byte) (int, error) {
+	for rest := b; len(rest) > 0; {
+		n := min(m.left, len(rest))
+		m.left, rest = m.left-n, rest[n:]
+		n = copy(m.head[m.have:], rest)
+		if m.have, rest = m.have+n, rest[n:]; m.have == len(m.head) {
+			m.last, m.have, m.left = m.head[0], 0, max(int(binary.BigEndian.Uint32(m.head[1:]))-4, 0)
+		}
+	}
+	return len(b), nil
+}

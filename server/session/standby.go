@@ -1,0 +1,217 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/catalog/note"
+	"datapunk/catalog/store"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/member"
+	"datapunk/types/datetime"
+)
+
+// On a node that follows, sessions only read, as on a hot standby. The commits that the node redoes take no locks and wait
+// for nobody, and nobody is cancelled for them. In place of locks, a statement reads the rows and the catalog of one moment:
+// of its own begin, or above READ COMMITTED of that of its transaction's first query.
+
+// role is what the node is in its cluster.
+type role struct {
+	follows  atomic.Bool
+	sure     atomic.Pointer[func(context.Context) error] // of a leader: that it still is
+	replayed atomic.Int64                                // when the last commit was redone, in µs since 2000
+	changed  atomic.Uint64                               // the last redone commit that changed the catalog
+}
+
+// Follow makes the engine that of a follower, before it has sessions. What it returns hears what the store redoes.
+func (e *Engine) Follow() kv.Watcher {
+	e.role.follows.Store(true)
+	return &redone{engine: e, catalog: store.Redone{Store: e.Catalog}, counts: map[kv.StorageID]count{}}
+}
+
+// Lead lets transactions write from now on. Each statement begins with a call of sure.
+func (e *Engine) Lead(sure func(context.Context) error) {
+	e.role.sure.Store(&sure)
+	e.role.follows.Store(false)
+}
+
+// Sure is an error if the node has led, and another may lead now.
+func (e *Engine) Sure(ctx context.Context) error {
+	if sure := e.role.sure.Load(); sure != nil {
+		return (*sure)(ctx)
+	}
+	return nil
+}
+
+// Follows tells whether the node does.
+func (e *Engine) Follows() bool { return e.role.follows.Load() }
+
+// redone keeps the engine's memory up with the commits that a follower redoes (kv.Watcher).
+type redone struct {
+	engine  *Engine
+	catalog store.Redone
+	counts  map[kv.StorageID]count
+	written kv.StorageID // by the last step
+}
+
+func (r *redone) Step(step *kv.Step) error {
+	add := func(id kv.StorageID, n int64) {
+		c := r.counts[id]
+		r.counts[id] = count{uint32(id), c.n + n, c.changed + 1}
+	}
+	switch step.Kind {
+	case kv.StepPut, kv.StepDelete:
+		if r.written = step.Storage(); r.written == store.Storage {
+			return r.catalog.Step(step)
+		}
+	case kv.StepLoad:
+		add(step.Storage(), 1)
+	case kv.StepNote:
+		switch kind, _ := note.Split(step.Value); kind {
+		case note.Inserted:
+			add(r.written, 1)
+		case note.Updated:
+			add(r.written, 0)
+		case note.Deleted:
+			add(r.written, -1)
+		}
+	}
+	return nil
+}
+
+func (r *redone) Applied(at kv.Timestamp) {
+	e := r.engine
+	e.role.replayed.Store(int64(datetime.TimestampOf(at.Time())))
+	if r.catalog.Dirty() {
+		e.role.changed.Store(uint64(at))
+		r.catalog.Publish()
+	}
+	for _, c := range r.counts {
+		e.counts.add(c.storage, c.n, c.changed)
+		e.loaded(c.n)
+	}
+	clear(r.counts)
+}
+
+func (r *redone) Abandoned() {
+	r.catalog.Forget()
+	clear(r.counts)
+}
+
+// standby is the moment that a transaction on a follower reads.
+type standby struct {
+	on      bool // the transaction began while the node followed
+	due     bool // the statement has not chosen its moment yet
+	catalog catalog.Snapshot
+	view    kv.View    // of aside, which keeps the rows of the moment; nil before the first
+	aside   kv.Session // made when it is first needed
+	reader  kv.Txn
+}
+
+// end lets go of the moment.
+func (b *standby) end() {
+	if b.reader != nil {
+		b.reader.Rollback()
+	}
+	*b = standby{aside: b.aside}
+}
+
+// assure begins a statement. A leader that may have lost its place answers nothing, since others may have written since.
+func (s *Session) assure(ctx context.Context) error {
+	s.standby.due = true
+	if err := s.engine.Sure(ctx); err == nil || ctx.Err() != nil {
+		return err
+	}
+	s.End(ErrDeposed())
+	return ErrDeposed()
+}
+
+// ErrDeposed ends the sessions of a node that leads no more.
+func ErrDeposed() error {
+	return &pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node is no longer the leader",
+		Hint: "Connect again: any node of the cluster takes the session."}
+}
+
+// standbyCatalog is the catalog of the statement's moment, which it chooses if that is due. It is nil once the
+// transaction reads as on a leader.
+func (s *Session) standbyCatalog() (catalog.Snapshot, error) {
+	b, o := &s.standby, s.txn.Options()
+	if b.catalog != nil && (!b.due || s.failed || s.queried && o.Isolation != kv.ReadCommitted) {
+		return b.catalog, nil
+	}
+	if o.Isolation == kv.Serializable {
+		return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot use serializable mode in a hot standby").WithHint("You can use REPEATABLE READ instead.")
+	}
+	view, now, err := s.freshView()
+	if err != nil {
+		return nil, err
+	}
+	if o.Snapshot = view.Snapshot(); !s.engine.Follows() { // asked last: a leader changes the catalog without telling
+		o.Snapshot = 0
+	}
+	s.txn.SetOptions(o)
+	switch b.due = false; {
+	case s.txn.Options().Snapshot != o.Snapshot: // it has its snapshot for good
+		view.Close()
+	case o.Snapshot == 0:
+		b.end()
+	default:
+		if b.view != nil {
+			b.view.Close()
+		}
+		b.view, b.catalog = view, now
+	}
+	return b.catalog, nil
+}
+
+// freshView gives a view that is fresh enough, and the catalog that belongs to it.
+func (s *Session) freshView() (kv.View, catalog.Snapshot, error) {
+	b, e, ctx := &s.standby, s.engine, s.env.Context
+	if ctx == nil {
+		ctx = e.Context
+	}
+	if ms := s.integer(stalenessSetting); ms >= 0 && e.Follows() {
+		if err := e.Cluster.Member().Fresh(ctx, time.Duration(ms)*time.Millisecond); errors.Is(err, member.ErrBehind) {
+			return nil, nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "this node cannot make sure that it is within %s of the leader", stalenessSetting).
+				WithDetail("It has no leader, or is far behind.").WithHint("SET %s = -1 reads what it has. datapunk.quorum_status tells more.", stalenessSetting)
+		} else if err != nil {
+			return nil, nil, err
+		}
+	}
+	if b.aside == nil {
+		b.aside = e.DB.NewSession()
+	}
+	if b.reader == nil {
+		b.reader = b.aside.Begin(kv.TxnOptions{ReadOnly: true})
+	}
+	for {
+		view, err := b.reader.View(ctx)
+		if err != nil {
+			return nil, nil, err
+		}
+		// A commit publishes its catalog before a view can have it, so the catalog is never behind.
+		now, err := e.Catalog.Latest(s.database.OID)
+		if err == nil && e.role.changed.Load() <= uint64(view.Snapshot()) {
+			return view, now, nil
+		}
+		if view.Close(); err != nil {
+			return nil, nil, err
+		}
+		runtime.Gosched()
+	}
+}
+
+const stalenessSetting = "datapunk.max_staleness"
+
+// notOnStandby refuses what even a read-only transaction may do on a leader.
+func (s *Session) notOnStandby(what string) error {
+	if s.standby.on || s.engine.Follows() {
+		return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s during recovery", what)
+	}
+	return nil
+}
