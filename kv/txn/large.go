@@ -2,7 +2,9 @@ package txn
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
+	"maps"
 	"slices"
 	"sort"
 	"sync"
@@ -24,6 +26,36 @@ type run struct {
 	undone mvcc.RunEntry
 	worn   []partition.Stretch
 	spans  []kv.Span // of its keys, one for each storage, in order
+	// ends has, for each storage, what is after all keys of this run and of those before it.
+	ends map[kv.StorageID][]byte
+}
+
+// inRuns tells whether a run may have a key. A statement that goes through a table is past all of them, however many they are.
+func (t *txn) inRuns(key []byte) bool {
+	n := len(t.runs)
+	if n == 0 || bytes.Compare(key, t.runs[n-1].ends[kv.StorageID(binary.BigEndian.Uint32(key))]) >= 0 {
+		return false
+	}
+	for i := range t.runs {
+		if t.runs[i].reaches(key) {
+			return true
+		}
+	}
+	return false
+}
+
+// addRun takes a run that is in the store.
+func (t *txn) addRun(r run) {
+	r.ends = map[kv.StorageID][]byte{}
+	if n := len(t.runs); n > 0 {
+		maps.Copy(r.ends, t.runs[n-1].ends)
+	}
+	for _, span := range r.spans {
+		if id := kv.StorageID(binary.BigEndian.Uint32(span.Start)); bytes.Compare(span.End, r.ends[id]) > 0 {
+			r.ends[id] = span.End
+		}
+	}
+	t.runs = append(t.runs, r)
 }
 
 // reaches tells whether the run may have a key.
@@ -145,7 +177,7 @@ func (t *txn) settle() error {
 	p := &t.spilling
 	p.done.Wait()
 	if p.err == nil {
-		t.runs = append(t.runs, p.run)
+		t.addRun(p.run)
 	} else if t.fault == nil && p.err != errUnwanted {
 		t.fault = p.err
 	}

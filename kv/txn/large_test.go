@@ -162,3 +162,30 @@ func TestLookedForInRuns(t *testing.T) {
 		}
 	}
 }
+
+// TestInRuns asks for keys within, between and past the runs of two storages, also after the last run is gone.
+func TestInRuns(t *testing.T) {
+	key := func(id kv.StorageID, rest string) []byte { return append(kv.StoragePrefix(nil, id), rest...) }
+	span := func(id kv.StorageID, from, to string) kv.Span { return kv.Span{Start: key(id, from), End: key(id, to)} }
+	var tx txn
+	tx.addRun(run{spans: []kv.Span{span(7, "m", "p"), span(8, "a", "c")}})
+	tx.addRun(run{spans: []kv.Span{span(7, "b", "d")}})
+	tx.addRun(run{spans: []kv.Span{span(7, "x", "z")}})
+	has := func(id kv.StorageID, want string) {
+		t.Helper()
+		got := ""
+		for c := 'a'; c <= 'z'; c++ {
+			if tx.inRuns(key(id, string(c))) {
+				got += string(c)
+			}
+		}
+		if got != want {
+			t.Errorf("storage %d: %q, want %q", id, got, want)
+		}
+	}
+	has(7, "bcmnoxy")
+	has(8, "ab")
+	has(9, "")
+	tx.runs = tx.runs[:2]
+	has(7, "bcmno")
+}

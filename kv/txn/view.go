@@ -105,13 +105,8 @@ func (v *view) Unchanged(key []byte) bool {
 	if t.s.db.set.Written(key) > v.since {
 		return false
 	}
-	if _, o := t.written(key, noLimit); o != nil || t.fault != nil {
+	if _, o := t.written(key, noLimit); o != nil || t.fault != nil || t.inRuns(key) {
 		return false
-	}
-	for i := range t.runs {
-		if t.runs[i].reaches(key) {
-			return false
-		}
 	}
 	t.meet(key)
 	return true
