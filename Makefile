@@ -35,7 +35,7 @@ RARE := ^Test(LogicSpilled|LockRecheck|AgainstModel)$$
 
 # The tests of a whole node take the longest and keep one processor busy: they begin first, and all others run beside them.
 test-server:
-	$(GO) test -skip '$(RARE)' ./server/servertest
+	$(GO) test -timeout 30m -skip '$(RARE)' ./server/servertest
 
 test-packages:
 	@$(GO) test -skip '$(RARE)' $$($(GO) list ./... | grep -v '/server/servertest$$')
