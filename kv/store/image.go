@@ -18,6 +18,12 @@ func (s *Store) Image(dir string) error {
 	if err := errors.Join(s.Failed(), s.Room(stopMemtables*int(s.opts.MemTableSize))); err != nil {
 		return err
 	}
+	// A start that finds the log empty leaves the old list of files as it is, and a checkpoint would copy none of that.
+	if !s.listed.Load() {
+		if err := s.DB.Flush(); err != nil {
+			return Wrap("make an image", err)
+		}
+	}
 	fs := s.fs.FS
 	rows := fs.PathJoin(dir, rowsDir)
 	s.imaging.Lock()

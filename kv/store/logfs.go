@@ -208,6 +208,16 @@ func (f *fs) Create(name string, category vfs.DiskWriteCategory) (vfs.File, erro
 			return &watched{File: file, fs: f, log: true, vital: true}, nil
 		}
 	}
+	// Pebble syncs the names of a new list of files and of its marker together. A crash could leave the marker alone.
+	if strings.HasPrefix(f.FS.PathBase(name), "marker.manifest.") {
+		dir, err := patiently(&f.files, func() (vfs.File, error) { return f.FS.OpenDir(f.FS.PathDir(name)) })
+		if err != nil {
+			return nil, err
+		}
+		if err := errors.Join(dir.Sync(), dir.Close()); err != nil {
+			return nil, err
+		}
+	}
 	log, vital := strings.HasSuffix(name, logSuffix), vital(f.FS.PathBase(name))
 	for {
 		file, err := patiently(&f.files, func() (vfs.File, error) { return f.FS.Create(name, category) })

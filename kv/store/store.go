@@ -63,6 +63,7 @@ type Store struct {
 	flushes flushes
 	sums    sync.Mutex
 	imaging sync.RWMutex // held shared while files are taken in
+	listed  atomic.Bool  // Pebble has begun a list of its files since the start
 }
 
 // Options for Pebble; the limits are named here.
@@ -172,6 +173,7 @@ func (s *Store) open(o Options) error {
 		Logger:                      fatalLogger{s},
 		EventListener:               s.flushes.listener(),
 	}
+	s.opts.EventListener.ManifestCreated = func(info pebble.ManifestCreateInfo) { s.listed.Store(info.Err == nil) }
 	s.opts.FlushSplitBytes = targetFileBytes
 	for i := range s.opts.Levels {
 		l := &s.opts.Levels[i]
