@@ -105,11 +105,13 @@ func (s *Set) Lead(ctx, life context.Context, t kv.Tenure, first kv.LogEntry) (R
 		return Resume{}, err
 	}
 	r, err := s.startRecording(first)
-	if err != nil {
-		return r, err
+	if err == nil {
+		err = s.AnnounceHolds() // before any commit, whose entry is kept for these holds only
 	}
-	m.following.Store(false)
-	return r, s.AnnounceHolds()
+	if err == nil {
+		m.following.Store(false)
+	}
+	return r, err
 }
 
 // startRecording syncs under the commit mutex, against P2: no record may get to the log while a crash could take away
@@ -242,7 +244,7 @@ func (s *Set) AnnounceHolds() error {
 	}
 	s.member.holding.Lock()
 	defer s.member.holding.Unlock()
-	return s.applyOwn(stream.Record{Kind: stream.Holds, Body: s.Stream.AppendHolds(nil)}, nil)
+	return s.Stream.Tell(func(body []byte) error { return s.applyOwn(stream.Record{Kind: stream.Holds, Body: body}, nil) })
 }
 
 // Settle writes down where a start goes on with the log, durably.

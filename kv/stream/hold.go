@@ -46,10 +46,11 @@ func (s *Stream) recoverHolds() error {
 	return err
 }
 
-// recount notes whether somebody holds the stream.
+// recount notes whether somebody holds the stream. In a cluster a hold counts until the log is told of its end: the next
+// leader may have it still.
 func (s *Stream) recount() {
 	_, held := s.oldest()
-	s.held.Store(held)
+	s.held.Store(held || s.mu.told)
 }
 
 // oldest is the position from which on the stream is held, or its end if nobody holds it.

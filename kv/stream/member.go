@@ -63,18 +63,27 @@ func (l *Log) Pieces(fn func(piece []byte) error) error {
 	return nil
 }
 
-// AppendHolds appends the body of a record of holds: from where on the stream is needed, and each hold that is written down.
-func (s *Stream) AppendHolds(dst []byte) []byte {
+// Tell calls propose with the body of a record of holds: from where on the stream is needed, and each hold that is written
+// down. One call runs at a time.
+func (s *Stream) Tell(propose func(body []byte) error) error {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	floor, _ := s.oldest()
-	dst = binary.BigEndian.AppendUint64(dst, uint64(floor))
+	floor, held := s.oldest()
+	body := binary.BigEndian.AppendUint64(nil, uint64(floor))
 	for _, name := range slices.Sorted(maps.Keys(s.mu.holds)) {
 		if !s.mu.claimed[name] {
-			dst = kv.AppendStep(dst, kv.StepPut, []byte(name), holdValue(s.mu.holds[name]))
+			body = kv.AppendStep(body, kv.StepPut, []byte(name), holdValue(s.mu.holds[name]))
 		}
 	}
-	return dst
+	s.mu.told = s.mu.told || held
+	s.mu.Unlock()
+	if err := propose(body); err != nil {
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.mu.told = held
+	s.recount()
+	return nil
 }
 
 // Agree notes that a record of holds is committed.

@@ -71,6 +71,7 @@ type Stream struct {
 		claimed map[string]bool // holds that are not written down yet
 		files   map[kv.XID]file
 		member  bool        // of a cluster
+		told    bool        // the last record of holds has one that keeps something
 		floor   kv.Position // from which on the cluster needs the entries
 		kept    kv.Position // entries before it are removed
 		idle    int         // calls of Trim since it removed something

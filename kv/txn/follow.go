@@ -48,7 +48,7 @@ func (r *replica) Follow(ctx context.Context, entries []kv.LogEntry, w kv.Watche
 		}
 	}()
 	for _, e := range entries {
-		if e.Term > r.term {
+		if e.Term != r.term { // an earlier one comes again after an error
 			if r.leads {
 				return kv.ErrDeposed
 			}
