@@ -4,7 +4,7 @@ GO ?= go
 BIN := bin/datapunk
 PREFIX ?= /usr/local
 
-.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash replication restores soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-apps bench-everyday calibrate clean
+.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash replication restores chaos failover demo-cluster soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-apps bench-everyday calibrate clean
 
 help: ## print this help
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -25,6 +25,9 @@ try-package: package ## install the package on a bare Debian, restart, upgrade a
 
 demo: build ## start a node on a scratch directory with a sample database, and serve until interrupted
 	@testdata/demo/demo.sh $(BIN)
+
+demo-cluster: build ## three nodes on loopback under load; the leader is killed and brought back, and the gap is printed
+	@testdata/demo/cluster.sh $(BIN)
 
 test: ## run all tests, and say how often they went the rare ways
 	$(GO) build ./...
@@ -123,6 +126,12 @@ replication: build ## subscriptions from and to PostgreSQL 15 under pgbench, eit
 
 restores: build ## RESTORES (100) restores to random moments under pgbench, a kill among them; with weed also from an S3 store; then costs and sizes
 	@.ci/restores.sh
+
+chaos: ## three nodes killed, paused, cut off, with full disks and wrong clocks for MINUTES (3) a LEVEL (all); their histories are checked (needs root)
+	@.ci/chaos.sh
+
+failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (10) times, under pgbench: writes are back within 5 s, 2 s in the median
+	@.ci/failover.sh
 
 soak: build ## CLIENTS (32) do everything at once for MINUTES (60); no trace may stay: memory, goroutines, locks, disk, errors
 	@.ci/soak.sh

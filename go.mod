@@ -92,6 +92,7 @@ tool honnef.co/go/tools/cmd/staticcheck
 
 require (
 	github.com/RoaringBitmap/roaring/v2 v2.30.0
+	github.com/anishathalye/porcupine v1.3.1
 	github.com/apache/arrow-go/v18 v18.9.0
 	github.com/hashicorp/memberlist v0.5.4
 	github.com/minio/minio-go/v7 v7.4.1

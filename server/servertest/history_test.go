@@ -107,6 +107,7 @@ type play struct {
 	first         atomic.Int64 // the oldest object that is written still
 	rounds, kills int
 	count         [3]int
+	stormy        bool // sessions may be ended, and disks be full
 }
 
 func (p *play) start() {
@@ -145,19 +146,21 @@ func (p *play) connect(ctx context.Context) *pgx.Conn {
 	return nil
 }
 
+var historyTables = []string{"DROP TABLE IF EXISTS lists, registers, accounts",
+	"CREATE TABLE lists (k int PRIMARY KEY, other int UNIQUE, seen int[])",
+	"CREATE TABLE registers (k int, v int, before int, PRIMARY KEY (k)) PARTITION BY HASH (k)",
+	"CREATE TABLE registers0 PARTITION OF registers FOR VALUES WITH (MODULUS 2, REMAINDER 0)",
+	"CREATE TABLE registers1 PARTITION OF registers FOR VALUES WITH (MODULUS 2, REMAINDER 1)",
+	"CREATE TABLE accounts (id int PRIMARY KEY, balance int)",
+	fmt.Sprintf("INSERT INTO accounts SELECT g, %d FROM generate_series(1, %d) g", riches/accounted, accounted)}
+
 // round plays on new tables for a while, and checks what was seen.
 func (p *play) round(r *rand.Rand, last time.Duration, cut bool) {
 	ctx := context.Background()
 	p.rounds++
 	p.first.Store(0)
 	boss := p.connect(ctx)
-	run(p.t, boss, "DROP TABLE IF EXISTS lists, registers, accounts",
-		"CREATE TABLE lists (k int PRIMARY KEY, other int UNIQUE, seen int[])",
-		"CREATE TABLE registers (k int, v int, before int, PRIMARY KEY (k)) PARTITION BY HASH (k)",
-		"CREATE TABLE registers0 PARTITION OF registers FOR VALUES WITH (MODULUS 2, REMAINDER 0)",
-		"CREATE TABLE registers1 PARTITION OF registers FOR VALUES WITH (MODULUS 2, REMAINDER 1)",
-		"CREATE TABLE accounts (id int PRIMARY KEY, balance int)",
-		fmt.Sprintf("INSERT INTO accounts SELECT g, %d FROM generate_series(1, %d) g", riches/accounted, accounted))
+	run(p.t, boss, historyTables...)
 	_ = boss.Close(ctx)
 
 	h := &history.History{Level: p.level, Total: riches}
@@ -196,7 +199,11 @@ func (p *play) round(r *rand.Rand, last time.Duration, cut bool) {
 		p.count[t.Outcome]++
 	}
 	boss = p.connect(ctx)
-	h.Txns = append(h.Txns, p.rest(boss))
+	rest, err := p.rest(boss)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	h.Txns = append(h.Txns, rest)
 	_ = boss.Close(ctx)
 	for i, a := range history.Check(h) {
 		if i == 5 {
@@ -207,27 +214,26 @@ func (p *play) round(r *rand.Rand, last time.Duration, cut bool) {
 }
 
 // rest reads what there is in the end.
-func (p *play) rest(conn *pgx.Conn) *history.Txn {
+func (p *play) rest(conn *pgx.Conn) (*history.Txn, error) {
 	t := &history.Txn{Begin: p.clock.Add(1)}
 	c := &client{p: p, conn: conn, now: t}
 	for k := range int(p.first.Load()) + objects {
 		if err := errors.Join(c.list("SELECT k, seen FROM lists WHERE k = $1", k), c.register(k)); err != nil {
-			p.t.Fatal(err)
+			return nil, err
 		}
 	}
-	if err := c.sum("SELECT sum(balance) FROM accounts"); err != nil {
-		p.t.Fatal(err)
-	}
+	err := c.sum("SELECT sum(balance) FROM accounts")
 	t.End = p.clock.Add(1)
-	return t
+	return t, err
 }
 
 // client runs transactions on a connection and notes them.
 type client struct {
-	p    *play
-	r    *rand.Rand
-	conn *pgx.Conn
-	now  *history.Txn
+	p         *play
+	r         *rand.Rand
+	conn      *pgx.Conn
+	now       *history.Txn
+	onlyReads bool
 }
 
 func (c *client) note(o history.Op) { c.now.Ops = append(c.now.Ops, o) }
@@ -237,7 +243,7 @@ func (c *client) transaction() *history.Txn {
 	ctx, r := context.Background(), c.r
 	c.now = &history.Txn{Begin: c.p.clock.Add(1), Outcome: history.Aborted}
 	begin := "BEGIN ISOLATION LEVEL " + levels[c.p.level]
-	reads := r.IntN(6) == 0
+	reads := r.IntN(6) == 0 || c.onlyReads
 	if reads {
 		begin += " READ ONLY"
 	}
@@ -258,15 +264,23 @@ func (c *client) transaction() *history.Txn {
 		switch {
 		case err == nil && tag.String() == "COMMIT":
 			c.now.Outcome = history.Committed
-		case err != nil && code(err) == "":
+		case err != nil && (code(err) == "" || fatal(err)):
 			c.now.Outcome = history.Unknown
 		}
 	}
 	c.now.End = c.p.clock.Add(1)
-	if s := code(err); s != "" && s != string(pgerr.TRSerializationFailure) && s != string(pgerr.TRDeadlockDetected) {
+	if s := code(err); c.p.stormy && (fatal(err) || s == string(pgerr.DiskFull) || s == string(pgerr.CannotConnectNow)) {
+		return c.now
+	} else if s != "" && s != string(pgerr.TRSerializationFailure) && s != string(pgerr.TRDeadlockDetected) {
 		c.p.t.Errorf("%v: %v", c.now, err)
 	}
 	return c.now
+}
+
+// fatal tells whether an error has ended its session.
+func fatal(err error) bool {
+	var e *pgconn.PgError
+	return errors.As(err, &e) && e.Severity == "FATAL"
 }
 
 // key picks an object; now and then the oldest one is written no more, and a new one is there.

@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# Three nodes, each with a network namespace and a small disk of its own, are killed, paused, cut off and left without room at
+# random, for MINUTES (3) at each isolation level (or at LEVEL alone). TestChaos checks what their clients saw. It needs root
+# and iproute2. The nodes' wall clocks jump by up to an hour, unless CLOCKS=true: for that the binary is built with a changed
+# time.Now, which takes some minutes the first time. KEEP=DIR keeps the nodes' logs.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+go=${GO:-go} seed=${SEED:-$RANDOM} net=chaos$$
+echo "SEED=$seed"
+dir=$(mktemp -d)
+clean() {
+  for n in 0 1 2 3; do
+    kill -9 $(ip netns pids "$net-$n" 2>/dev/null) 2>/dev/null || true
+    ip netns delete "$net-$n" 2>/dev/null || true
+    ! mountpoint -q "$dir/disk$n" || umount -l "$dir/disk$n"
+  done
+  [ -z "${KEEP:-}" ] || cp "$dir"/log? "$KEEP" || true
+  rm -rf "$dir"
+}
+trap clean EXIT
+
+overlay=()
+if [ "${CLOCKS:-}" != true ]; then
+  source=$("$go" env GOROOT)/src/time/time.go
+  sed '/^func Now() Time {/,/^}/s/^\tsec, nsec, mono := runtimeNow()$/&\n\tsec += wrongBy * (mono\/7e9%3 - 1)/' "$source" >"$dir/time.go"
+  grep -q wrongBy "$dir/time.go" || { echo "this Go has another time.Now: try CLOCKS=true"; exit 1; }
+  cat >"$dir/wrong.go" <<'GO'
+package time
+
+import "syscall"
+
+var wrongBy = func() int64 {
+	text, _ := syscall.Getenv("CLOCK_WRONG_BY")
+	d, _ := ParseDuration(text)
+	return int64(d / Second)
+}()
+GO
+  echo "{\"Replace\": {\"$source\": \"$dir/time.go\", \"${source%/*}/wrong.go\": \"$dir/wrong.go\"}}" >"$dir/overlay.json"
+  overlay=(-overlay "$dir/overlay.json")
+fi
+"$go" build "${overlay[@]}" -o "$dir/datapunk" ./cmd/datapunk
+"$go" test -c -o "$dir/test" ./server/servertest
+
+# Namespace 0 has the clients, and routes between the nodes. Node N is 10.0.N.2. Nothing leads out of the four.
+ip netns add "$net-0"
+ip netns exec "$net-0" sh -c 'echo 1 >/proc/sys/net/ipv4/ip_forward'
+for n in 1 2 3; do
+  ip netns add "$net-$n"
+  ip -n "$net-0" link add "to$n" type veth peer name wire netns "$net-$n"
+  ip -n "$net-0" address add "10.0.$n.1/24" dev "to$n"
+  ip -n "$net-$n" address add "10.0.$n.2/24" dev wire
+  ip -n "$net-0" link set "to$n" up
+  ip -n "$net-$n" link set wire up
+  ip -n "$net-$n" link set lo up
+  ip -n "$net-$n" route add default via "10.0.$n.1"
+  mkdir "$dir/disk$n"
+  mount -t tmpfs -o size=1g chaos "$dir/disk$n"
+done
+CHAOS_NET=$net CHAOS_DIR=$dir ip netns exec "$net-0" "$dir/test" -test.v -test.timeout 0 -test.run '^TestChaos$' \
+  -history-seed "$seed" -minutes "${MINUTES:-3}" -level "${LEVEL:-}"

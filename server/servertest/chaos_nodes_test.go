@@ -1,0 +1,246 @@
+package servertest
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// The nodes of TestChaos, and what is done to them. .ci/chaos.sh makes their namespaces and disks.
+
+const chaosPassword = "chaos"
+
+// victim is a node as a process.
+type victim struct {
+	t        *testing.T
+	number   int
+	net, dir string
+	cmd      *exec.Cmd
+	gone     chan struct{} // closed when it has ended
+	starved  bool          // its disk was full since its start
+}
+
+func (v *victim) host() string { return fmt.Sprintf("10.0.%d.2", v.number) }
+func (v *victim) path(name string, more ...string) string {
+	return filepath.Join(v.dir, fmt.Sprint(name, v.number), filepath.Join(more...))
+}
+func (v *victim) url() string {
+	return "postgres://postgres:" + chaosPassword + "@" + v.host() + ":5432/postgres?sslmode=disable"
+}
+
+func (v *victim) must(err error) {
+	v.t.Helper()
+	if err != nil {
+		v.t.Fatalf("node %d: %v", v.number, err)
+	}
+}
+
+func (v *victim) start(more ...string) {
+	log, err := os.OpenFile(v.path("log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	v.must(err)
+	defer log.Close()
+	cmd := exec.Command("ip", append([]string{"netns", "exec", fmt.Sprint(v.net, "-", v.number), filepath.Join(v.dir, "datapunk"), "start",
+		"--data", v.path("disk", "data"), "--listen", v.host() + ":5432", "--socket", "", "--memory", "512MB", "-c", "max_prepared_transactions=4",
+		"-c", "datapunk.log_keep_size=4MB", "-c", "log_min_messages=log", "-c", "log_checkpoints=off"}, more...)...)
+	cmd.Env = append(os.Environ(), "DATAPUNK_PASSWORD="+chaosPassword, "CLOCK_WRONG_BY="+[]string{"3s", "-1h", "5m"}[v.number-1])
+	cmd.Stderr = log
+	v.must(cmd.Start())
+	gone := make(chan struct{})
+	v.cmd, v.gone, v.starved = cmd, gone, false
+	go func() {
+		_ = cmd.Wait()
+		close(gone)
+	}()
+}
+
+func (v *victim) runs() bool {
+	select {
+	case <-v.gone:
+		return false
+	default:
+		return true
+	}
+}
+
+func (v *victim) end(s syscall.Signal) {
+	v.revive()
+	_ = v.cmd.Process.Signal(s)
+	select {
+	case <-v.gone:
+	case <-time.After(time.Minute):
+		_ = v.cmd.Process.Signal(syscall.SIGABRT) // for its goroutines
+		<-v.gone
+		v.t.Fatalf("node %d does not stop", v.number)
+	}
+}
+
+// revive starts a node that has ended by itself, which only a full disk excuses.
+func (v *victim) revive() {
+	if v.runs() {
+		return
+	}
+	if v.t.Logf("node %d has ended by itself: %s", v.number, v.said(1)); !v.starved {
+		v.t.Errorf("node %d had no reason to end", v.number)
+	}
+	v.start()
+}
+
+// said gives the last lines of its log.
+func (v *victim) said(lines int) string {
+	text, _ := os.ReadFile(v.path("log"))
+	all := strings.Split(strings.TrimSpace(string(text)), "\n")
+	return strings.Join(all[max(len(all)-lines, 0):], "\n")
+}
+
+func (v *victim) answers(path string) bool {
+	client := http.Client{Timeout: time.Second, Transport: &http.Transport{DisableKeepAlives: true}}
+	r, err := client.Get("http://" + v.host() + ":5432" + path)
+	if err != nil {
+		return false
+	}
+	defer r.Body.Close()
+	_, _ = io.Copy(io.Discard, r.Body)
+	return r.StatusCode == http.StatusOK
+}
+
+// connect makes a session that may write, or one that stays on the node and is never behind. It is nil after an error.
+func (v *victim) connect(ctx context.Context, stays bool) *pgx.Conn {
+	url := v.url()
+	if stays {
+		url += "&default_transaction_read_only=on&datapunk.max_staleness=0"
+	}
+	ctx, cancel := context.WithTimeout(ctx, 1500*time.Millisecond)
+	defer cancel()
+	conn, err := pgx.Connect(ctx, url)
+	if err != nil {
+		time.Sleep(50 * time.Millisecond)
+		return nil
+	}
+	return conn
+}
+
+// cut drops all that the node sends to another, until what it returns is called.
+func (v *victim) cut(to *victim) (mend func()) {
+	rule := func(verb string) {
+		if out, err := exec.Command("ip", "-n", v.net+"-0", "rule", verb, "from", v.host(), "to", to.host(), "blackhole").CombinedOutput(); err != nil {
+			v.t.Fatalf("ip rule: %v: %s", err, out)
+		}
+	}
+	rule("add")
+	return func() { rule("delete") }
+}
+
+// fill takes all the room of the node's disk.
+func (v *victim) fill() (mend func()) {
+	f, err := os.Create(v.path("disk", "filler"))
+	v.must(err)
+	defer f.Close()
+	v.starved = true
+	for block := make([]byte, 1<<20); err == nil; {
+		_, err = f.Write(block)
+	}
+	return func() { v.must(os.Remove(f.Name())) }
+}
+
+// victims is the three.
+type victims []*victim
+
+// leader is nil if no node says that it is.
+func (all victims) leader() *victim {
+	for _, v := range all {
+		if v.answers("/primary") {
+			return v
+		}
+	}
+	return nil
+}
+
+// harm does something to a node, most often to the leader.
+func (all victims) harm(r *rand.Rand) (what string, mend func()) {
+	v := all.leader()
+	if v == nil || r.IntN(3) == 0 {
+		v = all[r.IntN(3)]
+	}
+	a, b := all[v.number%3], all[(v.number+1)%3]
+	var mends []func()
+	kill := func(v *victim, s syscall.Signal) {
+		v.end(s)
+		mends = append(mends, func() { v.start() })
+	}
+	switch r.IntN(12) {
+	case 0, 1:
+		what = "killed"
+		kill(v, syscall.SIGKILL)
+	case 2:
+		what = "all killed"
+		for _, v := range []*victim{v, a, b} {
+			kill(v, syscall.SIGKILL)
+		}
+	case 3:
+		what = "stopped"
+		kill(v, syscall.SIGTERM)
+	case 4, 5:
+		what = "paused"
+		_ = v.cmd.Process.Signal(syscall.SIGSTOP)
+		mends = append(mends, func() { _ = v.cmd.Process.Signal(syscall.SIGCONT) })
+	case 6:
+		what, mends = "cut off", []func(){v.cut(a), v.cut(b), a.cut(v), b.cut(v)}
+	case 7:
+		what, mends = "not heard", []func(){v.cut(a), v.cut(b)}
+	case 8:
+		what, mends = "deaf", []func(){a.cut(v), b.cut(v)}
+	case 9:
+		what, mends = "cut from one", []func(){v.cut(a)}
+		if time.Sleep(time.Second); r.IntN(2) == 0 {
+			what = "cut from one, and the other killed"
+			kill(b, syscall.SIGKILL)
+		}
+	case 10:
+		what, mends = "disk full", []func(){v.fill()}
+	case 11:
+		what, mends = "cut off and killed", []func(){v.cut(a), v.cut(b)}
+		time.Sleep(time.Duration(r.IntN(500)) * time.Millisecond)
+		kill(v, syscall.SIGKILL)
+	}
+	v.t.Logf("%s node %d: %s", time.Now().Format("15:04:05.000"), v.number, what)
+	return what, func() {
+		for _, mend := range mends {
+			mend()
+		}
+	}
+}
+
+// well waits until all nodes serve.
+func (all victims) well() {
+	t := all[0].t
+	t.Helper()
+	for begun := time.Now(); ; time.Sleep(100 * time.Millisecond) {
+		serving := 0
+		for _, v := range all {
+			if v.revive(); v.answers("/health") {
+				serving++
+			}
+		}
+		if serving == len(all) {
+			return
+		}
+		if time.Since(begun) > time.Minute {
+			for _, v := range all {
+				_ = v.cmd.Process.Signal(syscall.SIGABRT)
+				<-v.gone
+			}
+			t.Fatalf("a minute after the last fault only %d nodes serve", serving)
+		}
+	}
+}
