@@ -44,6 +44,15 @@ func (t tenure) Await(ctx context.Context, ticket uint64, d kv.Durability) error
 	return t.Tenure.Await(ctx, ticket, stage)
 }
 
+// sure is Sure with the error of a store that is of no more use, which ends a session.
+func (t tenure) sure(ctx context.Context) error {
+	err := t.Sure(ctx)
+	if err != nil && over(t.Tenure) {
+		return kv.ErrClosed
+	}
+	return err
+}
+
 // serving is an open store.
 type serving struct {
 	Store
@@ -230,7 +239,7 @@ func (m *Member) step(ctx, waiting context.Context, s *serving) error {
 
 // lead makes a store the leader's.
 func (m *Member) lead(ctx context.Context, s *serving, t *consensus.Tenure, first kv.LogEntry) error {
-	err := s.Lead(func() error { return s.Replica().Lead(ctx, tenure{t}, first) }, t.Sure)
+	err := s.Lead(func() error { return s.Replica().Lead(ctx, tenure{t}, first) }, tenure{t}.sure)
 	if err != nil && !over(t) {
 		return fmt.Errorf("%w: become the leader: %w", kv.ErrClosed, err)
 	}
