@@ -2,7 +2,7 @@
 # Three nodes, each with a network namespace and a small disk of its own, are killed, paused, cut off and left without room at
 # random, for MINUTES (3) at each isolation level (or at LEVEL alone). TestChaos checks what their clients saw. It needs root
 # and iproute2. The nodes' wall clocks jump by up to an hour, unless CLOCKS=true: for that the binary is built with a changed
-# time.Now, which takes some minutes the first time. KEEP=DIR keeps the nodes' logs.
+# time.Now, which takes some minutes the first time. BIN is another binary, and KEEP=DIR keeps the nodes' logs.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 go=${GO:-go} seed=${SEED:-$RANDOM} net=chaos$$
@@ -38,7 +38,7 @@ GO
   echo "{\"Replace\": {\"$source\": \"$dir/time.go\", \"${source%/*}/wrong.go\": \"$dir/wrong.go\"}}" >"$dir/overlay.json"
   overlay=(-overlay "$dir/overlay.json")
 fi
-"$go" build "${overlay[@]}" -o "$dir/datapunk" ./cmd/datapunk
+if [ -n "${BIN:-}" ]; then cp "$BIN" "$dir/datapunk"; else "$go" build "${overlay[@]}" -o "$dir/datapunk" ./cmd/datapunk; fi
 "$go" test -c -o "$dir/test" ./server/servertest
 
 # Namespace 0 has the clients, and routes between the nodes. Node N is 10.0.N.2. Nothing leads out of the four.
