@@ -23,6 +23,7 @@ const (
 	Truncated Kind = 'T'
 	Said      Kind = 'M'
 	Relayed   Kind = 'O'
+	Moment    Kind = 'S' // the commit names a snapshot for a query on several nodes; its number follows
 )
 
 // Append appends a note of a write.

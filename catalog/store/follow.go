@@ -3,8 +3,10 @@ package store
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
 	"slices"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/kv"
 	"datapunk/types"
@@ -21,6 +23,15 @@ func readChange(key, value []byte) (c change, err error) {
 		c.object, err = decode(c.id.Class, value)
 	}
 	return c, err
+}
+
+// Frozen gives the catalogs as they are now, whenever it is asked.
+func (s *Store) Frozen() func(database types.OID) (catalog.Snapshot, error) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	then := &Store{builtin: s.builtin}
+	then.mu.shared, then.mu.databases, then.mu.version = s.mu.shared, maps.Clone(s.mu.databases), s.mu.version
+	return then.Latest
 }
 
 // Redone is what the commits that a follower redoes do to the catalogs.

@@ -28,11 +28,12 @@ const (
 	Log     Purpose = "datapunk-log/1"
 	Call    Purpose = "datapunk-call/1"
 	Session Purpose = "datapunk-session/1"
+	Share   Purpose = "datapunk-share/1"
 	Packets Purpose = "datapunk-packets/1"
 	Gossip  Purpose = "datapunk-gossip/1"
 )
 
-var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Packets), string(Gossip)}
+var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip)}
 
 // The answers to the startup packet.
 const (

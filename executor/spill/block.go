@@ -42,6 +42,22 @@ func raw(v *vector.Vector, n int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(vector.Of[byte](v)))), n*width(v.Phys()))
 }
 
+// Encode appends the rows of any batch as a block. Another process of the same program reads it by Decode.
+func Encode(dst []byte, b *vector.Batch) []byte {
+	plain := &vector.Batch{N: b.Rows()}
+	for _, c := range b.Cols {
+		v := vector.New(c.Type, plain.N)
+		for i := range plain.N {
+			v.Set(i, c, b.Row(i))
+		}
+		plain.Cols = append(plain.Cols, v)
+	}
+	return encode(dst, plain)
+}
+
+// Decode fills b, whose columns have their types, with the n rows of a block.
+func Decode(b *vector.Batch, n int, block []byte) error { return decode(b, n, block) }
+
 // encode appends the rows of a batch, which has no selection.
 func encode(dst []byte, b *vector.Batch) []byte {
 	for _, v := range b.Cols {

@@ -22,6 +22,7 @@ package txn
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -101,6 +102,15 @@ func Open(o Options) (kv.DB, error) {
 		return nil, err
 	}
 	return db, nil
+}
+
+// Copy makes an image of a directory that is not in use. It changes none of its keys.
+func Copy(o Options, dir string) error {
+	st, err := store.Open(store.Options{Dir: o.Dir, FS: o.FS, Memtable: o.MemtableBytes, Logger: o.Logger})
+	if err != nil {
+		return err
+	}
+	return errors.Join(stream.Image(st, dir), st.Close())
 }
 
 // Join opens the directory of a member of a cluster, as a follower; without a log it is Open. If the store has led, Join waits

@@ -55,6 +55,8 @@ type Host interface {
 	Open(ctx context.Context, log kv.Log, waiting func(image func(dir string) error)) (Store, error)
 	// Sessions is how many there are.
 	Sessions() int
+	// Share does a share of the leader's query, until the context ends. The host may close w to stop it.
+	Share(ctx context.Context, order []byte, w io.WriteCloser)
 	// Fatal takes an error after which the member cannot go on.
 	Fatal(error)
 }
@@ -277,6 +279,8 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 	case c.Purpose == link.Session:
 		defer m.watched.add(c, func(s *consensus.Status) bool { return s.Peers[from].Silent > goneAfter*m.Election })()
 		session(c)
+	case c.Purpose == link.Share:
+		m.doShare(c)
 	case c.Purpose == link.Packets, c.Purpose == link.Gossip:
 		m.gossip.Serve(c)
 	}

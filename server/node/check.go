@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"datapunk/catalog/desc"
 	"datapunk/kv"
@@ -24,8 +26,14 @@ func Check(ctx context.Context, data string, step func(what string, share float6
 	options := storeOptions(o, func(err error) { failed = err }, storeLog{})
 	options.Offline, options.Member = true, member.Is(data)
 	db, err := txn.Open(options)
-	if errors.Is(err, kv.ErrInDoubt) {
-		return errors.New("this node was its cluster's leader and did not stop cleanly: start it, let it meet the others, and stop it")
+	if errors.Is(err, kv.ErrInDoubt) { // opening it would remove what the member may have to bring back, so a copy is checked
+		scratch := filepath.Join(data, "backing")
+		copied := filepath.Join(scratch, "checked")
+		defer os.RemoveAll(copied)
+		if err = errors.Join(os.RemoveAll(copied), os.MkdirAll(scratch, 0o700), txn.Copy(options, copied)); err == nil {
+			options.Dir, options.Member = copied, false
+			db, err = txn.Open(options)
+		}
 	}
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 
+	"io"
 	"net"
 	"strconv"
 	"strings"
@@ -41,6 +42,31 @@ func (h host) Sessions() int {
 	defer s.mu.Unlock()
 	return len(s.mu.sessions)
 }
+
+// Share counts as work of the service, which ends it and waits for it before it closes the store.
+func (h host) Share(ctx context.Context, order []byte, w io.WriteCloser) {
+	s := h.service.Load()
+	if s == nil {
+		return
+	}
+	s.mu.Lock()
+	if s.mu.closing {
+		s.mu.Unlock()
+		return
+	}
+	s.mu.shares[w] = true
+	s.mu.Unlock()
+	defer func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.mu.shares, w)
+		s.mu.gone.Broadcast()
+	}()
+	s.engine.Share(ctx, order, w)
+}
+
+// Shared is how many shares of queries other nodes have done for this one.
+func (n *Node) Shared() int64 { return n.service.Load().engine.Shared() }
 
 func (h host) Fatal(err error) { h.fatal(err) }
 

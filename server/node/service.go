@@ -7,6 +7,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"sync"
 	"syscall"
 
@@ -32,7 +33,8 @@ type service struct {
 		sync.Mutex
 		closing  bool
 		sessions map[int32]*entry
-		gone     sync.Cond // a session has ended
+		shares   map[io.Closer]bool // that are done for the leader, by their links
+		gone     sync.Cond          // a session or a share has ended
 	}
 }
 
@@ -46,7 +48,7 @@ type entry struct {
 // openService opens the directory and recovers what is in it. With a log the store follows that; see member.Host.
 func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image func(string) error)) (_ *service, err error) {
 	o, s := n.options, &service{Node: n, endWork: func() {}, endArchive: func() {}}
-	s.mu.sessions, s.mu.gone.L = map[int32]*entry{}, &s.mu
+	s.mu.sessions, s.mu.shares, s.mu.gone.L = map[int32]*entry{}, map[io.Closer]bool{}, &s.mu
 	options := storeOptions(o, n.fatal, storeLog{n.journal})
 	if settingOf(o, "log_checkpoints") == "on" {
 		options.OnFlush = (&checkpoints{Journal: n.journal, memory: memoryOf(o).all}).flushed
@@ -164,7 +166,10 @@ func (s *service) endSessions(why error) {
 	for _, e := range s.mu.sessions {
 		e.session.End(why)
 	}
-	for len(s.mu.sessions) > 0 {
+	for link := range s.mu.shares {
+		link.Close()
+	}
+	for len(s.mu.sessions)+len(s.mu.shares) > 0 {
 		s.mu.gone.Wait()
 	}
 }

@@ -341,6 +341,29 @@ func TestClusterInService(t *testing.T) {
 	db.comes("SELECT count(*), (TABLE t) FROM datapunk.nodes", "2|3")
 }
 
+// TestClusterTakesBack: a leader without a majority answers no commit but an asynchronous one, and takes all back later.
+func TestClusterTakesBack(t *testing.T) {
+	t.Parallel()
+	a, b, c := three(t, nil, "CREATE TABLE t AS SELECT 1 AS a", "CREATE TABLE kept AS SELECT 1 AS a")
+	db := a.writer()
+	db.do("SET synchronous_commit = off")
+	var stopping sync.WaitGroup
+	stopping.Go(b.stop)
+	stopping.Go(c.stop)
+	stopping.Wait()
+	if _, err := db.try("UPDATE t SET a = 2; DROP TABLE kept; CREATE TABLE lost AS SELECT 1"); err != nil {
+		t.Skip("the machine is so slow that the leader has given up already: ", err)
+	}
+	db.refuses("SET synchronous_commit = on; UPDATE t SET a = 3", "FATAL")
+	a.check()
+	b.start()
+	c.start().writer().do("UPDATE t SET a = a + 10")
+	a.start().reader().comes("SELECT t.a, kept.a, to_regclass('lost') FROM t, kept", "11|1|")
+	if a.check(); !strings.Contains(a.said.String(), "took back") {
+		t.Error("the log does not tell of it")
+	}
+}
+
 // TestClusterRefusals: what cannot join is told why.
 func TestClusterRefusals(t *testing.T) {
 	t.Parallel()

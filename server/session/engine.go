@@ -70,6 +70,8 @@ type Engine struct {
 	Subscribers *subscriber.Workers
 
 	role     role
+	moments  moments
+	shared   atomic.Int64 // shares that other nodes have done
 	relays   relays
 	writers  writers
 	workers  atomic.Int64 // goroutines that read for others

@@ -189,8 +189,9 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		return nil, err
 	}
 	var query *logical.Query
+	var b *bind.Binder
 	snapshot, err := s.locked(ctx, func(snapshot catalog.Snapshot) (uses []logical.Use, err error) {
-		b := s.binder(p.sql, snapshot, p.Params, false)
+		b = s.binder(p.sql, snapshot, p.Params, false)
 		b.Inline, b.Files = true, readers{s, snapshot, func() ([]*vector.Vector, error) { return p.values(params) }}
 		adjust(b)
 		if query, err = b.Statement(node); err != nil {
@@ -213,6 +214,13 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	}
 	if query.ByRules() {
 		return s.rewritten(ctx, p, snapshot, query, params, hints)
+	}
+	if hints == nil && !p.cursor {
+		done, err := s.share(ctx, snapshot, b, query, params)
+		defer done()
+		if err != nil {
+			return nil, err
+		}
 	}
 	s.cursored = p.cursor
 	return s.plan(ctx, snapshot, query, params, hints)

@@ -26,6 +26,7 @@ const (
 	walSender     = "walsender"
 	applyWorker   = "logical replication worker"
 	restoreWorker = "restore worker"
+	shareWorker   = "parallel worker"
 )
 
 // lent is a snapshot that a new slot has exported. It is there until the connection's next command.

@@ -56,10 +56,11 @@ type redone struct {
 	engine  *Engine
 	catalog store.Redone
 	counts  map[kv.StorageID]count
+	moment  *moment      // that the commit is, or nil
 	written kv.StorageID // by the last step
 }
 
-func (r *redone) Step(step *kv.Step) error {
+func (r *redone) Step(step *kv.Step) (err error) {
 	add := func(id kv.StorageID, n int64) {
 		c := r.counts[id]
 		r.counts[id] = count{uint32(id), c.n + n, c.changed + 1}
@@ -72,7 +73,9 @@ func (r *redone) Step(step *kv.Step) error {
 	case kv.StepLoad:
 		add(step.Storage(), 1)
 	case kv.StepNote:
-		switch kind, _ := note.Split(step.Value); kind {
+		switch kind, body := note.Split(step.Value); kind {
+		case note.Moment:
+			r.moment, err = r.engine.expect(body)
 		case note.Inserted:
 			add(r.written, 1)
 		case note.Updated:
@@ -81,7 +84,7 @@ func (r *redone) Step(step *kv.Step) error {
 			add(r.written, -1)
 		}
 	}
-	return nil
+	return err
 }
 
 func (r *redone) Applied(at kv.Timestamp) {
@@ -91,6 +94,10 @@ func (r *redone) Applied(at kv.Timestamp) {
 		e.role.changed.Store(uint64(at))
 		r.catalog.Publish()
 	}
+	if r.moment != nil {
+		e.keep(r.moment, at)
+		r.moment = nil
+	}
 	for _, c := range r.counts {
 		e.counts.add(c.storage, c.n, c.changed)
 		e.loaded(c.n)
@@ -99,6 +106,10 @@ func (r *redone) Applied(at kv.Timestamp) {
 }
 
 func (r *redone) Abandoned() {
+	if r.moment != nil {
+		r.moment.keeper.Close()
+		r.moment = nil
+	}
 	r.catalog.Forget()
 	clear(r.counts)
 }

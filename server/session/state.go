@@ -198,8 +198,8 @@ func (x state) sessions() []*Session {
 	return list
 }
 
-// moment is a time, or null.
-func moment(t datetime.Timestamp) any {
+// shownTime is a time, or null.
+func shownTime(t datetime.Timestamp) any {
 	if t == 0 {
 		return nil
 	}
@@ -243,7 +243,7 @@ func (x state) activity(arg any) [][]any {
 		} else if v.state != "active" {
 			row[6], row[7] = "Client", "ClientRead"
 		}
-		row[8], row[9], row[10], row[11] = moment(v.xactStart), moment(v.queryStart), moment(s.started), moment(v.changed)
+		row[8], row[9], row[10], row[11] = shownTime(v.xactStart), shownTime(v.queryStart), shownTime(s.started), shownTime(v.changed)
 		if row[14] = int32(-1); v.client.IsValid() {
 			row[12], row[14] = v.client.Addr(), int32(v.client.Port())
 			if v.hostname != "" {

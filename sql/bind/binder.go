@@ -189,6 +189,15 @@ func (b *Binder) Query(node *pg.Node) (*logical.Query, error) {
 	return q, nil
 }
 
+// StoredQuery is Query for one in stored form.
+func (b *Binder) StoredQuery(node *pg.Node) (*logical.Query, error) {
+	b.stored = true
+	return b.Query(node)
+}
+
+// NewColumn allots a column that no query of the statement has, for who rewrites it.
+func (b *Binder) NewColumn() expr.ColumnID { return b.newColumn(nil) }
+
 // Kept is Query for a statement that is to be kept or shown, and says what was written.
 func (b *Binder) Kept(node *pg.Node) (*logical.Query, error) {
 	b.rule, b.asIs = true, true

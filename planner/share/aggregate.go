@@ -1,0 +1,54 @@
+package share
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/types"
+)
+
+// aggregate gives the share its part of an aggregate, and returns what puts the parts together, or nil if nothing can.
+func (s *Split) aggregate(a *expr.Aggregate) expr.Expr {
+	if a.Distinct || len(a.Order)+len(a.Direct) > 0 || a.Func.OID >= desc.FirstUser {
+		return nil
+	}
+	s.Share.Aggregates = true
+	switch name, numeric := a.Func.Name, types.Builtin(types.OIDNumeric); {
+	case slices.Contains([]string{"min", "max", "bool_and", "bool_or", "every"}, name):
+		return &expr.Aggregate{Typing: a.Typing, Func: a.Func, Args: []expr.Expr{s.column(a)}}
+	case name == "count", name == "sum" && a.T == types.Int8:
+		return s.call("int8", s.sum(a))
+	case name == "sum" && a.T == numeric:
+		return s.sum(a)
+	case name == "avg" && a.T == numeric: // without rows the sum is null, and nothing is divided
+		part := func(f *function.Func) *expr.Aggregate {
+			return &expr.Aggregate{Typing: expr.Of(f.Return), Func: f, Args: a.Args, Filter: a.Filter}
+		}
+		count := slices.IndexFunc(s.functions.Named("count"), func(f *function.Func) bool { return len(f.Args) == 1 })
+		return s.call("numeric_div", s.sum(part(s.builtin("sum", a.Func.Args...))), s.sum(part(s.functions.Named("count")[count])))
+	}
+	return nil
+}
+
+// sum adds up what the shares give for an aggregate of bigint or numeric. It is numeric.
+func (s *Split) sum(a *expr.Aggregate) expr.Expr {
+	f := s.builtin("sum", a.T)
+	return &expr.Aggregate{Typing: expr.Of(f.Return), Func: f, Args: []expr.Expr{s.column(a)}}
+}
+
+func (s *Split) call(name string, args ...expr.Expr) expr.Expr {
+	var of []*types.Type
+	for _, a := range args {
+		of = append(of, a.Type())
+	}
+	f := s.builtin(name, of...)
+	return &expr.Call{Typing: expr.Of(f.Return), Func: f, Args: args}
+}
+
+// builtin finds a function that PostgreSQL has.
+func (s *Split) builtin(name string, args ...*types.Type) *function.Func {
+	all := s.functions.Named(name)
+	return all[slices.IndexFunc(all, func(f *function.Func) bool { return slices.Equal(f.Args, args) })]
+}

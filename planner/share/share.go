@@ -1,0 +1,144 @@
+// Package share splits a grouped query in two, so that several nodes can each do a part of it (decision 024):
+//
+//	SELECT k, avg(v) FROM a JOIN b … GROUP BY k HAVING … ORDER BY …
+//
+//	the share   SELECT k, sum(v), count(v) FROM a JOIN b … WHERE a.id is in a range GROUP BY k
+//	the rest    SELECT k, sum(s) / sum(n) FROM the rows of all shares GROUP BY k HAVING … ORDER BY …
+//
+// Invariants:
+//
+//	H1  Each row of the divided table gives the same rows to be grouped, whichever other rows of that mention are there.
+//	H2  The rest gives exactly what the query would. Sums of floats depend on their order, and are not split.
+//	H3  A share calls nothing that depends on who runs it or where, and nothing that a user has written.
+package share
+
+import (
+	"slices"
+	"strconv"
+
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// Split is a query in its two parts.
+type Split struct {
+	Share *logical.Query
+	rest  logical.Query
+	cols  []logical.Col // of Share, as the rest reads them
+
+	functions *function.Registry
+	newID     func() expr.ColumnID
+}
+
+// Of splits a query, or gives nil. newID gives columns that the statement does not have.
+func Of(q *logical.Query, functions *function.Registry, newID func() expr.ColumnID) *Split {
+	if q.Command != logical.Select || !q.Grouped || q.Sets != nil || q.Barred || len(q.Outward)+len(q.Windows)+len(q.Locks)+len(q.Outer) > 0 {
+		return nil
+	}
+	s := &Split{Share: &logical.Query{From: q.From, Where: q.Where, Grouped: true}, rest: *q, functions: functions, newID: newID}
+	r := &s.rest
+	r.Where, r.GroupBy, r.Dependent, r.Keys, r.Targets, r.On = nil, nil, nil, nil, slices.Clone(q.Targets), slices.Clone(q.On)
+	s.Share.GroupBy = slices.Concat(q.GroupBy, q.Dependent)
+	for _, key := range s.Share.GroupBy {
+		if _, constant := key.(*expr.Const); constant {
+			return nil // as a text it could be taken for the number of a column
+		}
+		r.GroupBy = append(r.GroupBy, s.column(key))
+	}
+	ok := true
+	after := func(e expr.Expr) expr.Expr {
+		return expr.RewriteDown(e, func(e expr.Expr) expr.Expr {
+			if i := slices.IndexFunc(s.Share.GroupBy, func(key expr.Expr) bool { return expr.Equal(key, e) }); i >= 0 {
+				return r.GroupBy[i]
+			}
+			switch e := e.(type) {
+			case *expr.Aggregate:
+				joined := s.aggregate(e)
+				ok = ok && joined != nil
+				return joined
+			case *expr.Subquery:
+				ok = ok && len(e.Outer) == 0
+			case *expr.Grouping:
+				ok = false
+			}
+			return nil
+		})
+	}
+	for i := range r.Targets {
+		r.Targets[i].Expr = after(r.Targets[i].Expr)
+	}
+	for i := range r.On {
+		r.On[i] = after(r.On[i])
+	}
+	if r.Having != nil {
+		r.Having = after(r.Having)
+	}
+	if !ok || len(s.cols) == 0 || !travels(s.Share) || s.readsInput() {
+		return nil
+	}
+	return s
+}
+
+// readsInput tells whether the rest still names a column that only the share has.
+func (s *Split) readsInput() bool {
+	input := map[expr.ColumnID]bool{}
+	for _, f := range s.Share.From {
+		offered(f, input)
+	}
+	reads := func(e expr.Expr) bool {
+		return e != nil && expr.Mentions(e, func(id expr.ColumnID) bool { return input[id] })
+	}
+	return reads(s.rest.Having) || slices.ContainsFunc(s.rest.On, reads) || slices.ContainsFunc(s.rest.Targets, func(t logical.Target) bool { return reads(t.Expr) })
+}
+
+// offered adds the columns of an item to a set.
+func offered(item logical.FromItem, set map[expr.ColumnID]bool) {
+	var cols []logical.Col
+	switch f := item.(type) {
+	case *logical.TableRef:
+		cols = f.Cols
+	case *logical.SubqueryRef:
+		cols = f.Cols
+	case *logical.ValuesRef:
+		cols = f.Cols
+	case *logical.FunctionRef:
+		cols = f.Cols
+	case *logical.Join:
+		offered(f.Left, set)
+		offered(f.Right, set)
+		cols = f.Cols
+	}
+	for _, c := range cols {
+		set[c.ID] = true
+	}
+}
+
+// column makes an expression a column of the share, once, and gives it as the rest reads it.
+func (s *Split) column(e expr.Expr) expr.Expr {
+	i := slices.IndexFunc(s.Share.Targets, func(t logical.Target) bool { return expr.Equal(t.Expr, e) })
+	if i < 0 {
+		i = len(s.cols)
+		name := "c" + strconv.Itoa(i+1)
+		s.Share.Targets = append(s.Share.Targets, logical.Target{ID: s.newID(), Name: name, Expr: e})
+		s.cols = append(s.cols, logical.Col{ID: s.newID(), Name: name, Type: e.Type(), Mod: e.Mod(), Collation: e.Collation()})
+	}
+	c := s.cols[i]
+	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
+}
+
+// Columns are those of the share.
+func (s *Split) Columns() (list []types.Field) {
+	for _, c := range s.cols {
+		list = append(list, types.Field{Name: c.Name, Type: c.Type, Mod: c.Mod})
+	}
+	return list
+}
+
+// Rest is the query over the rows of all shares, which have the Columns.
+func (s *Split) Rest(rows *expr.FileRows, alias string) logical.Query {
+	r := s.rest
+	r.From = []logical.FromItem{&logical.FunctionRef{Calls: []logical.FunctionCall{{Expr: rows, Columns: len(s.cols)}}, Alias: alias, Cols: s.cols}}
+	return r
+}

@@ -1,0 +1,85 @@
+package share
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/planner/rewrite"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// travels tells whether a query gives the same rows on any node, whoever runs it there (H3).
+func travels(q *logical.Query) bool {
+	// Which rows a LIMIT or a DISTINCT ON leaves, and how a window numbers them, may depend on the plan.
+	ok := len(q.CTEs)+len(q.Locks)+len(q.On)+len(q.Windows) == 0 && q.Limit == nil && q.Offset == nil
+	for _, t := range q.Targets {
+		ok = ok && Plain(t.Expr.Type())
+	}
+	for _, f := range q.From {
+		ok = ok && itemTravels(f)
+	}
+	rewrite.Expressions(q, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			ok = ok && nodeTravels(e)
+			return ok
+		})
+	}, func(sub *logical.Query) { ok = ok && travels(sub) })
+	return ok
+}
+
+// Plain tells the types whose values mean the same on every node as they lie in memory.
+func Plain(t *types.Type) bool {
+	if t = t.Root(); t.IsArray() {
+		t = t.Elem.Root()
+	}
+	return t.Kind != types.Pseudo && t.Kind != types.Composite
+}
+
+func itemTravels(item logical.FromItem) bool {
+	switch f := item.(type) {
+	case *logical.TableRef:
+		r := f.Relation
+		return r.OID >= desc.FirstUser && r.HasRows() && r.Persistence != desc.Temp && r.Partition == nil && len(r.Children) == 0 && !r.Secured && f.Sample == nil &&
+			(r.Kind != desc.MatView || !r.View.Empty)
+	case *logical.SubqueryRef:
+		return f.Row == nil && !f.Barrier && (f.View == nil || f.View.OID >= desc.FirstUser)
+	case *logical.Join:
+		return itemTravels(f.Left) && itemTravels(f.Right)
+	case *logical.ValuesRef:
+		return true
+	}
+	return false
+}
+
+func nodeTravels(e expr.Expr) bool {
+	switch e := e.(type) {
+	case *expr.Subquery:
+		return e.Kind != expr.ArrayOf && travels(e.Query.(*logical.Query))
+	case *expr.Aggregate: // in a subquery: the order of its rows must not matter
+		float := e.T.Phys == types.Float32 || e.T.Phys == types.Float64
+		return e.Func.OID < desc.FirstUser && slices.Contains([]string{"count", "min", "max", "bool_and", "bool_or", "every", "sum", "avg"}, e.Func.Name) &&
+			(!float || e.Func.Name == "min" || e.Func.Name == "max")
+	case *expr.Cast:
+		return e.Method == expr.Relabel || e.Method == expr.Widen
+	case *expr.Param:
+		return Plain(e.T)
+	case *expr.XML, *expr.CurrentOf:
+		return false
+	}
+	return !expr.CallsItself(e, func(f *function.Func) bool { return !anywhere(f) })
+}
+
+// ofTime are the types whose stable functions depend on nothing but the time zone, the styles of dates and the transaction's
+// time. A share is given these.
+var ofTime = []types.OID{types.OIDTimestamptz, types.OIDTimestamp, types.OIDDate}
+
+func anywhere(f *function.Func) bool {
+	if f.OID >= desc.FirstUser || f.Volatility == function.Volatile {
+		return false
+	}
+	return f.Volatility == function.Immutable || f.Name == "now" || len(f.Args) > 0 && f.Name != "to_char" &&
+		slices.ContainsFunc(f.Args, func(t *types.Type) bool { return slices.Contains(ofTime, t.OID) })
+}

@@ -1,0 +1,121 @@
+package servertest
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+)
+
+const shareTables = `
+	CREATE TYPE mood AS ENUM ('sad', 'fine');
+	CREATE TABLE customer (id int PRIMARY KEY, name text COLLATE "C", mood mood, tags text[]);
+	CREATE TABLE sale (id bigint PRIMARY KEY, customer int, amount numeric(10, 2), n smallint, weight float8, at timestamptz, paid bool);
+	CREATE TABLE hit (at timestamp, page varchar(10));
+	INSERT INTO customer SELECT g, 'c' || g % 7, (ARRAY['sad', 'fine', NULL])[g % 3 + 1]::mood, ARRAY['t' || g % 2] FROM generate_series(1, 60) g;
+	INSERT INTO sale SELECT g, nullif(g % 70, 0), nullif(g % 997, 5) / 7.0, g % 11, g / 3.0, '2026-01-01Z'::timestamptz + g * interval '7 min', g % 5 > 0 FROM generate_series(1, 3000) g;
+	INSERT INTO hit SELECT CASE WHEN g % 100 > 0 THEN '2026-01-01'::timestamp + g * interval '1 min' END, 'p' || g % 4 FROM generate_series(1, 2000) g;
+	CREATE VIEW named AS SELECT c.name, s.amount FROM sale s JOIN customer c ON c.id = s.customer;
+	CREATE VIEW totals AS SELECT customer, sum(amount) AS total FROM sale GROUP BY customer;
+	CREATE FUNCTION own(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END';
+	CREATE ROLE clerk LOGIN; GRANT SELECT ON totals TO clerk;
+	ANALYZE`
+
+// TestShares asks each query of three nodes and of one. The answers and their types must be the same.
+func TestShares(t *testing.T) {
+	t.Parallel()
+	a, b, c := three(t, nil, shareTables)
+	all, one := b.writer(), a.writer()
+	all.do("SET datapunk.distribute = always; SET timezone = 'Asia/Kolkata'")
+	one.do("SET datapunk.distribute = off; SET timezone = 'Asia/Kolkata'")
+	all.comes("SELECT count(*) FROM datapunk.nodes WHERE version IS NOT NULL", "3")
+	answer := func(db *end, sql string) (rows []string) {
+		t.Helper()
+		r := db.conn.ExecParams(t.Context(), sql, [][]byte{[]byte("3")}[:strings.Count(sql, "$1")], nil, nil, nil).Read()
+		if r.Err != nil {
+			return []string{r.Err.Error()}
+		}
+		for _, row := range r.Rows {
+			rows = append(rows, fmt.Sprintf("%q", row))
+		}
+		if !strings.Contains(sql, "ORDER BY") {
+			slices.Sort(rows)
+		}
+		return append(rows, fmt.Sprint(r.FieldDescriptions))
+	}
+	for sql, shared := range map[string]bool{
+		"SELECT count(*), count(amount), sum(n), sum(id), sum(amount), avg(n), avg(amount), min(at), max(weight), bool_and(paid) FROM sale": true,
+		"SELECT count(*), sum(amount), avg(n), max(at) FROM sale WHERE n > 100":                                                             true,
+		"SELECT n, avg(amount) FILTER (WHERE paid), sum(n) * 2 FROM sale GROUP BY n HAVING count(*) > 272 ORDER BY 2 DESC LIMIT 4":          true,
+		"SELECT date_trunc('day', at), count(*) FROM sale WHERE at < now() + interval '100 years' AND n > $1 GROUP BY 1":                    true,
+		"SELECT c.id, c.name, count(s.id) FROM sale s LEFT JOIN customer c ON c.id = s.customer GROUP BY c.id":                              true,
+		"SELECT c.mood, c.tags, max(c.name), count(s.id) FROM customer c LEFT JOIN sale s ON c.id = s.customer AND n = 1 GROUP BY 1, 2":     true,
+		"SELECT count(*) FROM sale x, sale y WHERE x.id = y.customer":                                                                       true,
+		"SELECT name, sum(amount) FROM named GROUP BY name":                                                                                 true,
+		"SELECT count(*), max(total) FROM totals":                                                                                           true,
+		"SELECT page, count(*), count(at) FROM hit GROUP BY page":                                                                           true,
+		"SELECT id FROM sale WHERE amount > (SELECT avg(amount) * 1.99 FROM sale)":                                                          true,
+		"WITH t AS (SELECT n, sum(amount) AS s FROM sale GROUP BY n) SELECT n FROM t WHERE s = (SELECT max(s) FROM t)":                      true,
+		"SELECT n, count(*) FROM sale s WHERE NOT EXISTS (SELECT FROM sale t WHERE t.id = s.id + 1000 AND t.paid) GROUP BY n":               true,
+		"SELECT n FROM sale GROUP BY n HAVING sum(id) > (SELECT avg(id) * 272 FROM sale)":                                                   true,
+		"SELECT sum(1 / (id - 2900)) FROM sale":                                                                                             true,
+		"SELECT sum(weight) FROM sale":                                                                                                      false,
+		"SELECT count(DISTINCT customer) FROM sale":                                                                                         false,
+		"SELECT n, count(*) FROM sale GROUP BY ROLLUP (n)":                                                                                  false,
+		"SELECT count(*) FROM sale s FULL JOIN customer c ON c.id = s.customer":                                                             false,
+		"SELECT count(*) FROM (SELECT DISTINCT n FROM sale) t":                                                                              false,
+		"SELECT count(*) FROM (SELECT FROM sale LIMIT 10) t":                                                                                false,
+		"SELECT count(*) FROM sale WHERE own(n) = 1":                                                                                        false,
+		"SELECT count(*) FROM sale WHERE current_user = 'postgres'":                                                                         false,
+		"SELECT n, (SELECT count(*) FROM customer WHERE id = n) FROM sale GROUP BY n":                                                       false,
+	} {
+		before := a.node.Shared()
+		if got, want := answer(all, sql), answer(one, sql); !slices.Equal(got, want) {
+			t.Errorf("%s\ngives %v\nwant  %v", sql, got, want)
+		}
+		planned := strings.Contains(strings.Join(answer(all, "EXPLAIN "+strings.ReplaceAll(sql, "$1", "3")), ""), "on 3 nodes")
+		if done := a.node.Shared() > before; planned != shared || done && !shared {
+			t.Errorf("%s: shared by its plan: %v, in its run: %v; want %v", sql, planned, done, shared)
+		}
+	}
+	if a.node.Shared() < 15 {
+		t.Errorf("the others did %d shares", a.node.Shared())
+	}
+
+	clerk := dialEnd(t, strings.Replace(c.url(), "postgres@", "clerk@", 1)+"&datapunk.distribute=always")
+	clerk.comes("SELECT count(*) FROM totals", "70")
+	clerk.refuses("SELECT count(*) FROM sale", "permission denied")
+	all.do("BEGIN", "DELETE FROM sale WHERE id > 2990")
+	all.comes("SELECT count(*) FROM sale", "2990")
+	all.do("ROLLBACK")
+
+	// Every sum is of one moment, while amounts move between the ranges and a node goes.
+	const total = "SELECT sum(amount), count(*) FROM sale"
+	want := one.do(total)
+	var moving sync.WaitGroup
+	stop := make(chan struct{})
+	moving.Go(func() {
+		for i := 0; ; i++ {
+			select {
+			case <-stop:
+				return
+			default:
+				one.try(fmt.Sprintf("UPDATE sale SET amount = amount + CASE WHEN id < 100 THEN 2 ELSE -1 END WHERE id IN (%d, 1500, 2999)", 10+i%50))
+			}
+		}
+	})
+	before := a.node.Shared()
+	for i := range 60 {
+		if i == 40 {
+			moving.Go(c.stop)
+		}
+		if got := all.do(total); got != want {
+			t.Errorf("the total is %s, want %s", got, want)
+		}
+	}
+	close(stop)
+	if moving.Wait(); a.node.Shared() < before+40 {
+		t.Errorf("the others did %d shares beside the writes", a.node.Shared()-before)
+	}
+}

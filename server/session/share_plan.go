@@ -1,0 +1,220 @@
+package session
+
+import (
+	"context"
+	"encoding/json"
+	"math"
+	"slices"
+	"strconv"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/spill"
+	"datapunk/kv"
+	"datapunk/planner/rewrite"
+	"datapunk/planner/share"
+	"datapunk/sql/bind"
+	"datapunk/sql/deparse"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// The leader of a cluster shares large grouped queries with the other nodes (decision 024). This file decides which parts of
+// a statement are shared. share_read.go gets the rows of the shares, and share_work.go makes those of one.
+
+const (
+	distributeSetting = "datapunk.distribute"
+	// sharesFunction stands in FROM for the rows of all shares. No statement can name it.
+	sharesFunction = "datapunk.shares"
+
+	// In µs, as the planner's costs are.
+	worthSharing = 20_000 // a statement that costs less is not looked at
+	shareCost    = 4_000  // of asking, whatever the query
+	sharedValue  = 0.1    // of sending one value
+	// sharedGain is the part of its cost that a statement may have afterwards, at most.
+	sharedGain = 0.85
+	// sharedRows is how many rows a table of the statement must have before it is planned for this.
+	sharedRows = 100_000
+)
+
+// order is all that a node needs to do a share.
+type order struct {
+	Database string
+	Moment   uint64
+	At       kv.Timestamp // of the moment, on the leader
+	Nodes    []uint64     // that do the ranges after the first
+	Range    int
+	Query    string // in stored form
+	Cut      *share.Cut
+	Values   []values // the bounds of the cut, and then the parameters
+	Settings map[string]string
+	Now      int64 // the transaction's time
+}
+
+// values are some of one type.
+type values struct {
+	Type  types.OID
+	N     int
+	Block []byte
+}
+
+func valuesOf(v *vector.Vector, n int) values {
+	return values{v.Type.OID, n, spill.Encode(nil, &vector.Batch{Cols: []*vector.Vector{v}, N: n})}
+}
+
+// sharedSettings are those that the functions of a share may depend on, or that say how it is to be run.
+var sharedSettings = []string{"timezone", "datestyle", "intervalstyle", "work_mem", "max_parallel_workers_per_gather", "datapunk.columnar"}
+
+// sharing looks for the parts of one statement.
+type sharing struct {
+	s        *Session
+	snapshot catalog.Snapshot
+	binder   *bind.Binder
+	whole    *logical.Query
+	params   []*vector.Vector
+	nodes    []uint64
+	always   bool
+	cost     float64 // of the statement as it is now, without its shares
+	orders   map[*expr.FileRows]*order
+}
+
+// mayShare tells whether a statement may be shared at all. The others must see what it sees: no writes of its own, and a
+// snapshot that is taken for it alone.
+func (s *Session) mayShare(snapshot catalog.Snapshot, q *logical.Query) bool {
+	if s.engine.role.sure.Load() == nil || q.Command != logical.Select || s.kind != clientBackend || len(s.contexts)+len(s.active) > 0 || s.lent != nil || s.newest {
+		return false
+	}
+	mode, o := s.get(distributeSetting), s.txn.Options()
+	if mode == "off" || o.Isolation != kv.ReadCommitted || o.Snapshot != 0 || s.txn.Assigned() != 0 || s.writer != nil || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
+		return false
+	}
+	large := func(u logical.Use) bool { return s.statistics(snapshot).Rows(u.Relation) >= sharedRows }
+	return (mode == "always" || slices.ContainsFunc(q.Uses, large)) && snapshot.Role(desc.Superuser).Login && !s.database.NoConnect
+}
+
+// share rewrites the parts of a bound statement that are worth sharing. If there are some, the statement's view has to be
+// taken before done is called.
+func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.Binder, q *logical.Query, params []*vector.Vector) (done func(), err error) {
+	done = func() {}
+	if !s.mayShare(snapshot, q) {
+		return done, nil
+	}
+	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: s.get(distributeSetting) == "always", orders: map[*expr.FileRows]*order{}, cost: -1}
+	if h.visit(q); len(h.orders) == 0 {
+		return done, nil
+	}
+	seen, err := s.txn.View(ctx)
+	if err != nil {
+		return done, err
+	}
+	m, err := s.engine.moment(ctx, seen)
+	for rows, o := range h.orders {
+		var text []byte
+		if o.Moment, o.At = m.id, m.at; err == nil {
+			text, err = json.Marshal(o)
+		}
+		rows.Args = []expr.Expr{textConst(string(text))}
+	}
+	at := func(snapshot kv.Timestamp) {
+		o := s.txn.Options()
+		o.Snapshot = snapshot
+		s.txn.SetOptions(o)
+	}
+	at(m.at)
+	return func() { at(0); seen.Close() }, err
+}
+
+func textConst(text string) *expr.Const {
+	v := vector.New(types.Text, 1)
+	v.SetString(0, text)
+	return &expr.Const{Typing: expr.Of(types.Text), Value: vector.NewConst(v, 0)}
+}
+
+// visit shares a query if it can, and then what is left within it. It does not go into a query that runs again and again.
+func (h *sharing) visit(q *logical.Query) {
+	if len(q.Outer) > 0 || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Recursive }) {
+		return
+	}
+	h.try(q)
+	rewrite.Expressions(q, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if sub, ok := e.(*expr.Subquery); ok {
+				h.visit(sub.Query.(*logical.Query))
+			}
+			return true
+		})
+	}, h.visit)
+}
+
+// estimate is what a query costs, and how many rows it gives. One that cannot be planned costs all.
+func (h *sharing) estimate(q *logical.Query) (cost, rows float64) {
+	p, err := h.s.planner(h.snapshot, h.params, true).Plan(q)
+	if err != nil {
+		return math.Inf(1), 0
+	}
+	cost = p.Root.Estimate().Total
+	return cost, p.Root.Estimate().Rows
+}
+
+// try puts the rest of a query in its place, if that makes the whole statement cheaper.
+func (h *sharing) try(q *logical.Query) {
+	functions := h.s.engine.Functions
+	split := share.Of(q, functions, h.binder.NewColumn)
+	if split == nil {
+		return
+	}
+	if h.cost < 0 {
+		h.cost, _ = h.estimate(h.whole)
+		h.nodes = h.s.engine.Cluster.Member().Helpers()
+	}
+	if len(h.nodes) == 0 || h.cost < worthSharing && !h.always {
+		return
+	}
+	n := len(h.nodes) + 1
+	cut := share.Divide(split.Share, n, h.snapshot, h.s.statistics(h.snapshot).Table, functions)
+	if cut == nil {
+		return
+	}
+	o := h.order(split, cut)
+	if o == nil {
+		return
+	}
+	cost, groups := h.estimate(cut.Range(split.Share, n/2, functions))
+	rows := &expr.FileRows{Typing: expr.Of(types.Record), Function: sharesFunction, Args: []expr.Expr{textConst("")}, Columns: split.Columns(), Found: true, Rows: groups * float64(n)}
+	before := *q
+	*q = split.Rest(rows, "on "+strconv.Itoa(n)+" nodes")
+	rest, _ := h.estimate(h.whole)
+	if after := rest + cost + shareCost + rows.Rows*float64(len(rows.Columns))*sharedValue; math.IsInf(after, 1) || after > sharedGain*h.cost && !h.always {
+		*q = before
+		return
+	}
+	h.cost, h.orders[rows] = rest, o
+}
+
+// order writes a share down, or gives nil if what it has written would not be read back as the same.
+func (h *sharing) order(split *share.Split, cut *share.Cut) *order {
+	s := h.s
+	text, _, err := deparse.StoredQuery(split.Share)
+	o := &order{Database: s.database.Name, Nodes: h.nodes, Query: text, Cut: cut, Values: []values{valuesOf(cut.Bounds, cut.N)}, Settings: map[string]string{}, Now: int64(s.txnTime)}
+	for _, p := range h.params {
+		if p == nil || !share.Plain(p.Type) {
+			return nil
+		}
+		o.Values = append(o.Values, valuesOf(p, 1))
+	}
+	for _, name := range sharedSettings {
+		if value, set := s.settings[name]; set {
+			o.Settings[name] = value
+		}
+	}
+	var q *logical.Query
+	if err == nil {
+		q, _, err = s.readOrder(h.snapshot, o)
+	}
+	if err != nil || !slices.EqualFunc(q.Targets, split.Share.Targets, func(a, b logical.Target) bool { return a.Expr.Type().OID == b.Expr.Type().OID }) {
+		return nil
+	}
+	return o
+}
