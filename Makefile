@@ -4,7 +4,7 @@ GO ?= go
 BIN := bin/datapunk
 PREFIX ?= /usr/local
 
-.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash replication restores chaos failover demo-cluster soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-apps bench-everyday calibrate clean
+.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash replication restores chaos failover demo-cluster soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-cluster bench-apps bench-everyday calibrate clean
 
 help: ## print this help
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -99,6 +99,9 @@ bench-growth: build ## TPC-H's queries 1, 9 and 18 and a count of different valu
 
 bench-orders: build ## joins of up to twelve skewed tables: the planner's order beside the best of random ones
 	@.ci/bench-orders.sh
+
+bench-cluster: build ## three nodes against one: processor time of a commit over all of them, and TPC-H shared among them
+	@.ci/bench-cluster.sh
 
 bench-apps: build ## two hundred questions of applications, asked of PostgreSQL 15 and Datapunk in turn: equal answers, ratios, estimates
 	@.ci/bench-apps.sh

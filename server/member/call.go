@@ -1,6 +1,7 @@
 package member
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ type (
 		ID        consensus.ID
 		Roster    consensus.Roster
 		Status    consensus.Status
+		Roles     []byte `json:",omitempty"`
 	}
 )
 
@@ -40,6 +42,7 @@ const (
 	doReaddress = "readdress"
 	doHandOver  = "hand over"
 	doReport    = "report"
+	doRoles     = "tell its roles"
 )
 
 var errNoLeader = errors.New("the cluster has no leader that this node can reach")
@@ -120,6 +123,10 @@ func (m *Member) do(ctx context.Context, q request) (r reply) {
 			err = m.group.HandOver(ctx, q.ID)
 		}
 	case doReport:
+	case doRoles:
+		if r.Roles = m.Host.Roles(); m.State() != Leading {
+			err = consensus.ErrNotLeader
+		}
 	default:
 		err = fmt.Errorf("the leader, of version %s, cannot %s", m.Version, q.Do)
 	}
@@ -127,6 +134,12 @@ func (m *Member) do(ctx context.Context, q request) (r reply) {
 		r.Refusal = err.Error()
 	}
 	return r
+}
+
+// SameRoles tells whether this node would let in whom the leader would. It may be far behind in all else.
+func (m *Member) SameRoles(ctx context.Context) bool {
+	r, err := m.ask(ctx, request{Do: doRoles})
+	return err == nil && r.Roles != nil && bytes.Equal(r.Roles, m.Host.Roles())
 }
 
 // named finds a member by its number or its address.

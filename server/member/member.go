@@ -6,6 +6,7 @@
 package member
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -53,6 +54,8 @@ type Options struct {
 type Host interface {
 	// Open opens the store as a follower, and serves readers from it. While it waits for the log, image copies the store.
 	Open(ctx context.Context, log kv.Log, waiting func(image func(dir string) error)) (Store, error)
+	// Roles is a digest of all that decides who may connect, or nil while no store is open.
+	Roles() []byte
 	// Sessions is how many there are.
 	Sessions() int
 	// Share does a share of the leader's query, until the context ends. The host may close w to stop it.
@@ -87,10 +90,11 @@ type Member struct {
 	ready   chan struct{} // closed when links may be made
 	life    context.Context
 	endLife func()
-	running sync.WaitGroup // what ends with life
-	stop    func()         // ends following
-	stopped chan struct{}  // closed when the store is closed for good
-	state   atomic.Int32   // a State
+	ended   context.Context // is over from the start
+	running sync.WaitGroup  // what ends with life
+	stop    func()          // ends following
+	stopped chan struct{}   // closed when the store is closed for good
+	state   atomic.Int32    // a State
 	trouble atomic.Pointer[string]
 }
 
@@ -128,6 +132,9 @@ func Open(ctx context.Context, o Options) (*Member, error) {
 func open(ctx context.Context, o Options) (_ *Member, err error) {
 	m := &Member{Options: o, dir: filepath.Join(o.Data, folder), ready: make(chan struct{}), stopped: make(chan struct{})}
 	m.life, m.endLife = context.WithCancel(context.WithoutCancel(ctx))
+	var end func()
+	m.ended, end = context.WithCancel(m.life)
+	end()
 	if m.lock, err = lock(o.Data); err != nil {
 		return nil, err
 	}
@@ -294,10 +301,13 @@ func (m *Member) Patience() time.Duration { return 10 * m.Election }
 
 // Fresh returns when the store has all that was committed a staleness ago.
 func (m *Member) Fresh(ctx context.Context, staleness time.Duration) error {
+	if m.group.Fresh(m.ended, staleness) == nil { // as most of the time, which needs no timer
+		return nil
+	}
 	patient, cancel := context.WithTimeout(ctx, m.Patience())
 	defer cancel()
-	if err := m.group.Fresh(patient, staleness); err == nil || ctx.Err() != nil {
-		return ctx.Err()
+	if m.group.Fresh(patient, staleness) == nil {
+		return nil
 	}
-	return ErrBehind
+	return cmp.Or(ctx.Err(), ErrBehind)
 }

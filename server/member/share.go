@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"io"
+	"sync"
 
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/link"
@@ -57,8 +58,10 @@ func (m *Member) doShare(c *link.Conn) {
 		return
 	}
 	ctx, cancel := context.WithCancel(m.life)
+	var listening sync.WaitGroup
+	defer listening.Wait()
 	defer cancel()
-	m.running.Go(func() {
+	listening.Go(func() {
 		_, _ = c.Read(make([]byte, 1)) // nothing more comes but the end
 		cancel()
 	})

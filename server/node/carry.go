@@ -43,8 +43,9 @@ func (c *caller) patiently(m *member.Member, try func(context.Context) (done boo
 	}
 }
 
-// arrive finds the service for a client. On a follower it waits until that has all roles and passwords that the leader has
-// now; only who asks for stale rows may come in without.
+// arrive finds the service for a client. On a follower it waits until that has all commits so far. If that takes long, as
+// behind a large load, a session that is to be carried needs only the leader's roles and passwords, and a reader only
+// what it says of staleness.
 func (c *caller) arrive(who pgwire.Client) error {
 	if err := c.starting(); err != nil {
 		return err
@@ -64,13 +65,17 @@ func (c *caller) arrive(who pgwire.Client) error {
 		if m.State() == member.Leading {
 			return e.Sure(ctx) == nil, nil
 		}
-		ctx, cancel := context.WithTimeout(ctx, 10*lookEvery)
+		soon, cancel := context.WithTimeout(ctx, 10*lookEvery)
 		defer cancel()
-		if m.Fresh(ctx, 0) == nil {
+		if m.Fresh(soon, 0) == nil {
 			return c.service == c.Node.service.Load(), nil
 		}
-		reads, staleness := e.OnlyReads(who.User, who.Database, who.Options)
-		return reads && e.Follows() && (staleness < 0 || m.Fresh(ctx, staleness) == nil), nil
+		if reads, staleness := e.OnlyReads(who.User, who.Database, who.Options); reads {
+			return e.Follows() && (staleness < 0 || m.Fresh(soon, staleness) == nil), nil
+		}
+		soon, cancel = context.WithTimeout(ctx, m.Election/2)
+		defer cancel()
+		return m.HasLeader() && m.SameRoles(soon), nil
 	})
 }
 

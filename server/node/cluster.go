@@ -1,8 +1,12 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
+	"encoding/json"
+	"slices"
 
 	"io"
 	"net"
@@ -10,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"datapunk/catalog/desc"
 	"datapunk/cluster/consensus"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
@@ -41,6 +46,22 @@ func (h host) Sessions() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return len(s.mu.sessions)
+}
+
+func (h host) Roles() []byte {
+	s := h.service.Load()
+	if s == nil {
+		return nil
+	}
+	shared, err := s.engine.Catalog.Latest(0)
+	if err != nil {
+		return nil
+	}
+	all := slices.Concat(slices.Collect(shared.All(desc.ClassRole)), slices.Collect(shared.All(desc.ClassDatabase)))
+	slices.SortFunc(all, func(a, b desc.Object) int { return cmp.Compare(a.ID().OID, b.ID().OID) })
+	sum := sha256.New()
+	_ = json.NewEncoder(sum).Encode(all) // they are stored so
+	return sum.Sum(nil)
 }
 
 // Share counts as work of the service, which ends it and waits for it before it closes the store.

@@ -83,7 +83,8 @@ func (c *caller) Open(user, database string, options map[string]string) (pgwire.
 		return nil, err
 	}
 	own := c.service.find(s.PID())
-	if c.key != (cancelKey{}) { // the client has the leader's
+	if c.key != (cancelKey{}) { // the client has the leader's, and stays since it asks what this node is
+		s.Probed()
 		c.keyed(c.key, func() { c.service.engine.Cancel(s.PID()) })
 	}
 	own.session.Connected(c.conn.RemoteAddr(), c.conn.LocalAddr(), c.name)

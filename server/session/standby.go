@@ -118,6 +118,7 @@ func (r *redone) Abandoned() {
 type standby struct {
 	on      bool // the transaction began while the node followed
 	due     bool // the statement has not chosen its moment yet
+	probed  bool // it only asks what the node is, which a node can tell however far behind it is
 	catalog catalog.Snapshot
 	view    kv.View    // of aside, which keeps the rows of the moment; nil before the first
 	aside   kv.Session // made when it is first needed
@@ -131,6 +132,9 @@ func (b *standby) end() {
 	}
 	*b = standby{aside: b.aside}
 }
+
+// Probed says that the session's first transaction only asks what the node is.
+func (s *Session) Probed() { s.standby.probed = true }
 
 // assure begins a statement. A leader that may have lost its place answers nothing, since others may have written since.
 func (s *Session) assure(ctx context.Context) error {
@@ -186,7 +190,7 @@ func (s *Session) freshView() (kv.View, catalog.Snapshot, error) {
 	if ctx == nil {
 		ctx = e.Context
 	}
-	if ms := s.integer(stalenessSetting); ms >= 0 && e.Follows() {
+	if ms := s.integer(stalenessSetting); ms >= 0 && e.Follows() && !b.probed {
 		if err := e.Cluster.Member().Fresh(ctx, time.Duration(ms)*time.Millisecond); errors.Is(err, member.ErrBehind) {
 			return nil, nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "this node cannot make sure that it is within %s of the leader", stalenessSetting).
 				WithDetail("It has no leader, or is far behind.").WithHint("SET %s = -1 reads what it has. datapunk.quorum_status tells more.", stalenessSetting)

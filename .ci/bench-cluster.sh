@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# Three nodes on loopback against one: the processor time of a commit over all nodes, and TPC-H (SF 1) with its queries shared.
+# The nodes have one machine between them, so a query counts by the processor time of its busiest node: what it would
+# take if each had processors of its own. The answers must be equal. PARTS ("commits queries"), SECONDS_EACH (10), RUNS (3),
+# QUERIES ("q01 q02 …") and DATA (a directory of rows made before) narrow or speed it up.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+dir=$(mktemp -d) pids=() binary=${BIN:-bin/datapunk}
+trap 'kill -9 "${pids[@]}" 2>/dev/null || true; wait 2>/dev/null; rm -rf "$dir"' EXIT
+export PGHOST=127.0.0.1 PGUSER=postgres PGDATABASE=postgres PGSSLMODE=disable
+sql() { psql -X -qAt -v ON_ERROR_STOP=1 -p "549$1" "${@:2}"; }
+url() { echo "postgres://postgres@127.0.0.1:549$1"; }
+start() { # number, more flags
+  "$binary" start --data "$dir/$1" --listen "127.0.0.1:549$1" --socket '' --memory 4GB -c datapunk.election_timeout=5s "${@:2}" 2>"$dir/$1.log" &
+  pids[$1]=$!
+  for _ in $(seq 300); do sql "$1" -c '' 2>/dev/null && return; sleep 0.1; done
+  cat "$dir/$1.log" >&2 && false
+}
+cpu() { for n in "$@"; do awk -v hz="$(getconf CLK_TCK)" '{ printf "%d ", ($14 + $15) * 1000 / hz }' "/proc/${pids[$n]}/stat"; done; } # ms
+quiet() { # until the nodes have nothing more to do
+  local before now=0
+  while before=$now && sleep 1 && now=$(cpu "${!pids[@]}" | awk '{ for (i = 1; i <= NF; i++) sum += $i; print sum }') && [ $((now - before)) -gt 150 ]; do :; done
+}
+start 1
+DATAPUNK_TOKEN=$("$binary" token --url "$(url 1)") && export DATAPUNK_TOKEN
+start 2 --join 127.0.0.1:5491
+start 3 --join 127.0.0.1:5491
+until "$binary" status --url "$(url 1)" >/dev/null 2>&1; do sleep 0.1; done
+
+commits() {
+  start 4
+  pgbench -q -i -s 10 -p 5491 2>/dev/null && pgbench -q -i -s 10 -p 5494 2>/dev/null
+  bench() { # clients, nodes of which the first gets them → transactions a second, and µs of each node for one
+    local before done
+    quiet && before=$(cpu "${@:2}")
+    done=$(pgbench -n -M prepared -c "$1" -T "${SECONDS_EACH:-10}" -p "549$2" | awk '/actually processed/ { print $NF }')
+    sleep 1 # the others catch up, and clean up
+    echo "$before $(cpu "${@:2}")" | awk -v done="$done" -v s="${SECONDS_EACH:-10}" '{ printf "%d", done / s; for (i = 1; i <= NF / 2; i++) printf " %d", ($(i + NF / 2) - $i) * 1000 / done }'
+  }
+  bench 8 4 >/dev/null && bench 8 1 2 3 >/dev/null # warm
+  printf '%-8s %10s %10s %12s %22s %7s\n' clients 'one: tps' 'three: tps' 'one: µs' 'three: µs' ratio
+  for clients in 1 8 32; do
+    echo "$clients $(bench $clients 4) $(bench $clients 1 2 3)" |
+      awk '{ printf "%-8s %10d %10d %11d %21s %6.2fx\n", $1, $2, $4, $3, $5 " + " $6 " + " $7, ($5 + $6 + $7) / $3 }'
+  done
+  kill "${pids[4]}" && wait "${pids[4]}" && unset 'pids[4]'
+}
+
+queries() {
+  local rows=${DATA:-$dir/rows} runs=${RUNS:-3} log=0 count=0 wrong=0
+  if [ ! -e "$rows/region.tsv" ]; then
+    mkdir -p "$rows"
+    (cd testdata/tpch && go run . "$rows" >/dev/null)
+  fi
+  sql 1 -f testdata/tpch/schema.sql
+  for t in region nation part supplier partsupp customer orders lineitem; do sql 1 -c "\\copy $t from '$rows/$t.tsv'"; done
+  sql 1 -c 'set synchronous_commit = remote_apply' -c analyze -c 'alter table part set (datapunk.columnar = on)'
+  for n in 1 2 3; do
+    until [ "$(PGOPTIONS='-c default_transaction_read_only=on -c datapunk.max_staleness=-1' sql $n -c \
+      "select count(distinct relid) from datapunk.segments where segment is not null and relname !~ '^pgbench'" 2>/dev/null)" -ge 4 ] 2>/dev/null; do sleep 1; done
+  done
+  quiet
+  run() { # datapunk.distribute, query → ms of the busiest node
+    local before
+    PGOPTIONS="-c datapunk.distribute=$1" sql 1 -f "testdata/tpch/queries/$2.sql" >"$dir/$1.out"
+    before=$(cpu 1 2 3)
+    for _ in $(seq "$runs"); do PGOPTIONS="-c datapunk.distribute=$1" sql 1 -f "testdata/tpch/queries/$2.sql" >/dev/null; done
+    echo "$before $(cpu 1 2 3)" | awk -v runs="$runs" '{ most = 1; for (i = 1; i <= 3; i++) if ($(i + 3) - $i > most) most = $(i + 3) - $i; print most / runs }'
+  }
+  printf '%-6s %10s %10s %8s  %s\n' query 'one: ms' 'three: ms' ratio answer
+  for q in ${QUERIES:-$(basename -s .sql testdata/tpch/queries/*.sql)}; do
+    a=$(run off "$q") b=$(run auto "$q") answer=equal
+    cmp -s "$dir/off.out" "$dir/auto.out" || answer=DIFFERENT wrong=1
+    (echo EXPLAIN && cat "testdata/tpch/queries/$q.sql") | sql 1 >"$dir/plan"
+    grep -q datapunk.shares "$dir/plan" || answer="$answer, not shared" b=$a
+    awk "BEGIN { printf \"%-6s %10d %10d %7.2fx  %s\\n\", \"$q\", $a, $b, $a / $b, \"$answer\" }"
+    log=$(awk "BEGIN { print $log + log($a / $b) }") count=$((count + 1))
+  done
+  awk "BEGIN { printf \"geometric mean %.2fx\\n\", exp($log / $count) }"
+  return $wrong
+}
+for part in ${PARTS:-commits queries}; do "$part"; done
