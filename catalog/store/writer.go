@@ -278,7 +278,7 @@ func (s *Store) forget(database types.OID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.mu.databases, database)
-	s.mu.version++
+	s.advance()
 }
 
 // Bootstrap writes the objects of a new node: database 0 holds the shared ones.
