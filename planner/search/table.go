@@ -311,7 +311,7 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	}
 	seq := base()
 	seq.Filter = conds
-	seq.Est = plan.Estimate{Rows: selected, Total: s.throughout(f, rows, len(numbers), len(conds))}
+	seq.Est = plan.Estimate{Rows: selected, Total: s.throughout(f, s.unpruned(f, rows, conds, own), len(numbers), len(conds))}
 	if s.opts.NoSeqScan {
 		seq.Est.Total += cost.Disabled
 	}
@@ -355,9 +355,37 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	return out, ordered, nil
 }
 
+// byColumns tells whether a scan of a table reads its segments.
+func (s *Search) byColumns(f *logical.TableRef) bool {
+	return s.opts.Columnar != nil && !f.Target && s.opts.Columnar(f.Relation)
+}
+
+// segmentRows is how many rows a column segment has at most.
+const segmentRows = 1 << 16
+
+// unpruned is how many rows a scan of a whole table reads. Segments lie in the order of the primary key, so it leaves out
+// those that are outside a range of the key's first column.
+func (s *Search) unpruned(f *logical.TableRef, rows float64, conds []expr.Expr, own map[expr.ColumnID]bool) float64 {
+	if rows <= segmentRows || f.Relation.Primary == 0 || !s.byColumns(f) {
+		return rows
+	}
+	first := &s.catalog.Relation(f.Relation.Primary).Index.Keys[0]
+	i := slices.IndexFunc(f.Cols, func(c logical.Col) bool { return c.Number == first.Column })
+	if i < 0 || f.Cols[i].Type.Collatable() {
+		return rows
+	}
+	key := &expr.Column{Typing: expr.Of(f.Cols[i].Type), ID: f.Cols[i].ID}
+	ranges := slices.DeleteFunc(slices.Clone(conds), func(c expr.Expr) bool {
+		op, value, ok := compared(c, key, own, first)
+		_, constant := value.(*expr.Const)
+		return !ok || !constant || op == "<>"
+	})
+	return min(rows, s.selected(rows, ranges)+2*segmentRows) // those at its ends are read whole
+}
+
 // throughout is what it costs to read columns of all rows of a table.
 func (s *Search) throughout(f *logical.TableRef, rows float64, columns, conds int) float64 {
-	if s.opts.Columnar != nil && !f.Target && s.opts.Columnar(f.Relation) {
+	if s.byColumns(f) {
 		return s.cost.Columns(rows, columns, conds)
 	}
 	return s.cost.Scan(rows, conds)
