@@ -1,6 +1,7 @@
 package share
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -63,66 +64,75 @@ func mentions(q *logical.Query, fn func(*logical.TableRef) expr.Expr) *logical.Q
 // inOrder is how far a column has to follow the order of the rows, so that a range of it is a part of the table's segments.
 const inOrder = 0.9
 
-// Divide cuts the largest table that can be cut into about n ranges, or gives nil.
-func Divide(q *logical.Query, n int, c catalog.Snapshot, stats func(types.OID) *stat.Table, functions *function.Registry) (best *Cut) {
-	most, mention := 0.0, -1
+// mostCuts is how many tables of a query are tried.
+const mostCuts = 3
+
+// Cuts gives ways to cut a query into about n ranges, one for each of its largest tables that can be cut.
+func Cuts(q *logical.Query, n int, c catalog.Snapshot, stats func(types.OID) *stat.Table, functions *function.Registry) (cuts []*Cut) {
+	mention := -1
 	mentions(q, func(t *logical.TableRef) expr.Expr {
 		mention++
 		known := stats(t.Relation.OID)
-		if known == nil || known.Rows <= most {
+		if known == nil {
 			return nil
 		}
-		var first int16 // of the key by which the rows lie
+		ordered := func(col logical.Col) bool { return math.Abs(known.Columns[col.Number].Correlation) >= inOrder }
 		if key := c.Relation(t.Relation.Primary); key != nil {
-			first = key.Index.Keys[0].Column
+			ordered = func(col logical.Col) bool { return col.Number == key.Index.Keys[0].Column }
 		}
-		for _, col := range t.Cols {
+		i := slices.IndexFunc(t.Cols, func(col logical.Col) bool {
 			about := known.Columns[col.Number]
-			if col.Number <= 0 || about == nil || about.B < 2 || col.Type.Collatable() || col.Type.OID >= desc.FirstUser || col.Number != first && (first != 0 || math.Abs(about.Correlation) < inOrder) ||
-				functions.FindOperator("<", col.Type, col.Type) == nil {
-				continue
+			return col.Number > 0 && about != nil && about.B > 1 && ordered(col) && hasOrder(col.Type, functions)
+		})
+		if i >= 0 {
+			about := known.Columns[t.Cols[i].Number]
+			cut := &Cut{Mention: mention, Table: t.Relation.OID, Column: t.Cols[i].Number, Bounds: vector.New(t.Cols[i].Type, n), N: n - 1}
+			for k := range cut.N {
+				cut.Bounds.Set(k, about.Bounds, (k+1)*(about.B-1)/n)
 			}
-			cut := &Cut{Mention: mention, Table: t.Relation.OID, Column: col.Number, Bounds: vector.New(col.Type, n)}
-			for i := 1; i < n; i++ {
-				cut.Bounds.Set(cut.N, about.Bounds, i*(about.B-1)/n)
-				cut.N++
-			}
-			best, most = cut, known.Rows
-			break
+			cuts = append(cuts, cut)
 		}
 		return nil
 	})
-	return best
+	slices.SortStableFunc(cuts, func(a, b *Cut) int { return cmp.Compare(stats(b.Table).Rows, stats(a.Table).Rows) })
+	return cuts[:min(len(cuts), mostCuts)]
+}
+
+// hasOrder tells the types that have PostgreSQL's own order, whatever a collation says.
+func hasOrder(t *types.Type, functions *function.Registry) bool {
+	return t.OID < desc.FirstUser && !t.Collatable() && functions.FindOperator("<", t, t) != nil && functions.FindOperator(">=", t, t) != nil
 }
 
 // Range is the query for the i-th range of a cut, or nil if the cut is not one of this query.
 func (c *Cut) Range(q *logical.Query, i int, functions *function.Registry) *logical.Query {
-	mention, found := -1, false
+	within := func(column *expr.Column) expr.Expr {
+		var conds []expr.Expr
+		for bound, sign := range []string{">=", "<"} {
+			if bound += i - 1; bound >= 0 && bound < c.N {
+				o := functions.FindOperator(sign, column.T, column.T)
+				value := &expr.Const{Typing: expr.Of(column.T), Value: vector.NewConst(c.Bounds, bound)}
+				conds = append(conds, &expr.Call{Typing: expr.Bool(), Func: o.Func, Operator: o.OID, Form: expr.AsOperator, Args: []expr.Expr{column, value}})
+			}
+		}
+		return expr.Conjoin(conds)
+	}
+	var divided *expr.Column
+	mention := -1
 	out := mentions(q, func(t *logical.TableRef) expr.Expr {
 		at := slices.IndexFunc(t.Cols, func(col logical.Col) bool { return col.Number == c.Column })
 		if mention++; mention != c.Mention || t.Relation.OID != c.Table || at < 0 {
 			return nil
 		}
-		found = true
 		col := t.Cols[at]
-		column := &expr.Column{Typing: expr.Typing{T: col.Type, M: col.Mod}, ID: col.ID, Name: col.Name}
-		compare := func(sign string, bound int) expr.Expr {
-			o := functions.FindOperator(sign, col.Type, col.Type)
-			value := &expr.Const{Typing: expr.Of(col.Type), Value: vector.NewConst(c.Bounds, bound)}
-			return &expr.Call{Typing: expr.Bool(), Func: o.Func, Operator: o.OID, Form: expr.AsOperator, Args: []expr.Expr{column, value}}
+		divided = &expr.Column{Typing: expr.Typing{T: col.Type, M: col.Mod}, ID: col.ID, Name: col.Name}
+		if i > 0 || t.Relation.Columns[c.Column-1].NotNull {
+			return within(divided)
 		}
-		switch {
-		case i == c.N:
-			return compare(">=", i-1)
-		case i > 0:
-			return expr.Conjoin([]expr.Expr{compare(">=", i-1), compare("<", i)})
-		case t.Relation.Columns[c.Column-1].NotNull:
-			return compare("<", 0)
-		}
-		return &expr.Or{Typing: expr.Bool(), Args: []expr.Expr{compare("<", 0), &expr.IsNull{Typing: expr.Bool(), Arg: column}}}
+		return &expr.Or{Typing: expr.Bool(), Args: []expr.Expr{within(divided), &expr.IsNull{Typing: expr.Bool(), Arg: divided}}}
 	})
-	if !found {
+	if divided == nil {
 		return nil
 	}
+	out.Where = narrow(out.Where, divided, within, functions.FindOperator("=", divided.T, divided.T))
 	return out
 }

@@ -154,8 +154,7 @@ func (h *sharing) estimate(q *logical.Query) (cost, rows float64) {
 	if err != nil {
 		return math.Inf(1), 0
 	}
-	cost = p.Root.Estimate().Total
-	return cost, p.Root.Estimate().Rows
+	return p.Root.Estimate().Total, p.Root.Estimate().Rows
 }
 
 // try puts the rest of a query in its place, if that makes the whole statement cheaper.
@@ -173,7 +172,13 @@ func (h *sharing) try(q *logical.Query) {
 		return
 	}
 	n := len(h.nodes) + 1
-	cut := share.Divide(split.Share, n, h.snapshot, h.s.statistics(h.snapshot).Table, functions)
+	var cut *share.Cut
+	cost, groups := math.Inf(1), 0.0
+	for _, c := range share.Cuts(split.Share, n, h.snapshot, h.s.statistics(h.snapshot).Table, functions) {
+		if itsCost, itsGroups := h.estimate(c.Range(split.Share, n/2, functions)); itsCost < cost {
+			cut, cost, groups = c, itsCost, itsGroups
+		}
+	}
 	if cut == nil {
 		return
 	}
@@ -181,7 +186,6 @@ func (h *sharing) try(q *logical.Query) {
 	if o == nil {
 		return
 	}
-	cost, groups := h.estimate(cut.Range(split.Share, n/2, functions))
 	rows := &expr.FileRows{Typing: expr.Of(types.Record), Function: sharesFunction, Args: []expr.Expr{textConst("")}, Columns: split.Columns(), Found: true, Rows: groups * float64(n)}
 	before := *q
 	*q = split.Rest(rows, "on "+strconv.Itoa(n)+" nodes")
