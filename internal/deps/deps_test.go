@@ -67,6 +67,7 @@ var rules = map[string][]string{
 	"executor/tally":        {"types", "types/datetime"},
 	"server/setting":        {},
 	"server/client":         {"types", "types/format", "types/vector"},
+	"server/call":           {"catalog", "catalog/desc", "executor/op", "executor/procedure", "executor/spill", "kv", "server/setting", "sql/", "types", "types/"},
 	"server/cursor":         {"executor/spill", "types", "types/vector"},
 	"server/transfer":       {"executor/utility", "server/client", "sql/logical", "types", "types/charset", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
@@ -82,7 +83,7 @@ var foreign = map[string][]string{
 	"github.com/minio/minio-go/v7":        {"server/backup"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/parquet"},
-	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/session", "executor/procedure"}, // the last keeps parsed SQL for the session,
+	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/session", "server/cursor", "server/transfer", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 
 // strangers may not import each other, in either direction.

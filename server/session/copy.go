@@ -165,8 +165,8 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 	in := transfer.NewRows(source, transfer.Into{Table: query.Change.Table.Relation.Name, Columns: cols, Single: triggers}, f.CopyFormat, &s.format, s.encoding)
 	defer in.Close()
 	if counted.Rows = in; triggers {
-		s.contexts = append(s.contexts, in)
-		defer func() { s.contexts = s.contexts[:len(s.contexts)-1] }()
+		s.calls.Enter(in)
+		defer s.calls.Leave()
 	}
 	x, err := s.execute(ctx, snapshot, p, nil)
 	if err != nil {

@@ -58,7 +58,7 @@ func (c *reading) open(x *execution) {
 	c.Cursor = cursor.New(source{x}, scroll, key)
 }
 
-// source is a query as its cursor sees it (cursor.Source).
+// source is a query as its cursor sees it, or the SQL function that it is a part of (cursor.Source, call.Query).
 type source struct{ x *execution }
 
 func (s source) Fetch(limit int64, out cursor.Out) (bool, error) { return s.x.fetch(limit, out) }

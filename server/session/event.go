@@ -12,7 +12,6 @@ import (
 	"datapunk/executor/ddl"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
-	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -102,14 +101,7 @@ func (s *Session) announce(ctx context.Context, h *happening, event string) erro
 	for _, t := range list {
 		s.env.Context = ctx
 		fn := s.functions(snapshot).Func(t.Function)
-		err := (&routines{s: s}).within(fn, func() error {
-			p, err := s.program(&function.Call{Func: fn, Return: types.EventTrigger}, t.OID)
-			if err != nil {
-				return err
-			}
-			return p.Announce(event, h.tag)
-		})
-		if err != nil {
+		if err := s.calls.Announce(fn, t.OID, event, h.tag); err != nil {
 			return err
 		}
 		s.txn.NextCommand()

@@ -3,7 +3,6 @@ package session
 import (
 	"slices"
 	"strconv"
-	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
@@ -22,7 +21,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// language is the session as functions in PL/pgSQL see it (procedure.Session).
+// language is the session as routines see it (call.Session).
 type language struct{ s *Session }
 
 func (l language) Env() *function.Env {
@@ -57,42 +56,24 @@ func (l language) Binder(sql string) (*bind.Binder, error) {
 func (l language) Error(err error) *pgerr.Error { return pgerr.Of(l.s.translate(l.s.env.Context, err)) }
 func (l language) Notice(e *pgerr.Error)        { l.s.notice(e) }
 
-func (l language) Enter(c procedure.Context) (around procedure.Context) {
-	if n := len(l.s.contexts); n > 0 {
-		around = l.s.contexts[n-1]
-	}
-	l.s.contexts = append(l.s.contexts, c)
-	return around
-}
-
-func (l language) Leave() { l.s.contexts = l.s.contexts[:len(l.s.contexts)-1] }
-
-func (l language) Around() string { return l.s.where(len(l.s.contexts) - 1) }
-
-// where is the context of the first n functions under way.
-func (s *Session) where(n int) string {
-	var lines []string
-	for i := n - 1; i >= 0; i-- {
-		if line := s.contexts[i].Where(); line != "" {
-			lines = append(lines, line)
-		}
-	}
-	return strings.Join(lines, "\n")
-}
+func (l language) Enter(c procedure.Context) procedure.Context { return l.s.calls.Enter(c) }
+func (l language) Leave()                                      { l.s.calls.Leave() }
+func (l language) Around() string                              { return l.s.calls.Around() }
 
 // Within runs something in a subtransaction.
 func (l language) Within(run func() error) error {
 	s := l.s
 	s.mark("")
 	at := len(s.savepoints) - 1
-	depth, contexts, atEnd := s.depth, len(s.contexts), s.atEnd
+	calls, atEnd := s.calls.Mark(), s.atEnd
 	err := run()
 	if err == nil {
 		s.release(at)
 		return nil
 	}
 	err = l.Error(err) // as things are now
-	s.depth, s.contexts, s.atEnd = depth, s.contexts[:contexts], atEnd
+	s.calls.BackTo(calls)
+	s.atEnd = atEnd
 	if e := s.backTo(at); e != nil {
 		return e
 	}
@@ -103,7 +84,7 @@ func (l language) Within(run func() error) error {
 // End ends the transaction of a procedure that may do so, and begins another.
 func (l language) End(rollback, chain bool) error {
 	s := l.s
-	if !s.ending {
+	if !s.calls.MayEnd() {
 		return pgerr.New(pgerr.InvalidTransactionTermination, "invalid transaction termination")
 	}
 	if len(s.savepoints) > 0 {
@@ -154,13 +135,13 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 	s, node := i.s, i.p.statement.Node
 	step := &step{s: s, atEnd: s.atEnd, levels: s.levels}
 	s.atEnd, s.levels = agenda.Queue{}, nil
-	if !s.steady {
+	if !s.calls.Steady() {
 		s.txn.NextCommand()
 	}
 	if parser.IsQuery(node) {
 		i.p.Params = typesOf(params)
 		x, err := s.reuse(s.env.Context, i.p, node, params)
-		if err == nil && writes(x.plan.Command) && s.steady {
+		if err == nil && writes(x.plan.Command) && s.calls.Steady() {
 			x.close()
 			err = notChanging(commandName(x.plan.Command))
 		}
@@ -188,7 +169,7 @@ func typesOf(params []*vector.Vector) []*types.Type {
 // utility runs a statement that is no query.
 func (i *inner) utility(step *step, params []*vector.Vector) error {
 	s, node := i.s, i.p.statement.Node
-	if s.steady {
+	if s.calls.Steady() {
 		return notChanging(s.tagOf(i.p.sql, node))
 	}
 	if n := node.GetCallStmt(); n != nil {
@@ -343,7 +324,7 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	if !parser.IsQuery(node) {
 		return i.openKept(name, params)
 	}
-	if !s.steady {
+	if !s.calls.Steady() {
 		s.txn.NextCommand()
 	}
 	c := &reading{made: s.stmtTime}
@@ -360,7 +341,7 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	if err != nil {
 		return nil, err
 	}
-	if writes(x.plan.Command) && s.steady {
+	if writes(x.plan.Command) && s.calls.Steady() {
 		x.close()
 		return nil, notChanging(commandName(x.plan.Command))
 	}

@@ -113,7 +113,7 @@ func (s *Session) callOwn(ctx context.Context, sql string, p *ownProcedure, argu
 	} else if me := snapshot.Role(s.user.OID); me == nil || !me.Superuser {
 		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to back up, to restore or to manage the cluster")
 	}
-	if len(s.contexts) > 0 {
+	if s.calls.Inside() {
 		return pgerr.New(pgerr.ActiveSqlTransaction, "a procedure of schema datapunk cannot be executed from a function")
 	}
 	x, err := s.prepareWith(ctx, &Prepared{sql: sql, Params: around.Params}, arguments, params, func(*bind.Binder) {})

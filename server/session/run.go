@@ -77,17 +77,13 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 			params[i] = now
 		}
 	}
-	var read map[string]*function.Func
-	if s.transitions != nil {
-		read = s.transitions.functions
-	}
 	extension := ""
 	if s.script != nil {
 		extension = s.script.Name
 	}
 	return bind.New(sql, bind.Options{Extension: extension, Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
-		Files: readers{s: s, snapshot: snapshot}, Transitions: read, SearchPath: s.searchPath(snapshot, true), TempSchema: s.temporary(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
-		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: largeObjects{s}.exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.depth == 0 && s.triggers == 0, Unsecured: s.current().unsecured, Unforced: s.unforced})
+		Files: readers{s: s, snapshot: snapshot}, Transitions: s.calls.Transitions(), SearchPath: s.searchPath(snapshot, true), TempSchema: s.temporary(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
+		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: largeObjects{s}.exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced})
 }
 
 // latestRoutine is a function with its types as they are in a snapshot: another session may have changed the catalog since the
@@ -320,7 +316,7 @@ func (s *Session) lockRelations(ctx context.Context, uses []logical.Use) error {
 // execute builds a plan's operators over a new view.
 func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) (*execution, error) {
 	x := &execution{session: s, plan: p, catalog: snapshot, unreadable: populated(p, snapshot)}
-	x.calls = routines{s, x}
+	x.calls = routines{s, caller{x}}
 	x.env = &op.Env{Env: &eval.Env{Env: new(function.Env)}, Session: operators{s}, Overtaken: &s.engine.Overtaken, Tally: s.tally, Resting: new(op.Resting)}
 	if p.Asked != nil {
 		x.env.Session = steered{operators{s}, p.Asked}
@@ -356,7 +352,7 @@ func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error 
 	if s.newest {
 		take = s.txn.Newest
 	}
-	view, err := s.lent, error(nil)
+	view, err := s.calls.Lent(), error(nil)
 	if x.lent = view != nil && !s.newest; !x.lent {
 		if view, err = take(ctx); err != nil {
 			return err

@@ -30,7 +30,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/agenda"
 	"datapunk/executor/op"
-	"datapunk/executor/procedure"
 	"datapunk/executor/spill"
 	"datapunk/executor/tally"
 	"datapunk/internal/budget"
@@ -38,6 +37,7 @@ import (
 	"datapunk/internal/room"
 	"datapunk/kv"
 	"datapunk/planner/plan"
+	"datapunk/server/call"
 	"datapunk/server/client"
 	"datapunk/server/replication/sender"
 	"datapunk/server/setting"
@@ -106,43 +106,37 @@ type Session struct {
 	deadlocks     int64 // of kv's, counted so far
 	committed     bool  // the transaction that end forgets was committed
 
-	txn         kv.Txn // nil when idle
-	writer      catalog.Writer
-	block       bool // within BEGIN … COMMIT
-	several     bool // within a simple message of several statements
-	failed      bool
-	readOnly    bool // the transaction
-	queried     bool // it has run a query
-	txnTime     datetime.Timestamp
-	stmtTime    datetime.Timestamp
-	savepoints  []savepoint
-	locals      map[string]*string       // values before SET LOCAL, restored at the end
-	before      map[string]*string       // values before SET in this transaction, for ROLLBACK
-	deferred    agenda.Queue             // checks of deferred constraints
-	agendas     agenda.Store             // of deferred and atEnd
-	timing      timing                   // what SET CONSTRAINTS said
-	atEnd       agenda.Queue             // of this statement
-	begun       uint32                   // transactions so far
-	lost        numbers                  // of the transaction that the last error was in
-	depth       int                      // of functions within functions
-	transitions *transitions             // of the trigger that runs
-	triggers    int                      // within triggers
-	active      []*execution             // queries under way
-	levels      map[tableEvent]*op.Level // of the query under way
-	lasting     []*spill.Space           // of rows that triggers read
-	making      string                   // the statement that changes the catalog
-	steady      bool                     // the function that runs is not volatile
-	ending      bool                     // the procedure that runs may end the transaction
-	contexts    []procedure.Context      // of the functions that run
-	newest      bool                     // the next query is to see all that is committed
-	lent        kv.View                  // of the calling query, which the next one is to use, or nil
-	counts      []count
-	drawn       map[types.OID]*drawn
-	lastSeq     types.OID
-	values      []int64   // what the last nextval gave
-	announced   announced // by LISTEN and NOTIFY
-	channels    []string  // listened to
-	exports     bool      // the transaction's snapshot is given to others
+	txn        kv.Txn // nil when idle
+	writer     catalog.Writer
+	block      bool // within BEGIN … COMMIT
+	several    bool // within a simple message of several statements
+	failed     bool
+	readOnly   bool // the transaction
+	queried    bool // it has run a query
+	txnTime    datetime.Timestamp
+	stmtTime   datetime.Timestamp
+	savepoints []savepoint
+	locals     map[string]*string       // values before SET LOCAL, restored at the end
+	before     map[string]*string       // values before SET in this transaction, for ROLLBACK
+	deferred   agenda.Queue             // checks of deferred constraints
+	agendas    agenda.Store             // of deferred and atEnd
+	timing     timing                   // what SET CONSTRAINTS said
+	atEnd      agenda.Queue             // of this statement
+	begun      uint32                   // transactions so far
+	lost       numbers                  // of the transaction that the last error was in
+	calls      *call.Stack              // the routines under way
+	active     []*execution             // queries under way
+	levels     map[tableEvent]*op.Level // of the query under way
+	lasting    []*spill.Space           // of rows that triggers read
+	making     string                   // the statement that changes the catalog
+	newest     bool                     // the next query is to see all that is committed
+	counts     []count
+	drawn      map[types.OID]*drawn
+	lastSeq    types.OID
+	values     []int64   // what the last nextval gave
+	announced  announced // by LISTEN and NOTIFY
+	channels   []string  // listened to
+	exports    bool      // the transaction's snapshot is given to others
 
 	past     past
 	standby  standby
@@ -151,9 +145,7 @@ type Session struct {
 	sending  atomic.Pointer[sender.Sender] // while that connection sends a slot's changes
 
 	statements map[string]*Prepared
-	stored     room.Growing             // by them
-	bodies     map[types.OID][]*body    // of SQL functions, by function
-	programs   map[types.OID][]*program // in PL/pgSQL, by function
+	stored     room.Growing // by them
 	portals    map[string]*Portal
 	spoiled    map[string]bool // portals that the failed block had
 	open       []*openObject   // large objects, by descriptor
@@ -262,7 +254,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{}, drawn: map[types.OID]*drawn{}, started: e.Now(),
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.lots = e.Memory.Child(), e.Temporary, s.removed, s.random
-	s.agendas.Space = s.space
+	s.agendas.Space, s.calls = s.space, call.New(language{s})
 	s.kv.OnLongWait(s.waited)
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
 	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: names{s}, Lax: new(atomic.Bool)}
@@ -444,8 +436,8 @@ func (s *Session) notice(e *pgerr.Error) {
 		s.lifts.momentary = true
 		return
 	}
-	if e.Where == "" && len(s.contexts) > 0 {
-		e.Where = s.where(len(s.contexts))
+	if e.Where == "" && s.calls.Inside() {
+		e.Where = s.calls.Where()
 	}
 	if s.onNotice != nil {
 		s.onNotice(e)

@@ -83,7 +83,7 @@ type sharing struct {
 // mayShare tells whether a statement may be shared at all. The others must see what it sees: no writes of its own, and a
 // snapshot that is taken for it alone.
 func (s *Session) mayShare(snapshot catalog.Snapshot, q *logical.Query) bool {
-	if s.engine.role.sure.Load() == nil || q.Command != logical.Select || s.kind != clientBackend || len(s.contexts)+len(s.active) > 0 || s.lent != nil || s.newest {
+	if s.engine.role.sure.Load() == nil || q.Command != logical.Select || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 || s.calls.Lent() != nil || s.newest {
 		return false
 	}
 	mode, o := s.get(distributeSetting), s.txn.Options()

@@ -14,14 +14,14 @@ import (
 )
 
 // inBlock tells that a statement is no transaction of its own: it stands in a block, in a text of several, or in a function.
-func (s *Session) inBlock() bool { return s.block || s.several || len(s.contexts) > 0 }
+func (s *Session) inBlock() bool { return s.block || s.several || s.calls.Inside() }
 
 // alone refuses what commits by itself where it is no transaction of its own.
 func (s *Session) alone(what string) error {
 	switch {
 	case s.block || s.several || len(s.savepoints) > 0:
 		return pgerr.Newf(pgerr.ActiveSqlTransaction, "%s cannot run inside a transaction block", what)
-	case len(s.contexts) > 0:
+	case s.calls.Inside():
 		return pgerr.Newf(pgerr.ActiveSqlTransaction, "%s cannot be executed from a function", what)
 	}
 	return nil

@@ -133,9 +133,6 @@ func wholeRows(e expr.Expr, table *desc.Relation) expr.Expr {
 	return expr.Map(e, func(e expr.Expr) expr.Expr { return wholeRows(e, table) })
 }
 
-// TriggerDepth is pg_trigger_depth.
-func (r *routines) TriggerDepth() int32 { return int32(r.s.triggers) }
-
 // TriggerCondition binds the condition of a trigger.
 func (o operators) TriggerCondition(t *desc.TriggerDef, table *desc.Relation) (expr.Expr, []logical.Col, error) {
 	snapshot, err := o.s.snapshot()
@@ -174,16 +171,7 @@ func (o operators) Fire(f *op.Firing) (row []*vector.Vector, err error) {
 	if t.When == "AFTER" {
 		t.XID = uint32(s.txn.XID())
 	}
-	s.triggers++
-	defer func() { s.triggers-- }()
-	err = (&routines{s: s}).within(fn, func() error {
-		s.transitions = s.transitionsOf(f, t.Row)
-		p, err := s.program(&function.Call{Func: fn, Return: types.Trigger}, f.Table.OID)
-		if err == nil {
-			row, err = p.Fire(t)
-		}
-		return err
-	})
+	row, err = s.calls.Fire(fn, f, t)
 	if row == nil || err != nil || len(row) == len(f.Table.Columns) {
 		return row, err
 	}
@@ -227,38 +215,6 @@ func (o operators) Lasting(columns []*types.Type) *spill.Rows {
 	return space.NewRows(spill.Kept, columns)
 }
 
-// transitions are the transition tables that a trigger's function reads, by name, with the
-// functions that give their rows. A plan may be kept for the next call, whose rows are others.
-type transitions struct {
-	rows      map[string]*spill.Rows
-	functions map[string]*function.Func
-}
-
-// transitionsOf are those of a firing, nil if it has none.
-func (s *Session) transitionsOf(f *op.Firing, row *types.Type) *transitions {
-	if f.OldRows == nil && f.NewRows == nil {
-		return nil
-	}
-	t := &transitions{map[string]*spill.Rows{f.Trigger.OldTable: f.OldRows, f.Trigger.NewTable: f.NewRows}, map[string]*function.Func{}}
-	for name, rows := range t.rows {
-		if name == "" || rows == nil {
-			continue
-		}
-		t.functions[name] = &function.Func{Name: name, Kind: function.Scalar, Return: row, ReturnsSet: true, Volatility: function.Stable, Rows: float32(max(rows.Len(), 1)),
-			Impl: &function.Impl{CanRaise: true, Set: func(*function.Call, []*vector.Vector) (function.Rows, error) {
-				if s.transitions == nil || s.transitions.rows[name] == nil {
-					return nil, pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", name)
-				}
-				rows := s.transitions.rows[name]
-				if err := rows.Finish(); err != nil {
-					return nil, err
-				}
-				return &setRows{rows.Scan()}, nil
-			}}}
-	}
-	return t
-}
-
 // live are the columns of a row that are not dropped.
 func live(r *desc.Relation, row []*vector.Vector) []*vector.Vector {
 	if row == nil || r.Live() == len(row) {
@@ -277,7 +233,7 @@ func live(r *desc.Relation, row []*vector.Vector) []*vector.Vector {
 var eventWords = map[desc.Fires]string{desc.OnInsert: "INSERT", desc.OnUpdate: "UPDATE", desc.OnDelete: "DELETE", desc.OnTruncate: "TRUNCATE"}
 
 // fireKernel runs the function of an extension.
-func (o operators) fireKernel(fn *function.Func, f *op.Firing) (row []*vector.Vector, err error) {
+func (o operators) fireKernel(fn *function.Func, f *op.Firing) ([]*vector.Vector, error) {
 	firing := &function.Firing{Trigger: f.Trigger.Name, Args: f.Trigger.Args, Event: eventWords[f.Event],
 		Before: f.Trigger.Type&desc.Before != 0, ForRow: f.Trigger.Type&desc.ForRow != 0, Old: f.Old, New: f.New}
 	for i := range f.Table.Columns {
@@ -290,13 +246,7 @@ func (o operators) fireKernel(fn *function.Func, f *op.Firing) (row []*vector.Ve
 	for _, n := range f.Columns {
 		firing.Set = append(firing.Set, int(n)-1)
 	}
-	o.s.triggers++
-	defer func() { o.s.triggers-- }()
-	err = (&routines{s: o.s}).within(fn, func() error {
-		row, err = fn.Impl.Fire(&o.s.env, firing)
-		return err
-	})
-	return row, err
+	return o.s.calls.FireKernel(fn, &o.s.env, firing)
 }
 
 // fireInternal is what PostgreSQL's own trigger functions do.

@@ -13,9 +13,11 @@ import (
 	"datapunk/executor/ddl"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/call"
 	"datapunk/server/client"
 	"datapunk/server/setting"
 	"datapunk/sql/bind"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -59,7 +61,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_DoStmt:
 		tag, err := s.do(ctx, n.DoStmt)
 		if err != nil && strings.Contains(pgerr.Of(err).Where, "compilation of ") {
-			placeInBody(sql, err)
+			call.PlaceInBody(sql, err)
 		}
 		return tag, err
 	case *pg.Node_DeclareCursorStmt:
@@ -110,7 +112,7 @@ func (s *Session) definition(ctx context.Context, sql string, st *parser.Stateme
 	change, err := s.define(ctx, sql, st.Node)
 	if err != nil {
 		if st.Node.GetCreateFunctionStmt() != nil {
-			placeInBody(sql, err)
+			call.PlaceInBody(sql, err)
 		}
 		return "", err
 	}
@@ -297,7 +299,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 	return s.recorded(ctx, &ddl.Executor{Extension: extension, Made: made, Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
 		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.progress, Indexing: s.indexing(), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
 		ForOwner: s.forOwner, Sequences: sequences{s}, Catalog: s.engine.Catalog, Verifier: s.engine.Verifier, Sessions: others{s},
-		CheckSetting: s.check, CheckProcedure: s.checkProcedure, CheckDictionary: textSearch{s}.check,
+		CheckSetting: s.check, CheckProcedure: func(f *function.Func) error { return s.calls.Check(f, s.making) }, CheckDictionary: textSearch{s}.check,
 		PinSequence: sequences{s}.pin,
 		CopyCells:   func(source kv.Txn, from, to uint32) error { return s.copyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.makeTemporary(ctx) }, Temporary: s.temporary(w.Snapshot().Schema)})
 }

@@ -239,8 +239,8 @@ func (r runner) Query(sql string, params []*vector.Vector, fn func(row []*vector
 // For runs statements that name all schemas, since what they set off looks names up as the session does.
 func (r runner) For(owner types.OID, sql string, params []*vector.Vector, fn func(row []*vector.Vector, i int) error) error {
 	defer r.s.forConstraint(owner)()
-	r.s.triggers++ // it is a trigger that runs them in PostgreSQL
-	defer func() { r.s.triggers-- }()
+	r.s.calls.EnterTrigger() // it is a trigger that runs them in PostgreSQL
+	defer r.s.calls.LeaveTrigger()
 	return r.kept(ownKey{sql, 0}, params, fn)
 }
 
@@ -353,8 +353,8 @@ func (r runner) kept(key ownKey, params []*vector.Vector, fn func(row []*vector.
 
 // run runs a statement; check, if there is one, sees its columns first.
 func (r runner) run(p *Prepared, params []*vector.Vector, check func([]types.Field) error, fn func(row []*vector.Vector, i int) error) error {
-	r.s.contexts = append(r.s.contexts, text(p.sql))
-	defer func() { r.s.contexts = r.s.contexts[:len(r.s.contexts)-1] }()
+	r.s.calls.Enter(text(p.sql))
+	defer r.s.calls.Leave()
 	r.s.txn.NextCommand()
 	r.s.newest = true
 	x, err := r.s.reuse(r.s.env.Context, p, p.statement.Node, params)

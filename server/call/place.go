@@ -1,4 +1,4 @@
-package session
+package call
 
 import (
 	"strings"
@@ -7,9 +7,9 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// placeInBody points an error within a function's body at its place in CREATE FUNCTION, if the body
+// PlaceInBody points an error within a function's body at its place in CREATE FUNCTION, if the body
 // stands there once.
-func placeInBody(sql string, err error) {
+func PlaceInBody(sql string, err error) {
 	e := pgerr.Of(err)
 	if e.InternalPosition == 0 {
 		return

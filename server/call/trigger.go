@@ -1,0 +1,99 @@
+package call
+
+import (
+	"datapunk/executor/op"
+	"datapunk/executor/procedure"
+	"datapunk/executor/spill"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// Triggers is how many triggers are under way.
+func (s *Stack) Triggers() int { return s.triggers }
+
+// EnterTrigger counts one more, until LeaveTrigger.
+func (s *Stack) EnterTrigger() { s.triggers++ }
+
+// LeaveTrigger undoes EnterTrigger.
+func (s *Stack) LeaveTrigger() { s.triggers-- }
+
+// Fire runs a trigger's function in PL/pgSQL, and gives the row that it returns.
+func (s *Stack) Fire(fn *function.Func, f *op.Firing, t *procedure.Trigger) (row []*vector.Vector, err error) {
+	err = s.trigger(fn, func() error {
+		s.transitions = s.transitionsOf(f, t.Row)
+		p, err := s.program(&function.Call{Func: fn, Return: types.Trigger}, f.Table.OID)
+		if err == nil {
+			row, err = p.Fire(t)
+		}
+		return err
+	})
+	return row, err
+}
+
+// FireKernel runs a trigger's function that an extension has.
+func (s *Stack) FireKernel(fn *function.Func, env *function.Env, f *function.Firing) (row []*vector.Vector, err error) {
+	err = s.trigger(fn, func() error {
+		row, err = fn.Impl.Fire(env, f)
+		return err
+	})
+	return row, err
+}
+
+func (s *Stack) trigger(fn *function.Func, run func() error) error {
+	s.EnterTrigger()
+	defer s.LeaveTrigger()
+	return s.within(fn, nil, run)
+}
+
+// Announce runs the function of an event trigger.
+func (s *Stack) Announce(fn *function.Func, trigger types.OID, event, tag string) error {
+	return s.within(fn, nil, func() error {
+		p, err := s.program(&function.Call{Func: fn, Return: types.EventTrigger}, trigger)
+		if err != nil {
+			return err
+		}
+		return p.Announce(event, tag)
+	})
+}
+
+// Transitions are the functions that give the transition tables of the trigger that runs, by their names.
+func (s *Stack) Transitions() map[string]*function.Func {
+	if s.transitions == nil {
+		return nil
+	}
+	return s.transitions.functions
+}
+
+// transitions are the transition tables that a trigger's function reads, by name, with the
+// functions that give their rows. A plan may be kept for the next call, whose rows are others.
+type transitions struct {
+	rows      map[string]*spill.Rows
+	functions map[string]*function.Func
+}
+
+// transitionsOf are those of a firing, nil if it has none.
+func (s *Stack) transitionsOf(f *op.Firing, row *types.Type) *transitions {
+	if f.OldRows == nil && f.NewRows == nil {
+		return nil
+	}
+	t := &transitions{map[string]*spill.Rows{f.Trigger.OldTable: f.OldRows, f.Trigger.NewTable: f.NewRows}, map[string]*function.Func{}}
+	for name, rows := range t.rows {
+		if name == "" || rows == nil {
+			continue
+		}
+		t.functions[name] = &function.Func{Name: name, Kind: function.Scalar, Return: row, ReturnsSet: true, Volatility: function.Stable, Rows: float32(max(rows.Len(), 1)),
+			Impl: &function.Impl{CanRaise: true, Set: func(*function.Call, []*vector.Vector) (function.Rows, error) {
+				if s.transitions == nil || s.transitions.rows[name] == nil {
+					return nil, pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", name)
+				}
+				rows := s.transitions.rows[name]
+				if err := rows.Finish(); err != nil {
+					return nil, err
+				}
+				return &setRows{rows.Scan()}, nil
+			}}}
+	}
+	return t
+}
