@@ -1,4 +1,5 @@
-// Package cursor is a place in the rows of a query, which FETCH and MOVE change.
+// Package cursor is a place in the rows of a query, which FETCH and MOVE change. A Declared cursor has the options of
+// DECLARE too, and knows the row of WHERE CURRENT OF.
 //
 // A cursor reads no more of its Source than it is asked for. One that may go back, or that outlives its transaction, keeps the
 // rows that it has read: in memory up to work_mem, and then in a temporary file.

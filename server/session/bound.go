@@ -59,7 +59,7 @@ func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit i
 
 // readable makes a portal one whose rows can be read in parts.
 func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
-	node, c := q.prepared.statement.Node, &reading{options: cursorNoScroll, made: s.stmtTime}
+	node, c := q.prepared.statement.Node, &cursor.Declared{Options: cursor.NoScroll, Made: s.stmtTime}
 	switch {
 	case q.over:
 		if q.prepared.Columns == nil {
@@ -74,7 +74,7 @@ func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
 			return err
 		}
 		q.run, q.tag = x, "SELECT 0"
-		if c.open(x); writes(x.plan.Command) || x.ruled != nil || slices.ContainsFunc(x.plan.CTEs, func(c *plan.CTE) bool { return c.Changes }) {
+		if c.Open(source{x}); writes(x.plan.Command) || x.ruled != nil || slices.ContainsFunc(x.plan.CTEs, func(c *plan.CTE) bool { return c.Changes }) {
 			if err := c.Drain(); err != nil {
 				c.Close()
 				return err

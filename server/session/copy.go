@@ -4,19 +4,20 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
+	"path/filepath"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
-	"datapunk/server/client"
 	"datapunk/server/transfer"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -28,19 +29,23 @@ func (s *Session) copyStmt(ctx context.Context, sql string, st *parser.Statement
 			return "", err
 		}
 	}
-	f, err := copyOptions(sql, n.Options, n.IsFrom)
+	f, err := transfer.New(sql, n)
 	if err != nil {
 		return "", err
 	}
-	if f.encoding != nil {
+	if f.Encoding != nil {
 		encoding := s.encoding
-		s.encoding = f.encoding
+		s.encoding = f.Encoding
 		defer func() { s.encoding = encoding }()
 	}
 	if n.IsFrom {
 		return s.copyFrom(ctx, sql, n, f)
 	}
 	return s.copyTo(ctx, sql, n, f)
+}
+
+func (s *Session) copyEnv() *transfer.Env {
+	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: disk{s.get("data_directory")}, Space: s.space, Progress: &s.progress}
 }
 
 // madeHere tells a table that was created or truncated since the last savepoint.
@@ -57,7 +62,7 @@ func (s *Session) madeHere(rel *desc.Relation) bool {
 }
 
 // copyFrom inserts the rows that the client sends.
-func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *copyFormat) (string, error) {
+func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *transfer.Copy) (string, error) {
 	s.begin()
 	var query *logical.Query
 	var cols []logical.Col
@@ -76,10 +81,10 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 	if err := s.privileges(snapshot, query.Needs); err != nil {
 		return "", err
 	}
-	if f.freeze && query.Change.Table.Relation.Partition != nil {
+	if f.Freeze && query.Change.Table.Relation.Partition != nil {
 		return "", pgerr.New(pgerr.FeatureNotSupported, "cannot perform COPY FREEZE on a partitioned table")
 	}
-	if f.freeze && !s.madeHere(query.Change.Table.Relation) {
+	if f.Freeze && !s.madeHere(query.Change.Table.Relation) {
 		return "", pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot perform COPY FREEZE because the table was not created or truncated in the current subtransaction")
 	}
 	p, err := s.planner(snapshot, nil, false).Plan(query)
@@ -106,66 +111,17 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 	for _, c := range cols {
 		columns = append(columns, c.Name)
 	}
-	if err := f.resolve(columns, snapshot.Relation(query.Uses[0].Relation)); err != nil {
+	if err := f.Resolve(columns, snapshot.Relation(query.Uses[0].Relation)); err != nil {
 		return "", err
 	}
-	var source client.CopySource
-	finish := func() error { return nil }
-	if n.IsProgram {
-		program, err := transfer.Start(ctx, n.Filename, true)
-		if err != nil {
-			return "", err
-		}
-		defer program.Close()
-		source, finish = program, program.Finish
-	} else if n.Filename != "" && f.form == nil {
-		file, err := transfer.Open(n.Filename)
-		if err != nil {
-			return "", err
-		}
-		defer file.Close()
-		source = file
-	} else if n.Filename == "" {
-		if source, err = s.results.CopyIn(len(cols), f.Binary); err != nil {
-			return "", err
-		}
+	in, err := f.From(ctx, s.copyEnv(), query.Change.Table.Relation, cols)
+	if err != nil {
+		return "", err
 	}
-	progress, end := s.copying(n, query.Change.Table.Relation)
-	defer end()
-	if source != nil {
-		source = countedSource{source, progress}
-	}
-	counted := &countedRows{copying: progress, filtered: query.Where != nil && !instead}
-	rows.Rows = counted
-	if f.form != nil {
-		in, err := s.openForm(f, n.Filename, source, cols)
-		if err == nil {
-			err = finish()
-		}
-		if err != nil {
-			return "", err
-		}
-		defer in.close()
-		counted.Rows = in
-		x, err := s.execute(ctx, snapshot, p, nil)
-		if err != nil {
-			return "", err
-		}
-		defer x.close()
-		progress.x = x
-		if _, err = x.fetch(0, func(*vector.Batch) error { return nil }); err != nil {
-			return "", err
-		}
-		if instead && query.Where == nil {
-			return fmt.Sprintf("COPY %d", in.total), nil
-		}
-		return fmt.Sprintf("COPY %d", x.env.Changed), nil
-	}
-	triggers := len(query.Change.Table.Relation.Triggers) > 0
-	in := transfer.NewRows(source, transfer.Into{Table: query.Change.Table.Relation.Name, Columns: cols, Single: triggers}, f.CopyFormat, &s.format, s.encoding)
 	defer in.Close()
-	if counted.Rows = in; triggers {
-		s.calls.Enter(in)
+	rows.Rows = in
+	if line := in.Context(); line != nil {
+		s.calls.Enter(line)
 		defer s.calls.Leave()
 	}
 	x, err := s.execute(ctx, snapshot, p, nil)
@@ -173,15 +129,13 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *c
 		return "", err
 	}
 	defer x.close()
-	x.env.Row, progress.x = -1, x
-	if _, err = x.fetch(0, func(*vector.Batch) error { return nil }); err != nil {
-		e := s.translate(ctx, err).(*pgerr.Error)
-		if where := in.WhereOf(x.env.Row, e.Code); where != "" && (e.Where == "" || triggers && !strings.Contains(e.Where, "COPY ")) {
-			e.WithWhere("%s", where)
-		}
-		return "", e
+	if x.env.Row = -1; query.Where != nil && !instead {
+		in.Inserted = func() int64 { return x.env.Changed }
 	}
-	if err := finish(); err != nil {
+	if _, err = x.fetch(0, func(*vector.Batch) error { return nil }); err != nil {
+		return "", in.Locate(s.translate(ctx, err).(*pgerr.Error), x.env.Row)
+	}
+	if err := in.Finish(); err != nil {
 		return "", err
 	}
 	if instead && query.Where == nil { // whatever the triggers say
@@ -199,7 +153,7 @@ func (s *Session) copyRefused(snapshot catalog.Snapshot, query *logical.Query, e
 	return cmp.Or(s.privileges(snapshot, query.Needs), err)
 }
 
-func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *copyFormat) (string, error) {
+func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *transfer.Copy) (string, error) {
 	s.begin()
 	var query *logical.Query
 	var snapshot catalog.Snapshot
@@ -231,42 +185,53 @@ func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *cop
 	if n.Relation != nil {
 		relation = snapshot.Relation(query.Uses[0].Relation)
 	}
-	if err := f.resolve(columns, relation); err != nil {
+	if err := f.Resolve(columns, relation); err != nil {
 		return "", err
 	}
-	var out transfer.Sink = s.results
-	if n.IsProgram {
-		program, err := transfer.Start(ctx, n.Filename, false)
-		if err != nil {
-			return "", err
-		}
-		defer program.Close()
-		out = program
-	} else if n.Filename != "" {
-		file, err := transfer.Create(n.Filename)
-		if err != nil {
-			return "", err
-		}
-		defer file.Close()
-		out = file
-	} else if err := s.results.CopyOut(len(x.columns), f.Binary); err != nil {
-		return "", err
+	q := transfer.Query{Columns: x.columns, Rows: func() int64 { return x.rows }, Run: func(out func(*vector.Batch) error) error {
+		_, err := x.fetch(0, out)
+		return err
+	}}
+	if relation != nil {
+		q.Relation = relation.OID
 	}
-	progress, end := s.copying(n, relation)
-	defer end()
-	progress.x, out = x, &countedSink{Sink: out, copying: progress}
-	if f.form != nil {
-		return s.writeForm(x, f, out)
-	}
-	w, err := transfer.NewWriter(out, &f.CopyFormat, &s.format, columns)
-	if err != nil {
-		return "", err
-	}
-	if _, err := x.fetch(0, w.Write); err != nil {
-		return "", err
-	}
-	if err := w.Finish(); err != nil {
+	if err := f.To(ctx, s.copyEnv(), q); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("COPY %d", x.rows), nil
+}
+
+// The predefined roles that may read and write files, and run programs (manual, 22.5).
+const (
+	readServerFiles      types.OID = 4569
+	writeServerFiles     types.OID = 4570
+	executeServerProgram types.OID = 4571
+)
+
+// mayUseFile checks COPY with a file or a program of the server.
+func (s *Session) mayUseFile(n *pg.CopyStmt) error {
+	s.begin()
+	snapshot, err := s.snapshot()
+	if err != nil {
+		return err
+	}
+	if n.IsProgram {
+		if !privilege.Inherits(snapshot, s.user.OID, executeServerProgram) {
+			return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the pg_execute_server_program role to COPY to or from an external program").
+				WithHint("Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
+		}
+		return nil
+	}
+	role, what, verb := readServerFiles, "pg_read_server_files", "from"
+	if !n.IsFrom {
+		role, what, verb = writeServerFiles, "pg_write_server_files", "to"
+	}
+	if !privilege.Inherits(snapshot, s.user.OID, role) {
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the %s role to COPY %s a file", what, verb).
+			WithHint("Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
+	}
+	if !n.IsFrom && !filepath.IsAbs(n.Filename) {
+		return pgerr.New(pgerr.InvalidName, "relative path not allowed for COPY to file")
+	}
+	return nil
 }

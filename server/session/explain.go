@@ -35,7 +35,7 @@ func readExplain(sql string, options []*pg.Node) (explainOptions, error) {
 	for _, n := range options {
 		d := n.GetDefElem()
 		text := strings.ToLower(constText(d.Arg))
-		on, wrong := optionOn(d)
+		on, wrong := parser.OptionOn(d)
 		switch d.Defname {
 		case "analyze":
 			o.Analyze = on

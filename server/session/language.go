@@ -95,11 +95,11 @@ func (l language) End(rollback, chain bool) error {
 	}
 	mode, ctx := s.mode(), s.env.Context
 	for _, q := range s.portals {
-		if q.cursor != nil && q.cursor.loop {
+		if q.cursor != nil && q.cursor.Pinned {
 			if q.prepared.statement.Node.GetSelectStmt() == nil {
 				return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot perform transaction commands inside a cursor loop that is not read-only")
 			}
-			q.cursor.options |= cursorHold
+			q.cursor.Options |= cursor.WithHold
 		}
 	}
 	if err := s.holdCursors(ctx); err != nil {
@@ -327,14 +327,14 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	if !s.calls.Steady() {
 		s.txn.NextCommand()
 	}
-	c := &reading{made: s.stmtTime}
+	c := &cursor.Declared{Made: s.stmtTime}
 	var x *execution
 	var err error
 	i.p.Params = typesOf(params)
 	if name == "" && scroll == 'n' {
 		x, err = s.reuse(s.env.Context, i.p, node, params)
 	} else {
-		s.wrap, i.p.cursor = c.follow, true
+		s.wrap, i.p.cursor = c.Follow, true
 		x, err = s.prepareIn(s.env.Context, i.p, node, params)
 		s.wrap = nil
 	}
@@ -345,17 +345,17 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 		x.close()
 		return nil, notChanging(commandName(x.plan.Command))
 	}
-	c.simple(x.plan.Root)
-	switch locks := locksRows(x.plan.Root); {
+	c.Watch(x.plan.Root)
+	switch locks := cursor.LocksRows(x.plan.Root); {
 	case scroll == 's' && locks:
 		x.close()
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "DECLARE SCROLL CURSOR ... FOR UPDATE/SHARE is not supported").WithDetail("Scrollable cursors must be READ ONLY.")
 	case scroll == 's':
-		c.options = cursorScroll
+		c.Options = cursor.MayScroll
 	case scroll == 'n' || writes(x.plan.Command):
-		c.options = cursorNoScroll
+		c.Options = cursor.NoScroll
 	}
-	c.open(x)
+	c.Open(source{x})
 	name = s.portalName(name)
 	x.env.Params = slices.Clone(x.env.Params) // as they are now
 	for i, v := range x.env.Params {
@@ -386,7 +386,7 @@ func (i *inner) openKept(name string, params []*vector.Vector) (procedure.Cursor
 	if err := step.Close(nil); err != nil {
 		return nil, err
 	}
-	q := &Portal{prepared: &Prepared{sql: i.p.sql, statement: i.p.statement}, cursor: &reading{options: cursorScroll, made: s.stmtTime}, depth: len(s.savepoints)}
+	q := &Portal{prepared: &Prepared{sql: i.p.sql, statement: i.p.statement}, cursor: &cursor.Declared{Options: cursor.MayScroll, Made: s.stmtTime}, depth: len(s.savepoints)}
 	var rows *vector.Batch
 	if step.kept != nil {
 		q.prepared.Columns, rows = step.kept.columns, step.kept.rows
@@ -410,18 +410,18 @@ func (l language) Cursor(name string) (procedure.Cursor, error) {
 	if q == nil || q.cursor == nil {
 		return nil, pgerr.Newf(pgerr.InvalidCursorName, "cursor \"%s\" does not exist", name)
 	}
-	if q.cursor.fields == nil {
-		q.cursor.fields = fieldsOf(q.prepared.Columns)
+	if q.cursor.Fields == nil {
+		q.cursor.Fields = fieldsOf(q.prepared.Columns)
 	}
-	return &opened{l.s, name, q, q.cursor.fields}, nil
+	return &opened{l.s, name, q, q.cursor.Fields}, nil
 }
 
 func (o *opened) Name() string           { return o.name }
 func (o *opened) Columns() []types.Field { return o.columns }
-func (o *opened) Pin()                   { o.q.cursor.loop = true }
+func (o *opened) Pin()                   { o.q.cursor.Pinned = true }
 
 func (o *opened) Move(direction pg.FetchDirection, count int64, out func(*vector.Batch) error) (int64, error) {
-	return o.q.move(o.s.env.Context, directions[direction], count, out)
+	return o.q.move(o.s.env.Context, cursor.Directions[direction], count, out)
 }
 
 func (o *opened) Close() {

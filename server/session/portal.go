@@ -14,6 +14,7 @@ import (
 	"datapunk/internal/room"
 	"datapunk/planner/plan"
 	"datapunk/server/client"
+	"datapunk/server/cursor"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -95,10 +96,10 @@ type Portal struct {
 	prepared *Prepared
 	params   []*vector.Vector
 	run      *execution
-	cursor   *reading // of DECLARE, or if its rows are read in parts, else nil
-	depth    int      // savepoints there were when it was made
-	over     bool     // the statement has run to its end, and all its rows are given
-	tag      string   // of the statement, once it has begun
+	cursor   *cursor.Declared // of DECLARE, or if its rows are read in parts, else nil
+	depth    int              // savepoints there were when it was made
+	over     bool             // the statement has run to its end, and all its rows are given
+	tag      string           // of the statement, once it has begun
 }
 
 // Parse prepares a statement; declared are parameter types (0: to be inferred).
@@ -610,7 +611,7 @@ func (s *Session) closePortal(name string) {
 // held beyond it.
 func (s *Session) closePortals() {
 	for name, q := range s.portals {
-		if q.cursor == nil || !q.cursor.hold() || q.run != nil {
+		if q.cursor == nil || !q.cursor.Held() || q.run != nil {
 			s.closePortal(name)
 		}
 	}
@@ -620,7 +621,7 @@ func (s *Session) closePortals() {
 func (s *Session) closePortalsSince(savepoint int) {
 	s.closeObjects(savepoint)
 	for name, q := range s.portals {
-		if q.depth > savepoint && !(q.cursor != nil && q.cursor.hold() && q.run == nil) {
+		if q.depth > savepoint && !(q.cursor != nil && q.cursor.Held() && q.run == nil) {
 			s.closePortal(name)
 		}
 	}

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"os"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -9,13 +8,6 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
-	"datapunk/planner/plan"
-	"datapunk/server/client"
-	"datapunk/server/transfer"
-	"datapunk/types"
-	"datapunk/types/vector"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // working notes a command that reads all rows of a table, until end is called.
@@ -37,84 +29,6 @@ func (s *Session) indexing() int {
 		return 2
 	}
 	return 1
-}
-
-// copying is the progress of a COPY. It stands between the statement and its file, to count what passes.
-type copying struct {
-	progress *tally.Progress
-	relation types.OID
-	x        *execution
-}
-
-// copying notes a COPY of a table, or of a query (nil), until end is called.
-func (s *Session) copying(n *pg.CopyStmt, rel *desc.Relation) (c *copying, end func()) {
-	const from, to, file, program, pipe = 1, 2, 1, 2, 3
-	w := tally.Work{Command: "COPY", Variant: to, File: file}
-	if rel != nil {
-		w.Relation = rel.OID
-	}
-	if n.IsFrom {
-		w.Variant = from
-	}
-	switch {
-	case n.IsProgram:
-		w.File = program
-	case n.Filename == "":
-		w.File = pipe
-	case n.IsFrom:
-		if info, err := os.Stat(n.Filename); err == nil {
-			w.AllBytes = info.Size()
-		}
-	}
-	return &copying{progress: &s.progress, relation: w.Relation}, s.progress.Begin(w)
-}
-
-type countedSource struct {
-	client.CopySource
-	*copying
-}
-
-func (c countedSource) Next() ([]byte, error) {
-	piece, err := c.CopySource.Next()
-	c.progress.Note(c.relation, func(w *tally.Work) { w.Bytes += int64(len(piece)) })
-	return piece, err
-}
-
-type countedRows struct {
-	plan.Rows
-	*copying
-	filtered bool // by WHERE
-	given    int64
-}
-
-// Next notes the rows before, which are done with.
-func (c *countedRows) Next(max int) (*vector.Batch, error) {
-	c.progress.Note(c.relation, func(w *tally.Work) {
-		if w.Rows = c.given; c.filtered {
-			w.Rows, w.Excluded = c.x.env.Changed, c.given-c.x.env.Changed
-		}
-	})
-	b, err := c.Rows.Next(max)
-	if b != nil {
-		c.given += int64(b.Rows())
-	}
-	return b, err
-}
-
-type countedSink struct {
-	transfer.Sink
-	*copying
-	bytes int64 // that are not noted yet
-}
-
-// notedBytes is after how many bytes a COPY TO tells how far it is.
-const notedBytes = 8 << 10
-
-func (c *countedSink) CopyData(b []byte) error {
-	if c.bytes += int64(len(b)); c.bytes >= notedBytes {
-		c.progress.Note(c.relation, func(w *tally.Work) { w.Rows, w.Bytes, c.bytes = int64(c.x.rows), w.Bytes+c.bytes, 0 })
-	}
-	return c.Sink.CopyData(b)
 }
 
 // progress is pg_stat_get_progress_info. Of the work of others, only those who may read all statistics see more than that it is there.

@@ -15,6 +15,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/cursor"
 	"datapunk/server/setting"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -78,7 +79,7 @@ func (x state) List(source string, arg any) ([][]any, error) {
 			q, row := x.s.portals[name], []any{name, "", false, false, false, int64(x.s.stmtTime)}
 			row[1] = q.prepared.sql
 			if c := q.cursor; c != nil {
-				row[2], row[3], row[4], row[5] = c.hold(), c.options&cursorBinary != 0, c.GoesBack(), int64(c.made)
+				row[2], row[3], row[4], row[5] = c.Held(), c.Options&cursor.Binary != 0, c.GoesBack(), int64(c.Made)
 			}
 			list = append(list, row)
 		}

@@ -3,11 +3,11 @@ package session
 import (
 	"context"
 	"maps"
-	"strconv"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/internal/pgerr"
+	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
@@ -191,28 +191,5 @@ func constText(n *pg.Node) string {
 		}
 		return "INTERVAL '" + text + "'"
 	}
-	c := n.GetAConst()
-	if c == nil {
-		if s := n.GetString_(); s != nil {
-			return s.Sval
-		}
-		if i := n.GetInteger(); i != nil {
-			return strconv.Itoa(int(i.Ival))
-		}
-		return ""
-	}
-	switch v := c.Val.(type) {
-	case *pg.A_Const_Ival:
-		return strconv.Itoa(int(v.Ival.GetIval()))
-	case *pg.A_Const_Fval:
-		return v.Fval.Fval
-	case *pg.A_Const_Sval:
-		return v.Sval.Sval
-	case *pg.A_Const_Boolval:
-		if v.Boolval.Boolval {
-			return "true"
-		}
-		return "false"
-	}
-	return ""
+	return parser.ConstText(n)
 }

@@ -1,5 +1,5 @@
-// Package transfer moves the data of a COPY: between rows and PostgreSQL's text, CSV and binary formats, and from and to files
-// and programs of the server. Who may do so, and where rows come from and go to, is the session's business.
+// Package transfer is COPY: its options, its formats, and the way of its data from and to clients, files and programs.
+// New reads a statement; From and To are the doors. Who may do so, and which plan takes or gives the rows, is the session's business.
 package transfer
 
 import (

@@ -1,7 +1,6 @@
-package session
+package transfer
 
 import (
-	"fmt"
 	"io"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -10,9 +9,7 @@ import (
 	ingest "datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
-	"datapunk/planner/plan"
 	"datapunk/server/client"
-	"datapunk/server/transfer"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -20,11 +17,11 @@ import (
 )
 
 // formOptions are those of a COPY in one of the formats that are not PostgreSQL's own, nil for all others.
-func formOptions(sql string, options []*pg.Node, from bool) (*copyFormat, error) {
-	f := &copyFormat{options: format.Options{}}
+func formOptions(sql string, options []*pg.Node, from bool) (*Copy, error) {
+	f := &Copy{options: format.Options{}}
 	for _, o := range options {
 		if d := o.GetDefElem(); d.Defname == "format" {
-			if name := constText(d.Arg); name != "csv" && ingest.Formats[name] != nil {
+			if name := parser.ConstText(d.Arg); name != "csv" && ingest.Formats[name] != nil {
 				f.formName, f.form = name, ingest.Formats[name]
 			}
 		}
@@ -48,7 +45,7 @@ func formOptions(sql string, options []*pg.Node, from bool) (*copyFormat, error)
 		if _, again := f.options[d.Defname]; again {
 			return nil, pgerr.New(pgerr.SyntaxError, "conflicting or redundant options").At(parser.Position(sql, int(d.Location)))
 		}
-		if f.options[d.Defname] = constText(d.Arg); d.Arg == nil {
+		if f.options[d.Defname] = parser.ConstText(d.Arg); d.Arg == nil {
 			f.options[d.Defname] = "true"
 		}
 	}
@@ -58,7 +55,7 @@ func formOptions(sql string, options []*pg.Node, from bool) (*copyFormat, error)
 
 // received has the one file of a COPY: one of the server, or what a client or a program sends (ingest.Store).
 type received struct {
-	disk
+	ingest.Store
 	sent *spill.File // or nil
 }
 
@@ -67,7 +64,7 @@ func (r received) List(name string) ([]string, error) { return []string{name}, n
 
 func (r received) Open(name string) (*format.File, error) {
 	if r.sent == nil {
-		return r.disk.Open(name)
+		return r.Store.Open(name)
 	}
 	return &format.File{ReaderAt: r.sent, Closer: r.sent, Name: name, Size: r.sent.Size()}, nil
 }
@@ -94,18 +91,18 @@ func receive(space *spill.Space, source client.CopySource) (*spill.File, error) 
 }
 
 // openForm opens the file of a COPY FROM for the columns that it is to fill. source is nil for a file of the server.
-func (s *Session) openForm(f *copyFormat, name string, source client.CopySource, cols []logical.Col) (*formRows, error) {
-	from := received{disk: disk{s.get("data_directory")}}
+func (f *Copy) openForm(env *Env, source client.CopySource, cols []logical.Col) (*formRows, error) {
+	from, name := received{Store: env.Files}, f.statement.Filename
 	if source != nil {
 		var err error
-		if from.sent, err = receive(s.space(), source); err != nil {
+		if from.sent, err = receive(env.Space(), source); err != nil {
 			return nil, err
 		}
 		if name == "" {
 			name = "stdin"
 		}
 	}
-	r := format.Request{Options: f.options, Values: &s.format, Interrupt: s.env.Interrupt}
+	r := format.Request{Options: f.options, Values: env.Values, Interrupt: env.Values.Interrupt}
 	out := &formRows{batch: vector.NewBatch(nil, 0)}
 	for i, c := range cols {
 		r.Columns = append(r.Columns, format.Column{Name: c.Name, Type: c.Type, Mod: c.Mod})
@@ -131,8 +128,6 @@ type formRows struct {
 	batch   *vector.Batch
 	total   int
 }
-
-var _ plan.Rows = (*formRows)(nil)
 
 // Next reads up to max rows.
 func (r *formRows) Next(max int) (*vector.Batch, error) {
@@ -165,7 +160,9 @@ func (r *formRows) Next(max int) (*vector.Batch, error) {
 	}
 }
 
-func (r *formRows) close() {
+func (r *formRows) Total() int { return r.total }
+
+func (r *formRows) Close() {
 	if r.rows != nil {
 		r.rows.Close()
 	}
@@ -173,7 +170,7 @@ func (r *formRows) close() {
 }
 
 // copyPieces is a sink for who writes bytes (io.Writer).
-type copyPieces struct{ out transfer.Sink }
+type copyPieces struct{ out Sink }
 
 func (w copyPieces) Write(b []byte) (int, error) {
 	if err := w.out.CopyData(b); err != nil {
@@ -183,27 +180,24 @@ func (w copyPieces) Write(b []byte) (int, error) {
 }
 
 // writeForm writes a query's rows in a format.
-func (s *Session) writeForm(x *execution, f *copyFormat, out transfer.Sink) (string, error) {
+func (f *Copy) writeForm(env *Env, q Query, out Sink) error {
 	var columns []format.Column
-	for _, c := range x.columns {
+	for _, c := range q.Columns {
 		t := c.Type
 		if t == types.Unknown {
 			t = types.Text
 		}
 		columns = append(columns, format.Column{Name: c.Name, Type: t, Mod: c.Mod})
 	}
-	w, err := f.form.(format.Written).Write(copyPieces{out}, columns, &format.Request{Options: f.options, Values: &s.format, Interrupt: s.env.Interrupt})
+	w, err := f.form.(format.Written).Write(copyPieces{out}, columns, &format.Request{Options: f.options, Values: env.Values, Interrupt: env.Values.Interrupt})
 	if err != nil {
-		return "", err
+		return err
 	}
-	if _, err := x.fetch(0, w.Write); err != nil {
-		return "", err
+	if err := q.Run(w.Write); err != nil {
+		return err
 	}
 	if err := w.Close(); err != nil {
-		return "", err
+		return err
 	}
-	if err := out.CopyDone(); err != nil {
-		return "", err
-	}
-	return fmt.Sprintf("COPY %d", x.rows), nil
+	return out.CopyDone()
 }

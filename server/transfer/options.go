@@ -1,4 +1,4 @@
-package session
+package transfer
 
 import (
 	"slices"
@@ -14,21 +14,22 @@ import (
 	"datapunk/types/charset"
 )
 
-// copyFormat is the options of a COPY, those about columns by name still.
-type copyFormat struct {
+// Copy is one COPY: its options, and where its data come from or go to.
+type Copy struct {
+	statement *pg.CopyStmt
 	utility.CopyFormat
 	forceQuote, forceNull, forceNotNull []string
-	freeze                              bool
+	Freeze                              bool
 	match                               bool
-	encoding                            *charset.Set // nil: the client's
+	Encoding                            *charset.Set // nil: the client's
 	// form is one of the formats that read_… knows, if it is none of PostgreSQL's; then options are its.
 	form     format.Format
 	formName string
 	options  format.Options
 }
 
-// resolve finds the columns that options name; relation is nil for a query.
-func (f *copyFormat) resolve(columns []string, relation *desc.Relation) error {
+// Resolve finds the columns that options name; relation is nil for a query.
+func (f *Copy) Resolve(columns []string, relation *desc.Relation) error {
 	find := func(list []string, option string) (map[int]bool, error) {
 		out := map[int]bool{}
 		for _, name := range list {
@@ -62,16 +63,26 @@ func (f *copyFormat) resolve(columns []string, relation *desc.Relation) error {
 	return nil
 }
 
+// New reads the options of a statement, which stands in the text sql.
+func New(sql string, n *pg.CopyStmt) (*Copy, error) {
+	f, err := copyOptions(sql, n.Options, n.IsFrom)
+	if err != nil {
+		return nil, err
+	}
+	f.statement = n
+	return f, nil
+}
+
 // copyOptions reads the options in old and new spelling.
-func copyOptions(sql string, options []*pg.Node, from bool) (*copyFormat, error) {
+func copyOptions(sql string, options []*pg.Node, from bool) (*Copy, error) {
 	if f, err := formOptions(sql, options, from); f != nil || err != nil {
 		return f, err
 	}
-	f := &copyFormat{CopyFormat: utility.CopyFormat{Delimiter: '\t', Null: `\N`, Quote: '"', Escape: '"'}}
+	f := &Copy{CopyFormat: utility.CopyFormat{Delimiter: '\t', Null: `\N`, Quote: '"', Escape: '"'}}
 	given, texts := map[string]bool{}, map[string]string{}
 	for _, o := range options {
 		d := o.GetDefElem()
-		name, value := d.Defname, constText(d.Arg)
+		name, value := d.Defname, parser.ConstText(d.Arg)
 		if given[name] {
 			return nil, pgerr.New(pgerr.SyntaxError, "conflicting or redundant options").At(parser.Position(sql, int(d.Location)))
 		}
@@ -97,15 +108,15 @@ func copyOptions(sql string, options []*pg.Node, from bool) (*copyFormat, error)
 			if f.match && !from {
 				return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot use \"match\" with HEADER in COPY TO")
 			}
-			on, wrong := optionOn(d)
+			on, wrong := parser.OptionOn(d)
 			if wrong != nil && !f.match {
 				return nil, pgerr.New(pgerr.SyntaxError, "header requires a Boolean value or \"match\"")
 			}
 			f.Header = on || f.match
 		case "freeze":
-			f.freeze, err = optionOn(d)
+			f.Freeze, err = parser.OptionOn(d)
 		case "encoding":
-			if f.encoding = charset.Find(value); f.encoding == nil || !f.encoding.Converts() {
+			if f.Encoding = charset.Find(value); f.Encoding == nil || !f.Encoding.Converts() {
 				return nil, pgerr.New(pgerr.InvalidParameterValue, "argument to option \"encoding\" must be a valid encoding name").At(parser.Position(sql, int(d.Location)))
 			}
 		case "force_quote":
@@ -130,7 +141,7 @@ func copyOptions(sql string, options []*pg.Node, from bool) (*copyFormat, error)
 
 // check sets what is usual where options say nothing, and refuses those that contradict themselves, in PostgreSQL's order.
 // texts are the values of options that are to be one character.
-func (f *copyFormat) check(texts map[string]string, given map[string]bool, from bool) error {
+func (f *Copy) check(texts map[string]string, given map[string]bool, from bool) error {
 	unsupported := func(text string) error { return pgerr.New(pgerr.FeatureNotSupported, text) }
 	invalid := func(text string) error { return pgerr.New(pgerr.InvalidParameterValue, text) }
 	switch {
@@ -195,4 +206,13 @@ func (f *copyFormat) check(texts map[string]string, given map[string]bool, from 
 		return unsupported("CSV quote character must not appear in the NULL specification")
 	}
 	return nil
+}
+
+// nodeNames are the texts of a list of names.
+func nodeNames(n *pg.Node) []string {
+	var out []string
+	for _, item := range n.GetList().GetItems() {
+		out = append(out, item.GetString_().GetSval())
+	}
+	return out
 }

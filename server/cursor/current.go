@@ -1,4 +1,4 @@
-package session
+package cursor
 
 import (
 	"bytes"
@@ -10,7 +10,6 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
-	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -47,8 +46,8 @@ func (f followed) Next(budget int) (*vector.Batch, error) {
 	return b, err
 }
 
-// follow notes the operators that know which row is the current one.
-func (c *reading) follow(n plan.Node, o op.Operator) op.Operator {
+// Follow stands around the making of the operators of the cursor's query. It notes the operators that know which row is the current one.
+func (c *Declared) Follow(n plan.Node, o op.Operator) op.Operator {
 	switch x := o.(type) {
 	case *scan.Table:
 		return followed{x, n, &c.place}
@@ -58,8 +57,8 @@ func (c *reading) follow(n plan.Node, o op.Operator) op.Operator {
 	return o
 }
 
-// simple finds the scans of a plan each of whose rows is a row of one of them.
-func (c *reading) simple(n plan.Node) {
+// Watch comes between Follow and Open. It finds the scans of a plan if each of its rows is a row of one of them.
+func (c *Declared) Watch(n plan.Node) {
 	scans := map[plan.Node]bool{}
 	var visit func(n plan.Node) bool
 	visit = func(n plan.Node) bool {
@@ -101,24 +100,11 @@ func keyIn(x *plan.Scan, key []byte) []byte {
 	return nil
 }
 
-// CurrentRow finds the row of WHERE CURRENT OF.
-func (o operators) CurrentRow(name string, table types.OID, tableName string) ([]byte, error) {
+// CurrentRow is the key of the row of a table that the cursor is at, for WHERE CURRENT OF. It is nil if the row is another table's.
+// root is the plan of the cursor's query.
+func (c *Declared) CurrentRow(name string, root plan.Node, table types.OID, tableName string) ([]byte, error) {
 	wrong := func(format string, args ...any) error {
 		return pgerr.Newf(pgerr.InvalidCursorState, format, args...)
-	}
-	q := o.s.portals[name]
-	if q == nil {
-		return nil, pgerr.Newf(pgerr.InvalidCursorName, "cursor \"%s\" does not exist", name)
-	}
-	c := q.cursor
-	if c == nil && (q.run == nil || q.run.plan.Command != logical.Select) {
-		return nil, wrong("cursor \"%s\" is not a SELECT query", name)
-	}
-	if c == nil {
-		return nil, wrong("cursor \"%s\" is not a simply updatable scan of table \"%s\"", name, tableName)
-	}
-	if q.run == nil {
-		return nil, wrong("cursor \"%s\" is held from a previous transaction", name)
 	}
 	nowhere := !c.OnRow()
 	if len(c.place.locks) > 0 {
@@ -142,7 +128,7 @@ func (o operators) CurrentRow(name string, table types.OID, tableName string) ([
 		}
 		return key, nil
 	}
-	x := scanOf(q.run.plan.Root, table, func(x *plan.Scan) bool { return c.place.scans[x] })
+	x := scanOf(root, table, func(x *plan.Scan) bool { return c.place.scans[x] })
 	switch {
 	case x == nil:
 		return nil, wrong("cursor \"%s\" is not a simply updatable scan of table \"%s\"", name, tableName)

@@ -1,0 +1,109 @@
+package cursor
+
+import (
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/internal/pgerr"
+	"datapunk/planner/plan"
+	"datapunk/sql/eval"
+	"datapunk/sql/expr"
+	"datapunk/types"
+	"datapunk/types/datetime"
+)
+
+// Options are those of DECLARE.
+type Options int32
+
+// The options, with the bits that the grammar gives them.
+const (
+	Binary Options = 1 << iota
+	MayScroll
+	NoScroll
+	Insensitive
+	Asensitive
+	WithHold
+)
+
+// Directions are those of the grammar.
+var Directions = map[pg.FetchDirection]Direction{pg.FetchDirection_FETCH_FORWARD: Forward, pg.FetchDirection_FETCH_BACKWARD: Backward,
+	pg.FetchDirection_FETCH_ABSOLUTE: Absolute, pg.FetchDirection_FETCH_RELATIVE: Relative}
+
+// Declared is a cursor as a session has it: made by DECLARE or by a function, or for a portal whose rows are read in parts.
+type Declared struct {
+	*Cursor
+	Options Options
+	Made    datetime.Timestamp
+	Failed  bool          // an error came of it
+	Pinned  bool          // a function's loop reads it
+	Fields  []types.Field // as functions see them, once one asks
+	place   place
+}
+
+// Held tells a cursor WITH HOLD.
+func (c *Declared) Held() bool { return c.Options&WithHold != 0 }
+
+// Fits refuses a query with row locks where the options would need its rows to be kept.
+func (c *Declared) Fits(root plan.Node) error {
+	if c.Options&(WithHold|MayScroll|Insensitive) == 0 || !LocksRows(root) {
+		return nil
+	}
+	what := "SCROLL"
+	switch {
+	case c.Held():
+		what = "WITH HOLD"
+	case c.Options&Insensitive != 0:
+		what = "INSENSITIVE"
+	}
+	return pgerr.Newf(pgerr.FeatureNotSupported, "DECLARE %s CURSOR ... FOR UPDATE is not supported", what)
+}
+
+// Open begins to read a query, as the options say.
+func (c *Declared) Open(source Source) {
+	scroll := Unsaid
+	switch {
+	case c.Options&MayScroll != 0:
+		scroll = Both
+	case c.Options&NoScroll != 0:
+		scroll = Ahead
+	}
+	var key func() []byte
+	if c.place.scans != nil {
+		key = c.place.key
+	}
+	c.Cursor = New(source, scroll, key)
+}
+
+// LocksRows tells a plan with FOR UPDATE or the like.
+func LocksRows(n plan.Node) bool {
+	if _, ok := n.(*plan.LockRows); ok {
+		return true
+	}
+	return slices.ContainsFunc(n.Inputs(), LocksRows)
+}
+
+// Reversible tells a plan that PostgreSQL can run backwards, if it gives the same rows
+// again. What is below a sort does not matter.
+func Reversible(root plan.Node) bool {
+	again := true
+	plan.Walk(root, func(n plan.Node) {
+		plan.Expressions(n, func(e expr.Expr) { again = again && !eval.Volatile(e) })
+	})
+	var back func(n plan.Node) bool
+	back = func(n plan.Node) bool {
+		switch x := n.(type) {
+		case *plan.Sort:
+			return true
+		case *plan.Scan, *plan.SystemScan, *plan.Values, *plan.FunctionScan, *plan.FileScan, *plan.Filter, *plan.Limit, *plan.Append:
+		case *plan.Project:
+			if x.Sets {
+				return false
+			}
+		default:
+			return false
+		}
+		return !slices.ContainsFunc(n.Inputs(), func(in plan.Node) bool { return !back(in) })
+	}
+	return again && back(root)
+}
