@@ -1,0 +1,330 @@
+package bind
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/format"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+)
+
+// findFunction chooses among the functions of a name; nil without error means
+// that the name is a type's and the call a cast.
+func (b *Binder) findFunction(s *scope, parts []string, args []expr.Expr, argNames []string, n *pg.FuncCall) (*function.Func, candidate, error) {
+	name := parts[len(parts)-1]
+	var all []*function.Func
+	switch {
+	case b.stored && len(parts) == 1:
+		if oid, _, ok := callToken(name); ok {
+			fn := b.Functions.Func(oid)
+			if fn == nil {
+				return nil, candidate{}, pgerr.Internal("stored expression calls function %d, which is gone", oid)
+			}
+			all = []*function.Func{fn}
+		}
+	case len(parts) > 1:
+		schema, err := b.schemaOf(parts, n.Location)
+		if err != nil {
+			return nil, candidate{}, err
+		}
+		if err := b.lookIn(schema); err != nil {
+			return nil, candidate{}, b.at(err, n.Location)
+		}
+		all = b.Functions.NamedIn(schema, name)
+	}
+	if all == nil && len(parts) == 1 {
+		all = b.functionsNamed(name)
+	}
+	if n == b.called {
+		all = procedures(all)
+	}
+	actual := typesOf(args)
+	var list []candidate
+	for i, fn := range all {
+		if c, ok := applicable(fn, argNames, n.FuncVariadic); ok {
+			c.index = i
+			list = append(list, c)
+		}
+	}
+	list = distinct(all, list)
+	// An exact match.
+	for _, c := range list {
+		exact := c.order == nil
+		for i := range c.args {
+			exact = exact && c.args[i] == actual[c.argument(i)]
+		}
+		if exact && !c.several {
+			return all[c.index], c, nil
+		}
+	}
+	// A cast in functional notation.
+	if len(args) == 1 && argNames[0] == "" && !n.AggStar && !n.AggDistinct && n.Over == nil && n.AggOrder == nil {
+		if t, err := b.findType(parts, n.Location); err == nil && !t.IsArray() && t.Kind != types.Composite {
+			source := actual[0]
+			cast := source == types.Unknown
+			if !cast {
+				p, _ := b.findPath(source, t, types.Explicit)
+				cast = p == relabel || (p == byIO && !(source.Kind == types.Composite || source == types.Record) || t.Category != 'S' && p == byIO)
+			}
+			if cast {
+				return nil, candidate{}, nil
+			}
+		}
+	}
+	fit := b.fitting(list, actual)
+	if len(fit) == 1 && !fit[0].several {
+		return all[fit[0].index], fit[0], nil
+	}
+	text := b.callText(parts, actual, argNames)
+	if len(fit) > 0 {
+		if c := b.best(fit, actual); c != nil && !c.several {
+			return all[c.index], *c, nil
+		}
+		return nil, candidate{}, b.errorf(n.Location, pgerr.AmbiguousFunction, "function %s is not unique", text).
+			WithHint("Could not choose a best candidate function. You might need to add explicit type casts.")
+	}
+	what := "function"
+	if n == b.called {
+		what = "procedure"
+	}
+	e := b.errorf(n.Location, pgerr.UndefinedFunction, "%s %s does not exist", what, text)
+	if len(n.AggOrder) > 1 && !n.AggWithinGroup {
+		return nil, candidate{}, e.WithHint("No aggregate function matches the given name and argument types. Perhaps you misplaced ORDER BY; ORDER BY must appear after all regular arguments of the aggregate.")
+	}
+	return nil, candidate{}, e.WithHint("No %s matches the given name and argument types. You might need to add explicit type casts.", what)
+}
+
+// functionsNamed lists the functions of a name along the search path: of those with the same
+// arguments, the first.
+func (b *Binder) functionsNamed(name string) []*function.Func {
+	var all []*function.Func
+	for _, schema := range b.SearchPath {
+		if schema == b.TempSchema {
+			continue // nothing there is called without its schema
+		}
+		list := b.Functions.NamedIn(schema, name)
+		if all == nil {
+			all = list[:len(list):len(list)]
+			continue
+		}
+		for _, f := range list {
+			if !slices.ContainsFunc(all, func(o *function.Func) bool { return slices.Equal(o.Args, f.Args) }) {
+				all = append(all, f)
+			}
+		}
+	}
+	return all
+}
+
+// defaultArgument binds the default of an input parameter.
+func (b *Binder) defaultArgument(fn *function.Func, p int) (expr.Expr, error) {
+	text := fn.Defaults[p-(len(fn.Args)-len(fn.Defaults))]
+	if fn.OID < desc.FirstUser {
+		return b.systemExpr(text)
+	}
+	e, err := b.Stored(text, nil)
+	if c, ok := e.(*expr.Const); ok && err == nil {
+		c.Position = -1
+	}
+	return e, err
+}
+
+// applicable tells whether a function can take so many arguments, and how.
+func applicable(fn *function.Func, argNames []string, variadicCall bool) (candidate, bool) {
+	n := len(argNames)
+	positional := 0
+	for positional < n && argNames[positional] == "" {
+		positional++
+	}
+	if positional < n { // named notation
+		if fn.Variadic != nil && !variadicCall {
+			return candidate{}, false
+		}
+		order := make([]int, len(fn.Args))
+		for i := range order {
+			order[i] = -1
+			if i < positional {
+				order[i] = i
+			}
+		}
+		for i := positional; i < n; i++ {
+			p := inputNamed(fn, argNames[i])
+			if p < 0 || p >= len(order) || order[p] >= 0 {
+				return candidate{}, false
+			}
+			order[p] = i
+		}
+		c := candidate{}
+		for p, a := range order {
+			if a < 0 {
+				if p < len(fn.Args)-len(fn.Defaults) {
+					return candidate{}, false
+				}
+				c.fill++
+				continue
+			}
+			c.args = append(c.args, fn.Args[p])
+			c.order = append(c.order, a)
+		}
+		if len(c.args) != n {
+			return candidate{}, false
+		}
+		// The parameters given, in order of parameters; arrange puts defaults between.
+		return c, true
+	}
+	switch {
+	case n == len(fn.Args) && (fn.Variadic == nil || variadicCall || fn.Variadic == types.Any):
+		if variadicCall && fn.Variadic == nil {
+			return candidate{}, false
+		}
+		return candidate{args: fn.Args, spread: fn.Variadic == types.Any && !variadicCall, extra: 1}, true
+	case fn.Variadic != nil && !variadicCall && n >= len(fn.Args):
+		args := append([]*types.Type(nil), fn.Args[:len(fn.Args)-1]...)
+		extra := n - len(args)
+		for range extra {
+			args = append(args, fn.Variadic)
+		}
+		return candidate{args: args, spread: true, extra: extra}, true
+	case n < len(fn.Args) && n >= len(fn.Args)-len(fn.Defaults):
+		return candidate{args: fn.Args[:n], fill: len(fn.Args) - n}, true
+	}
+	return candidate{}, false
+}
+
+// inputNamed is the place of an input parameter by name, or -1.
+func inputNamed(fn *function.Func, name string) int {
+	place := 0
+	for i, n := range fn.ArgNames {
+		mode := byte('i')
+		if fn.Modes != "" {
+			mode = fn.Modes[i]
+		}
+		if (mode == 'o' || mode == 't') && !(fn.Kind == function.Procedure && len(fn.Args) == len(fn.AllArgs)) { // as CALL sees it
+			continue
+		}
+		if n == name {
+			return place
+		}
+		place++
+	}
+	return -1
+}
+
+// distinct leaves one of several candidates that take the given arguments by the same types: that of the schema that
+// comes first, or without VARIADIC. Where they differ in defaults alone, nothing tells which is meant.
+func distinct(all []*function.Func, list []candidate) []candidate {
+	var kept []candidate
+	for _, c := range list {
+		i := slices.IndexFunc(kept, func(d candidate) bool { return sameTypes(c.given(), d.given()) })
+		switch {
+		case i < 0:
+			kept = append(kept, c)
+		case all[c.index].Schema != all[kept[i].index].Schema || c.spread && !kept[i].spread:
+		case kept[i].spread && !c.spread:
+			kept[i] = c
+		default:
+			kept[i].several = true
+		}
+	}
+	return kept
+}
+
+func sameTypes(a, c []*types.Type) bool {
+	if len(a) != len(c) {
+		return false
+	}
+	for i := range a {
+		if a[i] != c[i] {
+			return false
+		}
+	}
+	return true
+}
+
+// arrange puts the arguments in the order of the parameters and adds defaults.
+func (b *Binder) arrange(fn *function.Func, c candidate, args []expr.Expr, n *pg.FuncCall) ([]expr.Expr, []*types.Type, bool, error) {
+	declared := c.args
+	if c.order != nil || c.fill > 0 {
+		given := make([]expr.Expr, len(fn.Args))
+		if c.order == nil {
+			copy(given, args)
+		} else {
+			for i, a := range c.order {
+				for p := range fn.Args {
+					if given[p] == nil && fn.Args[p] == c.args[i] && b.paramIs(fn, p, c, i, n) {
+						given[p] = args[a]
+						break
+					}
+				}
+			}
+		}
+		for p := range given {
+			if given[p] != nil {
+				continue
+			}
+			e, err := b.defaultArgument(fn, p)
+			if err != nil {
+				return nil, nil, false, err
+			}
+			given[p] = e
+		}
+		args, declared = given, fn.Args
+	}
+	return args, declared, n.FuncVariadic, nil
+}
+
+// paramIs tells whether the i-th given argument of named notation belongs to
+// parameter p.
+func (b *Binder) paramIs(fn *function.Func, p int, c candidate, i int, n *pg.FuncCall) bool {
+	a := c.order[i]
+	if named := n.Args[a].GetNamedArgExpr(); named != nil {
+		return inputNamed(fn, named.Name) == p
+	}
+	return a == p
+}
+
+// gather makes an array of the spread arguments of a variadic function.
+func (b *Binder) gather(fn *function.Func, args []expr.Expr, want []*types.Type, extra int, location int32) ([]expr.Expr, error) {
+	fixed := len(args) - extra
+	elem := want[fixed]
+	array := b.Catalog.Type(elem.Array)
+	if array == nil {
+		return nil, b.errorf(location, pgerr.UndefinedObject, "could not find array type for data type %s", b.typeName(elem))
+	}
+	a := &expr.Array{Typing: expr.Of(array), Elems: args[fixed:]}
+	c, err := b.combine(a.Elems, location)
+	if err != nil {
+		return nil, err
+	}
+	if c != 0 {
+		a.C = c
+	}
+	return append(args[:fixed:fixed], a), nil
+}
+
+func typesOf(args []expr.Expr) []*types.Type {
+	list := make([]*types.Type, len(args))
+	for i, a := range args {
+		list[i] = a.Type()
+	}
+	return list
+}
+
+// callText prints a call as errors do: name(types).
+func (b *Binder) callText(parts []string, args []*types.Type, argNames []string) string {
+	var list []string
+	for i, t := range args {
+		text := b.typeName(t)
+		if argNames[i] != "" {
+			text = format.QuoteIdent(argNames[i]) + " => " + text
+		}
+		list = append(list, text)
+	}
+	return strings.Join(parts, ".") + "(" + strings.Join(list, ", ") + ")"
+}

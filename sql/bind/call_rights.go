@@ -1,0 +1,80 @@
+package bind
+
+import (
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// calls notes that a statement that is to run calls a function. What is only to be kept needs no right to.
+func (b *Binder) calls(fn *function.Func) error {
+	switch {
+	case system.GrantsOn(b.Catalog, desc.ID{Class: desc.ClassProc, OID: fn.OID}) == nil:
+	case b.needs.query:
+		b.needs.list = append(b.needs.list, &logical.Need{Function: fn.OID, As: b.caller, Privilege: desc.Execute, Inner: true})
+	case b.Inline && !b.AskLater:
+		return b.mayCall(fn)
+	}
+	return nil
+}
+
+// mayCall checks that the user may execute a function, also where a view calls it.
+func (b *Binder) mayCall(fn *function.Func) error { return MayCall(b.Catalog, b.caller, fn) }
+
+// Running binds a stored expression that is to run for the current user, who has to have the right to call its functions.
+func (b *Binder) Running(text string, cols []logical.Col) (expr.Expr, error) {
+	e, err := b.Stored(text, cols)
+	if err != nil {
+		return nil, err
+	}
+	return e, b.MayRun(e)
+}
+
+// MayRun checks that the user may execute all functions of an expression.
+func (b *Binder) MayRun(e expr.Expr) (err error) {
+	expr.Walk(e, func(e expr.Expr) bool {
+		if call, ok := e.(*expr.Call); ok && err == nil {
+			err = b.mayCall(call.Func)
+		}
+		return err == nil
+	})
+	return err
+}
+
+// MayUse tells whether a role may make something of a type, for an array of its elements' type.
+func MayUse(s catalog.Snapshot, role types.OID, t *types.Type) bool {
+	held, _ := privilege.Held(s, role, t.Owner, 'T', system.GrantsOn(s, desc.ID{Class: desc.ClassType, OID: t.OID}))
+	return held&desc.Usage != 0
+}
+
+// mayUse checks that of some types, nil for none.
+func (b *Binder) mayUse(list ...*types.Type) error {
+	for _, t := range list {
+		if t != nil && t.IsArray() {
+			t = t.Elem
+		}
+		if t != nil && !MayUse(b.Catalog, b.User, t) {
+			return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for type %s", b.typeName(t))
+		}
+	}
+	return nil
+}
+
+// MayCall checks that a role may execute a function.
+func MayCall(s catalog.Snapshot, role types.OID, fn *function.Func) error {
+	word := map[function.Kind]string{function.Aggregate: "aggregate", function.Procedure: "procedure"}[fn.Kind]
+	if word == "" {
+		word = "function"
+	}
+	grants := system.GrantsOn(s, desc.ID{Class: desc.ClassProc, OID: fn.OID})
+	if grants == nil {
+		return nil
+	}
+	return privilege.Object{Class: 'f', Word: word, Name: fn.Name, Owner: system.OwnerOf(s, fn.OID, fn.Owner), Grants: grants}.Allows(s, role, desc.Execute)
+}

@@ -1,0 +1,278 @@
+package bind
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+)
+
+func (b *Binder) columnRef(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
+	if s.columnless {
+		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "cannot use column reference in DEFAULT expression")
+	}
+	last := n.Fields[len(n.Fields)-1]
+	if last.GetAStar() != nil {
+		if len(n.Fields) == 1 {
+			return nil, b.errorf(n.Location, pgerr.SyntaxError, "row expansion via \"*\" is not supported here")
+		}
+		// t.* outside a target list is the whole row.
+		return b.wholeRow(s, names(n.Fields[:len(n.Fields)-1]), n.Location)
+	}
+	parts := names(n.Fields)
+	switch len(parts) {
+	case 1:
+		name := parts[0]
+		if e, err := b.column(s, name, n.Location); e != nil || err != nil {
+			return e, err
+		}
+		item, level, err := b.relation(s, 0, name, n.Location)
+		if err != nil {
+			return nil, err
+		}
+		if item != nil {
+			return b.rowOf(s, level, item, n.Location)
+		}
+		return nil, b.missingColumn(s, "", name, n.Location)
+	case 2:
+		item, level, err := b.relation(s, 0, parts[0], n.Location)
+		if err != nil {
+			return nil, err
+		}
+		if item == nil {
+			return nil, b.missingTable(s, parts[0], n.Location)
+		}
+		e, err := b.field(s, level, item, parts[1], n.Location)
+		if e != nil || err != nil {
+			return e, err
+		}
+		row := &pg.Node{Node: &pg.Node_ColumnRef{ColumnRef: &pg.ColumnRef{Fields: n.Fields[:1], Location: n.Location}}}
+		if e := b.computed(s, row, parts[1], n.Location); e != nil {
+			return e, nil
+		}
+		return nil, b.missingColumn(s, parts[0], parts[1], n.Location)
+	case 3, 4:
+		if len(parts) == 4 {
+			if parts[0] != b.Database {
+				return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "cross-database references are not implemented: %s", strings.Join(parts, "."))
+			}
+			parts = parts[1:]
+		}
+		schema := b.findSchema(parts[0])
+		item, level, err := b.relation(s, schema, parts[1], n.Location)
+		if err != nil {
+			return nil, err
+		}
+		if item == nil || schema == 0 {
+			for level := s; level != nil; level = level.parent {
+				if slices.ContainsFunc(level.items, func(i *source) bool { return i.name == parts[1] }) { // of another schema
+					return nil, b.entryError(pgerr.UndefinedTable, parts[1], n.Location)
+				}
+			}
+			return nil, b.missingTable(s, parts[1], n.Location)
+		}
+		e, err := b.field(s, level, item, parts[2], n.Location)
+		if e != nil || err != nil {
+			return e, err
+		}
+		return nil, b.missingColumn(s, parts[0]+"."+parts[1], parts[2], n.Location)
+	}
+	return nil, b.errorf(n.Location, pgerr.SyntaxError, "improper qualified name (too many dotted names): %s", strings.Join(parts, "."))
+}
+
+// wholeRow is t.* or t as a value.
+func (b *Binder) wholeRow(s *scope, parts []string, location int32) (expr.Expr, error) {
+	schema := types.OID(0)
+	if len(parts) > 1 {
+		schema = b.findSchema(parts[len(parts)-2])
+	}
+	item, level, err := b.relation(s, schema, parts[len(parts)-1], location)
+	if err != nil {
+		return nil, err
+	}
+	if item == nil {
+		return nil, b.missingTable(s, strings.Join(parts, "."), location)
+	}
+	return b.rowOf(s, level, item, location)
+}
+
+// rowOf makes the row value of a FROM item: a composite for a table, the value
+// itself for a function that returns a scalar, a record else.
+func (b *Binder) rowOf(s, level *scope, item *source, location int32) (expr.Expr, error) {
+	if f, ok := item.item.(*logical.FunctionRef); ok && len(f.Calls) == 1 && f.Calls[0].Columns == 1 && !f.Ordinality {
+		if e := f.Calls[0].Expr; e.Type().Undomained().Kind != types.Composite && e.Type() != types.Record {
+			return b.columnExpr(level, s, item, &item.cols[0]), nil
+		}
+	}
+	r := &expr.Row{Typing: expr.Of(types.Record), Whole: true, Item: item.name}
+	for i := range item.cols {
+		c := &item.cols[i]
+		if c.Hidden && c.Number < 0 {
+			continue
+		}
+		r.Fields = append(r.Fields, b.columnExpr(level, s, item, c))
+		r.Names = append(r.Names, c.Name)
+	}
+	rel := (*desc.Relation)(nil)
+	switch f := item.item.(type) {
+	case *logical.TableRef:
+		rel = f.Relation
+	case *logical.SubqueryRef:
+		rel = f.View
+	}
+	if rel != nil && rel.Kind == desc.SequenceKind {
+		return nil, pgerr.Newf(pgerr.WrongObjectType, "relation \"%s\" does not have a composite type", rel.Name)
+	}
+	if rel != nil && rel.RowType != 0 {
+		if t := b.Catalog.Type(rel.RowType); t != nil {
+			r.Typing = expr.Of(t)
+		}
+	}
+	switch f := item.item.(type) {
+	case *logical.SubqueryRef:
+		if f.Row != nil {
+			r.Typing = expr.Of(f.Row)
+		}
+	case *logical.FunctionRef:
+		if t := f.Calls[0].Expr.Type(); len(f.Calls) == 1 && !f.Ordinality && t.Undomained().Kind == types.Composite {
+			r.Typing = expr.Of(t)
+		}
+	}
+	if item.maybe {
+		r.Of = b.markOf(s, item)
+	}
+	return r, nil
+}
+
+// markOf is a column that is null only where an outer join gives no row of an item.
+func (b *Binder) markOf(s *scope, item *source) expr.Expr {
+	var mark *logical.Mark
+	switch f := item.item.(type) {
+	case *logical.TableRef:
+		for _, c := range f.Cols {
+			if c.Number == systemColumns[0].Number {
+				return b.columnExpr(s, s, item, &c)
+			}
+		}
+	case *logical.SubqueryRef:
+		mark = &f.Mark
+	case *logical.CTERef:
+		mark = &f.Mark
+	case *logical.FunctionRef:
+		mark = &f.Mark
+	case *logical.ValuesRef:
+		mark = &f.Mark
+	}
+	if mark == nil {
+		return nil
+	}
+	if *mark == 0 {
+		*mark = logical.Mark(b.newColumn(b.home[item.cols[0].ID]))
+	}
+	c := &expr.Column{Typing: expr.Bool(), ID: expr.ColumnID(*mark), Name: "mark"}
+	b.noteOuter(c, s)
+	return c
+}
+
+func (b *Binder) fieldOf(e expr.Expr, name string, location int32) (expr.Expr, error) {
+	t := e.Type().Undomained()
+	whole, _ := e.(*expr.Row)
+	if whole != nil && whole.Whole { // of a table: it is the column
+		if i := slices.Index(whole.Names, name); i >= 0 {
+			return whole.Fields[i], nil
+		}
+	}
+	for i, f := range t.Fields {
+		if f.Name == name || b.stored && name == token.AttributeName(t.Rel, f.Number) {
+			if whole != nil && whole.Whole && len(whole.Fields) == len(t.Fields) {
+				return whole.Fields[i], nil
+			}
+			return &expr.Field{Typing: expr.Typing{T: f.Type, M: f.Mod, C: f.Collation()}, Arg: e, Index: i, Name: f.Name}, nil
+		}
+	}
+	if r, ok := e.(*expr.Row); ok {
+		for i, n := range r.Names {
+			if n == name {
+				return r.Fields[i], nil
+			}
+		}
+		for i, f := range r.Fields {
+			if len(r.Names) == 0 && name == "f"+strconv.Itoa(i+1) {
+				return f, nil
+			}
+		}
+	}
+	if whole != nil && whole.Item != "" {
+		return nil, b.errorf(location, pgerr.UndefinedColumn, "column %s.%s does not exist", whole.Item, name)
+	}
+	if t == types.Record {
+		if f := b.recordField(e, name); f != nil {
+			return f, nil
+		}
+		return nil, b.errorf(location, pgerr.UndefinedColumn, "could not identify column \"%s\" in record data type", name)
+	}
+	if t.Kind != types.Composite {
+		return nil, b.errorf(location, pgerr.WrongObjectType, "column notation .%s applied to type %s, which is not a composite type", name, b.typeName(e.Type()))
+	}
+	return nil, b.errorf(location, pgerr.UndefinedColumn, "column \"%s\" not found in data type %s", name, b.typeName(e.Type()))
+}
+
+func (b *Binder) indirection(s *scope, n *pg.A_Indirection) (expr.Expr, error) {
+	e, err := b.expr(s, n.Arg)
+	if err != nil {
+		return nil, err
+	}
+	out, err := b.applyIndirection(s, e, n.Indirection, location(n.Arg))
+	if name := n.Indirection[0].GetString_(); err != nil && name != nil && len(n.Indirection) == 1 {
+		if e := b.computed(s, n.Arg, name.Sval, location(n.Arg)); e != nil {
+			return e, nil
+		}
+	}
+	return out, err
+}
+
+// computed is row.f that is no column but the function f of the row, or nil.
+func (b *Binder) computed(s *scope, row *pg.Node, name string, location int32) expr.Expr {
+	if b.stored || len(b.functionsNamed(name)) == 0 {
+		return nil
+	}
+	f := &pg.Node{Node: &pg.Node_String_{String_: &pg.String{Sval: name}}}
+	if e, err := b.call(s, &pg.FuncCall{Funcname: []*pg.Node{f}, Args: []*pg.Node{row}, Location: location}); err == nil {
+		return e
+	}
+	return nil
+}
+
+func (b *Binder) applyIndirection(s *scope, e expr.Expr, list []*pg.Node, location int32) (expr.Expr, error) {
+	for i := 0; i < len(list); {
+		switch n := list[i].Node.(type) {
+		case *pg.Node_String_:
+			var err error
+			if e, err = b.fieldOf(e, n.String_.Sval, location); err != nil {
+				return nil, err
+			}
+			i++
+		case *pg.Node_AStar:
+			return nil, b.errorf(location, pgerr.SyntaxError, "row expansion via \"*\" is not supported here")
+		default:
+			var subs []*pg.A_Indices
+			for i < len(list) && list[i].GetAIndices() != nil {
+				subs = append(subs, list[i].GetAIndices())
+				i++
+			}
+			var err error
+			if e, err = b.subscript(s, e, subs, location); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return e, nil
+}
