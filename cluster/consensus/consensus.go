@@ -60,7 +60,9 @@ type Options struct {
 	Policy func() Policy
 	// Room is an error while the disk has none for so many bytes more. May be nil.
 	Room func(bytes int) error
-	Log  func(format string, args ...any) // for the operator: elections, members, images; no chatter
+	// Cramped tells that the owner refuses writes for want of room, though the log may have some. Another should lead. May be nil.
+	Cramped func() bool
+	Log     func(format string, args ...any) // for the operator: elections, members, images; no chatter
 }
 
 // Entry is a committed entry. Data is records of Propose back to back, and is empty in entries of the group's own.

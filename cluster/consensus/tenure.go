@@ -21,10 +21,11 @@ const heldBytes = 32 << 20
 
 // Tenure is one term of a leader.
 type Tenure struct {
-	g     *Group
-	over  chan struct{}
-	lease atomic.Int64
-	open  atomic.Bool // Admit need not wait
+	g      *Group
+	over   chan struct{}
+	lease  atomic.Int64
+	open   atomic.Bool // Admit need not wait
+	agreed atomic.Uint64
 
 	// The group's mutex guards these.
 	core                       *core.Tenure
@@ -62,6 +63,9 @@ func (t *Tenure) publish() {
 	if lease := int64(c.Lease); lease != t.lease.Load() {
 		t.lease.Store(lease)
 	}
+	if c.Committed != t.agreed.Load() {
+		t.agreed.Store(c.Committed)
+	}
 	open := !c.Over && c.Held < heldBytes
 	if open != t.open.Load() {
 		t.open.Store(open)
@@ -87,6 +91,9 @@ func (t *Tenure) end() {
 
 // Over is closed when the member has lost its place, or is closed. What was proposed and not committed may or may not be.
 func (t *Tenure) Over() <-chan struct{} { return t.over }
+
+// Committed is the ticket of the last record that a majority has. No other member knows of a later one.
+func (t *Tenure) Committed() uint64 { return t.agreed.Load() }
 
 // Propose appends a record made of two parts, which it copies, and returns its ticket. It never waits: the caller holds the
 // store's commit mutex. The log gets the records in the order of the calls, and gets a prefix of them: none after one that it

@@ -47,7 +47,7 @@ func (g *Group) writeNext() bool {
 // keepTending does what may be slow and is not urgent: it asks the owner, and looks after the files.
 func (g *Group) keepTending() {
 	for g.life.Err() == nil {
-		policy, full := g.o.Policy(), g.o.Room != nil && g.o.Room(roomBytes) != nil
+		policy, full := g.o.Policy(), g.o.Room != nil && g.o.Room(roomBytes) != nil || g.o.Cramped != nil && g.o.Cramped()
 		g.mu.Lock()
 		g.core.SetPolicy(policy)
 		g.core.SetFull(full)

@@ -30,17 +30,25 @@ type member struct {
 	following atomic.Bool
 	tenure    atomic.Pointer[tenure] // set a while before recording, so that commits make ready
 	holding   sync.Mutex             // from the look at the holds until their record is proposed
+	revealed  atomic.Uint64          // the ticket that Reveal was given last
 
 	// These are guarded by the commit mutex.
 	recording bool
 	ticket    uint64         // of the last record
 	undoable  []kv.Timestamp // of the keys of undo
 	head      []byte
+	hidden    []hidden // oldest first; some may be visible by now
 
 	agreed struct {
 		sync.Mutex
 		slot *mvcc.Slot
 	}
+}
+
+// hidden is a commit that others see only once a majority has it.
+type hidden struct {
+	ticket uint64
+	at     kv.Timestamp
 }
 
 type tenure struct {
@@ -172,7 +180,31 @@ func (s *Set) propose(c *Command) {
 	m, r := &s.member, &c.Entry.Record
 	m.head = r.AppendHead(m.head[:0])
 	m.ticket = c.tenure.Propose(m.head, r.Body)
-	c.ticket = m.ticket
+	if c.ticket = m.ticket; c.awaited() {
+		visible, n := s.Oracle.Visible(), 0
+		for n < len(m.hidden) && m.hidden[n].at <= visible {
+			n++
+		}
+		m.hidden = append(slices.Delete(m.hidden, 0, n), hidden{c.ticket, c.TS})
+	}
+}
+
+// Reveal lets readers see the commits up to a ticket that a majority has. Their own sessions do so too, but a follower may
+// have shown a commit before its session has woken up.
+func (s *Set) Reveal(ticket uint64) {
+	m := &s.member
+	if ticket <= m.revealed.Load() {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, h := range slices.Backward(m.hidden) {
+		if h.ticket <= ticket {
+			s.Oracle.Durable(h.at)
+			break
+		}
+	}
+	m.revealed.Store(max(ticket, m.revealed.Load()))
 }
 
 // Proposed tells whether Apply has given the command to a log.

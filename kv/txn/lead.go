@@ -21,6 +21,9 @@ func (r *replica) Lead(ctx context.Context, t kv.Tenure, first kv.LogEntry) (err
 	return nil
 }
 
+// Reveal lets the readers of a leader see the commits up to a ticket that a majority has.
+func (db *DB) Reveal(ticket uint64) { db.set.Reveal(ticket) }
+
 // Rest is that of kv.Replica.
 func (r *replica) Rest() error {
 	if err := r.db.set.SettleCells(); err != nil {

@@ -53,6 +53,7 @@ type simTenure struct {
 	ahead     *simModel // with all that was proposed
 	cut       bool      // nothing is committed unless the leader waits for it
 	over      bool
+	waits     bool // a commit is under way that waits for a majority
 	// next is the effect of the record that the leader is about to propose, and ticket is that record's once it has.
 	next   func(*simModel, stream.Record)
 	ticket int
@@ -90,8 +91,19 @@ func (t *simTenure) Propose(head, rest []byte) uint64 {
 }
 
 func (t *simTenure) Await(_ context.Context, ticket uint64, d kv.Durability) error {
+	if db := t.leader.db; d == kv.Sync && t.waits && int(ticket) > t.committed {
+		if db.Reveal(uint64(t.committed)); db.Visible() == db.set.Oracle.NewestApplied() {
+			panic("a commit that no majority has is seen")
+		}
+	}
 	if t.happen(12); !t.over && d != kv.LocalSync {
 		t.commit(int(ticket))
+	}
+	if !t.over && d == kv.Sync && t.w.r.IntN(3) == 0 { // another statement begins before this one has woken up
+		db := t.leader.db
+		if db.Reveal(uint64(t.committed)); t.committed == len(t.proposals) && db.Visible() != db.set.Oracle.NewestApplied() {
+			panic("a commit that a majority has is not seen")
+		}
 	}
 	if t.over && int(ticket) > t.committed {
 		return errOver

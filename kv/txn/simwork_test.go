@@ -110,7 +110,9 @@ func (w *simWorld) work() error {
 			func() error { return x.tx.Prepare(ctx, x.name, []byte(x.name)) })
 	default:
 		w.say("commit %d, %d steps, durability %d", x.xid, len(x.steps), d)
-		return w.told(len(x.steps) > 0 && (d == kv.Sync || d == kv.RemoteApply), func(m *simModel, r stream.Record) { m.commit(&x.simDeeds, r.End) },
+		t.waits = len(x.steps) > 0 && (d == kv.Sync || d == kv.RemoteApply)
+		defer func() { t.waits = false }()
+		return w.told(t.waits, func(m *simModel, r stream.Record) { m.commit(&x.simDeeds, r.End) },
 			func() error { _, err := x.tx.Commit(ctx); return err })
 	}
 }

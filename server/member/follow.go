@@ -44,13 +44,18 @@ func (t tenure) Await(ctx context.Context, ticket uint64, d kv.Durability) error
 	return t.Tenure.Await(ctx, ticket, stage)
 }
 
-// sure is Sure with the error of a store that is of no more use, which ends a session.
-func (t tenure) sure(ctx context.Context) error {
-	err := t.Sure(ctx)
-	if err != nil && over(t.Tenure) {
-		return kv.ErrClosed
+// sure makes what begins a statement on a leader. The statement sees all that a follower may have shown. After the tenure
+// it gets the error of a store that is of no more use, which ends its session.
+func sure(t *consensus.Tenure, s Store) func(context.Context) error {
+	return func(ctx context.Context) error {
+		err := t.Sure(ctx)
+		if err == nil {
+			s.Reveal(t.Committed())
+		} else if over(t) {
+			return kv.ErrClosed
+		}
+		return err
 	}
-	return err
 }
 
 // serving is an open store.
@@ -239,7 +244,7 @@ func (m *Member) step(ctx, waiting context.Context, s *serving) error {
 
 // lead makes a store the leader's.
 func (m *Member) lead(ctx context.Context, s *serving, t *consensus.Tenure, first kv.LogEntry) error {
-	err := s.Lead(func() error { return s.Replica().Lead(ctx, tenure{t}, first) }, tenure{t}.sure)
+	err := s.Lead(func() error { return s.Replica().Lead(ctx, tenure{t}, first) }, sure(t, s.Store))
 	if err != nil && !over(t) {
 		return fmt.Errorf("%w: become the leader: %w", kv.ErrClosed, err)
 	}

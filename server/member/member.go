@@ -35,6 +35,9 @@ const (
 	logFolder     = "log"
 )
 
+// largeWrite is the size of a write that a store refuses as soon as room is scarce.
+const largeWrite = 1 << 20
+
 // Options of a member.
 type Options struct {
 	Data     string
@@ -60,6 +63,8 @@ type Host interface {
 	Sessions() int
 	// Share does a share of the leader's query, until the context ends. The host may close w to stop it.
 	Share(ctx context.Context, order []byte, w io.WriteCloser)
+	// Room is an error if the store would refuse a write of so many bytes. Small ones go on for longer than large ones.
+	Room(bytes int) error
 	// Fatal takes an error after which the member cannot go on.
 	Fatal(error)
 }
@@ -70,6 +75,8 @@ type Store interface {
 	Watcher() kv.Watcher
 	// Lead calls lead, and lets sessions write afterwards. Each statement has to begin with a call of sure.
 	Lead(lead func() error, sure func(context.Context) error) error
+	// Reveal lets readers see the commits up to a ticket that a majority has.
+	Reveal(ticket uint64)
 	// Close ends the sessions and closes the store. rest, if not nil, is called between the two.
 	Close(rest func()) error
 }
@@ -156,6 +163,8 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 	}
 	m.group, err = consensus.Open(consensus.Options{Dir: filepath.Join(m.dir, logFolder), Clock: o.Clock, Election: o.Election, Policy: o.Policy, Log: o.Log,
 		SendImage: m.images.send, ReceiveImage: m.images.receive,
+		Room:    func(int) error { return o.Host.Room(0) }, // as long as small commits go on: they are how room is made
+		Cramped: func() bool { return o.Host.Room(largeWrite) != nil },
 		Dial: func(ctx context.Context, to consensus.Member) (net.Conn, error) {
 			c, err := m.dialAt(ctx, to, link.Log)
 			if err != nil {

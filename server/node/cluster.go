@@ -89,6 +89,13 @@ func (h host) Share(ctx context.Context, order []byte, w io.WriteCloser) {
 // Shared is how many shares of queries other nodes have done for this one.
 func (n *Node) Shared() int64 { return n.service.Load().engine.Shared() }
 
+func (h host) Room(bytes int) error {
+	if s := h.service.Load(); s != nil {
+		return s.db.Room(bytes)
+	}
+	return nil
+}
+
 func (h host) Fatal(err error) { h.fatal(err) }
 
 func (n *Node) memberOptions() (member.Options, error) {

@@ -129,6 +129,9 @@ func (s *service) startWork() {
 func (s *service) Replica() kv.Replica { return s.db.Replica() }
 func (s *service) Watcher() kv.Watcher { return s.watcher }
 
+// Reveal is that of member.Store.
+func (s *service) Reveal(ticket uint64) { s.db.Reveal(ticket) }
+
 // Lead is that of member.Store.
 func (s *service) Lead(lead func() error, sure func(context.Context) error) error {
 	if !s.engine.Follows() { // it is the first of its cluster
