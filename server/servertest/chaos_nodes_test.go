@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -166,7 +167,7 @@ func (all victims) leader() *victim {
 	return nil
 }
 
-// harm does something to a node, most often to the leader.
+// harm does something to a node, most often to the leader. HARM narrows that to one of the cases.
 func (all victims) harm(r *rand.Rand) (what string, mend func()) {
 	v := all.leader()
 	if v == nil || r.IntN(3) == 0 {
@@ -178,7 +179,11 @@ func (all victims) harm(r *rand.Rand) (what string, mend func()) {
 		v.end(s)
 		mends = append(mends, func() { v.start() })
 	}
-	switch r.IntN(12) {
+	n := r.IntN(12)
+	if only, err := strconv.Atoi(os.Getenv("HARM")); err == nil {
+		n = only
+	}
+	switch n {
 	case 0, 1:
 		what = "killed"
 		kill(v, syscall.SIGKILL)
@@ -208,6 +213,12 @@ func (all victims) harm(r *rand.Rand) (what string, mend func()) {
 		}
 	case 10:
 		what, mends = "disk full", []func(){v.fill()}
+		for begun := time.Now(); v.answers("/primary"); time.Sleep(100 * time.Millisecond) {
+			if time.Since(begun) > 30*time.Second {
+				v.t.Errorf("node %d goes on leading with a full disk", v.number)
+				break
+			}
+		}
 	case 11:
 		what, mends = "cut off and killed", []func(){v.cut(a), v.cut(b)}
 		time.Sleep(time.Duration(r.IntN(500)) * time.Millisecond)

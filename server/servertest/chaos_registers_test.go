@@ -2,6 +2,7 @@ package servertest
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"math/rand/v2"
 	"sync"
@@ -24,7 +25,8 @@ type registers struct {
 // access is the input of an operation. The value that is written is never 0, and never comes twice.
 type access struct{ key, written int }
 
-func (g *registers) note(o porcupine.Operation) {
+func (g *registers) note(conn *pgx.Conn, begun time.Time, o porcupine.Operation) {
+	o.Metadata = fmt.Sprintf("%s %v, from %s for %v", conn.Config().Host, conn.Config().RuntimeParams, begun.Format("15:04:05.0000"), time.Since(begun))
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.done = append(g.done, o)
@@ -38,18 +40,19 @@ func (g *registers) use(conn *pgx.Conn, r *rand.Rand, writes bool, rest time.Dur
 		_ = g.read(conn, k)
 		return
 	}
+	begun := time.Now()
 	o := porcupine.Operation{Input: access{k, int(g.p.value.Add(1))}, Call: g.p.clock.Add(1), Return: math.MaxInt64}
 	if _, err := conn.Exec(context.Background(), "INSERT INTO cells VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = $2", g.first+k, o.Input.(access).written); err == nil {
 		o.Return = g.p.clock.Add(1)
 	}
-	g.note(o)
+	g.note(conn, begun, o)
 }
 
 func (g *registers) read(conn *pgx.Conn, k int) error {
-	call, value := g.p.clock.Add(1), 0
+	begun, call, value := time.Now(), g.p.clock.Add(1), 0
 	err := conn.QueryRow(context.Background(), "SELECT coalesce((SELECT v FROM cells WHERE k = $1), 0)", g.first+k).Scan(&value)
 	if err == nil {
-		g.note(porcupine.Operation{Input: access{key: k}, Output: value, Call: call, Return: g.p.clock.Add(1)})
+		g.note(conn, begun, porcupine.Operation{Input: access{key: k}, Output: value, Call: call, Return: g.p.clock.Add(1)})
 	}
 	return err
 }
@@ -73,7 +76,43 @@ func (g *registers) check() {
 	}}
 	for k, operations := range byKey {
 		if result := porcupine.CheckOperationsTimeout(model, operations, time.Minute); result != porcupine.Ok {
-			g.p.t.Errorf("round %d of seed %d: are the %d operations on register %d linearizable? %s", g.p.rounds, *historySeed, len(operations), g.first+k, result)
+			g.p.t.Errorf("round %d of seed %d: are the %d operations on register %d linearizable? %s%s", g.p.rounds, *historySeed, len(operations), g.first+k, result, contradiction(operations))
 		}
 	}
+}
+
+// contradiction explains a failure by two values, each of which was met after the other.
+func contradiction(operations []porcupine.Operation) (text string) {
+	type met struct{ write, first, last porcupine.Operation }
+	values := map[any]*met{}
+	for _, o := range operations {
+		value := o.Output
+		if value == nil {
+			value = o.Input.(access).written
+		}
+		if values[value] == nil {
+			values[value] = &met{first: o, last: o}
+		}
+		m := values[value]
+		if o.Output == nil {
+			m.write = o
+		}
+		if o.Return < m.first.Return {
+			m.first = o
+		}
+		if o.Call > m.last.Call {
+			m.last = o
+		}
+	}
+	for _, a := range values {
+		for _, b := range values {
+			if a != b && a.first.Return < b.last.Call && b.first.Return < a.last.Call {
+				for _, o := range []porcupine.Operation{a.write, a.first, a.last, b.write, b.first, b.last} {
+					text += fmt.Sprintf("\n%v gave %v at %v", o.Input, o.Output, o.Metadata)
+				}
+				return text
+			}
+		}
+	}
+	return ""
 }
