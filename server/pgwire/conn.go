@@ -8,6 +8,7 @@ package pgwire
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"encoding/binary"
@@ -124,6 +125,7 @@ type Conn struct {
 	user, database string           // as asked for
 	tls            *tls.Certificate // of the secured connection, or nil
 	greeted        bool             // by another node, which has said that it is ready
+	dismissed      bool             // the client has been sent a FATAL error
 	in             *bufio.Reader
 	message        []byte
 	refused        error    // why the last message was read without being kept, or nil
@@ -179,14 +181,16 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 		if kind == 'X' {
 			return nil
 		}
-		if err := conn.dispatch(ctx, kind, body); err != nil {
+		err = conn.dispatch(ctx, kind, body)
+		if ended := conn.session.Ended(); ended != nil {
+			if !conn.dismissed { // the statement has ended by itself, well or with an error of its own
+				conn.fail(ended)
+			}
+			conn.flush()
+			return ended
+		}
+		if err = cmp.Or(err, conn.err); err != nil {
 			return err
-		}
-		if conn.err != nil {
-			return conn.err
-		}
-		if err := conn.session.Ended(); err != nil {
-			return err // a busy session has told its client already
 		}
 	}
 }
@@ -389,10 +393,10 @@ func (c *Conn) dispatch(ctx context.Context, kind byte, body []byte) error {
 		return nil
 	}
 	c.fail(err)
-	c.flush() // a client may wait for it before it sends Sync
 	if c.session.Ended() != nil {
 		return err
 	}
+	c.flush() // a client may wait for it before it sends Sync
 	// Everything up to Sync is skipped.
 	for {
 		kind, _, err := c.read()

@@ -3,6 +3,7 @@ package pgwire
 import (
 	"encoding/binary"
 	"strconv"
+	"time"
 	"unicode/utf8"
 
 	"datapunk/internal/pgerr"
@@ -135,6 +136,12 @@ func (c *Conn) fail(err error) {
 	} else {
 		c.backend.Refused(c.user, c.database, e)
 	}
+	if e.Severity == "FATAL" && c.session != nil {
+		c.dismissed = true
+		if c.session.Ended() != nil { // the time for last words counts from now: the statement may have taken long to stop
+			c.net.SetWriteDeadline(time.Now().Add(lastWords))
+		}
+	}
 	c.report('E', e)
 }
 
@@ -183,8 +190,7 @@ func (c *Conn) report(kind byte, e *pgerr.Error) {
 // ready ends an exchange.
 func (c *Conn) ready() {
 	if c.session.Ended() != nil {
-		c.flush() // nothing follows a FATAL error
-		return
+		return // Serve has the last words
 	}
 	c.notify()
 	c.begin('Z')
