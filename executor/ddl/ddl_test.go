@@ -31,8 +31,8 @@ type site struct {
 // defaults are the settings that the statements here ask for.
 type defaults struct{ function.Settings }
 
-func (defaults) Get(name string, _ bool) (string, bool, error) {
-	return map[string]string{"default_table_access_method": "heap"}[name], true, nil
+func (defaults) Setting(name string) string {
+	return map[string]string{"default_table_access_method": "heap"}[name]
 }
 
 func newSite(t *testing.T) site {

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
@@ -81,8 +82,8 @@ func (x *Executor) addFunction(f *desc.Function) error {
 
 // checkBody binds the body of an SQL function, which may call the function itself.
 func (x *Executor) checkBody(f *desc.Function) error {
-	if on, _, err := x.Env.Settings.Get("check_function_bodies", false); err != nil || on != "on" || f.Language == routine.Internal || f.Language == routine.C || f.Body != nil {
-		return err
+	if !knob.CheckFunctionBodies.In(x.Env.Settings) || f.Language == routine.Internal || f.Language == routine.C || f.Body != nil {
+		return nil
 	}
 	b := x.Bind(f.Source, x.Writer.Snapshot(), nil, false)
 	if f.Language == routine.PLpgSQL {

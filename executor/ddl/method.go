@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"datapunk/catalog/desc"
+	"datapunk/internal/knob"
 	"datapunk/types"
 )
 
@@ -10,11 +11,11 @@ func (x *Executor) methodFor(named types.OID) (types.OID, error) {
 	if named != 0 {
 		return userMethod(named), nil
 	}
-	name, _, err := x.Env.Settings.Get("default_table_access_method", false)
+	name := knob.DefaultTableAccessMethod.In(x.Env.Settings)
 	if m, ok := x.Writer.Snapshot().Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}).(*desc.TableMethod); ok {
-		return m.OID, err
+		return m.OID, nil
 	}
-	return 0, err
+	return 0, nil
 }
 
 // userMethod is 0 for heap, the system's own.

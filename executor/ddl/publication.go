@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
@@ -20,8 +21,8 @@ func (x *Executor) createPublication(u *logical.CreatePublication) error {
 	if err := x.publish(made, u.Tables, u.Schemas); err != nil {
 		return err
 	}
-	if level, _, err := x.Env.Settings.Get("wal_level", true); level == "logical" || err != nil {
-		return err
+	if knob.WALLevel.In(x.Env.Settings) == "logical" {
+		return nil
 	}
 	e := pgerr.New(pgerr.ObjectNotInPrerequisiteState, "wal_level is insufficient to publish logical changes").
 		WithHint("Set wal_level to \"logical\" before creating subscriptions.")

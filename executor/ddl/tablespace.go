@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
@@ -20,11 +21,8 @@ import (
 // Where a relation is, desc.Relation.Space says: in a tablespace, or where the database's own things are (0).
 
 func (x *Executor) createTablespace(u *logical.CreateTablespace) error {
-	within, _, err := x.Env.Settings.Get("allow_in_place_tablespaces", false)
 	switch {
-	case err != nil:
-		return err
-	case u.Location == "" && within == "on":
+	case u.Location == "" && knob.AllowInPlaceTablespaces.In(x.Env.Settings):
 	case !strings.HasPrefix(u.Location, "/"):
 		return pgerr.New(pgerr.InvalidObjectDefinition, "tablespace location must be an absolute path")
 	}
@@ -162,15 +160,11 @@ func (x *Executor) spaceRights(space types.OID) privilege.Object {
 
 // usualSpace is that of default_tablespace, or of temp_tablespaces; 0 if there is none.
 func (x *Executor) usualSpace(persistence desc.Persistence) (types.OID, error) {
-	setting := "default_tablespace"
+	setting := knob.DefaultTablespace
 	if persistence == desc.Temp {
-		setting = "temp_tablespaces"
+		setting = knob.TempTablespaces
 	}
-	value, _, err := x.Env.Settings.Get(setting, false)
-	if err != nil {
-		return 0, err
-	}
-	name, _, _ := strings.Cut(value, ",")
+	name, _, _ := strings.Cut(setting.In(x.Env.Settings), ",")
 	switch name = strings.Trim(strings.TrimSpace(name), `"`); name {
 	case "":
 		return 0, nil

@@ -3,6 +3,7 @@ package procedure
 import (
 	"strings"
 
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
@@ -22,14 +23,10 @@ func (f *frame) extras() *extra {
 	}
 	f.extra = &extra{}
 	for _, level := range []struct {
-		setting string
+		setting knob.Text
 		mark    byte
-	}{{"plpgsql.extra_warnings", 'w'}, {"plpgsql.extra_errors", 'e'}} {
-		list, ok, err := f.env.Settings.Get(level.setting, true)
-		if !ok || err != nil {
-			continue
-		}
-		for _, what := range strings.Split(list, ",") {
+	}{{knob.PLpgSQLExtraWarnings, 'w'}, {knob.PLpgSQLExtraErrors, 'e'}} {
+		for _, what := range strings.Split(strings.ToLower(level.setting.In(f.env.Settings)), ",") {
 			what = strings.TrimSpace(what)
 			if what == "too_many_rows" || what == "all" {
 				f.extra.rows = level.mark

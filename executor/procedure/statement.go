@@ -1,6 +1,7 @@
 package procedure
 
 import (
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
@@ -262,7 +263,7 @@ func (f *frame) choose(s *lang.Case) (flow, error) {
 }
 
 func (f *frame) assert(s *lang.Assert) error {
-	if on, _, err := f.env.Settings.Get("plpgsql.check_asserts", true); err == nil && on == "off" {
+	if !knob.PLpgSQLCheckAsserts.In(f.env.Settings) {
 		return nil
 	}
 	yes, _, err := f.boolean(s.Cond)

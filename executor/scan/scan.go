@@ -299,7 +299,7 @@ func (s *Table) ask() error {
 func (s *Table) search() kv.Scanner {
 	return s.searched.Search(index.Reading{
 		Open: s.env.View.Scan, Rows: s.table.Prefix, Back: s.node.Reverse,
-		Each: s.env.Txn.Options().Isolation == kv.Serializable, Setting: s.setting,
+		Each: s.env.Txn.Options().Isolation == kv.Serializable, Setting: s.env.Settings.Setting,
 	}, s.asked)
 }
 
@@ -805,10 +805,4 @@ func (s *Table) release() {
 		s.spare = nil
 	}
 	s.fetching.run.close()
-}
-
-// setting is a setting of the session's, by name.
-func (s *Table) setting(name string) string {
-	value, _, _ := s.env.Settings.Get(name, true)
-	return value
 }

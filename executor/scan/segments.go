@@ -6,6 +6,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/index/column"
 	"datapunk/internal/budget"
+	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/types/vector"
 )
@@ -49,7 +50,7 @@ func (s *Table) columnar() (err error) {
 	if s.bitmaps, err = s.newBitmaps(); s.bitmaps == nil || err != nil {
 		return err
 	}
-	if s.setting("enable_bitmapscan") == "off" {
+	if !knob.EnableBitmapscan.In(s.env.Settings) {
 		s.bitmaps = nil
 		return nil
 	}

@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/executor/procedure"
 	"datapunk/executor/spill"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
@@ -32,7 +33,7 @@ type Session interface {
 	// Names binds the names in a function's declarations.
 	Names(catalog.Snapshot) *bind.Binder
 	User() types.OID
-	Setting(name string) string
+	knob.Source
 	// Assume takes on a function's owner and settings, and counts the call. leave undoes that, and is nil if there is nothing to undo.
 	Assume(f *function.Func) (leave func(), err error)
 	// Part makes a statement of an SQL function ready.

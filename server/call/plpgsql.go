@@ -2,13 +2,14 @@ package call
 
 import (
 	"slices"
+	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/procedure"
 	"datapunk/executor/spill"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/server/setting"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/plpgsql"
@@ -53,8 +54,8 @@ type rules struct {
 }
 
 func (s *Stack) rules() (r rules) {
-	r.strict, _ = setting.ParseBool(s.session.Setting("plpgsql.print_strict_params"))
-	switch s.session.Setting("plpgsql.variable_conflict") {
+	r.strict = knob.PLpgSQLPrintStrictParams.In(s.session)
+	switch knob.PLpgSQLVariableConflict.In(s.session) {
 	case "use_variable":
 		r.conflict = plpgsql.UseVariable
 	case "use_column":
@@ -186,14 +187,32 @@ func (s *Stack) Check(f *function.Func, create string) error {
 	return err
 }
 
+// CheckExtra refuses a wrong value of plpgsql.extra_errors or plpgsql.extra_warnings.
+func CheckExtra(name, value string) error {
+	if strings.EqualFold(value, "all") || strings.EqualFold(value, "none") {
+		return nil
+	}
+	e := pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"%s\": \"%s\"", name, value)
+	for _, word := range format.SplitNames(value) {
+		switch word {
+		case "shadowed_variables", "too_many_rows", "strict_multi_assignment":
+		case "all", "none":
+			return e.WithDetail("Key word \"%s\" cannot be combined with other key words.", word)
+		default:
+			return e.WithDetail("Unrecognized key word: \"%s\".", word)
+		}
+	}
+	return nil
+}
+
 // shadows warns of a variable that hides another, if that is wanted.
 func (s *Stack) shadows(create string, e *pgerr.Error) error {
-	for _, list := range []string{"errors", "warnings"} {
-		for _, what := range format.SplitNames(s.session.Setting("plpgsql.extra_" + list)) {
+	for _, list := range []knob.Text{knob.PLpgSQLExtraErrors, knob.PLpgSQLExtraWarnings} {
+		for _, what := range format.SplitNames(list.In(s.session)) {
 			if what != "all" && what != "shadowed_variables" {
 				continue
 			}
-			if list == "errors" {
+			if list == knob.PLpgSQLExtraErrors {
 				return e
 			}
 			e.Severity = "WARNING"

@@ -18,6 +18,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/auth"
 	"datapunk/server/hba"
@@ -41,7 +42,7 @@ func (n *Node) Certificate() *tls.Certificate {
 
 // admission reads the rules of who may connect. Without the file there are none (nil), unless there has to be one.
 func admission(c *session.Configuration, wanted bool) (*hba.Rules, error) {
-	files := [2]string{c.Setting("hba_file"), c.Setting("ident_file")}
+	files := [2]string{knob.HBAFile.In(c), knob.IdentFile.In(c)}
 	if _, err := os.Stat(files[0]); errors.Is(err, fs.ErrNotExist) && !wanted {
 		return nil, nil
 	}

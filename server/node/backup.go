@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"datapunk/internal/clock"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/txn"
@@ -40,7 +41,7 @@ func (s *service) openBackups(ctx context.Context, o config.Options) error {
 
 // keepHistory brings datapunk.history into effect.
 func (s *service) keepHistory() {
-	s.db.Linger(time.Duration(s.number("datapunk.history")) * time.Second)
+	s.db.Linger(time.Duration(knob.History.In(s.configuration)) * time.Second)
 }
 
 // archive keeps the archive until end is called.
@@ -48,7 +49,7 @@ func (s *service) archive(ctx context.Context) (end func()) {
 	ctx, stop := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	running.Go(func() {
-		s.engine.Backups.Archive(ctx, func() string { return s.configuration.Setting("datapunk.archive") }, s.journal.Printf)
+		s.engine.Backups.Archive(ctx, func() string { return knob.Archive.In(s.configuration) }, s.journal.Printf)
 	})
 	return func() { stop(); running.Wait() }
 }

@@ -17,6 +17,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/cluster/consensus"
 	"datapunk/internal/clock"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/member"
@@ -100,11 +101,11 @@ func (h host) Fatal(err error) { h.fatal(err) }
 
 func (n *Node) memberOptions() (member.Options, error) {
 	address, guessed, err := n.advertised()
-	return member.Options{Data: n.options.Data, Address: address, Guessed: guessed, Zone: n.configuration.Setting("datapunk.zone"), Version: setting.Product,
-		Election: time.Duration(n.number("datapunk.election_timeout")) * time.Millisecond, Clock: clock.Wall{}, Entropy: rand.Reader, Log: n.journal.Printf, Host: host{n},
+	return member.Options{Data: n.options.Data, Address: address, Guessed: guessed, Zone: knob.Zone.In(n.configuration), Version: setting.Product,
+		Election: time.Duration(knob.ElectionTimeout.In(n.configuration)) * time.Millisecond, Clock: clock.Wall{}, Entropy: rand.Reader, Log: n.journal.Printf, Host: host{n},
 		Policy: func() consensus.Policy {
-			return consensus.Policy{Voters: int(n.number("datapunk.voters")), ReplaceAfter: time.Duration(n.number("datapunk.replace_after")) * time.Second,
-				KeepBytes: n.number("datapunk.log_keep_size") << 20}
+			return consensus.Policy{Voters: int(knob.Voters.In(n.configuration)), ReplaceAfter: time.Duration(knob.ReplaceAfter.In(n.configuration)) * time.Second,
+				KeepBytes: knob.LogKeepSize.In(n.configuration) << 20}
 		}}, err
 }
 
@@ -120,7 +121,7 @@ func (n *Node) advertised() (address string, guessed bool, err error) {
 	if best == nil {
 		return "", false, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "a member of a cluster has to listen on a TCP address")
 	}
-	if given := n.configuration.Setting("datapunk.advertise"); given != "" {
+	if given := knob.Advertise.In(n.configuration); given != "" {
 		return withPort(given, best.Port), false, nil
 	}
 	if !best.IP.IsUnspecified() {

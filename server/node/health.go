@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"datapunk/internal/knob"
 	"datapunk/server/member"
 	"datapunk/server/setting"
 )
@@ -40,7 +41,7 @@ func (n *Node) health() health {
 	if m == nil || m.State() == member.Leading {
 		h.Role, err = "primary", s.engine.Sure(ctx)
 	} else {
-		h.Role, err = "replica", m.Fresh(ctx, max(time.Duration(n.number("datapunk.max_staleness"))*time.Millisecond, 0))
+		h.Role, err = "replica", m.Fresh(ctx, max(time.Duration(knob.MaxStaleness.In(n.configuration))*time.Millisecond, 0))
 	}
 	if h.State = "running"; err != nil {
 		h.State = "no leader"

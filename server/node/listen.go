@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"datapunk/internal/knob"
 	"datapunk/server/config"
 )
 
@@ -29,7 +30,7 @@ func (n *Node) listen(o config.Options, addresses []string) error {
 	}
 	_, port, _ := net.SplitHostPort(o.Listen)
 	for _, dir := range o.Sockets() {
-		if err := n.listenAt(filepath.Join(dir, ".s.PGSQL."+port), os.FileMode(numberOf(o, "unix_socket_permissions"))); err != nil {
+		if err := n.listenAt(filepath.Join(dir, ".s.PGSQL."+port), os.FileMode(knob.UnixSocketPermissions.In(given(o.Settings)))); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/config"
 	"datapunk/server/journal"
@@ -30,19 +31,18 @@ type manners struct {
 
 // conduct begins the server's log as the settings say, or lets it go on so, and keeps what they say of connections.
 func (n *Node) conduct(o config.Options) error {
-	get := func(name string) string { return settingOf(o, name) }
-	number := func(name string) int64 { return numberOf(o, name) }
-	zone, err := datetime.LoadZone(get("log_timezone"))
+	now := given(o.Settings)
+	zone, err := datetime.LoadZone(knob.LogTimezone.In(now))
 	if err != nil {
-		return fmt.Errorf("invalid value for parameter \"log_timezone\": %q", get("log_timezone"))
+		return fmt.Errorf("invalid value for parameter \"log_timezone\": %q", knob.LogTimezone.In(now))
 	}
-	format := journal.Format{Prefix: get("log_line_prefix"), Verbosity: get("log_error_verbosity"), Zone: zone.Location()}
+	format := journal.Format{Prefix: knob.LogLinePrefix.In(now), Verbosity: knob.LogErrorVerbosity.In(now), Zone: zone.Location()}
 	if n.logger == nil {
 		n.logger = &logger{path: cmp.Or(o.Syslog, systemLogger)}
 	}
-	facility, _ := strconv.Atoi(strings.TrimPrefix(strings.ToLower(get("syslog_facility")), "local"))
-	format.Syslog = journal.Syslog{To: n.logger, Facility: facility, Ident: get("syslog_ident"), Numbered: get("syslog_sequence_numbers") == "on", Split: get("syslog_split_messages") == "on"}
-	for _, name := range strings.Split(get("log_destination"), ",") {
+	facility, _ := strconv.Atoi(strings.TrimPrefix(strings.ToLower(knob.SyslogFacility.In(now)), "local"))
+	format.Syslog = journal.Syslog{To: n.logger, Facility: facility, Ident: knob.SyslogIdent.In(now), Numbered: knob.SyslogSequenceNumbers.In(now), Split: knob.SyslogSplitMessages.In(now)}
+	for _, name := range strings.Split(knob.LogDestination.In(now), ",") {
 		switch name = strings.ToLower(strings.TrimSpace(name)); name {
 		case "stderr", "csvlog", "jsonlog", "syslog":
 			format.Destinations = append(format.Destinations, name)
@@ -52,9 +52,9 @@ func (n *Node) conduct(o config.Options) error {
 		}
 	}
 	var files *journal.Files
-	if get("logging_collector") == "on" && n.owns.Load() { // nothing is written to a directory that may be another node's
-		files = &journal.Files{Data: o.Data, Directory: get("log_directory"), Name: get("log_filename"), Age: time.Duration(number("log_rotation_age")) * time.Minute,
-			Size: number("log_rotation_size") << 10, Truncate: get("log_truncate_on_rotation") == "on", Mode: os.FileMode(number("log_file_mode"))}
+	if knob.LoggingCollector.In(now) && n.owns.Load() { // nothing is written to a directory that may be another node's
+		files = &journal.Files{Data: o.Data, Directory: knob.LogDirectory.In(now), Name: knob.LogFilename.In(now), Age: time.Duration(knob.LogRotationAge.In(now)) * time.Minute,
+			Size: knob.LogRotationSize.In(now) << 10, Truncate: knob.LogTruncateOnRotation.In(now), Mode: os.FileMode(knob.LogFileMode.In(now))}
 	}
 	out := o.Log
 	if out == nil {
@@ -65,8 +65,8 @@ func (n *Node) conduct(o config.Options) error {
 	} else {
 		n.journal.Change(format, files)
 	}
-	n.manners.Store(&manners{connections: get("log_connections") == "on", disconnections: get("log_disconnections") == "on", hostnames: get("log_hostname") == "on",
-		terms: termsNow(get, number), plain: o.Settings["ssl"] == "off"})
+	n.manners.Store(&manners{connections: knob.LogConnections.In(now), disconnections: knob.LogDisconnections.In(now), hostnames: knob.LogHostname.In(now),
+		terms: termsNow(now), plain: o.Settings["ssl"] == "off"})
 	return nil
 }
 
@@ -77,17 +77,14 @@ func (n *Node) announce(text string) {
 	}
 }
 
-// settingOf is a setting of the node's, which no session changes.
-func settingOf(o config.Options, name string) string {
-	if value, ok := o.Settings[strings.ToLower(name)]; ok {
+// given are the node's settings, which no session changes (knob.Source).
+type given map[string]string
+
+func (g given) Setting(name string) string {
+	if value, ok := g[strings.ToLower(name)]; ok {
 		return value
 	}
 	return setting.Find(name).Default
-}
-
-func numberOf(o config.Options, name string) int64 {
-	value, _ := strconv.ParseInt(settingOf(o, name), 0, 64)
-	return value
 }
 
 // storeLog passes on what the store has to say to an operator.

@@ -22,6 +22,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/catalog/system"
 	"datapunk/ext"
+	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/server/auth"
 	"datapunk/server/config"
@@ -91,7 +92,7 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 		n.close()
 		return nil, err
 	}
-	if n.pidFile = configuration.Setting("external_pid_file"); n.pidFile != "" {
+	if n.pidFile = knob.ExternalPIDFile.In(configuration); n.pidFile != "" {
 		if err := os.WriteFile(n.pidFile, fmt.Appendln(nil, os.Getpid()), 0o644); err != nil {
 			n.journal.Printf("could not write external PID file \"%s\": %v", n.pidFile, err)
 		}

@@ -2,11 +2,11 @@ package node
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/clock"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/journal"
 	"datapunk/server/replication/slot"
@@ -16,27 +16,16 @@ import (
 // slotsEvery is how often slots are measured against max_slot_wal_keep_size.
 const slotsEvery = time.Second
 
-// number is a setting of the node's as it is now.
-func (n *Node) number(name string) int64 {
-	value, _ := strconv.ParseInt(n.configuration.Setting(name), 10, 64)
-	return value
-}
-
 // openReplication prepares the slots and the workers of subscriptions.
 func (s *service) openReplication() {
 	e := s.engine
-	e.Slots = slot.New(s.db.Stream(), int(s.number("max_replication_slots")))
+	e.Slots = slot.New(s.db.Stream(), int(knob.MaxReplicationSlots.In(s.configuration)))
 	e.Subscribers = subscriber.New(subscriber.Node{Catalog: e.Catalog, Stream: s.db.Stream(), Clock: clock.Wall{},
 		Open: func(role *desc.Role, database *desc.Database, settings map[string]string) (subscriber.Session, error) {
 			return e.NewWorker(role.Name, database.Name, settings)
 		},
-		Duration: func(name string) time.Duration {
-			if name == "wal_receiver_status_interval" {
-				return time.Duration(s.number(name)) * time.Second
-			}
-			return time.Duration(s.number(name)) * time.Millisecond
-		},
-		Log: func(e *pgerr.Error) { s.journal.Write(&journal.Line{Error: e}) }})
+		Settings: s.configuration,
+		Log:      func(e *pgerr.Error) { s.journal.Write(&journal.Line{Error: e}) }})
 }
 
 // replicate runs the workers of subscriptions, and keeps slots within their limit, until the context ends.
@@ -57,7 +46,7 @@ func (s *service) replicate(ctx context.Context) {
 }
 
 func (s *service) limitSlots() {
-	most := s.number("max_slot_wal_keep_size")
+	most := knob.MaxSlotWALKeepSize.In(s.configuration)
 	if most < 0 {
 		return
 	}

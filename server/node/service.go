@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/txn"
@@ -50,7 +51,7 @@ func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image f
 	o, s := n.options, &service{Node: n, endWork: func() {}, endArchive: func() {}}
 	s.mu.sessions, s.mu.shares, s.mu.gone.L = map[int32]*entry{}, map[io.Closer]bool{}, &s.mu
 	options := storeOptions(o, n.fatal, storeLog{n.journal})
-	if settingOf(o, "log_checkpoints") == "on" {
+	if knob.LogCheckpoints.In(given(o.Settings)) {
 		options.OnFlush = (&checkpoints{Journal: n.journal, memory: memoryOf(o).all}).flushed
 	}
 	options.Waiting = waiting

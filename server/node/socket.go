@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"datapunk/internal/knob"
 	"datapunk/server/pgwire"
 	"datapunk/server/session"
 )
@@ -16,9 +17,9 @@ var versionsOfTLS = map[string]uint16{"TLSv1": tls.VersionTLS10, "TLSv1.1": tls.
 // Terms are what the settings say of connections (pgwire.Backend).
 func (n *Node) Terms() pgwire.Terms { return n.manners.Load().terms }
 
-func termsNow(get func(string) string, number func(string) int64) pgwire.Terms {
-	return pgwire.Terms{Startup: time.Duration(number("authentication_timeout")) * time.Second,
-		Oldest: versionsOfTLS[get("ssl_min_protocol_version")], Newest: versionsOfTLS[get("ssl_max_protocol_version")]}
+func termsNow(now knob.Source) pgwire.Terms {
+	return pgwire.Terms{Startup: time.Duration(knob.AuthenticationTimeout.In(now)) * time.Second,
+		Oldest: versionsOfTLS[knob.SSLMinProtocolVersion.In(now)], Newest: versionsOfTLS[knob.SSLMaxProtocolVersion.In(now)]}
 }
 
 // keepalives are the options of a socket that a session may set, and what they were before.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/knob"
 )
 
 // tendEvery is how often tables are looked over whose statistics may be stale.
@@ -33,7 +34,7 @@ func lull(ctx context.Context, every time.Duration, round <-chan time.Time, busy
 // tend is autovacuum: it gathers statistics, and tells of what kv itself has removed.
 func (s *service) tend(ctx context.Context) {
 	every := tendEvery
-	if nap := time.Duration(numberOf(s.options, "autovacuum_naptime")) * time.Second; nap < every {
+	if nap := time.Duration(knob.AutovacuumNaptime.In(given(s.options.Settings))) * time.Second; nap < every {
 		every = nap
 	}
 	tick := time.NewTicker(every)

@@ -16,6 +16,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
 	"datapunk/executor/utility"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/parser"
@@ -312,7 +313,7 @@ func (s *Session) analyzeTable(ctx context.Context, rel *desc.Relation, noted fu
 		return err
 	}
 	defer s.working("ANALYZE", 0, rel)()
-	found, err := utility.Analyze(ctx, s.txn, t, computed, objects, int(s.integer("default_statistics_target")), s.random, &s.progress)
+	found, err := utility.Analyze(ctx, s.txn, t, computed, objects, int(knob.DefaultStatisticsTarget.In(s)), s.random, &s.progress)
 	if err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
+	"datapunk/internal/knob"
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -34,7 +35,7 @@ func (s *Session) inform(severity, format string, args ...any) {
 
 // target is the one of a name, or the archive's for "".
 func (s *Session) target(name string) (*backup.Target, error) {
-	if name = cmp.Or(name, s.engine.Configuration.Setting(archiveSetting)); name == "" {
+	if name = cmp.Or(name, knob.Archive.In(s.engine.Configuration)); name == "" {
 		return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "no backup target is named, and datapunk.archive is not set")
 	}
 	return backup.Open(name)

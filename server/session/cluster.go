@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/ingest/format"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/client"
 	"datapunk/server/member"
@@ -107,19 +108,26 @@ func (e *Engine) OnlyReads(user, database string, options map[string]string) (re
 	for name, value := range options {
 		lists = append(lists, []string{name + "=" + value})
 	}
-	value := func(wanted string) string {
-		found := e.Configuration.Setting(wanted)
-		for _, list := range lists {
-			for _, c := range list {
-				if name, text, _ := strings.Cut(c, "="); strings.EqualFold(name, wanted) {
-					found, _ = setting.Find(wanted).Normalize(text) // the session refuses a wrong one
-				}
+	would := layered{e.Configuration, lists}
+	return knob.DefaultTransactionReadOnly.In(would), time.Duration(knob.MaxStaleness.In(would)) * time.Millisecond
+}
+
+// layered are the node's settings below lists of name=value, of which later ones count more (knob.Source).
+type layered struct {
+	below knob.Source
+	lists [][]string
+}
+
+func (l layered) Setting(wanted string) string {
+	found := l.below.Setting(wanted)
+	for _, list := range l.lists {
+		for _, c := range list {
+			if name, text, _ := strings.Cut(c, "="); strings.EqualFold(name, wanted) {
+				found, _ = setting.Find(wanted).Normalize(text) // the session refuses a wrong one
 			}
 		}
-		return found
 	}
-	ms, _ := strconv.ParseInt(value(stalenessSetting), 10, 64)
-	return value("default_transaction_read_only") == "on", time.Duration(ms) * time.Millisecond
+	return found
 }
 
 // mayWatch refuses the views of the cluster to who may not see statistics: they have the addresses of the nodes.

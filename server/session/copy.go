@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
 	"datapunk/server/transfer"
@@ -45,7 +46,7 @@ func (s *Session) copyStmt(ctx context.Context, sql string, st *parser.Statement
 }
 
 func (s *Session) copyEnv() *transfer.Env {
-	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: disk{s.get("data_directory")}, Space: s.space, Progress: &s.progress}
+	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: disk{knob.DataDirectory.In(s)}, Space: s.space, Progress: &s.progress}
 }
 
 // madeHere tells a table that was created or truncated since the last savepoint.

@@ -2,9 +2,9 @@ package session
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
+	"datapunk/internal/knob"
 	"datapunk/kv"
 )
 
@@ -44,24 +44,23 @@ func (s *Session) current() *current {
 	if c.sets == s.sets+1 {
 		return c
 	}
-	*c = current{sets: s.sets + 1, statementTimeout: s.integer("statement_timeout"), columnar: s.get("datapunk.columnar") == "on", lockTimeout: s.integer("lock_timeout"),
-		idle: s.integer("idle_session_timeout"), idleInTransaction: s.integer("idle_in_transaction_session_timeout"), application: s.get("application_name"),
-		replica:    s.get("session_replication_role") == "replica",
-		unsecured:  s.get("row_security") == "off",
-		custom:     s.get("plan_cache_mode") == "force_custom_plan",
-		conforming: s.get("standard_conforming_strings") == "on",
-		workMem:    s.integer("work_mem") << 10, tempFiles: s.integer("temp_file_limit") << 10,
-		workers: s.integer("max_parallel_workers"), gather: s.integer("max_parallel_workers_per_gather")}
+	*c = current{sets: s.sets + 1, statementTimeout: knob.StatementTimeout.In(s), columnar: knob.Columnar.In(s), lockTimeout: knob.LockTimeout.In(s),
+		idle: knob.IdleSessionTimeout.In(s), idleInTransaction: knob.IdleInTransactionSessionTimeout.In(s), application: knob.ApplicationName.In(s),
+		replica:    knob.SessionReplicationRole.In(s) == "replica",
+		unsecured:  !knob.RowSecurity.In(s),
+		custom:     knob.PlanCacheMode.In(s) == "force_custom_plan",
+		conforming: knob.StandardConformingStrings.In(s),
+		workMem:    knob.WorkMem.In(s) << 10, tempFiles: knob.TempFileLimit.In(s) << 10,
+		workers: knob.MaxParallelWorkers.In(s), gather: knob.MaxParallelWorkersPerGather.In(s)}
 	c.logging, c.stages = s.loggingNow(), s.stagesNow()
-	c.activities, c.querySize, c.counts = s.get("track_activities") == "on", int(s.integer("track_activity_query_size"))-1, s.get("track_counts") == "on"
-	c.hintTable = s.get(hintPlan+".enable_hint_table") == "on"
+	c.activities, c.querySize, c.counts = knob.TrackActivities.In(s), int(knob.TrackActivityQuerySize.In(s))-1, knob.TrackCounts.In(s)
+	c.hintTable = knob.HintPlanEnableHintTable.In(s)
 	c.metered, c.meteredUtility = s.meteredNow()
-	c.functions = slices.Index([]string{"none", "pl", "all"}, s.get("track_functions"))
-	c.noViews = strings.Contains(s.get("restrict_nonsystem_relation_kind"), "view")
-	multiplier, _ := strconv.ParseFloat(s.get("hash_mem_multiplier"), 64)
-	c.hashMem = int64(float64(c.workMem) * max(multiplier, 1))
-	_, c.limited = s.settings["work_mem"]
-	switch s.get("default_transaction_isolation") {
+	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))
+	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")
+	c.hashMem = int64(float64(c.workMem) * max(knob.HashMemMultiplier.In(s), 1))
+	_, c.limited = s.settings[knob.WorkMem.Name()]
+	switch knob.DefaultTransactionIsolation.In(s) {
 	case "repeatable read":
 		c.options.Isolation = kv.RepeatableRead
 	case "serializable":
@@ -69,12 +68,12 @@ func (s *Session) current() *current {
 	default:
 		c.options.Isolation = kv.ReadCommitted
 	}
-	c.options.ReadOnly, c.options.Deferrable = s.get("default_transaction_read_only") == "on", s.get("default_transaction_deferrable") == "on"
+	c.options.ReadOnly, c.options.Deferrable = knob.DefaultTransactionReadOnly.In(s), knob.DefaultTransactionDeferrable.In(s)
 	c.options.Past = s.asOf()
-	if after := s.get("deadlock_timeout"); after != "1000" { // by default it need not be so long here
-		c.options.DeadlockAfter = s.integer("deadlock_timeout")
+	if after := knob.DeadlockTimeout.In(s); after != 1000 { // by default it need not be so long here
+		c.options.DeadlockAfter = after
 	}
-	switch s.get("synchronous_commit") { // remote_write is on: a follower answers only once it has synced
+	switch knob.SynchronousCommit.In(s) { // remote_write is on: a follower answers only once it has synced
 	case "off":
 		c.options.Durability = kv.Async
 	case "local":

@@ -221,7 +221,7 @@ func (s *Session) steering() [][2]string {
 				continue
 			}
 		}
-		if s.get(d.Name) != d.Default {
+		if s.Setting(d.Name) != d.Default {
 			out = append(out, [2]string{d.Name, s.show(d)})
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/executor/ddl"
 	"datapunk/ext"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/setting"
 	"datapunk/sql/logical"
@@ -59,7 +60,7 @@ func ownMember(o desc.Object) bool {
 }
 
 // extensions are where extensions are looked for.
-func (s *Session) extensions() ext.Path { return ext.ParsePath(s.get("extension_control_path")) }
+func (s *Session) extensions() ext.Path { return ext.ParsePath(knob.ExtensionControlPath.In(s)) }
 
 func (s *Session) createExtension(ctx context.Context, w catalog.Writer, u *logical.CreateExtension) error {
 	if w.Snapshot().Find(desc.Lookup{Class: desc.ClassExtension, Name: u.Name}) != nil {
@@ -306,7 +307,7 @@ func (s *Session) runScript(ctx context.Context, w catalog.Writer, c *ext.Contro
 		}
 	}
 	settings := []string{"check_function_bodies=off", "search_path=" + path + ", pg_temp"}
-	if slices.Contains([]string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice"}, s.get("client_min_messages")) {
+	if slices.Contains([]string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice"}, knob.ClientMinMessages.In(s)) {
 		settings = append(settings, "client_min_messages=warning")
 	}
 	user, acting, around := s.user, s.acting, s.env.Context

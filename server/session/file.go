@@ -12,6 +12,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/knob"
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
@@ -34,7 +35,7 @@ func (f files) path(name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	data := f.s.get("data_directory")
+	data := knob.DataDirectory.In(f.s)
 	full := filepath.Clean(name)
 	if !filepath.IsAbs(full) {
 		full = filepath.Join(data, full)
@@ -158,10 +159,10 @@ func (f files) Temporary(tablespace types.OID) ([]function.File, error) {
 
 // Logs lists the files in log_directory.
 func (f files) Logs() ([]function.File, error) {
-	name := f.s.get("log_directory")
+	name := knob.LogDirectory.In(f.s)
 	directory := name
 	if !filepath.IsAbs(name) {
-		directory = filepath.Join(f.s.get("data_directory"), name)
+		directory = filepath.Join(knob.DataDirectory.In(f.s), name)
 	}
 	entries, err := os.ReadDir(directory)
 	if err != nil {

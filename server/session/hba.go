@@ -5,16 +5,17 @@ import (
 	"io/fs"
 	"os"
 
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/hba"
 )
 
 // connectionRules are the rows of pg_hba_file_rules: what the file says at this moment.
 func (s *Session) connectionRules() (rows [][]any, err error) {
-	if _, err := os.Stat(s.get("hba_file")); errors.Is(err, fs.ErrNotExist) { // then there are none
+	if _, err := os.Stat(knob.HBAFile.In(s)); errors.Is(err, fs.ErrNotExist) { // then there are none
 		return nil, nil
 	}
-	rules, err := hba.Read(s.get("hba_file"), "")
+	rules, err := hba.Read(knob.HBAFile.In(s), "")
 	if err != nil {
 		return nil, pgerr.New(pgerr.ConfigFileError, err.Error())
 	}
@@ -40,7 +41,7 @@ func (s *Session) connectionRules() (rows [][]any, err error) {
 
 // userMaps are the rows of pg_ident_file_mappings.
 func (s *Session) userMaps() (rows [][]any, err error) {
-	maps, err := hba.ReadMaps(s.get("ident_file"))
+	maps, err := hba.ReadMaps(knob.IdentFile.In(s))
 	if err != nil {
 		return nil, pgerr.New(pgerr.ConfigFileError, err.Error())
 	}

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/index/column"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/hint"
@@ -31,7 +32,7 @@ type hinting struct {
 
 // hearsHints tells whether the library is loaded, or the database has the extension.
 func (s *Session) hearsHints() bool {
-	preloaded := format.SplitNames(s.get("shared_preload_libraries") + "," + s.get("session_preload_libraries"))
+	preloaded := format.SplitNames(knob.SharedPreloadLibraries.In(s) + "," + knob.SessionPreloadLibraries.In(s))
 	return s.hinting.loaded || slices.Contains(preloaded, hintPlan) || slices.Contains(preloaded, "$libdir/"+hintPlan) || s.installed(hintPlan)
 }
 
@@ -39,7 +40,7 @@ func (s *Session) hearsHints() bool {
 func (s *Session) hintsOf(sql string) (*hint.List, error) {
 	comment, ok := hint.Comment(sql)
 	table := s.current().hintTable && !s.hinting.looking
-	if !ok && !table || s.get(hintPlan+".enable_hint") == "off" || !s.hearsHints() {
+	if !ok && !table || !knob.HintPlanEnableHint.In(s) || !s.hearsHints() {
 		return nil, nil
 	}
 	if table {
@@ -96,12 +97,12 @@ func (s *Session) hinted(hints *hint.List, search func() (*plan.Plan, error)) (*
 	}
 	p.Asked.Gather, p.Asked.Setup, p.Asked.Rows = s.current().gather, s.planning().setup, !s.current().columnar
 	for _, e := range hints.Faults {
-		if err := s.tell(e, s.get(hintPlan+".parse_messages")); err != nil {
+		if err := s.tell(e, knob.HintPlanParseMessages.In(s)); err != nil {
 			return nil, err
 		}
 	}
-	if len(hints.Hints) > 0 && s.get(hintPlan+".debug_print") != "off" {
-		err = s.tell(pgerr.New(pgerr.SuccessfulCompletion, hints.Report()), s.get(hintPlan+".message_level"))
+	if len(hints.Hints) > 0 && knob.HintPlanDebugPrint.In(s) != "off" {
+		err = s.tell(pgerr.New(pgerr.SuccessfulCompletion, hints.Report()), knob.HintPlanMessageLevel.In(s))
 	}
 	return p, err
 }

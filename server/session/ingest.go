@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/privilege"
 	ingest "datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/internal/knob"
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
@@ -138,7 +139,7 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 			return nil, err
 		}
 	}
-	return ingest.Open(disk{s.get("data_directory")}, x.Function, patterns, r)
+	return ingest.Open(disk{knob.DataDirectory.In(s)}, x.Function, patterns, r)
 }
 
 // texts are the values of a text or an array of texts.

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/executor/largeobject"
+	"datapunk/internal/knob"
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -119,7 +120,7 @@ func (l largeObjects) exists(oid types.OID) error {
 }
 
 // compatible tells whether large objects are everybody's, as before PostgreSQL 9.0.
-func (l largeObjects) compatible() bool { return l.s.get("lo_compat_privileges") == "on" }
+func (l largeObjects) compatible() bool { return knob.LoCompatPrivileges.In(l.s) }
 
 // Open gives an object the lowest free descriptor.
 func (l largeObjects) Open(oid types.OID, mode int32) (descriptor int32, err error) {

@@ -3,13 +3,13 @@ package session
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 	"unicode"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/parser"
@@ -84,14 +84,10 @@ func Severity(name string) int {
 func (s *Session) Logging() *Logging { return &s.current().logging }
 
 func (s *Session) loggingNow() Logging {
-	real := func(name string) float64 {
-		x, _ := strconv.ParseFloat(s.get(name), 64)
-		return x
-	}
-	return Logging{Sample: s.integer("log_min_duration_sample"), Rate: real("log_statement_sample_rate"), Transactions: real("log_transaction_sample_rate"),
-		Parameters: int(s.integer("log_parameter_max_length")), OnError: int(s.integer("log_parameter_max_length_on_error")),
-		lockWaits: s.get("log_lock_waits") == "on", tempFiles: s.integer("log_temp_files") << 10, Messages: Severity(s.get("log_min_messages")), Statements: Severity(s.get("log_min_error_statement")), Kind: Kind(slices.Index(kindNames, s.get("log_statement"))),
-		Duration: s.get("log_duration") == "on", Least: s.integer("log_min_duration_statement"), Verbosity: s.get("log_error_verbosity")}
+	return Logging{Sample: knob.LogMinDurationSample.In(s), Rate: knob.LogStatementSampleRate.In(s), Transactions: knob.LogTransactionSampleRate.In(s),
+		Parameters: int(knob.LogParameterMaxLength.In(s)), OnError: int(knob.LogParameterMaxLengthOnError.In(s)),
+		lockWaits: knob.LogLockWaits.In(s), tempFiles: knob.LogTempFiles.In(s) << 10, Messages: Severity(knob.LogMinMessages.In(s)), Statements: Severity(knob.LogMinErrorStatement.In(s)), Kind: Kind(slices.Index(kindNames, knob.LogStatement.In(s))),
+		Duration: knob.LogDuration.In(s), Least: knob.LogMinDurationStatement.In(s), Verbosity: knob.LogErrorVerbosity.In(s)}
 }
 
 // Kind sorts the statements of a text; the one that changes most counts. A text that cannot be read is
@@ -267,7 +263,7 @@ func (s *Session) Transaction(failure, before bool) (xid, virtual uint32) {
 
 // QueryID is the number that pg_stat_statements has for statements like the one that runs, 0 if nobody asks for such numbers.
 func (s *Session) QueryID() int64 {
-	if asked := s.get("compute_query_id"); asked == "off" || asked == "auto" && !s.current().metered {
+	if asked := knob.ComputeQueryID.In(s); asked == "off" || asked == "auto" && !s.current().metered {
 		return 0
 	}
 	list, err := s.parse(s.sqlNow)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"datapunk/catalog"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/setting"
@@ -57,7 +58,7 @@ func (s *Session) asOfValue(d *setting.Setting, value string) (string, error) {
 
 // asOf is the timestamp that the settings ask for, or 0.
 func (s *Session) asOf() kv.Timestamp {
-	if at, err := time.Parse(asOfLayout, s.get(asOfSetting)); err == nil {
+	if at, err := time.Parse(asOfLayout, knob.AsOf.In(s)); err == nil {
 		return kv.TimestampOf(at)
 	}
 	return s.past.fixed

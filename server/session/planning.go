@@ -1,11 +1,10 @@
 package session
 
 import (
-	"strconv"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/stat"
+	"datapunk/internal/knob"
 	"datapunk/planner/cost"
 	"datapunk/planner/search"
 	"datapunk/sql/expr"
@@ -26,31 +25,25 @@ func (s *Session) planning() *planning {
 	if s.plans.epoch == s.epoch+1 {
 		return &s.plans
 	}
-	s.plans = planning{epoch: s.epoch + 1, generic: s.get("plan_cache_mode") == "force_generic_plan", fraction: s.real("cursor_tuple_fraction"),
-		setup: max(1, dear*s.real("parallel_setup_cost")/1000),
+	s.plans = planning{epoch: s.epoch + 1, generic: knob.PlanCacheMode.In(s) == "force_generic_plan", fraction: knob.CursorTupleFraction.In(s),
+		setup: max(1, dear*knob.ParallelSetupCost.In(s)/1000),
 		options: search.Options{Columnar: s.engine.columnar(s.current().columnar),
-			NoHashJoin: s.get("enable_hashjoin") == "off", NoMergeJoin: s.get("enable_mergejoin") == "off", NoNestLoop: s.get("enable_nestloop") == "off",
-			NoIndexScan: s.get("enable_indexscan") == "off", NoIndexOnlyScan: s.get("enable_indexonlyscan") == "off",
-			NoBitmapScan: s.get("enable_bitmapscan") == "off", NoSeqScan: s.get("enable_seqscan") == "off",
-			NoSort: s.get("enable_sort") == "off", NoIncrementalSort: s.get("enable_incremental_sort") == "off",
-			NoHashAgg: s.get("enable_hashagg") == "off", NoMaterial: s.get("enable_material") == "off", NoMemoize: s.get("enable_memoize") == "off", NoTidScan: s.get("enable_tidscan") == "off", NoPruning: s.get("enable_partition_pruning") == "off",
-			NoGatherMerge: s.get("enable_gathermerge") == "off", NoParallelAppend: s.get("enable_parallel_append") == "off", NoParallelHash: s.get("enable_parallel_hash") == "off",
-			PartitionJoin: s.get("enable_partitionwise_join") == "on", PartitionAggregate: s.get("enable_partitionwise_aggregate") == "on",
-			Checks:        map[string]search.Checks{"on": search.ChecksOfAll, "off": search.ChecksOfNone}[s.get("constraint_exclusion")],
-			CollapseLimit: s.collapseLimit(), FromLimit: s.fromLimit(), Rounds: s.real("recursive_worktable_factor"),
+			NoHashJoin: !knob.EnableHashjoin.In(s), NoMergeJoin: !knob.EnableMergejoin.In(s), NoNestLoop: !knob.EnableNestloop.In(s),
+			NoIndexScan: !knob.EnableIndexscan.In(s), NoIndexOnlyScan: !knob.EnableIndexonlyscan.In(s),
+			NoBitmapScan: !knob.EnableBitmapscan.In(s), NoSeqScan: !knob.EnableSeqscan.In(s),
+			NoSort: !knob.EnableSort.In(s), NoIncrementalSort: !knob.EnableIncrementalSort.In(s),
+			NoHashAgg: !knob.EnableHashagg.In(s), NoMaterial: !knob.EnableMaterial.In(s), NoMemoize: !knob.EnableMemoize.In(s), NoTidScan: !knob.EnableTidscan.In(s), NoPruning: !knob.EnablePartitionPruning.In(s),
+			NoGatherMerge: !knob.EnableGathermerge.In(s), NoParallelAppend: !knob.EnableParallelAppend.In(s), NoParallelHash: !knob.EnableParallelHash.In(s),
+			PartitionJoin: knob.EnablePartitionwiseJoin.In(s), PartitionAggregate: knob.EnablePartitionwiseAggregate.In(s),
+			Checks:        map[string]search.Checks{"on": search.ChecksOfAll, "off": search.ChecksOfNone}[knob.ConstraintExclusion.In(s)],
+			CollapseLimit: s.collapseLimit(), FromLimit: s.fromLimit(), Rounds: knob.RecursiveWorktableFactor.In(s),
 			Costs: cost.New(cost.Settings{
-				SeqPage: s.real("seq_page_cost"), RandomPage: s.real("random_page_cost"), Tuple: s.real("cpu_tuple_cost"),
-				IndexTuple: s.real("cpu_index_tuple_cost"), Operator: s.real("cpu_operator_cost"), Handed: s.real("parallel_tuple_cost"),
-				Cache: s.real("effective_cache_size") * blockBytes,
+				SeqPage: knob.SeqPageCost.In(s), RandomPage: knob.RandomPageCost.In(s), Tuple: knob.CPUTupleCost.In(s),
+				IndexTuple: knob.CPUIndexTupleCost.In(s), Operator: knob.CPUOperatorCost.In(s), Handed: knob.ParallelTupleCost.In(s),
+				Cache: float64(knob.EffectiveCacheSize.In(s)) * blockBytes,
 			}),
 		}}
 	return &s.plans
-}
-
-// real reads a number with a fraction.
-func (s *Session) real(name string) float64 {
-	x, _ := strconv.ParseFloat(s.get(name), 64)
-	return x
 }
 
 // mostOrdered is how many relations can be ordered by looking at all their orders, whatever the settings ask for.
@@ -60,22 +53,22 @@ const mostOrdered = 12
 // At their defaults the planner has a limit of its own.
 func (s *Session) collapseLimit() int {
 	switch {
-	case s.get("join_collapse_limit") != "8":
-		return int(min(s.integer("join_collapse_limit"), mostOrdered))
-	case s.get("geqo") == "off":
+	case knob.JoinCollapseLimit.In(s) != 8:
+		return int(min(knob.JoinCollapseLimit.In(s), mostOrdered))
+	case !knob.Geqo.In(s):
 		return mostOrdered
-	case s.get("geqo_threshold") != "12":
-		return int(min(s.integer("geqo_threshold")-1, mostOrdered))
+	case knob.GeqoThreshold.In(s) != 12:
+		return int(min(knob.GeqoThreshold.In(s)-1, mostOrdered))
 	}
 	return 0
 }
 
 // fromLimit is from_collapse_limit, 0 at its default: then all subqueries that can be are taken apart.
 func (s *Session) fromLimit() int {
-	if s.get("from_collapse_limit") == "8" {
+	if knob.FromCollapseLimit.In(s) == 8 {
 		return 0
 	}
-	return int(s.integer("from_collapse_limit"))
+	return int(knob.FromCollapseLimit.In(s))
 }
 
 // planner makes a planner over a snapshot, as the session's settings say. It estimates by the

@@ -65,7 +65,7 @@ func (r *routines) Snapshot() (format.Snapshot, error) {
 func (l language) Catalog() (catalog.Snapshot, error)    { return l.s.snapshot() }
 func (l language) Names(c catalog.Snapshot) *bind.Binder { return l.s.binder("", c, nil, false) }
 func (l language) User() types.OID                       { return l.s.user.OID }
-func (l language) Setting(name string) string            { return l.s.get(name) }
+func (l language) Setting(name string) string            { return l.s.Setting(name) }
 
 // Assume lets a function run as its owner with SECURITY DEFINER, and under its own settings.
 func (l language) Assume(f *function.Func) (leave func(), err error) {

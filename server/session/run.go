@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/executor/build"
 	"datapunk/executor/op"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/hint"
@@ -639,7 +640,7 @@ func columnsHeld(snapshot catalog.Snapshot, need *logical.Need, rel *desc.Relati
 func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.OID {
 	var out []types.OID
 	named := false
-	for _, name := range format.SplitNames(s.get("search_path")) {
+	for _, name := range format.SplitNames(knob.SearchPath.In(s)) {
 		if name == "$user" {
 			name = s.user.Name
 		}

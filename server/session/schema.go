@@ -5,6 +5,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types/format"
@@ -31,7 +32,7 @@ func (s *Session) createSchema(ctx context.Context, sql string, n *pg.CreateSche
 		s.user, s.acting = user, acting
 		s.restore("search_path", path)
 	}()
-	s.user, s.settings["search_path"] = s.writer.Snapshot().Role(schema.Owner), format.QuoteIdent(schema.Name)+", "+s.get("search_path")
+	s.user, s.settings["search_path"] = s.writer.Snapshot().Role(schema.Owner), format.QuoteIdent(schema.Name)+", "+knob.SearchPath.In(s)
 	if s.acting == "" {
 		s.acting = asDefiner
 	}

@@ -13,6 +13,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/executor/op"
 	"datapunk/index/fulltext/analyze"
+	"datapunk/internal/knob"
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/fulltext"
@@ -28,7 +29,7 @@ var _ function.Search = textSearch{}
 
 // Current is default_text_search_config.
 func (f textSearch) Current() (types.OID, error) {
-	return names(f).RegIn("regconfig", f.s.get("default_text_search_config"))
+	return names(f).RegIn("regconfig", knob.DefaultTextSearchConfig.In(f.s))
 }
 
 // Dictionaries and configurations that were made, by OID. They hold as long as what they were made of is the same.
@@ -107,7 +108,7 @@ func (f dictionarySource) File(name, kind, what string) (string, error) {
 	if !fileName.MatchString(name) {
 		return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid text search configuration file name \"%s\"", name)
 	}
-	path := filepath.Join(f.s.get("data_directory"), searchFiles, name+"."+kind)
+	path := filepath.Join(knob.DataDirectory.In(f.s), searchFiles, name+"."+kind)
 	data, err := os.ReadFile(path)
 	if text, ok := analyze.StopWords(name); err != nil && kind == "stop" && ok {
 		return text, nil

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/store"
 	"datapunk/catalog/system"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
@@ -44,7 +45,7 @@ func (s *Session) command(ctx context.Context, text string) (is bool, err error)
 	} else if c == nil {
 		return false, nil
 	}
-	if s.get("log_replication_commands") == "on" && s.onNotice != nil {
+	if knob.LogReplicationCommands.In(s) && s.onNotice != nil {
 		s.onNotice(&pgerr.Error{Severity: "LOG", Message: "received replication command: " + text})
 	}
 	// statement_timeout is not for these: a sender runs without end.
@@ -199,7 +200,7 @@ func (s *Session) send(ctx context.Context, c *sender.Command) error {
 		return err
 	}
 	defer s.engine.Slots.Release(x.Name)
-	w := &sender.Sender{Slots: s.engine.Slots, Slot: x.Name, Clock: s.engine.Subscribers.Clock, Timeout: time.Duration(s.integer("wal_sender_timeout")) * time.Millisecond}
+	w := &sender.Sender{Slots: s.engine.Slots, Slot: x.Name, Clock: s.engine.Subscribers.Clock, Timeout: time.Duration(knob.WALSenderTimeout.In(s)) * time.Millisecond}
 	d, _, err := s.decoder(ctx, x, c.Options, w.Send)
 	if err != nil {
 		return err

@@ -33,6 +33,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/executor/tally"
 	"datapunk/internal/budget"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/kv"
@@ -319,13 +320,13 @@ func (s *Session) noRoom() string {
 			same++
 		}
 	}
-	switch free := s.integer("max_connections") - same; {
-	case s.kind == walSender && same >= s.integer("max_wal_senders"):
-		return "number of requested standby connections exceeds max_wal_senders (currently " + s.get("max_wal_senders") + ")"
+	switch free := knob.MaxConnections.In(s) - same; {
+	case s.kind == walSender && same >= knob.MaxWALSenders.In(s):
+		return "number of requested standby connections exceeds max_wal_senders (currently " + strconv.FormatInt(knob.MaxWALSenders.In(s), 10) + ")"
 	case s.kind != clientBackend:
 	case free <= 0:
 		return "sorry, too many clients already"
-	case free <= s.integer("superuser_reserved_connections") && !s.login.Superuser:
+	case free <= knob.SuperuserReservedConnections.In(s) && !s.login.Superuser:
 		return "remaining connection slots are reserved for non-replication superuser connections"
 	}
 	return ""
@@ -447,7 +448,7 @@ func (s *Session) notice(e *pgerr.Error) {
 	if level == "debug" {
 		level = "debug1"
 	}
-	if level != "info" && slices.Index(levels, level) < slices.Index(levels, s.get("client_min_messages")) {
+	if level != "info" && slices.Index(levels, level) < slices.Index(levels, knob.ClientMinMessages.In(s)) {
 		return
 	}
 	s.results.Notice(e)

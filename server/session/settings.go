@@ -3,24 +3,25 @@ package session
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/backup"
+	"datapunk/server/call"
 	"datapunk/server/setting"
 	"datapunk/types/charset"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
 )
 
-// get is a setting's value, normalized.
-func (s *Session) get(name string) string {
+// Setting is a setting's value, normalized.
+func (s *Session) Setting(name string) string {
 	key := strings.ToLower(name)
 	if v, ok := s.settings[key]; ok {
 		return v
@@ -31,11 +32,6 @@ func (s *Session) get(name string) string {
 	return ""
 }
 
-func (s *Session) integer(name string) int64 {
-	n, _ := strconv.ParseInt(s.get(name), 10, 64)
-	return n
-}
-
 // show is a setting's value as SHOW prints it.
 func (s *Session) show(d *setting.Setting) string {
 	switch d.Name {
@@ -43,21 +39,21 @@ func (s *Session) show(d *setting.Setting) string {
 		if s.txn != nil {
 			return [...]string{kv.ReadCommitted: "read committed", kv.RepeatableRead: "repeatable read", kv.Serializable: "serializable"}[s.txn.Options().Isolation]
 		}
-		return s.get("default_transaction_isolation")
+		return knob.DefaultTransactionIsolation.In(s)
 	case "transaction_read_only":
 		if s.txn == nil {
-			return onOff(s.get("default_transaction_read_only") == "on" || s.engine.Follows())
+			return onOff(knob.DefaultTransactionReadOnly.In(s) || s.engine.Follows())
 		}
 		return onOff(s.readOnly)
 	case "in_hot_standby":
 		return onOff(s.engine.Follows())
 	case "transaction_deferrable":
 		if s.txn == nil {
-			return s.get("default_transaction_deferrable")
+			return onOff(knob.DefaultTransactionDeferrable.In(s))
 		}
 		return onOff(s.txn.Options().Deferrable)
 	}
-	return d.Show(s.get(d.Name))
+	return d.Show(s.Setting(d.Name))
 }
 
 // readsSettings tells who may see all settings.
@@ -129,7 +125,7 @@ func (s *Session) assign(name, value string, local, start bool) error {
 		}
 		s.own[key] = true
 	}
-	old := s.get(key)
+	old := s.Setting(key)
 	if _, passing := s.locals[key]; old == normal && !local && !passing {
 		return nil
 	}
@@ -224,6 +220,8 @@ func (s *Session) value(d *setting.Setting, value string) (string, error) {
 			return "", e
 		}
 		return z.Name(), nil
+	case "plpgsql.extra_errors", "plpgsql.extra_warnings":
+		return value, call.CheckExtra(d.Name, value)
 	case asOfSetting:
 		return s.asOfValue(d, value)
 	case archiveSetting:
@@ -249,7 +247,7 @@ func (s *Session) value(d *setting.Setting, value string) (string, error) {
 	case "role", "session_authorization":
 		return value, s.mayBecome(d.Name, value)
 	case "DateStyle":
-		return dateStyle(s.get("DateStyle"), value)
+		return dateStyle(knob.Datestyle.In(s), value)
 	case "client_encoding":
 		set := charset.Find(value)
 		if set == nil {
@@ -445,20 +443,20 @@ func (s *Session) apply(d *setting.Setting) {
 			s.txn.SetOptions(o)
 		}
 	case "TimeZone":
-		if z, err := datetime.ParseZoneSetting(s.get("TimeZone")); err == nil {
+		if z, err := datetime.ParseZoneSetting(knob.Timezone.In(s)); err == nil {
 			s.style.Zone = z
 		}
 	case "DateStyle":
-		style, order, _ := strings.Cut(s.get("DateStyle"), ", ")
+		style, order, _ := strings.Cut(knob.Datestyle.In(s), ", ")
 		s.style.DateStyle = map[string]datetime.DateStyle{"ISO": datetime.StyleISO, "SQL": datetime.StyleSQL, "Postgres": datetime.StylePostgres, "German": datetime.StyleGerman}[style]
 		s.style.DateOrder = map[string]datetime.DateOrder{"MDY": datetime.MDY, "DMY": datetime.DMY, "YMD": datetime.YMD}[order]
 	case "IntervalStyle":
 		s.style.IntervalStyle = map[string]datetime.IntervalStyle{"postgres": datetime.IntervalPostgres, "postgres_verbose": datetime.IntervalPostgresVerbose,
-			"sql_standard": datetime.IntervalSQLStandard, "iso_8601": datetime.IntervalISO8601}[s.get("IntervalStyle")]
+			"sql_standard": datetime.IntervalSQLStandard, "iso_8601": datetime.IntervalISO8601}[knob.Intervalstyle.In(s)]
 	case "extra_float_digits":
-		s.format.ExtraFloatDigits = int(s.integer("extra_float_digits"))
+		s.format.ExtraFloatDigits = int(knob.ExtraFloatDigits.In(s))
 	case "client_encoding":
-		s.encoding = charset.Find(s.get("client_encoding"))
+		s.encoding = charset.Find(knob.ClientEncoding.In(s))
 	case "role", "session_authorization":
 		s.become(d.Name)
 	case "tcp_keepalives_idle", "tcp_keepalives_interval", "tcp_keepalives_count", "tcp_user_timeout":
@@ -466,11 +464,11 @@ func (s *Session) apply(d *setting.Setting) {
 			s.onKeepalives(s.keepalives())
 		}
 	case "xmloption":
-		s.format.XMLDocument = s.get("xmloption") == "document"
+		s.format.XMLDocument = knob.Xmloption.In(s) == "document"
 	case "xmlbinary":
-		s.format.XMLHex = s.get("xmlbinary") == "hex"
+		s.format.XMLHex = knob.Xmlbinary.In(s) == "hex"
 	case "bytea_output":
-		s.format.ByteaEscape = s.get("bytea_output") == "escape"
+		s.format.ByteaEscape = knob.ByteaOutput.In(s) == "escape"
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/spill"
+	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/planner/rewrite"
 	"datapunk/planner/share"
@@ -25,7 +26,6 @@ import (
 // a statement are shared. share_read.go gets the rows of the shares, and share_work.go makes those of one.
 
 const (
-	distributeSetting = "datapunk.distribute"
 	// sharesFunction stands in FROM for the rows of all shares. No statement can name it.
 	sharesFunction = "datapunk.shares"
 
@@ -86,7 +86,7 @@ func (s *Session) mayShare(snapshot catalog.Snapshot, q *logical.Query) bool {
 	if s.engine.role.sure.Load() == nil || q.Command != logical.Select || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 || s.calls.Lent() != nil || s.newest {
 		return false
 	}
-	mode, o := s.get(distributeSetting), s.txn.Options()
+	mode, o := knob.Distribute.In(s), s.txn.Options()
 	if mode == "off" || o.Isolation != kv.ReadCommitted || o.Snapshot != 0 || s.txn.Assigned() != 0 || s.writer != nil || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
 		return false
 	}
@@ -101,7 +101,7 @@ func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.
 	if !s.mayShare(snapshot, q) {
 		return done, nil
 	}
-	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: s.get(distributeSetting) == "always", orders: map[*expr.FileRows]*order{}, cost: -1}
+	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{}, cost: -1}
 	if h.visit(q); len(h.orders) == 0 {
 		return done, nil
 	}

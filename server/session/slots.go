@@ -9,6 +9,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/kv"
@@ -62,11 +63,11 @@ func (s *Session) slotFunction(ctx context.Context, source string, args argument
 // mayDecode checks that a slot of a name and a plugin may be made.
 func (s *Session) mayDecode(name, plugin string) error {
 	switch {
-	case s.get("wal_level") != "logical":
+	case knob.WALLevel.In(s) != "logical":
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "logical decoding requires wal_level >= logical")
 	case plugins[plugin] == nil:
 		return pgerr.Unsupported("the output plugin \"%s\"", plugin).WithHint("There are pgoutput and test_decoding.")
-	case !s.user.Superuser && !slices.Contains(format.SplitNames(s.get("output_plugin_libraries")), plugin):
+	case !s.user.Superuser && !slices.Contains(format.SplitNames(knob.OutputPluginLibraries.In(s)), plugin):
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "library \"%s\" may not be used as an output plugin", plugin)
 	}
 	return bind.SlotName(name)
@@ -236,7 +237,7 @@ func (s *Session) slotRows() (rows [][]any) {
 		restart, status, safe := lsn(x.Position), "reserved", any(nil)
 		if x.Lost {
 			restart, status = nil, "lost"
-		} else if most := s.integer("max_slot_wal_keep_size"); most >= 0 {
+		} else if most := knob.MaxSlotWALKeepSize.In(s); most >= 0 {
 			safe = most<<20 - int64(end-x.Position)
 		}
 		rows = append(rows, []any{x.Name, x.Plugin, "logical", x.Database, x.Temporary, x.User != 0, unlessZero(x.User), nil, nil, restart, lsn(x.Position), status, safe, false})

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -50,12 +51,12 @@ type spent struct {
 
 // meteredNow tells whether the statements count that a client sends, and whether others than queries do.
 func (s *Session) meteredNow() (all, utility bool) {
-	for name := range strings.SplitSeq(s.get("shared_preload_libraries"), ",") {
+	for name := range strings.SplitSeq(knob.SharedPreloadLibraries.In(s), ",") {
 		if strings.Trim(name, ` "`) == "pg_stat_statements" {
-			all = s.get("compute_query_id") != "off" && s.get("pg_stat_statements.track") != "none"
+			all = knob.ComputeQueryID.In(s) != "off" && knob.PgStatStatementsTrack.In(s) != "none"
 		}
 	}
-	return all, s.get("pg_stat_statements.track_utility") == "on"
+	return all, knob.PgStatStatementsTrackUtility.In(s)
 }
 
 // metered runs a statement and counts what it costs, if anybody wants to know.
@@ -86,7 +87,7 @@ func (s *Session) metered(sql string, node *pg.Node, run func() (string, error))
 	user, began := s.user.OID, s.engine.Now()
 	tag, err := run()
 	if err == nil {
-		s.engine.spending.add(user, s.database.OID, sql, utility, float64(max(s.engine.Now()-began, 0))/1000, rowsOf(tag), int(s.integer("pg_stat_statements.max")))
+		s.engine.spending.add(user, s.database.OID, sql, utility, float64(max(s.engine.Now()-began, 0))/1000, rowsOf(tag), int(knob.PgStatStatementsMax.In(s)))
 	}
 	return tag, err
 }
@@ -202,7 +203,7 @@ func (x state) spent(texts bool) ([][]any, error) {
 
 // preloaded refuses what needs the counts of a server that does not count.
 func (x state) preloaded() error {
-	if !strings.Contains(x.s.get("shared_preload_libraries"), "pg_stat_statements") {
+	if !strings.Contains(knob.SharedPreloadLibraries.In(x.s), "pg_stat_statements") {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "pg_stat_statements must be loaded via shared_preload_libraries")
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"datapunk/catalog"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/explain"
 	"datapunk/planner/plan"
@@ -16,7 +17,7 @@ import (
 type stages struct{ parsed, rewritten, planned bool }
 
 func (s *Session) stagesNow() stages {
-	return stages{s.get("debug_print_parse") == "on", s.get("debug_print_rewritten") == "on", s.get("debug_print_plan") == "on"}
+	return stages{knob.DebugPrintParse.In(s), knob.DebugPrintRewritten.In(s), knob.DebugPrintPlan.In(s)}
 }
 
 // stage says what a statement has become.

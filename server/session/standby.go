@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/note"
 	"datapunk/catalog/store"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/member"
@@ -190,7 +191,7 @@ func (s *Session) freshView() (kv.View, catalog.Snapshot, error) {
 	if ctx == nil {
 		ctx = e.Context
 	}
-	if ms := s.integer(stalenessSetting); ms >= 0 && e.Follows() && !b.probed {
+	if ms := knob.MaxStaleness.In(s); ms >= 0 && e.Follows() && !b.probed {
 		if err := e.Cluster.Member().Fresh(ctx, time.Duration(ms)*time.Millisecond); errors.Is(err, member.ErrBehind) {
 			return nil, nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "this node cannot make sure that it is within %s of the leader", stalenessSetting).
 				WithDetail("It has no leader, or is far behind.").WithHint("SET %s = -1 reads what it has. datapunk.quorum_status tells more.", stalenessSetting)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"datapunk/internal/knob"
 	"datapunk/types/datetime"
 )
 
@@ -122,5 +123,5 @@ func (s *Session) OnKeepalives(apply func(Keepalives)) {
 }
 
 func (s *Session) keepalives() Keepalives {
-	return Keepalives{int(s.integer("tcp_keepalives_idle")), int(s.integer("tcp_keepalives_interval")), int(s.integer("tcp_keepalives_count")), int(s.integer("tcp_user_timeout"))}
+	return Keepalives{int(knob.TCPKeepalivesIdle.In(s)), int(knob.TCPKeepalivesInterval.In(s)), int(knob.TCPKeepalivesCount.In(s)), int(knob.TCPUserTimeout.In(s))}
 }

@@ -8,6 +8,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -68,7 +69,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 			return pgerr.New(pgerr.FeatureNotSupported, "cannot PREPARE a transaction that has created a cursor WITH HOLD")
 		}
 	}
-	most := s.integer("max_prepared_transactions")
+	most := knob.MaxPreparedTransactions.In(s)
 	switch temporary, err := s.usedTemporary(); {
 	case err != nil:
 		return err

@@ -12,6 +12,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/backup"
@@ -53,7 +54,7 @@ func (s *Session) pastReader(ctx context.Context, kept kv.Timestamp, source stri
 		}
 		kept = 0
 	}
-	if r, err = then.reader(s.database.OID, kept, s.get("search_path")); err != nil {
+	if r, err = then.reader(s.database.OID, kept, knob.SearchPath.In(s)); err != nil {
 		remove()
 		return nil, nil, err
 	}
@@ -174,7 +175,7 @@ func (s *Session) keptDrop(ctx context.Context, meant func(*desc.Relation) bool)
 
 // archivedDrop is the moment before the last such drop that the archive has, if there is one.
 func (s *Session) archivedDrop(ctx context.Context, meant func(*desc.Relation) bool) (at backup.Moment, err error) {
-	if s.engine.Configuration.Setting(archiveSetting) == "" {
+	if knob.Archive.In(s.engine.Configuration) == "" {
 		return at, nil
 	}
 	t, err := s.target("")

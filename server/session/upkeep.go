@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/tally"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/setting"
@@ -27,12 +28,9 @@ type upkeep struct {
 }
 
 func (e *Engine) upkeep() upkeep {
-	number := func(name string) float64 {
-		x, _ := strconv.ParseFloat(e.Configuration.Setting(name), 64)
-		return x
-	}
-	return upkeep{on: e.Configuration.Setting("autovacuum") == "on" && e.Configuration.Setting("track_counts") == "on", threshold: number("autovacuum_analyze_threshold"),
-		scale: number("autovacuum_analyze_scale_factor"), nap: datetime.Timestamp(number("autovacuum_naptime") * 1e6), log: int64(number("log_autovacuum_min_duration"))}
+	c := e.Configuration
+	return upkeep{on: knob.Autovacuum.In(c) && knob.TrackCounts.In(c), threshold: float64(knob.AutovacuumAnalyzeThreshold.In(c)),
+		scale: knob.AutovacuumAnalyzeScaleFactor.In(c), nap: datetime.Timestamp(knob.AutovacuumNaptime.In(c) * 1e6), log: knob.LogAutovacuumMinDuration.In(c)}
 }
 
 // of is the upkeep of a table with parameters of its own.

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/setting"
@@ -183,7 +184,7 @@ func (s *Session) become(setting string) {
 	if s.sessionUser().Superuser {
 		super = "on"
 	}
-	if s.get("is_superuser") != super {
+	if onOff(knob.IsSuperuser.In(s)) != super {
 		s.settings["is_superuser"] = super
 		if s.results != nil {
 			s.results.Parameter("is_superuser", super)

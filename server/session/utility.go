@@ -340,7 +340,7 @@ func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (strin
 		if d == nil {
 			return "", pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", n.Name)
 		}
-		return "SET", s.set(d.Name, s.get(d.Name), n.IsLocal, false)
+		return "SET", s.set(d.Name, s.Setting(d.Name), n.IsLocal, false)
 	}
 	if n.IsLocal && !s.inBlock() {
 		s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET LOCAL can only be used in transaction blocks"})

@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/utility"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 )
@@ -99,6 +100,6 @@ func (t tending) analyzed(snapshot catalog.Snapshot, rel *desc.Relation, do func
 	rows, pages := int64(found.Rows), inBlocks(found.Bytes, found.Rows > 0)/pageSize
 	t.s.info("", "\"%s\": scanned %d of %d pages, containing %d live rows and %d dead rows; %d rows in sample, %d estimated total rows",
 		rel.Name, pages, pages, rows, t.s.engine.DB.Dead(kv.StorageID(rel.Storage)),
-		min(rows, int64(utility.SampleSize(rel, int(t.s.integer("default_statistics_target"))))), rows)
+		min(rows, int64(utility.SampleSize(rel, int(knob.DefaultStatisticsTarget.In(t.s))))), rows)
 	return nil
 }

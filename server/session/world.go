@@ -68,6 +68,8 @@ func (x settings) Get(name string, missing bool) (string, bool, error) {
 	return "", false, pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", name)
 }
 
+func (x settings) Setting(name string) string { return x.s.Setting(name) }
+
 func (x settings) Set(name, value string, local bool) error {
 	return x.s.set(name, value, local, false)
 }

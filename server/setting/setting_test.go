@@ -48,20 +48,48 @@ func TestManual(t *testing.T) {
 	}
 }
 
-// TestRead looks for who reads a setting: somebody, if it is to have an effect, and else nobody.
+// knobs are the types of the settings in internal/knob, by their names.
+func knobs(t *testing.T) map[string]string {
+	text, err := os.ReadFile("../../internal/knob/list.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := map[string]string{}
+	for _, m := range regexp.MustCompile(`= (\w+)\{"([\w.]+)"\}`).FindAllStringSubmatch(string(text), -1) {
+		found[m[2]] = m[1]
+	}
+	return found
+}
+
+// TestKnobs holds the typed settings against the table. Those of extensions are in no table before a node starts.
+func TestKnobs(t *testing.T) {
+	want := map[Kind]string{Bool: "Flag", Int: "Whole", Real: "Real", String: "Text", Enum: "Text"}
+	for name, kind := range knobs(t) {
+		switch s := Find(name); {
+		case s == nil && (strings.HasPrefix(name, "pg_hint_plan.") || strings.HasPrefix(name, "pg_stat_statements.")):
+		case s == nil:
+			t.Errorf("%s is a knob, and no setting", name)
+		case want[s.Kind] != kind:
+			t.Errorf("%s is a %s, and should be a %s", name, kind, want[s.Kind])
+		case s.Harmless || s.Fixed:
+			t.Errorf("%s is read: if it acts, it is not without effect", name)
+		}
+	}
+}
+
+// TestRead looks for who reads a setting that is to have an effect. Nobody reads one by its name in quotes.
 func TestRead(t *testing.T) {
-	quoted, read := map[string]bool{}, map[string]bool{}
-	words := regexp.MustCompile(`(\w+)\((?:o, |n\.options, )?"([\w.]+)"|"([\w.]+)"`)
-	readers := map[string]bool{"get": true, "integer": true, "number": true, "real": true, "Setting": true, "settingOf": true, "numberOf": true}
+	quoted := map[string]bool{}
+	words := regexp.MustCompile(`(\.Setting\(|Settings\.Get\()?"([\w.]+)"`)
 	err := filepath.WalkDir("../..", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || strings.HasPrefix(path, "../../server/setting/") {
 			return err
 		}
 		text, err := os.ReadFile(path)
 		for _, m := range words.FindAllStringSubmatch(string(text), -1) {
-			name := strings.ToLower(m[2] + m[3])
-			quoted[name] = true
-			read[name] = read[name] || readers[m[1]]
+			if quoted[strings.ToLower(m[2])] = true; m[1] != "" {
+				t.Errorf("%s reads %s by its name: internal/knob is for that", path, m[2])
+			}
 		}
 		return err
 	})
@@ -69,12 +97,8 @@ func TestRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, s := range All() {
-		name, idle := strings.ToLower(s.Name), s.Harmless || s.Fixed
-		if !idle && s.Context != Internal && !quoted[name] {
+		if !s.Harmless && !s.Fixed && s.Context != Internal && !quoted[strings.ToLower(s.Name)] {
 			t.Errorf("nobody reads %s: if it has no effect, it is without effect on docs/configuration.md", s.Name)
-		}
-		if idle && read[name] {
-			t.Errorf("%s is read: if it acts, it is not without effect", s.Name)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"datapunk/index/fulltext/analyze"
+	"datapunk/internal/knob"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -55,6 +56,8 @@ type Clock interface {
 
 // Settings is SET and SHOW.
 type Settings interface {
+	// Source is for settings that the code knows by name.
+	knob.Source
 	// Get returns a setting's value as SHOW prints it; missing says whether an
 	// unknown name is "" and false instead of an error.
 	Get(name string, missing bool) (value string, found bool, err error)

@@ -5,8 +5,10 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
@@ -55,7 +57,7 @@ func (r *round) copyTables(ctx context.Context) error {
 				return err
 			}
 			r.failed(ctx, pgerr.Of(err), func(s *Status) { s.CopyErrors++ })
-			r.retry = r.Clock.Now().Add(max(r.Duration("wal_retrieve_retry_interval"), leastRound))
+			r.retry = r.Clock.Now().Add(max(time.Duration(knob.WALRetrieveRetryInterval.In(r.Settings))*time.Millisecond, leastRound))
 		}
 		if r.outdated() {
 			return errAgain

@@ -21,6 +21,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/clock"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
@@ -59,8 +60,8 @@ type Node struct {
 	Clock   clock.Clock
 	// Open opens a session of a role, with settings that the role itself may not choose.
 	Open func(role *desc.Role, database *desc.Database, settings map[string]string) (Session, error)
-	// Duration is a setting of the node's that is a time.
-	Duration func(name string) time.Duration
+	// Settings are the node's, as they are now.
+	Settings knob.Source
 	Log      func(*pgerr.Error)
 }
 
@@ -147,7 +148,7 @@ func (all *Workers) worker(subscription types.OID) *worker {
 func (all *Workers) Halt(ctx context.Context, s *desc.Subscription) error {
 	all.mu.Lock()
 	w := all.worker(s.OID)
-	w.began, w.notBefore = s, all.Clock.Now().Add(all.Duration("wal_retrieve_retry_interval"))
+	w.began, w.notBefore = s, all.Clock.Now().Add(time.Duration(knob.WALRetrieveRetryInterval.In(all.Settings))*time.Millisecond)
 	stop, stopped := w.stop, w.stopped
 	all.mu.Unlock()
 	if stop == nil {

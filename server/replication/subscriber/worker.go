@@ -15,6 +15,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/clock"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
@@ -58,7 +59,7 @@ func (w *worker) live(ctx context.Context) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		if err != errAgain {
-			w.notBefore = w.Clock.Now().Add(w.Duration("wal_retrieve_retry_interval"))
+			w.notBefore = w.Clock.Now().Add(time.Duration(knob.WALRetrieveRetryInterval.In(w.Settings)) * time.Millisecond)
 		}
 		w.stop()
 		w.stop, w.status.PID, w.status.Copying = nil, 0, 0
@@ -264,7 +265,7 @@ func (r *round) confirm(ctx context.Context, f *feed) error {
 		if since := r.waiting.Load(); since != 0 {
 			silent = time.Duration(decode.Micros(now)-since) * time.Microsecond
 		}
-		timeout, interval := r.Duration("wal_receiver_timeout"), r.Duration("wal_receiver_status_interval")
+		timeout, interval := time.Duration(knob.WALReceiverTimeout.In(r.Settings))*time.Millisecond, time.Duration(knob.WALReceiverStatusInterval.In(r.Settings))*time.Second
 		if timeout > 0 && silent >= timeout {
 			return pgerr.New(pgerr.ConnectionFailure, "terminating logical replication worker due to timeout")
 		}

@@ -1,6 +1,7 @@
 package system
 
 import (
+	"datapunk/internal/knob"
 	"datapunk/sql/function"
 	"datapunk/types/charset"
 	"datapunk/types/vector"
@@ -9,8 +10,7 @@ import (
 func encodings(t function.Table) {
 	t["getdatabaseencoding"] = value(func(*function.Call) string { return "UTF8" })
 	t["pg_client_encoding"] = function.Map0C(func(c *function.Call) (string, error) {
-		v, _, err := c.Env.Settings.Get("client_encoding", false)
-		return v, err
+		return knob.ClientEncoding.In(c.Env.Settings), nil
 	})
 	t["PG_encoding_to_char"] = function.Map1(func(id int32) string {
 		if set := charset.ByID(id); set != nil {

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -137,8 +138,8 @@ func sessions(t function.Table) {
 		return nil
 	})
 	t["pgsql_version"] = function.Map0C(func(c *function.Call) (string, error) {
-		v, _, err := c.Env.Settings.Get("server_version", false)
-		return "PostgreSQL " + v + " (Datapunk 0.1) on x86_64-pc-linux-gnu, compiled by go, 64-bit", err
+		v := knob.ServerVersion.In(c.Env.Settings)
+		return "PostgreSQL " + v + " (Datapunk 0.1) on x86_64-pc-linux-gnu, compiled by go, 64-bit", nil
 	})
 	t["pg_backend_pid"] = value(func(c *function.Call) int32 { return c.Env.Activity.PID() })
 	t["pg_cancel_backend"] = function.Map1C(func(c *function.Call, pid int32) (bool, error) { return c.Env.Activity.Cancel(pid) })
