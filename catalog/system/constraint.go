@@ -1,6 +1,7 @@
 package system
 
 import (
+	"slices"
 	"strconv"
 
 	"datapunk/catalog/desc"
@@ -89,9 +90,26 @@ func foreignOperators(s *Source, c *desc.Relation, k *desc.ForeignKey) (across, 
 		if column == nil || key == nil {
 			return nil, nil, nil
 		}
-		across, keys, own = append(across, EqualOperator(key, column)), append(keys, EqualOperator(key, key)), append(own, EqualOperator(column, column))
+		across, keys, own = append(across, s.equalOperator(key, column)), append(keys, s.equalOperator(key, key)), append(own, s.equalOperator(column, column))
 	}
 	return across, keys, own
+}
+
+// equalOperator is EqualOperator, also for the types of extensions.
+func (s *Source) equalOperator(key, value *types.Type) types.OID {
+	const equal = 3 // btree's strategy
+	if key.Undomained().Like == nil {
+		return EqualOperator(key, value)
+	}
+	for o := range s.All(desc.ClassOpClass) {
+		c := o.(*desc.OperatorClass)
+		if c.Default && c.Method == "btree" && c.Input == key.Undomained().OID {
+			if at := slices.IndexFunc(c.Operators, func(m desc.FamilyMember) bool { return m.Number == equal }); at >= 0 {
+				return c.Operators[at].Object
+			}
+		}
+	}
+	return 0
 }
 
 // The functions of the triggers that check foreign keys (pg_proc), by action.

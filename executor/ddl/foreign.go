@@ -382,8 +382,7 @@ func (x *Executor) validateForeign(r, target *desc.Relation, f *desc.ForeignKey)
 	var on, null, notNull, isNull, cols []string
 	for i := range f.Columns {
 		c, k := format.QuoteIdent(r.Columns[f.Columns[i]-1].Name), format.QuoteIdent(target.Columns[f.Keys[i]-1].Name)
-		left, right := x.equality(target, f.Keys[i], r, f.Columns[i])
-		on = append(on, "pk."+k+left+" OPERATOR(pg_catalog.=) fk."+c+right)
+		on = append(on, x.equality(target, f.Keys[i], r, f.Columns[i]))
 		notNull, isNull = append(notNull, "fk."+c+" IS NOT NULL"), append(isNull, "fk."+c+" IS NULL")
 		cols = append(cols, "fk."+c)
 		if i == 0 {
@@ -416,10 +415,11 @@ func (x *Executor) validateForeign(r, target *desc.Relation, f *desc.ForeignKey)
 	})
 }
 
-// equality gives the casts by which a column and the key that it refers to are compared.
-func (x *Executor) equality(target *desc.Relation, key int16, from *desc.Relation, column int16) (left, right string) {
-	snapshot := x.Writer.Snapshot()
-	return table.Equality(snapshot.Type(target.Columns[key-1].Type), snapshot.Type(from.Columns[column-1].Type))
+// equality compares a key, of the table pk, with the column of the table fk that refers to it.
+func (x *Executor) equality(target *desc.Relation, key int16, from *desc.Relation, column int16) string {
+	snapshot, k, c := x.Writer.Snapshot(), &target.Columns[key-1], &from.Columns[column-1]
+	return table.Equality(snapshot, table.Operand{Column: k, Text: "pk." + format.QuoteIdent(k.Name)}, table.Operand{Column: c, Text: "fk." + format.QuoteIdent(c.Name)}) +
+		table.Collated(snapshot, k, c)
 }
 
 // unneeded looks for rows that point to those of a partition that is to be detached.
@@ -427,8 +427,7 @@ func (x *Executor) unneeded(from, partition *desc.Relation, f *desc.ForeignKey) 
 	var on, cols, names []string
 	for i := range f.Columns {
 		c := format.QuoteIdent(from.Columns[f.Columns[i]-1].Name)
-		left, right := x.equality(partition, f.Keys[i], from, f.Columns[i])
-		on = append(on, "pk."+format.QuoteIdent(partition.Columns[f.Keys[i]-1].Name)+left+" OPERATOR(pg_catalog.=) fk."+c+right)
+		on = append(on, x.equality(partition, f.Keys[i], from, f.Columns[i]))
 		cols, names = append(cols, "fk."+c), append(names, from.Columns[f.Columns[i]-1].Name)
 	}
 	sql := "SELECT " + strings.Join(cols, ", ") + " FROM " + x.qualified(from) + " fk JOIN " + x.qualified(partition) + " pk ON " + strings.Join(on, " AND ") + " LIMIT 1"

@@ -263,7 +263,7 @@ func (x *Executor) enableTriggers(r *desc.Relation, a *logical.EnableTriggers) e
 				return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied: \"RI_ConstraintTrigger_c_%d\" is a system trigger", system.TriggerOID(f.OID, 2))
 			}
 		}
-		if err := x.change(r.OID, func(r *desc.Relation) { r.NoTriggers = a.Enabled == 'D' }); err != nil {
+		if err := x.enableKeys(r, a); err != nil {
 			return err
 		}
 	}
@@ -286,6 +286,22 @@ func (x *Executor) enableTriggers(r *desc.Relation, a *logical.EnableTriggers) e
 			if err := x.eachPart(t, set); err != nil {
 				return err
 			}
+		}
+	}
+	return nil
+}
+
+// enableKeys says whether a table's foreign keys are checked, and those of its partitions.
+func (x *Executor) enableKeys(r *desc.Relation, a *logical.EnableTriggers) error {
+	if err := x.change(r.OID, func(r *desc.Relation) { r.NoTriggers = a.Enabled == 'D' }); err != nil || a.Only || r.Partition == nil {
+		return err
+	}
+	for _, oid := range r.Children {
+		if err := x.lock(oid, kv.ShareRowExclusive); err != nil {
+			return err
+		}
+		if err := x.enableKeys(x.Writer.Snapshot().Relation(oid), a); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -202,8 +202,7 @@ func looking(catalog Catalog, target, from *desc.Relation, def *desc.ForeignKey)
 	parts := make([]string, len(def.Keys))
 	for i, n := range def.Keys {
 		key, column := &target.Columns[n-1], &from.Columns[def.Columns[i]-1]
-		left, right := table.Equality(catalog.Type(key.Type), catalog.Type(column.Type))
-		parts[i] = quoted(key.Name) + left + " OPERATOR(pg_catalog.=) $" + strconv.Itoa(i+1) + right
+		parts[i] = table.Equality(catalog, table.Operand{Column: key, Text: quoted(key.Name)}, table.Operand{Column: column, Text: "$" + strconv.Itoa(i+1)})
 	}
 	return "SELECT 1 FROM " + rowsOf(catalog, target) + " x WHERE " + strings.Join(parts, " AND ") + " FOR KEY SHARE OF x"
 }

@@ -99,9 +99,11 @@ func (w *Writer) newAction(child *desc.Relation, def *desc.ForeignKey, update bo
 	where := func(first int) string {
 		parts := make([]string, len(def.Columns))
 		for k, n := range def.Columns {
-			column := &child.Columns[n-1]
-			left, right := table.Equality(w.catalog.Type(w.Table.Desc.Columns[def.Keys[k]-1].Type), w.catalog.Type(column.Type))
-			parts[k] = "$" + strconv.Itoa(first+k) + left + " OPERATOR(pg_catalog.=) " + quoted(column.Name) + right
+			key, column := &w.Table.Desc.Columns[def.Keys[k]-1], &child.Columns[n-1]
+			parts[k] = table.Equality(w.catalog, table.Operand{Column: key, Text: "$" + strconv.Itoa(first+k)}, table.Operand{Column: column, Text: quoted(column.Name)})
+			if table.Loose(w.catalog, key) { // all other collations agree on what is equal, and the column's own may have an index
+				parts[k] += table.Collated(w.catalog, key, column)
+			}
 		}
 		return " WHERE " + strings.Join(parts, " AND ")
 	}

@@ -1,21 +1,60 @@
 package table
 
 import (
+	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/types"
+	"datapunk/types/collate"
 	"datapunk/types/format"
 )
 
-// Equality gives the casts by which a key and what refers to it become operands of the operator that compares them: that of
-// the key's operator class, whatever another one would make of the two types.
-func Equality(key, column *types.Type) (left, right string) {
-	l, r := system.Equated(key, column)
-	return operand(key, l), operand(column, r)
+// Operand is one side of a foreign key: a column, and the SQL that stands for its value.
+type Operand struct {
+	*desc.Column
+	Text string
 }
 
-func operand(t *types.Type, of types.OID) string {
-	if t.OID == of {
+// Equality is the condition by which a key is compared with what refers to it. The operator is that of the key's operator class,
+// whatever another one would make of the two types; an extension has it in the schema of its type.
+func Equality(c Catalog, key, column Operand) string {
+	keyType, columnType := c.Type(key.Type), c.Type(column.Type)
+	left, right := system.Equated(keyType, columnType)
+	if own := keyType.Undomained(); own.Like != nil {
+		left, right = own.OID, own.OID
+	}
+	operator := " OPERATOR(" + format.QuoteIdent(schemaName(c, c.Type(left).Schema)) + ".=) "
+	return key.Text + cast(c, keyType, left) + operator + column.Text + cast(c, columnType, right)
+}
+
+func cast(c Catalog, from *types.Type, to types.OID) string {
+	if from.OID == to {
 		return ""
 	}
-	return "::pg_catalog." + format.QuoteIdent(types.Builtin(of).Name)
+	t := c.Type(to)
+	return "::" + format.QuoteIdent(schemaName(c, t.Schema)) + "." + format.QuoteIdent(t.Name)
+}
+
+// Collated is the COLLATE clause that lets a key's collation decide, "" if the column that refers to it has the same.
+func Collated(c Catalog, key, column *desc.Column) string {
+	if key.Collation == column.Collation || key.Collation == 0 {
+		return ""
+	}
+	schema, name := types.PgCatalog, collate.Name(uint32(key.Collation))
+	if own, ok := c.Get(desc.ClassCollation, key.Collation).(*desc.Collation); ok {
+		schema, name = own.Schema, own.Name
+	}
+	return " COLLATE " + format.QuoteIdent(schemaName(c, schema)) + "." + format.QuoteIdent(name)
+}
+
+// Loose tells a key whose collation takes different texts for equal.
+func Loose(c Catalog, key *desc.Column) bool {
+	own, ok := c.Get(desc.ClassCollation, key.Collation).(*desc.Collation)
+	return ok && own.Loose
+}
+
+func schemaName(c Catalog, oid types.OID) string {
+	if oid == types.PgCatalog {
+		return "pg_catalog"
+	}
+	return c.Schema(oid).Name
 }
