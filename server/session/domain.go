@@ -66,14 +66,14 @@ func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
 		if len(sel) == 0 {
 			break
 		}
-		ok, err := c.Run(&vector.Batch{Cols: []*vector.Vector{v}, N: int(sel[len(sel)-1]) + 1}, sel)
+		ok, err := c.Run(&vector.Batch{Cols: []*vector.Vector{v}, N: int(slices.Max(sel)) + 1}, sel) // sorted rows come in any order
 		if err != nil {
 			row, is := err.(*vector.RowError)
 			if !is {
 				return err
 			}
 			failed = row
-			sel = sel[:slices.IndexFunc(sel, func(i int32) bool { return int(i) >= row.Row })]
+			sel = sel[:max(slices.Index(sel, int32(row.Row)), 0)]
 		}
 		for k, i := range sel {
 			if !ok.Null(int(i)) && !vector.Of[bool](ok)[ok.Index(int(i))] {
