@@ -46,7 +46,9 @@ type recorder struct {
 }
 
 func (r recorder) Put(ctx context.Context, o desc.Object) error {
-	r.to.written = append(r.to.written, o)
+	if o.ID().Class != desc.ClassStatistics { // they are nothing that a statement makes
+		r.to.written = append(r.to.written, o)
+	}
 	return r.Writer.Put(ctx, o)
 }
 
