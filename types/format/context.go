@@ -93,3 +93,16 @@ func (c *Context) typeByOID(oid types.OID) *types.Type {
 	}
 	return c.Names.TypeByOID(oid)
 }
+
+// fieldType finds the type of a field of a row. Where no catalog is at hand, the row's own type knows it.
+func (c *Context) fieldType(row *types.Type, oid types.OID) *types.Type {
+	if t := c.typeByOID(oid); t != nil {
+		return t
+	}
+	for _, f := range row.Fields {
+		if f.Type != nil && f.Type.OID == oid {
+			return f.Type
+		}
+	}
+	return nil
+}

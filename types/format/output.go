@@ -180,7 +180,7 @@ func AppendText(dst []byte, ctx *Context, v *vector.Vector, i int) []byte {
 	case t.IsArray(), t.OID == types.OIDAnyArray:
 		return appendArray(dst, ctx, t, b)
 	case t.OID == types.OIDRecord || t.Kind == types.Composite:
-		fields, err := record.Decode(b, ctx.typeByOID)
+		fields, err := record.Decode(b, func(oid types.OID) *types.Type { return ctx.fieldType(t, oid) })
 		if err != nil {
 			return dst
 		}
