@@ -130,8 +130,28 @@ type inner struct {
 	p *Prepared
 }
 
+// executed is the query that an EXECUTE stands for, with its parameters. Any other statement stands for itself.
+func (i *inner) executed(params []*vector.Vector) (*inner, []*vector.Vector, error) {
+	n := i.p.statement.Node.GetExecuteStmt()
+	if n == nil || i.s.calls.Steady() {
+		return i, params, nil
+	}
+	if p := i.s.statements[n.Name]; p == nil || p.statement == nil || !selects(p.statement.Node) {
+		return i, params, nil
+	}
+	p, values, err := i.s.executing(i.s.env.Context, i.p.sql, n)
+	if err != nil {
+		return nil, nil, err
+	}
+	return &inner{i.s, &Prepared{sql: p.sql, statement: p.statement}}, values, nil
+}
+
 // Start runs a statement; a query gives its rows as they are fetched.
 func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
+	i, params, err := i.executed(params)
+	if err != nil {
+		return nil, err
+	}
 	s, node := i.s, i.p.statement.Node
 	step := &step{s: s, atEnd: s.atEnd, levels: s.levels}
 	s.atEnd, s.levels = agenda.Queue{}, nil
@@ -320,6 +340,10 @@ func (t *step) Close(err error) error {
 
 // Open opens a cursor. One without a name is of a loop or has one made up.
 func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedure.Cursor, error) {
+	i, params, err := i.executed(params)
+	if err != nil {
+		return nil, err
+	}
 	s, node := i.s, i.p.statement.Node
 	if !parser.IsQuery(node) {
 		return i.openKept(name, params)
@@ -329,7 +353,6 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	}
 	c := &cursor.Declared{Made: s.stmtTime}
 	var x *execution
-	var err error
 	i.p.Params = typesOf(params)
 	if name == "" && scroll == 'n' {
 		x, err = s.reuse(s.env.Context, i.p, node, params)
@@ -410,7 +433,9 @@ func (l language) Cursor(name string) (procedure.Cursor, error) {
 	if q == nil || q.cursor == nil {
 		return nil, pgerr.Newf(pgerr.InvalidCursorName, "cursor \"%s\" does not exist", name)
 	}
-	if q.cursor.Fields == nil {
+	if q.cursor.Fields == nil && q.run != nil {
+		q.cursor.Fields = q.run.described()
+	} else if q.cursor.Fields == nil {
 		q.cursor.Fields = fieldsOf(q.prepared.Columns)
 	}
 	return &opened{l.s, name, q, q.cursor.Fields}, nil
