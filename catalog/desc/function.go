@@ -29,6 +29,7 @@ type Function struct {
 	Source     string     `json:"source,omitempty"`     // the body as it was written
 	Body       []string   `json:"body,omitempty"`       // of a body in SQL's own syntax: stored queries
 	Expression bool       `json:"expression,omitempty"` // Body is that of RETURN, a single expression
+	Returns    bool       `json:"returns,omitempty"`    // the last statement of BEGIN ATOMIC is written as RETURN
 	Config     []string   `json:"config,omitempty"`     // SET name=value
 	Depends    []Need     `json:"depends,omitempty"`
 	Aggregate  *Aggregate `json:"aggregate,omitempty"`

@@ -147,15 +147,15 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 			return err
 		}
 	}
+	if u.Temp {
+		x.Temporary = schema
+	}
 	for i := range u.Indexes {
 		index := &u.Indexes[i]
 		index.Table, index.Def.Table = r.OID, r.OID
 		if err := x.createIndex(index); err != nil {
 			return err
 		}
-	}
-	if u.Temp {
-		x.Temporary = schema
 	}
 	for _, s := range u.Statistics {
 		s.Object.Relation, s.Object.Schema = r.OID, r.Schema

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"hash/fnv"
 
-	"datapunk/catalog/system"
 	"datapunk/index"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -23,10 +22,9 @@ import (
 // exclude each other have the same one, so that of two transactions that write such rows the second
 // waits, and then finds the first one's by a current read. That holds at every isolation level.
 type Exclusion struct {
-	index      *Index
-	strategies []int
-	operators  []*eval.Eval // over the keys that are there and, behind them, the new ones
-	pair       *vector.Batch
+	index     *Index
+	operators []*eval.Eval // over the keys that are there and, behind them, the new ones
+	pair      *vector.Batch
 }
 
 // NewExclusion prepares the constraint that an index keeps.
@@ -36,18 +34,12 @@ func NewExclusion(x *Index, env *eval.Env) (*Exclusion, error) {
 	for i := range e.pair.Cols {
 		layout[expr.ColumnID(i+1)], e.pair.Cols[i] = i, new(vector.Vector)
 	}
-	method := system.AccessMethod(x.Desc.Index.Method)
 	for i, c := range x.Keys {
 		k := &x.Desc.Index.Keys[i]
-		class := k.OpClass
-		if class == 0 {
-			class = system.OperatorClass(method, c.Type, "")
-		}
 		op := env.Functions.Operator(x.Excludes.Operators[i])
 		if op == nil {
 			return nil, pgerr.Internal("constraint %s has lost its operator", x.Excludes.Name)
 		}
-		e.strategies = append(e.strategies, system.Strategy(class, op.OID))
 		key := expr.Typing{T: c.Type, M: k.Mod, C: k.Collation}
 		call := &expr.Call{Typing: expr.Of(types.BoolType), Func: op.Func, Operator: op.OID,
 			Args: []expr.Expr{&expr.Column{Typing: key, ID: expr.ColumnID(i + 1)}, &expr.Column{Typing: key, ID: expr.ColumnID(len(x.Keys) + i + 1)}}}
@@ -63,7 +55,7 @@ func NewExclusion(x *Index, env *eval.Env) (*Exclusion, error) {
 // equality tells whether a key's operator is its type's equality.
 func (e *Exclusion) equality(k int) bool {
 	x, searched := e.index.Index.(index.Searched)
-	return !searched || x.Equality(k, e.strategies[k]) // others have no other operator that is its own commutator
+	return !searched || x.Equality(k, e.index.strategies[k]) // others have no other operator that is its own commutator
 }
 
 // Guard is the key to be locked for a row: one for all that agree in the columns compared by
@@ -91,7 +83,7 @@ func (e *Exclusion) search(txn kv.Txn, entry index.Entry, keys []*vector.Vector,
 	}
 	conds := make([]index.Condition, len(keys))
 	for k, v := range keys {
-		conds[k] = index.Condition{Key: k, Strategy: e.strategies[k], Value: vector.NewConst(v, i)}
+		conds[k] = index.Condition{Key: k, Strategy: e.index.strategies[k], Value: vector.NewConst(v, i)}
 	}
 	return x.Search(index.Reading{Open: txn.LatestScan}, [][]index.Condition{conds})
 }

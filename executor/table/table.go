@@ -9,12 +9,14 @@ package table
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"slices"
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
 	"datapunk/index"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -57,7 +59,8 @@ type Index struct {
 	// Later is the deferrable constraint that the index keeps, or nil.
 	Later *desc.Unique
 	// Excludes is the exclusion constraint that the index keeps, or nil.
-	Excludes *desc.Unique
+	Excludes   *desc.Unique
+	strategies []int // of its operators
 }
 
 // Open reads a table's descriptors.
@@ -122,6 +125,10 @@ func openIndex(x *desc.Relation, excludes *desc.Unique, catalog Catalog) (*Index
 		}
 		keys[n] = access.Key(x.Index, n, t, as)
 		i.Keys = append(i.Keys, KeyColumn{Column: keys[n].Column, Number: k.Column, Expr: k.Expr})
+		if excludes != nil {
+			class := cmp.Or(k.OpClass, system.OperatorClass(system.AccessMethod(x.Index.Method), t, ""))
+			i.strategies = append(i.strategies, system.StrategyIn(catalog, class, excludes.Operators[n]))
+		}
 	}
 	i.Index = access.Open(x, keys, excludes != nil)
 	for n := range i.Keys {

@@ -26,8 +26,8 @@ func boundView() *pgerr.Error {
 	return pgerr.New(pgerr.FeatureNotSupported, "materialized views may not be defined using bound parameters")
 }
 
-// createAs runs CREATE TABLE AS: it makes the table, then inserts the query's rows.
-func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsStmt) (string, error) {
+// createAs runs CREATE TABLE AS: it makes the table, then lets run insert the query's rows.
+func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsStmt, run func(*execution) error) (string, error) {
 	tag := "CREATE TABLE AS"
 	if n.Objtype == pg.ObjectType_OBJECT_MATVIEW {
 		tag = "CREATE MATERIALIZED VIEW"
@@ -100,7 +100,7 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 	rows := int64(0)
 	if t.View != nil && !n.Into.SkipData {
 		made := taken()
-		if rows, err = s.refill(ctx, made, made.OID); err != nil {
+		if rows, err = s.refill(ctx, made, made.OID, run); err != nil {
 			return "", err
 		}
 	} else if !n.Into.SkipData {
@@ -113,7 +113,7 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 			return "", err
 		}
 		defer x.close()
-		if _, err := x.fetch(0, s.results.Batch); err != nil {
+		if err := run(x); err != nil {
 			return "", err
 		}
 		rows = x.env.Changed

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/internal/knob"
 	"datapunk/kv"
+	"datapunk/types/format"
 )
 
 // current are the settings that every statement looks at, read out of the map once for
@@ -34,6 +35,7 @@ type current struct {
 	functions         int  // track_functions: 0 none, 1 those in procedural languages, 2 all
 	noViews           bool // restrict_nonsystem_relation_kind has views
 	stages            stages
+	tempFirst         bool // search_path begins with pg_temp
 	hintTable         bool // hints are looked for in hint_plan.hints
 	metered           bool // pg_stat_statements counts statements
 	meteredUtility    bool // and others than queries
@@ -55,6 +57,7 @@ func (s *Session) current() *current {
 	c.logging, c.stages = s.loggingNow(), s.stagesNow()
 	c.activities, c.querySize, c.counts = knob.TrackActivities.In(s), int(knob.TrackActivityQuerySize.In(s))-1, knob.TrackCounts.In(s)
 	c.hintTable = knob.HintPlanEnableHintTable.In(s)
+	c.tempFirst = slices.Index(format.SplitNames(knob.SearchPath.In(s)), "pg_temp") == 0
 	c.metered, c.meteredUtility = s.meteredNow()
 	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))
 	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")

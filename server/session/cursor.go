@@ -167,14 +167,18 @@ func (s *Session) holdCursors(ctx context.Context) error {
 	return nil
 }
 
+func (s *Session) closeCursors() {
+	for name, q := range s.portals {
+		if q.cursor != nil {
+			s.closePortal(name)
+		}
+	}
+}
+
 // closeCursor runs CLOSE.
 func (s *Session) closeCursor(n *pg.ClosePortalStmt) (string, error) {
 	if n.Portalname == "" {
-		for name, q := range s.portals {
-			if q.cursor != nil {
-				s.closePortal(name)
-			}
-		}
+		s.closeCursors()
 		return "CLOSE CURSOR ALL", nil
 	}
 	if s.portals[n.Portalname] == nil {

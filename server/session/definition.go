@@ -205,6 +205,10 @@ func (d definer) body(f *function.Func) (string, error) {
 			text, err := deparse.ShowReturn(q.Targets[0].Expr, of, d.shown)
 			return "RETURN " + text, err
 		}
+		if f.Returns && i == len(list)-1 {
+			text, err := deparse.ShowReturn(q.Targets[0].Expr, of, d.shown)
+			return "BEGIN ATOMIC\n" + out.String() + " RETURN " + text + ";\nEND", err
+		}
 		text, err := deparse.ShowBody(q, of, d.shown)
 		if err != nil {
 			return "", err

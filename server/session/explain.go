@@ -13,6 +13,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/server/client"
 	"datapunk/server/setting"
+	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -107,26 +108,45 @@ func explainColumn(sql string, n *pg.ExplainStmt) client.Column {
 // explain runs EXPLAIN.
 func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) error {
 	o, wrong := readExplain(sql, n.Options)
-	node := n.Query
-	of, params := s.takeBound()
-	cursor := false
+	node, text := n.Query, sql
 	if n := node.GetSelectStmt(); n != nil && parser.IntoClause(n) != nil {
 		node = &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: selectInto(node)}}
 	}
+	m := &measures{timing: o.Timing}
+	if o.Analyze {
+		m.now, s.wrap = s.engine.Now, m.wrap
+		defer func() { s.wrap = nil }()
+	}
+	start, runs, cursor := s.engine.Now(), o.Analyze, false
+	if q := node.GetCreateTableAsStmt(); q != nil {
+		if o.Analyze && wrong == nil {
+			shown, around := false, s.bound
+			_, err := s.createAs(ctx, sql, q, func(x *execution) error {
+				filled := *x.plan // the rows go to the table as they would to a client
+				filled.Root, filled.Command, shown = x.plan.Root.Inputs()[0], logical.Select, true
+				return s.showPlan(x, &filled, explainColumn(sql, n), o, m, start, true)
+			})
+			if err != nil || shown {
+				return err
+			}
+			if !q.Into.SkipData { // the table was there
+				return s.results.Columns([]client.Column{explainColumn(sql, n)})
+			}
+			s.bound, runs = around, false
+		}
+		node = q.Query
+	}
+	of, params := s.takeBound()
 	switch q := node.Node.(type) {
 	case *pg.Node_ExecuteStmt:
 		p, values, err := s.executing(ctx, sql, q.ExecuteStmt)
 		if err != nil {
 			return err
 		}
-		node, params, of, sql = p.statement.Node, values, &Prepared{Params: p.Params}, p.sql
+		node, params, of = p.statement.Node, values, &Prepared{Params: p.Params}
+		text = p.sql
 	case *pg.Node_DeclareCursorStmt:
 		node, cursor = q.DeclareCursorStmt.Query, true
-	case *pg.Node_CreateTableAsStmt:
-		if o.Analyze {
-			return pgerr.Unsupported("EXPLAIN ANALYZE of CREATE TABLE AS")
-		}
-		node = q.CreateTableAsStmt.Query
 	}
 	say := func(line string) error {
 		v := vector.New(types.Text, 1)
@@ -145,13 +165,7 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 	if !parser.IsQuery(node) {
 		return pgerr.Unsupported("EXPLAIN of this statement")
 	}
-	m := &measures{timing: o.Timing}
-	if o.Analyze {
-		m.now, s.wrap = s.engine.Now, m.wrap
-		defer func() { s.wrap = nil }()
-	}
-	start := s.engine.Now()
-	of.sql, of.explained, of.cursor = sql, true, cursor
+	of.sql, of.explained, of.cursor = text, true, cursor
 	x, err := s.prepareIn(ctx, of, node, params)
 	if err != nil {
 		return err
@@ -163,9 +177,14 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 	if writes(x.plan.Command) && constant(x.plan.Root) {
 		return say("Query rewrites to nothing")
 	}
+	return s.showPlan(x, x.plan, explainColumn(sql, n), o, m, start, runs)
+}
+
+// showPlan answers with p, which is a query's plan or a part of it. Planning has begun at start. The query runs first if it is to.
+func (s *Session) showPlan(x *execution, p *plan.Plan, column client.Column, o explainOptions, m *measures, start datetime.Timestamp, runs bool) error {
 	planning, running := x.planned-start, datetime.Timestamp(0)
-	if o.Analyze {
-		if _, err := x.fetch(0, func(*vector.Batch) error { return nil }); err != nil {
+	if runs {
+		if err := drain(x); err != nil {
 			return err
 		}
 		x.root.Close()
@@ -176,7 +195,7 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 		return err
 	}
 	o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, x.env.Params) }
-	tree := explain.Tree(x.plan, shown{s, snapshot}, o.Options, m.actual())
+	tree := explain.Tree(p, shown{s, snapshot}, o.Options, m.actual())
 	var lines []string
 	if o.markup != nil {
 		lines = []string{o.markup(explainJSON(tree, o, s.steering(), float64(planning)/1000, float64(running)/1000))}
@@ -196,7 +215,6 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 			lines = append(lines, fmt.Sprintf("Execution Time: %.3f ms", float64(running)/1000))
 		}
 	}
-	column := explainColumn(sql, n)
 	if err := s.results.Columns([]client.Column{column}); err != nil {
 		return err
 	}

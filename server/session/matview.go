@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/ddl"
+	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
@@ -57,7 +58,7 @@ func (s *Session) refreshStmt(ctx context.Context, sql string, n *pg.RefreshMatV
 			return tag, s.refreshBeside(ctx, w, view)
 		}
 		if !n.SkipData {
-			if _, err := s.refill(ctx, view, view.OID); err != nil {
+			if _, err := s.refill(ctx, view, view.OID, drain); err != nil {
 				return "", err
 			}
 		}
@@ -82,12 +83,12 @@ func (s *Session) refreshed(sql string, snapshot catalog.Snapshot, name *pg.Rang
 }
 
 // refill writes the rows of a materialized view's query to a table, which may be the view.
-func (s *Session) refill(ctx context.Context, view *desc.Relation, into types.OID) (int64, error) {
+func (s *Session) refill(ctx context.Context, view *desc.Relation, into types.OID, run func(*execution) error) (int64, error) {
 	snapshot, err := s.snapshot()
 	if err != nil {
 		return 0, err
 	}
-	return s.asOwner(ctx, view, "INSERT INTO "+qualified(snapshot, into)+" SELECT * FROM "+qualified(snapshot, view.OID), view.OID, nil)
+	return s.asOwner(ctx, view, "INSERT INTO "+qualified(snapshot, into)+" SELECT * FROM "+qualified(snapshot, view.OID), view.OID, run)
 }
 
 // qualified is a relation's name with its schema, for SQL of our own.
@@ -98,7 +99,7 @@ func qualified(snapshot catalog.Snapshot, oid types.OID) string {
 
 // asOwner runs a statement that may write to a materialized view, as its owner, and tells how
 // many rows it wrote. expands is the view if its query is to stand for it.
-func (s *Session) asOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, out func(*vector.Batch) error) (int64, error) {
+func (s *Session) asOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, run func(*execution) error) (int64, error) {
 	list, err := parser.Parse(sql)
 	if err != nil {
 		return 0, err
@@ -109,10 +110,7 @@ func (s *Session) asOwner(ctx context.Context, view *desc.Relation, sql string, 
 		return 0, err
 	}
 	defer x.close()
-	if out == nil {
-		out = func(*vector.Batch) error { return nil }
-	}
-	_, err = x.fetch(0, out)
+	err = run(x)
 	return x.env.Changed, err
 }
 
@@ -132,14 +130,18 @@ func (s *Session) refreshBeside(ctx context.Context, w catalog.Writer, view *des
 		return err
 	}
 	fresh := w.Snapshot().RelationNamed(s.temporary(w.Snapshot().Schema), t.Name)
-	if _, err := s.refill(ctx, view, fresh.OID); err != nil {
+	if _, err := s.refill(ctx, view, fresh.OID, drain); err != nil {
 		return err
 	}
 	temp := qualified(w.Snapshot(), fresh.OID)
-	twice := "SELECT n::text FROM " + temp + " n, " + temp + " m WHERE " + same + " AND n.* IS NOT NULL AND n.ctid <> m.ctid LIMIT 1"
-	if _, err := s.asOwner(ctx, view, twice, 0, func(b *vector.Batch) error {
+	twice := "SELECT (n.*)::text FROM " + temp + " n, " + temp + " m WHERE " + same + " AND n.* IS NOT NULL AND n.ctid <> m.ctid LIMIT 1"
+	refuse := func(b *vector.Batch) error {
 		return pgerr.Newf(pgerr.CardinalityViolation, "new data for materialized view \"%s\" contains duplicate rows without any null columns", view.Name).
 			WithDetail("Row: %s", b.Cols[0].String(b.Row(0)))
+	}
+	if _, err := s.asOwner(ctx, view, twice, 0, func(x *execution) error {
+		_, err := x.fetch(0, refuse)
+		return err
 	}); err != nil {
 		return err
 	}
@@ -148,7 +150,7 @@ func (s *Session) refreshBeside(ctx context.Context, w catalog.Writer, view *des
 		"DELETE FROM " + temp + " n WHERE EXISTS (SELECT FROM " + name + " m WHERE " + same + ")",
 		"INSERT INTO " + name + " SELECT * FROM " + temp,
 	} {
-		if _, err := s.asOwner(ctx, view, sql, 0, nil); err != nil {
+		if _, err := s.asOwner(ctx, view, sql, 0, drain); err != nil {
 			return err
 		}
 	}
@@ -165,12 +167,13 @@ func identical(snapshot catalog.Snapshot, view *desc.Relation) string {
 			continue
 		}
 		for _, k := range x.Keys {
-			column := format.QuoteIdent(view.Columns[k.Column-1].Name)
-			parts = append(parts, "m."+column+" = n."+column)
+			c := &view.Columns[k.Column-1]
+			name := format.QuoteIdent(c.Name)
+			parts = append(parts, table.Equality(snapshot, table.Operand{Column: c, Text: "m." + name}, table.Operand{Column: c, Text: "n." + name}))
 		}
 	}
 	if parts == nil {
 		return ""
 	}
-	return strings.Join(append(parts, "m.* *= n.*"), " AND ")
+	return strings.Join(append(parts, "m.* OPERATOR(pg_catalog.*=) n.*"), " AND ")
 }

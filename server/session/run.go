@@ -40,11 +40,11 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 	case *pg.Node_TransactionStmt:
 		return s.transaction(ctx, n.TransactionStmt)
 	case *pg.Node_CreateTableAsStmt:
-		return s.watched(ctx, st.Node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt) })
+		return s.watched(ctx, st.Node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, drain) })
 	case *pg.Node_SelectStmt, *pg.Node_InsertStmt, *pg.Node_UpdateStmt, *pg.Node_DeleteStmt, *pg.Node_MergeStmt:
 		if q := st.Node.GetSelectStmt(); q != nil && parser.IntoClause(q) != nil {
 			into := selectInto(st.Node)
-			return s.watched(ctx, &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: into}}, func() (string, error) { return s.createAs(ctx, sql, into) })
+			return s.watched(ctx, &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: into}}, func() (string, error) { return s.createAs(ctx, sql, into, drain) })
 		}
 		x, err := s.prepareWith(ctx, &Prepared{sql: sql, answers: true}, st.Node, nil, func(*bind.Binder) {})
 		if err != nil {
@@ -83,7 +83,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 		extension = s.script.Name
 	}
 	return bind.New(sql, bind.Options{Extension: extension, Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
-		Files: readers{s: s, snapshot: snapshot}, Transitions: s.calls.Transitions(), SearchPath: s.searchPath(snapshot, true), TempSchema: s.temporary(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
+		Files: readers{s: s, snapshot: snapshot}, Transitions: s.calls.Transitions(), SearchPath: s.searchPath(snapshot, true), TempSchema: s.temporary(snapshot.Schema), TempFirst: s.current().tempFirst, User: s.user.OID, SessionUser: s.sessionUser().OID,
 		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: largeObjects{s}.exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced})
 }
 
@@ -532,6 +532,12 @@ func (x *execution) fetch(limit int64, out func(*vector.Batch) error) (ended boo
 	}
 	x.stopped = !x.ended
 	return x.ended, nil
+}
+
+// drain runs a query to its end, for what it does.
+func drain(x *execution) error {
+	_, err := x.fetch(0, func(*vector.Batch) error { return nil })
+	return err
 }
 
 // tag is the command tag.

@@ -466,6 +466,7 @@ func (s *Session) discard(n *pg.DiscardStmt) (string, error) {
 		if err := s.alone("DISCARD ALL"); err != nil {
 			return "", err
 		}
+		s.closeCursors()
 		clear(s.statements)
 		s.deaf()
 		s.kv.UnlockAllAdvisory()

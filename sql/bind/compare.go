@@ -399,7 +399,7 @@ func (b *Binder) arrayTest(s *scope, name string, fixed *function.Operator, left
 	}
 	// The array is coerced as a whole to the operator's element type.
 	want := op.Right
-	if want.Polymorphic() {
+	if want.Polymorphic() || want == types.Record && elem.Kind == types.Composite {
 		want = elem
 	}
 	if want == types.Unknown {

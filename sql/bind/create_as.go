@@ -23,7 +23,7 @@ func (b *Binder) CreateAs(n *pg.CreateTableAsStmt) (*logical.CreateTable, error)
 			return nil, err
 		}
 	}
-	temp := into.Rel.Relpersistence == "t" || into.Rel.Schemaname == "pg_temp"
+	temp := into.Rel.Relpersistence == "t" || b.inTemp(into.Rel)
 	if view && temp { // its query runs as that of others
 		return nil, pgerr.New(pgerr.InsufficientPrivilege, "cannot create temporary table within security-restricted operation")
 	}

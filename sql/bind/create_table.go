@@ -44,7 +44,7 @@ func (b *Binder) createTable(n *pg.CreateStmt) (logical.Utility, error) {
 
 // tableColumns binds a new table up to its columns, with the definitions that they come from; the first ones are inherited.
 func (b *Binder) tableColumns(n *pg.CreateStmt) (t *logical.CreateTable, defs []*pg.ColumnDef, inherited int, err error) {
-	temp := n.Relation.Relpersistence == "t" || n.Relation.Schemaname == "pg_temp"
+	temp := n.Relation.Relpersistence == "t" || b.inTemp(n.Relation)
 	schema, err := b.creation(n.Relation, temp)
 	if err != nil {
 		return nil, nil, 0, b.at(err, n.Relation.Location)

@@ -44,6 +44,7 @@ func (b *Binder) rangeFunction(s *scope, n *pg.RangeFunction) (logical.FromItem,
 		if err != nil {
 			return nil, err
 		}
+		ref.Lateral = ref.Lateral || b.looksBeside(s, e)
 		name := b.columnName(items[0])
 		if ref.Alias == "" {
 			ref.Alias = name
@@ -79,6 +80,18 @@ func (b *Binder) rangeFunction(s *scope, n *pg.RangeFunction) (logical.FromItem,
 	ref.Cols = cols
 	s.items = append(s.items, &source{name: ref.Alias, cols: cols, item: ref, visible: true, named: true, reach: true})
 	return ref, nil
+}
+
+// looksBeside tells a call that names a column of the FROM in which it stands. It is printed with LATERAL.
+func (b *Binder) looksBeside(s *scope, call expr.Expr) bool {
+	mentioned := map[expr.ColumnID]bool{}
+	expr.Columns(call, mentioned)
+	for id := range mentioned {
+		if b.home[id] == s.q {
+			return true
+		}
+	}
+	return false
 }
 
 // functionNames are the column aliases of functions in a stored query, by call and number

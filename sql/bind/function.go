@@ -266,13 +266,11 @@ func (b *Binder) sqlBody(f *desc.Function, node *pg.Node) error {
 	}
 	r, ok := b.RoutineOf(routine.Func(b.Functions, f, b.Catalog))
 	if !ok {
-		return pgerr.New(pgerr.FeatureNotSupported, "SQL function with unquoted function body cannot have polymorphic arguments")
+		return pgerr.New(pgerr.InvalidFunctionDefinition, "SQL function with unquoted function body cannot have polymorphic arguments")
 	}
 	var list []*pg.Node
 	if ret := node.GetReturnStmt(); ret != nil {
-		f.Expression = true
-		target := &pg.Node{Node: &pg.Node_ResTarget{ResTarget: &pg.ResTarget{Val: ret.Returnval, Location: -1}}}
-		list = []*pg.Node{{Node: &pg.Node_SelectStmt{SelectStmt: &pg.SelectStmt{TargetList: []*pg.Node{target}}}}}
+		f.Expression, list = true, []*pg.Node{node}
 	} else {
 		for _, statements := range node.GetList().GetItems() {
 			list = append(list, statements.GetList().GetItems()...)
@@ -285,7 +283,11 @@ func (b *Binder) sqlBody(f *desc.Function, node *pg.Node) error {
 		each.Last = i == len(list)-1
 		inner.Routine, inner.params = &each, append([]*types.Type(nil), r.Args...)
 		if ret := n.GetReturnStmt(); ret != nil {
-			return pgerr.Unsupported("RETURN within BEGIN ATOMIC")
+			if !each.Last {
+				return pgerr.Unsupported("RETURN before the last statement of BEGIN ATOMIC")
+			}
+			target := &pg.Node{Node: &pg.Node_ResTarget{ResTarget: &pg.ResTarget{Val: ret.Returnval, Location: -1}}}
+			n, f.Returns = &pg.Node{Node: &pg.Node_SelectStmt{SelectStmt: &pg.SelectStmt{TargetList: []*pg.Node{target}}}}, !f.Expression
 		}
 		switch n.Node.(type) {
 		case *pg.Node_SelectStmt, *pg.Node_InsertStmt, *pg.Node_UpdateStmt, *pg.Node_DeleteStmt, *pg.Node_MergeStmt:

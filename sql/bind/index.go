@@ -123,6 +123,10 @@ func (b *Binder) newIndex(n *pg.IndexStmt, rel *desc.Relation, s *scope, exprs i
 	if x.Only = !n.Relation.Inh; n.Concurrent && rel.Partition != nil {
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cannot create index on partitioned table \"%s\" concurrently", rel.Name)
 	}
+	if n.AccessMethod == "rtree" {
+		b.notice(pgerr.SuccessfulCompletion, "substituting access method \"gist\" for obsolete method \"rtree\"")
+		n.AccessMethod = "gist"
+	}
 	method, err := b.method(n.AccessMethod, n.Unique, len(n.IndexIncludingParams) > 0, len(n.IndexParams) > 1, false)
 	if err != nil {
 		return nil, err
@@ -378,9 +382,18 @@ func (b *Binder) excluding(key *desc.IndexKey, method, name string) (types.OID, 
 	if class == 0 {
 		class = system.OperatorClass(system.AccessMethod(method), t, "")
 	}
-	if system.Strategy(class, op.OID) == 0 {
-		return 0, pgerr.Newf(pgerr.WrongObjectType, "operator %s is not a member of operator family \"%s\"", b.operatorSignature(op), system.FamilyName(class)).
+	if system.StrategyIn(b.Catalog, class, op.OID) == 0 {
+		family := system.FamilyName(class)
+		if own, ok := b.Catalog.Get(desc.ClassOpClass, class).(*desc.OperatorClass); ok {
+			if f, ok := b.Catalog.Get(desc.ClassOpFamily, own.Family).(*desc.OperatorFamily); ok {
+				family = f.Name
+			}
+		}
+		return 0, pgerr.Newf(pgerr.WrongObjectType, "operator %s is not a member of operator family \"%s\"", b.operatorSignature(op), family).
 			WithDetail("The exclusion operator must be related to the index operator class for the constraint.")
+	}
+	if key.Support != "" { // such an index has the terms of its values, and not the values that would have to be compared
+		return 0, pgerr.Unsupported("an exclusion constraint by operator class \"%s\"", cmp.Or(key.OpClassName, b.usualClass(method, t)))
 	}
 	return op.OID, nil
 }

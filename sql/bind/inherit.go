@@ -235,9 +235,14 @@ func (b *Binder) partitionBy(t *logical.CreateTable, s *scope, n *pg.PartitionSp
 			}
 		}
 		method := map[bool]string{true: "hash", false: "btree"}[p.Strategy == 'h']
-		if len(e.Opclass) > 0 {
-			x := desc.IndexKey{Type: k.Type}
-			if err := b.operatorClass(&x, method, names(e.Opclass)); err != nil {
+		if usual := b.ownDefault(method, typ); len(e.Opclass) > 0 || usual != nil && typ.Undomained().Like != nil {
+			x, err := desc.IndexKey{Type: k.Type}, error(nil)
+			if len(e.Opclass) > 0 {
+				err = b.operatorClass(&x, method, names(e.Opclass))
+			} else {
+				err = b.ownClass(&x, usual)
+			}
+			if err != nil {
 				return err
 			}
 			k.OpClass, k.OpClassName, k.As = x.OpClass, x.OpClassName, x.As

@@ -15,7 +15,7 @@ import (
 )
 
 func (b *Binder) createSequence(n *pg.CreateSeqStmt) (logical.Utility, error) {
-	temp := n.Sequence.Relpersistence == "t"
+	temp := n.Sequence.Relpersistence == "t" || b.inTemp(n.Sequence)
 	schema, err := b.creation(n.Sequence, temp)
 	if err != nil {
 		return nil, err

@@ -288,7 +288,7 @@ func (b *Binder) alterFollowed(a *logical.AlterPlain, n *pg.AlterSubscriptionStm
 				list = slices.Delete(list, at, at+1)
 			}
 			if len(list) == 0 {
-				return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot drop all the publications from a subscription")
+				return pgerr.New(pgerr.InvalidObjectDefinition, "cannot drop all the publications from a subscription")
 			}
 		}
 		if o.on("refresh", true) && !s.Enabled {

@@ -27,7 +27,7 @@ func (b *Binder) createEnum(n *pg.CreateEnumStmt) (logical.Utility, error) {
 
 // typeSchema finds the schema in which a new type goes; pg_temp may not be there yet.
 func (b *Binder) typeSchema(r *pg.RangeVar) (schema types.OID, temp bool, err error) {
-	temp = r.Schemaname == "pg_temp"
+	temp = b.inTemp(r)
 	schema, err = b.creation(r, temp)
 	return schema, temp, err
 }

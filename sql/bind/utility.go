@@ -182,6 +182,12 @@ func (b *Binder) Utility(node *pg.Node) (logical.Utility, error) {
 		return b.createDatabase(n.CreatedbStmt)
 	case *pg.Node_AlterDatabaseStmt:
 		return b.alterDatabase(n.AlterDatabaseStmt)
+	case *pg.Node_AlterDatabaseRefreshCollStmt: // the collation of a database has no version that could change
+		u, err := b.alterDatabase(&pg.AlterDatabaseStmt{Dbname: n.AlterDatabaseRefreshCollStmt.Dbname})
+		if err == nil {
+			b.notice(pgerr.SuccessfulCompletion, "version has not changed")
+		}
+		return u, err
 	case *pg.Node_AlterDatabaseSetStmt:
 		db, err := b.database(n.AlterDatabaseSetStmt.Dbname)
 		if err != nil {
@@ -240,9 +246,17 @@ func (b *Binder) creation(r *pg.RangeVar, temp bool) (types.OID, error) {
 	return schema, err
 }
 
+// inTemp tells the name of something new that goes to the session's temporary schema.
+func (b *Binder) inTemp(r *pg.RangeVar) bool {
+	return r.Schemaname == "pg_temp" || r.Schemaname == "" && b.TempFirst
+}
+
 // place finds the schema in which something new goes.
 // Temporary ones go to the session's own schema, for which 0 stands.
 func (b *Binder) place(r *pg.RangeVar, temp bool) (types.OID, error) {
+	if b.inTemp(r) {
+		r = &pg.RangeVar{Schemaname: "pg_temp"}
+	}
 	b.WantsTemporary = !temp && r.Schemaname == "pg_temp" && b.TempSchema == 0
 	if r.Schemaname != "" && !(temp && r.Schemaname == "pg_temp") {
 		schema, err := b.schema(r.Schemaname, -1)

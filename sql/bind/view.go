@@ -70,7 +70,7 @@ func (b *Binder) createView(n *pg.ViewStmt) (logical.Utility, error) {
 	if v.Query, v.Needs, err = b.storedQuery(query); err != nil {
 		return nil, err
 	}
-	v.Temp = n.View.Relpersistence == "t"
+	v.Temp = n.View.Relpersistence == "t" || b.inTemp(n.View)
 	for _, u := range query.Uses {
 		if r := b.Catalog.Relation(u.Relation); r != nil && r.Persistence == desc.Temp && !v.Temp {
 			v.Temp = true

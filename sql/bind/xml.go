@@ -193,11 +193,7 @@ func (b *Binder) xmlTable(s *scope, n *pg.RangeTableFunc) (logical.FromItem, err
 			cols[i].Name = name
 		}
 	}
-	mentioned := map[expr.ColumnID]bool{}
-	expr.Columns(x, mentioned)
-	for id := range mentioned {
-		ref.Lateral = ref.Lateral || b.home[id] == s.q
-	}
+	ref.Lateral = ref.Lateral || b.looksBeside(s, x)
 	ref.Cols = cols
 	s.items = append(s.items, &source{name: called, cols: cols, item: ref, visible: true, named: true, reach: true})
 	return ref, nil

@@ -77,8 +77,10 @@ type Func struct {
 	// Expression: it is RETURN and an expression.
 	Body       []string
 	Expression bool
-	Definer    bool     // SECURITY DEFINER
-	Config     []string // SET name=value while it runs
+	// Returns: the last statement of BEGIN ATOMIC is written as RETURN.
+	Returns bool
+	Definer bool     // SECURITY DEFINER
+	Config  []string // SET name=value while it runs
 }
 
 // Input is the place of an input parameter among all.
