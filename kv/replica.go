@@ -15,6 +15,8 @@ type Log interface {
 type LogEntry struct {
 	Index, Term uint64
 	Data        []byte
+	// Change: it changes who the members are. A term begins with such an entry only if one member was made to go on alone.
+	Change bool
 }
 
 // Tenure is the time for which one store leads. The log gets a prefix of what is proposed in it.

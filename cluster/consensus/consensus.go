@@ -70,4 +70,5 @@ type Options struct {
 type Entry struct {
 	Index, Term uint64
 	Data        []byte
+	Change      bool // of the roster. Only Isolate begins a term with one.
 }

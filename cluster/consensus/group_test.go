@@ -203,12 +203,17 @@ func TestIsolate(t *testing.T) {
 	}
 	<-tenure.Over()
 	leader.stop()
+	var end uint64
 	for _, dry := range []bool{true, false} {
-		if last, committed, err := Isolate(leader.dir, dry); err != nil || last != committed+1 {
+		last, committed, err := Isolate(leader.dir, dry)
+		if end = last; err != nil || last != committed+1 {
 			t.Errorf("last %d, committed %d, %v", last, committed, err)
 		}
 	}
 	leader.open()
+	if e, err := leader.Read(t.Context(), end, 1<<20); err != nil || len(e) < 2 || e[0].Change || !e[1].Change || e[1].Term <= e[0].Term {
+		t.Errorf("the next term does not begin with a change: %v, %v", e, err)
+	}
 	r.commit("alone")
 	lost.open()
 	if err := <-lost.Failed(); !errors.Is(err, ErrRemoved) {

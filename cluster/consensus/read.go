@@ -51,7 +51,7 @@ func (g *Group) Read(ctx context.Context, from uint64, maxBytes int) ([]Entry, e
 func forReader(entries []logfile.Entry) []Entry {
 	list := make([]Entry, len(entries))
 	for i, e := range entries {
-		if list[i] = (Entry{Index: e.Index, Term: e.Term}); !e.Change {
+		if list[i] = (Entry{Index: e.Index, Term: e.Term, Change: e.Change}); !e.Change {
 			list[i].Data = e.Data
 		}
 	}

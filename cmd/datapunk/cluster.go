@@ -79,6 +79,7 @@ func recoverCluster(args []string) error {
 	fmt.Printf(`The log of this node ends with entry %d.
   Lost: every commit that only the other nodes have, also if its client was told that it is committed.
   Kept: the %d last entries, of which this node does not know that a majority had them; their clients may have got an error.
+  Kept too, if this node was the leader: the commits that its store has and its log lacks.
   If several nodes are left, recover the one whose log ends last. The others stay out, and join with empty directories.
 `, found.Last, found.Last-found.Committed)
 	if !*force {

@@ -19,6 +19,9 @@ import (
 // A store that has led may have commits that no majority got. So may an image of a leader. Before anything else looks at
 // such a store, it reads the log until that has its last record, or an entry of a later term. In the second case it takes back
 // all after the last record that the log has (C3). What is left is a store as after a crash, which Open cleans up as usual.
+//
+// A member that was made to go on alone takes nothing back. Its log may lack records that the lost majority had, and the
+// horizon may have passed those.
 
 func undoKey(ts kv.Timestamp) []byte {
 	return store.AppendBare(nil, binary.BigEndian.AppendUint64(mvcc.MetaKey(tagUndo), uint64(ts)))
@@ -124,7 +127,7 @@ func Rejoin(ctx context.Context, st *store.Store, log kv.Log, waiting func(image
 	return Rejoined{r.Index, end, m.end - end}, store.Wrap("take back", err)
 }
 
-// lastCommitted finds the last record of a tenure that the log has, or one that is no earlier than the mark.
+// lastCommitted finds the last record of a tenure that the log has. If all up to the mark count, End is no earlier than that.
 func lastCommitted(ctx context.Context, log kv.Log, m mark, r Resume) (Resume, error) {
 	for r.End < m.end {
 		entries, err := log.Read(ctx, r.Index+1)
@@ -133,6 +136,9 @@ func lastCommitted(ctx context.Context, log kv.Log, m mark, r Resume) (Resume, e
 		}
 		for _, e := range entries {
 			if e.Term > m.term {
+				if e.Change {
+					r.End = m.end
+				}
 				return r, nil
 			}
 			for record, err := range stream.Records(e) {

@@ -35,12 +35,67 @@ func TestMembers(t *testing.T) {
 	met := map[string]int{}
 	for seed := first; seed < first+count && met["failures"] < 5; seed++ {
 		w := &simWorld{t: t, r: rand.New(rand.NewPCG(uint64(seed), 23)), met: met}
-		w.play(seed)
+		w.play(seed, w.tenures)
 	}
 	t.Logf("%d schedules: %v", count, met)
 	if count >= 30 && met["take-backs"] == 0 {
 		t.Error("nothing was taken back")
 	}
+}
+
+// TestLastMember: a store is ahead of its log if it has led and the others had faster disks, or if it is a fresh image. When it
+// has to go on alone it keeps all commits. It could not take them back: a majority had them, so what they replaced is gone.
+func TestLastMember(t *testing.T) {
+	for seed := range howOften(4, 12, 100) {
+		w := &simWorld{t: t, r: rand.New(rand.NewPCG(uint64(seed), 24)), met: map[string]int{}}
+		w.play(seed, w.loseMajority)
+	}
+}
+
+func (w *simWorld) loseMajority() {
+	if w.calm = true; w.tenure.over {
+		w.depose()
+		w.elect()
+	}
+	t, m := w.tenure, w.tenure.leader
+	work := func() {
+		for range 30 {
+			sure(w.work())
+		}
+	}
+	work()
+	m.catchUp()
+	m.settle()
+	stored := len(w.log)
+	work()
+	for _, x := range w.open {
+		x.close()
+	}
+	sure(errors.Join(m.db.set.SyncLog(), m.db.set.Collect(), m.tidy()))
+	if w.open = nil; w.r.IntN(2) == 0 {
+		m = w.members[(m.id+1)%3]
+		m.fill(t.leader)
+	}
+	t.end()
+	t.leader.db.Replica().Depose()
+	for _, x := range w.members {
+		x.close()
+	}
+	w.log, w.model, w.holdsInDoubt = w.log[:stored], t.ahead, true
+	w.append(t.term + 1)
+	w.log[stored].Change = true
+	first := w.append(t.term + 2)
+	m.catchUp()
+	m.check()
+	w.lead(m, first)
+	for _, x := range w.members {
+		if x != m {
+			x.fill(m)
+		}
+	}
+	work()
+	w.depose()
+	w.elect()
 }
 
 // simWorld is one schedule.
@@ -72,7 +127,8 @@ func (w *simWorld) append(term uint64) kv.LogEntry {
 	return w.log[len(w.log)-1]
 }
 
-func (w *simWorld) play(seed int) {
+// play founds a cluster, lets something happen to it, and looks at what is left.
+func (w *simWorld) play(seed int, happen func()) {
 	defer func() {
 		if p := recover(); p != nil {
 			w.met["failures"]++
@@ -86,6 +142,12 @@ func (w *simWorld) play(seed int) {
 		w.members[i].clock.ms.Store(1e12 + w.r.Int64N(1e6))
 	}
 	w.found()
+	happen()
+	w.finish()
+}
+
+// tenures plays some terms.
+func (w *simWorld) tenures() {
 	for range 2 + w.r.IntN(3) {
 		for steps := 5 + w.r.IntN(40); steps > 0 && !w.tenure.over; steps-- {
 			if err := w.step(); err != nil && !w.tenure.over {
@@ -95,7 +157,6 @@ func (w *simWorld) play(seed int) {
 		w.depose()
 		w.elect()
 	}
-	w.finish()
 }
 
 // found makes a store that was by itself the leader, and fills the others from it.
