@@ -84,16 +84,21 @@ func (g *Gossip) tend() {
 }
 
 // Alive tells who is, and what each has said.
-func (g *Gossip) Alive() map[uint64]Facts {
-	alive, members := map[uint64]Facts{}, g.Members()
-	g.heard.Range(func(id, facts any) bool {
-		if slices.Contains(members, id.(uint64)) {
-			alive[id.(uint64)] = facts.(Facts)
+func (g *Gossip) Alive() map[uint64]Facts { return g.words(false) }
+
+// Known is as Alive, and has the last word of the members that have died since this node started.
+func (g *Gossip) Known() map[uint64]Facts { return g.words(true) }
+
+func (g *Gossip) words(dead bool) map[uint64]Facts {
+	all, members := map[uint64]Facts{}, g.Members()
+	g.heard.Range(func(id, said any) bool {
+		if w := said.(word); (w.alive || dead) && slices.Contains(members, id.(uint64)) {
+			all[id.(uint64)] = w.Facts
 		}
 		return true
 	})
-	alive[g.Self] = g.Facts()
-	return alive
+	all[g.Self] = g.Facts()
+	return all
 }
 
 // Serve takes a link that another node has made for gossip, until it ends.

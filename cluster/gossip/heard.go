@@ -7,15 +7,21 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// heard is the Facts of the nodes that are alive, by ID. memberlist changes its own nodes while others read them, so they
+// heard is the last word of each node, by ID. memberlist changes its own nodes while others read them, so they
 // are copied when it tells of them.
 type heard struct{ sync.Map }
 
-func (h *heard) NotifyJoin(n *memberlist.Node)  { h.NotifyUpdate(n) }
-func (h *heard) NotifyLeave(n *memberlist.Node) { h.Delete(idOf(n.Address())) }
+type word struct {
+	Facts
+	alive bool
+}
 
-func (h *heard) NotifyUpdate(n *memberlist.Node) {
-	var facts Facts
-	_ = json.Unmarshal(n.Meta, &facts) // it is alive, whatever it says
-	h.Store(idOf(n.Address()), facts)
+func (h *heard) NotifyJoin(n *memberlist.Node)   { h.note(n, true) }
+func (h *heard) NotifyUpdate(n *memberlist.Node) { h.note(n, true) }
+func (h *heard) NotifyLeave(n *memberlist.Node)  { h.note(n, false) }
+
+func (h *heard) note(n *memberlist.Node, alive bool) {
+	w := word{alive: alive}
+	_ = json.Unmarshal(n.Meta, &w.Facts) // it is there, whatever it says
+	h.Store(idOf(n.Address()), w)
 }

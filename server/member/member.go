@@ -91,6 +91,7 @@ type Member struct {
 	self      consensus.ID
 	group     *consensus.Group
 	gossip    *gossip.Gossip
+	gossips   atomic.Bool // it is started
 	images    images
 	watched   watched
 
@@ -161,7 +162,7 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 	if err := m.images.open(o.Data); err != nil {
 		return nil, err
 	}
-	m.group, err = consensus.Open(consensus.Options{Dir: filepath.Join(m.dir, logFolder), Clock: o.Clock, Election: o.Election, Policy: o.Policy, Log: o.Log,
+	m.group, err = consensus.Open(consensus.Options{Dir: filepath.Join(m.dir, logFolder), Clock: o.Clock, Election: o.Election, Policy: m.policy, Log: o.Log,
 		SendImage: m.images.send, ReceiveImage: m.images.receive,
 		Room:    func(int) error { return o.Host.Room(0) }, // as long as small commits go on: they are how room is made
 		Cramped: func() bool { return o.Host.Room(largeWrite) != nil },
@@ -183,7 +184,20 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 	m.end = link.End{Cluster: m.authority.Fingerprint(), Own: []tls.Certificate{own}}
 	close(m.ready)
 	m.gossip, err = gossip.Start(ctx, gossip.Options{Self: uint64(m.self), Clock: o.Clock, Dial: m.dial, Members: m.members, Facts: m.facts})
+	m.gossips.Store(err == nil)
 	return m, err
+}
+
+// policy is the owner's, with the zones that gossip tells.
+func (m *Member) policy() consensus.Policy {
+	p := m.Policy()
+	if m.gossips.Load() {
+		p.Zones = map[consensus.ID]string{}
+		for id, facts := range m.gossip.Known() {
+			p.Zones[consensus.ID(id)] = facts.Zone
+		}
+	}
+	return p
 }
 
 // start begins to follow, with a store that is open already or with none.

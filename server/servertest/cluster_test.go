@@ -341,6 +341,15 @@ func TestClusterInService(t *testing.T) {
 	db.comes("SELECT count(*), (TABLE t) FROM datapunk.nodes", "2|3")
 }
 
+// TestClusterZones: a spare in a zone of its own gets the vote of one of three in another.
+func TestClusterZones(t *testing.T) {
+	t.Parallel()
+	a, _, _ := three(t, map[string]string{"datapunk.zone": "west"})
+	d := newPeer(t, maps.Clone(a.options.Settings))
+	d.options.Join, d.options.Token, d.options.Settings["datapunk.zone"] = a.options.Listen, a.token(""), "east"
+	d.start().anyway().comes("SELECT string_agg(zone || ' ' || role, ', ' ORDER BY zone, role) FROM datapunk.nodes", "east voter, west leader, west spare, west voter")
+}
+
 // TestClusterTakesBack: a leader without a majority answers no commit but an asynchronous one, and takes all back later.
 func TestClusterTakesBack(t *testing.T) {
 	t.Parallel()

@@ -46,6 +46,7 @@ type Policy struct {
 	Voters       int           // wanted; further members are learners, and so spares
 	ReplaceAfter time.Duration // a voter that is silent for so long changes places with a spare; 0: never
 	KeepBytes    int64         // of released entries, for members that are behind
+	Zones        map[ID]string // of the members that are known to have one; voters are spread over them
 }
 
 // Options of a core.

@@ -7,6 +7,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 )
@@ -208,6 +209,12 @@ func (w *world) coincidence(kind int, leader, other *node) {
 func (w *world) schedule() {
 	const suffering = 12 * time.Second
 	w.policy = Policy{Voters: oneOf(w, 3, 3, 3, 2, 5), ReplaceAfter: oneOf(w, 0, time.Second, 3*time.Second), KeepBytes: oneOf[int64](w, 0, 2<<10, 1<<20)}
+	if w.chance(50) {
+		w.policy.Zones = map[ID]string{}
+		for id := range ID(8) {
+			w.policy.Zones[id+1] = oneOf(w, "", "a", "a", "b", "c")
+		}
+	}
 	w.grow(oneOf(w, 1, 2, 3, 3, 3, 3, 4, 4, 5))
 	w.latency, w.syncTime, w.readTime = oneOf(w, ms, ms, 10*ms, 60*ms), oneOf(w, ms, 10*ms, 150*ms), oneOf(w, ms, 50*ms)
 	w.loss, w.double, w.late = oneOf(w, 0, 0, 2, 20), oneOf(w, 0, 0, 10), oneOf(w, 0, 1, 10)
@@ -370,6 +377,51 @@ func TestFailover(t *testing.T) {
 		t.Logf("%s: median %v, 98 of 100 within %v, worst %v", c.name, gaps[len(gaps)/2].Round(ms), most.Round(ms), worst.Round(ms))
 		if most > c.limit || worst > c.limit+2*time.Second {
 			t.Errorf("%s: too long", c.name)
+		}
+	}
+}
+
+// TestZones: voters are spread over the zones as far as there are spares for that, and then stay where they are.
+func TestZones(t *testing.T) {
+	for _, c := range []struct {
+		zones        string // of the members in their order; a dot is none
+		dead         ID
+		want, healed string // the zones of the voters, sorted
+	}{
+		{"aaaa", 0, "aaa", ""}, {"aaab", 0, "aab", ""}, {"aaabbc", 0, "abc", ""}, {"abbc", 0, "abc", ""}, {"aab.", 0, "aab", ""},
+		{"...ab", 0, "...", ""}, {"abcabc", 3, "abc", "abc"}, {"abca", 3, "aab", "abc"},
+	} {
+		w := newWorld(1)
+		w.policy.ReplaceAfter = 2 * time.Second
+		settled := func(want string) {
+			w.run(15*time.Second, nil)
+			before := w.leader().core.lineup
+			var got []byte
+			for _, id := range before.voters() {
+				got = append(got, c.zones[id-1])
+			}
+			slices.Sort(got)
+			if w.run(5*time.Second, nil); string(got) != want || w.leader().core.lineup != before {
+				w.fail("the voters are in %s, want %s for good", got, want)
+			}
+		}
+		if wrong := play(w, func() {
+			w.grow(3)
+			w.policy.Zones = map[ID]string{}
+			for i, zone := range c.zones {
+				if w.policy.Zones[ID(i+1)] = strings.Trim(string(zone), "."); i >= 3 {
+					w.join()
+					w.run(5*time.Second, nil)
+				}
+			}
+			if c.dead != 0 {
+				w.nodes[c.dead-1].pausedUntil = w.now + 25*time.Second
+			}
+			if settled(c.want); c.dead != 0 {
+				settled(c.healed)
+			}
+		}); wrong != "" {
+			t.Errorf("%s: %s", c.zones, wrong)
 		}
 	}
 }

@@ -21,14 +21,19 @@ func (c *Core) steer() {
 	if len(c.requests) > 0 || len(c.lineup.outgoing) > 0 || !c.mayChange() {
 		return
 	}
-	in, out := c.spare(), c.worstVoter()
 	voters, wanted := c.lineup.voters(), c.policy.Voters
+	out := c.worstVoter()
+	in := c.spare(out)
+	if len(voters) < wanted {
+		in = c.spare(0)
+	}
 	switch {
 	case in != 0 && (len(voters) < wanted || drained && len(voters) == 1):
 		out = 0
 	case in != 0 && out != 0 && (len(voters) <= wanted || wanted <= 0 || drained) && c.unfit(out):
 	case wanted > 0 && len(voters) > wanted && !drained:
 		in = 0
+	case c.policy.Zones[in] != "" && c.neighbours(in, out) < c.neighbours(out, out):
 	default:
 		in, out = 0, 0
 	}
@@ -57,14 +62,33 @@ func (c *Core) able(p *peer) bool {
 	return c.live(p.id) && !p.troubled && !p.filling && !c.lineup.find(p.id).Drained
 }
 
-// spare is a learner that could vote, or 0.
-func (c *Core) spare() ID {
+// spare is a learner that could vote, or 0. It is one whose zone has the fewest voters once another has left.
+func (c *Core) spare(leaving ID) (best ID) {
+	var least int
 	for _, p := range c.tenure.peers {
-		if !c.lineup.votes(p.id) && c.able(p) && c.tenure.caughtUp(p) {
-			return p.id
+		if c.lineup.votes(p.id) || !c.able(p) || !c.tenure.caughtUp(p) {
+			continue
+		}
+		n := 2 * c.neighbours(p.id, leaving)
+		if c.policy.Zones[p.id] == "" { // it may stand anywhere
+			n = 1
+		}
+		if best == 0 || n < least {
+			best, least = p.id, n
 		}
 	}
-	return 0
+	return best
+}
+
+// neighbours is how many voters are known to be in a member's zone, but for one.
+func (c *Core) neighbours(id, but ID) (n int) {
+	zone := c.policy.Zones[id]
+	for _, m := range c.lineup.Members {
+		if m.Voter && m.ID != but && zone != "" && c.policy.Zones[m.ID] == zone {
+			n++
+		}
+	}
+	return n
 }
 
 // unfit tells whether a voter should give its place to a spare.
@@ -73,14 +97,14 @@ func (c *Core) unfit(id ID) bool {
 	return c.lineup.find(id).Drained || after > 0 && !c.live(id) && c.now-c.tenure.peer(id).heard > after
 }
 
-// worstVoter is the other voter that would be missed least, or 0.
+// worstVoter is the other voter that would be missed least, or 0. Of sound ones it is one of the most crowded zone.
 func (c *Core) worstVoter() (worst ID) {
 	var most uint64
 	for _, p := range c.tenure.peers {
 		if !c.lineup.votes(p.id) {
 			continue
 		}
-		if faults := bits(p.troubled, !c.live(p.id), c.unfit(p.id)); faults >= most {
+		if faults := bits(p.troubled, !c.live(p.id), c.unfit(p.id))<<32 | uint64(c.neighbours(p.id, p.id)); faults >= most {
 			worst, most = p.id, faults
 		}
 	}
