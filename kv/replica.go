@@ -39,6 +39,8 @@ type Tenure interface {
 type Replica interface {
 	// Next is the index of the entry that Follow wants.
 	Next() uint64
+	// End is the position of the last record that was followed. It is 0 before the first.
+	End() Position
 	// Follow redoes committed entries; a leader only notes them. After an error the same entries may be tried again.
 	// It is ErrDeposed if a leader meets an entry of a later term.
 	Follow(ctx context.Context, entries []LogEntry, w Watcher) error
@@ -58,11 +60,13 @@ type Replica interface {
 
 // Watcher hears what a follower redoes, to keep what the layers above hold in memory.
 type Watcher interface {
-	// Step hears of each step of some commits. Then comes one of the other two.
+	// Step hears of each step of some commits. Then comes Applied or Abandoned.
 	Step(*Step) error
 	// Applied is called as by Txn.OnCommit.
 	Applied(Timestamp)
 	Abandoned()
+	// Shown says that readers see all that was applied. last is the leader's timestamp of the last commit.
+	Shown(last Timestamp)
 }
 
 // The errors of a Replica.

@@ -20,6 +20,8 @@ type replica struct {
 	next   uint64 // index
 	term   uint64 // of the last entry
 	leads  bool
+	end    kv.Position      // of the last record that was followed
+	latest kv.Timestamp     // the leader's, of the last transaction that was redone
 	resume partition.Resume // as far as a leader has read; its Index is that of the last Settle
 	// pieces are those of transactions whose record has not come yet. They stay in the log, which is read again for them.
 	pieces map[kv.XID]*stream.Pieced
@@ -40,8 +42,12 @@ func (db *DB) TakenBack() int64 { return int64(db.rejoined.TakenBack) }
 // Next is that of kv.Replica.
 func (r *replica) Next() uint64 { return r.next }
 
+// End is that of kv.Replica.
+func (r *replica) End() kv.Position { return r.end }
+
 // Follow is that of kv.Replica.
 func (r *replica) Follow(ctx context.Context, entries []kv.LogEntry, w kv.Watcher) (err error) {
+	end := r.end
 	defer func() {
 		if err != nil && r.redo.t != nil {
 			r.abandon()
@@ -62,17 +68,23 @@ func (r *replica) Follow(ctx context.Context, entries []kv.LogEntry, w kv.Watche
 			if err != nil {
 				return err
 			}
+			if record.Placed() {
+				end = record.End
+			}
 		}
 	}
 	if err := r.commit(ctx); err != nil || len(entries) == 0 {
 		return err
 	}
-	if r.next = entries[len(entries)-1].Index + 1; r.leads {
+	if r.next, r.end = entries[len(entries)-1].Index+1, end; r.leads {
 		r.db.set.Agreed(r.resume.At)
 		return nil
 	}
 	o := r.db.set.Oracle // a local commit that waits for the disk keeps later ones from being seen
-	return o.WaitVisible(ctx, o.NewestApplied(), r.db.store.Failed)
+	if err = o.WaitVisible(ctx, o.NewestApplied(), r.db.store.Failed); err == nil && w != nil && r.latest != 0 {
+		w.Shown(r.latest)
+	}
+	return err
 }
 
 // take does what a record asks for, unless the store has it.
@@ -116,6 +128,7 @@ func (r *replica) perform(ctx context.Context, record *stream.Record, w kv.Watch
 		if record.XID == 0 {
 			return r.cell(record)
 		}
+		r.latest = record.At
 		if err := r.unprepare(ctx, record.XID); err != nil { // its record has all its steps again
 			return err
 		}

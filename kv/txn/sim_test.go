@@ -432,6 +432,7 @@ func (m *simMember) fillBy(from *simMember, image func(dir string) error) {
 
 // The member is its own kv.Watcher.
 func (m *simMember) Applied(kv.Timestamp) {}
+func (m *simMember) Shown(kv.Timestamp)   {}
 func (m *simMember) Abandoned()           { m.w.met["abandoned"]++ }
 func (m *simMember) Step(*kv.Step) error {
 	if m.fails() {

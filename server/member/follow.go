@@ -136,6 +136,7 @@ func (m *Member) follow(ctx context.Context, s *serving) error {
 	for {
 		err := m.period(ctx, s)
 		if err == nil {
+			m.passed(s.Replica())
 			var index uint64
 			if index, err = s.Replica().Settle(); err == nil {
 				m.images.released(index)
@@ -231,7 +232,9 @@ func (m *Member) step(ctx, waiting context.Context, s *serving) error {
 			return err
 		}
 	}
-	m.group.Applied(r.Next() - 1)
+	if m.group.Applied(r.Next() - 1); s.tenure != nil { // a follower has too many steps for that
+		m.passed(r)
+	}
 	if m.trouble.Load() != nil {
 		m.trouble.Store(nil)
 		m.Log("this node follows the log again")

@@ -84,16 +84,17 @@ type Store interface {
 // Member is one node of a cluster.
 type Member struct {
 	Options
-	dir       string
-	lock      io.Closer
-	authority *trust.Authority
-	end       link.End
-	self      consensus.ID
-	group     *consensus.Group
-	gossip    *gossip.Gossip
-	gossips   atomic.Bool // it is started
-	images    images
-	watched   watched
+	dir        string
+	lock       io.Closer
+	authority  *trust.Authority
+	end        link.End
+	self       consensus.ID
+	group      *consensus.Group
+	gossip     *gossip.Gossip
+	gossips    atomic.Bool // it is started
+	images     images
+	watched    watched
+	milestones milestones
 
 	ready   chan struct{} // closed when links may be made
 	life    context.Context

@@ -43,7 +43,7 @@ func (m *Member) Report(ctx context.Context) Report {
 			s = r.Status
 		}
 	}
-	return report(s, m.gossip.Alive(), m.Policy(), 2*m.Election)
+	return report(s, m.gossip.Alive(), m.Policy(), m.silence())
 }
 
 // report makes a Report of a status, which has Peers if it is the leader's.

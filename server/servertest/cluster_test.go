@@ -341,6 +341,33 @@ func TestClusterInService(t *testing.T) {
 	db.comes("SELECT count(*), (TABLE t) FROM datapunk.nodes", "2|3")
 }
 
+// TestClusterMonitors: the leader shows its followers, and a follower its leader, where PostgreSQL shows standbys.
+func TestClusterMonitors(t *testing.T) {
+	t.Parallel()
+	a, b, c := three(t, nil, "CREATE TABLE t (at timestamptz)", "CREATE ROLE plain LOGIN")
+	d, db := a.another(), a.writer()
+	db.comes("SELECT string_agg(concat_ws(' ', application_name, client_addr, state, sync_state, sync_priority), ', ' ORDER BY application_name) FROM pg_stat_replication",
+		"node2 127.0.0.1 streaming quorum 1, node3 127.0.0.1 streaming quorum 1, node4 127.0.0.1 streaming async 0")
+	dialEnd(t, strings.Replace(a.url(), "postgres@", "plain@", 1)).comes("SELECT count(pid), count(state), count(client_addr) FROM pg_stat_replication", "3|0|0")
+	db.do("INSERT INTO t VALUES (now())")
+	db.comes(`SELECT count(*) FROM pg_stat_replication WHERE pg_current_wal_lsn() = ALL (ARRAY[sent_lsn, write_lsn, flush_lsn, replay_lsn])
+		AND replay_lag IS NULL AND reply_time > now() - interval '5 s'`, "3")
+	db.comes("SELECT (SELECT count(*) FROM pg_stat_wal_receiver), pg_last_wal_receive_lsn(), pg_last_xact_replay_timestamp()", "0||")
+	end := db.do("SELECT pg_current_wal_lsn()")
+	b.reader().comes("SELECT status, sender_host || ':' || sender_port, flushed_lsn, pg_last_wal_replay_lsn(), (SELECT count(*) FROM pg_stat_replication) FROM pg_stat_wal_receiver",
+		"streaming|"+a.options.Listen+"|"+end+"|"+end+"|0")
+
+	d.stop()
+	db.do("UPDATE t SET at = now()")
+	after := db.do("SELECT clock_timestamp()")
+	db.comes("SELECT count(*) FROM pg_stat_replication WHERE application_name = 'node4' AND replay_lsn >= pg_current_wal_lsn()", "0")
+	db.comes("SELECT count(*) FROM pg_stat_replication", "2")
+	d.start().reader().comes("SELECT pg_last_xact_replay_timestamp() BETWEEN at - interval '1 ms' AND '"+after+"' FROM t", "t") // not when it was redone
+
+	c.lead().comes("SELECT string_agg(application_name, ' ' ORDER BY application_name) FROM pg_stat_replication WHERE replay_lsn = pg_current_wal_lsn()", "node1 node2 node4")
+	a.anyway().comes("SELECT sender_host || ':' || sender_port FROM pg_stat_wal_receiver", c.options.Listen)
+}
+
 // TestClusterZones: a spare in a zone of its own gets the vote of one of three in another.
 func TestClusterZones(t *testing.T) {
 	t.Parallel()

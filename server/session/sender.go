@@ -230,13 +230,19 @@ func (s *Session) senderRows() (rows [][]any, err error) {
 	if err != nil {
 		return nil, err
 	}
+	privileged := privilege.Inherits(snapshot, s.user.OID, system.ReadAllStats)
+	for _, p := range s.engine.partners() {
+		if !p.Leads {
+			rows = append(rows, p.senderRow(privileged))
+		}
+	}
 	for _, other := range (state{s}).sessions() {
 		if other.kind != walSender {
 			continue
 		}
 		row := make([]any, 12)
 		rows, row[0] = append(rows, row), other.pid
-		if !privilege.Inherits(snapshot, s.user.OID, system.ReadAllStats) {
+		if !privileged {
 			continue
 		}
 		row[1], row[9], row[10] = "startup", 0, "async"

@@ -25,8 +25,10 @@ import (
 type role struct {
 	follows  atomic.Bool
 	sure     atomic.Pointer[func(context.Context) error] // of a leader: that it still is
-	replayed atomic.Int64                                // when the last commit was redone, in µs since 2000
+	replayed atomic.Int64                                // when the leader made the last commit that was redone, in µs since 2000
 	changed  atomic.Uint64                               // the last redone commit that changed the catalog
+
+	processes processes
 }
 
 // Follow makes the engine that of a follower, before it has sessions. What it returns hears what the store redoes.
@@ -90,7 +92,6 @@ func (r *redone) Step(step *kv.Step) (err error) {
 
 func (r *redone) Applied(at kv.Timestamp) {
 	e := r.engine
-	e.role.replayed.Store(int64(datetime.TimestampOf(at.Time())))
 	if r.catalog.Dirty() {
 		e.role.changed.Store(uint64(at))
 		r.catalog.Publish()
@@ -104,6 +105,10 @@ func (r *redone) Applied(at kv.Timestamp) {
 		e.loaded(c.n)
 	}
 	clear(r.counts)
+}
+
+func (r *redone) Shown(last kv.Timestamp) {
+	r.engine.role.replayed.Store(int64(datetime.TimestampOf(last.Time())))
 }
 
 func (r *redone) Abandoned() {

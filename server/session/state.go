@@ -259,6 +259,11 @@ func (x state) activity(arg any) [][]any {
 		}
 		row[18], row[25], row[27] = false, false, false
 	}
+	for _, p := range x.s.engine.partners() {
+		if pid, ok := arg.(int64); !ok || pid == int64(p.pid) {
+			list = append(list, p.activityRow(privilege.Inherits(snapshot, x.s.user.OID, system.ReadAllStats)))
+		}
+	}
 	return list
 }
 

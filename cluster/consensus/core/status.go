@@ -13,14 +13,15 @@ type Status struct {
 	Roster                   Roster
 	Last, Committed, Applied uint64
 	LogBytes                 int64
-	Peers                    map[ID]Peer // at the leader alone; it is not among them
+	LeaderSilent             time.Duration // at a follower: since it heard the leader
+	Peers                    map[ID]Peer   // at the leader alone; it is not among them
 }
 
 // Peer is what the leader knows of another member.
 type Peer struct {
-	Match, Applied uint64
-	Silent         time.Duration // since it was heard
-	Filling        bool          // it gets an image, or catches up from one
+	Sent, Match, Applied uint64
+	Silent               time.Duration // since it was heard
+	Filling              bool          // it gets an image, or catches up from one
 }
 
 // Status lacks LogBytes, which the files know.
@@ -32,8 +33,10 @@ func (c *Core) Status(now time.Duration) Status {
 	if c.tenure != nil {
 		s.Peers = map[ID]Peer{}
 		for _, p := range c.tenure.peers {
-			s.Peers[p.id] = Peer{Match: p.match, Applied: p.applied, Silent: max(now-p.heard, 0), Filling: p.filling}
+			s.Peers[p.id] = Peer{Sent: max(p.sent, p.match), Match: p.match, Applied: p.applied, Silent: max(now-p.heard, 0), Filling: p.filling}
 		}
+	} else {
+		s.LeaderSilent = max(now-(c.election.quietUntil-c.o.Election), 0)
 	}
 	return s
 }

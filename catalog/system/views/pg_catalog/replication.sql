@@ -16,6 +16,15 @@ FROM pg_stat_get_wal_senders() w
      JOIN pg_stat_get_activity(NULL) a ON a.pid = w.pid
      LEFT JOIN pg_authid r ON r.oid = a.usesysid;
 
+-- A follower of a cluster. Its process has the leader as its client, and changes its state with each message.
+CREATE VIEW pg_stat_wal_receiver AS
+SELECT a.pid, 'streaming'::text AS status, NULL::pg_lsn AS receive_start_lsn, 1 AS receive_start_tli, r.lsn AS written_lsn, r.lsn AS flushed_lsn,
+       1 AS received_tli, a.state_change AS last_msg_send_time, a.state_change AS last_msg_receipt_time, r.lsn AS latest_end_lsn,
+       a.state_change AS latest_end_time, NULL::text AS slot_name, r.host AS sender_host, a.client_port AS sender_port,
+       'host=' || r.host || ' port=' || a.client_port AS conninfo
+FROM pg_stat_get_activity(NULL) a, LATERAL (SELECT pg_last_wal_receive_lsn(), coalesce(a.client_hostname, host(a.client_addr))) r(lsn, host)
+WHERE a.backend_type = 'walreceiver';
+
 CREATE VIEW pg_replication_origin_status AS
 SELECT o.local_id, o.external_id, o.remote_lsn, o.local_lsn FROM pg_show_replication_origin_status() o;
 
