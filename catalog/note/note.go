@@ -23,6 +23,7 @@ const (
 	Truncated Kind = 'T'
 	Said      Kind = 'M'
 	Relayed   Kind = 'O'
+	Notified  Kind = 'N'
 	Moment    Kind = 'S' // the commit names a snapshot for a query on several nodes; its number follows
 )
 
@@ -93,6 +94,29 @@ func ReadMessage(body []byte) (*Message, error) {
 	}
 	end := 9 + int(binary.BigEndian.Uint32(body[5:]))
 	return &Message{types.OID(binary.BigEndian.Uint32(body[1:])), body[0] == 1, string(body[9:end]), body[end:]}, nil
+}
+
+// Notification is what NOTIFY was given.
+type Notification struct {
+	Database         types.OID
+	PID              int32
+	Channel, Payload string // a channel has less than 256 bytes
+}
+
+// Note writes it down.
+func (n *Notification) Note() []byte {
+	note := binary.BigEndian.AppendUint32([]byte{byte(Notified)}, uint32(n.Database))
+	note = append(binary.BigEndian.AppendUint32(note, uint32(n.PID)), byte(len(n.Channel)))
+	return append(append(note, n.Channel...), n.Payload...)
+}
+
+// ReadNotification reads what follows the kind.
+func ReadNotification(body []byte) (Notification, error) {
+	if len(body) < 9 || int(body[8]) > len(body)-9 {
+		return Notification{}, corrupt(Notified)
+	}
+	end := 9 + int(body[8])
+	return Notification{types.OID(binary.BigEndian.Uint32(body)), int32(binary.BigEndian.Uint32(body[4:])), string(body[9:end]), string(body[end:])}, nil
 }
 
 // Origin says that a transaction repeats one of another server. It comes last.

@@ -23,6 +23,7 @@ import (
 type Facts struct {
 	Zone     string `json:"zone,omitempty"`
 	Version  string `json:"version"`
+	Level    int    `json:"level,omitempty"` // what its program can do
 	Sessions int    `json:"sessions"`
 	Trouble  string `json:"trouble,omitempty"` // why it does not follow the log
 }

@@ -257,7 +257,7 @@ func (m *Member) members() (ids []uint64) {
 }
 
 func (m *Member) facts() gossip.Facts {
-	f := gossip.Facts{Zone: m.Zone, Version: m.Version, Sessions: m.Host.Sessions()}
+	f := gossip.Facts{Zone: m.Zone, Version: m.Version, Level: int(ownLevel), Sessions: m.Host.Sessions()}
 	if text := m.trouble.Load(); text != nil {
 		f.Trouble = *text
 	}

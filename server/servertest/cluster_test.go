@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -259,7 +260,7 @@ func TestClusterSessions(t *testing.T) {
 
 	read := b.reader()
 	for sql, words := range map[string]string{"INSERT INTO t VALUES (2)": "read-only transaction", "SET transaction_read_only = off": "during recovery",
-		"VACUUM t": "during recovery", "LISTEN a": "during recovery", "SELECT txid_current()": "during recovery", "SELECT pg_current_wal_lsn()": "recovery is in progress",
+		"VACUUM t": "during recovery", "NOTIFY a": "during recovery", "SELECT txid_current()": "during recovery", "SELECT pg_current_wal_lsn()": "recovery is in progress",
 		"SELECT pg_create_logical_replication_slot('s', 'pgoutput')": "in recovery",
 		"BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE t":                "hot standby"} {
 		read.refuses(sql, words)
@@ -339,6 +340,81 @@ func TestClusterInService(t *testing.T) {
 	db.do("UPDATE t SET a = a + 1")
 	sameOn(db, "TABLE t", d.another())
 	db.comes("SELECT count(*), (TABLE t) FROM datapunk.nodes", "2|3")
+}
+
+// TestClusterNotifies: a session on a follower hears what the leader's commits notify, once each and in their order, whoever leads.
+func TestClusterNotifies(t *testing.T) {
+	t.Parallel()
+	a, b, c := three(t, map[string]string{"datapunk.history": "1h"}, "CREATE TABLE t (id int PRIMARY KEY)", "CREATE DATABASE second",
+		"SELECT pg_create_logical_replication_slot('s', 'test_decoding')")
+	var heard []string
+	config, _ := pgconn.ParseConfig(b.url() + "&default_transaction_read_only=on&datapunk.max_staleness=-1")
+	var from uint32
+	config.OnNotification = func(_ *pgconn.PgConn, n *pgconn.Notification) { heard, from = append(heard, n.Payload), n.PID }
+	conn, err := pgconn.ConnectConfig(t.Context(), config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	listener, db := &end{T: t, conn: conn}, a.writer()
+	hears := func(want ...string) {
+		t.Helper()
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+		defer cancel()
+		for len(heard) < len(want) && conn.WaitForNotification(ctx) == nil {
+		}
+		if !slices.Equal(heard, want) {
+			t.Fatalf("heard %.200q, want %.200q", heard, want)
+		}
+		heard = nil
+	}
+	listener.do("LISTEN news")
+	for i := range 20 {
+		db.do(fmt.Sprintf("INSERT INTO t VALUES (%d); NOTIFY news, '%[1]d'", i))
+		hears(fmt.Sprint(i))
+		if got := listener.do("SELECT max(id) FROM t"); got != fmt.Sprint(i) || from != db.conn.PID() {
+			t.Fatalf("after notification %d of process %d the last row is %s", i, from, got)
+		}
+	}
+	dialEnd(t, strings.Replace(a.url(), "/postgres?", "/second?", 1)).do("NOTIFY news, 'elsewhere'")
+	db.do("NOTIFY other", "BEGIN; NOTIFY news, 'undone'; ROLLBACK",
+		"BEGIN; NOTIFY news, 'a'; SAVEPOINT s; NOTIFY news, 'undone'; ROLLBACK TO s; NOTIFY news, 'a'; NOTIFY news; COMMIT",
+		"BEGIN READ ONLY ISOLATION LEVEL SERIALIZABLE; TABLE t; NOTIFY news, 'a'; COMMIT",
+		"INSERT INTO t SELECT generate_series(100, 60000); NOTIFY news, 'large'",
+		"SET datapunk.as_of = '"+db.do("SELECT now()")+"'", "NOTIFY news, 'past'", "RESET datapunk.as_of")
+	hears("a", "", "a", "large", "past")
+	db.comes("SELECT count(*) FROM pg_logical_slot_get_changes('s', NULL, NULL, 'skip-empty-xacts', '1')", fmt.Sprint(20*3+59901+2))
+
+	c.lead().do("NOTIFY news, 'from the next'")
+	hears("from the next")
+	b.lead().do("NOTIFY news, 'from here'", "NOTIFY news, 'last'")
+	hears("from here", "last")
+}
+
+// TestClusterSlowListener: a follower cannot refuse the leader's notifications. It ends the session that does not take them.
+func TestClusterSlowListener(t *testing.T) {
+	t.Parallel()
+	a := newPeer(t, map[string]string{"datapunk.election_timeout": "5s"}).start()
+	b := a.another()
+	var slow []*end
+	for range 30 { // each counts what waits for it
+		s := b.anyway()
+		s.do("LISTEN news", "BEGIN")
+		slow = append(slow, s)
+	}
+	a.writer().do("SELECT count(pg_notify('news', rpad(g::text, 7900))) FROM generate_series(1, 1200) g")
+	b.reader().do("SELECT 1") // all have had their chance
+	a.writer().do("NOTIFY news")
+	b.reader().comes("SELECT count(*) FROM pg_stat_activity WHERE state = 'idle in transaction'", "28")
+	ended := 0
+	for _, s := range slow {
+		if _, err := s.try("SELECT 1"); err != nil {
+			ended++
+		}
+	}
+	if ended != 2 {
+		t.Errorf("%d sessions were ended, and without two the rest fits", ended)
+	}
 }
 
 // TestClusterMonitors: the leader shows its followers, and a follower its leader, where PostgreSQL shows standbys.

@@ -7,16 +7,20 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"datapunk/catalog/note"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/kv"
 	"datapunk/server/client"
+	"datapunk/server/member"
 	"datapunk/types"
 )
 
 // LISTEN, UNLISTEN and NOTIFY take effect when their transaction is committed. What it
 // notifies takes its place in the node's post as the commit does among commits, goes to the
 // sessions that listen once the commit is durable, and to their clients between transactions.
+//
+// In a cluster the notifications go into the stream too. A follower hands them out once its readers see their commit.
 
 // The limits of PostgreSQL, and how many bytes may wait for clients.
 const (
@@ -68,8 +72,11 @@ func weight(n client.Notification) int64 { return int64(len(n.Channel) + len(n.P
 // listen keeps a LISTEN or UNLISTEN for the commit.
 func (s *Session) listen(l listen) error {
 	s.begin()
-	if err := s.notOnStandby("LISTEN"); err != nil && !l.stop {
-		return err
+	if !l.stop && s.engine.Follows() {
+		if old := s.engine.Cluster.Member().Below(member.Relays); old != 0 {
+			return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute LISTEN during recovery").
+				WithDetail("Node %d is of a version that passes no notifications on when it leads.", old).WithHint("Upgrade it, or listen in a session that may write.")
+		}
 	}
 	if l.stop && len(s.channels) == 0 && len(s.announced.listens) == 0 {
 		return nil
@@ -112,6 +119,32 @@ func (a *announced) forget(notes, listens int) {
 		delete(a.seen, n)
 	}
 	a.notes, a.listens = a.notes[:notes], a.listens[:listens]
+}
+
+// noteNotified tells the other nodes of a cluster what the transaction notifies.
+func (s *Session) noteNotified(ctx context.Context) error {
+	if len(s.announced.notes) == 0 {
+		return nil
+	}
+	if c := s.engine.Cluster; c == nil || c.Member() == nil || c.Member().Alone() {
+		return nil
+	}
+	txn := s.txn
+	if txn.Options().ReadOnly { // it reads the past, and has nothing else to commit
+		own := s.engine.DB.NewSession()
+		defer own.Close()
+		txn = own.Begin(kv.TxnOptions{Durability: txn.Options().Durability})
+	}
+	for _, n := range s.announced.notes {
+		if err := txn.Note((&note.Notification{Database: s.database.OID, PID: n.PID, Channel: n.Channel, Payload: n.Payload}).Note(), false); err != nil {
+			return err
+		}
+	}
+	if txn == s.txn {
+		return nil
+	}
+	_, err := txn.Commit(ctx)
+	return err
 }
 
 // commitAnnounced commits the transaction, and does what it has said.
@@ -183,10 +216,60 @@ func (p *post) deliver() {
 		l := p.mu.queue[0]
 		p.mu.queue = p.mu.queue[1:]
 		for _, n := range l.notes {
-			for _, s := range p.mu.listeners[channel{l.database, n.Channel}] {
-				p.waiting.Add(weight(n))
-				s.hear(n)
+			p.handOut(l.database, n)
+		}
+	}
+}
+
+func (p *post) handOut(database types.OID, n client.Notification) {
+	for _, s := range p.mu.listeners[channel{database, n.Channel}] {
+		p.waiting.Add(weight(n))
+		s.hear(n)
+	}
+}
+
+// relay hands out what the leader's commits have notified. A follower cannot refuse these, so when too much waits, the session
+// has to go that has the most of it.
+func (p *post) relay(notified []note.Notification) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for p.waiting.Load() > maxWaiting {
+		s := p.slowest()
+		if s == nil {
+			break
+		}
+		s.End(&pgerr.Error{Severity: "FATAL", Code: pgerr.ProgramLimitExceeded, Message: "terminating connection because too many notifications wait for it"})
+		p.cut(s)
+	}
+	for _, n := range notified {
+		p.handOut(n.Database, client.Notification{PID: n.PID, Channel: n.Channel, Payload: n.Payload})
+	}
+}
+
+// slowest is the listener for which the most bytes wait, or nil if none do.
+func (p *post) slowest() (slowest *Session) {
+	var most int64
+	for _, listeners := range p.mu.listeners {
+		for _, s := range listeners {
+			var sum int64
+			s.mu.Lock()
+			for _, n := range s.mu.heard {
+				sum += weight(n)
 			}
+			if s.mu.Unlock(); sum > most {
+				slowest, most = s, sum
+			}
+		}
+	}
+	return slowest
+}
+
+// cut has a session that is ended hear nothing more. Its own goroutine forgets its channels.
+func (p *post) cut(s *Session) {
+	for c, listeners := range p.mu.listeners {
+		if i := slices.Index(listeners, s); i >= 0 {
+			p.mu.listeners[c] = slices.Delete(listeners, i, i+1)
+			s.miss(c.name)
 		}
 	}
 }

@@ -572,6 +572,10 @@ func (s *Session) commit(ctx context.Context) error {
 		s.end()
 		return err
 	}
+	if err := s.noteNotified(ctx); err != nil {
+		s.end()
+		return err
+	}
 	if err := s.noteOrigin(ctx); err != nil {
 		s.end()
 		return err

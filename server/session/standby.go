@@ -61,6 +61,9 @@ type redone struct {
 	counts  map[kv.StorageID]count
 	moment  *moment      // that the commit is, or nil
 	written kv.StorageID // by the last step
+
+	notified []note.Notification // by commits that readers do not see yet
+	applied  int                 // so many of them are of commits that are applied
 }
 
 func (r *redone) Step(step *kv.Step) (err error) {
@@ -79,6 +82,10 @@ func (r *redone) Step(step *kv.Step) (err error) {
 		switch kind, body := note.Split(step.Value); kind {
 		case note.Moment:
 			r.moment, err = r.engine.expect(body)
+		case note.Notified:
+			var n note.Notification
+			n, err = note.ReadNotification(body)
+			r.notified = append(r.notified, n)
 		case note.Inserted:
 			add(r.written, 1)
 		case note.Updated:
@@ -92,6 +99,7 @@ func (r *redone) Step(step *kv.Step) (err error) {
 
 func (r *redone) Applied(at kv.Timestamp) {
 	e := r.engine
+	r.applied = len(r.notified)
 	if r.catalog.Dirty() {
 		e.role.changed.Store(uint64(at))
 		r.catalog.Publish()
@@ -109,6 +117,10 @@ func (r *redone) Applied(at kv.Timestamp) {
 
 func (r *redone) Shown(last kv.Timestamp) {
 	r.engine.role.replayed.Store(int64(datetime.TimestampOf(last.Time())))
+	if len(r.notified) > 0 {
+		r.engine.post.relay(r.notified)
+		r.notified, r.applied = nil, 0
+	}
 }
 
 func (r *redone) Abandoned() {
@@ -116,6 +128,7 @@ func (r *redone) Abandoned() {
 		r.moment.keeper.Close()
 		r.moment = nil
 	}
+	r.notified = r.notified[:r.applied]
 	r.catalog.Forget()
 	clear(r.counts)
 }

@@ -1,0 +1,32 @@
+package member
+
+import (
+	"datapunk/cluster/gossip"
+)
+
+// Level is what a node's program does in a cluster. During an upgrade the nodes have different ones, which gossip tells. Each level
+// has all of those before it, and a node that tells none has 0.
+type Level int
+
+// The levels.
+const (
+	// Relays: as a leader it puts notifications into the stream. Nodes below it pass these notes over.
+	Relays Level = 1
+
+	ownLevel = Relays
+)
+
+// Below gives a node that is known to be below a level, or 0. A node that is down counts by its last word.
+func (m *Member) Below(l Level) uint64 { return below(m.gossip.Known(), l) }
+
+func below(known map[uint64]gossip.Facts, l Level) (first uint64) {
+	for id, facts := range known {
+		if Level(facts.Level) < l && (first == 0 || id < first) {
+			first = id
+		}
+	}
+	return first
+}
+
+// Alone tells whether the cluster has no other member.
+func (m *Member) Alone() bool { return len(m.group.Status().Roster.Members) == 1 }
