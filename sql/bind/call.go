@@ -147,6 +147,8 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 	call := &expr.Call{Typing: typing, Func: fn, Args: args, Variadic: variadic, Position: b.position(n.Location)}
 	if fit.order == nil {
 		call.Defaults = fit.fill
+	} else if fn.Kind != function.Procedure && fn.Variadic == nil {
+		call.Named = notation(fn, argNames)
 	}
 	if fn.ReturnsSet && result == types.Record && q.clause != inFunctionFrom {
 		for _, c := range b.recordColumns(call) {

@@ -197,6 +197,20 @@ func applicable(fn *function.Func, argNames []string, variadicCall bool) (candid
 	return candidate{}, false
 }
 
+// notation notes how a function was called, for each argument its name or "".
+func notation(fn *function.Func, argNames []string) *expr.Notation {
+	n := &expr.Notation{}
+	for i, name := range argNames {
+		if name == "" {
+			n.Positional++
+		} else {
+			i = inputNamed(fn, name)
+		}
+		n.Places = append(n.Places, i)
+	}
+	return n
+}
+
 // inputNamed is the place of an input parameter by name, or -1.
 func inputNamed(fn *function.Func, name string) int {
 	place := 0

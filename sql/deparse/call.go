@@ -68,6 +68,11 @@ func (p *printer) call(n *expr.Call, implicit bool) {
 		}
 	}
 	p.write(p.function(n.Func, forms[n.Form]), "(")
+	if n.Named != nil {
+		p.byName(n)
+		p.write(")")
+		return
+	}
 	args := n.Args[:len(n.Args)-n.Defaults]
 	variadic := n.Variadic
 	if gathered(n.Func) && !variadic {
@@ -80,6 +85,19 @@ func (p *printer) call(n *expr.Call, implicit bool) {
 	}
 	p.arguments(args, variadic)
 	p.write(")")
+}
+
+// byName prints the arguments of a call in named notation.
+func (p *printer) byName(n *expr.Call) {
+	for i, place := range n.Named.Places {
+		if i > 0 {
+			p.write(", ")
+		}
+		if i >= n.Named.Positional {
+			p.write(format.QuoteIdent(n.Func.ArgNames[n.Func.Input(place)]), " => ")
+		}
+		p.expr(n.Args[place], true)
+	}
 }
 
 // gathered tells a function that gets the last arguments of a call as an array.

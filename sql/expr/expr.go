@@ -76,6 +76,7 @@ type (
 		Operator types.OID // pg_operator, if written as an operator
 		Variadic bool      // the last argument is an array given with VARIADIC
 		Defaults int       // so many of the last arguments were left out
+		Named    *Notation // if arguments were given by name, else nil
 		Form     Form      // how it was written, for printing
 		Keyword  string    // of AsKeyword: CURRENT_DATE, LOCALTIME(3) …
 		// Columns are those of a column definition list, in FROM.
@@ -480,4 +481,10 @@ func Conjoin(list []Expr) Expr {
 		return list[0]
 	}
 	return &And{Typing: Bool(), Args: list}
+}
+
+// Notation is how a call with named arguments was written, for printing.
+type Notation struct {
+	Places     []int // of the arguments in Call.Args, in the order of the text; the others were left out
+	Positional int   // so many of the first have no name
 }
