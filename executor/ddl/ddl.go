@@ -48,7 +48,9 @@ type Executor struct {
 	// cannot have (nil: any), and gives the name's usual form.
 	CheckSetting func(name string, value *string) (string, error)
 	// CheckProcedure reads the text of a function in PL/pgSQL.
-	CheckProcedure func(*function.Func) error
+	CheckProcedure func(f *function.Func, create string) error
+	// Text is that of the statement, into which errors within the body of a function point.
+	Text string
 	// CheckDictionary makes a dictionary of text search, to see whether its options are right.
 	CheckDictionary func(*desc.SearchDictionary) error
 	Sessions        Sessions

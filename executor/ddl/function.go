@@ -87,7 +87,7 @@ func (x *Executor) checkBody(f *desc.Function) error {
 	}
 	b := x.Bind(f.Source, x.Writer.Snapshot(), nil, false)
 	if f.Language == routine.PLpgSQL {
-		return x.CheckProcedure(b.Functions.Func(f.OID))
+		return x.CheckProcedure(b.Functions.Func(f.OID), x.Text)
 	}
 	r, ok := b.RoutineOf(b.Functions.Func(f.OID))
 	if !ok {

@@ -125,7 +125,7 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *t
 		s.calls.Enter(line)
 		defer s.calls.Leave()
 	}
-	x, err := s.execute(ctx, snapshot, p, nil)
+	x, err := s.execute(ctx, snapshot, p, nil, nil)
 	if err != nil {
 		return "", err
 	}

@@ -26,8 +26,17 @@ func boundView() *pgerr.Error {
 	return pgerr.New(pgerr.FeatureNotSupported, "materialized views may not be defined using bound parameters")
 }
 
-// createAs runs CREATE TABLE AS: it makes the table, then lets run insert the query's rows.
-func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsStmt, run func(*execution) error) (string, error) {
+// filling is how the statement runs that fills a table.
+type filling struct {
+	wrap wrapping
+	run  func(*execution) error
+}
+
+// plainly is the usual way.
+var plainly = filling{run: drain}
+
+// createAs runs CREATE TABLE AS: it makes the table, then inserts the query's rows.
+func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsStmt, how filling) (string, error) {
 	tag := "CREATE TABLE AS"
 	if n.Objtype == pg.ObjectType_OBJECT_MATVIEW {
 		tag = "CREATE MATERIALIZED VIEW"
@@ -100,20 +109,20 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 	rows := int64(0)
 	if t.View != nil && !n.Into.SkipData {
 		made := taken()
-		if rows, err = s.refill(ctx, made, made.OID, run); err != nil {
+		if rows, err = s.refill(ctx, made, made.OID, how); err != nil {
 			return "", err
 		}
 	} else if !n.Into.SkipData {
 		made := taken()
 		rel := &pg.RangeVar{Schemaname: w.Snapshot().Schema(made.Schema).Name, Relname: t.Name, Inh: true, Relpersistence: "p", Location: -1}
 		insert := &pg.Node{Node: &pg.Node_InsertStmt{InsertStmt: &pg.InsertStmt{Relation: rel, SelectStmt: n.Query, Override: pg.OverridingKind_OVERRIDING_NOT_SET}}}
-		of.sql, of.adjust = sql, func(b *bind.Binder) { b.Fills = made.OID }
+		of.sql, of.wrap, of.adjust = sql, how.wrap, func(b *bind.Binder) { b.Fills = made.OID }
 		x, err := s.prepareIn(ctx, of, insert, params)
 		if err != nil {
 			return "", err
 		}
 		defer x.close()
-		if err := run(x); err != nil {
+		if err := how.run(x); err != nil {
 			return "", err
 		}
 		rows = x.env.Changed

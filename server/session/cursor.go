@@ -56,11 +56,9 @@ func (s *Session) declare(ctx context.Context, sql string, n *pg.DeclareCursorSt
 		return "", pgerr.New(pgerr.InvalidCursorDefinition, "DECLARE CURSOR must not contain data-modifying statements in WITH")
 	}
 	c := &cursor.Declared{Options: options, Made: s.stmtTime}
-	s.wrap = c.Follow
 	p, params := s.takeBound()
-	p.sql, p.cursor = sql, true
+	p.sql, p.cursor, p.wrap = sql, true, c.Follow
 	x, err := s.prepareIn(ctx, p, n.Query, params)
-	s.wrap = nil
 	if err != nil {
 		return "", err
 	}

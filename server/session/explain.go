@@ -113,19 +113,19 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 		node = &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: selectInto(node)}}
 	}
 	m := &measures{timing: o.Timing}
+	var wrap wrapping
 	if o.Analyze {
-		m.now, s.wrap = s.engine.Now, m.wrap
-		defer func() { s.wrap = nil }()
+		m.now, wrap = s.engine.Now, m.wrap
 	}
 	start, runs, cursor := s.engine.Now(), o.Analyze, false
 	if q := node.GetCreateTableAsStmt(); q != nil {
 		if o.Analyze && wrong == nil {
 			shown, around := false, s.bound
-			_, err := s.createAs(ctx, sql, q, func(x *execution) error {
+			_, err := s.createAs(ctx, sql, q, filling{wrap, func(x *execution) error {
 				filled := *x.plan // the rows go to the table as they would to a client
 				filled.Root, filled.Command, shown = x.plan.Root.Inputs()[0], logical.Select, true
 				return s.showPlan(x, &filled, explainColumn(sql, n), o, m, start, true)
-			})
+			}})
 			if err != nil || shown {
 				return err
 			}
@@ -165,7 +165,7 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 	if !parser.IsQuery(node) {
 		return pgerr.Unsupported("EXPLAIN of this statement")
 	}
-	of.sql, of.explained, of.cursor = text, true, cursor
+	of.sql, of.explained, of.cursor, of.wrap = text, true, cursor, wrap
 	x, err := s.prepareIn(ctx, of, node, params)
 	if err != nil {
 		return err

@@ -357,9 +357,9 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	if name == "" && scroll == 'n' {
 		x, err = s.reuse(s.env.Context, i.p, node, params)
 	} else {
-		s.wrap, i.p.cursor = c.Follow, true
-		x, err = s.prepareIn(s.env.Context, i.p, node, params)
-		s.wrap = nil
+		p := *i.p // whose plan is this cursor's alone
+		p.cursor, p.wrap = true, c.Follow
+		x, err = s.prepareIn(s.env.Context, &p, node, params)
 	}
 	if err != nil {
 		return nil, err

@@ -58,7 +58,7 @@ func (s *Session) refreshStmt(ctx context.Context, sql string, n *pg.RefreshMatV
 			return tag, s.refreshBeside(ctx, w, view)
 		}
 		if !n.SkipData {
-			if _, err := s.refill(ctx, view, view.OID, drain); err != nil {
+			if _, err := s.refill(ctx, view, view.OID, plainly); err != nil {
 				return "", err
 			}
 		}
@@ -83,12 +83,12 @@ func (s *Session) refreshed(sql string, snapshot catalog.Snapshot, name *pg.Rang
 }
 
 // refill writes the rows of a materialized view's query to a table, which may be the view.
-func (s *Session) refill(ctx context.Context, view *desc.Relation, into types.OID, run func(*execution) error) (int64, error) {
+func (s *Session) refill(ctx context.Context, view *desc.Relation, into types.OID, how filling) (int64, error) {
 	snapshot, err := s.snapshot()
 	if err != nil {
 		return 0, err
 	}
-	return s.asOwner(ctx, view, "INSERT INTO "+qualified(snapshot, into)+" SELECT * FROM "+qualified(snapshot, view.OID), view.OID, run)
+	return s.asOwner(ctx, view, "INSERT INTO "+qualified(snapshot, into)+" SELECT * FROM "+qualified(snapshot, view.OID), view.OID, how)
 }
 
 // qualified is a relation's name with its schema, for SQL of our own.
@@ -99,18 +99,18 @@ func qualified(snapshot catalog.Snapshot, oid types.OID) string {
 
 // asOwner runs a statement that may write to a materialized view, as its owner, and tells how
 // many rows it wrote. expands is the view if its query is to stand for it.
-func (s *Session) asOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, run func(*execution) error) (int64, error) {
+func (s *Session) asOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, how filling) (int64, error) {
 	list, err := parser.Parse(sql)
 	if err != nil {
 		return 0, err
 	}
 	defer s.forOwner(view.Owner)()
-	x, err := s.prepareAs(ctx, sql, list[0].Node, nil, nil, func(b *bind.Binder) { b.Fills, b.Expands = view.OID, expands })
+	x, err := s.prepareWith(ctx, &Prepared{sql: sql, wrap: how.wrap}, list[0].Node, nil, func(b *bind.Binder) { b.Fills, b.Expands = view.OID, expands })
 	if err != nil {
 		return 0, err
 	}
 	defer x.close()
-	err = run(x)
+	err = how.run(x)
 	return x.env.Changed, err
 }
 
@@ -130,7 +130,7 @@ func (s *Session) refreshBeside(ctx context.Context, w catalog.Writer, view *des
 		return err
 	}
 	fresh := w.Snapshot().RelationNamed(s.temporary(w.Snapshot().Schema), t.Name)
-	if _, err := s.refill(ctx, view, fresh.OID, drain); err != nil {
+	if _, err := s.refill(ctx, view, fresh.OID, plainly); err != nil {
 		return err
 	}
 	temp := qualified(w.Snapshot(), fresh.OID)
@@ -139,10 +139,10 @@ func (s *Session) refreshBeside(ctx context.Context, w catalog.Writer, view *des
 		return pgerr.Newf(pgerr.CardinalityViolation, "new data for materialized view \"%s\" contains duplicate rows without any null columns", view.Name).
 			WithDetail("Row: %s", b.Cols[0].String(b.Row(0)))
 	}
-	if _, err := s.asOwner(ctx, view, twice, 0, func(x *execution) error {
+	if _, err := s.asOwner(ctx, view, twice, 0, filling{run: func(x *execution) error {
 		_, err := x.fetch(0, refuse)
 		return err
-	}); err != nil {
+	}}); err != nil {
 		return err
 	}
 	for _, sql := range []string{
@@ -150,7 +150,7 @@ func (s *Session) refreshBeside(ctx context.Context, w catalog.Writer, view *des
 		"DELETE FROM " + temp + " n WHERE EXISTS (SELECT FROM " + name + " m WHERE " + same + ")",
 		"INSERT INTO " + name + " SELECT * FROM " + temp,
 	} {
-		if _, err := s.asOwner(ctx, view, sql, 0, drain); err != nil {
+		if _, err := s.asOwner(ctx, view, sql, 0, plainly); err != nil {
 			return err
 		}
 	}

@@ -74,13 +74,14 @@ func (s *Session) fromLimit() int {
 // planner makes a planner over a snapshot, as the session's settings say. It estimates by the
 // values that parameters have now; a plan that is fixed is for these alone.
 func (s *Session) planner(snapshot catalog.Snapshot, params []*vector.Vector, fixed bool) *search.Search {
+	return search.New(snapshot, s.statistics(snapshot), s.planOptions(snapshot, params, fixed))
+}
+
+func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector, fixed bool) search.Options {
 	now := s.planning()
 	o := now.options
 	if o.Generic = now.generic; !now.generic {
 		o.Params, o.Fixed = params, fixed
-	}
-	if s.cursored {
-		o.Fraction, s.cursored = now.fraction, false
 	}
 	o.Stored = func(text string, cols []logical.Col) (expr.Expr, error) {
 		b := s.binder(text, snapshot, nil, false)
@@ -95,5 +96,5 @@ func (s *Session) planner(snapshot catalog.Snapshot, params []*vector.Vector, fi
 	}
 	o.System, o.Snapshot = tables{s, snapshot}.rows, s.behind(snapshot)
 	o.Keyed = func(rel *desc.Relation, common *stat.Column) *vector.Batch { return s.keyed(snapshot, rel, common) }
-	return search.New(snapshot, s.statistics(snapshot), o)
+	return o
 }

@@ -9,6 +9,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
+	"datapunk/executor/op"
 	"datapunk/executor/procedure"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
@@ -40,6 +41,7 @@ type Prepared struct {
 	answers   bool                // the client gets all rows, also those of what rules add
 	explained bool                // it is planned to be shown
 	cursor    bool                // a cursor will give its rows one after another
+	wrap      wrapping            // nil: its operators are as they are built
 	told      bool                // the client may have been told of its columns
 	variables procedure.Variables // of the function around it, which are its parameters, or nil
 	spare     []*vector.Vector    // the parameters of a run that is over
@@ -49,6 +51,9 @@ type Prepared struct {
 	version uint64
 	epoch   int
 }
+
+// wrapping stands around each operator of a query, as EXPLAIN ANALYZE and cursors need it.
+type wrapping = func(plan.Node, op.Operator) op.Operator
 
 // values are the parameters, given or variables.
 func (p *Prepared) values(given []*vector.Vector) ([]*vector.Vector, error) {
@@ -494,7 +499,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if k.idle = nil; x != nil {
 		err = x.prepare(ctx, params)
 	} else {
-		x, err = s.execute(ctx, snapshot, k.plan, params)
+		x, err = s.execute(ctx, snapshot, k.plan, params, nil)
 	}
 	if err != nil {
 		return nil, err

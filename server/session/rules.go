@@ -51,7 +51,7 @@ func (s *Session) rewritten(ctx context.Context, p *Prepared, snapshot catalog.S
 	if err := s.follow(ctx, snapshot, query.Before, params, p.answers); err != nil {
 		return nil, err
 	}
-	x, err := s.plan(ctx, snapshot, query, params, hints)
+	x, err := s.planAs(ctx, p, snapshot, query, params, hints)
 	if err == nil {
 		x.ruled = &ruled{ctx: ctx, after: query.After, answers: p.answers}
 	}

@@ -18,6 +18,7 @@ import (
 	"datapunk/planner/hint"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
+	"datapunk/planner/search"
 	"datapunk/server/client"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
@@ -40,11 +41,11 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 	case *pg.Node_TransactionStmt:
 		return s.transaction(ctx, n.TransactionStmt)
 	case *pg.Node_CreateTableAsStmt:
-		return s.watched(ctx, st.Node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, drain) })
+		return s.watched(ctx, st.Node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
 	case *pg.Node_SelectStmt, *pg.Node_InsertStmt, *pg.Node_UpdateStmt, *pg.Node_DeleteStmt, *pg.Node_MergeStmt:
 		if q := st.Node.GetSelectStmt(); q != nil && parser.IntoClause(q) != nil {
 			into := selectInto(st.Node)
-			return s.watched(ctx, &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: into}}, func() (string, error) { return s.createAs(ctx, sql, into, drain) })
+			return s.watched(ctx, &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: into}}, func() (string, error) { return s.createAs(ctx, sql, into, plainly) })
 		}
 		x, err := s.prepareWith(ctx, &Prepared{sql: sql, answers: true}, st.Node, nil, func(*bind.Binder) {})
 		if err != nil {
@@ -170,11 +171,6 @@ func (s *Session) prepareIn(ctx context.Context, p *Prepared, node *pg.Node, par
 	})
 }
 
-// prepareAs prepares a query that is bound in a way of its own.
-func (s *Session) prepareAs(ctx context.Context, sql string, node *pg.Node, paramTypes []*types.Type, params []*vector.Vector, adjust func(*bind.Binder)) (*execution, error) {
-	return s.prepareWith(ctx, &Prepared{sql: sql, Params: paramTypes}, node, params, adjust)
-}
-
 func (s *Session) prepareWith(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector, adjust func(*bind.Binder)) (*execution, error) {
 	s.begin()
 	return untilStill(func() (*execution, error) { return s.prepareOnce(ctx, p, node, params, adjust) })
@@ -219,8 +215,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 			return nil, err
 		}
 	}
-	s.cursored = p.cursor
-	return s.plan(ctx, snapshot, query, params, hints)
+	return s.planAs(ctx, p, snapshot, query, params, hints)
 }
 
 // locked binds a statement and locks what it uses, and binds it again if something
@@ -253,6 +248,11 @@ func (s *Session) locked(ctx context.Context, bind func(catalog.Snapshot) ([]log
 // plan plans and builds a bound query whose relations are locked. The error is errMoved if the catalog has changed while the
 // locks of partitions were awaited.
 func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
+	return s.planAs(ctx, &Prepared{}, snapshot, query, params, hints)
+}
+
+// planAs is plan for a statement that may be a cursor's, or have its operators wrapped.
+func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
 	if err := s.mayWrite(query); err != nil {
 		return nil, err
 	}
@@ -266,7 +266,11 @@ func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *lo
 		return nil, err
 	}
 	p, err := s.hinted(hints, func() (*plan.Plan, error) {
-		return s.planner(snapshot, params, len(params) > 0 && rewrite.Optional(query)).With(hints).Plan(query)
+		o := s.planOptions(snapshot, params, len(params) > 0 && rewrite.Optional(query))
+		if of.cursor {
+			o.Fraction = s.planning().fraction
+		}
+		return search.New(snapshot, s.statistics(snapshot), o).With(hints).Plan(query)
 	})
 	if err != nil {
 		return nil, err
@@ -280,7 +284,7 @@ func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *lo
 		p.Command = query.Ruled
 	}
 	planned := s.engine.Now()
-	x, err := s.execute(ctx, snapshot, p, params)
+	x, err := s.execute(ctx, snapshot, p, params, of.wrap)
 	if err == nil {
 		x.parts, x.planned = parts, planned
 	}
@@ -315,7 +319,7 @@ func (s *Session) lockRelations(ctx context.Context, uses []logical.Use) error {
 }
 
 // execute builds a plan's operators over a new view.
-func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) (*execution, error) {
+func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector, wrap wrapping) (*execution, error) {
 	x := &execution{session: s, plan: p, catalog: snapshot, unreadable: populated(p, snapshot)}
 	x.calls = routines{s, caller{x}}
 	x.env = &op.Env{Env: &eval.Env{Env: new(function.Env)}, Session: operators{s}, Overtaken: &s.engine.Overtaken, Tally: s.tally, Resting: new(op.Resting)}
@@ -331,7 +335,7 @@ func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *pla
 		known = x.entered
 	}
 	x.builder = build.New(x.env, known, tables{s, snapshot}, p)
-	x.builder.Wrap = s.wrap
+	x.builder.Wrap = wrap
 	var err error
 	if x.root, err = x.builder.Root(); err != nil {
 		x.close()

@@ -37,7 +37,6 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/kv"
-	"datapunk/planner/plan"
 	"datapunk/server/call"
 	"datapunk/server/client"
 	"datapunk/server/replication/sender"
@@ -77,12 +76,10 @@ type Session struct {
 	sampled  bool       // the transaction's are logged
 	// tempSchema is the session's temporary schema, 0 if it never made one.
 	tempSchema    types.OID
-	wrap          func(plan.Node, op.Operator) op.Operator // around operators, for EXPLAIN ANALYZE
 	lifts         lifts
 	settingsNow   current
 	plans         planning
 	hinting       hinting
-	cursored      bool // the next query to be planned is a cursor's
 	interrupt     *interrupt
 	memory        *budget.Account
 	files         spill.Files       // temporary ones
@@ -129,7 +126,6 @@ type Session struct {
 	active     []*execution             // queries under way
 	levels     map[tableEvent]*op.Level // of the query under way
 	lasting    []*spill.Space           // of rows that triggers read
-	making     string                   // the statement that changes the catalog
 	newest     bool                     // the next query is to see all that is committed
 	counts     []count
 	drawn      map[types.OID]*drawn

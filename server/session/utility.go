@@ -17,7 +17,6 @@ import (
 	"datapunk/server/client"
 	"datapunk/server/setting"
 	"datapunk/sql/bind"
-	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -250,8 +249,8 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 	if err := s.keepBounds(w.Snapshot(), change); err != nil {
 		return nil, err
 	}
-	s.queried, s.making = true, sql
-	if err := s.change(ctx, w, change); err != nil {
+	s.queried = true
+	if err := s.change(ctx, sql, w, change); err != nil {
 		return nil, err
 	}
 	s.txn.NextCommand()
@@ -259,7 +258,7 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 	return change, nil
 }
 
-func (s *Session) change(ctx context.Context, w catalog.Writer, change logical.Utility) error {
+func (s *Session) change(ctx context.Context, sql string, w catalog.Writer, change logical.Utility) error {
 	switch u := change.(type) {
 	case *logical.CreateExtension:
 		return s.createExtension(ctx, w, u)
@@ -285,7 +284,9 @@ func (s *Session) change(ctx context.Context, w catalog.Writer, change logical.U
 			return s.alterSubscription(ctx, w, u)
 		}
 	}
-	return s.ddl(ctx, w).Run(change)
+	x := s.ddl(ctx, w)
+	x.Text = sql
+	return x.Run(change)
 }
 
 // ddl makes an executor of changes to the catalog.
@@ -299,7 +300,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 	return s.recorded(ctx, &ddl.Executor{Extension: extension, Made: made, Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
 		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.progress, Indexing: s.indexing(), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
 		ForOwner: s.forOwner, Sequences: sequences{s}, Catalog: s.engine.Catalog, Verifier: s.engine.Verifier, Sessions: others{s},
-		CheckSetting: s.check, CheckProcedure: func(f *function.Func) error { return s.calls.Check(f, s.making) }, CheckDictionary: textSearch{s}.check,
+		CheckSetting: s.check, CheckProcedure: s.calls.Check, CheckDictionary: textSearch{s}.check,
 		PinSequence: sequences{s}.pin,
 		CopyCells:   func(source kv.Txn, from, to uint32) error { return s.copyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.makeTemporary(ctx) }, Temporary: s.temporary(w.Snapshot().Schema)})
 }
