@@ -52,8 +52,9 @@ func descriptions() Table {
 				r.Add(id.OID, id.Class, id.Sub, text)
 			}
 			for o := range s.All(desc.ClassComment) {
-				c := o.(*desc.Comment)
-				r.Add(c.On.OID, c.On.Class, c.On.Sub, c.Text)
+				if c := o.(*desc.Comment); c.Text != "" {
+					r.Add(c.On.OID, c.On.Class, c.On.Sub, c.Text)
+				}
 			}
 		}}
 }

@@ -23,6 +23,9 @@ func (x *Executor) comment(u *logical.Comment) error {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s", what)
 	}
 	if u.Text == nil || *u.Text == "" {
+		if _, given := system.Comment(u.On); given { // an empty one hides it
+			return x.Writer.Put(x.Context, &desc.Comment{On: u.On})
+		}
 		return x.forget(u.On)
 	}
 	return x.Writer.Put(x.Context, &desc.Comment{On: u.On, Text: *u.Text})

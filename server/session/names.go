@@ -294,12 +294,12 @@ func (n names) Comment(catalog, object types.OID, sub int32) (string, bool) {
 	}
 	on := desc.ID{Class: catalog, OID: object, Sub: int16(sub)}
 	if c := snapshot.Comment(on); c != nil {
-		return c.Text, true
+		return c.Text, c.Text != ""
 	}
 	if catalog == 0 {
 		for o := range snapshot.All(desc.ClassComment) {
 			if c := o.(*desc.Comment); c.On.OID == object && c.On.Sub == on.Sub {
-				return c.Text, true
+				return c.Text, c.Text != ""
 			}
 		}
 	}
