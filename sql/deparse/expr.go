@@ -1,6 +1,7 @@
 package deparse
 
 import (
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -77,13 +78,27 @@ func (p *printer) within(e, parent expr.Expr, implicit bool) {
 	p.expr(e, implicit)
 }
 
+// spelt is a node as it is shown: PostgreSQL has IS NOT DISTINCT FROM as the NOT of its opposite.
+func (p *printer) spelt(e expr.Expr) expr.Expr {
+	n, ok := e.(*expr.Distinct)
+	if !ok || !n.Not || p.stored() {
+		return e
+	}
+	opposite := *n
+	opposite.Not = false
+	return &expr.Not{Typing: expr.Bool(), Arg: &opposite}
+}
+
 // expr prints a node; implicit shows an implied cast at its top.
 func (p *printer) expr(e expr.Expr, implicit bool) {
 	if name, ok := p.merged[e]; ok {
 		p.write(name)
 		return
 	}
-	switch n := e.(type) {
+	if p.rowSubquery(e) {
+		return
+	}
+	switch n := p.spelt(e).(type) {
 	case *expr.Const:
 		p.constant(n, true)
 	case *expr.Column:
@@ -220,6 +235,12 @@ func (p *printer) logic(n expr.Expr, args []expr.Expr, word string) {
 	for i, a := range args {
 		if i > 0 {
 			p.write(word)
+		}
+		if i == 0 && p.stored() && reflect.TypeOf(a) == reflect.TypeOf(n) { // the grammar would make one list of both
+			p.write(token.Cast.Text(types.OIDBool), "(")
+			p.expr(a, false)
+			p.write(")")
+			continue
 		}
 		p.within(a, n, false)
 	}

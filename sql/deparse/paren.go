@@ -9,7 +9,7 @@ import (
 // simple tells whether an operand needs no parentheses under its parent: because it
 // has brackets of its own, the parent has, or precedence says the same.
 func (p *printer) simple(e, parent expr.Expr) bool {
-	switch n := e.(type) {
+	switch n := p.spelt(e).(type) {
 	case *expr.Const, *expr.Column, *expr.Param, *expr.CaseValue, *expr.Subscript, *expr.Array, *expr.Row, *expr.Coalesce, *expr.MinMax,
 		*expr.NullIf, *expr.Aggregate, *expr.Window, *expr.Grouping, *expr.Case:
 		return true
