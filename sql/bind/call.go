@@ -147,7 +147,7 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 	call := &expr.Call{Typing: typing, Func: fn, Args: args, Variadic: variadic, Position: b.position(n.Location)}
 	if fit.order == nil {
 		call.Defaults = fit.fill
-	} else if fn.Kind != function.Procedure && fn.Variadic == nil {
+	} else if fn.Kind != function.Procedure {
 		call.Named = notation(fn, argNames)
 	}
 	if fn.ReturnsSet && result == types.Record && q.clause != inFunctionFrom {

@@ -75,7 +75,7 @@ func (p *printer) call(n *expr.Call, implicit bool) {
 	}
 	args := n.Args[:len(n.Args)-n.Defaults]
 	variadic := n.Variadic
-	if gathered(n.Func) && !variadic {
+	if gathered(n.Func) && !variadic && n.Defaults == 0 {
 		// The arguments given one by one were gathered into an array.
 		if a, ok := args[len(args)-1].(*expr.Array); ok && !p.stored() && len(a.Elems) > 0 {
 			args = append(append([]expr.Expr(nil), args[:len(args)-1]...), a.Elems...)
@@ -92,6 +92,9 @@ func (p *printer) byName(n *expr.Call) {
 	for i, place := range n.Named.Places {
 		if i > 0 {
 			p.write(", ")
+		}
+		if n.Variadic && i == len(n.Named.Places)-1 {
+			p.write("VARIADIC ")
 		}
 		if i >= n.Named.Positional {
 			p.write(format.QuoteIdent(n.Func.ArgNames[n.Func.Input(place)]), " => ")

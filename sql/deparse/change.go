@@ -297,6 +297,11 @@ func (p *printer) conflict(change *logical.Change) {
 	switch {
 	case c.Constraint != "":
 		p.write(" ON CONSTRAINT ", format.QuoteIdent(c.Constraint))
+		for _, u := range change.Table.Relation.Uniques {
+			if u.Name == c.Constraint {
+				p.need(desc.ID{Class: desc.ClassConstraint, OID: u.OID})
+			}
+		}
 	case len(c.Keys) > 0:
 		named := maps.Clone(p.columns)
 		for _, col := range change.Table.Cols {
