@@ -83,6 +83,8 @@ func start(args []string) error {
 		if err := serveProfiles(given.profiles); err != nil {
 			return err
 		}
+	} else {
+		runtime.MemProfileRate = 0 // nobody can ask for the samples, and each costs a walk through the stack
 	}
 	// Whoever waits for the disk keeps one of Go's processors until the runtime takes it back, which is
 	// about as long as an fdatasync takes: the log, a flush and a compaction may do so at once.
