@@ -129,21 +129,13 @@ func Map(e Expr, fn func(Expr) Expr) Expr {
 		}
 	case *Case:
 		c := *n
-		changed := false
+		var changed bool
 		if n.Arg != nil {
 			c.Arg = fn(n.Arg)
-			changed = c.Arg != n.Arg
 		}
-		c.Whens = make([]When, len(n.Whens))
-		for i, w := range n.Whens {
-			c.Whens[i] = When{fn(w.Cond), fn(w.Result)}
-			changed = changed || c.Whens[i] != w
-		}
-		if c.Else = fn(n.Else); c.Else != n.Else {
-			changed = true
-		}
-		if changed {
-			return &c
+		c.Whens, changed = mapWhens(n.Whens, fn)
+		if c.Else = fn(n.Else); changed || c.Arg != n.Arg || c.Else != n.Else {
+			return kept(c)
 		}
 	case *Coalesce:
 		if args, changed := mapList(n.Args, fn); changed {
@@ -182,7 +174,7 @@ func Map(e Expr, fn func(Expr) Expr) Expr {
 			c.Assign = fn(n.Assign)
 		}
 		if l || u || c.Arg != n.Arg || c.Assign != n.Assign {
-			return &c
+			return kept(c)
 		}
 	case *Row:
 		fields, changed := mapList(n.Fields, fn)
@@ -230,7 +222,7 @@ func Map(e Expr, fn func(Expr) Expr) Expr {
 			c.Filter = fn(n.Filter)
 		}
 		if a || d || o || c.Filter != n.Filter {
-			return &c
+			return kept(c)
 		}
 	case *Window:
 		c := *n
@@ -240,7 +232,7 @@ func Map(e Expr, fn func(Expr) Expr) Expr {
 			c.Filter = fn(n.Filter)
 		}
 		if a || c.Filter != n.Filter {
-			return &c
+			return kept(c)
 		}
 	case *XML:
 		if args, changed := mapList(n.Args, fn); changed {
@@ -319,6 +311,23 @@ func mapList(list []Expr, fn func(Expr) Expr) ([]Expr, bool) {
 	}
 	return out, true
 }
+
+func mapWhens(list []When, fn func(Expr) Expr) (out []When, changed bool) {
+	out = list
+	for i, w := range list {
+		if r := (When{fn(w.Cond), fn(w.Result)}); r != w {
+			if !changed {
+				out, changed = slices.Clone(list), true
+			}
+			out[i] = r
+		}
+	}
+	return out, changed
+}
+
+// kept moves a changed copy of a node to the heap. To take its own address would put it there before it is known to differ, and
+// every walk would allocate.
+func kept[T any](node T) *T { return &node }
 
 func mapCall(c *Call, fn func(Expr) Expr) *Call {
 	args, changed := mapList(c.Args, fn)
