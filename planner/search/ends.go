@@ -20,7 +20,8 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 	if !q.Grouped || len(q.GroupBy) > 0 || q.Sets != nil || q.Having != nil || len(q.Outward) > 0 || len(q.Windows) > 0 || len(q.From) != 1 || len(q.CTEs) > 0 || q.Volatile {
 		return nil, nil
 	}
-	if t, ok := q.From[0].(*logical.TableRef); !ok || t.Sample != nil {
+	t, ok := q.From[0].(*logical.TableRef)
+	if !ok || t.Sample != nil {
 		return nil, nil
 	}
 	some, other := false, false
@@ -31,7 +32,7 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 			if !ok {
 				return nil
 			}
-			if !extreme(a) {
+			if !extreme(a) || !s.mayOrder(t, a.Args[0]) {
 				other = true
 				return nil
 			}
@@ -70,6 +71,19 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 func extreme(a *expr.Aggregate) bool {
 	return (a.Func.Name == "min" || a.Func.Name == "max") && a.Func.OID < desc.FirstUser && len(a.Args) == 1 && a.Filter == nil &&
 		a.Args[0].Type().Root() == a.T.Root() && !expr.HasSubquery(a.Args[0]) && !volatile(a.Args[0])
+}
+
+// mayOrder tells whether an index may give a table's rows in the order of a value. It rules out only a column that no index has.
+func (s *Search) mayOrder(t *logical.TableRef, value expr.Expr) bool {
+	c, ok := value.(*expr.Column)
+	if !ok || len(t.Relation.Children) > 0 {
+		return true
+	}
+	i := slices.IndexFunc(t.Cols, func(own logical.Col) bool { return own.ID == c.ID })
+	return i < 0 || t.Cols[i].Number < 0 || slices.ContainsFunc(t.Relation.Indexes, func(oid types.OID) bool {
+		x := s.catalog.Relation(oid)
+		return x != nil && slices.ContainsFunc(x.Index.Keys, func(k desc.IndexKey) bool { return k.Column == t.Cols[i].Number })
+	})
 }
 
 // end is the query for one of them.

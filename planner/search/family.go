@@ -115,7 +115,10 @@ func (p *parts) together(s *Search, f *logical.TableRef) {
 		rows += n
 	}
 	for _, c := range f.Cols {
-		k := s.columns[c.ID]
+		k, known := s.columns[c.ID]
+		if !known {
+			continue
+		}
 		k.Rows, k.Unique = rows, false
 		if distinct := p.distinct[c.ID]; len(distinct) == len(p.rows) {
 			stats := *k.Stats

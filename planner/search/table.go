@@ -149,29 +149,22 @@ func (s *Search) describe(f *logical.TableRef, conds []expr.Expr) {
 			keys = append(keys, columns)
 		}
 	}
+	given := s.valued(conds)
 	for _, c := range f.Cols {
-		k := estimate.Column{Rows: rows, Unique: c.Number > 0 && slices.Contains(unique, c.Number), Keys: keys, Table: t, Of: f, Number: c.Number, Env: s.opts.Env, Given: conds, ID: c.ID}
+		if c.Number < 0 && !s.needed[c.ID] { // system columns outnumber those of many tables, and few queries name one
+			continue
+		}
+		k := estimate.Column{Rows: rows, Unique: c.Number > 0 && slices.Contains(unique, c.Number), Keys: keys, Table: t, Of: f, Number: c.Number, Env: s.opts.Env, Given: given, ID: c.ID}
 		if t != nil && c.Number > 0 {
 			k.Stats = t.Columns[c.Number]
 		}
 		if t == nil && f.Relation.OID < desc.FirstUser {
 			k.Stats = typical(c)
 		}
+		if k.Unique && len(conds) > 0 && s.wholeKey(f, c) {
+			k.Meets = s.popular(f, given)
+		}
 		s.columns[c.ID] = k
-	}
-	if s.opts.Params != nil {
-		given := s.valued(conds)
-		for _, c := range f.Cols {
-			k := s.columns[c.ID]
-			k.Given = given
-			s.columns[c.ID] = k
-		}
-	}
-	for _, c := range f.Cols {
-		if k := s.columns[c.ID]; k.Unique && len(conds) > 0 && s.wholeKey(f, c) {
-			k.Meets = s.popular(f, k.Given)
-			s.columns[c.ID] = k
-		}
 	}
 	s.describeComputed(f, estimate.Column{Rows: rows, Table: t, Of: f, Env: s.opts.Env})
 }
