@@ -55,9 +55,10 @@ func (t Timestamp) DateIn(z *Zone) Date {
 	if !t.IsFinite() {
 		return t.Date()
 	}
-	var f fields
-	t.splitIn(z, &f)
-	return Date(julian(f.year, f.mon, f.day) - epochJulian)
+	seconds, _ := floorDiv(int64(t), microsPerSecond)
+	east, _, _ := z.At(seconds + unixEpochSeconds)
+	days, _ := floorDiv(seconds+int64(east), microsPerDay/microsPerSecond)
+	return Date(days)
 }
 
 // Time is the time of day of a local timestamp; ok is false if it is infinite.
@@ -134,6 +135,26 @@ func ZoneArgument(name string, t Timestamp, local bool) (*Zone, error) {
 		}
 	}
 	return &Zone{name: a.Name, offset: off, abbrev: a.Name}, nil
+}
+
+// LastZone is ZoneArgument for row after row, which mostly name the same zone.
+type LastZone struct {
+	name string
+	zone *Zone // nil: none, or one that an abbreviation stands for at some time
+}
+
+// Zone is ZoneArgument.
+func (l *LastZone) Zone(name string, t Timestamp, local bool) (*Zone, error) {
+	if l.zone != nil && l.name == name {
+		return l.zone, nil
+	}
+	z, err := ZoneArgument(name, t, local)
+	if err == nil && l.name != name {
+		if l.name, l.zone = strings.Clone(name), z; abbreviations()[strings.ToLower(name)].Zone != "" {
+			l.zone = nil
+		}
+	}
+	return z, err
 }
 
 // ZoneInterval is the interval operand of AT TIME ZONE; 22023 with months or days.

@@ -2,6 +2,7 @@ package datetime
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"datapunk/internal/pgerr"
@@ -89,13 +90,13 @@ func (in *charInput) action(n *node) (s string, number bool, err error) {
 		} else if v < 0 {
 			width++
 		}
-		return fmt.Sprintf("%0*d", width, int32(v)), true, nil
+		return zeroed(int64(int32(v)), width), true, nil
 	}
 	plain := func(v, width int) (string, bool, error) {
 		if n.fm {
 			width = 0
 		}
-		return fmt.Sprintf("%0*d", width, v), true, nil
+		return zeroed(int64(v), width), true, nil
 	}
 	text := func(s string, width int) (string, bool, error) {
 		if n.fm || n.tm {
@@ -275,4 +276,14 @@ func (in *charInput) action(n *node) (s string, number bool, err error) {
 		return fmt.Sprint(julian(in.year, in.mon, in.day)), true, nil
 	}
 	return "", false, nil
+}
+
+// zeroed writes a number with zeros up to a width, in which its sign counts.
+func zeroed(v int64, width int) string {
+	const zeros = "00000000"
+	if v < 0 || width > len(zeros) {
+		return fmt.Sprintf("%0*d", width, v)
+	}
+	s := strconv.FormatInt(v, 10)
+	return zeros[:max(width-len(s), 0)] + s
 }

@@ -204,6 +204,12 @@ func (d Decimal) topDigits(n int) (weight int, value uint64, groups int) {
 	e := nd - 1 - int(d.scale)
 	weight = floorDiv4(e)
 	want := e - 4*weight + 1 + 4*(n-1) // decimal digits to take
+	if hi, lo := d.i128().abs(); n == 1 && d.big == nil && hi == 0 { // each division asks for this
+		if nd >= want {
+			return weight, lo / pow10u[nd-want], 1
+		}
+		return weight, lo * pow10u[want-nd], 1
+	}
 	var text [48]byte
 	var digits []byte
 	if d.big != nil {

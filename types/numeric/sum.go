@@ -191,12 +191,6 @@ func (s *Sum) Result() (d Decimal, ok bool, err error) {
 	return d, true, d.check()
 }
 
-// Scaled is Result as an integer, times ten to the power of -scale, if it fits into one.
-func (s *Sum) Scaled() (v int64, scale int, ok bool) {
-	plain := s.n > 0 && s.Count() == s.n && s.big == nil && s.scale == s.maxScale
-	return int64(s.acc.lo), int(s.scale), plain && s.acc.hi == int64(s.acc.lo)>>63
-}
-
 // Avg returns the mean at the scale of a division; ok and err as Result.
 func (s *Sum) Avg() (d Decimal, ok bool, err error) {
 	d, ok, err = s.Result()

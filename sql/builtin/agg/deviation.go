@@ -99,37 +99,45 @@ func (a *floatSpread) Grow(n int) {
 }
 
 func (a *floatSpread) Add(groups []int32, args []*vector.Vector, sel []int32) error {
-	v := args[0]
-	single := v.Phys() == types.Float32
+	if args[0].Phys() == types.Float32 {
+		return addFloats[float32](a, groups, args[0], sel)
+	}
+	return addFloats[float64](a, groups, args[0], sel)
+}
+
+func addFloats[T float32 | float64](a *floatSpread, groups []int32, v *vector.Vector, sel []int32) error {
+	values, nulls, mask := vector.Of[T](v), v.Nulls, v.Mask()
 	for k, i := range sel {
-		if v.Null(int(i)) {
+		j := int(i) & mask
+		if nulls.Get(j) {
 			continue
 		}
-		var x float64
-		if single {
-			x = float64(loop.At[float32](v, int(i)))
-		} else {
-			x = loop.At[float64](v, int(i))
-		}
-		g := groups[k]
+		x, g := float64(values[j]), groups[k]
 		before := a.sum[g]
 		n, sum := a.n[g]+1, before+x
-		if n > 1 {
-			d := x*n - sum
+		a.n[g], a.sum[g] = n, sum
+		// A mean needs the squares only to fail where they overflow, and those of ordinary numbers add nothing to that.
+		if d := x*n - sum; a.avg && d < ordinary && d > -ordinary {
+			continue
+		} else if n > 1 {
 			a.sqr[g] += d * d / (n * (n - 1))
-			if math.IsInf(sum, 0) || math.IsInf(a.sqr[g], 0) {
-				if !math.IsInf(before, 0) && !math.IsInf(x, 0) {
-					return loop.Overflow()
-				}
+		}
+		if all := sum + a.sqr[g]; all-all != 0 {
+			switch {
+			case n == 1:
+				a.sqr[g] = math.NaN()
+			case !math.IsInf(sum, 0) && !math.IsInf(a.sqr[g], 0):
+			case !math.IsInf(before, 0) && !math.IsInf(x, 0):
+				return loop.Overflow()
+			default:
 				a.sqr[g] = math.NaN()
 			}
-		} else if x-x != 0 {
-			a.sqr[g] = math.NaN()
 		}
-		a.n[g], a.sum[g] = n, sum
 	}
 	return nil
 }
+
+const ordinary = 1e100
 
 func (a *floatSpread) Merge(other function.Aggregator, from, to int) error {
 	o := other.(*floatSpread)

@@ -72,11 +72,11 @@ func fields(t function.Table) {
 	t["timestamptz_trunc"] = byMinute(func(c *function.Call, unit string, u timestamp) (timestamp, error) {
 		return datetime.DateTruncTZ(unit, u, zone(c))
 	}, loop.Put[timestamp])
-	t["timestamptz_trunc_zone"] = function.Map3C(func(_ *function.Call, unit string, u timestamp, name string) (timestamp, error) {
+	t["timestamptz_trunc_zone"] = function.Map3C(func(c *function.Call, unit string, u timestamp, name string) (timestamp, error) {
 		if !u.IsFinite() {
 			return u, nil // of any unit in any zone
 		}
-		z, err := datetime.ZoneArgument(name, u, false)
+		z, err := argument(c).Zone(name, u, false)
 		if err != nil {
 			return 0, err
 		}

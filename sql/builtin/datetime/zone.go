@@ -7,21 +7,21 @@ import (
 
 // zones adds AT TIME ZONE.
 func zones(t function.Table) {
-	t["timestamp_zone"] = function.Map2E(func(name string, u timestamp) (timestamp, error) {
+	t["timestamp_zone"] = function.Map2C(func(c *function.Call, name string, u timestamp) (timestamp, error) {
 		if !u.IsFinite() {
 			return u, nil
 		}
-		z, err := datetime.ZoneArgument(name, u, true)
+		z, err := argument(c).Zone(name, u, true)
 		if err != nil {
 			return 0, err
 		}
 		return u.ToUTC(z)
 	})
-	t["timestamptz_zone"] = function.Map2E(func(name string, u timestamp) (timestamp, error) {
+	t["timestamptz_zone"] = function.Map2C(func(c *function.Call, name string, u timestamp) (timestamp, error) {
 		if !u.IsFinite() {
 			return u, nil
 		}
-		z, err := datetime.ZoneArgument(name, u, false)
+		z, err := argument(c).Zone(name, u, false)
 		if err != nil {
 			return 0, err
 		}
@@ -49,7 +49,7 @@ func zones(t function.Table) {
 	})
 	t["timetz_zone"] = function.Map2C(func(c *function.Call, name string, u clockTZ) (clockTZ, error) {
 		now := timestamp(c.Env.Clock.Transaction())
-		z, err := datetime.ZoneArgument(name, now, false)
+		z, err := argument(c).Zone(name, now, false)
 		if err != nil {
 			return u, err
 		}
@@ -62,4 +62,14 @@ func zones(t function.Table) {
 		}
 		return u.In(z, timestamp(c.Env.Clock.Transaction())), nil
 	})
+}
+
+// argument remembers the zone that a call was last given by its name.
+func argument(c *function.Call) *datetime.LastZone {
+	a, ok := c.State.(*datetime.LastZone)
+	if !ok {
+		a = new(datetime.LastZone)
+		c.State = a
+	}
+	return a
 }

@@ -18,6 +18,7 @@ func Table() function.Table {
 	numerics(t)
 	trigonometry(t)
 	casts(t)
+	scaledFirst(t)
 	hashes(t)
 	money(t)
 	return t

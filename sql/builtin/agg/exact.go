@@ -1,0 +1,192 @@
+package agg
+
+import (
+	"math"
+
+	"datapunk/sql/builtin/loop"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/numeric"
+	"datapunk/types/vector"
+)
+
+// sumNumeric sums exactly into numeric; avg divides at the end. With many groups the work is waiting for memory, so a group has
+// just two words for as long as its values have one scale and their sum fits.
+type sumNumeric struct {
+	orderless
+	avg    bool
+	short  []shortSum
+	scale  int // of short, if scaled
+	scaled bool
+	long   []numeric.Sum // what does not go into short; empty until there is some
+}
+
+// shortSum is the sum of some integers, and their number.
+type shortSum struct{ sum, n int64 }
+
+// smallSum is below what values a batch of them cannot overflow.
+const smallSum = math.MaxInt64 / vector.Size
+
+func (a *sumNumeric) Grow(n int) { a.short = grow(a.short, n) }
+
+func (a *sumNumeric) Add(groups []int32, args []*vector.Vector, sel []int32) error {
+	switch v := args[0]; v.Phys() {
+	case types.Int16:
+		addInts(a, groups, vector.Of[int16](v), v, 0, sel)
+	case types.Int32:
+		addInts(a, groups, vector.Of[int32](v), v, 0, sel)
+	case types.Int64:
+		addInts(a, groups, vector.Of[int64](v), v, 0, sel)
+	default:
+		if values, scale, ok := v.Scaled(); ok {
+			addInts(a, groups, values, v, scale, sel)
+			return nil
+		}
+		values, mask := vector.Of[numeric.Decimal](v), v.Mask()
+		for k, i := range sel {
+			if j := int(i) & mask; !v.Nulls.Get(j) {
+				a.addDecimal(groups[k], values[j])
+			}
+		}
+	}
+	return nil
+}
+
+// addInts adds integers, times ten to the power of -scale.
+func addInts[T int16 | int32 | int64](a *sumNumeric, groups []int32, values []T, v *vector.Vector, scale int, sel []int32) {
+	nulls, mask := v.Nulls, v.Mask()
+	if len(nulls) > 0 || !a.takes(scale) {
+		for k, i := range sel {
+			if j := int(i) & mask; !nulls.Get(j) {
+				a.add(groups[k], shortSum{int64(values[j]), 1}, scale)
+			}
+		}
+		return
+	}
+	if len(a.short) == 1 && len(sel) > 0 && len(sel) <= vector.Size {
+		if sum, bits := total(values, mask, sel); bits < smallSum {
+			a.add(0, shortSum{sum, int64(len(sel))}, scale)
+			return
+		}
+	}
+	short := a.short
+	for k, i := range sel {
+		x, p := int64(values[int(i)&mask]), &short[groups[k]]
+		if sum := p.sum + x; (sum^x)&(sum^p.sum) >= 0 {
+			p.sum, p.n = sum, p.n+1
+		} else {
+			a.whole(groups[k]).AddScaled(x, scale)
+		}
+	}
+}
+
+func (a *sumNumeric) addDecimal(g int32, d numeric.Decimal) {
+	if x, scale, ok := d.Scaled(); ok && a.takes(scale) {
+		a.add(g, shortSum{x, 1}, scale)
+	} else {
+		a.whole(g).Add(d)
+	}
+}
+
+// takes tells whether short is for a scale. It is for the first that comes.
+func (a *sumNumeric) takes(scale int) bool {
+	if !a.scaled {
+		a.scale, a.scaled = scale, true
+	}
+	return a.scale == scale
+}
+
+// add adds the sum of one value or more.
+func (a *sumNumeric) add(g int32, x shortSum, scale int) {
+	p := &a.short[g]
+	if sum := p.sum + x.sum; (sum^x.sum)&(sum^p.sum) >= 0 && a.takes(scale) {
+		p.sum, p.n = sum, p.n+x.n
+	} else {
+		a.whole(g).AddScaledSum(x.sum, x.n, scale)
+	}
+}
+
+// whole moves all that a group has into its long sum.
+func (a *sumNumeric) whole(g int32) *numeric.Sum {
+	if int(g) >= len(a.long) {
+		a.long = grow(a.long, len(a.short))
+	}
+	if p := &a.short[g]; p.n > 0 {
+		a.long[g].AddScaledSum(p.sum, p.n, a.scale)
+		*p = shortSum{}
+	}
+	return &a.long[g]
+}
+
+func (a *sumNumeric) Merge(other function.Aggregator, from, to int) error {
+	o := other.(*sumNumeric)
+	if o.short[from].n > 0 {
+		a.add(int32(to), o.short[from], o.scale)
+	}
+	if from < len(o.long) && o.long[from].Count() > 0 {
+		a.whole(int32(to)).Merge(&o.long[from])
+	}
+	return nil
+}
+
+func (a *sumNumeric) Result(first, n int, out *vector.Vector) error {
+	for i := range n {
+		g, s := first+i, new(numeric.Sum)
+		switch p := a.short[g]; {
+		case g < len(a.long) && a.long[g].Count() > 0:
+			s = a.whole(int32(g))
+		case p.n == 0:
+			out.SetNull(i)
+			continue
+		case !a.avg:
+			out.SetScaled(i, p.sum, a.scale)
+			continue
+		default:
+			s.AddScaledSum(p.sum, p.n, a.scale)
+		}
+		var d numeric.Decimal
+		var err error
+		if a.avg {
+			d, _, err = s.Avg()
+		} else {
+			d, _, err = s.Result()
+		}
+		if err != nil {
+			return err
+		}
+		vector.Of[numeric.Decimal](out)[i] = d
+	}
+	return nil
+}
+
+func (a *sumNumeric) Size() int { return 16*len(a.short) + 64*len(a.long) }
+
+// sumWhole is sumNumeric of integers, whose scale never changes: rows can go out.
+type sumWhole struct{ sumNumeric }
+
+func (a *sumWhole) Remove(group int32, args []*vector.Vector, row int32) error {
+	v := args[0]
+	if v.Null(int(row)) {
+		return nil
+	}
+	var x int64
+	switch v.Phys() {
+	case types.Int16:
+		x = int64(loop.At[int16](v, int(row)))
+	case types.Int32:
+		x = int64(loop.At[int32](v, int(row)))
+	default:
+		x = loop.At[int64](v, int(row))
+	}
+	p := &a.short[group]
+	if rest := p.sum - x; len(a.long) == 0 && (p.sum^x)&(p.sum^rest) >= 0 {
+		p.sum, p.n = rest, p.n-1
+	} else {
+		a.whole(group).Sub(numeric.FromInt64(x))
+	}
+	return nil
+}
+
+func (a *sumWhole) Merge(other function.Aggregator, from, to int) error {
+	return a.sumNumeric.Merge(&other.(*sumWhole).sumNumeric, from, to)
+}

@@ -1,0 +1,171 @@
+package math
+
+import (
+	"math"
+
+	"datapunk/sql/function"
+	"datapunk/types/numeric"
+	"datapunk/types/vector"
+)
+
+// A column of numerics that is held as integers of one scale stays so when it is rounded, and one of integers becomes so when it is
+// cast. The sums, groups and comparisons that follow then go the quick way too.
+
+// columnKernel computes the rows of sel from a scaled column. second is the constant integer that the function takes besides, or 0.
+// False says that something does not fit, and that nothing counts of what was written.
+type columnKernel func(in numbers, second int32, sel []int32, out *vector.Vector) bool
+
+// scaledFirst has some functions of the table try a kernel for scaled columns first.
+func scaledFirst(t function.Table) {
+	for name, fast := range map[string]columnKernel{
+		"numeric_round": toScale(nearest), "round(numeric)": toScale(nearest),
+		"numeric_trunc": toScale(inward), "trunc(numeric)": toScale(inward),
+		"numeric_ceil": toScale(upward), "numeric_floor": toScale(downward),
+		"numeric": toModifier, "numeric_uminus": signed(-1, -1), "numeric_abs": signed(-1, 1),
+		"numeric_int4": toInteger[int32], "numeric_int8": toInteger[int64], "numeric_float8": toFloat8,
+	} {
+		impl := t[name]
+		slow := impl.Eval
+		impl.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+			if values, scale, ok := args[0].Scaled(); ok && scale < len(factors) && (len(args) == 1 || args[1].Const) {
+				var second int32
+				if len(args) > 1 {
+					second = vector.Of[int32](args[1])[0]
+				}
+				if fast(numbers{values, -1, scale}, second, sel, out) {
+					return nil
+				}
+			}
+			return slow(c, args, sel, out)
+		}
+		t[name] = impl
+	}
+	t["int2_numeric"], t["int4_numeric"] = fromInteger[int16](t["int2_numeric"]), fromInteger[int32](t["int4_numeric"])
+	t["int8_numeric"] = fromInteger[int64](t["int8_numeric"])
+}
+
+// direction is where a number goes that loses digits.
+type direction uint8
+
+const (
+	nearest direction = iota // a half goes away from zero
+	inward
+	upward
+	downward
+)
+
+// cut divides by a power of ten.
+func (d direction) cut(x, by int64) int64 {
+	q, rest := x/by, x%by
+	switch {
+	case d == nearest && 2*rest >= by, d == upward && rest > 0:
+		return q + 1
+	case d == nearest && 2*rest <= -by, d == downward && rest < 0:
+		return q - 1
+	}
+	return q
+}
+
+// toScale gives numbers so many digits behind the point.
+func toScale(d direction) columnKernel {
+	return func(in numbers, scale int32, sel []int32, out *vector.Vector) bool {
+		return rescale(in, int(scale), d, math.MaxInt64, sel, out)
+	}
+}
+
+// toModifier is the cast to numeric(p, s).
+func toModifier(in numbers, mod int32, sel []int32, out *vector.Vector) bool {
+	precision, scale, ok := numeric.SplitTypmod(mod)
+	most := int64(math.MaxInt64)
+	if ok && precision < len(factors) {
+		most = factors[precision] - 1
+	}
+	return ok && rescale(in, scale, nearest, most, sel, out)
+}
+
+// rescale brings numbers to a scale, at which none may be larger than most.
+func rescale(in numbers, scale int, d direction, most int64, sel []int32, out *vector.Vector) bool {
+	if scale < 0 || scale >= len(factors) {
+		return false
+	}
+	r := out.Scale(scale)
+	if r == nil {
+		return false
+	}
+	by, times := factors[max(in.scale-scale, 0)], factors[max(scale-in.scale, 0)]
+	most /= times
+	for _, i := range sel {
+		x := in.values[i]
+		if by > 1 {
+			x = d.cut(x, by)
+		}
+		if x > most || x < -most {
+			return false
+		}
+		r[i] = x * times
+	}
+	return true
+}
+
+// signed multiplies the numbers below zero by one sign, and the others by another.
+func signed(below, others int64) columnKernel {
+	return func(in numbers, _ int32, sel []int32, out *vector.Vector) bool {
+		r := out.Scale(in.scale)
+		for _, i := range sel {
+			switch x := in.values[i]; {
+			case r == nil || x == math.MinInt64:
+				return false
+			case x < 0:
+				r[i] = x * below
+			default:
+				r[i] = x * others
+			}
+		}
+		return true
+	}
+}
+
+func toInteger[T int32 | int64](in numbers, _ int32, sel []int32, out *vector.Vector) bool {
+	r, by := vector.Of[T](out), factors[in.scale]
+	for _, i := range sel {
+		x := nearest.cut(in.values[i], by)
+		if r[i] = T(x); int64(r[i]) != x {
+			return false
+		}
+	}
+	return true
+}
+
+// toFloat8 divides two floats that are exact, which gives the nearest to their quotient.
+func toFloat8(in numbers, _ int32, sel []int32, out *vector.Vector) bool {
+	const exact = 1 << 53
+	r, by := vector.Of[float64](out), float64(factors[in.scale])
+	for _, i := range sel {
+		x := in.values[i]
+		if x > exact || x < -exact {
+			return false
+		}
+		r[i] = float64(x) / by
+	}
+	return true
+}
+
+// fromInteger is the cast to numeric that makes a scaled column.
+func fromInteger[T int16 | int32 | int64](general function.Impl) function.Impl {
+	slow := general.Eval
+	general.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		var r []int64
+		if !args[0].Const {
+			r = out.Scale(0)
+		}
+		if r == nil {
+			return slow(c, args, sel, out)
+		}
+		values := vector.Of[T](args[0])
+		for _, i := range sel {
+			r[i] = int64(values[i])
+		}
+		return nil
+	}
+	return general
+}
