@@ -361,9 +361,10 @@ type View interface {
 	Get(ctx context.Context, key []byte) (value []byte, found bool, err error)
 	// Scan reads a span in key order.
 	Scan(span Span, opts ScanOptions) Scanner
-	// Parts cuts a span into about n, which several goroutines may Scan at once. It gives none if
-	// they may not: the transaction has written, or notes what it reads. It may not write
-	// either until their scanners are closed.
+	// Shared tells whether several goroutines may read at once. They may not where the transaction notes what it reads, or has
+	// written much. If it has written at all, the caller must be sure that it stays still until they have ended.
+	Shared(still bool) bool
+	// Parts cuts a span into about n. It gives none if there is too little to cut.
 	Parts(span Span, n int) ([]Span, error)
 	// Settled tells that all this View does not see will be found by scans with Since of its snapshot. If not, a large
 	// transaction is under way, or was when the View was opened.

@@ -30,7 +30,7 @@ func (a *Aggregate) divide() (done bool, err error) {
 	if !ok || !a.node.Shared || !a.env.Whole || !a.orderless() || !a.worthSharing() {
 		return false, nil
 	}
-	parts, err := in.Divide(a.node.Est.Total, 0)
+	parts, err := in.Divide(op.Ask{Cost: a.node.Est.Total})
 	if parts == nil || err != nil {
 		return false, err
 	}

@@ -12,12 +12,12 @@ import (
 var _ op.Divisible = (*Aggregate)(nil)
 
 // Divide is op.Divisible's.
-func (a *Aggregate) Divide(cost float64, _ int) (*op.Parts, error) {
+func (a *Aggregate) Divide(ask op.Ask) (*op.Parts, error) {
 	in, ok := a.in.(op.Divisible)
 	if !ok || a.node.Together == 0 || a.stream == nil || a.stream.enough > 0 {
 		return nil, nil
 	}
-	return in.Divide(cost, a.node.Together)
+	return in.Divide(op.Ask{Cost: ask.Cost, Together: a.node.Together})
 }
 
 // Twin is op.Divisible's.

@@ -38,7 +38,7 @@ type Builder struct {
 // New makes a builder for a plan, and lets expressions open its subqueries.
 func New(env *op.Env, catalog Catalog, system scan.Provider, p *plan.Plan) *Builder {
 	b := &Builder{Env: env, Catalog: catalog, System: system, plan: p, ctes: map[*plan.CTE]*with{}, unions: map[*plan.RecursiveUnion]*flow.Recursion{}}
-	env.Subplan = b.subplan
+	env.Subplan, env.Still = b.subplan, p.Still
 	return b
 }
 
@@ -58,7 +58,11 @@ func (b *Builder) Build(n plan.Node) (op.Operator, error) {
 	}
 	if in, ok := o.(op.Divisible); ok && err == nil && n.Divisible() {
 		est := n.Estimate()
-		g := flow.NewGather(b.Env, in, est.Total-est.Rows*b.plan.Handed)
+		cost := est.Total - est.Rows*b.plan.Handed
+		if p, ok := n.(*plan.Project); ok {
+			cost += p.Work
+		}
+		g := flow.NewGather(b.Env, in, cost)
 		j, _ := n.(*plan.Join)
 		o, g.Rest = g, j != nil && (j.Kind == logical.Right || j.Kind == logical.Full)
 	}
@@ -89,7 +93,7 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 		if n.Order != nil && !n.Apart {
 			return sort.NewInputs(b.Env, n, list), nil
 		}
-		return flow.NewAppend(list), nil
+		return flow.NewAppend(b.Env, n, list), nil
 	}
 	if inputs := n.Inputs(); len(inputs) > 0 {
 		if in, err = b.Build(inputs[0]); err != nil {
@@ -130,7 +134,7 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 			return flow.NewSets(b.Env, n, in)
 		}
 		p, err := flow.NewProject(b.Env, n, in)
-		if err != nil || !n.Parallel {
+		if err != nil || !n.Thin {
 			return p, err
 		}
 		return setop.NewThin(p, n.Out), nil

@@ -16,9 +16,8 @@ import (
 // Chosen is an Append of partitions that reads only those that can have rows which a statement asks for, by the values that
 // it runs with. The operators of a partition are made when it is first read.
 type Chosen struct {
-	env     *op.Env
+	division
 	catalog catalog.Snapshot
-	node    *plan.Append
 	build   func(plan.Node) (op.Operator, error)
 	places  map[types.OID]int // of the partitions in node
 	ins     []op.Operator     // by these places
@@ -33,7 +32,7 @@ type Chosen struct {
 
 // NewChosen opens one; build makes the operator of an input.
 func NewChosen(env *op.Env, node *plan.Append, c catalog.Snapshot, build func(plan.Node) (op.Operator, error)) *Chosen {
-	n := &Chosen{env: env, catalog: c, node: node, build: build, places: make(map[types.OID]int, len(node.Leaves)), ins: make([]op.Operator, len(node.Leaves)), values: map[expr.Expr]*eval.Eval{}}
+	n := &Chosen{division: division{env: env, node: node}, catalog: c, build: build, places: make(map[types.OID]int, len(node.Leaves)), ins: make([]op.Operator, len(node.Leaves)), values: map[expr.Expr]*eval.Eval{}}
 	for i, oid := range node.Leaves {
 		n.places[oid] = i
 	}
@@ -88,6 +87,7 @@ func (n *Chosen) value(e expr.Expr) (*vector.Vector, bool, error) {
 
 // Open opens the first partition.
 func (n *Chosen) Open() error {
+	n.undivide()
 	n.at = 0
 	if err := n.choose(); err != nil {
 		return err
@@ -149,8 +149,21 @@ func (n *Chosen) Next(budget int) (*vector.Batch, error) {
 	return nil, nil
 }
 
-// Close closes the partition that is being read.
+// Divide is op.Divisible's.
+func (n *Chosen) Divide(ask op.Ask) (*op.Parts, error) {
+	if ask.Parts > 0 && n.at == len(n.kept) {
+		return &op.Parts{}, nil
+	}
+	parts, err := n.divide(ask, n.kept[n.at:], n.input)
+	if parts != nil {
+		n.at = len(n.kept)
+	}
+	return parts, err
+}
+
+// Close closes the partitions that are being read.
 func (n *Chosen) Close() {
+	n.undivide()
 	if n.at < len(n.kept) && n.ins[n.kept[n.at]] != nil {
 		n.ins[n.kept[n.at]].Close()
 	}

@@ -77,9 +77,9 @@ func (f *Filter) Next(budget int) (*vector.Batch, error) {
 func (f *Filter) Close() { f.in.Close() }
 
 // Divide is op.Divisible's.
-func (f *Filter) Divide(cost float64, together int) (*op.Parts, error) {
+func (f *Filter) Divide(ask op.Ask) (*op.Parts, error) {
 	if in, ok := f.in.(op.Divisible); ok && f.held == nil {
-		return in.Divide(cost, together)
+		return in.Divide(ask)
 	}
 	return nil, nil
 }
@@ -261,16 +261,16 @@ func (p *Project) rows(b *vector.Batch, sel []int32) ([]int32, error) {
 // Close closes the input.
 func (p *Project) Close() { p.in.Close() }
 
-// Divide is op.Lending's.
-func (p *Project) Divide(cost float64, together int) (*op.Parts, error) {
-	if in, ok := p.in.(op.Divisible); ok && p.node.Parallel && p.held == nil && len(p.rest) == 0 {
-		return in.Divide(cost, together)
+// Divide is op.Divisible's.
+func (p *Project) Divide(ask op.Ask) (*op.Parts, error) {
+	if in, ok := p.in.(op.Divisible); ok && p.held == nil && len(p.rest) == 0 {
+		return in.Divide(ask)
 	}
 	return nil, nil
 }
 
-// Lender is op.Lending's.
-func (p *Project) Lender(env *op.Env) (op.Lender, error) {
+// Twin is op.Divisible's.
+func (p *Project) Twin(env *op.Env) (op.Twin, error) {
 	in, err := p.in.(op.Divisible).Twin(env)
 	if in == nil || err != nil {
 		return nil, err
@@ -280,16 +280,21 @@ func (p *Project) Lender(env *op.Env) (op.Lender, error) {
 		return nil, err
 	}
 	t.most = vector.Size
-	return &projectLender{t, in}, nil
+	return &projectTwin{Project: t, from: in, Handing: op.NewHanding(p.node.Out)}, nil
 }
 
-// projectLender computes into memory of its own.
-type projectLender struct {
+type projectTwin struct {
 	*Project
+	op.Handing
 	from op.Twin
 }
 
-func (t *projectLender) Take(part kv.Span) { t.from.Take(part) }
+func (t *projectTwin) Take(part kv.Span) { t.from.Take(part) }
+
+func (t *projectTwin) Next(budget int) (*vector.Batch, error) {
+	b, err := t.Project.Next(budget)
+	return t.Hand(b), err
+}
 
 // Sets is a projection with set-returning calls: each input row gives as many rows
 // as the longest of its sets, shorter ones padded with nulls.
@@ -585,45 +590,6 @@ func (l *Limit) nextTies(budget int) (*vector.Batch, error) {
 
 // Close closes the input.
 func (l *Limit) Close() { l.in.Close() }
-
-// Append gives its inputs' rows one input after another.
-type Append struct {
-	ins []op.Operator
-	at  int
-}
-
-// NewAppend opens an append.
-func NewAppend(ins []op.Operator) *Append { return &Append{ins: ins} }
-
-// Open opens the first input.
-func (a *Append) Open() error {
-	a.at = 0
-	return a.ins[0].Open()
-}
-
-// Next passes rows on.
-func (a *Append) Next(budget int) (*vector.Batch, error) {
-	for a.at < len(a.ins) {
-		b, err := a.ins[a.at].Next(budget)
-		if b != nil || err != nil {
-			return b, err
-		}
-		a.ins[a.at].Close()
-		if a.at++; a.at < len(a.ins) {
-			if err := a.ins[a.at].Open(); err != nil {
-				return nil, err
-			}
-		}
-	}
-	return nil, nil
-}
-
-// Close closes the inputs.
-func (a *Append) Close() {
-	for _, in := range a.ins {
-		in.Close()
-	}
-}
 
 // Unique drops rows equal to the one before in the key columns.
 type Unique struct {

@@ -43,9 +43,12 @@ func (g *Gate) Next(budget int) (*vector.Batch, error) {
 }
 
 // Divide is op.Divisible's.
-func (g *Gate) Divide(cost float64, together int) (*op.Parts, error) {
+func (g *Gate) Divide(ask op.Ask) (*op.Parts, error) {
+	if g.shut && ask.Parts > 0 {
+		return &op.Parts{}, nil
+	}
 	if in, ok := g.Operator.(op.Divisible); ok && !g.shut {
-		return in.Divide(cost, together)
+		return in.Divide(ask)
 	}
 	return nil, nil
 }

@@ -61,11 +61,11 @@ func (g *Gather) Close() {
 }
 
 // Divide is op.Divisible's: a Gather above takes the work over.
-func (g *Gather) Divide(cost float64, together int) (*op.Parts, error) {
+func (g *Gather) Divide(ask op.Ask) (*op.Parts, error) {
 	if g.team != nil {
 		return nil, nil
 	}
-	return g.in.Divide(cost, together)
+	return g.in.Divide(ask)
 }
 
 // Twin is op.Divisible's.
@@ -92,7 +92,7 @@ func (g *Gather) dismiss() {
 
 // assemble starts the goroutines, if there are to be any.
 func (g *Gather) assemble() error {
-	parts, err := g.in.Divide(g.cost, 0)
+	parts, err := g.in.Divide(op.Ask{Cost: g.cost})
 	if parts == nil || err != nil {
 		return err
 	}

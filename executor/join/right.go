@@ -132,7 +132,7 @@ func (h *Hash) markApart() (done bool, err error) {
 	if !ok || !h.node.Shared || !h.env.Whole || h.spilled || h.ended {
 		return false, nil
 	}
-	parts, err := left.Divide(h.node.Est.Total, 0)
+	parts, err := left.Divide(op.Ask{Cost: h.node.Est.Total})
 	if parts == nil || err != nil {
 		return false, err
 	}

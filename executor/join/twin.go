@@ -10,17 +10,17 @@ var _, _ op.Divisible = (*Hash)(nil), (*Nested)(nil)
 
 // Divide is op.Divisible's: several goroutines can probe a table in memory, or each join some pairs of partitions. The right rows
 // of a table that none of them meets are this join's own to give, afterwards.
-func (h *Hash) Divide(cost float64, together int) (*op.Parts, error) {
+func (h *Hash) Divide(ask op.Ask) (*op.Parts, error) {
 	left, ok := h.left.in.(op.Divisible)
 	switch {
 	case h.batch != nil || h.ended || h.pass != nil:
 		return nil, nil
 	case h.spilled:
-		return h.dividePairs(cost), nil
+		return h.dividePairs(ask.Cost), nil
 	case !ok:
 		return nil, nil
 	}
-	return left.Divide(cost, together)
+	return left.Divide(ask)
 }
 
 // dividePairs makes a part of each pair of partitions.
@@ -102,12 +102,12 @@ func (t *hashTwin) Into(b *vector.Batch) *vector.Batch { return t.into(b) }
 func (t *hashTwin) Close() { t.from.Close() }
 
 // Divide is op.Divisible's: several goroutines can each look right rows up.
-func (n *Nested) Divide(cost float64, together int) (*op.Parts, error) {
+func (n *Nested) Divide(ask op.Ask) (*op.Parts, error) {
 	left, ok := n.left.(op.Divisible)
 	if !ok || n.another == nil || n.batch != nil || n.ended {
 		return nil, nil
 	}
-	return left.Divide(cost, together)
+	return left.Divide(ask)
 }
 
 // Twin is op.Divisible's.

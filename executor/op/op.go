@@ -75,6 +75,8 @@ type Env struct {
 	LockTimeout   int64 // ms
 	// Whole: the statement runs to its end before the transaction does anything else.
 	Whole bool
+	// Still: the transaction writes nothing while other goroutines read for the statement.
+	Still bool
 	// KeyFilters are what the hash joins under way have found out for scans.
 	KeyFilters map[*plan.KeyFilter]*hash.Filter
 	// Worst is what the sorts under way can tell scans.

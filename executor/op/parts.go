@@ -16,13 +16,22 @@ import (
 // what is done to its rows one by one.
 type Divisible interface {
 	Operator
-	// Divide cuts what is not read yet into parts, if that is worth it for work of this cost: else
-	// it returns nil. Rows that agree in so many first columns of the table's key, or of a sort's, come together, in one part. Afterwards the
-	// operator itself gives no more rows.
-	Divide(cost float64, together int) (*Parts, error)
+	// Divide cuts what is not read yet into parts, if that is worth it: else it returns nil. Afterwards the operator itself gives no
+	// more rows.
+	Divide(Ask) (*Parts, error)
 	// Twin makes an operator that does the same for part after part, with all that this one has
 	// built, in an environment of its own. It may be nil where Divide is.
 	Twin(env *Env) (Twin, error)
+}
+
+// Ask says for what an operator is divided.
+type Ask struct {
+	// Cost is that of all the work on its rows.
+	Cost float64
+	// Together: rows that agree in so many first columns of the table's key, or of a sort's, come in one part.
+	Together int
+	// Parts, if set, is about how many are wanted by somebody who has the goroutines already. One will do then, or none.
+	Parts int
 }
 
 // Parts are the stretches of a table that make up its rows in their order.
@@ -42,24 +51,11 @@ func Ends(part kv.Span) (from, to int) {
 	return int(binary.BigEndian.Uint64(part.Start)), int(binary.BigEndian.Uint64(part.End))
 }
 
-// Lending is an operator that is divided as a Divisible is, but cannot hand rows to another goroutine. It takes one above it
-// that copies them (setop.Thin).
-type Lending interface {
-	Operator
-	Divide(cost float64, together int) (*Parts, error)
-	Lender(env *Env) (Lender, error)
-}
-
-// Lender gives the rows of one part at a time, which live until its next call. It is never opened.
-type Lender interface {
+// Twin gives the rows of one part at a time. They live until its next call, unless Into has given them a batch. It is never opened.
+type Twin interface {
 	Operator
 	// Take begins a part.
 	Take(part kv.Span)
-}
-
-// Twin is a Lender whose rows can be handed to another goroutine.
-type Twin interface {
-	Lender
 	// Into makes the next rows go to a batch that no later call touches: one that Into returned
 	// before and whose rows have been read, or nil for a new one, which it returns.
 	Into(b *vector.Batch) *vector.Batch
@@ -69,7 +65,7 @@ type Twin interface {
 // there, and its Tally added to this one's once the goroutine has ended.
 func (e *Env) Beside() *Env {
 	env, values := *e, *e.Env
-	values.Outer = maps.Clone(values.Outer)
+	values.Env, values.Outer = values.Env.Beside(), maps.Clone(values.Outer)
 	if values.Outer == nil {
 		values.Outer = map[expr.ColumnID]*vector.Vector{}
 	}

@@ -199,11 +199,11 @@ func (f *File) Close() { f.reading.close() }
 var _ op.Divisible = (*File)(nil)
 
 // Divide is op.Divisible's: each part of the files is one.
-func (f *File) Divide(cost float64, _ int) (*op.Parts, error) {
+func (f *File) Divide(ask op.Ask) (*op.Parts, error) {
 	if f.held != nil || f.rows != nil || f.end-f.next < 2 {
 		return nil, nil
 	}
-	_, workers, release := f.env.Session.Spread(kv.Span{}, cost)
+	_, workers, release := f.env.Session.Spread(kv.Span{}, ask.Cost)
 	if workers == 0 {
 		return nil, nil
 	}

@@ -22,9 +22,9 @@ type needle struct {
 	value  *vector.Vector
 }
 
-// needles finds such conditions, if fewer rows are expected than there are segments and no condition may fail.
+// needles finds such conditions, if fewer rows are expected than there are segments and rows may be passed over.
 func (s *Table) needles(t *column.Table) (list []needle) {
-	if s.node.Est.Rows >= float64(len(t.Segments)) || slices.ContainsFunc(s.conds, fails) {
+	if s.node.Est.Rows >= float64(len(t.Segments)) || !skipping(t, s.conds) {
 		return nil
 	}
 	for _, e := range s.conds {

@@ -14,11 +14,14 @@ import (
 var _ op.Divisible = (*Table)(nil)
 
 // Divide is op.Divisible's. Only the rows of a table in their own order are read in parts.
-func (s *Table) Divide(cost float64, together int) (*op.Parts, error) {
-	if s.index != nil || s.points || s.held != nil {
+func (s *Table) Divide(ask op.Ask) (*op.Parts, error) {
+	if s.index != nil || s.points || s.held != nil || !s.env.View.Shared(s.env.Still) {
 		return nil, nil
 	}
 	s.resume()
+	if ask.Parts > 0 && s.scanner == nil && len(s.spans) == 0 && !s.segments.begun {
+		return &op.Parts{}, nil
+	}
 	span, ok := s.unread()
 	if s.segments.table != nil {
 		var err error
@@ -32,29 +35,24 @@ func (s *Table) Divide(cost float64, together int) (*op.Parts, error) {
 	if err := s.foresee(span); err != nil {
 		return nil, err
 	}
-	n, workers, release := s.env.Session.Spread(span, cost)
-	if workers == 0 {
+	n, workers, release := s.hire(span, ask)
+	if n == 0 {
 		return nil, nil
 	}
-	if !s.steady { // subqueries may have use for the goroutines first
-		if release(); !s.settle() {
-			return nil, nil
-		}
-		if n, workers, release = s.env.Session.Spread(span, cost); workers == 0 {
-			return nil, nil
-		}
-	}
 	spans, err := s.env.View.Parts(span, n)
-	if err != nil || len(spans) < 2 {
+	if err != nil || len(spans) < 2 && ask.Parts == 0 {
 		release()
 		return nil, err
+	}
+	if len(spans) == 0 {
+		spans = []kv.Span{span}
 	}
 	if s.segments.table != nil {
 		spans = s.segments.table.Align(s.table.Prefix, spans)
 		s.segments.close()
 	}
-	if together > 0 {
-		spans = s.together(spans, together)
+	if ask.Together > 0 {
+		spans = s.together(spans, ask.Together)
 	}
 	if s.node.Reverse {
 		slices.Reverse(spans)
@@ -63,6 +61,23 @@ func (s *Table) Divide(cost float64, together int) (*op.Parts, error) {
 	s.spans = s.spans[:0]
 	s.Pause()
 	return &op.Parts{Spans: spans, Workers: workers, Release: release}, nil
+}
+
+// hire finds how many parts a span is worth, and goroutines for them unless the asker has some. No parts: it is not to be divided.
+func (s *Table) hire(span kv.Span, ask op.Ask) (parts, workers int, release func()) {
+	spread := func() (int, int, func()) {
+		if ask.Parts > 0 {
+			return ask.Parts, 0, func() {}
+		}
+		return s.env.Session.Spread(span, ask.Cost)
+	}
+	if parts, workers, release = spread(); parts == 0 || s.steady {
+		return parts, workers, release
+	}
+	if release(); !s.settle() { // subqueries may have use for the goroutines first
+		return 0, 0, nil
+	}
+	return spread()
 }
 
 // together moves the borders of spans that follow each other so that rows are in one that agree in the first columns of the key.
@@ -110,7 +125,7 @@ func (s *Table) Twin(env *op.Env) (op.Twin, error) {
 	}
 	w := &Table{env: env, node: s.node, table: s.table, conds: conds, steady: s.steady, batch: s.newBatch(),
 		counting: counting{tally: (*tally.Session)(nil).Of(0), begun: true, whole: &s.counting}}
-	w.segments.table, w.segments.needles, w.bounded = s.segments.table, s.segments.needles, s.bounded
+	w.segments.table, w.segments.needles, w.segments.bounds = s.segments.table, s.segments.needles, s.segments.bounds
 	w.segments.worst, w.segments.foresight, w.yielding = s.segments.worst, s.segments.foresight, s.yields()
 	w.keyed = slices.Clone(s.keyed)
 	for i := range w.keyed {

@@ -3,9 +3,12 @@ package scan
 import (
 	"slices"
 
+	"datapunk/catalog/desc"
+	"datapunk/index/column"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/fit"
 	"datapunk/types/numeric"
@@ -25,13 +28,21 @@ type bound struct {
 	known  bool
 }
 
-// bounds finds such conditions. There are none if some condition may fail: its error would depend on which rows are looked at.
-func (s *Table) bounds() {
-	if s.bounded != nil || slices.ContainsFunc(s.conds, fails) {
-		return
+// skipping tells whether rows of a table may be passed over that some of the conditions refuse. Another condition may fail on such
+// a row. A table of one segment raises that error; a larger one is read as if it had an index, and does not. No row is passed over
+// that a user's function, or a volatile one, would see.
+func skipping(t *column.Table, conds []expr.Expr) bool {
+	if len(t.Segments) < 2 {
+		return !slices.ContainsFunc(conds, fails)
 	}
-	s.bounded = []bound{}
-	for _, e := range s.conds {
+	noticed := func(f *function.Func) bool { return f.Volatility == function.Volatile || f.OID >= desc.FirstUser }
+	return !slices.ContainsFunc(conds, func(e expr.Expr) bool { return expr.HasSubquery(e) || expr.Calls(e, noticed) })
+}
+
+// bounds finds such conditions among some.
+func (s *Table) bounds(conds []expr.Expr) []bound {
+	list := []bound{}
+	for _, e := range conds {
 		call, ok := e.(*expr.Call)
 		if !ok || len(call.Args) != 2 || call.Operator == 0 || s.env.Functions == nil {
 			continue
@@ -55,9 +66,10 @@ func (s *Table) bounds() {
 		}
 		if by, err := eval.Compile(value, nil, s.env.Env); err == nil {
 			b.by = by
-			s.bounded = append(s.bounded, b)
+			list = append(list, b)
 		}
 	}
+	return list
 }
 
 // numbered tells the types whose order is that of their numbers in a segment.
@@ -93,9 +105,9 @@ func (s *Table) dependent(e expr.Expr) bool {
 }
 
 // know computes the values that columns are compared with.
-func (s *Table) know() {
-	for i := range s.bounded {
-		b := &s.bounded[i]
+func (s *Table) know(list []bound) {
+	for i := range list {
+		b := &list[i]
 		b.known = false
 		v, err := b.by.Value()
 		if err != nil || v.Null(0) {
@@ -123,8 +135,8 @@ func (s *Table) know() {
 
 // hopeless tells whether no row of the window can meet all conditions.
 func (s *Table) hopeless() (bool, error) {
-	for i := range s.bounded {
-		b := &s.bounded[i]
+	for i := range s.segments.bounds {
+		b := &s.segments.bounds[i]
 		if !b.known {
 			continue
 		}

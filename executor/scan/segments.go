@@ -21,6 +21,7 @@ type segments struct {
 	later *column.Table // to be read once many rows were looked at in vain
 	worst *op.Worst     // of a sort above, or nil
 	foresight
+	bounds  []bound
 	needles []needle
 	asked   int           // one more than the segment that they were looked for in,
 	lacks   bool          // and whether it lacks one
@@ -41,12 +42,18 @@ func (s *Table) columnar() (err error) {
 	if t == nil || !t.Worth(s.table.Prefix, s.spans[0]) {
 		return nil
 	}
+	skips := skipping(t, s.conds)
 	s.segments.table, s.segments.needles, s.segments.asked = t, s.needles(t), 0
-	if s.segments.worst = nil; n.Best != nil && numbered(n.Out[n.Best.Place].T) && !slices.ContainsFunc(s.conds, fails) {
+	if s.segments.worst = nil; n.Best != nil && numbered(n.Out[n.Best.Place].T) && skips {
 		s.segments.worst = s.env.Worst[n.Best]
 	}
-	s.bounds()
-	s.know()
+	if s.segments.bounds = nil; skips {
+		if s.bounded == nil {
+			s.bounded = s.bounds(s.conds)
+		}
+		s.segments.bounds = s.bounded
+		s.know(s.bounded)
+	}
 	if s.bitmaps, err = s.newBitmaps(); s.bitmaps == nil || err != nil {
 		return err
 	}

@@ -27,5 +27,9 @@ func (s *Table) settle() bool {
 			return nil
 		})
 	}
+	if g := &s.segments; known && g.table != nil && skipping(g.table, s.settled) {
+		g.bounds = s.bounds(s.settled)
+		s.know(g.bounds)
+	}
 	return known
 }

@@ -10,25 +10,25 @@ import (
 // Thin stands below an operator to which only the first of equal rows matters. It gives the rows of its input as they are, but its
 // twins drop those that they have met before. A twin takes its parts in their order, so the first of equal rows always stays.
 type Thin struct {
-	op.Lending
+	op.Divisible
 	columns []plan.Column
 }
 
 // NewThin opens one over an input with some columns.
-func NewThin(in op.Lending, columns []plan.Column) *Thin { return &Thin{in, columns} }
+func NewThin(in op.Divisible, columns []plan.Column) *Thin { return &Thin{in, columns} }
 
 // Twin is op.Divisible's.
 func (t *Thin) Twin(env *op.Env) (op.Twin, error) {
-	from, err := t.Lender(env)
+	from, err := t.Divisible.Twin(env)
 	if from == nil || err != nil {
 		return nil, err
 	}
-	return &thinTwin{Lender: from, env: env, seen: NewSeen(t.columns), memory: env.Space.Hashing(), out: op.NewBatch(t.columns, 1)}, nil
+	return &thinTwin{Twin: from, env: env, seen: NewSeen(t.columns), memory: env.Space.Hashing(), out: op.NewBatch(t.columns, 1)}, nil
 }
 
 // thinTwin drops the repetitions in its parts.
 type thinTwin struct {
-	op.Lender
+	op.Twin
 	env    *op.Env
 	seen   *Seen // nil: too few rows were dropped for that to pay
 	read   int   // rows since seen was empty
@@ -55,7 +55,7 @@ func (t *thinTwin) Into(b *vector.Batch) *vector.Batch {
 
 func (t *thinTwin) Next(budget int) (*vector.Batch, error) {
 	for {
-		b, err := t.Lender.Next(budget)
+		b, err := t.Twin.Next(budget)
 		if b == nil || err != nil {
 			return nil, err
 		}
@@ -96,6 +96,6 @@ func (t *thinTwin) fresh(b *vector.Batch) ([]int32, error) {
 }
 
 func (t *thinTwin) Close() {
-	t.Lender.Close()
+	t.Twin.Close()
 	t.memory.Close()
 }

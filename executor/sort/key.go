@@ -7,6 +7,7 @@ import (
 	"datapunk/types"
 	"datapunk/types/collate"
 	"datapunk/types/kernel"
+	"datapunk/types/numeric"
 	"datapunk/types/vector"
 )
 
@@ -114,6 +115,8 @@ func prefix(t *types.Type, collation types.OID) (of func(*vector.Vector, int) ui
 		return func(v *vector.Vector, i int) uint64 { return float(float64(vector.Of[float32](v)[v.Index(i)])) }, true
 	case types.Float64:
 		return func(v *vector.Vector, i int) uint64 { return float(vector.Of[float64](v)[v.Index(i)]) }, true
+	case types.Numeric:
+		return func(v *vector.Vector, i int) uint64 { return float(nearest(v.Number(i))) }, false
 	case types.Bytes:
 		switch {
 		case !kernel.Bytewise(t), t.IsRange(), t.IsMultirange(), t.Collatable() && !collate.Bytewise(uint32(collation)):
@@ -122,6 +125,15 @@ func prefix(t *types.Type, collation types.OID) (of func(*vector.Vector, int) ui
 		return func(v *vector.Vector, i int) uint64 { return eight(v.Bytes(i)) }, false
 	}
 	return nil, false
+}
+
+// nearest is the float that is nearest to a number, or an infinity. Rounding keeps the order.
+func nearest(d numeric.Decimal) float64 {
+	f, err := d.Float64()
+	if err != nil && d.Abs().Cmp(numeric.One) > 0 {
+		return math.Inf(d.Sign())
+	}
+	return f
 }
 
 // eight is the first eight bytes as a number, with zeros behind fewer.

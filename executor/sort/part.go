@@ -10,18 +10,18 @@ import (
 
 var _ op.Divisible = (*Sort)(nil)
 
-// Divide is op.Divisible's, for rows that were sorted in memory and are not given yet. Rows that agree in the first together keys
+// Divide is op.Divisible's, for rows that were sorted in memory and are not given yet. Rows that agree in the first keys
 // are in one part.
-func (s *Sort) Divide(cost float64, together int) (*op.Parts, error) {
+func (s *Sort) Divide(ask op.Ask) (*op.Parts, error) {
 	t := s.sorter
-	if t == nil || s.pieces != nil || t.merge != nil || t.at > 0 || together > len(s.keys) {
+	if t == nil || s.pieces != nil || t.merge != nil || t.at > 0 || ask.Together > len(s.keys) {
 		return nil, nil
 	}
-	n, workers, release := s.env.Session.Spread(kv.Span{}, cost)
+	n, workers, release := s.env.Session.Spread(kv.Span{}, ask.Cost)
 	if workers == 0 {
 		return nil, nil
 	}
-	keys, cols := s.keys[:together], t.keyColumns(t.rows)
+	keys, cols := s.keys[:ask.Together], t.keyColumns(t.rows)
 	p := &op.Parts{Workers: workers, Release: release}
 	for from, rows := 0, len(t.order); from < rows; {
 		last := t.order[min(from+max(rows/n, 1), rows)-1]

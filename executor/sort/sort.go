@@ -34,14 +34,14 @@ type Sort struct {
 	skip   *eval.Eval
 	sorter *Sorter
 	pieces *pieces // nil: the whole input is sorted at once
-	best   *plan.Best
+	node   *plan.Sort
 	usage  budget.Usage
 	out    vector.Batch
 }
 
 // New opens a sort.
 func New(env *op.Env, node *plan.Sort, in op.Operator) (*Sort, error) {
-	s := &Sort{env: env, in: in, best: node.Best, width: len(node.Input.Output())}
+	s := &Sort{env: env, in: in, node: node, width: len(node.Input.Output())}
 	layout := plan.Layout(node.Input.Output())
 	for _, c := range node.Input.Output() {
 		s.types = append(s.types, c.T)
@@ -89,12 +89,12 @@ func (s *Sort) Open() error {
 		}
 	}
 	s.sorter = NewSorter(s.env.Space, s.types, s.keys, s.places, int(limit))
-	if s.best != nil {
+	if s.node.Best != nil {
 		if s.env.Worst == nil {
 			s.env.Worst = map[*plan.Best]*op.Worst{}
 		}
 		s.sorter.worst = &op.Worst{Rows: limit}
-		s.env.Worst[s.best] = s.sorter.worst
+		s.env.Worst[s.node.Best] = s.sorter.worst
 	}
 	if s.env.Session != nil && s.pieces == nil {
 		s.sorter.Hire = s.hire
@@ -106,18 +106,25 @@ func (s *Sort) Open() error {
 		s.pieces.begin(int(limit))
 		return s.piece()
 	}
-	err = op.Drain(s.in, func(b *vector.Batch) error {
+	if err := s.read(); err != nil {
+		return err
+	}
+	s.in.Close()
+	return s.finish()
+}
+
+// read gives the input to the sorter.
+func (s *Sort) read() error {
+	if f := newFirsts(s); f != nil {
+		return f.read()
+	}
+	return op.Drain(s.in, func(b *vector.Batch) error {
 		cols, sel, err := s.columns(b)
 		if err != nil {
 			return err
 		}
 		return s.sorter.Add(cols, sel)
 	})
-	if err != nil {
-		return err
-	}
-	s.in.Close()
-	return s.finish()
 }
 
 // rowCost is about what ordering costs for each row, as the planner counts.

@@ -9,12 +9,12 @@ import (
 var _ op.Divisible = (*Window)(nil)
 
 // Divide is op.Divisible's: several goroutines each take whole partitions of the sort below.
-func (w *Window) Divide(cost float64, together int) (*op.Parts, error) {
+func (w *Window) Divide(ask op.Ask) (*op.Parts, error) {
 	in, ok := w.in.(op.Divisible)
-	if !ok || together > 0 || w.frames != nil {
+	if !ok || ask.Together > 0 || w.frames != nil {
 		return nil, nil
 	}
-	return in.Divide(cost, len(w.node.Partition))
+	return in.Divide(op.Ask{Cost: ask.Cost, Together: len(w.node.Partition)})
 }
 
 // Twin is op.Divisible's.

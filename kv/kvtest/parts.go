@@ -9,7 +9,7 @@ import (
 )
 
 // scanParts reads the parts of a span at once: together they are the span, in order. A store may
-// give none; it gives none to a transaction that has written.
+// give none. A transaction that has written shares its view only while it stays still, and its own rows are in the parts.
 func scanParts(f *fixture) {
 	var pairs []string
 	for i := range 1000 {
@@ -23,7 +23,7 @@ func scanParts(f *fixture) {
 	span := kv.Span{Start: k("key"), End: k("kez")}
 	parts, err := view.Parts(span, 7)
 	f.check(err)
-	if parts != nil {
+	if parts != nil && view.Shared(false) {
 		f.partsAre(view, span, parts, len(pairs)/2)
 	}
 	if parts, err := view.Parts(kv.Span{Start: k("none"), End: k("nope")}, 7); err != nil || parts != nil {
@@ -32,8 +32,12 @@ func scanParts(f *fixture) {
 	view.Close()
 	f.put(tx, "key1", "own")
 	view = f.view(tx)
-	if parts, err := view.Parts(span, 7); err != nil || parts != nil {
-		f.Fatalf("a transaction that has written got parts: %v, %v", parts, err)
+	if view.Shared(false) {
+		f.Fatalf("a transaction that may write again shares what it has written")
+	}
+	parts, err = view.Parts(span, 7)
+	if f.check(err); parts != nil && view.Shared(true) {
+		f.partsAre(view, span, parts, len(pairs)/2+1)
 	}
 	view.Close()
 	tx.Rollback()

@@ -507,6 +507,8 @@ func (v *view) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
 }
 
 // Parts cuts nothing: the model has one lock for all.
+func (v *view) Shared(bool) bool { return false }
+
 func (v *view) Parts(kv.Span, int) ([]kv.Span, error) { return nil, nil }
 
 func (v *view) Changed(l kv.Latest) bool {

@@ -11,8 +11,7 @@ import (
 // Parts cuts a span where its keys would lie if they were spread evenly between the first and the
 // last one: so no key has to be looked at but these. It is kv.View's.
 func (v *view) Parts(span kv.Span, n int) ([]kv.Span, error) {
-	t := v.t
-	if t.serial != nil || t.busy || len(t.buf.nodes) > 0 || len(t.runs) > 0 || n < 2 {
+	if n < 2 {
 		return nil, nil
 	}
 	first, err := v.edge(span, false)
@@ -60,4 +59,10 @@ func (v *view) edge(span kv.Span, last bool) ([]byte, error) {
 	}
 	key, _ := it.Row()
 	return bytes.Clone(key), nil
+}
+
+// Shared is kv.View's. Readers change nothing in a small buffer, while they sort and hash a large one.
+func (v *view) Shared(still bool) bool {
+	t := v.t
+	return t.serial == nil && !t.busy && len(t.runs) == 0 && (len(t.buf.nodes) == 0 || still && !t.buf.large)
 }

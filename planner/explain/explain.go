@@ -5,6 +5,7 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -281,7 +282,11 @@ func (m *maker) node(p plan.Node) *Node {
 		n.usage(n.Actual.Usage)
 	}
 	if n.Actual != nil && n.Actual.Workers > 0 {
-		n.Props = append(n.Props, Property{Name: "Workers Launched", Value: n.Actual.Workers})
+		workers := Property{Name: "Workers Launched", Value: n.Actual.Workers}
+		if m.options.Timing { // who turns that off wants lines that are the same in each run
+			workers.text = strconv.Itoa(int(n.Actual.Workers))
+		}
+		n.Props = append(n.Props, workers)
 	}
 	m.output(n, p.Output())
 	n.Children = append(n.Children, m.subnodes()...)

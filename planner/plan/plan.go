@@ -28,7 +28,7 @@ type Node interface {
 	Estimate() *Estimate
 	// Inputs are the nodes it reads.
 	Inputs() []Node
-	// Divisible tells whether several goroutines may each find a part of its rows.
+	// Divisible tells whether several goroutines may each find a part of its rows, and hand them to the one that asks.
 	Divisible() bool
 }
 
@@ -112,6 +112,8 @@ type Plan struct {
 	Fixed    bool         // it is good for the values alone that parameters had when it was made
 	// Handed is what it costs to give a row from one goroutine to another.
 	Handed float64
+	// Still: nothing that it calls can write while several goroutines read.
+	Still bool
 	// Asked is what hints want of its runs, nil without hints.
 	Asked *Asked
 }
@@ -361,11 +363,14 @@ type (
 		Once  bool // no condition looks at the rows: where one fails, none are read
 	}
 
-	// Project computes expressions, one for each output column. It is Parallel only where no row matters that equals an earlier one:
-	// goroutines drop those.
+	// Project computes expressions, one for each output column.
 	Project struct {
 		Unary
 		Exprs []expr.Expr
+		// Thin: no row matters that equals an earlier one, and goroutines drop those.
+		Thin bool
+		// Work is what its dear calls take beyond Est, which goroutines may share.
+		Work float64
 		// Sets: some of Exprs call set-returning functions.
 		Sets bool
 	}
@@ -406,9 +411,13 @@ type (
 		Top  expr.Expr // bigint over no column, or nil
 		Skip expr.Expr // OFFSET, added to Top
 		// Given is how many of the first keys the input is ordered by already: it is sorted piece by piece.
-		Given int
-		Best  *Best // or nil
+		Given  int
+		Best   *Best   // or nil
+		Firsts *Firsts // or nil
 	}
+
+	// Firsts says that only so many Rows are read of those that agree in a sort's first Keys, and those that tie with the last.
+	Firsts struct{ Keys, Rows int }
 
 	// Sample is TABLESAMPLE of a scan.
 	Sample struct {

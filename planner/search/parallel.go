@@ -8,24 +8,29 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
+	"datapunk/types"
 )
 
 // spread marks what several goroutines may do, in a statement that writes nothing, not even by a
 // function. In such a statement joins also narrow scans, and carry no columns that only scans look at.
+// An INSERT is such a statement up to its first row.
 func (s *Search) spread(p *plan.Plan) {
+	root := p.Root
 	if p.Command != logical.Select {
-		return
+		if root = beforeWriting(root); root == nil || p.Command != logical.Insert {
+			return
+		}
 	}
-	reads := true
+	reads, still := true, true
 	visit := func(n plan.Node) {
 		switch n.(type) {
 		case *plan.Insert, *plan.Update, *plan.Delete, *plan.Merge, *plan.LockRows:
 			reads = false
 		}
-		plan.Expressions(n, func(e expr.Expr) { reads = reads && !volatile(e) })
+		plan.Expressions(n, func(e expr.Expr) { reads, still = reads && !volatile(e), still && !callsUsers(e) })
 	}
-	plan.Walk(p.Root, visit)
-	roots := []plan.Node{p.Root}
+	plan.Walk(root, visit)
+	roots := []plan.Node{root}
 	for _, c := range p.CTEs {
 		plan.Walk(c.Root, visit)
 		roots = append(roots, c.Root)
@@ -38,6 +43,11 @@ func (s *Search) spread(p *plan.Plan) {
 		}
 	}
 	if !reads {
+		return
+	}
+	if p.Still = still; root != p.Root {
+		s.divide(root, false)
+		transfer(root)
 		return
 	}
 	for _, n := range roots {
@@ -65,9 +75,46 @@ func (s *Search) spread(p *plan.Plan) {
 	}
 }
 
+// beforeWriting finds a node that has read all of its input before the statement writes a row; nil if there is none.
+func beforeWriting(n plan.Node) plan.Node {
+	switch n := n.(type) {
+	case *plan.Aggregate:
+		if len(n.Sorted) == 0 {
+			return n
+		}
+	case *plan.Sort:
+		if n.Given == 0 {
+			return n
+		}
+	case *plan.Insert, *plan.Project, *plan.Filter, *plan.Limit, *plan.Window, *plan.Unique, *plan.Distinct:
+	default:
+		return nil
+	}
+	return beforeWriting(n.Inputs()[0])
+}
+
+// callsUsers tells whether an expression may run a user's function. Even a stable one can write, by calling another.
+func callsUsers(e expr.Expr) (found bool) {
+	user := func(f *function.Func) bool { return f.OID >= desc.FirstUser }
+	expr.Walk(e, func(e expr.Expr) bool {
+		switch n := e.(type) {
+		case *expr.Aggregate:
+			found = found || user(n.Func)
+		case *expr.Window:
+			found = found || user(n.Func)
+		case *expr.Cast:
+			found = found || n.Method == expr.ToDomain
+		}
+		found = found || expr.CallsItself(e, user)
+		return !found
+	})
+	return found
+}
+
 // divide marks the nodes whose rows can be found in parts: scans of tables, and filters and joins over them
 // that look at one row after another. It tells whether the node is one. alone: a setting leaves its tables to one goroutine.
 func (s *Search) divide(n plan.Node, alone bool) bool {
+	s.tellFirsts(n)
 	switch n := n.(type) {
 	case *plan.Scan:
 		alone = alone || s.opts.NoGatherMerge && n.Index != nil
@@ -101,8 +148,17 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 			}
 		}
 		return n.Parallel
-	case *plan.Append:
-		alone = alone || s.opts.NoParallelAppend
+	case *plan.Append: // its rows are not worth handing over: each input does that for itself
+		apart := s.opts.Hints == nil && (n.Order == nil || n.Apart) && len(n.List) > 0
+		for _, in := range n.List {
+			apart = s.divide(in, alone || s.opts.NoParallelAppend) && apart && light(in)
+		}
+		return apart
+	case *plan.Project:
+		apart := s.divide(n.Input, alone) && !n.Sets && anywhere(n.Exprs)
+		n.Work = n.Est.Rows * dearCall * float64(dearCalls(n.Exprs))
+		n.Parallel = apart && n.Work > 0
+		return apart
 	case *plan.Distinct:
 		s.thin(n.Input, alone)
 		return false
@@ -133,6 +189,32 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 		}
 	}
 	return false
+}
+
+// light tells the nodes that hold next to nothing while they are open: all inputs of an append are open when it is divided.
+func light(n plan.Node) bool {
+	switch n.(type) {
+	case *plan.Scan, *plan.Filter, *plan.Project, *plan.Append:
+		return !slices.ContainsFunc(n.Inputs(), func(in plan.Node) bool { return !light(in) })
+	}
+	return false
+}
+
+// dearCall is about what a call takes that reads or makes a text or a document, or asks for the time zone.
+const dearCall = 0.1 // µs
+
+// dearCalls counts those.
+func dearCalls(list []expr.Expr) (n int) {
+	long := func(e expr.Expr) bool { return e.Type().Phys == types.Bytes }
+	for _, e := range list {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if c, ok := e.(*expr.Call); ok && (long(c) || slices.ContainsFunc(c.Args, long) || c.Func.Volatility == function.Stable && len(c.Args) > 0) {
+				n++
+			}
+			return true
+		})
+	}
+	return n
 }
 
 // beforehand are conditions without the subqueries that a scan can run beforehand: these have one value, and nobody can tell when they
@@ -179,7 +261,8 @@ func (s *Search) thin(n plan.Node, alone bool) {
 			return
 		}
 	case *plan.Project:
-		n.Parallel = s.divide(n.Input, alone) && !n.Sets && anywhere(n.Exprs)
+		n.Parallel = s.divide(n, alone)
+		n.Thin = n.Parallel
 		return
 	}
 	s.divide(n, alone)
@@ -268,11 +351,15 @@ func repeatable(n plan.Node) bool {
 	return ok
 }
 
-// anywhere tells conditions of built-in functions that depend on nothing but their arguments.
+// anywhere tells expressions that any goroutine may compute.
 func anywhere(conds []expr.Expr) bool {
 	ok := true
 	for _, c := range conds {
 		expr.Walk(c, func(e expr.Expr) bool {
+			if c, is := e.(*expr.Call); is && c.Func.OID < desc.FirstUser && c.Func.Prints() {
+				ok = ok && !slices.ContainsFunc(c.Args, func(a expr.Expr) bool { return !function.SelfContained(a.Type()) })
+				return ok
+			}
 			ok = ok && !expr.CallsItself(e, needsSession)
 			switch n := e.(type) {
 			case *expr.Subquery:
@@ -292,5 +379,5 @@ func anywhere(conds []expr.Expr) bool {
 
 // needsSession tells functions that only the session's own goroutine may call.
 func needsSession(f *function.Func) bool {
-	return f.Volatility != function.Immutable || f.OID >= desc.FirstUser
+	return f.OID >= desc.FirstUser || f.Volatility != function.Immutable && !f.OfTime()
 }

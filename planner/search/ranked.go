@@ -49,23 +49,23 @@ func numbered(q *logical.Query) bool {
 		q.Limit == nil && q.Offset == nil && len(q.OrderBy) == 0 && !q.Distinct && len(q.On) == 0 && !q.SetReturning && !q.Volatile && len(q.Locks) == 0
 }
 
-// atMost takes apart a condition that bounds a column of f by which its rows are numbered.
-func (s *Search) atMost(c expr.Expr, f *logical.SubqueryRef) (target int, most int64, ok bool) {
+// upTo takes apart a condition that bounds a column of integers from above.
+func (s *Search) upTo(c expr.Expr) (col *expr.Column, most int64, ok bool) {
 	if s.opts.Fixed {
 		c = s.valued([]expr.Expr{c})[0]
 	}
 	call, is := s.fold(c).(*expr.Call)
 	if !is || len(call.Args) != 2 {
-		return 0, 0, false
+		return nil, 0, false
 	}
 	operator, column, value := estimate.Operator(call), call.Args[0], call.Args[1]
 	if _, first := column.(*expr.Const); first {
 		operator, column, value = estimate.Flip(operator), value, column
 	}
-	col, is := column.(*expr.Column)
+	col, is = column.(*expr.Column)
 	limit, constant := value.(*expr.Const)
 	if !is || !constant || limit.Value.Null(0) {
-		return 0, 0, false
+		return nil, 0, false
 	}
 	at := limit.Value.Index(0)
 	switch limit.T {
@@ -74,13 +74,22 @@ func (s *Search) atMost(c expr.Expr, f *logical.SubqueryRef) (target int, most i
 	case types.Int4:
 		most = int64(vector.Of[int32](limit.Value)[at])
 	default:
-		return 0, 0, false
+		return nil, 0, false
 	}
 	switch operator {
 	case "<":
 		most--
 	case "<=", "=":
 	default:
+		return nil, 0, false
+	}
+	return col, most, true
+}
+
+// atMost takes apart a condition that bounds a column of f by which its rows are numbered.
+func (s *Search) atMost(c expr.Expr, f *logical.SubqueryRef) (target int, most int64, ok bool) {
+	col, most, ok := s.upTo(c)
+	if !ok {
 		return 0, 0, false
 	}
 	place := slices.IndexFunc(f.Cols, func(c logical.Col) bool { return c.ID == col.ID })

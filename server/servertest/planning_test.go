@@ -138,3 +138,26 @@ func TestSpreadSwitches(t *testing.T) {
 		}
 	}
 }
+
+// TestSpreadShapes holds the everyday statements that several goroutines work on from the scan up to some node.
+func TestSpreadShapes(t *testing.T) {
+	conn := plainConn(t, Start(t))
+	rows(t, conn, `CREATE TABLE t (a int, at timestamptz) PARTITION BY HASH (a);
+		CREATE TABLE t0 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 0); CREATE TABLE t1 PARTITION OF t FOR VALUES WITH (MODULUS 2, REMAINDER 1);
+		INSERT INTO t SELECT g, now() - g * interval '1 min' FROM generate_series(1, 20000) g; CREATE TABLE total (day date, n int); ANALYZE t;
+		SET parallel_setup_cost = 10`)
+	rows(t, conn, "BEGIN")
+	for _, c := range []struct{ sql, node string }{
+		{"SELECT count(*) FROM t0 WHERE at::date < current_date", "Seq Scan"},
+		{"SELECT a % 7, count(*) FROM t GROUP BY 1", "Append"},
+		{"SELECT count(DISTINCT x) FROM (SELECT to_char(at, 'DD') x FROM t0 UNION ALL SELECT a::text FROM t1) s", "Append"},
+		{"INSERT INTO total SELECT at::date, count(*) FROM t GROUP BY 1", "Append"},
+		{"SELECT a % 7, count(*) FROM t GROUP BY 1", "Append"}, // the transaction has written by now
+	} {
+		plan := rows(t, conn, "EXPLAIN (ANALYZE, FORMAT YAML) "+c.sql)[0]
+		_, node, _ := strings.Cut(plan, c.node)
+		if node, _, _ = strings.Cut(node, "Node Type"); !strings.Contains(node, "Workers Launched") {
+			t.Errorf("one goroutine does the %s of %s:\n%s", c.node, c.sql, plan)
+		}
+	}
+}

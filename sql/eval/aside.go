@@ -37,27 +37,13 @@ func leavable(fn *function.Func, args []*vector.Vector) bool {
 		return false
 	}
 	return fn.Volatility == function.Immutable ||
-		bySettings[fn.Name] && !slices.ContainsFunc(args, func(v *vector.Vector) bool { return v != nil && !selfContained(v.Type) })
+		(fn.Prints() || bySearch[fn.Name]) && !slices.ContainsFunc(args, func(v *vector.Vector) bool { return v != nil && !function.SelfContained(v.Type) })
 }
 
-// bySettings are the stable functions that may work long, and ask the session for nothing but its formats and text search.
-var bySettings = map[string]bool{
-	"anytextcat": true, "textanycat": true, "array_to_string": true, "concat": true, "concat_ws": true, "format": true,
-	"quote_literal": true, "quote_nullable": true, "array_to_json": true, "to_json": true, "to_jsonb": true,
-	"json_build_array": true, "json_build_object": true, "jsonb_build_array": true, "jsonb_build_object": true,
-	"jsonb_path_exists_tz": true, "jsonb_path_match_tz": true, "jsonb_path_query_array_tz": true, "jsonb_path_query_first_tz": true,
+// bySearch are the stable functions that may work long, and ask the session for its text search too.
+var bySearch = map[string]bool{
 	"to_tsvector": true, "json_to_tsvector": true, "jsonb_to_tsvector": true, "ts_headline": true, "ts_match_tt": true, "ts_match_tq": true,
 	"to_tsquery": true, "plainto_tsquery": true, "phraseto_tsquery": true, "websearch_to_tsquery": true,
-	"xml": true, "xml_is_well_formed": true,
-	"to_char": true, "to_date": true, "to_timestamp": true, "to_number": true,
-}
-
-// selfContained tells the types whose values are printed without a look at the catalog.
-func selfContained(t *types.Type) bool {
-	if t.Elem != nil {
-		t = t.Elem
-	}
-	return types.Builtin(t.OID) != nil && t.Kind != types.Composite && t.OID != types.OIDRecord && t.Name != "aclitem" && !format.IsReg(t)
 }
 
 // detached is what work that may be left behind has of the session. After end it gets nothing more from there.
@@ -65,12 +51,8 @@ func (e *Env) detached() (env *function.Env, end func()) {
 	search := &lentSearch{Search: e.Search}
 	env = &function.Env{Context: e.Context, Search: search}
 	if e.Format != nil {
-		how := *e.Format
+		how := e.Format.Copy()
 		how.Names, how.Interrupt = nil, env.Interrupt
-		if how.Datetime != nil {
-			style := *how.Datetime
-			how.Datetime = &style
-		}
 		if tell := how.Notice; tell != nil {
 			how.Notice = func(notice *pgerr.Error) {
 				if env.Interrupt() == nil {
@@ -78,7 +60,7 @@ func (e *Env) detached() (env *function.Env, end func()) {
 				}
 			}
 		}
-		env.Format = &how
+		env.Format = how
 	}
 	return env, search.end
 }

@@ -9,6 +9,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/format"
@@ -547,7 +548,7 @@ const castAtOnce = 1 << 14
 
 // print writes the text of row i to the buffer. Long values are printed aside, if that needs no names of the session's.
 func (s *cast) print(v *vector.Vector, i int) (err error) {
-	if v.Phys() != types.Bytes || v.Len(i) < room.Large || !s.env.leaves() || !selfContained(v.Type) {
+	if v.Phys() != types.Bytes || v.Len(i) < room.Large || !s.env.leaves() || !function.SelfContained(v.Type) {
 		s.buffer, err = format.Text(s.buffer[:0], s.env.Format, v, i)
 		return err
 	}

@@ -68,6 +68,16 @@ type Names interface {
 // defaults stands for a nil Context.
 var defaults = &Context{ExtraFloatDigits: 1}
 
+// Copy is a context that keeps the settings which c has now.
+func (c *Context) Copy() *Context {
+	own := *c
+	if c.Datetime != nil {
+		style := *c.Datetime
+		own.Datetime = &style
+	}
+	return &own
+}
+
 // Stop is for who goes through the elements of a value, and has come to the k-th: now and then it asks Interrupt.
 func (c *Context) Stop(k int) error {
 	const every = 1 << 8
