@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,7 +21,9 @@ func TestLogicSegments(t *testing.T) {
 		t.Skip("the files belong to TestLogic")
 	}
 	n := StartNode(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Segments: true})
-	logic(t, URL(n), nil, asWanted)
+	logic(t, URL(n), nil, func(b *Block, got []string) bool { // EXPLAIN ANALYZE has one line more
+		return asWanted(b, slices.DeleteFunc(slices.Clone(got), func(line string) bool { return strings.Contains(line, "  Segments: read=") }))
+	})
 	if read := n.SegmentScans(); read < 1000 {
 		t.Errorf("only %d scans read segments", read)
 	}
@@ -97,6 +100,13 @@ func TestSegmentsShown(t *testing.T) {
 	c.want("65536/0 4464/3", "insert into log values (70001, 'new'), (70002, 'new')", "delete from log where id = 66000", all)
 	c.want("Segments: read=1 pruned=1  Rows Pruned: ", "set max_parallel_workers_per_gather = 0", "explain analyze select count(*) from log where id > 69000")
 	c.want("65536/0 4465/0", "vacuum log", all)
+	// A condition that may fail keeps no segment from being passed over, nor does a value that is computed.
+	c.want("read=1 pruned=1", "explain analyze select count(*) from log where id > 69000 + extract(year from now())::int / 9999 and 1 / (id - 5) = 0")
+	c.want("read=2 pruned=0", "create function seen(i int) returns bool stable cost 0.5 language plpgsql as 'begin return true; end'",
+		"explain analyze select count(*) from log where seen(id) and id > 69000")
+	c.want("read=1 pruned=1", "set max_parallel_workers_per_gather = 2", "set parallel_setup_cost = 1", "analyze log",
+		"explain analyze select count(*) from log where id > (select 69000)")
+	c.want("", "set max_parallel_workers_per_gather = 0", "reset parallel_setup_cost")
 	// Only Bloom filters tell which segment has a text.
 	c.want("", "create table key using columnar as select md5(g::text) from generate_series(1, 140000) g", "vacuum analyze key")
 	c.want("read=1 pruned=2", "explain analyze select * from key where md5 = md5('70000')")

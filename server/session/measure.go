@@ -135,9 +135,9 @@ func (m *measured) used() {
 func (m *measured) Close() { m.in.Close() }
 
 // Divide is op.Divisible's.
-func (m *measured) Divide(cost float64, together int) (*op.Parts, error) {
+func (m *measured) Divide(ask op.Ask) (*op.Parts, error) {
 	if in, ok := m.in.(op.Divisible); ok {
-		return in.Divide(cost, together)
+		return in.Divide(ask)
 	}
 	return nil, nil
 }
