@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Makes cmd/datapunk/cpu.pprof anew, by which `make build` inlines and lays out what runs often
 # (https://go.dev/doc/pgo): loading, pgbench in its three protocols, TPC-C and TPC-H, SECONDS_EACH (20) of each;
-# DATA: a directory with rows of TPC-H made before.
+# DATA: a directory with rows of TPC-H made before; BIN: a binary that was built with -trimpath.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 seconds=${SECONDS_EACH:-20}
@@ -12,7 +12,9 @@ stop() {
 }
 trap stop EXIT
 "${GO:-go}" build -o "$dir/tpcc" ./testdata/tpcc
-"${GO:-go}" build -trimpath -pgo=cmd/datapunk/cpu.pprof -o "$dir/datapunk" ./cmd/datapunk # no paths of this machine
+if [ -n "${BIN:-}" ]; then cp "$BIN" "$dir/datapunk"; else
+  "${GO:-go}" build -trimpath -pgo=cmd/datapunk/cpu.pprof -o "$dir/datapunk" ./cmd/datapunk # no paths of this machine
+fi
 rows=${DATA:-$dir/rows}
 if [ ! -e "$rows/region.tsv" ]; then
   mkdir -p "$rows"
