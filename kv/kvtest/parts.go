@@ -31,6 +31,7 @@ func scanParts(f *fixture) {
 	}
 	view.Close()
 	f.put(tx, "key1", "own")
+	tx.NextCommand()
 	view = f.view(tx)
 	if view.Shared(false) {
 		f.Fatalf("a transaction that may write again shares what it has written")
