@@ -318,13 +318,13 @@ type simMember struct {
 
 func (m *simMember) String() string { return fmt.Sprint("member ", m.id) }
 
-// simClock stands still between the steps, and lets nothing run in the background.
+// simClock stands still between the steps, and lets nothing run in the background. Any other wait is over at once.
 type simClock struct{ ms atomic.Int64 }
 
 func (c *simClock) Now() time.Time { return time.UnixMilli(c.ms.Load()) }
 
 func (c *simClock) After(d time.Duration) (<-chan time.Time, func()) {
-	if d >= backgroundEvery {
+	if d == backgroundEvery {
 		return nil, func() {}
 	}
 	return time.After(0), func() {}
