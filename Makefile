@@ -100,7 +100,7 @@ bench-growth: build ## TPC-H's queries 1, 9 and 18 and a count of different valu
 bench-orders: build ## joins of up to twelve skewed tables: the planner's order beside the best of random ones
 	@.ci/bench-orders.sh
 
-bench-cluster: build ## three nodes against one: processor time of a commit over all of them, and TPC-H shared among them
+bench-cluster: build ## three nodes against one: processor time of a commit over all of them, TPC-H shared among them, and pgbench while a fourth is filled
 	@.ci/bench-cluster.sh
 
 bench-apps: build ## two hundred questions of applications, asked of PostgreSQL 15 and Datapunk in turn: equal answers, ratios, estimates

@@ -1,18 +1,22 @@
 #!/usr/bin/env bash
 # Three nodes on loopback against one: the processor time of a commit over all nodes, and TPC-H (SF 1) with its queries shared.
 # The nodes have one machine between them, so a query counts by the processor time of its busiest node: what it would
-# take if each had processors of its own. The answers must be equal. PARTS ("commits queries"), SECONDS_EACH (10), RUNS (3),
-# QUERIES ("q01 q02 …") and DATA (a directory of rows made before) narrow or speed it up.
+# take if each had processors of its own. The answers must be equal. Then pgbench's rate while a fourth node is filled, which
+# should be four fifths at least. PARTS ("commits queries filling"), SECONDS_EACH (10), RUNS (3), QUERIES ("q01 q02 …"), DATA (a directory
+# of rows made before) and BALLAST (100 MB that an image has besides) narrow or speed it up.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 dir=$(mktemp -d) pids=() binary=${BIN:-bin/datapunk}
-trap 'kill -9 "${pids[@]}" 2>/dev/null || true; wait 2>/dev/null; rm -rf "$dir"' EXIT
+trap 'kill -9 "${pids[@]}" 2>/dev/null || true; wait "${pids[@]}" 2>/dev/null || true; rm -rf "$dir"' EXIT
 export PGHOST=127.0.0.1 PGUSER=postgres PGDATABASE=postgres PGSSLMODE=disable
 sql() { psql -X -qAt -v ON_ERROR_STOP=1 -p "549$1" "${@:2}"; }
 url() { echo "postgres://postgres@127.0.0.1:549$1"; }
-start() { # number, more flags
+launch() { # number, more flags
   "$binary" start --data "$dir/$1" --listen "127.0.0.1:549$1" --socket '' --memory 4GB -c datapunk.election_timeout=5s "${@:2}" 2>"$dir/$1.log" &
   pids[$1]=$!
+}
+start() {
+  launch "$@"
   for _ in $(seq 300); do sql "$1" -c '' 2>/dev/null && return; sleep 0.1; done
   cat "$dir/$1.log" >&2 && false
 }
@@ -44,6 +48,7 @@ commits() {
       awk '{ printf "%-8s %10d %10d %11d %21s %6.2fx\n", $1, $2, $4, $3, $5 " + " $6 " + " $7, ($5 + $6 + $7) / $3 }'
   done
   kill "${pids[4]}" && wait "${pids[4]}" && unset 'pids[4]'
+  rm -r "$dir/4"
 }
 
 queries() {
@@ -79,4 +84,42 @@ queries() {
   awk "BEGIN { printf \"geometric mean %.2fx\\n\", exp($log / $count) }"
   return $wrong
 }
-for part in ${PARTS:-commits queries}; do "$part"; done
+
+# The new node takes its processor time from the same machine. The rate beside it once it is a spare shows what that alone costs.
+filling() {
+  local each=${SECONDS_EACH:-10}
+  pgbench -q -i -s 10 -p 5491 2>/dev/null
+  sql 1 -c "create table ballast as select b || sha512(b) || sha512(b || 'x') || sha512(b || 'y')
+    from generate_series(1, ${BALLAST:-100} * 4000) g, sha512(int4send(g)) b"
+  quiet
+  pgbench -n -M prepared -c 8 -T 3600 -p 5491 >/dev/null &
+  pids[9]=$!
+  coproc watcher { sql 1 -F ' '; } # one psql for all looks, since its start costs much
+  ask() { echo "$1;" >&"${watcher[1]}" && read -r answer <&"${watcher[0]}"; }
+  mark() { ask 'select extract(epoch from clock_timestamp()), pg_current_xact_id()' && marks="$marks $answer"; } # each transaction takes a number
+  reach() { # states
+    until ask "select max(state) from pg_stat_replication where client_port = 5494" && [[ $answer =~ $1 ]]; do
+      [ $SECONDS -le "$patience" ] || { echo "the new node does not catch up"; tail -3 "$dir/4.log"; exit 1; } >&2
+      sleep 0.2
+    done
+  }
+  sleep 5 # warm
+  printf '%-4s %6s %10s %10s %12s %12s %11s %7s %7s\n' run MB 'image: s' 'in all: s' 'before: tps' 'filling: tps' 'spare: tps' image 'in all'
+  for run in $(seq "${RUNS:-3}"); do
+    local marks='' size patience=$((SECONDS + 120))
+    mark && sleep "$each" && mark
+    launch 4 --join 127.0.0.1:5491
+    reach 'catchup|streaming' && mark
+    size=$(du -sm "$dir/4/rows" 2>/dev/null | cut -f1 || true)
+    reach streaming && mark
+    sleep $(((each + 1) / 2)) && mark
+    echo "$marks" | awk -v run="$run" -v size="$size" 'function tps(a, b) { return ($(2 * b) - $(2 * a)) / ($(2 * b - 1) - $(2 * a - 1)) }
+      { printf "%-4d %6d %10.1f %10.1f %12d %12d %11d %6.2fx %6.2fx\n", run, size, $5 - $3, $7 - $3, tps(1, 2), tps(2, 4), tps(4, 5), tps(2, 3) / tps(1, 2), tps(2, 4) / tps(1, 2) }'
+    kill "${pids[4]}" && wait "${pids[4]}" && unset 'pids[4]'
+    sql 1 -c "call datapunk.remove_node('127.0.0.1:5494')"
+    rm -r "$dir/4"
+  done
+  echo '\q' >&"${watcher[1]}"
+  kill "${pids[9]}" && unset 'pids[9]'
+}
+for part in ${PARTS:-commits queries filling}; do "$part"; done
