@@ -53,4 +53,5 @@ for mode in simple extended prepared; do
 done
 profile tpch tpch
 profile tpcc tpcc -time "${seconds}s" -seed 1 run
-"${GO:-go}" tool pprof -proto "$dir"/*.pprof >cmd/datapunk/cpu.pprof
+# A profile names its binary. Dots take the place of the scratch directory, as many, since the length is written beside it.
+"${GO:-go}" tool pprof -proto "$dir"/*.pprof | gzip -d | LC_ALL=C sed "s|$dir|${dir//?/.}|g" | gzip -9n >cmd/datapunk/cpu.pprof
