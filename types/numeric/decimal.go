@@ -204,7 +204,8 @@ func (d Decimal) topDigits(n int) (weight int, value uint64, groups int) {
 	e := nd - 1 - int(d.scale)
 	weight = floorDiv4(e)
 	want := e - 4*weight + 1 + 4*(n-1) // decimal digits to take
-	if hi, lo := d.i128().abs(); n == 1 && d.big == nil && hi == 0 { // each division asks for this
+	// Each division asks for the first digit of a small number.
+	if hi, lo := d.i128().abs(); n == 1 && d.big == nil && hi == 0 {
 		if nd >= want {
 			return weight, lo / pow10u[nd-want], 1
 		}
