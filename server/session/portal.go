@@ -569,6 +569,9 @@ func alike(a, b plan.Node) bool {
 	if x, ok := a.(*plan.Join); ok && x.Method != b.(*plan.Join).Method {
 		return false
 	}
+	if x, ok := a.(*plan.Sort); ok && (x.Firsts == nil) != (b.(*plan.Sort).Firsts == nil) {
+		return false
+	}
 	for i, in := range a.Inputs() {
 		if !alike(in, b.Inputs()[i]) {
 			return false
