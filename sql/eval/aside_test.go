@@ -114,7 +114,8 @@ func TestLeavable(t *testing.T) {
 		{"array_to_string", types.Builtin(types.Builtin(types.OIDRegclass).Array), false},
 		{"table_to_xml", types.Text, false},
 	} {
-		if got := leavable(&function.Func{OID: 1, Name: c.name, Volatility: function.Stable}, []*vector.Vector{vector.New(c.arg, 1)}); got != c.want {
+		fn := &function.Func{OID: 1, Schema: types.PgCatalog, Name: c.name, Volatility: function.Stable, Impl: &function.Impl{}}
+		if got := leavable(fn, []*vector.Vector{vector.New(c.arg, 1)}); got != c.want {
 			t.Errorf("%s of %s: %v", c.name, c.arg.Name, got)
 		}
 	}
