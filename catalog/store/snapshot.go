@@ -117,6 +117,9 @@ type memo struct {
 // Memo computes once for each state of the catalog; a change of shared objects makes
 // what was kept useless.
 func (s *snapshot) Memo(key any, make func() any) any {
+	if old, ok := s.own.memos.Load(key); ok && old.(*memo).shared == s.shared {
+		return old.(*memo).get(make)
+	}
 	m := &memo{shared: s.shared}
 	for {
 		old, loaded := s.own.memos.LoadOrStore(key, m)
@@ -125,7 +128,11 @@ func (s *snapshot) Memo(key any, make func() any) any {
 		} else if loaded && !s.own.memos.CompareAndSwap(key, old, m) {
 			continue
 		}
-		m.once.Do(func() { m.value = make() })
-		return m.value
+		return m.get(make)
 	}
+}
+
+func (m *memo) get(make func() any) any {
+	m.once.Do(func() { m.value = make() })
+	return m.value
 }

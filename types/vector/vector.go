@@ -49,9 +49,41 @@ type Vector struct {
 
 // New makes a vector for up to n values of a type.
 func New(t *types.Type, n int) *Vector {
-	v := &Vector{}
+	var v *Vector
+	if n == 1 && t.Phys != types.Numeric {
+		v = single(t.Phys)
+	} else {
+		v = &Vector{}
+	}
 	v.Init(t, n)
 	return v
+}
+
+// single makes a vector and the place of one value by one allocation. Whatever works row by row makes many of these.
+func single(phys types.Phys) *Vector {
+	switch phys {
+	case types.Bytes:
+		s := new(struct {
+			Vector
+			view   View
+			buffer [1][]byte
+		})
+		s.phys, s.cap, s.data, s.heap.buffers = phys, 1, unsafe.Pointer(&s.view), s.buffer[:0]
+		return &s.Vector
+	case types.Numeric:
+		s := new(struct {
+			Vector
+			value numeric.Decimal
+		})
+		s.phys, s.cap, s.data = phys, 1, unsafe.Pointer(&s.value)
+		return &s.Vector
+	}
+	s := new(struct {
+		Vector
+		value datetime.Interval // the widest of the others
+	})
+	s.phys, s.cap, s.data = phys, 1, unsafe.Pointer(&s.value)
+	return &s.Vector
 }
 
 // Init makes v an empty, flat vector without nulls for up to n values,
@@ -237,44 +269,46 @@ func (v *Vector) LentBytes() (n int) {
 
 // NewConst makes a constant vector from row i of v; its memory is its own.
 func NewConst(v *Vector, i int) *Vector {
-	c := New(v.Type, 1)
+	c := single(v.Type.Phys)
+	c.Type, c.form = v.Type, decimals // V4
 	c.Set(0, v, i)
-	if c.form != decimals {
-		c.widen() // goroutines may share it
-	}
 	c.Const = true
 	return c
 }
 
 // Consts makes constants of v's first n rows. They share what memory they can with v, which must not change any more.
 func Consts(v *Vector, n int) []Vector {
-	size := uintptr(0)
-	switch v.phys {
-	case types.Bool:
-		size = 1
-	case types.Int16:
-		size = 2
-	case types.Int32, types.Float32:
-		size = 4
-	case types.Int64, types.Float64:
-		size = 8
+	if v.form != decimals {
+		v.widen() // V4
 	}
-	out := make([]Vector, n)
+	out, size := make([]Vector, n), widths[v.phys]
+	var views []View
+	var buffers [][]byte
+	if v.phys == types.Bytes {
+		views, buffers = make([]View, n), make([][]byte, n)
+	}
 	for i := range out {
 		row, c := v.Index(i), &out[i]
-		if size == 0 {
-			c.Init(v.Type, 1)
-			c.Set(0, v, row)
-			if c.form != decimals {
-				c.widen()
-			}
-		} else if *c = (Vector{Type: v.Type, phys: v.phys, form: v.form, data: unsafe.Add(v.data, uintptr(row)*size), cap: 1}); v.Nulls.Get(row) {
+		c.Type, c.Const, c.phys, c.form, c.data, c.cap = v.Type, true, v.phys, decimals, unsafe.Add(v.data, uintptr(row)*size), 1
+		null := v.Nulls.Get(row)
+		if null {
 			c.Nulls = Bitmap{1}
 		}
-		c.Const = true
+		if views == nil {
+			continue
+		}
+		if c.data = unsafe.Pointer(&views[i]); !null {
+			buffers[i] = v.Bytes(row)
+			views[i], c.heap = Lent(buffers[i], 0, len(buffers[i])), Heap{buffers: buffers[i : i+1 : i+1], lent: 1}
+		}
 	}
 	return out
 }
+
+// widths are the bytes of a value in each layout.
+var widths = [...]uintptr{types.Void: 1, types.Bool: 1, types.Int16: 2, types.Int32: 4, types.Int64: 8, types.Float32: 4, types.Float64: 8,
+	types.Numeric: unsafe.Sizeof(numeric.Decimal{}), types.Interval: unsafe.Sizeof(datetime.Interval{}), types.TimeTZ: unsafe.Sizeof(datetime.TimeTZ{}),
+	types.Bytes: unsafe.Sizeof(View{})}
 
 // NullConst makes a constant null.
 func NullConst(t *types.Type) *Vector {
