@@ -74,18 +74,17 @@ func expFixed(x *big.Int, prec int) *big.Int {
 	one := new(big.Int).Lsh(bigOne, uint(p))
 	sum := new(big.Int).Set(one)
 	term := new(big.Int).Set(one)
+	var wide, by, rest big.Int // a product is made anew where it takes the place of a factor
 	for i := int64(1); ; i++ {
-		term.Mul(term, r)
-		term.Rsh(term, uint(p))
-		term.Quo(term, big.NewInt(i))
+		term.Rsh(wide.Mul(term, r), uint(p))
+		term.QuoRem(term, by.SetInt64(i), &rest)
 		if term.Sign() == 0 {
 			break
 		}
 		sum.Add(sum, term)
 	}
 	for range m {
-		sum.Mul(sum, sum)
-		sum.Rsh(sum, uint(p))
+		sum.Rsh(wide.Mul(sum, sum), uint(p))
 	}
 	if guard >= k {
 		return sum.Rsh(sum, uint(guard-k))
@@ -110,7 +109,9 @@ func lnFixed(d Decimal, prec int) *big.Int {
 	y := new(big.Int)
 	new(big.Float).SetMantExp(big.NewFloat(math.Log(mf*math.Pow(2, -62))), p).Int(y)
 	for good := 45; ; good *= 3 {
-		e := expFixed(y, p)
+		cut := max(p-3*good-16, 0) // bits that this round cannot get right
+		e := expFixed(new(big.Int).Rsh(y, uint(cut)), p-cut)
+		e.Lsh(e, uint(cut))
 		diff := new(big.Int).Sub(m, e)
 		diff.Lsh(diff, uint(p+1))
 		diff.Quo(diff, e.Add(e, m))
@@ -160,7 +161,23 @@ func (d Decimal) sqrtTo(s int) Decimal {
 	} else {
 		z.Quo(d.coef(), pow10(-shift))
 	}
-	return fromOwned(z.Sqrt(z), s+1).roundTo(s)
+	return fromOwned(root(z), s+1).roundTo(s)
+}
+
+// root is big.Int's Sqrt. Newton's method starts just above the root here, and needs a third of the rounds.
+func root(z *big.Int) *big.Int {
+	if z.BitLen() < 2 {
+		return z
+	}
+	half := uint(max(z.BitLen()-62, 0)+1) / 2
+	var next, rest big.Int
+	x := new(big.Int).SetUint64(uint64(math.Sqrt(float64(next.Rsh(z, 2*half).Uint64()))) + 2)
+	for x.Lsh(x, half); ; x.Set(&next) {
+		next.QuoRem(z, x, &rest)
+		if next.Rsh(next.Add(&next, x), 1).Cmp(x) >= 0 {
+			return x
+		}
+	}
 }
 
 // Exp returns e^d; 22003 past the limits.
@@ -377,6 +394,10 @@ func powerInt(base Decimal, n, s int) (Decimal, error) {
 		return base.cutTo(s, 1), nil
 	case -1:
 		return quoTo(One, base, s, true)
+	case 2:
+		if square, err := base.Mul(base); err == nil && square.scale == 2*base.scale {
+			return square.cutTo(s, 1), nil
+		}
 	}
 	if base.IsZero() {
 		return Decimal{scale: uint16(s)}, nil
