@@ -94,9 +94,10 @@ type Options struct {
 type Binder struct {
 	collates map[expr.Expr]bool // see isExplicitCollation
 	Options
-	caller types.OID // User, also while the query of a view is bound as its owner
-	sql    string    // the whole text, for positions
-	nextID expr.ColumnID
+	caller    types.OID        // User, also while the query of a view is bound as its owner
+	sql       string           // the whole text, for positions
+	positions parser.Positions // in it. Errors are made and dropped too, as many as the text has names.
+	nextID    expr.ColumnID
 	// home tells which query a column belongs to.
 	home map[expr.ColumnID]*query
 	// records are the columns of columns of type record, where they are known.
@@ -244,7 +245,7 @@ func (b *Binder) newColumn(q *query) expr.ColumnID {
 // at puts the position of a byte offset on an error.
 func (b *Binder) at(err error, location int32) error {
 	if e, ok := err.(*pgerr.Error); ok && location >= 0 && !b.stored && b.viewDepth == 0 {
-		e.At(parser.Position(b.sql, int(location)))
+		e.At(b.positions.Of(b.sql, int(location)))
 	}
 	return err
 }

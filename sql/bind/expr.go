@@ -141,17 +141,15 @@ func (b *Binder) constant(n *pg.A_Const) (expr.Expr, error) {
 		return expr.NewConst(types.Int4, v.Ival.GetIval()), nil
 	case *pg.A_Const_Fval:
 		text := v.Fval.Fval
-		if i, err := strconv.ParseInt(text, 0, 64); err == nil && !strings.HasPrefix(text, "0") {
-			return expr.NewConst(types.Int8, i), nil
+		base := 10 // also behind a zero
+		if strings.ContainsAny(text, "xXoObB") {
+			base = 0
 		}
-		if !strings.ContainsAny(text, ".eEoOxXbB") || strings.HasPrefix(text, "0") {
-			// Hexadecimal, octal and binary integers (PostgreSQL 16).
-			if i, err := strconv.ParseInt(strings.ReplaceAll(text, "_", ""), 0, 64); err == nil && strings.ContainsAny(text, "xXoObB") {
-				if i >= math.MinInt32 && i <= math.MaxInt32 {
-					return expr.NewConst(types.Int4, int32(i)), nil
-				}
-				return expr.NewConst(types.Int8, i), nil
+		if i, err := strconv.ParseInt(strings.ReplaceAll(text, "_", ""), base, 64); err == nil {
+			if i >= math.MinInt32 && i <= math.MaxInt32 { // -2147483648, whose digits alone are too large
+				return expr.NewConst(types.Int4, int32(i)), nil
 			}
+			return expr.NewConst(types.Int8, i), nil
 		}
 		c := vector.New(types.NumericType, 1)
 		if err := format.ParseText(b.Format, types.NumericType, -1, strings.ReplaceAll(text, "_", ""), c, 0); err != nil {

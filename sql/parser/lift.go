@@ -135,7 +135,7 @@ func isIdentifier(c byte) bool {
 func integerKind(digits string) LiteralKind {
 	n, err := strconv.ParseInt(digits, 10, 64)
 	switch {
-	case err != nil:
+	case err != nil, n == -math.MinInt32: // whose type depends on its sign
 		return Large
 	case n > math.MaxInt32:
 		return Int8

@@ -89,3 +89,30 @@ func Position(sql string, offset int) int {
 	}
 	return utf8.RuneCountInString(sql[:offset]) + 1
 }
+
+// Positions is Position for who asks often. It counts from the offset that was asked for last, so that a walk through a long text
+// takes no longer than the text is.
+type Positions struct {
+	sql            string
+	offset, before int // so many characters are before the offset
+}
+
+// Of is Position.
+func (p *Positions) Of(sql string, offset int) int {
+	if offset < 0 || offset > len(sql) {
+		return 0
+	}
+	if p.sql != sql {
+		*p = Positions{sql: sql}
+	}
+	if offset < len(sql) && !utf8.RuneStart(sql[offset]) {
+		return Position(sql, offset)
+	}
+	if offset >= p.offset {
+		p.before += utf8.RuneCountInString(sql[p.offset:offset])
+	} else {
+		p.before -= utf8.RuneCountInString(sql[offset:p.offset])
+	}
+	p.offset = offset
+	return p.before + 1
+}

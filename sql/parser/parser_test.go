@@ -96,3 +96,15 @@ func TestEncoding(t *testing.T) {
 		}
 	}
 }
+
+func TestPositions(t *testing.T) {
+	var p Positions
+	for _, sql := range []string{"select 'größer', '日本' from t", "select 1"} {
+		for step := range 200 {
+			offset := step*step%(len(sql)+3) - 1
+			if got, want := p.Of(sql, offset), Position(sql, offset); got != want {
+				t.Fatalf("offset %d of %q: %d, want %d", offset, sql, got, want)
+			}
+		}
+	}
+}

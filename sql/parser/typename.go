@@ -12,9 +12,11 @@ import (
 // ParseTypeName parses a type's name (regtype, to_regtype). Places, in errors too, are those in the text.
 func ParseTypeName(text string) (*pg.TypeName, error) {
 	const before, blanks = "CREATE DOMAIN d AS ", " \t\n\r\f\v"
-	none := pgerr.Newf(pgerr.SyntaxError, "invalid type name \"%s\"", text)
+	none := func() *pgerr.Error {
+		return pgerr.Newf(pgerr.SyntaxError, "invalid type name \"%s\"", text)
+	}
 	if strings.Trim(text, blanks) == "" {
-		return nil, none
+		return nil, none()
 	}
 	var fault *pgerr.Error
 	read := text
@@ -45,7 +47,7 @@ func ParseTypeName(text string) (*pg.TypeName, error) {
 		return nil, fault.WithWhere("invalid type name \"%s\"", text)
 	}
 	if domain.TypeName.Setof {
-		return nil, none
+		return nil, none()
 	}
 	domain.TypeName.Location -= int32(len(before))
 	return domain.TypeName, nil
