@@ -119,10 +119,13 @@ func (f *Func) Results() []types.Field {
 type Impl struct {
 	Eval     Kernel
 	CanRaise bool // Eval may return an error for some arguments
-	Set      SetKernel
-	Agg      NewAggregator
-	Window   NewWindower
-	Behind   bool // Window looks at no row behind the frame, nor at how many there are
+	// Whole is Eval for two single whole numbers, where it is that simple; true is 1. It gives up, with ok false, before an error. The
+	// caller sees to it that the result fits its type.
+	Whole  func(a, b int64) (result int64, ok bool)
+	Set    SetKernel
+	Agg    NewAggregator
+	Window NewWindower
+	Behind bool // Window looks at no row behind the frame, nor at how many there are
 	// Fire is what it does as a trigger.
 	Fire TriggerKernel
 	// Exact is what the function does, if it asks which characters a text has: that cannot be said under a nondeterministic

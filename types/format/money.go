@@ -14,7 +14,9 @@ import (
 // ParseMoney reads an amount in cents. It is summed up below zero, where there is room for
 // one more.
 func ParseMoney(text string) (int64, error) {
-	outside := pgerr.Newf(pgerr.NumericValueOutOfRange, "value \"%s\" is out of range for type money", text)
+	outside := func() *pgerr.Error {
+		return pgerr.Newf(pgerr.NumericValueOutOfRange, "value \"%s\" is out of range for type money", text)
+	}
 	currency := func(s string) string { return skipBlank(strings.TrimPrefix(skipBlank(s), "$")) }
 	s, negative := currency(text), false
 	switch {
@@ -37,7 +39,7 @@ func ParseMoney(text string) (int64, error) {
 	for ; s != ""; s = s[1:] {
 		if c := s[0]; c >= '0' && c <= '9' && places < 2 {
 			if !put(c - '0') {
-				return 0, outside
+				return 0, outside()
 			}
 			if places >= 0 {
 				places++
@@ -50,12 +52,12 @@ func ParseMoney(text string) (int64, error) {
 	}
 	for range 2 - max(places, 0) {
 		if !put(0) {
-			return 0, outside
+			return 0, outside()
 		}
 	}
 	if s != "" && s[0] >= '5' && s[0] <= '9' {
 		if cents == math.MinInt64 {
-			return 0, outside
+			return 0, outside()
 		}
 		cents--
 	}
@@ -71,7 +73,7 @@ func ParseMoney(text string) (int64, error) {
 		return cents, nil
 	}
 	if cents == math.MinInt64 {
-		return 0, outside
+		return 0, outside()
 	}
 	return -cents, nil
 }

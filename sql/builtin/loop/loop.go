@@ -9,6 +9,7 @@
 package loop
 
 import (
+	"cmp"
 	"math"
 
 	"datapunk/sql/function"
@@ -90,7 +91,12 @@ func Ints[A, B Integer](op Op) function.Impl {
 		}
 		return nil
 	}
-	return function.Impl{Eval: run}
+	return function.Impl{Eval: run, Whole: func(a, b int64) (int64, bool) {
+		if op.Holds(cmp.Compare(a, b)) {
+			return 1, true
+		}
+		return 0, true
+	}}
 }
 
 // Against compares the rows of sel with one number.

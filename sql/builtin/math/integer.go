@@ -77,7 +77,7 @@ func pair[A, B, R integer](t function.Table, prefix string, width byte) {
 	}
 	t["bt"+prefix+"cmp"] = loop.Cmp(intOrder[A, B])
 	name := names[width]
-	t[prefix+"pl"] = function.Impl{CanRaise: true, Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+	t[prefix+"pl"] = function.Impl{CanRaise: true, Whole: plus, Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		a, b, r := vector.Of[A](args[0]), vector.Of[B](args[1]), vector.Of[R](out)
 		ma, mb := args[0].Mask(), args[1].Mask()
 		for _, i := range sel {
@@ -90,7 +90,7 @@ func pair[A, B, R integer](t function.Table, prefix string, width byte) {
 		}
 		return nil
 	}}
-	t[prefix+"mi"] = function.Impl{CanRaise: true, Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+	t[prefix+"mi"] = function.Impl{CanRaise: true, Whole: minus, Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		a, b, r := vector.Of[A](args[0]), vector.Of[B](args[1]), vector.Of[R](out)
 		ma, mb := args[0].Mask(), args[1].Mask()
 		for _, i := range sel {
@@ -103,7 +103,7 @@ func pair[A, B, R integer](t function.Table, prefix string, width byte) {
 		}
 		return nil
 	}}
-	t[prefix+"mul"] = function.Impl{CanRaise: true, Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+	t[prefix+"mul"] = function.Impl{CanRaise: true, Whole: multiplied, Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		a, b, r := vector.Of[A](args[0]), vector.Of[B](args[1]), vector.Of[R](out)
 		ma, mb := args[0].Mask(), args[1].Mask()
 		for _, i := range sel {
@@ -117,7 +117,7 @@ func pair[A, B, R integer](t function.Table, prefix string, width byte) {
 		}
 		return nil
 	}}
-	t[prefix+"div"] = function.Impl{CanRaise: true, Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+	t[prefix+"div"] = function.Impl{CanRaise: true, Whole: divided, Eval: func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		a, b, r := vector.Of[A](args[0]), vector.Of[B](args[1]), vector.Of[R](out)
 		ma, mb := args[0].Mask(), args[1].Mask()
 		for _, i := range sel {
@@ -134,6 +134,15 @@ func pair[A, B, R integer](t function.Table, prefix string, width byte) {
 		return nil
 	}}
 }
+
+// These are the operators for single values (function.Impl.Whole).
+
+func plus(x, y int64) (int64, bool)       { return x + y, (x^(x+y))&(y^(x+y)) >= 0 }
+func minus(x, y int64) (int64, bool)      { return x - y, (x^y)&(x^(x-y)) >= 0 }
+func multiplied(x, y int64) (int64, bool) { return x * y, int64(int32(x)) == x && int64(int32(y)) == y }
+
+func divided(x, y int64) (int64, bool)   { return x / max(y, 1), y > 0 }
+func remainder(x, y int64) (int64, bool) { return x % max(y, 1), y > 0 }
 
 // single adds what one type of integer has.
 func single[T integer](t function.Table, prefix string, width byte) {
@@ -152,7 +161,7 @@ func single[T integer](t function.Table, prefix string, width byte) {
 		}
 		return a, nil
 	})
-	t[prefix+"mod"] = function.Map2E(func(a, b T) (T, error) {
+	mod := function.Map2E(func(a, b T) (T, error) {
 		switch b {
 		case 0:
 			return 0, loop.DivisionByZero()
@@ -161,6 +170,8 @@ func single[T integer](t function.Table, prefix string, width byte) {
 		}
 		return a % b, nil
 	})
+	mod.Whole = remainder
+	t[prefix+"mod"] = mod
 	t[prefix+"and"] = function.Map2(func(a, b T) T { return a & b })
 	t[prefix+"or"] = function.Map2(func(a, b T) T { return a | b })
 	t[prefix+"xor"] = function.Map2(func(a, b T) T { return a ^ b })

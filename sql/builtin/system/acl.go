@@ -47,7 +47,9 @@ func aclName(s string) (name, rest string) {
 }
 
 func parseACL(c *function.Call, text string) (e aclEntry, err error) {
-	bad := pgerr.Newf(pgerr.InvalidTextRepresentation, "invalid input syntax for type aclitem: \"%s\"", text)
+	bad := func() *pgerr.Error {
+		return pgerr.Newf(pgerr.InvalidTextRepresentation, "invalid input syntax for type aclitem: \"%s\"", text)
+	}
 	find := func(name string) (types.OID, error) {
 		if name == "" {
 			return 0, nil
@@ -62,16 +64,16 @@ func parseACL(c *function.Call, text string) (e aclEntry, err error) {
 		return e, err
 	}
 	if !strings.HasPrefix(rest, "=") {
-		return e, bad
+		return e, bad()
 	}
 	for rest = rest[1:]; rest != "" && rest[0] != '/'; rest = rest[1:] {
 		if rest[0] == '*' {
 			if e.rights == "" {
-				return e, bad
+				return e, bad()
 			}
 			e.grant += e.rights[len(e.rights)-1:]
 		} else if strings.IndexByte(aclLetters, rest[0]) < 0 {
-			return e, bad
+			return e, bad()
 		} else {
 			e.rights += rest[:1]
 		}
