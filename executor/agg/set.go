@@ -95,7 +95,7 @@ func (s *set) assign(mine, row []*vector.Vector, n int, sel []int32) (rows, grou
 	if len(s.keys) == 0 {
 		s.groups = 1
 		if len(s.into) < len(sel) {
-			s.into = make([]int32, max(len(sel), vector.Size))
+			s.into = make([]int32, max(len(sel), min(2*len(s.into), vector.Size))) // a subquery may have few rows, and run often
 		}
 		return sel, s.into[:len(sel)], nil
 	}

@@ -78,7 +78,7 @@ func (t *stream) assign(s *set, keys []*vector.Vector, sel []int32) []int32 {
 		compareNear(keys[k], t.compare[n], sel, t.differ)
 	}
 	if cap(s.into) < len(sel) {
-		s.into = make([]int32, max(len(sel), vector.Size))
+		s.into = make([]int32, max(len(sel), min(2*cap(s.into), vector.Size)))
 	}
 	s.into, t.first = s.into[:len(sel)], t.first[:0]
 	at := int32(groups.N - 1)

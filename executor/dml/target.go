@@ -177,15 +177,20 @@ func (t *targets) keyText(of *desc.Relation, i int) (string, error) {
 
 // belongs refuses a row that is not the partition's.
 func (t *target) belongs(cols []*vector.Vector, i int) error {
-	if t.within == nil {
-		return nil
-	}
-	ok, err := t.within.Fits(cols, i)
+	ok, err := t.fits(cols, i)
 	if err != nil || ok {
 		return err
 	}
 	rel := t.Table.Desc
 	return t.failing(pgerr.Newf(pgerr.CheckViolation, "new row for relation \"%s\" violates partition constraint", rel.Name).On(t.schemaName(), rel.Name), cols, i)
+}
+
+// fits tells whether a row is the partition's.
+func (t *target) fits(cols []*vector.Vector, i int) (bool, error) {
+	if t.within == nil {
+		return true, nil
+	}
+	return t.within.Fits(cols, i)
 }
 
 // movable refuses to take a row out of a partition if a foreign key points to one of the tables

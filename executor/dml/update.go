@@ -484,9 +484,11 @@ func (c *Change) replace(row *vector.Batch, h held, columns []int16, values []*e
 	if err := w.compute(fresh, 0); err != nil {
 		return err
 	}
-	if err := w.belongs(fresh, 0); err != nil {
+	if fits, err := w.fits(fresh, 0); err != nil {
+		return err
+	} else if !fits {
 		if c.targets.route == nil {
-			return err
+			return w.belongs(fresh, 0)
 		}
 		fresh, err = c.move(w, row, h, old, fresh)
 		if c.touch(h.key); fresh == nil || err != nil {

@@ -120,12 +120,13 @@ func (f *frame) over(c Cursor, named bool, target int, label string, list []lang
 		}
 	}()
 	found, fields := false, c.Columns()
+	columns := typesOf(fields)
 	values, row := make([][]vector.Vector, len(fields)), make([]*vector.Vector, len(fields))
 	for size := int64(10); ; size = 50 {
 		if named {
 			size = 1
 		}
-		kept := vector.NewBatch(typesOf(fields), 0)
+		kept := vector.NewBatch(columns, int(size))
 		n, err := c.Move(pg.FetchDirection_FETCH_FORWARD, size, func(b *vector.Batch) error {
 			kept.AppendRows(b.Cols, b.Selection(nil))
 			return nil

@@ -82,6 +82,9 @@ func (f *frame) formatted(s *lang.Raise) (string, error) {
 }
 
 func (f *frame) raiseOptions(s *lang.Raise, e *pgerr.Error, condition *string) error {
+	if s.Options == nil {
+		return nil
+	}
 	message := ""
 	places := map[string]*string{"message": &message, "detail": &e.Detail, "hint": &e.Hint, "column": &e.Column, "constraint": &e.Constraint,
 		"datatype": &e.DataType, "table": &e.Table, "schema": &e.Schema}

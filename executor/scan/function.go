@@ -104,6 +104,9 @@ func (s *SetCall) Start(b *vector.Batch, i int32) error {
 			}
 			return nil, err
 		}
+		if e.Constant() {
+			return v, nil
+		}
 		return vector.NewConst(v, int(i)), nil
 	}
 	if s.plain != nil {
