@@ -51,7 +51,7 @@ func (s *Search) fold(e expr.Expr) expr.Expr {
 		case *expr.Array:
 			args = n.Elems
 		case *expr.Cast:
-			if sameBytes(n) {
+			if sameBytes(n) || n.Method == expr.ByIO && plainText(n.T) && plainText(n.Arg.Type()) {
 				args = []expr.Expr{n.Arg}
 			}
 		}
@@ -110,6 +110,15 @@ func (s *Search) dated(conds []expr.Expr) []expr.Expr {
 func sameBytes(n *expr.Cast) bool {
 	elem, ok := n.Elem.(*expr.Cast)
 	return n.Method == expr.Relabel || n.Method == expr.ByElement && ok && sameBytes(elem)
+}
+
+// plainText tells the types whose text depends on no setting.
+func plainText(t *types.Type) bool {
+	switch t {
+	case types.Text, types.Varchar, types.Int2, types.Int4, types.Int8, types.NumericType, types.UUID:
+		return true
+	}
+	return false
 }
 
 // share is the part of the rows for which conditions are true, with the parameters' values of now.

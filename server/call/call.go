@@ -61,8 +61,9 @@ type Query interface {
 type Caller interface {
 	View() kv.View
 	Space() *spill.Space
-	// AtClose notes what is to be done when the query is closed.
-	AtClose(func())
+	// AtEnd notes what is to be done when nobody reads the set of a call any more: at the next End of the call, or when the query is closed.
+	AtEnd(c *function.Call, end func())
+	End(c *function.Call)
 }
 
 // Stack is the routines of one session.
@@ -188,6 +189,7 @@ func (s *Stack) Call(caller Caller, c *function.Call, args []*vector.Vector, i i
 
 // Rows starts a function that returns a set.
 func (s *Stack) Rows(caller Caller, c *function.Call, args []*vector.Vector) (out function.Rows, err error) {
+	caller.End(c) // a query may call it for each of its rows
 	err = s.within(c.Func, caller, func() error {
 		if c.Func.Language == routine.PLpgSQL {
 			out, err = s.programRows(caller, c, args)

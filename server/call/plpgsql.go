@@ -282,7 +282,7 @@ func (s *Stack) programRows(caller Caller, c *function.Call, args []*vector.Vect
 		}
 	}
 	kept := caller.Space().NewRows(spill.Kept, columns)
-	caller.AtClose(kept.Close)
+	caller.AtEnd(c, kept.Close)
 	if _, err := p.Call(args, 0, kept); err != nil {
 		return nil, err
 	}

@@ -211,7 +211,7 @@ func (s *Stack) bodyRows(caller Caller, c *function.Call, args []*vector.Vector)
 	set := &rows{body: b, typeOf: s.session.Env().Format.Names.TypeByOID}
 	void := b.Return == types.VoidType // then it has no rows, whatever the statement gives
 	if !q.Writes() && !c.Func.Definer && c.Func.Config == nil && !void {
-		caller.AtClose(q.Close)
+		caller.AtEnd(c, q.Close)
 		set.next = func(limit int, out func(*vector.Batch) error) error {
 			s.enter(b)
 			defer s.Leave()
@@ -222,7 +222,7 @@ func (s *Stack) bodyRows(caller Caller, c *function.Call, args []*vector.Vector)
 	}
 	defer q.Close()
 	kept := caller.Space().NewRows(spill.Kept, q.Types())
-	caller.AtClose(kept.Close)
+	caller.AtEnd(c, kept.Close)
 	err = q.Run(0, func(b *vector.Batch) error {
 		if void {
 			return nil

@@ -57,7 +57,7 @@ func (s *Session) current() *current {
 	c.logging, c.stages = s.loggingNow(), s.stagesNow()
 	c.activities, c.querySize, c.counts = knob.TrackActivities.In(s), int(knob.TrackActivityQuerySize.In(s))-1, knob.TrackCounts.In(s)
 	c.hintTable = knob.HintPlanEnableHintTable.In(s)
-	c.tempFirst = slices.Index(format.SplitNames(knob.SearchPath.In(s)), "pg_temp") == 0
+	c.tempFirst = s.tempFirst()
 	c.metered, c.meteredUtility = s.meteredNow()
 	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))
 	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")
@@ -85,4 +85,10 @@ func (s *Session) current() *current {
 		c.options.Durability = kv.RemoteApply
 	}
 	return c
+}
+
+// tempFirst is all that current has of search_path.
+func (s *Session) tempFirst() bool {
+	path := knob.SearchPath.In(s)
+	return strings.Contains(strings.ToLower(path), "pg_temp") && slices.Index(format.SplitNames(path), "pg_temp") == 0
 }

@@ -194,7 +194,7 @@ func (i *inner) utility(step *step, params []*vector.Vector) error {
 	}
 	if n := node.GetCallStmt(); n != nil {
 		var err error
-		step.called, err = s.callWith(s.env.Context, i.p.sql, n, &Prepared{variables: i.p.variables}, params)
+		step.called, err = s.callWith(s.env.Context, i.p.sql, n, i.p, params)
 		return err
 	}
 	results := s.results

@@ -32,6 +32,10 @@ type Prepared struct {
 	Params    []*types.Type
 	Columns   []client.Column // nil: no result
 	cached    *cachedPlan
+	others    []*cachedPlan // for other users or settings
+	customs   customs
+	anyValues bool       // it is planned without a look at its parameters
+	call      *boundCall // of a CALL in PL/pgSQL, while it does not run
 	made      datetime.Timestamp
 	runs      int64
 	slow      []*vector.Vector    // the parameters of a run that took long, or nil
@@ -445,20 +449,49 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 		p.own--
 		return s.prepareIn(ctx, p, node, params)
 	}
-	if k := p.cached; k != nil && k.epoch == s.epoch && k.user == s.user.OID && k.unforced == s.unforced && k.left > 0 {
+	if k := s.fitting(p); k != nil && k.left > 0 {
 		k.left--
 		if x, err := s.rerun(ctx, p, k, params); err != errMoved {
 			return x, err
 		}
 	}
-	x, err := s.prepareIn(ctx, p, node, params)
-	if err != nil {
-		return nil, err
+	if p.customs.due() {
+		if x, err := s.generic(ctx, p, node, params); x != nil || err != nil {
+			return x, err
+		}
 	}
-	if x.ruled == nil && !x.plan.Fixed && s.behind(x.catalog) == 0 {
+	x, err := s.prepareIn(ctx, p, node, params)
+	switch {
+	case err != nil:
+		return nil, err
+	case x.ruled != nil || s.behind(x.catalog) != 0:
+	case !x.plan.Fixed:
 		s.keepPlan(p, x.plan, x.catalog)
+	case x.optional:
+		p.customs.add(x.plan)
 	}
 	return x, nil
+}
+
+// mostOthers is how many plans a statement keeps beside its latest. A pool of connections runs it under several roles or settings in turn.
+const mostOthers = 3
+
+// suits tells whether a plan was made for the user and the settings of now.
+func (s *Session) suits(k *cachedPlan) bool {
+	return k.epoch == s.epoch && k.user == s.user.OID && k.unforced == s.unforced
+}
+
+// fitting finds the plan of a statement that suits, and makes it the latest; nil if there is none.
+func (s *Session) fitting(p *Prepared) *cachedPlan {
+	if p.cached == nil || s.suits(p.cached) {
+		return p.cached
+	}
+	at := slices.IndexFunc(p.others, s.suits)
+	if at < 0 {
+		return nil
+	}
+	p.cached, p.others[at] = p.others[at], p.cached
+	return p.cached
 }
 
 // keepPlan keeps the plan of a statement for its next runs.
@@ -466,6 +499,9 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, snapshot catalog.Snapsh
 	runs := planRuns
 	if k := p.cached; k != nil && alike(made.Root, k.plan.Root) {
 		runs = min(4*k.runs, mostRuns)
+	}
+	if k := p.cached; k != nil && !s.suits(k) {
+		p.others = slices.Insert(p.others[:min(len(p.others), mostOthers-1)], 0, k)
 	}
 	p.cached = &cachedPlan{plan: made, version: snapshot.Version(), epoch: s.epoch, user: s.user.OID, unforced: s.unforced, runs: runs, left: runs, repeats: repeatable(made), many: p.many}
 	if !indifferent(made) {
@@ -552,6 +588,9 @@ func (s *Session) doubt(ctx context.Context, p *Prepared, node *pg.Node) error {
 	defer x.close()
 	if k.trusted = alike(x.plan.Root, k.plan.Root); !k.trusted {
 		p.own = planRuns
+		if p.customs.runs > 0 { // the plan for all values was a mistake
+			p.cached, p.customs = nil, customs{refused: true}
+		}
 	}
 	return nil
 }

@@ -5,12 +5,16 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/executor/procedure"
 	"datapunk/internal/pgerr"
 	"datapunk/server/client"
 	"datapunk/sql/eval"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
 	"datapunk/sql/routine"
 	"datapunk/types"
 	"datapunk/types/record"
@@ -81,33 +85,36 @@ func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, arou
 	if err != nil {
 		return nil, err
 	}
-	b := s.binder(sql, snapshot, typesOf(params), false)
-	vars := around.variables
-	if b.Routine = latestRoutine(snapshot, around.routine); vars != nil {
-		b.Variables = vars
-	}
-	call, err := b.CallStatement(n)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.privileges(snapshot, b.Needed()); err != nil {
-		return nil, err
-	}
-	if vars != nil {
-		if params, err = vars.Values(); err != nil {
+	k := around.call
+	if around.call = nil; k == nil || k.version != snapshot.Version() || k.epoch != s.epoch || k.user != s.user.OID {
+		if k, err = s.bindCall(snapshot, sql, n, around, params); err != nil {
 			return nil, err
 		}
 	}
-	env := s.env
-	env.Context, env.Functions = ctx, s.functions(snapshot)
-	e, err := eval.Compile(call, nil, &eval.Env{Env: &env, Params: params})
+	if err := s.privileges(snapshot, k.needs); err != nil {
+		return nil, err
+	}
+	if around.variables != nil {
+		if params, err = around.variables.Values(); err != nil {
+			return nil, err
+		}
+	}
+	k.env = s.env
+	k.env.Context, k.env.Functions = ctx, s.functions(snapshot)
+	k.with.Env, k.with.Params = &k.env, params
+	if k.eval == nil {
+		if k.eval, err = eval.Compile(k.call, nil, &k.with); err != nil {
+			return nil, err
+		}
+	}
+	v, err := k.eval.Value()
 	if err != nil {
 		return nil, err
 	}
-	v, err := e.Value()
-	if err != nil {
-		return nil, err
+	if around.variables != nil {
+		around.call = k
 	}
+	call := k.call
 	s.txn.NextCommand()
 	if call.Func.Return == types.VoidType {
 		return &calling{}, nil
@@ -125,4 +132,28 @@ func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, arou
 		}
 	}
 	return c, nil
+}
+
+// boundCall is a CALL made ready. One in PL/pgSQL is kept between its runs.
+type boundCall struct {
+	call    *expr.Call
+	needs   []*logical.Need
+	version uint64 // of the catalog
+	epoch   int
+	user    types.OID
+	env     function.Env
+	with    eval.Env
+	eval    *eval.Eval
+}
+
+func (s *Session) bindCall(snapshot catalog.Snapshot, sql string, n *pg.CallStmt, around *Prepared, params []*vector.Vector) (*boundCall, error) {
+	b := s.binder(sql, snapshot, typesOf(params), false)
+	if b.Routine = latestRoutine(snapshot, around.routine); around.variables != nil {
+		b.Variables = around.variables
+	}
+	call, err := b.CallStatement(n)
+	if err != nil {
+		return nil, err
+	}
+	return &boundCall{call: call, needs: b.Needed(), version: snapshot.Version(), epoch: s.epoch, user: s.user.OID}, nil
 }

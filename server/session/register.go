@@ -20,7 +20,9 @@ import (
 
 // identifiers cuts a qualified name at its dots; unquoted parts become lower case.
 func identifiers(text string) ([]string, error) {
-	bad := pgerr.New(pgerr.InvalidName, "invalid name syntax")
+	bad := func() *pgerr.Error {
+		return pgerr.New(pgerr.InvalidName, "invalid name syntax")
+	}
 	const space = " \t\n\r\f\v"
 	var parts []string
 	for s := text; ; {
@@ -31,7 +33,7 @@ func identifiers(text string) ([]string, error) {
 			for s = s[1:]; ; {
 				i := strings.IndexByte(s, '"')
 				if i < 0 {
-					return nil, bad
+					return nil, bad()
 				}
 				b.WriteString(s[:i])
 				if s = s[i+1:]; !strings.HasPrefix(s, `"`) {
@@ -49,7 +51,7 @@ func identifiers(text string) ([]string, error) {
 			part, s = strings.ToLower(s[:end]), s[end:]
 		}
 		if part == "" {
-			return nil, bad
+			return nil, bad()
 		}
 		parts = append(parts, part)
 		s = strings.TrimLeft(s, space)
@@ -57,7 +59,7 @@ func identifiers(text string) ([]string, error) {
 			return parts, nil
 		}
 		if s[0] != '.' {
-			return nil, bad
+			return nil, bad()
 		}
 		s = s[1:]
 	}

@@ -127,7 +127,22 @@ type caller struct{ x *execution }
 
 func (c caller) View() kv.View       { return c.x.view }
 func (c caller) Space() *spill.Space { return c.x.env.Space }
-func (c caller) AtClose(end func())  { c.x.inner = append(c.x.inner, end) }
+
+// openSet is what a function that returns a set has left open.
+type openSet struct {
+	of  *function.Call
+	end func()
+}
+
+func (c caller) AtEnd(of *function.Call, end func()) { c.x.inner = append(c.x.inner, openSet{of, end}) }
+
+func (c caller) End(of *function.Call) {
+	if at := slices.IndexFunc(c.x.inner, func(o openSet) bool { return o.of == of }); at >= 0 {
+		end := c.x.inner[at].end
+		c.x.inner = slices.Delete(c.x.inner, at, at+1)
+		end()
+	}
+}
 
 // part is a statement of an SQL function (call.Part).
 type part struct {

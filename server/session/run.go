@@ -132,29 +132,30 @@ func (s *Session) now(t *types.Type) *types.Type {
 
 // execution is one query being run.
 type execution struct {
-	session *Session
-	env     *op.Env
-	builder *build.Builder
-	parts   []logical.Use // partitions that the plan reads
-	entered *entered      // the builder's catalog if rows go to partitions, or nil
-	root    op.Operator
-	plan    *plan.Plan
-	catalog catalog.Snapshot // that the plan was made for
-	view    kv.View
-	columns []client.Column
-	rows    int64
-	ended   bool
-	stopped bool // before its end, since no more rows are wanted
-	opened  bool
-	keeper  *cachedPlan // gets the execution back when it has run without an error, or nil
-	of      *Prepared   // the statement whose plan may be kept, or nil
-	began   datetime.Timestamp
-	planned datetime.Timestamp // when the plan was there, from which on PostgreSQL counts the execution
-	lent    bool               // view is another's
-	calls   routines
-	fields  []types.Field // of columns, as a function sees them
-	inner   []func()      // closes what functions that return sets left open
-	ruled   *ruled        // what rules have added, or nil
+	session  *Session
+	env      *op.Env
+	builder  *build.Builder
+	parts    []logical.Use // partitions that the plan reads
+	entered  *entered      // the builder's catalog if rows go to partitions, or nil
+	root     op.Operator
+	plan     *plan.Plan
+	catalog  catalog.Snapshot // that the plan was made for
+	view     kv.View
+	columns  []client.Column
+	rows     int64
+	ended    bool
+	stopped  bool // before its end, since no more rows are wanted
+	opened   bool
+	keeper   *cachedPlan // gets the execution back when it has run without an error, or nil
+	of       *Prepared   // the statement whose plan may be kept, or nil
+	began    datetime.Timestamp
+	planned  datetime.Timestamp // when the plan was there, from which on PostgreSQL counts the execution
+	lent     bool               // view is another's
+	calls    routines
+	fields   []types.Field // of columns, as a function sees them
+	inner    []openSet
+	optional bool   // the statement was planned for its parameters, which decide what conditions it has
+	ruled    *ruled // what rules have added, or nil
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
 }
@@ -265,8 +266,12 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	if err := s.followable(snapshot, query); err != nil {
 		return nil, err
 	}
+	optional := len(params) > 0 && !of.anyValues && rewrite.Optional(query)
 	p, err := s.hinted(hints, func() (*plan.Plan, error) {
-		o := s.planOptions(snapshot, params, len(params) > 0 && rewrite.Optional(query))
+		o := s.planOptions(snapshot, params, optional)
+		if of.anyValues {
+			o.Params = nil
+		}
 		if of.cursor {
 			o.Fraction = s.planning().fraction
 		}
@@ -286,7 +291,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	planned := s.engine.Now()
 	x, err := s.execute(ctx, snapshot, p, params, of.wrap)
 	if err == nil {
-		x.parts, x.planned = parts, planned
+		x.parts, x.planned, x.optional = parts, planned, optional
 	}
 	return x, err
 }
@@ -560,8 +565,8 @@ func (x *execution) tag() string {
 }
 
 func (x *execution) close() {
-	for _, end := range x.inner {
-		end()
+	for _, set := range x.inner {
+		set.end()
 	}
 	x.inner = nil
 	if x.opened {

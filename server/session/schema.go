@@ -33,6 +33,7 @@ func (s *Session) createSchema(ctx context.Context, sql string, n *pg.CreateSche
 		s.restore("search_path", path)
 	}()
 	s.user, s.settings["search_path"] = s.writer.Snapshot().Role(schema.Owner), format.QuoteIdent(schema.Name)+", "+knob.SearchPath.In(s)
+	s.changed("search_path")
 	if s.acting == "" {
 		s.acting = asDefiner
 	}

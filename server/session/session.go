@@ -62,7 +62,8 @@ type Session struct {
 	settings map[string]string // changed ones, by lower-case name
 	sets     int               // grows whenever a setting changes, but an application's own
 	plain    map[string]int    // how often SET without LOCAL gave a setting its value
-	epoch    int               // and this one if a plan may depend on it
+	epoch    int               // stands for the values of the settings that a plan may depend on: see changed
+	marks    map[string]int    // the part that each has in it
 	results  client.Results
 	bound    *Portal // whose statement begins, if that is no query: see takeBound
 	format   format.Context
@@ -439,16 +440,20 @@ func (s *Session) notice(e *pgerr.Error) {
 	if s.onNotice != nil {
 		s.onNotice(e)
 	}
-	levels := []string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice", "warning", "error"}
-	level := strings.ToLower(e.Severity)
-	if level == "debug" {
-		level = "debug1"
+	if e.Severity == "INFO" || loudness(e.Severity) >= loudness(knob.ClientMinMessages.In(s)) {
+		s.results.Notice(e)
 	}
-	if level != "info" && slices.Index(levels, level) < slices.Index(levels, knob.ClientMinMessages.In(s)) {
-		return
-	}
-	s.results.Notice(e)
 }
+
+// loudness is the place of a severity among those of client_min_messages.
+func loudness(severity string) int {
+	if severity == "DEBUG" {
+		severity = "debug1"
+	}
+	return slices.IndexFunc(clientLevels, func(s string) bool { return len(s) == len(severity) && strings.EqualFold(s, severity) })
+}
+
+var clientLevels = []string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice", "warning", "error"}
 
 // Close rolls back and releases everything. It is also called after a fault of ours, which
 // may have left anything behind: each step is made though one before it fails.

@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"hash/maphash"
 	"slices"
 	"strings"
 
@@ -22,14 +23,14 @@ import (
 
 // Setting is a setting's value, normalized.
 func (s *Session) Setting(name string) string {
-	key := strings.ToLower(name)
-	if v, ok := s.settings[key]; ok {
+	d := setting.Find(name)
+	if d == nil {
+		return s.settings[strings.ToLower(name)]
+	}
+	if v, ok := s.settings[d.Key]; ok {
 		return v
 	}
-	if d := setting.Find(key); d != nil {
-		return d.Default
-	}
-	return ""
+	return d.Default
 }
 
 // show is a setting's value as SHOW prints it.
@@ -322,17 +323,35 @@ func (s *Session) check(name string, value *string) (string, error) {
 }
 
 // changed notes that a setting has another value. An application's own changes nothing that the session keeps, and most
-// others no plan.
+// others no plan. The epoch is a hash of the rest, so that plans are good again when the values are back: after SET LOCAL in each
+// transaction, or around each call of a function with a search_path of its own.
 func (s *Session) changed(key string) {
 	d := setting.Find(key)
 	if d == nil {
 		return
 	}
-	s.sets++
-	if !d.Aside() {
-		s.epoch++
+	if now := &s.settingsNow; key == "search_path" && now.sets == s.sets+1 { // functions set it for each of their calls
+		now.sets, now.tempFirst = now.sets+1, s.tempFirst()
 	}
+	s.sets++
+	if d.Aside() {
+		return
+	}
+	value, set := s.settings[key]
+	mark := int(maphash.Comparable(markSeed, valued{key, value, set}))
+	if s.marks == nil {
+		s.marks = map[string]int{}
+	}
+	s.epoch, s.marks[key] = s.epoch^s.marks[key]^mark, mark
 }
+
+// valued is a setting with its value.
+type valued struct {
+	key, value string
+	set        bool
+}
+
+var markSeed = maphash.MakeSeed()
 
 // remember keeps the value to restore: at the end of the transaction after SET
 // LOCAL, at its rollback after SET.

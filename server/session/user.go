@@ -178,6 +178,7 @@ func (s *Session) foresee(setting, name string) error {
 func (s *Session) become(setting string) {
 	if setting == "session_authorization" {
 		delete(s.settings, "role")
+		s.changed("role")
 	}
 	s.user = s.outerUser()
 	super := "off"

@@ -42,6 +42,7 @@ const (
 
 // Setting is one row of the table.
 type Setting struct {
+	Key      string // the name in lower case
 	Name     string
 	Kind     Kind
 	Default  string
@@ -245,12 +246,18 @@ func Define(list []Setting, about map[string]Description) {
 	all = append(slices.Clone(all), list...)
 	slices.SortFunc(all, func(a, b Setting) int { return strings.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)) })
 	for i := range all {
-		index[strings.ToLower(all[i].Name)] = &all[i]
+		all[i].Key = strings.ToLower(all[i].Name)
+		index[all[i].Key] = &all[i]
 	}
 }
 
 // Find returns a setting by name, without regard to case, or nil.
-func Find(name string) *Setting { return index[strings.ToLower(name)] }
+func Find(name string) *Setting {
+	if s := index[name]; s != nil {
+		return s
+	}
+	return index[strings.ToLower(name)]
+}
 
 // All lists the settings by name. It must not be changed.
 func All() []Setting { return all }
@@ -369,20 +376,22 @@ func (s *Setting) suffix() string {
 // number reads a number, perhaps with a unit, in the setting's own.
 func (s *Setting) number(value string) (float64, error) {
 	own := unitNamed(s.Unit)
-	bad := pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"%s\": \"%s\"", s.Name, value)
+	bad := func() *pgerr.Error {
+		return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"%s\": \"%s\"", s.Name, value)
+	}
 	n, rest := leadingNumber(value, s.Kind == Int)
 	if rest == value || n != n {
-		return 0, bad
+		return 0, bad()
 	}
 	if unit := strings.TrimSpace(rest); unit != "" {
 		given := unitNamed(unit)
 		if !given.typed || own.size == 0 || given.time != own.time {
 			if own.time {
-				bad.WithHint("Valid units for this parameter are \"us\", \"ms\", \"s\", \"min\", \"h\", and \"d\".")
+				return 0, bad().WithHint("Valid units for this parameter are \"us\", \"ms\", \"s\", \"min\", \"h\", and \"d\".")
 			} else if own.size > 0 {
-				bad.WithHint("Valid units for this parameter are \"B\", \"kB\", \"MB\", \"GB\", and \"TB\".")
+				return 0, bad().WithHint("Valid units for this parameter are \"B\", \"kB\", \"MB\", \"GB\", and \"TB\".")
 			}
-			return 0, bad
+			return 0, bad()
 		}
 		n *= given.size / own.size
 	}

@@ -1,0 +1,62 @@
+package session
+
+import (
+	"context"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/planner/plan"
+	"datapunk/types/vector"
+)
+
+// A statement whose parameters may decide which conditions it has is planned for the values of each run (rewrite.Optional). Often
+// that gains nothing: UPDATE t SET a = coalesce($1, a) WHERE id = $2. So after a few runs it is planned for any values, as in
+// PostgreSQL, and that plan is kept if it loses less than planning takes.
+
+const (
+	fewCustoms = 5
+	// planCost is about what it takes to plan a small statement, in µs. Beside a run of dearRun it does not matter.
+	planCost, dearRun = 50, 1000
+)
+
+// customs are the plans that a statement got for the values of single runs.
+type customs struct {
+	runs    int
+	cost    float64 // their mean, in which the latest count most
+	next    int     // runs at which a plan for any values is tried again
+	refused bool    // such a plan has turned out slow
+}
+
+func (c *customs) add(p *plan.Plan) {
+	c.runs++
+	c.cost += (p.Root.Estimate().Total - c.cost) / float64(min(c.runs, 2*fewCustoms))
+}
+
+func (c *customs) due() bool {
+	return !c.refused && c.runs >= max(fewCustoms, c.next) && c.cost < dearRun
+}
+
+// generic plans a statement for any values and keeps the plan. It gives nil if plans for the values are better.
+func (s *Session) generic(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector) (*execution, error) {
+	blind := *p
+	blind.anyValues = true
+	x, err := s.prepareIn(ctx, &blind, node, params)
+	if err != nil {
+		return nil, err
+	}
+	if x.ruled != nil || x.plan.Fixed || s.behind(x.catalog) != 0 || worst(x.plan) > p.customs.cost+planCost {
+		x.close()
+		p.customs.next = 16 * p.customs.runs
+		return nil, nil
+	}
+	s.keepPlan(p, x.plan, x.catalog)
+	return x, nil
+}
+
+// worst is the cost of a plan if no LIMIT ends it early: some values may find nothing.
+func worst(p *plan.Plan) (cost float64) {
+	for _, tree := range p.Trees() {
+		plan.Walk(tree, func(n plan.Node) { cost = max(cost, n.Estimate().Total) })
+	}
+	return cost
+}
