@@ -4,6 +4,7 @@
 package estimate
 
 import (
+	"cmp"
 	"math"
 	"strings"
 
@@ -178,7 +179,7 @@ func call(n *expr.Call, find Lookup) float64 {
 		if share, ok := worded(left, right); ok && op == "=" {
 			return share
 		}
-		return fallback(op)
+		return cmp.Or(lying(envOf(n, find), n), fallback(op))
 	}
 	k, known := find(c.ID)
 	if d, ok := column(right); ok {

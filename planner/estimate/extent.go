@@ -52,3 +52,13 @@ func lying(env *function.Env, n *expr.Call) float64 {
 	}
 	return 0
 }
+
+// envOf is the environment that comes with any known column of an expression, or nil.
+func envOf(e expr.Expr, find Lookup) (env *function.Env) {
+	expr.Mentions(e, func(id expr.ColumnID) bool {
+		k, _ := find(id)
+		env = k.Env
+		return env != nil
+	})
+	return env
+}

@@ -15,7 +15,7 @@ import (
 //	SELECT … FROM (SELECT a, count(*) FROM t GROUP BY a) s WHERE a = 5
 //	SELECT … FROM (SELECT a, count(*) FROM t WHERE a = 5 GROUP BY a) s
 func Push(q *logical.Query, cols []logical.Col, conds []expr.Expr) (out *logical.Query, rest []expr.Expr) {
-	if len(conds) == 0 || q.Limit != nil || q.Offset != nil || len(q.Locks) > 0 || q.Change != nil {
+	if len(conds) == 0 || q.Limit != nil || q.Offset != nil || q.Change != nil {
 		return q, conds
 	}
 	places := make(map[expr.ColumnID]int, len(cols))
@@ -34,6 +34,7 @@ func Push(q *logical.Query, cols []logical.Col, conds []expr.Expr) (out *logical
 	case q.Command != logical.Select || len(q.From) == 0 || q.Sets != nil || q.Grouped && len(q.GroupBy) == 0:
 		return q, conds
 	}
+	foreign := func(id expr.ColumnID) bool { _, own := places[id]; return !own }
 	var down []expr.Expr
 	free := make([]bool, len(visible)) // whose value all rows share that are grouped, numbered or compared together
 	for i, t := range visible {
@@ -45,7 +46,7 @@ func Push(q *logical.Query, cols []logical.Col, conds []expr.Expr) (out *logical
 				return nil
 			}
 			return visible[i].Expr
-		}); ok {
+		}); ok && (len(q.Locks) == 0 || !expr.Mentions(c, foreign)) { // a join does not decide which rows are locked
 			down = append(down, moved)
 		} else {
 			rest = append(rest, c)

@@ -183,7 +183,9 @@ func Optional(q *logical.Query) bool {
 				case *expr.Case:
 					found = found || slices.ContainsFunc(n.Whens, func(w expr.When) bool { return given(w.Cond) })
 				case *expr.Subquery:
-					query(n.Query.(*logical.Query))
+					inner := n.Query.(*logical.Query)
+					found = found || n.Kind == expr.Exists && len(inner.Outer) > 0 && inner.Limit != nil && given(inner.Limit)
+					query(inner)
 				}
 				return !found
 			})

@@ -335,7 +335,9 @@ func collationFits(call *expr.Call, k *desc.IndexKey) bool {
 // sameKey looks through relabelling (varchar to text).
 func sameKey(e, key expr.Expr) bool {
 	if c, ok := e.(*expr.Cast); ok && c.Method == expr.Relabel {
-		e = c.Arg
+		if e = c.Arg; c.T == types.Text && e.Type() == types.Varchar && sameKey(e, key) { // text to varchar and back
+			return true
+		}
 	}
 	if c, ok := e.(*expr.Column); ok {
 		k, ok := key.(*expr.Column)

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -20,10 +21,10 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 	if !q.Grouped || len(q.GroupBy) > 0 || q.Sets != nil || q.Having != nil || len(q.Outward) > 0 || len(q.Windows) > 0 || len(q.From) != 1 || len(q.CTEs) > 0 || q.Volatile {
 		return nil, nil
 	}
-	t, ok := q.From[0].(*logical.TableRef)
-	if !ok || t.Sample != nil {
+	if !s.tablesAlone(q.From[0]) {
 		return nil, nil
 	}
+	t, direct := q.From[0].(*logical.TableRef)
 	some, other := false, false
 	targets := slices.Clone(q.Targets)
 	for i := range targets {
@@ -32,7 +33,7 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 			if !ok {
 				return nil
 			}
-			if !extreme(a) || !s.mayOrder(t, a.Args[0]) {
+			if !extreme(a) || direct && !s.mayOrder(t, a.Args[0]) {
 				other = true
 				return nil
 			}
@@ -65,6 +66,26 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 	}
 	s.plan.Subplans = before
 	return all, nil
+}
+
+// tablesAlone tells an item that gives the rows of a table, or of one after another, through whatever views.
+func (s *Search) tablesAlone(item logical.FromItem) bool {
+	var query func(q *logical.Query) bool
+	query = func(q *logical.Query) bool {
+		if op := q.SetOp; op != nil {
+			return op.Kind == logical.Union && op.All && op.Right != nil && q.Limit == nil && q.Offset == nil && len(q.CTEs) == 0 && query(op.Left) && query(op.Right)
+		}
+		nested := false
+		rewrite.Expressions(q, func(e expr.Expr) { nested = nested || expr.HasSubquery(e) }, func(*logical.Query) {})
+		return s.plain(q) && !nested && len(q.From) == 1 && s.tablesAlone(q.From[0])
+	}
+	switch f := item.(type) {
+	case *logical.TableRef:
+		return f.Sample == nil
+	case *logical.SubqueryRef:
+		return !f.Barrier && query(f.Query)
+	}
+	return false
 }
 
 // extreme tells min and max of one value.

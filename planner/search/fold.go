@@ -10,6 +10,7 @@ import (
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
+	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -28,6 +29,35 @@ func (s *Search) settled(conds []expr.Expr) []expr.Expr {
 		}
 	}
 	return out
+}
+
+// chosenOrder is a query without what parameters and constants decide in its ORDER BY.
+//
+//	ORDER BY CASE WHEN $1 = 'name' THEN name END, CASE WHEN $1 = 'age' THEN age END
+//	ORDER BY name
+func (s *Search) chosenOrder(q *logical.Query) *logical.Query {
+	isCase := func(k logical.Sort) bool { _, ok := q.Targets[k.Target].Expr.(*expr.Case); return ok }
+	if !slices.ContainsFunc(q.OrderBy, isCase) || q.Grouped || q.Distinct || len(q.On)+len(q.Windows) > 0 || q.SetReturning || q.WithTies {
+		return q
+	}
+	c := *q
+	c.Targets, c.OrderBy = slices.Clone(q.Targets), nil
+	for _, k := range q.OrderBy {
+		if t := &c.Targets[k.Target]; isCase(k) && t.Junk && !expr.HasSubquery(t.Expr) {
+			e := t.Expr
+			if s.opts.Fixed {
+				e = s.valued([]expr.Expr{e})[0]
+			}
+			if e = rewrite.Chosen(s.fold(e)); e != nil && e.Type() == t.Expr.Type() && e.Collation() == t.Expr.Collation() {
+				t.Expr = e
+			}
+			if _, constant := t.Expr.(*expr.Const); constant {
+				continue
+			}
+		}
+		c.OrderBy = append(c.OrderBy, k)
+	}
+	return &c
 }
 
 // fold computes what of a condition depends on constants alone, so that it can be estimated:

@@ -107,6 +107,7 @@ func (s *Search) flatten(item logical.FromItem, leaves []logical.FromItem, conds
 			leaves, conds = s.flatten(f.Right, leaves, conds)
 			return leaves, append(conds, expr.Conjuncts(f.On)...)
 		}
+		item = s.unnested(f)
 	case *logical.SubqueryRef:
 		if q := f.Query; q.Command == logical.Values && len(q.Rows) == 1 && q.Limit == nil && q.Offset == nil && len(q.OrderBy)+len(q.CTEs) == 0 && s.single(q.Rows[0], f.Cols, f.Mark) {
 			return leaves, conds

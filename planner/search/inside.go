@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -48,6 +49,27 @@ func (s *Search) insideOf(r *relation) *inside {
 	return in
 }
 
+// insideWhole is that of a subquery of IN which stays one: a union, or groups.
+func (s *Search) insideWhole(q *logical.Query) *inside {
+	return &inside{of: q, tables: 1, again: func(conds []expr.Expr) (plan.Node, error) {
+		var cols []logical.Col
+		for _, t := range q.Targets {
+			if !t.Junk {
+				cols = append(cols, logical.Col{ID: t.ID})
+			}
+		}
+		narrow, rest := rewrite.Push(q, cols, conds)
+		if narrow == q {
+			return nil, nil
+		}
+		node, err := s.query(narrow)
+		if err != nil {
+			return nil, err
+		}
+		return s.filter(node, rest), nil
+	}}
+}
+
 // inner plans the right side of a nested loop under its conditions, outer being the left side's columns. Nothing is found if
 // no index helps, or if it cannot cost less than most for each left row.
 func (s *Search) inner(in *inside, on []expr.Expr, outer map[expr.ColumnID]bool, most float64) (plan.Node, error) {
@@ -75,7 +97,7 @@ func (s *Search) inner(in *inside, on []expr.Expr, outer map[expr.ColumnID]bool,
 		s.again++
 		node, err = in.again(slices.Concat(conds, on))
 		s.again--
-		if err == nil && !s.seeks(node, outer) {
+		if node != nil && !s.seeks(node, outer) {
 			node = nil
 		}
 	}

@@ -229,7 +229,7 @@ const (
 	polygonOf       types.OID = 1448 // polygon(box)
 )
 
-// around are the conditions that what lies within a radius meets, for column <-> point; nil for any other expression.
+// around are the conditions that what lies within a radius meets, for place <-> point; nil for any other expression.
 func (s *Search) around(distance expr.Expr, t *logical.TableRef, n *plan.Nearest) []expr.Expr {
 	call, ok := distance.(*expr.Call)
 	if !ok || len(call.Args) != 2 || call.Operator == 0 {
@@ -240,13 +240,11 @@ func (s *Search) around(distance expr.Expr, t *logical.TableRef, n *plan.Nearest
 		return nil
 	}
 	place, point := call.Args[0], call.Args[1]
-	if _, ok := place.(*expr.Column); !ok {
+	own := columnsOfItem(t)
+	if !mentionsAny(place, own) {
 		place, point = point, place
 	}
-	own := map[expr.ColumnID]bool{}
-	itemColumns(t, own)
-	column, ok := place.(*expr.Column)
-	if !ok || !own[column.ID] || point.Type().Root() != types.Point || volatile(point) || mentionsAny(point, own) {
+	if !mentionsAny(place, own) || point.Type().Root() != types.Point || volatile(call) || mentionsAny(point, own) {
 		return nil
 	}
 	compare := func(operator types.OID, a, b expr.Expr) expr.Expr { return operation(functions, operator, a, b) }
@@ -255,15 +253,15 @@ func (s *Search) around(distance expr.Expr, t *logical.TableRef, n *plan.Nearest
 	circle := called(functions.Func(circleOf), 0, point, radius)
 	square := called(functions.Func(boxIn), 0, called(functions.Func(circleOf), 0, point, wide))
 	var near expr.Expr
-	switch column.T.Root() {
+	switch place.Type().Root() {
 	case types.Point:
-		near = compare(pointInCircle, column, circle)
+		near = compare(pointInCircle, place, circle)
 	case types.Circle:
-		near = compare(circlesOverlap, column, circle)
+		near = compare(circlesOverlap, place, circle)
 	case types.Box:
-		near = compare(boxesOverlap, column, square)
+		near = compare(boxesOverlap, place, square)
 	case types.Polygon:
-		near = compare(polygonsOverlap, column, called(functions.Func(polygonOf), 0, square))
+		near = compare(polygonsOverlap, place, called(functions.Func(polygonOf), 0, square))
 	default:
 		return nil
 	}

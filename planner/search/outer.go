@@ -47,6 +47,9 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 				leftConds = append(leftConds, c)
 			} else {
 				rest = append(rest, c)
+				if more := implied(c, func(e expr.Expr) bool { return onlyIn(e, leftCols, rightCols) }); more != nil && !volatile(c) {
+					leftConds = append(leftConds, more)
+				}
 			}
 		}
 		rightConds, keep, more = s.sidesOf(on, leftConds, leftCols, rightCols)
@@ -60,6 +63,16 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 	}
 	for _, c := range l.node.Output() { // those of pulled-up subqueries too
 		leftCols[c.ID] = true
+	}
+	if kind != logical.Full { // a row of values on the left has become its values: MERGE … USING (VALUES ($1)) s(k) ON id = k
+		keep = slices.DeleteFunc(keep, func(c expr.Expr) bool {
+			now := s.replace(c)
+			alone := onlyIn(now, rightCols, leftCols) && !volatile(now) && !expr.HasSubquery(now)
+			if alone {
+				rightConds = append(rightConds, now)
+			}
+			return alone
+		})
 	}
 	h, err := s.missing(kind, right, rightConds, keep, more, leftCols)
 	if err != nil {

@@ -42,13 +42,20 @@ func (s *Search) placed(q *logical.Query) *logical.Query {
 	return &out
 }
 
-// placesOf takes column IN (SELECT …) and column = ANY (ARRAY(SELECT …)) apart, where the column is a place.
+// placesOf takes column IN (SELECT …), column = (SELECT …) and column = ANY (ARRAY(SELECT …)) apart, where the column is a place.
 func placesOf(c expr.Expr) (*expr.Subquery, *expr.Column) {
 	switch n := c.(type) {
 	case *expr.Subquery:
 		if n.Kind == expr.Any && len(n.Left) == 1 && n.Op == "=" {
 			if col, ok := n.Left[0].(*expr.Column); ok && col.T == types.Tid {
 				return n, col
+			}
+		}
+	case *expr.Call:
+		if len(n.Args) == 2 && estimate.Operator(n) == "=" {
+			col, _ := n.Args[0].(*expr.Column)
+			if sub, ok := n.Args[1].(*expr.Subquery); ok && sub.Kind == expr.Scalar && col != nil && col.T == types.Tid {
+				return sub, col
 			}
 		}
 	case *expr.AnyAll:
@@ -104,9 +111,18 @@ func (s *Search) byKey(sub *expr.Subquery, t *logical.TableRef) expr.Expr {
 		} else {
 			inner.Targets = append(inner.Targets, target)
 		}
-		seen := &expr.Column{Typing: right.Typing, ID: target.ID, Name: right.Name}
+		var seen expr.Expr = &expr.Column{Typing: right.Typing, ID: target.ID, Name: right.Name}
+		if sub.Kind == expr.Scalar {
+			seen = &expr.Subquery{Typing: right.Typing, Kind: expr.Scalar, Outer: sub.Outer, Query: &inner}
+		}
 		by.Left = append(by.Left, left)
 		tests = append(tests, &expr.Call{Typing: expr.Typing{T: types.BoolType, M: -1, C: left.C}, Func: operator.Func, Operator: operator.OID, Args: []expr.Expr{left, seen}, Form: expr.AsOperator})
+	}
+	if sub.Kind == expr.Scalar {
+		if len(tests) > 1 { // it would run once for each column
+			return nil
+		}
+		return tests[0]
 	}
 	by.Tests = []expr.Expr{expr.Conjoin(tests)}
 	return by

@@ -127,6 +127,8 @@ type Search struct {
 	owned       map[*logical.TableRef]map[expr.ColumnID]bool // ownColumns, kept
 	secured     map[*logical.TableRef][]expr.Expr            // guarded, kept
 	moved       map[*expr.Subquery]*expr.Subquery            // those whose outer columns were replaced
+	existing    map[*logical.Query]*logical.Query            // see queryOf
+	joins       map[*logical.Join]*logical.Join              // see unnested
 	parts       map[plan.Node]byPartition                    // of those that read a partitioned table
 	followed    []expr.Expr                                  // conditions that follow from others
 	substitutes []substitute
@@ -341,6 +343,10 @@ func (s *Search) query(q *logical.Query) (plan.Node, error) {
 	case q.Command == logical.Values:
 		node, err = s.values(q)
 	default:
+		outermost := q == s.outermost
+		if q = s.chosenOrder(q); outermost {
+			s.outermost = q
+		}
 		all := func() (plan.Node, error) { return s.selectQuery(q) }
 		if node, err = s.ends(q, all); node != nil || err != nil {
 			return node, err

@@ -147,7 +147,7 @@ func (s *Search) semiJoin(c expr.Expr) (semi, bool) {
 	if !ok {
 		return semi{}, false
 	}
-	q := sub.Query.(*logical.Query)
+	q := s.queryOf(sub)
 	if q.Volatile || len(q.Locks) > 0 || q.Change != nil {
 		return semi{}, false
 	}
@@ -297,6 +297,9 @@ func (s *Search) half(j semi, left map[expr.ColumnID]bool) (*half, error) {
 		s.name(&logical.SubqueryRef{Alias: anySubquery}, h.right)
 		outer, _ := s.replaceOuter(q.Outer)
 		h.lateral = slices.ContainsFunc(outer, func(id expr.ColumnID) bool { return left[id] })
+		if !h.lateral && !slices.ContainsFunc(h.on, expr.HasSubquery) {
+			h.in = s.insideWhole(q)
+		}
 		h.on, err = s.expressions(h.on)
 		return h, err
 	}

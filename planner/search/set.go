@@ -54,7 +54,7 @@ func volatileQuery(sub *expr.Subquery) bool {
 
 // existsSet takes the equalities with the row's columns out of the subquery.
 func (s *Search) existsSet(sub *expr.Subquery, root plan.Node, before map[expr.ColumnID]expr.Expr) (*plan.Set, error) {
-	q := sub.Query.(*logical.Query)
+	q := s.queryOf(sub)
 	if len(q.Outer) == 0 || !s.simple(withoutTargets(q)) {
 		return nil, nil
 	}
@@ -68,7 +68,7 @@ func (s *Search) existsSet(sub *expr.Subquery, root plan.Node, before map[expr.C
 // valueSet does so of an aggregate over rows that are tied to the row at hand by equalities: it is
 // computed for all their values at once, in groups.
 func (s *Search) valueSet(sub *expr.Subquery, root plan.Node, before map[expr.ColumnID]expr.Expr) (*plan.Set, error) {
-	q := sub.Query.(*logical.Query)
+	q := s.queryOf(sub)
 	if len(q.Outer) == 0 || !q.Grouped || len(q.Targets) != 1 || len(q.Outward) > 0 {
 		return nil, nil
 	}

@@ -19,3 +19,11 @@ EXPLAIN (COSTS OFF) SELECT * FROM page a JOIN page b ON a.id = b.id WHERE a.id =
 EXPLAIN (COSTS OFF) SELECT * FROM page a JOIN page b ON a.id = b.id WHERE a.id = 5 AND b.id = 5;
 -- What a subquery costs for each row counts: it runs for the rows that are joined, not for all.
 EXPLAIN (COSTS OFF) SELECT * FROM page a JOIN page b ON a.id = b.size WHERE b.id = 7 AND (SELECT count(*) FROM page c WHERE c.id < a.id) > 1;
+EXPLAIN (COSTS OFF) SELECT * FROM (VALUES (5)) v(n) LEFT JOIN page ON id = n;
+EXPLAIN (COSTS OFF) MERGE INTO page USING (SELECT 5 AS n) v ON id = n WHEN MATCHED THEN DELETE WHEN NOT MATCHED THEN INSERT VALUES (n);
+PREPARE sorted(text) AS SELECT id FROM page ORDER BY CASE WHEN $1 = 'size' THEN size END, CASE WHEN $1 = 'id' THEN id END LIMIT 3;
+EXPLAIN (COSTS OFF) EXECUTE sorted('id');
+EXPLAIN (COSTS OFF) SELECT * FROM (SELECT * FROM page FOR UPDATE) p WHERE id = 5;
+EXPLAIN (COSTS OFF) DELETE FROM page WHERE ctid = (SELECT ctid FROM page WHERE id = 5);
+EXPLAIN (COSTS OFF) SELECT id FROM page WHERE id < 3 AND size IN (SELECT id FROM page UNION ALL SELECT id FROM page WHERE size > 3);
+EXPLAIN (COSTS OFF) SELECT id FROM page WHERE id < 3 AND size IN (SELECT id FROM page GROUP BY id HAVING sum(size) > 1);

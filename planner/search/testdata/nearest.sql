@@ -13,3 +13,6 @@ EXPLAIN (COSTS OFF) SELECT s.id, k.name FROM shop s LEFT JOIN kind k ON k.id = s
 EXPLAIN (COSTS OFF) SELECT * FROM (SELECT id, place <-> (SELECT place FROM shop WHERE id = 7) AS far FROM shop) s ORDER BY far LIMIT 5;
 EXPLAIN (COSTS OFF) SELECT id FROM shop ORDER BY place <-> '(30,40)' LIMIT 5 FOR UPDATE SKIP LOCKED;
 EXPLAIN (COSTS OFF) SELECT s.id, k.name FROM shop s JOIN kind k ON k.id = s.kind ORDER BY place <-> '(30,40)' LIMIT 5 FOR SHARE;
+CREATE INDEX ON shop USING gist (point(kind, id));
+EXPLAIN (COSTS OFF) SELECT id FROM shop ORDER BY point(kind, id) <-> '(3,40)' LIMIT 5;
+EXPLAIN (COSTS OFF) SELECT id FROM shop WHERE point(kind, id) <@ box '(3,40),(4,50)';

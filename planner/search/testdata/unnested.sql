@@ -1,0 +1,11 @@
+CREATE TABLE person (id int PRIMARY KEY, kind int);
+CREATE TABLE visit (id int PRIMARY KEY, person int);
+INSERT INTO person SELECT g, g % 10 FROM generate_series(1, 5000) g;
+INSERT INTO visit SELECT g, g % 3000 FROM generate_series(1, 10000) g;
+CREATE VIEW numbers AS SELECT id FROM person UNION ALL SELECT id FROM visit;
+ANALYZE;
+EXPLAIN (COSTS OFF) SELECT id FROM person p WHERE EXISTS (SELECT 1 FROM visit WHERE person = p.id LIMIT 1);
+EXPLAIN (COSTS OFF) SELECT id FROM person p WHERE NOT EXISTS (SELECT DISTINCT id FROM visit WHERE person = p.id ORDER BY id);
+EXPLAIN (COSTS OFF) SELECT p.id, v.id FROM person p LEFT JOIN LATERAL (SELECT id FROM visit WHERE person = p.id) v ON true;
+EXPLAIN (COSTS OFF) SELECT p.id FROM person p LEFT JOIN visit v ON v.id = p.kind WHERE p.id = 5 OR p.id = 7 AND v.person = 3;
+EXPLAIN (COSTS OFF) SELECT max(id) FROM numbers;
