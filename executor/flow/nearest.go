@@ -25,7 +25,7 @@ type Nearest struct {
 	count       *eval.Eval
 	kept        *spill.Rows
 	rows        *spill.Scan
-	radius      float64 // that was large enough last time, 0 for none
+	radius      float64 // at which the next search begins, 0 for none
 	given       int     // first rows that a smaller circle has given already
 }
 
@@ -33,6 +33,8 @@ type Nearest struct {
 const (
 	firstRadius = 1e-3
 	growth      = 8.0
+	spare       = 2.5 // times the rows that are wanted
+	shrink      = 0.9 // of a circle that had enough rows at once, and may have far more
 	circles     = 40
 	between     = 6   // circles between one that is too small and one that is too large
 	worthwhile  = 0.8 // of the greatest distance: a larger circle has nearly everything
@@ -79,12 +81,16 @@ func (n *Nearest) find(want int64) error {
 		case err != nil:
 			return err
 		case found >= want:
-			n.radius, n.rows = radius, n.kept.Scan()
+			if n.radius, n.rows = radius, n.kept.Scan(); tries == 0 && n.node.Farthest == 0 {
+				n.radius *= shrink
+			}
 			return nil
 		default:
 			small = radius
 		}
 		switch {
+		case large == 0 && found > 0 && n.node.Farthest == 0: // rows that lie as close in a plane
+			radius *= min(math.Sqrt(spare*float64(want)/float64(found)), growth)
 		case large == 0:
 			radius = n.larger(radius)
 		case small == 0:
