@@ -19,6 +19,15 @@ func singly(s step) (single, bool) {
 		return s, true
 	case *param:
 		return s, true
+	case *logic:
+		l := &singleLogic{logic: s, from: make([]single, len(s.args))}
+		for i, a := range s.args {
+			var ok bool
+			if l.from[i], ok = singly(a); !ok {
+				return nil, false
+			}
+		}
+		return l, true
 	case *call:
 		c := &singleCall{call: s, from: make([]single, len(s.args))}
 		for i, a := range s.args {
@@ -143,4 +152,31 @@ func (s *singleCall) one() (*vector.Vector, error) {
 		return &s.out, nil
 	}
 	return &s.out, s.apply(oneSel)
+}
+
+// singleLogic is AND or OR for one row.
+type singleLogic struct {
+	*logic
+	from []single
+}
+
+func (s *singleLogic) one() (*vector.Vector, error) {
+	value, null := !s.or, false
+	for _, a := range s.from {
+		v, err := a.one()
+		if err != nil {
+			return nil, err
+		}
+		if v.Nulls.Get(0) {
+			null = true
+		} else if vector.Of[bool](v)[0] == s.or {
+			value, null = s.or, false
+			break
+		}
+	}
+	s.out.Init(types.BoolType, 1)
+	if vector.Of[bool](&s.out)[0] = value; null {
+		s.out.SetNull(0)
+	}
+	return &s.out, nil
 }
