@@ -20,7 +20,7 @@ const (
 	pieceBytes   = 256 << 10
 	imageSilence = 5  // election timeouts after which an image's connection is given up
 	imageStall   = 60 // the same, while its sender is heard otherwise
-	restFactor   = 4  // the sender rests for so many times as long as it has worked, while records are proposed
+	restFactor   = 7  // the sender rests for so many times as long as it has worked, while records are proposed
 )
 
 var (

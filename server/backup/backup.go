@@ -41,7 +41,7 @@ const (
 const version = 1
 
 // restShare is how many times as long as it has worked a backup rests, while others commit.
-const restShare = 3
+const restShare = 5
 
 // busyAsked is how often a backup looks whether the one before it is done.
 const busyAsked = 50 * time.Millisecond
