@@ -341,7 +341,7 @@ func (s *Session) runScript(ctx context.Context, w catalog.Writer, c *ext.Contro
 
 // runPart runs a statement of a script, whose rows nobody gets.
 func (s *Session) runPart(text string, st *parser.Statement) error {
-	r, err := (&inner{s, &Prepared{sql: text, statement: st}}).Start(nil)
+	r, err := (&inner{s: s, p: &Prepared{sql: text, statement: st}}).Start(nil)
 	if err != nil {
 		return err
 	}

@@ -126,8 +126,9 @@ func (l language) Statement(sql string, node *pg.Node, vars procedure.Variables)
 
 // inner is a statement within a function.
 type inner struct {
-	s *Session
-	p *Prepared
+	s     *Session
+	p     *Prepared
+	named *Prepared // the same as the query of a cursor that has a name, which is planned for its first rows
 }
 
 // executed is the query that an EXECUTE stands for, with its parameters. Any other statement stands for itself.
@@ -143,7 +144,7 @@ func (i *inner) executed(params []*vector.Vector) (*inner, []*vector.Vector, err
 	if err != nil {
 		return nil, nil, err
 	}
-	return &inner{i.s, &Prepared{sql: p.sql, statement: p.statement}}, values, nil
+	return &inner{s: i.s, p: &Prepared{sql: p.sql, statement: p.statement}}, values, nil
 }
 
 // Start runs a statement; a query gives its rows as they are fetched.
@@ -357,9 +358,13 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 	if name == "" && scroll == 'n' {
 		x, err = s.reuse(s.env.Context, i.p, node, params)
 	} else {
-		p := *i.p // whose plan is this cursor's alone
-		p.cursor, p.wrap = true, c.Follow
-		x, err = s.prepareIn(s.env.Context, &p, node, params)
+		if i.named == nil {
+			i.named = &Prepared{sql: i.p.sql, statement: i.p.statement, variables: i.p.variables, cursor: true}
+		}
+		around := i.named.wrap // a function that computes a parameter may open it too
+		i.named.Params, i.named.wrap = i.p.Params, c.Follow
+		x, err = s.reuse(s.env.Context, i.named, node, params)
+		i.named.wrap = around
 	}
 	if err != nil {
 		return nil, err

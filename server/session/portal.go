@@ -503,7 +503,7 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, snapshot catalog.Snapsh
 	if k := p.cached; k != nil && !s.suits(k) {
 		p.others = slices.Insert(p.others[:min(len(p.others), mostOthers-1)], 0, k)
 	}
-	p.cached = &cachedPlan{plan: made, version: snapshot.Version(), epoch: s.epoch, user: s.user.OID, unforced: s.unforced, runs: runs, left: runs, repeats: repeatable(made), many: p.many}
+	p.cached = &cachedPlan{plan: made, version: snapshot.Version(), epoch: s.epoch, user: s.user.OID, unforced: s.unforced, runs: runs, left: runs, repeats: repeatable(made) && !p.cursor, many: p.many}
 	if !indifferent(made) {
 		p.cached.measure(s.statistics(snapshot))
 	}
@@ -535,7 +535,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if k.idle = nil; x != nil {
 		err = x.prepare(ctx, params)
 	} else {
-		x, err = s.execute(ctx, snapshot, k.plan, params, nil)
+		x, err = s.execute(ctx, snapshot, k.plan, params, p.wrap)
 	}
 	if err != nil {
 		return nil, err

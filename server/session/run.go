@@ -466,7 +466,11 @@ func repeatable(p *plan.Plan) bool {
 	each = func(n plan.Node) bool {
 		switch n.(type) {
 		case *plan.Scan, *plan.RowKeys, *plan.Result, *plan.Values, *plan.Project, *plan.Filter, *plan.Limit, *plan.Insert, *plan.Update, *plan.Delete,
-			*plan.LockRows, *plan.Sort, *plan.Join, *plan.Aggregate:
+			*plan.LockRows, *plan.Sort, *plan.Join, *plan.Aggregate, *plan.Nearest:
+		case *plan.Append:
+			if p.Command != logical.Select {
+				return false
+			}
 		default:
 			return false
 		}
