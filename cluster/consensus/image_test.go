@@ -53,7 +53,7 @@ func (c eager) After(d time.Duration) (<-chan time.Time, func()) {
 }
 
 func TestPace(t *testing.T) {
-	for proposals, want := range []time.Duration{100 * time.Millisecond, 500 * time.Millisecond} {
+	for proposals, want := range []time.Duration{100 * time.Millisecond, (1 + restFactor) * 100 * time.Millisecond} {
 		c := eager{clock.NewManual(time.Time{})}
 		g := &Group{o: Options{Clock: c, Election: time.Second}}
 		rest := g.pacer(t.Context())
