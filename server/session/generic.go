@@ -36,21 +36,21 @@ func (c *customs) due() bool {
 	return !c.refused && c.runs >= max(fewCustoms, c.next) && c.cost < dearRun
 }
 
-// generic plans a statement for any values and keeps the plan. It gives nil if plans for the values are better.
-func (s *Session) generic(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector) (*execution, error) {
-	blind := *p
+// generic plans a statement for any values. It keeps the plan, unless those for the values are better.
+func (s *Session) generic(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector) error {
+	blind := p.trial()
 	blind.anyValues = true
-	x, err := s.prepareIn(ctx, &blind, node, params)
+	x, err := s.prepareIn(ctx, blind, node, params)
 	if err != nil {
-		return nil, err
+		return err
 	}
+	defer x.close()
 	if x.ruled != nil || x.plan.Fixed || s.behind(x.catalog) != 0 || worst(x.plan) > p.customs.cost+planCost {
-		x.close()
 		p.customs.next = 16 * p.customs.runs
-		return nil, nil
+	} else {
+		s.keepPlan(p, x.plan, x.catalog)
 	}
-	s.keepPlan(p, x.plan, x.catalog)
-	return x, nil
+	return nil
 }
 
 // worst is the cost of a plan if no LIMIT ends it early: some values may find nothing.

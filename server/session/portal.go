@@ -449,16 +449,17 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 		p.own--
 		return s.prepareIn(ctx, p, node, params)
 	}
+	if k := s.fitting(p); (k == nil || k.left == 0) && p.customs.due() {
+		if err := s.generic(ctx, p, node, params); err != nil {
+			return nil, err
+		}
+	}
 	if k := s.fitting(p); k != nil && k.left > 0 {
 		k.left--
 		if x, err := s.rerun(ctx, p, k, params); err != errMoved {
 			return x, err
 		}
-	}
-	if p.customs.due() {
-		if x, err := s.generic(ctx, p, node, params); x != nil || err != nil {
-			return x, err
-		}
+		k.left = 0
 	}
 	x, err := s.prepareIn(ctx, p, node, params)
 	switch {
@@ -570,6 +571,13 @@ func (k *cachedPlan) outgrown(now statistics) bool {
 	return false
 }
 
+// trial is a statement whose plan is looked at and not run: nobody hears of its operators.
+func (p *Prepared) trial() *Prepared {
+	c := *p
+	c.wrap = nil
+	return &c
+}
+
 // doubt plans a statement whose kept plan has taken long for the parameters that it had then. If that
 // is another plan, each run gets its own for a while; if not, the kept one is not doubted again.
 func (s *Session) doubt(ctx context.Context, p *Prepared, node *pg.Node) error {
@@ -581,7 +589,7 @@ func (s *Session) doubt(ctx context.Context, p *Prepared, node *pg.Node) error {
 	if slow == nil || k == nil || k.trusted || p.own > 0 {
 		return nil
 	}
-	x, err := s.prepareIn(ctx, p, node, slow)
+	x, err := s.prepareIn(ctx, p.trial(), node, slow)
 	if err != nil {
 		return err
 	}
