@@ -182,6 +182,7 @@ var readingReasons = []struct {
 	{regexp.MustCompile(`(?s)regtype.*want ERROR …: trailing junk after`), "the grammar is that of PostgreSQL 17, which has more numbers"},
 	{regexp.MustCompile(`(?s)to_(date|timestamp).*: .*, want ….*[0-9]{8}.*I.*IW`), "PostgreSQL's days of weeks begin again after some million years"},
 	{regexp.MustCompile(`(?s)(inet|cidr): .*/0*[1-9][0-9]{9}`), "PostgreSQL's widths of networks begin again at 2³²"},
+	{regexp.MustCompile(`(?s)to_char.*::int4.*integer out of range, want ….*V[09]`), "PostgreSQL 15.18 lets an integer overflow that V shifts"},
 	{regexp.MustCompile(`(?s)(xml|xpath).*ERROR …[MN]: invalid XML .*<!DOCTYPE.*want ERROR …[MN]: invalid XML `), "of a DTD with faults libxml2 tells some further ones"},
 	{regexp.MustCompile(`(?s)xpath.*ERROR XX….*want ERROR XX….*DETAIL.*(Unf|Inv|St|Un)`), "libxml2 may tell several faults of an expression"},
 	{regexp.MustCompile(`(?s)(xml|xpath).*Unsupported encoding`), "the C library has more names for encodings"},
