@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -70,6 +71,10 @@ func (s *Session) translate(ctx context.Context, err error) error {
 	case errors.Is(err, kv.ErrClosed) && s.engine.role.sure.Load() != nil:
 		s.End(ErrDeposed())
 		return ErrDeposed()
+	case errors.Is(err, syscall.EMFILE), errors.Is(err, syscall.ENFILE):
+		return pgerr.Newf(pgerr.InsufficientResources, "%v", err).WithHint("Raise the limit of open files (ulimit -n).")
+	case errors.Is(err, syscall.EIO):
+		return pgerr.Newf(pgerr.IoError, "%v", err)
 	case errors.Is(err, kv.ErrCorrupt):
 		return pgerr.Newf(pgerr.DataCorrupted, "%v", err)
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
