@@ -372,6 +372,8 @@ func operator(n *expr.Call) string {
 		return "^@"
 	case "ts_match_vq", "ts_match_qv", "ts_match_tt", "ts_match_tq":
 		return "@@"
+	case "nameeqtext", "texteqname":
+		return "="
 	case "text_lt", "text_le", "text_gt", "text_ge":
 		return ending(source[5:])
 	}
