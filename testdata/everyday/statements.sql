@@ -149,3 +149,14 @@ select count(xmlelement(name a,t)) from a
 select count(*) from pg_class c join pg_attribute a on a.attrelid=c.oid join pg_type t on t.oid=a.atttypid
 select count(*) from information_schema.columns
 select count(*) from information_schema.table_constraints join information_schema.key_column_usage using(constraint_name)
+do $$ declare r a%rowtype; n int:=0; begin for r in select * from a loop if r.g=3 then n:=n+length(r.t); end if; end loop; end $$
+create function rs(x int) returns setof int language sql as $$ select id from c where id between x and x+2 $$; select count(*) from c, rs(c.id) where c.id<10000
+create procedure pp(inout x int) language plpgsql as $$ begin x:=x+1; end $$; do $$ declare x int:=0; begin for i in 1..20000 loop call pp(x); end loop; end $$
+select count(*) from a where t in ({{5000|md5('#')}})
+create function sd(x int) returns int language plpgsql security definer set search_path='' as $$ begin return (select v from everyday.c where id=x); end $$; select sum(sd(id)) from a where id<10000
+do $$ begin for i in 1..3000 loop merge into c using (values(i*20,1)) s(k,w) on id=k when matched then update set v=v+w when not matched then insert values(k,w); end loop; end $$
+do $$ declare k refcursor; x int; begin for i in 1..3000 loop open k for select v from c where id=i; fetch k into x; close k; end loop; end $$
+create index on a using gist(tsrange(d,d+'1 hour')); do $$ begin for i in 1..1000 loop perform id from a where tsrange(d,d+'1 hour') @> timestamp '2024-01-02'+i*interval '1 min'; end loop; end $$
+select count(*) from c where exists(select from f where f.id=c.id limit 1)
+select count(*) from c left join lateral (select a_id from f where f.id=c.id) x on true
+do $$ declare p int; begin for i in 1..5000 loop update c set v=coalesce(p,v) where id=i; end loop; end $$
