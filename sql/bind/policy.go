@@ -14,6 +14,7 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
+	"datapunk/types/vector"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
@@ -313,6 +314,7 @@ func (b *Binder) guards(q *query, rel *desc.Relation, cols []logical.Col, of log
 		return b.policyCondition(q, rel, cols, text)
 	}
 	var any []expr.Expr
+	since := len(b.needs.list)
 	for _, p := range permissive {
 		e, err := bind(p)
 		if err != nil {
@@ -320,6 +322,13 @@ func (b *Binder) guards(q *query, rel *desc.Relation, cols []logical.Col, of log
 		}
 		if e != nil {
 			any = append(any, e)
+		}
+	}
+	// Beside a policy that lets every row through the others never run, and the user needs no rights to what they read.
+	if at := slices.IndexFunc(any, isTrue); at >= 0 {
+		any = any[at : at+1]
+		for _, n := range b.needs.list[since:] {
+			n.Privilege = 0
 		}
 	}
 	switch len(any) {
@@ -340,6 +349,11 @@ func (b *Binder) guards(q *query, rel *desc.Relation, cols []logical.Col, of log
 		}
 	}
 	return list, nil
+}
+
+func isTrue(e expr.Expr) bool {
+	c, ok := e.(*expr.Const)
+	return ok && !c.Value.Null(0) && vector.Of[bool](c.Value)[0]
 }
 
 // secure hides the rows of a table that the user may not see for any of some commands.
