@@ -12,7 +12,7 @@ import (
 	"datapunk/types"
 )
 
-// ends finds the smallest and largest values of a table as the ends of an order, which an index may give at once; nil if the
+// ends finds the smallest and largest values of a table or a view as the ends of an order, which an index may give at once; nil if the
 // query asks for something else, or if to read everything costs less.
 //
 //	SELECT max(a) FROM t WHERE b = 5

@@ -19,11 +19,15 @@ func (s *Search) queryOf(sub *expr.Subquery) *logical.Query {
 	if known, ok := s.existing[q]; ok {
 		return known
 	}
-	limit := q.Limit
-	if limit != nil && s.opts.Fixed {
-		limit = s.valued([]expr.Expr{limit})[0]
+	if limit := q.Limit; limit != nil && !expr.IsNullConst(limit) {
+		if s.opts.Fixed {
+			limit = s.valued([]expr.Expr{limit})[0]
+		}
+		if n, known := constant(limit); !known || n < 1 {
+			return q
+		}
 	}
-	bare := rewrite.Existing(q, limit)
+	bare := rewrite.Existing(q)
 	if bare != q {
 		if s.existing == nil {
 			s.existing = map[*logical.Query]*logical.Query{}
