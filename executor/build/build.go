@@ -12,6 +12,7 @@ import (
 	"datapunk/executor/setop"
 	"datapunk/executor/sort"
 	"datapunk/executor/window"
+	"datapunk/internal/invariant"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
 	"datapunk/sql/logical"
@@ -52,13 +53,18 @@ func (b *Builder) Root() (op.Operator, error) {
 
 // Build makes the operator of a node.
 func (b *Builder) Build(n plan.Node) (op.Operator, error) {
+	if invariant.Enabled {
+		if err := plan.Check(n); err != nil {
+			return nil, err
+		}
+	}
 	o, err := b.build(n)
 	if err == nil && b.Wrap != nil {
 		o = b.Wrap(n, o)
 	}
 	if in, ok := o.(op.Divisible); ok && err == nil && n.Divisible() {
 		est := n.Estimate()
-		cost := est.Total - est.Rows*b.plan.Handed
+		cost := est.Work() - est.Rows*b.plan.Handed
 		if p, ok := n.(*plan.Project); ok {
 			cost += p.Work
 		}

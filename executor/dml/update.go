@@ -81,6 +81,9 @@ func NewDelete(env *op.Env, node *plan.Delete, in op.Operator, catalog Catalog) 
 	return c, err
 }
 
+// unmarked is the error for a plan whose rows do not say which rows of the table they are. Only one that has no rows may do without.
+func unmarked() error { return pgerr.Internal("the row mark of the changed table is not at hand") }
+
 func newChange(env *op.Env, input plan.Node, mark int, old []plan.Column, change *logical.Change, cols []logical.Col, indexes []plan.IndexExprs, recheck *plan.Recheck, in op.Operator, catalog Catalog) (*Change, error) {
 	w, err := NewWriter(env, catalog, change, cols, indexes)
 	if err != nil {
@@ -91,6 +94,9 @@ func newChange(env *op.Env, input plan.Node, mark int, old []plan.Column, change
 		if int(col.ID) == mark {
 			c.mark = i
 		}
+	}
+	if mark != 0 && c.mark < 0 {
+		return nil, unmarked()
 	}
 	for _, col := range change.Table.Cols {
 		if p, ok := c.layout[col.ID]; ok && col.Name == "tableoid" && col.Number < 0 {
@@ -204,7 +210,10 @@ func (w *Writer) strong(columns []int16) bool {
 
 // row changes one row.
 func (c *Change) row(b *vector.Batch, i int) error {
-	if c.mark < 0 || b.Cols[c.mark].Null(i) {
+	if c.mark < 0 {
+		return unmarked()
+	}
+	if b.Cols[c.mark].Null(i) {
 		return nil
 	}
 	// The input row as constants: one row of it may be replaced by the latest.

@@ -9,7 +9,7 @@ import (
 )
 
 // aggregate is an aggregate over frames: rows are added while the start stays, and taken
-// out where it moves if the aggregate can; else it starts again.
+// out where it moves if the aggregate can; else it slides (slide.go), or starts again.
 type aggregate struct {
 	call     *call
 	state    function.Aggregator
@@ -18,28 +18,32 @@ type aggregate struct {
 	valueOf  [2]int // the frame of which value is the result
 	// Rows come in and go out at the two ends of the frame.
 	entering, leaving *spill.Cursor
-	sel               []int32
+	tails             tails
+	sel, groups       []int32
 	added             int // rows, since it was last asked for an interrupt
 }
 
-// inFirst is the group of all rows.
-var inFirst [vector.Size]int32
-
 // Partition begins a partition.
 func (a *aggregate) Partition(function.Partition) error {
-	a.valueOf = [2]int{-1, -1}
+	a.valueOf, a.tails = [2]int{-1, -1}, tails{}
 	return a.restart(0)
 }
 
 // restart empties the state, the first row to come being at from.
 func (a *aggregate) restart(from int) (err error) {
-	site := a.call.site
-	if a.state, err = a.call.node.Func.Impl.Agg(&site); err != nil {
-		return err
-	}
-	a.state.Grow(1)
+	a.state, err = a.fresh(1)
 	a.from, a.to = from, from
-	return nil
+	return err
+}
+
+// fresh makes the empty states of some groups.
+func (a *aggregate) fresh(groups int) (function.Aggregator, error) {
+	site := a.call.site
+	state, err := a.call.node.Func.Impl.Agg(&site)
+	if err == nil {
+		state.Grow(groups)
+	}
+	return state, err
 }
 
 // Row gives the aggregate over a row's frame.
@@ -49,17 +53,24 @@ func (a *aggregate) Row(f *function.Frame, out *vector.Vector, at int) error {
 			return err
 		}
 		for _, part := range f.Parts {
-			if err := a.add(part[0], part[1]); err != nil {
+			if err := a.add(a.state, 0, a.entering, part[0], part[1]); err != nil {
 				return err
 			}
 		}
-		return a.result(f, out, at)
+		return a.result(a.state, f, out, at)
 	}
 	if a.valueOf == [2]int{f.Start, f.End} {
 		out.Set(at, a.value, 0)
 		return nil
 	}
-	if f.Start != a.from || f.End < a.to {
+	if a.slides(f) {
+		state, err := a.slide(f)
+		if err != nil {
+			return err
+		}
+		return a.result(state, f, out, at)
+	}
+	if a.tails.states = nil; f.Start != a.from || f.End < a.to {
 		retract, can := a.state.(function.Retractor)
 		if can && f.Start >= a.from && f.End >= a.to && f.Start <= a.to {
 			err := a.remove(retract, f.Start)
@@ -74,23 +85,23 @@ func (a *aggregate) Row(f *function.Frame, out *vector.Vector, at int) error {
 		}
 	}
 	if f.End > a.to {
-		if err := a.add(a.to, f.End); err != nil {
+		if err := a.add(a.state, 0, a.entering, a.to, f.End); err != nil {
 			return err
 		}
 		a.to = f.End
 	}
-	return a.result(f, out, at)
+	return a.result(a.state, f, out, at)
 }
 
-func (a *aggregate) result(f *function.Frame, out *vector.Vector, at int) error {
+func (a *aggregate) result(state function.Aggregator, f *function.Frame, out *vector.Vector, at int) error {
 	if a.value == nil {
 		a.value = vector.New(out.Type, 1)
 	}
 	a.value.Init(out.Type, 1)
-	if err := room.For(3 * int64(a.state.Size())); err != nil { // the value, and its place among the results
+	if err := room.For(3 * int64(state.Size())); err != nil { // the value, and its place among the results
 		return err
 	}
-	if err := a.state.Result(0, 1, a.value); err != nil {
+	if err := state.Result(0, 1, a.value); err != nil {
 		return err
 	}
 	a.valueOf = [2]int{f.Start, f.End}
@@ -98,22 +109,22 @@ func (a *aggregate) result(f *function.Frame, out *vector.Vector, at int) error 
 	return nil
 }
 
-// add adds rows, block by block.
-func (a *aggregate) add(from, to int) error {
+// add adds rows to a group, block by block.
+func (a *aggregate) add(state function.Aggregator, group int32, rows *spill.Cursor, from, to int) error {
 	for from < to {
-		i, err := a.entering.At(from)
+		i, err := rows.At(from)
 		if err != nil {
 			return err
 		}
-		n := min(to, a.entering.End, from+vector.Size) - from
-		a.sel = a.sel[:0]
+		n := min(to, rows.End, from+vector.Size) - from
+		a.sel, a.groups = a.sel[:0], a.groups[:0]
 		for k := i; k < i+n; k++ {
-			if a.wanted(a.entering, k) {
-				a.sel = append(a.sel, int32(k))
+			if a.wanted(rows, k) {
+				a.sel, a.groups = append(a.sel, int32(k)), append(a.groups, group)
 			}
 		}
 		if len(a.sel) > 0 {
-			if err := a.state.Add(inFirst[:len(a.sel)], a.call.args(a.entering), a.sel); err != nil {
+			if err := state.Add(a.groups, a.call.args(rows), a.sel); err != nil {
 				return err
 			}
 		}

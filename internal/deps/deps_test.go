@@ -61,7 +61,7 @@ var rules = map[string][]string{
 	"sql/parser":            {},
 	"sql/expr":              {"sql/function", "types", "types/vector"},
 	"sql/function":          {"types", "types/vector", "types/format", "types/datetime", "types/record", "types/collate", "index/fulltext/analyze"},
-	"planner/plan":          {"sql/prune", "sql/expr", "sql/logical", "types", "types/vector", "catalog/desc"},
+	"planner/plan":          {"planner/cost", "sql/prune", "sql/expr", "sql/logical", "types", "types/vector", "catalog/desc"},
 	"planner/cost":          {},
 	"executor/spill":        {"types", "types/vector"}, // knows rows, not operators: all of them use it
 	"executor/tally":        {"types", "types/datetime"},

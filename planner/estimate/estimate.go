@@ -310,7 +310,7 @@ func ending(letters string) string {
 }
 
 // partial tells of a function whose name ends like a comparison's, but which compares
-// something else than whole values: networks, areas, lengths, ranges.
+// something else than whole values: networks, areas, lengths, ranges, the bytes of rows.
 func partial(source string) bool {
 	if i := strings.IndexByte(source, '_'); i >= 0 {
 		switch source[:i] {
@@ -318,6 +318,8 @@ func partial(source string) bool {
 			return true
 		case "network":
 			return strings.HasPrefix(source[i:], "_su")
+		case "record":
+			return strings.HasPrefix(source[i:], "_image")
 		}
 	}
 	return strings.HasSuffix(source, "range") || strings.HasSuffix(source, "circle")
@@ -368,6 +370,12 @@ func operator(n *expr.Call) string {
 		return "~"
 	case "texticregexeq", "bpcharicregexeq", "nameicregexeq":
 		return "~*"
+	case "textregexne", "nameregexne":
+		return "!~"
+	case "texticregexne", "nameicregexne":
+		return "!~*"
+	case "xidneq":
+		return "<>"
 	case "text_starts_with":
 		return "^@"
 	case "ts_match_vq", "ts_match_qv", "ts_match_tt", "ts_match_tq":

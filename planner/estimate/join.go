@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/stat"
 	"datapunk/sql/expr"
 	"datapunk/types/kernel"
+	"datapunk/types/vector"
 )
 
 // Joined is the share of all pairs of two sides' rows for which the conditions of a join are true.
@@ -163,4 +164,32 @@ func ordered(s *stat.Column) []int {
 	}
 	slices.SortFunc(places, func(i, j int) int { return compare(s.Common, i, s.Common, j) })
 	return places
+}
+
+// Before is the share of one column's rows that come before the least value of another, or with desc before its largest. It is 0
+// where that is not known.
+func Before(own, other expr.Expr, desc bool, find Lookup) float64 {
+	var known [2]Column
+	for i, e := range []expr.Expr{own, other} {
+		c, ok := column(e)
+		if !ok {
+			return 0
+		}
+		if known[i], _ = find(c.ID); known[i].Stats == nil || known[i].Stats.B < 2 {
+			return 0
+		}
+	}
+	bounds, at, op := known[1].Stats.Bounds, 0, "<"
+	if desc {
+		at, op = known[1].Stats.B-1, ">"
+	}
+	end := likeColumn(&expr.Const{Typing: expr.Of(bounds.Type), Value: vector.NewConst(bounds, at)}, known[0].Stats)
+	if end.T.Root() != known[0].Stats.Bounds.Type.Root() {
+		return 0
+	}
+	share := ranged(known[0], op, end.Value)
+	if share < 1/float64(known[1].Stats.B) { // the ends of a sample are not those of the column
+		return 0
+	}
+	return share
 }

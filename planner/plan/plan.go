@@ -10,9 +10,11 @@
 package plan
 
 import (
+	"math"
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/planner/cost"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/prune"
@@ -670,6 +672,20 @@ func Walk(n Node, fn func(Node)) {
 	for _, i := range n.Inputs() {
 		Walk(i, fn)
 	}
+}
+
+// Work is the total cost without what settings add to keep the planner from some ways.
+func (e *Estimate) Work() float64 { return math.Mod(e.Total, cost.Disabled) }
+
+// Columns are those that a join gives of its inputs.
+func (j *Join) Columns() []Column {
+	switch j.Kind {
+	case logical.Semi, logical.Anti:
+		return j.Left.Output()
+	case logical.RightSemi, logical.RightAnti:
+		return j.Right.Output()
+	}
+	return slices.Concat(j.Left.Output(), j.Right.Output())
 }
 
 // Layout maps a node's output columns to their places.

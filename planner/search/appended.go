@@ -33,9 +33,10 @@ func (s *Search) orderedFamily(a *plan.Append) plan.Node {
 	}
 	o.List = slices.Clone(a.List)
 	for i, n := range o.List {
-		if o.List[i] = s.orderedLeaf(n); o.List[i] == nil {
-			o.List[i] = s.sort(n, o.Order, nil)
+		if ordered := s.orderedLeaf(n); ordered != nil {
+			n = ordered // perhaps by the first keys alone
 		}
+		o.List[i] = s.sort(n, o.Order, nil)
 	}
 	if list := s.inRanges(o.List, o.Order[0]); list != nil {
 		o.Leaves = make([]types.OID, len(list))
@@ -79,7 +80,8 @@ func (s *Search) inRanges(list []plan.Node, first plan.SortKey) []plan.Node {
 		of, places[scan.Table.OID] = scan.Of, i
 	}
 	p := of.Relation.Partition
-	if p == nil || p.Strategy != 'r' || len(p.Keys) != 1 || p.Keys[0].Column == 0 || p.Keys[0].As != 0 {
+	if p == nil || p.Strategy != 'r' || len(p.Keys) != 1 || p.Keys[0].Column == 0 || p.Keys[0].As != 0 || p.Keys[0].OpClassName != "" ||
+		p.Keys[0].Collation != first.Expr.Collation() {
 		return nil
 	}
 	c := slices.IndexFunc(of.Cols, func(c logical.Col) bool { return c.Number == p.Keys[0].Column })

@@ -249,6 +249,9 @@ func (b *binding) end(place, i int, c expr.Expr, r *plan.Range) {
 			return
 		}
 		b.pattern(place, i, n, r)
+		b.subnet(place, i, n, r)
+	case *expr.AnyAll:
+		b.beyond(place, i, n, r)
 	}
 }
 

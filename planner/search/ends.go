@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
@@ -18,7 +19,7 @@ import (
 //	SELECT max(a) FROM t WHERE b = 5
 //	SELECT (SELECT a FROM t WHERE b = 5 AND a IS NOT NULL ORDER BY a DESC LIMIT 1)
 func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (plan.Node, error) {
-	if !q.Grouped || len(q.GroupBy) > 0 || q.Sets != nil || q.Having != nil || len(q.Outward) > 0 || len(q.Windows) > 0 || len(q.From) != 1 || len(q.CTEs) > 0 || q.Volatile {
+	if !q.Grouped || len(q.GroupBy) > 0 || q.Sets != nil || len(q.Outward) > 0 || len(q.Windows) > 0 || len(q.From) != 1 || len(q.CTEs) > 0 || q.Volatile {
 		return nil, nil
 	}
 	if !s.tablesAlone(q.From[0]) {
@@ -26,20 +27,24 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 	}
 	t, direct := q.From[0].(*logical.TableRef)
 	some, other := false, false
-	targets := slices.Clone(q.Targets)
+	asEnd := func(e expr.Expr) expr.Expr {
+		a, ok := e.(*expr.Aggregate)
+		if !ok {
+			return nil
+		}
+		if s.endOf(a) == "" || direct && !s.mayOrder(t, a.Args[0]) {
+			other = true
+			return nil
+		}
+		some = true
+		return s.end(q, a)
+	}
+	targets, having := slices.Clone(q.Targets), q.Having
 	for i := range targets {
-		targets[i].Expr = expr.RewriteDown(targets[i].Expr, func(e expr.Expr) expr.Expr {
-			a, ok := e.(*expr.Aggregate)
-			if !ok {
-				return nil
-			}
-			if !extreme(a) || direct && !s.mayOrder(t, a.Args[0]) {
-				other = true
-				return nil
-			}
-			some = true
-			return s.end(q, a)
-		})
+		targets[i].Expr = expr.RewriteDown(targets[i].Expr, asEnd)
+	}
+	if having != nil {
+		having = expr.RewriteDown(having, asEnd)
 	}
 	if other || !some {
 		return nil, nil
@@ -48,7 +53,7 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 	if err != nil {
 		return nil, err
 	}
-	c := logical.Query{Command: logical.Select, Targets: targets, Distinct: q.Distinct, On: q.On, OrderBy: q.OrderBy, Limit: q.Limit, Offset: q.Offset,
+	c := logical.Query{Command: logical.Select, Targets: targets, Where: having, Distinct: q.Distinct, On: q.On, OrderBy: q.OrderBy, Limit: q.Limit, Offset: q.Offset,
 		WithTies: q.WithTies, SetReturning: q.SetReturning, Outer: q.Outer}
 	before := maps.Clone(s.plan.Subplans)
 	node, err := s.selectQuery(&c)
@@ -88,10 +93,25 @@ func (s *Search) tablesAlone(item logical.FromItem) bool {
 	return false
 }
 
-// extreme tells min and max of one value.
-func extreme(a *expr.Aggregate) bool {
-	return (a.Func.Name == "min" || a.Func.Name == "max") && a.Func.OID < desc.FirstUser && len(a.Args) == 1 && a.Filter == nil &&
-		a.Args[0].Type().Root() == a.T.Root() && !expr.HasSubquery(a.Args[0]) && !volatile(a.Args[0])
+// ofOneValue tells an aggregate that gives one of the values of a plain expression.
+func ofOneValue(a *expr.Aggregate) bool {
+	return len(a.Args) == 1 && a.Filter == nil && a.Args[0].Type().Root() == a.T.Root() && !expr.HasSubquery(a.Args[0]) && !volatile(a.Args[0])
+}
+
+// endOf is the order whose first value an aggregate gives: < for min, > for max, also for those of an extension's type; else "".
+func (s *Search) endOf(a *expr.Aggregate) string {
+	facts := a.Func.Agg
+	if facts == nil || facts.SortOp == 0 || !ofOneValue(a) || s.opts.Env == nil || s.opts.Env.Functions == nil {
+		return ""
+	}
+	op := s.opts.Env.Functions.Operator(facts.SortOp)
+	if op == nil || op.Func == nil || op.Func.Bytewise {
+		return ""
+	}
+	if name := estimate.Operator(&expr.Call{Typing: expr.Bool(), Func: op.Func, Operator: op.OID}); name == "<" || name == ">" {
+		return name
+	}
+	return ""
 }
 
 // mayOrder tells whether an index may give a table's rows in the order of a value. It rules out only a column that no index has.
@@ -109,7 +129,7 @@ func (s *Search) mayOrder(t *logical.TableRef, value expr.Expr) bool {
 
 // end is the query for one of them.
 func (s *Search) end(q *logical.Query, a *expr.Aggregate) *expr.Subquery {
-	arg, largest := a.Args[0], a.Func.Name == "max"
+	arg, largest := a.Args[0], s.endOf(a) == ">"
 	there := &expr.IsNull{Typing: expr.Bool(), Arg: arg, Not: true}
 	sub := &logical.Query{Command: logical.Select, From: q.From, Outer: q.Outer,
 		Targets: []logical.Target{{ID: s.newID(), Name: a.Func.Name, Expr: arg}},

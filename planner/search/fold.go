@@ -23,8 +23,10 @@ func (s *Search) settled(conds []expr.Expr) []expr.Expr {
 	out := make([]expr.Expr, 0, len(conds))
 	for _, c := range conds {
 		for _, c := range expr.Conjuncts(rewrite.Chosen(s.fold(c))) {
-			if k, ok := c.(*expr.Const); !ok || never(k) {
+			if k, ok := c.(*expr.Const); !ok {
 				out = append(out, c)
+			} else if never(k) {
+				return append(out[:0], k)
 			}
 		}
 	}

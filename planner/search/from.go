@@ -119,6 +119,9 @@ func (s *Search) flatten(item logical.FromItem, leaves []logical.FromItem, conds
 			}
 			return leaves, append(conds, expr.Conjuncts(f.Query.Where)...)
 		}
+		for _, c := range f.Cols { // another plan of the same query may have pulled it up
+			delete(s.replaced, c.ID)
+		}
 	case *logical.FunctionRef:
 		if len(f.Calls) == 1 && len(f.Cols) == 1 && !f.Ordinality {
 			value := s.fold(s.replace(f.Calls[0].Expr))

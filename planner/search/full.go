@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/system"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 )
 
@@ -12,7 +13,7 @@ import (
 //	SELECT * FROM a FULL JOIN b USING (id) WHERE id > 7
 //
 // reads the rows with id > 7 of each. Conditions that compare by the very order in which the sides are equal are understood.
-func merging(on, conds []expr.Expr) (left, right []expr.Expr) {
+func merging(on, conds []expr.Expr, leftCols, rightCols map[expr.ColumnID]bool) (left, right []expr.Expr) {
 	for _, c := range conds {
 		call, _ := c.(*expr.Call)
 		many, _ := c.(*expr.AnyAll)
@@ -28,7 +29,15 @@ func merging(on, conds []expr.Expr) (left, right []expr.Expr) {
 			if many != nil {
 				value = many.Array
 			}
-			if !ok || len(both.Args) != 2 || !fixed(value) || !slices.ContainsFunc(on, func(e expr.Expr) bool { return equates(e, both.Args, call) }) {
+			if !ok || len(both.Args) != 2 || !fixed(value) {
+				continue
+			}
+			sides := both.Args
+			if !belongs(sides[0], leftCols, rightCols) {
+				sides = []expr.Expr{sides[1], sides[0]}
+			}
+			if !belongs(sides[0], leftCols, rightCols) || !belongs(sides[1], rightCols, leftCols) ||
+				!slices.ContainsFunc(on, func(e expr.Expr) bool { return equates(e, sides, call) }) {
 				continue
 			}
 			of := func(side expr.Expr) expr.Expr {
@@ -39,10 +48,15 @@ func merging(on, conds []expr.Expr) (left, right []expr.Expr) {
 					return e
 				})
 			}
-			left, right = append(left, of(both.Args[0])), append(right, of(both.Args[1]))
+			left, right = append(left, of(sides[0])), append(right, of(sides[1]))
 		}
 	}
 	return left, right
+}
+
+// belongs tells an expression over one side alone that is null where that side has no row.
+func belongs(e expr.Expr, side, other map[expr.ColumnID]bool) bool {
+	return onlyIn(e, side, other) && rewrite.NullWith(e, among(side))
 }
 
 // equates tells whether a condition makes two expressions equal in the order by which a comparison goes.
@@ -54,5 +68,5 @@ func equates(e expr.Expr, sides []expr.Expr, compare *expr.Call) bool {
 	}
 	a, b := system.OrderingOf(call.Operator), system.OrderingOf(compare.Operator)
 	return a.Strategy == equal && b.Strategy != 0 && a.Family == b.Family &&
-		expr.Equal(call.Args[0], sides[0]) && expr.Equal(call.Args[1], sides[1])
+		(expr.Equal(call.Args[0], sides[0]) && expr.Equal(call.Args[1], sides[1]) || expr.Equal(call.Args[0], sides[1]) && expr.Equal(call.Args[1], sides[0]))
 }

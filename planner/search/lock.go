@@ -151,6 +151,8 @@ func refreshOutputs(node plan.Node) {
 	switch n := node.(type) {
 	case *plan.Filter:
 		n.Out = n.Input.Output()
+	case *plan.Memo:
+		n.Out = n.Input.Output()
 	case *plan.Append:
 		if n.Family {
 			n.Out = n.List[0].Output()

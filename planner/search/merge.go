@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/types"
@@ -140,6 +141,11 @@ func (s *Search) mergeJoin(left, right plan.Node, on []expr.Expr, pairs []pair, 
 	if s.wanted != nil && s.wanted.top > 0 {
 		// The first pair may be far behind the beginning: few values on one side lie evenly among those of the other.
 		j.Est.Startup += (a.Total-a.Startup)/(s.groupsOf(r[:1], b.Rows)+1) + (b.Total-b.Startup)/(s.groupsOf(l[:1], a.Rows)+1)
+		// And all rows of a side are passed that come before the first value of the other.
+		first := pairs[keys[0].pair]
+		j.Est.Startup += (a.Total-a.Startup)*estimate.Before(first.left, first.right, keys[0].desc, s.find) +
+			(b.Total-b.Startup)*estimate.Before(first.right, first.left, keys[0].desc, s.find)
+		j.Est.Startup = min(j.Est.Startup, a.Total+b.Total)
 	}
 	j.Est.Total = a.Total + b.Total + s.cost.MergeJoin(a.Rows, b.Rows, rows, matched, len(j.On))
 	return j

@@ -588,6 +588,9 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 				j.Est.Total += s.spared(in.conds, on, l.Rows, leftCols, rightCols)
 			}
 			j.Est.Startup = l.Startup
+			if kind == logical.Inner || kind == logical.Semi {
+				j.Est.Startup += (j.Est.Total - l.Startup) * s.unmatched(left, on, leftCols, rightCols)
+			}
 			keep(j)
 		}
 	}
@@ -632,6 +635,22 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 	return node, ordered, err
 }
 
+// unmatched is the share of a node's rows that come before the first which can find a partner. That is known where they are ordered by
+// a column whose values begin before those that it has to equal.
+func (s *Search) unmatched(left plan.Node, on []expr.Expr, leftCols, rightCols map[expr.ColumnID]bool) (share float64) {
+	if s.wanted == nil || s.wanted.top == 0 {
+		return 0
+	}
+	for _, c := range on {
+		if _, own, other, ok := equality(c, leftCols, rightCols); ok {
+			for _, k := range runs(left, []expr.Expr{own}) {
+				share = max(share, estimate.Before(own, other, k.desc, s.find))
+			}
+		}
+	}
+	return share
+}
+
 // ties are the columns that an inner join's conditions make equal, where an order is wanted.
 func (s *Search) ties(kind logical.JoinKind, on []expr.Expr, leftCols, rightCols map[expr.ColumnID]bool) (list [][2]*expr.Column) {
 	if kind != logical.Inner || s.wanted == nil || len(s.wanted.keys) == 0 {
@@ -664,15 +683,8 @@ func fullJoinable(on []expr.Expr, left, right map[expr.ColumnID]bool) bool {
 
 // complete says which columns a join gives: few of those that are tried are kept.
 func complete(node plan.Node) {
-	j, ok := node.(*plan.Join)
-	switch {
-	case !ok || j.Out != nil:
-	case j.Kind == logical.Semi || j.Kind == logical.Anti:
-		j.Out = j.Left.Output()
-	case j.Kind == logical.RightSemi || j.Kind == logical.RightAnti:
-		j.Out = j.Right.Output()
-	default:
-		j.Out = slices.Concat(j.Left.Output(), j.Right.Output())
+	if j, ok := node.(*plan.Join); ok && j.Out == nil {
+		j.Out = j.Columns()
 	}
 }
 

@@ -55,7 +55,7 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 		rightConds, keep, more = s.sidesOf(on, leftConds, leftCols, rightCols)
 	} else {
 		rest, keep = conds, on
-		leftConds, rightConds = merging(on, conds)
+		leftConds, rightConds = merging(on, conds, leftCols, rightCols)
 	}
 	l, err := s.side(left, leftConds, kind == logical.Full)
 	if err != nil {

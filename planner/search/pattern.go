@@ -40,11 +40,11 @@ func (b *binding) pattern(place, i int, n *expr.Call, r *plan.Range) {
 	}
 	low := value(start)
 	bound(r, ">=", k.Desc, true, low)
-	shown := []expr.Expr{b.comparison(ops[0], n.Args[0], low)}
+	shown := []expr.Expr{b.comparison(ops[0], types.Text, n.Args[0], low)}
 	if end := behind(start); end != "" {
 		high := value(end)
 		bound(r, "<", k.Desc, true, high)
-		shown = append(shown, b.comparison(ops[1], n.Args[0], high))
+		shown = append(shown, b.comparison(ops[1], types.Text, n.Args[0], high))
 	}
 	b.use(i, false, shown...)
 }
@@ -69,8 +69,8 @@ func texts(t *types.Type) bool {
 }
 
 // comparison makes an operator's call, for EXPLAIN.
-func (s *Search) comparison(name string, left, right expr.Expr) expr.Expr {
-	op := s.opts.Env.Functions.FindOperator(name, types.Text, types.Text)
+func (s *Search) comparison(name string, of *types.Type, left, right expr.Expr) expr.Expr {
+	op := s.opts.Env.Functions.FindOperator(name, of, of)
 	return &expr.Call{Typing: expr.Bool(), Args: []expr.Expr{left, right}, Form: expr.AsOperator, Func: op.Func, Operator: op.OID}
 }
 

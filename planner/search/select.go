@@ -490,8 +490,9 @@ func (s *Search) group(q *logical.Query, in plan.Node, targets []logical.Target,
 		})
 	}
 	// Subqueries keep naming a grouped column by its old id: give it to them too.
+	outer, _ := s.replaceOuter(q.Outer)
 	for _, k := range swaps {
-		if c, ok := k.e.(*expr.Column); ok {
+		if c, ok := k.e.(*expr.Column); ok && !slices.Contains(outer, c.ID) { // one of an outer row is known to them anyway
 			s.alias(a, c, k.col)
 		}
 	}

@@ -1,11 +1,14 @@
 package search
 
 import (
+	"slices"
+
 	"datapunk/catalog"
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/index"
+	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/types"
@@ -36,6 +39,9 @@ func (s *Search) sought(def *desc.IndexDef, keys, conds []expr.Expr, own map[exp
 			if strategy == 0 || mentionsAny(value, own) || volatile(value) || !collationFits(c.(*expr.Call), &k) {
 				continue
 			}
+			if whole := k.Support == "" && k.Space == ""; whole && reordered(c.(*expr.Call), keys[place]) || estimate.Loose(c.(*expr.Call)) {
+				continue
+			}
 			answer := s.answer(def, place, value, strategy)
 			if !answer.Helps {
 				continue
@@ -50,6 +56,16 @@ func (s *Search) sought(def *desc.IndexDef, keys, conds []expr.Expr, own map[exp
 		return plan.Range{}, nil
 	}
 	return r, used
+}
+
+// reordered tells a call that takes a key for a value of a type with another order, as a citext for a text. Entries that are
+// whole values of the column cannot answer it.
+func reordered(call *expr.Call, key expr.Expr) bool {
+	own := key.Type().Root()
+	return slices.ContainsFunc(call.Args, func(arg expr.Expr) bool {
+		seen := arg.Type().Root()
+		return sameKey(arg, key) && (seen.Form != own.Form || (seen == types.Oid) != (own == types.Oid) || (seen == types.BPChar) != (own == types.BPChar))
+	})
 }
 
 // key is a key column as the index's kind sees it.

@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -15,6 +16,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/internal/sqlfuzz"
+	"datapunk/server/config"
 )
 
 var (
@@ -29,41 +31,65 @@ const schemaStatements = 400
 // TestSQLFuzz asks a node and a PostgreSQL the same random statements and reports every
 // difference without a reason.
 func TestSQLFuzz(t *testing.T) {
-	theirs, ours := postgres(t), Start(t)
+	theirs, nodes := postgres(t), fuzzNodes(t)
 	counts := map[string]int{}
 	for done := 0; done < *fuzzCount; done += schemaStatements {
 		seed := *fuzzSeed + uint64(done/schemaStatements)
 		g := sqlfuzz.New(seed)
 		d := duel{t: t, tables: g.Schema(), contents: strings.Join(g.Contents(), ";")}
-		d.sides = [2]*side{{url: ours, schema: "sqlfuzz"}, {url: theirs, schema: "sqlfuzz"}}
+		d.sides = [2]*side{{url: nodes(seed), schema: "sqlfuzz"}, {url: theirs, schema: "sqlfuzz"}}
 		d.begin()
 		for range min(schemaStatements, *fuzzCount-done) {
 			statement, change := g.Statement()
-			sql := statement.String()
-			_, theirs, kind := d.ask(sql, change)
-			counts[kind]++
-			if kind == "" || reasons[kind] != "" {
-				if code, message := fault(theirs); code != "" {
-					counts["both fail: "+code+" "+message]++
-				}
-				continue
-			}
-			enough := time.Now().Add(shortening)
-			statement.Shorten(200, func() bool {
-				if time.Now().After(enough) {
-					return false
-				}
-				_, _, now := d.ask(statement.String(), change)
-				return now == kind
-			})
-			here, there, _ := d.ask(statement.String(), change)
-			t.Errorf("seed %d: %s:\n%s\n%s", seed, kind, statement, cut(difference(strings.Join(here, "\n"), strings.Join(there, "\n")), 2000))
+			d.compare(fmt.Sprint("seed ", seed), statement, change, counts)
 		}
 		d.end()
 	}
+	logCounts(t, counts)
+}
+
+// fuzzNodes gives the node for a seed. Every second one is asked of a node that goes the ways of large tables with small ones too.
+func fuzzNodes(t *testing.T) func(seed uint64) string {
+	started := map[uint64]string{}
+	return func(seed uint64) string {
+		if started[seed%2] == "" {
+			o := config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0"}
+			if seed%2 == 1 {
+				o.Segments, o.ScanParts = true, 3
+			}
+			started[seed%2] = StartWith(t, o)
+		}
+		return started[seed%2]
+	}
+}
+
+func logCounts(t *testing.T, counts map[string]int) {
 	for _, kind := range slices.Sorted(maps.Keys(counts)) {
 		t.Logf("%6d %s", counts[kind], kind)
 	}
+}
+
+// compare asks both sides a statement and counts the kind of difference. One without a reason is reported, the statement shortened.
+func (d *duel) compare(where string, statement *sqlfuzz.Part, change bool, counts map[string]int) (alike bool) {
+	_, theirs, kind := d.ask(statement.String(), change)
+	counts[kind]++
+	if kind == "" || reasons[kind] != "" {
+		if code, message := fault(theirs); code != "" {
+			counts["both fail: "+code+" "+message]++
+		}
+		return kind == ""
+	}
+	enough := time.Now().Add(shortening)
+	statement.Shorten(200, func() bool {
+		if time.Now().After(enough) {
+			return false
+		}
+		_, _, now := d.ask(statement.String(), change)
+		return now == kind
+	})
+	here, there, _ := d.ask(statement.String(), change)
+	d.t.Errorf("%s: %s:\n%s\n%s", where, kind, statement, cut(difference(strings.Join(here, "\n"), strings.Join(there, "\n")), 300))
+	return false
 }
 
 // cut leaves the first characters of a long text.
@@ -82,7 +108,9 @@ type duel struct {
 	t        *testing.T
 	tables   []string
 	contents string
-	sides    [2]*side // ours, theirs
+	sides    [2]*side      // ours, theirs
+	limit    time.Duration // of a statement, if not patience
+	hindered bool          // the node's settings may keep it from good plans
 }
 
 type side struct {
@@ -90,6 +118,7 @@ type side struct {
 	schema  string
 	conn    *pgconn.PgConn
 	notices []string
+	took    time.Duration // the last answer
 }
 
 // begin makes the tables on both sides.
@@ -127,10 +156,14 @@ func (s *side) connect(t *testing.T) {
 // ask gives what both say, and what kind of difference that is: none, or one of the reasons,
 // or another.
 func (d *duel) ask(sql string, change bool) (ours, theirs []string, kind string) {
-	ours, theirs, kind = d.askWithin(patience, sql, change)
-	if code, _ := fault(ours); kind != "" && (code == "57014" || code == "LOST") {
-		// Perhaps the machine had other work: only what takes long again does.
-		return d.askWithin(10*patience, sql, change)
+	limit := cmp.Or(d.limit, patience)
+	ours, theirs, kind = d.askWithin(limit, sql, change)
+	switch code, _ := fault(ours); {
+	case kind == "" || reasons[kind] != "":
+	case code == "57014" && d.hindered:
+		kind = "a bad plan was asked for"
+	case code == "57014" || code == "LOST": // perhaps the machine had other work: only what takes long again does
+		return d.askWithin(10*limit, sql, change)
 	}
 	return ours, theirs, kind
 }
@@ -144,25 +177,35 @@ func (d *duel) askWithin(limit time.Duration, sql string, change bool) (ours, th
 const patience = 2 * time.Second
 
 // totalOrder ends a query whose rows come in one order only.
-var totalOrder = regexp.MustCompile(` ORDER BY 1[A-Z0-9, ]*$`)
+var totalOrder = regexp.MustCompile(` ORDER BY 1[A-Z0-9, ]*$|` + sqlfuzz.InOrder)
 
 // answer runs a statement; one that changes tables with their contents behind it, and undone.
 func (s *side) answer(limit time.Duration, sql string, change bool, contents string) []string {
-	ctx, cancel := context.WithTimeout(context.Background(), limit*3/2)
+	ctx, cancel := context.WithTimeout(context.Background(), limit+patience/2)
 	defer cancel()
 	if limit != patience {
 		s.conn.Exec(ctx, fmt.Sprintf("SET statement_timeout = %d", limit.Milliseconds())).ReadAll()
 		defer func() { s.conn.Exec(context.Background(), "RESET statement_timeout").ReadAll() }()
 	}
 	b := Block{Head: "statement", SQL: sql, Unordered: !totalOrder.MatchString(sql)}
+	begin, undo := "BEGIN", "ROLLBACK"
 	if change {
-		b.SQL += ";" + contents
-		if _, err := s.conn.Exec(ctx, "BEGIN").ReadAll(); err != nil { // else the change would stay
+		b.SQL += "\n;" + contents
+	}
+	within := s.conn.TxStatus() == 'T' // of a transaction that no error may end
+	if within {
+		begin, undo = "SAVEPOINT asked", "ROLLBACK TO asked; RELEASE asked"
+	}
+	if change || within {
+		if _, err := s.conn.Exec(ctx, begin).ReadAll(); err != nil { // else the change would stay
 			return []string{"LOST " + err.Error()}
 		}
-		defer func() { s.conn.Exec(context.Background(), "ROLLBACK").ReadAll() }()
+		defer func() { s.conn.Exec(context.Background(), undo).ReadAll() }()
 	}
-	return rounded(b.Run(ctx, s.conn, &s.notices), b.Unordered)
+	began := time.Now()
+	lines := b.Run(ctx, s.conn, &s.notices)
+	s.took = time.Since(began)
+	return rounded(lines, b.Unordered)
 }
 
 // rounded leaves the digits of floats that do not depend on the order of a sum.
@@ -198,6 +241,7 @@ func rounded(lines []string, unordered bool) []string {
 // reasons are the differences that are right, by kind.
 var reasons = map[string]string{
 	"PostgreSQL takes too long": "there is nothing to compare with",
+	"a bad plan was asked for":  "settings have switched the good ones off",
 	"nearly equal floats":       "sums in another order differ in their last digits, which are not compared but tell rows apart",
 	"another of equal numerics": "of 1.0 and 1.00 either may stand for both where equal rows become one, and be the least or greatest",
 }

@@ -425,8 +425,11 @@ const (
 	MultiColumn // UPDATE … SET (a, b) = (SELECT …): a record
 )
 
-// Under is the collation under which a call compares.
+// Under is the collation under which a call compares. ~<~ and its kin compare bytes, whatever their arguments have.
 func (c *Call) Under() types.OID {
+	if c.Func != nil && c.Func.Bytewise {
+		return types.CCollation
+	}
 	if c.C != 0 {
 		return c.C
 	}

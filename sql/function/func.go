@@ -71,6 +71,7 @@ type Func struct {
 	// Equality says that the function is an = of values that can be hashed, perhaps of two types, Inequality that it
 	// is the <> of such ones.
 	Equality, Inequality bool
+	Bytewise             bool // it orders texts by their bytes: ~<~ and its kin
 	Agg                  *AggFacts
 	SQLBody              bool
 	// Body are the stored queries of a user's function whose body is in SQL's own syntax;

@@ -154,6 +154,9 @@ func New(tables ...Table) (*Registry, error) {
 		r.opList = append(r.opList, op)
 	}
 	for _, op := range r.opList {
+		if op.Func != nil && strings.Contains(op.Func.Source, "_pattern_") {
+			op.Func.Bytewise = true
+		}
 		if op.CanHash && op.Func != nil {
 			op.Func.Equality = true
 			if not := r.operators[op.Negator]; not != nil && not.Func != nil {

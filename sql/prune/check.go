@@ -81,7 +81,7 @@ func hasNull(e expr.Expr) (found bool) {
 		switch elem := k.T.Root().Elem; {
 		case v.Null(0):
 			found = true
-		case elem != nil:
+		case k.T.Root().IsArray():
 			a, err := array.Decode(v.Bytes(v.Index(0)), elem)
 			found = err != nil
 			for i := 0; i < a.N && !found; i++ {

@@ -1,5 +1,5 @@
 // Package fit brings values to the type of a key that is compared with them, as comparisons between like types do:
-// integers of any width, dates and times.
+// integers and floats of any width, dates and times.
 package fit
 
 import (
@@ -39,6 +39,15 @@ func To(v *vector.Vector, t *types.Type, zone *datetime.Zone, down bool) (*vecto
 	}
 	if v.Phys() == t.Phys {
 		return v, Within
+	}
+	switch k := v.Index(0); v.Phys() {
+	case types.Float32:
+		return vector.Value(t, float64(vector.Of[float32](v)[k])), Within
+	case types.Float64:
+		if x := vector.Of[float64](v)[k]; float64(float32(x)) == x || math.IsNaN(x) {
+			return vector.Value(t, float32(x)), Within
+		}
+		return v, Within // keys have all floats at the larger width
 	}
 	return integer(v, t)
 }

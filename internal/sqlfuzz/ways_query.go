@@ -1,0 +1,299 @@
+package sqlfuzz
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// source is a piece of a statement that gives rows, with what can be named of them.
+type source struct {
+	text *Part
+	*scope
+}
+
+// from joins some items.
+func (w *Ways) from() source {
+	s := w.item(nil)
+	joins := pick(&w.Generator, []int{0, 0, 0, 0, 1, 1, 1, 2, 3})
+	if w.nested > 1 {
+		joins = pick(&w.Generator, []int{0, 0, 0, 1})
+	}
+	for range joins {
+		s = w.join(s)
+	}
+	return s
+}
+
+func (w *Ways) join(left source) source {
+	kind := pick(&w.Generator, []string{" JOIN ", " JOIN ", " JOIN ", " LEFT JOIN ", " LEFT JOIN ", " LEFT JOIN ", " RIGHT JOIN ", " FULL JOIN "})
+	lateral := (kind == " JOIN " || kind == " LEFT JOIN ") && w.nested < 3 && w.chance(15)
+	var right source
+	on := part("true")
+	if lateral {
+		right = w.item(left.scope)
+	} else {
+		if right = w.item(nil); w.chance(10) {
+			right = w.join(right)
+			right.text = part("(", right.text, ")").or(right.text)
+		}
+		on = w.tie(left.scope, right.scope)
+	}
+	both := &scope{columns: slices.Concat(left.columns, right.columns)}
+	if w.chance(25) {
+		on = part(on, optional(" AND ", w.condition(pick(&w.Generator, []*scope{left.scope, right.scope, both}), 1)))
+	}
+	if left.keys != nil && right.keys != nil && kind != " FULL JOIN " { // there two rows may have nulls for all keys
+		both.keys = slices.Concat(left.keys, right.keys)
+	}
+	return source{part(left.text, kind, right.text, " ON ", on).or(left.text, right.text), both}
+}
+
+// item is a table or a subquery; with rows to its left, a LATERAL one.
+func (w *Ways) item(left *scope) source {
+	name := w.alias()
+	if left == nil && (w.nested > 2 || w.chance(72)) {
+		t := pick(&w.Generator, w.kept)
+		if w.tied > 0 && w.chance(70) { // it may be read for each row of another
+			t = pick(&w.Generator, w.kept[3:])
+		}
+		return source{part(t.name + " AS " + name), t.scope(name)}
+	}
+	if left == nil && w.chance(12) {
+		s := &scope{columns: []column{{name + ".x1", "many"}}}
+		return source{part(pick(&w.Generator, []*Part{part("(VALUES (", w.constant("many"), "), (", w.constant("many"), "))"), part("(SELECT ", w.constant("many"), ")"),
+			part("unnest(ARRAY[", w.constantList("many", 5), "])"), part("generate_series(1, ", w.constant("few"), ")")}), " AS "+name+" (x1)"), s}
+	}
+	q := w.query(left)
+	s := &scope{}
+	for _, c := range q.columns {
+		s.columns = append(s.columns, column{name + "." + c.ref, c.of})
+	}
+	for _, k := range q.keys {
+		s.keys = append(s.keys, name+"."+k)
+	}
+	switch {
+	case left != nil:
+		return source{part("LATERAL (", q.text, ") AS "+name), s}
+	case w.chance(20):
+		w.with = append(w.with, part(name+" AS "+pick(&w.Generator, []string{"", "MATERIALIZED "})+"(", q.text, ")"))
+		return source{part(name), s}
+	}
+	return source{part("(", q.text, ") AS "+name), s}
+}
+
+// query writes a SELECT whose columns are x1, x2 and so on. With rows to its left it is tied to them.
+func (w *Ways) query(left *scope) source {
+	rows := w.correlated(left, left != nil)
+	if left != nil && w.chance(25) {
+		rows.scope = &scope{columns: append(slices.Clone(rows.columns), pick(&w.Generator, left.columns), pick(&w.Generator, left.columns)), keys: rows.keys}
+	}
+	var q selection
+	switch n := w.r.IntN(100); {
+	case n < 22 && left == nil, n < 8:
+		q = w.grouped(rows)
+	case n < 30 && left == nil:
+		q = selection{lead: "DISTINCT ", values: w.some(rows.scope, 3), rest: rows.text}
+	case n < 36:
+		return w.firsts(rows)
+	case n < 45:
+		q = w.plain(rows)
+		q.values = append(q.values, w.window(rows.scope))
+	case n < 55:
+		return w.combined(w.plain(rows), left)
+	default:
+		q = w.plain(rows)
+		if w.nested < 2 && w.chance(15) {
+			of := pick(&w.Generator, rows.columns).of
+			if value, ok := w.scalar(rows.scope, of); ok {
+				q.values = append(q.values, column{value.String(), of})
+			}
+		}
+	}
+	return w.cut(q.source(), left != nil)
+}
+
+// selection is a SELECT whose list is still open.
+type selection struct {
+	lead   string
+	values []column
+	keys   []string // of the values, those that tell rows apart
+	rest   *Part
+}
+
+func (q selection) source() source {
+	s := &scope{}
+	var targets []*Part
+	for i, c := range q.values {
+		name := fmt.Sprintf("x%d", i+1)
+		s.columns = append(s.columns, column{name, c.of})
+		value := part(c.ref)
+		if slices.Contains(q.keys, c.ref) {
+			s.keys = append(s.keys, name)
+		} else {
+			value.or(part("1"))
+		}
+		targets = append(targets, part(value, " AS "+name))
+	}
+	return source{part("SELECT "+q.lead, list(targets, ", "), q.rest), s}
+}
+
+// some are up to so many different values.
+func (w *Ways) some(s *scope, most int) (values []column) {
+	for range 1 + w.r.IntN(most) {
+		if c := w.value(s); !slices.Contains(values, c) {
+			values = append(values, c)
+		}
+	}
+	return values
+}
+
+func (w *Ways) plain(rows source) selection {
+	q := selection{values: w.some(rows.scope, 3), rest: rows.text}
+	if w.chance(70) {
+		q.keys = rows.keys
+		for _, c := range rows.columns {
+			if slices.Contains(q.keys, c.ref) && !slices.Contains(q.values, c) {
+				q.values = append(q.values, c)
+			}
+		}
+	}
+	return q
+}
+
+func (w *Ways) aggregateOf(c column) column {
+	forms := []string{"min(%s)", "max(%s)", "min(%s)", "max(%s)"}
+	switch {
+	case c.of == "bool":
+		forms = []string{"bool_and(%s)", "bool_or(%s)"}
+	case whole(c.of):
+		forms = append(forms, "count(%s)", "count(DISTINCT %s)", "sum(%s)", "count(*) FILTER (WHERE %s > 3)")
+	case c.of == "numeric":
+		forms = append(forms, "sum(%s)")
+	}
+	return column{fmt.Sprintf(pick(&w.Generator, forms), c.ref), c.of}
+}
+
+func (w *Ways) grouped(rows source) selection {
+	q := selection{rest: rows.text}
+	if w.chance(65) {
+		q.values = slices.DeleteFunc(w.some(rows.scope, 2), func(c column) bool { return !strings.Contains(c.ref, ".") }) // no constants
+	}
+	if len(q.values) > 0 {
+		for _, c := range q.values {
+			q.keys = append(q.keys, c.ref)
+		}
+		by := strings.Join(q.keys, ", ")
+		if w.chance(12) {
+			by, q.keys = "ROLLUP ("+by+")", nil
+		}
+		q.rest = part(q.rest, " GROUP BY "+by)
+	}
+	for range 1 + w.r.IntN(2) {
+		q.values = append(q.values, w.aggregateOf(pick(&w.Generator, rows.columns)))
+	}
+	if w.chance(25) {
+		q.values = append(q.values, column{"count(*)", "few"})
+	}
+	if w.chance(20) {
+		q.rest = part(q.rest, optional(" HAVING ", w.condition(&scope{columns: q.values}, 0)))
+	}
+	return q
+}
+
+func (w *Ways) direction() string {
+	return pick(&w.Generator, []string{"", "", "", "", " DESC", " DESC", " DESC", " NULLS FIRST", " DESC NULLS LAST"})
+}
+
+// order is one that leaves no choice among the values that are wanted: it ends with the keys of the rows, or with those values.
+func (w *Ways) order(s *scope, wanted ...column) string {
+	var by []string
+	for range w.r.IntN(3) {
+		by = append(by, pick(&w.Generator, s.columns).ref)
+	}
+	if s.keys != nil && w.chance(80) {
+		by = append(by, s.keys...)
+	} else {
+		for _, c := range wanted {
+			by = append(by, c.ref)
+		}
+	}
+	way, alike := w.direction(), w.chance(60)
+	for i := range by {
+		if by[i] += way; !alike {
+			way = w.direction()
+		}
+	}
+	return strings.Join(by, ", ")
+}
+
+// firsts writes DISTINCT ON.
+func (w *Ways) firsts(rows source) source {
+	on, other := pick(&w.Generator, rows.columns), pick(&w.Generator, rows.columns)
+	rest := part(rows.text, " ORDER BY "+on.ref+w.direction()+", "+w.order(rows.scope, other))
+	return selection{lead: "DISTINCT ON (" + on.ref + ") ", values: []column{on, other}, rest: rest}.source()
+}
+
+func (w *Ways) window(s *scope) column {
+	over := ""
+	if w.chance(60) {
+		over = "PARTITION BY " + pick(&w.Generator, s.columns).ref + " "
+	}
+	c := pick(&w.Generator, s.columns)
+	plain := column{pick(&w.Generator, []string{"rank()", "dense_rank()", "count(*)", "count(" + c.ref + ")"}), "few"}
+	if s.keys == nil || w.chance(30) { // rows that are equal in the order get the same value
+		return column{plain.ref + " OVER (" + over + "ORDER BY " + pick(&w.Generator, s.columns).ref + w.direction() + ")", plain.of}
+	}
+	over += "ORDER BY " + pick(&w.Generator, s.columns).ref + w.direction() + ", " + strings.Join(s.keys, ", ")
+	if f := w.aggregateOf(c); w.chance(30) && !strings.Contains(f.ref, "DISTINCT") {
+		over += pick(&w.Generator, []string{"", " ROWS 2 PRECEDING", " ROWS BETWEEN 1 PRECEDING AND 3 FOLLOWING", " ROWS BETWEEN 20 PRECEDING AND 5 PRECEDING",
+			" ROWS BETWEEN 3 PRECEDING AND 3 FOLLOWING EXCLUDE CURRENT ROW"})
+		return column{f.ref + " OVER (" + over + ")", f.of}
+	}
+	f := pick(&w.Generator, []column{{"row_number()", "few"}, {"row_number()", "few"}, {"lag(" + c.ref + ")", c.of}, {"lead(" + c.ref + ", 2)", c.of}, {"first_value(" + c.ref + ")", c.of}})
+	return column{f.ref + " OVER (" + over + ")", f.of}
+}
+
+// combined writes a set operation of a query and another like it.
+func (w *Ways) combined(first selection, left *scope) source {
+	rows := w.correlated(left, left != nil)
+	second := selection{rest: rows.text}
+	for _, c := range first.values {
+		other, ok := w.like(rows.scope, c.of)
+		if !ok {
+			other = column{w.constant(c.of).String(), c.of}
+		}
+		second.values = append(second.values, other)
+	}
+	first.keys = nil
+	a, b := first.source(), second.source()
+	op := pick(&w.Generator, []string{" UNION ALL ", " UNION ALL ", " UNION ALL ", " UNION ", " INTERSECT ", " EXCEPT ", " EXCEPT ALL "})
+	return w.cut(source{part(a.text, op, b.text).or(a.text, b.text), a.scope}, left != nil)
+}
+
+// cut may order a query and leave its first rows.
+func (w *Ways) cut(q source, lateral bool) source {
+	outermost := w.nested == 0
+	if !w.chance(30) && !((outermost || lateral) && w.chance(50)) {
+		return q
+	}
+	order, limit := w.order(q.scope, q.columns...), part(" LIMIT ", w.varying(func() string { return fmt.Sprint(pick(&w.Generator, []int{1, 1, 2, 3, 10, 50})) }))
+	switch n := w.r.IntN(100); {
+	case lateral && n > 60:
+		limit = part(" LIMIT 1")
+	case n < 12:
+		limit = part(limit, optional(" OFFSET ", w.varying(func() string { return fmt.Sprint(pick(&w.Generator, []int{0, 1, 7, 150, 1100})) })))
+	case n < 20 && !outermost:
+		order, limit = pick(&w.Generator, q.columns).ref+w.direction(), part(" FETCH FIRST 3 ROWS WITH TIES")
+	case n < 30:
+		limit = &Part{}
+	}
+	mark := ""
+	if outermost {
+		mark = InOrder
+	}
+	return source{part(q.text, optional(" ORDER BY "+order, limit, mark)), q.scope}
+}
+
+// InOrder ends a query whose rows come in one order only.
+const InOrder = " -- in this order"

@@ -1,0 +1,50 @@
+package plan
+
+import (
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/sql/expr"
+)
+
+// Check finds a node whose columns do not fit those of its inputs. Operators go by the places of columns, so such a node would give
+// wrong rows without a word.
+func Check(node Node) error {
+	var want []Column
+	switch n := node.(type) {
+	case *Filter, *Limit, *Memo, *Sort, *Sample, *Distinct, *LockRows:
+		want = node.Inputs()[0].Output()
+	case *Unique:
+		if want = n.Input.Output(); !has(want, n.Keys) {
+			return pgerr.Internal("a key of %T is not at hand", n)
+		}
+	case *Join:
+		if want = n.Columns(); !has(n.Left.Output(), n.Params) {
+			return pgerr.Internal("a parameter of %T is not at hand", n)
+		}
+	case *AsOf:
+		want = slices.Concat(n.Left.Output(), n.Right.Output())
+	case *Append:
+		for _, in := range n.List {
+			if len(in.Output()) != len(n.Out) || n.Family && !sameIDs(in.Output(), n.Out) {
+				return pgerr.Internal("an input of %T has other columns", n)
+			}
+		}
+		return nil
+	default:
+		return nil
+	}
+	if !sameIDs(node.Output(), want) {
+		return pgerr.Internal("%T has other columns than its input", node)
+	}
+	return nil
+}
+
+func sameIDs(a, b []Column) bool {
+	return slices.EqualFunc(a, b, func(x, y Column) bool { return x.ID == y.ID })
+}
+
+func has(cols []Column, ids []expr.ColumnID) bool {
+	layout := Layout(cols)
+	return !slices.ContainsFunc(ids, func(id expr.ColumnID) bool { _, ok := layout[id]; return !ok })
+}

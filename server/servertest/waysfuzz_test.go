@@ -1,0 +1,109 @@
+package servertest
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"datapunk/internal/sqlfuzz"
+)
+
+var (
+	waysCount   = flag.Int("ways", 150, "how many random statements TestWaysFuzz asks")
+	waysTables  = flag.Bool("tables", false, "TestWaysFuzz prints how the tables of the seed are made, and asks nothing")
+	waysLasting = flag.Bool("lasting", false, "TestWaysFuzz prints the statements that change its tables for good")
+	waysSlow    = flag.Float64("slower", 0, "TestWaysFuzz also reports statements that take so many times as long as on PostgreSQL")
+)
+
+// TestWaysFuzz asks a node and a PostgreSQL statements for which there are many plans. The node's settings make it take now these
+// and now those. Each statement is asked with three sets of constants, since the node keeps its plan.
+func TestWaysFuzz(t *testing.T) {
+	const ofSchema, ofSettings, variants = 500, 10, 3
+	if *waysTables {
+		fmt.Println(strings.Join(sqlfuzz.NewWays(*fuzzSeed).Schema(), ";\n") + ";")
+		return
+	}
+	theirs, nodes := postgres(t), fuzzNodes(t)
+	counts := map[string]int{}
+	for done := 0; done < *waysCount; done += ofSchema {
+		seed := *fuzzSeed + uint64(done/ofSchema)
+		w := sqlfuzz.NewWays(seed)
+		d := duel{t: t, tables: w.Schema(), limit: 300 * time.Millisecond, sides: [2]*side{{url: nodes(seed), schema: "sqlfuzz"}, {url: theirs, schema: "sqlfuzz"}}}
+		d.begin()
+		d.sides[1].exec(t, "SET jit = off")
+		settings := ""
+		for i := range min(ofSchema, *waysCount-done) {
+			if i%ofSettings == 0 {
+				settings = w.Settings()
+				d.hindered = strings.Contains(settings, ";")
+			}
+			for _, sql := range w.Lasting() {
+				d.sides[0].exec(t, "RESET ALL")
+				d.lasting(seed, sql)
+			}
+			d.sides[0].exec(t, settings)
+			where := fmt.Sprintf("seed %d, %s", seed, settings)
+			statement, change := w.Statement()
+			for variant, last := 0, ""; variant < variants && statement.String() != last; variant++ {
+				last = statement.String()
+				if !d.compare(where, statement, change, counts) || !d.hindered && d.slower(where, statement, change) || d.sides[0].took+d.sides[1].took > d.limit/5 {
+					break
+				}
+				w.Vary()
+			}
+		}
+		d.lasting(seed, "ROLLBACK")
+		d.end()
+	}
+	logCounts(t, counts)
+}
+
+// lasting runs a statement on both sides that is not undone.
+func (d *duel) lasting(seed uint64, sql string) {
+	if *waysLasting {
+		fmt.Println(sql + ";")
+	}
+	ours, theirs := d.both(func(s *side) []string {
+		s.conn.Exec(context.Background(), "SET statement_timeout = 0; SET client_min_messages = error").ReadAll()
+		return (&Block{Head: "statement", SQL: sql}).Run(context.Background(), s.conn, &s.notices)
+	})
+	if code, _ := fault(theirs); code != "" || !slices.Equal(ours, theirs) {
+		d.t.Fatalf("seed %d: %s: %v, want %v", seed, sql, ours, theirs)
+	}
+}
+
+func (s *side) exec(t *testing.T, sql string) {
+	t.Helper()
+	if _, err := s.conn.Exec(context.Background(), sql).ReadAll(); err != nil {
+		t.Fatalf("%s: %v", sql, err)
+	}
+}
+
+// slower reports the statement that was just asked, shortened, if the node took far longer for it, again and again.
+func (d *duel) slower(where string, statement *sqlfuzz.Part, change bool) bool {
+	const noticed = 5 * time.Millisecond
+	slow := func() bool {
+		ours, theirs := d.sides[0].took, d.sides[1].took
+		return *waysSlow > 0 && ours > noticed && float64(ours) > *waysSlow*float64(theirs)
+	}
+	again := func() bool {
+		for range 2 {
+			if _, _, kind := d.ask(statement.String(), change); kind != "" || !slow() {
+				return false
+			}
+		}
+		return true
+	}
+	if !slow() || !again() {
+		return false
+	}
+	enough := time.Now().Add(shortening)
+	statement.Shorten(100, func() bool { return time.Now().Before(enough) && again() })
+	d.ask(statement.String(), change)
+	d.t.Errorf("%s: slow, %v beside %v:\n%s", where, d.sides[0].took, d.sides[1].took, statement)
+	return true
+}
