@@ -582,7 +582,7 @@ func (l *Limit) nextTies(budget int) (*vector.Batch, error) {
 		return nil, nil
 	}
 	if n < len(sel) {
-		l.ties = nil
+		l.last = nil
 	}
 	l.out = vector.Batch{Cols: b.Cols, N: b.N, Sel: sel[:n]}
 	return &l.out, nil

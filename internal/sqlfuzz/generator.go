@@ -33,7 +33,17 @@ func (g *Generator) Statement() (statement *Part, change bool) {
 		return g.change(), true
 	}
 	query, _ := g.query(nil, nil)
+	if g.chance(15) {
+		query = reopened(query)
+	}
 	return query, false
+}
+
+// reopened runs a query three times within one statement: up to its second row, and twice to its end. What is left of one run must not
+// show in the next.
+func reopened(query *Part) *Part {
+	return part("SELECT * FROM (SELECT q.*, run FROM (VALUES (1, 2), (2, NULL), (3, 1000000)) AS runs (run, most), LATERAL (SELECT * FROM (", query,
+		") AS q LIMIT most) AS q OFFSET 0) AS all_runs WHERE run > 1").or(query)
 }
 
 func (g *Generator) chance(percent int) bool { return g.r.IntN(100) < percent }

@@ -15,6 +15,7 @@ type Ways struct {
 	open      int      // the transaction block that Lasting has begun, and its savepoints
 	tied      int      // subqueries that the text being written lies in, and that are tied to outer rows
 	with      []*Part  // the WITH queries of this statement
+	written   []source // its subqueries that look at no outer row, which may come again
 	constants []func() // each gives a constant of this statement another value
 }
 
@@ -32,9 +33,12 @@ func NewWays(seed uint64) *Ways {
 
 // Statement writes the next statement. Change says that it changes tables.
 func (w *Ways) Statement() (statement *Part, change bool) {
-	w.names, w.nested, w.with, w.constants = 0, 0, nil, nil
+	w.names, w.nested, w.with, w.written, w.constants = 0, 0, nil, nil, nil
 	if change = w.chance(20); change {
 		statement = w.change()
+	} else if w.chance(25) {
+		w.nested++
+		statement = reopened(w.query(nil).text)
 	} else {
 		statement = w.query(nil).text
 	}
@@ -71,9 +75,15 @@ var switches = []string{"enable_seqscan = off", "enable_indexscan = off", "enabl
 	"from_collapse_limit = 1", "work_mem = '64kB'", "parallel_setup_cost = 0", "min_parallel_table_scan_size = 0", "random_page_cost = 0.1",
 	"max_parallel_workers_per_gather = 4", "plan_cache_mode = force_generic_plan", "datapunk.columnar = off"}
 
-// Settings writes what sets some of them, and all others back. Half of the time it sets none.
+// dear makes everything cost a hundred times as much, so that the planner takes the pains that large tables are worth.
+const dear = "SET seq_page_cost = 100; SET random_page_cost = 400; SET cpu_tuple_cost = 1; SET cpu_index_tuple_cost = 0.5; SET cpu_operator_cost = 0.25"
+
+// Settings writes what sets some of them, and all others back. Half of the time it switches nothing.
 func (w *Ways) Settings() string {
 	list, any := []string{"RESET ALL"}, w.chance(50)
+	if w.chance(50) {
+		list = append(list, dear)
+	}
 	for _, s := range switches {
 		if any && w.chance(20) {
 			list = append(list, "SET "+s)

@@ -193,6 +193,9 @@ func (w *Ways) test(s *scope) *Part {
 			return part(c.ref+w.operator(), value)
 		}
 	}
+	if t := pick(&w.Generator, w.kept[3:]); w.chance(8) && whole(c.of) {
+		return part(c.ref+w.operator()+"ANY (SELECT b FROM "+t.name+" WHERE id < ", w.constant("few"), " FOR UPDATE)")
+	}
 	from := w.correlated(s, w.chance(25))
 	inner, ok := w.like(from.scope, c.of)
 	if !ok {

@@ -27,7 +27,7 @@ func (w *Ways) from() source {
 
 func (w *Ways) join(left source) source {
 	kind := pick(&w.Generator, []string{" JOIN ", " JOIN ", " JOIN ", " LEFT JOIN ", " LEFT JOIN ", " LEFT JOIN ", " RIGHT JOIN ", " FULL JOIN "})
-	lateral := (kind == " JOIN " || kind == " LEFT JOIN ") && w.nested < 3 && w.chance(15)
+	lateral := (kind == " JOIN " || kind == " LEFT JOIN ") && w.nested < 3 && w.chance(20)
 	var right source
 	on := part("true")
 	if lateral {
@@ -64,7 +64,17 @@ func (w *Ways) item(left *scope) source {
 		return source{part(pick(&w.Generator, []*Part{part("(VALUES (", w.constant("many"), "), (", w.constant("many"), "))"), part("(SELECT ", w.constant("many"), ")"),
 			part("unnest(ARRAY[", w.constantList("many", 5), "])"), part("generate_series(1, ", w.constant("few"), ")")}), " AS "+name+" (x1)"), s}
 	}
-	q := w.query(left)
+	var q source
+	switch {
+	case left != nil && w.chance(25):
+		q = w.latest(left)
+	case left == nil && len(w.written) > 0 && w.chance(30):
+		q = pick(&w.Generator, w.written)
+	default:
+		if q = w.query(left); left == nil {
+			w.written = append(w.written, q)
+		}
+	}
 	s := &scope{}
 	for _, c := range q.columns {
 		s.columns = append(s.columns, column{name + "." + c.ref, c.of})
@@ -76,7 +86,8 @@ func (w *Ways) item(left *scope) source {
 	case left != nil:
 		return source{part("LATERAL (", q.text, ") AS "+name), s}
 	case w.chance(20):
-		w.with = append(w.with, part(name+" AS "+pick(&w.Generator, []string{"", "MATERIALIZED "})+"(", q.text, ")"))
+		w.with = append(w.with, part(name+" AS "+pick(&w.Generator, []string{"", "MATERIALIZED ", "NOT MATERIALIZED "})+"(", q.text, ")"))
+		w.written = append(w.written, source{part("SELECT * FROM " + name), q.scope})
 		return source{part(name), s}
 	}
 	return source{part("(", q.text, ") AS "+name), s}
@@ -90,7 +101,7 @@ func (w *Ways) query(left *scope) source {
 	}
 	var q selection
 	switch n := w.r.IntN(100); {
-	case n < 22 && left == nil, n < 8:
+	case n < 25 && left == nil, n < 8:
 		q = w.grouped(rows)
 	case n < 30 && left == nil:
 		q = selection{lead: "DISTINCT ", values: w.some(rows.scope, 3), rest: rows.text}
@@ -111,6 +122,30 @@ func (w *Ways) query(left *scope) source {
 		}
 	}
 	return w.cut(q.source(), left != nil)
+}
+
+// latest writes a subquery for the last row before the one to its left, or the first after it.
+func (w *Ways) latest(left *scope) source {
+	t, name := pick(&w.Generator, w.kept), w.alias()
+	own := t.scope(name)
+	time, ok := w.like(left, pick(&w.Generator, []string{"many", "date"}))
+	if !ok {
+		return w.query(left)
+	}
+	at, _ := w.like(own, time.of)
+	way := pick(&w.Generator, [][2]string{{" < ", " DESC"}, {" <= ", " DESC"}, {" <= ", " DESC NULLS LAST"}, {" > ", ""}, {" >= ", ""}, {" >= ", " DESC"}})
+	where := part(" WHERE " + at.ref + way[0] + time.ref)
+	if kind, ok := w.like(left, "few"); ok && w.chance(75) {
+		where = part(where, optional(" AND "+name+".a = "+kind.ref))
+	}
+	if w.chance(30) {
+		where = part(where, optional(" AND ", w.condition(own, 0)))
+	}
+	if w.chance(20) {
+		where = part(where, optional(" AND "+at.ref+w.operator()+time.ref+" - 5"))
+	}
+	rest := part(" FROM "+t.name+" AS "+name, where, " ORDER BY "+at.ref+way[1]+", "+name+".id"+w.direction()+" LIMIT 1")
+	return selection{values: w.some(own, 3), rest: rest}.source()
 }
 
 // selection is a SELECT whose list is still open.

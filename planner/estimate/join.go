@@ -179,11 +179,18 @@ func Before(own, other expr.Expr, desc bool, find Lookup) float64 {
 			return 0
 		}
 	}
-	bounds, at, op := known[1].Stats.Bounds, 0, "<"
+	s := known[1].Stats
+	values, at, op, way := s.Bounds, 0, "<", 1
 	if desc {
-		at, op = known[1].Stats.B-1, ">"
+		at, op, way = s.B-1, ">", -1
 	}
-	end := likeColumn(&expr.Const{Typing: expr.Of(bounds.Type), Value: vector.NewConst(bounds, at)}, known[0].Stats)
+	compare := kernel.Comparer(values.Type, 0)
+	for i := range s.N { // the bounds leave common values out
+		if way*compare(s.Common, i, values, at) < 0 {
+			values, at = s.Common, i
+		}
+	}
+	end := likeColumn(&expr.Const{Typing: expr.Of(values.Type), Value: vector.NewConst(values, at)}, known[0].Stats)
 	if end.T.Root() != known[0].Stats.Bounds.Type.Root() {
 		return 0
 	}

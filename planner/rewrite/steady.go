@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/system"
+	"datapunk/planner/estimate"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -107,7 +108,7 @@ func (s *steady) sort(e expr.Expr) bool {
 func equalities(conds []expr.Expr, to [][]expr.Expr) [][]expr.Expr {
 	const equal = 3 // strategy of btree
 	for _, c := range conds {
-		if call, ok := c.(*expr.Call); ok && len(call.Args) == 2 && system.OrderingOf(call.Operator).Strategy == equal {
+		if call, ok := c.(*expr.Call); ok && len(call.Args) == 2 && system.OrderingOf(call.Operator).Strategy == equal && estimate.Operator(call) == "=" {
 			to = append(to, call.Args)
 		}
 	}

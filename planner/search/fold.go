@@ -231,9 +231,3 @@ func never(e expr.Expr) bool {
 	c, ok := e.(*expr.Const)
 	return ok && c.T == types.BoolType && (c.Value.Null(0) || !vector.Of[bool](c.Value)[0])
 }
-
-// always tells a condition that is true for all rows.
-func always(e expr.Expr) bool {
-	c, ok := e.(*expr.Const)
-	return ok && c.T == types.BoolType && !never(c)
-}

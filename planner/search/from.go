@@ -337,7 +337,7 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 		known := constants(conds)
 		before, conds = len(known), s.bound(conds, known)
 	}
-	conds = slices.DeleteFunc(conds, always)
+	conds = slices.DeleteFunc(conds, expr.IsTrue)
 	more := s.follow(conds, conds, func(id expr.ColumnID) bool { _, ok := home[id]; return ok })
 	conds = append(conds, more.conds...)
 	if slices.ContainsFunc(conds, never) || s.contradict(conds) {

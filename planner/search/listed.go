@@ -3,6 +3,7 @@ package search
 import (
 	"slices"
 
+	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -82,7 +83,7 @@ func (s *Search) keyList(j semi) (*logical.SubqueryRef, expr.Expr) {
 		return nil, nil
 	}
 	call, ok := j.on[0].(*expr.Call)
-	if !ok || len(call.Args) != 2 {
+	if !ok || len(call.Args) != 2 || estimate.Operator(call) != "=" {
 		return nil, nil
 	}
 	var inner logical.Target

@@ -115,6 +115,9 @@ func (s *Search) uniqueKeys(f *logical.TableRef) (keys [][]int16) {
 		if x == nil || !x.Index.Unique || !x.Index.Immediate || x.Index.Invalid || x.Index.Predicate != "" {
 			continue
 		}
+		if slices.ContainsFunc(x.Index.Keys, func(k desc.IndexKey) bool { return k.As != 0 }) { // it tells apart what the column's type may take for equal
+			continue
+		}
 		var columns []int16
 		for _, k := range x.Index.Keys {
 			columns = append(columns, k.Column)
@@ -586,7 +589,7 @@ func constantly(e expr.Expr) (*expr.Column, *vector.Vector) {
 			return c, expr.NewConst(types.BoolType, false).Value
 		}
 	case *expr.IsNull:
-		if c, ok := e.Arg.(*expr.Column); ok && !e.Not {
+		if c, ok := e.Arg.(*expr.Column); ok && !e.Not && !e.Row {
 			return c, vector.NullConst(c.T)
 		}
 	case *expr.Call:

@@ -242,6 +242,7 @@ func rounded(lines []string, unordered bool) []string {
 var reasons = map[string]string{
 	"PostgreSQL takes too long": "there is nothing to compare with",
 	"a bad plan was asked for":  "settings have switched the good ones off",
+	"ties of a least value":     "PostgreSQL hands WITH TIES down to the subquery by which it finds min or max, and fails",
 	"nearly equal floats":       "sums in another order differ in their last digits, which are not compared but tell rows apart",
 	"another of equal numerics": "of 1.0 and 1.00 either may stand for both where equal rows become one, and be the least or greatest",
 }
@@ -287,6 +288,8 @@ func kindOf(sql string, ours, theirs []string) string {
 	switch {
 	case their == "57014" || their == "LOST":
 		return "PostgreSQL takes too long"
+	case our == "" && their == "21000" && strings.Contains(sql, "WITH TIES"):
+		return "ties of a least value"
 	case our != their && our == "":
 		return fmt.Sprintf("no error, want %s: %s", their, wanted)
 	case our != their && their == "":

@@ -34,12 +34,12 @@ func TestWaysFuzz(t *testing.T) {
 		w := sqlfuzz.NewWays(seed)
 		d := duel{t: t, tables: w.Schema(), limit: 300 * time.Millisecond, sides: [2]*side{{url: nodes(seed), schema: "sqlfuzz"}, {url: theirs, schema: "sqlfuzz"}}}
 		d.begin()
-		d.sides[1].exec(t, "SET jit = off")
+		d.sides[1].exec(t, "SET jit = off; SET max_parallel_workers_per_gather = 0") // its workers lose rows when they run again under another LIMIT
 		settings := ""
 		for i := range min(ofSchema, *waysCount-done) {
 			if i%ofSettings == 0 {
 				settings = w.Settings()
-				d.hindered = strings.Contains(settings, ";")
+				d.hindered = settings != "RESET ALL"
 			}
 			for _, sql := range w.Lasting() {
 				d.sides[0].exec(t, "RESET ALL")
@@ -53,6 +53,9 @@ func TestWaysFuzz(t *testing.T) {
 				if !d.compare(where, statement, change, counts) || !d.hindered && d.slower(where, statement, change) || d.sides[0].took+d.sides[1].took > d.limit/5 {
 					break
 				}
+				if variant == 0 && !change {
+					d.repeated(where, last)
+				}
 				w.Vary()
 			}
 		}
@@ -60,6 +63,35 @@ func TestWaysFuzz(t *testing.T) {
 		d.end()
 	}
 	logCounts(t, counts)
+}
+
+// repeated has the node run a prepared query several times, for which it may use the same operators. They have to give the same rows.
+func (d *duel) repeated(where, sql string) {
+	s := d.sides[0]
+	if s.conn.TxStatus() != 'I' { // an error would end the transaction
+		return
+	}
+	ctx := context.Background()
+	if _, err := s.conn.Prepare(ctx, "again", sql, nil); err != nil {
+		return
+	}
+	defer s.conn.Deallocate(ctx, "again")
+	var first []string
+	for run := range 3 {
+		result := s.conn.ExecPrepared(ctx, "again", nil, nil, nil).Read()
+		var rows []string
+		for i := range result.Rows {
+			rows = append(rows, printed(result.Rows[i:i+1]))
+		}
+		slices.Sort(rows)
+		if run == 0 {
+			first = rows
+		}
+		if result.Err == nil && !slices.Equal(rows, first) {
+			d.t.Errorf("%s: run %d gives %d rows, not %d, or others:\n%s", where, run+1, len(rows), len(first), sql)
+			return
+		}
+	}
 }
 
 // lasting runs a statement on both sides that is not undone.

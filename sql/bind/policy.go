@@ -14,7 +14,6 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
-	"datapunk/types/vector"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
@@ -325,7 +324,7 @@ func (b *Binder) guards(q *query, rel *desc.Relation, cols []logical.Col, of log
 		}
 	}
 	// Beside a policy that lets every row through the others never run, and the user needs no rights to what they read.
-	if at := slices.IndexFunc(any, isTrue); at >= 0 {
+	if at := slices.IndexFunc(any, expr.IsTrue); at >= 0 {
 		any = any[at : at+1]
 		for _, n := range b.needs.list[since:] {
 			n.Privilege = 0
@@ -349,11 +348,6 @@ func (b *Binder) guards(q *query, rel *desc.Relation, cols []logical.Col, of log
 		}
 	}
 	return list, nil
-}
-
-func isTrue(e expr.Expr) bool {
-	c, ok := e.(*expr.Const)
-	return ok && !c.Value.Null(0) && vector.Of[bool](c.Value)[0]
 }
 
 // secure hides the rows of a table that the user may not see for any of some commands.

@@ -444,6 +444,12 @@ func (c *Call) Under() types.OID {
 // Bool makes the typing of a truth value.
 func Bool() Typing { return Of(types.BoolType) }
 
+// IsTrue tells the constant true.
+func IsTrue(e Expr) bool {
+	c, ok := e.(*Const)
+	return ok && c.T == types.BoolType && !c.Value.Null(0) && vector.Of[bool](c.Value)[0]
+}
+
 // NullConst makes a null constant.
 func NullConst(t *types.Type) *Const {
 	return &Const{Typing: Of(t), Value: vector.NullConst(t)}

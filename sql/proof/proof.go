@@ -43,16 +43,16 @@ func implies(operators Operators, have, want expr.Expr) bool {
 	case *expr.Or:
 		return !slices.ContainsFunc(h.Args, func(e expr.Expr) bool { return !Implies(operators, expr.Conjuncts(e), want) })
 	}
-	if n, ok := want.(*expr.IsNull); ok && n.Not {
+	if n, ok := want.(*expr.IsNull); ok && n.Not && !n.Row {
 		return rejects(have, n.Arg)
 	}
 	known, some := restricted(operators, have)
 	asked, wanted := restricted(operators, want)
-	if !some || !wanted || !expr.Equal(known.of, asked.of) || known.family != asked.family {
+	if !some || !wanted || !expr.Equal(known.of, asked.of) || known.family != asked.family || known.under != asked.under {
 		return false
 	}
 	for _, k := range known.any {
-		if !slices.ContainsFunc(asked.any, func(a bound) bool { return k.within(a, known.of.Collation()) }) {
+		if !slices.ContainsFunc(asked.any, func(a bound) bool { return k.within(a, known.under) }) {
 			return false
 		}
 	}
@@ -62,14 +62,24 @@ func implies(operators Operators, have, want expr.Expr) bool {
 // rejects tells a strict comparison that has an expression for an operand: it is not true for null.
 func rejects(have, e expr.Expr) bool {
 	switch h := have.(type) {
-	case *expr.Call:
-		return h.Func.Strict && slices.ContainsFunc(h.Args, func(a expr.Expr) bool { return expr.Equal(a, e) || rejects(a, e) })
 	case *expr.AnyAll:
-		return !h.All && rejects(h.Call, e)
+		return !h.All && nullWith(h.Call, e)
 	case *expr.IsNull:
-		return h.Not && rejects(h.Arg, e)
+		return h.Not && nullWith(h.Arg, e)
+	}
+	return nullWith(have, e)
+}
+
+// nullWith tells an expression that is null wherever another is.
+func nullWith(of, e expr.Expr) bool {
+	if expr.Equal(of, e) {
+		return true
+	}
+	switch n := of.(type) {
+	case *expr.Call:
+		return n.Func.Strict && slices.ContainsFunc(n.Args, func(a expr.Expr) bool { return nullWith(a, e) })
 	case *expr.Cast:
-		return h.Method == expr.Relabel && (expr.Equal(h.Arg, e) || rejects(h.Arg, e))
+		return n.Method == expr.Relabel && nullWith(n.Arg, e)
 	}
 	return false
 }
@@ -78,6 +88,7 @@ func rejects(have, e expr.Expr) bool {
 type restriction struct {
 	of     expr.Expr
 	family types.OID
+	under  types.OID // the collation
 	any    []bound
 }
 
@@ -116,19 +127,19 @@ func restricted(operators Operators, e expr.Expr) (r restriction, ok bool) {
 		}
 		s := 0
 		s, r.family = strategy(operators, operator)
-		r.any = []bound{{s, c.Value}}
-		return r, s != 0 && !c.Value.Null(0) && collated(r.of, c)
+		r.any, r.under = []bound{{s, c.Value}}, n.Under()
+		return r, s != 0 && !c.Value.Null(0) && c.T.Root().Kind != types.Composite // rows have a second order, by their bytes
 	case *expr.AnyAll:
 		list, constant := n.Array.(*expr.Const)
 		s := 0
-		if s, r.family = strategy(operators, n.Call.Operator); n.All || !constant || list.Value.Null(0) || len(n.Call.Args) != 2 || s != equal || !collated(n.Call.Args[0], list) {
+		if s, r.family = strategy(operators, n.Call.Operator); n.All || !constant || list.Value.Null(0) || len(n.Call.Args) != 2 || s != equal {
 			return r, false
 		}
 		a, err := array.Decode(list.Value.Bytes(0), list.T.Root().Elem)
 		if err != nil {
 			return r, false
 		}
-		r.of = n.Call.Args[0]
+		r.of, r.under = n.Call.Args[0], n.Call.Under()
 		for i := range a.N {
 			if !a.Elems.Null(i) {
 				r.any = append(r.any, bound{equal, vector.NewConst(a.Elems, i)})
@@ -138,9 +149,6 @@ func restricted(operators Operators, e expr.Expr) (r restriction, ok bool) {
 	}
 	return r, false
 }
-
-// collated tells that a comparison goes by the collation of the expression.
-func collated(e expr.Expr, c *expr.Const) bool { return c.C == 0 || c.C == e.Collation() }
 
 func strategy(operators Operators, operator types.OID) (int, types.OID) {
 	if o := system.OrderingOf(operator); o.Strategy != 0 {

@@ -42,6 +42,12 @@ type pass struct {
 	collators *sync.Pool          // nil: the bytes count
 }
 
+// collator holds buffers, and so is for one goroutine at a time.
+type collator struct {
+	*collate.Collator
+	keys collate.Buffer
+}
+
 var list, byName, byOID = load()
 
 func load() ([]*Collation, map[string]*Collation, map[uint32]*Collation) {
@@ -73,7 +79,7 @@ func (c *Collation) prepare() {
 				tag = less
 			}
 		}
-		return pass{shape, &sync.Pool{New: func() any { return collate.New(tag, collate.OptionsFromTag(tag)) }}}
+		return pass{shape, &sync.Pool{New: func() any { return &collator{Collator: collate.New(tag, collate.OptionsFromTag(tag))} }}}
 	}
 	var shape func(string) string
 	also := func(f func(string) string) func(string) string { return f }
@@ -274,7 +280,7 @@ func Language(oid uint32) (tag language.Tag, ok bool) {
 
 // Compare orders two strings under a collation.
 func Compare(oid uint32, a, b string) int {
-	if Bytewise(oid) {
+	if Bytewise(oid) || a == b {
 		return strings.Compare(a, b)
 	}
 	of := find(oid)
@@ -296,7 +302,7 @@ func (p *pass) compare(a, b string) int {
 	if p.collators == nil {
 		return strings.Compare(a, b)
 	}
-	c := p.collators.Get().(*collate.Collator) // one holds buffers and is not safe for two goroutines
+	c := p.collators.Get().(*collator)
 	defer p.collators.Put(c)
 	return c.CompareString(a, b)
 }
@@ -323,8 +329,8 @@ func (p *pass) key(dst []byte, s string) []byte {
 	if p.collators == nil {
 		return append(dst, s...)
 	}
-	c := p.collators.Get().(*collate.Collator)
+	c := p.collators.Get().(*collator)
 	defer p.collators.Put(c)
-	var buffer collate.Buffer
-	return append(dst, c.KeyFromString(&buffer, s)...)
+	c.keys.Reset()
+	return append(dst, c.KeyFromString(&c.keys, s)...)
 }
