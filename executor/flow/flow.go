@@ -490,11 +490,11 @@ func Bound(e *eval.Eval, what string) (int64, error) {
 
 // Open computes the bounds.
 func (l *Limit) Open() error {
-	n, err := Bound(l.count, "LIMIT")
+	skip, err := Bound(l.offset, "OFFSET")
 	if err != nil {
 		return err
 	}
-	skip, err := Bound(l.offset, "OFFSET")
+	n, err := Bound(l.count, "LIMIT")
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
+	"datapunk/types/collate"
 )
 
 // ordering is the order in which a query wants the rows of its FROM clause, and how many.
@@ -493,7 +494,7 @@ func scanSorted(n *plan.Scan, keys []plan.SortKey, nulls bool) bool {
 next:
 	for _, k := range keys {
 		for _, b := range order[:bound] {
-			if b.is(n, k.Expr) {
+			if b.orders(n, k.Expr) || b.is(n, k.Expr) && !collate.Loose(uint32(b.Collation)) {
 				continue next
 			}
 		}
@@ -552,7 +553,7 @@ func orderColumn(e expr.Expr) (*expr.Column, types.OID) {
 		case *expr.Column:
 			return n, collation
 		case *expr.Cast:
-			if n.Method != expr.Relabel || !n.T.Collatable() || !n.Arg.Type().Collatable() {
+			if n.Method != expr.Relabel || !n.T.Collatable() || !n.Arg.Type().Collatable() || !sameOrder(n.T, n.Arg.Type()) {
 				return nil, 0
 			}
 			e = n.Arg
@@ -560,6 +561,12 @@ func orderColumn(e expr.Expr) (*expr.Column, types.OID) {
 			return nil, 0
 		}
 	}
+}
+
+// sameOrder tells whether two types order alike what either can take for its own value.
+func sameOrder(a, b *types.Type) bool {
+	a, b = a.Root(), b.Root()
+	return a.Form == b.Form && (a == types.BPChar) == (b == types.BPChar) && (a == types.Int4) == (b == types.Int4)
 }
 
 func uniqueNotNull(n *plan.Scan) bool {

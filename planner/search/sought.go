@@ -39,7 +39,7 @@ func (s *Search) sought(def *desc.IndexDef, keys, conds []expr.Expr, own map[exp
 			if strategy == 0 || mentionsAny(value, own) || volatile(value) || !collationFits(c.(*expr.Call), &k) {
 				continue
 			}
-			if whole := k.Support == "" && k.Space == ""; whole && reordered(c.(*expr.Call), keys[place]) || estimate.Loose(c.(*expr.Call)) {
+			if call := c.(*expr.Call); reordered(call, keys[place]) || estimate.Loose(call) {
 				continue
 			}
 			answer := s.answer(def, place, value, strategy)
@@ -58,13 +58,10 @@ func (s *Search) sought(def *desc.IndexDef, keys, conds []expr.Expr, own map[exp
 	return r, used
 }
 
-// reordered tells a call that takes a key for a value of a type with another order, as a citext for a text. Entries that are
-// whole values of the column cannot answer it.
+// reordered tells a comparison that takes a key for a value of a type with another order, as a citext for a text.
 func reordered(call *expr.Call, key expr.Expr) bool {
-	own := key.Type().Root()
-	return slices.ContainsFunc(call.Args, func(arg expr.Expr) bool {
-		seen := arg.Type().Root()
-		return sameKey(arg, key) && (seen.Form != own.Form || (seen == types.Oid) != (own == types.Oid) || (seen == types.BPChar) != (own == types.BPChar))
+	return estimate.Comparison(call) != "" && slices.ContainsFunc(call.Args, func(arg expr.Expr) bool {
+		return sameKey(arg, key) && !sameOrder(arg.Type(), key.Type())
 	})
 }
 

@@ -77,7 +77,10 @@ func (w *operatorWays) group(lines []string) {
 	w.r.Shuffle(len(w.questions), func(i, k int) { w.questions[i], w.questions[k] = w.questions[k], w.questions[i] })
 	w.questions = w.questions[:min(len(w.questions), *operatorCount)]
 	for _, v := range kinds {
-		w.ordered(v)
+		w.ordered(v, "x")
+		for _, other := range kinds {
+			w.ordered(v, "(x::"+other.name+")")
+		}
 	}
 	for _, q := range w.questions {
 		w.ask(q)
@@ -208,6 +211,7 @@ func (w *operatorWays) operator(left *valued, op string, right *valued) {
 		other := right.values[(i+1)%len(right.values)]
 		where(left, "x"+op+value)
 		where(left, "NOT (x"+op+value+")")
+		where(left, "(x::"+right.name+")"+op+value)
 		where(left, "x"+op+value+" AND x"+op+other)
 		where(left, "x"+op+value+" OR x"+op+other)
 		where(left, "x"+op+"ANY (ARRAY["+value+", "+other+"])")
@@ -228,13 +232,16 @@ func (w *operatorWays) operator(left *valued, op string, right *valued) {
 	}
 }
 
-// ordered adds the questions about the order of a type, and which values it takes for the same.
-func (w *operatorWays) ordered(v *valued) {
-	for _, sql := range []string{"SELECT id FROM @ ORDER BY x, id LIMIT 20", "SELECT id FROM @ ORDER BY x DESC, id DESC LIMIT 20",
-		`SELECT id FROM @ ORDER BY x COLLATE "C", id LIMIT 20`, "SELECT id FROM @ ORDER BY x USING ~<~, id LIMIT 20",
-		"SELECT min(id) * 100 + count(*) FROM @ GROUP BY x ORDER BY 1", "SELECT count(*) FROM (SELECT DISTINCT x FROM @) s",
-		"SELECT id FROM @ WHERE x = (SELECT max(x) FROM @) OR x = (SELECT min(x) FROM @) ORDER BY 1",
-		"SELECT id * 100 + rank() OVER (ORDER BY x) FROM @ ORDER BY 1"} {
-		w.same(v, sql, strings.ReplaceAll(sql, "FROM @", "FROM "+v.plain), "", "sort")
+// ordered adds the questions about the order of a key, and which values it takes for the same.
+func (w *operatorWays) ordered(v *valued, key string) {
+	for _, sql := range []string{"SELECT id FROM @ ORDER BY KEY, id LIMIT 20", "SELECT id FROM @ ORDER BY KEY DESC, id DESC LIMIT 20",
+		`SELECT id FROM @ ORDER BY KEY COLLATE "C", id LIMIT 20`, "SELECT id FROM @ ORDER BY KEY USING ~<~, id LIMIT 20",
+		`SELECT id FROM @ WHERE x = ` + v.values[len(v.values)/3] + ` ORDER BY KEY, id DESC LIMIT 20`,
+		"SELECT min(id) * 100 + count(*) FROM @ GROUP BY KEY ORDER BY 1", "SELECT count(*) FROM (SELECT DISTINCT KEY FROM @) s",
+		"SELECT id FROM @ WHERE KEY = (SELECT max(KEY) FROM @) OR KEY = (SELECT min(KEY) FROM @) ORDER BY 1",
+		"SELECT a.id * 100 + b.id FROM @ a, (SELECT id, KEY AS k FROM @) b WHERE k = KEY ORDER BY 1",
+		"SELECT id * 100 + rank() OVER (ORDER BY KEY) FROM @ ORDER BY 1"} {
+		sql = strings.ReplaceAll(sql, "KEY", key)
+		w.same(v, sql, strings.ReplaceAll(sql, "FROM @", "FROM "+v.plain), "", "sort", "hashagg hashjoin")
 	}
 }
