@@ -62,6 +62,9 @@ func (b *Builder) Build(n plan.Node) (op.Operator, error) {
 	if err == nil && b.Wrap != nil {
 		o = b.Wrap(n, o)
 	}
+	if err == nil && *n.Pace() != plan.InBatches {
+		return &flow.Step{Operator: o, Ahead: *n.Pace() == plan.Doled}, nil
+	}
 	if in, ok := o.(op.Divisible); ok && err == nil && n.Divisible() {
 		est := n.Estimate()
 		cost := est.Work() - est.Rows*b.plan.Handed

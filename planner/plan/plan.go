@@ -32,7 +32,19 @@ type Node interface {
 	Inputs() []Node
 	// Divisible tells whether several goroutines may each find a part of its rows, and hand them to the one that asks.
 	Divisible() bool
+	// Pace is how many rows it gives at a time.
+	Pace() *Pace
 }
+
+// Pace is that of a node.
+type Pace uint8
+
+// The paces.
+const (
+	InBatches Pace = iota
+	Doled          // it finds rows in batches, and gives them one at a time
+	Stepwise       // it looks for no row before that is asked for
+)
 
 // Column is one column of a node's output.
 type Column struct {
@@ -55,7 +67,11 @@ type Base struct {
 	Est Estimate
 	// Parallel is what Divisible tells.
 	Parallel bool
+	pace     Pace
 }
+
+// Pace is Node's.
+func (b *Base) Pace() *Pace { return &b.pace }
 
 // Output returns Out.
 func (b *Base) Output() []Column { return b.Out }

@@ -192,6 +192,7 @@ func (s *Search) Plan(q *logical.Query) (*plan.Plan, error) {
 	s.memoize() // all columns are known by now
 	s.spread(s.plan)
 	s.workers()
+	s.stepwise()
 	for _, n := range s.plan.Trees() {
 		heads(n)
 	}

@@ -103,7 +103,7 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *t
 	for _, c := range cols {
 		rows.Out = append(rows.Out, plan.Column{ID: c.ID, Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, Name: c.Name})
 	}
-	*input = rows
+	*rows.Pace(), *input = *(*input).Pace(), rows
 	if query.Where != nil {
 		filter := &plan.Filter{Unary: plan.Unary{Input: rows}, Conds: expr.Conjuncts(query.Where)}
 		filter.Out, *input = rows.Out, filter

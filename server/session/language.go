@@ -286,7 +286,7 @@ func (t *step) Columns() []types.Field {
 func (t *step) Fetch(limit int64, out func(*vector.Batch) error) (bool, error) {
 	switch {
 	case t.x != nil:
-		return t.x.fetch(limit, out)
+		return t.x.first(limit, out)
 	case t.called != nil && t.called.columns != nil:
 		return true, out(&vector.Batch{Cols: t.called.fields, N: 1})
 	case t.kept != nil && t.kept.rows != nil:

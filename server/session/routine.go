@@ -116,7 +116,7 @@ func (s source) Run(limit int64, out cursor.Out) error {
 	atEnd, levels := session.atEnd, session.levels
 	session.atEnd, session.levels = agenda.Queue{}, nil
 	defer func() { session.atEnd, session.levels = atEnd, levels }()
-	if _, err := s.x.fetch(limit, out); err != nil {
+	if _, err := s.x.first(limit, out); err != nil {
 		return err
 	}
 	return session.finishStatement()

@@ -492,6 +492,15 @@ func repeatable(p *plan.Plan) bool {
 // fetch runs the query for up to limit rows (0: all) and reports whether it is at
 // its end.
 func (x *execution) fetch(limit int64, out func(*vector.Batch) error) (ended bool, err error) {
+	return x.run(limit, limit == 0, out)
+}
+
+// first is fetch for a caller that asks for no more afterwards. The query may then look ahead, and have other goroutines help.
+func (x *execution) first(limit int64, out func(*vector.Batch) error) (ended bool, err error) {
+	return x.run(limit, true, out)
+}
+
+func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) (ended bool, err error) {
 	s := x.session
 	if x.ruled != nil && len(x.ruled.after) > 0 && limit > 0 {
 		return x.some(limit, out)
@@ -500,7 +509,7 @@ func (x *execution) fetch(limit int64, out func(*vector.Batch) error) (ended boo
 		if x.unreadable != nil {
 			return false, x.unreadable
 		}
-		x.opened, x.env.Whole = true, limit == 0
+		x.opened, x.env.Whole = true, whole
 		if err := x.root.Open(); err != nil {
 			return false, err
 		}

@@ -54,8 +54,9 @@ func (b *Binder) operatorsNamed(name string) []*function.Operator {
 		if schema == types.PgCatalog {
 			list = own
 		}
+		earlier := all // no two of one schema have the same operands
 		for _, op := range list {
-			if op.Schema == schema && !slices.ContainsFunc(all, func(o *function.Operator) bool { return o.Left == op.Left && o.Right == op.Right }) {
+			if op.Schema == schema && !slices.ContainsFunc(earlier, func(o *function.Operator) bool { return o.Left == op.Left && o.Right == op.Right }) {
 				all = append(all, op)
 			}
 		}

@@ -121,15 +121,10 @@ func (c *compiler) whole(e expr.Expr) (*Eval, error) {
 	one, _ := singly(root)
 	out := &Eval{root: root, single: one, subqueries: c.subqueries}
 	if Volatile(e) {
-		out.volatile, out.acts = !alone(e), expr.Calls(e, func(f *function.Func) bool {
-			return f.Volatility == function.Volatile && !slices.Contains(idle, f.Source)
-		})
+		out.volatile, out.acts = !alone(e), expr.Calls(e, (*function.Func).Acts)
 	}
 	return out, nil
 }
-
-// idle are the sources of volatile functions that give something new each time, whatever else is called.
-var idle = []string{"drandom", "gen_random_uuid", "clock_timestamp", "timeofday"}
 
 // InTurn tells expressions of which several call functions that may see what those of the others did, as nextval and currval:
 // they are to be computed row by row.

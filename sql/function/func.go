@@ -84,6 +84,19 @@ type Func struct {
 	Config  []string // SET name=value while it runs
 }
 
+// Acts tells a function that may do something, or see what others did. Some volatile ones do neither: they give something new each
+// time, whatever else is called.
+func (f *Func) Acts() bool {
+	if f.Volatility != Volatile {
+		return false
+	}
+	switch f.Source {
+	case "drandom", "gen_random_uuid", "clock_timestamp", "timeofday", "pg_random_uuid", "uuid_generate_v4", "uuid_generate_v1", "uuid_generate_v1mc":
+		return false
+	}
+	return true
+}
+
 // Input is the place of an input parameter among all.
 func (f *Func) Input(i int) int {
 	for place, m := range f.Modes {
