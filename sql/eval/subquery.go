@@ -190,12 +190,15 @@ func (s *subquery) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	s.out.Init(s.n.T, rowsFor(b, sel))
 	var failed *vector.RowError
 	if s.runs += len(sel); s.set != nil && s.runs > s.set.After() {
-		var err error
-		if sel, failed, err = s.look(b, sel); len(sel) == 0 || err != nil {
-			if err == nil {
-				return result(&s.out, failed)
-			}
+		switch rest, row, err := s.look(b, sel); {
+		case err != nil && len(s.n.Outer) > 0 && ofValue(err): // of a row that no run may come to
+			s.set = nil
+		case err != nil:
 			return nil, err
+		case len(rest) == 0:
+			return result(&s.out, row)
+		default:
+			sel, failed = rest, row
 		}
 	}
 	if s.env.Outer == nil {
@@ -239,6 +242,12 @@ func (s *subquery) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		}
 	}
 	return result(&s.out, failed)
+}
+
+// ofValue tells an error that some value has caused, and not the state of the server.
+func ofValue(err error) bool {
+	class := pgerr.Of(plainError(err)).Code.Class()
+	return class == "21" || class == "22"
 }
 
 // one runs the subquery for the outer values at hand and writes row i.
