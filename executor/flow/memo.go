@@ -62,9 +62,25 @@ func (m *Memo) Open() error {
 		}
 		m.usage.Rows[budget.Misses]++
 		m.noting, m.run = true, span{m.n, m.n}
+		if est := m.node.Est; len(m.node.Keys) == 0 && m.usage.Rows[budget.Misses] == 2 && 2*est.Startup >= est.Total {
+			return m.complete()
+		}
 	}
 	m.open = true
 	return m.in.Open()
+}
+
+// complete reads the one run of a memo without keys to its end, since its reader stops before that and the first row is the dear one.
+// After an error the input is read as if there were no memo: the reader may never come to that row.
+func (m *Memo) complete() error {
+	m.open = true
+	err := m.in.Open()
+	for err == nil && m.noting {
+		_, err = m.Next(vector.Size)
+	}
+	m.Close()
+	m.idle = len(m.known) == 0
+	return m.Open()
 }
 
 // begin makes the key of a run, if it may be remembered.
@@ -154,6 +170,7 @@ func (m *Memo) note(b *vector.Batch) error {
 	if m.memory.Full(to, size) {
 		if m.run.from == 0 { // one run alone is too much
 			m.usage.Rows[budget.Overflows]++
+			m.idle = len(m.node.Keys) == 0
 		}
 		m.usage.Rows[budget.Evictions] += int64(len(m.known))
 		m.forget()

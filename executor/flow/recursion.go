@@ -60,6 +60,7 @@ func (r *Recursion) Open() error {
 	r.forget()
 	r.first = true
 	r.round++
+	r.env.Epoch++
 	r.work, r.fresh = r.env.Space.NewRows(spill.Recursion, r.types), r.env.Space.NewRows(spill.Recursion, r.types)
 	if r.seen != nil {
 		r.seen.Reset()
@@ -110,6 +111,7 @@ func (r *Recursion) Next(budget int) (*vector.Batch, error) {
 func (r *Recursion) turn() error {
 	r.work, r.fresh, r.first = r.fresh, r.work, false
 	r.round++
+	r.env.Epoch++
 	r.fresh.Reset()
 	if err := r.work.Finish(); err != nil {
 		return err

@@ -44,6 +44,10 @@ type Hash struct {
 	handed       bool         // out is read after the next left rows are
 	looked       []int        // columns of a pair that the other conditions look at
 
+	// Of a plan.Join that is Kept: the table is there for the next run, with its filters.
+	kept    bool
+	keptFor []*hash.Filter
+
 	spilled          bool
 	buckets, batches int
 	disk             int64
@@ -81,6 +85,10 @@ func NewHash(env *op.Env, node *plan.Join, left, right op.Operator) (*Hash, erro
 
 // Open builds the table.
 func (h *Hash) Open() error {
+	if h.kept {
+		h.batch, h.ended = nil, false
+		return h.openLeft(h.keptFor)
+	}
 	h.forget()
 	h.memory = h.env.Space.HashingFor((h.node.Parallel || h.node.Shared) && h.env.Whole)
 	h.batch, h.ended, h.spilled, h.batches, h.buckets, h.disk = nil, false, false, 1, 0, 0
@@ -139,11 +147,20 @@ func (h *Hash) Open() error {
 	}
 	h.right.in.Close()
 	h.built()
+	filters := h.filters(0)
+	if h.node.Kept && h.env.Resting.Rest(h) {
+		h.kept, h.keptFor = true, filters
+	}
+	return h.openLeft(filters)
+}
+
+// openLeft begins with the left side, once the table is whole.
+func (h *Hash) openLeft(filters []*hash.Filter) error {
 	if h.build.rows.N == 0 && !h.outer() { // whatever is on the left finds nothing
 		h.ended = true
 		return nil
 	}
-	h.tell(h.filters(0))
+	h.tell(filters)
 	return h.left.in.Open()
 }
 
@@ -377,10 +394,18 @@ func (h *Hash) Usage() budget.Usage {
 	return u
 }
 
-// Close closes the inputs and forgets the rows.
+// Close closes the inputs and forgets the rows, unless they are kept.
 func (h *Hash) Close() {
 	h.left.in.Close()
-	h.right.in.Close()
+	if !h.kept {
+		h.right.in.Close()
+		h.forget()
+	}
+}
+
+// Release is op.Releaser's.
+func (h *Hash) Release() {
+	h.kept, h.keptFor = false, nil
 	h.forget()
 }
 

@@ -45,7 +45,7 @@ func (w *Ways) Statement() (statement *Part, change bool) {
 	if len(w.with) > 0 {
 		statement = part(optional("WITH ", list(w.with, ", "), " "), statement)
 	}
-	if !change && strings.HasSuffix(statement.String(), InOrder) && w.chance(10) {
+	if sql := statement.String(); !change && strings.HasSuffix(sql, InOrder) && !strings.Contains(sql, "FOR UPDATE") && w.chance(10) {
 		return part("DECLARE c SCROLL CURSOR FOR ", statement, "\n", w.fetches()).or(statement), true
 	}
 	return statement, change
@@ -81,7 +81,7 @@ const dear = "SET seq_page_cost = 100; SET random_page_cost = 400; SET cpu_tuple
 // Settings writes what sets some of them, and all others back. Half of the time it switches nothing.
 func (w *Ways) Settings() string {
 	list, any := []string{"RESET ALL"}, w.chance(50)
-	if w.chance(50) {
+	if w.chance(40) {
 		list = append(list, dear)
 	}
 	for _, s := range switches {

@@ -96,7 +96,7 @@ func (w *Ways) item(left *scope) source {
 // query writes a SELECT whose columns are x1, x2 and so on. With rows to its left it is tied to them.
 func (w *Ways) query(left *scope) source {
 	rows := w.correlated(left, left != nil)
-	if left != nil && w.chance(25) {
+	if left != nil && w.chance(35) {
 		rows.scope = &scope{columns: append(slices.Clone(rows.columns), pick(&w.Generator, left.columns), pick(&w.Generator, left.columns)), keys: rows.keys}
 	}
 	var q selection

@@ -403,6 +403,10 @@ func (m *maker) describe(n *Node, p plan.Node) {
 	case *plan.Limit:
 		n.Type = "Limit"
 	case *plan.Memo:
+		if len(x.Keys) == 0 {
+			n.Type = "Materialize"
+			break
+		}
 		n.Type = "Memoize"
 		list := make([]string, len(x.Keys))
 		for i, k := range x.Keys {

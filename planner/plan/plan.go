@@ -417,7 +417,7 @@ type (
 	// Memo gives what its input gave before for the same values of outer columns.
 	Memo struct {
 		Unary
-		Keys []expr.Expr // these columns
+		Keys []expr.Expr // these columns; none if it always gives the same
 		// First: of each run one row is all that is wanted.
 		First bool
 	}
@@ -489,6 +489,8 @@ type (
 		LeftKeys, RightKeys []expr.Expr
 		// Shared tells that several goroutines may each look for the matches of a part of the left rows, of which none come out.
 		Shared bool
+		// Kept tells that a hash join runs several times, and that its right side gives the same rows each time.
+		Kept   bool
 		Equals []*expr.Call
 		// Desc are the keys by which a merge join's inputs descend; where nulls come does
 		// not matter to it.

@@ -11,7 +11,6 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
-	"datapunk/types/vector"
 )
 
 // A subquery that asks for the last row before the row at hand, or for the first one after it, need not run for each row:
@@ -207,8 +206,7 @@ func (l *latest) found(e expr.Expr) expr.Expr {
 	if c, ok := e.(*expr.Column); ok && gives(l.rows, c) {
 		return c
 	}
-	there := &expr.IsNull{Typing: expr.Bool(), Arg: l.keys[len(l.keys)-1], Not: true}
-	return &expr.Case{Typing: typing(e), Whens: []expr.When{{Cond: there, Result: e}}, Else: &expr.Const{Typing: typing(e), Value: vector.NullConst(e.Type())}}
+	return where(&expr.IsNull{Typing: expr.Bool(), Arg: l.keys[len(l.keys)-1], Not: true}, e)
 }
 
 // mayPass tells whether a pass is to be thought of in place of runs that cost so much. It hands no row marks on.

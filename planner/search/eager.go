@@ -47,7 +47,7 @@ func (s *Search) eager(q *logical.Query, node plan.Node) (plan.Node, error) {
 		if other == nil {
 			continue
 		}
-		known, shares := maps.Clone(s.columns), maps.Clone(s.shares)
+		known, shares, replaced := maps.Clone(s.columns), maps.Clone(s.shares), s.replaced
 		n, err := s.joinedSelect(other)
 		if err != nil {
 			return nil, err
@@ -57,7 +57,7 @@ func (s *Search) eager(q *logical.Query, node plan.Node) (plan.Node, error) {
 			node, most = n, n.Estimate().Total
 		}
 		maps.Copy(s.columns, known) // the keys of the first grouping are known as unique by now
-		s.shares = shares
+		s.shares, s.replaced = shares, replaced
 	}
 	return node, nil
 }

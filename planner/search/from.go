@@ -107,7 +107,9 @@ func (s *Search) flatten(item logical.FromItem, leaves []logical.FromItem, conds
 			leaves, conds = s.flatten(f.Right, leaves, conds)
 			return leaves, append(conds, expr.Conjuncts(f.On)...)
 		}
-		item = s.unnested(f)
+		if u := s.unnested(f); u.above == nil { // else it is planned as a whole, by outerJoin
+			item = u.join
+		}
 	case *logical.SubqueryRef:
 		if q := f.Query; q.Command == logical.Values && len(q.Rows) == 1 && q.Limit == nil && q.Offset == nil && len(q.OrderBy)+len(q.CTEs) == 0 && s.single(q.Rows[0], f.Cols, f.Mark) {
 			return leaves, conds
@@ -659,6 +661,7 @@ func (s *Search) rename(node plan.Node, cols []logical.Col) plan.Node {
 func (s *Search) cteRef(f *logical.CTERef, conds []expr.Expr) (plan.Node, error) {
 	if u, ok := s.tables[f.CTE]; ok && f.Recursive {
 		s.rounds[u] = true
+		s.roundReads++
 		w := &plan.WorkTable{Union: u, Alias: f.Alias}
 		for _, c := range f.Cols {
 			w.Out = append(w.Out, column(c))
@@ -680,6 +683,7 @@ func (s *Search) cteRef(f *logical.CTERef, conds []expr.Expr) (plan.Node, error)
 	}
 	for _, u := range c.Rounds {
 		s.rounds[u] = true
+		s.roundReads++
 	}
 	scan := &plan.CTEScan{CTE: c, Alias: f.Alias}
 	for _, col := range f.Cols {

@@ -96,7 +96,11 @@ func (s *Search) memoize() {
 // memoized lets one remember. It may run more often than the node that has it tells, as that may run again itself: at least as
 // often, it is thought, as there are rows in the table whose columns it is given.
 func (s *Search) memoized(sub *expr.Subquery, p *plan.Subplan, runs float64) {
-	if len(p.Outer) == 0 || sub.Kind == expr.Any || sub.Kind == expr.All { // which stop when they know the answer
+	if len(p.Outer) == 0 {
+		return
+	}
+	s.keepWithin(&p.Root, runs)
+	if sub.Kind == expr.Any || sub.Kind == expr.All { // which stop when they know the answer
 		return
 	}
 	for _, id := range p.Outer {

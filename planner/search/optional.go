@@ -32,7 +32,7 @@ func (s *Search) optionals(leaves []logical.FromItem, conds []expr.Expr) ([]logi
 	var found []optional
 	for i := 0; i < len(leaves); i++ {
 		j, ok := leaves[i].(*logical.Join)
-		if !ok || j.Kind != logical.Left && j.Kind != logical.Right {
+		if !ok || j.Kind != logical.Left && j.Kind != logical.Right || s.unnested(j).above != nil {
 			continue
 		}
 		o := optional{left: j.Left, right: j.Right, on: expr.Conjuncts(j.On)}

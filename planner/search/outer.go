@@ -28,6 +28,11 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 	if kind == logical.Right { // a full join that was
 		kind, left, right, leftCols, rightCols = logical.Left, right, left, rightCols, leftCols
 	}
+	var above []logical.Target
+	if u := s.unnested(j); kind == logical.Left && u.above != nil {
+		j, right, above = u.join, u.join.Right, u.above
+		itemColumns(right, rightCols)
+	}
 	on := make([]expr.Expr, 0, 4)
 	for _, c := range expr.Conjuncts(j.On) {
 		on = append(on, s.replace(c))
@@ -85,6 +90,7 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 	if kind == logical.Anti {
 		b = best{node: s.absent(b.node, h.right), ordered: s.absent(b.ordered, h.right)}
 	}
+	b.node, b.ordered = s.computing(b.node, above), s.computing(b.ordered, above)
 	if rest, err = s.expressions(rest); err != nil {
 		return best{}, err
 	}

@@ -121,6 +121,7 @@ type Search struct {
 	kinds       map[[2]expr.ColumnID]logical.JoinKind // strictest, kept
 	outside     map[plan.Node]outside                 // outsideOf, kept
 	rounds      map[*plan.RecursiveUnion]bool         // whose work tables the WITH query being planned reads
+	roundReads  int                                   // how often such tables were read, by way of other WITH queries too
 	outermost   *logical.Query
 	wanted      *ordering                                    // of the rows of the query being planned
 	locks       []logical.Locking                            // of the same
@@ -128,7 +129,7 @@ type Search struct {
 	secured     map[*logical.TableRef][]expr.Expr            // guarded, kept
 	moved       map[*expr.Subquery]*expr.Subquery            // those whose outer columns were replaced
 	existing    map[*logical.Query]*logical.Query            // see queryOf
-	joins       map[*logical.Join]*logical.Join              // see unnested
+	joins       map[*logical.Join]unnesting                  // see unnested
 	parts       map[plan.Node]byPartition                    // of those that read a partitioned table
 	followed    []expr.Expr                                  // conditions that follow from others
 	substitutes []substitute
@@ -190,6 +191,9 @@ func (s *Search) Plan(q *logical.Query) (*plan.Plan, error) {
 	}
 	s.common()
 	s.memoize() // all columns are known by now
+	for _, n := range s.plan.Trees() {
+		s.invariants(n)
+	}
 	s.spread(s.plan)
 	s.workers()
 	s.stepwise()
@@ -216,14 +220,19 @@ func (s *Search) subplans(e expr.Expr) error {
 			return failed == nil
 		}
 		if _, done := s.plan.Subplans[sub]; !done {
-			before := maps.Clone(s.replaced)
+			before, reads := maps.Clone(s.replaced), s.roundReads
 			root, err := s.query(sub.Query.(*logical.Query))
 			if err != nil {
 				failed = err
 				return false
 			}
+			if s.roundReads > reads { // it is tied to the round of a recursive query, as others are to a row
+				sub.Outer = append(slices.Clip(sub.Outer), s.newID())
+			}
 			p := &plan.Subplan{Root: root, Outer: sub.Outer}
-			s.plan.Subplans[sub] = p
+			if s.plan.Subplans[sub] = p; s.roundReads > reads {
+				return true
+			}
 			if p.Set, failed = s.set(sub, root, before); failed != nil {
 				return false
 			}

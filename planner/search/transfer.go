@@ -160,11 +160,11 @@ func narrowJoin(n *plan.Join, column expr.ColumnID, f *plan.KeyFilter) bool {
 		from, to, left, right = to, from, right, left
 	}
 	some := false
-	if n.Method != plan.NestLoop || left == n.Left {
+	if left == n.Left || n.Method != plan.NestLoop && !n.Kept { // a table that is kept outlives the filter
 		some = narrow(left, column, f)
 	}
 	for k, e := range from {
-		if c, ok := e.(*expr.Column); ok && c.ID == column {
+		if c, ok := e.(*expr.Column); ok && c.ID == column && !(n.Kept && right == n.Right) {
 			if c, ok := to[k].(*expr.Column); ok {
 				some = narrow(right, c.ID, f) || some
 			}

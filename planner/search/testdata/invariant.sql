@@ -1,0 +1,10 @@
+CREATE TABLE sale (id int PRIMARY KEY, shop int, item int);
+CREATE TABLE item (id int, kind int);
+INSERT INTO sale SELECT g, g % 500, g % 5000 FROM generate_series(1, 20000) g;
+INSERT INTO item SELECT g, g % 40 FROM generate_series(1, 5000) g;
+CREATE INDEX ON sale (shop);
+ANALYZE;
+EXPLAIN (COSTS OFF) SELECT (SELECT kind FROM sale JOIN item ON item.id = sale.item WHERE shop = s ORDER BY sale.id LIMIT 1) FROM generate_series(1, 100) s;
+EXPLAIN (COSTS OFF) SELECT (SELECT count(*) FROM (SELECT kind, sum(id) AS total FROM item GROUP BY kind) k WHERE total > s) FROM generate_series(1, 100) s;
+EXPLAIN (COSTS OFF) WITH RECURSIVE chain AS (SELECT 1 AS id UNION ALL SELECT item.id FROM item JOIN chain ON item.id = chain.id + 1) SELECT * FROM chain;
+EXPLAIN (COSTS OFF) SELECT x FROM sale LEFT JOIN LATERAL (SELECT kind + shop AS x FROM item WHERE item.id = sale.item) i ON true;
