@@ -73,8 +73,8 @@ func (s *subplan) Run(fn func(*vector.Batch) (bool, error)) error {
 		}
 		s.kept = kept
 	}
-	for scan := s.kept.Scan(); ; {
-		b, err := scan.Next(vector.Size)
+	for scan, size := s.kept.Scan(), 16; ; size = min(4*size, vector.Size) { // the first rows decide often
+		b, err := scan.Next(min(size, vector.Size))
 		if b == nil || err != nil {
 			return err
 		}

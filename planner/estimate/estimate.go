@@ -35,6 +35,8 @@ type Column struct {
 	Rows  float64      // of its table
 	// Unique: a unique index has this column alone.
 	Unique bool
+	// Part: the values in Stats are those of one of several partitions.
+	Part bool
 	// Keys are the columns of its table's unique indexes of several.
 	Keys [][]int16
 	// Table is the statistics of its table, or nil, Of which reference to it, Number the column's.
@@ -52,6 +54,15 @@ type Column struct {
 	// Meets, of a primary key, tells which common values of another column are keys of rows that meet Given; nil if that is not known.
 	// It may be nil itself.
 	Meets func(*stat.Column) []int32
+}
+
+// grown is the share of rows that meet a condition, if the statistics say so much. Where most rows came after ANALYZE, and the statistics
+// know hardly any such row, it may be about the new ones: their share is guessed.
+func (c Column) grown(known, guess float64) float64 {
+	if c.Table == nil || c.Part || c.Rows < 2*c.Table.Rows || known*c.Table.Rows >= 1 {
+		return known
+	}
+	return max(known, guess*(1-c.Table.Rows/c.Rows))
 }
 
 // left is how many of its values a column has where it was joined.
@@ -239,7 +250,7 @@ func call(n *expr.Call, find Lookup) float64 {
 		if !constant || value.T.Phys != physOf(k.Stats) {
 			return (1 - k.Stats.NullFraction) / k.Stats.DistinctOf(k.Rows)
 		}
-		return equal(k, value.Value)
+		return k.grown(equal(k, value.Value), DefaultEqual)
 	case "<>":
 		if k.Stats != nil && constant && value.Value.Phys() == physOf(k.Stats) {
 			return max(0, 1-equal(k, value.Value)-k.Stats.NullFraction)
@@ -247,7 +258,7 @@ func call(n *expr.Call, find Lookup) float64 {
 		return 1 - 1/Distinct(k)
 	case "<", "<=", ">", ">=":
 		if k.Stats != nil && constant && value.Value.Phys() == physOf(k.Stats) && (k.Stats.B > 1 || k.Stats.N > 0) {
-			return ranged(k, op, value.Value)
+			return k.grown(ranged(k, op, value.Value), DefaultRange)
 		}
 		return DefaultRange
 	case "~~", "~", "~*", "~~*", "^@", "@@", "!~~", "!~", "!~*", "!~~*":

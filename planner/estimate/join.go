@@ -175,7 +175,7 @@ func Before(own, other expr.Expr, desc bool, find Lookup) float64 {
 		if !ok {
 			return 0
 		}
-		if known[i], _ = find(c.ID); known[i].Stats == nil || known[i].Stats.B < 2 {
+		if known[i], _ = find(c.ID); known[i].Stats == nil || known[i].Stats.B < 2 || known[i].Part {
 			return 0
 		}
 	}

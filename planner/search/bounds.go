@@ -47,8 +47,9 @@ type binding struct {
 	conds []expr.Expr
 	own   map[expr.ColumnID]bool
 	// skips: a column that nothing bounds to single values may be passed over, each of its values being looked up.
-	skips bool
-	steps float64 // how many these are
+	skips  bool
+	passed bool    // one is
+	steps  float64 // how many these are
 	answer
 }
 
@@ -68,7 +69,9 @@ func (s *Search) bind(table *desc.Relation, def *desc.IndexDef, keys, conds []ex
 // no such column has few values.
 func (s *Search) skip(table *desc.Relation, def *desc.IndexDef, keys, conds []expr.Expr, own map[expr.ColumnID]bool) (a answer, steps float64) {
 	b := &binding{Search: s, table: table, def: def, keys: keys, conds: conds, own: own, skips: true, steps: 1, answer: answer{lists: 1}}
-	b.Range = b.from(0)
+	if b.Range = b.from(0); !b.passed {
+		return answer{}, 0
+	}
 	return b.answer, b.steps
 }
 
@@ -110,7 +113,7 @@ func (b *binding) pass(place, before int, r *plan.Range) {
 	}
 	exact := len(b.exact)
 	if rest := b.from(place + 1); rest.Bounded() {
-		r.Then, b.steps = &rest, max(b.steps, steps)
+		r.Then, b.steps, b.passed = &rest, max(b.steps, steps), true
 	}
 	b.near, b.exact = append(b.near, b.exact[exact:]...), b.exact[:exact]
 }

@@ -89,47 +89,60 @@ func (s *Search) family(f *logical.TableRef, members []*logical.TableRef, later 
 	return a, nil
 }
 
-// parts are how many rows the members of a family have, and how many values in each column that has statistics.
+// parts are how many rows the members of a family have, and what is known of each column.
 type parts struct {
-	rows     []float64
-	distinct map[expr.ColumnID][]float64
+	rows    float64
+	columns map[expr.ColumnID]*partsColumn
+}
+
+// partsColumn is a column in the members that have statistics of it. Empty ones, as for the months to come, have none.
+type partsColumn struct {
+	rows, distinct []float64
+	largest        estimate.Column
 }
 
 func (p *parts) add(s *Search, f *logical.TableRef, rows float64) {
-	p.rows = append(p.rows, rows)
+	p.rows += rows
 	for _, c := range f.Cols {
-		if k := s.columns[c.ID]; k.Stats != nil && s.needed[c.ID] {
-			if p.distinct == nil {
-				p.distinct = map[expr.ColumnID][]float64{}
-			}
-			p.distinct[c.ID] = append(p.distinct[c.ID], min(k.Stats.DistinctOf(rows), rows))
+		k := s.columns[c.ID]
+		if k.Stats == nil || !s.needed[c.ID] {
+			continue
+		}
+		if p.columns == nil {
+			p.columns = map[expr.ColumnID]*partsColumn{}
+		}
+		all := p.columns[c.ID]
+		if all == nil {
+			all = &partsColumn{}
+			p.columns[c.ID] = all
+		}
+		all.rows, all.distinct = append(all.rows, rows), append(all.distinct, min(k.Stats.DistinctOf(rows), rows))
+		if k.Rows > all.largest.Rows {
+			all.largest = k
 		}
 	}
 }
 
-// together notes what is known of the family's columns: what is known of the last member's, but for the numbers of rows and
+// together notes what is known of the family's columns: what is known of the largest member's, but for the numbers of rows and
 // values. Those of a partition key are in one partition each.
 func (p *parts) together(s *Search, f *logical.TableRef) {
-	rows := 0.0
-	for _, n := range p.rows {
-		rows += n
-	}
 	for _, c := range f.Cols {
 		k, known := s.columns[c.ID]
 		if !known {
 			continue
 		}
-		k.Rows, k.Unique = rows, false
-		if distinct := p.distinct[c.ID]; len(distinct) == len(p.rows) {
+		if all := p.columns[c.ID]; all != nil {
+			k = all.largest
 			stats := *k.Stats
-			if stats.Distinct = estimate.Union(p.rows, distinct); keyOf(f.Relation.Partition, c.Number) {
+			if stats.Distinct = estimate.Union(all.rows, all.distinct); keyOf(f.Relation.Partition, c.Number) {
 				stats.Distinct = 0
-				for _, n := range distinct {
+				for _, n := range all.distinct {
 					stats.Distinct += n
 				}
 			}
-			k.Stats = &stats
+			k.Stats, k.Part = &stats, true
 		}
+		k.Rows, k.Unique = p.rows, false
 		s.columns[c.ID] = k
 	}
 }

@@ -575,6 +575,9 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		var each plan.Estimate
 		if found != nil {
 			each = *found.Estimate()
+			if _, parts := found.(*plan.Append); parts { // each is thought to give a row at least
+				each.Rows = min(each.Rows, met/l.Rows)
+			}
 			if start := math.Max(each.Startup, s.cost.IndexSeek); half && each.Rows > 1 && each.Total > start {
 				each.Total = start + (each.Total-start)/each.Rows // the first one is enough
 			}
@@ -613,6 +616,9 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 			j.Est.Startup += (1 - unread) * r.Total
 		}
 		tests := l.Rows * r.Rows * s.testing(on)
+		if hashed {
+			tests *= doubted(left, right)
+		}
 		j.Est.Total = l.Total + r.Total + again + tests + rows*s.cost.OutputRow - unread*(r.Total+again+tests)
 		if !lateral && s.opts.NoMaterial {
 			j.Est.Total += cost.Disabled
@@ -633,6 +639,19 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		node = parts
 	}
 	return node, ordered, err
+}
+
+// doubted is how many times more pairs than estimated a loop over all pairs is taken to have, where a hash join would do too. It
+// gains little if one side has a row or two, and loses without end if that side turns out larger.
+func doubted(left, right plan.Node) float64 {
+	const many, perhaps = 1000, 20
+	if left.Estimate().Rows > right.Estimate().Rows {
+		left, right = right, left
+	}
+	if oneRow(left) || right.Estimate().Rows < many {
+		return 1
+	}
+	return max(1, perhaps/left.Estimate().Rows)
 }
 
 // unmatched is the share of a node's rows that come before the first which can find a partner. That is known where they are ordered by

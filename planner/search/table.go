@@ -510,7 +510,7 @@ func (s *Search) indexPath(f *logical.TableRef, index *desc.Relation, n *plan.Sc
 	}
 	take(&a, nil, a.asked(conds), 0)
 	if can.Ordered && !n.Unique && n.Est.Total > worthKeys && len(a.Keys)+1 < len(keys) && len(a.exact) < len(conds) {
-		if a, steps := s.skip(f.Relation, def, keys, conds, own); steps > 1 {
+		if a, steps := s.skip(f.Relation, def, keys, conds, own); steps > 0 {
 			take(&a, nil, a.asked(conds), 2*steps)
 		}
 	}
