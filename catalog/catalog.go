@@ -15,6 +15,7 @@ import (
 	"iter"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
 )
@@ -61,6 +62,9 @@ type Snapshot interface {
 type Store interface {
 	// Latest is the newest committed snapshot of a database; of 0, the shared objects.
 	Latest(database types.OID) (Snapshot, error)
+	// WithLeaving is a snapshot as a transaction sees it that reads the rows of an earlier moment: tables still have the
+	// partitions that began to leave since (desc.Relation.Left). at tells that moment, and is seldom asked.
+	WithLeaving(of Snapshot, at func() uint64) Snapshot
 	// Version changes with every committed change of any database.
 	Version() uint64
 	// Await returns once Version is another than the given one, or with the context's error.
@@ -77,6 +81,12 @@ type Store interface {
 	Forget(ctx context.Context, txn kv.Txn, database types.OID) error
 }
 
+// Overtaken is the error of a change that goes by a version of an object which another transaction has replaced meanwhile.
+func Overtaken() error {
+	return pgerr.New(pgerr.TRSerializationFailure, "tuple concurrently updated").
+		WithDetail("Another transaction has changed the catalog while this statement ran.").WithHint("The transaction might succeed if retried.")
+}
+
 // Writer is one transaction's change set.
 type Writer interface {
 	// Snapshot is the latest committed catalog under the transaction's own changes.
@@ -90,6 +100,7 @@ type Writer interface {
 	// Lock keeps other transactions from changing an object, and refreshes: so what Snapshot has of
 	// it may be changed and Put without undoing what another did.
 	Lock(ctx context.Context, id desc.ID) error
+	// Put fails with Overtaken rather than undo what another transaction has committed.
 	Put(ctx context.Context, object desc.Object) error
 	Delete(ctx context.Context, id desc.ID) error
 	// PutOff lets Put keep further versions of an object that the transaction has written in memory, since a descriptor is

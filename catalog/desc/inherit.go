@@ -63,6 +63,31 @@ func (r *Relation) Family(c Lineage) []*Relation {
 	return list
 }
 
+// Heirs are the children of a table, and the partition that is leaving it.
+func (r *Relation) Heirs() []types.OID {
+	if r.Leaving == 0 || slices.Contains(r.Children, r.Leaving) {
+		return r.Children
+	}
+	return append(slices.Clip(r.Children), r.Leaving)
+}
+
+// Disown takes one of the heirs off a copy of the table.
+func (r *Relation) Disown(heir types.OID) {
+	r.Children = slices.DeleteFunc(r.Children, func(oid types.OID) bool { return oid == heir })
+	if r.Leaving == heir {
+		r.Leaving = 0
+	}
+}
+
+// Leaves tells a partition whose DETACH … CONCURRENTLY has begun and is not complete.
+func (r *Relation) Leaves(c Lineage) bool {
+	if r.Bound == nil {
+		return false
+	}
+	parent := c.Relation(r.Parents[0])
+	return parent != nil && parent.Leaving == r.OID
+}
+
 // TempOfOther tells a temporary relation that is not in a session's schema for those. Its rows are
 // nobody else's, also where it inherits from a table that all have.
 func (r *Relation) TempOfOther(own types.OID) bool { return r.Persistence == Temp && r.Schema != own }

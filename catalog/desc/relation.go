@@ -1,6 +1,7 @@
 package desc
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"strings"
@@ -55,6 +56,7 @@ type Relation struct {
 	Primary     types.OID       `json:"primary,omitempty"`    // the index by whose key rows are clustered, 0: by row id
 	Parents     []types.OID     `json:"parents,omitempty"`    // tables that it inherits from, in order; of a partition, one
 	Children    []types.OID     `json:"children,omitempty"`   // tables that inherit from it, in the order in which they came
+	Leaving     types.OID       `json:"leaving,omitempty"`    // the partition whose DETACH … CONCURRENTLY is not complete; it is not among Children
 	Partition   *PartitionDef   `json:"partition,omitempty"`  // of a partitioned table
 	Bound       *PartitionBound `json:"bound,omitempty"`      // of a partition
 	Index       *IndexDef       `json:"index,omitempty"`
@@ -80,6 +82,11 @@ type Relation struct {
 	// in memory, since no snapshot outlives the server.
 	Since  uint64  `json:"-"`
 	Before *Former `json:"-"`
+	// Left is the commit that took Leaving off the list, Pending until then. Older snapshots still see that partition. Any later
+	// change of the table ends this, since the partition does not follow it.
+	Left uint64 `json:"-"`
+
+	original *Relation // see Original
 }
 
 // Pending is Since in the transaction that fills a storage.
@@ -402,9 +409,25 @@ func (r *Relation) NumbersIdentity(table *Relation) bool {
 		table.Columns[r.Owned.Sub-1].Identity != 0 && table.Columns[r.Owned.Sub-1].Sequence == r.OID
 }
 
+// Original is the stored version of the relation that this one is a copy of, or nil.
+func (r *Relation) Original() *Relation {
+	if r.original == nil || r.original.OID != r.OID {
+		return nil
+	}
+	return r.original
+}
+
+// Stored makes a copy an original in its own right.
+func (r *Relation) Stored() {
+	if r.original != nil { // others may be reading one that is stored already
+		r.original = nil
+	}
+}
+
 // Clone copies the relation so deep that its slices may be changed.
 func (r *Relation) Clone() *Relation {
 	c := *r
+	c.Left, c.original = 0, cmp.Or(r.original, r)
 	c.Columns = slices.Clone(r.Columns)
 	c.Checks = slices.Clone(r.Checks)
 	c.Uniques = slices.Clone(r.Uniques)

@@ -71,6 +71,21 @@ func Of(c catalog.Snapshot, table *desc.Relation) *Scheme {
 	}).(*Scheme)
 }
 
+type leavingKey struct{ types.OID }
+
+// WithLeaving is the scheme of a table with the partition that is leaving it, whose bounds hold until it has left.
+func WithLeaving(c catalog.Snapshot, table *desc.Relation) *Scheme {
+	if table.Leaving == 0 {
+		return Of(c, table)
+	}
+	return c.Memo(leavingKey{table.OID}, func() any {
+		whole := *cmp.Or(c.Relation(table.OID), table)
+		whole.Children = whole.Heirs()
+		s, _ := schemeOf(c, &whole)
+		return s
+	}).(*Scheme)
+}
+
 // schemes are those of tables by their descriptors (weak.Pointer[desc.Relation]), so that a change of anything else in the
 // catalog does not have them made anew.
 var schemes sync.Map

@@ -331,6 +331,7 @@ type state struct {
 	lists      sync.Map                           // class → *listing, likewise
 	holders    layered[types.OID, *desc.Relation] // by their constraints, defaults and rules
 	stored     layered[uint32, *desc.Relation]    // tables by their storages
+	parting    []*desc.Relation                   // see noteParting
 	counts     map[types.OID]int                  // of objects, by class
 	snapshot   atomic.Pointer[snapshot]           // the newest that was asked for
 }
@@ -362,7 +363,7 @@ func granted(system, stored *desc.Relation) *desc.Relation {
 // clone copies a state.
 func (st *state) clone() *state {
 	c := &state{objects: st.objects.clone(), names: st.names.clone(), dependents: st.dependents.clone(), typed: st.typed.clone(),
-		holders: st.holders.clone(), stored: st.stored.clone(), counts: maps.Clone(st.counts), known: st.known}
+		holders: st.holders.clone(), stored: st.stored.clone(), parting: st.parting, counts: maps.Clone(st.counts), known: st.known}
 	c.inherit(st)
 	return c
 }
@@ -398,6 +399,8 @@ func (st *state) put(o desc.Object) {
 		if r.Storage != 0 && r.Index == nil { // a primary key has that of its table
 			st.stored.set(r.Storage, r)
 		}
+		st.noteParting(nil, r)
+		r.Stored()
 	}
 	for _, n := range o.Needs() {
 		on := n.On
@@ -479,6 +482,7 @@ func (st *state) remove(id desc.ID) {
 		if st.stored.at(r.Storage) == r {
 			st.stored.remove(r.Storage)
 		}
+		st.noteParting(r, nil)
 	}
 	for _, n := range old.Needs() {
 		on := n.On

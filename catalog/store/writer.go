@@ -120,15 +120,22 @@ func settled(changes []change, ts kv.Timestamp) []change {
 	for i := range lastOfEach(changes) {
 		switch o := changes[i].object.(type) {
 		case *desc.Relation:
-			if o.Since == desc.Pending {
-				o = o.Clone()
-				o.Since, changes[i].object = uint64(ts), o
+			if r := *o; r.Since == desc.Pending || r.Left == desc.Pending {
+				r.Since, r.Left, changes[i].object = committed(r.Since, ts), committed(r.Left, ts), &r
 			}
 		case *desc.Type:
 			changes[i].object = o.Settled()
 		}
 	}
 	return changes
+}
+
+// committed is a moment that may have waited for the commit.
+func committed(moment uint64, ts kv.Timestamp) uint64 {
+	if moment == desc.Pending {
+		return uint64(ts)
+	}
+	return moment
 }
 
 func (w *writer) Lock(ctx context.Context, id desc.ID) error {
@@ -138,7 +145,44 @@ func (w *writer) Lock(ctx context.Context, id desc.ID) error {
 	return w.Refresh()
 }
 
+// claim locks an object that is about to be written. It fails if another transaction has committed a version of it that
+// this one has not seen, since that version would be lost. source is what the new one is a copy of, if that is known.
+func (w *writer) claim(ctx context.Context, id desc.ID, source desc.Object) error {
+	if id.Class == desc.ClassStatistics || desc.CommentedClass(id.Class) != 0 { // each replaces the last one whole
+		return nil
+	}
+	seen := w.base.in(id.Class).objects.at(id)
+	if seen == nil && source == nil || seen != w.view.in(id.Class).objects.at(id) { // it is new, or this transaction's by now
+		return nil
+	}
+	if err := w.txn.LockRow(ctx, objectKey(w.database, id), kv.Exclusive, kv.Wait{}); err != nil {
+		return err
+	}
+	latest, err := w.store.latest(w.database)
+	if err != nil {
+		return err
+	}
+	if source != nil {
+		seen = source
+	}
+	if latest.in(id.Class).objects.at(id) != seen {
+		return catalog.Overtaken()
+	}
+	return nil
+}
+
+// sourceOf is the stored version that a relation is a copy of, or nil.
+func sourceOf(o desc.Object) desc.Object {
+	if r, ok := o.(*desc.Relation); ok && r.Original() != nil {
+		return r.Original()
+	}
+	return nil
+}
+
 func (w *writer) Put(ctx context.Context, o desc.Object) error {
+	if err := w.claim(ctx, o.ID(), sourceOf(o)); err != nil {
+		return err
+	}
 	c := change{database: w.database, id: o.ID(), object: o, waits: w.mayWait(o)}
 	if !c.waits {
 		if err := w.write(ctx, o); err != nil {

@@ -13,7 +13,7 @@ import (
 func inherits() Table {
 	t := relations("pg_inherits", "inhrelid", func(r *Rows, s *Source, c *desc.Relation) {
 		for i, parent := range c.Parents {
-			r.Add(c.OID, parent, i+1, false)
+			r.Add(c.OID, parent, i+1, c.Leaves(s))
 		}
 		if c.Index != nil && c.Index.Parent != 0 {
 			r.Add(c.OID, c.Index.Parent, 1, false)
@@ -24,9 +24,9 @@ func inherits() Table {
 		if p == nil {
 			return
 		}
-		for _, oid := range p.Children {
+		for _, oid := range p.Heirs() {
 			if c := s.Relation(oid); c != nil {
-				r.Add(oid, p.OID, slices.Index(c.Parents, p.OID)+1, false)
+				r.Add(oid, p.OID, slices.Index(c.Parents, p.OID)+1, oid == p.Leaving)
 			}
 		}
 		if p.Index != nil {
@@ -81,7 +81,7 @@ func IndexParts(c catalog.Snapshot, index *desc.Relation) []*desc.Relation {
 // PartitionParent is what a partition, or a part of an index, belongs to, or nil.
 func PartitionParent(c catalog.Snapshot, r *desc.Relation) *desc.Relation {
 	switch {
-	case r.Bound != nil:
+	case r.Bound != nil && !r.Leaves(c):
 		return c.Relation(r.Parents[0])
 	case r.Index != nil && r.Index.Parent != 0:
 		return c.Relation(r.Index.Parent)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -24,12 +25,7 @@ func (x *Executor) alter(u *logical.Alter) error {
 	}
 	mode := kv.ShareUpdateExclusive
 	for _, a := range u.Actions {
-		mode = max(mode, strength(a))
-		if d, ok := a.(*logical.Detach); ok && d.Concurrently {
-			if err := x.lockLeisurely(u.Bound.OID, d.Table); err != nil {
-				return err
-			}
-		}
+		mode = max(mode, strength(u.Bound, a))
 	}
 	if err := x.lock(u.Bound.OID, mode); err != nil {
 		return err
@@ -42,6 +38,9 @@ func (x *Executor) alter(u *logical.Alter) error {
 		return ErrChanged
 	}
 	if err := x.owns(r); err != nil {
+		return err
+	}
+	if err := x.settledPartition(r); err != nil {
 		return err
 	}
 	for _, t := range u.Typed {
@@ -94,10 +93,26 @@ func (x *Executor) rewriting(r *desc.Relation, actions []logical.Action) (why in
 }
 
 // strength is the lock an action needs (PostgreSQL manual, ALTER TABLE).
-func strength(a logical.Action) kv.Mode {
+func strength(r *desc.Relation, a logical.Action) kv.Mode {
 	switch a := a.(type) {
-	case *logical.SetColumnOption, *logical.ValidateConstraint, *logical.SetOptions, *logical.SetMark, *logical.Attach:
+	case *logical.ValidateConstraint, *logical.Attach:
 		return kv.ShareUpdateExclusive
+	case *logical.SetColumnOption:
+		if a.Statistics != nil || a.Options != nil {
+			return kv.ShareUpdateExclusive
+		}
+	case *logical.SetOptions:
+		if r.Kind != desc.ViewKind {
+			return kv.ShareUpdateExclusive
+		}
+	case *logical.SetMark:
+		if a.Clustered != nil {
+			return kv.ShareUpdateExclusive
+		}
+	case *logical.Detach:
+		if a.Concurrently || a.Finalize {
+			return kv.ShareUpdateExclusive
+		}
 	case *logical.EnableTriggers:
 		return kv.ShareRowExclusive
 	case *logical.AddConstraintAction:
@@ -125,7 +140,11 @@ func (x *Executor) change(oid types.OID, fn func(*desc.Relation)) error {
 	if err := x.Writer.Lock(x.Context, desc.ID{Class: desc.ClassRelation, OID: oid}); err != nil {
 		return err
 	}
-	r := x.Writer.Snapshot().Relation(oid).Clone()
+	r := x.Writer.Snapshot().Relation(oid)
+	if r == nil {
+		return catalog.Overtaken()
+	}
+	r = r.Clone()
 	fn(r)
 	return x.Writer.Put(x.Context, r)
 }
@@ -320,13 +339,11 @@ func (x *Executor) setMark(r *desc.Relation, a *logical.SetMark) error {
 		}
 	}
 	if a.Persistence != 0 {
-		parts := slices.Clone(r.Indexes)
-		for _, d := range x.Writer.Snapshot().Dependents(r.ID()) {
-			if q := x.Writer.Snapshot().Relation(d.OID); d.Class == desc.ClassRelation && q != nil && q.Owned != nil && q.Owned.OID == r.OID {
-				parts = append(parts, q.OID)
-			}
+		sequences, err := x.lockSequences(r.OID)
+		if err != nil {
+			return err
 		}
-		for _, oid := range parts {
+		for _, oid := range slices.Concat(r.Indexes, sequences) {
 			if err := x.change(oid, func(i *desc.Relation) { i.Persistence = a.Persistence }); err != nil {
 				return err
 			}
@@ -343,6 +360,26 @@ func (x *Executor) setMark(r *desc.Relation, a *logical.SetMark) error {
 			r.OfType = *a.OfType
 		}
 	})
+}
+
+// lockSequences locks the sequences that a table owns, and lists them.
+func (x *Executor) lockSequences(table types.OID) (list []types.OID, err error) {
+	owned := func(id desc.ID) bool {
+		q, ok := x.object(id).(*desc.Relation)
+		return ok && q.Owned != nil && q.Owned.OID == table
+	}
+	for _, d := range x.Writer.Snapshot().Dependents(desc.ID{Class: desc.ClassRelation, OID: table}) {
+		if !owned(d) {
+			continue
+		}
+		if err := x.lock(d.OID, kv.AccessExclusive); err != nil {
+			return nil, err
+		}
+		if owned(d) { // still
+			list = append(list, d.OID)
+		}
+	}
+	return list, nil
 }
 
 // setOwner gives a relation, its indexes and its sequences to another role.

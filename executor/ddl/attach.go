@@ -141,7 +141,7 @@ func (x *Executor) part(r, parent *desc.Relation) error {
 			return err
 		}
 	}
-	if err := x.change(parent.OID, func(p *desc.Relation) { p.Children = without(p.Children, r.OID) }); err != nil {
+	if err := x.change(parent.OID, func(p *desc.Relation) { p.Disown(r.OID) }); err != nil {
 		return err
 	}
 	return x.change(r.OID, func(r *desc.Relation) {
@@ -169,32 +169,6 @@ func (x *Executor) part(r, parent *desc.Relation) error {
 			}
 		}
 	})
-}
-
-func (x *Executor) detach(parent *desc.Relation, a *logical.Detach) error {
-	if a.Concurrently && parent.Partition != nil && partition.Of(x.Writer.Snapshot(), parent).Default != 0 {
-		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot detach partitions concurrently when a default partition exists")
-	}
-	if err := x.lockToPart(a.Table); err != nil {
-		return err
-	}
-	r := x.Writer.Snapshot().Relation(a.Table)
-	if r == nil || r.Bound == nil || r.Parents[0] != parent.OID {
-		return pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" is not a partition of relation \"%s\"", a.Name, parent.Name)
-	}
-	if a.Finalize {
-		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "partition \"%s\" is not pending detach", r.Name)
-	}
-	if err := x.dropParts(r); err != nil {
-		return err
-	}
-	if err := x.part(r, parent); err != nil || a.Check == nil {
-		return err
-	}
-	if slices.ContainsFunc(r.Checks, func(k desc.Check) bool { return k.Expr == a.Check.Expr && !k.NotValid }) {
-		return nil
-	}
-	return x.constraint(r.OID, a.Check, true)
 }
 
 // setParent is INHERIT and NO INHERIT.

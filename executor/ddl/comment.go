@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -14,6 +15,9 @@ import (
 func (x *Executor) comment(u *logical.Comment) error {
 	if u.On.OID == 0 { // a database that is not there
 		return nil
+	}
+	if err := x.lockToComment(u.On); err != nil {
+		return err
 	}
 	owners, what, err := x.mayComment(u)
 	if err != nil {
@@ -29,6 +33,20 @@ func (x *Executor) comment(u *logical.Comment) error {
 		return x.forget(u.On)
 	}
 	return x.Writer.Put(x.Context, &desc.Comment{On: u.On, Text: *u.Text})
+}
+
+// lockToComment locks an object, or the table that it is a part of.
+func (x *Executor) lockToComment(on desc.ID) error {
+	switch o := x.Writer.Snapshot().Get(on.Class, on.OID).(type) {
+	case *desc.TriggerDef:
+		return x.lock(o.Table, kv.AccessShare)
+	case nil:
+		if r := x.Writer.Snapshot().Holder(on.OID); r != nil && on.Class != desc.ClassLargeObject {
+			return x.lock(r.OID, kv.AccessShare)
+		}
+		return nil
+	}
+	return x.lockObject(desc.ID{Class: on.Class, OID: on.OID}, kv.ShareUpdateExclusive)
 }
 
 // mayComment tells of which roles one may comment on an object, and what it is called to others.

@@ -102,36 +102,6 @@ func (x *Executor) reopen(index types.OID, mode kv.Mode) (*desc.Relation, error)
 	return rel, nil
 }
 
-// lockLeisurely locks tables once nobody uses them, and lets others pass as long as it has to wait. It stands in
-// their way for a moment at a time, and for twice as long each time they are too many.
-func (x *Executor) lockLeisurely(tables ...types.OID) error {
-	for _, t := range tables {
-		if err := x.lock(t, kv.ShareUpdateExclusive); err != nil {
-			return err
-		}
-	}
-	for moment := int64(10); ; moment *= 2 {
-		for _, t := range tables {
-			if err := x.Txn.OutwaitHolders(x.Context, x.lockID(t), kv.AccessExclusive, kv.Wait{Timeout: x.LockTimeout}); err != nil {
-				return err
-			}
-		}
-		var err error
-		mark := x.Txn.Savepoint()
-		for _, t := range tables {
-			if err == nil {
-				err = x.Txn.LockRelation(x.Context, x.lockID(t), kv.AccessExclusive, kv.Wait{Timeout: moment})
-			}
-		}
-		if !errors.Is(err, kv.ErrLockTimeout) {
-			return err
-		}
-		if err := x.Txn.RollbackTo(mark); err != nil {
-			return err
-		}
-	}
-}
-
 // filling adds the entries of a table's rows to an index that others write to.
 type filling struct {
 	x       *Executor

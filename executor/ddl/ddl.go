@@ -72,6 +72,8 @@ type Executor struct {
 	// Extension is the one whose script the statement is of: it may drop its own members. Made tells what the script has made.
 	Extension types.OID
 	Made      func(desc.ID) bool
+
+	care *careful // see Careful
 }
 
 // Sessions are those of a database, the own one apart.
@@ -218,12 +220,9 @@ func (x *Executor) notice(code pgerr.Code, format string, args ...any) {
 	x.Notice(e)
 }
 
-// lock locks an object in a mode.
+// lock locks a relation in a mode.
 func (x *Executor) lock(oid types.OID, mode kv.Mode) error {
-	if err := x.Txn.LockRelation(x.Context, x.lockID(oid), mode, kv.Wait{Timeout: x.LockTimeout}); err != nil {
-		return err
-	}
-	return x.Writer.Refresh()
+	return x.lockObject(desc.ID{Class: desc.ClassRelation, OID: oid}, mode)
 }
 
 // lockID names a relation in locks.
@@ -363,25 +362,26 @@ func makeName(first, second, label string) string {
 
 // remove deletes one object and its storage, and takes it off its table.
 func (x *Executor) remove(id desc.ID) error {
+	if err := x.lockAround(x.object(id)); err != nil {
+		return err
+	}
 	snapshot := x.Writer.Snapshot()
 	if rel := snapshot.Relation(id.OID); id.Class == desc.ClassRelation && rel != nil {
 		clustered := false
 		if rel.Index != nil {
 			if t := snapshot.Relation(rel.Index.Table); t != nil {
 				clustered = t.Primary == rel.OID
-				c := t.Clone()
-				c.Indexes = without(c.Indexes, rel.OID)
-				c.Uniques = slices.DeleteFunc(c.Uniques, func(u desc.Unique) bool { return u.Index == rel.OID })
-				if err := x.Writer.Put(x.Context, c); err != nil {
+				if err := x.change(t.OID, func(t *desc.Relation) {
+					t.Indexes = without(t.Indexes, rel.OID)
+					t.Uniques = slices.DeleteFunc(t.Uniques, func(u desc.Unique) bool { return u.Index == rel.OID })
+				}); err != nil {
 					return err
 				}
 			}
 		}
 		for _, f := range rel.ForeignKeys {
 			if t := snapshot.Relation(f.Target); t != nil && f.Target != rel.OID {
-				c := t.Clone()
-				c.References = without(c.References, rel.OID)
-				if err := x.Writer.Put(x.Context, c); err != nil {
+				if err := x.change(t.OID, func(t *desc.Relation) { t.References = without(t.References, rel.OID) }); err != nil {
 					return err
 				}
 			}

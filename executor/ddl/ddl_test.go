@@ -62,12 +62,13 @@ func newSite(t *testing.T) site {
 	must(err)
 	world.Env.Settings = defaults{}
 	path, quiet := []types.OID{types.PgCatalog, types.Public}, func(*pgerr.Error) {}
-	return site{t, &ddl.Executor{Context: ctx, Txn: txn, Writer: writer, Catalog: all, Database: desc.PostgresDatabase, User: desc.Superuser,
+	x := &ddl.Executor{Context: ctx, Txn: txn, Writer: writer, Catalog: all, Database: desc.PostgresDatabase, User: desc.Superuser,
 		Env: world.Env, Notice: quiet, SearchPath: func() []types.OID { return path },
 		Bind: func(sql string, snapshot catalog.Snapshot, params []*types.Type, infer bool) *bind.Binder {
 			return bind.New(sql, bind.Options{Catalog: snapshot, Functions: world.Functions, Format: world.Env.Format, SearchPath: path,
 				User: desc.Superuser, SessionUser: desc.Superuser, Database: "postgres", Params: params, Infer: infer, Notice: quiet})
-		}}}
+		}}
+	return site{t, x.Careful()}
 }
 
 // try runs a statement. One that fails leaves nothing behind.

@@ -93,6 +93,12 @@ func (d *dropping) permitted(id desc.ID, u *logical.Drop) error {
 			if err := x.lock(r.Index.Table, kv.AccessExclusive); err != nil {
 				return err
 			}
+			if err := x.lock(r.OID, kv.AccessExclusive); err != nil {
+				return err
+			}
+			if err := x.lockFamily(r.Index.Table); err != nil {
+				return err
+			}
 		}
 		if err := x.lockToPart(id.OID); err != nil {
 			return err
@@ -140,6 +146,44 @@ func (d *dropping) permitted(id desc.ID, u *logical.Drop) error {
 		}
 		if o.OID < desc.FirstUser && o.Name != "public" {
 			return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop schema %s because it is required by the database system", o.Name)
+		}
+	}
+	return nil
+}
+
+// lockAround locks the relations that change when an object goes.
+func (x *Executor) lockAround(o desc.Object) error {
+	switch o := o.(type) {
+	case *desc.Relation:
+		if o.Sequence != nil { // that of an identity column goes without being visited
+			return x.lock(o.OID, kv.AccessExclusive)
+		}
+		for i := range o.ForeignKeys {
+			if f := &o.ForeignKeys[i]; f.Parent != 0 && !f.Guard { // a partition's, whose table's key stays
+				continue
+			}
+			if err := x.lock(o.ForeignKeys[i].Target, kv.AccessExclusive); err != nil {
+				return err
+			}
+		}
+	case *desc.TriggerDef:
+		return x.lock(o.Table, kv.AccessExclusive)
+	case *desc.StatisticsObject:
+		return x.lock(o.Relation, kv.ShareUpdateExclusive)
+	}
+	return nil
+}
+
+// lockFamily locks a table, and of a partitioned one all partitions.
+func (x *Executor) lockFamily(oid types.OID) error {
+	if err := x.lock(oid, kv.AccessExclusive); err != nil {
+		return err
+	}
+	if r := x.Writer.Snapshot().Relation(oid); r != nil && r.Partition != nil {
+		for _, part := range r.Heirs() {
+			if err := x.lockFamily(part); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -216,6 +260,11 @@ func (d *dropping) visit(o doomed) error {
 		d.list = append(d.list, o)
 		return d.x.lock(o.table.OID, kv.AccessExclusive)
 	case o.id.Class == desc.ClassRelation && o.id.Sub == 0:
+		if r := d.x.Writer.Snapshot().Relation(o.id.OID); r != nil && r.Index != nil && o.by != (desc.ID{}) { // see permitted
+			if err := d.x.lock(r.Index.Table, kv.AccessExclusive); err != nil {
+				return err
+			}
+		}
 		if err := d.x.lockToPart(o.id.OID); err != nil {
 			return err
 		}
@@ -229,6 +278,10 @@ func (d *dropping) visit(o doomed) error {
 		}
 	case o.id.Class == desc.ClassProc:
 		if _, err := d.x.lockFunction(o.id.OID, kv.AccessExclusive); err != nil {
+			return err
+		}
+	case desc.CommentedClass(o.id.Class) == 0 && o.id.Class != desc.ClassStatistics: // nothing needs those
+		if err := d.x.lockObject(o.id, kv.AccessExclusive); err != nil {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"datapunk/catalog/token"
 	"datapunk/executor/table"
 	"datapunk/index"
 	"datapunk/internal/pgerr"
@@ -40,6 +41,9 @@ func (x *Executor) entriesOf(index *table.Index, cols []logical.Col, layout eval
 	if def.Predicate != "" {
 		e.calls = true
 		e.predicate, err = x.compileStored(def.Predicate, cols, layout)
+		if err == nil && len(token.Columns(def.Predicate)) == 0 { // a constant fails even where there is no row
+			_, err = e.predicate.Value()
+		}
 	}
 	return e, err
 }

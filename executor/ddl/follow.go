@@ -44,10 +44,13 @@ func (x *Executor) follow(oid types.OID, a logical.Action, only, below bool) err
 		if !only && carried(r, now, x.Writer.Snapshot().Relation(child), a) == nil {
 			continue
 		}
-		if err := x.lock(child, kv.AccessExclusive); err != nil {
+		if err := x.lock(child, strength(r, a)); err != nil {
 			return err
 		}
 		c := x.Writer.Snapshot().Relation(child)
+		if c == nil { // it was dropped meanwhile
+			continue
+		}
 		if only {
 			if err := x.leftAlone(c, a); err != nil {
 				return err

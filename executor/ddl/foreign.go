@@ -35,7 +35,9 @@ func (x *Executor) foreignConstraint(r *desc.Relation, c *logical.Constraint, nu
 		if err := x.lock(c.Target, kv.ShareRowExclusive); err != nil {
 			return err
 		}
-		target = x.Writer.Snapshot().Relation(c.Target)
+		if target = x.Writer.Snapshot().Relation(c.Target); target == nil {
+			return x.gone(desc.ID{Class: desc.ClassRelation, OID: c.Target})
+		}
 		for _, part := range target.Family(x.Writer.Snapshot())[1:] { // from which rows are deleted by themselves
 			if target.Partition == nil {
 				break
@@ -194,6 +196,9 @@ func (x *Executor) guardPartition(from types.OID, f *desc.ForeignKey, partition 
 func (x *Executor) guarded(partition types.OID) error {
 	parent := x.Writer.Snapshot().Relation(x.Writer.Snapshot().Relation(partition).Parents[0])
 	for _, from := range parent.References {
+		if err := x.lock(from, kv.ShareRowExclusive); err != nil {
+			return err
+		}
 		for _, f := range x.Writer.Snapshot().Relation(from).ForeignKeys {
 			if f.Target == parent.OID && (f.Parent == 0 || f.Guard) {
 				if err := x.guardPartition(from, &f, partition); err != nil {
@@ -207,6 +212,11 @@ func (x *Executor) guarded(partition types.OID) error {
 
 // unguard takes off what guarded the rows of a partition, which none may need any longer.
 func (x *Executor) unguard(partition types.OID) error {
+	return x.unreferenced(partition, kv.AccessExclusive, x.removeForeignKey)
+}
+
+// unreferenced checks that no row points into a partition. It locks the tables that could have one, and calls then for each guard.
+func (x *Executor) unreferenced(partition types.OID, mode kv.Mode, then func(from, key types.OID) error) error {
 	r := x.Writer.Snapshot().Relation(partition)
 	for _, oid := range slices.Clone(r.References) {
 		from := x.Writer.Snapshot().Relation(oid)
@@ -214,13 +224,13 @@ func (x *Executor) unguard(partition types.OID) error {
 			if f.Target != partition || !f.Guard {
 				continue
 			}
-			if err := x.lock(oid, kv.ShareRowExclusive); err != nil {
+			if err := x.lock(oid, mode); err != nil {
 				return err
 			}
 			if err := x.unneeded(from, r, &f); err != nil {
 				return err
 			}
-			if err := x.removeForeignKey(oid, f.OID); err != nil {
+			if err := then(oid, f.OID); err != nil {
 				return err
 			}
 		}
@@ -340,6 +350,9 @@ func (x *Executor) partOfForeignKey(parent *desc.Relation, f *desc.ForeignKey, c
 // removeForeignKey takes a foreign key off its table, with its parts and guards, and the
 // table off the lists of those that refer to the targets if it was the last.
 func (x *Executor) removeForeignKey(table, oid types.OID) error {
+	if err := x.lock(table, kv.AccessExclusive); err != nil {
+		return err
+	}
 	for _, child := range x.Writer.Snapshot().Relation(table).Children {
 		for _, f := range x.Writer.Snapshot().Relation(child).ForeignKeys {
 			if f.Parent != oid {
@@ -367,6 +380,9 @@ func (x *Executor) removeForeignKey(table, oid types.OID) error {
 		return err
 	}
 	for _, target := range targets {
+		if err := x.lock(target, kv.AccessExclusive); err != nil {
+			return err
+		}
 		if slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return f.Target == target }) || x.Writer.Snapshot().Relation(target) == nil {
 			continue
 		}

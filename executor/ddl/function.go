@@ -207,12 +207,7 @@ func (x *Executor) changeFunction(id desc.ID, fn func(*desc.Function) error) err
 
 // lockFunction locks a function and gives it as it is then.
 func (x *Executor) lockFunction(oid types.OID, mode kv.Mode) (*desc.Function, error) {
-	id := x.lockID(oid)
-	id.Class = uint32(desc.ClassProc)
-	if err := x.Txn.LockRelation(x.Context, id, mode, kv.Wait{Timeout: x.LockTimeout}); err != nil {
-		return nil, err
-	}
-	if err := x.Writer.Refresh(); err != nil {
+	if err := x.lockObject(desc.ID{Class: desc.ClassProc, OID: oid}, mode); err != nil {
 		return nil, err
 	}
 	f, _ := x.Writer.Snapshot().Get(desc.ClassProc, oid).(*desc.Function)

@@ -95,7 +95,7 @@ func (x *Executor) newBound(r, parent *desc.Relation, b *logical.PartitionBound)
 	if out.To, err = values(b.To); err != nil {
 		return nil, err
 	}
-	s := partition.Of(x.Writer.Snapshot(), parent)
+	s := partition.WithLeaving(x.Writer.Snapshot(), parent)
 	fail := func(format string, args ...any) *pgerr.Error {
 		e := pgerr.Newf(pgerr.InvalidObjectDefinition, format, args...)
 		e.Position = int(b.Location)
@@ -125,7 +125,7 @@ func (x *Executor) newBound(r, parent *desc.Relation, b *logical.PartitionBound)
 }
 
 func (x *Executor) withModulus(parent *desc.Relation, m int32) string {
-	for _, oid := range parent.Children {
+	for _, oid := range parent.Heirs() {
 		if p := x.Writer.Snapshot().Relation(oid); p != nil && p.Bound != nil && p.Bound.Modulus == m {
 			return p.Name
 		}
@@ -330,6 +330,9 @@ func (x *Executor) spread(table types.OID, c *logical.Constraint, fresh bool) er
 		own := slices.DeleteFunc(slices.Clone(r.ForeignKeys), func(f desc.ForeignKey) bool { return f.Guard })
 		f := own[len(own)-1]
 		for _, child := range r.Children {
+			if err := x.lock(child, kv.ShareRowExclusive); err != nil {
+				return err
+			}
 			if err := x.partOfForeignKey(r, &f, child, fresh); err != nil {
 				return err
 			}
@@ -403,7 +406,7 @@ func (x *Executor) leave(r *desc.Relation) error {
 		if x.Writer.Snapshot().Relation(oid) == nil {
 			continue
 		}
-		if err := x.change(oid, func(p *desc.Relation) { p.Children = without(p.Children, r.OID) }); err != nil {
+		if err := x.change(oid, func(p *desc.Relation) { p.Disown(r.OID) }); err != nil {
 			return err
 		}
 	}

@@ -112,6 +112,9 @@ func (x *Executor) alterPublication(u *logical.AlterPublication) error {
 	}
 	for _, t := range tables {
 		if u.How == 's' || u.How == 'd' && slices.ContainsFunc(u.Tables, func(o desc.PublicationTable) bool { return o.Relation == t.Relation }) {
+			if err := x.lock(t.Relation, kv.ShareUpdateExclusive); err != nil {
+				return err
+			}
 			if err := x.Writer.Delete(x.Context, t.ID()); err != nil {
 				return err
 			}

@@ -63,7 +63,7 @@ func (x *Executor) Twin(index types.OID) (types.OID, error) {
 		return 0, nil
 	}
 	if t := x.Writer.Snapshot().Relation(old.Index.Table); t.Primary == index {
-		return 0, nil
+		return 0, x.lock(t.OID, kv.ShareUpdateExclusive)
 	}
 	def := *old.Clone().Index
 	def.Primary, def.Clustered, def.Replica = false, false, false

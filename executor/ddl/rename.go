@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -287,13 +288,11 @@ func (x *Executor) setSchema(u *logical.SetSchema) error {
 	if r.Schema == u.Schema {
 		return nil
 	}
-	list := append([]types.OID{r.OID}, r.Indexes...)
-	for _, d := range x.Writer.Snapshot().Dependents(r.ID()) {
-		if q := x.Writer.Snapshot().Relation(d.OID); d.Class == desc.ClassRelation && q != nil && q.Owned != nil && q.Owned.OID == r.OID {
-			list = append(list, q.OID)
-		}
+	sequences, err := x.lockSequences(r.OID)
+	if err != nil {
+		return err
 	}
-	for _, oid := range list {
+	for _, oid := range slices.Concat([]types.OID{r.OID}, r.Indexes, sequences) {
 		o := x.Writer.Snapshot().Relation(oid)
 		taken, err := x.claim(desc.Lookup{Class: desc.ClassRelation, Namespace: u.Schema, Name: o.Name})
 		if err != nil {

@@ -46,7 +46,7 @@ func (x *Executor) createTrigger(u *logical.CreateTrigger) error {
 		if err := x.Writer.Put(x.Context, t); err != nil {
 			return err
 		}
-		return x.eachPart(old, func(p *desc.TriggerDef) error {
+		return x.eachPart(old, kv.ShareRowExclusive, func(p *desc.TriggerDef) error {
 			made := x.cloned(t, snapshot.Relation(p.Table))
 			made.OID, made.Parent = p.OID, p.Parent
 			return x.Writer.Put(x.Context, made)
@@ -134,17 +134,23 @@ func (x *Executor) cloned(t *desc.TriggerDef, r *desc.Relation) *desc.TriggerDef
 	return c
 }
 
-// eachPart does something with the triggers that are parts of one.
-func (x *Executor) eachPart(t *desc.TriggerDef, fn func(*desc.TriggerDef) error) error {
+// eachPart does something with the triggers that are parts of one, and locks their tables for it.
+func (x *Executor) eachPart(t *desc.TriggerDef, mode kv.Mode, fn func(*desc.TriggerDef) error) error {
 	for _, id := range x.Writer.Snapshot().Dependents(t.ID()) {
 		p, ok := x.Writer.Snapshot().Get(id.Class, id.OID).(*desc.TriggerDef)
 		if !ok || p.Parent != t.OID {
 			continue
 		}
+		if err := x.lock(p.Table, mode); err != nil {
+			return err
+		}
+		if p, ok = x.object(id).(*desc.TriggerDef); !ok {
+			continue
+		}
 		if err := fn(p); err != nil {
 			return err
 		}
-		if err := x.eachPart(p, fn); err != nil {
+		if err := x.eachPart(p, mode, fn); err != nil {
 			return err
 		}
 	}
@@ -182,7 +188,7 @@ func (x *Executor) dropParts(r *desc.Relation) error {
 // dropTrigger drops a trigger with its parts.
 func (x *Executor) dropTrigger(t *desc.TriggerDef) error {
 	drop := func(t *desc.TriggerDef) error { return x.remove(t.ID()) }
-	if err := x.eachPart(t, drop); err != nil {
+	if err := x.eachPart(t, kv.AccessExclusive, drop); err != nil {
 		return err
 	}
 	return drop(t)
@@ -245,7 +251,7 @@ func (x *Executor) renameTrigger(u *logical.Rename) error {
 	if err := rename(t); err != nil {
 		return err
 	}
-	return x.eachPart(t, rename)
+	return x.eachPart(t, kv.AccessExclusive, rename)
 }
 
 // enableTriggers says when triggers fire: one, or all of a table.
@@ -283,7 +289,7 @@ func (x *Executor) enableTriggers(r *desc.Relation, a *logical.EnableTriggers) e
 			return err
 		}
 		if !a.Only {
-			if err := x.eachPart(t, set); err != nil {
+			if err := x.eachPart(t, kv.ShareRowExclusive, set); err != nil {
 				return err
 			}
 		}

@@ -184,12 +184,12 @@ func (x *Executor) Empty(oid types.OID) error {
 
 // restart gives the sequences that a table owns a new start.
 func (x *Executor) restart(oid types.OID) error {
-	for o := range x.Writer.Snapshot().All(desc.ClassRelation) {
-		r := o.(*desc.Relation)
-		if r.Sequence == nil || r.Owned == nil || r.Owned.OID != oid {
-			continue
-		}
-		c := r.Clone()
+	sequences, err := x.lockSequences(oid)
+	if err != nil {
+		return err
+	}
+	for _, sequence := range sequences {
+		c := x.Writer.Snapshot().Relation(sequence).Clone()
 		storage, err := x.Txn.CreateStorage(x.Context)
 		if err != nil {
 			return err

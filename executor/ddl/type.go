@@ -37,12 +37,7 @@ func (x *Executor) freeRowType(schema types.OID, name string) error {
 
 // lockType locks a type and gives it as it is then.
 func (x *Executor) lockType(oid types.OID, mode kv.Mode) (*desc.Type, error) {
-	id := x.lockID(oid)
-	id.Class = uint32(desc.ClassType)
-	if err := x.Txn.LockRelation(x.Context, id, mode, kv.Wait{Timeout: x.LockTimeout}); err != nil {
-		return nil, err
-	}
-	if err := x.Writer.Refresh(); err != nil {
+	if err := x.lockObject(desc.ID{Class: desc.ClassType, OID: oid}, mode); err != nil {
 		return nil, err
 	}
 	t, _ := x.Writer.Snapshot().Get(desc.ClassType, oid).(*desc.Type)

@@ -1,7 +1,9 @@
 package dml
 
 import (
+	"bytes"
 	"encoding/binary"
+	"errors"
 	"strconv"
 	"strings"
 
@@ -22,6 +24,7 @@ type foreignKey struct {
 	target  *targetKey
 	later   chore
 	head    []byte
+	seen    []byte // see sees
 	cols    []*vector.Vector
 	last    reference // that was found last, unless the key can be deferred
 }
@@ -135,14 +138,20 @@ func (k *foreignKey) look(vals []*vector.Vector) error {
 		return k.missing(vals)
 	}
 	txn := k.env.Txn
-	seen := false
+	var seen []byte // what the key led to before the wait for its lock, if that was asked
 	settled := k.target.route == nil && txn.Options().Isolation != kv.ReadCommitted
 	if settled || k.target.route != nil {
 		if seen, err = k.sees(key); err != nil {
 			return err
 		}
 	}
-	if err := txn.LockRow(k.env.Context, key, kv.KeyShare, kv.Wait{Timeout: k.env.LockTimeout}); err != nil {
+	err = txn.LockRow(k.env.Context, key, kv.KeyShare, kv.Wait{Policy: kv.Skip})
+	if errors.Is(err, kv.ErrSkipped) { // what becomes of the row counts only if it was there before the wait
+		if seen, err = k.sees(key); err == nil {
+			err = txn.LockRow(k.env.Context, key, kv.KeyShare, kv.Wait{Timeout: k.env.LockTimeout})
+		}
+	}
+	if err != nil {
 		return err
 	}
 	latest, err := txn.Latest(k.env.Context, key)
@@ -150,13 +159,19 @@ func (k *foreignKey) look(vals []*vector.Vector) error {
 	switch {
 	case err != nil:
 		return err
-	case latest.Found && (seen || latest.Own || !settled):
+	case latest.Found && (seen != nil || latest.Own || !settled):
 		return nil
-	case latest.Found || !seen:
+	case latest.Found || seen == nil:
 		return k.missing(vals)
 	case txn.Options().Isolation != kv.ReadCommitted:
 		err = pgerr.New(pgerr.TRSerializationFailure, "could not serialize access due to concurrent update")
 	default:
+		if rowKey := k.target.rowKey(key, seen); !bytes.Equal(rowKey, key) { // an index's entry does not say where its row went
+			key = rowKey
+			if latest, err = txn.Latest(k.env.Context, key); err != nil {
+				return err
+			}
+		}
 		if err = table.Elsewhere(key, latest.Moved); err == nil {
 			return k.missing(vals)
 		}
@@ -164,20 +179,24 @@ func (k *foreignKey) look(vals []*vector.Vector) error {
 	return whileLooking(pgerr.Of(err), k.catalog, k.target.table, k.from.Desc, k.def)
 }
 
-// sees tells whether the transaction's snapshot has a key. What came later is not there for it, as
+// sees is what the transaction's snapshot has under a key, or nil. What came later is not there for it, as
 // PostgreSQL has it, unless the target is partitioned.
-func (k *foreignKey) sees(key []byte) (bool, error) {
+func (k *foreignKey) sees(key []byte) ([]byte, error) {
 	take := k.env.Txn.View
 	if k.target.route != nil {
 		take = k.env.Txn.Newest
 	}
 	view, err := take(k.env.Context)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	defer view.Close()
-	_, found, err := view.Get(k.env.Context, key)
-	return found, err
+	value, found, err := view.Get(k.env.Context, key)
+	if err != nil || !found {
+		return nil, err
+	}
+	k.seen = append(k.seen[:0], value...)
+	return k.seen, nil
 }
 
 // mayLook checks that the owner of a table may look for the rows that a foreign key points to.

@@ -1,6 +1,7 @@
 package dml
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
+	"datapunk/index"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -32,6 +34,7 @@ type targetKey struct {
 type keyPlace struct {
 	index   *table.Index
 	prefix  []byte
+	rows    []byte  // the prefix of the table's rows
 	numbers []int16 // of the foreign key's Keys there
 	tally   tally.Relation
 }
@@ -45,7 +48,9 @@ func newTargetKey(env *op.Env, catalog Catalog, def *desc.ForeignKey) (*targetKe
 		return k, nil
 	}
 	var err error
-	k.route, err = table.NewRoute(catalog, k.table, env.Env, env.Session.Stored)
+	if k.route, err = table.NewRoute(catalog, k.table, env.Env, env.Session.Stored); err == nil {
+		k.route.Staying = true // no new row may point into one that is leaving
+	}
 	return k, err
 }
 
@@ -79,6 +84,15 @@ func (k *targetKey) find(vals []*vector.Vector) ([]byte, error) {
 	return key, nil
 }
 
+// rowKey is the key of the row that the last key leads to, with the value that it has.
+func (k *targetKey) rowKey(key, value []byte) []byte {
+	if bytes.HasPrefix(key, k.asked.rows) {
+		return key
+	}
+	row, _, _ := index.RowKeyOf(value)
+	return slices.Concat(k.asked.rows, row)
+}
+
 // count tells pg_stat_* that the last key was looked up in its index.
 func (k *targetKey) count(found bool) {
 	c := k.asked.tally.Now()
@@ -97,7 +111,7 @@ func (k *targetKey) place(in *desc.Relation) (*keyPlace, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := &keyPlace{}
+	p := &keyPlace{rows: t.Prefix}
 	for _, oid := range in.Indexes {
 		for at := oid; at != 0 && p.index == nil; at = k.catalog.Relation(at).Index.Parent {
 			if at != k.def.Index {

@@ -24,6 +24,9 @@ type Entered interface {
 
 // Route finds the partition of a row, level by level.
 type Route struct {
+	// Staying has it find no partition that is leaving, though the transaction's snapshot still has that.
+	Staying bool
+
 	catalog catalog.Snapshot
 	env     *eval.Env
 	stored  Stored
@@ -54,7 +57,7 @@ func (r *Route) Find(cols []*vector.Vector, i int) (leaf, at *desc.Relation, err
 	numbers := map[int16]int16(nil)
 	for t.Partition != nil {
 		oid, err := r.step(t, numbers, cols, i)
-		if err != nil || oid == 0 {
+		if err != nil || oid == 0 || r.Staying && oid == t.Leaving {
 			return nil, t, err
 		}
 		if r.entered != nil {
@@ -86,6 +89,16 @@ func (r *Route) Fits(cols []*vector.Vector, i int) (bool, error) {
 		t = parent
 	}
 	return true, nil
+}
+
+// beneath tells whether the route's table is a given partition, or a part of it.
+func (r *Route) beneath(partition types.OID) bool {
+	for t := r.table; t.Bound != nil; t = r.catalog.Relation(t.Parents[0]) {
+		if t.OID == partition {
+			return true
+		}
+	}
+	return false
 }
 
 // within gives the numbers that a table's columns have in another of the family, nil if they
@@ -160,6 +173,9 @@ func plain(err error) error {
 
 func (r *Route) open(t *desc.Relation, numbers map[int16]int16) (*level, error) {
 	l := &level{table: t, scheme: partition.Of(r.catalog, t)}
+	if r.beneath(t.Leaving) {
+		l.scheme = partition.WithLeaving(r.catalog, t)
+	}
 	keys := l.scheme.Def.Keys
 	l.values, l.keys = make([]*vector.Vector, len(keys)), make([]*eval.Eval, len(keys))
 	layout := eval.Layout{}

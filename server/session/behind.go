@@ -1,6 +1,8 @@
 package session
 
 import (
+	"math"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/kv"
@@ -26,15 +28,28 @@ func (s *Session) behind(snapshot catalog.Snapshot) uint64 {
 	if newest == 0 {
 		return 0
 	}
-	view, err := s.txn.View(s.engine.Context)
-	if err != nil {
-		return 0 // the statement's own view will tell
-	}
-	defer view.Close()
-	if at := uint64(view.Snapshot()); at < newest {
+	if at := s.keptSnapshot(); at < newest {
 		return at
 	}
 	return 0
+}
+
+// keptSnapshot is the moment that a transaction reads which keeps its snapshot. It takes the snapshot if there is none yet.
+func (s *Session) keptSnapshot() uint64 {
+	view, err := s.txn.View(s.engine.Context)
+	if err != nil {
+		return math.MaxUint64 // the statement's own view will tell
+	}
+	defer view.Close()
+	return uint64(view.Snapshot())
+}
+
+// withLeaving keeps for a transaction the partitions that its snapshot had, while they are detached concurrently.
+func (s *Session) withLeaving(latest catalog.Snapshot) catalog.Snapshot {
+	if !s.queried || s.txn == nil || s.newest || s.txn.Options().Isolation == kv.ReadCommitted {
+		return latest
+	}
+	return s.engine.Catalog.WithLeaving(latest, s.keptSnapshot)
 }
 
 // writable refuses to lock or change rows that the transaction reads where they are no more.

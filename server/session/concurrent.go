@@ -40,6 +40,14 @@ func (s *Session) dropConcurrently(ctx context.Context, w catalog.Writer, u *log
 	return s.next(ctx, func(x *ddl.Executor) error { return x.DropDetached(u) })
 }
 
+// detachConcurrently runs ALTER TABLE … DETACH PARTITION … CONCURRENTLY.
+func (s *Session) detachConcurrently(ctx context.Context, w catalog.Writer, u *logical.Alter, d *logical.Detach) error {
+	if err := s.ddl(ctx, w).RunOrRebind(u); err != nil {
+		return err
+	}
+	return s.next(ctx, func(x *ddl.Executor) error { return x.FinishDetach(u.Bound, d) })
+}
+
 // next commits what a statement has done and goes on in a new transaction.
 func (s *Session) next(ctx context.Context, run func(*ddl.Executor) error) error {
 	if err := s.commit(ctx); err != nil {

@@ -5,15 +5,18 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/catalog"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/eval"
+	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
 // prepareStatement runs PREPARE; EXECUTE and the protocol's messages share the names.
-func (s *Session) prepareStatement(sql string, n *pg.PrepareStmt) (string, error) {
+func (s *Session) prepareStatement(ctx context.Context, sql string, n *pg.PrepareStmt) (string, error) {
 	if s.statements[n.Name] != nil {
 		return "", pgerr.Newf(pgerr.DuplicatePstatement, "prepared statement \"%s\" already exists", n.Name)
 	}
@@ -35,7 +38,18 @@ func (s *Session) prepareStatement(sql string, n *pg.PrepareStmt) (string, error
 		declared = append(declared, t.OID)
 	}
 	p := &Prepared{sql: sql, statement: &parser.Statement{Node: n.Query}, made: s.stmtTime, fromSQL: true, told: true}
-	if err := s.analyze(p, declared); err != nil {
+	if s.txn.Options().Isolation != kv.ReadCommitted { // it counts as the transaction's first query
+		s.keptSnapshot()
+	}
+	s.queried = true
+	if _, err := s.locked(ctx, func(catalog.Snapshot) ([]logical.Use, error) {
+		query, err := s.analyzeQuery(p, n.Query, declared)
+		if err != nil {
+			return nil, err
+		}
+		p.Columns = columnsOf(query)
+		return query.Uses, nil
+	}); err != nil {
 		return "", err
 	}
 	return "PREPARE", s.keep(n.Name, p)

@@ -533,9 +533,10 @@ func (s *Session) snapshot() (catalog.Snapshot, error) {
 		if err := s.writer.Refresh(); err != nil {
 			return nil, err
 		}
-		return s.writer.Snapshot(), nil
+		return s.withLeaving(s.writer.Snapshot()), nil
 	}
-	return s.engine.Catalog.Latest(s.database.OID)
+	latest, err := s.engine.Catalog.Latest(s.database.OID)
+	return s.withLeaving(latest), err
 }
 
 // changes is the transaction's catalog writer.

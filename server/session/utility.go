@@ -52,7 +52,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 		delete(s.statements, name)
 		return "DEALLOCATE", nil
 	case *pg.Node_PrepareStmt:
-		return s.prepareStatement(sql, n.PrepareStmt)
+		return s.prepareStatement(ctx, sql, n.PrepareStmt)
 	case *pg.Node_ExecuteStmt:
 		return s.executeStatement(ctx, sql, n.ExecuteStmt)
 	case *pg.Node_CallStmt:
@@ -275,6 +275,12 @@ func (s *Session) change(ctx context.Context, sql string, w catalog.Writer, chan
 		if len(u.Objects) == 1 && u.Objects[0].Class == desc.ClassSubscription {
 			return s.unsubscribe(ctx, w, u)
 		}
+	case *logical.Alter:
+		for _, a := range u.Actions {
+			if d, ok := a.(*logical.Detach); ok && d.Concurrently {
+				return s.detachConcurrently(ctx, w, u, d)
+			}
+		}
 	case *logical.CreatePlain:
 		if u.Object.ID().Class == desc.ClassSubscription {
 			return s.createSubscription(ctx, w, u)
@@ -286,7 +292,7 @@ func (s *Session) change(ctx context.Context, sql string, w catalog.Writer, chan
 	}
 	x := s.ddl(ctx, w)
 	x.Text = sql
-	return x.Run(change)
+	return x.RunOrRebind(change)
 }
 
 // ddl makes an executor of changes to the catalog.
@@ -302,7 +308,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 		ForOwner: s.forOwner, Sequences: sequences{s}, Catalog: s.engine.Catalog, Verifier: s.engine.Verifier, Sessions: others{s},
 		CheckSetting: s.check, CheckProcedure: s.calls.Check, CheckDictionary: textSearch{s}.check,
 		PinSequence: sequences{s}.pin,
-		CopyCells:   func(source kv.Txn, from, to uint32) error { return s.copyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.makeTemporary(ctx) }, Temporary: s.temporary(w.Snapshot().Schema)})
+		CopyCells:   func(source kv.Txn, from, to uint32) error { return s.copyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.makeTemporary(ctx) }, Temporary: s.temporary(w.Snapshot().Schema)}).Careful()
 }
 
 func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (string, error) {

@@ -218,7 +218,7 @@ type (
 	Detach struct {
 		Table    types.OID
 		Name     string
-		Finalize bool // of a DETACH CONCURRENTLY that was cut short, which there is none of here
+		Finalize bool // of a DETACH CONCURRENTLY that was cut short
 		// Concurrently: the partition keeps its bounds as a constraint.
 		Concurrently bool
 		Check        *Constraint

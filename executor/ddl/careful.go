@@ -1,0 +1,174 @@
+package ddl
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// A statement is bound before it has its locks, and others change the catalog meanwhile. Three rules keep that from doing harm.
+//
+//   - A statement that has written nothing yet is bound again if a lock shows that it may have missed a change (ErrChanged).
+//   - A statement that makes one object need another takes a share lock on that other, and DROP locks an object before it looks
+//     for what needs it. So nothing is left in need of what is gone.
+//   - The catalog's writer refuses a copy of a version that has been replaced (catalog.Overtaken).
+
+// Careful makes a new executor ready, right after its statement is bound. It keeps the second rule then.
+func (x *Executor) Careful() *Executor {
+	x.care = &careful{Writer: x.Writer, x: x, bound: x.Writer.Snapshot()}
+	x.Writer = x.care
+	return x
+}
+
+// RunOrRebind is Run for a caller that binds the statement again on ErrChanged: it keeps the first rule too.
+func (x *Executor) RunOrRebind(u logical.Utility) error {
+	x.care.rebinds = true
+	return x.Run(u)
+}
+
+// careful is the writer of an executor that keeps those rules.
+type careful struct {
+	catalog.Writer
+	x       *Executor
+	bound   catalog.Snapshot // as the statement found it
+	rebinds bool             // the statement can still be bound again
+	locks   int              // how many it has taken
+}
+
+// locked is told of a lock on an object, and whether that may have been waited for.
+func (w *careful) locked(id desc.ID, waited bool) error {
+	if !w.rebinds {
+		return nil
+	}
+	w.locks++
+	now := w.Snapshot()
+	if now.Version() != w.bound.Version() && (waited || w.locks == 1 || now.Get(id.Class, id.OID) != w.bound.Get(id.Class, id.OID)) {
+		return ErrChanged
+	}
+	return nil
+}
+
+func (w *careful) Lock(ctx context.Context, id desc.ID) error {
+	if err := w.Writer.Lock(ctx, id); err != nil {
+		return err
+	}
+	return w.locked(id, false)
+}
+
+func (w *careful) Delete(ctx context.Context, id desc.ID) error {
+	w.rebinds = false
+	return w.Writer.Delete(ctx, id)
+}
+
+func (w *careful) Put(ctx context.Context, o desc.Object) error {
+	w.rebinds = false
+	var had map[desc.ID]bool
+	for _, n := range o.Needs() {
+		if n.On.OID < desc.FirstUser || n.On.Class == o.ID().Class && n.On.OID == o.ID().OID {
+			continue
+		}
+		if had == nil {
+			had = neededBy(w.x.object(o.ID()))
+		}
+		if !had[n.On] {
+			had[n.On] = true
+			if err := w.keep(n.On); err != nil {
+				return err
+			}
+		}
+	}
+	return w.Writer.Put(ctx, o)
+}
+
+// neededBy is the set of what an object needs, which may be nil.
+func neededBy(o desc.Object) map[desc.ID]bool {
+	set := map[desc.ID]bool{}
+	if o != nil {
+		for _, n := range o.Needs() {
+			set[n.On] = true
+		}
+	}
+	return set
+}
+
+// keep locks what is needed, and checks that it is still what the statement took it for.
+func (w *careful) keep(needed desc.ID) error {
+	id := described(w.bound, needed)
+	if w.bound.Get(id.Class, id.OID) == nil { // the statement has made it
+		return nil
+	}
+	before := w.x.object(id)
+	if err := w.x.lockObject(id, kv.AccessShare); err != nil {
+		return err
+	}
+	switch now := w.x.object(id).(type) {
+	case nil:
+		return w.x.gone(id)
+	case *desc.Relation:
+		old := before.(*desc.Relation).Columns
+		if !slices.EqualFunc(old, now.Columns[:min(len(old), len(now.Columns))], sameValues) {
+			return catalog.Overtaken()
+		}
+	}
+	return nil
+}
+
+// gone is the error about an object that was dropped after the statement was bound.
+func (x *Executor) gone(id desc.ID) error {
+	switch was := x.care.bound.Get(id.Class, id.OID).(type) {
+	case nil:
+		return catalog.Overtaken()
+	case *desc.Relation:
+		return pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", was.Name)
+	default:
+		return pgerr.Newf(pgerr.UndefinedObject, "\"%s\" was concurrently dropped", was.Lookup().Name)
+	}
+}
+
+// sameValues tells that a column still holds what it held.
+func sameValues(a, b desc.Column) bool {
+	return a.Type == b.Type && a.Mod == b.Mod && a.Dropped == b.Dropped
+}
+
+// described is the object with a descriptor that a need is about: a column's table, an array's element, a row type's relation.
+func described(c catalog.Snapshot, id desc.ID) desc.ID {
+	id.Sub = 0
+	if id.Class != desc.ClassType {
+		return id
+	}
+	t := c.Type(id.OID)
+	if t != nil && t.IsArray() {
+		t = t.Elem
+	}
+	switch {
+	case t == nil:
+		return id
+	case t.Kind == types.Composite:
+		return desc.ID{Class: desc.ClassRelation, OID: t.Rel}
+	}
+	return desc.ID{Class: desc.ClassType, OID: t.OID}
+}
+
+// lockObject locks an object of any class, and moves on to the latest catalog.
+func (x *Executor) lockObject(id desc.ID, mode kv.Mode) error {
+	object := kv.ObjectID{Database: uint32(x.Database), Class: uint32(id.Class), Object: uint32(id.OID)}
+	err := x.Txn.LockRelation(x.Context, object, mode, kv.Wait{Policy: kv.Skip})
+	waits := errors.Is(err, kv.ErrSkipped)
+	if waits {
+		err = x.Txn.LockRelation(x.Context, object, mode, kv.Wait{Timeout: x.LockTimeout})
+	}
+	if err == nil {
+		err = x.Writer.Refresh()
+	}
+	if err != nil {
+		return err
+	}
+	return x.care.locked(id, waits)
+}

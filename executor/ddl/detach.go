@@ -1,0 +1,115 @@
+package ddl
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// DETACH … CONCURRENTLY takes two transactions, and neither stands in the way of the table's readers or writers. The first takes
+// the partition off the table's list and notes it as leaving (desc.Relation.Leaving): later statements no longer meet it. The second
+// waits for those who still may, and makes it a table of its own. If that one is cut short, DETACH … FINALIZE takes its place.
+
+const finalizeHint = "Use ALTER TABLE ... DETACH PARTITION ... FINALIZE to complete the pending detach operation."
+
+// detach runs DETACH PARTITION; with CONCURRENTLY, its first transaction.
+func (x *Executor) detach(parent *desc.Relation, a *logical.Detach) error {
+	if a.Concurrently && partition.Of(x.Writer.Snapshot(), parent).Default != 0 {
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot detach partitions concurrently when a default partition exists")
+	}
+	if err := x.lockToDetach(parent, a); err != nil {
+		return err
+	}
+	r := x.Writer.Snapshot().Relation(a.Table)
+	switch leaving := x.Writer.Snapshot().Relation(parent.Leaving); {
+	case a.Concurrently && leaving != nil:
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "partition \"%s\" already pending detach in partitioned table \"%s.%s\"",
+			leaving.Name, x.Writer.Snapshot().Schema(parent.Schema).Name, parent.Name).WithHint(finalizeHint)
+	case r == nil || r.Bound == nil || r.Parents[0] != parent.OID:
+		return pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" is not a partition of relation \"%s\"", a.Name, parent.Name)
+	case a.Concurrently:
+		return x.startLeaving(r, parent, a.Check)
+	case a.Finalize && leaving != r:
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot complete detaching partition \"%s\"", r.Name).WithDetail("There's no pending concurrent detach.")
+	case !a.Finalize && leaving == r:
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot detach partition \"%s\"", r.Name).
+			WithDetail("The partition is being detached concurrently or has an unfinished detach.").WithHint(finalizeHint)
+	}
+	return x.detached(r, parent)
+}
+
+// lockToDetach takes the locks of each form of DETACH. FINALIZE first waits for the transactions that still see the partition.
+func (x *Executor) lockToDetach(parent *desc.Relation, a *logical.Detach) error {
+	switch {
+	case a.Concurrently:
+		return x.lock(a.Table, kv.ShareUpdateExclusive)
+	case !a.Finalize:
+		if err := x.lockToPart(a.Table); err != nil {
+			return err
+		}
+	case parent.Leaving == a.Table && parent.Left != 0:
+		if err := x.Txn.OutwaitSnapshots(x.Context, kv.Timestamp(parent.Left), kv.Wait{Timeout: x.LockTimeout}); err != nil {
+			return err
+		}
+	}
+	return x.lockFamily(a.Table)
+}
+
+// startLeaving hides a partition that no foreign key needs. It keeps its bounds as a constraint.
+func (x *Executor) startLeaving(r, parent *desc.Relation, bounds *logical.Constraint) error {
+	if err := x.unreferenced(r.OID, kv.ShareMode, func(from, key types.OID) error { return nil }); err != nil {
+		return err
+	}
+	if bounds != nil && !slices.ContainsFunc(r.Checks, func(k desc.Check) bool { return k.Expr == bounds.Expr && !k.NotValid }) {
+		if err := x.constraint(r.OID, bounds, true); err != nil {
+			return err
+		}
+	}
+	return x.change(parent.OID, func(p *desc.Relation) {
+		p.Children, p.Leaving, p.Left = without(p.Children, r.OID), r.OID, desc.Pending
+	})
+}
+
+// FinishDetach is the second transaction of DETACH … CONCURRENTLY.
+func (x *Executor) FinishDetach(table *desc.Relation, a *logical.Detach) error {
+	if err := x.Txn.OutwaitHolders(x.Context, x.lockID(table.OID), kv.AccessExclusive, kv.Wait{Timeout: x.LockTimeout}); err != nil {
+		return err
+	}
+	if err := x.lock(table.OID, kv.ShareUpdateExclusive); err != nil {
+		return err
+	}
+	if err := x.lockFamily(a.Table); err != nil {
+		return err
+	}
+	switch parent, r := x.Writer.Snapshot().Relation(table.OID), x.Writer.Snapshot().Relation(a.Table); {
+	case parent == nil:
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "partitioned table \"%s\" was removed concurrently", table.Name)
+	case r == nil:
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "partition \"%s\" was removed concurrently", a.Name)
+	case parent.Leaving != r.OID: // a FINALIZE came first
+		return pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" is not a partition of relation \"%s\"", r.Name, parent.Name)
+	default:
+		return x.detached(r, parent)
+	}
+}
+
+// detached makes a partition a table of its own.
+func (x *Executor) detached(r, parent *desc.Relation) error {
+	if err := x.dropParts(r); err != nil {
+		return err
+	}
+	return x.part(r, parent)
+}
+
+// settledPartition refuses to alter a partition that is leaving.
+func (x *Executor) settledPartition(r *desc.Relation) error {
+	if !r.Leaves(x.Writer.Snapshot()) {
+		return nil
+	}
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot alter partition \"%s\" with an incomplete detach", r.Name).WithHint(finalizeHint)
+}

@@ -1,0 +1,176 @@
+package servertest
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/internal/pgerr"
+)
+
+var pairs = flag.Int("pairs", 60, "how many pairs of changes TestChangesAtOnce tries")
+
+// schemaLines says what a database's catalog has, by names alone.
+const schemaLines = `
+select format('%s %s %s %s %s %s %s', oid::regclass, relkind, relpersistence, relacl, reloptions, relrowsecurity, pg_get_expr(relpartbound, oid)) from pg_class where oid >= 16384
+union all select format('%s.%s %s %s %s %s %s', attrelid::regclass, attname, format_type(atttypid, atttypmod), attnotnull, attacl, attstattarget, attinhcount)
+	from pg_attribute where attrelid >= 16384 and attnum > 0 and not attisdropped
+union all select format('%s default %s', adrelid::regclass, pg_get_expr(adbin, adrelid)) from pg_attrdef
+union all select format('%s %s', conrelid::regclass, pg_get_constraintdef(oid)) from pg_constraint where oid >= 16384
+union all select pg_get_indexdef(indexrelid) from pg_index where indexrelid >= 16384
+union all select format('%s %s', tgenabled, pg_get_triggerdef(oid)) from pg_trigger where not tgisinternal
+union all select format('%s has a trigger for a key', tgrelid::regclass) from pg_trigger where tgisinternal
+union all select pg_get_ruledef(oid) from pg_rewrite where ev_class >= 16384
+union all select format('%s %s %s', polrelid::regclass, polname, pg_get_expr(polqual, polrelid)) from pg_policy
+union all select format('%s inherits %s', inhrelid::regclass, inhparent::regclass) from pg_inherits
+union all select format('%s %s', proacl, pg_get_functiondef(oid)) from pg_proc where oid >= 16384
+union all select format('%s %s %s %s', oid::regtype, typacl, typnotnull, typdefault) from pg_type where oid >= 16384
+union all select format('%s %s', enumtypid::regtype, enumlabel) from pg_enum
+union all select format('%s %s', nspname, nspacl) from pg_namespace where oid >= 16384 and nspname !~ '^pg_'
+union all select pg_get_statisticsobjdef(oid) from pg_statistic_ext
+union all select format('%s is published', prrelid::regclass) from pg_publication_rel
+union all select format('%s: %s', pg_describe_object(classoid, objoid, objsubid), description) from pg_description where objoid >= 16384
+order by 1`
+
+// TestChangesAtOnce runs two changes of a schema at once: the second begins while the transaction of the first is open. What
+// comes of it must be what comes of them in turn, in one order or the other. The second may fail, but not with an internal error.
+func TestChangesAtOnce(t *testing.T) {
+	text, err := os.ReadFile("testdata/changes.sql")
+	if err != nil {
+		t.Fatal(err)
+	}
+	schema, list, _ := strings.Cut(strings.TrimSpace(string(text)), "\n\n")
+	changes := strings.Split(list, "\n")
+	w := &workshop{t: t, url: Start(t)}
+	w.admin = w.connect("postgres")
+	w.must(w.admin, "create database pattern")
+	maker := w.connect("pattern")
+	w.must(maker, schema)
+	names := map[string]bool{}
+	for _, name := range w.must(maker, `select relname from pg_class where oid >= 16384 union select proname from pg_proc where oid >= 16384
+		union select typname from pg_type where oid >= 16384 union values ('sc'), ('col')`) {
+		names[name] = true
+	}
+	maker.Close(context.Background())
+	w.must(w.admin, "create database inturn template pattern")
+	w.inTurn = w.connect("inturn")
+
+	// Changes that name the same thing meet for sure. Others may, by what they cascade to.
+	word := regexp.MustCompile(`\w+`)
+	meet := func(a, b string) bool {
+		return slices.ContainsFunc(word.FindAllString(a, -1), func(name string) bool { return names[name] && slices.Contains(word.FindAllString(b, -1), name) })
+	}
+	r := rand.New(rand.NewPCG(*fuzzSeed, 1))
+	for tried := 0; tried < *pairs; {
+		a, b := changes[r.IntN(len(changes))], changes[r.IntN(len(changes))]
+		if meet(a, b) || r.IntN(12) == 0 {
+			tried++
+			if fault := w.try(a, b); fault != "" {
+				t.Errorf("%s | %s\n%s", a, b, fault)
+			}
+		}
+	}
+}
+
+// workshop has a node with the schema twice: as a pattern for new databases, and for changes that are undone.
+type workshop struct {
+	t             *testing.T
+	url           string
+	admin, inTurn *pgconn.PgConn
+}
+
+func (w *workshop) connect(database string) *pgconn.PgConn {
+	c, err := pgconn.ParseConfig(w.url)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	c.Database, c.RuntimeParams["synchronous_commit"] = database, "off"
+	conn, err := pgconn.ConnectConfig(context.Background(), c)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	return conn
+}
+
+// firstColumn runs statements, and returns the first column of what the last one gives.
+func firstColumn(c *pgconn.PgConn, sql string) (lines []string, err error) {
+	results, err := c.Exec(context.Background(), sql).ReadAll()
+	if err != nil {
+		return nil, err
+	}
+	for _, row := range results[len(results)-1].Rows {
+		lines = append(lines, string(row[0]))
+	}
+	return lines, nil
+}
+
+func (w *workshop) must(c *pgconn.PgConn, sql string) []string {
+	lines, err := firstColumn(c, sql)
+	if err != nil {
+		w.t.Fatalf("%s: %v", sql, err)
+	}
+	return lines
+}
+
+// after is the schema after some changes, nil if one of them fails.
+func (w *workshop) after(changes ...string) []string {
+	defer w.must(w.inTurn, "rollback")
+	lines, _ := firstColumn(w.inTurn, "begin;"+strings.Join(changes, "")+schemaLines)
+	return lines
+}
+
+// try runs one pair, and tells what is wrong with it.
+func (w *workshop) try(a, b string) string {
+	w.must(w.admin, "create database atonce template pattern")
+	defer w.must(w.admin, "drop database atonce with (force)")
+	first, second := w.connect("atonce"), w.connect("atonce")
+	defer first.Close(context.Background())
+	defer second.Close(context.Background())
+	if _, err := firstColumn(first, "begin;"+a); err != nil {
+		return "" // it is wrong by itself
+	}
+	done := make(chan error, 1)
+	go func() {
+		_, err := firstColumn(second, b)
+		done <- err
+	}()
+	for len(done) == 0 && w.must(w.admin, fmt.Sprintf("select cardinality(pg_blocking_pids(%d))", second.PID()))[0] == "0" {
+		time.Sleep(200 * time.Microsecond)
+	}
+	w.must(first, "commit")
+	failed := <-done
+	if e, ok := failed.(*pgconn.PgError); failed != nil && (!ok || e.Code == string(pgerr.InternalError)) {
+		return failed.Error()
+	}
+	got, err := firstColumn(first, schemaLines)
+	if err != nil {
+		return err.Error()
+	}
+	want := w.after(a)
+	if failed == nil {
+		if want = w.after(a, b); !slices.Equal(got, want) && slices.Equal(got, w.after(b, a)) {
+			return ""
+		}
+	}
+	if want == nil {
+		return "both succeed, but not in turn"
+	}
+	var fault []string
+	for sign, lists := range map[string][2][]string{"missing": {want, got}, "too much": {got, want}} {
+		for _, line := range lists[0] {
+			if !slices.Contains(lists[1], line) {
+				fault = append(fault, sign+": "+line)
+			}
+		}
+	}
+	return strings.Join(fault, "\n")
+}
