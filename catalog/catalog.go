@@ -34,6 +34,8 @@ type Snapshot interface {
 	Find(desc.Lookup) desc.Object
 	// All lists the objects of a class, in order of OID.
 	All(class types.OID) iter.Seq[desc.Object]
+	// Own lists all objects of the database, in no order, and none of those that databases share.
+	Own() iter.Seq[desc.Object]
 	// Count is how many objects of a class there are.
 	Count(class types.OID) int
 	// Dependents lists the objects that need the given one (Sub 0: or any part of it).

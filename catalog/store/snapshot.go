@@ -45,6 +45,16 @@ func (s *snapshot) All(class types.OID) iter.Seq[desc.Object] {
 	return slices.Values(s.in(class).list(class))
 }
 
+func (s *snapshot) Own() iter.Seq[desc.Object] {
+	return func(yield func(desc.Object) bool) {
+		for _, o := range s.own.objects.all() {
+			if !yield(o) {
+				return
+			}
+		}
+	}
+}
+
 func (s *snapshot) Dependents(on desc.ID) []desc.ID {
 	sub := on.Sub
 	on.Sub = 0

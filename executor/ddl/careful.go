@@ -3,6 +3,7 @@ package ddl
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 
 	"datapunk/catalog"
@@ -68,18 +69,24 @@ func (w *careful) Delete(ctx context.Context, id desc.ID) error {
 }
 
 func (w *careful) Put(ctx context.Context, o desc.Object) error {
+	before := w.x.object(o.ID())
+	if _, table := o.(*desc.Relation); w.rebinds && before != nil && !table { // a table's rows may have been written by now
+		if err := w.Lock(ctx, o.ID()); err != nil {
+			return err
+		}
+	}
 	w.rebinds = false
 	var had map[desc.ID]bool
-	for _, n := range o.Needs() {
-		if n.On.OID < desc.FirstUser || n.On.Class == o.ID().Class && n.On.OID == o.ID().OID {
-			continue
-		}
+	for id := range neededBy(o) {
 		if had == nil {
-			had = neededBy(w.x.object(o.ID()))
+			had = map[desc.ID]bool{}
+			for id := range neededBy(before) {
+				had[id] = true
+			}
 		}
-		if !had[n.On] {
-			had[n.On] = true
-			if err := w.keep(n.On); err != nil {
+		if !had[id] {
+			had[id] = true
+			if err := w.keep(id); err != nil {
 				return err
 			}
 		}
@@ -87,15 +94,24 @@ func (w *careful) Put(ctx context.Context, o desc.Object) error {
 	return w.Writer.Put(ctx, o)
 }
 
-// neededBy is the set of what an object needs, which may be nil.
-func neededBy(o desc.Object) map[desc.ID]bool {
-	set := map[desc.ID]bool{}
-	if o != nil {
+// neededBy gives the objects and roles that an object needs, of those that can be dropped. The object may be nil.
+func neededBy(o desc.Object) iter.Seq[desc.ID] {
+	return func(yield func(desc.ID) bool) {
+		if o == nil {
+			return
+		}
+		self := o.ID()
 		for _, n := range o.Needs() {
-			set[n.On] = true
+			if n.On.OID >= desc.FirstUser && (n.On.Class != self.Class || n.On.OID != self.OID) && !yield(n.On) {
+				return
+			}
+		}
+		for role := range desc.RolesOf(o) {
+			if role >= desc.FirstUser && !yield(desc.ID{Class: desc.ClassRole, OID: role}) {
+				return
+			}
 		}
 	}
-	return set
 }
 
 // keep locks what is needed, and checks that it is still what the statement took it for.
@@ -159,6 +175,9 @@ func described(c catalog.Snapshot, id desc.ID) desc.ID {
 // lockObject locks an object of any class, and moves on to the latest catalog.
 func (x *Executor) lockObject(id desc.ID, mode kv.Mode) error {
 	object := kv.ObjectID{Database: uint32(x.Database), Class: uint32(id.Class), Object: uint32(id.OID)}
+	if id.Class == desc.ClassRole { // of all databases
+		object.Database = 0
+	}
 	err := x.Txn.LockRelation(x.Context, object, mode, kv.Wait{Policy: kv.Skip})
 	waits := errors.Is(err, kv.ErrSkipped)
 	if waits {

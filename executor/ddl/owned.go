@@ -126,35 +126,11 @@ func (x *Executor) usesOf(role types.OID) ([]string, error) {
 			return nil, err
 		}
 		n := 0
-		for o := range other.All(desc.ClassRelation) {
-			if r := o.(*desc.Relation); r.OID >= desc.FirstUser && r.Kind != desc.Index && (r.Owner == role ||
-				slices.ContainsFunc(r.Grants, func(g desc.Grant) bool { return g.Grantee == role || g.Grantor == role })) {
-				n++
-			}
-			for _, p := range o.(*desc.Relation).Policies {
-				if slices.Contains(p.Roles, role) {
+		for o := range other.Own() {
+			for named := range desc.RolesOf(o) {
+				if named == role {
 					n++
 				}
-			}
-		}
-		for o := range other.All(desc.ClassType) {
-			if o.(*desc.Type).Owner == role {
-				n++
-			}
-		}
-		for o := range other.All(desc.ClassProc) {
-			if o.(*desc.Function).Owner == role {
-				n++
-			}
-		}
-		for o := range other.All(desc.ClassOperator) {
-			if o.(*desc.Operator).Owner == role {
-				n++
-			}
-		}
-		for o := range other.All(desc.ClassSchema) {
-			if s := o.(*desc.Schema); s.Owner == role {
-				n++
 			}
 		}
 		if err := x.largeObjectsOf([]types.OID{role}, d.OID, func(types.OID, *largeobject.Head) error {

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -174,6 +175,12 @@ func (x *Executor) dropRole(u *logical.DropRole) error {
 			return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to drop superusers")
 		case r.OID < desc.FirstUser:
 			return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop role %s because it is required by the database system", r.Name)
+		}
+		if err := x.lockObject(r.ID(), kv.AccessExclusive); err != nil {
+			return err
+		}
+		if x.object(r.ID()) == nil {
+			return x.gone(r.ID())
 		}
 		uses, err := x.usesOf(r.OID)
 		if err != nil {

@@ -174,3 +174,28 @@ func (w *workshop) try(a, b string) string {
 	}
 	return strings.Join(fault, "\n")
 }
+
+// A role stays as long as anything in another database names it.
+func TestRoleOfOtherDatabase(t *testing.T) {
+	w := &workshop{t: t, url: Start(t)}
+	admin := w.connect("postgres")
+	w.must(admin, "create role guest")
+	w.must(admin, "create database other")
+	other := w.connect("other")
+	w.must(other, "create table t (a int); create schema s; create function f() returns int return 1")
+	for _, use := range []string{
+		"grant usage on schema s to guest",
+		"grant select (a) on t to guest",
+		"grant execute on function f to guest",
+		"alter default privileges grant select on tables to guest",
+		`create collation c from "C"; alter collation c owner to guest`,
+	} {
+		w.must(other, use)
+		_, err := firstColumn(admin, "drop role guest")
+		if e, ok := err.(*pgconn.PgError); !ok || e.Detail != "1 object in database other" {
+			t.Fatalf("after %s: %v", use, err)
+		}
+		w.must(other, "drop owned by guest")
+	}
+	w.must(admin, "drop role guest")
+}

@@ -1,0 +1,73 @@
+package desc
+
+import (
+	"iter"
+	"slices"
+
+	"datapunk/types"
+)
+
+// RolesOf gives the roles that an object names: its owner, who has privileges on it, and what a role is a member of. A role comes
+// once for the object, once for each column and once for each policy, as in pg_shdepend.
+func RolesOf(o Object) iter.Seq[types.OID] {
+	var roles []types.OID
+	add := func(owner types.OID, grants []Grant) {
+		first := len(roles)
+		roles = append(roles, owner)
+		for _, g := range grants {
+			if g.Grantee != g.Grantor { // which only the owner is
+				roles = append(roles, g.Grantee)
+			}
+		}
+		slices.Sort(roles[first:])
+		roles = roles[:first+len(slices.Compact(roles[first:]))]
+	}
+	switch o := o.(type) {
+	case *Relation:
+		if o.Kind == Index {
+			break
+		}
+		add(o.Owner, o.Grants)
+		for n := range o.Numbers() {
+			if grants := o.ColumnGrants(n); grants != nil {
+				add(0, grants)
+			}
+		}
+		for i := range o.Policies {
+			roles = append(roles, o.Policies[i].Roles...)
+		}
+	case *Role:
+		for _, m := range o.MemberOf {
+			add(m.Role, nil)
+		}
+	case *Type:
+		add(o.Owner, nil)
+	case *Function:
+		add(o.Owner, nil)
+	case *Operator:
+		add(o.Owner, nil)
+	case *OperatorFamily:
+		add(o.Owner, nil)
+	case *OperatorClass:
+		add(o.Owner, nil)
+	case *Extension:
+		add(o.Owner, nil)
+	case *UserMapping:
+		add(o.Role, nil)
+	case *Schema:
+		add(o.Owner, o.Grants)
+	case *Database:
+		add(o.Owner, o.Grants)
+	case *DefaultGrants:
+		add(o.Role, o.Grants)
+	case *ObjectGrants:
+		add(o.Owner, o.Grants)
+	case *Parameter:
+		add(0, o.Grants)
+	case PlacedObject:
+		add(o.Place().Owner, nil)
+	case PlainObject:
+		add(o.Common().Owner, o.Common().Grants)
+	}
+	return slices.Values(slices.DeleteFunc(roles, func(role types.OID) bool { return role == 0 }))
+}
