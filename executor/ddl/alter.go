@@ -61,10 +61,7 @@ func (x *Executor) alter(u *logical.Alter) error {
 			return err
 		}
 	}
-	if slices.ContainsFunc(u.Actions, setsType) {
-		return x.stillComparable(u.Bound.OID)
-	}
-	return nil
+	return x.stillReferring(u.Bound, u.Actions)
 }
 
 // rewriting tells why the actions of an ALTER TABLE would have PostgreSQL write the table again, as bits; 0 if they do not.

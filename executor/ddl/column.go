@@ -338,11 +338,13 @@ func (x *Executor) setType(r *desc.Relation, a *logical.SetType) (err error) {
 	old := r
 	r = r.Clone()
 	col := &r.Columns[a.Column-1]
-	col.Type, col.Mod, col.Collation = a.Type, a.Mod, a.Collation
-	if a.Default != "" {
-		col.Default = a.Default
+	if converts(col, a) { // and so every row gets a value of its own
+		col.HasMissing, col.Missing = false, nil
 	}
-	col.HasMissing, col.Missing = false, nil
+	if col.Default, err = x.Bind("", snapshot, nil, false).DefaultAs(col, snapshot.Type(a.Type), a.Mod); err != nil {
+		return err
+	}
+	col.Type, col.Mod, col.Collation = a.Type, a.Mod, a.Collation
 	if err := x.retype(old, r, a); err != nil {
 		return err
 	}

@@ -76,19 +76,6 @@ func (x *Executor) dropUnique(r *desc.Relation, k held, cascade bool) error {
 	if err := x.dropping().needing(&logical.Drop{Objects: []desc.ID{constraint}, Cascade: cascade}, constraint, desc.ID{Class: desc.ClassRelation, OID: k.index}); err != nil {
 		return err
 	}
-	if err := x.change(r.OID, func(r *desc.Relation) {
-		r.Uniques = slices.DeleteFunc(r.Uniques, func(u desc.Unique) bool { return u.OID == k.oid })
-	}); err != nil {
-		return err
-	}
-	r = x.Writer.Snapshot().Relation(r.OID)
-	if r.Primary == k.index {
-		if err := x.unkey(r, k.index); err != nil {
-			return err
-		}
-		// Its storage was the rows' own, which the rewrite has dropped.
-		return x.Writer.Delete(x.Context, desc.ID{Class: desc.ClassRelation, OID: k.index})
-	}
 	return x.remove(desc.ID{Class: desc.ClassRelation, OID: k.index})
 }
 

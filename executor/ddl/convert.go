@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/kv"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -44,30 +45,94 @@ func setsType(a logical.Action) bool {
 	return ok
 }
 
+// converts tells whether a column's values are written anew for its new type.
+func converts(c *desc.Column, a *logical.SetType) bool { return a.Using != "" || c.Type != a.Type }
+
 // convertColumns writes a table anew whose columns have other types than in old. numbers are its columns by those of the actions.
 func (x *Executor) convertColumns(old *desc.Relation, numbers map[int16]int16, retyped []*logical.SetType) error {
 	if old.Source != nil || old.Kind == desc.CompositeRel {
 		return nil
 	}
-	values := map[int16]string{}
+	values, changed, reorders := map[int16]string{}, map[int16]bool{}, false
 	for _, a := range retyped {
-		if n := numbers[a.Column]; a.Using != "" || old.Columns[n-1].Type != a.Type {
-			values[n] = bind.Renumbered(a.Using, numbers)
+		switch n := numbers[a.Column]; {
+		case converts(&old.Columns[n-1], a):
+			values[n], changed[n] = bind.Renumbered(a.Using, numbers), true
+		case old.Columns[n-1].Collation != a.Collation: // the values stay, but keys are made by the collation
+			changed[n] = true
+			reorders = reorders || slices.ContainsFunc(old.Indexes, func(oid types.OID) bool {
+				index := x.Writer.Snapshot().Relation(oid)
+				return index != nil && indexMentions(index.Index, n)
+			})
 		}
 	}
-	if len(values) == 0 {
-		return nil
+	var how *changes
+	if len(values) > 0 {
+		how = &changes{exprs: values}
 	}
-	if err := x.rewrite(old, x.Writer.Snapshot().Relation(old.OID).Clone(), &changes{exprs: values}, nil); err != nil {
-		return err
+	if how != nil || reorders {
+		if err := x.rewrite(old, x.Writer.Snapshot().Relation(old.OID).Clone(), how, nil); err != nil {
+			return err
+		}
 	}
 	r := x.Writer.Snapshot().Relation(old.OID)
 	for i := range r.Checks {
-		if slices.ContainsFunc(r.Checks[i].Columns, func(n int16) bool { _, ok := values[n]; return ok }) {
-			if err := x.validateCheck(r, &r.Checks[i]); err != nil {
+		if k := &r.Checks[i]; !k.NotValid && slices.ContainsFunc(k.Columns, func(n int16) bool { return changed[n] }) {
+			if err := x.validateCheck(r, k); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// stillReferring checks the foreign keys from and to the columns whose types have changed: that they can be compared, and that
+// every row still finds the one that it points to. was is the table as the actions found it.
+func (x *Executor) stillReferring(was *desc.Relation, actions []logical.Action) error {
+	changed := map[string]bool{}
+	for _, a := range actions {
+		if a, ok := a.(*logical.SetType); ok && int(a.Column) <= len(was.Columns) {
+			c := &was.Columns[a.Column-1]
+			changed[c.Name] = converts(c, a) || c.Collation != a.Collation
+		}
+	}
+	if len(changed) == 0 {
+		return nil
+	}
+	family := map[types.OID]bool{}
+	var referring []types.OID
+	for _, r := range x.Writer.Snapshot().Relation(was.OID).Family(x.Writer.Snapshot()) {
+		family[r.OID], referring = true, append(append(referring, r.OID), r.References...)
+	}
+	touches := func(table types.OID, columns []int16) bool {
+		return family[table] && slices.ContainsFunc(columns, func(n int16) bool { return changed[x.Writer.Snapshot().Relation(table).Columns[n-1].Name] })
+	}
+	slices.Sort(referring)
+	for _, from := range slices.Compact(referring) {
+		for _, f := range x.Writer.Snapshot().Relation(from).ForeignKeys {
+			if !f.Guard && (touches(from, f.Columns) || touches(f.Target, f.Keys)) {
+				if err := x.revalidate(from, &f); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// revalidate does so for one foreign key of a table.
+func (x *Executor) revalidate(from types.OID, f *desc.ForeignKey) error {
+	for _, oid := range []types.OID{from, f.Target} {
+		if err := x.lock(oid, kv.AccessExclusive); err != nil {
+			return err
+		}
+	}
+	r, target := x.Writer.Snapshot().Relation(from), x.Writer.Snapshot().Relation(f.Target)
+	if r == nil || target == nil {
+		return catalog.Overtaken()
+	}
+	if err := x.comparable(f, r, target); err != nil || f.NotValid {
+		return err
+	}
+	return x.validateForeign(r, target, f)
 }

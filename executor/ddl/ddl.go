@@ -362,6 +362,14 @@ func makeName(first, second, label string) string {
 
 // remove deletes one object and its storage, and takes it off its table.
 func (x *Executor) remove(id desc.ID) error {
+	if t := x.keyedBy(id); t != nil {
+		return x.dropPrimary(t)
+	}
+	return x.erase(id)
+}
+
+// erase is remove, but leaves rows that lie by an index as they are.
+func (x *Executor) erase(id desc.ID) error {
 	if err := x.lockAround(x.object(id)); err != nil {
 		return err
 	}
@@ -371,6 +379,9 @@ func (x *Executor) remove(id desc.ID) error {
 		if rel.Index != nil {
 			if t := snapshot.Relation(rel.Index.Table); t != nil {
 				clustered = t.Primary == rel.OID
+				if err := x.forgetIndex(t, rel.OID); err != nil {
+					return err
+				}
 				if err := x.change(t.OID, func(t *desc.Relation) {
 					t.Indexes = without(t.Indexes, rel.OID)
 					t.Uniques = slices.DeleteFunc(t.Uniques, func(u desc.Unique) bool { return u.Index == rel.OID })

@@ -65,7 +65,7 @@ func (d *dropping) run(u *logical.Drop) error {
 		return err
 	}
 	for _, o := range d.list {
-		if err := d.x.dropOne(o); err != nil {
+		if err := d.dropOne(o); err != nil {
 			return err
 		}
 	}
@@ -114,8 +114,7 @@ func (d *dropping) permitted(id desc.ID, u *logical.Drop) error {
 			return nil
 		}
 		if whole := snapshot.Relation(o.Index.Parent); whole != nil && !slices.Contains(u.Objects, whole.ID()) {
-			return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop index %s because index %s requires it", o.Name, whole.Name).
-				WithHint("You can drop index %s instead.", whole.Name)
+			return x.partOfWhole(o)
 		}
 		if t := snapshot.Relation(o.Index.Table); t != nil && !slices.Contains(u.Objects, t.ID()) {
 			for _, k := range t.Uniques {
@@ -149,6 +148,13 @@ func (d *dropping) permitted(id desc.ID, u *logical.Drop) error {
 		}
 	}
 	return nil
+}
+
+// partOfWhole refuses to drop the index of a partition without that of the partitioned table.
+func (x *Executor) partOfWhole(index *desc.Relation) error {
+	whole := x.Writer.Snapshot().Relation(index.Index.Parent)
+	return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop index %s because index %s requires it", index.Name, whole.Name).
+		WithHint("You can drop index %s instead.", whole.Name)
 }
 
 // lockAround locks the relations that change when an object goes.
@@ -365,7 +371,7 @@ func (d *dropping) needing(u *logical.Drop, parts ...desc.ID) error {
 		return err
 	}
 	for _, o := range d.list {
-		if err := d.x.dropOne(o); err != nil {
+		if err := d.dropOne(o); err != nil {
 			return err
 		}
 	}
@@ -411,6 +417,19 @@ func (x *Executor) object(id desc.ID) desc.Object {
 		return nil
 	}
 	return x.Writer.Snapshot().Get(id.Class, id.OID)
+}
+
+// forgetIndex removes the comments on an index of a table, and on the constraint that it keeps.
+func (x *Executor) forgetIndex(t *desc.Relation, index types.OID) error {
+	for _, u := range t.Uniques {
+		if u.Index != index {
+			continue
+		}
+		if err := x.forget(desc.ID{Class: desc.ClassConstraint, OID: u.OID}); err != nil {
+			return err
+		}
+	}
+	return x.forget(desc.ID{Class: desc.ClassRelation, OID: index})
 }
 
 // forget removes the comment on an object or a part of one.
@@ -724,8 +743,11 @@ func (x *Executor) relationName(r *desc.Relation) string {
 	return x.qualified(r)
 }
 
-func (x *Executor) dropOne(o doomed) error {
-	switch {
+func (d *dropping) dropOne(o doomed) error {
+	x := d.x
+	switch keyed := x.keyedBy(o.id); {
+	case keyed != nil && d.seen[keyed.ID()]: // the rows go too
+		return x.erase(o.id)
 	case o.id.Class == desc.ClassRelation && o.id.Sub != 0:
 		return x.removeColumn(o.id.OID, o.id.Sub)
 	case o.id.Class == desc.ClassConstraint && o.table == nil:
@@ -746,4 +768,14 @@ func (x *Executor) dropOne(o doomed) error {
 			}
 		}
 	})
+}
+
+// keyedBy is the table whose rows lie by an index, or nil if the object is no such index.
+func (x *Executor) keyedBy(id desc.ID) *desc.Relation {
+	if i, ok := x.object(id).(*desc.Relation); ok && i.Index != nil {
+		if t := x.Writer.Snapshot().Relation(i.Index.Table); t != nil && t.Primary == i.OID {
+			return t
+		}
+	}
+	return nil
 }

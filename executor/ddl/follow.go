@@ -93,7 +93,7 @@ func carried(r, now, child *desc.Relation, a logical.Action) logical.Action {
 			return nil // done already, by way of another parent
 		}
 		next := *a
-		next.Column, next.Using, next.Default = numbers[a.Column], bind.Renumbered(a.Using, numbers), bind.Renumbered(a.Default, numbers)
+		next.Column, next.Using = numbers[a.Column], bind.Renumbered(a.Using, numbers)
 		return &next
 	case *logical.SetDefault:
 		return &logical.SetDefault{Column: numbers[a.Column], Default: a.Default}
@@ -294,7 +294,7 @@ func (x *Executor) mayFollow(r *desc.Relation, a logical.Action, only, below boo
 					WithDetail("This feature is not yet supported on partitioned tables.")
 			}
 		}
-		if only && a.Constraint.Kind == 'p' {
+		if only && a.Constraint.Kind == 'p' && r.Partition != nil {
 			if err := x.notNullBelow(r, a.Constraint.Columns...); err != nil {
 				return err
 			}
@@ -321,8 +321,11 @@ func (x *Executor) mayFollow(r *desc.Relation, a logical.Action, only, below boo
 			if k.name == a.Name && k.parent != 0 {
 				return refuse("cannot drop inherited constraint \"%s\" of relation \"%s\"", a.Name, r.Name)
 			}
+			if i := x.Writer.Snapshot().Relation(k.index); k.name == a.Name && i != nil && i.Index.Parent != 0 {
+				return x.partOfWhole(i)
+			}
 		}
-		if only && r.Partition != nil && hasConstraint(r, a.Name) {
+		if only && r.Partition != nil && slices.ContainsFunc(r.Checks, func(k desc.Check) bool { return k.Name == a.Name }) {
 			return pgerr.New(pgerr.InvalidTableDefinition, "cannot remove constraint from only the partitioned table when partitions exist").WithHint("Do not specify the ONLY keyword.")
 		}
 	}

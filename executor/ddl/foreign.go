@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
@@ -107,33 +108,6 @@ func (x *Executor) comparable(f *desc.ForeignKey, r, target *desc.Relation) erro
 		if !system.Compares(to, from) && !x.Bind("", snapshot, nil, false).Implicit(from, to) {
 			return pgerr.Newf(pgerr.DatatypeMismatch, "foreign key constraint \"%s\" cannot be implemented", f.Name).
 				WithDetail("Key columns \"%s\" and \"%s\" are of incompatible types: %s and %s.", own.Name, key.Name, x.typeName(from), x.typeName(to))
-		}
-	}
-	return nil
-}
-
-// stillComparable checks the foreign keys from and to a table whose columns changed their types.
-func (x *Executor) stillComparable(table types.OID) error {
-	snapshot := x.Writer.Snapshot()
-	r := snapshot.Relation(table)
-	for i := range r.ForeignKeys {
-		if target := snapshot.Relation(r.ForeignKeys[i].Target); target != nil {
-			if err := x.comparable(&r.ForeignKeys[i], r, target); err != nil {
-				return err
-			}
-		}
-	}
-	for _, oid := range r.References {
-		from := snapshot.Relation(oid)
-		if from == nil || oid == table {
-			continue
-		}
-		for i := range from.ForeignKeys {
-			if f := &from.ForeignKeys[i]; f.Target == table {
-				if err := x.comparable(f, from, r); err != nil {
-					return err
-				}
-			}
 		}
 	}
 	return nil
@@ -425,6 +399,8 @@ func (x *Executor) validateForeign(r, target *desc.Relation, f *desc.ForeignKey)
 			WithDetail("Key (%s)=(%s) is not present in table \"%s\".", strings.Join(names, ", "), strings.Join(texts, ", "), target.Name)
 		if mixed := row[len(f.Columns)]; vector.Of[bool](mixed)[mixed.Index(i)] {
 			e.WithDetail("MATCH FULL does not allow mixing of null and nonnull key values.")
+		} else if !x.isOwner(r.Owner) && (r.Secured || privilege.Relation(r).Allows(x.Writer.Snapshot(), x.User, desc.Select) != nil) {
+			e.WithDetail("Key is not present in table \"%s\".", target.Name)
 		}
 		e.Constraint = f.Name
 		return x.about(r, e)

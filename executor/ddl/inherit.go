@@ -196,7 +196,7 @@ func (x *Executor) partOfIndex(index *desc.Relation, child types.OID, fresh, inv
 		for _, oid := range r.Indexes {
 			have := snapshot.Relation(oid)
 			at := slices.IndexFunc(r.Uniques, func(u desc.Unique) bool { return u.Index == oid })
-			if have.Index.Parent == 0 && (invalid || !have.Index.Invalid) && (of == nil || at >= 0) && sameIndex(have.Index, &def) {
+			if have.Index.Parent == 0 && (invalid || !have.Index.Invalid) && (of == nil || at >= 0) && r.Excluding(oid) == nil && sameIndex(have.Index, &def) {
 				if of != nil {
 					if err := x.change(child, func(r *desc.Relation) { r.Uniques[at].Parent = of.OID }); err != nil {
 						return err
@@ -233,7 +233,7 @@ func (x *Executor) partOfIndex(index *desc.Relation, child types.OID, fresh, inv
 		return err
 	}
 	def.Parent = index.OID
-	name := x.freeName(r.Schema, r.Name, strings.Join(names, "_"), "idx", nil)
+	name := x.freeName(r.Schema, r.Name, joined(names), "idx", nil)
 	space, err := x.spaceFor(index.Space, r.Persistence, r.Partition != nil)
 	if err != nil {
 		return err
@@ -309,6 +309,19 @@ func (x *Executor) mergedCheck(table types.OID, c *logical.Constraint, fresh boo
 	return true, x.change(table, func(r *desc.Relation) { r.Checks[at].Foreign = r.Bound != nil })
 }
 
+// spreadNotNull makes the columns of a table's new primary key NOT NULL in its children, whatever keys those have or get.
+func (x *Executor) spreadNotNull(r *desc.Relation, c *logical.Constraint) error {
+	if c.Kind != 'p' || c.Only {
+		return nil
+	}
+	for _, n := range r.Uniques[len(r.Uniques)-1].Columns {
+		if err := x.follow(r.OID, &logical.SetNotNull{Column: n, NotNull: true}, false, false); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // spread gives the children of a table a new constraint of it.
 func (x *Executor) spread(table types.OID, c *logical.Constraint, fresh bool) error {
 	r := x.Writer.Snapshot().Relation(table)
@@ -316,8 +329,8 @@ func (x *Executor) spread(table types.OID, c *logical.Constraint, fresh bool) er
 	case 'x':
 		return nil
 	case 'p', 'u':
-		if r.Partition == nil {
-			return nil
+		if err := x.spreadNotNull(r, c); err != nil || r.Partition == nil {
+			return err
 		}
 		if c.Only {
 			return x.incomplete(r.Uniques[len(r.Uniques)-1].Index)

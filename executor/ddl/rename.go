@@ -144,12 +144,12 @@ func (x *Executor) renameColumn(r *desc.Relation, u *logical.Rename) error {
 }
 
 func (x *Executor) renameConstraint(r *desc.Relation, old, name string) error {
-	if hasConstraint(r, name) {
-		return pgerr.Newf(pgerr.DuplicateObject, "constraint \"%s\" for relation \"%s\" already exists", name, r.Name)
-	}
 	for _, k := range constraintsOf(r) {
 		if k.name != old {
 			continue
+		}
+		if hasConstraint(r, name) {
+			return pgerr.Newf(pgerr.DuplicateObject, "constraint \"%s\" for relation \"%s\" already exists", name, r.Name)
 		}
 		if k.index != 0 {
 			if err := x.freeRelation(r.Schema, name); err != nil {

@@ -6,9 +6,9 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/eval"
-	"datapunk/types"
 	"datapunk/types/keycodec"
 	"datapunk/types/vector"
+	"slices"
 )
 
 // changes are what becomes other in the rows of a table that is written anew.
@@ -185,11 +185,16 @@ func (x *Executor) eachRow(r *desc.Relation, fn func([]*vector.Vector) error) er
 	}
 }
 
-// unkey gives the rows of a table whose primary key is dropped their numbers as keys.
-func (x *Executor) unkey(r *desc.Relation, index types.OID) error {
-	old := r
-	r = r.Clone()
-	r.Primary = 0
-	r.Indexes = without(r.Indexes, index)
-	return x.rewrite(old, r, nil, nil)
+// dropPrimary drops the primary key by which a table's rows lie, and gives them their numbers as keys.
+func (x *Executor) dropPrimary(old *desc.Relation) error {
+	r, index := old.Clone(), desc.ID{Class: desc.ClassRelation, OID: old.Primary}
+	r.Primary, r.Indexes = 0, without(r.Indexes, index.OID)
+	r.Uniques = slices.DeleteFunc(r.Uniques, func(u desc.Unique) bool { return u.Index == index.OID })
+	if err := x.rewrite(old, r, nil, nil); err != nil {
+		return err
+	}
+	if err := x.forgetIndex(old, index.OID); err != nil {
+		return err
+	}
+	return x.Writer.Delete(x.Context, index) // its storage was the rows' own, which the rewrite has dropped
 }

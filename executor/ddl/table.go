@@ -218,7 +218,8 @@ func (x *Executor) constraint(table types.OID, c *logical.Constraint, fresh bool
 // ownConstraint adds a constraint to one table, not to its children.
 func (x *Executor) ownConstraint(table types.OID, c *logical.Constraint, fresh bool) error {
 	r := x.Writer.Snapshot().Relation(table).Clone()
-	if c.Name != "" && hasConstraint(r, c.Name) && (c.Kind != 'x' || x.Writer.Snapshot().RelationNamed(r.Schema, c.Name) == nil) {
+	indexed := c.Kind != 'c' && c.Kind != 'f' && c.Index == 0 // the name of its index is what is taken first
+	if c.Name != "" && hasConstraint(r, c.Name) && (!indexed || x.Writer.Snapshot().RelationNamed(r.Schema, c.Name) == nil) {
 		return pgerr.Newf(pgerr.DuplicateObject, "constraint \"%s\" for relation \"%s\" already exists", c.Name, r.Name)
 	}
 	if c.Kind == 'p' && !fresh {

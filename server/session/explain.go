@@ -198,10 +198,10 @@ func (s *Session) showPlan(x *execution, p *plan.Plan, column client.Column, o e
 	tree := explain.Tree(p, shown{s, snapshot}, o.Options, m.actual())
 	var lines []string
 	if o.markup != nil {
-		lines = []string{o.markup(explainJSON(tree, o, s.steering(), float64(planning)/1000, float64(running)/1000))}
+		lines = []string{o.markup(explainJSON(tree, o, s.steering(o), float64(planning)/1000, float64(running)/1000))}
 	} else {
 		lines = explain.Text(tree, o.Options)
-		if list := s.steering(); o.settings && len(list) > 0 {
+		if list := s.steering(o); len(list) > 0 {
 			text := make([]string, len(list))
 			for i, x := range list {
 				text[i] = x[0] + " = '" + x[1] + "'"
@@ -226,8 +226,11 @@ func (s *Session) showPlan(x *execution, p *plan.Plan, column client.Column, o e
 }
 
 // steering lists the settings that PostgreSQL shows with plans and that are not at their
-// defaults.
-func (s *Session) steering() [][2]string {
+// defaults, if they are asked for.
+func (s *Session) steering(o explainOptions) [][2]string {
+	if !o.settings {
+		return nil
+	}
 	var out [][2]string
 	all := setting.All()
 	for i := range all {

@@ -130,7 +130,7 @@ func (t *alteration) setType(c *pg.AlterTableCmd) ([]logical.Action, error) {
 	}
 	a, col, to, s := r.SetType, r.column, r.to, r.scope
 	if t.rel.Source != nil {
-		return one(a), t.defaultAs(a, col, to)
+		return one(a), nil
 	}
 	e, err := b.coerce(r.value, to, a.Mod, types.Assignment, -1)
 	if err != nil {
@@ -141,32 +141,28 @@ func (t *alteration) setType(c *pg.AlterTableCmd) ([]logical.Action, error) {
 			return nil, err
 		}
 	}
-	if err := t.defaultAs(a, col, to); err != nil {
+	if col.Default, err = b.DefaultAs(col, to, a.Mod); err != nil {
 		return nil, err
 	}
 	col.Type, col.Mod, col.Collation = to.OID, a.Mod, a.Collation
-	if a.Default != "" {
-		col.Default = a.Default
-	}
 	also, err := t.retyped(a.Column, col, d.TypeName)
 	return append(one(a), also...), err
 }
 
-// defaultAs casts a column's default to its new type.
-func (t *alteration) defaultAs(a *logical.SetType, col *desc.Column, to *types.Type) error {
+// DefaultAs is a column's default, cast to the column's new type.
+func (b *Binder) DefaultAs(col *desc.Column, to *types.Type, mod int32) (stored string, err error) {
 	if col.Default == "" || col.Generated {
-		return nil
+		return col.Default, nil
 	}
-	old, err := t.b.Stored(col.Default, nil)
+	old, err := b.Stored(col.Default, nil)
 	if err != nil {
-		return err
+		return "", err
 	}
-	if !t.b.canCoerce(old.Type(), to, types.Assignment) {
-		return pgerr.Newf(pgerr.DatatypeMismatch, "default for column \"%s\" cannot be cast automatically to type %s", col.Name, t.b.typeName(to))
+	if !b.canCoerce(old.Type(), to, types.Assignment) {
+		return "", pgerr.Newf(pgerr.DatatypeMismatch, "default for column \"%s\" cannot be cast automatically to type %s", col.Name, b.typeName(to))
 	}
-	if old, err = t.b.coerce(old, to, a.Mod, types.Assignment, -1); err != nil {
-		return err
+	if old, err = b.coerce(old, to, mod, types.Assignment, -1); err != nil {
+		return "", err
 	}
-	a.Default, err = deparse.Stored(old, func(expr.ColumnID) (int16, bool) { return 0, false })
-	return err
+	return deparse.Stored(old, func(expr.ColumnID) (int16, bool) { return 0, false })
 }

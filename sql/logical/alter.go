@@ -118,7 +118,6 @@ type (
 		Using     string
 		Explicit  bool // the statement has USING
 		// Default is the column's default in the new type, if it has one.
-		Default string
 	}
 
 	// SetDefault changes a default; "" drops it.

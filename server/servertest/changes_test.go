@@ -17,39 +17,110 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-var pairs = flag.Int("pairs", 60, "how many pairs of changes TestChangesAtOnce tries")
+var pairs = flag.Int("pairs", 60, "how many pairs of changes TestChangesAtOnce tries, and how many series TestChangesFuzz")
 
-// schemaLines says what a database's catalog has, by names alone.
+// schemaLines says what a database has, by names alone. It fails if an index and its table disagree.
 const schemaLines = `
-select format('%s %s %s %s %s %s %s', oid::regclass, relkind, relpersistence, relacl, reloptions, relrowsecurity, pg_get_expr(relpartbound, oid)) from pg_class where oid >= 16384
+select format('%s %s %s %s %s %s %s', oid::regclass, relkind, relpersistence, relacl, reloptions, relrowsecurity, pg_get_expr(relpartbound, oid)) from pg_class where oid >= 16384 and oid::regclass::text !~ '^pg_toast'
 union all select format('%s.%s %s %s %s %s %s', attrelid::regclass, attname, format_type(atttypid, atttypmod), attnotnull, attacl, attstattarget, attinhcount)
-	from pg_attribute where attrelid >= 16384 and attnum > 0 and not attisdropped
+	from pg_attribute join pg_class c on c.oid = attrelid where attrelid >= 16384 and relkind not in ('i', 'I', 't') and attnum > 0 and not attisdropped
 union all select format('%s default %s', adrelid::regclass, pg_get_expr(adbin, adrelid)) from pg_attrdef
 union all select format('%s %s', conrelid::regclass, pg_get_constraintdef(oid)) from pg_constraint where oid >= 16384
-union all select pg_get_indexdef(indexrelid) from pg_index where indexrelid >= 16384
+union all select pg_get_indexdef(indexrelid) from pg_index where indexrelid >= 16384 and indrelid::regclass::text !~ '^pg_toast'
 union all select format('%s %s', tgenabled, pg_get_triggerdef(oid)) from pg_trigger where not tgisinternal
 union all select format('%s has a trigger for a key', tgrelid::regclass) from pg_trigger where tgisinternal
 union all select pg_get_ruledef(oid) from pg_rewrite where ev_class >= 16384
 union all select format('%s %s %s', polrelid::regclass, polname, pg_get_expr(polqual, polrelid)) from pg_policy
 union all select format('%s inherits %s', inhrelid::regclass, inhparent::regclass) from pg_inherits
-union all select format('%s %s', proacl, pg_get_functiondef(oid)) from pg_proc where oid >= 16384
+union all select format('%s %s', proacl, pg_get_functiondef(oid)) from pg_proc where oid >= 16384 and probin is null
 union all select format('%s %s %s %s', oid::regtype, typacl, typnotnull, typdefault) from pg_type where oid >= 16384
 union all select format('%s %s', enumtypid::regtype, enumlabel) from pg_enum
 union all select format('%s %s', nspname, nspacl) from pg_namespace where oid >= 16384 and nspname !~ '^pg_'
 union all select pg_get_statisticsobjdef(oid) from pg_statistic_ext
 union all select format('%s is published', prrelid::regclass) from pg_publication_rel
 union all select format('%s: %s', pg_describe_object(classoid, objoid, objsubid), description) from pg_description where objoid >= 16384
+union all select format('%s has %s', oid::regclass, rows_of(oid)) from pg_class where oid >= 16384 and relkind in ('r', 'm')
+union all select concat(string_agg(bt_index_check(oid, true)::text, '')) from pg_class where oid >= 16384 and relkind = 'i' and relam = 403
 order by 1`
 
-// TestChangesAtOnce runs two changes of a schema at once: the second begins while the transaction of the first is open. What
-// comes of it must be what comes of them in turn, in one order or the other. The second may fail, but not with an internal error.
-func TestChangesAtOnce(t *testing.T) {
+// readChanges reads a schema, and statements that change it or its rows.
+func readChanges(t *testing.T) (schema string, changes []string) {
 	text, err := os.ReadFile("testdata/changes.sql")
 	if err != nil {
 		t.Fatal(err)
 	}
 	schema, list, _ := strings.Cut(strings.TrimSpace(string(text)), "\n\n")
-	changes := strings.Split(list, "\n")
+	return schema, strings.Split(list, "\n")
+}
+
+// TestChangesFuzz makes random changes of a schema, one after the other, here and on PostgreSQL. Each must fail on both or on
+// neither, and both must have the same afterwards.
+func TestChangesFuzz(t *testing.T) {
+	if *oracle == "" {
+		t.Skip("needs -oracle")
+	}
+	schema, changes := readChanges(t)
+	w := &workshop{t: t}
+	var servers []*pgconn.PgConn
+	for _, w.url = range []string{*oracle, Start(t)} {
+		admin := w.connect("postgres")
+		w.must(admin, "create database changes")
+		defer w.must(admin, "drop database changes with (force)")
+		servers = append(servers, w.connect("changes"))
+		w.must(servers[len(servers)-1], schema)
+	}
+	r := rand.New(rand.NewPCG(*fuzzSeed, 2))
+	for range *pairs {
+		series := make([]string, 30)
+		for i := range series {
+			series[i] = changes[r.IntN(len(changes))]
+		}
+		fault := w.compare(servers, series)
+		for i := len(series) - 1; i >= 0 && fault != ""; i-- {
+			shorter := slices.Delete(slices.Clone(series), i, i+1)
+			if still := w.compare(servers, shorter); still != "" {
+				series, fault = shorter, still
+			}
+		}
+		if fault != "" {
+			t.Errorf("%s\n%s", strings.Join(series, " "), fault)
+		}
+	}
+}
+
+// compare makes changes on two servers, undoes them, and tells the first difference.
+func (w *workshop) compare(servers []*pgconn.PgConn, series []string) string {
+	for _, c := range servers {
+		w.must(c, "begin")
+		defer w.must(c, "rollback")
+	}
+	for _, sql := range append(slices.Clip(series), schemaLines) {
+		var lines [2][]string
+		for i, c := range servers {
+			var err error
+			lines[i], err = firstColumn(c, "savepoint s;"+sql)
+			if e, ok := err.(*pgconn.PgError); ok && e.Code[:2] != "XX" { // of several things that are wrong, either may be said
+				lines[i] = []string{"an error"}
+			} else if ok {
+				lines[i] = []string{e.Error()}
+			} else if err != nil {
+				w.t.Fatalf("%s: %v", strings.Join(series, " "), err)
+			}
+			if err != nil {
+				w.must(c, "rollback to s")
+			}
+		}
+		if fault := differences(lines[0], lines[1]); fault != "" {
+			return fault
+		}
+	}
+	return ""
+}
+
+// TestChangesAtOnce runs two changes of a schema or its rows at once: the second begins while the transaction of the first is open. What
+// comes of it must be what comes of them in turn, in one order or the other. The second may fail, but not with an internal error.
+func TestChangesAtOnce(t *testing.T) {
+	schema, changes := readChanges(t)
 	w := &workshop{t: t, url: Start(t)}
 	w.admin = w.connect("postgres")
 	w.must(w.admin, "create database pattern")
@@ -74,8 +145,9 @@ func TestChangesAtOnce(t *testing.T) {
 		a, b := changes[r.IntN(len(changes))], changes[r.IntN(len(changes))]
 		if meet(a, b) || r.IntN(12) == 0 {
 			tried++
-			if fault := w.try(a, b); fault != "" {
-				t.Errorf("%s | %s\n%s", a, b, fault)
+			level := []string{"read committed", "repeatable read"}[r.IntN(2)]
+			if fault := w.try(a, b, level); fault != "" {
+				t.Errorf("%s | %s: %s\n%s", a, level, b, fault)
 			}
 		}
 	}
@@ -129,7 +201,7 @@ func (w *workshop) after(changes ...string) []string {
 }
 
 // try runs one pair, and tells what is wrong with it.
-func (w *workshop) try(a, b string) string {
+func (w *workshop) try(a, b, level string) string {
 	w.must(w.admin, "create database atonce template pattern")
 	defer w.must(w.admin, "drop database atonce with (force)")
 	first, second := w.connect("atonce"), w.connect("atonce")
@@ -140,7 +212,7 @@ func (w *workshop) try(a, b string) string {
 	}
 	done := make(chan error, 1)
 	go func() {
-		_, err := firstColumn(second, b)
+		_, err := firstColumn(second, "begin isolation level "+level+"; select;"+b+"commit")
 		done <- err
 	}()
 	for len(done) == 0 && w.must(w.admin, fmt.Sprintf("select cardinality(pg_blocking_pids(%d))", second.PID()))[0] == "0" {
@@ -164,14 +236,21 @@ func (w *workshop) try(a, b string) string {
 	if want == nil {
 		return "both succeed, but not in turn"
 	}
+	return differences(want, got)
+}
+
+// differences lists the lines that only one side has.
+func differences(want, got []string) string {
 	var fault []string
-	for sign, lists := range map[string][2][]string{"missing": {want, got}, "too much": {got, want}} {
-		for _, line := range lists[0] {
-			if !slices.Contains(lists[1], line) {
-				fault = append(fault, sign+": "+line)
+	only := func(sign string, in, notIn []string) {
+		for _, line := range in {
+			if !slices.Contains(notIn, line) {
+				fault = append(fault, sign+line)
 			}
 		}
 	}
+	only("missing: ", want, got)
+	only("too much: ", got, want)
 	return strings.Join(fault, "\n")
 }
 
