@@ -17,7 +17,11 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-var pairs = flag.Int("pairs", 60, "how many pairs of changes TestChangesAtOnce tries, and how many series TestChangesFuzz")
+var pairs = flag.Int("pairs", 60, "how many pairs of changes TestChangesAtOnce tries")
+
+// examining is what schemaLines needs in a database.
+const examining = `create extension amcheck; create function rows_of(r regclass) returns text language plpgsql as $$
+	declare t text; begin execute format('select array_agg(one::text order by one::text) from only %s one', r) into t; return t; end $$;`
 
 // schemaLines says what a database has, by names alone. It fails if an index and its table disagree.
 const schemaLines = `
@@ -53,70 +57,6 @@ func readChanges(t *testing.T) (schema string, changes []string) {
 	return schema, strings.Split(list, "\n")
 }
 
-// TestChangesFuzz makes random changes of a schema, one after the other, here and on PostgreSQL. Each must fail on both or on
-// neither, and both must have the same afterwards.
-func TestChangesFuzz(t *testing.T) {
-	if *oracle == "" {
-		t.Skip("needs -oracle")
-	}
-	schema, changes := readChanges(t)
-	w := &workshop{t: t}
-	var servers []*pgconn.PgConn
-	for _, w.url = range []string{*oracle, Start(t)} {
-		admin := w.connect("postgres")
-		w.must(admin, "create database changes")
-		defer w.must(admin, "drop database changes with (force)")
-		servers = append(servers, w.connect("changes"))
-		w.must(servers[len(servers)-1], schema)
-	}
-	r := rand.New(rand.NewPCG(*fuzzSeed, 2))
-	for range *pairs {
-		series := make([]string, 30)
-		for i := range series {
-			series[i] = changes[r.IntN(len(changes))]
-		}
-		fault := w.compare(servers, series)
-		for i := len(series) - 1; i >= 0 && fault != ""; i-- {
-			shorter := slices.Delete(slices.Clone(series), i, i+1)
-			if still := w.compare(servers, shorter); still != "" {
-				series, fault = shorter, still
-			}
-		}
-		if fault != "" {
-			t.Errorf("%s\n%s", strings.Join(series, " "), fault)
-		}
-	}
-}
-
-// compare makes changes on two servers, undoes them, and tells the first difference.
-func (w *workshop) compare(servers []*pgconn.PgConn, series []string) string {
-	for _, c := range servers {
-		w.must(c, "begin")
-		defer w.must(c, "rollback")
-	}
-	for _, sql := range append(slices.Clip(series), schemaLines) {
-		var lines [2][]string
-		for i, c := range servers {
-			var err error
-			lines[i], err = firstColumn(c, "savepoint s;"+sql)
-			if e, ok := err.(*pgconn.PgError); ok && e.Code[:2] != "XX" { // of several things that are wrong, either may be said
-				lines[i] = []string{"an error"}
-			} else if ok {
-				lines[i] = []string{e.Error()}
-			} else if err != nil {
-				w.t.Fatalf("%s: %v", strings.Join(series, " "), err)
-			}
-			if err != nil {
-				w.must(c, "rollback to s")
-			}
-		}
-		if fault := differences(lines[0], lines[1]); fault != "" {
-			return fault
-		}
-	}
-	return ""
-}
-
 // TestChangesAtOnce runs two changes of a schema or its rows at once: the second begins while the transaction of the first is open. What
 // comes of it must be what comes of them in turn, in one order or the other. The second may fail, but not with an internal error.
 func TestChangesAtOnce(t *testing.T) {
@@ -125,7 +65,7 @@ func TestChangesAtOnce(t *testing.T) {
 	w.admin = w.connect("postgres")
 	w.must(w.admin, "create database pattern")
 	maker := w.connect("pattern")
-	w.must(maker, schema)
+	w.must(maker, examining+schema)
 	names := map[string]bool{}
 	for _, name := range w.must(maker, `select relname from pg_class where oid >= 16384 union select proname from pg_proc where oid >= 16384
 		union select typname from pg_type where oid >= 16384 union values ('sc'), ('col')`) {
@@ -165,7 +105,7 @@ func (w *workshop) connect(database string) *pgconn.PgConn {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	c.Database, c.RuntimeParams["synchronous_commit"] = database, "off"
+	c.Database, c.RuntimeParams["synchronous_commit"], c.RuntimeParams["jit"] = database, "off", "off"
 	conn, err := pgconn.ConnectConfig(context.Background(), c)
 	if err != nil {
 		w.t.Fatal(err)

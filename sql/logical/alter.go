@@ -117,7 +117,6 @@ type (
 		Collation types.OID
 		Using     string
 		Explicit  bool // the statement has USING
-		// Default is the column's default in the new type, if it has one.
 	}
 
 	// SetDefault changes a default; "" drops it.

@@ -61,8 +61,6 @@ create table k(a text collate col, b int, c en, d int, e int generated always as
 create index on k (d);
 create unique index ke on k (e) include (c);
 insert into k values ('x', 1, 'a', 1), ('y', 2, null, 2);
-create extension amcheck;
-create function rows_of(r regclass) returns text language plpgsql as $$ declare t text; begin execute format($q$ select array_agg(one::text order by one::text) from only %s one $q$, r) into t; return t; end $$;
 
 drop function f cascade;
 drop function tf cascade;
