@@ -35,6 +35,15 @@ insert into p select * from t;
 insert into h select * from t where a = 1;
 insert into h1 select * from t where a = 2;
 insert into h3 select * from t where a = 3;
+create schema s;
+create sequence q;
+create type co as (a int, b en, c text);
+create domain dc as co;
+create table w (a d default nextval('q'), b co, c t, n en[]);
+insert into w values (1, (1, '2', 'x'), (1, 2, 'y'), '{3, 1}'), (2, (2, null, 'B'), null, null);
+create table ty of co;
+insert into ty values (1, '3', 'z');
+create view v as select * from t;
 `
 
 // changeForms are statements with blanks. <t> is a table and <o> a plain one, <c> and <e> are columns, <n> is a name, <type> a type
@@ -90,6 +99,44 @@ delete from <t> where <c>[|::text] = '[1|2|3|4|5]'
 select count(*) from <t> where <c> [=|<|>=] '[1|2|3|B]'
 select array_agg(<c> order by <c>)::text from <t> where <c> is not null`, "@", "alter table [||||only] <t>"), "\n")
 
+// needForms make objects that need others, and change or drop those others.
+var needForms = strings.Split(`create [|or replace] view v<n> as select [*|<c>|x, <e>|(x).<c>|(b).<c>|(c).*|f(a)|<c>::text::en|row(a, b, c)::co] from [t|u|w|ty|v|vx] x
+create view v<n> as select [*|x.<c>|y] from [t|v|w] x [natural join|cross join|natural left join] [u|ty] y
+create view v<n> as select [*|a|x.<c>, y.<e> as e] from [t|v] x [full join|join] [u|ty] y using (a)
+create view v<n> as select a, <c> as k, count(*) from t group by a
+create view v<n> as select * from [g()|g() x (k)|unnest(array(select b from w))|k(1)]
+create materialized view m<n> as select [*|x|(b).<c>|n] from [w|v|ty] x
+refresh materialized view m<n>
+create [|or replace] function g() returns [setof t|setof co|table (a int)] [language sql as 'table t'|language sql as 'table ty'|begin atomic select * from t; end|begin atomic select a from v; end]
+create [|or replace] function k(int) returns [int|text|en] immutable return [f($1)|($1, null, null)::co::text|'3'::en|(select min(<c>) from t)]
+create rule <n> as on [insert|update] to [u|ty] do also insert into [t|v] (a, <c>) values (new.a + 10, new.<c>)
+create trigger <n> before update of <c> on [t|w] for each row when (new.<e> is not null) execute function tf()
+create policy <n> on [t|u] using ([<c> is null|exists (select from w where (b).a = 1)|f(a) > 0])
+create index i<n> on w ([b|c|n|((b).<c>)|((c).<c>)|f(a)])
+create index i<n> on ty (<c>) where b > '1'
+create domain d<n> as [d|co|dc|en|t] [check (value is not null)|not null|]
+alter table [w|u] add [n|k] [co|dc|dx|t|v|ty|en] [|default '(1,2,3)'|default '3']
+alter table [w|u|ty] add constraint <n> check ([(b).<c>|(c).<c>|<c>|k(1)] is not null)
+alter table [t|w|u] alter <c> set default [nextval('q')|f(2)|k(2)|'(1,2,3)']
+alter table [t|w|u|ty] drop [<c>|<c> cascade|constraint t_pkey|constraint t_pkey cascade]
+alter table [t|w|u] alter <c> type [<type>|text using <c>::text|dc]
+alter table [t|u] add [n int|n text default 'x']
+alter table [t|w|u|v|vx] rename <c> to [z|n]
+alter table [ty not of|ty of co|u of co]
+alter type co [add attribute n int|drop attribute <c>|alter attribute <c> type <type>|rename attribute <c> to z][| cascade]
+alter type en [add value '0' before '1'|add value 'x'|rename value '3' to 'y']
+alter domain [d|dc|dx] [set not null|drop not null|add check (value is not null)|add check (f(length(value::text)) < 5)]
+alter [table t|table w|view v|type co|type en|domain d|function f|sequence q] set schema s
+alter [table t|view v|type co|type en|domain d|function f|sequence q] rename to z<n>
+alter sequence q [owned by w.a|owned by t.<c>|owned by none|as smallint]
+drop [table t|table u|table w|view v|view vx|type co|type en|domain d|domain dc|function f|function g|function k|sequence q|schema s][| cascade]
+insert into [t|u|ty|v|vx] (a) values (<v>)
+insert into w (a, b, c) values (3, '(1,2,3)', '(4,5,6)')
+update [t|u|ty|v|vx] set <c> = <v> where a = '1'
+update w set [b.<c>|c.<c>] = <v>
+delete from [t|v|vx|w] where a = '2'
+select array_agg(x::text order by x::text)::text from [g()|k(1)|v|vx|vy|w] x`, "\n")
+
 var choice = regexp.MustCompile(`\[[^\[\]]*\]`)
 
 // Changes makes statements that change a few of the tables of Changed, or their rows, or ask about those. Many of them fail.
@@ -99,11 +146,15 @@ func Changes(r *rand.Rand, count int) []string {
 		return all[r.IntN(len(all))]
 	}
 	tables := []string{"t|u", "p|p|p1|p2|p21|l", "h|h|h1|h2|h3|l", "p|p1|p2|t|u", "h|h1|t|u"}[r.IntN(5)]
+	forms := changeForms
+	if r.IntN(3) == 0 {
+		forms = needForms
+	}
 	list := make([]string, count)
 	for i := range list {
 		sql := strings.NewReplacer("<t>", one(tables), "<o>", one("t|u"), "<c>", one("a|a|b|b|c|n"), "<e>", one("a|b|c|n"), "<n>", one("x|y"),
 			"<type>", one(`int|smallint|bigint|float8|numeric|numeric(5, 1)|numeric(6, 2)|text|varchar|varchar(3)|varchar(9)|char(2)|name|d|dt|en|text collate "C"`),
-		).Replace(changeForms[r.IntN(len(changeForms))])
+		).Replace(forms[r.IntN(len(forms))])
 		for strings.Contains(sql, "<v>") {
 			sql = strings.Replace(sql, "<v>", one("null|default"+strings.Repeat("|'"+strconv.Itoa(1+r.IntN(8))+"'", 5)), 1)
 		}

@@ -43,7 +43,7 @@ union all select format('%s %s', nspname, nspacl) from pg_namespace where oid >=
 union all select pg_get_statisticsobjdef(oid) from pg_statistic_ext
 union all select format('%s is published', prrelid::regclass) from pg_publication_rel
 union all select format('%s: %s', pg_describe_object(classoid, objoid, objsubid), description) from pg_description where objoid >= 16384
-union all select format('%s has %s', oid::regclass, rows_of(oid)) from pg_class where oid >= 16384 and relkind in ('r', 'm')
+union all select format('%s has %s', oid::regclass, rows_of(oid)) from pg_class where oid >= 16384 and relkind in ('r', 'm', 'v')
 union all select concat(string_agg(bt_index_check(oid, true)::text, '')) from pg_class where oid >= 16384 and relkind = 'i' and relam = 403
 order by 1`
 
@@ -106,6 +106,7 @@ func (w *workshop) connect(database string) *pgconn.PgConn {
 		w.t.Fatal(err)
 	}
 	c.Database, c.RuntimeParams["synchronous_commit"], c.RuntimeParams["jit"] = database, "off", "off"
+	c.RuntimeParams["search_path"] = "public, s"
 	conn, err := pgconn.ConnectConfig(context.Background(), c)
 	if err != nil {
 		w.t.Fatal(err)

@@ -98,7 +98,8 @@ func (c *comparison) play(url string, series []string) (answers [][]string) {
 	c.must(conn, examining+sqlfuzz.Changed)
 	c.must(conn, "begin")
 	for _, sql := range series {
-		answers = append(answers, c.outcome(conn, "savepoint s;"+sql))
+		c.must(conn, "savepoint s")
+		answers = append(answers, c.outcome(conn, sql))
 		switch conn.TxStatus() {
 		case 'E':
 			c.must(conn, "rollback to s")

@@ -68,6 +68,14 @@ func (b *Binder) partOf(c *desc.Column, path []*pg.Node, where int32) (*part, er
 	return p, nil
 }
 
+// partDefault refuses DEFAULT for a part of a column.
+func (b *Binder) partDefault(path []*pg.Node, where int32) error {
+	if path[0].GetAIndices() != nil {
+		return b.errorf(where, pgerr.FeatureNotSupported, "cannot set an array element to DEFAULT")
+	}
+	return b.errorf(where, pgerr.FeatureNotSupported, "cannot set a subfield to DEFAULT")
+}
+
 // fieldCalled is fieldNamed for what may be a token of a stored statement.
 func (b *Binder) fieldCalled(t *types.Type, name string) int {
 	return slices.IndexFunc(t.Fields, func(f types.Field) bool {

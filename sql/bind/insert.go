@@ -106,7 +106,7 @@ func (b *Binder) insertedRow(s *scope, rel *desc.Relation, override pg.Overridin
 		needWritten(s.q, columns[i], desc.Insert)
 		if part := parts[i]; part != nil {
 			if _, isDefault := e.(*expr.Default); isDefault {
-				return nil, b.errorf(where[i], pgerr.FeatureNotSupported, "cannot set an array element to DEFAULT")
+				return nil, b.partDefault(part.path, where[i])
 			}
 			whole := assigned[columns[i]]
 			if whole == nil {

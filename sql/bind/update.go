@@ -78,6 +78,9 @@ func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]lo
 		}
 		needWritten(s.q, number, desc.Update)
 		value, isDefault := sources[i].value, sources[i].isDefault
+		if isDefault && len(r.Indirection) > 0 {
+			return nil, b.partDefault(r.Indirection, r.Location)
+		}
 		if isDefault {
 			if value, err = b.defaultOf(rel, number); err != nil {
 				return nil, err

@@ -118,6 +118,16 @@ func (p *printer) noteSource(rel *desc.Relation, cols []logical.Col) {
 	}
 }
 
+// needColumns notes the columns of an expression that is not printed.
+func (p *printer) needColumns(e expr.Expr) {
+	expr.Mentions(e, func(column expr.ColumnID) bool {
+		if id, ok := p.sources[column]; ok {
+			p.need(id)
+		}
+		return false
+	})
+}
+
 func (p *printer) nameCols(f logical.FromItem, alias string, cols []logical.Col) {
 	alias = p.unique(alias)
 	p.alias[f] = alias
@@ -477,6 +487,7 @@ func (p *printer) join(n *logical.Join) {
 			using = s.using
 		}
 		p.nameList(using)
+		p.needColumns(n.On)
 		if p.stored() {
 			p.write(" AS ", format.QuoteIdent(p.usingAlias[n]))
 		} else if n.UsingAlias != "" {

@@ -36,7 +36,8 @@ type Context struct {
 	XMLHex           bool // xmlbinary = hex
 	ExtraFloatDigits int  // below 1: rounded output with digits10+n digits
 	Names            Names
-	// Positions: enum values are the positions of their labels, as expressions are kept.
+	// Positions: values are written as expressions keep them, which outlast changes of their types. Those of enums are the
+	// positions of their labels, and rows begin with the numbers of their columns: 1.3.(a,b).
 	Positions bool
 	// Lax is on while numbers with a wrong check digit are taken, as those of package ext/isn; nil is never.
 	Lax *atomic.Bool

@@ -184,6 +184,9 @@ func AppendText(dst []byte, ctx *Context, v *vector.Vector, i int) []byte {
 		if err != nil {
 			return dst
 		}
+		if ctx.Positions && len(fields) == len(t.Fields) {
+			dst = appendNumbers(dst, t)
+		}
 		return appendRecord(dst, ctx, fields)
 	case t.Subtype != nil:
 		return appendRanges(dst, ctx, t, b)

@@ -1,6 +1,8 @@
 package format
 
 import (
+	"slices"
+	"strconv"
 	"strings"
 
 	"datapunk/internal/pgerr"
@@ -14,35 +16,50 @@ func badRecord(text, detail string) error {
 }
 
 func parseRecord(ctx *Context, t *types.Type, text string, out *vector.Vector, i int) error {
-	s := trimLeft(text)
+	cols := make([]*vector.Vector, len(t.Fields))
+	for k, f := range t.Fields {
+		cols[k] = vector.New(f.Type, 1)
+	}
+	places, s := fieldPlaces(ctx, t, trimLeft(text))
 	if !strings.HasPrefix(s, "(") {
 		return badRecord(text, "Missing left parenthesis.")
 	}
 	s = s[1:]
-	cols := make([]*vector.Vector, len(t.Fields))
-	for k, f := range t.Fields {
-		if k > 0 {
+	count := len(t.Fields)
+	if places != nil {
+		count = len(places)
+		for k := range cols {
+			if !slices.Contains(places, k) { // it came later
+				cols[k].SetNull(0)
+			}
+		}
+	}
+	for n := range count {
+		if n > 0 {
 			if !strings.HasPrefix(s, ",") {
 				return badRecord(text, "Too few columns.")
 			}
 			s = s[1:]
 		}
-		cols[k] = vector.New(f.Type, 1)
-		if s == "" {
-			return badRecord(text, "Unexpected end of input.")
-		}
-		if s[0] == ',' || s[0] == ')' {
-			if err := SetNull(ctx, f.Type, cols[k], 0); err != nil {
-				return err
-			}
-			continue
-		}
+		null := s != "" && (s[0] == ',' || s[0] == ')')
 		value, rest, ok := recordField(s, ",)")
 		if !ok {
 			return badRecord(text, "Unexpected end of input.")
 		}
 		s = rest
-		if err := ParseText(ctx, f.Type, f.Mod, value, cols[k], 0); err != nil {
+		k := n
+		if places != nil {
+			k = places[n]
+		}
+		var err error
+		switch {
+		case k < 0:
+		case null:
+			err = SetNull(ctx, t.Fields[k].Type, cols[k], 0)
+		default:
+			err = ParseText(ctx, t.Fields[k].Type, t.Fields[k].Mod, value, cols[k], 0)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -54,6 +71,27 @@ func parseRecord(ctx *Context, t *types.Type, text string, out *vector.Vector, i
 	}
 	out.SetBytes(i, record.Append(nil, cols, 0))
 	return nil
+}
+
+// appendNumbers writes the numbers of a type's columns (see Context.Positions).
+func appendNumbers(dst []byte, t *types.Type) []byte {
+	for _, f := range t.Fields {
+		dst = append(strconv.AppendInt(dst, int64(f.Number), 10), '.')
+	}
+	return dst
+}
+
+// fieldPlaces reads those numbers, if a text has them, and tells which field each is today: -1 for one that was dropped.
+func fieldPlaces(ctx *Context, t *types.Type, text string) (places []int, rest string) {
+	for ctx.Positions {
+		digits, after, _ := strings.Cut(text, ".")
+		number, err := strconv.Atoi(digits)
+		if err != nil {
+			break
+		}
+		places, text = append(places, slices.IndexFunc(t.Fields, func(f types.Field) bool { return int(f.Number) == number })), after
+	}
+	return places, text
 }
 
 // recordField reads up to one of the characters that end a field.
