@@ -168,7 +168,7 @@ func (t *Type) Settled() *Type {
 // partClasses are the classes of what a stored expression names, by the kinds of their tokens.
 var partClasses = [256]types.OID{
 	token.Call: ClassProc, token.CastCall: ClassProc, token.ImpliedCall: ClassProc, token.SyntaxCall: ClassProc,
-	token.Operator: ClassOperator, token.Collation: ClassCollation, token.Attribute: ClassRelation,
+	token.Operator: ClassOperator, token.Compared: ClassOperator, token.Collation: ClassCollation, token.Attribute: ClassRelation,
 	token.Type: ClassType, token.Cast: ClassType, token.ImpliedCast: ClassType, token.Row: ClassType, token.ImpliedRow: ClassType,
 	token.Relabel: ClassType, token.ImpliedRelabel: ClassType, token.TextCast: ClassType, token.ImpliedTextCast: ClassType,
 }

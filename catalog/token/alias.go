@@ -3,6 +3,8 @@ package token
 import (
 	"strconv"
 	"strings"
+
+	"datapunk/types"
 )
 
 // The aliases of a stored query carry a name beside what they mark. All here are without quotes.
@@ -25,8 +27,28 @@ func JoinAlias(name string) string { return joinMark + name }
 // ReadJoinAlias gives the name in an alias that JoinAlias made.
 func ReadJoinAlias(alias string) (name string, ok bool) { return strings.CutPrefix(alias, joinMark) }
 
-// UsingAlias is the alias behind USING of a query's nth join: "@u1=name". The name may be empty.
-func UsingAlias(nth int, name string) string { return usingMark + strconv.Itoa(nth) + "=" + name }
+// UsingAlias is the alias behind USING of a query's nth join: "@u1=name". The name may be empty. Operators of the join that have to
+// be named stand before it: "@u1:98:16400=name".
+func UsingAlias(nth int, operators []types.OID, name string) string {
+	alias := usingMark + strconv.Itoa(nth)
+	for _, oid := range operators {
+		alias += ":" + strconv.FormatUint(uint64(oid), 10)
+	}
+	return alias + "=" + name
+}
+
+// UsingOperators gives the operators in an alias that UsingAlias made.
+func UsingOperators(alias string) (list []types.OID) {
+	if !strings.HasPrefix(alias, usingMark) {
+		return nil
+	}
+	head, _, _ := strings.Cut(alias, "=")
+	for _, digits := range strings.Split(head, ":")[1:] {
+		oid, _ := leadingNumber(digits)
+		list = append(list, oid)
+	}
+	return list
+}
 
 // ReadUsingAlias gives the name in an alias that UsingAlias made.
 func ReadUsingAlias(alias string) (name string, ok bool) {

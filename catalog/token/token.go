@@ -5,6 +5,7 @@
 //	"@c3"                   column 3 of the relation, in an expression
 //	"@r16384"               a relation; its alias lists the columns (alias.go)
 //	OPERATOR("@o96".=)      an operator; the token decides, not the sign
+//	NULLIF(x, "@m96"(y))    the operator of syntax that has no sign, where it is not plain which one that is
 //	"@t23", "@t1043"(7)     a type, and one with its modifier as a number
 //	"@l950"                 a collation
 //	"@w16385"(1, x, 2, y)   a row of a composite type, by the numbers of its columns
@@ -31,6 +32,7 @@ const (
 	Operator  Kind = 'o'
 	Type      Kind = 't'
 	Collation Kind = 'l'
+	Compared  Kind = 'm'
 
 	// These name a function, and tell how its call was written.
 	Call        Kind = 'f'

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"datapunk/types"
 )
 
 // Data directories hold these spellings.
@@ -16,7 +18,8 @@ func TestSpellings(t *testing.T) {
 		{RelationConstant(16385), `CAST('16385' AS "@t2205")`},
 		{Unnamed("t"), "@n=t"},
 		{JoinAlias("j"), "@j=j"},
-		{UsingAlias(2, ""), "@u2="},
+		{UsingAlias(2, nil, ""), "@u2="},
+		{UsingAlias(2, []types.OID{98, 16400}, "x"), "@u2:98:16400=x"},
 		{ColumnAlias(3, "x", false), "@c3=x"},
 		{ColumnAlias(3, "x", true), "@a3=x"},
 		{Place{1, 2}.Alias("x"), "@k1.2=x"},

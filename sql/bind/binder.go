@@ -109,6 +109,7 @@ type Binder struct {
 	outerAt map[expr.ColumnID]int32
 	// stored: names are OID tokens of a stored expression.
 	stored    bool
+	compared  map[expr.Expr]*function.Operator // see storedCompared
 	viewDepth int
 	// views are those whose queries are being bound, each within the one before it. outline: those that are read stand for
 	// their columns alone.

@@ -114,7 +114,9 @@ func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, locati
 		if call.T != types.BoolType {
 			return nil, b.errorf(location, pgerr.DatatypeMismatch, "row comparison operator must yield type boolean, not type %s", b.typeName(call.T))
 		}
-		calls[i] = call
+		if calls[i] = call; b.compared != nil { // for the comparisons that are made of this one
+			b.compared[call.Args[1]] = b.Functions.Operator(call.Operator)
+		}
 	}
 	if len(calls) == 1 {
 		return calls[0], nil

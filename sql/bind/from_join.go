@@ -86,7 +86,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 			return nil, err
 		}
 		le, re := b.columnExpr(s, s, l.from, l.col), b.columnExpr(s, s, r.from, r.col)
-		call, err := b.operate(s.q, "=", nil, le, re, -1)
+		call, err := b.operate(s.q, "=", b.usingOperator(n.JoinUsingAlias, le.Type(), re.Type()), le, re, -1)
 		if err != nil {
 			return nil, err
 		}

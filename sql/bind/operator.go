@@ -165,6 +165,9 @@ func (b *Binder) operatorText(name string, left, right *types.Type) string {
 // operate builds the call of an operator; left is nil for a prefix operator.
 func (b *Binder) operate(q *query, name string, fixed *function.Operator, left, right expr.Expr, location int32) (*expr.Call, error) {
 	op := fixed
+	if op == nil && b.stored && left != nil {
+		op = b.impliedOperator(name, left, right)
+	}
 	if op == nil {
 		var lt *types.Type
 		if left != nil {

@@ -151,7 +151,7 @@ func (b *Binder) cycle(q *query, c *pg.CTECycleClause, cte *logical.CTE, search 
 	mark := trailColumn{c.CycleMarkColumn, expr.Typing{T: t, M: commonMod(marks, t), C: t.Collation},
 		func([]expr.Expr) expr.Expr { return marks[1] },
 		func(own, last []expr.Expr) (expr.Expr, error) {
-			met, err := b.arrayTest(s, "=", nil, rowBy(own, by), last[place+1], false, -1)
+			met, err := b.arrayTest(s, "pg_catalog.=", nil, rowBy(own, by), last[place+1], false, -1)
 			return &expr.Case{Typing: expr.Of(t), Whens: []expr.When{{Cond: met, Result: marks[0]}}, Else: marks[1]}, err
 		}}
 	return []trailColumn{mark, b.path(q, c.CyclePathColumn, by, place+1)}, nil

@@ -162,7 +162,9 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 		p.write(")")
 	case *expr.NullIf:
 		p.write("NULLIF(")
-		p.list(n.Call.Args, ", ")
+		p.list(n.Call.Args[:1], "")
+		p.write(", ")
+		p.compared(n.Call, func() { p.list(n.Call.Args[1:], "") })
 		p.write(")")
 	case *expr.Distinct:
 		p.open()
@@ -172,7 +174,7 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 		} else {
 			p.write(" IS DISTINCT FROM ")
 		}
-		p.within(n.Call.Args[1], n, true)
+		p.compared(n.Call, func() { p.within(n.Call.Args[1], n, true) })
 		p.close()
 	case *expr.AnyAll:
 		p.open()
@@ -207,7 +209,12 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 		p.write("(ROW(")
 		p.aloneList(n.Left)
 		p.write(") ", n.Op, " ROW(")
-		p.aloneList(n.Right)
+		for i := range n.Right {
+			if i > 0 {
+				p.write(", ")
+			}
+			p.compared(n.Calls[i], func() { p.aloneList(n.Right[i : i+1]) })
+		}
 		p.write("))")
 	case *expr.XML:
 		p.xml(n)
@@ -339,11 +346,11 @@ func (p *printer) caseExpr(n *expr.Case) {
 	for _, w := range n.Whens {
 		space()
 		p.keyword("WHEN ", 0, 0, 0)
-		cond := w.Cond
 		if n.Arg != nil {
-			cond = rightOperand(cond)
+			p.compared(w.Cond, func() { p.expr(rightOperand(w.Cond), false) })
+		} else {
+			p.expr(w.Cond, false)
 		}
-		p.expr(cond, false)
 		p.write(" THEN ")
 		p.expr(w.Result, true)
 	}
@@ -668,7 +675,12 @@ func (p *printer) subquery(n *expr.Subquery) {
 			}
 		} else {
 			p.write("(")
-			p.list(n.Left, ", ")
+			for i := range n.Left {
+				if i > 0 {
+					p.write(", ")
+				}
+				p.comparedWith(n.Tests[0], i, func() { p.list(n.Left[i:i+1], "") })
+			}
 			p.write(")")
 			if op == "=" && n.Kind == expr.Any {
 				op = "IN"

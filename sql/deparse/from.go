@@ -88,7 +88,7 @@ func (p *printer) nameJoin(n *logical.Join) {
 	of := ""
 	if p.stored() {
 		p.joins++
-		p.usingAlias[n] = token.UsingAlias(p.joins, n.UsingAlias)
+		p.usingAlias[n] = token.UsingAlias(p.joins, p.usingOperators(n), n.UsingAlias)
 		of = format.QuoteIdent(p.usingAlias[n]) + "."
 	}
 	for i, m := range n.Merged {

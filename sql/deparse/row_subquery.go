@@ -55,7 +55,7 @@ func (p *printer) rowSubquery(e expr.Expr) bool {
 			if i > 0 {
 				p.write(", ")
 			}
-			p.expr(l, true)
+			p.comparedWith(e, i, func() { p.expr(l, true) })
 		}
 		p.write(")")
 	}

@@ -1,0 +1,76 @@
+package bind
+
+import (
+	"cmp"
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog/token"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/types"
+)
+
+// NULLIF, IS DISTINCT FROM, CASE x, USING and comparisons of rows have no place for an operator's token. A stored text must still
+// mean the same under every search_path. So its operator is PostgreSQL's own for exactly the operands' types, or else the text
+// names it: around an operand (token.Compared), or in the alias of USING. Texts of earlier versions name none, and leave
+// those others to the path.
+
+// storedCompared binds an operand that names its operator.
+func (b *Binder) storedCompared(s *scope, name string, n *pg.FuncCall) (expr.Expr, bool, error) {
+	oid, ok := token.Compared.Read(name)
+	if !ok || len(n.Args) != 1 {
+		return nil, false, nil
+	}
+	e, err := b.expr(s, n.Args[0])
+	if err != nil {
+		return nil, true, err
+	}
+	op := b.Functions.Operator(oid)
+	if op == nil {
+		return nil, true, pgerr.Internal("stored expression uses operator %d, which is gone", oid)
+	}
+	if b.compared == nil {
+		b.compared = map[expr.Expr]*function.Operator{}
+	}
+	b.compared[e] = op
+	return e, true, nil
+}
+
+// impliedOperator is the operator of a name that a stored text means between two operands, or nil if the text does not say.
+// A comparison of rows needs several names: all are for the same types as the one that is named, and of its schema.
+func (b *Binder) impliedOperator(name string, left, right expr.Expr) *function.Operator {
+	like := cmp.Or(b.compared[right], b.compared[left])
+	if like == nil {
+		return b.exactOperator(name, types.PgCatalog, left.Type(), right.Type())
+	}
+	return b.exactOperator(name, like.Schema, like.Left, like.Right)
+}
+
+func (b *Binder) exactOperator(name string, schema types.OID, left, right *types.Type) *function.Operator {
+	for _, list := range [][]*function.Operator{b.Functions.OperatorsNamed(name), b.Functions.UsersOperators(name)} {
+		if i := slices.IndexFunc(list, func(op *function.Operator) bool {
+			return op.Schema == schema && op.Left != nil && op.Left.OID == left.OID && op.Right.OID == right.OID
+		}); i >= 0 {
+			return list[i]
+		}
+	}
+	return nil
+}
+
+// usingOperator is the equality of two columns of a stored USING, of those that its alias names; nil if it names none for them.
+func (b *Binder) usingOperator(alias *pg.Alias, left, right *types.Type) *function.Operator {
+	if !b.stored || b.exactOperator("=", types.PgCatalog, left, right) != nil {
+		return nil
+	}
+	var named []*function.Operator
+	for _, oid := range token.UsingOperators(alias.GetAliasname()) {
+		if op := b.Functions.Operator(oid); op != nil {
+			named = append(named, op)
+		}
+	}
+	op, _ := b.chooseOperator(named, "=", left, right, -1)
+	return op
+}

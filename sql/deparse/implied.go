@@ -1,0 +1,92 @@
+package deparse
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// Some syntax compares without an operator's sign. The stored form names the operator there, unless it goes without saying
+// (sql/bind/implied.go).
+
+// obvious tells a call of PostgreSQL's own operator for exactly the types of its operands. cast tells an operand whose
+// cast is not printed, so that a reader finds another type there.
+func obvious(c *expr.Call, cast func(expr.Expr) bool) bool {
+	for i, a := range c.Args {
+		if i >= len(c.Func.Args) || a.Type() != c.Func.Args[i] || cast(a) {
+			return false
+		}
+	}
+	return c.Operator < desc.FirstUser
+}
+
+// anyCast tells a value that was converted without a word.
+func anyCast(e expr.Expr) bool {
+	switch n := e.(type) {
+	case *expr.Cast:
+		return true
+	case *expr.Call:
+		return n.Form == expr.Implied
+	}
+	return false
+}
+
+// castOfCase tells that the x of CASE x was converted.
+func castOfCase(e expr.Expr) (found bool) {
+	expr.Children(e, func(e expr.Expr) {
+		_, value := e.(*expr.CaseValue)
+		found = found || value
+	})
+	return found
+}
+
+// compared prints the right operand of a comparison, by print. The casts of its operands are printed too.
+func (p *printer) compared(e expr.Expr, print func()) { p.naming(e, castOfCase, print) }
+
+// comparedWith prints what a row has in some place, where a test compares that row with those of a subquery.
+func (p *printer) comparedWith(test expr.Expr, place int, print func()) {
+	switch n := test.(type) {
+	case *expr.And:
+		test = n.Args[place]
+	case *expr.Or:
+		test = n.Args[place]
+	case *expr.RowCompare:
+		test = n.Calls[place]
+	}
+	p.naming(test, anyCast, print)
+}
+
+func (p *printer) naming(e expr.Expr, cast func(expr.Expr) bool, print func()) {
+	c, ok := e.(*expr.Call)
+	if !p.stored() || !ok || c.Operator == 0 || obvious(c, cast) {
+		print()
+		return
+	}
+	p.write(token.Compared.Text(c.Operator), "(")
+	print()
+	p.write(")")
+}
+
+// usingOperators lists the operators of USING that have to be named.
+func (p *printer) usingOperators(j *logical.Join) (list []types.OID) {
+	if len(j.Using) == 0 {
+		return nil
+	}
+	for _, e := range expr.Conjuncts(j.On) {
+		c, ok := e.(*expr.Call)
+		if !ok || slices.Contains(list, c.Operator) {
+			continue
+		}
+		if !obvious(c, anyCast) {
+			list = append(list, c.Operator)
+		}
+		if c.Operator >= desc.FirstUser {
+			p.need(desc.ID{Class: desc.ClassOperator, OID: c.Operator})
+		}
+	}
+	return list
+}
