@@ -197,7 +197,7 @@ func TestTakenKeyRead(t *testing.T) {
 	}
 }
 
-// TestDetachConcurrently waits for those who use the table, and lets others use it meanwhile.
+// TestDetachConcurrently waits for those who use the table, and lets others use it meanwhile, without the partition.
 func TestDetachConcurrently(t *testing.T) {
 	url := Start(t)
 	a, b, watch := connect(t, url), connect(t, url), connect(t, url)
@@ -205,7 +205,9 @@ func TestDetachConcurrently(t *testing.T) {
 		"INSERT INTO t VALUES (1), (2)", "BEGIN", "SELECT FROM t")
 	done := pending(t, b, watch, "ALTER TABLE t DETACH PARTITION t2 CONCURRENTLY")
 	run(t, watch, "SET lock_timeout = '5s'", "INSERT INTO t VALUES (1)", "SELECT FROM t")
-	run(t, a, "SELECT FROM t", "INSERT INTO t VALUES (2)", "COMMIT")
+	run(t, a, "SELECT FROM t")
+	refused(t, a, pgerr.CheckViolation, "INSERT INTO t VALUES (2)")
+	run(t, a, "ROLLBACK")
 	if err := <-done; err != nil {
 		t.Error(err)
 	}
