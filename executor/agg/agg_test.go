@@ -46,6 +46,7 @@ func node(t testing.TB, registry *function.Registry, in *optest.Input, keys []in
 	call("sum(numeric)", types.NumericType, 2)
 	call("count(any)", types.Int8, 1)
 	call("count(any)", types.Int8, 1).Distinct = true
+	call("sum(int4)", types.Int8, 0).Distinct = true
 	call("sum(numeric)", types.NumericType, 2).Distinct = true
 	call("string_agg(text,text)", types.Text, 1, 1).Order = []expr.Order{{Expr: in.Column(2), Desc: true}, {Expr: in.Column(3)}}
 	call("min(text)", types.Text, 1)
@@ -86,6 +87,28 @@ func TestAggregateSpilled(t *testing.T) {
 	}
 	if spilled < 100 {
 		t.Errorf("only %d aggregations spilled", spilled)
+	}
+}
+
+// TestDifferentOnDisk: different values that do not fit into memory are piled by hash, and never sorted.
+func TestDifferentOnDisk(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 3))
+	in := optest.Random(r, 30000, 20000, 1)
+	var want []string
+	for _, l := range []optest.Limits{{}, {Bytes: 64 << 10}} {
+		env, d := optest.Env(t, l)
+		n := node(t, optest.Functions(t), in, nil, nil)
+		n.Calls, n.Out = n.Calls[3:6], n.Out[3:6]
+		a, err := New(env, n, in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := optest.Run(t, a, r)
+		if want == nil {
+			want = got
+		} else if files := d.Counts(); !slices.Equal(got, want) || files["distinct"] < 2 || files["sort"] > 0 {
+			t.Errorf("%v, not %v; files %v", got, want, files)
+		}
 	}
 }
 

@@ -24,6 +24,12 @@ type joinable interface {
 	drain(fn func(kept) error) error
 }
 
+// adopter is a joinable that can often take the rows of another one of its kind as they lie.
+type adopter interface {
+	// adopt tells whether it took them. into says which group each of the other's groups is here.
+	adopt(c *call, other joinable, into []int32) (bool, error)
+}
+
 // kept is rows of a call's arguments: row sel[k] is of group groups[k].
 type kept struct {
 	groups, sel []int32

@@ -11,7 +11,7 @@ import (
 )
 
 // ranked keeps the numbers of a percentile. The aggregate wants those at a few ranks, which are found without putting the others
-// in order. When the memory is full, they are sorted after all.
+// in order. When the memory is full, they go to disk as they come, and are sieved from there.
 type ranked struct {
 	space   *spill.Space
 	memory  *spill.Memory
@@ -19,8 +19,12 @@ type ranked struct {
 	grouped bool
 	parts   []numbers
 	rows    int
-	sorted  *collector // takes the rows once there is no memory
-	value   *vector.Vector
+	// Once there is no memory, all rows go to the writer. Its layer lies beside those of other goroutines then.
+	file   *spill.File
+	writer *spill.Writer
+	layers layers
+	group  vector.Vector
+	value  *vector.Vector
 }
 
 // numbers is some rows: none is null.
@@ -59,8 +63,8 @@ func (k *ranked) add(c *call, b *vector.Batch, groups, sel []int32) error {
 }
 
 func (k *ranked) put(c *call, r kept) error {
-	if k.sorted != nil {
-		return k.sorted.put(c, r)
+	if k.writer != nil {
+		return k.writer.Add(r.row(k.grouped, &k.group), r.sel)
 	}
 	if n := len(k.parts); n == 0 {
 		k.parts = append(k.parts, numbers{})
@@ -74,17 +78,47 @@ func (k *ranked) put(c *call, r kept) error {
 	if size := rankedBytes * int64(k.rows); !k.memory.Full(k.rows, size) {
 		return k.memory.Hold(size)
 	}
-	sorted := newCollector(k.space, c, k.picker, k.grouped)
-	err := k.drain(func(r kept) error { return sorted.put(c, r) })
-	k.sorted = sorted
+	return k.empty(c)
+}
+
+// empty moves the rows in memory to disk, where the next ones go too.
+func (k *ranked) empty(c *call) (err error) {
+	if k.file, err = k.space.Create(spill.Sort); err != nil {
+		return err
+	}
+	columns, _ := c.columns(k.grouped)
+	k.writer = k.file.NewWriter(columns, k.memory)
+	err = k.each(func(r kept) error { return k.put(c, r) })
+	k.parts, k.rows = nil, 0
+	k.memory.Close()
 	return err
 }
 
+func (k *ranked) onDisk() bool { return k.writer != nil || k.layers != nil }
+
+// seal puts all rows into layers.
+func (k *ranked) seal(c *call) error {
+	if k.rows > 0 {
+		if err := k.empty(c); err != nil {
+			return err
+		}
+	}
+	if k.writer == nil {
+		return nil
+	}
+	run, err := k.writer.Finish()
+	k.file, k.writer, k.layers = nil, nil, append(k.layers, layer{run: run})
+	return err
+}
+
+// drain is for one that has nothing on disk.
 func (k *ranked) drain(fn func(kept) error) error {
 	defer k.close()
-	if k.sorted != nil {
-		return k.sorted.drain(fn)
-	}
+	return k.each(fn)
+}
+
+// each gives the rows that are in memory.
+func (k *ranked) each(fn func(kept) error) error {
 	for _, p := range k.parts {
 		for at := 0; at < len(p.words); at += vector.Size {
 			to := min(at+vector.Size, len(p.words))
@@ -96,10 +130,16 @@ func (k *ranked) drain(fn func(kept) error) error {
 	return nil
 }
 
-// adopt takes the rows of another one as they lie, if there is memory for them. into says which group each of its groups is here.
-func (k *ranked) adopt(other *ranked, into []int32) (bool, error) {
+// adopt takes the rows of another one as they lie: on disk, or in memory if there is room for them.
+func (k *ranked) adopt(c *call, from joinable, into []int32) (bool, error) {
+	other := from.(*ranked)
+	if other.onDisk() {
+		err := other.seal(c)
+		k.layers, other.layers = append(k.layers, other.layers.renumbered(into)...), nil
+		return true, err
+	}
 	size := rankedBytes * int64(k.rows+other.rows)
-	if k.sorted != nil || other.sorted != nil || k.memory.Full(k.rows+other.rows, size) {
+	if k.writer != nil || k.memory.Full(k.rows+other.rows, size) {
 		return false, nil
 	}
 	for _, p := range other.parts {
@@ -114,14 +154,14 @@ func (k *ranked) adopt(other *ranked, into []int32) (bool, error) {
 	return true, k.memory.Hold(size)
 }
 
-func (k *ranked) finish(c *call, g function.Aggregator, fed func() error) error {
-	if k.sorted != nil {
-		return k.sorted.finish(c, g, fed)
-	}
+func (k *ranked) finish(c *call, _ function.Aggregator, fed func() error) error {
 	defer k.close()
 	direct, err := constants(c.direct)
 	if err != nil {
 		return err
+	}
+	if k.onDisk() {
+		return k.finishFromDisk(c, direct, fed)
 	}
 	var found []uint64
 	for group, lists := range k.byGroup() {
@@ -129,29 +169,41 @@ func (k *ranked) finish(c *call, g function.Aggregator, fed func() error) error 
 		for _, list := range lists {
 			rows += len(list)
 		}
-		k.picker.Expect(int32(group), int64(rows))
-		ranks, err := k.picker.Ranks(int32(group), direct)
+		ranks, err := k.ranks(c, group, int64(rows), direct)
 		if err != nil {
 			return err
 		}
-		if c.node.Order[0].Desc {
-			ranks = slices.Clone(ranks)
-			for i, r := range ranks {
-				ranks[i] = int64(rows) - 1 - r
-			}
-			slices.Reverse(ranks)
-		}
-		if found = appendRanks(found[:0], lists, ranks, 0); c.node.Order[0].Desc {
-			slices.Reverse(found)
-		}
-		fromWords(k.value, found)
-		if k.picker.Pick(int32(group), k.value); rows > vector.Size || group%vector.Size == 0 {
+		found = appendRanks(found[:0], lists, ranks, 0)
+		if k.pick(c, group, found); rows > vector.Size || group%vector.Size == 0 {
 			if err := fed(); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// ranks are those that the aggregate wants of a group of so many rows. They rise, and count from the least number.
+func (k *ranked) ranks(c *call, group int, rows int64, direct []*vector.Vector) ([]int64, error) {
+	k.picker.Expect(int32(group), rows)
+	ranks, err := k.picker.Ranks(int32(group), direct)
+	if c.node.Order[0].Desc {
+		ranks = slices.Clone(ranks)
+		for i, r := range ranks {
+			ranks[i] = rows - 1 - r
+		}
+		slices.Reverse(ranks)
+	}
+	return ranks, err
+}
+
+// pick gives the aggregate the words that were found at these ranks.
+func (k *ranked) pick(c *call, group int, found []uint64) {
+	if c.node.Order[0].Desc {
+		slices.Reverse(found)
+	}
+	fromWords(k.value, found)
+	k.picker.Pick(int32(group), k.value)
 }
 
 // byGroup gives the words of each group, in one list or several.
@@ -190,9 +242,12 @@ func (k *ranked) byGroup() [][][]uint64 {
 
 func (k *ranked) close() {
 	k.parts, k.rows = nil, 0
-	if k.memory.Close(); k.sorted != nil {
-		k.sorted.close()
+	k.memory.Close()
+	if k.file != nil {
+		_ = k.file.Close() // it has no error
 	}
+	k.layers.release()
+	k.file, k.writer, k.layers = nil, nil, nil
 }
 
 const (

@@ -11,12 +11,12 @@ import (
 	"datapunk/types/vector"
 )
 
-// TestRanks finds random ranks among words that lie evenly, in heaps, or all in one place, as sorting does.
+// TestRanks finds random ranks among words that lie evenly, in heaps, or all in one place, as sorting does: in memory, and by reading them again and again.
 func TestRanks(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 5))
 	for round := range 100 {
 		lists, width := make([][]uint64, 1+r.IntN(3)), r.IntN(65)
-		for range 1 + r.IntN(5000) {
+		for range 1 + r.IntN(9000) {
 			k, w := r.IntN(len(lists)), r.Uint64()>>width
 			if round%2 == 0 {
 				w >>= r.IntN(64)
@@ -33,6 +33,23 @@ func TestRanks(t *testing.T) {
 		}
 		if got := appendRanks(nil, lists, ranks, 0); !slices.Equal(got, want) {
 			t.Fatalf("round %d: %v, not %v", round, got, want)
+		}
+		whole := window{least: all[0], greatest: all[len(all)-1], rows: int64(len(all)), ranks: ranks, found: make([]uint64, len(ranks))}
+		for open, readings := whole.appendOpen(nil), 0; len(open) > 0; readings++ {
+			if readings > 64/bucketBits+1 {
+				t.Fatalf("round %d: too many readings", round)
+			}
+			for _, list := range lists {
+				sieve([][]window{open}, make([]int32, len(list)), list)
+			}
+			read := open
+			open = nil
+			for _, w := range read {
+				open = w.narrow(open)
+			}
+		}
+		if !slices.Equal(whole.found, want) {
+			t.Fatalf("round %d, sieved: %v, not %v", round, whole.found, want)
 		}
 	}
 }

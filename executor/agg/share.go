@@ -192,14 +192,15 @@ func (a *Aggregate) adopt(into, of *set) error {
 		if !ok {
 			continue
 		}
-		if numbers, ok := to.(*ranked); ok {
-			if done, err := numbers.adopt(of.held[i].(*ranked), of.joined); err != nil {
+		from := of.held[i].(joinable)
+		if whole, ok := to.(adopter); ok {
+			if done, err := whole.adopt(c, from, of.joined); err != nil {
 				return err
 			} else if done {
 				continue
 			}
 		}
-		err := of.held[i].(joinable).drain(func(r kept) error {
+		err := from.drain(func(r kept) error {
 			for k, g := range r.groups {
 				r.groups[k] = of.joined[g]
 			}
