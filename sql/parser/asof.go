@@ -17,8 +17,7 @@ func AsOfJoin(sql string) int {
 		start, c := i, sql[i]
 		switch {
 		case strings.HasPrefix(sql[i:], "--"):
-			line, _, _ := strings.Cut(sql[i:], "\n")
-			i += len(line)
+			i = skipLine(sql, i)
 			continue
 		case strings.HasPrefix(sql[i:], "/*"):
 			i = skipComment(sql, i)

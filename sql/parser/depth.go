@@ -1,33 +1,22 @@
 package parser
 
-// levels gives how deep the tree of a text can be at most, without parsing it. Brackets nest, and so do operators
+// levels estimates how deep the tree of a text is, without parsing it. Brackets nest, and so do operators
 // that follow each other, since a+b+c leans one level on another, and set operations, joins and CASE.
 //
 // What separates list items begins a new chain of operators; AND and OR are flat lists. The chains of queries go on
-// to the end of their brackets. The result may be too high, never too low but for the few levels that every
-// statement has.
+// to the end of their brackets. The result is too high for some texts, and too low for odd ones.
 func levels(sql string) int {
 	type level struct{ operators, queries int }
 	var open []level // the brackets around
 	var here level
 	depth, most := 0, 0
 	for i := 0; i < len(sql); {
+		if end := skipInert(sql, i); end > i {
+			i = end
+			continue
+		}
 		c := sql[i]
 		switch {
-		case c == '\'' || c == '"':
-			i = skipQuoted(sql, i)
-			continue
-		case c == '$':
-			i = skipDollar(sql, i)
-			continue
-		case c == '-' && i+1 < len(sql) && sql[i+1] == '-':
-			for i < len(sql) && sql[i] != '\n' {
-				i++
-			}
-			continue
-		case c == '/' && i+1 < len(sql) && sql[i+1] == '*':
-			i = skipComment(sql, i)
-			continue
 		case c == '(' || c == '[':
 			open = append(open, here)
 			depth += here.operators + here.queries + 1
@@ -46,7 +35,7 @@ func levels(sql string) int {
 		case c == ';':
 			here = level{}
 		case isOperator(c):
-			for i+1 < len(sql) && isOperator(sql[i+1]) {
+			for i+1 < len(sql) && isOperator(sql[i+1]) && skipInert(sql, i+1) == i+1 {
 				i++
 			}
 			here.operators++
@@ -78,86 +67,4 @@ func levels(sql string) int {
 		i++
 	}
 	return most
-}
-
-func isOperator(c byte) bool {
-	switch c {
-	case '+', '-', '*', '/', '<', '>', '=', '~', '!', '@', '#', '%', '^', '&', '|', '`', '?':
-		return true
-	}
-	return false
-}
-
-func isIdentStart(c byte) bool { return c|0x20 >= 'a' && c|0x20 <= 'z' || c == '_' || c >= 0x80 }
-
-func isIdent(c byte) bool { return isIdentStart(c) || c >= '0' && c <= '9' || c == '$' }
-
-// isWord compares without regard to case; word is upper case.
-func isWord(text, word string) bool {
-	if len(text) != len(word) {
-		return false
-	}
-	for i := range len(text) {
-		if text[i]&^0x20 != word[i] {
-			return false
-		}
-	}
-	return true
-}
-
-// skipQuoted returns the offset behind a quoted string or identifier; in an
-// E” string a backslash takes the next character along.
-func skipQuoted(sql string, i int) int {
-	quote := sql[i]
-	escapes := quote == '\'' && i > 0 && sql[i-1]|0x20 == 'e' && (i < 2 || !isIdent(sql[i-2]))
-	for i++; i < len(sql); i++ {
-		switch {
-		case escapes && sql[i] == '\\':
-			i++
-		case sql[i] == quote:
-			if i+1 < len(sql) && sql[i+1] == quote {
-				i++
-				continue
-			}
-			return i + 1
-		}
-	}
-	return i
-}
-
-// skipDollar returns the offset behind $tag$ … $tag$, or behind a lone $.
-func skipDollar(sql string, i int) int {
-	end := i + 1
-	for end < len(sql) && sql[end] != '$' && isIdent(sql[end]) && !(end == i+1 && sql[end] >= '0' && sql[end] <= '9') {
-		end++
-	}
-	if end >= len(sql) || sql[end] != '$' {
-		return i + 1
-	}
-	tag := sql[i : end+1]
-	for k := end + 1; k+len(tag) <= len(sql); k++ {
-		if sql[k] == '$' && sql[k:k+len(tag)] == tag {
-			return k + len(tag)
-		}
-	}
-	return len(sql)
-}
-
-// skipComment returns the offset behind a comment, which nests.
-func skipComment(sql string, i int) int {
-	level := 0
-	for ; i+1 < len(sql); i++ {
-		switch {
-		case sql[i] == '/' && sql[i+1] == '*':
-			level++
-			i++
-		case sql[i] == '*' && sql[i+1] == '/':
-			level--
-			i++
-			if level == 0 {
-				return i + 1
-			}
-		}
-	}
-	return len(sql)
 }

@@ -3,6 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "guard.h"
+
 /*
  * The library hands trees over as protocol buffers. Its encoder asks at each node for every kind of node whether it is
  * that one, and measures all that is within a node again for each node around it. That takes several times as long as
@@ -173,6 +175,7 @@ static int one(text *t, const field *f, const message *m) {
 
 static int tree(text *t, const message *m) {
 	const descriptor *d = m->type;
+	guardStack();
 	if (m->unknown != 0)
 		return 0;
 	if (d == &pg_query__node__descriptor) { /* one of many kinds, which are numbered from 1 on */

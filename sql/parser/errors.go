@@ -47,6 +47,7 @@ var messages = []struct {
 	{"EXCLUDE constraints cannot be marked", pgerr.FeatureNotSupported, ""},
 	{"precision for type float must be", pgerr.InvalidParameterValue, ""},
 	{"missing argument", pgerr.SyntaxError, "Use NONE to denote the missing argument of a unary operator."},
+	{"stack depth limit exceeded", pgerr.StatementTooComplex, ""},
 	{"out of memory", pgerr.OutOfMemory, ""},
 }
 

@@ -37,17 +37,9 @@ type cut struct {
 func shorten(sql string) *shortened {
 	s := &shortened{sql: sql, cuts: map[int32]*cut{}}
 	for i := 0; i < len(sql); {
-		switch c := sql[i]; {
-		case c == '\'' || c == '"':
-			i = skipQuoted(sql, i)
-		case c == '$':
-			i = skipDollar(sql, i)
-		case c == '-' && i+1 < len(sql) && sql[i+1] == '-':
-			for i < len(sql) && sql[i] != '\n' {
-				i++
-			}
-		case c == '/' && i+1 < len(sql) && sql[i+1] == '*':
-			i = skipComment(sql, i)
+		switch c, end := sql[i], skipInert(sql, i); {
+		case end > i:
+			i = end
 		case c == '(' || c == '[':
 			i = s.list(i)
 		case isIdentStart(c):

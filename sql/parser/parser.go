@@ -5,7 +5,7 @@
 // for servers, so this package alone calls it, and makes up for what it lacks:
 //
 //	P1  It has no stack guard: deep nesting would overflow the C stack, which Go
-//	    cannot survive. Deep texts get a large stack, and deeper ones 54001 (stack.go).
+//	    cannot survive. Deep texts get a large stack, and deeper ones 54001 (stack.go, guard.c).
 //	P2  A tree has at most maxDepth levels, whatever its shape, so that functions
 //	    which call themselves for each level may do so.
 //	P3  Its errors carry no SQLSTATE; errors.go finds it.
@@ -71,6 +71,11 @@ func Parse(sql string) ([]Statement, error) {
 // treeOf is what the grammar makes of a text.
 func treeOf(sql string) (*pg.ParseResult, error) {
 	encoded, err := encodedTree(sql)
+	if err != nil && strings.Contains(sql, "--") {
+		if text := joined(sql); text != sql {
+			encoded, err = encodedTree(text)
+		}
+	}
 	if err != nil {
 		return nil, translate(err)
 	}

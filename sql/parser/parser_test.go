@@ -1,6 +1,8 @@
 package parser
 
 import (
+	"fmt"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -67,6 +69,31 @@ func TestDepth(t *testing.T) {
 		if _, err := Parse(sql); err != nil {
 			t.Errorf("%.40s…: %v", sql, err)
 		}
+	}
+}
+
+// TestHiddenDepth: the count of levels does not see how deep these are. The guard of the stack ends them all the same.
+func TestHiddenDepth(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("guard.c needs the linker's -wrap")
+	}
+	chain := "1" + strings.Repeat("+values", 300_000)
+	for _, sql := range []string{
+		"select " + chain,
+		"select 1" + strings.Repeat(" isnull", 300_000),
+		"select 1" + strings.Repeat(" in (1)", 200_000),
+		"select 1" + strings.Repeat("+a.and", 200_000),
+		"select 1" + strings.Repeat(" between 1 and 2 is null", 100_000),
+		"(select 1 order by 1) order by " + chain,
+		"create function f() returns table (a numeric(" + chain + ")) return 1",
+		"create aggregate a (variadic numeric(" + chain + ") order by variadic numeric(" + chain + ")) (stype = int)",
+	} {
+		if _, err := Parse(sql); !pgerr.Is(err, pgerr.StatementTooComplex) && !strings.Contains(fmt.Sprint(err), "multiple ORDER BY") {
+			t.Errorf("%.40s…: %v", sql, err)
+		}
+	}
+	if _, err := Parse("select 1" + strings.Repeat(" isnull", 10_000)); err != nil { // too deep for an ordinary thread alone
+		t.Error(err)
 	}
 }
 

@@ -25,15 +25,22 @@ const (
 	maxLevels  = 16_000
 )
 
-// encodedTree parses a text, on a stack that is large enough for it.
+// encodedTree parses a text, on a stack that is large enough for it. The count of its levels only says where to try first: a
+// parsing that uses up its stack gives no bytes (guard.c).
 func encodedTree(sql string) ([]byte, error) {
 	switch n := levels(sql); {
-	case n <= shallow:
-		return raw.ParseToProtobuf(sql)
 	case n > maxLevels:
 		return nil, pgerr.TooDeep()
+	case n <= shallow:
+		if tree, err := raw.ParseToProtobuf(sql); len(tree) > 0 || err != nil {
+			return tree, err
+		}
 	}
-	return parseDeep(sql)
+	tree, err := parseDeep(sql)
+	if len(tree) == 0 && err == nil {
+		return nil, pgerr.TooDeep()
+	}
+	return tree, err
 }
 
 // parsing is a text on its way to another thread, and what became of it.

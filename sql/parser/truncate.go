@@ -31,21 +31,13 @@ func Truncated(sql string) []*pgerr.Error {
 	}
 	for i := 0; i < len(sql); {
 		start := i
-		switch c := sql[i]; {
+		switch c, end := sql[i], skipInert(sql, i); {
 		case c == '"':
-			if i = skipQuoted(sql, i); i-start > MaxName+2 {
+			if i = end; i-start > MaxName+2 {
 				note(strings.ReplaceAll(sql[start+1:i-1], `""`, `"`))
 			}
-		case c == '\'':
-			i = skipQuoted(sql, i)
-		case c == '$':
-			i = skipDollar(sql, i)
-		case c == '-' && strings.HasPrefix(sql[i:], "--"):
-			if i = strings.IndexByte(sql[start:], '\n') + start; i < start {
-				return list
-			}
-		case c == '/' && strings.HasPrefix(sql[i:], "/*"):
-			i = skipComment(sql, i)
+		case end > i:
+			i = end
 		case isIdentStart(c):
 			for i < len(sql) && isIdent(sql[i]) {
 				i++
