@@ -47,6 +47,8 @@ type Executor struct {
 	// CheckSetting refuses a setting that there is not or that the user may not change, or a value that it
 	// cannot have (nil: any), and gives the name's usual form.
 	CheckSetting func(name string, value *string) (string, error)
+	// Under gives settings the values of a function's SET clauses, until leave is called.
+	Under func(config []string) (leave func(), err error)
 	// CheckProcedure reads the text of a function in PL/pgSQL.
 	CheckProcedure func(f *function.Func, create string) error
 	// Text is that of the statement, into which errors within the body of a function point.

@@ -80,10 +80,17 @@ func (x *Executor) addFunction(f *desc.Function) error {
 	return x.Writer.Put(x.Context, f)
 }
 
-// checkBody binds the body of an SQL function, which may call the function itself.
+// checkBody binds the body of an SQL function, which may call the function itself. Its own settings hold, as when it runs.
 func (x *Executor) checkBody(f *desc.Function) error {
 	if !knob.CheckFunctionBodies.In(x.Env.Settings) || f.Language == routine.Internal || f.Language == routine.C || f.Body != nil {
 		return nil
+	}
+	if f.Config != nil {
+		leave, err := x.Under(f.Config)
+		if err != nil {
+			return err
+		}
+		defer leave()
 	}
 	b := x.Bind(f.Source, x.Writer.Snapshot(), nil, false)
 	if f.Language == routine.PLpgSQL {
@@ -91,7 +98,7 @@ func (x *Executor) checkBody(f *desc.Function) error {
 	}
 	r, ok := b.RoutineOf(b.Functions.Func(f.OID))
 	if !ok {
-		_, err := bind.Body(b.Functions.Func(f.OID))
+		_, err := bind.Body(b.Functions.Func(f.OID), b.Backslashes)
 		return err
 	}
 	err := b.Check(r)

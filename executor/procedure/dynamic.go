@@ -3,6 +3,7 @@ package procedure
 import (
 	"slices"
 
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 	lang "datapunk/sql/plpgsql"
@@ -33,6 +34,11 @@ func (f *frame) dynamic(e *lang.Expr, using []*lang.Expr) (*dynamic, []*vector.V
 	}
 	if !ok {
 		return nil, nil, pgerr.New(pgerr.NullValueNotAllowed, "query string argument of EXECUTE is null")
+	}
+	if !knob.StandardConformingStrings.In(f.env.Settings) {
+		if text, _, err = parser.Conforming(text); err != nil {
+			return nil, nil, err
+		}
 	}
 	var params []*vector.Vector
 	var kinds []*types.Type

@@ -145,6 +145,7 @@ var (
 	SharedPreloadLibraries          = Text{"shared_preload_libraries"}
 	SSLMaxProtocolVersion           = Text{"ssl_max_protocol_version"}
 	SSLMinProtocolVersion           = Text{"ssl_min_protocol_version"}
+	EscapeStringWarning             = Flag{"escape_string_warning"}
 	StandardConformingStrings       = Flag{"standard_conforming_strings"}
 	StatementTimeout                = Whole{"statement_timeout"}
 	SuperuserReservedConnections    = Whole{"superuser_reserved_connections"}

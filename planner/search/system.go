@@ -73,6 +73,7 @@ func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	if h == nil && s.opts.NoIndexScan || h != nil && h.Ways&(hint.IndexScan|hint.BitmapScan) == 0 {
 		return n
 	}
+	conds = slices.DeleteFunc(slices.Clone(conds), loose)
 	for _, oid := range f.Relation.Indexes {
 		index := s.catalog.Relation(oid)
 		if index == nil || h != nil && !h.Allows(index.Name) {
@@ -117,6 +118,15 @@ func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[ex
 		}
 	}
 	return n
+}
+
+// loose tells a comparison under a nondeterministic collation. The catalog finds names by their bytes, and is of no help there.
+func loose(cond expr.Expr) bool {
+	if a, ok := cond.(*expr.AnyAll); ok {
+		cond = a.Call
+	}
+	call, ok := cond.(*expr.Call)
+	return ok && estimate.Loose(call)
 }
 
 // mostOfCatalog is how many relations are ordered by dynamic programming if most are the catalog's. Such a statement is planned

@@ -149,7 +149,11 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 		}
 		sig.Args = append(sig.Args, p)
 	}
-	tree, err := plpgsql.Parse(f.Source, sig, b)
+	source, err := bind.Source(f, !knob.StandardConformingStrings.In(s.session))
+	if err != nil {
+		return nil, err
+	}
+	tree, err := plpgsql.Parse(source, sig, b)
 	if err != nil {
 		return nil, err
 	}

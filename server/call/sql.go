@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/executor/spill"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
@@ -87,7 +88,7 @@ func (s *Stack) body(c *function.Call) (*body, error) {
 		return list[at], nil
 	}
 	b := &body{Routine: bind.RoutineFor(c), user: user}
-	parsed, err := bind.Body(c.Func)
+	parsed, err := bind.Body(c.Func, !knob.StandardConformingStrings.In(s.session))
 	if err != nil {
 		return nil, s.in(b, 0, err)
 	}

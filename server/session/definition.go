@@ -91,8 +91,8 @@ func (n shown) Operator(oid types.OID) string {
 	return "?"
 }
 
-// Definition prints an object as pg_get_*def do.
-func (n names) Definition(class string, object types.OID, column int, pretty bool) (string, bool, error) {
+// definition prints an object as pg_get_*def do.
+func (n names) definition(class string, object types.OID, column int, pretty bool) (string, bool, error) {
 	snapshot, err := n.s.snapshot()
 	if err != nil {
 		return "", false, err
@@ -189,7 +189,7 @@ func (d definer) body(f *function.Func) (string, error) {
 		}
 		of.Names = append(of.Names, name)
 	}
-	list, err := bind.Body(f)
+	list, err := bind.Body(f, false)
 	if err != nil {
 		return "", err
 	}

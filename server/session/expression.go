@@ -14,8 +14,8 @@ import (
 	"datapunk/types"
 )
 
-// Expression prints what a catalog has as an expression (pg_get_expr): one, a list, or a partition's bound.
-func (n names) Expression(text string, relation types.OID, layout function.Layout) (string, bool, error) {
+// expression prints what a catalog has as an expression (pg_get_expr): one, a list, or a partition's bound.
+func (n names) expression(text string, relation types.OID, layout function.Layout) (string, bool, error) {
 	snapshot, err := n.s.snapshot()
 	if err != nil {
 		return "", false, err

@@ -93,7 +93,7 @@ func (s *Session) loggingNow() Logging {
 // Kind sorts the statements of a text; the one that changes most counts. A text that cannot be read is
 // beyond all: no setting wants it.
 func (s *Session) Kind(sql string) Kind {
-	list, err := s.parse(sql)
+	list, err := s.parseQuietly(sql)
 	if err != nil {
 		return All + 1
 	}
@@ -112,7 +112,7 @@ func (s *Session) Executed(sql string) string {
 	if word := strings.TrimSpace(sql); len(word) < 7 || !strings.EqualFold(word[:7], "execute") {
 		return ""
 	}
-	list, err := s.parse(sql)
+	list, err := s.parseQuietly(sql)
 	if err != nil {
 		return ""
 	}

@@ -38,6 +38,7 @@ type Prepared struct {
 	call      *boundCall // of a CALL in PL/pgSQL, while it does not run
 	made      datetime.Timestamp
 	runs      int64
+	reruns    int64               // of them, those by a plan that was kept
 	slow      []*vector.Vector    // the parameters of a run that took long, or nil
 	own       int                 // how many runs are planned for their own parameters
 	fromSQL   bool                // made by PREPARE
@@ -117,6 +118,10 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		s.sqlNow, s.phase = sql, "PARSE"
 		if name != "" && s.statements[name] != nil {
 			return pgerr.Newf(pgerr.DuplicatePstatement, "prepared statement \"%s\" already exists", name)
+		}
+		sql, err := s.conformed(sql)
+		if err != nil {
+			return err
 		}
 		if p := s.parsedBefore(name, sql, declared); p != nil {
 			return s.keep(name, p)
@@ -457,6 +462,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	if k := s.fitting(p); k != nil && k.left > 0 {
 		k.left--
 		if x, err := s.rerun(ctx, p, k, params); err != errMoved {
+			p.reruns++
 			return x, err
 		}
 		k.left = 0

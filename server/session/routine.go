@@ -89,7 +89,12 @@ func (l language) Assume(f *function.Func) (leave func(), err error) {
 	if level > 1 || level > 0 && f.Language == routine.PLpgSQL {
 		undo = append(undo, s.tally.Call(f.OID, s.engine.Now))
 	}
-	for _, c := range f.Config {
+	return s.under(f.Config, undo)
+}
+
+// under gives settings the values of a function's SET clauses, until leave is called. That undoes the earlier steps too.
+func (s *Session) under(config []string, undo []func()) (leave func(), err error) {
+	for _, c := range config {
 		restore, err := s.override(c)
 		if err != nil {
 			backward(undo)

@@ -654,6 +654,10 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 			return s.metered(sql, nil, func() (string, error) { return s.runLifted(ctx, l) })
 		})
 	}
+	sql, err := s.conformed(sql)
+	if err != nil {
+		return s.fail(ctx, err)
+	}
 	list, err := s.parse(sql)
 	if err != nil {
 		return s.fail(ctx, err)

@@ -319,8 +319,17 @@ func (s *Session) check(name string, value *string) (string, error) {
 		return d.Name, s.foresee(d.Name, *value)
 	}
 	_, err := s.value(d, *value)
+	if what := naming[d.Name]; what != "" && *value != "" && (pgerr.Is(err, pgerr.InvalidParameterValue) || pgerr.Is(err, pgerr.UndefinedObject)) {
+		missing := pgerr.Newf(pgerr.UndefinedObject, "%s \"%s\" does not exist", what, *value)
+		missing.Severity, err = "NOTICE", nil
+		s.notice(missing)
+	}
 	return d.Name, err
 }
+
+// naming are the settings that name an object. It need not be there when the value is kept: a dump may make it later.
+var naming = map[string]string{"default_text_search_config": "text search configuration", "default_tablespace": "tablespace",
+	"temp_tablespaces": "tablespace", "default_table_access_method": "table access method"}
 
 // changed notes that a setting has another value. An application's own changes nothing that the session keeps, and most
 // others no plan. The epoch is a hash of the rest, so that plans are good again when the values are back: after SET LOCAL in each

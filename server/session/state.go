@@ -92,7 +92,11 @@ func (x state) List(source string, arg any) ([][]any, error) {
 				for i, t := range p.Params {
 					params[i] = t.OID
 				}
-				list = append(list, []any{name, p.sql, int64(p.made), params, p.fromSQL, int64(0), p.runs})
+				generic := min(p.reruns, p.runs)
+				if len(p.Params) == 0 {
+					generic = p.runs
+				}
+				list = append(list, []any{name, p.sql, int64(p.made), params, p.fromSQL, generic, p.runs - generic})
 			}
 		}
 		return list, nil

@@ -2,10 +2,12 @@ package session
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/ddl"
@@ -91,6 +93,9 @@ func (s *Session) endTemporary(ctx context.Context) error {
 	for _, oid := range empty {
 		if w.Snapshot().Relation(oid) == nil {
 			continue // dropped with its parent
+		}
+		if err := emptiable(w.Snapshot(), oid, empty); err != nil {
+			return err
 		}
 		if err := x.Empty(oid); err != nil {
 			return err
@@ -198,4 +203,16 @@ func (e *Engine) dropOrphan(ctx context.Context, o orphan) error {
 	}
 	_, err = txn.Commit(ctx)
 	return err
+}
+
+// emptiable refuses to empty a table to which another one refers that is not among those to be emptied.
+func emptiable(snapshot catalog.Snapshot, table types.OID, all []types.OID) error {
+	r := snapshot.Relation(table)
+	for _, oid := range r.References {
+		if child := snapshot.Relation(oid); child != nil && !slices.Contains(all, child.OID) {
+			return pgerr.New(pgerr.FeatureNotSupported, "unsupported ON COMMIT and foreign key combination").
+				WithDetail("Table \"%s\" references \"%s\", but they do not have the same ON COMMIT setting.", child.Name, r.Name)
+		}
+	}
+	return nil
 }

@@ -117,7 +117,7 @@ var table = []Setting{
 	{Name: "enable_seqscan", Kind: Bool, Default: "on", Context: User},
 	{Name: "enable_sort", Kind: Bool, Default: "on", Context: User},
 	{Name: "enable_tidscan", Kind: Bool, Default: "on", Context: User},
-	{Name: "escape_string_warning", Kind: Bool, Default: "on", Context: User, Harmless: true},
+	{Name: "escape_string_warning", Kind: Bool, Default: "on", Context: User},
 	{Name: "extension_control_path", Kind: String, Default: "$system", Context: Superuser},
 	{Name: "extra_float_digits", Kind: Int, Default: "1", Context: User, Min: -15, Max: 3},
 	{Name: "force_parallel_mode", Kind: Enum, Default: "off", Context: User, Options: []string{"off", "on", "regress"}, Harmless: true},
@@ -450,8 +450,8 @@ func (s *Setting) Show(value string) string {
 	}
 	n *= own.size
 	for _, u := range units {
-		if in := n / u.size; u.time == own.time && u.typed && in == math.Trunc(in) {
-			return strconv.FormatFloat(in, 'f', -1, 64) + u.name
+		if in := n / u.size; u.time == own.time && u.typed && math.Abs(in/math.Round(in)-1) < 1e-12 {
+			return strconv.FormatFloat(math.Round(in), 'f', -1, 64) + u.name
 		}
 	}
 	return value

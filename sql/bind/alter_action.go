@@ -24,6 +24,9 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 	switch c.Subtype {
 	case pg.AlterTableType_AT_AttachPartition:
 		p := c.Def.GetPartitionCmd()
+		if t.rel.Index != nil && p.Bound != nil {
+			return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "\"%s\" is not a partitioned table", t.rel.Name)
+		}
 		if t.rel.Index != nil {
 			index, err := b.Named(p.Name)
 			if err != nil {

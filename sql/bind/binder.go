@@ -52,6 +52,8 @@ type Options struct {
 	Cursor func(name string) (types.OID, error)
 	// Interrupt gives an error if the statement is to stop; nil if nobody can stop it.
 	Interrupt func() error
+	// Backslashes says that standard_conforming_strings is off, which matters to the bodies of functions.
+	Backslashes bool
 	// CheckSetting refuses a setting that there is not or that the user may not change.
 	CheckSetting func(name string, value *string) (string, error)
 	// CheckParameter refuses a name that no setting can have, CheckLargeObject an OID that is none's: what the catalog does not know.

@@ -7,6 +7,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
+	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
@@ -33,7 +34,9 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 	for _, a := range n.Args {
 		name := ""
 		if named := a.GetNamedArgExpr(); named != nil {
-			name, a = named.Name, named.Arg
+			if name, a = named.Name, named.Arg; slices.Contains(argNames, name) {
+				return nil, b.errorf(named.Location, pgerr.SyntaxError, "argument name \"%s\" used more than once", name)
+			}
 		} else if len(argNames) > 0 && argNames[len(argNames)-1] != "" {
 			return nil, b.errorf(n.Location, pgerr.SyntaxError, "positional argument cannot follow named argument")
 		}
@@ -73,7 +76,7 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 		return nil, b.misplaced(n, err)
 	}
 	if fn == nil { // a cast in functional notation
-		t, err := b.findType(parts, n.Location)
+		t, err := b.castNamed(parts, n.Location)
 		if err != nil {
 			return nil, err
 		}

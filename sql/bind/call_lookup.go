@@ -65,7 +65,7 @@ func (b *Binder) findFunction(s *scope, parts []string, args []expr.Expr, argNam
 	}
 	// A cast in functional notation.
 	if len(args) == 1 && argNames[0] == "" && !n.AggStar && !n.AggDistinct && n.Over == nil && n.AggOrder == nil {
-		if t, err := b.findType(parts, n.Location); err == nil && !t.IsArray() && t.Kind != types.Composite {
+		if t, err := b.castNamed(parts, n.Location); err == nil && !t.IsArray() && t.Kind != types.Composite {
 			source := actual[0]
 			cast := source == types.Unknown
 			if !cast {
@@ -341,4 +341,18 @@ func (b *Binder) callText(parts []string, args []*types.Type, argNames []string)
 		list = append(list, text)
 	}
 	return strings.Join(parts, ".") + "(" + strings.Join(list, ", ") + ")"
+}
+
+// castNamed finds the type of a cast that is written as a call. Like a function, it is never found among the temporary objects
+// unless their schema is named: anybody may put one there, where it would run in place of another's function.
+func (b *Binder) castNamed(parts []string, location int32) (*types.Type, error) {
+	if len(parts) > 1 || b.stored {
+		return b.findType(parts, location)
+	}
+	for _, schema := range b.SearchPath {
+		if t := b.Catalog.TypeNamed(schema, parts[0]); t != nil && schema != b.TempSchema {
+			return t, nil
+		}
+	}
+	return nil, b.errorf(location, pgerr.UndefinedObject, "type \"%s\" does not exist", parts[0])
 }

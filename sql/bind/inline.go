@@ -100,7 +100,7 @@ func (b *Binder) inlinedSet(s *scope, c *expr.Call, cols []logical.Col) *logical
 // bodyOf binds a body that is one SELECT with the arguments in place of the parameters; nil if
 // it is not, or not fit, or does not bind: then the call will tell why.
 func (b *Binder) bodyOf(s *scope, r *Routine, c *expr.Call, fit func(*pg.SelectStmt) bool) *logical.Query {
-	list, err := Body(r.Func)
+	list, err := Body(r.Func, b.Backslashes)
 	if err != nil || len(list) != 1 {
 		return nil
 	}

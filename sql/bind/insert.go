@@ -254,7 +254,8 @@ func (b *Binder) insertSource(s *scope, n *pg.InsertStmt, rel *desc.Relation, co
 					defaults++
 				}
 			}
-			if defaults == len(rows) {
+			overridden := d.Identity != 0 && n.Override == pg.OverridingKind_OVERRIDING_USER_VALUE && !b.rule // no row's value is used
+			if defaults == len(rows) || overridden && defaults > 0 {
 				exprs[c] = &expr.Default{Typing: expr.Of(types.Unknown)}
 				for r := range rows {
 					if !b.rule { // which keeps the word

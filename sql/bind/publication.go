@@ -35,7 +35,7 @@ func (b *Binder) createPublication(n *pg.CreatePublicationStmt) (logical.Utility
 		return nil, err
 	}
 	set(&c.Publication)
-	c.Tables, c.Schemas, err = b.published(n.Pubobjects, &c.Publication, false)
+	c.Tables, c.Schemas, err = b.published(n.Pubobjects, &c.Publication, 's')
 	if len(c.Schemas) > 0 && err == nil && !privilege.Superuser(b.Catalog, b.User) {
 		err = pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to create FOR TABLES IN SCHEMA publication")
 	}
@@ -133,12 +133,13 @@ func (b *Binder) alterPublication(n *pg.AlterPublicationStmt) (logical.Utility, 
 		return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "publication \"%s\" is defined as FOR ALL TABLES", p.Name).
 			WithDetail("Tables cannot be added to or dropped from FOR ALL TABLES publications.")
 	}
-	a.Tables, a.Schemas, err = b.published(n.Pubobjects, p, a.How == 'd')
+	a.Tables, a.Schemas, err = b.published(n.Pubobjects, p, a.How)
 	return a, err
 }
 
-// published binds the tables and schemas of a publication; dropped: they leave it.
-func (b *Binder) published(list []*pg.Node, p *desc.Publication, dropped bool) (tables []desc.PublicationTable, schemas []types.OID, err error) {
+// published binds the tables and schemas of a publication. how is logical.AlterPublication.How.
+func (b *Binder) published(list []*pg.Node, p *desc.Publication, how byte) (tables []desc.PublicationTable, schemas []types.OID, err error) {
+	dropped := how == 'd'
 	for _, o := range list {
 		s := o.GetPublicationObjSpec()
 		if s.Pubtable != nil {
@@ -179,7 +180,7 @@ func (b *Binder) published(list []*pg.Node, p *desc.Publication, dropped bool) (
 			pgerr.Of(err).Position = 0
 			return nil, nil, err
 		}
-		if tables, err = b.publishedTable(tables, rel, n, p, dropped, len(schemas) > 0); err != nil {
+		if tables, err = b.publishedTable(tables, rel, n, p, dropped, len(schemas) > 0 || how == 'a' && b.publishesSchemas(p)); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -215,7 +216,7 @@ func (b *Binder) publishedTable(list []desc.PublicationTable, rel *desc.Relation
 		if err != nil {
 			return nil, err
 		}
-		if t.Columns != nil && (schemas || b.publishesSchemas(p)) {
+		if t.Columns != nil && schemas {
 			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "cannot use column list for relation \"%s.%s\" in publication \"%s\"", b.Catalog.Schema(rel.Schema).Name, rel.Name, p.Name).
 				WithDetail("Column lists cannot be specified in publications containing FOR TABLES IN SCHEMA elements.")
 		}

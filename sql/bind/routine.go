@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -65,10 +66,23 @@ func (b *Binder) parameterOf(s *scope, n int) expr.Expr {
 	return r.values[n-1]
 }
 
+// Source is the text of a function in the standard spelling. A user's is read as the session reads strings now.
+func Source(f *function.Func, backslashes bool) (string, error) {
+	if !backslashes || f.OID != 0 && f.OID < desc.FirstUser {
+		return f.Source, nil
+	}
+	text, _, err := parser.Conforming(f.Source)
+	return text, err
+}
+
 // Body parses the body of an SQL function: text, or queries that are bound and stored.
-func Body(f *function.Func) ([]parser.Statement, error) {
+func Body(f *function.Func, backslashes bool) ([]parser.Statement, error) {
 	if f.Body == nil {
-		list, err := parser.Stored(f.Source)
+		source, err := Source(f, backslashes)
+		if err != nil {
+			return nil, inBody(err, f)
+		}
+		list, err := parser.Stored(source)
 		return list, inBody(err, f)
 	}
 	var list []parser.Statement
@@ -178,7 +192,7 @@ func (b *Binder) cast(q *logical.Query, want []types.Field) (*logical.Query, err
 // Check binds a whole body as CREATE FUNCTION does: statements that are no queries, but for CALL, are looked
 // at when they run.
 func (b *Binder) Check(r *Routine) error {
-	list, err := Body(r.Func)
+	list, err := Body(r.Func, b.Backslashes)
 	if err != nil {
 		return err
 	}

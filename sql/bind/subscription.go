@@ -45,6 +45,11 @@ func (b *Binder) subscriptionOptions(list []*pg.Node, known ...string) (*subscri
 					return nil, err
 				}
 			}
+			if d.Defname == "synchronous_commit" {
+				if _, err := b.CheckSetting(d.Defname, &text); err != nil {
+					return nil, err
+				}
+			}
 			o.texts[d.Defname] = &text
 		default:
 			on, err := boolOption(d)
@@ -148,6 +153,14 @@ func differing(list []string) ([]string, error) {
 	return list, nil
 }
 
+// connectionWords are the names in a connection string: those of libpq, of later versions too, and those that our driver adds.
+// A misspelt host would otherwise mean the default one.
+var connectionWords = strings.Fields(`application_name channel_binding client_encoding connect_timeout database dbname
+	fallback_application_name gssencmode gsslib host hostaddr keepalives keepalives_count keepalives_idle keepalives_interval krbspn
+	krbsrvname max_protocol_version min_protocol_version options passfile password port replication require_auth requirepeer requiressl
+	service servicefile ssl_max_protocol_version ssl_min_protocol_version sslcert sslcompression sslcrl sslcrldir sslkey sslmode
+	sslnegotiation sslpassword sslrootcert sslsni target_session_attrs tcp_user_timeout user`)
+
 // connectionText checks the form of a connection string: a URI, or words as name=value.
 func connectionText(text string) error {
 	if strings.HasPrefix(text, "postgresql://") || strings.HasPrefix(text, "postgres://") {
@@ -157,6 +170,9 @@ func connectionText(text string) error {
 		name, value, ok := strings.Cut(rest, "=")
 		if name = strings.TrimSpace(name); !ok || strings.ContainsAny(name, " \t\n") {
 			return pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax: missing \"=\" after \"%s\" in connection info string\n", strings.Fields(rest)[0])
+		}
+		if !slices.Contains(connectionWords, name) {
+			return pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax: invalid connection option \"%s\"\n", name)
 		}
 		value = strings.TrimLeft(value, " \t\n")
 		quoted := strings.HasPrefix(value, "'")
@@ -233,7 +249,9 @@ func (b *Binder) alterSubscription(n *pg.AlterSubscriptionStmt) (logical.Utility
 			if err := format.ParseText(b.Format, v.Type, -1, text, v, 0); err != nil {
 				return nil, err
 			}
-			at = vector.Of[int64](v)[0]
+			if at = vector.Of[int64](v)[0]; at == 0 {
+				return nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid WAL location (LSN): %s", text)
+			}
 		}
 		return change(func(s *desc.Subscription) error {
 			s.Skip = at

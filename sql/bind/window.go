@@ -296,7 +296,9 @@ func (b *Binder) frame(s *scope, def *pg.WindowDef, spec *logical.WindowSpec) er
 
 // inRange finds the in_range function for a key and an offset type.
 func (b *Binder) inRange(key, offset *types.Type, where int32) (*function.Func, *types.Type, error) {
-	key = key.Undomained()
+	if key = key.Undomained(); key == types.Varchar {
+		key = types.Text
+	}
 	var any, exact, preferred *function.Func
 	for _, fn := range b.Functions.Named("in_range") {
 		if fn.Args[0] != key || fn.Args[1] != key {
@@ -306,7 +308,7 @@ func (b *Binder) inRange(key, offset *types.Type, where int32) (*function.Func, 
 		if fn.Args[2] == offset {
 			exact = fn
 		}
-		if offset == types.Unknown && (fn.Args[2] == key || key.Category == 'D' && fn.Args[2] == types.IntervalType) {
+		if offset == types.Unknown && (fn.Args[2] == key || preferred == nil) {
 			preferred = fn
 		}
 		if exact == nil && offset != types.Unknown && b.canCoerce(offset, fn.Args[2], types.Implicit) && preferred == nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -210,10 +211,13 @@ func functionDefinition(c *function.Call, fn *function.Func) (string, error) {
 		name, value, _ := strings.Cut(s, "=")
 		parts := []string{value}
 		if format.NamesSetting(name) { // whose value is a list of names
-			parts = function.Commas(value, '"')
+			parts = format.SplitNames(value)
 		}
 		for i, p := range parts {
-			parts[i] = "'" + strings.ReplaceAll(strings.Trim(p, `"`), "'", "''") + "'"
+			if !knob.StandardConformingStrings.In(c.Env.Settings) {
+				p = strings.ReplaceAll(p, `\`, `\\`)
+			}
+			parts[i] = "'" + strings.ReplaceAll(p, "'", "''") + "'"
 		}
 		value = strings.Join(parts, ", ")
 		b.WriteString(" SET " + format.QuoteIdent(name) + " TO " + value + "\n")

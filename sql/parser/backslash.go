@@ -1,0 +1,84 @@
+package parser
+
+import (
+	"iter"
+	"strings"
+
+	"datapunk/internal/pgerr"
+)
+
+// Where standard_conforming_strings is off, a backslash escapes in every string. Such texts are respelled as they come in and go
+// out, so that all else knows one spelling alone.
+
+// Conforming puts an E before the strings that need one, in a text that was written with the setting off. It gives a warning for each,
+// too, which escape_string_warning asks for.
+func Conforming(sql string) (text string, warnings []*pgerr.Error, err error) {
+	if !strings.Contains(sql, `\`) && !strings.Contains(sql, "&'") {
+		return sql, nil, nil
+	}
+	var out strings.Builder
+	var places Positions
+	done := 0
+	for start, end := range plainStrings(sql, true) {
+		if prefixed(sql, start, "U&") {
+			e := pgerr.New(pgerr.FeatureNotSupported, "unsafe use of string constant with Unicode escapes").
+				WithDetail("String constants with Unicode escapes cannot be used when standard_conforming_strings is off.")
+			e.Position = places.Of(sql, start-len("U&"))
+			return "", nil, e
+		}
+		_, escaped, found := strings.Cut(sql[start:end], `\`)
+		if !found {
+			continue
+		}
+		w := escapeWarning(escaped)
+		w.Severity, w.Position = "WARNING", places.Of(sql, start)
+		warnings = append(warnings, w)
+		out.WriteString(sql[done:start])
+		if prefixed(sql, start, "N") {
+			out.WriteString("CHAR") // N'…' is NCHAR '…'
+		}
+		if start > 0 && isIdent(sql[start-1]) {
+			out.WriteByte(' ')
+		}
+		out.WriteByte('E')
+		done = start
+	}
+	return out.String() + sql[done:], warnings, nil
+}
+
+// escapeWarning is for a string whose first backslash stands before escaped.
+func escapeWarning(escaped string) *pgerr.Error {
+	what, hint := "escape", `Use the escape string syntax for escapes, e.g., E'\r\n'.`
+	if strings.HasPrefix(escaped, "'") {
+		what, hint = `\'`, "Use '' to write quotes in strings, or use the escape string syntax (E'...')."
+	} else if strings.HasPrefix(escaped, `\`) {
+		what, hint = `\\`, `Use the escape string syntax for backslashes, e.g., E'\\'.`
+	}
+	return pgerr.Newf(pgerr.NonstandardUseOfEscapeCharacter, "nonstandard use of %s in a string literal", what).WithHint("%s", hint)
+}
+
+// Nonconforming doubles the backslashes in the strings of a text, for a reader who has the setting off.
+func Nonconforming(sql string) string {
+	var out strings.Builder
+	done := 0
+	for start, end := range plainStrings(sql, false) {
+		out.WriteString(sql[done:start])
+		out.WriteString(strings.ReplaceAll(sql[start:end], `\`, `\\`))
+		done = end
+	}
+	return out.String() + sql[done:]
+}
+
+// plainStrings gives where the strings begin and end that the setting is about: those in single quotes without E, B or X.
+func plainStrings(sql string, escapes bool) iter.Seq2[int, int] {
+	return func(yield func(start, end int) bool) {
+		for i := 0; i < len(sql); {
+			start := i
+			if sql[i] != '\'' || prefixed(sql, i, "E") || prefixed(sql, i, "B") || prefixed(sql, i, "X") {
+				i = skipWord(sql, i)
+			} else if i = skipEscaped(sql, i, escapes); !yield(start, i) {
+				return
+			}
+		}
+	}
+}
