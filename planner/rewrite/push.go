@@ -136,7 +136,7 @@ func pushBranches(q *logical.Query, places map[expr.ColumnID]int, visible []logi
 // moveInto gives a condition with other expressions of the same type in the places' columns; at is nil for those that may
 // not be named.
 func moveInto(c expr.Expr, places map[expr.ColumnID]int, at func(int) expr.Expr) (expr.Expr, bool) {
-	ok, own := !Volatile(c), false
+	ok, own, grows := !Volatile(c), false, false
 	expr.Walk(c, func(e expr.Expr) bool {
 		switch n := e.(type) {
 		case *expr.Column:
@@ -146,7 +146,8 @@ func moveInto(c expr.Expr, places map[expr.ColumnID]int, at func(int) expr.Expr)
 			}
 			own = true
 			to := at(i)
-			ok = ok && to != nil && to.Type() == n.T
+			_, plain := to.(*expr.Column)
+			ok, grows = ok && to != nil && to.Type() == n.T, grows || !plain
 		case *expr.Subquery: // one that is a single value for all rows goes along
 			ok = ok && len(n.Outer) == 0 && (n.Kind == expr.Scalar || n.Kind == expr.ArrayOf)
 		}
@@ -155,15 +156,19 @@ func moveInto(c expr.Expr, places map[expr.ColumnID]int, at func(int) expr.Expr)
 	if !ok || !own {
 		return nil, false
 	}
-	return expr.RewriteDown(c, func(e expr.Expr) expr.Expr {
+	moved := expr.RewriteDown(c, func(e expr.Expr) expr.Expr {
 		if n, column := e.(*expr.Column); column {
 			if i, there := places[n.ID]; there {
 				return at(i)
 			}
 		}
 		return nil
-	}), true
+	})
+	return moved, !grows || !expr.Heavier(moved, mostMoved)
 }
+
+// mostMoved bounds the parts of a condition that grows on its way down. Each level of subqueries may double it.
+const mostMoved = 10_000
 
 // naming notes the columns of outer rows that conditions brought into a query, which is a copy of old.
 func naming(q *logical.Query, conds []expr.Expr, old *logical.Query) *logical.Query {

@@ -132,7 +132,7 @@ func (s *Search) flatten(item logical.FromItem, leaves []logical.FromItem, conds
 			}
 		}
 	case *logical.CTERef:
-		if f.CTE.Inlined() && s.simple(f.CTE.Query) && f.CTE.References == 1 && (s.nullable == 0 || plainTargets(f.CTE.Query) && f.Mark == 0) {
+		if f.CTE.Inlined() && s.simple(f.CTE.Query) && f.CTE.References == 1 && (s.nullable == 0 || plainTargets(f.CTE.Query) && f.Mark == 0) && s.few(f.CTE.Query, f.Cols) {
 			s.pullUp(f.CTE.Query, f.Cols, f.Mark)
 			for _, inner := range f.CTE.Query.From {
 				leaves, conds = s.flatten(inner, leaves, conds)
@@ -188,44 +188,6 @@ func (s *Search) plain(q *logical.Query) bool {
 	return !(s.apart && mixed(q)) && q.Command == logical.Select && q.SetOp == nil && !q.Grouped && len(q.GroupBy) == 0 && q.Having == nil &&
 		len(q.Windows) == 0 && !q.Distinct && len(q.On) == 0 && q.Limit == nil && q.Offset == nil && len(q.Locks) == 0 &&
 		!q.SetReturning && !q.Volatile && len(q.CTEs) == 0 && len(q.OrderBy) == 0 && !hasWindow(q)
-}
-
-// mostCopies is how often an expression of a subquery may be written in place of its column.
-const mostCopies = 1000
-
-// few tells whether a subquery's columns may be replaced: in SELECT a + a AS a FROM (SELECT a + a AS a FROM …) each
-// level doubles the expression of the next one.
-func (s *Search) few(q *logical.Query, cols []logical.Col) bool {
-	counted := map[expr.ColumnID]int{}
-	i := 0
-	for _, t := range q.Targets {
-		if t.Junk {
-			continue
-		}
-		times := max(s.copies[cols[i].ID], 1)
-		i++
-		if _, plain := t.Expr.(*expr.Column); plain && times == 1 {
-			continue
-		}
-		expr.Walk(t.Expr, func(e expr.Expr) bool {
-			if c, ok := e.(*expr.Column); ok {
-				counted[c.ID] += times
-			}
-			return true
-		})
-	}
-	for _, n := range counted {
-		if n > mostCopies {
-			return false
-		}
-	}
-	if len(counted) > 0 && s.copies == nil {
-		s.copies = map[expr.ColumnID]int{}
-	}
-	for c, n := range counted {
-		s.copies[c] += n
-	}
-	return true
 }
 
 // mixed tells whether targets of a query could be taken for each other, or for anything

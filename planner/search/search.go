@@ -21,6 +21,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/stat"
+	"datapunk/internal/stack"
 	"datapunk/planner/cost"
 	"datapunk/planner/estimate"
 	"datapunk/planner/hint"
@@ -111,7 +112,7 @@ type Search struct {
 	nullable    int                         // outer joins whose nullable side is being planned
 	replaced    map[expr.ColumnID]expr.Expr // columns of pulled-up subqueries
 	pulled      map[*logical.Query]bool     // these
-	copies      map[expr.ColumnID]int       // how often columns stand in what replaces others, if more than once
+	copies      map[expr.ColumnID]usage     // how columns stand in what replaces others, unless once and alone
 	outputOf    map[plan.Node]map[expr.ColumnID]bool
 	indexes     map[*plan.Scan][]*plan.Scan           // indexed, kept
 	read        map[*plan.Scan][]*plan.Scan           // of the scans that table has chosen: the ways by indexes that have an order
@@ -336,6 +337,9 @@ func (s *Search) query(q *logical.Query) (plan.Node, error) {
 		if err := s.opts.Env.Interrupt(); err != nil {
 			return nil, err
 		}
+	}
+	if err := stack.Check(); err != nil {
+		return nil, err
 	}
 	if err := s.with(q); err != nil {
 		return nil, err

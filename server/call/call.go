@@ -16,6 +16,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/stack"
 	"datapunk/kv"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
@@ -156,6 +157,9 @@ func (s *Stack) BackTo(m Mark) { s.depth, s.contexts = m.depth, s.contexts[:m.co
 func (s *Stack) within(f *function.Func, caller Caller, run func() error) error {
 	if s.depth >= maxDepth {
 		return pgerr.TooDeep()
+	}
+	if err := stack.Check(); err != nil {
+		return err
 	}
 	around := s.frame
 	defer func() { s.frame = around }()

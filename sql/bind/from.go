@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/stack"
 	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -307,6 +308,9 @@ func (b *Binder) openView(rel *desc.Relation) (*logical.Query, error) {
 		return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "infinite recursion detected in rules for relation \"%s\"", rel.Name)
 	case b.viewDepth >= maxViewDepth:
 		return nil, pgerr.TooDeep()
+	}
+	if err := stack.Check(); err != nil {
+		return nil, err
 	}
 	inner := *b
 	inner.views = append(slices.Clip(b.views), rel.OID)

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/stack"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -20,8 +21,12 @@ import (
 
 // inlinable tells a function that runs as its caller does.
 func (b *Binder) inlinable(f *function.Func) bool {
-	return b.Inline && (b.inlineBuiltins || f.OID >= desc.FirstUser) && f.Language == routine.SQL && f.Kind == function.Scalar && !f.Definer && f.Config == nil && !slices.Contains(b.inlining, f)
+	return b.Inline && (b.inlineBuiltins || f.OID >= desc.FirstUser) && f.Language == routine.SQL && f.Kind == function.Scalar && !f.Definer && f.Config == nil && !slices.Contains(b.inlining, f) &&
+		stack.Check() == nil
 }
+
+// mostInlined bounds the nodes of what a call stands for. Bodies within bodies would be deeper than any text may be.
+const mostInlined = 20_000
 
 // inlined is the expression that a call stands for, or nil.
 func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
@@ -35,7 +40,7 @@ func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
 		return nil
 	}
 	e := q.Targets[0].Expr
-	if e.Type() != c.T || expr.HasSubquery(e) || !steadyAs(e, f.Volatility, r.values...) || f.Strict && !strict(e, r.values) {
+	if expr.Heavier(e, mostInlined) || e.Type() != c.T || expr.HasSubquery(e) || !steadyAs(e, f.Volatility, r.values...) || f.Strict && !strict(e, r.values) {
 		return nil
 	}
 	for i, a := range c.Args {

@@ -110,9 +110,10 @@ func (b *Binder) chooseOperator(all []*function.Operator, name string, left, rig
 	var list []candidate
 	for i, op := range all {
 		switch {
-		case left == nil && op.Left == nil && op.Right != nil:
+		case op.Right == nil || !b.canCoerce(right, op.Right, types.Implicit): // most fall out here, before they take memory
+		case left == nil && op.Left == nil:
 			list = append(list, candidate{args: []*types.Type{op.Right}, index: i})
-		case left != nil && op.Left != nil && op.Right != nil:
+		case left != nil && op.Left != nil && b.canCoerce(left, op.Left, types.Implicit):
 			list = append(list, candidate{args: []*types.Type{op.Left, op.Right}, index: i})
 		}
 	}

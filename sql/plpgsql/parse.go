@@ -54,6 +54,7 @@ type parse struct {
 	catalog Catalog
 	f       *Function
 	scope   *Scope
+	nesting int    // lists of statements that are open
 	bare    string // the last piece of SQL, without comments behind it
 }
 

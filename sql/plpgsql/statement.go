@@ -8,8 +8,15 @@ import (
 	"datapunk/types"
 )
 
+// maxNesting bounds statements within statements. PostgreSQL's grammar gives up before that.
+const maxNesting = 4000
+
 // statements reads statements up to one of some words, which is left to be read.
 func (p *parse) statements(until ...string) ([]Stmt, error) {
+	if p.nesting++; p.nesting > maxNesting {
+		return nil, pgerr.TooDeep()
+	}
+	defer func() { p.nesting-- }()
 	var list []Stmt
 	for {
 		t, err := p.next()

@@ -1,0 +1,7 @@
+//go:build amd64 || arm64
+
+package stack
+
+// used is the bytes between the top of the stack and the caller. The runtime's record of a goroutine begins with the two ends of
+// its stack; runtime/cgo relies on that too.
+func used() uintptr

@@ -1,0 +1,6 @@
+//go:build !amd64 && !arm64
+
+package stack
+
+// used is not known on other processors.
+func used() uintptr { return 0 }
