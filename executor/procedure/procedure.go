@@ -114,6 +114,8 @@ type Cursor interface {
 	Columns() []types.Field
 	// Pin says that a loop reads it: it goes on when the transaction is committed.
 	Pin()
+	// Closable refuses CLOSE of a cursor that is being read.
+	Closable() error
 	Move(direction pg.FetchDirection, count int64, out func(*vector.Batch) error) (int64, error)
 	Close()
 }

@@ -118,6 +118,9 @@ func (f *frame) statement(s lang.Stmt) (flow, error) {
 	case *lang.Close:
 		c, err := f.cursor(s.Cursor)
 		if err == nil {
+			err = c.Closable()
+		}
+		if err == nil {
 			c.Close()
 		}
 		return next, err

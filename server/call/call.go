@@ -153,12 +153,18 @@ func (s *Stack) Mark() Mark { return Mark{s.depth, len(s.contexts)} }
 // BackTo goes back to a mark.
 func (s *Stack) BackTo(m Mark) { s.depth, s.contexts = m.depth, s.contexts[:m.contexts] }
 
-// within runs something as a function is to run. caller is nil if no query calls it.
-func (s *Stack) within(f *function.Func, caller Caller, run func() error) error {
-	if s.depth >= maxDepth {
+// Deeper refuses one more function, or one more query that a function runs, within those that are under way.
+func (s *Stack) Deeper() error {
+	const linesOfCall = 4 // of context, at most
+	if s.depth >= maxDepth || len(s.contexts) >= linesOfCall*maxDepth {
 		return pgerr.TooDeep()
 	}
-	if err := stack.Check(); err != nil {
+	return stack.Check()
+}
+
+// within runs something as a function is to run. caller is nil if no query calls it.
+func (s *Stack) within(f *function.Func, caller Caller, run func() error) error {
+	if err := s.Deeper(); err != nil {
 		return err
 	}
 	around := s.frame

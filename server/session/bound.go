@@ -53,7 +53,7 @@ func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit i
 	if limit == 0 {
 		most = cursor.All
 	}
-	rows, err := q.move(ctx, cursor.Forward, most, s.results.Batch)
+	rows, err := q.move(ctx, name, cursor.Forward, most, s.results.Batch)
 	return recounted(cmp.Or(q.tag, "SELECT 0"), rows), limit > 0 && rows == limit, err
 }
 

@@ -111,7 +111,7 @@ func (s *Session) fetch(ctx context.Context, n *pg.FetchStmt) (string, error) {
 			return s.results.Batch(b)
 		}
 	}
-	rows, err := q.move(ctx, cursor.Directions[n.Direction], n.HowMany, out)
+	rows, err := q.move(ctx, n.Portalname, cursor.Directions[n.Direction], n.HowMany, out)
 	q.cursor.Failed = err != nil
 	if err == nil {
 		err = describe()
@@ -120,7 +120,12 @@ func (s *Session) fetch(ctx context.Context, n *pg.FetchStmt) (string, error) {
 }
 
 // move moves the portal's cursor for a statement, whose end ends it too.
-func (q *Portal) move(ctx context.Context, direction cursor.Direction, count int64, out cursor.Out) (int64, error) {
+func (q *Portal) move(ctx context.Context, name string, direction cursor.Direction, count int64, out cursor.Out) (int64, error) {
+	if q.moving {
+		return 0, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "portal \"%s\" cannot be run", name)
+	}
+	q.moving = true
+	defer func() { q.moving = false }()
 	if q.run != nil {
 		q.run.env.Env.Env.Context = ctx
 	}
@@ -167,10 +172,21 @@ func (s *Session) holdCursors(ctx context.Context) error {
 
 func (s *Session) closeCursors() {
 	for name, q := range s.portals {
-		if q.cursor != nil {
+		if q.cursor != nil && !q.moving {
 			s.closePortal(name)
 		}
 	}
+}
+
+// closable refuses to close a cursor from within its own query, or within a loop over it.
+func (q *Portal) closable(name string) error {
+	switch {
+	case q.cursor != nil && q.cursor.Pinned:
+		return pgerr.Newf(pgerr.InvalidCursorState, "cannot drop pinned portal \"%s\"", name)
+	case q.moving:
+		return pgerr.Newf(pgerr.InvalidCursorState, "cannot drop active portal \"%s\"", name)
+	}
+	return nil
 }
 
 // closeCursor runs CLOSE.
@@ -181,6 +197,9 @@ func (s *Session) closeCursor(n *pg.ClosePortalStmt) (string, error) {
 	}
 	if s.portals[n.Portalname] == nil {
 		return "", pgerr.Newf(pgerr.InvalidCursorName, "cursor \"%s\" does not exist", n.Portalname)
+	}
+	if err := s.portals[n.Portalname].closable(n.Portalname); err != nil {
+		return "", err
 	}
 	s.closePortal(n.Portalname)
 	return "CLOSE CURSOR", nil

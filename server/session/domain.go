@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/stack"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
 	"datapunk/types"
@@ -30,6 +31,9 @@ type domainCheck struct {
 // CheckDomain is the one place where values become a domain's: casts, input of any kind and
 // the elements of arrays and rows come here.
 func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
+	if err := stack.Check(); err != nil { // a check may make a value of its own domain
+		return err
+	}
 	n.s.begin() // a parameter is read before its statement runs, and a constraint may run a query
 	snapshot, err := n.s.snapshot()
 	if err != nil {

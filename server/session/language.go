@@ -448,10 +448,11 @@ func (l language) Cursor(name string) (procedure.Cursor, error) {
 
 func (o *opened) Name() string           { return o.name }
 func (o *opened) Columns() []types.Field { return o.columns }
+func (o *opened) Closable() error        { return o.q.closable(o.name) }
 func (o *opened) Pin()                   { o.q.cursor.Pinned = true }
 
 func (o *opened) Move(direction pg.FetchDirection, count int64, out func(*vector.Batch) error) (int64, error) {
-	return o.q.move(o.s.env.Context, cursor.Directions[direction], count, out)
+	return o.q.move(o.s.env.Context, o.name, cursor.Directions[direction], count, out)
 }
 
 func (o *opened) Close() {

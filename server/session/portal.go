@@ -108,6 +108,7 @@ type Portal struct {
 	run      *execution
 	cursor   *cursor.Declared // of DECLARE, or if its rows are read in parts, else nil
 	depth    int              // savepoints there were when it was made
+	moving   bool             // its cursor is being moved: a function that its query calls may not move or close it
 	over     bool             // the statement has run to its end, and all its rows are given
 	tag      string           // of the statement, once it has begun
 }

@@ -307,7 +307,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.progress, Indexing: s.indexing(), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
 		ForOwner: s.forOwner, Sequences: sequences{s}, Catalog: s.engine.Catalog, Verifier: s.engine.Verifier, Sessions: others{s},
 		CheckSetting: s.check, CheckProcedure: s.calls.Check, CheckDictionary: textSearch{s}.check,
-		Under: func(config []string) (func(), error) { return s.under(config, nil) },
+		Under:       func(config []string) (func(), error) { return s.under(config, nil) },
 		PinSequence: sequences{s}.pin,
 		CopyCells:   func(source kv.Txn, from, to uint32) error { return s.copyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.makeTemporary(ctx) }, Temporary: s.temporary(w.Snapshot().Schema)}).Careful()
 }

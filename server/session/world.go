@@ -248,6 +248,9 @@ func (r runner) For(owner types.OID, sql string, params []*vector.Vector, fn fun
 
 // Select runs a query as the user. Places in errors are in its text.
 func (r runner) Select(sql string, check func([]types.Field) error, fn func(row []*vector.Vector, i int) error) error {
+	if err := r.s.calls.Deeper(); err != nil {
+		return err
+	}
 	list, err := parser.Parse(sql)
 	if err == nil && len(list) != 1 {
 		return pgerr.New(pgerr.InvalidCursorDefinition, "cannot open multi-query plan as cursor")
@@ -263,6 +266,9 @@ func (r runner) Select(sql string, check func([]types.Field) error, fn func(row 
 
 // Execute runs statements as the user, and gives the rows of the last.
 func (r runner) Execute(sql string, check func([]types.Field) error, fn func(row []*vector.Vector, i int) error) error {
+	if err := r.s.calls.Deeper(); err != nil {
+		return err
+	}
 	list, err := parser.Parse(sql)
 	if err != nil {
 		return within(err, sql)
@@ -310,7 +316,7 @@ func (r runner) Fetch(name string, count int64, check func([]types.Field) error,
 	if err := check(fieldsOf(q.prepared.Columns)); err != nil {
 		return err
 	}
-	_, err = q.move(ctx, cursor.Forward, count, func(b *vector.Batch) error {
+	_, err = q.move(ctx, name, cursor.Forward, count, func(b *vector.Batch) error {
 		for k := range b.Rows() {
 			if err := fn(b.Cols, b.Row(k)); err != nil {
 				return err

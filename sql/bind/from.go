@@ -293,6 +293,14 @@ func (b *Binder) outlineOf(rel *desc.Relation) *logical.Query {
 // maxViewDepth bounds views over views.
 const maxViewDepth = 500
 
+// deeper refuses to bind one more stored text within the others.
+func (b *Binder) deeper() error {
+	if b.viewDepth >= maxViewDepth {
+		return pgerr.TooDeep()
+	}
+	return stack.Check()
+}
+
 // viewQuery binds the stored query of a view, as its owner or, with security_invoker, whoever runs the
 // statement, even if another view reads this one.
 func (b *Binder) viewQuery(rel *desc.Relation) (*logical.Query, error) {
@@ -303,13 +311,10 @@ func (b *Binder) viewQuery(rel *desc.Relation) (*logical.Query, error) {
 }
 
 func (b *Binder) openView(rel *desc.Relation) (*logical.Query, error) {
-	switch {
-	case slices.Contains(b.views, rel.OID):
+	if slices.Contains(b.views, rel.OID) {
 		return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "infinite recursion detected in rules for relation \"%s\"", rel.Name)
-	case b.viewDepth >= maxViewDepth:
-		return nil, pgerr.TooDeep()
 	}
-	if err := stack.Check(); err != nil {
+	if err := b.deeper(); err != nil {
 		return nil, err
 	}
 	inner := *b

@@ -161,6 +161,9 @@ func (b *Binder) StoredList(text string, cols []logical.Col) ([]expr.Expr, error
 }
 
 func (b *Binder) storedNode(node *pg.Node, cols []logical.Col) (expr.Expr, error) {
+	if err := b.deeper(); err != nil { // a default or a check may lead back to itself
+		return nil, err
+	}
 	inner := *b
 	inner.stored = true
 	inner.ofRelation = map[expr.ColumnID]relationColumn{} // what a constraint reads, the user need not
