@@ -150,14 +150,15 @@ func (w window) narrow(list []window) []window {
 		appendRanks(w.found[:0], [][]uint64{w.words}, w.ranks, w.first)
 		return list
 	}
+	first, ranks, found := w.first, w.ranks, w.found
 	for b, count := range w.counts {
-		if n, _ := slices.BinarySearch(w.ranks, w.first+count); n > 0 {
+		if n, _ := slices.BinarySearch(ranks, first+count); n > 0 {
 			least := w.least + uint64(b)<<w.shift
 			greatest := least + min(1<<w.shift-1, w.greatest-least)
-			list = window{least: least, greatest: greatest, first: w.first, rows: count, ranks: w.ranks[:n], found: w.found[:n]}.appendOpen(list)
-			w.ranks, w.found = w.ranks[n:], w.found[n:]
+			list = window{least: least, greatest: greatest, first: first, rows: count, ranks: ranks[:n], found: found[:n]}.appendOpen(list)
+			ranks, found = ranks[n:], found[n:]
 		}
-		w.first += count
+		first += count
 	}
 	return list
 }
