@@ -3,7 +3,8 @@
 // When the groups fill the memory, no new ones are made: rows of groups that are there
 // are still aggregated, those of others go to disk by the hash of their keys, and when
 // the groups in memory have been given, the partitions on disk are aggregated one by one
-// in the same way.
+// in the same way. DISTINCT calls and percentiles keep their rows apart from the groups, and
+// have ways of their own to use the disk (piles.go, sieve.go).
 //
 // Invariants:
 //

@@ -10,6 +10,8 @@
 //	    which call themselves for each level may do so.
 //	P3  Its errors carry no SQLSTATE; errors.go finds it.
 //	P4  Words that became keywords after PostgreSQL 15 are names here (words.c), where the linker can put functions around others.
+//	P5  It ends a string at a comment between its pieces (skip.go), and its Go side cannot turn standard_conforming_strings off
+//	    (backslash.go). Such texts are respelled.
 package parser
 
 import (

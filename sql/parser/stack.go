@@ -25,8 +25,8 @@ const (
 	maxLevels  = 16_000
 )
 
-// encodedTree parses a text, on a stack that is large enough for it. The count of its levels only says where to try first: a
-// parsing that uses up its stack gives no bytes (guard.c).
+// encodedTree parses a text, on a stack that is large enough for it. The count of its levels refuses what is plainly too deep,
+// and says which stack to try first. It may be too low: a parsing that uses up its stack gives no bytes (guard.c).
 func encodedTree(sql string) ([]byte, error) {
 	switch n := levels(sql); {
 	case n > maxLevels:
