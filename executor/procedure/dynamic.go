@@ -68,7 +68,7 @@ func (f *frame) dynamic(e *lang.Expr, using []*lang.Expr) (*dynamic, []*vector.V
 
 // read parses a text, and keeps it if it is not long.
 func (f *frame) read(text string) (*dynamic, error) {
-	list, err := parser.Parse(text)
+	list, err := f.env.Parse(text)
 	if err != nil {
 		return nil, err
 	}

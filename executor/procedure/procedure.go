@@ -40,6 +40,8 @@ type Session interface {
 	Cursor(name string) (Cursor, error)
 	// Within runs something in a subtransaction, which an error undoes.
 	Within(run func() error) error
+	// Resume says that a handler has caught the cancel of the statement.
+	Resume()
 	// End commits or rolls back, and begins the next transaction.
 	End(rollback, chain bool) error
 	// Error is an engine's error as a client sees it.

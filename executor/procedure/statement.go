@@ -195,6 +195,9 @@ func (f *frame) guarded(b *lang.Block) (how flow, err error) {
 	if h == nil {
 		return next, e
 	}
+	if e.Code == pgerr.QueryCanceled {
+		f.session.Resume()
+	}
 	if !e.Complete {
 		e.WithWhere("%s", f.Where())
 		if around := f.session.Around(); around != "" {

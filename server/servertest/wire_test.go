@@ -269,6 +269,28 @@ func TestCancel(t *testing.T) {
 	}
 }
 
+// TestCancelText: one cancel ends a text, whether it comes while that is parsed or between two of its statements.
+func TestCancelText(t *testing.T) {
+	ctx := context.Background()
+	url := Start(t)
+	conn, other := connect(t, url), connect(t, url)
+	for _, sql := range []string{
+		strings.Repeat("SELECT 1 + 2 + 3;", 30_000) + "SELECT pg_sleep(30)",
+		"SELECT pg_cancel_backend(pg_backend_pid()); SELECT pg_sleep(30)",
+	} {
+		done := make(chan error, 1)
+		go func() { done <- conn.PgConn().Exec(ctx, sql).Close() }()
+		for sent := len(sql) < 100; !sent && len(done) == 0; {
+			if err := other.QueryRow(ctx, "SELECT count(pg_cancel_backend(pid)) > 0 FROM pg_stat_activity WHERE pid = $1 AND state = 'active'", conn.PgConn().PID()).Scan(&sent); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if err := <-done; code(err) != "57014" {
+			t.Errorf("%.40s: %v", sql, err)
+		}
+	}
+}
+
 // TestRestart finds committed rows after a stop, and nothing of an open transaction.
 func TestRestart(t *testing.T) {
 	ctx := context.Background()

@@ -15,6 +15,7 @@ import (
 	"datapunk/server/client"
 	"datapunk/server/member"
 	"datapunk/server/setting"
+	"datapunk/sql/function"
 	"datapunk/types"
 )
 
@@ -83,7 +84,7 @@ func (s *Session) promote(ctx context.Context, wait bool, seconds int64) (bool, 
 	if seconds <= 0 {
 		return false, pgerr.New(pgerr.NumericValueOutOfRange, "\"wait_seconds\" must not be negative or zero")
 	}
-	patient, cancel := context.WithTimeout(ctx, time.Duration(seconds)*time.Second)
+	patient, cancel := context.WithTimeout(function.Pinned(ctx), time.Duration(seconds)*time.Second)
 	defer cancel()
 	err := s.engine.Cluster.Member().Promote(patient, wait)
 	if patient.Err() != nil && ctx.Err() == nil {

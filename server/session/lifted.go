@@ -357,7 +357,7 @@ func (s *Session) parse(sql string) ([]parser.Statement, error) {
 	if list, ok := s.lifts.blocks[sql]; ok {
 		return list, nil
 	}
-	list, err := parser.Parse(sql)
+	list, err := s.env.Parse(sql)
 	if err == nil && len(list) == 1 && len(sql) <= 32 && list[0].Node.GetTransactionStmt() != nil {
 		if s.lifts.blocks == nil || len(s.lifts.blocks) >= maxLifts {
 			s.lifts.blocks = map[string][]parser.Statement{}

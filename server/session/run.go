@@ -83,10 +83,14 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 	if s.script != nil {
 		extension = s.script.Name
 	}
+	var positions *parser.Positions
+	if len(sql) >= parser.Slow {
+		positions = s.positions
+	}
 	return bind.New(sql, bind.Options{Extension: extension, Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
 		Files: readers{s: s, snapshot: snapshot}, Transitions: s.calls.Transitions(), SearchPath: s.searchPath(snapshot, true), TempSchema: s.temporary(snapshot.Schema), TempFirst: s.current().tempFirst, User: s.user.OID, SessionUser: s.sessionUser().OID,
 		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: largeObjects{s}.exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
-		Backslashes: !s.current().conforming})
+		Backslashes: !s.current().conforming, Positions: positions})
 }
 
 // latestRoutine is a function with its types as they are in a snapshot: another session may have changed the catalog since the

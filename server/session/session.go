@@ -149,6 +149,11 @@ type Session struct {
 	open       []*openObject   // large objects, by descriptor
 	unnamed    int             // portals of functions
 
+	positions *parser.Positions // in the client's text while that runs, if it has several statements
+
+	// interrupted is what Interrupt was called with since the client's text came. The text's next statement ends with it.
+	interrupted atomic.Pointer[error]
+
 	mu struct {
 		sync.Mutex
 		cancel func(error) // of the running statement
@@ -385,6 +390,7 @@ func (s *Session) Interrupt(cause error) {
 	if s.mu.cancel != nil {
 		s.mu.cancel(cause)
 	}
+	s.interrupted.Store(&cause)
 }
 
 // Terminate ends the session: the running statement, or the wait for the next one.
@@ -639,6 +645,7 @@ func (s *Session) end() {
 // unless they say otherwise. The unnamed statement and portal end with it.
 func (s *Session) Simple(ctx context.Context, sql string) error {
 	s.stmtTime = s.engine.Now()
+	s.interrupted.Store(nil)
 	s.reconfigure()
 	s.CloseStatement("")
 	s.closePortal("")
@@ -658,7 +665,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	if err != nil {
 		return s.fail(ctx, err)
 	}
-	list, err := s.parse(sql)
+	list, err := s.parseFirst(ctx, sql)
 	if err != nil {
 		return s.fail(ctx, err)
 	}
@@ -667,6 +674,10 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	}
 	if len(list) == 0 {
 		return s.results.Empty()
+	}
+	if len(list) > 1 {
+		s.positions = &parser.Positions{}
+		defer func() { s.positions = nil }()
 	}
 	return s.inOne(ctx, len(list), func(ctx context.Context, i int) (string, error) {
 		s.nodeNow = list[i].Node
@@ -681,6 +692,9 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 	for i := range n {
 		var tag string
 		err := s.statement(ctx, func(ctx context.Context) (err error) {
+			if cause := s.interrupted.Load(); cause != nil {
+				return *cause
+			}
 			tag, err = run(ctx, i)
 			return err
 		})
@@ -800,10 +814,7 @@ func (s *Session) statement(ctx context.Context, run func(context.Context) error
 	if s.txn == nil {
 		s.sampled = s.luck(s.current().logging.Transactions)
 	}
-	if ms := s.current().statementTimeout; ms > 0 {
-		stop := s.engine.after(ms, func() { i.cancel(errTimeout()) })
-		defer stop()
-	}
+	defer s.limit(i)()
 	s.enter(i)
 	defer s.exit(i)
 	defer func() {

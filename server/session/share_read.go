@@ -15,6 +15,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -93,7 +94,7 @@ func (t *shares) here(i int) io.Reader {
 // gather reads the next share whole.
 func (t *shares) gather() error {
 	statement := t.s.env.Context
-	defer context.AfterFunc(statement, t.stop)()
+	defer context.AfterFunc(function.Pinned(statement), t.stop)()
 	i := t.next
 	t.next++
 	var err error

@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/ddl"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -171,7 +172,7 @@ func (e *Engine) DropOrphans(ctx context.Context) error {
 		if _, err := e.Catalog.Latest(o.database); err != nil {
 			continue // gone with its database
 		}
-		patient, cancel := context.WithTimeout(ctx, orphanPatience)
+		patient, cancel := context.WithTimeout(function.Pinned(ctx), orphanPatience)
 		err := e.dropOrphan(patient, o)
 		late := patient.Err() != nil && ctx.Err() == nil
 		cancel()

@@ -18,6 +18,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/stack"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -52,6 +53,8 @@ type Options struct {
 	Cursor func(name string) (types.OID, error)
 	// Interrupt gives an error if the statement is to stop; nil if nobody can stop it.
 	Interrupt func() error
+	// Positions, if not nil, is shared by the binders of the statements of a text, so that none counts from its start.
+	Positions *parser.Positions
 	// Backslashes says that standard_conforming_strings is off, which matters to the bodies of functions.
 	Backslashes bool
 	// CheckSetting refuses a setting that there is not or that the user may not change.
@@ -96,10 +99,9 @@ type Options struct {
 type Binder struct {
 	collates map[expr.Expr]bool // see isExplicitCollation
 	Options
-	caller    types.OID        // User, also while the query of a view is bound as its owner
-	sql       string           // the whole text, for positions
-	positions parser.Positions // in it. Errors are made and dropped too, as many as the text has names.
-	nextID    expr.ColumnID
+	caller types.OID // User, also while the query of a view is bound as its owner
+	sql    string    // the whole text, for positions
+	nextID expr.ColumnID
 	// home tells which query a column belongs to.
 	home map[expr.ColumnID]*query
 	// records are the columns of columns of type record, where they are known.
@@ -113,6 +115,8 @@ type Binder struct {
 	stored    bool
 	compared  map[expr.Expr]*function.Operator // see storedCompared
 	viewDepth int
+	// expressions counts those that were bound, for goesOn.
+	expressions int
 	// views are those whose queries are being bound, each within the one before it. outline: those that are read stand for
 	// their columns alone.
 	views   []types.OID
@@ -248,9 +252,17 @@ func (b *Binder) newColumn(q *query) expr.ColumnID {
 // at puts the position of a byte offset on an error.
 func (b *Binder) at(err error, location int32) error {
 	if e, ok := err.(*pgerr.Error); ok && location >= 0 && !b.stored && b.viewDepth == 0 {
-		e.At(b.positions.Of(b.sql, int(location)))
+		e.At(b.characters(location))
 	}
 	return err
+}
+
+// characters turns a byte offset into a position. Errors are made and dropped too, as many as the text has names.
+func (b *Binder) characters(location int32) int {
+	if b.Positions == nil {
+		b.Positions = &parser.Positions{}
+	}
+	return b.Positions.Of(b.sql, int(location))
 }
 
 // errorf makes an error at a byte offset.
@@ -365,12 +377,20 @@ func (b *Binder) newQuery(parent *scope) *query {
 	return q
 }
 
-// open begins a statement: a query of its own with the names of its WITH clause.
-func (b *Binder) open(parent *scope, with *pg.WithClause) (*scope, error) {
+// goesOn gives an error if the statement has been cancelled, or the stack is used up. It is asked for each query, and now and then for an expression.
+func (b *Binder) goesOn() error {
 	if b.Interrupt != nil {
 		if err := b.Interrupt(); err != nil {
-			return nil, err
+			return err
 		}
+	}
+	return stack.Check()
+}
+
+// open begins a statement: a query of its own with the names of its WITH clause.
+func (b *Binder) open(parent *scope, with *pg.WithClause) (*scope, error) {
+	if err := b.goesOn(); err != nil {
+		return nil, err
 	}
 	s := &scope{parent: parent, q: b.newQuery(parent)}
 	if parent != nil {

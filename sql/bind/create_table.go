@@ -508,7 +508,7 @@ func (b *Binder) constraint(s *scope, k *pg.Constraint, columns []string) (*logi
 	c := &logical.Constraint{Name: k.Conname, Columns: columns, Deferrable: k.Deferrable, Deferred: k.Initdeferred, NotValid: k.SkipValidation, NoInherit: k.IsNoInherit,
 		Include: names(k.Including), NullsEqual: k.NullsNotDistinct}
 	if k.Location >= 0 {
-		c.Position = b.positions.Of(b.sql, int(k.Location))
+		c.Position = b.characters(k.Location)
 	}
 	switch k.Contype {
 	case pg.ConstrType_CONSTR_PRIMARY, pg.ConstrType_CONSTR_UNIQUE:

@@ -20,6 +20,11 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 	if node == nil {
 		return nil, pgerr.Internal("empty expression")
 	}
+	if b.expressions++; b.expressions%64 == 0 {
+		if err := b.goesOn(); err != nil {
+			return nil, err
+		}
+	}
 	switch n := node.Node.(type) {
 	case *pg.Node_AConst:
 		return b.constant(n.AConst)

@@ -219,6 +219,9 @@ func (b *Binder) outputRef(s *scope, node *pg.Node, c clause, what string) (int,
 			return i, nil
 		}
 	}
+	if len(q.out.Targets) >= 2*mostTargets {
+		return 0, errManyTargets()
+	}
 	q.out.Targets = append(q.out.Targets, logical.Target{ID: b.newColumn(q), Name: b.columnName(node), Expr: e, Junk: true})
 	return len(q.out.Targets) - 1, nil
 }

@@ -12,6 +12,13 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
+// mostTargets bounds a select list. ORDER BY, GROUP BY and DISTINCT ON may add as many again; PostgreSQL counts theirs in.
+const mostTargets = 1664
+
+func errManyTargets() error {
+	return pgerr.Newf(pgerr.TooManyColumns, "target lists can have at most %d entries", mostTargets)
+}
+
 // targetList binds the select list, expanding stars.
 func (b *Binder) targetList(s *scope, nodes []*pg.Node) ([]logical.Target, error) {
 	var out []logical.Target
@@ -27,9 +34,9 @@ func (b *Binder) targetList(s *scope, nodes []*pg.Node) ([]logical.Target, error
 			}
 			out = append(out, t)
 		}
-	}
-	if len(out) > 1664 {
-		return nil, pgerr.New(pgerr.TooManyColumns, "target lists can have at most 1664 entries")
+		if len(out) > mostTargets {
+			return nil, errManyTargets()
+		}
 	}
 	for i := range out {
 		if out[i].ID == 0 {

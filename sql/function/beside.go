@@ -19,6 +19,7 @@ func (e *Env) Beside() *Env {
 		return e
 	}
 	env := *e
+	env.Context = Pinned(e.Context)
 	if env.Format = e.Format.Copy(); env.Format.Datetime != nil && e.Clock != nil {
 		began := datetime.Timestamp(e.Clock.Transaction())
 		env.Format.Datetime.Now = func() datetime.Timestamp { return began }

@@ -46,6 +46,14 @@ func (e *Env) Interrupt() error {
 	return context.Cause(e.Context)
 }
 
+// Pinned is a statement's context for another goroutine, or to derive one from. It stays cancelled when a handler catches the cancel.
+func Pinned(ctx context.Context) context.Context {
+	if p, ok := ctx.(interface{ Pinned() context.Context }); ok {
+		return p.Pinned()
+	}
+	return ctx
+}
+
 // Clock gives the three times of PostgreSQL, in µs since 2000-01-01.
 type Clock interface {
 	Transaction() int64

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"datapunk/internal/room"
+	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -51,6 +52,21 @@ func (e *Env) Leave(work func() error) (gone bool, err error) {
 		}
 		return true, context.Cause(e.Context)
 	}
+}
+
+// Parse parses a text that a user has written. The work on a long one is left behind if the statement ends first.
+func (e *Env) Parse(sql string) ([]parser.Statement, error) {
+	if len(sql) < parser.Slow {
+		return parser.Parse(sql)
+	}
+	var list []parser.Statement
+	if _, err := e.Leave(func() (err error) {
+		list, err = parser.Parse(sql)
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	return list, nil
 }
 
 // IsLong tells a value on which a function may work for long.

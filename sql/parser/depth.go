@@ -1,5 +1,7 @@
 package parser
 
+import "strings"
+
 // levels estimates how deep the tree of a text is, without parsing it. Brackets nest, and so do operators
 // that follow each other, since a+b+c leans one level on another, and set operations, joins and CASE.
 //
@@ -9,13 +11,19 @@ func levels(sql string) int {
 	type level struct{ operators, queries int }
 	var open []level // the brackets around
 	var here level
-	depth, most := 0, 0
+	depth, most, measured := 0, 0, 0
 	for i := 0; i < len(sql); {
-		if end := skipInert(sql, i); end > i {
+		c := sql[i]
+		end := skipInert(sql, i)
+		if i >= measured && isOperator(c) {
+			var marks int
+			marks, measured = rescanned(sql, i, end)
+			most = max(most, marks)
+		}
+		if end > i {
 			i = end
 			continue
 		}
-		c := sql[i]
 		switch {
 		case c == '(' || c == '[':
 			open = append(open, here)
@@ -67,4 +75,24 @@ func levels(sql string) int {
 		i++
 	}
 	return most
+}
+
+// rescanned looks at the runs of operator characters that begin from first to before last, or at first. PostgreSQL's scanner reads to
+// the end of a run for each sign and each comment that begins in it, which takes hours for a run of megabytes. So each of these
+// counts as a level. It returns the highest count, and where it stopped.
+func rescanned(sql string, first, last int) (most, end int) {
+	if strings.HasPrefix(sql[first:], "--") {
+		return 0, last
+	}
+	marks := 0
+	for end = first; end < len(sql) && (end < last || isOperator(sql[end])); end++ {
+		switch c := sql[end]; {
+		case !isOperator(c):
+			marks = 0
+		case c == '/' || end >= last && (c == '+' || c == '-'):
+			marks++
+			most = max(most, marks)
+		}
+	}
+	return most, end
 }

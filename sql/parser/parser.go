@@ -38,6 +38,9 @@ const maxDepth = 30_000
 // TreeBytes is about what a byte of a long text takes as a tree, on the way there included.
 const TreeBytes = 32
 
+// Slow is the length from which a text may take a noticeable time to parse. Callers leave that work behind when they are cancelled.
+const Slow = 64 << 10
+
 // Parse parses a text of any number of statements.
 func Parse(sql string) ([]Statement, error) {
 	if err := room.For(TreeBytes * int64(len(sql))); err != nil {

@@ -56,6 +56,9 @@ func TestDepth(t *testing.T) {
 		"select 1" + strings.Repeat(" union all select 1", 50000),
 		"select " + strings.Repeat("case when true then ", 20000) + "1" + strings.Repeat(" end", 20000),
 		"select " + strings.Repeat("- ", 50000) + "1",
+		"select 1 " + strings.Repeat("+", 8<<20) + " 1",
+		"select 1 " + strings.Repeat("/**/", 2<<20),
+		"select 1 /* " + strings.Repeat("/*", 1<<20) + strings.Repeat("*/", 1<<20) + " */",
 	} {
 		if _, err := Parse(sql); !pgerr.Is(err, pgerr.StatementTooComplex) && !pgerr.Is(err, pgerr.SyntaxError) {
 			t.Errorf("%.40s…: %v", sql, err)
@@ -65,6 +68,8 @@ func TestDepth(t *testing.T) {
 		"select * from t where " + strings.Repeat("a = 1 or ", 20000) + "b = 2",
 		"insert into t values (1, 'a')" + strings.Repeat(", (2 + 3, 'it''s')", 20000),
 		"select '" + strings.Repeat("((((", 5000) + "'",
+		"select '" + strings.Repeat("+", 50000) + "' --" + strings.Repeat("-", 50000) + "\n/* " + strings.Repeat("-*", 50000) + " */",
+		"select 1" + strings.Repeat(" /* a */", 50000),
 	} {
 		if _, err := Parse(sql); err != nil {
 			t.Errorf("%.40s…: %v", sql, err)
