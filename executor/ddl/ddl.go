@@ -331,7 +331,7 @@ func (x *Executor) freeName(schema types.OID, first, second, suffix string, take
 // joined are the columns of an index as its name has them: one that comes again gets a number.
 func joined(columns []string) string {
 	var out []string
-	for _, c := range columns {
+	for _, c := range columns[:min(len(columns), 32)] { // no more fit into a name
 		name := c
 		for n := 1; slices.Contains(out, name); n++ {
 			name = c + strconv.Itoa(n)

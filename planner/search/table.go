@@ -648,11 +648,12 @@ func with(a, b []expr.Expr) []expr.Expr {
 
 // parted divides conditions into those at some places and the others.
 func parted(conds []expr.Expr, at []int) (in, out []expr.Expr) {
+	taken := make([]bool, len(conds))
 	for _, i := range at {
-		in = append(in, conds[i])
+		in, taken[i] = append(in, conds[i]), true
 	}
 	for i, c := range conds {
-		if !slices.Contains(at, i) {
+		if !taken[i] {
 			out = append(out, c)
 		}
 	}

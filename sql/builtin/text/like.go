@@ -33,6 +33,23 @@ func compile(text string) pattern {
 	return p
 }
 
+// lastPattern is the pattern that a call has used last. The next row mostly has the same.
+type lastPattern struct {
+	pattern
+	written string
+}
+
+func (l *lastPattern) take(text string, fold bool) {
+	if text == l.written {
+		return
+	}
+	l.written = strings.Clone(text) // the vector's memory is used again
+	if text = l.written; fold {
+		text = foldCase(text)
+	}
+	l.pattern = compile(text)
+}
+
 func (p *pattern) match(s string, fold, bytewise bool) (bool, error) {
 	if !p.simple || fold {
 		return like(s, p.text, bytewise)
@@ -136,20 +153,18 @@ func foldCase(s string) string { return lower(s) }
 func likeKernel(negate, fold, bytewise bool) function.Impl {
 	return function.Impl{CanRaise: true, Eval: func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
 		r := vector.Of[bool](out)
-		get := func(v *vector.Vector, i int) pattern {
-			text := v.String(i)
-			if fold {
-				text = foldCase(text)
-			}
-			return compile(text)
+		last, _ := c.State.(*lastPattern)
+		if last == nil {
+			last = &lastPattern{pattern: compile("")}
+			c.State = last
 		}
-		var p pattern
+		p := &last.pattern
 		if args[1].Const {
-			p = get(args[1], 0)
+			last.take(args[1].String(0), fold)
 		}
 		for _, i := range sel {
 			if !args[1].Const {
-				p = get(args[1], int(i))
+				last.take(args[1].String(int(i)), fold)
 			}
 			s := args[0].String(int(i))
 			if fold {
