@@ -1,14 +1,18 @@
 package servertest
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
+	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -82,8 +86,26 @@ func TestServe(t *testing.T) {
 		t.Fatal(err)
 	}
 	fmt.Println("ready")
-	_, _ = os.Stdin.Read(make([]byte, 1)) // until whoever started it is gone
+	for asks := bufio.NewScanner(os.Stdin); asks.Scan(); { // until whoever started it is gone
+		fmt.Println(atWork())
+	}
 	_ = n.Stop()
+}
+
+// atWork names the innermost of our functions in the goroutine that runs a client's text.
+func atWork() string {
+	all := make([]byte, 4<<20)
+	var names []string
+	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
+		if strings.Contains(stack, "(*logged).Simple") {
+			for _, m := range regexp.MustCompile(`(?m)^datapunk/(?:\w+/)*(\S+)\(`).FindAllStringSubmatch(stack, -1) {
+				if len(names) < 8 && !slices.Contains(names, m[1]) {
+					names = append(names, m[1])
+				}
+			}
+		}
+	}
+	return strings.Join(names, " < ")
 }
 
 // address finds a free port.
@@ -102,6 +124,8 @@ type play struct {
 	level         history.Level
 	dir, url      string
 	node          *exec.Cmd
+	asks          io.Writer // a line asks the node where it is at work
+	answers       *bufio.Reader
 	clock         atomic.Int64 // counts what clients did
 	value         atomic.Int64 // written last
 	first         atomic.Int64 // the oldest object that is written still
@@ -113,7 +137,8 @@ type play struct {
 func (p *play) start() {
 	cmd := exec.Command(os.Args[0], "-test.run=^TestServe$", "-test.timeout=0")
 	cmd.Env = append(os.Environ(), "HISTORY_NODE="+p.dir+" "+p.url)
-	if _, err := cmd.StdinPipe(); err != nil {
+	in, err := cmd.StdinPipe()
+	if err != nil {
 		p.t.Fatal(err)
 	}
 	out, err := cmd.StdoutPipe()
@@ -123,10 +148,9 @@ func (p *play) start() {
 	if err != nil {
 		p.t.Fatal(err)
 	}
-	p.node = cmd
-	text := make([]byte, 1<<10)
-	if n, _ := out.Read(text); !strings.HasPrefix(string(text[:n]), "ready") {
-		p.t.Fatalf("the node did not start: %s", text[:n])
+	p.node, p.asks, p.answers = cmd, in, bufio.NewReader(out)
+	if text, _ := p.answers.ReadString('\n'); text != "ready\n" {
+		p.t.Fatalf("the node did not start: %s", text)
 	}
 }
 

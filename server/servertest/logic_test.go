@@ -44,8 +44,10 @@ func asWanted(b *Block, got []string) bool {
 
 // logic runs all files with settings of a configuration.
 func logic(t *testing.T, url string, settings map[string]string, same func(*Block, []string) bool) {
-	logicOf(t, url, settings, same, "../../testdata/logic/*/*.slt", "../../sql/builtin/*/testdata/*.slt", "../../ext/*/testdata/*.slt")
+	logicOf(t, url, settings, same, logicFiles...)
 }
+
+var logicFiles = []string{"../../testdata/logic/*/*.slt", "../../sql/builtin/*/testdata/*.slt", "../../ext/*/testdata/*.slt"}
 
 func logicOf(t *testing.T, url string, settings map[string]string, same func(*Block, []string) bool, patterns ...string) {
 	var files []string
