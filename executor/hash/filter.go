@@ -42,11 +42,12 @@ const (
 	mostBits   = 64 * mostWords
 	bitsPerKey = 64
 	bitsPerRow = 4
+	cachedBits = 1 << 20 // so many stay in the processor's cache, and a row is worth as many of these as a key
 )
 
 // NewFilterOf makes one for the n values of a column; about so many rows are going to be asked for.
 func NewFilterOf(v *vector.Vector, n int, asked float64, collation types.OID) *Filter {
-	most := uint64(min(float64(n)*bitsPerKey+asked*bitsPerRow, mostBits-1))
+	most := uint64(min(float64(n)*bitsPerKey+asked*bitsPerRow+min(asked*bitsPerKey, cachedBits), mostBits-1))
 	f := &Filter{}
 	switch v.Phys() {
 	case types.Int16:

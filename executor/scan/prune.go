@@ -1,6 +1,7 @@
 package scan
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -22,10 +23,13 @@ type bound struct {
 	t      *types.Type
 	least  bool // a row may match if the least value is not above the bound,
 	most   bool // and if the greatest is not below it
-	by     *eval.Eval
-	x      int64 // the bound itself, once it is known,
-	exact  numeric.Decimal
-	known  bool
+	// at is the condition's place among the scan's. precise tells that the bound is the value itself, and strict that equals do not match.
+	at              int
+	precise, strict bool
+	by              *eval.Eval
+	x               int64 // the bound itself, once it is known,
+	exact           numeric.Decimal
+	known           bool
 }
 
 // skipping tells whether rows of a table may be passed over that some of the conditions refuse. Another condition may fail on such
@@ -42,7 +46,7 @@ func skipping(t *column.Table, conds []expr.Expr) bool {
 // bounds finds such conditions among some.
 func (s *Table) bounds(conds []expr.Expr) []bound {
 	list := []bound{}
-	for _, e := range conds {
+	for k, e := range conds {
 		call, ok := e.(*expr.Call)
 		if !ok || len(call.Args) != 2 || call.Operator == 0 || s.env.Functions == nil {
 			continue
@@ -61,7 +65,8 @@ func (s *Table) bounds(conds []expr.Expr) []bound {
 			continue
 		}
 		b := bound{number: s.node.Numbers[at], t: column.T, least: o.Name == "<" || o.Name == "<=" || o.Name == "=", most: o.Name == ">" || o.Name == ">=" || o.Name == "="}
-		if !b.least && !b.most || b.least && b.most && fitted(column.T) != fitted(value.Type()) {
+		b.at, b.precise, b.strict = k, fitted(column.T) == fitted(value.Type()), o.Name == "<" || o.Name == ">"
+		if !b.least && !b.most || b.least && b.most && !b.precise {
 			continue
 		}
 		if by, err := eval.Compile(value, nil, s.env.Env); err == nil {
@@ -133,27 +138,44 @@ func (s *Table) know(list []bound) {
 	}
 }
 
+// against compares the least and the greatest value of the window with a bound. ok is false if these are not known.
+func (s *Table) against(b *bound) (least, greatest int, ok bool, err error) {
+	if !b.known {
+		return 0, 0, false, nil
+	}
+	low, high, scale, ok, err := s.segments.scan.Range(s.env.Context, int(b.number), b.t)
+	if ok && b.t.Root() == types.NumericType {
+		return numeric.FromScaled(low, scale).Cmp(b.exact), numeric.FromScaled(high, scale).Cmp(b.exact), true, nil
+	}
+	return cmp.Compare(low, b.x), cmp.Compare(high, b.x), ok, err
+}
+
 // hopeless tells whether no row of the window can meet all conditions.
 func (s *Table) hopeless() (bool, error) {
 	for i := range s.segments.bounds {
 		b := &s.segments.bounds[i]
-		if !b.known {
-			continue
-		}
-		least, greatest, scale, ok, err := s.segments.scan.Range(s.env.Context, int(b.number), b.t)
-		if err != nil {
-			return false, err
-		}
-		if !ok {
-			continue
-		}
-		if b.t.Root() == types.NumericType {
-			if b.least && numeric.FromScaled(least, scale).Cmp(b.exact) > 0 || b.most && numeric.FromScaled(greatest, scale).Cmp(b.exact) < 0 {
-				return true, nil
-			}
-		} else if b.least && least > b.x || b.most && greatest < b.x {
-			return true, nil
+		least, greatest, ok, err := s.against(b)
+		if err != nil || ok && (b.least && least > 0 || b.most && greatest < 0) {
+			return err == nil, err
 		}
 	}
 	return false, nil
+}
+
+// sure tells whether every row of the window meets the conditions of a test, as those in the middle of a long range do.
+func (s *Table) sure(t *test) bool {
+	met := 0
+	for i := range s.segments.bounds {
+		b := &s.segments.bounds[i]
+		if b.at < t.from || b.at >= t.to {
+			continue
+		}
+		least, greatest, ok, _ := s.against(b) // reading the column meets the error too
+		if !ok || !b.precise || s.segments.scan.Nulls(int(b.number)) ||
+			b.least && (greatest > 0 || greatest == 0 && b.strict) || b.most && (least < 0 || least == 0 && b.strict) {
+			return false
+		}
+		met++
+	}
+	return met == t.to-t.from
 }

@@ -629,8 +629,15 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 	}
 	for i := range r.early {
 		t := &r.early[i]
+		sure := s.segments.table != nil && r == &s.sieve && s.sure(t)
+		if t.waits = sure && !t.lent; t.waits {
+			continue
+		}
 		if err := s.columnsOf(s.sel, t.numbers, t.of(s.batch)); err != nil {
 			return err
+		}
+		if sure {
+			continue
 		}
 		if s.batch.Sel != nil {
 			buffer = s.sel
@@ -646,6 +653,13 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 	}
 	if err := s.sift(false); err != nil {
 		return err
+	}
+	for i := range r.early {
+		if t := &r.early[i]; t.waits {
+			if err := s.columnsOf(s.sel, t.numbers, t.of(s.batch)); err != nil {
+				return err
+			}
+		}
 	}
 	if s.node.RowMark {
 		for _, i := range s.sel {

@@ -40,6 +40,8 @@ func (s *Table) newSieve(conds []expr.Expr, wanted int) (r sieve, err error) {
 type test struct {
 	columns
 	from, to int // in the scan's conditions
+	// lent tells that a later test needs one of the columns. If none does, a test that is left out has them decoded last: it waits.
+	lent, waits bool
 }
 
 // ordered puts the conditions that need columns of fixed width alone before the others, if none of
@@ -68,21 +70,7 @@ func long(e expr.Expr) (found bool) {
 }
 
 // fails tells conditions that may raise an error.
-func fails(e expr.Expr) (found bool) {
-	expr.Walk(e, func(e expr.Expr) bool {
-		switch n := e.(type) {
-		case *expr.Column, *expr.Const, *expr.And, *expr.Or, *expr.Not, *expr.IsNull, *expr.AnyAll:
-		case *expr.Cast:
-			found = found || n.Method != expr.Relabel
-		case *expr.Call:
-			found = found || n.Func.Impl == nil || n.Func.Impl.CanRaise
-		default:
-			found = true
-		}
-		return !found
-	})
-	return found
-}
+func fails(e expr.Expr) bool { return !expr.Quiet(e) }
 
 // tests divides conditions by the columns that they need; decoded are there before.
 func (s *Table) tests(conds []expr.Expr, decoded map[int]bool) (list []test) {
@@ -90,6 +78,9 @@ func (s *Table) tests(conds []expr.Expr, decoded map[int]bool) (list []test) {
 		needed := map[expr.ColumnID]bool{}
 		expr.Columns(e, needed)
 		var more columns
+		for i := range list {
+			list[i].lent = list[i].lent || i < len(list)-1 && list[i].has(s, needed)
+		}
 		for i, n := range s.node.Numbers {
 			if needed[s.node.Out[i].ID] && !decoded[i] {
 				decoded[i] = true
@@ -97,9 +88,17 @@ func (s *Table) tests(conds []expr.Expr, decoded map[int]bool) (list []test) {
 			}
 		}
 		if k == 0 || len(more.places) > 0 {
+			if k > 0 && list[len(list)-1].has(s, needed) {
+				list[len(list)-1].lent = true
+			}
 			list = append(list, test{columns: more, from: k})
 		}
 		list[len(list)-1].to = k + 1
 	}
 	return list
+}
+
+// has tells whether the test decodes one of some columns.
+func (t *test) has(s *Table, some map[expr.ColumnID]bool) bool {
+	return slices.ContainsFunc(t.places, func(i int) bool { return some[s.node.Out[i].ID] })
 }

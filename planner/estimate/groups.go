@@ -213,10 +213,12 @@ func periods(k expr.Expr, find Lookup) (float64, bool) {
 		}
 		of = k.Args[1]
 		if k.Func.Name != "date_trunc" {
-			if n, ok := parts[unit]; ok {
-				return n, k.Func.Name == "date_part" || k.Func.Name == "extract"
+			if k.Func.Name != "date_part" && k.Func.Name != "extract" {
+				return 0, false
 			}
-			return 0, false
+			if n, ok := parts[unit]; ok || unit != "year" && unit != "decade" { // these never come round again
+				return n, ok
+			}
 		}
 		if length, ok = lengths[unit]; !ok {
 			return 0, false

@@ -2,7 +2,6 @@ package search
 
 import (
 	"slices"
-	"strings"
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
@@ -412,7 +411,7 @@ func (s *Search) onEntries(index *desc.Relation, f *logical.TableRef, conds []ex
 	for _, c := range conds {
 		set := map[expr.ColumnID]bool{}
 		expr.Columns(c, set)
-		held := quiet(c)
+		held := expr.Quiet(c)
 		for _, col := range f.Cols {
 			held = held && (!set[col.ID] || s.covers(f.Relation, index, []int16{col.Number}))
 		}
@@ -436,31 +435,4 @@ func onKey(c expr.Expr) bool {
 		return false
 	}
 	return true
-}
-
-// quiet tells a condition that cannot fail.
-func quiet(e expr.Expr) bool {
-	ok := true
-	expr.Walk(e, func(e expr.Expr) bool {
-		switch n := e.(type) {
-		case *expr.Column, *expr.Const, *expr.Param, *expr.And, *expr.Or, *expr.Not, *expr.IsNull, *expr.BoolTest, *expr.AnyAll, *expr.CaseValue, *expr.RowCompare:
-		case *expr.Cast:
-			ok = ok && n.Method == expr.Relabel
-		case *expr.Call:
-			ok = ok && n.Func.Impl != nil && n.Func.OID < desc.FirstUser && (!n.Func.Impl.CanRaise || wellFormed(n))
-		default:
-			ok = false
-		}
-		return ok
-	})
-	return ok
-}
-
-// wellFormed tells LIKE with a constant pattern that has no escapes: the last one might stand alone.
-func wellFormed(n *expr.Call) bool {
-	if op := estimate.Operator(n); !strings.HasSuffix(strings.TrimSuffix(op, "*"), "~~") {
-		return false
-	}
-	c, ok := n.Args[1].(*expr.Const)
-	return ok && !c.Value.Null(0) && !strings.Contains(c.Value.String(c.Value.Index(0)), `\`)
 }

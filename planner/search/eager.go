@@ -31,7 +31,7 @@ const (
 // eager is the cheapest of a grouped query's plan and those that group some of its tables first.
 func (s *Search) eager(q *logical.Query, node plan.Node) (plan.Node, error) {
 	if !q.Grouped || node.Estimate().Total < worthEager || q.Sets != nil || q.Volatile || len(q.Outward)+len(q.Windows)+len(q.Outer) > 0 ||
-		s.again > 0 || s.apart || s.ranking || s.opts.Hints != nil || s.opts.Env == nil || s.opts.CollapseLimit == 1 || s.opts.PartitionAggregate {
+		s.opts.Rough || s.again > 0 || s.apart || s.ranking || s.opts.Hints != nil || s.opts.Env == nil || s.opts.CollapseLimit == 1 || s.opts.PartitionAggregate {
 		return node, nil
 	}
 	var leaves []logical.FromItem

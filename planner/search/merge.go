@@ -124,7 +124,7 @@ func (s *Search) mergeJoin(left, right plan.Node, on []expr.Expr, pairs []pair, 
 	for _, k := range keys {
 		p := pairs[k.pair]
 		used[p.cond] = true
-		matched *= s.share(p.call)
+		matched *= s.joined(on[p.cond : p.cond+1])
 		j.LeftKeys, j.RightKeys, j.Equals, j.Desc = append(j.LeftKeys, p.left), append(j.RightKeys, p.right), append(j.Equals, p.call), append(j.Desc, k.desc)
 		l = append(l, plan.SortKey{Expr: collated(p.left, p.call.C), Desc: k.desc, NullsFirst: k.nullsFirst})
 		r = append(r, plan.SortKey{Expr: collated(p.right, p.call.C), Desc: k.desc, NullsFirst: k.nullsFirst})

@@ -189,7 +189,7 @@ func (s *Search) sortedLeaf(node plan.Node) plan.Node {
 	}
 	s.resolve()
 	keys, own := s.wanted.over(node), 0
-	for own < len(keys) && gives(node, keys[own].Expr) && quiet(keys[own].Expr) {
+	for own < len(keys) && gives(node, keys[own].Expr) && expr.Quiet(keys[own].Expr) {
 		own++
 	}
 	if own == 0 || own < len(keys) && !s.wanted.pieces {
@@ -551,7 +551,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		merge = func() {
 			// It reads both sides whole: where an index finds the few rows of one, it need not be looked at.
 			least := l.Total + r.Total + s.cost.MergeJoin(l.Rows, r.Rows, rows, 0, 0)
-			if len(pairs) > 0 && !(hashed && s.wanted == nil && least >= node.Estimate().Total) {
+			if len(pairs) > 0 && !(hashed && s.wanted == nil && (s.opts.Rough || least >= node.Estimate().Total)) {
 				s.mergeJoins(left, right, on, pairs, hashed, rows, keep)
 			}
 		}

@@ -97,10 +97,10 @@ func harmless(e expr.Expr) bool {
 	case *expr.Case, *expr.Coalesce, *expr.And, *expr.Or, *expr.Not:
 	case *expr.Call:
 		if n.Func.OID >= desc.FirstUser || !slices.Contains([]string{"numeric_add", "numeric_sub", "numeric_mul", "int2_numeric", "int4_numeric", "int8_numeric"}, n.Func.Source) {
-			return quiet(e)
+			return expr.Quiet(e)
 		}
 	default:
-		return quiet(e)
+		return expr.Quiet(e)
 	}
 	ok := true
 	expr.Children(e, func(e expr.Expr) { ok = ok && harmless(e) })

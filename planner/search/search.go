@@ -83,6 +83,8 @@ type Options struct {
 	Fixed  bool
 	// Generic: the plan is to be good for any values, whatever that costs.
 	Generic bool
+	// Rough: only the cost is wanted, and soon. Ways that seldom change it much are not tried.
+	Rough bool
 	// Rewritten hears of each part of the query when it is planned, or is nil.
 	Rewritten func(*logical.Query)
 	// Hints are those of the statement, or nil.

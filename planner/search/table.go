@@ -307,7 +307,8 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	}
 	seq := base()
 	seq.Filter = conds
-	seq.Est = plan.Estimate{Rows: selected, Total: s.throughout(f, s.unpruned(f, rows, conds, own), len(numbers), len(conds))}
+	within, ranges := s.unpruned(f, rows, conds, own)
+	seq.Est = plan.Estimate{Rows: selected, Total: s.throughout(f, within, len(numbers), len(conds)-ranges)}
 	if s.opts.NoSeqScan {
 		seq.Est.Total += cost.Disabled
 	}
@@ -360,15 +361,15 @@ func (s *Search) byColumns(f *logical.TableRef) bool {
 const segmentRows = 1 << 16
 
 // unpruned is how many rows a scan of a whole table reads. Segments lie in the order of the primary key, so it leaves out
-// those that are outside a range of the key's first column.
-func (s *Search) unpruned(f *logical.TableRef, rows float64, conds []expr.Expr, own map[expr.ColumnID]bool) float64 {
+// those that are outside a range of the key's first column. Rows within it are not tested for the conditions that make the range.
+func (s *Search) unpruned(f *logical.TableRef, rows float64, conds []expr.Expr, own map[expr.ColumnID]bool) (read float64, untested int) {
 	if rows <= segmentRows || f.Relation.Primary == 0 || !s.byColumns(f) {
-		return rows
+		return rows, 0
 	}
 	first := &s.catalog.Relation(f.Relation.Primary).Index.Keys[0]
 	i := slices.IndexFunc(f.Cols, func(c logical.Col) bool { return c.Number == first.Column })
 	if i < 0 || f.Cols[i].Type.Collatable() {
-		return rows
+		return rows, 0
 	}
 	key := &expr.Column{Typing: expr.Of(f.Cols[i].Type), ID: f.Cols[i].ID}
 	ranges := slices.DeleteFunc(slices.Clone(conds), func(c expr.Expr) bool {
@@ -376,7 +377,7 @@ func (s *Search) unpruned(f *logical.TableRef, rows float64, conds []expr.Expr, 
 		_, constant := value.(*expr.Const)
 		return !ok || !constant || op == "<>"
 	})
-	return min(rows, s.selected(rows, ranges)+2*segmentRows) // those at its ends are read whole
+	return min(rows, s.selected(rows, ranges)+2*segmentRows), len(ranges) // those at its ends are read whole
 }
 
 // throughout is what it costs to read columns of all rows of a table.

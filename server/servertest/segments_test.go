@@ -131,6 +131,23 @@ func TestSegmentsShown(t *testing.T) {
 	c.want("1", "create table small as select 1 i", "alter table small set access method columnar", "vacuum small", "select count(*) from shown where relname = 'small'")
 }
 
+// TestSegmentsWithinRange: blocks that lie wholly within a range are not tested. The rows are the same as without segments, also where
+// a bound is a block's first or last value, and where a later condition needs the column.
+func TestSegmentsWithinRange(t *testing.T) {
+	c := newColumnClient(t, config.Options{})
+	c.want("", `create table r using columnar as select g as id, (g / 1024)::smallint as block, nullif(g, 3000) as gap, (g / 4.0)::numeric(9, 2) as part,
+		date '2026-01-01' + g / 1024 as day, 'n' || g % 5 as name from generate_series(0, 5119) g`, "vacuum r")
+	for _, cond := range []string{"id # 1024", "id # 2047::bigint", "2048 # id", "block # 2", "gap # 1024", "part # 256", "day # '2026-01-03'", "day # timestamp '2026-01-03 12:00'",
+		"block # 2 and name like 'n1%' and id % 7 = block", "name like '%2' and id # 1024 and id < 4096", "block # 1 and gap > block * 1500"} {
+		for _, sign := range []string{"<", "<=", "=", ">=", ">"} {
+			sums := "select concat_ws(' ', count(*), sum(id), sum(block), sum(gap), sum(part), max(day)) from r where " + strings.ReplaceAll(cond, "#", sign)
+			c.want("", "set datapunk.columnar = off", "create temp table byrows as "+sums, "reset datapunk.columnar")
+			c.want("same", "select case when ("+sums+") = (table byrows) then 'same' end")
+			c.want("", "drop table byrows")
+		}
+	}
+}
+
 // TestPatience: a nested loop whose lookups find far more than was expected reads the segments once, and gives the same rows in the
 // same order. The planner counts on the rows that a table's largest customers have, unless the user may not see who they are.
 func TestPatience(t *testing.T) {

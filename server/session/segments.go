@@ -100,7 +100,7 @@ func (e *Engine) SegmentStorages() []kv.StorageID { return e.segments.Storages()
 
 const (
 	// segmentRows is from how many rows on a table has segments without being asked for.
-	segmentRows = 200_000
+	segmentRows = 2 * column.Rows
 	// segmentStale is the share of rows whose change makes new ones worth their while.
 	segmentStale = 0.1
 	// segmentRests is how many times as long as it took segments are left as they are, so that a table that changes all the time
