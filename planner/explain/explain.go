@@ -32,7 +32,7 @@ type Options struct {
 type Actual struct {
 	Loops   int64
 	Rows    int64
-	Startup time.Duration // until the first row, of the first run
+	Startup time.Duration // until the first row or the end, of all runs
 	Total   time.Duration
 	Usage   budget.Usage
 	Workers int // goroutines that did parts of the work

@@ -73,7 +73,7 @@ func write(b *strings.Builder, n *Node, o Options, depth int) {
 	if a := n.Actual; a != nil {
 		loops := float64(max(a.Loops, 1))
 		if o.Timing {
-			put("Actual Startup Time", Decimal(ms(a.Startup), 3))
+			put("Actual Startup Time", Decimal(ms(min(a.Startup, a.Total))/loops, 3))
 			put("Actual Total Time", Decimal(ms(a.Total)/loops, 3))
 		}
 		put("Actual Rows", perLoop(a.Rows, a.Loops))

@@ -48,7 +48,7 @@ func (t *text) node(n *Node, indent int, root bool) {
 		case a.Loops == 0:
 			line += " (never executed)"
 		case t.options.Timing:
-			line += fmt.Sprintf(" (actual time=%.3f..%.3f rows=%.0f loops=%d)", ms(a.Startup), ms(a.Total)/float64(a.Loops), perLoop(a.Rows, a.Loops), a.Loops)
+			line += fmt.Sprintf(" (actual time=%.3f..%.3f rows=%.0f loops=%d)", ms(min(a.Startup, a.Total))/float64(a.Loops), ms(a.Total)/float64(a.Loops), perLoop(a.Rows, a.Loops), a.Loops)
 		default:
 			line += fmt.Sprintf(" (actual rows=%.0f loops=%d)", perLoop(a.Rows, a.Loops), a.Loops)
 		}

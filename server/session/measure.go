@@ -45,8 +45,8 @@ func (m *measures) actual() map[plan.Node]*explain.Actual {
 			all[o.node] = a
 		}
 		a.Loops, a.Rows = a.Loops+o.Loops, a.Rows+o.Rows
-		if a.Startup == 0 {
-			a.Startup = o.Startup
+		if !o.twin || a.Startup == 0 {
+			a.Startup += o.Startup
 		}
 		a.Usage = a.Usage.With(o.Usage)
 		if !o.twin {
@@ -64,11 +64,12 @@ func (m *measures) actual() map[plan.Node]*explain.Actual {
 // measured counts and times an operator.
 type measured struct {
 	explain.Actual
-	all  *measures
-	node plan.Node
-	in   op.Operator
-	any  bool
-	twin bool
+	all    *measures
+	node   plan.Node
+	in     op.Operator
+	any    bool          // Next has answered in this run
+	before time.Duration // Total when the run began
+	twin   bool
 }
 
 func (m *measured) clock() datetime.Timestamp {
@@ -88,7 +89,7 @@ func (m *measured) Open() error {
 		return m.in.Open()
 	}
 	m.Loops++
-	m.any = false
+	m.any, m.before = false, m.Total
 	t := m.clock()
 	err := m.in.Open()
 	m.Total += m.spent(t)
@@ -104,11 +105,10 @@ func (m *measured) Next(budget int) (*vector.Batch, error) {
 	t := m.clock()
 	b, err := m.in.Next(budget)
 	m.Total += m.spent(t)
+	if !m.any {
+		m.any, m.Startup = true, m.Startup+m.Total-m.before
+	}
 	if b != nil {
-		if !m.any && m.Loops <= 1 {
-			m.Startup = m.Total
-		}
-		m.any = true
 		m.Rows += int64(b.Rows())
 	}
 	m.used()
