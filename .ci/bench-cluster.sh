@@ -59,10 +59,10 @@ queries() {
   fi
   sql 1 -f testdata/tpch/schema.sql
   for t in region nation part supplier partsupp customer orders lineitem; do sql 1 -c "\\copy $t from '$rows/$t.tsv'"; done
-  sql 1 -c 'set synchronous_commit = remote_apply' -c analyze -c 'alter table part set (datapunk.columnar = on)'
+  sql 1 -c 'set synchronous_commit = remote_apply' -c analyze
   for n in 1 2 3; do
     until [ "$(PGOPTIONS='-c default_transaction_read_only=on -c datapunk.max_staleness=-1' sql $n -c \
-      "select count(distinct relid) from datapunk.segments where segment is not null and relname !~ '^pgbench'" 2>/dev/null)" -ge 4 ] 2>/dev/null; do sleep 1; done
+      "select count(distinct relid) from datapunk.segments where segment is not null and relname !~ '^pgbench'" 2>/dev/null)" -ge 5 ] 2>/dev/null; do sleep 1; done
   done
   quiet
   run() { # datapunk.distribute, query → ms of the busiest node

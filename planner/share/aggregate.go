@@ -11,15 +11,22 @@ import (
 
 // aggregate gives the share its part of an aggregate, and returns what puts the parts together, or nil if nothing can.
 func (s *Split) aggregate(a *expr.Aggregate) expr.Expr {
-	if a.Distinct || len(a.Order)+len(a.Direct) > 0 || a.Func.OID >= desc.FirstUser {
+	if len(a.Order)+len(a.Direct) > 0 || a.Func.OID >= desc.FirstUser {
 		return nil
+	}
+	if a.Distinct {
+		return s.different(a)
 	}
 	s.Share.Aggregates = true
 	switch name, numeric := a.Func.Name, types.Builtin(types.OIDNumeric); {
 	case slices.Contains([]string{"min", "max", "bool_and", "bool_or", "every"}, name):
 		return &expr.Aggregate{Typing: a.Typing, Func: a.Func, Args: []expr.Expr{s.column(a)}}
 	case name == "count", name == "sum" && a.T == types.Int8:
-		return s.call("int8", s.sum(a))
+		total := s.call("int8", s.sum(a))
+		if name == "count" { // shares that are grouped by different values give no row for none
+			total = &expr.Coalesce{Typing: a.Typing, Args: []expr.Expr{total, expr.NewConst(types.Int8, int64(0))}}
+		}
+		return total
 	case name == "sum" && a.T == numeric:
 		return s.sum(a)
 	case name == "avg" && a.T == numeric: // without rows the sum is null, and nothing is divided
@@ -30,6 +37,19 @@ func (s *Split) aggregate(a *expr.Aggregate) expr.Expr {
 		return s.call("numeric_div", s.sum(part(s.builtin("sum", a.Func.Args...))), s.sum(part(s.functions.Named("count")[count])))
 	}
 	return nil
+}
+
+// different lets the share group by what count(DISTINCT) counts too. Each value then travels once for a group and a range.
+func (s *Split) different(a *expr.Aggregate) expr.Expr {
+	if a.Func.Name != "count" || a.Filter != nil || len(a.Args) != 1 || isConst(a.Args[0]) {
+		return nil
+	}
+	if !slices.ContainsFunc(s.Share.GroupBy, func(key expr.Expr) bool { return expr.Equal(key, a.Args[0]) }) {
+		s.Share.GroupBy = append(s.Share.GroupBy, a.Args[0])
+	}
+	counted := *a
+	counted.Args = []expr.Expr{s.column(a.Args[0])}
+	return &counted
 }
 
 // sum adds up what the shares give for an aggregate of bigint or numeric. It is numeric.

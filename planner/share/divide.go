@@ -23,18 +23,43 @@ type Cut struct {
 	// Bounds are where the ranges meet, rising: there is one range more. Nulls belong to the first.
 	Bounds *vector.Vector `json:"-"`
 	N      int            // of Bounds
+	// Apart says that no group of the query has rows of two ranges.
+	Apart bool `json:"-"`
+
+	same *equal
 }
 
-// mentions makes a query anew with each table that may be divided (H1) as fn gives it. fn returns a condition for the
-// table's rows, or nil. What is not changed is shared.
-func mentions(q *logical.Query, fn func(*logical.TableRef) expr.Expr) *logical.Query {
+// mention is a table that may be divided (H1).
+type mention struct {
+	*logical.TableRef
+	number int
+	in     *logical.Query   // whose FROM has it
+	within []*logical.Query // the grouped subqueries around it
+}
+
+// dividing makes a query anew with a condition for some mentions. What is not changed is shared.
+type dividing struct {
+	// where gives the conditions for the query that has a mention, or nil to leave them.
+	where func(mention) expr.Expr
+	// The mentions within grouped subqueries are numbered from -1 down, so that a version which does not know them finds none.
+	plain, grouped int
+}
+
+func (d *dividing) query(q *logical.Query, within []*logical.Query) *logical.Query {
 	out := *q
 	var visit func(logical.FromItem) logical.FromItem
 	visit = func(item logical.FromItem) logical.FromItem {
 		switch f := item.(type) {
 		case *logical.TableRef:
-			if cond := fn(f); cond != nil {
-				out.Where = expr.Conjoin(append([]expr.Expr{cond}, expr.Conjuncts(out.Where)...))
+			m := mention{f, d.plain, q, within}
+			if len(within) == 0 {
+				d.plain++
+			} else {
+				d.grouped--
+				m.number = d.grouped
+			}
+			if where := d.where(m); where != nil {
+				out.Where = where
 			}
 		case *logical.Join:
 			j := *f
@@ -46,9 +71,12 @@ func mentions(q *logical.Query, fn func(*logical.TableRef) expr.Expr) *logical.Q
 			}
 			return &j
 		case *logical.SubqueryRef:
-			if in := f.Query; in.Command == logical.Select && !in.Grouped && !in.Distinct && in.SetOp == nil {
-				s := *f
-				s.Query = mentions(in, fn)
+			if in, s := f.Query, *f; in.Command == logical.Select && !in.Distinct && in.SetOp == nil && in.Sets == nil {
+				if in.Grouped {
+					s.Query = d.query(in, append(slices.Clip(within), in))
+				} else {
+					s.Query = d.query(in, within)
+				}
 				return &s
 			}
 		}
@@ -61,41 +89,71 @@ func mentions(q *logical.Query, fn func(*logical.TableRef) expr.Expr) *logical.Q
 	return &out
 }
 
+// column gives one of the table's by its number, or nil if the query does not read it.
+func (m mention) column(number int16) *expr.Column {
+	for _, col := range m.Cols {
+		if col.Number == number {
+			return &expr.Column{Typing: expr.Typing{T: col.Type, M: col.Mod}, ID: col.ID, Name: col.Name}
+		}
+	}
+	return nil
+}
+
+// groupedBy tells whether no group of a query has rows with different values of some columns, which are equal.
+func groupedBy(q *logical.Query, same *equal) bool {
+	return slices.ContainsFunc(q.GroupBy, func(key expr.Expr) bool {
+		c, ok := key.(*expr.Column)
+		return ok && same.columns[c.ID]
+	})
+}
+
 // inOrder is how far a column has to follow the order of the rows, so that a range of it is a part of the table's segments.
 const inOrder = 0.9
 
 // mostCuts is how many tables of a query are tried.
 const mostCuts = 3
 
-// Cuts gives ways to cut a query into about n ranges, one for each of its largest tables that can be cut.
+// Cuts gives ways to cut a query into about n ranges, one for each of its largest tables that can be cut. Of those that the query makes
+// equal it gives the first.
 func Cuts(q *logical.Query, n int, c catalog.Snapshot, stats func(types.OID) *stat.Table, functions *function.Registry) (cuts []*Cut) {
-	mention := -1
-	mentions(q, func(t *logical.TableRef) expr.Expr {
-		mention++
-		known := stats(t.Relation.OID)
+	d := dividing{where: func(m mention) expr.Expr {
+		known := stats(m.Relation.OID)
 		if known == nil {
 			return nil
 		}
 		ordered := func(col logical.Col) bool { return math.Abs(known.Columns[col.Number].Correlation) >= inOrder }
-		if key := c.Relation(t.Relation.Primary); key != nil {
+		if key := c.Relation(m.Relation.Primary); key != nil {
 			ordered = func(col logical.Col) bool { return col.Number == key.Index.Keys[0].Column }
 		}
-		i := slices.IndexFunc(t.Cols, func(col logical.Col) bool {
+		i := slices.IndexFunc(m.Cols, func(col logical.Col) bool {
 			about := known.Columns[col.Number]
 			return col.Number > 0 && about != nil && about.B > 1 && ordered(col) && hasOrder(col.Type, functions)
 		})
-		if i >= 0 {
-			about := known.Columns[t.Cols[i].Number]
-			cut := &Cut{Mention: mention, Table: t.Relation.OID, Column: t.Cols[i].Number, Bounds: vector.New(t.Cols[i].Type, n), N: n - 1}
-			for k := range cut.N {
-				cut.Bounds.Set(k, about.Bounds, (k+1)*(about.B-1)/n)
-			}
-			cuts = append(cuts, cut)
+		if i < 0 {
+			return nil
 		}
+		col := m.Cols[i]
+		same := equalTo(m.column(col.Number), m.in, functions)
+		if slices.ContainsFunc(m.within, func(around *logical.Query) bool { return !groupedBy(around, same) }) {
+			return nil
+		}
+		about := known.Columns[col.Number]
+		cut := &Cut{Mention: m.number, Table: m.Relation.OID, Column: col.Number, Bounds: vector.New(col.Type, n), N: n - 1, Apart: !q.Grouped || groupedBy(q, same), same: same}
+		for k := range cut.N {
+			cut.Bounds.Set(k, about.Bounds, (k+1)*(about.B-1)/n)
+		}
+		cuts = append(cuts, cut)
 		return nil
-	})
+	}}
+	d.query(q, nil)
 	slices.SortStableFunc(cuts, func(a, b *Cut) int { return cmp.Compare(stats(b.Table).Rows, stats(a.Table).Rows) })
-	return cuts[:min(len(cuts), mostCuts)]
+	var different []*Cut
+	for _, cut := range cuts {
+		if len(different) < mostCuts && !slices.ContainsFunc(different, func(other *Cut) bool { return other.same.columns[cut.same.first.ID] }) {
+			different = append(different, cut)
+		}
+	}
+	return different
 }
 
 // hasOrder tells the types that have PostgreSQL's own order, whatever a collation says.
@@ -116,23 +174,21 @@ func (c *Cut) Range(q *logical.Query, i int, functions *function.Registry) *logi
 		}
 		return expr.Conjoin(conds)
 	}
-	var divided *expr.Column
-	mention := -1
-	out := mentions(q, func(t *logical.TableRef) expr.Expr {
-		at := slices.IndexFunc(t.Cols, func(col logical.Col) bool { return col.Number == c.Column })
-		if mention++; mention != c.Mention || t.Relation.OID != c.Table || at < 0 {
+	found := false
+	d := dividing{where: func(m mention) expr.Expr {
+		divided := m.column(c.Column)
+		if m.number != c.Mention || m.Relation.OID != c.Table || divided == nil {
 			return nil
 		}
-		col := t.Cols[at]
-		divided = &expr.Column{Typing: expr.Typing{T: col.Type, M: col.Mod}, ID: col.ID, Name: col.Name}
-		if i > 0 || t.Relation.Columns[c.Column-1].NotNull {
-			return within(divided)
+		found = true
+		cond := within(divided)
+		if i == 0 && !m.Relation.Columns[c.Column-1].NotNull {
+			cond = &expr.Or{Typing: expr.Bool(), Args: []expr.Expr{cond, &expr.IsNull{Typing: expr.Bool(), Arg: divided}}}
 		}
-		return &expr.Or{Typing: expr.Bool(), Args: []expr.Expr{within(divided), &expr.IsNull{Typing: expr.Bool(), Arg: divided}}}
-	})
-	if divided == nil {
-		return nil
+		return expr.Conjoin(append([]expr.Expr{cond}, equalTo(divided, m.in, functions).narrow(m.in.Where, within)...))
+	}}
+	if out := d.query(q, nil); found {
+		return out
 	}
-	out.Where = narrow(out.Where, divided, within, functions.FindOperator("=", divided.T, divided.T))
-	return out
+	return nil
 }

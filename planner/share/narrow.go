@@ -8,34 +8,67 @@ import (
 	"datapunk/sql/logical"
 )
 
+// equal are the columns that have the value of the first in each row of a query.
+type equal struct {
+	first   *expr.Column
+	columns map[expr.ColumnID]bool
+	equals  *function.Operator
+}
+
+// equalTo finds them by the query's conditions, and by those of the inner joins that no outer join is around.
+func equalTo(first *expr.Column, q *logical.Query, functions *function.Registry) *equal {
+	e := &equal{first, map[expr.ColumnID]bool{first.ID: true}, functions.FindOperator("=", first.T, first.T)}
+	conds := slices.Clone(expr.Conjuncts(q.Where))
+	var visit func(logical.FromItem)
+	visit = func(item logical.FromItem) {
+		j, ok := item.(*logical.Join)
+		if !ok {
+			return
+		}
+		if j.Kind == logical.Inner {
+			conds = append(conds, expr.Conjuncts(j.On)...)
+		}
+		if j.Kind == logical.Inner || j.Kind == logical.Left {
+			visit(j.Left)
+		}
+		if j.Kind == logical.Inner || j.Kind == logical.Right {
+			visit(j.Right)
+		}
+	}
+	for _, item := range q.From {
+		visit(item)
+	}
+	for known := 0; known < len(e.columns); {
+		known = len(e.columns)
+		for _, cond := range conds {
+			if c := e.other(cond); c != nil {
+				e.columns[c.ID] = true
+			}
+		}
+	}
+	return e
+}
+
+// other gives the column that a condition makes equal to one of them, or nil.
+func (e *equal) other(cond expr.Expr) *expr.Column {
+	if call, ok := cond.(*expr.Call); ok && e.equals != nil && call.Func == e.equals.Func {
+		a, _ := call.Args[0].(*expr.Column)
+		b, _ := call.Args[1].(*expr.Column)
+		switch {
+		case a == nil || b == nil || a.T != e.first.T || b.T != e.first.T || e.columns[a.ID] == e.columns[b.ID]:
+		case e.columns[a.ID]:
+			return b
+		default:
+			return a
+		}
+	}
+	return nil
+}
+
 // narrow gives the subqueries of a condition the range too, where they look only for rows that equal the divided column.
 // The planner does that for joins, but not for these.
-func narrow(where expr.Expr, divided *expr.Column, within func(*expr.Column) expr.Expr, equals *function.Operator) expr.Expr {
-	inRange := map[expr.ColumnID]bool{divided.ID: true}
-	// other gives the column that a condition makes equal to one in the range.
-	other := func(cond expr.Expr) *expr.Column {
-		if call, ok := cond.(*expr.Call); ok && equals != nil && call.Func == equals.Func {
-			a, _ := call.Args[0].(*expr.Column)
-			b, _ := call.Args[1].(*expr.Column)
-			switch {
-			case a == nil || b == nil || a.T != divided.T || b.T != divided.T || inRange[a.ID] == inRange[b.ID]:
-			case inRange[a.ID]:
-				return b
-			default:
-				return a
-			}
-		}
-		return nil
-	}
-	conds := slices.Clone(expr.Conjuncts(where))
-	for known := 0; known < len(inRange); {
-		known = len(inRange)
-		for _, cond := range conds {
-			if c := other(cond); c != nil {
-				inRange[c.ID] = true
-			}
-		}
-	}
+func (e *equal) narrow(where expr.Expr, within func(*expr.Column) expr.Expr) []expr.Expr {
+	conds, other := slices.Clone(expr.Conjuncts(where)), e.other
 	with := func(sub *expr.Subquery, c *expr.Column) expr.Expr {
 		q, narrowed := *sub.Query.(*logical.Query), *sub
 		q.Where, narrowed.Query = expr.Conjoin(append([]expr.Expr{within(c)}, expr.Conjuncts(q.Where)...)), &q
@@ -63,5 +96,5 @@ func narrow(where expr.Expr, divided *expr.Column, within func(*expr.Column) exp
 			return e
 		})
 	}
-	return expr.Conjoin(conds)
+	return conds
 }

@@ -1,9 +1,11 @@
-// Package share splits a grouped query in two, so that several nodes can each do a part of it (decision 024):
+// Package share splits a query in two, so that several nodes can each do a part of it (decision 024):
 //
 //	SELECT k, avg(v) FROM a JOIN b … GROUP BY k HAVING … ORDER BY …
 //
 //	the share   SELECT k, sum(v), count(v) FROM a JOIN b … WHERE a.id is in a range GROUP BY k
 //	the rest    SELECT k, sum(s) / sum(n) FROM the rows of all shares GROUP BY k HAVING … ORDER BY …
+//
+// Where no group has rows of two ranges, or there are no groups, the shares finish their rows themselves (whole.go).
 //
 // Invariants:
 //
@@ -32,9 +34,10 @@ type Split struct {
 	newID     func() expr.ColumnID
 }
 
-// Of splits a query, or gives nil. newID gives columns that the statement does not have.
+// Of splits a grouped query so that the rest puts the parts of each group together, or gives nil.
+// newID gives columns that the statement does not have.
 func Of(q *logical.Query, functions *function.Registry, newID func() expr.ColumnID) *Split {
-	if q.Command != logical.Select || !q.Grouped || q.Sets != nil || q.Barred || len(q.Outward)+len(q.Windows)+len(q.Locks)+len(q.Outer) > 0 {
+	if !plainSelect(q) || !q.Grouped {
 		return nil
 	}
 	s := &Split{Share: &logical.Query{From: q.From, Where: q.Where, Grouped: true}, rest: *q, functions: functions, newID: newID}
@@ -42,15 +45,15 @@ func Of(q *logical.Query, functions *function.Registry, newID func() expr.Column
 	r.Where, r.GroupBy, r.Dependent, r.Keys, r.Targets, r.On = nil, nil, nil, nil, slices.Clone(q.Targets), slices.Clone(q.On)
 	s.Share.GroupBy = slices.Concat(q.GroupBy, q.Dependent)
 	for _, key := range s.Share.GroupBy {
-		if _, constant := key.(*expr.Const); constant {
-			return nil // as a text it could be taken for the number of a column
+		if isConst(key) {
+			return nil
 		}
 		r.GroupBy = append(r.GroupBy, s.column(key))
 	}
 	ok := true
 	after := func(e expr.Expr) expr.Expr {
 		return expr.RewriteDown(e, func(e expr.Expr) expr.Expr {
-			if i := slices.IndexFunc(s.Share.GroupBy, func(key expr.Expr) bool { return expr.Equal(key, e) }); i >= 0 {
+			if i := slices.IndexFunc(s.Share.GroupBy[:len(r.GroupBy)], func(key expr.Expr) bool { return expr.Equal(key, e) }); i >= 0 {
 				return r.GroupBy[i]
 			}
 			switch e := e.(type) {
@@ -79,6 +82,11 @@ func Of(q *logical.Query, functions *function.Registry, newID func() expr.Column
 		return nil
 	}
 	return s
+}
+
+// plainSelect tells a query that only reads, and has nothing that needs all rows at once.
+func plainSelect(q *logical.Query) bool {
+	return q.Command == logical.Select && q.Sets == nil && !q.Barred && len(q.Outward)+len(q.Windows)+len(q.Locks)+len(q.Outer) == 0
 }
 
 // readsInput tells whether the rest still names a column that only the share has.
@@ -115,8 +123,8 @@ func offered(item logical.FromItem, set map[expr.ColumnID]bool) {
 	}
 }
 
-// column makes an expression a column of the share, once, and gives it as the rest reads it.
-func (s *Split) column(e expr.Expr) expr.Expr {
+// place makes an expression a column of the share, once.
+func (s *Split) place(e expr.Expr) int {
 	i := slices.IndexFunc(s.Share.Targets, func(t logical.Target) bool { return expr.Equal(t.Expr, e) })
 	if i < 0 {
 		i = len(s.cols)
@@ -124,6 +132,12 @@ func (s *Split) column(e expr.Expr) expr.Expr {
 		s.Share.Targets = append(s.Share.Targets, logical.Target{ID: s.newID(), Name: name, Expr: e})
 		s.cols = append(s.cols, logical.Col{ID: s.newID(), Name: name, Type: e.Type(), Mod: e.Mod(), Collation: e.Collation()})
 	}
+	return i
+}
+
+// column gives that column as the rest reads it.
+func (s *Split) column(e expr.Expr) expr.Expr {
+	i := s.place(e)
 	c := s.cols[i]
 	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
 }

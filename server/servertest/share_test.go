@@ -63,15 +63,28 @@ func TestShares(t *testing.T) {
 		"SELECT count(*) FROM sale WHERE id NOT IN (SELECT customer::bigint FROM sale WHERE id > 2900)":                                                               true,
 		"SELECT count(*) FROM sale s WHERE NOT EXISTS (SELECT FROM sale t WHERE t.id = s.id AND paid) OR n = (SELECT max(n) FROM sale u WHERE s.id = u.id AND n < 3)": true,
 		"SELECT sum(1 / (id - 2900)) FROM sale":                                                                                                                       true,
-		"SELECT sum(weight) FROM sale":                                                                                                                                false,
-		"SELECT count(DISTINCT customer) FROM sale":                                                                                                                   false,
-		"SELECT n, count(*) FROM sale GROUP BY ROLLUP (n)":                                                                                                            false,
-		"SELECT count(*) FROM sale s FULL JOIN customer c ON c.id = s.customer":                                                                                       false,
-		"SELECT count(*) FROM (SELECT DISTINCT n FROM sale) t":                                                                                                        false,
-		"SELECT count(*) FROM (SELECT FROM sale LIMIT 10) t":                                                                                                          false,
-		"SELECT count(*) FROM sale WHERE own(n) = 1":                                                                                                                  false,
-		"SELECT count(*) FROM sale WHERE current_user = 'postgres'":                                                                                                   false,
-		"SELECT n, (SELECT count(*) FROM customer WHERE id = n) FROM sale GROUP BY n":                                                                                 false,
+		"SELECT count(DISTINCT customer), count(*), avg(n), min(at) FROM sale":                                                                                        true,
+		"SELECT count(DISTINCT customer), count(DISTINCT n), count(*), sum(n) FROM sale WHERE n > 100":                                                                true,
+		"SELECT paid, count(DISTINCT n % 4), count(DISTINCT paid), count(n) FROM sale GROUP BY paid":                                                                  true,
+		"SELECT id, amount FROM sale WHERE n = $1 ORDER BY amount DESC NULLS LAST, id LIMIT 5 OFFSET 7":                                                               true,
+		"SELECT n FROM sale ORDER BY n DESC FETCH FIRST 3 ROWS WITH TIES":                                                                                             true,
+		"SELECT c.*, 'x', s.at FROM sale s JOIN customer c ON c.id = s.customer ORDER BY s.weight LIMIT $1":                                                           true,
+		"SELECT * FROM hit WHERE page = 'p0'":                                                                                                                         true,
+		"SELECT at, count(*) FROM hit GROUP BY at HAVING count(*) > 1":                                                                                                true,
+		"SELECT c.id, c.tags, sum(DISTINCT n) FROM customer c JOIN sale s ON c.id = s.customer GROUP BY c.id ORDER BY 3, 1 LIMIT 9":                                   true,
+		"SELECT k, count(*) FROM (SELECT c.id, count(s.id) AS k FROM customer c LEFT JOIN sale s ON c.id = s.customer AND n = 1 GROUP BY c.id) t GROUP BY k":          true,
+		"SELECT k, count(*) FROM (SELECT count(*) AS k FROM sale GROUP BY n) t GROUP BY k":                                                                            true,
+		"SELECT sum(DISTINCT n) FROM sale":                                                                                                                            false,
+		"SELECT DISTINCT ON (n) id FROM sale ORDER BY n, id":                                                                                                          false,
+		"SELECT id, rank() OVER (ORDER BY n) FROM sale":                                                                                                               false,
+		"SELECT sum(weight) FROM sale":                                                false,
+		"SELECT n, count(*) FROM sale GROUP BY ROLLUP (n)":                            false,
+		"SELECT count(*) FROM sale s FULL JOIN customer c ON c.id = s.customer":       false,
+		"SELECT count(*) FROM (SELECT DISTINCT n FROM sale) t":                        false,
+		"SELECT count(*) FROM (SELECT FROM sale LIMIT 10) t":                          false,
+		"SELECT count(*) FROM sale WHERE own(n) = 1":                                  false,
+		"SELECT count(*) FROM sale WHERE current_user = 'postgres'":                   false,
+		"SELECT n, (SELECT count(*) FROM customer WHERE id = n) FROM sale GROUP BY n": false,
 	} {
 		before := a.node.Shared()
 		if got, want := answer(all, sql), answer(one, sql); !slices.Equal(got, want) {
@@ -84,6 +97,15 @@ func TestShares(t *testing.T) {
 	}
 	if a.node.Shared() < 15 {
 		t.Errorf("the others did %d shares", a.node.Shared())
+	}
+
+	// A statement that comes again is shared again, though a session keeps the plans of others.
+	for i := range 12 {
+		before := a.node.Shared()
+		all.do(fmt.Sprintf("SELECT n, count(*) FROM sale WHERE at IS NOT NULL GROUP BY n HAVING count(*) > %d", i))
+		if a.node.Shared() == before && i > 8 {
+			t.Errorf("run %d was not shared", i)
+		}
 	}
 
 	clerk := dialEnd(t, strings.Replace(c.url(), "postgres@", "clerk@", 1)+"&datapunk.distribute=always")

@@ -79,6 +79,7 @@ type cachedPlan struct {
 	unforced bool
 	runs     int  // after which it is made anew, since tables grow; more of them each time that it is alike
 	left     int  // of them
+	alone    bool // it was made when it could have been shared with other nodes, and was not
 	trusted  bool // it has taken long, and is the best one still
 	// repeats: an execution of the plan can be used again; idle is one that is free.
 	repeats bool
@@ -460,7 +461,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 			return nil, err
 		}
 	}
-	if k := s.fitting(p); k != nil && k.left > 0 {
+	if k := s.fitting(p); k != nil && k.left > 0 && !s.overlooked(k) {
 		k.left--
 		if x, err := s.rerun(ctx, p, k, params); err != errMoved {
 			p.reruns++
@@ -475,6 +476,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	case x.ruled != nil || s.behind(x.catalog) != 0:
 	case !x.plan.Fixed:
 		s.keepPlan(p, x.plan, x.catalog)
+		p.cached.alone = s.sharesNow()
 	case x.optional:
 		p.customs.add(x.plan)
 	}

@@ -3,9 +3,9 @@ package session
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"math"
 	"slices"
-	"strconv"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -13,6 +13,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/planner/rewrite"
+	"datapunk/planner/search"
 	"datapunk/planner/share"
 	"datapunk/sql/bind"
 	"datapunk/sql/deparse"
@@ -22,7 +23,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// The leader of a cluster shares large grouped queries with the other nodes (decision 024). This file decides which parts of
+// The leader of a cluster shares large queries with the other nodes (decision 024). This file decides which parts of
 // a statement are shared. share_read.go gets the rows of the shares, and share_work.go makes those of one.
 
 const (
@@ -35,6 +36,8 @@ const (
 	sharedValue  = 0.1    // of sending one value
 	// sharedGain is the part of its cost that a statement may have afterwards, at most.
 	sharedGain = 0.85
+	// sharedWell is the part with which no other way to cut it is tried.
+	sharedWell = 0.6
 	// sharedRows is how many rows a table of the statement must have before it is planned for this.
 	sharedRows = 100_000
 )
@@ -83,15 +86,25 @@ type sharing struct {
 // mayShare tells whether a statement may be shared at all. The others must see what it sees: no writes of its own, and a
 // snapshot that is taken for it alone.
 func (s *Session) mayShare(snapshot catalog.Snapshot, q *logical.Query) bool {
-	if s.engine.role.sure.Load() == nil || q.Command != logical.Select || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 || s.calls.Lent() != nil || s.newest {
-		return false
-	}
-	mode, o := knob.Distribute.In(s), s.txn.Options()
-	if mode == "off" || o.Isolation != kv.ReadCommitted || o.Snapshot != 0 || s.txn.Assigned() != 0 || s.writer != nil || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
+	if q.Command != logical.Select || !s.sharesNow() || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
 		return false
 	}
 	large := func(u logical.Use) bool { return s.statistics(snapshot).Rows(u.Relation) >= sharedRows }
-	return (mode == "always" || slices.ContainsFunc(q.Uses, large)) && snapshot.Role(desc.Superuser).Login && !s.database.NoConnect
+	return (knob.Distribute.In(s) == "always" || slices.ContainsFunc(q.Uses, large)) && snapshot.Role(desc.Superuser).Login && !s.database.NoConnect
+}
+
+// sharesNow is the part of mayShare that does not depend on the statement.
+func (s *Session) sharesNow() bool {
+	if s.engine.role.sure.Load() == nil || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 || s.calls.Lent() != nil || s.newest {
+		return false
+	}
+	o := s.txn.Options()
+	return knob.Distribute.In(s) != "off" && o.Isolation == kv.ReadCommitted && o.Snapshot == 0 && s.txn.Assigned() == 0 && s.writer == nil
+}
+
+// overlooked tells whether a kept plan is to be made anew, because it is dear and nobody has looked whether it can be shared.
+func (s *Session) overlooked(k *cachedPlan) bool {
+	return !k.alone && k.plan.Command == logical.Select && s.sharesNow() && (k.plan.Root.Estimate().Total >= worthSharing || knob.Distribute.In(s) == "always")
 }
 
 // share rewrites the parts of a bound statement that are worth sharing. If there are some, the statement's view has to be
@@ -101,8 +114,12 @@ func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.
 	if !s.mayShare(snapshot, q) {
 		return done, nil
 	}
-	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{}, cost: -1}
-	if h.visit(q); len(h.orders) == 0 {
+	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{}, cost: -1,
+		nodes: s.engine.Cluster.Member().Helpers()}
+	if len(h.nodes) > 0 {
+		h.visit(q)
+	}
+	if len(h.orders) == 0 {
 		return done, nil
 	}
 	seen, err := s.txn.View(ctx)
@@ -148,9 +165,11 @@ func (h *sharing) visit(q *logical.Query) {
 	}, h.visit)
 }
 
-// estimate is what a query costs, and how many rows it gives. One that cannot be planned costs all.
+// estimate is about what a query costs, and how many rows it gives. One that cannot be planned costs all.
 func (h *sharing) estimate(q *logical.Query) (cost, rows float64) {
-	p, err := h.s.planner(h.snapshot, h.params, true).Plan(q)
+	o := h.s.planOptions(h.snapshot, h.params, true)
+	o.Rough = true
+	p, err := search.New(h.snapshot, h.s.statistics(h.snapshot), o).Plan(q)
 	if err != nil {
 		return math.Inf(1), 0
 	}
@@ -160,23 +179,36 @@ func (h *sharing) estimate(q *logical.Query) (cost, rows float64) {
 // try puts the rest of a query in its place, if that makes the whole statement cheaper.
 func (h *sharing) try(q *logical.Query) {
 	functions := h.s.engine.Functions
-	split := share.Of(q, functions, h.binder.NewColumn)
-	if split == nil {
+	parts := share.Of(q, functions, h.binder.NewColumn)
+	var whole *share.Split
+	// A subquery without groups stays, since the planner takes it apart. A HAVING with a subquery is better left to the rest.
+	if q == h.whole && !q.Grouped || q.Grouped && (parts == nil || q.Having == nil || !expr.HasSubquery(q.Having)) {
+		whole = share.Whole(q, functions, h.binder.NewColumn)
+	}
+	if parts == nil && whole == nil {
 		return
 	}
 	if h.cost < 0 {
 		h.cost, _ = h.estimate(h.whole)
-		h.nodes = h.s.engine.Cluster.Member().Helpers()
 	}
-	if len(h.nodes) == 0 || h.cost < worthSharing && !h.always {
+	if h.cost < worthSharing && !h.always {
 		return
 	}
 	n := len(h.nodes) + 1
+	var split *share.Split
 	var cut *share.Cut
-	cost, groups := math.Inf(1), 0.0
-	for _, c := range share.Cuts(split.Share, n, h.snapshot, h.s.statistics(h.snapshot).Table, functions) {
-		if itsCost, itsGroups := h.estimate(c.Range(split.Share, n/2, functions)); itsCost < cost {
-			cut, cost, groups = c, itsCost, itsGroups
+	cost, groups := math.Inf(1), 0.0 // of a share, and of sending the rows of all
+	for _, c := range share.Cuts(q, n, h.snapshot, h.s.statistics(h.snapshot).Table, functions) {
+		its := parts
+		if c.Apart && whole != nil {
+			its = whole
+		}
+		if its == nil || cost < sharedWell*h.cost {
+			continue
+		}
+		itsCost, itsGroups := h.estimate(c.Range(its.Share, n/2, functions))
+		if itsCost += itsGroups * float64(n*len(its.Share.Targets)) * sharedValue; itsCost < cost {
+			split, cut, cost, groups = its, c, itsCost, itsGroups
 		}
 	}
 	if cut == nil {
@@ -188,9 +220,9 @@ func (h *sharing) try(q *logical.Query) {
 	}
 	rows := &expr.FileRows{Typing: expr.Of(types.Record), Function: sharesFunction, Args: []expr.Expr{textConst("")}, Columns: split.Columns(), Found: true, Rows: groups * float64(n)}
 	before := *q
-	*q = split.Rest(rows, "on "+strconv.Itoa(n)+" nodes")
+	*q = split.Rest(rows, fmt.Sprintf("on %d nodes by %s", n, h.snapshot.Relation(cut.Table).Columns[cut.Column-1].Name))
 	rest, _ := h.estimate(h.whole)
-	if after := rest + cost + shareCost + rows.Rows*float64(len(rows.Columns))*sharedValue; math.IsInf(after, 1) || after > sharedGain*h.cost && !h.always {
+	if after := rest + cost + shareCost; math.IsInf(after, 1) || after > sharedGain*h.cost && !h.always {
 		*q = before
 		return
 	}
