@@ -40,7 +40,7 @@ func (x *Executor) addColumn(r *desc.Relation, a *logical.AddColumn) error {
 	if err := x.notWithin(r, a.Column.Type); err != nil {
 		return err
 	}
-	if a.Volatile {
+	if a.Volatile || x.constrained(a.Column.Type) {
 		if err := x.notHeld(r); err != nil {
 			return err
 		}
@@ -106,6 +106,17 @@ func (x *Executor) addColumn(r *desc.Relation, a *logical.AddColumn) error {
 		return err
 	}
 	return x.constraints(r.OID, a.Constraints, false)
+}
+
+// constrained tells a domain that may refuse a value.
+func (x *Executor) constrained(oid types.OID) bool {
+	snapshot := x.Writer.Snapshot()
+	for t := snapshot.Type(oid); t.Kind == types.Domain; t = t.Base {
+		if d, ok := snapshot.Get(desc.ClassType, t.OID).(*desc.Type); t.NotNull || ok && len(d.Domain.Checks) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 // missing computes the value that rows older than the column have.

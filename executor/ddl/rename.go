@@ -58,7 +58,11 @@ func (x *Executor) rename(u *logical.Rename) error {
 			return x.mayCreate(o.Place().Schema)
 		})
 	}
-	if err := x.lock(u.Object.OID, kv.AccessExclusive); err != nil {
+	mode := kv.AccessExclusive
+	if r := x.Writer.Snapshot().Relation(u.Object.OID); r != nil && r.Index != nil && u.Part == logical.Whole { // queries go on meanwhile
+		mode = kv.ShareUpdateExclusive
+	}
+	if err := x.lock(u.Object.OID, mode); err != nil {
 		return err
 	}
 	r := x.Writer.Snapshot().Relation(u.Object.OID)

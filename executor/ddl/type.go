@@ -243,7 +243,8 @@ func insertLabel(labels []types.Label, gone []float64, l types.Label, at int) ([
 	default:
 		a, b := &labels[at-1], &labels[at]
 		l.Position, l.Order = a.Position, (a.Order+b.Order)/2
-		next(func(p float64) float64 { return p + (b.Position-p)/2 })
+		share := gapShare(labels, at)
+		next(func(p float64) float64 { return p + (b.Position-p)*share })
 		if l.Position == a.Position || l.Position == b.Position {
 			return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "there is no room for another label between \"%s\" and \"%s\"", a.Name, b.Name)
 		}
@@ -255,6 +256,22 @@ func insertLabel(labels []types.Label, gone []float64, l types.Label, at int) ([
 		}
 	}
 	return slices.Insert(labels, at, l), nil
+}
+
+// gapShare is how far into its gap a new label goes. Halves use a gap up after 52 labels. So where one label after another was put
+// before the same one, or after it, the next stays close to the last, and leaves most of the gap to those that follow.
+func gapShare(labels []types.Label, at int) float64 {
+	rising, falling := 0, 0
+	for i := at - 1; i > 0 && labels[i].OID > max(labels[i-1].OID, labels[at].OID); i-- {
+		rising++
+	}
+	for i := at; i+1 < len(labels) && labels[i].OID > max(labels[i+1].OID, labels[at-1].OID); i++ {
+		falling++
+	}
+	if falling > 2 {
+		return 1 - 1/float64(falling)
+	}
+	return 1 / float64(max(rising, 2))
 }
 
 // typeNamed names a type by its number.

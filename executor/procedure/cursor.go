@@ -113,6 +113,9 @@ func (f *frame) arguments(c *lang.Cursor, args *lang.Expr) error {
 }
 
 func (f *frame) open(s *lang.Open) error {
+	if d := f.Data[s.Cursor]; d.Constant && f.vars[s.Cursor].now.Null(0) { // it would get the cursor's name
+		return pgerr.Newf(pgerr.ErrorInAssignment, "variable \"%s\" is declared CONSTANT", d.Name)
+	}
 	var c Cursor
 	var err error
 	if f.Data[s.Cursor].Cursor != nil {

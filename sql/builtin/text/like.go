@@ -4,8 +4,12 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"golang.org/x/text/cases"
+
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/collate"
 	"datapunk/types/vector"
 )
 
@@ -37,6 +41,7 @@ func compile(text string) pattern {
 type lastPattern struct {
 	pattern
 	written string
+	lower   func(string) string
 }
 
 func (l *lastPattern) take(text string, fold bool) {
@@ -45,7 +50,7 @@ func (l *lastPattern) take(text string, fold bool) {
 	}
 	l.written = strings.Clone(text) // the vector's memory is used again
 	if text = l.written; fold {
-		text = foldCase(text)
+		text = l.lower(text)
 	}
 	l.pattern = compile(text)
 }
@@ -146,8 +151,13 @@ func like(s, p string, bytewise bool) (bool, error) {
 	}
 }
 
-// foldCase folds as lower() does.
-func foldCase(s string) string { return lower(s) }
+// folding is what lower() does under a collation.
+func folding(collation types.OID) func(string) string {
+	if tag, ok := collate.Language(uint32(collation)); ok {
+		return cases.Lower(tag).String
+	}
+	return lower
+}
 
 // likeKernel makes a kernel of LIKE. A constant pattern is taken apart once.
 func likeKernel(negate, fold, bytewise bool) function.Impl {
@@ -155,7 +165,7 @@ func likeKernel(negate, fold, bytewise bool) function.Impl {
 		r := vector.Of[bool](out)
 		last, _ := c.State.(*lastPattern)
 		if last == nil {
-			last = &lastPattern{pattern: compile("")}
+			last = &lastPattern{pattern: compile(""), lower: folding(c.Collation)}
 			c.State = last
 		}
 		p := &last.pattern
@@ -168,7 +178,7 @@ func likeKernel(negate, fold, bytewise bool) function.Impl {
 			}
 			s := args[0].String(int(i))
 			if fold {
-				s = foldCase(s)
+				s = last.lower(s)
 			}
 			ok, err := p.match(s, fold, bytewise)
 			if err != nil {
