@@ -38,7 +38,7 @@ type Prepared struct {
 	call      *boundCall // of a CALL in PL/pgSQL, while it does not run
 	made      datetime.Timestamp
 	runs      int64
-	reruns    int64               // of them, those by a plan that was kept
+	reruns    int64               // of them, those by a plan that was kept, or made for any values
 	slow      []*vector.Vector    // the parameters of a run that took long, or nil
 	own       int                 // how many runs are planned for their own parameters
 	fromSQL   bool                // made by PREPARE
@@ -468,6 +468,9 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 			return x, err
 		}
 		k.left = 0
+	}
+	if s.planning().generic {
+		p.reruns++
 	}
 	x, err := s.prepareIn(ctx, p, node, params)
 	switch {
