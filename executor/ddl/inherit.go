@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -60,6 +61,7 @@ func (x *Executor) newBound(r, parent *desc.Relation, b *logical.PartitionBound)
 	out := &desc.PartitionBound{Default: b.Default, Modulus: b.Modulus, Remainder: b.Remainder}
 	values := func(list []logical.BoundValue) ([]desc.Datum, error) {
 		var data []desc.Datum
+		listed := map[string]bool{}
 		for _, v := range list {
 			if v.Edge != 0 {
 				data = append(data, desc.Datum{Edge: v.Edge})
@@ -77,10 +79,8 @@ func (x *Executor) newBound(r, parent *desc.Relation, b *logical.PartitionBound)
 			if !d.Null {
 				d.Value = vector.AppendDatum(nil, value, value.Index(0))
 			}
-			if !slices.ContainsFunc(data, func(o desc.Datum) bool {
-				return len(list) > 1 && b.Values != nil && o.Null == d.Null && string(o.Value) == string(d.Value)
-			}) {
-				data = append(data, d)
+			if key := strconv.FormatBool(d.Null) + string(d.Value); b.Values == nil || !listed[key] {
+				data, listed[key] = append(data, d), true
 			}
 		}
 		return data, nil

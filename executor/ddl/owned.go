@@ -216,7 +216,10 @@ func (x *Executor) dropOwned(u *logical.DropOwned) error {
 	}
 	d := x.dropping()
 	var drop []desc.ID
-	for _, role := range u.Roles {
+	for i, role := range u.Roles {
+		if slices.Index(u.Roles, role) < i {
+			continue
+		}
 		for o := range snapshot.All(desc.ClassDefaultGrants) {
 			d.several = d.several || o.(*desc.DefaultGrants).Role == role
 		}

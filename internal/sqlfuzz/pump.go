@@ -20,7 +20,7 @@ type Pump struct {
 func (g *Generator) Pump(statement string) Pump {
 	all := pieces.FindAllString(statement+";", -1)
 	from, to := 0, len(all)
-	if !g.chance(5) {
+	if !g.chance(1) { // else the whole statement
 		from, to = g.stretch(all, 0, len(all))
 	}
 	open, shut := to, to

@@ -18,6 +18,9 @@ func Steady(q *logical.Query) *logical.Query {
 	if len(q.OrderBy) == 0 && len(q.Windows) == 0 || q.Sets != nil || len(q.From) == 0 {
 		return q
 	}
+	if len(q.OrderBy) > mostSteady || slices.ContainsFunc(q.Windows, func(w logical.WindowSpec) bool { return len(w.Partition)+len(w.Order) > mostSteady }) {
+		return q
+	}
 	known := steadyOf(q)
 	c := *q
 	if len(q.On) == 0 && !q.WithTies { // DISTINCT ON and WITH TIES look at ORDER BY themselves
@@ -35,6 +38,9 @@ func Steady(q *logical.Query) *logical.Query {
 	return &c
 }
 
+// mostSteady bounds the keys and the equalities that are looked at: each is compared with all others.
+const mostSteady = 64
+
 // steady are expressions that have one value in some rows, all of a query or those that agree in others.
 type steady struct {
 	known []expr.Expr
@@ -48,6 +54,7 @@ func steadyOf(q *logical.Query) steady {
 	for _, f := range q.From {
 		s.equal = joined(f, s.equal)
 	}
+	s.equal = s.equal[:min(len(s.equal), 2*mostSteady)]
 	s.close()
 	return s
 }

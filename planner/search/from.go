@@ -532,6 +532,9 @@ func (s *Search) leaf(r *relation) (best, error) {
 	}
 	r.conds = s.cheapFirst(r.conds)
 	node, err := s.source(r)
+	if err == nil {
+		err = s.opts.Env.Interrupt() // on the way back from nested queries too
+	}
 	if err != nil {
 		return best{}, err
 	}

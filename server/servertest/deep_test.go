@@ -39,3 +39,23 @@ func TestDoublingChain(t *testing.T) {
 		}
 	}
 }
+
+// TestLongLists: lists that nothing bounds are answered or refused. Comparing each item with all others would take minutes.
+func TestLongLists(t *testing.T) {
+	conn := connect(t, Start(t))
+	list := func(n int, item string) string {
+		var b strings.Builder
+		for i := range n {
+			fmt.Fprintf(&b, item, i)
+		}
+		return b.String()
+	}
+	run(t, conn, "CREATE TABLE t (a int, b int) PARTITION BY LIST (a)", "CREATE TABLE u (a int, b int)", "SET statement_timeout = '1min'")
+	refused(t, conn, pgerr.TooManyColumns, "CREATE TABLE wide ("+list(30_000, "c%d int, ")+"z int)")
+	refused(t, conn, pgerr.TooManyColumns, "CREATE TYPE wide AS ("+list(30_000, "c%d int, ")+"z int)")
+	refused(t, conn, pgerr.TooManyColumns, "SELECT a FROM u ORDER BY "+list(4000, "a + %d, ")+"b")
+	run(t, conn, "CREATE TABLE part PARTITION OF t FOR VALUES IN ("+list(50_000, "%d, ")+"7, NULL, NULL)",
+		"CREATE INDEX ON u ("+strings.Repeat("a, ", 1000)+"b)",
+		"SELECT b FROM u WHERE "+list(5000, "a = %d AND ")+"true ORDER BY b",
+		"SELECT (SELECT max(b) FROM t WHERE t.a = u.a)"+list(5000, " + %d")+" FROM u GROUP BY (SELECT max(b) FROM t WHERE t.a = u.a)")
+}

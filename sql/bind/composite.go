@@ -14,6 +14,9 @@ func (b *Binder) createComposite(n *pg.CompositeTypeStmt) (logical.Utility, erro
 	if c.Schema, c.Temp, err = b.typeSchema(n.Typevar); err != nil {
 		return nil, err
 	}
+	if err := fewColumns(len(n.Coldeflist)); err != nil {
+		return nil, err
+	}
 	t := &alteration{b: b, rel: &desc.Relation{Name: c.Name}}
 	for _, e := range n.Coldeflist {
 		d := e.GetColumnDef()

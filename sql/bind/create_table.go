@@ -117,6 +117,9 @@ func (b *Binder) tableColumns(n *pg.CreateStmt) (t *logical.CreateTable, defs []
 				}
 				continue
 			}
+			if err := fewColumns(len(t.Columns) + 1); err != nil {
+				return nil, nil, 0, err
+			}
 			for i := range t.Columns {
 				if t.Columns[i].Name == c.Name {
 					return nil, nil, 0, pgerr.Newf(pgerr.DuplicateColumn, "column \"%s\" specified more than once", c.Name)
@@ -142,8 +145,8 @@ func (b *Binder) tableColumns(n *pg.CreateStmt) (t *logical.CreateTable, defs []
 	case pg.OnCommitAction_ONCOMMIT_DROP:
 		t.OnCommit = 'D'
 	}
-	if len(t.Columns) > 1600 {
-		return nil, nil, 0, pgerr.New(pgerr.TooManyColumns, "tables can have at most 1600 columns")
+	if err := fewColumns(len(t.Columns)); err != nil {
+		return nil, nil, 0, err
 	}
 	if t.Method, err = b.tableMethod(n.AccessMethod, n.Partspec != nil); err == nil {
 		t.Options, err = b.withMethod(t.Options, n.AccessMethod)
@@ -613,4 +616,12 @@ func (b *Binder) makes(n *pg.RangeVar) bool {
 		}
 	}
 	return false
+}
+
+// fewColumns refuses more columns than a relation or a composite type may have.
+func fewColumns(n int) error {
+	if n > 1600 {
+		return pgerr.New(pgerr.TooManyColumns, "tables can have at most 1600 columns")
+	}
+	return nil
 }

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"math"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -280,10 +281,10 @@ func (b *Binder) checkGrouping(q *query) error {
 // shareGrouped finds the grouped expressions that hold subqueries among what the query shows: each was bound anew there, and
 // is the same only if it is the same object.
 func (q *query) shareGrouped() {
-	grouped := map[string]expr.Expr{}
+	grouped, largest := map[string]expr.Expr{}, 0
 	for _, g := range q.out.GroupBy {
 		if _, plain := g.(*expr.Column); !plain && expr.HasSubquery(g) {
-			grouped[deparse.Meaning(g)] = g
+			grouped[deparse.Meaning(g)], largest = g, max(largest, nodes(g, math.MaxInt))
 		}
 	}
 	if delete(grouped, ""); len(grouped) == 0 {
@@ -291,11 +292,13 @@ func (q *query) shareGrouped() {
 	}
 	var share func(e expr.Expr) expr.Expr
 	share = func(e expr.Expr) expr.Expr {
-		if !expr.HasSubquery(e) {
-			return e
-		}
-		if g := grouped[deparse.Meaning(e)]; g != nil {
-			return g
+		if nodes(e, largest+1) <= largest { // else it is none of them, and need not be printed
+			if !expr.HasSubquery(e) {
+				return e
+			}
+			if g := grouped[deparse.Meaning(e)]; g != nil {
+				return g
+			}
 		}
 		return expr.Map(e, share)
 	}
@@ -508,4 +511,13 @@ func eachSource(items []logical.FromItem, fn func(logical.FromItem, []logical.Co
 			fn(f, f.Cols)
 		}
 	}
+}
+
+// nodes counts those of an expression, up to a number.
+func nodes(e expr.Expr, most int) (n int) {
+	expr.Walk(e, func(expr.Expr) bool {
+		n++
+		return n < most
+	})
+	return n
 }

@@ -69,7 +69,9 @@ func (b *Binder) createStatistics(n *pg.CreateStatsStmt) (logical.Utility, error
 		if !ok {
 			return nil, pgerr.Newf(pgerr.SyntaxError, "unrecognized statistics kind \"%s\"", k)
 		}
-		o.Kinds += string(letter)
+		if !strings.Contains(o.Kinds, string(letter)) {
+			o.Kinds += string(letter)
+		}
 	}
 	all := ""
 	for _, letter := range "dfm" { // in this order, and all if none is named
