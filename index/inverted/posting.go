@@ -117,7 +117,14 @@ func (p *postings) of(c index.Condition, q term.Query) posting {
 		return &posts{postings: p, prefix: p.table}
 	}
 	var of []posting
+	asked := map[string]bool{}
 	for _, part := range q.Of {
+		if plain := part.Term != nil && part.Until == nil && q.Least <= 1; plain && len(q.Of) > 8 {
+			if asked[string(part.Term)] {
+				continue
+			}
+			asked[string(part.Term)] = true
+		}
 		of = append(of, p.of(c, part))
 	}
 	if q.Least > 1 {

@@ -22,6 +22,7 @@ func TestRoom(t *testing.T) {
 		"SELECT length(replace(repeat('x', 5000000), 'x', repeat('y', 100)))",
 		"SELECT cardinality(array_fill(1, ARRAY[100000000]))",
 		"SELECT cardinality(string_to_array(repeat('a,', 20000000), ','))",
+		"SELECT length(" + strings.Repeat("ROW(1, ", 28) + "'\"'" + strings.Repeat(")", 28) + "::text)",
 		"SELECT jsonb_array_length(('[' || repeat('1,', 20000000) || '1]')::jsonb)",
 		"SELECT cardinality(ARRAY(SELECT g FROM generate_series(1, 30000000) g))",
 		"DO $$ DECLARE s text := 'x'; BEGIN FOR i IN 1..29 LOOP s := s || s; END LOOP; END $$",
@@ -72,6 +73,7 @@ func TestLongValues(t *testing.T) {
 	for _, sql := range []string{
 		"SELECT jsonb_array_length(('[' || repeat('{\"a\":[1,2,3]},', 3000000) || '1]')::jsonb)",
 		"SELECT cardinality(string_to_array(repeat('a,', 20000000), ','))",
+		"SELECT length(" + strings.Repeat("ROW(1, ", 28) + "'\"'" + strings.Repeat(")", 28) + "::text)",
 	} {
 		start := time.Now()
 		if _, err := c.Exec(context.Background(), sql); code(err) != string(pgerr.QueryCanceled) {

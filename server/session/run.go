@@ -85,7 +85,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 	}
 	var positions *parser.Positions
 	if len(sql) >= parser.Slow {
-		positions = s.positions
+		positions = &s.positions
 	}
 	return bind.New(sql, bind.Options{Extension: extension, Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
 		Files: readers{s: s, snapshot: snapshot}, Transitions: s.calls.Transitions(), SearchPath: s.searchPath(snapshot, true), TempSchema: s.temporary(snapshot.Schema), TempFirst: s.current().tempFirst, User: s.user.OID, SessionUser: s.sessionUser().OID,

@@ -149,7 +149,7 @@ type Session struct {
 	open       []*openObject   // large objects, by descriptor
 	unnamed    int             // portals of functions
 
-	positions *parser.Positions // in the client's text while that runs, if it has several statements
+	positions parser.Positions // in the last long text that was bound: a script, or the body of a function
 
 	// interrupted is what Interrupt was called with since the client's text came. The text's next statement ends with it.
 	interrupted atomic.Pointer[error]
@@ -675,10 +675,6 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	if len(list) == 0 {
 		return s.results.Empty()
 	}
-	if len(list) > 1 {
-		s.positions = &parser.Positions{}
-		defer func() { s.positions = nil }()
-	}
 	return s.inOne(ctx, len(list), func(ctx context.Context, i int) (string, error) {
 		s.nodeNow = list[i].Node
 		return s.metered(list[i].Text, list[i].Node, func() (string, error) { return s.run(ctx, sql, &list[i]) })
@@ -755,6 +751,7 @@ func (s *Session) exit(i *interrupt) {
 
 // Sync ends an implicit transaction.
 func (s *Session) Sync(ctx context.Context) error {
+	s.positions = parser.Positions{} // which holds on to the text
 	if s.block {
 		return nil
 	}

@@ -54,6 +54,11 @@ func (r *references) walk(m protoreflect.Message) error {
 			return nil
 		}
 		return r.found(n, r.within)
+	case *pg.Node: // looking through all that it might be takes long
+		if inner := n.ProtoReflect().WhichOneof(m.Descriptor().Oneofs().Get(0)); inner != nil && n.GetAConst() == nil {
+			return r.walk(m.Get(inner).Message())
+		}
+		return nil
 	case *pg.WithClause:
 		return nil // walked with its statement
 	case *pg.SubLink:

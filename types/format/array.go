@@ -1,11 +1,13 @@
 package format
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/vector"
@@ -307,7 +309,7 @@ func appendLevel(dst []byte, ctx *Context, a *array.Array, level int, next *int,
 		}
 		e := *next
 		if *next++; ctx.hasty && e%(1<<14) == 0 && ctx.Interrupt() != nil {
-			panic(stopped{})
+			panic(stopped{ctx.Interrupt()})
 		}
 		if a.Elems.Null(e) {
 			dst = append(dst, "NULL"...)
@@ -315,13 +317,13 @@ func appendLevel(dst []byte, ctx *Context, a *array.Array, level int, next *int,
 		}
 		start := len(dst)
 		dst = AppendText(dst, ctx, a.Elems, e)
-		dst = quoteElement(dst, start, delim)
+		dst = quoteElement(dst, ctx, start, delim)
 	}
 	return append(dst, '}')
 }
 
 // quoteElement puts quotes around dst[start:] if an element needs them.
-func quoteElement(dst []byte, start int, delim byte) []byte {
+func quoteElement(dst []byte, ctx *Context, start int, delim byte) []byte {
 	text := dst[start:]
 	need := len(text) == 0 || len(text) == 4 && strings.EqualFold(string(text), "null")
 	escapes := 0
@@ -337,15 +339,20 @@ func quoteElement(dst []byte, start int, delim byte) []byte {
 	if !need {
 		return dst
 	}
-	return insertQuotes(dst, start, escapes, '\\', '\\')
+	return insertQuotes(dst, ctx, start, escapes, '\\', '\\')
 }
 
 // insertQuotes quotes dst[start:], of which escapes bytes are quotes or
 // backslashes, putting quote or slash in front of them.
-func insertQuotes(dst []byte, start, escapes int, quote, slash byte) []byte {
+func insertQuotes(dst []byte, ctx *Context, start, escapes int, quote, slash byte) []byte {
 	n := len(dst)
 	if n-start+escapes+2 > maxText {
 		panic(tooLong{n - start, escapes + 2})
+	}
+	if escapes >= room.Large && ctx != nil && ctx.hasty { // a short value has doubled again and again
+		if err := cmp.Or(ctx.Interrupt(), room.For(int64(2*(n+escapes)))); err != nil {
+			panic(stopped{err})
+		}
 	}
 	dst = append(dst, make([]byte, escapes+2)...)
 	to := len(dst) - 1

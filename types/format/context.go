@@ -47,7 +47,7 @@ type Context struct {
 	Interrupt func() error
 	// Notice tells the client something, from any goroutine; nil is nobody to tell.
 	Notice func(*pgerr.Error)
-	// hasty: Text prints a long value, and stops amid an array once Interrupt says so.
+	// hasty: Text prints a value whose text may be long, and stops amid it once Interrupt says so.
 	hasty bool
 }
 

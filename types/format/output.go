@@ -27,8 +27,11 @@ const maxText = 1<<30 - 1
 // inner ones, so that each level may double the text.
 type tooLong struct{ have, more int }
 
-// stopped is the panic of a text whose statement is to stop.
-type stopped struct{}
+// stopped is the panic of a text whose statement is to stop, or for which there is no memory.
+type stopped struct{ why error }
+
+// mayGrowLong is from how many bytes on a value may have the levels that make its text long.
+const mayGrowLong = 256
 
 // Text is AppendText for any value that users made: 54000 if its text is too long, 53200 if there is no memory for it.
 func Text(dst []byte, ctx *Context, v *vector.Vector, i int) (out []byte, err error) {
@@ -38,13 +41,14 @@ func Text(dst []byte, ctx *Context, v *vector.Vector, i int) (out []byte, err er
 		}
 	}
 	if t := v.Type.Root(); t.OID == types.OIDRecord || t.Kind == types.Composite || t.IsArray() {
-		if ctx != nil && ctx.Interrupt != nil && v.Len(i) >= room.Large {
+		if ctx != nil && ctx.Interrupt != nil && v.Len(i) >= mayGrowLong {
 			own := *ctx
 			own.hasty, ctx = true, &own
 		}
 		defer func() {
-			if fault := recover(); fault == (stopped{}) {
-				out, err = dst, ctx.Interrupt()
+			fault := recover()
+			if stop, ok := fault.(stopped); ok {
+				out, err = dst, stop.why
 			} else if fault != nil {
 				long, ok := fault.(tooLong)
 				if !ok {

@@ -189,7 +189,7 @@ func appendBound(dst []byte, ctx *Context, b ranges.Bound) []byte {
 		}
 	}
 	if need {
-		dst = insertQuotes(dst, start, escapes, '"', '\\')
+		dst = insertQuotes(dst, ctx, start, escapes, '"', '\\')
 	}
 	return dst
 }

@@ -144,7 +144,7 @@ func appendRecord(dst []byte, ctx *Context, fields []*vector.Vector) []byte {
 			}
 		}
 		if need {
-			dst = insertQuotes(dst, start, escapes, '"', '\\')
+			dst = insertQuotes(dst, ctx, start, escapes, '"', '\\')
 		}
 	}
 	return append(dst, ')')
