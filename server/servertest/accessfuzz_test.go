@@ -81,13 +81,13 @@ const (
 	older  = "refused or warned of since 15.20"
 	// unread: a join that has no rows needs rights that PostgreSQL does not ask for.
 	unread = "rights on a join without rows"
-	// another: of several relations that a role may not use, another is named.
+	// another: of several objects that a role may not use, another is named.
 	another = "another of the missing rights"
 	// elsewhere: of the relations of a schema, PostgreSQL begins with those that were changed first.
 	elsewhere = "another relation of the schema lacks the column"
 )
 
-var lacking = regexp.MustCompile(`^permission denied for (table|view|materialized view|sequence|function) `)
+var lacking = regexp.MustCompile(`^(permission denied for (table|view|materialized view|sequence|function|procedure)|must be owner of table) `)
 
 var inSchema = regexp.MustCompile(`^column "\w+" of relation "\w+" does not exist`)
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
 	"net/url"
 	"slices"
 	"strings"
@@ -358,4 +359,19 @@ func TestYoungerPublication(t *testing.T) {
 	db := dialEnd(t, Start(t))
 	db.do("CREATE TABLE t (n int)", "SELECT pg_create_logical_replication_slot('s', 'pgoutput')", "INSERT INTO t VALUES (1)", "CREATE PUBLICATION p FOR TABLE t", "INSERT INTO t VALUES (2)")
 	db.comes("SELECT string_agg(chr(get_byte(data, 0)), '') FROM pg_logical_slot_get_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')", "BRIC")
+}
+
+// TestHostAddress: a subscription connects to hostaddr, whatever the name of the host is, and without one.
+func TestHostAddress(t *testing.T) {
+	pub, sub := dialEnd(t, Start(t)), dialEnd(t, Start(t))
+	pub.do("CREATE PUBLICATION p")
+	_, port, _ := net.SplitHostPort(pub.conn.Conn().RemoteAddr().String())
+	for i, connection := range []string{
+		"hostaddr=127.0.0.1 user=postgres port=" + port,
+		"host=nowhere.invalid hostaddr=127.0.0.1 user=postgres port=" + port,
+		"postgres://postgres@/postgres?hostaddr=127.0.0.1&port=" + port,
+	} {
+		sub.do(fmt.Sprintf("CREATE SUBSCRIPTION s%d CONNECTION '%s' PUBLICATION p WITH (enabled = false)", i, connection))
+	}
+	pub.comes("SELECT count(*) FROM pg_replication_slots", "3")
 }

@@ -20,7 +20,7 @@ import (
 // runPortal runs the statement of a portal for up to limit rows.
 func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit int64) (tag string, suspended bool, err error) {
 	if q.over && q.prepared.Columns == nil {
-		return "", false, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "portal \"%s\" cannot be run", name)
+		return "", false, cannotRun(name)
 	}
 	node := q.prepared.statement.Node
 	switch {
@@ -63,7 +63,7 @@ func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
 	switch {
 	case q.over:
 		if q.prepared.Columns == nil {
-			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "portal \"%s\" cannot be run", name)
+			return cannotRun(name)
 		}
 		c.Cursor = cursor.Over(nil, cursor.Ahead)
 	case q.prepared.Columns == nil:

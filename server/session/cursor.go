@@ -91,7 +91,7 @@ func (s *Session) fetch(ctx context.Context, n *pg.FetchStmt) (string, error) {
 		return "", err
 	}
 	if q.cursor.Failed {
-		return "", pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "portal \"%s\" cannot be run", n.Portalname)
+		return "", cannotRun(n.Portalname)
 	}
 	var out cursor.Out
 	word, described := "MOVE ", true
@@ -122,7 +122,7 @@ func (s *Session) fetch(ctx context.Context, n *pg.FetchStmt) (string, error) {
 // move moves the portal's cursor for a statement, whose end ends it too.
 func (q *Portal) move(ctx context.Context, name string, direction cursor.Direction, count int64, out cursor.Out) (int64, error) {
 	if q.moving {
-		return 0, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "portal \"%s\" cannot be run", name)
+		return 0, cannotRun(name)
 	}
 	q.moving = true
 	defer func() { q.moving = false }()

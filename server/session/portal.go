@@ -433,6 +433,11 @@ func sameColumn(a, b client.Column) bool {
 	return a.Name == b.Name && a.Type.OID == b.Type.OID && a.Mod == b.Mod
 }
 
+// cannotRun refuses a portal that has failed, has ended, or is being run further up.
+func cannotRun(name string) error {
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "portal \"%s\" cannot be run", name)
+}
+
 // noStatement is the error for a prepared statement that there is none of.
 func noStatement(name string) error {
 	err := pgerr.Newf(pgerr.InvalidSqlStatementName, "prepared statement \"%s\" does not exist", name)

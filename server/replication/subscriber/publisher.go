@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"strconv"
 	"strings"
 	"time"
@@ -32,7 +33,7 @@ type Publisher struct {
 
 // Connect opens one. The publisher knows it by the subscription's name.
 func Connect(ctx context.Context, connection, name string) (*Publisher, error) {
-	config, err := pgconn.ParseConfig(connection)
+	config, err := configOf(connection)
 	if err != nil {
 		const after = "`: " // the string itself, which may have a password
 		why := err.Error()
@@ -59,6 +60,29 @@ func Connect(ctx context.Context, connection, name string) (*Publisher, error) {
 	p := &Publisher{conn: conn}
 	_, _ = fmt.Sscanf(conn.ParameterStatus("server_version"), "%d", &p.version) // without one it is taken for the oldest
 	return p, nil
+}
+
+// configOf reads a connection string. Our driver does not know hostaddr, the address that is used in place of a host's name.
+func configOf(connection string) (*pgconn.Config, error) {
+	config, err := pgconn.ParseConfig(connection)
+	if err != nil {
+		return nil, err
+	}
+	address := config.RuntimeParams["hostaddr"]
+	if network, _ := pgconn.NetworkAddress(config.Host, config.Port); address != "" && (network == "unix" || strings.Contains(address, ",")) {
+		// There is no one name to check a certificate by, so the addresses are the hosts.
+		host := " host='" + strings.NewReplacer(`\`, `\\`, "'", `\'`).Replace(address) + "'"
+		if strings.HasPrefix(connection, "postgresql://") || strings.HasPrefix(connection, "postgres://") {
+			host = "&host=" + url.QueryEscape(address)
+		}
+		if config, err = pgconn.ParseConfig(connection + host); err != nil {
+			return nil, err
+		}
+	} else if address != "" {
+		config.LookupFunc = func(context.Context, string) ([]string, error) { return []string{address}, nil }
+	}
+	delete(config.RuntimeParams, "hostaddr")
+	return config, nil
 }
 
 // remote words what went wrong at the publisher or on the way to it, unless the caller was cancelled.
