@@ -13,6 +13,7 @@ const (
 	joinMark    = "@j="
 	usingMark   = "@u"
 	placeMark   = "@k"
+	twinMark    = "@d="
 )
 
 // Unnamed is the alias of an item of FROM that the query gave none: "@n=name".
@@ -20,6 +21,16 @@ func Unnamed(name string) string { return unnamedMark + name }
 
 // IsUnnamed tells an alias that Unnamed made.
 func IsUnnamed(alias string) bool { return strings.HasPrefix(alias, unnamedMark) }
+
+// Twin names a column of an item that has others of its name, by its place from 0: "@d=2". Only * reaches such a column.
+func Twin(place int) string { return twinMark + strconv.Itoa(place) }
+
+// ReadTwin gives the place in a name that Twin made.
+func ReadTwin(name string) (place int, ok bool) {
+	number, ok := strings.CutPrefix(name, twinMark)
+	place, err := strconv.Atoi(number)
+	return place, ok && err == nil && place >= 0
+}
 
 // JoinAlias is the alias of a join, "@j=name". It hides nothing within the join.
 func JoinAlias(name string) string { return joinMark + name }

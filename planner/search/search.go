@@ -744,6 +744,15 @@ func (c collector) query(q *logical.Query) {
 			return true
 		})
 	}
+	// These are planned by themselves too.
+	for _, with := range q.CTEs {
+		if !with.Recursive && !with.Inlined() {
+			with.Query = rewrite.Unread(with.Query, c.keys)
+		}
+	}
+	if q.Change != nil && q.Change.Source != nil {
+		q.Change.Source = rewrite.Unread(q.Change.Source, c.keys)
+	}
 	rewrite.Expressions(q, add, c.query)
 }
 

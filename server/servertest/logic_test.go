@@ -49,6 +49,15 @@ func logic(t *testing.T, url string, settings map[string]string, same func(*Bloc
 
 var logicFiles = []string{"../../testdata/logic/*/*.slt", "../../sql/builtin/*/testdata/*.slt", "../../ext/*/testdata/*.slt"}
 
+// everyLogicFile lists them.
+func everyLogicFile() (files []string) {
+	for _, pattern := range logicFiles {
+		found, _ := filepath.Glob(pattern)
+		files = append(files, found...)
+	}
+	return files
+}
+
 func logicOf(t *testing.T, url string, settings map[string]string, same func(*Block, []string) bool, patterns ...string) {
 	var files []string
 	for _, pattern := range patterns {

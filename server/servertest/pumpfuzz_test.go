@@ -32,11 +32,7 @@ func TestPumpedFuzz(t *testing.T) {
 	if *pumpedCount == 0 {
 		t.Skip("make sqlfuzz")
 	}
-	var files []string
-	for _, pattern := range logicFiles {
-		found, _ := filepath.Glob(pattern)
-		files = append(files, found...)
-	}
+	files := everyLogicFile()
 	p := pumping{play: play{t: t, dir: t.TempDir(), url: address(t)}, g: sqlfuzz.New(*fuzzSeed), r: rand.New(rand.NewPCG(*fuzzSeed, 0)), seen: map[string]bool{}}
 	p.start()
 	defer func() { p.kill() }()

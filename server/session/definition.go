@@ -75,7 +75,7 @@ func (n shown) Schema(r *desc.Relation) string {
 
 // Type prints a type of which the modifier is known: character without one is bpchar.
 func (n shown) Type(t *types.Type, mod int32) string {
-	if elem := t.Elem; t.OID >= desc.FirstUser || elem != nil && elem.Schema != types.PgCatalog {
+	if elem := t.Elem; t.OID >= desc.FirstUser || t.Schema == system.InformationSchema || elem != nil && elem.Schema != types.PgCatalog {
 		return names{n.s}.typeName(t)
 	}
 	return format.ColumnTypeName(t, mod)

@@ -35,11 +35,18 @@ func (b *Binder) columnRef(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 			return e, err
 		}
 		item, level, err := b.relation(s, 0, name, n.Location)
-		if err != nil {
+		if err != nil && !pgerr.Is(err, pgerr.UndefinedTable) {
 			return nil, err
 		}
 		if item != nil {
 			return b.rowOf(s, level, item, n.Location)
+		}
+		if item := s.outOfReach(name); item != nil {
+			e := b.errorf(n.Location, pgerr.UndefinedColumn, "column \"%s\" does not exist", name)
+			if item.name != "" {
+				e.WithHint("There is a column named \"%s\" in table \"%s\", but it cannot be referenced from this part of the query.", name, item.name)
+			}
+			return nil, e
 		}
 		return nil, b.missingColumn(s, "", name, n.Location)
 	case 2:
@@ -147,13 +154,13 @@ func (b *Binder) rowOf(s, level *scope, item *source, location int32) (expr.Expr
 		}
 	}
 	if item.maybe {
-		r.Of = b.markOf(s, item)
+		r.Of = b.markOf(s, level, item)
 	}
 	return r, nil
 }
 
 // markOf is a column that is null only where an outer join gives no row of an item.
-func (b *Binder) markOf(s *scope, item *source) expr.Expr {
+func (b *Binder) markOf(s, level *scope, item *source) expr.Expr {
 	var mark *logical.Mark
 	switch f := item.item.(type) {
 	case *logical.TableRef:
@@ -175,7 +182,7 @@ func (b *Binder) markOf(s *scope, item *source) expr.Expr {
 		return nil
 	}
 	if *mark == 0 {
-		*mark = logical.Mark(b.newColumn(b.home[item.cols[0].ID]))
+		*mark = logical.Mark(b.newColumn(level.q))
 	}
 	c := &expr.Column{Typing: expr.Bool(), ID: expr.ColumnID(*mark), Name: "mark"}
 	b.noteOuter(c, s)

@@ -49,7 +49,7 @@ func (b *Binder) locking(s *scope, nodes []*pg.Node) error {
 		}
 		if len(n.LockedRels) == 0 {
 			for _, f := range q.out.From {
-				if err := b.lockedTables(f, text, add); err != nil {
+				if err := b.lockedTables(f, text, &l, add); err != nil {
 					return err
 				}
 			}
@@ -72,7 +72,7 @@ func (b *Binder) locking(s *scope, nodes []*pg.Node) error {
 			case *logical.TableRef:
 				add(f)
 			case *logical.SubqueryRef:
-				if err := b.lockedTables(f, text, add); err != nil {
+				if err := b.lockedTables(f, text, &l, add); err != nil {
 					return err
 				}
 			case *logical.Join:
@@ -121,10 +121,12 @@ func unlockable(q *logical.Query, aggregates, sets bool, text string) error {
 }
 
 // lockedTables calls add for the base tables under an item that a locking clause reaches.
-func (b *Binder) lockedTables(item logical.FromItem, text string, add func(*logical.TableRef)) error {
+func (b *Binder) lockedTables(item logical.FromItem, text string, l *logical.Locking, add func(*logical.TableRef)) error {
 	var failed error
 	logical.Tables(item, add, func(f *logical.SubqueryRef) {
-		b.needLocked(f.Cols)
+		if b.needLocked(f.Cols); f.View != nil {
+			l.Views = append(l.Views, f)
+		}
 		if q := f.Query; failed == nil {
 			failed = unlockable(q, q.Aggregates, q.SetReturning, text)
 		}

@@ -3,6 +3,7 @@ package bind
 import (
 	"slices"
 
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -43,7 +44,6 @@ type source struct {
 
 // column finds a column by its unqualified name.
 func (b *Binder) column(s *scope, name string, location int32) (expr.Expr, error) {
-	var unreachable *source
 	for level := s; level != nil; level = level.parent {
 		var found expr.Expr
 		for _, item := range level.items {
@@ -59,9 +59,6 @@ func (b *Binder) column(s *scope, name string, location int32) (expr.Expr, error
 					return nil, b.barredError(item, location)
 				}
 				if !item.reach {
-					if unreachable == nil {
-						unreachable = item
-					}
 					continue
 				}
 				if found != nil {
@@ -83,14 +80,23 @@ func (b *Binder) column(s *scope, name string, location int32) (expr.Expr, error
 			break
 		}
 	}
-	if unreachable == nil {
-		return nil, nil
+	return nil, nil
+}
+
+// outOfReach finds a table that has a column of some name and cannot be seen from here, as the target of an INSERT. Such a column
+// hides nothing else of that name: it only explains an error.
+func (s *scope) outOfReach(name string) *source {
+	for level := s; level != nil; level = level.parent {
+		for _, item := range level.items {
+			if item.visible && !item.reach && slices.ContainsFunc(item.cols, func(c logical.Col) bool { return c.Name == name && (!c.Hidden || c.Number < 0) }) {
+				return item
+			}
+		}
+		if level.noOuter {
+			break
+		}
 	}
-	e := b.errorf(location, pgerr.UndefinedColumn, "column \"%s\" does not exist", name)
-	if unreachable.name != "" {
-		e.WithHint("There is a column named \"%s\" in table \"%s\", but it cannot be referenced from this part of the query.", name, unreachable.name)
-	}
-	return nil, e
+	return nil
 }
 
 // columnExpr makes the reference, and notes it in every query between.
@@ -196,6 +202,11 @@ func (b *Binder) barredError(item *source, location int32) error {
 // field finds a column of one source by name.
 func (b *Binder) field(s, level *scope, item *source, name string, location int32) (expr.Expr, error) {
 	var found *logical.Col
+	if b.stored {
+		if place, ok := token.ReadTwin(name); ok && place < len(item.cols) {
+			found = &item.cols[place]
+		}
+	}
 	for i := range item.cols {
 		c := &item.cols[i]
 		if c.Name == name && !(c.Hidden && c.Number >= 0) {

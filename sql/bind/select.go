@@ -214,6 +214,9 @@ func (b *Binder) valuesQuery(s *scope, n *pg.SelectStmt) error {
 func (b *Binder) valuesOrder(s *scope, n *pg.SelectStmt) error {
 	q := s.q
 	item := &source{visible: true, reach: true}
+	if q.out.SetOp == nil {
+		item.name, item.named = "*VALUES*", true
+	}
 	for _, t := range q.out.Targets {
 		item.cols = append(item.cols, logical.Col{ID: t.ID, Name: t.Name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation()})
 	}

@@ -19,6 +19,13 @@ func (p *printer) nameFrom(q *logical.Query) {
 	for _, f := range q.From {
 		p.nameItem(f)
 	}
+	if q.Rows != nil { // for ORDER BY
+		for _, t := range q.Targets {
+			if c, ok := t.Expr.(*expr.Column); ok && !t.Junk {
+				p.columns[c.ID] = `"*VALUES*".` + format.QuoteIdent(t.Name)
+			}
+		}
+	}
 	if !p.stored() && !p.loose {
 		p.nameColumns(q.From)
 	}
@@ -131,9 +138,18 @@ func (p *printer) needColumns(e expr.Expr) {
 func (p *printer) nameCols(f logical.FromItem, alias string, cols []logical.Col) {
 	alias = p.unique(alias)
 	p.alias[f] = alias
+	named := map[string]int{}
 	for _, c := range cols {
+		if !c.Hidden {
+			named[c.Name]++
+		}
+	}
+	for i, c := range cols {
 		p.bareNames[c.ID] = c.Name
 		p.columns[c.ID] = format.QuoteIdent(c.Name)
+		if p.stored() && named[c.Name] > 1 && alias != "" {
+			p.columns[c.ID] = quoted(token.Twin(i))
+		}
 		if alias != "" {
 			p.columns[c.ID] = format.QuoteIdent(alias) + "." + p.columns[c.ID]
 		}
@@ -310,18 +326,16 @@ func (p *printer) relation(f logical.FromItem, rel *desc.Relation, cols []logica
 	alias := format.QuoteIdent(p.alias[f])
 	if p.stored() {
 		p.need(rel.ID())
-		p.write(token.Relation.Text(rel.OID), " ", alias, "(")
-		n := 0
+		p.write(token.Relation.Text(rel.OID), " ", alias)
+		var list []string
 		for _, c := range cols {
-			if c.Number <= 0 {
-				continue
+			if c.Number > 0 {
+				list = append(list, quoted(token.ColumnAlias(c.Number, c.Name, c.Aliased)))
 			}
-			if n++; n > 1 {
-				p.write(", ")
-			}
-			p.write(quoted(token.ColumnAlias(c.Number, c.Name, c.Aliased)))
 		}
-		p.write(")")
+		if list != nil {
+			p.write("(", strings.Join(list, ", "), ")")
+		}
 		return
 	}
 	p.write(p.names.Relation(rel))

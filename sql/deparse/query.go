@@ -2,6 +2,7 @@ package deparse
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -473,25 +474,46 @@ func (p *printer) orderBy(q *logical.Query) {
 	}
 }
 
+// locking prints a clause for each item, as PostgreSQL does.
 func (p *printer) locking(q *logical.Query) {
 	for _, l := range q.Locks {
-		p.keyword(map[uint8]string{uint8(kv.KeyShare): " FOR KEY SHARE", uint8(kv.Share): " FOR SHARE",
-			uint8(kv.NoKeyExclusive): " FOR NO KEY UPDATE", uint8(kv.Exclusive): " FOR UPDATE"}[l.Strength], -step, step, 0)
-		for i, t := range l.Tables {
-			if i == 0 {
-				p.write(" OF ")
-			} else {
-				p.write(", ")
-			}
-			p.write(format.QuoteIdent(p.alias[t]))
+		items := p.lockedItems(q.From, &l)
+		if len(items) == 0 || slices.Contains(items, `""`) { // only a clause for all reaches an item without a name
+			items = []string{""}
 		}
-		switch kv.WaitPolicy(l.Wait) {
-		case kv.NoWait:
-			p.write(" NOWAIT")
-		case kv.Skip:
-			p.write(" SKIP LOCKED")
+		for _, item := range items {
+			p.keyword(map[uint8]string{uint8(kv.KeyShare): " FOR KEY SHARE", uint8(kv.Share): " FOR SHARE",
+				uint8(kv.NoKeyExclusive): " FOR NO KEY UPDATE", uint8(kv.Exclusive): " FOR UPDATE"}[l.Strength], -step, step, 0)
+			if item != "" {
+				p.write(" OF ", item)
+			}
+			switch kv.WaitPolicy(l.Wait) {
+			case kv.NoWait:
+				p.write(" NOWAIT")
+			case kv.Skip:
+				p.write(" SKIP LOCKED")
+			}
 		}
 	}
+}
+
+// lockedItems names the items of FROM that a clause locks, or that read what it locks.
+func (p *printer) lockedItems(from []logical.FromItem, l *logical.Locking) (list []string) {
+	for _, f := range from {
+		switch n := f.(type) {
+		case *logical.Join:
+			list = append(list, p.lockedItems([]logical.FromItem{n.Left, n.Right}, l)...)
+		case *logical.TableRef:
+			if slices.Contains(l.Tables, n) {
+				list = append(list, format.QuoteIdent(p.alias[f]))
+			}
+		case *logical.SubqueryRef:
+			if slices.Contains(l.Views, n) || len(p.lockedItems(n.Query.From, l)) > 0 {
+				list = append(list, format.QuoteIdent(p.alias[f]))
+			}
+		}
+	}
+	return list
 }
 
 // setWords are the set operations' names.

@@ -215,6 +215,8 @@ type Locking struct {
 	Strength uint8 // kv.Strength
 	Wait     uint8 // kv.WaitPolicy
 	Tables   []*TableRef
+	// Views are those that are locked. In a query that is to be stored their tables are not known.
+	Views []*SubqueryRef
 }
 
 // FromItem is a source of rows: *TableRef, *SubqueryRef, *CTERef, *FunctionRef,
