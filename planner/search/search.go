@@ -746,7 +746,7 @@ func (c collector) query(q *logical.Query) {
 	}
 	// These are planned by themselves too.
 	for _, with := range q.CTEs {
-		if !with.Recursive && !with.Inlined() {
+		if with.Trail == nil && !with.Inlined() {
 			with.Query = rewrite.Unread(with.Query, c.keys)
 		}
 	}

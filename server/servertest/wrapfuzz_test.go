@@ -70,7 +70,9 @@ var wrappedReasons = []struct {
 }{
 	{regexp.MustCompile(`(?is)^(table|merge|update|rule|materialized view): .*\b(pg_|information_schema)`), "a statement that fills a new table sees it in the catalogs"},
 	{regexp.MustCompile(`(?s)^cursor: .*SCROLL CURSOR ... FOR UPDATE`), "a cursor that scrolls locks no rows, in a subquery either"},
-	{regexp.MustCompile(`(?is)^(again|recursion): select \* from \w+\(`), "a volatile function in FROM is called again for each run of its subquery"},
+	{regexp.MustCompile(`(?is)^again: select \* from \w+\(|^recursion: select (\* from )?\w+\(`), "a volatile function is called again for each run of its subquery"},
+	{regexp.MustCompile(`(?s)^merge: .*(division by zero|more than one row)`), "the source of a change computes columns that nobody reads"},
+	{regexp.MustCompile(`EXPLAIN of a statement to which rules add others|storing expression \*expr.CurrentOf`), "these are not supported, and say so"},
 	{regexp.MustCompile(`(?s)^printed view: .*ORDER BY expressions must appear`), "subqueries with aggregates of the outer query are never taken for equal"},
 	{regexp.MustCompile(`pg_temp\.|search_path|'columns'::regclass|E'a' --`), "the file's session has another path, or other strings, than the place expects"},
 }

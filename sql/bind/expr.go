@@ -80,7 +80,7 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 		if arg, err = b.resolveUnknown(arg); err != nil {
 			return nil, err
 		}
-		row := arg.Type() == types.Record || arg.Type().Kind == types.Composite
+		row := arg.Type() == types.Record || arg.Type().Undomained().Kind == types.Composite
 		return &expr.IsNull{Typing: expr.Bool(), Arg: arg, Not: n.NullTest.Nulltesttype == pg.NullTestType_IS_NOT_NULL, Row: row}, nil
 	case *pg.Node_BooleanTest:
 		return b.booleanTest(s, n.BooleanTest)

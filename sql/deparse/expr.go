@@ -125,9 +125,12 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 	case *expr.IsNull:
 		p.open()
 		p.within(n.Arg, n, true)
-		if n.Not {
+		switch t := n.Arg.Type().Undomained(); {
+		case !n.Row && (t == types.Record || t.Kind == types.Composite): // IS NULL would ask about the fields
+			p.write(map[bool]string{true: " IS", false: " IS NOT"}[n.Not], " DISTINCT FROM NULL")
+		case n.Not:
 			p.write(" IS NOT NULL")
-		} else {
+		default:
 			p.write(" IS NULL")
 		}
 		p.close()

@@ -19,13 +19,6 @@ func (p *printer) nameFrom(q *logical.Query) {
 	for _, f := range q.From {
 		p.nameItem(f)
 	}
-	if q.Rows != nil { // for ORDER BY
-		for _, t := range q.Targets {
-			if c, ok := t.Expr.(*expr.Column); ok && !t.Junk {
-				p.columns[c.ID] = `"*VALUES*".` + format.QuoteIdent(t.Name)
-			}
-		}
-	}
 	if !p.stored() && !p.loose {
 		p.nameColumns(q.From)
 	}

@@ -453,6 +453,16 @@ func (p *printer) orderBy(q *logical.Query) {
 	if len(q.OrderBy) == 0 {
 		return
 	}
+	if q.Rows != nil { // the query around has the same columns by other names
+		around := p.columns
+		defer func() { p.columns = around }()
+		p.columns = maps.Clone(around)
+		for _, t := range q.Targets {
+			if c, ok := t.Expr.(*expr.Column); ok && !t.Junk {
+				p.columns[c.ID] = `"*VALUES*".` + format.QuoteIdent(t.Name)
+			}
+		}
+	}
 	p.keyword(" ORDER BY ", -step, step, 1)
 	for i, s := range q.OrderBy {
 		if i > 0 {
