@@ -75,6 +75,16 @@ func (c *OperatorClass) Needs() []Need {
 	return needs
 }
 
+// FunctionFor is the support function of a number that a family has for a type beside its classes, 0 if there is none.
+func (f *OperatorFamily) FunctionFor(number int16, t types.OID) types.OID {
+	for _, m := range f.Functions {
+		if m.Number == number && m.Left == t && m.Right == t {
+			return m.Object
+		}
+	}
+	return 0
+}
+
 // Function is the support function of a number for the class's own type, 0 if there is none.
 func (c *OperatorClass) Function(number int16) types.OID {
 	for _, m := range c.Functions {

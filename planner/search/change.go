@@ -13,6 +13,9 @@ import (
 // change plans INSERT, UPDATE, DELETE and MERGE.
 func (s *Search) change(q *logical.Query) (plan.Node, error) {
 	c := *q.Change
+	if err := c.Conflict.Err(); err != nil {
+		return nil, err
+	}
 	s.changing = s.changing || q.Command != logical.Insert
 	if c.Table.Relation.Kind == desc.ViewKind || c.Table.Relation.OID < desc.FirstUser {
 		return s.instead(q, &c)

@@ -230,6 +230,9 @@ func (c *Rows) line() int {
 
 // row reads the fields of a line into row i.
 func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
+	if len(c.cols) == 0 && len(fields) == 1 && len(fields[0].Text) == 0 {
+		return nil // an empty line is a row of no columns
+	}
 	if len(fields) > len(c.cols) {
 		return c.broken("extra data after last expected column")
 	}

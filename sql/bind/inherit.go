@@ -248,7 +248,12 @@ func (b *Binder) partitionBy(t *logical.CreateTable, s *scope, n *pg.PartitionSp
 			k.OpClass, k.OpClassName, k.As = x.OpClass, x.OpClassName, x.As
 			if c, own := b.Catalog.Get(desc.ClassOpClass, x.OpClass).(*desc.OperatorClass); own && method == "hash" {
 				const extended = 2
-				if k.Hash = c.Function(extended); k.Hash == 0 {
+				if k.Hash = c.Function(extended); k.Hash == 0 { // a dump adds it to the family
+					if family, ok := b.Catalog.Get(desc.ClassOpFamily, c.Family).(*desc.OperatorFamily); ok {
+						k.Hash = family.FunctionFor(extended, c.Input)
+					}
+				}
+				if k.Hash == 0 {
 					return pgerr.Newf(pgerr.InvalidObjectDefinition, "operator class \"%s\" of access method %s is missing support function %d for type %s", c.Name, method, extended, b.typeName(typ))
 				}
 			}

@@ -364,8 +364,9 @@ func (b *Binder) onConflict(s *scope, insert *pg.InsertStmt, change *logical.Cha
 	if err := b.conflictAction(s, insert, change); err != nil {
 		return err
 	}
-	if insert.OnConflictClause.Infer != nil && len(change.Conflict.Indexes) == 0 {
-		return pgerr.New(pgerr.InvalidColumnReference, "there is no unique or exclusion constraint matching the ON CONFLICT specification")
+	// A statement that is only checked or kept may come before its index, as functions do in a dump.
+	if change.Conflict.Unmatched = insert.OnConflictClause.Infer != nil && len(change.Conflict.Indexes) == 0; b.Inline {
+		return change.Conflict.Err()
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ package logical
 
 import (
 	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/types"
 )
@@ -584,6 +585,16 @@ type Conflict struct {
 	// Keys and Given are how the statement says which indexes it means.
 	Keys  []ConflictKey
 	Given expr.Expr
+	// Unmatched: there is no such index, so the statement cannot be run.
+	Unmatched bool
+}
+
+// Err tells why a clause cannot be run. There may be no clause.
+func (c *Conflict) Err() error {
+	if c == nil || !c.Unmatched {
+		return nil
+	}
+	return pgerr.New(pgerr.InvalidColumnReference, "there is no unique or exclusion constraint matching the ON CONFLICT specification")
 }
 
 // ConflictKey is a column or expression of ON CONFLICT (…).
