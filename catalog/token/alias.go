@@ -22,6 +22,9 @@ func Unnamed(name string) string { return unnamedMark + name }
 // IsUnnamed tells an alias that Unnamed made.
 func IsUnnamed(alias string) bool { return strings.HasPrefix(alias, unnamedMark) }
 
+// WholeRow stands for * behind an alias that a column has as its name too.
+const WholeRow = "@*"
+
 // Twin names a column of an item that has others of its name, by its place from 0: "@d=2". Only * reaches such a column.
 func Twin(place int) string { return twinMark + strconv.Itoa(place) }
 

@@ -57,6 +57,9 @@ func (b *Binder) columnRef(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 		if item == nil {
 			return nil, b.missingTable(s, parts[0], n.Location)
 		}
+		if b.stored && parts[1] == token.WholeRow {
+			return b.rowOf(s, level, item, n.Location)
+		}
 		e, err := b.field(s, level, item, parts[1], n.Location)
 		if e != nil || err != nil {
 			return e, err

@@ -428,7 +428,13 @@ func (p *printer) row(n *expr.Row) {
 	if alias := p.whole(n); alias != "" {
 		if p.write(alias); !p.stored() {
 			p.write(".*")
+		} else if p.shadowed(alias) {
+			p.write(".", quoted(token.WholeRow))
 		}
+		return
+	}
+	if !n.Whole && n.Of != nil && n.Of.Type().Undomained().Kind == types.Composite { // a row that is brought to the type of a table above its own
+		p.castTo(n.Of, n, n.T, -1)
 		return
 	}
 	if p.stored() && n.T != types.Record {
@@ -457,6 +463,16 @@ func (p *printer) row(n *expr.Row) {
 	if n.T != types.Record && n.Form != expr.Implied {
 		p.write("::", p.typeName(n.T, -1))
 	}
+}
+
+// shadowed tells an alias that, written alone, would be taken for a column.
+func (p *printer) shadowed(alias string) bool {
+	for _, name := range p.bareNames {
+		if format.QuoteIdent(name) == alias {
+			return true
+		}
+	}
+	return false
 }
 
 // ownRow tells the row of the table whose expression this is; columns it got later are not in it.
