@@ -434,7 +434,13 @@ func (p *printer) row(n *expr.Row) {
 		return
 	}
 	if !n.Whole && n.Of != nil && n.Of.Type().Undomained().Kind == types.Composite { // a row that is brought to the type of a table above its own
-		p.castTo(n.Of, n, n.T, -1)
+		if !p.stored() {
+			p.castTo(n.Of, n, n.T, -1)
+			return
+		}
+		p.write("CAST(")
+		p.expr(n.Of, true)
+		p.write(" AS ", p.typeName(n.T, -1), ")")
 		return
 	}
 	if p.stored() && n.T != types.Record {
