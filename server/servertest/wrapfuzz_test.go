@@ -39,6 +39,7 @@ var wrappers = []wrapper{
 	{"shared", "WITH ¤w AS (§) SELECT ¤::text FROM ¤w ¤ WHERE EXISTS (SELECT FROM ¤w)"},
 	{"explained", "EXPLAIN (ANALYZE, VERBOSE, BUFFERS, FORMAT JSON) §; SELECT ¤::text FROM (§) ¤"},
 	{"neighbour", "SELECT ¤::text FROM (SELECT * FROM (§) ¤a LIMIT 1) ¤b, (§) ¤"},
+	{"under its own names", "SELECT ¤t FROM (SELECT * FROM (§) ¤a LIMIT 1) ¤b, LATERAL (SELECT ¤::text AS ¤t FROM (§) ¤) ¤l"},
 	{"inlined body", "CREATE FUNCTION ¤f(¤a int) RETURNS TABLE (¤r text) STABLE LANGUAGE sql AS $¤$ SELECT ¤::text FROM (§) ¤ WHERE ¤a > 0 $¤$; SELECT * FROM ¤f(1)"},
 	{"union", "(§) UNION ALL (§) LIMIT 0; SELECT ¤::text FROM (§) ¤ UNION ALL (SELECT ¤::text FROM (§) ¤ EXCEPT ALL SELECT ¤::text FROM (§) ¤)"},
 	{"recursion", "WITH RECURSIVE ¤w (¤n, ¤t) AS (SELECT 0, ''::text COLLATE \"C\" UNION ALL SELECT 1, ¤::text FROM ¤w, (§) ¤ WHERE ¤n = 0) SELECT ¤t FROM ¤w WHERE ¤n = 1"},

@@ -83,12 +83,27 @@ func (b *Binder) column(s *scope, name string, location int32) (expr.Expr, error
 	return nil, nil
 }
 
+// reads tells whether the query's own FROM has a column of some name.
+func (s *scope) reads(name string) bool {
+	for level := s; level != nil && level.q == s.q; level = level.parent {
+		if slices.ContainsFunc(level.items, func(item *source) bool { return item.has(name) }) {
+			return true
+		}
+	}
+	return false
+}
+
+// has tells whether a name alone may mean a column of the item.
+func (item *source) has(name string) bool {
+	return item.visible && slices.ContainsFunc(item.cols, func(c logical.Col) bool { return c.Name == name && (!c.Hidden || c.Number < 0) })
+}
+
 // outOfReach finds a table that has a column of some name and cannot be seen from here, as the target of an INSERT. Such a column
 // hides nothing else of that name: it only explains an error.
 func (s *scope) outOfReach(name string) *source {
 	for level := s; level != nil; level = level.parent {
 		for _, item := range level.items {
-			if item.visible && !item.reach && slices.ContainsFunc(item.cols, func(c logical.Col) bool { return c.Name == name && (!c.Hidden || c.Number < 0) }) {
+			if !item.reach && item.has(name) {
 				return item
 			}
 		}

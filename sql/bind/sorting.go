@@ -163,8 +163,8 @@ func (b *Binder) outputRef(s *scope, node *pg.Node, c clause, what string) (int,
 	if ref := node.GetColumnRef(); ref != nil && len(ref.Fields) == 1 && ref.Fields[0].GetString_() != nil {
 		name := ref.Fields[0].GetString_().Sval
 		search := true
-		if c == inGroup {
-			// In GROUP BY an input column goes before an output name.
+		if c == inGroup && s.reads(name) {
+			// In GROUP BY an input column goes before an output name. A column of a query around does not.
 			if e, err := b.column(s, name, ref.Location); e != nil || err != nil {
 				if err != nil {
 					return 0, err
