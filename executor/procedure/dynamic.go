@@ -5,6 +5,7 @@ import (
 
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
@@ -68,7 +69,7 @@ func (f *frame) dynamic(e *lang.Expr, using []*lang.Expr) (*dynamic, []*vector.V
 
 // read parses a text, and keeps it if it is not long.
 func (f *frame) read(text string) (*dynamic, error) {
-	list, err := f.env.Parse(text)
+	list, err := function.OfText(&f.env, text, parser.Slow, parser.Parse)
 	if err != nil {
 		return nil, err
 	}

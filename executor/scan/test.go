@@ -70,7 +70,7 @@ func long(e expr.Expr) (found bool) {
 }
 
 // fails tells conditions that may raise an error.
-func fails(e expr.Expr) bool { return !expr.Quiet(e) }
+func fails(e expr.Expr) bool { return !eval.Quiet(e) }
 
 // tests divides conditions by the columns that they need; decoded are there before.
 func (s *Table) tests(conds []expr.Expr, decoded map[int]bool) (list []test) {

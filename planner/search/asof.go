@@ -8,6 +8,7 @@ import (
 	"datapunk/planner/hint"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -126,7 +127,7 @@ func (l *latest) timed(q *logical.Query, ranges []expr.Expr, outer map[expr.Colu
 	order := slices.DeleteFunc(slices.Clone(q.OrderBy), func(o logical.Sort) bool { return has(l.own, q.Targets[o.Target].Expr) })
 	if len(order) == 0 || slices.ContainsFunc(order, func(o logical.Sort) bool {
 		e := q.Targets[o.Target].Expr
-		return o.Using != 0 || !expr.Quiet(e) || mentionsAny(e, outer)
+		return o.Using != 0 || !eval.Quiet(e) || mentionsAny(e, outer)
 	}) {
 		return nil, false
 	}
@@ -162,7 +163,7 @@ func tying(c expr.Expr, outer map[expr.ColumnID]bool) (call *expr.Call, op strin
 	mentioned := map[expr.ColumnID]bool{}
 	expr.Columns(other, mentioned)
 	maps.DeleteFunc(mentioned, func(id expr.ColumnID, _ bool) bool { return outer[id] })
-	if op != "=" && !ranging[op] || len(mentioned) > 0 || mentionsAny(own, outer) || !expr.Quiet(own) || !sortable(own, other) {
+	if op != "=" && !ranging[op] || len(mentioned) > 0 || mentionsAny(own, outer) || !eval.Quiet(own) || !sortable(own, other) {
 		return nil, "", nil, nil
 	}
 	return call, op, own, other
@@ -315,7 +316,7 @@ func (s *Search) latestValue(sub *expr.Subquery, node plan.Node) (expr.Expr, pla
 	if l == nil || err != nil {
 		return nil, node, err
 	}
-	if slices.ContainsFunc(slices.Concat(l.outer, l.bounds), func(e expr.Expr) bool { return !expr.Quiet(s.replace(e)) }) { // a CASE may keep rows from it
+	if slices.ContainsFunc(slices.Concat(l.outer, l.bounds), func(e expr.Expr) bool { return !eval.Quiet(s.replace(e)) }) { // a CASE may keep rows from it
 		return nil, node, nil
 	}
 	each, err := s.query(q)

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -411,7 +412,7 @@ func (s *Search) onEntries(index *desc.Relation, f *logical.TableRef, conds []ex
 	for _, c := range conds {
 		set := map[expr.ColumnID]bool{}
 		expr.Columns(c, set)
-		held := expr.Quiet(c)
+		held := eval.Quiet(c)
 		for _, col := range f.Cols {
 			held = held && (!set[col.ID] || s.covers(f.Relation, index, []int16{col.Number}))
 		}

@@ -11,6 +11,7 @@ import (
 	"datapunk/planner/estimate"
 	"datapunk/planner/hint"
 	"datapunk/planner/plan"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -189,7 +190,7 @@ func (s *Search) sortedLeaf(node plan.Node) plan.Node {
 	}
 	s.resolve()
 	keys, own := s.wanted.over(node), 0
-	for own < len(keys) && gives(node, keys[own].Expr) && expr.Quiet(keys[own].Expr) {
+	for own < len(keys) && gives(node, keys[own].Expr) && eval.Quiet(keys[own].Expr) {
 		own++
 	}
 	if own == 0 || own < len(keys) && !s.wanted.pieces {

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/planner/rewrite"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -97,10 +98,10 @@ func harmless(e expr.Expr) bool {
 	case *expr.Case, *expr.Coalesce, *expr.And, *expr.Or, *expr.Not:
 	case *expr.Call:
 		if n.Func.OID >= desc.FirstUser || !slices.Contains([]string{"numeric_add", "numeric_sub", "numeric_mul", "int2_numeric", "int4_numeric", "int8_numeric"}, n.Func.Source) {
-			return expr.Quiet(e)
+			return eval.Quiet(e)
 		}
 	default:
-		return expr.Quiet(e)
+		return eval.Quiet(e)
 	}
 	ok := true
 	expr.Children(e, func(e expr.Expr) { ok = ok && harmless(e) })

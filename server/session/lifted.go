@@ -8,6 +8,7 @@ import (
 	"datapunk/internal/invariant"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
+	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -357,7 +358,7 @@ func (s *Session) parse(sql string) ([]parser.Statement, error) {
 	if list, ok := s.lifts.blocks[sql]; ok {
 		return list, nil
 	}
-	list, err := s.env.Parse(sql)
+	list, err := function.OfText(&s.env, sql, parser.Slow, parser.Parse)
 	if err == nil && len(list) == 1 && len(sql) <= 32 && list[0].Node.GetTransactionStmt() != nil {
 		if s.lifts.blocks == nil || len(s.lifts.blocks) >= maxLifts {
 			s.lifts.blocks = map[string][]parser.Statement{}

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 
 	"datapunk/internal/room"
-	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -54,19 +53,19 @@ func (e *Env) Leave(work func() error) (gone bool, err error) {
 	}
 }
 
-// Parse parses a text that a user has written. The work on a long one is left behind if the statement ends first.
-func (e *Env) Parse(sql string) ([]parser.Statement, error) {
-	if len(sql) < parser.Slow {
-		return parser.Parse(sql)
+// OfText makes something of a text, such as its parse tree. Work on one of slow bytes or more is left behind if the statement ends first.
+func OfText[T any](e *Env, text string, slow int, work func(string) (T, error)) (none T, err error) {
+	if len(text) < slow {
+		return work(text)
 	}
-	var list []parser.Statement
+	made := new(T)
 	if _, err := e.Leave(func() (err error) {
-		list, err = parser.Parse(sql)
+		*made, err = work(text)
 		return err
 	}); err != nil {
-		return nil, err
+		return none, err
 	}
-	return list, nil
+	return *made, nil
 }
 
 // IsLong tells a value on which a function may work for long.
