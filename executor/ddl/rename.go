@@ -59,7 +59,7 @@ func (x *Executor) rename(u *logical.Rename) error {
 		})
 	}
 	mode := kv.AccessExclusive
-	if r := x.Writer.Snapshot().Relation(u.Object.OID); r != nil && r.Index != nil && u.Part == logical.Whole { // queries go on meanwhile
+	if r := x.Writer.Snapshot().Relation(u.Object.OID); r != nil && r.Index != nil && u.Part == logical.Whole && u.What == "INDEX" { // queries go on meanwhile
 		mode = kv.ShareUpdateExclusive
 	}
 	if err := x.lock(u.Object.OID, mode); err != nil {
