@@ -119,7 +119,7 @@ func (p *postings) of(c index.Condition, q term.Query) posting {
 	var of []posting
 	asked := map[string]bool{}
 	for _, part := range q.Of {
-		if plain := part.Term != nil && part.Until == nil && q.Least <= 1; plain && len(q.Of) > 8 {
+		if plain := part.Term != nil && !part.Start && part.Until == nil; plain && q.Least <= 1 { // a repeated term is read once
 			if asked[string(part.Term)] {
 				continue
 			}

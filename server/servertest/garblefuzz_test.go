@@ -130,19 +130,28 @@ func (d *duel) garbled(sql string) (kind, difference string) {
 	return kind, "got  " + strings.Join(ours, "\n     ") + "\nwant " + strings.Join(theirs, "\n     ")
 }
 
+// undoable begins a transaction or a savepoint, and gives what takes it back: nil in a transaction that has failed.
+func (s *side) undoable(ctx context.Context) (undo func()) {
+	before, after := "BEGIN", "ROLLBACK"
+	switch s.conn.TxStatus() {
+	case 'T':
+		before, after = "SAVEPOINT tried", "ROLLBACK TO tried"
+	case 'E':
+		return nil
+	}
+	s.conn.Exec(ctx, before).Close()
+	return func() { s.conn.Exec(context.Background(), after).Close() }
+}
+
 // undone runs a statement without an effect; nothing is said in a transaction that has failed.
 func (s *side) undone(sql string) []string {
 	ctx, cancel := context.WithTimeout(context.Background(), patience*3/2)
 	defer cancel()
-	before, after := "BEGIN", "ROLLBACK"
-	switch s.conn.TxStatus() {
-	case 'T':
-		before, after = "SAVEPOINT garbled", "ROLLBACK TO garbled"
-	case 'E':
+	undo := s.undoable(ctx)
+	if undo == nil {
 		return nil
 	}
-	s.conn.Exec(ctx, before).ReadAll()
-	defer func() { s.conn.Exec(context.Background(), after).ReadAll() }()
+	defer undo()
 	b := Block{Head: "statement", SQL: sql, Unordered: true}
 	return b.Run(ctx, s.conn, &s.notices)
 }

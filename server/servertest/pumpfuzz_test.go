@@ -174,15 +174,12 @@ type trial struct {
 func (s *side) try(sql string, users []string) trial {
 	ctx, cancel := context.WithTimeout(context.Background(), 6*time.Second)
 	defer cancel()
-	before, after := "BEGIN", "ROLLBACK"
-	switch s.conn.TxStatus() {
-	case 'T':
-		before, after = "SAVEPOINT pumped", "ROLLBACK TO pumped"
-	case 'E':
+	undo := s.undoable(ctx)
+	if undo == nil {
 		return trial{code: "25P02"}
 	}
-	s.conn.Exec(ctx, fmt.Sprintf("%s; SET LOCAL statement_timeout = %d", before, pumpTimeout.Milliseconds())).Close()
-	defer func() { s.conn.Exec(ctx, after).Close() }()
+	defer undo()
+	s.conn.Exec(ctx, fmt.Sprint("SET LOCAL statement_timeout = ", pumpTimeout.Milliseconds())).Close()
 	worst := s.timed(ctx, sql)
 	for _, user := range users {
 		if worst.code != "" {

@@ -142,18 +142,14 @@ func (d *duel) wrap(file string, b *Block, sql string) bool {
 // wrapped gives the sorted rows of a wrapper's last statement, or the error, and undoes all.
 func (s *side) wrapped(wrapper, sql string) string {
 	ctx := context.Background()
-	before, after := "BEGIN", "ROLLBACK"
-	switch s.conn.TxStatus() {
-	case 'T':
-		before, after = "SAVEPOINT wrapped", "ROLLBACK TO wrapped"
-	case 'E':
+	undo := s.undoable(ctx)
+	if undo == nil {
 		return "ERROR"
 	}
-	s.conn.Exec(ctx, before).Close()
 	start := time.Now()
 	results, err := s.conn.Exec(ctx, strings.ReplaceAll(strings.ReplaceAll(wrapper, "¤", "wrap_"), "§", sql+"\n")).ReadAll()
 	s.took = time.Since(start)
-	s.conn.Exec(ctx, after).Close()
+	undo()
 	if strings.HasPrefix(wrapper, "PREPARE") && len(results) > 0 {
 		s.conn.Exec(ctx, "DEALLOCATE wrap_p").Close()
 	}
