@@ -45,21 +45,18 @@ func (b *Binder) findFunction(s *scope, parts []string, args []expr.Expr, argNam
 		all = procedures(all)
 	}
 	actual := typesOf(args)
-	var list []candidate
-	for i, fn := range all {
-		if c, ok := applicable(fn, argNames, n.FuncVariadic); ok {
-			c.index = i
-			list = append(list, c)
+	candidates := func(keep func(candidate) bool) (list []candidate) {
+		for i, fn := range all {
+			if c, ok := applicable(fn, argNames, n.FuncVariadic); ok && keep(c) {
+				c.index = i
+				list = append(list, c)
+			}
 		}
+		return distinct(all, list)
 	}
-	list = distinct(all, list)
 	// An exact match.
-	for _, c := range list {
-		exact := c.order == nil
-		for i := range c.args {
-			exact = exact && c.args[i] == actual[c.argument(i)]
-		}
-		if exact && !c.several {
+	for _, c := range candidates(func(c candidate) bool { return c.order == nil && slices.Equal(c.args, actual) }) {
+		if !c.several {
 			return all[c.index], c, nil
 		}
 	}
@@ -77,23 +74,22 @@ func (b *Binder) findFunction(s *scope, parts []string, args []expr.Expr, argNam
 			}
 		}
 	}
-	fit := b.fitting(list, actual)
+	fit := b.fitting(candidates(func(candidate) bool { return true }), actual)
 	if len(fit) == 1 && !fit[0].several {
 		return all[fit[0].index], fit[0], nil
 	}
-	text := b.callText(parts, actual, argNames)
 	if len(fit) > 0 {
 		if c := b.best(fit, actual); c != nil && !c.several {
 			return all[c.index], *c, nil
 		}
-		return nil, candidate{}, b.errorf(n.Location, pgerr.AmbiguousFunction, "function %s is not unique", text).
+		return nil, candidate{}, b.errorf(n.Location, pgerr.AmbiguousFunction, "function %s is not unique", b.callText(parts, actual, argNames)).
 			WithHint("Could not choose a best candidate function. You might need to add explicit type casts.")
 	}
 	what := "function"
 	if n == b.called {
 		what = "procedure"
 	}
-	e := b.errorf(n.Location, pgerr.UndefinedFunction, "%s %s does not exist", what, text)
+	e := b.errorf(n.Location, pgerr.UndefinedFunction, "%s %s does not exist", what, b.callText(parts, actual, argNames))
 	if len(n.AggOrder) > 1 && !n.AggWithinGroup {
 		return nil, candidate{}, e.WithHint("No aggregate function matches the given name and argument types. Perhaps you misplaced ORDER BY; ORDER BY must appear after all regular arguments of the aggregate.")
 	}
@@ -235,7 +231,7 @@ func inputNamed(fn *function.Func, name string) int {
 func distinct(all []*function.Func, list []candidate) []candidate {
 	var kept []candidate
 	for _, c := range list {
-		i := slices.IndexFunc(kept, func(d candidate) bool { return sameTypes(c.given(), d.given()) })
+		i := slices.IndexFunc(kept, func(d candidate) bool { return slices.Equal(c.given(), d.given()) })
 		switch {
 		case i < 0:
 			kept = append(kept, c)
@@ -247,18 +243,6 @@ func distinct(all []*function.Func, list []candidate) []candidate {
 		}
 	}
 	return kept
-}
-
-func sameTypes(a, c []*types.Type) bool {
-	if len(a) != len(c) {
-		return false
-	}
-	for i := range a {
-		if a[i] != c[i] {
-			return false
-		}
-	}
-	return true
 }
 
 // arrange puts the arguments in the order of the parameters and adds defaults.

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -136,7 +137,7 @@ func (b *Binder) exactFunction(parts []string, args []*types.Type) (*function.Fu
 		all = b.Functions.NamedIn(schema, parts[len(parts)-1])
 	}
 	for _, f := range all {
-		if sameTypes(f.Args, args) {
+		if slices.Equal(f.Args, args) {
 			return f, b.mayCall(f)
 		}
 	}

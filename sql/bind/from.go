@@ -159,6 +159,7 @@ func (b *Binder) tableRef(q *query, rel *desc.Relation, n *pg.RangeVar) (*logica
 	if b.stored && token.IsUnnamed(t.Alias) {
 		t.Alias, t.Aliased = rel.Name, false
 	}
+	t.Cols = make([]logical.Col, 0, len(rel.Columns)+len(systemColumns))
 	live := 0
 	for i := range rel.Columns {
 		c := &rel.Columns[i]

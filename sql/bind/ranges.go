@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -118,7 +119,7 @@ func (b *Binder) distance(parts []string, t *types.Type) (types.OID, error) {
 	}
 	for _, schema := range path {
 		for _, f := range b.Functions.NamedIn(schema, name) {
-			if !sameTypes(f.Args, args) {
+			if !slices.Equal(f.Args, args) {
 				continue
 			}
 			text := name + "(" + b.typeList(args) + ")"
