@@ -279,9 +279,9 @@ func bound(r *plan.Range, op string, desc, exact bool, values ...expr.Expr) bool
 // rows uses a comparison of rows as far as its columns are those of the index, in their order:
 // (a, b) > (x, y).
 func (b *binding) rows(place, i int, n *expr.RowCompare, r *plan.Range) {
-	op, sides := n.Op, [2][]expr.Expr{n.Left, n.Right}
-	if !sameKey(sides[0][0], b.keys[place]) {
-		op, sides = estimate.Flip(op), [2][]expr.Expr{n.Right, n.Left}
+	op, given := n.Op, 1 // the side of the values
+	if !sameKey(n.Calls[0].Args[0], b.keys[place]) {
+		op, given = estimate.Flip(op), 0
 	}
 	var values []expr.Expr
 	exact := true
@@ -291,7 +291,7 @@ func (b *binding) rows(place, i int, n *expr.RowCompare, r *plan.Range) {
 		}
 		key, k := b.keys[place+at], &b.def.Keys[place+at]
 		o, value, ok := compared(call, key, b.own, k)
-		if !ok || o == "" || o[0] != op[0] || !expr.Equal(value, sides[1][at]) || hazy(value, key) {
+		if !ok || o == "" || o[0] != op[0] || value != call.Args[given] || hazy(value, key) {
 			break
 		}
 		// NULL behind the first column would lie in the range.

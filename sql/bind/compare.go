@@ -141,7 +141,6 @@ func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, locati
 				return nil, err
 			}
 			r.Equals = append(r.Equals, equal)
-			r.Left, r.Right = append(r.Left, calls[i].Args[0]), append(r.Right, calls[i].Args[1])
 			// All but the last decide by strict order.
 			if i < len(calls)-1 {
 				strict, err := b.operate(s.q, schema+strings.TrimSuffix(bare, "="), nil, calls[i].Args[0], calls[i].Args[1], location)
@@ -174,7 +173,7 @@ func (b *Binder) familyCompare(s *scope, op string, calls []*expr.Call, location
 		if err != nil {
 			return nil, err
 		}
-		r.Equals, r.Left, r.Right = append(r.Equals, same), append(r.Left, c.Args[0]), append(r.Right, c.Args[1])
+		r.Equals = append(r.Equals, same)
 		if i < len(calls)-1 {
 			if r.Calls[i], err = b.operate(s.q, op, b.Functions.Operator(o.Strict), c.Args[0], c.Args[1], location); err != nil {
 				return nil, err

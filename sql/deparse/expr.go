@@ -209,14 +209,15 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 	case *expr.Field:
 		p.field(n)
 	case *expr.RowCompare:
+		left, right := n.Sides()
 		p.write("(ROW(")
-		p.aloneList(n.Left)
+		p.aloneList(left)
 		p.write(") ", n.Op, " ROW(")
-		for i := range n.Right {
+		for i := range right {
 			if i > 0 {
 				p.write(", ")
 			}
-			p.compared(n.Calls[i], func() { p.aloneList(n.Right[i : i+1]) })
+			p.compared(n.Calls[i], func() { p.aloneList(right[i : i+1]) })
 		}
 		p.write("))")
 	case *expr.XML:

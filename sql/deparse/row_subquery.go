@@ -30,8 +30,9 @@ func (p *printer) rowSubquery(e expr.Expr) bool {
 			op = "<>"
 		}
 	case *expr.RowCompare:
-		if subqueryField(n.Right[0]) != nil {
-			left, right, op = n.Left, n.Right, n.Op
+		if subqueryField(n.Calls[0].Args[1]) != nil {
+			left, right = n.Sides()
+			op = n.Op
 		}
 	case *expr.Call:
 		if compare(n) {

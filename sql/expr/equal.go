@@ -74,9 +74,12 @@ func Equal(a, b Expr) bool {
 	case *Field:
 		y, ok := b.(*Field)
 		return ok && x.Index == y.Index && Equal(x.Arg, y.Arg)
+	case *Row:
+		y, ok := b.(*Row)
+		return ok && equalLists(x.Fields, y.Fields) && slices.Equal(x.Names, y.Names) && Equal(x.Of, y.Of)
 	case *RowCompare:
 		y, ok := b.(*RowCompare)
-		return ok && x.Op == y.Op && equalLists(x.Left, y.Left) && equalLists(x.Right, y.Right)
+		return ok && x.Op == y.Op && slices.EqualFunc(x.Calls, y.Calls, func(a, b *Call) bool { return Equal(a, b) })
 	case *Aggregate:
 		y, ok := b.(*Aggregate)
 		if !ok || x.Func != y.Func || x.Star != y.Star || x.Distinct != y.Distinct ||
@@ -122,12 +125,10 @@ func kindOf(e Expr) int {
 		return 4
 	case *Array:
 		return 5
-	case *Row:
-		return 6
 	case *NullIf:
-		return 7
+		return 6
 	case *Grouping:
-		return 8
+		return 7
 	}
 	return 0
 }

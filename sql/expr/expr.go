@@ -219,10 +219,9 @@ type (
 	// RowCompare compares two rows by btree order; Op is < <= >= or >.
 	RowCompare struct {
 		Typing
-		Op          string
-		Left, Right []Expr
-		Calls       []*Call // op of each pair
-		Equals      []*Call // equality of each pair
+		Op     string
+		Calls  []*Call // op of each pair
+		Equals []*Call // equality of each pair
 	}
 
 	// Subquery is a query in an expression.
@@ -326,6 +325,14 @@ type (
 		Named  Expr // the variable that has the name, or nil
 	}
 )
+
+// Sides are the fields of the two rows.
+func (r *RowCompare) Sides() (left, right []Expr) {
+	for _, c := range r.Calls {
+		left, right = append(left, c.Args[0]), append(right, c.Args[1])
+	}
+	return left, right
+}
 
 // XMLColumn is one column of XMLTABLE.
 type XMLColumn struct {
