@@ -1,21 +1,35 @@
 package jsonpath
 
-// Demand says which keys objects in a document have at least if a path finds something in it: one key, or what all or any
-// of other demands say. All of none is every document.
+import "slices"
+
+// Demand says what a document has at least if a path finds something in it: a key, a scalar, or what all or any of other
+// demands say. All of none is every document.
 type Demand struct {
 	Key    string
-	Single bool // it is Key
+	Single bool   // it is Key
+	Scalar []byte // or this jsonb
+	At     Place  // where that lies
 	Any    bool
 	Of     []Demand
 }
+
+// Place is what is known of where items lie in a document.
+type Place struct {
+	Keys   []string // that lead to them, through any number of arrays
+	Known  bool     // no other keys do
+	stored bool     // the items are values of the document, and not computed
+}
+
+var top = Place{Known: true, stored: true}
 
 // Demand is what a path needs to find an item or, as a condition, to be true.
 func (p *Path) Demand(condition bool) Demand {
 	switch {
 	case !p.first.asks():
-		return p.first.items()
+		d, _ := p.first.items(Place{})
+		return d
 	case condition:
-		return p.first.holds()
+		return p.first.holds(Place{})
 	}
 	return Demand{} // a condition always has a value
 }
@@ -25,41 +39,55 @@ func (n *node) asks() bool {
 	return n.next == nil && (n.kind >= and && n.kind <= greaterEqual)
 }
 
-// items is what it takes that a value has an item.
-func (n *node) items() Demand {
-	d := Demand{}
+// items is what it takes that a value has an item, and where its items lie. @ stands for those at here.
+func (n *node) items(here Place) (d Demand, at Place) {
 	for ; n != nil; n = n.next {
 		switch n.kind {
-		case add, subtract, multiply, divide, modulo:
-			d.Of = append(d.Of, n.left.items(), n.right.items())
-		case plus, minus:
-			d.Of = append(d.Of, n.left.items())
+		case root:
+			at = top
+		case current:
+			at = here
+		case add, subtract, multiply, divide, modulo, plus, minus:
+			left, _ := n.left.items(here)
+			right, _ := n.right.items(here)
+			d.Of = append(d.Of, left, right)
 		case member:
-			d.Of = append(d.Of, Demand{Key: n.text, Single: true})
+			d.Of, at.Keys = append(d.Of, Demand{Key: n.text, Single: true}), append(slices.Clip(at.Keys), n.text)
+		case anyElement, elements:
+		case anyMember, anyLevel:
+			at.Known = false
 		case filter:
-			d.Of = append(d.Of, n.left.holds())
-		case method:
-			if n.text == "keyvalue" { // makes objects of its own
-				return d
+			d.Of = append(d.Of, n.left.holds(at))
+		default:
+			if at = (Place{}); n.kind == method && n.text == "keyvalue" { // makes objects of its own
+				return d, at
 			}
 		}
 	}
-	return d
+	return d, at
 }
 
 // holds is what it takes that a condition is true: a comparison with nothing is not.
-func (n *node) holds() Demand {
+func (n *node) holds(here Place) Demand {
 	switch n.kind {
 	case and, or:
-		return Demand{Any: n.kind == or, Of: []Demand{n.left.holds(), n.right.holds()}}
-	case exists:
-		return n.left.items()
-	case startsWith, likeRegex, equal, notEqual, less, lessEqual, greater, greaterEqual:
-		d := Demand{Of: []Demand{n.left.items()}}
-		if n.right != nil {
-			d.Of = append(d.Of, n.right.items())
+		return Demand{Any: n.kind == or, Of: []Demand{n.left.holds(here), n.right.holds(here)}}
+	case exists, startsWith, likeRegex, equal, notEqual, less, lessEqual, greater, greaterEqual:
+		left, leftAt := n.left.items(here)
+		right, rightAt := n.right.items(here)
+		d := Demand{Of: []Demand{left, right}}
+		if n.kind == equal {
+			d.Of = append(d.Of, n.right.lying(leftAt), n.left.lying(rightAt))
 		}
 		return d
 	}
 	return Demand{}
+}
+
+// lying demands that a literal lies at a place. Other values demand nothing.
+func (n *node) lying(at Place) Demand {
+	if !at.stored || n.kind > stringValue || n.next != nil {
+		return Demand{}
+	}
+	return Demand{Scalar: n.literal(), At: at}
 }

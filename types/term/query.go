@@ -55,7 +55,7 @@ func (k *Kind) Answers(strategy int) bool {
 	if k.elem.Type != nil {
 		return strategy <= equals
 	}
-	return strategy >= documentContains && strategy <= existsAll || !k.paths && (strategy == pathFinds || strategy == pathHolds)
+	return strategy >= documentContains && strategy <= existsAll || strategy == pathFinds || strategy == pathHolds
 }
 
 // Query is what an operator demands whose other operand is row i of v, which is not null.
@@ -86,7 +86,7 @@ func (k *Kind) Query(strategy int, v *vector.Vector, i int, setting Setting) Que
 		if err != nil {
 			return Query{}
 		}
-		return demanded(path.Demand(strategy == pathHolds))
+		return k.demanded(path.Demand(strategy == pathHolds))
 	}
 	keys, err := array.Decode(v.Bytes(i), v.Type.Root().Elem)
 	if err != nil {
@@ -137,14 +137,27 @@ func exact(q textsearch.Query) bool {
 	return (q.Op == textsearch.And || q.Op == textsearch.Or) && exact(q.Left) && exact(q.Right)
 }
 
-// demanded are the keys that a path demands.
-func demanded(d jsonpath.Demand) Query {
-	if d.Single {
+// demanded are the terms that a path demands.
+func (k *Kind) demanded(d jsonpath.Demand) Query {
+	switch {
+	case d.Single && !k.paths:
 		return Query{Term: text('k', d.Key)}
+	case d.Scalar != nil && (!k.paths || d.At.Known):
+		path := offset
+		for _, key := range d.At.Keys {
+			path = hash(path, text('k', key))
+		}
+		// A string has one term as the value of a key and another in an array, which a path may pass unseen.
+		return having(true, slices.CompactFunc(k.document(k.document(nil, d.Scalar, 'k', path), d.Scalar, 's', path), bytes.Equal))
 	}
 	q := Query{Any: d.Any}
 	for _, part := range d.Of {
-		q.Of = append(q.Of, demanded(part))
+		if of := k.demanded(part); d.Any || !of.All() {
+			q.Of = append(q.Of, of)
+		}
+	}
+	if len(q.Of) == 1 {
+		return q.Of[0]
 	}
 	return q
 }

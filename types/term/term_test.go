@@ -2,10 +2,13 @@ package term
 
 import (
 	"bytes"
+	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"datapunk/types"
 	"datapunk/types/jsonb"
+	"datapunk/types/jsonpath"
 	"datapunk/types/vector"
 )
 
@@ -55,6 +58,71 @@ func TestContains(t *testing.T) {
 		}
 		if apart < len(docs) {
 			t.Errorf("%s: terms tell only %d pairs apart", class, apart)
+		}
+	}
+}
+
+// TestPaths checks with random documents and paths that none is missed in which a path finds something.
+func TestPaths(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	pick := func(list ...string) string { return list[r.IntN(len(list))] }
+	scalar := func() string { return pick(`1`, `1.0`, `-2`, `"a"`, `"x"`, `"object"`, `true`, `null`) }
+	var document func(depth int) string
+	document = func(depth int) string {
+		if depth == 0 {
+			return scalar()
+		}
+		a, b := document(r.IntN(depth)), document(depth-1)
+		return fmt.Sprintf(pick(`[%s, %s]`, `{"a": %s, "b": %s}`, `{"b": %s, "a": %s}`), a, b)
+	}
+	var condition func(start string, depth int) string
+	path := func(start string, depth int) string {
+		for range r.IntN(4) {
+			if start += pick(".a", ".a", ".b", ".b", "[*]", "[0]", ".*", ".**", ".size()", ".type()", ".abs()", ".keyvalue()", ".key"); depth > 0 && r.IntN(4) == 0 {
+				start += " ? (" + condition(pick("@", "@", "$"), depth-1) + ")"
+			}
+		}
+		return start
+	}
+	condition = func(start string, depth int) string {
+		if depth > 0 && r.IntN(3) == 0 {
+			return fmt.Sprintf(pick("(%s && %s)", "(%s || %s)", "(!(%s) && %s)"), condition(start, depth-1), condition(start, depth-1))
+		}
+		return fmt.Sprintf(pick("%s == %s", "%s == %s", "%[2]s == %[1]s", "%s != %s", "%s >= %s", "-%s == %s", "exists(%[1]s)"), path(start, depth), scalar())
+	}
+	for _, class := range []string{"", "jsonb_path_ops"} {
+		k, wanted, spared := For(types.JSONB, class, 0), 0, 0
+		for range 3000 {
+			strategy, text := pathHolds, condition("$", 2)
+			if r.IntN(2) == 0 {
+				strategy, text = pathFinds, path("$", 2)
+			}
+			text = pick("", "strict ") + text
+			_, err := jsonpath.Parse(text)
+			if err != nil {
+				t.Fatal(text, err)
+			}
+			q := k.Query(strategy, vector.Value(types.Text, text), 0, nil)
+			for range 20 {
+				written := document(r.IntN(4))
+				d, err := jsonb.Parse(written)
+				if err != nil {
+					t.Fatal(err)
+				}
+				found := has(k.Of(vector.Value(types.JSONB, d), 0), q)
+				items, _ := new(jsonpath.Runner).Query(text, d, jsonpath.Options{Silent: true})
+				switch {
+				case len(items) > 0 && (strategy == pathFinds || jsonb.KindOf(items[0]) == jsonb.True):
+					if wanted++; !found {
+						t.Fatalf("%s: %s is missed by %s", class, written, text)
+					}
+				case !found:
+					spared++
+				}
+			}
+		}
+		if wanted < 1000 || spared < 1000 {
+			t.Errorf("%s: %d documents were wanted, and %d spared", class, wanted, spared)
 		}
 	}
 }
