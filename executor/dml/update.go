@@ -26,7 +26,8 @@ type Change struct {
 	in        op.Operator
 	writer    *Writer // of the table that the statement names
 	targets   *targets
-	tableoid  int // place of that column in the input, -1 if it is not read
+	last      *target // of the row before
+	tableoid  int     // place of that column in the input, -1 if it is not read
 	change    *logical.Change
 	update    bool
 	mark      int
@@ -291,8 +292,8 @@ func (c *Change) hold(row *vector.Batch, strong bool) (held, error) {
 		if err := c.env.Txn.LockRow(ctx, h.key, strength, kv.Wait{Timeout: c.env.LockTimeout}); err != nil {
 			return h, err
 		}
-		if c.asRead(&h) {
-			return h, nil
+		if same, err := c.asRead(&h); same || err != nil {
+			return h, err
 		}
 		latest, err := c.env.Txn.Latest(ctx, h.key)
 		if err != nil {
@@ -342,18 +343,42 @@ func (c *Change) hold(row *vector.Batch, strong bool) (held, error) {
 
 // asRead tells that a locked row is as it was read, where that shows without a look at it: nothing else of the row is
 // needed to delete it, and to update it no more than its number, which is its key if the table has no other.
-func (c *Change) asRead(h *held) bool {
-	t := c.writer.Table
-	if c.merges || c.update && len(t.Key) > 0 || !bytes.HasPrefix(h.key, t.Prefix) || !c.env.View.Unchanged(h.key) {
-		return false
+func (c *Change) asRead(h *held) (bool, error) {
+	if c.merges {
+		return false, nil
 	}
-	if len(t.Key) > 0 && c.writer.fires != nil { // triggers may ask for it
-		return false
+	w, err := c.targetOf(h.key)
+	if err != nil || !c.given(w) {
+		return false, err
+	}
+	t := w.Table
+	numbered := c.update || c.writer.fires != nil // triggers may ask for the number
+	if len(t.Key) > 0 && numbered || !c.env.View.Unchanged(h.key) {
+		return false, nil
 	}
 	if len(t.Key) == 0 {
 		h.number = binary.BigEndian.Uint64(h.key[len(t.Prefix):])
 	}
-	return true
+	return true, nil
+}
+
+// targetOf is the table that the row of a key is of.
+func (c *Change) targetOf(key []byte) (*target, error) {
+	if c.last != nil && bytes.HasPrefix(key, c.last.Table.Prefix) {
+		return c.last, nil
+	}
+	member, err := c.targets.family.Of(key)
+	if err != nil {
+		return nil, err
+	}
+	c.last, err = c.targets.of(member)
+	return c.last, err
+}
+
+// given tells that the input has the whole rows of a table. A child's triggers and foreign keys get rows of their own, since the
+// memory of the input's may be used again.
+func (c *Change) given(w *target) bool {
+	return w == c.targets.named || w.member.Alike() && w.fires == nil && len(w.Table.Desc.References) == 0
 }
 
 // triggered refuses a row that was changed meanwhile by what the statement's triggers and functions did,
@@ -403,16 +428,12 @@ func (c *Change) touch(key []byte) {
 // target is the table that a held row is of, and the row by its columns: as it was read, or for
 // a table that the statement does not name itself all of it, which may be more.
 func (c *Change) target(row *vector.Batch, h held) (*target, []*vector.Vector, error) {
-	member, err := c.targets.family.Of(h.key)
+	w, err := c.targetOf(h.key)
 	if err != nil {
 		return nil, nil, err
 	}
-	w, err := c.targets.of(member)
-	if err != nil {
-		return nil, nil, err
-	}
-	if w != c.targets.named {
-		old, err := member.Whole(h.key, h.value)
+	if !c.given(w) {
+		old, err := w.member.Whole(h.key, h.value)
 		return w, old, err
 	}
 	old := c.was

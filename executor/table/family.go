@@ -60,6 +60,8 @@ func (f *Family) Member(r *desc.Relation) (*Member, error) {
 		if c := &f.Named.Desc.Columns[i]; !c.Dropped {
 			numbers[i], _ = r.Column(c.Name)
 			same = same && numbers[i] == int16(i+1)
+		} else {
+			same = same && r.Columns[i].Dropped
 		}
 	}
 	if !same {
@@ -68,6 +70,9 @@ func (f *Family) Member(r *desc.Relation) (*Member, error) {
 	f.members[r.Storage] = m
 	return m, nil
 }
+
+// Alike tells that it has the columns of the named table, in their order, and no others.
+func (m *Member) Alike() bool { return m.numbers == nil }
 
 // Number is the number here of a column of the named table; system columns have the same.
 func (m *Member) Number(n int16) int16 {
