@@ -3,10 +3,8 @@ package rewrite
 import (
 	"slices"
 
-	"datapunk/planner/estimate"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
-	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -160,55 +158,4 @@ func branch(n *expr.Case) expr.Expr {
 		return n.Else
 	}
 	return &expr.Case{Typing: n.Typing, Whens: whens, Else: n.Else}
-}
-
-// Optional tells whether parameters decide which conditions a query has, as those of a search form do, or with what its texts
-// begin: then it is worth a plan of its own for each set of their values.
-func Optional(q *logical.Query) bool {
-	found := false
-	var query func(q *logical.Query)
-	query = func(q *logical.Query) {
-		if found || q == nil {
-			return
-		}
-		Expressions(q, func(e expr.Expr) {
-			expr.Walk(e, func(e expr.Expr) bool {
-				switch n := e.(type) {
-				case *expr.Or:
-					found = found || slices.ContainsFunc(n.Args, given)
-				case *expr.Call:
-					found = found || len(n.Args) == 2 && patterns[estimate.Operator(n)] && given(n.Args[1])
-				case *expr.Coalesce:
-					found = found || given(n.Args[0])
-				case *expr.Case:
-					found = found || slices.ContainsFunc(n.Whens, func(w expr.When) bool { return given(w.Cond) })
-				case *expr.Subquery:
-					inner := n.Query.(*logical.Query)
-					found = found || n.Kind == expr.Exists && len(inner.Outer) > 0 && inner.Limit != nil && given(inner.Limit)
-					query(inner)
-				}
-				return !found
-			})
-		}, query)
-	}
-	query(q)
-	return found
-}
-
-// patterns are the operators that match texts with a pattern.
-var patterns = map[string]bool{"~~": true, "~~*": true, "~": true, "~*": true, "^@": true}
-
-// given tells an expression of parameters and constants alone.
-func given(e expr.Expr) bool {
-	param, other := false, false
-	expr.Walk(e, func(e expr.Expr) bool {
-		switch e.(type) {
-		case *expr.Param:
-			param = true
-		case *expr.Column, *expr.Subquery, *expr.Aggregate, *expr.Window, *expr.CaseValue:
-			other = true
-		}
-		return !other
-	})
-	return param && !other && !Volatile(e)
 }

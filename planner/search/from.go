@@ -567,12 +567,12 @@ func (s *Search) source(r *relation) (plan.Node, error) {
 		}
 		return s.sample(f, node)
 	case *logical.SubqueryRef:
-		q, rest := s.narrow(f.Query, f, r.conds)
+		q, rest, tried := s.narrowTrying(f, r.conds)
 		node, err := s.query(s.locking(q))
 		if err != nil {
 			return nil, err
 		}
-		return s.filter(marked(s.rename(node, f.Cols), f.Mark), rest), nil
+		return s.filter(gate(marked(s.rename(node, f.Cols), f.Mark), tried), rest), nil
 	case *logical.CTERef:
 		return s.cteRef(f, r.conds)
 	case *logical.FunctionRef:

@@ -176,6 +176,9 @@ func (s *Search) selected(rows float64, conds []expr.Expr) float64 {
 	return math.Max(rows*s.share(conds...), 1)
 }
 
+// mostUnindexed is how many rows a member of a family may have that is read whole for each row of a nested loop.
+const mostUnindexed = 1000
+
 // lookup plans the inner side of a nested loop: an index of the table whose first
 // keys are bound by the join's equalities. Nil if no index fits.
 func (s *Search) lookup(f *logical.TableRef, conds, on []expr.Expr, outer map[expr.ColumnID]bool) (plan.Node, error) {
@@ -191,7 +194,23 @@ func (s *Search) lookup(f *logical.TableRef, conds, on []expr.Expr, outer map[ex
 		return nil, err
 	}
 	if members, later := s.members(f, all); members != nil {
-		return s.family(f, members, later, func(m *logical.TableRef) (plan.Node, error) { return s.lookup(m, all, nil, outer) })
+		// Some members may be read whole each time: a parent of others mostly has neither rows nor indexes.
+		some := len(members) == 0
+		node, err := s.family(f, members, later, func(m *logical.TableRef) (plan.Node, error) {
+			found, err := s.lookup(m, all, nil, outer)
+			if some = some || found != nil; found != nil || err != nil || s.rows(m.Relation) > mostUnindexed {
+				return found, err
+			}
+			paths, _, err := s.paths(m, all, outer)
+			if err != nil || len(paths) == 0 {
+				return nil, err
+			}
+			return paths[0], nil
+		})
+		if !some {
+			return nil, err
+		}
+		return node, err
 	}
 	paths, _, err := s.paths(f, all, outer)
 	if err != nil {

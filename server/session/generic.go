@@ -9,7 +9,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// A statement whose parameters may decide which conditions it has is planned for the values of each run (rewrite.Optional). Often
+// A statement whose parameters may decide which conditions it has is planned for the values of each run (search.Custom). Often
 // that gains nothing: UPDATE t SET a = coalesce($1, a) WHERE id = $2. So after a few runs it is planned for any values, as in
 // PostgreSQL, and that plan is kept if it loses less than planning takes.
 

@@ -7,7 +7,7 @@ import (
 
 	"datapunk/internal/invariant"
 	"datapunk/planner/plan"
-	"datapunk/planner/rewrite"
+	"datapunk/planner/search"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -275,7 +275,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 			return out, stay
 		}
 	}
-	if out.prepared = p; valued && s.followable(snapshot, query) == nil && !query.ByRules() && !(len(params) > 0 && rewrite.Optional(query)) {
+	if out.prepared = p; valued && s.followable(snapshot, query) == nil && !query.ByRules() && !(len(params) > 0 && search.Custom(snapshot, query)) {
 		s.keepPlan(p, made, snapshot)
 	}
 	return out, nil

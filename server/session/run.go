@@ -17,7 +17,6 @@ import (
 	"datapunk/kv"
 	"datapunk/planner/hint"
 	"datapunk/planner/plan"
-	"datapunk/planner/rewrite"
 	"datapunk/planner/search"
 	"datapunk/server/client"
 	"datapunk/sql/bind"
@@ -271,7 +270,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	if err := s.followable(snapshot, query); err != nil {
 		return nil, err
 	}
-	optional := len(params) > 0 && !of.anyValues && rewrite.Optional(query)
+	optional := len(params) > 0 && !of.anyValues && search.Custom(snapshot, query)
 	p, err := s.hinted(hints, func() (*plan.Plan, error) {
 		o := s.planOptions(snapshot, params, optional)
 		if of.anyValues {
