@@ -100,7 +100,7 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 			return nil, err
 		}
 		if n.Order != nil && !n.Apart {
-			return sort.NewInputs(b.Env, n, list), nil
+			return sort.NewInputs(b.Env, n, list)
 		}
 		return flow.NewAppend(b.Env, n, list), nil
 	}

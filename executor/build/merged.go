@@ -24,10 +24,14 @@ func (m *merged) Open() error {
 	}
 	if len(list) == 1 {
 		m.in = list[0]
-	} else {
-		m.in = sort.NewInputs(m.env, m.node, list)
+		return m.in.Open()
 	}
-	return m.in.Open()
+	all, err := sort.NewInputs(m.env, m.node, list)
+	if err != nil {
+		return err
+	}
+	m.in = all
+	return all.Open()
 }
 
 func (m *merged) Next(budget int) (*vector.Batch, error) { return m.in.Next(budget) }

@@ -446,6 +446,7 @@ type Limit struct {
 	left, skip    int64
 	noLimit       bool
 	last          []*vector.Vector // sort keys of the last row, for WITH TIES
+	more          int              // rows that were last asked for behind it: mostly few are equal
 	out           vector.Batch
 }
 
@@ -498,7 +499,7 @@ func (l *Limit) Open() error {
 	if err != nil {
 		return err
 	}
-	l.left, l.noLimit, l.skip, l.last = n, n < 0, max(skip, 0), nil
+	l.left, l.noLimit, l.skip, l.last, l.more = n, n < 0, max(skip, 0), nil, 0
 	if n == 0 { // tools ask for the columns alone so: nothing below is to run
 		return nil
 	}
@@ -558,7 +559,8 @@ func (l *Limit) remember(b *vector.Batch) error {
 
 // nextTies passes on rows equal to the last one.
 func (l *Limit) nextTies(budget int) (*vector.Batch, error) {
-	b, err := l.in.Next(budget)
+	l.more = min(4*l.more+4, budget)
+	b, err := l.in.Next(l.more)
 	if b == nil || err != nil {
 		return nil, err
 	}

@@ -3,26 +3,27 @@ package sort
 import (
 	"datapunk/executor/op"
 	"datapunk/planner/plan"
-	"datapunk/sql/expr"
+	"datapunk/sql/eval"
 	"datapunk/types/vector"
 )
 
 // Inputs gives the rows of inputs that come in one order in that order: a heap of the inputs, that with the next row on top.
 // Of equal rows that of the earlier input comes first.
 type Inputs struct {
-	env    *op.Env
-	keys   []Key
-	places []int
-	ins    []*way
-	heap   []int
-	out    *vector.Batch
-	rows   []int32 // of the input on top, not copied yet
+	env  *op.Env
+	keys []Key
+	ins  []*way
+	heap []int
+	out  *vector.Batch
+	rows []int32 // of the input on top, not copied yet
 }
 
 // way is an input and its next row.
 type way struct {
 	in    op.Operator
 	batch *vector.Batch
+	evals []*eval.Eval     // of the keys
+	keys  []*vector.Vector // of the batch
 	sel   []int32
 	at    int
 	read  int // how many rows are asked for: more each time
@@ -31,20 +32,27 @@ type way struct {
 const firstRead = 16
 
 // NewInputs opens a merge of inputs.
-func NewInputs(env *op.Env, node *plan.Append, ins []op.Operator) *Inputs {
+func NewInputs(env *op.Env, node *plan.Append, ins []op.Operator) (*Inputs, error) {
 	m := &Inputs{env: env, out: &vector.Batch{}}
 	layout := plan.Layout(node.Out)
 	for _, k := range node.Order {
-		m.places = append(m.places, layout[k.Expr.(*expr.Column).ID])
 		m.keys = append(m.keys, NewKey(k.Expr.Type(), k.Expr.Collation(), k.Desc, k.NullsFirst))
 	}
 	for _, in := range ins {
-		m.ins = append(m.ins, &way{in: in})
+		w := &way{in: in, keys: make([]*vector.Vector, len(node.Order))}
+		for _, k := range node.Order {
+			e, err := eval.Compile(k.Expr, layout, env.Env)
+			if err != nil {
+				return nil, err
+			}
+			w.evals = append(w.evals, e)
+		}
+		m.ins = append(m.ins, w)
 	}
 	for _, c := range node.Out {
 		m.out.Cols = append(m.out.Cols, vector.New(c.T, 1))
 	}
-	return m
+	return m, nil
 }
 
 // Open opens all inputs.
@@ -76,14 +84,19 @@ func (w *way) load() (bool, error) {
 		return false, err
 	}
 	w.batch, w.sel, w.at, w.read = b, b.Selection(nil), 0, min(4*w.read, vector.Size)
+	for k, e := range w.evals {
+		if w.keys[k], err = e.Run(b, w.sel); err != nil {
+			return false, err
+		}
+	}
 	return true, nil
 }
 
 // before tells whether the next row of input i comes before that of j.
 func (m *Inputs) before(i, j int) bool {
 	a, b := m.ins[i], m.ins[j]
-	for k, p := range m.places {
-		if c := m.keys[k].Between(a.batch.Cols[p], int(a.sel[a.at]), b.batch.Cols[p], int(b.sel[b.at])); c != 0 {
+	for k := range m.keys {
+		if c := m.keys[k].Between(a.keys[k], int(a.sel[a.at]), b.keys[k], int(b.sel[b.at])); c != 0 {
 			return c < 0
 		}
 	}

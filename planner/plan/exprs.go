@@ -71,6 +71,8 @@ func Expressions(n Node, fn func(expr.Expr)) {
 		keys(n.Keys)
 		one(n.Top)
 		one(n.Skip)
+	case *Append:
+		keys(n.Order)
 	case *Sample:
 		one(n.Percent)
 		one(n.Seed)

@@ -525,7 +525,7 @@ type (
 		// Family: the inputs are the tables that inherit from one, whose columns have the same
 		// ID in all of them.
 		Family bool
-		// Order, by columns of Out, is that of each input and of all rows, which are merged unless one input
+		// Order, over columns of Out, is that of each input and of all rows, which are merged unless one input
 		// lies Apart from the next.
 		Order []SortKey
 		Apart bool

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/partition"
 	"datapunk/planner/plan"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -13,28 +14,26 @@ import (
 // The rows of several inputs come in an order if those of each do: merged, or one input after another where all rows of one
 // come before those of the next.
 
-// orderedFamily reads the tables of a family so; nil if the order is not one of columns.
+// orderedFamily reads the tables of a family so; nil if the order is not one of their own values.
 func (s *Search) orderedFamily(a *plan.Append) plan.Node {
 	s.resolve()
 	if len(s.wanted.keys) == 0 || s.wanted.groups && s.wanted.top == 0 {
 		return nil
 	}
-	o := &plan.Append{Family: true, Order: s.wanted.keys, Prune: a.Prune, Leaves: a.Leaves}
+	o := &plan.Append{Family: true, Order: slices.Clone(s.wanted.keys), Prune: a.Prune, Leaves: a.Leaves}
 	o.Out = a.Out
-	layout := plan.Layout(a.Out)
-	for _, k := range o.Order {
-		c, ok := k.Expr.(*expr.Column)
-		if !ok {
-			return nil
-		}
-		if _, given := layout[c.ID]; !given {
-			return nil
-		}
+	if slices.ContainsFunc(o.Order, func(k plan.SortKey) bool { return !gives(a, k.Expr) || same(a, k.Expr) }) {
+		return nil
 	}
+	// A key that may fail is not computed for rows that a join leaves out, unless an index shows that it does not.
+	quiet := !slices.ContainsFunc(o.Order, func(k plan.SortKey) bool { return !eval.Quiet(k.Expr) })
 	o.List = slices.Clone(a.List)
 	for i, n := range o.List {
 		if ordered := s.orderedLeaf(n); ordered != nil {
 			n = ordered // perhaps by the first keys alone
+		}
+		if !quiet && !sorted(n, o.Order, true) {
+			return nil
 		}
 		o.List[i] = s.sort(n, o.Order, nil)
 	}
@@ -85,7 +84,7 @@ func (s *Search) inRanges(list []plan.Node, first plan.SortKey) []plan.Node {
 		return nil
 	}
 	c := slices.IndexFunc(of.Cols, func(c logical.Col) bool { return c.Number == p.Keys[0].Column })
-	if c < 0 || of.Cols[c].ID != first.Expr.(*expr.Column).ID {
+	if key, ok := first.Expr.(*expr.Column); !ok || c < 0 || of.Cols[c].ID != key.ID {
 		return nil
 	}
 	var out []plan.Node
@@ -107,24 +106,25 @@ func (s *Search) inRanges(list []plan.Node, first plan.SortKey) []plan.Node {
 //
 //	SELECT a FROM t UNION ALL SELECT b FROM u ORDER BY 1 LIMIT 10
 //	(SELECT a FROM t ORDER BY 1 LIMIT 10) UNION ALL (SELECT b FROM u ORDER BY 1 LIMIT 10) ORDER BY 1 LIMIT 10
-func (s *Search) branches(q *logical.Query) *logical.Query {
-	n, ok := s.first(q)
-	if op := q.SetOp; !ok || q.WithTies || op.Kind != logical.Union || !op.All || len(q.OrderBy) == 0 {
-		return q
+//
+// Where more rows may be read after all, the sides are only told how many are likely. merged: they come in the order of the whole.
+func (s *Search) branches(q *logical.Query) (_ *logical.Query, merged bool) {
+	likely := logical.Soon{Rows: s.firstRows(q)}
+	if likely.Rows == 0 || !unitesAll(q) {
+		return q, false
 	}
-	op, fits := *q.SetOp, true
+	out, op, fits := *q, *q.SetOp, true
+	if out.SetOp = &op; len(q.OrderBy) == 0 {
+		op.Left, op.Right = soon(op.Left, likely), soon(op.Right, likely)
+		return &out, false
+	}
+	n, known := s.first(q)
 	cut := func(b *logical.Query) *logical.Query {
-		if b.Limit != nil || b.Offset != nil || b.Distinct && len(b.On) > 0 || len(b.On) > 0 || len(b.Locks) > 0 || b.Change != nil {
+		if b.Limit != nil || b.Offset != nil || len(b.On) > 0 || len(b.Locks) > 0 || b.Change != nil {
 			fits = false
 			return b
 		}
-		var places []int // of the visible targets
-		for i, t := range b.Targets {
-			if !t.Junk {
-				places = append(places, i)
-			}
-		}
-		c := *b
+		c, places := *b, visible(b)
 		c.OrderBy = slices.Clone(q.OrderBy)
 		for i, o := range q.OrderBy {
 			if o.Target >= len(places) {
@@ -135,16 +135,16 @@ func (s *Search) branches(q *logical.Query) *logical.Query {
 			x, y := q.Targets[o.Target].Expr, b.Targets[places[o.Target]].Expr
 			fits = fits && x.Type() == y.Type() && x.Collation() == y.Collation() && !volatile(y)
 		}
-		c.Limit = expr.NewConst(types.Int8, int64(n))
+		if c.Soon = likely; known && !q.WithTies {
+			c.Limit = expr.NewConst(types.Int8, int64(n))
+		}
 		return &c
 	}
 	op.Left, op.Right = cut(op.Left), cut(op.Right)
 	if !fits {
-		return q
+		return q, false
 	}
-	out := *q
-	out.SetOp = &op
-	return &out
+	return &out, true
 }
 
 // first is how many rows a LIMIT that is written as a number reads.

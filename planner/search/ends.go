@@ -78,7 +78,7 @@ func (s *Search) tablesAlone(item logical.FromItem) bool {
 	var query func(q *logical.Query) bool
 	query = func(q *logical.Query) bool {
 		if op := q.SetOp; op != nil {
-			return op.Kind == logical.Union && op.All && op.Right != nil && q.Limit == nil && q.Offset == nil && len(q.CTEs) == 0 && query(op.Left) && query(op.Right)
+			return unitesAll(q) && q.Limit == nil && q.Offset == nil && len(q.CTEs) == 0 && query(op.Left) && query(op.Right)
 		}
 		nested := false
 		rewrite.Expressions(q, func(e expr.Expr) { nested = nested || expr.HasSubquery(e) }, func(*logical.Query) {})

@@ -39,18 +39,18 @@ func (s *Search) settled(conds []expr.Expr) []expr.Expr {
 //	ORDER BY name
 func (s *Search) chosenOrder(q *logical.Query) *logical.Query {
 	isCase := func(k logical.Sort) bool { _, ok := q.Targets[k.Target].Expr.(*expr.Case); return ok }
-	if !slices.ContainsFunc(q.OrderBy, isCase) || q.Grouped || q.Distinct || len(q.On)+len(q.Windows) > 0 || q.SetReturning || q.WithTies {
+	if !(s.opts.Fixed && len(q.OrderBy) > 0 || slices.ContainsFunc(q.OrderBy, isCase)) || q.Grouped || q.Distinct || len(q.On)+len(q.Windows) > 0 || q.SetReturning || q.WithTies {
 		return q
 	}
 	c := *q
 	c.Targets, c.OrderBy = slices.Clone(q.Targets), nil
 	for _, k := range q.OrderBy {
-		if t := &c.Targets[k.Target]; isCase(k) && t.Junk && !expr.HasSubquery(t.Expr) {
+		if t := &c.Targets[k.Target]; (isCase(k) || s.opts.Fixed) && !expr.HasSubquery(t.Expr) {
 			e := t.Expr
 			if s.opts.Fixed {
 				e = s.valued([]expr.Expr{e})[0]
 			}
-			if e = rewrite.Chosen(s.fold(e)); e != nil && e.Type() == t.Expr.Type() && e.Collation() == t.Expr.Collation() {
+			if e = rewrite.Chosen(s.fold(e)); e != nil && e.Type() == t.Expr.Type() && e.Mod() == t.Expr.Mod() && e.Collation() == t.Expr.Collation() {
 				t.Expr = e
 			}
 			if _, constant := t.Expr.(*expr.Const); constant {

@@ -540,11 +540,13 @@ func (s *Search) leaf(r *relation) (best, error) {
 	}
 	s.name(r.item, node)
 	ordered := s.orderedLeaf(node)
-	if ordered == nil {
-		if ordered, err = s.early(r, node); err != nil {
+	if ordered == nil || ordered.Estimate().Startup > worthEarly {
+		first, err := s.early(r, node)
+		if err != nil {
 			return best{}, err
 		}
-		s.name(r.item, ordered)
+		s.name(r.item, first)
+		ordered = s.sooner(ordered, first)
 	}
 	if sorted := s.sortedLeaf(node); sorted != nil {
 		ordered = s.sooner(ordered, sorted)

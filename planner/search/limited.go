@@ -48,12 +48,7 @@ func (s *Search) orderWithin(q *logical.Query, f *logical.SubqueryRef) []logical
 	if s.simple(f.Query) || len(f.Query.On) > 0 {
 		return nil
 	}
-	var places []int // of the visible targets
-	for i, t := range f.Query.Targets {
-		if !t.Junk {
-			places = append(places, i)
-		}
-	}
+	places := visible(f.Query)
 	order := slices.Clone(q.OrderBy)
 	for i, o := range order {
 		c, ok := q.Targets[o.Target].Expr.(*expr.Column)

@@ -152,12 +152,12 @@ func (s *Search) circled(q *logical.Query, distance expr.Expr, n *plan.Nearest) 
 	}
 	expr.Columns(distance, named)
 	maps.DeleteFunc(named, func(id expr.ColumnID, _ bool) bool { return !own[id] })
-	t := keptTable(q.From, named)
+	t := s.keptTable(q.From, named)
 	if t == nil || t.Sample != nil {
 		return nil, nil
 	}
 	n.Radius, n.Wide = s.newID(), s.newID()
-	circle := s.around(distance, t, n)
+	circle := s.around(distance, named, n)
 	if circle == nil {
 		circle = s.alike(distance, t, n)
 	}
@@ -168,8 +168,8 @@ func (s *Search) circled(q *logical.Query, distance expr.Expr, n *plan.Nearest) 
 	return &c, t
 }
 
-// keptTable is the table that has all of some columns, unless an outer join makes null rows of it.
-func keptTable(items []logical.FromItem, columns map[expr.ColumnID]bool) *logical.TableRef {
+// keptTable is the table that has all of some columns, through plain subqueries too, unless an outer join makes null rows of it.
+func (s *Search) keptTable(items []logical.FromItem, columns map[expr.ColumnID]bool) *logical.TableRef {
 	for _, item := range items {
 		switch f := item.(type) {
 		case *logical.TableRef:
@@ -182,9 +182,25 @@ func keptTable(items []logical.FromItem, columns map[expr.ColumnID]bool) *logica
 			if has > 0 && has == len(columns) {
 				return f
 			}
+		case *logical.SubqueryRef:
+			if f.Barrier || !s.plain(f.Query) {
+				continue
+			}
+			inner := map[expr.ColumnID]bool{}
+			for i, c := range f.Cols {
+				if !columns[c.ID] {
+					continue
+				}
+				if own, ok := f.Query.Targets[i].Expr.(*expr.Column); ok {
+					inner[own.ID] = true
+				}
+			}
+			if t := s.keptTable(f.Query.From, inner); t != nil && len(inner) == len(columns) {
+				return t
+			}
 		case *logical.Join:
 			sides := map[logical.JoinKind][]logical.FromItem{logical.Inner: {f.Left, f.Right}, logical.Left: {f.Left}}[f.Kind]
-			if t := keptTable(sides, columns); t != nil {
+			if t := s.keptTable(sides, columns); t != nil {
 				return t
 			}
 		}
@@ -229,8 +245,8 @@ const (
 	polygonOf       types.OID = 1448 // polygon(box)
 )
 
-// around are the conditions that what lies within a radius meets, for place <-> point; nil for any other expression.
-func (s *Search) around(distance expr.Expr, t *logical.TableRef, n *plan.Nearest) []expr.Expr {
+// around are the conditions that what lies within a radius meets, for place <-> point with a place of own columns; nil for any other expression.
+func (s *Search) around(distance expr.Expr, own map[expr.ColumnID]bool, n *plan.Nearest) []expr.Expr {
 	call, ok := distance.(*expr.Call)
 	if !ok || len(call.Args) != 2 || call.Operator == 0 {
 		return nil
@@ -240,7 +256,6 @@ func (s *Search) around(distance expr.Expr, t *logical.TableRef, n *plan.Nearest
 		return nil
 	}
 	place, point := call.Args[0], call.Args[1]
-	own := columnsOfItem(t)
 	if !mentionsAny(place, own) {
 		place, point = point, place
 	}

@@ -22,6 +22,7 @@ type ordering struct {
 	share float64
 	// groups: top counts the groups that the keys make, and where the order is another one, rows are hashed and not sorted.
 	groups bool
+	on     int // top counts the groups that so many of the first keys make (DISTINCT ON), or 0
 	// pieces: rows that are ordered by the first keys alone are put in order piece by piece, until there are enough.
 	pieces bool
 	first  map[plan.Node]int // givenKeys, kept
@@ -30,18 +31,17 @@ type ordering struct {
 	replaced int
 }
 
+// unknownLimit is the share of the rows that a LIMIT is thought to take whose value is not known, as in PostgreSQL.
+const unknownLimit = 0.1
+
 // want is the ordering by which a query's FROM clause is best read; nil if any is as good.
 func (s *Search) want(q *logical.Query) *ordering {
 	if len(q.From) == 0 || q.SetReturning && !orderedFirst(q) {
 		return nil
 	}
-	o := &ordering{}
-	if n, ok := s.count(q.Limit); ok && len(q.On) == 0 {
-		skip, _ := s.count(q.Offset)
-		o.top = n + skip
-	}
-	if q == s.outermost {
-		o.share = s.opts.Fraction
+	o := &ordering{top: s.firstRows(q), share: q.Soon.Share}
+	if o.on = len(q.On); o.on > 0 && (o.on > len(q.OrderBy) || q.Grouped || len(q.Windows) > 0) {
+		o.top = 0
 	}
 	switch {
 	case len(q.Windows) > 0:
@@ -85,6 +85,9 @@ func (s *Search) want(q *logical.Query) *ordering {
 		for _, k := range q.OrderBy {
 			o.keys = append(o.keys, plan.SortKey{Expr: q.Targets[k.Target].Expr, Desc: k.Desc, NullsFirst: k.NullsFirst})
 		}
+		if _, written := q.Limit.(*expr.Const); o.top == 0 && q.Limit != nil && !written && o.on == 0 {
+			o.share = unknownLimit
+		}
 		if len(o.keys) == 0 && o.top == 0 && o.share == 0 {
 			return nil
 		}
@@ -94,6 +97,19 @@ func (s *Search) want(q *logical.Query) *ordering {
 		return nil
 	}
 	return o
+}
+
+// firstRows is how many of a query's rows are likely to be read, 0: all.
+func (s *Search) firstRows(q *logical.Query) float64 {
+	n, ok := s.count(q.Limit)
+	if !ok || q.Soon.Rows > 0 && q.Soon.Rows < n {
+		n = q.Soon.Rows
+	}
+	if !ok && n == 0 {
+		return 0
+	}
+	skip, _ := s.count(q.Offset)
+	return n + skip
 }
 
 // among orders by what rows are grouped by: first as ORDER BY has it, then by the others.
@@ -239,6 +255,8 @@ func (s *Search) prefer(node, ordered plan.Node) plan.Node {
 	switch {
 	case s.wanted.groups:
 		otherwise = n.Total + s.cost.Group(n.Rows, s.groupsOf(s.wanted.keys, n.Rows))
+	case s.wanted.on > 0:
+		otherwise = n.Total + s.sortCost(n.Rows, 0)
 	case len(s.wanted.keys) > 0:
 		otherwise = n.Total + s.sortCost(n.Rows, s.wanted.top)
 	}
@@ -270,6 +288,9 @@ func (s *Search) part(node plan.Node) float64 {
 		return est.Total
 	}
 	top, sort := s.wanted.top, 0.0
+	if s.wanted.on > 0 {
+		top = min(top*all/s.groupsOf(s.wanted.keys[:s.wanted.on], all), all)
+	}
 	if s.wanted.pieces {
 		if n := s.givenKeys(node); n > 0 && n < len(s.wanted.keys) {
 			top = min(top+all/s.groupsOf(s.wanted.keys[:n], all), all) // the last piece is read whole
@@ -324,8 +345,8 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 		moved := make([]plan.SortKey, 0, len(keys))
 		layout := plan.Layout(n.Out)
 		for _, k := range keys {
-			c, ok := k.Expr.(*expr.Column)
-			if !ok {
+			c, collation := orderColumn(k.Expr)
+			if c == nil || collation != c.C {
 				return false
 			}
 			place, ok := layout[c.ID]
@@ -423,11 +444,18 @@ func begins(order, keys []plan.SortKey, nulls bool) bool {
 		return false
 	}
 	for i, k := range keys {
-		if k.Desc != order[i].Desc || nulls && k.NullsFirst != order[i].NullsFirst || !expr.Equal(k.Expr, order[i].Expr) {
+		if k.Desc != order[i].Desc || nulls && k.NullsFirst != order[i].NullsFirst || !orderAlike(k.Expr, order[i].Expr) {
 			return false
 		}
 	}
 	return true
+}
+
+// orderAlike tells whether two values put rows in one order.
+func orderAlike(a, b expr.Expr) bool {
+	x, ofA := orderColumn(a)
+	y, ofB := orderColumn(b)
+	return x != nil && y != nil && x.ID == y.ID && ofA == ofB && x.T == y.T || expr.Equal(a, b)
 }
 
 // joinKeepsOrder tells whether a join gives its left rows in their order.

@@ -108,6 +108,7 @@ type Search struct {
 	barred      bool                        // conditions keep their order (logical.Query)
 	again       int                         // right sides of nested loops that are being planned anew, within each other
 	anew        int                         // tables of right sides that were planned so
+	hurried     int                         // subqueries that are being planned anew for their first rows (early), within each other
 	listing     int                         // values of subqueries that are being planned to be looked up (listed), within each other
 	ranking     bool                        // subqueries are planned to put them in order
 	divided     bool                        // the query reads partitioned tables
@@ -116,16 +117,15 @@ type Search struct {
 	pulled      map[*logical.Query]bool     // these
 	copies      map[expr.ColumnID]usage     // how columns stand in what replaces others, unless once and alone
 	outputOf    map[plan.Node]map[expr.ColumnID]bool
-	indexes     map[*plan.Scan][]*plan.Scan           // indexed, kept
-	read        map[*plan.Scan][]*plan.Scan           // of the scans that table has chosen: the ways by indexes that have an order
-	shares      map[condList]float64                  // joined, kept
-	lookups     map[lookupKey]plan.Node               // inner, kept
-	rights      map[*logical.Query]rightSide          // unjoined, kept
-	kinds       map[[2]expr.ColumnID]logical.JoinKind // strictest, kept
-	outside     map[plan.Node]outside                 // outsideOf, kept
-	rounds      map[*plan.RecursiveUnion]bool         // whose work tables the WITH query being planned reads
-	roundReads  int                                   // how often such tables were read, by way of other WITH queries too
-	outermost   *logical.Query
+	indexes     map[*plan.Scan][]*plan.Scan                  // indexed, kept
+	read        map[*plan.Scan][]*plan.Scan                  // of the scans that table has chosen: the ways by indexes that have an order
+	shares      map[condList]float64                         // joined, kept
+	lookups     map[lookupKey]plan.Node                      // inner, kept
+	rights      map[*logical.Query]rightSide                 // unjoined, kept
+	kinds       map[[2]expr.ColumnID]logical.JoinKind        // strictest, kept
+	outside     map[plan.Node]outside                        // outsideOf, kept
+	rounds      map[*plan.RecursiveUnion]bool                // whose work tables the WITH query being planned reads
+	roundReads  int                                          // how often such tables were read, by way of other WITH queries too
 	wanted      *ordering                                    // of the rows of the query being planned
 	locks       []logical.Locking                            // of the same
 	owned       map[*logical.TableRef]map[expr.ColumnID]bool // ownColumns, kept
@@ -173,12 +173,11 @@ func (s *Search) Plan(q *logical.Query) (*plan.Plan, error) {
 	s.plan = &plan.Plan{Command: q.Command, Subplans: map[*expr.Subquery]*plan.Subplan{}, Uses: q.Uses, Needs: q.Needs, Fixed: s.opts.Fixed, Handed: s.cost.HandedRow}
 	q = rewrite.Unread(rewrite.Outer(s.placed(q)), s.uniqueKeys)
 	s.collect(q, s.needed)
-	s.outermost = q
 	s.listen(q)
 	if len(q.Locks) > 0 { // rows are locked by what is read of them
 		s.opts.Columnar = nil
 	}
-	root, err := s.query(q)
+	root, err := s.query(soon(q, logical.Soon{Share: s.opts.Fraction}))
 	if err != nil {
 		return nil, err
 	}
@@ -224,7 +223,11 @@ func (s *Search) subplans(e expr.Expr) error {
 		}
 		if _, done := s.plan.Subplans[sub]; !done {
 			before, reads := maps.Clone(s.replaced), s.roundReads
-			root, err := s.query(sub.Query.(*logical.Query))
+			q := sub.Query.(*logical.Query)
+			if sub.Kind == expr.Exists {
+				q = soon(q, logical.Soon{Rows: 1})
+			}
+			root, err := s.query(q)
 			if err != nil {
 				failed = err
 				return false
@@ -359,10 +362,7 @@ func (s *Search) query(q *logical.Query) (plan.Node, error) {
 	case q.Command == logical.Values:
 		node, err = s.values(q)
 	default:
-		outermost := q == s.outermost
-		if q = s.chosenOrder(q); outermost {
-			s.outermost = q
-		}
+		q = s.chosenOrder(q)
 		all := func() (plan.Node, error) { return s.selectQuery(q) }
 		if node, err = s.ends(q, all); node != nil || err != nil {
 			return node, err
@@ -470,8 +470,7 @@ func (s *Search) values(q *logical.Query) (plan.Node, error) {
 }
 
 func (s *Search) setOp(q *logical.Query) (plan.Node, error) {
-	whole := q
-	q = s.branches(q)
+	q, merged := s.branches(q)
 	op := q.SetOp
 	left, err := s.query(op.Left)
 	if err != nil {
@@ -489,14 +488,14 @@ func (s *Search) setOp(q *logical.Query) (plan.Node, error) {
 	if op.Kind == logical.Union {
 		a := &plan.Append{List: []plan.Node{left, right}}
 		// Nested UNION ALLs become one list.
-		if inner, ok := left.(*plan.Append); ok && (inner.Order != nil) == (q != whole) {
+		if inner, ok := left.(*plan.Append); ok && (inner.Order != nil) == merged {
 			a.List = append(append([]plan.Node(nil), inner.List...), right)
 		}
 		a.Out = out
-		if q != whole {
-			a.Order = orderKeys(q)
+		a.Est = plan.Estimate{Rows: l.Rows + r.Rows, Startup: l.Startup, Total: l.Total + r.Total}
+		if merged {
+			a.Order, a.Est.Startup = orderKeys(q), l.Startup+r.Startup
 		}
-		a.Est = plan.Estimate{Rows: l.Rows + r.Rows, Total: l.Total + r.Total}
 		if op.All {
 			return a, nil
 		}

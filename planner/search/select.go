@@ -17,10 +17,7 @@ import (
 // selectQuery plans a SELECT: FROM and WHERE, grouping, windows, the select list,
 // DISTINCT, ORDER BY, LIMIT.
 func (s *Search) selectQuery(q *logical.Query) (plan.Node, error) {
-	outermost := q == s.outermost
-	if q = s.ranked(s.limited(rewrite.Windows(rewrite.Steady(rewrite.Outer(rewrite.Having(q)))))); outermost {
-		s.outermost = q
-	}
+	q = s.ranked(s.limited(rewrite.Windows(rewrite.Steady(rewrite.Outer(rewrite.Having(q))))))
 	node, err := s.joinedSelect(q)
 	if err != nil {
 		return nil, err
@@ -31,10 +28,7 @@ func (s *Search) selectQuery(q *logical.Query) (plan.Node, error) {
 
 // joinedSelect plans one whose relations are all joined before they are grouped.
 func (s *Search) joinedSelect(q *logical.Query) (plan.Node, error) {
-	outermost := q == s.outermost
-	if q = rewrite.Determined(q, s.uniqueKeys); outermost {
-		s.outermost = q
-	}
+	q = rewrite.Determined(q, s.uniqueKeys)
 	around, apart, locks := s.wanted, s.apart, s.locks
 	s.wanted, s.apart, s.locks = s.want(q), len(q.Sets) > 0, q.Locks
 	node, once, err := s.behind(q.From, expr.Conjuncts(q.Where))

@@ -315,6 +315,7 @@ func (s *Search) half(j semi, left map[expr.ColumnID]bool) (*half, error) {
 	for i := range conds {
 		conds[i] = s.replace(conds[i])
 	}
+	conds = s.settled(conds)
 	rightCols := map[expr.ColumnID]bool{}
 	for _, l := range leaves {
 		itemColumns(l, rightCols)

@@ -55,7 +55,8 @@ func (l *lifts) rest(k *cachedPlan) {
 // lift is one of them; without statement, one whose literals have to be what they are, or that has come once.
 type lift struct {
 	prepared *Prepared
-	negative []bool // the literal's minus sign belongs to it
+	plan     *plan.Plan // that it got for the literals with which it was learnt, or nil
+	negative []bool     // the literal's minus sign belongs to it
 	epoch    int
 	params   []*vector.Vector
 	literals []int // of the parameters
@@ -162,8 +163,8 @@ func (s *Session) moment() datetime.Timestamp {
 func (s *Session) sameAs(sql string, made *lift) bool {
 	list, err := parser.Parse(sql)
 	snapshot, e := s.snapshot()
-	if err != nil || e != nil || made.prepared.cached == nil {
-		return made.prepared.cached == nil
+	if err != nil || e != nil || made.plan == nil {
+		return made.plan == nil
 	}
 	defer s.learning(func() {})()
 	b := s.binder(sql, snapshot, nil, false)
@@ -173,7 +174,7 @@ func (s *Session) sameAs(sql string, made *lift) bool {
 		return false
 	}
 	own, err := s.planner(snapshot, nil, false).Plan(query)
-	return err == nil && alike(own.Root, made.prepared.cached.plan.Root)
+	return err == nil && alike(own.Root, made.plan.Root) && worst(made.plan) <= 2*worst(own)+planCost
 }
 
 // particular finds the statement for the values of those literals that stay.
@@ -275,7 +276,14 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 			return out, stay
 		}
 	}
-	if out.prepared = p; valued && s.followable(snapshot, query) == nil && !query.ByRules() && !(len(params) > 0 && search.Custom(snapshot, query)) {
+	if out.prepared = p; !valued {
+		return out, nil
+	}
+	if out.plan = made; len(params) > 0 && search.Custom(snapshot, query) { // each run has a plan of its own, which is to be a good one
+		if out.plan, err = s.planner(snapshot, params, true).Plan(query); err != nil {
+			out.prepared = nil
+		}
+	} else if s.followable(snapshot, query) == nil && !query.ByRules() {
 		s.keepPlan(p, made, snapshot)
 	}
 	return out, nil

@@ -27,6 +27,9 @@ const (
 	Values // VALUES lists alone
 )
 
+// Soon are the first rows of a query: a number of them, or else a share. With neither, all are wanted at once.
+type Soon struct{ Rows, Share float64 }
+
 // Query is one SELECT, VALUES, INSERT, UPDATE, DELETE or MERGE.
 type Query struct {
 	Command Command
@@ -74,6 +77,8 @@ type Query struct {
 	// done: each sees what those before it did.
 	Ruled         Command
 	Before, After []*Query
+	// Soon is how many of its rows the reader is likely to take. The planner alone sets and reads it, and no result depends on it.
+	Soon Soon
 	// Silent: nobody gets its rows.
 	Silent bool
 	// Uses lists the relations the query reads or writes, views included, with

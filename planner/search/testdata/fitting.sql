@@ -33,3 +33,18 @@ EXPLAIN (COSTS OFF) SELECT name FROM done WHERE (score, id) < ('3', 7);
 EXPLAIN (COSTS OFF) SELECT name FROM done WHERE id = 10 / score;
 -- A parent has no index.
 EXPLAIN (COSTS OFF) SELECT n FROM job JOIN parent USING (id) WHERE name = 'job 7';
+-- The first rows of what sorts, unites or keeps one of each kind.
+CREATE TABLE old (LIKE job INCLUDING ALL);
+INSERT INTO old SELECT * FROM job;
+CREATE INDEX child_known ON child (coalesce(n, 0));
+CREATE INDEX parent_known ON parent (coalesce(n, 0));
+CREATE VIEW every AS SELECT * FROM job UNION ALL SELECT * FROM old;
+ANALYZE;
+EXPLAIN (COSTS OFF) SELECT e.id FROM every e JOIN child USING (id) WHERE n > 5 ORDER BY score LIMIT 3;
+EXPLAIN (COSTS OFF) SELECT max(name) FROM every;
+EXPLAIN (COSTS OFF) SELECT id FROM (SELECT * FROM job ORDER BY score) j JOIN child USING (id) ORDER BY score LIMIT 3;
+EXPLAIN (COSTS OFF) SELECT DISTINCT ON (score) id, state FROM job WHERE id > 100 ORDER BY score, id LIMIT 3;
+EXPLAIN (COSTS OFF) SELECT EXISTS (SELECT FROM job JOIN child USING (id) WHERE state <> 'new');
+EXPLAIN (COSTS OFF) SELECT id FROM parent ORDER BY coalesce(n, 0) LIMIT 3;
+PREPARE by_field (text) AS SELECT id FROM job ORDER BY doc ->> $1 LIMIT 3;
+EXPLAIN (COSTS OFF) EXECUTE by_field('mail');
