@@ -16,7 +16,9 @@ import (
 
 // createView binds CREATE [OR REPLACE] VIEW.
 func (b *Binder) createView(n *pg.ViewStmt) (logical.Utility, error) {
+	b.outline = true // what lies behind other views does not matter yet
 	query, err := b.Query(n.Query)
+	b.outline = false
 	if err != nil {
 		return nil, err
 	}
