@@ -1,4 +1,5 @@
-// Package stack tells how much of its stack a goroutine has taken. Go ends the whole process when one passes a gigabyte.
+// Package stack tells how much of its stack a goroutine has taken, and unwinds it (unwind.go). Go ends the whole process when one
+// passes a gigabyte.
 //
 // The parser bounds how deep one text is, and calls have a bound of their own. That is not enough where texts meet: a function whose
 // body is deep may call itself. What goes from one text into another asks here first.

@@ -170,6 +170,10 @@ func New(snapshot catalog.Snapshot, stats stat.Source, opts Options) *Search {
 
 // Plan plans a statement.
 func (s *Search) Plan(q *logical.Query) (*plan.Plan, error) {
+	return stack.Interruptible(s.opts.Env.Interrupt, func() (*plan.Plan, error) { return s.statement(q) })
+}
+
+func (s *Search) statement(q *logical.Query) (*plan.Plan, error) {
 	s.plan = &plan.Plan{Command: q.Command, Subplans: map[*expr.Subquery]*plan.Subplan{}, Uses: q.Uses, Needs: q.Needs, Fixed: s.opts.Fixed, Handed: s.cost.HandedRow}
 	q = rewrite.Unread(rewrite.Outer(s.placed(q)), s.uniqueKeys)
 	s.collect(q, s.needed)

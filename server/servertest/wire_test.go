@@ -291,6 +291,26 @@ func TestCancelText(t *testing.T) {
 	}
 }
 
+// TestCancelPlanning: a timeout ends loops of the planner that would take minutes, and the session goes on.
+func TestCancelPlanning(t *testing.T) {
+	ctx := context.Background()
+	conn := connect(t, Start(t))
+	if _, err := conn.Exec(ctx, "CREATE TABLE t (a int PRIMARY KEY, b int); SET statement_timeout = '1500ms'"); err != nil {
+		t.Fatal(err)
+	}
+	var sql strings.Builder
+	sql.WriteString("SELECT FROM t WHERE true")
+	for i := range 20_000 {
+		fmt.Fprintf(&sql, " AND (a <> %[1]d OR b > %[1]d)", i)
+	}
+	if _, err := conn.Exec(ctx, sql.String()); err != nil && code(err) != "57014" {
+		t.Error(err)
+	}
+	if _, err := conn.Exec(ctx, "SELECT FROM t WHERE a = 1"); err != nil {
+		t.Error(err)
+	}
+}
+
 // TestRestart finds committed rows after a stop, and nothing of an open transaction.
 func TestRestart(t *testing.T) {
 	ctx := context.Background()

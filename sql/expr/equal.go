@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"slices"
 
+	"datapunk/internal/stack"
 	"datapunk/types/vector"
 )
 
 // Equal tells whether two expressions mean the same: the same nodes, columns and
 // constants. Subqueries are equal only if they are the same object.
 func Equal(a, b Expr) bool {
+	stack.Poll()
 	if a == nil || b == nil {
 		return a == nil && b == nil
 	}

@@ -3,6 +3,7 @@ package expr
 import (
 	"slices"
 
+	"datapunk/internal/stack"
 	"datapunk/sql/function"
 )
 
@@ -21,6 +22,7 @@ func Walk(e Expr, fn func(Expr) bool) {
 	if e == nil || !fn(e) {
 		return
 	}
+	stack.Poll()
 	switch n := e.(type) { // the commonest go without Map
 	case *Column, *Const, *Param:
 	case *Call:
@@ -89,6 +91,7 @@ func CallsItself(e Expr, fn func(*function.Func) bool) bool {
 // Map returns e with each direct operand replaced by fn's answer; e itself if
 // nothing changed.
 func Map(e Expr, fn func(Expr) Expr) Expr {
+	stack.Poll()
 	switch n := e.(type) {
 	case *Call:
 		if args, changed := mapList(n.Args, fn); changed {
