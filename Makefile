@@ -4,7 +4,7 @@ GO ?= go
 BIN := bin/datapunk
 PREFIX ?= /usr/local
 
-.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash replication restores chaos failover demo-cluster soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-cluster bench-apps bench-everyday calibrate clean
+.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash replication restores chaos failover demo-cluster soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-cluster bench-apps bench-everyday bench-forms calibrate clean
 
 help: ## print this help
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -108,6 +108,9 @@ bench-apps: build ## two hundred questions of applications, asked of PostgreSQL 
 
 bench-everyday: build ## a hundred and fifty everyday statements, changes and DDL too, on PostgreSQL 15 and Datapunk in turn: ratios
 	@.ci/bench-everyday.sh
+
+bench-forms: build ## COUNT (3000) random questions that need few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
+	@.ci/bench-forms.sh
 
 calibrate: ## measure what steps of plans take, and say where the planner's costs (planner/cost) are off
 	@CALIBRATE=1 $(GO) test -count=1 -v -run 'TestCosts$$' ./server/servertest | grep -E 'µs|FAIL|panic'
