@@ -167,14 +167,8 @@ func (u unread) item(item logical.FromItem, n uses) logical.FromItem {
 		c.Query = u.query(f.Query, n.of(f.Cols, f.Mark))
 		return &c
 	case *logical.CTERef:
-		if f.CTE.Inlined() {
-			c := *f
-			if f.CTE.References > 1 { // the others may read more
-				of := *f.CTE
-				c.CTE = &of
-			}
-			c.CTE.Query = u.query(f.CTE.Query, n.of(f.Cols, f.Mark))
-			return &c
+		if f.CTE.Inlined() { // in place, since its WITH clause names it too; it has no other reader
+			f.CTE.Query = u.query(f.CTE.Query, n.of(f.Cols, f.Mark))
 		}
 	case *logical.Join:
 		c := *f

@@ -121,9 +121,7 @@ func (s *Search) flatten(item logical.FromItem, leaves []logical.FromItem, conds
 			}
 			return leaves, append(conds, expr.Conjuncts(f.Query.Where)...)
 		}
-		for _, c := range f.Cols { // another plan of the same query may have pulled it up
-			delete(s.replaced, c.ID)
-		}
+		s.forget(f.Cols)
 	case *logical.FunctionRef:
 		if len(f.Calls) == 1 && len(f.Cols) == 1 && !f.Ordinality {
 			value := s.fold(s.replace(f.Calls[0].Expr))
@@ -132,15 +130,23 @@ func (s *Search) flatten(item logical.FromItem, leaves []logical.FromItem, conds
 			}
 		}
 	case *logical.CTERef:
-		if f.CTE.Inlined() && s.simple(f.CTE.Query) && f.CTE.References == 1 && (s.nullable == 0 || plainTargets(f.CTE.Query) && f.Mark == 0) && s.few(f.CTE.Query, f.Cols) {
+		if f.CTE.Inlined() && s.simple(f.CTE.Query) && (s.nullable == 0 || plainTargets(f.CTE.Query) && f.Mark == 0) && s.few(f.CTE.Query, f.Cols) {
 			s.pullUp(f.CTE.Query, f.Cols, f.Mark)
 			for _, inner := range f.CTE.Query.From {
 				leaves, conds = s.flatten(inner, leaves, conds)
 			}
 			return leaves, append(conds, expr.Conjuncts(f.CTE.Query.Where)...)
 		}
+		s.forget(f.Cols)
 	}
 	return append(leaves, item), conds
+}
+
+// forget makes columns of a subquery stand for themselves: another plan of the same query may have pulled it up.
+func (s *Search) forget(cols []logical.Col) {
+	for _, c := range cols {
+		delete(s.replaced, c.ID)
+	}
 }
 
 // single puts the values of the one row that an item has in the place of its columns, if it can.

@@ -225,12 +225,9 @@ func (s *Search) pulledColumns(set map[expr.ColumnID]bool) {
 }
 
 // standing adds what the columns of a join's subqueries stand for, if these were pulled up when the join was planned before: the
-// conditions that it is planned under again mention those.
+// conditions that it is planned under again mention those. Only the columns tell: rewrites make copies of the subqueries.
 func (s *Search) standing(item logical.FromItem, set map[expr.ColumnID]bool) {
 	pulled := func(q *logical.Query, cols []logical.Col) {
-		if !s.pulled[q] {
-			return
-		}
 		own := map[expr.ColumnID]bool{}
 		for _, c := range cols {
 			if e, ok := s.replaced[c.ID]; ok {

@@ -121,7 +121,10 @@ type Binder struct {
 	// their columns alone.
 	views   []types.OID
 	outline bool
-	through map[*desc.Relation]*through // by shape
+	// definitions are those of the WITH queries, of which copying ones are being bound anew, each within the one before it.
+	definitions map[*logical.CTE]*definition
+	copying     int
+	through     map[*desc.Relation]*through // by shape
 	// rule: a statement of a rule is bound to be kept or shown. asIs: views that are written to stand
 	// for themselves, as they do then too.
 	rule, asIs bool

@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/stack"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 
@@ -52,6 +53,7 @@ func (b *Binder) with(s *scope, w *pg.WithClause) error {
 			cte, err = b.recursive(s, n)
 		} else {
 			cte, err = b.plainCTE(s, n)
+			b.noteDefinition(cte, *s, n)
 		}
 		if err == nil && !recursive[n] && (n.SearchClause != nil || n.CycleClause != nil) {
 			err = b.errorf(n.Location, pgerr.SyntaxError, "WITH query is not recursive")
@@ -103,8 +105,48 @@ func (b *Binder) cteColumns(cte *logical.CTE, n *pg.CommonTableExpr, targets []l
 	return nil
 }
 
+// definition is how a WITH query was written, and what it could see.
+type definition struct {
+	node *pg.CommonTableExpr
+	at   scope
+}
+
+func (b *Binder) noteDefinition(cte *logical.CTE, at scope, n *pg.CommonTableExpr) {
+	if b.definitions == nil {
+		b.definitions = map[*logical.CTE]*definition{}
+	}
+	b.definitions[cte] = &definition{n, at}
+}
+
+// ownCopy binds a NOT MATERIALIZED query anew for each reader but the first, and so the queries that are parts of it. The planner
+// knows things by the IDs of columns, and what holds for one reader need not hold for the next.
+func (b *Binder) ownCopy(c *logical.CTE) (*logical.CTE, error) {
+	d := b.definitions[c]
+	if d == nil || !b.Inline || !c.Inlined() || c.Materialized == 0 && b.copying == 0 {
+		return c, nil
+	}
+	if err := stack.Check(); err != nil {
+		return nil, err
+	}
+	at := d.at
+	b.copying++
+	b.needs.begin()
+	own, err := b.plainCTE(&at, d.node)
+	if b.copying--; err != nil {
+		return nil, err
+	}
+	b.needs.end(own)
+	own.Materialized = c.Materialized
+	at.q.out.CTEs = append(at.q.out.CTEs, own)
+	return own, nil
+}
+
 // cteRef reads a WITH query under fresh columns.
 func (b *Binder) cteRef(s *scope, c *logical.CTE, n *pg.RangeVar) (logical.FromItem, error) {
+	c, err := b.ownCopy(c)
+	if err != nil {
+		return nil, err
+	}
 	c.References++
 	b.needs.read(c)
 	ref := &logical.CTERef{CTE: c, Alias: c.Name}

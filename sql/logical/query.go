@@ -321,10 +321,9 @@ type CTE struct {
 	Trail        *Trail // of SEARCH and CYCLE, or nil
 }
 
-// Inlined tells whether it is planned in place of its references, and not run once for all.
+// Inlined tells whether it is planned in place of its one reference. The binder gives each reader of a NOT MATERIALIZED query its own.
 func (c *CTE) Inlined() bool {
-	return !c.Recursive && !c.Changes && c.Materialized <= 0 && !c.Query.Volatile && len(c.Query.Locks) == 0 &&
-		(c.References == 1 || c.Materialized < 0)
+	return !c.Recursive && !c.Changes && c.Materialized <= 0 && !c.Query.Volatile && len(c.Query.Locks) == 0 && c.References == 1
 }
 
 // Trail is what SEARCH and CYCLE add to a recursive query: the query's terms compute it,
