@@ -22,11 +22,16 @@ func (s *Search) orderedFamily(a *plan.Append) plan.Node {
 	}
 	o := &plan.Append{Family: true, Order: slices.Clone(s.wanted.keys), Prune: a.Prune, Leaves: a.Leaves}
 	o.Out = a.Out
-	if slices.ContainsFunc(o.Order, func(k plan.SortKey) bool { return !gives(a, k.Expr) || same(a, k.Expr) }) {
+	// A key that may fail is not computed for rows that a join leaves out, unless an index shows that it does not.
+	loud := func(k plan.SortKey) bool { return !eval.Quiet(k.Expr) }
+	foreign := func(k plan.SortKey) bool { return !gives(a, k.Expr) || same(a, k.Expr) }
+	if at := slices.IndexFunc(o.Order[1:], func(k plan.SortKey) bool { return loud(k) || foreign(k) }); at >= 0 && s.wanted.pieces {
+		o.Order = o.Order[:1+at]
+	}
+	if slices.ContainsFunc(o.Order, foreign) {
 		return nil
 	}
-	// A key that may fail is not computed for rows that a join leaves out, unless an index shows that it does not.
-	quiet := !slices.ContainsFunc(o.Order, func(k plan.SortKey) bool { return !eval.Quiet(k.Expr) })
+	quiet := !slices.ContainsFunc(o.Order, loud)
 	o.List = slices.Clone(a.List)
 	for i, n := range o.List {
 		if ordered := s.orderedLeaf(n); ordered != nil {

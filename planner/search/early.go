@@ -30,38 +30,39 @@ func soon(q *logical.Query, first logical.Soon) *logical.Query {
 	return &c
 }
 
-// early plans a subquery so that it gives its rows as the query around it wants them, the first ones soon; nil if that
-// is not wanted, or cannot be done. node is the plan that gives all of them.
-func (s *Search) early(r *relation, node plan.Node) (plan.Node, error) {
+// early is how a subquery is planned once more, so that it gives its rows as the query around it wants them, the first ones soon.
+// It is nil if that is not wanted, and makes no plan if that cannot be done.
+func (s *Search) early(r *relation) planning {
 	f, ok := r.item.(*logical.SubqueryRef)
-	if !ok || s.wanted == nil || s.wanted.top == 0 || node.Estimate().Total < worthEarly || s.hurried >= mostHurried {
-		return nil, nil
+	if !ok || s.wanted == nil || s.wanted.top == 0 || s.hurried >= mostHurried {
+		return nil
 	}
 	q := *f.Query
 	if q.Command != logical.Select || q.Limit != nil || q.Offset != nil || len(q.Locks)+len(s.locks) > 0 || q.Volatile ||
 		q.SetOp != nil && !unitesAll(&q) || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return !c.Inlined() }) {
-		return nil, nil
+		return nil
 	}
 	order := s.wantedOf(f)
 	switch {
 	case len(order) == 0 && len(s.wanted.keys) > 0:
-		return nil, nil
+		return nil
 	case len(order) <= len(q.OrderBy) && slices.EqualFunc(order, q.OrderBy[:len(order)], sameWay):
 	case len(q.OrderBy)+len(q.On) > 0: // an aggregate or a tie above may depend on the order that was written
-		return nil, nil
+		return nil
 	default:
 		q.OrderBy = order
 	}
 	q.Soon = logical.Soon{Rows: s.wanted.top}
-	ref := *f
+	ref, anew := *f, s.checkpoint()
 	ref.Query = &q
-	s.hurried++
-	first, err := s.source(&relation{item: &ref, conds: r.conds})
-	s.hurried--
-	if err != nil || !s.wants(first) {
-		return nil, err
+	return func() (plan.Node, error) {
+		s.hurried++
+		first, err := anew(func() (plan.Node, error) { return s.source(&relation{item: &ref, conds: r.conds}) })
+		if s.hurried--; err != nil || !s.wants(first) {
+			return nil, err
+		}
+		return first, nil
 	}
-	return first, nil
 }
 
 // wantedOf is the wanted order as an ORDER BY of a subquery, as far as its keys are the subquery's columns.

@@ -121,12 +121,20 @@ func (s *Search) dated(conds []expr.Expr) []expr.Expr {
 	out, own := conds, false
 	for i, c := range conds {
 		now := expr.Rewrite(c, func(e expr.Expr) expr.Expr {
-			n, ok := e.(*expr.Call)
-			if !ok || n.Func.Volatility == function.Volatile || n.Func.ReturnsSet || n.Func.OID >= desc.FirstUser ||
-				n.T != types.Date && n.T != types.Timestamp && n.T != types.Timestamptz {
+			if t := e.Type(); t != types.Date && t != types.Timestamp && t != types.Timestamptz {
 				return e
 			}
-			return s.valueOf(e, n.Args)
+			switch n := e.(type) {
+			case *expr.Call:
+				if n.Func.Volatility != function.Volatile && !n.Func.ReturnsSet && n.Func.OID < desc.FirstUser {
+					return s.valueOf(e, n.Args)
+				}
+			case *expr.Cast:
+				if n.Method == expr.ByIO && plainText(n.Arg.Type()) {
+					return s.valueOf(e, []expr.Expr{n.Arg})
+				}
+			}
+			return e
 		})
 		if now != c {
 			if !own {
@@ -147,7 +155,7 @@ func sameBytes(n *expr.Cast) bool {
 // plainText tells the types whose text depends on no setting.
 func plainText(t *types.Type) bool {
 	switch t {
-	case types.Text, types.Varchar, types.Int2, types.Int4, types.Int8, types.NumericType, types.UUID:
+	case types.Text, types.Varchar, types.Int2, types.Int4, types.Int8, types.NumericType, types.UUID, types.BoolType:
 		return true
 	}
 	return false

@@ -537,6 +537,7 @@ func (s *Search) leaf(r *relation) (best, error) {
 		return best{}, err
 	}
 	r.conds = s.cheapFirst(r.conds)
+	early := s.early(r)
 	node, err := s.source(r)
 	if err == nil {
 		err = s.opts.Env.Interrupt() // on the way back from nested queries too
@@ -546,8 +547,8 @@ func (s *Search) leaf(r *relation) (best, error) {
 	}
 	s.name(r.item, node)
 	ordered := s.orderedLeaf(node)
-	if ordered == nil || ordered.Estimate().Startup > worthEarly {
-		first, err := s.early(r, node)
+	if early != nil && node.Estimate().Total >= worthEarly && (ordered == nil || ordered.Estimate().Startup > worthEarly) {
+		first, err := early()
 		if err != nil {
 			return best{}, err
 		}

@@ -2,6 +2,7 @@ package search
 
 import (
 	"math"
+	"slices"
 
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
@@ -47,7 +48,10 @@ func (s *Search) functionScan(f *logical.FunctionRef, conds []expr.Expr) (plan.N
 // setRows guesses how many rows a set-returning call gives: as many as its constants and parameters say, else what its
 // definition does.
 func (s *Search) setRows(call *expr.Call) float64 {
-	args := s.valued(call.Args)
+	args := slices.Clone(s.valued(call.Args))
+	for i, a := range args {
+		args[i] = s.fold(a)
+	}
 	switch {
 	case call.Func.Name == "generate_series" && len(args) >= 2:
 		low, ok1 := constant(args[0])

@@ -93,6 +93,7 @@ type Options struct {
 
 // Search plans one statement.
 type Search struct {
+	choices
 	opts        Options
 	cost        *cost.Model
 	catalog     catalog.Snapshot
@@ -104,35 +105,28 @@ type Search struct {
 	needed      map[expr.ColumnID]bool
 	mentions    mentions // how often the query names them
 	nextID      expr.ColumnID
-	apart       bool                        // grouping sets need columns that stay different
-	barred      bool                        // conditions keep their order (logical.Query)
-	again       int                         // right sides of nested loops that are being planned anew, within each other
-	anew        int                         // tables of right sides that were planned so
-	hurried     int                         // subqueries that are being planned anew for their first rows (early), within each other
-	listing     int                         // values of subqueries that are being planned to be looked up (listed), within each other
-	ranking     bool                        // subqueries are planned to put them in order
-	divided     bool                        // the query reads partitioned tables
-	nullable    int                         // outer joins whose nullable side is being planned
-	replaced    map[expr.ColumnID]expr.Expr // columns of pulled-up subqueries
-	pulled      map[*logical.Query]bool     // these
-	copies      map[expr.ColumnID]usage     // how columns stand in what replaces others, unless once and alone
+	apart       bool                    // grouping sets need columns that stay different
+	barred      bool                    // conditions keep their order (logical.Query)
+	again       int                     // right sides of nested loops that are being planned anew, within each other
+	anew        int                     // tables of right sides that were planned so
+	hurried     int                     // subqueries that are being planned anew for their first rows (early), within each other
+	listing     int                     // values of subqueries that are being planned to be looked up (listed), within each other
+	ranking     bool                    // subqueries are planned to put them in order
+	divided     bool                    // the query reads partitioned tables
+	nullable    int                     // outer joins whose nullable side is being planned
+	pulled      map[*logical.Query]bool // the subqueries that were pulled up
+	copies      map[expr.ColumnID]usage // how columns stand in what replaces others, unless once and alone
 	outputOf    map[plan.Node]map[expr.ColumnID]bool
 	indexes     map[*plan.Scan][]*plan.Scan                  // indexed, kept
 	read        map[*plan.Scan][]*plan.Scan                  // of the scans that table has chosen: the ways by indexes that have an order
 	shares      map[condList]float64                         // joined, kept
-	lookups     map[lookupKey]plan.Node                      // inner, kept
-	rights      map[*logical.Query]rightSide                 // unjoined, kept
-	kinds       map[[2]expr.ColumnID]logical.JoinKind        // strictest, kept
 	outside     map[plan.Node]outside                        // outsideOf, kept
 	rounds      map[*plan.RecursiveUnion]bool                // whose work tables the WITH query being planned reads
 	roundReads  int                                          // how often such tables were read, by way of other WITH queries too
 	wanted      *ordering                                    // of the rows of the query being planned
 	locks       []logical.Locking                            // of the same
 	owned       map[*logical.TableRef]map[expr.ColumnID]bool // ownColumns, kept
-	secured     map[*logical.TableRef][]expr.Expr            // guarded, kept
-	moved       map[*expr.Subquery]*expr.Subquery            // those whose outer columns were replaced
 	existing    map[*logical.Query]*logical.Query            // see queryOf
-	joins       map[*logical.Join]unnesting                  // see unnested
 	parts       map[plan.Node]byPartition                    // of those that read a partitioned table
 	followed    []expr.Expr                                  // conditions that follow from others
 	substitutes []substitute
@@ -164,8 +158,7 @@ func New(snapshot catalog.Snapshot, stats stat.Source, opts Options) *Search {
 	return &Search{opts: opts, cost: opts.Costs, catalog: snapshot, stats: stats, ctes: map[*logical.CTE]*plan.CTE{},
 		tables: map[*logical.CTE]*plan.RecursiveUnion{}, columns: map[expr.ColumnID]estimate.Column{},
 		needed: map[expr.ColumnID]bool{}, pulled: map[*logical.Query]bool{}, nextID: ownIDs, outputOf: map[plan.Node]map[expr.ColumnID]bool{},
-		indexes: map[*plan.Scan][]*plan.Scan{}, shares: map[condList]float64{}, lookups: map[lookupKey]plan.Node{}, rounds: map[*plan.RecursiveUnion]bool{}, owned: map[*logical.TableRef]map[expr.ColumnID]bool{}, secured: map[*logical.TableRef][]expr.Expr{},
-		moved: map[*expr.Subquery]*expr.Subquery{}}
+		indexes: map[*plan.Scan][]*plan.Scan{}, shares: map[condList]float64{}, rounds: map[*plan.RecursiveUnion]bool{}, owned: map[*logical.TableRef]map[expr.ColumnID]bool{}, choices: newChoices(nil)}
 }
 
 // Plan plans a statement.
@@ -756,7 +749,12 @@ func (c collector) query(q *logical.Query) {
 	if q.Change != nil && q.Change.Source != nil {
 		q.Change.Source = rewrite.Unread(q.Change.Source, c.keys)
 	}
-	rewrite.Expressions(q, add, c.query)
+	own := *q
+	own.CTEs = nil
+	rewrite.Expressions(&own, add, c.query)
+	for _, with := range slices.Backward(q.CTEs) { // after their readers, which have left out what they do not read
+		c.query(with.Query)
+	}
 }
 
 // existing is a query as EXISTS asks it: without what it selects, if that cannot change how many

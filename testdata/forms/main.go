@@ -1,13 +1,12 @@
-// Command forms looks for holes in the planner. It asks two servers random questions that need few rows (forms.txt), each through
-// views, joins and partitions and with its values written in one of several ways. It prints those that take the second server much
-// longer, and fails if an answer differs.
+// Command forms looks for holes in the planner. It asks two servers random questions, each through views, joins and partitions and with
+// its values written in one of several ways. It prints those that take the second server much longer, and fails if an answer differs.
 //
-//	go run ./testdata/forms [-seed 1] [-count 3000] [-rows 60000] [-loaded] POSTGRESQL_URL DATAPUNK_URL
+//	go run ./testdata/forms [-grammar few] [-seed 1] [-count 3000] [-rows 60000] [-loaded] POSTGRESQL_URL DATAPUNK_URL
 package main
 
 import (
 	"context"
-	_ "embed"
+	"embed"
 	"errors"
 	"flag"
 	"fmt"
@@ -26,21 +25,19 @@ import (
 var (
 	//go:embed schema.sql
 	schema string
-	//go:embed forms.txt
-	forms string
+	//go:embed *.txt
+	grammars embed.FS
 
+	which  = flag.String("grammar", "few", "few.txt has questions for their times, layers.txt for their answers")
+	runs   = flag.Int("runs", 8, "how often each is asked; the last two count, since both servers plan otherwise after five")
 	seed   = flag.Uint64("seed", 1, "which questions are asked")
 	count  = flag.Int("count", 3000, "how many")
 	rows   = flag.Int("rows", 60000, "of each table; with a few thousand, more answers are compared and no time tells much")
 	loaded = flag.Bool("loaded", false, "the tables are there from an earlier run")
 )
 
-const (
-	// A question is slow if it takes so many times as long, and so much longer: to read a table whole takes more than that.
-	slowRatio, slowMillis = 3, 4
-	// runs is how often a question is asked. The last ones count, since both servers plan otherwise after five.
-	runs, counted = 8, 2
-)
+// A question is slow if it takes so many times as long, and so much longer: to read a table whole takes more than that.
+const slowRatio, slowMillis = 3, 4
 
 func main() {
 	flag.Parse()
@@ -70,7 +67,7 @@ func main() {
 	for range *count {
 		q := g.question()
 		first, want := q.ask(ctx, servers[0], slowMillis)
-		if first > slowMillis { // it needs more rows than it seems to, or has a hole there too
+		if first > 10*slowMillis { // it needs more rows than it seems to, or has a hole there too
 			continue
 		}
 		second, got := q.ask(ctx, servers[1], 50*slowMillis)
@@ -79,7 +76,7 @@ func main() {
 		case got != want:
 			different++
 			fmt.Printf("%s %q\n  first  %.200s\n  second %.200s\n", q.sql, q.params, want, got)
-		case second > slowRatio*first && second > first+slowMillis:
+		case first <= slowMillis && second > slowRatio*first && second > first+slowMillis:
 			slow++
 			fmt.Printf("%6.1f %7.1f  %s %q\n", first, second, q.sql, q.params)
 		}
@@ -90,19 +87,29 @@ func main() {
 	}
 }
 
-// grammar has the lines that each name stands for.
+// grammar has the lines that each name stands for. In its file a name is followed by them; 3× before one makes it thrice as likely.
+// {name} in a line stands for any of that name's, and «type value» for a value.
 type grammar struct {
 	*rand.Rand
 	lines map[string][]string
 }
 
 func readGrammar(r *rand.Rand) grammar {
+	forms, err := grammars.ReadFile(*which + ".txt")
+	if err != nil {
+		log.Fatal(err)
+	}
 	g, name := grammar{r, map[string][]string{}}, ""
-	for line := range strings.Lines(forms) {
+	for line := range strings.Lines(string(forms)) {
 		switch text := strings.TrimSpace(line); {
 		case text == "" || text[0] == '#':
 		case line[0] == ' ':
-			g.lines[name] = append(g.lines[name], text)
+			times := 1
+			if number, rest, weighed := strings.Cut(text, "× "); weighed {
+				times, _ = strconv.Atoi(number)
+				text = rest
+			}
+			g.lines[name] = append(g.lines[name], slices.Repeat([]string{text}, times)...)
 		default:
 			name = text
 		}
@@ -162,7 +169,7 @@ func (q question) ask(ctx context.Context, c *pgconn.PgConn, most float64) (mill
 		}
 	}
 	millis = math.Inf(1)
-	for run := range runs {
+	for run := range *runs {
 		must("begin")
 		start, result := time.Now(), &pgconn.Result{}
 		if q.params != nil {
@@ -176,7 +183,7 @@ func (q question) ask(ctx context.Context, c *pgconn.PgConn, most float64) (mill
 		must("rollback")
 		if answer = written(result); took > 10*most {
 			return took, answer
-		} else if run >= runs-counted {
+		} else if run >= *runs-2 {
 			millis = min(millis, took)
 		}
 	}

@@ -1,4 +1,4 @@
--- What the questions of forms.txt ask about: the same rows in a table, in partitions, in a child and behind a policy, with the same indexes.
+-- What the questions of the grammars ask about: the same rows in a table, in partitions, in a child and behind a policy, with the same indexes.
 drop schema if exists forms cascade;
 create schema forms;
 set search_path = forms;
