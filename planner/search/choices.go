@@ -26,9 +26,11 @@ func newChoices(replaced map[expr.ColumnID]expr.Expr) choices {
 // planning makes one plan.
 type planning = func() (plan.Node, error)
 
-// checkpoint is called before a query is planned that may be planned once more in another way. What it returns makes that other plan,
-// free of the choices within the first.
-func (s *Search) checkpoint() func(planning) (plan.Node, error) {
+// replanning makes a second plan of a query, free of the choices within the first.
+type replanning = func(planning) (plan.Node, error)
+
+// checkpoint is called before a query is planned that may be planned once more.
+func (s *Search) checkpoint() replanning {
 	before := maps.Clone(s.replaced)
 	return func(other planning) (plan.Node, error) {
 		defer func(now choices) { s.choices = now }(s.choices)

@@ -254,7 +254,7 @@ type joined struct {
 func (s *Search) joinFirst(leaves []logical.FromItem, conds []expr.Expr) ([]logical.FromItem, []expr.Expr, error) {
 	later := map[expr.ColumnID]bool{}
 	for _, item := range leaves[mostJoined:] {
-		itemColumns(item, later)
+		s.leafColumns(item, later)
 	}
 	var now, left []expr.Expr
 	for _, c := range conds {
@@ -280,10 +280,8 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 	rels := make([]*relation, len(leaves))
 	home := make(map[expr.ColumnID]int, width(leaves...))
 	for i, item := range leaves {
-		r := &relation{item: item, cols: columnsOfItem(item)}
-		if j, ok := item.(*logical.Join); ok {
-			s.standing(j, r.cols)
-		}
+		r := &relation{item: item, cols: make(map[expr.ColumnID]bool, width(item))}
+		s.leafColumns(item, r.cols)
 		for id := range r.cols {
 			home[id] = i
 		}
@@ -456,6 +454,14 @@ func width(items ...logical.FromItem) (n int) {
 		}
 	}
 	return n
+}
+
+// leafColumns adds the columns by which conditions name what flatten has left whole.
+func (s *Search) leafColumns(item logical.FromItem, set map[expr.ColumnID]bool) {
+	itemColumns(item, set)
+	if j, ok := item.(*logical.Join); ok {
+		s.standing(j, set)
+	}
 }
 
 // columnsOfItem are all columns of an item.

@@ -219,7 +219,7 @@ func (s *Search) subplans(e expr.Expr) error {
 			return failed == nil
 		}
 		if _, done := s.plan.Subplans[sub]; !done {
-			before, reads := maps.Clone(s.replaced), s.roundReads
+			anew, reads := s.checkpoint(), s.roundReads
 			q := sub.Query.(*logical.Query)
 			if sub.Kind == expr.Exists {
 				q = soon(q, logical.Soon{Rows: 1})
@@ -236,7 +236,7 @@ func (s *Search) subplans(e expr.Expr) error {
 			if s.plan.Subplans[sub] = p; s.roundReads > reads {
 				return true
 			}
-			if p.Set, failed = s.set(sub, root, before); failed != nil {
+			if p.Set, failed = s.set(sub, root, anew); failed != nil {
 				return false
 			}
 			if p.Set == nil {

@@ -74,7 +74,7 @@ func (s *Search) outward(j semi) (conds []expr.Expr) {
 		if own == nil {
 			own = map[expr.ColumnID]bool{}
 			for _, item := range q.From {
-				itemColumns(item, own)
+				s.outputs(item, own)
 			}
 		}
 		if !mentionsAny(c, own) {
@@ -318,7 +318,7 @@ func (s *Search) half(j semi, left map[expr.ColumnID]bool) (*half, error) {
 	conds = s.settled(conds)
 	rightCols := map[expr.ColumnID]bool{}
 	for _, l := range leaves {
-		itemColumns(l, rightCols)
+		s.leafColumns(l, rightCols)
 	}
 	var own []expr.Expr
 	ties := slices.Clone(conds)

@@ -12,17 +12,16 @@ import (
 
 // set finds out whether a subquery within an expression can be answered by looking the
 // row's values up among rows that do not depend on it: x = ANY and x <> ALL of an
-// uncorrelated query, and EXISTS that is tied to the row by equalities alone. before is what
-// was replaced when root was planned: the same query is planned again.
-func (s *Search) set(sub *expr.Subquery, root plan.Node, before map[expr.ColumnID]expr.Expr) (*plan.Set, error) {
+// uncorrelated query, and EXISTS that is tied to the row by equalities alone. anew was taken before root was planned.
+func (s *Search) set(sub *expr.Subquery, root plan.Node, anew replanning) (*plan.Set, error) {
 	if volatileQuery(sub) {
 		return nil, nil
 	}
 	switch sub.Kind {
 	case expr.Exists:
-		return s.existsSet(sub, root, before)
+		return s.existsSet(sub, root, anew)
 	case expr.Scalar:
-		return s.valueSet(sub, root, before)
+		return s.valueSet(sub, root, anew)
 	}
 	if sub.Kind != expr.Any && sub.Kind != expr.All || len(sub.Outer) > 0 || len(sub.Tests) != 1 {
 		return nil, nil
@@ -53,7 +52,7 @@ func volatileQuery(sub *expr.Subquery) bool {
 }
 
 // existsSet takes the equalities with the row's columns out of the subquery.
-func (s *Search) existsSet(sub *expr.Subquery, root plan.Node, before map[expr.ColumnID]expr.Expr) (*plan.Set, error) {
+func (s *Search) existsSet(sub *expr.Subquery, root plan.Node, anew replanning) (*plan.Set, error) {
 	q := s.queryOf(sub)
 	if len(q.Outer) == 0 || !s.simple(withoutTargets(q)) {
 		return nil, nil
@@ -62,12 +61,12 @@ func (s *Search) existsSet(sub *expr.Subquery, root plan.Node, before map[expr.C
 	if free == nil {
 		return nil, nil
 	}
-	return s.freeSet(free, left, q.Outer, root, before)
+	return s.freeSet(free, left, q.Outer, root, anew)
 }
 
 // valueSet does so of an aggregate over rows that are tied to the row at hand by equalities: it is
 // computed for all their values at once, in groups.
-func (s *Search) valueSet(sub *expr.Subquery, root plan.Node, before map[expr.ColumnID]expr.Expr) (*plan.Set, error) {
+func (s *Search) valueSet(sub *expr.Subquery, root plan.Node, anew replanning) (*plan.Set, error) {
 	q := s.queryOf(sub)
 	if len(q.Outer) == 0 || !q.Grouped || len(q.Targets) != 1 || len(q.Outward) > 0 {
 		return nil, nil
@@ -88,7 +87,7 @@ func (s *Search) valueSet(sub *expr.Subquery, root plan.Node, before map[expr.Co
 		free.GroupBy = append(free.GroupBy, t.Expr)
 	}
 	free.Targets = append(free.Targets, logical.Target{ID: s.newID(), Expr: q.Targets[0].Expr})
-	set, err := s.freeSet(free, left, q.Outer, root, before)
+	set, err := s.freeSet(free, left, q.Outer, root, anew)
 	if set != nil {
 		set.Values, set.None = true, without(root)
 	}
@@ -164,7 +163,7 @@ func (s *Search) untied(q *logical.Query) (free *logical.Query, left []expr.Expr
 const fewRuns = 3
 
 // freeSet plans the query of a set, if it does without the outer row.
-func (s *Search) freeSet(free *logical.Query, left []expr.Expr, outer []expr.ColumnID, root plan.Node, before map[expr.ColumnID]expr.Expr) (*plan.Set, error) {
+func (s *Search) freeSet(free *logical.Query, left []expr.Expr, outer []expr.ColumnID, root plan.Node, anew replanning) (*plan.Set, error) {
 	set := map[expr.ColumnID]bool{}
 	s.collect(free, set)
 	for _, id := range outer {
@@ -172,10 +171,7 @@ func (s *Search) freeSet(free *logical.Query, left []expr.Expr, outer []expr.Col
 			return nil, nil
 		}
 	}
-	after := s.replaced
-	s.replaced = before
-	node, err := s.query(free)
-	s.replaced = after
+	node, err := anew(func() (plan.Node, error) { return s.query(free) })
 	if err != nil {
 		return nil, err
 	}
