@@ -1,8 +1,6 @@
 package search
 
 import (
-	"maps"
-
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -19,22 +17,38 @@ type choices struct {
 	joins    map[*logical.Join]unnesting           // see unnested
 }
 
-func newChoices(replaced map[expr.ColumnID]expr.Expr) choices {
-	return choices{replaced: replaced, lookups: map[lookupKey]plan.Node{}, secured: map[*logical.TableRef][]expr.Expr{}, moved: map[*expr.Subquery]*expr.Subquery{}}
+func newChoices() choices {
+	return choices{lookups: map[lookupKey]plan.Node{}, secured: map[*logical.TableRef][]expr.Expr{}, moved: map[*expr.Subquery]*expr.Subquery{}}
 }
 
-// planning makes one plan.
-type planning = func() (plan.Node, error)
+// contained makes the plan of a query with choices of its own, and forgets them. Nothing outside names the columns that they are
+// about, and the same query may be planned again under other conditions, or as a part of the one around it.
+func (s *Search) contained(q *logical.Query, planned func() (plan.Node, error)) (plan.Node, error) {
+	around := s.choices
+	s.choices = newChoices()
+	s.inherit(around.replaced, q.Outer...)
+	node, err := planned()
+	s.choices = around
+	return node, err
+}
 
-// replanning makes a second plan of a query, free of the choices within the first.
-type replanning = func(planning) (plan.Node, error)
-
-// checkpoint is called before a query is planned that may be planned once more.
-func (s *Search) checkpoint() replanning {
-	before := maps.Clone(s.replaced)
-	return func(other planning) (plan.Node, error) {
-		defer func(now choices) { s.choices = now }(s.choices)
-		s.choices = newChoices(before)
-		return other()
+// inherit takes over what columns of the queries around stand for, and what the columns in that do.
+func (s *Search) inherit(around map[expr.ColumnID]expr.Expr, columns ...expr.ColumnID) {
+	for _, id := range columns {
+		value := around[id]
+		if value == nil || s.replaced[id] != nil {
+			continue
+		}
+		s.substitute(id, value)
+		expr.Walk(value, func(e expr.Expr) bool {
+			switch n := e.(type) {
+			case *expr.Column:
+				s.inherit(around, n.ID)
+			case *expr.Subquery:
+				s.inherit(around, n.Outer...)
+				s.inherit(around, n.Query.(*logical.Query).Outer...)
+			}
+			return true
+		})
 	}
 }

@@ -30,39 +30,37 @@ func soon(q *logical.Query, first logical.Soon) *logical.Query {
 	return &c
 }
 
-// early is how a subquery is planned once more, so that it gives its rows as the query around it wants them, the first ones soon.
-// It is nil if that is not wanted, and makes no plan if that cannot be done.
-func (s *Search) early(r *relation) planning {
+// early plans a subquery once more, so that it gives its rows as the query around it wants them, the first ones soon; nil if that is
+// not wanted, or cannot be done.
+func (s *Search) early(r *relation) (plan.Node, error) {
 	f, ok := r.item.(*logical.SubqueryRef)
 	if !ok || s.wanted == nil || s.wanted.top == 0 || s.hurried >= mostHurried {
-		return nil
+		return nil, nil
 	}
 	q := *f.Query
 	if q.Command != logical.Select || q.Limit != nil || q.Offset != nil || len(q.Locks)+len(s.locks) > 0 || q.Volatile ||
 		q.SetOp != nil && !unitesAll(&q) || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return !c.Inlined() }) {
-		return nil
+		return nil, nil
 	}
 	order := s.wantedOf(f)
 	switch {
 	case len(order) == 0 && len(s.wanted.keys) > 0:
-		return nil
+		return nil, nil
 	case len(order) <= len(q.OrderBy) && slices.EqualFunc(order, q.OrderBy[:len(order)], sameWay):
 	case len(q.OrderBy)+len(q.On) > 0: // an aggregate or a tie above may depend on the order that was written
-		return nil
+		return nil, nil
 	default:
 		q.OrderBy = order
 	}
 	q.Soon = logical.Soon{Rows: s.wanted.top}
-	ref, anew := *f, s.checkpoint()
+	ref := *f
 	ref.Query = &q
-	return func() (plan.Node, error) {
-		s.hurried++
-		first, err := anew(func() (plan.Node, error) { return s.source(&relation{item: &ref, conds: r.conds}) })
-		if s.hurried--; err != nil || !s.wants(first) {
-			return nil, err
-		}
-		return first, nil
+	s.hurried++
+	first, err := s.source(&relation{item: &ref, conds: r.conds})
+	if s.hurried--; err != nil || !s.wants(first) {
+		return nil, err
 	}
+	return first, nil
 }
 
 // wantedOf is the wanted order as an ORDER BY of a subquery, as far as its keys are the subquery's columns.

@@ -177,8 +177,7 @@ func (s *Search) merged(j *logical.Join) {
 
 func (s *Search) substitute(id expr.ColumnID, e expr.Expr) {
 	if s.replaced == nil {
-		const most = 256 // each subplan copies it
-		s.replaced = make(map[expr.ColumnID]expr.Expr, min(s.mentions.named(), most))
+		s.replaced = map[expr.ColumnID]expr.Expr{}
 	}
 	if c, ok := e.(*expr.Column); ok && c.ID == id {
 		return
@@ -543,7 +542,6 @@ func (s *Search) leaf(r *relation) (best, error) {
 		return best{}, err
 	}
 	r.conds = s.cheapFirst(r.conds)
-	early := s.early(r)
 	node, err := s.source(r)
 	if err == nil {
 		err = s.opts.Env.Interrupt() // on the way back from nested queries too
@@ -553,8 +551,8 @@ func (s *Search) leaf(r *relation) (best, error) {
 	}
 	s.name(r.item, node)
 	ordered := s.orderedLeaf(node)
-	if early != nil && node.Estimate().Total >= worthEarly && (ordered == nil || ordered.Estimate().Startup > worthEarly) {
-		first, err := early()
+	if node.Estimate().Total >= worthEarly && (ordered == nil || ordered.Estimate().Startup > worthEarly) {
+		first, err := s.early(r)
 		if err != nil {
 			return best{}, err
 		}

@@ -37,14 +37,13 @@ func (s *Search) nearest(q *logical.Query, otherwise func() (plan.Node, error)) 
 	if c == nil {
 		return nil, nil
 	}
-	anew := s.checkpoint()
 	all, err := otherwise()
 	if err != nil {
 		return nil, err
 	}
 	before, scans := maps.Clone(s.plan.Subplans), s.opts.NoSeqScan
 	s.opts.NoSeqScan = true // how many rows a circle has nobody knows, but without an index it is of no use
-	within, err := anew(func() (plan.Node, error) { return s.selectQuery(c) })
+	within, err := s.selectQuery(c)
 	s.opts.NoSeqScan = scans
 	if err != nil {
 		return nil, err

@@ -238,8 +238,8 @@ func (s *Search) resolve() {
 	}
 }
 
-// mostBet is how many times the cost of the cheapest plan with its sort another one may have, if all of its rows had to be read,
-// that is to be left early: the first rows may be far, or many of them equal.
+// mostBet is how many times its gain a plan that is to be left early may lose if all of its rows have to be read: the first rows
+// may be far, or many of them equal.
 const mostBet = 100
 
 // prefer chooses between the cheapest node and the best that gives its rows as the query
@@ -260,7 +260,7 @@ func (s *Search) prefer(node, ordered plan.Node) plan.Node {
 	case len(s.wanted.keys) > 0:
 		otherwise = n.Total + s.sortCost(n.Rows, s.wanted.top)
 	}
-	if s.part(ordered) < otherwise && ordered.Estimate().Total <= max(n.Total, otherwise)*mostBet {
+	if gain := otherwise - s.part(ordered); gain > 0 && ordered.Estimate().Total <= max(n.Total, otherwise)+gain*mostBet {
 		return ordered
 	}
 	return node

@@ -158,7 +158,7 @@ func New(snapshot catalog.Snapshot, stats stat.Source, opts Options) *Search {
 	return &Search{opts: opts, cost: opts.Costs, catalog: snapshot, stats: stats, ctes: map[*logical.CTE]*plan.CTE{},
 		tables: map[*logical.CTE]*plan.RecursiveUnion{}, columns: map[expr.ColumnID]estimate.Column{},
 		needed: map[expr.ColumnID]bool{}, pulled: map[*logical.Query]bool{}, nextID: ownIDs, outputOf: map[plan.Node]map[expr.ColumnID]bool{},
-		indexes: map[*plan.Scan][]*plan.Scan{}, shares: map[condList]float64{}, rounds: map[*plan.RecursiveUnion]bool{}, owned: map[*logical.TableRef]map[expr.ColumnID]bool{}, choices: newChoices(nil)}
+		indexes: map[*plan.Scan][]*plan.Scan{}, shares: map[condList]float64{}, rounds: map[*plan.RecursiveUnion]bool{}, owned: map[*logical.TableRef]map[expr.ColumnID]bool{}, choices: newChoices()}
 }
 
 // Plan plans a statement.
@@ -219,7 +219,7 @@ func (s *Search) subplans(e expr.Expr) error {
 			return failed == nil
 		}
 		if _, done := s.plan.Subplans[sub]; !done {
-			anew, reads := s.checkpoint(), s.roundReads
+			reads := s.roundReads
 			q := sub.Query.(*logical.Query)
 			if sub.Kind == expr.Exists {
 				q = soon(q, logical.Soon{Rows: 1})
@@ -236,7 +236,7 @@ func (s *Search) subplans(e expr.Expr) error {
 			if s.plan.Subplans[sub] = p; s.roundReads > reads {
 				return true
 			}
-			if p.Set, failed = s.set(sub, root, anew); failed != nil {
+			if p.Set, failed = s.set(sub, root); failed != nil {
 				return false
 			}
 			if p.Set == nil {
@@ -353,7 +353,7 @@ func (s *Search) query(q *logical.Query) (plan.Node, error) {
 	var err error
 	switch {
 	case q.Change != nil:
-		return s.change(q)
+		return s.contained(q, func() (plan.Node, error) { return s.change(q) })
 	case q.SetOp != nil:
 		node, err = s.setOp(q)
 	case q.Command == logical.Values:
@@ -693,14 +693,6 @@ func (m *mentions) add(id expr.ColumnID) {
 		*m = append(*m, make(mentions, more)...)
 	}
 	(*m)[id]++
-}
-
-// named is how many columns are named at all.
-func (m mentions) named() (n int) {
-	for _, times := range m {
-		n += min(int(times), 1)
-	}
-	return n
 }
 
 func (m mentions) of(id expr.ColumnID) int {

@@ -18,12 +18,14 @@ import (
 // DISTINCT, ORDER BY, LIMIT.
 func (s *Search) selectQuery(q *logical.Query) (plan.Node, error) {
 	q = s.ranked(s.limited(rewrite.Windows(rewrite.Steady(rewrite.Outer(rewrite.Having(q))))))
-	node, err := s.joinedSelect(q)
-	if err != nil {
-		return nil, err
-	}
-	s.dearest = max(s.dearest, node.Estimate().Total)
-	return s.eager(q, node)
+	return s.contained(q, func() (plan.Node, error) {
+		node, err := s.joinedSelect(q)
+		if err != nil {
+			return nil, err
+		}
+		s.dearest = max(s.dearest, node.Estimate().Total)
+		return s.eager(q, node)
+	})
 }
 
 // joinedSelect plans one whose relations are all joined before they are grouped.

@@ -12,16 +12,16 @@ import (
 
 // set finds out whether a subquery within an expression can be answered by looking the
 // row's values up among rows that do not depend on it: x = ANY and x <> ALL of an
-// uncorrelated query, and EXISTS that is tied to the row by equalities alone. anew was taken before root was planned.
-func (s *Search) set(sub *expr.Subquery, root plan.Node, anew replanning) (*plan.Set, error) {
+// uncorrelated query, and EXISTS that is tied to the row by equalities alone.
+func (s *Search) set(sub *expr.Subquery, root plan.Node) (*plan.Set, error) {
 	if volatileQuery(sub) {
 		return nil, nil
 	}
 	switch sub.Kind {
 	case expr.Exists:
-		return s.existsSet(sub, root, anew)
+		return s.existsSet(sub, root)
 	case expr.Scalar:
-		return s.valueSet(sub, root, anew)
+		return s.valueSet(sub, root)
 	}
 	if sub.Kind != expr.Any && sub.Kind != expr.All || len(sub.Outer) > 0 || len(sub.Tests) != 1 {
 		return nil, nil
@@ -52,7 +52,7 @@ func volatileQuery(sub *expr.Subquery) bool {
 }
 
 // existsSet takes the equalities with the row's columns out of the subquery.
-func (s *Search) existsSet(sub *expr.Subquery, root plan.Node, anew replanning) (*plan.Set, error) {
+func (s *Search) existsSet(sub *expr.Subquery, root plan.Node) (*plan.Set, error) {
 	q := s.queryOf(sub)
 	if len(q.Outer) == 0 || !s.simple(withoutTargets(q)) {
 		return nil, nil
@@ -61,12 +61,12 @@ func (s *Search) existsSet(sub *expr.Subquery, root plan.Node, anew replanning) 
 	if free == nil {
 		return nil, nil
 	}
-	return s.freeSet(free, left, q.Outer, root, anew)
+	return s.freeSet(free, left, q.Outer, root)
 }
 
 // valueSet does so of an aggregate over rows that are tied to the row at hand by equalities: it is
 // computed for all their values at once, in groups.
-func (s *Search) valueSet(sub *expr.Subquery, root plan.Node, anew replanning) (*plan.Set, error) {
+func (s *Search) valueSet(sub *expr.Subquery, root plan.Node) (*plan.Set, error) {
 	q := s.queryOf(sub)
 	if len(q.Outer) == 0 || !q.Grouped || len(q.Targets) != 1 || len(q.Outward) > 0 {
 		return nil, nil
@@ -87,7 +87,7 @@ func (s *Search) valueSet(sub *expr.Subquery, root plan.Node, anew replanning) (
 		free.GroupBy = append(free.GroupBy, t.Expr)
 	}
 	free.Targets = append(free.Targets, logical.Target{ID: s.newID(), Expr: q.Targets[0].Expr})
-	set, err := s.freeSet(free, left, q.Outer, root, anew)
+	set, err := s.freeSet(free, left, q.Outer, root)
 	if set != nil {
 		set.Values, set.None = true, without(root)
 	}
@@ -163,7 +163,7 @@ func (s *Search) untied(q *logical.Query) (free *logical.Query, left []expr.Expr
 const fewRuns = 3
 
 // freeSet plans the query of a set, if it does without the outer row.
-func (s *Search) freeSet(free *logical.Query, left []expr.Expr, outer []expr.ColumnID, root plan.Node, anew replanning) (*plan.Set, error) {
+func (s *Search) freeSet(free *logical.Query, left []expr.Expr, outer []expr.ColumnID, root plan.Node) (*plan.Set, error) {
 	set := map[expr.ColumnID]bool{}
 	s.collect(free, set)
 	for _, id := range outer {
@@ -171,7 +171,7 @@ func (s *Search) freeSet(free *logical.Query, left []expr.Expr, outer []expr.Col
 			return nil, nil
 		}
 	}
-	node, err := anew(func() (plan.Node, error) { return s.query(free) })
+	node, err := s.query(free)
 	if err != nil {
 		return nil, err
 	}
