@@ -257,6 +257,7 @@ type (
 		Base
 		Table   *desc.Relation
 		Alias   string
+		Ref     *logical.TableRef // that it is the scan of
 		Of      *logical.TableRef // the reference of which this table gives rows besides others, or nil
 		Numbers []int16           // of each output column; negative for system columns
 		Index   *desc.Relation    // nil: the rows in storage order

@@ -111,20 +111,11 @@ func (s *Search) direct(item logical.FromItem, tables map[*logical.TableRef]bool
 
 // mark makes the scan of a table give its row's key as a column.
 func (s *Search) mark(node plan.Node, t *logical.TableRef) (expr.ColumnID, bool) {
-	own := map[expr.ColumnID]bool{}
-	for _, c := range t.Cols {
-		own[c.ID] = true
-	}
 	var id expr.ColumnID
 	plan.Walk(node, func(n plan.Node) {
 		scan, ok := n.(*plan.Scan)
-		if !ok || scan.Bare || scan.Of != t && (scan.Of != nil || scan.Table.OID != t.Relation.OID || scan.Alias != t.Alias) {
+		if !ok || scan.Bare || scan.Of != t && scan.Ref != t {
 			return
-		}
-		for _, c := range scan.Out {
-			if !own[c.ID] && !scan.RowMark {
-				return
-			}
 		}
 		if scan.RowMark {
 			id = scan.Out[len(scan.Out)-1].ID

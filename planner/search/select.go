@@ -279,7 +279,7 @@ func (s *Search) byIndex(scan *plan.Scan) (list []*plan.Scan) {
 		if !can.Ordered && !byRow {
 			continue
 		}
-		n := &plan.Scan{Table: scan.Table, Alias: scan.Alias, Of: scan.Of, Numbers: scan.Numbers, Given: scan.Given, Places: scan.Places}
+		n := &plan.Scan{Table: scan.Table, Alias: scan.Alias, Ref: scan.Ref, Of: scan.Of, Numbers: scan.Numbers, Given: scan.Given, Places: scan.Places}
 		rows := s.rows(scan.Table)
 		n.Out, n.Est.Rows = scan.Out, s.selected(rows, scan.Given)
 		if n, ok, err := s.indexPath(f, index, n, scan.Given, own, rows); err == nil && n != nil && (ok || !byRow) {

@@ -320,7 +320,7 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	read, numbers := s.readColumns(f)
 	places, selected := s.places(table), s.selected(rows, conds)
 	base := func() *plan.Scan {
-		n := &plan.Scan{Table: table, Alias: f.Alias, Of: f.Of, Numbers: numbers, Given: conds, Places: places}
+		n := &plan.Scan{Table: table, Alias: f.Alias, Ref: f, Of: f.Of, Numbers: numbers, Given: conds, Places: places}
 		n.Out, n.Est.Rows = read, selected
 		return n
 	}

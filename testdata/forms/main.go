@@ -159,7 +159,7 @@ func (g grammar) question() (q question) {
 func (q question) ask(ctx context.Context, c *pgconn.PgConn, most float64) (millis float64, answer string) {
 	must := func(sql string) {
 		if err := c.Exec(ctx, sql).Close(); err != nil {
-			log.Fatal(err)
+			log.Fatalf("%v after %s %q", err, q.sql, q.params)
 		}
 	}
 	defer must("deallocate all")
@@ -195,7 +195,7 @@ func written(r *pgconn.Result) string {
 	if e := (*pgconn.PgError)(nil); errors.As(r.Err, &e) {
 		return "error " + e.Code
 	} else if r.Err != nil {
-		log.Fatal(r.Err)
+		return r.Err.Error()
 	}
 	var rows []string
 	for _, row := range r.Rows {
