@@ -42,8 +42,9 @@ func (s *Search) optionals(leaves []logical.FromItem, conds []expr.Expr) ([]logi
 		if !s.free(o, leaves, i, conds) {
 			continue
 		}
-		rest := append(leaves[:i:i], leaves[i+1:]...)
-		leaves, conds = s.flatten(o.left, rest, conds)
+		later := leaves[i+1:] // they stay behind it, since they may be LATERAL to it
+		leaves, conds = s.flatten(o.left, leaves[:i:i], conds)
+		leaves = append(leaves, later...)
 		found = append([]optional{o}, found...)
 		i-- // another one is in its place
 	}
