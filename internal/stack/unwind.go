@@ -17,14 +17,15 @@ const patience = 100 * time.Millisecond
 type watch struct {
 	goroutine uintptr
 	interrupt func() error
-	timer     *time.Timer
-	over      bool // under due's lock
+	old       bool // a tick has seen it
 }
 
-// due are the watches whose goroutines are to ask. Mostly there is none.
-var due struct {
+// watches are those of now. One timer serves them all, since to set one for each costs a tenth of a small statement's planning.
+var watches struct {
 	sync.Mutex
-	list atomic.Pointer[[]*watch]
+	all     []*watch
+	ticking bool
+	due     atomic.Pointer[[]*watch] // whose goroutines are to ask; mostly nil
 }
 
 // unwinding is the panic that carries the error of a watch to its Interruptible.
@@ -40,15 +41,9 @@ func Interruptible[T any](interrupt func() error, work func() (T, error)) (resul
 	if interrupt == nil || w.goroutine == 0 {
 		return work()
 	}
-	w.timer = time.AfterFunc(patience, func() { w.set(true, false) })
-	done := false
+	w.begin()
 	defer func() {
-		if fired := !w.timer.Stop(); fired {
-			w.set(false, true)
-		}
-		if done {
-			return
-		}
+		w.end()
 		p := recover()
 		if u, ok := p.(unwinding); ok && u.of == w {
 			err = u.err
@@ -56,49 +51,76 @@ func Interruptible[T any](interrupt func() error, work func() (T, error)) (resul
 			panic(p)
 		}
 	}()
-	result, err = work()
-	done = true
-	return result, err
+	return work()
 }
 
-// set puts a watch among those that are due, or takes it out, perhaps for good.
-func (w *watch) set(isDue, over bool) {
-	due.Lock()
-	defer due.Unlock()
-	var list []*watch
-	if old := due.list.Load(); old != nil {
-		list = slices.DeleteFunc(slices.Clone(*old), func(other *watch) bool { return other == w })
+func (w *watch) begin() {
+	watches.Lock()
+	defer watches.Unlock()
+	if watches.all = append(watches.all, w); !watches.ticking {
+		watches.ticking = true
+		time.AfterFunc(patience, tick)
 	}
-	if w.over = w.over || over; isDue && !w.over {
-		list = append(list, w)
+}
+
+func (w *watch) end() {
+	watches.Lock()
+	defer watches.Unlock()
+	watches.all = slices.DeleteFunc(watches.all, w.is)
+	w.excuse()
+}
+
+func (w *watch) is(other *watch) bool { return other == w }
+
+// tick makes the watches due that were there at the tick before.
+func tick() {
+	watches.Lock()
+	defer watches.Unlock()
+	var due []*watch
+	for _, w := range watches.all {
+		if w.old {
+			due = append(due, w)
+		}
+		w.old = true
 	}
+	setDue(due)
+	if watches.ticking = len(watches.all) > 0; watches.ticking {
+		time.AfterFunc(patience, tick)
+	}
+}
+
+// excuse takes a watch from those that are due. The lock is held.
+func (w *watch) excuse() {
+	if due := watches.due.Load(); due != nil {
+		setDue(slices.DeleteFunc(slices.Clone(*due), w.is))
+	}
+}
+
+func setDue(list []*watch) {
 	if len(list) == 0 {
-		due.list.Store(nil)
+		watches.due.Store(nil)
 	} else {
-		due.list.Store(&list)
+		watches.due.Store(&list)
 	}
 }
 
 // Poll is where Interruptible may leave its work. Elsewhere it does nothing.
 func Poll() {
-	if due.list.Load() != nil {
-		ask()
+	if due := watches.due.Load(); due != nil {
+		ask(*due)
 	}
 }
 
-func ask() {
-	list := due.list.Load()
-	if list == nil {
-		return
-	}
-	for _, w := range *list {
+func ask(due []*watch) {
+	for _, w := range due {
 		if w.goroutine != self() {
 			continue
 		}
 		if err := w.interrupt(); err != nil {
 			panic(unwinding{w, err})
 		}
-		w.set(false, false)
-		w.timer.Reset(patience)
+		watches.Lock()
+		w.excuse()
+		watches.Unlock()
 	}
 }

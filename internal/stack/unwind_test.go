@@ -40,7 +40,7 @@ func TestInterruptible(t *testing.T) {
 	if err != stop || asked != 3 {
 		t.Errorf("got %v after %d questions", err, asked)
 	}
-	if list := due.list.Load(); list != nil {
+	if list := watches.due.Load(); list != nil {
 		t.Errorf("%d watches are left", len(*list))
 	}
 }
