@@ -343,14 +343,13 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 			return false
 		}
 		moved := make([]plan.SortKey, 0, len(keys))
-		layout := plan.Layout(n.Out)
 		for _, k := range keys {
 			c, collation := orderColumn(k.Expr)
 			if c == nil || collation != c.C {
 				return false
 			}
-			place, ok := layout[c.ID]
-			if !ok {
+			place := placeIn(n.Out, c.ID)
+			if place < 0 {
 				return false
 			}
 			if k.Expr = n.Exprs[place]; !same(n.Input, k.Expr) {
@@ -384,14 +383,13 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 		return begins(n.Order, keys, nulls)
 	case *plan.Aggregate:
 		moved := make([]plan.SortKey, 0, len(keys))
-		layout := plan.Layout(n.Out[:len(n.Keys)])
 		for _, k := range keys {
 			c, ok := k.Expr.(*expr.Column)
 			if !ok {
 				return false
 			}
-			place, ok := layout[c.ID]
-			if !ok || !slices.Contains(n.Sorted, place) {
+			place := placeIn(n.Out[:len(n.Keys)], c.ID)
+			if !slices.Contains(n.Sorted, place) {
 				return false
 			}
 			k.Expr = n.Keys[place]
@@ -419,6 +417,11 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 		return sortedWithin(n.Left, moved, nulls, most)
 	}
 	return false
+}
+
+// placeIn is where a column is among some, or -1.
+func placeIn(columns []plan.Column, id expr.ColumnID) int {
+	return slices.IndexFunc(columns, func(c plan.Column) bool { return c.ID == id })
 }
 
 // oneRow tells a node that gives one row at most.

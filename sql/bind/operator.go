@@ -42,10 +42,11 @@ func (b *Binder) operatorsNamed(name string) []*function.Operator {
 		name = name[i+1:]
 	}
 	own, users := b.Functions.OperatorsNamed(name), b.Functions.UsersOperators(name)
-	if users == nil && slices.Contains(path, types.PgCatalog) {
+	onPath := func(op *function.Operator) bool { return slices.Contains(path, op.Schema) }
+	if !slices.ContainsFunc(users, onPath) && slices.Contains(path, types.PgCatalog) {
 		return own
 	}
-	var all []*function.Operator
+	all := make([]*function.Operator, 0, len(own)+len(users))
 	for _, schema := range path {
 		if schema == b.TempSchema && len(path) > 1 { // as functionsNamed
 			continue
