@@ -169,7 +169,7 @@ func (d *accessDuel) step(step accessfuzz.Step, try bool) (kind, difference stri
 		}
 		return "functions saw more rows", differing(our, their)
 	}
-	if release(d.sides[1].conn.ParameterStatus("server_version")) < 150020 && slices.ContainsFunc(ourRest, recent.MatchString) && !slices.ContainsFunc(theirRest, recent.MatchString) {
+	if release(d.sides[1].conn.ParameterStatus("server_version")) < 150020 && slices.ContainsFunc(ours, recent.MatchString) && !slices.ContainsFunc(theirs, recent.MatchString) {
 		return older, ""
 	}
 	if code == "42501" && wanted == code && strings.Contains(step.SQL, "DROP OWNED BY") {
