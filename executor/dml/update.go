@@ -425,8 +425,8 @@ func (c *Change) touch(key []byte) {
 	c.env.Touched[string(key)] = true
 }
 
-// target is the table that a held row is of, and the row by its columns: as it was read, or for
-// a table that the statement does not name itself all of it, which may be more.
+// target is the table that a held row is of, and the row by its columns: as it was read, or from the store
+// where the input does not give it.
 func (c *Change) target(row *vector.Batch, h held) (*target, []*vector.Vector, error) {
 	w, err := c.targetOf(h.key)
 	if err != nil {

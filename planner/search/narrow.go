@@ -19,8 +19,8 @@ func (s *Search) narrow(q *logical.Query, f *logical.SubqueryRef, conds []expr.E
 	})
 }
 
-// narrowTrying is narrow for a plan that tests tried before it reads the subquery. More conditions pass a barrier then, as
-// at > now() - interval '1 day' does: if its value fails, it fails whatever rows are hidden.
+// narrowTrying also lets conditions with computed values pass a barrier: at > now() - interval '1 day'. The plan has to test tried
+// before it reads the subquery. A value that fails does so there, whatever rows are hidden.
 func (s *Search) narrowTrying(f *logical.SubqueryRef, conds []expr.Expr) (out *logical.Query, rest, tried []expr.Expr) {
 	needs := map[expr.Expr][]expr.Expr{}
 	out, rest = push(f.Query, f, conds, func(c expr.Expr) (ok bool) {
@@ -39,14 +39,14 @@ func (s *Search) narrowTrying(f *logical.SubqueryRef, conds []expr.Expr) (out *l
 
 // push puts conditions into a subquery; behind a barrier those that may pass it.
 func push(q *logical.Query, f *logical.SubqueryRef, conds []expr.Expr, passes func(expr.Expr) bool) (out *logical.Query, rest []expr.Expr) {
-	safe := conds
+	passing := conds
 	if f.Barrier {
-		safe = slices.DeleteFunc(slices.Clone(conds), func(c expr.Expr) bool { return !passes(c) })
+		passing = slices.DeleteFunc(slices.Clone(conds), func(c expr.Expr) bool { return !passes(c) })
 	}
-	out, rest = rewrite.Push(q, f.Cols, safe)
-	if len(safe) < len(conds) { // in their order
+	out, rest = rewrite.Push(q, f.Cols, passing)
+	if len(passing) < len(conds) { // in their order
 		left := rest
-		rest = slices.DeleteFunc(slices.Clone(conds), func(c expr.Expr) bool { return slices.Contains(safe, c) && !slices.Contains(left, c) })
+		rest = slices.DeleteFunc(slices.Clone(conds), func(c expr.Expr) bool { return slices.Contains(passing, c) && !slices.Contains(left, c) })
 	}
 	return out, rest
 }
