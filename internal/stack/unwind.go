@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"datapunk/internal/room"
 )
 
 // Binding and planning have hundreds of loops over a statement's parts, and any two of them within each other can take hours. They
@@ -34,8 +36,8 @@ type unwinding struct {
 	err error
 }
 
-// Interruptible does work that only computes. If that takes long, it is left at its next Poll once interrupt gives an error. So work
-// may hold nothing at a Poll that no defer gives back.
+// Interruptible does work that only computes. If that takes long, it is left at its next Poll once interrupt gives an error or
+// memory has run out. So work may hold nothing at a Poll that no defer gives back.
 func Interruptible[T any](interrupt func() error, work func() (T, error)) (result T, err error) {
 	w := &watch{goroutine: self(), interrupt: interrupt}
 	if interrupt == nil || w.goroutine == 0 {
@@ -116,7 +118,11 @@ func ask(due []*watch) {
 		if w.goroutine != self() {
 			continue
 		}
-		if err := w.interrupt(); err != nil {
+		err := w.interrupt()
+		if err == nil {
+			err = room.For(room.Large) // views that each read the one below twice double what is bound with each level
+		}
+		if err != nil {
 			panic(unwinding{w, err})
 		}
 		watches.Lock()

@@ -2,6 +2,7 @@ package servertest
 
 import (
 	"context"
+	"fmt"
 	"io"
 	"runtime/debug"
 	"strings"
@@ -16,7 +17,12 @@ func TestRoom(t *testing.T) {
 	ctx := context.Background()
 	c := connect(t, Start(t))
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(400 << 20))
+	doubling := "WITH w0 AS (SELECT 1 AS a)"
+	for i := range 40 {
+		doubling += fmt.Sprintf(", w%d AS NOT MATERIALIZED (SELECT x.a FROM w%d x, w%[2]d y)", i+1, i)
+	}
 	for _, sql := range []string{
+		doubling + " SELECT * FROM w40",
 		"SELECT length(repeat('x', 900000000))",
 		"SELECT length(rpad('x', 250000000, 'ab'))",
 		"SELECT length(replace(repeat('x', 5000000), 'x', repeat('y', 100)))",

@@ -382,6 +382,7 @@ func (b *Binder) newQuery(parent *scope) *query {
 
 // goesOn gives an error if the statement has been cancelled, or the stack is used up. It is asked for each query, and now and then for an expression.
 func (b *Binder) goesOn() error {
+	stack.Poll()
 	if b.Interrupt != nil {
 		if err := b.Interrupt(); err != nil {
 			return err

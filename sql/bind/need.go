@@ -12,9 +12,10 @@ import (
 
 // needs are what a statement needs, one for each mention of a relation. All binders of the statement share them.
 type needs struct {
-	list []*logical.Need
-	with []withQuery
-	open []int // those of with that are being bound, each within the one before
+	list   []*logical.Need
+	with   []withQuery
+	places map[*logical.CTE]int // in with
+	open   []int                // those of with that are being bound, each within the one before
 	// policies are what those of a table need, by the mention of the table.
 	policies map[*logical.Need][]*logical.Need
 	// query: the statement is one, whose needs are checked when it runs.
@@ -37,16 +38,18 @@ func (n *needs) begin() {
 func (n *needs) end(cte *logical.CTE) {
 	last := len(n.open) - 1
 	w := &n.with[n.open[last]]
+	if n.places == nil {
+		n.places = map[*logical.CTE]int{}
+	}
+	n.places[cte] = n.open[last]
 	n.open = n.open[:last]
 	w.cte, w.to = cte, len(n.list)
 }
 
 // read notes that a query reads one of WITH.
 func (n *needs) read(cte *logical.CTE) {
-	for i := range n.with {
-		if n.with[i].cte == cte && len(n.open) > 0 {
-			n.with[i].by = n.open[len(n.open)-1]
-		}
+	if i, ok := n.places[cte]; ok && len(n.open) > 0 {
+		n.with[i].by = n.open[len(n.open)-1]
 	}
 }
 
