@@ -34,7 +34,7 @@ func tellBest(n *plan.Sort) {
 	in := n.Input
 	key, plain := n.Keys[0].Expr.(*expr.Column)
 	if p, ok := in.(*plan.Project); ok && plain {
-		at := slices.IndexFunc(p.Out, func(c plan.Column) bool { return c.ID == key.ID })
+		at := placeIn(p.Out, key.ID)
 		if at < 0 || slices.ContainsFunc(p.Exprs, func(e expr.Expr) bool { _, plain := e.(*expr.Column); return !plain }) {
 			return
 		}
@@ -44,7 +44,7 @@ func tellBest(n *plan.Sort) {
 	if !ok || !plain {
 		return
 	}
-	if at := slices.IndexFunc(scan.Out, func(c plan.Column) bool { return c.ID == key.ID }); at >= 0 && at < len(scan.Numbers) {
+	if at := placeIn(scan.Out, key.ID); at >= 0 && at < len(scan.Numbers) {
 		n.Best = &plan.Best{Place: at, Desc: n.Keys[0].Desc, NullsFirst: n.Keys[0].NullsFirst}
 		scan.Best = n.Best
 	}

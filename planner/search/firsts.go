@@ -43,7 +43,7 @@ func (s *Search) tellFirsts(n plan.Node) {
 
 // numbering is the window whose rows a column numbers, if its functions do nothing else; or nil.
 func numbering(n plan.Node, column expr.ColumnID) *plan.Window {
-	at := slices.IndexFunc(n.Output(), func(c plan.Column) bool { return c.ID == column })
+	at := placeIn(n.Output(), column)
 	switch n := n.(type) {
 	case *plan.Project:
 		if at < 0 || n.Sets {

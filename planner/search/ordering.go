@@ -373,7 +373,7 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 		if len(keys) == 1 && !keys[0].Desc && len(n.Partition) == 0 {
 			if c, ok := keys[0].Expr.(*expr.Column); ok {
 				first := len(n.Out) - len(n.Calls)
-				if i := slices.IndexFunc(n.Out[first:], func(o plan.Column) bool { return o.ID == c.ID }); i >= 0 {
+				if i := placeIn(n.Out[first:], c.ID); i >= 0 {
 					return rising(n.Calls[i])
 				}
 			}
