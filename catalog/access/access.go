@@ -41,6 +41,9 @@ var Methods = map[string]*Method{
 
 // Kind is by what an index is kept: that of its method, but what is searched for words is always kept as for gin.
 func Kind(x *desc.IndexDef) index.Kind {
+	if x.Method == "btree" { // the planner asks this very often
+		return btree.Kind{}
+	}
 	if x.Method == "gist" && slices.ContainsFunc(x.Keys, func(k desc.IndexKey) bool { return k.Type == types.OIDTsvector || k.Support != "" }) {
 		return inverted.Kind{}
 	}

@@ -19,7 +19,7 @@ func (s *Search) inOrder(a *plan.Aggregate) {
 	if !ok || scan.Index != nil {
 		return
 	}
-	for _, n := range s.indexed(scan) {
+	for n := range s.indexed(scan) {
 		if n.Index.OID != n.Table.Primary || n.Reverse {
 			continue
 		}

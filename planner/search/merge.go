@@ -77,10 +77,8 @@ func (s *Search) mergeJoins(left, right plan.Node, on []expr.Expr, pairs []pair,
 	}{{left, lefts}, {right, rights}} {
 		add(runs(side.node, side.exprs))
 		if scan, ok := side.node.(*plan.Scan); ok {
-			for _, n := range s.indexed(scan) {
-				if !n.Reverse {
-					add(runs(n, side.exprs))
-				}
+			for _, n := range s.indexOrders(scan) {
+				add(scanRuns(n, side.exprs))
 			}
 		}
 	}
@@ -89,11 +87,23 @@ func (s *Search) mergeJoins(left, right plan.Node, on []expr.Expr, pairs []pair,
 		if hashed && len(o) < len(pairs) && slices.ContainsFunc(o, func(k mergeKey) bool { return !s.counted(pairs[k.pair]) }) {
 			continue // some keys alone may have any number of pairs: a hash join takes them all
 		}
+		if hashed && s.wanted == nil && (s.unsorted(left, keysBy(lefts, o)) == nil || s.unsorted(right, keysBy(rights, o)) == nil) {
+			continue
+		}
 		j := s.mergeJoin(left, right, on, pairs, o, rows)
 		if !hashed || !isSort(j.Left, left) && !isSort(j.Right, right) || s.wants(j) {
 			keep(j)
 		}
 	}
+}
+
+// keysBy are the keys by which one side of the pairs comes in an order.
+func keysBy(side []expr.Expr, order []mergeKey) []plan.SortKey {
+	keys := make([]plan.SortKey, len(order))
+	for i, k := range order {
+		keys[i] = plan.SortKey{Expr: side[k.pair], Desc: k.desc, NullsFirst: k.nullsFirst}
+	}
+	return keys
 }
 
 // counted tells whether it is known how many values one side of an equality has.
@@ -151,17 +161,29 @@ func (s *Search) mergeJoin(left, right plan.Node, on []expr.Expr, pairs []pair, 
 	return j
 }
 
-// arranged gives a node's rows in an order, nulls anywhere: as it is, by an index, or
-// sorted.
+// arranged gives a node's rows in an order, nulls anywhere: as it is, by an index, or sorted.
 func (s *Search) arranged(node plan.Node, keys []plan.SortKey) plan.Node {
+	ready := s.unsorted(node, keys)
+	if ready == node {
+		return node
+	}
+	return cheaper(s.sort(node, keys, nil), ready)
+}
+
+// unsorted does the same without a sort; nil if that cannot be.
+func (s *Search) unsorted(node plan.Node, keys []plan.SortKey) (best plan.Node) {
 	if sorted(node, keys, false) {
 		return node
 	}
-	best := plan.Node(s.sort(node, keys, nil))
-	if scan, ok := node.(*plan.Scan); ok {
-		for _, n := range s.indexed(scan) {
-			if n.Est.Total < best.Estimate().Total && sorted(n, keys, false) {
-				best = n
+	scan, ok := node.(*plan.Scan)
+	if !ok {
+		return nil
+	}
+	for _, way := range s.indexOrders(scan) {
+		n := *way
+		for _, n.Reverse = range [...]bool{false, true} {
+			if scanSorted(&n, keys, false) {
+				best = cheaper(best, s.along(scan, way, n.Reverse))
 			}
 		}
 	}
@@ -211,11 +233,10 @@ func runs(node plan.Node, exprs []expr.Expr) []mergeKey {
 		if n.Sets {
 			return nil
 		}
-		layout := plan.Layout(n.Out)
 		moved := make([]expr.Expr, len(exprs))
 		for i, e := range exprs {
 			if c, ok := e.(*expr.Column); ok {
-				if place, ok := layout[c.ID]; ok {
+				if place := placeIn(n.Out, c.ID); place >= 0 {
 					moved[i] = n.Exprs[place]
 				}
 			}

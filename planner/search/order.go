@@ -171,7 +171,7 @@ func (s *Search) orderedLeaf(node plan.Node) plan.Node {
 	if !ok {
 		return chosen
 	}
-	for _, n := range s.indexed(scan) {
+	for n := range s.indexed(scan) {
 		if s.wants(n) {
 			chosen = s.sooner(chosen, n)
 			if keys := s.wanted.keys; s.wanted.pieces && s.givenKeys(n) < len(keys) && !slices.ContainsFunc(keys, func(k plan.SortKey) bool { return !gives(n, k.Expr) }) {
@@ -604,12 +604,10 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		if kind == logical.Full && !fullJoinable(on, leftCols, rightCols) {
 			return nil, nil, pgerr.New(pgerr.FeatureNotSupported, "FULL JOIN is only supported with merge-joinable or hash-joinable join conditions")
 		}
-		j := &plan.Join{Method: plan.NestLoop, Left: left, Right: right, On: on, Ties: ties}
-		if lateral {
-			j.Params = s.params(right, leftCols)
-		}
+		j := plan.Join{Method: plan.NestLoop, Left: left, Right: right, On: on, Ties: ties}
 		again := l.Rows * (s.cost.KeptStart + r.Rows*s.cost.KeptRow) // the inner rows are kept after the first round
 		if lateral {
+			j.Params = s.params(right, leftCols)
 			j.Right, again = s.repeated(ask, right, l.Rows, r.Total, false)
 		}
 		j.Est.Startup = l.Startup
@@ -624,7 +622,9 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 		if !lateral && s.opts.NoMaterial {
 			j.Est.Total += cost.Disabled
 		}
-		keep(j)
+		if node == nil || s.wanted != nil || j.Est.Total < node.Estimate().Total {
+			keep(new(j))
+		}
 	}
 	if lateral && in != nil && s.mayPass(ask, node.Estimate().Total-l.Total) {
 		pass, err := s.joinLatest(kind, left, right, on, in, rows)

@@ -117,8 +117,8 @@ type Search struct {
 	pulled      map[*logical.Query]bool // the subqueries that were pulled up
 	copies      map[expr.ColumnID]usage // how columns stand in what replaces others, unless once and alone
 	outputOf    map[plan.Node]map[expr.ColumnID]bool
-	indexes     map[*plan.Scan][]*plan.Scan                  // indexed, kept
-	read        map[*plan.Scan][]*plan.Scan                  // of the scans that table has chosen: the ways by indexes that have an order
+	indexes     map[direction]*plan.Scan                     // along, kept
+	read        map[*plan.Scan][]*plan.Scan                  // byIndex, kept
 	shares      map[condList]float64                         // joined, kept
 	outside     map[plan.Node]outside                        // outsideOf, kept
 	rounds      map[*plan.RecursiveUnion]bool                // whose work tables the WITH query being planned reads
@@ -158,7 +158,7 @@ func New(snapshot catalog.Snapshot, stats stat.Source, opts Options) *Search {
 	return &Search{opts: opts, cost: opts.Costs, catalog: snapshot, stats: stats, ctes: map[*logical.CTE]*plan.CTE{},
 		tables: map[*logical.CTE]*plan.RecursiveUnion{}, columns: map[expr.ColumnID]estimate.Column{},
 		needed: map[expr.ColumnID]bool{}, pulled: map[*logical.Query]bool{}, nextID: ownIDs, outputOf: map[plan.Node]map[expr.ColumnID]bool{},
-		indexes: map[*plan.Scan][]*plan.Scan{}, shares: map[condList]float64{}, rounds: map[*plan.RecursiveUnion]bool{}, owned: map[*logical.TableRef]map[expr.ColumnID]bool{}, choices: newChoices()}
+		indexes: map[direction]*plan.Scan{}, read: map[*plan.Scan][]*plan.Scan{}, shares: map[condList]float64{}, rounds: map[*plan.RecursiveUnion]bool{}, owned: map[*logical.TableRef]map[expr.ColumnID]bool{}, choices: newChoices()}
 }
 
 // Plan plans a statement.

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"iter"
 	"maps"
 	"math"
 	"slices"
@@ -224,7 +225,7 @@ func (s *Search) ordered(node plan.Node, keys []plan.SortKey, q *logical.Query) 
 	}
 	best := scan.Est.Total + s.sortCost(scan.Est.Rows, top)
 	var chosen *plan.Scan
-	for _, n := range s.indexed(scan) {
+	for n := range s.indexed(scan) {
 		if total := n.Est.Total * share; total < best && sorted(n, keys, true) {
 			best, chosen = total, n
 		}
@@ -237,11 +238,37 @@ func (s *Search) ordered(node plan.Node, keys []plan.SortKey, q *logical.Query) 
 
 // indexed lists the ways to read what a scan reads by an index that gives an order,
 // forwards and backwards.
-func (s *Search) indexed(scan *plan.Scan) []*plan.Scan {
-	list, known := s.indexes[scan]
-	if known {
-		return list
+func (s *Search) indexed(scan *plan.Scan) iter.Seq[*plan.Scan] {
+	return func(yield func(*plan.Scan) bool) {
+		for _, way := range s.indexOrders(scan) {
+			if !yield(s.along(scan, way, false)) || !yield(s.along(scan, way, true)) {
+				return
+			}
+		}
 	}
+}
+
+// direction is one of those ways.
+type direction struct {
+	scan    *plan.Scan
+	index   *desc.Relation
+	reverse bool
+}
+
+// along makes a node of one of a scan's indexOrders.
+func (s *Search) along(scan, way *plan.Scan, reverse bool) *plan.Scan {
+	key := direction{scan, way.Index, reverse}
+	n := s.indexes[key]
+	if n == nil {
+		n = new(*way)
+		n.Out, n.Reverse = scan.Out, reverse
+		s.indexes[key] = n
+	}
+	return n
+}
+
+// indexOrders tell the order and the cost of each such index, read forwards. They are shared, and must not enter a plan.
+func (s *Search) indexOrders(scan *plan.Scan) []*plan.Scan {
 	h := s.scanHint(&logical.TableRef{Alias: scan.Alias, Of: scan.Of})
 	if h != nil {
 		defer s.obey(h)()
@@ -249,15 +276,7 @@ func (s *Search) indexed(scan *plan.Scan) []*plan.Scan {
 	if s.opts.NoIndexScan {
 		return nil
 	}
-	for _, n := range s.allowed(h, s.byIndex(scan), false) {
-		forth := *n
-		forth.Out = scan.Out
-		back := forth
-		back.Reverse = true
-		list = append(list, &forth, &back)
-	}
-	s.indexes[scan] = list
-	return list
+	return s.allowed(h, s.byIndex(scan), false)
 }
 
 // byIndex are the ways to read what a scan reads by each index that has an order: those that table found, or else anew.
@@ -265,6 +284,7 @@ func (s *Search) byIndex(scan *plan.Scan) (list []*plan.Scan) {
 	if found, ok := s.read[scan]; ok && (len(found) == 0 || slices.Equal(found[0].Numbers, scan.Numbers)) {
 		return found
 	}
+	defer func() { s.read[scan] = list }()
 	f := s.reference(scan)
 	own := s.ownColumns(f)
 	for _, oid := range scan.Table.Indexes {

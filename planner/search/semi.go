@@ -410,15 +410,19 @@ func (s *Search) halves(list []semi, rels []*relation, equal []class) (joined []
 
 // needs notes of which relations a half mentions columns, wherever these are at home.
 func (s *Search) needs(h *half, home map[expr.ColumnID]uint64) {
-	mentioned := map[expr.ColumnID]bool{}
 	for _, c := range h.on {
-		expr.Columns(c, mentioned)
+		expr.Mentions(c, func(id expr.ColumnID) bool {
+			h.needs |= home[id]
+			return false
+		})
 	}
-	for _, c := range s.outsideOf(h.right).columns {
-		mentioned[c.id] = true
-	}
-	for id := range mentioned {
-		h.needs |= home[id]
+	for _, relations := range home {
+		if relations&^h.needs != 0 { // the right side itself may mention them
+			for _, c := range s.outsideOf(h.right).columns {
+				h.needs |= home[c.id]
+			}
+			return
+		}
 	}
 }
 

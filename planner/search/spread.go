@@ -22,6 +22,9 @@ type asked struct {
 
 // follow finds what follows from known conditions for those columns that equalities tie to theirs.
 func (s *Search) follow(equalities, known []expr.Expr, of func(expr.ColumnID) bool) (f spread) {
+	if !slices.ContainsFunc(known, func(e expr.Expr) bool { c, _ := likened(e); return c != nil }) {
+		return f
+	}
 	var equal classes
 	var about map[int][]expr.Expr // the comparisons of each class
 	for _, e := range equalities {

@@ -83,9 +83,6 @@ func (s *Search) table(f *logical.TableRef, conds []expr.Expr) (plan.Node, error
 		}
 	}
 	if ordered != nil && !chosen.Unique {
-		if s.read == nil {
-			s.read = map[*plan.Scan][]*plan.Scan{}
-		}
 		s.read[chosen] = ordered
 	}
 	return chosen, nil
@@ -201,7 +198,7 @@ func (s *Search) lookup(f *logical.TableRef, conds, on []expr.Expr, outer map[ex
 			if some = some || found != nil; found != nil || err != nil || s.rows(m.Relation) > mostUnindexed {
 				return found, err
 			}
-			paths, _, err := s.paths(m, all, outer)
+			paths, _, err := s.paths(m, all, nil)
 			if err != nil || len(paths) == 0 {
 				return nil, err
 			}
@@ -284,7 +281,7 @@ func (s *Search) readColumns(f *logical.TableRef) (out []plan.Column, numbers []
 
 // paths lists the ways to read a table: in storage order, and by each index that a
 // condition or nothing but its order makes useful. outer are columns that a nested
-// loop provides. ordered are the ways by all indexes that have an order, of use or not.
+// loop provides: with them, storage order is left out. ordered are the ways by all indexes that have an order, of use or not.
 func (s *Search) paths(f *logical.TableRef, conds []expr.Expr, outer map[expr.ColumnID]bool) (out, ordered []*plan.Scan, err error) {
 	if out, ordered, err = s.cheapPaths(f, conds, outer); err != nil {
 		return nil, nil, err
@@ -324,14 +321,16 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 		n.Out, n.Est.Rows = read, selected
 		return n
 	}
-	seq := base()
-	seq.Filter = conds
 	within, ranges := s.unpruned(f, rows, conds, own)
-	seq.Est = plan.Estimate{Rows: selected, Total: s.throughout(f, within, len(numbers), len(conds)-ranges)}
+	best := s.throughout(f, within, len(numbers), len(conds)-ranges)
 	if s.opts.NoSeqScan {
-		seq.Est.Total += cost.Disabled
+		best += cost.Disabled
 	}
-	out = append(out, seq)
+	if outer == nil {
+		seq := base()
+		seq.Filter, seq.Est.Total = conds, best
+		out = append(out, seq)
+	}
 	if place := rowPlace(f); place != 0 && table.Primary == 0 && !s.opts.NoTidScan && slices.ContainsFunc(conds, func(c expr.Expr) bool { return mentionsAny(c, map[expr.ColumnID]bool{place: true}) }) {
 		n, ok, err := s.indexPath(f, plan.ByPlace, base(), conds, own, rows)
 		if err != nil {
@@ -353,15 +352,15 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 		if err != nil {
 			return nil, nil, err
 		}
-		if ok || n != nil && outer == nil && namesIndex(h) && access.Ability(index.Index).Ordered {
+		can := access.Ability(index.Index)
+		if ok || n != nil && outer == nil && namesIndex(h) && can.Ordered {
 			out = append(out, n)
 		}
-		if can := access.Ability(index.Index); n != nil && outer == nil && (can.Ordered || ok && can.ByRow) {
+		if n != nil && outer == nil && (can.Ordered || ok && can.ByRow) {
 			ordered = append(ordered, n)
 		}
 	}
-	best := out[0].Est.Total
-	for _, n := range out[1:] {
+	for _, n := range out {
 		best = min(best, n.Est.Total)
 	}
 	k := &keyFinder{Search: s, f: f, table: table, conds: conds, own: own, rows: rows, hint: h}

@@ -103,7 +103,7 @@ type Binder struct {
 	sql    string    // the whole text, for positions
 	nextID expr.ColumnID
 	// home tells which query a column belongs to.
-	home map[expr.ColumnID]*query
+	home byColumn[*query]
 	// records are the columns of columns of type record, where they are known.
 	records map[expr.ColumnID][]logical.Col
 	params  []*types.Type
@@ -133,7 +133,7 @@ type Binder struct {
 	acts   bool
 	copied bool // COPY sends what the statement returns
 	// ofRelation are the columns that relations in FROM offer, for privileges.
-	ofRelation map[expr.ColumnID]relationColumn
+	ofRelation byColumn[relationColumn]
 	// shown are the columns of subqueries that are a relation's unchanged, for RowDescription.
 	shown   map[expr.ColumnID]logical.Target
 	uses    map[types.OID]int // index into the outermost query's Uses
@@ -166,7 +166,7 @@ type relationColumn struct {
 
 // New makes a binder for a text.
 func New(sql string, options Options) *Binder {
-	return &Binder{Options: options, caller: options.User, sql: sql, home: map[expr.ColumnID]*query{}, outerAt: map[expr.ColumnID]int32{}, records: map[expr.ColumnID][]logical.Col{}, ofRelation: map[expr.ColumnID]relationColumn{},
+	return &Binder{Options: options, caller: options.User, sql: sql, home: byColumn[*query]{}, outerAt: map[expr.ColumnID]int32{}, records: map[expr.ColumnID][]logical.Col{}, ofRelation: byColumn[relationColumn]{},
 		params: append([]*types.Type(nil), options.Params...), uses: map[types.OID]int{}, needs: &needs{}}
 }
 
@@ -248,7 +248,7 @@ func (b *Binder) change(node *pg.Node, parent *scope) (*logical.Query, error) {
 // newColumn allots a column of a query.
 func (b *Binder) newColumn(q *query) expr.ColumnID {
 	b.nextID++
-	b.home[b.nextID] = q
+	b.home.set(b.nextID, q)
 	return b.nextID
 }
 

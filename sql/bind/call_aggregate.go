@@ -249,7 +249,7 @@ func (b *Binder) queriesOf(list []expr.Expr, depth int) []*query {
 		set := map[expr.ColumnID]bool{}
 		expr.Columns(e, set)
 		for id := range set {
-			if q := b.home[id]; q != nil && q.depth <= depth {
+			if q := b.home.of(id); q != nil && q.depth <= depth {
 				out = append(out, q)
 			}
 		}

@@ -207,7 +207,7 @@ func (b *Binder) newRow(q *query, change *logical.Change) error {
 		}
 		change.NewRow = append(change.NewRow, logical.Col{ID: b.newColumn(q), Name: c.Name, Type: b.Catalog.Type(c.Type), Mod: c.Mod,
 			Collation: c.Collation, Number: int16(i + 1), Of: rel.OID})
-		b.ofRelation[change.NewRow[len(change.NewRow)-1].ID] = relationColumn{rel, int16(i + 1), q.need}
+		b.ofRelation.set(change.NewRow[len(change.NewRow)-1].ID, relationColumn{rel, int16(i + 1), q.need})
 	}
 	for i := range rel.Columns {
 		if c := &rel.Columns[i]; c.Generated && !c.Dropped {
@@ -267,7 +267,7 @@ func (b *Binder) changed(parent *scope, with *pg.WithClause, command logical.Com
 		}
 		t.Cols, out.From = item.(*logical.SubqueryRef).Cols, []logical.FromItem{item}
 		for _, c := range t.Cols { // the same mention as the target
-			b.ofRelation[c.ID].need.Privilege = 0
+			b.ofRelation.of(c.ID).need.Privilege = 0
 		}
 		b.mentioned(t.Relation, t.Cols, s.q.need)
 		return s, out.Change, b.fromClause(s, sources)

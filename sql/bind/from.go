@@ -261,8 +261,8 @@ func (b *Binder) viewRef(s *scope, rel *desc.Relation, n *pg.RangeVar) (logical.
 			name, aliased = aliases[i], true
 		}
 		id := t.ID
-		b.home[id] = s.q
-		b.ofRelation[id] = relationColumn{rel, int16(i + 1), need}
+		b.home.set(id, s.q)
+		b.ofRelation.set(id, relationColumn{rel, int16(i + 1), need})
 		ref.Cols = append(ref.Cols, logical.Col{ID: id, Name: name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation(), Number: int16(i + 1), Aliased: aliased})
 	}
 	src := &source{name: scopeName(n, ref.Alias), schema: rel.Schema, cols: ref.Cols, item: ref, visible: true, named: true, reach: true}
@@ -366,7 +366,7 @@ func (b *Binder) rangeSubselect(s *scope, n *pg.RangeSubselect) (logical.FromIte
 		if i < len(aliases) {
 			name = aliases[i]
 		}
-		b.home[t.ID] = s.q
+		b.home.set(t.ID, s.q)
 		b.noteRecord(t.ID, t.Expr)
 		b.show(t.ID, t)
 		ref.Cols = append(ref.Cols, logical.Col{ID: t.ID, Name: name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation(), Number: int16(i + 1)})

@@ -87,7 +87,7 @@ func (b *Binder) looksBeside(s *scope, call expr.Expr) bool {
 	mentioned := map[expr.ColumnID]bool{}
 	expr.Columns(call, mentioned)
 	for id := range mentioned {
-		if b.home[id] == s.q {
+		if b.home.of(id) == s.q {
 			return true
 		}
 	}
@@ -134,7 +134,7 @@ func (b *Binder) inPlace(s *scope, q *logical.Query, f *logical.FunctionRef, row
 		if i < len(aliases) {
 			c.Name = aliases[i]
 		}
-		b.home[t.ID] = s.q
+		b.home.set(t.ID, s.q)
 		c.ID, c.Number, c.Mod, c.Collation = t.ID, int16(i+1), t.Expr.Mod(), t.Expr.Collation()
 		ref.Cols = append(ref.Cols, c)
 	}

@@ -360,12 +360,12 @@ func (c *groupCheck) check(e expr.Expr) error {
 		}
 		switch n := e.(type) {
 		case *expr.Column:
-			if c.b.home[n.ID] == c.q && c.q.outward(n.ID) == nil && !c.dependent(n) {
+			if c.b.home.of(n.ID) == c.q && c.q.outward(n.ID) == nil && !c.dependent(n) {
 				bad = c.b.at(c.ungrouped(n.ID, ""), n.Position-1)
 			}
 		case *expr.Subquery:
 			for _, id := range n.Outer {
-				if c.b.home[id] != c.q || c.q.outward(id) != nil {
+				if c.b.home.of(id) != c.q || c.q.outward(id) != nil {
 					continue
 				}
 				col := &expr.Column{ID: id}

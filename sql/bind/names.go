@@ -166,7 +166,7 @@ func (b *Binder) storedNode(node *pg.Node, cols []logical.Col) (expr.Expr, error
 	}
 	inner := *b
 	inner.stored = true
-	inner.ofRelation = map[expr.ColumnID]relationColumn{} // what a constraint reads, the user need not
+	inner.ofRelation = byColumn[relationColumn]{} // what a constraint reads, the user need not
 	inner.viewDepth++
 	inner.Routine, inner.Variables = nil, nil
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}, clause: inCheck}

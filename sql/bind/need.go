@@ -75,13 +75,13 @@ func (b *Binder) need(rel *desc.Relation, privilege desc.Privilege) *logical.Nee
 // mentioned says by which mention columns are read.
 func (b *Binder) mentioned(rel *desc.Relation, cols []logical.Col, need *logical.Need) {
 	for _, c := range cols {
-		b.ofRelation[c.ID] = relationColumn{rel, c.Number, need}
+		b.ofRelation.set(c.ID, relationColumn{rel, c.Number, need})
 	}
 }
 
 // needOrigin notes that the statement reads a column, if it is a relation's.
 func (b *Binder) needOrigin(id expr.ColumnID) {
-	if o := b.ofRelation[id]; o.need != nil {
+	if o := b.ofRelation.of(id); o.need != nil {
 		needColumn(o.need, o.number, desc.Select)
 	}
 }
@@ -142,8 +142,8 @@ func (q *query) needTarget(privilege desc.Privilege) {
 
 // needLocked notes that rows are locked of what an item of FROM reads.
 func (b *Binder) needLocked(cols []logical.Col) {
-	if len(cols) > 0 && b.ofRelation[cols[0].ID].need != nil {
-		b.ofRelation[cols[0].ID].need.Privilege |= desc.Update
+	if len(cols) > 0 && b.ofRelation.of(cols[0].ID).need != nil {
+		b.ofRelation.of(cols[0].ID).need.Privilege |= desc.Update
 	}
 }
 

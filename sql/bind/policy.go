@@ -235,7 +235,7 @@ func (b *Binder) policyCondition(q *query, rel *desc.Relation, cols []logical.Co
 		return nil, err
 	}
 	inner := *b
-	inner.stored, inner.sql, inner.ofRelation = true, text, map[expr.ColumnID]relationColumn{}
+	inner.stored, inner.sql, inner.ofRelation = true, text, byColumn[relationColumn]{}
 	inner.viewDepth++
 	inner.params, inner.Infer, inner.Routine, inner.Variables = nil, false, nil, nil
 	inner.policing = append(slices.Clip(b.policing), rel.OID)
@@ -379,7 +379,7 @@ func (b *Binder) secureLocked(t *logical.TableRef) (err error) {
 	b.as(t.Reader, func() {
 		seen := t.Secure
 		t.Secure = nil
-		err = b.secure(b.home[t.Cols[0].ID], t, "w")
+		err = b.secure(b.home.of(t.Cols[0].ID), t, "w")
 		t.Secure = append(t.Secure, seen...)
 	})
 	return err

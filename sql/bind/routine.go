@@ -165,14 +165,14 @@ func (b *Binder) cast(q *logical.Query, want []types.Field) (*logical.Query, err
 	default:
 		var around *scope
 		if len(q.Outer) > 0 { // a body put in place
-			around = &scope{q: b.home[q.Outer[0]]}
+			around = &scope{q: b.home.of(q.Outer[0])}
 		}
 		outer := b.newQuery(around)
 		ref := &logical.SubqueryRef{Query: q, Alias: "result"}
 		list = nil
 		for i, t := range visibleTargets(q) {
 			c := logical.Col{ID: t.ID, Name: t.Name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation(), Number: int16(i + 1)}
-			b.home[t.ID] = outer
+			b.home.set(t.ID, outer)
 			ref.Cols = append(ref.Cols, c)
 			list = append(list, logical.Target{ID: b.newColumn(outer), Name: t.Name, Expr: &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: t.ID, Name: t.Name}})
 		}

@@ -156,7 +156,7 @@ func (b *Binder) noteOuter(e expr.Expr, from *scope) {
 }
 
 func (b *Binder) noteColumn(id expr.ColumnID, from *scope) {
-	home := b.home[id]
+	home := b.home.of(id)
 	for q := from.q; q != nil && q != home; q = q.parent {
 		if !q.outer[id] {
 			q.outer[id] = true

@@ -62,7 +62,7 @@ func (b *Binder) finish(q *query) {
 func (b *Binder) outerOf(q *query, ids []expr.ColumnID) []expr.ColumnID {
 	var out []expr.ColumnID
 	for _, id := range ids {
-		if b.home[id] != q && !q.outer[id] {
+		if b.home.of(id) != q && !q.outer[id] {
 			out = append(out, id)
 		}
 	}

@@ -84,7 +84,7 @@ func (b *Binder) origin(s *scope, t *logical.Target) {
 			}
 		}
 	}
-	if o, ok := b.ofRelation[c.ID]; ok {
+	if o := b.ofRelation.of(c.ID); o.rel != nil {
 		t.Table, t.Column = o.rel.OID, o.number
 	} else if o, ok := b.shown[c.ID]; ok {
 		t.Table, t.Column = o.Table, o.Column

@@ -117,7 +117,7 @@ func (b *Binder) face(q *query, v *through, verb string) (*face, error) {
 		v.levels = levels
 	}
 	for _, c := range f.table.Cols {
-		b.home[c.ID] = q
+		b.home.set(c.ID, q)
 	}
 	q.volatile = q.volatile || query.Volatile
 	return f, nil
@@ -149,12 +149,12 @@ func (b *Binder) behind(f *face, v *through, l level, query *logical.Query, verb
 	put := func(e expr.Expr) expr.Expr { return e }
 	switch item := query.From[0].(type) {
 	case *logical.TableRef:
-		next.rel, f.table, item.Target, next.need = item.Relation, item, true, b.ofRelation[item.Cols[0].ID].need
+		next.rel, f.table, item.Target, next.need = item.Relation, item, true, b.ofRelation.of(item.Cols[0].ID).need
 		trace(item.Cols)
 		b.needs.unhidden(next.need)
 		v.levels = append(v.levels, next)
 	case *logical.SubqueryRef:
-		next.rel, next.need = item.View, b.ofRelation[item.Cols[0].ID].need
+		next.rel, next.need = item.View, b.ofRelation.of(item.Cols[0].ID).need
 		trace(item.Cols)
 		if b.insteadOf(item.View, v.verb) || b.ruledBehind(item.View, v.verb) {
 			f.table, f.view = &logical.TableRef{Relation: item.View, Alias: item.Alias, Cols: item.Cols}, item

@@ -265,7 +265,7 @@ func (b *Binder) frame(s *scope, def *pg.WindowDef, spec *logical.WindowSpec) er
 		expr.Columns(e, set)
 		mode := [...]string{logical.Range: "RANGE", logical.RowsMode: "ROWS", logical.Groups: "GROUPS"}[f.Mode]
 		for id := range set {
-			if b.home[id] == s.q {
+			if b.home.of(id) == s.q {
 				return nil, 0, b.errorf(location(node), pgerr.InvalidColumnReference, "argument of %s must not contain variables", mode)
 			}
 		}
