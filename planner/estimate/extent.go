@@ -47,6 +47,10 @@ func lying(env *function.Env, n *expr.Call) float64 {
 			return 0.01
 		case "@>", "<@", ">>=", "<<=":
 			return 0.005
+		case ">>", "<<": // of ranges they tell positions
+			if op.Restrict == networkEstimator {
+				return 0.005
+			}
 		}
 		return DefaultRange
 	}

@@ -1,6 +1,9 @@
 package estimate
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Union is how many values the parts of a table have together, each of which has some rows and values: as many as rows drawn from
 // one set of values would have, if the largest part is such a draw. So a few thousand customers stay a few thousand, however many
@@ -18,7 +21,7 @@ func Union(rows, distinct []float64) float64 {
 		return sum
 	}
 	values := drawnFrom(n, found)
-	return min(max(drawn(all, values), found), sum)
+	return min(max(drawn(all, values), slices.Max(distinct)), sum)
 }
 
 // neverTwice is the share of values among rows from which on they are taken to be all different.

@@ -132,9 +132,16 @@ func (s *Search) branches(q *logical.Query) (_ *logical.Query, merged bool) {
 		c, places := *b, visible(b)
 		c.OrderBy = slices.Clone(q.OrderBy)
 		for i, o := range q.OrderBy {
-			if o.Target >= len(places) {
-				fits = false
-				return b
+			if t := q.Targets[o.Target]; t.Junk {
+				key := computedBy(t.Expr, func(id expr.ColumnID) int {
+					return slices.IndexFunc(q.Targets, func(t logical.Target) bool { return t.ID == id })
+				}, func(at int) expr.Expr { return targetValue(b, places[at]) })
+				if key == nil || !unitesAll(b) && !s.plain(b) {
+					fits = false
+					return b
+				}
+				c.OrderBy[i].Target = s.hiddenTarget(&c, key)
+				continue
 			}
 			c.OrderBy[i].Target = places[o.Target]
 			x, y := q.Targets[o.Target].Expr, b.Targets[places[o.Target]].Expr

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"datapunk/planner/plan"
+	"datapunk/sql/eval"
+	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
 
@@ -42,7 +44,7 @@ func (s *Search) early(r *relation) (plan.Node, error) {
 		q.SetOp != nil && !unitesAll(&q) || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return !c.Inlined() }) {
 		return nil, nil
 	}
-	order := s.wantedOf(f)
+	order := s.wantedOf(&q, f.Cols)
 	switch {
 	case len(order) == 0 && len(s.wanted.keys) > 0:
 		return nil, nil
@@ -60,22 +62,71 @@ func (s *Search) early(r *relation) (plan.Node, error) {
 	if s.hurried--; err != nil || !s.wants(first) {
 		return nil, err
 	}
+	// A key that may fail is not computed for rows that a join leaves out, unless indexes show that it does not.
+	if slices.ContainsFunc(q.Targets[len(f.Query.Targets):], func(t logical.Target) bool { return !eval.Quiet(t.Expr) }) && sortedRows(first) > 0 {
+		return nil, nil
+	}
 	return first, nil
 }
 
-// wantedOf is the wanted order as an ORDER BY of a subquery, as far as its keys are the subquery's columns.
-func (s *Search) wantedOf(f *logical.SubqueryRef) (order []logical.Sort) {
+// wantedOf is the wanted order as an ORDER BY of a subquery, as far as its keys are the subquery's columns. A UNION ALL is
+// ordered by expressions of these too, for which it gets hidden targets.
+func (s *Search) wantedOf(q *logical.Query, cols []logical.Col) (order []logical.Sort) {
 	s.resolve()
-	places := visible(f.Query)
+	places := visible(q)
+	placeOf := func(id expr.ColumnID) int {
+		return slices.IndexFunc(cols[:min(len(cols), len(places))], func(c logical.Col) bool { return c.ID == id })
+	}
 	for _, k := range s.wanted.keys {
-		c, collation := orderColumn(k.Expr)
-		at := slices.IndexFunc(f.Cols, func(col logical.Col) bool { return c != nil && col.ID == c.ID && collation == c.C })
-		if at < 0 || at >= len(places) {
+		by := logical.Sort{Desc: k.Desc, NullsFirst: k.NullsFirst}
+		if c, collation := orderColumn(k.Expr); c != nil && collation == c.C && placeOf(c.ID) >= 0 {
+			by.Target = places[placeOf(c.ID)]
+		} else if key := computedBy(k.Expr, placeOf, func(at int) expr.Expr { return targetValue(q, places[at]) }); key != nil && unitesAll(q) {
+			by.Target = s.hiddenTarget(q, key)
+		} else {
 			break
 		}
-		order = append(order, logical.Sort{Target: places[at], Desc: k.Desc, NullsFirst: k.NullsFirst})
+		order = append(order, by)
 	}
 	return order
+}
+
+// computedBy is a key with the values that its columns stand for, which lie at places. It is nil if the key has no column, or one
+// without a place, or if it cannot be computed twice.
+func computedBy(key expr.Expr, placeOf func(expr.ColumnID) int, value func(place int) expr.Expr) expr.Expr {
+	some, all := false, true
+	key = expr.RewriteDown(key, func(e expr.Expr) expr.Expr {
+		c, ok := e.(*expr.Column)
+		if !ok {
+			return nil
+		}
+		if at := placeOf(c.ID); at >= 0 {
+			v := value(at)
+			some, all = true, all && v.Type() == c.T && v.Collation() == c.C
+			return v
+		}
+		all = false
+		return c
+	})
+	if !some || !all || expr.HasSubquery(key) || volatile(key) {
+		return nil
+	}
+	return key
+}
+
+// targetValue is how another target of a query names the value of one.
+func targetValue(q *logical.Query, place int) expr.Expr {
+	t := q.Targets[place]
+	if q.SetOp == nil || t.Junk {
+		return t.Expr
+	}
+	return &expr.Column{Typing: typing(t.Expr), ID: t.ID, Name: t.Name}
+}
+
+// hiddenTarget gives the copy of a query one more value to be ordered by, and tells its place.
+func (s *Search) hiddenTarget(q *logical.Query, key expr.Expr) int {
+	q.Targets = append(slices.Clip(q.Targets), logical.Target{ID: s.newID(), Expr: key, Junk: true})
+	return len(q.Targets) - 1
 }
 
 // sameWay tells whether two keys order by one target in one direction.

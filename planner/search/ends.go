@@ -7,7 +7,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
-	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -80,9 +79,7 @@ func (s *Search) tablesAlone(item logical.FromItem) bool {
 		if op := q.SetOp; op != nil {
 			return unitesAll(q) && q.Limit == nil && q.Offset == nil && len(q.CTEs) == 0 && query(op.Left) && query(op.Right)
 		}
-		nested := false
-		rewrite.Expressions(q, func(e expr.Expr) { nested = nested || expr.HasSubquery(e) }, func(*logical.Query) {})
-		return s.plain(q) && !nested && len(q.From) == 1 && s.tablesAlone(q.From[0])
+		return s.plain(q) && len(q.From) == 1 && s.tablesAlone(q.From[0])
 	}
 	switch f := item.(type) {
 	case *logical.TableRef:

@@ -150,3 +150,20 @@ func (p *parts) together(s *Search, f *logical.TableRef) {
 func keyOf(p *desc.PartitionDef, column int16) bool {
 	return p != nil && column > 0 && slices.ContainsFunc(p.Keys, func(k desc.PartitionKey) bool { return k.Column == column })
 }
+
+// united notes the same of the columns of a UNION, where its larger side has statistics.
+func (s *Search) united(op *logical.SetOp, out []plan.Column, left, right plan.Node) {
+	for i, c := range out {
+		larger, smaller := s.columns[left.Output()[i].ID], s.columns[right.Output()[i].ID]
+		larger.Rows, smaller.Rows = max(larger.Rows, left.Estimate().Rows), max(smaller.Rows, right.Estimate().Rows)
+		if larger.Rows < smaller.Rows {
+			larger, smaller = smaller, larger
+		}
+		if larger.Stats == nil {
+			continue
+		}
+		stats := *larger.Stats
+		stats.Distinct = estimate.Union([]float64{larger.Rows, smaller.Rows}, []float64{estimate.Distinct(larger), estimate.Distinct(smaller)})
+		s.columns[c.ID] = estimate.Column{Stats: &stats, Rows: larger.Rows + smaller.Rows, Part: true, Of: op, Env: larger.Env, ID: c.ID}
+	}
+}

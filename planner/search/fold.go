@@ -155,7 +155,7 @@ func sameBytes(n *expr.Cast) bool {
 // plainText tells the types whose text depends on no setting.
 func plainText(t *types.Type) bool {
 	switch t {
-	case types.Text, types.Varchar, types.Int2, types.Int4, types.Int8, types.NumericType, types.UUID, types.BoolType:
+	case types.Text, types.Varchar, types.Int2, types.Int4, types.Int8, types.NumericType, types.UUID, types.BoolType, types.Inet, types.Cidr, types.JSONB:
 		return true
 	}
 	return false

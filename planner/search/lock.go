@@ -40,6 +40,9 @@ func (s *Search) lockedQuery(q *logical.Query, node plan.Node, targets []logical
 	if node, err = s.project(node, targets); err != nil {
 		return nil, err
 	}
+	if q.SetOp != nil { // it gives no hidden targets
+		return node, nil
+	}
 	return trim(node, q.Targets), nil
 }
 

@@ -166,7 +166,11 @@ func (s *Search) count(e expr.Expr) (float64, bool) {
 	if e == nil {
 		return 0, false
 	}
-	return constant(s.valued([]expr.Expr{e})[0])
+	e = s.valued([]expr.Expr{e})[0]
+	if n, ok := constant(e); ok {
+		return n, true
+	}
+	return constant(s.fold(e))
 }
 
 // wants tells whether a node gives its rows as the query wants them, or nearly so.
@@ -344,15 +348,10 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 		}
 		moved := make([]plan.SortKey, 0, len(keys))
 		for _, k := range keys {
-			c, collation := orderColumn(k.Expr)
-			if c == nil || collation != c.C {
+			if k.Expr = projected(n, k.Expr); k.Expr == nil {
 				return false
 			}
-			place := placeIn(n.Out, c.ID)
-			if place < 0 {
-				return false
-			}
-			if k.Expr = n.Exprs[place]; !same(n.Input, k.Expr) {
+			if !same(n.Input, k.Expr) {
 				moved = append(moved, k)
 			}
 		}
@@ -607,4 +606,15 @@ func uniqueNotNull(n *plan.Scan) bool {
 		}
 	}
 	return true
+}
+
+// projected is a key over the columns of a projection as one over those of its input, or nil.
+func projected(n *plan.Project, key expr.Expr) expr.Expr {
+	if c, collation := orderColumn(key); c != nil && collation == c.C {
+		if place := placeIn(n.Out, c.ID); place >= 0 {
+			return n.Exprs[place]
+		}
+		return nil
+	}
+	return computedBy(key, func(id expr.ColumnID) int { return placeIn(n.Out, id) }, func(at int) expr.Expr { return n.Exprs[at] })
 }

@@ -479,10 +479,13 @@ func (s *Search) setOp(q *logical.Query) (plan.Node, error) {
 	}
 	var out []plan.Column
 	for _, t := range q.Targets {
-		out = append(out, plan.Column{ID: t.ID, Typing: typing(t.Expr), Name: t.Name})
+		if !t.Junk {
+			out = append(out, plan.Column{ID: t.ID, Typing: typing(t.Expr), Name: t.Name})
+		}
 	}
 	l, r := left.Estimate(), right.Estimate()
 	if op.Kind == logical.Union {
+		s.united(op, out, left, right)
 		a := &plan.Append{List: []plan.Node{left, right}}
 		// Nested UNION ALLs become one list.
 		if inner, ok := left.(*plan.Append); ok && (inner.Order != nil) == merged {
@@ -596,6 +599,9 @@ func (s *Search) limit(q *logical.Query, node plan.Node, keys []plan.SortKey) (p
 		}
 		l.Est = est
 		node = l
+	}
+	if q.SetOp != nil { // it gives no hidden targets
+		return node, nil
 	}
 	return trim(node, q.Targets), nil
 }

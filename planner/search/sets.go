@@ -153,7 +153,11 @@ func orderKeys(q *logical.Query) []plan.SortKey {
 	var keys []plan.SortKey
 	for _, o := range q.OrderBy {
 		t := q.Targets[o.Target]
-		keys = append(keys, plan.SortKey{Expr: &expr.Column{Typing: typing(t.Expr), ID: t.ID, Name: t.Name}, Desc: o.Desc, NullsFirst: o.NullsFirst})
+		key := expr.Expr(&expr.Column{Typing: typing(t.Expr), ID: t.ID, Name: t.Name})
+		if t.Junk && q.SetOp != nil { // no node gives it
+			key = t.Expr
+		}
+		keys = append(keys, plan.SortKey{Expr: key, Desc: o.Desc, NullsFirst: o.NullsFirst})
 	}
 	return keys
 }

@@ -16,3 +16,12 @@ EXPLAIN SELECT * FROM ev ORDER BY id LIMIT 5;
 EXPLAIN SELECT max(at) FROM ev;
 EXPLAIN SELECT * FROM feed ORDER BY film LIMIT 5;
 EXPLAIN SELECT film FROM credit UNION ALL SELECT kind FROM ev ORDER BY 1 LIMIT 5;
+CREATE INDEX ON credit (abs(film));
+CREATE INDEX ON ev (abs(kind));
+EXPLAIN SELECT * FROM feed ORDER BY abs(film) DESC LIMIT 5;
+EXPLAIN SELECT min(abs(film)) FROM (SELECT * FROM feed WHERE id NOT IN (SELECT id FROM ev1 WHERE at < 5)) f;
+EXPLAIN SELECT * FROM feed ORDER BY 100 / film LIMIT 5;
+EXPLAIN SELECT * FROM feed ORDER BY film LIMIT ('1' || '0')::int;
+-- The columns of a union have the statistics of its larger side.
+EXPLAIN SELECT * FROM feed f JOIN credit c ON c.id = f.id WHERE c.film = 3;
+EXPLAIN SELECT film, count(*) FROM feed GROUP BY film;
