@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes cmd/datapunk/cpu.pprof anew, by which `make build` inlines and lays out what runs often
-# (https://go.dev/doc/pgo): loading, pgbench in its three protocols, TPC-C and TPC-H, SECONDS_EACH (20) of each;
+# (https://go.dev/doc/pgo): loading, pgbench in its three protocols, TPC-C, TPC-H and planning, SECONDS_EACH (20) of each;
 # DATA: a directory with rows of TPC-H made before; BIN: a binary that was built with -trimpath.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -12,6 +12,7 @@ stop() {
 }
 trap stop EXIT
 "${GO:-go}" build -o "$dir/tpcc" ./testdata/tpcc
+"${GO:-go}" test -c -o "$dir/planning" ./server/servertest
 if [ -n "${BIN:-}" ]; then cp "$BIN" "$dir/datapunk"; else
   "${GO:-go}" build -trimpath -pgo=cmd/datapunk/cpu.pprof -o "$dir/datapunk" ./cmd/datapunk # no paths of this machine
 fi
@@ -37,6 +38,9 @@ tpch() {
     for q in testdata/tpch/queries/*.sql; do psql -qAt -f "$q"; done
   done
 }
+planning() {
+  (cd server/servertest && "$dir/planning" -test.run XXX -test.bench Planning -test.benchtime "$((seconds * 70))ms" -oracle "postgres:///postgres?host=$dir&port=5492&user=postgres")
+}
 load() {
   psql -q -f testdata/tpch/schema.sql
   for t in region nation part supplier partsupp customer orders lineitem; do psql -q -c "\\copy $t from '$rows/$t.tsv'"; done
@@ -52,6 +56,7 @@ for mode in simple extended prepared; do
   profile "write-$mode" pgbench -n -M $mode -c 8 -T "$seconds"
 done
 profile tpch tpch
+profile planning planning
 profile tpcc tpcc -time "${seconds}s" -seed 1 run
 # A profile names its binary. Dots take the place of the scratch directory, as many, since the length is written beside it.
 "${GO:-go}" tool pprof -proto "$dir"/*.pprof | gzip -d | LC_ALL=C sed "s|$dir|${dir//?/.}|g" | gzip -9n >cmd/datapunk/cpu.pprof

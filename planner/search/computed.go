@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/stat"
+	"datapunk/catalog/token"
 	"datapunk/planner/estimate"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -28,6 +29,9 @@ type storedKey struct {
 // describeComputed notes what is known of expressions over a table's columns.
 func (s *Search) describeComputed(f *logical.TableRef, known estimate.Column) {
 	note := func(text string, stats *stat.Column, number int16, unique bool) {
+		if slices.ContainsFunc(token.Columns(text), func(n int16) bool { c := columnOf(f.Cols, n); return c != nil && !s.needed[c.ID] }) {
+			return // the query cannot have it
+		}
 		e, err := s.storedOf(f, text)
 		if err != nil {
 			return

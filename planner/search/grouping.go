@@ -19,10 +19,11 @@ func (s *Search) inOrder(a *plan.Aggregate) {
 	if !ok || scan.Index != nil {
 		return
 	}
-	for n := range s.indexed(scan) {
-		if n.Index.OID != n.Table.Primary || n.Reverse {
+	for _, way := range s.indexOrders(scan, a.Keys) {
+		if way.Index.OID != way.Table.Primary {
 			continue
 		}
+		n := s.along(scan, way, false)
 		if by := adjacent(n, a.Keys); len(by) > 0 {
 			a.Input, a.Sorted = n, by
 		}

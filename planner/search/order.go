@@ -171,7 +171,7 @@ func (s *Search) orderedLeaf(node plan.Node) plan.Node {
 	if !ok {
 		return chosen
 	}
-	for n := range s.indexed(scan) {
+	for n := range s.indexed(scan, s.wanted.over(scan)) {
 		if s.wants(n) {
 			chosen = s.sooner(chosen, n)
 			if keys := s.wanted.keys; s.wanted.pieces && s.givenKeys(n) < len(keys) && !slices.ContainsFunc(keys, func(k plan.SortKey) bool { return !gives(n, k.Expr) }) {

@@ -118,7 +118,7 @@ type Search struct {
 	copies      map[expr.ColumnID]usage // how columns stand in what replaces others, unless once and alone
 	outputOf    map[plan.Node]map[expr.ColumnID]bool
 	indexes     map[direction]*plan.Scan                     // along, kept
-	read        map[*plan.Scan][]*plan.Scan                  // byIndex, kept
+	read        map[*plan.Scan][]*plan.Scan                  // indexOrders, kept
 	shares      map[condList]float64                         // joined, kept
 	outside     map[plan.Node]outside                        // outsideOf, kept
 	rounds      map[*plan.RecursiveUnion]bool                // whose work tables the WITH query being planned reads

@@ -1,13 +1,10 @@
 package search
 
 import (
-	"iter"
 	"maps"
 	"math"
 	"slices"
 
-	"datapunk/catalog/access"
-	"datapunk/catalog/desc"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
@@ -225,7 +222,7 @@ func (s *Search) ordered(node plan.Node, keys []plan.SortKey, q *logical.Query) 
 	}
 	best := scan.Est.Total + s.sortCost(scan.Est.Rows, top)
 	var chosen *plan.Scan
-	for n := range s.indexed(scan) {
+	for n := range s.indexed(scan, keys) {
 		if total := n.Est.Total * share; total < best && sorted(n, keys, true) {
 			best, chosen = total, n
 		}
@@ -234,90 +231,6 @@ func (s *Search) ordered(node plan.Node, keys []plan.SortKey, q *logical.Query) 
 		return nil
 	}
 	return chosen
-}
-
-// indexed lists the ways to read what a scan reads by an index that gives an order,
-// forwards and backwards.
-func (s *Search) indexed(scan *plan.Scan) iter.Seq[*plan.Scan] {
-	return func(yield func(*plan.Scan) bool) {
-		for _, way := range s.indexOrders(scan) {
-			if !yield(s.along(scan, way, false)) || !yield(s.along(scan, way, true)) {
-				return
-			}
-		}
-	}
-}
-
-// direction is one of those ways.
-type direction struct {
-	scan    *plan.Scan
-	index   *desc.Relation
-	reverse bool
-}
-
-// along makes a node of one of a scan's indexOrders.
-func (s *Search) along(scan, way *plan.Scan, reverse bool) *plan.Scan {
-	key := direction{scan, way.Index, reverse}
-	n := s.indexes[key]
-	if n == nil {
-		n = new(*way)
-		n.Out, n.Reverse = scan.Out, reverse
-		s.indexes[key] = n
-	}
-	return n
-}
-
-// indexOrders tell the order and the cost of each such index, read forwards. They are shared, and must not enter a plan.
-func (s *Search) indexOrders(scan *plan.Scan) []*plan.Scan {
-	h := s.scanHint(&logical.TableRef{Alias: scan.Alias, Of: scan.Of})
-	if h != nil {
-		defer s.obey(h)()
-	}
-	if s.opts.NoIndexScan {
-		return nil
-	}
-	return s.allowed(h, s.byIndex(scan), false)
-}
-
-// byIndex are the ways to read what a scan reads by each index that has an order: those that table found, or else anew.
-func (s *Search) byIndex(scan *plan.Scan) (list []*plan.Scan) {
-	if found, ok := s.read[scan]; ok && (len(found) == 0 || slices.Equal(found[0].Numbers, scan.Numbers)) {
-		return found
-	}
-	defer func() { s.read[scan] = list }()
-	f := s.reference(scan)
-	own := s.ownColumns(f)
-	for _, oid := range scan.Table.Indexes {
-		index := s.catalog.Relation(oid)
-		if !s.usable(index) {
-			continue
-		}
-		can := access.Ability(index.Index)
-		byRow := can.ByRow && !slices.ContainsFunc(index.Index.Keys, func(k desc.IndexKey) bool {
-			return k.Column != 0 && columnOf(f.Cols, k.Column) == nil // nobody looks at it
-		})
-		if !can.Ordered && !byRow {
-			continue
-		}
-		n := &plan.Scan{Table: scan.Table, Alias: scan.Alias, Ref: scan.Ref, Of: scan.Of, Numbers: scan.Numbers, Given: scan.Given, Places: scan.Places}
-		rows := s.rows(scan.Table)
-		n.Out, n.Est.Rows = scan.Out, s.selected(rows, scan.Given)
-		if n, ok, err := s.indexPath(f, index, n, scan.Given, own, rows); err == nil && n != nil && (ok || !byRow) {
-			list = append(list, n)
-		}
-	}
-	return list
-}
-
-// reference rebuilds a table reference from a scan: the columns it reads.
-func (s *Search) reference(scan *plan.Scan) *logical.TableRef {
-	f := &logical.TableRef{Relation: scan.Table, Alias: scan.Alias}
-	for i, c := range scan.Out {
-		if i < len(scan.Numbers) {
-			f.Cols = append(f.Cols, logical.Col{ID: c.ID, Name: c.Name, Type: c.T, Mod: c.M, Collation: c.C, Number: scan.Numbers[i]})
-		}
-	}
-	return f
 }
 
 // group plans GROUP BY and aggregates, and returns how expressions above refer to

@@ -281,7 +281,7 @@ func (s *Search) readColumns(f *logical.TableRef) (out []plan.Column, numbers []
 
 // paths lists the ways to read a table: in storage order, and by each index that a
 // condition or nothing but its order makes useful. outer are columns that a nested
-// loop provides: with them, storage order is left out. ordered are the ways by all indexes that have an order, of use or not.
+// loop provides: with them, storage order is left out. ordered are those of the ways that were looked at which have an order.
 func (s *Search) paths(f *logical.TableRef, conds []expr.Expr, outer map[expr.ColumnID]bool) (out, ordered []*plan.Scan, err error) {
 	if out, ordered, err = s.cheapPaths(f, conds, outer); err != nil {
 		return nil, nil, err
@@ -343,9 +343,15 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	if s.opts.NoIndexScan {
 		return out, nil, nil
 	}
+	asked := numbersIn(conds, read, numbers)
 	for _, oid := range table.Indexes {
 		index := s.catalog.Relation(oid)
 		if !s.usable(index) {
+			continue
+		}
+		// Without a condition, an index can only stand for the table: if it has to, or if it has all that is read.
+		instead := outer == nil && (h != nil || s.opts.NoSeqScan || oid != table.Primary && index.Index.Predicate == "" && s.covers(table, index, numbers))
+		if !instead && !asked.narrow(index.Index) {
 			continue
 		}
 		n, ok, err := s.indexPath(f, index, base(), conds, own, rows)
