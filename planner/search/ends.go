@@ -25,7 +25,8 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 		return nil, nil
 	}
 	t, direct := q.From[0].(*logical.TableRef)
-	some, other := false, false
+	var asked, found []expr.Expr // aggregates, and the subquery for each
+	other := false
 	asEnd := func(e expr.Expr) expr.Expr {
 		a, ok := e.(*expr.Aggregate)
 		if !ok {
@@ -35,8 +36,11 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 			other = true
 			return nil
 		}
-		some = true
-		return s.end(q, a)
+		at := slices.IndexFunc(asked, func(b expr.Expr) bool { return expr.Equal(a, b) })
+		if at < 0 {
+			at, asked, found = len(asked), append(asked, a), append(found, s.end(q, a))
+		}
+		return found[at]
 	}
 	targets, having := slices.Clone(q.Targets), q.Having
 	for i := range targets {
@@ -45,7 +49,7 @@ func (s *Search) ends(q *logical.Query, otherwise func() (plan.Node, error)) (pl
 	if having != nil {
 		having = expr.RewriteDown(having, asEnd)
 	}
-	if other || !some {
+	if other || len(asked) == 0 {
 		return nil, nil
 	}
 	all, err := otherwise()
