@@ -205,7 +205,9 @@ type Session interface {
 // change until the first View.
 type TxnOptions struct {
 	Isolation Isolation
-	ReadOnly  bool
+	// Uncommitted: ReadCommitted was asked for as READ UNCOMMITTED, which changes only its name.
+	Uncommitted bool
+	ReadOnly    bool
 	// Observes: what the transaction writes nobody else reads (SQL's READ ONLY, which
 	// lets temporary tables be written). Serializable relies on it.
 	Observes bool

@@ -13,6 +13,9 @@ type Form struct {
 	// Receive and Send do so with the binary form; nil: the type has none.
 	Receive func(wire string) (string, error)
 	Send    func(dst []byte, value string) []byte
+	// Recode gives a binary form with its texts converted from or to the client's character set; nil: it has none. RecodeAll
+	// does so for one that is a text.
+	Recode func(wire []byte, convert func([]byte) ([]byte, error)) ([]byte, error)
 	// ReadNumber and WriteNumber are there instead if values are kept, and compare, as int8 does; then the rest is not heeded.
 	// lax: a value may have a wrong check digit (format.Context).
 	ReadNumber  func(text string, lax bool) (int64, error)
@@ -58,4 +61,9 @@ func (f *Form) Compared(value string) string {
 		return value
 	}
 	return f.Key(value)
+}
+
+// RecodeAll is a Form's Recode.
+func RecodeAll(wire []byte, convert func([]byte) ([]byte, error)) ([]byte, error) {
+	return convert(wire)
 }

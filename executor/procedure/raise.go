@@ -19,7 +19,9 @@ func (f *frame) raise(s *lang.Raise) error {
 		}
 		return f.handled
 	}
-	e := &pgerr.Error{Severity: s.Level}
+	e := pgerr.New("", "")
+	e.Severity = s.Level
+	e.Routine = "exec_stmt_raise" // by which applications tell their own errors
 	condition := s.Condition
 	if condition != "" {
 		e.Code = codeOf(condition)

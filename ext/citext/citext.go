@@ -28,6 +28,7 @@ func init() {
 		Write:    func(dst []byte, value string) []byte { return append(dst, value...) },
 		Receive:  func(wire string) (string, error) { return wire, format.CheckText(wire) },
 		Send:     func(dst []byte, value string) []byte { return append(dst, value...) },
+		Recode:   types.RecodeAll,
 		Key:      text.Lower,
 		Collated: true,
 	}}})

@@ -32,7 +32,7 @@ func init() {
 	records(t)
 	indexes(t)
 	ext.Register(ext.Extension{Name: "hstore", Files: files, Functions: t, Types: map[string]*types.Form{
-		"hstore":  {Read: read, Write: write, Receive: receive, Send: send, Key: key, Fetch: fetch, Store: store},
+		"hstore":  {Read: read, Write: write, Receive: receive, Send: send, Recode: recode, Key: key, Fetch: fetch, Store: store},
 		"ghstore": {Read: notImplemented, Write: func(dst []byte, _ string) []byte { return append(dst, "unknown"...) }},
 	}})
 }

@@ -2,6 +2,7 @@ package hstore
 
 import (
 	"encoding/binary"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -209,4 +210,26 @@ func noKey() error {
 
 func notImplemented(string) (string, error) {
 	return "", pgerr.New(pgerr.InternalError, "Not implemented")
+}
+
+// recode converts the keys and texts of a binary form: each stands behind its length, and all behind their count.
+func recode(wire []byte, convert func([]byte) ([]byte, error)) ([]byte, error) {
+	count := min(4, len(wire))
+	out, rest := slices.Clone(wire[:count]), wire[count:]
+	for len(rest) >= 4 {
+		n := int(int32(binary.BigEndian.Uint32(rest)))
+		if n > len(rest)-4 {
+			break
+		}
+		if n < 0 {
+			out, rest = append(out, rest[:4]...), rest[4:]
+			continue
+		}
+		text, err := convert(rest[4 : 4+n])
+		if err != nil {
+			return nil, err
+		}
+		out, rest = append(binary.BigEndian.AppendUint32(out, uint32(len(text))), text...), rest[4+n:]
+	}
+	return append(out, rest...), nil
 }

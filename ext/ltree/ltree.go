@@ -46,7 +46,7 @@ func init() {
 // form is that of a type whose binary form is its text behind the number of a version.
 func form(name string, read func(string) (string, error), write func([]byte, string) []byte, key func(string) string) *types.Form {
 	const version = 1
-	return &types.Form{Read: read, Write: write, Key: key,
+	return &types.Form{Read: read, Write: write, Key: key, Recode: types.RecodeAll,
 		Receive: func(wire string) (string, error) {
 			switch {
 			case wire == "":

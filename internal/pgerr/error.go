@@ -10,6 +10,7 @@
 package pgerr
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path"
@@ -89,6 +90,17 @@ func found(code Code, message string) *Error {
 	return e
 }
 
+// Locate notes who called its caller as the source of an error that has none.
+func (e *Error) Locate() {
+	if e.found[0] == 0 {
+		runtime.Callers(3, e.found[:])
+	}
+}
+
+// routines are those of PostgreSQL by which applications tell errors apart.
+var routines = map[Code]string{UniqueViolation: "_bt_check_unique", ForeignKeyViolation: "ri_ReportViolation",
+	NotNullViolation: "ExecConstraints", CheckViolation: "ExecConstraints", InvalidPassword: "auth_failed"}
+
 // Source is the place in the source where the error was found, as the protocol's fields F, L and R.
 func (e *Error) Source() (file string, line int, routine string) {
 	if e.File != "" || e.found[0] == 0 {
@@ -99,10 +111,7 @@ func (e *Error) Source() (file string, line int, routine string) {
 	if more && strings.HasSuffix(f.Function, ".errorf") { // which only adds a position
 		f, _ = frames.Next()
 	}
-	if routine = e.Routine; routine == "" {
-		routine = path.Base(f.Function)
-	}
-	return path.Base(f.File), f.Line, routine
+	return path.Base(f.File), f.Line, cmp.Or(e.Routine, routines[e.Code], path.Base(f.Function))
 }
 
 // TooDeep says that something is nested too deep (54001), as PostgreSQL does where its stack ends.

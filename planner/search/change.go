@@ -8,11 +8,13 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/sql/proof"
 )
 
 // change plans INSERT, UPDATE, DELETE and MERGE.
 func (s *Search) change(q *logical.Query) (plan.Node, error) {
 	c := *q.Change
+	c.Conflict = s.arbitrated(c.Conflict)
 	if err := c.Conflict.Err(); err != nil {
 		return nil, err
 	}
@@ -277,4 +279,18 @@ func (s *Search) indexExprs(rel *desc.Relation, cols []logical.Col) ([]plan.Inde
 		}
 	}
 	return out, nil
+}
+
+// arbitrated is an ON CONFLICT with the partial indexes that it means by the values of its parameters.
+func (s *Search) arbitrated(conflict *logical.Conflict) *logical.Conflict {
+	if conflict == nil || conflict.Perhaps == nil || !s.opts.Fixed {
+		return conflict
+	}
+	c, given := *conflict, expr.Conjuncts(s.valued([]expr.Expr{conflict.Given})[0])
+	for _, x := range c.Perhaps {
+		if proof.Implies(s.operator, given, s.fold(x.Predicate)) {
+			c.Indexes, c.Unmatched = append(slices.Clip(c.Indexes), x.Index), false
+		}
+	}
+	return &c
 }

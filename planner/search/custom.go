@@ -21,6 +21,7 @@ func Custom(snapshot catalog.Snapshot, q *logical.Query) bool {
 		if found || q == nil {
 			return
 		}
+		found = q.Change != nil && q.Change.Conflict != nil && q.Change.Conflict.Perhaps != nil
 		rewrite.Expressions(q, func(e expr.Expr) {
 			expr.Walk(e, func(e expr.Expr) bool {
 				switch n := e.(type) {

@@ -283,7 +283,8 @@ func (s *Search) try(table []*best, rels []*relation, joins []condition, set, le
 			t = &best{node: node, deps: deps, left: left}
 			table[set] = t
 		}
-		if now, other := t.node.Estimate().Total, node.Estimate().Total; other < now || other == now && left > t.left {
+		// Of two that cost the same, the one is taken whose rows come as from loops in the order that was written.
+		if now, other := t.node.Estimate().Total, node.Estimate().Total; other < now || other == now && left < t.left {
 			t.node, t.left = node, left
 		}
 		t.ordered = s.sooner(t.ordered, ordered)

@@ -63,14 +63,7 @@ func (s *Session) current() *current {
 	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")
 	c.hashMem = int64(float64(c.workMem) * max(knob.HashMemMultiplier.In(s), 1))
 	_, c.limited = s.settings[knob.WorkMem.Name()]
-	switch knob.DefaultTransactionIsolation.In(s) {
-	case "repeatable read":
-		c.options.Isolation = kv.RepeatableRead
-	case "serializable":
-		c.options.Isolation = kv.Serializable
-	default:
-		c.options.Isolation = kv.ReadCommitted
-	}
+	c.options.Isolation, c.options.Uncommitted = levelNamed(knob.DefaultTransactionIsolation.In(s))
 	c.options.ReadOnly, c.options.Deferrable = knob.DefaultTransactionReadOnly.In(s), knob.DefaultTransactionDeferrable.In(s)
 	c.options.Past = s.asOf()
 	if after := knob.DeadlockTimeout.In(s); after != 1000 { // by default it need not be so long here

@@ -5,6 +5,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
 	"datapunk/types/vector"
 )
@@ -41,6 +42,10 @@ func (s *Session) generic(ctx context.Context, p *Prepared, node *pg.Node, param
 	blind := p.trial()
 	blind.anyValues = true
 	x, err := s.prepareIn(ctx, blind, node, params)
+	if err != nil && pgerr.Of(err).Code == pgerr.InvalidColumnReference { // only the values tell which index ON CONFLICT means
+		p.customs.refused = true
+		return nil
+	}
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,8 @@
 package session
 
 import (
+	"slices"
+
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog/desc"
@@ -63,22 +65,34 @@ func (s *Session) isolation(value string) error {
 		return nil
 	}
 	o := s.txn.Options()
-	switch value {
-	case "read committed", "read uncommitted":
-		o.Isolation = kv.ReadCommitted
-	case "repeatable read":
-		o.Isolation = kv.RepeatableRead
-	case "serializable":
-		o.Isolation = kv.Serializable
-	}
-	if o.Isolation == s.txn.Options().Isolation {
+	if value == levelName(o) {
 		return nil
 	}
+	o.Isolation, o.Uncommitted = levelNamed(value)
 	if err := s.tooLate("SET TRANSACTION ISOLATION LEVEL must be called before any query", "SET TRANSACTION ISOLATION LEVEL must not be called in a subtransaction"); err != nil {
 		return err
 	}
 	s.txn.SetOptions(o)
 	return nil
+}
+
+// levels are the names of the isolation levels.
+var levels = []string{kv.ReadCommitted: "read committed", kv.RepeatableRead: "repeatable read", kv.Serializable: "serializable"}
+
+const readUncommitted = "read uncommitted"
+
+func levelName(o kv.TxnOptions) string {
+	if o.Uncommitted {
+		return readUncommitted
+	}
+	return levels[o.Isolation]
+}
+
+func levelNamed(name string) (level kv.Isolation, uncommitted bool) {
+	if name == readUncommitted {
+		return kv.ReadCommitted, true
+	}
+	return kv.Isolation(slices.Index(levels, name)), false
 }
 
 // writing sets whether the open transaction may write.

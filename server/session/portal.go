@@ -649,9 +649,7 @@ func writes(c logical.Command) bool { return c != logical.Select && c != logical
 // step runs one message of the extended protocol.
 func (s *Session) step(ctx context.Context, run func(context.Context) error) error {
 	s.reconfigure()
-	if s.txn == nil {
-		s.stmtTime = s.engine.Now()
-	}
+	s.stmtTime = s.engine.Now()
 	if err := s.statement(ctx, run); err != nil {
 		return s.fail(ctx, err)
 	}

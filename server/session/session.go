@@ -440,6 +440,7 @@ func (s *Session) notice(e *pgerr.Error) {
 		s.lifts.momentary = true
 		return
 	}
+	e.Locate()
 	if e.Where == "" && s.calls.Inside() {
 		e.Where = s.calls.Where()
 	}

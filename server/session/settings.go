@@ -12,7 +12,6 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
-	"datapunk/kv"
 	"datapunk/server/backup"
 	"datapunk/server/call"
 	"datapunk/server/setting"
@@ -38,7 +37,7 @@ func (s *Session) show(d *setting.Setting) string {
 	switch d.Name {
 	case "transaction_isolation":
 		if s.txn != nil {
-			return [...]string{kv.ReadCommitted: "read committed", kv.RepeatableRead: "repeatable read", kv.Serializable: "serializable"}[s.txn.Options().Isolation]
+			return levelName(s.txn.Options())
 		}
 		return knob.DefaultTransactionIsolation.In(s)
 	case "transaction_read_only":
@@ -484,7 +483,9 @@ func (s *Session) apply(d *setting.Setting) {
 	case "extra_float_digits":
 		s.format.ExtraFloatDigits = int(knob.ExtraFloatDigits.In(s))
 	case "client_encoding":
-		s.encoding = charset.Find(knob.ClientEncoding.In(s))
+		if s.encoding, s.format.Client = charset.Find(knob.ClientEncoding.In(s)), nil; !s.encoding.Plain() {
+			s.format.Client = s.encoding
+		}
 	case "role", "session_authorization":
 		s.become(d.Name)
 	case "tcp_keepalives_idle", "tcp_keepalives_interval", "tcp_keepalives_count", "tcp_user_timeout":

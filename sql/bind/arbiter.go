@@ -70,6 +70,9 @@ func (b *Binder) arbiters(s *scope, insert *pg.InsertStmt, change *logical.Chang
 				return err
 			}
 			ok = proof.Implies(b.Functions.Operator, expr.Conjuncts(given), predicate)
+			if !ok && given != nil && expr.HasParam(given) {
+				c.Perhaps = append(c.Perhaps, logical.PartialIndex{Index: oid, Predicate: predicate})
+			}
 		}
 		if ok {
 			c.Indexes = append(c.Indexes, oid)

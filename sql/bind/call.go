@@ -1,13 +1,14 @@
 package bind
 
 import (
+	"slices"
+
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
-	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
@@ -321,7 +322,11 @@ func (b *Binder) storedCast(s *scope, name string, n *pg.FuncCall) (expr.Expr, b
 	if len(n.Args) == 2 {
 		mod = n.Args[1].GetAConst().GetIval().GetIval()
 	}
-	out, err := b.coerce(e, t, mod, types.Explicit, -1)
+	context := types.Explicit
+	if form == expr.Implied && b.canCoerce(e.Type(), t, types.Assignment) { // it must not cut the elements of an array
+		context = types.Assignment
+	}
+	out, err := b.coerce(e, t, mod, context, -1)
 	if err != nil {
 		return nil, true, err
 	}

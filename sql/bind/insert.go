@@ -365,7 +365,7 @@ func (b *Binder) onConflict(s *scope, insert *pg.InsertStmt, change *logical.Cha
 		return err
 	}
 	// A statement that is only checked or kept may come before its index, as functions do in a dump.
-	if change.Conflict.Unmatched = insert.OnConflictClause.Infer != nil && len(change.Conflict.Indexes) == 0; b.Inline {
+	if change.Conflict.Unmatched = insert.OnConflictClause.Infer != nil && len(change.Conflict.Indexes) == 0; b.Inline && change.Conflict.Perhaps == nil {
 		return change.Conflict.Err()
 	}
 	return nil

@@ -388,3 +388,14 @@ func Columns(e Expr, set map[ColumnID]bool) {
 		return true
 	})
 }
+
+// HasParam tells whether a parameter is in e. Subqueries are not looked into.
+func HasParam(e Expr) bool {
+	found := false
+	Walk(e, func(e Expr) bool {
+		_, is := e.(*Param)
+		found = found || is
+		return !found
+	})
+	return found
+}

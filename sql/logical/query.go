@@ -591,6 +591,14 @@ type Conflict struct {
 	Given expr.Expr
 	// Unmatched: there is no such index, so the statement cannot be run.
 	Unmatched bool
+	// Perhaps are partial indexes that Given means if its parameters have the right values.
+	Perhaps []PartialIndex
+}
+
+// PartialIndex is an index with its predicate, over Table.Cols.
+type PartialIndex struct {
+	Index     types.OID
+	Predicate expr.Expr
 }
 
 // Err tells why a clause cannot be run. There may be no clause.

@@ -187,6 +187,9 @@ var operands = map[protoreflect.FullName]bool{
 
 // walk goes down the tree; operand tells that a constant right here may be a parameter.
 func (p *parameters) walk(m protoreflect.Message, operand bool) {
+	if _, ok := m.Interface().(*pg.InferClause); ok { // its values tell which index ON CONFLICT means
+		return
+	}
 	if n, ok := m.Interface().(*pg.Node); ok {
 		if c := n.GetAConst(); c != nil {
 			if i, known := p.at[c.Location]; known {

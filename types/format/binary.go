@@ -26,6 +26,16 @@ func AppendBinary(dst []byte, ctx *Context, v *vector.Vector, i int) ([]byte, er
 	if ctx == nil {
 		ctx = defaults
 	}
+	at := len(dst)
+	dst, err := appendBinary(dst, ctx, v, i)
+	if err != nil || ctx.Client == nil {
+		return dst, err
+	}
+	wire, err := recoded(v.Type.Root(), dst[at:], ctx.Client.Encode)
+	return append(dst[:at], wire...), err
+}
+
+func appendBinary(dst []byte, ctx *Context, v *vector.Vector, i int) ([]byte, error) {
 	t := v.Type.Root()
 	i = v.Index(i)
 	big := binary.BigEndian
@@ -210,6 +220,12 @@ func ParseBinary(ctx *Context, t *types.Type, mod int32, b []byte, out *vector.V
 		return CheckDomain(ctx, t, out, i)
 	}
 	t = t.Root()
+	if ctx.Client != nil {
+		var err error
+		if b, err = recoded(t, b, ctx.Client.Decode); err != nil {
+			return err
+		}
+	}
 	out.Nulls.Clear(i)
 	m := message{b: b}
 	outOfRange := func(what string) error {

@@ -41,6 +41,8 @@ type Context struct {
 	Positions bool
 	// Lax is on while numbers with a wrong check digit are taken, as those of package ext/isn; nil is never.
 	Lax *atomic.Bool
+	// Client is the character set of texts within binary forms; nil is UTF8.
+	Client Charset
 	// Decode brings text of a character set to UTF8: binary xml says its own; nil knows no other.
 	Decode func(set string, text []byte) ([]byte, error)
 	// Interrupt returns an error once the statement is to stop; nil is never.
