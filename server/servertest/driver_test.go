@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -107,5 +109,45 @@ func TestSources(t *testing.T) {
 		if e, ok := errors.AsType[*pgconn.PgError](err); !ok || e.Routine != routine {
 			t.Errorf("%s: %#v", sql, err)
 		}
+	}
+}
+
+// TestFetchPreparedEarly: a prepared FETCH has the columns of the cursor that has the name when it runs.
+func TestFetchPreparedEarly(t *testing.T) {
+	ctx, conn := context.Background(), plainConn(t, Start(t))
+	if _, err := conn.Prepare(ctx, "more", "FETCH ALL IN c", nil); err != nil {
+		t.Fatal(err)
+	}
+	for i, query := range []string{"SELECT 1", "SELECT 'a', 2"} {
+		rows(t, conn, "BEGIN; DECLARE c CURSOR FOR "+query)
+		if got := conn.ExecPrepared(ctx, "more", nil, nil, nil).Read(); got.Err != nil || len(got.FieldDescriptions) != i+1 || len(got.Rows[0]) != i+1 {
+			t.Errorf("%s: %+v", query, got)
+		}
+		rows(t, conn, "COMMIT")
+	}
+}
+
+// TestCopyFailsSoon: a row that breaks a constraint ends a COPY whose rows trickle in, long before they fill a batch.
+func TestCopyFailsSoon(t *testing.T) {
+	conn := plainConn(t, Start(t))
+	rows(t, conn, "CREATE TABLE t (n int NOT NULL)")
+	source, sink := io.Pipe()
+	defer source.Close()
+	sent := make(chan int, 1)
+	go func() {
+		n := 0
+		for line := "\\N\n"; n < 200; line, n = "1\n", n+1 {
+			if _, err := io.WriteString(sink, line); err != nil {
+				break
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+		sent <- n
+		sink.Close()
+	}()
+	_, err := conn.CopyFrom(context.Background(), source, "COPY t FROM STDIN")
+	source.Close()
+	if n := <-sent; !hasCode(err, "23502") || n == 200 {
+		t.Errorf("after %d rows: %v", n, err)
 	}
 }

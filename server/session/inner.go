@@ -53,6 +53,19 @@ func (s *Session) analyzeUtility(p *Prepared, declared []types.OID) error {
 		p.Columns = []client.Column{explainColumn(p.sql, n.ExplainStmt)}
 	case *pg.Node_VariableShowStmt:
 		p.Columns = showColumns(n.VariableShowStmt.Name)
+	case *pg.Node_CallStmt:
+		return s.analyzeCall(p, n.CallStmt, declared)
+	}
+	s.borrowColumns(p)
+	return nil
+}
+
+// borrowColumns gives FETCH and EXECUTE the columns of what they name. That may be made, or made anew, after they are prepared.
+func (s *Session) borrowColumns(p *Prepared) {
+	if p.statement == nil {
+		return
+	}
+	switch n := p.statement.Node.Node.(type) {
 	case *pg.Node_ExecuteStmt:
 		if of := s.statements[n.ExecuteStmt.Name]; of != nil {
 			p.Columns = of.Columns
@@ -61,10 +74,7 @@ func (s *Session) analyzeUtility(p *Prepared, declared []types.OID) error {
 		if q := s.portals[n.FetchStmt.Portalname]; q != nil && !n.FetchStmt.Ismove {
 			p.Columns = q.prepared.Columns
 		}
-	case *pg.Node_CallStmt:
-		return s.analyzeCall(p, n.CallStmt, declared)
 	}
-	return nil
 }
 
 func (s *Session) analyzeCall(p *Prepared, n *pg.CallStmt, declared []types.OID) error {

@@ -318,6 +318,7 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 		if len(formats) > 1 && len(formats) != len(values) {
 			return pgerr.Newf(pgerr.ProtocolViolation, "bind message has %d parameter formats but %d parameters", len(formats), len(values))
 		}
+		s.borrowColumns(p)
 		q := &Portal{prepared: p, depth: len(s.savepoints), params: p.spare}
 		if p.spare = nil; q.params == nil {
 			q.params = make([]*vector.Vector, len(p.Params))

@@ -33,7 +33,10 @@ func (s *Session) Setting(name string) string {
 }
 
 // show is a setting's value as SHOW prints it.
-func (s *Session) show(d *setting.Setting) string {
+func (s *Session) show(d *setting.Setting) string { return d.Show(s.valueNow(d)) }
+
+// valueNow is a setting's value, also of those that the transaction or the node has in place of the session.
+func (s *Session) valueNow(d *setting.Setting) string {
 	switch d.Name {
 	case "transaction_isolation":
 		if s.txn != nil {
@@ -53,7 +56,7 @@ func (s *Session) show(d *setting.Setting) string {
 		}
 		return onOff(s.txn.Options().Deferrable)
 	}
-	return d.Show(s.Setting(d.Name))
+	return s.Setting(d.Name)
 }
 
 // readsSettings tells who may see all settings.

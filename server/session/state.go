@@ -400,7 +400,7 @@ func (x state) settings() [][]any {
 		if d.Extension != "" && !x.s.installed(d.Extension) && !(d.Extension == hintPlan && x.s.hearsHints()) {
 			continue
 		}
-		value := x.s.Setting(d.Name)
+		value := x.s.valueNow(d)
 		row := []any{d.Name, value, nil, about.Category, about.Short, nil, string(d.Context), kinds[d.Kind], x.s.source(d, value), nil, nil, nil, d.Default, x.s.atStart(d), nil, nil, false}
 		if d.Unit != "" {
 			row[2] = d.Unit

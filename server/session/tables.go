@@ -105,8 +105,10 @@ func (t tables) live(rel *desc.Relation, numbers []int16, batch *vector.Batch, r
 		if r == nil || r.OID < desc.FirstUser || r.Storage == 0 {
 			continue
 		}
-		table := r
+		table, least := r, int32(0)
 		if r.Index != nil {
+			least = 1 // PostgreSQL's begin with a page about themselves
+			vector.Of[int32](pages)[i] = least
 			table = t.snapshot.Relation(r.Index.Table)
 		}
 		if table == nil || r.Kind == desc.SequenceKind {
@@ -121,7 +123,7 @@ func (t tables) live(rel *desc.Relation, numbers []int16, batch *vector.Batch, r
 		if n > 0 { // though they may not be on disk yet
 			size = max(size, 1)
 		}
-		vector.Of[int32](pages)[i] = int32((size + pageSize - 1) / pageSize)
+		vector.Of[int32](pages)[i] = max(least, int32((size+pageSize-1)/pageSize))
 	}
 	return out
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"runtime/debug"
 	"sync"
+	"time"
 
 	"datapunk/executor/utility"
 	"datapunk/internal/pgerr"
@@ -160,7 +161,10 @@ func (c *Rows) readSafely(b *copied, max int) (out *copied) {
 // storing is how many times its length a long line takes while it becomes a row that is stored.
 const storing = 6
 
-// read fills a batch, or a new one. Long lines come in smaller ones.
+// patience is how long rows wait for others that come slowly. Their errors wait with them.
+const patience = 100 * time.Millisecond
+
+// read fills a batch, or a new one. Long lines and slow ones come in smaller ones.
 func (c *Rows) read(b *copied, max int) *copied {
 	if b == nil {
 		b = &copied{}
@@ -172,6 +176,7 @@ func (c *Rows) read(b *copied, max int) *copied {
 		b.Cols[i].Init(col.Type, max)
 	}
 	b.N, b.lines, b.texts, b.err = 0, b.lines[:0], b.texts[:0], nil
+	began := time.Now()
 	for size := 0; b.N < max && size < vector.MaxBytes && b.err == nil; {
 		fields, err := c.next()
 		length := 0
@@ -196,6 +201,9 @@ func (c *Rows) read(b *copied, max int) *copied {
 		b.lines = append(b.lines, c.line())
 		if c.binary == nil {
 			b.texts = append(b.texts, c.reader.Raw())
+		}
+		if b.N&(b.N-1) == 0 && time.Since(began) > patience { // the clock is read whenever their number has doubled
+			break
 		}
 	}
 	return b
