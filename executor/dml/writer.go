@@ -153,7 +153,10 @@ func (w *Writer) mayIndex() error {
 // number allots a row number.
 func (w *Writer) number() (uint64, error) {
 	if w.left == 0 {
-		const block = 64
+		block := uint64(64)
+		if w.Table.Desc.Primary == 0 { // its rows lie by their numbers, and are read in the order in which they came
+			block = 1
+		}
 		first, err := w.env.Session.NextRow(w.env.Context, w.Table.Desc.Storage, block)
 		if err != nil {
 			return 0, err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"time"
 
@@ -149,5 +150,34 @@ func TestCopyFailsSoon(t *testing.T) {
 	source.Close()
 	if n := <-sent; !hasCode(err, "23502") || n == 200 {
 		t.Errorf("after %d rows: %v", n, err)
+	}
+}
+
+// TestInsertedOrder: the rows of a table without a primary key are read as they came, whichever statements brought them.
+func TestInsertedOrder(t *testing.T) {
+	conn := connect(t, Start(t))
+	run(t, conn, "CREATE TABLE t (n int)")
+	for i := range 12 {
+		if _, err := conn.Exec(context.Background(), fmt.Sprintf("INSERT INTO t VALUES ($1 + %d)", i%3), i-i%3); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := strings.Join(rows(t, conn.PgConn(), "SELECT n FROM t"), " "); got != "0 1 2 3 4 5 6 7 8 9 10 11" {
+		t.Errorf("got %s", got)
+	}
+}
+
+// TestSettingsFallAtOnce: an error takes back what its transaction has set, and the client hears that before it rolls back.
+func TestSettingsFallAtOnce(t *testing.T) {
+	conn := plainConn(t, Start(t))
+	rows(t, conn, "SET application_name = first")
+	rows(t, conn, "BEGIN; SET application_name = second; SAVEPOINT s; SET application_name = third")
+	for _, want := range []string{"second", "first"} {
+		if _, err := conn.Exec(context.Background(), "SELECT 1 / 0").ReadAll(); err == nil || conn.ParameterStatus("application_name") != want {
+			t.Errorf("the name is %s after %v, not %s", conn.ParameterStatus("application_name"), err, want)
+		}
+		if want == "second" {
+			rows(t, conn, "ROLLBACK TO s; RELEASE s")
+		}
 	}
 }

@@ -99,9 +99,12 @@ type Engine struct {
 type rowNumbers struct {
 	mu struct {
 		sync.Mutex
-		next, limit map[uint32]uint64
+		of map[uint32]*reserved
 	}
 }
+
+// reserved are the numbers of a storage that are left below its ceiling.
+type reserved struct{ next, limit uint64 }
 
 // rowBlock is how many row numbers a cell update reserves.
 const rowBlock = 4096
@@ -110,35 +113,37 @@ const rowBlock = 4096
 func (r *rowNumbers) keep(live map[uint32]bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	gone := func(storage uint32, _ uint64) bool { return !live[storage] }
-	maps.DeleteFunc(r.mu.next, gone)
-	maps.DeleteFunc(r.mu.limit, gone)
+	maps.DeleteFunc(r.mu.of, func(storage uint32, _ *reserved) bool { return !live[storage] })
 }
 
 // take allots count numbers of a storage.
 func (r *rowNumbers) take(ctx context.Context, txn kv.Txn, storage uint32, count uint64) (uint64, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.mu.next == nil {
-		r.mu.next, r.mu.limit = map[uint32]uint64{}, map[uint32]uint64{}
+	free := r.mu.of[storage]
+	if free == nil {
+		if r.mu.of == nil {
+			r.mu.of = map[uint32]*reserved{}
+		}
+		free = &reserved{}
+		r.mu.of[storage] = free
 	}
-	if r.mu.next[storage]+count > r.mu.limit[storage] {
+	if free.next+count > free.limit {
 		key := binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), "row"...), storage)
 		err := txn.UpdateCell(ctx, key, func(old kv.Cell) (kv.Cell, error) {
 			first := uint64(1)
 			if len(old.Value) == 8 {
 				first = binary.BigEndian.Uint64(old.Value)
 			}
-			r.mu.next[storage], r.mu.limit[storage] = first, first+rowBlock
-			return kv.Cell{Value: binary.BigEndian.AppendUint64(nil, first+rowBlock)}, nil
+			*free = reserved{first, first + max(rowBlock, count)}
+			return kv.Cell{Value: binary.BigEndian.AppendUint64(nil, free.limit)}, nil
 		})
 		if err != nil {
 			return 0, err
 		}
 	}
-	first := r.mu.next[storage]
-	r.mu.next[storage] += count
-	return first, nil
+	free.next += count
+	return free.next - count, nil
 }
 
 // statistics is the planner's view of the counts.

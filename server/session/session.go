@@ -629,12 +629,7 @@ func (s *Session) end() {
 			s.standby.end()
 		}
 	}
-	for name, old := range s.locals {
-		s.restore(name, old)
-	}
-	for name, old := range s.before {
-		s.restore(name, old)
-	}
+	s.settingsBack()
 	s.txn, s.writer, s.block, s.failed, s.readOnly, s.queried = nil, nil, false, false, false, false
 	s.savepoints, s.locals, s.before, s.counts, s.spoiled = nil, nil, nil, nil, nil
 	s.deferred, s.atEnd = agenda.Queue{}, agenda.Queue{}
@@ -784,10 +779,11 @@ func (s *Session) fail(ctx context.Context, err error) error {
 			}
 		}
 		s.failed = true
-		// Others need not wait for the client's ROLLBACK: locks and writes go at once, back
+		// Others need not wait for the client's ROLLBACK: locks, writes and settings go at once, back
 		// to the last savepoint, and the cursors made since.
 		if n := len(s.savepoints); n > 0 && s.txn != nil {
 			s.closePortalsSince(n - 1)
+			s.settingsBackTo(s.savepoints[n-1].settings)
 			if e := s.txn.RollbackTo(s.savepoints[n-1].mark); e != nil {
 				return s.translate(ctx, e)
 			}
@@ -797,6 +793,7 @@ func (s *Session) fail(ctx context.Context, err error) error {
 			s.withdraw()
 			s.txn.Rollback()
 			s.writer = nil
+			s.settingsBack()
 		}
 	} else {
 		s.closePortals()

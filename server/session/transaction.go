@@ -154,24 +154,39 @@ func (s *Session) backTo(at int) error {
 	if s.writer != nil {
 		s.writer.RollbackTo(p.writes)
 	}
-	for key, value := range s.settings {
-		if old, ok := p.settings[key]; !ok {
-			s.restore(key, nil)
-		} else if old != value {
-			s.restore(key, &old)
-		}
-	}
-	for key, old := range p.settings {
-		if _, ok := s.settings[key]; !ok { // it was reset
-			s.restore(key, &old)
-		}
-	}
+	s.settingsBackTo(p.settings)
 	s.locals = maps.Clone(p.locals)
 	s.deferred, s.timing, s.counts = p.deferred, p.timing, s.counts[:p.counts]
 	s.announced.forget(p.notes, p.listens)
 	s.savepoints = s.savepoints[:at+1]
 	s.failed, s.spoiled = false, nil
 	return nil
+}
+
+// settingsBackTo gives the settings the values that they had at a savepoint.
+func (s *Session) settingsBackTo(then map[string]string) {
+	for key, value := range s.settings {
+		if old, ok := then[key]; !ok {
+			s.restore(key, nil)
+		} else if old != value {
+			s.restore(key, &old)
+		}
+	}
+	for key, old := range then {
+		if _, ok := s.settings[key]; !ok { // it was reset
+			s.restore(key, &old)
+		}
+	}
+}
+
+// settingsBack gives them those that they had before the transaction.
+func (s *Session) settingsBack() {
+	for name, old := range s.locals {
+		s.restore(name, old)
+	}
+	for name, old := range s.before {
+		s.restore(name, old)
+	}
 }
 
 // constText is a constant of a SET as text.
