@@ -144,6 +144,7 @@ func TestExtensionFiles(t *testing.T) {
 		"other.control":         "default_version = '1'\nrequires = 'circle'",
 		"other--1.sql":          "",
 		"stock--1.0.control":    "comment = 'ignored'",
+		"pgcrypto.control":      "default_version = '1.3'\nmodule_pathname = '$libdir/pgcrypto'",
 		"no-script-yet.control": "default_version = '3'",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -158,6 +159,7 @@ func TestExtensionFiles(t *testing.T) {
 	}
 	defer conn.Close(ctx)
 	for _, step := range []struct{ sql, want string }{
+		{"create extension pgcrypto", ""},
 		{"create extension stock", "42704 required extension \"base\" is not installed"},
 		{"create extension stock version '1.0' cascade", ""},
 		{"select stock.home(), stock.old(), (select string_agg(name, ',') from stock.item)", "stock1|0|own"},

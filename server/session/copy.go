@@ -46,7 +46,7 @@ func (s *Session) copyStmt(ctx context.Context, sql string, st *parser.Statement
 }
 
 func (s *Session) copyEnv() *transfer.Env {
-	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: disk{knob.DataDirectory.In(s)}, Space: s.space, Progress: &s.progress}
+	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: disk{knob.DataDirectory.In(s)}, Space: s.space, Progress: &s.progress, Now: s.engine.Now}
 }
 
 // madeHere tells a table that was created or truncated since the last savepoint.

@@ -84,7 +84,8 @@ func (s *Session) install(ctx context.Context, w catalog.Writer, u *logical.Crea
 		return s.ddl(ctx, w).AddExtension(&desc.Extension{OID: system.PLpgSQL, Name: u.Name, Owner: s.user.OID, Schema: types.PgCatalog, Version: "1.0"}, "")
 	}
 	c, err := s.extensions().Find(u.Name)
-	if own := system.AvailableExtension(u.Name); err != nil && own != nil {
+	// PostgreSQL's own files may be on the path, but their library cannot be loaded.
+	if own := system.AvailableExtension(u.Name); own != nil && (err != nil || c.Module != "") {
 		if u.Version != "" && u.Version != own.Version {
 			return pgerr.Newf(pgerr.InvalidParameterValue, "extension \"%s\" has no installation script nor update path for version \"%s\"", u.Name, u.Version)
 		}

@@ -13,6 +13,7 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/charset"
+	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
@@ -25,6 +26,7 @@ type Env struct {
 	Files    ingest.Store
 	Space    func() *spill.Space
 	Progress *tally.Progress
+	Now      func() datetime.Timestamp
 }
 
 // Input is the rows of a COPY FROM (plan.Rows).
@@ -80,7 +82,7 @@ func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relati
 		source = countedSource{source, in.copying}
 	}
 	if f.form == nil {
-		in.lines = NewRows(source, Into{Table: table.Name, Columns: cols, Single: in.triggers}, f.CopyFormat, env.Values, env.Encoding)
+		in.lines = NewRows(source, Into{Table: table.Name, Columns: cols, Single: in.triggers}, f.CopyFormat, env.Values, env.Encoding, env.Now)
 		in.rows, in.closers = in.lines, append(in.closers, in.lines.Close)
 		return nil
 	}

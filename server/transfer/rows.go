@@ -8,7 +8,6 @@ import (
 	"io"
 	"runtime/debug"
 	"sync"
-	"time"
 
 	"datapunk/executor/utility"
 	"datapunk/internal/pgerr"
@@ -17,6 +16,7 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/charset"
+	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
@@ -34,6 +34,7 @@ type Rows struct {
 	now    *copied
 	// single: triggers see each line before the next is read, and say which one it is.
 	single bool
+	clock  func() datetime.Timestamp
 
 	ahead chan *copied // nil: no goroutine
 	free  chan *copied
@@ -49,12 +50,12 @@ type Into struct {
 }
 
 // NewRows begins to read what a source sends in a character set.
-func NewRows(source client.CopySource, into Into, layout utility.CopyFormat, values *format.Context, set *charset.Set) *Rows {
+func NewRows(source client.CopySource, into Into, layout utility.CopyFormat, values *format.Context, set *charset.Set, clock func() datetime.Timestamp) *Rows {
 	decode := set.Decode
 	if set.Embeds() { // whose bytes cannot be looked at one by one
 		source, decode = &decoded{CopySource: source, set: set}, charset.UTF8.Decode
 	}
-	c := &Rows{source: source, format: values, reader: utility.NewCopyReader(source, decode, layout), cols: into.Columns, table: into.Table, single: into.Single}
+	c := &Rows{source: source, format: values, reader: utility.NewCopyReader(source, decode, layout), cols: into.Columns, table: into.Table, single: into.Single, clock: clock}
 	if layout.Binary {
 		c.binary = utility.NewBinaryReader(source)
 	}
@@ -162,7 +163,7 @@ func (c *Rows) readSafely(b *copied, max int) (out *copied) {
 const storing = 6
 
 // patience is how long rows wait for others that come slowly. Their errors wait with them.
-const patience = 100 * time.Millisecond
+const patience = 100_000 // µs
 
 // read fills a batch, or a new one. Long lines and slow ones come in smaller ones.
 func (c *Rows) read(b *copied, max int) *copied {
@@ -176,7 +177,7 @@ func (c *Rows) read(b *copied, max int) *copied {
 		b.Cols[i].Init(col.Type, max)
 	}
 	b.N, b.lines, b.texts, b.err = 0, b.lines[:0], b.texts[:0], nil
-	began := time.Now()
+	began := c.clock()
 	for size := 0; b.N < max && size < vector.MaxBytes && b.err == nil; {
 		fields, err := c.next()
 		length := 0
@@ -202,7 +203,7 @@ func (c *Rows) read(b *copied, max int) *copied {
 		if c.binary == nil {
 			b.texts = append(b.texts, c.reader.Raw())
 		}
-		if b.N&(b.N-1) == 0 && time.Since(began) > patience { // the clock is read whenever their number has doubled
+		if b.N&(b.N-1) == 0 && c.clock()-began > patience { // the clock is read whenever their number has doubled
 			break
 		}
 	}

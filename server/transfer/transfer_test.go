@@ -10,6 +10,7 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/charset"
+	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
@@ -46,7 +47,7 @@ func TestThereAndBack(t *testing.T) {
 
 		in, err := Open(path)
 		must(err)
-		r := NewRows(in, Into{Table: "t", Columns: []logical.Col{{Name: "a", Type: types.Text, Mod: -1}}}, layout, &format.Context{}, charset.UTF8)
+		r := NewRows(in, Into{Table: "t", Columns: []logical.Col{{Name: "a", Type: types.Text, Mod: -1}}}, layout, &format.Context{}, charset.UTF8, func() datetime.Timestamp { return 0 })
 		var got []string
 		for {
 			b, err := r.Next(3)
