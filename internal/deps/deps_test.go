@@ -69,7 +69,7 @@ var rules = map[string][]string{
 	"server/client":         {"types", "types/format", "types/vector"},
 	"server/call":           {"catalog", "catalog/desc", "executor/op", "executor/procedure", "executor/spill", "kv", "sql/", "types", "types/"},
 	"server/cursor":         {"executor/flow", "executor/op", "executor/scan", "executor/spill", "kv", "planner/plan", "sql/eval", "sql/expr", "types", "types/datetime", "types/vector"},
-	"server/transfer":       {"catalog/desc", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/format", "types/vector"},
+	"server/transfer":       {"catalog/desc", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/datetime", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
 	"server/backup":         {"kv", "types", "types/format"},
 	"server/config":         {},
