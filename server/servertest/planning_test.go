@@ -38,7 +38,7 @@ var steering = []struct{ name, value, sql string }{
 	{"enable_tidscan", "off", "SELECT * FROM few WHERE ctid = '(0,3)'"},
 	{"from_collapse_limit", "1", "SELECT * FROM t, (SELECT u.id FROM u, few WHERE few.id = u.near) s WHERE s.id = t.id AND t.far = 5"},
 	{"geqo", "off", longer(crossed, 7)},
-	{"geqo_threshold", "2", crossed},
+	{"geqo_threshold", "20", longer(crossed, 7)},
 	{"join_collapse_limit", "1", "SELECT * FROM t JOIN u ON u.a = t.a JOIN few ON few.id = t.id"},
 	{"plan_cache_mode", "force_generic_plan", "EXECUTE later(19999)"},
 	{"random_page_cost", "400", "SELECT * FROM t WHERE far < 1000"},
