@@ -58,7 +58,7 @@ func lacks(dir, kind, name string) error {
 // noteLogs writes the names of the logs that are there. Where that fails, the names of before go on holding.
 func noteLogs(fs vfs.FS, dir string) {
 	names, err := fs.List(dir)
-	if err != nil {
+	if err != nil || syncDir(fs, dir) != nil { // a new log has to outlast a loss of power before a note of it can
 		return
 	}
 	names = slices.DeleteFunc(names, func(name string) bool { _, ok := logNumber(name); return !ok })
