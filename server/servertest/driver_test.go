@@ -38,14 +38,9 @@ func TestBinaryEncoded(t *testing.T) {
 	if got := conn.ExecParams(ctx, `SELECT '\xc3bc'::bytea`, nil, nil, nil, []int16{1}).Read(); got.Err != nil || string(got.Rows[0][0]) != "ü" {
 		t.Errorf("bytes: %q, %v", got.Rows, got.Err)
 	}
-	if err := conn.ExecParams(ctx, "SELECT chr(8364)", nil, nil, nil, []int16{1}).Read().Err; !hasCode(err, "22P05") {
+	if err := conn.ExecParams(ctx, "SELECT chr(8364)", nil, nil, nil, []int16{1}).Read().Err; code(err) != "22P05" {
 		t.Errorf("a letter that the set lacks: %v", err)
 	}
-}
-
-func hasCode(err error, code string) bool {
-	e, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && e.Code == code
 }
 
 // TestStatementTime: each statement of the extended protocol has its own time, in a transaction block too.
@@ -78,7 +73,7 @@ func TestArbiterByParameter(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := upsert("done"); !hasCode(err, "42P10") {
+	if err := upsert("done"); code(err) != "42P10" {
 		t.Errorf("a value without an index: %v", err)
 	}
 	if got := conn.ExecParams(ctx, "SELECT sum(n) * count(*) FROM t", nil, nil, nil, nil).Read(); got.Err != nil || string(got.Rows[0][0]) != "12" {
@@ -148,7 +143,7 @@ func TestCopyFailsSoon(t *testing.T) {
 	}()
 	_, err := conn.CopyFrom(context.Background(), source, "COPY t FROM STDIN")
 	source.Close()
-	if n := <-sent; !hasCode(err, "23502") || n == 200 {
+	if n := <-sent; code(err) != "23502" || n == 200 {
 		t.Errorf("after %d rows: %v", n, err)
 	}
 }
