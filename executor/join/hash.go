@@ -1,6 +1,8 @@
 package join
 
 import (
+	"slices"
+
 	"datapunk/executor/hash"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
@@ -71,15 +73,18 @@ func NewHash(env *op.Env, node *plan.Join, left, right op.Operator) (*Hash, erro
 	if h.right, err = newSide(env, node.Right, right, node.RightKeys); err != nil {
 		return nil, err
 	}
-	both := append(append([]plan.Column(nil), node.Left.Output()...), node.Right.Output()...)
-	if h.on, err = op.Compile(node.On, plan.Layout(both), env); err != nil {
-		return nil, err
-	}
-	h.pair, h.out = op.NewBatch(both, 1), op.NewBatch(node.Out, 1)
+	h.out = op.NewBatch(node.Out, 1)
 	if h.own = h.left.width; h.marksOnly() {
 		h.own = 0
 	}
-	h.looked = looked(node.On, both)
+	if len(node.On) == 0 {
+		return h, nil
+	}
+	both := slices.Concat(node.Left.Output(), node.Right.Output())
+	if h.on, err = op.Compile(node.On, plan.Layout(both), env); err != nil {
+		return nil, err
+	}
+	h.pair, h.looked = op.NewBatch(both, 1), looked(node.On, both)
 	return h, nil
 }
 

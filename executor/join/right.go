@@ -42,9 +42,6 @@ func (h *Hash) marksOnly() bool {
 
 // looked are the places of the columns that conditions look at.
 func looked(on []expr.Expr, cols []plan.Column) (places []int) {
-	if len(on) == 0 {
-		return nil
-	}
 	set := map[expr.ColumnID]bool{}
 	for _, e := range on {
 		expr.Columns(e, set)

@@ -111,6 +111,8 @@ func (n *Nearest) Inputs() []Node { return []Node{n.Within, n.All} }
 // Inputs is the one input.
 func (u *Unary) Inputs() []Node { return []Node{u.Input} }
 
+func (u *Unary) only() Node { return u.Input }
+
 // Below is where the input stands, for the planner to put another there.
 func (u *Unary) Below() *Node { return &u.Input }
 
@@ -688,8 +690,16 @@ func Walk(n Node, fn func(Node)) {
 		return
 	}
 	fn(n)
-	for _, i := range n.Inputs() {
-		Walk(i, fn)
+	switch n := n.(type) { // most nodes would make a list for Inputs
+	case *Join:
+		Walk(n.Left, fn)
+		Walk(n.Right, fn)
+	case interface{ only() Node }:
+		Walk(n.only(), fn)
+	default:
+		for _, i := range n.Inputs() {
+			Walk(i, fn)
+		}
 	}
 }
 

@@ -8,10 +8,21 @@ import (
 	"datapunk/sql/expr"
 )
 
+// mayHide tells the nodes without which hide has nothing to do.
+func mayHide(n plan.Node) bool {
+	switch n := n.(type) {
+	case *plan.Join:
+		return true
+	case *plan.Scan:
+		return n.Index != nil && access.Ability(n.Index.Index).ByRow
+	}
+	return false
+}
+
 // hide keeps the columns that only a scan's own conditions look at from the joins above it, which would
 // copy them, hold them in memory and write them to disk.
 func (s *Search) hide(p *plan.Plan) {
-	users := map[expr.ColumnID]int{} // nodes that mention a column
+	users := make(map[expr.ColumnID]int, len(s.needed)) // nodes that mention a column
 	var tops []plan.Node
 	count := func(ids []expr.ColumnID) {
 		for _, id := range ids {

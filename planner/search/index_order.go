@@ -20,12 +20,16 @@ type direction struct {
 	reverse bool
 }
 
-// indexed lists the ways that may give an order by some keys, forwards and backwards.
+// indexed lists the ways that give an order by the first of some keys at least, forwards or backwards.
 func (s *Search) indexed(scan *plan.Scan, keys []plan.SortKey) iter.Seq[*plan.Scan] {
 	return func(yield func(*plan.Scan) bool) {
 		for _, way := range s.indexOrders(scan, sortedBy(keys)) {
-			if !yield(s.along(scan, way, false)) || !yield(s.along(scan, way, true)) {
-				return
+			n := *way
+			n.Out = scan.Out
+			for _, n.Reverse = range [...]bool{false, true} {
+				if scanSorted(&n, keys[:min(len(keys), 1)], true) && !yield(s.along(scan, way, n.Reverse)) {
+					return
+				}
 			}
 		}
 	}

@@ -82,15 +82,17 @@ func (s *Search) mergeJoins(left, right plan.Node, on []expr.Expr, pairs []pair,
 			}
 		}
 	}
-	add(s.wantedOrder(lefts, rights))
+	wanted := s.wantedOrder(lefts, rights)
+	add(wanted)
 	for _, o := range orders {
 		if hashed && len(o) < len(pairs) && slices.ContainsFunc(o, func(k mergeKey) bool { return !s.counted(pairs[k.pair]) }) {
 			continue // some keys alone may have any number of pairs: a hash join takes them all
 		}
-		if hashed && s.wanted == nil && (s.unsorted(left, keysBy(lefts, o)) == nil || s.unsorted(right, keysBy(rights, o)) == nil) {
+		l, r := keysBy(lefts, o), keysBy(rights, o)
+		if hashed && wanted == nil && (s.unsorted(left, l) == nil || s.unsorted(right, r) == nil && !s.wants(left)) {
 			continue
 		}
-		j := s.mergeJoin(left, right, on, pairs, o, rows)
+		j := s.mergeJoin(left, right, on, pairs, o, l, r, rows)
 		if !hashed || !isSort(j.Left, left) && !isSort(j.Right, right) || s.wants(j) {
 			keep(j)
 		}
@@ -124,11 +126,10 @@ func isSort(now, was plan.Node) bool {
 	return is && now != was
 }
 
-// mergeJoin makes a merge join in one order. Equalities that are not among its keys are
+// mergeJoin makes a merge join in one order, which l and r are for its sides. Equalities that are not among its keys are
 // conditions like others.
-func (s *Search) mergeJoin(left, right plan.Node, on []expr.Expr, pairs []pair, keys []mergeKey, rows float64) *plan.Join {
+func (s *Search) mergeJoin(left, right plan.Node, on []expr.Expr, pairs []pair, keys []mergeKey, l, r []plan.SortKey, rows float64) *plan.Join {
 	j := &plan.Join{Method: plan.MergeJoin}
-	var l, r []plan.SortKey
 	used := make([]bool, len(on))
 	matched := left.Estimate().Rows * right.Estimate().Rows
 	for _, k := range keys {
@@ -136,8 +137,6 @@ func (s *Search) mergeJoin(left, right plan.Node, on []expr.Expr, pairs []pair, 
 		used[p.cond] = true
 		matched *= s.joined(on[p.cond : p.cond+1])
 		j.LeftKeys, j.RightKeys, j.Equals, j.Desc = append(j.LeftKeys, p.left), append(j.RightKeys, p.right), append(j.Equals, p.call), append(j.Desc, k.desc)
-		l = append(l, plan.SortKey{Expr: collated(p.left, p.call.C), Desc: k.desc, NullsFirst: k.nullsFirst})
-		r = append(r, plan.SortKey{Expr: collated(p.right, p.call.C), Desc: k.desc, NullsFirst: k.nullsFirst})
 	}
 	for i, c := range on {
 		if !used[i] {
@@ -275,7 +274,7 @@ func runs(node plan.Node, exprs []expr.Expr) []mergeKey {
 // scanRuns is runs for an index: a key that is bound to one value has any order.
 func scanRuns(n *plan.Scan, exprs []expr.Expr) []mergeKey {
 	var out []mergeKey
-	order, bound, _ := orderOf(n)
+	order, bound, _ := orderOf(n, make([]orderKey, 0, 8))
 	for place, x := range order {
 		i := slices.IndexFunc(exprs, func(e expr.Expr) bool { return e != nil && x.orders(n, e) })
 		switch {

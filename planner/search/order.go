@@ -150,6 +150,12 @@ func (s *Search) order(rels []*relation, joins []condition, halves []*half) (bes
 	return *final, nil
 }
 
+// mayLead is false where it costs more to look up each of some values than a join does as it is.
+func (s *Search) mayLead(values, join plan.Node) bool {
+	v := values.Estimate()
+	return s.wanted != nil || s.opts.Hints != nil || v.Total+v.Rows*(s.cost.Rescan+s.cost.Key(0)) < join.Estimate().Total
+}
+
 // worthSooner is how long the first row may take before it is looked for a way that gives it sooner.
 const worthSooner = 100 // µs
 
@@ -301,7 +307,7 @@ func (s *Search) test(table []*best, rels []*relation, set, left uint64, h *half
 	if err != nil {
 		return err
 	}
-	if h.keys != nil && l.deps == 0 {
+	if h.keys != nil && l.deps == 0 && s.mayLead(h.keys, b.node) {
 		var in *inside
 		if bits.OnesCount64(left) == 1 {
 			in = s.insideOf(rels[bits.TrailingZeros64(left)])

@@ -490,8 +490,8 @@ func leftKey(n *plan.Join, e expr.Expr) expr.Expr {
 
 // orderOf are the keys by which a scan's rows are ordered, of which the first ones are bound to one value each; none if they
 // have no order. Rows with equal keys come in the order in which they lie, and so do those that an index tells by row, or
-// several indexes together. unique: there are no such rows, and no further keys.
-func orderOf(n *plan.Scan) (order []orderKey, bound int, unique bool) {
+// several indexes together. unique: there are no such rows, and no further keys. The keys are appended to order.
+func orderOf(n *plan.Scan, order []orderKey) (_ []orderKey, bound int, unique bool) {
 	switch {
 	case n.Index != nil && access.Ability(n.Index.Index).Ordered:
 		def := n.Index.Index
@@ -516,7 +516,7 @@ func orderOf(n *plan.Scan) (order []orderKey, bound int, unique bool) {
 
 // scanSorted tells whether a scan gives its rows in an order: keys bound to one value do not count.
 func scanSorted(n *plan.Scan, keys []plan.SortKey, nulls bool) bool {
-	order, bound, unique := orderOf(n)
+	order, bound, unique := orderOf(n, make([]orderKey, 0, 8))
 	if len(order) == 0 {
 		return false
 	}

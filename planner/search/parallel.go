@@ -21,13 +21,15 @@ func (s *Search) spread(p *plan.Plan) {
 			return
 		}
 	}
-	reads, still := true, true
+	reads, still, hides := true, true, false
+	look := func(e expr.Expr) { reads, still = reads && !volatile(e), still && !callsUsers(e) }
 	visit := func(n plan.Node) {
 		switch n.(type) {
 		case *plan.Insert, *plan.Update, *plan.Delete, *plan.Merge, *plan.LockRows:
 			reads = false
 		}
-		plan.Expressions(n, func(e expr.Expr) { reads, still = reads && !volatile(e), still && !callsUsers(e) })
+		hides = hides || mayHide(n)
+		plan.Expressions(n, look)
 	}
 	plan.Walk(root, visit)
 	roots := []plan.Node{root}
@@ -58,7 +60,9 @@ func (s *Search) spread(p *plan.Plan) {
 			s.divide(sub.Root, false)
 		}
 	}
-	s.hide(p)
+	if hides {
+		s.hide(p)
+	}
 	transfer(p.Root)
 	for _, c := range p.CTEs {
 		transfer(c.Root)

@@ -11,7 +11,7 @@ import (
 )
 
 // BenchmarkPlanning reports the Planning Time of statements: the least and the median. With -oracle it asks that server, be it
-// PostgreSQL or another build.
+// PostgreSQL or another build. Servers count different steps as planning; ns/op has all steps of each.
 func BenchmarkPlanning(b *testing.B) {
 	url := *oracle
 	if url == "" {
@@ -63,7 +63,6 @@ func BenchmarkPlanning(b *testing.B) {
 				times = append(times, ms)
 			}
 			slices.Sort(times)
-			b.ReportMetric(0, "ns/op")
 			b.ReportMetric(times[0], "least-ms")
 			b.ReportMetric(times[len(times)/2], "median-ms")
 		})
