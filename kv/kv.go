@@ -361,6 +361,8 @@ type View interface {
 	// Get returns the value of a key, or found = false. Nothing is allocated
 	// when the row is in the row cache.
 	Get(ctx context.Context, key []byte) (value []byte, found bool, err error)
+	// GetEach does the same for keys of one storage, and gives those that are there to found, in the same order.
+	GetEach(ctx context.Context, keys [][]byte, found func(key, value []byte)) error
 	// Scan reads a span in key order.
 	Scan(span Span, opts ScanOptions) Scanner
 	// Shared tells whether several goroutines may read at once. They may not where the transaction notes what it reads, or has

@@ -12,6 +12,7 @@ type fetching struct {
 	rows   [][]byte // found
 	keys   [][]byte // of these
 	run    run
+	note   func(key, row []byte) // found, which is made a value once
 }
 
 // want notes a key that begins so.
@@ -38,16 +39,10 @@ func (s *Table) fetch() error {
 	if err != nil {
 		return err
 	}
-	for _, key := range f.wanted[n:] {
-		row, found, err := s.env.View.Get(s.env.Context, key)
-		if err != nil {
-			return err
-		}
-		if found {
-			f.found(key, row)
-		}
+	if f.note == nil {
+		f.note = f.found
 	}
-	return nil
+	return s.env.View.GetEach(s.env.Context, f.wanted[n:], f.note)
 }
 
 // fetchEntries reads the rows of n entries of the index.

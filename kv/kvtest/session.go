@@ -484,6 +484,19 @@ func (m *memory) progress(snap kv.Timestamp, own kv.XID) *kv.Progress {
 	return p
 }
 
+func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value []byte)) error {
+	for _, key := range keys {
+		value, ok, err := v.Get(ctx, key)
+		if err != nil {
+			return err
+		}
+		if ok {
+			found(key, value)
+		}
+	}
+	return nil
+}
+
 func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
 	if w := v.t.own(key, v.command); w != nil {
 		return bytes.Clone(w.value), !w.deleted, nil

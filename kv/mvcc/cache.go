@@ -208,6 +208,15 @@ func (c *Cache) Get(key []byte, snap kv.Timestamp) (v Version, found, known bool
 	return v, found, known
 }
 
+// Has tells whether some version of a key is here.
+func (c *Cache) Has(key []byte) bool {
+	s, hash := c.shard(key)
+	s.RLock()
+	defer s.RUnlock()
+	_, place := s.find(key, hash)
+	return place != 0
+}
+
 // Begin notes a shard's state before a fill reads the store.
 func (c *Cache) Begin(key []byte) uint64 {
 	c.mark(key)

@@ -104,6 +104,35 @@ func (r *Reader) Chain(key []byte, snap kv.Timestamp) (chain []Version, floor kv
 			err = store.Wrap("read", e)
 		}
 	}()
+	return r.chain(it, bare, snap)
+}
+
+// Chains does the same for several keys of one storage, in ascending order, and gives the chains that are sure to found.
+func (r *Reader) Chains(keys [][]byte, snap kv.Timestamp, found func(i int, chain []Version, floor kv.Timestamp)) (err error) {
+	it, bare, err := r.point(keys[0])
+	if err != nil {
+		return err
+	}
+	defer func() {
+		r.touched.note(it, storageOf(keys[0]), true)
+		if e := it.Close(); err == nil {
+			err = store.Wrap("read", e)
+		}
+	}()
+	for i, key := range keys {
+		bare = store.AppendBare(bare[:0], key)
+		chain, floor, sure, err := r.chain(it, bare, snap)
+		if err != nil {
+			return err
+		}
+		if sure {
+			found(i, chain, floor)
+		}
+	}
+	return nil
+}
+
+func (r *Reader) chain(it *pebble.Iterator, bare []byte, snap kv.Timestamp) (chain []Version, floor kv.Timestamp, sure bool, err error) {
 	sure = true
 	for ok := it.SeekPrefixGE(bare); ok; ok = it.Next() {
 		ts, kind, versioned := store.Version(it.Key())

@@ -228,22 +228,26 @@ func (s *Set) Counters(m *kv.Metrics) {
 }
 
 // Get is a view's point read through the cache.
-func (s *Set) Get(key []byte, snap kv.Timestamp) (f mvcc.Flags, value []byte, ts kv.Timestamp, ok bool, err error) {
+func (s *Set) Get(key []byte, snap kv.Timestamp, misses *Misses) (f mvcc.Flags, value []byte, ts kv.Timestamp, ok bool, err error) {
 	p := s.Find(key)
 	v, ok, known := p.Cache.Get(key, snap)
-	if !known {
-		v, ok, _, err = s.fill(p, key, snap)
+	if known {
+		misses.hit()
+	} else {
+		v, ok, _, err = s.fill(p, key, snap, misses)
 	}
 	return v.Flags, v.Value, v.TS, ok, err
 }
 
 // GetOwn is Get for a transaction with runs. The cache has no key of which a run in progress has versions.
-func (s *Set) GetOwn(key []byte, sight mvcc.Sight) (f mvcc.Found, err error) {
+func (s *Set) GetOwn(key []byte, sight mvcc.Sight, misses *Misses) (f mvcc.Found, err error) {
 	p := s.Find(key)
 	v, ok, known := p.Cache.Get(key, sight.Snapshot)
-	if !known {
+	if known {
+		misses.hit()
+	} else {
 		var sure bool
-		if v, ok, sure, err = s.fill(p, key, sight.Snapshot); err != nil {
+		if v, ok, sure, err = s.fill(p, key, sight.Snapshot, misses); err != nil {
 			return f, err
 		}
 		if !sure {
@@ -254,7 +258,7 @@ func (s *Set) GetOwn(key []byte, sight mvcc.Sight) (f mvcc.Found, err error) {
 }
 
 // fill reads a key past the cache, and into it if it is sure how all transactions ended that wrote it.
-func (s *Set) fill(p *Partition, key []byte, snap kv.Timestamp) (v mvcc.Version, found, sure bool, err error) {
+func (s *Set) fill(p *Partition, key []byte, snap kv.Timestamp, misses *Misses) (v mvcc.Version, found, sure bool, err error) {
 	if err := s.Store.Failed(); err != nil {
 		return v, false, false, err
 	}
@@ -274,7 +278,7 @@ func (s *Set) fill(p *Partition, key []byte, snap kv.Timestamp) (v mvcc.Version,
 	}
 	if sure && !s.young.has(key) {
 		p.Cache.Fill(key, begun, chain, floor)
-		if found {
+		if found && misses.add() {
 			err = s.warm(p, key)
 		}
 	}

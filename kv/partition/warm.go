@@ -3,6 +3,7 @@ package partition
 import (
 	"bytes"
 	"math"
+	"slices"
 	"sync/atomic"
 
 	"datapunk/kv"
@@ -19,6 +20,76 @@ const (
 	farSteps = 1 << 10
 	looksPay = 16
 )
+
+// Misses counts the rows that one statement has not found in the cache, and tells when it may warm the cache. That takes as
+// long as a dozen misses, so the statement does it again only after many more of them, or after hits that show it to pay.
+type Misses struct {
+	n    atomic.Int64
+	debt atomic.Int32 // for the last warming; a miss pays 1
+}
+
+const (
+	warmDebt = 64
+	hitPays  = 4
+)
+
+func (m *Misses) hit() {
+	if m.debt.Load() > 0 {
+		m.debt.Add(-hitPays)
+	}
+}
+
+// add counts one, and tells whether the cache is to be warmed behind it.
+func (m *Misses) add() bool {
+	m.n.Add(1)
+	if m.debt.Add(-1) > 0 {
+		return false
+	}
+	m.debt.Store(warmDebt)
+	return true
+}
+
+// Count is how many there have been.
+func (m *Misses) Count() int64 { return m.n.Load() }
+
+// Reset is for the next statement.
+func (m *Misses) Reset() {
+	if m.n.Load() != 0 { // a store costs more
+		m.n.Store(0)
+		m.debt.Store(0)
+	}
+}
+
+// together is how many keys Expect reads at once. A commit meanwhile spoils the work for the keys of its shard (mvcc.R2).
+const together = 64
+
+// Expect takes keys of one storage into the cache that are about to be read. In the store's order each costs a fraction of a miss.
+func (s *Set) Expect(keys [][]byte, snap kv.Timestamp) error {
+	var missing [][]byte
+	for _, key := range keys {
+		if c := s.Find(key).Cache; c.Marked(key) && !c.Has(key) {
+			missing = append(missing, key)
+		}
+	}
+	slices.SortFunc(missing, bytes.Compare)
+	for keys := range slices.Chunk(missing, together) {
+		var parts [together]*Partition
+		var begun [together]uint64
+		for i, key := range keys {
+			parts[i] = s.Find(key)
+			begun[i] = parts[i].Cache.Begin(key)
+		}
+		err := s.Reader.Chains(keys, snap, func(i int, chain []mvcc.Version, floor kv.Timestamp) {
+			if !s.young.has(keys[i]) {
+				parts[i].Cache.Fill(keys[i], begun[i], chain, floor)
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
 
 // far is, by storage, what looks ahead have cost that passed many entries of rows that are gone: as long as it is not
 // paid for, nobody looks.

@@ -99,9 +99,9 @@ func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 	}
 	var f mvcc.Found
 	if t.busy || len(t.runs) > 0 {
-		f, err = t.s.db.set.GetOwn(key, mvcc.Sight{Snapshot: mvcc.All, Owner: t.owner(), Command: noLimit})
+		f, err = t.s.db.set.GetOwn(key, mvcc.Sight{Snapshot: mvcc.All, Owner: t.owner(), Command: noLimit}, &t.misses)
 	} else {
-		f.Flags, f.Value, f.TS, f.OK, err = t.s.db.set.Get(key, mvcc.All)
+		f.Flags, f.Value, f.TS, f.OK, err = t.s.db.set.Get(key, mvcc.All, &t.misses)
 	}
 	if err != nil {
 		return l, err

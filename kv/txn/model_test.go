@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -150,6 +151,14 @@ func playBoth(t *testing.T, r *rand.Rand, dbs [2]kv.DB, steps int) {
 			both(fmt.Sprintf("%d get %s", n, key[3:]), func(i int) string {
 				val, found, err := v[i].Get(ctx, key)
 				return fmt.Sprint(string(val), found, err)
+			})
+			var keys [][]byte
+			for range r.IntN(12) {
+				keys = append(keys, append(bytes.Clone(key[:kv.StorageLen]), name()[kv.StorageLen:]...))
+			}
+			both(fmt.Sprintf("%d get each %q", n, keys), func(i int) (s string) {
+				err := v[i].GetEach(ctx, keys, func(key, value []byte) { s += fmt.Sprintf("%q=%s ", key, value) })
+				return s + kind(err)
 			})
 		case op < 13:
 			key := name()

@@ -102,6 +102,7 @@ func (s *session) leave() {
 
 // takeView finds a free view; the list is as long as the most that were open.
 func (t *txn) takeView() *view {
+	t.misses.Reset()
 	for _, v := range t.views {
 		if !v.open {
 			return v

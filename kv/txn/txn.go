@@ -28,7 +28,8 @@ type txn struct {
 	serial *lock.Serial // of Serializable, from the first View on
 	pinned int          // open views
 	views  []*view
-	seen   kv.Timestamp // newest commit that was read
+	seen   kv.Timestamp     // newest commit that was read
+	misses partition.Misses // since the last View was opened
 	// progress is of the fixed snapshot.
 	progress answer
 

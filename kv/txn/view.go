@@ -58,17 +58,40 @@ func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
 		return nil, false, t.fault
 	}
 	if t.busy || len(t.runs) > 0 {
-		f, err := t.s.db.set.GetOwn(key, v.sight())
+		f, err := t.s.db.set.GetOwn(key, v.sight(), &t.misses)
 		if err != nil || !f.OK || f.Flags&mvcc.Deleted != 0 {
 			return nil, false, err
 		}
 		return f.Value, true, nil
 	}
-	flags, value, _, ok, err := t.s.db.set.Get(key, v.snap)
+	flags, value, _, ok, err := t.s.db.set.Get(key, v.snap, &t.misses)
 	if err != nil || !ok || flags&mvcc.Deleted != 0 {
 		return nil, false, err
 	}
 	return value, true, nil
+}
+
+// worthExpecting is how many keys have to be left for GetEach to read them together.
+const worthExpecting = 4
+
+func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value []byte)) error {
+	before, expected := v.t.misses.Count(), false
+	for i, key := range keys {
+		if !expected && len(keys)-i >= worthExpecting && v.t.misses.Count() != before {
+			if err := v.t.s.db.set.Expect(keys[i:], v.snap); err != nil {
+				return err
+			}
+			expected = true
+		}
+		value, ok, err := v.Get(ctx, key)
+		if err != nil {
+			return err
+		}
+		if ok {
+			found(key, value)
+		}
+	}
+	return nil
 }
 
 func (v *view) sight() mvcc.Sight {
