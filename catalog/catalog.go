@@ -49,6 +49,8 @@ type Snapshot interface {
 	RelationNamed(schema types.OID, name string) *desc.Relation
 	// Holder is the relation that a constraint, column default or rule belongs to, or nil.
 	Holder(types.OID) *desc.Relation
+	// HasConstraint tells whether a table or a domain of a schema has a constraint of a name.
+	HasConstraint(schema types.OID, name string) bool
 	// Stored is the table that has a storage, or nil.
 	Stored(storage uint32) *desc.Relation
 	// Type finds any type: built in, a table's row type, or user-defined.

@@ -2,6 +2,7 @@ package desc
 
 import (
 	"cmp"
+	"iter"
 	"math"
 	"slices"
 	"strings"
@@ -486,4 +487,25 @@ func (r *Relation) Live() int {
 		}
 	}
 	return n
+}
+
+// ConstraintNames gives the names of a table's constraints.
+func (r *Relation) ConstraintNames() iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for i := range r.Checks {
+			if !yield(r.Checks[i].Name) {
+				return
+			}
+		}
+		for i := range r.Uniques {
+			if !yield(r.Uniques[i].Name) {
+				return
+			}
+		}
+		for i := range r.ForeignKeys {
+			if !yield(r.ForeignKeys[i].Name) {
+				return
+			}
+		}
+	}
 }

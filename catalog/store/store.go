@@ -321,19 +321,20 @@ func (s *Store) publish(database types.OID, changes []change) {
 
 // state is one version of one database's objects, or of the shared ones.
 type state struct {
-	objects    layered[desc.ID, desc.Object]
-	names      layered[desc.Lookup, desc.Object]
-	dependents layered[desc.ID, *dependents]      // by what is needed, Sub 0
-	typed      layered[types.OID, desc.Object]    // relations by their row types, and types; by their arrays too
-	types      sync.Map                           // OID → *types.Type, made when first asked for
-	known      *known                             // the types of all states of the database
-	memos      sync.Map                           // key → *memo, likewise; see snapshot.Memo
-	lists      sync.Map                           // class → *listing, likewise
-	holders    layered[types.OID, *desc.Relation] // by their constraints, defaults and rules
-	stored     layered[uint32, *desc.Relation]    // tables by their storages
-	parting    []*desc.Relation                   // see noteParting
-	counts     map[types.OID]int                  // of objects, by class
-	snapshot   atomic.Pointer[snapshot]           // the newest that was asked for
+	objects     layered[desc.ID, desc.Object]
+	names       layered[desc.Lookup, desc.Object]
+	dependents  layered[desc.ID, *dependents]      // by what is needed, Sub 0
+	typed       layered[types.OID, desc.Object]    // relations by their row types, and types; by their arrays too
+	types       sync.Map                           // OID → *types.Type, made when first asked for
+	known       *known                             // the types of all states of the database
+	memos       sync.Map                           // key → *memo, likewise; see snapshot.Memo
+	lists       sync.Map                           // class → *listing, likewise
+	holders     layered[types.OID, *desc.Relation] // by their constraints, defaults and rules
+	stored      layered[uint32, *desc.Relation]    // tables by their storages
+	constraints layered[desc.Lookup, int]          // how many of a schema have a name
+	parting     []*desc.Relation                   // see noteParting
+	counts      map[types.OID]int                  // of objects, by class
+	snapshot    atomic.Pointer[snapshot]           // the newest that was asked for
 }
 
 // dependents is the set of objects that need one; it is shared until written.
@@ -363,7 +364,7 @@ func granted(system, stored *desc.Relation) *desc.Relation {
 // clone copies a state.
 func (st *state) clone() *state {
 	c := &state{objects: st.objects.clone(), names: st.names.clone(), dependents: st.dependents.clone(), typed: st.typed.clone(),
-		holders: st.holders.clone(), stored: st.stored.clone(), parting: st.parting, counts: maps.Clone(st.counts), known: st.known}
+		holders: st.holders.clone(), stored: st.stored.clone(), constraints: st.constraints.clone(), parting: st.parting, counts: maps.Clone(st.counts), known: st.known}
 	c.inherit(st)
 	return c
 }
@@ -389,6 +390,7 @@ func (st *state) put(o desc.Object) {
 		st.names.set(name, o)
 	}
 	st.counts[id.Class]++
+	st.countConstraints(o, 1)
 	for _, oid := range typesOf(o) {
 		st.typed.set(oid, o)
 	}
@@ -472,6 +474,7 @@ func (st *state) remove(id desc.ID) {
 		st.names.remove(name)
 	}
 	st.counts[id.Class]--
+	st.countConstraints(old, -1)
 	for _, oid := range typesOf(old) {
 		st.typed.remove(oid)
 	}

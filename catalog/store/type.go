@@ -22,12 +22,12 @@ func (s *snapshot) Type(oid types.OID) *types.Type {
 	switch o := s.own.typed.at(oid).(type) {
 	case *desc.Relation:
 		if t = s.rowType(o); oid != o.RowType {
-			t = arrayOf(s.Type(o.RowType))
+			t = s.arrayOf(s.Type(o.RowType))
 		}
 	case *desc.Type:
 		switch {
 		case oid != o.OID:
-			t = arrayOf(s.Type(o.OID))
+			t = s.arrayOf(s.Type(o.OID))
 		case o.Domain != nil:
 			t = s.domain(o)
 		case o.Range != nil:
@@ -117,20 +117,6 @@ func (s *snapshot) domain(d *desc.Type) *types.Type {
 	return &t
 }
 
-func arrayOf(elem *types.Type) *types.Type {
-	align := byte('i')
-	if elem.Align == 'd' {
-		align = 'd'
-	}
-	name := "_" + elem.Name
-	const limit = 63
-	if len(name) > limit {
-		name = name[:limit]
-	}
-	return &types.Type{OID: elem.Array, Name: name, Schema: elem.Schema, Owner: elem.Owner, Kind: types.Base, Phys: types.Bytes,
-		Len: -1, Category: 'A', Delim: elem.Delim, Align: align, Storage: 'x', Elem: elem, Collation: elem.Collation}
-}
-
 func (s *snapshot) rowType(r *desc.Relation) *types.Type {
 	t := &types.Type{OID: r.RowType, Name: r.Name, Schema: r.Schema, Owner: r.Owner, Kind: types.Composite, Phys: types.Bytes,
 		Len: -1, Category: 'C', Delim: ',', Align: 'd', Storage: 'x', Array: r.RowArray, Rel: r.OID}
@@ -153,16 +139,19 @@ func (s *snapshot) TypeNamed(schema types.OID, name string) *types.Type {
 	if t := s.builtin.byName[named]; t != nil {
 		return t
 	}
-	if d := s.own.names.at(named); d != nil {
-		return s.Type(d.ID().OID)
+	if oid := s.declared(schema, name); oid != 0 {
+		return s.Type(oid)
 	}
-	if r := s.RelationNamed(schema, name); r != nil && r.RowType != 0 {
-		return s.Type(r.RowType)
+	return s.arrayNamed(schema, name)
+}
+
+// declared finds the type that a statement has given a name, so no array. It is 0 if there is none.
+func (s *snapshot) declared(schema types.OID, name string) types.OID {
+	if d := s.own.names.at(desc.Lookup{Class: desc.ClassType, Namespace: schema, Name: name}); d != nil {
+		return d.ID().OID
 	}
-	if len(name) > 1 && name[0] == '_' {
-		if elem := s.TypeNamed(schema, name[1:]); elem != nil && elem.Array != 0 && elem.OID >= desc.FirstUser {
-			return s.Type(elem.Array)
-		}
+	if r := s.RelationNamed(schema, name); r != nil {
+		return r.RowType
 	}
-	return nil
+	return 0
 }

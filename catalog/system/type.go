@@ -66,15 +66,6 @@ func enums() Table {
 	}}
 }
 
-// ArrayName is the name of the array type of a named type.
-func ArrayName(name string) string {
-	const limit = 63
-	if len(name) >= limit {
-		name = name[:limit-1]
-	}
-	return "_" + name
-}
-
 func addType(r *Rows, s *Source, t *types.Type) {
 	elem, subscript := types.OID(0), t.Subscript
 	if t.Elem != nil {

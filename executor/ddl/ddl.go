@@ -316,13 +316,19 @@ func (x *Executor) relation(schema types.OID, name string, kind desc.RelKind) (*
 // freeName finds a name not yet taken by a relation: table_column_suffix, cut to 63
 // bytes, with a number if need be (PostgreSQL's ChooseRelationName).
 func (x *Executor) freeName(schema types.OID, first, second, suffix string, taken func(string) bool) string {
+	return chooseName(first, second, suffix, func(name string) bool {
+		return x.Writer.Snapshot().RelationNamed(schema, name) != nil || taken != nil && taken(name)
+	})
+}
+
+// chooseName makes a name of three parts, with the first number behind it that is not taken.
+func chooseName(first, second, suffix string, taken func(string) bool) string {
 	for n := 0; ; n++ {
 		label := suffix
 		if n > 0 {
 			label += strconv.Itoa(n)
 		}
-		name := makeName(first, second, label)
-		if x.Writer.Snapshot().RelationNamed(schema, name) == nil && (taken == nil || !taken(name)) {
+		if name := makeName(first, second, label); !taken(name) {
 			return name
 		}
 	}

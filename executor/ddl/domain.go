@@ -2,7 +2,6 @@ package ddl
 
 import (
 	"slices"
-	"strconv"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
@@ -20,7 +19,7 @@ func (x *Executor) nameChecks(t *desc.Type) error {
 	for i := range t.Domain.Checks {
 		c := &t.Domain.Checks[i]
 		if c.Name == "" {
-			c.Name = freeCheck(t)
+			c.Name = x.freeCheck(t)
 		} else if n := slices.IndexFunc(t.Domain.Checks, func(o desc.Check) bool { return o.Name == c.Name }); n < i {
 			return pgerr.Newf(pgerr.DuplicateObject, "constraint \"%s\" for domain \"%s\" already exists", c.Name, t.Name)
 		}
@@ -32,18 +31,11 @@ func (x *Executor) nameChecks(t *desc.Type) error {
 	return nil
 }
 
-// freeCheck is a name that no check of a domain has.
-func freeCheck(t *desc.Type) string {
-	for n := 0; ; n++ {
-		label := "check"
-		if n > 0 {
-			label += strconv.Itoa(n)
-		}
-		name := makeName(t.Name, "", label)
-		if !slices.ContainsFunc(t.Domain.Checks, func(c desc.Check) bool { return c.Name == name }) {
-			return name
-		}
-	}
+// freeCheck is a name for a check of a domain that no constraint of its schema has.
+func (x *Executor) freeCheck(t *desc.Type) string {
+	return chooseName(t.Name, "", "check", func(name string) bool {
+		return x.Writer.Snapshot().HasConstraint(t.Schema, name) || slices.ContainsFunc(t.Domain.Checks, func(c desc.Check) bool { return c.Name == name })
+	})
 }
 
 func (x *Executor) alterDomain(u *logical.AlterDomain) error {
@@ -64,7 +56,7 @@ func (x *Executor) alterDomain(u *logical.AlterDomain) error {
 		case logical.AddDomainCheck:
 			c := *u.Check
 			if c.Name == "" {
-				c.Name = freeCheck(t)
+				c.Name = x.freeCheck(t)
 			} else if slices.ContainsFunc(d.Checks, func(o desc.Check) bool { return o.Name == c.Name }) {
 				return pgerr.Newf(pgerr.DuplicateObject, "constraint \"%s\" for domain \"%s\" already exists", c.Name, t.Name)
 			}

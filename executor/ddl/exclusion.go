@@ -25,7 +25,7 @@ func (x *Executor) exclusionConstraint(r *desc.Relation, c *logical.Constraint, 
 		u.Columns, parts = append(u.Columns, def.Keys[i].Column), append(parts, def.Keys[i].Name)
 	}
 	if u.Name == "" {
-		u.Name = x.freeName(r.Schema, r.Name, joined(append(parts, c.Include...)), "excl", nil)
+		u.Name = x.freeName(r.Schema, r.Name, joined(append(parts, c.Include...)), "excl", x.constraintTaken(r))
 	} else if x.Writer.Snapshot().RelationNamed(r.Schema, u.Name) != nil {
 		return pgerr.Newf(pgerr.DuplicateTable, "relation \"%s\" already exists", u.Name)
 	}

@@ -71,7 +71,7 @@ func (x *Executor) foreignConstraint(r *desc.Relation, c *logical.Constraint, nu
 	}
 	name := c.Name
 	if name == "" {
-		name = freeConstraint(r, r.Name, strings.Join(c.Columns, "_"), "fkey")
+		name = chooseName(r.Name, strings.Join(c.Columns, "_"), "fkey", x.constraintTaken(r))
 	}
 	f := desc.ForeignKey{OID: oid, Name: name, Columns: numbers, Target: target.OID, Keys: keys, Index: index, Match: c.Match, OnUpdate: c.OnUpdate,
 		OnDelete: c.OnDelete, Deferrable: c.Deferrable, Deferred: c.Deferred, NotValid: c.NotValid && !fresh, SetColumns: set, Parent: c.Part}
@@ -150,7 +150,7 @@ func (x *Executor) guardPartition(from types.OID, f *desc.ForeignKey, partition 
 		k, _ := part.Column(target.Columns[f.Keys[i]-1].Name)
 		g.Keys = append(g.Keys, k)
 	}
-	g.Name = freeConstraint(r, r.Name, strings.Join(columns, "_"), "fkey")
+	g.Name = chooseName(r.Name, strings.Join(columns, "_"), "fkey", x.constraintTaken(r))
 	for _, i := range part.Indexes {
 		if snapshot.Relation(i).Index.Parent == f.Index {
 			g.Index = i

@@ -3,7 +3,6 @@ package ddl
 import (
 	"cmp"
 	"slices"
-	"strconv"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
@@ -256,7 +255,7 @@ func (x *Executor) ownConstraint(table types.OID, c *logical.Constraint, fresh b
 			default:
 				part = r.Columns[c.Mentions[0]-1].Name
 			}
-			name = freeConstraint(r, r.Name, part, "check")
+			name = chooseName(r.Name, part, "check", x.constraintTaken(r))
 		}
 		r.Checks = append(r.Checks, desc.Check{OID: oid, Name: name, Expr: c.Expr, Columns: c.Mentions, NotValid: c.NotValid && !fresh, NoInherit: c.NoInherit, Inherited: c.Inherited, Foreign: c.Foreign})
 		if err := x.Writer.Put(x.Context, r); err != nil {
@@ -271,33 +270,18 @@ func (x *Executor) ownConstraint(table types.OID, c *logical.Constraint, fresh b
 }
 
 func hasConstraint(r *desc.Relation, name string) bool {
-	for i := range r.Checks {
-		if r.Checks[i].Name == name {
-			return true
-		}
-	}
-	for i := range r.Uniques {
-		if r.Uniques[i].Name == name {
-			return true
-		}
-	}
-	for i := range r.ForeignKeys {
-		if r.ForeignKeys[i].Name == name {
+	for have := range r.ConstraintNames() {
+		if have == name {
 			return true
 		}
 	}
 	return false
 }
 
-func freeConstraint(r *desc.Relation, first, second, suffix string) string {
-	for n := 0; ; n++ {
-		label := suffix
-		if n > 0 {
-			label += strconv.Itoa(n)
-		}
-		if name := makeName(first, second, label); !hasConstraint(r, name) {
-			return name
-		}
+// constraintTaken tells the names that a new constraint of a table does not get by itself: those of any in the schema.
+func (x *Executor) constraintTaken(r *desc.Relation) func(string) bool {
+	return func(name string) bool {
+		return x.Writer.Snapshot().HasConstraint(r.Schema, name) || hasConstraint(r, name)
 	}
 }
 
@@ -344,9 +328,9 @@ func (x *Executor) uniqueConstraint(r *desc.Relation, c *logical.Constraint, num
 	name := c.Name
 	if name == "" {
 		if primary {
-			name = x.freeName(r.Schema, r.Name, "", "pkey", nil)
+			name = x.freeName(r.Schema, r.Name, "", "pkey", x.constraintTaken(r))
 		} else {
-			name = x.freeName(r.Schema, r.Name, joined(slices.Concat(c.Columns, c.Include)), "key", nil)
+			name = x.freeName(r.Schema, r.Name, joined(slices.Concat(c.Columns, c.Include)), "key", x.constraintTaken(r))
 		}
 	} else if x.Writer.Snapshot().RelationNamed(r.Schema, name) != nil {
 		return pgerr.Newf(pgerr.DuplicateTable, "relation \"%s\" already exists", name)

@@ -1,0 +1,83 @@
+package store
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"datapunk/catalog/desc"
+	"datapunk/types"
+)
+
+// The name of an array type is not stored. It is that of its element behind as many underscores as make it new in the schema.
+
+// longestName is in bytes.
+const longestName = 63
+
+func (s *snapshot) arrayOf(elem *types.Type) *types.Type {
+	align := byte('i')
+	if elem.Align == 'd' {
+		align = 'd'
+	}
+	return &types.Type{OID: elem.Array, Name: s.arrayName(elem), Schema: elem.Schema, Owner: elem.Owner, Kind: types.Base, Phys: types.Bytes,
+		Len: -1, Category: 'A', Delim: elem.Delim, Align: align, Storage: 'x', Elem: elem, Collation: elem.Collation}
+}
+
+// arrayName lets the types whose names differ in leading underscores choose one after another, the oldest first.
+func (s *snapshot) arrayName(elem *types.Type) string {
+	first := underscored(elem.Name)
+	if elem.Name[0] != '_' && s.declared(elem.Schema, first) == 0 {
+		return first
+	}
+	type kin struct {
+		oid  types.OID
+		name string
+	}
+	var elders []kin
+	taken := map[string]bool{}
+	for name := strings.TrimLeft(elem.Name, "_"); len(name) <= longestName; name = "_" + name {
+		oid := s.declared(elem.Schema, name)
+		if taken[name] = oid != 0; oid != 0 && oid < elem.OID {
+			elders = append(elders, kin{oid, name})
+		}
+	}
+	slices.SortFunc(elders, func(a, b kin) int { return cmp.Compare(a.oid, b.oid) })
+	choose := func(name string) string {
+		for range longestName {
+			if name = underscored(name); !taken[name] && s.declared(elem.Schema, name) == 0 {
+				break
+			}
+		}
+		taken[name] = true
+		return name
+	}
+	for _, k := range elders {
+		choose(k.name)
+	}
+	return choose(elem.Name)
+}
+
+// underscored puts an underscore before a name, and cuts what is too long then.
+func underscored(name string) string {
+	if name = "_" + name; len(name) <= longestName {
+		return name
+	}
+	end := longestName
+	for !utf8.RuneStart(name[end]) {
+		end--
+	}
+	return name[:end]
+}
+
+// arrayNamed finds the array of a user's type by its own name; nil if there is none.
+func (s *snapshot) arrayNamed(schema types.OID, name string) *types.Type {
+	for rest := name; len(rest) > 1 && rest[0] == '_'; rest = rest[1:] {
+		if oid := s.declared(schema, rest[1:]); oid >= desc.FirstUser {
+			if array := s.Type(s.Type(oid).Array); array != nil && array.Name == name {
+				return array
+			}
+		}
+	}
+	return nil
+}
