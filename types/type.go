@@ -13,6 +13,9 @@ package types
 // OID is a PostgreSQL object identifier.
 type OID uint32
 
+// FirstUser is the least OID of users' objects.
+const FirstUser OID = 16384
+
 // Phys is how values of a type lie in a vector.
 type Phys uint8
 

@@ -21,6 +21,14 @@ type Extension struct {
 	Members []ID `json:"members,omitempty"`
 	// Tables are those whose rows are dumped, though the extension makes the tables.
 	Tables []DumpedTable `json:"tables,omitempty"`
+	// Initial are the privileges that its scripts have left on members. A dump has only what differs from these.
+	Initial []InitialGrants `json:"initial,omitempty"`
+}
+
+// InitialGrants are those on one object or column (pg_init_privs).
+type InitialGrants struct {
+	On     ID      `json:"on"`
+	Grants []Grant `json:"acl"`
 }
 
 // DumpedTable is a table of an extension whose rows are its users' own (pg_extension_config_dump).
@@ -48,5 +56,6 @@ func (e *Extension) Needs() []Need {
 func (e *Extension) Clone() *Extension {
 	c := *e
 	c.Requires, c.Members, c.Tables = slices.Clone(e.Requires), slices.Clone(e.Members), slices.Clone(e.Tables)
+	c.Initial = slices.Clone(e.Initial)
 	return &c
 }

@@ -72,7 +72,7 @@ const (
 )
 
 // FirstUser is the first OID given to a user's object, as in PostgreSQL.
-const FirstUser types.OID = 16384
+const FirstUser = types.FirstUser
 
 // Object is any descriptor.
 type Object interface {

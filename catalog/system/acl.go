@@ -126,3 +126,14 @@ func LanguageName(oid types.OID) string {
 	}
 	return ""
 }
+
+// addInitial adds to pg_init_privs what the scripts of extensions have granted and revoked.
+func addInitial(r *Rows, s *Source) {
+	for o := range s.All(desc.ClassExtension) {
+		for _, g := range o.(*desc.Extension).Initial {
+			if s.Get(g.On.Class, g.On.OID) != nil {
+				r.Add(g.On.OID, g.On.Class, g.On.Sub, byte('e'), aclOf(s, g.Grants))
+			}
+		}
+	}
+}

@@ -83,6 +83,9 @@ func fixed() []Table {
 					r.Add(t.OID, t.Name, t.Owner, aclOf(s, t.Grants), t.Options)
 				}
 			}
+			if name == "pg_init_privs" {
+				addInitial(r, s)
+			}
 			addMembers(r, s, name)
 			addSearch(r, s, name)
 		}}

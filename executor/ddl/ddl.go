@@ -235,6 +235,11 @@ func (x *Executor) lockID(oid types.OID) kv.ObjectID {
 // claim locks a name, so that two sessions do not make it at once, and tells
 // whether it is taken.
 func (x *Executor) claim(l desc.Lookup) (taken bool, err error) {
+	if l.Namespace == types.PgCatalog {
+		if err := x.besideSystem(l); err != nil {
+			return false, err
+		}
+	}
 	key := append(kv.StoragePrefix(nil, 1), 'n')
 	key = strconv.AppendUint(key, uint64(x.Database), 10)
 	key = append(key, '/')

@@ -150,12 +150,41 @@ func (x *Executor) changeMembers(u *logical.ChangeMembers) error {
 	return x.ChangeExtension(e.OID, func(e *desc.Extension) error {
 		if !u.Drop {
 			e.Members = append(e.Members, u.Member)
+			x.noteInitial(e, u.Member)
 			return nil
 		}
 		e.Members = slices.DeleteFunc(e.Members, func(id desc.ID) bool { return id == u.Member })
 		e.Tables = slices.DeleteFunc(e.Tables, func(t desc.DumpedTable) bool { return t.Relation == u.Member.OID })
+		forgetInitial(e, u.Member)
 		return nil
 	})
+}
+
+// noteInitial takes the privileges that an object and its columns have now for those that an extension gives them.
+func (x *Executor) noteInitial(e *desc.Extension, id desc.ID) {
+	forgetInitial(e, id)
+	note := func(column int16, grants []desc.Grant) {
+		if grants != nil && (column == 0 || len(grants) > 0) {
+			e.Initial = append(e.Initial, desc.InitialGrants{On: desc.ID{Class: id.Class, OID: id.OID, Sub: column}, Grants: grants})
+		}
+	}
+	switch o := x.Writer.Snapshot().Get(id.Class, id.OID).(type) {
+	case *desc.Relation:
+		note(0, o.Grants)
+		for i := range o.Columns {
+			note(int16(i+1), o.Columns[i].Grants)
+		}
+	case *desc.Schema:
+		note(0, o.Grants)
+	case desc.PlainObject:
+		note(0, o.Common().Grants)
+	case *desc.Function, *desc.Type:
+		note(0, system.GrantsOn(x.Writer.Snapshot(), id))
+	}
+}
+
+func forgetInitial(e *desc.Extension, id desc.ID) {
+	e.Initial = slices.DeleteFunc(e.Initial, func(g desc.InitialGrants) bool { return g.On.Class == id.Class && g.On.OID == id.OID })
 }
 
 // moveExtension moves all members of an extension to another schema.

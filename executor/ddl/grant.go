@@ -18,6 +18,12 @@ func (x *Executor) grant(u *logical.Grant) error {
 		if err := x.grantOn(id, u); err != nil {
 			return err
 		}
+		if x.Extension == 0 {
+			continue
+		}
+		if err := x.ChangeExtension(x.Extension, func(e *desc.Extension) error { x.noteInitial(e, id); return nil }); err != nil {
+			return err
+		}
 	}
 	for _, name := range u.Parameters {
 		if err := x.grantParameter(name, u); err != nil {

@@ -140,7 +140,7 @@ func (x *Executor) mayCreate(schema types.OID) error {
 	if s.Temp {
 		return pgerr.New(pgerr.InvalidTableDefinition, "cannot create relations in temporary schemas of other sessions")
 	}
-	if schema == types.PgCatalog || s.Name == "information_schema" {
+	if s.Name == "information_schema" {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to create in schema \"%s\"", s.Name)
 	}
 	return nil

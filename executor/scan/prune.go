@@ -61,7 +61,7 @@ func (s *Table) bounds(conds []expr.Expr) []bound {
 			o, value = s.env.Functions.Operator(o.Commutator), call.Args[0]
 		}
 		at := slices.IndexFunc(s.node.Out, func(c plan.Column) bool { return c.ID == column.ID })
-		if at < 0 || at >= len(s.node.Numbers) || o == nil || o.Schema != types.PgCatalog || !numbered(column.T) || !like(column.T, value.Type()) || s.dependent(value) {
+		if at < 0 || at >= len(s.node.Numbers) || o == nil || o.OID >= desc.FirstUser || !numbered(column.T) || !like(column.T, value.Type()) || s.dependent(value) {
 			continue
 		}
 		b := bound{number: s.node.Numbers[at], t: column.T, least: o.Name == "<" || o.Name == "<=" || o.Name == "=", most: o.Name == ">" || o.Name == ">=" || o.Name == "="}

@@ -123,9 +123,6 @@ func (s *Session) install(ctx context.Context, w catalog.Writer, u *logical.Crea
 	if err != nil {
 		return err
 	}
-	if schema == types.PgCatalog {
-		return pgerr.Unsupported("an extension in schema pg_catalog")
-	}
 	super, err := s.mayInstall(w.Snapshot(), c, "create")
 	if err != nil {
 		return err

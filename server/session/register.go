@@ -242,7 +242,8 @@ func (n names) RegIn(class, text string) (types.OID, error) {
 				if oid := system.Named(what.table, name); oid != 0 {
 					return oid, nil
 				}
-			} else if o := snapshot.Find(desc.Lookup{Class: what.table, Namespace: schema, Name: name}); o != nil {
+			}
+			if o := snapshot.Find(desc.Lookup{Class: what.table, Namespace: schema, Name: name}); o != nil {
 				return o.ID().OID, nil
 			}
 		}

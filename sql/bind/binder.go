@@ -37,6 +37,8 @@ type Options struct {
 	// SearchPath lists the schemas searched for names, in order, pg_catalog and
 	// the temporary schema included.
 	SearchPath []types.OID
+	// NamesCatalog tells whether pg_catalog is there because the setting names it. It may be nil.
+	NamesCatalog func() bool
 	// TempSchema is the session's temporary schema, 0 if it has none yet.
 	TempSchema types.OID
 	// TempFirst: search_path begins with pg_temp, so that what is made without a schema is temporary.

@@ -558,7 +558,7 @@ func (b *Binder) typeName(t *types.Type) string {
 }
 
 func (b *Binder) typeNameMod(t *types.Type, mod int32) string {
-	if t.OID < 16384 && t.Schema == types.PgCatalog {
+	if t.OID < types.FirstUser && t.Schema == types.PgCatalog {
 		return format.TypeName(t, mod)
 	}
 	base, suffix := t, ""

@@ -53,7 +53,7 @@ func (b *Binder) operatorsNamed(name string) []*function.Operator {
 		}
 		list := users
 		if schema == types.PgCatalog {
-			list = own
+			list = slices.Concat(own, users)
 		}
 		earlier := all // no two of one schema have the same operands
 		for _, op := range list {

@@ -147,12 +147,7 @@ func (b *Binder) published(list []*pg.Node, p *desc.Publication, how byte) (tabl
 		}
 		oid := types.OID(0)
 		if s.Pubobjtype == pg.PublicationObjSpecType_PUBLICATIONOBJ_TABLES_IN_CUR_SCHEMA {
-			for _, schema := range b.SearchPath {
-				if schema != types.PgCatalog && schema != b.TempSchema && oid == 0 {
-					oid = schema
-				}
-			}
-			if oid == 0 {
+			if oid = b.currentSchema(); oid == 0 {
 				return nil, nil, pgerr.New(pgerr.UndefinedSchema, "no schema has been selected for CURRENT_SCHEMA")
 			}
 		} else if oid, err = b.schema(s.Name, -1); err != nil {

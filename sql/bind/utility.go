@@ -268,12 +268,20 @@ func (b *Binder) place(r *pg.RangeVar, temp bool) (types.OID, error) {
 	if temp {
 		return 0, nil
 	}
-	for _, s := range b.SearchPath {
-		if s != types.PgCatalog && s != b.TempSchema {
-			return s, nil
-		}
+	if s := b.currentSchema(); s != 0 {
+		return s, nil
 	}
 	return 0, pgerr.New(pgerr.InvalidSchemaName, "no schema has been selected to create in")
+}
+
+// currentSchema is the first that search_path names, but for the temporary one; 0 if there is none.
+func (b *Binder) currentSchema() types.OID {
+	for _, s := range b.SearchPath {
+		if s != b.TempSchema && (s != types.PgCatalog || b.NamesCatalog != nil && b.NamesCatalog()) {
+			return s
+		}
+	}
+	return 0
 }
 
 func first1(s string) byte {

@@ -9,7 +9,6 @@ import (
 	"datapunk/catalog/token"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
-	"datapunk/types"
 	"datapunk/types/format"
 )
 
@@ -346,7 +345,7 @@ func quoted(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""
 
 func notUnnest(c logical.FunctionCall) bool {
 	call, ok := c.Expr.(*expr.Call)
-	return !ok || call.Func.Name != "unnest" || call.Func.Schema != types.PgCatalog || len(call.Args) != 1 || c.Defined
+	return !ok || call.Func.Name != "unnest" || !call.Func.Own() || len(call.Args) != 1 || c.Defined
 }
 
 // numberedNames lists the columns of functions in stored form, by their places.

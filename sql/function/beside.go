@@ -30,11 +30,14 @@ func (e *Env) Beside() *Env {
 // OfTime tells the stable functions of PostgreSQL's own that depend on the time zone, the styles of dates and the times at which the
 // transaction and the statement began, and on nothing else.
 func (f *Func) OfTime() bool {
-	if f.Volatility != Stable || f.Schema != types.PgCatalog || f.Impl == nil || strings.HasPrefix(f.Name, "pg_") {
+	if f.Volatility != Stable || !f.Own() || f.Impl == nil || strings.HasPrefix(f.Name, "pg_") {
 		return false
 	}
 	return timely(f.Return) || slices.ContainsFunc(f.Args, timely)
 }
+
+// Own tells the functions of pg_catalog that no user or extension has put there.
+func (f *Func) Own() bool { return f.Schema == types.PgCatalog && f.OID < types.FirstUser }
 
 func timely(t *types.Type) bool {
 	switch t.OID {
@@ -46,7 +49,7 @@ func timely(t *types.Type) bool {
 
 // Prints tells the stable functions that need no more than the session's formats, if their arguments are SelfContained.
 func (f *Func) Prints() bool {
-	return f.Volatility == Stable && f.Schema == types.PgCatalog && f.Impl != nil && printing[f.Name]
+	return f.Volatility == Stable && f.Own() && f.Impl != nil && printing[f.Name]
 }
 
 var printing = map[string]bool{

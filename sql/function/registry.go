@@ -244,8 +244,9 @@ type schemaName struct {
 
 // NamedIn lists the functions of a name in a schema. It must not be changed.
 func (r *Registry) NamedIn(schema types.OID, name string) []*Func {
-	if schema == types.PgCatalog {
-		return r.byName[name]
+	own := r.byName[name]
+	if schema != types.PgCatalog {
+		own = nil
 	}
 	if r.users != nil {
 		first, _ := slices.BinarySearchFunc(r.users.named, &Func{Schema: schema, Name: name}, ByName)
@@ -253,9 +254,14 @@ func (r *Registry) NamedIn(schema types.OID, name string) []*Func {
 		for last < len(r.users.named) && r.users.named[last].Schema == schema && r.users.named[last].Name == name {
 			last++
 		}
-		if last > first {
+		if last > first && own != nil {
+			return slices.Concat(own, r.users.named[first:last])
+		} else if last > first {
 			return r.users.named[first:last:last]
 		}
+	}
+	if schema == types.PgCatalog {
+		return own
 	}
 	return r.elsewhere[schemaName{schema, name}]
 }

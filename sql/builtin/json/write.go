@@ -104,7 +104,7 @@ func (w Writer) append(dst []byte, v *vector.Vector, i int, pretty bool) ([]byte
 // cast is the function by which a type that is not the system's own is to become json, or nil.
 func (w Writer) cast(t *types.Type) *function.Func {
 	t = t.Undomained()
-	if t.Schema == types.PgCatalog || w.Env == nil || w.Env.Functions == nil {
+	if types.Builtin(t.OID) != nil || w.Env == nil || w.Env.Functions == nil {
 		return nil
 	}
 	if c := w.Env.Functions.Cast(t.OID, types.OIDJSON); c != nil && c.Func != 0 {

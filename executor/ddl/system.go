@@ -1,0 +1,60 @@
+package ddl
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/collate"
+)
+
+// besideSystem refuses the names that nothing new can have in pg_catalog: those of relations, and those that the system's
+// own objects have. These are no descriptors, so nothing replaces them.
+func (x *Executor) besideSystem(l desc.Lookup) error {
+	if l.Class == desc.ClassRelation {
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to create \"pg_catalog.%s\"", l.Name).
+			WithDetail("System catalog modifications are currently disallowed.")
+	}
+	if name, taken := x.systemHas(l); taken {
+		return pgerr.Unsupported("replacing the system's own pg_catalog.%s", name)
+	}
+	return nil
+}
+
+func (x *Executor) systemHas(l desc.Lookup) (name string, taken bool) {
+	switch l.Class {
+	case desc.ClassProc:
+		name = l.Name[:strings.LastIndexByte(l.Name, '(')]
+		return name, slices.ContainsFunc(x.Env.Functions.NamedIn(types.PgCatalog, name), func(f *function.Func) bool {
+			args := make([]types.OID, len(f.Args))
+			for i, t := range f.Args {
+				args[i] = t.OID
+			}
+			return f.OID < desc.FirstUser && desc.Signature(f.Schema, f.Name, args) == l
+		})
+	case desc.ClassOperator:
+		name = l.Name[:strings.LastIndexByte(l.Name, '(')]
+		return name, slices.ContainsFunc(x.Env.Functions.OperatorsNamed(name), func(o *function.Operator) bool {
+			left := types.OID(0)
+			if o.Left != nil {
+				left = o.Left.OID
+			}
+			return desc.OperatorNamed(o.Schema, o.Name, left, o.Right.OID) == l
+		})
+	case desc.ClassType:
+		t := types.BuiltinNamed(l.Name)
+		return l.Name, t != nil && t.IsArray() // others exist already, as freeType says
+	case desc.ClassCollation:
+		_, taken = collate.Named(l.Name)
+		return l.Name, taken
+	case desc.ClassOpClass, desc.ClassOpFamily:
+		method, name, _ := strings.Cut(l.Name, " ")
+		oid := system.MethodsOwn(l.Class, system.AccessMethod(method), name)
+		return name, oid != 0 && system.Provided(x.Writer.Snapshot(), oid)
+	}
+	return l.Name, system.Kinds[l.Class].InSchema && system.Named(l.Class, l.Name) != 0
+}
