@@ -274,6 +274,14 @@ type ViewDef struct {
 	RuleOID types.OID `json:"rule"`
 	Check   byte      `json:"check,omitempty"` // 'l' local, 'c' cascaded
 	Empty   bool      `json:"empty,omitempty"` // a materialized view WITH NO DATA
+	// Origins are the columns of relations that its own show unchanged. Views of older versions have none.
+	Origins []ColumnOrigin `json:"origins,omitempty"`
+}
+
+// ColumnOrigin is a column of a relation; it is all 0 for a value that is computed.
+type ColumnOrigin struct {
+	Relation types.OID `json:"rel,omitempty"`
+	Column   int16     `json:"col,omitempty"`
 }
 
 // Rule is what is done instead of a statement, or besides it (pg_rewrite).

@@ -195,14 +195,10 @@ func sequences() Table {
 func rewrites() Table {
 	return relations("pg_rewrite", "ev_class", func(r *Rows, _ *Source, c *desc.Relation) {
 		if c.View != nil {
-			r.Add(c.View.RuleOID, "_RETURN", c.OID, byte('1'), byte('O'), true, "<>", c.View.Query)
+			r.Add(c.View.RuleOID, "_RETURN", c.OID, byte('1'), byte('O'), true, "<>", viewTree(c))
 		}
 		for _, x := range c.Rules {
-			actions := ""
-			for _, a := range x.Actions {
-				actions += a.Query + ";"
-			}
-			r.Add(x.OID, x.Name, c.OID, x.Event, orElse(x.Enabled, 'O'), x.Instead, cmp.Or(x.Cond, "<>"), cmp.Or(actions, "<>"))
+			r.Add(x.OID, x.Name, c.OID, x.Event, orElse(x.Enabled, 'O'), x.Instead, cmp.Or(x.Cond, "<>"), queryTree(c, x.Depends, nil))
 		}
 	})
 }

@@ -60,7 +60,7 @@ func (x *Executor) createView(u *logical.CreateView) error {
 	if r.RowArray, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
 	}
-	view := &desc.ViewDef{Query: u.Query}
+	view := &desc.ViewDef{Query: u.Query, Origins: u.Origins}
 	if view.RuleOID, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
 	}
@@ -102,7 +102,7 @@ func (x *Executor) replaceView(old *desc.Relation, u *logical.CreateView) error 
 		for i := range r.Columns {
 			columns[i].Default, columns[i].DefaultOID, columns[i].Grants = r.Columns[i].Default, r.Columns[i].DefaultOID, r.Columns[i].Grants
 		}
-		r.View.Query, r.Columns, r.Options, r.Depends = u.Query, columns, u.Options, u.Needs
+		r.View.Query, r.View.Origins, r.Columns, r.Options, r.Depends = u.Query, u.Origins, columns, u.Options, u.Needs
 	})
 }
 
@@ -122,7 +122,7 @@ func (x *Executor) selectRule(u *logical.SelectRule) error {
 		if !u.Replace {
 			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "\"%s\" is already a view", r.Name)
 		}
-		return x.change(r.OID, func(r *desc.Relation) { r.View.Query, r.Depends = u.Query, u.Needs })
+		return x.change(r.OID, func(r *desc.Relation) { r.View.Query, r.View.Origins, r.Depends = u.Query, u.Origins, u.Needs })
 	}
 	if err := x.bareTable(r); err != nil {
 		return err
@@ -133,7 +133,7 @@ func (x *Executor) selectRule(u *logical.SelectRule) error {
 	}
 	x.Txn.DropStorage(kv.StorageID(r.Storage))
 	return x.change(r.OID, func(r *desc.Relation) {
-		r.Kind, r.View, r.Depends = desc.ViewKind, &desc.ViewDef{Query: u.Query, RuleOID: rule}, u.Needs
+		r.Kind, r.View, r.Depends = desc.ViewKind, &desc.ViewDef{Query: u.Query, Origins: u.Origins, RuleOID: rule}, u.Needs
 		r.Storage, r.Since, r.Before, r.Options, r.Checks, r.Space, r.Method = 0, 0, nil, nil, nil, 0, 0
 	})
 }

@@ -74,7 +74,7 @@ func (b *Binder) findPath(source, target *types.Type, context types.CastContext)
 	if context != types.Implicit && target.Category == 'S' {
 		return byIO, nil
 	}
-	if context == types.Explicit && source.Category == 'S' && (target.Kind != types.Pseudo || target == types.Cstring) {
+	if context == types.Explicit && source.Category == 'S' && (target.Kind != types.Pseudo || target == types.Cstring || target.IsArray()) {
 		return byIO, nil
 	}
 	// Enumerations and composites reach text through their I/O functions, and
@@ -369,7 +369,7 @@ func (b *Binder) readLiteral(c *expr.Const, target *types.Type, mod int32, conte
 	if c.Value.Null(0) {
 		return &expr.Const{Typing: typing, Value: vector.NullConst(target)}, nil
 	}
-	if target.Unreadable() || target.Kind == types.Pseudo && target != types.Cstring && target != types.Record && target != types.VoidType {
+	if target.Unreadable() || target.Kind == types.Pseudo && !target.IsArray() && target != types.Cstring && target != types.Record && target != types.VoidType {
 		return nil, b.errorf(location, pgerr.FeatureNotSupported, "cannot accept a value of type %s", target.Name)
 	}
 	if target != types.IntervalType {

@@ -79,7 +79,7 @@ func (b *Binder) CreateAs(n *pg.CreateTableAsStmt) (*logical.CreateTable, error)
 		t.Columns = append(t.Columns, c)
 	}
 	if view {
-		t.View = &desc.ViewDef{Empty: into.SkipData}
+		t.View = &desc.ViewDef{Empty: into.SkipData, Origins: origins(query)}
 		t.View.Query, t.Needs, err = b.storedQuery(query)
 	}
 	return t, err

@@ -73,7 +73,7 @@ func (b *Binder) selectRule(rel *desc.Relation, n *pg.RuleStmt) (logical.Utility
 	if n.Rulename != "_RETURN" && n.Rulename != "_RET"+rel.Name {
 		return nil, pgerr.Newf(pgerr.InvalidObjectDefinition, "view rule for \"%s\" must be named \"%s\"", rel.Name, "_RETURN")
 	}
-	u := &logical.SelectRule{Relation: rel, Replace: n.Replace}
+	u := &logical.SelectRule{Relation: rel, Replace: n.Replace, Origins: origins(query)}
 	u.Query, u.Needs, err = b.storedQuery(query)
 	return u, err
 }

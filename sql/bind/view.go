@@ -69,6 +69,7 @@ func (b *Binder) createView(n *pg.ViewStmt) (logical.Utility, error) {
 		}
 		v.Columns = append(v.Columns, outputColumn(name, t.Expr))
 	}
+	v.Origins = origins(query)
 	if v.Query, v.Needs, err = b.storedQuery(query); err != nil {
 		return nil, err
 	}
@@ -81,6 +82,14 @@ func (b *Binder) createView(n *pg.ViewStmt) (logical.Utility, error) {
 	}
 	v.Schema, err = b.creation(n.View, v.Temp)
 	return v, err
+}
+
+// origins are those of the columns of a view with a query.
+func origins(q *logical.Query) (list []desc.ColumnOrigin) {
+	for _, t := range visibleTargets(q) {
+		list = append(list, desc.ColumnOrigin{Relation: t.Table, Column: t.Column})
+	}
+	return list
 }
 
 // outputColumn is a column of a relation that has the columns of a query.

@@ -55,6 +55,7 @@ type (
 		Temp    bool
 		Columns []desc.Column
 		Query   string // stored form
+		Origins []desc.ColumnOrigin
 		Needs   []desc.Need
 		Options []string
 	}
@@ -64,6 +65,7 @@ type (
 		Relation *desc.Relation
 		Replace  bool
 		Query    string // stored form
+		Origins  []desc.ColumnOrigin
 		Needs    []desc.Need
 	}
 

@@ -1,0 +1,61 @@
+package system
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/types"
+)
+
+// pg_rewrite.ev_action has the form of PostgreSQL's trees, and of their fields those that tools look for: which relations a rule
+// names, and which of their columns a view shows. PostgREST and Supabase find the keys of views by these.
+
+// viewTree is that of a view.
+func viewTree(r *desc.Relation) string {
+	var targets []string
+	for i := range r.Columns {
+		var from desc.ColumnOrigin
+		if i < len(r.View.Origins) {
+			from = r.View.Origins[i]
+		}
+		targets = append(targets, fmt.Sprintf("{TARGETENTRY :expr <> :resno %d :resname %s :ressortgroupref 0 :resorigtbl %d :resorigcol %d :resjunk false}",
+			i+1, treeToken(r.Columns[i].Name), from.Relation, from.Column))
+	}
+	return queryTree(r, r.Depends, targets)
+}
+
+// queryTree is that of any rule of a relation, for all of its actions together.
+func queryTree(r *desc.Relation, needs []desc.Need, targets []string) string {
+	named := []types.OID{r.OID, r.OID} // OLD and NEW
+	for _, n := range needs {
+		if n.On.Class == desc.ClassRelation && !slices.Contains(named, n.On.OID) {
+			named = append(named, n.On.OID)
+		}
+	}
+	var tables []string
+	for _, oid := range named {
+		tables = append(tables, fmt.Sprintf("{RANGETBLENTRY :rtekind 0 :relid %d :lateral false}", oid))
+	}
+	return "({QUERY :canSetTag true :rtable " + treeList(tables) + " :targetList " + treeList(targets) + " :stmt_len 0})"
+}
+
+func treeList(nodes []string) string {
+	if len(nodes) == 0 {
+		return "<>"
+	}
+	return "(" + strings.Join(nodes, " ") + ")"
+}
+
+// treeToken puts a backslash before what would end a name in a tree, or make it something else.
+func treeToken(name string) string {
+	var b strings.Builder
+	for i, c := range name {
+		if strings.ContainsRune(" \n\t(){}\\", c) || i == 0 && strings.ContainsRune(`<"0123456789`, c) {
+			b.WriteByte('\\')
+		}
+		b.WriteRune(c)
+	}
+	return b.String()
+}
