@@ -148,17 +148,26 @@ func TriggerOID(constraint types.OID, n int) types.OID {
 	return 1<<31 | constraint<<2&(1<<31-1) | types.OID(n)
 }
 
+// hasTrigger tells which of the four a key has. The copy for a partition has those of that partition's side alone.
+func hasTrigger(k *desc.ForeignKey, n int) bool { return k.Parent == 0 || k.Guard == (n < 2) }
+
 // triggers is pg_trigger: users' triggers, and those by which foreign keys are checked. Of these only
 // checks wait for the end of a transaction, never an action but NO ACTION.
 func triggers() Table {
 	return relations("pg_trigger", "tgrelid", func(r *Rows, s *Source, c *desc.Relation) {
 		add := func(k *desc.ForeignKey, n int, relation, other, function types.OID, event int, deferrable bool) {
-			oid := TriggerOID(k.OID, n)
+			if !hasTrigger(k, n) {
+				return
+			}
+			oid, parent := TriggerOID(k.OID, n), types.OID(0)
+			if k.Parent != 0 {
+				parent = TriggerOID(k.Parent, n)
+			}
 			side := "a"
 			if n > 1 {
 				side = "c"
 			}
-			r.Add(oid, relation, 0, "RI_ConstraintTrigger_"+side+"_"+strconv.FormatUint(uint64(oid), 10), function, forRow|event, firing(s.Relation(relation)), true,
+			r.Add(oid, relation, parent, "RI_ConstraintTrigger_"+side+"_"+strconv.FormatUint(uint64(oid), 10), function, forRow|event, firing(s.Relation(relation)), true,
 				other, k.Index, k.OID, deferrable && k.Deferrable, deferrable && k.Deferred, 0, []int16{}, []byte{}, nil, nil, nil)
 		}
 		for _, oid := range c.Triggers {

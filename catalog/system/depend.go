@@ -113,7 +113,9 @@ func depends() Table {
 			}
 			add(r, constraint, object(desc.ClassRelation, k.Index), 'n')
 			for n := range 4 {
-				add(r, object(classTrigger, TriggerOID(k.OID, n)), constraint, 'i')
+				if hasTrigger(k, n) {
+					add(r, object(classTrigger, TriggerOID(k.OID, n)), constraint, 'i')
+				}
 			}
 		}
 		if c.Index != nil && c.Index.Parent != 0 {

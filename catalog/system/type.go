@@ -75,6 +75,10 @@ func addType(r *Rows, s *Source, t *types.Type) {
 	switch {
 	case t.Kind == types.Composite:
 		in, out, recv, send = recordIn, recordOut, recordRecv, recordSend
+	case t.Kind == types.Domain && t.Root().Kind == types.Composite:
+		out, send = recordOut, recordSend
+	case t.Kind == types.Domain && t.Root().IsArray():
+		out, send, analyze = orElse(out, arrayOut), orElse(send, arraySend), arrayAnalyze
 	case t.IsArray():
 		in, out, recv, send, analyze = orElse(in, arrayIn), orElse(out, arrayOut), orElse(recv, arrayRecv), orElse(send, arraySend), arrayAnalyze
 		subscript = orElse(subscript, arraySubscript)

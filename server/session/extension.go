@@ -305,7 +305,7 @@ func (s *Session) runScript(ctx context.Context, w catalog.Writer, c *ext.Contro
 		}
 	}
 	settings := []string{"check_function_bodies=off", "search_path=" + path + ", pg_temp"}
-	if slices.Contains([]string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice"}, knob.ClientMinMessages.In(s)) {
+	if loudness(knob.ClientMinMessages.In(s)) < loudness("warning") {
 		settings = append(settings, "client_min_messages=warning")
 	}
 	user, acting, around := s.user, s.acting, s.env.Context

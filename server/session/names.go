@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/sql/bind"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -320,6 +321,9 @@ func (n names) SerialSequence(table, column string) (string, bool, error) {
 		return "", false, err
 	}
 	number, col := rel.Column(column)
+	if col == nil && rel.Kind != desc.ViewKind && rel.Kind != desc.CompositeRel && rel.Index == nil && bind.SystemColumn(column) {
+		return "", false, nil
+	}
 	if col == nil {
 		return "", false, pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", column, rel.Name)
 	}

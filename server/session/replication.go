@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -18,12 +17,6 @@ import (
 
 // replication runs the functions of the stream, of slots, origins and subscriptions (function.Replication).
 type replication struct{ s *Session }
-
-// What PostgreSQL 15 has.
-const (
-	walFileBytes                   = 16 << 20
-	controlVersion, catalogVersion = 1300, 202209061
-)
 
 // arguments are those of such a function.
 type arguments []any
@@ -81,12 +74,16 @@ func (x replication) Call(source string, values []any) ([][]any, error) {
 	case "pg_switch_wal": // there are no segments to switch, but all before the answer is durable
 		return one(lsn(written)), stream.Flush()
 	case "pg_walfile_name", "pg_walfile_name_offset": // monitors compare these, though there are no such files
-		at := uint64(args.position(0))
-		file := (at - 1) / walFileBytes
-		return one(fmt.Sprintf("%08X%08X%08X", 1, uint32(file>>8), file&0xff), int64(at%walFileBytes)), nil
-	case "pg_control_system":
-		id, err := s.engine.SystemID(ctx)
-		return one(controlVersion, catalogVersion, int64(id), int64(s.engine.Start)), err
+		at := args.position(0)
+		return one(walFile(at), int64(at%walFileBytes)), nil
+	case "pg_control_system", "pg_control_checkpoint", "pg_control_init", "pg_control_recovery":
+		return s.control(ctx, source, durable)
+	case "pg_get_wal_replay_pause_state":
+		if !s.engine.Follows() {
+			return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "recovery is not in progress").
+				WithHint("Recovery control functions can only be executed during recovery.")
+		}
+		return one("not paused"), nil
 	case "pg_logical_emit_message_text", "pg_logical_emit_message_bytea":
 		return s.emit(ctx, &note.Message{Database: s.database.OID, Transactional: args.flag(0), Prefix: args.text(1), Content: []byte(args.text(2))})
 	case "pg_get_replica_identity_index":

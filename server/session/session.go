@@ -460,7 +460,7 @@ func loudness(severity string) int {
 	return slices.IndexFunc(clientLevels, func(s string) bool { return len(s) == len(severity) && strings.EqualFold(s, severity) })
 }
 
-var clientLevels = []string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "notice", "warning", "error"}
+var clientLevels = []string{"debug5", "debug4", "debug3", "debug2", "debug1", "log", "info", "notice", "warning", "error"}
 
 // Close rolls back and releases everything. It is also called after a fault of ours, which
 // may have left anything behind: each step is made though one before it fails.

@@ -307,6 +307,9 @@ func (s *Setting) Normalize(value string) (string, error) {
 				return option, nil
 			}
 		}
+		if word, ok := unlisted[strings.ToLower(value)]; ok && slices.Contains(s.Options, word.beside) {
+			return word.means, nil
+		}
 		if b, ok := ParseBool(value); ok {
 			word := "off"
 			if b {
@@ -482,4 +485,12 @@ var aside = map[string]bool{"application_name": true, "statement_timeout": true,
 // Aside tells a setting on which no plan of a statement depends, so that plans outlive its change.
 func (s *Setting) Aside() bool {
 	return aside[s.Name] || strings.HasPrefix(s.Name, "log_") || strings.HasPrefix(s.Name, "track_")
+}
+
+// unlisted are values that PostgreSQL takes and does not list, for the settings that list another one.
+var unlisted = map[string]struct{ beside, means string }{
+	"debug":       {"debug2", "debug2"},
+	"info":        {"debug2", "info"},
+	"archive":     {"minimal", "replica"},
+	"hot_standby": {"minimal", "replica"},
 }

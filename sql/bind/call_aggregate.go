@@ -97,12 +97,7 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 					o.Expr = o.Expr.(*expr.Cast).Arg // see byBytes
 				}
 				for _, a := range args {
-					// An implicit cast of the argument is looked through.
-					bare := a
-					if c, ok := a.(*expr.Cast); ok && c.Form == expr.Implied && c.Method == expr.Relabel {
-						bare = c.Arg
-					}
-					if expr.Equal(o.Expr, a) || expr.Equal(o.Expr, bare) {
+					if expr.Equal(o.Expr, a) || expr.Equal(o.Expr, expr.AsWritten(a)) {
 						if found, order[k].Expr = true, a; o.Using != 0 {
 							order[k].Expr = byBytes(a)
 						}

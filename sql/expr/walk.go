@@ -399,3 +399,23 @@ func HasParam(e Expr) bool {
 	})
 	return found
 }
+
+// AsWritten is an expression without the casts that were implied around it.
+func AsWritten(e Expr) Expr {
+	for {
+		switch n := e.(type) {
+		case *Cast:
+			if n.Form != Implied {
+				return e
+			}
+			e = n.Arg
+		case *Call:
+			if n.Form != Implied || n.Operator != 0 {
+				return e
+			}
+			e = n.Args[0]
+		default:
+			return e
+		}
+	}
+}

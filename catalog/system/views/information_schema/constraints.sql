@@ -39,7 +39,7 @@ WHERE k.contype IN ('p', 'u', 'f') AND c.relkind IN ('r', 'p') AND NOT pg_is_oth
   AND (pg_has_role(c.relowner, 'USAGE') OR has_column_privilege(c.oid, a.attnum, 'SELECT, INSERT, UPDATE, REFERENCES'));
 
 CREATE VIEW constraint_column_usage AS
-SELECT DISTINCT current_database(), n.nspname, c.relname, a.attname, current_database(), nk.nspname, k.conname
+SELECT current_database(), n.nspname, c.relname, a.attname, current_database(), nk.nspname, k.conname
 FROM pg_constraint k
      JOIN pg_namespace nk ON nk.oid = k.connamespace
      JOIN pg_class c ON c.oid = CASE WHEN k.contype = 'f' THEN k.confrelid ELSE k.conrelid END

@@ -35,6 +35,8 @@ CREATE VIEW data_type_privileges AS
 SELECT current_database(), x.schema, x.name, x.type, x.dtd
 FROM (SELECT table_schema, table_name, 'TABLE'::text, dtd_identifier FROM information_schema.columns
       UNION ALL
+      SELECT udt_schema, udt_name, 'USER-DEFINED TYPE'::text, dtd_identifier FROM information_schema.attributes
+      UNION ALL
       SELECT domain_schema, domain_name, 'DOMAIN'::text, dtd_identifier FROM information_schema.domains
       UNION ALL
       SELECT specific_schema, specific_name, 'ROUTINE'::text, dtd_identifier FROM information_schema.parameters
@@ -46,10 +48,11 @@ SELECT current_database(), n.nspname, x.name, x.type, x.dtd,
        CASE WHEN ne.nspname = 'pg_catalog' THEN format_type(e.oid, NULL) ELSE 'USER-DEFINED' END,
        NULL, NULL, NULL, NULL, NULL, CASE WHEN nco.nspname IS NOT NULL THEN current_database() END, nco.nspname, co.collname,
        NULL, NULL, NULL, NULL, NULL, NULL, NULL, current_database(), ne.nspname, e.typname, NULL, NULL, NULL, NULL, concat('a', x.dtd)
-FROM (SELECT c.relnamespace AS schema, c.relname AS name, 'TABLE'::text AS type, a.attnum::text AS dtd, a.atttypid AS typ, a.attcollation AS coll, c.relowner AS owner,
-             has_column_privilege(c.oid, a.attnum, 'SELECT, INSERT, UPDATE, REFERENCES') AS may
+FROM (SELECT c.relnamespace AS schema, c.relname AS name, CASE c.relkind WHEN 'c' THEN 'USER-DEFINED TYPE' ELSE 'TABLE' END AS type,
+             a.attnum::text AS dtd, a.atttypid AS typ, a.attcollation AS coll, c.relowner AS owner,
+             CASE c.relkind WHEN 'c' THEN has_type_privilege(c.reltype, 'USAGE') ELSE has_column_privilege(c.oid, a.attnum, 'SELECT, INSERT, UPDATE, REFERENCES') END AS may
       FROM pg_class c JOIN pg_attribute a ON a.attrelid = c.oid
-      WHERE c.relkind IN ('r', 'v', 'f', 'p') AND a.attnum > 0 AND NOT a.attisdropped
+      WHERE c.relkind IN ('r', 'v', 'f', 'p', 'c') AND a.attnum > 0 AND NOT a.attisdropped
       UNION ALL
       SELECT t.typnamespace, t.typname, 'DOMAIN'::text, '1'::text, t.typbasetype, t.typcollation, t.typowner, has_type_privilege(t.oid, 'USAGE')
       FROM pg_type t WHERE t.typtype = 'd'

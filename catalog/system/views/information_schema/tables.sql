@@ -33,7 +33,7 @@ CREATE VIEW view_table_usage AS
 SELECT DISTINCT current_database(), nv.nspname, v.relname, current_database(), nt.nspname, t.relname
 FROM pg_class v
      JOIN pg_namespace nv ON nv.oid = v.relnamespace
-     JOIN pg_rewrite r ON r.ev_class = v.oid
+     JOIN pg_rewrite r ON r.ev_class = v.oid AND r.rulename = '_RETURN'
      JOIN pg_depend d ON d.classid = 2618 AND d.objid = r.oid AND d.refclassid = 1259 AND d.refobjid <> v.oid
      JOIN pg_class t ON t.oid = d.refobjid
      JOIN pg_namespace nt ON nt.oid = t.relnamespace
@@ -43,7 +43,7 @@ CREATE VIEW view_column_usage AS
 SELECT DISTINCT current_database(), nv.nspname, v.relname, current_database(), nt.nspname, t.relname, a.attname
 FROM pg_class v
      JOIN pg_namespace nv ON nv.oid = v.relnamespace
-     JOIN pg_rewrite r ON r.ev_class = v.oid
+     JOIN pg_rewrite r ON r.ev_class = v.oid AND r.rulename = '_RETURN'
      JOIN pg_depend d ON d.classid = 2618 AND d.objid = r.oid AND d.refclassid = 1259 AND d.refobjid <> v.oid
      JOIN pg_class t ON t.oid = d.refobjid
      JOIN pg_namespace nt ON nt.oid = t.relnamespace
