@@ -152,6 +152,11 @@ func addIndex(r *Rows, s *Source, c *desc.Relation) {
 		class := k.OpClass
 		if t := s.typeOf(k.Type); class == 0 && t != nil {
 			class = OperatorClass(method(x.Method), t, k.OpClassName)
+			if class == 0 || t.Undomained().Like != nil {
+				if own := OwnDefault(s, cmp.Or(x.Method, "btree"), t); own != nil {
+					class = own.OID
+				}
+			}
 		}
 		collations, classes = append(collations, k.Collation), append(classes, class)
 		option := int16(0)

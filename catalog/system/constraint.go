@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/types"
 )
 
@@ -42,7 +43,7 @@ func addConstraints(r *Rows, s *Source, c *desc.Relation) {
 	for i := range c.Checks {
 		k := &c.Checks[i]
 		r.Add(k.OID, k.Name, c.Schema, byte('c'), false, false, !k.NotValid, c.OID, 0, 0, 0, 0, byte(' '), byte(' '), byte(' '),
-			!k.Foreign, k.Inherited, k.NoInherit, k.Columns, nil, nil, nil, nil, nil, nil, k.Expr)
+			!k.Foreign, k.Inherited, k.NoInherit, asMentioned(k), nil, nil, nil, nil, nil, nil, k.Expr)
 	}
 	for i := range c.Uniques {
 		k := &c.Uniques[i]
@@ -218,4 +219,17 @@ func firing(table *desc.Relation) byte {
 		return 'D'
 	}
 	return 'O'
+}
+
+// asMentioned lists the columns of a check in the order in which its expression names them.
+func asMentioned(k *desc.Check) []int16 {
+	order, list := token.Columns(k.Expr), slices.Clone(k.Columns)
+	place := func(column int16) int {
+		if column < 0 {
+			column = desc.TableColumn // tableoid, the only system column that a check may have
+		}
+		return slices.Index(order, column)
+	}
+	slices.SortStableFunc(list, func(a, b int16) int { return place(a) - place(b) })
+	return list
 }

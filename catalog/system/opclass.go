@@ -436,3 +436,18 @@ func EqualOperator(key, value *types.Type) types.OID {
 	}
 	return o.equals[[3]types.OID{c.family, k, k}]
 }
+
+// OwnDefault is the class that a user made the default one of a type, or of all enums if it is one.
+func OwnDefault(s catalog.Snapshot, method string, t *types.Type) (found *desc.OperatorClass) {
+	t = t.Undomained()
+	for o := range s.All(desc.ClassOpClass) {
+		switch c := o.(*desc.OperatorClass); {
+		case !c.Default || c.Method != method:
+		case c.Input == t.OID:
+			return c
+		case c.Input == types.OIDAnyEnum && t.Kind == types.Enum:
+			found = c
+		}
+	}
+	return found
+}

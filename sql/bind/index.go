@@ -252,8 +252,8 @@ func (b *Binder) Indexable(method string, k *desc.IndexKey) error {
 	switch {
 	case k.OpClassName != "":
 		return b.operatorClass(&desc.IndexKey{Type: k.Type}, method, []string{k.OpClassName})
-	case b.ownDefault(method, t) != nil:
-		return b.ownClass(k, b.ownDefault(method, t))
+	case system.OwnDefault(b.Catalog, method, t) != nil:
+		return b.ownClass(k, system.OwnDefault(b.Catalog, method, t))
 	case t.Undomained().Like != nil, t == types.Unknown: // values of a user's base type, or of none yet, have no order
 	case method == "btree" || method == "bitmap":
 		return keycodec.Supported(t)

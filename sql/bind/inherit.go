@@ -235,7 +235,7 @@ func (b *Binder) partitionBy(t *logical.CreateTable, s *scope, n *pg.PartitionSp
 			}
 		}
 		method := map[bool]string{true: "hash", false: "btree"}[p.Strategy == 'h']
-		if usual := b.ownDefault(method, typ); len(e.Opclass) > 0 || usual != nil && typ.Undomained().Like != nil {
+		if usual := system.OwnDefault(b.Catalog, method, typ); len(e.Opclass) > 0 || usual != nil && typ.Undomained().Like != nil {
 			x, err := desc.IndexKey{Type: k.Type}, error(nil)
 			if len(e.Opclass) > 0 {
 				err = b.operatorClass(&x, method, names(e.Opclass))

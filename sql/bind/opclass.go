@@ -360,25 +360,10 @@ func (b *Binder) usualClass(method string, t *types.Type) string {
 			return name
 		}
 	}
-	if c := b.ownDefault(method, t); c != nil {
+	if c := system.OwnDefault(b.Catalog, method, t); c != nil {
 		return c.Name
 	}
 	return ""
-}
-
-// ownDefault is the class that a user made the default one of a type, or of all enums if it is one.
-func (b *Binder) ownDefault(method string, t *types.Type) (found *desc.OperatorClass) {
-	t = t.Undomained()
-	for o := range b.Catalog.All(desc.ClassOpClass) {
-		switch c := o.(*desc.OperatorClass); {
-		case !c.Default || c.Method != method:
-		case c.Input == t.OID:
-			return c
-		case c.Input == types.OIDAnyEnum && t.Kind == types.Enum:
-			found = c
-		}
-	}
-	return found
 }
 
 // ownClass puts a user's operator class into the key of an index.
@@ -388,7 +373,7 @@ func (b *Binder) ownClass(k *desc.IndexKey, c *desc.OperatorClass) error {
 		return pgerr.Newf(pgerr.DatatypeMismatch, "operator class \"%s\" does not accept data type %s", c.Name, b.typeName(t))
 	}
 	name := c.Name
-	if b.ownDefault(c.Method, t) == c {
+	if system.OwnDefault(b.Catalog, c.Method, t) == c {
 		name = ""
 	}
 	if b.formed(c) {
@@ -462,7 +447,7 @@ func (b *Binder) builtinOf(c *desc.OperatorClass) (of types.OID) {
 // default operator class.
 func (b *Binder) classOperator(name string, t *types.Type) (*function.Operator, error) {
 	strategy := map[string]int16{"<": 1, "<=": 2, "=": 3, ">=": 4, ">": 5}[name]
-	if c := b.ownDefault("btree", t); c != nil && (b.formed(c) || system.OrderedAs(system.AccessMethod("btree"), t, b.builtinOf(c)) == 0) {
+	if c := system.OwnDefault(b.Catalog, "btree", t); c != nil && (b.formed(c) || system.OrderedAs(system.AccessMethod("btree"), t, b.builtinOf(c)) == 0) {
 		for _, m := range c.Operators {
 			if m.Number == strategy && m.Left == t.OID && m.Right == t.OID {
 				return b.Functions.Operator(m.Object), nil

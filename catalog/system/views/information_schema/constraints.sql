@@ -1,7 +1,7 @@
 -- Constraints. A column that must not be null is a check constraint here too.
 
 CREATE VIEW check_constraints AS
-SELECT current_database(), n.nspname, k.conname, substring(pg_get_constraintdef(k.oid), 7)
+SELECT DISTINCT current_database(), n.nspname, k.conname, substring(pg_get_constraintdef(k.oid), 7)
 FROM pg_constraint k LEFT JOIN pg_namespace n ON n.oid = k.connamespace LEFT JOIN pg_class c ON c.oid = k.conrelid LEFT JOIN pg_type t ON t.oid = k.contypid
 WHERE k.contype = 'c' AND pg_has_role(coalesce(c.relowner, t.typowner), 'USAGE')
 UNION ALL
@@ -28,7 +28,7 @@ WHERE a.attnotnull AND a.attnum > 0 AND NOT a.attisdropped AND c.relkind IN ('r'
 
 CREATE VIEW key_column_usage AS
 SELECT current_database(), nk.nspname, k.conname, current_database(), n.nspname, c.relname, a.attname, CAST(g.place AS integer),
-       CASE WHEN k.contype = 'f' THEN array_position((SELECT u.conkey FROM pg_constraint u WHERE u.conindid = k.conindid AND u.contype IN ('p', 'u') LIMIT 1), k.confkey[CAST(g.place AS integer)]) END
+       CASE WHEN k.contype = 'f' THEN 1 + array_position((SELECT CAST(i.indkey AS smallint[]) FROM pg_index i WHERE i.indexrelid = k.conindid), k.confkey[CAST(g.place AS integer)]) END
 FROM pg_constraint k
      JOIN pg_namespace nk ON nk.oid = k.connamespace
      JOIN pg_class c ON c.oid = k.conrelid
@@ -69,7 +69,7 @@ WHERE k.contype = 'f' AND c.relkind IN ('r', 'p')
        OR has_any_column_privilege(c.oid, 'INSERT, UPDATE, REFERENCES'));
 
 CREATE VIEW check_constraint_routine_usage AS
-SELECT current_database(), nk.nspname, k.conname, current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name)
+SELECT current_database(), nk.nspname, k.conname, current_database(), np.nspname, nameconcatoid(p.proname, p.oid)
 FROM pg_constraint k
      JOIN pg_namespace nk ON nk.oid = k.connamespace
      JOIN pg_depend d ON d.classid = 2606 AND d.objid = k.oid AND d.refclassid = 1255

@@ -52,7 +52,7 @@ SELECT * FROM column_privileges
 WHERE grantor IN (SELECT role_name FROM information_schema.enabled_roles) OR grantee IN (SELECT role_name FROM information_schema.enabled_roles);
 
 CREATE VIEW routine_privileges AS
-SELECT g.rolname, coalesce(r.rolname, 'PUBLIC'), current_database(), n.nspname, CAST(concat(p.proname, '_', p.oid) AS name), current_database(), n.nspname, p.proname,
+SELECT g.rolname, coalesce(r.rolname, 'PUBLIC'), current_database(), n.nspname, nameconcatoid(p.proname, p.oid), current_database(), n.nspname, p.proname,
        'EXECUTE', CASE WHEN pg_has_role(x.grantee, p.proowner, 'USAGE') OR x.is_grantable THEN 'YES' ELSE 'NO' END
 FROM pg_proc p
      JOIN pg_namespace n ON n.oid = p.pronamespace

@@ -1,7 +1,7 @@
 -- Functions and their parameters, and what else has a type.
 
 CREATE VIEW routines AS
-SELECT current_database(), n.nspname, CAST(concat(p.proname, '_', p.oid) AS name), current_database(), n.nspname, p.proname,
+SELECT current_database(), n.nspname, nameconcatoid(p.proname, p.oid), current_database(), n.nspname, p.proname,
        CASE p.prokind WHEN 'f' THEN 'FUNCTION' WHEN 'p' THEN 'PROCEDURE' END, NULL, NULL, NULL, NULL, NULL, NULL,
        CASE WHEN p.prokind = 'p' THEN NULL WHEN t.typelem <> 0 AND t.typlen = -1 THEN 'ARRAY' WHEN nt.nspname = 'pg_catalog' THEN format_type(t.oid, NULL) ELSE 'USER-DEFINED' END,
        NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL,
@@ -18,7 +18,7 @@ FROM pg_proc p
 WHERE pg_has_role(p.proowner, 'USAGE') OR has_function_privilege(p.oid, 'EXECUTE');
 
 CREATE VIEW parameters AS
-SELECT current_database(), n.nspname, CAST(concat(p.proname, '_', p.oid) AS name), g.place,
+SELECT current_database(), n.nspname, nameconcatoid(p.proname, p.oid), g.place,
        CASE p.proargmodes[g.place] WHEN 'o' THEN 'OUT' WHEN 'b' THEN 'INOUT' WHEN 't' THEN 'OUT' ELSE 'IN' END, 'NO', 'NO', nullif(p.proargnames[g.place], ''),
        CASE WHEN t.typelem <> 0 AND t.typlen = -1 THEN 'ARRAY' WHEN nt.nspname = 'pg_catalog' THEN format_type(t.oid, NULL) ELSE 'USER-DEFINED' END,
        NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL, NULL,
@@ -57,11 +57,11 @@ FROM (SELECT c.relnamespace AS schema, c.relname AS name, CASE c.relkind WHEN 'c
       SELECT t.typnamespace, t.typname, 'DOMAIN'::text, '1'::text, t.typbasetype, t.typcollation, t.typowner, has_type_privilege(t.oid, 'USAGE')
       FROM pg_type t WHERE t.typtype = 'd'
       UNION ALL
-      SELECT p.pronamespace, CAST(concat(p.proname, '_', p.oid) AS name), 'ROUTINE'::text, g.place::text,
+      SELECT p.pronamespace, nameconcatoid(p.proname, p.oid), 'ROUTINE'::text, g.place::text,
              CASE WHEN p.proallargtypes IS NULL THEN p.proargtypes[g.place - 1] ELSE p.proallargtypes[g.place] END, 0, p.proowner, has_function_privilege(p.oid, 'EXECUTE')
       FROM pg_proc p CROSS JOIN LATERAL generate_series(1, coalesce(array_length(p.proallargtypes, 1), p.pronargs)) AS g (place)
       UNION ALL
-      SELECT p.pronamespace, CAST(concat(p.proname, '_', p.oid) AS name), 'ROUTINE'::text, '0'::text, p.prorettype, 0, p.proowner, has_function_privilege(p.oid, 'EXECUTE')
+      SELECT p.pronamespace, nameconcatoid(p.proname, p.oid), 'ROUTINE'::text, '0'::text, p.prorettype, 0, p.proowner, has_function_privilege(p.oid, 'EXECUTE')
       FROM pg_proc p) x
      JOIN pg_namespace n ON n.oid = x.schema
      JOIN pg_type t ON t.oid = x.typ
@@ -77,7 +77,7 @@ FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace JOIN pg_type t ON 
 WHERE c.relkind = 'c' AND (pg_has_role(t.typowner, 'USAGE') OR has_type_privilege(t.oid, 'USAGE'));
 
 CREATE VIEW routine_column_usage AS
-SELECT DISTINCT current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name), current_database(), np.nspname, p.proname,
+SELECT DISTINCT current_database(), np.nspname, nameconcatoid(p.proname, p.oid), current_database(), np.nspname, p.proname,
        current_database(), nt.nspname, t.relname, a.attname
 FROM pg_proc p
      JOIN pg_namespace np ON np.oid = p.pronamespace
@@ -88,7 +88,7 @@ FROM pg_proc p
 WHERE t.relkind IN ('r', 'v', 'f', 'p') AND pg_has_role(t.relowner, 'USAGE');
 
 CREATE VIEW routine_table_usage AS
-SELECT DISTINCT current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name), current_database(), np.nspname, p.proname,
+SELECT DISTINCT current_database(), np.nspname, nameconcatoid(p.proname, p.oid), current_database(), np.nspname, p.proname,
        current_database(), nt.nspname, t.relname
 FROM pg_proc p
      JOIN pg_namespace np ON np.oid = p.pronamespace
@@ -98,7 +98,7 @@ FROM pg_proc p
 WHERE t.relkind IN ('r', 'v', 'f', 'p') AND pg_has_role(t.relowner, 'USAGE');
 
 CREATE VIEW routine_sequence_usage AS
-SELECT DISTINCT current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name), current_database(), np.nspname, p.proname,
+SELECT DISTINCT current_database(), np.nspname, nameconcatoid(p.proname, p.oid), current_database(), np.nspname, p.proname,
        current_database(), nt.nspname, t.relname
 FROM pg_proc p
      JOIN pg_namespace np ON np.oid = p.pronamespace
@@ -108,7 +108,7 @@ FROM pg_proc p
 WHERE t.relkind = 'S' AND pg_has_role(t.relowner, 'USAGE');
 
 CREATE VIEW routine_routine_usage AS
-SELECT DISTINCT current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name), current_database(), nu.nspname, CAST(concat(u.proname, '_', u.oid) AS name)
+SELECT DISTINCT current_database(), np.nspname, nameconcatoid(p.proname, p.oid), current_database(), nu.nspname, nameconcatoid(u.proname, u.oid)
 FROM pg_proc p
      JOIN pg_namespace np ON np.oid = p.pronamespace
      JOIN pg_depend d ON d.classid = 1255 AND d.objid = p.oid AND d.refclassid = 1255
@@ -117,7 +117,7 @@ FROM pg_proc p
 WHERE p.prokind IN ('f', 'p') AND u.prokind IN ('f', 'p') AND pg_has_role(u.proowner, 'USAGE');
 
 CREATE VIEW view_routine_usage AS
-SELECT DISTINCT current_database(), nv.nspname, v.relname, current_database(), np.nspname, CAST(concat(p.proname, '_', p.oid) AS name)
+SELECT DISTINCT current_database(), nv.nspname, v.relname, current_database(), np.nspname, nameconcatoid(p.proname, p.oid)
 FROM pg_class v
      JOIN pg_namespace nv ON nv.oid = v.relnamespace
      JOIN pg_rewrite r ON r.ev_class = v.oid AND r.rulename = '_RETURN'

@@ -34,7 +34,7 @@ SELECT DISTINCT current_database(), nv.nspname, v.relname, current_database(), n
 FROM pg_class v
      JOIN pg_namespace nv ON nv.oid = v.relnamespace
      JOIN pg_rewrite r ON r.ev_class = v.oid AND r.rulename = '_RETURN'
-     JOIN pg_depend d ON d.classid = 2618 AND d.objid = r.oid AND d.refclassid = 1259 AND d.refobjid <> v.oid
+     JOIN pg_depend d ON d.classid = 2618 AND d.objid = r.oid AND d.refclassid = 1259 AND d.refobjid <> v.oid AND d.refobjid >= 12000 -- PostgreSQL notes no need of its own tables
      JOIN pg_class t ON t.oid = d.refobjid
      JOIN pg_namespace nt ON nt.oid = t.relnamespace
 WHERE v.relkind = 'v' AND t.relkind IN ('r', 'v', 'f', 'p') AND pg_has_role(t.relowner, 'USAGE');
@@ -44,7 +44,7 @@ SELECT DISTINCT current_database(), nv.nspname, v.relname, current_database(), n
 FROM pg_class v
      JOIN pg_namespace nv ON nv.oid = v.relnamespace
      JOIN pg_rewrite r ON r.ev_class = v.oid AND r.rulename = '_RETURN'
-     JOIN pg_depend d ON d.classid = 2618 AND d.objid = r.oid AND d.refclassid = 1259 AND d.refobjid <> v.oid
+     JOIN pg_depend d ON d.classid = 2618 AND d.objid = r.oid AND d.refclassid = 1259 AND d.refobjid <> v.oid AND d.refobjid >= 12000 -- PostgreSQL notes no need of its own tables
      JOIN pg_class t ON t.oid = d.refobjid
      JOIN pg_namespace nt ON nt.oid = t.relnamespace
      JOIN pg_attribute a ON a.attrelid = t.oid AND a.attnum = d.refobjsubid
