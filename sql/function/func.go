@@ -224,6 +224,7 @@ type TriggerKernel func(env *Env, f *Firing) (row []*vector.Vector, err error)
 // Firing is a trigger at work, for one row or a whole statement.
 type Firing struct {
 	Trigger string
+	Table   string
 	Args    []string // that CREATE TRIGGER gives it
 	Event   string   // INSERT, UPDATE, DELETE or TRUNCATE
 	Before  bool

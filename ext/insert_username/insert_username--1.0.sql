@@ -1,0 +1,3 @@
+-- A trigger that notes who wrote a row.
+
+CREATE FUNCTION insert_username() RETURNS trigger LANGUAGE C AS 'MODULE_PATHNAME';
