@@ -100,7 +100,8 @@ func TestSources(t *testing.T) {
 		t.Errorf("notices: %+v", heard)
 	}
 	for sql, routine := range map[string]string{"INSERT INTO t VALUES (1), (1)": "_bt_check_unique", "INSERT INTO t VALUES (1, 2)": "ri_ReportViolation",
-		"INSERT INTO t VALUES (1, 0)": "ExecConstraints", "DO $$ BEGIN RAISE unique_violation; END $$": "exec_stmt_raise"} {
+		"INSERT INTO t VALUES (1, 0)": "ExecConstraints", "INSERT INTO t VALUES (true)": "transformAssignedExpr",
+		"DO $$ BEGIN RAISE unique_violation; END $$": "exec_stmt_raise"} {
 		_, err := conn.Exec(ctx, sql).ReadAll()
 		if e, ok := errors.AsType[*pgconn.PgError](err); !ok || e.Routine != routine {
 			t.Errorf("%s: %#v", sql, err)

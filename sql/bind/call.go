@@ -11,7 +11,22 @@ import (
 	"datapunk/types/vector"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 )
+
+// withoutResults is a call without its parameters of type void, by which JDBC and ODBC keep places for what a function gives.
+func (b *Binder) withoutResults(n *pg.FuncCall) *pg.FuncCall {
+	void := func(a *pg.Node) bool {
+		i := int(a.GetParamRef().GetNumber())
+		return i >= 1 && i <= len(b.params) && b.params[i-1] == types.VoidType
+	}
+	if n.AggWithinGroup || !slices.ContainsFunc(n.Args, void) {
+		return n
+	}
+	n = proto.CloneOf(n)
+	n.Args = slices.DeleteFunc(n.Args, void)
+	return n
+}
 
 // call binds f(…): a function, an aggregate, a window function, a cast in
 // functional notation, or a field of a row.
@@ -32,6 +47,7 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 	noted, sets := len(b.noted), len(q.sets)
 	var args []expr.Expr
 	var argNames []string
+	n = b.withoutResults(n)
 	for _, a := range n.Args {
 		name := ""
 		if named := a.GetNamedArgExpr(); named != nil {
@@ -44,10 +60,6 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 		e, err := b.expr(s, a)
 		if err != nil {
 			return nil, err
-		}
-		// JDBC passes what a function gives as a parameter too.
-		if _, param := e.(*expr.Param); param && e.Type() == types.VoidType && !n.AggWithinGroup {
-			continue
 		}
 		args, argNames = append(args, e), append(argNames, name)
 	}

@@ -126,8 +126,10 @@ func (b *Binder) assign(e expr.Expr, rel *desc.Relation, column int16, at int32)
 	c := &rel.Columns[column-1]
 	t := b.Catalog.Type(c.Type)
 	if !b.canCoerce(e.Type(), t, types.Assignment) {
-		return nil, b.errorf(at, pgerr.DatatypeMismatch, "column \"%s\" is of type %s but expression is of type %s", c.Name, b.typeNameMod(t, -1), b.typeName(e.Type())).
+		err := b.errorf(at, pgerr.DatatypeMismatch, "column \"%s\" is of type %s but expression is of type %s", c.Name, b.typeNameMod(t, -1), b.typeName(e.Type())).
 			WithHint("You will need to rewrite or cast the expression.")
+		err.Routine = "transformAssignedExpr" // by which postgres.js knows that it has to prepare again
+		return nil, err
 	}
 	return b.coerce(e, t, c.Mod, types.Assignment, at)
 }
