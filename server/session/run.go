@@ -89,7 +89,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 	return bind.New(sql, bind.Options{Extension: extension, Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
 		Files: readers{s: s, snapshot: snapshot}, Transitions: s.calls.Transitions(), SearchPath: s.searchPath(snapshot, true),
 		NamesCatalog: func() bool { return slices.Contains(s.searchPath(snapshot, false), types.PgCatalog) },
-		TempSchema: s.temporary(snapshot.Schema), TempFirst: s.current().tempFirst, User: s.user.OID, SessionUser: s.sessionUser().OID,
+		TempSchema:   s.temporary(snapshot.Schema), TempFirst: s.current().tempFirst, User: s.user.OID, SessionUser: s.sessionUser().OID,
 		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: largeObjects{s}.exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
 		Backslashes: !s.current().conforming, Positions: positions})
 }

@@ -63,6 +63,23 @@ func (n *needs) unread(w *withQuery) bool {
 	return part && w.by >= 0 && n.unread(&n.with[w.by])
 }
 
+// ofUnread tells, by their places in the list, the needs of such queries. It is nil if there are none.
+func (n *needs) ofUnread() (list []bool) {
+	for i := range n.with {
+		w := &n.with[i]
+		if !n.unread(w) {
+			continue
+		}
+		if list == nil {
+			list = make([]bool, len(n.list))
+		}
+		for at := w.from; at < min(w.to, len(list)); at++ {
+			list[at] = true
+		}
+	}
+	return list
+}
+
 // need notes a mention of a relation, and what it needs whatever the columns are.
 func (b *Binder) need(rel *desc.Relation, privilege desc.Privilege) *logical.Need {
 	n := &logical.Need{Relation: rel.OID, As: b.User, Privilege: privilege, Inner: b.viewDepth > 0}
@@ -154,8 +171,9 @@ func (b *Binder) Needed() []*logical.Need { return b.needed() }
 // read, of what the statement itself mentions, of what subqueries and views do, of functions.
 func (b *Binder) needed() []*logical.Need {
 	var views, outer, inner, functions []*logical.Need
+	unread := b.needs.ofUnread()
 	for i, n := range b.needs.list {
-		if n.Privilege == 0 || slices.ContainsFunc(b.needs.with, func(w withQuery) bool { return w.from <= i && i < w.to && b.needs.unread(&w) }) {
+		if n.Privilege == 0 || i < len(unread) && unread[i] {
 			continue
 		}
 		switch {
