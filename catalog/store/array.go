@@ -4,16 +4,13 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"datapunk/catalog/desc"
 	"datapunk/types"
+	"datapunk/types/format"
 )
 
 // The name of an array type is not stored. It is that of its element behind as many underscores as make it new in the schema.
-
-// longestName is in bytes.
-const longestName = 63
 
 func (s *snapshot) arrayOf(elem *types.Type) *types.Type {
 	align := byte('i')
@@ -26,7 +23,7 @@ func (s *snapshot) arrayOf(elem *types.Type) *types.Type {
 
 // arrayName lets the types whose names differ in leading underscores choose one after another, the oldest first.
 func (s *snapshot) arrayName(elem *types.Type) string {
-	first := underscored(elem.Name)
+	first := format.ClipName("_" + elem.Name)
 	if elem.Name[0] != '_' && s.declared(elem.Schema, first) == 0 {
 		return first
 	}
@@ -35,17 +32,16 @@ func (s *snapshot) arrayName(elem *types.Type) string {
 		name string
 	}
 	var elders []kin
-	taken := map[string]bool{}
-	for name := strings.TrimLeft(elem.Name, "_"); len(name) <= longestName; name = "_" + name {
-		oid := s.declared(elem.Schema, name)
-		if taken[name] = oid != 0; oid != 0 && oid < elem.OID {
+	for name := strings.TrimLeft(elem.Name, "_"); len(name) <= format.NameLength; name = "_" + name {
+		if oid := s.declared(elem.Schema, name); oid != 0 && oid < elem.OID {
 			elders = append(elders, kin{oid, name})
 		}
 	}
 	slices.SortFunc(elders, func(a, b kin) int { return cmp.Compare(a.oid, b.oid) })
+	taken := map[string]bool{} // by the arrays of elders
 	choose := func(name string) string {
-		for range longestName {
-			if name = underscored(name); !taken[name] && s.declared(elem.Schema, name) == 0 {
+		for range format.NameLength {
+			if name = format.ClipName("_" + name); !taken[name] && s.declared(elem.Schema, name) == 0 {
 				break
 			}
 		}
@@ -56,18 +52,6 @@ func (s *snapshot) arrayName(elem *types.Type) string {
 		choose(k.name)
 	}
 	return choose(elem.Name)
-}
-
-// underscored puts an underscore before a name, and cuts what is too long then.
-func underscored(name string) string {
-	if name = "_" + name; len(name) <= longestName {
-		return name
-	}
-	end := longestName
-	for !utf8.RuneStart(name[end]) {
-		end--
-	}
-	return name[:end]
 }
 
 // arrayNamed finds the array of a user's type by its own name; nil if there is none.

@@ -44,4 +44,19 @@ func TestWarming(t *testing.T) {
 	if n := misses(6, 1, rows); n < rows/apart*9/10 {
 		t.Errorf("only %d neighbours of scattered rows were missed", n)
 	}
+
+	// A nested loop asks for its rows one by one.
+	change(t, s, 7, rows, put)
+	tx := s.Begin(kv.TxnOptions{})
+	v := must(tx.View(t.Context()))
+	for at := 0; at < rows; at += apart {
+		if _, found, err := v.Get(t.Context(), numbered(7, at)); !found || err != nil {
+			t.Fatalf("row %d: found %v, %v", at, found, err)
+		}
+	}
+	v.Close()
+	tx.Rollback()
+	if n := misses(7, 1, rows); n < rows/apart*9/10 {
+		t.Errorf("only %d neighbours of a loop's rows were missed", n)
+	}
 }

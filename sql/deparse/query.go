@@ -314,22 +314,10 @@ func (p *printer) target(t logical.Target, n int, columns []string, named, side 
 // withoutImplied takes the implied casts off an expression.
 func (p *printer) withoutImplied(e expr.Expr) expr.Expr {
 	for {
-		if _, merged := p.merged[e]; merged {
+		if _, merged := p.merged[e]; merged || expr.UnderImplied(e) == nil {
 			return e
 		}
-		switch n := e.(type) {
-		case *expr.Cast:
-			if n.Form == expr.Implied {
-				e = n.Arg
-				continue
-			}
-		case *expr.Call:
-			if n.Form == expr.Implied && n.Operator == 0 {
-				e = n.Args[0]
-				continue
-			}
-		}
-		return e
+		e = expr.UnderImplied(e)
 	}
 }
 

@@ -400,22 +400,25 @@ func HasParam(e Expr) bool {
 	return found
 }
 
-// AsWritten is an expression without the casts that were implied around it.
-func AsWritten(e Expr) Expr {
-	for {
-		switch n := e.(type) {
-		case *Cast:
-			if n.Form != Implied {
-				return e
-			}
-			e = n.Arg
-		case *Call:
-			if n.Form != Implied || n.Operator != 0 {
-				return e
-			}
-			e = n.Args[0]
-		default:
-			return e
+// UnderImplied is the argument of a cast that nobody wrote, nil for any other expression.
+func UnderImplied(e Expr) Expr {
+	switch n := e.(type) {
+	case *Cast:
+		if n.Form == Implied {
+			return n.Arg
+		}
+	case *Call:
+		if n.Form == Implied && n.Operator == 0 {
+			return n.Args[0]
 		}
 	}
+	return nil
+}
+
+// AsWritten is an expression without such casts around it.
+func AsWritten(e Expr) Expr {
+	for UnderImplied(e) != nil {
+		e = UnderImplied(e)
+	}
+	return e
 }

@@ -244,26 +244,30 @@ type schemaName struct {
 
 // NamedIn lists the functions of a name in a schema. It must not be changed.
 func (r *Registry) NamedIn(schema types.OID, name string) []*Func {
-	own := r.byName[name]
-	if schema != types.PgCatalog {
-		own = nil
-	}
-	if r.users != nil {
-		first, _ := slices.BinarySearchFunc(r.users.named, &Func{Schema: schema, Name: name}, ByName)
-		last := first
-		for last < len(r.users.named) && r.users.named[last].Schema == schema && r.users.named[last].Name == name {
-			last++
-		}
-		if last > first && own != nil {
-			return slices.Concat(own, r.users.named[first:last])
-		} else if last > first {
-			return r.users.named[first:last:last]
-		}
-	}
-	if schema == types.PgCatalog {
-		return own
+	users := r.usersIn(schema, name)
+	switch {
+	case schema == types.PgCatalog && len(users) == 0:
+		return r.byName[name]
+	case schema == types.PgCatalog:
+		return slices.Concat(r.byName[name], users)
+	case len(users) > 0:
+		return users
 	}
 	return r.elsewhere[schemaName{schema, name}]
+}
+
+// usersIn lists those of them that users have made.
+func (r *Registry) usersIn(schema types.OID, name string) []*Func {
+	if r.users == nil {
+		return nil
+	}
+	all := r.users.named
+	first, _ := slices.BinarySearchFunc(all, &Func{Schema: schema, Name: name}, ByName)
+	last := first
+	for last < len(all) && all[last].Schema == schema && all[last].Name == name {
+		last++
+	}
+	return all[first:last:last]
 }
 
 // Funcs lists all functions by OID.

@@ -9,15 +9,15 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// nameLength is the longest name, in bytes.
-const nameLength = 63
+// NameLength is the longest name, in bytes.
+const NameLength = 63
 
 // ClipName cuts a name to 63 bytes between characters.
 func ClipName(s string) string {
-	if len(s) <= nameLength {
+	if len(s) <= NameLength {
 		return s
 	}
-	n := nameLength
+	n := NameLength
 	for n > 0 && !utf8.RuneStart(s[n]) {
 		n--
 	}
