@@ -23,6 +23,7 @@ for _ in $(seq "${ROUNDS:-3}"); do
   wait "$reader" || { cat "$dir/reports"; echo 'THE BOOKS DID NOT BALANCE'; exit 1; }
   awk -v a="$alone" -v b="$beside" '/actually processed/ { n = $NF } /^latency average/ { ms = $4 }
     END { printf "%8d %8d %5.0f%% %8d %10.0f\n", a, b, 100 * b / a, n, ms }' "$dir/reports"
-done
+done | tee "$dir/rounds"
+awk '{ a += $1; b += $2 } END { printf "in all rounds together the transactions keep %.0f %% of their rate\n", 100 * b / a }' "$dir/rounds"
 sql 5492 -Atc "explain (analyze, costs off, timing off) $(cat "$dir/books.sql")" | grep -A2 'on pgbench_accounts' | grep Segments
 echo 'the books balanced in every report'

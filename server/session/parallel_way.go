@@ -19,7 +19,7 @@ const (
 // GiveWay is op.Session's.
 func (o operators) GiveWay(ctx context.Context, since datetime.Timestamp) datetime.Timestamp {
 	e := o.s.engine
-	return giveWay(since, e.Now, func() bool { return e.writers.busy(e.Now) && queued() },
+	return giveWay(since, e.Now, func() bool { return e.writers.busy(e.Now) && crowded(e.Cores) },
 		func(micros int64) { _ = clock(o).Sleep(ctx, micros) }) // the scan finds out itself that its statement is to stop
 }
 
@@ -38,9 +38,10 @@ func giveWay(since datetime.Timestamp, now func() datetime.Timestamp, wanted fun
 	return now()
 }
 
-// queued tells whether a goroutine waits for a processor.
-func queued() bool {
-	sample := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}}
-	metrics.Read(sample)
-	return sample[0].Value.Kind() == metrics.KindUint64 && sample[0].Value.Uint64() > 0
+// crowded tells whether no core is free. A node has more of Go's processors than cores, so a goroutine that Go calls running may well
+// wait in the kernel's queue. The caller is one of those that run.
+func crowded(cores int) bool {
+	samples := []metrics.Sample{{Name: "/sched/goroutines/runnable:goroutines"}, {Name: "/sched/goroutines/running:goroutines"}}
+	metrics.Read(samples)
+	return samples[0].Value.Uint64() > 0 || samples[1].Value.Uint64() >= uint64(max(cores, 2))
 }
