@@ -127,6 +127,7 @@ type Plan struct {
 	Parts    []logical.Use    // partitions of those, to be locked before the plan runs
 	Choices  []*Append        // of partitions, of which those that Prune leaves are locked then
 	Needs    []*logical.Need
+	Locks    *RowLock     // the first of those by which it locks rows, or nil
 	Routes   bool         // rows go to partitions, whichever theirs are
 	Weighed  map[int]bool // parameters by whose values it was chosen
 	Fixed    bool         // it is good for the values alone that parameters had when it was made
@@ -136,6 +137,11 @@ type Plan struct {
 	Still bool
 	// Asked is what hints want of its runs, nil without hints.
 	Asked *Asked
+}
+
+// Changes tells whether the statement changes rows, itself or by a WITH query.
+func (p *Plan) Changes() bool {
+	return p.Command != logical.Select && p.Command != logical.Values || slices.ContainsFunc(p.CTEs, func(c *CTE) bool { return c.Changes })
 }
 
 // Asked stands in for the settings that a run would go by.

@@ -70,6 +70,9 @@ func (s *Search) lockRows(q *logical.Query, node plan.Node) (plan.Node, error) {
 			l.Locks = append(l.Locks, plan.RowLock{Table: t.Relation, Mark: mark, Strength: k.Strength, Wait: k.Wait, Alias: t.Alias, Recheck: check})
 		}
 	}
+	if s.plan.Locks == nil && len(l.Locks) > 0 {
+		s.plan.Locks = &l.Locks[0]
+	}
 	refreshOutputs(node)
 	l.Out = node.Output()
 	return l, nil

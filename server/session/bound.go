@@ -3,12 +3,10 @@ package session
 import (
 	"cmp"
 	"context"
-	"slices"
 	"strconv"
 	"strings"
 
 	"datapunk/internal/pgerr"
-	"datapunk/planner/plan"
 	"datapunk/server/cursor"
 	"datapunk/sql/parser"
 )
@@ -74,7 +72,7 @@ func (s *Session) readable(ctx context.Context, name string, q *Portal) error {
 			return err
 		}
 		q.run, q.tag = x, "SELECT 0"
-		if c.Open(source{x}); writes(x.plan.Command) || x.ruled != nil || slices.ContainsFunc(x.plan.CTEs, func(c *plan.CTE) bool { return c.Changes }) {
+		if c.Open(source{x}); x.plan.Changes() || x.ruled != nil {
 			if err := c.Drain(); err != nil {
 				c.Close()
 				return err

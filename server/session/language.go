@@ -162,9 +162,8 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 	if parser.IsQuery(node) {
 		i.p.Params = typesOf(params)
 		x, err := s.reuse(s.env.Context, i.p, node, params)
-		if err == nil && writes(x.plan.Command) && s.calls.Steady() {
-			x.close()
-			err = notChanging(commandName(x.plan.Command))
+		if err == nil && s.calls.Steady() {
+			err = x.onlyReads()
 		}
 		if err != nil {
 			s.atEnd, s.levels = step.atEnd, step.levels
@@ -366,12 +365,11 @@ func (i *inner) Open(name string, scroll byte, params []*vector.Vector) (procedu
 		x, err = s.reuse(s.env.Context, i.named, node, params)
 		i.named.wrap = around
 	}
+	if err == nil && s.calls.Steady() {
+		err = x.onlyReads()
+	}
 	if err != nil {
 		return nil, err
-	}
-	if writes(x.plan.Command) && s.calls.Steady() {
-		x.close()
-		return nil, notChanging(commandName(x.plan.Command))
 	}
 	c.Watch(x.plan.Root)
 	switch locks := cursor.LocksRows(x.plan.Root); {

@@ -5,6 +5,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -138,26 +139,30 @@ func (s *Session) postponable(value bool) error {
 
 // mayWrite refuses a query of a READ ONLY transaction that writes, or locks for writing,
 // what is not temporary.
-func (s *Session) mayWrite(query *logical.Query) error {
-	if !s.readOnly {
-		return nil
-	}
-	snapshot, err := s.snapshot()
-	if err != nil {
-		return err
-	}
-	for _, n := range query.Needs {
-		if r := snapshot.Relation(n.Relation); r != nil && r.Persistence != desc.Temp && n.Privilege&^(desc.Select|desc.Execute) != 0 {
-			return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s in a read-only transaction", verb(query))
-		}
+func (s *Session) mayWrite(snapshot catalog.Snapshot, query *logical.Query) error {
+	if s.barred(snapshot, query.Needs) {
+		return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s in a read-only transaction", verb(query))
 	}
 	return nil
 }
 
-// verb names a query as PostgreSQL's messages do.
+// barred tells whether a statement with these needs is such a query.
+func (s *Session) barred(snapshot catalog.Snapshot, needs []*logical.Need) bool {
+	return s.readOnly && slices.ContainsFunc(needs, func(n *logical.Need) bool {
+		r := snapshot.Relation(n.Relation)
+		return r != nil && r.Persistence != desc.Temp && n.Privilege&^(desc.Select|desc.Execute) != 0
+	})
+}
+
+// The names of queries in PostgreSQL's messages, by their command or by how they lock rows.
+var (
+	verbs        = [...]string{logical.Select: "SELECT", logical.Insert: "INSERT", logical.Update: "UPDATE", logical.Delete: "DELETE", logical.Merge: "MERGE", logical.Values: "SELECT"}
+	lockingVerbs = [...]string{kv.KeyShare: "SELECT FOR KEY SHARE", kv.Share: "SELECT FOR SHARE", kv.NoKeyExclusive: "SELECT FOR NO KEY UPDATE", kv.Exclusive: "SELECT FOR UPDATE"}
+)
+
 func verb(q *logical.Query) string {
 	if len(q.Locks) > 0 {
-		return "SELECT " + [...]string{kv.KeyShare: "FOR KEY SHARE", kv.Share: "FOR SHARE", kv.NoKeyExclusive: "FOR NO KEY UPDATE", kv.Exclusive: "FOR UPDATE"}[q.Locks[0].Strength]
+		return lockingVerbs[q.Locks[0].Strength]
 	}
-	return [...]string{logical.Select: "SELECT", logical.Insert: "INSERT", logical.Update: "UPDATE", logical.Delete: "DELETE", logical.Merge: "MERGE", logical.Values: "SELECT"}[q.Command]
+	return verbs[q.Command]
 }

@@ -39,20 +39,50 @@ func (x state) published(name any) ([][]any, error) {
 	return rows, nil
 }
 
-// followable refuses an UPDATE or DELETE whose rows those who follow a publication could not tell from others.
-func (s *Session) followable(snapshot catalog.Snapshot, q *logical.Query) error {
-	if snapshot.Count(desc.ClassPublication) == 0 || q.Change == nil || q.Change.Table == nil {
+// followable refuses a statement that updates or deletes rows which those who follow a publication could not tell from others.
+func followable(snapshot catalog.Snapshot, q *logical.Query) error {
+	if snapshot.Count(desc.ClassPublication) == 0 {
 		return nil
 	}
+	for _, with := range q.CTEs {
+		if with.Changes {
+			if err := followable(snapshot, with.Query); err != nil {
+				return err
+			}
+		}
+	}
+	c := q.Change
+	if c == nil || c.Table == nil {
+		return nil
+	}
+	commands := []logical.Command{q.Command}
+	for _, w := range c.Whens {
+		commands = append(commands, w.Command)
+	}
+	if c.Conflict != nil && c.Conflict.Update {
+		commands = append(commands, logical.Update)
+	}
+	tables := []*desc.Relation{c.Table.Relation}
+	if !c.Table.Only && (q.Command != logical.Insert || c.Table.Relation.Partition != nil) {
+		tables = c.Table.Relation.Partitions(snapshot)
+	}
+	for _, command := range commands {
+		if err := identified(snapshot, tables, command); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// identified refuses a command if one of the tables publishes it, and lacks the replica identity for that.
+func identified(snapshot catalog.Snapshot, tables []*desc.Relation, command logical.Command) error {
 	change, doing, done, set := desc.Update, "update", "updates", "updating"
-	switch q.Command {
-	case logical.Delete:
+	if command == logical.Delete {
 		change, doing, done, set = desc.Delete, "delete from", "deletes", "deleting from"
-	case logical.Update:
-	default:
+	} else if command != logical.Update {
 		return nil
 	}
-	for _, r := range q.Change.Table.Relation.Partitions(snapshot) {
+	for _, r := range tables {
 		reason, anonymous := system.Unfollowable(snapshot, r, change)
 		switch {
 		case reason != "":

@@ -16,7 +16,6 @@ import (
 	"datapunk/server/cursor"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
-	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/sql/routine"
 	"datapunk/types"
@@ -111,7 +110,7 @@ func backward(steps []func()) {
 	}
 }
 
-func (s source) Writes() bool { return writes(s.x.plan.Command) }
+func (s source) Writes() bool { return s.x.plan.Changes() }
 func (s source) Close()       { s.x.close() }
 
 // Run runs a query within a function. What it leaves to its end, checks and triggers, is done
@@ -167,12 +166,11 @@ func (t *part) Start(params []*vector.Vector) (call.Query, error) {
 	}
 	if parser.IsQuery(node) {
 		x, err := s.reuse(s.env.Context, p, node, params)
+		if err == nil && !changing {
+			err = x.onlyReads()
+		}
 		if err != nil {
 			return nil, err
-		}
-		if writes(x.plan.Command) && !changing {
-			x.close()
-			return nil, notChanging(commandName(x.plan.Command))
 		}
 		return source{x}, nil
 	}
@@ -203,8 +201,17 @@ func notChanging(command string) error {
 	return pgerr.Newf(pgerr.FeatureNotSupported, "%s is not allowed in a non-volatile function", command)
 }
 
-func commandName(c logical.Command) string {
-	return [...]string{logical.Select: "SELECT", logical.Insert: "INSERT", logical.Update: "UPDATE", logical.Delete: "DELETE", logical.Values: "VALUES"}[c]
+// onlyReads refuses, and closes, a statement that changes or locks rows. A function that is not volatile may run no such one.
+func (x *execution) onlyReads() error {
+	p := x.plan
+	if !p.Changes() && p.Locks == nil {
+		return nil
+	}
+	x.close()
+	if p.Locks != nil && !writes(p.Command) {
+		return notChanging(lockingVerbs[p.Locks.Strength])
+	}
+	return notChanging(verbs[p.Command])
 }
 
 // silent lets notices through, but no rows.

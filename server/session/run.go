@@ -260,7 +260,7 @@ func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *lo
 
 // planAs is plan for a statement that may be a cursor's, or have its operators wrapped.
 func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
-	if err := s.mayWrite(query); err != nil {
+	if err := s.mayWrite(snapshot, query); err != nil {
 		return nil, err
 	}
 	if err := s.privileges(snapshot, query.Needs); err != nil {
@@ -269,7 +269,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	if err := s.writable(snapshot, query.Uses); err != nil {
 		return nil, err
 	}
-	if err := s.followable(snapshot, query); err != nil {
+	if err := followable(snapshot, query); err != nil {
 		return nil, err
 	}
 	optional := len(params) > 0 && !of.anyValues && search.Custom(snapshot, query)
@@ -412,7 +412,7 @@ func (x *execution) answer() (string, error) {
 	if x.unreadable != nil {
 		return "", x.unreadable
 	}
-	changes := x.plan.Command != logical.Select && x.plan.Command != logical.Values || slices.ContainsFunc(x.plan.CTEs, func(c *plan.CTE) bool { return c.Changes })
+	changes := x.plan.Changes()
 	if !changes && !constant(x.plan.Root) {
 		if err := describe(); err != nil {
 			return "", err
