@@ -232,6 +232,8 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 			declared = append(declared, types.OIDInt4)
 		case parser.Int8:
 			declared = append(declared, types.OIDInt8)
+		case parser.Decimal:
+			declared = append(declared, types.OIDNumeric)
 		case parser.Large:
 			return out, nil
 		default:
@@ -336,7 +338,10 @@ func (l *lift) set(s *Session, literals []parser.Literal) bool {
 		v, n := l.params[k], literals[i]
 		v.Init(s.now(v.Type), 1)
 		v.Const = true
-		if n.Kind == parser.String {
+		if n.Kind == parser.Decimal && l.negative[i] {
+			n.Text = "-" + n.Text
+		}
+		if n.Kind == parser.String || n.Kind == parser.Decimal {
 			if format.ParseText(&s.format, v.Type, -1, n.Text, v, 0) != nil {
 				return false
 			}

@@ -9,19 +9,19 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// Lifted is a statement's text with its literals taken out: statements that differ in
+// Lifted is a statement's text with its literals and comments taken out: statements that differ in
 // them alone have one Key, and can share a parse and a plan.
 type Lifted struct {
 	Key      []byte
 	Literals []Literal
 }
 
-// Literal is one literal of the text: a decimal integer, or a quoted string.
+// Literal is one literal of the text: a number, or a quoted string.
 type Literal struct {
 	Start int    // byte offset
 	Text  string // digits, or the string without quotes
 	Kind  LiteralKind
-	// minus is the offset of a minus sign right before an integer, -1 if none; the
+	// minus is the offset of a minus sign right before a number, -1 if none; the
 	// grammar may have made it part of the constant.
 	minus int
 }
@@ -30,102 +30,139 @@ type Literal struct {
 type LiteralKind byte
 
 // The kinds, by the letter that stands for each in a Key: an integer of 4 or 8 bytes, a
-// larger one, a string of a type yet to be found.
+// larger one, a number with a fraction, a string of a type yet to be found.
 const (
-	Int4   LiteralKind = '4'
-	Int8   LiteralKind = '8'
-	Large  LiteralKind = 'n'
-	String LiteralKind = 's'
+	Int4    LiteralKind = '4'
+	Int8    LiteralKind = '8'
+	Large   LiteralKind = 'n'
+	Decimal LiteralKind = 'd'
+	String  LiteralKind = 's'
 )
 
-// Lift takes the literals out of a text, reusing l. It refuses (false) whatever a
-// plain scan could take wrongly: several statements, comments, dollar quotes, strings
-// with a prefix or a backslash, numbers that are no decimal integers. Only SELECT,
-// INSERT, UPDATE and DELETE are lifted.
+// Lift takes the literals and comments out of a text, reusing l. It refuses (false) whatever a plain scan could take wrongly: several
+// statements, hints, comments within comments, dollar quotes, strings with a prefix or a backslash, numbers other than 12 and 1.5.
+// Only SELECT, INSERT, UPDATE and DELETE are lifted, also behind WITH.
 func (l *Lifted) Lift(sql string) bool {
 	l.Key, l.Literals = l.Key[:0], l.Literals[:0]
-	if !liftable(sql) || len(sql) > 4096 {
+	i := gap(sql, 0)
+	if i < 0 || !liftable(sql[i:]) || len(sql) > 4096 {
 		return false
 	}
-	minus := -1
-	for i := 0; i < len(sql); {
-		c := sql[i]
-		switch {
-		case c == ' ' || c == '\n' || c == '\t' || c == '\r':
-			l.Key = append(l.Key, c)
-			i++
+	for minus := -1; i >= 0 && i < len(sql); {
+		if end := gap(sql, i); end != i {
+			l.Key, i = append(l.Key, ' '), end
 			continue
+		}
+		c, start := sql[i], i
+		switch {
 		case isIdentifier(c):
-			start := i
-			for i < len(sql) && (isIdentifier(sql[i]) || sql[i] >= '0' && sql[i] <= '9') {
+			for i < len(sql) && (isIdentifier(sql[i]) || isDigit(sql[i])) {
 				i++
 			}
 			if i < len(sql) && sql[i] == '\'' || i-start > MaxName { // E'', U&'', B'', X'', N''
 				return false
 			}
 			l.Key = append(l.Key, sql[start:i]...)
-		case c >= '0' && c <= '9':
-			start := i
-			for i < len(sql) && sql[i] >= '0' && sql[i] <= '9' {
-				i++
-			}
-			if i < len(sql) && (isIdentifier(sql[i]) || sql[i] == '.') || start > 0 && sql[start-1] == '.' {
-				return false
-			}
-			n := Literal{Start: start, Text: sql[start:i], Kind: integerKind(sql[start:i]), minus: minus}
-			l.Literals = append(l.Literals, n)
-			l.Key = append(l.Key, '#', byte(n.Kind))
+		case isDigit(c):
+			i = l.number(sql, i, minus)
 		case c == '\'':
-			end := strings.IndexByte(sql[i+1:], '\'')
-			if end < 0 {
-				return false
-			}
-			text := sql[i+1 : i+1+end]
-			if strings.IndexByte(text, '\\') >= 0 || i+2+end < len(sql) && sql[i+2+end] == '\'' {
-				return false
-			}
-			l.Literals = append(l.Literals, Literal{Start: i, Text: text, Kind: String, minus: -1})
-			l.Key = append(l.Key, '#', byte(String))
-			i += end + 2
-			// 'a' 'b' on two lines is one string.
-			rest := strings.TrimLeft(sql[i:], " \n\t\r")
-			if rest != "" && rest[0] == '\'' {
-				return false
-			}
+			i = l.quoted(sql, i)
 		case c == '"':
 			end := strings.IndexByte(sql[i+1:], '"')
 			if end < 0 || end > MaxName {
 				return false
 			}
-			l.Key = append(l.Key, sql[i:i+end+2]...)
 			i += end + 2
+			l.Key = append(l.Key, sql[start:i]...)
 		case c == ';':
-			return len(l.Literals) > 0 && strings.Trim(sql[i+1:], " \n\t\r;") == ""
-		case c == '$' || c == '#' || c == '-' && i+1 < len(sql) && sql[i+1] == '-' || c == '/' && i+1 < len(sql) && sql[i+1] == '*':
+			return gap(sql, i+1) == len(sql)
+		case c == '$' || c == '#' || c < ' ' || c == '&' && prefixed(sql, i, "U"):
 			return false
 		default:
-			l.Key = append(l.Key, c)
-			i++
-			if c == '-' {
-				minus = i - 1
-				continue
-			}
+			l.Key, i = append(l.Key, c), i+1
 		}
-		minus = -1
+		if minus = -1; c == '-' {
+			minus = start
+		}
 	}
-	return len(l.Literals) > 0
+	return i >= 0
+}
+
+// gap returns the offset behind the blanks and comments at i, or -1 at a comment that cannot be left out.
+func gap(sql string, i int) int {
+	for i < len(sql) {
+		switch c := sql[i]; {
+		case c == ' ' || c == '\n' || c == '\t' || c == '\r':
+			i++
+		case c == '-' && strings.HasPrefix(sql[i:], "--"):
+			i = skipLine(sql, i)
+		case c == '/' && strings.HasPrefix(sql[i:], "/*"):
+			n := strings.Index(sql[i+2:], "*/")
+			if n < 0 || sql[i+2] == '+' || strings.Contains(sql[i+2:i+3+n], "/*") {
+				return -1
+			}
+			i += n + 4
+		default:
+			return i
+		}
+	}
+	return i
+}
+
+// number takes out the number at start, and returns the offset behind it or -1.
+func (l *Lifted) number(sql string, start, minus int) int {
+	digits := func(i int) int {
+		for i < len(sql) && isDigit(sql[i]) {
+			i++
+		}
+		return i
+	}
+	end, kind := digits(start), Decimal
+	if end+1 < len(sql) && sql[end] == '.' && isDigit(sql[end+1]) {
+		end = digits(end + 1)
+	} else {
+		kind = integerKind(sql[start:end])
+	}
+	if end < len(sql) && (isIdentifier(sql[end]) || sql[end] == '.') || sql[start-1] == '.' {
+		return -1
+	}
+	l.add(Literal{Start: start, Text: sql[start:end], Kind: kind, minus: minus})
+	return end
+}
+
+// quoted takes out the string at start, and returns the offset behind it or -1.
+func (l *Lifted) quoted(sql string, start int) int {
+	end := start
+	for end < len(sql) && sql[end] == '\'' { // a quote within is written twice
+		n := strings.IndexByte(sql[end+1:], '\'')
+		if n < 0 {
+			return -1
+		}
+		end += n + 2
+	}
+	text := sql[start+1 : end-1]
+	if strings.IndexByte(text, '\\') >= 0 || strings.HasPrefix(sql[max(gap(sql, end), end):], "'") { // 'a' 'b' on two lines is one string
+		return -1
+	}
+	l.add(Literal{Start: start, Text: strings.ReplaceAll(text, "''", "'"), Kind: String, minus: -1})
+	return end
+}
+
+func (l *Lifted) add(n Literal) {
+	l.Literals, l.Key = append(l.Literals, n), append(l.Key, '#', byte(n.Kind))
 }
 
 // liftable tells by its first word a statement whose literals may be lifted.
 func liftable(sql string) bool {
-	sql = strings.TrimLeft(sql, " \n\t\r")
-	for _, word := range []string{"select", "update", "insert", "delete"} {
+	for _, word := range []string{"select", "update", "insert", "delete", "with"} {
 		if len(sql) > len(word) && strings.EqualFold(sql[:len(word)], word) {
 			return true
 		}
 	}
 	return false
 }
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 
 func isIdentifier(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c >= 0x80
@@ -144,7 +181,7 @@ func integerKind(digits string) LiteralKind {
 }
 
 // Parameterize puts parameters in place of a statement's literals but those that stay, $1 for the first,
-// and tells which of the integers include the minus sign before them. It refuses (ok false) a statement with
+// and tells which of the numbers include the minus sign before them. It refuses (ok false) a statement with
 // other literals that are more than an operand or a value to store: a type's length, ORDER BY 1, a named
 // column. These are added to stay; the statement is of no use then.
 func (l *Lifted) Parameterize(s *Statement, stay []bool) (negative []bool, ok bool) {
