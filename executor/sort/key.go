@@ -21,6 +21,8 @@ type Key struct {
 	prefix func(v *vector.Vector, i int) uint64
 	// exact: values with the same prefix are equal.
 	exact bool
+	// signed: values are whole numbers with a sign, in their own order.
+	signed bool
 	// bytes: values are in the order of their bytes, the first of which are the prefix.
 	bytes bool
 }
@@ -29,6 +31,7 @@ type Key struct {
 func NewKey(t *types.Type, collation types.OID, desc, nullsFirst bool) Key {
 	k := Key{compare: kernel.Comparer(t, collation), desc: desc, nullsFirst: nullsFirst}
 	k.prefix, k.exact = prefix(t.Root(), collation)
+	k.signed = (t.Phys == types.Int16 || t.Phys == types.Int32 || t.Phys == types.Int64) && !unsignedType(t.Root())
 	k.bytes = k.prefix != nil && t.Phys == types.Bytes
 	return k
 }
@@ -107,7 +110,7 @@ func prefix(t *types.Type, collation types.OID) (of func(*vector.Vector, int) ui
 	case types.Int32:
 		return func(v *vector.Vector, i int) uint64 { return uint64(vector.Of[int32](v)[v.Index(i)]) ^ sign }, true
 	case types.Int64:
-		if t == types.Xid8 || t == types.PgLSN {
+		if unsignedType(t) {
 			return func(v *vector.Vector, i int) uint64 { return vector.Of[uint64](v)[v.Index(i)] }, true
 		}
 		return func(v *vector.Vector, i int) uint64 { return uint64(vector.Of[int64](v)[v.Index(i)]) ^ sign }, true
@@ -126,6 +129,8 @@ func prefix(t *types.Type, collation types.OID) (of func(*vector.Vector, int) ui
 	}
 	return nil, false
 }
+
+func unsignedType(t *types.Type) bool { return t == types.Xid8 || t == types.PgLSN }
 
 // nearest is the float that is nearest to a number, or an infinity. Rounding keeps the order.
 func nearest(d numeric.Decimal) float64 {

@@ -8,7 +8,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// entry is a row with the prefix of its first key.
+// entry is a row with the prefix of a key, or with several keys packed into one number.
 type entry struct {
 	short uint64
 	row   int32
@@ -20,15 +20,14 @@ const orderBytes = 2*16 + 4
 // ordered writes the numbers of the first n rows of columns, in the order of the keys,
 // to out. Equal rows keep their order.
 func ordered(out []int32, n int, keys []Key, cols []*vector.Vector, scratch *[]entry) []int32 {
-	list := (*scratch)[:0]
-	if cap(list) < 2*n {
-		list = make([]entry, 0, 2*n)
+	*scratch = slices.Grow((*scratch)[:0], 2*n)[:2*n]
+	list, other := (*scratch)[:n], (*scratch)[n:]
+	var p packing
+	if n >= fewEntries {
+		p = newPacking(keys, cols, n)
 	}
-	for i := range n {
-		list = append(list, entry{row: int32(i)})
-	}
-	*scratch = list
-	list = arrange(list, list[n:2*n], keys, cols, 0)
+	p.fill(list, 0)
+	list = p.arrange(list, other, keys, cols)
 	out = out[:0]
 	for _, e := range list {
 		out = append(out, e.row)
@@ -69,32 +68,13 @@ func arrange(list, other []entry, keys []Key, cols []*vector.Vector, alike int) 
 	}
 	// By the first key's prefix first, which looks at nothing else, then each stretch of equal ones by the rest.
 	k.fill(list, v, alike)
-	if len(list) >= manyEntries {
-		if sorted := digits(list, other); &sorted[0] != &list[0] {
-			list, other = sorted, list
-		}
-	} else {
-		slices.SortFunc(list, func(a, b entry) int {
-			if a.short != b.short {
-				if a.short < b.short {
-					return -1
-				}
-				return 1
-			}
-			return cmp.Compare(a.row, b.row)
-		})
-	}
+	list, other = byShorts(list, other)
 	exact := k.exact || scaled
 	if exact && len(keys) == 1 && len(v.Nulls) == 0 {
 		return list
 	}
-	for from, to := 0, 0; from < len(list); from = to {
-		for to = from + 1; to < len(list) && list[to].short == list[from].short; to++ {
-		}
+	for from, to := range ties(list) {
 		part := list[from:to]
-		if len(part) == 1 {
-			continue
-		}
 		nulls, shortest, longest := survey(part, v, k.bytes)
 		switch {
 		case nulls == len(part) || nulls == 0 && (exact || k.bytes && shortest == longest && longest <= alike+8): // all are equal

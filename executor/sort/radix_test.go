@@ -1,10 +1,11 @@
 package sort
 
 import (
-	"cmp"
+	"context"
 	"math"
 	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -29,7 +30,7 @@ func TestDigits(t *testing.T) {
 			}
 			return int(min(a.short-b.short, 1))
 		})
-		if got := digits(list, list[n:2*n]); !slices.Equal(got, want) {
+		if got, _ := digits(list, list[n:2*n]); !slices.Equal(got, want) {
 			t.Fatalf("%d entries below %d are out of order", n, span)
 		}
 	}
@@ -59,19 +60,72 @@ func TestOrdered(t *testing.T) {
 		if round%4 > 1 {
 			slices.Reverse(cols)
 		}
-		var keys []Key
-		for _, v := range cols {
-			keys = append(keys, NewKey(v.Type, 0, r.IntN(2) == 0, r.IntN(2) == 0))
+		checkOrder(t, r, cols, n, 2+round%3)
+	}
+}
+
+// TestPacked orders numbers of all widths, up to their extremes and with nulls, alone and around texts, in one share and in many.
+func TestPacked(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 3))
+	kinds := []*types.Type{types.BoolType, types.Int2, types.Int4, types.Int8, types.PgLSN, types.Float8, types.NumericType, types.Text}
+	for round := range 200 {
+		n := 1 + r.IntN(600)
+		if round%25 == 0 {
+			n += 5 * shareRows
 		}
-		want := slices.Clone(vector.Sequence(nil, n))
-		slices.SortStableFunc(want, func(a, b int32) int {
-			return cmp.Or(keys[0].Order(cols[0], int(a), int(b)), keys[1].Order(cols[1], int(a), int(b)))
-		})
-		if got := ordered(nil, n, keys, cols, new([]entry)); !slices.Equal(got, want) {
-			t.Fatalf("round %d: another order", round)
+		cols := make([]*vector.Vector, 1+r.IntN(4))
+		for c := range cols {
+			v, width, base, nulls := vector.New(kinds[r.IntN(len(kinds))], n), []int{0, 2, 9, 31, 64}[r.IntN(5)], []int64{0, -3, math.MinInt64, math.MaxInt64}[r.IntN(4)], r.IntN(4)
+			for i := range n {
+				switch x := base + int64(r.Uint64()>>(64-width)); v.Phys() {
+				case types.Bool:
+					vector.Of[bool](v)[i] = x&1 == 0
+				case types.Int16:
+					vector.Of[int16](v)[i] = int16(x)
+				case types.Int32:
+					vector.Of[int32](v)[i] = int32(x)
+				case types.Int64:
+					vector.Of[int64](v)[i] = x
+				case types.Float64:
+					vector.Of[float64](v)[i] = float64(x)
+				case types.Numeric:
+					v.SetScaled(i, x, 2)
+				default:
+					v.SetString(i, strconv.FormatInt(x, 10))
+				}
+				if nulls == 0 && r.IntN(5) == 0 || nulls == 1 && round%9 == 0 {
+					v.SetNull(i)
+				}
+			}
+			cols[c] = v
 		}
-		if got := orderedApart(nil, n, keys, cols, new([]entry), 2+round%3); !slices.Equal(got, want) {
-			t.Fatalf("round %d: several goroutines give another order", round)
+		checkOrder(t, r, cols, n, 1+round%3)
+	}
+}
+
+// checkOrder orders rows by all columns in random directions, in every way that there is.
+func checkOrder(t *testing.T, r *rand.Rand, cols []*vector.Vector, n, workers int) {
+	t.Helper()
+	var keys []Key
+	for _, v := range cols {
+		keys = append(keys, NewKey(v.Type, 0, r.IntN(2) == 0, r.IntN(2) == 0))
+	}
+	want, order := slices.Clone(vector.Sequence(nil, n)), comparing(keys, cols)
+	slices.SortFunc(want, func(a, b int32) int { return order(entry{row: a}, entry{row: b}) })
+	if got := ordered(nil, n, keys, cols, new([]entry)); !slices.Equal(got, want) {
+		t.Fatalf("%d rows: another order", n)
+	}
+	if got, err := orderedApart(nil, n, keys, cols, new([]entry), &crew{workers: workers}); err != nil || !slices.Equal(got, want) {
+		t.Fatalf("%d rows: shares give another order, %v", n, err)
+	}
+	if _, err := orderedApart(nil, n, keys, cols, new([]entry), &crew{workers: workers, interrupt: func() error { return context.Canceled }}); err != context.Canceled {
+		t.Fatalf("%d rows: an interrupt gives %v", n, err)
+	}
+	last := int(want[r.IntN(n)])
+	kept := keys[0].notBehind(nil, cols[0], vector.Sequence(nil, n), cols[0], last)
+	for row := range n {
+		if _, found := slices.BinarySearch(kept, int32(row)); !found && keys[0].Order(cols[0], row, last) <= 0 {
+			t.Fatalf("%d rows: %d is taken for behind %d", n, row, last)
 		}
 	}
 }

@@ -89,6 +89,7 @@ func (s *Sort) Open() error {
 		}
 	}
 	s.sorter = NewSorter(s.env.Space, s.types, s.keys, s.places, int(limit))
+	s.sorter.Interrupt = s.env.Interrupt
 	if s.node.Best != nil {
 		if s.env.Worst == nil {
 			s.env.Worst = map[*plan.Best]*op.Worst{}

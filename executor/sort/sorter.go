@@ -13,6 +13,8 @@ import (
 type Sorter struct {
 	// Hire gives the goroutines that may order so many rows, until release: none if they are too few. It may be nil.
 	Hire func(rows int) (workers int, release func())
+	// Interrupt, if set, ends the ordering of many rows with its error.
+	Interrupt func() error
 
 	space  *spill.Space
 	memory *spill.Memory
@@ -51,16 +53,20 @@ func (s *Sorter) Add(cols []*vector.Vector, sel []int32) error {
 	for len(sel) > 0 {
 		n := s.memory.Chunk(len(sel))
 		if s.full(n) && s.rows.N > 0 {
+			relieve := s.write
 			if s.limit >= 0 && s.rows.N >= 2*s.limit {
-				s.shorten()
-			} else if err := s.write(); err != nil {
+				relieve = s.shorten
+			}
+			if err := relieve(); err != nil {
 				return err
 			}
 		}
 		s.rows.AppendRows(cols, sel[:n])
 		sel = sel[n:]
 		if s.limit >= 0 && s.rows.N > max(4*s.limit, s.slack()) {
-			s.shorten()
+			if err := s.shorten(); err != nil {
+				return err
+			}
 		}
 	}
 	return s.memory.Hold(spill.Size(s.rows) + int64(s.rows.N)*orderBytes)
@@ -72,33 +78,6 @@ func (s *Sorter) slack() int {
 		return 64
 	}
 	return 4 * vector.Size
-}
-
-// among chooses the rows that come before the last of the best. One that equals it comes behind it.
-func (s *Sorter) among(cols []*vector.Vector, sel []int32) []int32 {
-	last, first := s.limit-1, &s.keys[0]
-	bound, values := first.short(s.rows.Cols[s.places[0]], last), cols[s.places[0]]
-	s.better = s.better[:0]
-next:
-	for _, i := range sel {
-		if first.prefix != nil {
-			if short := first.short(values, int(i)); short > bound {
-				continue
-			} else if short < bound {
-				s.better = append(s.better, i)
-				continue
-			}
-		}
-		for k := range s.keys {
-			if c := s.keys[k].Between(cols[s.places[k]], int(i), s.rows.Cols[s.places[k]], last); c < 0 {
-				break
-			} else if c > 0 || k == len(s.keys)-1 {
-				continue next
-			}
-		}
-		s.better = append(s.better, i)
-	}
-	return s.better
 }
 
 // full tells whether n more rows would be too many.
@@ -115,7 +94,7 @@ func (s *Sorter) keyColumns(b *vector.Batch) []*vector.Vector {
 }
 
 // sort orders the rows in memory.
-func (s *Sorter) sort() {
+func (s *Sorter) sort() (err error) {
 	workers := 0
 	if s.Hire != nil && s.rows.N > fewEntries {
 		var release func()
@@ -123,25 +102,28 @@ func (s *Sorter) sort() {
 			defer release()
 		}
 	}
-	if workers > 1 {
-		s.order = orderedApart(s.order, s.rows.N, s.keys, s.keyColumns(s.rows), &s.scratch, workers)
+	if workers > 1 || s.rows.N >= 4*shareRows {
+		s.order, err = orderedApart(s.order, s.rows.N, s.keys, s.keyColumns(s.rows), &s.scratch, &crew{workers: max(workers, 1), interrupt: s.Interrupt})
 	} else {
 		s.order = ordered(s.order, s.rows.N, s.keys, s.keyColumns(s.rows), &s.scratch)
 	}
 	if s.limit >= 0 && len(s.order) > s.limit {
 		s.order = s.order[:s.limit]
 	}
+	return err
 }
 
 // shorten keeps the rows that are wanted of those read so far (top-N).
-func (s *Sorter) shorten() {
+func (s *Sorter) shorten() error {
 	s.cut = true
-	s.sort()
+	if err := s.sort(); err != nil {
+		return err
+	}
 	kept := vector.NewBatch(s.types, len(s.order))
 	kept.AppendRows(s.rows.Cols, s.order)
 	s.rows, s.best = kept, s.limit > 0 && kept.N == s.limit && len(s.keys) > 0
 	if !s.best || s.worst == nil {
-		return
+		return nil
 	}
 	switch v, last := kept.Cols[s.places[0]], kept.N-1; {
 	case v.Null(last):
@@ -152,6 +134,7 @@ func (s *Sorter) shorten() {
 	case v.Phys() == types.Int64:
 		s.worst.Set(vector.Of[int64](v)[last])
 	}
+	return nil
 }
 
 // write makes a run of the rows in memory.
@@ -163,7 +146,9 @@ func (s *Sorter) write() error {
 		}
 		s.file = f
 	}
-	s.sort()
+	if err := s.sort(); err != nil {
+		return err
+	}
 	before := s.file.Size()
 	w := s.file.NewWriter(s.types, s.memory)
 	if err := w.Add(s.rows.Cols, s.order); err != nil {
@@ -188,9 +173,9 @@ func (s *Sorter) write() error {
 func (s *Sorter) Finish() error {
 	s.left = s.limit
 	if s.file == nil {
-		s.sort()
+		err := s.sort()
 		s.scratch = nil
-		return nil
+		return err
 	}
 	if s.rows.N > 0 {
 		if err := s.write(); err != nil {
