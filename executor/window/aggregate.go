@@ -19,13 +19,14 @@ type aggregate struct {
 	// Rows come in and go out at the two ends of the frame.
 	entering, leaving *spill.Cursor
 	tails             tails
+	refused           bool // the state could not take a row of this partition out
 	sel, groups       []int32
 	added             int // rows, since it was last asked for an interrupt
 }
 
 // Partition begins a partition.
 func (a *aggregate) Partition(function.Partition) error {
-	a.valueOf, a.tails = [2]int{-1, -1}, tails{}
+	a.valueOf, a.tails, a.refused = [2]int{-1, -1}, tails{}, false
 	return a.restart(0)
 }
 
@@ -75,7 +76,7 @@ func (a *aggregate) Row(f *function.Frame, out *vector.Vector, at int) error {
 		if can && f.Start >= a.from && f.End >= a.to && f.Start <= a.to {
 			err := a.remove(retract, f.Start)
 			if err == function.ErrStartAgain {
-				err = a.restart(f.Start)
+				a.refused, err = true, a.restart(f.Start)
 			}
 			if err != nil {
 				return err

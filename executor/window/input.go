@@ -45,10 +45,7 @@ func (p *input) partition(rows *spill.Rows, want int) (whole bool, err error) {
 				break
 			}
 		}
-		n := 1
-		for n < len(p.left) && p.keys.same(p.cols, int(p.left[n-1]), p.cols, int(p.left[n])) {
-			n++
-		}
+		n := p.keys.run(p.cols, p.left)
 		if err := rows.Add(p.cols, p.left[:n]); err != nil {
 			return false, err
 		}

@@ -1,6 +1,10 @@
 package window
 
 import (
+	"slices"
+
+	"datapunk/types"
+
 	"datapunk/sql/expr"
 	"datapunk/types/kernel"
 	"datapunk/types/vector"
@@ -10,12 +14,14 @@ import (
 type keys struct {
 	first   int
 	compare []kernel.Compare
+	whole   bool // all are whole numbers, which are equal where their bits are
 }
 
 func newKeys(first int, list []expr.Expr) keys {
-	k := keys{first: first}
+	k := keys{first: first, whole: true}
 	for _, e := range list {
 		k.compare = append(k.compare, kernel.Comparer(e.Type(), e.Collation()))
+		k.whole = k.whole && (e.Type().Phys == types.Int32 || e.Type().Phys == types.Int64)
 	}
 	return k
 }
@@ -25,9 +31,54 @@ func (k *keys) same(a []*vector.Vector, i int, b []*vector.Vector, j int) bool {
 	for n, compare := range k.compare {
 		x, y := a[k.first+n], b[k.first+n]
 		xn, yn := x.Null(i), y.Null(j)
-		if xn != yn || !xn && compare(x, i, y, j) != 0 {
+		switch {
+		case xn || yn:
+			if xn != yn {
+				return false
+			}
+		case k.whole && x.Phys() == types.Int32:
+			if vector.Of[int32](x)[x.Index(i)] != vector.Of[int32](y)[y.Index(j)] {
+				return false
+			}
+		case compare(x, i, y, j) != 0:
 			return false
 		}
 	}
 	return true
+}
+
+// run counts the first rows of sel that equal the very first.
+func (k *keys) run(cols []*vector.Vector, sel []int32) int {
+	own := cols[k.first:][:len(k.compare)]
+	if !k.whole || slices.ContainsFunc(own, func(v *vector.Vector) bool { return v.Const || len(v.Nulls) > 0 }) {
+		n := 1
+		for n < len(sel) && k.same(cols, int(sel[n-1]), cols, int(sel[n])) {
+			n++
+		}
+		return n
+	}
+	// The first key alone may stay the same for long, so all keys look at a few rows, and then at more.
+	for from, to := 0, min(8, len(sel)); ; from, to = to-1, min(4*to, len(sel)) {
+		some := sel[from:to]
+		for _, v := range own {
+			if v.Phys() == types.Int32 {
+				some = leading(vector.Of[int32](v), some)
+			} else {
+				some = leading(vector.Of[int64](v), some)
+			}
+		}
+		if end := from + len(some); end < to || to == len(sel) {
+			return end
+		}
+	}
+}
+
+func leading[T comparable](values []T, sel []int32) []int32 {
+	first := values[sel[0]]
+	for n, i := range sel {
+		if values[i] != first {
+			return sel[:n]
+		}
+	}
+	return sel
 }

@@ -26,7 +26,7 @@ type tails struct {
 func (a *aggregate) slides(f *function.Frame) bool {
 	_, retracts := a.state.(function.Retractor)
 	o, merges := a.state.(function.Orderless)
-	return f.End-f.Start >= leastSlid && f.Start > 0 && !retracts && merges && o.Orderless()
+	return f.End-f.Start >= leastSlid && f.Start > 0 && (!retracts || a.refused) && merges && o.Orderless()
 }
 
 // slide gives the state of a frame. a.state holds the rows behind the tails then.

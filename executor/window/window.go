@@ -42,6 +42,7 @@ type Window struct {
 	current *spill.Cursor
 	frames  *frames
 	back    bool // nothing looks at rows behind the current one's peers
+	alike   bool // peers have the same values
 	whole   bool // all rows of the partition are there
 	there   int  // rows whose peers are
 	done    int  // rows given
@@ -49,6 +50,7 @@ type Window struct {
 	held    error
 	out     vector.Batch
 	sel     []int32
+	zeros   []int32
 }
 
 // layout says which columns of a partition's rows are what; arguments come last.
@@ -85,6 +87,8 @@ func New(env *op.Env, node *plan.Window, in op.Operator) (*Window, error) {
 	}
 	w.back = len(node.Order) > 0 && (node.Frame.End == logical.CurrentRow || node.Frame.End == logical.Preceding) &&
 		!slices.ContainsFunc(w.calls, func(c *call) bool { return c.ahead })
+	w.alike = node.Frame.Mode != logical.RowsMode && node.Frame.Exclude == logical.ExcludeNone &&
+		!slices.ContainsFunc(w.calls, func(c *call) bool { return c.node.Func.Impl.Window != nil })
 	var err error
 	if w.input, err = newInput(env, node, in, computed); err != nil {
 		return nil, err
@@ -152,13 +156,31 @@ func (w *Window) Next(budget int) (*vector.Batch, error) {
 			break
 		}
 		w.sel = append(w.sel, int32(i))
-		w.done++
+		if w.done++; w.alike {
+			i += w.repeat(i+1, min(w.frames.PeerEnd-w.done, first+n-i-1))
+		}
 		if w.made() > vector.MaxBytes {
 			break
 		}
 	}
 	w.out = vector.Batch{Cols: append(append(w.out.Cols[:0], block.Cols[:w.layout.input]...), w.results...), N: block.N, Sel: w.sel}
 	return &w.out, w.env.Interrupt()
+}
+
+// repeat gives so many rows, from a place of the current block on, the values of the row before them.
+func (w *Window) repeat(at, rows int) int {
+	if rows == 0 {
+		return 0
+	}
+	w.zeros = slices.Grow(w.zeros[:0], rows)[:rows]
+	for i, c := range w.calls {
+		w.results[i].Gather(at, c.run.(*aggregate).value, w.zeros)
+	}
+	for i := range rows {
+		w.sel = append(w.sel, int32(at+i))
+	}
+	w.done += rows
+	return rows
 }
 
 // made is how many bytes the long values are that were computed for the batch.

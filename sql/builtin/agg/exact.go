@@ -161,7 +161,28 @@ func (a *sumNumeric) Result(first, n int, out *vector.Vector) error {
 
 func (a *sumNumeric) Size() int { return 16*len(a.short) + 64*len(a.long) }
 
-// sumWhole is sumNumeric of integers, whose scale never changes: rows can go out.
+// Remove takes a row out while all have one scale. Else nobody knows which scale the rest has.
+func (a *sumNumeric) Remove(group int32, args []*vector.Vector, row int32) error {
+	v := args[0]
+	if v.Null(int(row)) {
+		return nil
+	}
+	var x int64
+	if values, _, scaled := v.Scaled(); scaled {
+		x = values[v.Index(int(row))]
+	} else {
+		x, _, _ = v.Number(int(row)).Scaled()
+	}
+	p := &a.short[group]
+	rest := p.sum - x
+	if len(a.long) > 0 || (p.sum^x)&(p.sum^rest) < 0 {
+		return function.ErrStartAgain
+	}
+	p.sum, p.n = rest, p.n-1
+	return nil
+}
+
+// sumWhole is sumNumeric of integers, whose scale never changes: rows can always go out.
 type sumWhole struct{ sumNumeric }
 
 func (a *sumWhole) Remove(group int32, args []*vector.Vector, row int32) error {
