@@ -11,10 +11,18 @@ import (
 // unsure stands for a row whose key must be compared as its type has it.
 const unsure = -2
 
+// cachedSlots is about how many slots stay in the processor's cache.
+const cachedSlots = 1 << 16
+
 // Firsts is First for many keys: it writes the first row equal to each of sel's to out. In a table larger than the processor's
 // cache each look is a wait for memory. They are made in loops that do little else, so that the waits overlap.
 func (t *Table) Firsts(keys []*vector.Vector, sel []int32, hashes []uint64, out []int32) []int32 {
 	out = slices.Grow(out[:0], len(sel))[:len(sel)]
+	if len(t.slots) > cachedSlots { // this loop only asks for their memory: it has no branch that could be foretold wrongly
+		for k, i := range sel {
+			out[k] = int32(t.slots[hashes[i]&t.mask])
+		}
+	}
 	for k, i := range sel {
 		out[k] = t.head(hashes[i])
 	}

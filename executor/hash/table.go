@@ -94,8 +94,17 @@ func (t *Table) Distinct() bool {
 
 func (t *Table) resize(n int) {
 	t.slots, t.mask, t.used = make([]uint64, n), uint64(n-1), 0
-	for row, h := range t.hashes {
-		t.link(int32(row), h)
+	const together = 256
+	for from := 0; from < len(t.hashes); from += together {
+		some := t.hashes[from:min(from+together, len(t.hashes))]
+		if n > cachedSlots { // as in Firsts
+			for k, h := range some {
+				t.next[from+k] = int32(t.slots[h&t.mask])
+			}
+		}
+		for k, h := range some {
+			t.link(int32(from+k), h)
+		}
 	}
 }
 
