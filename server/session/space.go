@@ -4,7 +4,7 @@ import "datapunk/executor/spill"
 
 // spareShare is the part of the memory of all statements that one operator may hold while half of it is free, where nobody has
 // set work_mem.
-const spareShare = 32
+const spareShare = 8
 
 // space is the memory and the temporary files of a statement that begins.
 func (s *Session) space() *spill.Space {
