@@ -1,9 +1,15 @@
 package agg
 
 import (
+	"slices"
+
 	"datapunk/executor/op"
 	"datapunk/kv"
 	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+	"datapunk/types"
+	"datapunk/types/collate"
+	"datapunk/types/kernel"
 	"datapunk/types/vector"
 )
 
@@ -62,7 +68,25 @@ func (a *Aggregate) divide() (done bool, err error) {
 	if a.staysApart(shares) {
 		return true, a.settle(shares, len(parts.Spans))
 	}
+	// A group that one share has on disk, another may have met later and spelled otherwise: 1.0 and 1.00. Then one goroutine starts again.
+	if slices.ContainsFunc(shares, (*share).spilled) && slices.ContainsFunc(a.node.Keys, manySpellings) {
+		a.in.Close()
+		return false, a.in.Open()
+	}
 	return true, a.join(shares, len(parts.Spans))
+}
+
+func (s *share) spilled() bool {
+	return slices.ContainsFunc(s.sets, func(set *set) bool { return !set.over.Empty() })
+}
+
+// manySpellings tells a key whose equal values may look different.
+func manySpellings(key expr.Expr) bool {
+	t := key.Type().Root()
+	if collate.Loose(uint32(key.Collation())) {
+		return true
+	}
+	return !kernel.Bytewise(t) && (key.Mod() < 0 || t != types.NumericType && t != types.BPChar)
 }
 
 const (
