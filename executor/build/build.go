@@ -176,6 +176,9 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 	case *plan.SetOp:
 		return setop.NewSetOp(b.Env, n, in, right), nil
 	case *plan.Distinct:
+		if n.Shared {
+			return agg.New(b.Env, n.Grouping(), in)
+		}
 		return setop.NewDistinct(b.Env, n, in), nil
 	case *plan.LockRows:
 		return flow.NewLockRows(b.Env, n, in, b.Catalog)

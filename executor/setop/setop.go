@@ -43,28 +43,36 @@ func (s *SetOp) Open() error {
 	s.memory = s.env.Space.Hashing()
 	s.over = hash.NewOverflow(s.env.Space, spill.SetOp, s.memory, append(s.keys[:len(s.keys):len(s.keys)], types.BoolType))
 	s.reset()
-	for side, in := range []op.Operator{s.left, s.right} {
-		mark := vector.Value(types.BoolType, side == 1)
-		if err := in.Open(); err != nil {
-			return err
-		}
-		err := op.Drain(in, func(b *vector.Batch) error {
-			for sel := b.Selection(nil); len(sel) > 0; {
-				n := s.memory.Chunk(len(sel))
-				if err := s.add(b, mark, sel[:n]); err != nil {
-					return err
-				}
-				sel = sel[n:]
-			}
-			return s.env.Interrupt()
-		})
-		if err != nil {
-			return err
-		}
-		in.Close()
+	if err := s.read(s.left, false); err != nil {
+		return err
+	}
+	if err := s.read(s.right, true); err != nil {
+		return err
 	}
 	s.choose()
 	return nil
+}
+
+// read counts the rows of one side.
+func (s *SetOp) read(in op.Operator, right bool) error {
+	if err := in.Open(); err != nil {
+		return err
+	}
+	defer in.Close()
+	if right && !s.full {
+		return s.match()
+	}
+	mark := vector.Value(types.BoolType, right)
+	return op.Drain(in, func(b *vector.Batch) error {
+		for sel := b.Selection(nil); len(sel) > 0; {
+			n := s.memory.Chunk(len(sel))
+			if err := s.add(b, mark, sel[:n]); err != nil {
+				return err
+			}
+			sel = sel[n:]
+		}
+		return s.env.Interrupt()
+	})
 }
 
 // reset begins a round.

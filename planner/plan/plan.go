@@ -550,10 +550,16 @@ type (
 		Kind        logical.SetKind
 		All         bool
 		Left, Right Node
+		// Shared tells that several goroutines may each look for a part of the right rows among the left ones.
+		Shared bool
 	}
 
 	// Distinct drops duplicates by hashing.
-	Distinct struct{ Unary }
+	Distinct struct {
+		Unary
+		// Drained: it has many rows, and all are wanted. Shared: so several goroutines group them, as those of an Aggregate.
+		Drained, Shared bool
+	}
 
 	// RecursiveUnion runs Right over what it gave last until nothing new comes.
 	RecursiveUnion struct {
@@ -730,4 +736,13 @@ func Layout(cols []Column) map[expr.ColumnID]int {
 		m[c.ID] = i
 	}
 	return m
+}
+
+// Grouping is the aggregation that gives the same rows in the same order.
+func (d *Distinct) Grouping() *Aggregate {
+	a := &Aggregate{Unary: d.Unary, Shared: d.Shared}
+	for i, c := range d.Out { // whose collation counts, and not that of the first side of a UNION
+		a.Keys = append(a.Keys, &expr.Column{Typing: c.Typing, ID: d.Input.Output()[i].ID})
+	}
+	return a
 }

@@ -47,6 +47,9 @@ func (s *Search) spread(p *plan.Plan) {
 	if !reads {
 		return
 	}
+	if s.opts.Fraction == 0 {
+		drain(root)
+	}
 	if p.Still = still; root != p.Root {
 		s.divide(root, false)
 		transfer(root)
@@ -81,20 +84,38 @@ func (s *Search) spread(p *plan.Plan) {
 
 // beforeWriting finds a node that has read all of its input before the statement writes a row; nil if there is none.
 func beforeWriting(n plan.Node) plan.Node {
+	if blocks(n) {
+		return n
+	}
+	switch n.(type) {
+	case *plan.Aggregate, *plan.Sort, *plan.Insert, *plan.Project, *plan.Filter, *plan.Limit, *plan.Window, *plan.Unique, *plan.Distinct:
+		return beforeWriting(n.Inputs()[0])
+	}
+	return nil
+}
+
+// blocks tells a node that reads all of its input before it gives a row.
+func blocks(n plan.Node) bool {
 	switch n := n.(type) {
 	case *plan.Aggregate:
-		if len(n.Sorted) == 0 {
-			return n
-		}
+		return len(n.Sorted) == 0
 	case *plan.Sort:
-		if n.Given == 0 {
-			return n
-		}
-	case *plan.Insert, *plan.Project, *plan.Filter, *plan.Limit, *plan.Window, *plan.Unique, *plan.Distinct:
-	default:
-		return nil
+		return n.Given == 0
 	}
-	return beforeWriting(n.Inputs()[0])
+	return false
+}
+
+// manyDistinct is from how many rows on a DISTINCT may be worth several goroutines.
+const manyDistinct = 10_000
+
+// drain notes that all rows of a node are wanted.
+func drain(n plan.Node) {
+	switch n := n.(type) {
+	case *plan.Project, *plan.Filter:
+		drain(n.Inputs()[0])
+	case *plan.Distinct:
+		n.Drained = n.Input.Estimate().Rows >= manyDistinct
+	}
 }
 
 // callsUsers tells whether an expression may run a user's function. Even a stable one can write, by calling another.
@@ -164,14 +185,23 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 		n.Parallel = apart && n.Work > 0
 		return apart
 	case *plan.Distinct:
-		s.thin(n.Input, alone)
+		if n.Drained {
+			n.Shared = s.divide(n.Input, alone)
+		} else {
+			s.thin(n.Input, alone)
+		}
 		return false
 	case *plan.SetOp:
-		if !n.All {
+		if n.All {
+			s.divide(n.Left, alone)
+		} else {
 			s.thin(n.Left, alone)
-			s.thin(n.Right, alone)
-			return false
 		}
+		n.Shared = s.divide(n.Right, alone)
+		return false
+	}
+	if blocks(n) {
+		drain(n.Inputs()[0])
 	}
 	apart := true
 	for _, in := range n.Inputs() {

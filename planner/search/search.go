@@ -507,6 +507,9 @@ func (s *Search) setOp(q *logical.Query) (plan.Node, error) {
 		d.Est = plan.Estimate{Rows: a.Est.Rows * 0.7, Startup: a.Est.Total, Total: a.Est.Total + s.cost.Group(a.Est.Rows, a.Est.Rows*0.7)}
 		return d, nil
 	}
+	if op.Kind == logical.Intersect && l.Rows > 2*r.Rows+1000 { // only the rows of the left side are kept in memory
+		left, right, l, r = right, left, r, l
+	}
 	n := &plan.SetOp{Kind: op.Kind, All: op.All, Left: left, Right: right}
 	n.Out = out
 	n.Est = plan.Estimate{Rows: math.Max(1, l.Rows*0.5), Startup: l.Total + r.Total, Total: l.Total + r.Total + s.cost.Group(l.Rows+r.Rows, l.Rows)}
