@@ -1,21 +1,27 @@
 #!/usr/bin/env bash
 # DuckDB, which is asked inside a program of its own with two threads, against Datapunk, through psql: each query of one, then
-# of the other. Both have the tables in memory after the first time; the answers must be equal. SUITE is tpch, or clicks: a wide log
-# (testdata/clicks) of ROWS (5000000). SF (1), RUNS (3), DATA and QUERIES as for bench-tpch.
+# of the other. Both have the tables in memory after the first time; the answers must be equal. SUITE is tpch, operators (other
+# questions about its tables), or clicks: a wide log (testdata/clicks) of ROWS (5000000).
+# SF (1), RUNS (3), DATA and QUERIES as for bench-tpch.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . .ci/servers.sh
 rows=${DATA:-$dir/rows}
 mkdir -p "$rows"
+apart() { # each question of a file gets a file of its own
+  mkdir "${queries:=$dir/queries}"
+  awk -v RS= -v to="$queries" '/SELECT/ { print > sprintf("%s/%02d.sql", to, ++n) }' "$1"
+}
+queries=
 if [ "${SUITE:-tpch}" = clicks ]; then
-  schema=$dir/schema.sql queries=$dir/queries tables=hits kept=hits
-  mkdir "$queries"
+  schema=$dir/schema.sql tables=hits kept=hits
   go build -o "$dir/clicks" ./testdata/clicks
   "$dir/clicks" -schema >"$schema"
-  awk -v RS= -v to="$queries" '/SELECT/ { print > sprintf("%s/%02d.sql", to, ++n) }' testdata/clicks/questions.sql
+  apart testdata/clicks/questions.sql
   [ -e "$rows/hits.tsv" ] || "$dir/clicks" -rows "${ROWS:-5000000}" "$rows"
 else
-  schema=testdata/tpch/schema.sql queries=testdata/tpch/queries kept='part partsupp customer orders lineitem'
+  schema=testdata/tpch/schema.sql kept='part partsupp customer orders lineitem'
+  if [ "${SUITE:-}" = operators ]; then apart testdata/tpch/operators.sql; else queries=testdata/tpch/queries; fi
   tables="region nation supplier $kept"
   [ -e "$rows/region.tsv" ] || (cd testdata/tpch && go run . -sf "${SF:-1}" "$rows" >/dev/null)
 fi
