@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/planner/plan"
+	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
 
@@ -19,6 +20,8 @@ const (
 	worthKeeping = 4
 	// manyRuns is from how many runs on a join hashes its invariant side though that is the larger one, up to mostHashed rows.
 	manyRuns, mostHashed = 4, 500_000
+	// leastReread is from how many rows on a copy of a table is worth making.
+	leastReread = 200
 )
 
 // invariants keeps such parts of a plan that runs once.
@@ -58,6 +61,10 @@ func (s *Search) keepWithin(at *plan.Node, runs float64) {
 		}
 		return
 	}
+	if scan, ok := node.(*plan.Scan); ok && s.worthRereading(scan, runs) {
+		*at = s.reread(scan)
+		return
+	}
 	j, ok := node.(*plan.Join)
 	if ok && j.Method == plan.HashJoin {
 		if other := s.turnedBack(j); other != nil && runs >= manyRuns {
@@ -71,6 +78,35 @@ func (s *Search) keepWithin(at *plan.Node, runs float64) {
 	for _, in := range inputsOf(node) {
 		s.keepWithin(in, runs)
 	}
+}
+
+// worthRereading tells a scan that goes through all rows of a table in each run, and had better go through a copy of their columns.
+// Segments are such a copy. A run that stops at its first row reads a part of the table, so the runs have to be more than those rows.
+func (s *Search) worthRereading(scan *plan.Scan, runs float64) bool {
+	if scan.Index != nil || scan.Found != nil || !s.outsideOf(scan).steady || s.opts.Hints != nil || s.opts.Columnar != nil && s.opts.Columnar(scan.Table) {
+		return false
+	}
+	rows := s.rows(scan.Table)
+	return rows >= leastReread && rows <= mostHashed && runs >= manyRuns*max(scan.Est.Rows, manyRuns)
+}
+
+// reread keeps the rows that meet a scan's first conditions, up to the first that is tied to the run. So all are tested in their order.
+func (s *Search) reread(scan *plan.Scan) plan.Node {
+	own := columnSet(scan)
+	tied := slices.IndexFunc(scan.Filter, func(e expr.Expr) bool {
+		return expr.HasSubquery(e) || expr.Mentions(e, func(id expr.ColumnID) bool { return !own[id] })
+	})
+	if tied < 0 {
+		return scan
+	}
+	all := *scan
+	all.Filter, all.Est.Rows = scan.Filter[:tied:tied], s.rows(scan.Table)
+	m := &plan.Memo{Unary: plan.Unary{Input: &all}}
+	m.Out, m.Est = scan.Out, all.Est
+	m.Est.Startup = m.Est.Total // so it is read to its end
+	f := &plan.Filter{Unary: plan.Unary{Input: m}, Conds: scan.Filter[tied:]}
+	f.Out, f.Est = scan.Out, scan.Est
+	return f
 }
 
 // unmarked are the kinds of hash joins that leave their table as it is.

@@ -8,3 +8,4 @@ EXPLAIN (COSTS OFF) SELECT (SELECT kind FROM sale JOIN item ON item.id = sale.it
 EXPLAIN (COSTS OFF) SELECT (SELECT count(*) FROM (SELECT kind, sum(id) AS total FROM item GROUP BY kind) k WHERE total > s) FROM generate_series(1, 100) s;
 EXPLAIN (COSTS OFF) WITH RECURSIVE chain AS (SELECT 1 AS id UNION ALL SELECT item.id FROM item JOIN chain ON item.id = chain.id + 1) SELECT * FROM chain;
 EXPLAIN (COSTS OFF) SELECT x FROM sale LEFT JOIN LATERAL (SELECT kind + shop AS x FROM item WHERE item.id = sale.item) i ON true;
+EXPLAIN (COSTS OFF) SELECT (SELECT kind FROM item WHERE kind > 0 AND item.id = s) FROM generate_series(1, 100) s;
