@@ -2,9 +2,11 @@ package session
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
@@ -115,9 +117,8 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 	} else if !n.Into.SkipData {
 		made := taken()
 		rel := &pg.RangeVar{Schemaname: w.Snapshot().Schema(made.Schema).Name, Relname: t.Name, Inh: true, Relpersistence: "p", Location: -1}
-		insert := &pg.Node{Node: &pg.Node_InsertStmt{InsertStmt: &pg.InsertStmt{Relation: rel, SelectStmt: n.Query, Override: pg.OverridingKind_OVERRIDING_NOT_SET}}}
 		of.sql, of.wrap, of.adjust = sql, how.wrap, func(b *bind.Binder) { b.Fills = made.OID }
-		x, err := s.prepareIn(ctx, of, insert, params)
+		x, err := s.prepareIn(ctx, of, insertOf(rel, n.Query), params)
 		if err != nil {
 			return "", err
 		}
@@ -130,4 +131,15 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		return tag, nil
 	}
 	return "SELECT " + strconv.FormatInt(rows, 10), nil
+}
+
+// insertOf is the statement that fills a table from a query. A WITH that changes rows goes to the top, where alone it may stand.
+func insertOf(table *pg.RangeVar, query *pg.Node) *pg.Node {
+	insert := &pg.InsertStmt{Relation: table, SelectStmt: query, Override: pg.OverridingKind_OVERRIDING_NOT_SET}
+	changes := func(n *pg.Node) bool { return n.GetCommonTableExpr().Ctequery.GetSelectStmt() == nil }
+	if with := query.GetSelectStmt().GetWithClause(); slices.ContainsFunc(with.GetCtes(), changes) {
+		insert.WithClause, insert.SelectStmt = with, proto.CloneOf(query)
+		insert.SelectStmt.GetSelectStmt().WithClause = nil
+	}
+	return &pg.Node{Node: &pg.Node_InsertStmt{InsertStmt: insert}}
 }

@@ -165,7 +165,7 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 	if !parser.IsQuery(node) {
 		return pgerr.Unsupported("EXPLAIN of this statement")
 	}
-	of.sql, of.explained, of.cursor, of.wrap = text, true, cursor, wrap
+	of.sql, of.explained, of.idle, of.cursor, of.wrap = text, true, !runs, cursor, wrap
 	x, err := s.prepareIn(ctx, of, node, params)
 	if err != nil {
 		return err

@@ -45,6 +45,7 @@ type Prepared struct {
 	routine   *bind.Routine       // the function that it is a part of, or nil
 	answers   bool                // the client gets all rows, also those of what rules add
 	explained bool                // it is planned to be shown
+	idle      bool                // and not to be run
 	cursor    bool                // a cursor will give its rows one after another
 	wrap      wrapping            // nil: its operators are as they are built
 	told      bool                // the client may have been told of its columns

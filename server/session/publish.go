@@ -1,11 +1,15 @@
 package session
 
 import (
+	"slices"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/planner/plan"
 	"datapunk/sql/logical"
+	"datapunk/types"
 )
 
 // published are the rows of pg_get_publication_tables.
@@ -40,13 +44,13 @@ func (x state) published(name any) ([][]any, error) {
 }
 
 // followable refuses a statement that updates or deletes rows which those who follow a publication could not tell from others.
-func followable(snapshot catalog.Snapshot, q *logical.Query) error {
+func followable(snapshot catalog.Snapshot, q *logical.Query, p *plan.Plan) error {
 	if snapshot.Count(desc.ClassPublication) == 0 {
 		return nil
 	}
 	for _, with := range q.CTEs {
 		if with.Changes {
-			if err := followable(snapshot, with.Query); err != nil {
+			if err := followable(snapshot, with.Query, p); err != nil {
 				return err
 			}
 		}
@@ -66,12 +70,30 @@ func followable(snapshot catalog.Snapshot, q *logical.Query) error {
 	if !c.Table.Only && (q.Command != logical.Insert || c.Table.Relation.Partition != nil) {
 		tables = c.Table.Relation.Partitions(snapshot)
 	}
+	if q.Command != logical.Insert && c.Table.Relation.Partition != nil {
+		read := partsOf(p)
+		tables = slices.DeleteFunc(tables, func(r *desc.Relation) bool { return !read[r.OID] })
+	}
 	for _, command := range commands {
 		if err := identified(snapshot, tables, command); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// partsOf are the partitions that a plan may read, whatever its parameters are.
+func partsOf(p *plan.Plan) map[types.OID]bool {
+	read := map[types.OID]bool{}
+	for _, u := range slices.Concat(p.Uses, p.Parts) {
+		read[u.Relation] = true
+	}
+	for _, a := range p.Choices {
+		for _, oid := range a.Leaves {
+			read[oid] = true
+		}
+	}
+	return read
 }
 
 // identified refuses a command if one of the tables publishes it, and lacks the replica identity for that.

@@ -260,16 +260,13 @@ func (s *Session) plan(ctx context.Context, snapshot catalog.Snapshot, query *lo
 
 // planAs is plan for a statement that may be a cursor's, or have its operators wrapped.
 func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
-	if err := s.mayWrite(snapshot, query); err != nil {
+	if err := s.mayWrite(snapshot, query); err != nil && !of.idle {
 		return nil, err
 	}
 	if err := s.privileges(snapshot, query.Needs); err != nil {
 		return nil, err
 	}
 	if err := s.writable(snapshot, query.Uses); err != nil {
-		return nil, err
-	}
-	if err := followable(snapshot, query); err != nil {
 		return nil, err
 	}
 	optional := len(params) > 0 && !of.anyValues && search.Custom(snapshot, query)
@@ -284,6 +281,9 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 		return search.New(snapshot, s.statistics(snapshot), o).With(hints).Plan(query)
 	})
 	if err != nil {
+		return nil, err
+	}
+	if err := followable(snapshot, query, p); err != nil {
 		return nil, err
 	}
 	parts, err := s.lockParts(ctx, snapshot, p, params)

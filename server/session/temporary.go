@@ -48,12 +48,13 @@ func (s *Session) makeTemporary(ctx context.Context) (types.OID, error) {
 	if held, _ := privilege.Database(d).Held(w.Snapshot(), s.user.OID); held&desc.Temporary == 0 {
 		return 0, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to create temporary tables in database \"%s\"", d.Name)
 	}
-	oid, err := w.NewOID(ctx)
-	if err != nil {
-		return 0, err
+	if s.tempSchema == 0 { // else it keeps its OID, since a rollback may bring back the one that was discarded
+		if s.tempSchema, err = w.NewOID(ctx); err != nil {
+			return 0, err
+		}
 	}
-	s.tempSchema = oid // which is the system's: others of the user's sessions are strangers there
-	return oid, w.Put(ctx, &desc.Schema{OID: oid, Name: tempPrefix + strconv.Itoa(int(s.pid)), Owner: desc.Superuser, Temp: true})
+	// It is the system's: others of the user's sessions are strangers there.
+	return s.tempSchema, w.Put(ctx, &desc.Schema{OID: s.tempSchema, Name: tempPrefix + strconv.Itoa(int(s.pid)), Owner: desc.Superuser, Temp: true})
 }
 
 // endTemporary does what ON COMMIT says of the session's temporary tables.
@@ -110,19 +111,17 @@ func (s *Session) dropTemporary(ctx context.Context) error {
 	if s.tempSchema == 0 {
 		return nil
 	}
-	schema := s.tempSchema
-	s.tempSchema = 0
 	s.begin()
+	if snapshot, err := s.snapshot(); err != nil || snapshot.Schema(s.tempSchema) == nil {
+		return err
+	}
 	w, err := s.changes()
 	if err != nil {
 		return err
 	}
-	if w.Snapshot().Schema(schema) == nil {
-		return nil
-	}
 	x := s.ddl(ctx, w)
 	x.Notice, x.User = func(*pgerr.Error) {}, desc.Superuser
-	return x.Run(&logical.Drop{What: "SCHEMA", Objects: []desc.ID{{Class: desc.ClassSchema, OID: schema}}, Cascade: true})
+	return x.Run(&logical.Drop{What: "SCHEMA", Objects: []desc.ID{{Class: desc.ClassSchema, OID: s.tempSchema}}, Cascade: true})
 }
 
 // orphan is a temporary schema that a crash has left.
