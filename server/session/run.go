@@ -558,8 +558,10 @@ func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) 
 			return false, err
 		}
 	}
-	x.stopped = !x.ended
-	return x.ended, nil
+	if x.stopped = !x.ended; x.stopped { // nobody may ask for more, and a WITH query changes its rows whether it is read or not
+		return false, x.builder.Finish()
+	}
+	return true, nil
 }
 
 // drain runs a query to its end, for what it does.
