@@ -3,7 +3,9 @@ package system
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -16,28 +18,24 @@ const (
 	btree  types.OID = 403
 	hash   types.OID = 405
 	gist   types.OID = 783
-	gin    types.OID = 2742
 	brin   types.OID = 3580
 	spgist types.OID = 4000
 	// bitmap is Datapunk's own. Its indexes have the operator classes of btree, and pg_am lists it where there is one.
 	bitmap types.OID = 9901
 )
 
-func method(name string) types.OID {
-	switch name {
-	case "hash":
-		return hash
-	case "gist":
-		return gist
-	case "gin":
-		return gin
-	case "brin":
-		return brin
-	case "spgist":
-		return spgist
+// methods are those of the facts, by name.
+var methods = sync.OnceValue(func() map[string]types.OID {
+	byName := map[string]types.OID{}
+	for _, row := range factRows("pg_am") {
+		oid, _ := strconv.ParseUint(row[0], 10, 32)
+		byName[row[1]] = types.OID(oid)
 	}
-	return btree
-}
+	return byName
+})
+
+// method is the access method whose operator classes an index has.
+func method(name string) types.OID { return cmp.Or(methods()[name], btree) }
 
 // frozen is what stands where PostgreSQL has the transaction before which all rows
 // are visible: there is no such bound here, and this is its first one.
