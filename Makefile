@@ -82,7 +82,7 @@ bench-tpcc: build ## TPC-C against PostgreSQL 15 and Datapunk, interleaved: new 
 bench-tpch: build ## TPC-H (SF=1) against PostgreSQL 15 and Datapunk: equal answers, and ratios
 	@.ci/bench-tpch.sh
 
-bench-duckdb: build ## the same against DuckDB with two threads: ratios
+bench-duckdb: build ## the same against DuckDB with two threads: ratios; SUITE=operators asks a question for each kind of operator
 	@.ci/bench-duckdb.sh
 
 bench-files: build ## counts, sums, groups and filters over a CSV and a Parquet file, against DuckDB: ratios

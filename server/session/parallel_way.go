@@ -13,7 +13,7 @@ const (
 	// headStart is how long a scan works before it first looks, and stint how long between two looks. Both are in µs.
 	headStart, stint = 10_000, 1000
 	// restFactor is that multiple. mostRest bounds a rest: the scan may have waited for its client, and not worked.
-	restFactor, mostRest = 4, 20_000
+	restFactor, mostRest = 3, 20_000
 )
 
 // GiveWay is op.Session's.
