@@ -25,8 +25,8 @@ func (s *Sorter) among(cols []*vector.Vector, sel []int32) []int32 {
 func (k *Key) notBehind(out []int32, v *vector.Vector, sel []int32, other *vector.Vector, row int) []int32 {
 	if len(v.Nulls) == 0 && !v.Const && !other.Null(row) {
 		digits, scale, scaled := v.Scaled()
-		switch bounds, theirs, alike := other.Scaled(); {
-		case scaled && alike && scale == theirs:
+		switch bounds, theirs, too := other.Scaled(); {
+		case scaled && too && scale == theirs:
 			return upTo(out, digits, sel, bounds[row], k.desc)
 		case !k.signed:
 		case v.Phys() == types.Int32:

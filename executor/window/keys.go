@@ -3,9 +3,8 @@ package window
 import (
 	"slices"
 
-	"datapunk/types"
-
 	"datapunk/sql/expr"
+	"datapunk/types"
 	"datapunk/types/kernel"
 	"datapunk/types/vector"
 )
@@ -73,6 +72,7 @@ func (k *keys) run(cols []*vector.Vector, sel []int32) int {
 	}
 }
 
+// leading is the rows at the beginning of sel that have one value.
 func leading[T comparable](values []T, sel []int32) []int32 {
 	first := values[sel[0]]
 	for n, i := range sel {
