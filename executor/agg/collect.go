@@ -63,6 +63,7 @@ func newCollector(space *spill.Space, c *call, g function.Aggregator, grouped bo
 		}
 	}
 	k.sorter = sort.NewSorter(space, columns, keys, places, -1)
+	k.sorter.Interrupt = c.run.Env.Interrupt
 	return k
 }
 

@@ -55,8 +55,8 @@ func (l *Lifted) Lift(sql string) bool {
 		}
 		c, start := sql[i], i
 		switch {
-		case isIdentifier(c):
-			for i < len(sql) && (isIdentifier(sql[i]) || isDigit(sql[i])) {
+		case isIdentStart(c):
+			for i < len(sql) && (isIdentStart(sql[i]) || isDigit(sql[i])) {
 				i++
 			}
 			if i < len(sql) && sql[i] == '\'' || i-start > MaxName { // E'', U&'', B'', X'', N''
@@ -123,7 +123,7 @@ func (l *Lifted) number(sql string, start, minus int) int {
 	} else {
 		kind = integerKind(sql[start:end])
 	}
-	if end < len(sql) && (isIdentifier(sql[end]) || sql[end] == '.') || sql[start-1] == '.' {
+	if end < len(sql) && (isIdentStart(sql[end]) || sql[end] == '.') || sql[start-1] == '.' {
 		return -1
 	}
 	l.add(Literal{Start: start, Text: sql[start:end], Kind: kind, minus: minus})
@@ -132,19 +132,12 @@ func (l *Lifted) number(sql string, start, minus int) int {
 
 // quoted takes out the string at start, and returns the offset behind it or -1.
 func (l *Lifted) quoted(sql string, start int) int {
-	end := start
-	for end < len(sql) && sql[end] == '\'' { // a quote within is written twice
-		n := strings.IndexByte(sql[end+1:], '\'')
-		if n < 0 {
-			return -1
-		}
-		end += n + 2
-	}
-	text := sql[start+1 : end-1]
-	if strings.IndexByte(text, '\\') >= 0 || strings.HasPrefix(sql[max(gap(sql, end), end):], "'") { // 'a' 'b' on two lines is one string
+	end := skipPiece(sql, start, false)
+	whole := sql[start:end]
+	if unclosed := strings.Count(whole, "'")%2 != 0; unclosed || strings.Contains(whole, `\`) || continuation(sql, end) >= 0 {
 		return -1
 	}
-	l.add(Literal{Start: start, Text: strings.ReplaceAll(text, "''", "'"), Kind: String, minus: -1})
+	l.add(Literal{Start: start, Text: strings.ReplaceAll(whole[1:len(whole)-1], "''", "'"), Kind: String, minus: -1})
 	return end
 }
 
@@ -163,10 +156,6 @@ func liftable(sql string) bool {
 }
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
-
-func isIdentifier(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c >= 0x80
-}
 
 // integerKind is how large an integer literal is.
 func integerKind(digits string) LiteralKind {
