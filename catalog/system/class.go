@@ -43,8 +43,19 @@ const frozen = 3
 
 // classes is pg_class.
 func classes() Table {
-	t := relations("pg_class", "oid", addClass)
+	t := relations("pg_class", "oid", func(r *Rows, s *Source, rel *desc.Relation) {
+		addClass(r, s, rel)
+		addToast(r, s, rel)
+	})
+	t.Find["oid"] = func(r *Rows, s *Source, key Key) {
+		if rel := s.Relation(key.OID()); rel != nil {
+			addClass(r, s, rel)
+		} else if table := s.Relation(key.OID() ^ toastMark); table != nil {
+			addToast(r, s, table)
+		}
+	}
 	t.Find["relname"] = func(r *Rows, s *Source, key Key) {
+		findToast(r, s, key.Text)
 		for o := range s.All(desc.ClassSchema) {
 			if rel := s.RelationNamed(o.ID().OID, key.Text); rel != nil {
 				addClass(r, s, rel)
@@ -97,7 +108,7 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 	if shared {
 		tablespace = desc.GlobalSpace
 	}
-	r.Add(c.OID, c.Name, c.Schema, c.RowType, c.OfType, c.Owner, am, storage, tablespace, pages, rows, 0, 0,
+	r.Add(c.OID, c.Name, c.Schema, c.RowType, c.OfType, c.Owner, am, storage, tablespace, pages, rows, 0, toastOf(s, c),
 		len(c.Indexes) > 0, shared, byte(orElse(c.Persistence, desc.Permanent)), kind, columns, len(c.Checks),
 		c.View != nil || len(c.Rules) > 0 || c.Kind == desc.ViewKind, len(c.Triggers) > 0 || len(c.ForeignKeys) > 0 || len(c.References) > 0 || rechecked(c), len(c.Children) > 0 || kind == 'I', c.Secured, c.Forced, c.View == nil || !c.View.Empty, replica, c.Bound != nil || c.Index != nil && c.Index.Parent != 0, 0,
 		frozenXID, minMXID, aclOf(s, c.Grants), portable(c.Options), bound)
@@ -239,7 +250,7 @@ func sorted[K cmp.Ordered, V any](m map[K]V) []K {
 // portable are the storage parameters that PostgreSQL knows too: dumps have them, which are to be read there.
 func portable(options []string) (out []string) {
 	for _, o := range options {
-		if !strings.HasPrefix(o, "datapunk.") {
+		if !strings.HasPrefix(o, "datapunk.") && !strings.HasPrefix(o, "toast.") {
 			out = append(out, o)
 		}
 	}

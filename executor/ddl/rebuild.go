@@ -63,7 +63,12 @@ func (x *Executor) Twin(index types.OID) (types.OID, error) {
 		return 0, nil
 	}
 	if t := x.Writer.Snapshot().Relation(old.Index.Table); t.Primary == index {
-		return 0, x.lock(t.OID, kv.ShareUpdateExclusive)
+		// PostgreSQL waits for the table's users, and then for those who have come meanwhile.
+		if _, err := x.reopen(index, kv.AccessExclusive); err != nil {
+			return 0, err
+		}
+		_, err := x.reopen(index, kv.AccessExclusive)
+		return 0, err
 	}
 	def := *old.Clone().Index
 	def.Primary, def.Clustered, def.Replica = false, false, false

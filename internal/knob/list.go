@@ -148,6 +148,7 @@ var (
 	EscapeStringWarning             = Flag{"escape_string_warning"}
 	StandardConformingStrings       = Flag{"standard_conforming_strings"}
 	StatementTimeout                = Whole{"statement_timeout"}
+	StatsFetchConsistency           = Text{"stats_fetch_consistency"}
 	SuperuserReservedConnections    = Whole{"superuser_reserved_connections"}
 	SynchronousCommit               = Text{"synchronous_commit"}
 	SyslogFacility                  = Text{"syslog_facility"}

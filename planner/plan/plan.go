@@ -118,19 +118,20 @@ func (u *Unary) Below() *Node { return &u.Input }
 
 // Plan is a whole statement.
 type Plan struct {
-	Root     Node
-	Command  logical.Command
-	Subplans map[*expr.Subquery]*Subplan
-	CTEs     []*CTE           // materialized WITH queries, in order
-	Targets  []logical.Target // visible columns of the result
-	Uses     []logical.Use    // locked since the statement was bound
-	Parts    []logical.Use    // partitions of those, to be locked before the plan runs
-	Choices  []*Append        // of partitions, of which those that Prune leaves are locked then
-	Needs    []*logical.Need
-	Locks    *RowLock     // the first of those by which it locks rows, or nil
-	Routes   bool         // rows go to partitions, whichever theirs are
-	Weighed  map[int]bool // parameters by whose values it was chosen
-	Fixed    bool         // it is good for the values alone that parameters had when it was made
+	Root       Node
+	Command    logical.Command
+	Subplans   map[*expr.Subquery]*Subplan
+	CTEs       []*CTE           // materialized WITH queries, in order
+	Targets    []logical.Target // visible columns of the result
+	Uses       []logical.Use    // locked since the statement was bound
+	Parts      []logical.Use    // partitions of those, to be locked before the plan runs
+	Choices    []*Append        // of partitions, of which those that Prune leaves are locked then
+	Needs      []*logical.Need
+	Locks      *RowLock // the first of those by which it locks rows, or nil
+	Overwrites []Overwrite
+	Routes     bool         // rows go to partitions, whichever theirs are
+	Weighed    map[int]bool // parameters by whose values it was chosen
+	Fixed      bool         // it is good for the values alone that parameters had when it was made
 	// Handed is what it costs to give a row from one goroutine to another.
 	Handed float64
 	// Still: nothing that it calls can write while several goroutines read.
@@ -745,4 +746,12 @@ func (d *Distinct) Grouping() *Aggregate {
 		a.Keys = append(a.Keys, &expr.Column{Typing: c.Typing, ID: d.Input.Output()[i].ID})
 	}
 	return a
+}
+
+// Overwrite says that a plan may update or delete rows of a table.
+type Overwrite struct {
+	Table   *desc.Relation
+	Only    bool            // and of no table that inherits from it
+	Command logical.Command // Update or Delete
+	Upsert  bool            // by ON CONFLICT
 }

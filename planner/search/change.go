@@ -26,6 +26,7 @@ func (s *Search) change(q *logical.Query) (plan.Node, error) {
 		return nil, err
 	}
 	s.plan.Routes = s.plan.Routes || c.Table.Relation.Partition != nil && q.Command != logical.Delete
+	s.noteOverwrites(q.Command, &c)
 	cols := c.NewRow
 	if cols == nil {
 		cols = c.Table.Cols
@@ -293,4 +294,20 @@ func (s *Search) arbitrated(conflict *logical.Conflict) *logical.Conflict {
 		}
 	}
 	return &c
+}
+
+// noteOverwrites tells the plan in which ways a statement changes rows that are there.
+func (s *Search) noteOverwrites(command logical.Command, c *logical.Change) {
+	note := func(command logical.Command, upsert bool) {
+		if command == logical.Update || command == logical.Delete {
+			s.plan.Overwrites = append(s.plan.Overwrites, plan.Overwrite{Table: c.Table.Relation, Only: c.Table.Only, Command: command, Upsert: upsert})
+		}
+	}
+	note(command, false)
+	for _, w := range c.Whens {
+		note(w.Command, false)
+	}
+	if c.Conflict != nil && c.Conflict.Update {
+		note(logical.Update, true)
+	}
 }

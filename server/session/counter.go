@@ -4,6 +4,7 @@ import (
 	"strings"
 	"sync"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
@@ -16,9 +17,6 @@ import (
 // Counter is what is counted of a relation or database, for the functions behind pg_stat_all_tables,
 // pg_stat_database and their kin. Times are in µs, and not ok if there was none.
 func (x state) Counter(name string, object types.OID) (int64, bool) {
-	if name, ok := strings.CutPrefix(name, "db_"); ok {
-		return x.databaseCounter(name, object)
-	}
 	if name, ok := strings.CutPrefix(name, "xact_function_"); ok {
 		calls, ok := x.s.tally.Called(object)
 		return callCounter(name, calls), ok
@@ -26,68 +24,61 @@ func (x state) Counter(name string, object types.OID) (int64, bool) {
 	if name, ok := strings.CutPrefix(name, "xact_"); ok {
 		return counter(name, x.s.tally.Sofar(object))
 	}
-	if name, ok := strings.CutPrefix(name, "function_"); ok {
-		calls, ok := x.s.engine.tally.Called(tally.ID{Database: x.s.database.OID, Relation: object})
-		return callCounter(name, calls), ok && x.there(desc.ClassProc, object)
-	}
-	if n, ok := x.s.engine.serverCounter(name); ok {
-		return n, true
-	}
-	if !x.there(desc.ClassRelation, object) {
+	snapshot, err := x.s.snapshot()
+	if err != nil {
 		return 0, false
 	}
-	total := x.s.engine.tally.Relation(tally.ID{Database: x.s.database.OID, Relation: object})
+	if name, ok := strings.CutPrefix(name, "db_"); ok {
+		return x.databaseCounter(snapshot, name, object)
+	}
+	if name, ok := strings.CutPrefix(name, "function_"); ok {
+		f := x.functionFigures(snapshot, object)
+		return callCounter(name, f.Calls), f.called
+	}
+	if name == "snapshot_timestamp" {
+		if f := x.s.figures; f != nil && f.whole != 0 {
+			return int64(f.whole), true
+		}
+		return 0, false
+	}
+	if object == 0 {
+		return x.s.engine.serverCounter(name)
+	}
+	return relationCounter(name, x.relationFigures(snapshot, object))
+}
+
+// relationCounter is one of the figures of a table or an index.
+func relationCounter(name string, f relationFigures) (int64, bool) {
 	last := func(u tally.Upkeep) (int64, bool) { return int64(u.Last), u.Times > 0 }
 	switch name {
 	case "dead_tuples":
-		snapshot, err := x.s.snapshot()
-		if err != nil || object < desc.FirstUser {
-			return 0, false
-		}
-		if r := snapshot.Relation(object); r != nil && r.HasRows() {
-			return x.s.engine.DB.Dead(kv.StorageID(r.Storage)), true
-		}
-	case "live_tuples", "mod_since_analyze":
-		snapshot, err := x.s.snapshot()
-		if err != nil || object < desc.FirstUser {
-			return 0, false
-		}
-		if name == "live_tuples" {
-			return max(int64(statistics{x.s.engine, snapshot, nil}.Rows(object))-total.Before.Live, 0), true
-		}
-		if r := snapshot.Relation(object); r != nil {
-			return max(x.s.engine.counts.changed(r.Storage)-total.Before.Changed, 0), true
-		}
+		return f.dead, true
+	case "live_tuples":
+		return f.live, true
+	case "mod_since_analyze":
+		return f.changed, true
 	case "ins_since_vacuum":
-		return total.Inserted - total.Old, true
+		return f.Inserted - f.Old, true
 	case "blocks_fetched", "blocks_hit":
-		x.s.engine.collect()
-		total = x.s.engine.tally.Relation(tally.ID{Database: x.s.database.OID, Relation: object})
-		return blocks(name, total.Blocks, x.lookedUp(object)), true
+		return blocks(name, f.Blocks, f.lookedUp), true
 	case "autovacuum_count":
-		return total.AutoVacuum.Times, true
+		return f.AutoVacuum.Times, true
 	case "last_autovacuum_time":
-		return last(total.AutoVacuum)
+		return last(f.AutoVacuum)
 	case "vacuum_count":
-		return total.Vacuum.Times, true
+		return f.Vacuum.Times, true
 	case "analyze_count":
-		return total.Analyze.Times, true
+		return f.Analyze.Times, true
 	case "autoanalyze_count":
-		return total.AutoAnalyze.Times, true
+		return f.AutoAnalyze.Times, true
 	case "last_vacuum_time":
-		return last(total.Vacuum)
+		return last(f.Vacuum)
 	case "last_analyze_time":
-		return last(total.Analyze)
+		return last(f.Analyze)
 	case "last_autoanalyze_time":
-		return last(total.AutoAnalyze)
+		return last(f.AutoAnalyze)
 	}
-	return counter(name, total.Counts)
-}
-
-// there tells whether what was counted is there still.
-func (x state) there(class, object types.OID) bool {
-	snapshot, err := x.s.snapshot()
-	return err == nil && snapshot.Get(class, object) != nil
+	return counter(name, f.Counts)
 }
 
 // callCounter is one of the counts of a function's calls.
@@ -113,20 +104,6 @@ func blocks(name string, b tally.Blocks, rows int64) int64 {
 		return fetched - read
 	}
 	return fetched
-}
-
-// lookedUp is how many rows of a table its indexes have led to.
-func (x state) lookedUp(table types.OID) (rows int64) {
-	snapshot, err := x.s.snapshot()
-	if err != nil {
-		return 0
-	}
-	if r := snapshot.Relation(table); r != nil && r.HasRows() {
-		for _, index := range r.Indexes {
-			rows += x.s.engine.tally.Relation(tally.ID{Database: x.s.database.OID, Relation: index}).Fetched
-		}
-	}
-	return rows
 }
 
 // countDeadlocks counts those that have ended statements of the session since it did so last.
@@ -274,8 +251,8 @@ func counter(name string, c tally.Counts) (int64, bool) {
 	return 0, false
 }
 
-func (x state) databaseCounter(name string, database types.OID) (int64, bool) {
-	total := x.s.engine.tally.Database(database)
+func (x state) databaseCounter(snapshot catalog.Snapshot, name string, database types.OID) (int64, bool) {
+	total := x.databaseFigures(snapshot, database)
 	switch name {
 	case "numbackends":
 		n := int64(0)
@@ -291,19 +268,19 @@ func (x state) databaseCounter(name string, database types.OID) (int64, bool) {
 		return total.Rollbacks, true
 	case "sessions":
 		return total.Sessions, true
-	case "session_time", "active_time", "idle_in_transaction_time":
-		times := total.Times.Plus(x.living(database))
-		return map[string]int64{"session_time": times.Session, "active_time": times.Active, "idle_in_transaction_time": times.Waiting}[name], true
+	case "session_time":
+		return total.Times.Session, true
+	case "active_time":
+		return total.Times.Active, true
+	case "idle_in_transaction_time":
+		return total.Times.Waiting, true
 	case "sessions_killed":
 		return total.Killed, true
 	case "blk_read_time":
-		x.s.engine.collect()
-		return x.s.engine.tally.Database(database).Time, true
+		return total.Time, true
 	case "deadlocks":
 		return total.Deadlocks, true
 	case "blocks_fetched", "blocks_hit":
-		x.s.engine.collect()
-		total = x.s.engine.tally.Database(database)
 		return blocks(name, total.Blocks, total.Fetched), true
 	case "temp_files":
 		return total.TempFiles, true

@@ -285,7 +285,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 		if out.plan, err = s.planner(snapshot, params, true).Plan(query); err != nil {
 			out.prepared = nil
 		}
-	} else if followable(snapshot, query, made) == nil && !query.ByRules() {
+	} else if followable(snapshot, made, nil) == nil && !query.ByRules() {
 		s.keepPlan(p, made, snapshot)
 	}
 	return out, nil

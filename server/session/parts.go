@@ -115,6 +115,9 @@ func (e *entered) Enter(partition types.OID) (moved bool, err error) {
 	if moved = now.Version() != e.Version(); moved {
 		e.Snapshot = now
 	}
+	if err := upsertable(now, e.x.plan, now.Relation(partition)); err != nil {
+		return false, err
+	}
 	e.list[partition] = true
 	return moved, s.writable(now, uses)
 }

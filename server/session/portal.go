@@ -548,6 +548,9 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 		return nil, err
 	}
 	parts, err := s.lockParts(ctx, snapshot, k.plan, params)
+	if err == nil && len(parts) > 0 { // the other tables were asked when the plan was made
+		err = followable(snapshot, k.plan, parts)
+	}
 	if err != nil {
 		return nil, err
 	}

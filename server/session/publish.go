@@ -43,57 +43,43 @@ func (x state) published(name any) ([][]any, error) {
 	return rows, nil
 }
 
-// followable refuses a statement that updates or deletes rows which those who follow a publication could not tell from others.
-func followable(snapshot catalog.Snapshot, q *logical.Query, p *plan.Plan) error {
-	if snapshot.Count(desc.ClassPublication) == 0 {
+// followable refuses a run that updates or deletes rows which those who follow a publication could not tell from others.
+// Of partitions it asks those that the run has locked.
+func followable(snapshot catalog.Snapshot, p *plan.Plan, parts []logical.Use) error {
+	if len(p.Overwrites) == 0 || snapshot.Count(desc.ClassPublication) == 0 {
 		return nil
 	}
-	for _, with := range q.CTEs {
-		if with.Changes {
-			if err := followable(snapshot, with.Query, p); err != nil {
-				return err
-			}
+	locked := map[types.OID]bool{}
+	for _, u := range slices.Concat(p.Uses, parts) {
+		locked[u.Relation] = true
+	}
+	for _, o := range p.Overwrites {
+		tables := []*desc.Relation{o.Table}
+		if !o.Only && !o.Upsert {
+			tables = o.Table.Partitions(snapshot)
 		}
-	}
-	c := q.Change
-	if c == nil || c.Table == nil {
-		return nil
-	}
-	commands := []logical.Command{q.Command}
-	for _, w := range c.Whens {
-		commands = append(commands, w.Command)
-	}
-	if c.Conflict != nil && c.Conflict.Update {
-		commands = append(commands, logical.Update)
-	}
-	tables := []*desc.Relation{c.Table.Relation}
-	if !c.Table.Only && (q.Command != logical.Insert || c.Table.Relation.Partition != nil) {
-		tables = c.Table.Relation.Partitions(snapshot)
-	}
-	if q.Command != logical.Insert && c.Table.Relation.Partition != nil {
-		read := partsOf(p)
-		tables = slices.DeleteFunc(tables, func(r *desc.Relation) bool { return !read[r.OID] })
-	}
-	for _, command := range commands {
-		if err := identified(snapshot, tables, command); err != nil {
+		if o.Table.Partition != nil {
+			tables = slices.DeleteFunc(tables, func(r *desc.Relation) bool { return r.Partition != nil || !locked[r.OID] })
+		}
+		if err := identified(snapshot, tables, o.Command); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// partsOf are the partitions that a plan may read, whatever its parameters are.
-func partsOf(p *plan.Plan) map[types.OID]bool {
-	read := map[types.OID]bool{}
-	for _, u := range slices.Concat(p.Uses, p.Parts) {
-		read[u.Relation] = true
+// upsertable does the same for ON CONFLICT DO UPDATE, when its first row goes to a partition.
+func upsertable(snapshot catalog.Snapshot, p *plan.Plan, part *desc.Relation) error {
+	if part.Partition != nil || snapshot.Count(desc.ClassPublication) == 0 {
+		return nil
 	}
-	for _, a := range p.Choices {
-		for _, oid := range a.Leaves {
-			read[oid] = true
+	for above := part; above.Bound != nil; {
+		above = snapshot.Relation(above.Parents[0])
+		if slices.ContainsFunc(p.Overwrites, func(o plan.Overwrite) bool { return o.Upsert && o.Table.OID == above.OID }) {
+			return identified(snapshot, []*desc.Relation{part}, logical.Update)
 		}
 	}
-	return read
+	return nil
 }
 
 // identified refuses a command if one of the tables publishes it, and lacks the replica identity for that.
@@ -101,8 +87,6 @@ func identified(snapshot catalog.Snapshot, tables []*desc.Relation, command logi
 	change, doing, done, set := desc.Update, "update", "updates", "updating"
 	if command == logical.Delete {
 		change, doing, done, set = desc.Delete, "delete from", "deletes", "deleting from"
-	} else if command != logical.Update {
-		return nil
 	}
 	for _, r := range tables {
 		reason, anonymous := system.Unfollowable(snapshot, r, change)

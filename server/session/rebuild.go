@@ -103,7 +103,7 @@ func (s *Session) reindexStmt(ctx context.Context, sql string, n *pg.ReindexStmt
 			}
 		}
 		return "REINDEX", nil
-	case len(rel.Indexes) == 0 && longRows(w.Snapshot(), rel):
+	case len(rel.Indexes) == 0 && system.LongRows(w.Snapshot(), rel):
 		return "REINDEX", nil
 	case len(rel.Indexes) == 0:
 		text := "table \"%s\" has no indexes to reindex"
@@ -116,36 +116,6 @@ func (s *Session) reindexStmt(ctx context.Context, sql string, n *pg.ReindexStmt
 		return "REINDEX", nil
 	}
 	return "REINDEX", r.table(ctx, s.ddl(ctx, w), rel.OID, 0)
-}
-
-// longRows tells whether PostgreSQL would keep long values of a table apart, in a relation that
-// has an index.
-func longRows(snapshot catalog.Snapshot, rel *desc.Relation) bool {
-	const longest = 2032
-	length, toastable := int32(0), false
-	for i := range rel.Columns {
-		c := &rel.Columns[i]
-		if c.Dropped {
-			continue
-		}
-		t := snapshot.Type(c.Type)
-		for t.Kind == types.Domain {
-			t = t.Base
-		}
-		switch {
-		case t.Len > 0:
-			length += int32(t.Len)
-		case c.Mod < 0 && t.Storage != 'p':
-			return true
-		case t == types.Varchar || t == types.BPChar:
-			length, toastable = length+4*c.Mod, true
-		case t == types.NumericType:
-			length, toastable = length+(c.Mod>>16)/2+8, true
-		case t.Storage != 'p':
-			length, toastable = length+c.Mod/8+8, true
-		}
-	}
-	return toastable && length > longest
 }
 
 // owned finds a table or an index that is the user's.

@@ -283,11 +283,11 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	if err != nil {
 		return nil, err
 	}
-	if err := followable(snapshot, query, p); err != nil {
-		return nil, err
-	}
 	parts, err := s.lockParts(ctx, snapshot, p, params)
 	if err != nil {
+		return nil, err
+	}
+	if err := followable(snapshot, p, parts); err != nil {
 		return nil, err
 	}
 	s.showPlanned(snapshot, p)

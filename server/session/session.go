@@ -101,6 +101,7 @@ type Session struct {
 	atLock        bool     // it waits for a lock, and says so
 	status        status
 	tally         *tally.Session
+	figures       *figures // nil until the transaction looks at some
 	progress      tally.Progress
 	deadlocks     int64 // of kv's, counted so far
 	committed     bool  // the transaction that end forgets was committed
@@ -622,7 +623,7 @@ func (s *Session) end() {
 		s.withdraw()
 		s.txn.Rollback()
 		committed := s.committed
-		s.committed = false
+		s.committed, s.figures = false, nil
 		s.tally.End(committed, s.current().counts)
 		s.countDeadlocks()
 		if s.standby.on {

@@ -144,8 +144,6 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 				text += "=" + optionText(d.GetDefElem().Arg)
 			} else if d.GetDefElem().Arg != nil {
 				return nil, pgerr.New(pgerr.SyntaxError, "RESET must not include values for parameters")
-			} else if d.GetDefElem().Defnamespace == "toast" {
-				continue
 			}
 			o.Options = append(o.Options, text)
 		}

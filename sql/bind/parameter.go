@@ -80,7 +80,7 @@ const (
 
 // parameterName is a parameter's name with its namespace, which pg_dump writes as one word.
 func parameterName(d *pg.DefElem) string {
-	if d.Defnamespace == "datapunk" {
+	if d.Defnamespace == "datapunk" || d.Defnamespace == "toast" {
 		return d.Defnamespace + "." + d.Defname
 	}
 	return d.Defname
@@ -93,19 +93,11 @@ func storageParameters(on byte, list []*pg.Node) ([]string, error) {
 		d := o.GetDefElem()
 		value := optionText(d.Arg)
 		name := parameterName(d)
-		if d.Defnamespace != "" && name != columnar {
-			if d.Defnamespace != "toast" || on != 't' && on != 'p' {
-				return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized parameter namespace \"%s\"", d.Defnamespace)
-			}
-			// Of a relation that there is not.
-			if i := slices.IndexFunc(parameters, func(p parameter) bool { return p.on == 't' && p.name == d.Defname && p.toast() }); i < 0 {
-				return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized parameter \"%s\"", d.Defname)
-			} else if err := parameters[i].check(value); err != nil {
-				return nil, err
-			}
-			continue
+		toast := d.Defnamespace == "toast" && (on == 't' || on == 'p')
+		if d.Defnamespace != "" && name != columnar && !toast {
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized parameter namespace \"%s\"", d.Defnamespace)
 		}
-		if d.Defname == "oids" && (on == 't' || on == 'p') {
+		if name == "oids" && (on == 't' || on == 'p') {
 			if value != "false" {
 				return nil, pgerr.New(pgerr.FeatureNotSupported, "tables declared WITH OIDS are not supported")
 			}
@@ -114,15 +106,20 @@ func storageParameters(on byte, list []*pg.Node) ([]string, error) {
 		if d.Defname == "pg_attver" && on == 'c' {
 			continue // PostgreSQL 15.20 writes it into dumps, and does not heed it either
 		}
-		i := slices.IndexFunc(parameters, func(p parameter) bool { return p.on == on && p.name == name })
+		i := slices.IndexFunc(parameters, func(p parameter) bool {
+			if toast {
+				return p.on == 't' && p.name == d.Defname && p.toast()
+			}
+			return p.on == on && p.name == name
+		})
 		if i < 0 {
-			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized parameter \"%s\"", name)
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized parameter \"%s\"", strings.TrimPrefix(name, "toast."))
 		}
 		if err := parameters[i].check(value); err != nil {
 			return nil, err
 		}
 		if slices.ContainsFunc(out, func(o string) bool { return strings.HasPrefix(o, name+"=") }) {
-			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "parameter \"%s\" specified more than once", name)
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "parameter \"%s\" specified more than once", parameters[i].name)
 		}
 		out = append(out, name+"="+value)
 	}

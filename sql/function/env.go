@@ -186,6 +186,8 @@ type State interface {
 	// pg_stat_get_; object is a relation or database. Times are in µs. ok is
 	// false where nothing counts, or nothing has happened yet.
 	Counter(name string, object types.OID) (n int64, ok bool)
+	// ForgetFigures lets the transaction see counters anew: it keeps those that it has looked at.
+	ForgetFigures()
 	// ResetCounters forgets what was counted of a relation of the database, or of all of it (0).
 	ResetCounters(relation types.OID)
 	// ResetCalls forgets what was counted of a function of the database.

@@ -195,9 +195,11 @@ func sessions(t function.Table) {
 		return c.Env.Activity.Notify(strings.Clone(channel), strings.Clone(payload)) // which keeps them
 	})
 	nothing := void(func(*function.Call, []*vector.Vector, int) error { return nil })
-	for _, key := range []string{"pg_stat_clear_snapshot", "pg_stat_force_next_flush", "pg_stat_reset_slru"} {
-		t[key] = nothing
-	}
+	t["pg_stat_force_next_flush"], t["pg_stat_reset_slru"] = nothing, nothing
+	t["pg_stat_clear_snapshot"] = void(func(c *function.Call, _ []*vector.Vector, _ int) error {
+		c.Env.State.ForgetFigures()
+		return nil
+	})
 	t["pg_stat_reset_shared"] = void(func(c *function.Call, args []*vector.Vector, i int) error {
 		return c.Env.State.ResetServer(args[0].String(i))
 	})
