@@ -35,10 +35,12 @@ test: ## run all tests, and say how often they went the rare ways
 
 # These tests run by themselves, since what they count is shown.
 RARE := ^Test(LogicSpilled|LockRecheck|AgainstModel)$$
+# These run with the checks of invariants alone.
+CHECKED := ^TestLogic(Spread|Merged)$$
 
 # The tests of a whole node take the longest and keep one processor busy: they begin first, and all others run beside them.
 test-server:
-	$(GO) test -timeout 30m -skip '$(RARE)' ./server/servertest
+	$(GO) test -timeout 30m -skip '$(RARE)|$(CHECKED)' ./server/servertest
 
 test-packages:
 	@$(GO) test -skip '$(RARE)' $$($(GO) list ./... | grep -v '/server/servertest$$')
@@ -48,7 +50,7 @@ test-rare:
 		printf '%s\n' "$$said" | grep -oE '^ok.*|(statements|spilled|overtaken|splits): .*'
 
 test-invariants:
-	$(GO) test -tags invariants -run 'TestLogic$$' ./server/servertest
+	$(GO) test -tags invariants -run '$(CHECKED)' ./server/servertest
 
 long: ## run the random tests of transactions with all their rounds: crashes, and play against a model; and testdata/logic through the stream, and on three nodes
 	$(GO) test ./kv/txn -long

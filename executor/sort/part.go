@@ -27,11 +27,11 @@ func (s *Sort) Divide(ask op.Ask) (*op.Parts, error) {
 		last := t.order[min(from+max(rows/n, 1), rows)-1]
 		behind, _ := slices.BinarySearchFunc(t.order[from:], last, func(row, last int32) int {
 			for k := range keys {
-				if keys[k].Order(cols[k], int(row), int(last)) > 0 {
-					return 1
+				if order := keys[k].Order(cols[k], int(row), int(last)); order != 0 {
+					return order
 				}
 			}
-			return -1
+			return -1 // the search is for the first row that differs
 		})
 		p.Spans, from = append(p.Spans, op.Stretch(from, from+behind)), from+behind
 	}

@@ -109,7 +109,9 @@ func (w *Ways) query(left *scope) source {
 		return w.firsts(rows)
 	case n < 45:
 		q = w.plain(rows)
-		q.values = append(q.values, w.window(rows.scope))
+		for range pick(&w.Generator, []int{1, 1, 1, 2, 3}) {
+			q.values = append(q.values, w.window(rows.scope))
+		}
 	case n < 55:
 		return w.combined(w.plain(rows), left)
 	default:
@@ -204,28 +206,49 @@ func (w *Ways) aggregateOf(c column) column {
 	case whole(c.of):
 		forms = append(forms, "count(%s)", "count(DISTINCT %s)", "sum(%s)", "count(*) FILTER (WHERE %s > 3)")
 	case c.of == "numeric":
-		forms = append(forms, "sum(%s)")
+		forms = append(forms, "sum(%s)", "avg(%s)")
 	}
 	return column{fmt.Sprintf(pick(&w.Generator, forms), c.ref), c.of}
+}
+
+// keeperOf is an aggregate that has to keep its rows, or the different ones among them.
+func (w *Ways) keeperOf(c column) column {
+	f := pick(&w.Generator, []column{{"count(DISTINCT %s)", "few"}, {"count(DISTINCT %[1]s) FILTER (WHERE %[1]s::text > '2')", "few"},
+		{"percentile_disc(0.3) WITHIN GROUP (ORDER BY %s)", c.of}, {"percentile_disc(0.9) WITHIN GROUP (ORDER BY %s DESC)", c.of},
+		{"mode() WITHIN GROUP (ORDER BY %s)", c.of}, {"(array_agg(%[1]s ORDER BY %[1]s DESC))[2]", c.of}, {"(array_agg(DISTINCT %s))[3]", c.of}})
+	return column{fmt.Sprintf(f.ref, c.ref), f.of}
+}
+
+// refs names one to three columns, mostly one.
+func (w *Ways) refs(s *scope) (list []string) {
+	for range pick(&w.Generator, []int{1, 1, 1, 2, 2, 3}) {
+		if ref := pick(&w.Generator, s.columns).ref; !slices.Contains(list, ref) {
+			list = append(list, ref)
+		}
+	}
+	return list
 }
 
 func (w *Ways) grouped(rows source) selection {
 	q := selection{rest: rows.text}
 	if w.chance(65) {
-		q.values = slices.DeleteFunc(w.some(rows.scope, 2), func(c column) bool { return !strings.Contains(c.ref, ".") }) // no constants
+		q.values = slices.DeleteFunc(w.some(rows.scope, 3), func(c column) bool { return !strings.Contains(c.ref, ".") }) // no constants
 	}
 	if len(q.values) > 0 {
 		for _, c := range q.values {
 			q.keys = append(q.keys, c.ref)
 		}
 		by := strings.Join(q.keys, ", ")
-		if w.chance(12) {
-			by, q.keys = "ROLLUP ("+by+")", nil
+		if w.chance(18) {
+			by, q.keys = pick(&w.Generator, []string{"ROLLUP", "CUBE", "GROUPING SETS"})+" ("+by+")", nil
 		}
 		q.rest = part(q.rest, " GROUP BY "+by)
 	}
 	for range 1 + w.r.IntN(2) {
 		q.values = append(q.values, w.aggregateOf(pick(&w.Generator, rows.columns)))
+	}
+	for w.chance(25) {
+		q.values = append(q.values, w.keeperOf(pick(&w.Generator, rows.columns)))
 	}
 	if w.chance(25) {
 		q.values = append(q.values, column{"count(*)", "few"})
@@ -264,18 +287,25 @@ func (w *Ways) order(s *scope, wanted ...column) string {
 
 // firsts writes DISTINCT ON.
 func (w *Ways) firsts(rows source) source {
-	on, other := pick(&w.Generator, rows.columns), pick(&w.Generator, rows.columns)
-	rest := part(rows.text, " ORDER BY "+on.ref+w.direction()+", "+w.order(rows.scope, other))
-	return selection{lead: "DISTINCT ON (" + on.ref + ") ", values: []column{on, other}, rest: rest}.source()
+	on, other := w.refs(rows.scope), pick(&w.Generator, rows.columns)
+	rest := part(rows.text, " ORDER BY "+strings.Join(on, w.direction()+", ")+w.direction()+", "+w.order(rows.scope, other))
+	values := slices.DeleteFunc(slices.Clone(rows.columns), func(c column) bool { return c.ref != on[0] })
+	return selection{lead: "DISTINCT ON (" + strings.Join(on, ", ") + ") ", values: append(values[:1], other), rest: rest}.source()
 }
 
 func (w *Ways) window(s *scope) column {
 	over := ""
 	if w.chance(60) {
-		over = "PARTITION BY " + pick(&w.Generator, s.columns).ref + " "
+		over = "PARTITION BY " + strings.Join(w.refs(s), ", ") + " "
 	}
 	c := pick(&w.Generator, s.columns)
 	plain := column{pick(&w.Generator, []string{"rank()", "dense_rank()", "count(*)", "count(" + c.ref + ")"}), "few"}
+	if f := w.aggregateOf(c); w.chance(25) && !strings.Contains(f.ref, "DISTINCT") { // frames of whole groups of equal rows
+		if w.chance(50) {
+			over += "ORDER BY " + pick(&w.Generator, s.columns).ref + w.direction() + pick(&w.Generator, []string{"", " GROUPS 1 PRECEDING", " GROUPS BETWEEN 1 FOLLOWING AND 2 FOLLOWING"})
+		}
+		return column{f.ref + " OVER (" + over + ")", f.of}
+	}
 	if s.keys == nil || w.chance(30) { // rows that are equal in the order get the same value
 		return column{plain.ref + " OVER (" + over + "ORDER BY " + pick(&w.Generator, s.columns).ref + w.direction() + ")", plain.of}
 	}
@@ -285,7 +315,8 @@ func (w *Ways) window(s *scope) column {
 			" ROWS BETWEEN 3 PRECEDING AND 3 FOLLOWING EXCLUDE CURRENT ROW"})
 		return column{f.ref + " OVER (" + over + ")", f.of}
 	}
-	f := pick(&w.Generator, []column{{"row_number()", "few"}, {"row_number()", "few"}, {"lag(" + c.ref + ")", c.of}, {"lead(" + c.ref + ", 2)", c.of}, {"first_value(" + c.ref + ")", c.of}})
+	f := pick(&w.Generator, []column{{"row_number()", "few"}, {"row_number()", "few"}, {"lag(" + c.ref + ")", c.of}, {"lead(" + c.ref + ", 2)", c.of}, {"first_value(" + c.ref + ")", c.of},
+		{"ntile(7)", "few"}, {"nth_value(" + c.ref + ", 3)", c.of}})
 	return column{f.ref + " OVER (" + over + ")", f.of}
 }
 
@@ -302,7 +333,7 @@ func (w *Ways) combined(first selection, left *scope) source {
 	}
 	first.keys = nil
 	a, b := first.source(), second.source()
-	op := pick(&w.Generator, []string{" UNION ALL ", " UNION ALL ", " UNION ALL ", " UNION ", " INTERSECT ", " EXCEPT ", " EXCEPT ALL "})
+	op := pick(&w.Generator, []string{" UNION ALL ", " UNION ALL ", " UNION ALL ", " UNION ", " INTERSECT ", " INTERSECT ALL ", " EXCEPT ", " EXCEPT ALL "})
 	return w.cut(source{part(a.text, op, b.text).or(a.text, b.text), a.scope}, left != nil)
 }
 

@@ -48,18 +48,23 @@ func TestSQLFuzz(t *testing.T) {
 	logCounts(t, counts)
 }
 
-// fuzzNodes gives the node for a seed. Every second one is asked of a node that goes the ways of large tables with small ones too.
+// fuzzNodes gives the node for a seed. Every second one is asked of a node that goes the ways of large tables with small ones too,
+// and every fourth of one that has room for few rows besides.
 func fuzzNodes(t *testing.T) func(seed uint64) string {
 	started := map[uint64]string{}
 	return func(seed uint64) string {
-		if started[seed%2] == "" {
+		kind := seed % 4 * (seed % 2)
+		if started[kind] == "" {
 			o := config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0"}
-			if seed%2 == 1 {
+			if kind > 0 {
 				o.Segments, o.ScanParts = true, 3
 			}
-			started[seed%2] = StartWith(t, o)
+			if kind == 3 {
+				o.SpillRows = 150
+			}
+			started[kind] = StartWith(t, o)
 		}
-		return started[seed%2]
+		return started[kind]
 	}
 }
 
