@@ -56,6 +56,8 @@ type Snapshot interface {
 	// Type finds any type: built in, a table's row type, or user-defined.
 	Type(types.OID) *types.Type
 	TypeNamed(schema types.OID, name string) *types.Type
+	// Typing is good for comparing alone: two snapshots that give the same have the same types.
+	Typing() any
 
 	// Memo returns what make gave when it was first asked for by the key, for this
 	// very state of the catalog: for what is dear to compute from a snapshot.

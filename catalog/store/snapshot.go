@@ -117,6 +117,8 @@ func (s *snapshot) Holder(oid types.OID) *desc.Relation {
 // Stored is the table that has a storage, or nil.
 func (s *snapshot) Stored(storage uint32) *desc.Relation { return s.own.stored.at(storage) }
 
+func (s *snapshot) Typing() any { return s.own.types }
+
 // memo is something computed from a database's objects and the shared ones.
 type memo struct {
 	shared *state

@@ -325,9 +325,9 @@ type state struct {
 	names       layered[desc.Lookup, desc.Object]
 	dependents  layered[desc.ID, *dependents]      // by what is needed, Sub 0
 	typed       layered[types.OID, desc.Object]    // relations by their row types, and types; by their arrays too
-	types       sync.Map                           // OID → *types.Type, made when first asked for
+	types       *sync.Map                          // OID → *types.Type, made when first asked for; states share it while typed is the same
 	known       *known                             // the types of all states of the database
-	memos       sync.Map                           // key → *memo, likewise; see snapshot.Memo
+	memos       sync.Map                           // key → *memo, made when first asked for; see snapshot.Memo
 	lists       sync.Map                           // class → *listing, likewise
 	holders     layered[types.OID, *desc.Relation] // by their constraints, defaults and rules
 	stored      layered[uint32, *desc.Relation]    // tables by their storages
@@ -340,7 +340,9 @@ type state struct {
 // dependents is the set of objects that need one; it is shared until written.
 type dependents = layered[desc.ID, bool]
 
-func newState() *state { return &state{counts: map[types.OID]int{}, known: &known{}} }
+func newState() *state {
+	return &state{counts: map[types.OID]int{}, known: &known{}, types: &sync.Map{}}
+}
 
 func (st *state) addSystem(system []desc.Object) {
 	for _, o := range system {
@@ -364,7 +366,7 @@ func granted(system, stored *desc.Relation) *desc.Relation {
 // clone copies a state.
 func (st *state) clone() *state {
 	c := &state{objects: st.objects.clone(), names: st.names.clone(), dependents: st.dependents.clone(), typed: st.typed.clone(),
-		holders: st.holders.clone(), stored: st.stored.clone(), constraints: st.constraints.clone(), parting: st.parting, counts: maps.Clone(st.counts), known: st.known}
+		holders: st.holders.clone(), stored: st.stored.clone(), constraints: st.constraints.clone(), parting: st.parting, counts: maps.Clone(st.counts), known: st.known, types: st.types}
 	c.inherit(st)
 	return c
 }
@@ -393,6 +395,7 @@ func (st *state) put(o desc.Object) {
 	st.countConstraints(o, 1)
 	for _, oid := range typesOf(o) {
 		st.typed.set(oid, o)
+		st.types = &sync.Map{}
 	}
 	if r, ok := o.(*desc.Relation); ok {
 		for oid := range parts(r) {
@@ -477,6 +480,7 @@ func (st *state) remove(id desc.ID) {
 	st.countConstraints(old, -1)
 	for _, oid := range typesOf(old) {
 		st.typed.remove(oid)
+		st.types = &sync.Map{}
 	}
 	if r, ok := old.(*desc.Relation); ok {
 		for oid := range parts(r) {

@@ -15,6 +15,7 @@ type kept struct {
 	descriptors []*desc.Function // by OID
 	settled     []bool           // of each, so that the descriptors that stay need not be read
 	users       function.Users
+	typing      any // of the catalog
 }
 
 // functions are the users' functions of a catalog.
@@ -23,15 +24,15 @@ func functions(own *function.Registry, c catalog.Snapshot) function.Users {
 	if found, ok := own.Lately.Load(c.Database()); ok {
 		old = found.(*kept)
 	}
-	now := &kept{descriptors: make([]*desc.Function, 0, c.Count(desc.ClassProc))}
+	now := &kept{typing: c.Typing(), descriptors: make([]*desc.Function, 0, c.Count(desc.ClassProc))}
 	now.users.Funcs = make([]*function.Func, 0, c.Count(desc.ClassProc))
 	now.settled = make([]bool, 0, c.Count(desc.ClassProc))
 	gone, come := map[*function.Func]bool{}, []*function.Func(nil)
-	k := 0
+	k, sameTypes := 0, old.typing == now.typing
 	for o := range c.All(desc.ClassProc) {
 		d := o.(*desc.Function)
-		if k < len(old.descriptors) && old.descriptors[k] == d && old.settled[k] {
-			now.descriptors, now.settled, now.users.Funcs = append(now.descriptors, d), append(now.settled, true), append(now.users.Funcs, old.users.Funcs[k])
+		if k < len(old.descriptors) && old.descriptors[k] == d && (old.settled[k] || sameTypes) {
+			now.descriptors, now.settled, now.users.Funcs = append(now.descriptors, d), append(now.settled, old.settled[k]), append(now.users.Funcs, old.users.Funcs[k])
 			k++
 			continue
 		}
