@@ -212,7 +212,7 @@ func (b *Binder) distinctFrom(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 				}
 				list = append(list, d)
 			}
-			var e expr.Expr = &expr.Or{Typing: expr.Bool(), Args: list}
+			e := chain(list, false)
 			if not {
 				e = &expr.Not{Typing: expr.Bool(), Arg: e}
 			}
@@ -288,8 +288,8 @@ func (b *Binder) between(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	return &expr.Or{Typing: expr.Bool(), Args: []expr.Expr{e, f}}, nil
 }
 
-// inList binds x IN (a, b, c): an array test where the items are constants of one
-// type, else a chain of equalities.
+// inList binds x IN (a, b, c): an array test for the items that are constants of one
+// type, and a chain of equalities for the others.
 func (b *Binder) inList(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	not := names(n.Name)[0] == "<>"
 	left, err := b.expr(s, n.Lexpr)
@@ -307,40 +307,25 @@ func (b *Binder) inList(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	}
 	leftRow, isRow := left.(*expr.Row)
 	isRow = isRow && n.Lexpr.GetRowExpr() != nil
-	// Constants become one array.
-	if !isRow && len(items) > 1 {
-		constant := true
-		for _, e := range items {
-			set := map[expr.ColumnID]bool{}
-			expr.Columns(e, set)
-			constant = constant && len(set) == 0 && !expr.HasSubquery(e)
+	var list []expr.Expr
+	if !isRow {
+		array, err := b.listedConstants(left, items, nodes)
+		if err != nil {
+			return nil, err
 		}
-		if constant {
-			t, err := b.commonType(append([]expr.Expr{left}, items...), "", nil)
+		if array != nil {
+			test, err := b.arrayTest(s, op, nil, left, array, not, n.Location)
 			if err != nil {
 				return nil, err
 			}
-			if t != nil && t != types.Record && t.Array != 0 {
-				elems := make([]expr.Expr, len(items))
-				ok := true
-				for i, e := range items {
-					if !b.canCoerce(e.Type(), t, types.Implicit) {
-						ok = false
-						break
-					}
-					if elems[i], err = b.convert(e, t, -1, types.Implicit, location(nodes[i])); err != nil {
-						return nil, err
-					}
-				}
-				if array := b.Catalog.Type(t.Array); ok && array != nil {
-					a := &expr.Array{Typing: expr.Of(array), Elems: elems}
-					return b.arrayTest(s, op, nil, left, a, not, n.Location)
-				}
-			}
+			list = append(list, test)
 		}
 	}
-	var list []expr.Expr
+	arrayed := len(list) > 0
 	for i, e := range items {
+		if arrayed && ofNoRow(e) {
+			continue
+		}
 		var test expr.Expr
 		var err error
 		if r, ok := e.(*expr.Row); ok && isRow && nodes[i].GetRowExpr() != nil {
@@ -353,13 +338,65 @@ func (b *Binder) inList(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 		}
 		list = append(list, test)
 	}
-	if len(list) == 1 {
-		return list[0], nil
+	return chain(list, not), nil
+}
+
+// ofNoRow tells an item of a list that is the same for all rows.
+func ofNoRow(e expr.Expr) bool {
+	if _, ok := e.(*expr.Const); ok {
+		return true
 	}
-	if not {
-		return &expr.And{Typing: expr.Bool(), Args: list}, nil
+	set := map[expr.ColumnID]bool{}
+	expr.Columns(e, set)
+	return len(set) == 0 && !expr.HasSubquery(e)
+}
+
+// listedConstants makes an array of those items. It is nil unless there are several, and they have a type in common with left.
+func (b *Binder) listedConstants(left expr.Expr, items []expr.Expr, nodes []*pg.Node) (*expr.Array, error) {
+	all, places := []expr.Expr{left}, []int32(nil)
+	for i, e := range items {
+		if ofNoRow(e) {
+			all, places = append(all, e), append(places, location(nodes[i]))
+		}
 	}
-	return &expr.Or{Typing: expr.Bool(), Args: list}, nil
+	if len(places) < 2 {
+		return nil, nil
+	}
+	t, err := b.commonType(all, "", nil)
+	if err != nil || t == nil || t == types.Record || b.Catalog.Type(t.Array) == nil {
+		return nil, err
+	}
+	elems := all[1:]
+	for i, e := range elems {
+		if !b.canCoerce(e.Type(), t, types.Implicit) {
+			return nil, nil
+		}
+		if elems[i], err = b.convert(e, t, -1, types.Implicit, places[i]); err != nil {
+			return nil, err
+		}
+	}
+	return &expr.Array{Typing: expr.Of(b.Catalog.Type(t.Array)), Elems: elems}, nil
+}
+
+// longestChain is how many conditions chain puts into each other. More of them are one flat list, so that the tree stays shallow.
+const longestChain = 100
+
+// chain joins conditions by OR, or by AND. It does so two by two as PostgreSQL does, whose definitions show the parentheses.
+func chain(list []expr.Expr, and bool) expr.Expr {
+	join := func(args ...expr.Expr) expr.Expr {
+		if and {
+			return &expr.And{Typing: expr.Bool(), Args: args}
+		}
+		return &expr.Or{Typing: expr.Bool(), Args: args}
+	}
+	if len(list) == 0 || len(list) > longestChain {
+		return join(list...)
+	}
+	all := list[0]
+	for _, e := range list[1:] {
+		all = join(all, e)
+	}
+	return all
 }
 
 // anyAll binds x op ANY (array).
