@@ -156,6 +156,9 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 	case *plan.Sort:
 		return sort.New(b.Env, n, in)
 	case *plan.Sample:
+		if n.Method != nil {
+			return flow.NewCounted(b.Env, n, in)
+		}
 		return flow.NewSample(b.Env, n, in)
 	case *plan.Unique:
 		return flow.NewUnique(n, in), nil

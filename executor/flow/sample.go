@@ -29,7 +29,7 @@ type Sample struct {
 func NewSample(env *op.Env, node *plan.Sample, in op.Operator) (*Sample, error) {
 	s := &Sample{env: env, in: in, node: node, place: plan.Layout(node.Input.Output())[node.Row]}
 	var err error
-	if s.percent, err = eval.Compile(node.Percent, nil, env.Env); err != nil || node.Seed == nil {
+	if s.percent, err = eval.Compile(node.Size, nil, env.Env); err != nil || node.Seed == nil {
 		return s, err
 	}
 	s.seed, err = eval.Compile(node.Seed, nil, env.Env)
@@ -38,12 +38,9 @@ func NewSample(env *op.Env, node *plan.Sample, in op.Operator) (*Sample, error) 
 
 // Open reads the share and the seed; without REPEATABLE each run has a seed of its own.
 func (s *Sample) Open() error {
-	v, err := s.percent.Value()
+	v, err := sampleSize(s.percent)
 	if err != nil {
 		return err
-	}
-	if v.Null(0) {
-		return pgerr.New(pgerr.InvalidTablesampleArgument, "TABLESAMPLE parameter cannot be null")
 	}
 	percent := float64(vector.Of[float32](v)[0])
 	if s.seed != nil {
@@ -62,6 +59,15 @@ func (s *Sample) Open() error {
 	}
 	s.all, s.below = percent == 100, uint64(percent/100*math.MaxInt64)
 	return s.in.Open()
+}
+
+// sampleSize computes the argument of a method.
+func sampleSize(e *eval.Eval) (*vector.Vector, error) {
+	v, err := e.Value()
+	if err == nil && v.Null(0) {
+		return nil, pgerr.New(pgerr.InvalidTablesampleArgument, "TABLESAMPLE parameter cannot be null")
+	}
+	return v, err
 }
 
 // Next gives the next rows that are taken.

@@ -25,5 +25,6 @@ import (
 	_ "datapunk/ext/pgrowlocks"
 	_ "datapunk/ext/seg"
 	_ "datapunk/ext/tablefunc"
+	_ "datapunk/ext/tsm_system_rows"
 	_ "datapunk/ext/unaccent"
 )

@@ -421,8 +421,10 @@ func (m *maker) describe(n *Node, p plan.Node) {
 		method := "bernoulli"
 		if x.System {
 			method = "system"
+		} else if x.Method != nil {
+			method = x.Method.Name
 		}
-		text := method + " (" + m.text(x.Percent) + ")"
+		text := method + " (" + m.text(x.Size) + ")"
 		if x.Seed != nil {
 			text += " REPEATABLE (" + m.text(x.Seed) + ")"
 		}

@@ -74,7 +74,7 @@ func Expressions(n Node, fn func(expr.Expr)) {
 	case *Append:
 		keys(n.Order)
 	case *Sample:
-		one(n.Percent)
+		one(n.Size)
 		one(n.Seed)
 	case *Aggregate:
 		all(n.Keys)

@@ -16,6 +16,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/planner/cost"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/prune"
 	"datapunk/types"
@@ -450,10 +451,11 @@ type (
 	// Sample is TABLESAMPLE of a scan.
 	Sample struct {
 		Unary
-		System  bool          // whole blocks
-		Row     expr.ColumnID // ctid
-		Percent expr.Expr     // real
-		Seed    expr.Expr     // double precision, or nil
+		System bool           // whole blocks
+		Row    expr.ColumnID  // ctid
+		Method *function.Func // of an extension, or nil
+		Size   expr.Expr      // see logical.Sample
+		Seed   expr.Expr      // double precision, or nil
 	}
 
 	// Unique drops adjacent duplicates of an input sorted by Keys.

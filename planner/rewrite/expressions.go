@@ -69,7 +69,7 @@ func Expressions(q *logical.Query, fn func(expr.Expr), sub func(*logical.Query))
 				fn(e)
 			}
 			if f.Sample != nil {
-				fn(f.Sample.Percent)
+				fn(f.Sample.Size)
 				if f.Sample.Seed != nil {
 					fn(f.Sample.Seed)
 				}

@@ -504,7 +504,7 @@ func (s *Search) lateral(item logical.FromItem, fn func(expr.Expr)) {
 	switch f := item.(type) {
 	case *logical.TableRef:
 		if f.Sample != nil {
-			fn(s.replace(f.Sample.Percent))
+			fn(s.replace(f.Sample.Size))
 			if f.Sample.Seed != nil {
 				fn(s.replace(f.Sample.Seed))
 			}
@@ -572,13 +572,9 @@ func (s *Search) source(r *relation) (plan.Node, error) {
 		return s.filter(f.node, r.conds), nil
 	case *logical.TableRef:
 		if f.Sample != nil {
-			s.needed[rowPlace(f)] = true
+			return s.sampled(f, r.conds)
 		}
-		node, err := s.table(f, r.conds)
-		if err != nil || f.Sample == nil {
-			return node, err
-		}
-		return s.sample(f, node)
+		return s.table(f, r.conds)
 	case *logical.SubqueryRef:
 		q, rest, tried := s.narrowTrying(f, r.conds)
 		node, err := s.query(s.locking(q))

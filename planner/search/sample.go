@@ -6,22 +6,33 @@ import (
 	"datapunk/sql/logical"
 )
 
-// sample puts TABLESAMPLE on top of a table's scan. Which rows are taken depends on their
-// places alone, so that conditions may be tested before.
-func (s *Search) sample(f *logical.TableRef, node plan.Node) (plan.Node, error) {
-	n := &plan.Sample{Unary: plan.Unary{Input: node}, System: f.Sample.System, Row: rowPlace(f)}
-	var err error
-	if n.Percent, err = s.expression(f.Sample.Percent); err != nil {
+// sampled puts TABLESAMPLE on top of a table's scan. Whether a share has a row depends on its place alone, so that conditions
+// may be tested before. A number of rows is taken of all, and conditions come after.
+func (s *Search) sampled(f *logical.TableRef, conds []expr.Expr) (plan.Node, error) {
+	before, after := conds, []expr.Expr(nil)
+	if f.Sample.Method != nil {
+		before, after = nil, conds
+	} else {
+		s.needed[rowPlace(f)] = true
+	}
+	node, err := s.table(f, before)
+	if err != nil {
+		return nil, err
+	}
+	n := &plan.Sample{Unary: plan.Unary{Input: node}, System: f.Sample.System, Method: f.Sample.Method, Row: rowPlace(f)}
+	if n.Size, err = s.expression(f.Sample.Size); err != nil {
 		return nil, err
 	}
 	if n.Seed, err = s.expression(f.Sample.Seed); err != nil {
 		return nil, err
 	}
 	n.Out, n.Est = node.Output(), *node.Estimate()
-	if percent, ok := constant(n.Percent); ok {
-		n.Est.Rows = max(1, n.Est.Rows*percent/100)
+	if size, ok := constant(n.Size); ok && n.Method != nil {
+		n.Est.Rows = max(1, min(n.Est.Rows, size))
+	} else if ok {
+		n.Est.Rows = max(1, n.Est.Rows*size/100)
 	}
-	return n, nil
+	return s.filter(n, after), nil
 }
 
 // rowPlace is the column ctid of a table.

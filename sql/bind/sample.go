@@ -1,9 +1,13 @@
 package bind
 
 import (
+	"strings"
+
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 
@@ -27,10 +31,9 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 		}
 		return nil, b.errorf(at, pgerr.FeatureNotSupported, "TABLESAMPLE clause can only be applied to tables and materialized views")
 	}
-	list := names(n.Method)
-	method := list[len(list)-1]
-	if method != "system" && method != "bernoulli" {
-		return nil, b.errorf(n.Location, pgerr.UndefinedObject, "tablesample method %s does not exist", method)
+	method := strings.Join(names(n.Method), ".")
+	if t.Sample, err = b.sampleMethod(n); err != nil {
+		return nil, err
 	}
 	if len(n.Args) != 1 {
 		return nil, b.errorf(n.Location, pgerr.InvalidTablesampleArgument, "tablesample method %s requires 1 argument, not %d", method, len(n.Args))
@@ -46,10 +49,38 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 		}
 		return b.specific(e, want, what, location(node))
 	}
-	t.Sample = &logical.Sample{System: method == "system"}
-	if t.Sample.Percent, err = value(n.Args[0], types.Float4, "TABLESAMPLE"); err != nil || n.Repeatable == nil {
+	size := types.Float4
+	if t.Sample.Method != nil {
+		size = types.Int8
+	}
+	if t.Sample.Size, err = value(n.Args[0], size, "TABLESAMPLE"); err != nil || n.Repeatable == nil {
 		return t, err
+	}
+	if t.Sample.Method != nil {
+		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "tablesample method %s does not support REPEATABLE", method)
 	}
 	t.Sample.Seed, err = value(n.Repeatable, types.Float8, "REPEATABLE")
 	return t, err
+}
+
+// sampleMethod finds one of the two methods that every server has, or that of an extension.
+func (b *Binder) sampleMethod(n *pg.RangeTableSample) (*logical.Sample, error) {
+	parts := names(n.Method)
+	name := parts[len(parts)-1]
+	if name == "system" || name == "bernoulli" {
+		return &logical.Sample{System: name == "system"}, nil
+	}
+	var f *function.Func
+	if oid, ok := token.Call.Read(name); ok && b.stored {
+		f = b.Functions.Func(oid)
+	} else {
+		f, _ = b.exactFunction(parts, []*types.Type{types.Internal}) // nobody needs the right to call it
+	}
+	switch {
+	case f == nil:
+		return nil, b.errorf(n.Location, pgerr.UndefinedObject, "tablesample method %s does not exist", strings.Join(parts, "."))
+	case f.Impl == nil || f.Impl.Sample == nil:
+		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "function %s must return type %s", strings.Join(parts, "."), "tsm_handler")
+	}
+	return &logical.Sample{Method: f}, nil
 }

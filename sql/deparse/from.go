@@ -206,8 +206,12 @@ func (p *printer) fromItem(f logical.FromItem) {
 		}
 		p.relation(f, n.Relation, n.Cols, n.Aliased)
 		if t := n.Sample; t != nil {
-			p.write(" TABLESAMPLE ", map[bool]string{true: "system", false: "bernoulli"}[t.System], " (")
-			p.expr(t.Percent, false)
+			method := map[bool]string{true: "system", false: "bernoulli"}[t.System]
+			if t.Method != nil {
+				method = p.function(t.Method, token.Call)
+			}
+			p.write(" TABLESAMPLE ", method, " (")
+			p.expr(t.Size, false)
 			p.write(")")
 			if t.Seed != nil {
 				p.write(" REPEATABLE (")

@@ -142,6 +142,8 @@ type Impl struct {
 	Behind bool // Window looks at no row behind the frame, nor at how many there are
 	// Fire is what it does as a trigger.
 	Fire TriggerKernel
+	// Sample is what it does as a method of TABLESAMPLE: it says how many rows are taken for an argument.
+	Sample func(argument int64) (rows int64, err error)
 	// Exact is what the function does, if it asks which characters a text has: that cannot be said under a nondeterministic
 	// collation.
 	Exact string

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/types"
 )
 
@@ -275,11 +276,12 @@ type TableRef struct {
 	Reader types.OID
 }
 
-// Sample is TABLESAMPLE: by blocks or by rows.
+// Sample is TABLESAMPLE: a share of the blocks or of the rows, or so many rows as an extension's method says.
 type Sample struct {
-	System  bool
-	Percent expr.Expr // real
-	Seed    expr.Expr // double precision, of REPEATABLE, or nil
+	System bool
+	Method *function.Func // of an extension, or nil
+	Size   expr.Expr      // percent, as a real; for an extension's method a bigint
+	Seed   expr.Expr      // double precision, of REPEATABLE, or nil
 }
 
 // SubqueryRef is a subquery in FROM, or a view.
