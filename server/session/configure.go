@@ -373,7 +373,11 @@ const fromFile = "configuration file"
 func (s *Session) source(d *setting.Setting, value string) string {
 	key := strings.ToLower(d.Name)
 	given, ok := s.configured.values[key]
+	_, set := s.settings[key]
+	_, began := s.initial[key]
 	switch {
+	case set && (s.own[key] || !began):
+		return "session"
 	case s.given[key] != "" && value == s.initial[key]:
 		return s.given[key]
 	case ok && value == given && s.configured.lines[key].Line > 0:

@@ -129,14 +129,17 @@ func (s *Session) assign(name, value string, local, start bool) error {
 		s.own[key] = true
 	}
 	old := s.Setting(key)
-	if _, passing := s.locals[key]; old == normal && !local && !passing {
+	_, set := s.settings[key] // that somebody has chosen the default counts too: see current.limited
+	if _, passing := s.locals[key]; set && old == normal && !local && !passing {
 		return nil
 	}
 	s.remember(key, local)
-	if s.settings[key] = normal; old == normal {
+	if s.settings[key] = normal; !set || old != normal {
+		s.changed(key)
+	}
+	if old == normal {
 		return nil
 	}
-	s.changed(key)
 	s.apply(d)
 	if d.Report && s.results != nil && !start {
 		s.results.Parameter(d.Name, s.show(d))
