@@ -19,6 +19,7 @@ package agg
 import (
 	"slices"
 
+	"datapunk/executor/flow"
 	"datapunk/executor/hash"
 	"datapunk/executor/op"
 	"datapunk/executor/sort"
@@ -48,16 +49,20 @@ type Aggregate struct {
 	places []int         // there, of keys and extras
 	memory *spill.Memory
 	sets   []*set
-	at     int     // set being given
-	row    int     // its next group
-	rounds bool    // the groups made of the input have been given
-	stream *stream // nil: the input is read before any group is given
-	apart  *apart  // nil: the groups are in sets
+	at     int          // set being given
+	row    int          // its next group
+	rounds bool         // the groups made of the input have been given
+	stream *stream      // nil: the input is read before any group is given
+	apart  *apart       // nil: the groups are in sets
+	others *flow.Rounds // who group the rows on disk, or nil
+	legacy *legacy      // what they begin with, or nil
+	helps  bool         // it does a part of another one's work
 	out    *vector.Batch
 
 	buckets, batches int
 	disk             int64
-	beside           int64 // memory that others held who helped
+	kept             *spill.Meter // of the keepers, also those of others who help; nil if there are none
+	beside, helped   int64        // memory that others held for the input, and for the rounds
 }
 
 // call is one aggregate call.
@@ -141,6 +146,15 @@ func New(env *op.Env, node *plan.Aggregate, in op.Operator) (*Aggregate, error) 
 	return a, nil
 }
 
+// assistant makes an aggregation that does a part of this one's work in another goroutine.
+func (a *Aggregate) assistant(env *op.Env, in op.Operator) (*Aggregate, error) {
+	other, err := New(env, a.node, in)
+	if err == nil {
+		other.helps, other.kept = true, a.kept
+	}
+	return other, err
+}
+
 // Open groups the whole input.
 func (a *Aggregate) Open() error {
 	if err := a.begin(); err != nil {
@@ -165,8 +179,11 @@ func (a *Aggregate) Open() error {
 // begin makes empty sets.
 func (a *Aggregate) begin() error {
 	a.forget()
-	a.memory = a.env.Space.HashingFor(a.node.Shared && a.env.Whole)
-	a.at, a.row, a.rounds, a.buckets, a.batches, a.disk, a.beside = 0, 0, false, 0, 1, 0, 0
+	a.memory = a.env.Space.HashingFor(a.node.Shared && a.env.Whole && !a.helps)
+	a.at, a.row, a.rounds, a.buckets, a.batches, a.disk, a.beside, a.helped = 0, 0, false, 0, 1, 0, 0, 0
+	if !a.helps && len(a.keys) > 0 && slices.ContainsFunc(a.calls, (*call).keeps) {
+		a.kept = new(spill.Meter)
+	}
 	lists := a.node.Sets
 	if lists == nil {
 		all := make([]int, len(a.keys))
@@ -288,10 +305,15 @@ func (a *Aggregate) again(s *set) (bool, error) {
 	if err := a.reset(s); err != nil {
 		return false, err
 	}
+	return true, a.round(s)
+}
+
+// round groups the partition that a set has come to.
+func (a *Aggregate) round(s *set) error {
 	if err := a.regroup(s.over, []*set{s}); err != nil {
-		return false, err
+		return err
 	}
-	return true, a.finish(s, []*set{s})
+	return a.finish(s, []*set{s})
 }
 
 // regroup groups the rows of a partition on disk.
@@ -443,6 +465,10 @@ func (a *Aggregate) Next(budget int) (*vector.Batch, error) {
 	}
 	for a.at < len(a.sets) {
 		s := a.sets[a.at]
+		if a.others != nil {
+			defer a.count()
+			return a.others.Next(budget)
+		}
 		n := min(budget, s.groups-a.row)
 		if s.table != nil {
 			n = vector.Fit(n, s.table.Keys)
@@ -534,12 +560,11 @@ func (a *Aggregate) column(at, n int) *vector.Vector {
 func (a *Aggregate) next(s *set) error {
 	a.row = 0
 	if a.rounds {
-		more, err := a.again(s)
-		a.batches, a.disk = 1, 0
-		for _, s := range a.sets {
-			a.batches, a.disk = a.batches+s.over.Batches()-1, a.disk+s.over.Disk()
+		if hired, err := a.hireRounds(s); hired || err != nil {
+			return err
 		}
-		if more || err != nil {
+		more, err := a.again(s)
+		if a.count(); more || err != nil {
 			return err
 		}
 	}
@@ -550,12 +575,24 @@ func (a *Aggregate) next(s *set) error {
 	return nil
 }
 
+// count adds up what the sets have needed on disk.
+func (a *Aggregate) count() {
+	a.batches, a.disk, a.helped = 1, 0, 0
+	for _, s := range a.sets {
+		a.batches, a.disk, a.helped = a.batches+s.over.Batches()-1, a.disk+s.over.Disk(), a.helped+s.over.Helped()
+	}
+}
+
 // Usage tells what the last run needed.
 func (a *Aggregate) Usage() budget.Usage {
 	if len(a.keys) == 0 || a.memory == nil {
 		return budget.Usage{}
 	}
-	return budget.Usage{Kind: budget.HashGroup, Memory: a.memory.Peak() + a.beside, Disk: a.disk, Buckets: a.buckets, Batches: a.batches}
+	var memory, disk int64
+	if a.kept != nil {
+		memory, disk = a.kept.Usage()
+	}
+	return budget.Usage{Kind: budget.HashGroup, Memory: a.memory.Peak() + a.beside + a.helped + memory, Disk: a.disk + disk, Buckets: a.buckets, Batches: a.batches}
 }
 
 // Close forgets the groups.
@@ -565,6 +602,13 @@ func (a *Aggregate) Close() {
 }
 
 func (a *Aggregate) forget() {
+	a.others.Close()
+	if a.others = nil; a.legacy != nil {
+		for _, s := range a.legacy.shares {
+			s.forget()
+		}
+		a.legacy = nil
+	}
 	for _, s := range a.sets {
 		s.close()
 		s.over.Close()

@@ -28,7 +28,7 @@ func named(t testing.TB, r *function.Registry, signature string) *function.Func 
 
 // node groups by columns, perhaps in several sets, with aggregates of several kinds.
 func node(t testing.TB, registry *function.Registry, in *optest.Input, keys []int, sets [][]int) *plan.Aggregate {
-	n := &plan.Aggregate{Unary: plan.Unary{Input: in}, Sets: sets}
+	n := &plan.Aggregate{Unary: plan.Unary{Input: in}, Sets: sets, Rounds: true}
 	for _, k := range keys {
 		n.Keys = append(n.Keys, in.Column(k))
 		n.Out = append(n.Out, in.Out[k])
@@ -57,7 +57,7 @@ func node(t testing.TB, registry *function.Registry, in *optest.Input, keys []in
 // for several, with DISTINCT and ORDER BY in the calls.
 func TestAggregateSpilled(t *testing.T) {
 	registry := optest.Functions(t)
-	spilled := 0
+	spilled, helped := 0, 0
 	for seed := range uint64(24) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		in := optest.Random(r, r.IntN(300), []int{2, 6, 40, 1000}[r.IntN(4)], 1)
@@ -67,7 +67,7 @@ func TestAggregateSpilled(t *testing.T) {
 			sets = [][]int{{0, 1}, {0}, {}, {1}}
 		}
 		var want []string
-		for _, l := range []optest.Limits{{}, {Rows: 1}, {Rows: 4}, {Rows: 60}, {Bytes: 30 << 10}, {Bytes: 64 << 10}} {
+		for _, l := range []optest.Limits{{}, {Rows: 1}, {Rows: 4}, {Rows: 60}, {Bytes: 30 << 10}, {Bytes: 64 << 10}, {Rows: 4, Helpers: 3}} {
 			env, d := optest.Env(t, l)
 			a, err := New(env, node(t, registry, in, keys, sets), in)
 			if err != nil {
@@ -82,11 +82,12 @@ func TestAggregateSpilled(t *testing.T) {
 					t.Fatalf("seed %d, %+v: %d groups, not %d\n%v\n%v", seed, l, len(got), len(want), got, want)
 				}
 			}
-			spilled += int(d.Counts()["hash aggregate"])
+			optest.Abandon(t, a)
+			spilled, helped = spilled+int(d.Counts()["hash aggregate"]), helped+optest.Hired(env)
 		}
 	}
-	if spilled < 100 {
-		t.Errorf("only %d aggregations spilled", spilled)
+	if spilled < 100 || helped < 20 {
+		t.Errorf("only %d aggregations spilled, and %d had help", spilled, helped)
 	}
 }
 

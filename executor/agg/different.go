@@ -16,10 +16,11 @@ type different struct {
 	memory  *spill.Memory
 	grouped bool // else it has no groups
 	// One of these has the rows in memory. Neither is there once too few rows were alike: the rest go straight to the piles.
-	pairs *hash.Pairs // of groups and one argument that is a whole number
-	table *hash.Table // of groups and arguments
-	met   int         // rows that it was given since it was empty
-	piles piles
+	pairs   *hash.Pairs // of groups and one argument that is a whole number
+	table   *hash.Table // of groups and arguments
+	met     int         // rows that it was given since it was empty
+	piles   piles
+	foreign []foreign
 
 	value  *vector.Vector // of pairs
 	group  vector.Vector
@@ -135,8 +136,15 @@ func (d *different) finish(c *call, g function.Aggregator, fed func() error) err
 // give gives each different row once, and ends the keeper. While it reads piles, it calls fn without rows too, which may end it.
 func (d *different) give(c *call, fn func(kept) error) error {
 	defer d.close()
-	if !d.piles.any() {
+	switch {
+	case d.piles.any():
+	case d.foreign != nil:
+		return d.unite(fn)
+	default:
 		return d.each(fn)
+	}
+	if err := d.pileForeign(c); err != nil {
+		return err
 	}
 	if err := d.seal(c); err != nil {
 		return err
@@ -148,4 +156,8 @@ func (d *different) close() {
 	d.pairs, d.table = nil, nil
 	d.memory.Close()
 	d.piles.close()
+	for _, f := range d.foreign {
+		f.close()
+	}
+	d.foreign = nil
 }

@@ -37,11 +37,22 @@ type kept struct {
 	n           int // rows of the vectors
 }
 
+// renumbered is the same rows in other groups; r's are written over.
+func (r kept) renumbered(into []int32) kept {
+	for k, g := range r.groups {
+		r.groups[k] = into[g]
+	}
+	return r
+}
+
+// keeps tells a call that needs a keeper.
+func (c *call) keeps() bool { return c.node.Distinct || len(c.order) > 0 }
+
 // keeperOf makes what a call needs, or nil.
 func keeperOf(space *spill.Space, c *call, g function.Aggregator, s *set) keeper {
 	grouped := len(s.keys) > 0
 	switch {
-	case !c.node.Distinct && len(c.order) == 0:
+	case !c.keeps():
 		return nil
 	case orderless(g) && len(c.order) == 0 && len(c.direct) == 0:
 		return newDifferent(space, c, grouped)

@@ -74,11 +74,17 @@ func (d *different) seal(c *call) error {
 	return nil
 }
 
-// adopt takes the piles of another goroutine's different, if that has any.
+// adopt takes the piles of another goroutine's different if that has any, or else its set of pairs.
 func (d *different) adopt(c *call, from joinable, into []int32) (bool, error) {
 	other, p := from.(*different), &d.piles
 	if !other.piles.any() {
-		return false, nil
+		if other.pairs == nil {
+			return false, nil
+		}
+		moved := *other
+		other.pairs, other.memory = nil, new(spill.Memory)
+		d.foreign = append(d.foreign, foreign{&moved, into})
+		return true, nil
 	}
 	defer other.close()
 	if err := other.seal(c); err != nil {

@@ -3,6 +3,7 @@ package agg
 import (
 	"datapunk/executor/hash"
 	"datapunk/executor/spill"
+	"datapunk/planner/plan"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -24,6 +25,11 @@ type set struct {
 	state  int64
 	into   []int32 // groups of the rows at hand
 	firsts []int32 // of them, those that begin a group
+	// Once it is full: what was found for the rows at hand, and how many of all had a group.
+	found, rows, missing []int32
+	looked, met          int
+	// lavish: rows may go to disk though their group is in memory. The two are put together later in any case.
+	lavish bool
 	// joined is, for each group of a share, which one it has become among those of all.
 	joined []int32
 }
@@ -31,8 +37,13 @@ type set struct {
 // newSet makes the set of a list of grouping expressions.
 func (a *Aggregate) newSet(place int, list []int) (*set, error) {
 	s := &set{place: place, keys: list}
-	s.over = hash.NewOverflow(a.env.Space, spill.Group, a.memory, a.types)
+	s.over = hash.NewOverflow(a.env.Space, spill.Group, a.memory, a.types, a.expected())
 	return s, a.reset(s)
+}
+
+// expected is about the bytes of all groups.
+func (a *Aggregate) expected() float64 {
+	return a.node.Est.Rows * float64(groupBytes+plan.Width(a.node.Out))
 }
 
 // reset empties a set.
@@ -51,6 +62,10 @@ func (a *Aggregate) reset(s *set) error {
 	}
 	s.aggs, s.held = nil, make([]keeper, len(a.calls))
 	s.groups, s.full, s.added, s.state = 0, false, 0, 0
+	space := a.env.Space
+	if a.kept != nil {
+		space = space.Metered(a.kept)
+	}
 	for i, c := range a.calls {
 		run := c.run
 		g, err := c.node.Func.Impl.Agg(&run)
@@ -58,7 +73,7 @@ func (a *Aggregate) reset(s *set) error {
 			return err
 		}
 		s.aggs = append(s.aggs, g)
-		s.held[i] = keeperOf(a.env.Space, c, g, s)
+		s.held[i] = keeperOf(space, c, g, s)
 	}
 	return nil
 }
@@ -104,17 +119,25 @@ func (s *set) assign(mine, row []*vector.Vector, n int, sel []int32) (rows, grou
 		s.groups = s.table.Len()
 		return sel, s.into, nil
 	}
-	found, hashes := s.table.Lookup(mine, n, sel, nil)
-	var missing []int32
-	for k, g := range found {
+	if s.lavish && s.looked >= enoughLooks && s.met*rareMatch < s.looked {
+		return nil, nil, s.over.Put(row, s.table.Hash(mine, n, sel), sel)
+	}
+	var hashes []uint64
+	s.found, hashes = s.table.Lookup(mine, n, sel, s.found)
+	rows, groups, missing := s.rows[:0], s.found[:0], s.missing[:0]
+	for k, g := range s.found {
 		if g < 0 {
 			missing = append(missing, sel[k])
 		} else {
 			rows, groups = append(rows, sel[k]), append(groups, g)
 		}
 	}
+	s.rows, s.missing, s.looked, s.met = rows, missing, s.looked+len(sel), s.met+len(rows)
 	return rows, groups, s.over.Put(row, hashes, missing)
 }
+
+// A lavish set stops looking into its full table if, of so many rows, fewer than one in rareMatch had its group there.
+const enoughLooks, rareMatch = 16 * vector.Size, 8
 
 // keep takes the dependent columns of groups that are new since there were before.
 func (s *set) keep(extra []*vector.Vector, rows, groups []int32, before int) {

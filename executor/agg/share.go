@@ -5,7 +5,6 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/kv"
-	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/types"
 	"datapunk/types/collate"
@@ -44,7 +43,7 @@ func (a *Aggregate) divide() (done bool, err error) {
 	defer func() {
 		a.beside = 0
 		for _, s := range shares {
-			if a.beside += s.memory.Peak(); a.apart == nil {
+			if a.beside += s.memory.Peak(); a.apart == nil && a.legacy == nil {
 				s.forget()
 			}
 		}
@@ -54,13 +53,17 @@ func (a *Aggregate) divide() (done bool, err error) {
 		if err != nil {
 			return nil, err
 		}
-		other, err := New(env, a.node, from)
+		other, err := a.assistant(env, from)
 		if err != nil {
 			return nil, err
 		}
 		s := &share{Aggregate: other, from: from}
 		shares = append(shares, s)
-		return s, other.begin()
+		err = other.begin()
+		for _, set := range other.sets {
+			set.lavish = true
+		}
+		return s, err
 	})
 	if err != nil {
 		return false, err
@@ -72,6 +75,9 @@ func (a *Aggregate) divide() (done bool, err error) {
 	if slices.ContainsFunc(shares, (*share).spilled) && slices.ContainsFunc(a.node.Keys, manySpellings) {
 		a.in.Close()
 		return false, a.in.Open()
+	}
+	if hired, err := a.bequeath(shares); hired || err != nil {
+		return true, err
 	}
 	return true, a.join(shares, len(parts.Spans))
 }
@@ -96,13 +102,14 @@ const (
 	groupBytes = 64
 )
 
-// worthSharing tells whether several goroutines are of use. For many groups they are only if these can stay apart.
+// worthSharing tells whether several goroutines are of use. For many groups they are only if these can stay apart, in
+// memory or on disk.
 func (a *Aggregate) worthSharing() bool {
 	groups := a.node.Est.Rows
 	if len(a.keys) == 0 || groups*largeGroups <= a.node.Input.Estimate().Rows {
 		return true
 	}
-	return a.simple() && !a.memory.Full(int(groups), int64(min(groups*float64(groupBytes+plan.Width(a.node.Out)), 1<<60)))
+	return a.simple() && (!slices.ContainsFunc(a.node.Keys, manySpellings) || !a.memory.Full(int(groups), int64(min(a.expected(), 1<<60))))
 }
 
 // orderless tells whether no call cares in which order its rows come.
@@ -171,42 +178,48 @@ func (a *Aggregate) join(shares []*share, parts int) error {
 	return nil
 }
 
-// merge adds groups of another set.
+// merge adds a stretch of the groups of another set.
 func (a *Aggregate) merge(into, of *set, from, to int32) error {
-	var rows, groups []int32
+	var rows []int32
 	for ; from < to; from = min(from+vector.Size, to) {
 		rows = rows[:0]
 		for g := from; g < min(from+vector.Size, to); g++ {
 			rows = append(rows, g)
 		}
-		if len(into.keys) == 0 {
-			into.groups, groups = 1, append(groups[:0], 0)
-		} else {
-			before := into.groups
-			groups = into.table.Groups(of.table.Keys.Cols, of.table.Keys.N, rows, groups)
-			into.groups = into.table.Len()
-			if len(a.extra) > 0 {
-				into.keep(of.extra.Cols, rows, groups, before)
-			}
-		}
-		of.joined = append(of.joined, groups...)
-		for i, g := range into.aggs {
-			if g.Grow(into.groups); into.held[i] != nil {
-				continue
-			}
-			for k, row := range rows {
-				if err := g.Merge(of.aggs[i], int(row), int(groups[k])); err != nil {
-					return plain(err)
-				}
-			}
-		}
-		into.added++
-		a.buckets = max(a.buckets, into.table.Buckets())
-		if err := a.memory.Hold(size(a.sets)); err != nil {
+		groups, err := a.mergeRows(into, of, rows)
+		if err != nil {
 			return err
 		}
+		of.joined = append(of.joined, groups...)
 	}
 	return a.env.Interrupt()
+}
+
+// mergeRows adds some groups of another set, and tells which they have become.
+func (a *Aggregate) mergeRows(into, of *set, rows []int32) (groups []int32, err error) {
+	if len(into.keys) == 0 {
+		into.groups, groups = 1, []int32{0}
+	} else {
+		before := into.groups
+		into.into = into.table.Groups(of.table.Keys.Cols, of.table.Keys.N, rows, into.into)
+		groups, into.groups = into.into, into.table.Len()
+		if len(a.extra) > 0 {
+			into.keep(of.extra.Cols, rows, groups, before)
+		}
+	}
+	for i, g := range into.aggs {
+		if g.Grow(into.groups); into.held[i] != nil {
+			continue
+		}
+		for k, row := range rows {
+			if err := g.Merge(of.aggs[i], int(row), int(groups[k])); err != nil {
+				return nil, plain(err)
+			}
+		}
+	}
+	into.added++
+	a.buckets = max(a.buckets, into.table.Buckets())
+	return groups, a.memory.Hold(size(a.sets))
 }
 
 // adopt takes the rows that the keepers of another set have, whose groups were merged.
@@ -225,10 +238,7 @@ func (a *Aggregate) adopt(into, of *set) error {
 			}
 		}
 		err := from.drain(func(r kept) error {
-			for k, g := range r.groups {
-				r.groups[k] = of.joined[g]
-			}
-			if err := to.put(c, r); err != nil {
+			if err := to.put(c, r.renumbered(of.joined)); err != nil {
 				return err
 			}
 			return a.env.Interrupt()

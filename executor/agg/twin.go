@@ -26,7 +26,7 @@ func (a *Aggregate) Twin(env *op.Env) (op.Twin, error) {
 	if from == nil || err != nil {
 		return nil, err
 	}
-	other, err := New(env, a.node, open{from})
+	other, err := a.assistant(env, open{from})
 	return &twin{Aggregate: other, from: from}, err
 }
 

@@ -58,6 +58,12 @@ func (s *subplan) Set() eval.Set {
 	return s.set
 }
 
+func (s *subplan) Beside() eval.Subplan {
+	node := *s.set.node
+	node.After = 0
+	return &subplan{columns: s.columns, set: &set{node: &node, table: s.set.table.Reader(), nulls: s.set.nulls}}
+}
+
 func (s *subplan) Run(fn func(*vector.Batch) (bool, error)) error {
 	if !s.keeps {
 		return s.run(fn)
@@ -119,12 +125,17 @@ func (s *set) After() int { return s.node.After }
 
 // Find tells for each of the rows whether its keys are there.
 func (s *set) Find(keys []*vector.Vector, n int, sel []int32) ([]int32, error) {
-	if s.table == nil {
-		if err := s.make(); err != nil {
-			return nil, err
-		}
+	if err := s.Make(); err != nil {
+		return nil, err
 	}
 	s.found, _ = s.table.Lookup(keys, n, sel, s.found)
+	if first := keys[0]; len(first.Nulls) > 0 { // a table of dense keys does not look at them
+		for k, i := range sel {
+			if first.Null(int(i)) {
+				s.found[k] = -1
+			}
+		}
+	}
 	return s.found, nil
 }
 
@@ -146,7 +157,10 @@ func (s *set) Nulls() bool { return s.nulls }
 // Empty tells whether the set has no rows at all.
 func (s *set) Empty() bool { return s.table.Len() == 0 && !s.nulls }
 
-func (s *set) make() error {
+func (s *set) Make() error {
+	if s.table != nil {
+		return nil
+	}
 	in, err := s.b.Build(s.node.Root)
 	if err != nil {
 		return err
@@ -173,7 +187,7 @@ func (s *set) make() error {
 			return err
 		}
 		if b == nil {
-			s.table, s.memory = table, memory
+			s.table, s.memory = table.Sealed(), memory
 			return nil
 		}
 		s.sel = s.sel[:0]

@@ -96,6 +96,11 @@ func (g *Gather) assemble() error {
 	if parts == nil || err != nil {
 		return err
 	}
+	return g.start(parts, g.in.Twin)
+}
+
+// start has goroutines do some parts, each with a twin.
+func (g *Gather) start(parts *op.Parts, twin func(*op.Env) (op.Twin, error)) error {
 	t := &team{parts: make([]part, len(parts.Spans)), stop: make(chan struct{}), release: parts.Release,
 		free: make(chan *vector.Batch, 4*ahead), permits: make(chan struct{}, waiting*parts.Workers)}
 	g.team = t
@@ -107,7 +112,7 @@ func (g *Gather) assemble() error {
 	}
 	for range parts.Workers {
 		env := g.env.Beside()
-		w, err := g.in.Twin(env)
+		w, err := twin(env)
 		if err != nil {
 			return err
 		}

@@ -1,12 +1,16 @@
 package hash
 
-import "sync/atomic"
+import (
+	"math/bits"
+	"slices"
+	"sync/atomic"
+)
 
 // Pairs is a set of pairs of a group and a 64-bit value: what count(DISTINCT …) of numbers keeps. The pairs stand in the slots
 // themselves, so that a look is one wait for memory. They are divided by their values into parts, each a table of its own: two sets are
 // joined part by part, within the processor's cache.
 type Pairs struct {
-	parts [1 << pairBits]pairPart
+	parts [PairParts]pairPart
 	seed  uint64
 	n     int
 	slots int
@@ -15,6 +19,9 @@ type Pairs struct {
 }
 
 const pairBits = 4
+
+// PairParts is how many parts a set has.
+const PairParts = 1 << pairBits
 
 type pairPart struct {
 	slots []pair
@@ -120,4 +127,45 @@ func (p *Pairs) Each(most int, fn func(groups []int32, values []uint64) error) e
 		return nil
 	}
 	return fn(groups, values)
+}
+
+// Union reads several sets as one. It keeps its memory from part to part.
+type Union struct {
+	seen   pairPart
+	groups []int32
+	values []uint64
+}
+
+// Each gives the different pairs that the sets have in a part, up to so many at once. into says for each set which group its groups
+// stand for, or is nil for the same.
+func (u *Union) Each(sets []*Pairs, into [][]int32, part, most int, fn func(groups []int32, values []uint64) error) error {
+	pairs := 0
+	for _, p := range sets {
+		pairs += p.parts[part].used
+	}
+	slots := 1 << bits.Len(uint(pairs+pairs/2))
+	u.seen.slots = slices.Grow(u.seen.slots[:0], slots)[:slots]
+	clear(u.seen.slots)
+	var own Pairs // whose seed no other set has
+	u.groups, u.values = u.groups[:0], u.values[:0]
+	for i, p := range sets {
+		for _, x := range p.parts[part].slots {
+			if x.group == 0 {
+				continue
+			}
+			if into[i] != nil {
+				x.group = into[i][x.group-1] + 1
+			}
+			if !u.seen.put(x, own.home(x)) {
+				continue
+			}
+			if u.groups, u.values = append(u.groups, x.group-1), append(u.values, x.value); len(u.groups) == most {
+				if err := fn(u.groups, u.values); err != nil {
+					return err
+				}
+				u.groups, u.values = u.groups[:0], u.values[:0]
+			}
+		}
+	}
+	return fn(u.groups, u.values)
 }

@@ -41,6 +41,17 @@ func (t *Table) SealBy(workers int, crew Crew) {
 	}
 }
 
+// Sealed is Seal for a table that Groups has filled. That has its slots already, but its keys may be dense.
+func (t *Table) Sealed() *Table {
+	if len(t.Keys.Cols) == 1 && t.Len() > 0 {
+		next := make([]int32, t.Len())
+		if t.dense = newDense(t.Keys.Cols[0], t.Len(), next); t.dense != nil {
+			t.next, t.slots, t.hashes = next, nil, nil
+		}
+	}
+	return t
+}
+
 // hashRows computes the hashes of the rows from one up to another.
 func (t *Table) hashRows(from, to int) {
 	sel := make([]int32, min(vector.Size, to-from))

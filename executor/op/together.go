@@ -13,18 +13,43 @@ func Together(n int, work func(i int)) {
 	faults := make([]string, n)
 	for i := range n {
 		all.Go(func() {
-			defer func() {
-				if fault := recover(); fault != nil {
-					faults[i] = fmt.Sprintf("%v\n%s", fault, debug.Stack())
-				}
-			}()
+			defer keep(&faults[i])
 			work(i)
 		})
 	}
 	all.Wait()
-	for _, fault := range faults {
-		if fault != "" {
-			panic(fault)
-		}
+	for i := range faults {
+		raise(&faults[i])
+	}
+}
+
+// Aside runs work in another goroutine. wait gives its error, as often as it is called. A fault is that of who waits first.
+func Aside(work func() error) (wait func() error) {
+	var err error
+	var fault string
+	var done sync.WaitGroup
+	done.Go(func() {
+		defer keep(&fault)
+		err = work()
+	})
+	return func() error {
+		done.Wait()
+		raise(&fault)
+		return err
+	}
+}
+
+// keep is deferred by a goroutine. It ends a panic, and notes it with where it was.
+func keep(fault *string) {
+	if r := recover(); r != nil {
+		*fault = fmt.Sprintf("%v\n%s", r, debug.Stack())
+	}
+}
+
+// raise panics with such a note, once.
+func raise(fault *string) {
+	if told := *fault; told != "" {
+		*fault = ""
+		panic(told)
 	}
 }

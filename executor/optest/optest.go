@@ -25,10 +25,11 @@ import (
 
 // Limits is how much an operator may hold; 0 is no limit.
 type Limits struct {
-	Bytes int64
-	Rows  int
-	Node  int64 // of all together
-	Files int64 // bytes on disk, 0: no limit
+	Bytes   int64
+	Rows    int
+	Node    int64 // of all together
+	Files   int64 // bytes on disk, 0: no limit
+	Helpers int   // goroutines that an operator gets when it asks
 }
 
 // Env is an environment, and the directory of its temporary files. When the test ends,
@@ -53,7 +54,11 @@ func Env(t testing.TB, l Limits) (*op.Env, *spill.Directory) {
 			t.Errorf("%d bytes of memory are left", n)
 		}
 	})
-	return &op.Env{Env: &eval.Env{Env: &function.Env{Context: t.Context()}}, Space: space}, d
+	env := &op.Env{Env: &eval.Env{Env: &function.Env{Context: t.Context()}}, Space: space}
+	if l.Helpers > 0 {
+		env.Session, env.Whole = newCrew(t, l.Helpers), true
+	}
+	return env, d
 }
 
 var functions = sync.OnceValues(func() (*function.Registry, error) { return function.New(builtin.Tables()...) })

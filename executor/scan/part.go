@@ -122,6 +122,7 @@ func (s *Table) Twin(env *op.Env) (op.Twin, error) {
 	conds := s.conds
 	if !s.steady {
 		conds = s.settled
+		s.lendSets(env.Env)
 	}
 	w := &Table{env: env, node: s.node, table: s.table, conds: conds, steady: s.steady, batch: s.newBatch(),
 		counting: counting{tally: (*tally.Session)(nil).Of(0), begun: true, whole: &s.counting}}

@@ -74,7 +74,8 @@ type Table struct {
 	triedWhole  bool
 	inMemory    *inMemory // nil: the index answers
 	counting
-	settled  []expr.Expr // the conditions of twins, unless they are steady
+	settled  []expr.Expr                     // the conditions of twins, unless they are steady
+	sets     map[*expr.Subquery]eval.Subplan // that these look into
 	pace     pace
 	yielding bool // of a twin: what yields tells of the scan that it helps
 }

@@ -1,6 +1,7 @@
 package setop
 
 import (
+	"datapunk/executor/flow"
 	"datapunk/executor/hash"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
@@ -13,10 +14,12 @@ import (
 // that a full table has no place for: these come at the end.
 type Distinct struct {
 	env     *op.Env
+	node    *plan.Distinct
 	in      op.Operator
 	seen    *Seen
 	memory  *spill.Memory
 	over    *hash.Overflow
+	others  *flow.Rounds // who look at the rows on disk, or nil
 	full    bool
 	buckets int
 	ended   bool          // the input is at its end
@@ -29,16 +32,21 @@ type Distinct struct {
 
 // NewDistinct opens a distinct.
 func NewDistinct(env *op.Env, node *plan.Distinct, in op.Operator) *Distinct {
-	return &Distinct{env: env, in: in, seen: NewSeen(node.Out)}
+	return &Distinct{env: env, node: node, in: in, seen: NewSeen(node.Out)}
 }
 
 // Open opens the input.
 func (d *Distinct) Open() error {
+	d.begin()
+	return d.in.Open()
+}
+
+// begin makes an empty table.
+func (d *Distinct) begin() {
 	d.forget()
 	d.seen.Reset()
 	d.memory, d.full, d.ended, d.rest = d.env.Space.Hashing(), false, false, nil
-	d.over = hash.NewOverflow(d.env.Space, spill.Distinct, d.memory, d.seen.keys)
-	return d.in.Open()
+	d.over = hash.NewOverflow(d.env.Space, spill.Distinct, d.memory, d.seen.keys, expected(d.node))
 }
 
 // Next passes new rows on.
@@ -49,17 +57,17 @@ func (d *Distinct) Next(budget int) (*vector.Batch, error) {
 			d.rest = d.rest[n:]
 			return &d.out, nil
 		}
+		if d.others != nil {
+			return d.others.Next(budget)
+		}
 		b, err := d.read(budget)
 		if err != nil {
 			return nil, err
 		}
 		if b == nil {
-			d.ended, d.full = true, false
-			more, err := d.over.Next()
-			if !more || err != nil {
+			if more, err := d.again(); !more || err != nil {
 				return nil, err
 			}
-			d.seen.Reset()
 			continue
 		}
 		d.sel = d.sel[:0]
@@ -75,6 +83,18 @@ func (d *Distinct) Next(budget int) (*vector.Batch, error) {
 			return nil, err
 		}
 	}
+}
+
+// again goes on to the rows on disk, and tells whether there are any.
+func (d *Distinct) again() (more bool, err error) {
+	if !d.ended {
+		d.others = flow.HireRounds(d.env, d.over.Rows())
+	}
+	d.ended, d.full = true, false
+	if d.seen.Reset(); d.others != nil {
+		return true, d.others.Start(d.over, d.node.Out, d.helper)
+	}
+	return d.over.Next()
 }
 
 // read gives rows of the input, or of the partition.
@@ -110,7 +130,7 @@ func (d *Distinct) Usage() budget.Usage {
 	if d.over == nil {
 		return budget.Usage{}
 	}
-	return budget.Usage{Kind: budget.HashGroup, Memory: d.memory.Peak(), Disk: d.over.Disk(), Buckets: d.buckets, Batches: d.over.Batches()}
+	return budget.Usage{Kind: budget.HashGroup, Memory: d.memory.Peak() + d.over.Helped(), Disk: d.over.Disk(), Buckets: d.buckets, Batches: d.over.Batches()}
 }
 
 // Close closes the input.
@@ -120,6 +140,8 @@ func (d *Distinct) Close() {
 }
 
 func (d *Distinct) forget() {
+	d.others.Close()
+	d.others = nil
 	if d.over != nil {
 		d.over.Close()
 		d.memory.Close()

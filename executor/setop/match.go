@@ -6,11 +6,12 @@ import (
 	"datapunk/executor/hash"
 	"datapunk/executor/op"
 	"datapunk/kv"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// match counts the rows of the right side while all of the left one are in memory. Rows that are not among these do not matter, so
-// the table stays as it is, and several goroutines may look into it.
+// match counts the rows of the right side. Those that the table lacks go to disk if left ones have, and else do not matter. So the
+// table stays as it is, and several goroutines may look into it.
 func (s *SetOp) match() error {
 	if in, ok := s.right.(op.Divisible); ok && s.node.Shared && s.env.Whole {
 		parts, err := in.Divide(op.Ask{Cost: s.node.Est.Total})
@@ -18,22 +19,34 @@ func (s *SetOp) match() error {
 			return err
 		}
 		if parts != nil {
-			return parts.Each(s.env, func(env *op.Env) (op.Worker, error) {
-				from, err := in.Twin(env)
-				return &matcher{of: s, env: env, table: s.table.Reader(), from: from}, err
-			})
+			return s.matchApart(in, parts)
 		}
 	}
-	return op.Drain(s.right, (&matcher{of: s, env: s.env, table: s.table}).count)
+	return op.Drain(s.right, (&matcher{of: s, env: s.env, table: s.table, over: s.over}).count)
+}
+
+func (s *SetOp) matchApart(in op.Divisible, parts *op.Parts) error {
+	var written []*hash.Overflow
+	err := parts.Each(s.env, func(env *op.Env) (op.Worker, error) {
+		from, err := in.Twin(env)
+		m := &matcher{of: s, env: env, table: s.table.Reader(), over: s.overflow(env), from: from}
+		written = append(written, m.over)
+		return m, err
+	})
+	for _, over := range written {
+		s.over.Absorb(over)
+	}
+	return err
 }
 
 // matcher is one goroutine at that work.
 type matcher struct {
-	of    *SetOp
-	env   *op.Env
-	table *hash.Table
-	from  op.Twin
-	found []int32
+	of             *SetOp
+	env            *op.Env
+	table          *hash.Table
+	over           *hash.Overflow
+	from           op.Twin
+	found, missing []int32
 }
 
 // Do is op.Worker's.
@@ -46,8 +59,18 @@ func (m *matcher) Do(_ int, part kv.Span) error {
 func (m *matcher) Close() { m.from.Close() }
 
 func (m *matcher) count(b *vector.Batch) error {
+	return m.rows(b.Cols[:len(m.of.keys)], b.N, b.Selection(nil))
+}
+
+func (m *matcher) rows(cols []*vector.Vector, n int, sel []int32) error {
 	s := m.of
-	m.found, _ = m.table.Lookup(b.Cols[:len(s.keys)], b.N, b.Selection(nil), m.found)
+	var hashes []uint64
+	if m.found, hashes = m.table.Lookup(cols, n, sel, m.found); s.full {
+		m.missing = hash.Missing(m.found, sel, m.missing[:0])
+		if err := m.over.Put(append(cols[:len(cols):len(cols)], vector.Value(types.BoolType, true)), hashes, m.missing); err != nil {
+			return err
+		}
+	}
 	for _, row := range m.found {
 		if row < 0 {
 			continue

@@ -3,6 +3,9 @@
 package setop
 
 import (
+	"slices"
+
+	"datapunk/executor/flow"
 	"datapunk/executor/hash"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
@@ -14,20 +17,22 @@ import (
 
 // SetOp is INTERSECT and EXCEPT: it counts each row on both sides.
 type SetOp struct {
-	env         *op.Env
-	node        *plan.SetOp
-	left, right op.Operator
-	keys        []*types.Type
-	collations  []types.OID
-	table       *hash.Table
-	memory      *spill.Memory
-	over        *hash.Overflow // rows, and whether they are of the right side
-	full        bool
-	counts      [][2]int64 // of each row on both sides; then, of those that remain, how often
-	at          int
-	missing     []int32
-	out         vector.Batch
-	sel         []int32
+	env             *op.Env
+	node            *plan.SetOp
+	left, right     op.Operator
+	keys            []*types.Type
+	collations      []types.OID
+	table           *hash.Table
+	memory          *spill.Memory
+	over            *hash.Overflow // rows, and whether they are of the right side
+	others          *flow.Rounds   // who count the rows on disk, or nil
+	later           bool           // the rows in memory are of a portion
+	full            bool
+	counts          [][2]int64 // of each row on both sides; then, of those that remain, how often
+	at              int
+	groups, missing []int32
+	out             vector.Batch
+	sel             []int32
 }
 
 // NewSetOp opens a set operation.
@@ -39,10 +44,7 @@ func NewSetOp(env *op.Env, node *plan.SetOp, left, right op.Operator) *SetOp {
 
 // Open reads both sides.
 func (s *SetOp) Open() error {
-	s.forget()
-	s.memory = s.env.Space.Hashing()
-	s.over = hash.NewOverflow(s.env.Space, spill.SetOp, s.memory, append(s.keys[:len(s.keys):len(s.keys)], types.BoolType))
-	s.reset()
+	s.begin()
 	if err := s.read(s.left, false); err != nil {
 		return err
 	}
@@ -53,20 +55,32 @@ func (s *SetOp) Open() error {
 	return nil
 }
 
+// begin makes an empty table.
+func (s *SetOp) begin() {
+	s.forget()
+	s.memory, s.later = s.env.Space.Hashing(), false
+	s.over = s.overflow(s.env)
+	s.reset()
+}
+
+func (s *SetOp) overflow(env *op.Env) *hash.Overflow {
+	return hash.NewOverflow(env.Space, spill.SetOp, s.memory, append(s.keys[:len(s.keys):len(s.keys)], types.BoolType), expected(s.node.Left))
+}
+
 // read counts the rows of one side.
 func (s *SetOp) read(in op.Operator, right bool) error {
 	if err := in.Open(); err != nil {
 		return err
 	}
 	defer in.Close()
-	if right && !s.full {
+	if right {
 		return s.match()
 	}
-	mark := vector.Value(types.BoolType, right)
+	mark := vector.Value(types.BoolType, false)
 	return op.Drain(in, func(b *vector.Batch) error {
 		for sel := b.Selection(nil); len(sel) > 0; {
 			n := s.memory.Chunk(len(sel))
-			if err := s.add(b, mark, sel[:n]); err != nil {
+			if err := s.add(b.Cols[:len(s.keys)], b.N, mark, sel[:n]); err != nil {
 				return err
 			}
 			sel = sel[n:]
@@ -80,36 +94,28 @@ func (s *SetOp) reset() {
 	s.table, s.full, s.counts, s.at = hash.New(s.keys, s.collations), false, s.counts[:0], 0
 }
 
-// add counts rows; mark tells the right side's.
-func (s *SetOp) add(b *vector.Batch, mark *vector.Vector, sel []int32) error {
-	cols := b.Cols[:len(s.keys)]
+// add counts rows of the left side. mark is false for each of them.
+func (s *SetOp) add(cols []*vector.Vector, n int, mark *vector.Vector, sel []int32) error {
 	if !s.full && s.table.Len() > 0 && s.over.Possible() && s.memory.Full(s.table.Len()+len(sel), s.table.Grown(len(sel))+20*int64(s.table.Len())) {
 		s.full = true
 	}
-	var groups []int32
 	if s.full {
 		var hashes []uint64
-		groups, hashes = s.table.Lookup(cols, b.N, sel, nil)
-		s.missing = hash.Missing(groups, sel, s.missing[:0])
+		s.groups, hashes = s.table.Lookup(cols, n, sel, s.groups)
+		s.missing = hash.Missing(s.groups, sel, s.missing[:0])
 		if err := s.over.Put(append(cols[:len(cols):len(cols)], mark), hashes, s.missing); err != nil {
 			return err
 		}
 	} else {
-		groups = s.table.Groups(cols, b.N, sel, nil)
+		s.groups = s.table.Groups(cols, n, sel, s.groups)
 	}
-	right := vector.Of[bool](mark)
-	for k, g := range groups {
-		if g < 0 {
-			continue
+	for len(s.counts) < s.table.Len() {
+		s.counts = append(s.counts, [2]int64{})
+	}
+	for _, g := range s.groups {
+		if g >= 0 {
+			s.counts[g][0]++
 		}
-		for len(s.counts) <= int(g) {
-			s.counts = append(s.counts, [2]int64{})
-		}
-		side := 0
-		if right[mark.Index(int(sel[k]))] {
-			side = 1
-		}
-		s.counts[g][side]++
 	}
 	return s.memory.Hold(s.table.Size() + int64(cap(s.counts))*16)
 }
@@ -136,7 +142,7 @@ func (s *SetOp) choose() {
 // Next gives the rows that remain.
 func (s *SetOp) Next(budget int) (*vector.Batch, error) {
 	budget = min(budget, vector.Size)
-	for {
+	for s.others == nil {
 		s.sel = s.sel[:0]
 		repeated := false
 		for len(s.sel) < budget && s.at < len(s.counts) {
@@ -157,31 +163,46 @@ func (s *SetOp) Next(budget int) (*vector.Batch, error) {
 			s.out = vector.Batch{Cols: s.table.Keys.Cols, N: s.table.Len(), Sel: s.sel}
 			return &s.out, nil
 		}
-		more, err := s.over.Next()
-		if !more || err != nil {
+		if more, err := s.again(); !more || err != nil {
 			return nil, err
 		}
+	}
+	return s.others.Next(budget)
+}
+
+// again goes on to the rows on disk, and tells whether there are any.
+func (s *SetOp) again() (more bool, err error) {
+	if !s.later {
+		s.later, s.others = true, flow.HireRounds(s.env, s.over.Rows())
+	}
+	if s.others != nil {
 		s.reset()
-		for {
-			b, err := s.over.Read()
-			if err != nil {
-				return nil, err
-			}
-			if b == nil {
-				break
-			}
-			for sel := vector.Sequence(nil, b.N); len(sel) > 0; {
-				n := s.memory.Chunk(len(sel))
-				if err := s.add(b, b.Cols[len(s.keys)], sel[:n]); err != nil {
-					return nil, err
-				}
-				sel = sel[n:]
-			}
-			if err := s.env.Interrupt(); err != nil {
-				return nil, err
+		return true, s.others.Start(s.over, s.node.Out, s.helper)
+	}
+	if more, err := s.over.Next(); !more || err != nil {
+		return false, err
+	}
+	s.reset()
+	right := matcher{of: s, env: s.env, table: s.table, over: s.over}
+	for {
+		b, err := s.over.Read()
+		if b == nil || err != nil {
+			s.choose()
+			return true, err
+		}
+		cols, mark, sel := b.Cols[:len(s.keys)], b.Cols[len(s.keys)], vector.Sequence(nil, b.N)
+		first := slices.Index(vector.Of[bool](mark)[:b.N], true) // of the right side, whose rows come after all of the left one
+		if first < 0 {
+			first = b.N
+		}
+		for left := range slices.Chunk(sel[:first], s.memory.Chunk(b.N)) {
+			if err := s.add(cols, b.N, mark, left); err != nil {
+				return false, err
 			}
 		}
-		s.choose()
+		if err := right.rows(cols, b.N, sel[first:]); err != nil {
+			return false, err
+		}
 	}
 }
 
@@ -194,6 +215,8 @@ func (s *SetOp) Close() {
 }
 
 func (s *SetOp) forget() {
+	s.others.Close()
+	s.others = nil
 	if s.over != nil {
 		s.over.Close()
 		s.memory.Close()

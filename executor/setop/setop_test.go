@@ -11,7 +11,7 @@ import (
 	"datapunk/sql/logical"
 )
 
-var limits = []optest.Limits{{}, {Rows: 1}, {Rows: 4}, {Rows: 50}, {Bytes: 20 << 10}}
+var limits = []optest.Limits{{}, {Rows: 1}, {Rows: 4}, {Rows: 50}, {Bytes: 20 << 10}, {Rows: 4, Helpers: 3}}
 
 // narrow keeps the first columns, so that rows repeat.
 func narrow(in *optest.Input, n int) *optest.Input {
@@ -21,7 +21,7 @@ func narrow(in *optest.Input, n int) *optest.Input {
 
 // TestSpilled: with any memory DISTINCT, INTERSECT and EXCEPT give the same rows.
 func TestSpilled(t *testing.T) {
-	spilled := int64(0)
+	spilled, helped := int64(0), 0
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 5))
 		width, few := 1+r.IntN(2), []int{2, 9, 100}[r.IntN(3)]
@@ -48,11 +48,12 @@ func TestSpilled(t *testing.T) {
 						t.Fatalf("%s, seed %d, %+v: %d rows, not %d", what, seed, l, len(got), len(want))
 					}
 				}
-				spilled += d.Counts()[what]
+				optest.Abandon(t, o)
+				spilled, helped = spilled+d.Counts()[what], helped+optest.Hired(env)
 			}
 		}
 	}
-	if spilled < 100 {
-		t.Errorf("only %d spilled", spilled)
+	if spilled < 100 || helped < 20 {
+		t.Errorf("only %d spilled, and %d had help", spilled, helped)
 	}
 }

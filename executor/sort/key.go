@@ -81,6 +81,36 @@ func (k *Key) short(v *vector.Vector, i int) uint64 {
 	return p
 }
 
+// shorts fills out with the prefixes of the first rows of a column. It tells whether they are exact: equal to another exact one only
+// where the values are equal.
+func (k *Key) shorts(out []uint64, v *vector.Vector) (exact bool) {
+	if digits, scale, scaled := v.Scaled(); scaled && len(v.Nulls) == 0 && scale <= floatDigits {
+		turn, unit := uint64(0), math.Pow10(scale)
+		if k.desc {
+			turn = ^turn
+		}
+		exact = true
+		for i, x := range digits[:len(out)] {
+			// Both numbers are whole floats, so their quotient is the nearest float.
+			out[i], exact = float(float64(x)/unit)^turn, exact && -1e15 < x && x < 1e15
+		}
+		if exact {
+			return true
+		}
+	}
+	if k.signed && len(v.Nulls) == 0 {
+		(&field{key: k, v: v}).values(out, 0)
+		return true
+	}
+	for i := range out {
+		out[i] = k.short(v, i)
+	}
+	return k.exact && len(v.Nulls) == 0
+}
+
+// floatDigits is how many decimal digits a float tells apart.
+const floatDigits = 15
+
 // Exact tells whether two values, neither null, are equal where their prefixes are.
 func (k *Key) Exact() bool { return k.exact }
 

@@ -1,6 +1,8 @@
 package sort
 
 import (
+	"math"
+
 	"datapunk/executor/spill"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -8,74 +10,104 @@ import (
 	"datapunk/types/vector"
 )
 
-// merge gives the rows of sorted runs in order: a heap of cursors, the smallest row on
-// top. Of equal rows that of the earlier run comes first.
+// source gives sorted rows block by block, then nil. A block has no selection, and lives until the next is asked for.
+type source interface {
+	Next() (*vector.Batch, error)
+}
+
+func readers(runs []*spill.Run) (list []source) {
+	for _, r := range runs {
+		list = append(list, r.NewReader())
+	}
+	return list
+}
+
+// merge gives the rows of sorted sources in order. Of equal rows that of the earlier source comes first.
+//
+// The sources play a tournament. Each match remembers its loser, so that the next row of the winner's source plays only those on its way.
 type merge struct {
 	keys    []Key
 	places  []int
-	cursors []*cursor
-	heap    []int
+	cursors []cursor
+	losers  []player // by match; the parent of match i is i/2, and place 0 has the winner of all
 	out     *vector.Batch
 	types   []*types.Type
 	from    []int32 // cursor of each row not yet copied
 	rows    []int32 // and its place in the cursor's block
 }
 
-// cursor is a place in one run.
-type cursor struct {
-	reader *spill.Reader
-	block  *vector.Batch
-	keys   []*vector.Vector
-	at     int
+// player is a cursor with the prefix of its row.
+type player struct {
 	short  uint64
+	cursor int32
 }
 
-func newMerge(s *Sorter, runs []*spill.Run) (*merge, error) {
-	m := &merge{keys: s.keys, places: s.places, types: s.types, out: vector.NewBatch(s.types, 1)}
-	for i, r := range runs {
-		c := &cursor{reader: r.NewReader(), keys: make([]*vector.Vector, len(s.places))}
-		m.cursors = append(m.cursors, c)
-		more, err := m.load(c)
-		if err != nil {
+// cursor is a place in one source.
+type cursor struct {
+	source source
+	block  *vector.Batch // nil: the source is at its end
+	keys   []*vector.Vector
+	at     int
+	shorts []uint64 // of the first key, by row
+	exact  bool     // rows of two such blocks agree in the first key where their prefixes do
+}
+
+func newMerge(s *Sorter, sources []source) (*merge, error) {
+	n := len(sources)
+	m := &merge{keys: s.keys, places: s.places, types: s.types, out: vector.NewBatch(s.types, 1), cursors: make([]cursor, n), losers: make([]player, n)}
+	winners := make([]player, 2*n)
+	for i, from := range sources {
+		m.cursors[i] = cursor{source: from, keys: make([]*vector.Vector, len(s.places))}
+		if err := m.load(&m.cursors[i]); err != nil {
 			return nil, err
 		}
-		if more {
-			m.heap = append(m.heap, i)
+		winners[n+i] = m.player(int32(i))
+	}
+	for i := n - 1; i > 0; i-- {
+		a, b := winners[2*i], winners[2*i+1]
+		if b.short < a.short || b.short == a.short && m.before(b.cursor, a.cursor) {
+			a, b = b, a
 		}
+		winners[i], m.losers[i] = a, b
 	}
-	for i := len(m.heap)/2 - 1; i >= 0; i-- {
-		m.down(i)
-	}
+	m.losers[0] = winners[1]
 	return m, nil
 }
 
 // load reads a cursor's next block.
-func (m *merge) load(c *cursor) (bool, error) {
-	b, err := c.reader.Next()
-	if b == nil || err != nil {
-		return false, err
+func (m *merge) load(c *cursor) (err error) {
+	if c.block, err = c.source.Next(); c.block == nil || err != nil {
+		c.block = nil
+		return err
 	}
-	c.block, c.at = b, 0
 	for i, p := range m.places {
-		c.keys[i] = b.Cols[p]
+		c.keys[i] = c.block.Cols[p]
 	}
-	m.abbreviate(c)
-	return true, nil
-}
-
-func (m *merge) abbreviate(c *cursor) {
+	c.at, c.shorts = 0, append(c.shorts[:0], make([]uint64, c.block.N)...)
 	if len(m.keys) > 0 {
-		c.short = m.keys[0].short(c.keys[0], c.at)
+		c.exact = m.keys[0].shorts(c.shorts, c.keys[0])
 	}
+	return nil
 }
 
-// before tells whether the row of the cursor i comes before that of j.
-func (m *merge) before(i, j int) bool {
-	a, b := m.cursors[i], m.cursors[j]
-	if a.short != b.short {
-		return a.short < b.short
+func (m *merge) player(i int32) player {
+	if c := &m.cursors[i]; c.block != nil {
+		return player{c.shorts[c.at], i}
 	}
-	for k := range m.keys {
+	return player{math.MaxUint64, i}
+}
+
+// before tells whether the row of the cursor i comes before that of j, which has the same prefix. An ended cursor comes last.
+func (m *merge) before(i, j int32) bool {
+	a, b := &m.cursors[i], &m.cursors[j]
+	if a.block == nil || b.block == nil {
+		return a.block != nil
+	}
+	k := 0
+	if a.exact && b.exact {
+		k = 1
+	}
+	for ; k < len(m.keys); k++ {
 		if c := m.keys[k].Between(a.keys[k], a.at, b.keys[k], b.at); c != 0 {
 			return c < 0
 		}
@@ -83,74 +115,55 @@ func (m *merge) before(i, j int) bool {
 	return i < j
 }
 
-func (m *merge) down(i int) {
-	for {
-		k := 2*i + 1
-		if k >= len(m.heap) {
-			return
+// replay finds the winner after the last one's cursor has moved.
+func (m *merge) replay(cursor int32) {
+	p := m.player(cursor)
+	for i := (len(m.cursors) + int(cursor)) / 2; i > 0; i /= 2 {
+		other := m.losers[i]
+		loses := -uint64(below(other.short, p.short)) // all bits or none: a branch could not be foretold
+		if other.short == p.short && m.before(other.cursor, p.cursor) {
+			loses = math.MaxUint64
 		}
-		if k+1 < len(m.heap) && m.before(m.heap[k+1], m.heap[k]) {
-			k++
-		}
-		if !m.before(m.heap[k], m.heap[i]) {
-			return
-		}
-		m.heap[i], m.heap[k] = m.heap[k], m.heap[i]
-		i = k
+		short, cursor := (p.short^other.short)&loses, (p.cursor^other.cursor)&int32(loses)
+		m.losers[i], p = player{other.short ^ short, other.cursor ^ cursor}, player{p.short ^ short, p.cursor ^ cursor}
 	}
+	m.losers[0] = p
 }
 
 // next gives up to n rows, fewer if they are wide.
 func (m *merge) next(n int) (*vector.Batch, error) {
-	if len(m.heap) == 0 {
-		return nil, nil
-	}
 	for k, c := range m.out.Cols {
 		c.Init(m.types[k], n)
 	}
 	m.out.N = 0
-	for wide := false; m.out.N+len(m.rows) < n && len(m.heap) > 0 && !wide; {
-		i := m.heap[0]
-		c := m.cursors[i]
-		m.from, m.rows = append(m.from, int32(i)), append(m.rows, int32(c.at))
-		if c.at++; c.at < c.block.N {
-			m.abbreviate(c)
-			m.down(0)
-			continue
+	for wide := false; m.out.N+len(m.rows) < n && !wide; {
+		i := m.losers[0].cursor
+		c := &m.cursors[i]
+		if c.block == nil {
+			break
 		}
-		// The block goes: copy what is wanted of it.
-		m.flush()
-		wide = m.out.HeapBytes() >= vector.MaxBytes
-		more, err := m.load(c)
-		if err != nil {
-			return nil, err
+		m.from, m.rows = append(m.from, i), append(m.rows, int32(c.at))
+		if c.at++; c.at == c.block.N { // the block goes: copy what is wanted of it
+			m.flush()
+			wide = m.out.HeapBytes() >= vector.MaxBytes
+			if err := m.load(c); err != nil {
+				return nil, err
+			}
 		}
-		if !more {
-			last := len(m.heap) - 1
-			m.heap[0] = m.heap[last]
-			m.heap = m.heap[:last]
-		}
-		m.down(0)
+		m.replay(i)
 	}
-	m.flush()
+	if m.flush(); m.out.N == 0 {
+		return nil, nil
+	}
 	return m.out, nil
 }
 
 // flush copies the rows that were chosen.
 func (m *merge) flush() {
-	if len(m.rows) == 0 {
-		return
-	}
 	for k, to := range m.out.Cols {
-		nulls := false
-		for _, c := range m.cursors {
-			nulls = nulls || c.block != nil && len(c.block.Cols[k].Nulls) > 0
-		}
-		if nulls {
-			for r, i := range m.from {
-				if m.cursors[i].block.Cols[k].Null(int(m.rows[r])) {
-					to.SetNull(m.out.N + r)
-				}
+		for r, i := range m.from {
+			if v := m.cursors[i].block.Cols[k]; len(v.Nulls) > 0 && v.Nulls.Get(int(m.rows[r])) {
+				to.SetNull(m.out.N + r)
 			}
 		}
 		switch to.Phys() {
@@ -163,14 +176,14 @@ func (m *merge) flush() {
 		case types.Int64, types.Float64:
 			collect[int64](m, to, k)
 		case types.Numeric:
-			collect[numeric.Decimal](m, to, k)
+			m.collectNumbers(to, k)
 		case types.Interval:
 			collect[datetime.Interval](m, to, k)
 		case types.TimeTZ:
 			collect[datetime.TimeTZ](m, to, k)
 		case types.Bytes:
 			for r, i := range m.from {
-				if at := m.out.N + r; !nulls || !to.Null(at) {
+				if at := m.out.N + r; !to.Null(at) {
 					to.SetBytes(at, m.cursors[i].block.Cols[k].Bytes(int(m.rows[r])))
 				}
 			}
@@ -185,5 +198,17 @@ func collect[T any](m *merge, to *vector.Vector, k int) {
 	out := vector.Of[T](to)[m.out.N:]
 	for r, i := range m.from {
 		out[r] = vector.Of[T](m.cursors[i].block.Cols[k])[m.rows[r]]
+	}
+}
+
+// collectNumbers is collect for numerics, which stay integers while they have one scale.
+func (m *merge) collectNumbers(to *vector.Vector, k int) {
+	for r, i := range m.from {
+		at, v := m.out.N+r, m.cursors[i].block.Cols[k]
+		if digits, scale, scaled := v.Scaled(); scaled {
+			to.SetScaled(at, digits[m.rows[r]], scale)
+		} else if !to.Null(at) {
+			vector.Of[numeric.Decimal](to)[at] = v.Number(int(m.rows[r]))
+		}
 	}
 }

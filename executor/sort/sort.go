@@ -98,7 +98,7 @@ func (s *Sort) Open() error {
 		s.env.Worst[s.node.Best] = s.sorter.worst
 	}
 	if s.env.Session != nil && s.pieces == nil {
-		s.sorter.Hire = s.hire
+		s.sorter.Hire, s.sorter.Drained = s.hire, s.env.Whole
 	}
 	if err := s.in.Open(); err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/optest"
 	"datapunk/internal/budget"
+	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/types"
@@ -44,12 +45,13 @@ func TestSortSpilled(t *testing.T) {
 		in := optest.Random(r, r.IntN(400), []int{1, 5, 100}[r.IntN(3)], 1)
 		n := random(r, in)
 		want := plainly(in, n)
-		for _, l := range []optest.Limits{{}, {Rows: 2}, {Rows: 5}, {Rows: 100}, {Bytes: 8 << 10}, {Bytes: 64 << 10}} {
+		for _, l := range []optest.Limits{{}, {Rows: 2}, {Rows: 5}, {Rows: 100}, {Bytes: 8 << 10}, {Bytes: 64 << 10}, {Rows: 7, Helpers: 1}, {Rows: 9, Helpers: 3}} {
 			env, _ := optest.Env(t, l)
 			s, err := New(env, n, in)
 			if err != nil {
 				t.Fatal(err)
 			}
+			optest.Abandon(t, s)
 			for range 2 {
 				if got := optest.Run(t, s, r); !slices.Equal(got, want) {
 					t.Fatalf("seed %d, %+v, %+v:\n%v\nnot\n%v", seed, n.Keys, l, got, want)
@@ -167,5 +169,42 @@ func BenchmarkSort(b *testing.B) {
 				}
 			})
 		}
+	}
+}
+
+// TestMergedNumerics: runs whose numerics have one scale, another or several are merged by their values, also where floats cannot
+// tell these apart.
+func TestMergedNumerics(t *testing.T) {
+	for seed := range uint64(20) {
+		r := rand.New(rand.NewPCG(seed, 9))
+		in := optest.Random(r, 300, 5, 1)
+		in.Rows.Cols[2] = vector.New(types.NumericType, in.Rows.N)
+		base, scales := []int64{0, 1 << 60}[seed%2], 1+int(seed/2%2)
+		for i := range in.Rows.N {
+			in.Rows.Cols[2].SetScaled(i, base+r.Int64N(40)-20, 2+i/100%scales)
+		}
+		n := &plan.Sort{Unary: plan.Unary{Base: plan.Base{Out: in.Out}, Input: in}, Keys: []plan.SortKey{{Expr: in.Column(2), Desc: seed%3 == 0}, {Expr: in.Column(0)}}}
+		env, _ := optest.Env(t, optest.Limits{Rows: 20, Helpers: 2})
+		s, err := New(env, n, in)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, want := optest.Run(t, s, r), plainly(in, n); !slices.Equal(got, want) {
+			t.Fatalf("seed %d:\n%v\nnot\n%v", seed, got, want)
+		}
+	}
+}
+
+// TestHelperFails: a helper's error is the sort's.
+func TestHelperFails(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 9))
+	in := optest.Random(r, 400, 100, 1)
+	env, _ := optest.Env(t, optest.Limits{Rows: 20, Helpers: 2, Files: 4 << 10})
+	s, err := New(env, &plan.Sort{Unary: plan.Unary{Base: plan.Base{Out: in.Out}, Input: in}, Keys: []plan.SortKey{{Expr: in.Column(0)}}}, in)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := optest.Try(s, r); err == nil || pgerr.Of(err).Code != pgerr.ConfigurationLimitExceeded {
+		t.Error(err)
 	}
 }

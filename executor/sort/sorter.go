@@ -1,6 +1,8 @@
 package sort
 
 import (
+	"slices"
+
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/types"
@@ -15,6 +17,8 @@ type Sorter struct {
 	Hire func(rows int) (workers int, release func())
 	// Interrupt, if set, ends the ordering of many rows with its error.
 	Interrupt func() error
+	// Drained: the rows are read without a pause, so that hired goroutines may be kept until Close.
+	Drained bool
 
 	space  *spill.Space
 	memory *spill.Memory
@@ -36,6 +40,10 @@ type Sorter struct {
 	runs    []*spill.Run
 	merge   *merge
 	disk    int64 // of all files
+	onDisk  bool
+	helpers []*helper
+	turn    int // runs that helpers were given
+	dismiss func()
 	out     vector.Batch
 }
 
@@ -53,7 +61,7 @@ func (s *Sorter) Add(cols []*vector.Vector, sel []int32) error {
 	for len(sel) > 0 {
 		n := s.memory.Chunk(len(sel))
 		if s.full(n) && s.rows.N > 0 {
-			relieve := s.write
+			relieve := s.spill
 			if s.limit >= 0 && s.rows.N >= 2*s.limit {
 				relieve = s.shorten
 			}
@@ -69,8 +77,10 @@ func (s *Sorter) Add(cols []*vector.Vector, sel []int32) error {
 			}
 		}
 	}
-	return s.memory.Hold(spill.Size(s.rows) + int64(s.rows.N)*orderBytes)
+	return s.hold()
 }
+
+func (s *Sorter) hold() error { return s.memory.Hold(spill.Size(s.rows) + int64(s.rows.N)*orderBytes) }
 
 // slack is how many rows are gathered at least before the best are found again: fewer, where a scan waits to hear of them.
 func (s *Sorter) slack() int {
@@ -137,7 +147,19 @@ func (s *Sorter) shorten() error {
 	return nil
 }
 
-// write makes a run of the rows in memory.
+// spill has a run made of the rows in memory.
+func (s *Sorter) spill() error {
+	if !s.onDisk {
+		s.onDisk = true
+		s.engage()
+	}
+	if s.helpers != nil {
+		return s.handOver()
+	}
+	return s.write()
+}
+
+// write makes that run.
 func (s *Sorter) write() error {
 	if s.file == nil {
 		f, err := s.space.Create(spill.Sort)
@@ -150,7 +172,7 @@ func (s *Sorter) write() error {
 		return err
 	}
 	before := s.file.Size()
-	w := s.file.NewWriter(s.types, s.memory)
+	w := s.file.NewRunWriter(s.types, s.memory)
 	if err := w.Add(s.rows.Cols, s.order); err != nil {
 		return err
 	}
@@ -172,75 +194,84 @@ func (s *Sorter) write() error {
 // Finish sorts what was added.
 func (s *Sorter) Finish() error {
 	s.left = s.limit
-	if s.file == nil {
+	if !s.onDisk {
 		err := s.sort()
 		s.scratch = nil
 		return err
 	}
 	if s.rows.N > 0 {
-		if err := s.write(); err != nil {
+		if err := s.spill(); err != nil {
 			return err
 		}
+	}
+	if err := s.collectAll(); err != nil {
+		return err
 	}
 	s.rows, s.order, s.scratch = nil, nil, nil
 	fan := s.memory.Fan()
-	if err := s.memory.Hold(int64(min(fan, len(s.runs))+2) * s.memory.Block()); err != nil {
+	if err := s.memory.Hold(int64(min(fan, len(s.runs))+2) * s.memory.RunBlock()); err != nil {
 		return err
 	}
-	for len(s.runs) > fan {
-		if err := s.pass(fan); err != nil {
+	for most := fan * max(len(s.helpers), 1); len(s.runs) > most; {
+		if err := s.pass(fan, most); err != nil {
 			return err
 		}
 	}
-	var err error
-	s.merge, err = newMerge(s, s.runs)
+	sources, err := s.sources()
+	if err == nil {
+		s.merge, err = newMerge(s, sources)
+	}
 	return err
 }
 
-// pass merges neighbouring runs into longer ones.
-func (s *Sorter) pass(fan int) error {
+// pass merges up to fan neighbouring runs into one, again and again, until most are left or each has been merged once.
+func (s *Sorter) pass(fan, most int) error {
 	to, err := s.space.Create(spill.Sort)
 	if err != nil {
 		return err
 	}
-	var longer []*spill.Run
-	for len(s.runs) > 0 {
-		n := min(fan, len(s.runs))
-		w := to.NewWriter(s.types, s.memory)
-		m, err := newMerge(s, s.runs[:n])
+	for at := 0; at < len(s.runs)-1 && len(s.runs) > most; at++ {
+		some := s.runs[at : at+min(fan, len(s.runs)-at, len(s.runs)-most+1)]
+		run, err := s.merged(some, to.NewRunWriter(s.types, s.memory))
 		if err != nil {
 			return err
 		}
-		for left := s.limit; left != 0; {
-			b, err := m.next(vector.Size)
-			if err != nil {
-				return err
-			}
-			if b == nil {
-				break
-			}
-			rows := b.N
-			if left > 0 {
-				rows = min(rows, left)
-				left -= rows
-			}
-			if err := w.Add(b.Cols, vector.Sequence(nil, rows)); err != nil {
-				return err
-			}
-		}
-		run, err := w.Finish()
-		if err != nil {
-			return err
-		}
-		longer = append(longer, run)
-		for _, r := range s.runs[:n] {
+		for _, r := range some {
 			r.Release()
 		}
-		s.runs = s.runs[n:]
+		s.runs = slices.Replace(s.runs, at, at+len(some), run)
 	}
 	s.disk = max(s.disk, to.Size())
-	s.file, s.runs = to, longer
 	return nil
+}
+
+// merged makes one run of several.
+func (s *Sorter) merged(runs []*spill.Run, w *spill.Writer) (*spill.Run, error) {
+	m, err := newMerge(s, readers(runs))
+	if err != nil {
+		return nil, err
+	}
+	for left := s.limit; left != 0; {
+		b, err := m.next(vector.Size)
+		if err == nil && s.Interrupt != nil {
+			err = s.Interrupt()
+		}
+		if err != nil {
+			return nil, err
+		}
+		if b == nil {
+			break
+		}
+		rows := b.N
+		if left > 0 {
+			rows = min(rows, left)
+			left -= rows
+		}
+		if err := w.Add(b.Cols, vector.Sequence(nil, rows)); err != nil {
+			return nil, err
+		}
+	}
+	return w.Finish()
 }
 
 // Next gives up to n rows in order, nil at the end; they live until the next call.
@@ -269,6 +300,7 @@ func (s *Sorter) Next(n int) (*vector.Batch, error) {
 
 // Close forgets the rows.
 func (s *Sorter) Close() {
+	s.letGo()
 	for _, r := range s.runs {
 		r.Release()
 	}

@@ -17,6 +17,11 @@ import (
 //	│       │                          │ bytes: rows × length (4), then the bytes │
 //	│       │                          │ numeric: AppendStorage of those not null │
 //	└───────┴──────────────────────────┴──────────────────────────────────────────┘
+//
+// Numerics of one scale have a second bit in the first byte. Their values are the scale (2), then the integers as they lie in memory.
+
+// The bits of a column's first byte.
+const hasNulls, isScaled = 1, 2
 
 var errCut = errors.New("a block of a temporary file is cut short")
 
@@ -42,6 +47,10 @@ func raw(v *vector.Vector, n int) []byte {
 	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(vector.Of[byte](v)))), n*width(v.Phys()))
 }
 
+func rawDigits(digits []int64) []byte {
+	return unsafe.Slice((*byte)(unsafe.Pointer(unsafe.SliceData(digits))), 8*len(digits))
+}
+
 // Encode appends the rows of any batch as a block. Another process of the same program reads it by Decode.
 func Encode(dst []byte, b *vector.Batch) []byte {
 	plain := &vector.Batch{N: b.Rows()}
@@ -52,19 +61,24 @@ func Encode(dst []byte, b *vector.Batch) []byte {
 		}
 		plain.Cols = append(plain.Cols, v)
 	}
-	return encode(dst, plain)
+	return encode(dst, plain, false) // the other process may be of an earlier version
 }
 
 // Decode fills b, whose columns have their types, with the n rows of a block.
 func Decode(b *vector.Batch, n int, block []byte) error { return decode(b, n, block) }
 
-// encode appends the rows of a batch, which has no selection.
-func encode(dst []byte, b *vector.Batch) []byte {
+// encode appends the rows of a batch, which has no selection. Numerics of one scale stay integers if they may.
+func encode(dst []byte, b *vector.Batch, mayScale bool) []byte {
 	for _, v := range b.Cols {
+		digits, scale, scaled := v.Scaled()
+		first := byte(0)
+		if scaled = scaled && mayScale; scaled {
+			first = isScaled
+		}
 		if !v.Nulls.Any() {
-			dst = append(dst, 0)
+			dst = append(dst, first)
 		} else {
-			dst = append(dst, 1)
+			dst = append(dst, first|hasNulls)
 			for word := range (b.N + 63) / 64 {
 				var bits uint64
 				if word < len(v.Nulls) {
@@ -89,6 +103,10 @@ func encode(dst []byte, b *vector.Batch) []byte {
 				}
 			}
 		case types.Numeric:
+			if scaled {
+				dst = append(binary.LittleEndian.AppendUint16(dst, uint16(scale)), rawDigits(digits[:b.N])...)
+				break
+			}
 			for i := range b.N {
 				if !v.Null(i) {
 					dst = vector.AppendDatum(dst, v, i)
@@ -109,7 +127,7 @@ func decode(b *vector.Batch, n int, src []byte) error {
 		if len(src) < 1 {
 			return errCut
 		}
-		nulls := src[0] != 0
+		nulls, scaled := src[0]&hasNulls != 0, src[0]&isScaled != 0
 		src = src[1:]
 		if nulls {
 			words := (n + 63) / 64
@@ -137,6 +155,13 @@ func decode(b *vector.Batch, n int, src []byte) error {
 				src = src[length:]
 			}
 		case types.Numeric:
+			if scaled {
+				if len(src) < 2+8*n {
+					return errCut
+				}
+				src = src[2+copy(rawDigits(v.Scale(int(binary.LittleEndian.Uint16(src)))[:n]), src[2:]):]
+				break
+			}
 			for i := range n {
 				if v.Null(i) {
 					continue

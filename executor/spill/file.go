@@ -1,6 +1,7 @@
 package spill
 
 import (
+	"cmp"
 	"os"
 	"slices"
 	"sync"
@@ -10,6 +11,7 @@ import (
 // File is one temporary file: blocks, one after another.
 type File struct {
 	space *Space
+	meter *Meter // or nil
 	f     *os.File
 	size  int64
 	runs  atomic.Int32 // not released
@@ -22,7 +24,8 @@ func (s *Space) Create(k Kind) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	file := &File{space: s, f: f}
+	file := &File{space: cmp.Or(s.whole, s), meter: s.meter, f: f}
+	s = file.space
 	s.opened.Lock()
 	defer s.opened.Unlock()
 	if s.open == nil {
@@ -42,6 +45,7 @@ func (f *File) append(b []byte) (int64, error) {
 		return 0, err
 	}
 	f.size += int64(len(b))
+	f.meter.add(0, int64(len(b)))
 	_, err := f.f.WriteAt(b, at)
 	return at, world("write to", "temporary file", err)
 }

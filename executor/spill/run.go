@@ -47,6 +47,13 @@ func (f *File) NewWriter(columns []*types.Type, m *Memory) *Writer {
 	return &Writer{run: &Run{file: f, types: columns}, batch: vector.NewBatch(columns, 1), target: m.Block(), rows: m.Chunk(vector.Size), buf: &f.buf}
 }
 
+// NewRunWriter begins one that is to be merged with others.
+func (f *File) NewRunWriter(columns []*types.Type, m *Memory) *Writer {
+	w := f.NewWriter(columns, m)
+	w.target = m.RunBlock()
+	return w
+}
+
 // Add copies rows.
 func (w *Writer) Add(cols []*vector.Vector, sel []int32) error {
 	for len(sel) > 0 {
@@ -67,7 +74,7 @@ func (w *Writer) flush() error {
 	if b.N == 0 {
 		return nil
 	}
-	*w.buf = encode((*w.buf)[:0], b)
+	*w.buf = encode((*w.buf)[:0], b, true)
 	at, err := w.run.file.append(*w.buf)
 	if err != nil {
 		return err

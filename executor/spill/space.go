@@ -41,6 +41,9 @@ type Space struct {
 	Rows  int
 	Files *Files
 
+	whole *Space // that has the files of a metered one
+	meter *Meter
+
 	opened sync.Mutex // several goroutines of a statement may make files
 	open   map[*File]bool
 }
@@ -50,7 +53,7 @@ func (s *Space) Sorting() *Memory {
 	if s == nil {
 		return &Memory{}
 	}
-	return &Memory{lease: s.Memory.Lease(s.WorkMem).Spare(s.Spare), rows: s.Rows}
+	return &Memory{lease: s.Memory.Lease(s.WorkMem).Spare(s.Spare), rows: s.Rows, meter: s.meter}
 }
 
 // Hashing is the memory of an operator with a hash table.
@@ -58,7 +61,7 @@ func (s *Space) Hashing() *Memory {
 	if s == nil {
 		return &Memory{}
 	}
-	return &Memory{lease: s.Memory.Lease(s.HashMem).Spare(s.Spare), rows: s.Rows}
+	return &Memory{lease: s.Memory.Lease(s.HashMem).Spare(s.Spare), rows: s.Rows, meter: s.meter}
 }
 
 // HashingFor is the memory of one whose work others may share: as in PostgreSQL, each of them brings what one may hold.
@@ -83,8 +86,10 @@ func (s *Space) Close() {
 
 // Memory is what one operator holds.
 type Memory struct {
-	lease budget.Lease
-	rows  int
+	lease   budget.Lease
+	rows    int
+	meter   *Meter // or nil
+	metered int64
 }
 
 // Full tells whether so many rows, or bytes, are more than the operator should hold.
@@ -102,6 +107,7 @@ func (m *Memory) Chunk(n int) int {
 
 // Hold says how many bytes are held now; an error is that of the statement (53200).
 func (m *Memory) Hold(bytes int64) error {
+	m.count(bytes)
 	err := m.lease.Set(bytes)
 	var e *budget.Exceeded
 	if errors.As(err, &e) {
@@ -114,7 +120,15 @@ func (m *Memory) Hold(bytes int64) error {
 func (m *Memory) Peak() int64 { return m.lease.Peak() }
 
 // Close gives the memory back.
-func (m *Memory) Close() { m.lease.Close() }
+func (m *Memory) Close() {
+	m.count(0)
+	m.lease.Close()
+}
+
+func (m *Memory) count(bytes int64) {
+	m.meter.add(bytes-m.metered, 0)
+	m.metered = bytes
+}
 
 // Bounds of a block's size. Blocks are small where memory is, since there are many
 // buffers: one for each partition, one for each run of a merge.
@@ -132,6 +146,14 @@ func (m *Memory) Block() int64 {
 	return min(max(m.lease.Limit()/blockShare, minBlock), maxBlock)
 }
 
+// RunBlock is Block for the runs of a sort. These are smaller where memory is, so that a merge can read more runs at once.
+func (m *Memory) RunBlock() int64 {
+	if m.lease.Limit() == 0 {
+		return maxBlock
+	}
+	return min(max(m.lease.Limit()/(2*maxFan), 4*minBlock), m.Block())
+}
+
 // Bounds of how many runs are read, or partitions written, at once.
 const (
 	minFan, maxFan   = 6, 256
@@ -145,7 +167,7 @@ func (m *Memory) Fan() int {
 	if m.rows > 0 {
 		return tinyFan
 	}
-	return int(min(max(m.lease.Limit()/(2*m.Block()), minFan), maxFan))
+	return int(min(max(m.lease.Limit()/(2*m.RunBlock()), minFan), maxFan))
 }
 
 // Bits is by how many bits of the hash to divide rows, of which bytes, if not 0, are all.
@@ -161,4 +183,10 @@ func (m *Memory) Bits(bytes int64) uint {
 		bits++
 	}
 	return bits
+}
+
+// Bits is by how many bits of the hash to divide an input whose table is expected to take so many bytes. The guess may be far too low.
+func (s *Space) Bits(expected float64) uint {
+	m := s.Hashing()
+	return max(m.Bits(int64(min(expected, 1<<50))), m.Bits(0))
 }

@@ -477,6 +477,8 @@ type (
 		Extra    []expr.Expr // dependent columns: any value of the group
 		// Shared tells that several goroutines may each group a part of the rows, as far as the expressions go.
 		Shared bool
+		// Rounds tells that several may each group some of the rows that have gone to disk.
+		Rounds bool
 		// Together, if not 0, is of how many columns the key of a table begins with that all keys make up, so that whole groups
 		// lie together.
 		Together int
@@ -743,7 +745,7 @@ func Layout(cols []Column) map[expr.ColumnID]int {
 
 // Grouping is the aggregation that gives the same rows in the same order.
 func (d *Distinct) Grouping() *Aggregate {
-	a := &Aggregate{Unary: d.Unary, Shared: d.Shared}
+	a := &Aggregate{Unary: d.Unary, Shared: d.Shared, Rounds: true}
 	for i, c := range d.Out { // whose collation counts, and not that of the first side of a UNION
 		a.Keys = append(a.Keys, &expr.Column{Typing: c.Typing, ID: d.Input.Output()[i].ID})
 	}

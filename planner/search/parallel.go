@@ -216,7 +216,8 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 	}
 	if n, ok := n.(*plan.Aggregate); ok {
 		extremes(n)
-		n.Shared = apart && shared(n)
+		n.Rounds = independent(n)
+		n.Shared = apart && n.Rounds && shared(n)
 		if apart && len(n.Sorted) == len(n.Keys) && independent(n) {
 			n.Together = together(n, n.Input)
 			n.Parallel = n.Together > 0
@@ -251,8 +252,8 @@ func dearCalls(list []expr.Expr) (n int) {
 	return n
 }
 
-// beforehand are conditions without the subqueries that a scan can run beforehand: these have one value, and nobody can tell when they
-// have run.
+// beforehand are conditions without the subqueries that a scan can run beforehand: these have one value, or a set of single values
+// that answers for all rows. Nobody can tell when they have run.
 func (s *Search) beforehand(conds []expr.Expr) []expr.Expr {
 	if len(s.plan.Subplans) == 0 {
 		return conds
@@ -261,14 +262,21 @@ func (s *Search) beforehand(conds []expr.Expr) []expr.Expr {
 	for i, c := range conds {
 		out[i] = expr.RewriteDown(c, func(e expr.Expr) expr.Expr {
 			sub, ok := e.(*expr.Subquery)
-			if !ok || sub.Kind == expr.Any || sub.Kind == expr.All || len(sub.Outer) > 0 {
+			if !ok || len(sub.Outer) > 0 {
 				return nil
 			}
 			p := s.plan.Subplans[sub]
 			if p == nil || len(p.Outer) > 0 {
 				return nil
 			}
-			plan.Walk(p.Root, func(n plan.Node) {
+			root := p.Root
+			if sub.Kind == expr.Any || sub.Kind == expr.All {
+				if p.Set == nil || len(p.Set.Left) != 1 || !ofRow(p.Set.Left[0]) {
+					return nil
+				}
+				root = p.Set.Root
+			}
+			plan.Walk(root, func(n plan.Node) {
 				switch n.(type) {
 				case *plan.CTEScan, *plan.WorkTable: // whose rows are also others'
 					ok = false
@@ -282,6 +290,13 @@ func (s *Search) beforehand(conds []expr.Expr) []expr.Expr {
 		})
 	}
 	return out
+}
+
+// ofRow tells a value that any goroutine can compute of a row.
+func ofRow(e expr.Expr) bool {
+	columns := map[expr.ColumnID]bool{}
+	expr.Columns(e, columns)
+	return len(columns) > 0 && anywhere([]expr.Expr{e})
 }
 
 // thin is divide for a node of whose equal rows only the first matters. Goroutines that compute its rows drop the repetitions among them.
@@ -314,7 +329,7 @@ func partitioned(n *plan.Window) bool {
 	return ok && independent(n)
 }
 
-// shared tells whether several goroutines may group the rows of an aggregation.
+// shared tells whether the order of an aggregation's rows lets several goroutines group them.
 func shared(n *plan.Aggregate) bool {
 	if len(n.Sorted) > 0 {
 		return false
@@ -324,7 +339,7 @@ func shared(n *plan.Aggregate) bool {
 			return false
 		}
 	}
-	return independent(n)
+	return true
 }
 
 // independent tells whether the expressions of a node can be computed by any goroutine.

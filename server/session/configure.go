@@ -374,11 +374,11 @@ func (s *Session) source(d *setting.Setting, value string) string {
 	key := strings.ToLower(d.Name)
 	given, ok := s.configured.values[key]
 	_, set := s.settings[key]
-	_, began := s.initial[key]
+	initial, began := s.initial[key]
 	switch {
-	case set && (s.own[key] || !began):
+	case set && (s.own[key] || !began || value != initial):
 		return "session"
-	case s.given[key] != "" && value == s.initial[key]:
+	case s.given[key] != "" && value == initial:
 		return s.given[key]
 	case ok && value == given && s.configured.lines[key].Line > 0:
 		return fromFile

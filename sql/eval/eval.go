@@ -56,6 +56,8 @@ type Subplan interface {
 	Run(fn func(*vector.Batch) (bool, error)) error
 	// Set is another way to answer the subquery, nil if there is none.
 	Set() Set
+	// Beside is the subplan for another goroutine, once its set is made. That one is never run.
+	Beside() Subplan
 }
 
 // Set is the values by which a subquery is answered without a run for each row.
@@ -64,6 +66,8 @@ type Set interface {
 	Left() []expr.Expr
 	// After is how many runs cost as much as making the set.
 	After() int
+	// Make makes the set, unless that was done before. Find does so too.
+	Make() error
 	// Find gives a negative number for each row whose keys are not there.
 	Find(keys []*vector.Vector, n int, sel []int32) ([]int32, error)
 	// Values are the answers by the numbers that Find gives; nil if being there is all.

@@ -67,14 +67,33 @@ func (c *compiler) subquery(n *expr.Subquery) (step, error) {
 	return a, nil
 }
 
-// Subqueries notes the values of the expression's subqueries, none of which may depend on a row. Each is run unless it was before.
-func (e *Eval) Subqueries(values map[*expr.Subquery]*vector.Vector) error {
+// Settled is what other goroutines need to know of some subqueries, which only the session's may run.
+type Settled struct {
+	Values map[*expr.Subquery]*vector.Vector // of those that depend on no row
+	Sets   map[*expr.Subquery]Subplan        // of ANY and ALL, whose sets are made
+}
+
+// Settle runs the expression's subqueries unless they were run before. Each has one value, or a set that answers for all rows.
+func (e *Eval) Settle(into Settled) error {
 	for _, s := range e.subqueries {
+		if len(s.inputs) > 0 {
+			if err := s.open(); err != nil {
+				return err
+			}
+			if s.set == nil {
+				return pgerr.Internal("a subquery that depends on rows has no set")
+			}
+			if err := s.set.Make(); err != nil {
+				return err
+			}
+			into.Sets[s.n] = s.plan
+			continue
+		}
 		v, err := s.eval(&vector.Batch{N: 1}, vector.Sequence(nil, 1))
 		if err != nil {
 			return err
 		}
-		values[s.n] = vector.NewConst(v, 0)
+		into.Values[s.n] = vector.NewConst(v, 0)
 	}
 	return nil
 }
@@ -389,7 +408,13 @@ func (s *subquery) look(b *vector.Batch, sel []int32) (rest []int32, failed *vec
 	if values := s.set.Values(); values != nil {
 		return s.values(values, found, sel), failed, nil
 	}
-	out := vector.Of[bool](&s.out)
+	out, all, empty, nulls := vector.Of[bool](&s.out), s.n.Kind == expr.All, s.set.Empty(), s.set.Nulls()
+	if !nulls && !slices.ContainsFunc(keys, func(v *vector.Vector) bool { return len(v.Nulls) > 0 }) {
+		for k, i := range sel {
+			out[i] = (found[k] >= 0) != all
+		}
+		return nil, failed, nil
+	}
 	for k, i := range sel {
 		null := false
 		for _, v := range keys {
@@ -397,10 +422,10 @@ func (s *subquery) look(b *vector.Batch, sel []int32) (rest []int32, failed *vec
 		}
 		there := !null && found[k] >= 0
 		switch {
-		case s.n.Kind == expr.Exists, there, s.set.Empty():
-			out[i] = there != (s.n.Kind == expr.All)
-		case !null && !s.set.Nulls():
-			out[i] = s.n.Kind == expr.All
+		case s.n.Kind == expr.Exists, there, empty:
+			out[i] = there != all
+		case !null && !nulls:
+			out[i] = all
 		case len(keys) == 1:
 			s.out.SetNull(int(i))
 		default:
