@@ -18,12 +18,18 @@ type gap struct {
 	writes     kv.Timestamp // the last to the storage, before the look
 	last       []byte       // the last key that was not there
 	rising     int          // how many such came in order
+	used       int          // keys that fell into it
+	vain       int          // looks in a row that found a gap of little use
 }
 
-// risingBefore is how many new keys in order make it worth a look.
-const risingBefore = 2
+const (
+	// risingBefore is how many new keys in order make it worth a look. Each look in vain doubles it, up to mostVain times.
+	risingBefore, mostVain = 2, 8
+	// usefulGap is how many keys a gap has to take for its look to pay.
+	usefulGap = 4
+)
 
-func (g *gap) reset() { g.end, g.last, g.rising = nil, g.last[:0], 0 }
+func (g *gap) reset() { g.end, g.last, g.rising, g.used, g.vain = nil, g.last[:0], 0, usefulGap, 0 }
 
 // has tells whether a key is certainly not there.
 func (g *gap) has(t *txn, key []byte) bool {
@@ -53,10 +59,13 @@ func (g *gap) missed(t *txn, key []byte) error {
 		g.rising = 0
 	}
 	g.last = append(g.last[:0], key...)
-	if g.rising < risingBefore {
+	if g.used >= usefulGap {
+		g.vain = 0
+	}
+	if g.rising < risingBefore<<g.vain {
 		return nil
 	}
-	g.rising = 0
+	g.rising, g.used, g.vain = 0, 0, min(g.vain+1, mostVain)
 	g.writes = t.s.db.set.Written(key)
 	g.start = append(g.start[:0], key...)
 	end, err := t.s.db.set.After(g.end[:0], key)
@@ -92,10 +101,16 @@ func (b *buffer) cut(end, from []byte) []byte {
 // latestStored is Latest without the buffer.
 func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 	if t.gap.has(t, key) {
+		t.gap.used++
 		return l, nil
 	}
 	if t.fault != nil {
 		return l, t.fault
+	}
+	if lacks, err := t.probing.lacks(t, key); err != nil {
+		return l, err
+	} else if lacks {
+		return l, t.gap.missed(t, key)
 	}
 	var f mvcc.Found
 	if t.busy || len(t.runs) > 0 {
@@ -107,8 +122,10 @@ func (t *txn) latestStored(key []byte) (l kv.Latest, err error) {
 		return l, err
 	}
 	if !f.OK {
+		t.probing.streak++
 		return l, t.gap.missed(t, key)
 	}
+	t.probing.streak = 0
 	t.seen = max(t.seen, f.TS)
 	if !f.Own {
 		t.meet(key)

@@ -56,6 +56,7 @@ func (t *txn) addRun(r run) {
 		}
 	}
 	t.runs = append(t.runs, r)
+	t.probing.close()
 }
 
 // reaches tells whether the run may have a key.

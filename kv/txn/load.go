@@ -166,6 +166,7 @@ func (l *load) finish(ctx context.Context) (err error) {
 		return nil
 	}
 	l.t.gap.reset()
+	l.t.probing.close()
 	return l.t.s.db.set.IngestLoad(ctx, runs)
 }
 
@@ -184,6 +185,7 @@ func (l *load) finishSmall() error {
 		return nil
 	}
 	l.t.gap.reset()
+	l.t.probing.close()
 	return l.t.s.db.set.WriteLoad(sorted.len(), func(i int) (k, v []byte) {
 		key, value, version := sorted.row(i)
 		return store.AppendVersion(nil, key, version, store.Committed), mvcc.AppendValue(nil, 0, value)

@@ -51,6 +51,7 @@ type txn struct {
 	// garbage: versions that a commit removes, of one key at a time.
 	garbage []mvcc.Stored
 	gap     gap
+	probing probing
 	record  *partition.Prepared // of a prepared transaction, else nil
 	log     stream.Log
 	// redone is the record that a follower redoes by the transaction, else nil. also are the XIDs of those merged with it.
@@ -653,6 +654,7 @@ func (t *txn) end(f kv.Fate) {
 		t.serial = nil
 	}
 	t.fault, t.spilling.buf = nil, buffer{}
+	t.probing.reset()
 	t.log.Discard()
 	t.buf.reset()
 	if cap(t.cmd.Installs) > partition.MaxInstall {

@@ -141,6 +141,7 @@ func (v *view) Close() {
 	}
 	v.open = false
 	v.t.pinned--
+	v.t.probing.close()
 	v.t.s.leave()
 }
 

@@ -1,0 +1,38 @@
+package mvcc
+
+import (
+	"github.com/cockroachdb/pebble/v2"
+
+	"datapunk/kv"
+	"datapunk/kv/store"
+)
+
+// Probe tells of many keys whether the store had any version of them when the probe was made. It is for one goroutine, and keeps
+// the files and memtables of that moment until it is closed.
+type Probe struct {
+	reader  *Reader
+	it      *pebble.Iterator
+	bare    []byte
+	storage kv.StorageID // to which its reading is put down
+}
+
+// NewProbe makes one; key is the first that it will be asked.
+func (r *Reader) NewProbe(key []byte) (*Probe, error) {
+	it, bare, err := r.point(key)
+	if err != nil {
+		return nil, err
+	}
+	return &Probe{reader: r, it: it, bare: bare, storage: storageOf(key)}, nil
+}
+
+// Has tells whether there is a version of a key, whoever may see it.
+func (p *Probe) Has(key []byte) (bool, error) {
+	p.bare = store.AppendBare(p.bare[:0], key)
+	return p.it.SeekPrefixGE(p.bare), store.Wrap("read", p.it.Error())
+}
+
+// Close ends it. Has has told of any error.
+func (p *Probe) Close() {
+	p.reader.touched.note(p.it, p.storage, true)
+	_ = p.it.Close()
+}
