@@ -2,6 +2,7 @@ package parser
 
 import (
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -238,8 +239,9 @@ func (p *parameters) walk(m protoreflect.Message, operand bool) {
 	if s, ok := m.Interface().(*pg.UpdateStmt); ok {
 		update = len(s.TargetList) > 0
 	}
+	sets := hasGroupingSets(m)
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		if f.Message() == nil {
+		if f.Message() == nil || sets && f.Name() != "from_clause" && f.Name() != "where_clause" {
 			return true
 		}
 		inner := operand && f.ContainingOneof() != nil || operands[f.FullName()]
@@ -259,4 +261,11 @@ func (p *parameters) walk(m protoreflect.Message, operand bool) {
 		}
 		return true
 	})
+}
+
+// hasGroupingSets tells such a SELECT. Its keys have to be spelled alike wherever they stand: a + $1 is not the key a + $2, and would
+// be computed of the key a, which is null in other rows.
+func hasGroupingSets(m protoreflect.Message) bool {
+	s, ok := m.Interface().(*pg.SelectStmt)
+	return ok && slices.ContainsFunc(s.GroupClause, func(n *pg.Node) bool { return n.GetGroupingSet() != nil })
 }
