@@ -1,6 +1,8 @@
 package eval
 
 import (
+	"slices"
+
 	"datapunk/sql/expr"
 	"datapunk/types"
 	"datapunk/types/record"
@@ -230,9 +232,7 @@ func (s *caseStep) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		if failed != nil {
 			open = before(open, failed.Row)
 		}
-		for _, i := range rows {
-			s.out.Set(int(i), v, int(i))
-		}
+		s.out.SetRows(v, rows)
 		return nil
 	}
 	for k, cond := range s.conds {
@@ -243,15 +243,18 @@ func (s *caseStep) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		if err != nil {
 			return nil, err
 		}
-		hit, rest := s.hit[:0], open[:0]
-		for _, i := range open {
-			if j := v.Index(int(i)); !v.Nulls.Get(j) && vector.Of[bool](v)[j] {
-				hit = append(hit, i)
-			} else {
-				rest = append(rest, i)
+		hit := slices.Grow(s.hit[:0], len(open))[:len(open)]
+		ones, mask, hits, rest := vector.Of[uint8](v), v.Mask(), 0, 0
+		for _, i := range open { // without a branch, which could not be foretold
+			one := int(ones[int(i)&mask])
+			if len(v.Nulls) > 0 && v.Nulls.Get(int(i)&mask) {
+				one = 0
 			}
+			hit[hits], open[rest] = i, i
+			hits, rest = hits+one, rest+1-one
 		}
-		open, s.hit = rest, hit
+		open, hit = open[:rest], hit[:hits]
+		s.hit = hit
 		if err := put(s.results[k], hit); err != nil {
 			return nil, err
 		}

@@ -434,3 +434,29 @@ func gather[T any](v *Vector, at int, src *Vector, rows []int32, mask int) {
 		}
 	}
 }
+
+// SetRows is Set for some rows, each of which takes the value that it has in src.
+func (v *Vector) SetRows(src *Vector, rows []int32) {
+	switch plain := len(src.Nulls) == 0 && len(v.Nulls) == 0; {
+	case src.Const && src.Null(0):
+		for _, i := range rows {
+			v.Nulls.Set(int(i))
+		}
+	case plain && v.phys == types.Int32:
+		setRows(Of[int32](v), Of[int32](src), rows, src.Mask())
+	case plain && v.phys == types.Int64:
+		setRows(Of[int64](v), Of[int64](src), rows, src.Mask())
+	case plain && src.form == scaled && v.Scale(int(src.scale)) != nil:
+		setRows(v.short, src.short, rows, src.Mask())
+	default:
+		for _, i := range rows {
+			v.Set(int(i), src, int(i))
+		}
+	}
+}
+
+func setRows[T int32 | int64](to, from []T, rows []int32, mask int) {
+	for _, i := range rows {
+		to[i] = from[int(i)&mask]
+	}
+}
