@@ -30,7 +30,7 @@ func (s *Table) read(n int) {
 	if s.node.Cursor != "" {
 		return
 	}
-	s.entriesRead += n
+	s.entriesRead, s.stretches.rows = s.entriesRead+n, s.stretches.rows+n
 	c := s.tally.Now()
 	c.Read += int64(n)
 	if s.node.Index != nil && s.index == nil { // the rows themselves are in the order of the key

@@ -34,41 +34,42 @@ type Table struct {
 	conds  []expr.Expr
 	sieve  // of them
 
-	spans    []kv.Span           // still to be read
-	made     []kv.Span           // all, whose memory the next ones take
-	seen     int                 // rows that were read
-	exact    index.Exact         // the index, if it finds one value of its keys by their form,
-	searched index.Searched      // or if it is searched by operators,
-	asked    [][]index.Condition // these, for each of the ranges
-	points   bool                // each span is the key of one row, its Start
-	span     kv.Span             // that the scanner reads
-	scanner  kv.Scanner
-	spare    kv.Scanner // for the next span
-	opened   int        // how often
-	resting  bool       // the spare scanner outlives Close (op.Resting)
-	rows     kv.Batch
-	segments segments
-	bitmaps  *bitmaps // nil: none answer
-	bounded  []bound  // nil: nobody has looked for them
-	raw      [][]byte // their values
-	fetching fetching
-	steady   bool // the conditions are only the server's own functions, whose calls nobody can count
-	entries  entries
-	batch    *vector.Batch
-	given    vector.Batch // batch without hidden columns
-	sel      []int32
-	key      []byte
-	held     error
-	form     []byte // by which exact looks
-	last     []byte // key of the last row read, if they were asked for singly
-	heads    heads
-	eager    bool        // more rows may be looked at than are asked for
-	ahead    []int32     // those of the batch that are still to be given
-	onIndex  columns     // those that the entries have, where others have one value
-	covered  *table.Held // reads them, or all
-	fixed    []fixed     // these
-	keyed    []keyed
-	hashes   []uint64 // scratch of theirs
+	spans     []kv.Span           // still to be read
+	made      []kv.Span           // all, whose memory the next ones take
+	seen      int                 // rows that were read
+	exact     index.Exact         // the index, if it finds one value of its keys by their form,
+	searched  index.Searched      // or if it is searched by operators,
+	asked     [][]index.Condition // these, for each of the ranges
+	points    bool                // each span is the key of one row, its Start
+	span      kv.Span             // that the scanner reads
+	scanner   kv.Scanner
+	spare     kv.Scanner // for the next span
+	opened    int        // how often
+	resting   bool       // the spare scanner outlives Close (op.Resting)
+	rows      kv.Batch
+	segments  segments
+	stretches stretches
+	bitmaps   *bitmaps // nil: none answer
+	bounded   []bound  // nil: nobody has looked for them
+	raw       [][]byte // their values
+	fetching  fetching
+	steady    bool // the conditions are only the server's own functions, whose calls nobody can count
+	entries   entries
+	batch     *vector.Batch
+	given     vector.Batch // batch without hidden columns
+	sel       []int32
+	key       []byte
+	held      error
+	form      []byte // by which exact looks
+	last      []byte // key of the last row read, if they were asked for singly
+	heads     heads
+	eager     bool        // more rows may be looked at than are asked for
+	ahead     []int32     // those of the batch that are still to be given
+	onIndex   columns     // those that the entries have, where others have one value
+	covered   *table.Held // reads them, or all
+	fixed     []fixed     // these
+	keyed     []keyed
+	hashes    []uint64 // scratch of theirs
 	// Of a scan with a plan.Scan.Whole.
 	entriesRead int
 	triedWhole  bool

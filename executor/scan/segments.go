@@ -39,8 +39,11 @@ func (s *Table) columnar() (err error) {
 		return nil
 	}
 	t := s.env.Session.Segments(n.Table, s.env.View.Snapshot())
-	if t == nil || !t.Worth(s.table.Prefix, s.spans[0]) {
+	if t == nil {
 		return nil
+	}
+	if !t.Worth(s.table.Prefix, s.spans[0]) {
+		return s.byStretches(t)
 	}
 	skips := skipping(t, s.conds)
 	s.segments.table, s.segments.needles, s.segments.asked = t, s.needles(t), 0

@@ -33,7 +33,7 @@ func (s *Table) impatient() error {
 		}
 	}
 	n := s.node
-	if work := float64(s.opened + s.entriesRead); s.triedWhole || work < n.Patience || work*wholeRows < n.Whole.Est.Rows {
+	if work := float64(s.opened + s.entriesRead); s.triedWhole || s.stretches.scan != nil || work < n.Patience || work*wholeRows < n.Whole.Est.Rows {
 		return nil
 	}
 	if s.triedWhole = true; s.env.Txn.Options().Isolation == kv.Serializable {

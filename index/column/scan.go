@@ -28,6 +28,8 @@ type Scan struct {
 	batch        kv.Batch
 	change       int // of the batch
 	over         bool
+	knows        bool     // the keys of all changed rows,
+	known        [][]byte // which are these
 	columns      []opened // by number
 	reader       kv.Scanner
 	place        []byte
@@ -75,8 +77,11 @@ func (s *Scan) Again(span kv.Span) {
 	}
 	if s.changes != nil {
 		s.changes.Close()
+		s.changes = nil
 	}
-	s.changes = s.view.Scan(span, kv.ScanOptions{Since: s.table.Since})
+	if s.over = s.unchanged(span); !s.over {
+		s.changes = s.view.Scan(span, kv.ScanOptions{Since: s.table.Since})
+	}
 }
 
 // behind cuts the prefix off.
@@ -132,8 +137,7 @@ func (s *Scan) begin(ctx context.Context) error {
 		s.row, _ = keys.find(start, 0, s.rows)
 	}
 	if to {
-		s.rows, _ = keys.find(end, 0, s.rows)
-		s.row = min(s.row, s.rows)
+		s.rows, _ = keys.find(end, s.row, s.rows)
 	}
 	return nil
 }
@@ -445,8 +449,11 @@ func (s *Scan) Extremes(ctx context.Context, column int, out *vector.Vector) (bo
 
 // Close ends the scan.
 func (s *Scan) Close() {
-	s.changes.Close()
+	if s.changes != nil {
+		s.changes.Close()
+	}
 	if s.reader != nil {
 		s.reader.Close()
 	}
+	s.changes, s.reader = nil, nil
 }

@@ -197,3 +197,37 @@ func TestSegmentsSerializable(t *testing.T) {
 		}
 	}
 }
+
+// TestStretches: a nested loop goes over to the segments for the stretches of a key, and finds the rows that have changed since, also
+// by its own transaction.
+func TestStretches(t *testing.T) {
+	c := newColumnClient(t, config.Options{})
+	c.want("", "create table sale (item int, ticket int, note text, primary key (item, ticket)) using columnar",
+		"insert into sale select g / 30 * 2, g % 30, 'note ' || g from generate_series(0, 8999) g", "vacuum analyze sale",
+		"set enable_hashjoin = off", "set enable_mergejoin = off", "prepare sold(int) as select k, ticket, note from generate_series(620, 0, -1) k, lateral (select * from sale where item = k and ticket >= $1 offset 0) s")
+	for _, changes := range [][]string{nil, {"delete from sale where item = 40 and ticket < 9", "insert into sale values (41, 5, 'new'), (-1, 0, 'first')"},
+		{"begin", "update sale set note = 'own' where item = 100 or ticket = 29 and item < 50"}} {
+		c.want("", append(changes, "reset datapunk.columnar")...)
+		c.want("Segments: read=", "explain analyze execute sold(2)")
+		if got, want := c.ask("execute sold(2)"), c.ask("set datapunk.columnar = off", "execute sold(2)"); got != want || len(got) < 100_000 {
+			t.Errorf("after %v: %d bytes, and %d of the rows", changes, len(got), len(want))
+		}
+	}
+}
+
+// TestScannedTable: a table of middling size gets segments if scans read it again and again, and else none.
+func TestScannedTable(t *testing.T) {
+	c := newColumnClient(t, config.Options{})
+	c.want("", "create table calendar as select generate_series(1, 9000) as day", "create table unread as table calendar")
+	for range 4 {
+		c.want("9000", "select count(day) from calendar")
+	}
+	c.want("", "create table load as select generate_series(1, 70000)") // after which the node looks at once
+	const segmented = "select string_agg(relname, ' ') from datapunk.segments"
+	for deadline := time.Now().Add(time.Minute); c.ask(segmented) == "" && time.Now().Before(deadline); {
+		time.Sleep(50 * time.Millisecond)
+	}
+	if got := c.ask(segmented); got != "calendar" {
+		t.Errorf("%q have segments", got)
+	}
+}

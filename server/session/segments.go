@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
+	"datapunk/executor/tally"
 	"datapunk/executor/utility"
 	"datapunk/index/column"
 	"datapunk/internal/pgerr"
@@ -101,6 +102,8 @@ func (e *Engine) SegmentStorages() []kv.StorageID { return e.segments.Storages()
 const (
 	// segmentRows is from how many rows on a table has segments without being asked for.
 	segmentRows = 2 * column.Rows
+	// A smaller table has them from scannedRows on, once scans have read it scannedTimes over: the calendar that each report joins.
+	scannedRows, scannedTimes = 8 << 10, 4
 	// segmentStale is the share of rows whose change makes new ones worth their while.
 	segmentStale = 0.1
 	// segmentRests is how many times as long as it took segments are left as they are, so that a table that changes all the time
@@ -237,12 +240,17 @@ func (e *Engine) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool
 	case wanted == "off" || rows == 0 || have != nil && int64(e.Now()) < have.Rests:
 		return false
 	case have == nil:
-		return wanted == "on" || rows >= segmentRows || e.Segmented
+		return wanted == "on" || rows >= segmentRows || rows >= scannedRows && e.scanned(snapshot, r) >= scannedTimes*rows || e.Segmented
 	case e.Segmented: // so that some of the rows are changed ones
 		return float64(e.counts.written(r.Storage)) > 2*rows
 	}
 	written := e.counts.written(r.Storage)
 	return float64(written) > segmentStale*rows || have.Merged.Load() > segmentMerged || written > 0 && int64(e.Now()) > have.Old
+}
+
+// scanned is how many rows of a table sequential scans have read.
+func (e *Engine) scanned(snapshot catalog.Snapshot, r *desc.Relation) float64 {
+	return float64(e.tally.Relation(tally.ID{Database: snapshot.Database(), Relation: r.OID}).Read)
 }
 
 // vacuumsSegments tells whether VACUUM is to bring a table's segments up to date, as it does where they were asked for.

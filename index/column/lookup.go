@@ -1,0 +1,47 @@
+package column
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/types/keycodec"
+)
+
+// mostKnown is how many changed rows a lookup keeps the keys of.
+const mostKnown = 1 << 12
+
+// NewLookup is a Scan for many short spans, each given by Again. It finds all changed rows at once, so that it need not ask the store
+// for a span without any. It is nil if they are too many. It may be used again after Close.
+func NewLookup(ctx context.Context, t *Table, view kv.View, prefix []byte) (*Scan, error) {
+	s := &Scan{table: t, view: view, prefix: prefix, knows: true}
+	changes := view.Scan(kv.Span{Start: prefix, End: keycodec.Successor(prefix)}, kv.ScanOptions{Since: t.Since})
+	defer changes.Close()
+	for len(s.known) <= mostKnown {
+		if err := changes.Next(ctx, &s.batch, mostKnown); err != nil {
+			return nil, err
+		}
+		if s.batch.Len() == 0 {
+			return s, nil
+		}
+		for i := range s.batch.Len() {
+			s.known = append(s.known, bytes.Clone(s.batch.Key(i)))
+		}
+	}
+	return nil, nil
+}
+
+// unchanged tells a span that is known to have no changed row.
+func (s *Scan) unchanged(span kv.Span) bool {
+	if !s.knows {
+		return false
+	}
+	at, _ := slices.BinarySearchFunc(s.known, span.Start, bytes.Compare)
+	return at == len(s.known) || span.End != nil && bytes.Compare(s.known[at], span.End) >= 0
+}
+
+// Stays tells whether so many bytes of each row would stay in memory once they are read.
+func (t *Table) Stays(bytes int) bool {
+	return t.cache != nil && int64(t.Rows())*int64(bytes) <= t.cache.Limit/2
+}
