@@ -204,7 +204,7 @@ func call(n *expr.Call, find Lookup) float64 {
 			if share, ok := popular(k, other, find); ok {
 				return share
 			}
-			return joined(k, other)
+			return joined(k, other, find)
 		case Equality(n) && (known || also): // values of which nothing is known are among the column's
 			if also {
 				k = other

@@ -166,24 +166,29 @@ func (c Column) bound(e expr.Expr, find Lookup) bool {
 
 // own are the conditions that compare the column with constants.
 func (c Column) own() []expr.Expr {
-	return slices.DeleteFunc(slices.Clone(c.Given), func(e expr.Expr) bool {
-		var args []expr.Expr
-		switch e := e.(type) {
-		case *expr.Call:
-			args = e.Args
-		case *expr.AnyAll:
-			args = []expr.Expr{e.Call.Args[0], e.Array}
+	return slices.DeleteFunc(slices.Clone(c.Given), func(e expr.Expr) bool { return !c.compared(e) })
+}
+
+// compared tells one of them, or a choice among several.
+func (c Column) compared(e expr.Expr) bool {
+	var args []expr.Expr
+	switch e := e.(type) {
+	case *expr.Or:
+		return !slices.ContainsFunc(e.Args, func(e expr.Expr) bool { return !c.compared(e) })
+	case *expr.Call:
+		args = e.Args
+	case *expr.AnyAll:
+		args = []expr.Expr{e.Call.Args[0], e.Array}
+	}
+	found := false
+	for _, a := range args {
+		_, constant := a.(*expr.Const)
+		n, is := column(a)
+		if found = found || is && n.ID == c.ID; !constant && !(is && n.ID == c.ID) {
+			return false
 		}
-		found := false
-		for _, a := range args {
-			_, constant := a.(*expr.Const)
-			n, is := column(a)
-			if found = found || is && n.ID == c.ID; !constant && !(is && n.ID == c.ID) {
-				return true
-			}
-		}
-		return !found
-	})
+	}
+	return found
 }
 
 // The lengths of periods in µs, and how many values parts of a date have.

@@ -1,6 +1,8 @@
 package estimate
 
 import (
+	"cmp"
+	"maps"
 	"slices"
 
 	"datapunk/catalog/stat"
@@ -11,7 +13,8 @@ import (
 
 // Joined is the share of all pairs of two sides' rows for which the conditions of a join are true.
 // Each is taken by itself, but that equalities with another table which give every column of a unique index leave
-// one row, however many values the columns have each.
+// one row, however many values the columns have each. More equalities between these two tables mostly say the same again, as that
+// of a tenant does.
 func Joined(on []expr.Expr, find Lookup) float64 {
 	s := 1.0
 	given := map[any]map[int16]equaled{} // of each table, the columns that equal others
@@ -31,7 +34,7 @@ func Joined(on []expr.Expr, find Lookup) float64 {
 				continue
 			}
 			k, ok := find(c.ID)
-			if !ok || len(k.Keys) == 0 {
+			if !ok || k.Of == nil || len(on) < 2 {
 				continue
 			}
 			if given[k.Of] == nil {
@@ -43,26 +46,47 @@ func Joined(on []expr.Expr, find Lookup) float64 {
 				partner, _ := find(other.ID)
 				with = partner.Of
 			}
-			given[k.Of][k.Number] = equaled{share, with}
+			given[k.Of][k.Number] = equaled{share, with, k.Unique}
 		}
 	}
 	if len(others) > 0 {
 		s *= All(others, find)
 	}
+	slices.SortStableFunc(first, func(a, b Column) int { return cmp.Compare(b.Rows, a.Rows) }) // whose key leaves the fewest pairs
 	for _, k := range first {
 		for _, key := range k.Keys {
 			if product, all := together(key, given[k.Of]); all {
-				return s / product / max(k.Rows, 1)
+				return s / product / max(k.Rows, 1) / repeated(key, given[k.Of])
+			}
+		}
+		for _, number := range slices.Sorted(maps.Keys(given[k.Of])) {
+			if given[k.Of][number].unique {
+				return s / repeated([]int16{number}, given[k.Of])
 			}
 		}
 	}
 	return s
 }
 
+// agreeing is the share of the rows that a key has matched, in which another pair of columns of the two tables is taken to be equal.
+const agreeing = 0.5
+
+// repeated is by how much the shares of a table's other equalities with the partner of its key are too small.
+func repeated(key []int16, given map[int16]equaled) float64 {
+	product, with := 1.0, given[key[0]].with
+	for _, number := range slices.Sorted(maps.Keys(given)) {
+		if e := given[number]; with != nil && e.with == with && e.share > 0 && !slices.Contains(key, number) {
+			product *= min(e.share/agreeing, 1)
+		}
+	}
+	return product
+}
+
 // equaled is the share of an equality, and the table that the column on its other side is of.
 type equaled struct {
-	share float64
-	with  any
+	share  float64
+	with   any
+	unique bool // the column is a key by itself
 }
 
 // together multiplies the shares of a key's columns, if all are there and equal columns of one table: the values of several
@@ -95,18 +119,7 @@ func popular(key, other Column, find Lookup) (share float64, ok bool) {
 	if met == nil {
 		return 0, false
 	}
-	var own []expr.Expr // without conditions of joins
-	for _, e := range key.Given {
-		columns, alone := map[expr.ColumnID]bool{}, true
-		expr.Columns(e, columns)
-		for id := range columns {
-			k, _ := find(id)
-			alone = alone && k.Of == key.Of
-		}
-		if alone {
-			own = append(own, e)
-		}
-	}
+	own := key.alone(find)
 	tried := min(of.N, stat.MostKeyed)
 	left, matched, rest := max(key.Rows*All(own, find), 1), 0.0, 1-of.NullFraction
 	for _, i := range met {
@@ -116,18 +129,18 @@ func popular(key, other Column, find Lookup) (share float64, ok bool) {
 		rest -= f
 	}
 	// More rows than expected may meet the conditions, so one of the others is always reckoned with.
-	matched += max(rest, 0) * min(max(left-float64(len(met)), 1)/max(max(key.Rows, Distinct(other))-float64(tried), 1), 1)
+	matched += max(rest, 0) * min(crowding(key, other, find)*max(left-float64(len(met)), 1)/max(max(key.Rows, Distinct(other))-float64(tried), 1), 1)
 	return min(max(matched, 1/other.Rows)/left, 1), true
 }
 
 // joined is the share of all pairs of two columns' rows that have one value. Common values meet each other often; what is
 // rare in both is taken to be spread evenly. Where the same was asked of both, what is left on one side has its match among what
 // is left on the other.
-func joined(a, b Column) float64 {
+func joined(a, b Column, find Lookup) float64 {
 	if a.Asked > 0 && b.Asked > 0 {
 		return min(paired(a, b)/max(a.Asked, b.Asked), 1)
 	}
-	return paired(a, b)
+	return min(paired(a, b)*crowding(a, b, find), 1)
 }
 
 func paired(a, b Column) float64 {

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
@@ -30,7 +31,7 @@ const (
 
 // eager is the cheapest of a grouped query's plan and those that group some of its tables first.
 func (s *Search) eager(q *logical.Query, node plan.Node) (plan.Node, error) {
-	if !q.Grouped || node.Estimate().Total < worthEager || q.Sets != nil || q.Volatile || len(q.Outward)+len(q.Windows)+len(q.Outer) > 0 ||
+	if !q.Grouped || node.Estimate().Total < worthEager || q.Volatile || len(q.Outward)+len(q.Windows)+len(q.Outer) > 0 ||
 		s.opts.Rough || s.again > 0 || s.apart || s.ranking || s.opts.Hints != nil || s.opts.Env == nil || s.opts.CollapseLimit == 1 || s.opts.PartitionAggregate {
 		return node, nil
 	}
@@ -69,7 +70,7 @@ type firstTables struct {
 }
 
 // groupedFirst lists what is worth trying: each table that has all which the aggregates are made of, and together all tables that
-// the groups are not made of.
+// the groups are not made of, or that do not name them. Several grouping sets may be made of the groups of all keys, which all tables together have.
 func (s *Search) groupedFirst(q *logical.Query) (list []firstTables) {
 	keys := map[expr.ColumnID]bool{}
 	for _, e := range slices.Concat(q.GroupBy, q.Dependent) {
@@ -92,9 +93,59 @@ func (s *Search) groupedFirst(q *logical.Query) (list []firstTables) {
 	if len(unkeyed) > 1 && len(unkeyed) < len(q.From) {
 		list = append(list, firstTables{tables: unkeyed})
 	}
+	if named := s.naming(q, keys); named != nil && len(q.From) > 2 && len(unkeyed) != len(q.From)-1 {
+		list = append(list, allBut(q, named))
+	}
+	if len(q.Sets) > 2 {
+		list = append(list, allBut(q, nil))
+	}
 	return slices.DeleteFunc(list, func(f firstTables) bool {
 		return !slices.ContainsFunc(f.tables, func(t *logical.TableRef) bool { return s.familyRows(t)*s.cost.HashProbe > worthEager/10 })
 	})
+}
+
+// naming is the table that has the most texts among the keys of the groups, as a customer's names and addresses are; nil if none has several.
+// To group by its key is cheaper than by these.
+func (s *Search) naming(q *logical.Query, keys map[expr.ColumnID]bool) (named *logical.TableRef) {
+	most := 1
+	for _, item := range q.From {
+		texts := 0
+		if t := rightItem(item); t != nil {
+			for _, c := range t.Cols {
+				if keys[c.ID] && c.Type.Phys == types.Bytes {
+					texts++
+				}
+			}
+			if texts > most {
+				named, most = t, texts
+			}
+		}
+	}
+	return named
+}
+
+// allBut are a query's other tables, or none if something else stands in its FROM.
+func allBut(q *logical.Query, left *logical.TableRef) (others firstTables) {
+	for _, item := range q.From {
+		if t := rightItem(item); t == nil {
+			return firstTables{}
+		} else if t != left {
+			others.tables = append(others.tables, t)
+		}
+	}
+	return others
+}
+
+// scattered tells whether the keys that one table has may be different in nearly all of its rows. The estimate of groups takes several
+// columns to depend on each other, which is no ground for a grouping that is made for its gain alone.
+func (s *Search) scattered(t *logical.TableRef, keys map[expr.ColumnID]bool) bool {
+	combinations, n := 1.0, 0
+	for _, c := range t.Cols {
+		if k := s.columns[c.ID]; keys[c.ID] && k.Stats != nil {
+			combinations, n = combinations*estimate.Distinct(k), n+1
+		}
+	}
+	return n > 1 && combinations > s.familyRows(t)
 }
 
 // familyRows is how many rows a table has with those that inherit from it, as it was planned.
@@ -173,6 +224,9 @@ func (s *Search) groupFirst(q *logical.Query, first firstTables) *logical.Query 
 			return !slices.ContainsFunc(key, func(n int16) bool { c := columnOf(t.Cols, n); return c == nil || !mentioned[c.ID] })
 		}) {
 			return nil // each row would be a group
+		}
+		if s.scattered(t, mentioned) {
+			return nil
 		}
 	}
 	if len(inner.GroupBy) == 0 { // there would be a group of no rows

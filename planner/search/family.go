@@ -156,6 +156,7 @@ func (s *Search) united(op *logical.SetOp, out []plan.Column, left, right plan.N
 	for i, c := range out {
 		larger, smaller := s.columns[left.Output()[i].ID], s.columns[right.Output()[i].ID]
 		larger.Rows, smaller.Rows = max(larger.Rows, left.Estimate().Rows), max(smaller.Rows, right.Estimate().Rows)
+		larger, smaller = s.narrowedColumn(larger), s.narrowedColumn(smaller)
 		if larger.Rows < smaller.Rows {
 			larger, smaller = smaller, larger
 		}
@@ -166,4 +167,12 @@ func (s *Search) united(op *logical.SetOp, out []plan.Column, left, right plan.N
 		stats.Distinct = estimate.Union([]float64{larger.Rows, smaller.Rows}, []float64{estimate.Distinct(larger), estimate.Distinct(smaller)})
 		s.columns[c.ID] = estimate.Column{Stats: &stats, Rows: larger.Rows + smaller.Rows, Part: true, Of: op, Env: larger.Env, ID: c.ID}
 	}
+}
+
+// narrowedColumn is what is known of a column whose own conditions have left it fewer values.
+func (s *Search) narrowedColumn(c estimate.Column) estimate.Column {
+	if c.Stats == nil || len(c.Given) == 0 {
+		return c
+	}
+	return estimate.Kept(c, c.Rows, s.find)
 }

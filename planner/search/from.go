@@ -666,6 +666,7 @@ func (s *Search) cteRef(f *logical.CTERef, conds []expr.Expr) (plan.Node, error)
 	rows := 100.0
 	if c.Root != nil {
 		rows = c.Root.Estimate().Rows
+		s.describeKept(f, c.Root)
 	}
 	scan.Est = plan.Estimate{Rows: rows, Total: rows * s.cost.KeptRow}
 	return s.filter(marked(scan, f.Mark), conds), nil
@@ -692,4 +693,15 @@ func onlyIn(e expr.Expr, side, other map[expr.ColumnID]bool) bool {
 		return side[c.ID] && !other[c.ID]
 	}
 	return mentionsAny(e, side) && !mentionsAny(e, other)
+}
+
+// describeKept notes what is known of the columns of a WITH query for one of its readers.
+func (s *Search) describeKept(f *logical.CTERef, root plan.Node) {
+	for i, c := range f.Cols {
+		if k := s.columns[root.Output()[i].ID]; k.Stats != nil {
+			k = estimate.Kept(k, root.Estimate().Rows, s.find)
+			k.Of, k.ID = f, c.ID
+			s.columns[c.ID] = k
+		}
+	}
 }

@@ -301,8 +301,22 @@ func (s *Search) part(node plan.Node) float64 {
 			sort = s.sortCost(top, s.wanted.top)
 		}
 	}
-	return est.Startup + (est.Total-est.Startup)*max(top/all, leastShare) + sort
+	return est.Startup + max((est.Total-est.Startup)*max(top/all, leastShare), stake(est)) + sort
 }
+
+// stake is what a node that begins slowly is charged at least for its first rows. To stop early is a bet that enough rows come soon. Who has
+// worked long before the first one should not bet on a plan that may take twenty times as long again.
+func stake(est *plan.Estimate) float64 {
+	if est.Startup < slowStart {
+		return 0
+	}
+	return min((est.Total-est.Startup)*lostShare, 2*est.Startup)
+}
+
+const (
+	slowStart = 50_000 // µs
+	lostShare = 0.1
+)
 
 // leastShare is the share of a node's cost that its first rows take at least, however few are wanted: there may be fewer rows than
 // estimated, or none, and then the plan that is cheaper as a whole is the better one.

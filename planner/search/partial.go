@@ -1,6 +1,7 @@
 package search
 
 import (
+	"math"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -10,6 +11,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
+	"datapunk/types/numeric"
 )
 
 // partials computes aggregates in two steps: over the rows of tables that are grouped first (eager.go), and then over these
@@ -44,6 +46,11 @@ func (p *partials) second(a *expr.Aggregate) expr.Expr {
 		return nil
 	}
 	early := !a.Distinct && len(a.Order) == 0 && p.early(a)
+	if !early && !a.Distinct && len(a.Order) == 0 && !p.optional {
+		if pivoted := p.pivoted(a); pivoted != nil {
+			return pivoted
+		}
+	}
 	switch name := a.Func.Name; {
 	case name == "min" || name == "max" || name == "bool_and" || name == "bool_or" || name == "every":
 		if !early {
@@ -68,6 +75,54 @@ func (p *partials) second(a *expr.Aggregate) expr.Expr {
 		return &expr.Call{Typing: a.Typing, Func: divide.Func, Operator: divide.OID, Form: expr.AsOperator, Args: []expr.Expr{p.sum(p.first(&sum)), p.sum(p.first(&count))}}
 	}
 	return nil
+}
+
+// pivoted is second for a sum or a count of the rows that other tables pick, as those of one column of a pivot table are picked. The
+// first step takes all rows, and the second picks among the groups. It is nil for other aggregates.
+//
+//	sum(CASE WHEN day.name = 'Sunday' THEN sale.amount END)
+//	sum(CASE WHEN day.name = 'Sunday' THEN sums.amount END)
+func (p *partials) pivoted(a *expr.Aggregate) expr.Expr {
+	if name := a.Func.Name; name != "count" && (name != "sum" || a.T != types.Int8 && a.T != types.NumericType) {
+		return nil
+	}
+	all := *a
+	all.Filter = nil
+	first := func(args ...expr.Expr) expr.Expr {
+		part := all
+		if part.Args = args; len(args) == 1 && expr.IsNullConst(args[0]) {
+			return expr.NullConst(a.T)
+		}
+		if !p.early(&part) {
+			return nil
+		}
+		return p.first(&part)
+	}
+	var each expr.Expr
+	if choice, ok := onlyCase(a.Args); ok {
+		picked := &expr.Case{Typing: a.Typing, Arg: choice.Arg, Else: first(choice.Else)}
+		for _, w := range choice.Whens {
+			picked.Whens = append(picked.Whens, expr.When{Cond: w.Cond, Result: first(w.Result)})
+		}
+		if picked.Else == nil || slices.ContainsFunc(picked.Whens, func(w expr.When) bool { return w.Result == nil }) {
+			return nil
+		}
+		each = picked
+	} else if each = first(a.Args...); each == nil {
+		return nil
+	}
+	sum := p.sum(each).(*expr.Aggregate)
+	if sum.Filter = a.Filter; a.Func.Name == "sum" {
+		return p.as(a.T, sum)
+	}
+	return &expr.Coalesce{Typing: a.Typing, Args: []expr.Expr{p.as(types.Int8, sum), expr.NewConst(types.Int8, int64(0))}}
+}
+
+func onlyCase(args []expr.Expr) (choice *expr.Case, ok bool) {
+	if len(args) == 1 {
+		choice, ok = args[0].(*expr.Case)
+	}
+	return choice, ok
 }
 
 // countValues is count(x) in pg_proc.
@@ -97,6 +152,9 @@ func harmless(e expr.Expr) bool {
 	switch n := e.(type) {
 	case *expr.Case, *expr.Coalesce, *expr.And, *expr.Or, *expr.Not:
 	case *expr.Call:
+		if n.Func.OID < desc.FirstUser && n.Func.Source == "numeric_div" {
+			return divides(n.Args[1]) && harmless(n.Args[0])
+		}
 		if n.Func.OID >= desc.FirstUser || !slices.Contains([]string{"numeric_add", "numeric_sub", "numeric_mul", "int2_numeric", "int4_numeric", "int8_numeric"}, n.Func.Source) {
 			return eval.Quiet(e)
 		}
@@ -106,6 +164,15 @@ func harmless(e expr.Expr) bool {
 	ok := true
 	expr.Children(e, func(e expr.Expr) { ok = ok && harmless(e) })
 	return ok
+}
+
+// divides tells a constant by which any numeric can be divided.
+func divides(e expr.Expr) bool {
+	if c, ok := e.(*expr.Const); ok && c.T == types.NumericType && !c.Value.Null(0) {
+		return c.Value.Number(0).Abs().Cmp(numeric.One) >= 0
+	}
+	by, ok := constant(e)
+	return ok && math.Abs(by) >= 1
 }
 
 // first adds an aggregate to the first grouping, and gives its column.

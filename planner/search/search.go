@@ -392,7 +392,7 @@ func (s *Search) with(q *logical.Query) error {
 		if c.Recursive {
 			root, err = s.recursive(c)
 		} else {
-			root, err = s.query(c.Query)
+			root, err = s.query(rewrite.Wanted(c, q))
 		}
 		if err != nil {
 			return err

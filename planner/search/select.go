@@ -398,6 +398,9 @@ func (s *Search) group(q *logical.Query, in plan.Node, targets []logical.Target,
 		groups *= float64(len(q.Sets)) / 2
 	}
 	total := est.Total + s.cost.Aggregate(est.Rows, groups, len(a.Keys), len(a.Calls))
+	if more := len(q.Sets) - 1; more > 0 { // each row goes into a group of each set
+		total += float64(more) * s.cost.Aggregate(est.Rows, 0, len(a.Keys)/2, len(a.Calls))
+	}
 	a.Est = plan.Estimate{Rows: math.Max(1, groups), Startup: total, Total: total}
 	if len(a.Keys) > 0 && len(a.Sorted) == len(a.Keys) {
 		a.Est.Startup = est.Startup

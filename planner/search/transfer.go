@@ -120,9 +120,13 @@ func narrow(n plan.Node, column expr.ColumnID, f *plan.KeyFilter) bool {
 			return through(n.Keys, n.Out[:len(n.Keys)], n.Input, column, f)
 		}
 	case *plan.Append:
-		some := false
-		for _, i := range n.List {
-			some = n.Family && narrow(i, column, f) || some
+		some, place := false, slices.IndexFunc(n.Out, func(c plan.Column) bool { return c.ID == column })
+		for _, in := range n.List {
+			if n.Family {
+				some = narrow(in, column, f) || some
+			} else if place >= 0 && in.Output()[place].T == n.Out[place].T { // the arms of a UNION ALL have columns of their own
+				some = narrow(in, in.Output()[place].ID, f) || some
+			}
 		}
 		return some
 	case *plan.Join:

@@ -12,3 +12,6 @@ EXPLAIN (COSTS OFF) SELECT town, sum(coalesce(amount, 1)) FROM customer c LEFT J
 EXPLAIN (COSTS OFF) SELECT town, sum(weight) FROM customer c JOIN sale s ON s.customer = c.id GROUP BY town;
 EXPLAIN (COSTS OFF) SELECT town, sum(100 / s.customer) FROM customer c JOIN sale s ON s.customer = c.id GROUP BY town;
 EXPLAIN (COSTS OFF) SELECT loose::text, count(*) FROM customer c JOIN sale s ON s.loose = c.id GROUP BY 1;
+EXPLAIN (COSTS OFF) SELECT name, sum(CASE WHEN town = 'town 1' THEN price / 2 END), count(*) FILTER (WHERE town IS NULL) FROM customer c JOIN sale s ON s.customer = c.id GROUP BY name;
+EXPLAIN (COSTS OFF) SELECT town, name, sum(price) FROM customer c JOIN sale s ON s.customer = c.id GROUP BY ROLLUP (town, name);
+EXPLAIN (COSTS OFF) SELECT customer, amount, count(*) FROM sale GROUP BY CUBE (customer, amount);

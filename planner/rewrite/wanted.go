@@ -1,0 +1,141 @@
+package rewrite
+
+import (
+	"slices"
+
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+)
+
+// Wanted is a WITH query of several readers without the rows that none of them wants. That is known of a column which each reader compares
+// with constants. in is the query that the WITH clause belongs to.
+//
+//	WITH w AS (SELECT year, sum(x) FROM t GROUP BY year) SELECT … FROM w a, w b WHERE a.year = 2001 AND b.year = 2002
+//	WITH w AS (SELECT year, sum(x) FROM t WHERE year = 2001 OR year = 2002 GROUP BY year) SELECT …
+//
+// MATERIALIZED keeps conditions out, as in PostgreSQL.
+func Wanted(c *logical.CTE, in *logical.Query) *logical.Query {
+	if c.Recursive || c.Changes || c.Materialized > 0 || c.Query.Volatile || len(c.Query.Locks) > 0 {
+		return c.Query
+	}
+	r := readers{of: c}
+	if r.query(in); len(r.list) != c.References {
+		return c.Query
+	}
+	var conds []expr.Expr
+	for place := range r.list[0].Cols {
+		if either := r.either(place); either != nil {
+			conds = append(conds, either)
+		}
+	}
+	q, _ := Push(c.Query, r.list[0].Cols, conds) // the readers test all that they did
+	return q
+}
+
+// readers are those of one WITH query.
+type readers struct {
+	of   *logical.CTE
+	list []reader
+}
+
+// reader is one with the conditions that a row has to meet to be of any use to it.
+type reader struct {
+	*logical.CTERef
+	conds []expr.Expr
+}
+
+func (r *readers) query(q *logical.Query) {
+	var where []expr.Expr
+	if q.Change == nil {
+		where = expr.Conjuncts(q.Where)
+	}
+	for _, f := range q.From {
+		r.item(f, where)
+	}
+	Expressions(q, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if sub, ok := e.(*expr.Subquery); ok {
+				r.query(sub.Query.(*logical.Query))
+			}
+			return true
+		})
+	}, r.query)
+}
+
+// item goes down the joins. What is asked above an outer join says nothing of the rows that it may leave out, and its ON nothing of the others.
+func (r *readers) item(item logical.FromItem, conds []expr.Expr) {
+	switch f := item.(type) {
+	case *logical.CTERef:
+		if f.CTE == r.of {
+			r.list = append(r.list, reader{f, conds})
+		}
+	case *logical.Join:
+		var left, right []expr.Expr
+		switch on := expr.Conjuncts(f.On); f.Kind {
+		case logical.Inner:
+			left = slices.Concat(conds, on)
+			right = left
+		case logical.Left:
+			left, right = conds, on
+		case logical.Right:
+			left, right = on, conds
+		}
+		r.item(f.Left, left)
+		r.item(f.Right, right)
+	}
+}
+
+// either is what one reader or another asks of a column, said of the first reader's. It is nil if one asks nothing.
+func (r *readers) either(place int) expr.Expr {
+	first := r.list[0].Cols[place]
+	var list []expr.Expr
+	for _, reader := range r.list {
+		var own []expr.Expr
+		for _, c := range reader.conds {
+			if comparesWithConstants(c, reader.Cols[place].ID) {
+				own = append(own, expr.RewriteDown(c, func(e expr.Expr) expr.Expr {
+					if column, ok := e.(*expr.Column); ok {
+						return &expr.Column{Typing: column.Typing, ID: first.ID, Name: first.Name}
+					}
+					return nil
+				}))
+			}
+		}
+		asked := expr.Conjoin(own)
+		if asked == nil {
+			return nil
+		}
+		if !slices.ContainsFunc(list, func(e expr.Expr) bool { return expr.Equal(e, asked) }) {
+			list = append(list, asked)
+		}
+	}
+	if len(list) == 1 {
+		return list[0]
+	}
+	return &expr.Or{Typing: expr.Bool(), Args: list}
+}
+
+// comparesWithConstants tells such a condition on a column, which fails for no row.
+func comparesWithConstants(e expr.Expr, id expr.ColumnID) bool {
+	var call *expr.Call
+	var args []expr.Expr
+	switch n := e.(type) {
+	case *expr.Call:
+		call, args = n, n.Args
+	case *expr.AnyAll:
+		call, args = n.Call, []expr.Expr{n.Call.Args[0], n.Array}
+	default:
+		return false
+	}
+	own := func(e expr.Expr) bool {
+		if cast, ok := e.(*expr.Cast); ok && cast.Method == expr.Relabel {
+			e = cast.Arg
+		}
+		c, ok := e.(*expr.Column)
+		return ok && c.ID == id
+	}
+	constant := func(e expr.Expr) bool {
+		return !expr.Mentions(e, func(expr.ColumnID) bool { return true }) && !expr.HasSubquery(e) && !Volatile(e)
+	}
+	return call.Operator != 0 && call.Func.Leakproof && len(args) == 2 && (own(args[0]) && constant(args[1]) || constant(args[0]) && own(args[1]))
+}

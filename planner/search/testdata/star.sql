@@ -1,0 +1,12 @@
+CREATE TABLE calendar (id int PRIMARY KEY, year int, weekday int);
+CREATE TABLE sale (id int PRIMARY KEY, day int, shop int);
+CREATE TABLE refund (sale int, shop int);
+INSERT INTO calendar SELECT g, 2000 + g / 100, g % 7 FROM generate_series(0, 3999) g;
+INSERT INTO sale SELECT g, 1000 + g * 7 % 200, g % 50 FROM generate_series(1, 4000) g;
+INSERT INTO refund SELECT g, g % 50 FROM generate_series(1, 4000, 4) g;
+ANALYZE;
+EXPLAIN SELECT sale.id FROM sale JOIN calendar c ON c.id = day WHERE year = 2010;
+EXPLAIN SELECT sale.id FROM sale JOIN calendar c ON c.id = day WHERE weekday = 3;
+EXPLAIN SELECT day FROM sale s JOIN refund r ON r.sale = s.id AND r.shop = s.shop;
+EXPLAIN (COSTS OFF) WITH w AS (SELECT shop, day, count(*) FROM sale GROUP BY 1, 2) SELECT * FROM w a JOIN w b USING (day) WHERE a.shop = 1 AND b.shop IN (2, 3) AND a.count > 1;
+EXPLAIN (COSTS OFF) WITH w AS MATERIALIZED (SELECT shop, day FROM sale) SELECT * FROM w a JOIN w b USING (day) WHERE a.shop = 1 AND b.shop = 2;
