@@ -156,7 +156,7 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 	case *plan.Sort:
 		return sort.New(b.Env, n, in)
 	case *plan.Sample:
-		if n.Method != nil {
+		if n.Rows != nil {
 			return flow.NewCounted(b.Env, n, in)
 		}
 		return flow.NewSample(b.Env, n, in)

@@ -31,7 +31,7 @@ func (s *Counted) Open() error {
 	if err != nil {
 		return err
 	}
-	if s.wanted, err = s.node.Method.Impl.Sample(vector.Of[int64](v)[0]); err != nil || s.wanted == 0 {
+	if s.wanted, err = s.node.Rows(vector.Of[int64](v)[0]); err != nil || s.wanted == 0 {
 		return err
 	}
 	if err := s.in.Open(); err != nil {

@@ -421,8 +421,8 @@ func (m *maker) describe(n *Node, p plan.Node) {
 		method := "bernoulli"
 		if x.System {
 			method = "system"
-		} else if x.Method != nil {
-			method = x.Method.Name
+		} else if x.Method != "" {
+			method = x.Method
 		}
 		text := method + " (" + m.text(x.Size) + ")"
 		if x.Seed != nil {

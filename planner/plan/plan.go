@@ -16,7 +16,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/planner/cost"
 	"datapunk/sql/expr"
-	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/prune"
 	"datapunk/types"
@@ -451,11 +450,12 @@ type (
 	// Sample is TABLESAMPLE of a scan.
 	Sample struct {
 		Unary
-		System bool           // whole blocks
-		Row    expr.ColumnID  // ctid
-		Method *function.Func // of an extension, or nil
-		Size   expr.Expr      // see logical.Sample
-		Seed   expr.Expr      // double precision, or nil
+		System bool                            // whole blocks
+		Row    expr.ColumnID                   // ctid
+		Method string                          // of an extension, or empty
+		Rows   func(size int64) (int64, error) // that it takes
+		Size   expr.Expr                       // see logical.Sample
+		Seed   expr.Expr                       // double precision, or nil
 	}
 
 	// Unique drops adjacent duplicates of an input sorted by Keys.

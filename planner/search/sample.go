@@ -19,7 +19,10 @@ func (s *Search) sampled(f *logical.TableRef, conds []expr.Expr) (plan.Node, err
 	if err != nil {
 		return nil, err
 	}
-	n := &plan.Sample{Unary: plan.Unary{Input: node}, System: f.Sample.System, Method: f.Sample.Method, Row: rowPlace(f)}
+	n := &plan.Sample{Unary: plan.Unary{Input: node}, System: f.Sample.System, Row: rowPlace(f)}
+	if m := f.Sample.Method; m != nil {
+		n.Method, n.Rows = m.Name, m.Impl.Sample
+	}
 	if n.Size, err = s.expression(f.Sample.Size); err != nil {
 		return nil, err
 	}
@@ -27,7 +30,7 @@ func (s *Search) sampled(f *logical.TableRef, conds []expr.Expr) (plan.Node, err
 		return nil, err
 	}
 	n.Out, n.Est = node.Output(), *node.Estimate()
-	if size, ok := constant(n.Size); ok && n.Method != nil {
+	if size, ok := constant(n.Size); ok && n.Rows != nil {
 		n.Est.Rows = max(1, min(n.Est.Rows, size))
 	} else if ok {
 		n.Est.Rows = max(1, n.Est.Rows*size/100)
