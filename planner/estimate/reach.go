@@ -27,7 +27,7 @@ func crowding(key, other Column, find Lookup) float64 {
 	if !key.Unique {
 		key, other = other, key
 	}
-	if !key.Unique || len(key.Given) == 0 || key.Asked > 0 || !inOrder(key.Stats) || other.Stats == nil || other.Part || key.Stats.B < 2 ||
+	if !key.Unique || key.Of == other.Of || len(key.Given) == 0 || key.Asked > 0 || !inOrder(key.Stats) || other.Stats == nil || other.Part || key.Stats.B < 2 ||
 		Distinct(other) >= shortReach*key.Rows {
 		return 1
 	}

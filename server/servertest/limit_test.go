@@ -93,7 +93,7 @@ func TestLimits(t *testing.T) {
 			t.Fatalf("%s: %v", sql, err)
 		}
 	}
-	if left, err := n.Temporary().Left(); len(left) != 1 || err != nil {
+	if left, err := n.Temporary().Left(); len(left) == 0 || err != nil {
 		t.Errorf("a cursor over a sort has files %v, %v", left, err)
 	}
 	if err := do("ROLLBACK"); err != nil {

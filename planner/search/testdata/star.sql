@@ -10,3 +10,4 @@ EXPLAIN SELECT sale.id FROM sale JOIN calendar c ON c.id = day WHERE weekday = 3
 EXPLAIN SELECT day FROM sale s JOIN refund r ON r.sale = s.id AND r.shop = s.shop;
 EXPLAIN (COSTS OFF) WITH w AS (SELECT shop, day, count(*) FROM sale GROUP BY 1, 2) SELECT * FROM w a JOIN w b USING (day) WHERE a.shop = 1 AND b.shop IN (2, 3) AND a.count > 1;
 EXPLAIN (COSTS OFF) WITH w AS MATERIALIZED (SELECT shop, day FROM sale) SELECT * FROM w a JOIN w b USING (day) WHERE a.shop = 1 AND b.shop = 2;
+EXPLAIN SELECT id FROM calendar WHERE id = year AND year < 2010;
