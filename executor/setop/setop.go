@@ -177,6 +177,9 @@ func (s *SetOp) again() (more bool, err error) {
 	}
 	if s.others != nil {
 		s.reset()
+		if err := s.memory.Hold(0); err != nil { // the helpers hold the rows from here on
+			return false, err
+		}
 		return true, s.others.Start(s.over, s.node.Out, s.helper)
 	}
 	if more, err := s.over.Next(); !more || err != nil {
