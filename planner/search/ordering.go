@@ -305,7 +305,7 @@ func (s *Search) part(node plan.Node) float64 {
 }
 
 // stake is what a node that begins slowly is charged at least for its first rows. To stop early is a bet that enough rows come soon. Who has
-// worked long before the first one should not bet on a plan that may take twenty times as long again.
+// worked long before the first one should not bet on a plan that may take many times as long again.
 func stake(est *plan.Estimate) float64 {
 	if est.Startup < slowStart {
 		return 0
