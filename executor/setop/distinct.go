@@ -92,6 +92,9 @@ func (d *Distinct) again() (more bool, err error) {
 	}
 	d.ended, d.full = true, false
 	if d.seen.Reset(); d.others != nil {
+		if err := d.memory.Hold(0); err != nil { // the helpers hold the rows from here on
+			return false, err
+		}
 		return true, d.others.Start(d.over, d.node.Out, d.helper)
 	}
 	return d.over.Next()
