@@ -50,7 +50,7 @@ test-rare:
 		printf '%s\n' "$$said" | grep -oE '^ok.*|(statements|spilled|overtaken|splits): .*'
 
 test-invariants:
-	$(GO) test -tags invariants -run '$(CHECKED)' ./server/servertest
+	$(GO) test -tags invariants -run '^TestLogic$$|$(CHECKED)' ./server/servertest
 
 long: ## run the random tests of transactions with all their rounds: crashes, and play against a model; and testdata/logic through the stream, and on three nodes
 	$(GO) test ./kv/txn -long
