@@ -395,7 +395,13 @@ type ScanOptions struct {
 	// Since, if not 0, leaves out what had been committed by then. Rows deleted later come with an empty value (Remember).
 	// It costs about what has changed, not what there is. Not with Reverse.
 	Since Timestamp
+	// Sieve, if not nil, tells the keys that the reader has a use for. The scan gives the others too, but a Serializable
+	// transaction does not depend on who writes them.
+	Sieve Sieve
 }
+
+// Sieve tells keys apart. It is comparable, does not change, and may be asked by any goroutine.
+type Sieve interface{ Passes(key []byte) bool }
 
 // Scanner fills batches. It must be closed.
 type Scanner interface {

@@ -120,7 +120,11 @@ func (x *extents) Search(r index.Reading, lists [][]index.Condition) kv.Scanner 
 	if len(spans) == 0 {
 		return nil
 	}
-	return &leaping{open: r.Open, spans: spans, each: r.Each}
+	l := &leaping{open: r.Open, spans: spans, each: r.Each}
+	if r.Each {
+		l.sieve = sieveOf(spans)
+	}
+	return l
 }
 
 // span is a part of the index.

@@ -3,6 +3,8 @@ package extent
 import (
 	"bytes"
 	"context"
+	"slices"
+	"sort"
 
 	"datapunk/kv"
 )
@@ -16,7 +18,25 @@ type leaping struct {
 	spans []span // left, in their order and apart
 	few   int    // rows to be read at once, 0: from where the next span begins
 	each  bool
+	sieve kv.Sieve // or nil
 	rows  kv.Batch
+}
+
+// sieve is the spans of a search. Between the corners of a rectangle lies much that is outside of it.
+type sieve struct{ spans []span }
+
+// sieveOf is nil if all keys of the spans are wanted.
+func sieveOf(spans []span) kv.Sieve {
+	if !slices.ContainsFunc(spans, func(s span) bool { return s.stretch.Plane() }) {
+		return nil
+	}
+	return &sieve{spans}
+}
+
+// Passes is that of kv.Sieve.
+func (v *sieve) Passes(key []byte) bool {
+	i := sort.Search(len(v.spans), func(i int) bool { return v.spans[i].End == nil || bytes.Compare(key, v.spans[i].End) < 0 })
+	return i < len(v.spans) && bytes.Compare(key, v.spans[i].Start) >= 0 && v.spans[i].stretch.Has(key[len(v.spans[i].before):])
 }
 
 // fewest rows are read where it is not known whether they are wanted.
@@ -34,7 +54,7 @@ func (l *leaping) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 			}
 			if rest := (kv.Span{Start: l.spans[0].Start, End: l.spans[last].End}); l.in == nil || !l.in.Again(rest) {
 				l.Close()
-				l.in = l.open(rest, kv.ScanOptions{Limit: l.few})
+				l.in = l.open(rest, kv.ScanOptions{Limit: l.few, Sieve: l.sieve})
 			}
 		}
 		if err := l.in.Next(ctx, &l.rows, min(l.few, limit)); err != nil {

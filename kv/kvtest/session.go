@@ -502,7 +502,7 @@ func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
 		return bytes.Clone(w.value), !w.deleted, nil
 	}
 	if v.t.serial != nil {
-		if err := v.t.serial.Read(key, append(key[:len(key):len(key)], 0)); err != nil {
+		if err := v.t.serial.Read(key, append(key[:len(key):len(key)], 0), nil); err != nil {
 			return nil, false, err
 		}
 	}
@@ -598,7 +598,7 @@ func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
 	}
 	if !s.begun {
 		if s.t.serial != nil && s.command != noLimit {
-			if err := s.t.serial.Read(s.span.Start, s.span.End); err != nil {
+			if err := s.t.serial.Read(s.span.Start, s.span.End, nil); err != nil {
 				return err
 			}
 		}

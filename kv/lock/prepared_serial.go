@@ -18,6 +18,7 @@ func (x *Serial) Leave(id kv.SessionID) {
 func (x *Serial) Append(dst []byte) []byte {
 	x.s.mu.Lock()
 	defer x.s.mu.Unlock()
+	x.dropSieves()
 	for written, sets := range []map[uint32]spans{x.reads, x.writes} {
 		for _, set := range sets {
 			for _, span := range set {

@@ -1,7 +1,6 @@
 package lock
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"sync"
@@ -47,6 +46,7 @@ type Serial struct {
 	readOnly bool
 
 	reads, writes map[uint32]spans // by storage
+	sifted        []sifted         // further reads
 	in, out       map[*Serial]bool // edges from those that come before, and to those after
 	vague         bool             // writes has keys that were not written
 	doomed        bool
@@ -136,8 +136,8 @@ func (x *Serial) decide() {
 	}
 }
 
-// Read notes that the keys from start to end were read.
-func (x *Serial) Read(start, end []byte) error {
+// Read notes that the keys from start to end were read: all of them, or those that a sieve lets pass.
+func (x *Serial) Read(start, end []byte, sieve kv.Sieve) error {
 	x.s.mu.Lock()
 	defer x.s.mu.Unlock()
 	if x.safe {
@@ -147,11 +147,9 @@ func (x *Serial) Read(start, end []byte) error {
 		return dependent("Canceled on identification as a pivot, during conflict out checking.")
 	}
 	storage := binary.BigEndian.Uint32(start)
-	set := x.reads[storage]
-	set.add(start, end)
-	x.reads[storage] = set
+	sieve = x.noteRead(start, end, sieve)
 	for w := range x.s.list {
-		if w != x && !x.sees(w) && !w.sees(x) && w.writes[storage].meets(start, end) && !between(x, w, storage, start, end) {
+		if w != x && !x.sees(w) && !w.sees(x) && w.hasWritten(storage, start, end, sieve) && !between(x, w, storage, start, end) {
 			if err := depend(x, w, x); err != nil {
 				return err
 			}
@@ -173,7 +171,7 @@ func (x *Serial) Write(key []byte) error {
 	x.vague = set.add(key, end) || x.vague
 	x.writes[storage] = set
 	for r := range x.s.list {
-		if r != x && !x.sees(r) && !r.sees(x) && r.reads[storage].meets(key, end) && !between(r, x, storage, key, end) {
+		if r != x && !x.sees(r) && !r.sees(x) && r.hasRead(storage, key, end) && !between(r, x, storage, key, end) {
 			if err := depend(r, x, x); err != nil {
 				return err
 			}
@@ -186,11 +184,8 @@ func (x *Serial) Write(key []byte) error {
 // writer did, which saw it: then the edges are to that one, and from it to the writer.
 // A vague side may be two transactions in one, with two snapshots: nothing is left out for it.
 func between(reader, writer *Serial, storage uint32, key, end []byte) bool {
-	if reader.vague || writer.vague {
+	if reader.vague || writer.vague || !oneKey(key, end) {
 		return false
-	}
-	if len(end) != len(key)+1 || !bytes.HasPrefix(end, key) || end[len(key)] != 0 {
-		return false // not one key
 	}
 	for w := range reader.s.list {
 		if w != writer && w != reader && !w.vague && writer.sees(w) && !reader.sees(w) && w.writes[storage].meets(key, end) {
@@ -355,6 +350,7 @@ func (s *Serials) forget(x *Serial) {
 
 // absorb makes one of two that have committed, which meets all that either does.
 func (x *Serial) absorb(other *Serial) {
+	other.dropSieves()
 	for _, sets := range [][2]map[uint32]spans{{x.reads, other.reads}, {x.writes, other.writes}} {
 		for storage, set := range sets[1] {
 			own := sets[0][storage]

@@ -37,7 +37,7 @@ func TestAbsorbedBeforeReader(t *testing.T) {
 	for n := range 2 * maxSerials {
 		writer(2 + 2*n) // no neighbours, whose spans would be joined with that of 1
 	}
-	err := pivot.Read(key(0), key(1))
+	err := pivot.Read(key(0), key(1), nil)
 	if err == nil {
 		err = pivot.Write(key(1))
 	}
@@ -45,7 +45,7 @@ func TestAbsorbedBeforeReader(t *testing.T) {
 		err = commit(pivot)
 	}
 	if err == nil {
-		err = reader.Read(key(1), key(2))
+		err = reader.Read(key(1), key(2), nil)
 	}
 	if err == nil {
 		t.Error("the reader sees the first without the pivot, which did not see the first: no order explains it")

@@ -53,3 +53,8 @@ func (s spans) meets(start, end []byte) bool {
 	i := sort.Search(len(s), func(i int) bool { return bytes.Compare(s[i].End, start) > 0 })
 	return i < len(s) && bytes.Compare(s[i].Start, end) < 0
 }
+
+// oneKey tells whether start is the only key before end.
+func oneKey(start, end []byte) bool {
+	return len(end) == len(start)+1 && bytes.HasPrefix(end, start) && end[len(start)] == 0
+}

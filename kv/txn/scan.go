@@ -113,7 +113,7 @@ func (s *scanner) tell(batch *kv.Batch) error {
 	if bytes.Compare(from, to) >= 0 {
 		return nil
 	}
-	return s.serial.Read(from, to)
+	return s.serial.Read(from, to, s.opts.Sieve)
 }
 
 // fill is the fast path: the store alone. end tells that there are no more rows in it.

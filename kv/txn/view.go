@@ -50,7 +50,7 @@ func (v *view) Get(ctx context.Context, key []byte) ([]byte, bool, error) {
 		return cloneBytes(b.value(o)), true, nil
 	}
 	if t.serial != nil {
-		if err := t.serial.Read(key, append(key[:len(key):len(key)], 0)); err != nil {
+		if err := t.serial.Read(key, append(key[:len(key):len(key)], 0), nil); err != nil {
 			return nil, false, err
 		}
 	}

@@ -184,6 +184,9 @@ func (s *Stretch) Cut() []Stretch {
 	return out
 }
 
+// Plane tells that the stretch has forms which are not of the region.
+func (s *Stretch) Plane() bool { return s.plane }
+
 // Has tells whether a form that lies within the stretch may be of the region.
 func (s *Stretch) Has(form []byte) bool {
 	if !s.plane {
