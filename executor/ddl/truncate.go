@@ -103,6 +103,7 @@ func (x *Executor) truncate(u *logical.Truncate) error {
 		if err := x.Empty(rel.OID); err != nil {
 			return err
 		}
+		x.Tally.Truncated(rel.OID)
 		if u.Restart {
 			if err := x.restart(rel.OID); err != nil {
 				return err

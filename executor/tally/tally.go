@@ -27,6 +27,10 @@ func (c *Counts) add(d *Counts) {
 	c.Deleted += d.Deleted
 }
 
+func (c *Counts) setChanges(d Counts) {
+	c.Inserted, c.Updated, c.Deleted = d.Inserted, d.Updated, d.Deleted
+}
+
 // Session has the counts of the transaction that a session is in.
 type Session struct {
 	node        *Node
@@ -41,6 +45,8 @@ type Session struct {
 type counted struct {
 	relation types.OID
 	Counts
+	// before are the counts at the transaction's first TRUNCATE, or nil.
+	before *Counts
 }
 
 // Relation is a table or index as an operator counts it, through any number of transactions.
@@ -91,6 +97,19 @@ func (s *Session) Add(other *Session) {
 	}
 }
 
+// Truncated takes back the changes that the transaction has counted of a table. If it is rolled back, these count, and the later ones do not.
+func (s *Session) Truncated(table types.OID) {
+	if s == nil {
+		return
+	}
+	s.of(table)
+	c := s.counts[s.place[table]]
+	if c.before == nil {
+		c.before = new(c.Counts)
+	}
+	c.setChanges(Counts{})
+}
+
 // Sofar is what the transaction has done to a relation.
 func (s *Session) Sofar(relation types.OID) Counts {
 	if at, ok := s.place[relation]; ok {
@@ -116,6 +135,11 @@ func (s *Session) Temporary(bytes int64) {
 // End counts a transaction and adds its counts to the node's, if they are wanted.
 func (s *Session) End(committed, wanted bool) {
 	list := s.counts[:len(s.place)]
+	for _, c := range list {
+		if c.before != nil && !committed {
+			c.setChanges(*c.before)
+		}
+	}
 	if !wanted {
 		s.node.add(s.database, nil, nil, committed)
 	} else {
@@ -123,7 +147,7 @@ func (s *Session) End(committed, wanted bool) {
 	}
 	clear(s.functions)
 	for _, c := range list {
-		c.Counts = Counts{}
+		*c = counted{}
 	}
 	if len(s.place) > kept {
 		s.place, s.counts = nil, nil
