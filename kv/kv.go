@@ -266,6 +266,8 @@ type Txn interface {
 	// raises ErrWriteConflict if the row it means to lock or write was changed
 	// (an insert over a tombstone is none of these).
 	LockRow(ctx context.Context, key []byte, strength Strength, wait Wait) error
+	// UnlockLast gives back what the last LockRow gained, if anything. Nothing may have been locked or written since.
+	UnlockLast()
 	// LockRelation locks an object in one of PostgreSQL's eight modes.
 	LockRelation(ctx context.Context, object ObjectID, mode Mode, wait Wait) error
 	// UnlockRelation gives back one grant early (as PostgreSQL does for

@@ -35,6 +35,7 @@ type Change struct {
 	input     []plan.Column
 	values    []*eval.Eval
 	recheck   *table.Recheck
+	trail     table.Trail
 	layout    eval.Layout
 	returning *returning
 	done      bool
@@ -288,14 +289,14 @@ func (c *Change) hold(row *vector.Batch, strong bool) (held, error) {
 	if strong {
 		strength = kv.Exclusive | kv.Writing
 	}
-	for {
+	for c.trail.Begin(h.key); ; {
 		if err := c.env.Txn.LockRow(ctx, h.key, strength, kv.Wait{Timeout: c.env.LockTimeout}); err != nil {
 			return h, err
 		}
 		if same, err := c.asRead(&h); same || err != nil {
 			return h, err
 		}
-		latest, err := c.env.Txn.Latest(ctx, h.key)
+		latest, err := c.trail.Latest(ctx, c.env.Txn, c.env.View, h.key)
 		if err != nil {
 			return h, err
 		}

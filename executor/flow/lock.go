@@ -24,6 +24,7 @@ type LockRows struct {
 	marks   []int
 	recheck []*table.Recheck
 	tables  []*table.Family
+	trail   table.Trail
 
 	batch *vector.Batch // input rows being locked
 	at    int
@@ -133,7 +134,7 @@ func (l *LockRows) lock(b *vector.Batch, r int) (row *vector.Batch, keep bool, e
 			continue // the null side of an outer join
 		}
 		key := append([]byte(nil), v.Bytes(r)...)
-		for {
+		for l.trail.Begin(key); ; {
 			err := l.env.Txn.LockRow(ctx, key, kv.Strength(k.Strength), kv.Wait{Policy: kv.WaitPolicy(k.Wait), Timeout: l.env.LockTimeout})
 			switch {
 			case errors.Is(err, kv.ErrSkipped):
@@ -143,7 +144,7 @@ func (l *LockRows) lock(b *vector.Batch, r int) (row *vector.Batch, keep bool, e
 			case err != nil:
 				return nil, false, err
 			}
-			latest, err := l.env.Txn.Latest(ctx, key)
+			latest, err := l.trail.Latest(ctx, l.env.Txn, l.env.View, key)
 			if err != nil {
 				return nil, false, err
 			}

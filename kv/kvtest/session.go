@@ -186,6 +186,8 @@ func (t *txn) LockRow(ctx context.Context, key []byte, strength kv.Strength, wai
 	return err
 }
 
+func (t *txn) UnlockLast() { t.s.owner.UnlockLast(0) }
+
 func (t *txn) LockRelation(ctx context.Context, object kv.ObjectID, mode kv.Mode, wait kv.Wait) error {
 	_, err := t.s.owner.LockRelation(ctx, object, mode, wait)
 	return err

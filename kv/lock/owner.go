@@ -22,6 +22,7 @@ type Owner struct {
 	grants     []grant // of the transaction, in order, but for those on shelves
 	session    []grant // session-level advisory locks
 	position   int     // of the next grant
+	lastRow    int     // the position before the last LockRow
 	thin       int     // how many of grants are thin
 	storages   uint64  // has the storageBit of each of these
 	shelves    []*shelf
@@ -141,10 +142,14 @@ func (o *Owner) LockRow(ctx context.Context, key []byte, strength kv.Strength, w
 			o.unshelved = true
 		}
 	}
+	o.lastRow = o.position
 	o.buf = append(append(o.buf[:0], byte(kv.RowLock)), key...)
 	note := uint16(strength/kv.Writing) * writes
 	return o.acquire(ctx, maphash.Bytes(o.t.seed, o.buf), o.buf, uint8(strength%kv.Writing)+1, note, wait, &o.grants)
 }
+
+// UnlockLast gives back what the last LockRow gained. Nothing else was locked since.
+func (o *Owner) UnlockLast(dep kv.Timestamp) { o.RollbackTo(o.lastRow, dep) }
 
 // LockRelation locks an object.
 func (o *Owner) LockRelation(ctx context.Context, id kv.ObjectID, mode kv.Mode, wait kv.Wait) (dep kv.Timestamp, err error) {

@@ -207,6 +207,8 @@ func (t *txn) LockRow(ctx context.Context, key []byte, strength kv.Strength, wai
 	return err
 }
 
+func (t *txn) UnlockLast() { t.s.owner.UnlockLast(t.s.handOver()) }
+
 func (t *txn) LockRelation(ctx context.Context, object kv.ObjectID, mode kv.Mode, wait kv.Wait) error {
 	dep, err := t.s.owner.LockRelation(ctx, object, mode, wait)
 	t.s.depend(dep)
