@@ -35,19 +35,20 @@ type Group struct {
 
 	wakeClock, wakeWriter, wakeTender, wakeTeller signal
 
-	mu       sync.Mutex // guards all below (G1)
-	core     *core.Core
-	err      error // why it has stopped
-	due      time.Duration
-	tenure   *Tenure
-	readers  waiters // by index
-	fresh    waiters // by time
-	changes  uint64
-	changed  chan struct{}
-	lines    []line // for the operator
-	links    map[route]*link
-	served   map[route]*served
-	outgoing map[*core.Message]context.CancelCauseFunc // images
+	mu        sync.Mutex // guards all below (G1)
+	core      *core.Core
+	err       error // why it has stopped
+	due       time.Duration
+	tenure    *Tenure
+	readers   waiters // by index
+	fresh     waiters // by time
+	changes   uint64
+	changed   chan struct{}
+	lines     []line // for the operator
+	links     map[route]*link
+	answering route // whose messages the holder of the mutex sends himself
+	served    map[route]*served
+	outgoing  map[*core.Message]context.CancelCauseFunc // images
 }
 
 // life is the context of a member's own work. It ends when the member stops.

@@ -35,6 +35,16 @@ type link struct {
 	bytes  int
 	usedAt time.Duration      // about
 	hangUp context.CancelFunc // ends the connection
+	free   *outlet            // of that connection; nil if there is none, or somebody writes to it
+}
+
+// outlet is what one writer at a time needs of a connection.
+type outlet struct {
+	conn   net.Conn
+	ctx    context.Context // ends with it
+	buf    []byte
+	taken  []*core.Message
+	pingAt time.Duration
 }
 
 func (h host) Send(to Member, m *core.Message) {
@@ -55,6 +65,21 @@ func (h host) Send(to Member, m *core.Message) {
 	l.to, l.usedAt = to, h.due
 	if l.bytes < queueBytes {
 		l.queue, l.bytes = append(l.queue, m), l.bytes+m.Size()
+		if r == h.answering {
+			return
+		}
+		l.wake.raise()
+	}
+}
+
+// answer sends what the core says to a member during a call, without waking the link's goroutine. It gives up the mutex meanwhile.
+// The caller is held up for as long as the member does not read, or until watchLinks hangs up.
+func (g *Group) answer(to ID, call func()) {
+	r := route{to, laneControl}
+	g.answering = r
+	call()
+	g.answering = route{}
+	if l := g.links[r]; l != nil && len(l.queue) > 0 && !l.flush() {
 		l.wake.raise()
 	}
 }
@@ -134,33 +159,58 @@ func (g *Group) closeAtEnd(ctx context.Context, conn net.Conn) {
 	})
 }
 
-// pump writes what is queued, and now and then asks for a sign of life with it.
+// pump writes what is queued, until the connection ends.
 func (l *link) pump(ctx context.Context, conn net.Conn) {
 	g := l.g
-	buf := appendGreeting(nil, l.route.lane)
-	var taken []*core.Message
-	var pingAt time.Duration
-	for more := true; more; more = l.wake.wait(ctx) {
-		g.mu.Lock()
-		taken, l.queue, l.bytes = l.queue, taken[:0], 0
+	g.mu.Lock()
+	l.free = &outlet{conn: conn, ctx: ctx, buf: appendGreeting(nil, l.route.lane)}
+	for more := true; more; {
+		l.flush()
 		g.mu.Unlock()
-		if now := g.now(); now >= pingAt && l.pinged.CompareAndSwap(0, int64(now)+1) {
-			buf, pingAt = appendFrame(buf, nil), now+g.o.Election/2
-		}
-		for i, m := range taken {
-			if err := m.Fill(g.files); err == nil {
-				buf = appendFrame(buf, m)
-			} else if !errors.Is(err, logfile.ErrGone) && !logfile.Passing(err) {
-				g.fail(fmt.Errorf("read the log: %w", err))
-			}
-			if taken[i] = nil; len(buf) >= writeBytes && !l.write(conn, &buf) {
-				return
-			}
-		}
-		if !l.write(conn, &buf) {
-			return
+		more = l.wake.wait(ctx)
+		g.mu.Lock()
+	}
+	l.free = nil
+	g.mu.Unlock()
+}
+
+// flush writes the queue, or is false if the outlet is not free. It gives up the mutex meanwhile.
+func (l *link) flush() bool {
+	o, hangUp := l.free, l.hangUp
+	if o == nil {
+		return false
+	}
+	l.free, o.taken, l.queue, l.bytes = nil, l.queue, o.taken[:0], 0
+	l.g.mu.Unlock()
+	if !l.send(o) {
+		hangUp()
+	}
+	l.g.mu.Lock()
+	if o.ctx.Err() == nil {
+		if l.free = o; len(l.queue) > 0 {
+			l.wake.raise()
 		}
 	}
+	return true
+}
+
+// send writes the messages that were taken, and now and then asks for a sign of life with them.
+func (l *link) send(o *outlet) bool {
+	g := l.g
+	if now := g.now(); now >= o.pingAt && l.pinged.CompareAndSwap(0, int64(now)+1) {
+		o.buf, o.pingAt = appendFrame(o.buf, nil), now+g.o.Election/2
+	}
+	for i, m := range o.taken {
+		if err := m.Fill(g.files); err == nil {
+			o.buf = appendFrame(o.buf, m)
+		} else if !errors.Is(err, logfile.ErrGone) && !logfile.Passing(err) {
+			g.fail(fmt.Errorf("read the log: %w", err))
+		}
+		if o.taken[i] = nil; len(o.buf) >= writeBytes && !l.write(o.conn, &o.buf) {
+			return false
+		}
+	}
+	return l.write(o.conn, &o.buf)
 }
 
 // write sends a buffer and empties it. It goes in pieces, so that a slow connection is not taken for one that hangs.

@@ -68,7 +68,7 @@ func (g *Group) replace(at route, end context.CancelFunc) (before <-chan struct{
 	}
 }
 
-// receive gives messages to the core. Entries are written by this goroutine, which saves waking another.
+// receive gives messages to the core. Entries are written and answered by this goroutine, which saves waking others.
 func (g *Group) receive(from ID, l lane, r *bufio.Reader, conn net.Conn) error {
 	for {
 		m, err := readMessage(r, from)
@@ -83,7 +83,7 @@ func (g *Group) receive(from ID, l lane, r *bufio.Reader, conn net.Conn) error {
 		g.mu.Lock()
 		g.core.Receive(g.now(), m)
 		if l == laneEntries && r.Buffered() == 0 {
-			g.writeNext()
+			g.writeNext(from)
 		}
 		g.unlock()
 	}

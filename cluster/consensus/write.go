@@ -12,14 +12,15 @@ const roomBytes = 1 << 20
 func (g *Group) keepWriting() {
 	for g.wakeWriter.wait(g.life) {
 		g.mu.Lock()
-		for g.writeNext() {
+		for g.writeNext(0) {
 		}
 		g.unlock()
 	}
 }
 
-// writeNext writes the core's next batch, if it has one. It gives up the mutex meanwhile.
-func (g *Group) writeNext() bool {
+// writeNext writes the core's next batch, if it has one. It gives up the mutex meanwhile. The member that sent the
+// batch, if it is not 0, gets its answer from this goroutine.
+func (g *Group) writeNext(from ID) bool {
 	b := g.core.NextWrite()
 	if b == nil {
 		return false
@@ -40,7 +41,7 @@ func (g *Group) writeNext() bool {
 		g.core.Stop(fmt.Errorf("write the log: %w", err))
 		return false
 	}
-	g.core.Wrote(g.now())
+	g.answer(from, func() { g.core.Wrote(g.now()) })
 	return true
 }
 

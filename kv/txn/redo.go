@@ -44,6 +44,7 @@ func (r *redoing) begin(t *txn) {
 // entry redoes the steps of an entry.
 func (r *redoing) entry(ctx context.Context, e *kv.Entry) error {
 	t := r.t
+	t.misses.Reset()
 	for r.steps.Reset(e); ; {
 		step, err := r.steps.Next()
 		if step == nil && err == nil {

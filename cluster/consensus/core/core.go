@@ -78,8 +78,10 @@ type Core struct {
 	policy      Policy
 	leader      ID
 	lineup      *lineup
-	changes     uint64 // counts those of leader and roster
-	readable    uint64 // committed, and on this disk
+	changes     uint64        // counts those of leader and roster
+	readable    uint64        // committed, and on this disk
+	offered     uint64        // of those, what the reader is given
+	offerAt     time.Duration // when it may be given more
 	applied     uint64
 	release     uint64 // as it was told, which may be ahead of the log
 	spent       int64  // the bytes of the released entries that the log still has
@@ -112,6 +114,7 @@ func New(o Options, s *Saved, now time.Duration) (*Core, error) {
 	c.advance(now)
 	c.log.tailLimit, c.log.released = o.TailBytes, c.log.base
 	c.readable, c.lineup, c.disk.state = c.log.state.Commit, c.log.lineupAt(c.log.state.Commit), c.log.state
+	c.offered = c.readable
 	if c.lineup.find(c.self) == nil {
 		c.err = ErrRemoved
 	}
@@ -153,7 +156,9 @@ func (c *Core) SetPolicy(p Policy) { c.policy = p }
 
 // Due is when Tick wants to be called.
 func (c *Core) Due() time.Duration {
-	if c.tenure == nil {
+	if c.tenure == nil && c.offered < c.readable {
+		return min(c.tickAt, c.election.standAt, c.offerAt)
+	} else if c.tenure == nil {
 		return min(c.tickAt, c.election.standAt)
 	}
 	due := min(c.tickAt, c.tenure.due())
@@ -265,6 +270,7 @@ func (c *Core) settle() {
 	}
 	c.watchHandOver()
 	c.ask()
+	c.offer()
 }
 
 // drain takes what raft has for the world.

@@ -20,6 +20,7 @@ type peer struct {
 	hurry         time.Duration // until then it gets all at once, since readers wait
 	gathered      *Message      // entries that wait for more
 	gatheredBytes int
+	sentAt        time.Duration // when entries last left for it
 	sent          uint64        // the last index that was sent or gathered
 	told          uint64        // the commit index
 	toldWant      uint64        // the index whose applying it shall report

@@ -9,8 +9,8 @@ import (
 // A message and a sync cost far more than the bytes in them. So a member hears at once only what somebody waits for: entries if
 // their majority needs it, and the commit index if a reader does. All else is gathered for a short time.
 const (
-	gatherTime = 10 * time.Millisecond // for entries
-	tellTime   = 5 * time.Millisecond  // for the commit index
+	patience   = 10 * time.Millisecond // how long nothing may happen: then the commit index is told, or the other members are asked
+	gatherTime = 50 * time.Millisecond // between two batches, while entries keep coming
 )
 
 // onlyCommits tells an append by which raft would only spread the commit index. That is left to spread. One that follows the
@@ -35,22 +35,22 @@ func (c *Core) gather(p *peer, m *Message) {
 	if p.needed || c.now < p.hurry || c.cause != nil && c.cause.From == p.id && c.cause.reject || p.gatheredBytes >= parcelBytes {
 		c.sendGathered(p)
 	} else if p.tellAt == 0 {
-		p.tellAt = c.now + gatherTime
+		p.tellAt = c.now + patience
 	}
 }
 
 func (c *Core) sendGathered(p *peer) {
 	if m := p.gathered; m != nil {
-		p.gathered, p.gatheredBytes, m.commit = nil, 0, c.log.state.Commit
+		p.gathered, p.gatheredBytes, p.sentAt, m.commit = nil, 0, c.now, c.log.state.Commit
 		c.send(m)
 	}
 }
 
 // chooseNeeded picks the voters that make a majority with the leader: those that are furthest. If one of them stalls, another
-// overtakes it after gatherTime, and so takes its place. A leader whose own disk is slow does not count on itself.
+// overtakes it, and so takes its place. A leader whose own disk is slow does not count on itself.
 func (c *Core) chooseNeeded() {
 	t := c.tenure
-	sound := !c.disk.busy() || c.now-c.disk.since < gatherTime
+	sound := !c.disk.busy() || c.now-c.disk.since < patience
 	enough := func(id ID) bool { return id == c.self && sound || id != c.self && t.peer(id).needed }
 	for _, p := range t.peers {
 		p.rank, p.needed = p.match<<1|bits(p.needed), false
@@ -76,6 +76,9 @@ func (c *Core) spread() {
 		if t.wantApplied > t.Applied {
 			p.hurry = c.now + c.o.Election/ticks
 		}
+		if p.gathered != nil && c.now >= p.tellAt {
+			p.tellAt = min(p.sentAt+gatherTime, c.stallsAt())
+		}
 		due := p.tellAt != 0 && c.now >= p.tellAt
 		if due || p.needed || c.now < p.hurry {
 			c.sendGathered(p)
@@ -86,8 +89,31 @@ func (c *Core) spread() {
 			t.wantApplied > max(t.Applied, p.toldWant, p.applied) && p.told >= t.wantApplied:
 			c.tellCommit(p)
 		case news && p.tellAt == 0:
-			p.tellAt = c.now + tellTime
+			p.tellAt = c.now + patience
 		}
+	}
+}
+
+// stallsAt is when the members that are needed will have taken too long, unless they answer before.
+func (c *Core) stallsAt() time.Duration {
+	commit := c.log.state.Commit
+	for _, p := range c.tenure.flying {
+		if p.index > commit {
+			return p.postedAt + patience
+		}
+	}
+	if commit < c.log.last() { // an entry of the group's own
+		return c.now
+	}
+	return c.now + patience
+}
+
+// offer lets the member's reader see what is committed. While entries keep coming, a follower redoes many at once, unless
+// somebody waits for them.
+func (c *Core) offer() {
+	awaited := c.tenure != nil || c.leader == 0 || c.owed != 0 || len(c.fresh.answers) > 0 || c.offered < max(c.log.base, c.lineup.index)
+	if c.offered < c.readable && (awaited || c.now >= c.offerAt) {
+		c.offered, c.offerAt = c.readable, c.now+gatherTime
 	}
 }
 

@@ -47,11 +47,11 @@ func (c *Core) Changes() uint64 { return c.changes }
 // Base is the index after which the log begins.
 func (c *Core) Base() uint64 { return c.log.base }
 
-// Readable is the last index that is committed and in the files.
-func (c *Core) Readable() uint64 { return c.readable }
+// Readable is the last index for the member's reader. It is committed, and in the files.
+func (c *Core) Readable() uint64 { return c.offered }
 
 // Recent gives readable entries from an index on, or nil if that one is in the files alone. The slice holds until the next call of
 // the core, the data for ever.
 func (c *Core) Recent(from uint64, maxBytes int) []logfile.Entry {
-	return c.log.recent(from, c.readable+1, maxBytes)
+	return c.log.recent(from, c.offered+1, maxBytes)
 }
