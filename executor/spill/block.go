@@ -53,12 +53,10 @@ func rawDigits(digits []int64) []byte {
 
 // Encode appends the rows of any batch as a block. Another process of the same program reads it by Decode.
 func Encode(dst []byte, b *vector.Batch) []byte {
-	plain := &vector.Batch{N: b.Rows()}
+	plain, rows := &vector.Batch{N: b.Rows()}, b.Selection(nil)
 	for _, c := range b.Cols {
 		v := vector.New(c.Type, plain.N)
-		for i := range plain.N {
-			v.Set(i, c, b.Row(i))
-		}
+		v.Gather(0, c, rows)
 		plain.Cols = append(plain.Cols, v)
 	}
 	return encode(dst, plain, false) // the other process may be of an earlier version

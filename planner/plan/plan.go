@@ -177,6 +177,20 @@ func (p *Plan) Trees() []Node {
 	return list
 }
 
+// Cost is that of the root, and of the WITH queries and subqueries that run once. The root's estimate does not have these.
+func (p *Plan) Cost() float64 {
+	cost := p.Root.Estimate().Total
+	for _, c := range p.CTEs {
+		cost += c.Root.Estimate().Total
+	}
+	for sub, s := range p.Subplans {
+		if len(sub.Outer) == 0 {
+			cost += s.Root.Estimate().Total
+		}
+	}
+	return cost
+}
+
 // KeyFilter stands for the values that the right side of a hash join has for one of its keys.
 type KeyFilter struct{ Key int }
 

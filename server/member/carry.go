@@ -38,8 +38,13 @@ func (w *watched) add(c io.Closer, gone func(*consensus.Status) bool) (remove fu
 }
 
 func (m *Member) watch() {
+	defer m.idle.close(func(uint64) bool { return false })
 	for w := &m.watched; clock.Sleep(m.life, m.Clock, m.Election/4) == nil; {
 		s := m.group.Status()
+		m.idle.close(func(id uint64) bool {
+			p, known := s.Peers[consensus.ID(id)]
+			return known && p.Silent < m.Election
+		})
 		w.mu.Lock()
 		for c, gone := range w.links {
 			if gone(&s) {

@@ -61,7 +61,7 @@ type Host interface {
 	Roles() []byte
 	// Sessions is how many there are.
 	Sessions() int
-	// Share does a share of the leader's query, until the context ends. The host may close w to stop it.
+	// Share does a share of the leader's query, until the context ends. The host closes w if it gives no whole answer.
 	Share(ctx context.Context, order []byte, w io.WriteCloser)
 	// Room is an error if the store would refuse a write of so many bytes. Small ones go on for longer than large ones.
 	Room(bytes int) error
@@ -94,6 +94,7 @@ type Member struct {
 	gossips    atomic.Bool // it is started
 	images     images
 	watched    watched
+	idle       idleLinks
 	milestones milestones
 
 	ready   chan struct{} // closed when links may be made
@@ -311,7 +312,7 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 		defer m.watched.add(c, func(s *consensus.Status) bool { return s.Peers[from].Silent > goneAfter*m.Election })()
 		session(c)
 	case c.Purpose == link.Share:
-		m.doShare(c)
+		m.doShares(c)
 	case c.Purpose == link.Packets, c.Purpose == link.Gossip:
 		m.gossip.Serve(c)
 	}

@@ -69,11 +69,13 @@ func (h host) Roles() []byte {
 func (h host) Share(ctx context.Context, order []byte, w io.WriteCloser) {
 	s := h.service.Load()
 	if s == nil {
+		_ = w.Close()
 		return
 	}
 	s.mu.Lock()
 	if s.mu.closing {
 		s.mu.Unlock()
+		_ = w.Close()
 		return
 	}
 	s.mu.shares[w] = true

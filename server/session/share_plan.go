@@ -31,13 +31,14 @@ const (
 	sharesFunction = "datapunk.shares"
 
 	// In µs, as the planner's costs are.
-	worthSharing = 20_000 // a statement that costs less is not looked at
-	shareCost    = 4_000  // of asking, whatever the query
-	sharedValue  = 0.1    // of sending one value
+	worthSharing = 10_000 // a statement that costs less is not looked at
+	shareCost    = 2_000  // of asking, whatever the query
+	sharedValue  = 0.04   // of sending one value of a fixed size
+	sharedText   = 0.15   // and one of another
 	// sharedGain is the part of its cost that a statement may have afterwards, at most.
-	sharedGain = 0.85
+	sharedGain = 0.6
 	// sharedWell is the part with which no other way to cut it is tried.
-	sharedWell = 0.6
+	sharedWell = 0.5
 	// sharedRows is how many rows a table of the statement must have before it is planned for this.
 	sharedRows = 100_000
 )
@@ -104,7 +105,7 @@ func (s *Session) sharesNow() bool {
 
 // overlooked tells whether a kept plan is to be made anew, because it is dear and nobody has looked whether it can be shared.
 func (s *Session) overlooked(k *cachedPlan) bool {
-	return !k.alone && k.plan.Command == logical.Select && s.sharesNow() && (k.plan.Root.Estimate().Total >= worthSharing || knob.Distribute.In(s) == "always")
+	return !k.alone && k.plan.Command == logical.Select && s.sharesNow() && (k.plan.Cost() >= worthSharing || knob.Distribute.In(s) == "always")
 }
 
 // share rewrites the parts of a bound statement that are worth sharing. If there are some, the statement's view has to be
@@ -173,7 +174,7 @@ func (h *sharing) estimate(q *logical.Query) (cost, rows float64) {
 	if err != nil {
 		return math.Inf(1), 0
 	}
-	return p.Root.Estimate().Total, p.Root.Estimate().Rows
+	return p.Cost(), p.Root.Estimate().Rows
 }
 
 // try puts the rest of a query in its place, if that makes the whole statement cheaper.
@@ -194,39 +195,57 @@ func (h *sharing) try(q *logical.Query) {
 	if h.cost < worthSharing && !h.always {
 		return
 	}
-	n := len(h.nodes) + 1
-	var split *share.Split
-	var cut *share.Cut
-	cost, groups := math.Inf(1), 0.0 // of a share, and of sending the rows of all
+	before, n := *q, len(h.nodes)+1
+	var best *way
 	for _, c := range share.Cuts(q, n, h.snapshot, h.s.statistics(h.snapshot).Table, functions) {
-		its := parts
+		split := parts
 		if c.Apart && whole != nil {
-			its = whole
+			split = whole
 		}
-		if its == nil || cost < sharedWell*h.cost {
+		if split == nil || best != nil && best.cost < sharedWell*h.cost {
 			continue
 		}
-		itsCost, itsGroups := h.estimate(c.Range(its.Share, n/2, functions))
-		if itsCost += itsGroups * float64(n*len(its.Share.Targets)) * sharedValue; itsCost < cost {
-			split, cut, cost, groups = its, c, itsCost, itsGroups
+		w := h.weigh(q, split, c)
+		if *q = before; !math.IsInf(w.cost, 1) && (best == nil || w.cost < best.cost) {
+			best = w
 		}
 	}
-	if cut == nil {
+	if best == nil || best.cost > sharedGain*h.cost && !h.always {
 		return
 	}
-	o := h.order(split, cut)
-	if o == nil {
-		return
+	if o := h.order(best.split, best.cut); o != nil {
+		*q, h.cost, h.orders[best.rows] = best.rest, best.restCost, o
 	}
-	rows := &expr.FileRows{Typing: expr.Of(types.Record), Function: sharesFunction, Args: []expr.Expr{textConst("")}, Columns: split.Columns(), Found: true, Rows: groups * float64(n)}
-	before := *q
-	*q = split.Rest(rows, fmt.Sprintf("on %d nodes by %s", n, h.snapshot.Relation(cut.Table).Columns[cut.Column-1].Name))
-	rest, _ := h.estimate(h.whole)
-	if after := rest + cost + shareCost; math.IsInf(after, 1) || after > sharedGain*h.cost && !h.always {
-		*q = before
-		return
+}
+
+// way is one way to share a query.
+type way struct {
+	split    *share.Split
+	cut      *share.Cut
+	rows     *expr.FileRows // of all shares
+	rest     logical.Query  // that reads them
+	restCost float64        // of the statement with the rest in the query's place
+	cost     float64        // with one share, and with sending the rows of all
+}
+
+// weigh finds what a way costs. It leaves the rest in the query's place.
+func (h *sharing) weigh(q *logical.Query, split *share.Split, cut *share.Cut) *way {
+	n := len(h.nodes) + 1
+	cost, rows := h.estimate(cut.Range(split.Share, n/2, h.s.engine.Functions))
+	w := &way{split: split, cut: cut}
+	w.rows = &expr.FileRows{Typing: expr.Of(types.Record), Function: sharesFunction, Args: []expr.Expr{textConst("")}, Columns: split.Columns(), Found: true, Rows: rows * float64(n)}
+	w.rest = split.Rest(w.rows, fmt.Sprintf("on %d nodes by %s", n, h.snapshot.Relation(cut.Table).Columns[cut.Column-1].Name))
+	*q = w.rest
+	w.restCost, _ = h.estimate(h.whole)
+	w.cost = w.restCost + cost + shareCost
+	for _, c := range w.rows.Columns {
+		if c.Type.Phys == types.Bytes {
+			w.cost += w.rows.Rows * sharedText
+		} else {
+			w.cost += w.rows.Rows * sharedValue
+		}
 	}
-	h.cost, h.orders[rows] = rest, o
+	return w
 }
 
 // order writes a share down, or gives nil if what it has written would not be read back as the same.

@@ -30,7 +30,7 @@ type shares struct {
 	ctx     context.Context
 	stop    func()
 	working sync.WaitGroup
-	answers []func() io.Reader // by range; nil if nobody could be asked
+	answers []func() reply // by range; nil for this node's
 
 	next    int // range
 	space   *spill.Space
@@ -62,17 +62,20 @@ func (s *Session) openShares(x *expr.FileRows, text []byte) (format.Table, error
 	return t, nil
 }
 
+// reply is what another node has begun to answer. from is nil if it could not be asked.
+type reply struct {
+	from *bufio.Reader
+	done func()
+}
+
 // ask has another node do a range.
-func (t *shares) ask(node uint64, i int) func() io.Reader {
+func (t *shares) ask(node uint64, i int) func() reply {
 	o := t.order
 	o.Range = i
-	answer := sync.OnceValue(func() io.Reader {
+	answer := sync.OnceValue(func() (r reply) {
 		text, _ := json.Marshal(o)
-		c, err := t.s.engine.Cluster.Member().Share(t.ctx, node, text)
-		if err != nil {
-			return nil
-		}
-		return c
+		r.from, r.done, _ = t.s.engine.Cluster.Member().Share(t.ctx, node, text)
+		return r
 	})
 	t.working.Go(func() { answer() })
 	return answer
@@ -99,8 +102,9 @@ func (t *shares) gather() error {
 	t.next++
 	var err error
 	if ask := t.answers[i]; ask != nil {
-		if r := ask(); r != nil {
-			if err = t.take(r); err == nil {
+		if r := ask(); r.from != nil {
+			if err = t.take(r.from); err == nil {
+				r.done()
 				t.s.engine.shared.Add(1)
 				return nil
 			}
@@ -113,9 +117,9 @@ func (t *shares) gather() error {
 }
 
 // take reads an answer.
-func (t *shares) take(from io.Reader) error {
+func (t *shares) take(r io.Reader) error {
 	t.rows.Reset()
-	r, b := bufio.NewReaderSize(from, 64<<10), vector.NewBatch(t.types, 1)
+	b := vector.NewBatch(t.types, 1)
 	for block := []byte(nil); ; {
 		var head [8]byte
 		if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -172,10 +176,9 @@ func (t sharesPart) Next(out []*vector.Vector, max int) (int, error) {
 				return 0, err
 			}
 			if b != nil {
+				rows := b.Selection(nil)
 				for k, c := range t.columns {
-					for i := range b.Rows() {
-						out[k].Set(i, b.Cols[c], b.Row(i))
-					}
+					out[k].Gather(0, b.Cols[c], rows)
 				}
 				return b.Rows(), nil
 			}
