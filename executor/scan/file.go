@@ -95,9 +95,13 @@ func (f *File) compile() (err error) {
 func (f *File) Open() error {
 	f.reading.close()
 	f.held = nil
-	values, err := arguments(f.args)
+	needed := len(f.args) - f.node.Rows.Spare
+	values, err := arguments(f.args[:needed])
 	if err != nil {
 		return err
+	}
+	if spare, err := arguments(f.args[needed:]); err == nil {
+		values = append(values, spare...)
 	}
 	table, err := f.env.Session.Files(f.env.Interrupt, f.node.Rows, values)
 	if err != nil {

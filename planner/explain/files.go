@@ -1,6 +1,8 @@
 package explain
 
 import (
+	"strings"
+
 	"datapunk/planner/plan"
 	"datapunk/types/format"
 )
@@ -17,6 +19,12 @@ func (m *maker) files(n *Node, x *plan.FileScan) {
 	n.field("Alias", x.Alias)
 	if m.options.Verbose {
 		n.add("Function Call", m.text(x.Rows))
+	} else if args := x.Rows.Args; x.Rows.Spare > 0 {
+		var given []string
+		for _, e := range args[len(args)-x.Rows.Spare:] {
+			given = append(given, m.text(e))
+		}
+		n.add("Params Evaluated", strings.Join(given, ", "))
 	}
 	if len(x.Filter) > 0 {
 		n.add("Filter", m.conds(x.Filter))

@@ -2,12 +2,9 @@ package share
 
 import (
 	"cmp"
-	"math"
 	"slices"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/stat"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -27,6 +24,7 @@ type Cut struct {
 	Apart bool `json:"-"`
 
 	same *equal
+	rows float64 // of the table
 }
 
 // mention is a table that may be divided (H1).
@@ -107,46 +105,33 @@ func groupedBy(q *logical.Query, same *equal) bool {
 	})
 }
 
-// inOrder is how far a column has to follow the order of the rows, so that a range of it is a part of the table's segments.
-const inOrder = 0.9
-
 // mostCuts is how many tables of a query are tried.
 const mostCuts = 3
 
 // Cuts gives ways to cut a query into about n ranges, one for each of its largest tables that can be cut. Of those that the query makes
 // equal it gives the first.
-func Cuts(q *logical.Query, n int, c catalog.Snapshot, stats func(types.OID) *stat.Table, functions *function.Registry) (cuts []*Cut) {
+func Cuts(q *logical.Query, n int, f *Facts) (cuts []*Cut) {
 	d := dividing{where: func(m mention) expr.Expr {
-		known := stats(m.Relation.OID)
-		if known == nil {
+		holders, rows := f.holders(m.Relation)
+		if len(holders) == 0 {
 			return nil
 		}
-		ordered := func(col logical.Col) bool { return math.Abs(known.Columns[col.Number].Correlation) >= inOrder }
-		if key := c.Relation(m.Relation.Primary); key != nil {
-			ordered = func(col logical.Col) bool { return col.Number == key.Index.Keys[0].Column }
-		}
-		i := slices.IndexFunc(m.Cols, func(col logical.Col) bool {
-			about := known.Columns[col.Number]
-			return col.Number > 0 && about != nil && about.B > 1 && ordered(col) && hasOrder(col.Type, functions)
-		})
+		i := slices.IndexFunc(m.Cols, func(col logical.Col) bool { return f.cuttable(m.Relation, holders[0], col) })
 		if i < 0 {
 			return nil
 		}
-		col := m.Cols[i]
-		same := equalTo(m.column(col.Number), m.in, functions)
+		number := m.Cols[i].Number
+		column := m.column(number)
+		same := equalTo(column, m.in, f.Env.Functions)
 		if slices.ContainsFunc(m.within, func(around *logical.Query) bool { return !groupedBy(around, same) }) {
 			return nil
 		}
-		about := known.Columns[col.Number]
-		cut := &Cut{Mention: m.number, Table: m.Relation.OID, Column: col.Number, Bounds: vector.New(col.Type, n), N: n - 1, Apart: !q.Grouped || groupedBy(q, same), same: same}
-		for k := range cut.N {
-			cut.Bounds.Set(k, about.Bounds, (k+1)*(about.B-1)/n)
-		}
-		cuts = append(cuts, cut)
+		cuts = append(cuts, &Cut{Mention: m.number, Table: m.Relation.OID, Column: number, Bounds: f.bounds(m, column, number, holders, n), N: n - 1,
+			Apart: !q.Grouped || groupedBy(q, same), same: same, rows: rows})
 		return nil
 	}}
 	d.query(q, nil)
-	slices.SortStableFunc(cuts, func(a, b *Cut) int { return cmp.Compare(stats(b.Table).Rows, stats(a.Table).Rows) })
+	slices.SortStableFunc(cuts, func(a, b *Cut) int { return cmp.Compare(b.rows, a.rows) })
 	var different []*Cut
 	for _, cut := range cuts {
 		if len(different) < mostCuts && !slices.ContainsFunc(different, func(other *Cut) bool { return other.same.columns[cut.same.first.ID] }) {

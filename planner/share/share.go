@@ -5,7 +5,7 @@
 //	the share   SELECT k, sum(v), count(v) FROM a JOIN b … WHERE a.id is in a range GROUP BY k
 //	the rest    SELECT k, sum(s) / sum(n) FROM the rows of all shares GROUP BY k HAVING … ORDER BY …
 //
-// Where no group has rows of two ranges, or there are no groups, the shares finish their rows themselves (whole.go).
+// Grouping sets and windows are the rest's. Where no group has rows of two ranges, or there are no groups, the shares finish their rows themselves (whole.go).
 //
 // Invariants:
 //
@@ -18,6 +18,7 @@ import (
 	"slices"
 	"strconv"
 
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -37,15 +38,15 @@ type Split struct {
 // Of splits a grouped query so that the rest puts the parts of each group together, or gives nil.
 // newID gives columns that the statement does not have.
 func Of(q *logical.Query, functions *function.Registry, newID func() expr.ColumnID) *Split {
-	if !plainSelect(q) || !q.Grouped {
+	if !onlyReads(q) || !q.Grouped || q.Sets != nil && len(q.Dependent) > 0 {
 		return nil
 	}
 	s := &Split{Share: &logical.Query{From: q.From, Where: q.Where, Grouped: true}, rest: *q, functions: functions, newID: newID}
 	r := &s.rest
 	r.Where, r.GroupBy, r.Dependent, r.Keys, r.Targets, r.On = nil, nil, nil, nil, slices.Clone(q.Targets), slices.Clone(q.On)
 	s.Share.GroupBy = slices.Concat(q.GroupBy, q.Dependent)
-	for _, key := range s.Share.GroupBy {
-		if isConst(key) {
+	for i, key := range s.Share.GroupBy {
+		if isConst(key) || q.Sets != nil && s.place(key) != i { // two keys of sets are two columns
 			return nil
 		}
 		r.GroupBy = append(r.GroupBy, s.column(key))
@@ -63,8 +64,6 @@ func Of(q *logical.Query, functions *function.Registry, newID func() expr.Column
 				return joined
 			case *expr.Subquery:
 				ok = ok && len(e.Outer) == 0
-			case *expr.Grouping:
-				ok = false
 			}
 			return nil
 		})
@@ -78,15 +77,26 @@ func Of(q *logical.Query, functions *function.Registry, newID func() expr.Column
 	if r.Having != nil {
 		r.Having = after(r.Having)
 	}
+	r.Windows = slices.Clone(q.Windows)
+	for i := range r.Windows {
+		w := &r.Windows[i]
+		w.Partition, w.Order = slices.Clone(w.Partition), slices.Clone(w.Order)
+		for k := range w.Partition {
+			w.Partition[k] = after(w.Partition[k])
+		}
+		for k := range w.Order {
+			w.Order[k].Expr = after(w.Order[k].Expr)
+		}
+	}
 	if !ok || len(s.cols) == 0 || !travels(s.Share) || s.readsInput() {
 		return nil
 	}
 	return s
 }
 
-// plainSelect tells a query that only reads, and has nothing that needs all rows at once.
-func plainSelect(q *logical.Query) bool {
-	return q.Command == logical.Select && q.Sets == nil && !q.Barred && len(q.Outward)+len(q.Windows)+len(q.Locks)+len(q.Outer) == 0
+// onlyReads tells a query that reads, locks nothing, and stands by itself.
+func onlyReads(q *logical.Query) bool {
+	return q.Command == logical.Select && !q.Barred && len(q.Outward)+len(q.Locks)+len(q.Outer) == 0
 }
 
 // readsInput tells whether the rest still names a column that only the share has.
@@ -95,10 +105,12 @@ func (s *Split) readsInput() bool {
 	for _, f := range s.Share.From {
 		offered(f, input)
 	}
-	reads := func(e expr.Expr) bool {
-		return e != nil && expr.Mentions(e, func(id expr.ColumnID) bool { return input[id] })
-	}
-	return reads(s.rest.Having) || slices.ContainsFunc(s.rest.On, reads) || slices.ContainsFunc(s.rest.Targets, func(t logical.Target) bool { return reads(t.Expr) })
+	rest, reads := s.rest, false
+	rest.From = nil
+	rewrite.Expressions(&rest, func(e expr.Expr) {
+		reads = reads || expr.Mentions(e, func(id expr.ColumnID) bool { return input[id] })
+	}, func(*logical.Query) {})
+	return reads
 }
 
 // offered adds the columns of an item to a set.

@@ -42,7 +42,8 @@ func itemTravels(item logical.FromItem) bool {
 	switch f := item.(type) {
 	case *logical.TableRef:
 		r := f.Relation
-		return r.OID >= desc.FirstUser && r.HasRows() && r.Persistence != desc.Temp && r.Partition == nil && len(r.Children) == 0 && !r.Secured && f.Sample == nil &&
+		return r.OID >= desc.FirstUser && r.HasRows() && r.Persistence != desc.Temp && !r.Secured && f.Sample == nil &&
+			(len(r.Children) == 0 || r.Partition != nil && r.Leaving == 0) && // a child that is no partition may be temporary
 			(r.Kind != desc.MatView || !r.View.Empty)
 	case *logical.SubqueryRef:
 		return f.Row == nil && !f.Barrier && (f.View == nil || f.View.OID >= desc.FirstUser)

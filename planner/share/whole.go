@@ -14,7 +14,7 @@ import (
 // Whole splits a query of which each share gives finished rows, or gives nil. The rest only sorts them and takes the first. That is right
 // for a query without groups, and for one whose groups lie each within a range: see Cut.Apart.
 func Whole(q *logical.Query, functions *function.Registry, newID func() expr.ColumnID) *Split {
-	if !plainSelect(q) || q.Distinct || q.SetReturning || q.SetOp != nil || len(q.On)+len(q.CTEs) > 0 || len(q.Targets) == 0 ||
+	if !onlyReads(q) || q.Distinct || q.SetReturning || q.SetOp != nil || q.Sets != nil || len(q.On)+len(q.CTEs)+len(q.Windows) > 0 || len(q.Targets) == 0 ||
 		slices.ContainsFunc(q.OrderBy, func(o logical.Sort) bool { return o.Using != 0 }) {
 		return nil
 	}

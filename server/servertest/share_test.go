@@ -16,6 +16,13 @@ const shareTables = `
 	INSERT INTO customer SELECT g, 'c' || g % 7, (ARRAY['sad', 'fine', NULL])[g % 3 + 1]::mood, ARRAY['t' || g % 2] FROM generate_series(1, 60) g;
 	INSERT INTO sale SELECT g, nullif(g % 70, 0), nullif(g % 997, 5) / 7.0, g % 11, g / 3.0, '2026-01-01Z'::timestamptz + g * interval '7 min', g % 5 > 0 FROM generate_series(1, 3000) g;
 	INSERT INTO hit SELECT CASE WHEN g % 100 > 0 THEN '2026-01-01'::timestamp + g * interval '1 min' END, 'p' || g % 4 FROM generate_series(1, 2000) g;
+	CREATE TABLE event (id int, day date, n int) PARTITION BY RANGE (day);
+	CREATE TABLE old PARTITION OF event FOR VALUES FROM (MINVALUE) TO ('2026-03-01');
+	CREATE TABLE new (n int, day date, id int);
+	ALTER TABLE event ATTACH PARTITION new DEFAULT;
+	INSERT INTO event SELECT g, '2026-01-01'::date + g / 20, g % 9 FROM generate_series(1, 3000) g;
+	CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child () INHERITS (parent);
+	INSERT INTO parent SELECT generate_series(1, 300);
 	CREATE VIEW named AS SELECT c.name, s.amount FROM sale s JOIN customer c ON c.id = s.customer;
 	CREATE VIEW totals AS SELECT customer, sum(amount) AS total FROM sale GROUP BY customer;
 	CREATE FUNCTION own(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END';
@@ -74,11 +81,23 @@ func TestShares(t *testing.T) {
 		"SELECT c.id, c.tags, sum(DISTINCT n) FROM customer c JOIN sale s ON c.id = s.customer GROUP BY c.id ORDER BY 3, 1 LIMIT 9":                                   true,
 		"SELECT k, count(*) FROM (SELECT c.id, count(s.id) AS k FROM customer c LEFT JOIN sale s ON c.id = s.customer AND n = 1 GROUP BY c.id) t GROUP BY k":          true,
 		"SELECT k, count(*) FROM (SELECT count(*) AS k FROM sale GROUP BY n) t GROUP BY k":                                                                            true,
-		"SELECT sum(DISTINCT n) FROM sale":                                                                                                                            false,
-		"SELECT DISTINCT ON (n) id FROM sale ORDER BY n, id":                                                                                                          false,
-		"SELECT id, rank() OVER (ORDER BY n) FROM sale":                                                                                                               false,
+		"SELECT n, paid, grouping(paid, n), count(*), count(DISTINCT n), avg(amount), max(n) FROM sale GROUP BY CUBE (n, paid)":                                       true,
+		"SELECT n, count(*), sum(id) FROM sale WHERE n > 100 GROUP BY ROLLUP (n)":                                                                                     true,
+		"SELECT id % 2, id, count(*) FROM sale WHERE n = 1 GROUP BY GROUPING SETS ((id), (id % 2), ()) HAVING count(*) > 1":                                           true,
+		"SELECT n, rank() OVER (PARTITION BY n % 2 ORDER BY sum(amount)), sum(count(*)) OVER (ORDER BY n) FROM sale GROUP BY n":                                       true,
+		"SELECT id, lag(sum(n)) OVER (ORDER BY id) FROM sale GROUP BY id":                                                                                             true,
+		"SELECT n, count(*), max(day) FROM event GROUP BY n":                                                                                                          true,
+		"SELECT count(*), sum(id) FROM event WHERE day >= '2026-04-01' AND id > 2000 + $1":                                                                            true,
+		"SELECT count(*) FROM event e JOIN sale s USING (id) WHERE e.n = (SELECT min(n) FROM event)":                                                                  true,
+		"SELECT count(*) FROM (SELECT FROM sale WHERE n > $1 AND at > (SELECT max(at) FROM sale WHERE n > 100)) t":                                                    true,
+		"SELECT id FROM sale GROUP BY id HAVING sum(amount) > (SELECT avg(amount) * 1.99 FROM sale)":                                                                  true,
+		"SELECT count(*) FROM sale WHERE CASE WHEN n > 100 THEN id = (SELECT id FROM sale) END":                                                                       true,
+		"SELECT count(*) FROM sale WHERE CASE WHEN n > 5 THEN id = (SELECT id FROM sale) END":                                                                         true,
+		"SELECT sum(DISTINCT n) FROM sale":                                            false,
+		"SELECT DISTINCT ON (n) id FROM sale ORDER BY n, id":                          false,
+		"SELECT id, rank() OVER (ORDER BY n) FROM sale":                               false,
 		"SELECT sum(weight) FROM sale":                                                false,
-		"SELECT n, count(*) FROM sale GROUP BY ROLLUP (n)":                            false,
+		"SELECT count(*) FROM parent":                                                 false,
 		"SELECT count(*) FROM sale s FULL JOIN customer c ON c.id = s.customer":       false,
 		"SELECT count(*) FROM (SELECT DISTINCT n FROM sale) t":                        false,
 		"SELECT count(*) FROM (SELECT FROM sale LIMIT 10) t":                          false,
@@ -114,6 +133,14 @@ func TestShares(t *testing.T) {
 	all.do("BEGIN", "DELETE FROM sale WHERE id > 2990")
 	all.comes("SELECT count(*) FROM sale", "2990")
 	all.do("ROLLBACK")
+
+	// A statement locks the partitions that its shares read, and no others.
+	all.do("BEGIN")
+	all.comes("SELECT count(*) FROM event WHERE day >= '2026-03-01'", "1821")
+	one.do("SET lock_timeout = '20ms'", "TRUNCATE old")
+	one.refuses("TRUNCATE new", "lock timeout")
+	all.do("ROLLBACK")
+	one.do("RESET lock_timeout")
 
 	// Every sum is of one moment, while amounts move between the ranges and a node goes.
 	const total = "SELECT sum(amount), count(*) FROM sale"

@@ -95,7 +95,7 @@ func (o operators) Files(interrupt func() error, x *expr.FileRows, values []*vec
 // openFiles opens the files that a call reads.
 func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*vector.Vector) (format.Table, error) {
 	if x.Function == sharesFunction {
-		return s.openShares(x, values[0].Bytes(0))
+		return s.openShares(x, values[0].Bytes(0), values[1:])
 	}
 	if view := ownViews[x.Function]; view != nil {
 		return viewed{view, s, s.env.Context}, nil

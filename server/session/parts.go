@@ -40,13 +40,10 @@ func untilStill(prepare func() (*execution, error)) (*execution, error) {
 // lockParts locks the partitions that a plan reads when it runs with some parameters, and lists them. The error is errMoved
 // if the catalog has changed while the locks were awaited.
 func (s *Session) lockParts(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error) {
-	if len(p.Parts)+len(p.Choices) == 0 {
+	if len(p.Parts)+len(p.Choices) == 0 || s.kind == shareWorker { // the statement that it works for has locked them
 		return nil, nil
 	}
-	uses := slices.Clip(p.Parts)
-	for _, a := range p.Choices {
-		uses = append(uses, s.chosen(snapshot, a, params)...)
-	}
+	uses := s.partsOf(snapshot, p, params)
 	if err := s.writable(snapshot, uses); err != nil {
 		return nil, err
 	}
@@ -57,6 +54,15 @@ func (s *Session) lockParts(ctx context.Context, snapshot catalog.Snapshot, p *p
 		return nil, cmp.Or(err, errMoved)
 	}
 	return uses, nil
+}
+
+// partsOf lists them.
+func (s *Session) partsOf(snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) []logical.Use {
+	uses := slices.Clip(p.Parts)
+	for _, a := range p.Choices {
+		uses = append(uses, s.chosen(snapshot, a, params)...)
+	}
+	return uses
 }
 
 // unpruned are the partitions that parameters leave.

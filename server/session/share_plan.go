@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math"
 	"slices"
 
 	"datapunk/catalog"
@@ -12,11 +11,13 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/knob"
 	"datapunk/kv"
+	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
 	"datapunk/planner/search"
 	"datapunk/planner/share"
 	"datapunk/sql/bind"
 	"datapunk/sql/deparse"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -35,7 +36,7 @@ const (
 	shareCost    = 2_000  // of asking, whatever the query
 	sharedValue  = 0.04   // of sending one value of a fixed size
 	sharedText   = 0.15   // and one of another
-	// sharedGain is the part of its cost that a statement may have afterwards, at most.
+	// sharedGain is the part of its cost that a query may have afterwards, at most. Estimates of shares tend to be too low.
 	sharedGain = 0.6
 	// sharedWell is the part with which no other way to cut it is tried.
 	sharedWell = 0.5
@@ -51,6 +52,7 @@ type order struct {
 	Nodes    []uint64     // that do the ranges after the first
 	Range    int
 	Query    string // in stored form
+	Given    string `json:",omitempty"` // the same with parameters for its subqueries; only the leader has it
 	Cut      *share.Cut
 	Values   []values // the bounds of the cut, and then the parameters
 	Settings map[string]string
@@ -80,6 +82,8 @@ type sharing struct {
 	params   []*vector.Vector
 	nodes    []uint64
 	always   bool
+	alone    *plan.Plan // of the statement on one node; nil until it is needed
+	facts    share.Facts
 	cost     float64 // of the statement as it is now, without its shares
 	orders   map[*expr.FileRows]*order
 }
@@ -90,8 +94,19 @@ func (s *Session) mayShare(snapshot catalog.Snapshot, q *logical.Query) bool {
 	if q.Command != logical.Select || !s.sharesNow() || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
 		return false
 	}
-	large := func(u logical.Use) bool { return s.statistics(snapshot).Rows(u.Relation) >= sharedRows }
+	large := func(u logical.Use) bool { return s.rowsUpTo(snapshot, u.Relation, sharedRows) >= sharedRows }
 	return (knob.Distribute.In(s) == "always" || slices.ContainsFunc(q.Uses, large)) && snapshot.Role(desc.Superuser).Login && !s.database.NoConnect
+}
+
+// rowsUpTo counts the rows of a table and its partitions, until they are enough.
+func (s *Session) rowsUpTo(snapshot catalog.Snapshot, table types.OID, enough float64) float64 {
+	rows := s.statistics(snapshot).Rows(table)
+	if r := snapshot.Relation(table); r != nil && r.Partition != nil {
+		for i := 0; i < len(r.Children) && rows < enough; i++ {
+			rows += s.rowsUpTo(snapshot, r.Children[i], enough-rows)
+		}
+	}
+	return rows
 }
 
 // sharesNow is the part of mayShare that does not depend on the statement.
@@ -115,13 +130,16 @@ func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.
 	if !s.mayShare(snapshot, q) {
 		return done, nil
 	}
-	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{}, cost: -1,
+	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{},
 		nodes: s.engine.Cluster.Member().Helpers()}
 	if len(h.nodes) > 0 {
 		h.visit(q)
 	}
 	if len(h.orders) == 0 {
 		return done, nil
+	}
+	if _, err := s.lockParts(ctx, snapshot, h.alone, params); err != nil {
+		return done, err
 	}
 	seen, err := s.txn.View(ctx)
 	if err != nil {
@@ -133,7 +151,7 @@ func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.
 		if o.Moment, o.At = m.id, m.at; err == nil {
 			text, err = json.Marshal(o)
 		}
-		rows.Args = []expr.Expr{textConst(string(text))}
+		rows.Args[0] = textConst(string(text))
 	}
 	at := func(snapshot kv.Timestamp) {
 		o := s.txn.Options()
@@ -166,15 +184,30 @@ func (h *sharing) visit(q *logical.Query) {
 	}, h.visit)
 }
 
-// estimate is about what a query costs, and how many rows it gives. One that cannot be planned costs all.
-func (h *sharing) estimate(q *logical.Query) (cost, rows float64) {
+// rough plans a query for its costs, or gives nil.
+func (h *sharing) rough(q *logical.Query) *plan.Plan {
 	o := h.s.planOptions(h.snapshot, h.params, true)
 	o.Rough = true
 	p, err := search.New(h.snapshot, h.s.statistics(h.snapshot), o).Plan(q)
 	if err != nil {
-		return math.Inf(1), 0
+		return nil
 	}
-	return p.Cost(), p.Root.Estimate().Rows
+	return p
+}
+
+// dear tells whether what is left of the statement is worth sharing.
+func (h *sharing) dear() bool {
+	if s := h.s; h.alone == nil {
+		if h.alone = h.rough(h.whole); h.alone == nil {
+			return false
+		}
+		h.cost = h.alone.Cost()
+		h.facts = share.Facts{Catalog: h.snapshot, Stats: s.statistics(h.snapshot).Table, Read: map[types.OID]bool{}, Env: &eval.Env{Env: &s.env, Params: h.params}}
+		for _, u := range s.partsOf(h.snapshot, h.alone, h.params) {
+			h.facts.Read[u.Relation] = true
+		}
+	}
+	return h.cost >= worthSharing || h.always
 }
 
 // try puts the rest of a query in its place, if that makes the whole statement cheaper.
@@ -182,38 +215,31 @@ func (h *sharing) try(q *logical.Query) {
 	functions := h.s.engine.Functions
 	parts := share.Of(q, functions, h.binder.NewColumn)
 	var whole *share.Split
-	// A subquery without groups stays, since the planner takes it apart. A HAVING with a subquery is better left to the rest.
-	if q == h.whole && !q.Grouped || q.Grouped && (parts == nil || q.Having == nil || !expr.HasSubquery(q.Having)) {
+	if q == h.whole || q.Grouped { // a subquery without groups stays, since the planner takes it apart
 		whole = share.Whole(q, functions, h.binder.NewColumn)
 	}
-	if parts == nil && whole == nil {
+	if parts == nil && whole == nil || !h.dear() {
 		return
 	}
-	if h.cost < 0 {
-		h.cost, _ = h.estimate(h.whole)
-	}
-	if h.cost < worthSharing && !h.always {
-		return
-	}
-	before, n := *q, len(h.nodes)+1
+	before := *q
 	var best *way
-	for _, c := range share.Cuts(q, n, h.snapshot, h.s.statistics(h.snapshot).Table, functions) {
+	for _, c := range share.Cuts(q, len(h.nodes)+1, &h.facts) {
 		split := parts
 		if c.Apart && whole != nil {
 			split = whole
 		}
-		if split == nil || best != nil && best.cost < sharedWell*h.cost {
+		if split == nil || best != nil && h.gains(best, sharedWell) {
 			continue
 		}
 		w := h.weigh(q, split, c)
-		if *q = before; !math.IsInf(w.cost, 1) && (best == nil || w.cost < best.cost) {
+		if *q = before; w != nil && (best == nil || w.cost+w.restCost < best.cost+best.restCost) {
 			best = w
 		}
 	}
-	if best == nil || best.cost > sharedGain*h.cost && !h.always {
+	if best == nil || !h.gains(best, sharedGain) && !h.always {
 		return
 	}
-	if o := h.order(best.split, best.cut); o != nil {
+	if o := h.order(best); o != nil {
 		*q, h.cost, h.orders[best.rows] = best.rest, best.restCost, o
 	}
 }
@@ -222,22 +248,30 @@ func (h *sharing) try(q *logical.Query) {
 type way struct {
 	split    *share.Split
 	cut      *share.Cut
+	given    *logical.Query // the share with parameters for the Spare arguments of rows
 	rows     *expr.FileRows // of all shares
 	rest     logical.Query  // that reads them
 	restCost float64        // of the statement with the rest in the query's place
-	cost     float64        // with one share, and with sending the rows of all
+	cost     float64        // of one share, and of sending the rows of all
 }
 
-// weigh finds what a way costs. It leaves the rest in the query's place.
+// gains tells whether a way costs no more than a part of the work that it takes from the statement.
+func (h *sharing) gains(w *way, part float64) bool { return w.cost <= part*(h.cost-w.restCost) }
+
+// weigh finds what a way costs, or gives nil if it cannot be planned. It leaves the rest in the query's place.
 func (h *sharing) weigh(q *logical.Query, split *share.Split, cut *share.Cut) *way {
 	n := len(h.nodes) + 1
-	cost, rows := h.estimate(cut.Range(split.Share, n/2, h.s.engine.Functions))
-	w := &way{split: split, cut: cut}
-	w.rows = &expr.FileRows{Typing: expr.Of(types.Record), Function: sharesFunction, Args: []expr.Expr{textConst("")}, Columns: split.Columns(), Found: true, Rows: rows * float64(n)}
-	w.rest = split.Rest(w.rows, fmt.Sprintf("on %d nodes by %s", n, h.snapshot.Relation(cut.Table).Columns[cut.Column-1].Name))
-	*q = w.rest
-	w.restCost, _ = h.estimate(h.whole)
-	w.cost = w.restCost + cost + shareCost
+	one := h.rough(cut.Range(split.Share, n/2, h.s.engine.Functions))
+	if one == nil {
+		return nil
+	}
+	given, subqueries := split.Given(len(h.params))
+	w := &way{split: split, cut: cut, given: given, cost: shareCost + one.Cost()}
+	if len(subqueries) > 0 { // the rest pays for these
+		w.cost = shareCost + one.Root.Estimate().Total
+	}
+	w.rows = &expr.FileRows{Typing: expr.Of(types.Record), Function: sharesFunction, Args: append([]expr.Expr{textConst("")}, subqueries...), Spare: len(subqueries),
+		Columns: split.Columns(), Found: true, Rows: one.Root.Estimate().Rows * float64(n)}
 	for _, c := range w.rows.Columns {
 		if c.Type.Phys == types.Bytes {
 			w.cost += w.rows.Rows * sharedText
@@ -245,14 +279,20 @@ func (h *sharing) weigh(q *logical.Query, split *share.Split, cut *share.Cut) *w
 			w.cost += w.rows.Rows * sharedValue
 		}
 	}
+	w.rest = split.Rest(w.rows, fmt.Sprintf("on %d nodes by %s", n, h.snapshot.Relation(cut.Table).Columns[cut.Column-1].Name))
+	*q = w.rest
+	rest := h.rough(h.whole)
+	if rest == nil {
+		return nil
+	}
+	w.restCost = rest.Cost()
 	return w
 }
 
 // order writes a share down, or gives nil if what it has written would not be read back as the same.
-func (h *sharing) order(split *share.Split, cut *share.Cut) *order {
+func (h *sharing) order(w *way) *order {
 	s := h.s
-	text, _, err := deparse.StoredQuery(split.Share)
-	o := &order{Database: s.database.Name, Nodes: h.nodes, Query: text, Cut: cut, Values: []values{valuesOf(cut.Bounds, cut.N)}, Settings: map[string]string{}, Now: int64(s.txnTime)}
+	o := &order{Database: s.database.Name, Nodes: h.nodes, Cut: w.cut, Values: []values{valuesOf(w.cut.Bounds, w.cut.N)}, Settings: map[string]string{}, Now: int64(s.txnTime)}
 	for _, p := range h.params {
 		if p == nil || !share.Plain(p.Type) {
 			return nil
@@ -264,12 +304,27 @@ func (h *sharing) order(split *share.Split, cut *share.Cut) *order {
 			o.Settings[name] = value
 		}
 	}
-	var q *logical.Query
-	if err == nil {
-		q, _, err = s.readOrder(h.snapshot, o)
+	if o.Query = h.text(*o, w.split.Share, nil); w.rows.Spare > 0 {
+		o.Given = h.text(*o, w.given, w.rows.Args[1:])
 	}
-	if err != nil || !slices.EqualFunc(q.Targets, split.Share.Targets, func(a, b logical.Target) bool { return a.Expr.Type().OID == b.Expr.Type().OID }) {
+	if o.Query == "" || w.rows.Spare > 0 && o.Given == "" {
 		return nil
 	}
 	return o
+}
+
+// text is the stored form of an order's query, which has more parameters for some subqueries. It is "" if it is not read back as the same.
+func (h *sharing) text(o order, q *logical.Query, subqueries []expr.Expr) string {
+	var err error
+	if o.Query, _, err = deparse.StoredQuery(q); err != nil {
+		return ""
+	}
+	for _, sub := range subqueries {
+		o.Values = append(slices.Clip(o.Values), valuesOf(vector.NullConst(sub.Type()), 1))
+	}
+	read, _, err := h.s.readOrder(h.snapshot, &o)
+	if err != nil || !slices.EqualFunc(read.Targets, q.Targets, func(a, b logical.Target) bool { return a.Expr.Type().OID == b.Expr.Type().OID }) {
+		return ""
+	}
+	return o.Query
 }

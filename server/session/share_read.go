@@ -39,8 +39,9 @@ type shares struct {
 	columns []int
 }
 
-// openShares begins the shares of an order.
-func (s *Session) openShares(x *expr.FileRows, text []byte) (format.Table, error) {
+// openShares begins the shares of an order. given are the values of its subqueries. If one of these has failed there are none, and
+// the shares run them: they raise the error only if a row gets so far.
+func (s *Session) openShares(x *expr.FileRows, text []byte, given []*vector.Vector) (format.Table, error) {
 	t := &shares{s: s}
 	err := json.Unmarshal(text, &t.order)
 	if err == nil {
@@ -49,6 +50,10 @@ func (s *Session) openShares(x *expr.FileRows, text []byte) (format.Table, error
 	if err != nil {
 		return nil, err
 	}
+	for _, v := range given {
+		t.order.Query, t.order.Values = t.order.Given, append(t.order.Values, valuesOf(v, 1))
+	}
+	t.order.Given = ""
 	for _, c := range x.Columns {
 		t.types = append(t.types, c.Type)
 	}

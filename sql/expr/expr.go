@@ -308,6 +308,8 @@ type (
 		// Args are the files, a text or an array of them, and then the values of Options.
 		Args    []Expr
 		Options []string
+		// Spare is how many last Args the reader can do without. It gets none of them if one fails.
+		Spare int
 		// Columns are those of the files, by their names there. Found: not the query names them, but the files had them when
 		// it was bound.
 		Columns []types.Field
