@@ -5,6 +5,7 @@ import (
 
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
+	"datapunk/sql/logical"
 )
 
 // The right side of a nested loop, and a subquery within an expression, may take columns from the row that they run for.
@@ -56,11 +57,17 @@ func (s *Search) outsideOf(node plan.Node) outside {
 	}
 	plan.Expressions(node, func(e expr.Expr) {
 		o.steady = o.steady && !volatile(e)
+		var tested []logical.Target // what ANY and ALL compare with comes from their subqueries, and not from outside
 		expr.Walk(e, func(e expr.Expr) bool {
 			switch e := e.(type) {
 			case *expr.Column:
-				add(outerColumn{e.ID, e})
+				if !slices.ContainsFunc(tested, func(t logical.Target) bool { return t.ID == e.ID }) {
+					add(outerColumn{e.ID, e})
+				}
 			case *expr.Subquery:
+				if len(e.Tests) > 0 {
+					tested = append(tested, e.Query.(*logical.Query).Targets...)
+				}
 				for _, id := range e.Outer {
 					add(outerColumn{id: id})
 				}

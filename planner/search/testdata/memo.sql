@@ -10,5 +10,6 @@ EXPLAIN SELECT name, (SELECT sum(amount) FROM sale WHERE sale.town = shop.town A
 EXPLAIN SELECT name FROM shop WHERE id < 10 OR EXISTS (SELECT 1 FROM sale WHERE sale.town = shop.town AND at > '2024-10-01');
 EXPLAIN SELECT shop.name, s.id FROM shop, LATERAL (SELECT id FROM sale WHERE sale.shop = shop.id ORDER BY at DESC LIMIT 1) s;
 EXPLAIN SELECT shop.name, s.id FROM shop, LATERAL (SELECT id FROM sale WHERE sale.town = shop.town ORDER BY random() LIMIT 1) s;
+EXPLAIN SELECT name, (SELECT sum(amount) FROM sale WHERE sale.town = shop.town AND amount NOT IN (SELECT nullif(id, 0) FROM shop WHERE town = 3)) FROM shop;
 SET enable_memoize = off;
 EXPLAIN SELECT shop.name, s.id FROM shop, LATERAL (SELECT id FROM sale WHERE sale.town = shop.town ORDER BY at DESC LIMIT 1) s;
