@@ -33,6 +33,7 @@ func Conformance(t *testing.T, open func(t *testing.T) kv.DB) {
 		{"Relations", relations},
 		{"UnlockRelation", unlockRelation},
 		{"FairQueue", fairQueue},
+		{"UnlockLast", unlockLast},
 		{"QueueJumping", queueJumping},
 		{"Advisory", advisory},
 		{"LockReports", lockReports},

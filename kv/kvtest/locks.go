@@ -261,6 +261,22 @@ func unlockRelation(f *fixture) {
 	}
 }
 
+// unlockLast gives back the last row lock, but not one that was held before.
+func unlockLast(f *fixture) {
+	a, b := f.db.NewSession(), f.db.NewSession()
+	defer a.Close()
+	defer b.Close()
+	ta, tb := f.begin(a), f.begin(b)
+	for _, key := range []string{"x", "y"} {
+		f.check(ta.LockRow(f.ctx, k(key), kv.Exclusive, kv.Wait{}))
+	}
+	ta.UnlockLast()
+	f.check(ta.LockRow(f.ctx, k("x"), kv.Exclusive, kv.Wait{}))
+	ta.UnlockLast()
+	f.want(tb.LockRow(f.ctx, k("x"), kv.KeyShare, kv.Wait{Policy: kv.NoWait}), kv.ErrLockNotAvailable)
+	f.check(tb.LockRow(f.ctx, k("y"), kv.Exclusive, kv.Wait{Policy: kv.NoWait}))
+}
+
 func fairQueue(f *fixture) {
 	const n = 5
 	holder := f.db.NewSession()

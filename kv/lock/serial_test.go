@@ -2,6 +2,8 @@ package lock
 
 import (
 	"encoding/binary"
+	"errors"
+	"slices"
 	"testing"
 
 	"datapunk/kv"
@@ -49,5 +51,36 @@ func TestAbsorbedBeforeReader(t *testing.T) {
 	}
 	if err == nil {
 		t.Error("the reader sees the first without the pivot, which did not see the first: no order explains it")
+	}
+}
+
+// odd lets the keys pass that end in an odd byte.
+type odd struct{ _ int }
+
+func (*odd) Passes(key []byte) bool { return key[len(key)-1]%2 == 1 }
+
+// TestSieves has a write meet a read, before and after it. Only keys that pass count, but past maxSieves all do.
+func TestSieves(t *testing.T) {
+	clock := func() kv.Timestamp { return 10 }
+	key := func(n byte) []byte { return []byte{0, 0, 0, 1, n} }
+	for _, c := range []struct {
+		before  int // sieves
+		written byte
+		depends bool
+	}{{0, 4, false}, {0, 5, true}, {0, 11, false}, {maxSieves, 4, true}} {
+		for _, writesFirst := range []bool{false, true} {
+			s := NewSerials(clock)
+			reader, writer := s.Begin(1, false, clock), s.Begin(2, false, clock)
+			for range c.before {
+				_ = reader.Read(key(100), key(101), new(odd))
+			}
+			steps := []func() error{func() error { return reader.Read(key(0), key(10), new(odd)) }, func() error { return writer.Write(key(c.written)) }}
+			if writesFirst {
+				slices.Reverse(steps)
+			}
+			if err := errors.Join(steps[0](), steps[1]()); err != nil || reader.out[writer] != c.depends {
+				t.Errorf("%+v, write first %v: %v, %v", c, writesFirst, reader.out[writer], err)
+			}
+		}
 	}
 }
