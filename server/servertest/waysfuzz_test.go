@@ -16,6 +16,7 @@ var (
 	waysCount   = flag.Int("ways", 150, "how many random statements TestWaysFuzz asks")
 	waysTables  = flag.Bool("tables", false, "TestWaysFuzz prints how the tables of the seed are made, and asks nothing")
 	waysLasting = flag.Bool("lasting", false, "TestWaysFuzz prints the statements that change its tables for good")
+	waysShared  = flag.Bool("shared", false, "TestWaysFuzz asks three nodes, which share all that they can")
 	waysSlow    = flag.Float64("slower", 0, "TestWaysFuzz also reports statements that take so many times as long as on PostgreSQL")
 )
 
@@ -28,6 +29,11 @@ func TestWaysFuzz(t *testing.T) {
 		return
 	}
 	theirs, nodes := postgres(t), fuzzNodes(t)
+	if *waysShared {
+		a, _, _ := three(t, map[string]string{"datapunk.distribute": "always", "datapunk.election_timeout": "10s"})
+		nodes = func(uint64) string { return a.url() }
+		defer func() { t.Logf("the other nodes did %d shares", a.node.Shared()) }()
+	}
 	counts := map[string]int{}
 	for done := 0; done < *waysCount; done += ofSchema {
 		seed := *fuzzSeed + uint64(done/ofSchema)
