@@ -2,7 +2,7 @@
 # Three nodes on loopback against one: the processor time of a commit over all nodes, and TPC-H (SF 1) with its queries shared.
 # The nodes have one machine between them, so a query counts by the processor time of its busiest node: what it would
 # take if each had processors of its own. The answers must be equal. Then pgbench's rate while a fourth node is filled, which
-# should be four fifths at least. PARTS ("commits queries filling"), SECONDS_EACH (10), RUNS (3), QUERIES ("q01 q02 …"), DATA (a directory
+# should be four fifths at least. PARTS ("commits queries filling"), SECONDS_EACH (10), RUNS (3), CLIENTS ("1 8 32"), QUERIES ("q01 q02 …"), DATA (a directory
 # of rows made before) and BALLAST (100 MB that an image has besides) narrow or speed it up.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -20,7 +20,7 @@ start() {
   for _ in $(seq 300); do sql "$1" -c '' 2>/dev/null && return; sleep 0.1; done
   cat "$dir/$1.log" >&2 && false
 }
-cpu() { for n in "$@"; do awk -v hz="$(getconf CLK_TCK)" '{ printf "%d ", ($14 + $15) * 1000 / hz }' "/proc/${pids[$n]}/stat"; done; } # ms
+cpu() { for n in "$@"; do cat "/proc/${pids[$n]}"/task/*/schedstat | awk '{ ns += $1 } END { printf "%d ", ns / 1e6 }'; done; } # ms
 quiet() { # until the nodes have nothing more to do
   local before now=0
   while before=$now && sleep 1 && now=$(cpu "${!pids[@]}" | awk '{ for (i = 1; i <= NF; i++) sum += $i; print sum }') && [ $((now - before)) -gt 150 ]; do :; done
@@ -34,25 +34,27 @@ until "$binary" status --url "$(url 1)" >/dev/null 2>&1; do sleep 0.1; done
 commits() {
   start 4
   pgbench -q -i -s 10 -p 5491 2>/dev/null && pgbench -q -i -s 10 -p 5494 2>/dev/null
-  bench() { # clients, nodes of which the first gets them → transactions a second, and µs of each node for one
+  bench() { # clients, nodes of which the first gets them → transactions, and ms of each node
     local before done
     quiet && before=$(cpu "${@:2}")
     done=$(pgbench -n -M prepared -c "$1" -T "${SECONDS_EACH:-10}" -p "549$2" | awk '/actually processed/ { print $NF }')
-    sleep 1 # the others catch up, and clean up
-    echo "$before $(cpu "${@:2}")" | awk -v done="$done" -v s="${SECONDS_EACH:-10}" '{ printf "%d", done / s; for (i = 1; i <= NF / 2; i++) printf " %d", ($(i + NF / 2) - $i) * 1000 / done }'
+    sleep 0.5 # the others catch up, and clean up
+    echo "$before $(cpu "${@:2}")" | awk -v done="$done" '{ printf "%d", done; for (i = 1; i <= NF / 2; i++) printf " %d", $(i + NF / 2) - $i }'
   }
-  bench 8 4 >/dev/null && bench 8 1 2 3 >/dev/null # warm
+  bench 32 4 >/dev/null && bench 32 1 2 3 >/dev/null # warm
   printf '%-8s %10s %10s %12s %22s %7s\n' clients 'one: tps' 'three: tps' 'one: µs' 'three: µs' ratio
-  for clients in 1 8 32; do
-    echo "$clients $(bench $clients 4) $(bench $clients 1 2 3)" |
-      awk '{ printf "%-8s %10d %10d %11d %21s %6.2fx\n", $1, $2, $4, $3, $5 " + " $6 " + " $7, ($5 + $6 + $7) / $3 }'
+  for clients in ${CLIENTS:-1 8 32}; do
+    for _ in $(seq "${RUNS:-3}"); do echo "$(bench "$clients" 4) $(bench "$clients" 1 2 3)"; done |
+      awk -v clients="$clients" -v s="${SECONDS_EACH:-10}" '{ for (i = 1; i <= 6; i++) t[i] += $i } END {
+        one = 1000 * t[2] / t[1]; for (i = 4; i <= 6; i++) three += us[i] = int(1000 * t[i] / t[3])
+        printf "%-8s %10d %10d %11d %21s %6.2fx\n", clients, t[1] / s / NR, t[3] / s / NR, one, us[4] " + " us[5] " + " us[6], three / one }'
   done
   kill "${pids[4]}" && wait "${pids[4]}" && unset 'pids[4]'
   rm -r "$dir/4"
 }
 
 queries() {
-  local rows=${DATA:-$dir/rows} runs=${RUNS:-3} log=0 count=0 wrong=0
+  local rows=${DATA:-$dir/rows} runs=${RUNS:-3} log=0 count=0 one=0 three=0 wrong=0
   if [ ! -e "$rows/region.tsv" ]; then
     mkdir -p "$rows"
     (cd testdata/tpch && go run . "$rows" >/dev/null)
@@ -79,9 +81,9 @@ queries() {
     (echo EXPLAIN && cat "testdata/tpch/queries/$q.sql") | sql 1 >"$dir/plan"
     grep -q datapunk.shares "$dir/plan" || answer="$answer, not shared" b=$a
     awk "BEGIN { printf \"%-6s %10d %10d %7.2fx  %s\\n\", \"$q\", $a, $b, $a / $b, \"$answer\" }"
-    log=$(awk "BEGIN { print $log + log($a / $b) }") count=$((count + 1))
+    log=$(awk "BEGIN { print $log + log($a / $b) }") count=$((count + 1)) one=$(awk "BEGIN { print $one + $a }") three=$(awk "BEGIN { print $three + $b }")
   done
-  awk "BEGIN { printf \"geometric mean %.2fx\\n\", exp($log / $count) }"
+  awk "BEGIN { printf \"geometric mean %.2fx, all together %.2fx\\n\", exp($log / $count), $one / $three }"
   return $wrong
 }
 
