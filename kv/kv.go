@@ -287,7 +287,8 @@ type Txn interface {
 	// command included, whatever the isolation level: a Current read. It means
 	// something only under a lock on the key.
 	Latest(ctx context.Context, key []byte) (Latest, error)
-	// LatestScan reads the newest applied version of each key of a span.
+	// LatestScan reads the newest applied version of each key of a span. With Since, which is an open View's snapshot, it gives
+	// all that was committed later, whether that View is Settled or not. It may give older rows too.
 	LatestScan(span Span, opts ScanOptions) Scanner
 
 	// Put and Delete write under the row lock (I3) into the transaction's

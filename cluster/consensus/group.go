@@ -46,7 +46,7 @@ type Group struct {
 	changed   chan struct{}
 	lines     []line // for the operator
 	links     map[route]*link
-	answering route // whose messages the holder of the mutex sends himself
+	answering route // its messages are sent by the goroutine that holds the mutex
 	served    map[route]*served
 	outgoing  map[*core.Message]context.CancelCauseFunc // images
 }

@@ -101,11 +101,7 @@ func (t *Trail) search(ctx context.Context, txn kv.Txn, view kv.View) ([]byte, e
 
 // changedRows reads the rows of a table that were written after a view's snapshot.
 func changedRows(ctx context.Context, txn kv.Txn, view kv.View, prefix []byte) (map[uint64][]byte, error) {
-	opts := kv.ScanOptions{Versions: true}
-	if view.Settled() {
-		opts.Since = view.Snapshot()
-	}
-	in := txn.LatestScan(kv.Span{Start: prefix, End: keycodec.Successor(prefix)}, opts)
+	in := txn.LatestScan(kv.Span{Start: prefix, End: keycodec.Successor(prefix)}, kv.ScanOptions{Versions: true, Since: view.Snapshot()})
 	defer in.Close()
 	keys := map[uint64][]byte{}
 	var rows kv.Batch

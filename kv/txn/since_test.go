@@ -47,6 +47,9 @@ func TestSettled(t *testing.T) {
 	if between.Settled() {
 		t.Error("it is settled once that has committed")
 	}
+	if got := rowsOf(t, reading.LatestScan(kvtest.Whole(5), kv.ScanOptions{Since: between.Snapshot()})); got != 1000 {
+		t.Errorf("a scan of the latest rows finds %d that have changed", got)
+	}
 	between.Close()
 	reading.Rollback()
 	after := view()

@@ -1,6 +1,7 @@
 package txn
 
 import (
+	"bytes"
 	"context"
 	"slices"
 	"sync/atomic"
@@ -147,6 +148,16 @@ func (v *view) Close() {
 
 // LatestScan reads the newest applied version of each key.
 func (t *txn) LatestScan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
+	if since := opts.Since; since != 0 {
+		meets := func(s kv.Span) bool {
+			return (span.End == nil || bytes.Compare(s.Start, span.End) < 0) && bytes.Compare(span.Start, s.End) < 0
+		}
+		for _, e := range t.s.db.set.Runs.List() { // the versions of a run are older than its commit
+			if e.State == mvcc.RunCommitted && e.Commit > since && slices.ContainsFunc(e.Spans, meets) {
+				opts.Since = min(opts.Since, e.First-1)
+			}
+		}
+	}
 	s := newScanner(t, span, opts, mvcc.All, noLimit)
 	// A view keeps the horizon where it is, so that what is read stays.
 	pin := t.takeView()

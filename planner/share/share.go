@@ -5,7 +5,8 @@
 //	the share   SELECT k, sum(v), count(v) FROM a JOIN b … WHERE a.id is in a range GROUP BY k
 //	the rest    SELECT k, sum(s) / sum(n) FROM the rows of all shares GROUP BY k HAVING … ORDER BY …
 //
-// Grouping sets and windows are the rest's. Where no group has rows of two ranges, or there are no groups, the shares finish their rows themselves (whole.go).
+// Grouping sets and windows are the rest's. Where no group has rows of two ranges, or there are no groups, the shares finish
+// their rows themselves (whole.go).
 //
 // Invariants:
 //
