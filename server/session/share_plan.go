@@ -32,8 +32,8 @@ const (
 	sharesFunction = "datapunk.shares"
 
 	// In µs, as the planner's costs are.
-	worthSharing = 10_000 // a statement that costs less is not looked at
-	shareCost    = 2_000  // of asking, whatever the query
+	worthSharing = 20_000 // a statement that costs less is not looked at
+	shareCost    = 4_000  // of asking, whatever the query
 	sharedValue  = 0.04   // of sending one value of a fixed size
 	sharedText   = 0.15   // and one of another
 	// sharedGain is the part of its cost that a query may have afterwards, at most. Estimates of shares tend to be too low.
