@@ -24,8 +24,10 @@ type Model struct {
 	ScanRow     float64 // read and decode a row in storage order
 	ColumnRow   float64 // read one column of a row from a segment
 	ColumnTest  float64 // evaluate one condition on such a column
+	TextTest    float64 // more than that, for a call on a text of which there are many different ones
 	KeySeek     float64 // find a row by its whole key, once
 	IndexSeek   float64 // find the first entry of a range, once
+	FarSeek     float64 // more than that, if a join does it all over a table that is too large for the caches
 	IndexRow    float64 // read an index entry
 	FetchNear   float64 // read the row of an index entry, if it lies behind the one before it
 	FetchFar    float64 // the same, if it lies anywhere
@@ -61,8 +63,10 @@ func New(s Settings) *Model {
 		ScanRow:     0.08*seq + 0.04*tuple,
 		ColumnRow:   0.001*seq + 0.001*tuple,
 		ColumnTest:  0.004 * operator,
+		TextTest:    0.05 * operator,
 		KeySeek:     0.5*random + 0.2*tuple,
 		IndexSeek:   1.5*random + 0.5*entry,
+		FarSeek:     6 * random,
 		IndexRow:    0.08*seq + 0.05*entry,
 		FetchNear:   0.08*random + 0.07*tuple,
 		FetchFar:    0.4*random + 0.2*tuple,
@@ -120,6 +124,12 @@ type Table struct {
 	// Order is how far rows are fetched in the order in which they lie: 0 to 1.
 	Order float64
 }
+
+// nearBytes is how much of a table the caches of the processor and of the store keep at hand.
+const nearBytes = 64 << 20
+
+// Far is what it costs more to find a range for each row of a join, because of the table's size.
+func (m *Model) Far(of Table) float64 { return m.FarSeek * max(1-nearBytes/max(of.Bytes, 1), 0) }
 
 // Fetch reads rows one by one.
 func (m *Model) Fetch(rows float64, of Table, conds int) float64 {

@@ -60,6 +60,35 @@ func (s *Search) testing(conds []expr.Expr) float64 {
 	return each
 }
 
+// fewTexts is how many different values a column of a segment may have, so that a call is made once for each of them.
+const fewTexts = 1000
+
+// textTests is what the calls on texts in a scan's conditions cost beyond other tests. The other conditions come first.
+func (s *Search) textTests(rows float64, conds []expr.Expr) float64 {
+	var cheap []expr.Expr
+	dear := 0
+	for _, c := range conds {
+		texts := false
+		expr.Walk(c, func(e expr.Expr) bool {
+			if column, ok := e.(*expr.Column); ok && column.T.Collatable() {
+				k := s.columns[column.ID]
+				texts = texts || k.Stats != nil && k.Stats.DistinctOf(k.Rows) > fewTexts
+			}
+			_, null := e.(*expr.IsNull)
+			return !null
+		})
+		if texts {
+			dear++
+		} else {
+			cheap = append(cheap, c)
+		}
+	}
+	if dear == 0 {
+		return 0
+	}
+	return s.selected(rows, cheap) * float64(dear) * s.cost.TextTest
+}
+
 // running calls fn for the subqueries in conditions whose answer depends on the row.
 func (s *Search) running(conds []expr.Expr, fn func(p *plan.Subplan)) {
 	for _, c := range conds {

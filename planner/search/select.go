@@ -398,6 +398,11 @@ func (s *Search) group(q *logical.Query, in plan.Node, targets []logical.Target,
 		groups *= float64(len(q.Sets)) / 2
 	}
 	total := est.Total + s.cost.Aggregate(est.Rows, groups, len(a.Keys), len(a.Calls))
+	for _, c := range a.Calls {
+		if c.Distinct { // each value of a group is like a group of its own
+			total += s.cost.Group(est.Rows, estimate.Groups(s.known(slices.Concat(a.Keys, c.Args)), est.Rows, s.find))
+		}
+	}
 	if more := len(q.Sets) - 1; more > 0 { // each row goes into a group of each set
 		total += float64(more) * s.cost.Aggregate(est.Rows, 0, len(a.Keys)/2, len(a.Calls))
 	}

@@ -225,6 +225,9 @@ func (s *Search) lookup(f *logical.TableRef, conds, on []expr.Expr, outer map[ex
 	if chosen == nil {
 		return nil, nil
 	}
+	if !chosen.Unique {
+		chosen.Est.Total += s.cost.Far(s.lies(f.Relation, nil))
+	}
 	return chosen, nil
 }
 
@@ -323,6 +326,9 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	}
 	within, ranges := s.unpruned(f, rows, conds, own)
 	best := s.throughout(f, within, len(numbers), len(conds)-ranges)
+	if s.byColumns(f) {
+		best += s.textTests(within, conds)
+	}
 	if s.opts.NoSeqScan {
 		best += cost.Disabled
 	}
