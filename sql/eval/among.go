@@ -10,7 +10,7 @@ import (
 )
 
 // leastHashed is how many elements an array has to have before a table of them is worth its making.
-const leastHashed = 9
+const leastHashed = 4
 
 // among finds values in an array by a hash table, as x = ANY ('{…}') and x <> ALL ('{…}') ask for with long lists.
 type among struct {
