@@ -45,10 +45,16 @@ func (f *Facts) holders(table *desc.Relation) (list []holder, rows float64) {
 	return list, rows
 }
 
-// about gives what is known of the holder's values in a column of its table, or nil if they have no histogram.
+// rows is how many a table has, as far as its statistics say.
+func (f *Facts) rows(table *logical.TableRef) float64 {
+	_, rows := f.holders(table.Relation)
+	return rows
+}
+
+// about gives what is known of the holder's values in a column of its table, or nil if no two of them are known.
 func (h holder) about(table *desc.Relation, column int16) *stat.Column {
 	number, _ := h.Column(table.Columns[column-1].Name)
-	if about := h.stats.Columns[number]; about != nil && about.B > 1 {
+	if about := h.stats.Columns[number]; about != nil && about.B+about.N > 1 {
 		return about
 	}
 	return nil
@@ -70,6 +76,15 @@ func (f *Facts) cuttable(table *desc.Relation, largest holder, col logical.Col) 
 	return about != nil && math.Abs(about.Correlation) >= inOrder
 }
 
+// varied tells whether a column has enough different values for n ranges of about one size.
+func (f *Facts) varied(table *desc.Relation, largest holder, col logical.Col, n int) bool {
+	if col.Number <= 0 || !hasOrder(col.Type, f.Env.Functions) {
+		return false
+	}
+	about := largest.about(table, col.Number)
+	return about != nil && about.DistinctOf(largest.stats.Rows) >= float64(2*n)
+}
+
 // bounds gives n-1 values between which a column has about equal shares of the rows that a query wants of its values.
 func (f *Facts) bounds(m mention, column *expr.Column, number int16, holders []holder, n int) *vector.Vector {
 	// Each value of the sample stands for so many rows. The sample is one batch.
@@ -80,11 +95,17 @@ func (f *Facts) bounds(m mention, column *expr.Column, number int16, holders []h
 		if about == nil {
 			continue
 		}
-		taken := min(about.B, max(vector.Size/len(holders), 1))
-		sample.Grow(len(weights) + taken)
+		room, others := max(vector.Size/len(holders), 1), 1-about.NullFraction
+		common := min(about.N, room-min(about.B, (room+1)/2))
+		taken := min(about.B, room-common)
+		sample.Grow(len(weights) + common + taken)
+		for k := range common {
+			sample.Set(len(weights), about.Common, k)
+			weights, others = append(weights, h.stats.Rows*about.Frequencies[k]), others-about.Frequencies[k]
+		}
 		for k := range taken {
 			sample.Set(len(weights), about.Bounds, (2*k+1)*about.B/(2*taken))
-			weights = append(weights, h.stats.Rows/float64(taken))
+			weights = append(weights, h.stats.Rows*max(others, 0)/float64(taken))
 		}
 	}
 	rows := f.wanted(m.in, column, &vector.Batch{Cols: []*vector.Vector{sample}, N: len(weights)}, n)

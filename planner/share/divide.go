@@ -60,14 +60,7 @@ func (d *dividing) query(q *logical.Query, within []*logical.Query) *logical.Que
 				out.Where = where
 			}
 		case *logical.Join:
-			j := *f
-			if j.Kind == logical.Inner || j.Kind == logical.Left {
-				j.Left = visit(j.Left)
-			}
-			if j.Kind == logical.Inner || j.Kind == logical.Right {
-				j.Right = visit(j.Right)
-			}
-			return &j
+			return preservedSides(f, visit)
 		case *logical.SubqueryRef:
 			if in, s := f.Query, *f; in.Command == logical.Select && !in.Distinct && in.SetOp == nil && in.Sets == nil {
 				if in.Grouped {
@@ -87,11 +80,27 @@ func (d *dividing) query(q *logical.Query, within []*logical.Query) *logical.Que
 	return &out
 }
 
+// preservedSides makes a join anew with others for the sides that it does not fill up with nulls.
+func preservedSides(join *logical.Join, other func(logical.FromItem) logical.FromItem) *logical.Join {
+	j := *join
+	if j.Kind == logical.Inner || j.Kind == logical.Left {
+		j.Left = other(j.Left)
+	}
+	if j.Kind == logical.Inner || j.Kind == logical.Right {
+		j.Right = other(j.Right)
+	}
+	return &j
+}
+
+func columnOf(c logical.Col) *expr.Column {
+	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
+}
+
 // column gives one of the table's by its number, or nil if the query does not read it.
 func (m mention) column(number int16) *expr.Column {
 	for _, col := range m.Cols {
 		if col.Number == number {
-			return &expr.Column{Typing: expr.Typing{T: col.Type, M: col.Mod}, ID: col.ID, Name: col.Name}
+			return columnOf(col)
 		}
 	}
 	return nil
@@ -109,25 +118,34 @@ func groupedBy(q *logical.Query, same *equal) bool {
 const mostCuts = 3
 
 // Cuts gives ways to cut a query into about n ranges, one for each of its largest tables that can be cut. Of those that the query makes
-// equal it gives the first.
+// equal it gives the first. If none of them keeps the groups apart, the last is by a key of the groups: each node has to look at
+// all rows of that key's table then, but joins, groups and sorts only its own.
 func Cuts(q *logical.Query, n int, f *Facts) (cuts []*Cut) {
+	var byKey *Cut
 	d := dividing{where: func(m mention) expr.Expr {
 		holders, rows := f.holders(m.Relation)
 		if len(holders) == 0 {
 			return nil
 		}
-		i := slices.IndexFunc(m.Cols, func(col logical.Col) bool { return f.cuttable(m.Relation, holders[0], col) })
-		if i < 0 {
-			return nil
+		by := func(col logical.Col) *Cut {
+			column := columnOf(col)
+			same := equalTo(column, m.in, f.Env.Functions)
+			if slices.ContainsFunc(m.within, func(around *logical.Query) bool { return !groupedBy(around, same) }) {
+				return nil
+			}
+			return &Cut{Mention: m.number, Table: m.Relation.OID, Column: col.Number, Bounds: f.bounds(m, column, col.Number, holders, n), N: n - 1,
+				Apart: !q.Grouped || groupedBy(q, same), same: same, rows: rows}
 		}
-		number := m.Cols[i].Number
-		column := m.column(number)
-		same := equalTo(column, m.in, f.Env.Functions)
-		if slices.ContainsFunc(m.within, func(around *logical.Query) bool { return !groupedBy(around, same) }) {
-			return nil
+		if i := slices.IndexFunc(m.Cols, func(col logical.Col) bool { return f.cuttable(m.Relation, holders[0], col) }); i >= 0 {
+			if cut := by(m.Cols[i]); cut != nil {
+				cuts = append(cuts, cut)
+			}
 		}
-		cuts = append(cuts, &Cut{Mention: m.number, Table: m.Relation.OID, Column: number, Bounds: f.bounds(m, column, number, holders, n), N: n - 1,
-			Apart: !q.Grouped || groupedBy(q, same), same: same, rows: rows})
+		if i := slices.IndexFunc(m.Cols, func(col logical.Col) bool {
+			return groupedBy(q, &equal{columns: map[expr.ColumnID]bool{col.ID: true}}) && f.varied(m.Relation, holders[0], col, n)
+		}); i >= 0 && (byKey == nil || rows > byKey.rows) {
+			byKey = cmp.Or(by(m.Cols[i]), byKey)
+		}
 		return nil
 	}}
 	d.query(q, nil)
@@ -137,6 +155,9 @@ func Cuts(q *logical.Query, n int, f *Facts) (cuts []*Cut) {
 		if len(different) < mostCuts && !slices.ContainsFunc(different, func(other *Cut) bool { return other.same.columns[cut.same.first.ID] }) {
 			different = append(different, cut)
 		}
+	}
+	if byKey != nil && !slices.ContainsFunc(different, func(cut *Cut) bool { return cut.Apart }) {
+		different = append(different, byKey)
 	}
 	return different
 }

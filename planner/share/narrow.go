@@ -18,6 +18,12 @@ type equal struct {
 // equalTo finds them by the query's conditions, and by those of the inner joins that no outer join is around.
 func equalTo(first *expr.Column, q *logical.Query, functions *function.Registry) *equal {
 	e := &equal{first, map[expr.ColumnID]bool{first.ID: true}, functions.FindOperator("=", first.T, first.T)}
+	e.widen(q)
+	return e
+}
+
+// widen adds those that a query makes equal to them.
+func (e *equal) widen(q *logical.Query) {
 	conds := slices.Clone(expr.Conjuncts(q.Where))
 	var visit func(logical.FromItem)
 	visit = func(item logical.FromItem) {
@@ -28,12 +34,7 @@ func equalTo(first *expr.Column, q *logical.Query, functions *function.Registry)
 		if j.Kind == logical.Inner {
 			conds = append(conds, expr.Conjuncts(j.On)...)
 		}
-		if j.Kind == logical.Inner || j.Kind == logical.Left {
-			visit(j.Left)
-		}
-		if j.Kind == logical.Inner || j.Kind == logical.Right {
-			visit(j.Right)
-		}
+		preservedSides(j, func(side logical.FromItem) logical.FromItem { visit(side); return side })
 	}
 	for _, item := range q.From {
 		visit(item)
@@ -46,7 +47,6 @@ func equalTo(first *expr.Column, q *logical.Query, functions *function.Registry)
 			}
 		}
 	}
-	return e
 }
 
 // other gives the column that a condition makes equal to one of them, or nil.

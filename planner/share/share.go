@@ -6,7 +6,7 @@
 //	the rest    SELECT k, sum(s) / sum(n) FROM the rows of all shares GROUP BY k HAVING … ORDER BY …
 //
 // Grouping sets and windows are the rest's. Where no group has rows of two ranges, or there are no groups, the shares finish
-// their rows themselves (whole.go).
+// their rows themselves (whole.go). Of a query that cannot be split, the search for the rows of one table may be shared (sift.go).
 //
 // Invariants:
 //
@@ -151,8 +151,7 @@ func (s *Split) place(e expr.Expr) int {
 // column gives that column as the rest reads it.
 func (s *Split) column(e expr.Expr) expr.Expr {
 	i := s.place(e)
-	c := s.cols[i]
-	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
+	return columnOf(s.cols[i])
 }
 
 // Columns are those of the share.

@@ -25,7 +25,7 @@ import (
 )
 
 // The leader of a cluster shares large queries with the other nodes (decision 024). This file decides which parts of
-// a statement are shared. share_read.go gets the rows of the shares, and share_work.go makes those of one.
+// a statement are shared, with share_sift.go. share_read.go gets the rows of the shares, and share_work.go makes those of one.
 
 const (
 	// sharesFunction stands in FROM for the rows of all shares. No statement can name it.
@@ -42,6 +42,8 @@ const (
 	sharedWell = 0.5
 	// sharedRows is how many rows a table of the statement must have before it is planned for this.
 	sharedRows = 100_000
+	// roughJoins is of how many tables all orders are tried, where only the cost of a plan is wanted.
+	roughJoins = 4
 )
 
 // order is all that a node needs to do a share.
@@ -82,10 +84,12 @@ type sharing struct {
 	params   []*vector.Vector
 	nodes    []uint64
 	always   bool
+	locks    bool       // a query locks rows, which may be those of the queries within it
 	alone    *plan.Plan // of the statement on one node; nil until it is needed
 	facts    share.Facts
 	cost     float64 // of the statement as it is now, without its shares
 	orders   map[*expr.FileRows]*order
+	sifted   map[*logical.TableRef]bool // or tried
 }
 
 // mayShare tells whether a statement may be shared at all. The others must see what it sees: no writes of its own, and a
@@ -131,7 +135,7 @@ func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.
 		return done, nil
 	}
 	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{},
-		nodes: s.engine.Cluster.Member().Helpers()}
+		sifted: map[*logical.TableRef]bool{}, nodes: s.engine.Cluster.Member().Helpers()}
 	if len(h.nodes) > 0 {
 		h.visit(q)
 	}
@@ -173,7 +177,11 @@ func (h *sharing) visit(q *logical.Query) {
 	if len(q.Outer) > 0 || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Recursive }) {
 		return
 	}
-	h.try(q)
+	h.locks = h.locks || len(q.Locks) > 0
+	h.siftSubqueries(q)
+	if !h.try(q) {
+		h.siftAll(q)
+	}
 	rewrite.Expressions(q, func(e expr.Expr) {
 		expr.Walk(e, func(e expr.Expr) bool {
 			if sub, ok := e.(*expr.Subquery); ok {
@@ -187,7 +195,7 @@ func (h *sharing) visit(q *logical.Query) {
 // rough plans a query for its costs, or gives nil.
 func (h *sharing) rough(q *logical.Query) *plan.Plan {
 	o := h.s.planOptions(h.snapshot, h.params, true)
-	o.Rough = true
+	o.Rough, o.CollapseLimit = true, min(o.CollapseLimit, roughJoins)
 	p, err := search.New(h.snapshot, h.s.statistics(h.snapshot), o).Plan(q)
 	if err != nil {
 		return nil
@@ -211,7 +219,7 @@ func (h *sharing) dear() bool {
 }
 
 // try puts the rest of a query in its place, if that makes the whole statement cheaper.
-func (h *sharing) try(q *logical.Query) {
+func (h *sharing) try(q *logical.Query) bool {
 	functions := h.s.engine.Functions
 	parts := share.Of(q, functions, h.binder.NewColumn)
 	var whole *share.Split
@@ -219,7 +227,7 @@ func (h *sharing) try(q *logical.Query) {
 		whole = share.Whole(q, functions, h.binder.NewColumn)
 	}
 	if parts == nil && whole == nil || !h.dear() {
-		return
+		return false
 	}
 	before := *q
 	var best *way
@@ -237,11 +245,18 @@ func (h *sharing) try(q *logical.Query) {
 		}
 	}
 	if best == nil || !h.gains(best, sharedGain) && !h.always {
-		return
+		return false
 	}
-	if o := h.order(best); o != nil {
-		*q, h.cost, h.orders[best.rows] = best.rest, best.restCost, o
+	return h.take(q, best)
+}
+
+// take puts the rest of a way in its query's place, if the share can be written down.
+func (h *sharing) take(q *logical.Query, w *way) bool {
+	o := h.order(w)
+	if o != nil {
+		*q, h.cost, h.orders[w.rows] = w.rest, w.restCost, o
 	}
+	return o != nil
 }
 
 // way is one way to share a query.
@@ -252,6 +267,7 @@ type way struct {
 	rows     *expr.FileRows // of all shares
 	rest     logical.Query  // that reads them
 	restCost float64        // of the statement with the rest in the query's place
+	one      float64        // of one share
 	cost     float64        // of one share, and of sending the rows of all
 }
 
@@ -266,7 +282,7 @@ func (h *sharing) weigh(q *logical.Query, split *share.Split, cut *share.Cut) *w
 		return nil
 	}
 	given, subqueries := split.Given(len(h.params))
-	w := &way{split: split, cut: cut, given: given, cost: shareCost + one.Cost()}
+	w := &way{split: split, cut: cut, given: given, one: one.Cost(), cost: shareCost + one.Cost()}
 	if len(subqueries) > 0 { // the rest pays for these
 		w.cost = shareCost + one.Root.Estimate().Total
 	}
