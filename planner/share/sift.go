@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/planner/rewrite"
+	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -19,8 +20,8 @@ import (
 //	SELECT … FROM a WHERE a.x = 1 AND a.v < (SELECT avg(b.v) FROM b WHERE b.k = a.k)
 
 // Siftable lists the tables of a query that may be sifted, the largest first: its own, and those of the subqueries in its conditions
-// that depend on the row. It leaves out the subqueries that a cut divides too. The cut may be nil. It leaves out the tables that subqueries
-// depend on too: the planner narrows a subquery by the conditions on them.
+// that depend on the row. A subquery is left out if the cut, which may be nil, divides it already. A table is left out if a subquery
+// depends on it, since the planner narrows that subquery by the table's conditions.
 func Siftable(q *logical.Query, cut *Cut, f *Facts) (own, inner []*logical.TableRef) {
 	for _, cond := range expr.Conjuncts(q.Where) {
 		sub := tested(cond)
@@ -246,32 +247,27 @@ func (s *sifting) among(column *expr.Column, same *equal, table *logical.TableRe
 	return &expr.Subquery{Typing: expr.Bool(), Kind: expr.Any, Query: keys, Tests: []expr.Expr{test}, Left: []expr.Expr{column}, Op: "="}
 }
 
-// conditionsOn parts a query's conditions: those that any node can test on a row of one table alone, and the others.
+// conditionsOn parts a query's conditions: those that any node can test on all rows of one table alone, and the others. One that can
+// fail is among the others, since a LIMIT or a join may keep the query from the row for which it would.
 func conditionsOn(table *logical.TableRef, q *logical.Query) (own, others []expr.Expr) {
 	columns := map[expr.ColumnID]bool{}
 	offered(table, columns)
-	var alone func(expr.Expr) bool
-	alone = func(cond expr.Expr) bool {
-		ok := true
-		expr.Walk(cond, func(e expr.Expr) bool {
-			ok = ok && nodeTravels(e)
-			switch e := e.(type) {
-			case *expr.Column:
-				ok = ok && columns[e.ID]
-			case *expr.Subquery: // its tests name its own columns too
-				ok = ok && len(e.Outer) == 0 && !slices.ContainsFunc(e.Left, func(e expr.Expr) bool { return !alone(e) })
-				return false
-			}
-			return ok
-		})
-		return ok
-	}
 	for _, cond := range expr.Conjuncts(q.Where) {
-		if alone(cond) {
+		if quiet(cond) && exprTravels(cond) && !expr.Mentions(cond, func(id expr.ColumnID) bool { return !columns[id] }) {
 			own = append(own, cond)
 		} else {
 			others = append(others, cond)
 		}
 	}
 	return own, others
+}
+
+// quiet tells a condition that fails for no row. Its literal parts do not count: they are the same for all rows.
+func quiet(cond expr.Expr) bool {
+	return eval.Quiet(expr.RewriteDown(cond, func(e expr.Expr) expr.Expr {
+		if !isConst(e) && literal(e) {
+			return &expr.Param{Typing: expr.Of(e.Type())}
+		}
+		return nil
+	}))
 }

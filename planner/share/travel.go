@@ -21,12 +21,16 @@ func travels(q *logical.Query) bool {
 	for _, f := range q.From {
 		ok = ok && itemTravels(f)
 	}
-	rewrite.Expressions(q, func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			ok = ok && nodeTravels(e)
-			return ok
-		})
-	}, func(sub *logical.Query) { ok = ok && travels(sub) })
+	rewrite.Expressions(q, func(e expr.Expr) { ok = ok && exprTravels(e) }, func(sub *logical.Query) { ok = ok && travels(sub) })
+	return ok
+}
+
+func exprTravels(e expr.Expr) bool {
+	ok := true
+	expr.Walk(e, func(e expr.Expr) bool {
+		ok = ok && nodeTravels(e)
+		return ok
+	})
 	return ok
 }
 

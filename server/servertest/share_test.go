@@ -103,6 +103,7 @@ func TestShares(t *testing.T) {
 		"SELECT own(id) FROM customer c WHERE name = 'c2' AND id > (SELECT 5 * avg(n) FROM sale WHERE customer = c.id AND paid)":                                      true,
 		"SELECT own(id) FROM customer c WHERE name = 'c2' AND NOT EXISTS (SELECT FROM sale WHERE customer = c.id AND amount > 142)":                                   true,
 		"SELECT own(id) FROM customer c WHERE 100 / (SELECT count(*) FROM sale WHERE customer = c.id) = 2 AND name = 'c2'":                                            false,
+		"SELECT own(n) FROM sale WHERE 10 / (id - 2999) < 1 ORDER BY id LIMIT 1":                                                                                      false,
 		"SELECT own(n), ctid IS NULL FROM sale WHERE n = 1":                                                                                                           false,
 		"SELECT id FROM (SELECT id FROM sale WHERE n = 1) t FOR SHARE":                                                                                                false,
 		"SELECT sum(DISTINCT n) FROM sale":                                                                                                                            false,
