@@ -121,45 +121,52 @@ const mostCuts = 3
 // equal it gives the first. If none of them keeps the groups apart, the last is by a key of the groups: each node has to look at
 // all rows of that key's table then, but joins, groups and sorts only its own.
 func Cuts(q *logical.Query, n int, f *Facts) (cuts []*Cut) {
-	var byKey *Cut
+	ordered, byKey := f.candidates(q, n)
+	slices.SortStableFunc(ordered, func(a, b *Cut) int { return cmp.Compare(b.rows, a.rows) })
+	for _, cut := range ordered {
+		if len(cuts) < mostCuts && !slices.ContainsFunc(cuts, func(other *Cut) bool { return other.same.columns[cut.same.first.ID] }) {
+			cuts = append(cuts, cut)
+		}
+	}
+	if byKey != nil && !slices.ContainsFunc(cuts, func(cut *Cut) bool { return cut.Apart }) {
+		cuts = append(cuts, byKey)
+	}
+	return cuts
+}
+
+// candidates gives a cut for each table that lies in the order of a column, and one by a key of the groups, in the largest table that has one.
+func (f *Facts) candidates(q *logical.Query, n int) (ordered []*Cut, byKey *Cut) {
 	d := dividing{where: func(m mention) expr.Expr {
 		holders, rows := f.holders(m.Relation)
 		if len(holders) == 0 {
 			return nil
 		}
-		by := func(col logical.Col) *Cut {
-			column := columnOf(col)
-			same := equalTo(column, m.in, f.Env.Functions)
-			if slices.ContainsFunc(m.within, func(around *logical.Query) bool { return !groupedBy(around, same) }) {
-				return nil
-			}
-			return &Cut{Mention: m.number, Table: m.Relation.OID, Column: col.Number, Bounds: f.bounds(m, column, col.Number, holders, n), N: n - 1,
-				Apart: !q.Grouped || groupedBy(q, same), same: same, rows: rows}
-		}
 		if i := slices.IndexFunc(m.Cols, func(col logical.Col) bool { return f.cuttable(m.Relation, holders[0], col) }); i >= 0 {
-			if cut := by(m.Cols[i]); cut != nil {
-				cuts = append(cuts, cut)
+			if cut := f.cut(q, m, m.Cols[i], n); cut != nil {
+				ordered = append(ordered, cut)
 			}
 		}
 		if i := slices.IndexFunc(m.Cols, func(col logical.Col) bool {
 			return groupedBy(q, &equal{columns: map[expr.ColumnID]bool{col.ID: true}}) && f.varied(m.Relation, holders[0], col, n)
 		}); i >= 0 && (byKey == nil || rows > byKey.rows) {
-			byKey = cmp.Or(by(m.Cols[i]), byKey)
+			byKey = cmp.Or(f.cut(q, m, m.Cols[i], n), byKey)
 		}
 		return nil
 	}}
 	d.query(q, nil)
-	slices.SortStableFunc(cuts, func(a, b *Cut) int { return cmp.Compare(b.rows, a.rows) })
-	var different []*Cut
-	for _, cut := range cuts {
-		if len(different) < mostCuts && !slices.ContainsFunc(different, func(other *Cut) bool { return other.same.columns[cut.same.first.ID] }) {
-			different = append(different, cut)
-		}
+	return ordered, byKey
+}
+
+// cut divides a query by a column of a mention. It gives nil if that would tear the groups of a subquery apart.
+func (f *Facts) cut(q *logical.Query, m mention, col logical.Col, n int) *Cut {
+	column := columnOf(col)
+	same := equalTo(column, m.in, f.Env.Functions)
+	if slices.ContainsFunc(m.within, func(around *logical.Query) bool { return !groupedBy(around, same) }) {
+		return nil
 	}
-	if byKey != nil && !slices.ContainsFunc(different, func(cut *Cut) bool { return cut.Apart }) {
-		different = append(different, byKey)
-	}
-	return different
+	holders, rows := f.holders(m.Relation)
+	return &Cut{Mention: m.number, Table: m.Relation.OID, Column: col.Number, Bounds: f.bounds(m, column, col.Number, holders, n), N: n - 1,
+		Apart: !q.Grouped || groupedBy(q, same), same: same, rows: rows}
 }
 
 // hasOrder tells the types that have PostgreSQL's own order, whatever a collation says.
