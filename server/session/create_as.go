@@ -11,17 +11,23 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
+	"datapunk/sql/parser"
 )
 
-// selectInto turns SELECT … INTO into CREATE TABLE AS.
-func selectInto(n *pg.Node) *pg.CreateTableAsStmt {
+// selectInto gives the CREATE TABLE AS that a SELECT … INTO stands for, and any other statement as it is.
+// The given tree stays whole, since it may be run again.
+func selectInto(n *pg.Node) *pg.Node {
+	if q := n.GetSelectStmt(); q == nil || parser.IntoClause(q) == nil {
+		return n
+	}
+	n = proto.CloneOf(n)
 	first := n.GetSelectStmt()
 	for first.Larg != nil {
 		first = first.Larg
 	}
 	into := first.IntoClause
 	first.IntoClause = nil
-	return &pg.CreateTableAsStmt{Query: n, Into: into, Objtype: pg.ObjectType_OBJECT_TABLE, IsSelectInto: true}
+	return &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: &pg.CreateTableAsStmt{Query: n, Into: into, Objtype: pg.ObjectType_OBJECT_TABLE, IsSelectInto: true}}}
 }
 
 func boundView() *pgerr.Error {
@@ -55,7 +61,7 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		if err != nil {
 			return "", err
 		}
-		if p.statement == nil || p.statement.Node.GetSelectStmt() == nil {
+		if p.statement.Node.GetSelectStmt() == nil {
 			return "", pgerr.New(pgerr.WrongObjectType, "prepared statement is not a SELECT")
 		}
 		sql, of, params = p.sql, &Prepared{Params: p.Params}, values

@@ -20,6 +20,7 @@ type current struct {
 	idleInTransaction int64
 	application       string
 	conforming        bool          // standard_conforming_strings
+	nullEquals        bool          // transform_null_equals
 	options           kv.TxnOptions // of a transaction to begin
 	workMem, hashMem  int64         // bytes
 	limited           bool          // somebody has set work_mem
@@ -56,6 +57,7 @@ func (s *Session) current() *current {
 		workers: knob.MaxParallelWorkers.In(s), gather: knob.MaxParallelWorkersPerGather.In(s)}
 	c.logging, c.stages = s.loggingNow(), s.stagesNow()
 	c.activities, c.querySize, c.counts = knob.TrackActivities.In(s), int(knob.TrackActivityQuerySize.In(s))-1, knob.TrackCounts.In(s)
+	c.nullEquals = knob.TransformNullEquals.In(s)
 	c.hintTable = knob.HintPlanEnableHintTable.In(s)
 	c.tempFirst = s.tempFirst()
 	c.metered, c.meteredUtility = s.meteredNow()

@@ -108,20 +108,31 @@ func explainColumn(sql string, n *pg.ExplainStmt) client.Column {
 // explain runs EXPLAIN.
 func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) error {
 	o, wrong := readExplain(sql, n.Options)
-	node, text := n.Query, sql
-	if n := node.GetSelectStmt(); n != nil && parser.IntoClause(n) != nil {
-		node = &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: selectInto(node)}}
-	}
+	node, text := selectInto(n.Query), sql
 	m := &measures{timing: o.Timing}
 	var wrap wrapping
 	if o.Analyze {
 		m.now, wrap = s.engine.Now, m.wrap
 	}
 	start, runs, cursor := s.engine.Now(), o.Analyze, false
+	execute := func() error { // the statement that EXECUTE names takes its place
+		e := node.GetExecuteStmt()
+		if e == nil {
+			return nil
+		}
+		p, values, err := s.executing(ctx, sql, e)
+		if err == nil {
+			node, text, s.bound = p.statement.Node, p.sql, &Portal{prepared: &Prepared{Params: p.Params}, params: values}
+		}
+		return err
+	}
+	if err := execute(); err != nil {
+		return err
+	}
 	if q := node.GetCreateTableAsStmt(); q != nil {
 		if o.Analyze && wrong == nil {
 			shown, around := false, s.bound
-			_, err := s.createAs(ctx, sql, q, filling{wrap, func(x *execution) error {
+			_, err := s.createAs(ctx, text, q, filling{wrap, func(x *execution) error {
 				filled := *x.plan // the rows go to the table as they would to a client
 				filled.Root, filled.Command, shown = x.plan.Root.Inputs()[0], logical.Select, true
 				return s.showPlan(x, &filled, explainColumn(sql, n), o, m, start, true)
@@ -135,18 +146,13 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 			s.bound, runs = around, false
 		}
 		node = q.Query
-	}
-	of, params := s.takeBound()
-	switch q := node.Node.(type) {
-	case *pg.Node_ExecuteStmt:
-		p, values, err := s.executing(ctx, sql, q.ExecuteStmt)
-		if err != nil {
+		if err := execute(); err != nil {
 			return err
 		}
-		node, params, of = p.statement.Node, values, &Prepared{Params: p.Params}
-		text = p.sql
-	case *pg.Node_DeclareCursorStmt:
-		node, cursor = q.DeclareCursorStmt.Query, true
+	}
+	of, params := s.takeBound()
+	if q := node.GetDeclareCursorStmt(); q != nil {
+		node, cursor = q.Query, true
 	}
 	say := func(line string) error {
 		v := vector.New(types.Text, 1)

@@ -29,16 +29,15 @@ func innerQuery(n *pg.Node) *pg.Node {
 	if parser.IsQuery(q) {
 		return q
 	}
-	return innerQuery(q)
+	return innerQuery(selectInto(q))
 }
 
 // analyzeUtility finds the parameter types and result columns of what is no query. The
 // columns must be known here: the extended protocol tells them before the statement runs.
 func (s *Session) analyzeUtility(p *Prepared, declared []types.OID) error {
-	node := p.statement.Node
-	if q := node.GetSelectStmt(); q != nil { // INTO
-		p.statement = &parser.Statement{Node: &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: selectInto(node)}}, Text: p.statement.Text, Start: p.statement.Start}
-		node = p.statement.Node
+	node := selectInto(p.statement.Node)
+	if node != p.statement.Node {
+		p.statement = &parser.Statement{Node: node, Text: p.statement.Text, Start: p.statement.Start}
 	}
 	if q := innerQuery(node); q != nil {
 		if _, err := s.analyzeQuery(p, q, declared); err != nil {

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -20,9 +21,6 @@ func (s *Session) prepareStatement(ctx context.Context, sql string, n *pg.Prepar
 	if s.statements[n.Name] != nil {
 		return "", pgerr.Newf(pgerr.DuplicatePstatement, "prepared statement \"%s\" already exists", n.Name)
 	}
-	if !parser.IsQuery(n.Query) {
-		return "", pgerr.Unsupported("PREPARE of this statement")
-	}
 	s.begin()
 	snapshot, err := s.snapshot()
 	if err != nil {
@@ -37,17 +35,20 @@ func (s *Session) prepareStatement(ctx context.Context, sql string, n *pg.Prepar
 		}
 		declared = append(declared, t.OID)
 	}
-	p := &Prepared{sql: sql, statement: &parser.Statement{Node: n.Query}, made: s.stmtTime, fromSQL: true, told: true}
+	p := &Prepared{sql: sql, statement: &parser.Statement{Node: selectInto(n.Query)}, made: s.stmtTime, fromSQL: true, told: true}
+	inner := innerQuery(p.statement.Node)              // of SELECT … INTO
 	if s.txn.Options().Isolation != kv.ReadCommitted { // it counts as the transaction's first query
 		s.keptSnapshot()
 	}
 	s.queried = true
 	if _, err := s.locked(ctx, func(catalog.Snapshot) ([]logical.Use, error) {
-		query, err := s.analyzeQuery(p, n.Query, declared)
+		query, err := s.analyzeQuery(p, cmp.Or(inner, n.Query), declared)
 		if err != nil {
 			return nil, err
 		}
-		p.Columns = columnsOf(query)
+		if inner == nil {
+			p.Columns = columnsOf(query)
+		}
 		return query.Uses, nil
 	}); err != nil {
 		return "", err
@@ -60,6 +61,9 @@ func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) 
 	p := s.statements[n.Name]
 	if p == nil {
 		return nil, nil, noStatement(n.Name)
+	}
+	if p.statement == nil {
+		return nil, nil, pgerr.Unsupported("EXECUTE of an empty statement")
 	}
 	if len(n.Params) != len(p.Params) {
 		return nil, nil, pgerr.Newf(pgerr.SyntaxError, "wrong number of parameters for prepared statement \"%s\"", n.Name).
@@ -106,10 +110,9 @@ func (s *Session) executeStatement(ctx context.Context, sql string, n *pg.Execut
 		return "", err
 	}
 	p.runs++
-	if p.statement == nil {
-		return "", pgerr.Unsupported("EXECUTE of an empty statement")
-	}
 	if !parser.IsQuery(p.statement.Node) {
+		s.bind(p.statement.Node, p, params)
+		defer s.takeBound()
 		return s.run(ctx, p.sql, p.statement)
 	}
 	x, err := s.reuse(ctx, p, p.statement.Node, params)

@@ -36,16 +36,13 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 	if s.failed && !endsBlock(st.Node) {
 		return "", pgerr.New(pgerr.InFailedSqlTransaction, "current transaction is aborted, commands ignored until end of transaction block")
 	}
-	switch n := st.Node.Node.(type) {
+	node := selectInto(st.Node)
+	switch n := node.Node.(type) {
 	case *pg.Node_TransactionStmt:
 		return s.transaction(ctx, n.TransactionStmt)
 	case *pg.Node_CreateTableAsStmt:
-		return s.watched(ctx, st.Node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
+		return s.watched(ctx, node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
 	case *pg.Node_SelectStmt, *pg.Node_InsertStmt, *pg.Node_UpdateStmt, *pg.Node_DeleteStmt, *pg.Node_MergeStmt:
-		if q := st.Node.GetSelectStmt(); q != nil && parser.IntoClause(q) != nil {
-			into := selectInto(st.Node)
-			return s.watched(ctx, &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: into}}, func() (string, error) { return s.createAs(ctx, sql, into, plainly) })
-		}
 		x, err := s.prepareWith(ctx, &Prepared{sql: sql, answers: true}, st.Node, nil, func(*bind.Binder) {})
 		if err != nil {
 			return "", err
@@ -91,7 +88,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 		NamesCatalog: func() bool { return slices.Contains(s.searchPath(snapshot, false), types.PgCatalog) },
 		TempSchema:   s.temporary(snapshot.Schema), TempFirst: s.current().tempFirst, User: s.user.OID, SessionUser: s.sessionUser().OID,
 		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: largeObjects{s}.exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
-		Backslashes: !s.current().conforming, Positions: positions})
+		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions})
 }
 
 // latestRoutine is a function with its types as they are in a snapshot: another session may have changed the catalog since the

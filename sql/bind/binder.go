@@ -59,6 +59,8 @@ type Options struct {
 	Positions *parser.Positions
 	// Backslashes says that standard_conforming_strings is off, which matters to the bodies of functions.
 	Backslashes bool
+	// NullEquals says that transform_null_equals is on.
+	NullEquals bool
 	// CheckSetting refuses a setting that there is not or that the user may not change.
 	CheckSetting func(name string, value *string) (string, error)
 	// CheckParameter refuses a name that no setting can have, CheckLargeObject an OID that is none's: what the catalog does not know.

@@ -17,6 +17,9 @@ import (
 func (b *Binder) aExpr(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	switch n.Kind {
 	case pg.A_Expr_Kind_AEXPR_OP:
+		if other := b.equalsNull(n); other != nil {
+			return b.expr(s, &pg.Node{Node: &pg.Node_NullTest{NullTest: &pg.NullTest{Arg: other, Nulltesttype: pg.NullTestType_IS_NULL}}})
+		}
 		return b.operatorExpr(s, n)
 	case pg.A_Expr_Kind_AEXPR_OP_ANY, pg.A_Expr_Kind_AEXPR_OP_ALL:
 		return b.anyAll(s, n, n.Kind == pg.A_Expr_Kind_AEXPR_OP_ALL)
@@ -45,6 +48,19 @@ func (b *Binder) aExpr(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 		return b.between(s, n)
 	}
 	return nil, pgerr.Internal("unknown operator kind %v", n.Kind)
+}
+
+// equalsNull gives the x of x = NULL where transform_null_equals makes that x IS NULL, or nil. What is stored means what it meant.
+func (b *Binder) equalsNull(n *pg.A_Expr) *pg.Node {
+	switch {
+	case !b.NullEquals || b.stored || b.viewDepth > 0 || n.Lexpr == nil || len(n.Name) != 1 || n.Name[0].GetString_().GetSval() != "=":
+		return nil
+	case n.Lexpr.GetAConst().GetIsnull():
+		return n.Rexpr
+	case n.Rexpr.GetAConst().GetIsnull():
+		return n.Lexpr
+	}
+	return nil
 }
 
 func (b *Binder) pair(s *scope, n *pg.A_Expr) (left, right expr.Expr, err error) {
