@@ -306,7 +306,10 @@ func (x *Executor) mergedCheck(table types.OID, c *logical.Constraint, fresh boo
 		return false, conflict("NOT VALID")
 	}
 	x.notice(pgerr.SuccessfulCompletion, "merging constraint \"%s\" with inherited definition", c.Name)
-	return true, x.change(table, func(r *desc.Relation) { r.Checks[at].Foreign = r.Bound != nil })
+	if err := x.change(table, func(r *desc.Relation) { r.Checks[at].Foreign = r.Bound != nil }); err != nil {
+		return true, err
+	}
+	return true, x.copiedComment(desc.ID{Class: desc.ClassConstraint, OID: r.Checks[at].OID}, c.Comment)
 }
 
 // spreadNotNull makes the columns of a table's new primary key NOT NULL in its children, whatever keys those have or get.

@@ -43,8 +43,7 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 			return e, err
 		}
 	}
-	q := s.q
-	noted, sets := len(b.noted), len(q.sets)
+	before := b.mark(s)
 	var args []expr.Expr
 	var argNames []string
 	n = b.withoutResults(n)
@@ -63,6 +62,17 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 		}
 		args, argNames = append(args, e), append(argNames, name)
 	}
+	return b.callWith(s, n, args, argNames, before)
+}
+
+// mark tells what was noted before the arguments of a call were bound, so that the call knows what they contain.
+type mark struct{ noted, sets int }
+
+func (b *Binder) mark(s *scope) mark { return mark{len(b.noted), len(s.q.sets)} }
+
+// callWith is call for arguments that are bound.
+func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames []string, before mark) (expr.Expr, error) {
+	parts, q := names(n.Funcname), s.q
 	// WITHIN GROUP: the sort keys are the aggregated arguments.
 	var within []expr.Order
 	if n.AggWithinGroup {
@@ -139,7 +149,7 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 	case n.Over != nil:
 		return b.windowCall(s, n, fn, args, typing)
 	case fn.Kind == function.Aggregate:
-		return b.aggregateCall(s, n, fn, args, typing, within, variadic, noted)
+		return b.aggregateCall(s, n, fn, args, typing, within, variadic, before.noted)
 	}
 	name := fn.Name
 	switch {
@@ -159,7 +169,7 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "%s is a procedure", b.callText(parts, typesOf(written), argNames)).WithHint("To call a procedure, use CALL.")
 	}
 	if fn.ReturnsSet {
-		if err := b.checkSet(q, sets, n.Location); err != nil {
+		if err := b.checkSet(q, before.sets, n.Location); err != nil {
 			return nil, err
 		}
 	}

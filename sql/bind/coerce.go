@@ -205,7 +205,8 @@ func (b *Binder) convert(e expr.Expr, target *types.Type, mod int32, context typ
 		return b.typeParam(p, target, location)
 	}
 	typing := expr.Of(target)
-	if typing.C != 0 && collationOf(e) != 0 {
+	own := target.Kind == types.Domain && typing.C != types.DefaultCollation // a domain's own collation yields only to COLLATE
+	if typing.C != 0 && collationOf(e) != 0 && (!own || b.isExplicitCollation(e)) {
 		typing.C = e.Collation()
 	}
 	if target.Kind == types.Domain {

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -65,8 +66,10 @@ func (b *Binder) columnRef(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 			return e, err
 		}
 		row := &pg.Node{Node: &pg.Node_ColumnRef{ColumnRef: &pg.ColumnRef{Fields: n.Fields[:1], Location: n.Location}}}
-		if e := b.computed(s, row, parts[1], n.Location); e != nil {
-			return e, nil
+		if whole, err := b.expr(s, row); err == nil {
+			if e, err := b.computed(s, whole, row, parts[1], b.mark(s)); e != nil || err != nil {
+				return e, err
+			}
 		}
 		return nil, b.missingColumn(s, parts[0], parts[1], n.Location)
 	case 3, 4:
@@ -235,40 +238,37 @@ func (b *Binder) fieldOf(e expr.Expr, name string, location int32) (expr.Expr, e
 	return nil, b.errorf(location, pgerr.UndefinedColumn, "column \"%s\" not found in data type %s", name, b.typeName(e.Type()))
 }
 
-func (b *Binder) indirection(s *scope, n *pg.A_Indirection) (expr.Expr, error) {
-	e, err := b.expr(s, n.Arg)
+// computed is row.f that is no column but the function f of the row, or nil. node is where the row is written.
+func (b *Binder) computed(s *scope, row expr.Expr, node *pg.Node, name string, before mark) (expr.Expr, error) {
+	if b.stored || len(b.functionsNamed(name)) == 0 {
+		return nil, nil
+	}
+	f := &pg.Node{Node: &pg.Node_String_{String_: &pg.String{Sval: name}}}
+	call := &pg.FuncCall{Funcname: []*pg.Node{f}, Args: []*pg.Node{node}, Location: location(node)}
+	e, err := b.callWith(s, call, []expr.Expr{row}, []string{""}, before)
+	if said, ok := err.(*pgerr.Error); ok && (said.Code == pgerr.UndefinedFunction || said.Code == pgerr.AmbiguousFunction) {
+		return nil, nil
+	}
+	return e, err
+}
+
+// indirection binds a value with the fields and subscripts that follow it.
+func (b *Binder) indirection(s *scope, arg *pg.Node, list []*pg.Node) (expr.Expr, error) {
+	before, location := b.mark(s), location(arg)
+	e, err := b.expr(s, arg)
 	if err != nil {
 		return nil, err
 	}
-	out, err := b.applyIndirection(s, e, n.Indirection, location(n.Arg))
-	if name := n.Indirection[0].GetString_(); err != nil && name != nil && len(n.Indirection) == 1 {
-		if e := b.computed(s, n.Arg, name.Sval, location(n.Arg)); e != nil {
-			return e, nil
-		}
-	}
-	return out, err
-}
-
-// computed is row.f that is no column but the function f of the row, or nil.
-func (b *Binder) computed(s *scope, row *pg.Node, name string, location int32) expr.Expr {
-	if b.stored || len(b.functionsNamed(name)) == 0 {
-		return nil
-	}
-	f := &pg.Node{Node: &pg.Node_String_{String_: &pg.String{Sval: name}}}
-	if e, err := b.call(s, &pg.FuncCall{Funcname: []*pg.Node{f}, Args: []*pg.Node{row}, Location: location}); err == nil {
-		return e
-	}
-	return nil
-}
-
-func (b *Binder) applyIndirection(s *scope, e expr.Expr, list []*pg.Node, location int32) (expr.Expr, error) {
 	for i := 0; i < len(list); {
 		switch n := list[i].Node.(type) {
 		case *pg.Node_String_:
-			var err error
-			if e, err = b.fieldOf(e, n.String_.Sval, location); err != nil {
-				return nil, err
+			field, missing := b.fieldOf(e, n.String_.Sval, location)
+			if missing != nil {
+				if field, err = b.computed(s, e, arg, n.String_.Sval, before); field == nil || err != nil {
+					return nil, cmp.Or(err, missing)
+				}
 			}
+			e = field
 			i++
 		case *pg.Node_AStar:
 			return nil, b.errorf(location, pgerr.SyntaxError, "row expansion via \"*\" is not supported here")

@@ -91,7 +91,7 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 	case *pg.Node_RowExpr:
 		return b.rowExpr(s, n.RowExpr)
 	case *pg.Node_AIndirection:
-		return b.partly(b.indirection(s, n.AIndirection))
+		return b.partly(b.indirection(s, n.AIndirection.Arg, n.AIndirection.Indirection))
 	case *pg.Node_SqlvalueFunction:
 		return b.sqlValue(s, n.SqlvalueFunction)
 	case *pg.Node_CollateClause:

@@ -52,11 +52,8 @@ func (b *Binder) expandable(s *scope, node *pg.Node) ([]logical.Target, error) {
 		return b.star(s, c)
 	}
 	if i := node.GetAIndirection(); i != nil && i.Indirection[len(i.Indirection)-1].GetAStar() != nil {
-		e, err := b.expr(s, i.Arg)
+		e, err := b.indirection(s, i.Arg, i.Indirection[:len(i.Indirection)-1])
 		if err != nil {
-			return nil, err
-		}
-		if e, err = b.applyIndirection(s, e, i.Indirection[:len(i.Indirection)-1], -1); err != nil {
 			return nil, err
 		}
 		return b.fieldsOf(e, location(i.Arg))

@@ -209,7 +209,7 @@ func (b *Binder) Utility(node *pg.Node) (logical.Utility, error) {
 	case *pg.Node_CreateExtensionStmt:
 		return b.createExtension(n.CreateExtensionStmt)
 	}
-	return nil, pgerr.Unsupported("statement %s", statementName(node))
+	return nil, pgerr.Unsupported("this form of %s", statementName(node))
 }
 
 func (b *Binder) createSchema(n *pg.CreateSchemaStmt) (logical.Utility, error) {
@@ -227,6 +227,11 @@ func (b *Binder) createSchema(n *pg.CreateSchemaStmt) (logical.Utility, error) {
 	return s, nil
 }
 
+// kindWords names a kind of object as a statement does.
+func kindWords(t pg.ObjectType) string {
+	return strings.ReplaceAll(strings.TrimPrefix(t.String(), "OBJECT_"), "_", " ")
+}
+
 // statementName names an unsupported statement by its parse node.
 func statementName(node *pg.Node) string {
 	name := ""
@@ -234,7 +239,7 @@ func statementName(node *pg.Node) string {
 		name = string(f.Name())
 		return false
 	})
-	return name
+	return strings.ToUpper(strings.ReplaceAll(strings.TrimSuffix(name, "_stmt"), "_", " "))
 }
 
 // creation finds the schema in which something new goes, and checks that the user may make it there.
@@ -370,7 +375,7 @@ func (b *Binder) dropped(n *pg.DropStmt) (logical.Utility, error) {
 		}
 		return d, nil
 	default:
-		return nil, pgerr.Unsupported("DROP of %v", n.RemoveType)
+		return nil, pgerr.Unsupported("DROP of %s", kindWords(n.RemoveType))
 	}
 	if n.Concurrent {
 		switch {

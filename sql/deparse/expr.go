@@ -398,7 +398,8 @@ func (p *printer) subscript(n *expr.Subscript) {
 		return
 	}
 	c, plain := n.Arg.(*expr.Column)
-	plain = plain && (p.named == nil || p.named(c.ID) != DomainValue)
+	_, field := n.Arg.(*expr.Field)
+	plain = plain && (p.named == nil || p.named(c.ID) != DomainValue) || field && !p.stored()
 	if !plain {
 		p.write("(")
 	}
