@@ -291,6 +291,24 @@ func TestCancelText(t *testing.T) {
 	}
 }
 
+// TestSleepIsShown: tools find a session that sleeps by its wait event.
+func TestSleepIsShown(t *testing.T) {
+	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	defer cancel()
+	url := Start(t)
+	conn, other := connect(t, url), connect(t, url)
+	done := make(chan error, 1)
+	go func() { done <- conn.PgConn().Exec(context.Background(), "SELECT pg_sleep(30)").Close() }()
+	for found := false; !found; {
+		if err := other.QueryRow(ctx, "SELECT count(pg_cancel_backend(pid)) > 0 FROM pg_stat_activity WHERE wait_event_type = 'Timeout' AND wait_event = 'PgSleep'").Scan(&found); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := <-done; code(err) != "57014" {
+		t.Error(err)
+	}
+}
+
 // TestCancelPlanning: a timeout ends loops of the planner that would take minutes, and the session goes on.
 func TestCancelPlanning(t *testing.T) {
 	ctx := context.Background()

@@ -34,7 +34,7 @@ func (o others) Count(ctx context.Context, database types.OID) (sessions, prepar
 		if sessions == 0 && prepared == 0 {
 			break
 		}
-		if err := clock(o).Sleep(ctx, int64(10*time.Millisecond/time.Microsecond)); err != nil {
+		if err := o.s.engine.sleep(ctx, int64(10*time.Millisecond/time.Microsecond)); err != nil {
 			return 0, 0, err
 		}
 	}

@@ -20,7 +20,7 @@ const (
 func (o operators) GiveWay(ctx context.Context, since datetime.Timestamp) datetime.Timestamp {
 	e := o.s.engine
 	return giveWay(since, e.Now, func() bool { return e.writers.busy(e.Now) && crowded(e.Cores) },
-		func(micros int64) { _ = clock(o).Sleep(ctx, micros) }) // the scan finds out itself that its statement is to stop
+		func(micros int64) { _ = e.sleep(ctx, micros) }) // the scan finds out itself that its statement is to stop
 }
 
 // giveWay rests if a stint is over and the processors are wanted. It tells when the present stint began.

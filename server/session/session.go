@@ -154,6 +154,7 @@ type Session struct {
 
 	// interrupted is what Interrupt was called with since the client's text came. The text's next statement ends with it.
 	interrupted atomic.Pointer[error]
+	sleeping    atomic.Int32 // how many of the statement's goroutines are in pg_sleep
 
 	mu struct {
 		sync.Mutex

@@ -245,6 +245,8 @@ func (x state) activity(arg any) [][]any {
 		row[4], row[5] = v.state, v.query
 		if wait := waiting[s.kv.ID()]; wait != "" {
 			row[6], row[7] = "Lock", wait
+		} else if s.sleeping.Load() > 0 {
+			row[6], row[7] = "Timeout", "PgSleep"
 		} else if v.state != "active" {
 			row[6], row[7] = "Client", "ClientRead"
 		}

@@ -37,8 +37,15 @@ func (c clock) Statement() int64   { return int64(c.s.stmtTime) }
 func (c clock) Now() int64         { return int64(c.s.engine.Now()) }
 
 func (c clock) Sleep(ctx context.Context, micros int64) error {
+	c.s.sleeping.Add(1)
+	defer c.s.sleeping.Add(-1)
+	return c.s.engine.sleep(ctx, micros)
+}
+
+// sleep waits for a time, or until the context ends.
+func (e *Engine) sleep(ctx context.Context, micros int64) error {
 	done := make(chan struct{})
-	stop := c.s.engine.after(max(micros/1000, 1), func() { close(done) })
+	stop := e.after(max(micros/1000, 1), func() { close(done) })
 	defer stop()
 	select {
 	case <-done:
