@@ -36,7 +36,7 @@ unshare --net --mount --pid --fork bash -c '
 	ip link set lo up
 	mount -t proc proc "$0/proc"
 	mount --bind /dev "$0/dev"
-	exec chroot "$0" /bin/bash /root/try.sh' "$root"
+	exec env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin "$(command -v chroot)" "$0" /bin/bash /root/try.sh' "$root"
 
 install=$(mktemp -d)
 make install PREFIX=/usr DESTDIR="$install" >/dev/null
