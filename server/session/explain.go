@@ -120,7 +120,7 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 		if e == nil {
 			return nil
 		}
-		p, values, err := s.executing(ctx, sql, e)
+		p, values, err := s.executing(ctx, text, e)
 		if err == nil {
 			node, text, s.bound = p.statement.Node, p.sql, &Portal{prepared: &Prepared{Params: p.Params}, params: values}
 		}
