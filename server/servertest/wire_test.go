@@ -291,6 +291,34 @@ func TestCancelText(t *testing.T) {
 	}
 }
 
+// TestExecuteOfItself: statements that name each other end with an error, also where the log asks what they do.
+func TestExecuteOfItself(t *testing.T) {
+	ctx := context.Background()
+	conn := connect(t, Start(t)).PgConn()
+	for name, sql := range map[string]string{"a": "EXECUTE b", "b": "EXECUTE a", "c": "EXPLAIN ANALYZE EXECUTE c", "d": "EXECUTE e", "e": "SET work_mem = '1MB'"} {
+		if _, err := conn.Prepare(ctx, name, sql, nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, logged := range []string{"none", "ddl"} {
+		if err := conn.Exec(ctx, "SET log_statement = "+logged).Close(); err != nil {
+			t.Fatal(err)
+		}
+		if err := conn.Exec(ctx, "EXECUTE a").Close(); code(err) != "54001" {
+			t.Errorf("a: %v", err)
+		}
+		if err := conn.Exec(ctx, "DO 'BEGIN EXECUTE ''EXECUTE a''; END'").Close(); code(err) != "54001" {
+			t.Errorf("a in a function: %v", err)
+		}
+		if err := conn.Exec(ctx, "EXECUTE c").Close(); code(err) != "0A000" {
+			t.Errorf("c: %v", err)
+		}
+		if err := conn.Exec(ctx, "EXECUTE d").Close(); err != nil {
+			t.Errorf("d: %v", err)
+		}
+	}
+}
+
 // TestSleepIsShown: tools find a session that sleeps by its wait event.
 func TestSleepIsShown(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)

@@ -141,7 +141,9 @@ func (s *Session) kindOf(node *pg.Node) Kind {
 	case *pg.Node_PrepareStmt:
 		return s.kindOf(n.PrepareStmt.Query)
 	case *pg.Node_ExecuteStmt:
-		if p := s.statements[n.ExecuteStmt.Name]; p != nil && p.statement != nil {
+		if p := s.statements[n.ExecuteStmt.Name]; p != nil && p.statement != nil && s.executes < mostExecutes {
+			s.executes++
+			defer func() { s.executes-- }()
 			return s.kindOf(p.statement.Node)
 		}
 		return All

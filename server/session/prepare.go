@@ -103,6 +103,9 @@ func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) 
 	return p, params, nil
 }
 
+// mostExecutes is how deep EXECUTE is followed. A statement that the protocol has prepared may be an EXECUTE, even of itself.
+const mostExecutes = 1000
+
 // executeStatement runs EXECUTE.
 func (s *Session) executeStatement(ctx context.Context, sql string, n *pg.ExecuteStmt) (string, error) {
 	p, params, err := s.executing(ctx, sql, n)
@@ -111,6 +114,11 @@ func (s *Session) executeStatement(ctx context.Context, sql string, n *pg.Execut
 	}
 	p.runs++
 	if !parser.IsQuery(p.statement.Node) {
+		if s.executes >= mostExecutes {
+			return "", pgerr.TooDeep()
+		}
+		s.executes++
+		defer func() { s.executes-- }()
 		s.bind(p.statement.Node, p, params)
 		defer s.takeBound()
 		return s.run(ctx, p.sql, p.statement)
