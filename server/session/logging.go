@@ -11,6 +11,7 @@ import (
 
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/stack"
 	"datapunk/sql/bind"
 	"datapunk/sql/parser"
 )
@@ -141,9 +142,7 @@ func (s *Session) kindOf(node *pg.Node) Kind {
 	case *pg.Node_PrepareStmt:
 		return s.kindOf(n.PrepareStmt.Query)
 	case *pg.Node_ExecuteStmt:
-		if p := s.statements[n.ExecuteStmt.Name]; p != nil && p.statement != nil && s.executes < mostExecutes {
-			s.executes++
-			defer func() { s.executes-- }()
+		if p := s.statements[n.ExecuteStmt.Name]; p != nil && p.statement != nil && stack.Check() == nil {
 			return s.kindOf(p.statement.Node)
 		}
 		return All

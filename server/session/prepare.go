@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/stack"
 	"datapunk/kv"
 	"datapunk/sql/eval"
 	"datapunk/sql/logical"
@@ -103,9 +104,6 @@ func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) 
 	return p, params, nil
 }
 
-// mostExecutes is how deep EXECUTE is followed. A statement that the protocol has prepared may be an EXECUTE, even of itself.
-const mostExecutes = 1000
-
 // executeStatement runs EXECUTE.
 func (s *Session) executeStatement(ctx context.Context, sql string, n *pg.ExecuteStmt) (string, error) {
 	p, params, err := s.executing(ctx, sql, n)
@@ -114,11 +112,9 @@ func (s *Session) executeStatement(ctx context.Context, sql string, n *pg.Execut
 	}
 	p.runs++
 	if !parser.IsQuery(p.statement.Node) {
-		if s.executes >= mostExecutes {
-			return "", pgerr.TooDeep()
+		if err := stack.Check(); err != nil { // what the protocol has prepared may be an EXECUTE, even of itself
+			return "", err
 		}
-		s.executes++
-		defer func() { s.executes-- }()
 		s.bind(p.statement.Node, p, params)
 		defer s.takeBound()
 		return s.run(ctx, p.sql, p.statement)

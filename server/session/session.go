@@ -144,7 +144,6 @@ type Session struct {
 	sending  atomic.Pointer[sender.Sender] // while that connection sends a slot's changes
 
 	statements map[string]*Prepared
-	executes   int          // how many EXECUTE statements are being followed, one within another
 	stored     room.Growing // by them
 	portals    map[string]*Portal
 	spoiled    map[string]bool // portals that the failed block had

@@ -64,7 +64,7 @@ func (b *Binder) alterTable(n *pg.AlterTableStmt) (logical.Utility, error) {
 	}
 	k, ok := kinds[n.Objtype]
 	if !ok {
-		return nil, pgerr.Unsupported("ALTER of %s", kindWords(n.Objtype))
+		return nil, pgerr.Unsupported("ALTER of %s", objectWord(n.Objtype))
 	}
 	a := &logical.Alter{What: k.word, Only: !n.Relation.Inh}
 	rel, missing, err := b.altered(n.Relation, n.MissingOk)

@@ -52,8 +52,9 @@ func (b *Binder) aExpr(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 
 // equalsNull gives the x of x = NULL where transform_null_equals makes that x IS NULL, or nil. What is stored means what it meant.
 func (b *Binder) equalsNull(n *pg.A_Expr) *pg.Node {
+	systemView := b.viewDepth > 0 && b.inlining == nil
 	switch {
-	case !b.NullEquals || b.stored || b.viewDepth > 0 || n.Lexpr == nil || len(n.Name) != 1 || n.Name[0].GetString_().GetSval() != "=":
+	case !b.NullEquals || b.stored || systemView || n.Lexpr == nil || len(n.Name) != 1 || n.Name[0].GetString_().GetSval() != "=":
 		return nil
 	case n.Lexpr.GetAConst().GetIsnull():
 		return n.Rexpr

@@ -66,7 +66,7 @@ func (b *Binder) rename(n *pg.RenameStmt) (logical.Utility, error) {
 	}
 	k, ok := kinds[kind]
 	if !ok || n.Relation == nil {
-		return nil, pgerr.Unsupported("ALTER … RENAME of %s", kindWords(n.RenameType))
+		return nil, pgerr.Unsupported("ALTER … RENAME of %s", objectWord(n.RenameType))
 	}
 	r.What = k.word
 	rel, missing, err := b.altered(n.Relation, n.MissingOk)
@@ -109,7 +109,7 @@ func (b *Binder) alterSchema(n *pg.AlterObjectSchemaStmt) (logical.Utility, erro
 	}
 	k, ok := kinds[n.ObjectType]
 	if !ok || n.Relation == nil {
-		return nil, pgerr.Unsupported("ALTER … SET SCHEMA of %s", kindWords(n.ObjectType))
+		return nil, pgerr.Unsupported("ALTER … SET SCHEMA of %s", objectWord(n.ObjectType))
 	}
 	s := &logical.SetSchema{What: k.word}
 	rel, missing, err := b.altered(n.Relation, n.MissingOk)
@@ -142,7 +142,7 @@ func (b *Binder) alterOwner(n *pg.AlterOwnerStmt) (logical.Utility, error) {
 		c.Object, err = b.alteredObject(n.ObjectType, n.Object)
 		return c, err
 	}
-	return nil, pgerr.Unsupported("ALTER … OWNER of %s", kindWords(n.ObjectType))
+	return nil, pgerr.Unsupported("ALTER … OWNER of %s", objectWord(n.ObjectType))
 }
 
 // alterWords are the words for the objects, besides relations, that ALTER renames, moves or gives away.

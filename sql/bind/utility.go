@@ -227,11 +227,6 @@ func (b *Binder) createSchema(n *pg.CreateSchemaStmt) (logical.Utility, error) {
 	return s, nil
 }
 
-// kindWords names a kind of object as a statement does.
-func kindWords(t pg.ObjectType) string {
-	return strings.ReplaceAll(strings.TrimPrefix(t.String(), "OBJECT_"), "_", " ")
-}
-
 // statementName names an unsupported statement by its parse node.
 func statementName(node *pg.Node) string {
 	name := ""
@@ -375,7 +370,7 @@ func (b *Binder) dropped(n *pg.DropStmt) (logical.Utility, error) {
 		}
 		return d, nil
 	default:
-		return nil, pgerr.Unsupported("DROP of %s", kindWords(n.RemoveType))
+		return nil, pgerr.Unsupported("DROP of %s", objectWord(n.RemoveType))
 	}
 	if n.Concurrent {
 		switch {
