@@ -45,6 +45,7 @@ func (f *File) append(b []byte) (int64, error) {
 		return 0, err
 	}
 	f.size += int64(len(b))
+	f.space.blocks.Add(1)
 	f.meter.add(0, int64(len(b)))
 	_, err := f.f.WriteAt(b, at)
 	return at, world("write to", "temporary file", err)

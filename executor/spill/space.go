@@ -19,10 +19,12 @@
 package spill
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"datapunk/internal/budget"
 	"datapunk/internal/pgerr"
@@ -37,15 +39,24 @@ type Space struct {
 	Spare int64
 	// Helpers are how many goroutines may help one operator.
 	Helpers int
-	// Rows, if not 0, is how many rows an operator may hold: tests make it small.
+	// Rows, if not 0, is how many rows an operator may hold at first: tests make it small. It grows by one with
+	// every blocksPerRow blocks that the statement writes, so that a large input takes no system call for every few rows.
 	Rows  int
 	Files *Files
 
 	whole *Space // that has the files of a metered one
 	meter *Meter
 
+	blocks atomic.Int64 // written so far
+
 	opened sync.Mutex // several goroutines of a statement may make files
 	open   map[*File]bool
+}
+
+const blocksPerRow = 256
+
+func (s *Space) memory(limit int64) *Memory {
+	return &Memory{lease: s.Memory.Lease(limit).Spare(s.Spare), rows: s.Rows, blocks: &cmp.Or(s.whole, s).blocks, meter: s.meter}
 }
 
 // Sorting is the memory of an operator that sorts or keeps rows.
@@ -53,7 +64,7 @@ func (s *Space) Sorting() *Memory {
 	if s == nil {
 		return &Memory{}
 	}
-	return &Memory{lease: s.Memory.Lease(s.WorkMem).Spare(s.Spare), rows: s.Rows, meter: s.meter}
+	return s.memory(s.WorkMem)
 }
 
 // Hashing is the memory of an operator with a hash table.
@@ -61,16 +72,15 @@ func (s *Space) Hashing() *Memory {
 	if s == nil {
 		return &Memory{}
 	}
-	return &Memory{lease: s.Memory.Lease(s.HashMem).Spare(s.Spare), rows: s.Rows, meter: s.meter}
+	return s.memory(s.HashMem)
 }
 
 // HashingFor is the memory of one whose work others may share: as in PostgreSQL, each of them brings what one may hold.
 func (s *Space) HashingFor(many bool) *Memory {
-	m := s.Hashing()
 	if s != nil && many {
-		m.lease = s.Memory.Lease(s.HashMem * int64(1+s.Helpers)).Spare(s.Spare)
+		return s.memory(s.HashMem * int64(1+s.Helpers))
 	}
-	return m
+	return s.Hashing()
 }
 
 // Close removes the files that are left and gives the memory back.
@@ -88,19 +98,22 @@ func (s *Space) Close() {
 type Memory struct {
 	lease   budget.Lease
 	rows    int
+	blocks  *atomic.Int64 // of the statement
 	meter   *Meter // or nil
 	metered int64
 }
 
 // Full tells whether so many rows, or bytes, are more than the operator should hold.
 func (m *Memory) Full(rows int, bytes int64) bool {
-	return m.rows > 0 && rows > m.rows || m.lease.Over(bytes)
+	return m.rows > 0 && rows > m.mostRows() || m.lease.Over(bytes)
 }
+
+func (m *Memory) mostRows() int { return m.rows + int(m.blocks.Load()/blocksPerRow) }
 
 // Chunk is how many of n rows to take at once, so that Full is asked in time.
 func (m *Memory) Chunk(n int) int {
 	if m.rows > 0 {
-		return min(n, m.rows)
+		return min(n, m.mostRows())
 	}
 	return n
 }
