@@ -118,7 +118,7 @@ func (c *Column) open(src []byte) (ok bool) {
 		c.bytes, c.views = rest, make([]vector.View, max(ends.count, limit))
 		for i := range ends.count {
 			start, end := piece(&ends, i, len(rest))
-			c.views[i] = vector.Lent(rest, start, end)
+			c.views[i].Lent(rest, start, end)
 		}
 		return true
 	case texts, datums:

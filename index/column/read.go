@@ -138,14 +138,14 @@ func (c *Column) bytesInto(out *vector.Vector, codes []int32, at Place, n int, s
 			}
 			for i, end := range ends {
 				if start := room[i]; uint64(start) <= uint64(end) && uint64(end) <= uint64(len(c.bytes)) {
-					views[from+i] = vector.Lent(c.bytes, int(start), int(end))
+					views[from+i].Lent(c.bytes, int(start), int(end))
 				}
 			}
 		}
 	default:
 		for _, i := range sel {
 			start, end := piece(&c.packed, at.of(i), len(c.bytes))
-			views[i] = vector.Lent(c.bytes, start, end)
+			views[i].Lent(c.bytes, start, end)
 		}
 	}
 }

@@ -91,7 +91,8 @@ func TestWeight(t *testing.T) {
 	rows := make([]byte, 2*room.Large)
 	v := vector.New(types.Text, 2)
 	v.Lend(rows)
-	vector.Of[vector.View](v)[0], vector.Of[vector.View](v)[1] = vector.Lent(rows, 0, 20), vector.Lent(rows, 20, len(rows))
+	vector.Of[vector.View](v)[0].Lent(rows, 0, 20)
+	vector.Of[vector.View](v)[1].Lent(rows, 20, len(rows))
 	s := &call{vals: []*vector.Vector{v}}
 	if short := []int32{0}; weight(v, short) >= room.Large || s.hasLong(short) {
 		t.Error("a short value is taken for long")

@@ -226,11 +226,11 @@ func (v *Vector) String(i int) string {
 }
 
 // SetBytes copies b into row i.
-func (v *Vector) SetBytes(i int, b []byte) { Of[View](v)[i] = v.heap.put(b) }
+func (v *Vector) SetBytes(i int, b []byte) { v.heap.put(&Of[View](v)[i], b) }
 
 // SetString copies s into row i.
 func (v *Vector) SetString(i int, s string) {
-	Of[View](v)[i] = v.heap.put(unsafe.Slice(unsafe.StringData(s), len(s)))
+	v.heap.put(&Of[View](v)[i], unsafe.Slice(unsafe.StringData(s), len(s)))
 }
 
 // SetJoined makes row i of two pieces, which must not be v's own.
@@ -299,7 +299,8 @@ func Consts(v *Vector, n int) []Vector {
 		}
 		if c.data = unsafe.Pointer(&views[i]); !null {
 			buffers[i] = v.Bytes(row)
-			views[i], c.heap = Lent(buffers[i], 0, len(buffers[i])), Heap{buffers: buffers[i : i+1 : i+1], lent: 1}
+			views[i].Lent(buffers[i], 0, len(buffers[i]))
+			c.heap = Heap{buffers: buffers[i : i+1 : i+1], lent: 1}
 		}
 	}
 	return out
@@ -361,7 +362,7 @@ func (v *Vector) Set(i int, src *Vector, j int) {
 	case types.TimeTZ:
 		Of[datetime.TimeTZ](v)[i] = Of[datetime.TimeTZ](src)[j]
 	case types.Bytes:
-		Of[View](v)[i] = v.heap.put(src.heap.bytes(&Of[View](src)[j]))
+		v.heap.put(&Of[View](v)[i], src.heap.bytes(&Of[View](src)[j]))
 	}
 }
 
@@ -420,7 +421,7 @@ func (v *Vector) Gather(at int, src *Vector, rows []int32) {
 				// A join repeats a row for each that it meets: its text, which may be a large document, is kept once.
 				views[at+k] = views[at+k-1]
 			} else {
-				views[at+k] = v.heap.put(src.heap.bytes(view))
+				v.heap.put(&views[at+k], src.heap.bytes(view))
 			}
 		}
 	}

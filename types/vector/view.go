@@ -68,13 +68,32 @@ func (h *Heap) bytes(v *View) []byte {
 	return h.buffers[v.Buffer][v.Offset : v.Offset+v.Len : v.Offset+v.Len]
 }
 
-func (h *Heap) put(b []byte) View {
-	var v View
-	copy(h.reserve(&v, len(b)), b)
-	if len(b) > inline {
-		copy(v.Prefix[:], b)
+// put makes v a view of a copy of b, which may be the bytes that v has now.
+func (h *Heap) put(v *View, b []byte) {
+	if len(b) <= inline {
+		v.hold(b)
+		return
 	}
-	return v
+	copy(h.reserve(v, len(b)), b)
+	v.Prefix = [4]byte(b)
+}
+
+// hold makes v a view of bytes that fit into it. They are moved as words, which may overlap: a call to copy so few takes longer.
+func (v *View) hold(b []byte) {
+	var first uint64
+	var rest uint32
+	switch n := uint(len(b)); {
+	case n >= 8:
+		first, rest = binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint32(b[n-4:])>>(8*(inline-n))
+	case n >= 4:
+		first = uint64(binary.LittleEndian.Uint32(b)) | uint64(binary.LittleEndian.Uint32(b[n-4:]))<<(8*(n-4))
+	case n > 0:
+		first = uint64(b[0]) | uint64(b[n/2])<<(8*(n/2)) | uint64(b[n-1])<<(8*(n-1))
+	}
+	v.Len = uint32(len(b))
+	place := unsafe.Slice(&v.Prefix[0], inline)
+	binary.LittleEndian.PutUint64(place, first)
+	binary.LittleEndian.PutUint32(place[8:], rest)
 }
 
 // reserve makes v a view of n bytes and returns their place. The prefix of a
@@ -138,15 +157,13 @@ func (h *Heap) borrow(of *Heap) {
 	}
 }
 
-// Lent is a view of a piece of what is lent.
-func Lent(buffer []byte, start, end int) View {
-	v := View{Len: uint32(end - start)}
-	if end-start > inline {
-		v.Prefix, v.Offset = [4]byte(buffer[start:]), uint32(start)
-		return v
+// Lent makes v a view of a piece of what is lent.
+func (v *View) Lent(buffer []byte, start, end int) {
+	if end-start <= inline {
+		v.hold(buffer[start:end])
+		return
 	}
-	copy(unsafe.Slice(&v.Prefix[0], inline), buffer[start:end])
-	return v
+	v.Len, v.Prefix, v.Buffer, v.Offset = uint32(end-start), [4]byte(buffer[start:]), 0, uint32(start)
 }
 
 // extend puts b behind the bytes of a view if they are the last of their buffer and there is room.
@@ -165,12 +182,13 @@ func (h *Heap) extend(v *View, b []byte) bool {
 }
 
 // adopt makes a view of bytes in a buffer of their own, for a heap of one value: the other buffers are let go of.
-func (h *Heap) adopt(buffer []byte) View {
+func (h *Heap) adopt(buffer []byte) (v View) {
 	if len(buffer) <= inline {
-		return h.put(buffer)
+		v.hold(buffer)
+		return v
 	}
 	h.buffers, h.size, h.lent = append(h.buffers[:0], buffer), len(buffer), 0
-	v := View{Len: uint32(len(buffer))}
+	v.Len = uint32(len(buffer))
 	copy(v.Prefix[:], buffer)
 	return v
 }

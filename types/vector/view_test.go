@@ -41,3 +41,17 @@ func TestNullAfterReuse(t *testing.T) {
 		}
 	}
 }
+
+// Views are compared as words, so nothing of an earlier value may stay behind a short one.
+func TestShortViews(t *testing.T) {
+	const text = "abcdefghijklmnopqrstuvwxyz"
+	v, fresh := New(types.Text, 1), New(types.Text, 1)
+	for n := inline + 2; n >= 0; n-- {
+		v.SetString(0, text[:n+1])
+		v.SetBytes(0, v.Bytes(0)[1:]) // its own bytes
+		fresh.SetJoined(0, nil, []byte(text[1:n+1]))
+		if v.String(0) != text[1:n+1] || n <= inline && Of[View](v)[0] != Of[View](fresh)[0] {
+			t.Errorf("%d bytes: %q, %v", n, v.String(0), Of[View](v)[0])
+		}
+	}
+}

@@ -213,7 +213,7 @@ func (r *rows) set(c *column, out *vector.Vector, i int, f *field) error {
 		if f.other {
 			out.SetBytes(i, value)
 		} else {
-			vector.Of[vector.View](out)[i] = vector.Lent(r.block, int(f.from), int(f.to))
+			vector.Of[vector.View](out)[i].Lent(r.block, int(f.from), int(f.to))
 		}
 		return nil
 	}
