@@ -626,7 +626,7 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 		s.sel = m.selection(s.segments.scan)
 		s.batch.Sel = s.sel
 	}
-	if err := s.sift(true); err != nil {
+	if err := s.sift(true, buffer); err != nil {
 		return err
 	}
 	for i := range r.early {
@@ -653,7 +653,7 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 		}
 		s.sel, s.batch.Sel = sel, sel
 	}
-	if err := s.sift(false); err != nil {
+	if err := s.sift(false, buffer); err != nil {
 		return err
 	}
 	for i := range r.early {
@@ -673,7 +673,7 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 
 // sift drops the rows that no join above has a key for: before the conditions if there are few keys,
 // else behind them.
-func (s *Table) sift(before bool) error {
+func (s *Table) sift(before bool, buffer []int32) error {
 	for n := range s.keyed {
 		k := &s.keyed[n]
 		if before && (k.early || k.few) || !before && !k.early && !k.few {
@@ -689,7 +689,7 @@ func (s *Table) sift(before bool) error {
 		}
 		in, out := len(s.sel), s.sel[:0]
 		if s.batch.Sel == nil { // sel is everybody's
-			out = make([]int32, 0, in)
+			out = writable(buffer)
 		}
 		s.sel = k.filter.Keep(s.batch.Cols[k.place], s.sel, s.hashes, out)
 		s.batch.Sel = s.sel
@@ -768,12 +768,17 @@ func (s *Table) filterRows(n int) (err error) {
 	return err
 }
 
+// writable gives room for the selection of a batch: that of an earlier selection, if it is large enough and the scan's own.
+func writable(earlier []int32) []int32 {
+	if cap(earlier) < vector.Size || vector.IsSequence(earlier[:1]) {
+		return make([]int32, 0, vector.Size)
+	}
+	return earlier[:0]
+}
+
 // filter narrows a batch; an evaluation error is held back behind the rows before it.
 func filter(conds []*eval.Eval, b *vector.Batch, sel, buffer []int32) ([]int32, error, error) {
-	if cap(buffer) < vector.Size || vector.IsSequence(buffer[:1]) { // which is everybody's
-		buffer = make([]int32, 0, vector.Size)
-	}
-	sel, err := eval.Filter(conds, b, sel, buffer)
+	sel, err := eval.Filter(conds, b, sel, writable(buffer))
 	if err != nil {
 		return op.Cut(sel, err)
 	}

@@ -34,7 +34,9 @@ func (s *logic) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 			return nil, err
 		}
 		kept := s.open[:0]
-		if len(open) > 0 {
+		if len(open) > 0 && len(v.Nulls)+len(s.out.Nulls) == 0 && !v.Const {
+			kept = s.decide(v, open)
+		} else if len(open) > 0 {
 			got, mask := vector.Of[bool](v), v.Mask()
 			for _, i := range open {
 				k := int(i) & mask
@@ -53,6 +55,21 @@ func (s *logic) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 		open, s.open = kept, kept
 	}
 	return result(&s.out, failed)
+}
+
+// decide takes an operand where no null has been met, and gives the rows that are still open. It has no branch, which would be
+// guessed wrong often.
+func (s *logic) decide(v *vector.Vector, open []int32) []int32 {
+	got, values, decisive := vector.Of[uint8](v), vector.Of[uint8](&s.out), uint8(0)
+	if s.or {
+		decisive = 1
+	}
+	kept, n := slices.Grow(s.open[:0], len(open))[:len(open)], 0
+	for _, i := range open {
+		values[i], kept[n] = got[i], i
+		n += int(got[i] ^ decisive)
+	}
+	return kept[:n]
 }
 
 type not struct {

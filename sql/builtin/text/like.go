@@ -19,6 +19,7 @@ type pattern struct {
 	text   string
 	parts  []string // literals between the %, when there are no other wildcards
 	simple bool
+	exact  bool // has no wildcard at all
 	first  bool // begins with a literal
 	last   bool // ends with one
 }
@@ -26,6 +27,7 @@ type pattern struct {
 func compile(text string) pattern {
 	p := pattern{text: text, simple: !strings.ContainsAny(text, `_\`)}
 	if p.simple {
+		p.exact = !strings.Contains(text, "%")
 		p.first = text == "" || text[0] != '%'
 		p.last = text == "" || text[len(text)-1] != '%'
 		for _, part := range strings.Split(text, "%") {
@@ -60,7 +62,7 @@ func (p *pattern) match(s string, fold, bytewise bool) (bool, error) {
 		return like(s, p.text, bytewise)
 	}
 	parts := p.parts
-	if !strings.Contains(p.text, "%") {
+	if p.exact {
 		return s == p.text, nil
 	}
 	if len(parts) > 0 && p.first {
