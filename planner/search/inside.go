@@ -99,6 +99,8 @@ func (s *Search) inner(in *inside, on []expr.Expr, outer map[expr.ColumnID]bool,
 		s.again--
 		if node != nil && !s.seeks(node, outer) {
 			node = nil
+		} else if node != nil {
+			node.Estimate().Total += s.farthest(node, outer)
 		}
 	}
 	if err != nil {
@@ -108,6 +110,16 @@ func (s *Search) inner(in *inside, on []expr.Expr, outer map[expr.ColumnID]bool,
 		s.lookups[key] = node
 	}
 	return node, nil
+}
+
+// farthest is what the dearest of a plan's lookups of an outer row costs more because of its table's size.
+func (s *Search) farthest(node plan.Node, outer map[expr.ColumnID]bool) (more float64) {
+	plan.Walk(node, func(n plan.Node) {
+		if scan, ok := n.(*plan.Scan); ok && seeksOuter(scan, outer) {
+			more = max(more, s.far(scan))
+		}
+	})
+	return more
 }
 
 // seeks tells whether a plan looks columns of an outer row up in an index.

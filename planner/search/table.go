@@ -225,10 +225,16 @@ func (s *Search) lookup(f *logical.TableRef, conds, on []expr.Expr, outer map[ex
 	if chosen == nil {
 		return nil, nil
 	}
-	if !chosen.Unique {
-		chosen.Est.Total += s.cost.Far(s.lies(f.Relation, nil))
-	}
+	chosen.Est.Total += s.far(chosen)
 	return chosen, nil
+}
+
+// far is what a scan costs more if it is begun anew for each row of a join.
+func (s *Search) far(n *plan.Scan) float64 {
+	if n.Unique {
+		return 0
+	}
+	return s.cost.Far(s.lies(n.Ref.Relation, nil))
 }
 
 // seeksOuter tells whether columns of an outer row bound a scan's ranges.
