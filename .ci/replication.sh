@@ -67,6 +67,24 @@ for way in "5491 5492" "5492 5491"; do
 done
 
 tps() { bench "$1" -n -M prepared -c 8 -T "$seconds" "$2" | awk '/^tps/ { printf "%d", $3 }'; }
+# The clock starts when the first commit has arrived: before it, the publisher reads its log from where the slot was made.
+applied() { # port, database, commits
+  sql "$1" -d "$2" -At <<SQL
+set statement_timeout = '5min';
+create function pg_temp.rate() returns int language plpgsql as \$\$
+declare began timestamptz; first bigint; n bigint;
+begin
+  loop
+    select count(*) into n from pgbench_history;
+    if began is null and n > 0 then began := clock_timestamp(); first := n; end if;
+    exit when n = $3;
+    perform pg_sleep(0.05);
+  end loop;
+  return (n - first) / extract(epoch from clock_timestamp() - began);
+end \$\$;
+select pg_temp.rate();
+SQL
+}
 printf '\n%-11s %-11s %12s %12s %14s %14s\n' publisher subscriber 'tps, no slot' 'with a slot' 'decoded a s' 'applied a s'
 for way in "5491 5492" "5492 5491"; do
   read -r from to <<<"$way"
@@ -83,9 +101,7 @@ for way in "5491 5492" "5492 5491"; do
   one "$from" "$db" "select count(*) from pg_logical_slot_peek_binary_changes('$db', null, null, 'proto_version', '1', 'publication_names', 'p')" >/dev/null
   decoded=$(($(ms) - began))
   one "$to" "$db" "alter subscription $db enable"
-  until_true "$from" "$db" "select bool_or(active) from pg_replication_slots"
-  began=$(ms)
-  until_true "$to" "$db" "select count(*) = $commits from pgbench_history"
-  printf '%-11s %-11s %12d %12d %14d %14d\n' "$(name "$from")" "$(name "$to")" "$without" "$with" $((commits * 1000 / decoded)) $((commits * 1000 / ($(ms) - began)))
+  applied=$(applied "$to" "$db" "$commits")
+  printf '%-11s %-11s %12d %12d %14d %14d\n' "$(name "$from")" "$(name "$to")" "$without" "$with" $((commits * 1000 / decoded)) "$applied"
   one "$to" "$db" "drop subscription $db" 2>/dev/null
 done
