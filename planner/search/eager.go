@@ -31,20 +31,16 @@ const (
 
 // eager is the cheapest of a grouped query's plan and those that group some of its tables first.
 func (s *Search) eager(q *logical.Query, node plan.Node) (plan.Node, error) {
-	if !q.Grouped || node.Estimate().Total < worthEager || q.Volatile || len(q.Outward)+len(q.Windows)+len(q.Outer) > 0 ||
+	if !mayGroupFirst(q) || node.Estimate().Total < worthEager ||
 		s.opts.Rough || s.again > 0 || s.apart || s.ranking || s.opts.Hints != nil || s.opts.Env == nil || s.opts.CollapseLimit == 1 || s.opts.PartitionAggregate {
 		return node, nil
 	}
-	var leaves []logical.FromItem
-	conds := expr.Conjuncts(q.Where)
-	for _, item := range q.From {
-		leaves, conds = s.flatten(item, leaves, conds)
-	}
-	flat := *q
-	flat.From, flat.Where = leaves, expr.Conjoin(conds)
-	most := node.Estimate().Total * eagerGain
-	for _, tables := range s.groupedFirst(&flat) {
-		other := s.groupFirst(&flat, tables)
+	flat, most := s.flat(q), node.Estimate().Total*eagerGain
+	for _, first := range s.groupedFirst(flat) {
+		if !slices.ContainsFunc(first.tables, func(t *logical.TableRef) bool { return s.familyRows(t)*s.cost.HashProbe > worthEager/10 }) {
+			continue
+		}
+		other := s.groupFirst(flat, first)
 		if other == nil {
 			continue
 		}
@@ -61,6 +57,49 @@ func (s *Search) eager(q *logical.Query, node plan.Node) (plan.Node, error) {
 		s.shares, s.replaced = shares, replaced
 	}
 	return node, nil
+}
+
+func mayGroupFirst(q *logical.Query) bool {
+	return q.Grouped && !q.Volatile && len(q.Outward)+len(q.Windows)+len(q.Outer) == 0
+}
+
+// flat is a query with the sides of its inner joins as its items.
+func (s *Search) flat(q *logical.Query) *logical.Query {
+	out, conds := *q, expr.Conjuncts(q.Where)
+	out.From = nil
+	for _, item := range q.From {
+		out.From, conds = s.flatten(item, out.From, conds)
+	}
+	out.Where = expr.Conjoin(conds)
+	return &out
+}
+
+// Eager gives the forms of a grouped join of tables in which some are grouped first, those with several tables ahead. The first
+// grouping is the last item of each one's FROM. Options.NewColumn has to be set, since another Search will plan them.
+func (s *Search) Eager(q *logical.Query) (forms []*logical.Query) {
+	if !mayGroupFirst(q) || slices.ContainsFunc(q.From, func(item logical.FromItem) bool { return !joinsTables(item) }) {
+		return nil
+	}
+	flat := s.flat(q)
+	for _, item := range flat.From {
+		s.describe(item.(*logical.TableRef), nil)
+	}
+	list := s.groupedFirst(flat)
+	slices.SortStableFunc(list, func(a, b firstTables) int { return min(len(b.tables), 2) - min(len(a.tables), 2) })
+	for _, first := range list {
+		if form := s.groupFirst(flat, first); form != nil {
+			forms = append(forms, form)
+		}
+	}
+	return forms
+}
+
+// joinsTables tells a table, and an inner join of tables that has no columns of its own.
+func joinsTables(item logical.FromItem) bool {
+	if j, ok := item.(*logical.Join); ok {
+		return j.Kind == logical.Inner && len(j.Cols) == 0 && joinsTables(j.Left) && joinsTables(j.Right)
+	}
+	return rightItem(item) != nil
 }
 
 // firstTables are tables that are to be grouped first: some of a query's FROM, or the one that a left join adds.
@@ -99,9 +138,7 @@ func (s *Search) groupedFirst(q *logical.Query) (list []firstTables) {
 	if len(q.Sets) > 2 {
 		list = append(list, allBut(q, nil))
 	}
-	return slices.DeleteFunc(list, func(f firstTables) bool {
-		return !slices.ContainsFunc(f.tables, func(t *logical.TableRef) bool { return s.familyRows(t)*s.cost.HashProbe > worthEager/10 })
-	})
+	return slices.DeleteFunc(list, func(f firstTables) bool { return len(f.tables) == 0 })
 }
 
 // naming is the table that has the most texts among the keys of the groups, as a customer's names and addresses are; nil if none has several.

@@ -2,6 +2,7 @@ package search
 
 import (
 	"datapunk/catalog/desc"
+	"datapunk/catalog/stat"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
@@ -27,8 +28,11 @@ func (s *Search) fileScan(f *logical.FunctionRef, x *expr.FileRows, conds []expr
 		return nil, err
 	}
 	n := &plan.FileScan{Rows: e.(*expr.FileRows), Alias: f.Alias, Filter: conds}
-	own := map[expr.ColumnID]bool{}
+	own, rows := map[expr.ColumnID]bool{}, s.fileRows(x)
 	for i, c := range f.Cols {
+		if i < len(x.Distinct) && x.Distinct[i] > 0 {
+			s.columns[c.ID] = estimate.Column{Rows: rows, Stats: &stat.Column{Distinct: x.Distinct[i]}, ID: c.ID}
+		}
 		if own[c.ID] = true; s.needed[c.ID] {
 			n.Out, n.Places = append(n.Out, column(c)), append(n.Places, i)
 		}
@@ -42,7 +46,6 @@ func (s *Search) fileScan(f *logical.FunctionRef, x *expr.FileRows, conds []expr
 			}
 		}
 	}
-	rows := s.fileRows(x)
 	n.Est = plan.Estimate{Rows: s.selected(rows, conds), Total: rows * (s.cost.ScanRow + float64(len(conds))*s.cost.FilterRow)}
 	return n, nil
 }

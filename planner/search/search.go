@@ -85,6 +85,8 @@ type Options struct {
 	Generic bool
 	// Rough: only the cost is wanted, and soon. Ways that seldom change it much are not tried.
 	Rough bool
+	// NewColumn, if set, gives the IDs of the columns that the search makes. Without it they mean nothing to another Search.
+	NewColumn func() expr.ColumnID
 	// Rewritten hears of each part of the query when it is planned, or is nil.
 	Rewritten func(*logical.Query)
 	// Hints are those of the statement, or nil.
@@ -206,6 +208,9 @@ func (s *Search) statement(q *logical.Query) (*plan.Plan, error) {
 }
 
 func (s *Search) newID() expr.ColumnID {
+	if s.opts.NewColumn != nil {
+		return s.opts.NewColumn()
+	}
 	s.nextID++
 	return s.nextID
 }

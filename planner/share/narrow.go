@@ -65,6 +65,19 @@ func (e *equal) other(cond expr.Expr) *expr.Column {
 	return nil
 }
 
+// in gives the query of x IN (SELECT c …) and its column c, where x is one of them. It gives nil for any other condition.
+func (e *equal) in(cond expr.Expr) (*logical.Query, *expr.Column) {
+	sub, ok := cond.(*expr.Subquery)
+	if !ok || sub.Kind != expr.Any || len(sub.Tests) != 1 || e.other(sub.Tests[0]) == nil {
+		return nil, nil
+	}
+	q := sub.Query.(*logical.Query)
+	if c, plain := q.Targets[0].Expr.(*expr.Column); plain && q.SetOp == nil && q.Sets == nil && len(q.Outer)+len(q.Dependent) == 0 && e.other(sub.Tests[0]).ID == q.Targets[0].ID {
+		return q, c
+	}
+	return nil, nil
+}
+
 // narrow gives the subqueries of a condition the range too, where they look only for rows that equal the divided column.
 // The planner does that for joins, but not for these.
 func (e *equal) narrow(where expr.Expr, within func(*expr.Column) expr.Expr) []expr.Expr {
@@ -76,12 +89,9 @@ func (e *equal) narrow(where expr.Expr, within func(*expr.Column) expr.Expr) []e
 	}
 	for i, cond := range conds {
 		// Of x IN (SELECT c …) only the rows count whose c is x. Under NOT the nulls would count too.
-		if sub, ok := cond.(*expr.Subquery); ok && sub.Kind == expr.Any && len(sub.Tests) == 1 && other(sub.Tests[0]) != nil {
-			q := sub.Query.(*logical.Query)
-			if c, plain := q.Targets[0].Expr.(*expr.Column); plain && q.SetOp == nil && q.Sets == nil && len(q.Outer)+len(q.Dependent) == 0 && other(sub.Tests[0]).ID == q.Targets[0].ID {
-				conds[i] = with(sub, c)
-				continue
-			}
+		if _, c := e.in(cond); c != nil {
+			conds[i] = with(cond.(*expr.Subquery), c)
+			continue
 		}
 		conds[i] = expr.RewriteDown(cond, func(e expr.Expr) expr.Expr {
 			sub, ok := e.(*expr.Subquery)

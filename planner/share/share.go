@@ -162,6 +162,27 @@ func (s *Split) Columns() (list []types.Field) {
 	return list
 }
 
+// Distinct is how many different values each of the Columns has in its table, or 0 where it is no column of one.
+func (s *Split) Distinct(f *Facts) []float64 {
+	counts := make([]float64, len(s.cols))
+	for _, table := range preserved(s.Share) {
+		holders, rows := f.holders(table.Relation)
+		for _, col := range table.Cols {
+			i := slices.IndexFunc(s.Share.Targets, func(t logical.Target) bool {
+				c, ok := t.Expr.(*expr.Column)
+				return ok && c.ID == col.ID
+			})
+			if i < 0 || col.Number <= 0 || len(holders) == 0 {
+				continue
+			}
+			if about := holders[0].about(table.Relation, col.Number); about != nil {
+				counts[i] = about.DistinctOf(rows)
+			}
+		}
+	}
+	return counts
+}
+
 // Rest is the query over the rows of all shares, which have the Columns.
 func (s *Split) Rest(rows *expr.FileRows, alias string) logical.Query {
 	r := s.rest

@@ -234,9 +234,30 @@ func (s *sifting) sieves(queries []*logical.Query) (conds []expr.Expr) {
 					conds = append(conds, s.among(column, same, other, other.Cols[i], own))
 				}
 			}
+			for _, cond := range expr.Conjuncts(q.Where) {
+				if other, key, own := listed(cond, same); other != nil && s.rows(other) < s.rows(s.table) {
+					conds = append(conds, s.among(column, same, other, key, own))
+				}
+			}
 		}
 	}
 	return conds
+}
+
+// listed takes x IN (SELECT key FROM table WHERE conds) apart, where x is one of some equal columns. The table is nil for any other
+// condition, and where the subquery could fail.
+func listed(cond expr.Expr, same *equal) (table *logical.TableRef, key logical.Col, conds []expr.Expr) {
+	q, column := same.in(cond)
+	if q == nil || len(q.From) != 1 || q.Grouped || !travels(q) || len(preserved(q)) != 1 {
+		return nil, key, nil
+	}
+	table = preserved(q)[0]
+	conds, others := conditionsOn(table, q)
+	i := slices.IndexFunc(table.Cols, func(c logical.Col) bool { return c.ID == column.ID })
+	if i < 0 || len(conds) == 0 || len(others) > 0 {
+		return nil, key, nil
+	}
+	return table, table.Cols[i], conds
 }
 
 // among is column IN (SELECT key FROM table WHERE conds).

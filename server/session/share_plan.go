@@ -44,6 +44,8 @@ const (
 	sharedRows = 100_000
 	// roughJoins is of how many tables all orders are tried, where only the cost of a plan is wanted.
 	roughJoins = 4
+	// mostEager is how many ways are tried to group some of a query's tables first.
+	mostEager = 2
 )
 
 // order is all that a node needs to do a share.
@@ -179,7 +181,7 @@ func (h *sharing) visit(q *logical.Query) {
 	}
 	h.locks = h.locks || len(q.Locks) > 0
 	h.siftSubqueries(q)
-	if !h.try(q) {
+	if !h.try(q) && !h.tryEager(q) {
 		h.siftAll(q)
 	}
 	rewrite.Expressions(q, func(e expr.Expr) {
@@ -250,6 +252,24 @@ func (h *sharing) try(q *logical.Query) bool {
 	return h.take(q, best)
 }
 
+// tryEager shares the grouping of some of a query's tables. The others are joined to the groups afterwards, on this node alone: the
+// shares send a customer's key then, and not the names and addresses.
+func (h *sharing) tryEager(q *logical.Query) bool {
+	if !q.Grouped || !h.dear() {
+		return false
+	}
+	o := h.s.planOptions(h.snapshot, h.params, true)
+	o.NewColumn = h.binder.NewColumn
+	before, forms := *q, search.New(h.snapshot, h.s.statistics(h.snapshot), o).Eager(q)
+	for _, form := range forms[:min(len(forms), mostEager)] {
+		if *q = *form; h.try(q.From[len(q.From)-1].(*logical.SubqueryRef).Query) {
+			return true
+		}
+	}
+	*q = before
+	return false
+}
+
 // take puts the rest of a way in its query's place, if the share can be written down.
 func (h *sharing) take(q *logical.Query, w *way) bool {
 	o := h.order(w)
@@ -287,7 +307,7 @@ func (h *sharing) weigh(q *logical.Query, split *share.Split, cut *share.Cut) *w
 		w.cost = shareCost + one.Root.Estimate().Total
 	}
 	w.rows = &expr.FileRows{Typing: expr.Of(types.Record), Function: sharesFunction, Args: append([]expr.Expr{textConst("")}, subqueries...), Spare: len(subqueries),
-		Columns: split.Columns(), Found: true, Rows: one.Root.Estimate().Rows * float64(n)}
+		Columns: split.Columns(), Distinct: split.Distinct(&h.facts), Found: true, Rows: one.Root.Estimate().Rows * float64(n)}
 	for _, c := range w.rows.Columns {
 		if c.Type.Phys == types.Bytes {
 			w.cost += w.rows.Rows * sharedText

@@ -7,7 +7,7 @@ import (
 	"datapunk/sql/logical"
 )
 
-// mostSifted is how many rows may be left of a table. The planner knows nothing about their values, so the rest has to be quick
+// mostSifted is how many rows may be left of a table. The planner knows little about their values, so the rest has to be quick
 // in any order of its joins.
 const mostSifted = 30_000
 

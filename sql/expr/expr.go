@@ -315,6 +315,8 @@ type (
 		Columns []types.Field
 		Found   bool
 		Rows    float64 // about how many there were then, or 0
+		// Distinct is about how many different values each of Columns has, or 0. It may be nil.
+		Distinct []float64
 	}
 
 	// Default stands for a column's default, in VALUES of an INSERT.
