@@ -128,7 +128,7 @@ type Table struct {
 // nearBytes is how much of a table the caches of the processor and of the store keep at hand.
 const nearBytes = 64 << 20
 
-// Far is what it costs more to find a range for each row of a join, because of the table's size.
+// Far is what it costs more to find a range for each outer row, because of the table's size.
 func (m *Model) Far(of Table) float64 { return m.FarSeek * max(1-nearBytes/max(of.Bytes, 1), 0) }
 
 // Fetch reads rows one by one.

@@ -229,7 +229,7 @@ func (s *Search) lookup(f *logical.TableRef, conds, on []expr.Expr, outer map[ex
 	return chosen, nil
 }
 
-// far is what a scan costs more if it is begun anew for each row of a join.
+// far is what a scan costs more if it is begun anew for each outer row.
 func (s *Search) far(n *plan.Scan) float64 {
 	if n.Unique {
 		return 0
