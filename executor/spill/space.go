@@ -99,7 +99,7 @@ type Memory struct {
 	lease   budget.Lease
 	rows    int
 	blocks  *atomic.Int64 // of the statement
-	meter   *Meter // or nil
+	meter   *Meter        // or nil
 	metered int64
 }
 
