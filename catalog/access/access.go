@@ -19,24 +19,43 @@ import (
 
 // Method is what CREATE INDEX … USING names, and what may be asked of it.
 type Method struct {
+	OID      types.OID // in pg_am
 	Kind     index.Kind
-	Options  byte // whose storage parameters it takes
+	Own      bool // PostgreSQL has none such: its indexes have the operator classes of btree, and pg_am lists it where there is one
+	Options  byte // whose storage parameters it takes (sql/bind/parameter.go); 'm' has none
 	Unique   bool
 	Include  bool
 	Several  bool // columns
 	Excludes bool // keeps EXCLUDE constraints
 	Ordered  bool // takes ASC, DESC and NULLS FIRST
+	Clusters bool // CLUSTER takes its indexes
+	// The rest is only told, by pg_index_has_property and its kin.
+	Scans    bool // gives rows one by one
+	Backward bool // also from the last to the first
+	Returns  bool // gives the values of its columns
+	Nulls    bool // finds nulls
 }
 
 // Methods are the access methods that there are.
 var Methods = map[string]*Method{
-	"btree":  {Kind: btree.Kind{}, Options: 'i', Unique: true, Include: true, Several: true, Excludes: true, Ordered: true},
-	"hash":   {Kind: hash.Kind{}, Options: 'h', Excludes: true},
-	"gist":   {Kind: extent.Kind{}, Options: 'g', Include: true, Several: true, Excludes: true},
-	"spgist": {Kind: extent.Kind{}, Options: 's', Include: true, Excludes: true},
-	"gin":    {Kind: inverted.Kind{}, Options: 'n', Several: true},
-	"bitmap": {Kind: bitmap.Kind{}, Options: 'm', Several: true},
-	"brin":   {Kind: extent.Kind{}, Options: 'b', Several: true},
+	"btree": {OID: 403, Kind: btree.Kind{}, Options: 'i', Unique: true, Include: true, Several: true, Excludes: true, Ordered: true, Clusters: true,
+		Scans: true, Backward: true, Returns: true, Nulls: true},
+	"hash":   {OID: 405, Kind: hash.Kind{}, Options: 'h', Excludes: true, Scans: true, Backward: true},
+	"gist":   {OID: 783, Kind: extent.Kind{}, Options: 'g', Include: true, Several: true, Excludes: true, Clusters: true, Scans: true, Returns: true, Nulls: true},
+	"gin":    {OID: 2742, Kind: inverted.Kind{}, Options: 'n', Several: true},
+	"brin":   {OID: 3580, Kind: extent.Kind{}, Options: 'b', Several: true, Nulls: true},
+	"spgist": {OID: 4000, Kind: extent.Kind{}, Options: 's', Include: true, Excludes: true, Scans: true, Returns: true, Nulls: true},
+	"bitmap": {OID: 9901, Kind: bitmap.Kind{}, Own: true, Options: 'm', Several: true, Nulls: true},
+}
+
+// Numbered finds a method by its OID; nil if there is none.
+func Numbered(oid types.OID) *Method {
+	for _, m := range Methods {
+		if m.OID == oid {
+			return m
+		}
+	}
+	return nil
 }
 
 // Kind is by what an index is kept: that of its method, but what is searched for words is always kept as for gin.

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"datapunk/catalog"
+	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/types"
 )
@@ -20,8 +21,6 @@ const (
 	gist   types.OID = 783
 	brin   types.OID = 3580
 	spgist types.OID = 4000
-	// bitmap is Datapunk's own. Its indexes have the operator classes of btree, and pg_am lists it where there is one.
-	bitmap types.OID = 9901
 )
 
 // methods are those of the facts, by name.
@@ -75,9 +74,7 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 			replica = 'n'
 		}
 	case desc.Index:
-		if am, rows = method(c.Index.Method), 0; c.Index.Method == "bitmap" {
-			am = bitmap
-		}
+		am, rows = access.Methods[c.Index.Method].OID, 0
 	case desc.SequenceKind:
 		pages, rows = 1, 1
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/catalog"
+	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -91,10 +92,11 @@ func addSearch(r *Rows, s *Source, table string) {
 			m := o.(*desc.TableMethod)
 			r.Add(m.OID, m.Name, m.Handler, byte('t'))
 		}
+		listed := map[string]bool{}
 		for o := range s.All(desc.ClassRelation) {
-			if x := o.(*desc.Relation).Index; x != nil && x.Method == "bitmap" {
-				r.Add(bitmap, x.Method, types.OID(0), byte('i'))
-				break
+			if x := o.(*desc.Relation).Index; x != nil && access.Methods[x.Method].Own && !listed[x.Method] {
+				listed[x.Method] = true
+				r.Add(access.Methods[x.Method].OID, x.Method, types.OID(0), byte('i'))
 			}
 		}
 	case "pg_ts_parser":

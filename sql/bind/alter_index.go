@@ -3,6 +3,7 @@ package bind
 import (
 	"slices"
 
+	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
@@ -54,7 +55,7 @@ func (b *Binder) Clusterable(rel *desc.Relation, name string) (types.OID, error)
 	switch {
 	case err != nil:
 		return 0, err
-	case x.Index.Method != "btree" && x.Index.Method != "gist":
+	case !access.Methods[x.Index.Method].Clusters:
 		return 0, pgerr.Newf(pgerr.FeatureNotSupported, "cannot cluster on index \"%s\" because access method does not support clustering", name)
 	case x.Index.Predicate != "":
 		return 0, pgerr.Newf(pgerr.FeatureNotSupported, "cannot cluster on partial index \"%s\"", name)

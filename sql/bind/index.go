@@ -255,7 +255,7 @@ func (b *Binder) Indexable(method string, k *desc.IndexKey) error {
 	case system.OwnDefault(b.Catalog, method, t) != nil:
 		return b.ownClass(k, system.OwnDefault(b.Catalog, method, t))
 	case t.Undomained().Like != nil, t == types.Unknown: // values of a user's base type, or of none yet, have no order
-	case method == "btree" || method == "bitmap":
+	case method == "btree" || access.Methods[method].Own:
 		return keycodec.Supported(t)
 	case system.Provided(b.Catalog, system.OperatorClass(system.AccessMethod(method), t, "")):
 		return nil

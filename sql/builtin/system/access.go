@@ -3,36 +3,22 @@ package system
 import (
 	"strings"
 
+	"datapunk/catalog/access"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// What index access methods can do (manual, 9.26: pg_indexam_has_property and its
-// kin): btree, hash, gist, gin, brin and spgist.
-var amProperties = map[int64]map[string]bool{
-	403: {"can_order": true, "can_unique": true, "can_multi_col": true, "can_exclude": true, "can_include": true},
-	405: {"can_order": false, "can_unique": false, "can_multi_col": false, "can_exclude": true, "can_include": false},
-	783: {"can_order": false, "can_unique": false, "can_multi_col": true, "can_exclude": true, "can_include": true},
-
-	2742: {"can_order": false, "can_unique": false, "can_multi_col": true, "can_exclude": false, "can_include": false},
-	3580: {"can_order": false, "can_unique": false, "can_multi_col": true, "can_exclude": false, "can_include": false},
-	4000: {"can_order": false, "can_unique": false, "can_multi_col": false, "can_exclude": true, "can_include": true},
-}
-
-var indexProperties = map[int64]map[string]bool{
-	403: {"clusterable": true, "index_scan": true, "bitmap_scan": true, "backward_scan": true},
-	405: {"clusterable": false, "index_scan": true, "bitmap_scan": true, "backward_scan": true},
-	783: {"clusterable": true, "index_scan": true, "bitmap_scan": true, "backward_scan": false},
-
-	2742: {"clusterable": false, "index_scan": false, "bitmap_scan": true, "backward_scan": false},
-	3580: {"clusterable": false, "index_scan": false, "bitmap_scan": true, "backward_scan": false},
-	4000: {"clusterable": false, "index_scan": true, "bitmap_scan": true, "backward_scan": false},
-}
-
+// accessMethods has what index access methods can do (manual, 9.26: pg_indexam_has_property and its kin).
 func accessMethods(t function.Table) {
 	t["pg_indexam_has_property"] = maybe(func(_ *function.Call, args []*vector.Vector, i int) (bool, bool, error) {
-		has, known := amProperties[loop.At[int64](args[0], i)][strings.ToLower(args[1].String(i))]
+		m := access.Numbered(oid(args[0], i))
+		if m == nil {
+			return false, false, nil
+		}
+		has, known := map[string]bool{"can_order": m.Ordered, "can_unique": m.Unique, "can_multi_col": m.Several, "can_exclude": m.Excludes,
+			"can_include": m.Include}[strings.ToLower(args[1].String(i))]
 		return has, known, nil
 	})
 	phases := []string{"initializing", "scanning table", "sorting live tuples", "sorting dead tuples", "loading tuples in tree"}
@@ -44,20 +30,22 @@ func accessMethods(t function.Table) {
 		}
 		return phases[n-1], true, nil
 	})
-	method := func(c *function.Call, index *vector.Vector, i int) (int64, bool, error) {
-		return lookup(c, "SELECT relam::int8 FROM pg_catalog.pg_class WHERE oid = $1 AND relkind IN ('i', 'I')", oidParam(oid(index, i)))
+	method := func(c *function.Call, index *vector.Vector, i int) (*access.Method, error) { // nil of what is no index
+		am, _, err := lookup(c, "SELECT relam::int8 FROM pg_catalog.pg_class WHERE oid = $1 AND relkind IN ('i', 'I')", oidParam(oid(index, i)))
+		return access.Numbered(types.OID(am)), err
 	}
 	t["pg_index_has_property"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (bool, bool, error) {
-		am, ok, err := method(c, args[0], i)
-		if !ok || err != nil {
+		m, err := method(c, args[0], i)
+		if m == nil || err != nil {
 			return false, false, err
 		}
-		has, known := indexProperties[am][strings.ToLower(args[1].String(i))]
+		has, known := map[string]bool{"clusterable": m.Clusters, "index_scan": m.Scans, "bitmap_scan": true,
+			"backward_scan": m.Backward}[strings.ToLower(args[1].String(i))]
 		return has, known, nil
 	})
 	t["pg_index_column_has_property"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (bool, bool, error) {
-		am, ok, err := method(c, args[0], i)
-		if !ok || err != nil {
+		m, err := method(c, args[0], i)
+		if m == nil || err != nil {
 			return false, false, err
 		}
 		column := int64(loop.At[int32](args[1], i))
@@ -76,7 +64,7 @@ func accessMethods(t function.Table) {
 				return false, false, err
 			}
 		}
-		ordered := am == 403
+		ordered := m.Ordered
 		switch strings.ToLower(args[2].String(i)) {
 		case "asc":
 			return ordered && option&1 == 0, key, nil
@@ -91,11 +79,11 @@ func accessMethods(t function.Table) {
 		case "distance_orderable":
 			return false, true, nil
 		case "returnable":
-			return am != 405 && am != 2742 && am != 3580, true, nil // gist keeps all values
+			return m.Returns, true, nil
 		case "search_array":
 			return key && ordered, key, nil
 		case "search_nulls":
-			return key && am != 405 && am != 2742, key, nil
+			return key && m.Nulls, key, nil
 		}
 		return false, false, nil
 	})
