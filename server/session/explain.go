@@ -105,130 +105,141 @@ func explainColumn(sql string, n *pg.ExplainStmt) client.Column {
 	return c
 }
 
+// explaining is one EXPLAIN.
+type explaining struct {
+	s *Session
+	explainOptions
+	wrong    error // of the options; what is wrong with the statement itself is said first
+	answer   client.Column
+	measures *measures
+	wrap     wrapping
+	start    datetime.Timestamp
+}
+
 // explain runs EXPLAIN.
 func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) error {
-	o, wrong := readExplain(sql, n.Options)
-	node, text := selectInto(n.Query), sql
-	m := &measures{timing: o.Timing}
-	var wrap wrapping
-	if o.Analyze {
-		m.now, wrap = s.engine.Now, m.wrap
+	e := &explaining{s: s, answer: explainColumn(sql, n), start: s.engine.Now()}
+	e.explainOptions, e.wrong = readExplain(sql, n.Options)
+	if e.measures = (&measures{timing: e.Timing}); e.Analyze {
+		e.measures.now, e.wrap = s.engine.Now, e.measures.wrap
 	}
-	start, runs, cursor := s.engine.Now(), o.Analyze, false
-	execute := func() error { // the statement that EXECUTE names takes its place
-		e := node.GetExecuteStmt()
-		if e == nil {
-			return nil
-		}
-		p, values, err := s.executing(ctx, text, e)
-		if err == nil {
-			node, text, s.bound = p.statement.Node, p.sql, &Portal{prepared: &Prepared{Params: p.Params}, params: values}
-		}
+	sql, node, err := s.executed(ctx, sql, selectInto(n.Query))
+	if err != nil {
 		return err
 	}
-	if err := execute(); err != nil {
+	switch made := node.GetCreateTableAsStmt(); {
+	case made == nil:
+		return e.query(ctx, sql, node, e.Analyze)
+	case e.Analyze && e.wrong == nil:
+		return e.createAs(ctx, sql, made)
+	default:
+		return e.unfilled(ctx, sql, made)
+	}
+}
+
+// executed gives the statement that an EXECUTE names and binds its parameters. Any other statement it gives as it is.
+func (s *Session) executed(ctx context.Context, sql string, node *pg.Node) (string, *pg.Node, error) {
+	n := node.GetExecuteStmt()
+	if n == nil {
+		return sql, node, nil
+	}
+	p, values, err := s.executing(ctx, sql, n)
+	if err != nil {
+		return "", nil, err
+	}
+	s.bound = &Portal{prepared: p, params: values}
+	return p.sql, p.statement.Node, nil
+}
+
+// createAs runs CREATE TABLE AS, and shows the plan of its query.
+func (e *explaining) createAs(ctx context.Context, sql string, n *pg.CreateTableAsStmt) error {
+	shown, around := false, e.s.bound
+	_, err := e.s.createAs(ctx, sql, n, filling{e.wrap, func(x *execution) error {
+		filled := *x.plan // the rows go to the table as they would to a client
+		filled.Root, filled.Command, shown = x.plan.Root.Inputs()[0], logical.Select, true
+		return e.show(x, &filled, true)
+	}})
+	switch {
+	case err != nil || shown:
+		return err
+	case !n.Into.SkipData: // the table was there
+		return e.s.results.Columns([]client.Column{e.answer})
+	}
+	e.s.bound = around
+	return e.unfilled(ctx, sql, n)
+}
+
+// unfilled shows the plan of the query of a CREATE TABLE AS, which does not run.
+func (e *explaining) unfilled(ctx context.Context, sql string, n *pg.CreateTableAsStmt) error {
+	sql, node, err := e.s.executed(ctx, sql, n.Query)
+	if err != nil {
 		return err
 	}
-	if q := node.GetCreateTableAsStmt(); q != nil {
-		if o.Analyze && wrong == nil {
-			shown, around := false, s.bound
-			_, err := s.createAs(ctx, text, q, filling{wrap, func(x *execution) error {
-				filled := *x.plan // the rows go to the table as they would to a client
-				filled.Root, filled.Command, shown = x.plan.Root.Inputs()[0], logical.Select, true
-				return s.showPlan(x, &filled, explainColumn(sql, n), o, m, start, true)
-			}})
-			if err != nil || shown {
-				return err
-			}
-			if !q.Into.SkipData { // the table was there
-				return s.results.Columns([]client.Column{explainColumn(sql, n)})
-			}
-			s.bound, runs = around, false
-		}
-		node = q.Query
-		if err := execute(); err != nil {
-			return err
-		}
+	return e.query(ctx, sql, node, false)
+}
+
+// query explains what names no other statement and makes no table.
+func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs bool) error {
+	of, params := e.s.takeBound()
+	if n := node.GetDeclareCursorStmt(); n != nil {
+		node, of.cursor = n.Query, true
 	}
-	of, params := s.takeBound()
-	if q := node.GetDeclareCursorStmt(); q != nil {
-		node, cursor = q.Query, true
-	}
-	say := func(line string) error {
-		v := vector.New(types.Text, 1)
-		v.SetString(0, line)
-		if err := s.results.Columns([]client.Column{explainColumn(sql, n)}); err != nil {
-			return err
-		}
-		return s.results.Batch(&vector.Batch{N: 1, Cols: []*vector.Vector{v}})
-	}
-	if node.GetRefreshMatViewStmt() != nil {
-		if wrong != nil {
-			return wrong
-		}
-		return say("Utility statements have no plan structure")
-	}
-	if !parser.IsQuery(node) {
+	switch refresh := node.GetRefreshMatViewStmt() != nil; {
+	case refresh && e.wrong != nil:
+		return e.wrong
+	case refresh:
+		return e.say("Utility statements have no plan structure")
+	case !parser.IsQuery(node):
 		return pgerr.Unsupported("EXPLAIN of this statement")
 	}
-	of.sql, of.explained, of.idle, of.cursor, of.wrap = text, true, !runs, cursor, wrap
-	x, err := s.prepareIn(ctx, of, node, params)
+	of.sql, of.explained, of.idle, of.wrap = sql, true, !runs, e.wrap
+	x, err := e.s.prepareIn(ctx, of, node, params)
 	if err != nil {
 		return err
 	}
 	defer x.close()
-	if wrong != nil { // of a statement that is right by itself
-		return wrong
+	switch {
+	case e.wrong != nil:
+		return e.wrong
+	case writes(x.plan.Command) && constant(x.plan.Root):
+		return e.say("Query rewrites to nothing")
 	}
-	if writes(x.plan.Command) && constant(x.plan.Root) {
-		return say("Query rewrites to nothing")
-	}
-	return s.showPlan(x, x.plan, explainColumn(sql, n), o, m, start, runs)
+	return e.show(x, x.plan, runs)
 }
 
-// showPlan answers with p, which is a query's plan or a part of it. Planning has begun at start. The query runs first if it is to.
-func (s *Session) showPlan(x *execution, p *plan.Plan, column client.Column, o explainOptions, m *measures, start datetime.Timestamp, runs bool) error {
-	planning, running := x.planned-start, datetime.Timestamp(0)
+// show answers with p, which is a query's plan or a part of it. The query runs first if it is to.
+func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
+	s, o := e.s, e.explainOptions
+	planning, running := float64(x.planned-e.start)/1000, 0.0
 	if runs {
 		if err := drain(x); err != nil {
 			return err
 		}
 		x.root.Close()
-		running = s.engine.Now() - x.planned
+		running = float64(s.engine.Now()-x.planned) / 1000
 	}
 	snapshot, err := s.snapshot()
 	if err != nil {
 		return err
 	}
 	o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, x.env.Params) }
-	tree := explain.Tree(p, shown{s, snapshot}, o.Options, m.actual())
-	var lines []string
+	tree := explain.Tree(p, shown{s, snapshot}, o.Options, e.measures.actual())
 	if o.markup != nil {
-		lines = []string{o.markup(explainJSON(tree, o, s.steering(o), float64(planning)/1000, float64(running)/1000))}
-	} else {
-		lines = explain.Text(tree, o.Options)
-		if list := s.steering(o); len(list) > 0 {
-			text := make([]string, len(list))
-			for i, x := range list {
-				text[i] = x[0] + " = '" + x[1] + "'"
-			}
-			lines = append(lines, "Settings: "+strings.Join(text, ", "))
-		}
-		if o.summary {
-			lines = append(lines, fmt.Sprintf("Planning Time: %.3f ms", float64(planning)/1000))
-		}
-		if o.summary && o.Analyze {
-			lines = append(lines, fmt.Sprintf("Execution Time: %.3f ms", float64(running)/1000))
-		}
+		return e.say(o.markup(explainJSON(tree, o, s.steering(o), planning, running)))
 	}
-	if err := s.results.Columns([]client.Column{column}); err != nil {
+	return e.say(explainText(tree, o, s.steering(o), planning, running)...)
+}
+
+// say answers with a row for each line.
+func (e *explaining) say(lines ...string) error {
+	if err := e.s.results.Columns([]client.Column{e.answer}); err != nil {
 		return err
 	}
-	v := vector.New(column.Type, len(lines))
+	v := vector.New(e.answer.Type, len(lines))
 	for i, l := range lines {
 		v.SetString(i, l)
 	}
-	return s.results.Batch(&vector.Batch{N: len(lines), Cols: []*vector.Vector{v}})
+	return e.s.results.Batch(&vector.Batch{N: len(lines), Cols: []*vector.Vector{v}})
 }
 
 // steering lists the settings that PostgreSQL shows with plans and that are not at their
@@ -255,6 +266,26 @@ func (s *Session) steering(o explainOptions) [][2]string {
 	return out
 }
 
+// explainText is the answer in the format text. Times are in ms.
+func explainText(tree *explain.Node, o explainOptions, settings [][2]string, planning, running float64) []string {
+	lines := explain.Text(tree, o.Options)
+	if len(settings) > 0 {
+		text := make([]string, len(settings))
+		for i, x := range settings {
+			text[i] = x[0] + " = '" + x[1] + "'"
+		}
+		lines = append(lines, "Settings: "+strings.Join(text, ", "))
+	}
+	if o.summary {
+		lines = append(lines, fmt.Sprintf("Planning Time: %.3f ms", planning))
+	}
+	if o.summary && o.Analyze {
+		lines = append(lines, fmt.Sprintf("Execution Time: %.3f ms", running))
+	}
+	return lines
+}
+
+// explainJSON is the same in JSON.
 func explainJSON(tree *explain.Node, o explainOptions, settings [][2]string, planning, running float64) string {
 	var b strings.Builder
 	b.WriteString("[\n  {\n    \"Plan\": ")
