@@ -4,6 +4,7 @@ package knob
 var (
 	AllowInPlaceTablespaces         = Flag{"allow_in_place_tablespaces"}
 	ApplicationName                 = Text{"application_name"}
+	ArrayNulls                      = Flag{"array_nulls"}
 	AuthenticationTimeout           = Whole{"authentication_timeout"}
 	Autovacuum                      = Flag{"autovacuum"}
 	AutovacuumAnalyzeScaleFactor    = Real{"autovacuum_analyze_scale_factor"}

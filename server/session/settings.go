@@ -498,6 +498,8 @@ func (s *Session) apply(d *setting.Setting) {
 		if s.onKeepalives != nil {
 			s.onKeepalives(s.keepalives())
 		}
+	case "array_nulls":
+		s.format.NoArrayNulls = !knob.ArrayNulls.In(s)
 	case "xmloption":
 		s.format.XMLDocument = knob.Xmloption.In(s) == "document"
 	case "xmlbinary":

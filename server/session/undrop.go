@@ -216,7 +216,7 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 	local := &client.Local{OnNotice: results.Notice}
 	defer func() { s.results, s.encoding = results, encoding }()
 	s.results, s.encoding = local, from.encoding
-	for _, setting := range []string{`search_path=""`, "standard_conforming_strings=on", "xmloption=content"} {
+	for _, setting := range []string{`search_path=""`, "array_nulls=on", "standard_conforming_strings=on", "xmloption=content"} {
 		restore, err := s.override(setting)
 		if err != nil {
 			return err

@@ -39,7 +39,7 @@ func KindNamed(name string) Kind { return kinds[name] }
 var kinds = map[string]Kind{"bool": Bool, "integer": Int, "real": Real, "string": String, "enum": Enum}
 
 // acting are those of the other settings that do what they do in PostgreSQL.
-var acting = strings.Fields(`allow_in_place_tablespaces authentication_timeout autovacuum autovacuum_analyze_scale_factor autovacuum_analyze_threshold autovacuum_naptime compute_query_id
+var acting = strings.Fields(`allow_in_place_tablespaces array_nulls authentication_timeout autovacuum autovacuum_analyze_scale_factor autovacuum_analyze_threshold autovacuum_naptime compute_query_id
 	config_file data_directory external_pid_file hba_file ident_file listen_addresses lo_compat_privileges session_preload_libraries shared_preload_libraries
 	log_autovacuum_min_duration log_checkpoints log_connections log_destination log_directory log_disconnections log_duration log_error_verbosity log_file_mode
 	log_filename log_hostname log_line_prefix log_lock_waits log_min_duration_sample log_min_duration_statement log_min_error_statement log_min_messages
@@ -52,7 +52,7 @@ var acting = strings.Fields(`allow_in_place_tablespaces authentication_timeout a
 
 // fixed are those that would have to act, since somebody relies on it: on what statements give or the log says, on copies
 // and restores of the log, on who may connect.
-var fixed = strings.Fields(`array_nulls exit_on_error password_encryption timezone_abbreviations
+var fixed = strings.Fields(`exit_on_error password_encryption timezone_abbreviations
 	log_executor_stats log_parser_stats log_planner_stats log_statement_stats
 	archive_cleanup_command archive_command archive_library archive_mode primary_conninfo primary_slot_name promote_trigger_file recovery_end_command
 	recovery_min_apply_delay recovery_target recovery_target_lsn recovery_target_name recovery_target_time recovery_target_xid restore_command

@@ -245,8 +245,9 @@ func parseArray(ctx *Context, t *types.Type, mod int32, text string, out *vector
 		return err
 	}
 	elems := vector.New(elem, len(items))
+	nulls := !ctx.NoArrayNulls || ctx.Positions
 	for k, item := range items {
-		if !item.quoted && strings.EqualFold(item.text, "null") {
+		if nulls && !item.quoted && strings.EqualFold(item.text, "null") {
 			if err := SetNull(ctx, elem, elems, k); err != nil {
 				return err
 			}

@@ -31,6 +31,7 @@ import (
 // Context is the session's choices for input and output.
 type Context struct {
 	Datetime         *datetime.Style
+	NoArrayNulls     bool // array_nulls = off; it does not hold for Positions
 	ByteaEscape      bool // bytea_output = escape
 	XMLDocument      bool // xmloption = document
 	XMLHex           bool // xmlbinary = hex
