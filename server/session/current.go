@@ -6,7 +6,6 @@ import (
 
 	"datapunk/internal/knob"
 	"datapunk/kv"
-	"datapunk/types/format"
 )
 
 // current are the settings that every statement looks at, read out of the map once for
@@ -36,7 +35,6 @@ type current struct {
 	functions         int  // track_functions: 0 none, 1 those in procedural languages, 2 all
 	noViews           bool // restrict_nonsystem_relation_kind has views
 	stages            stages
-	tempFirst         bool // search_path begins with pg_temp
 	hintTable         bool // hints are looked for in hint_plan.hints
 	metered           bool // pg_stat_statements counts statements
 	meteredUtility    bool // and others than queries
@@ -59,7 +57,6 @@ func (s *Session) current() *current {
 	c.activities, c.querySize, c.counts = knob.TrackActivities.In(s), int(knob.TrackActivityQuerySize.In(s))-1, knob.TrackCounts.In(s)
 	c.nullEquals = knob.TransformNullEquals.In(s)
 	c.hintTable = knob.HintPlanEnableHintTable.In(s)
-	c.tempFirst = s.tempFirst()
 	c.metered, c.meteredUtility = s.meteredNow()
 	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))
 	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")
@@ -80,10 +77,4 @@ func (s *Session) current() *current {
 		c.options.Durability = kv.RemoteApply
 	}
 	return c
-}
-
-// tempFirst is all that current has of search_path.
-func (s *Session) tempFirst() bool {
-	path := knob.SearchPath.In(s)
-	return strings.Contains(strings.ToLower(path), "pg_temp") && slices.Index(format.SplitNames(path), "pg_temp") == 0
 }

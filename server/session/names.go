@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"math"
 
 	"datapunk/catalog"
@@ -51,6 +52,18 @@ func (n names) SearchPath(implicit bool) []types.OID {
 		return nil
 	}
 	return n.s.searchPath(snapshot, implicit)
+}
+
+func (n names) MakeCurrentSchema(ctx context.Context) error {
+	s := n.s
+	snapshot, err := s.snapshot()
+	if err != nil || s.temporary(snapshot.Schema) != 0 || !s.tempFirst(snapshot) || s.readOnly || s.notOnStandby("") != nil {
+		return err
+	}
+	if _, err := s.makeTemporary(ctx); err != nil && pgerr.Of(err).Code != pgerr.InsufficientPrivilege {
+		return err
+	}
+	return nil
 }
 
 func (n names) SchemaName(oid types.OID) (string, bool) {

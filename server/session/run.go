@@ -86,7 +86,8 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 	return bind.New(sql, bind.Options{Extension: extension, Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
 		Files: readers{s: s, snapshot: snapshot}, Transitions: s.calls.Transitions(), SearchPath: s.searchPath(snapshot, true),
 		NamesCatalog: func() bool { return slices.Contains(s.searchPath(snapshot, false), types.PgCatalog) },
-		TempSchema:   s.temporary(snapshot.Schema), TempFirst: s.current().tempFirst, User: s.user.OID, SessionUser: s.sessionUser().OID,
+		TempFirst:    func() bool { return s.tempFirst(snapshot) },
+		TempSchema:   s.temporary(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
 		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: largeObjects{s}.exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
 		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions})
 }
@@ -674,18 +675,15 @@ func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.O
 	var out []types.OID
 	named := false
 	for _, name := range format.SplitNames(knob.SearchPath.In(s)) {
-		if name == "$user" {
-			name = s.user.Name
-		}
 		if name == "pg_temp" {
 			if oid := s.temporary(snapshot.Schema); oid != 0 {
 				out = append(out, oid)
 			}
 			continue
 		}
-		if o, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: name}).(*desc.Schema); ok && privilege.Uses(snapshot, s.user.OID, o) {
-			out = append(out, o.OID)
-			named = named || o.OID == types.PgCatalog
+		if oid := s.searched(snapshot, name); oid != 0 {
+			out = append(out, oid)
+			named = named || oid == types.PgCatalog
 		}
 	}
 	if implicit && !named {
@@ -695,4 +693,22 @@ func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.O
 		out = append([]types.OID{oid}, out...)
 	}
 	return out
+}
+
+// searched finds the schema of a name in search_path; 0 if there is none, or the user may not use it.
+func (s *Session) searched(snapshot catalog.Snapshot, name string) types.OID {
+	if name == "$user" {
+		name = s.user.Name
+	}
+	if o, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: name}).(*desc.Schema); ok && privilege.Uses(snapshot, s.user.OID, o) {
+		return o.OID
+	}
+	return 0
+}
+
+// tempFirst tells whether search_path names pg_temp before any schema that is searched.
+func (s *Session) tempFirst(snapshot catalog.Snapshot) bool {
+	names := format.SplitNames(knob.SearchPath.In(s))
+	at := slices.Index(names, "pg_temp")
+	return at >= 0 && !slices.ContainsFunc(names[:at], func(name string) bool { return s.searched(snapshot, name) != 0 })
 }

@@ -344,8 +344,8 @@ func (s *Session) changed(key string) {
 	if d == nil {
 		return
 	}
-	if now := &s.settingsNow; key == "search_path" && now.sets == s.sets+1 { // functions set it for each of their calls
-		now.sets, now.tempFirst = now.sets+1, s.tempFirst()
+	if now := &s.settingsNow; key == "search_path" && now.sets == s.sets+1 { // functions set it for each of their calls, and current has nothing of it
+		now.sets++
 	}
 	s.sets++
 	if d.Aside() {

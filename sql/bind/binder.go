@@ -41,8 +41,8 @@ type Options struct {
 	NamesCatalog func() bool
 	// TempSchema is the session's temporary schema, 0 if it has none yet.
 	TempSchema types.OID
-	// TempFirst: search_path begins with pg_temp, so that what is made without a schema is temporary.
-	TempFirst bool
+	// TempFirst tells whether search_path begins with pg_temp, so that what is made without a schema is temporary; nil is no.
+	TempFirst func() bool
 	// User is whose privileges count, SessionUser who he was before SET ROLE.
 	User, SessionUser types.OID
 	// Database is the current one, whose name alone may stand before a schema's.

@@ -248,7 +248,7 @@ func (b *Binder) creation(r *pg.RangeVar, temp bool) (types.OID, error) {
 
 // inTemp tells the name of something new that goes to the session's temporary schema.
 func (b *Binder) inTemp(r *pg.RangeVar) bool {
-	return r.Schemaname == "pg_temp" || r.Schemaname == "" && b.TempFirst
+	return r.Schemaname == "pg_temp" || r.Schemaname == "" && b.TempFirst != nil && b.TempFirst()
 }
 
 // place finds the schema in which something new goes.

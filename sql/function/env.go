@@ -83,6 +83,8 @@ type Names interface {
 	// SearchPath lists the schemas searched, by OID; implicit adds pg_catalog
 	// and the temporary schema.
 	SearchPath(implicit bool) []types.OID
+	// MakeCurrentSchema makes the temporary schema if search_path begins with it, and the session may.
+	MakeCurrentSchema(context.Context) error
 	SchemaName(types.OID) (string, bool)
 	RoleName(types.OID) (string, bool)
 	RoleOID(name string) (types.OID, bool)

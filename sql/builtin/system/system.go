@@ -117,6 +117,9 @@ func sessions(t function.Table) {
 	t["session_user"] = value(func(c *function.Call) string { return c.Env.Names.SessionUser() })
 	t["current_database"] = value(func(c *function.Call) string { return c.Env.Names.Database() })
 	t["current_schema"] = maybe(func(c *function.Call, _ []*vector.Vector, _ int) (string, bool, error) {
+		if err := c.Env.Names.MakeCurrentSchema(c.Env.Context); err != nil {
+			return "", false, err
+		}
 		for _, oid := range c.Env.Names.SearchPath(false) {
 			if name, ok := c.Env.Names.SchemaName(oid); ok {
 				return name, true, nil
@@ -125,6 +128,9 @@ func sessions(t function.Table) {
 		return "", false, nil
 	})
 	t["current_schemas"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+		if err := c.Env.Names.MakeCurrentSchema(c.Env.Context); err != nil {
+			return err
+		}
 		path := c.Env.Names.SearchPath(loop.At[bool](args[0], i))
 		list := vector.New(types.Name, len(path))
 		n := 0
