@@ -107,8 +107,24 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 	}
 	r.Add(c.OID, c.Name, c.Schema, c.RowType, c.OfType, c.Owner, am, storage, tablespace, pages, rows, 0, toastOf(s, c),
 		len(c.Indexes) > 0, shared, byte(orElse(c.Persistence, desc.Permanent)), kind, columns, len(c.Checks),
-		c.View != nil || len(c.Rules) > 0 || c.Kind == desc.ViewKind, len(c.Triggers) > 0 || len(c.ForeignKeys) > 0 || len(c.References) > 0 || rechecked(c), len(c.Children) > 0 || kind == 'I', c.Secured, c.Forced, c.View == nil || !c.View.Empty, replica, c.Bound != nil || c.Index != nil && c.Index.Parent != 0, 0,
+		c.View != nil || len(c.Rules) > 0 || c.Kind == desc.ViewKind, len(c.Triggers) > 0 || len(c.ForeignKeys) > 0 || len(c.References) > 0 || rechecked(c), hasSubclass(s, c), c.Secured, c.Forced, c.View == nil || !c.View.Empty, replica, c.Bound != nil || c.Index != nil && c.Index.Parent != 0, 0,
 		frozenXID, minMXID, aclOf(s, c.Grants), portable(c.Options), bound)
+}
+
+// hasSubclass tells whether a table has children, or an index is attached to an index.
+func hasSubclass(s *Source, c *desc.Relation) bool {
+	if c.Index == nil {
+		return len(c.Children) > 0
+	}
+	attached := func(oid types.OID) bool {
+		x := s.Relation(oid)
+		return x != nil && x.Index.Parent == c.OID
+	}
+	table := s.Relation(c.Index.Table)
+	return table != nil && table.Partition != nil && slices.ContainsFunc(table.Children, func(oid types.OID) bool {
+		part := s.Relation(oid)
+		return part != nil && slices.ContainsFunc(part.Indexes, attached)
+	})
 }
 
 // aclOf is a list of grants as aclitems; nil is null, the default.
