@@ -208,6 +208,8 @@ func (x *Executor) Run(u logical.Utility) error {
 		return x.alterDomain(u)
 	case *logical.CreateComposite:
 		return x.createComposite(u)
+	case *logical.AlterBaseType:
+		return x.alterBaseType(u)
 	case *logical.AlterEnum:
 		return x.alterEnum(u)
 	case *logical.Truncate:

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -161,6 +162,22 @@ func labelFits(name string) error {
 		return pgerr.Newf(pgerr.InvalidName, "invalid enum label \"%s\"", name).WithDetail("Labels must be %d bytes or less.", limit)
 	}
 	return nil
+}
+
+// alterBaseType sets attributes of a base type. Its domains have them from it.
+func (x *Executor) alterBaseType(u *logical.AlterBaseType) error {
+	t, err := x.lockType(u.Type, kv.ShareRowExclusive)
+	if err != nil {
+		return err
+	}
+	if err := x.owned(t.ID()); err != nil {
+		return err
+	}
+	t = t.Clone()
+	b := t.Base
+	b.Storage = *cmp.Or(u.Storage, &b.Storage)
+	b.Receive, b.Send, b.Subscript = *cmp.Or(u.Receive, &b.Receive), *cmp.Or(u.Send, &b.Send), *cmp.Or(u.Subscript, &b.Subscript)
+	return x.Writer.Put(x.Context, t)
 }
 
 // alterEnum adds or renames a label.

@@ -144,37 +144,22 @@ func (b *Binder) typeFunctions(t *desc.BaseDef, shell *types.Type, given map[str
 	var in, out *types.Type
 	for _, f := range []struct {
 		what      string
-		takes     *types.Type
-		gives     *types.Type
 		into      *types.OID
 		of        **types.Type
 		functions func(*types.Type) types.OID
 	}{
-		{"input", types.Cstring, shell, &t.Input, &in, func(t *types.Type) types.OID { return t.Input }},
-		{"output", shell, types.Cstring, &t.Output, &out, func(t *types.Type) types.OID { return t.Output }},
-		{"receive", types.Internal, shell, &t.Receive, nil, nil},
-		{"send", shell, types.Bytea, &t.Send, nil, nil},
-		{"subscript", types.Internal, types.Internal, &t.Subscript, nil, nil},
+		{"input", &t.Input, &in, func(t *types.Type) types.OID { return t.Input }},
+		{"output", &t.Output, &out, func(t *types.Type) types.OID { return t.Output }},
+		{"receive", &t.Receive, nil, nil},
+		{"send", &t.Send, nil, nil},
+		{"subscript", &t.Subscript, nil, nil},
 	} {
 		if given[f.what] == nil {
 			continue
 		}
-		parts := optionNames(given[f.what])
-		fn, err := b.exactFunction(parts, []*types.Type{f.takes})
-		if err != nil && f.what != "output" && f.what != "send" {
-			if long, e := b.exactFunction(parts, []*types.Type{f.takes, types.Oid, types.Int4}); e == nil {
-				fn, err = long, nil
-			}
-		}
+		fn, err := b.typeFunction(shell, f.what, optionNames(given[f.what]))
 		if err != nil {
 			return err
-		}
-		name := strings.Join(parts, ".")
-		if fn.Return != f.gives {
-			return invalidObject("type %s function %s must return type %s", f.what, name, b.typeName(f.gives))
-		}
-		if fn.Volatility == 'v' {
-			b.warning(pgerr.InvalidObjectDefinition, "type %s function %s should not be volatile", f.what, name)
 		}
 		if *f.into = fn.OID; f.of != nil {
 			*f.of = b.typeOfFunction(fn, f.functions)
@@ -191,6 +176,104 @@ func (b *Binder) typeFunctions(t *desc.BaseDef, shell *types.Type, given map[str
 		return pgerr.Unsupported("a base type whose input and output functions are not those of one built-in type")
 	}
 	t.Like = in.OID
+	return nil
+}
+
+// typeFunction finds the function that an attribute of a base type names.
+func (b *Binder) typeFunction(t *types.Type, what string, parts []string) (*function.Func, error) {
+	signature := map[string][2]*types.Type{"input": {types.Cstring, t}, "output": {t, types.Cstring}, "receive": {types.Internal, t},
+		"send": {t, types.Bytea}, "subscript": {types.Internal, types.Internal}}[what]
+	takes, gives := signature[0], signature[1]
+	fn, err := b.exactFunction(parts, []*types.Type{takes})
+	if err != nil && what != "output" && what != "send" {
+		if long, e := b.exactFunction(parts, []*types.Type{takes, types.Oid, types.Int4}); e == nil {
+			fn, err = long, nil
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	name := strings.Join(parts, ".")
+	if fn.Return.OID != gives.OID {
+		return nil, invalidObject("type %s function %s must return type %s", what, name, b.typeName(gives))
+	}
+	if fn.Volatility == 'v' {
+		b.warning(pgerr.InvalidObjectDefinition, "type %s function %s should not be volatile", what, name)
+	}
+	return fn, nil
+}
+
+// alterBaseType binds ALTER TYPE … SET (…).
+func (b *Binder) alterBaseType(n *pg.AlterTypeStmt) (logical.Utility, error) {
+	t, _, err := b.TypeName(&pg.TypeName{Names: n.TypeName, Typemod: -1, Location: -1})
+	if err != nil {
+		return nil, err
+	}
+	u, functions := &logical.AlterBaseType{Type: t.OID}, false
+	for _, o := range n.Options {
+		switch d := o.GetDefElem(); d.Defname {
+		case "storage":
+			u.Storage, err = newStorage(t, d.Arg)
+		case "receive", "send", "typmod_in", "typmod_out", "analyze", "subscript":
+			functions, err = true, b.newTypeFunction(u, t, o)
+		case "input", "output", "internallength", "passedbyvalue", "alignment", "like", "category", "preferred", "default", "element", "delimiter", "collatable":
+			err = pgerr.Newf(pgerr.SyntaxError, "type attribute \"%s\" cannot be changed", d.Defname)
+		default:
+			err = pgerr.Newf(pgerr.SyntaxError, "type attribute \"%s\" not recognized", d.Defname)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case functions && !privilege.Superuser(b.Catalog, b.User):
+		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to alter a type")
+	case !privilege.Inherits(b.Catalog, b.User, t.Owner):
+		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of type %s", b.typeName(t))
+	case t.Kind != types.Base || t.IsArray():
+		return nil, pgerr.Newf(pgerr.WrongObjectType, "%s is not a base type", b.typeName(t))
+	}
+	return u, nil
+}
+
+// newStorage reads the storage that a type is to have from now on.
+func newStorage(t *types.Type, arg *pg.Node) (*byte, error) {
+	if arg == nil {
+		return nil, pgerr.New(pgerr.SyntaxError, "storage requires a parameter")
+	}
+	var def desc.BaseDef
+	switch err := attribute(&def, "storage", arg); {
+	case err != nil:
+		return nil, err
+	case def.Storage != 'p' && t.Len != -1:
+		return nil, invalidObject("fixed-size types must have storage PLAIN")
+	case def.Storage == 'p' && t.Storage != 'p':
+		return nil, invalidObject("cannot change type's storage to PLAIN")
+	}
+	return &def.Storage, nil
+}
+
+// newTypeFunction reads a function that a type is to have from now on, or NONE. It takes those that CREATE TYPE takes.
+func (b *Binder) newTypeFunction(u *logical.AlterBaseType, t *types.Type, option *pg.Node) error {
+	d := option.GetDefElem()
+	into := map[string]**types.OID{"receive": &u.Receive, "send": &u.Send, "subscript": &u.Subscript}[d.Defname]
+	var oid types.OID
+	if d.Arg != nil {
+		if err := checkNames([]*pg.Node{option}); err != nil {
+			return err
+		}
+		if into == nil || d.Defname == "subscript" && t.Root().Form == nil {
+			return pgerr.Unsupported("type attribute \"%s\"", d.Defname)
+		}
+		fn, err := b.typeFunction(t, d.Defname, optionNames(d.Arg))
+		if err != nil {
+			return err
+		}
+		oid = fn.OID
+	}
+	if into != nil {
+		*into = &oid
+	}
 	return nil
 }
 

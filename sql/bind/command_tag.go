@@ -146,7 +146,7 @@ func alteredKind(node *pg.Node) (kind pg.ObjectType, ok bool) {
 		return pg.ObjectType_OBJECT_SEQUENCE, true
 	case *pg.Node_AlterDomainStmt:
 		return pg.ObjectType_OBJECT_DOMAIN, true
-	case *pg.Node_AlterEnumStmt:
+	case *pg.Node_AlterEnumStmt, *pg.Node_AlterTypeStmt:
 		return pg.ObjectType_OBJECT_TYPE, true
 	case *pg.Node_AlterFunctionStmt:
 		return n.AlterFunctionStmt.Objtype, true

@@ -48,7 +48,7 @@ var optionKinds = func() map[string]string {
 	}
 	for _, option := range strings.Fields("function procedure commutator negator restrict join sfunc finalfunc combinefunc serialfunc deserialfunc " +
 		"msfunc minvfunc mfinalfunc sortop subtype_opclass collation canonical subtype_diff multirange_type_name " +
-		"parser copy start gettoken end headline lextypes init lexize") {
+		"parser copy start gettoken end headline lextypes init lexize receive send typmod_in typmod_out analyze subscript") {
 		kinds[option] = "a name"
 	}
 	return kinds

@@ -138,6 +138,8 @@ func (b *Binder) Utility(node *pg.Node) (logical.Utility, error) {
 		return placeless(b.createComposite(n.CompositeTypeStmt))
 	case *pg.Node_CreateRangeStmt:
 		return b.createRange(n.CreateRangeStmt)
+	case *pg.Node_AlterTypeStmt:
+		return b.alterBaseType(n.AlterTypeStmt)
 	case *pg.Node_AlterEnumStmt:
 		return b.alterEnum(n.AlterEnumStmt)
 	case *pg.Node_CreateSeqStmt:

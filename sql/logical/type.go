@@ -37,6 +37,13 @@ type (
 		After       bool   // of the neighbor
 		IfNotExists bool
 	}
+
+	// AlterBaseType sets attributes of a base type; nil leaves one as it is.
+	AlterBaseType struct {
+		Type                     types.OID
+		Storage                  *byte
+		Receive, Send, Subscript *types.OID // 0: none
+	}
 )
 
 // Tag is the command tag.
@@ -52,6 +59,9 @@ func (*CreateComposite) Tag() string { return "CREATE TYPE" }
 
 // Tag is the command tag.
 func (*AlterEnum) Tag() string { return "ALTER TYPE" }
+
+// Tag is the command tag.
+func (*AlterBaseType) Tag() string { return "ALTER TYPE" }
 
 // Tag is the command tag.
 func (*CreateRange) Tag() string { return "CREATE TYPE" }
