@@ -355,8 +355,16 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 		}
 		s.closePortal(portal)
 		s.portals[portal] = q
+		s.countRun(p)
 		return nil
 	})
+}
+
+// countRun notes that a statement has got values to run with, or to be explained with.
+func (s *Session) countRun(p *Prepared) {
+	if p.runs++; s.planning().generic {
+		p.reruns++
+	}
 }
 
 // Portal describes a portal's result.
@@ -393,7 +401,6 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 		}
 		s.running(q.prepared.sql)
 		s.nodeNow = q.prepared.statement.Node
-		q.prepared.runs++
 		if s.failed && !endsBlock(q.prepared.statement.Node) {
 			return pgerr.New(pgerr.InFailedSqlTransaction, "current transaction is aborted, commands ignored until end of transaction block")
 		}
@@ -471,13 +478,12 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	if k := s.fitting(p); k != nil && k.left > 0 && !s.overlooked(k) {
 		k.left--
 		if x, err := s.rerun(ctx, p, k, params); err != errMoved {
-			p.reruns++
+			if !s.planning().generic { // else countRun knew it
+				p.reruns++
+			}
 			return x, err
 		}
 		k.left = 0
-	}
-	if s.planning().generic {
-		p.reruns++
 	}
 	x, err := s.prepareIn(ctx, p, node, params)
 	switch {

@@ -101,6 +101,7 @@ func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) 
 		}
 		params = append(params, one)
 	}
+	s.countRun(p)
 	return p, params, nil
 }
 
@@ -110,7 +111,6 @@ func (s *Session) executeStatement(ctx context.Context, sql string, n *pg.Execut
 	if err != nil {
 		return "", err
 	}
-	p.runs++
 	if !parser.IsQuery(p.statement.Node) {
 		if err := stack.Check(); err != nil { // what the protocol has prepared may be an EXECUTE, even of itself
 			return "", err
