@@ -64,7 +64,7 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		if p.statement.Node.GetSelectStmt() == nil {
 			return "", pgerr.New(pgerr.WrongObjectType, "prepared statement is not a SELECT")
 		}
-		sql, of, params = p.sql, &Prepared{Params: p.Params}, values
+		sql, of, params = p.sql, &Prepared{Params: p.Params, reading: p.reading}, values
 		n = &pg.CreateTableAsStmt{Query: p.statement.Node, Into: n.Into, Objtype: n.Objtype, IfNotExists: n.IfNotExists}
 	}
 	b := s.binder(sql, w.Snapshot(), of.Params, false)
@@ -72,6 +72,7 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 	if b.Routine = latestRoutine(b.Catalog, of.routine); of.variables != nil {
 		b.Variables = of.variables
 	}
+	of.reading.resume(s, b)
 	t, err := b.CreateAs(n)
 	if err != nil {
 		return "", err

@@ -126,5 +126,5 @@ func (s *Session) takeBound() (*Prepared, []*vector.Vector) {
 	if s.bound = nil; q == nil {
 		return &Prepared{}, nil
 	}
-	return &Prepared{Params: q.prepared.Params, variables: q.prepared.variables, routine: q.prepared.routine}, q.params
+	return &Prepared{Params: q.prepared.Params, reading: q.prepared.reading, variables: q.prepared.variables, routine: q.prepared.routine}, q.params
 }

@@ -144,7 +144,7 @@ func (i *inner) executed(params []*vector.Vector) (*inner, []*vector.Vector, err
 	if err != nil {
 		return nil, nil, err
 	}
-	return &inner{s: i.s, p: &Prepared{sql: p.sql, statement: p.statement}}, values, nil
+	return &inner{s: i.s, p: &Prepared{sql: p.sql, statement: p.statement, reading: p.reading}}, values, nil
 }
 
 // Start runs a statement; a query gives its rows as they are fetched.

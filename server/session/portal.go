@@ -31,6 +31,7 @@ type Prepared struct {
 	statement *parser.Statement // nil: an empty text
 	Params    []*types.Type
 	Columns   []client.Column // nil: no result
+	reading   *reading        // of a query that a client has prepared, else nil
 	cached    *cachedPlan
 	others    []*cachedPlan // for other users or settings
 	customs   customs
@@ -255,10 +256,11 @@ func (s *Session) analyzeQuery(p *Prepared, node *pg.Node, declared []types.OID)
 	if err != nil {
 		return nil, err
 	}
-	if snapshot, err := s.snapshot(); err != nil {
+	if err := s.restricted(b.Catalog, query.Needs); err != nil {
 		return nil, err
-	} else if err := s.restricted(snapshot, query.Needs); err != nil {
-		return nil, err
+	}
+	if p.told {
+		p.reading = s.newReading(b.Catalog, query.Uses)
 	}
 	p.Params, err = b.ParamTypes()
 	return query, err

@@ -170,7 +170,7 @@ func (s *Session) prepareIn(ctx context.Context, p *Prepared, node *pg.Node, par
 		if b.Routine = latestRoutine(b.Catalog, p.routine); p.variables != nil {
 			b.Variables = p.variables
 		}
-		if p.adjust != nil {
+		if p.reading.resume(s, b); p.adjust != nil {
 			p.adjust(b)
 		}
 	})
