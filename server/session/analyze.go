@@ -82,7 +82,7 @@ func (s *Session) vacuumStmt(ctx context.Context, sql string, n *pg.VacuumStmt) 
 	}
 	if len(n.Rels) == 0 {
 		for o := range snapshot.All(desc.ClassRelation) {
-			if r := o.(*desc.Relation); r.OID >= desc.FirstUser && r.HasRows() && s.mayVacuum(snapshot, r) {
+			if r := o.(*desc.Relation); r.HasRows() && s.mayVacuum(snapshot, r) {
 				list = append(list, r)
 			}
 		}
@@ -109,12 +109,16 @@ func (s *Session) vacuumStmt(ctx context.Context, sql string, n *pg.VacuumStmt) 
 			}
 			s.warn("skipping \"%s\" --- only %s can %s it", rel.Name, who, t.what)
 			continue
-		case rel.OID < desc.FirstUser:
-			continue
 		}
 		t.named = slices.ContainsFunc(n.Rels, func(r *pg.Node) bool { return r.GetVacuumRelation().Relation.Relname == rel.Name })
 		if there, err := t.lock(ctx, rel); !there || err != nil {
 			if err != nil {
+				return "", err
+			}
+			continue
+		}
+		if rel.OID < desc.FirstUser {
+			if err := s.countCatalog(ctx, rel); err != nil {
 				return "", err
 			}
 			continue
@@ -279,6 +283,26 @@ func (s *Session) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, re
 		return found, w.Put(ctx, stored.Recounted(rel.OID, s.statistics(snapshot).count(rel.OID)))
 	}
 	return found, nil
+}
+
+// countCatalog stores how many rows a table of the catalog has, for pg_class to show. No plan goes by that.
+func (s *Session) countCatalog(ctx context.Context, rel *desc.Relation) error {
+	if holdsLargeObjects(rel) { // they would all have to be read
+		return nil
+	}
+	w, err := s.changes()
+	if err != nil {
+		return err
+	}
+	snapshot := w.Snapshot()
+	rows := s.engine.System.Rows(snapshot, rel.OID)
+	stored, _ := snapshot.Get(desc.ClassStatistics, rel.OID).(*desc.Statistics)
+	if stored.Counted() && stored.Said == nil && stored.Rows == float64(rows.N) {
+		return nil
+	}
+	now := stored.Recounted(rel.OID, float64(rows.N))
+	now.Bytes = int64(rows.N) * bytesPerRow
+	return w.Put(ctx, now)
 }
 
 // kept notes what was done for the upkeep of a table.

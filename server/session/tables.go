@@ -31,12 +31,17 @@ func (t tables) rows(rel *desc.Relation) (float64, bool) {
 	return 0, false
 }
 
+// holdsLargeObjects tells the two tables of the catalog whose rows are not made of descriptors.
+func holdsLargeObjects(rel *desc.Relation) bool {
+	return rel.OID == desc.ClassLargeObject || rel.OID == desc.LargeObjectHeads
+}
+
 // Rows gives a whole table.
 func (t tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.Batch, error) {
 	switch {
 	case rel.Kind == desc.SequenceKind:
 		return t.sequence(rel)
-	case rel.OID == desc.ClassLargeObject || rel.OID == desc.LargeObjectHeads:
+	case holdsLargeObjects(rel):
 		return t.s.largeObjectRows(env.Env.Context, rel.OID)
 	}
 	return t.live(rel, numbers, t.s.engine.System.Rows(t.snapshot, rel.OID), nil), nil
@@ -44,7 +49,7 @@ func (t tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 
 // Find looks rows up.
 func (t tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vector.Vector, env *op.Env) (*vector.Batch, []int32, error) {
-	if rel.OID == desc.ClassLargeObject || rel.OID == desc.LargeObjectHeads {
+	if holdsLargeObjects(rel) {
 		batch, err := t.Rows(rel, numbers, env)
 		if err != nil {
 			return nil, nil, err
@@ -102,7 +107,13 @@ func (t tables) live(rel *desc.Relation, numbers []int16, batch *vector.Batch, r
 				continue
 			}
 		}
-		if r == nil || r.OID < desc.FirstUser || r.Storage == 0 {
+		if r != nil && r.OID < desc.FirstUser {
+			if stored, _ := t.snapshot.Get(desc.ClassStatistics, r.OID).(*desc.Statistics); stored.Counted() {
+				vector.Of[float32](tuples)[i], vector.Of[int32](pages)[i] = float32(stored.Rows), int32((stored.Bytes+pageSize-1)/pageSize)
+			}
+			continue
+		}
+		if r == nil || r.Storage == 0 {
 			continue
 		}
 		table, least := r, int32(0)
