@@ -167,7 +167,7 @@ func vacuumGiven(sql, tag string, n *pg.VacuumStmt) (map[string]bool, error) {
 		if name != "verbose" && name != "skip_locked" && (!n.IsVacuumcmd || !slices.Contains(vacuumOptions, name)) {
 			return wrong("unrecognized %s option \"%s\"", tag, name)
 		}
-		text := strings.ToLower(constText(d.Arg))
+		text := strings.ToLower(parser.ConstText(d.Arg))
 		switch {
 		case name == "parallel" && d.Arg == nil:
 			return wrong("parallel option requires a value between 0 and %d", mostWorkers)

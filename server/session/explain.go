@@ -35,7 +35,7 @@ func readExplain(sql string, options []*pg.Node) (explainOptions, error) {
 	var only string
 	for _, n := range options {
 		d := n.GetDefElem()
-		text := strings.ToLower(constText(d.Arg))
+		text := strings.ToLower(parser.ConstText(d.Arg))
 		on, wrong := parser.OptionOn(d)
 		switch d.Defname {
 		case "analyze":
@@ -74,7 +74,7 @@ func readExplain(sql string, options []*pg.Node) (explainOptions, error) {
 			case "yaml":
 				o.markup, o.column = explain.YAML, types.Text
 			default:
-				return o, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized value for EXPLAIN option \"format\": \"%s\"", constText(d.Arg)).At(parser.Position(sql, int(d.Location)))
+				return o, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized value for EXPLAIN option \"format\": \"%s\"", parser.ConstText(d.Arg)).At(parser.Position(sql, int(d.Location)))
 			}
 		default:
 			return o, pgerr.Newf(pgerr.SyntaxError, "unrecognized EXPLAIN option \"%s\"", d.Defname).At(parser.Position(sql, int(d.Location)))

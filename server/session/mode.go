@@ -10,6 +10,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 )
 
 // The modes of a transaction: its isolation, whether it may write, and DEFERRABLE. What is
@@ -41,7 +42,7 @@ func (s *Session) chain(n *pg.TransactionStmt, mode kv.TxnOptions) error {
 func (s *Session) modes(options []*pg.Node) error {
 	for _, o := range options {
 		d := o.GetDefElem()
-		if err := s.set(d.Defname, constText(d.Arg), true, false); err != nil {
+		if err := s.set(d.Defname, parser.ConstText(d.Arg), true, false); err != nil {
 			return err
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/member"
 	"datapunk/sql/bind"
+	"datapunk/sql/parser"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
@@ -69,10 +70,10 @@ func (g given) micros(i int) int64 {
 // ownCall finds the procedure that a CALL means, if it is one of them, and makes the query that gives its arguments.
 func (s *Session) ownCall(n *pg.CallStmt) (p *ownProcedure, arguments *pg.Node, err error) {
 	name := n.Funccall.Funcname
-	if len(name) != 2 || constText(name[0]) != "datapunk" || ownProcedures[constText(name[1])] == nil {
+	if len(name) != 2 || parser.ConstText(name[0]) != "datapunk" || ownProcedures[parser.ConstText(name[1])] == nil {
 		return nil, nil, nil
 	}
-	word := constText(name[1])
+	word := parser.ConstText(name[1])
 	snapshot, err := s.snapshot()
 	if err != nil {
 		return nil, nil, err

@@ -14,6 +14,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 	"datapunk/types"
 )
 
@@ -47,7 +48,7 @@ func (s *Session) reindexStmt(ctx context.Context, sql string, n *pg.ReindexStmt
 		if p.GetDefElem().Defname != "tablespace" {
 			continue
 		}
-		if r.space, err = s.binder(sql, w.Snapshot(), nil, false).Tablespace(constText(p.GetDefElem().Arg)); err != nil {
+		if r.space, err = s.binder(sql, w.Snapshot(), nil, false).Tablespace(parser.ConstText(p.GetDefElem().Arg)); err != nil {
 			return "", err
 		}
 		if err := s.ddl(ctx, w).MayPlace(r.space); err != nil {

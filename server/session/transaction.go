@@ -7,10 +7,6 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/internal/pgerr"
-	"datapunk/sql/parser"
-	"datapunk/types"
-	"datapunk/types/datetime"
-	"datapunk/types/format"
 )
 
 // inBlock tells that a statement is no transaction of its own: it stands in a block, in a text of several, or in a function.
@@ -187,24 +183,4 @@ func (s *Session) settingsBack() {
 	for name, old := range s.before {
 		s.restore(name, old)
 	}
-}
-
-// constText is a constant of a SET as text.
-func constText(n *pg.Node) string {
-	if t := n.GetTypeCast(); t != nil { // SET TIME ZONE INTERVAL '…' HOUR TO MINUTE
-		var mods []string
-		for _, m := range t.TypeName.Typmods {
-			mods = append(mods, constText(m))
-		}
-		text := constText(t.Arg)
-		mod, err := int32(-1), error(nil)
-		if len(mods) > 0 {
-			mod, err = format.ParseMod(types.IntervalType, mods)
-		}
-		if v, bad := datetime.ParseInterval(text, mod, nil); err == nil && bad == nil {
-			text = string(datetime.AppendInterval(nil, v, new(datetime.Style)))
-		}
-		return "INTERVAL '" + text + "'"
-	}
-	return parser.ConstText(n)
 }

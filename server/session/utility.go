@@ -20,7 +20,6 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -330,7 +329,7 @@ func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (strin
 				s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET TRANSACTION can only be used in transaction blocks"})
 			}
 			s.begin()
-			return "SET", s.takeSnapshot(ctx, constText(n.Args[0]))
+			return "SET", s.takeSnapshot(ctx, parser.ConstText(n.Args[0]))
 		}
 		for _, a := range n.Args {
 			d := a.GetDefElem()
@@ -338,7 +337,7 @@ func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (strin
 			if n.Name == "SESSION CHARACTERISTICS" {
 				name = "default_" + name
 			}
-			if err := s.set(name, constText(d.Arg), n.Name == "TRANSACTION", false); err != nil {
+			if err := s.set(name, parser.ConstText(d.Arg), n.Name == "TRANSACTION", false); err != nil {
 				return "", err
 			}
 		}
@@ -357,20 +356,7 @@ func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (strin
 		}
 		return "SET", nil
 	}
-	return "SET", s.set(n.Name, listed(n), n.IsLocal, false)
-}
-
-// listed is the value that SET gives, several with commas.
-func listed(n *pg.VariableSetStmt) string {
-	var parts []string
-	for _, a := range n.Args {
-		text := constText(a)
-		if format.NamesSetting(n.Name) {
-			text = format.QuoteIdent(text)
-		}
-		parts = append(parts, text)
-	}
-	return strings.Join(parts, ", ")
+	return "SET", s.set(n.Name, bind.SettingValue(n), n.IsLocal, false)
 }
 
 // load is LOAD, which does nothing for the libraries of extensions that are built in: there are no others.
@@ -418,7 +404,7 @@ func (s *Session) alterSystem(n *pg.VariableSetStmt) error {
 	case n.Kind != pg.VariableSetKind_VAR_SET_VALUE:
 		return s.engine.Configuration.change(n.Name, nil)
 	}
-	value := listed(n)
+	value := bind.SettingValue(n)
 	if _, err := s.value(d, value); err != nil {
 		return err
 	}

@@ -6,7 +6,9 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 	"datapunk/types"
+	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 
@@ -127,6 +129,39 @@ func (b *Binder) alterRole(n *pg.AlterRoleStmt) (logical.Utility, error) {
 		}}, nil
 }
 
+// SettingValue is the value that SET gives, several with commas.
+func SettingValue(n *pg.VariableSetStmt) string {
+	var parts []string
+	for _, a := range n.Args {
+		text := parser.ConstText(a)
+		if t := a.GetTypeCast(); t != nil {
+			text = zoneInterval(t)
+		}
+		if format.NamesSetting(n.Name) {
+			text = format.QuoteIdent(text)
+		}
+		parts = append(parts, text)
+	}
+	return strings.Join(parts, ", ")
+}
+
+// zoneInterval is the value of SET TIME ZONE INTERVAL '…' HOUR TO MINUTE.
+func zoneInterval(t *pg.TypeCast) string {
+	var mods []string
+	for _, m := range t.TypeName.Typmods {
+		mods = append(mods, parser.ConstText(m))
+	}
+	text := parser.ConstText(t.Arg)
+	mod, err := int32(-1), error(nil)
+	if len(mods) > 0 {
+		mod, err = format.ParseMod(types.IntervalType, mods)
+	}
+	if v, bad := datetime.ParseInterval(text, mod, nil); err == nil && bad == nil {
+		text = string(datetime.AppendInterval(nil, v, new(datetime.Style)))
+	}
+	return "INTERVAL '" + text + "'"
+}
+
 // configure binds ALTER ROLE … SET and ALTER DATABASE … SET.
 func (b *Binder) configure(c *logical.Configure, n *pg.VariableSetStmt) (logical.Utility, error) {
 	c.Name = strings.ToLower(n.Name)
@@ -138,27 +173,9 @@ func (b *Binder) configure(c *logical.Configure, n *pg.VariableSetStmt) (logical
 	case pg.VariableSetKind_VAR_SET_CURRENT:
 		c.Current = true
 	case pg.VariableSetKind_VAR_SET_VALUE:
-		var parts []string
-		for _, a := range n.Args {
-			text := ""
-			switch v := a.GetAConst().GetVal().(type) {
-			case *pg.A_Const_Sval:
-				text = v.Sval.Sval
-			case *pg.A_Const_Ival:
-				text = optionText(pg.MakeIntNode(int64(v.Ival.Ival)))
-			case *pg.A_Const_Fval:
-				text = v.Fval.Fval
-			default:
-				return nil, pgerr.Unsupported("this form of SET")
-			}
-			if format.NamesSetting(c.Name) {
-				text = format.QuoteIdent(text)
-			}
-			parts = append(parts, text)
-		}
-		c.Value = strings.Join(parts, ", ")
-	default:
-		return nil, pgerr.Unsupported("this form of SET")
+		c.Value = SettingValue(n)
+	default: // SET TRANSACTION and its kin
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", n.Name)
 	}
 	return c, nil
 }
