@@ -167,6 +167,8 @@ type Role struct {
 	ValidUntil  *int64       `json:"until,omitempty"`     // µs since 2000-01-01
 	MemberOf    []Membership `json:"memberof,omitempty"`
 	Config      []string     `json:"config,omitempty"` // name=value, in every database
+	// AllConfig is name=value for all roles in every database. Only the first superuser has it, who cannot be dropped.
+	AllConfig []string `json:"allconfig,omitempty"`
 }
 
 // Membership is one row of pg_auth_members, seen from the member.

@@ -98,6 +98,9 @@ func databases() Table {
 // roleSettings is pg_db_role_setting.
 func roleSettings() Table {
 	return Table{Name: "pg_db_role_setting", Fill: func(r *Rows, s *Source) {
+		if all := s.Role(desc.Superuser).AllConfig; len(all) > 0 {
+			r.Add(0, 0, all)
+		}
 		for o := range s.All(desc.ClassRole) {
 			if x := o.(*desc.Role); len(x.Config) > 0 {
 				r.Add(0, x.OID, x.Config)

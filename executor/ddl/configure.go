@@ -11,7 +11,7 @@ import (
 	"datapunk/sql/logical"
 )
 
-// configure keeps a setting's default for a role, a database or both.
+// configure keeps a setting's default for a role, a database, both, or all.
 func (x *Executor) configure(u *logical.Configure) error {
 	snapshot, me := x.Writer.Snapshot(), x.me()
 	d, _ := snapshot.Get(desc.ClassDatabase, u.Database).(*desc.Database)
@@ -39,7 +39,10 @@ func (x *Executor) configure(u *logical.Configure) error {
 	case d == nil && !me.Superuser:
 		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to alter settings globally")
 	case d == nil:
-		return pgerr.Unsupported("ALTER ROLE ALL SET")
+		c := *snapshot.Role(desc.Superuser)
+		list, err := x.configured(c.AllConfig, u)
+		c.AllConfig = list
+		return x.put(&c, err)
 	}
 	c := *d
 	if u.Role == 0 {

@@ -104,7 +104,7 @@ func (e *Engine) OnlyReads(user, database string, options map[string]string) (re
 	var lists [][]string // later ones count more
 	role, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: user}).(*desc.Role)
 	if db, _ := shared.Find(desc.Lookup{Class: desc.ClassDatabase, Name: database}).(*desc.Database); role != nil && db != nil {
-		lists = configsOf(role, db)
+		lists = configsOf(shared, role, db)
 	}
 	for name, value := range options {
 		lists = append(lists, []string{name + "=" + value})

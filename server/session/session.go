@@ -272,10 +272,10 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	}
 	s.configure()
 	s.given = map[string]string{}
-	for i, list := range configsOf(role, db) {
+	for i, list := range configsOf(shared, role, db) {
 		for _, c := range list {
 			if name, value, ok := strings.Cut(c, "="); ok {
-				s.given[strings.ToLower(name)] = [...]string{"database", "user", "database user"}[i]
+				s.given[strings.ToLower(name)] = [...]string{"global", "database", "user", "database user"}[i]
 				if err := s.assign(name, value, false, true); err != nil { // whoever kept it was allowed to
 					e := pgerr.Of(err)
 					e.Severity = "WARNING"
@@ -311,9 +311,9 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	return s, nil
 }
 
-// configsOf lists the settings of a database, of a role, and of the role in the database.
-func configsOf(role *desc.Role, db *desc.Database) [][]string {
-	return [][]string{db.Config, role.Config, db.RoleConfig[strconv.FormatUint(uint64(role.OID), 10)]}
+// configsOf lists the settings of all roles, of a database, of a role, and of the role in the database.
+func configsOf(shared catalog.Snapshot, role *desc.Role, db *desc.Database) [][]string {
+	return [][]string{shared.Role(desc.Superuser).AllConfig, db.Config, role.Config, db.RoleConfig[strconv.FormatUint(uint64(role.OID), 10)]}
 }
 
 // noRoom tells why there may be no further session of this one's kind, "" if there may. The engine is locked.
