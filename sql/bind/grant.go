@@ -177,13 +177,10 @@ func (b *Binder) grantObjects(g *logical.Grant, n *pg.GrantStmt, class granted) 
 			if err != nil {
 				return err
 			}
-			if class.letter == 'f' && schema == types.PgCatalog {
-				return pgerr.Unsupported("GRANT on all functions of pg_catalog")
-			}
 			if class.letter == 'f' {
-				for o := range b.Catalog.All(desc.ClassProc) {
-					if f := o.(*desc.Function); f.Schema == schema && (class.word == "routine" || (class.word == "procedure") == (f.Kind == 'p')) {
-						g.Objects = append(g.Objects, f.ID())
+				for _, f := range b.Functions.Funcs() {
+					if f.Schema == schema && (class.word == "routine" || (class.word == "procedure") == (f.Kind == function.Procedure)) {
+						g.Objects = append(g.Objects, desc.ID{Class: desc.ClassProc, OID: f.OID})
 					}
 				}
 				continue
