@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system/views"
+	"datapunk/catalog/token"
 	"datapunk/types"
 )
 
@@ -35,6 +36,15 @@ var schemas = []*desc.Schema{
 
 var everybodyUses = []desc.Grant{{Grantee: desc.Superuser, Grantor: desc.Superuser, Privileges: desc.Usage | desc.Create},
 	{Grantor: desc.Superuser, Privileges: desc.Usage}}
+
+// settingRules make an UPDATE of pg_settings a SET. Its first two columns are the name and the value.
+var settingRules = []desc.Rule{
+	{OID: 12108, Name: "pg_settings_u", Event: '2', Cond: "new." + settingName + " OPERATOR(pg_catalog.=) old." + settingName,
+		Actions: []desc.RuleAction{{Query: "SELECT pg_catalog.set_config(old." + settingName + ", new." + settingValue + ", false) AS set_config", Rows: true}}},
+	{OID: 12109, Name: "pg_settings_n", Event: '2', Instead: true},
+}
+
+var settingName, settingValue = `"` + token.ColumnName(1) + `"`, `"` + token.ColumnName(2) + `"`
 
 // shape is the facts read.
 type shape struct {
@@ -113,6 +123,7 @@ func load() *shape {
 		s.named[r.Name], byOID[r.OID] = r, r
 		s.relations = append(s.relations, r)
 	}
+	s.named["pg_settings"].Rules = settingRules
 	for _, f := range types.Facts(columnFacts) {
 		r := s.named[f[0]]
 		r.Columns = append(r.Columns, desc.Column{Name: f[1], Type: types.FactOID(f[2]), Mod: int32(number(f[3])),
