@@ -19,6 +19,10 @@ func XML(text string) string {
 	var b strings.Builder
 	b.WriteString(`<explain xmlns="http://www.postgresql.org/2009/explain">` + "\n")
 	for _, query := range parseMarkup(text).items {
+		if query.scalar != "" { // a statement without a plan
+			b.WriteString("  <" + xmlTag(query.text) + " />\n")
+			continue
+		}
 		writeXML(&b, "Query", query, 1)
 	}
 	b.WriteString("</explain>")
@@ -101,14 +105,18 @@ func writeYAML(b *strings.Builder, m *markup, depth int) {
 // xmlText escapes what XML does not have as it is.
 var xmlText = strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "\r", "&#x0d;")
 
-func writeXML(b *strings.Builder, name string, m *markup, depth int) {
-	in := strings.Repeat("  ", depth)
-	tag := strings.Map(func(r rune) rune {
+// xmlTag is a name as that of an element.
+func xmlTag(name string) string {
+	return strings.Map(func(r rune) rune {
 		if r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '_' || r == '.' {
 			return r
 		}
 		return '-'
 	}, name)
+}
+
+func writeXML(b *strings.Builder, name string, m *markup, depth int) {
+	in, tag := strings.Repeat("  ", depth), xmlTag(name)
 	if m.scalar != "" {
 		b.WriteString(in + "<" + tag + ">" + xmlText.Replace(m.text) + "</" + tag + ">\n")
 		return

@@ -154,7 +154,7 @@ func (s *Session) executed(ctx context.Context, sql string, node *pg.Node) (stri
 // createAs runs CREATE TABLE AS, and shows the plan of its query.
 func (e *explaining) createAs(ctx context.Context, sql string, n *pg.CreateTableAsStmt) error {
 	shown, around := false, e.s.bound
-	_, err := e.s.createAs(ctx, sql, n, filling{e.wrap, func(x *execution) error {
+	tag, err := e.s.createAs(ctx, sql, n, filling{e.wrap, func(x *execution) error {
 		filled := *x.plan // the rows go to the table as they would to a client
 		filled.Root, filled.Command, shown = x.plan.Root.Inputs()[0], logical.Select, true
 		return e.show(x, &filled, true)
@@ -163,7 +163,7 @@ func (e *explaining) createAs(ctx context.Context, sql string, n *pg.CreateTable
 	case err != nil || shown:
 		return err
 	case !n.Into.SkipData: // the table was there
-		return e.s.results.Columns([]client.Column{e.answer})
+		return e.planless(tag)
 	}
 	e.s.bound = around
 	return e.unfilled(ctx, sql, n)
@@ -188,7 +188,7 @@ func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs 
 	case refresh && e.wrong != nil:
 		return e.wrong
 	case refresh:
-		return e.say("Utility statements have no plan structure")
+		return e.planless("Utility Statement", "Utility statements have no plan structure")
 	case !parser.IsQuery(node):
 		return pgerr.Unsupported("EXPLAIN of this statement")
 	}
@@ -202,7 +202,7 @@ func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs 
 	case e.wrong != nil:
 		return e.wrong
 	case writes(x.plan.Command) && constant(x.plan.Root):
-		return e.say("Query rewrites to nothing")
+		return e.planless("", "Query rewrites to nothing")
 	}
 	return e.show(x, x.plan, runs)
 }
@@ -230,9 +230,20 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 	return e.say(explainText(tree, o, s.steering(o), planning, running)...)
 }
 
+// planless answers for a statement without a plan: with lines of text, or in another format with what it is, if anything.
+func (e *explaining) planless(what string, lines ...string) error {
+	switch {
+	case e.markup == nil:
+		return e.say(lines...)
+	case what == "":
+		return e.say(e.markup("[\n]"))
+	}
+	return e.say(e.markup("[\n  \"" + what + "\"\n]"))
+}
+
 // say answers with a row for each line.
 func (e *explaining) say(lines ...string) error {
-	if err := e.s.results.Columns([]client.Column{e.answer}); err != nil {
+	if err := e.s.results.Columns([]client.Column{e.answer}); err != nil || len(lines) == 0 {
 		return err
 	}
 	v := vector.New(e.answer.Type, len(lines))
