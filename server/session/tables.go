@@ -130,6 +130,10 @@ func (t tables) live(rel *desc.Relation, numbers []int16, batch *vector.Batch, r
 		}
 		n := statistics{t.s.engine, t.snapshot, nil}.Rows(table.OID)
 		vector.Of[float32](tuples)[i] = float32(n)
+		if r.Partition != nil { // it has no pages of its own
+			vector.Of[int32](pages)[i] = -1
+			continue
+		}
 		size := t.s.engine.storageSize(r.Storage)
 		if n > 0 { // though they may not be on disk yet
 			size = max(size, 1)
