@@ -35,8 +35,20 @@ var builtinComments = sync.OnceValue(func() map[desc.ID]string {
 // unescape reads COPY's text form, as far as the facts use it.
 var unescape = strings.NewReplacer(`\\`, `\`, `\n`, "\n", `\t`, "\t")
 
-// Comment is the comment on one of PostgreSQL's own objects.
+// commentedClasses are the classes of those objects, by their OIDs.
+var commentedClasses = sync.OnceValue(func() map[types.OID]types.OID {
+	m := map[types.OID]types.OID{}
+	for id := range builtinComments() {
+		m[id.OID] = id.Class
+	}
+	return m
+})
+
+// Comment is the comment on one of PostgreSQL's own objects. Class 0 is any.
 func Comment(id desc.ID) (string, bool) {
+	if id.Class == 0 {
+		id.Class = commentedClasses()[id.OID]
+	}
 	text, ok := builtinComments()[id]
 	return text, ok
 }

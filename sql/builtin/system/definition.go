@@ -116,7 +116,7 @@ func descriptions(t function.Table) {
 	const pgClass types.OID = 1259
 	t["col_description(oid,int4)"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
 		column := loop.At[int32](args[1], i)
-		if column == 0 {
+		if column != int32(int16(column)) {
 			return "", false, nil
 		}
 		return comment(c, pgClass, oid(args[0], i), column)
