@@ -343,11 +343,14 @@ func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (strin
 		}
 		return "SET", nil
 	case pg.VariableSetKind_VAR_SET_CURRENT:
-		d := setting.Find(n.Name)
-		if d == nil {
-			return "", pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", n.Name)
+		if d := setting.Find(n.Name); d != nil {
+			return "SET", s.set(d.Name, s.Setting(d.Name), n.IsLocal, false)
 		}
-		return "SET", s.set(d.Name, s.Setting(d.Name), n.IsLocal, false)
+		value, _, err := settings{s}.Get(n.Name, false)
+		if err != nil {
+			return "", err
+		}
+		return "SET", s.set(n.Name, value, n.IsLocal, false)
 	}
 	if n.IsLocal && !s.inBlock() {
 		s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET LOCAL can only be used in transaction blocks"})
