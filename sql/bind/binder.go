@@ -296,6 +296,8 @@ type query struct {
 	need        *logical.Need // on what it names
 	sets        []int32       // where set-returning functions were met
 	volatile    bool
+	// sorted is how the items of out.OrderBy are written.
+	sorted []*pg.Node
 }
 
 // outward finds the aggregate of the query that its subqueries see as a column.

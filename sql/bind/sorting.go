@@ -44,7 +44,7 @@ func (b *Binder) orderBy(s *scope, nodes []*pg.Node) error {
 			twice = twice || o.Target == place
 		}
 		if !twice {
-			q.out.OrderBy = append(q.out.OrderBy, order)
+			q.out.OrderBy, q.sorted = append(q.out.OrderBy, order), append(q.sorted, sort.Node)
 		}
 	}
 	return nil
@@ -236,9 +236,9 @@ func (b *Binder) distinct(s *scope, n *pg.SelectStmt) error {
 		for i := range q.out.Targets {
 			t := &q.out.Targets[i]
 			if t.Junk {
-				for _, o := range q.out.OrderBy {
+				for k, o := range q.out.OrderBy {
 					if o.Target == i {
-						return pgerr.New(pgerr.InvalidColumnReference, "for SELECT DISTINCT, ORDER BY expressions must appear in select list")
+						return b.errorf(location(q.sorted[k]), pgerr.InvalidColumnReference, "for SELECT DISTINCT, ORDER BY expressions must appear in select list")
 					}
 				}
 				continue
