@@ -195,6 +195,24 @@ func differences(want, got []string) string {
 	return strings.Join(fault, "\n")
 }
 
+// What is set for all roles holds in new sessions, unless a database or a role says otherwise.
+func TestSettingsOfAllRoles(t *testing.T) {
+	w := &workshop{t: t, url: Start(t)}
+	admin := w.connect("postgres")
+	for _, c := range []struct{ change, value, source string }{
+		{"alter role all set work_mem = '6MB'", "6144", "global"},
+		{"alter database postgres set work_mem = '7MB'", "7168", "database"},
+		{"alter database postgres reset all", "6144", "global"},
+		{"alter role postgres reset all", "6144", "global"},
+	} {
+		w.must(admin, c.change)
+		got := w.must(w.connect("postgres"), "select setting || ' ' || source from pg_settings where name = 'work_mem'")
+		if want := c.value + " " + c.source; len(got) != 1 || got[0] != want {
+			t.Errorf("after %s: %q, want %q", c.change, got, want)
+		}
+	}
+}
+
 // A role stays as long as anything in another database names it.
 func TestRoleOfOtherDatabase(t *testing.T) {
 	w := &workshop{t: t, url: Start(t)}
