@@ -198,8 +198,10 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 // next waits for a message. What ends the waiting from outside is told the client.
 func (c *Conn) next() (byte, []byte, error) {
 	limit := c.session.IdleTimeout()
+	var idle time.Time
 	if limit > 0 {
-		c.net.SetReadDeadline(time.Now().Add(time.Duration(limit) * time.Millisecond))
+		idle = time.Now().Add(time.Duration(limit) * time.Millisecond)
+		c.net.SetReadDeadline(idle)
 		if ended := c.session.Ended(); ended != nil {
 			return 0, nil, ended // its interruption has just been overwritten
 		}
@@ -208,7 +210,7 @@ func (c *Conn) next() (byte, []byte, error) {
 	var body []byte
 	var err error
 	if c.session.Listens() {
-		err = c.listen()
+		err = c.listen(idle)
 	}
 	if err == nil {
 		kind, body, err = c.read()
@@ -228,8 +230,8 @@ func (c *Conn) next() (byte, []byte, error) {
 	return kind, body, err
 }
 
-// listen waits until the client says something, and sends it notifications meanwhile.
-func (c *Conn) listen() error {
+// listen waits until the client says something, and sends it notifications meanwhile. idle is the deadline of reading.
+func (c *Conn) listen(idle time.Time) error {
 	for {
 		if c.session.Silent(true) {
 			c.notify()
@@ -241,8 +243,9 @@ func (c *Conn) listen() error {
 		}
 		_, err := c.in.Peek(1)
 		woken := c.session.Silent(false)
-		if woken {
-			c.net.SetReadDeadline(time.Time{})
+		if woken { // as for a termination, by both deadlines
+			c.net.SetReadDeadline(idle)
+			c.net.SetWriteDeadline(time.Time{})
 		}
 		if ended := c.session.Ended(); ended != nil {
 			return ended

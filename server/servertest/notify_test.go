@@ -3,6 +3,7 @@ package servertest
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -24,6 +25,24 @@ func hears(t *testing.T, conn *pgx.Conn, want ...string) {
 			t.Fatalf("heard %q, want %q", got, w)
 		}
 	}
+}
+
+// TestAfterNotification: a session that has heard one while it waited is answered later on, and its idle time runs out as before.
+func TestAfterNotification(t *testing.T) {
+	url := Start(t)
+	a, idle, b := connect(t, url), connect(t, url), connect(t, url)
+	run(t, a, "LISTEN x")
+	run(t, idle, "LISTEN x", "SET idle_session_timeout = '2s'")
+	time.Sleep(50 * time.Millisecond) // so that both wait already
+	run(t, b, "NOTIFY x, '1'")
+	hears(t, a, "x 1")
+	hears(t, idle, "x 1")
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	if _, err := idle.WaitForNotification(ctx); !strings.Contains(fmt.Sprint(err), "idle-session timeout") {
+		t.Errorf("the idle session: %v", err)
+	}
+	run(t, a, "SELECT 1")
 }
 
 // TestNotify has notifications go from session to session, one of them idle or within
