@@ -42,6 +42,8 @@ type Executor struct {
 	SearchPath             func() []types.OID
 	Sequences              function.Sequences
 	Catalog                catalog.Store
+	// NoDefaultGrants: ALTER DEFAULT PRIVILEGES does not hold for what is made.
+	NoDefaultGrants bool
 	// Verifier turns a role's password into what is kept of it, "" if that is as good as none.
 	Verifier func(role, password string) (string, error)
 	// CheckSetting refuses a setting that there is not or that the user may not change, or a value that it
@@ -417,6 +419,11 @@ func (x *Executor) erase(id desc.ID) error {
 		}
 		for _, k := range constraintsOf(rel) {
 			if err := x.forget(desc.ID{Class: desc.ClassConstraint, OID: k.oid}); err != nil {
+				return err
+			}
+		}
+		for part := range rel.Dependent() {
+			if err := x.forget(part); err != nil {
 				return err
 			}
 		}
