@@ -4,7 +4,11 @@ import (
 	"context"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
+	"io/fs"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -58,6 +62,7 @@ type Counts struct {
 type archival struct {
 	round  sync.Mutex // held while a batch is written or the hold changes
 	target *Target    // of the hold, or nil; guarded by round
+	anchor string     // a backup of the line that the target had when it was last asked; likewise
 
 	mu     sync.Mutex
 	line   string // whose hold is established: the stream is whole from it on
@@ -143,7 +148,7 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 	defer x.round.Unlock()
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.target, x.line = target, a.Line
+	x.target, x.line, x.anchor = target, a.Line, ""
 	return nil
 }
 
@@ -165,7 +170,9 @@ func (k *Keeper) keepOnly(ctx context.Context, wanted string, say func(string, .
 
 // Flush archives all commits so far, if there is an archive.
 func (k *Keeper) Flush(ctx context.Context) error {
-	k.archival.round.Lock()
+	if err := k.lock(ctx, &k.archival.round); err != nil {
+		return err
+	}
 	defer k.archival.round.Unlock()
 	if k.archival.target == nil {
 		return nil
@@ -186,6 +193,10 @@ func (k *Keeper) write(ctx context.Context) error {
 	var buffer []byte
 	for from := h.From; from < end; {
 		w := batchWriter{batch: batch{a.Line, from, from}, ctx: ctx, target: x.target}
+		if err := x.anchored(ctx, a); err != nil {
+			k.count(w.batch, err)
+			return err
+		}
 		err := stream.Read(ctx, from, end, func(e *kv.Entry) error {
 			if buffer == nil {
 				buffer = make([]byte, 64<<10)
@@ -210,6 +221,31 @@ func (k *Keeper) write(ctx context.Context) error {
 		from = w.to
 	}
 	return nil
+}
+
+// anchored fails if the target has lost the backups of a line: it was emptied or unmounted, and batches there restore nothing (K4).
+func (a *archival) anchored(ctx context.Context, of archive) error {
+	if !of.Based {
+		return nil
+	}
+	if a.anchor != "" {
+		if err := a.target.find(ctx, a.anchor); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	names, err := a.target.list(ctx, backupsFolder)
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Backward(names) {
+		if m, err := a.target.manifest(ctx, name); err != nil && !pgerr.Is(err, pgerr.DataCorrupted) {
+			return err
+		} else if err == nil && m.Line == of.Line {
+			a.anchor = name
+			return nil
+		}
+	}
+	return fmt.Errorf("%s has lost the backups of the archive: bring them back, or CALL datapunk.backup()", a.target.Name)
 }
 
 func (k *Keeper) count(b batch, failed error) {

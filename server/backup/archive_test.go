@@ -45,3 +45,15 @@ func TestArchiveFault(t *testing.T) {
 		}
 	})
 }
+
+// TestFlushCancelled: who waits behind a round that hangs at its target can give up.
+func TestFlushCancelled(t *testing.T) {
+	k := &Keeper{Clock: clock.Wall{}}
+	k.archival.round.Lock()
+	defer time.AfterFunc(5*time.Second, k.archival.round.Unlock).Stop()
+	ctx, stop := context.WithTimeout(t.Context(), time.Millisecond)
+	defer stop()
+	if err := k.Flush(ctx); err == nil {
+		t.Error("it waited for the round")
+	}
+}

@@ -9,6 +9,7 @@
 //	K1  An object is written after all that it names, and removed before them. So whatever is listed is whole.
 //	K2  The archive's hold moves only when what it passes is in the target.
 //	K3  A line is the archive of one hold, and has no gap. A restored node begins another line.
+//	K4  Once a line has had a backup, its batches go only to a target that has one.
 package backup
 
 import (
@@ -43,7 +44,7 @@ const version = 1
 // restShare is how many times as long as it has worked a backup rests, while others commit.
 const restShare = 5
 
-// busyAsked is how often a backup looks whether the one before it is done.
+// busyAsked is how often a backup or a flush looks whether the one before it is done.
 const busyAsked = 50 * time.Millisecond
 
 // Manifest describes a backup.
@@ -132,16 +133,25 @@ type Keeper struct {
 	archival archival
 }
 
+// lock takes a mutex whose holder may wait long for a target, unless the context ends first.
+func (k *Keeper) lock(ctx context.Context, m *sync.Mutex) error {
+	for !m.TryLock() {
+		if err := clock.Sleep(ctx, k.Clock, busyAsked); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Backup copies the node to a target. With keep above 0 it then removes what no restore to a moment within that time needs.
 func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Manifest, error) {
-	for !k.busy.TryLock() { // one at a time, but this one may be cancelled while it waits
-		if err := clock.Sleep(ctx, k.Clock, busyAsked); err != nil {
-			return nil, err
-		}
+	if err := k.lock(ctx, &k.busy); err != nil {
+		return nil, err
 	}
 	defer k.busy.Unlock()
 	m := &Manifest{Version: version}
-	if h, a := archiveHold(k.DB.Stream()); a.Line != "" && a.Target == t.Name && k.archival.established(a.Line) {
+	// A target has many spellings, so the line is named in any: one that lacks its batches restores the backup alone.
+	if h, a := archiveHold(k.DB.Stream()); a.Line != "" && (a.Based || k.archival.established(a.Line)) {
 		m.Line, m.From = a.Line, h.From
 	}
 	image := filepath.Join(k.Scratch, "image")
@@ -153,6 +163,9 @@ func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Ma
 	m.Name = backupName(m.Time)
 	c := copying{Keeper: k, target: t, manifest: m}
 	if err := c.all(ctx, image); err != nil {
+		return nil, err
+	}
+	if err := c.whole(ctx); err != nil {
 		return nil, err
 	}
 	text, err := json.Marshal(m)
@@ -180,16 +193,38 @@ func configures(path string) bool {
 	return slices.Contains([]string{".conf", ".crt", ".key", ".pem"}, filepath.Ext(path))
 }
 
-func (c *copying) all(ctx context.Context, image string) error {
+// survey finds which chunks the target has.
+func (c *copying) survey(ctx context.Context) error {
 	names, err := c.target.list(ctx, chunksFolder)
-	if err != nil {
-		return err
-	}
-	c.there, c.before, c.buffer = map[string]bool{}, map[string]File{}, make([]byte, chunkBytes)
+	c.there = map[string]bool{}
 	for _, name := range names {
 		c.there[filepath.Base(name)] = true
 	}
-	if names, err = c.target.list(ctx, backupsFolder); err != nil {
+	return err
+}
+
+func (c *copying) missing(chunk string) bool { return !c.there[chunk] }
+
+// whole makes sure that the target has lost nothing meanwhile, as one does that is unmounted (K1).
+func (c *copying) whole(ctx context.Context) error {
+	if err := c.survey(ctx); err != nil {
+		return err
+	}
+	for _, f := range c.manifest.Files {
+		if i := slices.IndexFunc(f.Chunks, c.missing); i >= 0 {
+			return c.target.damaged(chunksFolder+"/"+f.Chunks[i], "has vanished during the backup")
+		}
+	}
+	return nil
+}
+
+func (c *copying) all(ctx context.Context, image string) error {
+	err := c.survey(ctx)
+	if err != nil {
+		return err
+	}
+	c.before, c.buffer = map[string]File{}, make([]byte, chunkBytes)
+	if names, err := c.target.list(ctx, backupsFolder); err != nil {
 		return err
 	} else if len(names) > 0 {
 		if last, err := c.target.manifest(ctx, names[len(names)-1]); err == nil { // a damaged one only makes this backup slower
@@ -227,8 +262,7 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 		return err
 	}
 	f := File{Path: path, Modified: info.ModTime().UnixNano()}
-	missing := func(chunk string) bool { return !c.there[chunk] }
-	if old := c.before[path]; filepath.Ext(path) == ".sst" && old.Size == info.Size() && old.Modified == f.Modified && !slices.ContainsFunc(old.Chunks, missing) {
+	if old := c.before[path]; filepath.Ext(path) == ".sst" && old.Size == info.Size() && old.Modified == f.Modified && !slices.ContainsFunc(old.Chunks, c.missing) {
 		c.manifest.Files = append(c.manifest.Files, old)
 		return nil
 	}
@@ -243,7 +277,7 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 			return err
 		}
 		chunk := digest(c.buffer[:n])
-		if missing(chunk) {
+		if c.missing(chunk) {
 			added, err := c.target.write(ctx, chunksFolder+"/"+chunk, c.buffer[:n])
 			if err != nil {
 				return err

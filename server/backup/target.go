@@ -27,6 +27,8 @@ type shelf interface {
 	put(ctx context.Context, name string, data []byte) error
 	// get gives an object of up to maxObject bytes, or an error that is fs.ErrNotExist.
 	get(ctx context.Context, name string) ([]byte, error)
+	// find gives nil if an object is there, and an error that is fs.ErrNotExist if not.
+	find(ctx context.Context, name string) error
 	// list gives the names of a folder's objects, in order.
 	list(ctx context.Context, folder string) ([]string, error)
 	remove(ctx context.Context, name string) error
@@ -112,6 +114,11 @@ func (d directory) get(_ context.Context, name string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, maxObject))
 }
 
+func (d directory) find(_ context.Context, name string) error {
+	_, err := os.Stat(filepath.Join(string(d), name))
+	return err
+}
+
 func (d directory) list(_ context.Context, folder string) (names []string, err error) {
 	entries, err := os.ReadDir(filepath.Join(string(d), folder))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -161,10 +168,12 @@ func (b *bucket) get(ctx context.Context, name string) (data []byte, err error) 
 		defer object.Close()
 		data, err = io.ReadAll(io.LimitReader(object, maxObject))
 	}
-	if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
-		err = fs.ErrNotExist
-	}
 	return data, b.failed("read", name, err)
+}
+
+func (b *bucket) find(ctx context.Context, name string) error {
+	_, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
+	return b.failed("find", name, err)
 }
 
 func (b *bucket) list(ctx context.Context, folder string) (names []string, err error) {
@@ -185,6 +194,8 @@ func (b *bucket) remove(ctx context.Context, name string) error {
 func (b *bucket) failed(what, name string, err error) error {
 	if err == nil {
 		return nil
+	} else if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
+		err = fs.ErrNotExist
 	}
 	return fmt.Errorf("%s s3://%s/%s%s: %w", what, b.name, b.prefix, name, err)
 }

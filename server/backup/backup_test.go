@@ -1,0 +1,43 @@
+package backup
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+)
+
+// tiny is a store of one file, without commits.
+type tiny struct{ kv.DB }
+
+type tinyStream struct{ kv.Stream }
+
+func (tiny) Stream() kv.Stream { return tinyStream{} }
+
+func (tiny) Image(dir string) error {
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	return os.WriteFile(filepath.Join(dir, "rows"), []byte("rows"), 0o600)
+}
+
+func (tinyStream) Holds() []kv.Hold { return nil }
+
+func (tinyStream) Ends() (written, durable kv.Position) { return 0, 0 }
+
+// forgetful is a shelf that has lost what it was given.
+type forgetful struct{ shelf }
+
+func (forgetful) put(context.Context, string, []byte) error { return nil }
+
+// TestChunksVanish: a backup fails whose target has lost a part of it meanwhile.
+func TestChunksVanish(t *testing.T) {
+	k := &Keeper{DB: tiny{}, Data: t.TempDir(), Scratch: t.TempDir(), Clock: clock.Wall{}}
+	if _, err := k.Backup(t.Context(), &Target{"lossy", forgetful{directory(t.TempDir())}}, 0); !pgerr.Is(err, pgerr.DataCorrupted) {
+		t.Errorf("the backup: %v", err)
+	}
+}
