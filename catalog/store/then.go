@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 
@@ -75,34 +76,35 @@ func Drops(ctx context.Context, view kv.View, database types.OID, since kv.Times
 	})
 }
 
-// RelationIn is a relation as a view sees it, or nil.
-func RelationIn(ctx context.Context, view kv.View, database, oid types.OID) (*desc.Relation, error) {
-	value, found, err := view.Get(ctx, objectKey(database, desc.ID{Class: desc.ClassRelation, OID: oid}))
+// ObjectIn is an object as a view sees it, or nil.
+func ObjectIn(ctx context.Context, view kv.View, database types.OID, id desc.ID) (desc.Object, error) {
+	value, found, err := view.Get(ctx, objectKey(database, id))
 	if !found {
 		return nil, err
 	}
-	o, err := decode(desc.ClassRelation, value)
-	r, _ := o.(*desc.Relation)
-	return r, err
+	return decode(id.Class, value)
 }
 
-// Dropped lists the relations of a database that an entry of the stream drops.
-func Dropped(e *kv.Entry, database types.OID) (list []*desc.Relation, err error) {
-	relations := string(span(database, desc.ClassRelation, 0).Start)
+// Dropped lists the relations and schemas of a database that an entry of the stream drops.
+func Dropped(e *kv.Entry, database types.OID) (list []desc.Object, err error) {
+	own := span(database, 0, 0).Start
+	own = own[:len(own)-4] // a class comes next
 	var steps kv.StepReader
 	steps.Reset(e)
-	for dropped := false; ; {
+	for class := types.OID(0); ; { // of what the step before has dropped
 		step, err := steps.Next()
 		if step == nil {
 			return list, err
 		}
-		if kind, before := note.Split(step.Value); dropped && kind == note.Replaced && len(before) > 0 {
-			o, err := decode(desc.ClassRelation, before)
+		if kind, before := note.Split(step.Value); (class == desc.ClassRelation || class == desc.ClassSchema) && kind == note.Replaced && len(before) > 0 {
+			o, err := decode(class, before)
 			if err != nil {
 				return nil, err
 			}
-			list = append(list, o.(*desc.Relation))
+			list = append(list, o)
 		}
-		dropped = step.Kind == kv.StepDelete && len(step.Key) == keyLen && string(step.Key[:len(relations)]) == relations
+		if class = 0; step.Kind == kv.StepDelete && len(step.Key) == keyLen && bytes.HasPrefix(step.Key, own) {
+			class = types.OID(binary.BigEndian.Uint32(step.Key[len(own):]))
+		}
 	}
 }

@@ -1,6 +1,7 @@
 -- The statements that make a table again, in their order. :table is its OID, :name a new name as a text or NULL.
 -- Under a new name it gets its columns, its rows and its primary key, and all of its partitions' rows.
--- kind: m must succeed; o may fail with a warning; O likewise, as the owner; c is a COPY of the rows of source, as the owner.
+-- kind: m must succeed; o may fail with a warning; O likewise, as the owner; c is a COPY of the rows of source, as the owner;
+-- q is like o, and the query source gives its statement.
 WITH member AS (
   SELECT c.*, t.level, coalesce(:name, c.oid::regclass::text) AS name, :name IS NOT NULL AS plain
   FROM (SELECT relid::oid, level FROM pg_partition_tree(:table) WHERE :name IS NULL UNION SELECT :table, 0) t JOIN pg_class c ON c.oid = t.relid
@@ -14,7 +15,19 @@ WITH member AS (
   FROM col c JOIN pg_depend d ON d.refclassid = 'pg_class'::regclass AND d.refobjid = c.attrelid AND d.refobjsubid = c.attnum AND d.classid = 'pg_class'::regclass
        JOIN pg_sequence s ON s.seqrelid = d.objid
   WHERE NOT c.plain
-), own AS (SELECT * FROM member WHERE NOT plain),
+), own AS (SELECT * FROM member WHERE NOT plain
+), granted (name, word, owner, acl) AS (
+  SELECT name, NULL::text, relowner, relacl FROM own UNION ALL SELECT name, word, 0, attacl FROM col WHERE NOT plain
+  UNION ALL SELECT 'SEQUENCE ' || s.sequence, NULL, c.relowner, c.relacl FROM seq s JOIN pg_class c ON c.oid = s.seqrelid
+), part (class, oid, what) AS (
+  SELECT 'pg_class'::regclass, seqrelid, 'SEQUENCE ' || sequence FROM seq
+  UNION ALL SELECT 'pg_class', x.indexrelid, 'INDEX ' || x.indexrelid::regclass FROM own m JOIN pg_index x ON x.indrelid = m.oid WHERE x.indisvalid
+  UNION ALL SELECT 'pg_constraint', x.oid, format('CONSTRAINT %I ON %s', x.conname, m.name) FROM own m JOIN pg_constraint x ON x.conrelid = m.oid
+  UNION ALL SELECT 'pg_trigger', x.oid, format('TRIGGER %I ON %s', x.tgname, m.name) FROM own m JOIN pg_trigger x ON x.tgrelid = m.oid
+  UNION ALL SELECT 'pg_rewrite', x.oid, format('RULE %I ON %s', x.rulename, m.name) FROM own m JOIN pg_rewrite x ON x.ev_class = m.oid
+  UNION ALL SELECT 'pg_policy', x.oid, format('POLICY %I ON %s', x.polname, m.name) FROM own m JOIN pg_policy x ON x.polrelid = m.oid
+  UNION ALL SELECT 'pg_statistic_ext', x.oid, format('STATISTICS %s.%I', x.stxnamespace::regnamespace, x.stxname) FROM own m JOIN pg_statistic_ext x ON x.stxrelid = m.oid
+), firing (state, word) AS (VALUES ('O'::"char", 'ENABLE'), ('D', 'DISABLE'), ('R', 'ENABLE REPLICA'), ('A', 'ENABLE ALWAYS')),
 step (rank, level, kind, owner, statement, source) AS (
   SELECT 1, m.level, 'm', 0::oid, format('CREATE %s TABLE %s (%s) %s %s', CASE m.relpersistence WHEN 'u' THEN 'UNLOGGED' END, m.name,
     (SELECT string_agg(concat_ws(' ', c.word, format_type(c.atttypid, c.atttypmod),
@@ -34,27 +47,40 @@ step (rank, level, kind, owner, statement, source) AS (
       WHEN '' THEN format('CREATE SEQUENCE %1$s AS %2$s %3$s; ALTER SEQUENCE %1$s OWNER TO %4$I; ALTER SEQUENCE %1$s OWNED BY %5$s.%6$s',
         s.sequence, format_type(s.seqtypid, NULL), s.options, pg_get_userbyid(m.relowner), s.name, s.word)
       ELSE format('ALTER TABLE %s ALTER %s ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s %s)', s.name, s.word,
-        CASE s.attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, s.sequence, s.options) END
-    || coalesce('; SELECT setval(' || quote_literal(s.sequence) || ', ' || pg_sequence_last_value(s.seqrelid) || ')', ''), NULL
+        CASE s.attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, s.sequence, s.options) END, NULL
   FROM seq s JOIN own m ON m.oid = s.attrelid
+  UNION ALL SELECT 5, 1, 'q', 0, NULL, format('SELECT format(%L, %L, last_value, is_called) FROM %2$s', 'SELECT setval(%L, %L, %L)', sequence) FROM seq
+  UNION ALL SELECT 6, 0, 'o', 0, format('ALTER TABLE ONLY %s ALTER %s SET %s', c.name, c.word, x), NULL
+  FROM col c JOIN pg_type t ON t.oid = c.atttypid, unnest(ARRAY['STATISTICS ' || nullif(c.attstattarget, -1), '(' || array_to_string(c.attoptions, ', ') || ')',
+    'STORAGE ' || CASE nullif(c.attstorage, t.typstorage) WHEN 'p' THEN 'PLAIN' WHEN 'e' THEN 'EXTERNAL' WHEN 'm' THEN 'MAIN' WHEN 'x' THEN 'EXTENDED' END,
+    'COMPRESSION ' || CASE c.attcompression WHEN 'p' THEN 'pglz' WHEN 'l' THEN 'lz4' END]) x
+  WHERE NOT c.plain AND x IS NOT NULL
+  UNION ALL SELECT 6, 0, 'o', 0, format('ALTER TABLE %s OF %s', name, reloftype::regtype), NULL FROM own WHERE reloftype <> 0
   UNION ALL SELECT 6, 0, 'o', 0, format('ALTER TABLE ONLY %s ALTER %s SET DEFAULT %s', name, word, expression), NULL
   FROM col WHERE NOT plain AND expression IS NOT NULL AND attgenerated = ''
-  UNION ALL SELECT CASE k.contype WHEN 'f' THEN 9 ELSE 7 END, m.level, CASE k.contype WHEN 'c' THEN 'O' ELSE 'o' END, m.relowner,
+  -- Partitions get their keys and indexes first, under their own names. Their table's then take them over.
+  UNION ALL SELECT CASE k.contype WHEN 'f' THEN 9 ELSE 7 END, CASE WHEN k.contype IN ('p', 'u') THEN -m.level ELSE m.level END, CASE k.contype WHEN 'c' THEN 'O' ELSE 'o' END, m.relowner,
     format('ALTER TABLE %s ADD %s %s', m.name, CASE WHEN NOT m.plain THEN 'CONSTRAINT ' || quote_ident(k.conname) END, pg_get_constraintdef(k.oid)), NULL
   FROM member m JOIN pg_constraint k ON k.conrelid = m.oid
-  WHERE k.contype <> 't' AND (k.contype = 'p' OR NOT m.plain) AND (k.conparentid = 0 AND k.conislocal
+  WHERE k.contype <> 't' AND (k.contype = 'p' OR NOT m.plain) AND (k.contype IN ('p', 'u') OR k.conparentid = 0 AND k.conislocal
     OR m.level = 0 AND NOT EXISTS (SELECT FROM pg_constraint p WHERE p.oid = k.conparentid AND p.conrelid = m.oid))
-  UNION ALL SELECT 8, m.level, 'o', 0, replace(pg_get_indexdef(x.oid), ' ON ONLY ' || m.name || ' ', ' ON ' || m.name || ' '), NULL
+  UNION ALL SELECT 8, -m.level, 'o', 0, replace(pg_get_indexdef(x.oid), ' ON ONLY ' || m.name || ' ', ' ON ' || m.name || ' '), NULL
   FROM own m JOIN pg_index i ON i.indrelid = m.oid JOIN pg_class x ON x.oid = i.indexrelid
-  WHERE i.indisvalid AND (m.level = 0 OR NOT x.relispartition) AND NOT EXISTS (SELECT FROM pg_constraint WHERE conindid = x.oid AND contype IN ('p', 'u', 'x'))
-  UNION ALL SELECT 10, m.level, 'o', 0, pg_get_triggerdef(t.oid) || CASE WHEN t.tgenabled = 'O' THEN '' ELSE format('; ALTER TABLE %s %s TRIGGER %I', m.name,
-      CASE t.tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA' ELSE 'ENABLE ALWAYS' END, t.tgname) END, NULL
+  WHERE i.indisvalid AND NOT EXISTS (SELECT FROM pg_constraint WHERE conindid = x.oid AND contype IN ('p', 'u', 'x'))
+  UNION ALL SELECT 10, m.level, 'o', 0, pg_get_triggerdef(t.oid), NULL
   FROM own m JOIN pg_trigger t ON t.tgrelid = m.oid WHERE NOT t.tgisinternal AND (t.tgparentid = 0 OR m.level = 0)
   UNION ALL SELECT 10, m.level, 'o', 0, pg_get_ruledef(r.oid), NULL FROM own m JOIN pg_rewrite r ON r.ev_class = m.oid
   UNION ALL SELECT 10, m.level, 'o', 0, pg_get_statisticsobjdef(s.oid), NULL FROM own m JOIN pg_statistic_ext s ON s.stxrelid = m.oid
   UNION ALL SELECT 10, level, 'o', 0, format('ALTER TABLE %s REPLICA IDENTITY %s', name, CASE relreplident WHEN 'f' THEN 'FULL' WHEN 'n' THEN 'NOTHING'
       ELSE (SELECT 'USING INDEX ' || quote_ident(x.relname) FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid WHERE i.indrelid = own.oid AND i.indisreplident) END), NULL
   FROM own WHERE relreplident <> 'd'
+  UNION ALL SELECT 11, m.level, 'o', 0, format('ALTER TABLE %s %s TRIGGER %I', m.name, f.word, t.tgname), NULL
+  FROM own m JOIN pg_trigger t ON t.tgrelid = m.oid JOIN firing f ON f.state = t.tgenabled LEFT JOIN pg_trigger above ON above.oid = t.tgparentid AND m.level > 0
+  WHERE NOT t.tgisinternal AND t.tgenabled <> coalesce(above.tgenabled, 'O')
+  UNION ALL SELECT 11, m.level, 'o', 0, format('ALTER TABLE %s %s RULE %I', m.name, f.word, r.rulename), NULL
+  FROM own m JOIN pg_rewrite r ON r.ev_class = m.oid JOIN firing f ON f.state = r.ev_enabled WHERE r.ev_enabled <> 'O'
+  UNION ALL SELECT 11, m.level, 'o', 0, format('ALTER TABLE %s CLUSTER ON %I', m.name, x.relname), NULL
+  FROM own m JOIN pg_index i ON i.indrelid = m.oid JOIN pg_class x ON x.oid = i.indexrelid WHERE i.indisclustered
   -- A policy that is left out could show rows that it had hidden, so these have to succeed.
   UNION ALL SELECT 11, level, 'm', 0, format('ALTER TABLE %s %s ROW LEVEL SECURITY, %s FORCE ROW LEVEL SECURITY', name,
       CASE WHEN relrowsecurity THEN 'ENABLE' ELSE 'DISABLE' END, CASE WHEN NOT relforcerowsecurity THEN 'NO' END), NULL
@@ -65,12 +91,12 @@ step (rank, level, kind, owner, statement, source) AS (
       (SELECT string_agg(CASE r WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(r)) END, ', ') FROM unnest(p.polroles) r),
       'USING (' || pg_get_expr(p.polqual, m.oid) || ')', 'WITH CHECK (' || pg_get_expr(p.polwithcheck, m.oid) || ')'), NULL
   FROM own m JOIN pg_policy p ON p.polrelid = m.oid
-  UNION ALL SELECT 12, 0, 'o', 0, format('GRANT %s %s ON %s TO %s %s', g.privilege_type, '(' || x.word || ')', x.name,
+  UNION ALL SELECT 12, 0, 'o', 0, format('REVOKE ALL ON %s FROM %I', name, pg_get_userbyid(owner)), NULL FROM granted WHERE word IS NULL AND acl IS NOT NULL
+  UNION ALL SELECT 12, 1, 'o', 0, format('GRANT %s %s ON %s TO %s %s', g.privilege_type, '(' || x.word || ')', x.name,
       CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(g.grantee)) END, CASE WHEN g.is_grantable THEN 'WITH GRANT OPTION' END), NULL
-  FROM (SELECT name, NULL::text, relacl FROM own UNION ALL SELECT name, word, attacl FROM col WHERE NOT plain
-        UNION ALL SELECT 'SEQUENCE ' || s.sequence, NULL, c.relacl FROM seq s JOIN pg_class c ON c.oid = s.seqrelid) x (name, word, acl), aclexplode(x.acl) g
-  WHERE g.grantee <> g.grantor
+  FROM granted x, aclexplode(x.acl) g
   UNION ALL SELECT 13, 0, 'o', 0, format('COMMENT ON %s IS %L', coalesce('COLUMN ' || m.name || '.' || c.word, 'TABLE ' || m.name), d.description), NULL
   FROM own m JOIN pg_description d ON d.classoid = 'pg_class'::regclass AND d.objoid = m.oid LEFT JOIN col c ON c.attrelid = m.oid AND c.attnum = d.objsubid
+  UNION ALL SELECT 13, 0, 'o', 0, format('COMMENT ON %s IS %L', p.what, d.description), NULL FROM part p JOIN pg_description d ON d.classoid = p.class AND d.objoid = p.oid
 )
 SELECT kind, owner::text, statement, source FROM step ORDER BY rank, level, statement

@@ -163,6 +163,40 @@ func TestBackupsKept(t *testing.T) {
 	})
 }
 
+// TestBackupByAnotherName: the archive goes on from a backup whose target was spelt in another way.
+func TestBackupByAnotherName(t *testing.T) {
+	n, db, target := archiving(t)
+	db.do("CALL datapunk.backup('"+target.Name+"/', keep => '1 ms')", "CREATE TABLE t AS SELECT 1")
+	n.restart()
+	restoredAt(t, target, "").comes("TABLE t", "1")
+}
+
+// TestTargetVanishes: the node keeps its commits until the target is back, or has a new backup.
+func TestTargetVanishes(t *testing.T) {
+	n, db, target := archiving(t)
+	db.do("CREATE TABLE t (n int)")
+	away := filepath.Join(t.TempDir(), "away")
+	for i, mend := range []func() error{
+		func() error { return os.Rename(away, target.Name) },
+		func() error { _, err := db.try("CALL datapunk.backup()"); return err },
+	} {
+		db.comes("SELECT archived_count > 0 FROM pg_stat_archiver", "t")
+		time.Sleep(300 * time.Millisecond) // between two rounds, and after the first backup is noted
+		if err := os.Rename(target.Name, away); err != nil {
+			t.Fatal(err)
+		}
+		db.do("INSERT INTO t VALUES (1)")
+		db.comes("SELECT failed_count > 0 FROM pg_stat_archiver", "t")
+		if err := mend(); err != nil {
+			t.Fatal(err)
+		}
+		db.do("INSERT INTO t VALUES (2)")
+		db = n.restart()
+		restoredAt(t, target, "").comes("SELECT count(*) FROM t", fmt.Sprint(2*i+2))
+		db.do("UPDATE t SET n = 3")
+	}
+}
+
 const film = `CREATE ROLE owner; CREATE ROLE guest; CREATE TABLE studio (id int PRIMARY KEY); INSERT INTO studio VALUES (1);
 	CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
 	CREATE TABLE film (id serial, no int GENERATED ALWAYS AS IDENTITY (START 5), "Title" text COLLATE "C" NOT NULL DEFAULT 'it''s' CHECK ("Title" <> ''),
@@ -172,14 +206,21 @@ const film = `CREATE ROLE owner; CREATE ROLE guest; CREATE TABLE studio (id int 
 	GRANT SELECT, UPDATE ("Title") ON film TO guest; COMMENT ON COLUMN film.no IS 'number';
 	INSERT INTO film ("Title", studio) VALUES (E'tab\there', 1), ('é', NULL);
 	CREATE TABLE log (at int PRIMARY KEY, v text) PARTITION BY RANGE (at); CREATE TABLE log1 PARTITION OF log FOR VALUES FROM (0) TO (10);
-	CREATE TABLE log2 PARTITION OF log DEFAULT; CREATE INDEX ON log (v); INSERT INTO log VALUES (1, 'a'), (20, 'b')`
+	CREATE TABLE log2 PARTITION OF log DEFAULT; CREATE INDEX ON log (v); INSERT INTO log VALUES (1, 'a'), (20, 'b');
+	ALTER INDEX log1_v_idx RENAME TO own_name; ALTER TABLE log1 RENAME CONSTRAINT log1_pkey TO own_key; ALTER TABLE log1 CLUSTER ON own_name;
+	CREATE TRIGGER touch BEFORE UPDATE ON log FOR EACH ROW EXECUTE FUNCTION touch(); ALTER TABLE log2 DISABLE TRIGGER touch;
+	CREATE RULE never AS ON INSERT TO film DO INSTEAD NOTHING; ALTER TABLE film DISABLE RULE never, ALTER "Title" SET STATISTICS 7, ALTER "Title" SET STORAGE MAIN;
+	COMMENT ON INDEX by_title IS 'a'; COMMENT ON CONSTRAINT film_pkey ON film IS 'b'; COMMENT ON TRIGGER touch ON film IS 'c'; COMMENT ON POLICY few ON film IS 'd';
+	REVOKE TRUNCATE ON film FROM owner; ALTER TABLE film ALTER no RESTART 70; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO guest`
 
 // filmNow is all that there is to know of the two tables.
 const filmNow = `SELECT x FROM (SELECT f::text FROM film f UNION ALL SELECT tableoid::regclass || l::text FROM log l
 	UNION ALL SELECT concat(relname, relkind, relowner::regrole, relacl, reloptions, relrowsecurity, pg_get_expr(relpartbound, oid)) FROM pg_class WHERE relnamespace = 'public'::regnamespace
 	UNION ALL SELECT indexdef FROM pg_indexes WHERE schemaname = 'public' UNION ALL SELECT conname || pg_get_constraintdef(oid) FROM pg_constraint WHERE connamespace = 'public'::regnamespace
-	UNION ALL SELECT concat(attname, attidentity, attgenerated, attnotnull, attcollation, attacl, col_description(attrelid, attnum)) FROM pg_attribute WHERE attrelid = 'film'::regclass
+	UNION ALL SELECT concat(attname, attidentity, attgenerated, attnotnull, attcollation, attacl, attstattarget, attstorage, col_description(attrelid, attnum)) FROM pg_attribute WHERE attrelid = 'film'::regclass
 	UNION ALL SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef UNION ALL SELECT p::text FROM pg_policies p UNION ALL SELECT concat(tgname, tgenabled) FROM pg_trigger WHERE NOT tgisinternal
+	UNION ALL SELECT ev_enabled::text FROM pg_rewrite WHERE rulename = 'never' UNION ALL SELECT description FROM pg_description WHERE objoid >= 16384
+	UNION ALL SELECT indexrelid::regclass::text FROM pg_index WHERE indisclustered
 	) all_of (x) ORDER BY 1`
 
 // TestUndrop brings tables back from the past that the store keeps, and from the archive.
@@ -192,7 +233,7 @@ func TestUndrop(t *testing.T) {
 			want, before := db.do(filmNow), db.now()
 			db.do("DROP TABLE film, log", "CALL datapunk.undrop('film')", "CALL datapunk.undrop('public.log')")
 			db.comes(filmNow, want)
-			db.comes("INSERT INTO film DEFAULT VALUES RETURNING id > 2, no > 6", "t|t")
+			db.comes("INSERT INTO film DEFAULT VALUES RETURNING id > 2, no", "t|70")
 			db.refuses("CALL datapunk.undrop('film')", "already exists")
 			db.refuses("CALL datapunk.undrop('never')", "no dropped table")
 
@@ -200,6 +241,10 @@ func TestUndrop(t *testing.T) {
 			db.comes(`TABLE "Old Log" ORDER BY 1`, "1|a 20|b")
 			db.do("BEGIN; DROP TABLE film, studio; COMMIT", "CALL datapunk.undrop('film')") // without its foreign key
 			db.comes("SELECT count(*) FROM film", "3")
+			db.do("CREATE SCHEMA a; CREATE SCHEMA b; CREATE TABLE a.t AS SELECT 'a'; CREATE TABLE b.t AS SELECT 'b'", "DROP SCHEMA a CASCADE", "DROP SCHEMA b CASCADE",
+				"CREATE SCHEMA a", "CALL datapunk.undrop('a.t')")
+			db.comes("TABLE a.t", "a")
+			db.refuses("CALL datapunk.undrop('c.t')", "no dropped table")
 			db.refuses("SET ROLE owner; CALL datapunk.undrop('studio')", "must be superuser")
 		})
 	}

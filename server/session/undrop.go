@@ -106,6 +106,32 @@ func (s *Session) restoreTable(ctx context.Context, args given) error {
 	return s.transplant(ctx, from, types.OID(oid), args.text(2))
 }
 
+// dropped is the search for a dropped table.
+type dropped struct {
+	schema, name string               // that are wanted; schema may be ""
+	schemas      map[types.OID]string // the names of those that were met
+	table        *desc.Relation       // the last that fitted
+}
+
+// meet takes a schema or a dropped relation, and tells whether it is the table, as far as its schema is known.
+func (d *dropped) meet(o desc.Object) bool {
+	switch o := o.(type) {
+	case *desc.Schema:
+		d.schemas[o.OID] = cmp.Or(d.schemas[o.OID], o.Name)
+	case *desc.Relation:
+		if d.fits(o) {
+			d.table = o
+			return true
+		}
+	}
+	return false
+}
+
+func (d *dropped) fits(r *desc.Relation) bool {
+	in, known := d.schemas[r.Schema]
+	return r.Name == d.name && r.Kind == desc.Table && r.Persistence != desc.Temp && (d.schema == "" || !known || in == d.schema)
+}
+
 // undrop is datapunk.undrop(name, new_name). It takes the table of that name that was dropped last.
 func (s *Session) undrop(ctx context.Context, args given) error {
 	schema, name, err := tableName(args.text(0))
@@ -116,23 +142,18 @@ func (s *Session) undrop(ctx context.Context, args given) error {
 	if err != nil {
 		return err
 	}
-	var table types.OID
-	meant := func(r *desc.Relation) bool {
-		in := now.Schema(r.Schema) // nil if it was dropped too
-		if r.Name != name || r.Kind != desc.Table || r.Persistence == desc.Temp || schema != "" && in != nil && in.Name != schema {
-			return false
-		}
-		table = r.OID
-		return true
+	d := &dropped{schema: schema, name: name, schemas: map[types.OID]string{}}
+	for o := range now.All(desc.ClassSchema) {
+		d.meet(o)
 	}
-	kept, err := s.keptDrop(ctx, meant)
+	kept, err := s.keptDrop(ctx, d)
 	var at backup.Moment
 	if kept == 0 && err == nil {
-		at, err = s.archivedDrop(ctx, meant)
+		at, err = s.archivedDrop(ctx, d)
 	}
 	if err != nil {
 		return err
-	} else if table == 0 {
+	} else if d.table == nil {
 		return pgerr.Newf(pgerr.UndefinedTable, "no dropped table \"%s\" is known", args.text(0)).
 			WithHint("Dropped tables are found for as long as datapunk.history says, and in the archive of datapunk.archive.")
 	}
@@ -144,11 +165,11 @@ func (s *Session) undrop(ctx context.Context, args given) error {
 		return err
 	}
 	defer done()
-	return s.transplant(ctx, from, table, args.text(1))
+	return s.transplant(ctx, from, d.table.OID, args.text(1))
 }
 
-// keptDrop is the timestamp before the last drop of a relation that is meant, if the store still has that. Else it is 0.
-func (s *Session) keptDrop(ctx context.Context, meant func(*desc.Relation) bool) (before kv.Timestamp, err error) {
+// keptDrop is the timestamp before the last drop of the table, if the store still has that. Else it is 0.
+func (s *Session) keptDrop(ctx context.Context, d *dropped) (before kv.Timestamp, err error) {
 	view, err := s.txn.Newest(ctx)
 	if err != nil {
 		return 0, err
@@ -160,11 +181,18 @@ func (s *Session) keptDrop(ctx context.Context, meant func(*desc.Relation) bool)
 			break
 		}
 		err = s.engine.inPast(drops[oid]-1, func(then kv.View) error {
-			r, err := store.RelationIn(ctx, then, s.database.OID, oid)
-			if r != nil && meant(r) {
+			o, err := store.ObjectIn(ctx, then, s.database.OID, desc.ID{Class: desc.ClassRelation, OID: oid})
+			r, _ := o.(*desc.Relation)
+			if err != nil || r == nil || !d.fits(r) {
+				return err
+			}
+			if o, err = store.ObjectIn(ctx, then, s.database.OID, desc.ID{Class: desc.ClassSchema, OID: r.Schema}); err != nil {
+				return err
+			}
+			if d.meet(o); d.meet(r) {
 				before = drops[oid] - 1
 			}
-			return err
+			return nil
 		})
 	}
 	if errors.Is(err, kv.ErrTooOld) {
@@ -174,7 +202,7 @@ func (s *Session) keptDrop(ctx context.Context, meant func(*desc.Relation) bool)
 }
 
 // archivedDrop is the moment before the last such drop that the archive has, if there is one.
-func (s *Session) archivedDrop(ctx context.Context, meant func(*desc.Relation) bool) (at backup.Moment, err error) {
+func (s *Session) archivedDrop(ctx context.Context, d *dropped) (at backup.Moment, err error) {
 	if knob.Archive.In(s.engine.Configuration) == "" {
 		return at, nil
 	}
@@ -182,10 +210,16 @@ func (s *Session) archivedDrop(ctx context.Context, meant func(*desc.Relation) b
 	if err != nil {
 		return at, err
 	}
-	if err = s.engine.Backups.Flush(ctx); err == nil {
-		at, err = t.Before(ctx, s.engine.Backups.Scratch, func(e *kv.Entry) (bool, error) {
+	err = s.engine.Backups.Flush(ctx)
+	// A schema is dropped after its tables, so only the end of a search tells that it has found the table of another.
+	for again := err == nil; again; again = err == nil && d.table != nil && !d.fits(d.table) {
+		d.table = nil
+		at, err = t.Before(ctx, s.engine.Backups.Scratch, func(e *kv.Entry) (found bool, err error) {
 			list, err := store.Dropped(e, s.database.OID)
-			return slices.ContainsFunc(list, meant), err
+			for _, o := range list {
+				found = d.meet(o) || found
+			}
+			return found, err
 		})
 	}
 	return at, ofTarget(ctx, t, err)
@@ -223,8 +257,17 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 		}
 		defer restore()
 	}
+	s.regranting = newName == ""
+	defer func() { s.regranting = false }()
 	for _, step := range steps {
 		kind, statement, source := step[0], step[2], step[3]
+		if kind == "q" {
+			rows, err := from.texts(ctx, source)
+			if err != nil {
+				return err
+			}
+			statement = rows[0][0]
+		}
 		owner, _ := strconv.ParseUint(step[1], 10, 32)
 		run := func() error {
 			if owner != 0 && (kind == "O" || kind == "c") { // these run functions that the owner chose
