@@ -40,12 +40,18 @@ type output struct {
 
 	catalog   catalog.Snapshot // for which routes hold
 	routes    map[types.OID]*route
-	described map[types.OID][]byte // the last Relation message of each table
+	described map[types.OID]description
+}
+
+// description is the last Relation message of a table, and what it was made of.
+type description struct {
+	of      *desc.Relation
+	message []byte
 }
 
 // Start is the decode.Plugin.
 func Start(session decode.Session, options []decode.Option, sink decode.Sink) (decode.Output, error) {
-	o := &output{session: session, sink: sink, routes: map[types.OID]*route{}, described: map[types.OID][]byte{}}
+	o := &output{session: session, sink: sink, routes: map[types.OID]*route{}, described: map[types.OID]description{}}
 	var version uint64
 	var streaming, twoPhase bool
 	flags := map[string]*bool{"binary": &o.binary, "messages": &o.messages, "streaming": &streaming, "two_phase": &twoPhase}
@@ -210,16 +216,17 @@ func (o *output) row(marker byte, r *route, row decode.Row) {
 }
 
 // introduce sends what has to come before a change of a table: Begin, and what the table is like unless the reader knows.
+// Any change of the table counts: readers take the message as a sign to ask the catalog for defaults and NOT NULL.
 func (o *output) introduce(t *decode.Transaction, r *route) error {
 	if err := o.announce(t); err != nil || r.introduced {
 		return err
 	}
 	r.introduced = true
 	o.relation(t.Catalog, r)
-	if bytes.Equal(o.buffer, o.described[r.as.OID]) {
+	if last := o.described[r.as.OID]; last.of == r.as && bytes.Equal(o.buffer, last.message) {
 		return nil
 	}
-	o.described[r.as.OID] = bytes.Clone(o.buffer)
+	o.described[r.as.OID] = description{r.as, bytes.Clone(o.buffer)}
 	for _, n := range r.columns {
 		if typ := t.Catalog.Type(r.as.Columns[n-1].Type); typ.OID >= firstUnknownType {
 			o.start(KindType)
@@ -231,7 +238,7 @@ func (o *output) introduce(t *decode.Transaction, r *route) error {
 			}
 		}
 	}
-	o.buffer = append(o.buffer[:0], o.described[r.as.OID]...)
+	o.buffer = append(o.buffer[:0], o.described[r.as.OID].message...)
 	return o.send(t, t.At)
 }
 
