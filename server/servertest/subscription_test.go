@@ -161,6 +161,42 @@ var subscriptionCases = map[string]func(pair){
 		p.pub.do("DELETE FROM t WHERE ctid = (SELECT min(ctid) FROM t WHERE a = 1)", "UPDATE t SET a = 3 WHERE ctid = (SELECT min(ctid) FROM t WHERE b IS NULL)")
 		p.sub.comes("SELECT * FROM t ORDER BY 1", "1|x 1|x 2| 3|")
 	},
+	"values that are rounded or have no plain equality": func(p pair) {
+		p.both("CREATE TYPE mood AS ENUM ('ok'); CREATE DOMAIN felt AS mood")
+		p.pub.do(`CREATE TABLE keyed (k numeric PRIMARY KEY, v int); CREATE TABLE whole (at timestamp, f felt, v int); ALTER TABLE whole REPLICA IDENTITY FULL;
+			INSERT INTO keyed VALUES (1.23, 1), (2.26, 2); CREATE PUBLICATION p FOR ALL TABLES`)
+		p.sub.do("CREATE TABLE keyed (k numeric(5, 1) PRIMARY KEY, v int); CREATE TABLE whole (at timestamp(0), f felt, v int)")
+		p.subscribe("p", "")
+		p.pub.do("INSERT INTO whole VALUES ('2020-01-01 00:00:00.7', 'ok', 1)", "UPDATE whole SET v = 2; UPDATE keyed SET v = v + 10; DELETE FROM keyed WHERE v = 11")
+		p.sub.comes("SELECT * FROM keyed, whole", "2.3|12|2020-01-01 00:00:01|ok|2")
+	},
+	"deferrable keys": func(p pair) {
+		p.both(`CREATE TABLE t (id int PRIMARY KEY DEFERRABLE, v int); CREATE TABLE x (id int PRIMARY KEY, r int4range, EXCLUDE USING gist (r WITH &&) DEFERRABLE)`)
+		p.pub.do(`ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1, 1), (2, 2), (3, 3); INSERT INTO x VALUES (1, '[1,2)'), (2, '[2,3)');
+			CREATE PUBLICATION p FOR ALL TABLES`)
+		p.subscribe("p", "")
+		p.pub.do("UPDATE t SET id = 4 - id", "UPDATE x SET r = int4range(3 - id, 4 - id)")
+		p.alike("TABLE t ORDER BY 1", "TABLE x ORDER BY 1")
+	},
+	"rewritten during the copy of another": func(p pair) {
+		p.both("CREATE TABLE a (id int); CREATE TABLE b (id int)")
+		p.pub.do("INSERT INTO a VALUES (1); INSERT INTO b VALUES (1); CREATE PUBLICATION p FOR ALL TABLES")
+		p.sub.do(`CREATE FUNCTION wait() RETURNS int LANGUAGE sql AS 'SELECT 1 FROM pg_catalog.pg_advisory_xact_lock(1)'; ALTER TABLE a ADD waited int DEFAULT wait()`,
+			"SELECT pg_advisory_lock(1)", fmt.Sprintf("CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p", p.pub.url))
+		defer p.sub.do("DROP SUBSCRIPTION s")
+		p.sub.comes("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted", "1")
+		p.pub.do("ALTER TABLE b ALTER id TYPE bigint")
+		p.sub.do("SELECT pg_advisory_unlock(1)")
+		p.copied()
+		p.alike("TABLE b")
+	},
+	"no key is sent": func(p pair) {
+		p.both("CREATE TABLE t (k int NOT NULL) PARTITION BY LIST (k); CREATE TABLE rest PARTITION OF t (PRIMARY KEY (k)) DEFAULT")
+		p.pub.do("INSERT INTO t VALUES (1), (2); CREATE PUBLICATION p FOR TABLE t WITH (publish_via_partition_root)")
+		p.subscribe("p", "WITH (disable_on_error)")
+		p.pub.do("DELETE FROM t WHERE k = 2")
+		p.sub.comes("SELECT subenabled, (SELECT count(*) FROM t) FROM pg_subscription WHERE subname = 's'", "f|2")
+	},
 	"filters and other columns": func(p pair) {
 		p.pub.do("CREATE TABLE t (id int PRIMARY KEY, v text, secret text)", "INSERT INTO t VALUES (1, 'a', 's'), (20, 'b', 's'), (200, 'c', 's')",
 			"CREATE PUBLICATION low FOR TABLE t (id, v) WHERE (id < 10)", "CREATE PUBLICATION \"High One\" FOR TABLE t (id, v) WHERE (id > 100)")
@@ -265,8 +301,9 @@ var subscriptionCases = map[string]func(pair){
 
 // workerErrors are those that a case is about. Any other fails it, though the worker tries again and may succeed then.
 var workerErrors = map[string][]string{
-	"conflicts":    slices.Repeat([]string{`ERROR:  duplicate key value violates unique constraint "t_pkey"`}, 2),
-	"row security": slices.Repeat([]string{`ERROR:  user "follower" cannot replicate into relation with row-level security enabled: "t"`}, 2),
+	"no key is sent": {`ERROR:  publisher did not send replica identity column expected by the logical replication target relation "public.t"`},
+	"conflicts":      slices.Repeat([]string{`ERROR:  duplicate key value violates unique constraint "t_pkey"`}, 2),
+	"row security":   slices.Repeat([]string{`ERROR:  user "follower" cannot replicate into relation with row-level security enabled: "t"`}, 2),
 }
 
 // ofClient begins the lines that sessions log, and not those of workers.
@@ -359,6 +396,24 @@ func TestYoungerPublication(t *testing.T) {
 	db := dialEnd(t, Start(t))
 	db.do("CREATE TABLE t (n int)", "SELECT pg_create_logical_replication_slot('s', 'pgoutput')", "INSERT INTO t VALUES (1)", "CREATE PUBLICATION p FOR TABLE t", "INSERT INTO t VALUES (2)")
 	db.comes("SELECT string_agg(chr(get_byte(data, 0)), '') FROM pg_logical_slot_get_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')", "BRIC")
+}
+
+// TestTableDescribedAgain: a reader hears of a table again after a change that the message itself does not show.
+func TestTableDescribedAgain(t *testing.T) {
+	db := dialEnd(t, Start(t))
+	db.do("CREATE TABLE t (n int NOT NULL); CREATE PUBLICATION p FOR TABLE t", "SELECT pg_create_logical_replication_slot('s', 'pgoutput')", "INSERT INTO t VALUES (1)",
+		"CREATE TABLE other ()", "INSERT INTO t VALUES (2)", "ALTER TABLE t ALTER n DROP NOT NULL", "INSERT INTO t VALUES (NULL)")
+	db.comes("SELECT string_agg(chr(get_byte(data, 0)), '') FROM pg_logical_slot_get_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')", "BRICBICBRIC")
+}
+
+// TestShapesSubscribed: of two boxes with the same area, the right one is changed. PostgreSQL changes none, and fails.
+func TestShapesSubscribed(t *testing.T) {
+	p := pair{dialEnd(t, Start(t)), dialEnd(t, Start(t))}
+	p.both("CREATE TABLE t (b box)")
+	p.pub.do("ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES ('(1,1),(0,0)'), ('(3,3),(2,2)'); CREATE PUBLICATION p FOR TABLE t")
+	p.subscribe("p", "")
+	p.pub.do("DELETE FROM t WHERE b ~= '(3,3),(2,2)'")
+	p.alike("TABLE t")
 }
 
 // TestHostAddress: a subscription connects to hostaddr, whatever the name of the host is, and without one.

@@ -174,6 +174,12 @@ func (s *Session) altered(u *logical.Alter) []types.OID {
 	return list
 }
 
+// Defer lets all checks that may do so wait for the end of the transaction (subscriber.Session).
+func (s *Session) Defer() {
+	s.begin()
+	s.timing = timing{set: true, all: true}
+}
+
 // setConstraints runs SET CONSTRAINTS: the checks that wait no longer are made at the
 // end of this statement.
 func (s *Session) setConstraints(n *pg.ConstraintsSetStmt) error {

@@ -30,6 +30,7 @@ type Prepared struct {
 	sql       string
 	statement *parser.Statement // nil: an empty text
 	Params    []*types.Type
+	mods      []int32         // by which the parameters are read, or nil
 	Columns   []client.Column // nil: no result
 	reading   *reading        // of a query that a client has prepared, else nil
 	cached    *cachedPlan
@@ -161,6 +162,9 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		return nil
 	})
 }
+
+// Modify gives the parameters of a named statement type modifiers (subscriber.Session).
+func (s *Session) Modify(statement string, mods []int32) { s.statements[statement].mods = mods }
 
 // keep gives a prepared statement its name. Thousands of them are large.
 func (s *Session) keep(name string, p *Prepared) error {
@@ -338,6 +342,10 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 			binary := len(formats) == 1 && formats[0] == 1 || len(formats) > 1 && formats[i] == 1
 			var err error
 			var text []byte // if it came as such
+			mod := int32(-1)
+			if p.mods != nil {
+				mod = p.mods[i]
+			}
 			if err := room.For(int64(len(values[i])) * parsing); err != nil {
 				return err
 			}
@@ -345,10 +353,10 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 			case values[i] == nil:
 				err = format.SetNull(&s.format, t, v, 0)
 			case binary:
-				err = format.ParseBinary(&s.format, t, -1, values[i], v, 0)
+				err = format.ParseBinary(&s.format, t, mod, values[i], v, 0)
 			default:
 				if text, err = s.encoding.Decode(values[i]); err == nil {
-					err = format.ParseText(&s.format, t, -1, string(text), v, 0)
+					err = format.ParseText(&s.format, t, mod, string(text), v, 0)
 				}
 			}
 			if err != nil {

@@ -151,6 +151,9 @@ func (a *applier) change(ctx context.Context, m *pgoutput.Message) error {
 	if a.values, a.shape, err = t.arguments(m, a.values[:0], a.shape[:0]); err != nil {
 		return err
 	}
+	if t.deferrable { // the rows of one statement of the publisher's come one by one
+		a.session.Defer()
+	}
 	name, known := t.statements[string(a.shape)]
 	if !known {
 		if len(t.statements) >= mostShapes {
@@ -159,7 +162,7 @@ func (a *applier) change(ctx context.Context, m *pgoutput.Message) error {
 		if sql, params := t.statement(a.shape); sql != "" {
 			a.prepared++
 			name = strconv.Itoa(a.prepared)
-			if err := a.session.Parse(ctx, name, sql, params); err != nil {
+			if err := a.prepare(ctx, name, sql, params); err != nil {
 				return err
 			}
 		}
@@ -169,6 +172,19 @@ func (a *applier) change(ctx context.Context, m *pgoutput.Message) error {
 		return nil
 	}
 	return a.execute(ctx, name, a.values)
+}
+
+// prepare makes a statement whose parameters are read as values of some columns. So a key is rounded as it was when it was stored.
+func (a *applier) prepare(ctx context.Context, name, sql string, params []*desc.Column) error {
+	oids, mods := make([]types.OID, len(params)), make([]int32, len(params))
+	for i, c := range params {
+		oids[i], mods[i] = c.Type, c.Mod
+	}
+	err := a.session.Parse(ctx, name, sql, oids)
+	if err == nil {
+		a.session.Modify(name, mods)
+	}
+	return err
 }
 
 func (a *applier) execute(ctx context.Context, statement string, values []pgoutput.Value) error {

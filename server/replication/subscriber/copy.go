@@ -49,7 +49,7 @@ func (r *round) copyTables(ctx context.Context) error {
 		t.Ready, t.From = true, uint64(at)
 		if err = r.copyTable(ctx, p, &t); err == nil {
 			r.tables[oid] = t
-		} else if ctx.Err() != nil {
+		} else if ctx.Err() != nil || err == errAgain {
 			return err
 		} else {
 			hangUp()
@@ -99,6 +99,9 @@ func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedT
 		defer stop()
 		return r.session.Simple(ctx, "BEGIN; COPY "+into+" FROM STDIN")
 	})
+	if err == nil {
+		err = p.unchanged(ctx, name)
+	}
 	if err == nil {
 		err = r.session.Amend(ctx, t.ID(), func(desc.Object) desc.Object { return t })
 	}

@@ -242,3 +242,19 @@ func (p *Publisher) copyTo(ctx context.Context, w io.Writer, table Name, query s
 	}
 	return nil
 }
+
+// unchanged is errAgain if a table that was just copied has got a new file since the snapshot was taken. PostgreSQL shows an older
+// snapshot none of the rows that ALTER TABLE has rewritten. A file with the table's own number is its first.
+func (p *Publisher) unchanged(ctx context.Context, table Name) error {
+	oids := format.QuoteLiteral(table.sql()) + "::pg_catalog.regclass"
+	if p.version >= 12 {
+		oids += " UNION SELECT relid FROM pg_catalog.pg_partition_tree(" + oids + ")"
+	}
+	rows, err := p.ask(ctx, "SELECT 1 FROM pg_catalog.pg_class WHERE oid IN (SELECT "+oids+") AND pg_catalog.pg_relation_filenode(oid) NOT IN (relfilenode, oid)")
+	if err != nil {
+		return remote(ctx, pgerr.ConnectionFailure, err, "could not fetch table info for table \"%s\" from publisher", table)
+	} else if len(rows) > 0 {
+		return errAgain
+	}
+	return nil
+}

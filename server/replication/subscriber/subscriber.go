@@ -47,6 +47,10 @@ type Session interface {
 
 	// Follow makes the session's commits those of a subscription's origin, and tells how far that is.
 	Follow(ctx context.Context, subscription types.OID) (kv.Position, error)
+	// Modify has the parameters of a named statement read with type modifiers, one for each.
+	Modify(statement string, mods []int32)
+	// Defer is SET CONSTRAINTS ALL DEFERRED.
+	Defer()
 	// Relayed says which commit of the origin the transaction repeats: its end, and its time in µs since 2000.
 	Relayed(end kv.Position, time int64)
 	// Amend changes a descriptor within the transaction, if it is still there. change returns a changed copy.

@@ -2,6 +2,7 @@ package subscriber
 
 import (
 	"context"
+	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -9,6 +10,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/internal/clock"
+	"datapunk/kv"
+	"datapunk/server/replication/decode"
 	"datapunk/types"
 )
 
@@ -36,6 +39,44 @@ func TestIdle(t *testing.T) {
 		New(Node{Catalog: c, Clock: clock.Wall{}}).Run(ctx)
 		if n := c.asked.Load(); n != 1 {
 			t.Errorf("the catalog was asked %d times", n)
+		}
+	})
+}
+
+// still is a node with the usual settings and no commits.
+type still struct{ kv.Stream }
+
+func (still) Ends() (written, durable kv.Position) { return 0, 0 }
+
+func (still) Setting(name string) string {
+	return map[string]string{"wal_receiver_timeout": "60000", "wal_receiver_status_interval": "10"}[name]
+}
+
+// quiet is a publisher that speaks only when it is asked to.
+type quiet struct {
+	net.Conn
+	round *round
+}
+
+func (q quiet) Write(m []byte) (int, error) {
+	if m[len(m)-1] != 0 {
+		q.round.waiting.Store(decode.Micros(time.Now()))
+	}
+	return len(m), nil
+}
+
+// TestQuietPublisher: one that has nothing to send is asked for an answer before it is given up.
+func TestQuietPublisher(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		q := quiet{round: &round{}}
+		q.round.worker = &worker{Workers: New(Node{Catalog: &idle{}, Stream: still{}, Clock: clock.Wall{}, Settings: still{}})}
+		q.round.version.Store(1)
+		time.Sleep(time.Second) // the clock begins at 2000, which is 0
+		q.round.waiting.Store(decode.Micros(time.Now()))
+		ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
+		defer stop()
+		if err := q.round.confirm(ctx, &feed{conn: q}); err != nil {
+			t.Error(err)
 		}
 	})
 }

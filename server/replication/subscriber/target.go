@@ -26,6 +26,7 @@ type target struct {
 	key        []int             // the places, in a row of the publisher's, of the values by which a row is found
 	unique     bool              // they find one row at most, and are never null
 	unkeyed    error             // why no row can be found, or nil
+	deferrable bool              // it has a key or an exclusion whose check may wait
 	statements map[string]string // their names, by shape
 }
 
@@ -79,22 +80,28 @@ func (t *target) resolve(c catalog.Snapshot) (err error) {
 	}
 	t.catalog, t.statements = c, map[string]string{}
 	t.unkeyed = t.findKey(names)
+	t.deferrable = slices.ContainsFunc(t.table.Family(c), func(r *desc.Relation) bool {
+		return slices.ContainsFunc(r.Uniques, func(u desc.Unique) bool { return u.Deferrable })
+	})
 	return nil
 }
 
 // findKey chooses the columns by which a row is found: this table's replica identity or primary key, else the publisher's.
+// A deferrable key may find two rows within a transaction, so the whole row is better.
 func (t *target) findKey(names []string) error {
 	own, _ := system.Identity(t.catalog, t.table)
 	if own == nil && t.table.Primary != 0 {
-		for _, k := range t.catalog.Relation(t.table.Primary).Index.Keys {
-			own = append(own, k.Column)
+		if primary := t.catalog.Relation(t.table.Primary).Index; primary.Immediate || !t.remote.Full {
+			for _, k := range primary.Keys {
+				own = append(own, k.Column)
+			}
 		}
 	}
 	t.key, t.unique = nil, own != nil
 	for _, n := range own {
 		place := slices.Index(names, t.table.Columns[n-1].Name)
 		if place < 0 || !t.remote.Columns[place].Key {
-			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "publisher did not send replica identity column expected by the logical replication target relation \"%s\"", t.name)
+			return t.keyNotSent()
 		}
 		t.key = append(t.key, place)
 	}
@@ -110,7 +117,14 @@ func (t *target) findKey(names []string) error {
 			t.key = append(t.key, place)
 		}
 	}
+	if t.key == nil && !t.remote.Full {
+		return t.keyNotSent()
+	}
 	return nil
+}
+
+func (t *target) keyNotSent() error {
+	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "publisher did not send replica identity column expected by the logical replication target relation \"%s\"", t.name)
 }
 
 // only is the table without those that inherit from it, but with its partitions.
@@ -151,10 +165,10 @@ func (t *target) arguments(m *pgoutput.Message, values []pgoutput.Value, shape [
 	return values, shape, t.unkeyed
 }
 
-// statement writes that of a shape, and the types of its parameters. It is empty for an update that sets nothing.
-func (t *target) statement(shape []byte) (sql string, params []types.OID) {
+// statement writes that of a shape, and tells the columns of its parameters. It is empty for an update that sets nothing.
+func (t *target) statement(shape []byte) (sql string, params []*desc.Column) {
 	param := func(c *desc.Column) string {
-		params = append(params, c.Type)
+		params = append(params, c)
 		return fmt.Sprintf("$%d", len(params))
 	}
 	var names, values, assignments []string
@@ -180,7 +194,7 @@ func (t *target) statement(shape []byte) (sql string, params []types.OID) {
 	for _, place := range t.key {
 		c := t.columns[place]
 		name, value := format.QuoteIdent(c.Name), param(c)
-		equal := name + " " + t.equals(c) + " " + value
+		equal := t.equal(c, name, value)
 		if !t.unique && !c.NotNull {
 			equal = "(" + equal + " OR " + name + " IS NOT DISTINCT FROM NULL AND " + value + " IS NOT DISTINCT FROM NULL)"
 		}
@@ -197,11 +211,19 @@ func (t *target) statement(shape []byte) (sql string, params []types.OID) {
 	return sql + " WHERE " + where, params
 }
 
-// equals is the operator by which a column is compared. The session has no search path, and an extension's type has its
-// operators in its own schema.
-func (t *target) equals(c *desc.Column) string {
-	if typ, ok := t.catalog.Get(desc.ClassType, t.catalog.Type(c.Type).Undomained().OID).(*desc.Type); ok && typ.Base != nil {
-		return "OPERATOR(" + format.QuoteIdent(t.catalog.Schema(typ.Schema).Name) + ".=)"
+// equal is the condition that a column has a value.
+func (t *target) equal(c *desc.Column, name, value string) string {
+	declared := t.catalog.Type(c.Type)
+	base := declared.Undomained()
+	schema := format.QuoteIdent(t.catalog.Schema(base.Schema).Name)
+	cast, operator := "", " = "
+	switch own, _ := t.catalog.Get(desc.ClassType, base.OID).(*desc.Type); {
+	case base.Category == 'G': // shapes are = if their areas are
+		cast = "::text"
+	case base.Kind == types.Enum && base != declared: // no operator takes a domain over an enum
+		cast = "::" + schema + "." + format.QuoteIdent(base.Name)
+	case own != nil && own.Base != nil: // an extension has its operators in its own schema, and the session has no search path
+		operator = " OPERATOR(" + schema + ".=) "
 	}
-	return "="
+	return name + cast + operator + value + cast
 }

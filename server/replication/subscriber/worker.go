@@ -37,7 +37,7 @@ type worker struct {
 }
 
 // errAgain ends a round after which the next may begin at once.
-var errAgain = errors.New("the subscription has changed")
+var errAgain = errors.New("the subscription or a table has changed")
 
 func (w *worker) note(change func(*Status)) {
 	w.mu.Lock()
@@ -257,7 +257,7 @@ func (r *round) take(ctx context.Context, a *applier, next item) error {
 // may wait long for a lock.
 func (r *round) confirm(ctx context.Context, f *feed) error {
 	var told kv.Position
-	var last time.Time
+	var last, lastAsked time.Time
 	for clock.Sleep(ctx, r.Clock, tick) == nil {
 		now := r.Clock.Now()
 		over := r.outdated() || !r.retry.IsZero() && now.After(r.retry) && !r.busy.Load()
@@ -269,7 +269,10 @@ func (r *round) confirm(ctx context.Context, f *feed) error {
 		if timeout > 0 && silent >= timeout {
 			return pgerr.New(pgerr.ConnectionFailure, "terminating logical replication worker due to timeout")
 		}
-		ask := timeout > 0 && silent >= timeout/2 && now.Sub(last) >= timeout/4
+		ask := timeout > 0 && silent >= timeout/2 && now.Sub(lastAsked) >= timeout/4
+		if ask {
+			lastAsked = now
+		}
 		at := kv.Position(r.applied.Load())
 		if r.asked.Swap(false) || at != told || ask || interval > 0 && now.Sub(last) >= interval {
 			if err := r.tell(ctx, f, at, ask); err != nil {
