@@ -1,7 +1,8 @@
 -- The statements that make a table again, in their order. :table is its OID, :name a new name as a text or NULL.
 -- Under a new name it gets its columns, its rows and its primary key, and all of its partitions' rows.
 -- kind: m must succeed; o may fail with a warning; O likewise, as the owner; c is a COPY of the rows of source, as the owner;
--- q is like o, and the query source gives its statement.
+-- q is like o, and the query source gives the end of its statement. An o with a source is about the relation of that name,
+-- and is left out if the name was another's.
 WITH member AS (
   SELECT c.*, t.level, coalesce(:name, c.oid::regclass::text) AS name, :name IS NOT NULL AS plain
   FROM (SELECT relid::oid, level FROM pg_partition_tree(:table) WHERE :name IS NULL UNION SELECT :table, 0) t JOIN pg_class c ON c.oid = t.relid
@@ -16,9 +17,9 @@ WITH member AS (
        JOIN pg_sequence s ON s.seqrelid = d.objid
   WHERE NOT c.plain
 ), own AS (SELECT * FROM member WHERE NOT plain
-), granted (name, word, owner, acl) AS (
-  SELECT name, NULL::text, relowner, relacl FROM own UNION ALL SELECT name, word, 0, attacl FROM col WHERE NOT plain
-  UNION ALL SELECT 'SEQUENCE ' || s.sequence, NULL, c.relowner, c.relacl FROM seq s JOIN pg_class c ON c.oid = s.seqrelid
+), granted (name, word, owner, acl, relation) AS (
+  SELECT name, NULL::text, relowner, relacl, NULL::text FROM own UNION ALL SELECT name, word, 0, attacl, NULL FROM col WHERE NOT plain
+  UNION ALL SELECT 'SEQUENCE ' || s.sequence, NULL, c.relowner, c.relacl, s.sequence FROM seq s JOIN pg_class c ON c.oid = s.seqrelid
 ), part (class, oid, what) AS (
   SELECT 'pg_class'::regclass, seqrelid, 'SEQUENCE ' || sequence FROM seq
   UNION ALL SELECT 'pg_class', x.indexrelid, 'INDEX ' || x.indexrelid::regclass FROM own m JOIN pg_index x ON x.indrelid = m.oid WHERE x.indisvalid
@@ -26,7 +27,6 @@ WITH member AS (
   UNION ALL SELECT 'pg_trigger', x.oid, format('TRIGGER %I ON %s', x.tgname, m.name) FROM own m JOIN pg_trigger x ON x.tgrelid = m.oid
   UNION ALL SELECT 'pg_rewrite', x.oid, format('RULE %I ON %s', x.rulename, m.name) FROM own m JOIN pg_rewrite x ON x.ev_class = m.oid
   UNION ALL SELECT 'pg_policy', x.oid, format('POLICY %I ON %s', x.polname, m.name) FROM own m JOIN pg_policy x ON x.polrelid = m.oid
-  UNION ALL SELECT 'pg_statistic_ext', x.oid, format('STATISTICS %s.%I', x.stxnamespace::regnamespace, x.stxname) FROM own m JOIN pg_statistic_ext x ON x.stxrelid = m.oid
 ), firing (state, word) AS (VALUES ('O'::"char", 'ENABLE'), ('D', 'DISABLE'), ('R', 'ENABLE REPLICA'), ('A', 'ENABLE ALWAYS')),
 step (rank, level, kind, owner, statement, source) AS (
   SELECT 1, m.level, 'm', 0::oid, format('CREATE %s TABLE %s (%s) %s %s', CASE m.relpersistence WHEN 'u' THEN 'UNLOGGED' END, m.name,
@@ -43,13 +43,13 @@ step (rank, level, kind, owner, statement, source) AS (
     format('COPY (SELECT %s FROM %s %s) TO STDOUT', x.list, CASE WHEN m.relkind <> 'p' THEN 'ONLY' END, m.oid::regclass)
   FROM member m, LATERAL (SELECT string_agg(word, ', ' ORDER BY attnum) AS list FROM col WHERE attrelid = m.oid AND (plain OR attgenerated = '')) x
   WHERE m.plain OR m.relkind <> 'p'
-  UNION ALL SELECT 5, 0, 'o', 0, CASE s.attidentity
+  UNION ALL SELECT 5, 0, 'q', 0, CASE s.attidentity
       WHEN '' THEN format('CREATE SEQUENCE %1$s AS %2$s %3$s; ALTER SEQUENCE %1$s OWNER TO %4$I; ALTER SEQUENCE %1$s OWNED BY %5$s.%6$s',
         s.sequence, format_type(s.seqtypid, NULL), s.options, pg_get_userbyid(m.relowner), s.name, s.word)
       ELSE format('ALTER TABLE %s ALTER %s ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s %s)', s.name, s.word,
-        CASE s.attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, s.sequence, s.options) END, NULL
+        CASE s.attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, s.sequence, s.options) END,
+    format('SELECT format(%L, %L, last_value, is_called) FROM %2$s', '; SELECT setval(%L, %L, %L)', s.sequence)
   FROM seq s JOIN own m ON m.oid = s.attrelid
-  UNION ALL SELECT 5, 1, 'q', 0, NULL, format('SELECT format(%L, %L, last_value, is_called) FROM %2$s', 'SELECT setval(%L, %L, %L)', sequence) FROM seq
   UNION ALL SELECT 6, 0, 'o', 0, format('ALTER TABLE ONLY %s ALTER %s SET %s', c.name, c.word, x), NULL
   FROM col c JOIN pg_type t ON t.oid = c.atttypid, unnest(ARRAY['STATISTICS ' || nullif(c.attstattarget, -1), '(' || array_to_string(c.attoptions, ', ') || ')',
     'STORAGE ' || CASE nullif(c.attstorage, t.typstorage) WHEN 'p' THEN 'PLAIN' WHEN 'e' THEN 'EXTERNAL' WHEN 'm' THEN 'MAIN' WHEN 'x' THEN 'EXTENDED' END,
@@ -70,7 +70,9 @@ step (rank, level, kind, owner, statement, source) AS (
   UNION ALL SELECT 10, m.level, 'o', 0, pg_get_triggerdef(t.oid), NULL
   FROM own m JOIN pg_trigger t ON t.tgrelid = m.oid WHERE NOT t.tgisinternal AND (t.tgparentid = 0 OR m.level = 0)
   UNION ALL SELECT 10, m.level, 'o', 0, pg_get_ruledef(r.oid), NULL FROM own m JOIN pg_rewrite r ON r.ev_class = m.oid
-  UNION ALL SELECT 10, m.level, 'o', 0, pg_get_statisticsobjdef(s.oid), NULL FROM own m JOIN pg_statistic_ext s ON s.stxrelid = m.oid
+  UNION ALL SELECT 10, m.level, 'o', 0, concat(pg_get_statisticsobjdef(s.oid),
+    format('; COMMENT ON STATISTICS %s.%I IS ', s.stxnamespace::regnamespace, s.stxname) || quote_literal(obj_description(s.oid, 'pg_statistic_ext'))), NULL
+  FROM own m JOIN pg_statistic_ext s ON s.stxrelid = m.oid
   UNION ALL SELECT 10, level, 'o', 0, format('ALTER TABLE %s REPLICA IDENTITY %s', name, CASE relreplident WHEN 'f' THEN 'FULL' WHEN 'n' THEN 'NOTHING'
       ELSE (SELECT 'USING INDEX ' || quote_ident(x.relname) FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid WHERE i.indrelid = own.oid AND i.indisreplident) END), NULL
   FROM own WHERE relreplident <> 'd'
@@ -91,12 +93,13 @@ step (rank, level, kind, owner, statement, source) AS (
       (SELECT string_agg(CASE r WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(r)) END, ', ') FROM unnest(p.polroles) r),
       'USING (' || pg_get_expr(p.polqual, m.oid) || ')', 'WITH CHECK (' || pg_get_expr(p.polwithcheck, m.oid) || ')'), NULL
   FROM own m JOIN pg_policy p ON p.polrelid = m.oid
-  UNION ALL SELECT 12, 0, 'o', 0, format('REVOKE ALL ON %s FROM %I', name, pg_get_userbyid(owner)), NULL FROM granted WHERE word IS NULL AND acl IS NOT NULL
+  UNION ALL SELECT 12, 0, 'o', 0, format('REVOKE ALL ON %s FROM %I', name, pg_get_userbyid(owner)), relation FROM granted WHERE word IS NULL AND acl IS NOT NULL
   UNION ALL SELECT 12, 1, 'o', 0, format('GRANT %s %s ON %s TO %s %s', g.privilege_type, '(' || x.word || ')', x.name,
-      CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(g.grantee)) END, CASE WHEN g.is_grantable THEN 'WITH GRANT OPTION' END), NULL
+      CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(g.grantee)) END, CASE WHEN g.is_grantable THEN 'WITH GRANT OPTION' END), x.relation
   FROM granted x, aclexplode(x.acl) g
   UNION ALL SELECT 13, 0, 'o', 0, format('COMMENT ON %s IS %L', coalesce('COLUMN ' || m.name || '.' || c.word, 'TABLE ' || m.name), d.description), NULL
   FROM own m JOIN pg_description d ON d.classoid = 'pg_class'::regclass AND d.objoid = m.oid LEFT JOIN col c ON c.attrelid = m.oid AND c.attnum = d.objsubid
-  UNION ALL SELECT 13, 0, 'o', 0, format('COMMENT ON %s IS %L', p.what, d.description), NULL FROM part p JOIN pg_description d ON d.classoid = p.class AND d.objoid = p.oid
+  UNION ALL SELECT 13, 0, 'o', 0, format('COMMENT ON %s IS %L', p.what, d.description), CASE p.class WHEN 'pg_class'::regclass THEN p.oid::regclass::text END
+  FROM part p JOIN pg_description d ON d.classoid = p.class AND d.objoid = p.oid
 )
 SELECT kind, owner::text, statement, source FROM step ORDER BY rank, level, statement

@@ -210,6 +210,7 @@ const film = `CREATE ROLE owner; CREATE ROLE guest; CREATE TABLE studio (id int 
 	ALTER INDEX log1_v_idx RENAME TO own_name; ALTER TABLE log1 RENAME CONSTRAINT log1_pkey TO own_key; ALTER TABLE log1 CLUSTER ON own_name;
 	CREATE TRIGGER touch BEFORE UPDATE ON log FOR EACH ROW EXECUTE FUNCTION touch(); ALTER TABLE log2 DISABLE TRIGGER touch;
 	CREATE RULE never AS ON INSERT TO film DO INSTEAD NOTHING; ALTER TABLE film DISABLE RULE never, ALTER "Title" SET STATISTICS 7, ALTER "Title" SET STORAGE MAIN;
+	CREATE STATISTICS pair ON id, studio FROM film; COMMENT ON STATISTICS pair IS 'e'; GRANT USAGE ON film_id_seq TO guest;
 	COMMENT ON INDEX by_title IS 'a'; COMMENT ON CONSTRAINT film_pkey ON film IS 'b'; COMMENT ON TRIGGER touch ON film IS 'c'; COMMENT ON POLICY few ON film IS 'd';
 	REVOKE TRUNCATE ON film FROM owner; ALTER TABLE film ALTER no RESTART 70; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO guest`
 
@@ -245,6 +246,9 @@ func TestUndrop(t *testing.T) {
 				"CREATE SCHEMA a", "CALL datapunk.undrop('a.t')")
 			db.comes("TABLE a.t", "a")
 			db.refuses("CALL datapunk.undrop('c.t')", "no dropped table")
+			db.do("CREATE TABLE n (id serial); GRANT USAGE ON n_id_seq TO guest; COMMENT ON SEQUENCE n_id_seq IS 'old'", "DROP TABLE n",
+				"CREATE SEQUENCE n_id_seq START 50", "CALL datapunk.undrop('n')") // it leaves the sequence alone that has taken the name
+			db.comes("SELECT nextval(oid), relacl, obj_description(oid) FROM pg_class WHERE relname = 'n_id_seq'", "50||")
 			db.refuses("SET ROLE owner; CALL datapunk.undrop('studio')", "must be superuser")
 		})
 	}

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/internal/knob"
@@ -246,6 +247,10 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 	if err != nil {
 		return err
 	}
+	before, err := s.snapshot()
+	if err != nil {
+		return err
+	}
 	results, encoding := s.results, s.encoding
 	local := &client.Local{OnNotice: results.Notice}
 	defer func() { s.results, s.encoding = results, encoding }()
@@ -266,7 +271,9 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 			if err != nil {
 				return err
 			}
-			statement = rows[0][0]
+			statement += rows[0][0]
+		} else if kind == "o" && source != "" && hasRelation(before, source) {
+			continue
 		}
 		owner, _ := strconv.ParseUint(step[1], 10, 32)
 		run := func() error {
@@ -293,6 +300,13 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 		}
 	}
 	return nil
+}
+
+// hasRelation tells whether a name with its schema is taken.
+func hasRelation(c catalog.Snapshot, name string) bool {
+	schema, relation, _ := tableName(name)
+	in := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: schema})
+	return in != nil && c.RelationNamed(in.ID().OID, relation) != nil
 }
 
 // runAll runs the statements of a text within the one that runs.
