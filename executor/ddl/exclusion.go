@@ -109,7 +109,7 @@ func (x *Executor) keyNames(index *table.Index, of *desc.Relation) string {
 	for i, k := range index.Keys {
 		name := index.Desc.Index.Keys[i].Name
 		if k.Number != 0 {
-			name = format.QuoteIdent(of.Columns[k.Number-1].Name)
+			name = x.Env.Format.Quoting().Ident(of.Columns[k.Number-1].Name)
 		} else if text, ok, err := x.Env.Names.Definition("index", index.Desc.OID, i+1, true); err == nil && ok {
 			name = text
 		}

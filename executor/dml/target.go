@@ -8,7 +8,6 @@ import (
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -160,7 +159,7 @@ func (t *targets) keyText(of *desc.Relation, i int) (string, error) {
 		columns = append(columns, k.Column)
 		name := ""
 		if k.Column != 0 {
-			name = format.QuoteIdent(of.Columns[k.Column-1].Name)
+			name = t.env.Format.Quoting().Ident(of.Columns[k.Column-1].Name)
 		} else {
 			var err error
 			if name, _, err = t.env.Names.Expression(k.Expr, of.OID, 0); err != nil {

@@ -556,7 +556,7 @@ func (w *Writer) keyNames(x *table.Index) string {
 	var parts []string
 	for k, c := range x.Keys {
 		if c.Number != 0 {
-			parts = append(parts, format.QuoteIdent(w.Table.Desc.Columns[c.Number-1].Name))
+			parts = append(parts, w.env.Format.Quoting().Ident(w.Table.Desc.Columns[c.Number-1].Name))
 		} else {
 			parts = append(parts, keyText(w.env.Names, x.Desc, k))
 		}

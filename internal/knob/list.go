@@ -134,6 +134,7 @@ var (
 	PLpgSQLExtraWarnings            = Text{"plpgsql.extra_warnings"}
 	PLpgSQLPrintStrictParams        = Flag{"plpgsql.print_strict_params"}
 	PLpgSQLVariableConflict         = Text{"plpgsql.variable_conflict"}
+	QuoteAllIdentifiers             = Flag{"quote_all_identifiers"}
 	RandomPageCost                  = Real{"random_page_cost"}
 	RecursiveWorktableFactor        = Real{"recursive_worktable_factor"}
 	RestrictNonsystemRelationKind   = Text{"restrict_nonsystem_relation_kind"}

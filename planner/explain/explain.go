@@ -17,7 +17,6 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
-	"datapunk/types/format"
 )
 
 // Options are those of EXPLAIN.
@@ -118,6 +117,8 @@ func Tree(p *plan.Plan, names Names, o Options, actual map[plan.Node]*Actual) *N
 	return root
 }
 
+func (m *maker) ident(name string) string { return m.names.Format().Quoting().Ident(name) }
+
 func (m *maker) text(e expr.Expr) string {
 	return deparse.ShowPlanned(e, m.columns, func(s *expr.Subquery) string {
 		name, ok := m.subplans[s]
@@ -144,9 +145,9 @@ func (m *maker) texts(list []expr.Expr) []string {
 // tableFunction is a node that reads XMLTABLE.
 func (m *maker) tableFunction(n *Node, x *plan.FunctionScan, table *expr.XMLTable) {
 	const name = "xmltable"
-	n.Type = "Table Function Scan on " + format.QuoteIdent(name)
+	n.Type = "Table Function Scan on " + m.ident(name)
 	if x.Alias != name {
-		n.Type += " " + format.QuoteIdent(x.Alias)
+		n.Type += " " + m.ident(x.Alias)
 	}
 	n.field("Node Type", "Table Function Scan")
 	n.field("Table Function Name", name)
@@ -185,14 +186,14 @@ func (m *maker) functions(n *Node, x *plan.FunctionScan) {
 		name = c.Func.Name
 		if m.options.Verbose {
 			schema := m.names.Schema(&desc.Relation{Schema: c.Func.Schema})
-			n.Type += format.QuoteIdent(schema) + "."
+			n.Type += m.ident(schema) + "."
 			n.field("Schema", schema)
 		}
-		n.Type += format.QuoteIdent(name)
+		n.Type += m.ident(name)
 		n.field("Function Name", name)
 	}
 	if x.Alias != name {
-		n.Type = strings.TrimSuffix(n.Type, " ") + " " + format.QuoteIdent(x.Alias)
+		n.Type = strings.TrimSuffix(n.Type, " ") + " " + m.ident(x.Alias)
 	}
 	n.field("Alias", x.Alias)
 	if m.options.Verbose {
@@ -224,12 +225,12 @@ func (n *Node) field(name, value string) {
 
 func (m *maker) relation(cols []plan.Column, alias string) {
 	for _, c := range cols {
-		name := format.QuoteIdent(c.Name)
+		name := m.ident(c.Name)
 		if c.Name == "row mark" {
 			name = "ctid"
 		}
 		if m.several && alias != "" {
-			name = format.QuoteIdent(alias) + "." + name
+			name = m.ident(alias) + "." + name
 		}
 		m.columns[c.ID] = name
 	}
@@ -386,16 +387,16 @@ func (m *maker) describe(n *Node, p plan.Node) {
 		m.files(n, x)
 	case *plan.CTEScan:
 		m.relation(x.Out, m.alias(x, x.Alias))
-		n.Type = "CTE Scan on " + format.QuoteIdent(x.CTE.Name)
+		n.Type = "CTE Scan on " + m.ident(x.CTE.Name)
 		if x.Alias != x.CTE.Name {
-			n.Type += " " + format.QuoteIdent(x.Alias)
+			n.Type += " " + m.ident(x.Alias)
 		}
 		n.field("Node Type", "CTE Scan")
 		n.field("CTE Name", x.CTE.Name)
 		n.field("Alias", x.Alias)
 	case *plan.WorkTable:
 		m.relation(x.Out, m.alias(x, x.Alias))
-		n.Type = "WorkTable Scan on " + format.QuoteIdent(x.Alias)
+		n.Type = "WorkTable Scan on " + m.ident(x.Alias)
 		n.field("Node Type", "WorkTable Scan")
 	case *plan.Project:
 		n.Type = "ProjectSet"
@@ -494,11 +495,11 @@ func (m *maker) describe(n *Node, p plan.Node) {
 		m.computed(x.Out, x.Returning)
 	case *plan.Update:
 		m.modify(n, "Update", x.Change)
-		n.parts("Update", x.Input, x.Change)
+		m.parts(n, "Update", x.Input, x.Change)
 		m.computed(x.Out, x.Returning)
 	case *plan.Delete:
 		m.modify(n, "Delete", x.Change)
-		n.parts("Delete", x.Input, x.Change)
+		m.parts(n, "Delete", x.Input, x.Change)
 		m.computed(x.Out, x.Returning)
 	case *plan.Instead:
 		m.modify(n, [...]string{logical.Insert: "Insert", logical.Update: "Update", logical.Delete: "Delete"}[x.Command], x.Change)
@@ -522,15 +523,15 @@ func (m *maker) families(a *plan.Append) {
 }
 
 // parts lists the tables that a change of a family may write to.
-func (n *Node) parts(operation string, in plan.Node, c *logical.Change) {
+func (m *maker) parts(n *Node, operation string, in plan.Node, c *logical.Change) {
 	if len(c.Table.Relation.Children) == 0 || c.Table.Only {
 		return
 	}
 	plan.Walk(in, func(p plan.Node) {
 		if s, ok := p.(*plan.Scan); ok && s.Of == c.Table {
-			line := operation + " on " + format.QuoteIdent(s.Table.Name)
+			line := operation + " on " + m.ident(s.Table.Name)
 			if s.Alias != s.Table.Name {
-				line += " " + format.QuoteIdent(s.Alias)
+				line += " " + m.ident(s.Alias)
 			}
 			n.Props = append(n.Props, Property{text: line})
 		}
@@ -553,12 +554,12 @@ func (m *maker) on(n *Node, kind string, relation *desc.Relation, alias string) 
 	n.field("Relation Name", relation.Name)
 	if m.options.Verbose {
 		schema := m.names.Schema(relation)
-		n.Type += format.QuoteIdent(schema) + "."
+		n.Type += m.ident(schema) + "."
 		n.field("Schema", schema)
 	}
-	n.Type += format.QuoteIdent(relation.Name)
+	n.Type += m.ident(relation.Name)
 	if alias != relation.Name && alias != "" {
-		n.Type += " " + format.QuoteIdent(alias)
+		n.Type += " " + m.ident(alias)
 	}
 	n.field("Alias", alias)
 }
@@ -590,14 +591,14 @@ func (m *maker) scan(n *Node, x *plan.Scan) {
 		m.on(n, "Bitmap Heap Scan", x.Table, alias)
 		n.add("Recheck Cond", m.conds(x.Conds))
 	case x.Bare:
-		n.Type = "Bitmap Index Scan on " + format.QuoteIdent(x.Index.Name)
+		n.Type = "Bitmap Index Scan on " + m.ident(x.Index.Name)
 		n.field("Node Type", "Bitmap Index Scan")
 		n.field("Index Name", x.Index.Name)
 		n.add("Index Cond", m.conds(x.Conds))
 		return
 	case x.Cursor != "":
 		m.on(n, "Tid Scan", x.Table, alias)
-		n.add("TID Cond", "CURRENT OF "+format.QuoteIdent(x.Cursor))
+		n.add("TID Cond", "CURRENT OF "+m.ident(x.Cursor))
 	case x.Index == nil:
 		m.on(n, "Seq Scan", x.Table, alias)
 	case x.Index == plan.ByPlace:
@@ -617,7 +618,7 @@ func (m *maker) scan(n *Node, x *plan.Scan) {
 		if x.Reverse {
 			direction, spelled = "Backward", kind+" Backward"
 		}
-		m.on(n, spelled+" using "+format.QuoteIdent(x.Index.Name), x.Table, alias)
+		m.on(n, spelled+" using "+m.ident(x.Index.Name), x.Table, alias)
 		n.Fields[0].Value = kind
 		n.Fields = slices.Insert(n.Fields, 1, Property{Name: "Scan Direction", Value: direction}, Property{Name: "Index Name", Value: x.Index.Name})
 		if len(x.Conds) > 0 {

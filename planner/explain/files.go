@@ -4,15 +4,14 @@ import (
 	"strings"
 
 	"datapunk/planner/plan"
-	"datapunk/types/format"
 )
 
 // files is a node that reads files.
 func (m *maker) files(n *Node, x *plan.FileScan) {
 	name := x.Rows.Function
-	n.Type = "Function Scan on " + format.QuoteIdent(name)
+	n.Type = "Function Scan on " + m.ident(name)
 	if x.Alias != name {
-		n.Type += " " + format.QuoteIdent(x.Alias)
+		n.Type += " " + m.ident(x.Alias)
 	}
 	n.field("Node Type", "Function Scan")
 	n.field("Function Name", name)

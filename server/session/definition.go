@@ -17,6 +17,9 @@ import (
 	"datapunk/types/vector"
 )
 
+// ident spells a name for the client, as quote_all_identifiers says.
+func (s *Session) ident(name string) string { return s.format.Quoting().Ident(name) }
+
 // shown are the names of a snapshot as the session's search path shows them.
 type shown struct {
 	s        *Session
@@ -27,7 +30,7 @@ func (n shown) Relation(r *desc.Relation) string {
 	for _, schema := range n.s.searchPath(n.snapshot, true) {
 		if found := n.snapshot.RelationNamed(schema, r.Name); found != nil {
 			if found.OID == r.OID {
-				return format.QuoteIdent(r.Name)
+				return n.s.ident(r.Name)
 			}
 			break
 		}
@@ -45,21 +48,21 @@ func (n shown) Class(oid types.OID, name string) string {
 	if c, own := n.snapshot.Get(desc.ClassOpClass, oid).(*desc.OperatorClass); own {
 		return names{n.s}.shown("opclass", oid, c.Schema, c.Name)
 	}
-	return format.QuoteIdent(name)
+	return n.s.ident(name)
 }
 
 func (n shown) Function(f *function.Func) string {
 	if f.Schema == types.PgCatalog || (names{n.s}).visible(n.snapshot, f) {
-		return format.QuoteIdent(f.Name)
+		return n.s.ident(f.Name)
 	}
-	return format.QuoteIdent(n.snapshot.Schema(f.Schema).Name) + "." + format.QuoteIdent(f.Name)
+	return n.s.ident(n.snapshot.Schema(f.Schema).Name) + "." + n.s.ident(f.Name)
 }
 
 func (n shown) qualified(r *desc.Relation) string {
 	if schema := n.snapshot.Schema(r.Schema); schema != nil {
-		return format.QuoteIdent(schema.Name) + "." + format.QuoteIdent(r.Name)
+		return n.s.ident(schema.Name) + "." + n.s.ident(r.Name)
 	}
-	return format.QuoteIdent(r.Name)
+	return n.s.ident(r.Name)
 }
 
 // Schema is the name of a relation's schema, as EXPLAIN VERBOSE has it.
@@ -78,7 +81,7 @@ func (n shown) Type(t *types.Type, mod int32) string {
 	if elem := t.Elem; t.OID >= desc.FirstUser || t.Schema == system.InformationSchema || elem != nil && elem.Schema != types.PgCatalog {
 		return names{n.s}.typeName(t)
 	}
-	return format.ColumnTypeName(t, mod)
+	return n.s.format.Quoting().ColumnTypeName(t, mod)
 }
 func (n shown) Format() *format.Context { return &n.s.format }
 
@@ -86,7 +89,7 @@ func (n shown) Operator(oid types.OID) string {
 	if op := n.s.functions(n.snapshot).Operator(oid); op != nil && (names{n.s}).operatorVisible(n.snapshot, op) {
 		return op.Name
 	} else if op != nil {
-		return "OPERATOR(" + format.QuoteIdent(n.snapshot.Schema(op.Schema).Name) + "." + op.Name + ")"
+		return "OPERATOR(" + n.s.ident(n.snapshot.Schema(op.Schema).Name) + "." + op.Name + ")"
 	}
 	return "?"
 }
@@ -223,7 +226,7 @@ func (d definer) statistics(o *desc.StatisticsObject, whole bool) (string, error
 	r := d.snapshot.Relation(o.Relation)
 	var columns, kinds []string
 	for _, c := range o.Columns {
-		columns = append(columns, format.QuoteIdent(r.Columns[c-1].Name))
+		columns = append(columns, d.s.ident(r.Columns[c-1].Name))
 	}
 	d.pretty, d.flat = true, true // a single pair of parentheses
 	for i := range o.Exprs {
@@ -243,7 +246,7 @@ func (d definer) statistics(o *desc.StatisticsObject, whole bool) (string, error
 	for _, k := range strings.Trim(o.Kinds, "e") {
 		kinds = append(kinds, map[rune]string{'d': "ndistinct", 'f': "dependencies", 'm': "mcv"}[k])
 	}
-	name := format.QuoteIdent(d.snapshot.Schema(o.Schema).Name) + "." + format.QuoteIdent(o.Name)
+	name := d.s.ident(d.snapshot.Schema(o.Schema).Name) + "." + d.s.ident(o.Name)
 	if len(kinds) == 1 || len(kinds) == 2 {
 		name += " (" + strings.Join(kinds, ", ") + ")"
 	}
@@ -265,7 +268,7 @@ func (d definer) trigger(row []*vector.Vector) string {
 		}
 	}
 	on := relation(relid)
-	text := "CREATE CONSTRAINT TRIGGER " + format.QuoteIdent(row[name].String(0)) + " AFTER " + strings.Join(events, " OR ") + " ON "
+	text := "CREATE CONSTRAINT TRIGGER " + d.s.ident(row[name].String(0)) + " AFTER " + strings.Join(events, " OR ") + " ON "
 	if d.pretty {
 		text += d.Relation(on)
 	} else {
@@ -284,7 +287,7 @@ func (d definer) trigger(row []*vector.Vector) string {
 		text += "IMMEDIATE"
 	}
 	called := d.s.engine.Functions.Func(types.OID(vector.Of[int64](row[function])[row[function].Index(0)]))
-	return text + " FOR EACH ROW EXECUTE FUNCTION " + format.QuoteIdent(called.Name) + "()"
+	return text + " FOR EACH ROW EXECUTE FUNCTION " + d.s.ident(called.Name) + "()"
 }
 
 // definer prints definitions over one snapshot.
@@ -369,7 +372,7 @@ func (d definer) index(r *desc.Relation, column int) (string, error) {
 			text, _, err := d.indexKey(t, x.Keys[column-1])
 			return text, err
 		case column <= len(x.Keys)+len(x.Include):
-			return format.QuoteIdent(t.Columns[x.Include[column-len(x.Keys)-1]-1].Name), nil
+			return d.s.ident(t.Columns[x.Include[column-len(x.Keys)-1]-1].Name), nil
 		}
 		return "", nil
 	}
@@ -385,14 +388,14 @@ func (d definer) index(r *desc.Relation, column int) (string, error) {
 		on = "ONLY " + on // the partitions' parts are there by themselves
 	}
 	rest, err := d.indexRest(t, r, nil)
-	return "CREATE " + unique + "INDEX " + format.QuoteIdent(r.Name) + " ON " + on + rest, err
+	return "CREATE " + unique + "INDEX " + d.s.ident(r.Name) + " ON " + on + rest, err
 }
 
 // indexKey prints a key column and gives the collation that goes without saying.
 func (d definer) indexKey(t *desc.Relation, k desc.IndexKey) (string, types.OID, error) {
 	if k.Column > 0 {
 		c := &t.Columns[k.Column-1]
-		return format.QuoteIdent(c.Name), c.Collation, nil
+		return d.s.ident(c.Name), c.Collation, nil
 	}
 	e, err := d.expression(t, k.Expr)
 	if !e.call {
@@ -405,7 +408,7 @@ func (d definer) indexKey(t *desc.Relation, k desc.IndexKey) (string, types.OID,
 func (d definer) indexRest(t, r *desc.Relation, operators []types.OID) (string, error) {
 	x := r.Index
 	var b strings.Builder
-	b.WriteString(" USING " + x.Method + " (")
+	b.WriteString(" USING " + d.s.ident(x.Method) + " (")
 	for i, k := range x.Keys {
 		if i > 0 {
 			b.WriteString(", ")
@@ -419,7 +422,7 @@ func (d definer) indexRest(t, r *desc.Relation, operators []types.OID) (string, 
 			b.WriteString(" COLLATE " + d.Collation(k.Collation))
 		}
 		if k.OpClass != 0 && k.OpClassName != "" {
-			b.WriteString(" " + d.Class(k.OpClass, k.OpClassName) + classOptions(k.ClassOptions))
+			b.WriteString(" " + d.Class(k.OpClass, k.OpClassName) + d.classOptions(k.ClassOptions))
 		}
 		switch {
 		case k.Desc && !k.NullsFirst:
@@ -435,13 +438,13 @@ func (d definer) indexRest(t, r *desc.Relation, operators []types.OID) (string, 
 	}
 	b.WriteString(")")
 	if len(x.Include) > 0 {
-		b.WriteString(" INCLUDE (" + columnNames(t, x.Include) + ")")
+		b.WriteString(" INCLUDE (" + d.columnNames(t, x.Include) + ")")
 	}
 	if x.NullsEqual {
 		b.WriteString(" NULLS NOT DISTINCT")
 	}
 	if len(r.Options) > 0 {
-		b.WriteString(" WITH (" + options(r.Options) + ")")
+		b.WriteString(" WITH (" + d.options(r.Options) + ")")
 	}
 	if x.Predicate != "" {
 		e, err := d.expression(t, x.Predicate)
@@ -457,22 +460,22 @@ func (d definer) indexRest(t, r *desc.Relation, operators []types.OID) (string, 
 }
 
 // options prints reloptions within WITH (…).
-func options(list []string) string {
+func (d definer) options(list []string) string {
 	var parts []string
 	for _, o := range list {
 		name, value, _ := strings.Cut(o, "=")
-		if format.QuoteIdent(value) != value {
+		if d.s.ident(value) != value {
 			value = "'" + strings.ReplaceAll(value, "'", "''") + "'"
 		}
-		parts = append(parts, format.QuoteIdent(name)+"="+value)
+		parts = append(parts, d.s.ident(name)+"="+value)
 	}
 	return strings.Join(parts, ", ")
 }
 
-func columnNames(t *desc.Relation, numbers []int16) string {
+func (d definer) columnNames(t *desc.Relation, numbers []int16) string {
 	var list []string
 	for _, n := range numbers {
-		list = append(list, format.QuoteIdent(t.Columns[n-1].Name))
+		list = append(list, d.s.ident(t.Columns[n-1].Name))
 	}
 	return strings.Join(list, ", ")
 }
@@ -517,9 +520,9 @@ func (d definer) constraint(r *desc.Relation, oid types.OID) (string, bool, erro
 		if x.Index.NullsEqual {
 			out += "NULLS NOT DISTINCT "
 		}
-		out += "(" + columnNames(r, u.Columns) + ")"
+		out += "(" + d.columnNames(r, u.Columns) + ")"
 		if len(x.Index.Include) > 0 {
-			out += " INCLUDE (" + columnNames(r, x.Index.Include) + ")"
+			out += " INCLUDE (" + d.columnNames(r, x.Index.Include) + ")"
 		}
 		return out + deferral(u.Deferrable, u.Deferred), true, nil
 	}
@@ -548,7 +551,7 @@ func (d definer) foreignKey(r *desc.Relation, f *desc.ForeignKey) string {
 		return ""
 	}
 	var b strings.Builder
-	b.WriteString("FOREIGN KEY (" + columnNames(r, f.Columns) + ") REFERENCES " + d.Relation(target) + "(" + columnNames(target, f.Keys) + ")")
+	b.WriteString("FOREIGN KEY (" + d.columnNames(r, f.Columns) + ") REFERENCES " + d.Relation(target) + "(" + d.columnNames(target, f.Keys) + ")")
 	if f.Match == 'f' {
 		b.WriteString(" MATCH FULL")
 	}
@@ -560,7 +563,7 @@ func (d definer) foreignKey(r *desc.Relation, f *desc.ForeignKey) string {
 	action(" ON UPDATE ", f.OnUpdate)
 	action(" ON DELETE ", f.OnDelete)
 	if len(f.SetColumns) > 0 {
-		b.WriteString(" (" + columnNames(r, f.SetColumns) + ")")
+		b.WriteString(" (" + d.columnNames(r, f.SetColumns) + ")")
 	}
 	b.WriteString(deferral(f.Deferrable, f.Deferred))
 	if f.NotValid {
@@ -570,14 +573,9 @@ func (d definer) foreignKey(r *desc.Relation, f *desc.ForeignKey) string {
 }
 
 // classOptions prints the options of an operator class: (name='value').
-func classOptions(list []string) string {
+func (d definer) classOptions(list []string) string {
 	if len(list) == 0 {
 		return ""
 	}
-	var parts []string
-	for _, o := range list {
-		name, value, _ := strings.Cut(o, "=")
-		parts = append(parts, name+"='"+value+"'")
-	}
-	return " (" + strings.Join(parts, ", ") + ")"
+	return " (" + d.options(list) + ")"
 }

@@ -12,7 +12,6 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -82,13 +81,13 @@ func (o objects) find(class, object types.OID, sub int32) (*called, error) {
 	}
 	n := names(o)
 	plain := func(word, name string) *called {
-		return &called{Words: word + " " + name, Kind: word, Name: format.QuoteIdent(name), Identity: format.QuoteIdent(name), Names: []string{name}}
+		return &called{Words: word + " " + name, Kind: word, Name: o.s.ident(name), Identity: o.s.ident(name), Names: []string{name}}
 	}
 	inSchema := func(word, shown string, schema types.OID, name string) *called {
 		s := n.schemaOrTemp(schema)
 		own, _ := n.SchemaName(schema)
-		return &called{Words: word + " " + shown, Kind: word, Schema: format.QuoteIdent(own), Name: format.QuoteIdent(name),
-			Identity: format.QuoteIdent(s) + "." + format.QuoteIdent(name), Names: []string{s, name}}
+		return &called{Words: word + " " + shown, Kind: word, Schema: o.s.ident(own), Name: o.s.ident(name),
+			Identity: o.s.ident(s) + "." + o.s.ident(name), Names: []string{s, name}}
 	}
 	switch class {
 	case desc.ClassRelation:
@@ -104,7 +103,7 @@ func (o objects) find(class, object types.OID, sub int32) (*called, error) {
 			return nil, nil
 		}
 		column := rel.Columns[sub-1].Name
-		c.Words, c.Kind, c.Identity, c.Names = "column "+column+" of "+c.Words, c.Kind+" column", c.Identity+"."+format.QuoteIdent(column), append(c.Names, column)
+		c.Words, c.Kind, c.Identity, c.Names = "column "+column+" of "+c.Words, c.Kind+" column", c.Identity+"."+o.s.ident(column), append(c.Names, column)
 		return c, nil
 	case desc.ClassType:
 		if t := snapshot.Type(object); t != nil {
@@ -124,14 +123,14 @@ func (o objects) find(class, object types.OID, sub int32) (*called, error) {
 				args[i] = n.qualifiedType(t)
 			}
 			schema, own := n.schemaOrTemp(f.Schema), snapshot.Schema(f.Schema).Name
-			return &called{Words: "function " + n.functionName(snapshot, f), Kind: word, Schema: format.QuoteIdent(own),
-				Identity: format.QuoteIdent(own) + "." + format.QuoteIdent(f.Name) + "(" + strings.Join(args, ",") + ")", Names: []string{schema, f.Name}, Args: args}, nil
+			return &called{Words: "function " + n.functionName(snapshot, f), Kind: word, Schema: o.s.ident(own),
+				Identity: o.s.ident(own) + "." + o.s.ident(f.Name) + "(" + strings.Join(args, ",") + ")", Names: []string{schema, f.Name}, Args: args}, nil
 		}
 	case desc.ClassOperator:
 		if op := o.s.functions(snapshot).Operator(object); op != nil {
 			schema, args := snapshot.Schema(op.Schema).Name, []string{n.qualifiedType(op.Left), n.qualifiedType(op.Right)}
-			c := &called{Words: "operator " + n.operatorName(snapshot, op), Kind: "operator", Schema: format.QuoteIdent(schema),
-				Identity: format.QuoteIdent(schema) + "." + op.Name + "(" + strings.Join(args, ",") + ")", Names: []string{schema, op.Name}, Args: args}
+			c := &called{Words: "operator " + n.operatorName(snapshot, op), Kind: "operator", Schema: o.s.ident(schema),
+				Identity: o.s.ident(schema) + "." + op.Name + "(" + strings.Join(args, ",") + ")", Names: []string{schema, op.Name}, Args: args}
 			if op.Left == nil {
 				c.Args = args[1:]
 			}
@@ -158,13 +157,13 @@ func (o objects) find(class, object types.OID, sub int32) (*called, error) {
 			of, name := snapshot.Relation(p.Relation), snapshot.Get(desc.ClassPublication, p.Publication).(*desc.Publication).Name
 			schema := n.schemaOrTemp(of.Schema)
 			return &called{Words: "publication of table " + n.relationName(of) + " in publication " + name, Kind: "publication relation",
-				Identity: format.QuoteIdent(schema) + "." + format.QuoteIdent(of.Name) + " in publication " + format.QuoteIdent(name), Names: []string{schema, of.Name}, Args: []string{name}}, nil
+				Identity: o.s.ident(schema) + "." + o.s.ident(of.Name) + " in publication " + o.s.ident(name), Names: []string{schema, of.Name}, Args: []string{name}}, nil
 		}
 	case desc.ClassPublicationSchema:
 		if p, ok := snapshot.Get(class, object).(*desc.PublicationSchema); ok {
 			schema, name := snapshot.Schema(p.Schema).Name, snapshot.Get(desc.ClassPublication, p.Publication).(*desc.Publication).Name
 			return &called{Words: "publication of schema " + schema + " in publication " + name, Kind: "publication namespace",
-				Identity: format.QuoteIdent(schema) + " in publication " + format.QuoteIdent(name), Names: []string{schema}, Args: []string{name}}, nil
+				Identity: o.s.ident(schema) + " in publication " + o.s.ident(name), Names: []string{schema}, Args: []string{name}}, nil
 		}
 	case desc.ClassUserMapping:
 		if m, ok := snapshot.Get(class, object).(*desc.UserMapping); ok {
@@ -173,7 +172,7 @@ func (o objects) find(class, object types.OID, sub int32) (*called, error) {
 				role = r.Name
 			}
 			text := " for " + role + " on server " + server
-			return &called{Words: "user mapping" + text, Kind: "user mapping", Identity: strings.TrimPrefix(text, " for "), Names: []string{role}, Args: []string{server}}, nil
+			return &called{Words: "user mapping" + text, Kind: "user mapping", Identity: o.s.ident(role) + " on server " + server, Names: []string{role}, Args: []string{server}}, nil
 		}
 	case desc.ClassEventTrigger, desc.ClassPublication, desc.ClassSubscription, desc.ClassForeignWrapper, desc.ClassForeignServer:
 		if e, ok := snapshot.Get(class, object).(desc.PlainObject); ok {
@@ -193,7 +192,7 @@ func (o objects) find(class, object types.OID, sub int32) (*called, error) {
 		}
 		if row := n.row(snapshot, class, object); row != nil {
 			name := row[1].String(0)
-			return inSchema("collation", format.QuoteIdent(name), types.PgCatalog, name), nil
+			return inSchema("collation", o.s.ident(name), types.PgCatalog, name), nil
 		}
 	case desc.ClassConstraint, desc.ClassAttrdef, desc.ClassRewrite, desc.ClassPolicy, classTrigger:
 		return o.part(snapshot, class, object), nil
@@ -249,11 +248,11 @@ func (n names) qualifiedType(t *types.Type) string {
 	if t.IsArray() {
 		elem = t.Elem
 	}
-	if name := format.TypeName(t, -1); elem.Schema == types.PgCatalog && format.TypeName(elem, -1) == format.QuoteIdent(elem.Name) {
-		return "pg_catalog." + name
+	if name := n.s.format.Quoting().TypeName(t, -1); elem.Schema == types.PgCatalog && n.s.format.Quoting().TypeName(elem, -1) == n.s.ident(elem.Name) {
+		return n.s.ident("pg_catalog") + "." + name
 	}
 	if schema := n.schemaOrTemp(elem.Schema); schema != "" && elem.Schema != types.PgCatalog {
-		return format.QuoteIdent(schema) + "." + format.TypeName(t, -1)
+		return n.s.ident(schema) + "." + n.s.format.Quoting().TypeName(t, -1)
 	}
 	return n.typeName(t)
 }
@@ -276,26 +275,26 @@ func (o objects) part(snapshot catalog.Snapshot, class, object types.OID) *calle
 		}
 		name, domain := row[1].String(0), n.qualifiedType(snapshot.Type(d.OID))
 		schema, _ := n.SchemaName(d.Schema)
-		return &called{Words: "constraint " + name, Kind: "domain constraint", Schema: format.QuoteIdent(schema),
-			Identity: format.QuoteIdent(name) + " on " + domain, Names: []string{domain}, Args: []string{name}}
+		return &called{Words: "constraint " + name, Kind: "domain constraint", Schema: o.s.ident(schema),
+			Identity: o.s.ident(name) + " on " + domain, Names: []string{domain}, Args: []string{name}}
 	}
 	schema, _ := n.SchemaName(rel.Schema)
 	of := kindWords[rel.Kind] + " " + n.relationName(rel)
-	full := format.QuoteIdent(schema) + "." + format.QuoteIdent(rel.Name)
+	full := o.s.ident(schema) + "." + o.s.ident(rel.Name)
 	switch class {
 	case desc.ClassConstraint:
 		name := row[1].String(0)
-		return &called{Words: "constraint " + name + " on " + of, Kind: "table constraint", Schema: format.QuoteIdent(schema),
-			Identity: format.QuoteIdent(name) + " on " + full, Names: []string{schema, rel.Name, name}}
+		return &called{Words: "constraint " + name + " on " + of, Kind: "table constraint", Schema: o.s.ident(schema),
+			Identity: o.s.ident(name) + " on " + full, Names: []string{schema, rel.Name, name}}
 	case desc.ClassRewrite, desc.ClassPolicy:
 		name, word := row[1].String(0), classWords[class]
-		return &called{Words: word + " " + name + " on " + of, Kind: word, Identity: format.QuoteIdent(name) + " on " + full, Names: []string{schema, rel.Name, name}}
+		return &called{Words: word + " " + name + " on " + of, Kind: word, Identity: o.s.ident(name) + " on " + full, Names: []string{schema, rel.Name, name}}
 	case classTrigger:
 		name := row[3].String(0)
-		return &called{Words: "trigger " + name + " on " + of, Kind: "trigger", Identity: format.QuoteIdent(name) + " on " + full, Names: []string{schema, rel.Name, name}}
+		return &called{Words: "trigger " + name + " on " + of, Kind: "trigger", Identity: o.s.ident(name) + " on " + full, Names: []string{schema, rel.Name, name}}
 	}
 	column := rel.Columns[vector.Of[int16](row[2])[0]-1].Name
-	return &called{Words: "default value for column " + column + " of " + of, Kind: "default value", Identity: "for " + full + "." + format.QuoteIdent(column),
+	return &called{Words: "default value for column " + column + " of " + of, Kind: "default value", Identity: "for " + full + "." + o.s.ident(column),
 		Names: []string{schema, rel.Name, column}}
 }
 
@@ -308,14 +307,14 @@ func (o objects) catalogued(snapshot catalog.Snapshot, class, object types.OID) 
 			return nil, nil
 		}
 		name := row[1].String(0)
-		c := &called{Words: k.Word + " " + name, Kind: k.Word, Name: format.QuoteIdent(name), Identity: format.QuoteIdent(name), Names: []string{name}}
+		c := &called{Words: k.Word + " " + name, Kind: k.Word, Name: o.s.ident(name), Identity: o.s.ident(name), Names: []string{name}}
 		if k.InSchema {
 			schema := types.OID(vector.Of[int64](row[2])[row[2].Index(0)])
 			in, own := n.schemaOrTemp(schema), ""
 			if own, _ = n.SchemaName(schema); k.Visible != "" {
 				c.Words = k.Word + " " + n.shown(k.Visible, object, schema, name)
 			}
-			c.Schema, c.Identity, c.Names = format.QuoteIdent(own), format.QuoteIdent(in)+"."+c.Identity, []string{in, name}
+			c.Schema, c.Identity, c.Names = o.s.ident(own), o.s.ident(in)+"."+c.Identity, []string{in, name}
 		}
 		return c, nil
 	}
@@ -335,9 +334,13 @@ func (o objects) catalogued(snapshot catalog.Snapshot, class, object types.OID) 
 		}
 		in, _ := n.SchemaName(schema)
 		visible := map[types.OID]string{desc.ClassOpClass: "opclass", desc.ClassOpFamily: "opfamily"}[class]
+		using := am // PostgreSQL quotes it for a class alone
+		if class == desc.ClassOpClass {
+			using = o.s.ident(am)
+		}
 		return &called{Words: fmt.Sprintf("%s %s for access method %s", classWords[class], n.shown(visible, object, schema, name), am), Kind: classWords[class],
-			Schema: format.QuoteIdent(in), Name: format.QuoteIdent(name),
-			Identity: format.QuoteIdent(in) + "." + format.QuoteIdent(name) + " USING " + am, Names: []string{am, in, name}}, nil
+			Schema: o.s.ident(in), Name: o.s.ident(name),
+			Identity: o.s.ident(in) + "." + o.s.ident(name) + " USING " + using, Names: []string{am, in, name}}, nil
 	case system.ClassAmop, system.ClassAmproc: // members of families: family, left and right type, number, …, operator or function
 		family, err := o.find(desc.ClassOpFamily, number(1), 0)
 		of, at := desc.ClassProc, 5

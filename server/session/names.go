@@ -12,7 +12,6 @@ import (
 	"datapunk/kv"
 	"datapunk/sql/bind"
 	"datapunk/types"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -343,7 +342,7 @@ func (n names) SerialSequence(table, column string) (string, bool, error) {
 	for _, d := range snapshot.Dependents(desc.ID{Class: desc.ClassRelation, OID: rel.OID, Sub: number}) {
 		if seq := snapshot.Relation(d.OID); d.Class == desc.ClassRelation && seq != nil && seq.Sequence != nil && seq.Owned != nil && *seq.Owned == (desc.ID{Class: desc.ClassRelation, OID: rel.OID, Sub: number}) {
 			schema, _ := n.SchemaName(seq.Schema)
-			return format.QuoteIdent(schema) + "." + format.QuoteIdent(seq.Name), true, nil
+			return n.s.ident(schema) + "." + n.s.ident(seq.Name), true, nil
 		}
 	}
 	return "", false, nil

@@ -17,7 +17,6 @@ import (
 	"datapunk/sql/parser"
 	"datapunk/sql/proof"
 	"datapunk/types"
-	"datapunk/types/format"
 )
 
 // boundText prints FOR VALUES … of a partition.
@@ -49,7 +48,7 @@ func (d definer) partitionKey(r *desc.Relation) (string, error) {
 		text, usual := "", types.OID(0)
 		if k.Column != 0 {
 			c := &r.Columns[k.Column-1]
-			text, usual = format.QuoteIdent(c.Name), c.Collation
+			text, usual = d.s.ident(c.Name), c.Collation
 		} else {
 			e, err := d.expression(r, k.Expr)
 			if err != nil {
@@ -191,7 +190,7 @@ func (d definer) boundConds(parent, r *desc.Relation) ([]string, error) {
 	for i := range parent.Partition.Keys {
 		k := &parent.Partition.Keys[i]
 		if k.Column != 0 {
-			plain = append(plain, format.QuoteIdent(parent.Columns[k.Column-1].Name))
+			plain = append(plain, d.s.ident(parent.Columns[k.Column-1].Name))
 		} else {
 			e, err := d.expression(parent, k.Expr)
 			if err != nil {
@@ -201,7 +200,7 @@ func (d definer) boundConds(parent, r *desc.Relation) ([]string, error) {
 		}
 		key := boundKey{plain[i], plain[i]}
 		if types.OID(k.Type) == types.Varchar.OID {
-			key.compared = "(" + key.text + ")::text"
+			key.compared = "(" + key.text + ")::" + d.Type(types.Text, -1)
 		}
 		keys = append(keys, key)
 	}
@@ -220,7 +219,7 @@ func (d definer) boundConds(parent, r *desc.Relation) ([]string, error) {
 	b := r.Bound
 	switch {
 	case b.Modulus > 0:
-		return []string{"satisfies_hash_partition('" + strconv.Itoa(int(parent.OID)) + "'::oid, " + strconv.Itoa(int(b.Modulus)) + ", " + strconv.Itoa(int(b.Remainder)) + ", " + strings.Join(plain, ", ") + ")"}, nil
+		return []string{d.s.ident("satisfies_hash_partition") + "('" + strconv.Itoa(int(parent.OID)) + "'::" + d.s.ident("oid") + ", " + strconv.Itoa(int(b.Modulus)) + ", " + strconv.Itoa(int(b.Remainder)) + ", " + strings.Join(plain, ", ") + ")"}, nil
 	case b.Default:
 		return d.otherwise(parent, keys, value)
 	case b.From != nil:

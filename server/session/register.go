@@ -14,7 +14,6 @@ import (
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/collate"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -423,16 +422,16 @@ func (n names) RegOut(class string, oid types.OID) (string, bool) {
 		}
 	case "regnamespace":
 		name, ok := n.SchemaName(oid)
-		return format.QuoteIdent(name), ok
+		return n.s.ident(name), ok
 	case "regrole":
 		name, ok := n.RoleName(oid)
-		return format.QuoteIdent(name), ok
+		return n.s.ident(name), ok
 	case "regproc":
 		if f := n.s.functions(snapshot).Func(oid); f != nil {
 			if list := n.functions(snapshot, 0, f.Name); len(list) != 1 || list[0] != f {
-				return format.QuoteIdent(snapshot.Schema(f.Schema).Name) + "." + format.QuoteIdent(f.Name), true
+				return n.s.ident(snapshot.Schema(f.Schema).Name) + "." + n.s.ident(f.Name), true
 			}
-			return format.QuoteIdent(f.Name), true
+			return n.s.ident(f.Name), true
 		}
 	case "regprocedure":
 		if f := n.s.functions(snapshot).Func(oid); f != nil {
@@ -441,7 +440,7 @@ func (n names) RegOut(class string, oid types.OID) (string, bool) {
 	case "regoper":
 		if o := n.s.functions(snapshot).Operator(oid); o != nil {
 			if len(n.operators(snapshot, 0, o.Name)) != 1 || !n.operatorVisible(snapshot, o) {
-				return format.QuoteIdent(snapshot.Schema(o.Schema).Name) + "." + o.Name, true
+				return n.s.ident(snapshot.Schema(o.Schema).Name) + "." + o.Name, true
 			}
 			return o.Name, true
 		}
@@ -454,7 +453,7 @@ func (n names) RegOut(class string, oid types.OID) (string, bool) {
 			return n.shown("collation", oid, c.Schema, c.Name), true
 		}
 		if name := collate.Name(uint32(oid)); name != "" {
-			return format.QuoteIdent(name), true
+			return n.s.ident(name), true
 		}
 	case "regconfig", "regdictionary":
 		if row := n.row(snapshot, searchObjects[class].table, oid); row != nil {
@@ -472,10 +471,10 @@ func (n names) relationName(rel *desc.Relation) string {
 // shown is an object's name, with its schema unless it is found without; class is one of Visible.
 func (n names) shown(class string, object, schema types.OID, name string) string {
 	if visible, _ := n.Visible(class, object); visible {
-		return format.QuoteIdent(name)
+		return n.s.ident(name)
 	}
 	in, _ := n.SchemaName(schema)
-	return format.QuoteIdent(in) + "." + format.QuoteIdent(name)
+	return n.s.ident(in) + "." + n.s.ident(name)
 }
 
 // typeName is a type's name, with its schema unless it is found without.
@@ -485,10 +484,10 @@ func (n names) typeName(t *types.Type) string {
 		elem = t.Elem
 	}
 	if visible, _ := n.Visible("type", elem.OID); visible || elem.Schema == types.PgCatalog {
-		return format.TypeName(t, -1)
+		return n.s.format.Quoting().TypeName(t, -1)
 	}
 	schema, _ := n.SchemaName(elem.Schema)
-	return format.QuoteIdent(schema) + "." + format.TypeName(t, -1)
+	return n.s.ident(schema) + "." + n.s.format.Quoting().TypeName(t, -1)
 }
 
 func (n names) operand(t *types.Type) string {
@@ -505,9 +504,9 @@ func (n names) functionName(snapshot catalog.Snapshot, f *function.Func) string 
 	for i, t := range f.Args {
 		args[i] = n.typeName(t)
 	}
-	text := format.QuoteIdent(f.Name) + "(" + strings.Join(args, ",") + ")"
+	text := n.s.ident(f.Name) + "(" + strings.Join(args, ",") + ")"
 	if f.OID >= desc.FirstUser && !n.visible(snapshot, f) {
-		return format.QuoteIdent(snapshot.Schema(f.Schema).Name) + "." + text
+		return n.s.ident(snapshot.Schema(f.Schema).Name) + "." + text
 	}
 	return text
 }
@@ -552,7 +551,7 @@ func (n names) operatorVisible(snapshot catalog.Snapshot, op *function.Operator)
 func (n names) operatorName(snapshot catalog.Snapshot, o *function.Operator) string {
 	text := o.Name + "(" + n.operand(o.Left) + "," + n.operand(o.Right) + ")"
 	if !n.operatorVisible(snapshot, o) {
-		return format.QuoteIdent(snapshot.Schema(o.Schema).Name) + "." + text
+		return n.s.ident(snapshot.Schema(o.Schema).Name) + "." + text
 	}
 	return text
 }

@@ -11,7 +11,6 @@ import (
 	"datapunk/planner/hint"
 	"datapunk/sql/deparse"
 	"datapunk/sql/logical"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -89,7 +88,7 @@ func (d definer) rule(r *desc.Relation, x *desc.Rule, name string) (string, erro
 		return "", err
 	}
 	var out strings.Builder
-	out.WriteString("CREATE RULE " + format.QuoteIdent(x.Name) + " AS\n    ON " + map[byte]string{'2': "UPDATE", '3': "INSERT", '4': "DELETE"}[x.Event] + " TO " + name)
+	out.WriteString("CREATE RULE " + d.s.ident(x.Name) + " AS\n    ON " + map[byte]string{'2': "UPDATE", '3': "INSERT", '4': "DELETE"}[x.Event] + " TO " + name)
 	if cond != nil {
 		text, err := deparse.ShowRuleCondition(cond, actions, rows, d.shown, d.pretty)
 		if err != nil {
@@ -113,7 +112,7 @@ func (d definer) rule(r *desc.Relation, x *desc.Rule, name string) (string, erro
 			line := strings.TrimRight(out.String(), " ")
 			out.Reset()
 			out.WriteString(line)
-			if text = "\n NOTIFY " + format.QuoteIdent(n.Channel); n.Payload != "" {
+			if text = "\n NOTIFY " + d.s.ident(n.Channel); n.Payload != "" {
 				text += ", " + deparse.Literal(n.Payload)
 			}
 		} else if text, err = deparse.ShowAction(q, rows, d.shown, d.pretty); err != nil {

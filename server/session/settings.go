@@ -272,7 +272,10 @@ func (s *Session) value(d *setting.Setting, value string) (string, error) {
 			return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"default_text_search_config\": \"%s\"", value)
 		}
 		found, _, err := objects{s}.Identify(desc.ClassTSConfig, config, 0)
-		return found.Identity, err
+		if err != nil || len(found.Names) < 2 {
+			return "", err
+		}
+		return format.QuoteIdent(found.Names[0]) + "." + format.QuoteIdent(found.Names[1]), nil // roles and databases may keep it
 	case "default_tablespace":
 		if value != "" && !s.hasTablespace(value) {
 			return "", invalidValue(d, value).WithDetail("Tablespace \"%s\" does not exist.", value)
@@ -500,6 +503,8 @@ func (s *Session) apply(d *setting.Setting) {
 		}
 	case "array_nulls":
 		s.format.NoArrayNulls = !knob.ArrayNulls.In(s)
+	case "quote_all_identifiers":
+		s.format.QuoteAll = knob.QuoteAllIdentifiers.In(s)
 	case "xmloption":
 		s.format.XMLDocument = knob.Xmloption.In(s) == "document"
 	case "xmlbinary":

@@ -18,7 +18,6 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/sql/routine"
 	"datapunk/types"
-	"datapunk/types/format"
 	"datapunk/types/record"
 	"datapunk/types/vector"
 )
@@ -31,7 +30,7 @@ func (d definer) userTrigger(t *desc.TriggerDef) (string, error) {
 	if t.Constraint != 0 {
 		b.WriteString("CONSTRAINT ")
 	}
-	b.WriteString("TRIGGER " + format.QuoteIdent(t.Name) + " ")
+	b.WriteString("TRIGGER " + d.s.ident(t.Name) + " ")
 	switch {
 	case t.Type&desc.Before != 0:
 		b.WriteString("BEFORE")
@@ -50,7 +49,7 @@ func (d definer) userTrigger(t *desc.TriggerDef) (string, error) {
 		}
 		b.WriteString(word + e.name)
 		if word = " OR "; e.on == desc.OnUpdate && len(t.Columns) > 0 {
-			b.WriteString(" OF " + columnNames(r, t.Columns))
+			b.WriteString(" OF " + d.columnNames(r, t.Columns))
 		}
 	}
 	b.WriteString(" ON ")
@@ -76,10 +75,10 @@ func (d definer) userTrigger(t *desc.TriggerDef) (string, error) {
 	if t.OldTable != "" || t.NewTable != "" {
 		b.WriteString(" REFERENCING")
 		if t.OldTable != "" {
-			b.WriteString(" OLD TABLE AS " + format.QuoteIdent(t.OldTable))
+			b.WriteString(" OLD TABLE AS " + d.s.ident(t.OldTable))
 		}
 		if t.NewTable != "" {
-			b.WriteString(" NEW TABLE AS " + format.QuoteIdent(t.NewTable))
+			b.WriteString(" NEW TABLE AS " + d.s.ident(t.NewTable))
 		}
 	}
 	if t.Type&desc.ForRow != 0 {
@@ -114,10 +113,10 @@ func (d definer) condition(r *desc.Relation, t *desc.TriggerDef) (string, error)
 	}
 	columns, bare := map[expr.ColumnID]string{}, map[expr.ColumnID]string{}
 	for i := range cols {
-		name := format.QuoteIdent(cols[i].Name)
-		bare[cols[i].ID], columns[cols[i].ID] = cols[i].Name, "new."+name
+		name := d.s.ident(cols[i].Name)
+		bare[cols[i].ID], columns[cols[i].ID] = cols[i].Name, d.s.ident("new")+"."+name
 		if cols[i].Number > desc.OldColumn {
-			columns[cols[i].ID] = "old." + name
+			columns[cols[i].ID] = d.s.ident("old") + "." + name
 		}
 	}
 	return deparse.ShowRows(wholeRows(e, r), columns, bare, d.shown, d.pretty)

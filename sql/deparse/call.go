@@ -97,7 +97,7 @@ func (p *printer) byName(n *expr.Call) {
 			p.write("VARIADIC ")
 		}
 		if i >= n.Named.Positional {
-			p.write(format.QuoteIdent(n.Func.ArgNames[n.Func.Input(place)]), " => ")
+			p.write(p.ident(n.Func.ArgNames[n.Func.Input(place)]), " => ")
 		}
 		p.expr(n.Args[place], true)
 	}

@@ -7,7 +7,6 @@ import (
 	"datapunk/catalog/token"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
-	"datapunk/types/format"
 )
 
 // RuleRows are the columns of OLD and NEW, which the conditions and statements of a rule name.
@@ -25,7 +24,7 @@ func (r *RuleRows) printer(names Names, pretty bool) *printer {
 		p.noteSource(r.Relation, cols)
 		for _, c := range cols {
 			p.bareNames[c.ID] = p.targetColumn(r.Relation, c)
-			p.columns[c.ID] = name + "." + format.QuoteIdent(p.bareNames[c.ID])
+			p.columns[c.ID] = p.ident(name) + "." + p.ident(p.bareNames[c.ID])
 		}
 	}
 	return p
@@ -166,7 +165,7 @@ func (p *printer) nameTarget(q *logical.Query) {
 	for _, list := range [][]logical.Col{t.Cols, q.Change.NewRow} {
 		for _, c := range list {
 			p.bareNames[c.ID] = p.targetColumn(t.Relation, c)
-			p.columns[c.ID] = format.QuoteIdent(alias) + "." + format.QuoteIdent(p.bareNames[c.ID])
+			p.columns[c.ID] = p.ident(alias) + "." + p.ident(p.bareNames[c.ID])
 		}
 	}
 }
@@ -178,19 +177,19 @@ func (p *printer) changed(t *logical.TableRef) {
 		p.write("ONLY ")
 	}
 	if p.stored() {
-		p.write(token.Relation.Text(t.Relation.OID), " AS ", format.QuoteIdent(p.alias[t]), " ")
+		p.write(token.Relation.Text(t.Relation.OID), " AS ", p.ident(p.alias[t]), " ")
 		return
 	}
 	p.write(p.names.Relation(t.Relation), " ")
 	if t.Aliased || p.alias[t] != t.Relation.Name {
-		p.write("AS ", format.QuoteIdent(p.alias[t]), " ")
+		p.write("AS ", p.ident(p.alias[t]), " ")
 	}
 }
 
 // changedColumn is the name of a column that gets a value.
 func (p *printer) changedColumn(t *logical.TableRef, n int16) string {
 	p.need(desc.ID{Class: desc.ClassRelation, OID: t.Relation.OID, Sub: n})
-	return format.QuoteIdent(p.targetColumn(t.Relation, logical.Col{Number: n}))
+	return p.ident(p.targetColumn(t.Relation, logical.Col{Number: n}))
 }
 
 // changedPart is what of a column gets a value.
@@ -296,7 +295,7 @@ func (p *printer) conflict(change *logical.Change) {
 	p.write(" ON CONFLICT")
 	switch {
 	case c.Constraint != "":
-		p.write(" ON CONSTRAINT ", format.QuoteIdent(c.Constraint))
+		p.write(" ON CONSTRAINT ", p.ident(c.Constraint))
 		for _, u := range change.Table.Relation.Uniques {
 			if u.Name == c.Constraint {
 				p.need(desc.ID{Class: desc.ClassConstraint, OID: u.OID})
@@ -305,7 +304,7 @@ func (p *printer) conflict(change *logical.Change) {
 	case len(c.Keys) > 0:
 		named := maps.Clone(p.columns)
 		for _, col := range change.Table.Cols {
-			p.columns[col.ID] = format.QuoteIdent(p.bareNames[col.ID])
+			p.columns[col.ID] = p.ident(p.bareNames[col.ID])
 		}
 		p.write("(")
 		for i, k := range c.Keys {
@@ -326,7 +325,7 @@ func (p *printer) conflict(change *logical.Change) {
 				p.write(" COLLATE ", p.collation(k.Collation))
 			}
 			if k.Class != "" {
-				p.write(" ", format.QuoteIdent(k.Class))
+				p.write(" ", p.ident(k.Class))
 			}
 		}
 		p.write(")")
@@ -343,7 +342,7 @@ func (p *printer) conflict(change *logical.Change) {
 	p.write(" DO UPDATE SET ")
 	for _, col := range c.Excluded.Cols {
 		p.bareNames[col.ID] = p.targetColumn(c.Excluded.Relation, col)
-		p.columns[col.ID] = "excluded." + format.QuoteIdent(p.bareNames[col.ID])
+		p.columns[col.ID] = p.ident("excluded") + "." + p.ident(p.bareNames[col.ID])
 	}
 	p.set(change.Table, c.Set)
 	if c.Where != nil {

@@ -99,7 +99,7 @@ func ShowPolicy(e expr.Expr, t *logical.TableRef, names Names, pretty bool) (str
 	own := map[expr.ColumnID]string{}
 	for _, c := range t.Cols {
 		name := p.targetColumn(t.Relation, c)
-		own[c.ID], p.bareNames[c.ID], p.columns[c.ID] = name, name, format.QuoteIdent(t.Alias)+"."+format.QuoteIdent(name)
+		own[c.ID], p.bareNames[c.ID], p.columns[c.ID] = name, name, p.ident(t.Alias)+"."+p.ident(name)
 	}
 	p.named = func(id expr.ColumnID) string { return own[id] }
 	p.expr(e, false)
@@ -203,6 +203,14 @@ func newPrinter(names Names, pretty bool) *printer {
 }
 
 func (p *printer) stored() bool { return p.names == nil }
+
+// ident spells a name. The stored form is the same under all settings.
+func (p *printer) ident(name string) string {
+	if p.stored() {
+		return format.QuoteIdent(name)
+	}
+	return p.names.Format().Quoting().Ident(name)
+}
 
 func (p *printer) write(parts ...string) {
 	for _, s := range parts {

@@ -49,9 +49,9 @@ func (p *printer) parameter(n int) {
 	}
 	name := p.parameters.Names[n-1]
 	if p.beside {
-		p.write(format.QuoteIdent(p.parameters.Function), ".")
+		p.write(p.ident(p.parameters.Function), ".")
 	}
-	p.write(format.QuoteIdent(name))
+	p.write(p.ident(name))
 }
 
 // open and close write the parentheses that only the pretty form leaves out.
@@ -281,7 +281,7 @@ func (p *printer) column(n *expr.Column) {
 			p.write(name)
 			return
 		} else if name != "" {
-			p.write(format.QuoteIdent(name))
+			p.write(p.ident(name))
 			return
 		}
 	}
@@ -289,9 +289,9 @@ func (p *printer) column(n *expr.Column) {
 	case p.free:
 		p.write(token.Column.Text(types.OID(n.ID)))
 	case p.subplan != nil:
-		p.write(format.QuoteIdent(n.Name))
+		p.write(p.ident(n.Name))
 	case p.loose:
-		p.write("outer.", format.QuoteIdent(n.Name))
+		p.write("outer.", p.ident(n.Name))
 	default:
 		p.fail("column %s", n.Name)
 	}
@@ -462,7 +462,7 @@ func (p *printer) row(n *expr.Row) {
 		return
 	}
 	if p.ownRow(n) {
-		p.write(format.QuoteIdent(n.T.Name), ".*")
+		p.write(p.ident(n.T.Name), ".*")
 		return
 	}
 	p.write("ROW(")
@@ -476,7 +476,7 @@ func (p *printer) row(n *expr.Row) {
 // shadowed tells an alias that, written alone, would be taken for a column.
 func (p *printer) shadowed(alias string) bool {
 	for _, name := range p.bareNames {
-		if format.QuoteIdent(name) == alias {
+		if p.ident(name) == alias {
 			return true
 		}
 	}
@@ -503,7 +503,7 @@ func (p *printer) whole(n *expr.Row) string {
 	}
 	for _, f := range n.Fields {
 		if c, ok := f.(*expr.Column); ok {
-			if alias, ok := strings.CutSuffix(p.columns[c.ID], "."+format.QuoteIdent(p.bareNames[c.ID])); ok {
+			if alias, ok := strings.CutSuffix(p.columns[c.ID], "."+p.ident(p.bareNames[c.ID])); ok {
 				return alias
 			}
 		}
@@ -520,7 +520,7 @@ func (p *printer) field(n *expr.Field) {
 	}
 	p.write(open)
 	p.expr(n.Arg, true)
-	name := format.QuoteIdent(n.Name)
+	name := p.ident(n.Name)
 	if t := n.Arg.Type().Root(); p.stored() && t.Kind == types.Composite {
 		name = p.fieldName(t, n.Index)
 	}
@@ -531,7 +531,7 @@ func (p *printer) fieldName(t *types.Type, i int) string {
 	if p.stored() {
 		return token.AttributeText(t.Rel, t.Fields[i].Number)
 	}
-	return format.QuoteIdent(t.Fields[i].Name)
+	return p.ident(t.Fields[i].Name)
 }
 
 // operator prints an operator between its operands.
@@ -620,7 +620,7 @@ func (p *printer) window(n *expr.Window) {
 	p.write(" OVER ")
 	spec := p.windows[n.Spec]
 	if spec.Name != "" {
-		p.write(format.QuoteIdent(spec.Name))
+		p.write(p.ident(spec.Name))
 		return
 	}
 	p.windowSpec(spec)
@@ -630,7 +630,7 @@ func (p *printer) windowSpec(w logical.WindowSpec) {
 	p.write("(")
 	space := ""
 	if w.Ref != "" {
-		p.write(format.QuoteIdent(w.Ref))
+		p.write(p.ident(w.Ref))
 		space = " "
 	}
 	if len(w.Partition) > 0 && w.Ref == "" {

@@ -6,18 +6,17 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
-	"datapunk/types/format"
 )
 
 // fileRows prints a call that reads files.
 func (p *printer) fileRows(n *expr.FileRows) {
-	p.write(format.QuoteIdent(n.Function), "(")
+	p.write(p.ident(n.Function), "(")
 	for i, a := range n.Args {
 		if i > 0 {
 			p.write(", ")
 		}
 		if k := i - (len(n.Args) - len(n.Options)); k >= 0 {
-			p.write(format.QuoteIdent(n.Options[k]), " => ")
+			p.write(p.ident(n.Options[k]), " => ")
 		}
 		p.expr(a, true)
 	}

@@ -9,7 +9,6 @@ import (
 	"datapunk/catalog/token"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
-	"datapunk/types/format"
 )
 
 // nameFrom gives every FROM item of a query an alias that no query around uses, and
@@ -88,14 +87,14 @@ func (p *printer) nameJoin(n *logical.Join) {
 	if p.stored() {
 		p.joins++
 		p.usingAlias[n] = token.UsingAlias(p.joins, p.usingOperators(n), n.UsingAlias)
-		of = format.QuoteIdent(p.usingAlias[n]) + "."
+		of = p.ident(p.usingAlias[n]) + "."
 	}
 	for i, m := range n.Merged {
 		if _, plain := m.Expr.(*expr.Column); plain {
 			continue
 		}
-		if p.merged[m.Expr], p.bareMerged[m.Expr] = of+format.QuoteIdent(n.Using[i]), n.Using[i]; !p.stored() && n.Alias != "" {
-			p.merged[m.Expr] = format.QuoteIdent(p.alias[n]) + "." + format.QuoteIdent(n.Cols[i].Name)
+		if p.merged[m.Expr], p.bareMerged[m.Expr] = of+p.ident(n.Using[i]), n.Using[i]; !p.stored() && n.Alias != "" {
+			p.merged[m.Expr] = p.ident(p.alias[n]) + "." + p.ident(n.Cols[i].Name)
 		}
 	}
 }
@@ -138,12 +137,12 @@ func (p *printer) nameCols(f logical.FromItem, alias string, cols []logical.Col)
 	}
 	for i, c := range cols {
 		p.bareNames[c.ID] = c.Name
-		p.columns[c.ID] = format.QuoteIdent(c.Name)
+		p.columns[c.ID] = p.ident(c.Name)
 		if p.stored() && named[c.Name] > 1 && alias != "" {
 			p.columns[c.ID] = quoted(token.Twin(i))
 		}
 		if alias != "" {
-			p.columns[c.ID] = format.QuoteIdent(alias) + "." + p.columns[c.ID]
+			p.columns[c.ID] = p.ident(alias) + "." + p.columns[c.ID]
 		}
 	}
 }
@@ -183,7 +182,7 @@ func (p *printer) nameList(list []string) {
 		if i > 0 {
 			p.write(", ")
 		}
-		p.write(format.QuoteIdent(name))
+		p.write(p.ident(name))
 	}
 	p.write(")")
 }
@@ -198,7 +197,7 @@ func (p *printer) itemNames(f logical.FromItem, cols []logical.Col) {
 }
 
 func (p *printer) fromItem(f logical.FromItem) {
-	alias := format.QuoteIdent(p.alias[f])
+	alias := p.ident(p.alias[f])
 	switch n := f.(type) {
 	case *logical.TableRef:
 		if n.Only {
@@ -206,7 +205,7 @@ func (p *printer) fromItem(f logical.FromItem) {
 		}
 		p.relation(f, n.Relation, n.Cols, n.Aliased)
 		if t := n.Sample; t != nil {
-			method := map[bool]string{true: "system", false: "bernoulli"}[t.System]
+			method := p.ident(map[bool]string{true: "system", false: "bernoulli"}[t.System])
 			if t.Method != nil {
 				method = p.function(t.Method, token.Call)
 			}
@@ -237,7 +236,7 @@ func (p *printer) fromItem(f logical.FromItem) {
 			}
 		}
 	case *logical.CTERef:
-		p.write(format.QuoteIdent(n.CTE.Name))
+		p.write(p.ident(n.CTE.Name))
 		renamed := false
 		for i, c := range n.Cols {
 			renamed = renamed || i < len(n.CTE.Cols) && c.Name != n.CTE.Cols[i].Name
@@ -319,7 +318,7 @@ func (p *printer) listed(f logical.FromItem, known bool) bool {
 // relation prints a table or view by name. In stored form its alias lists the
 // columns by number.
 func (p *printer) relation(f logical.FromItem, rel *desc.Relation, cols []logical.Col, aliased bool) {
-	alias := format.QuoteIdent(p.alias[f])
+	alias := p.ident(p.alias[f])
 	if p.stored() {
 		p.need(rel.ID())
 		p.write(token.Relation.Text(rel.OID), " ", alias)
@@ -460,7 +459,7 @@ func (p *printer) definitions(cols []logical.Col) {
 		if i > 0 {
 			p.write(", ")
 		}
-		p.write(format.QuoteIdent(c.Name), " ", p.typeName(c.Type, c.Mod))
+		p.write(p.ident(c.Name), " ", p.typeName(c.Type, c.Mod))
 	}
 	p.write(")")
 }
@@ -499,9 +498,9 @@ func (p *printer) join(n *logical.Join) {
 		p.nameList(using)
 		p.needColumns(n.On)
 		if p.stored() {
-			p.write(" AS ", format.QuoteIdent(p.usingAlias[n]))
+			p.write(" AS ", p.ident(p.usingAlias[n]))
 		} else if n.UsingAlias != "" {
-			p.write(" AS ", format.QuoteIdent(n.UsingAlias))
+			p.write(" AS ", p.ident(n.UsingAlias))
 		}
 	case n.On != nil:
 		p.write(" ON ")

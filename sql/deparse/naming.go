@@ -6,7 +6,6 @@ import (
 
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
-	"datapunk/types/format"
 )
 
 // In shown form, a query's columns have today's names, and those that USING merges must be called alike on both sides. So
@@ -231,7 +230,7 @@ func (n *naming) settle(f logical.FromItem) {
 	if j.Alias == "" {
 		for i, m := range j.Merged {
 			if _, column := m.Expr.(*expr.Column); !column {
-				n.p.merged[m.Expr], n.p.bareMerged[m.Expr] = format.QuoteIdent(s.names[i]), s.names[i]
+				n.p.merged[m.Expr], n.p.bareMerged[m.Expr] = n.p.ident(s.names[i]), s.names[i]
 			}
 		}
 		return
@@ -254,9 +253,9 @@ func (n *naming) aliased(f logical.FromItem) func(int) bool {
 // prefix says how the columns of a source print.
 func (n *naming) prefix(f logical.FromItem, s *shape, alias string) {
 	put := func(id expr.ColumnID, name string) {
-		n.p.bareNames[id], n.p.columns[id] = name, format.QuoteIdent(name)
+		n.p.bareNames[id], n.p.columns[id] = name, n.p.ident(name)
 		if alias != "" {
-			n.p.columns[id] = format.QuoteIdent(alias) + "." + format.QuoteIdent(name)
+			n.p.columns[id] = n.p.ident(alias) + "." + n.p.ident(name)
 		}
 	}
 	for i, id := range s.ids {
@@ -282,12 +281,12 @@ func (n *naming) prefix(f logical.FromItem, s *shape, alias string) {
 func (n *naming) hide(j *logical.Join, s *shape) {
 	within := &behind{map[expr.ColumnID]string{}, map[expr.Expr]string{}}
 	n.p.behind[j] = within
-	alias := format.QuoteIdent(n.p.alias[j]) + "."
+	alias := n.p.ident(n.p.alias[j]) + "."
 	put := func(id expr.ColumnID, name string) {
 		if old, ok := n.p.columns[id]; ok {
 			within.columns[id] = old
 		}
-		n.p.bareNames[id], n.p.columns[id] = name, alias+format.QuoteIdent(name)
+		n.p.bareNames[id], n.p.columns[id] = name, alias+n.p.ident(name)
 	}
 	for i := len(j.Merged); i < len(s.ids); i++ {
 		put(s.ids[i], s.names[i])
@@ -317,7 +316,7 @@ func (n *naming) hide(j *logical.Join, s *shape) {
 			if old, ok := n.p.merged[m.Expr]; ok {
 				within.merged[m.Expr] = old
 			}
-			n.p.merged[m.Expr], n.p.bareMerged[m.Expr] = alias+format.QuoteIdent(name), name
+			n.p.merged[m.Expr], n.p.bareMerged[m.Expr] = alias+n.p.ident(name), name
 		}
 	}
 	pass(j)

@@ -93,7 +93,7 @@ func (p *printer) with(q *logical.Query) {
 			p.write(", ")
 		}
 		p.ctes[c] = c.Name
-		p.write(format.QuoteIdent(c.Name))
+		p.write(p.ident(c.Name))
 		query, cols := c.Query, c.Cols
 		if t := c.Trail; t != nil {
 			written, op := *c.Query, *c.Query.SetOp
@@ -131,22 +131,22 @@ func (p *printer) trail(t *logical.Trail) {
 	quoted := func(list []string) string {
 		out := make([]string, len(list))
 		for i, n := range list {
-			out[i] = format.QuoteIdent(n)
+			out[i] = p.ident(n)
 		}
 		return strings.Join(out, ", ")
 	}
 	if s := t.Search; s != nil {
-		p.write(" SEARCH ", map[bool]string{false: "DEPTH", true: "BREADTH"}[s.Breadth], " FIRST BY ", quoted(s.By), " SET ", format.QuoteIdent(s.Set))
+		p.write(" SEARCH ", map[bool]string{false: "DEPTH", true: "BREADTH"}[s.Breadth], " FIRST BY ", quoted(s.By), " SET ", p.ident(s.Set))
 	}
 	if c := t.Cycle; c != nil {
-		p.write(" CYCLE ", quoted(c.By), " SET ", format.QuoteIdent(c.Mark))
+		p.write(" CYCLE ", quoted(c.By), " SET ", p.ident(c.Mark))
 		if !expr.Equal(c.Value, expr.NewConst(types.BoolType, true)) || !expr.Equal(c.Default, expr.NewConst(types.BoolType, false)) {
 			p.write(" TO ")
 			p.mark(c.Value)
 			p.write(" DEFAULT ")
 			p.mark(c.Default)
 		}
-		p.write(" USING ", format.QuoteIdent(c.Path))
+		p.write(" USING ", p.ident(c.Path))
 	}
 }
 
@@ -225,7 +225,7 @@ func (p *printer) values(q *logical.Query, columns []string) {
 			p.write(", ")
 			p.keyword("", -step, step, itemStep)
 		}
-		p.write(`"*VALUES*".column`, number(i+1), " AS ", format.QuoteIdent(name))
+		p.write(`"*VALUES*".`, p.ident("column"+number(i+1)), " AS ", p.ident(name))
 	}
 	p.keyword(" FROM ", -step, step, 2)
 	p.write("(VALUES ")
@@ -307,7 +307,7 @@ func (p *printer) target(t logical.Target, n int, columns []string, named, side 
 		shown = "?column?"
 	}
 	if name != shown && !(p.loose && name == "") {
-		p.write(" AS ", format.QuoteIdent(name))
+		p.write(" AS ", p.ident(name))
 	}
 }
 
@@ -432,7 +432,7 @@ func (p *printer) windowClause(q *logical.Query) {
 			p.write(", ")
 		}
 		first = false
-		p.write(format.QuoteIdent(w.Name), " AS ")
+		p.write(p.ident(w.Name), " AS ")
 		p.windowSpec(w)
 	}
 }
@@ -447,7 +447,7 @@ func (p *printer) orderBy(q *logical.Query) {
 		p.columns = maps.Clone(around)
 		for _, t := range q.Targets {
 			if c, ok := t.Expr.(*expr.Column); ok && !t.Junk {
-				p.columns[c.ID] = `"*VALUES*".` + format.QuoteIdent(t.Name)
+				p.columns[c.ID] = `"*VALUES*".` + p.ident(t.Name)
 			}
 		}
 	}
@@ -503,11 +503,11 @@ func (p *printer) lockedItems(from []logical.FromItem, l *logical.Locking) (list
 			list = append(list, p.lockedItems([]logical.FromItem{n.Left, n.Right}, l)...)
 		case *logical.TableRef:
 			if slices.Contains(l.Tables, n) {
-				list = append(list, format.QuoteIdent(p.alias[f]))
+				list = append(list, p.ident(p.alias[f]))
 			}
 		case *logical.SubqueryRef:
 			if slices.Contains(l.Views, n) || len(p.lockedItems(n.Query.From, l)) > 0 {
-				list = append(list, format.QuoteIdent(p.alias[f]))
+				list = append(list, p.ident(p.alias[f]))
 			}
 		}
 	}

@@ -3,7 +3,6 @@ package deparse
 import (
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
-	"datapunk/types/format"
 	"datapunk/types/xml"
 )
 
@@ -77,7 +76,7 @@ func (p *printer) xmlName(name string) string {
 	if !p.stored() {
 		name = xml.SQLName(name)
 	}
-	return format.QuoteIdent(name)
+	return p.ident(name)
 }
 
 // xmlTable prints XMLTABLE.
@@ -93,7 +92,7 @@ func (p *printer) xmlTable(n *expr.XMLTable) {
 			p.write("DEFAULT ")
 		}
 		if p.expr(n.Spaces[i], true); prefix != "" {
-			p.write(" AS ", format.QuoteIdent(prefix))
+			p.write(" AS ", p.ident(prefix))
 		}
 	}
 	if len(n.Prefixes) > 0 {
@@ -110,7 +109,7 @@ func (p *printer) xmlTable(n *expr.XMLTable) {
 		} else {
 			p.write(", ")
 		}
-		if p.write(format.QuoteIdent(c.Name), " "); c.Ordinality {
+		if p.write(p.ident(c.Name), " "); c.Ordinality {
 			p.write("FOR ORDINALITY")
 			continue
 		}
@@ -143,7 +142,7 @@ func (p *printer) xmlRef(n *logical.FunctionRef, x *expr.XMLTable, alias string)
 	case p.stored():
 		p.write(" ", alias)
 		p.numberedNames(n)
-	case n.Aliased || alias != format.QuoteIdent(n.Alias):
+	case n.Aliased || alias != p.ident(n.Alias):
 		if p.write(" ", alias); otherNames(n, x) {
 			p.itemNames(n, n.Cols)
 		}

@@ -32,6 +32,7 @@ import (
 type Context struct {
 	Datetime         *datetime.Style
 	NoArrayNulls     bool // array_nulls = off; it does not hold for Positions
+	QuoteAll         bool // quote_all_identifiers = on
 	ByteaEscape      bool // bytea_output = escape
 	XMLDocument      bool // xmloption = document
 	XMLHex           bool // xmlbinary = hex
@@ -71,6 +72,9 @@ type Names interface {
 
 // defaults stands for a nil Context.
 var defaults = &Context{ExtraFloatDigits: 1}
+
+// Quoting is how names are spelled for the client.
+func (c *Context) Quoting() Quoting { return Quoting(c != nil && c.QuoteAll) }
 
 // Copy is a context that keeps the settings which c has now.
 func (c *Context) Copy() *Context {

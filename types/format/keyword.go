@@ -33,9 +33,21 @@ func loadKeywords() (map[string]byte, []Keyword) {
 // Keywords lists SQL's keywords in order. It must not be changed.
 func Keywords() []Keyword { return keywordList }
 
-// QuoteIdent quotes a name if it needs it (quote_ident).
-func QuoteIdent(name string) string {
-	safe := name != ""
+// Quoting says which names are put in quotes.
+type Quoting bool
+
+// The values of quote_all_identifiers.
+const (
+	QuoteNeeded Quoting = false
+	QuoteAll    Quoting = true
+)
+
+// QuoteIdent quotes a name if it needs it, whatever the session's settings are.
+func QuoteIdent(name string) string { return QuoteNeeded.Ident(name) }
+
+// Ident spells a name (quote_ident).
+func (q Quoting) Ident(name string) string {
+	safe := name != "" && q == QuoteNeeded
 	for i := 0; i < len(name) && safe; i++ {
 		c := name[i]
 		safe = c >= 'a' && c <= 'z' || c == '_' || i > 0 && c >= '0' && c <= '9'

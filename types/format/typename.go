@@ -19,16 +19,19 @@ var sqlNames = map[types.OID]string{
 
 // TypeName is format_type: the name of a type of pg_catalog with its modifier
 // (-1 none), or the quoted name of a user's type without schema.
-func TypeName(t *types.Type, mod int32) string {
+func TypeName(t *types.Type, mod int32) string { return QuoteNeeded.TypeName(t, mod) }
+
+// TypeName is the function of that name with this quoting. The names that SQL has for types are never in quotes.
+func (q Quoting) TypeName(t *types.Type, mod int32) string {
 	if t == nil {
 		return "-"
 	}
 	if t.IsArray() && !t.IsVector() {
-		return TypeName(t.Elem, mod) + "[]"
+		return q.TypeName(t.Elem, mod) + "[]"
 	}
 	name, ok := sqlNames[t.OID]
 	if !ok {
-		name = QuoteIdent(t.Name)
+		name = q.Ident(t.Name)
 	}
 	if mod < 0 {
 		return name
@@ -47,19 +50,19 @@ func TypeName(t *types.Type, mod int32) string {
 
 // ColumnTypeName is format_type with a modifier given: where none (-1) is not the
 // same as none written, it says so.
-func ColumnTypeName(t *types.Type, mod int32) string {
+func (q Quoting) ColumnTypeName(t *types.Type, mod int32) string {
 	if mod < 0 && t != nil {
 		switch t.OID {
 		case types.OIDBPChar:
-			return "bpchar"
+			return q.Ident("bpchar")
 		case types.OIDBit:
 			return `"bit"`
 		}
 		if t.IsArray() && !t.IsVector() {
-			return ColumnTypeName(t.Elem, mod) + "[]"
+			return q.ColumnTypeName(t.Elem, mod) + "[]"
 		}
 	}
-	return TypeName(t, mod)
+	return q.TypeName(t, mod)
 }
 
 // AppendMod appends a modifier as the type's typmodout function does.

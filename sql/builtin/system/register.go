@@ -29,9 +29,10 @@ func typeName(c *function.Call, oid types.OID, mod int32, given bool) string {
 	if t == nil {
 		return "???"
 	}
-	name := format.TypeName(t, mod)
+	quoting := c.Env.Format.Quoting()
+	name := quoting.TypeName(t, mod)
 	if given {
-		name = format.ColumnTypeName(t, mod)
+		name = quoting.ColumnTypeName(t, mod)
 	}
 	elem := t
 	if t.IsArray() {
@@ -40,7 +41,7 @@ func typeName(c *function.Call, oid types.OID, mod int32, given bool) string {
 	if elem.Schema != types.PgCatalog && c.Env.Names != nil {
 		if visible, found := c.Env.Names.Visible("type", elem.OID); found && !visible {
 			if schema, ok := c.Env.Names.SchemaName(elem.Schema); ok {
-				name = format.QuoteIdent(schema) + "." + name
+				name = quoting.Ident(schema) + "." + name
 			}
 		}
 	}

@@ -121,7 +121,7 @@ func arguments(c *function.Call, fn *function.Func, table, defaults bool) string
 		}
 		b.WriteString(word)
 		if i < len(fn.ArgNames) && fn.ArgNames[i] != "" {
-			b.WriteString(format.QuoteIdent(fn.ArgNames[i]) + " ")
+			b.WriteString(c.Env.Format.Quoting().Ident(fn.ArgNames[i]) + " ")
 		}
 		b.WriteString(typeName(c, list[i].OID, -1, false))
 		if k := input - 1 - (len(fn.Args) - len(fn.Defaults)); defaults && in && k >= 0 && k < len(fn.Defaults) {
@@ -166,16 +166,16 @@ var languages = map[types.OID]string{12: "internal", 13: "c", 14: "sql", 13563: 
 // functionDefinition is CREATE FUNCTION.
 func functionDefinition(c *function.Call, fn *function.Func) (string, error) {
 	var b strings.Builder
-	what := "FUNCTION"
+	ident, what := c.Env.Format.Quoting().Ident, "FUNCTION"
 	if fn.Kind == function.Procedure {
 		what = "PROCEDURE"
 	}
 	schema, _ := c.Env.Names.SchemaName(fn.Schema)
-	fmt.Fprintf(&b, "CREATE OR REPLACE %s %s.%s(%s)\n", what, format.QuoteIdent(schema), format.QuoteIdent(fn.Name), arguments(c, fn, false, true))
+	fmt.Fprintf(&b, "CREATE OR REPLACE %s %s.%s(%s)\n", what, ident(schema), ident(fn.Name), arguments(c, fn, false, true))
 	if fn.Kind != function.Procedure {
 		fmt.Fprintf(&b, " RETURNS %s\n", result(c, fn))
 	}
-	fmt.Fprintf(&b, " LANGUAGE %s\n", languages[fn.Language])
+	fmt.Fprintf(&b, " LANGUAGE %s\n", ident(languages[fn.Language]))
 	start := b.Len()
 	if fn.Kind == function.Window {
 		b.WriteString(" WINDOW")
@@ -202,7 +202,7 @@ func functionDefinition(c *function.Call, fn *function.Func) (string, error) {
 		b.WriteString(" ROWS " + strconv.FormatFloat(float64(fn.Rows), 'g', -1, 32))
 	}
 	if support := c.Env.Functions.Func(fn.Support); support != nil {
-		b.WriteString(" SUPPORT " + format.QuoteIdent(support.Name))
+		b.WriteString(" SUPPORT " + ident(support.Name))
 	}
 	if b.Len() > start {
 		b.WriteByte('\n')
@@ -220,7 +220,7 @@ func functionDefinition(c *function.Call, fn *function.Func) (string, error) {
 			parts[i] = "'" + strings.ReplaceAll(p, "'", "''") + "'"
 		}
 		value = strings.Join(parts, ", ")
-		b.WriteString(" SET " + format.QuoteIdent(name) + " TO " + value + "\n")
+		b.WriteString(" SET " + ident(name) + " TO " + value + "\n")
 	}
 	if fn.Body != nil {
 		text, _, err := c.Env.Names.Definition("function body", fn.OID, 0, false)

@@ -229,7 +229,7 @@ func (f *formatter) one(s string) (string, error) {
 		}
 		value = string(text)
 		if kind == 'I' {
-			value = format.QuoteIdent(value)
+			value = f.c.Env.Format.Quoting().Ident(value)
 		} else if kind == 'L' {
 			value = format.QuoteLiteral(value)
 		}

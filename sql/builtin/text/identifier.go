@@ -12,7 +12,7 @@ import (
 )
 
 func identifiers(t function.Table) {
-	t["quote_ident"] = function.Map1(format.QuoteIdent)
+	t["quote_ident"] = function.Map1C(func(c *function.Call, name string) (string, error) { return c.Env.Format.Quoting().Ident(name), nil })
 	t["quote_literal"] = function.Map1(format.QuoteLiteral)
 	nullable := function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 		if args[0].Null(i) {
