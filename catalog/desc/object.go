@@ -108,6 +108,7 @@ const (
 	Automatic NeedKind = 'a'
 	Internal  NeedKind = 'i'
 	Member    NeedKind = 'e' // of an extension, which is as internal
+	Follows   NeedKind = 'x' // DEPENDS ON EXTENSION, which is as automatic
 )
 
 // Deptype is the letter pg_depend shows.

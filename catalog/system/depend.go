@@ -180,6 +180,7 @@ func depends() Table {
 		for _, n := range c.Depends {
 			from := self
 			switch {
+			case n.Kind == desc.Follows:
 			case c.View != nil && n.On.Sub == 0 && slices.ContainsFunc(c.Depends, func(other desc.Need) bool {
 				return other.On.Sub > 0 && other.On.OID == n.On.OID && other.On.Class == n.On.Class
 			}):
@@ -224,7 +225,7 @@ func depends() Table {
 						continue // its members need them
 					}
 					on := n.On
-					if on.OID == PLpgSQL {
+					if on.OID == PLpgSQL && n.Kind != desc.Follows {
 						on = object(desc.ClassLanguage, desc.PLpgSQLLanguage)
 					}
 					add(r, o.ID(), on, byte(n.Deptype()))

@@ -145,6 +145,8 @@ func (x *Executor) Run(u logical.Utility) error {
 		return x.alterDatabase(u)
 	case *logical.DropDatabase:
 		return x.dropDatabase(u)
+	case *logical.FollowExtension:
+		return x.followExtension(u)
 	case *logical.ChangeMembers:
 		return x.changeMembers(u)
 	case *logical.CreateSequence:

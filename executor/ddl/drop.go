@@ -81,7 +81,25 @@ func (d *dropping) collect(u *logical.Drop) error {
 			return err
 		}
 	}
+	for _, o := range d.list {
+		if whole, table := d.partOf(o.id); o.by.Class == desc.ClassExtension && whole.OID != 0 && !d.seen[whole] && !d.seen[table] {
+			return d.required(o.id, whole)
+		}
+	}
 	return d.report(u, named)
+}
+
+// partOf gives the index or trigger of a partitioned table that one of a partition belongs to, and that partition.
+func (d *dropping) partOf(id desc.ID) (whole, table desc.ID) {
+	switch o := d.x.object(id).(type) {
+	case *desc.TriggerDef:
+		return desc.ID{Class: id.Class, OID: o.Parent}, desc.ID{Class: desc.ClassRelation, OID: o.Table}
+	case *desc.Relation:
+		if o.Index != nil {
+			return desc.ID{Class: id.Class, OID: o.Index.Parent}, desc.ID{Class: desc.ClassRelation, OID: o.Index.Table}
+		}
+	}
+	return whole, table
 }
 
 // permitted locks a named object and checks that the user may drop it.
@@ -241,7 +259,12 @@ func (d *dropping) alone(id desc.ID, u *logical.Drop) error {
 	if n == nil || slices.Contains(u.Objects, n.On) {
 		return nil
 	}
-	whole := d.describe(doomed{id: n.On})
+	return d.required(id, n.On)
+}
+
+// required is the error for a part that is to go without its whole.
+func (d *dropping) required(id, of desc.ID) error {
+	whole := d.describe(doomed{id: of})
 	return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop %s because %s requires it", d.describe(doomed{id: id}), whole).
 		WithHint("You can drop %s instead.", whole)
 }
@@ -561,6 +584,7 @@ func ofType(r *desc.Relation, on desc.ID) []doomed {
 func (d *dropping) report(u *logical.Drop, named map[desc.ID]bool) error {
 	var depends, cascades []string
 	for _, o := range slices.Backward(d.list) {
+		o = d.asConstraint(o)
 		gone := o.table != nil && (d.seen[o.table.ID()] || d.checked(o)) || // goes with its table or column
 			o.id.Class == desc.ClassRelation && o.id.Sub != 0 && d.seen[desc.ID{Class: desc.ClassRelation, OID: o.id.OID}]
 		if o.automatic || named[o.id] || o.by == (desc.ID{}) || gone || d.belongs(o.id) {
@@ -593,6 +617,18 @@ func (d *dropping) report(u *logical.Drop, named map[desc.ID]bool) error {
 		d.x.Notice(e.WithDetail("%s", strings.Join(cascades, "\n")))
 	}
 	return nil
+}
+
+// asConstraint gives the constraint for an index that follows an extension and keeps one: that goes only with CASCADE.
+func (d *dropping) asConstraint(o doomed) doomed {
+	if t, _ := d.excludes(o.id); t != nil && o.by.Class == desc.ClassExtension {
+		for _, u := range t.Uniques {
+			if u.Index == o.id.OID {
+				return doomed{id: desc.ID{Class: desc.ClassConstraint, OID: u.OID}, table: t, by: o.by}
+			}
+		}
+	}
+	return o
 }
 
 // checked tells a default or CHECK of a column that goes.

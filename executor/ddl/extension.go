@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -158,6 +159,63 @@ func (x *Executor) changeMembers(u *logical.ChangeMembers) error {
 		forgetInitial(e, u.Member)
 		return nil
 	})
+}
+
+// followExtension has a function, an index, a trigger or a materialized view go with an extension, or no longer.
+func (x *Executor) followExtension(u *logical.FollowExtension) error {
+	if err := x.lockToFollow(u); err != nil {
+		return err
+	}
+	e := x.Writer.Snapshot().Find(desc.Lookup{Class: desc.ClassExtension, Name: u.Extension})
+	if e == nil {
+		return pgerr.Newf(pgerr.UndefinedObject, "extension \"%s\" does not exist", u.Extension)
+	}
+	if err := x.lockObject(e.ID(), kv.AccessShare); err != nil {
+		return err
+	}
+	if x.object(e.ID()) == nil {
+		return ErrChanged
+	}
+	need := desc.Need{On: e.ID(), Kind: desc.Follows}
+	changed := func(list []desc.Need) []desc.Need {
+		if list = slices.DeleteFunc(list, func(n desc.Need) bool { return n == need }); u.No {
+			return list
+		}
+		return append(list, need)
+	}
+	switch o := x.object(u.Object).(type) {
+	case *desc.Function:
+		return x.changeFunction(o.ID(), func(f *desc.Function) error {
+			f.Depends = changed(f.Depends)
+			return nil
+		})
+	case *desc.TriggerDef:
+		return x.changeTrigger(o.OID, func(t *desc.TriggerDef) { t.Depends = changed(t.Depends) })
+	case *desc.Relation:
+		if o.OID >= desc.FirstUser {
+			return x.change(o.OID, func(r *desc.Relation) { r.Depends = changed(r.Depends) })
+		}
+	}
+	return x.unchangeable(u.Object)
+}
+
+// lockToFollow checks that the object is the user's, and locks its relation if it has one.
+func (x *Executor) lockToFollow(u *logical.FollowExtension) error {
+	switch o := x.object(u.Object).(type) {
+	case *desc.TriggerDef:
+		if err := x.ownsFor(x.Writer.Snapshot().Relation(o.Table)); err != nil {
+			return err
+		}
+		return x.lock(o.Table, kv.AccessExclusive)
+	case *desc.Relation:
+		if err := x.owns(o); err != nil {
+			return err
+		}
+		return x.lock(o.OID, kv.AccessExclusive)
+	case *desc.Function:
+		return x.ownedAs(u.Object, u.What, u.Called)
+	}
+	return x.unchangeable(u.Object)
 }
 
 // noteInitial takes the privileges that an object and its columns have now for those that an extension gives them.

@@ -123,6 +123,7 @@ func (x *Executor) cloned(t *desc.TriggerDef, r *desc.Relation) *desc.TriggerDef
 	for i, n := range c.Columns {
 		c.Columns[i] = numbers[n]
 	}
+	c.Depends = slices.DeleteFunc(c.Depends, func(n desc.Need) bool { return n.Kind == desc.Follows })
 	for i := range c.Depends {
 		c.Depends[i].On = desc.ID{Class: desc.ClassRelation, OID: r.OID, Sub: numbers[c.Depends[i].On.Sub]}
 	}
@@ -132,6 +133,21 @@ func (x *Executor) cloned(t *desc.TriggerDef, r *desc.Relation) *desc.TriggerDef
 	}
 	c.When = bind.Renumbered(c.When, numbers)
 	return c
+}
+
+// changeTrigger replaces a trigger by a changed copy.
+func (x *Executor) changeTrigger(oid types.OID, fn func(*desc.TriggerDef)) error {
+	id := desc.ID{Class: desc.ClassTrigger, OID: oid}
+	if err := x.Writer.Lock(x.Context, id); err != nil {
+		return err
+	}
+	t, ok := x.object(id).(*desc.TriggerDef)
+	if !ok {
+		return ErrChanged
+	}
+	t = t.Clone()
+	fn(t)
+	return x.Writer.Put(x.Context, t)
 }
 
 // eachPart does something with the triggers that are parts of one, and locks their tables for it.
@@ -213,9 +229,7 @@ func (d *dropping) mayDropTrigger(t *desc.TriggerDef) error {
 		return err
 	}
 	if t.Parent != 0 {
-		parent := d.describe(doomed{id: desc.ID{Class: desc.ClassTrigger, OID: t.Parent}})
-		return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop %s because %s requires it", d.describe(doomed{id: t.ID()}), parent).
-			WithHint("You can drop %s instead.", parent)
+		return d.required(t.ID(), desc.ID{Class: desc.ClassTrigger, OID: t.Parent})
 	}
 	return nil
 }

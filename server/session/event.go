@@ -215,6 +215,9 @@ func (s *Session) noteChange(change logical.Utility, tag string) {
 		}
 		add(id, tag)
 		return
+	case *logical.FollowExtension:
+		add(u.Object, tag)
+		return
 	case *logical.SetSchema:
 		add(u.Object, tag)
 		return

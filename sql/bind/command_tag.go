@@ -140,6 +140,8 @@ func alteredKind(node *pg.Node) (kind pg.ObjectType, ok bool) {
 		return n.RenameStmt.RenameType, true
 	case *pg.Node_AlterObjectSchemaStmt:
 		return n.AlterObjectSchemaStmt.ObjectType, true
+	case *pg.Node_AlterObjectDependsStmt:
+		return n.AlterObjectDependsStmt.ObjectType, true
 	case *pg.Node_AlterOwnerStmt:
 		return n.AlterOwnerStmt.ObjectType, true
 	case *pg.Node_AlterSeqStmt:

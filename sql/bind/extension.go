@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -91,6 +92,25 @@ func (b *Binder) alterMembers(n *pg.AlterExtensionContentsStmt) (logical.Utility
 		id = desc.ID{Class: desc.ClassRelation, OID: t.Rel}
 	}
 	return &logical.ChangeMembers{Extension: n.Extname, Member: id, Drop: n.Action < 0}, nil
+}
+
+// followExtension binds ALTER … [NO] DEPENDS ON EXTENSION.
+func (b *Binder) followExtension(n *pg.AlterObjectDependsStmt) (logical.Utility, error) {
+	u := &logical.FollowExtension{What: cmp.Or(alterWords[n.ObjectType], kinds[n.ObjectType].word, "TRIGGER"), Extension: n.Extname.Sval, No: n.Remove}
+	node := n.Object
+	if r := n.Relation; r != nil {
+		var parts []*pg.Node
+		for _, part := range []string{r.Catalogname, r.Schemaname, r.Relname} {
+			if part != "" {
+				parts = append(parts, pg.MakeStrNode(part))
+			}
+		}
+		node = pg.MakeListNode(append(parts, node.GetList().GetItems()...))
+	}
+	u.Called = strings.Join(names(node.GetObjectWithArgs().GetObjname()), ".")
+	var err error
+	u.Object, err = b.object(n.ObjectType, node)
+	return u, err
 }
 
 // installed refuses an extension that the database does not have.

@@ -200,6 +200,8 @@ func (b *Binder) Utility(node *pg.Node) (logical.Utility, error) {
 		return b.dropDatabase(n.DropdbStmt)
 	case *pg.Node_AlterExtensionStmt:
 		return b.alterExtension(n.AlterExtensionStmt)
+	case *pg.Node_AlterObjectDependsStmt:
+		return b.followExtension(n.AlterObjectDependsStmt)
 	case *pg.Node_AlterExtensionContentsStmt:
 		return b.alterMembers(n.AlterExtensionContentsStmt)
 	case *pg.Node_CreateOpClassStmt:

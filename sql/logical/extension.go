@@ -22,6 +22,15 @@ type (
 		Member    desc.ID
 		Drop      bool
 	}
+
+	// FollowExtension is ALTER … [NO] DEPENDS ON EXTENSION.
+	FollowExtension struct {
+		What      string // the statement's word for the object
+		Object    desc.ID
+		Called    string // a function's name as it is written
+		Extension string
+		No        bool
+	}
 )
 
 // Tag is the command tag.
@@ -32,3 +41,6 @@ func (*UpdateExtension) Tag() string { return "ALTER EXTENSION" }
 
 // Tag is the command tag.
 func (*ChangeMembers) Tag() string { return "ALTER EXTENSION" }
+
+// Tag is the command tag.
+func (u *FollowExtension) Tag() string { return "ALTER " + u.What }
