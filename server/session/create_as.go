@@ -43,12 +43,16 @@ type filling struct {
 // plainly is the usual way.
 var plainly = filling{run: drain}
 
+func createAsTag(n *pg.CreateTableAsStmt) string {
+	if n.Objtype == pg.ObjectType_OBJECT_MATVIEW {
+		return "CREATE MATERIALIZED VIEW"
+	}
+	return "CREATE TABLE AS"
+}
+
 // createAs runs CREATE TABLE AS: it makes the table, then inserts the query's rows.
 func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsStmt, how filling) (string, error) {
-	tag := "CREATE TABLE AS"
-	if n.Objtype == pg.ObjectType_OBJECT_MATVIEW {
-		tag = "CREATE MATERIALIZED VIEW"
-	}
+	tag := createAsTag(n)
 	s.begin()
 	w, err := s.changes()
 	if err != nil {

@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/catalog"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/explain"
 	"datapunk/planner/plan"
@@ -113,7 +115,9 @@ type explaining struct {
 	answer   client.Column
 	measures *measures
 	wrap     wrapping
-	start    datetime.Timestamp
+	start    datetime.Timestamp // of the planning
+	// told is the answer so far: for each statement its lines of text, or one element of a list in JSON.
+	told [][]string
 }
 
 // explain runs EXPLAIN.
@@ -129,12 +133,16 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 	}
 	switch made := node.GetCreateTableAsStmt(); {
 	case made == nil:
-		return e.query(ctx, sql, node, e.Analyze)
+		err = e.query(ctx, sql, node, e.Analyze)
 	case e.Analyze && e.wrong == nil:
-		return e.createAs(ctx, sql, made)
+		err = e.createAs(ctx, sql, made)
 	default:
-		return e.unfilled(ctx, sql, made)
+		err = e.unmade(ctx, sql, made)
 	}
+	if err != nil {
+		return err
+	}
+	return e.say()
 }
 
 // executed gives the statement that an EXECUTE names and binds its parameters. Any other statement it gives as it is.
@@ -163,10 +171,30 @@ func (e *explaining) createAs(ctx context.Context, sql string, n *pg.CreateTable
 	case err != nil || shown:
 		return err
 	case !n.Into.SkipData: // the table was there
-		return e.planless(tag)
+		e.planless(tag)
+		return nil
 	}
 	e.s.bound = around
 	return e.unfilled(ctx, sql, n)
+}
+
+// unmade explains a CREATE TABLE AS that does not run. One that would be skipped has no plan.
+func (e *explaining) unmade(ctx context.Context, sql string, n *pg.CreateTableAsStmt) error {
+	if err := e.unfilled(ctx, sql, n); err != nil || !n.IfNotExists {
+		return err
+	}
+	snapshot, err := e.s.snapshot()
+	if err != nil {
+		return err
+	}
+	if e.s.binder(sql, snapshot, nil, false).Taken(n.Into.Rel) {
+		skipped := pgerr.Newf(pgerr.DuplicateTable, "relation \"%s\" already exists, skipping", n.Into.Rel.Relname)
+		skipped.Severity = "NOTICE"
+		e.s.notice(skipped)
+		e.told = nil
+		e.planless(createAsTag(n))
+	}
+	return nil
 }
 
 // unfilled shows the plan of the query of a CREATE TABLE AS, which does not run.
@@ -188,26 +216,62 @@ func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs 
 	case refresh && e.wrong != nil:
 		return e.wrong
 	case refresh:
-		return e.planless("Utility Statement", "Utility statements have no plan structure")
+		e.planless("Utility Statement", "Utility statements have no plan structure")
+		return nil
 	case !parser.IsQuery(node):
 		return pgerr.Unsupported("EXPLAIN of this statement")
 	}
-	of.sql, of.explained, of.idle, of.wrap = sql, true, !runs, e.wrap
+	of.sql, of.explained, of.idle, of.wrap = sql, e, !runs, e.wrap
 	x, err := e.s.prepareIn(ctx, of, node, params)
 	if err != nil {
 		return err
 	}
 	defer x.close()
-	switch {
-	case e.wrong != nil:
+	if e.wrong != nil {
 		return e.wrong
-	case writes(x.plan.Command) && constant(x.plan.Root):
-		return e.planless("", "Query rewrites to nothing")
 	}
-	return e.show(x, x.plan, runs)
+	var rules ruled
+	if x.ruled != nil {
+		rules, x.ruled = *x.ruled, nil // what comes after it is shown, not just run
+	}
+	if !rules.replaced {
+		if err := e.show(x, x.plan, runs); err != nil {
+			return err
+		}
+	}
+	if err := e.follow(ctx, of, x.catalog, rules.after, x.env.Params); err != nil {
+		return err
+	}
+	if e.told == nil && e.markup == nil {
+		e.planless("", "Query rewrites to nothing")
+	}
+	return nil
 }
 
-// show answers with p, which is a query's plan or a part of it. The query runs first if it is to.
+// follow explains the queries that rules have added to a statement.
+func (e *explaining) follow(ctx context.Context, of *Prepared, snapshot catalog.Snapshot, list []*logical.Query, params []*vector.Vector) error {
+	if e.wrong != nil {
+		return e.wrong
+	}
+	for _, q := range list {
+		if q.Silent { // even with ANALYZE nobody is notified
+			e.planless("Notify", "NOTIFY")
+			continue
+		}
+		x, err := e.s.planAs(ctx, of, snapshot, q, params, nil)
+		if err != nil {
+			return err
+		}
+		err = e.show(x, x.plan, !of.idle)
+		x.close()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// show adds p to the answer, which is a query's plan or a part of it. The query runs first if it is to.
 func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 	s, o := e.s, e.explainOptions
 	planning, running := float64(x.planned-e.start)/1000, 0.0
@@ -225,24 +289,42 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 	o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, x.env.Params) }
 	tree := explain.Tree(p, shown{s, snapshot}, o.Options, e.measures.actual())
 	if o.markup != nil {
-		return e.say(o.markup(explainJSON(tree, o, s.steering(o), planning, running)))
+		e.told = append(e.told, []string{explainJSON(tree, o, s.steering(o), planning, running)})
+	} else {
+		e.told = append(e.told, explainText(tree, o, s.steering(o), planning, running))
 	}
-	return e.say(explainText(tree, o, s.steering(o), planning, running)...)
+	e.start = s.engine.Now()
+	return nil
 }
 
-// planless answers for a statement without a plan: with lines of text, or in another format with what it is, if anything.
-func (e *explaining) planless(what string, lines ...string) error {
+// planless adds a statement without a plan to the answer: lines of text, or in another format what it is.
+func (e *explaining) planless(what string, lines ...string) {
+	if e.markup != nil {
+		lines = []string{`  "` + what + `"`}
+	}
+	e.told = append(e.told, lines)
+}
+
+// lines are the rows of the answer. As text, an empty one stands between two statements.
+func (e *explaining) lines() (lines []string) {
 	switch {
-	case e.markup == nil:
-		return e.say(lines...)
-	case what == "":
-		return e.say(e.markup("[\n]"))
+	case e.markup != nil && e.told == nil:
+		return []string{e.markup("[\n]")}
+	case e.markup != nil:
+		return []string{e.markup("[\n" + strings.Join(slices.Concat(e.told...), ",\n") + "\n]")}
 	}
-	return e.say(e.markup("[\n  \"" + what + "\"\n]"))
+	for i, one := range e.told {
+		if i > 0 {
+			lines = append(lines, "")
+		}
+		lines = append(lines, one...)
+	}
+	return lines
 }
 
-// say answers with a row for each line.
-func (e *explaining) say(lines ...string) error {
+// say sends the answer.
+func (e *explaining) say() error {
+	lines := e.lines()
 	if err := e.s.results.Columns([]client.Column{e.answer}); err != nil || len(lines) == 0 {
 		return err
 	}
@@ -296,10 +378,10 @@ func explainText(tree *explain.Node, o explainOptions, settings [][2]string, pla
 	return lines
 }
 
-// explainJSON is the same in JSON.
+// explainJSON is the same as an element of a list in JSON.
 func explainJSON(tree *explain.Node, o explainOptions, settings [][2]string, planning, running float64) string {
 	var b strings.Builder
-	b.WriteString("[\n  {\n    \"Plan\": ")
+	b.WriteString("  {\n    \"Plan\": ")
 	b.WriteString(string(explain.JSON(tree, o.Options)))
 	number := func(name string, value float64) {
 		b.WriteString(",\n    \"" + name + "\": " + string(explain.Decimal(value, 3)))
@@ -328,6 +410,6 @@ func explainJSON(tree *explain.Node, o explainOptions, settings [][2]string, pla
 	if o.summary && o.Analyze {
 		number("Execution Time", running)
 	}
-	b.WriteString("\n  }\n]")
+	b.WriteString("\n  }")
 	return b.String()
 }

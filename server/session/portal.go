@@ -46,7 +46,7 @@ type Prepared struct {
 	fromSQL   bool                // made by PREPARE
 	routine   *bind.Routine       // the function that it is a part of, or nil
 	answers   bool                // the client gets all rows, also those of what rules add
-	explained bool                // it is planned to be shown
+	explained *explaining         // that it is planned for, or nil
 	idle      bool                // and not to be run
 	cursor    bool                // a cursor will give its rows one after another
 	wrap      wrapping            // nil: its operators are as they are built

@@ -7,7 +7,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/spill"
-	"datapunk/internal/pgerr"
 	"datapunk/planner/hint"
 	"datapunk/sql/deparse"
 	"datapunk/sql/logical"
@@ -16,10 +15,11 @@ import (
 
 // ruled is what rules have made of a statement besides the query that is run for it.
 type ruled struct {
-	ctx     context.Context
-	after   []*logical.Query
-	answers bool        // the client gets the rows of SELECT too
-	kept    *spill.Scan // the rows of a query that is read in parts, once all is done
+	ctx      context.Context
+	after    []*logical.Query
+	answers  bool        // the client gets the rows of SELECT too
+	replaced bool        // rules left nothing of the statement: the query only gives its tag
+	kept     *spill.Scan // the rows of a query that is read in parts, once all is done
 }
 
 // follow runs queries that rules have added to a statement.
@@ -44,15 +44,18 @@ func (s *Session) follow(ctx context.Context, snapshot catalog.Snapshot, list []
 
 // rewritten plans a query after running what rules put before it.
 func (s *Session) rewritten(ctx context.Context, p *Prepared, snapshot catalog.Snapshot, query *logical.Query, params []*vector.Vector, hints *hint.List) (*execution, error) {
-	if p.explained && len(query.Before)+len(query.After) > 0 {
-		return nil, pgerr.Unsupported("EXPLAIN of a statement to which rules add others")
+	var err error
+	if p.explained != nil {
+		err = p.explained.follow(ctx, p, snapshot, query.Before, params)
+	} else {
+		err = s.follow(ctx, snapshot, query.Before, params, p.answers)
 	}
-	if err := s.follow(ctx, snapshot, query.Before, params, p.answers); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	x, err := s.planAs(ctx, p, snapshot, query, params, hints)
 	if err == nil {
-		x.ruled = &ruled{ctx: ctx, after: query.After, answers: p.answers}
+		x.ruled = &ruled{ctx: ctx, after: query.After, answers: p.answers, replaced: query.Ruled != logical.Select}
 	}
 	return x, err
 }

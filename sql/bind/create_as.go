@@ -102,3 +102,13 @@ func (b *Binder) materializable(query *logical.Query, into *pg.IntoClause) error
 	}
 	return nil
 }
+
+// Taken tells whether a relation has the name already that a new one is to get.
+func (b *Binder) Taken(r *pg.RangeVar) bool {
+	temp := r.Relpersistence == "t" || b.inTemp(r)
+	schema, err := b.place(r, temp)
+	if temp {
+		schema = b.TempSchema
+	}
+	return err == nil && b.Catalog.RelationNamed(schema, r.Relname) != nil
+}
