@@ -319,6 +319,11 @@ func (c *Comment) ID() ID { return CommentID(c.On) }
 // CommentID is the ID that the comment on an object has.
 func CommentID(on ID) ID { return ID{Class: ClassComment<<16 | on.Class, OID: on.OID, Sub: on.Sub} }
 
+// SharesComments tells the classes whose comments are in pg_shdescription, not in pg_description.
+func SharesComments(class types.OID) bool {
+	return class == ClassRole || class == ClassDatabase || class == ClassTablespace
+}
+
 // CommentedClass is the class that a class of comments is about, or 0.
 func CommentedClass(class types.OID) types.OID {
 	if class>>16 == ClassComment {

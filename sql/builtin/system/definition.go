@@ -1,6 +1,7 @@
 package system
 
 import (
+	"datapunk/catalog/desc"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -102,14 +103,16 @@ func descriptions(t function.Table) {
 		s, ok := c.Env.Names.Comment(catalog, object, sub)
 		return s, ok, nil
 	}
-	byCatalog := maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-		catalog, ok, err := lookup(c, "SELECT oid::int8 FROM pg_catalog.pg_class WHERE relnamespace = 11 AND relname = $1", textParam(args[1].String(i)))
-		if !ok || err != nil {
-			return "", false, err
-		}
-		return comment(c, types.OID(catalog), oid(args[0], i), 0)
-	})
-	t["obj_description(oid,name)"], t["shobj_description(oid,name)"] = byCatalog, byCatalog
+	byCatalog := func(shared bool) function.Impl {
+		return maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
+			catalog, ok, err := lookup(c, "SELECT oid::int8 FROM pg_catalog.pg_class WHERE relnamespace = 11 AND relname = $1", textParam(args[1].String(i)))
+			if !ok || err != nil || desc.SharesComments(types.OID(catalog)) != shared {
+				return "", false, err
+			}
+			return comment(c, types.OID(catalog), oid(args[0], i), 0)
+		})
+	}
+	t["obj_description(oid,name)"], t["shobj_description(oid,name)"] = byCatalog(false), byCatalog(true)
 	t["obj_description(oid)"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
 		return comment(c, 0, oid(args[0], i), 0)
 	})
