@@ -67,13 +67,14 @@ type Relation struct {
 	Secured     bool            `json:"secured,omitempty"` // ROW LEVEL SECURITY: the policies hold
 	Forced      bool            `json:"forced,omitempty"`  // for the owner too
 	Sequence    *SequenceDef    `json:"sequence,omitempty"`
-	Method      types.OID       `json:"method,omitempty"`     // the user's access method of a table, or 0
-	Space       types.OID       `json:"space,omitempty"`      // its tablespace, 0: the database's
-	Source      *ForeignSource  `json:"source,omitempty"`     // of a foreign table
-	OnCommit    byte            `json:"oncommit,omitempty"`   // of a temporary table: 0 keep, 'd' delete rows, 'D' drop
-	Replica     byte            `json:"replica,omitempty"`    // relreplident, 0 is 'd'
-	NoTriggers  bool            `json:"notriggers,omitempty"` // DISABLE TRIGGER ALL: foreign keys are not checked
-	Options     []string        `json:"options,omitempty"`    // reloptions, name=value
+	Method      types.OID       `json:"method,omitempty"`      // the user's access method of a table, or 0
+	Space       types.OID       `json:"space,omitempty"`       // its tablespace, 0: the database's
+	Source      *ForeignSource  `json:"source,omitempty"`      // of a foreign table
+	OnCommit    byte            `json:"oncommit,omitempty"`    // of a temporary table: 0 keep, 'd' delete rows, 'D' drop
+	Replica     byte            `json:"replica,omitempty"`     // relreplident, 0 is 'd'
+	NoTriggers  bool            `json:"notriggers,omitempty"`  // DISABLE TRIGGER ALL: foreign keys are not checked
+	KeyTriggers []KeyTrigger    `json:"keytriggers,omitempty"` // the exceptions from that
+	Options     []string        `json:"options,omitempty"`     // reloptions, name=value
 	Grants      []Grant         `json:"acl"`
 	System      []SystemGrants  `json:"sysacl,omitempty"` // on system columns
 	Owned       *ID             `json:"owned,omitempty"`  // of a sequence: OWNED BY, or the identity column
@@ -451,6 +452,7 @@ func (r *Relation) Clone() *Relation {
 	c.Rules = slices.Clone(r.Rules)
 	c.Policies = slices.Clone(r.Policies)
 	c.Depends = slices.Clone(r.Depends)
+	c.KeyTriggers = slices.Clone(r.KeyTriggers)
 	if r.Index != nil {
 		x := *r.Index
 		x.Keys = slices.Clone(x.Keys)

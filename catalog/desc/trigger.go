@@ -58,6 +58,13 @@ func (t *TriggerDef) On(kind Fires) bool {
 	return t.Type&when == kind&when && t.Type&kind&^when != 0
 }
 
+// Enable says when the trigger fires, by a letter of pg_trigger.tgenabled.
+func (t *TriggerDef) Enable(when byte) {
+	if t.Enabled = when; when == 'O' {
+		t.Enabled = 0
+	}
+}
+
 // ID names the trigger.
 func (t *TriggerDef) ID() ID { return ID{Class: ClassTrigger, OID: t.OID} }
 
@@ -87,4 +94,38 @@ func (t *TriggerDef) Clone() *TriggerDef {
 	c := *t
 	c.Columns, c.Args, c.Depends = slices.Clone(t.Columns), slices.Clone(t.Args), slices.Clone(t.Depends)
 	return &c
+}
+
+// The four triggers that PostgreSQL has for a foreign key: two on the table that it points to, two on its own.
+const (
+	TargetDeleted = iota
+	TargetUpdated
+	KeyInserted
+	KeyUpdated
+)
+
+// KeyTrigger says when one of them fires, as a superuser wrote it into pg_trigger.
+type KeyTrigger struct {
+	Key     types.OID `json:"key"`
+	Which   int       `json:"which"`
+	Enabled byte      `json:"enabled"`
+}
+
+// KeyEnabled is pg_trigger.tgenabled of a trigger that the table has for a constraint.
+func (r *Relation) KeyEnabled(key types.OID, which int) byte {
+	for _, t := range r.KeyTriggers {
+		if t.Key == key && t.Which == which {
+			return t.Enabled
+		}
+	}
+	if r.NoTriggers {
+		return 'D'
+	}
+	return 'O'
+}
+
+// KeyFires tells whether that trigger fires in a session that is a replica's, or is not.
+func (r *Relation) KeyFires(key types.OID, which int, replica bool) bool {
+	enabled := r.KeyEnabled(key, which)
+	return enabled == 'A' || enabled == 'O' && !replica || enabled == 'R' && replica
 }

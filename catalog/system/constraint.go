@@ -149,6 +149,9 @@ func TriggerOID(constraint types.OID, n int) types.OID {
 	return 1<<31 | constraint<<2&(1<<31-1) | types.OID(n)
 }
 
+// WhichTrigger is the n of such a number.
+func WhichTrigger(oid types.OID) int { return int(oid & 3) }
+
 // hasTrigger tells which of the four a key has. The copy for a partition has those of that partition's side alone.
 func hasTrigger(k *desc.ForeignKey, n int) bool { return k.Parent == 0 || k.Guard == (n < 2) }
 
@@ -168,7 +171,7 @@ func triggers() Table {
 			if n > 1 {
 				side = "c"
 			}
-			r.Add(oid, relation, parent, "RI_ConstraintTrigger_"+side+"_"+strconv.FormatUint(uint64(oid), 10), function, forRow|event, firing(s.Relation(relation)), true,
+			r.Add(oid, relation, parent, "RI_ConstraintTrigger_"+side+"_"+strconv.FormatUint(uint64(oid), 10), function, forRow|event, c.KeyEnabled(k.OID, n), true,
 				other, k.Index, k.OID, deferrable && k.Deferrable, deferrable && k.Deferred, 0, []int16{}, []byte{}, nil, nil, nil)
 		}
 		for _, oid := range c.Triggers {
@@ -180,8 +183,8 @@ func triggers() Table {
 			if t := s.Relation(from); t != nil {
 				for i := range t.ForeignKeys {
 					if k := &t.ForeignKeys[i]; k.Target == c.OID {
-						add(k, 0, c.OID, t.OID, onDelete[orElse(k.OnDelete, 'a')], onDeleteB, orElse(k.OnDelete, 'a') == 'a')
-						add(k, 1, c.OID, t.OID, onUpdate[orElse(k.OnUpdate, 'a')], onUpdateB, orElse(k.OnUpdate, 'a') == 'a')
+						add(k, desc.TargetDeleted, c.OID, t.OID, onDelete[orElse(k.OnDelete, 'a')], onDeleteB, orElse(k.OnDelete, 'a') == 'a')
+						add(k, desc.TargetUpdated, c.OID, t.OID, onUpdate[orElse(k.OnUpdate, 'a')], onUpdateB, orElse(k.OnUpdate, 'a') == 'a')
 					}
 				}
 			}
@@ -192,14 +195,14 @@ func triggers() Table {
 				if u.Primary {
 					name = "PK_ConstraintTrigger_"
 				}
-				r.Add(oid, c.OID, 0, name+strconv.FormatUint(uint64(oid), 10), checkUnique, forRow|onInsertB|onUpdateB, firing(c), true,
+				r.Add(oid, c.OID, 0, name+strconv.FormatUint(uint64(oid), 10), checkUnique, forRow|onInsertB|onUpdateB, c.KeyEnabled(u.OID, 0), true,
 					0, u.Index, u.OID, true, u.Deferred, 0, []int16{}, []byte{}, nil, nil, nil)
 			}
 		}
 		for i := range c.ForeignKeys {
 			k := &c.ForeignKeys[i]
-			add(k, 2, c.OID, k.Target, checkIns, onInsertB, true)
-			add(k, 3, c.OID, k.Target, checkUpd, onUpdateB, true)
+			add(k, desc.KeyInserted, c.OID, k.Target, checkIns, onInsertB, true)
+			add(k, desc.KeyUpdated, c.OID, k.Target, checkUpd, onUpdateB, true)
 		}
 	})
 }
@@ -211,14 +214,6 @@ func triggerArgs(t *desc.TriggerDef) []byte {
 		b = append(append(b, a...), 0)
 	}
 	return b
-}
-
-// firing is pg_trigger.tgenabled of a table's triggers.
-func firing(table *desc.Relation) byte {
-	if table != nil && table.NoTriggers {
-		return 'D'
-	}
-	return 'O'
 }
 
 // asMentioned lists the columns of a check in the order in which its expression names them.

@@ -136,7 +136,9 @@ func oids(f []string, i int) types.OID { return types.FactOID(f[i]) }
 func casts() Table {
 	return Table{Name: "pg_cast", Fill: func(r *Rows, s *Source) {
 		for _, c := range types.Casts() {
-			r.Add(c.OID, c.Source, c.Target, c.Func, byte(c.Context), byte(c.Method))
+			if s.Get(desc.ClassCast, c.OID) == nil { // else a superuser has changed it
+				r.Add(c.OID, c.Source, c.Target, c.Func, byte(c.Context), byte(c.Method))
+			}
 		}
 		for o := range s.All(desc.ClassCast) {
 			c := o.(*desc.Cast)

@@ -2,8 +2,10 @@ package ddl
 
 import (
 	"slices"
+	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -64,7 +66,38 @@ func same(a, b *vector.Vector) bool {
 
 func (x *Executor) changeCell(r *row, column string, v *vector.Vector) (bool, error) {
 	truth := func() bool { return vector.Of[bool](v)[v.Index(0)] }
+	letter := func(of string) (byte, bool) {
+		c := format.AppendText(nil, nil, v, 0)
+		if len(c) != 1 {
+			return 0, false
+		}
+		return c[0], strings.IndexByte(of, c[0]) >= 0
+	}
 	switch r.table.Name + "." + column {
+	case "pg_cast.castcontext":
+		if context, ok := letter("eai"); ok {
+			return x.changeCast(r, types.CastContext(context))
+		}
+	case "pg_constraint.convalidated":
+		return x.setValid(r, truth())
+	case "pg_constraint.condeferrable":
+		return x.changeDeferral(r.key("oid"), func(deferrable, _ *bool) { *deferrable = truth() })
+	case "pg_constraint.condeferred":
+		return x.changeDeferral(r.key("oid"), func(_, deferred *bool) { *deferred = truth() })
+	case "pg_trigger.tgdeferrable":
+		return x.changeDeferral(r.key("tgconstraint"), func(deferrable, _ *bool) { *deferrable = truth() })
+	case "pg_trigger.tginitdeferred":
+		return x.changeDeferral(r.key("tgconstraint"), func(_, deferred *bool) { *deferred = truth() })
+	case "pg_trigger.tgenabled":
+		if enabled, ok := letter("ODRA"); ok {
+			return x.setEnabled(r, enabled)
+		}
+	case "pg_extension.extrelocatable":
+		if oid := r.key("oid"); oid != desc.PLpgSQL {
+			return true, x.ChangeExtension(oid, func(e *desc.Extension) error { e.Settled = !truth(); return nil })
+		}
+	case "pg_extension.extversion":
+		return true, x.ChangeExtension(r.key("oid"), func(e *desc.Extension) error { e.Version = v.String(0); return nil })
 	case "pg_index.indisready":
 		return true, x.changeIndex(r, func(i *desc.IndexDef) bool { i.Idle = !truth(); return !i.Unready })
 	case "pg_index.indisvalid":
@@ -111,6 +144,91 @@ func (x *Executor) changeCell(r *row, column string, v *vector.Vector) (bool, er
 		return true, x.Writer.Put(x.Context, t)
 	}
 	return false, nil
+}
+
+// changeCast says where a cast is applied. One of the system's gets a descriptor with its OID, which hides it.
+func (x *Executor) changeCast(r *row, context types.CastContext) (bool, error) {
+	c := x.Bind("", x.Writer.Snapshot(), nil, false).Functions.Cast(r.key("castsource"), r.key("casttarget"))
+	if c == nil || c.OID != r.key("oid") {
+		return false, nil
+	}
+	now := &desc.Cast{OID: c.OID, Source: c.Source, Target: c.Target, Func: c.Func, Context: context, Method: c.Method}
+	if own := types.FindCast(c.Source, c.Target); own != nil && own.Context == context {
+		return true, x.Writer.Delete(x.Context, now.ID())
+	}
+	return true, x.Writer.Put(x.Context, now)
+}
+
+// setValid says whether a CHECK or a foreign key holds for all rows, without a look at them.
+func (x *Executor) setValid(r *row, valid bool) (done bool, err error) {
+	oid := r.key("oid")
+	if oid < desc.FirstUser {
+		return false, nil
+	}
+	checks := func(list []desc.Check) {
+		for i := range list {
+			if list[i].OID == oid {
+				list[i].NotValid, done = !valid, true
+			}
+		}
+	}
+	if domain := r.key("contypid"); domain != 0 {
+		err = x.changeType(domain, func(t *desc.Type) error { checks(t.Domain.Checks); return nil })
+		return done, err
+	}
+	err = x.change(r.key("conrelid"), func(t *desc.Relation) {
+		checks(t.Checks)
+		for i := range t.ForeignKeys {
+			if f := &t.ForeignKeys[i]; f.OID == oid {
+				f.NotValid, done = !valid, true
+			}
+		}
+	})
+	return done, err
+}
+
+// changeDeferral says when a foreign key or a constraint trigger is checked. pg_constraint and pg_trigger show the same two flags.
+func (x *Executor) changeDeferral(constraint types.OID, fn func(deferrable, deferred *bool)) (bool, error) {
+	snapshot := x.Writer.Snapshot()
+	if x.isForeignKey(constraint) {
+		return true, x.change(snapshot.Holder(constraint).OID, func(t *desc.Relation) {
+			for i := range t.ForeignKeys {
+				if f := &t.ForeignKeys[i]; f.OID == constraint {
+					fn(&f.Deferrable, &f.Deferred)
+				}
+			}
+		})
+	}
+	for o := range snapshot.All(desc.ClassTrigger) {
+		if t := o.(*desc.TriggerDef); t.Constraint == constraint && constraint != 0 {
+			return true, x.changeTrigger(t.OID, func(t *desc.TriggerDef) { fn(&t.Deferrable, &t.Deferred) })
+		}
+	}
+	return false, nil
+}
+
+// isForeignKey tells the constraints that are foreign keys.
+func (x *Executor) isForeignKey(constraint types.OID) bool {
+	t := x.Writer.Snapshot().Holder(constraint)
+	return t != nil && slices.ContainsFunc(t.ForeignKeys, func(f desc.ForeignKey) bool { return f.OID == constraint })
+}
+
+// setEnabled says when a user's trigger fires, or one of a foreign key.
+func (x *Executor) setEnabled(r *row, enabled byte) (bool, error) {
+	oid, key := r.key("oid"), r.key("tgconstraint")
+	if x.Writer.Snapshot().Get(desc.ClassTrigger, oid) != nil {
+		return true, x.changeTrigger(oid, func(t *desc.TriggerDef) { t.Enable(enabled) })
+	}
+	if !x.isForeignKey(key) {
+		return false, nil
+	}
+	which := system.WhichTrigger(oid)
+	return true, x.change(r.key("tgrelid"), func(t *desc.Relation) {
+		t.KeyTriggers = slices.DeleteFunc(t.KeyTriggers, func(k desc.KeyTrigger) bool { return k.Key == key && k.Which == which })
+		if t.KeyEnabled(key, which) != enabled {
+			t.KeyTriggers = append(t.KeyTriggers, desc.KeyTrigger{Key: key, Which: which, Enabled: enabled})
+		}
+	})
 }
 
 // changeIndex changes an index, unless it is not what it is about to be called.

@@ -289,9 +289,7 @@ func (x *Executor) enableTriggers(r *desc.Relation, a *logical.EnableTriggers) e
 	}
 	set := func(t *desc.TriggerDef) error {
 		c := t.Clone()
-		if c.Enabled = a.Enabled; a.Enabled == 'O' {
-			c.Enabled = 0
-		}
+		c.Enable(a.Enabled)
 		return x.Writer.Put(x.Context, c)
 	}
 	for _, oid := range r.Triggers {
@@ -313,7 +311,7 @@ func (x *Executor) enableTriggers(r *desc.Relation, a *logical.EnableTriggers) e
 
 // enableKeys says whether a table's foreign keys are checked, and those of its partitions.
 func (x *Executor) enableKeys(r *desc.Relation, a *logical.EnableTriggers) error {
-	if err := x.change(r.OID, func(r *desc.Relation) { r.NoTriggers = a.Enabled == 'D' }); err != nil || a.Only || r.Partition == nil {
+	if err := x.change(r.OID, func(r *desc.Relation) { r.NoTriggers, r.KeyTriggers = a.Enabled == 'D', nil }); err != nil || a.Only || r.Partition == nil {
 		return err
 	}
 	for _, oid := range r.Children {

@@ -27,6 +27,8 @@ type foreignKey struct {
 	seen    []byte // see sees
 	cols    []*vector.Vector
 	last    reference // that was found last, unless the key can be deferred
+
+	inserts, updates bool // are checked
 }
 
 // reference is what a row points to, and when it was found there. Rows that are inserted together often point to the same,
@@ -42,6 +44,14 @@ func newForeignKey(env *op.Env, catalog Catalog, from *table.Table, def *desc.Fo
 	k := &foreignKey{env: env, catalog: catalog, from: from, def: def, target: to}
 	k.later = chore{env: env, on: ofForeign(def, from), run: k.verify}
 	return k, err
+}
+
+// concerns tells whether a row that is inserted (no old) or updated has to be checked.
+func (k *foreignKey) concerns(old, cols []*vector.Vector, i int) bool {
+	if old == nil {
+		return k.inserts
+	}
+	return k.updates && k.changed(old, cols, i)
 }
 
 // changed tells whether an update changed a referencing column.

@@ -13,13 +13,17 @@ import (
 // referenced runs the actions of the foreign keys that point to a row which is
 // deleted, or whose key is updated to the values of cols (nil for a deletion).
 func (w *Writer) referenced(old, cols []*vector.Vector, i int) error {
-	return w.eachReference(func(child *desc.Relation, def *desc.ForeignKey) error { return w.action(child, def, old, cols, i) })
+	which := desc.TargetUpdated
+	if cols == nil {
+		which = desc.TargetDeleted
+	}
+	return w.eachReference(which, func(child *desc.Relation, def *desc.ForeignKey) error { return w.action(child, def, old, cols, i) })
 }
 
 // wentAway runs the actions of a row that has gone to another partition: to those that point to this
 // one itself it is deleted, to those that point to the partitioned table it has changed.
 func (w *Writer) wentAway(old []*vector.Vector, i int) error {
-	return w.eachReference(func(child *desc.Relation, def *desc.ForeignKey) error {
+	return w.eachReference(desc.TargetDeleted, func(child *desc.Relation, def *desc.ForeignKey) error {
 		if def.Guard {
 			return nil
 		}
@@ -27,11 +31,8 @@ func (w *Writer) wentAway(old []*vector.Vector, i int) error {
 	})
 }
 
-// eachReference visits the foreign keys that point to the table. A partition's is its table's.
-func (w *Writer) eachReference(visit func(*desc.Relation, *desc.ForeignKey) error) error {
-	if w.Table.Desc.NoTriggers || w.env.Replica {
-		return nil
-	}
+// eachReference visits the foreign keys that point to the table, if that one of their triggers fires. A partition's is its table's.
+func (w *Writer) eachReference(which int, visit func(*desc.Relation, *desc.ForeignKey) error) error {
 	for _, oid := range w.Table.Desc.References {
 		child := w.catalog.Relation(oid)
 		if child == nil {
@@ -39,7 +40,7 @@ func (w *Writer) eachReference(visit func(*desc.Relation, *desc.ForeignKey) erro
 		}
 		for f := range child.ForeignKeys {
 			def := &child.ForeignKeys[f]
-			if def.Target != w.Table.Desc.OID || def.Parent != 0 && !def.Guard {
+			if def.Target != w.Table.Desc.OID || def.Parent != 0 && !def.Guard || !w.Table.Desc.KeyFires(def.OID, which, w.env.Replica) {
 				continue
 			}
 			if err := visit(child, def); err != nil {

@@ -123,16 +123,16 @@ func NewWriter(env *op.Env, catalog Catalog, change *logical.Change, cols []logi
 		return nil, err
 	}
 	for i := range t.Desc.ForeignKeys {
-		if t.Desc.NoTriggers || env.Replica {
-			break
-		}
-		if t.Desc.ForeignKeys[i].Guard {
+		def := &t.Desc.ForeignKeys[i]
+		inserts, updates := t.Desc.KeyFires(def.OID, desc.KeyInserted, env.Replica), t.Desc.KeyFires(def.OID, desc.KeyUpdated, env.Replica)
+		if def.Guard || !inserts && !updates {
 			continue
 		}
-		k, err := newForeignKey(env, catalog, t, &t.Desc.ForeignKeys[i])
+		k, err := newForeignKey(env, catalog, t, def)
 		if err != nil {
 			return nil, err
 		}
+		k.inserts, k.updates = inserts, updates
 		w.keys = append(w.keys, k)
 	}
 	return w, nil
@@ -426,7 +426,7 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 		return nil, taken
 	}
 	for _, k := range w.keys {
-		if old != nil && !k.changed(old, cols, i) {
+		if !k.concerns(old, cols, i) {
 			continue
 		}
 		if err := w.checkKey(k, cols, i, key); err != nil {
@@ -732,7 +732,7 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 		}
 	}
 	for _, k := range w.keys {
-		if k.changed(old, cols, i) {
+		if k.concerns(old, cols, i) {
 			if err := w.checkKey(k, cols, i, key); err != nil {
 				return err
 			}

@@ -55,7 +55,7 @@ func (b *Binder) targetRef(q *query, rel *desc.Relation, n *pg.RangeVar, privile
 
 // writable are the system catalogs that superusers may write to by a statement: executor/ddl/row.go knows what it means.
 var writable = map[string][]string{
-	"update":      {"pg_attribute", "pg_class", "pg_database", "pg_enum", "pg_index"},
+	"update":      {"pg_attribute", "pg_cast", "pg_class", "pg_constraint", "pg_database", "pg_enum", "pg_extension", "pg_index", "pg_trigger"},
 	"delete from": {"pg_enum"},
 }
 

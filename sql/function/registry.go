@@ -286,12 +286,14 @@ func (r *Registry) Users() []*Func {
 	return r.users.list
 }
 
-// Cast returns the cast between two types, or nil.
+// Cast returns the cast between two types, or nil. One of the system's that a superuser has changed is among the users'.
 func (r *Registry) Cast(source, target types.OID) *types.Cast {
-	if c := types.FindCast(source, target); c != nil || r.users == nil {
-		return c
+	if r.users != nil {
+		if c := r.users.casts[[2]types.OID{source, target}]; c != nil {
+			return c
+		}
 	}
-	return r.users.casts[[2]types.OID{source, target}]
+	return types.FindCast(source, target)
 }
 
 // Operator returns the operator of an OID, or nil.
