@@ -3,6 +3,7 @@ package system
 import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -26,5 +27,22 @@ func versions(t function.Table) {
 	}
 	t["pg_collation_actual_version"] = of("collation", `SELECT CASE WHEN collprovider = 'i' THEN
 		(SELECT collversion FROM pg_catalog.pg_collation WHERE collname = 'und-x-icu' AND collnamespace = 11) END FROM pg_catalog.pg_collation WHERE oid = $1`)
+	t["pg_import_system_collations"] = function.Map1C(importCollations)
 	t["pg_database_collation_actual_version"] = of("database", "SELECT datcollversion FROM pg_catalog.pg_database WHERE oid = $1")
+}
+
+// importCollations finds nothing new for pg_catalog, which has all locales that there are.
+func importCollations(c *function.Call, schema int64) (int32, error) {
+	_, super, err := lookup(c, "SELECT 1::int8 FROM pg_catalog.pg_roles WHERE rolsuper AND oid = $1", oidParam(c.Env.Names.CurrentUserOID()))
+	switch _, there := c.Env.Names.SchemaName(types.OID(schema)); {
+	case err != nil:
+		return 0, err
+	case !super:
+		return 0, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to import system collations")
+	case !there:
+		return 0, pgerr.Newf(pgerr.UndefinedSchema, "schema with OID %d does not exist", schema)
+	case types.OID(schema) != types.PgCatalog:
+		return 0, pgerr.Unsupported("importing collations into another schema than pg_catalog")
+	}
+	return 0, nil
 }
