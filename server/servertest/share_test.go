@@ -148,6 +148,10 @@ func TestShares(t *testing.T) {
 		}
 	}
 
+	// The shares do not take the superuser's settings.
+	one.do("ALTER ROLE postgres SET quote_all_identifiers = on")
+	all.comes("SELECT count(*) FROM hit WHERE quote_ident(page) = page", "2000")
+
 	clerk := dialEnd(t, strings.Replace(c.url(), "postgres@", "clerk@", 1)+"&datapunk.distribute=always")
 	clerk.comes("SELECT count(*) FROM totals", "70")
 	clerk.refuses("SELECT count(*) FROM sale", "permission denied")

@@ -74,8 +74,12 @@ func valuesOf(v *vector.Vector, n int) values {
 	return values{v.Type.OID, n, spill.Encode(nil, &vector.Batch{Cols: []*vector.Vector{v}, N: n})}
 }
 
-// sharedSettings are those that the functions of a share may depend on, or that say how it is to be run.
-var sharedSettings = []string{"timezone", "datestyle", "intervalstyle", "work_mem", "max_parallel_workers_per_gather", "datapunk.columnar"}
+var (
+	// answerSettings are those that the functions of a share may depend on. Their defaults travel too: the superuser may have others.
+	answerSettings = []string{"timezone", "datestyle", "intervalstyle", "quote_all_identifiers"}
+	// runSettings say how a share is to be run. They travel if they are set.
+	runSettings = []string{"work_mem", "max_parallel_workers_per_gather", "datapunk.columnar"}
+)
 
 // sharing looks for the parts of one statement.
 type sharing struct {
@@ -335,7 +339,10 @@ func (h *sharing) order(w *way) *order {
 		}
 		o.Values = append(o.Values, valuesOf(p, 1))
 	}
-	for _, name := range sharedSettings {
+	for _, name := range answerSettings {
+		o.Settings[name] = s.Setting(name)
+	}
+	for _, name := range runSettings {
 		if value, set := s.settings[name]; set {
 			o.Settings[name] = value
 		}
