@@ -13,22 +13,22 @@ func (c *Conn) call(ctx context.Context, r *reader) error {
 	oid, ok1 := r.int32()
 	formats, ok2 := r.int16s()
 	if !ok1 || !ok2 {
-		return errMalformed
+		return c.session.Refuse(ctx, errMalformed)
 	}
 	values, ok := r.values(nil)
 	result, ok1 := r.int16()
 	if !ok || !ok1 {
-		return errMalformed
+		return c.session.Refuse(ctx, errMalformed)
 	}
 	sql, params, err := c.session.Function(types.OID(uint32(oid)))
 	if err != nil {
-		return err
+		return c.session.Refuse(ctx, err)
 	}
 	if len(formats) > 1 && len(formats) != len(values) {
-		return pgerr.Newf(pgerr.ProtocolViolation, "function call message contains %d argument formats but %d arguments", len(formats), len(values))
+		return c.session.Refuse(ctx, pgerr.Newf(pgerr.ProtocolViolation, "function call message contains %d argument formats but %d arguments", len(formats), len(values)))
 	}
 	if len(values) != len(params) {
-		return pgerr.Newf(pgerr.ProtocolViolation, "function call message contains %d arguments but function requires %d", len(values), len(params))
+		return c.session.Refuse(ctx, pgerr.Newf(pgerr.ProtocolViolation, "function call message contains %d arguments but function requires %d", len(values), len(params)))
 	}
 	if err := c.session.Parse(ctx, "", sql, params); err != nil {
 		return err
@@ -36,7 +36,7 @@ func (c *Conn) call(ctx context.Context, r *reader) error {
 	if err := c.session.Bind(ctx, "", "", formats, values); err != nil {
 		return err
 	}
-	cols, err := c.session.Portal(ctx, "")
+	cols, _, err := c.session.Portal(ctx, "")
 	if err != nil {
 		return err
 	}

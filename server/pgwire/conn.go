@@ -57,7 +57,9 @@ type Session interface {
 	Function(oid types.OID) (sql string, params []types.OID, err error)
 	Bind(ctx context.Context, portal, statement string, formats []int16, values [][]byte) error
 	Statement(name string) ([]*types.Type, []client.Column, error)
-	Portal(ctx context.Context, name string) ([]client.Column, error)
+	// SetFormats keeps with a portal how its columns are to go out, and Portal gives that back.
+	SetFormats(ctx context.Context, portal string, formats []int16) error
+	Portal(ctx context.Context, name string) ([]client.Column, []int16, error)
 	Execute(ctx context.Context, portal string, limit int64) (suspended bool, err error)
 	CloseStatement(name string)
 	ClosePortal(name string)
@@ -131,8 +133,7 @@ type Conn struct {
 	refused        error    // why the last message was read without being kept, or nil
 	values         [][]byte // of the Bind at hand, within message
 	out            []byte
-	start          int // of the message being written
-	formats        map[string][]int16
+	start          int     // of the message being written
 	current        []int16 // result formats of the portal being executed; nil: text
 	executing      bool    // an Execute message, whose result is described already
 	calling        bool    // a FunctionCall, whose one value goes out alone
@@ -147,7 +148,7 @@ type Conn struct {
 
 // Serve talks to one client until it goes.
 func Serve(ctx context.Context, c net.Conn, backend Backend) error {
-	conn := &Conn{net: c, backend: backend, in: bufio.NewReaderSize(c, 16<<10), formats: map[string][]int16{}}
+	conn := &Conn{net: c, backend: backend, in: bufio.NewReaderSize(c, 16<<10)}
 	defer c.Close()
 	c.SetReadDeadline(time.Now().Add(backend.Terms().Startup))
 	if err := conn.startup(); err != nil {
@@ -360,7 +361,9 @@ func (c *Conn) dispatch(ctx context.Context, kind byte, body []byte) error {
 		}
 		c.current = nil
 		text, err := c.session.Encoding().Decode([]byte(sql))
-		if err == nil {
+		if err != nil {
+			err = c.session.Refuse(ctx, err)
+		} else {
 			err = c.session.Simple(ctx, string(text))
 		}
 		if errors.Is(err, client.ErrLeft) {
@@ -436,19 +439,19 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 		sql, ok2 := r.string()
 		n, ok3 := r.int16()
 		if !ok1 || !ok2 || !ok3 {
-			return errMalformed
+			return c.session.Refuse(ctx, errMalformed)
 		}
 		params := make([]types.OID, n)
 		for i := range params {
 			v, ok := r.int32()
 			if !ok {
-				return errMalformed
+				return c.session.Refuse(ctx, errMalformed)
 			}
 			params[i] = types.OID(uint32(v))
 		}
 		text, err := c.session.Encoding().Decode([]byte(sql))
 		if err != nil {
-			return err
+			return c.session.Refuse(ctx, err)
 		}
 		if err := c.session.Parse(ctx, name, string(text), params); err != nil {
 			return err
@@ -458,38 +461,41 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 		portal, ok1 := r.string()
 		statement, ok2 := r.string()
 		if !ok1 || !ok2 {
-			return errMalformed
+			return c.session.Refuse(ctx, errMalformed)
 		}
 		formats, ok := r.int16s()
 		if !ok {
-			return errMalformed
+			return c.session.Refuse(ctx, errMalformed)
 		}
 		values, ok := r.values(c.values)
 		if !ok {
-			return errMalformed
+			return c.session.Refuse(ctx, errMalformed)
 		}
 		c.values = values
 		results, ok := r.int16s()
 		if !ok {
-			return errMalformed
+			return c.session.Refuse(ctx, errMalformed)
 		}
 		if err := c.session.Bind(ctx, portal, statement, formats, values); err != nil {
 			return err
 		}
-		c.formats[portal] = results
+		if err := c.session.SetFormats(ctx, portal, results); err != nil {
+			return err
+		}
 		c.empty('2')
 	case 'D':
 		what, ok1 := r.byte()
 		name, ok2 := r.string()
 		if !ok1 || !ok2 {
-			return errMalformed
+			return c.session.Refuse(ctx, errMalformed)
 		}
 		var cols []client.Column
 		var err error
-		if what == 'S' {
+		switch what {
+		case 'S':
 			var params []*types.Type
 			if params, cols, err = c.session.Statement(name); err != nil {
-				return err
+				return c.session.Refuse(ctx, err)
 			}
 			c.begin('t')
 			c.int16(int16(len(params)))
@@ -498,11 +504,12 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 			}
 			c.end()
 			c.current = nil
-		} else {
-			if cols, err = c.session.Portal(ctx, name); err != nil {
+		case 'P':
+			if cols, c.current, err = c.session.Portal(ctx, name); err != nil {
 				return err
 			}
-			c.current = c.formats[name]
+		default:
+			return c.session.Refuse(ctx, pgerr.Newf(pgerr.ProtocolViolation, "invalid DESCRIBE message subtype %d", what))
 		}
 		if cols == nil {
 			c.empty('n')
@@ -513,15 +520,15 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 		name, ok1 := r.string()
 		limit, ok2 := r.int32()
 		if !ok1 || !ok2 {
-			return errMalformed
+			return c.session.Refuse(ctx, errMalformed)
 		}
-		cols, err := c.session.Portal(ctx, name)
+		cols, formats, err := c.session.Portal(ctx, name)
 		if err != nil {
 			return err
 		}
-		c.current = c.formats[name]
+		c.current = formats
 		if err := c.setFormats(cols); err != nil {
-			return err
+			return c.session.Refuse(ctx, err)
 		}
 		c.executing = true
 		suspended, err := c.session.Execute(ctx, name, int64(limit))
@@ -536,12 +543,15 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 		what, ok1 := r.byte()
 		name, ok2 := r.string()
 		if !ok1 || !ok2 {
-			return errMalformed
+			return c.session.Refuse(ctx, errMalformed)
 		}
-		if what == 'S' {
+		switch what {
+		case 'S':
 			c.session.CloseStatement(name)
-		} else {
+		case 'P':
 			c.session.ClosePortal(name)
+		default:
+			return c.session.Refuse(ctx, pgerr.Newf(pgerr.ProtocolViolation, "invalid CLOSE message subtype %d", what))
 		}
 		c.empty('3')
 	}
@@ -550,7 +560,7 @@ func (c *Conn) extended(ctx context.Context, kind byte, r *reader) error {
 
 // setFormats finds which columns go out in binary.
 func (c *Conn) setFormats(cols []client.Column) error {
-	if n := len(c.current); n > 1 && n != len(cols) {
+	if n := len(c.current); n > 1 && cols != nil && n != len(cols) {
 		return pgerr.Newf(pgerr.ProtocolViolation, "bind message has %d result formats but query has %d columns", n, len(cols))
 	}
 	c.columns = cols

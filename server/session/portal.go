@@ -109,6 +109,7 @@ const (
 type Portal struct {
 	prepared *Prepared
 	params   []*vector.Vector
+	formats  []int16 // of its columns, as Bind has those of parameters
 	run      *execution
 	cursor   *cursor.Declared // of DECLARE, or if its rows are read in parts, else nil
 	depth    int              // savepoints there were when it was made
@@ -146,7 +147,7 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		if len(list) == 1 {
 			p.statement = &list[0]
 			if s.failed && !endsBlock(list[0].Node) {
-				return pgerr.New(pgerr.InFailedSqlTransaction, "current transaction is aborted, commands ignored until end of transaction block")
+				return errAborted()
 			}
 			s.lifts.momentary = false
 			if err := s.analyze(p, declared); err != nil {
@@ -295,35 +296,49 @@ func resultColumn(t logical.Target) client.Column {
 	return c
 }
 
-// Statement finds a prepared statement.
+// Statement describes a prepared statement.
 func (s *Session) Statement(name string) ([]*types.Type, []client.Column, error) {
-	p := s.statements[name]
-	if p == nil {
-		if name == "" {
-			return nil, nil, pgerr.New(pgerr.InvalidSqlStatementName, "unnamed prepared statement does not exist")
-		}
-		return nil, nil, noStatement(name)
+	p, err := s.named(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	if s.failed && p.Columns != nil {
+		return nil, nil, errAborted()
 	}
 	return p.Params, p.Columns, nil
+}
+
+// named finds a prepared statement.
+func (s *Session) named(name string) (*Prepared, error) {
+	switch p := s.statements[name]; {
+	case p != nil:
+		return p, nil
+	case name == "":
+		return nil, pgerr.New(pgerr.InvalidSqlStatementName, "unnamed prepared statement does not exist")
+	}
+	return nil, noStatement(name)
 }
 
 // Bind makes a portal. formats are 0 for text and 1 for binary: none for all text,
 // one for all, or one each; a nil value is null.
 func (s *Session) Bind(ctx context.Context, portal, statement string, formats []int16, values [][]byte) error {
 	return s.step(ctx, func(ctx context.Context) error {
-		if _, _, err := s.Statement(statement); err != nil {
+		p, err := s.named(statement)
+		if err != nil {
 			return err
 		}
-		p := s.statements[statement]
 		s.sqlNow, s.phase = p.sql, "BIND"
-		if portal != "" && s.portals[portal] != nil {
-			return pgerr.Newf(pgerr.DuplicateCursor, "portal \"%s\" already exists", portal)
-		}
 		if len(values) != len(p.Params) {
 			return pgerr.Newf(pgerr.ProtocolViolation, "bind message supplies %d parameters, but prepared statement \"%s\" requires %d", len(values), statement, len(p.Params))
 		}
 		if len(formats) > 1 && len(formats) != len(values) {
 			return pgerr.Newf(pgerr.ProtocolViolation, "bind message has %d parameter formats but %d parameters", len(formats), len(values))
+		}
+		if s.failed && (p.statement == nil || !endsBlock(p.statement.Node)) {
+			return errAborted()
+		}
+		if portal != "" && s.portals[portal] != nil {
+			return pgerr.Newf(pgerr.DuplicateCursor, "cursor \"%s\" already exists", portal)
 		}
 		s.borrowColumns(p)
 		q := &Portal{prepared: p, depth: len(s.savepoints), params: p.spare}
@@ -377,20 +392,30 @@ func (s *Session) countRun(p *Prepared) {
 	}
 }
 
-// Portal describes a portal's result.
-func (s *Session) Portal(ctx context.Context, name string) ([]client.Column, error) {
+// SetFormats says how the columns of a portal that was just bound are to go out.
+func (s *Session) SetFormats(ctx context.Context, portal string, formats []int16) error {
+	q := s.portals[portal]
+	if cols := q.prepared.Columns; cols != nil && len(formats) > 1 && len(formats) != len(cols) {
+		return s.fail(ctx, pgerr.Newf(pgerr.ProtocolViolation, "bind message has %d result formats but query has %d columns", len(formats), len(cols)))
+	}
+	q.formats = formats
+	return nil
+}
+
+// Portal describes a portal's result: its columns and their formats.
+func (s *Session) Portal(ctx context.Context, name string) ([]client.Column, []int16, error) {
 	q := s.portals[name]
 	if q == nil {
-		return nil, s.fail(ctx, s.noPortal(name))
+		return nil, nil, s.fail(ctx, s.noPortal(name))
 	}
-	return q.prepared.Columns, nil
+	return q.prepared.Columns, q.formats, nil
 }
 
 // noPortal tells why there is none. One that an error closed is there until the block ends, to
 // the client.
 func (s *Session) noPortal(name string) error {
 	if s.spoiled[name] {
-		return pgerr.New(pgerr.InFailedSqlTransaction, "current transaction is aborted, commands ignored until end of transaction block")
+		return errAborted()
 	}
 	return pgerr.Newf(pgerr.InvalidCursorName, "portal \"%s\" does not exist", name)
 }
@@ -412,7 +437,7 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 		s.running(q.prepared.sql)
 		s.nodeNow = q.prepared.statement.Node
 		if s.failed && !endsBlock(q.prepared.statement.Node) {
-			return pgerr.New(pgerr.InFailedSqlTransaction, "current transaction is aborted, commands ignored until end of transaction block")
+			return errAborted()
 		}
 		tag, err = s.metered(q.prepared.statement.Text, q.prepared.statement.Node, func() (tag string, err error) {
 			tag, suspended, err = s.runPortal(ctx, name, q, limit)
@@ -450,6 +475,11 @@ func (s *Session) reuse(ctx context.Context, p *Prepared, node *pg.Node, params 
 // sameColumn tells whether a client that was told of one column can read the other.
 func sameColumn(a, b client.Column) bool {
 	return a.Name == b.Name && a.Type.OID == b.Type.OID && a.Mod == b.Mod
+}
+
+// errAborted refuses what a failed transaction does not accept.
+func errAborted() error {
+	return pgerr.New(pgerr.InFailedSqlTransaction, "current transaction is aborted, commands ignored until end of transaction block")
 }
 
 // cannotRun refuses a portal that has failed, has ended, or is being run further up.

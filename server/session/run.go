@@ -34,7 +34,7 @@ import (
 // run runs one statement of a text and returns its command tag.
 func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (string, error) {
 	if s.failed && !endsBlock(st.Node) {
-		return "", pgerr.New(pgerr.InFailedSqlTransaction, "current transaction is aborted, commands ignored until end of transaction block")
+		return "", errAborted()
 	}
 	node := selectInto(st.Node)
 	switch n := node.Node.(type) {
