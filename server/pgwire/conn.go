@@ -128,6 +128,7 @@ type Conn struct {
 	tls            *tls.Certificate // of the secured connection, or nil
 	greeted        bool             // by another node, which has said that it is ready
 	dismissed      bool             // the client has been sent a FATAL error
+	midway         bool             // the client has spoken since the last ReadyForQuery, so it does not count as idle
 	in             *bufio.Reader
 	message        []byte
 	refused        error    // why the last message was read without being kept, or nil
@@ -190,6 +191,10 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 			conn.flush()
 			return ended
 		}
+		if conn.dismissed {
+			conn.flush()
+			return err
+		}
 		if err = cmp.Or(err, conn.err); err != nil {
 			return err
 		}
@@ -198,7 +203,11 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 
 // next waits for a message. What ends the waiting from outside is told the client.
 func (c *Conn) next() (byte, []byte, error) {
-	limit := c.session.IdleTimeout()
+	var limit int64
+	if !c.midway {
+		limit = c.session.IdleTimeout()
+	}
+	c.midway = true
 	var idle time.Time
 	if limit > 0 {
 		idle = time.Now().Add(time.Duration(limit) * time.Millisecond)
@@ -399,7 +408,7 @@ func (c *Conn) dispatch(ctx context.Context, kind byte, body []byte) error {
 		return nil
 	}
 	c.fail(err)
-	if c.session.Ended() != nil {
+	if c.dismissed || c.session.Ended() != nil {
 		return err
 	}
 	c.flush() // a client may wait for it before it sends Sync

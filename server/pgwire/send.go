@@ -189,9 +189,10 @@ func (c *Conn) report(kind byte, e *pgerr.Error) {
 
 // ready ends an exchange.
 func (c *Conn) ready() {
-	if c.session.Ended() != nil {
+	if c.dismissed || c.session.Ended() != nil {
 		return // Serve has the last words
 	}
+	c.midway = false
 	c.notify()
 	c.begin('Z')
 	c.out = append(c.out, c.session.Status())
