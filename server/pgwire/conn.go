@@ -145,11 +145,13 @@ type Conn struct {
 	// copyBinary: the COPY to the client that is under way is in binary format.
 	copyBinary bool
 	columns    []client.Column
+	told       map[string]string // settings, as the client knows them
+	changed    [][2]string       // since the last ReadyForQuery
 }
 
 // Serve talks to one client until it goes.
 func Serve(ctx context.Context, c net.Conn, backend Backend) error {
-	conn := &Conn{net: c, backend: backend, in: bufio.NewReaderSize(c, 16<<10)}
+	conn := &Conn{net: c, backend: backend, in: bufio.NewReaderSize(c, 16<<10), told: map[string]string{}}
 	defer c.Close()
 	c.SetReadDeadline(time.Now().Add(backend.Terms().Startup))
 	if err := conn.startup(); err != nil {

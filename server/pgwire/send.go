@@ -2,6 +2,7 @@ package pgwire
 
 import (
 	"encoding/binary"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -121,8 +122,21 @@ func (c *Conn) Notice(e *pgerr.Error) {
 	c.flush()
 }
 
-// Parameter sends a ParameterStatus.
+// Parameter notes a setting's new value. The client is told with the next ReadyForQuery, unless it is the old one again by then.
 func (c *Conn) Parameter(name, value string) {
+	if at := slices.IndexFunc(c.changed, func(p [2]string) bool { return p[0] == name }); at >= 0 {
+		c.changed[at][1] = value
+		return
+	}
+	c.changed = append(c.changed, [2]string{name, value})
+}
+
+// tell sends a ParameterStatus, unless the client has that value.
+func (c *Conn) tell(name, value string) {
+	if old, ok := c.told[name]; ok && old == value {
+		return
+	}
+	c.told[name] = value
 	c.begin('S')
 	c.string(name)
 	c.string(value)
@@ -194,6 +208,10 @@ func (c *Conn) ready() {
 	}
 	c.midway = false
 	c.notify()
+	for _, p := range c.changed {
+		c.tell(p[0], p[1])
+	}
+	c.changed = c.changed[:0]
 	c.begin('Z')
 	c.out = append(c.out, c.session.Status())
 	c.end()

@@ -146,7 +146,7 @@ func (c *Conn) open(code uint32, body []byte) error {
 		c.end()
 	}
 	for _, p := range s.Parameters() {
-		c.Parameter(p[0], p[1])
+		c.tell(p[0], p[1])
 	}
 	if c.greeted {
 		return nil
