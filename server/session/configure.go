@@ -352,17 +352,27 @@ func (s *Session) reconfigure() {
 				delete(settings, key)
 			}
 		}
-		if put(s.initial); s.own[key] {
-			continue
-		}
-		put(s.settings)
-		s.changed(key)
-		if d != nil {
-			s.apply(d)
-			if d.Report && s.results != nil {
-				s.results.Parameter(d.Name, s.show(d))
+		put(s.initial)
+		_, local := s.locals[key]
+		_, plain := s.before[key]
+		switch {
+		case local || plain || slices.Contains(s.claims, key):
+			s.overdue = append(s.overdue, key)
+		case !s.own[key]:
+			for _, p := range s.savepoints {
+				put(p.settings)
 			}
+			s.catchUp(key)
 		}
+	}
+}
+
+// catchUp gives a setting the value that the node has for it now.
+func (s *Session) catchUp(key string) {
+	if value, ok := s.initial[key]; ok {
+		s.restore(key, &value)
+	} else {
+		s.restore(key, nil)
 	}
 }
 

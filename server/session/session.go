@@ -119,6 +119,9 @@ type Session struct {
 	savepoints []savepoint
 	locals     map[string]*string       // values before SET LOCAL, restored at the end
 	before     map[string]*string       // values before SET in this transaction, for ROLLBACK
+	claims     []string                 // settings that this transaction has put into own or taken out, in their order
+	overdue    []string                 // settings that a reload has changed while this transaction had values of its own for them
+	tentative  bool                     // a SET has begun the implicit transaction, which has no txn so far
 	deferred   agenda.Queue             // checks of deferred constraints
 	agendas    agenda.Store             // of deferred and atEnd
 	timing     timing                   // what SET CONSTRAINTS said
@@ -177,6 +180,7 @@ type savepoint struct {
 	counts   int // row counts noted
 	notes    int // notifications announced
 	listens  int
+	claims   int
 	readOnly bool
 	settings map[string]string
 	locals   map[string]*string
@@ -573,6 +577,10 @@ func (s *Session) flushCatalog(ctx context.Context) error {
 // commit ends the transaction well.
 func (s *Session) commit(ctx context.Context) error {
 	if s.txn == nil {
+		if s.tentative {
+			s.keepSettings()
+			s.end()
+		}
 		return nil
 	}
 	s.lost.xid, s.lost.virtual = s.Transaction(false, true) // should it fail
@@ -608,7 +616,7 @@ func (s *Session) commit(ctx context.Context) error {
 			s.engine.writers.committed(s.engine.Now)
 		}
 		s.committed = true
-		s.before = nil
+		s.keepSettings()
 	}
 	wrote := len(s.counts) > 0
 	s.end()
@@ -633,6 +641,7 @@ func (s *Session) end() {
 		}
 	}
 	s.settingsBack()
+	s.tentative = false
 	s.txn, s.writer, s.block, s.failed, s.readOnly, s.queried = nil, nil, false, false, false, false
 	s.savepoints, s.locals, s.before, s.counts, s.spoiled = nil, nil, nil, nil, nil
 	s.deferred, s.atEnd = agenda.Queue{}, agenda.Queue{}

@@ -110,6 +110,9 @@ func (s *Session) assign(name, value string, local, start bool) error {
 	if err != nil {
 		return err
 	}
+	if s.several && strings.HasPrefix(d.Name, "transaction_") { // it is for the statements that follow
+		s.begin()
+	}
 	switch d.Name {
 	case "transaction_isolation":
 		return s.isolation(normal)
@@ -123,10 +126,7 @@ func (s *Session) assign(name, value string, local, start bool) error {
 			s.plain = map[string]int{}
 		}
 		s.plain[key]++
-		if s.own == nil {
-			s.own = map[string]bool{}
-		}
-		s.own[key] = true
+		s.claim(key, true)
 	}
 	old := s.Setting(key)
 	_, set := s.settings[key] // that somebody has chosen the default counts too: see current.limited
@@ -370,10 +370,26 @@ type valued struct {
 
 var markSeed = maphash.MakeSeed()
 
+// undoable tells whether a change of a setting belongs to a transaction.
+func (s *Session) undoable() bool { return s.txn != nil || s.tentative }
+
+// claim notes whether a setting has a value of the session's own, which a reload leaves alone.
+func (s *Session) claim(key string, own bool) {
+	if s.own[key] == own {
+		return
+	}
+	if s.own == nil {
+		s.own = map[string]bool{}
+	}
+	if s.own[key] = own; s.undoable() {
+		s.claims = append(s.claims, key)
+	}
+}
+
 // remember keeps the value to restore: at the end of the transaction after SET
 // LOCAL, at its rollback after SET.
 func (s *Session) remember(key string, local bool) {
-	if s.txn == nil {
+	if !s.undoable() {
 		return
 	}
 	var old *string
@@ -450,7 +466,7 @@ func (s *Session) reset(name string) error {
 
 // restart gives a setting the value that it had at the start of the session.
 func (s *Session) restart(d *setting.Setting, key string) {
-	delete(s.own, key)
+	s.claim(key, false)
 	s.remember(key, false)
 	switch v, ok := s.initial[key]; {
 	case ok:

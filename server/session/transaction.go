@@ -47,8 +47,9 @@ func (s *Session) transaction(ctx context.Context, n *pg.TransactionStmt) (strin
 			return tag, s.modes(n.Options)
 		}
 		s.begin()
-		s.block = true
-		return tag, s.modes(n.Options)
+		err := s.modes(n.Options)
+		s.block = err == nil
+		return tag, err
 	case pg.TransactionStmtKind_TRANS_STMT_COMMIT:
 		if !s.block {
 			warn(pgerr.NoActiveSqlTransaction, "there is no transaction in progress")
@@ -117,7 +118,7 @@ func (s *Session) transaction(ctx context.Context, n *pg.TransactionStmt) (strin
 
 // mark makes a savepoint.
 func (s *Session) mark(name string) {
-	p := savepoint{name: name, mark: s.txn.Savepoint(), deferred: s.deferred, timing: s.timing, counts: len(s.counts), notes: len(s.announced.notes), listens: len(s.announced.listens), readOnly: s.readOnly, settings: maps.Clone(s.settings), locals: maps.Clone(s.locals)}
+	p := savepoint{name: name, mark: s.txn.Savepoint(), deferred: s.deferred, timing: s.timing, counts: len(s.counts), notes: len(s.announced.notes), listens: len(s.announced.listens), claims: len(s.claims), readOnly: s.readOnly, settings: maps.Clone(s.settings), locals: maps.Clone(s.locals)}
 	if s.writer != nil {
 		p.writes, p.catalog = s.writer.Mark(), s.writer.Snapshot()
 	}
@@ -151,6 +152,7 @@ func (s *Session) backTo(at int) error {
 		s.writer.RollbackTo(p.writes)
 	}
 	s.settingsBackTo(p.settings)
+	s.claimsBackTo(p.claims)
 	s.locals = maps.Clone(p.locals)
 	s.deferred, s.timing, s.counts = p.deferred, p.timing, s.counts[:p.counts]
 	s.announced.forget(p.notes, p.listens)
@@ -183,4 +185,23 @@ func (s *Session) settingsBack() {
 	for name, old := range s.before {
 		s.restore(name, old)
 	}
+	s.locals, s.before = nil, nil
+	s.claimsBackTo(0)
+	for _, key := range s.overdue {
+		if !s.own[key] {
+			s.catchUp(key)
+		}
+	}
+	s.overdue = nil
+}
+
+// keepSettings lets what SET has said outlast the transaction.
+func (s *Session) keepSettings() { s.before, s.claims = nil, nil }
+
+// claimsBackTo undoes all but the first n claims.
+func (s *Session) claimsBackTo(n int) {
+	for _, key := range s.claims[n:] {
+		s.own[key] = !s.own[key]
+	}
+	s.claims = s.claims[:n]
 }

@@ -115,7 +115,8 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	case err != nil:
 		return err
 	}
-	s.txn, s.before = nil, nil // what SET said stays, whatever becomes of the transaction
+	s.txn = nil
+	s.keepSettings() // what SET said stays, whatever becomes of the transaction
 	return nil
 }
 
