@@ -81,16 +81,18 @@ func (s *Session) running(sql string) {
 
 // resting notes that the client is awaited.
 func (s *Session) resting() {
-	now := s.engine.Now()
+	now, application := s.engine.Now(), s.current().application
 	s.status.mu.Lock()
 	defer s.status.mu.Unlock()
 	m := &s.status.mu
 	m.spent(now)
-	m.changed = now
+	m.changed, m.application = now, application
 	switch {
 	case m.state == "disabled":
 	case s.failed:
-		m.state = "idle in transaction (aborted)"
+		if m.state = "idle in transaction (aborted)"; len(s.savepoints) == 0 { // nothing is left of it
+			m.xactStart = 0
+		}
 	case s.block:
 		m.state = "idle in transaction"
 	default:
