@@ -120,6 +120,8 @@ func (s *Session) assign(name, value string, local, start bool) error {
 		return s.writing(normal == "on")
 	case "transaction_deferrable":
 		return s.postponable(normal == "on")
+	case "session_authorization":
+		s.leaveRole(local)
 	}
 	if !local && !start {
 		if s.plain == nil {
@@ -466,6 +468,9 @@ func (s *Session) reset(name string) error {
 
 // restart gives a setting the value that it had at the start of the session.
 func (s *Session) restart(d *setting.Setting, key string) {
+	if key == "session_authorization" {
+		s.leaveRole(false)
+	}
 	s.claim(key, false)
 	s.remember(key, false)
 	switch v, ok := s.initial[key]; {
@@ -512,7 +517,7 @@ func (s *Session) apply(d *setting.Setting) {
 			s.format.Client = s.encoding
 		}
 	case "role", "session_authorization":
-		s.become(d.Name)
+		s.become()
 	case "tcp_keepalives_idle", "tcp_keepalives_interval", "tcp_keepalives_count", "tcp_user_timeout":
 		if s.onKeepalives != nil {
 			s.onKeepalives(s.keepalives())

@@ -175,14 +175,10 @@ func (s *Session) foresee(setting, name string) error {
 }
 
 // become brings the settings role and session_authorization into effect.
-func (s *Session) become(setting string) {
-	if setting == "session_authorization" {
-		delete(s.settings, "role")
-		s.changed("role")
-	}
+func (s *Session) become() {
 	s.user = s.outerUser()
 	super := "off"
-	if s.sessionUser().Superuser {
+	if s.user.Superuser {
 		super = "on"
 	}
 	if onOff(knob.IsSuperuser.In(s)) != super {
@@ -191,6 +187,12 @@ func (s *Session) become(setting string) {
 			s.results.Parameter("is_superuser", super)
 		}
 	}
+}
+
+// leaveRole ends SET ROLE, as saying who the session's user is does. Both are undone together.
+func (s *Session) leaveRole(local bool) {
+	s.remember("role", local)
+	s.restore("role", nil)
 }
 
 // resetAll returns all settings to their values at the start of the session, those
