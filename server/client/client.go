@@ -18,6 +18,7 @@ type Column struct {
 	Number int16
 	Type   *types.Type
 	Mod    int32
+	Binary bool // it goes out so in the simple protocol, as all columns of a BINARY cursor do
 }
 
 // Notification is what NOTIFY of a session tells those that listen.

@@ -38,7 +38,9 @@ func (c *Conn) describe(cols []client.Column) {
 // Describe message is for.
 func (c *Conn) Columns(cols []client.Column) error {
 	if !c.executing {
-		c.current = nil
+		if c.current = nil; len(cols) > 0 && cols[0].Binary {
+			c.current = []int16{1}
+		}
 		c.describe(cols)
 	}
 	return c.setFormats(cols)

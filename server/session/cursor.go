@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -100,7 +101,14 @@ func (s *Session) fetch(ctx context.Context, n *pg.FetchStmt) (string, error) {
 			return nil
 		}
 		described = true
-		return s.results.Columns(q.prepared.Columns)
+		columns := q.prepared.Columns
+		if q.cursor.Options&cursor.Binary != 0 {
+			columns = slices.Clone(columns)
+			for i := range columns {
+				columns[i].Binary = true
+			}
+		}
+		return s.results.Columns(columns)
 	}
 	if !n.Ismove {
 		word, described = "FETCH ", false
@@ -156,7 +164,7 @@ func (s *Session) mustHold() bool {
 // holdCursors reads what the cursors WITH HOLD have left, since their transaction is
 // about to end.
 func (s *Session) holdCursors(ctx context.Context) error {
-	for _, q := range s.portals {
+	for name, q := range s.portals {
 		if !q.toHold() {
 			continue
 		}
@@ -166,8 +174,18 @@ func (s *Session) holdCursors(ctx context.Context) error {
 		}
 		q.run.close()
 		q.run = nil
+		s.held = append(s.held, name)
 	}
 	return nil
+}
+
+// unhold closes the cursors that were held for a commit that did not come about. That of a loop is closed by the loop.
+func (s *Session) unhold() {
+	for _, name := range s.held {
+		if q := s.portals[name]; q != nil && q.closable(name) == nil {
+			s.closePortal(name)
+		}
+	}
 }
 
 func (s *Session) closeCursors() {

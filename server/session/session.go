@@ -151,6 +151,7 @@ type Session struct {
 	stored     room.Growing // by them
 	portals    map[string]*Portal
 	spoiled    map[string]bool // portals that the failed block had
+	held       []string        // cursors that were read to their ends for the commit at hand
 	open       []*openObject   // large objects, by descriptor
 	unnamed    int             // portals of functions
 
@@ -633,6 +634,9 @@ func (s *Session) end() {
 		s.withdraw()
 		s.txn.Rollback()
 		committed := s.committed
+		if !committed {
+			s.unhold()
+		}
 		s.committed, s.figures = false, nil
 		s.tally.End(committed, s.current().counts)
 		s.countDeadlocks()
@@ -641,7 +645,7 @@ func (s *Session) end() {
 		}
 	}
 	s.settingsBack()
-	s.tentative = false
+	s.tentative, s.held = false, nil
 	s.txn, s.writer, s.block, s.failed, s.readOnly, s.queried = nil, nil, false, false, false, false
 	s.savepoints, s.locals, s.before, s.counts, s.spoiled = nil, nil, nil, nil, nil
 	s.deferred, s.atEnd = agenda.Queue{}, agenda.Queue{}
