@@ -445,7 +445,7 @@ func realText(n float64) string {
 func (s *Setting) Show(value string) string {
 	own := unitNamed(s.Unit)
 	n, err := strconv.ParseFloat(value, 64)
-	if strings.HasPrefix(s.Default, "0") && len(s.Default) == 4 && !strings.HasPrefix(value, "0") { // the mode of a file
+	if s.Kind != Real && strings.HasPrefix(s.Default, "0") && len(s.Default) == 4 && !strings.HasPrefix(value, "0") { // the mode of a file
 		return fmt.Sprintf("%04o", int64(n))
 	}
 	if own.size == 0 || err != nil || n <= 0 {

@@ -108,6 +108,7 @@ func TestNormalize(t *testing.T) {
 	for _, c := range []struct{ name, value, normal, shown string }{
 		{"work_mem", "1GB", "1048576", "1GB"},
 		{"work_mem", "0200", "128", "128kB"}, // octal
+		{"cpu_tuple_cost", "1.5", "1.5", "1.5"},
 		{"work_mem", "1.5MB", "1536", "1536kB"},
 		{"log_file_mode", "0640", "416", "0640"},
 		{"unix_socket_permissions", "0700", "448", "0700"},
