@@ -110,7 +110,7 @@ func (s *Session) assign(name, value string, local, start bool) error {
 	if err != nil {
 		return err
 	}
-	if s.several && strings.HasPrefix(d.Name, "transaction_") { // it is for the statements that follow
+	if s.tentative && strings.HasPrefix(d.Name, "transaction_") { // it is for the statements that follow
 		s.begin()
 	}
 	switch d.Name {

@@ -321,14 +321,10 @@ func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (strin
 	case pg.VariableSetKind_VAR_SET_DEFAULT:
 		return "SET", s.reset(n.Name)
 	case pg.VariableSetKind_VAR_SET_MULTI:
-		if n.Name == "TRANSACTION" && !s.inBlock() {
+		if n.Name != "SESSION CHARACTERISTICS" && !s.inBlock() {
 			s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET TRANSACTION can only be used in transaction blocks"})
-			return "SET", nil
 		}
 		if n.Name == "TRANSACTION SNAPSHOT" {
-			if !s.inBlock() {
-				s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET TRANSACTION can only be used in transaction blocks"})
-			}
 			s.begin()
 			return "SET", s.takeSnapshot(ctx, parser.ConstText(n.Args[0]))
 		}
@@ -353,12 +349,8 @@ func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (strin
 		}
 		return "SET", s.set(n.Name, value, n.IsLocal, false)
 	}
-	if n.IsLocal && !s.inBlock() {
+	if n.IsLocal && !s.inBlock() { // in a pipeline it holds until Sync all the same
 		s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET LOCAL can only be used in transaction blocks"})
-		if d := setting.Find(n.Name); d != nil {
-			return "SET", s.settable(d)
-		}
-		return "SET", nil
 	}
 	return "SET", s.set(n.Name, bind.SettingValue(n), n.IsLocal, false)
 }
