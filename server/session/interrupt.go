@@ -103,9 +103,16 @@ func (s *Session) parseFirst(ctx context.Context, sql string) (list []parser.Sta
 }
 
 // limit starts statement_timeout.
-func (s *Session) limit(i *interrupt) (stop func() bool) {
-	if ms := s.current().statementTimeout; ms > 0 {
-		return s.engine.after(ms, func() { i.cancel(errTimeout()) })
+func (s *Session) limit(i *interrupt) (stop func()) {
+	ms := s.current().statementTimeout
+	if ms <= 0 {
+		return func() {}
 	}
-	return func() bool { return false }
+	expire := func() { i.cancel(errTimeout()) }
+	inTime := s.engine.after(ms, expire)
+	return func() {
+		if !inTime() { // the timer's goroutine may be late, and the next statement is not to get the context that it will cancel
+			expire()
+		}
+	}
 }
