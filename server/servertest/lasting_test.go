@@ -121,7 +121,8 @@ func TestLasting(t *testing.T) {
 
 		"role after an undone user": {[]any{"SET ROLE pg_monitor", "BEGIN; SET SESSION AUTHORIZATION pg_read_all_data; ROLLBACK", who, "SET SESSION AUTHORIZATION postgres", who},
 			"is_superuser=off I I pg_monitor I is_superuser=on I postgres I"},
-		"held by a commit that fails": {[]any{table, "BEGIN; DECLARE c CURSOR WITH HOLD FOR SELECT 1; INSERT INTO t VALUES (1), (1)", "COMMIT", "FETCH c"}, "I T 23505 I 34000 I"},
+		"ON COMMIT under another role": {[]any{"BEGIN; CREATE TEMP TABLE t(a int) ON COMMIT DROP; SET LOCAL ROLE pg_monitor; COMMIT", rows}, "I 42P01 I"},
+		"held by a commit that fails":  {[]any{table, "BEGIN; DECLARE c CURSOR WITH HOLD FOR SELECT 1; INSERT INTO t VALUES (1), (1)", "COMMIT", "FETCH c"}, "I T 23505 I 34000 I"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := converse(t, url, c.steps...); got != c.want {

@@ -86,7 +86,7 @@ func (s *Session) endTemporary(ctx context.Context) error {
 		return err
 	}
 	x := s.ddl(ctx, w)
-	x.Notice = func(*pgerr.Error) {}
+	x.Notice, x.User = func(*pgerr.Error) {}, desc.Superuser // the tables may be another role's than the present one
 	if drop != nil {
 		if err := x.Run(&logical.Drop{What: "TABLE", Objects: drop, Cascade: true}); err != nil {
 			return err
