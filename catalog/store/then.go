@@ -85,26 +85,42 @@ func ObjectIn(ctx context.Context, view kv.View, database types.OID, id desc.ID)
 	return decode(id.Class, value)
 }
 
-// Dropped lists the relations and schemas of a database that an entry of the stream drops.
+// Dropped lists the relations and schemas of a database that an entry of the stream drops: each as it was at its drop, and as it was
+// before the entry. What the entry has made itself is not among them, since no moment has it.
 func Dropped(e *kv.Entry, database types.OID) (list []desc.Object, err error) {
 	own := span(database, 0, 0).Start
 	own = own[:len(own)-4] // a class comes next
 	var steps kv.StepReader
-	steps.Reset(e)
-	for class := types.OID(0); ; { // of what the step before has dropped
+	var key [keyLen]byte // of the last write
+	var deletes bool
+	first := map[[keyLen]byte][]byte{}
+	for steps.Reset(e); ; {
 		step, err := steps.Next()
 		if step == nil {
 			return list, err
 		}
-		if kind, before := note.Split(step.Value); (class == desc.ClassRelation || class == desc.ClassSchema) && kind == note.Replaced && len(before) > 0 {
-			o, err := decode(class, before)
+		if step.Kind != kv.StepNote {
+			copy(key[:], step.Key)
+			deletes = step.Kind == kv.StepDelete
+			continue
+		}
+		kind, before := note.Split(step.Value)
+		class := types.OID(binary.BigEndian.Uint32(key[len(own):]))
+		if kind != note.Replaced || !bytes.HasPrefix(key[:], own) || class != desc.ClassRelation && class != desc.ClassSchema {
+			continue
+		}
+		if _, met := first[key]; !met {
+			first[key] = bytes.Clone(before)
+		}
+		if !deletes || len(first[key]) == 0 || len(before) == 0 {
+			continue
+		}
+		for _, value := range [][]byte{first[key], before} {
+			o, err := decode(class, value)
 			if err != nil {
 				return nil, err
 			}
 			list = append(list, o)
-		}
-		if class = 0; step.Kind == kv.StepDelete && len(step.Key) == keyLen && bytes.HasPrefix(step.Key, own) {
-			class = types.OID(binary.BigEndian.Uint32(step.Key[len(own):]))
 		}
 	}
 }

@@ -112,8 +112,9 @@ func roleSettings() Table {
 				r.Add(d.OID, 0, d.Config)
 			}
 			for _, role := range sorted(d.RoleConfig) {
-				n, _ := strconv.ParseUint(role, 10, 32)
-				r.Add(d.OID, types.OID(n), d.RoleConfig[role])
+				if n, _ := strconv.ParseUint(role, 10, 32); s.Role(types.OID(n)) != nil { // those of a dropped role count for nothing
+					r.Add(d.OID, types.OID(n), d.RoleConfig[role])
+				}
 			}
 		}
 	}}

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/catalog/store"
 	"datapunk/executor/largeobject"
 	"datapunk/internal/pgerr"
@@ -20,12 +22,19 @@ type Source struct {
 	Txn     kv.Txn // of its store
 }
 
-// copyDatabase makes a database with all that another has.
-func (x *Executor) copyDatabase(d desc.Database, source Source) (err error) {
+// copyDatabase makes a database with all that another has, and gives it its OID.
+func (x *Executor) copyDatabase(d *desc.Database, source Source) (err error) {
 	if d.OID, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
 	}
-	if err := x.Writer.Put(x.Context, &d); err != nil {
+	// What lay in a tablespace that is gone since lies where the database does.
+	gone := func(space types.OID) bool {
+		return space >= desc.FirstUser && x.Writer.Snapshot().Get(desc.ClassTablespace, space) == nil
+	}
+	if gone(d.Space) {
+		d.Space = 0
+	}
+	if err := x.Writer.Put(x.Context, d); err != nil {
 		return err
 	}
 	if err := x.largeObjects(source.Catalog.Database()).Copy(x.Context, largeobject.Newest{Txn: source.Txn}, d.OID); err != nil {
@@ -35,6 +44,10 @@ func (x *Executor) copyDatabase(d desc.Database, source Source) (err error) {
 	storages := map[uint32]uint32{}
 	return x.Catalog.Clone(x.Context, x.Txn, source.Catalog, d.OID, func(o desc.Object) (desc.Object, error) {
 		r, ok := o.(*desc.Relation)
+		if ok && gone(r.Space) {
+			r = r.Clone()
+			r.Space, o = 0, r
+		}
 		if !ok || !r.HasStorage() || r.OID < desc.FirstUser {
 			return o, nil
 		}
@@ -111,7 +124,49 @@ func (x *Executor) RestoreDatabase(name string, source Source, roles []types.OID
 	if err != nil {
 		return err
 	}
-	return x.copyDatabase(d, source)
+	comment := source.Catalog.Comment(d.ID())
+	if err := x.copyDatabase(&d, source); err != nil || comment == nil {
+		return err
+	}
+	return x.Writer.Put(x.Context, &desc.Comment{On: d.ID(), Text: comment.Text})
+}
+
+// RestoreGrants gives a relation that was made again the grants of the one of then, each with its grantor. Roles are found by
+// their names. What a role had that is gone is left out, and what it had passed on.
+func (x *Executor) RestoreGrants(now *desc.Relation, then catalog.Snapshot, old *desc.Relation) error {
+	roles, gone := map[types.OID]types.OID{0: 0, old.Owner: now.Owner}, map[types.OID]bool{}
+	find := func(role types.OID) bool {
+		if _, known := roles[role]; !known && !gone[role] {
+			name := then.Role(role).Name
+			if o := x.Writer.Snapshot().Find(desc.Lookup{Class: desc.ClassRole, Name: name}); o != nil {
+				roles[role] = o.ID().OID
+			} else {
+				gone[role] = true
+				x.warning(pgerr.Warning, "the grants to and by role \"%s\" on \"%s\" were left out: it does not exist", name, now.Name)
+			}
+		}
+		return !gone[role]
+	}
+	restored := func(grants []desc.Grant) []desc.Grant {
+		list := slices.Clone(grants)
+		for _, g := range grants {
+			if !find(g.Grantee) || !find(g.Grantor) {
+				list, _ = privilege.Take(then, list, g, old.Owner, true)
+			}
+		}
+		for i, g := range list {
+			list[i].Grantee, list[i].Grantor = roles[g.Grantee], roles[g.Grantor]
+		}
+		return privilege.Reowned(list, now.Owner, now.Owner) // joins those that have become the same
+	}
+	c := now.Clone()
+	c.Grants = restored(old.Grants)
+	for n := range old.Numbers() {
+		if list := old.ColumnGrants(n); len(list) > 0 {
+			c.SetColumnGrants(now.Number(old.ColumnName(n)), restored(list))
+		}
+	}
+	return x.Writer.Put(x.Context, c)
 }
 
 // restoreRole makes sure that a role of then is here. One that is gone comes back as a name alone: nobody can log in as it.

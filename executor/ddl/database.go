@@ -53,7 +53,7 @@ func (x *Executor) createDatabase(u *logical.CreateDatabase) error {
 	if source.Catalog, err = x.Catalog.Latest(u.Template); err != nil {
 		return err
 	}
-	return x.copyDatabase(d, source)
+	return x.copyDatabase(&d, source)
 }
 
 // unused makes sure that no other session uses a database, nor a prepared transaction.

@@ -42,8 +42,6 @@ type Executor struct {
 	SearchPath             func() []types.OID
 	Sequences              function.Sequences
 	Catalog                catalog.Store
-	// NoDefaultGrants: ALTER DEFAULT PRIVILEGES does not hold for what is made.
-	NoDefaultGrants bool
 	// Verifier turns a role's password into what is kept of it, "" if that is as good as none.
 	Verifier func(role, password string) (string, error)
 	// CheckSetting refuses a setting that there is not or that the user may not change, or a value that it

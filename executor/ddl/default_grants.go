@@ -86,7 +86,7 @@ func (x *Executor) firstGrants(owner, schema types.OID, class byte) []desc.Grant
 	if schema == 0 {
 		here = nil
 	}
-	if anywhere == nil && here == nil || x.NoDefaultGrants {
+	if anywhere == nil && here == nil {
 		return nil
 	}
 	list := privilege.Usual(class, owner)

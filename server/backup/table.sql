@@ -1,8 +1,8 @@
 -- The statements that make a table again, in their order. :table is its OID, :name a new name as a text or NULL.
 -- Under a new name it gets its columns, its rows and its primary key, and all of its partitions' rows.
 -- kind: m must succeed; o may fail with a warning; O likewise, as the owner; c is a COPY of the rows of source, as the owner;
--- q is like o, and the query source gives the end of its statement. An o with a source is about the relation of that name,
--- and is left out if the name was another's.
+-- q is like o, and the query source gives the end of its statement. g gives the grants of the relation whose OID is its statement.
+-- An o or g with a source is about the relation of that name, and is left out if the name was another's.
 WITH member AS (
   SELECT c.*, t.level, coalesce(:name, c.oid::regclass::text) AS name, :name IS NOT NULL AS plain
   FROM (SELECT relid::oid, level FROM pg_partition_tree(:table) WHERE :name IS NULL UNION SELECT :table, 0) t JOIN pg_class c ON c.oid = t.relid
@@ -17,9 +17,6 @@ WITH member AS (
        JOIN pg_sequence s ON s.seqrelid = d.objid
   WHERE NOT c.plain
 ), own AS (SELECT * FROM member WHERE NOT plain
-), granted (name, word, owner, acl, relation) AS (
-  SELECT name, NULL::text, relowner, relacl, NULL::text FROM own UNION ALL SELECT name, word, 0, attacl, NULL FROM col WHERE NOT plain
-  UNION ALL SELECT 'SEQUENCE ' || s.sequence, NULL, c.relowner, c.relacl, s.sequence FROM seq s JOIN pg_class c ON c.oid = s.seqrelid
 ), part (class, oid, what) AS (
   SELECT 'pg_class'::regclass, seqrelid, 'SEQUENCE ' || sequence FROM seq
   UNION ALL SELECT 'pg_class', x.indexrelid, 'INDEX ' || x.indexrelid::regclass FROM own m JOIN pg_index x ON x.indrelid = m.oid WHERE x.indisvalid
@@ -93,10 +90,7 @@ step (rank, level, kind, owner, statement, source) AS (
       (SELECT string_agg(CASE r WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(r)) END, ', ') FROM unnest(p.polroles) r),
       'USING (' || pg_get_expr(p.polqual, m.oid) || ')', 'WITH CHECK (' || pg_get_expr(p.polwithcheck, m.oid) || ')'), NULL
   FROM own m JOIN pg_policy p ON p.polrelid = m.oid
-  UNION ALL SELECT 12, 0, 'o', 0, format('REVOKE ALL ON %s FROM %I', name, pg_get_userbyid(owner)), relation FROM granted WHERE word IS NULL AND acl IS NOT NULL
-  UNION ALL SELECT 12, 1, 'o', 0, format('GRANT %s %s ON %s TO %s %s', g.privilege_type, '(' || x.word || ')', x.name,
-      CASE g.grantee WHEN 0 THEN 'PUBLIC' ELSE quote_ident(pg_get_userbyid(g.grantee)) END, CASE WHEN g.is_grantable THEN 'WITH GRANT OPTION' END), x.relation
-  FROM granted x, aclexplode(x.acl) g
+  UNION ALL SELECT 12, 0, 'g', 0, oid::text, name FROM own UNION ALL SELECT 12, 0, 'g', 0, seqrelid::text, sequence FROM seq
   UNION ALL SELECT 13, 0, 'o', 0, format('COMMENT ON %s IS %L', coalesce('COLUMN ' || m.name || '.' || c.word, 'TABLE ' || m.name), d.description), NULL
   FROM own m JOIN pg_description d ON d.classoid = 'pg_class'::regclass AND d.objoid = m.oid LEFT JOIN col c ON c.attrelid = m.oid AND c.attnum = d.objsubid
   UNION ALL SELECT 13, 0, 'o', 0, format('COMMENT ON %s IS %L', p.what, d.description), CASE p.class WHEN 'pg_class'::regclass THEN p.oid::regclass::text END

@@ -212,6 +212,7 @@ const film = `CREATE ROLE owner; CREATE ROLE guest; CREATE TABLE studio (id int 
 	CREATE RULE never AS ON INSERT TO film DO INSTEAD NOTHING; ALTER TABLE film DISABLE RULE never, ALTER "Title" SET STATISTICS 7, ALTER "Title" SET STORAGE MAIN;
 	CREATE STATISTICS pair ON id, studio FROM film; COMMENT ON STATISTICS pair IS 'e'; GRANT USAGE ON film_id_seq TO guest;
 	COMMENT ON INDEX by_title IS 'a'; COMMENT ON CONSTRAINT film_pkey ON film IS 'b'; COMMENT ON TRIGGER touch ON film IS 'c'; COMMENT ON POLICY few ON film IS 'd';
+	CREATE ROLE agent; GRANT INSERT ON film TO guest; GRANT DELETE, UPDATE ON film TO agent WITH GRANT OPTION; SET ROLE agent; GRANT DELETE, UPDATE (studio) ON film TO guest; RESET ROLE;
 	REVOKE TRUNCATE ON film FROM owner; ALTER TABLE film ALTER no RESTART 70; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO guest`
 
 // filmNow is all that there is to know of the two tables.
@@ -249,6 +250,17 @@ func TestUndrop(t *testing.T) {
 			db.do("CREATE TABLE n (id serial); GRANT USAGE ON n_id_seq TO guest; COMMENT ON SEQUENCE n_id_seq IS 'old'", "DROP TABLE n",
 				"CREATE SEQUENCE n_id_seq START 50", "CALL datapunk.undrop('n')") // it leaves the sequence alone that has taken the name
 			db.comes("SELECT nextval(oid), relacl, obj_description(oid) FROM pg_class WHERE relname = 'n_id_seq'", "50||")
+			db.do("CREATE DOMAIN small AS int; CREATE TABLE d AS SELECT 9::small, '{9}'::small[] AS list; ALTER DOMAIN small ADD CHECK (VALUE < 5) NOT VALID",
+				"DROP TABLE d", "CREATE TABLE d (); DROP TABLE d", "CALL datapunk.undrop('d')") // no moment has the second d
+			db.comes("TABLE d", "9|{9}")
+			db.refuses("INSERT INTO d VALUES (9)", "violates check")
+			db.do("CREATE TABLE brief (); DROP TABLE brief")
+			db.refuses("CALL datapunk.undrop('brief')", "no dropped table")
+			db.do("CREATE TABLE t AS SELECT 'public'", "DROP TABLE t", "DROP TABLE a.t", "CALL datapunk.undrop('t')")
+			db.comes("TABLE t", "public")
+			db.do("CREATE ROLE gone; CREATE TABLE a.g (); GRANT SELECT ON a.g TO gone WITH GRANT OPTION; GRANT INSERT ON a.g TO agent; GRANT USAGE ON SCHEMA a TO gone",
+				"SET ROLE gone; GRANT SELECT ON a.g TO agent; RESET ROLE", "DROP TABLE a.g", "DROP OWNED BY gone; DROP ROLE gone", "CALL datapunk.undrop('g')")
+			db.comes("SELECT has_table_privilege('agent', 'a.g', 'select'), has_table_privilege('agent', 'a.g', 'insert')", "f|t")
 			db.refuses("SET ROLE owner; CALL datapunk.undrop('studio')", "must be superuser")
 		})
 	}
@@ -259,13 +271,18 @@ func TestRestoreDatabase(t *testing.T) {
 	first.do("CREATE DATABASE shop")
 	in := func(name string) *end { return dialEnd(t, strings.Replace(first.url, "/postgres?", "/"+name+"?", 1)) }
 	shop := in("shop")
-	shop.do(film, "SELECT lo_from_bytea(77, 'large')")
+	shop.do(film, "SELECT lo_from_bytea(77, 'large')", "COMMENT ON DATABASE shop IS 'ours'")
+	shop.do("SET allow_in_place_tablespaces = on", "CREATE TABLESPACE spare LOCATION ''", "ALTER TABLE studio SET TABLESPACE spare",
+		"CREATE ROLE tuned; ALTER ROLE tuned IN DATABASE shop SET work_mem = '1MB'")
+	in("shop").do("CREATE TEMP TABLE passing () INHERITS (studio)")
 	want, before := shop.do(filmNow), shop.now()
 	first.refuses("CALL datapunk.restore_database('shop', '"+before+"')", "already exists")
-	first.do("DROP DATABASE shop WITH (FORCE)", "DROP ROLE guest", "CALL datapunk.restore_database('shop', '"+before+"', 'back')")
+	first.do("DROP DATABASE shop WITH (FORCE)", "DROP ROLE guest, tuned", "DROP TABLESPACE spare", "CALL datapunk.restore_database('shop', '"+before+"', 'back')")
 	back := in("back")
 	back.comes(filmNow, want)
 	back.comes("INSERT INTO film DEFAULT VALUES RETURNING id > 2, encode(lo_get(77), 'escape')", "t|large")
+	back.comes("SELECT shobj_description(oid, 'pg_database'), (SELECT count(*) FROM pg_class WHERE relpersistence = 't') FROM pg_database WHERE datname = 'back'", "ours|0")
+	back.comes("SELECT reltablespace, (SELECT count(*) FROM pg_db_role_setting) FROM pg_class WHERE relname = 'studio'", "0|0")
 
 	_, _, foreign := archiving(t)
 	first.refuses("CALL datapunk.restore_database('postgres', new_name => 'other', source => '"+foreign.Name+"')", "is of another node")

@@ -117,6 +117,9 @@ func (s *Session) restoreDatabase(ctx context.Context, args given) error {
 		return err
 	}
 	defer done()
+	if err := cmp.Or(then.FindOrphans(), then.DropOrphans(ctx)); err != nil { // the temporary tables of the sessions of then
+		return err
+	}
 	shared, err := then.Catalog.Latest(0)
 	if err != nil {
 		return err

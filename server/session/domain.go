@@ -24,7 +24,8 @@ type domain struct {
 }
 
 type domainCheck struct {
-	name string
+	name     string
+	notValid bool
 	*eval.Eval
 }
 
@@ -69,6 +70,8 @@ func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
 	for _, c := range d.checks {
 		if len(sel) == 0 {
 			break
+		} else if c.notValid && n.s.refilling {
+			continue
 		}
 		ok, err := c.Run(&vector.Batch{Cols: []*vector.Vector{v}, N: int(slices.Max(sel)) + 1}, sel) // sorted rows come in any order
 		if err != nil {
@@ -108,7 +111,7 @@ func (n names) domain(snapshot catalog.Snapshot, t *types.Type) (*domain, error)
 			if err != nil {
 				return nil, err
 			}
-			check := domainCheck{name: c.Name}
+			check := domainCheck{name: c.Name, notValid: c.NotValid}
 			if check.Eval, err = eval.Compile(e, eval.Layout{cols[0].ID: 0}, &eval.Env{Env: &n.s.env}); err != nil {
 				return nil, err
 			}

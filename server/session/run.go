@@ -674,7 +674,7 @@ func columnsHeld(snapshot catalog.Snapshot, need *logical.Need, rel *desc.Relati
 func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.OID {
 	var out []types.OID
 	named := false
-	for _, name := range format.SplitNames(knob.SearchPath.In(s)) {
+	for _, name := range s.pathNames() {
 		if name == "pg_temp" {
 			if oid := s.temporary(snapshot.Schema); oid != 0 {
 				out = append(out, oid)
@@ -697,9 +697,6 @@ func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.O
 
 // searched finds the schema of a name in search_path; 0 if there is none, or the user may not use it.
 func (s *Session) searched(snapshot catalog.Snapshot, name string) types.OID {
-	if name == "$user" {
-		name = s.user.Name
-	}
 	if o, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: name}).(*desc.Schema); ok && privilege.Uses(snapshot, s.user.OID, o) {
 		return o.OID
 	}
@@ -708,7 +705,18 @@ func (s *Session) searched(snapshot catalog.Snapshot, name string) types.OID {
 
 // tempFirst tells whether search_path names pg_temp before any schema that is searched.
 func (s *Session) tempFirst(snapshot catalog.Snapshot) bool {
-	names := format.SplitNames(knob.SearchPath.In(s))
+	names := s.pathNames()
 	at := slices.Index(names, "pg_temp")
 	return at >= 0 && !slices.ContainsFunc(names[:at], func(name string) bool { return s.searched(snapshot, name) != 0 })
+}
+
+// pathNames are those of search_path, with the user's own in its place.
+func (s *Session) pathNames() []string {
+	names := format.SplitNames(knob.SearchPath.In(s))
+	for i, name := range names {
+		if name == "$user" {
+			names[i] = s.user.Name
+		}
+	}
+	return names
 }

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -55,7 +56,11 @@ func (s *Session) pastReader(ctx context.Context, kept kv.Timestamp, source stri
 		}
 		kept = 0
 	}
-	if r, err = then.reader(s.database.OID, kept, knob.SearchPath.In(s)); err != nil {
+	path := s.pathNames()
+	for i := range path {
+		path[i] = format.QuoteIdent(path[i])
+	}
+	if r, err = then.reader(s.database.OID, kept, strings.Join(path, ", ")); err != nil {
 		remove()
 		return nil, nil, err
 	}
@@ -109,9 +114,10 @@ func (s *Session) restoreTable(ctx context.Context, args given) error {
 
 // dropped is the search for a dropped table.
 type dropped struct {
-	schema, name string               // that are wanted; schema may be ""
-	schemas      map[types.OID]string // the names of those that were met
-	table        *desc.Relation       // the last that fitted
+	name    string
+	in      []string             // the schemas that it may have been in; nil is any
+	schemas map[types.OID]string // the names of those that were met
+	table   *desc.Relation       // the last that fitted
 }
 
 // meet takes a schema or a dropped relation, and tells whether it is the table, as far as its schema is known.
@@ -129,11 +135,12 @@ func (d *dropped) meet(o desc.Object) bool {
 }
 
 func (d *dropped) fits(r *desc.Relation) bool {
-	in, known := d.schemas[r.Schema]
-	return r.Name == d.name && r.Kind == desc.Table && r.Persistence != desc.Temp && (d.schema == "" || !known || in == d.schema)
+	schema, known := d.schemas[r.Schema]
+	return r.Name == d.name && r.Kind == desc.Table && r.Persistence != desc.Temp && (d.in == nil || !known || slices.Contains(d.in, schema))
 }
 
-// undrop is datapunk.undrop(name, new_name). It takes the table of that name that was dropped last.
+// undrop is datapunk.undrop(name, new_name). It takes the table of that name that was dropped last. Without a schema those of
+// the search path come first.
 func (s *Session) undrop(ctx context.Context, args given) error {
 	schema, name, err := tableName(args.text(0))
 	if err != nil {
@@ -143,20 +150,33 @@ func (s *Session) undrop(ctx context.Context, args given) error {
 	if err != nil {
 		return err
 	}
-	d := &dropped{schema: schema, name: name, schemas: map[types.OID]string{}}
+	d := &dropped{name: name, schemas: map[types.OID]string{}}
 	for o := range now.All(desc.ClassSchema) {
 		d.meet(o)
 	}
-	kept, err := s.keptDrop(ctx, d)
-	var at backup.Moment
-	if kept == 0 && err == nil {
-		at, err = s.archivedDrop(ctx, d)
+	searches := [][]string{{schema}}
+	if schema == "" {
+		searches = [][]string{s.pathNames(), nil}
 	}
-	if err != nil {
-		return err
-	} else if d.table == nil {
+	var kept kv.Timestamp
+	var at backup.Moment
+	for _, d.in = range searches {
+		if kept, err = s.keptDrop(ctx, d); kept == 0 && err == nil {
+			at, err = s.archivedDrop(ctx, d)
+		}
+		if err != nil {
+			return err
+		} else if d.table != nil {
+			break
+		}
+	}
+	if d.table == nil {
 		return pgerr.Newf(pgerr.UndefinedTable, "no dropped table \"%s\" is known", args.text(0)).
+			WithDetail("A table is known if one transaction has committed it, and a later one its drop.").
 			WithHint("Dropped tables are found for as long as datapunk.history says, and in the archive of datapunk.archive.")
+	}
+	if schema, known := d.schemas[d.table.Schema]; d.in == nil && known {
+		s.inform("NOTICE", "the table was in schema \"%s\", which is not in the search path", schema)
 	}
 	if kept != 0 {
 		at.Time = kept.Time()
@@ -262,8 +282,7 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 		}
 		defer restore()
 	}
-	s.regranting = newName == ""
-	defer func() { s.regranting = false }()
+	defer func() { s.refilling = false }()
 	for _, step := range steps {
 		kind, statement, source := step[0], step[2], step[3]
 		if kind == "q" {
@@ -272,7 +291,7 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 				return err
 			}
 			statement += rows[0][0]
-		} else if kind == "o" && source != "" && hasRelation(before, source) {
+		} else if kind != "c" && source != "" && relationNamed(before, source) != nil {
 			continue
 		}
 		owner, _ := strconv.ParseUint(step[1], 10, 32)
@@ -282,9 +301,13 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 			}
 			return s.runAll(ctx, statement)
 		}
+		s.refilling = kind == "c"
 		switch kind {
 		case "m":
 			err = run()
+		case "g":
+			oid, _ := strconv.ParseUint(statement, 10, 32)
+			err = s.regrant(ctx, source, then, then.Relation(types.OID(oid)))
 		case "c":
 			err = local.Pipe(func(w io.Writer) error {
 				from.Attach(&client.Local{Out: w})
@@ -302,11 +325,25 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 	return nil
 }
 
-// hasRelation tells whether a name with its schema is taken.
-func hasRelation(c catalog.Snapshot, name string) bool {
+// regrant gives the relation of a name, if it could be made, the grants of one of then.
+func (s *Session) regrant(ctx context.Context, name string, then catalog.Snapshot, old *desc.Relation) error {
+	w, err := s.changes()
+	if err != nil {
+		return err
+	}
+	if r := relationNamed(w.Snapshot(), name); r != nil {
+		return s.ddl(ctx, w).RestoreGrants(r, then, old)
+	}
+	return nil
+}
+
+// relationNamed finds a name with its schema, or gives nil.
+func relationNamed(c catalog.Snapshot, name string) *desc.Relation {
 	schema, relation, _ := tableName(name)
-	in := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: schema})
-	return in != nil && c.RelationNamed(in.ID().OID, relation) != nil
+	if in := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: schema}); in != nil {
+		return c.RelationNamed(in.ID().OID, relation)
+	}
+	return nil
 }
 
 // runAll runs the statements of a text within the one that runs.

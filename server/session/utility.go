@@ -307,8 +307,8 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 		ForOwner: s.forOwner, Sequences: sequences{s}, Catalog: s.engine.Catalog, Verifier: s.engine.Verifier, Sessions: others{s},
 		CheckSetting: s.check, CheckProcedure: s.calls.Check, CheckDictionary: textSearch{s}.check,
 		Under:       func(config []string) (func(), error) { return s.under(config, nil) },
-		PinSequence: sequences{s}.pin, NoDefaultGrants: s.regranting,
-		CopyCells: func(source kv.Txn, from, to uint32) error { return s.copyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.makeTemporary(ctx) }, Temporary: s.temporary(w.Snapshot().Schema)}).Careful()
+		PinSequence: sequences{s}.pin,
+		CopyCells:   func(source kv.Txn, from, to uint32) error { return s.copyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.makeTemporary(ctx) }, Temporary: s.temporary(w.Snapshot().Schema)}).Careful()
 }
 
 func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (string, error) {
