@@ -46,6 +46,16 @@ func (m *Member) Report(ctx context.Context) Report {
 	return report(s, m.gossip.Alive(), m.Policy(), m.silence())
 }
 
+// Votes tells whether this node is a voter, as far as it knows.
+func (m *Member) Votes() bool {
+	for _, x := range m.group.Status().Roster.Members {
+		if x.ID == m.self {
+			return x.Voter
+		}
+	}
+	return false
+}
+
 // report makes a Report of a status, which has Peers if it is the leader's.
 func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.Policy, silence time.Duration) Report {
 	r := Report{State: "healthy", Leader: uint64(s.Leader), Term: s.Term}

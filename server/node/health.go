@@ -26,25 +26,35 @@ const mostRequest = 16 << 10
 type health struct {
 	State         string `json:"state"`
 	Role          string `json:"role,omitempty"`
+	Quorum        bool   `json:"quorum_standby,omitempty"` // a follower that votes
 	ServerVersion string `json:"server_version"`
 }
 
-// health tells what the node does now. A follower runs only while it is near a leader.
-func (n *Node) health() health {
+// health tells what the node does now. A follower runs only while it is near a leader, and lags by no more than so many bytes, if
+// that is given. Its lag is what it has to redo until it has all that the leader has.
+func (n *Node) health(lag string) health {
 	h, m, s := health{State: "starting", ServerVersion: setting.ServerVersion}, n.Member(), n.service.Load()
 	if n.starting() != nil || s == nil {
 		return h
 	}
 	ctx, cancel := context.WithTimeout(n.living, time.Second)
 	defer cancel()
-	var err error
+	most, err := setting.Bytes(lag)
+	bounded, behind := err == nil, false // Patroni too takes no notice of a lag that it cannot read
 	if m == nil || m.State() == member.Leading {
 		h.Role, err = "primary", s.engine.Sure(ctx)
+	} else if h.Role, h.Quorum = "replica", m.Votes(); bounded {
+		had, _ := s.engine.DB.Stream().Ends()
+		err = m.Fresh(ctx, 0)
+		has, _ := s.engine.DB.Stream().Ends()
+		behind = float64(has)-float64(had) > most
 	} else {
-		h.Role, err = "replica", m.Fresh(ctx, max(time.Duration(knob.MaxStaleness.In(n.configuration))*time.Millisecond, 0))
+		err = m.Fresh(ctx, max(time.Duration(knob.MaxStaleness.In(n.configuration))*time.Millisecond, 0))
 	}
 	if h.State = "running"; err != nil {
 		h.State = "no leader"
+	} else if behind {
+		h.State = "behind"
 	}
 	return h
 }
@@ -55,15 +65,23 @@ func (n *Node) HTTP(conn net.Conn, in io.Reader) {
 	if err != nil {
 		return
 	}
-	h, status := n.health(), http.StatusServiceUnavailable
+	h, status := n.health(request.URL.Query().Get("lag")), http.StatusServiceUnavailable
 	good := h.State == "running"
 	switch strings.TrimSuffix(request.URL.Path, "/") {
-	case "", "/primary", "/master", "/leader", "/read-write":
+	case "", "/primary", "/master", "/leader", "/read-write", "/read-only-sync":
 		good = good && h.Role == "primary"
 	case "/replica":
 		good = good && h.Role == "replica"
+	case "/quorum":
+		good = good && h.Quorum
+	case "/read-only-quorum":
+		good = good && (h.Quorum || h.Role == "primary")
+	case "/async", "/asynchronous":
+		good = good && h.Role == "replica" && !h.Quorum
+	case "/sync", "/synchronous", "/standby-leader", "/standby_leader": // no commit waits for one certain follower, and no cluster follows another
+		good = false
 	case "/health", "/read-only", "/readiness":
-	case "/liveness":
+	case "/liveness", "/patroni":
 		good = true
 	default:
 		good, status = false, http.StatusNotFound

@@ -252,7 +252,9 @@ func TestClusterSessions(t *testing.T) {
 	dialEnd(t, fmt.Sprintf(hosts, a.options.Listen, b.options.Listen, "standby")).comes("SHOW in_hot_standby", "on")
 	dialEnd(t, fmt.Sprintf(hosts, b.options.Listen, a.options.Listen, "primary")).comes("SELECT inet_server_port()", strings.TrimPrefix(a.options.Listen, "127.0.0.1:"))
 	dialEnd(t, fmt.Sprintf(hosts, b.options.Listen, c.options.Listen, "read-write")).do("UPDATE t SET v = 1")
-	for path, want := range map[string]string{"/primary": "200 503", "/replica": "503 200", "/health": "200 200", "/other": "404 404"} {
+	for path, want := range map[string]string{"/primary": "200 503", "/replica": "503 200", "/health": "200 200", "/other": "404 404",
+		"/quorum": "503 200", "/read-only-quorum": "200 200", "/async": "503 503", "/sync": "503 503", "/read-only-sync": "200 503", "/patroni": "200 200",
+		"/replica?lag=1GB": "503 200", "/replica?lag=-1": "503 503", "/read-only?lag=-1": "200 503", "/replica?lag=some": "503 200"} {
 		if got := fmt.Sprint(a.status(path), b.status(path)); got != want {
 			t.Errorf("%s: %s, want %s", path, got, want)
 		}

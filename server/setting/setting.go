@@ -401,6 +401,11 @@ func (s *Setting) number(value string) (float64, error) {
 	return n, nil
 }
 
+// Bytes reads a size as settings have it: a number of bytes, or one with a unit.
+func Bytes(value string) (float64, error) {
+	return (&Setting{Name: "size", Kind: Int, Unit: "B"}).number(value)
+}
+
 // wholeStart and realStart are what C's strtol and strtod read at the start of a text.
 var (
 	wholeStart = regexp.MustCompile(`^\s*[+-]?(0[xX][0-9a-fA-F]+|[0-9]+)`)
