@@ -29,7 +29,7 @@ import (
 )
 
 // StorageID names one physical tree of keys: a table's primary rows, one index,
-// one sequence. It is PostgreSQL's relfilenode: TRUNCATE and rewrites change it.
+// one sequence. PostgreSQL's relfilenode is made of it: TRUNCATE and rewrites change it.
 type StorageID uint32
 
 // FirstStorage is the first id handed out by CreateStorage; those below are

@@ -90,13 +90,6 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 	if c.Bound != nil {
 		bound = Marked(BoundOf, c.OID, "")
 	}
-	storage := types.OID(c.Storage)
-	if kind == 'p' || kind == 'I' || c.Source != nil {
-		storage = 0
-	}
-	if c.HasStorage() && c.OID < desc.FirstUser {
-		storage = c.OID
-	}
 	columns := len(c.Columns)
 	if c.Kind == desc.Index {
 		columns = len(c.Index.Keys) + len(c.Index.Include)
@@ -105,7 +98,7 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 	if shared {
 		tablespace = desc.GlobalSpace
 	}
-	r.Add(c.OID, c.Name, c.Schema, c.RowType, c.OfType, c.Owner, am, storage, tablespace, pages, rows, 0, toastOf(s, c),
+	r.Add(c.OID, c.Name, c.Schema, c.RowType, c.OfType, c.Owner, am, FileNode(s, c), tablespace, pages, rows, 0, toastOf(s, c),
 		len(c.Indexes) > 0, shared, byte(orElse(c.Persistence, desc.Permanent)), kind, columns, len(c.Checks),
 		c.View != nil || len(c.Rules) > 0 || c.Kind == desc.ViewKind, len(c.Triggers) > 0 || len(c.ForeignKeys) > 0 || len(c.References) > 0 || rechecked(c), hasSubclass(s, c), c.Secured, c.Forced, c.View == nil || !c.View.Empty, replica, c.Bound != nil || c.Index != nil && c.Index.Parent != 0, 0,
 		frozenXID, minMXID, aclOf(s, c.Grants), portable(c.Options), bound)
@@ -125,6 +118,25 @@ func hasSubclass(s *Source, c *desc.Relation) bool {
 		part := s.Relation(oid)
 		return part != nil && slices.ContainsFunc(part.Indexes, attached)
 	})
+}
+
+// FileNode is relfilenode, 0 for a relation that keeps nothing. No two of a database have the same: those of users lie above
+// the OIDs of the system's, and an index that is its table's own rows has a mark.
+func FileNode(s catalog.Snapshot, c *desc.Relation) types.OID {
+	const ownRows = 1 << 31
+	table := c
+	if c.Index != nil {
+		table = cmp.Or(s.Relation(c.Index.Table), c)
+	}
+	switch {
+	case c.HasStorage() && c.OID < desc.FirstUser:
+		return c.OID
+	case c.Storage == 0 || table.Partition != nil || c.Source != nil:
+		return 0
+	case table != c && table.Storage == c.Storage:
+		return (desc.FirstUser + types.OID(c.Storage)) ^ ownRows
+	}
+	return desc.FirstUser + types.OID(c.Storage)
 }
 
 // aclOf is a list of grants as aclitems; nil is null, the default.

@@ -39,7 +39,7 @@ func TestAmcheck(t *testing.T) {
 		if _, err := conn.Exec(ctx, sql); err != nil {
 			t.Fatal(err)
 		}
-		rows, _ := conn.Query(ctx, "SELECT relname, relfilenode FROM pg_class WHERE relfilenode > 0")
+		rows, _ := conn.Query(ctx, "SELECT relname, (relfilenode::int8 - 16384)::oid FROM pg_class WHERE relfilenode > 16384")
 		var name string
 		var id uint32
 		if _, err := pgx.ForEachRow(rows, []any{&name, &id}, func() error { storage[name] = kv.StorageID(id); return nil }); err != nil {

@@ -39,7 +39,7 @@ func TestCheck(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	rows, _ := conn.Query(ctx, "SELECT relname, relfilenode FROM pg_class WHERE relname IN ('a', 'ab', 'ah', 'c', 's')")
+	rows, _ := conn.Query(ctx, "SELECT relname, (relfilenode::int8 - 16384)::oid FROM pg_class WHERE relname IN ('a', 'ab', 'ah', 'c', 's')")
 	var name string
 	var id uint32
 	if _, err := pgx.ForEachRow(rows, []any{&name, &id}, func() error { storage[name] = kv.StorageID(id); return nil }); err != nil {

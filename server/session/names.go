@@ -242,6 +242,13 @@ func (n names) Size(class string, object types.OID) (int64, bool) {
 	return size, true
 }
 
+func (n names) FileNode(relation types.OID) types.OID {
+	if snapshot, err := n.s.snapshot(); err == nil && snapshot.Relation(relation) != nil {
+		return system.FileNode(snapshot, snapshot.Relation(relation))
+	}
+	return 0
+}
+
 func (e *Engine) relationSize(r *desc.Relation) int64 {
 	if r.Storage == 0 { // a view has none
 		return 0

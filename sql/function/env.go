@@ -111,6 +111,8 @@ type Names interface {
 	// Size estimates bytes on disk: "relation", "table", "indexes", "total",
 	// "database", "tablespace".
 	Size(class string, object types.OID) (int64, bool)
+	// FileNode is the relfilenode of a relation, 0 if it has none.
+	FileNode(relation types.OID) types.OID
 	// Comment is obj_description and its kin; catalog is the class's OID.
 	Comment(catalog, object types.OID, sub int32) (string, bool)
 	// SerialSequence is pg_get_serial_sequence.

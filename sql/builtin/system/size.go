@@ -142,13 +142,13 @@ func sizeBytes(text string) (int64, error) {
 }
 
 func sizes(t function.Table) {
-	t["pg_filenode_relation"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (oid int64, ok bool, err error) {
-		err = c.Env.Runner.Query(`SELECT oid FROM pg_catalog.pg_class WHERE $2 <> 0 AND pg_catalog.pg_relation_filenode(oid) = $2
-			AND reltablespace = CASE $1 WHEN 1663 THEN 0 ELSE $1 END`, []*vector.Vector{args[0], args[1]}, func(row []*vector.Vector, k int) error {
-			oid, ok = loop.At[int64](row[0], k), true
+	t["pg_filenode_relation"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (found int64, ok bool, err error) {
+		err = c.Env.Runner.Query(`SELECT oid FROM pg_catalog.pg_class WHERE $2 <> 0 AND relfilenode = $2
+			AND reltablespace = CASE $1 WHEN 1663 THEN 0 ELSE $1 END`, []*vector.Vector{oidParam(oid(args[0], i)), oidParam(oid(args[1], i))}, func(row []*vector.Vector, k int) error {
+			found, ok = loop.At[int64](row[0], k), true
 			return nil
 		})
-		return oid, ok, err
+		return found, ok, err
 	})
 	t["pg_size_pretty"] = function.Map1(pretty)
 	t["pg_size_pretty_numeric"] = function.Map1E(prettyNumeric)
@@ -204,18 +204,13 @@ func sizes(t function.Table) {
 		}
 		return "pg_tblspc/" + strconv.FormatInt(space, 10)
 	})
-	relation := func(f func(c *function.Call, relation types.OID) string) function.Impl {
-		return maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-			_, ok := c.Env.Names.Size("relation", oid(args[0], i))
-			return f(c, oid(args[0], i)), ok, nil
-		})
-	}
-	t["pg_relation_filepath"] = relation(func(c *function.Call, relation types.OID) string {
-		return "base/" + number(int64(c.Env.Names.DatabaseOID())) + "/" + number(int64(relation))
+	t["pg_relation_filepath"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
+		file := c.Env.Names.FileNode(oid(args[0], i))
+		return "base/" + number(int64(c.Env.Names.DatabaseOID())) + "/" + number(int64(file)), file != 0, nil
 	})
 	t["pg_relation_filenode"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (int64, bool, error) {
-		_, ok := c.Env.Names.Size("relation", oid(args[0], i))
-		return loop.At[int64](args[0], i), ok, nil
+		file := c.Env.Names.FileNode(oid(args[0], i))
+		return int64(file), file != 0, nil
 	})
 }
 
