@@ -114,6 +114,19 @@ func (p pair) copied() {
 	p.sub.comes("SELECT count(*) FROM pg_subscription_rel WHERE srsubstate NOT IN ('r', 's')", "0")
 }
 
+// whileCopying subscribes to p, and has the publisher run a text in the midst of the copy of table a.
+func (p pair) whileCopying(sql string) {
+	p.sub.Helper()
+	p.pub.do("INSERT INTO a VALUES (1)")
+	p.sub.do(`CREATE FUNCTION wait() RETURNS int LANGUAGE sql AS 'SELECT 1 FROM pg_catalog.pg_advisory_xact_lock(1)'; ALTER TABLE a ADD waited int DEFAULT wait()`,
+		"SELECT pg_advisory_lock(1)", fmt.Sprintf("CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p", p.pub.url))
+	p.sub.Cleanup(func() { p.sub.do("DROP SUBSCRIPTION s") })
+	p.sub.comes("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted", "1")
+	p.pub.do(sql)
+	p.sub.do("SELECT pg_advisory_unlock(1)")
+	p.copied()
+}
+
 // caughtUp waits until the publisher knows that the subscriber has all of its commits.
 func (p pair) caughtUp() {
 	p.pub.Helper()
@@ -179,15 +192,28 @@ var subscriptionCases = map[string]func(pair){
 		p.alike("TABLE t ORDER BY 1", "TABLE x ORDER BY 1")
 	},
 	"rewritten during the copy of another": func(p pair) {
+		p.both("CREATE TABLE a (id int); CREATE TABLE b (id int PRIMARY KEY)")
+		p.pub.do("INSERT INTO b VALUES (1); CREATE PUBLICATION p FOR ALL TABLES")
+		p.whileCopying("ALTER TABLE b ALTER id TYPE bigint")
+		p.alike("TABLE b")
+	},
+	"renamed during the copy of another": func(p pair) {
 		p.both("CREATE TABLE a (id int); CREATE TABLE b (id int)")
-		p.pub.do("INSERT INTO a VALUES (1); INSERT INTO b VALUES (1); CREATE PUBLICATION p FOR ALL TABLES")
-		p.sub.do(`CREATE FUNCTION wait() RETURNS int LANGUAGE sql AS 'SELECT 1 FROM pg_catalog.pg_advisory_xact_lock(1)'; ALTER TABLE a ADD waited int DEFAULT wait()`,
-			"SELECT pg_advisory_lock(1)", fmt.Sprintf("CREATE SUBSCRIPTION s CONNECTION '%s' PUBLICATION p", p.pub.url))
-		defer p.sub.do("DROP SUBSCRIPTION s")
-		p.sub.comes("SELECT count(*) FROM pg_locks WHERE locktype = 'advisory' AND NOT granted", "1")
-		p.pub.do("ALTER TABLE b ALTER id TYPE bigint")
-		p.sub.do("SELECT pg_advisory_unlock(1)")
-		p.copied()
+		p.pub.do("CREATE TABLE next AS SELECT 1 AS id; CREATE PUBLICATION p FOR TABLE a, b")
+		p.whileCopying("INSERT INTO next VALUES (2); DROP TABLE b; ALTER TABLE next RENAME TO b; ALTER PUBLICATION p ADD TABLE b")
+		p.alike("TABLE b ORDER BY 1")
+	},
+	"attached during the copy of another": func(p pair) {
+		p.both("CREATE TABLE a (id int)")
+		p.sub.do("CREATE TABLE b (id int)")
+		p.pub.do("CREATE TABLE b (id int) PARTITION BY LIST (id); CREATE TABLE next AS SELECT 1 AS id; CREATE PUBLICATION p FOR TABLE a, b WITH (publish_via_partition_root)")
+		p.whileCopying("INSERT INTO next VALUES (2); ALTER TABLE b ATTACH PARTITION next DEFAULT")
+		p.alike("TABLE b ORDER BY 1")
+	},
+	"unpublished during the copy of another": func(p pair) {
+		p.both("CREATE TABLE a (id int); CREATE TABLE b (v text)")
+		p.pub.do("INSERT INTO b VALUES ('x'); CREATE PUBLICATION p FOR TABLE a, b")
+		p.whileCopying("ALTER PUBLICATION p DROP TABLE b")
 		p.alike("TABLE b")
 	},
 	"no key is sent": func(p pair) {

@@ -23,6 +23,7 @@ const leastRound = 5 * tick
 func (r *round) copyTables(ctx context.Context) error {
 	var p *Publisher
 	var at kv.Position
+	var madeOf map[Name]string
 	hangUp := func() {
 		if p != nil {
 			p.Close(ctx)
@@ -39,6 +40,9 @@ func (r *round) copyTables(ctx context.Context) error {
 		var err error
 		if p == nil {
 			if p, err = Connect(ctx, r.subscription.Connection, r.subscription.Name); err == nil {
+				madeOf, err = r.survey(ctx, p)
+			}
+			if err == nil {
 				at, err = p.freeze(ctx)
 			}
 			if err != nil {
@@ -47,7 +51,7 @@ func (r *round) copyTables(ctx context.Context) error {
 		}
 		r.note(func(s *Status) { s.Copying = oid })
 		t.Ready, t.From = true, uint64(at)
-		if err = r.copyTable(ctx, p, &t); err == nil {
+		if err = r.copyTable(ctx, p, &t, madeOf); err == nil {
 			r.tables[oid] = t
 		} else if ctx.Err() != nil || err == errAgain {
 			return err
@@ -66,8 +70,23 @@ func (r *round) copyTables(ctx context.Context) error {
 	return nil
 }
 
+// survey asks a publisher what the tables are made of that are not ready.
+func (r *round) survey(ctx context.Context, p *Publisher) (map[Name]string, error) {
+	c, err := r.Catalog.Latest(r.database)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for oid, t := range r.tables {
+		if table := c.Relation(oid); table != nil && !t.Ready {
+			names = append(names, table.Name)
+		}
+	}
+	return p.survey(ctx, names)
+}
+
 // copyTable copies one table, and writes its new state with its rows.
-func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedTable) error {
+func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedTable, madeOf map[Name]string) error {
 	c, err := r.Catalog.Latest(r.database)
 	if err != nil {
 		return err
@@ -100,7 +119,7 @@ func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedT
 		return r.session.Simple(ctx, "BEGIN; COPY "+into+" FROM STDIN")
 	})
 	if err == nil {
-		err = p.unchanged(ctx, name)
+		err = p.unchanged(ctx, name, madeOf[name])
 	}
 	if err == nil {
 		err = r.session.Amend(ctx, t.ID(), func(desc.Object) desc.Object { return t })

@@ -205,8 +205,10 @@ func (p *Publisher) source(ctx context.Context, publications []string, table Nam
 	}
 	var filters [][][]byte
 	if p.version >= 15 {
-		ask += " AND attname IN (SELECT pg_catalog.unnest(attnames) " + published + ")"
 		filters, err = p.ask(ctx, "SELECT DISTINCT rowfilter "+published)
+	}
+	if len(filters) > 0 { // a table that has left the publications is copied whole, as PostgreSQL does
+		ask += " AND attname IN (SELECT pg_catalog.unnest(attnames) " + published + ")"
 	}
 	var rows [][][]byte
 	if err == nil {
@@ -243,17 +245,37 @@ func (p *Publisher) copyTo(ctx context.Context, w io.Writer, table Name, query s
 	return nil
 }
 
-// unchanged is errAgain if a table that was just copied has got a new file since the snapshot was taken. PostgreSQL shows an older
-// snapshot none of the rows that ALTER TABLE has rewritten. A file with the table's own number is its first.
-func (p *Publisher) unchanged(ctx context.Context, table Name) error {
-	oids := format.QuoteLiteral(table.sql()) + "::pg_catalog.regclass"
-	if p.version >= 12 {
-		oids += " UNION SELECT relid FROM pg_catalog.pg_partition_tree(" + oids + ")"
+// makeUp is an expression for the relations that hold a table's rows, and their files. It tells the present, whatever the snapshot.
+func (p *Publisher) makeUp(oid string) string {
+	own := oid + "::pg_catalog.text || ':' || coalesce(pg_catalog.pg_relation_filenode(" + oid + "), 0)"
+	if p.version < 12 {
+		return own
 	}
-	rows, err := p.ask(ctx, "SELECT 1 FROM pg_catalog.pg_class WHERE oid IN (SELECT "+oids+") AND pg_catalog.pg_relation_filenode(oid) NOT IN (relfilenode, oid)")
+	return own + " || ARRAY(SELECT relid::pg_catalog.oid || ':' || coalesce(pg_catalog.pg_relation_filenode(relid), 0) FROM pg_catalog.pg_partition_tree(" + oid + ") ORDER BY 1)::pg_catalog.text"
+}
+
+// survey finds what the tables of some names are made of, for unchanged. It has to come before the snapshot.
+func (p *Publisher) survey(ctx context.Context, tables []string) (map[Name]string, error) {
+	rows, err := p.ask(ctx, "SELECT nspname, relname, "+p.makeUp("c.oid")+" FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = relnamespace "+
+		"WHERE relname = ANY (ARRAY["+list(tables, format.QuoteLiteral)+"]::pg_catalog.name[])")
+	if err != nil {
+		return nil, remote(ctx, pgerr.ConnectionFailure, err, "could not receive list of replicated tables from the publisher")
+	}
+	found := map[Name]string{}
+	for _, row := range rows {
+		found[Name{string(row[0]), string(row[1])}] = string(row[2])
+	}
+	return found, nil
+}
+
+// unchanged is errAgain if a table that was just copied is not made of what it was before the snapshot. An older snapshot sees none of
+// the rows that ALTER TABLE has rewritten. And if a partition has come or gone, or another table has taken the name, the stream does
+// not go on from the rows that were copied.
+func (p *Publisher) unchanged(ctx context.Context, table Name, was string) error {
+	rows, err := p.ask(ctx, "SELECT "+p.makeUp(format.QuoteLiteral(table.sql())+"::pg_catalog.regclass::pg_catalog.oid"))
 	if err != nil {
 		return remote(ctx, pgerr.ConnectionFailure, err, "could not fetch table info for table \"%s\" from publisher", table)
-	} else if len(rows) > 0 {
+	} else if len(rows) != 1 || string(rows[0][0]) != was {
 		return errAgain
 	}
 	return nil
