@@ -63,6 +63,7 @@ type archival struct {
 	round  sync.Mutex // held while a batch is written or the hold changes
 	target *Target    // of the hold, or nil; guarded by round
 	anchor string     // a backup of the line that the target had when it was last asked; likewise
+	ours   bool       // the target's part of the line was found to be this node's history; likewise
 
 	mu     sync.Mutex
 	line   string // whose hold is established: the stream is whole from it on
@@ -94,7 +95,12 @@ func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(for
 			if err := k.follow(ctx, wanted(), say); err != nil {
 				return err
 			}
-			return k.Flush(ctx)
+			err := k.Flush(ctx)
+			if err == errForked {
+				say("%v: the archive begins anew, with a backup", err)
+				return k.leave()
+			}
+			return err
 		})
 		switch {
 		case ctx.Err() != nil:
@@ -148,7 +154,7 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 	defer x.round.Unlock()
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.target, x.line, x.anchor = target, a.Line, ""
+	x.target, x.line, x.anchor, x.ours = target, a.Line, "", false
 	return nil
 }
 
@@ -193,11 +199,16 @@ func (k *Keeper) write(ctx context.Context) error {
 	var buffer []byte
 	for from := h.From; from < end; {
 		w := batchWriter{batch: batch{a.Line, from, from}, ctx: ctx, target: x.target}
-		if err := x.anchored(ctx, a); err != nil {
+		err := x.anchored(ctx, a)
+		if err == nil && !x.ours {
+			err = k.goesOn(ctx, a.Line, from, end)
+			x.ours = err == nil
+		}
+		if err != nil {
 			k.count(w.batch, err)
 			return err
 		}
-		err := stream.Read(ctx, from, end, func(e *kv.Entry) error {
+		err = stream.Read(ctx, from, end, func(e *kv.Entry) error {
 			if buffer == nil {
 				buffer = make([]byte, 64<<10)
 			}
@@ -233,19 +244,76 @@ func (a *archival) anchored(ctx context.Context, of archive) error {
 			return err
 		}
 	}
-	names, err := a.target.list(ctx, backupsFolder)
+	if m, err := a.target.newest(ctx, of.Line); err != nil {
+		return err
+	} else if m != nil {
+		a.anchor, a.ours = m.Name, false
+		return nil
+	}
+	return fmt.Errorf("%s has lost the backups of the archive: bring them back, or CALL datapunk.backup()", a.target.Name)
+}
+
+// errForked is that of a node that was started from an older copy of its directory, or has lost commits in another way.
+var errForked = errors.New("the archive has commits that this node has not")
+
+// goesOn is errForked if the target has more of a line than up to a position, and that is not what the stream has there (K5). A crash
+// or a new leader may have taken the hold back, so more alone is no fault.
+func (k *Keeper) goesOn(ctx context.Context, line string, from, end kv.Position) error {
+	t := k.archival.target
+	all, err := t.batches(ctx)
 	if err != nil {
 		return err
 	}
-	for _, name := range slices.Backward(names) {
-		if m, err := a.target.manifest(ctx, name); err != nil && !pgerr.Is(err, pgerr.DataCorrupted) {
-			return err
-		} else if err == nil && m.Line == of.Line {
-			a.anchor = name
+	last := batch{to: from}
+	for _, b := range all {
+		if b.line == line && b.to > last.to {
+			last = b
+		}
+	}
+	if last.line == "" { // those batches may have expired
+		m, err := t.newest(ctx, line)
+		if m != nil && m.From > from {
+			return errForked
+		}
+		return err
+	} else if last.to > end {
+		return errForked
+	}
+	var theirs, own kv.Entry
+	note := func(into *kv.Entry) func(*kv.Entry) error {
+		return func(e *kv.Entry) error {
+			*into = kv.Entry{Start: e.Start, End: e.End, XID: e.XID, Time: time.UnixMicro(e.Time.UnixMicro())}
 			return nil
 		}
 	}
-	return fmt.Errorf("%s has lost the backups of the archive: bring them back, or CALL datapunk.backup()", a.target.Name)
+	if err := t.entries(ctx, last, k.Scratch, note(&theirs)); err != nil && !pgerr.Is(err, pgerr.DataCorrupted) {
+		return err
+	}
+	if err := k.DB.Stream().Read(ctx, from, last.to, note(&own)); err != nil || own == theirs && own.End == last.to {
+		return err
+	}
+	return errForked
+}
+
+// leave ends the line, so that the next round begins another.
+func (k *Keeper) leave() error {
+	k.archival.round.Lock()
+	defer k.archival.round.Unlock()
+	k.archival.target = nil
+	return k.DB.Stream().Release(holdName)
+}
+
+// newest is the last sound backup of a line, or nil.
+func (t *Target) newest(ctx context.Context, line string) (*Manifest, error) {
+	names, err := t.list(ctx, backupsFolder)
+	for _, name := range slices.Backward(names) {
+		if m, err := t.manifest(ctx, name); err != nil && !pgerr.Is(err, pgerr.DataCorrupted) {
+			return nil, err
+		} else if err == nil && m.Line == line {
+			return m, nil
+		}
+	}
+	return nil, err
 }
 
 func (k *Keeper) count(b batch, failed error) {

@@ -10,6 +10,7 @@
 //	K2  The archive's hold moves only when what it passes is in the target.
 //	K3  A line is the archive of one hold, and has no gap. A restored node begins another line.
 //	K4  Once a line has had a backup, its batches go only to a target that has one.
+//	K5  A line is one history. A node that lacks commits of its line begins another.
 package backup
 
 import (

@@ -197,6 +197,30 @@ func TestTargetVanishes(t *testing.T) {
 	}
 }
 
+// TestOlderCopyArchives: the commits of a node that was set back are not mixed with those that it has lost.
+func TestOlderCopyArchives(t *testing.T) {
+	older := t.TempDir()
+	n, db, target := archiving(t)
+	db.do("CREATE TABLE t (life int)")
+	n.node.Stop()
+	if err := os.CopyFS(older, os.DirFS(n.options.Data)); err != nil {
+		t.Fatal(err)
+	}
+	n.node = nil
+	db = n.restart()
+	db.do("INSERT INTO t VALUES (1), (1)")
+	first := db.now()
+	before, _ := target.Backups(t.Context())
+	n.options.Data = older
+	n.restart().do("INSERT INTO t VALUES (2)")
+	for list, limit := before, time.Now().Add(10*time.Second); len(list) == len(before) && time.Now().Before(limit); time.Sleep(10 * time.Millisecond) {
+		list, _ = target.Backups(t.Context())
+	}
+	n.restart()
+	restoredAt(t, target, "").comes("TABLE t", "2")
+	restoredAt(t, target, first).comes("TABLE t", "1 1")
+}
+
 const film = `CREATE ROLE owner; CREATE ROLE guest; CREATE TABLE studio (id int PRIMARY KEY); INSERT INTO studio VALUES (1);
 	CREATE FUNCTION touch() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END';
 	CREATE TABLE film (id serial, no int GENERATED ALWAYS AS IDENTITY (START 5), "Title" text COLLATE "C" NOT NULL DEFAULT 'it''s' CHECK ("Title" <> ''),
