@@ -281,6 +281,12 @@ func TestClusterSessions(t *testing.T) {
 	read.do("COMMIT")
 	read.refuses("TABLE t", "does not exist")
 
+	other.do("CREATE DATABASE brief")
+	stranded := dialEnd(t, strings.Replace(read.url, "/postgres?", "/brief?", 1))
+	other.do("DROP DATABASE brief")
+	stranded.refuses("SELECT 1", "57P04")
+	stranded.refuses("SELECT 1", "conn closed")
+
 	// The readers of a node go on when it becomes the leader, and the sessions of the old one are told why they end.
 	other.do("CREATE TABLE u AS SELECT 1 AS a")
 	read.do("BEGIN", "TABLE u")

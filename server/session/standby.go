@@ -171,6 +171,11 @@ func ErrDeposed() error {
 		Hint: "Connect again: any node of the cluster takes the session."}
 }
 
+func errDatabaseDropped() error {
+	return &pgerr.Error{Severity: "FATAL", Code: pgerr.DatabaseDropped, Message: "terminating connection due to conflict with recovery",
+		Detail: "User was connected to a database that must be dropped."}
+}
+
 // standbyCatalog is the catalog of the statement's moment, which it chooses if that is due. It is nil once the
 // transaction reads as on a leader.
 func (s *Session) standbyCatalog() (catalog.Snapshot, error) {
@@ -233,7 +238,10 @@ func (s *Session) freshView() (kv.View, catalog.Snapshot, error) {
 		if err == nil && e.role.changed.Load() <= uint64(view.Snapshot()) {
 			return view, now, nil
 		}
-		if view.Close(); err != nil {
+		if view.Close(); pgerr.Is(err, pgerr.UndefinedDatabase) { // the leader knows nothing of this session
+			s.End(errDatabaseDropped())
+			return nil, nil, errDatabaseDropped()
+		} else if err != nil {
 			return nil, nil, err
 		}
 		runtime.Gosched()
