@@ -203,6 +203,13 @@ var subscriptionCases = map[string]func(pair){
 		p.whileCopying("INSERT INTO next VALUES (2); DROP TABLE b; ALTER TABLE next RENAME TO b; ALTER PUBLICATION p ADD TABLE b")
 		p.alike("TABLE b ORDER BY 1")
 	},
+	"a column renamed during the copy of another": func(p pair) {
+		p.both("CREATE TABLE a (id int); CREATE TABLE b (v text)")
+		p.sub.do("ALTER TABLE b ADD old text")
+		p.pub.do("INSERT INTO b VALUES ('x'); CREATE PUBLICATION p FOR TABLE a, b")
+		p.whileCopying("ALTER TABLE b RENAME v TO old; ALTER TABLE b ADD v text")
+		p.sub.comes("SELECT concat(v, old) FROM b", "x")
+	},
 	"attached during the copy of another": func(p pair) {
 		p.both("CREATE TABLE a (id int)")
 		p.sub.do("CREATE TABLE b (id int)")

@@ -245,9 +245,11 @@ func (p *Publisher) copyTo(ctx context.Context, w io.Writer, table Name, query s
 	return nil
 }
 
-// makeUp is an expression for the relations that hold a table's rows, and their files. It tells the present, whatever the snapshot.
+// makeUp is an expression for a table's columns, the relations that hold its rows, and their files. It tells the present, whatever the snapshot.
 func (p *Publisher) makeUp(oid string) string {
-	own := oid + "::pg_catalog.text || ':' || coalesce(pg_catalog.pg_relation_filenode(" + oid + "), 0)"
+	own := oid + "::pg_catalog.text || ':' || coalesce(pg_catalog.pg_relation_filenode(" + oid + "), 0) || " +
+		"ARRAY(SELECT pg_catalog.pg_describe_object('pg_catalog.pg_class'::pg_catalog.regclass, attrelid, attnum) FROM pg_catalog.pg_attribute " +
+		"WHERE attrelid = " + oid + " AND attnum > 0 AND NOT attisdropped ORDER BY attnum)::pg_catalog.text"
 	if p.version < 12 {
 		return own
 	}
@@ -269,7 +271,7 @@ func (p *Publisher) survey(ctx context.Context, tables []string) (map[Name]strin
 }
 
 // unchanged is errAgain if a table that was just copied is not made of what it was before the snapshot. An older snapshot sees none of
-// the rows that ALTER TABLE has rewritten. And if a partition has come or gone, or another table has taken the name, the stream does
+// the rows that ALTER TABLE has rewritten. And if a partition has come or gone, or another table or column has taken a name, the stream does
 // not go on from the rows that were copied.
 func (p *Publisher) unchanged(ctx context.Context, table Name, was string) error {
 	rows, err := p.ask(ctx, "SELECT "+p.makeUp(format.QuoteLiteral(table.sql())+"::pg_catalog.regclass::pg_catalog.oid"))
