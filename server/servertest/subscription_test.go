@@ -431,6 +431,21 @@ func TestYoungerPublication(t *testing.T) {
 	db.comes("SELECT string_agg(chr(get_byte(data, 0)), '') FROM pg_logical_slot_get_binary_changes('s', NULL, NULL, 'proto_version', '1', 'publication_names', 'p')", "BRIC")
 }
 
+// TestRenamedBeforeCopy: the rows do not go to a table that has taken the name while the copy waited for its lock.
+func TestRenamedBeforeCopy(t *testing.T) {
+	p := pair{dialEnd(t, Start(t)), dialEnd(t, Start(t))}
+	p.both("CREATE TABLE t (n int)")
+	p.pub.do("INSERT INTO t VALUES (1); CREATE TABLE old AS SELECT 2 AS n; CREATE PUBLICATION p FOR TABLE t")
+	p.sub.do("CREATE SUBSCRIPTION s CONNECTION '" + p.pub.url + "' PUBLICATION p WITH (enabled = false)")
+	other := dialEnd(t, p.sub.url)
+	other.do("BEGIN; LOCK t")
+	p.sub.do("ALTER SUBSCRIPTION s ENABLE")
+	p.sub.comes("SELECT count(*) FROM pg_locks WHERE NOT granted", "1")
+	other.do("ALTER TABLE t RENAME TO old; CREATE TABLE t (n int); COMMIT")
+	p.copied()
+	p.sub.comes("SELECT count(*), (TABLE old) FROM t", "0|2")
+}
+
 // TestTableDescribedAgain: a reader hears of a table again after a change that the message itself does not show.
 func TestTableDescribedAgain(t *testing.T) {
 	db := dialEnd(t, Start(t))

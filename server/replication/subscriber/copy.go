@@ -85,6 +85,18 @@ func (r *round) survey(ctx context.Context, p *Publisher) (map[Name]string, erro
 	return p.survey(ctx, names)
 }
 
+// stillNamed is errAgain if another table has taken the name of one, which a statement that waited for its lock has met instead.
+func (r *round) stillNamed(table *desc.Relation) error {
+	c, err := r.Catalog.Latest(r.database)
+	if err != nil {
+		return err
+	}
+	if now := c.RelationNamed(table.Schema, table.Name); now == nil || now.OID != table.OID {
+		return errAgain
+	}
+	return nil
+}
+
 // copyTable copies one table, and writes its new state with its rows.
 func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedTable, madeOf map[Name]string) error {
 	c, err := r.Catalog.Latest(r.database)
@@ -118,6 +130,9 @@ func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedT
 		defer stop()
 		return r.session.Simple(ctx, "BEGIN; COPY "+into+" FROM STDIN")
 	})
+	if err == nil {
+		err = r.stillNamed(table)
+	}
 	if err == nil {
 		err = p.unchanged(ctx, name, madeOf[name])
 	}
