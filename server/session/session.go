@@ -110,6 +110,7 @@ type Session struct {
 	txn        kv.Txn // nil when idle
 	writer     catalog.Writer
 	block      bool // within BEGIN … COMMIT
+	inSet      bool // within SET or RESET, which belong to the transaction though they do not begin it
 	several    bool // within a simple message of several statements
 	failed     bool
 	readOnly   bool // the transaction
@@ -572,7 +573,10 @@ func (s *Session) flushCatalog(ctx context.Context) error {
 
 // commit ends the transaction well.
 func (s *Session) commit(ctx context.Context) error {
-	if s.txn == nil {
+	if s.txn == nil { // it may have had SET alone
+		s.before = nil
+		s.settingsBack()
+		s.locals = nil
 		return nil
 	}
 	s.lost.xid, s.lost.virtual = s.Transaction(false, true) // should it fail

@@ -110,6 +110,9 @@ func (s *Session) assign(name, value string, local, start bool) error {
 	if err != nil {
 		return err
 	}
+	if s.several && (d.Name == "transaction_isolation" || d.Name == "transaction_read_only" || d.Name == "transaction_deferrable") {
+		s.begin() // which the message's later statements are part of
+	}
 	switch d.Name {
 	case "transaction_isolation":
 		return s.isolation(normal)
@@ -373,7 +376,7 @@ var markSeed = maphash.MakeSeed()
 // remember keeps the value to restore: at the end of the transaction after SET
 // LOCAL, at its rollback after SET.
 func (s *Session) remember(key string, local bool) {
-	if s.txn == nil {
+	if s.txn == nil && !s.inSet {
 		return
 	}
 	var old *string

@@ -312,6 +312,8 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 }
 
 func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (string, error) {
+	s.inSet = true
+	defer func() { s.inSet = false }()
 	switch n.Kind {
 	case pg.VariableSetKind_VAR_RESET_ALL:
 		return "RESET", s.resetAll(false)
