@@ -137,9 +137,12 @@ func (x *Executor) RestoreGrants(now *desc.Relation, then catalog.Snapshot, old 
 	roles, gone := map[types.OID]types.OID{0: 0, old.Owner: now.Owner}, map[types.OID]bool{}
 	find := func(role types.OID) bool {
 		if _, known := roles[role]; !known && !gone[role] {
-			name := then.Role(role).Name
-			if o := x.Writer.Snapshot().Find(desc.Lookup{Class: desc.ClassRole, Name: name}); o != nil {
-				roles[role] = o.ID().OID
+			name, namesake := oidText(role), desc.Object(nil)
+			if r := then.Role(role); r != nil { // the store's past lacks one whose name another has taken
+				name, namesake = r.Name, x.Writer.Snapshot().Find(r.Lookup())
+			}
+			if namesake != nil {
+				roles[role] = namesake.ID().OID
 			} else {
 				gone[role] = true
 				x.warning(pgerr.Warning, "the grants to and by role \"%s\" on \"%s\" were left out: it does not exist", name, now.Name)
