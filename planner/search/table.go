@@ -234,7 +234,7 @@ func (s *Search) far(n *plan.Scan) float64 {
 	if n.Unique {
 		return 0
 	}
-	return s.cost.Far(s.lies(n.Ref.Relation, nil))
+	return s.cost.Far(s.lies(n.Table, nil))
 }
 
 // seeksOuter tells whether columns of an outer row bound a scan's ranges.
