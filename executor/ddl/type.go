@@ -166,18 +166,12 @@ func labelFits(name string) error {
 
 // alterBaseType sets attributes of a base type. Its domains have them from it.
 func (x *Executor) alterBaseType(u *logical.AlterBaseType) error {
-	t, err := x.lockType(u.Type, kv.ShareRowExclusive)
-	if err != nil {
-		return err
-	}
-	if err := x.owned(t.ID()); err != nil {
-		return err
-	}
-	t = t.Clone()
-	b := t.Base
-	b.Storage = *cmp.Or(u.Storage, &b.Storage)
-	b.Receive, b.Send, b.Subscript = *cmp.Or(u.Receive, &b.Receive), *cmp.Or(u.Send, &b.Send), *cmp.Or(u.Subscript, &b.Subscript)
-	return x.Writer.Put(x.Context, t)
+	return x.changeType(u.Type, func(t *desc.Type) error {
+		b := t.Base
+		b.Storage = *cmp.Or(u.Storage, &b.Storage)
+		b.Receive, b.Send, b.Subscript = *cmp.Or(u.Receive, &b.Receive), *cmp.Or(u.Send, &b.Send), *cmp.Or(u.Subscript, &b.Subscript)
+		return nil
+	})
 }
 
 // alterEnum adds or renames a label.
