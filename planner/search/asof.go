@@ -58,10 +58,7 @@ func (s *Search) takenApart(q *logical.Query) (*latest, error) {
 	if slices.ContainsFunc(q.Targets, func(t logical.Target) bool { return expr.HasSubquery(t.Expr) }) {
 		return nil, nil
 	}
-	outer := map[expr.ColumnID]bool{}
-	for _, id := range q.Outer {
-		outer[id] = true
-	}
+	outer := idSet(q.Outer)
 	l := &latest{}
 	var rest, ranges []expr.Expr
 	for _, c := range expr.Conjuncts(q.Where) {

@@ -172,6 +172,14 @@ func among(set map[expr.ColumnID]bool) func(expr.ColumnID) bool {
 	return func(id expr.ColumnID) bool { return set[id] }
 }
 
+func idSet(ids []expr.ColumnID) map[expr.ColumnID]bool {
+	set := make(map[expr.ColumnID]bool, len(ids))
+	for _, id := range ids {
+		set[id] = true
+	}
+	return set
+}
+
 func lowest(set map[expr.ColumnID]bool) (low expr.ColumnID) {
 	for id := range set {
 		if low == 0 || id < low {

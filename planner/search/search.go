@@ -237,11 +237,7 @@ func (s *Search) subplans(e expr.Expr) error {
 			if s.roundReads > reads { // it is tied to the round of a recursive query, as others are to a row
 				sub.Outer = append(slices.Clip(sub.Outer), s.newID())
 			}
-			outer := map[expr.ColumnID]bool{}
-			for _, id := range sub.Outer {
-				outer[id] = true
-			}
-			root.Estimate().Total += s.farthest(root, outer)
+			root.Estimate().Total += s.farthest(root, idSet(sub.Outer))
 			p := &plan.Subplan{Root: root, Outer: sub.Outer}
 			if s.plan.Subplans[sub] = p; s.roundReads > reads {
 				return true

@@ -120,10 +120,7 @@ func without(n plan.Node) plan.Node {
 // untied is a query without the equalities that tie it to the columns of an outer row, and gives
 // their own sides as its targets; left are the others. No query if something else ties it.
 func (s *Search) untied(q *logical.Query) (free *logical.Query, left []expr.Expr) {
-	outer := map[expr.ColumnID]bool{}
-	for _, id := range q.Outer {
-		outer[id] = true
-	}
+	outer := idSet(q.Outer)
 	var right, rest []expr.Expr
 	for _, c := range expr.Conjuncts(q.Where) {
 		own := map[expr.ColumnID]bool{}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"os"
 	"runtime"
 	"strings"
@@ -99,5 +100,36 @@ func TestCosts(t *testing.T) {
 			note = "  OFF"
 		}
 		t.Logf("%-26s %7.3f µs, the planner's cost is %7.3f%s", c.step, took, thought, note)
+	}
+}
+
+// A lookup for each outer row costs more in a table that is too large for the caches, wherever in the query it stands.
+func TestFarLookups(t *testing.T) {
+	t.Parallel()
+	db := dialEnd(t, Start(t))
+	db.do(`CREATE TABLE owner AS SELECT g AS id FROM generate_series(1, 20) g;
+		CREATE TABLE small (owner int, n int, body bytea, PRIMARY KEY (owner, n)); CREATE TABLE large (LIKE small INCLUDING ALL);
+		INSERT INTO small SELECT g / 2, g % 2 FROM generate_series(1, 4000) g`)
+	body := make([]byte, 40_000) // which cannot be compressed
+	_, _ = rand.NewChaCha8([32]byte{}).Read(body)
+	if err := db.conn.ExecParams(t.Context(), "INSERT INTO large SELECT owner, n, $1 FROM small", [][]byte{body}, nil, []int16{1}, nil).Read().Err; err != nil {
+		t.Fatal(err)
+	}
+	db.do("CHECKPOINT", "ANALYZE", "SET datapunk.columnar = off")
+	for _, sql := range []string{
+		"SELECT n FROM owner JOIN %s ON owner = id",
+		"SELECT n FROM owner JOIN (SELECT owner, sum(n) AS n FROM %s GROUP BY owner) t ON owner = id",
+		"SELECT id FROM owner WHERE id > (SELECT sum(n) FROM %s WHERE owner = id)",
+	} {
+		total := func(table string) (cost float64) {
+			_, figures, _ := strings.Cut(db.do("EXPLAIN "+fmt.Sprintf(sql, table)), "..")
+			if _, err := fmt.Sscan(figures, &cost); err != nil {
+				t.Fatal(err)
+			}
+			return cost
+		}
+		if small, large := total("small"), total("large"); large < 1.5*small {
+			t.Errorf("%s costs %v for the small table, and %v for the large", sql, small, large)
+		}
 	}
 }
