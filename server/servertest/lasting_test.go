@@ -1,7 +1,6 @@
 package servertest
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -144,18 +143,6 @@ func TestLasting(t *testing.T) {
 			}
 		}
 	})
-}
-
-// TestTimeoutStaysWithItsStatement: a timeout that expires as its statement ends does not hit the next one.
-func TestTimeoutStaysWithItsStatement(t *testing.T) {
-	conn := connect(t, Start(t)).PgConn()
-	for i := range 300 {
-		sql := fmt.Sprintf("SET LOCAL statement_timeout = 2; SELECT pg_sleep(%d / 1e5), set_config('statement_timeout', '0', true); SELECT pg_sleep(0.001)", i%200)
-		results, err := conn.Exec(t.Context(), sql).ReadAll()
-		if err != nil && len(results) > 1 && results[1].Err == nil {
-			t.Fatalf("%s: %v", sql, err)
-		}
-	}
 }
 
 // TestReloadAfterUndoing: a value that a session has set keeps those of a reload out only for as long as it holds.

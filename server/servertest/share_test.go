@@ -139,6 +139,12 @@ func TestShares(t *testing.T) {
 		t.Errorf("the others did %d shares", a.node.Shared())
 	}
 
+	// An IN narrows the search in the large table, and is not only shared itself.
+	const sifted = "EXPLAIN SELECT own(n) FROM sale WHERE customer IN (SELECT id FROM customer WHERE name = 'c3')"
+	if plan := strings.Join(answer(all, sifted), "\n"); !strings.Contains(plan, "CTE Scan on sale") {
+		t.Errorf("sale is not sifted:\n%s", plan)
+	}
+
 	// A statement that comes again is shared again, though a session keeps the plans of others.
 	for i := range 12 {
 		before := a.node.Shared()
