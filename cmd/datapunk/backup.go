@@ -129,6 +129,9 @@ func restore(args []string) error {
 		return err
 	}
 	fmt.Printf("restored %s from %s with %d commits of the archive, up to %s\n", *data, r.Backup.Name, r.Commits, shown(r.Last))
+	for _, doubt := range r.Doubts {
+		fmt.Fprintln(os.Stderr, "warning:", plainly(doubt))
+	}
 	if !at.Time.IsZero() && !r.Reached {
 		fmt.Printf("%s has no later commit: if there were any before %s, they were not archived\n", t.Name, shown(at.Time))
 	}

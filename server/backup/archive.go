@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"datapunk/internal/clock"
@@ -21,7 +22,11 @@ import (
 // holdName is that of the archive's hold on the stream.
 const holdName = "archive"
 
+// writerName is the object that says who has last written batches to a target: the line, a space and a random word.
+const writerName = "writers/last"
+
 const (
+	rivalEvery   = time.Hour // is how often the log tells of another node in the target
 	archiveEvery = time.Second
 	retryAfter   = 10 * time.Second // a base backup that has failed
 	lastRound    = 5 * time.Second  // that the archive may take when the node stops
@@ -34,6 +39,15 @@ type archive struct {
 	Target string `json:"target"`
 	Line   string `json:"line"`
 	Based  bool   `json:"based,omitempty"` // the target has a backup of the line
+	Last   mark   `json:"last,omitzero"`   // of the entry that ends at the hold
+}
+
+// markAt is that of the hold. An older version moves a hold and leaves its note.
+func (a archive) markAt(h kv.Hold) mark {
+	if a.Last.End == h.From {
+		return a.Last
+	}
+	return mark{End: h.From}
 }
 
 func (a archive) note() []byte {
@@ -60,10 +74,13 @@ type Counts struct {
 
 // archival is the archive's state in memory.
 type archival struct {
-	round  sync.Mutex // held while a batch is written or the hold changes
-	target *Target    // of the hold, or nil; guarded by round
-	anchor string     // a backup of the line that the target had when it was last asked; likewise
-	ours   bool       // the target's part of the line was found to be this node's history; likewise
+	round  sync.Mutex  // held while a batch is written or the hold changes
+	target *Target     // of the hold, or nil; guarded by round
+	anchor string      // a backup of the line that the target had when it was last asked; likewise
+	ours   bool        // the target's part of the line was found to be this node's history; likewise
+	writer string      // what this run of the archive puts into writerName; likewise
+	signed bool        // it has done so; likewise
+	rival  atomic.Bool // another has done so since
 
 	mu     sync.Mutex
 	line   string // whose hold is established: the stream is whole from it on
@@ -90,12 +107,17 @@ func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(for
 	var basing sync.WaitGroup
 	defer basing.Wait()
 	basing.Go(func() { k.base(ctx, say) })
+	var warned time.Time
 	for failure := ""; ; {
 		err := pgerr.Guard(func() error {
 			if err := k.follow(ctx, wanted(), say); err != nil {
 				return err
 			}
 			err := k.Flush(ctx)
+			if now := k.Clock.Now(); k.archival.rival.Swap(false) && now.Sub(warned) > rivalEvery {
+				warned = now
+				say("another node writes to the archive in %s too, so a restore may give that node's data: unset datapunk.archive on one, then make a backup of the other", wanted())
+			}
 			if err == errForked {
 				say("%v: the archive begins anew, with a backup", err)
 				return k.leave()
@@ -139,12 +161,12 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 	if err != nil {
 		return err
 	}
+	var random [16]byte
+	if _, err := io.ReadFull(k.Entropy, random[:]); err != nil {
+		return err
+	}
 	if a.Line == "" {
-		var line [8]byte
-		if _, err := io.ReadFull(k.Entropy, line[:]); err != nil {
-			return err
-		}
-		a = archive{Target: wanted, Line: hex.EncodeToString(line[:])}
+		a = archive{Target: wanted, Line: hex.EncodeToString(random[:8])}
 		say("archiving to %s begins when the transactions that are writing now have ended", wanted)
 		if _, err := stream.Hold(ctx, holdName, a.note(), nil); err != nil {
 			return err
@@ -155,6 +177,7 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.target, x.line, x.anchor, x.ours = target, a.Line, "", false
+	x.writer, x.signed = a.Line+" "+hex.EncodeToString(random[8:]), false
 	return nil
 }
 
@@ -197,12 +220,12 @@ func (k *Keeper) write(ctx context.Context) error {
 	}
 	h, a := archiveHold(stream)
 	var buffer []byte
+	a.Last = a.markAt(h)
 	for from := h.From; from < end; {
-		w := batchWriter{batch: batch{a.Line, from, from}, ctx: ctx, target: x.target}
+		w := batchWriter{batch: batch{a.Line, from, from}, after: a.Last, ctx: ctx, target: x.target}
 		err := x.anchored(ctx, a)
-		if err == nil && !x.ours {
-			err = k.goesOn(ctx, a.Line, from, end)
-			x.ours = err == nil
+		if err == nil {
+			err = k.sign(ctx, a, end)
 		}
 		if err != nil {
 			k.count(w.batch, err)
@@ -226,7 +249,8 @@ func (k *Keeper) write(ctx context.Context) error {
 		if k.count(w.batch, err); err != nil {
 			return err
 		}
-		if err := stream.Advance(holdName, w.to, nil); err != nil {
+		a.Last = w.last
+		if err := stream.Advance(holdName, w.to, a.note()); err != nil {
 			return err
 		}
 		from = w.to
@@ -244,7 +268,7 @@ func (a *archival) anchored(ctx context.Context, of archive) error {
 			return err
 		}
 	}
-	if m, err := a.target.newest(ctx, of.Line); err != nil {
+	if m, err := a.target.newest(ctx, of.Line, ""); err != nil {
 		return err
 	} else if m != nil {
 		a.anchor, a.ours = m.Name, false
@@ -253,43 +277,66 @@ func (a *archival) anchored(ctx context.Context, of archive) error {
 	return fmt.Errorf("%s has lost the backups of the archive: bring them back, or CALL datapunk.backup()", a.target.Name)
 }
 
+// sign makes sure that the line in the target is this node's history, and notes there who writes (K5). The line is looked at
+// again whenever another node has noted itself.
+func (k *Keeper) sign(ctx context.Context, a archive, end kv.Position) error {
+	x := &k.archival
+	last, err := x.target.read(ctx, writerName)
+	if err != nil && !pgerr.Is(err, pgerr.DataCorrupted) {
+		return err
+	}
+	same := string(last) == x.writer
+	if err == nil && !same && x.signed {
+		x.rival.Store(true)
+		x.ours = false
+	}
+	if !x.ours {
+		if err := k.goesOn(ctx, a.Line, a.Last, end); err != nil {
+			return err
+		}
+		x.ours = true
+	}
+	if !same { // a store that lets nothing be overwritten can have an archive all the same
+		_, err := x.target.write(ctx, writerName, []byte(x.writer))
+		x.signed = err == nil
+	}
+	return nil
+}
+
 // errForked is that of a node that was started from an older copy of its directory, or has lost commits in another way.
 var errForked = errors.New("the archive has commits that this node has not")
 
-// goesOn is errForked if the target has more of a line than up to a position, and that is not what the stream has there (K5). A crash
+// goesOn is errForked if a line in the target ends at the hold's mark or later, and not with what the stream has there (K5). A crash
 // or a new leader may have taken the hold back, so more alone is no fault.
-func (k *Keeper) goesOn(ctx context.Context, line string, from, end kv.Position) error {
-	t := k.archival.target
+func (k *Keeper) goesOn(ctx context.Context, line string, own mark, end kv.Position) error {
+	t, from := k.archival.target, own.End
 	all, err := t.batches(ctx)
 	if err != nil {
 		return err
 	}
 	last := batch{to: from}
 	for _, b := range all {
-		if b.line == line && b.to > last.to {
+		if b.line == line && b.to >= last.to {
 			last = b
 		}
 	}
-	if last.line == "" { // those batches may have expired
-		m, err := t.newest(ctx, line)
-		if m != nil && m.From > from {
+	if last.to == from { // later batches may have expired
+		if m, err := t.newest(ctx, line, ""); m != nil && m.From > from {
 			return errForked
+		} else if err != nil || last.line == "" {
+			return err
 		}
-		return err
 	} else if last.to > end {
 		return errForked
 	}
-	var theirs, own kv.Entry
-	note := func(into *kv.Entry) func(*kv.Entry) error {
-		return func(e *kv.Entry) error {
-			*into = kv.Entry{Start: e.Start, End: e.End, XID: e.XID, Time: time.UnixMicro(e.Time.UnixMicro())}
-			return nil
-		}
-	}
-	if err := t.entries(ctx, last, k.Scratch, note(&theirs)); err != nil && !pgerr.Is(err, pgerr.DataCorrupted) {
+	theirs, err := t.outline(ctx, last, k.Scratch)
+	if pgerr.Is(err, pgerr.DataCorrupted) {
+		return errForked // no restore gets past that batch
+	} else if err != nil {
 		return err
 	}
-	if err := k.DB.Stream().Read(ctx, from, last.to, note(&own)); err != nil || own == theirs && own.End == last.to {
+	err = k.DB.Stream().Read(ctx, from, last.to, func(e *kv.Entry) error { own = markOf(e); return nil })
+	if err != nil || own.fits(theirs.last()) {
 		return err
 	}
 	return errForked
@@ -303,10 +350,13 @@ func (k *Keeper) leave() error {
 	return k.DB.Stream().Release(holdName)
 }
 
-// newest is the last sound backup of a line, or nil.
-func (t *Target) newest(ctx context.Context, line string) (*Manifest, error) {
+// newest is the last sound backup of a line, or nil. Unless before is "", it is one before the backup of that name.
+func (t *Target) newest(ctx context.Context, line, before string) (*Manifest, error) {
 	names, err := t.list(ctx, backupsFolder)
 	for _, name := range slices.Backward(names) {
+		if before != "" && name >= before {
+			continue
+		}
 		if m, err := t.manifest(ctx, name); err != nil && !pgerr.Is(err, pgerr.DataCorrupted) {
 			return nil, err
 		} else if err == nil && m.Line == line {

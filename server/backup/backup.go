@@ -11,6 +11,7 @@
 //	K3  A line is the archive of one hold, and has no gap. A restored node begins another line.
 //	K4  Once a line has had a backup, its batches go only to a target that has one.
 //	K5  A line is one history. A node that lacks commits of its line begins another.
+//	K6  Two nodes may still write to a line before one of them notices. A restore redoes only commits that follow its backup's (history.go).
 package backup
 
 import (

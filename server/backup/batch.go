@@ -53,6 +53,8 @@ type batchWriter struct {
 	batch
 	ctx    context.Context
 	target *Target
+	after  mark // of the entry before the batch
+	last   mark
 	parts  []byte // their digests, a line each
 	tail   []byte
 }
@@ -73,7 +75,7 @@ func (w *batchWriter) add(e *kv.Entry, buffer []byte) error {
 	for _, n := range [...]uint64{uint64(e.Start), uint64(e.End), uint64(e.XID), uint64(e.At), uint64(e.Time.UnixMicro())} {
 		w.tail = binary.BigEndian.AppendUint64(w.tail, n)
 	}
-	w.to = e.End
+	w.to, w.last = e.End, markOf(e)
 	n, err := io.CopyBuffer(w, io.NewSectionReader(e.Steps, 0, e.Size()), buffer)
 	if err == nil && n != e.Size() {
 		return fmt.Errorf("%w: the file of the commit at %v is too short", kv.ErrCorrupt, e.Commit())
@@ -83,7 +85,7 @@ func (w *batchWriter) add(e *kv.Entry, buffer []byte) error {
 
 // finish writes the batch's own object (K1).
 func (w *batchWriter) finish() error {
-	_, err := w.target.write(w.ctx, w.name(), append(append(w.parts, '\n'), w.tail...))
+	_, err := w.target.write(w.ctx, w.name(), appendAfter(append(append(w.parts, '\n'), w.tail...), w.after))
 	return err
 }
 
@@ -121,6 +123,11 @@ func (t *Target) entries(ctx context.Context, b batch, scratch string, fn func(*
 	if err != nil {
 		return err
 	}
+	return t.entriesOf(ctx, b, own, scratch, fn)
+}
+
+// entriesOf is entries for a caller that has read the batch's own object.
+func (t *Target) entriesOf(ctx context.Context, b batch, own []byte, scratch string, fn func(*kv.Entry) error) (err error) {
 	in := bufio.NewReader(&batchReader{batch: b, ctx: ctx, target: t, rest: own})
 	var head [entryHead]byte
 	var steps bytes.Buffer

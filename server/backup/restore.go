@@ -32,6 +32,8 @@ type Restored struct {
 	Commits int       // that were redone
 	Last    time.Time // of the last of them, or of the backup
 	Reached bool      // the archive goes on past the moment
+	// Doubts are signs that more than one node has written to the target. What was restored is one node's history.
+	Doubts []*pgerr.Error
 }
 
 // choose finds the newest backup that has no commit after a moment.
@@ -70,12 +72,29 @@ func (t *Target) Restore(ctx context.Context, at Moment, dir string, open func(d
 	defer func() { err = cmp.Or(err, db.Close()) }()
 	stream := db.Stream()
 	hold, a := archiveHold(stream)
+	last := a.markAt(hold)
 	newest, err := stream.Newest()
+	goesOn := r.Backup.Line != "" && a.Line == r.Backup.Line
+	if err == nil && goesOn && newest > hold.From {
+		last = mark{End: newest}
+		err = stream.Read(ctx, newest-kv.CommitLen, newest, func(e *kv.Entry) error { last = markOf(e); return nil })
+	}
 	for _, h := range stream.Holds() {
 		err = cmp.Or(err, stream.Release(h.Name))
 	}
-	if err == nil && r.Backup.Line != "" && a.Line == r.Backup.Line {
-		err = t.redo(ctx, db, max(hold.From, newest), at, dir, &r)
+	if err != nil {
+		return r, err
+	}
+	all, err := t.batches(ctx)
+	if !goesOn {
+		err = nil // the backup alone needs no batch
+	} else if err == nil {
+		err = t.redo(ctx, db, all, last, at, dir, &r)
+	}
+	if err == nil {
+		if doubt := t.rivalOf(ctx, r.Backup, all, dir); doubt != nil {
+			r.Doubts = append(r.Doubts, doubt)
+		}
 	}
 	return r, cmp.Or(err, stream.Flush())
 }
@@ -108,7 +127,7 @@ func (t *Target) chain(all []batch, line string, from kv.Position) (list []batch
 		switch {
 		case b.line != line || b.to <= from:
 		case b.from > from:
-			return list, pgerr.Newf(pgerr.DataCorrupted, "the archive in %s lacks the commits from %v to %v of line %s", t.Name, from, b.from, line)
+			return list, t.gap(from, b)
 		default:
 			list, from = append(list, b), b.to
 		}
@@ -116,38 +135,40 @@ func (t *Target) chain(all []batch, line string, from kv.Position) (list []batch
 	return list, nil
 }
 
-// redo redoes the archive from a position up to a moment.
-func (t *Target) redo(ctx context.Context, db kv.DB, from kv.Position, at Moment, scratch string, r *Restored) error {
-	all, err := t.batches(ctx)
-	if err != nil {
-		return err
-	}
-	list, gap := t.chain(all, r.Backup.Line, from)
-	for _, b := range list {
-		err := t.entries(ctx, b, scratch, func(e *kv.Entry) error {
-			if e.End <= from {
-				return nil
-			} else if at.lacks(e) {
-				return errEnough
+// gap is the fault of a line that has nothing from a position up to a batch.
+func (t *Target) gap(from kv.Position, next batch) error {
+	return pgerr.Newf(pgerr.DataCorrupted, "the archive in %s lacks the commits from %v to %v of line %s", t.Name, from, next.from, next.line)
+}
+
+// redo redoes the archive from the last entry of a backup up to a moment.
+func (t *Target) redo(ctx context.Context, db kv.DB, all []batch, from mark, at Moment, scratch string, r *Restored) error {
+	line := slices.DeleteFunc(slices.Clone(all), func(b batch) bool { return b.line != r.Backup.Line })
+	w := trail{target: t, scratch: scratch, batches: line, at: from, moment: at}
+	err := w.walk(ctx, func(e *kv.Entry) error {
+		// The archive has all of a prepared transaction if that is committed later, and no word if it is rolled back.
+		for _, p := range db.Prepared() {
+			if err := db.RollbackPrepared(ctx, p.XID); err != nil {
+				return err
 			}
-			// The archive has all of a prepared transaction if that is committed later, and no word if it is rolled back.
-			for _, p := range db.Prepared() {
-				if err := db.RollbackPrepared(ctx, p.XID); err != nil {
-					return err
-				}
-			}
-			if from = e.End; e.XID != 0 {
-				r.Commits, r.Last = r.Commits+1, e.Time
-			}
-			return db.Stream().Redo(ctx, e)
-		})
-		if r.Reached = err == errEnough; r.Reached {
-			return nil
-		} else if err != nil {
-			return err
 		}
+		if e.XID != 0 {
+			r.Commits, r.Last = r.Commits+1, e.Time
+		}
+		return db.Stream().Redo(ctx, e)
+	})
+	switch {
+	case err == errEnough:
+		r.Reached, err = true, nil
+	case err == errOther && (at.Time.IsZero() || at.Time.After(r.Last)):
+		return pgerr.Newf(pgerr.DataCorrupted, "the archive in %s has two histories: past %v it is not that of %s", t.Name, w.at.End, r.Backup.Name).
+			WithDetail(twoHistories).WithHint("That backup can be restored up to %s.", stamp(r.Last))
+	case err == errOther:
+		w.others, err = true, nil
 	}
-	return gap
+	if w.others {
+		r.Doubts = append(r.Doubts, pgerr.Newf(pgerr.DataCorrupted, "the archive in %s has two histories: only that of %s was restored", t.Name, r.Backup.Name).WithDetail(twoHistories))
+	}
+	return err
 }
 
 // Before finds the moment just before the newest commit for which match is true, in the line of the newest backup.
@@ -186,12 +207,13 @@ func (t *Target) Verify(ctx context.Context, found func(m *Manifest, until time.
 	if err != nil {
 		return err
 	}
-	ends, read := map[batch]time.Time{}, map[string]bool{}
-	for _, b := range all {
-		if err := t.entries(ctx, b, "", func(e *kv.Entry) error { ends[b] = e.Time; return nil }); err != nil {
+	if t.find(ctx, writerName) == nil {
+		if _, err := t.read(ctx, writerName); err != nil {
 			wrong(err)
 		}
 	}
+	ends, read := t.survey(ctx, all, wrong), map[string]bool{}
+	earlier, rivals := map[string]*Manifest{}, false // the last backup so far of each line
 	for _, name := range names {
 		m, err := t.manifest(ctx, name)
 		if err != nil {
@@ -217,6 +239,13 @@ func (t *Target) Verify(ctx context.Context, found func(m *Manifest, until time.
 		if found(m, until); gap != nil {
 			wrong(gap)
 		}
+		if !rivals {
+			if fault := t.rival(m, all, func(b batch) time.Time { return ends[b] }, func(line string) *Manifest { return earlier[line] }); fault != nil {
+				rivals = true
+				wrong(fault)
+			}
+		}
+		earlier[m.Line] = m
 	}
 	return ctx.Err()
 }

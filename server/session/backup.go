@@ -93,6 +93,9 @@ func (s *Session) revive(ctx context.Context, source string, at backup.Moment) (
 	then, r, done, err := s.engine.Backups.Revive(ctx, t, at)
 	if err == nil {
 		s.inform("NOTICE", "restored from %s with %d commits of the archive, up to %s", r.Backup.Name, r.Commits, r.Last.UTC().Format(asOfLayout))
+		for _, doubt := range r.Doubts {
+			s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: doubt.Message, Detail: doubt.Detail, Hint: doubt.Hint})
+		}
 	}
 	return then, done, ofTarget(ctx, t, err)
 }

@@ -1,0 +1,148 @@
+package servertest
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"datapunk/server/backup"
+	"datapunk/server/node"
+)
+
+// copyOf copies a directory.
+func copyOf(t *testing.T, dir string) string {
+	t.Helper()
+	to := t.TempDir()
+	if err := os.CopyFS(to, os.DirFS(dir)); err != nil {
+		t.Fatal(err)
+	}
+	return to
+}
+
+// says waits until a node's log has a text so often.
+func (p *peer) says(text string, times int) {
+	p.Helper()
+	for limit := time.Now().Add(20 * time.Second); strings.Count(p.said.String(), text) < times; time.Sleep(10 * time.Millisecond) {
+		if time.Now().After(limit) {
+			p.Fatalf("the log does not say %q", text)
+		}
+	}
+}
+
+// twins gives two stopped nodes with copies of one directory, which has an archive and a table.
+func twins(t *testing.T) (a, b *peer, target *backup.Target) {
+	target, _ = backup.Open(t.TempDir())
+	a = newPeer(t, map[string]string{"datapunk.archive": target.Name}).start()
+	a.writer().do("CREATE TABLE t (who text)")
+	a.says("can restore any moment", 1)
+	a.stop()
+	b = newPeer(t, a.options.Settings)
+	b.options.Data = copyOf(t, a.options.Data)
+	return a, b, target
+}
+
+func faultsOf(t *testing.T, target *backup.Target) (faults string) {
+	t.Helper()
+	if err := target.Verify(t.Context(), func(*backup.Manifest, time.Time) {}, func(err error) { faults += err.Error() + "\n" }); err != nil {
+		t.Fatal(err)
+	}
+	return faults
+}
+
+// TestTwinsArchive: a node that has found the archive to be its own notices a copy that writes there later.
+func TestTwinsArchive(t *testing.T) {
+	t.Parallel()
+	a, b, target := twins(t)
+	db := a.start().writer()
+	db.try("CALL datapunk.undrop('none')") // it flushes the archive
+	time.Sleep(100 * time.Millisecond)
+	b.start().writer().do("INSERT INTO t VALUES ('b')")
+	b.writer().comes("SELECT archived_count > 0 FROM pg_stat_archiver", "t")
+	db.do("INSERT INTO t VALUES ('a')")
+	a.says("another node writes to the archive", 1)
+	a.says("can restore any moment", 2)
+	db.do("INSERT INTO t VALUES ('a')")
+	a.stop()
+	b.writer().do("INSERT INTO t VALUES ('b')")
+	b.says("another node writes to the archive", 1)
+	b.stop()
+
+	if faults := faultsOf(t, target); !strings.Contains(faults, "two nodes have written") {
+		t.Errorf("verify: %q", faults)
+	}
+	dir := t.TempDir()
+	if r, err := node.Restore(t.Context(), target, backup.Moment{}, dir); err != nil || len(r.Doubts) != 1 {
+		t.Fatalf("restore: %v, %v", r.Doubts, err)
+	}
+	dialEnd(t, StartAt(t, dir)).comes("TABLE t", "a a")
+}
+
+// TestMixedArchive puts the batches of two histories into one target, as nodes do that do not notice each other.
+func TestMixedArchive(t *testing.T) {
+	t.Parallel()
+	a, b, target := twins(t)
+	shared, before := copyOf(t, target.Name), time.Now()
+	batches := func(dir string) []string {
+		names, _ := filepath.Glob(dir + "/stream/*")
+		old, _ := filepath.Glob(shared + "/stream/*")
+		return names[len(old):]
+	}
+	// live gives a target with two more batches, of a row each.
+	live := func(p *peer, row string) string {
+		p.options.Data = copyOf(t, p.options.Data)
+		for range 2 {
+			p.start().writer().do("INSERT INTO t VALUES ('" + row + "')")
+			p.stop()
+		}
+		own := copyOf(t, target.Name)
+		if err := os.RemoveAll(target.Name); err != nil {
+			t.Fatal(err)
+		} else if err := os.CopyFS(target.Name, os.DirFS(shared)); err != nil {
+			t.Fatal(err)
+		}
+		return own
+	}
+	third := newPeer(t, a.options.Settings)
+	third.options.Data = a.options.Data
+	longer := batches(live(third, "longer"))
+	ofA, ofB := batches(live(a, "a")), batches(live(b, "b")) // these have the same names
+
+	for name, c := range map[string]struct {
+		batches []string
+		want    string // the rows, unless the restore is refused
+		sound   bool
+	}{
+		"one history":    {ofA, "a a", true},
+		"side by side":   {slices.Concat(ofA, longer), "", false},
+		"overwritten":    {[]string{ofA[0], ofB[1]}, "", false},
+		"one moved away": {slices.Concat(ofA, longer[1:]), "", false},
+		"other is moved": {slices.Concat(ofA[1:], longer), "longer longer", false},
+	} {
+		mixed, _ := backup.Open(copyOf(t, shared))
+		for _, path := range c.batches {
+			if err := os.Link(path, filepath.Join(mixed.Name, "stream", filepath.Base(path))); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if faults := faultsOf(t, mixed); strings.Contains(faults, "two histories") == c.sound {
+			t.Errorf("%s: verify says %q", name, faults)
+		}
+		dir := t.TempDir()
+		r, err := node.Restore(t.Context(), mixed, backup.Moment{}, dir)
+		if c.want == "" {
+			if err == nil || !strings.Contains(err.Error(), "two histories") {
+				t.Errorf("%s: the restore gives %v", name, err)
+			}
+			if r, err := node.Restore(t.Context(), mixed, backup.Moment{Time: before}, t.TempDir()); err != nil || !r.Reached {
+				t.Errorf("%s: the restore to a moment before gives %v", name, err)
+			}
+		} else if err != nil || (r.Doubts == nil) != c.sound {
+			t.Errorf("%s: the restore gives %v, %v", name, r.Doubts, err)
+		} else {
+			dialEnd(t, StartAt(t, dir)).comes("TABLE t", c.want)
+		}
+	}
+}
