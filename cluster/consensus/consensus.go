@@ -42,6 +42,7 @@ var (
 	ErrImage     = errors.New("the log begins after this entry")
 	ErrNotLeader = core.ErrNotLeader
 	ErrRemoved   = core.ErrRemoved
+	ErrSetBack   = core.ErrSetBack
 )
 
 // Options of a member.

@@ -219,6 +219,10 @@ func (m *Member) start(s *serving) {
 		case err := <-m.group.Failed():
 			if errors.Is(err, consensus.ErrRemoved) {
 				err = fmt.Errorf("node %d was removed from its cluster: its directory is of no more use, and a new one can join", m.self)
+			} else if errors.Is(err, consensus.ErrSetBack) {
+				err = fmt.Errorf("node %[1]d has lost commits that it had confirmed to its cluster: %[2]s is an older copy of its directory, or its disk has lost writes. "+
+					"The other nodes go on. Put the newest directory back, or replace the node: CALL datapunk.remove_node('%[1]d') on another one, "+
+					"then start this one with an empty directory, --join and a new token", m.self, m.Data)
 			}
 			m.Host.Fatal(err)
 		case <-m.life.Done():

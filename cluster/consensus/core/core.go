@@ -31,6 +31,7 @@ import (
 var (
 	ErrNotLeader = errors.New("this member is not the leader")
 	ErrRemoved   = errors.New("this member was removed from its group")
+	ErrSetBack   = errors.New("this member's log lacks entries that it has acknowledged")
 )
 
 // Host is what a core asks of the world. None of it may wait, or call the core.
@@ -409,6 +410,10 @@ func (c *Core) survive() {
 	switch p := recover().(type) {
 	case nil:
 	case refusal:
+		if m := c.cause; m != nil && m.kind == kindBeat && m.commit > c.log.last() { // a leader names only what the member had on disk
+			c.Stop(fmt.Errorf("%w: it ends at %d, and had %d", ErrSetBack, c.log.last(), m.commit))
+			return
+		}
 		c.Stop(fmt.Errorf("this member's log does not agree with its group's: %s", string(p)))
 	default:
 		panic(p)
