@@ -20,8 +20,8 @@ func (p Position) String() string { return fmt.Sprintf("%X/%X", uint32(p>>32), u
 type Stream interface {
 	// Ends tells how far the stream is written, and how far it is durable. Readers get only what is durable.
 	Ends() (written, durable Position)
-	// Newest is where the last entry ends that the store has, 0 if it has none.
-	Newest() (Position, error)
+	// Newest is the last entry that the store has, without its steps: a backup lacks their files. It is zero if there is none.
+	Newest() (Entry, error)
 	// Flush makes durable what is written.
 	Flush() error
 	// Await returns when the durable end is past a position.

@@ -185,12 +185,18 @@ func (s *Stream) Read(ctx context.Context, from, to kv.Position, fn func(*kv.Ent
 	return nil
 }
 
+// headOf is the entry of a value, without its steps.
+func headOf(commit kv.Position, value []byte) kv.Entry {
+	number := func(at int) uint64 { return binary.BigEndian.Uint64(value[at:]) }
+	return kv.Entry{Start: commit - kv.Position(number(atSize)), End: commit + kv.CommitLen, XID: kv.XID(number(atXID)),
+		At: kv.Timestamp(number(atTimestamp)), Time: time.UnixMicro(int64(number(atTime)))}
+}
+
 // give calls fn with the entry of a value.
 func (s *Stream) give(e *kv.Entry, steps *bytes.Reader, commit kv.Position, value []byte, fn func(*kv.Entry) error) error {
-	number := func(at int) uint64 { return binary.BigEndian.Uint64(value[at:]) }
 	steps.Reset(value[headLen:])
-	*e = kv.Entry{Start: commit - kv.Position(number(atSize)), End: commit + kv.CommitLen, XID: kv.XID(number(atXID)),
-		At: kv.Timestamp(number(atTimestamp)), Time: time.UnixMicro(int64(number(atTime))), Steps: steps}
+	*e = headOf(commit, value)
+	e.Steps = steps
 	if len(value) > headLen {
 		return fn(e)
 	}
@@ -228,13 +234,13 @@ func (s *Stream) Landmarks(ctx context.Context, from, to kv.Position, fn func(*k
 }
 
 // Newest is that of kv.Stream.
-func (s *Stream) Newest() (end kv.Position, err error) {
+func (s *Stream) Newest() (e kv.Entry, err error) {
 	it, err := s.store.NewIter(&pebble.IterOptions{LowerBound: key(tagEntry), UpperBound: key(tagEntry + 1)})
 	if err != nil {
-		return 0, store.Wrap("read the stream", err)
+		return e, store.Wrap("read the stream", err)
 	}
-	if it.Last() && len(it.Key()) == numberedLen {
-		end = kv.Position(binary.BigEndian.Uint64(it.Key()[len(prefix)+1:])) + kv.CommitLen
+	if it.Last() && len(it.Key()) == numberedLen && len(it.Value()) >= headLen {
+		e = headOf(kv.Position(binary.BigEndian.Uint64(it.Key()[len(prefix)+1:])), it.Value())
 	}
-	return end, store.Wrap("read the stream", it.Close())
+	return e, store.Wrap("read the stream", it.Close())
 }

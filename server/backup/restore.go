@@ -74,10 +74,8 @@ func (t *Target) Restore(ctx context.Context, at Moment, dir string, open func(d
 	hold, a := archiveHold(stream)
 	last := a.markAt(hold)
 	newest, err := stream.Newest()
-	goesOn := r.Backup.Line != "" && a.Line == r.Backup.Line
-	if err == nil && goesOn && newest > hold.From {
-		last = mark{End: newest}
-		err = stream.Read(ctx, newest-kv.CommitLen, newest, func(e *kv.Entry) error { last = markOf(e); return nil })
+	if newest.End > hold.From {
+		last = markOf(&newest)
 	}
 	for _, h := range stream.Holds() {
 		err = cmp.Or(err, stream.Release(h.Name))
@@ -86,7 +84,7 @@ func (t *Target) Restore(ctx context.Context, at Moment, dir string, open func(d
 		return r, err
 	}
 	all, err := t.batches(ctx)
-	if !goesOn {
+	if r.Backup.Line == "" || a.Line != r.Backup.Line {
 		err = nil // the backup alone needs no batch
 	} else if err == nil {
 		err = t.redo(ctx, db, all, last, at, dir, &r)

@@ -171,6 +171,15 @@ func TestBackupByAnotherName(t *testing.T) {
 	restoredAt(t, target, "").comes("TABLE t", "1")
 }
 
+// TestBackupAfterLargeCommit: a backup's last commit lies in a file of the stream, which the backup lacks.
+func TestBackupAfterLargeCommit(t *testing.T) {
+	t.Parallel()
+	n, db, target := archiving(t)
+	db.do("CREATE TABLE t AS SELECT g, repeat('x', 1000) FROM generate_series(1, 2000) g", "CALL datapunk.backup()", "INSERT INTO t VALUES (0)")
+	n.restart()
+	restoredAt(t, target, "").comes("SELECT count(*) FROM t", "2001")
+}
+
 // TestTargetVanishes: the node keeps its commits until the target is back, or has a new backup.
 func TestTargetVanishes(t *testing.T) {
 	n, db, target := archiving(t)
