@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
+	"weak"
 
 	"datapunk/internal/clock"
 	"datapunk/kv"
@@ -83,6 +85,28 @@ func TestUpgradeDeadlock(t *testing.T) {
 	if victims.Load() != 1 {
 		t.Fatalf("%d victims", victims.Load())
 	}
+}
+
+// TestOwnersAreLetGo: the table does not keep a closed owner alive, which would keep its whole session.
+func TestOwnersAreLetGo(t *testing.T) {
+	tab := table()
+	first, stays, late := tab.NewOwner(1, nil), tab.NewOwner(2, nil), tab.NewOwner(3, nil)
+	for _, o := range []*Owner{first, stays} {
+		if _, err := o.LockRow(t.Context(), []byte("x"), kv.Share, kv.Wait{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := late.LockRow(t.Context(), []byte("x"), kv.Exclusive, kv.Wait{Timeout: 1}); err == nil {
+		t.Fatal("the lock was granted")
+	}
+	first.Close(0)
+	late.Close(0)
+	held, waited := weak.Make(first), weak.Make(late)
+	runtime.GC()
+	if held.Value() != nil || waited.Value() != nil {
+		t.Errorf("the holder is kept: %t; the waiter is kept: %t", held.Value() != nil, waited.Value() != nil)
+	}
+	stays.Close(0)
 }
 
 // TestExclusion lets many owners lock at random and checks L1 with counters.

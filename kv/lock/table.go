@@ -27,6 +27,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"hash/maphash"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -274,7 +275,9 @@ func (o *object) othersConflict(w *Owner, mode uint8) bool {
 func (o *object) grant(w *Owner, mode uint8) {
 	h := o.holder(w)
 	if h == nil {
-		o.holders = append(o.holders, holder{owner: w})
+		if o.holders = append(o.holders, holder{owner: w}); len(o.holders) > len(o.one) {
+			o.one[0] = holder{} // it has moved, and this copy would keep its owner alive
+		}
 		h = &o.holders[len(o.holders)-1]
 	}
 	h.mask |= 1 << mode
@@ -367,11 +370,8 @@ func (o *object) each(w *Owner, mode uint8, held uint16) bool {
 }
 
 func (o *object) remove(w *waiter) {
-	for i, q := range o.queue {
-		if q == w {
-			o.queue = append(o.queue[:i], o.queue[i+1:]...)
-			break
-		}
+	if i := slices.Index(o.queue, w); i >= 0 {
+		o.queue = slices.Delete(o.queue, i, i+1)
 	}
 	w.obj = nil
 }

@@ -134,14 +134,13 @@ func (c *caller) welcome(application string) {
 func (s *service) watch(ctx context.Context) {
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
-	var busy []*entry
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
-		busy = busy[:0]
+		var busy []*entry
 		s.mu.Lock()
 		for _, e := range s.mu.sessions {
 			if e.conn != nil && e.session.Busy() {
