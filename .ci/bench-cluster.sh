@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# Three nodes on loopback against one: the processor time of a commit over all nodes, and TPC-H (SF 1) with its queries shared.
+# Three nodes on loopback against one: the processor time of a commit over all nodes, and TPC-H with its queries shared.
 # The nodes have one machine between them, so a query counts by the processor time of its busiest node: what it would
 # take if each had processors of its own. The answers must be equal. Then pgbench's rate while a fourth node is filled, which
-# should be four fifths at least. PARTS ("commits queries filling"), SECONDS_EACH (10), RUNS (3), CLIENTS ("1 8 32"), QUERIES ("q01 q02 …"), DATA (a directory
+# should be four fifths at least. PARTS ("commits queries filling"), SECONDS_EACH (10), RUNS (3), CLIENTS ("1 8 32"), QUERIES ("q01 q02 …"), SF (1), DATA (a directory
 # of rows made before) and BALLAST (100 MB that an image has besides) narrow or speed it up.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -57,7 +57,7 @@ queries() {
   local rows=${DATA:-$dir/rows} runs=${RUNS:-3} log=0 count=0 one=0 three=0 wrong=0
   if [ ! -e "$rows/region.tsv" ]; then
     mkdir -p "$rows"
-    (cd testdata/tpch && go run . "$rows" >/dev/null)
+    (cd testdata/tpch && go run . -sf "${SF:-1}" "$rows" >/dev/null)
   fi
   sql 1 -f testdata/tpch/schema.sql
   for t in region nation part supplier partsupp customer orders lineitem; do sql 1 -c "\\copy $t from '$rows/$t.tsv'"; done
