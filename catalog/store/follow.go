@@ -62,6 +62,28 @@ func (r *Redone) Dirty() bool { return len(r.changes) > 0 }
 // Forget forgets the steps so far.
 func (r *Redone) Forget() { r.changes = nil }
 
+// Sizes tells what the steps so far say of the rows of tables. made hears of each new storage, and counted of each storage whose
+// rows the leader has counted anew.
+func (r *Redone) Sizes(made func(storage uint32), counted func(storage uint32, rows float64)) {
+	for _, c := range r.changes {
+		before, err := r.Store.Latest(c.database)
+		if err != nil {
+			continue // the database is new
+		}
+		switch now := c.object.(type) {
+		case *desc.Relation:
+			if old := before.Relation(now.OID); now.HasRows() && (old == nil || old.Storage != now.Storage) {
+				made(now.Storage)
+			}
+		case *desc.Statistics:
+			old, _ := before.Get(desc.ClassStatistics, now.Relation).(*desc.Statistics)
+			if rel := before.Relation(now.Relation); rel != nil && now.Counted() && (!old.Counted() || old.Rows != now.Rows) {
+				counted(rel.Storage, now.Rows)
+			}
+		}
+	}
+}
+
 // Publish lets everybody see the steps so far.
 func (r *Redone) Publish() {
 	database := types.OID(0)

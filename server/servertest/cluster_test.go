@@ -574,6 +574,27 @@ func TestClusterSegments(t *testing.T) {
 	}
 }
 
+// TestFollowerCounts: a follower plans with about the leader's numbers of rows, also if it redoes commits before anybody asks.
+func TestFollowerCounts(t *testing.T) {
+	t.Parallel()
+	const rows = "SELECT round(reltuples::numeric, -2) FROM pg_class WHERE relname = 't'"
+	a, b, _ := three(t, nil)
+	db := a.writer()
+	db.do("BEGIN", "CREATE TABLE t (id int)", "CREATE INDEX ON t (id)", "INSERT INTO t SELECT generate_series(1, 5000)", "COMMIT", "ANALYZE t")
+	db.do("INSERT INTO t SELECT generate_series(1, 400)") // too few for an ANALYZE
+	sameOn(db, "SELECT count(*) FROM t", b)
+	b.reader().comes(rows, "5400")
+	b.stop()
+	db.do("INSERT INTO t VALUES (0)")
+	b.start()
+	db.do("SET synchronous_commit = remote_apply")
+	db.comes("SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming'", "2")
+	db.do("INSERT INTO t VALUES (0)")
+	b.reader().comes(rows, "5000") // a guess, by the statistics
+	db.do("ANALYZE t")
+	b.reader().comes(rows, "5400")
+}
+
 // TestLogicCluster runs testdata/logic on a follower of three nodes. Afterwards the directories of all have to be sound. make long
 // runs it.
 func TestLogicCluster(t *testing.T) {

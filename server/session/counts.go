@@ -57,6 +57,7 @@ func (s *Session) recount(since int) {
 // population is what is known of one storage.
 type population struct {
 	rows     int64
+	partial  bool  // rows lacks those that were there before the node started
 	changed  int64 // rows written since the last ANALYZE
 	analyzed int64 // rows that it found
 	at       datetime.Timestamp
@@ -66,6 +67,28 @@ type population struct {
 
 func (c *counts) add(storage uint32, n, changed int64) {
 	c.change(storage, func(k *population) { k.rows, k.changed, k.written = k.rows+n, k.changed+changed, k.written+changed })
+}
+
+// begin notes a new storage, whose rows are counted from none and need no guess.
+func (c *counts) begin(storage uint32) { c.change(storage, func(*population) {}) }
+
+// grown is add for a follower, which may hear of rows before it has guessed how many there were. Readers do not see them yet:
+// wrote has to follow when they do.
+func (c *counts) grown(storage uint32, n, changed int64) {
+	c.change(storage, func(k *population) {
+		_, known := c.mu.of[storage]
+		k.rows, k.changed, k.partial = k.rows+n, k.changed+changed, k.partial || !known
+	})
+}
+
+// wrote adds to the rows that the segments of a storage lack, or takes from them.
+func (c *counts) wrote(storage uint32, rows int64) {
+	c.change(storage, func(k *population) { k.written = max(k.written+rows, 0) })
+}
+
+// set says how many rows a storage has.
+func (c *counts) set(storage uint32, rows int64) {
+	c.change(storage, func(k *population) { k.rows, k.partial = rows, false })
 }
 
 // analyzed sets the rows of a storage to what ANALYZE counted. Among them are own rows of its transaction, which add still brings.
@@ -102,11 +125,6 @@ func (c *counts) changed(storage uint32) int64 {
 	return c.mu.of[storage].changed
 }
 
-// segmented notes that there are new segments of a storage.
-func (c *counts) segmented(storage uint32) {
-	c.change(storage, func(k *population) { k.written = 0 })
-}
-
 // failed notes that no segments of a storage are to be tried before a time, and retry tells it.
 func (c *counts) failed(storage uint32, until datetime.Timestamp) {
 	c.change(storage, func(k *population) { k.retry = until })
@@ -118,7 +136,7 @@ func (c *counts) retry(storage uint32) datetime.Timestamp {
 	return c.mu.of[storage].retry
 }
 
-// written is how many rows were written since.
+// written is how many rows were written since the segments of a storage were made.
 func (c *counts) written(storage uint32) int64 {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -144,9 +162,13 @@ func (c *counts) of(storage uint32, guess func() int64) int64 {
 	c.mu.RLock()
 	k, ok := c.mu.of[storage]
 	c.mu.RUnlock()
-	if !ok {
+	switch {
+	case !ok:
 		k.rows = guess()
 		c.add(storage, k.rows, 0)
+	case k.partial:
+		k.rows = max(k.rows, guess())
+		c.set(storage, k.rows)
 	}
 	return k.rows
 }

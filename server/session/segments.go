@@ -140,6 +140,7 @@ func (s *Session) segment(ctx context.Context, rel *desc.Relation) error {
 			return err
 		}
 	}
+	written := s.engine.counts.written(rel.Storage) // the view has these rows; those that come meanwhile count against the new segments
 	view, err := s.settled(ctx, rel)
 	if view == nil || err != nil {
 		return err
@@ -187,7 +188,7 @@ func (s *Session) segment(ctx context.Context, rel *desc.Relation) error {
 		now := s.engine.Now()
 		made.Made, made.Rests, made.Old = at, int64(now+segmentRests*(now-begun)), int64(now+max(segmentOld*(now-begun), segmentAge))
 		s.engine.segments.Set(rows, made)
-		s.engine.counts.segmented(rel.Storage)
+		s.engine.counts.wrote(rel.Storage, -written)
 	})
 	return nil
 }

@@ -61,6 +61,7 @@ type redone struct {
 	counts  map[kv.StorageID]count
 	moment  *moment      // that the commit is, or nil
 	written kv.StorageID // by the last step
+	unseen  []count      // of commits that readers do not see yet
 
 	notified []note.Notification // by commits that readers do not see yet
 	applied  int                 // so many of them are of commits that are applied
@@ -100,6 +101,16 @@ func (r *redone) Step(step *kv.Step) (err error) {
 func (r *redone) Applied(at kv.Timestamp) {
 	e := r.engine
 	r.applied = len(r.notified)
+	r.catalog.Sizes(e.counts.begin, func(storage uint32, rows float64) {
+		if r.counts[kv.StorageID(storage)].changed == 0 { // else the commit may have written more after it counted
+			e.counts.set(storage, int64(rows))
+		}
+	})
+	for _, c := range r.counts {
+		e.counts.grown(c.storage, c.n, c.changed)
+		r.unseen = append(r.unseen, c)
+	}
+	clear(r.counts)
 	if r.catalog.Dirty() {
 		e.role.changed.Store(uint64(at))
 		r.catalog.Publish()
@@ -108,15 +119,15 @@ func (r *redone) Applied(at kv.Timestamp) {
 		e.keep(r.moment, at)
 		r.moment = nil
 	}
-	for _, c := range r.counts {
-		e.counts.add(c.storage, c.n, c.changed)
-		e.loaded(c.n)
-	}
-	clear(r.counts)
 }
 
 func (r *redone) Shown(last kv.Timestamp) {
 	r.engine.role.replayed.Store(int64(datetime.TimestampOf(last.Time())))
+	for _, c := range r.unseen { // segments that were made before now lack these rows
+		r.engine.counts.wrote(c.storage, c.changed)
+		r.engine.loaded(c.n)
+	}
+	r.unseen = r.unseen[:0]
 	if len(r.notified) > 0 {
 		r.engine.post.relay(r.notified)
 		r.notified, r.applied = nil, 0
