@@ -208,13 +208,10 @@ func TestTargetVanishes(t *testing.T) {
 
 // TestOlderCopyArchives: the commits of a node that was set back are not mixed with those that it has lost.
 func TestOlderCopyArchives(t *testing.T) {
-	older := t.TempDir()
 	n, db, target := archiving(t)
 	db.do("CREATE TABLE t (life int)")
 	n.node.Stop()
-	if err := os.CopyFS(older, os.DirFS(n.options.Data)); err != nil {
-		t.Fatal(err)
-	}
+	older := copyOf(t, n.options.Data)
 	n.node = nil
 	db = n.restart()
 	db.do("INSERT INTO t VALUES (1), (1)")

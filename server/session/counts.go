@@ -11,7 +11,7 @@ import (
 
 // counts are the live rows of storages: guessed from the bytes on disk when first
 // asked for, then counted as transactions commit. A storage is new after TRUNCATE or
-// a rewrite, and so is its count.
+// a rewrite, and so is its count. A follower counts the commits that it redoes, and takes over what the leader has counted.
 type counts struct {
 	mu struct {
 		sync.RWMutex
