@@ -217,11 +217,16 @@ func plainError(err error) error {
 // filtered.
 func Filter(conds []*Eval, b *vector.Batch, sel []int32, buffer []int32) ([]int32, error) {
 	var failed *vector.RowError
-	for _, c := range conds {
-		if len(sel) == 0 {
-			break
+	for len(conds) > 0 && len(sel) > 0 {
+		if len(sel) >= leastBetween && cap(buffer) >= len(sel) {
+			var done int
+			if sel, done = between(conds, b, sel, buffer); done > 0 {
+				conds = conds[done:]
+				continue
+			}
 		}
-		v, err := c.Run(b, sel)
+		v, err := conds[0].Run(b, sel)
+		conds = conds[1:]
 		if err != nil {
 			e, ok := err.(*vector.RowError)
 			if !ok {

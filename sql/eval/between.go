@@ -1,0 +1,100 @@
+package eval
+
+import (
+	"math"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// Conditions that bound one column of whole numbers or times, and follow each other, are tested in one pass over its rows:
+//
+//	day >= '2026-01-01' AND day < $1
+
+// leastBetween is from how many rows on it is worth looking for them.
+const leastBetween = vector.Size / 16
+
+// span is the values from low to high, both included.
+type span struct{ low, high int64 }
+
+// none has no value.
+var none = span{1, 0}
+
+// between tests the first of some conditions, as far as they are such bounds, and tells how many that were.
+func between(conds []*Eval, b *vector.Batch, sel, out []int32) (left []int32, done int) {
+	var of *vector.Vector
+	all := span{math.MinInt64, math.MaxInt64}
+	for _, c := range conds {
+		v, s := bound(c.root, b)
+		if v == nil || of != nil && v != of {
+			break
+		}
+		of, all, done = v, span{max(all.low, s.low), min(all.high, s.high)}, done+1
+	}
+	switch {
+	case done == 0:
+		return sel, 0
+	case all.low > all.high:
+		return out[:0], done
+	case of.Phys() == types.Int16:
+		return inSpan(vector.Of[int16](of), all, sel, out), done
+	case of.Phys() == types.Int32:
+		return inSpan(vector.Of[int32](of), all, sel, out), done
+	}
+	return inSpan(vector.Of[int64](of), all, sel, out), done
+}
+
+// bound gives the column of a condition and the values that meet it, or nil if it is no such bound or meets a null.
+func bound(cond step, b *vector.Batch) (*vector.Vector, span) {
+	c, ok := cond.(*call)
+	if !ok || len(c.args) != 2 || c.fn.OID >= desc.FirstUser || c.fn.Return != types.BoolType || len(c.fn.Args) != 2 || !alikeInOrder(c.fn.Args[0], c.fn.Args[1]) {
+		return nil, none
+	}
+	col, ok := c.args[0].(*column)
+	if !ok {
+		return nil, none
+	}
+	var value *vector.Vector
+	switch s := c.args[1].(type) {
+	case *constant, *param:
+		value, _ = s.eval(b, nil) // the call raises the error
+	case *frozen:
+		value = s.v // nil before its first row
+	}
+	v := b.Cols[col.place]
+	if value == nil || !value.Const || value.Null(0) || v.Const || len(v.Nulls) > 0 {
+		return nil, none
+	}
+	x := integer(value, 0)
+	switch name := c.fn.Name; { // int48ge, date_lt
+	case strings.HasSuffix(name, "ge"):
+		return v, span{x, math.MaxInt64}
+	case strings.HasSuffix(name, "le"):
+		return v, span{math.MinInt64, x}
+	case strings.HasSuffix(name, "gt") && x < math.MaxInt64:
+		return v, span{x + 1, math.MaxInt64}
+	case strings.HasSuffix(name, "lt") && x > math.MinInt64:
+		return v, span{math.MinInt64, x - 1}
+	}
+	return nil, none
+}
+
+// alikeInOrder tells two types whose values compare as the integers that they are stored as.
+func alikeInOrder(a, b *types.Type) bool {
+	return whole(a) && whole(b) || a == b && (a == types.Date || a == types.Timestamp || a == types.Timestamptz)
+}
+
+// inSpan puts the rows whose values lie in a span into out, which may share sel's memory. It has no branch, which would be guessed wrong often.
+func inSpan[T int16 | int32 | int64](values []T, s span, sel, out []int32) []int32 {
+	low, width, n := uint64(s.low), uint64(s.high)-uint64(s.low), 0
+	out = out[:len(sel)]
+	for _, i := range sel {
+		out[n] = i
+		if uint64(int64(values[i]))-low <= width {
+			n++
+		}
+	}
+	return out[:n]
+}
