@@ -47,7 +47,9 @@ type Column struct {
 	Joined float64
 	// Asked is the share of its rows that conditions leave which the columns that it equals have to meet too; 0 if there are none.
 	Asked float64
-	Env   *function.Env // in which operators are tried on its statistics, or nil
+	// Listed, of the column of a subquery after IN, is how many rows that has; else 0.
+	Listed float64
+	Env    *function.Env // in which operators are tried on its statistics, or nil
 	// Given are the conditions under which its table is read, where it is the column ID.
 	Given []expr.Expr
 	ID    expr.ColumnID
@@ -121,7 +123,7 @@ func Selectivity(e expr.Expr, find Lookup) float64 {
 	case *expr.AnyAll:
 		return anyAll(n, find)
 	case *expr.Subquery:
-		return 0.5
+		return listed(n, find)
 	case *expr.Distinct:
 		s := call(n.Call, find)
 		if n.Not {
@@ -189,6 +191,12 @@ func call(n *expr.Call, find Lookup) float64 {
 	if !ok {
 		if share, ok := worded(left, right); ok && op == "=" {
 			return share
+		}
+		if _, constant := left.(*expr.Const); constant {
+			left, right = right, left
+		}
+		if triable(n, right) {
+			return tried(n, left, find, fallback(op))
 		}
 		return cmp.Or(lying(envOf(n, find), n), fallback(op))
 	}

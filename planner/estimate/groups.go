@@ -24,6 +24,10 @@ func Groups(keys []expr.Expr, rows float64, find Lookup) float64 {
 			n *= values(k, rows, find)
 			continue
 		}
+		if few, ok := results(k, find); ok {
+			n *= min(few, values(k, rows, find))
+			continue
+		}
 		set := map[expr.ColumnID]bool{}
 		if c, ok := column(k); ok {
 			set[c.ID] = true

@@ -43,6 +43,13 @@ func anyAll(n *expr.AnyAll, find Lookup) float64 {
 	elems = elems[:min(len(elems), looked)]
 	each := *n.Call
 	apart := Comparison(n.Call) == "=" && !n.All || Operator(n.Call) == "<>" && n.All // a row has one of the values at most
+	if of := n.Call.Args[0]; apart && triable(n.Call, n.Array) && coarsened(of) != nil {
+		guess := min(float64(count)*DefaultEqual, 1)
+		if n.All {
+			guess = 1 - guess
+		}
+		return tried(n, of, find, guess)
+	}
 	out, all := 0.0, 1.0
 	for _, e := range elems {
 		each.Args = []expr.Expr{n.Call.Args[0], e}
@@ -62,4 +69,26 @@ func anyAll(n *expr.AnyAll, find Lookup) float64 {
 		return 1 - out
 	}
 	return out
+}
+
+// listed is the share of rows for which a subquery is true: half of them, unless it is an IN with fewer rows than that would take.
+func listed(n *expr.Subquery, find Lookup) float64 {
+	const half = 0.5
+	if n.Kind != expr.Any || len(n.Tests) != 1 {
+		return half
+	}
+	test, ok := n.Tests[0].(*expr.Call)
+	if !ok || !Equality(test) {
+		return half
+	}
+	var sides [2]Column
+	for i, arg := range test.Args {
+		if c, ok := column(arg); ok {
+			sides[i], _ = find(c.ID)
+		}
+	}
+	if of, list := sides[0], sides[1]; list.Listed > 0 && (of.Stats != nil || of.Unique) {
+		return min(list.Listed/Distinct(of), half)
+	}
+	return half
 }

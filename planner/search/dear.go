@@ -6,6 +6,7 @@ import (
 
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
+	"datapunk/types"
 )
 
 // cheapFirst puts conditions in the order of what they cost, as PostgreSQL does: those that cost the same stay as they were
@@ -58,6 +59,22 @@ func (s *Search) testing(conds []expr.Expr) float64 {
 		}
 	})
 	return each
+}
+
+// secondBounds is how many conditions bound the column of whole numbers that the one before them does. Both are tested in one pass.
+func secondBounds(conds []expr.Expr) (n int) {
+	var before *expr.Column
+	for _, e := range conds {
+		c, _ := likened(e)
+		if _, call := e.(*expr.Call); !call || c != nil && c.T != types.Int2 && c.T != types.Int4 && c.T != types.Int8 {
+			c = nil
+		}
+		if c != nil && before != nil && c.ID == before.ID {
+			n++
+		}
+		before = c
+	}
+	return n
 }
 
 // fewTexts is how many different values a column of a segment may have, so that a call is made once for each of them.

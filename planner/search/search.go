@@ -238,6 +238,12 @@ func (s *Search) subplans(e expr.Expr) error {
 				sub.Outer = append(slices.Clip(sub.Outer), s.newID())
 			}
 			root.Estimate().Total += s.farthest(root, idSet(sub.Outer))
+			if sub.Kind == expr.Any && len(sub.Outer) == 0 && len(q.Targets) == 1 {
+				if k, known := s.columns[q.Targets[0].ID]; known {
+					k.Listed = root.Estimate().Rows
+					s.columns[q.Targets[0].ID] = k
+				}
+			}
 			p := &plan.Subplan{Root: root, Outer: sub.Outer}
 			if s.plan.Subplans[sub] = p; s.roundReads > reads {
 				return true

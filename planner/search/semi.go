@@ -326,6 +326,7 @@ func (s *Search) half(j semi, left map[expr.ColumnID]bool) (*half, error) {
 		ties = append(ties, s.replace(c))
 	}
 	more := s.follow(ties, j.known, among(rightCols))
+	more.conds = slices.DeleteFunc(more.conds, func(c expr.Expr) bool { return has(conds, c) })
 	for _, c := range append(s.bound(conds, constants(j.known)), more.conds...) {
 		if mentionsAny(c, left) {
 			h.on = append(h.on, c)

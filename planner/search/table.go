@@ -331,7 +331,11 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 		return n
 	}
 	within, ranges := s.unpruned(f, rows, conds, own)
-	best := s.throughout(f, within, len(numbers), len(conds)-ranges)
+	tests := len(conds) - ranges
+	if s.byColumns(f) && ranges == 0 {
+		tests -= secondBounds(conds)
+	}
+	best := s.throughout(f, within, len(numbers), tests)
 	if s.byColumns(f) {
 		best += s.textTests(within, conds)
 	}

@@ -54,3 +54,35 @@ func TestAnalyzedWithLoad(t *testing.T) {
 		t.Errorf("%s, want 1001 rows", line)
 	}
 }
+
+// TestTriedEstimates: the estimates of functions of one column, and of IN with a short subquery, are near what is counted.
+func TestTriedEstimates(t *testing.T) {
+	conn := connect(t, Start(t))
+	run(t, conn, "CREATE TABLE t (id int PRIMARY KEY, phone varchar(15), state text, day date)",
+		"INSERT INTO t SELECT g, 10 + g % 20 || '-' || g, (ARRAY['Open', 'open', 'Done', NULL])[g % 4 + 1], date '2020-01-01' + g / 10 FROM generate_series(1, 20000) g",
+		"CREATE TABLE few AS SELECT generate_series(1, 20) AS id", "ANALYZE")
+	rows := regexp.MustCompile(`rows=(\d+).* rows=(\d+)`)
+	for _, sql := range []string{
+		"SELECT FROM t WHERE lower(state) = 'open'",
+		"SELECT FROM t WHERE 'DONE' <> upper(state)",
+		"SELECT FROM t WHERE substring(phone FROM 1 FOR 2) IN ('13', '21', '23', '29')",
+		"SELECT FROM t WHERE left(phone, 2) NOT IN ('13', '21', '23', '29')",
+		"SELECT FROM t WHERE extract(year FROM day) = 2022",
+		"SELECT FROM t WHERE 2024 < extract(year FROM day)",
+		"SELECT FROM t GROUP BY left(phone, 2)",
+		"SELECT FROM t GROUP BY left(phone, 12)",
+		"SELECT FROM t WHERE id NOT IN (SELECT id FROM few)",
+	} {
+		var first string
+		if err := conn.QueryRow(t.Context(), "EXPLAIN ANALYZE "+sql).Scan(&first); err != nil {
+			t.Fatal(err)
+		}
+		m := rows.FindStringSubmatch(first)
+		thought, _ := strconv.ParseFloat(m[1], 64)
+		if found, _ := strconv.ParseFloat(m[2], 64); thought < 0.8*found || thought > 1.2*found {
+			t.Errorf("%s: %s", sql, first)
+		}
+	}
+	// A function that fails on the statistics' values fails only for a row that comes to it.
+	run(t, conn, "SELECT FROM t WHERE id < 0 AND substr(phone, 1, -1) = '1'")
+}
