@@ -21,10 +21,10 @@ type Cut struct {
 	Bounds *vector.Vector `json:"-"`
 	N      int            // of Bounds
 	// Apart says that no group of the query has rows of two ranges.
-	Apart bool `json:"-"`
+	Apart bool    `json:"-"`
+	Rows  float64 `json:"-"` // of the table
 
 	same *equal
-	rows float64 // of the table
 }
 
 // mention is a table that may be divided (H1).
@@ -122,7 +122,7 @@ const mostCuts = 3
 // all rows of that key's table then, but joins, groups and sorts only its own.
 func Cuts(q *logical.Query, n int, f *Facts) (cuts []*Cut) {
 	ordered, byKey := f.candidates(q, n)
-	slices.SortStableFunc(ordered, func(a, b *Cut) int { return cmp.Compare(b.rows, a.rows) })
+	slices.SortStableFunc(ordered, func(a, b *Cut) int { return cmp.Compare(b.Rows, a.Rows) })
 	for _, cut := range ordered {
 		if len(cuts) < mostCuts && !slices.ContainsFunc(cuts, func(other *Cut) bool { return other.same.columns[cut.same.first.ID] }) {
 			cuts = append(cuts, cut)
@@ -148,7 +148,7 @@ func (f *Facts) candidates(q *logical.Query, n int) (ordered []*Cut, byKey *Cut)
 		}
 		if i := slices.IndexFunc(m.Cols, func(col logical.Col) bool {
 			return groupedBy(q, &equal{columns: map[expr.ColumnID]bool{col.ID: true}}) && f.varied(m.Relation, holders[0], col, n)
-		}); i >= 0 && (byKey == nil || rows > byKey.rows) {
+		}); i >= 0 && (byKey == nil || rows > byKey.Rows) {
 			byKey = cmp.Or(f.cut(q, m, m.Cols[i], n), byKey)
 		}
 		return nil
@@ -166,7 +166,7 @@ func (f *Facts) cut(q *logical.Query, m mention, col logical.Col, n int) *Cut {
 	}
 	holders, rows := f.holders(m.Relation)
 	return &Cut{Mention: m.number, Table: m.Relation.OID, Column: col.Number, Bounds: f.bounds(m, column, col.Number, holders, n), N: n - 1,
-		Apart: !q.Grouped || groupedBy(q, same), same: same, rows: rows}
+		Apart: !q.Grouped || groupedBy(q, same), same: same, Rows: rows}
 }
 
 // hasOrder tells the types that have PostgreSQL's own order, whatever a collation says.

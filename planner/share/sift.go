@@ -50,34 +50,22 @@ func Siftable(q *logical.Query, cut *Cut, f *Facts) (own, inner []*logical.Table
 }
 
 // Sift gives a query anew with a WITH query in the place of one of the tables that are Siftable, or nil if no row would be left out.
-// The caller adds the WITH query to the statement.
+// Other mentions of that table read the WITH query too, if it has all the rows that they need. The caller adds it to the statement.
 func Sift(q *logical.Query, table *logical.TableRef, f *Facts, newID func() expr.ColumnID) (*logical.Query, *logical.CTE) {
-	s := &sifting{Facts: f, table: table, newID: newID}
-	if slices.Contains(preserved(q), table) {
-		return s.sift(q)
+	s := &sifting{Facts: f, newID: newID, needed: map[expr.ColumnID]bool{}, cte: &logical.CTE{Name: table.Relation.Name, Materialized: 1}}
+	if q = s.within(q, table); q == nil {
+		return nil, nil
 	}
-	conds := slices.Clone(expr.Conjuncts(q.Where))
-	for i, cond := range conds {
-		sub := tested(cond)
-		if sub == nil || !slices.Contains(preserved(sub.Query.(*logical.Query)), table) {
-			continue
+	own, inner := Siftable(q, nil, f)
+	for _, other := range append(own, inner...) {
+		if other.Relation == table.Relation && other.Only == table.Only && len(other.Cols) == len(table.Cols) {
+			q = cmp.Or(s.within(q, other), q)
 		}
-		in, cte := s.sift(sub.Query.(*logical.Query), q)
-		if in == nil {
-			break
-		}
-		out, sifted := *q, *sub
-		sifted.Query = in
-		conds[i] = expr.RewriteDown(cond, func(e expr.Expr) expr.Expr {
-			if e == sub {
-				return &sifted
-			}
-			return nil
-		})
-		out.Where = expr.Conjoin(conds)
-		return &out, cte
 	}
-	return nil, nil
+	if !s.finish() {
+		return nil, nil
+	}
+	return q, s.cte
 }
 
 // tested gives the subquery of a condition, if it depends on the row and nothing can fail where it finds no rows. After sifting it finds
@@ -168,104 +156,129 @@ func replaced(items []logical.FromItem, with func(*logical.TableRef) logical.Fro
 	return items
 }
 
-// sifting takes one table out of a query.
+// sifting takes the mentions of one table out of a query.
 type sifting struct {
 	*Facts
-	table *logical.TableRef
-	newID func() expr.ColumnID
+	newID   func() expr.ColumnID
+	cte     *logical.CTE
+	needed  map[expr.ColumnID]bool
+	readers []reader // the first one's demands are the WITH query's
 }
 
-// sift does so. around is the query in one of whose conditions it stands, if any.
-func (s *sifting) sift(q *logical.Query, around ...*logical.Query) (*logical.Query, *logical.CTE) {
-	own, others := conditionsOn(s.table, q)
-	if own = append(own, s.sieves(append([]*logical.Query{q}, around...))...); len(own) == 0 {
-		return nil, nil
+// reader is a mention, what stands in its place, and the demands that its rows have to meet.
+type reader struct {
+	table  *logical.TableRef
+	ref    *logical.CTERef
+	own    []expr.Expr
+	sieves []sieve
+}
+
+// within takes a mention out of a query or out of the subquery of one of its conditions, or gives nil.
+func (s *sifting) within(q *logical.Query, table *logical.TableRef) *logical.Query {
+	if slices.Contains(preserved(q), table) {
+		return s.takeOut(table, q)
 	}
-	out := *q
-	out.Where = expr.Conjoin(others)
-	needed := map[expr.ColumnID]bool{}
-	var collect func(*logical.Query)
-	collect = func(q *logical.Query) {
-		rewrite.Expressions(q, func(e expr.Expr) { expr.Columns(e, needed) }, collect)
-	}
-	collect(&out)
-	rows := &logical.Query{From: []logical.FromItem{s.table}, Where: expr.Conjoin(own)}
-	cte := &logical.CTE{Name: s.table.Relation.Name, Query: rows, Materialized: 1, References: 1}
-	ref := &logical.CTERef{CTE: cte, Alias: s.table.Alias}
-	for _, c := range s.table.Cols {
-		if !needed[c.ID] {
+	conds := slices.Clone(expr.Conjuncts(q.Where))
+	for i, cond := range conds {
+		sub := tested(cond)
+		if sub == nil || !slices.Contains(preserved(sub.Query.(*logical.Query)), table) {
 			continue
 		}
-		if c.Number <= 0 {
-			return nil, nil
+		in := s.takeOut(table, sub.Query.(*logical.Query), q)
+		if in == nil {
+			break
 		}
-		target := logical.Target{ID: s.newID(), Name: c.Name, Expr: columnOf(c)}
-		c.Number = 0
-		rows.Targets, ref.Cols = append(rows.Targets, target), append(ref.Cols, c)
-		c.ID = target.ID
-		cte.Cols = append(cte.Cols, c)
+		out, sifted := *q, *sub
+		sifted.Query = in
+		conds[i] = expr.RewriteDown(cond, func(e expr.Expr) expr.Expr {
+			if e == sub {
+				return &sifted
+			}
+			return nil
+		})
+		out.Where = expr.Conjoin(conds)
+		return &out
+	}
+	return nil
+}
+
+// takeOut does so in the query whose FROM has the mention. around is the query in one of whose conditions that stands, if any.
+func (s *sifting) takeOut(table *logical.TableRef, q *logical.Query, around ...*logical.Query) *logical.Query {
+	own, others := conditionsOn(table, q)
+	r := reader{table, &logical.CTERef{CTE: s.cte, Alias: table.Alias}, own, s.sieves(table, append([]*logical.Query{q}, around...))}
+	out := *q
+	switch {
+	case len(r.own)+len(r.sieves) == 0, len(s.readers) > 0 && !r.demandsAllOf(s.readers[0]):
+		return nil
+	case len(s.readers) == 0:
+		out.Where = expr.Conjoin(others)
 	}
 	out.From = replaced(q.From, func(t *logical.TableRef) logical.FromItem {
-		if t == s.table {
-			return ref
+		if t == table {
+			return r.ref
 		}
 		return t
 	})
-	return &out, cte
+	s.readers = append(s.readers, r)
+	s.collect(&out)
+	return &out
 }
 
-// sieves are conditions that the table's rows meet if they have a partner: a column of theirs is among the values of a smaller table,
-// as far as that one's rows meet its own conditions.
-func (s *sifting) sieves(queries []*logical.Query) (conds []expr.Expr) {
-	for _, c := range s.table.Cols {
-		if c.Number <= 0 || !hasOrder(c.Type, s.Env.Functions) {
+// collect notes the columns that a query needs.
+func (s *sifting) collect(q *logical.Query) {
+	rewrite.Expressions(q, func(e expr.Expr) { expr.Columns(e, s.needed) }, s.collect)
+}
+
+// demandsAllOf tells whether a reader needs no row that another one leaves out.
+func (r reader) demandsAllOf(other reader) bool {
+	mine := func(e expr.Expr) expr.Expr {
+		if c, ok := e.(*expr.Column); ok {
+			if i := slices.IndexFunc(other.table.Cols, func(col logical.Col) bool { return col.ID == c.ID }); i >= 0 {
+				return columnOf(r.table.Cols[i])
+			}
+		}
+		return nil
+	}
+	for _, cond := range other.own {
+		if cond = expr.RewriteDown(cond, mine); !slices.ContainsFunc(r.own, func(e expr.Expr) bool { return expr.Equal(e, cond) }) {
+			return false
+		}
+	}
+	for _, v := range other.sieves {
+		if !slices.ContainsFunc(r.sieves, func(w sieve) bool {
+			return w.column.Number == v.column.Number && w.table == v.table && w.key.ID == v.key.ID
+		}) {
+			return false
+		}
+	}
+	return true
+}
+
+// finish makes the WITH query, with the columns that are needed of any reader. It fails if one of them is a system column.
+func (s *sifting) finish() bool {
+	first := s.readers[0]
+	conds := first.own
+	for _, v := range first.sieves {
+		conds = append(conds, s.among(v))
+	}
+	rows := &logical.Query{From: []logical.FromItem{first.table}, Where: expr.Conjoin(conds)}
+	s.cte.Query, s.cte.References = rows, len(s.readers)
+	for i, c := range first.table.Cols {
+		if !slices.ContainsFunc(s.readers, func(r reader) bool { return s.needed[r.table.Cols[i].ID] }) {
 			continue
 		}
-		column := columnOf(c)
-		same := equalTo(column, queries[0], s.Env.Functions)
-		for _, q := range queries {
-			same.widen(q)
-			for _, other := range preserved(q) {
-				i := slices.IndexFunc(other.Cols, func(c logical.Col) bool { return same.columns[c.ID] })
-				if i < 0 || s.rows(other) >= s.rows(s.table) {
-					continue
-				}
-				if own, _ := conditionsOn(other, q); len(own) > 0 {
-					conds = append(conds, s.among(column, same, other, other.Cols[i], own))
-				}
-			}
-			for _, cond := range expr.Conjuncts(q.Where) {
-				if other, key, own := listed(cond, same); other != nil && s.rows(other) < s.rows(s.table) {
-					conds = append(conds, s.among(column, same, other, key, own))
-				}
-			}
+		if c.Number <= 0 {
+			return false
+		}
+		target := logical.Target{ID: s.newID(), Name: c.Name, Expr: columnOf(c)}
+		c.Number, c.ID = 0, target.ID
+		rows.Targets, s.cte.Cols = append(rows.Targets, target), append(s.cte.Cols, c)
+		for _, r := range s.readers {
+			c.ID, c.Name = r.table.Cols[i].ID, r.table.Cols[i].Name
+			r.ref.Cols = append(r.ref.Cols, c)
 		}
 	}
-	return conds
-}
-
-// listed takes x IN (SELECT key FROM table WHERE conds) apart, where x is one of some equal columns. The table is nil for any other
-// condition, and where the subquery could fail.
-func listed(cond expr.Expr, same *equal) (table *logical.TableRef, key logical.Col, conds []expr.Expr) {
-	q, column := same.in(cond)
-	if q == nil || len(q.From) != 1 || q.Grouped || !travels(q) || len(preserved(q)) != 1 {
-		return nil, key, nil
-	}
-	table = preserved(q)[0]
-	conds, others := conditionsOn(table, q)
-	i := slices.IndexFunc(table.Cols, func(c logical.Col) bool { return c.ID == column.ID })
-	if i < 0 || len(conds) == 0 || len(others) > 0 {
-		return nil, key, nil
-	}
-	return table, table.Cols[i], conds
-}
-
-// among is column IN (SELECT key FROM table WHERE conds).
-func (s *sifting) among(column *expr.Column, same *equal, table *logical.TableRef, key logical.Col, conds []expr.Expr) expr.Expr {
-	keys := &logical.Query{Targets: []logical.Target{{ID: s.newID(), Name: key.Name, Expr: columnOf(key)}}, From: []logical.FromItem{table}, Where: expr.Conjoin(conds)}
-	key.ID = keys.Targets[0].ID
-	test := &expr.Call{Typing: expr.Bool(), Func: same.equals.Func, Operator: same.equals.OID, Form: expr.AsOperator, Args: []expr.Expr{column, columnOf(key)}}
-	return &expr.Subquery{Typing: expr.Bool(), Kind: expr.Any, Query: keys, Tests: []expr.Expr{test}, Left: []expr.Expr{column}, Op: "="}
+	return true
 }
 
 // conditionsOn parts a query's conditions: those that any node can test on all rows of one table alone, and the others. One that can

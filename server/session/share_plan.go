@@ -37,7 +37,7 @@ const (
 	sharedValue  = 0.04   // of sending one value of a fixed size
 	sharedText   = 0.15   // and one of another
 	// sharedGain is the part of its cost that a query may have afterwards, at most. Estimates of shares tend to be too low.
-	sharedGain = 0.6
+	sharedGain = 0.75
 	// sharedWell is the part with which no other way to cut it is tried.
 	sharedWell = 0.5
 	// sharedRows is how many rows a table of the statement must have before it is planned for this.

@@ -1,7 +1,6 @@
 package session
 
 import (
-	"bufio"
 	"cmp"
 	"context"
 	"encoding/binary"
@@ -20,7 +19,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// shares is the rows of all shares of a query, as a format.Table of one part. All are asked for at once, and read one after
+// shares is the rows of all shares of a query, as a format.Table of one part. All are asked for at once, and given one after
 // another. No row of a share is given before it is whole: one that fails on another node is done again on this one.
 type shares struct {
 	s       *Session
@@ -30,11 +29,10 @@ type shares struct {
 	ctx     context.Context
 	stop    func()
 	working sync.WaitGroup
-	answers []func() reply // by range; nil for this node's
+	answers []*answer // by range
 
 	next    int // range
 	space   *spill.Space
-	rows    *spill.Rows
 	scan    *spill.Scan
 	columns []int
 }
@@ -59,31 +57,40 @@ func (s *Session) openShares(x *expr.FileRows, text []byte, given []*vector.Vect
 	}
 	t.ctx, t.stop = context.WithCancel(s.engine.Context)
 	t.space = s.space()
-	t.rows = t.space.NewRows(spill.Kept, t.types)
-	t.answers = append(t.answers, nil)
-	for i, node := range t.order.Nodes {
-		t.answers = append(t.answers, t.ask(node, i+1))
+	for i := range len(t.order.Nodes) + 1 {
+		a := &answer{rows: t.space.NewRows(spill.Kept, t.types), batch: vector.NewBatch(t.types, 1)}
+		if t.answers = append(t.answers, a); i > 0 {
+			a.asking.Go(func() { t.ask(i, a) })
+		}
 	}
 	return t, nil
 }
 
-// reply is what another node has begun to answer. from is nil if it could not be asked.
-type reply struct {
-	from *bufio.Reader
-	done func()
+// answer is the rows of one range, as far as they are read.
+type answer struct {
+	asking sync.WaitGroup
+	from   io.Reader // nil while no other node answers
+	done   func()
+	rows   *spill.Rows
+	whole  bool
+
+	batch *vector.Batch
+	block []byte
 }
 
-// ask has another node do a range.
-func (t *shares) ask(node uint64, i int) func() reply {
+// ask has another node do a range. It reads the answer while that fits into memory, so that the node need not wait for its turn.
+func (t *shares) ask(i int, a *answer) {
+	defer func() { _ = recover() }() // the range is done again on this node
 	o := t.order
 	o.Range = i
-	answer := sync.OnceValue(func() (r reply) {
-		text, _ := json.Marshal(o)
-		r.from, r.done, _ = t.s.engine.Cluster.Member().Share(t.ctx, node, text)
-		return r
-	})
-	t.working.Go(func() { answer() })
-	return answer
+	text, _ := json.Marshal(o)
+	from, done, err := t.s.engine.Cluster.Member().Share(t.ctx, o.Nodes[i-1], text)
+	for err == nil && !a.whole && !a.rows.Spilled() {
+		err = a.take(from)
+	}
+	if err == nil {
+		a.from, a.done = from, done
+	}
 }
 
 // here does a range on this node.
@@ -103,52 +110,63 @@ func (t *shares) here(i int) io.Reader {
 func (t *shares) gather() error {
 	statement := t.s.env.Context
 	defer context.AfterFunc(function.Pinned(statement), t.stop)()
-	i := t.next
-	t.next++
+	i, a := t.next, t.answers[t.next]
+	if t.next++; i > 0 {
+		t.answers[i-1].close()
+	}
+	a.asking.Wait()
 	var err error
-	if ask := t.answers[i]; ask != nil {
-		if r := ask(); r.from != nil {
-			if err = t.take(r.from); err == nil {
-				r.done()
-				t.s.engine.shared.Add(1)
-				return nil
-			}
-		}
+	if a.from != nil && a.takeAll(a.from) == nil {
+		a.done()
+		t.s.engine.shared.Add(1)
+	} else if statement.Err() == nil {
+		a.rows.Reset()
+		a.whole = false
+		err = a.takeAll(t.here(i))
 	}
-	if statement.Err() == nil {
-		err = t.take(t.here(i))
+	if err = cmp.Or(statement.Err(), err); err == nil {
+		t.scan = a.rows.Scan()
 	}
-	return cmp.Or(statement.Err(), err)
+	return err
 }
 
-// take reads an answer.
-func (t *shares) take(r io.Reader) error {
-	t.rows.Reset()
-	b := vector.NewBatch(t.types, 1)
-	for block := []byte(nil); ; {
-		var head [8]byte
-		if _, err := io.ReadFull(r, head[:]); err != nil {
-			return err
-		}
-		rows, size := int(binary.BigEndian.Uint32(head[:])), int(binary.BigEndian.Uint32(head[4:]))
-		block = slices.Grow(block[:0], size)[:size]
-		if _, err := io.ReadFull(r, block); err != nil {
-			return err
-		}
-		switch failure := new(pgerr.Error); {
-		case rows == 0 && size == 0:
-			err := t.rows.Finish()
-			t.scan = t.rows.Scan()
-			return err
-		case rows == 0:
-			return cmp.Or(json.Unmarshal(block, failure), error(failure))
-		}
-		if err := spill.Decode(b, rows, block); err != nil {
-			return err
-		}
-		if err := t.rows.Add(b.Cols, b.Selection(nil)); err != nil {
-			return err
-		}
+func (a *answer) takeAll(r io.Reader) (err error) {
+	for err == nil && !a.whole {
+		err = a.take(r)
+	}
+	return err
+}
+
+// take reads one frame.
+func (a *answer) take(r io.Reader) error {
+	var head [8]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return err
+	}
+	rows, size := int(binary.BigEndian.Uint32(head[:])), int(binary.BigEndian.Uint32(head[4:]))
+	a.block = slices.Grow(a.block[:0], size)[:size]
+	if _, err := io.ReadFull(r, a.block); err != nil {
+		return err
+	}
+	switch {
+	case rows == 0 && size == 0:
+		a.whole = true
+		return a.rows.Finish()
+	case rows == 0:
+		failure := new(pgerr.Error)
+		return cmp.Or(json.Unmarshal(a.block, failure), error(failure))
+	}
+	if err := spill.Decode(a.batch, rows, a.block); err != nil {
+		return err
+	}
+	return a.rows.Add(a.batch.Cols, a.batch.Selection(nil))
+}
+
+// close forgets the rows.
+func (a *answer) close() {
+	if a.asking.Wait(); a.rows != nil {
+		a.rows.Close()
+		a.rows = nil
 	}
 }
 
@@ -165,7 +183,9 @@ func (t *shares) Read(_ int, columns []int, _ []format.Condition) (format.Rows, 
 func (t *shares) Close() error {
 	t.stop()
 	t.working.Wait()
-	t.rows.Close()
+	for _, a := range t.answers {
+		a.close()
+	}
 	t.space.Close()
 	return nil
 }

@@ -7,9 +7,12 @@ import (
 	"datapunk/sql/logical"
 )
 
-// mostSifted is how many rows may be left of a table. The planner knows little about their values, so the rest has to be quick
-// in any order of its joins.
-const mostSifted = 30_000
+// How many rows may be left of a table: mostSifted, or of a large one a part. The planner knows little about their values, so the
+// rest has to be quick in any order of its joins.
+const (
+	mostSifted = 30_000
+	partSifted = 1.0 / 200
+)
 
 // siftSubqueries shares the search in the tables of a query's subqueries, where each share of the query would have to do all of it.
 func (h *sharing) siftSubqueries(q *logical.Query) {
@@ -69,7 +72,7 @@ func (h *sharing) readsAll(table *logical.TableRef) (all bool) {
 func (h *sharing) search(q *logical.Query) bool {
 	n := len(h.nodes) + 1
 	split, cuts, whole := share.Whole(q, h.s.engine.Functions, h.binder.NewColumn), share.Cuts(q, n, &h.facts), h.rough(q)
-	if split == nil || len(cuts) == 0 || whole == nil || whole.Root.Estimate().Rows > mostSifted && !h.always {
+	if split == nil || len(cuts) == 0 || whole == nil || whole.Root.Estimate().Rows > max(mostSifted, partSifted*cuts[0].Rows) && !h.always {
 		return false
 	}
 	w := h.weigh(q, split, cuts[0])

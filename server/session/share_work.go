@@ -29,6 +29,12 @@ import (
 // Its answer is frames: a number of rows (4) and the length of a block of them (4). No rows end it; if bytes follow, they are
 // an error as JSON.
 
+// A frame is sent when it has so many rows, or bytes.
+const (
+	frameRows  = vector.Size / 2
+	frameBytes = 64 << 10
+)
+
 // readOrder binds the query of an order for its range, and reads its parameters.
 func (s *Session) readOrder(snapshot catalog.Snapshot, o *order) (*logical.Query, []*vector.Vector, error) {
 	var vectors []*vector.Vector
@@ -104,13 +110,34 @@ func (e *Engine) answer(ctx context.Context, o *order, to io.Writer, stand func(
 		return err
 	}
 	var block, failure []byte
-	if err := e.doShare(ctx, o, stand, func(b *vector.Batch) error {
-		if b.Rows() == 0 {
+	var few *vector.Batch // rows that wait for more, since a frame costs as much as many rows
+	send := func(b *vector.Batch) error {
+		if b == nil || b.Rows() == 0 {
 			return nil
 		}
 		block = spill.Encode(block[:0], b)
 		return frame(b.Rows(), block)
-	}); err != nil {
+	}
+	err := e.doShare(ctx, o, stand, func(b *vector.Batch) error {
+		if few == nil && b.Rows() >= frameRows {
+			return send(b)
+		}
+		if few == nil {
+			few = &vector.Batch{}
+			for _, c := range b.Cols {
+				few.Cols = append(few.Cols, vector.New(c.Type, 1))
+			}
+		}
+		if few.AppendRows(b.Cols, b.Selection(nil)); few.N < frameRows && spill.Size(few) < frameBytes {
+			return nil
+		}
+		defer func() { few = nil }()
+		return send(few)
+	})
+	if err == nil {
+		err = send(few)
+	}
+	if err != nil {
 		failure, _ = json.Marshal(pgerr.Of(err))
 	}
 	_ = errors.Join(frame(0, failure), w.Flush()) // who reads finds out
