@@ -2,6 +2,7 @@ package search
 
 import (
 	"maps"
+	"math"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -25,6 +26,8 @@ import (
 const (
 	// worthEager is what a grouped join has to cost before it is planned in this way too.
 	worthEager = 5000 // µs
+	// From fewEager to manyEager tables each doubles that, as it doubles the time of planning.
+	fewEager, manyEager = 4, 8
 	// eagerGain is what it may cost then, as a share: estimates of groups err.
 	eagerGain = 0.85
 )
@@ -36,6 +39,9 @@ func (s *Search) eager(q *logical.Query, node plan.Node) (plan.Node, error) {
 		return node, nil
 	}
 	flat, most := s.flat(q), node.Estimate().Total*eagerGain
+	if node.Estimate().Total < worthEager*math.Exp2(float64(min(len(flat.From), manyEager)-fewEager)) {
+		return node, nil
+	}
 	for _, first := range s.groupedFirst(flat) {
 		if !slices.ContainsFunc(first.tables, func(t *logical.TableRef) bool { return s.familyRows(t)*s.cost.HashProbe > worthEager/10 }) {
 			continue
