@@ -150,6 +150,8 @@ type DB interface {
 	Compact(ctx context.Context, spans ...Span) error
 	// Checkpoint writes what is in memory to files. Commits are durable without it.
 	Checkpoint() error
+	// Shelve begins that, and does not wait. Scans with Since pass over old rows in files, but not over those in memory.
+	Shelve() error
 	// Image makes a new directory that has all commits up to some moment of the call. It shares files with the store's.
 	Image(dir string) error
 	// Split cuts the partition that holds the key at it. Answers never change.

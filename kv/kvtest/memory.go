@@ -128,6 +128,7 @@ func (m *memory) Remembered() map[kv.StorageID]kv.Timestamp {
 }
 
 func (m *memory) Checkpoint() error { return nil }
+func (m *memory) Shelve() error     { return nil }
 func (m *memory) Verify(_ context.Context, p func(float64)) error {
 	if p != nil {
 		p(1)

@@ -95,3 +95,12 @@ func (s *Store) Checkpoint() error {
 	defer s.flushes.asked.Add(-1)
 	return Wrap("flush", s.DB.Flush())
 }
+
+// BeginFlush has all that is in memory written to files, and does not wait for that.
+func (s *Store) BeginFlush() error {
+	if err := s.Failed(); err != nil {
+		return err
+	}
+	_, err := s.DB.AsyncFlush()
+	return Wrap("flush", err)
+}

@@ -297,6 +297,9 @@ func (db *DB) Compact(ctx context.Context, spans ...kv.Span) error {
 // Checkpoint writes what is in memory to files.
 func (db *DB) Checkpoint() error { return db.store.Checkpoint() }
 
+// Shelve is kv.DB's.
+func (db *DB) Shelve() error { return db.store.BeginFlush() }
+
 // Image makes a copy. That of a leader has no commit which a majority lacks.
 func (db *DB) Image(dir string) error {
 	if err := db.store.Image(dir); err != nil || db.set.Tenure() == nil {

@@ -279,10 +279,17 @@ func (e *Engine) unsegmented(database types.OID) (list []*desc.Relation) {
 
 // tendSegments makes the segments of the session's database that are missing or stale, each table's in a transaction of its own.
 func (s *Session) tendSegments(ctx context.Context) error {
+	loaded := false
 	for _, r := range s.engine.unsegmented(s.database.OID) {
+		before := s.engine.segments.Newest(kv.StorageID(r.Storage))
 		if err := s.segmentAlone(ctx, r); err != nil {
 			return err
 		}
+		made := s.engine.segments.Newest(kv.StorageID(r.Storage))
+		loaded = loaded || before == nil && made != nil && made.Rows() >= segmentRows
+	}
+	if loaded { // else each scan would look for changes among the last rows of the load
+		return s.engine.DB.Shelve()
 	}
 	return nil
 }
