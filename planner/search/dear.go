@@ -6,7 +6,6 @@ import (
 
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
-	"datapunk/types"
 )
 
 // cheapFirst puts conditions in the order of what they cost, as PostgreSQL does: those that cost the same stay as they were
@@ -66,7 +65,7 @@ func secondBounds(conds []expr.Expr) (n int) {
 	var before *expr.Column
 	for _, e := range conds {
 		c, _ := likened(e)
-		if _, call := e.(*expr.Call); !call || c != nil && c.T != types.Int2 && c.T != types.Int4 && c.T != types.Int8 {
+		if _, call := e.(*expr.Call); !call || c != nil && !integer(c.T) {
 			c = nil
 		}
 		if c != nil && before != nil && c.ID == before.ID {

@@ -275,7 +275,7 @@ func (s *Search) groupFirst(q *logical.Query, first firstTables) *logical.Query 
 	if len(inner.GroupBy) == 0 { // there would be a group of no rows
 		return nil
 	}
-	return &out
+	return s.ungrouped(&out, ref)
 }
 
 // withJoin is an item with another join in the place of one on its left edge.

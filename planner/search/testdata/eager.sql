@@ -15,3 +15,9 @@ EXPLAIN (COSTS OFF) SELECT loose::text, count(*) FROM customer c JOIN sale s ON 
 EXPLAIN (COSTS OFF) SELECT name, sum(CASE WHEN town = 'town 1' THEN price / 2 END), count(*) FILTER (WHERE town IS NULL) FROM customer c JOIN sale s ON s.customer = c.id GROUP BY name;
 EXPLAIN (COSTS OFF) SELECT town, name, sum(price) FROM customer c JOIN sale s ON s.customer = c.id GROUP BY ROLLUP (town, name);
 EXPLAIN (COSTS OFF) SELECT customer, amount, count(*) FROM sale GROUP BY CUBE (customer, amount);
+EXPLAIN (COSTS OFF) SELECT c.id, name, count(*), count(amount), sum(amount), sum(price), avg(amount), min(price), max(name) FROM customer c JOIN sale s ON s.customer = c.id GROUP BY c.id ORDER BY 6 DESC LIMIT 3;
+EXPLAIN (COSTS OFF) SELECT s.customer, b.name, sum(price) FROM customer c, customer b, sale s WHERE s.customer = c.id AND b.id = c.id GROUP BY 1, 2 HAVING sum(price) > 530.0;
+EXPLAIN (COSTS OFF) SELECT c.id, sum(price) FROM customer c JOIN sale s ON s.customer = c.id WHERE c.name <> 'name 3' GROUP BY c.id HAVING 1 / (min(customer) - 3) < 1;
+EXPLAIN (COSTS OFF) SELECT c.id, count(*), sum(price) FROM customer c JOIN sale s ON s.customer = c.id AND s.amount > c.id GROUP BY c.id;
+EXPLAIN (COSTS OFF) SELECT c.id, count(*), sum(price) FROM customer c, customer b, sale s WHERE s.customer = c.id AND b.town = c.town GROUP BY c.id;
+EXPLAIN (COSTS OFF) SELECT s.customer, count(*), sum(price) FROM customer c JOIN sale s ON s.customer <= c.id GROUP BY 1;
