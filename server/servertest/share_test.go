@@ -23,6 +23,7 @@ const shareTables = `
 	INSERT INTO event SELECT g, '2026-01-01'::date + g / 20, g % 9 FROM generate_series(1, 3000) g;
 	CREATE TABLE parent (id int PRIMARY KEY); CREATE TABLE child () INHERITS (parent);
 	INSERT INTO parent SELECT generate_series(1, 300);
+	CREATE TABLE many AS SELECT g FROM generate_series(1, 100000) g;
 	CREATE VIEW named AS SELECT c.name, s.amount FROM sale s JOIN customer c ON c.id = s.customer;
 	CREATE VIEW totals AS SELECT customer, sum(amount) AS total FROM sale GROUP BY customer;
 	CREATE FUNCTION own(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN $1; END';
@@ -117,6 +118,9 @@ func TestShares(t *testing.T) {
 		"SELECT own(s.id::int) FROM sale s, customer c WHERE c.id = s.customer AND name = 'c2' AND n < (SELECT avg(n) FROM sale WHERE customer = c.id AND paid)":          true,
 		"SELECT own(x.n), y.at FROM sale x, sale y WHERE x.n = 1 AND y.n = 1 AND y.paid AND x.id = y.id + 11":                                                             true,
 		"SELECT own(x.n), y.at FROM sale x, sale y WHERE x.n = 1 AND y.n = 2 AND x.id = y.id - 1":                                                                         true,
+		"WITH t AS (SELECT customer, 1 AS one FROM sale GROUP BY customer) SELECT 1 FROM (SELECT FROM t) u GROUP BY GROUPING SETS ((), ())":                               true,
+		"WITH t AS (SELECT n, sum(1 / (id - 2900)) AS s FROM sale GROUP BY n) SELECT n FROM t":                                                                            true,
+		"SELECT own(n) FROM (SELECT n, sum(1 / (id - 2900)) AS s FROM sale GROUP BY n) t":                                                                                 true,
 		"SELECT sum(DISTINCT n) FROM sale":                                                false,
 		"SELECT DISTINCT ON (n) id FROM sale ORDER BY n, id":                              false,
 		"SELECT id, rank() OVER (ORDER BY n) FROM sale":                                   false,
@@ -164,6 +168,18 @@ func TestShares(t *testing.T) {
 		t.Errorf("%d wide rows of %d shares, want %d of 2", len(got), a.node.Shared()-done, len(want))
 	}
 	all.do("RESET work_mem")
+
+	// A way that was weighed and not taken leaves no trace, in a WITH query and in a subquery. The costs make it worth a look.
+	all.do("SET datapunk.distribute = auto; SET cpu_operator_cost = 1")
+	for _, sql := range []string{
+		"WITH t AS (SELECT g % 99999 AS k, count(*) FROM many GROUP BY 1) SELECT own(max(k)) FROM t",
+		"SELECT own(count(*)::int) FROM customer WHERE EXISTS (SELECT FROM many GROUP BY g % 99999) AND id IN (SELECT g % 99999 FROM many GROUP BY 1)",
+	} {
+		if got, want := answer(all, sql), answer(one, sql); !slices.Equal(got, want) {
+			t.Errorf("%s\ngives %v\nwant  %v", sql, got, want)
+		}
+	}
+	all.do("SET datapunk.distribute = always; RESET cpu_operator_cost")
 
 	// A statement that comes again is shared again, though a session keeps the plans of others.
 	for i := range 12 {

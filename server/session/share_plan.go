@@ -142,7 +142,8 @@ func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.
 	}
 	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{},
 		sifted: map[*logical.TableRef]bool{}, nodes: s.engine.Cluster.Member().Helpers()}
-	if len(h.nodes) > 0 {
+	if len(h.nodes) > 0 { // a share must not compute what nobody reads: that might fail
+		search.New(snapshot, s.statistics(snapshot), s.planOptions(snapshot, params, true)).Trim(q)
 		h.visit(q)
 	}
 	if len(h.orders) == 0 {
@@ -202,7 +203,7 @@ func (h *sharing) visit(q *logical.Query) {
 func (h *sharing) rough(q *logical.Query) *plan.Plan {
 	o := h.s.planOptions(h.snapshot, h.params, true)
 	o.Rough, o.CollapseLimit = true, min(o.CollapseLimit, roughJoins)
-	p, err := search.New(h.snapshot, h.s.statistics(h.snapshot), o).Plan(q)
+	p, err := search.New(h.snapshot, h.s.statistics(h.snapshot), o).Try(q)
 	if err != nil {
 		return nil
 	}
