@@ -11,7 +11,7 @@ import (
 )
 
 // Unread leaves out what nobody reads: columns of subqueries and views, and left joins that find one row at most.
-// keys are the columns of a table's unique indexes.
+// keys are the columns of a table's unique indexes; if it is nil, all joins stay.
 //
 //	SELECT s.id FROM sale s LEFT JOIN item i ON i.id = s.item
 //	SELECT s.id FROM sale s
@@ -208,7 +208,7 @@ func (u uses) leave(item logical.FromItem) {
 
 // useless tells whether an item on the nullable side of a join gives nothing that is read, and one row at most.
 func (u unread) useless(j *logical.Join, item logical.FromItem, n uses) bool {
-	if j.On != nil && Volatile(j.On) {
+	if u.keys == nil || j.On != nil && Volatile(j.On) {
 		return false
 	}
 	cols, keys := u.distinct(item)

@@ -10,10 +10,10 @@ import (
 // Planning leaves out what nobody reads, and puts the trimmed copies of subqueries and WITH queries in the places of these. Who
 // rewrites a statement between its plans has to allow for that: the query that it holds would not be the statement's any more.
 
-// Trim does so to a statement and all within it, without planning it.
-func (s *Search) Trim(q *logical.Query) {
-	*q = *rewrite.Unread(q, s.uniqueKeys)
-	s.collect(q, s.needed)
+// Trim does so to a statement and all within it, without planning it. Joins stay, so that it can still be written down.
+func Trim(q *logical.Query) {
+	*q = *rewrite.Unread(q, nil)
+	collector{map[expr.ColumnID]bool{}, new(mentions), nil, map[*expr.Subquery]bool{}}.query(q)
 }
 
 // Try plans a statement, and leaves its queries in their places.

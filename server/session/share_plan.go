@@ -143,7 +143,7 @@ func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.
 	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{},
 		sifted: map[*logical.TableRef]bool{}, nodes: s.engine.Cluster.Member().Helpers()}
 	if len(h.nodes) > 0 { // a share must not compute what nobody reads: that might fail
-		search.New(snapshot, s.statistics(snapshot), s.planOptions(snapshot, params, true)).Trim(q)
+		search.Trim(q)
 		h.visit(q)
 	}
 	if len(h.orders) == 0 {
@@ -180,15 +180,26 @@ func textConst(text string) *expr.Const {
 }
 
 // visit shares a query if it can, and then what is left within it. It does not go into a query that runs again and again.
-func (h *sharing) visit(q *logical.Query) {
+func (h *sharing) visit(q *logical.Query) { h.visitAs(q, q) }
+
+// visitAs does so with a guarded form of the query in its place (share.Within). That stays only if something is shared.
+func (h *sharing) visitAs(q, guarded *logical.Query) {
 	if len(q.Outer) > 0 || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Recursive }) {
 		return
 	}
+	before, orders := *q, len(h.orders)
+	defer func() {
+		if len(h.orders) == orders {
+			*q = before
+		}
+	}()
+	*q = *rewrite.Having(guarded)
 	h.locks = h.locks || len(q.Locks) > 0
 	h.siftSubqueries(q)
 	if !h.try(q) && !h.tryEager(q) {
 		h.siftAll(q)
 	}
+	nested := share.Within(q)
 	rewrite.Expressions(q, func(e expr.Expr) {
 		expr.Walk(e, func(e expr.Expr) bool {
 			if sub, ok := e.(*expr.Subquery); ok {
@@ -196,7 +207,15 @@ func (h *sharing) visit(q *logical.Query) {
 			}
 			return true
 		})
-	}, h.visit)
+	}, func(in *logical.Query) { // of WITH and of set operations; those of FROM come below
+		if !slices.ContainsFunc(nested, func(n share.Nested) bool { return n.Query == in }) &&
+			!slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Query == in && c.Inlined() }) {
+			h.visit(in)
+		}
+	})
+	for _, n := range nested {
+		h.visitAs(n.Query, n.Guarded)
+	}
 }
 
 // rough plans a query for its costs, or gives nil.
