@@ -25,13 +25,19 @@ quiet() { # until the nodes have nothing more to do
   local before now=0
   while before=$now && sleep 1 && now=$(cpu "${!pids[@]}" | awk '{ for (i = 1; i <= NF; i++) sum += $i; print sum }') && [ $((now - before)) -gt 150 ]; do :; done
 }
+three() { # the other two join, unless they have
+  [ -z "${pids[2]:-}" ] || return 0
+  DATAPUNK_TOKEN=$("$binary" token --url "$(url 1)") && export DATAPUNK_TOKEN
+  launch 2 --join 127.0.0.1:5491
+  launch 3 --join 127.0.0.1:5491
+  until "$binary" status --url "$(url 1)" >/dev/null 2>&1; do
+    kill -0 "${pids[2]}" && kill -0 "${pids[3]}" && sleep 0.2 || { cat "$dir"/[23].log >&2 && exit 1; }
+  done
+}
 start 1
-DATAPUNK_TOKEN=$("$binary" token --url "$(url 1)") && export DATAPUNK_TOKEN
-start 2 --join 127.0.0.1:5491
-start 3 --join 127.0.0.1:5491
-until "$binary" status --url "$(url 1)" >/dev/null 2>&1; do sleep 0.1; done
 
 commits() {
+  three
   start 4
   pgbench -q -i -s 10 -p 5491 2>/dev/null && pgbench -q -i -s 10 -p 5494 2>/dev/null
   bench() { # clients, nodes of which the first gets them → transactions, and ms of each node
@@ -61,18 +67,21 @@ queries() {
   fi
   sql 1 -f testdata/tpch/schema.sql
   for t in region nation part supplier partsupp customer orders lineitem; do sql 1 -c "\\copy $t from '$rows/$t.tsv'"; done
+  three # an image needs much less disk than a load through the log
   sql 1 -c 'set synchronous_commit = remote_apply' -c analyze
   for n in 1 2 3; do
     until [ "$(PGOPTIONS='-c default_transaction_read_only=on -c datapunk.max_staleness=-1' sql $n -c \
       "select count(distinct relid) from datapunk.segments where segment is not null and relname !~ '^pgbench'" 2>/dev/null)" -ge 5 ] 2>/dev/null; do sleep 1; done
   done
   quiet
-  run() { # datapunk.distribute, query → ms of the busiest node
+  run() { # datapunk.distribute, query → ms of the busiest node, in the median run
     local before
     PGOPTIONS="-c datapunk.distribute=$1" sql 1 -f "testdata/tpch/queries/$2.sql" >"$dir/$1.out"
-    before=$(cpu 1 2 3)
-    for _ in $(seq "$runs"); do PGOPTIONS="-c datapunk.distribute=$1" sql 1 -f "testdata/tpch/queries/$2.sql" >/dev/null; done
-    echo "$before $(cpu 1 2 3)" | awk -v runs="$runs" '{ most = 1; for (i = 1; i <= 3; i++) if ($(i + 3) - $i > most) most = $(i + 3) - $i; print most / runs }'
+    for _ in $(seq "$runs"); do
+      before=$(cpu 1 2 3)
+      PGOPTIONS="-c datapunk.distribute=$1" sql 1 -f "testdata/tpch/queries/$2.sql" >/dev/null
+      echo "$before $(cpu 1 2 3)" | awk '{ most = 1; for (i = 1; i <= 3; i++) if ($(i + 3) - $i > most) most = $(i + 3) - $i; print most }'
+    done | sort -n | sed -n "$(((runs + 1) / 2))p"
   }
   printf '%-6s %10s %10s %8s  %s\n' query 'one: ms' 'three: ms' ratio answer
   for q in ${QUERIES:-$(basename -s .sql testdata/tpch/queries/*.sql)}; do
@@ -90,6 +99,7 @@ queries() {
 # The new node takes its processor time from the same machine. The rate beside it once it is a spare shows what that alone costs.
 filling() {
   local each=${SECONDS_EACH:-10}
+  three
   pgbench -q -i -s 10 -p 5491 2>/dev/null
   sql 1 -c "create table ballast as select b || sha512(b) || sha512(b || 'x') || sha512(b || 'y')
     from generate_series(1, ${BALLAST:-100} * 4000) g, sha512(int4send(g)) b"
