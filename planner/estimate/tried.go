@@ -102,7 +102,8 @@ func coarsened(e expr.Expr) (c *expr.Column) {
 		case *expr.Cast:
 			ok = ok && n.Method == expr.Relabel
 		case *expr.Call:
-			ok = ok && n.Func.OID < desc.FirstUser && n.Func.Volatility != function.Volatile && slices.Contains(coarse, n.Func.Name)
+			pattern := n.Func.Name == "substring" && len(n.Args) > 1 && n.Args[1].Type() != types.Int4 // which may be dear
+			ok = ok && n.Func.OID < desc.FirstUser && n.Func.Volatility != function.Volatile && slices.Contains(coarse, n.Func.Name) && !pattern
 		default:
 			ok = false
 		}
