@@ -80,18 +80,24 @@ func (o *outer) item(item logical.FromItem, above []expr.Expr) logical.FromItem 
 	}
 	on := expr.Conjuncts(j.On)
 	o.stricter(&j, on, above)
-	left, right := above, on // which rows of each side matter
-	switch j.Kind {
-	case logical.Inner:
-		left = slices.Concat(above, on)
-		right = left
-	case logical.Right:
-		left, right = on, above
-	case logical.Full:
-		left, right = nil, nil
-	}
+	left, right := Sides(&j, above)
 	j.Left, j.Right = o.item(j.Left, left), o.item(j.Right, right)
 	return &j
+}
+
+// Sides are the conditions that a row of each side of a join has to meet, if it is to matter. Those above an outer join say nothing of
+// the side that it fills up with nulls, and its ON says nothing of the other.
+func Sides(j *logical.Join, above []expr.Expr) (left, right []expr.Expr) {
+	switch on := expr.Conjuncts(j.On); j.Kind {
+	case logical.Inner:
+		both := slices.Concat(above, on)
+		return both, both
+	case logical.Left, logical.Anti:
+		return above, on
+	case logical.Right:
+		return on, above
+	}
+	return nil, nil
 }
 
 // stricter changes the kind of a join.

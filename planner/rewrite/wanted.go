@@ -62,7 +62,7 @@ func (r *readers) query(q *logical.Query) {
 	}, r.query)
 }
 
-// item goes down the joins. What is asked above an outer join says nothing of the rows that it may leave out, and its ON nothing of the others.
+// item goes down the joins.
 func (r *readers) item(item logical.FromItem, conds []expr.Expr) {
 	switch f := item.(type) {
 	case *logical.CTERef:
@@ -70,16 +70,7 @@ func (r *readers) item(item logical.FromItem, conds []expr.Expr) {
 			r.list = append(r.list, reader{f, conds})
 		}
 	case *logical.Join:
-		var left, right []expr.Expr
-		switch on := expr.Conjuncts(f.On); f.Kind {
-		case logical.Inner:
-			left = slices.Concat(conds, on)
-			right = left
-		case logical.Left:
-			left, right = conds, on
-		case logical.Right:
-			left, right = on, conds
-		}
+		left, right := Sides(f, conds)
 		r.item(f.Left, left)
 		r.item(f.Right, right)
 	}

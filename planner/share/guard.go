@@ -41,17 +41,8 @@ func Within(q *logical.Query) (list []Nested) {
 			if f.CTE.Inlined() {
 				add(f.CTE.Query, f.Cols, conds)
 			}
-		case *logical.Join: // the conditions above hold for a side that is not filled up with nulls, the join's own for one that is not preserved
-			var left, right []expr.Expr
-			switch on := expr.Conjuncts(f.On); f.Kind {
-			case logical.Inner:
-				left = slices.Concat(conds, on)
-				right = left
-			case logical.Left:
-				left, right = conds, on
-			case logical.Right:
-				left, right = on, conds
-			}
+		case *logical.Join:
+			left, right := rewrite.Sides(f, conds)
 			visit(f.Left, left)
 			visit(f.Right, right)
 		}

@@ -127,6 +127,7 @@ func TestShares(t *testing.T) {
 		"SELECT own(id), s FROM customer LEFT JOIN (SELECT n, sum(100 / n) AS s FROM sale GROUP BY n) t ON n = id AND n > 0":                                              true,
 		"SELECT own(id), s FROM customer LEFT JOIN (SELECT n, sum(id) AS s FROM sale GROUP BY n) t ON n = id WHERE n IS NULL":                                             true,
 		"SELECT n, count(*) FROM sale s LEFT JOIN customer c ON c.id = s.customer GROUP BY n":                                                                             true,
+		"SELECT * FROM (SELECT n, sum(100 / n) FROM sale GROUP BY n UNION ALL SELECT 1::int2, own(1)) t WHERE n > 0":                                                      true,
 		"SELECT sum(DISTINCT n) FROM sale":                                                false,
 		"SELECT DISTINCT ON (n) id FROM sale ORDER BY n, id":                              false,
 		"SELECT id, rank() OVER (ORDER BY n) FROM sale":                                   false,
