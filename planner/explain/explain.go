@@ -25,6 +25,8 @@ type Options struct {
 	Buffers, WAL                    bool // counters that are 0 here
 	// Kept are the partitions that the statement's values leave of those that an Append may prune; nil shows them all.
 	Kept func(*plan.Append) []types.OID
+	// Below gives the tree of what makes the rows that a node reads, or nil. It may be nil itself.
+	Below func(*plan.FileScan) *Node
 }
 
 // Actual is what running a node gave, over all its runs.

@@ -25,6 +25,11 @@ func (m *maker) files(n *Node, x *plan.FileScan) {
 		}
 		n.add("Params Evaluated", strings.Join(given, ", "))
 	}
+	if m.options.Below != nil {
+		if below := m.options.Below(x); below != nil {
+			n.Children = append(n.Children, below)
+		}
+	}
 	if len(x.Filter) > 0 {
 		n.add("Filter", m.conds(x.Filter))
 	}

@@ -115,7 +115,8 @@ type explaining struct {
 	answer   client.Column
 	measures *measures
 	wrap     wrapping
-	start    datetime.Timestamp // of the planning
+	shares   map[string]*shareWatch // by their orders
+	start    datetime.Timestamp     // of the planning
 	// told is the answer so far: for each statement its lines of text, or one element of a list in JSON.
 	told [][]string
 }
@@ -276,6 +277,8 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 	s, o := e.s, e.explainOptions
 	planning, running := float64(x.planned-e.start)/1000, 0.0
 	if runs {
+		defer func(around *explaining) { s.explained = around }(s.explained)
+		s.explained = e
 		if err := drain(x); err != nil {
 			return err
 		}
@@ -287,6 +290,7 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 		return err
 	}
 	o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, x.env.Params) }
+	o.Below = func(n *plan.FileScan) *explain.Node { return e.share(x.catalog, n.Rows) }
 	tree := explain.Tree(p, shown{s, snapshot}, o.Options, e.measures.actual())
 	if o.markup != nil {
 		e.told = append(e.told, []string{explainJSON(tree, o, s.steering(o), planning, running)})
@@ -348,7 +352,7 @@ func (s *Session) steering(o explainOptions) [][2]string {
 		switch d.Name {
 		case "work_mem", "hash_mem_multiplier", "temp_buffers", "search_path", "effective_io_concurrency", "max_parallel_workers", "max_parallel_workers_per_gather":
 		default:
-			if !strings.HasPrefix(setting.Describe(d.Name).Category, "Query Tuning") {
+			if !tunesQueries(d.Name) {
 				continue
 			}
 		}
@@ -357,6 +361,11 @@ func (s *Session) steering(o explainOptions) [][2]string {
 		}
 	}
 	return out
+}
+
+// tunesQueries tells the planner's settings.
+func tunesQueries(name string) bool {
+	return strings.HasPrefix(setting.Describe(name).Category, "Query Tuning")
 }
 
 // explainText is the answer in the format text. Times are in ms.

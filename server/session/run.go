@@ -214,7 +214,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		return s.rewritten(ctx, p, snapshot, query, params, hints)
 	}
 	if hints == nil && !p.cursor {
-		done, err := s.share(ctx, snapshot, b, query, params)
+		done, err := s.share(ctx, snapshot, b, node, query, params)
 		defer done()
 		if err != nil {
 			return nil, err

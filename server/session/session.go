@@ -51,30 +51,31 @@ import (
 
 // Session is one client's session. It is used by one goroutine, but for Cancel.
 type Session struct {
-	engine   *Engine
-	kv       kv.Session
-	pid      int32
-	kind     string // clientBackend or one of its kin
-	user     *desc.Role
-	acting   string // for somebody else: within what, or ""
-	unforced bool   // policies hold for no owner of a table, not even a forced one
-	database *desc.Database
-	settings map[string]string // changed ones, by lower-case name
-	sets     int               // grows whenever a setting changes, but an application's own
-	plain    map[string]int    // how often SET without LOCAL gave a setting its value
-	epoch    int               // stands for the values of the settings that a plan may depend on: see changed
-	marks    map[string]int    // the part that each has in it
-	results  client.Results
-	bound    *Portal // whose statement begins, if that is no query: see takeBound
-	format   format.Context
-	heard    heard
-	style    datetime.Style
-	encoding *charset.Set          // of the client
-	domains  map[types.OID]*domain // whose constraints were asked for
-	env      function.Env
-	random   *rand.Rand // that setseed replaces
-	lots     *rand.Rand // by which statements are drawn for the log
-	sampled  bool       // the transaction's are logged
+	engine    *Engine
+	kv        kv.Session
+	pid       int32
+	kind      string // clientBackend or one of its kin
+	user      *desc.Role
+	acting    string // for somebody else: within what, or ""
+	unforced  bool   // policies hold for no owner of a table, not even a forced one
+	database  *desc.Database
+	settings  map[string]string // changed ones, by lower-case name
+	sets      int               // grows whenever a setting changes, but an application's own
+	plain     map[string]int    // how often SET without LOCAL gave a setting its value
+	epoch     int               // stands for the values of the settings that a plan may depend on: see changed
+	marks     map[string]int    // the part that each has in it
+	results   client.Results
+	explained *explaining // the EXPLAIN ANALYZE whose query runs, or nil
+	bound     *Portal     // whose statement begins, if that is no query: see takeBound
+	format    format.Context
+	heard     heard
+	style     datetime.Style
+	encoding  *charset.Set          // of the client
+	domains   map[types.OID]*domain // whose constraints were asked for
+	env       function.Env
+	random    *rand.Rand // that setseed replaces
+	lots      *rand.Rand // by which statements are drawn for the log
+	sampled   bool       // the transaction's are logged
 	// tempSchema is the session's temporary schema, 0 if it never made one.
 	tempSchema    types.OID
 	lifts         lifts

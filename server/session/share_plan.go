@@ -3,12 +3,12 @@ package session
 import (
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/executor/spill"
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/planner/plan"
@@ -16,8 +16,6 @@ import (
 	"datapunk/planner/search"
 	"datapunk/planner/share"
 	"datapunk/sql/bind"
-	"datapunk/sql/deparse"
-	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -25,15 +23,16 @@ import (
 )
 
 // The leader of a cluster shares large queries with the other nodes (decision 024). This file decides which parts of
-// a statement are shared, with share_sift.go. share_read.go gets the rows of the shares, and share_work.go makes those of one.
+// a statement are shared, with share_weigh.go and share_sift.go. share_order.go writes a share down, share_work.go makes its
+// rows, and share_read.go gets those of all shares.
 
 const (
 	// sharesFunction stands in FROM for the rows of all shares. No statement can name it.
 	sharesFunction = "datapunk.shares"
 
 	// In µs, as the planner's costs are.
-	worthSharing = 20_000 // a statement that costs less is not looked at
-	shareCost    = 4_000  // of asking, whatever the query
+	worthSharing = 10_000 // a statement that costs less is not looked at
+	shareCost    = 1_500  // of asking, whatever the query
 	sharedValue  = 0.04   // of sending one value of a fixed size
 	sharedText   = 0.15   // and one of another
 	// sharedGain is the part of its cost that a query may have afterwards, at most. Estimates of shares tend to be too low.
@@ -48,39 +47,6 @@ const (
 	mostEager = 2
 )
 
-// order is all that a node needs to do a share.
-type order struct {
-	Database string
-	Moment   uint64
-	At       kv.Timestamp // of the moment, on the leader
-	Nodes    []uint64     // that do the ranges after the first
-	Range    int
-	Query    string // in stored form
-	Given    string `json:",omitempty"` // the same with parameters for its subqueries; only the leader has it
-	Cut      *share.Cut
-	Values   []values // the bounds of the cut, and then the parameters
-	Settings map[string]string
-	Now      int64 // the transaction's time
-}
-
-// values are some of one type.
-type values struct {
-	Type  types.OID
-	N     int
-	Block []byte
-}
-
-func valuesOf(v *vector.Vector, n int) values {
-	return values{v.Type.OID, n, spill.Encode(nil, &vector.Batch{Cols: []*vector.Vector{v}, N: n})}
-}
-
-var (
-	// answerSettings are those that the functions of a share may depend on. Their defaults travel too: the superuser may have others.
-	answerSettings = []string{"timezone", "datestyle", "intervalstyle", "quote_all_identifiers"}
-	// runSettings say how a share is to be run. They travel if they are set.
-	runSettings = []string{"work_mem", "max_parallel_workers_per_gather", "datapunk.columnar"}
-)
-
 // sharing looks for the parts of one statement.
 type sharing struct {
 	s        *Session
@@ -90,12 +56,18 @@ type sharing struct {
 	params   []*vector.Vector
 	nodes    []uint64
 	always   bool
-	locks    bool       // a query locks rows, which may be those of the queries within it
-	alone    *plan.Plan // of the statement on one node; nil until it is needed
+	locks    bool      // a query locks rows, which may be those of the queries within it
+	alone    *price   // of the statement on one node; nil until it is needed
+	parts    plan.Plan // has the partitions that it reads, and nothing else
 	facts    share.Facts
 	cost     float64 // of the statement as it is now, without its shares
 	orders   map[*expr.FileRows]*order
 	sifted   map[*logical.TableRef]bool // or tried
+
+	written  *pg.Node
+	known    weighing
+	weighed  int    // how many of its prices were asked for
+	remember func() // keeps it for the next run
 }
 
 // mayShare tells whether a statement may be shared at all. The others must see what it sees: no writes of its own, and a
@@ -135,21 +107,22 @@ func (s *Session) overlooked(k *cachedPlan) bool {
 
 // share rewrites the parts of a bound statement that are worth sharing. If there are some, the statement's view has to be
 // taken before done is called.
-func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.Binder, q *logical.Query, params []*vector.Vector) (done func(), err error) {
+func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.Binder, written *pg.Node, q *logical.Query, params []*vector.Vector) (done func(), err error) {
 	done = func() {}
 	if !s.mayShare(snapshot, q) {
 		return done, nil
 	}
-	h := &sharing{s: s, snapshot: snapshot, binder: b, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{},
-		sifted: map[*logical.TableRef]bool{}, nodes: s.engine.Cluster.Member().Helpers()}
+	h := &sharing{s: s, snapshot: snapshot, binder: b, written: written, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{},
+		sifted: map[*logical.TableRef]bool{}, remember: func() {}, nodes: s.engine.Cluster.Member().Helpers()}
 	if len(h.nodes) > 0 { // a share must not compute what nobody reads: that might fail
 		search.Trim(q)
 		h.visit(q)
+		h.remember()
 	}
 	if len(h.orders) == 0 {
 		return done, nil
 	}
-	if _, err := s.lockParts(ctx, snapshot, h.alone, params); err != nil {
+	if _, err := s.lockParts(ctx, snapshot, &h.parts, params); err != nil {
 		return done, err
 	}
 	seen, err := s.txn.View(ctx)
@@ -218,32 +191,6 @@ func (h *sharing) visitAs(q, guarded *logical.Query) {
 	}
 }
 
-// rough plans a query for its costs, or gives nil.
-func (h *sharing) rough(q *logical.Query) *plan.Plan {
-	o := h.s.planOptions(h.snapshot, h.params, true)
-	o.Rough, o.CollapseLimit = true, min(o.CollapseLimit, roughJoins)
-	p, err := search.New(h.snapshot, h.s.statistics(h.snapshot), o).Try(q)
-	if err != nil {
-		return nil
-	}
-	return p
-}
-
-// dear tells whether what is left of the statement is worth sharing.
-func (h *sharing) dear() bool {
-	if s := h.s; h.alone == nil {
-		if h.alone = h.rough(h.whole); h.alone == nil {
-			return false
-		}
-		h.cost = h.alone.Cost()
-		h.facts = share.Facts{Catalog: h.snapshot, Stats: s.statistics(h.snapshot).Table, Read: map[types.OID]bool{}, Env: &eval.Env{Env: &s.env, Params: h.params}}
-		for _, u := range s.partsOf(h.snapshot, h.alone, h.params) {
-			h.facts.Read[u.Relation] = true
-		}
-	}
-	return h.cost >= worthSharing || h.always
-}
-
 // try puts the rest of a query in its place, if that makes the whole statement cheaper.
 func (h *sharing) try(q *logical.Query) bool {
 	functions := h.s.engine.Functions
@@ -301,93 +248,4 @@ func (h *sharing) take(q *logical.Query, w *way) bool {
 		*q, h.cost, h.orders[w.rows] = w.rest, w.restCost, o
 	}
 	return o != nil
-}
-
-// way is one way to share a query.
-type way struct {
-	split    *share.Split
-	cut      *share.Cut
-	given    *logical.Query // the share with parameters for the Spare arguments of rows
-	rows     *expr.FileRows // of all shares
-	rest     logical.Query  // that reads them
-	restCost float64        // of the statement with the rest in the query's place
-	one      float64        // of one share
-	cost     float64        // of one share, and of sending the rows of all
-}
-
-// gains tells whether a way costs no more than a part of the work that it takes from the statement.
-func (h *sharing) gains(w *way, part float64) bool { return w.cost <= part*(h.cost-w.restCost) }
-
-// weigh finds what a way costs, or gives nil if it cannot be planned. It leaves the rest in the query's place.
-func (h *sharing) weigh(q *logical.Query, split *share.Split, cut *share.Cut) *way {
-	n := len(h.nodes) + 1
-	one := h.rough(cut.Range(split.Share, n/2, h.s.engine.Functions))
-	if one == nil {
-		return nil
-	}
-	given, subqueries := split.Given(len(h.params))
-	w := &way{split: split, cut: cut, given: given, one: one.Cost(), cost: shareCost + one.Cost()}
-	if len(subqueries) > 0 { // the rest pays for these
-		w.cost = shareCost + one.Root.Estimate().Total
-	}
-	w.rows = &expr.FileRows{Typing: expr.Of(types.Record), Function: sharesFunction, Args: append([]expr.Expr{textConst("")}, subqueries...), Spare: len(subqueries),
-		Columns: split.Columns(), Distinct: split.Distinct(&h.facts), Found: true, Rows: one.Root.Estimate().Rows * float64(n)}
-	for _, c := range w.rows.Columns {
-		if c.Type.Phys == types.Bytes {
-			w.cost += w.rows.Rows * sharedText
-		} else {
-			w.cost += w.rows.Rows * sharedValue
-		}
-	}
-	w.rest = split.Rest(w.rows, fmt.Sprintf("on %d nodes by %s", n, h.snapshot.Relation(cut.Table).Columns[cut.Column-1].Name))
-	*q = w.rest
-	rest := h.rough(h.whole)
-	if rest == nil {
-		return nil
-	}
-	w.restCost = rest.Cost()
-	return w
-}
-
-// order writes a share down, or gives nil if what it has written would not be read back as the same.
-func (h *sharing) order(w *way) *order {
-	s := h.s
-	o := &order{Database: s.database.Name, Nodes: h.nodes, Cut: w.cut, Values: []values{valuesOf(w.cut.Bounds, w.cut.N)}, Settings: map[string]string{}, Now: int64(s.txnTime)}
-	for _, p := range h.params {
-		if p == nil || !share.Plain(p.Type) {
-			return nil
-		}
-		o.Values = append(o.Values, valuesOf(p, 1))
-	}
-	for _, name := range answerSettings {
-		o.Settings[name] = s.Setting(name)
-	}
-	for _, name := range runSettings {
-		if value, set := s.settings[name]; set {
-			o.Settings[name] = value
-		}
-	}
-	if o.Query = h.text(*o, w.split.Share, nil); w.rows.Spare > 0 {
-		o.Given = h.text(*o, w.given, w.rows.Args[1:])
-	}
-	if o.Query == "" || w.rows.Spare > 0 && o.Given == "" {
-		return nil
-	}
-	return o
-}
-
-// text is the stored form of an order's query, which has more parameters for some subqueries. It is "" if it is not read back as the same.
-func (h *sharing) text(o order, q *logical.Query, subqueries []expr.Expr) string {
-	var err error
-	if o.Query, _, err = deparse.StoredQuery(q); err != nil {
-		return ""
-	}
-	for _, sub := range subqueries {
-		o.Values = append(slices.Clip(o.Values), valuesOf(vector.NullConst(sub.Type()), 1))
-	}
-	read, _, err := h.s.readOrder(h.snapshot, &o)
-	if err != nil || !slices.EqualFunc(read.Targets, q.Targets, func(a, b logical.Target) bool { return a.Expr.Type().OID == b.Expr.Type().OID }) {
-		return ""
-	}
-	return o.Query
 }

@@ -51,7 +51,7 @@ func (s *Session) openShares(x *expr.FileRows, text []byte, given []*vector.Vect
 	for _, v := range given {
 		t.order.Query, t.order.Values = t.order.Given, append(t.order.Values, valuesOf(v, 1))
 	}
-	t.order.Given = ""
+	t.order.Given, t.order.watch = "", s.explained.watch(string(text))
 	for _, c := range x.Columns {
 		t.types = append(t.types, c.Type)
 	}
@@ -96,7 +96,9 @@ func (t *shares) ask(i int, a *answer) {
 // here does a range on this node.
 func (t *shares) here(i int) io.Reader {
 	o := t.order
-	o.Range = i
+	if o.Range = i; i > 0 {
+		o.watch = nil
+	}
 	r, w := io.Pipe()
 	context.AfterFunc(t.ctx, func() { r.Close() })
 	t.working.Go(func() {

@@ -1,7 +1,8 @@
 package session
 
 import (
-	"datapunk/planner/plan"
+	"slices"
+
 	"datapunk/planner/share"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -13,6 +14,9 @@ const (
 	mostSifted = 30_000
 	partSifted = 1.0 / 200
 )
+
+// worthSifting is what the scan of a table has to cost, in µs.
+const worthSifting = 20_000
 
 // siftSubqueries shares the search in the tables of a query's subqueries, where each share of the query would have to do all of it.
 func (h *sharing) siftSubqueries(q *logical.Query) {
@@ -57,22 +61,15 @@ func (h *sharing) sift(q *logical.Query, tables []*logical.TableRef) {
 }
 
 // readsAll tells whether one node would look at all rows of a large table, or of its partitions.
-func (h *sharing) readsAll(table *logical.TableRef) (all bool) {
-	for _, root := range h.alone.Trees() {
-		plan.Walk(root, func(n plan.Node) {
-			if scan, ok := n.(*plan.Scan); ok && (scan.Ref == table || scan.Of == table) && scan.Index == nil && scan.Found == nil {
-				all = all || scan.Est.Total >= worthSharing/float64(len(table.Relation.Children)+1)
-			}
-		})
-	}
-	return all
+func (h *sharing) readsAll(table *logical.TableRef) bool {
+	return len(table.Cols) > 0 && slices.Contains(h.alone.whole, table.Cols[0].ID)
 }
 
 // search shares the query that gives a sifted table's rows, if that gains enough.
 func (h *sharing) search(q *logical.Query) bool {
 	n := len(h.nodes) + 1
 	split, cuts, whole := share.Whole(q, h.s.engine.Functions, h.binder.NewColumn), share.Cuts(q, n, &h.facts), h.rough(q)
-	if split == nil || len(cuts) == 0 || whole == nil || whole.Root.Estimate().Rows > max(mostSifted, partSifted*cuts[0].Rows) && !h.always {
+	if split == nil || len(cuts) == 0 || whole == nil || whole.root.Rows > max(mostSifted, partSifted*cuts[0].Rows) && !h.always {
 		return false
 	}
 	w := h.weigh(q, split, cuts[0])
@@ -80,6 +77,6 @@ func (h *sharing) search(q *logical.Query) bool {
 		return false
 	}
 	// Each share reads the other tables by which rows are left out, and so does the rest. Only what is divided is taken from the statement.
-	taken := (whole.Cost() - w.one) * float64(n) / float64(n-1)
+	taken := (whole.cost - w.one) * float64(n) / float64(n-1)
 	return (h.always || w.cost <= sharedGain*taken && w.restCost <= h.cost+shareCost) && h.take(q, w)
 }

@@ -15,9 +15,6 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
-	"datapunk/sql/logical"
-	"datapunk/sql/parser"
-	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
@@ -34,40 +31,6 @@ const (
 	frameRows  = vector.Size / 2
 	frameBytes = 64 << 10
 )
-
-// readOrder binds the query of an order for its range, and reads its parameters.
-func (s *Session) readOrder(snapshot catalog.Snapshot, o *order) (*logical.Query, []*vector.Vector, error) {
-	var vectors []*vector.Vector
-	var of []*types.Type
-	for _, x := range o.Values {
-		t := snapshot.Type(x.Type)
-		if t == nil {
-			return nil, nil, pgerr.Internal("a share has values of the unknown type %d", x.Type)
-		}
-		b := vector.NewBatch([]*types.Type{t}, x.N)
-		if err := spill.Decode(b, x.N, x.Block); err != nil {
-			return nil, nil, err
-		}
-		b.Cols[0].Const = len(vectors) > 0
-		vectors, of = append(vectors, b.Cols[0]), append(of, t)
-	}
-	list, err := parser.Parse(o.Query)
-	if err != nil {
-		return nil, nil, err
-	}
-	b := s.binder(o.Query, snapshot, of[1:], false)
-	b.Inline, b.User = true, desc.Superuser
-	q, err := b.StoredQuery(list[0].Node)
-	if err != nil {
-		return nil, nil, err
-	}
-	cut := *o.Cut
-	cut.Bounds = vectors[0]
-	if q = cut.Range(q, o.Range, s.engine.Functions); q == nil {
-		return nil, nil, pgerr.Internal("a share does not have the table that is divided")
-	}
-	return q, vectors[1:], nil
-}
 
 // Share does one for the leader, and writes the answer. It stops when the context ends.
 func (e *Engine) Share(ctx context.Context, text []byte, w io.Writer) {
@@ -168,18 +131,14 @@ func (e *Engine) doShare(ctx context.Context, o *order, stand func(*Session) err
 		if err := errors.Join(ctx.Err(), stand(s)); err != nil {
 			return err
 		}
-		q, params, err := s.readOrder(s.standby.catalog, o)
+		x, done, err := s.planShare(own, o, o.watch.wrapping())
 		if err != nil {
 			return err
 		}
-		q.Needs = nil
-		x, err := s.plan(own, s.standby.catalog, q, params, nil)
-		if err != nil {
-			return err
-		}
-		defer x.close()
+		defer done()
+		defer o.watch.ran(x)
 		_, err = x.fetch(0, func(b *vector.Batch) error {
-			return out(&vector.Batch{Cols: b.Cols[:len(q.Targets)], N: b.N, Sel: b.Sel})
+			return out(&vector.Batch{Cols: b.Cols[:len(x.plan.Targets)], N: b.N, Sel: b.Sel})
 		})
 		return err
 	})
