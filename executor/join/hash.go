@@ -20,7 +20,8 @@ type Hash struct {
 	left, right *side
 	look        func() (some bool, err error) // whether the left side has rows; nil: they are not looked for first
 	on          []*eval.Eval
-	own         int // columns that come from the left side
+	own         int   // columns that come from the left side
+	from        []int // for each column, its place in its side
 	memory      *spill.Memory
 	build       build
 	parts       []*part // to be joined, the next one last
@@ -74,8 +75,11 @@ func NewHash(env *op.Env, node *plan.Join, left, right op.Operator) (*Hash, erro
 		return nil, err
 	}
 	h.out = op.NewBatch(node.Out, 1)
-	if h.own = h.left.width; h.marksOnly() {
-		h.own = 0
+	if h.from = node.Given(); !h.marksOnly() {
+		h.own, _ = slices.BinarySearch(h.from, h.left.width)
+		for k := h.own; k < len(h.from); k++ {
+			h.from[k] -= h.left.width
+		}
 	}
 	if len(node.On) == 0 {
 		return h, nil

@@ -27,17 +27,17 @@ func (h *Hash) pairFirsts() {
 // joined makes rows of the pairs. Where most left rows have one partner each they stay as they are, and the right columns are put
 // beside them.
 func (h *Hash) joined() *vector.Batch {
-	n, left := len(h.pairL), min(h.left.width, len(h.out.Cols))
+	n, left := len(h.pairL), h.own
 	partnered := !slices.Contains(h.pairR, -1)
 	if h.unique && partnered && !h.handed && 4*n >= h.batch.N && h.batch.N <= vector.Size && h.pass == nil && h.typed(left) {
 		return h.beside(left)
 	}
 	for k, c := range h.out.Cols {
 		if c.Init(h.node.Out[k].T, n); k < left {
-			c.Take(h.batch.Cols[k], h.pairL, false)
+			c.Take(h.batch.Cols[h.from[k]], h.pairL, false)
 			continue
 		}
-		if c.Take(h.build.rows.Cols[k-left], h.pairR, true); partnered && h.coded(c) {
+		if c.Take(h.build.rows.Cols[h.from[k]], h.pairR, true); partnered && h.coded(c) {
 			copy(c.Code(h.build.listed), h.pairR)
 		}
 	}
@@ -45,27 +45,30 @@ func (h *Hash) joined() *vector.Batch {
 	return h.out
 }
 
-// typed tells whether the first left columns are of the types that the plan has for them, and not only of their layouts.
+// typed tells whether the left columns that are given are of the types that the plan has for them, and not only of their layouts.
 func (h *Hash) typed(left int) bool {
-	for k, c := range h.batch.Cols[:left] {
-		if c.Type != h.node.Out[k].T {
+	for k, place := range h.from[:left] {
+		if h.batch.Cols[place].Type != h.node.Out[k].T {
 			return false
 		}
 	}
 	return true
 }
 
-// beside gives the first columns of the left rows themselves, and those of their partners.
+// beside gives the columns of the left rows themselves, and those of their partners.
 func (h *Hash) beside(left int) *vector.Batch {
 	n := h.batch.N
 	h.places = slices.Grow(h.places[:0], n)[:n]
 	for k, i := range h.pairL {
 		h.places[i] = h.pairR[k]
 	}
-	h.through = vector.Batch{Cols: append(h.through.Cols[:0], h.batch.Cols[:left]...), N: n, Sel: h.pairL}
+	h.through = vector.Batch{Cols: h.through.Cols[:0], N: n, Sel: h.pairL}
+	for _, place := range h.from[:left] {
+		h.through.Cols = append(h.through.Cols, h.batch.Cols[place])
+	}
 	for k, c := range h.out.Cols[left:] {
 		c.Init(h.node.Out[left+k].T, n)
-		if c.Choose(h.build.rows.Cols[k], h.pairL, h.places); h.coded(c) {
+		if c.Choose(h.build.rows.Cols[h.from[left+k]], h.pairL, h.places); h.coded(c) {
 			copy(c.Code(h.build.listed), h.places)
 		}
 		h.through.Cols = append(h.through.Cols, c)

@@ -184,7 +184,7 @@ func (h *Hash) remaining(budget int) *vector.Batch {
 				c.SetNull(r)
 			}
 		} else {
-			c.Gather(0, h.build.rows.Cols[k-h.own], h.pairR)
+			c.Gather(0, h.build.rows.Cols[h.from[k]], h.pairR)
 		}
 	}
 	h.out.N = n

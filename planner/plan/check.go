@@ -22,6 +22,9 @@ func Check(node Node) error {
 		if want = n.Columns(); !has(n.Left.Output(), n.Params) {
 			return pgerr.Internal("a parameter of %T is not at hand", n)
 		}
+		if n.Method == HashJoin && len(n.Given()) == len(n.Out) {
+			return nil
+		}
 	case *AsOf:
 		want = slices.Concat(n.Left.Output(), n.Right.Output())
 	case *Append:

@@ -748,6 +748,17 @@ func (j *Join) Columns() []Column {
 	return slices.Concat(j.Left.Output(), j.Right.Output())
 }
 
+// Given are the places among Columns of those that the join gives. A hash join may leave some out.
+func (j *Join) Given() []int {
+	places := make([]int, 0, len(j.Out))
+	for i, c := range j.Columns() {
+		if len(places) < len(j.Out) && j.Out[len(places)].ID == c.ID {
+			places = append(places, i)
+		}
+	}
+	return places
+}
+
 // Layout maps a node's output columns to their places.
 func Layout(cols []Column) map[expr.ColumnID]int {
 	m := make(map[expr.ColumnID]int, len(cols))

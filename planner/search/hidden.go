@@ -1,6 +1,7 @@
 package search
 
 import (
+	"maps"
 	"slices"
 
 	"datapunk/catalog/access"
@@ -24,9 +25,11 @@ func mayHide(n plan.Node) bool {
 func (s *Search) hide(p *plan.Plan) {
 	users := make(map[expr.ColumnID]int, len(s.needed)) // nodes that mention a column
 	var tops []plan.Node
+	keys := spentKeys{lent: map[expr.ColumnID]bool{}, parents: map[*plan.Join]int{}}
 	count := func(ids []expr.ColumnID) {
 		for _, id := range ids {
 			users[id]++
+			keys.lent[id] = true
 		}
 	}
 	own := map[expr.ColumnID]bool{}
@@ -40,10 +43,11 @@ func (s *Search) hide(p *plan.Plan) {
 		switch n := n.(type) {
 		case *plan.Join:
 			count(n.Params)
+			keys.parents[n]++
 		case *plan.CTEScan:
 			count(n.CTE.Outer)
 		case *plan.Aggregate, *plan.Project: // what they give is made of expressions
-			tops = append(tops, n.Inputs()[0])
+			tops = append(tops, n)
 		}
 	}
 	plan.Walk(p.Root, visit)
@@ -57,9 +61,7 @@ func (s *Search) hide(p *plan.Plan) {
 			for _, e := range sub.Set.Left {
 				set := map[expr.ColumnID]bool{}
 				expr.Columns(e, set)
-				for id := range set {
-					users[id]++
-				}
+				count(slices.Collect(maps.Keys(set)))
 			}
 			plan.Walk(sub.Set.Root, visit)
 			if sub.Set.None != nil {
@@ -68,9 +70,35 @@ func (s *Search) hide(p *plan.Plan) {
 		}
 	}
 	for _, n := range tops {
-		s.answered(n, users)
-		if j, ok := n.(*plan.Join); ok {
+		s.answered(n.Inputs()[0], users)
+		if j, ok := n.Inputs()[0].(*plan.Join); ok {
 			hideBelow(j, users)
+		}
+	}
+	for _, n := range tops {
+		keys.dropBelow(n, nil)
+	}
+}
+
+// spentKeys takes the columns from the rows of hash joins that no node above looks at. Most are keys by which rows were joined.
+type spentKeys struct {
+	lent    map[expr.ColumnID]bool // to subqueries and to the right sides of loops
+	parents map[*plan.Join]int     // a join that stands in several trees stays as it is
+}
+
+// dropBelow does so for the joins below a node. above has what each node above that one mentions.
+func (k spentKeys) dropBelow(n plan.Node, above []map[expr.ColumnID]bool) {
+	for _, in := range n.Inputs() {
+		j, ok := in.(*plan.Join)
+		if !ok || k.parents[j] > 1 {
+			continue
+		}
+		wanted := append(above, mentioned(n))
+		k.dropBelow(j, wanted)
+		if j.Out = j.Columns(); j.Method == plan.HashJoin {
+			j.Out = slices.DeleteFunc(slices.Clone(j.Out), func(c plan.Column) bool {
+				return !k.lent[c.ID] && !slices.ContainsFunc(wanted, func(set map[expr.ColumnID]bool) bool { return set[c.ID] })
+			})
 		}
 	}
 }
