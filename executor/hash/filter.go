@@ -90,9 +90,9 @@ func keepNumbers[T int16 | int32 | int64](f *Filter, v *vector.Vector, sel, out 
 	values, mask := vector.Of[T](v), v.Mask()
 	least, beyond, words, n := uint64(f.least), f.span+1, f.words, 0
 	out = slices.Grow(out[:0], len(sel))[:len(sel)]
-	if vector.IsSequence(sel) && !v.Const {
+	if vector.IsSequence(sel) && !v.Const && oneSided(values[:len(sel)], least, beyond) {
 		for i, x := range values[:len(sel)] {
-			if d := uint64(int64(x)) - least; d < beyond { // most are, or most are not
+			if d := uint64(int64(x)) - least; d < beyond {
 				out[n] = int32(i)
 				n += int(words[d/64] >> (d % 64) & 1)
 			}
@@ -105,6 +105,17 @@ func keepNumbers[T int16 | int32 | int64](f *Filter, v *vector.Vector, sel, out 
 		n += int(words[d/64] >> (d % 64) & 1)
 	}
 	return out[:n]
+}
+
+// oneSided tells by a few of some numbers whether most lie within a span, or most do not. Only then is that foretold well.
+func oneSided[T int16 | int32 | int64](values []T, least, beyond uint64) bool {
+	values, within := values[:min(len(values), 16)], 0
+	for _, x := range values {
+		if uint64(int64(x))-least < beyond {
+			within++
+		}
+	}
+	return within <= 1 || within >= len(values)-1
 }
 
 // Add adds rows of a column.

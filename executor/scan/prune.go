@@ -6,12 +6,14 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/index/column"
+	"datapunk/internal/budget"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/fit"
+	"datapunk/types/keycodec"
 	"datapunk/types/numeric"
 	"datapunk/types/vector"
 )
@@ -29,6 +31,7 @@ type bound struct {
 	by              *eval.Eval
 	x               int64 // the bound itself, once it is known,
 	exact           numeric.Decimal
+	value           *vector.Vector // and as one of the column's type, unless that is numeric
 	known           bool
 }
 
@@ -127,13 +130,48 @@ func (s *Table) know(list []bound) {
 			continue
 		}
 		k := v.Index(0)
-		switch v.Phys() {
+		switch b.value = v; v.Phys() {
 		case types.Int16:
 			b.x, b.known = int64(vector.Of[int16](v)[k]), true
 		case types.Int32:
 			b.x, b.known = int64(vector.Of[int32](v)[k]), true
 		case types.Int64:
 			b.x, b.known = vector.Of[int64](v)[k], true
+		}
+	}
+}
+
+// confine leaves the segments out of a scan of the whole table that lie beyond the bounds of its key's first column.
+// They are not opened, and nobody asks what has changed there.
+func (s *Table) confine() {
+	if s.node.Index != nil || len(s.table.Key) == 0 {
+		return
+	}
+	key, t := s.table.Key[0], s.segments.table
+	from, to := 0, len(t.Segments)
+	for _, b := range s.bounded {
+		if !b.known || b.value == nil || b.number != key.Number || key.Desc || key.As != nil {
+			continue
+		}
+		equal := keycodec.Append(nil, key.Column, b.value, 0) // the keys with that value begin so
+		if b.most {
+			from = max(from, t.Holder(equal))
+		}
+		if b.least {
+			to = min(to, t.Holder(keycodec.Successor(equal))+1)
+		}
+	}
+	if to = max(to, from+1); to < len(t.Segments) {
+		s.spans[0].End = slices.Concat(s.table.Prefix, t.Segments[to].First)
+	}
+	if from > 0 {
+		s.spans[0].Start = slices.Concat(s.table.Prefix, t.Segments[from].First)
+	}
+	for i := range t.Segments {
+		if i < from || i >= to {
+			s.segments.met[budget.Pruned]++
+			s.segments.met[budget.Passed] += int64(t.Segments[i].Rows)
+			s.read(t.Segments[i].Rows)
 		}
 	}
 }

@@ -56,6 +56,7 @@ func (s *Table) columnar() (err error) {
 		}
 		s.segments.bounds = s.bounded
 		s.know(s.bounded)
+		s.confine()
 	}
 	if s.bitmaps, err = s.newBitmaps(); s.bitmaps == nil || err != nil {
 		return err

@@ -67,7 +67,7 @@ func NewScan(t *Table, view kv.View, prefix []byte, span kv.Span) *Scan {
 func (s *Scan) Again(span kv.Span) {
 	s.span, s.row, s.rows, s.change, s.over = span, 0, 0, 0, false
 	s.batch.Reset()
-	s.segment = max(s.table.before(s.behind(span.Start))-1, 0)
+	s.segment = s.table.Holder(s.behind(span.Start))
 	s.end, s.cut = len(s.table.Segments), bytes.HasPrefix(span.End, s.prefix)
 	if s.cut {
 		end := s.behind(span.End)
@@ -91,6 +91,9 @@ func (s *Scan) behind(key []byte) []byte { return key[min(len(s.prefix), len(key
 func (t *Table) before(key []byte) int {
 	return sort.Search(len(t.Segments), func(i int) bool { return bytes.Compare(t.Segments[i].First, key) > 0 })
 }
+
+// Holder is the segment among whose rows a key would lie. The key is without the table's prefix.
+func (t *Table) Holder(key []byte) int { return max(t.before(key)-1, 0) }
 
 // Worth tells whether a span is better read by segments than row by row: they are opened for it, and what they have outside of
 // it is of no use.
