@@ -40,6 +40,7 @@ type Model struct {
 	MergeRow    float64 // compare a row of either side
 	GroupRow    float64 // find a row's group
 	GroupNew    float64 // make a group, once
+	TextKey     float64 // more than for a number, to hash and compare a text that is a key of groups
 	SortCompare float64 // times log2 n
 	Rescan      float64 // start the inner side of a nested loop for another row, once
 	KeptStart   float64 // the same, if the inner side's rows were kept; more than measured, since there may be more rows than thought
@@ -79,6 +80,7 @@ func New(s Settings) *Model {
 		MergeRow:    0.03 * operator,
 		GroupRow:    0.03 * operator,
 		GroupNew:    0.05 * tuple,
+		TextKey:     0.04 * operator,
 		SortCompare: 0.01 * operator,
 		Rescan:      0.35 * tuple,
 		KeptStart:   0.15 * tuple,
@@ -162,6 +164,9 @@ func (m *Model) MergeJoin(left, right, out, pairs float64, conds int) float64 {
 
 // Group makes groups of rows.
 func (m *Model) Group(rows, groups float64) float64 { return rows*m.GroupRow + groups*m.GroupNew }
+
+// Different finds the different values in each group. Most are new, and the table of them grows again and again.
+func (m *Model) Different(rows, values float64) float64 { return rows*m.GroupRow + values*m.HashBuild }
 
 // Aggregate computes calls over rows in groups, or over all of them.
 func (m *Model) Aggregate(rows, groups float64, keys, calls int) float64 {

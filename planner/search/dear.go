@@ -79,8 +79,9 @@ func secondBounds(conds []expr.Expr) (n int) {
 // fewTexts is how many different values a column of a segment may have, so that a call is made once for each of them.
 const fewTexts = 1000
 
-// textTests is what the calls on texts in a scan's conditions cost beyond other tests. The other conditions come first.
-func (s *Search) textTests(rows float64, conds []expr.Expr) float64 {
+// textTests is what the calls on texts cost beyond other tests, where a scan tests some of its conditions and an index answers the rest.
+// The other conditions come first.
+func (s *Search) textTests(rows float64, conds, tested []expr.Expr) float64 {
 	var cheap []expr.Expr
 	dear := 0
 	for _, c := range conds {
@@ -93,8 +94,8 @@ func (s *Search) textTests(rows float64, conds []expr.Expr) float64 {
 			_, null := e.(*expr.IsNull)
 			return !null
 		})
-		if texts {
-			dear++
+		if texts && slices.Contains(tested, c) {
+			dear += textCalls(c)
 		} else {
 			cheap = append(cheap, c)
 		}
@@ -103,6 +104,18 @@ func (s *Search) textTests(rows float64, conds []expr.Expr) float64 {
 		return 0
 	}
 	return s.selected(rows, cheap) * float64(dear) * s.cost.TextTest
+}
+
+// textCalls counts the test of a condition, and the calls in it that make texts.
+func textCalls(cond expr.Expr) int {
+	n := 1
+	expr.Walk(cond, func(e expr.Expr) bool {
+		if c, ok := e.(*expr.Call); ok && c.T.Collatable() && !fixed(c) {
+			n++
+		}
+		return true
+	})
+	return n
 }
 
 // running calls fn for the subqueries in conditions whose answer depends on the row.

@@ -400,7 +400,12 @@ func (s *Search) group(q *logical.Query, in plan.Node, targets []logical.Target,
 	total := est.Total + s.cost.Aggregate(est.Rows, groups, len(a.Keys), len(a.Calls))
 	for _, c := range a.Calls {
 		if c.Distinct { // each value of a group is like a group of its own
-			total += s.cost.Group(est.Rows, estimate.Groups(s.known(slices.Concat(a.Keys, c.Args)), est.Rows, s.find))
+			total += s.cost.Different(est.Rows, estimate.Groups(s.known(slices.Concat(a.Keys, c.Args)), est.Rows, s.find))
+		}
+	}
+	for _, k := range a.Keys {
+		if k.Type().Collatable() && groups > fewTexts { // fewer are found by their codes
+			total += est.Rows * s.cost.TextKey
 		}
 	}
 	if more := len(q.Sets) - 1; more > 0 { // each row goes into a group of each set

@@ -337,7 +337,7 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	}
 	best := s.throughout(f, within, len(numbers), tests)
 	if s.byColumns(f) {
-		best += s.textTests(within, conds)
+		best += s.textTests(rows, conds, conds)
 	}
 	if s.opts.NoSeqScan {
 		best += cost.Disabled
@@ -373,6 +373,9 @@ func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[ex
 		n, ok, err := s.indexPath(f, index, base(), conds, own, rows)
 		if err != nil {
 			return nil, nil, err
+		}
+		if n != nil && outer == nil && len(n.Filter) > 0 && s.byColumns(f) { // as the scan does that it is compared with
+			n.Est.Total += s.textTests(rows, conds, n.Filter)
 		}
 		can := access.Ability(index.Index)
 		if ok || n != nil && outer == nil && namesIndex(h) && can.Ordered {
