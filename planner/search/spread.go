@@ -75,6 +75,27 @@ func (s *Search) follow(equalities, known []expr.Expr, of func(expr.ColumnID) bo
 	return f
 }
 
+// Implied are the comparisons with values that follow from conditions, and are not among them.
+func Implied(conds []expr.Expr) []expr.Expr {
+	more := new(Search).follow(conds, conds, func(expr.ColumnID) bool { return true }).conds
+	var equal classes
+	for _, e := range conds {
+		equal.add(e)
+	}
+	known := constants(conds)
+	for _, k := range equal.by {
+		i := slices.IndexFunc(k.columns, func(c *expr.Column) bool { return known[c.ID] != nil && known[c.ID].Operator == k.like.Operator })
+		for _, other := range k.columns {
+			if i >= 0 && known[other.ID] == nil {
+				same := *known[k.columns[i].ID]
+				same.Args = []expr.Expr{other, valueOf(&same)}
+				more = append(more, &same)
+			}
+		}
+	}
+	return more
+}
+
 // beside are a relation's conditions without those that follow from what it is joined by.
 func (s *Search) beside(conds, on []expr.Expr) []expr.Expr {
 	if len(s.followed) == 0 {

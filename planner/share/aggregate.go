@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
+	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
@@ -31,12 +32,23 @@ func (s *Split) aggregate(a *expr.Aggregate) expr.Expr {
 		return s.sum(a)
 	case name == "avg" && a.T == numeric: // without rows the sum is null, and nothing is divided
 		part := func(f *function.Func) *expr.Aggregate {
-			return &expr.Aggregate{Typing: expr.Of(f.Return), Func: f, Args: a.Args, Filter: a.Filter}
+			return &expr.Aggregate{Typing: expr.Of(f.Return), Func: f, Args: a.Args[:len(f.Args)], Star: len(f.Args) == 0, Filter: a.Filter}
 		}
-		count := slices.IndexFunc(s.functions.Named("count"), func(f *function.Func) bool { return len(f.Args) == 1 })
-		return s.call("numeric_div", s.sum(part(s.builtin("sum", a.Func.Args...))), s.sum(part(s.functions.Named("count")[count])))
+		counts, all := s.functions.Named("count"), s.neverNull(a.Args[0]) // one count of the rows serves many columns
+		count := slices.IndexFunc(counts, func(f *function.Func) bool { return (len(f.Args) == 0) == all })
+		return s.call("numeric_div", s.sum(part(s.builtin("sum", a.Func.Args...))), s.sum(part(counts[count])))
 	}
 	return nil
+}
+
+// neverNull tells a column that has a value in each row that the share groups.
+func (s *Split) neverNull(e expr.Expr) bool {
+	c, ok := e.(*expr.Column)
+	return ok && slices.ContainsFunc(preserved(s.Share), func(t *logical.TableRef) bool {
+		return slices.ContainsFunc(t.Cols, func(col logical.Col) bool {
+			return col.ID == c.ID && col.Number > 0 && t.Relation.Columns[col.Number-1].NotNull
+		})
+	})
 }
 
 // different lets the share group by what count(DISTINCT) counts too. Each value then travels once for a group and a range.

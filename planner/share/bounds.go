@@ -115,14 +115,33 @@ func (f *Facts) bounds(m mention, column *expr.Column, number int16, holders []h
 	for _, r := range rows {
 		total += weights[r]
 	}
-	bounds, below := vector.New(column.T, n), 0.0
+	bounds, below, at := vector.New(column.T, n), 0.0, 0 // a value stands in the middle of its rows
 	for k := range n - 1 {
-		for ; len(rows) > 1 && below+weights[rows[0]]/2 < total*float64(k+1)/float64(n); rows = rows[1:] {
-			below += weights[rows[0]]
+		goal := total * float64(k+1) / float64(n)
+		for ; at < len(rows)-1 && below+weights[rows[at]]/2 < goal; at++ {
+			below += weights[rows[at]]
 		}
-		bounds.Set(k, sample, int(rows[0]))
+		bounds.Set(k, sample, int(rows[at]))
+		if at == 0 {
+			continue
+		}
+		before, next := rows[at-1], rows[at]
+		beyond := (below + weights[next]/2 - goal) / ((weights[before] + weights[next]) / 2)
+		switch column.T {
+		case types.Int4:
+			lower(&vector.Of[int32](bounds)[k], vector.Of[int32](sample)[before], beyond)
+		case types.Int8:
+			lower(&vector.Of[int64](bounds)[k], vector.Of[int64](sample)[before], beyond)
+		}
 	}
 	return bounds
+}
+
+// lower moves a bound by a part of the way to a smaller value. It never gets as far as that, so the bounds go on rising.
+func lower[T int32 | int64](bound *T, smaller T, part float64) {
+	if way := *bound - smaller; way > 0 && part > 0 {
+		*bound -= T(float64(way) * min(part, 0.99))
+	}
 }
 
 // wanted are the values of a column that meet a query's conditions on that column alone, as long as some are left for n ranges.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/planner/rewrite"
+	"datapunk/planner/search"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -16,16 +17,16 @@ import (
 // Nested is a query in the FROM of another, or a WITH query that is planned there.
 type Nested struct {
 	Query   *logical.Query
-	Guarded *logical.Query // with the other's conditions on it, as far as it can take them
+	Guarded *logical.Query // with the other's conditions on it and those that follow from them, as far as it can take them
 }
 
-// Within lists those of a query.
+// Within lists those of a query. What follows holds below an outer join too: it follows from comparisons, which no null meets.
 func Within(q *logical.Query) (list []Nested) {
 	add := func(in *logical.Query, cols []logical.Col, conds []expr.Expr) {
 		foreign := func(id expr.ColumnID) bool {
 			return !slices.ContainsFunc(cols, func(c logical.Col) bool { return c.ID == id })
 		}
-		conds = slices.DeleteFunc(slices.Clone(conds), func(e expr.Expr) bool { return q.Barred || expr.HasSubquery(e) || expr.Mentions(e, foreign) })
+		conds = slices.DeleteFunc(slices.Concat(conds, search.Implied(slices.Concat(conds, holding(q)))), func(e expr.Expr) bool { return q.Barred || expr.HasSubquery(e) || expr.Mentions(e, foreign) })
 		guarded, _ := rewrite.Push(in, cols, conds)
 		list = append(list, Nested{in, guarded})
 	}

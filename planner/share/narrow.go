@@ -15,15 +15,15 @@ type equal struct {
 	equals  *function.Operator
 }
 
-// equalTo finds them by the query's conditions, and by those of the inner joins that no outer join is around.
+// equalTo finds them by the conditions that hold in a query.
 func equalTo(first *expr.Column, q *logical.Query, functions *function.Registry) *equal {
 	e := &equal{first, map[expr.ColumnID]bool{first.ID: true}, functions.FindOperator("=", first.T, first.T)}
 	e.widen(q)
 	return e
 }
 
-// widen adds those that a query makes equal to them.
-func (e *equal) widen(q *logical.Query) {
+// holding are the conditions that each row of a query meets: its own, and those of the inner joins that no outer join is around.
+func holding(q *logical.Query) []expr.Expr {
 	conds := slices.Clone(expr.Conjuncts(q.Where))
 	var visit func(logical.FromItem)
 	visit = func(item logical.FromItem) {
@@ -39,6 +39,12 @@ func (e *equal) widen(q *logical.Query) {
 	for _, item := range q.From {
 		visit(item)
 	}
+	return conds
+}
+
+// widen adds those that a query makes equal to them.
+func (e *equal) widen(q *logical.Query) {
+	conds := holding(q)
 	for known := 0; known < len(e.columns); {
 		known = len(e.columns)
 		for _, cond := range conds {

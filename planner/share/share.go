@@ -13,7 +13,7 @@
 //	H1  Each row of the divided table gives the same rows to be grouped, whichever other rows of that mention are there.
 //	H2  The rest gives exactly what the query would. Sums of floats depend on their order, and are not split.
 //	H3  A share calls nothing that depends on who runs it or where, and nothing that a user has written.
-//	H4  A share gets no column that nobody reads, and no group that a written condition on its keys leaves out (guard.go).
+//	H4  A share gets no column that nobody reads, and no group that a condition on its keys leaves out (guard.go).
 package share
 
 import (

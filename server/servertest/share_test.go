@@ -2,6 +2,7 @@ package servertest
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -128,6 +129,7 @@ func TestShares(t *testing.T) {
 		"SELECT own(id), s FROM customer LEFT JOIN (SELECT n, sum(id) AS s FROM sale GROUP BY n) t ON n = id WHERE n IS NULL":                                             true,
 		"SELECT n, count(*) FROM sale s LEFT JOIN customer c ON c.id = s.customer GROUP BY n":                                                                             true,
 		"SELECT * FROM (SELECT n, sum(100 / n) FROM sale GROUP BY n UNION ALL SELECT 1::int2, own(1)) t WHERE n > 0":                                                      true,
+		"SELECT avg(s.id) FILTER (WHERE paid), avg(c.id) FROM sale s LEFT JOIN customer c ON c.id = s.customer":                                                           true,
 		"SELECT sum(DISTINCT n) FROM sale":                                                false,
 		"SELECT DISTINCT ON (n) id FROM sale ORDER BY n, id":                              false,
 		"SELECT id, rank() OVER (ORDER BY n) FROM sale":                                   false,
@@ -152,6 +154,46 @@ func TestShares(t *testing.T) {
 	}
 	if a.node.Shared() < 15 {
 		t.Errorf("the others did %d shares", a.node.Shared())
+	}
+
+	// Conditions that follow from others keep a share from the rows for which it would fail.
+	for _, from := range []string{
+		"customer, t WHERE k = id AND id = 5",
+		"customer JOIN t ON k = id WHERE id > 7",
+		"customer LEFT JOIN t ON k = id WHERE id IN (5, 6, 8)",
+		"t, parent JOIN customer c USING (id) WHERE k = c.id AND parent.id = $1",
+		"t, parent JOIN customer c ON c.id = parent.id AND parent.id < 7 WHERE k = c.id",
+	} {
+		sql := "WITH t AS (SELECT customer AS k, sum(100 / (customer - 7)) AS s FROM sale GROUP BY 1) SELECT own(k), s FROM " + from
+		if got, want := answer(all, sql), answer(one, sql); !slices.Equal(got, want) || len(want) < 2 {
+			t.Errorf("%s\ngives %v\nwant  %v", sql, got, want)
+		}
+	}
+
+	// EXPLAIN shows the leader's share, which is a third, and which the planner's settings steer.
+	const joined = "SELECT name, count(*) FROM sale s JOIN customer c ON c.id = s.customer GROUP BY 1"
+	for sql, want := range map[string]string{
+		"EXPLAIN " + joined: `Share 1.*Hash Join.*on sale`,
+		"EXPLAIN (ANALYZE, COSTS off, TIMING off) SELECT sum(n) FROM sale":                    `Share 1.*on sale \(actual rows=(99|100)\d loops=1`,
+		"SET LOCAL enable_hashjoin = off; EXPLAIN ANALYZE " + joined:                          `Share 1.*(Merge Join|Nested Loop)`,
+		"EXPLAIN (FORMAT json) SELECT count(*) FROM sale WHERE n > (SELECT avg(n) FROM sale)": `"Subplan Name": "Share 1".*> \$1`,
+	} {
+		if plan := all.do(sql); !regexp.MustCompile("(?s)" + want).MatchString(plan) {
+			t.Errorf("%s lacks %s:\n%s", sql, want, plan)
+		}
+	}
+
+	// The plan that a node keeps of a share serves no other time, value, setting or table.
+	one.do("CREATE TABLE due AS SELECT g AS id, now() AS at FROM generate_series(1, 300) g", "ANALYZE due")
+	all.do("PREPARE due AS SELECT count(*) FROM due WHERE at <= now() AND id % 3 < $1 AND extract(timezone FROM at) > 0")
+	for _, c := range []struct{ first, value, want string }{
+		{"SELECT", "3", "300"}, {"UPDATE due SET at = now()", "3", "300"}, {"SELECT", "1", "100"},
+		{"SET timezone = 'UTC'", "1", "0"}, {"SET timezone = 'Asia/Kolkata'", "1", "100"}, {"TRUNCATE due", "1", "0"},
+	} {
+		all.do(c.first)
+		if got := all.do("EXECUTE due(" + c.value + ")"); got != c.want {
+			t.Errorf("after %s: %s rows, want %s", c.first, got, c.want)
+		}
 	}
 
 	// An IN narrows the search in the large table, and is not only shared itself.

@@ -33,11 +33,11 @@ const (
 	// In µs, as the planner's costs are.
 	worthSharing = 10_000 // a statement that costs less is not looked at
 	shareCost    = 1_500  // of asking, whatever the query
-	sharedValue  = 0.04   // of sending one value of a fixed size
-	sharedText   = 0.15   // and one of another
+	sharedValue  = 0.02   // of sending one value of a fixed size
+	sharedText   = 0.06   // and one of another
 	// sharedGain is the part of its cost that a query may have afterwards, at most. Estimates of shares tend to be too low.
-	sharedGain = 0.75
-	// sharedWell is the part with which no other way to cut it is tried.
+	sharedGain = 0.8
+	// sharedWell is the part with which no other way is tried.
 	sharedWell = 0.5
 	// sharedRows is how many rows a table of the statement must have before it is planned for this.
 	sharedRows = 100_000
@@ -57,7 +57,7 @@ type sharing struct {
 	nodes    []uint64
 	always   bool
 	locks    bool      // a query locks rows, which may be those of the queries within it
-	alone    *price   // of the statement on one node; nil until it is needed
+	alone    *price    // of the statement on one node; nil until it is needed
 	parts    plan.Plan // has the partitions that it reads, and nothing else
 	facts    share.Facts
 	cost     float64 // of the statement as it is now, without its shares
@@ -168,8 +168,9 @@ func (h *sharing) visitAs(q, guarded *logical.Query) {
 	}()
 	*q = *rewrite.Having(guarded)
 	h.locks = h.locks || len(q.Locks) > 0
+	unsifted := share.Within(q) // sifting takes conditions away
 	h.siftSubqueries(q)
-	if !h.try(q) && !h.tryEager(q) {
+	if !h.try(q) {
 		h.siftAll(q)
 	}
 	nested := share.Within(q)
@@ -187,12 +188,24 @@ func (h *sharing) visitAs(q, guarded *logical.Query) {
 		}
 	})
 	for _, n := range nested {
+		if i := slices.IndexFunc(unsifted, func(u share.Nested) bool { return u.Query == n.Query }); i >= 0 {
+			n = unsifted[i]
+		}
 		h.visitAs(n.Query, n.Guarded)
 	}
 }
 
 // try puts the rest of a query in its place, if that makes the whole statement cheaper.
 func (h *sharing) try(q *logical.Query) bool {
+	w := h.best(q)
+	if w != nil && (h.gains(w, sharedWell) || h.always) {
+		return h.take(q, w) || h.tryEager(q, nil)
+	}
+	return h.tryEager(q, w) || w != nil && h.take(q, w)
+}
+
+// best is the cheapest way to cut a query, or nil if none gains enough.
+func (h *sharing) best(q *logical.Query) *way {
 	functions := h.s.engine.Functions
 	parts := share.Of(q, functions, h.binder.NewColumn)
 	var whole *share.Split
@@ -200,7 +213,7 @@ func (h *sharing) try(q *logical.Query) bool {
 		whole = share.Whole(q, functions, h.binder.NewColumn)
 	}
 	if parts == nil && whole == nil || !h.dear() {
-		return false
+		return nil
 	}
 	before := *q
 	var best *way
@@ -213,19 +226,19 @@ func (h *sharing) try(q *logical.Query) bool {
 			continue
 		}
 		w := h.weigh(q, split, c)
-		if *q = before; w != nil && (best == nil || w.cost+w.restCost < best.cost+best.restCost) {
+		if *q = before; w.beats(best) {
 			best = w
 		}
 	}
 	if best == nil || !h.gains(best, sharedGain) && !h.always {
-		return false
+		return nil
 	}
-	return h.take(q, best)
+	return best
 }
 
 // tryEager shares the grouping of some of a query's tables. The others are joined to the groups afterwards, on this node alone: the
-// shares send a customer's key then, and not the names and addresses.
-func (h *sharing) tryEager(q *logical.Query) bool {
+// shares send a customer's key then, and not the names and addresses. That has to beat another way, which may be nil.
+func (h *sharing) tryEager(q *logical.Query, other *way) bool {
 	if !q.Grouped || !h.dear() {
 		return false
 	}
@@ -233,7 +246,9 @@ func (h *sharing) tryEager(q *logical.Query) bool {
 	o.NewColumn = h.binder.NewColumn
 	before, forms := *q, search.New(h.snapshot, h.s.statistics(h.snapshot), o).Eager(q)
 	for _, form := range forms[:min(len(forms), mostEager)] {
-		if *q = *form; h.try(q.From[len(q.From)-1].(*logical.SubqueryRef).Query) {
+		*q = *form
+		grouped := q.From[len(q.From)-1].(*logical.SubqueryRef).Query
+		if w := h.best(grouped); w.beats(other) && h.take(grouped, w) {
 			return true
 		}
 	}

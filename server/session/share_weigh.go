@@ -79,6 +79,11 @@ type way struct {
 	cost     float64        // of one share, and of sending the rows of all
 }
 
+// beats tells whether the statement costs less by a way than by another. Each may be nil.
+func (w *way) beats(other *way) bool {
+	return w != nil && (other == nil || w.cost+w.restCost < other.cost+other.restCost)
+}
+
 // gains tells whether a way costs no more than a part of the work that it takes from the statement.
 func (h *sharing) gains(w *way, part float64) bool { return w.cost <= part*(h.cost-w.restCost) }
 
