@@ -43,6 +43,8 @@ type shipping struct {
 	tenure kv.Tenure // nil: the store does not lead
 	xid    kv.XID
 	sent   int64
+	room   func(bytes int) error
+	flying [mostFlying]uint64 // the tickets of the last pieces, the oldest first
 }
 
 // ship waits until the log has room, and sends it the transaction's steps if they are in a file.
@@ -51,7 +53,7 @@ func (t *txn) ship(ctx context.Context) (shipping, error) {
 	if tenure == nil {
 		return shipping{}, nil
 	}
-	s := &shipping{tenure: tenure, xid: t.xid}
+	s := &shipping{tenure: tenure, xid: t.xid, room: t.db().Room}
 	err := s.admit(ctx)
 	if err == nil {
 		err = t.log.Pieces(func(piece []byte) error { return s.send(ctx, piece) })
@@ -59,15 +61,24 @@ func (t *txn) ship(ctx context.Context) (shipping, error) {
 	return *s, err
 }
 
+// admit waits until the log may get more of the transaction.
 func (s *shipping) admit(ctx context.Context) error {
-	if err := s.tenure.Admit(ctx); err != nil && ctx.Err() == nil {
+	err := s.tenure.Admit(ctx)
+	if err == nil && s.flying[0] != 0 {
+		err = s.tenure.Await(ctx, s.flying[0], kv.Sync)
+	}
+	if err != nil && ctx.Err() == nil {
 		return kv.ErrClosed // nothing is in doubt yet
 	}
 	return ctx.Err()
 }
 
-// mostSent is the largest piece.
-const mostSent = 1 << 20
+const (
+	// mostSent is the largest piece.
+	mostSent = 1 << 20
+	// mostFlying is how many pieces may lack a majority. Every other commit waits behind them.
+	mostFlying = 2
+)
 
 // send sends more bytes.
 func (s *shipping) send(ctx context.Context, data []byte) error {
@@ -78,8 +89,12 @@ func (s *shipping) send(ctx context.Context, data []byte) error {
 		if err := s.admit(ctx); err != nil {
 			return err
 		}
+		if err := s.room(len(piece)); err != nil { // the log cannot refuse it, and would take the room of small commits
+			return err
+		}
 		r := stream.Record{Kind: stream.Piece, XID: s.xid, Size: s.sent, Body: piece}
-		s.tenure.Propose(r.AppendHead(nil), piece)
+		copy(s.flying[:], s.flying[1:])
+		s.flying[mostFlying-1] = s.tenure.Propose(r.AppendHead(nil), piece)
 		s.sent += int64(len(piece))
 	}
 	return nil

@@ -91,7 +91,8 @@ func (t *simTenure) Propose(head, rest []byte) uint64 {
 }
 
 func (t *simTenure) Await(_ context.Context, ticket uint64, d kv.Durability) error {
-	if db := t.leader.db; d == kv.Sync && t.waits && int(ticket) > t.committed {
+	piece := ticket > 0 && t.proposals[ticket-1].kind == stream.Piece // its commit is not applied yet
+	if db := t.leader.db; d == kv.Sync && t.waits && !piece && int(ticket) > t.committed {
 		if db.Reveal(uint64(t.committed)); db.Visible() == db.set.Oracle.NewestApplied() {
 			panic("a commit that no majority has is seen")
 		}
