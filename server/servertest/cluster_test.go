@@ -299,7 +299,7 @@ func TestClusterSessions(t *testing.T) {
 // TestClusterInService adds, drains, replaces and removes nodes, and recovers from the loss of the majority.
 func TestClusterInService(t *testing.T) {
 	t.Parallel()
-	a, b, c := three(t, map[string]string{"datapunk.election_timeout": "500ms", "datapunk.replace_after": "2s", "datapunk.log_keep_size": "0", "datapunk.zone": "west"},
+	a, b, c := three(t, map[string]string{"datapunk.election_timeout": "500ms", "datapunk.replace_after": "2s", "datapunk.zone": "west"},
 		"CREATE TABLE t AS SELECT 1 AS a")
 	const roles = "SELECT string_agg(replace(role, 'leader', 'voter') || ' ' || state, ', ' ORDER BY id) FROM datapunk.nodes"
 	d := b.another()
@@ -348,6 +348,27 @@ func TestClusterInService(t *testing.T) {
 	db.do("UPDATE t SET a = a + 1")
 	sameOn(db, "TABLE t", d.another())
 	db.comes("SELECT count(*), (TABLE t) FROM datapunk.nodes", "2|3")
+}
+
+// TestLongAway: a node that has missed more than the log keeps gets a new copy.
+func TestLongAway(t *testing.T) {
+	t.Parallel()
+	a, _, c := three(t, map[string]string{"datapunk.log_keep_size": "0"}, "CREATE TABLE t (a int)")
+	db := a.writer()
+	copies := func() int { return strings.Count(c.said.String(), "image") }
+	before := copies()
+	for away := 2 * time.Second; copies() == before; away *= 2 { // the leader shortens its log about once a second
+		if away > 20*time.Second {
+			t.Fatal("the node got no new copy")
+		}
+		c.stop()
+		db.do("INSERT INTO t SELECT generate_series(1, 100)")
+		end := db.do("SELECT pg_current_wal_lsn()")
+		time.Sleep(away)
+		c.start()
+		db.comes("SELECT count(*) FROM pg_stat_replication WHERE replay_lsn >= '"+end+"'", "2")
+	}
+	sameOn(db, "SELECT count(*), sum(a) FROM t", c)
 }
 
 // TestClusterNotifies: a session on a follower hears what the leader's commits notify, once each and in their order, whoever leads.
