@@ -171,7 +171,6 @@ func (s *Table) confine() {
 		if i < from || i >= to {
 			s.segments.met[budget.Pruned]++
 			s.segments.met[budget.Passed] += int64(t.Segments[i].Rows)
-			s.read(t.Segments[i].Rows)
 		}
 	}
 }

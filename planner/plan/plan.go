@@ -737,7 +737,7 @@ func Walk(n Node, fn func(Node)) {
 // Work is the total cost without what settings add to keep the planner from some ways.
 func (e *Estimate) Work() float64 { return math.Mod(e.Total, cost.Disabled) }
 
-// Columns are those that a join gives of its inputs.
+// Columns are those that a join can give of its inputs.
 func (j *Join) Columns() []Column {
 	switch j.Kind {
 	case logical.Semi, logical.Anti:

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -144,6 +145,27 @@ func TestSegmentsWithinRange(t *testing.T) {
 			c.want("", "set datapunk.columnar = off", "create temp table byrows as "+sums, "reset datapunk.columnar")
 			c.want("same", "select case when ("+sums+") = (table byrows) then 'same' end")
 			c.want("", "drop table byrows")
+		}
+	}
+}
+
+// TestSegmentsBeyondKey: a scan that leaves segments out by its key's bounds misses no row. One value lies in several segments, and
+// changed rows lie before, between and behind them.
+func TestSegmentsBeyondKey(t *testing.T) {
+	t.Parallel()
+	db := newPeer(t, nil).start().writer()
+	db.do("CREATE TABLE t (k int, n int, PRIMARY KEY (k, n)) WITH (datapunk.columnar = on)",
+		"INSERT INTO t SELECT g / 50000 * 2, g FROM generate_series(1, 200000) g", "VACUUM t",
+		"INSERT INTO t SELECT generate_series(-1, 9), 0", "DELETE FROM t WHERE n IN (65536, 65537)", "SET enable_indexscan = off")
+	if plan := db.do("EXPLAIN ANALYZE SELECT sum(n) FROM t WHERE k = 4"); !strings.Contains(plan, "read=2 pruned=2") {
+		t.Error(plan)
+	}
+	for _, cond := range []string{"k = ?", "k < ?", "k <= ?::int8", "k > ?", "? <= k", "k BETWEEN ? AND 4", "k > ? AND k < 5000000000"} {
+		for value := -1; value < 10; value++ {
+			sql := "SELECT count(*), sum(n) FROM t WHERE " + strings.ReplaceAll(cond, "?", strconv.Itoa(value))
+			if got, want := db.do(sql), db.do(strings.ReplaceAll(sql, "k", "k % 99")); got != want {
+				t.Errorf("%s: %s, want %s", sql, got, want)
+			}
 		}
 	}
 }
