@@ -26,11 +26,17 @@ import (
 // removed since can still be there.
 const notedLogs = "names"
 
-// checkWhole looks for what Pebble would begin anew without a word.
+// checkWhole looks for what Pebble would begin anew without a word, and sees to it that the logs are noted.
+// A directory may be whole without any log: at a start Pebble writes the old ones to tables, and removes them before it makes a new
+// one. After a kill at that moment only the note tells that none is missing.
 func checkWhole(fs vfs.FS, rows, logs string) error {
-	for _, want := range []struct{ dir, kind, pattern string }{
-		{rows, "the list of its files", "MANIFEST-*"}, {rows, "the name of that list", "marker.manifest.*"}, {logs, "its log", "*" + logSuffix},
-	} {
+	type files struct{ dir, kind, pattern string }
+	wanted := []files{{rows, "the list of its files", "MANIFEST-*"}, {rows, "the name of that list", "marker.manifest.*"}}
+	named := noted(fs, logs)
+	if named == nil {
+		wanted = append(wanted, files{logs, "its log", "*" + logSuffix})
+	}
+	for _, want := range wanted {
 		names, err := fs.List(want.dir)
 		if err != nil {
 			return fmt.Errorf("list %s: %w", want.dir, err)
@@ -43,10 +49,13 @@ func checkWhole(fs vfs.FS, rows, logs string) error {
 	if err != nil {
 		return err
 	}
-	for _, name := range noted(fs, logs) {
+	for _, name := range named {
 		if number, ok := logNumber(name); ok && number >= needed && !exists(fs, fs.PathJoin(logs, name)) {
 			return lacks(logs, "one of its logs", name)
 		}
+	}
+	if named == nil {
+		noteLogs(fs, logs)
 	}
 	return nil
 }

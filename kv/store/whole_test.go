@@ -3,15 +3,19 @@ package store
 import (
 	"encoding/binary"
 	"errors"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
 	"datapunk/kv"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
 // TestWhole removes one kind of file at a time, as a copy that forgot them would.
@@ -79,4 +83,84 @@ func TestOneLogOfSeveral(t *testing.T) {
 	if _, err := Open(Options{Dir: dir}); !errors.Is(err, kv.ErrCorrupt) || !strings.Contains(err.Error(), last) {
 		t.Errorf("without %s: %v", last, err)
 	}
+}
+
+// killedFS keeps what a kill would leave after a start has removed the old logs, and before it has made a new one.
+type killedFS struct {
+	*vfs.MemFS
+	left *vfs.MemFS
+}
+
+func (k *killedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	for try := 0; k.PathBase(name) == sparePrefix+"first" && k.left == nil && try < 3000; try++ {
+		if names, _ := k.List(k.PathDir(name)); !strings.Contains(strings.Join(names, " "), logSuffix) {
+			syncDir(k.MemFS, k.PathDir(name)) // else the clone has the removed files
+			k.left = k.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rand.New(rand.NewPCG(1, 1))})
+		}
+		time.Sleep(10 * time.Millisecond)
+	}
+	return k.MemFS.Create(name, category)
+}
+
+// TestKilledWithoutLog: such a directory opens with all its rows, also if it had no note of its logs before that start.
+func TestKilledWithoutLog(t *testing.T) {
+	for _, lost := range []string{"nothing", notedLogs} {
+		disk := &killedFS{MemFS: withRow(t)}
+		disk.Remove(disk.PathJoin("/data", rowsDir, logsDir, lost))
+		if hasRow(t, disk); disk.left == nil {
+			t.Fatal("the start always had a log")
+		}
+		hasRow(t, disk.left)
+	}
+}
+
+// TestEndedWhileStarting: a loss of power before any write of a start leaves a directory that opens with all its rows.
+func TestEndedWhileStarting(t *testing.T) {
+	disk := withRow(t)
+	var mu sync.Mutex
+	var left []*vfs.MemFS
+	random := rand.New(rand.NewPCG(1, 1))
+	hasRow(t, errorfs.Wrap(disk, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite && !(op.Kind == errorfs.OpFileWrite && strings.Contains(op.Path, sparePrefix)) {
+			for _, kept := range []int{0, 100} {
+				left = append(left, disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: kept, RNG: random}))
+			}
+		}
+		return nil
+	})))
+	for _, fs := range left {
+		hasRow(t, fs)
+	}
+}
+
+var rowKey = AppendBare(nil, []byte("key"))
+
+// withRow makes a store whose log has a row.
+func withRow(t *testing.T) *vfs.MemFS {
+	disk := vfs.NewCrashableMem()
+	s, err := Open(Options{Dir: "/data", FS: disk})
+	if err == nil {
+		err = errors.Join(s.DB.Set(rowKey, []byte("value"), pebble.Sync), s.Close())
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return disk
+}
+
+// hasRow opens that store, and reads the row.
+func hasRow(t *testing.T, fs vfs.FS) {
+	t.Helper()
+	s, err := Open(Options{Dir: "/data", FS: fs})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	value, closer, err := s.DB.Get(rowKey)
+	if err != nil || string(value) != "value" {
+		t.Fatalf("%q: %v", value, err)
+	}
+	closer.Close()
 }
