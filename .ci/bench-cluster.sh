@@ -4,10 +4,12 @@
 # take if each had processors of its own. The answers must be equal. Then pgbench's rate while a fourth node is filled, which
 # should be four fifths at least. PARTS ("commits queries filling"), SECONDS_EACH (10), RUNS (3), CLIENTS ("1 8 32"), QUERIES ("q01 q02 …"), SF (1), DATA (a directory
 # of rows made before) and BALLAST (100 MB that an image has besides) narrow or speed it up.
+# With QUOTA=50 the kernel gives each node so many percent of one processor, and a query counts by the time that its client waits.
+# That needs root, and the cpu controller of cgroups version 1.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-dir=$(mktemp -d) pids=() binary=${BIN:-bin/datapunk}
-trap 'kill -9 "${pids[@]}" 2>/dev/null || true; wait "${pids[@]}" 2>/dev/null || true; rm -rf "$dir"' EXIT
+dir=$(mktemp -d) pids=() groups=() binary=${BIN:-bin/datapunk}
+trap 'kill -9 "${pids[@]}" 2>/dev/null || true; wait "${pids[@]}" 2>/dev/null || true; rm -rf "$dir"; for g in "${groups[@]}"; do rmdir "$g"; done' EXIT
 export PGHOST=127.0.0.1 PGUSER=postgres PGDATABASE=postgres PGSSLMODE=disable
 sql() { psql -X -qAt -v ON_ERROR_STOP=1 -p "549$1" "${@:2}"; }
 url() { echo "postgres://postgres@127.0.0.1:549$1"; }
@@ -32,6 +34,18 @@ three() { # the other two join, unless they have
   launch 3 --join 127.0.0.1:5491
   until "$binary" status --url "$(url 1)" >/dev/null 2>&1; do
     kill -0 "${pids[2]}" && kill -0 "${pids[3]}" && sleep 0.2 || { cat "$dir"/[23].log >&2 && exit 1; }
+  done
+}
+ration() { # each node gets its QUOTA
+  local own n
+  own=/sys/fs/cgroup/cpu$(awk -F : '$2 ~ /(^|,)cpu(,|$)/ { print $3 }' /proc/self/cgroup)
+  [ -w "$own/cpu.cfs_quota_us" ] || { echo "QUOTA needs root and cgroups version 1" >&2 && exit 1; }
+  for n in 1 2 3; do
+    groups[n]=$own/datapunk-$$-$n
+    mkdir "${groups[n]}"
+    echo 10000 >"${groups[n]}/cpu.cfs_period_us"
+    echo $((QUOTA * 100)) >"${groups[n]}/cpu.cfs_quota_us"
+    echo "${pids[n]}" >"${groups[n]}/cgroup.procs"
   done
 }
 start 1
@@ -74,10 +88,15 @@ queries() {
       "select count(distinct relid) from datapunk.segments where segment is not null and relname !~ '^pgbench'" 2>/dev/null)" -ge 5 ] 2>/dev/null; do sleep 1; done
   done
   quiet
-  run() { # datapunk.distribute, query → ms of the busiest node, in the median run
+  [ -z "${QUOTA:-}" ] || ration
+  run() { # datapunk.distribute, query → ms of the busiest node or of the client, in the median run
     local before
     PGOPTIONS="-c datapunk.distribute=$1" sql 1 -f "testdata/tpch/queries/$2.sql" >"$dir/$1.out"
     for _ in $(seq "$runs"); do
+      if [ -n "${QUOTA:-}" ]; then
+        LC_ALL=C PGOPTIONS="-c datapunk.distribute=$1" sql 1 -o /dev/null -c '\timing on' -f "testdata/tpch/queries/$2.sql" | awk '{ print $2 }'
+        continue
+      fi
       before=$(cpu 1 2 3)
       PGOPTIONS="-c datapunk.distribute=$1" sql 1 -f "testdata/tpch/queries/$2.sql" >/dev/null
       echo "$before $(cpu 1 2 3)" | awk '{ most = 1; for (i = 1; i <= 3; i++) if ($(i + 3) - $i > most) most = $(i + 3) - $i; print most }'
@@ -93,6 +112,7 @@ queries() {
     log=$(awk "BEGIN { print $log + log($a / $b) }") count=$((count + 1)) one=$(awk "BEGIN { print $one + $a }") three=$(awk "BEGIN { print $three + $b }")
   done
   awk "BEGIN { printf \"geometric mean %.2fx, all together %.2fx\\n\", exp($log / $count), $one / $three }"
+  for g in "${groups[@]}"; do echo -1 >"$g/cpu.cfs_quota_us"; done
   return $wrong
 }
 
