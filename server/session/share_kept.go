@@ -71,7 +71,7 @@ func (s *shelf[V]) put(key string, v shelved[V]) {
 // weighing is what the leader has found out about a statement. It decides which way is taken, and never what the answer is.
 type weighing struct {
 	prices []*price // in the order in which they were asked for
-	texts   []string  // of shares that were read back as the same
+	texts  []string // of shares that were read back as the same
 }
 
 // recall takes up the weighing of an earlier run. A statement with partitions has none: only its plan tells which of them are to be locked.
