@@ -158,5 +158,6 @@ func (t *simTenure) end() {
 	}
 	t.over = true
 	t.w.say("term %d ends with %d of %d records", t.term, t.committed, len(t.proposals))
-	t.w.holdsInDoubt = t.w.holdsInDoubt || !t.w.calm
+	dropped := slices.ContainsFunc(t.proposals[t.committed:], func(p proposal) bool { return p.kind == stream.Holds })
+	t.w.holdsInDoubt = t.w.holdsInDoubt || !t.w.calm || dropped
 }
