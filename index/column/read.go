@@ -136,11 +136,7 @@ func (c *Column) bytesInto(out *vector.Vector, codes []int32, at Place, n int, s
 			if room[0] = 0; first > 0 {
 				room[0] = c.packed.at(first - 1)
 			}
-			for i, end := range ends {
-				if start := room[i]; uint64(start) <= uint64(end) && uint64(end) <= uint64(len(c.bytes)) {
-					views[from+i].Lent(c.bytes, int(start), int(end))
-				}
-			}
+			vector.LentInTurn(views[from:], c.bytes, room[0], ends)
 		}
 	default:
 		for _, i := range sel {

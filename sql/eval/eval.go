@@ -732,8 +732,9 @@ func weight(v *vector.Vector, sel []int32) int {
 		if v.Const {
 			sel = oneSel
 		}
+		views := vector.Of[vector.View](v)
 		for _, i := range sel {
-			size += v.Len(int(i))
+			size += int(views[i].Len)
 		}
 	}
 	return size

@@ -213,11 +213,19 @@ func (v *Vector) Null(i int) bool { return v.Nulls.Get(v.Index(i)) }
 // SetNull makes row i null.
 func (v *Vector) SetNull(i int) { v.Nulls.Set(i) }
 
+// view is row i's, of a column of bytes. Without Of, its callers are small enough to be inlined.
+func (v *Vector) view(i int) *View {
+	if v.Const {
+		i = 0
+	}
+	return &unsafe.Slice((*View)(v.data), v.cap)[i]
+}
+
 // Bytes returns row i's bytes, which must not be written (V3).
-func (v *Vector) Bytes(i int) []byte { return v.heap.bytes(&Of[View](v)[v.Index(i)]) }
+func (v *Vector) Bytes(i int) []byte { return v.heap.bytes(v.view(i)) }
 
 // Len is how many bytes row i has.
-func (v *Vector) Len(i int) int { return int(Of[View](v)[v.Index(i)].Len) }
+func (v *Vector) Len(i int) int { return int(v.view(i).Len) }
 
 // String returns row i's bytes as a string that lives as long as the heap (V3).
 func (v *Vector) String(i int) string {

@@ -166,6 +166,22 @@ func (v *View) Lent(buffer []byte, start, end int) {
 	v.Len, v.Prefix, v.Buffer, v.Offset = uint32(end-start), [4]byte(buffer[start:]), 0, uint32(start)
 }
 
+// LentInTurn is Lent for pieces that follow each other: the first begins at start, and each has its end. A piece that is not within
+// the buffer leaves its view as it is.
+func LentInTurn(views []View, buffer []byte, start int64, ends []int64) {
+	views = views[:len(ends)]
+	for i, end := range ends {
+		switch v := &views[i]; {
+		case uint64(start) > uint64(end) || uint64(end) > uint64(len(buffer)):
+		case end-start <= inline:
+			v.hold(buffer[start:end])
+		default:
+			v.Len, v.Prefix, v.Buffer, v.Offset = uint32(end-start), [4]byte(buffer[start:]), 0, uint32(start)
+		}
+		start = end
+	}
+}
+
 // extend puts b behind the bytes of a view if they are the last of their buffer and there is room.
 func (h *Heap) extend(v *View, b []byte) bool {
 	if v.Len <= inline {
@@ -215,7 +231,7 @@ const poison = '#'
 
 // Compare orders two rows' bytes as memcmp does, looking at the prefixes first.
 func Compare(a *Vector, i int, b *Vector, j int) int {
-	x, y := &Of[View](a)[a.Index(i)], &Of[View](b)[b.Index(j)]
+	x, y := a.view(i), b.view(j)
 	if p, q := binary.BigEndian.Uint32(x.Prefix[:]), binary.BigEndian.Uint32(y.Prefix[:]); p != q && x.Len >= 4 && y.Len >= 4 {
 		if p < q {
 			return -1
@@ -227,7 +243,7 @@ func Compare(a *Vector, i int, b *Vector, j int) int {
 
 // Equal tells whether two rows have the same bytes.
 func Equal(a *Vector, i int, b *Vector, j int) bool {
-	x, y := &Of[View](a)[a.Index(i)], &Of[View](b)[b.Index(j)]
+	x, y := a.view(i), b.view(j)
 	if x.Len != y.Len || x.Prefix != y.Prefix {
 		return false
 	}
