@@ -16,6 +16,7 @@ type byCode struct {
 	of        *vector.Dictionary
 	constants []byte  // the step's other arguments
 	places    []int32 // by code: where values has the result, or unknown
+	truths    []uint8 // by code: 0 or 1 for a result that is false or true, else undecided
 	values    *vector.Vector
 	n         int                // of them
 	own       *vector.Dictionary // of the results, whose codes are their places
@@ -24,7 +25,10 @@ type byCode struct {
 	spent     int // on emptying places, less what the rows since have made up for
 }
 
-const unknown = -1
+const (
+	unknown   = -1
+	undecided = 2
+)
 
 // never stands for the memory of a step that is not to remember.
 var never = &byCode{}
@@ -60,6 +64,9 @@ func once(memory **byCode, args []*vector.Vector, sel []int32, n int, out *vecto
 		return false, nil
 	}
 	m.spent = max(m.spent-placesPerRow*len(sel), 0)
+	if m.recall(codes, sel, n, out) {
+		return true, nil
+	}
 	if m.look(codes, sel, n); len(m.fresh) > 0 {
 		if err := compute(m.fresh); err != nil {
 			m.of = nil
@@ -68,7 +75,7 @@ func once(memory **byCode, args []*vector.Vector, sel []int32, n int, out *vecto
 			}
 			return false, err
 		}
-		m.keep(out)
+		m.keep(out, codes)
 	}
 	out.Init(m.values.Type, n)
 	out.Choose(m.values, sel, m.at)
@@ -121,7 +128,22 @@ func (m *byCode) turnTo(d *vector.Dictionary, args []*vector.Vector) {
 	for i := range m.places {
 		m.places[i] = unknown
 	}
+	m.truths = m.truths[:0]
 	m.spent += d.Len
+}
+
+// recall answers a condition in one pass, or is false if a row's result is new. It does not try while new codes keep coming, or after a null.
+func (m *byCode) recall(codes, sel []int32, n int, out *vector.Vector) bool {
+	if len(m.truths) == 0 || len(m.fresh)+len(m.values.Nulls) > 0 {
+		return false
+	}
+	out.Init(m.values.Type, n)
+	truths, to, all := m.truths, vector.Of[uint8](out), uint8(0)
+	for _, i := range sel {
+		truth := truths[codes[i]]
+		to[i], all = truth&1, all|truth
+	}
+	return all < undecided
 }
 
 // look finds the place of each row's result, and lists the rows whose results are still to be put there.
@@ -142,11 +164,20 @@ func (m *byCode) look(codes, sel []int32, n int) {
 }
 
 // keep takes the results of the fresh rows.
-func (m *byCode) keep(results *vector.Vector) {
+func (m *byCode) keep(results *vector.Vector, codes []int32) {
 	if m.values == nil {
 		m.values = vector.New(results.Type, len(m.fresh))
 	}
 	m.values.Grow(m.n + len(m.fresh))
 	m.values.Gather(m.n, results, m.fresh)
 	m.n += len(m.fresh)
+	if results.Phys() != types.Bool {
+		return
+	}
+	for len(m.truths) < len(m.places) {
+		m.truths = append(m.truths, undecided)
+	}
+	for _, i := range m.fresh {
+		m.truths[codes[i]] = vector.Of[uint8](results)[results.Index(int(i))]
+	}
 }
