@@ -1,6 +1,7 @@
 package text
 
 import (
+	"encoding/binary"
 	"strings"
 	"unicode/utf8"
 
@@ -44,6 +45,7 @@ type lastPattern struct {
 	pattern
 	written string
 	lower   func(string) string
+	rows    []int32 // scratch
 }
 
 func (l *lastPattern) take(text string, fold bool) {
@@ -57,8 +59,8 @@ func (l *lastPattern) take(text string, fold bool) {
 	l.pattern = compile(text)
 }
 
-func (p *pattern) match(s string, fold, bytewise bool) (bool, error) {
-	if !p.simple || fold {
+func (p *pattern) match(s string, bytewise bool) (bool, error) {
+	if !p.simple {
 		return like(s, p.text, bytewise)
 	}
 	parts := p.parts
@@ -173,6 +175,13 @@ func likeKernel(negate, fold, bytewise bool) function.Impl {
 		p := &last.pattern
 		if args[1].Const {
 			last.take(args[1].String(0), fold)
+			if !fold && p.first && len(p.parts) > 0 && !args[0].Const {
+				for _, i := range sel {
+					r[i] = negate
+				}
+				last.rows = mayBegin(last.rows[:0], args[0], sel, p.parts[0])
+				sel = last.rows
+			}
 		}
 		for _, i := range sel {
 			if !args[1].Const {
@@ -182,7 +191,7 @@ func likeKernel(negate, fold, bytewise bool) function.Impl {
 			if fold {
 				s = last.lower(s)
 			}
-			ok, err := p.match(s, fold, bytewise)
+			ok, err := p.match(s, bytewise)
 			if err != nil {
 				return &vector.RowError{Row: int(i), Err: err}
 			}
@@ -190,6 +199,19 @@ func likeKernel(negate, fold, bytewise bool) function.Impl {
 		}
 		return nil
 	}}
+}
+
+// mayBegin appends the rows whose first four bytes agree with a beginning. The views have these, so no text is looked up.
+func mayBegin(out []int32, v *vector.Vector, sel []int32, beginning string) []int32 {
+	var head [4]byte
+	mask := uint32(1)<<(8*copy(head[:], beginning)) - 1
+	views, want := vector.Of[vector.View](v), binary.LittleEndian.Uint32(head[:])
+	for _, i := range sel {
+		if binary.LittleEndian.Uint32(views[i].Prefix[:])&mask == want {
+			out = append(out, i)
+		}
+	}
+	return out
 }
 
 func likes(t function.Table) {
