@@ -1,6 +1,7 @@
 package sort
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 
@@ -25,6 +26,8 @@ type Key struct {
 	signed bool
 	// bytes: values are in the order of their bytes, the first of which are the prefix.
 	bytes bool
+	// padded: blanks at the end of a value do not count.
+	padded bool
 }
 
 // NewKey makes a key.
@@ -32,7 +35,7 @@ func NewKey(t *types.Type, collation types.OID, desc, nullsFirst bool) Key {
 	k := Key{compare: kernel.Comparer(t, collation), desc: desc, nullsFirst: nullsFirst}
 	k.prefix, k.exact = prefix(t.Root(), collation)
 	k.signed = (t.Phys == types.Int16 || t.Phys == types.Int32 || t.Phys == types.Int64) && !unsignedType(t.Root())
-	k.bytes = k.prefix != nil && t.Phys == types.Bytes
+	k.bytes, k.padded = k.prefix != nil && t.Phys == types.Bytes, t.Root() == types.BPChar
 	return k
 }
 
@@ -152,6 +155,8 @@ func prefix(t *types.Type, collation types.OID) (of func(*vector.Vector, int) ui
 		return func(v *vector.Vector, i int) uint64 { return float(nearest(v.Number(i))) }, false
 	case types.Bytes:
 		switch {
+		case t == types.BPChar && collate.Bytewise(uint32(collation)):
+			return func(v *vector.Vector, i int) uint64 { return eight(unpadded(v, i)) }, false
 		case !kernel.Bytewise(t), t.IsRange(), t.IsMultirange(), t.Collatable() && !collate.Bytewise(uint32(collation)):
 			return nil, false
 		}
@@ -159,6 +164,16 @@ func prefix(t *types.Type, collation types.OID) (of func(*vector.Vector, int) ui
 	}
 	return nil, false
 }
+
+// text is the bytes of a row that count.
+func (k *Key) text(v *vector.Vector, i int) []byte {
+	if k.padded {
+		return unpadded(v, i)
+	}
+	return v.Bytes(i)
+}
+
+func unpadded(v *vector.Vector, i int) []byte { return bytes.TrimRight(v.Bytes(i), " ") }
 
 func unsignedType(t *types.Type) bool { return t == types.Xid8 || t == types.PgLSN }
 

@@ -75,7 +75,7 @@ func arrange(list, other []entry, keys []Key, cols []*vector.Vector, alike int) 
 	}
 	for from, to := range ties(list) {
 		part := list[from:to]
-		nulls, shortest, longest := survey(part, v, k.bytes)
+		nulls, shortest, longest := k.survey(part, v)
 		switch {
 		case nulls == len(part) || nulls == 0 && (exact || k.bytes && shortest == longest && longest <= alike+8): // all are equal
 			copy(part, arrange(part, other[from:to], keys[1:], cols[1:], 0))
@@ -98,7 +98,7 @@ func (k *Key) fill(list []entry, v *vector.Vector, alike int) {
 	for i := range list {
 		switch e, row := &list[i], int(list[i].row); {
 		case alike > 0:
-			b := v.Bytes(row)
+			b := k.text(v, row)
 			e.short = eight(b[min(alike, len(b)):]) ^ turn
 		case !scaled:
 			e.short = k.short(v, row)
@@ -113,16 +113,17 @@ func (k *Key) fill(list []entry, v *vector.Vector, alike int) {
 }
 
 // survey counts the nulls among some entries, and measures the others if they are texts.
-func survey(list []entry, v *vector.Vector, texts bool) (nulls, shortest, longest int) {
-	if len(v.Nulls) == 0 && !texts {
+func (k *Key) survey(list []entry, v *vector.Vector) (nulls, shortest, longest int) {
+	if len(v.Nulls) == 0 && !k.bytes {
 		return 0, 0, 0
 	}
 	shortest = math.MaxInt
 	for _, e := range list {
 		if v.Null(int(e.row)) {
 			nulls++
-		} else if texts {
-			shortest, longest = min(shortest, v.Len(int(e.row))), max(longest, v.Len(int(e.row)))
+		} else if k.bytes {
+			n := len(k.text(v, int(e.row)))
+			shortest, longest = min(shortest, n), max(longest, n)
 		}
 	}
 	return nulls, shortest, longest

@@ -36,17 +36,17 @@ func TestDigits(t *testing.T) {
 	}
 }
 
-// TestOrdered orders texts that begin alike, end in zeros or are null, and numerics of one scale, as comparing them does.
+// TestOrdered orders texts that begin alike, end in zeros or blanks or are null, and numerics of one scale, as comparing them does.
 func TestOrdered(t *testing.T) {
 	r := rand.New(rand.NewPCG(2, 2))
-	for round := range 40 {
+	for round := range 80 {
 		n := 1 + r.IntN(3000)
-		texts, numbers := vector.New(types.Bytea, n), vector.New(types.NumericType, n)
+		texts, numbers := vector.New([]*types.Type{types.Bytea, types.BPChar}[round/40], n), vector.New(types.NumericType, n)
 		stem := strings.Repeat("common", r.IntN(3)*r.IntN(30))
 		for i := range n {
 			text := stem[:len(stem)-r.IntN(2)*r.IntN(len(stem)+1)]
 			for range r.IntN(4) {
-				text += []string{"\x00", "\xff\xff\xff\xff\xff\xff\xff\xff", "a", "seventy"}[r.IntN(4)]
+				text += []string{"\x00", "\xff\xff\xff\xff\xff\xff\xff\xff", "a", "seventy", " ", "\t", "         "}[r.IntN(7)]
 			}
 			texts.SetString(i, text)
 			numbers.SetScaled(i, []int64{math.MinInt64, -5, 0, 3, math.MaxInt64}[r.IntN(5)], 2)
