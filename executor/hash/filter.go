@@ -2,6 +2,7 @@ package hash
 
 import (
 	"math"
+	"math/bits"
 	"slices"
 
 	"datapunk/types"
@@ -65,7 +66,7 @@ func NewFilterOf(v *vector.Vector, n int, asked float64, collation types.OID) *F
 }
 
 // number gives each number a bit, unless they lie too far apart.
-func number[T int16 | int32 | int64](f *Filter, values []T, v *vector.Vector, n int, bits uint64) {
+func number[T int16 | int32 | int64](f *Filter, values []T, v *vector.Vector, n int, room uint64) {
 	least, most := int64(math.MaxInt64), int64(math.MinInt64)
 	for i, x := range values[:n] {
 		if len(v.Nulls) == 0 || !v.Nulls.Get(i) {
@@ -73,7 +74,7 @@ func number[T int16 | int32 | int64](f *Filter, values []T, v *vector.Vector, n 
 		}
 	}
 	span := uint64(most) - uint64(least)
-	if least > most || span >= bits {
+	if least > most || span >= room {
 		return
 	}
 	f.numbers, f.least, f.span, f.words = true, least, span, make([]uint64, (span+1)/64+1) // the last bit is nobody's
@@ -100,7 +101,9 @@ func keepNumbers[T int16 | int32 | int64](f *Filter, v *vector.Vector, sel, out 
 		return out[:n]
 	}
 	for _, i := range sel {
-		d := min(uint64(int64(values[int(i)&mask]))-least, beyond)
+		// This is min(value - least, beyond). The compiler makes a branch of min where an address depends on it.
+		over, within := bits.Sub64(uint64(int64(values[int(i)&mask]))-least, beyond, 0)
+		d := beyond + over&-within
 		out[n] = i
 		n += int(words[d/64] >> (d % 64) & 1)
 	}
