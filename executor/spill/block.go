@@ -52,14 +52,15 @@ func rawDigits(digits []int64) []byte {
 }
 
 // Encode appends the rows of any batch as a block. Another process of the same program reads it by Decode.
-func Encode(dst []byte, b *vector.Batch) []byte {
+// mayScale says that the reader knows numerics of one scale as integers; an earlier version does not.
+func Encode(dst []byte, b *vector.Batch, mayScale bool) []byte {
 	plain, rows := &vector.Batch{N: b.Rows()}, b.Selection(nil)
 	for _, c := range b.Cols {
 		v := vector.New(c.Type, plain.N)
 		v.Gather(0, c, rows)
 		plain.Cols = append(plain.Cols, v)
 	}
-	return encode(dst, plain, false) // the other process may be of an earlier version
+	return encode(dst, plain, mayScale)
 }
 
 // Decode fills b, whose columns have their types, with the n rows of a block.

@@ -30,6 +30,7 @@ type order struct {
 	Values   []values // the bounds of the cut, and then the parameters
 	Settings map[string]string
 	Now      int64 // the transaction's time
+	Scaled   bool  `json:",omitempty"` // the answer may have numerics as integers (spill.Encode)
 
 	watch *shareWatch // of the leader's own share under EXPLAIN ANALYZE, else nil
 }
@@ -42,7 +43,7 @@ type values struct {
 }
 
 func valuesOf(v *vector.Vector, n int) values {
-	return values{v.Type.OID, n, spill.Encode(nil, &vector.Batch{Cols: []*vector.Vector{v}, N: n})}
+	return values{v.Type.OID, n, spill.Encode(nil, &vector.Batch{Cols: []*vector.Vector{v}, N: n}, false)}
 }
 
 // answerSettings are those that the functions of a share may depend on. Their defaults travel too: the superuser may have others.

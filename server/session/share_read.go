@@ -51,7 +51,7 @@ func (s *Session) openShares(x *expr.FileRows, text []byte, given []*vector.Vect
 	for _, v := range given {
 		t.order.Query, t.order.Values = t.order.Given, append(t.order.Values, valuesOf(v, 1))
 	}
-	t.order.Given, t.order.watch = "", s.explained.watch(string(text))
+	t.order.Given, t.order.Scaled, t.order.watch = "", true, s.explained.watch(string(text))
 	for _, c := range x.Columns {
 		t.types = append(t.types, c.Type)
 	}

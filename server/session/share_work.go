@@ -78,7 +78,7 @@ func (e *Engine) answer(ctx context.Context, o *order, to io.Writer, stand func(
 		if b == nil || b.Rows() == 0 {
 			return nil
 		}
-		block = spill.Encode(block[:0], b)
+		block = spill.Encode(block[:0], b, o.Scaled)
 		return frame(b.Rows(), block)
 	}
 	err := e.doShare(ctx, o, stand, func(b *vector.Batch) error {
