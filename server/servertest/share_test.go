@@ -144,10 +144,15 @@ func TestShares(t *testing.T) {
 		"SELECT paid, (SELECT count(*) FROM customer WHERE paid) FROM sale GROUP BY paid": false,
 	} {
 		before := a.node.Shared()
-		if got, want := answer(all, sql), answer(one, sql); !slices.Equal(got, want) {
+		got, want := answer(all, sql), answer(one, sql)
+		if !slices.Equal(got, want) {
 			t.Errorf("%s\ngives %v\nwant  %v", sql, got, want)
 		}
-		planned := strings.Contains(strings.Join(answer(all, "EXPLAIN "+strings.ReplaceAll(sql, "$1", "3")), ""), "on 3 nodes")
+		explain := "EXPLAIN ANALYZE " // shows no shares if one has failed, and the leader has answered alone
+		if strings.HasPrefix(want[0], "ERROR") {
+			explain = "EXPLAIN "
+		}
+		planned := strings.Contains(strings.Join(answer(all, explain+strings.ReplaceAll(sql, "$1", "3")), ""), "on 3 nodes")
 		if done := a.node.Shared() > before; planned != shared || done && !shared {
 			t.Errorf("%s: shared by its plan: %v, in its run: %v; want %v", sql, planned, done, shared)
 		}
@@ -156,17 +161,27 @@ func TestShares(t *testing.T) {
 		t.Errorf("the others did %d shares", a.node.Shared())
 	}
 
-	// Conditions that follow from others keep a share from the rows for which it would fail.
-	for _, from := range []string{
-		"customer, t WHERE k = id AND id = 5",
-		"customer JOIN t ON k = id WHERE id > 7",
-		"customer LEFT JOIN t ON k = id WHERE id IN (5, 6, 8)",
-		"t, parent JOIN customer c USING (id) WHERE k = c.id AND parent.id = $1",
-		"t, parent JOIN customer c ON c.id = parent.id AND parent.id < 7 WHERE k = c.id",
+	// A statement does not fail for a row that only a share would look at. Where conditions follow from others, the shares have them.
+	for from, guarded := range map[string]bool{
+		"customer, t WHERE k = id AND id = 5":                                             true,
+		"customer JOIN t ON k = id WHERE id > 7":                                          true,
+		"customer LEFT JOIN t ON k = id WHERE id IN (5, 6, 8)":                            true,
+		"t, parent JOIN customer c USING (id) WHERE k = c.id AND parent.id = $1":          true,
+		"t, parent JOIN customer c ON c.id = parent.id AND parent.id < 7 WHERE k = c.id":  true,
+		"t, (SELECT id FROM customer WHERE id = 5) v WHERE k = id":                        false,
+		"t JOIN (SELECT id AS n FROM (SELECT * FROM customer WHERE id > 7) u) v ON k = n": false,
+		"t WHERE k IN (SELECT id FROM customer WHERE id = 5)":                             false,
+		"t WHERE EXISTS (SELECT FROM customer WHERE id = k AND id = 5)":                   false,
+		"(SELECT id FROM customer WHERE id = 5) v LEFT JOIN t ON k = id":                  false,
+		"(SELECT 5 AS id) v JOIN t ON k = id":                                             false,
+		"t WHERE k = (SELECT 5)":                                                          false,
 	} {
 		sql := "WITH t AS (SELECT customer AS k, sum(100 / (customer - 7)) AS s FROM sale GROUP BY 1) SELECT own(k), s FROM " + from
 		if got, want := answer(all, sql), answer(one, sql); !slices.Equal(got, want) || len(want) < 2 {
 			t.Errorf("%s\ngives %v\nwant  %v", sql, got, want)
+		}
+		if plan := strings.Join(answer(all, "EXPLAIN ANALYZE "+sql), "\n"); guarded && !strings.Contains(plan, "on 3 nodes") {
+			t.Errorf("%s was answered alone:\n%s", sql, plan)
 		}
 	}
 
@@ -285,5 +300,44 @@ func TestShares(t *testing.T) {
 	close(stop)
 	if moving.Wait(); a.node.Shared() < before+40 {
 		t.Errorf("the others did %d shares beside the writes", a.node.Shared()-before)
+	}
+}
+
+// TestAloneAfterShares: after a share has failed for its values, the leader's own run counts. It does nothing twice.
+func TestAloneAfterShares(t *testing.T) {
+	t.Parallel()
+	a, _, _ := three(t, nil, shareTables, "CREATE SEQUENCE runs")
+	db := a.writer()
+	db.comes("SELECT count(*) FROM datapunk.nodes WHERE version IS NOT NULL", "3")
+	db.do("SET datapunk.distribute = always")
+	const late = " FROM (SELECT id, sum(2895 / (2900 - id)) AS s FROM sale GROUP BY id) t WHERE id = (SELECT 5)" // the last range fails
+	for _, sql := range []string{
+		"SELECT own(s::int)" + late,
+		"SELECT 1 / (id < 100)::int FROM sale ORDER BY id LIMIT 1",
+		"SELECT own(s::int) FROM (SELECT n, max(1 / n) AS s FROM event GROUP BY n) t WHERE n = (SELECT 1)",
+	} {
+		if plan := db.do("EXPLAIN " + sql); !strings.Contains(plan, "on 3 nodes") {
+			t.Errorf("%s is not shared:\n%s", sql, plan)
+		}
+		if plan := db.do("EXPLAIN ANALYZE " + sql); strings.Contains(plan, "on 3 nodes") || !strings.Contains(plan, "rows=1 loops=1") {
+			t.Errorf("%s shows another plan than the one that answered:\n%s", sql, plan)
+		}
+		db.do("DEALLOCATE ALL", "PREPARE q AS "+sql)
+		for _, run := range append([]string{sql, sql, sql}, slices.Repeat([]string{"EXECUTE q"}, 7)...) {
+			if got := db.do(run); got != "1" {
+				t.Errorf("%s gives %s, want 1", sql, got)
+			}
+		}
+	}
+	for _, sql := range []string{
+		"SELECT sum(1 / (id - 2900)) FROM sale",
+		"SELECT (SELECT nextval('runs')) / (s - s) FROM (SELECT sum(id) AS s FROM sale) t",
+	} {
+		if _, err := db.conn.Exec(t.Context(), sql).ReadAll(); err == nil || !strings.Contains(err.Error(), "22012") {
+			t.Errorf("%s: %v, want a division by zero", sql, err)
+		}
+	}
+	if got := db.do("SELECT nextval('runs')"); got != "2" {
+		t.Errorf("the sequence gives %s after one call", got)
 	}
 }

@@ -158,8 +158,9 @@ type execution struct {
 	calls    routines
 	fields   []types.Field // of columns, as a function sees them
 	inner    []openSet
-	optional bool   // the statement was planned for its parameters, which decide what conditions it has
-	ruled    *ruled // what rules have added, or nil
+	optional bool      // the statement was planned for its parameters, which decide what conditions it has
+	ruled    *ruled    // what rules have added, or nil
+	unshared *unshared // nil unless other nodes do shares of it
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
 }
@@ -189,9 +190,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	var query *logical.Query
 	var b *bind.Binder
 	snapshot, err := s.locked(ctx, func(snapshot catalog.Snapshot) (uses []logical.Use, err error) {
-		b = s.binder(p.sql, snapshot, p.Params, false)
-		b.Inline, b.Files = true, readers{s, snapshot, func() ([]*vector.Vector, error) { return p.values(params) }}
-		adjust(b)
+		b = s.runBinder(p, snapshot, params, adjust)
 		if query, err = b.Statement(node); err != nil {
 			return nil, err
 		}
@@ -207,20 +206,35 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		return nil, err
 	}
 	s.showParsed(snapshot, query)
-	if params, err = p.values(params); err != nil {
+	values, err := p.values(params)
+	if err != nil {
 		return nil, err
 	}
 	if query.ByRules() {
-		return s.rewritten(ctx, p, snapshot, query, params, hints)
+		return s.rewritten(ctx, p, snapshot, query, values, hints)
 	}
+	var shared func()
 	if hints == nil && !p.cursor {
-		done, err := s.share(ctx, snapshot, b, node, query, params)
-		defer done()
+		if shared, err = s.share(ctx, snapshot, b, node, query, values); shared != nil {
+			defer shared()
+		}
 		if err != nil {
 			return nil, err
 		}
 	}
-	return s.planAs(ctx, p, snapshot, query, params, hints)
+	x, err := s.planAs(ctx, p, snapshot, query, values, hints)
+	if err == nil && shared != nil {
+		x.unshared = &unshared{s.runBinder(p, snapshot, params, adjust), node, s.epoch, s.user.OID}
+	}
+	return x, err
+}
+
+// runBinder makes the binder of a statement that is about to run.
+func (s *Session) runBinder(p *Prepared, snapshot catalog.Snapshot, params []*vector.Vector, adjust func(*bind.Binder)) *bind.Binder {
+	b := s.binder(p.sql, snapshot, p.Params, false)
+	b.Inline, b.Files = true, readers{s, snapshot, func() ([]*vector.Vector, error) { return p.values(params) }}
+	adjust(b)
+	return b
 }
 
 // locked binds a statement and locks what it uses, and binds it again if something
@@ -505,6 +519,14 @@ func (x *execution) first(limit int64, out func(*vector.Batch) error) (ended boo
 }
 
 func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) (ended bool, err error) {
+	if ended, err = x.pull(limit, whole, out); err != nil && x.alone(err) {
+		return x.pull(limit, whole, out)
+	}
+	return ended, err
+}
+
+// pull takes rows from the operators.
+func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error) (ended bool, err error) {
 	s := x.session
 	if x.ruled != nil && len(x.ruled.after) > 0 && limit > 0 {
 		return x.some(limit, out)
@@ -583,7 +605,8 @@ func (x *execution) tag() string {
 	return "SELECT " + strconv.FormatInt(x.rows, 10)
 }
 
-func (x *execution) close() {
+// shut closes the operators.
+func (x *execution) shut() {
 	for _, set := range x.inner {
 		set.end()
 	}
@@ -592,7 +615,12 @@ func (x *execution) close() {
 		x.root.Close()
 		x.builder.Close()
 	}
+	x.opened = false
 	x.env.Resting.Release()
+}
+
+func (x *execution) close() {
+	x.shut()
 	if at := slices.Index(x.session.active, x); at >= 0 {
 		x.session.active = slices.Delete(x.session.active, at, at+1)
 	}

@@ -30,6 +30,7 @@ type order struct {
 	Values   []values // the bounds of the cut, and then the parameters
 	Settings map[string]string
 	Now      int64 // the transaction's time
+	Inner    bool  `json:",omitempty"` // the query stands within another, which may not want all of its rows
 	Scaled   bool  `json:",omitempty"` // the answer may have numerics as integers (spill.Encode)
 
 	watch *shareWatch // of the leader's own share under EXPLAIN ANALYZE, else nil

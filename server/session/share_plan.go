@@ -24,7 +24,7 @@ import (
 
 // The leader of a cluster shares large queries with the other nodes (decision 024). This file decides which parts of
 // a statement are shared, with share_weigh.go and share_sift.go. share_order.go writes a share down, share_work.go makes its
-// rows, and share_read.go gets those of all shares.
+// rows, and share_read.go gets those of all shares. share_alone.go takes over where one fails.
 
 const (
 	// sharesFunction stands in FROM for the rows of all shares. No statement can name it.
@@ -106,11 +106,10 @@ func (s *Session) overlooked(k *cachedPlan) bool {
 }
 
 // share rewrites the parts of a bound statement that are worth sharing. If there are some, the statement's view has to be
-// taken before done is called.
+// taken before done is called. Else done is nil.
 func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.Binder, written *pg.Node, q *logical.Query, params []*vector.Vector) (done func(), err error) {
-	done = func() {}
 	if !s.mayShare(snapshot, q) {
-		return done, nil
+		return nil, nil
 	}
 	h := &sharing{s: s, snapshot: snapshot, binder: b, written: written, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{},
 		sifted: map[*logical.TableRef]bool{}, remember: func() {}, nodes: s.engine.Cluster.Member().Helpers()}
@@ -120,14 +119,14 @@ func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.
 		h.remember()
 	}
 	if len(h.orders) == 0 {
-		return done, nil
+		return nil, nil
 	}
 	if _, err := s.lockParts(ctx, snapshot, &h.parts, params); err != nil {
-		return done, err
+		return nil, err
 	}
 	seen, err := s.txn.View(ctx)
 	if err != nil {
-		return done, err
+		return nil, err
 	}
 	m, err := s.engine.moment(ctx, seen)
 	for rows, o := range h.orders {
@@ -260,6 +259,7 @@ func (h *sharing) tryEager(q *logical.Query, other *way) bool {
 func (h *sharing) take(q *logical.Query, w *way) bool {
 	o := h.order(w)
 	if o != nil {
+		o.Inner = q != h.whole
 		*q, h.cost, h.orders[w.rows] = w.rest, w.restCost, o
 	}
 	return o != nil

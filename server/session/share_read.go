@@ -31,10 +31,11 @@ type shares struct {
 	working sync.WaitGroup
 	answers []*answer // by range
 
-	next    int // range
-	space   *spill.Space
-	scan    *spill.Scan
-	columns []int
+	next     int // range
+	gathered int // so many ranges are read whole
+	space    *spill.Space
+	scan     *spill.Scan
+	columns  []int
 }
 
 // openShares begins the shares of an order. given are the values of its subqueries. If one of these has failed there are none, and
@@ -108,14 +109,26 @@ func (t *shares) here(i int) io.Reader {
 	return r
 }
 
-// gather reads the next share whole.
-func (t *shares) gather() error {
-	statement := t.s.env.Context
-	defer context.AfterFunc(function.Pinned(statement), t.stop)()
-	i, a := t.next, t.answers[t.next]
-	if t.next++; i > 0 {
-		t.answers[i-1].close()
+// turn goes on to the next share. Those of an inner query are all read first: one may fail, and the statement can begin anew only
+// while its client has no row.
+func (t *shares) turn() error {
+	if t.next > 0 {
+		t.answers[t.next-1].close()
 	}
+	for ; t.gathered <= t.next || t.order.Inner && t.gathered < len(t.answers); t.gathered++ {
+		if err := t.gather(t.gathered); err != nil {
+			return err
+		}
+	}
+	t.scan = t.answers[t.next].rows.Scan()
+	t.next++
+	return nil
+}
+
+// gather reads a share whole.
+func (t *shares) gather(i int) error {
+	statement, a := t.s.env.Context, t.answers[i]
+	defer context.AfterFunc(function.Pinned(statement), t.stop)()
 	a.asking.Wait()
 	var err error
 	if a.from != nil && a.takeAll(a.from) == nil {
@@ -126,10 +139,7 @@ func (t *shares) gather() error {
 		a.whole = false
 		err = a.takeAll(t.here(i))
 	}
-	if err = cmp.Or(statement.Err(), err); err == nil {
-		t.scan = a.rows.Scan()
-	}
-	return err
+	return cmp.Or(statement.Err(), err)
 }
 
 func (a *answer) takeAll(r io.Reader) (err error) {
@@ -213,7 +223,7 @@ func (t sharesPart) Next(out []*vector.Vector, max int) (int, error) {
 		if t.scan = nil; t.next == len(t.answers) {
 			return 0, nil
 		}
-		if err := t.gather(); err != nil {
+		if err := t.turn(); err != nil {
 			return 0, err
 		}
 	}
