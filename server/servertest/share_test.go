@@ -329,6 +329,26 @@ func TestAloneAfterShares(t *testing.T) {
 			}
 		}
 	}
+	for sql, want := range map[string]string{
+		"SELECT 7 UNION ALL SELECT own(s::int)" + late:                                                                     "7 1",
+		"SELECT CASE WHEN g > 1 THEN (SELECT own(s::int)" + late + ") ELSE 0 END FROM (SELECT 1 UNION ALL SELECT 2) u (g)": "0 1",
+		"SELECT set_config('my.seen', s::text, false)" + late:                                                              "1",
+	} {
+		if got := db.do(sql); got != want {
+			t.Errorf("%s gives %s, want %s", sql, got, want)
+		}
+	}
+	// Rows that were held back come once and in their order, also when there are too many to hold, and when they go into a table.
+	const many = "SELECT g, repeat('x', 900) FROM generate_series(1, 3000) g UNION ALL SELECT count(*), max(id)::text FROM sale"
+	before := a.node.Shared()
+	got := db.do(many)
+	if want := a.writer().do("SET datapunk.distribute = off", many); got != want || a.node.Shared() == before {
+		t.Errorf("%d bytes of rows after %d shares, want %d", len(got), a.node.Shared()-before, len(want))
+	}
+	if got := db.do("BEGIN", "CREATE TABLE made AS SELECT 7 AS n UNION ALL SELECT own(s::int)"+late, "SELECT sum(n) FROM made"); got != "8" {
+		t.Errorf("the table adds up to %s", got)
+	}
+	db.do("ROLLBACK")
 	for _, sql := range []string{
 		"SELECT sum(1 / (id - 2900)) FROM sale",
 		"SELECT (SELECT nextval('runs')) / (s - s) FROM (SELECT sum(id) AS s FROM sale) t",

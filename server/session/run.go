@@ -160,7 +160,7 @@ type execution struct {
 	inner    []openSet
 	optional bool      // the statement was planned for its parameters, which decide what conditions it has
 	ruled    *ruled    // what rules have added, or nil
-	unshared *unshared // nil unless other nodes do shares of it
+	unshared *unshared // nil unless other nodes do shares of it, and the client has no row yet
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
 }
@@ -224,7 +224,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	}
 	x, err := s.planAs(ctx, p, snapshot, query, values, hints)
 	if err == nil && shared != nil {
-		x.unshared = &unshared{s.runBinder(p, snapshot, params, adjust), node, s.epoch, s.user.OID}
+		x.unshared = &unshared{binder: s.runBinder(p, snapshot, params, adjust), written: node, epoch: s.epoch, user: s.user.OID}
 	}
 	return x, err
 }
@@ -555,6 +555,9 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 			return false, err
 		}
 		if b == nil {
+			if err := x.giveHeld(out); err != nil {
+				return false, err
+			}
 			x.ended = true
 			if err := x.builder.Finish(); err != nil {
 				return false, err
@@ -574,9 +577,12 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 		}
 		given += int64(b.Rows())
 		x.rows += int64(b.Rows())
-		if err := out(b); err != nil {
+		if err := x.give(b, out); err != nil {
 			return false, err
 		}
+	}
+	if err := x.giveHeld(out); err != nil {
+		return false, err
 	}
 	if x.stopped = !x.ended; x.stopped { // nobody may ask for more, and a WITH query changes its rows whether it is read or not
 		return false, x.builder.Finish()
