@@ -221,16 +221,20 @@ func (e *Engine) NewAs(pid int32, user, database string, options map[string]stri
 }
 
 // NewWorker opens the session of a subscription's worker, with settings that its role need not be allowed to choose.
+// Neither a reload nor RESET changes these.
 func (e *Engine) NewWorker(user, database string, settings map[string]string) (*Session, error) {
 	s, err := e.open(e.PID(), applyWorker, user, database, nil)
-	for name, value := range settings {
-		if err == nil {
-			if err = s.assign(name, value, false, true); err != nil {
-				s.Close()
-			}
-		}
+	if err != nil {
+		return nil, err
 	}
-	return s, err
+	for name, value := range settings {
+		if err := s.assign(name, value, false, true); err != nil {
+			s.Close()
+			return nil, err
+		}
+		s.given[name], s.initial[name] = "override", s.settings[name]
+	}
+	return s, nil
 }
 
 func (e *Engine) open(pid int32, kind, user, database string, options map[string]string) (*Session, error) {
