@@ -11,6 +11,7 @@ import (
 	"datapunk/server/journal"
 	"datapunk/server/replication/slot"
 	"datapunk/server/replication/subscriber"
+	"datapunk/server/session"
 )
 
 // slotsEvery is how often slots are measured against max_slot_wal_keep_size.
@@ -21,12 +22,24 @@ func (s *service) openReplication() {
 	e := s.engine
 	e.Slots = slot.New(s.db.Stream(), int(knob.MaxReplicationSlots.In(s.configuration)))
 	e.Subscribers = subscriber.New(subscriber.Node{Catalog: e.Catalog, Stream: s.db.Stream(), Clock: clock.Wall{},
-		Open: func(role *desc.Role, database *desc.Database, settings map[string]string) (subscriber.Session, error) {
-			return e.NewWorker(role.Name, database.Name, settings)
-		},
-		Settings: s.configuration,
-		Log:      func(e *pgerr.Error) { s.journal.Write(&journal.Line{Error: e}) }})
+		Open: s.openWorker, Settings: s.configuration, Log: s.logWorker})
 }
+
+// openWorker opens the session of a subscription's worker. It has no client, so only the log hears its notices.
+func (s *service) openWorker(role *desc.Role, database *desc.Database, settings map[string]string) (subscriber.Session, error) {
+	w, err := s.engine.NewWorker(role.Name, database.Name, settings)
+	if err != nil {
+		return nil, err
+	}
+	w.OnNotice(func(e *pgerr.Error) {
+		if session.Severity(e.Severity) >= w.Logging().Messages {
+			s.logWorker(e)
+		}
+	})
+	return w, nil
+}
+
+func (s *service) logWorker(e *pgerr.Error) { s.journal.Write(&journal.Line{Error: e}) }
 
 // replicate runs the workers of subscriptions, and keeps slots within their limit, until the context ends.
 func (s *service) replicate(ctx context.Context) {

@@ -2,6 +2,7 @@ package session
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -76,13 +77,23 @@ func Severity(name string) int {
 	if name == "" {
 		name = "error"
 	} else if name == "debug" {
-		name = "debug2"
+		name = "debug1" // of a message; the settings have made debug2 of that word
 	}
 	return slices.Index(severities, name)
 }
 
 // Logging gives what the settings want at the moment.
 func (s *Session) Logging() *Logging { return &s.current().logging }
+
+// Debugging tells whether the log takes messages of severity DEBUG.
+func (s *Session) Debugging() bool { return s.Logging().Messages <= Severity("debug") }
+
+// Debug gives the log such a message. The client does not get it.
+func (s *Session) Debug(format string, args ...any) {
+	if s.onNotice != nil && s.Debugging() {
+		s.onNotice(&pgerr.Error{Severity: "DEBUG", Message: fmt.Sprintf(format, args...)})
+	}
+}
 
 func (s *Session) loggingNow() Logging {
 	return Logging{Sample: knob.LogMinDurationSample.In(s), Rate: knob.LogStatementSampleRate.In(s), Transactions: knob.LogTransactionSampleRate.In(s),
