@@ -200,7 +200,7 @@ func (s *Session) send(ctx context.Context, c *sender.Command) error {
 		return err
 	}
 	defer s.engine.Slots.Release(x.Name)
-	w := &sender.Sender{Slots: s.engine.Slots, Slot: x.Name, Clock: s.engine.Subscribers.Clock, Timeout: time.Duration(knob.WALSenderTimeout.In(s)) * time.Millisecond}
+	w := &sender.Sender{Slots: s.engine.Slots, Slot: x.Name, Clock: s.engine.Subscribers.Clock, Timeout: s.senderTimeout(), Reconfigure: s.reconfigure}
 	d, _, err := s.decoder(ctx, x, c.Options, w.Send)
 	if err != nil {
 		return err
@@ -222,6 +222,18 @@ func (s *Session) send(ctx context.Context, c *sender.Command) error {
 		err = s.results.Complete("COPY 0")
 	}
 	return err
+}
+
+// senderTimeout gives wal_sender_timeout to any goroutine: the session's own, or else the node's of the moment.
+func (s *Session) senderTimeout() func() time.Duration {
+	in := func(from knob.Source) time.Duration {
+		return time.Duration(knob.WALSenderTimeout.In(from)) * time.Millisecond
+	}
+	if name := knob.WALSenderTimeout.Name(); s.own[name] || s.given[name] != "" {
+		own := in(s)
+		return func() time.Duration { return own }
+	}
+	return func() time.Duration { return in(s.engine.Configuration) }
 }
 
 // senderRows is pg_stat_get_wal_senders.

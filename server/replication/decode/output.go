@@ -42,6 +42,7 @@ type Sink func(at kv.Position, x kv.XID, data []byte) error
 type Session interface {
 	Format() *format.Context
 	Encoding() *charset.Set
+	Debug(format string, args ...any)
 	// Latest is the catalog of now.
 	Latest() (catalog.Snapshot, error)
 	// TypeName is a type of a catalog as format_type shows it.

@@ -153,6 +153,7 @@ func (o *output) announce(t *decode.Transaction) error {
 
 func (o *output) Commit(t *decode.Transaction) error {
 	if !o.announced {
+		o.session.Debug("skipped replication of an empty transaction with XID: %d", uint32(t.XID))
 		return nil
 	}
 	o.start(KindCommit)

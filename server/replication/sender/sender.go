@@ -6,6 +6,7 @@
 package sender
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -45,10 +46,11 @@ type Status struct {
 
 // Sender sends the changes of one slot to one client.
 type Sender struct {
-	Slots   *slot.Slots
-	Slot    string
-	Clock   clock.Clock
-	Timeout time.Duration // that the client may be silent; 0: without end
+	Slots       *slot.Slots
+	Slot        string
+	Clock       clock.Clock
+	Timeout     func() time.Duration // that the client may be silent; 0: without end. Another goroutine asks for it.
+	Reconfigure func()               // lets the session take the settings of a reload, between two transactions
 
 	link    client.Link
 	decoder *decode.Decoder
@@ -123,6 +125,7 @@ func (s *Sender) stream(ctx context.Context) error {
 	stream := s.Slots.Stream()
 	for {
 		_, end := stream.Ends()
+		s.Reconfigure()
 		s.spoke = s.Clock.Now()
 		if err := s.decoder.Run(ctx, end); err != nil {
 			return err
@@ -168,6 +171,7 @@ func (s *Sender) pulse() error {
 
 // committed notes a transaction that was put out.
 func (s *Sender) committed(t *decode.Transaction) error {
+	s.Reconfigure()
 	s.Slots.Decoded(s.Slot, t.End-t.Start)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -240,8 +244,9 @@ var ErrSilent = errors.New("terminating walsender process due to replication tim
 
 // watch asks a silent client for an answer after half of the timeout, and ends the sender after all of it.
 func (s *Sender) watch(ctx context.Context, stop context.CancelCauseFunc) {
-	for s.Timeout > 0 {
-		tick, cancel := s.Clock.After(s.Timeout / 4)
+	timeout := s.Timeout()
+	for {
+		tick, cancel := s.Clock.After(min(cmp.Or(timeout/4, pulseEvery), pulseEvery))
 		select {
 		case <-ctx.Done():
 			cancel()
@@ -249,12 +254,17 @@ func (s *Sender) watch(ctx context.Context, stop context.CancelCauseFunc) {
 		case <-tick:
 		}
 		s.mu.Lock()
+		if now := s.Timeout(); now != timeout { // the client has not been asked by that measure yet
+			timeout, s.heard = now, s.Clock.Now()
+		}
 		silent := s.Clock.Now().Sub(s.heard)
 		s.mu.Unlock()
-		if silent >= s.Timeout {
+		switch {
+		case timeout == 0:
+		case silent >= timeout:
 			stop(ErrSilent)
 			s.link.Break()
-		} else if silent >= s.Timeout/2 {
+		case silent >= timeout/2:
 			s.owe(question)
 		}
 	}
