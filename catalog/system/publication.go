@@ -184,24 +184,24 @@ func subscriptions() Table {
 	}}
 }
 
-// subscribedTables is pg_subscription_rel.
-func subscribedTables() Table {
-	return Table{Name: "pg_subscription_rel", Fill: func(r *Rows, s *Source) {
-		for o := range s.All(desc.ClassSubscribedTable) {
-			t := o.(*desc.SubscribedTable)
-			if s.Relation(t.Relation) == nil || s.Get(desc.ClassSubscription, t.Subscription) == nil {
-				continue
-			}
-			state, from := byte('i'), any(nil)
-			if t.Ready {
-				state = 'r'
-			}
-			if t.From != 0 {
-				from = int64(t.From)
-			}
-			r.Add(t.Subscription, t.Relation, state, from)
+// SubscribedTables adds the rows of pg_subscription_rel. No snapshot knows of which tables a copy has begun.
+func SubscribedTables(r *Rows, s catalog.Snapshot, begun func(*desc.SubscribedTable) bool) {
+	for o := range s.All(desc.ClassSubscribedTable) {
+		t := o.(*desc.SubscribedTable)
+		if s.Relation(t.Relation) == nil || s.Get(desc.ClassSubscription, t.Subscription) == nil {
+			continue
 		}
-	}}
+		state, from := byte('i'), any(nil)
+		if t.Ready {
+			state = 'r'
+		} else if begun(t) {
+			state = 'd'
+		}
+		if t.From != 0 {
+			from = int64(t.From)
+		}
+		r.Add(t.Subscription, t.Relation, state, from)
+	}
 }
 
 // origins is pg_replication_origin.

@@ -15,6 +15,7 @@ import (
 type Local struct {
 	OnBatch  func(*vector.Batch) error
 	OnNotice func(*pgerr.Error)
+	Tag      string    // of the last statement that was completed
 	Out      io.Writer // takes the data of a COPY TO STDOUT
 
 	in     *io.PipeReader // has the data of a COPY FROM STDIN
@@ -45,10 +46,14 @@ func (l *Local) Pipe(produce func(io.Writer) error, consume func() error) error 
 var errNoClient = errors.New("there is no client to copy with")
 
 func (*Local) Columns([]Column) error   { return nil }
-func (*Local) Complete(string) error    { return nil }
 func (*Local) Empty() error             { return nil }
 func (*Local) Parameter(string, string) {}
 func (*Local) CopyDone() error          { return nil }
+
+func (l *Local) Complete(tag string) error {
+	l.Tag = tag
+	return nil
+}
 
 func (l *Local) Batch(b *vector.Batch) error {
 	if l.OnBatch == nil {

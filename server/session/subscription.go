@@ -8,11 +8,14 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/replication/subscriber"
+	"datapunk/sql/eval"
 	"datapunk/sql/logical"
 	"datapunk/types"
+	"datapunk/types/vector"
 )
 
 // What statements about subscriptions do beside changing their descriptors, and what their workers ask of a session.
@@ -201,6 +204,28 @@ func (s *Session) Amend(ctx context.Context, id desc.ID, change func(desc.Object
 		return w.Put(ctx, change(o))
 	}
 	return nil
+}
+
+// PartitionOf is that of subscriber.Session.
+func (s *Session) PartitionOf(c catalog.Snapshot, parted *desc.Relation, key []*desc.Column) *desc.Relation {
+	params := s.portals[""].params
+	values := params[len(params)-len(key):]
+	row := make([]*vector.Vector, len(parted.Columns))
+	for i := range row {
+		column := &parted.Columns[i]
+		if k := slices.Index(key, column); k >= 0 {
+			row[i] = values[k]
+		} else if !column.Dropped {
+			row[i] = vector.New(c.Type(column.Type), 1)
+			row[i].SetNull(0)
+		}
+	}
+	route, err := table.NewRoute(c, parted, &eval.Env{Env: &s.env}, operators{s: s}.Stored)
+	if err != nil {
+		return nil
+	}
+	leaf, _, _ := route.Find(row, 0) // nil after an error
+	return leaf
 }
 
 // Follows refuses to drop a database that a subscription or a slot's reader uses (ddl.Sessions).

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
 	"datapunk/executor/op"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -43,13 +44,18 @@ func (t tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 		return t.sequence(rel)
 	case holdsLargeObjects(rel):
 		return t.s.largeObjectRows(env.Env.Context, rel.OID)
+	case rel.OID == desc.ClassSubscribedTable:
+		return t.s.engine.System.Collect(rel.OID, func(r *system.Rows) error {
+			system.SubscribedTables(r, t.snapshot, t.s.engine.Subscribers.Begun)
+			return nil
+		})
 	}
 	return t.live(rel, numbers, t.s.engine.System.Rows(t.snapshot, rel.OID), nil), nil
 }
 
 // Find looks rows up.
 func (t tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vector.Vector, env *op.Env) (*vector.Batch, []int32, error) {
-	if holdsLargeObjects(rel) {
+	if holdsLargeObjects(rel) || rel.OID == desc.ClassSubscribedTable {
 		batch, err := t.Rows(rel, numbers, env)
 		if err != nil {
 			return nil, nil, err

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/client"
 	"datapunk/server/replication/pgoutput"
 	"datapunk/types"
 )
@@ -25,6 +26,7 @@ type applier struct {
 	*round
 	targets  map[types.OID]*target // by the publisher's OID
 	prepared int                   // statements so far
+	results  client.Local
 
 	// Of the transaction.
 	catalog catalog.Snapshot
@@ -38,7 +40,11 @@ type applier struct {
 	data    [][]byte
 }
 
-func newApplier(r *round) *applier { return &applier{round: r, targets: map[types.OID]*target{}} }
+func newApplier(r *round) *applier {
+	a := &applier{round: r, targets: map[types.OID]*target{}}
+	r.session.Attach(&a.results)
+	return a
+}
 
 // apply takes one message. Its error tells in which transaction, as ALTER SUBSCRIPTION … SKIP wants to know it.
 func (a *applier) apply(ctx context.Context, data []byte) error {
@@ -171,7 +177,30 @@ func (a *applier) change(ctx context.Context, m *pgoutput.Message) error {
 	if name == "" {
 		return nil
 	}
-	return a.execute(ctx, name, a.values)
+	err = a.execute(ctx, name, a.values)
+	if err == nil && m.Kind != pgoutput.KindInsert && strings.HasSuffix(a.results.Tag, " 0") && a.session.Debugging() {
+		a.missed(t, m.Kind)
+	}
+	return err
+}
+
+// missed logs that an update or a deletion has changed no row. It names the partition if the key tells one.
+func (a *applier) missed(t *target, kind byte) {
+	table, what := t.table, "relation"
+	if table.Partition != nil && t.unique {
+		var key []*desc.Column
+		for _, place := range t.key {
+			key = append(key, t.columns[place])
+		}
+		if leaf := a.session.PartitionOf(a.catalog, table, key); leaf != nil {
+			table, what = leaf, "relation's partition"
+		}
+	}
+	if kind == pgoutput.KindUpdate {
+		a.session.Debug("logical replication did not find row to be updated in replication target %s \"%s\"", what, table.Name)
+	} else {
+		a.session.Debug("logical replication did not find row to be deleted in replication target relation \"%s\"", table.Name)
+	}
 }
 
 // prepare makes a statement whose parameters are read as values of some columns. So a key is rounded as it was when it was stored.

@@ -49,7 +49,7 @@ func (r *round) copyTables(ctx context.Context) error {
 				return err
 			}
 		}
-		r.note(func(s *Status) { s.Copying = oid })
+		r.note(func(s *Status) { s.Copying, r.begun[t.OID] = oid, true })
 		t.Ready, t.From = true, uint64(at)
 		if err = r.copyTable(ctx, p, &t, madeOf); err == nil {
 			r.tables[oid] = t

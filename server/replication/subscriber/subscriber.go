@@ -44,11 +44,16 @@ type Session interface {
 	CloseStatement(name string)
 	Sync(ctx context.Context) error
 	Close()
+	Debugging() bool
+	Debug(format string, args ...any)
 
 	// Follow makes the session's commits those of a subscription's origin, and tells how far that is.
 	Follow(ctx context.Context, subscription types.OID) (kv.Position, error)
 	// Modify has the parameters of a named statement read with type modifiers, one for each.
 	Modify(statement string, mods []int32)
+	// PartitionOf is the partition of a table for a unique key, whose values are the last parameters of the unnamed portal. It is
+	// nil if there is none.
+	PartitionOf(c catalog.Snapshot, table *desc.Relation, key []*desc.Column) *desc.Relation
 	// Defer is SET CONSTRAINTS ALL DEFERRED.
 	Defer()
 	// Relayed says which commit of the origin the transaction repeats: its end, and its time in µs since 2000.
@@ -142,7 +147,7 @@ func (all *Workers) survey() map[*desc.Subscription]types.OID {
 // worker is that of a subscription. The caller holds the mutex.
 func (all *Workers) worker(subscription types.OID) *worker {
 	if all.workers[subscription] == nil {
-		all.workers[subscription] = &worker{Workers: all, oid: subscription, status: Status{Subscription: subscription}}
+		all.workers[subscription] = &worker{Workers: all, oid: subscription, begun: map[types.OID]bool{}, status: Status{Subscription: subscription}}
 	}
 	return all.workers[subscription]
 }
@@ -175,6 +180,14 @@ func (all *Workers) List() (list []Status) {
 		list = append(list, all.workers[oid].status)
 	}
 	return list
+}
+
+// Begun tells whether a copy of a table has begun since the node started.
+func (all *Workers) Begun(t *desc.SubscribedTable) bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	w := all.workers[t.Subscription]
+	return w != nil && w.begun[t.OID]
 }
 
 // Reset forgets the errors that were counted for a subscription.

@@ -31,6 +31,7 @@ type worker struct {
 	stop     context.CancelFunc // nil while it does not run
 	stopped  chan struct{}
 	status   Status
+	begun    map[types.OID]bool // the desc.SubscribedTables of which it has begun a copy
 	// After an error the worker rests until notBefore, unless the subscription is another than it began with.
 	began     *desc.Subscription
 	notBefore time.Time
