@@ -4,7 +4,7 @@ GO ?= go
 BIN := bin/datapunk
 PREFIX ?= /usr/local
 
-.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash replication restores chaos failover demo-cluster soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-cluster bench-apps bench-everyday bench-forms calibrate clean
+.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash replication subscription-tests restores chaos failover demo-cluster soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-cluster bench-apps bench-everyday bench-forms calibrate clean
 
 help: ## print this help
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -131,6 +131,9 @@ crash: build ## kill -9 under pgbench, DDL, COPY and large transactions, ROUNDS 
 
 replication: build ## subscriptions from and to PostgreSQL 15 under pgbench, either server killed ROUNDS (6) times: equal tables; then their speed
 	@.ci/replication.sh
+
+subscription-tests: $(if $(filter file,$(origin BIN)),build) ## PostgreSQL's own tests of subscriptions between nodes; TESTS=its src/test/subscription, ONLY=name for some
+	@.ci/subscription-tests.sh
 
 restores: build ## RESTORES (100) restores to random moments under pgbench, a kill among them; with weed also from an S3 store; then costs and sizes
 	@.ci/restores.sh
