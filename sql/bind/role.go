@@ -255,7 +255,7 @@ func constraintNamed(r *desc.Relation, name string) types.OID {
 func (b *Binder) createDatabase(n *pg.CreatedbStmt) (logical.Utility, error) {
 	c := &logical.CreateDatabase{Template: desc.TemplateDatabase}
 	c.Database = desc.Database{Name: n.Dbname, Owner: b.User}
-	template := "template1"
+	template, encoding := "template1", "UTF8"
 	for _, o := range n.Options {
 		d := o.GetDefElem()
 		text := optionText(d.Arg)
@@ -273,8 +273,7 @@ func (b *Binder) createDatabase(n *pg.CreatedbStmt) (logical.Utility, error) {
 			c.Database.Owner = oid
 		case "encoding":
 			if e := strings.ToUpper(strings.ReplaceAll(text, "-", "")); e != "UTF8" && e != "UNICODE" && text != "6" {
-				return nil, pgerr.Newf(pgerr.InvalidParameterValue, "new encoding (%s) is incompatible with the encoding of the template database (UTF8)", e).
-					WithHint("Use the same encoding as in the template database, or use template0 as template.")
+				encoding = e
 			}
 		case "lc_collate":
 			c.Database.Collate = text
@@ -305,6 +304,9 @@ func (b *Binder) createDatabase(n *pg.CreatedbStmt) (logical.Utility, error) {
 	if !ok {
 		return nil, pgerr.Newf(pgerr.UndefinedDatabase, "template database \"%s\" does not exist", template)
 	}
+	if encoding != "UTF8" {
+		return nil, otherEncoding(encoding, template)
+	}
 	c.Template = from.OID
 	if c.Database.Collate == "" {
 		c.Database.Collate = from.Collate
@@ -313,6 +315,15 @@ func (b *Binder) createDatabase(n *pg.CreatedbStmt) (logical.Utility, error) {
 		c.Database.Ctype = from.Ctype
 	}
 	return c, nil
+}
+
+// otherEncoding refuses a database that is not in UTF8. PostgreSQL makes one only from template0.
+func otherEncoding(encoding, template string) error {
+	if template == "template0" {
+		return pgerr.Unsupported("a database with encoding %s", encoding).WithHint("Use UTF8. Clients and dumps may have another client_encoding.")
+	}
+	return pgerr.Newf(pgerr.InvalidParameterValue, "new encoding (%s) is incompatible with the encoding of the template database (UTF8)", encoding).
+		WithHint("Use the same encoding as in the template database, or use template0 as template.")
 }
 
 // databaseOption is one of what CREATE and ALTER DATABASE share.

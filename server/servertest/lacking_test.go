@@ -1,0 +1,16 @@
+package servertest
+
+import "testing"
+
+// TestLacking: what PostgreSQL can do and a node cannot is refused by its name. No logic file can say so, since those hold for both.
+func TestLacking(t *testing.T) {
+	t.Parallel()
+	db := dialEnd(t, Start(t))
+	for sql, name := range map[string]string{
+		"CREATE DATABASE d ENCODING latin1 TEMPLATE template0":      "a database with encoding LATIN1",
+		"CREATE DATABASE d TEMPLATE template0 ENCODING 'SQL_ASCII'": "a database with encoding SQL_ASCII",
+	} {
+		db.refuses(sql, name+" is not supported (SQLSTATE 0A000)")
+	}
+	db.refuses("CREATE DATABASE d ENCODING latin1", "is incompatible with the encoding of the template database")
+}
