@@ -105,7 +105,11 @@ func start(args []string) error {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(n.Heap() + ballastBytes)
 	}
-	fmt.Fprintf(os.Stderr, "datapunk: ready on %s (%s)\n", options.Listen, n.Trust())
+	where := options.Listen
+	if options.Local {
+		where = "Unix sockets only"
+	}
+	fmt.Fprintf(os.Stderr, "datapunk: ready on %s (%s)\n", where, n.Trust())
 	tell("READY=1")
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP)
