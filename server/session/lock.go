@@ -18,6 +18,9 @@ func (s *Session) lockTable(ctx context.Context, sql string, n *pg.LockStmt) (st
 	if !s.inBlock() {
 		return "", pgerr.New(pgerr.NoActiveSqlTransaction, "LOCK TABLE can only be used in transaction blocks")
 	}
+	if err := s.notOnStandby("LOCK TABLE"); err != nil && kv.Mode(n.Mode) > kv.RowExclusive { // it would keep no writer out
+		return "", err
+	}
 	s.begin()
 	snapshot, err := s.snapshot()
 	if err != nil {

@@ -21,6 +21,9 @@ import (
 // reindexStmt runs REINDEX: one table or index in the transaction, several, or beside
 // writers, in their own.
 func (s *Session) reindexStmt(ctx context.Context, sql string, n *pg.ReindexStmt) (string, error) {
+	if err := s.notOnStandby("REINDEX"); err != nil {
+		return "", err
+	}
 	concurrently, verbose := false, false
 	params := slices.DeleteFunc(slices.Clone(n.Params), func(p *pg.Node) bool { return p.GetDefElem().Defname == "tablespace" })
 	if err := s.flags(sql, "REINDEX", params, map[string]*bool{"concurrently": &concurrently, "verbose": &verbose}); err != nil {
@@ -263,6 +266,9 @@ func (r rebuilding) beside(ctx context.Context, index types.OID) error {
 
 // clusterStmt runs CLUSTER: of one table, or of all that were clustered before.
 func (s *Session) clusterStmt(ctx context.Context, sql string, n *pg.ClusterStmt) (string, error) {
+	if err := s.notOnStandby("CLUSTER"); err != nil {
+		return "", err
+	}
 	verbose := false
 	if err := s.flags(sql, "CLUSTER", n.Params, map[string]*bool{"verbose": &verbose}); err != nil {
 		return "", err

@@ -58,6 +58,9 @@ func (s *Session) prepareTransaction(ctx context.Context, name string) (string, 
 // leaveTransaction makes the transaction a prepared one, which is the session's no more.
 func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	s.begin()
+	if err := s.notOnStandby("PREPARE TRANSACTION"); err != nil {
+		return err
+	}
 	if err := s.checkDeferred(); err != nil {
 		return err
 	}
@@ -148,6 +151,9 @@ func (s *Session) endPrepared(ctx context.Context, n *pg.TransactionStmt) (strin
 	tag, commit := "COMMIT PREPARED", n.Kind == pg.TransactionStmtKind_TRANS_STMT_COMMIT_PREPARED
 	if !commit {
 		tag = "ROLLBACK PREPARED"
+	}
+	if err := s.notOnStandby(tag); err != nil {
+		return "", err
 	}
 	if err := s.alone(tag); err != nil {
 		return "", err
