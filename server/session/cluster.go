@@ -79,7 +79,11 @@ func (s *Session) promote(ctx context.Context, wait bool, seconds int64) (bool, 
 		return false, pgerr.New(pgerr.InsufficientPrivilege, "permission denied for function pg_promote")
 	}
 	if !s.engine.Follows() {
-		return false, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "recovery is not in progress").WithHint("Recovery control functions can only be executed during recovery.")
+		refusal := pgerr.New(pgerr.ObjectNotInPrerequisiteState, "recovery is not in progress")
+		if _, err := s.member(); err == nil {
+			return false, refusal.WithDetail("This session runs on the leader.").WithHint("Connect to the node that is to lead, and make SELECT pg_promote() the first statement.")
+		}
+		return false, refusal.WithHint("Recovery control functions can only be executed during recovery.")
 	}
 	if seconds <= 0 {
 		return false, pgerr.New(pgerr.NumericValueOutOfRange, "\"wait_seconds\" must not be negative or zero")

@@ -194,7 +194,9 @@ func (s *Session) standbyCatalog() (catalog.Snapshot, error) {
 	if b.catalog != nil && (!b.due || s.failed || s.queried && o.Isolation != kv.ReadCommitted) {
 		return b.catalog, nil
 	}
-	if o.Isolation == kv.Serializable {
+	if o.Isolation == kv.Serializable && b.probed { // it reads no rows
+		o.Isolation = kv.RepeatableRead
+	} else if o.Isolation == kv.Serializable {
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot use serializable mode in a hot standby").WithHint("You can use REPEATABLE READ instead.")
 	}
 	view, now, err := s.freshView()
