@@ -41,6 +41,8 @@ type Context struct {
 	// Positions: values are written as expressions keep them, which outlast changes of their types. Those of enums are the
 	// positions of their labels, and rows begin with the numbers of their columns: 1.3.(a,b).
 	Positions bool
+	// Later, if not nil, gives what an enum or a composite type has become since, or nil. Texts are then written for that.
+	Later func(*types.Type) *types.Type
 	// Lax is on while numbers with a wrong check digit are taken, as those of package ext/isn; nil is never.
 	Lax *atomic.Bool
 	// Client is the character set of texts within binary forms; nil is UTF8.
@@ -103,6 +105,16 @@ func (c *Context) typeName(t *types.Type) string {
 		}
 	}
 	return TypeName(t, -1)
+}
+
+// later is the type for which a text of t is written.
+func (c *Context) later(t *types.Type) *types.Type {
+	if c.Later != nil {
+		if now := c.Later(t); now != nil {
+			return now
+		}
+	}
+	return t
 }
 
 func (c *Context) typeByOID(oid types.OID) *types.Type {

@@ -22,6 +22,11 @@ func appendLabel(dst []byte, ctx *Context, t *types.Type, position float64) []by
 	if l == nil {
 		return dst
 	}
+	if later := ctx.later(t); later != t {
+		if now := later.LabelAt(position); now != nil && now.OID == l.OID {
+			l = now
+		}
+	}
 	return append(dst, l.Name...)
 }
 

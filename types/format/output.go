@@ -190,6 +190,8 @@ func AppendText(dst []byte, ctx *Context, v *vector.Vector, i int) []byte {
 		}
 		if ctx.Positions && len(fields) == len(t.Fields) {
 			dst = appendNumbers(dst, t)
+		} else if later := ctx.later(t); later != t && len(fields) == len(t.Fields) {
+			fields = laterFields(fields, t, later)
 		}
 		return appendRecord(dst, ctx, fields)
 	case t.Subtype != nil:

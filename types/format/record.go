@@ -94,6 +94,17 @@ func fieldPlaces(ctx *Context, t *types.Type, text string) (places []int, rest s
 	return places, text
 }
 
+// laterFields are the fields of a row of t as a later state of that type has them. One that was added is nil.
+func laterFields(fields []*vector.Vector, t, later *types.Type) []*vector.Vector {
+	out := make([]*vector.Vector, len(later.Fields))
+	for k, now := range later.Fields {
+		if at := slices.IndexFunc(t.Fields, func(f types.Field) bool { return f.Number == now.Number }); at >= 0 {
+			out[k] = fields[at]
+		}
+	}
+	return out
+}
+
 // recordField reads up to one of the characters that end a field.
 func recordField(s, ends string) (value, rest string, ok bool) {
 	var b []byte
@@ -128,7 +139,7 @@ func appendRecord(dst []byte, ctx *Context, fields []*vector.Vector) []byte {
 		if k > 0 {
 			dst = append(dst, ',')
 		}
-		if f.Null(0) {
+		if f == nil || f.Null(0) {
 			continue
 		}
 		start := len(dst)
