@@ -190,11 +190,6 @@ type copying struct {
 	buffer   []byte
 }
 
-// configures tells the files beside the store that a backup has too: settings, rules of who may connect, certificates.
-func configures(path string) bool {
-	return slices.Contains([]string{".conf", ".crt", ".key", ".pem"}, filepath.Ext(path))
-}
-
 // survey finds which chunks the target has.
 func (c *copying) survey(ctx context.Context) error {
 	names, err := c.target.list(ctx, chunksFolder)
@@ -241,15 +236,22 @@ func (c *copying) all(ctx context.Context, image string) error {
 		}
 		return c.file(ctx, image, path)
 	})
-	for _, pattern := range []string{"*", "conf.d/*"} {
-		paths, _ := fs.Glob(os.DirFS(c.Data), pattern)
-		for _, path := range paths {
-			if err == nil && configures(path) {
-				err = c.file(ctx, c.Data, path)
-			}
+	files, folders := configuration(c.Data)
+	for _, path := range files {
+		if err == nil && !c.has(path) {
+			err = c.file(ctx, c.Data, path)
+		}
+	}
+	for _, folder := range folders { // a manifest has only files, and a node does not start without a folder that it includes
+		if path := filepath.Join(folder, ".keep"); !c.has(path) {
+			c.manifest.Files = append(c.manifest.Files, File{Path: path})
 		}
 	}
 	return err
+}
+
+func (c *copying) has(path string) bool {
+	return slices.ContainsFunc(c.manifest.Files, func(f File) bool { return f.Path == path })
 }
 
 // file adds one. A file of rows never changes, so one that the last backup has is not read again.
