@@ -53,6 +53,7 @@ func call(url, procedure string, arguments ...string) error {
 	if err != nil {
 		return err
 	}
+	config.RuntimeParams["client_encoding"] = "UTF8" // another of the node's choice would change the target's name
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		fmt.Println(strings.TrimSpace(n.Message + "\n  " + n.Detail))
 	}

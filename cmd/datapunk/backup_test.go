@@ -84,3 +84,15 @@ func TestBackupPage(t *testing.T) {
 		t.Errorf("the restored node has %s", got)
 	}
 }
+
+// TestBackupKeepsName backs up a node whose clients have another encoding than the target's name.
+func TestBackupKeepsName(t *testing.T) {
+	url := servertest.StartWith(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Settings: map[string]string{"client_encoding": "LATIN1"}})
+	target := t.TempDir() + "/é"
+	if err := makeBackup([]string{target, "--url", url}); err != nil {
+		t.Fatal(err)
+	}
+	if err := verify([]string{target}); err != nil {
+		t.Error(err)
+	}
+}
