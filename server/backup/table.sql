@@ -1,6 +1,7 @@
 -- The statements that make a table again, in their order. :table is its OID, :name a new name as a text or NULL.
 -- Under a new name it gets its columns, its rows and its primary key, and all of its partitions' rows.
--- kind: m must succeed; o may fail with a warning; O likewise, as the owner; c is a COPY of the rows of source, as the owner;
+-- kind: m must succeed; o may fail with a warning; O likewise, as the owner; c fills the table that its statement names
+-- from the COPY source, as the owner; u lets the owner use the schema that its statement names;
 -- q is like o, and the query source gives the end of its statement. g gives the grants of the relation whose OID is its statement.
 -- An o or g with a source is about the relation of that name, and is left out if the name was another's.
 WITH member AS (
@@ -35,18 +36,26 @@ step (rank, level, kind, owner, statement, source) AS (
   FROM member m
   UNION ALL SELECT 2, m.level, 'm', 0, format('ALTER TABLE %s ATTACH PARTITION %s %s', i.inhparent::regclass, m.name, pg_get_expr(m.relpartbound, m.oid)), NULL
   FROM own m JOIN pg_inherits i ON i.inhrelid = m.oid WHERE m.level > 0
-  UNION ALL SELECT 3, level, 'o', 0, format('ALTER TABLE %s OWNER TO %I', name, pg_get_userbyid(relowner)), NULL FROM own
-  UNION ALL SELECT 4, m.level, 'c', CASE WHEN m.plain THEN 0 ELSE m.relowner END, format('COPY %s %s FROM STDIN', m.name, '(' || x.list || ')'),
+  -- After the sequences, which go with their table.
+  UNION ALL SELECT 4, level + 1, 'o', 0, format('ALTER TABLE %s OWNER TO %I', name, pg_get_userbyid(relowner)), NULL FROM own
+  UNION ALL SELECT DISTINCT 3, 0, 'u', m.relowner, n.nspname::text, NULL FROM own m JOIN pg_namespace n ON n.oid = m.relnamespace
+  UNION ALL SELECT 3, m.level, 'o', 0, format('ALTER TABLE %s SET %s', m.name, x), NULL
+  FROM own m, unnest(ARRAY[(SELECT 'TABLESPACE ' || quote_ident(spcname) FROM pg_tablespace WHERE oid = m.reltablespace),
+    (SELECT 'ACCESS METHOD ' || quote_ident(amname) FROM pg_am WHERE oid = m.relam AND amname <> 'heap'),
+    (SELECT '(toast.' || array_to_string(reloptions, ', toast.') || ')' FROM pg_class WHERE oid = m.reltoastrelid)]) x
+  WHERE x IS NOT NULL
+  UNION ALL SELECT 5, m.level, 'c', CASE WHEN m.plain THEN 0 ELSE m.relowner END, m.name,
     format('COPY (SELECT %s FROM %s %s) TO STDOUT', x.list, CASE WHEN m.relkind <> 'p' THEN 'ONLY' END, m.oid::regclass)
-  FROM member m, LATERAL (SELECT string_agg(word, ', ' ORDER BY attnum) AS list FROM col WHERE attrelid = m.oid AND (plain OR attgenerated = '')) x
+  FROM member m, LATERAL (SELECT string_agg(word, ', ' ORDER BY attnum) AS list FROM col WHERE attrelid = m.oid) x
   WHERE m.plain OR m.relkind <> 'p'
-  UNION ALL SELECT 5, 0, 'q', 0, CASE s.attidentity
-      WHEN '' THEN format('CREATE SEQUENCE %1$s AS %2$s %3$s; ALTER SEQUENCE %1$s OWNER TO %4$I; ALTER SEQUENCE %1$s OWNED BY %5$s.%6$s',
-        s.sequence, format_type(s.seqtypid, NULL), s.options, pg_get_userbyid(m.relowner), s.name, s.word)
-      ELSE format('ALTER TABLE %s ALTER %s ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s %s)', s.name, s.word,
-        CASE s.attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, s.sequence, s.options) END,
+  UNION ALL SELECT 4, 0, 'q', 0, CASE s.attidentity
+      WHEN '' THEN format('CREATE SEQUENCE %1$s AS %2$s %3$s; ALTER SEQUENCE %1$s OWNED BY %4$s.%5$s',
+        s.sequence, format_type(s.seqtypid, NULL), s.options, s.name, s.word)
+      ELSE format('ALTER TABLE %s ALTER %s ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %4$s); ALTER SEQUENCE %4$s AS %5$s %6$s RESTART', s.name, s.word,
+        CASE s.attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, s.sequence, format_type(s.seqtypid, NULL), s.options) END
+      || format('; ALTER SEQUENCE %s SET %s', s.sequence, CASE x.relpersistence WHEN 'u' THEN 'UNLOGGED' ELSE 'LOGGED' END),
     format('SELECT format(%L, %L, last_value, is_called) FROM %2$s', '; SELECT setval(%L, %L, %L)', s.sequence)
-  FROM seq s JOIN own m ON m.oid = s.attrelid
+  FROM seq s JOIN pg_class x ON x.oid = s.seqrelid
   UNION ALL SELECT 6, 0, 'o', 0, format('ALTER TABLE ONLY %s ALTER %s SET %s', c.name, c.word, x), NULL
   FROM col c JOIN pg_type t ON t.oid = c.atttypid, unnest(ARRAY['STATISTICS ' || nullif(c.attstattarget, -1), '(' || array_to_string(c.attoptions, ', ') || ')',
     'STORAGE ' || CASE nullif(c.attstorage, t.typstorage) WHEN 'p' THEN 'PLAIN' WHEN 'e' THEN 'EXTERNAL' WHEN 'm' THEN 'MAIN' WHEN 'x' THEN 'EXTENDED' END,
@@ -61,17 +70,28 @@ step (rank, level, kind, owner, statement, source) AS (
   FROM member m JOIN pg_constraint k ON k.conrelid = m.oid
   WHERE k.contype <> 't' AND (k.contype = 'p' OR NOT m.plain) AND (k.contype IN ('p', 'u') OR k.conparentid = 0 AND k.conislocal
     OR m.level = 0 AND NOT EXISTS (SELECT FROM pg_constraint p WHERE p.oid = k.conparentid AND p.conrelid = m.oid))
-  UNION ALL SELECT 8, -m.level, 'o', 0, replace(pg_get_indexdef(x.oid), ' ON ONLY ' || m.name || ' ', ' ON ' || m.name || ' '), NULL
+  UNION ALL SELECT 8, -m.level, 'o', 0, replace(pg_get_indexdef(x.oid), format('INDEX %I ON ONLY ', x.relname), format('INDEX %I ON ', x.relname)), NULL
   FROM own m JOIN pg_index i ON i.indrelid = m.oid JOIN pg_class x ON x.oid = i.indexrelid
   WHERE i.indisvalid AND NOT EXISTS (SELECT FROM pg_constraint WHERE conindid = x.oid AND contype IN ('p', 'u', 'x'))
+  UNION ALL SELECT 9, m.level, 'O', m.relowner, format('ALTER TABLE %s VALIDATE CONSTRAINT %I', m.name, k.conname), NULL
+  FROM own m JOIN pg_constraint k ON k.conrelid = m.oid JOIN pg_inherits i ON i.inhrelid = m.oid JOIN pg_constraint p ON p.conrelid = i.inhparent AND p.conname = k.conname
+  WHERE k.contype = 'c' AND k.convalidated AND NOT p.convalidated
+  -- What the definitions of keys and indexes do not say.
+  UNION ALL SELECT 9, m.level, 'o', 0, format('ALTER INDEX %s %s', x.oid::regclass, change), x.oid::regclass::text
+  FROM own m JOIN pg_index i ON i.indrelid = m.oid JOIN pg_class x ON x.oid = i.indexrelid, LATERAL (
+    SELECT 'SET TABLESPACE ' || quote_ident(spcname) FROM pg_tablespace WHERE oid = x.reltablespace
+    UNION ALL SELECT 'SET (' || array_to_string(x.reloptions, ', ') || ')' FROM pg_constraint WHERE conindid = x.oid AND contype IN ('p', 'u') AND x.relkind = 'i'
+    UNION ALL SELECT format('ALTER %s SET STATISTICS %s', attnum, attstattarget) FROM pg_attribute WHERE attrelid = x.oid AND attstattarget >= 0) c (change)
+  WHERE i.indisvalid AND change IS NOT NULL
   UNION ALL SELECT 10, m.level, 'o', 0, pg_get_triggerdef(t.oid), NULL
   FROM own m JOIN pg_trigger t ON t.tgrelid = m.oid WHERE NOT t.tgisinternal AND (t.tgparentid = 0 OR m.level = 0)
   UNION ALL SELECT 10, m.level, 'o', 0, pg_get_ruledef(r.oid), NULL FROM own m JOIN pg_rewrite r ON r.ev_class = m.oid
   UNION ALL SELECT 10, m.level, 'o', 0, concat(pg_get_statisticsobjdef(s.oid),
+    format('; ALTER STATISTICS %s.%I SET STATISTICS ', s.stxnamespace::regnamespace, s.stxname) || nullif(s.stxstattarget, -1),
     format('; COMMENT ON STATISTICS %s.%I IS ', s.stxnamespace::regnamespace, s.stxname) || quote_literal(obj_description(s.oid, 'pg_statistic_ext'))), NULL
   FROM own m JOIN pg_statistic_ext s ON s.stxrelid = m.oid
   UNION ALL SELECT 10, level, 'o', 0, format('ALTER TABLE %s REPLICA IDENTITY %s', name, CASE relreplident WHEN 'f' THEN 'FULL' WHEN 'n' THEN 'NOTHING'
-      ELSE (SELECT 'USING INDEX ' || quote_ident(x.relname) FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid WHERE i.indrelid = own.oid AND i.indisreplident) END), NULL
+      ELSE coalesce((SELECT 'USING INDEX ' || quote_ident(x.relname) FROM pg_index i JOIN pg_class x ON x.oid = i.indexrelid WHERE i.indrelid = own.oid AND i.indisreplident), 'NOTHING') END), NULL
   FROM own WHERE relreplident <> 'd'
   UNION ALL SELECT 11, m.level, 'o', 0, format('ALTER TABLE %s %s TRIGGER %I', m.name, f.word, t.tgname), NULL
   FROM own m JOIN pg_trigger t ON t.tgrelid = m.oid JOIN firing f ON f.state = t.tgenabled LEFT JOIN pg_trigger above ON above.oid = t.tgparentid AND m.level > 0

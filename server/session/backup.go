@@ -165,7 +165,8 @@ func (e *Engine) rolesOf(ctx context.Context, d *desc.Database) (roles []types.O
 	return roles, err
 }
 
-// reader opens a session of the superuser on a database of a node, to read what it has. It needs no room for a client.
+// reader opens a session of the superuser on a database of a node, to read what it has. It needs no room for a client,
+// and takes no settings of roles and databases.
 func (e *Engine) reader(database types.OID, at kv.Timestamp, searchPath string) (*Session, error) {
 	shared, err := e.Catalog.Latest(0)
 	if err != nil {
@@ -176,7 +177,8 @@ func (e *Engine) reader(database types.OID, at kv.Timestamp, searchPath string) 
 		return nil, pgerr.New(pgerr.UndefinedDatabase, "the current database did not exist then").WithHint("Use datapunk.restore_database.")
 	}
 	s, err := e.open(e.PID(), restoreWorker, shared.Role(desc.Superuser).Name, d.Name, map[string]string{"search_path": searchPath, "client_encoding": "UTF8",
-		"datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "statement_timeout": "0", "standard_conforming_strings": "on"})
+		"datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "statement_timeout": "0", "standard_conforming_strings": "on",
+		"row_security": "off", "quote_all_identifiers": "off", "default_transaction_isolation": "read committed"})
 	if err == nil {
 		s.past.fixed = at
 		s.sets++

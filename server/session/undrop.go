@@ -4,14 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"maps"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/internal/knob"
@@ -19,14 +17,13 @@ import (
 	"datapunk/kv"
 	"datapunk/server/backup"
 	"datapunk/server/client"
-	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
 // A table comes back from the past that the store still has, or else from a restored node. Either way a session reads it
-// there, and this session makes it again by statements.
+// there, and this session makes it again by statements (undrop_steps.go).
 
 // namePart finds the parts of a name with dots.
 var namePart = regexp.MustCompile(`"(?:[^"]|"")*"|[^."]+`)
@@ -244,136 +241,4 @@ func (s *Session) archivedDrop(ctx context.Context, d *dropped) (at backup.Momen
 		})
 	}
 	return at, ofTarget(ctx, t, err)
-}
-
-// transplant makes a table of another session's here, within this one's transaction.
-func (s *Session) transplant(ctx context.Context, from *Session, table types.OID, newName string) error {
-	then, err := from.snapshot()
-	if err != nil {
-		return err
-	}
-	r := then.Relation(table)
-	if r == nil || r.Kind != desc.Table || r.OID < desc.FirstUser || r.Persistence == desc.Temp {
-		return pgerr.New(pgerr.WrongObjectType, "only a table that is not temporary can be restored")
-	}
-	if newName != "" {
-		schema, name, err := tableName(newName)
-		if err != nil {
-			return err
-		}
-		newName = format.QuoteIdent(cmp.Or(schema, then.Schema(r.Schema).Name)) + "." + format.QuoteIdent(name)
-	}
-	steps, err := from.texts(ctx, `SET search_path = ''; BEGIN ISOLATION LEVEL REPEATABLE READ; `+backup.TableSteps(table, newName))
-	if err != nil {
-		return err
-	}
-	before, err := s.snapshot()
-	if err != nil {
-		return err
-	}
-	results, encoding := s.results, s.encoding
-	local := &client.Local{OnNotice: results.Notice}
-	defer func() { s.results, s.encoding = results, encoding }()
-	s.results, s.encoding = local, from.encoding
-	for _, setting := range []string{`search_path=""`, "array_nulls=on", "standard_conforming_strings=on", "xmloption=content"} {
-		restore, err := s.override(setting)
-		if err != nil {
-			return err
-		}
-		defer restore()
-	}
-	defer func() { s.refilling = false }()
-	for _, step := range steps {
-		kind, statement, source := step[0], step[2], step[3]
-		if kind == "q" {
-			rows, err := from.texts(ctx, source)
-			if err != nil {
-				return err
-			}
-			statement += rows[0][0]
-		} else if kind != "c" && source != "" && relationNamed(before, source) != nil {
-			continue
-		}
-		owner, _ := strconv.ParseUint(step[1], 10, 32)
-		run := func() error {
-			if owner != 0 && (kind == "O" || kind == "c") { // these run functions that the owner chose
-				defer s.forOwner(types.OID(owner))()
-			}
-			return s.runAll(ctx, statement)
-		}
-		s.refilling = kind == "c"
-		switch kind {
-		case "m":
-			err = run()
-		case "g":
-			oid, _ := strconv.ParseUint(statement, 10, 32)
-			err = s.regrant(ctx, source, then, then.Relation(types.OID(oid)))
-		case "c":
-			err = local.Pipe(func(w io.Writer) error {
-				from.Attach(&client.Local{Out: w})
-				return from.Simple(ctx, source)
-			}, run)
-		default:
-			err = s.attempt(ctx, statement, run)
-		}
-		if pgerr.Is(err, pgerr.DuplicateTable) && newName == "" {
-			return pgerr.Of(err).WithHint("Give it a new_name.")
-		} else if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// regrant gives the relation of a name, if it could be made, the grants of one of then.
-func (s *Session) regrant(ctx context.Context, name string, then catalog.Snapshot, old *desc.Relation) error {
-	w, err := s.changes()
-	if err != nil {
-		return err
-	}
-	if r := relationNamed(w.Snapshot(), name); r != nil {
-		return s.ddl(ctx, w).RestoreGrants(r, then, old)
-	}
-	return nil
-}
-
-// relationNamed finds a name with its schema, or gives nil.
-func relationNamed(c catalog.Snapshot, name string) *desc.Relation {
-	schema, relation, _ := tableName(name)
-	if in := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: schema}); in != nil {
-		return c.RelationNamed(in.ID().OID, relation)
-	}
-	return nil
-}
-
-// runAll runs the statements of a text within the one that runs.
-func (s *Session) runAll(ctx context.Context, sql string) error {
-	list, err := parser.Parse(sql)
-	for i := range list {
-		if err == nil {
-			_, err = s.run(ctx, sql, &list[i])
-		}
-		if err == nil {
-			err = s.finishStatement()
-		}
-	}
-	if err != nil {
-		e := pgerr.Of(s.translate(ctx, err))
-		e.Position = 0
-		return e
-	}
-	return nil
-}
-
-// attempt undoes a step that fails, and warns of it.
-func (s *Session) attempt(ctx context.Context, statement string, run func() error) error {
-	at := len(s.savepoints)
-	s.mark("")
-	defer s.release(at)
-	failure := run()
-	if failure == nil || ctx.Err() != nil {
-		return failure
-	}
-	s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "a part of the table was left out: " + pgerr.Of(failure).Message, Detail: statement})
-	return s.backTo(at)
 }
