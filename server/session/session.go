@@ -246,7 +246,8 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if role == nil {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" does not exist"}
 	}
-	if !role.Login {
+	logsIn := kind != restoreWorker && kind != shareWorker // these work for a session that has
+	if !role.Login && logsIn {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" is not permitted to log in"}
 	}
 	if kind == walSender && !role.Superuser && !role.Replication {
@@ -256,7 +257,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if db == nil {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidCatalogName, Message: "database \"" + database + "\" does not exist"}
 	}
-	if db.NoConnect && kind != restoreWorker {
+	if db.NoConnect && logsIn {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectNotInPrerequisiteState, Message: "database \"" + database + "\" is not currently accepting connections"}
 	}
 	var seed [16]byte
@@ -284,6 +285,9 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	s.configure()
 	s.given = map[string]string{}
 	for i, list := range configsOf(shared, role, db) {
+		if !logsIn { // they could name another role or another moment
+			break
+		}
 		for _, c := range list {
 			if name, value, ok := strings.Cut(c, "="); ok {
 				s.given[strings.ToLower(name)] = [...]string{"global", "database", "user", "database user"}[i]

@@ -20,6 +20,7 @@ import (
 // order is all that a node needs to do a share.
 type order struct {
 	Database string
+	OID      types.OID `json:",omitempty"` // of the database; an older leader does not tell
 	Moment   uint64
 	At       kv.Timestamp // of the moment, on the leader
 	Nodes    []uint64     // that do the ranges after the first
@@ -47,14 +48,14 @@ func valuesOf(v *vector.Vector, n int) values {
 	return values{v.Type.OID, n, spill.Encode(nil, &vector.Batch{Cols: []*vector.Vector{v}, N: n}, false)}
 }
 
-// answerSettings are those that the functions of a share may depend on. Their defaults travel too: the superuser may have others.
-var answerSettings = []string{"timezone", "datestyle", "intervalstyle", "quote_all_identifiers"}
+// answerSettings are those that the functions of a share may depend on. Their defaults travel too: each node may have others.
+var answerSettings = []string{"timezone", "datestyle", "intervalstyle", "quote_all_identifiers", "extra_float_digits", "bytea_output"}
 
 // shareSettings are the session's that travel: answerSettings, and those that say how a query is planned and run, if they are set.
 func (s *Session) shareSettings() map[string]string {
 	list := map[string]string{}
 	for name, value := range s.settings {
-		if slices.Contains([]string{"work_mem", "hash_mem_multiplier", "max_parallel_workers_per_gather", "datapunk.columnar"}, name) || tunesQueries(name) {
+		if slices.Contains([]string{"work_mem", "hash_mem_multiplier", "temp_file_limit", "log_temp_files", "max_parallel_workers_per_gather", "datapunk.columnar"}, name) || tunesQueries(name) {
 			list[name] = value
 		}
 	}
@@ -67,7 +68,11 @@ func (s *Session) shareSettings() map[string]string {
 // order writes a share down, or gives nil if what it has written would not be read back as the same.
 func (h *sharing) order(w *way) *order {
 	s := h.s
-	o := &order{Database: s.database.Name, Nodes: h.nodes, Cut: w.cut, Values: []values{valuesOf(w.cut.Bounds, w.cut.N)}, Settings: s.shareSettings(), Now: int64(s.txnTime)}
+	db, ok := h.snapshot.Get(desc.ClassDatabase, s.database.OID).(*desc.Database) // it may have been renamed while the node followed
+	if !ok {
+		return nil
+	}
+	o := &order{Database: db.Name, OID: db.OID, Nodes: h.nodes, Cut: w.cut, Values: []values{valuesOf(w.cut.Bounds, w.cut.N)}, Settings: s.shareSettings(), Now: int64(s.txnTime)}
 	for _, p := range h.params {
 		if p == nil || !share.Plain(p.Type) {
 			return nil

@@ -8,7 +8,6 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
-	"datapunk/catalog/desc"
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/planner/plan"
@@ -77,7 +76,7 @@ func (s *Session) mayShare(snapshot catalog.Snapshot, q *logical.Query) bool {
 		return false
 	}
 	large := func(u logical.Use) bool { return s.rowsUpTo(snapshot, u.Relation, sharedRows) >= sharedRows }
-	return (knob.Distribute.In(s) == "always" || slices.ContainsFunc(q.Uses, large)) && snapshot.Role(desc.Superuser).Login && !s.database.NoConnect && !acts(q)
+	return (knob.Distribute.In(s) == "always" || slices.ContainsFunc(q.Uses, large)) && !acts(q)
 }
 
 // rowsUpTo counts the rows of a table and its partitions, until they are enough.

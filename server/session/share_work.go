@@ -123,6 +123,9 @@ func (e *Engine) doShare(ctx context.Context, o *order, stand func(*Session) err
 		return err
 	}
 	defer s.Close()
+	if o.OID != 0 && o.OID != s.database.OID { // this node has not redone a renaming yet
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "another database has the name \"%s\" on this node", o.Database)
+	}
 	s.Attach(&client.Local{})
 	defer context.AfterFunc(ctx, s.Terminate)()
 	return s.statement(e.Context, func(own context.Context) error {

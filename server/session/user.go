@@ -38,7 +38,7 @@ func (e *Engine) mayConnect(shared catalog.Snapshot, role *desc.Role, db *desc.D
 		if s.login.OID == role.OID {
 			ofRole++
 		}
-		if s.database.OID == db.OID {
+		if s.database.OID == db.OID && s.kind != shareWorker {
 			ofDatabase++
 		}
 	}
