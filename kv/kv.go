@@ -132,7 +132,7 @@ type DB interface {
 	// Stream is the commits in their order; nil if the store keeps none.
 	Stream() Stream
 
-	// Prepared lists the prepared transactions, oldest first.
+	// Prepared lists the prepared transactions, oldest first. A follower may neither begin nor end one (ErrReadOnly).
 	Prepared() []Prepared
 	// CommitPrepared commits one and returns when that is durable. applied, if not nil, is
 	// called as by OnCommit. After an error other than ErrClosed it is prepared still.

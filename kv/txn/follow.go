@@ -273,7 +273,7 @@ func (r *replica) prepare(ctx context.Context, record *stream.Record) error {
 
 // unprepare forgets a prepared transaction, if there is one.
 func (r *replica) unprepare(ctx context.Context, x kv.XID) error {
-	if err := r.db.RollbackPrepared(ctx, x); !errors.Is(err, kv.ErrNotPrepared) {
+	if err := r.db.forgetPrepared(ctx, x); !errors.Is(err, kv.ErrNotPrepared) {
 		return err
 	}
 	return nil

@@ -95,6 +95,9 @@ func (t *txn) Prepare(ctx context.Context, name string, note []byte) (err error)
 	if !t.open {
 		return kv.ErrClosed
 	}
+	if t.db().set.Following() || partition.OwnXID(t.xid) {
+		return kv.ErrReadOnly
+	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -221,6 +224,9 @@ func (db *DB) hold(record *partition.Prepared) *session {
 
 // CommitPrepared commits a prepared transaction.
 func (db *DB) CommitPrepared(ctx context.Context, x kv.XID, applied func(kv.Timestamp)) (ts kv.Timestamp, err error) {
+	if db.set.Following() {
+		return 0, kv.ErrReadOnly
+	}
 	h, err := db.prepared.take(x)
 	if err != nil {
 		return 0, err
@@ -243,7 +249,15 @@ func (db *DB) CommitPrepared(ctx context.Context, x kv.XID, applied func(kv.Time
 }
 
 // RollbackPrepared rolls a prepared transaction back.
-func (db *DB) RollbackPrepared(ctx context.Context, x kv.XID) (err error) {
+func (db *DB) RollbackPrepared(ctx context.Context, x kv.XID) error {
+	if db.set.Following() {
+		return kv.ErrReadOnly
+	}
+	return db.forgetPrepared(ctx, x)
+}
+
+// forgetPrepared does so on a follower too, which has heard that the leader has ended the transaction.
+func (db *DB) forgetPrepared(ctx context.Context, x kv.XID) (err error) {
 	if err := ctx.Err(); err != nil {
 		return err
 	}

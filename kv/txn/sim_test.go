@@ -410,7 +410,22 @@ func (m *simMember) open() {
 			m.w.say("it has taken back %d bytes", db.TakenBack())
 			m.w.met["take-backs"]++
 		}
+		m.decidesNothing()
 	})
+}
+
+// decidesNothing wants a follower to leave prepared transactions to the leader.
+func (m *simMember) decidesNothing() {
+	ctx, s := context.Background(), m.db.NewSession()
+	defer s.Close()
+	tx := s.Begin(kv.TxnOptions{})
+	defer tx.Rollback()
+	_, committed := m.db.CommitPrepared(ctx, 1, nil)
+	for i, err := range []error{tx.Prepare(ctx, "own", nil), committed, m.db.RollbackPrepared(ctx, 1)} {
+		if !errors.Is(err, kv.ErrReadOnly) {
+			sure(fmt.Errorf("%v follows, and answers step %d of a two-phase commit with %v", m, i, err))
+		}
+	}
 }
 
 // fill gives the member an image of another.
