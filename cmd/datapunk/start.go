@@ -105,6 +105,9 @@ func start(args []string) error {
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(n.Heap() + ballastBytes)
 	}
+	if said["token"] && n.Member() == nil {
+		fmt.Fprintln(os.Stderr, "datapunk: --token does nothing without --join: this node runs alone. Only an empty directory can join a cluster.")
+	}
 	where := options.Listen
 	if options.Local {
 		where = "Unix sockets only"
