@@ -196,7 +196,7 @@ func (s *Session) required(ctx context.Context, w catalog.Writer, c *ext.Control
 
 // mayInstall checks that the user may run an extension's scripts; super: as a superuser, since it is trusted.
 func (s *Session) mayInstall(snapshot catalog.Snapshot, c *ext.Control, verb string) (super bool, err error) {
-	if !c.Superuser || s.user.Superuser {
+	if !c.Superuser || s.superuser() {
 		return false, nil
 	}
 	database, _ := snapshot.Get(desc.ClassDatabase, s.database.OID).(*desc.Database)

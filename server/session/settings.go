@@ -161,7 +161,7 @@ func (s *Session) settable(d *setting.Setting) error {
 	case setting.Startup:
 		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed without restarting the server", d.Name)
 	case setting.Superuser:
-		if !s.user.Superuser && !s.granted(d.Name, desc.SetParameter) {
+		if !s.superuser() && !s.granted(d.Name, desc.SetParameter) {
 			return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", d.Name)
 		}
 	}
@@ -317,7 +317,7 @@ func (s *Session) check(name string, value *string) (string, error) {
 	case d != nil:
 	case !setting.Custom(name):
 		return "", setting.Unknown(name)
-	case !s.user.Superuser && !s.granted(name, desc.SetParameter): // it may turn out to be one that matters
+	case !s.superuser() && !s.granted(name, desc.SetParameter): // it may turn out to be one that matters
 		return "", pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", name)
 	default:
 		return name, nil

@@ -67,7 +67,7 @@ func (s *Session) mayDecode(name, plugin string) error {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "logical decoding requires wal_level >= logical")
 	case plugins[plugin] == nil:
 		return pgerr.Unsupported("the output plugin \"%s\"", plugin).WithHint("There are pgoutput and test_decoding.")
-	case !s.user.Superuser && !slices.Contains(format.SplitNames(knob.OutputPluginLibraries.In(s)), plugin):
+	case !s.superuser() && !slices.Contains(format.SplitNames(knob.OutputPluginLibraries.In(s)), plugin):
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "library \"%s\" may not be used as an output plugin", plugin)
 	}
 	return bind.SlotName(name)

@@ -165,7 +165,7 @@ func (s *Session) endPrepared(ctx context.Context, n *pg.TransactionStmt) (strin
 		return "", err
 	case x == 0:
 		return "", missing
-	case note.Owner != s.user.OID && !s.user.Superuser:
+	case note.Owner != s.user.OID && !s.superuser():
 		return "", pgerr.New(pgerr.InsufficientPrivilege, "permission denied to finish prepared transaction").
 			WithHint("Must be superuser or the user that prepared the transaction.")
 	case note.Database != s.database.OID:

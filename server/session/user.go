@@ -81,6 +81,16 @@ func (s *Session) roleNamed(name string) (*desc.Role, catalog.Snapshot) {
 	return r, snapshot
 }
 
+// superuser tells whether the current role is one now. s.user is the role as it was when the session took it.
+func (s *Session) superuser() bool {
+	if s.writer != nil { // the transaction may have made the role, or changed it
+		own, err := s.snapshot()
+		return err == nil && privilege.Superuser(own, s.user.OID)
+	}
+	roles, err := s.engine.Catalog.Latest(0)
+	return err == nil && privilege.Superuser(roles, s.user.OID)
+}
+
 // sessionUser is the role of SET SESSION AUTHORIZATION, or the login.
 func (s *Session) sessionUser() *desc.Role {
 	if name := s.settings["session_authorization"]; name != "" && name != s.login.Name {

@@ -360,7 +360,7 @@ func (s *Session) load(file string) error {
 	name := strings.TrimSuffix(strings.TrimPrefix(file, "$libdir/"), ".so")
 	_, known := s.engine.Functions.Symbol(file, "")
 	switch {
-	case !s.user.Superuser && !strings.HasPrefix(file, "$libdir/plugins/"):
+	case !s.superuser() && !strings.HasPrefix(file, "$libdir/plugins/"):
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "access to library \"%s\" is not allowed", file)
 	case name == hintPlan:
 		s.hinting.loaded = true
@@ -382,7 +382,7 @@ func (s *Session) alterSystem(n *pg.VariableSetStmt) error {
 	}
 	all := n.Kind == pg.VariableSetKind_VAR_RESET_ALL
 	switch {
-	case s.user.Superuser:
+	case s.superuser():
 	case all:
 		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to perform ALTER SYSTEM RESET ALL")
 	case !s.granted(n.Name, desc.AlterSystem):
@@ -432,7 +432,7 @@ func (s *Session) variableShow(name string) error {
 		var rows [][]string
 		all := setting.All()
 		for i := range all {
-			if about := setting.Describe(all[i].Name); about.Category != "" && (s.user.Superuser || !setting.Private(all[i].Name)) && (all[i].Extension == "" || s.installed(all[i].Extension)) {
+			if about := setting.Describe(all[i].Name); about.Category != "" && (s.superuser() || !setting.Private(all[i].Name)) && (all[i].Extension == "" || s.installed(all[i].Extension)) {
 				rows = append(rows, []string{all[i].Name, s.show(&all[i]), about.Short})
 			}
 		}
