@@ -59,7 +59,9 @@ func admission(c *session.Configuration, wanted bool) (*hba.Rules, error) {
 // Authenticate asks who wants to connect to prove that he may, as the rules of pg_hba.conf say (pgwire.Backend). Where there are
 // none, the unix socket trusts root and the user who runs the node, and TCP asks for a password if the node was given one.
 func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
-	o.secured, _ = c.Conn.(*tls.Conn)
+	if conn, ok := c.Conn.(*tls.Conn); ok {
+		o.secured = describeTLS(conn.ConnectionState())
+	}
 	if err := o.arrive(c); err != nil || o.carried {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/member"
 	"datapunk/server/pgwire"
+	"datapunk/server/session"
 )
 
 // Where a client's session runs: on this node, or carried to the leader.
@@ -80,7 +81,10 @@ func (c *caller) arrive(who pgwire.Client) error {
 }
 
 // introduction is what the leader is told of a carried client, before its startup packet.
-type introduction struct{ Remote, Local, Proof string }
+type introduction struct {
+	Remote, Local, Proof string
+	TLS                  *session.TLS // nil without, and from an older node
+}
 
 // Carry opens a session on the leader, unless it is to run here (pgwire.Backend).
 func (c *caller) Carry(user, database string, options map[string]string) (far *pgwire.Far, err error) {
@@ -119,7 +123,7 @@ func (c *caller) dialLeader(ctx context.Context) (*member.Carrier, error) {
 	if carrier == nil {
 		return nil, err
 	}
-	if err := link.Send(carrier, introduction{c.conn.RemoteAddr().String(), c.conn.LocalAddr().String(), c.proof}); err != nil {
+	if err := link.Send(carrier, introduction{c.conn.RemoteAddr().String(), c.conn.LocalAddr().String(), c.proof, c.secured}); err != nil {
 		carrier.Close()
 		return nil, err
 	}
@@ -173,7 +177,7 @@ func (n *Node) serveCarried(l *link.Conn) {
 	}
 	conn := carriedConn{l, addressOf(who.Remote), addressOf(who.Local)}
 	c := n.caller(conn)
-	c.carried, c.proof = true, who.Proof
+	c.carried, c.proof, c.secured = true, who.Proof, who.TLS
 	c.serve()
 }
 

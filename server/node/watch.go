@@ -27,8 +27,8 @@ type caller struct {
 	client  *journal.Client
 	name    string // of the client's machine, if names are looked up and it has one
 
-	secured *tls.Conn // nil without TLS
-	proof   string    // how the client proved who he is, "" if he was trusted
+	secured *session.TLS // nil without TLS
+	proof   string       // how the client proved who he is, "" if he was trusted
 
 	carried bool      // here by another node
 	key     cancelKey // that the leader gave, if the session was carried there
@@ -87,7 +87,7 @@ func (c *caller) Open(user, database string, options map[string]string) (pgwire.
 		s.Probed()
 		c.keyed(c.key, func() { c.service.engine.Cancel(s.PID()) })
 	}
-	own.session.Connected(c.conn.RemoteAddr(), c.conn.LocalAddr(), c.name)
+	own.session.Connected(c.conn.RemoteAddr(), c.conn.LocalAddr(), c.name, c.secured)
 	if conn, ok := c.conn.(syscall.Conn); ok {
 		raw, err := conn.SyscallConn()
 		if err != nil {
@@ -115,18 +115,22 @@ func (c *caller) welcome(application string) {
 	if application != "" {
 		text += " application_name=" + application
 	}
-	if c.secured != nil {
-		state := c.secured.ConnectionState()
-		cipher, bits := tls.CipherSuiteName(state.CipherSuite), 256
-		if strings.Contains(cipher, "AES_128") {
-			bits = 128
-		}
-		if state.Version < tls.VersionTLS13 { // which others call otherwise
-			cipher = strings.NewReplacer("TLS_", "", "_WITH", "", "AES_", "AES", "_", "-").Replace(cipher)
-		}
-		text += fmt.Sprintf(" SSL enabled (protocol=%s, cipher=%s, bits=%d)", strings.ReplaceAll(tls.VersionName(state.Version), " ", "v"), cipher, bits)
+	if t := c.secured; t != nil {
+		text += fmt.Sprintf(" SSL enabled (protocol=%s, cipher=%s, bits=%d)", t.Version, t.Cipher, t.Bits)
 	}
 	c.say("authentication", text)
+}
+
+// describeTLS says how a connection is secured, in OpenSSL's words.
+func describeTLS(state tls.ConnectionState) *session.TLS {
+	t := &session.TLS{Version: strings.ReplaceAll(tls.VersionName(state.Version), " ", "v"), Cipher: tls.CipherSuiteName(state.CipherSuite), Bits: 256}
+	if strings.Contains(t.Cipher, "AES_128") {
+		t.Bits = 128
+	}
+	if state.Version < tls.VersionTLS13 {
+		t.Cipher = strings.NewReplacer("TLS_", "", "_WITH", "", "AES_", "AES", "_", "-").Replace(t.Cipher)
+	}
+	return t
 }
 
 // watch cancels the statements of clients that have gone, which would keep their locks

@@ -116,3 +116,17 @@ func TestSharesAfterRename(t *testing.T) {
 	b.lead().comes("SELECT count(*) FROM datapunk.nodes WHERE version IS NOT NULL AND state = 'ready'", "3")
 	read.sharedAs("SELECT count(*) FROM t", "3000")
 }
+
+// pg_stat_ssl tells of the client's own connection, and not of the link that carries its session.
+func TestTLSShown(t *testing.T) {
+	t.Parallel()
+	a, b, _ := three(t, nil)
+	const sql = "SELECT concat_ws(',', ssl, version, left(cipher, 4), bits IN (128, 256)) FROM pg_stat_ssl WHERE pid = pg_backend_pid()"
+	for _, p := range []*peer{a, b} {
+		for mode, want := range map[string]string{"disable": "f", "require": "t,TLSv1.3,TLS_,t"} {
+			if got := dialEnd(t, strings.Replace(p.url(), "disable", mode, 1)).do(sql); got != want {
+				t.Errorf("with sslmode=%s at %s: %s, want %s", mode, p.options.Listen, got, want)
+			}
+		}
+	}
+}

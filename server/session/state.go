@@ -264,6 +264,9 @@ func (x state) activity(arg any) [][]any {
 			row[16] = int64(uint32(n))
 		}
 		row[18], row[25], row[27] = false, false, false
+		if t := v.secured; t != nil {
+			row[18], row[19], row[20], row[21] = true, t.Version, t.Cipher, t.Bits
+		}
 	}
 	for _, p := range x.s.engine.partners() {
 		if pid, ok := arg.(int64); !ok || pid == int64(p.pid) {

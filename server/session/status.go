@@ -32,13 +32,21 @@ type seen struct {
 	active      datetime.Timestamp // µs spent in statements so far
 	waiting     datetime.Timestamp // and within a transaction between them
 	hostname    string
+	secured     *TLS // or nil
 }
 
-// Connected notes the ends of the session's connection, and the name of the client's machine if it is known.
-func (s *Session) Connected(client, server net.Addr, name string) {
+// TLS is how a client's connection is secured.
+type TLS struct {
+	Version, Cipher string
+	Bits            int32
+}
+
+// Connected notes the ends of the session's connection, the name of the client's machine if it is known, and its TLS if it has that.
+func (s *Session) Connected(client, server net.Addr, name string, secured *TLS) {
 	s.status.mu.Lock()
 	defer s.status.mu.Unlock()
 	s.status.mu.client, s.status.mu.server, s.status.mu.hostname = address(client), address(server), name
+	s.status.mu.secured = secured
 }
 
 func address(a net.Addr) netip.AddrPort {
