@@ -6,11 +6,13 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"datapunk/server/config"
 )
 
 var (
-	// namingLine is a line of settings that names a file or a folder.
-	namingLine = regexp.MustCompile(`(?i)^\s*(include|include_if_exists|include_dir|hba_file|ident_file|ssl_\w+_file)[\s=]+(?:'((?:[^']|'')*)'|([^\s#]+))`)
+	// namingSetting is a setting whose value is a file that a node reads.
+	namingSetting = regexp.MustCompile(`^(hba|ident|ssl_\w+)_file$`)
 	// namingWord is a file of names in the rules of who may connect.
 	namingWord = regexp.MustCompile(`(?:^|[\s,])@([^\s,]+)`)
 )
@@ -67,8 +69,8 @@ func (b *beside) file(path string, follow bool) {
 	text, _ := os.ReadFile(filepath.Join(b.data, path)) // who copies it tells of an error
 	from := filepath.Dir(path)
 	for line := range strings.Lines(string(text)) {
-		if m := namingLine.FindStringSubmatch(line); m != nil {
-			b.named(from, strings.ToLower(m[1]), strings.ReplaceAll(m[2], "''", "'")+m[3])
+		if setting, value, ok := config.ParseLine(line); ok {
+			b.named(from, strings.ToLower(setting), value)
 			continue
 		}
 		line, _, _ = strings.Cut(line, "#")
@@ -89,6 +91,8 @@ func (b *beside) named(from, setting, name string) {
 			b.folder(path, ".conf")
 		}
 	default:
-		b.file(b.place(".", name), true)
+		if namingSetting.MatchString(setting) {
+			b.file(b.place(".", name), true)
+		}
 	}
 }

@@ -73,15 +73,14 @@ func read(path string, depth int) (list []Entry, err error) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		m := entryLine.FindStringSubmatch(line)
-		if m == nil {
+		name, value, ok := ParseLine(line)
+		if !ok {
 			near := ""
 			if fields := strings.Fields(line); len(fields) > 1 {
 				near = fields[1]
 			}
 			return nil, &SyntaxError{path, number, near}
 		}
-		name, value := m[1], unquoted(m[2])
 		files, err := included(strings.ToLower(name), value, path)
 		if err != nil {
 			return nil, err
@@ -98,6 +97,15 @@ func read(path string, depth int) (list []Entry, err error) {
 		}
 	}
 	return list, nil
+}
+
+// ParseLine reads a line that sets or includes something. ok is false for any other line.
+func ParseLine(line string) (name, value string, ok bool) {
+	m := entryLine.FindStringSubmatch(strings.TrimSpace(line))
+	if m == nil {
+		return "", "", false
+	}
+	return m[1], unquoted(m[2]), true
 }
 
 // included are the files that a line names instead of a setting, nil if it sets one.

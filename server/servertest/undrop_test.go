@@ -91,7 +91,7 @@ func TestBackupOfConfiguration(t *testing.T) {
 		}
 	}
 	for path, text := range map[string]string{
-		"postgresql.conf": "include_dir = 'conf.d'\ninclude_dir 'more'\n", "conf.d/README": "", "more/a.conf": "include '../own settings'\n", "own settings": "work_mem = 7MB\n",
+		"postgresql.conf": "include_dir = 'conf.d'\ninclude_dir 'more'\n", "conf.d/README": "", "more/a.conf": `include '../one\'s settings'`, "one's settings": "work_mem = 7MB\n",
 		"pg_hba.conf": "host all @admins 127.0.0.1/32 trust\n", "admins": "postgres\n", "tsearch_data/own.syn": "car auto\n", "old.conf/note": "",
 	} {
 		path = filepath.Join(n.options.Data, path)
