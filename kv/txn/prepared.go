@@ -95,7 +95,7 @@ func (t *txn) Prepare(ctx context.Context, name string, note []byte) (err error)
 	if !t.open {
 		return kv.ErrClosed
 	}
-	if t.db().set.Following() || partition.OwnXID(t.xid) {
+	if t.follows() {
 		return kv.ErrReadOnly
 	}
 	if err := ctx.Err(); err != nil {

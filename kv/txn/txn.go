@@ -257,13 +257,16 @@ func latest(f mvcc.Flags, payload []byte, ts kv.Timestamp, own bool, command uin
 // owner identifies the transaction in the run map.
 func (t *txn) owner() uint64 { return uint64(t.XID()) }
 
+// follows tells whether the node is a follower, or was one when the transaction got its number.
+func (t *txn) follows() bool { return t.db().set.Following() || partition.OwnXID(t.xid) }
+
 func (t *txn) writable() error {
 	switch {
 	case !t.open:
 		return kv.ErrClosed
 	case t.options.ReadOnly:
 		return kv.ErrReadOnly
-	case !t.options.Local && (t.s.db.set.Following() || partition.OwnXID(t.xid)):
+	case !t.options.Local && t.follows():
 		return kv.ErrReadOnly
 	}
 	return nil
