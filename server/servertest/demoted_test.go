@@ -1,21 +1,26 @@
 package servertest
 
-import "testing"
+import (
+	"testing"
+
+	"datapunk/server/config"
+)
 
 // TestDemoted: an open session has a superuser's rights only while its role is one.
 func TestDemoted(t *testing.T) {
 	t.Parallel()
-	a, _, _ := three(t, nil, "CREATE ROLE boss SUPERUSER")
-	db, boss := a.writer(), a.writer()
-	boss.do("SET SESSION AUTHORIZATION boss")
+	url := StartWith(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Settings: map[string]string{"max_prepared_transactions": "1"}})
+	db, boss := dialEnd(t, url), dialEnd(t, url)
+	boss.do("CREATE ROLE boss SUPERUSER", "SET SESSION AUTHORIZATION boss")
 	db.do("BEGIN; PREPARE TRANSACTION 'theirs'")
 	db.do("ALTER ROLE boss NOSUPERUSER")
 	all := []string{"ALTER SYSTEM SET work_mem = '5MB'", "ALTER SYSTEM RESET ALL", "SET log_statement = 'none'", "LOAD 'plpgsql'", "CHECKPOINT",
-		"ROLLBACK PREPARED 'theirs'", "CREATE EXTENSION pg_stat_statements"}
+		"ROLLBACK PREPARED 'theirs'", "CREATE EXTENSION pg_stat_statements", "CALL datapunk.backup('" + t.TempDir() + "')"}
 	for _, sql := range all {
 		boss.refuses(sql, "42501")
 	}
-	boss.do("SET SESSION AUTHORIZATION boss")
+	boss.refuses("SELECT pg_promote()", "42501")
+	boss.do("SET SESSION AUTHORIZATION boss") // now the session takes a role that is none
 	db.do("ALTER ROLE boss SUPERUSER")
 	boss.do(all...)
 }

@@ -73,9 +73,7 @@ func onNode(do func(*member.Member, context.Context, string) error) func(*Sessio
 
 // promote is pg_promote.
 func (s *Session) promote(ctx context.Context, wait bool, seconds int64) (bool, error) {
-	if snapshot, err := s.snapshot(); err != nil {
-		return false, err
-	} else if me := snapshot.Role(s.user.OID); me == nil || !me.Superuser {
+	if !s.superuser() {
 		return false, pgerr.New(pgerr.InsufficientPrivilege, "permission denied for function pg_promote")
 	}
 	if !s.engine.Follows() {

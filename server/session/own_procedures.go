@@ -109,9 +109,7 @@ func (s *Session) ownCall(n *pg.CallStmt) (p *ownProcedure, arguments *pg.Node, 
 
 // callOwn runs one.
 func (s *Session) callOwn(ctx context.Context, sql string, p *ownProcedure, arguments *pg.Node, around *Prepared, params []*vector.Vector) error {
-	if snapshot, err := s.snapshot(); err != nil {
-		return err
-	} else if me := snapshot.Role(s.user.OID); me == nil || !me.Superuser {
+	if !s.superuser() {
 		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to back up, to restore or to manage the cluster")
 	}
 	if s.calls.Inside() {
