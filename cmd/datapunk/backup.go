@@ -17,6 +17,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/server/backup"
+	"datapunk/server/identity"
 	"datapunk/server/node"
 )
 
@@ -92,6 +93,11 @@ func makeBackup(args []string) error {
 	if err != nil {
 		return err
 	}
+	if *keep != "" {
+		if err := backup.CheckRetention(*keep); err != nil {
+			return err
+		}
+	}
 	return call(*url, "backup", t.Name, *keep)
 }
 
@@ -105,6 +111,14 @@ func restore(args []string) error {
 	moment := flags.String("at", "", "the `time`, such as '2026-03-01 14:30:00+01'; without it the latest")
 	url := flags.String("url", nearby(), "the running node, as psql would find it")
 	t, err := targetOf(flags, args)
+	if err != nil {
+		return err
+	}
+	flags.Visit(func(f *flag.Flag) {
+		if f.Name == "at" && *moment == "" {
+			err = errors.New("--at is empty: give a time, or leave the flag out to restore the latest state")
+		}
+	})
 	if err != nil {
 		return err
 	}
@@ -133,9 +147,7 @@ func restore(args []string) error {
 	for _, doubt := range r.Doubts {
 		fmt.Fprintln(os.Stderr, "warning:", plainly(doubt))
 	}
-	if !at.Time.IsZero() && !r.Reached {
-		fmt.Printf("%s has no later commit: if there were any before %s, they were not archived\n", t.Name, shown(at.Time))
-	}
+	fmt.Println(identity.RestoredAdvice)
 	return nil
 }
 
@@ -151,6 +163,10 @@ func verify(args []string) error {
 	defer stop()
 	faults := 0
 	err = t.Verify(ctx, func(m *backup.Manifest, until time.Time) {
+		if until.IsZero() {
+			fmt.Printf("%s: %s, damaged\n", m.Name, backup.Bytes(m.Size()))
+			return
+		}
 		fmt.Printf("%s: %s, restores from %s to %s\n", m.Name, backup.Bytes(m.Size()), shown(m.Time), shown(until))
 	}, func(err error) {
 		faults++

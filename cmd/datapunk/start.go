@@ -50,6 +50,7 @@ func startFlags(o *config.Options, g *given) *flag.FlagSet {
 	flags.StringVar(&o.TLSKey, "tls-key", "", "its private key")
 	flags.StringVar(&o.Join, "join", "", "HOST or HOST:PORT of a node whose cluster a new directory joins, or several with commas")
 	flags.StringVar(&o.Token, "token", "", "what datapunk token has printed (or DATAPUNK_TOKEN)")
+	flags.BoolVar(&o.NoCreate, "no-create", false, "fail instead of creating a new database if the directory has none")
 	flags.Func("c", "name=value: a setting, for all sessions; may be repeated", o.Set)
 	flags.Func("memory", "how much the node may use of the machine's memory, as 2GB (half of it)", func(text string) error { return o.Set("datapunk.memory=" + text) })
 	flags.StringVar(&g.profiles, "pprof", "", "loopback HOST:PORT at which go tool pprof finds profiles")

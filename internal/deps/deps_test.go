@@ -71,7 +71,8 @@ var rules = map[string][]string{
 	"server/cursor":         {"executor/flow", "executor/op", "executor/scan", "executor/spill", "kv", "planner/plan", "sql/eval", "sql/expr", "types", "types/datetime", "types/vector"},
 	"server/transfer":       {"catalog/desc", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/datetime", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
-	"server/backup":         {"kv", "server/config", "types", "types/format"},
+	"server/backup":         {"kv", "kv/store", "server/config", "server/identity", "types", "types/format"},
+	"server/identity":       {"catalog/desc", "catalog/store", "kv", "types"},
 	"server/config":         {},
 }
 

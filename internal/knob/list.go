@@ -114,6 +114,7 @@ var (
 	MaxParallelWorkers              = Whole{"max_parallel_workers"}
 	MaxParallelWorkersPerGather     = Whole{"max_parallel_workers_per_gather"}
 	MaxPreparedTransactions         = Whole{"max_prepared_transactions"}
+	MaxLogicalReplicationWorkers    = Whole{"max_logical_replication_workers"}
 	MaxReplicationSlots             = Whole{"max_replication_slots"}
 	MaxSlotWALKeepSize              = Whole{"max_slot_wal_keep_size"}
 	MaxWALSenders                   = Whole{"max_wal_senders"}

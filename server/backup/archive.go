@@ -28,6 +28,7 @@ const writerName = "writers/last"
 const (
 	rivalEvery   = time.Hour // is how often the log tells of another node in the target
 	archiveEvery = time.Second
+	idleEvery    = 30 * time.Second // how often an idle archiver checks its target and renews the end marker
 	retryAfter   = 10 * time.Second // a base backup that has failed
 	lastRound    = 5 * time.Second  // that the archive may take when the node stops
 	// batchBytes is about how much of the stream a batch has at most, unless one entry has more.
@@ -82,9 +83,13 @@ type archival struct {
 	signed bool        // it has done so; likewise
 	rival  atomic.Bool // another has done so since
 
+	checkedAt time.Time   // when the target's backups were last listed; guarded by round
+	markerDue atomic.Bool // the next round writes the end marker even if there are no commits
+
 	mu     sync.Mutex
 	line   string // whose hold is established: the stream is whole from it on
 	counts Counts
+	health health
 }
 
 func (a *archival) established(line string) bool {
@@ -107,13 +112,15 @@ func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(for
 	var basing sync.WaitGroup
 	defer basing.Wait()
 	basing.Go(func() { k.base(ctx, say) })
+	basing.Go(func() { k.watchStalls(ctx, say) })
 	var warned time.Time
 	for failure := ""; ; {
 		err := pgerr.Guard(func() error {
 			if err := k.follow(ctx, wanted(), say); err != nil {
+				k.countFailure(err)
 				return err
 			}
-			err := k.Flush(ctx)
+			err := k.flush(ctx, false)
 			if now := k.Clock.Now(); k.archival.rival.Swap(false) && now.Sub(warned) > rivalEvery {
 				warned = now
 				say("another node writes to the archive in %s too, so a restore may give that node's data: unset datapunk.archive on one, then make a backup of the other", wanted())
@@ -128,11 +135,12 @@ func (k *Keeper) Archive(ctx context.Context, wanted func() string, say func(for
 		case ctx.Err() != nil:
 		case err != nil && firstLine(err) != failure:
 			failure = firstLine(err)
-			say("archiving failed, and the stream is kept until it succeeds: %v", err)
+			say("archiving failed, and the stream is kept until it succeeds: %v%s", err, hintOf(err))
 		case err == nil && failure != "":
 			failure = ""
 			say("archiving goes on")
 		}
+		k.archival.updateHealth(func(h *health) { h.failure = describe(err) })
 		if clock.Sleep(ctx, k.Clock, archiveEvery) != nil {
 			break
 		}
@@ -150,6 +158,24 @@ func firstLine(err error) string {
 	return line
 }
 
+// hintOf returns an error's hint as a further sentence, or "".
+func hintOf(err error) string {
+	if e := (*pgerr.Error)(nil); errors.As(err, &e) && e.Hint != "" {
+		return ". " + e.Hint
+	}
+	return ""
+}
+
+// describe returns an error's message and hint on one line, or "" for nil.
+func describe(err error) string {
+	if err == nil {
+		return ""
+	} else if e := (*pgerr.Error)(nil); errors.As(err, &e) {
+		return e.Message + hintOf(e)
+	}
+	return firstLine(err)
+}
+
 // follow brings the hold in line with the target that is wanted.
 func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...any)) error {
 	x, stream := &k.archival, k.DB.Stream()
@@ -161,11 +187,15 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 	if err != nil {
 		return err
 	}
+	target.shelf = timedShelf{target.shelf, k}
 	var random [16]byte
 	if _, err := io.ReadFull(k.Entropy, random[:]); err != nil {
 		return err
 	}
 	if a.Line == "" {
+		if _, err := k.claim(ctx, target); err != nil { // before the hold, which would fill the disk for nothing
+			return err
+		}
 		a = archive{Target: wanted, Line: hex.EncodeToString(random[:8])}
 		say("archiving to %s begins when the transactions that are writing now have ended", wanted)
 		if _, err := stream.Hold(ctx, holdName, a.note(), nil); err != nil {
@@ -178,6 +208,7 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 	defer x.mu.Unlock()
 	x.target, x.line, x.anchor, x.ours = target, a.Line, "", false
 	x.writer, x.signed = a.Line+" "+hex.EncodeToString(random[8:]), false
+	x.checkedAt, x.health.baseFailure = time.Time{}, ""
 	return nil
 }
 
@@ -190,7 +221,10 @@ func (k *Keeper) keepOnly(ctx context.Context, wanted string, say func(string, .
 		return a, x.target != nil, nil
 	}
 	if x.target != nil {
-		_ = pgerr.Guard(func() error { return k.write(ctx) }) // the old target may be why another is wanted
+		limited, cancel := context.WithTimeout(ctx, idleEvery)
+		defer cancel()
+		x.markerDue.Store(true)
+		_ = pgerr.Guard(func() error { return k.write(limited, true) }) // the old target may be why another is wanted
 	}
 	say("archiving to %s has ended", a.Target)
 	x.target = nil
@@ -198,7 +232,10 @@ func (k *Keeper) keepOnly(ctx context.Context, wanted string, say func(string, .
 }
 
 // Flush archives all commits so far, if there is an archive.
-func (k *Keeper) Flush(ctx context.Context) error {
+func (k *Keeper) Flush(ctx context.Context) error { return k.flush(ctx, true) }
+
+// flush runs one round. With mark it renews the end marker even if there are no commits.
+func (k *Keeper) flush(ctx context.Context, mark bool) error {
 	if err := k.lock(ctx, &k.archival.round); err != nil {
 		return err
 	}
@@ -206,27 +243,76 @@ func (k *Keeper) Flush(ctx context.Context) error {
 	if k.archival.target == nil {
 		return nil
 	}
-	return k.write(ctx)
+	if mark {
+		k.archival.markerDue.Store(true)
+	}
+	return k.write(ctx, false)
 }
 
-// write writes batches up to the stream's end (K2).
-func (k *Keeper) write(ctx context.Context) error {
-	x, stream := &k.archival, k.DB.Stream()
+// write archives the stream up to its end, and then writes the end marker. closing says that archiving is being turned off.
+func (k *Keeper) write(ctx context.Context, closing bool) error {
+	x, stream, now := &k.archival, k.DB.Stream(), k.Clock.Now()
 	end, durable := stream.Ends()
 	if durable < end {
 		if err := stream.Flush(); err != nil {
 			return err
 		}
 	}
+	before, _ := archiveHold(stream)
+	if err := k.writeBatches(ctx, end); err != nil {
+		return err
+	}
+	h, a := archiveHold(stream)
+	due := x.markerDue.Swap(false) || now.Sub(x.checkedAt) > idleEvery
+	if due {
+		a.Last, x.checkedAt = a.markAt(h), time.Time{}
+		if err := k.inspect(ctx, a, end); err != nil {
+			k.countFailure(err)
+			return err
+		}
+		x.checkedAt = now
+	}
+	if due || h.From > before.From {
+		// The marker is only a lower bound, and a store that lets nothing be overwritten can still have an archive.
+		_ = x.target.writeJSON(ctx, markerPrefix+a.Line, endMarker{h.From, now.UTC().Truncate(time.Microsecond), a.Based, closing})
+	}
+	x.updateHealth(func(h *health) { h.through = now })
+	return nil
+}
+
+// mayAppend fails unless the line can go on in the target (K4, K5, K7).
+func (k *Keeper) mayAppend(ctx context.Context, a archive, end kv.Position) error {
+	if err := k.archival.anchored(ctx, a); err != nil {
+		return err
+	}
+	if _, err := k.claim(ctx, k.archival.target); err != nil {
+		k.archival.ours = false
+		return err
+	}
+	return k.sign(ctx, a, end)
+}
+
+// inspect is mayAppend, and also notes the time of the newest backup, which another member may have made.
+func (k *Keeper) inspect(ctx context.Context, a archive, end kv.Position) error {
+	if err := k.mayAppend(ctx, a, end); err != nil {
+		return err
+	}
+	names, err := k.archival.target.names(ctx, backupsFolder)
+	if len(names) > 0 {
+		k.archival.updateHealth(func(h *health) { h.lastBackup = later(h.lastBackup, backupTime(names[len(names)-1])) })
+	}
+	return err
+}
+
+// writeBatches archives the stream up to a position (K2).
+func (k *Keeper) writeBatches(ctx context.Context, end kv.Position) error {
+	x, stream := &k.archival, k.DB.Stream()
 	h, a := archiveHold(stream)
 	var buffer []byte
 	a.Last = a.markAt(h)
 	for from := h.From; from < end; {
 		w := batchWriter{batch: batch{a.Line, from, from}, after: a.Last, ctx: ctx, target: x.target}
-		err := x.anchored(ctx, a)
-		if err == nil {
-			err = k.sign(ctx, a, end)
-		}
+		err := k.mayAppend(ctx, a, end)
 		if err != nil {
 			k.count(w.batch, err)
 			return err
@@ -352,7 +438,7 @@ func (k *Keeper) leave() error {
 
 // newest is the last sound backup of a line, or nil. Unless before is "", it is one before the backup of that name.
 func (t *Target) newest(ctx context.Context, line, before string) (*Manifest, error) {
-	names, err := t.list(ctx, backupsFolder)
+	names, err := t.names(ctx, backupsFolder)
 	for _, name := range slices.Backward(names) {
 		if before != "" && name >= before {
 			continue
@@ -376,12 +462,19 @@ func (k *Keeper) count(b batch, failed error) {
 	}
 }
 
+// countFailure counts a failure that concerns no particular batch under the name of the next one.
+func (k *Keeper) countFailure(err error) {
+	h, a := archiveHold(k.DB.Stream())
+	k.count(batch{a.Line, h.From, h.From}, err)
+}
+
 // base makes a backup for each line that has none.
 func (k *Keeper) base(ctx context.Context, say func(string, ...any)) {
 	for wait := archiveEvery / 10; clock.Sleep(ctx, k.Clock, wait) == nil; {
 		wait = archiveEvery
 		if err := pgerr.Guard(func() error { return k.baseLine(ctx, say) }); err != nil && ctx.Err() == nil {
 			wait = retryAfter
+			k.archival.updateHealth(func(h *health) { h.baseFailure = describe(err) })
 			say("the archive has no backup to start from yet: %v", err)
 		}
 	}
@@ -406,6 +499,7 @@ func (k *Keeper) baseLine(ctx context.Context, say func(string, ...any)) error {
 	defer x.round.Unlock()
 	if _, now := archiveHold(stream); now.Line == m.Line && now.Line != "" {
 		now.Based = true
+		x.markerDue.Store(true)
 		if err := stream.Advance(holdName, 0, now.note()); err != nil {
 			return err
 		}

@@ -12,6 +12,8 @@
 //	K4  Once a line has had a backup, its batches go only to a target that has one.
 //	K5  A line is one history. A node that lacks commits of its line begins another.
 //	K6  Two nodes may still write to a line before one of them notices. A restore redoes only commits that follow its backup's (history.go).
+//	K7  Only the owner of a target, or its successor, writes to it or removes from it (owner.go).
+//	K8  A line's end marker never claims more than the line's batches had (coverage.go).
 package backup
 
 import (
@@ -21,7 +23,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,6 +33,8 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/kv/store"
+	"datapunk/server/identity"
 )
 
 // The folders of a target.
@@ -59,6 +62,10 @@ type Manifest struct {
 	From  kv.Position `json:"from,omitempty"`
 	Files []File      `json:"files"`
 	Added int64       `json:"added"` // bytes that it added to the target
+	// Owner is the database that made the backup. It is zero in backups of older versions, which did not verify block checksums.
+	Owner identity.ID `json:"owner,omitzero"`
+	// Expired is the number of older backups that were removed after this one was made.
+	Expired int `json:"-"`
 }
 
 // File is one of a backup.
@@ -71,7 +78,15 @@ type File struct {
 
 // backupName is that of a manifest. Names sort by their times.
 func backupName(t time.Time) string {
-	return backupsFolder + "/" + t.UTC().Format("20060102T150405.000000Z")
+	return backupsFolder + "/" + t.UTC().Format(nameLayout)
+}
+
+const nameLayout = "20060102T150405.000000Z"
+
+// backupTime is the inverse of backupName.
+func backupTime(name string) time.Time {
+	t, _ := time.Parse(nameLayout, strings.TrimPrefix(name, backupsFolder+"/"))
+	return t
 }
 
 // Size is how many bytes the files have.
@@ -92,7 +107,7 @@ func Bytes(n int64) string {
 
 // Backups lists those of a target, the oldest first.
 func (t *Target) Backups(ctx context.Context) (list []*Manifest, err error) {
-	names, err := t.list(ctx, backupsFolder)
+	names, err := t.names(ctx, backupsFolder)
 	for _, name := range names {
 		m, err := t.manifest(ctx, name)
 		if err != nil {
@@ -130,6 +145,10 @@ type Keeper struct {
 	Scratch string // a directory within it, which a start empties
 	Clock   clock.Clock
 	Entropy io.Reader
+	// Identity returns the database's current identity.
+	Identity func() (identity.State, error)
+	// Refused, if not nil, is called with the owner of a target that this database may not write to.
+	Refused func(Owner)
 
 	busy     sync.Mutex // held through a backup
 	archival archival
@@ -151,7 +170,11 @@ func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Ma
 		return nil, err
 	}
 	defer k.busy.Unlock()
-	m := &Manifest{Version: version}
+	owner, err := k.claim(ctx, t)
+	if err != nil {
+		return nil, err
+	}
+	m := &Manifest{Version: version, Owner: owner}
 	// A target has many spellings, so the line is named in any: one that lacks its batches restores the backup alone.
 	if h, a := archiveHold(k.DB.Stream()); a.Line != "" && (a.Based || k.archival.established(a.Line)) {
 		m.Line, m.From = a.Line, h.From
@@ -170,12 +193,16 @@ func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Ma
 	if err := c.whole(ctx); err != nil {
 		return nil, err
 	}
-	text, err := json.Marshal(m)
-	if err == nil {
-		_, err = t.write(ctx, m.Name, text)
+	if _, err := k.claim(ctx, t); err != nil { // a successor may have taken over during the copy
+		return nil, err
 	}
-	if err == nil && keep > 0 {
-		err = t.expire(ctx, m.Time.Add(-keep))
+	if err := t.writeJSON(ctx, m.Name, m); err != nil {
+		return nil, err
+	}
+	k.archival.updateHealth(func(h *health) { h.lastBackup = m.Time })
+	k.archival.markerDue.Store(true)
+	if keep > 0 {
+		m.Expired, err = t.expire(ctx, owner.System, m.Time.Add(-keep))
 	}
 	return m, err
 }
@@ -192,7 +219,7 @@ type copying struct {
 
 // survey finds which chunks the target has.
 func (c *copying) survey(ctx context.Context) error {
-	names, err := c.target.list(ctx, chunksFolder)
+	names, err := c.target.names(ctx, chunksFolder)
 	c.there = map[string]bool{}
 	for _, name := range names {
 		c.there[filepath.Base(name)] = true
@@ -221,10 +248,11 @@ func (c *copying) all(ctx context.Context, image string) error {
 		return err
 	}
 	c.before, c.buffer = map[string]File{}, make([]byte, chunkBytes)
-	if names, err := c.target.list(ctx, backupsFolder); err != nil {
+	if names, err := c.target.names(ctx, backupsFolder); err != nil {
 		return err
 	} else if len(names) > 0 {
-		if last, err := c.target.manifest(ctx, names[len(names)-1]); err == nil { // a damaged one only makes this backup slower
+		// A damaged manifest only makes this backup slower. Files of a backup without an owner were never verified.
+		if last, err := c.target.manifest(ctx, names[len(names)-1]); err == nil && last.Owner == c.manifest.Owner {
 			for _, f := range last.Files {
 				c.before[f.Path] = f
 			}
@@ -270,9 +298,11 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 		c.manifest.Files = append(c.manifest.Files, old)
 		return nil
 	}
+	if err := c.verify(ctx, path, in, info.Size()); err != nil {
+		return err
+	}
 	for {
-		began := c.Clock.Now()
-		end, _ := c.DB.Stream().Ends()
+		rest := c.throttle(ctx)
 		n, err := io.ReadFull(in, c.buffer)
 		if n == 0 && err == io.EOF {
 			c.manifest.Files = append(c.manifest.Files, f)
@@ -290,41 +320,33 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 			c.manifest.Added += added
 		}
 		f.Size, f.Chunks = f.Size+int64(n), append(f.Chunks, chunk)
-		if now, _ := c.DB.Stream().Ends(); now != end && clock.Sleep(ctx, c.Clock, restShare*c.Clock.Now().Sub(began)) != nil {
-			return ctx.Err()
+		if err := rest(); err != nil {
+			return err
 		}
 	}
 }
 
-// expire removes what only restores to moments before one would need.
-func (t *Target) expire(ctx context.Context, before time.Time) error {
-	list, err := t.Backups(ctx)
-	if err != nil {
+// verify checks the block checksums of a file before it is copied, so that damage does not displace sound backups.
+func (c *copying) verify(ctx context.Context, path string, in *os.File, size int64) error {
+	rest := c.throttle(ctx)
+	err := store.VerifyFile(path, in, size)
+	if errors.Is(err, kv.ErrCorrupt) {
+		return pgerr.Newf(pgerr.DataCorrupted, "cannot back up a damaged file: %v", err).
+			WithDetail("No backup was made or removed.").WithHint("datapunk check shows what is damaged.")
+	} else if err != nil {
 		return err
 	}
-	needed, from := map[string]bool{}, map[string]kv.Position{} // from where on the lines of backups are needed
-	for len(list) > 1 && !list[1].Time.After(before) {
-		if err := t.remove(ctx, list[0].Name); err != nil {
-			return err
+	return rest()
+}
+
+// throttle begins a unit of work. The returned function sleeps in proportion to its duration if others committed meanwhile.
+func (c *copying) throttle(ctx context.Context) (rest func() error) {
+	began := c.Clock.Now()
+	end, _ := c.DB.Stream().Ends()
+	return func() error {
+		if now, _ := c.DB.Stream().Ends(); now == end {
+			return ctx.Err()
 		}
-		from[list[0].Line], list = math.MaxUint64, list[1:]
+		return clock.Sleep(ctx, c.Clock, restShare*c.Clock.Now().Sub(began))
 	}
-	for _, m := range slices.Backward(list) {
-		from[m.Line] = m.From
-		for _, f := range m.Files {
-			for _, chunk := range f.Chunks {
-				needed[chunksFolder+"/"+chunk] = true
-			}
-		}
-	}
-	chunks, err := t.list(ctx, chunksFolder)
-	for _, name := range chunks {
-		if err == nil && !needed[name] {
-			err = t.remove(ctx, name)
-		}
-	}
-	if err != nil {
-		return err
-	}
-	return t.expireBatches(ctx, from)
 }

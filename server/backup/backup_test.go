@@ -9,6 +9,7 @@ import (
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/identity"
 )
 
 // tiny is a store of one file, without commits.
@@ -37,6 +38,7 @@ func (forgetful) put(context.Context, string, []byte) error { return nil }
 // TestChunksVanish: a backup fails whose target has lost a part of it meanwhile.
 func TestChunksVanish(t *testing.T) {
 	k := &Keeper{DB: tiny{}, Data: t.TempDir(), Scratch: t.TempDir(), Clock: clock.Wall{}}
+	k.Identity = func() (identity.State, error) { return identity.State{}, nil }
 	if _, err := k.Backup(t.Context(), &Target{"lossy", forgetful{directory(t.TempDir())}}, 0); !pgerr.Is(err, pgerr.DataCorrupted) {
 		t.Errorf("the backup: %v", err)
 	}

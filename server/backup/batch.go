@@ -38,7 +38,7 @@ func (b batch) part(chunk string) string {
 
 // batches lists those of all lines, each line's by their first position.
 func (t *Target) batches(ctx context.Context) (list []batch, err error) {
-	names, err := t.list(ctx, streamFolder)
+	names, err := t.names(ctx, streamFolder)
 	for _, name := range names {
 		var b batch
 		if _, err := fmt.Sscanf(name, streamFolder+"/%16s-%16X-%16X", &b.line, &b.from, &b.to); err == nil && b.name() == name {
@@ -189,7 +189,7 @@ func (t *Target) expireBatches(ctx context.Context, before map[string]kv.Positio
 			return err
 		}
 	}
-	parts, err := t.list(ctx, partsFolder)
+	parts, err := t.names(ctx, partsFolder)
 	for _, name := range parts {
 		var b batch
 		if _, bad := fmt.Sscanf(name, partsFolder+"/%16s-%16X-", &b.line, &b.from); err == nil && bad == nil && b.from < first[b.line] {

@@ -78,3 +78,6 @@ func (t *Target) read(ctx context.Context, name string) ([]byte, error) {
 func (t *Target) damaged(name, how string) error {
 	return pgerr.Newf(pgerr.DataCorrupted, "%s of %s %s", name, t.Name, how)
 }
+
+// isDamage reports whether an error is about a missing or damaged object, as opposed to a target that cannot be reached.
+func isDamage(err error) bool { return pgerr.Is(err, pgerr.DataCorrupted) }

@@ -1,22 +1,17 @@
 package backup
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
-	"net/url"
 	"os"
-	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
-
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
+	"sync"
 
 	"datapunk/internal/pgerr"
 )
@@ -56,6 +51,21 @@ func Open(name string) (*Target, error) {
 		return nil, pgerr.Newf(pgerr.InvalidName, "invalid backup target \"%s\": %v", name, err)
 	}
 	return &Target{name, b}, nil
+}
+
+// ownName matches the names of the objects that are found by listing.
+var ownName = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`^(backups/\d{8}T\d{6}\.\d{6}Z|chunks/[0-9a-f]{64}|stream/[0-9a-f]{16}(-[0-9A-F]{16}){2}|` +
+		`parts/[0-9a-f]{16}-[0-9A-F]{16}-[0-9a-f]{64}|writers/end-[0-9a-f]{16})$`)
+})
+
+// names lists the objects of a folder in order, without foreign ones such as folder markers and other people's files.
+func (t *Target) names(ctx context.Context, folder string) ([]string, error) {
+	names, err := t.list(ctx, folder)
+	if err != nil {
+		return nil, err
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return !ownName().MatchString(name) }), nil
 }
 
 type directory string
@@ -134,68 +144,4 @@ func (d directory) list(_ context.Context, folder string) (names []string, err e
 
 func (d directory) remove(_ context.Context, name string) error {
 	return os.Remove(filepath.Join(string(d), name))
-}
-
-// bucket is one of an S3-like store. The client tries each request up to ten times.
-type bucket struct {
-	client       *minio.Client
-	name, prefix string
-}
-
-// openBucket takes the store's address and the keys from the environment, as AWS's own tools name them. It asks no service
-// of the machine for keys.
-func openBucket(target string) (*bucket, error) {
-	name, prefix, _ := strings.Cut(strings.TrimPrefix(target, "s3://"), "/")
-	endpoint, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
-	if err != nil || endpoint.Host == "" || name == "" {
-		return nil, errors.New("it needs a bucket, and AWS_ENDPOINT_URL has to be a URL")
-	}
-	client, err := minio.New(endpoint.Host, &minio.Options{Creds: credentials.NewEnvAWS(), Secure: endpoint.Scheme != "http", Region: os.Getenv("AWS_REGION")})
-	if prefix = strings.Trim(prefix, "/"); prefix != "" {
-		prefix += "/"
-	}
-	return &bucket{client, name, prefix}, err
-}
-
-func (b *bucket) put(ctx context.Context, name string, data []byte) error {
-	_, err := b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true})
-	return b.failed("write", name, err)
-}
-
-func (b *bucket) get(ctx context.Context, name string) (data []byte, err error) {
-	object, err := b.client.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-	if err == nil {
-		defer object.Close()
-		data, err = io.ReadAll(io.LimitReader(object, maxObject))
-	}
-	return data, b.failed("read", name, err)
-}
-
-func (b *bucket) find(ctx context.Context, name string) error {
-	_, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
-	return b.failed("find", name, err)
-}
-
-func (b *bucket) list(ctx context.Context, folder string) (names []string, err error) {
-	for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
-		if object.Err != nil {
-			return nil, b.failed("list", folder, object.Err)
-		}
-		names = append(names, folder+"/"+path.Base(object.Key))
-	}
-	slices.Sort(names)
-	return names, ctx.Err() // the client ends a list without a word when it is cancelled
-}
-
-func (b *bucket) remove(ctx context.Context, name string) error {
-	return b.failed("remove", name, b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{}))
-}
-
-func (b *bucket) failed(what, name string, err error) error {
-	if err == nil {
-		return nil
-	} else if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
-		err = fs.ErrNotExist
-	}
-	return fmt.Errorf("%s s3://%s/%s%s: %w", what, b.name, b.prefix, name, err)
 }

@@ -38,6 +38,8 @@ type Options struct {
 	Password string
 	// Join is nodes of a cluster, with commas between them, which a new directory joins by Token.
 	Join, Token string
+	// NoCreate makes the start fail if the directory has no database and joins no cluster.
+	NoCreate bool
 	// TLSCert and TLSKey replace the certificate in the data directory.
 	TLSCert, TLSKey string
 }

@@ -20,6 +20,7 @@ import (
 	"datapunk/kv/txn"
 	"datapunk/server/backup"
 	"datapunk/server/config"
+	"datapunk/server/identity"
 	"datapunk/server/session"
 	"datapunk/types/datetime"
 )
@@ -33,10 +34,11 @@ func (s *service) openBackups(ctx context.Context, o config.Options) error {
 	if err := cmp.Or(os.RemoveAll(scratch), os.Mkdir(scratch, 0o700)); err != nil {
 		return err
 	}
-	s.engine.Backups = &session.Backups{Keeper: &backup.Keeper{DB: s.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader}, Revive: s.revive}
+	keeper := &backup.Keeper{DB: s.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader,
+		Identity: func() (identity.State, error) { return identity.Load(s.db) }}
+	s.engine.Backups = &session.Backups{Keeper: keeper, Revive: s.revive}
 	s.keepHistory()
-	_, err := s.engine.SystemID(ctx) // every backup has to have it
-	return err
+	return s.openIdentity(ctx)
 }
 
 // keepHistory brings datapunk.history into effect.
@@ -109,6 +111,9 @@ func (s *service) sameNode(ctx context.Context, db kv.DB, t *backup.Target) erro
 // Restore makes the directory of a node as it was at a moment. The directory must be empty or not there; after an error it is
 // empty again.
 func Restore(ctx context.Context, t *backup.Target, at backup.Moment, dir string) (r backup.Restored, err error) {
+	if err := at.CheckPast(time.Now()); err != nil {
+		return r, err
+	}
 	names, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return r, err
@@ -123,6 +128,9 @@ func Restore(ctx context.Context, t *backup.Target, at backup.Moment, dir string
 	}
 	defer os.RemoveAll(work)
 	if r, err = t.Restore(ctx, at, work, offline(config.Defaults())); err != nil {
+		return r, err
+	}
+	if err := markRestored(ctx, t, r, work); err != nil {
 		return r, err
 	}
 	// The copy must not write to the archive of the original, where its backups would pass for the original's.
@@ -169,7 +177,7 @@ func ParseTime(text string) (time.Time, error) {
 		zone = datetime.UTC
 	}
 	at, err := datetime.ParseTimestampTZ(text, -1, &datetime.Style{Zone: zone, Now: moment})
-	if err == nil && (at > 1<<62 || at < -1<<62) {
+	if err == nil && (at > 1<<62 || at < -1<<62 || at.GoTime().IsZero()) {
 		err = fmt.Errorf("%q is no moment", text)
 	}
 	return at.GoTime().Local(), err

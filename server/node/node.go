@@ -116,6 +116,8 @@ func (n *Node) open(ctx context.Context) error {
 		if err := n.openMember(ctx); err != nil {
 			return err
 		}
+	} else if err := n.mayCreate(ctx); err != nil {
+		return err
 	} else if _, err := (host{n}).Open(ctx, nil, nil); err != nil {
 		return err
 	}

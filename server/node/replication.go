@@ -22,7 +22,7 @@ func (s *service) openReplication() {
 	e := s.engine
 	e.Slots = slot.New(s.db.Stream(), int(knob.MaxReplicationSlots.In(s.configuration)))
 	e.Subscribers = subscriber.New(subscriber.Node{Catalog: e.Catalog, Stream: s.db.Stream(), Clock: clock.Wall{},
-		Open: s.openWorker, Settings: s.configuration, Log: s.logWorker})
+		Open: s.openWorker, Settings: s.configuration, Log: s.logWorker, Paused: s.subscriptionPaused})
 }
 
 // openWorker opens the session of a subscription's worker. It has no client, so only the log hears its notices.

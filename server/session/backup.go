@@ -15,6 +15,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/backup"
+	"datapunk/server/identity"
 	"datapunk/types"
 	"datapunk/types/format"
 )
@@ -63,6 +64,10 @@ func (s *Session) backup(ctx context.Context, args given) error {
 	m, err := s.engine.Backups.Backup(ctx, t, keep)
 	if err == nil {
 		s.inform("NOTICE", "%s of %s has %s, for which %s were stored", m.Name, t.Name, backup.Bytes(m.Size()), backup.Bytes(m.Added))
+		if m.Expired > 0 {
+			s.inform("NOTICE", "%d backups from before %s were removed", m.Expired, m.Time.Add(-keep).Format(asOfLayout))
+		}
+		_ = identity.LastBackup.Store(ctx, s.engine.DB, m.Time) // only for datapunk status; a follower cannot record it
 	}
 	return ofTarget(ctx, t, err)
 }
@@ -82,6 +87,9 @@ func momentOf(args given, i int) (at backup.Moment, err error) {
 func (s *Session) revive(ctx context.Context, source string, at backup.Moment) (then *Engine, done func(), err error) {
 	if s.readOnly {
 		return nil, nil, notReadOnly("a restore")
+	}
+	if err := at.CheckPast(s.engine.Backups.Clock.Now()); err != nil {
+		return nil, nil, err
 	}
 	t, err := s.target(source)
 	if err != nil {

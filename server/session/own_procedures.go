@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/server/backup"
 	"datapunk/server/member"
 	"datapunk/sql/bind"
 	"datapunk/sql/parser"
@@ -22,14 +23,16 @@ var ownProcedures map[string]*ownProcedure
 func init() {
 	moment, text := parameter{"as_of", "timestamptz"}, func(name string) parameter { return parameter{name, "text"} }
 	ownProcedures = map[string]*ownProcedure{
-		"backup":           {[]parameter{text("target"), {"keep", "interval"}}, 0, (*Session).backup},
-		"restore_table":    {[]parameter{text("name"), moment, text("new_name"), text("source")}, 1, (*Session).restoreTable},
-		"restore_database": {[]parameter{text("name"), moment, text("new_name"), text("source")}, 1, (*Session).restoreDatabase},
-		"undrop":           {[]parameter{text("name"), text("new_name")}, 1, (*Session).undrop},
-		"token":            {[]parameter{{"valid", "interval"}}, 0, (*Session).token},
-		"remove_node":      {[]parameter{text("node")}, 1, onNode((*member.Member).Remove)},
-		"drain":            {[]parameter{text("node")}, 1, onNode((*member.Member).Drain)},
-		"undrain":          {[]parameter{text("node")}, 1, onNode((*member.Member).Undrain)},
+		"backup":            {[]parameter{text("target"), {"keep", "interval"}}, 0, (*Session).backup},
+		"restore_table":     {[]parameter{text("name"), moment, text("new_name"), text("source")}, 1, (*Session).restoreTable},
+		"restore_database":  {[]parameter{text("name"), moment, text("new_name"), text("source")}, 1, (*Session).restoreDatabase},
+		"undrop":            {[]parameter{text("name"), text("new_name")}, 1, (*Session).undrop},
+		"activate":          {nil, 0, (*Session).activate},
+		"take_over_archive": {[]parameter{text("target")}, 0, (*Session).takeOverArchive},
+		"token":             {[]parameter{{"valid", "interval"}}, 0, (*Session).token},
+		"remove_node":       {[]parameter{text("node")}, 1, onNode((*member.Member).Remove)},
+		"drain":             {[]parameter{text("node")}, 1, onNode((*member.Member).Drain)},
+		"undrain":           {[]parameter{text("node")}, 1, onNode((*member.Member).Undrain)},
 	}
 }
 
@@ -93,6 +96,11 @@ func (s *Session) ownCall(n *pg.CallStmt) (p *ownProcedure, arguments *pg.Node, 
 		}
 		if place < 0 || place >= len(values) || values[place] != nil {
 			return nil, nil, pgerr.Newf(pgerr.UndefinedFunction, "procedure datapunk.%s does not take these arguments", word).WithHint("Its parameters are %q.", p.parameters)
+		}
+		if literal := value.GetAConst().GetSval(); literal != nil && p.parameters[place].name == "keep" {
+			if err := backup.CheckRetention(literal.Sval); err != nil {
+				return nil, nil, err
+			}
 		}
 		values[place] = value
 	}

@@ -1,6 +1,7 @@
 package session
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -111,7 +112,7 @@ func (s *Session) unsubscribe(ctx context.Context, w catalog.Writer, drop *logic
 		return s.ddl(ctx, w).Run(drop) // which refuses it
 	}
 	if x.Slot != nil {
-		if err := s.alone("DROP SUBSCRIPTION"); err != nil {
+		if err := cmp.Or(s.alone("DROP SUBSCRIPTION"), s.mayDropSlot(x)); err != nil {
 			return err
 		}
 	}

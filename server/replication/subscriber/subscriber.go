@@ -72,6 +72,8 @@ type Node struct {
 	// Settings are the node's, as they are now.
 	Settings knob.Source
 	Log      func(*pgerr.Error)
+	// Paused, if not nil, reports whether an enabled subscription must not get a worker now.
+	Paused func(subscription types.OID) bool
 }
 
 // Status is what pg_stat_subscription and pg_stat_subscription_stats show. Times are in µs since 2000, 0 if not known.
@@ -107,6 +109,9 @@ func (all *Workers) Run(ctx context.Context) {
 		all.mu.Lock()
 		for s, database := range enabled {
 			if w := all.worker(s.OID); w.stop == nil && (s != w.began || !all.Clock.Now().Before(w.notBefore)) {
+				if all.Paused != nil && all.Paused(s.OID) {
+					continue
+				}
 				own, stop := context.WithCancel(ctx)
 				w.began, w.database, w.stop, w.stopped = s, database, stop, make(chan struct{})
 				running.Go(func() { w.live(own) })
