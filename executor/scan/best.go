@@ -6,6 +6,7 @@ import (
 
 	"datapunk/index/column"
 	"datapunk/kv"
+	"datapunk/types/numeric"
 	"datapunk/types/vector"
 )
 
@@ -17,24 +18,41 @@ import (
 // foresight is what a scan has found so. Its twins get it from there.
 type foresight struct {
 	looked   bool
-	foreseen bool  // it is known
-	reached  int64 // which place in the sort's order enough rows reach
+	foreseen bool // it is known
+	reached  rank // which place in the sort's order enough rows reach
 }
 
-// ranked is between which places the rows of the window come in the sort's order: the less, the better. ok is false if that is not known.
-// With nulls some rows may come behind last.
-func (s *Table) ranked() (first, last int64, nulls, ok bool, err error) {
+// rank is a position in the sort's order; smaller is better. Each segment stores numerics at a scale of its own.
+type rank struct {
+	value int64
+	scale int
+	desc  bool
+}
+
+func (a rank) compare(b rank) int {
+	if a.desc {
+		a, b = b, a
+	}
+	if a.scale == b.scale {
+		return cmp.Compare(a.value, b.value)
+	}
+	return numeric.FromScaled(a.value, a.scale).Cmp(numeric.FromScaled(b.value, b.scale))
+}
+
+// ranked returns the best and the worst rank in the window, by its zone map. ok is false if they are not known. With nulls, some
+// rows may come after last.
+func (s *Table) ranked() (first, last rank, nulls, ok bool, err error) {
 	best := s.node.Best
 	number := int(s.node.Numbers[best.Place])
-	least, greatest, _, ok, err := s.segments.scan.Range(s.env.Context, number, s.node.Out[best.Place].T)
+	least, greatest, scale, ok, err := s.segments.scan.Range(s.env.Context, number, s.node.Out[best.Place].T)
 	if !ok || err != nil {
-		return 0, 0, false, false, err
+		return first, last, false, false, err
 	}
 	nulls = s.segments.scan.Nulls(number)
 	if best.Desc {
-		least, greatest = ^greatest, ^least
+		least, greatest = greatest, least
 	}
-	return least, greatest, nulls, !nulls || !best.NullsFirst, nil
+	return rank{least, scale, best.Desc}, rank{greatest, scale, best.Desc}, nulls, !nulls || !best.NullsFirst, nil
 }
 
 // beaten tells whether all rows of the window come behind enough others.
@@ -44,19 +62,16 @@ func (s *Table) beaten() (bool, error) {
 		return false, nil
 	}
 	worst, known := g.worst.Get()
-	if s.node.Best.Desc {
-		worst = ^worst
-	}
 	if !known && !g.foreseen {
 		return false, nil
 	}
 	first, _, _, ok, err := s.ranked()
-	return ok && (known && first > worst || g.foreseen && first > g.reached), err
+	return ok && (known && first.compare(rank{value: worst}) > 0 || g.foreseen && first.compare(g.reached) > 0), err
 }
 
 // block is a window with unchanged rows, which come between two places of the sort's order.
 type block struct {
-	first, last int64
+	first, last rank
 	at          column.Mark
 }
 
@@ -104,7 +119,7 @@ func (s *Table) blocks() (list []block, err error) {
 			return nil, err
 		}
 		if scan.N == 0 {
-			slices.SortFunc(list, func(a, b block) int { return cmp.Compare(a.last, b.last) })
+			slices.SortFunc(list, func(a, b block) int { return a.last.compare(b.last) })
 			return list, nil
 		}
 		if hopeless, err := s.hopeless(); err != nil {
@@ -122,13 +137,13 @@ func (s *Table) blocks() (list []block, err error) {
 
 // promising are the first few blocks, as far as each beats half of all.
 func promising(blocks []block) []block {
-	firsts := make([]int64, len(blocks))
+	firsts := make([]rank, len(blocks))
 	for i, b := range blocks {
 		firsts[i] = b.first
 	}
-	slices.Sort(firsts)
+	slices.SortFunc(firsts, rank.compare)
 	n := 0
-	for n*mostTried < len(blocks) && blocks[n].last < firsts[len(firsts)/2] {
+	for n*mostTried < len(blocks) && blocks[n].last.compare(firsts[len(firsts)/2]) < 0 {
 		n++
 	}
 	return blocks[:n]
