@@ -542,6 +542,7 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 	}
 	given := int64(0)
 	x.stopped = false
+	x.env.Fetches++
 	for !x.ended && (limit == 0 || given < limit) {
 		budget := int64(vector.Size)
 		if limit > 0 {

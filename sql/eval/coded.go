@@ -14,6 +14,7 @@ import (
 // selected row has.
 type byCode struct {
 	of        *vector.Dictionary
+	period    uint64  // in which the results were computed, see call.period
 	constants []byte  // the step's other arguments
 	places    []int32 // by code: where values has the result, or unknown
 	truths    []uint8 // by code: 0 or 1 for a result that is false or true, else undecided
@@ -47,10 +48,19 @@ func pure(f *function.Func) bool {
 	return f.OID < desc.FirstUser && f.Volatility != function.Volatile
 }
 
+// period identifies the time for which results of the call may be reused. Those of an immutable function never expire. Those of a
+// stable one expire with the execution, and whenever it is resumed: settings may change between two fetches from a cursor.
+func (s *call) period() uint64 {
+	if s.fn.Volatility == function.Immutable {
+		return 0
+	}
+	return s.env.Execution + s.env.Fetches
+}
+
 // once computes a step for sel, of n rows, with one call for each code, if one argument has codes and the others are constants.
 // compute writes the results of some rows to out. If it is not done, the step is to compute all rows itself: it does so where a
 // row fails.
-func once(memory **byCode, args []*vector.Vector, sel []int32, n int, out *vector.Vector, compute func(sel []int32) error) (done bool, err error) {
+func once(memory **byCode, period uint64, args []*vector.Vector, sel []int32, n int, out *vector.Vector, compute func(sel []int32) error) (done bool, err error) {
 	d, codes := coded(args)
 	if d == nil || *memory == never {
 		return false, nil
@@ -59,6 +69,9 @@ func once(memory **byCode, args []*vector.Vector, sel []int32, n int, out *vecto
 		*memory = &byCode{}
 	}
 	m := *memory
+	if m.period != period {
+		m.of, m.period = nil, period
+	}
 	if m.turnTo(d, args); m.spent > mostSpent {
 		*memory = never
 		return false, nil

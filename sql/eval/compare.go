@@ -234,7 +234,7 @@ func (s *anyAll) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	}
 	if len(sel) > 1 && s.op.dear && pure(s.op.fn) && s.plain {
 		n := rowsFor(b, sel)
-		done, err := once(&s.coded, []*vector.Vector{left, arrays}, sel, n, &s.out, func(sel []int32) error {
+		done, err := once(&s.coded, s.op.period(), []*vector.Vector{left, arrays}, sel, n, &s.out, func(sel []int32) error {
 			_, err := s.rows(b, left, arrays, sel, n, nil)
 			return err
 		})

@@ -43,6 +43,8 @@ type Env struct {
 	Outer map[expr.ColumnID]*vector.Vector
 	// Epoch changes whenever Outer does, and Execution with Params and the snapshot.
 	Epoch, Execution uint64
+	// Fetches counts how often the session has asked the plan for rows.
+	Fetches uint64
 	// Subplan opens the plan of a subquery.
 	Subplan func(*expr.Subquery) (Subplan, error)
 }
@@ -573,7 +575,7 @@ func (s *call) eval(b *vector.Batch, sel []int32) (*vector.Vector, error) {
 	if constant {
 		sel, n = oneSel, 1
 	} else if s.dear && len(sel) > 1 && pure(s.fn) {
-		done, err := once(&s.coded, s.vals, sel, n, &s.out, func(sel []int32) error {
+		done, err := once(&s.coded, s.period(), s.vals, sel, n, &s.out, func(sel []int32) error {
 			_, err := s.rows(b, sel, n, false, nil)
 			return err
 		})
