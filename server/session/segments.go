@@ -150,6 +150,13 @@ func (s *Session) segment(ctx context.Context, rel *desc.Relation) error {
 	if err != nil {
 		return err
 	}
+	// The table is not locked. Its descriptor is read after the view was taken, so that it has every column of the rows there.
+	if err := w.Refresh(); err != nil {
+		return err
+	}
+	if rel = w.Snapshot().Relation(rel.OID); rel == nil || kv.StorageID(rel.Storage) != rows {
+		return nil
+	}
 	t, err := table.Open(rel, w.Snapshot())
 	if err != nil {
 		return err
