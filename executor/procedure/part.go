@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
+	"datapunk/sql/parser"
 	"datapunk/types/vector"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -117,6 +118,9 @@ func (s scope) Values() ([]*vector.Vector, error) {
 
 // state makes SQL ready to run.
 func (p *prepared) state(sql string, node *pg.Node, vars Variables) {
+	for _, notice := range parser.Truncated(sql) {
+		p.f.session.Notice(notice)
+	}
 	p.restate = func() { p.statement = p.f.session.Statement(sql, node, vars) }
 	p.restate()
 }

@@ -36,6 +36,8 @@ type Signature struct {
 	Check bool
 	// Shadows warns of a variable that hides another.
 	Shadows func(*pgerr.Error) error
+	// Notice, if not nil, gets the notices of the syntax check.
+	Notice func(*pgerr.Error)
 	// Conflict and Strict are those of a function that does not say.
 	Conflict Conflict
 	Strict   bool
@@ -441,6 +443,12 @@ func Condition(name string) ([]pgerr.Code, error) {
 func (p *parse) checked(e *Expr, start int) (*Expr, error) {
 	if !p.Check {
 		return e, nil
+	}
+	if p.Notice != nil {
+		for _, notice := range parser.Truncated(e.Text) {
+			notice.InternalPosition, notice.InternalQuery = parser.Position(p.source, start), p.source
+			p.Notice(notice)
+		}
 	}
 	if _, _, err := e.Parse(); err != nil {
 		wrong := *pgerr.Of(err)

@@ -1,11 +1,13 @@
 package plpgsql
 
 import (
+	"regexp"
 	"strings"
 	"unicode/utf8"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
+	"datapunk/types/format"
 )
 
 // token is a word, a literal or a sign of the text.
@@ -115,9 +117,23 @@ func (s *scanner) simple() (token, error) {
 	c := src[i]
 	quoted := func(at int, escapes bool) (token, error) {
 		value, end, ok := quotedText(src, at, escapes)
+		for ok {
+			gap := continuation.FindString(src[end:])
+			if gap == "" {
+				break
+			}
+			var more string
+			more, end, ok = quotedText(src, end+len(gap)-1, escapes)
+			value += more
+		}
 		if !ok {
 			s.last = token{start: i, end: len(src)}
 			return t, s.unexpected("unterminated quoted string")
+		}
+		if escapes && strings.Contains(src[i:end], `\`) { // the grammar knows octal, hexadecimal and Unicode escapes
+			if node, err := parser.ParseExpr(src[i:end]); err == nil {
+				value = parser.ConstText(node)
+			}
 		}
 		return done(text, end, value)
 	}
@@ -135,7 +151,7 @@ func (s *scanner) simple() (token, error) {
 			return t, s.unexpected("unterminated quoted identifier")
 		}
 		t.quote = true
-		return done(word, end, value)
+		return done(word, end, format.ClipName(value))
 	case c == '$':
 		if end := i + 1; end < len(src) && digit(src[end]) {
 			for end < len(src) && digit(src[end]) {
@@ -161,7 +177,7 @@ func (s *scanner) simple() (token, error) {
 		for end < len(src) && (letter(src[end]) || digit(src[end]) || src[end] == '$') {
 			end++
 		}
-		return done(word, end, lower(src[i:end]))
+		return done(word, end, format.ClipName(lower(src[i:end])))
 	case digit(c) || c == '.' && i+1 < len(src) && digit(src[i+1]):
 		end := i
 		for end < len(src) && (digit(src[end]) || letter(src[end]) || src[end] == '.') {
@@ -233,6 +249,9 @@ func (s *scanner) blanks() error {
 	}
 	return nil
 }
+
+// continuation matches from the end of a string constant to the quote that continues it: white space with a newline.
+var continuation = regexp.MustCompile(`^[ \t\f]*(?:--[^\n\r]*)?[\n\r](?:\s|--[^\n\r]*[\n\r])*'`)
 
 // quotedText reads what stands between the quote at a place and the next one like it.
 func quotedText(src string, at int, escapes bool) (value string, end int, ok bool) {
