@@ -72,6 +72,7 @@ type Relation struct {
 	Source      *ForeignSource  `json:"source,omitempty"`      // of a foreign table
 	OnCommit    byte            `json:"oncommit,omitempty"`    // of a temporary table: 0 keep, 'd' delete rows, 'D' drop
 	Replica     byte            `json:"replica,omitempty"`     // relreplident, 0 is 'd'
+	Restoring   bool            `json:"restoring,omitempty"`   // while undrop writes its rows, which no publication sends
 	NoTriggers  bool            `json:"notriggers,omitempty"`  // DISABLE TRIGGER ALL: foreign keys are not checked
 	KeyTriggers []KeyTrigger    `json:"keytriggers,omitempty"` // the exceptions from that
 	Options     []string        `json:"options,omitempty"`     // reloptions, name=value

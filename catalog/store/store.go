@@ -98,6 +98,7 @@ func Open(ctx context.Context, db kv.DB, system []desc.Object, domains ...*types
 					s.mu.databases[database] = st
 				}
 			}
+			desc.UpgradeWholeRows(object, st.relation)
 			st.put(object)
 		}
 	}
@@ -105,6 +106,12 @@ func Open(ctx context.Context, db kv.DB, system []desc.Object, domains ...*types
 		st.addSystem(system)
 	}
 	return s, nil
+}
+
+// relation returns a relation of the state, or nil.
+func (st *state) relation(oid types.OID) *desc.Relation {
+	r, _ := st.objects.at(desc.ID{Class: desc.ClassRelation, OID: oid}).(*desc.Relation)
+	return r
 }
 
 // Empty tells a node that was never started before.

@@ -49,6 +49,7 @@ func (s *Store) Then(ctx context.Context, view kv.View, database types.OID) (cat
 			switch {
 			case err != nil:
 			case of != 0:
+				desc.UpgradeWholeRows(o, then.own.relation)
 				then.own.put(o)
 			case then.shared.objects.at(o.ID()) == nil && then.shared.names.at(o.Lookup()) == nil:
 				then.shared.put(o)

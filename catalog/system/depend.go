@@ -77,11 +77,12 @@ func depends() Table {
 		}
 		for i := range c.Checks {
 			for _, n := range c.Checks[i].Columns {
-				if n < 0 {
-					continue
+				if n > 0 || n == 0 && len(c.Checks[i].Columns) == 1 { // 0 is the whole row
+					add(r, object(desc.ClassConstraint, c.Checks[i].OID), column(c.OID, n), 'a')
 				}
-				add(r, object(desc.ClassConstraint, c.Checks[i].OID), column(c.OID, n), 'a')
-				add(r, object(desc.ClassConstraint, c.Checks[i].OID), column(c.OID, n), 'n')
+				if n > 0 {
+					add(r, object(desc.ClassConstraint, c.Checks[i].OID), column(c.OID, n), 'n')
+				}
 			}
 			for _, on := range named(c.Checks[i].Expr) {
 				add(r, object(desc.ClassConstraint, c.Checks[i].OID), on, 'n')
@@ -297,7 +298,7 @@ func named(text string) []desc.ID {
 func mentioned(text string) []int16 {
 	var list []int16
 	for _, n := range token.Columns(text) {
-		if n < desc.TableColumn && !slices.Contains(list, n) {
+		if n > 0 && n < desc.TableColumn && !slices.Contains(list, n) {
 			list = append(list, n)
 		}
 	}

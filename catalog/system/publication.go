@@ -89,7 +89,7 @@ func Publishes(s catalog.Snapshot, p *desc.Publication, r *desc.Relation) (by *d
 // PublishedAs is the table under whose name a publication has the changes of another, and how many levels above that one it
 // is. It is nil if the publication does not have them.
 func PublishedAs(c catalog.Snapshot, p *desc.Publication, table *desc.Relation) (as *desc.Relation, height int) {
-	if !Publishable(table) || table.Partition != nil && !p.ViaRoot {
+	if !Publishable(table) || table.Restoring || table.Partition != nil && !p.ViaRoot {
 		return nil, 0
 	}
 	for r, level := table, 0; ; r, level = c.Relation(r.Parents[0]), level+1 {

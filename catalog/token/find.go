@@ -114,7 +114,8 @@ func Renumber(stored string, to func(int16) int16) string {
 	})
 }
 
-var arrayType = regexp.MustCompile(`\]::"@t\d+"`)
+var passiveType = regexp.MustCompile(`\]::"@t\d+"|NULL::"@t\d+"|CAST\([\w".@*=]+ AS "@t\d+"`)
 
-// WithoutArrayTypes leaves out the type behind each ARRAY[…] of a stored expression.
-func WithoutArrayTypes(stored string) string { return arrayType.ReplaceAllString(stored, "]") }
+// WithoutPassiveTypes removes the mentions of types that do not depend on a type's columns: the type of an ARRAY[…], of a null,
+// and of a converted whole-row reference. The result is for searching only.
+func WithoutPassiveTypes(stored string) string { return passiveType.ReplaceAllString(stored, "") }

@@ -3,6 +3,7 @@
 // number, so that a rename breaks none:
 //
 //	"@c3"                   column 3 of the relation, in an expression
+//	"@c0"                   its whole row (wholerow.go)
 //	"@r16384"               a relation; its alias lists the columns (alias.go)
 //	OPERATOR("@o96".=)      an operator; the token decides, not the sign
 //	NULLIF(x, "@m96"(y))    the operator of syntax that has no sign, where it is not plain which one that is

@@ -93,10 +93,9 @@ func (x *Executor) notHeld(r *desc.Relation) error {
 	})
 }
 
-// makes tells whether a stored expression makes values of a type.
-// The type of an ARRAY[…] does not count: its elements say themselves what they are made of.
+// makes reports whether a stored expression constructs values of a type.
 func makes(stored string, t desc.ID) bool {
-	return names(stored, t) && names(token.WithoutArrayTypes(stored), t)
+	return names(stored, t) && names(token.WithoutPassiveTypes(stored), t)
 }
 
 // maker describes the part of an object whose stored expression names a type, or is empty.
@@ -106,12 +105,7 @@ func (x *Executor) maker(o desc.Object, t desc.ID) string {
 	case *desc.Relation:
 		return x.makerOf(o, t)
 	case *desc.Function:
-		named := slices.ContainsFunc(o.Body, func(text string) bool {
-			return slices.ContainsFunc(desc.MentionedParts(text), func(id desc.ID) bool {
-				of := x.Writer.Snapshot().Relation(id.OID) // an attribute of an argument
-				return id == t || id.Class == desc.ClassRelation && of != nil && of.RowType == t.OID
-			})
-		})
+		named := slices.ContainsFunc(o.Body, func(text string) bool { return makes(text, t) })
 		if named || slices.ContainsFunc(o.Args, func(a desc.Argument) bool { return makes(a.Default, t) }) {
 			return d.describe(doomed{id: o.ID()})
 		}
