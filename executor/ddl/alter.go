@@ -57,7 +57,7 @@ func (x *Executor) alter(u *logical.Alter) error {
 		}
 	}
 	for _, change := range append([]*logical.Alter{u}, u.Typed...) {
-		if err := x.actions(change.Bound.OID, change.Actions, u.Only); err != nil {
+		if err := x.actionsWithIndexes(change.Bound.OID, change.Actions, u.Only); err != nil {
 			return err
 		}
 	}
@@ -89,6 +89,9 @@ func (x *Executor) rewriting(r *desc.Relation, actions []logical.Action) (why in
 	return why
 }
 
+// exclusiveOptions are the storage parameters of tables and indexes that are changed under ACCESS EXCLUSIVE.
+var exclusiveOptions = []string{"user_catalog_table", "fastupdate", "gin_pending_list_limit", "buffering", "pages_per_range", "autosummarize"}
+
 // strength is the lock an action needs (PostgreSQL manual, ALTER TABLE).
 func strength(r *desc.Relation, a logical.Action) kv.Mode {
 	switch a := a.(type) {
@@ -99,7 +102,11 @@ func strength(r *desc.Relation, a logical.Action) kv.Mode {
 			return kv.ShareUpdateExclusive
 		}
 	case *logical.SetOptions:
-		if r.Kind != desc.ViewKind {
+		exclusive := func(option string) bool {
+			name, _, _ := strings.Cut(option, "=")
+			return slices.Contains(exclusiveOptions, name)
+		}
+		if r.Kind != desc.ViewKind && !slices.ContainsFunc(a.Options, exclusive) {
 			return kv.ShareUpdateExclusive
 		}
 	case *logical.SetMark:
@@ -401,6 +408,9 @@ func (x *Executor) setOwner(r *desc.Relation, owner types.OID) error {
 		}
 	}
 	for _, oid := range list {
+		if err := x.lock(oid, kv.AccessExclusive); err != nil {
+			return err
+		}
 		if err := x.change(oid, func(c *desc.Relation) { reown(c, owner) }); err != nil {
 			return err
 		}

@@ -132,6 +132,13 @@ func (x *Executor) join(r, parent *desc.Relation, bound *desc.PartitionBound) er
 
 // part makes a child a table of its own again.
 func (x *Executor) part(r, parent *desc.Relation) error {
+	for _, f := range r.ForeignKeys {
+		if f.Parent != 0 && !f.Guard { // it becomes a foreign key of its own, which the target's writers have to see
+			if err := x.lock(f.Target, kv.ShareRowExclusive); err != nil {
+				return err
+			}
+		}
+	}
 	if err := x.unguard(r.OID); err != nil {
 		return err
 	}
@@ -173,8 +180,15 @@ func (x *Executor) part(r, parent *desc.Relation) error {
 
 // setParent is INHERIT and NO INHERIT.
 func (x *Executor) setParent(r *desc.Relation, a *logical.SetParent) error {
-	if err := x.lock(a.Parent, kv.ShareUpdateExclusive); err != nil {
+	if err := x.lock(a.Parent, kv.ShareUpdateExclusive); err != nil { // its descriptor lists its children
 		return err
+	}
+	if !a.Leave { // none of the descendants may become a parent of the new parent meanwhile
+		for _, heir := range r.Family(x.Writer.Snapshot())[1:] {
+			if err := x.lock(heir.OID, kv.AccessShare); err != nil {
+				return err
+			}
+		}
 	}
 	parent := x.Writer.Snapshot().Relation(a.Parent)
 	wrong := func(format string, args ...any) error {

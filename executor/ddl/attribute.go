@@ -28,7 +28,7 @@ func (x *Executor) attributeNamed(r *desc.Relation, column int16) error {
 		case *desc.Function:
 			return refuse("by a function or procedure", d.describe(doomed{id: id}))
 		case *desc.TriggerDef:
-			if names(o.When, on) {
+			if names(o.When, on) || slices.Contains(o.Depends, desc.Need{On: on}) {
 				return refuse("in a trigger definition", d.describe(doomed{id: id}))
 			}
 		case *desc.Type:

@@ -23,7 +23,7 @@ import (
 
 // Careful makes a new executor ready, right after its statement is bound. It keeps the second rule then.
 func (x *Executor) Careful() *Executor {
-	x.care = &careful{Writer: x.Writer, x: x, bound: x.Writer.Snapshot()}
+	x.care = &careful{Writer: x.Writer, x: x, bound: x.Writer.Snapshot(), held: map[desc.ID]bool{}}
 	x.Writer = x.care
 	return x
 }
@@ -31,7 +31,32 @@ func (x *Executor) Careful() *Executor {
 // RunOrRebind is Run for a caller that binds the statement again on ErrChanged: it keeps the first rule too.
 func (x *Executor) RunOrRebind(u logical.Utility) error {
 	x.care.rebinds = true
+	own := ownTable(u)
+	if err := x.lockUses(slices.DeleteFunc(slices.Clone(x.Uses), func(use logical.Use) bool { return use.Relation == own })); err != nil {
+		return err
+	}
 	return x.Run(u)
+}
+
+// ownTable returns the table whose rules or policies a statement changes, or 0. The statement locks it exclusively, and a weaker
+// lock before that would let two such statements deadlock.
+func ownTable(u logical.Utility) types.OID {
+	if parts, ok := u.(*logical.ChangeParts); ok && parts.Bound != nil {
+		return parts.Bound.OID
+	}
+	return 0
+}
+
+// lockUses locks the relations that a bound definition names.
+func (x *Executor) lockUses(uses []logical.Use) error {
+	for _, use := range uses {
+		if use.Relation >= desc.FirstUser {
+			if err := x.lock(use.Relation, kv.Mode(use.Mode)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // careful is the writer of an executor that keeps those rules.
@@ -40,6 +65,7 @@ type careful struct {
 	x       *Executor
 	bound   catalog.Snapshot // as the statement found it
 	rebinds bool             // the statement can still be bound again
+	held    map[desc.ID]bool // the objects that it has locked, in any mode
 	locks   int              // how many it has taken
 }
 
@@ -76,6 +102,11 @@ func (w *careful) Put(ctx context.Context, o desc.Object) error {
 		}
 	}
 	w.rebinds = false
+	if r, ok := o.(*desc.Relation); ok && before == nil {
+		if err := w.x.lockNew(r); err != nil {
+			return err
+		}
+	}
 	var had map[desc.ID]bool
 	for id := range neededBy(o) {
 		if had == nil {
@@ -121,8 +152,10 @@ func (w *careful) keep(needed desc.ID) error {
 		return nil
 	}
 	before := w.x.object(id)
-	if err := w.x.lockObject(id, kv.AccessShare); err != nil {
-		return err
+	if !w.held[id] {
+		if err := w.x.lockObject(id, kv.AccessShare); err != nil {
+			return err
+		}
 	}
 	switch now := w.x.object(id).(type) {
 	case nil:
@@ -172,6 +205,12 @@ func described(c catalog.Snapshot, id desc.ID) desc.ID {
 	return desc.ID{Class: desc.ClassType, OID: t.OID}
 }
 
+// lockNew locks a relation that the statement creates. No other transaction knows it, so this never waits.
+func (x *Executor) lockNew(r *desc.Relation) error {
+	object := kv.ObjectID{Database: uint32(x.Database), Class: uint32(desc.ClassRelation), Object: uint32(r.OID)}
+	return x.Txn.LockRelation(x.Context, object, kv.AccessExclusive, kv.Wait{Timeout: x.LockTimeout})
+}
+
 // lockObject locks an object of any class, and moves on to the latest catalog.
 func (x *Executor) lockObject(id desc.ID, mode kv.Mode) error {
 	object := kv.ObjectID{Database: uint32(x.Database), Class: uint32(id.Class), Object: uint32(id.OID)}
@@ -189,5 +228,6 @@ func (x *Executor) lockObject(id desc.ID, mode kv.Mode) error {
 	if err != nil {
 		return err
 	}
+	x.care.held[id] = true
 	return x.care.locked(id, waits)
 }

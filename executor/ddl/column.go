@@ -263,8 +263,12 @@ func (x *Executor) removeColumn(table types.OID, n int16) error {
 		}
 	}
 	r = x.Writer.Snapshot().Relation(r.OID)
+	wholeRowIndexes, err := x.wholeRowIndexes(r)
+	if err != nil {
+		return err
+	}
 	for _, oid := range slices.Clone(r.Indexes) {
-		if i := snapshot.Relation(oid); i != nil && indexMentions(i.Index, n) {
+		if i := x.Writer.Snapshot().Relation(oid); i != nil && indexMentions(i.Index, n) {
 			if err := x.remove(i.ID()); err != nil {
 				return err
 			}
@@ -281,7 +285,10 @@ func (x *Executor) removeColumn(table types.OID, n int16) error {
 	}); err != nil {
 		return err
 	}
-	return x.reshape(r)
+	if err := x.reshape(r); err != nil {
+		return err
+	}
+	return x.rebuildIndexes(wholeRowIndexes)
 }
 
 // mentionsColumn tells whether a stored expression mentions a column.

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -112,6 +113,9 @@ func (x *Executor) validate(r *desc.Relation, name string) error {
 			continue
 		}
 		if f.NotValid {
+			if err := x.lock(f.Target, kv.RowShare); err != nil {
+				return err
+			}
 			if err := x.validateForeign(r, x.Writer.Snapshot().Relation(f.Target), f); err != nil {
 				return err
 			}

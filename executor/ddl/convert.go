@@ -77,7 +77,7 @@ func (x *Executor) convertColumns(old *desc.Relation, numbers map[int16]int16, r
 	}
 	r := x.Writer.Snapshot().Relation(old.OID)
 	for i := range r.Checks {
-		if k := &r.Checks[i]; !k.NotValid && slices.ContainsFunc(k.Columns, func(n int16) bool { return changed[n] }) {
+		if k := &r.Checks[i]; !k.NotValid && slices.ContainsFunc(k.Columns, func(n int16) bool { return changed[n] || n == 0 && len(changed) > 0 }) {
 			if err := x.validateCheck(r, k); err != nil {
 				return err
 			}

@@ -51,6 +51,8 @@ type Executor struct {
 	Under func(config []string) (leave func(), err error)
 	// CheckProcedure reads the text of a function in PL/pgSQL.
 	CheckProcedure func(f *function.Func, create string) error
+	// Uses are the relations that the statement's queries and LIKE clauses name.
+	Uses []logical.Use
 	// Text is that of the statement, into which errors within the body of a function point.
 	Text string
 	// CheckDictionary makes a dictionary of text search, to see whether its options are right.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
@@ -30,6 +31,11 @@ func (x *Executor) follow(oid types.OID, a logical.Action, only, below bool) err
 			return err
 		}
 		if done, err := x.merged(r, a); done || err != nil {
+			return err
+		}
+	}
+	if drop, ok := a.(*logical.DropColumn); ok && !only && !below {
+		if err := x.dropInheritedDefaults(r, drop.Name, map[types.OID]int16{}); err != nil {
 			return err
 		}
 	}
@@ -135,6 +141,36 @@ func carried(r, now, child *desc.Relation, a logical.Action) logical.Action {
 			if name := partName(child, k.oid); name != "" {
 				return &logical.DropConstraint{Name: name, Cascade: a.Cascade}
 			}
+		}
+	}
+	return nil
+}
+
+// dropInheritedDefaults removes the defaults of the descendants' columns that are dropped with a column of r, so that they do not
+// keep the sequence that it owns. lost counts the parents that each descendant's column has lost.
+func (x *Executor) dropInheritedDefaults(r *desc.Relation, column string, lost map[types.OID]int16) error {
+	if n, _ := r.Column(column); n == 0 {
+		return nil
+	}
+	for _, oid := range r.Children {
+		if err := x.lock(oid, kv.AccessExclusive); err != nil {
+			return err
+		}
+		child := x.Writer.Snapshot().Relation(oid)
+		if child == nil {
+			continue
+		}
+		n, c := child.Column(column)
+		if lost[oid]++; n == 0 || !c.Foreign || c.Inherited != lost[oid] {
+			continue
+		}
+		if token.Relations(c.Default) != nil && !c.Generated {
+			if err := x.setDefault(child, &logical.SetDefault{Column: n}); err != nil {
+				return err
+			}
+		}
+		if err := x.dropInheritedDefaults(child, column, lost); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -389,6 +389,7 @@ func (x *Executor) validateForeign(r, target *desc.Relation, f *desc.ForeignKey)
 	}
 	sql := "SELECT " + strings.Join(cols, ", ") + ", " + strings.Join(isNull, " OR ") + " FROM ONLY " + x.qualified(r) + " fk LEFT JOIN " + to + " pk ON " +
 		strings.Join(on, " AND ") + " WHERE " + null[0] + " AND " + given + " LIMIT 1"
+	defer x.ForOwner(r.Owner)() // a cast between the keys may be a user's function
 	return x.Env.Runner.Query(sql, nil, func(row []*vector.Vector, i int) error {
 		var names, texts []string
 		for k, n := range f.Columns {

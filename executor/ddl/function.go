@@ -101,11 +101,10 @@ func (x *Executor) checkBody(f *desc.Function) error {
 		_, err := bind.Body(b.Functions.Func(f.OID), b.Backslashes)
 		return err
 	}
-	err := b.Check(r)
-	if err != nil {
-		pgerr.Of(err).WithWhere("SQL function \"%s\"", f.Name)
+	if err := b.Check(r); err != nil {
+		return pgerr.Of(err).WithWhere("SQL function \"%s\"", f.Name)
 	}
-	return err
+	return x.lockUses(b.Uses())
 }
 
 // replaces checks that a function may take the place of an old one: what calls that one must

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
@@ -132,6 +133,9 @@ func (x *Executor) cloned(t *desc.TriggerDef, r *desc.Relation) *desc.TriggerDef
 		numbers[n+desc.OldColumn] = to + desc.OldColumn
 	}
 	c.When = bind.Renumbered(c.When, numbers)
+	for _, wholeRow := range []int16{0, desc.OldColumn} {
+		c.When = token.ConvertRow(c.When, wholeRow, x.Writer.Snapshot().Relation(t.Table).RowType)
+	}
 	return c
 }
 

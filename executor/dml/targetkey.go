@@ -54,8 +54,41 @@ func newTargetKey(env *op.Env, catalog Catalog, def *desc.ForeignKey) (*targetKe
 	return k, err
 }
 
-// find gives the key of an index entry, or row, that has the values; nil if none can have them.
+// errReplaced reports that the target changed before it was locked, and that the targetKey has been set up again.
+var errReplaced = errors.New("dml: the target of a foreign key has changed")
+
+// lock locks the target, one of its partitions or their index. A row lock is a lock on a key, so it protects the row only while
+// no rewrite or REINDEX gives it another key. One that committed since the statement began has done just that.
+func (k *targetKey) lock(r *desc.Relation) error {
+	now, err := k.env.Session.LockReferenced(r.OID)
+	if err != nil || now.Relation(r.OID) == r {
+		return err
+	}
+	fresh, err := newTargetKey(k.env, now, k.def)
+	if err != nil {
+		return err
+	}
+	*k = *fresh
+	return errReplaced
+}
+
+// find returns the key of the index entry or row that has the values, or nil if none can have them.
 func (k *targetKey) find(vals []*vector.Vector) ([]byte, error) {
+	for {
+		key, err := k.findOnce(vals)
+		if err != errReplaced {
+			return key, err
+		}
+		if err := k.env.Interrupt(); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func (k *targetKey) findOnce(vals []*vector.Vector) ([]byte, error) {
+	if err := k.lock(k.table); err != nil {
+		return nil, err
+	}
 	row := make([]*vector.Vector, len(k.table.Columns))
 	for i, n := range k.def.Keys {
 		v, err := as(k.env, vals[i], k.catalog.Type(k.table.Columns[n-1].Type))
@@ -70,11 +103,19 @@ func (k *targetKey) find(vals []*vector.Vector) ([]byte, error) {
 		if err != nil || leaf == nil {
 			return nil, err
 		}
+		if err := k.lock(leaf); err != nil {
+			return nil, err
+		}
 		in = leaf
 	}
 	p, err := k.place(in)
 	if err != nil {
 		return nil, err
+	}
+	if p.index.Desc.OID != in.Primary {
+		if err := k.lock(p.index.Desc); err != nil {
+			return nil, err
+		}
 	}
 	k.asked = p
 	key := append([]byte(nil), p.prefix...)
@@ -180,7 +221,7 @@ func text(value string) *vector.Vector {
 // read writes a value out and reads it as another type.
 func read(env *op.Env, v *vector.Vector, t *types.Type) (*vector.Vector, error) {
 	out := vector.New(t, 1)
-	if err := format.ParseText(env.Format, t, -1, string(format.AppendText(nil, env.Format, v, v.Index(0))), out, 0); err != nil {
+	if err := format.ParseText(env.Format, t.Undomained(), -1, string(format.AppendText(nil, env.Format, v, v.Index(0))), out, 0); err != nil {
 		return nil, err
 	}
 	out.Const = true

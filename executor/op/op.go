@@ -14,6 +14,7 @@ import (
 	"context"
 	"errors"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/hash"
 	"datapunk/executor/spill"
@@ -90,6 +91,8 @@ type Session interface {
 	RowCount(storage uint32, inserted, updated, deleted int64)
 	// NextRow allots row numbers of a table: count of them, from the returned one.
 	NextRow(ctx context.Context, storage uint32, count uint64) (uint64, error)
+	// LockReferenced takes ROW SHARE on a table or index that a foreign key check reads, and returns the catalog as it is then.
+	LockReferenced(relation types.OID) (catalog.Snapshot, error)
 	// MayLook checks that the owner of a table may look for rows that foreign keys point to. Its error has
 	// a position if not even the table's name may be looked up.
 	MayLook(table *desc.Relation) error

@@ -265,13 +265,13 @@ func (s *Search) indexExprs(rel *desc.Relation, cols []logical.Col) ([]plan.Inde
 		for i, k := range x.Index.Keys {
 			if k.Column == 0 {
 				special = true
-				if e.Keys[i], err = s.opts.Stored(k.Expr, cols); err != nil {
+				if e.Keys[i], err = s.opts.Stored(k.Expr, logical.ColumnsFor(k.Expr, rel, cols)); err != nil {
 					return nil, err
 				}
 			}
 		}
 		if x.Index.Predicate != "" {
-			if e.Predicate, err = s.opts.Stored(x.Index.Predicate, cols); err != nil {
+			if e.Predicate, err = s.opts.Stored(x.Index.Predicate, logical.ColumnsFor(x.Index.Predicate, rel, cols)); err != nil {
 				return nil, err
 			}
 		}

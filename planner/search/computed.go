@@ -80,7 +80,7 @@ func (s *Search) storedOf(f *logical.TableRef, text string) (expr.Expr, error) {
 	if e := s.bindings[key]; e != nil {
 		return e, nil
 	}
-	e, err := s.stored(text, s.allColumns(f))
+	e, err := s.stored(text, logical.ColumnsFor(text, f.Relation, s.allColumns(f)))
 	if s.bindings == nil {
 		s.bindings = map[storedKey]expr.Expr{}
 	}

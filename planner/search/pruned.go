@@ -92,7 +92,7 @@ func (s *Search) partitionKeys(f *logical.TableRef, t *desc.Relation) []expr.Exp
 	list := make([]expr.Expr, len(t.Partition.Keys))
 	for i, k := range t.Partition.Keys {
 		if k.Column == 0 {
-			if e, err := s.opts.Stored(k.Expr, cols); err == nil {
+			if e, err := s.opts.Stored(k.Expr, logical.ColumnsFor(k.Expr, t, cols)); err == nil {
 				list[i] = e
 			}
 			continue

@@ -32,7 +32,7 @@ func numbersIn(list []expr.Expr, out []plan.Column, numbers []int16) (found colu
 // within tells whether a stored expression has one of them, or no column at all.
 func (n columnNumbers) within(stored string) bool {
 	own := token.Columns(stored)
-	return len(own) == 0 || slices.ContainsFunc(own, func(number int16) bool { return slices.Contains(n, number) })
+	return len(own) == 0 || slices.ContainsFunc(own, func(number int16) bool { return number == 0 || slices.Contains(n, number) })
 }
 
 // make tells whether a key is one of them, or is computed of one.

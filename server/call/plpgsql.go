@@ -12,6 +12,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
+	"datapunk/sql/parser"
 	"datapunk/sql/plpgsql"
 	"datapunk/sql/routine"
 	"datapunk/types"
@@ -152,6 +153,13 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 	source, err := bind.Source(f, !knob.StandardConformingStrings.In(s.session))
 	if err != nil {
 		return nil, err
+	}
+	for _, notice := range parser.Truncated(source) {
+		s.session.Notice(notice)
+	}
+	sig.Notice = func(e *pgerr.Error) {
+		PlaceInBody(create, e)
+		s.session.Notice(e)
 	}
 	tree, err := plpgsql.Parse(source, sig, b)
 	if err != nil {
@@ -296,10 +304,10 @@ func (s *Stack) programRows(caller Caller, c *function.Call, args []*vector.Vect
 	return &setRows{kept.Scan()}, nil
 }
 
-// Do runs the block of a DO. alone says that the statement is all of its transaction, which the block may then end.
-func (s *Stack) Do(source string, alone bool) error {
+// Do runs the block of a DO statement. alone says that the statement is all of its transaction, which the block may then end.
+func (s *Stack) Do(statement, source string, alone bool) error {
 	f := &function.Func{Source: source, Kind: function.Procedure, Language: routine.PLpgSQL, Volatility: function.Volatile}
-	p, err := s.read(&function.Call{Func: f, Return: types.VoidType}, source, s.rules())
+	p, err := s.read(&function.Call{Func: f, Return: types.VoidType}, statement, s.rules())
 	if err != nil {
 		return err
 	}

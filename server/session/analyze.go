@@ -138,7 +138,7 @@ func (s *Session) vacuumStmt(ctx context.Context, sql string, n *pg.VacuumStmt) 
 			s.txn.UnlockRelation(s.lockID(rel), kv.ShareUpdateExclusive)
 		}
 		if analyze {
-			if rel.Partition != nil { // whose statistics are those of its partitions
+			if len(rel.Children) > 0 { // whose rows its statistics include
 				for _, r := range rel.Family(snapshot)[1:] {
 					if err := s.txn.LockRelation(ctx, s.lockID(r), kv.AccessShare, kv.Wait{Timeout: s.current().lockTimeout}); err != nil {
 						return "", err

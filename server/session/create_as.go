@@ -109,6 +109,9 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		return w.Snapshot().RelationNamed(schema, t.Name)
 	}
 	before := taken()
+	if err := s.lockRelations(ctx, b.Uses()); err != nil {
+		return "", err
+	}
 	if err := s.ddl(ctx, w).Run(t); err != nil {
 		return "", err
 	}

@@ -35,7 +35,10 @@ func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
 	if err := stack.Check(); err != nil { // a check may make a value of its own domain
 		return err
 	}
-	n.s.begin() // a parameter is read before its statement runs, and a constraint may run a query
+	n.s.begin()                                 // a parameter is read before its statement runs, and a constraint may run a query
+	if n.s.refilling != 0 && n.s.acting == "" { // a copy of the table, which belongs to who restores it
+		defer n.s.forOwner(n.s.refilling)()
+	}
 	snapshot, err := n.s.snapshot()
 	if err != nil {
 		return err
@@ -70,7 +73,7 @@ func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
 	for _, c := range d.checks {
 		if len(sel) == 0 {
 			break
-		} else if c.notValid && n.s.refilling {
+		} else if c.notValid && n.s.refilling != 0 {
 			continue
 		}
 		ok, err := c.Run(&vector.Batch{Cols: []*vector.Vector{v}, N: int(slices.Max(sel)) + 1}, sel) // sorted rows come in any order

@@ -11,13 +11,14 @@ import (
 	"datapunk/server/backup"
 	"datapunk/server/member"
 	"datapunk/sql/bind"
+	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
 
-// ownProcedures do what PostgreSQL does not, as CALL datapunk.NAME(…). Like ownViews they are in no catalog, and a user's
-// procedure of the same name goes first. They are for superusers.
+// ownProcedures do what PostgreSQL does not, as CALL datapunk.NAME(…). Like ownViews they are in no catalog, and
+// no ordinary role can shadow them. They are for superusers.
 var ownProcedures map[string]*ownProcedure
 
 func init() {
@@ -77,16 +78,8 @@ func (s *Session) ownCall(n *pg.CallStmt) (p *ownProcedure, arguments *pg.Node, 
 		return nil, nil, nil
 	}
 	word := parser.ConstText(name[1])
-	snapshot, err := s.snapshot()
-	if err != nil {
+	if replaced, err := s.replacedByTrusted(word); replaced || err != nil {
 		return nil, nil, err
-	}
-	if schema := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: "datapunk"}); schema != nil {
-		for o := range snapshot.All(desc.ClassProc) {
-			if f := o.(*desc.Function); f.Schema == schema.ID().OID && f.Name == word {
-				return nil, nil, nil
-			}
-		}
 	}
 	p = ownProcedures[word]
 	values := make([]*pg.Node, len(p.parameters))
@@ -113,6 +106,21 @@ func (s *Session) ownCall(n *pg.CallStmt) (p *ownProcedure, arguments *pg.Node, 
 		query.TargetList = append(query.TargetList, pg.MakeResTargetNodeWithVal(&pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: value, TypeName: typ}}}, 0))
 	}
 	return p, &pg.Node{Node: &pg.Node_SelectStmt{SelectStmt: query}}, nil
+}
+
+// replacedByTrusted reports whether the database has routines of its own under the name of a built-in one, all of which may take
+// its place for the current role (bind.MayShadow).
+func (s *Session) replacedByTrusted(name string) (bool, error) {
+	snapshot, err := s.snapshot()
+	if err != nil {
+		return false, err
+	}
+	schema := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: "datapunk"})
+	if schema == nil {
+		return false, nil
+	}
+	list := s.functions(snapshot).NamedIn(schema.ID().OID, name)
+	return len(list) > 0 && !slices.ContainsFunc(list, func(f *function.Func) bool { return !bind.MayShadow(snapshot, f.Owner, s.user.OID) }), nil
 }
 
 // callOwn runs one.

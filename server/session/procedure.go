@@ -22,7 +22,7 @@ import (
 )
 
 // do runs DO.
-func (s *Session) do(ctx context.Context, n *pg.DoStmt) (string, error) {
+func (s *Session) do(ctx context.Context, sql string, n *pg.DoStmt) (string, error) {
 	source, name := "", "plpgsql"
 	for _, a := range n.Args {
 		switch d := a.GetDefElem(); d.Defname {
@@ -47,7 +47,7 @@ func (s *Session) do(ctx context.Context, n *pg.DoStmt) (string, error) {
 		return "", err
 	}
 	s.env.Context = ctx
-	err = s.calls.Do(source, !s.block && !s.several)
+	err = s.calls.Do(sql, source, !s.block && !s.several)
 	s.txn.NextCommand()
 	return "DO", err
 }

@@ -27,8 +27,16 @@ type drawn struct {
 	taken   int64 // the last that it took: those between are its own (CACHE)
 }
 
-// relation finds a sequence on which the user has one of the privileges, if any is asked for.
+// relation locks and returns a sequence on which the user has one of the privileges, if any is asked for.
 func (q sequences) relation(oid types.OID, any desc.Privilege) (*desc.Relation, []byte, error) {
+	if err := q.s.lockRelations(q.s.env.Context, []logical.Use{{Relation: oid, Mode: uint8(kv.RowExclusive)}}); err != nil {
+		return nil, nil, err
+	}
+	return q.find(oid, any)
+}
+
+// find is relation without the lock.
+func (q sequences) find(oid types.OID, any desc.Privilege) (*desc.Relation, []byte, error) {
 	snapshot, err := q.s.snapshot()
 	if err != nil {
 		return nil, nil, err
@@ -62,7 +70,7 @@ func (q sequences) pin(rel *desc.Relation) error {
 
 // state is a sequence's last value, whether it was given out, and how many more may be before it is written.
 func (q sequences) state(rel *desc.Relation) (last int64, called bool, ahead int64, err error) {
-	_, key, err := q.relation(rel.OID, desc.Usage|desc.Select|desc.Update)
+	_, key, err := q.find(rel.OID, desc.Usage|desc.Select|desc.Update)
 	if err != nil {
 		return 0, false, 0, err
 	}
@@ -106,10 +114,6 @@ func (q sequences) Next(oid types.OID, n int, identity bool) ([]int64, error) {
 	needed := desc.Usage | desc.Update
 	if identity {
 		needed = 0
-	}
-	// Whoever alters the sequence is waited for.
-	if err := q.s.lockRelations(q.s.env.Context, []logical.Use{{Relation: oid, Mode: uint8(kv.RowExclusive)}}); err != nil {
-		return nil, err
 	}
 	rel, key, err := q.relation(oid, needed)
 	if err != nil {

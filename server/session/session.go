@@ -90,7 +90,7 @@ type Session struct {
 	initial       map[string]string // settings at the start of the session
 	happening     *happening        // the statement that event triggers watch, or nil
 	script        *script           // of an extension, under way, or nil
-	refilling     bool              // a table gets its rows of the past, which checks that are NOT VALID may not refuse
+	refilling     types.OID         // the owner of a table that gets its rows back, which NOT VALID checks may not refuse; else 0
 	given         map[string]string // where those come from that are not the node's, as pg_settings has it
 	own           map[string]bool   // settings that were SET here
 	configured    *configured       // what the node's settings were when they were last looked at

@@ -2,7 +2,6 @@ package session
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -119,17 +118,7 @@ func (d definer) condition(r *desc.Relation, t *desc.TriggerDef) (string, error)
 			columns[cols[i].ID] = d.s.ident("old") + "." + name
 		}
 	}
-	return deparse.ShowRows(wholeRows(e, r), columns, bare, d.shown, d.pretty)
-}
-
-// wholeRows marks the rows of a table that are all of old or new.
-func wholeRows(e expr.Expr, table *desc.Relation) expr.Expr {
-	if r, ok := e.(*expr.Row); ok && r.T.OID == table.RowType && !slices.ContainsFunc(r.Fields, func(f expr.Expr) bool { _, ok := f.(*expr.Column); return !ok }) {
-		whole := *r
-		whole.Whole = true
-		return &whole
-	}
-	return expr.Map(e, func(e expr.Expr) expr.Expr { return wholeRows(e, table) })
+	return deparse.ShowRows(e, columns, bare, d.shown, d.pretty)
 }
 
 // TriggerCondition binds the condition of a trigger.

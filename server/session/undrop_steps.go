@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/backup"
@@ -29,8 +30,10 @@ type remaking struct {
 	s, from      *Session
 	then, before catalog.Snapshot // of from, and of s before the first step
 	local        *client.Local
-	path         string   // the caller's search_path, on which the bodies of functions may rely
-	last         []string // statements that take back what was lent
+	path         string    // the caller's search_path, on which the bodies of functions may rely
+	copies       bool      // the table gets a new name and belongs to the caller
+	owner        types.OID // as whom the user code of the current step runs
+	last         []string  // statements that take back what was lent
 }
 
 // transplant makes a table of another session's here, within this one's transaction.
@@ -56,6 +59,11 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 	}
 	results, encoding := s.results, s.encoding
 	m := &remaking{s: s, from: from, then: then, before: before, local: &client.Local{OnNotice: results.Notice}, path: knob.SearchPath.In(s)}
+	if m.copies = newName != ""; !m.copies {
+		if err := m.refuseOrphanedCode(r); err != nil {
+			return err
+		}
+	}
 	from.format.Later = m.laterTypes(r)
 	steps, err := from.texts(ctx, `SET search_path = ''; BEGIN ISOLATION LEVEL REPEATABLE READ; `+backup.TableSteps(table, newName))
 	if err != nil {
@@ -75,7 +83,11 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 		defer restore()
 	}
 	for _, step := range steps {
-		owner, err := m.role(step[1])
+		oid, _ := strconv.ParseUint(step[1], 10, 32)
+		owner, err := m.role(cmp.Or(types.OID(oid), r.Owner))
+		if m.owner = privilege.DatabaseOwner; owner != nil {
+			m.owner = owner.OID
+		}
 		if err == nil {
 			err = m.step(ctx, step[0], owner, step[2], step[3])
 		}
@@ -86,7 +98,7 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 		}
 	}
 	for _, statement := range m.last {
-		if err := m.run(ctx, nil, statement); err != nil {
+		if err := m.run(ctx, statement); err != nil {
 			return err
 		}
 	}
@@ -94,13 +106,15 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 }
 
 // role finds today's role for an OID of then, by its name. It is nil if the role is gone.
-func (m *remaking) role(text string) (*desc.Role, error) {
-	oid, _ := strconv.ParseUint(text, 10, 32)
-	old, now := m.then.Role(types.OID(oid)), m.before.Role(types.OID(oid))
+func (m *remaking) role(oid types.OID) (*desc.Role, error) {
+	old, now := m.then.Role(oid), m.before.Role(oid)
 	if old == nil {
 		return now, nil
 	}
 	namesake, _ := m.before.Find(old.Lookup()).(*desc.Role)
+	if namesake == nil && m.copies {
+		return nil, nil
+	}
 	if namesake == nil && now != nil && !now.Superuser { // it would not get the table, so it could not fill it
 		return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "role \"%s\" has the OID that role \"%s\" had then", now.Name, old.Name).
 			WithHint("If it is the same role, give it its old name for the restore.")
@@ -108,21 +122,64 @@ func (m *remaking) role(text string) (*desc.Role, error) {
 	return namesake, nil
 }
 
+// refuseOrphanedCode refuses a table whose owner is gone if its indexes or statistics call user code. The table would belong to
+// the caller, and maintenance would run that code as a superuser.
+func (m *remaking) refuseOrphanedCode(root *desc.Relation) error {
+	for _, r := range root.Family(m.then) {
+		if owner, err := m.role(r.Owner); err != nil {
+			return err
+		} else if owner == nil && maintainsUserCode(m.then, r) {
+			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the owner of table \"%s\" does not exist any more", r.Name).
+				WithDetail("Expressions of its indexes or statistics would run with your privileges.").
+				WithHint("Create role \"%s\" again, or give the table a new_name.", m.then.Role(r.Owner).Name)
+		}
+		if root.Partition == nil {
+			break
+		}
+	}
+	return nil
+}
+
+// maintainsUserCode reports whether an index or the partition key of a table names a user's function, operator or type, or
+// whether the table has statistics on expressions, which need not be immutable.
+func maintainsUserCode(c catalog.Snapshot, table *desc.Relation) bool {
+	if table.Partition != nil && slices.ContainsFunc(table.Partition.Keys, func(k desc.PartitionKey) bool { return desc.MentionedParts(k.Expr) != nil }) {
+		return true
+	}
+	for _, oid := range table.Indexes {
+		def := c.Relation(oid).Index
+		if desc.MentionedParts(def.Predicate) != nil || slices.ContainsFunc(def.Keys, func(k desc.IndexKey) bool { return desc.MentionedParts(k.Expr) != nil }) {
+			return true
+		}
+	}
+	for o := range c.All(desc.ClassStatisticsObject) {
+		if o := o.(*desc.StatisticsObject); o.Relation == table.OID && len(o.Exprs) > 0 {
+			return true
+		}
+	}
+	return false
+}
+
 // step does a row of backup.TableSteps.
 func (m *remaking) step(ctx context.Context, kind string, owner *desc.Role, statement, source string) error {
 	switch kind {
 	case "m":
-		return m.run(ctx, nil, statement)
+		return m.run(ctx, statement)
+	case "w":
+		if owner != nil {
+			return m.run(ctx, statement)
+		}
 	case "u":
 		return m.lend(ctx, owner, statement)
 	case "c":
-		return m.refill(ctx, owner, statement, source)
+		return m.refill(ctx, statement, source)
 	case "q":
 		rows, err := m.from.texts(ctx, source)
 		if err != nil {
 			return err
 		}
 		statement, source = statement+rows[0][0], ""
+		m.owner = 0 // a sequence has no expressions, and is not the owner's yet
 	}
 	switch {
 	case source != "" && relationNamed(m.before, source) != nil:
@@ -130,40 +187,31 @@ func (m *remaking) step(ctx context.Context, kind string, owner *desc.Role, stat
 	case kind == "g":
 		oid, _ := strconv.ParseUint(statement, 10, 32)
 		return m.s.regrant(ctx, source, m.then, m.then.Relation(types.OID(oid)))
-	case kind != "O":
-		owner = nil
 	}
-	failure, err := m.s.attempt(ctx, func() error { return m.run(ctx, owner, statement) })
+	failure, err := m.s.attempt(ctx, func() error { return m.run(ctx, statement) })
 	if failure != nil {
 		m.s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "a part of the table was left out: " + pgerr.Of(failure).Message, Detail: statement})
 	}
 	return err
 }
 
-// run runs statements, as a role unless that is nil. They get the caller's search path only if they miss a name without it.
-func (m *remaking) run(ctx context.Context, role *desc.Role, sql string) error {
-	failure, err := m.s.attempt(ctx, func() error { return m.as(ctx, role, sql) })
+// run runs statements. They get the caller's search path only if they miss a name without it.
+func (m *remaking) run(ctx context.Context, sql string) error {
+	failure, err := m.s.attempt(ctx, func() error { return m.runAll(ctx, sql) })
 	missing := []pgerr.Code{pgerr.UndefinedFunction, pgerr.UndefinedTable, pgerr.UndefinedObject}
 	if err != nil || failure == nil || !slices.Contains(missing, pgerr.Of(failure).Code) {
 		return cmp.Or(err, failure)
 	}
-	return m.withPath(ctx, role, sql)
+	return m.withPath(ctx, sql)
 }
 
-func (m *remaking) withPath(ctx context.Context, role *desc.Role, sql string) error {
+func (m *remaking) withPath(ctx context.Context, sql string) error {
 	restore, err := m.s.override("search_path=" + m.path)
 	if err != nil {
 		return err
 	}
 	defer restore()
-	return m.as(ctx, role, sql)
-}
-
-func (m *remaking) as(ctx context.Context, role *desc.Role, sql string) error {
-	if role != nil {
-		defer m.s.forOwner(role.OID)()
-	}
-	return m.s.runAll(ctx, sql)
+	return m.runAll(ctx, sql)
 }
 
 // lend lets an owner use the schema of its table until the last step. DROP OWNED takes both away.
@@ -174,12 +222,12 @@ func (m *remaking) lend(ctx context.Context, owner *desc.Role, schema string) er
 	}
 	what, who := " USAGE ON SCHEMA "+format.QuoteIdent(schema), format.QuoteIdent(owner.Name)
 	m.last = append(m.last, "REVOKE"+what+" FROM "+who)
-	return m.run(ctx, nil, "GRANT"+what+" TO "+who)
+	return m.run(ctx, "GRANT"+what+" TO "+who)
 }
 
 // refill gives a table the rows of a COPY TO of then. Generated columns are plain ones meanwhile: computed again, by today's
 // functions and settings, they could get other values.
-func (m *remaking) refill(ctx context.Context, owner *desc.Role, table, source string) error {
+func (m *remaking) refill(ctx context.Context, table, source string) error {
 	w, err := m.s.changes()
 	if err != nil {
 		return err
@@ -189,26 +237,43 @@ func (m *remaking) refill(ctx context.Context, owner *desc.Role, table, source s
 		return pgerr.Newf(pgerr.UndefinedTable, "relation %s does not exist", table)
 	}
 	plain := made.Clone()
+	plain.Restoring = true
 	for i := range plain.Columns {
 		plain.Columns[i].Generated = false
 	}
 	if err := w.Put(ctx, plain); err != nil {
 		return err
 	}
-	m.s.refilling, m.from.format.Names = true, lastingNames{names{m.from}, w.Snapshot()}
-	defer func() { m.s.refilling, m.from.format.Names = false, names{m.from} }()
+	m.s.refilling, m.from.format.Names = m.owner, lastingNames{names{m.from}, w.Snapshot()}
+	defer func() { m.s.refilling, m.from.format.Names = 0, names{m.from} }()
 	err = m.local.Pipe(func(out io.Writer) error {
 		m.from.Attach(&client.Local{Out: out})
 		return m.from.Simple(ctx, source)
-	}, func() error { return m.withPath(ctx, owner, "COPY "+table+" FROM STDIN") })
+	}, func() error {
+		if made.Owner == m.owner { // else domains are the only user code, see CheckDomain
+			defer m.s.forOwner(m.owner)()
+		}
+		return m.withPath(ctx, "COPY "+table+" FROM STDIN")
+	})
 	if err != nil {
 		return err
 	}
 	filled := w.Snapshot().Relation(made.OID).Clone()
+	filled.Restoring = false
+	m.warnIfPublished(w.Snapshot(), filled)
 	for i, c := range made.Columns {
 		filled.Columns[i].Generated = c.Generated
 	}
 	return w.Put(ctx, filled)
+}
+
+// warnIfPublished says that subscribers do not get the restored rows. A drop is not replicated, so they still have their own.
+func (m *remaking) warnIfPublished(c catalog.Snapshot, table *desc.Relation) {
+	for o := range c.All(desc.ClassPublication) {
+		if as, _ := system.PublishedAs(c, o.(*desc.Publication), table); as != nil {
+			m.s.inform("WARNING", "the restored rows of table \"%s\" are not sent to the subscribers of publication \"%s\"", table.Name, o.Lookup().Name)
+		}
+	}
 }
 
 // lastingNames writes values of regclass and its kin so that they mean the same object now.
@@ -294,12 +359,18 @@ func relationNamed(c catalog.Snapshot, name string) *desc.Relation {
 	return nil
 }
 
-// runAll runs the statements of a text within the one that runs.
-func (s *Session) runAll(ctx context.Context, sql string) error {
+// runAll runs the statements of a text within the current one. Those that define something run user code as the table's owner.
+func (m *remaking) runAll(ctx context.Context, sql string) error {
+	s := m.s
 	list, err := parser.Parse(sql)
-	for i := range list {
-		if err == nil {
+	for i := 0; i < len(list) && err == nil; i++ {
+		if node := list[i].Node; node.GetCopyStmt() != nil || parser.IsQuery(node) { // refill, and setval
 			_, err = s.run(ctx, sql, &list[i])
+		} else {
+			_, err = s.watched(ctx, node, func() (string, error) {
+				_, err := s.defineFor(ctx, sql, node, m.owner)
+				return "", err
+			})
 		}
 		if err == nil {
 			err = s.finishStatement()

@@ -126,13 +126,19 @@ func (s *Session) steadfast(name string) error {
 	return nil
 }
 
-// forOwner lets functions run as the owner of the table for which they compute, until restore.
+// forOwner begins a security-restricted operation, which lasts until restore. All work that the server does for an object runs
+// user code through here: as the object's owner, and without a lasting effect on the session's settings. If the owner is gone,
+// it runs as pg_database_owner, which has no privileges beyond the database.
 func (s *Session) forOwner(owner types.OID) (restore func()) {
-	user, acting := s.user, s.acting
+	user, acting, settings, locals := s.user, s.acting, maps.Clone(s.settings), maps.Clone(s.locals)
+	s.user, s.acting = &desc.Role{OID: privilege.DatabaseOwner, Name: "pg_database_owner"}, restricted
 	if snapshot, err := s.snapshot(); err == nil && snapshot.Role(owner) != nil {
-		s.user, s.acting = snapshot.Role(owner), restricted
+		s.user = snapshot.Role(owner)
 	}
-	return func() { s.user, s.acting = user, acting }
+	return func() {
+		s.settingsBackTo(settings)
+		s.user, s.acting, s.locals = user, acting, locals
+	}
 }
 
 // forConstraint lets a statement of a constraint run as the owner of its table, until restore. Policies

@@ -57,7 +57,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_CallStmt:
 		return s.call(ctx, sql, n.CallStmt)
 	case *pg.Node_DoStmt:
-		tag, err := s.do(ctx, n.DoStmt)
+		tag, err := s.do(ctx, sql, n.DoStmt)
 		if err != nil && strings.Contains(pgerr.Of(err).Where, "compilation of ") {
 			call.PlaceInBody(sql, err)
 		}
@@ -143,12 +143,18 @@ func aloneOnly(n *pg.Node) string {
 // define runs a statement that changes the catalog, again if what it is about was changed
 // before it could be locked.
 func (s *Session) define(ctx context.Context, sql string, node *pg.Node) (logical.Utility, error) {
+	return s.defineFor(ctx, sql, node, 0)
+}
+
+// defineFor is define on behalf of an object's owner, unless that is 0: the statement has the current role's privileges, but all
+// expressions that it evaluates run as the owner.
+func (s *Session) defineFor(ctx context.Context, sql string, node *pg.Node, owner types.OID) (logical.Utility, error) {
 	made, err := s.sequencesOf(ctx, sql, node)
 	if err != nil {
 		return nil, err
 	}
 	for {
-		change, err := s.defineOnce(ctx, sql, node, made)
+		change, err := s.defineOnce(ctx, sql, node, made, owner)
 		if !errors.Is(err, ddl.ErrChanged) {
 			return change, err
 		}
@@ -204,7 +210,7 @@ func withSequences(change logical.Utility, made []logical.Serial) {
 }
 
 // defineOnce binds the statement and runs it; made are sequences of a new table that are there already.
-func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, made []logical.Serial) (logical.Utility, error) {
+func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, made []logical.Serial, owner types.OID) (logical.Utility, error) {
 	for _, c := range node.GetAlterTableStmt().GetCmds() {
 		if c.GetAlterTableCmd().Def.GetPartitionCmd().GetConcurrent() {
 			if err := s.alone("ALTER TABLE ... DETACH CONCURRENTLY"); err != nil {
@@ -228,12 +234,17 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 		}
 		return named, err
 	}
+	x := s.ddl(ctx, w)
+	x.Text = sql
+	if owner != 0 { // b and x keep the current role
+		defer s.forOwner(owner)()
+	}
 	change, err := b.Utility(node)
 	if err != nil && b.WantsTemporary {
 		if _, err := s.makeTemporary(ctx); err != nil {
 			return nil, err
 		}
-		return s.defineOnce(ctx, sql, node, made)
+		return s.defineOnce(ctx, sql, node, made, owner)
 	}
 	if err != nil {
 		return nil, err
@@ -249,7 +260,8 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 		return nil, err
 	}
 	s.queried = true
-	if err := s.change(ctx, sql, w, change); err != nil {
+	x.Uses = b.Uses()
+	if err := s.change(ctx, x, w, change); err != nil {
 		return nil, err
 	}
 	s.txn.NextCommand()
@@ -257,7 +269,7 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 	return change, nil
 }
 
-func (s *Session) change(ctx context.Context, sql string, w catalog.Writer, change logical.Utility) error {
+func (s *Session) change(ctx context.Context, x *ddl.Executor, w catalog.Writer, change logical.Utility) error {
 	switch u := change.(type) {
 	case *logical.CreateExtension:
 		return s.createExtension(ctx, w, u)
@@ -289,8 +301,6 @@ func (s *Session) change(ctx context.Context, sql string, w catalog.Writer, chan
 			return s.alterSubscription(ctx, w, u)
 		}
 	}
-	x := s.ddl(ctx, w)
-	x.Text = sql
 	return x.RunOrRebind(change)
 }
 

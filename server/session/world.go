@@ -232,16 +232,9 @@ func (a activity) Unheard() float64 { return float64(a.s.engine.post.waiting.Loa
 // the transaction's snapshot too, since they refer to others no less.
 type runner struct{ s *Session }
 
-// Query reads catalogs and tables for which nobody needs privileges. Names without schema are the server's
-// own, whatever search_path says, so that no function of a user's runs as superuser.
+// Query runs a statement of the server's own. It is bound with a superuser's privileges and in pg_catalog alone, but it runs as
+// the current role: a user's cast function, say, gains nothing by being called from it.
 func (r runner) Query(sql string, params []*vector.Vector, fn func(row []*vector.Vector, i int) error) error {
-	snapshot, err := r.s.snapshot()
-	if err != nil {
-		return err
-	}
-	user := r.s.user
-	defer func() { r.s.user = user }()
-	r.s.user = snapshot.Role(desc.Superuser)
 	return r.kept(ownKey{sql, types.PgCatalog}, params, fn)
 }
 
@@ -353,6 +346,7 @@ func (r runner) kept(key ownKey, params []*vector.Vector, fn func(row []*vector.
 		p = &Prepared{sql: key.sql, statement: &list[0], adjust: func(b *bind.Binder) {
 			if b.Own = true; key.schema != 0 {
 				b.SearchPath = []types.OID{key.schema}
+				b.Unchecked()
 			}
 		}}
 		for _, v := range params {
@@ -431,6 +425,13 @@ func (o operators) NextRow(ctx context.Context, storage uint32, n uint64) (uint6
 }
 
 type lookKey types.OID
+
+func (o operators) LockReferenced(relation types.OID) (catalog.Snapshot, error) {
+	if err := o.s.lockRelations(o.s.env.Context, []logical.Use{{Relation: relation, Mode: uint8(kv.RowShare)}}); err != nil {
+		return nil, err
+	}
+	return o.s.snapshot()
+}
 
 func (o operators) MayLook(table *desc.Relation) error {
 	snapshot, err := o.s.snapshot()

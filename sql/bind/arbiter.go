@@ -65,7 +65,7 @@ func (b *Binder) arbiters(s *scope, insert *pg.InsertStmt, change *logical.Chang
 			return err
 		}
 		if ok && index.Index.Predicate != "" {
-			predicate, err := b.Stored(index.Index.Predicate, change.Table.Cols)
+			predicate, err := b.Stored(index.Index.Predicate, logical.ColumnsFor(index.Index.Predicate, change.Table.Relation, change.Table.Cols))
 			if err != nil {
 				return err
 			}
@@ -125,7 +125,7 @@ func (b *Binder) meant(def *desc.IndexDef, list []wanted, t *logical.TableRef) (
 		var key expr.Expr
 		if k.Column == 0 {
 			var err error
-			if key, err = b.Stored(k.Expr, t.Cols); err != nil {
+			if key, err = b.Stored(k.Expr, logical.ColumnsFor(k.Expr, t.Relation, t.Cols)); err != nil {
 				return false, err
 			}
 		}

@@ -10,6 +10,7 @@
 //	B2  Every ColumnID is unique within a statement.
 //	B3  Every error of the user's has a SQLSTATE and, where the parse tree gives
 //	    one, a position.
+//	B4  Binding a stored definition runs no user code.
 package bind
 
 import (
@@ -157,6 +158,10 @@ type Binder struct {
 	Itself func(t *logical.CreateTable, text string) (bool, error)
 	// inlineBuiltins: those of PostgreSQL's functions whose body is SQL, which we have computed.
 	inlineBuiltins bool
+	// defining: the statement stores its queries and does not run them.
+	defining bool
+	// shownPath is the search path by which errors name types, if it is not SearchPath.
+	shownPath []types.OID
 	// titles are the names of the columns of scalar subqueries, by which their own columns are called.
 	titles map[*pg.SubLink]string
 }
@@ -174,7 +179,10 @@ func New(sql string, options Options) *Binder {
 		params: append([]*types.Type(nil), options.Params...), uses: map[types.OID]int{}, needs: &needs{}}
 }
 
-// Params returns the parameters' types after binding.
+// Unchecked binds the statement with a superuser's privileges. No function is inlined then, since its body would get them too.
+func (b *Binder) Unchecked() { b.User, b.caller, b.Inline = desc.Superuser, desc.Superuser, false }
+
+// ParamTypes returns the parameters' types after binding.
 func (b *Binder) ParamTypes() ([]*types.Type, error) {
 	for i, t := range b.params {
 		if t == nil || t == types.Unknown {

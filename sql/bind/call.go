@@ -60,6 +60,9 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
+		if p, ok := e.(*expr.Param); ok && p.T == types.VoidType && name == "" && !n.AggWithinGroup { // $1::void, see withoutResults
+			continue
+		}
 		args, argNames = append(args, e), append(argNames, name)
 	}
 	return b.callWith(s, n, args, argNames, before)

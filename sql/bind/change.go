@@ -35,7 +35,8 @@ func (b *Binder) target(s *scope, n *pg.RangeVar, verb string, privilege desc.Pr
 	if err := b.changeable(rel, n.Location, verb); err != nil {
 		return nil, err
 	}
-	b.useFamily(rel, n.Inh, kv.RowExclusive)
+	inserts := verb == "insert into" || verb == "copy to"
+	b.useFamily(rel, n.Inh && !inserts, kv.RowExclusive)
 	t, err := b.targetRef(s.q, rel, n, privilege)
 	if err != nil {
 		return nil, err

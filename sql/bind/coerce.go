@@ -105,7 +105,7 @@ func ancestorRow(e expr.Expr, target *types.Type, form expr.Form) expr.Expr {
 	source := e.Type().Undomained()
 	out := &expr.Row{Typing: expr.Of(target), Form: form, Of: e}
 	row, whole := e.(*expr.Row)
-	if whole {
+	if whole && !row.Whole { // a whole-row reference is stored and shown as one
 		out.Of = row.Of
 	}
 	for _, f := range target.Fields {
@@ -127,6 +127,9 @@ func sameRow(source, target *types.Type) bool {
 
 // canCoerce tells whether values of one type may stand where another is wanted.
 func (b *Binder) canCoerce(source, target *types.Type, context types.CastContext) bool {
+	if b.stored && source.Kind == types.Composite && target.Kind == types.Composite { // see rowByName
+		return true
+	}
 	switch {
 	case source == target, sameRow(source, target), target == types.Any, source == types.Unknown, target.Polymorphic():
 		return true
@@ -175,6 +178,9 @@ func (b *Binder) convert(e expr.Expr, target *types.Type, mod int32, context typ
 	source := e.Type()
 	if source == target || sameRow(source, target) {
 		return e, nil
+	}
+	if row, ok := e.(*expr.Row); ok && row.Whole && b.stored && target.Kind == types.Composite && source != types.Record {
+		return b.rowByName(row, target, formOf(context))
 	}
 	if (target == types.Any || target.Polymorphic()) && !(source == types.Unknown && particular[target.OID]) {
 		// The value stays as it is; a domain over an array is seen as its array.
@@ -392,7 +398,9 @@ func (b *Binder) readLiteral(c *expr.Const, target *types.Type, mod int32, conte
 		kept := format.Context{Positions: true}
 		if style != nil {
 			kept = *style
-			kept.Positions = true
+			if kept.Positions = true; kept.Names != nil {
+				kept.Names = uncheckedDomains{kept.Names}
+			}
 		}
 		style = &kept
 	}
@@ -566,8 +574,11 @@ func (b *Binder) typeNameMod(t *types.Type, mod int32) string {
 	if t.IsArray() {
 		base, suffix = t.Elem, "[]"
 	}
-	name := format.QuoteIdent(base.Name)
-	for _, schema := range b.SearchPath {
+	name, path := format.QuoteIdent(base.Name), b.SearchPath
+	if b.shownPath != nil {
+		path = b.shownPath
+	}
+	for _, schema := range path {
 		if found := b.Catalog.TypeNamed(schema, base.Name); found != nil {
 			if found == base {
 				return name + suffix

@@ -35,6 +35,11 @@ func (b *Binder) columnRef(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 		if e, err := b.column(s, name, n.Location); e != nil || err != nil {
 			return e, err
 		}
+		if b.stored {
+			if e, err := b.storedWholeRow(s, name); e != nil || err != nil {
+				return e, err
+			}
+		}
 		item, level, err := b.relation(s, 0, name, n.Location)
 		if err != nil && !pgerr.Is(err, pgerr.UndefinedTable) {
 			return nil, err
@@ -140,6 +145,8 @@ func (b *Binder) rowOf(s, level *scope, item *source, location int32) (expr.Expr
 		rel = f.Relation
 	case *logical.SubqueryRef:
 		rel = f.View
+	case nil: // the table of a columnScope
+		b.typeWholeRow(r, b.Catalog.RelationNamed(item.schema, item.name))
 	}
 	if rel != nil && rel.Kind == desc.SequenceKind {
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "relation \"%s\" does not have a composite type", rel.Name)

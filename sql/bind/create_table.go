@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
@@ -332,28 +333,38 @@ func (s *scope) number(e expr.Expr) int16 {
 	return 0
 }
 
-// store binds an expression and prints it in stored form.
+// store returns the stored form of an expression over a columnScope, and the columns that it names. A whole-row reference is
+// column 0.
 func (b *Binder) store(s *scope, e expr.Expr) (string, []int16, error) {
-	set := map[expr.ColumnID]bool{}
-	expr.Columns(e, set)
-	numbers := map[expr.ColumnID]int16{}
-	var mentions []int16
-	for _, c := range s.items[0].cols {
-		if c.Number == thisTable {
-			if numbers[c.ID] = desc.TableColumn; set[c.ID] {
-				mentions = append(mentions, systemColumns[0].Number)
-			}
-			continue
-		}
-		numbers[c.ID] = c.Number
-		if set[c.ID] {
-			mentions = append(mentions, c.Number)
+	item, numbers := s.items[0], map[expr.ColumnID]int16{}
+	for _, c := range item.cols {
+		if numbers[c.ID] = c.Number; c.Number == thisTable {
+			numbers[c.ID] = desc.TableColumn
 		}
 	}
 	text, err := deparse.Stored(e, func(id expr.ColumnID) (int16, bool) {
 		n, ok := numbers[id]
 		return n, ok
 	})
+	if table := b.Catalog.RelationNamed(item.schema, item.name); table != nil {
+		text = token.KeepRows(text, table.RowType)
+	}
+	used := map[expr.ColumnID]bool{}
+	expr.Columns(e, used)
+	var mentions []int16
+	if wholeRow(e) {
+		mentions = append(mentions, 0)
+	}
+	named := token.Columns(text)
+	for _, c := range item.cols {
+		switch {
+		case !used[c.ID] || !slices.Contains(named, numbers[c.ID]):
+		case c.Number == thisTable:
+			mentions = append(mentions, systemColumns[0].Number)
+		default:
+			mentions = append(mentions, c.Number)
+		}
+	}
 	return text, mentions, err
 }
 
@@ -545,14 +556,7 @@ func (b *Binder) constraint(s *scope, k *pg.Constraint, columns []string) (*logi
 		if c.Expr, c.Mentions, err = b.store(s, e); err != nil {
 			return nil, err
 		}
-		expr.Walk(e, func(e expr.Expr) bool {
-			r, ok := e.(*expr.Row)
-			c.Whole = c.Whole || ok && (r.Whole || r.T.Kind == types.Composite && !slices.ContainsFunc(r.Fields, func(f expr.Expr) bool { // an argument
-				_, column := f.(*expr.Column)
-				return !column
-			}))
-			return !c.Whole
-		})
+		c.Whole = wholeRow(e)
 	case pg.ConstrType_CONSTR_FOREIGN:
 		c.Kind = 'f'
 		if len(k.FkAttrs) > 0 {

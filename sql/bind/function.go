@@ -279,6 +279,7 @@ func (b *Binder) sqlBody(f *desc.Function, node *pg.Node) error {
 	f.Body = []string{}
 	for i, n := range list {
 		inner := New(b.sql, b.Options)
+		inner.defining = true
 		each := *r
 		each.Last = i == len(list)-1
 		inner.Routine, inner.params = &each, append([]*types.Type(nil), r.Args...)
@@ -298,6 +299,7 @@ func (b *Binder) sqlBody(f *desc.Function, node *pg.Node) error {
 		if err != nil {
 			return err
 		}
+		b.useAll(inner.useList)
 		text, needs, err := b.storedQuery(q)
 		if err != nil {
 			return err

@@ -254,6 +254,8 @@ func (b *Binder) Indexable(method string, k *desc.IndexKey) error {
 		return b.operatorClass(&desc.IndexKey{Type: k.Type}, method, []string{k.OpClassName})
 	case system.OwnDefault(b.Catalog, method, t) != nil:
 		return b.ownClass(k, system.OwnDefault(b.Catalog, method, t))
+	case access.Methods[method].Own && system.OwnDefault(b.Catalog, "btree", t) != nil:
+		return b.ownClass(k, system.OwnDefault(b.Catalog, "btree", t))
 	case t.Undomained().Like != nil, t == types.Unknown: // values of a user's base type, or of none yet, have no order
 	case method == "btree" || access.Methods[method].Own:
 		return keycodec.Supported(t)

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/logical"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -41,6 +42,7 @@ func (b *Binder) likeable(n *pg.TableLikeClause) (*desc.Relation, error) {
 	if !rel.IsTable() && rel.Kind != desc.ViewKind && rel.Kind != desc.CompositeRel {
 		return nil, b.errorf(n.Relation.Location, pgerr.WrongObjectType, "relation \"%s\" is invalid in LIKE clause", rel.Name)
 	}
+	b.use(rel.OID, kv.AccessShare)
 	return rel, b.mayCopy(rel)
 }
 

@@ -126,6 +126,7 @@ func (b *Binder) lockedTables(item logical.FromItem, text string, l *logical.Loc
 	logical.Tables(item, add, func(f *logical.SubqueryRef) {
 		if b.needLocked(f.Cols); f.View != nil {
 			l.Views = append(l.Views, f)
+			b.use(f.View.OID, kv.RowShare)
 		}
 		if q := f.Query; failed == nil {
 			failed = unlockable(q, q.Aggregates, q.SetReturning, text)

@@ -50,6 +50,9 @@ func (b *Binder) noArgs(name string) *function.Func {
 
 // use notes that the statement reads or writes a relation under a lock.
 func (b *Binder) use(oid types.OID, mode kv.Mode) {
+	if b.defining && b.viewDepth > 0 {
+		return
+	}
 	if i, ok := b.uses[oid]; ok {
 		if uint8(mode) > b.useList[i].Mode {
 			b.useList[i].Mode = uint8(mode)
@@ -60,11 +63,21 @@ func (b *Binder) use(oid types.OID, mode kv.Mode) {
 	b.useList = append(b.useList, logical.Use{Relation: oid, Mode: uint8(mode)})
 }
 
-// useFamily does so for a table and, unless it is ONLY that table, for those that inherit from it. Of a partitioned table
+// useAll adds what another binder has noted.
+func (b *Binder) useAll(uses []logical.Use) {
+	for _, use := range uses {
+		b.use(use.Relation, kv.Mode(use.Mode))
+	}
+}
+
+// Uses returns the relations that were read or written by what has been bound, with their lock modes.
+func (b *Binder) Uses() []logical.Use { return b.useList }
+
+// useFamily calls use for a table and, unless it is ONLY that table, for those that inherit from it. Of a partitioned table
 // the plan says which partitions are read (plan.Parts).
 func (b *Binder) useFamily(rel *desc.Relation, inherit bool, mode kv.Mode) {
 	b.use(rel.OID, mode)
-	if !inherit || len(rel.Children) == 0 || rel.Partition != nil {
+	if !inherit || len(rel.Children) == 0 || rel.Partition != nil || b.defining {
 		return
 	}
 	for _, r := range partition.Under(b.Catalog, rel).All[1:] {
@@ -136,6 +149,7 @@ func StoredColumns(r *desc.Relation, typeOf func(types.OID) *types.Type) []logic
 func ShownColumns(r *desc.Relation, typeOf func(types.OID) *types.Type) []logical.Col {
 	cols, table := StoredColumns(r, typeOf), systemColumns[0]
 	table.ID, table.Number, table.Hidden = firstStored+expr.ColumnID(len(cols)), desc.TableColumn, false
+	table.Of = r.OID
 	return append(cols, table)
 }
 
@@ -180,7 +194,7 @@ func (b *Binder) storedNode(node *pg.Node, cols []logical.Col) (expr.Expr, error
 	}
 	src := &source{cols: tokens, visible: true, reach: true}
 	if len(cols) > 0 && cols[0].Of != 0 && !slices.ContainsFunc(cols, func(c logical.Col) bool { return c.Number == desc.TableColumn }) {
-		table := logical.Col{ID: inner.newColumn(q), Name: token.ColumnName(desc.TableColumn), Type: types.Oid, Mod: -1}
+		table := logical.Col{ID: firstStored - 1, Name: token.ColumnName(desc.TableColumn), Type: types.Oid, Mod: -1}
 		src.cols = append(src.cols, table)
 		src.exprs = map[expr.ColumnID]expr.Expr{table.ID: expr.NewConst(types.Oid, int64(cols[0].Of))}
 	}

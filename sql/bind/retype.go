@@ -30,7 +30,7 @@ func (b *Binder) Retyped(before *Binder, stored string, from, to *desc.Relation,
 		return "", nil, 0, err
 	}
 	inner := *b
-	inner.SearchPath = []types.OID{types.PgCatalog}
+	inner.SearchPath, inner.shownPath = []types.OID{types.PgCatalog}, b.SearchPath
 	s := inner.columnScope(to.Schema, to.Name, to.Columns)
 	s.q.clause = inCheck
 	e, err = inner.expr(s, node)

@@ -220,6 +220,7 @@ func (b *Binder) Check(r *Routine) error {
 		if _, err := inner.Query(list[i].Node); err != nil {
 			return inBody(err, r.Func)
 		}
+		b.useAll(inner.useList)
 	}
 	if len(list) == 0 && r.Return != types.VoidType {
 		b.Routine = r

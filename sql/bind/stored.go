@@ -7,6 +7,9 @@ import (
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/format"
+	"datapunk/types/vector"
 )
 
 // storedQuery gives a query as the catalog keeps it, and what it depends on.
@@ -27,3 +30,9 @@ func (b *Binder) existing(needs []desc.Need) []desc.Need {
 		return n.On.Class == desc.ClassRelation && b.Catalog.Relation(n.On.OID) == nil
 	})
 }
+
+// uncheckedDomains reads the constants of stored definitions. They satisfied their domains when they were stored. A domain's
+// checks are the only user code that the input of a value runs, so with this type binding a definition runs none (B4).
+type uncheckedDomains struct{ format.Names }
+
+func (uncheckedDomains) CheckDomain(*types.Type, *vector.Vector, []int32) error { return nil }

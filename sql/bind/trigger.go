@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
@@ -191,6 +192,7 @@ func TriggerColumns(rel *desc.Relation, typeOf func(types.OID) *types.Type) []lo
 	fresh := StoredColumns(rel, typeOf)
 	table := systemColumns[0]
 	table.ID, table.Number, table.Hidden = firstStored+expr.ColumnID(len(fresh)), desc.TableColumn, false
+	table.Of = rel.OID
 	fresh = append(fresh, table)
 	old := slices.Clone(fresh)
 	for i := range old {
@@ -229,14 +231,14 @@ func (b *Binder) when(rel *desc.Relation, t *desc.TriggerDef, node *pg.Node) err
 	if err := b.whenColumns(rel, t, e, cols[0].ID); err != nil {
 		return err
 	}
-	t.When, err = deparse.Stored(e, func(id expr.ColumnID) (int16, bool) {
-		n := cols[id-cols[0].ID].Number
+	text, err := deparse.Stored(e, func(id expr.ColumnID) (int16, bool) { return cols[id-cols[0].ID].Number, true })
+	t.When = token.KeepRows(text, rel.RowType)
+	for _, n := range token.Columns(text) {
 		on := desc.Need{On: desc.ID{Class: desc.ClassRelation, OID: rel.OID, Sub: n % desc.OldColumn}}
-		if on.Sub != desc.TableColumn && !slices.Contains(t.Depends, on) {
+		if on.On.Sub > 0 && int(on.On.Sub) <= len(rel.Columns) && !slices.Contains(t.Depends, on) {
 			t.Depends = append(t.Depends, on)
 		}
-		return n, true
-	})
+	}
 	return err
 }
 

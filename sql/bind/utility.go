@@ -16,6 +16,7 @@ import (
 
 // Utility binds a statement that changes the catalog.
 func (b *Binder) Utility(node *pg.Node) (logical.Utility, error) {
+	b.defining = true
 	switch n := node.Node.(type) {
 	case *pg.Node_CreateStmt:
 		return b.createTable(n.CreateStmt)

@@ -427,6 +427,10 @@ func (p *printer) subscripts(n *expr.Subscript) {
 }
 
 func (p *printer) row(n *expr.Row) {
+	if n.Whole && p.numbers != nil {
+		p.write(token.ColumnText(p.wholeRowNumber(n)))
+		return
+	}
 	if alias := p.whole(n); alias != "" {
 		if p.write(alias); !p.stored() {
 			p.write(".*")
@@ -461,6 +465,10 @@ func (p *printer) row(n *expr.Row) {
 		p.write(")")
 		return
 	}
+	if n.Whole && n.Item != "" && p.named != nil {
+		p.write(p.ident(n.Item), ".*")
+		return
+	}
 	if p.ownRow(n) {
 		p.write(p.ident(n.T.Name), ".*")
 		return
@@ -471,6 +479,18 @@ func (p *printer) row(n *expr.Row) {
 	if n.T != types.Record && n.Form != expr.Implied {
 		p.write("::", p.typeName(n.T, -1))
 	}
+}
+
+// wholeRowNumber returns the column number of a whole-row reference in a stored expression: 0, or that of a trigger's OLD.
+func (p *printer) wholeRowNumber(n *expr.Row) int16 {
+	if len(n.Fields) > 0 {
+		if c, ok := n.Fields[0].(*expr.Column); ok {
+			if number, _ := p.numbers(c.ID); number > desc.OldColumn {
+				return desc.OldColumn
+			}
+		}
+	}
+	return 0
 }
 
 // shadowed tells an alias that, written alone, would be taken for a column.

@@ -8,7 +8,10 @@
 package logical
 
 import (
+	"slices"
+
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -258,6 +261,18 @@ type Col struct {
 	Aliased   bool  // the query gave it its name: a column of a relation, or of a join that has an alias
 	// Of is the table of a column that stored expressions are bound over, where tableoid means that table.
 	Of types.OID
+}
+
+// ColumnsFor returns columns of a table as a stored expression needs them: a whole-row reference finds the table by Of.
+func ColumnsFor(stored string, table *desc.Relation, cols []Col) []Col {
+	if !token.HasWholeRow(stored) {
+		return cols
+	}
+	cols = slices.Clone(cols)
+	for i := range cols {
+		cols[i].Of = table.OID
+	}
+	return cols
 }
 
 // TableRef is a base relation.

@@ -1,0 +1,72 @@
+package bind
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// Whole-row references in checks, indexes, partition keys and trigger conditions (see token.HasWholeRow).
+
+// storedWholeRow expands such a reference over the columns that the expression is bound to. It returns nil for any other name.
+func (b *Binder) storedWholeRow(s *scope, name string) (expr.Expr, error) {
+	offset, ok := token.Column.Read(name)
+	if !ok || offset%desc.OldColumn != 0 || len(s.items) != 1 {
+		return nil, nil
+	}
+	item, row := s.items[0], &expr.Row{Typing: expr.Of(types.Record), Whole: true}
+	if len(item.cols) == 0 {
+		return row, nil
+	}
+	table := b.Catalog.Relation(item.cols[0].Of)
+	if table == nil {
+		return nil, pgerr.Internal("whole-row reference without a table")
+	}
+	for i := range table.Columns {
+		if table.Columns[i].Dropped {
+			continue
+		}
+		at := slices.IndexFunc(item.cols, func(c logical.Col) bool { return int(c.Number) == int(offset)+i+1 })
+		if at < 0 {
+			return nil, pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" does not exist", table.Columns[i].Name)
+		}
+		row.Fields, row.Names = append(row.Fields, b.columnExpr(s, s, item, &item.cols[at])), append(row.Names, table.Columns[i].Name)
+	}
+	row.Item = table.Name
+	b.typeWholeRow(row, table)
+	return row, nil
+}
+
+// typeWholeRow gives a row its table's row type. It stays a record while a statement creates the table or changes its columns.
+func (b *Binder) typeWholeRow(row *expr.Row, table *desc.Relation) {
+	if table == nil {
+		return
+	}
+	t := b.Catalog.Type(table.RowType)
+	if t != nil && slices.EqualFunc(t.Fields, row.Fields, func(f types.Field, e expr.Expr) bool { return f.Type.OID == e.Type().OID }) {
+		row.Typing = expr.Of(t)
+	}
+}
+
+// rowByName converts a stored whole-row reference to another row type by column name. That is the type of the table from which
+// the expression was inherited or copied, which need not be a parent any more.
+func (b *Binder) rowByName(row *expr.Row, target *types.Type, form expr.Form) (expr.Expr, error) {
+	out := &expr.Row{Typing: expr.Of(target), Form: form, Of: row}
+	for _, f := range target.Fields {
+		var field expr.Expr = expr.NullConst(types.Unknown)
+		if at := fieldNamed(row.T.Undomained(), f.Name); at >= 0 && at < len(row.Fields) {
+			field = row.Fields[at]
+		}
+		field, err := b.coerce(field, f.Type, f.Mod, types.Explicit, -1)
+		if err != nil {
+			return nil, err
+		}
+		out.Fields, out.Names = append(out.Fields, field), append(out.Names, f.Name)
+	}
+	return out, nil
+}
