@@ -4,12 +4,12 @@
 # reason. COUNT/100 forms are also put into themselves until Datapunk refuses them, and
 # COUNT/40 statements of the logic files grow. COUNT/20 of their queries are asked in views, functions and cursors.
 # COUNT/4 statements are about plans, and COUNT/20 questions about the operators of each group of types. COUNT/100 series of changes are made to tables.
-# ONLY=Input, Garbled, Nested, Pumped, Wrapped, Ways, Operator, Changes or SQL asks one kind.
+# ONLY=Input, Garbled, Nested, Pumped, Wrapped, Ways, Drift, Operator, Changes or SQL asks one kind.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 seed=${SEED:-$RANDOM}
 count=${COUNT:-20000}
 echo "SEED=$seed"
-go test ./server/servertest -count=1 -timeout 0 -v -run "^Test${ONLY:-(SQL|Ways|Operator|Changes|Garbled|Input|Nested|Pumped|Wrapped)}Fuzz\$" \
+go test ./server/servertest -count=1 -timeout 0 -v -run "^Test${ONLY:-(SQL|Ways|Drift|Operator|Changes|Garbled|Input|Nested|Pumped|Wrapped)}Fuzz\$" \
   -args -seed "$seed" -statements "$count" -garbled "$count" -nested "$((count / 100))" -pumped "$((count / 40))" -wrapped "$((count / 20))" -inputs "$((count * 10))" \
-  -ways "$((count / 4))" -operators "$((count / 20))" -series "$((count / 100))"
+  -drift "$((count / 20))" -ways "$((count / 4))" -operators "$((count / 20))" -series "$((count / 100))"

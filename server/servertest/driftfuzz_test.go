@@ -1,0 +1,75 @@
+package servertest
+
+import (
+	"flag"
+	"sync"
+	"testing"
+
+	segment "datapunk/index/column"
+	"datapunk/internal/sqlfuzz"
+)
+
+var driftCount = flag.Int("drift", 12, "how many queries TestDriftFuzz asks")
+
+// TestDriftFuzz compares a node with PostgreSQL on a table of several column segments whose distributions differ. Each query runs
+// often enough for its plan to be cached, under changing settings, while another session alters the table.
+func TestDriftFuzz(t *testing.T) {
+	const perTable, runs = 60, 5
+	theirs, ours := freshEnd(t, postgres(t), "drift"), freshEnd(t, Start(t), "drift")
+	other := dialEnd(t, ours.url)
+	for done := 0; done < *driftCount; done += perTable {
+		seed := *fuzzSeed + uint64(done/perTable)
+		d := sqlfuzz.NewDrift(seed, 2*segment.Rows+5000)
+		both := func(sql ...string) { theirs.do(sql...); ours.do(sql...) }
+		both(d.Schema(segment.Rows)...)
+		both("SET TimeZone = 'UTC'; SET default_text_search_config = simple; SET jit = off", d.Settings())
+		ours.do("ALTER TABLE drift SET (datapunk.columnar = on)")
+		both("VACUUM ANALYZE drift")
+		for i := range min(perTable, *driftCount-done) {
+			if i%10 == 9 {
+				both(d.Change())
+				ours.do("VACUUM drift")
+			}
+			var concurrent sync.WaitGroup
+			if sql := d.Maintenance(); i%4 == 3 {
+				concurrent.Go(func() {
+					if _, err := other.try(sql); err != nil {
+						t.Errorf("seed %d: %s: %v", seed, sql, err)
+					}
+				})
+			}
+			query := d.Query()
+			for range runs {
+				settings := d.Settings()
+				if got, want := ours.do(settings, query), theirs.do(settings, query); got != want {
+					t.Errorf("seed %d, query %d, after %s:\n%s\n got %s\nwant %s", seed, i, settings, query, cut(got, 300), cut(want, 300))
+					break
+				}
+			}
+			concurrent.Wait()
+		}
+		both("DROP TABLE drift")
+	}
+}
+
+// TestSegmentAnswers has fixed cases of the same kinds, which need no PostgreSQL.
+func TestSegmentAnswers(t *testing.T) {
+	db := freshEnd(t, Start(t), "answers")
+	db.do("CREATE EXTENSION citext", "CREATE TABLE sale (id int PRIMARY KEY, amount numeric, shop text, tag citext) WITH (datapunk.columnar = on)",
+		"INSERT INTO sale SELECT g, CASE WHEN g <= 65536 THEN g ELSE g * 0.001 END, chr(97 + g % 2), (ARRAY['x', 'X', 'y'])[1 + g % 3] FROM generate_series(1, 75000) g",
+		"CREATE INDEX ON sale USING bitmap (tag)", "VACUUM ANALYZE sale")
+	want := func(query, rows string) {
+		t.Helper()
+		if got := db.do(query); got != rows {
+			t.Errorf("%s: got %q, want %q", query, got, rows)
+		}
+	}
+	want("SELECT id FROM sale ORDER BY amount DESC LIMIT 2", "65536 65535")
+	want("SELECT id FROM sale ORDER BY amount LIMIT 2 OFFSET 64", "65 65537")
+	want("SELECT count(*) FROM sale WHERE tag = 'X'", "50000")
+	for _, shop := range []string{"a", "a", "a", "a", "b", "a"} {
+		db.do("BEGIN", "SET LOCAL open."+shop+" = yes")
+		want("SELECT min(shop), count(*) FROM sale WHERE current_setting('open.' || shop, true) = 'yes'", shop+"|37500")
+		db.do("COMMIT")
+	}
+}
