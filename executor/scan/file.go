@@ -3,6 +3,7 @@ package scan
 import (
 	"datapunk/executor/op"
 	"datapunk/ingest/format"
+	"datapunk/internal/room"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -162,13 +163,16 @@ func as(v *vector.Vector, t *types.Type) *vector.Vector {
 	return nil
 }
 
+// batchValues bounds the batches of very wide files.
+const batchValues = 1 << 20
+
 // Next gives the next rows that meet all conditions.
 func (f *File) Next(budget int) (*vector.Batch, error) {
 	if f.held != nil {
 		return nil, f.held
 	}
 	for {
-		max := min(budget, vector.Size)
+		max := min(budget, vector.Size, 1+batchValues/(1+len(f.batch.Cols)))
 		for i, c := range f.batch.Cols {
 			c.Init(f.node.Out[i].T, max)
 		}
@@ -254,6 +258,10 @@ type fileRows struct {
 }
 
 func newFileRows(env *op.Env, node *expr.FileRows, layout eval.Layout) (*fileRows, error) {
+	const valueBytes = 16
+	if err := room.For(valueBytes * vector.Size * int64(len(node.Columns))); err != nil { // all columns are read, in full batches
+		return nil, err
+	}
 	args, err := op.Compile(node.Args, layout, env)
 	return &fileRows{env: env, node: node, args: args}, err
 }

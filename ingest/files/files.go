@@ -5,6 +5,7 @@ package files
 import (
 	"slices"
 	"strings"
+	"sync"
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/arrow"
@@ -12,7 +13,6 @@ import (
 	"datapunk/ingest/format/json"
 	"datapunk/ingest/format/parquet"
 	"datapunk/internal/pgerr"
-	"datapunk/types"
 )
 
 // Formats are those that there are, by the names that COPY and the functions read_… know.
@@ -42,10 +42,7 @@ type Store interface {
 }
 
 // shared are the options that all formats have when they are read.
-var shared = []string{"filename", "union_by_name"}
-
-// sniffed is how many files are opened to find out the types of the columns.
-const sniffed = 8
+var shared = []string{"filename", "hive_partitioning", "hive_types_autocast", "union_by_name"}
 
 // Open opens all files of some patterns as one table. function is what the query calls it.
 func Open(store Store, function string, patterns []string, r format.Request) (format.Table, error) {
@@ -56,19 +53,15 @@ func Open(store Store, function string, patterns []string, r format.Request) (fo
 			own[name] = value
 		}
 	}
-	if err := own.Check("function "+function, append(slices.Clone(f.Options()), append(shared, "columns", "types")...)); err != nil {
+	if err := own.Check("function "+function, slices.Concat(f.Options(), shared, []string{"columns", "hive_types", "types"})); err != nil {
 		return nil, err
 	}
 	byName, err := r.Options.Bool("union_by_name", false)
 	if err != nil {
 		return nil, err
 	}
-	named, err := r.Options.Bool("filename", false)
-	if err != nil {
-		return nil, err
-	}
-	r.Options = own
-	t := &table{store: store, format: f, request: r, byName: byName}
+	t := &table{store: store, format: f, request: r, fromPath: map[int]string{}}
+	t.request.Options, t.request.ByName, t.parts = own, byName, sync.OnceValue(t.pieces)
 	for _, p := range patterns {
 		names, err := store.List(p)
 		if err != nil {
@@ -84,12 +77,9 @@ func Open(store Store, function string, patterns []string, r format.Request) (fo
 	if len(t.members) == 0 {
 		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "function %s needs a file", function)
 	}
-	if err := t.find(named); err != nil {
+	if err := t.findColumns(r.Options, patterns); err != nil {
 		t.Close()
 		return nil, err
 	}
 	return t, nil
 }
-
-// nameColumn is the column that filename => true adds.
-var nameColumn = format.Column{Name: "filename", Type: types.Text, Mod: -1}

@@ -1,7 +1,11 @@
 package files
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -75,5 +79,69 @@ func TestMany(t *testing.T) {
 	}
 	if got := read(m, formattest.Request(), "f*"); got != want {
 		t.Error(got)
+	}
+}
+
+func TestMergedColumns(t *testing.T) {
+	long := strings.Repeat("q", 70)
+	ninth := append(slices.Repeat([]string{"v\n1\n"}, sampleFiles), "v\n1.5\n")
+	for _, c := range []struct {
+		files, options []string
+		want           string // the end of the result
+	}{
+		{[]string{"", "i,x\n", "i,x\n1,\n", "i,x\n2,9\n"}, nil, "i:bigint x:bigint\n1|NULL\n2|9"},
+		{append(slices.Repeat([]string{"x\n"}, 20), "x\n9\n"), nil, "x:bigint\n9"},
+		{[]string{"x\n1\n", "X\n2.5\n"}, []string{"union_by_name", "true"}, "x:numeric\n1\n2.5"},
+		{[]string{"x,X\n1,2\n", "X\n3\n"}, []string{"union_by_name", "true"}, "x:bigint X:bigint\n1|2\nNULL|3"},
+		{[]string{long + "a," + long + "b\n1,2\n", long + "b," + long + "a\n4,3\n"}, nil, "\n1|2\n3|4"},
+		{ninth, []string{"sample_size", "-1"}, "\n1\n1.5"},
+		{ninth, nil, "which is no bigint as the values before it"},
+		{[]string{"filename\n1\n"}, []string{"filename", "true"}, "which the files already have"},
+		{[]string{"filename\n1\n"}, []string{"filename", "source"}, "filename:bigint source:text\n1|f00"},
+	} {
+		m := memory{}
+		for i, text := range c.files {
+			m[fmt.Sprintf("f%02d", i)] = text
+		}
+		if got := read(m, formattest.Request(c.options...), "f*"); !strings.HasSuffix(got, c.want) {
+			t.Errorf("%q:\ngot  %q\nwant %q", c.files, got, c.want)
+		}
+	}
+}
+
+func TestPatterns(t *testing.T) {
+	d := Disk{Dir: filepath.Join(t.TempDir(), "data [x]")}
+	for _, name := range []string{"t/a.csv", "t/b [1]/b.csv", "t/c*/d/c.csv"} {
+		if err := errors.Join(os.MkdirAll(filepath.Dir(d.path(name)), 0o700), os.WriteFile(d.path(name), nil, 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := errors.Join(os.Symlink("t", d.path("link")), os.Symlink("..", d.path("t/c*/loop"))); err != nil {
+		t.Fatal(err)
+	}
+	for pattern, want := range map[string]string{"t/**/*.csv": "abc", "link/**/*.csv": "abc", "**/**/*.csv": "abc", "t/**": "abc",
+		"t/b [1]/*": "b", "t/**/[!a].csv": "bc", "t/*/b.csv": "b", d.Dir + "/t/?.csv": "a", "none/**/*": ""} {
+		names, err := d.List(pattern)
+		got := ""
+		for _, name := range names {
+			got += filepath.Base(name)[:1]
+		}
+		if err != nil || got != want {
+			t.Errorf("%s: %q, %v", pattern, names, err)
+		}
+	}
+}
+
+// panicking is a Store whose files panic when they are read.
+type panicking struct{ memory }
+
+func (panicking) Open(name string) (*format.File, error) {
+	return &format.File{Closer: io.NopCloser(nil), Name: name, Size: 10}, nil
+}
+
+func TestPanicIsError(t *testing.T) {
+	_, err := Open(panicking{memory{"a": ""}}, "read_csv", []string{"a"}, *formattest.Request())
+	if !pgerr.Is(err, pgerr.InternalError) || !strings.Contains(err.Error(), `file "a"`) {
+		t.Error(err)
 	}
 }

@@ -3,22 +3,83 @@ package files
 import (
 	"slices"
 
+	"datapunk/ingest/format"
+	"datapunk/internal/pgerr"
 	"datapunk/types"
+	pgformat "datapunk/types/format"
+	"datapunk/types/numeric"
+	"datapunk/types/vector"
 )
 
-// numbers are the types of numbers, each of which has all values of those before it, as far as one can say so of the last.
-var numbers = []*types.Type{types.Int2, types.Int4, types.Int8, types.NumericType, types.Float8}
+// widenings are series of types in which each can stand for those before it.
+var widenings = [][]*types.Type{
+	{types.Int2, types.Float4},
+	{types.Int2, types.Int4, types.Int8, types.NumericType, types.Float8},
+	{types.Date, types.Timestamp},
+	{types.JSONB, types.JSON},
+}
 
-// common is the type for values of two: text has room for all.
+// common returns a type for the values of two types: text, if there is no better one.
 func common(a, b *types.Type) *types.Type {
 	if a == b {
 		return a
 	}
-	if i, k := slices.Index(numbers, a), slices.Index(numbers, b); i >= 0 && k >= 0 {
-		return numbers[max(i, k)]
+	for _, series := range widenings {
+		if i, k := slices.Index(series, a), slices.Index(series, b); i >= 0 && k >= 0 {
+			return series[max(i, k)]
+		}
 	}
-	if a == types.Date && b == types.Timestamp || a == types.Timestamp && b == types.Date {
-		return types.Timestamp
+	switch {
+	case a == types.Float4:
+		return common(types.Float8, b)
+	case b == types.Float4:
+		return common(a, types.Float8)
+	case a.IsArray() && b.IsArray():
+		return types.Builtin(common(a.Elem, b.Elem).Array)
 	}
 	return types.Text
+}
+
+// widen returns column a with a type that also holds the values of b.
+func widen(a, b format.Column) format.Column {
+	switch {
+	case b.Untyped && (!a.Untyped || !b.Type.IsArray()):
+	case a.Untyped:
+		a.Type, a.Mod, a.Untyped = b.Type, b.Mod, b.Untyped
+	case a.Type != b.Type || a.Mod != b.Mod:
+		a.Type, a.Mod = common(a.Type, b.Type), -1
+	}
+	return a
+}
+
+// convertExactly is format.Convert to a type that was inferred from other files. It fails if a value would change.
+func convertExactly(values *pgformat.Context, from *vector.Vector, own format.Column, n int, to *vector.Vector, as format.Column) error {
+	same := format.Convert(values, from, n, to, as) == nil
+	back := to
+	numbers := own.Type.Category == 'N' && as.Type.Category == 'N'
+	if same && !numbers {
+		back = vector.New(own.Type, n)
+		same = format.Convert(values, to, n, back, own) == nil
+	}
+	var before, after []byte
+	for i := 0; same && i < n; i++ {
+		if from.Null(i) {
+			continue
+		}
+		before, _ = pgformat.Text(before[:0], values, from, i) // Convert has done so without an error
+		after, _ = pgformat.Text(after[:0], values, back, i)
+		same = string(before) == string(after) || numbers && equalNumbers(string(before), string(after))
+	}
+	if same {
+		return nil
+	}
+	return pgerr.Newf(pgerr.DatatypeMismatch, "its values of type %s do not fit type %s, which the first files have",
+		pgformat.TypeName(own.Type, own.Mod), pgformat.TypeName(as.Type, as.Mod)).
+		WithHint("With union_by_name => true the types are inferred from all files.")
+}
+
+func equalNumbers(a, b string) bool {
+	x, errX := numeric.Parse(a)
+	y, errY := numeric.Parse(b)
+	return errX == nil && errY == nil && x.Cmp(y) == 0
 }

@@ -1,7 +1,7 @@
 package format
 
 import (
-	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -13,10 +13,16 @@ func Convert(values *format.Context, from *vector.Vector, n int, to *vector.Vect
 		return nil
 	}
 	var text []byte
+	var memory room.Growing
 	for i := range n {
 		if from.Null(i) {
 			to.SetNull(i)
 			continue
+		}
+		if from.Phys() == types.Bytes {
+			if err := memory.Add(3 * from.Len(i)); err != nil {
+				return err
+			}
 		}
 		if nested := as.Type.Undomained(); from.Type == types.JSONB && (nested.IsArray() || nested.Kind == types.Composite) {
 			text = append(text[:0], Literal(as.Type, from.Bytes(i))...)
@@ -24,7 +30,7 @@ func Convert(values *format.Context, from *vector.Vector, n int, to *vector.Vect
 			return err
 		}
 		if err := format.ParseText(values, as.Type, as.Mod, string(text), to, i); err != nil {
-			return pgerr.Of(err).WithWhere("column %s", as.Name)
+			return err
 		}
 	}
 	return nil

@@ -3,7 +3,9 @@ package format
 import (
 	"bufio"
 	"compress/gzip"
+	"errors"
 	"io"
+	"strings"
 
 	"datapunk/internal/pgerr"
 
@@ -24,13 +26,16 @@ var packings = []struct {
 	open  func(io.Reader) (io.ReadCloser, error)
 }{
 	{"\x1f\x8b", func(r io.Reader) (io.ReadCloser, error) { return gzip.NewReader(r) }},
-	{"\x28\xb5\x2f\xfd", func(r io.Reader) (io.ReadCloser, error) {
-		d, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxWindow))
-		if err != nil {
-			return nil, err
-		}
-		return d.IOReadCloser(), nil
-	}},
+	{"\x28\xb5\x2f\xfd", openZstd},
+	{"\x50\x2a\x4d\x18", openZstd}, // a skippable frame, with which pzstd begins
+}
+
+func openZstd(r io.Reader) (io.ReadCloser, error) {
+	d, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxWindow))
+	if err != nil {
+		return nil, err
+	}
+	return d.IOReadCloser(), nil
 }
 
 // maxWindow is how much memory a zstd file may ask for: that of its --long=27.
@@ -80,7 +85,41 @@ func (u unpacked) Read(p []byte) (int, error) {
 
 // Errorf is an error about what is in the file.
 func (f *File) Errorf(code pgerr.Code, text string, args ...any) *pgerr.Error {
-	return pgerr.Newf(code, "file \"%s\": "+text, append([]any{f.Name}, args...)...)
+	return Printable(pgerr.Newf(code, "file \"%s\": "+text, append([]any{f.Name}, args...)...))
+}
+
+// Printable makes an error that quotes a file fit to be sent: short, valid UTF-8 and without zero bytes.
+func Printable(e *pgerr.Error) *pgerr.Error {
+	const most = 8 << 10
+	for _, text := range []*string{&e.Message, &e.Detail} {
+		if len(*text) > most {
+			*text = (*text)[:most] + "…"
+		}
+		*text = strings.ToValidUTF8(strings.ReplaceAll(*text, "\x00", "?"), "?")
+	}
+	return e
+}
+
+// Wrap adds the file's name to an error. If that wraps an SQL error, its code and hint are kept.
+func (f *File) Wrap(err error) error {
+	var cause *pgerr.Error
+	if !errors.As(err, &cause) {
+		return f.Errorf(pgerr.BadCopyFileFormat, "%s", err)
+	}
+	if cause.Code == pgerr.QueryCanceled || cause.Severity == "FATAL" {
+		return cause
+	}
+	e := *cause
+	e.Message = f.Errorf(e.Code, "%s%s", strings.TrimSuffix(err.Error(), cause.Error()), e.Message).Message
+	return Printable(&e)
+}
+
+// ReadFull fills b from an offset. It fails if the file has shrunk since it was opened.
+func (f *File) ReadFull(b []byte, offset int64) error {
+	if n, err := f.ReadAt(b, offset); n < len(b) {
+		return f.Broken(err)
+	}
+	return nil
 }
 
 // Broken is the error of a file that cannot be read to its end.

@@ -16,6 +16,7 @@ package format
 
 import (
 	"io"
+	"slices"
 
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -44,6 +45,8 @@ type Column struct {
 	Name string
 	Type *types.Type
 	Mod  int32
+	// Untyped is set if the file has no value from which to infer Type. Other files then decide.
+	Untyped bool
 }
 
 // Request is how a file is to be read or written.
@@ -52,12 +55,21 @@ type Request struct {
 	Columns []Column
 	// Found: the types of Columns were found before, in this file or one like it, and are no wish of the user's.
 	Found bool
+	// Partial allows the file to be empty or to lack some of Columns, which the table then leaves out.
+	Partial bool
+	// ByName is set if Columns are those of several files together, so that their positions mean nothing.
+	ByName bool
 	// Types are those that found columns are to have, by their names.
 	Types   []Column
 	Options Options
 	Values  *format.Context // how values are read and written as text
 	// Interrupt gives an error if the work is to stop.
 	Interrupt func() error
+}
+
+// Inferred reports whether the type of one of Columns was inferred from files, and not chosen by the user.
+func (r *Request) Inferred(name string) bool {
+	return r.Found && !slices.ContainsFunc(r.Types, func(c Column) bool { return Find([]string{name}, c.Name) == 0 })
 }
 
 // Neutral is Values without what a session may set: a file has the same texts whoever writes it.

@@ -50,7 +50,7 @@ var rules = map[string][]string{
 	"ingest/format/json":    {"ingest/format", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format", "types/jsonb"},
 	"ingest/format/arrow":   {"ingest/format", "types", "types/"},
 	"ingest/format/parquet": {"ingest/format", "types", "types/"},
-	"ingest/files":          {"ingest/format", "ingest/format/", "types", "types/vector"}, // which formats there are
+	"ingest/files":          {"ingest/format", "ingest/format/", "types", "types/format", "types/numeric", "types/vector"}, // which formats there are
 	"index":                 {"kv", "types", "types/keycodec", "types/term", "types/vector"},
 	"catalog":               {"catalog/desc", "kv", "types"},
 	"catalog/access":        {"catalog/desc", "index", "index/", "kv", "types", "types/keycodec"},

@@ -146,7 +146,7 @@ func (s *Search) divide(n plan.Node, alone bool) bool {
 		n.Parallel = !alone && n.Cursor == "" && !n.RowMark && n.Found == nil && (n.Index == nil || n.Index.OID == n.Table.Primary) && anywhere(s.beforehand(n.Filter))
 		return n.Parallel
 	case *plan.FileScan:
-		n.Parallel = anywhere(n.Filter)
+		n.Parallel = anywhere(n.Filter) && !parsesInSession(n)
 		return n.Parallel
 	case *plan.Filter:
 		n.Parallel = s.divide(n.Input, alone) && anywhere(n.Conds)

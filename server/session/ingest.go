@@ -2,19 +2,13 @@ package session
 
 import (
 	"encoding/json"
-	"os"
-	"path/filepath"
-	"slices"
-	"sort"
 	"strings"
-	"syscall"
 
 	"datapunk/catalog"
 	"datapunk/catalog/privilege"
 	ingest "datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/internal/knob"
-	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
@@ -129,9 +123,14 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 		case "columns":
 			if r.Found = false; r.Columns == nil {
 				r.Columns, err = s.typed(snapshot, name, value)
+				for i, name := range format.UniqueNames(format.Names(r.Columns)) {
+					r.Columns[i].Name = name
+				}
 			}
-		case "types":
-			r.Types, err = s.typed(snapshot, name, value)
+		case "types", "hive_types":
+			var list []format.Column
+			list, err = s.typed(snapshot, name, value)
+			r.Types = append(r.Types, list...)
 		default:
 			r.Options[name] = string(value)
 		}
@@ -139,7 +138,7 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 			return nil, err
 		}
 	}
-	return ingest.Open(disk{knob.DataDirectory.In(s)}, x.Function, patterns, r)
+	return ingest.Open(ingest.Disk{Dir: knob.DataDirectory.In(s), Interrupt: interrupt}, x.Function, patterns, r)
 }
 
 // texts are the values of a text or an array of texts.
@@ -198,93 +197,6 @@ func (s *Session) typed(snapshot catalog.Snapshot, option string, value []byte) 
 		return nil, wrong()
 	}
 	return list, nil
-}
-
-// disk has the files of the server, those without a path in the data directory (ingest.Store).
-type disk struct{ data string }
-
-func (d disk) path(name string) string {
-	if !filepath.IsAbs(name) {
-		return filepath.Join(d.data, name)
-	}
-	return name
-}
-
-// List gives the files that a pattern stands for: ** is any folders.
-func (d disk) List(pattern string) ([]string, error) {
-	if !strings.ContainsAny(pattern, "*?[") {
-		return []string{pattern}, nil
-	}
-	if _, err := os.Lstat(d.path(pattern)); err == nil { // it is called so
-		return []string{pattern}, nil
-	}
-	list, err := glob(d.path(pattern))
-	if err != nil {
-		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid file pattern \"%s\"", pattern)
-	}
-	list = slices.DeleteFunc(list, func(name string) bool {
-		info, err := os.Stat(name)
-		return err == nil && info.IsDir()
-	})
-	if !filepath.IsAbs(pattern) {
-		for i := range list {
-			list[i], _ = filepath.Rel(d.data, list[i])
-		}
-	}
-	sort.Strings(list)
-	return list, nil
-}
-
-// glob is filepath.Glob with folders at any depth.
-func glob(pattern string) ([]string, error) {
-	top, below, deep := strings.Cut(pattern, "/**/")
-	if !deep {
-		return filepath.Glob(pattern)
-	}
-	tops, err := filepath.Glob(top)
-	if err != nil {
-		return nil, err
-	}
-	var out []string
-	for _, top := range tops {
-		err := filepath.WalkDir(top, func(path string, e os.DirEntry, err error) error {
-			if err != nil || !e.IsDir() {
-				return nil // what may not be read has no files
-			}
-			list, err := glob(path + "/" + below)
-			for _, name := range list {
-				if !slices.Contains(out, name) {
-					out = append(out, name)
-				}
-			}
-			return err
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	return out, nil
-}
-
-// Open opens a file.
-func (d disk) Open(name string) (*format.File, error) {
-	file, err := os.OpenFile(d.path(name), os.O_RDONLY|syscall.O_NONBLOCK, 0) // a pipe would wait for who writes to it
-	if err != nil {
-		return nil, oserr.Open(name, "reading", "The PostgreSQL server process reads the file. You may want a client-side facility such as psql's \\copy.", err)
-	}
-	info, err := file.Stat()
-	switch {
-	case err != nil:
-		file.Close()
-		return nil, fileFailure(err, "could not stat file \"%s\"", name)
-	case info.IsDir():
-		file.Close()
-		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is a directory", name)
-	case !info.Mode().IsRegular():
-		file.Close()
-		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a regular file", name)
-	}
-	return &format.File{ReaderAt: file, Closer: file, Name: name, Size: info.Size()}, nil
 }
 
 var _ bind.Files = readers{}

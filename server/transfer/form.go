@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"io"
+	"maps"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
@@ -102,7 +103,8 @@ func (f *Copy) openForm(env *Env, source client.CopySource, cols []logical.Col) 
 			name = "stdin"
 		}
 	}
-	r := format.Request{Options: f.options, Values: env.Values, Interrupt: env.Values.Interrupt}
+	r := format.Request{Options: maps.Clone(f.options), Values: env.Values, Interrupt: env.Values.Interrupt}
+	r.Options["hive_partitioning"] = "false" // COPY loads what is in the file, whose name may be a command
 	out := &formRows{batch: vector.NewBatch(nil, 0)}
 	for i, c := range cols {
 		r.Columns = append(r.Columns, format.Column{Name: c.Name, Type: c.Type, Mod: c.Mod})

@@ -86,12 +86,17 @@ func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr
 			x.Options = append(x.Options, named.Name)
 		}
 	}
+	seen := map[string]bool{}
 	for _, d := range coldefs {
 		c := d.GetColumnDef()
 		t, mod, err := b.TypeName(c.TypeName)
 		if err != nil {
 			return nil, err
 		}
+		if seen[c.Colname] {
+			return nil, b.errorf(c.Location, pgerr.DuplicateColumn, "column name \"%s\" specified more than once", c.Colname)
+		}
+		seen[c.Colname] = !b.stored
 		x.Columns = append(x.Columns, types.Field{Name: c.Colname, Type: t, Mod: mod})
 	}
 	if own {

@@ -50,7 +50,7 @@ func columnOf(c format.Column) column {
 	case types.Float8:
 		return with(arrow.PrimitiveTypes.Float64, plain[float64])
 	case types.Time:
-		return with(arrow.FixedWidthTypes.Time64us, plain[int64])
+		return with(arrow.FixedWidthTypes.Time64us, times)
 	case types.Date:
 		return with(arrow.FixedWidthTypes.Date32, shifted[int32](epochDays, math.MinInt32, math.MaxInt32))
 	case types.Timestamp, types.Timestamptz:
@@ -125,13 +125,24 @@ func shifted[T int32 | int64](by, least, greatest T) func(*vector.Vector, int, *
 	return func(v *vector.Vector, n int, _ *pgformat.Context) ([][]byte, error) {
 		numbers := vector.Of[T](v)[:n]
 		for i, x := range numbers {
-			if (x == least || x > greatest-by) && !v.Null(i) {
+			if (x == least || x >= greatest-by) && !v.Null(i) {
 				return nil, outOfRange()
 			}
 			numbers[i] = x + by
 		}
 		return plain[T](v, n, nil)
 	}
+}
+
+// times refuses 24:00:00, which is invalid in Arrow: readers take it for midnight or fail.
+func times(v *vector.Vector, n int, _ *pgformat.Context) ([][]byte, error) {
+	for i, x := range vector.Of[int64](v)[:n] {
+		if x >= 86400*1_000_000 && !v.Null(i) {
+			return nil, pgerr.New(pgerr.DatetimeValueOutOfRange, "time 24:00:00 is out of range for Arrow").
+				WithHint("Write the column as text, or as interval.")
+		}
+	}
+	return plain[int64](v, n, nil)
 }
 
 func intervals(v *vector.Vector, n int, _ *pgformat.Context) ([][]byte, error) {

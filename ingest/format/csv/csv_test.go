@@ -149,17 +149,19 @@ func word(r *rand.Rand, delim string) string {
 
 // FuzzRead: whatever a file has, reading it ends, and gives the same in blocks of any size.
 func FuzzRead(f *testing.F) {
-	for _, text := range []string{"id,name\n1,Ann\n2,\"B\"\"ob\"\n", "a;b\r\n1;\"x\r\ny\"\r\n", "\xff\xfea\x00\n\x00", "sep=;\na;b\n1;2\n", "a\rb\r", "a,b\n1,2\n3\n", "\"a\n"} {
+	for _, text := range []string{"id,name\n1,Ann\n2,\"B\"\"ob\"\n", "a;b\r\n1;\"x\r\ny\"\r\n", "\xff\xfea\x00\n\x00", "sep=;\na;b\n1;2\n", "a\rb\r", "a,b\n1,2\n3\n", "\"a\n",
+		"T,\n\na, b\n1, \"x\\\"y\"\n", packed("a\tb\n\"x\" y\t2024-01-31\n")} {
 		f.Add([]byte(text), uint8(3))
 	}
 	f.Fuzz(func(t *testing.T, text []byte, size uint8) {
+		formattest.CapMemory(t)
 		whole := formattest.Text(Format{}, text, formattest.Request())
 		opened, err := Format{}.Open(formattest.File(text), formattest.Request())
 		if err != nil {
 			return
 		}
 		opened.(*table).lines.BlockSize = int64(size) + 1
-		if got := formattest.All(opened); got != whole && !strings.Contains(whole, "\nERROR") {
+		if got := formattest.All(opened); got != whole && !(strings.Contains(whole, "\nERROR") && strings.Contains(got, "\nERROR")) {
 			t.Fatalf("blocks of %d:\n%q\nall at once:\n%q", int(size)+1, got, whole)
 		}
 	})
@@ -180,5 +182,67 @@ func TestConditions(t *testing.T) {
 	n, err := r.Next(b.Cols, 10)
 	if err != nil || n != 2 || !b.Cols[0].Null(0) || b.Cols[0].Null(1) || b.Cols[1].String(1) != "y" || vector.Of[int64](b.Cols[2])[0] != 3 || vector.Of[int64](b.Cols[0])[1] != 8 {
 		t.Errorf("%d rows, %v", n, err)
+	}
+}
+
+// TestInference covers files in which a wrong guess at the dialect or the header would lose or change rows.
+func TestInference(t *testing.T) {
+	const stray = "ERROR: line 2 of file \"t\": a value starts with a quote, and text follows the quote that closes it"
+	for _, c := range [][]string{ // the file, the result, options
+		{"a,b\r1,x\r2,y\n", "a:bigint b:text\n1|x\n2|y"},
+		{"\"a\nz\",b\r1,\"x\ny\"\r", "a\nz:bigint b:text\n1|x\ny"},
+		{"a,b\r\r\n1,x\r\r\n\x1a", "a:bigint b:text\n1|x"},
+		{"a,b\rw,x\r\ny,z\r", "a:text b:text\nw|x\nERROR: line 3 of file \"t\": some lines end with a carriage return alone, and others with a newline"},
+		{"id,tags\n1,a;b;c\n2,d;e;f\n3,g;h;i\n", "id:bigint tags:text\n1|a;b;c\n2|d;e;f\n3|g;h;i"},
+		{"1,a;b;c\n2,d;e;f\n", "column0:bigint column1:text\n1|a;b;c\n2|d;e;f"},
+		{"1,5;2,5\n3,5;4,5\n", "column0:text column1:text\n1,5|2,5\n3,5|4,5"},
+		{"tags\na;b\nc;d\n", "tags:text\na;b\nc;d"},
+		{"Name\nLee, Ann\nKim, Bo\n", "Name:text\nERROR: line 2 of file \"t\": the line has another number of values (2) than there are columns (1)"},
+		{"n,,\n1,2,3\n", "n:bigint column1:bigint column2:bigint\n1|2|3", "header", "true"},
+		{"n,,\na,b,c\nd,e,f\n", "n:text column1:text column2:text\na|b|c\nd|e|f", "header", "true"},
+		{"a,b,\nw,x,\ny,z,\n", "a:text b:text\nw|x\ny|z"},
+		{",a\n0,x\n1,y\n", "column0:bigint a:text\n0|x\n1|y"},
+		{"a,a\nw,x\n", "a:text a_1:text\nw|x"},
+		{"Ann,\nBo,5\n", "column0:text column1:bigint\nAnn|NULL\nBo|5"},
+		{"1,,\n2,a,b\n", "column0:bigint column1:text column2:text\n1|NULL|NULL\n2|a|b"},
+		{"Sales,\na,b\nx,1\n", "a:text b:bigint\nx|1"},
+		{"Staff\na;b\nx;y\n", "a:text b:text\nx|y"},
+		{"Sales by year\nplace,2023\nx,1\n", "place:text 2023:bigint\nx|1", "header", "true"},
+		{"a\n\n1\n\n2\n", "a:bigint\nNULL\n1\nNULL\n2"},
+		{"a, b, c\n1, \"x,\ny\", z\n2, , w\n", "a:bigint b:text c:text\n1|x,\ny|z\n2|NULL|w"},
+		{"a,b\n1, x\n", "a:bigint b:text\n1| x"},
+		{"a\tb\tc\n1\t\"x\" y\t\"v\" w\n", "a:bigint b:text c:text\n1|\"x\" y|\"v\" w"},
+		{"a\tb\n1\t\"x\n2\t7\" y\n", "a:bigint b:text\n" + stray},
+		{"a,b\n1,\"x \\\"y\\\", C:\\d\"\n", "a:bigint b:text\n1|x \"y\", C:\\d"},
+		{"a,b\n1,\"x \\\"y\\\" z\"\n", "a:bigint b:text\n" + stray, "escape", `"`},
+		{"a,b\n1,\"C:\\\"\n2,\"D:\\\"\n", "a:bigint b:text\n1|C:\\\n2|D:\\"},
+		{"gr\xf6\xdfe,b\n1,2\n", "ERROR: line 1 of file \"t\": the text is not UTF-8: 0xf6"},
+		{"PK\x03\x04abc", "ERROR: file \"t\": reading a ZIP archive or an Excel workbook as CSV or JSON is not supported"},
+		{strings.Repeat(",", format.MaxColumns), "ERROR: file \"t\": it has more than 100000 columns"},
+	} {
+		if got := formattest.Text(Format{}, []byte(c[0]), formattest.Request(c[2:]...)); got != c[1] {
+			t.Errorf("%.80q:\ngot  %.200q\nwant %q", c[0], got, c[1])
+		}
+	}
+}
+
+func TestPointWithDecimalComma(t *testing.T) {
+	r := formattest.Request("decimal_separator", ",")
+	r.Columns = []format.Column{{Name: "b", Type: types.Float8, Mod: -1}}
+	if got := formattest.Text(Format{}, []byte("a;b\nx;2,5\ny;1.250\n"), r); !strings.Contains(got, "\n2.5\nERROR: line 3") {
+		t.Error(got)
+	}
+}
+
+// TestBeyondSample checks that the size of the default sample limits neither a record nor sample_size.
+func TestBeyondSample(t *testing.T) {
+	text := "a,b\n1," + strings.Repeat("x", 5<<20) + "\n2," + strings.Repeat("y", 5<<20) + "\n2.5,z\n"
+	for _, content := range []string{text, packed(text)} {
+		for size, want := range map[string]*types.Type{"2": types.Int8, "3": types.NumericType, "-1": types.NumericType} {
+			opened, err := Format{}.Open(formattest.File([]byte(content)), formattest.Request("sample_size", size))
+			if err != nil || opened.Columns()[0].Type != want {
+				t.Errorf("sample_size %s: %v, or not %s", size, err, want.Name)
+			}
+		}
 	}
 }

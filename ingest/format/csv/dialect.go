@@ -13,6 +13,7 @@ type dialect struct {
 	quote  byte // 0: there is none
 	escape byte // before a quote within quotes
 	end    byte // of a line: a newline, or a carriage return where there are no newlines
+	spaced bool // a space after a delimiter belongs to it
 }
 
 // ones has 1 in each byte, tops the highest bit.
@@ -38,14 +39,16 @@ func (d *dialect) close(b []byte, i int) (at int, doubled bool) {
 			return -1, doubled
 		}
 		if d.escape != d.quote && d.escape != 0 {
-			if e := bytes.IndexByte(b[i:i+next+1], d.escape); e >= 0 {
-				i += e + 2
-				if doubled = true; i > len(b) {
-					return -1, doubled
-				}
-				continue
+			doubled = doubled || bytes.IndexByte(b[i:i+next], d.escape) >= 0
+			escapes := 0
+			for escapes < next && b[i+next-1-escapes] == d.escape {
+				escapes++
 			}
-			return i + next, doubled
+			if escapes%2 == 0 {
+				return i + next, doubled
+			}
+			i += next + 1
+			continue
 		}
 		if i += next; i+1 < len(b) && b[i+1] == d.quote && d.escape != 0 {
 			i, doubled = i+2, true
@@ -55,32 +58,47 @@ func (d *dialect) close(b []byte, i int) (at int, doubled bool) {
 	}
 }
 
-// value gives the value that begins at i, and where what ends it stands. Escapes are taken out in place. b has Room behind its
-// end; at is below 0 if a quote is not closed.
-func (d *dialect) value(b []byte, i int) (text []byte, quoted bool, at int) {
+// quoting is how a value is written.
+type quoting uint8
+
+const (
+	bare quoting = iota
+	quoted
+	escaped // quoted, with escapes in it
+	stray   // text follows its closing quote, and it is unclear where it ends
+)
+
+// value returns the value that begins at i, and the index of the delimiter or line end after it, which is negative if a quote is
+// not closed. b has Room after its end.
+//
+// Quotes around the start of a value, as in `"Blue" moon`, are part of it, provided that it would end in the same place without them.
+func (d *dialect) value(b []byte, i int) (text []byte, q quoting, at int) {
 	if d.quote == 0 || b[i] != d.quote {
 		at = d.stop(b[:cap(b)], i)
-		return b[i:at], false, at
+		return b[i:at], bare, at
 	}
 	end, doubled := d.close(b, i+1)
 	if end < 0 {
-		return nil, true, -1
+		return nil, stray, -1
 	}
-	text = b[i+1 : end]
 	at = d.stop(b[:cap(b)], end+1)
+	if at > end+1 && len(bytes.TrimSpace(b[end+1:at])) > 0 {
+		if b[end-1] == '\\' || d.stop(b[:cap(b)], i) < at {
+			return b[i:at], stray, at
+		}
+		return b[i:at], bare, at
+	}
 	if doubled {
-		text = d.unescape(text)
+		return b[i+1 : end], escaped, at
 	}
-	if rest := bytes.TrimRight(b[end+1:at], " \r"); len(rest) > 0 { // as "a"b, which is ab
-		text = append(bytes.Clone(text), rest...)
-	}
-	return text, true, at
+	return b[i+1 : end], quoted, at
 }
 
+// unescape removes escapes in place. As in COPY, the escape character is ordinary unless a quote or another one follows.
 func (d *dialect) unescape(text []byte) []byte {
 	out := text[:0]
 	for i := 0; i < len(text); i++ {
-		if text[i] == d.escape && i+1 < len(text) {
+		if text[i] == d.escape && i+1 < len(text) && (text[i+1] == d.quote || text[i+1] == d.escape) {
 			i++
 		}
 		out = append(out, text[i])
@@ -113,7 +131,7 @@ func (d *dialect) cut(b []byte, from, limit int) (int, bool) {
 		if q < 0 {
 			return end + 1, true
 		}
-		if q += i; q != from && b[q-1] != d.delim && b[q-1] != d.end {
+		if q += i; q != from && b[q-1] != d.delim && b[q-1] != d.end && !(d.spaced && q-2 >= from && b[q-1] == ' ' && b[q-2] == d.delim) {
 			i = q + 1
 			continue
 		}

@@ -3,12 +3,12 @@ package csv
 import (
 	"bytes"
 	"slices"
-	"unsafe"
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/guess"
 	"datapunk/ingest/format/lines"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/types"
 	text "datapunk/types/format"
 	"datapunk/types/vector"
@@ -25,20 +25,16 @@ type rows struct {
 	asked  []*column
 	texts  []int   // places of those of them that are texts
 	fields []field // of the record at hand, in the order of asked
-	others [][]byte
-	tests  []test // by which records are left out before the rest of them is read
-	tested []bool // the columns that these look at
+	tests  []test  // by which records are left out before the rest of them is read
+	tested []bool  // the columns that these look at
 	held   error
 	plain  bool // the block is text without faults, so that its values need not be looked at
 }
 
-// field is a value as it stands in the block, without a pointer, which would cost a record much. One that had to be put together lies
-// elsewhere.
+// field locates a value in the block. It has no pointer, so storing it needs no write barrier.
 type field struct {
-	from, to     int32
-	at           int32 // with its quotes
-	null, quoted bool
-	other        bool // from is its place among others
+	from, to int32
+	null     bool
 }
 
 // test is a condition on a column that is asked for.
@@ -106,20 +102,25 @@ func (r *rows) record(out []*vector.Vector, i int) (bool, error) {
 		return false, nil
 	}
 	column, extra := 0, false
-	r.others = r.others[:0]
 	for at := start; ; at++ {
-		value, quoted, next := t.value(b, at)
-		if next < 0 { // cannot be: the block was cut behind a quote
-			return false, t.lines.Errorf(r.start+int64(start), pgerr.BadCopyFileFormat, "a quoted value has no end")
+		if t.spaced && at > start && b[at] == ' ' {
+			at++
+		}
+		value, q, next := t.value(b, at)
+		if q == stray {
+			return false, t.strayQuote(r.start + int64(at))
+		}
+		if t.end == '\r' && q == bare && bytes.IndexByte(value, '\n') >= 0 {
+			return false, t.mixedLineEnds(r.start + int64(at))
 		}
 		last := b[next] == t.end
-		if last && !quoted && len(value) > 0 && value[len(value)-1] == '\r' {
+		for last && q == bare && len(value) > 0 && value[len(value)-1] == '\r' {
 			value = value[:len(value)-1]
 		}
 		if column >= len(r.into) {
 			extra = extra || !last || len(value) > 0 || column > len(r.into) // a delimiter at the end of the line has no value behind it
 		} else if place := r.into[column]; place >= 0 {
-			r.fields[place] = r.field(value, quoted, at)
+			r.fields[place] = r.field(value, q, at)
 		}
 		column++
 		if at = next; last {
@@ -143,20 +144,25 @@ func (r *rows) record(out []*vector.Vector, i int) (bool, error) {
 	return r.values(out, i)
 }
 
-// field keeps a value whose text begins, with its quotes, at a place.
-func (r *rows) field(value []byte, quoted bool, at int) field {
-	f := field{at: int32(at), null: r.t.null(value, quoted), quoted: quoted}
-	if len(value) == 0 {
-		return f
+// field unescapes and locates a value that begins, with its quote, at an index.
+func (r *rows) field(value []byte, q quoting, at int) field {
+	if q == escaped {
+		value = r.t.unescape(value)
 	}
-	from := uintptr(unsafe.Pointer(&value[0])) - uintptr(unsafe.Pointer(&r.block[0]))
-	if from < uintptr(len(r.block)) {
-		f.from, f.to = int32(from), int32(from)+int32(len(value))
-		return f
+	if q != bare {
+		at++
 	}
-	f.from, f.other = int32(len(r.others)), true
-	r.others = append(r.others, value)
-	return f
+	return field{from: int32(at), to: int32(at + len(value)), null: r.t.null(value, q != bare)}
+}
+
+func (t *table) strayQuote(at int64) error {
+	return t.lines.Errorf(at, pgerr.BadCopyFileFormat, "a value starts with a quote, and text follows the quote that closes it").
+		WithHint(`If quotes are ordinary characters in this file, use quote => ''. If backslashes escape them, use escape => '\'.`)
+}
+
+func (t *table) mixedLineEnds(at int64) error {
+	return t.lines.Errorf(at, pgerr.BadCopyFileFormat, "some lines end with a carriage return alone, and others with a newline").
+		WithHint("Convert the file to one kind of line end, or quote the values that contain one.")
 }
 
 // values reads the fields of a record, first those that conditions look at.
@@ -191,7 +197,8 @@ func (r *rows) ragged(start, n int) error {
 	if n < len(r.into) {
 		return e.WithHint("With null_padding => true the columns that a line lacks are null.")
 	}
-	return e.WithHint("The delimiter may be another one than delim => '%c', or a value that has it needs quotes.", r.t.delim)
+	return e.WithHint("The delimiter may be another one than delim => '%c', or a value that has it needs quotes. "+
+		"Lines above the header are left out by skip.", r.t.delim)
 }
 
 // set reads a value.
@@ -200,21 +207,14 @@ func (r *rows) set(c *column, out *vector.Vector, i int, f *field) error {
 		out.SetNull(i)
 		return nil
 	}
-	value, at := r.block[f.from:f.to], r.start+int64(f.at)
-	if f.other {
-		value = r.others[f.from]
-	}
+	value, at := r.block[f.from:f.to], r.start+int64(f.from)
 	if c.Type == types.Text {
 		if !r.plain {
 			if err := r.t.lines.Check(value, at); err != nil {
 				return err
 			}
 		}
-		if f.other {
-			out.SetBytes(i, value)
-		} else {
-			vector.Of[vector.View](out)[i].Lent(r.block, int(f.from), int(f.to))
-		}
+		vector.Of[vector.View](out)[i].Lent(r.block, int(f.from), int(f.to))
 		return nil
 	}
 	if len(value) == 0 && c.Type.Category != 'S' { // quoted, where nothing could be meant but null
@@ -228,10 +228,17 @@ func (r *rows) set(c *column, out *vector.Vector, i int, f *field) error {
 		return r.unfit(c, value, at)
 	}
 	if r.t.point == ',' && c.Type.Category == 'N' {
+		if bytes.IndexByte(value, '.') >= 0 {
+			return r.t.lines.At(at, c.Name, pgerr.Newf(pgerr.InvalidTextRepresentation, "\"%s\" has a point, but the decimal separator is a comma", value).
+				WithHint("If points separate thousands, read the column as text and convert it: translate(x, ',.', '.')::numeric."))
+		}
 		value = bytes.Replace(value, []byte(","), []byte("."), 1)
 	}
 	if err := r.t.lines.Check(value, at); err != nil {
 		return err
+	}
+	if err := room.For(3 * int64(len(value))); err != nil {
+		return r.t.lines.At(at, c.Name, err)
 	}
 	if err := text.ParseText(r.t.request.Values, c.Type, c.Mod, string(value), out, i); err != nil {
 		return r.t.lines.At(at, c.Name, err)

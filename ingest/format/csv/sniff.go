@@ -2,24 +2,24 @@ package csv
 
 import (
 	"bytes"
+	"iter"
 	"slices"
-	"strconv"
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/guess"
-	"datapunk/types"
 )
 
-// sampled is a value of the beginning of a file.
+// sampled is a value in the sample of a file, with its escapes still in it.
 type sampled struct {
-	text   []byte
-	quoted bool
+	text    []byte
+	quoting quoting
 }
 
-// record is a record of the beginning, and where it begins.
+// record is a record in the sample.
 type record struct {
-	values []sampled
-	at     int
+	values  []sampled // at most format.MaxColumns + 1
+	at, end int
+	spaces  int // skipped after delimiters
 }
 
 // filled counts the values that are not empty.
@@ -32,56 +32,148 @@ func (r *record) filled() (n int) {
 	return n
 }
 
-// records splits a sample, which is left as it is, into up to most records. The last one is left out unless the sample is all.
-func (d *dialect) records(sample []byte, all bool, most int) (list []record) {
-	text := append(make([]byte, 0, len(sample)+16), sample...)
-	if all && len(text) > 0 && text[len(text)-1] != d.end {
-		text = append(text, d.end)
-	} else if !all {
-		text = text[:bytes.LastIndexByte(text, d.end)+1]
-	}
-	for i := 0; i < len(text) && len(list) < most; {
-		r := record{at: i}
-		for more := true; more; i++ {
-			value, quoted, at := d.value(text, i)
-			if at < 0 { // goes on behind the sample, or is never closed
-				return list
+// records iterates over the records of a text that ends with a line end and has lines.Room after it. It skips blank lines and stops
+// at a quote that is not closed. The values of a record are valid until the next one.
+func (d *dialect) records(text []byte) iter.Seq[record] {
+	return func(yield func(record) bool) {
+		var r record
+		for i := 0; i < len(text); {
+			r = record{at: i, values: r.values[:0]}
+			for more := true; more; i++ {
+				if d.spaced && i > r.at && text[i] == ' ' {
+					i, r.spaces = i+1, r.spaces+1
+				}
+				var v sampled
+				if v.text, v.quoting, i = d.value(text, i); i < 0 {
+					return
+				}
+				if more = text[i] == d.delim; !more && v.quoting == bare {
+					v.text = bytes.TrimRight(v.text, "\r")
+				}
+				if len(r.values) <= format.MaxColumns {
+					r.values = append(r.values, v)
+				}
 			}
-			more = text[at] == d.delim
-			if !more && !quoted {
-				value = bytes.TrimSuffix(value, []byte("\r"))
+			r.end = i
+			blank := len(r.values) == 1 && r.values[0].quoting == bare && len(bytes.TrimSpace(r.values[0].text)) == 0
+			if !blank && !yield(r) {
+				return
 			}
-			i = at
-			r.values = append(r.values, sampled{value, quoted})
 		}
-		if len(r.values) > 1 || len(bytes.TrimSpace(r.values[0].text)) > 0 || r.values[0].quoted {
-			list = append(list, r)
+	}
+}
+
+// head returns up to n records from the start of a text; fewer if they are very wide.
+func (d *dialect) head(text []byte, n int) (list []record) {
+	values := 0
+	for r := range d.records(text) {
+		r.values = slices.Clone(r.values)
+		list, values = append(list, r), values+len(r.values)
+		if len(list) == n || values > 2*format.MaxColumns {
+			break
 		}
 	}
 	return list
 }
 
-// delimiters are tried in this order.
-const delimiters = ",;\t|"
-
-// sniff finds the delimiter by which most records have the same number of values, the more the better.
-func (d *dialect) sniff(sample []byte, all bool) {
-	best, most := byte(','), 0
-	for _, c := range []byte(delimiters) {
-		try := *d
-		try.delim = c
-		list := try.records(sample, all, 200)
-		width, times := usual(list)
-		if score := (width - 1) * times * times / max(1, len(list)); score > most {
-			best, most = c, score
+// sniffLineEnd chooses the carriage return if, outside quotes, one ends the first line and at least as many lines as newlines do.
+func (d *dialect) sniffLineEnd(sample []byte) {
+	returns, newlines := 0, 0
+	for i := 0; i < len(sample) && returns+newlines < sniffRows && (returns > 0 || newlines == 0); i++ {
+		switch c := sample[i]; {
+		case c == '\n':
+			newlines++
+		case c == '\r':
+			rest := bytes.TrimLeft(sample[i:], "\r")
+			if i = len(sample) - len(rest) - 1; len(rest) == 0 || rest[0] != '\n' {
+				returns++
+			}
+		case c == d.quote && c != 0 && (i == 0 || sample[i-1] == d.delim || bytes.ContainsAny(sample[i-1:i], delimiters+"\r\n")):
+			end, _ := d.close(sample, i+1)
+			i = max(i, end)
 		}
 	}
-	d.delim = best
+	if d.end = '\n'; returns > 0 && returns >= newlines {
+		d.end = '\r'
+	}
 }
 
-// usual is the number of values that most records have, and how many have it.
+const (
+	delimiters = ",;\t|"
+	// sniffRows is from how many records the dialect is inferred.
+	sniffRows = 200
+)
+
+// sniffDelimiter chooses the delimiter that gives the most records the same number of values. Among equals it prefers the one that
+// leaves the largest share of the values clean, and then the one that gives more columns.
+func (d *dialect) sniffDelimiter(sample []byte, all, findEscape bool) {
+	best, bestScore := *d, []int{0}
+	for i, c := range []byte(delimiters) {
+		try := *d
+		if try.delim = c; findEscape {
+			try.sniffEscape(sample, all)
+		}
+		list := try.head(sample, sniffRows)
+		width, times := usual(list)
+		if i == 0 {
+			best = try
+		}
+		if width < 2 || c == d.quote || i > 0 && isListColumn(list) {
+			continue
+		}
+		if score := []int{100 * times / len(list), cleanShare(list), width}; slices.Compare(score, bestScore) > 0 {
+			best, bestScore = try, score
+		}
+	}
+	*d = best
+	d.sniffSpaces(sample)
+}
+
+// sniffSpaces detects files that have a space after every delimiter, as people type them.
+func (d *dialect) sniffSpaces(sample []byte) {
+	d.spaced = true
+	list := d.head(sample, sniffRows)
+	d.spaced = len(list) > 1 && list[0].spaces > 0 && !slices.ContainsFunc(list, func(r record) bool { return r.spaces < r.filled()-1 })
+}
+
+// cleanShare rates the values that a delimiter gives. Numbers, dates and quoted values count for it. Those that start with a space, as
+// after a comma in prose, or contain a tab count against it.
+func cleanShare(list []record) int {
+	clean, total := 0, 0
+	for _, r := range list[:min(len(list), 20)] {
+		for _, v := range r.values {
+			switch total++; {
+			case v.quoting == quoted || v.quoting == escaped || guess.Of(v.text, '.')|guess.Of(v.text, ',') != 0:
+				clean++
+			case bytes.HasPrefix(v.text, []byte(" ")) || bytes.IndexByte(v.text, '\t') >= 0:
+				clean--
+			}
+		}
+	}
+	return 1000 * clean / total
+}
+
+// sniffEscape chooses the backslash if the quotes in a sample are well-formed with it, and are not without it.
+func (d *dialect) sniffEscape(sample []byte, all bool) {
+	try := *d
+	try.escape = '\\'
+	if d.quote != 0 && bytes.Contains(sample, []byte{'\\', d.quote}) && !d.wellQuoted(sample, all) && try.wellQuoted(sample, all) {
+		*d = try
+	}
+}
+
+func (d *dialect) wellQuoted(sample []byte, all bool) bool {
+	end := 0
+	for r := range d.records(sample) {
+		if end = r.end; slices.ContainsFunc(r.values, func(v sampled) bool { return v.quoting == stray }) {
+			return false
+		}
+	}
+	return !all || len(bytes.TrimSpace(sample[end:])) == 0
+}
+
+// usual returns the number of values that most records have, and how many have it.
 func usual(list []record) (width, times int) {
-	list = list[:min(len(list), headRows)]
 	count := map[int]int{}
 	for i := range list {
 		n := len(list[i].values)
@@ -92,98 +184,11 @@ func usual(list []record) (width, times int) {
 	return width, times
 }
 
-// titles is how many records stand above the header: those that have one value alone, where the table has several columns.
-func titles(list []record) int {
-	width, _ := usual(list)
-	for i := range list {
-		if width < 2 || list[i].filled() > 1 || len(list[i].values) == width && width == 2 {
-			return i
+// narrow removes from the candidate types of each column those that a record's value does not have.
+func (t *table) narrow(kinds []guess.Kinds, r record) {
+	for c, v := range r.values[:min(len(kinds), len(r.values))] {
+		if kinds[c] != 0 && !t.null(v.text, v.quoting != bare) && (v.quoting == bare || len(v.text) > 0) {
+			kinds[c] &= guess.Of(v.text, t.point)
 		}
-	}
-	return 0
-}
-
-// kinds finds what the values of each column may be, and which columns have none.
-func (t *table) kinds(list []record, width int) []guess.Kinds {
-	out := make([]guess.Kinds, width)
-	for c := range out {
-		out[c] = guess.Any
-		for i := range list {
-			if out[c] == 0 {
-				break
-			}
-			if c >= len(list[i].values) {
-				continue
-			}
-			if v := list[i].values[c]; !t.null(v.text, v.quoted) && !(v.quoted && len(v.text) == 0) {
-				out[c] &= guess.Of(v.text, t.point)
-			}
-		}
-	}
-	return out
-}
-
-// headed tells whether the first record has the names of the columns: one of its values does not fit what stands below it. Where all is text it has
-// if they are all different and none is empty.
-func (t *table) headed(list []record) bool {
-	first := list[0].values
-	below := t.kinds(list[1:min(len(list), headRows)], len(first))
-	text := true
-	for c, k := range below {
-		if k == guess.Any || k == 0 {
-			continue
-		}
-		text = false
-		if v := first[c]; !t.null(v.text, v.quoted) && guess.Of(v.text, t.point)&k == 0 {
-			return true
-		}
-	}
-	seen := map[string]bool{}
-	for _, v := range first {
-		name := string(bytes.TrimSpace(v.text))
-		if !text || name == "" || seen[name] || guess.Of(v.text, t.point) != 0 {
-			return false
-		}
-		seen[name] = true
-	}
-	return true
-}
-
-// names are those of a header, each once; a column without gets one by its place.
-func names(header []sampled, width int) []string {
-	out := make([]string, width)
-	for i := range out {
-		name := ""
-		if i < len(header) {
-			name = string(bytes.TrimSpace(header[i].text))
-		}
-		if name == "" {
-			name = "column" + strconv.Itoa(i)
-		}
-		for base, n := name, 1; slices.Contains(out[:i], name); n++ {
-			name = base + "_" + strconv.Itoa(n)
-		}
-		out[i] = name
-	}
-	return out
-}
-
-// columns finds the names and types.
-func (t *table) find(header []sampled, list []record) {
-	width := len(header)
-	if width == 0 {
-		width, _ = usual(list)
-	}
-	kinds := t.kinds(list, width)
-	if last := width - 1; last > 0 && len(header) == width && len(header[last].text) == 0 && kinds[last] == guess.Any { // a delimiter at the end of each line
-		width = last
-	}
-	for i, name := range names(header, width) {
-		c := column{Column: format.Column{Name: name, Type: types.Text, Mod: -1}}
-		if !t.texts {
-			c.Type = kinds[i].Type()
-		}
-		c.found = c.Type != types.Text
-		t.columns = append(t.columns, c)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"datapunk/ingest/format/guess"
 	"datapunk/ingest/format/lines"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/types"
 )
 
@@ -18,12 +19,8 @@ type Format struct{}
 // Options are those of DuckDB that make sense here.
 func (Format) Options() []string { return []string{"encoding", "sample_size"} }
 
-const (
-	// sampleBytes is how much of a file is looked at to find keys and types, and sampleRows how many of its records.
-	sampleBytes, sampleRows = 4 << 20, 20480
-	// wholeBytes bounds a sample of all records.
-	wholeBytes = 1 << 30
-)
+// maxKey bounds the keys of records, in bytes.
+const maxKey = 1 << 20
 
 // single is the column of records that are no objects.
 const single = "json"
@@ -46,32 +43,34 @@ type seen struct {
 
 // table is an opened file.
 type table struct {
+	file    *format.File
 	lines   *lines.Source
 	request *format.Request
 	columns []column
-	array   bool // the records are elements of one
-	byLine  bool // each has a line
-	scalars bool // they are no objects
-	closed  bool // other keys than those of columns are of no interest
+	byKey   map[string]int // indexes into columns
+	unseen  []int          // requested columns whose keys are not in the sample
+	array   bool           // the records are elements of one
+	byLine  bool           // each has a line
+	closed  bool           // other keys than those of columns are of no interest
 	rows    float64
+	memory  room.Growing // of the keys
 }
 
-// Open finds out how a file is written, and which keys its objects have.
+// Open infers the layout of a file, and the keys and types of its records.
 func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
-	t := &table{request: r}
-	most, err := r.Options.Int("sample_size", sampleRows, -1)
+	t := &table{file: f, request: r, byKey: map[string]int{}}
+	most, explicit, err := lines.SampleSize(r.Options)
 	if err != nil {
 		return nil, err
 	}
-	size := sampleBytes
-	if most < 0 {
-		size, most = wholeBytes, int(^uint(0)>>1)
+	if t.lines, err = lines.Open(f, r.Options["encoding"]); err != nil {
+		return nil, err
 	}
-	source, sample, all, err := lines.Open(f, r.Options["encoding"], size)
+	t.lines.Padding += " \t"
+	sample, all, err := t.lines.Sample(lines.SampleBytes)
 	if err != nil {
 		return nil, err
 	}
-	t.lines = source
 	if all {
 		sample = append(sample, '\n')
 	}
@@ -81,39 +80,64 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 			t.array, start = true, next
 		}
 	}
-	if err := t.look(f, sample, all, start, most); err != nil {
+	s := sampler{table: t, most: most, whole: all}
+	more, err := s.visit(sample[start:], t.lines.Offset(start))
+	if err == nil && more && !all && (explicit || s.records == 0) {
+		if s = (sampler{table: t, most: most, whole: true}); !explicit { // the first record is longer than the sample
+			s.mostBytes = 4 * lines.SampleBytes
+		}
+		if err = t.lines.Begin(start, '\n', t.cut); err == nil {
+			err = t.lines.Scan(r.Interrupt, s.visit)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	complete := s.whole && !s.enough()
+	if t.rows = float64(s.records); !complete {
+		t.rows *= max(1, float64(f.Size)/float64(max(1, s.bytes)))
+	}
+	t.byLine = !t.array && !s.multiline && s.records > 0
+	if err := t.choose(s.records, complete); err != nil {
 		return nil, err
 	}
 	return t, t.lines.Begin(start, '\n', t.cut)
 }
 
-// look reads the records of a sample.
-func (t *table) look(f *format.File, sample []byte, all bool, start, most int) error {
-	n, i := 0, start
-	t.byLine = !t.array
-	for ; n < most; n++ {
-		i = t.between(sample, i)
-		if i == len(sample) || t.array && sample[i] == ']' {
-			break
+// sampler adds the keys of the first records to a table's columns.
+type sampler struct {
+	*table
+	most, mostBytes int  // mostBytes is 0 for no limit
+	whole           bool // the text ends with a whole record
+	records, bytes  int
+	multiline       bool // some record does not have exactly one line
+}
+
+func (s *sampler) enough() bool {
+	return s.records >= s.most || s.mostBytes > 0 && s.bytes > s.mostBytes
+}
+
+// visit samples the records of a text at an offset, and reports whether more are wanted.
+func (s *sampler) visit(text []byte, at int64) (bool, error) {
+	for i := s.between(text, 0); i < len(text) && s.records < s.most; i = s.between(text, i) {
+		if s.array && text[i] == ']' {
+			return false, nil
 		}
-		stop := end(sample, i)
-		if stop == cut && !all {
+		stop := end(text, i)
+		if stop == cut && !s.whole {
 			break
 		}
 		if stop < 0 {
-			return t.invalid(int64(i), sample[i:])
+			return false, s.invalid(at+int64(i), text[i:])
 		}
-		if err := t.note(sample[i:stop], int64(i)); err != nil {
-			return err
+		if err := s.note(text[i:stop], at+int64(i)); err != nil {
+			return false, err
 		}
-		t.byLine = t.byLine && bytes.IndexByte(sample[i:stop], '\n') < 0 && skipBlanks(sample, stop) < len(sample) && sample[skipBlanks(sample, stop)] == '\n'
-		i = stop
+		next := skipBlanks(text, stop)
+		s.multiline = s.multiline || bytes.IndexByte(text[i:stop], '\n') >= 0 || next < len(text) && text[next] != '\n'
+		s.records, s.bytes, i = s.records+1, s.bytes+stop-i+1, stop
 	}
-	t.rows = float64(n)
-	if !all && n > 0 {
-		t.rows = float64(f.Size) * float64(n) / float64(i-start)
-	}
-	return t.choose(f, n, all && n < most)
+	return !s.enough(), nil
 }
 
 func skipBlanks(b []byte, i int) int {
@@ -126,17 +150,31 @@ func skipBlanks(b []byte, i int) int {
 // note takes the keys of a record to the columns.
 func (t *table) note(record []byte, at int64) error {
 	if record[0] != '{' {
-		t.scalars = true
-		t.column(single).note(record)
+		t.column([]byte(single)).note(record)
 		return nil
 	}
 	wrong, err := each(record, func(key, value []byte) error {
+		if len(key) > maxKey {
+			return t.lines.Errorf(at, pgerr.ProgramLimitExceeded, "a key is longer than %d bytes", maxKey)
+		}
 		name, ok := text(key)
 		if !ok {
 			return t.invalid(at, key)
 		}
-		t.column(string(name)).note(value)
-		return nil
+		known := len(t.columns)
+		if known > format.MaxColumns {
+			if t.request.Columns != nil {
+				return nil
+			}
+			return t.file.TooWide()
+		}
+		if t.column(name).note(value); len(t.columns) == known {
+			return nil
+		}
+		if err := t.memory.Add(len(name)); err != nil || t.request.Columns != nil {
+			return err
+		}
+		return t.lines.Check(name, at)
 	})
 	if err == nil && wrong >= 0 {
 		err = t.invalid(at+int64(wrong), record[wrong:])
@@ -144,15 +182,15 @@ func (t *table) note(record []byte, at int64) error {
 	return err
 }
 
-// column finds a column, or makes it.
-func (t *table) column(name string) *column {
-	for i := range t.columns {
-		if t.columns[i].key == name {
-			return &t.columns[i]
-		}
+// column returns the column of a key, which it adds if it is new.
+func (t *table) column(key []byte) *column {
+	i, ok := t.byKey[string(key)]
+	if !ok {
+		i = len(t.columns)
+		t.columns = append(t.columns, column{Column: format.Column{Mod: -1}, key: string(key), found: true, seen: seen{kinds: guess.Any}})
+		t.byKey[t.columns[i].key] = i
 	}
-	t.columns = append(t.columns, column{Column: format.Column{Name: name, Mod: -1}, key: name, found: true, seen: seen{kinds: guess.Any}})
-	return &t.columns[len(t.columns)-1]
+	return &t.columns[i]
 }
 
 // moments are the types that strings are taken for.
@@ -164,8 +202,11 @@ func (s *seen) note(value []byte) {
 	case '{', '[':
 		s.nested = true
 	case '"':
-		content, _ := text(value)
-		s.quoted = true
+		const longestMoment = 256
+		var content []byte
+		if s.quoted = true; s.kinds != 0 && len(value) < longestMoment {
+			content, _ = text(value)
+		}
 		s.kinds &= guess.Of(content, '.') & moments
 	default:
 		s.bare = true
@@ -181,40 +222,42 @@ func (s *seen) kind() *types.Type {
 	return s.kinds.Type()
 }
 
-// choose says which columns the table has. whole: the keys of all records are known.
-func (t *table) choose(f *format.File, n int, whole bool) error {
-	if n == 0 && t.request.Columns == nil {
-		return f.Errorf(pgerr.BadCopyFileFormat, "it has no rows, which tells no columns").WithHint("Name them behind the alias, as in t(id bigint, name text).")
+// choose sets the table's columns after a sample of n records. complete is set if those were all.
+func (t *table) choose(n int, complete bool) error {
+	r := t.request
+	if n == 0 && r.Columns == nil && !r.Partial {
+		return t.file.Errorf(pgerr.BadCopyFileFormat, "it has no rows, which tells no columns").
+			WithHint("Name them behind the alias, as in t(id bigint, name text).")
 	}
 	names := make([]string, len(t.columns))
+	for i, c := range t.columns {
+		names[i] = c.key
+	}
+	names = format.UniqueNames(names)
 	for i := range t.columns {
 		c := &t.columns[i]
-		names[i], c.Type = c.Name, c.kind()
+		c.Name, c.Type, c.Untyped = names[i], c.kind(), !c.nested && !c.quoted && !c.bare
 	}
-	for _, c := range t.request.Types {
-		i := format.Find(names, c.Name)
-		if i < 0 {
-			return f.Missing(c.Name, names)
-		}
-		t.columns[i].Type, t.columns[i].Mod, t.columns[i].found = c.Type, c.Mod, false
-	}
-	if t.request.Columns == nil {
+	if r.Columns == nil {
 		return nil
 	}
-	t.closed = !t.request.Found
-	var out []column
-	for _, c := range t.request.Columns {
-		found, key := t.request.Found, c.Name
-		i := format.Find(names, c.Name)
+	sampled := t.columns
+	t.columns, t.byKey, t.closed = nil, map[string]int{}, !r.Found
+	for k, i := range format.Match(names, format.Names(r.Columns)) {
+		c := column{Column: r.Columns[k], key: r.Columns[k].Name, found: r.Inferred(r.Columns[k].Name)}
 		switch {
 		case i >= 0:
-			found, key = found && t.columns[i].found, names[i]
-		case whole && n > 0:
-			return f.Missing(c.Name, names)
+			c.key = sampled[i].key
+		case r.Partial && (complete || !r.ByName):
+			continue
+		case complete && n > 0:
+			return t.file.Missing(c.Name, names)
+		default:
+			t.unseen = append(t.unseen, len(t.columns))
 		}
-		out = append(out, column{Column: c, key: key, found: found})
+		t.byKey[c.key] = len(t.columns)
+		t.columns = append(t.columns, c)
 	}
-	t.columns = out
 	return nil
 }
 

@@ -110,14 +110,49 @@ func FuzzRead(f *testing.F) {
 		f.Add([]byte(text), uint8(3))
 	}
 	f.Fuzz(func(t *testing.T, text []byte, size uint8) {
+		formattest.CapMemory(t)
 		whole := formattest.Text(Format{}, text, formattest.Request())
 		opened, err := Format{}.Open(formattest.File(text), formattest.Request())
 		if err != nil {
 			return
 		}
 		opened.(*table).lines.BlockSize = int64(size) + 1
-		if got := formattest.All(opened); got != whole && !strings.Contains(whole, "\nERROR") {
+		if got := formattest.All(opened); got != whole && !(strings.Contains(whole, "\nERROR") && strings.Contains(got, "\nERROR")) {
 			t.Fatalf("blocks of %d:\n%q\nall at once:\n%q", int(size)+1, got, whole)
 		}
 	})
+}
+
+// TestTruncatedArray cuts an array at every byte, and reads it in blocks of several sizes, as UTF-8 and as a stream.
+func TestTruncatedArray(t *testing.T) {
+	const text = "[{\"a\":[1]},\n {\"a\":[2]} , {\"a\":[3]}\n]"
+	for n := 1; n <= len(text); n++ {
+		for _, encoding := range []string{"utf-8", "latin1"} {
+			for _, size := range []int64{1, 7, 1000} {
+				opened, err := Format{}.Open(formattest.File([]byte(text[:n]+" \n")), formattest.Request("encoding", encoding, "sample_size", "1"))
+				got := "ERROR"
+				if err == nil {
+					opened.(*table).lines.BlockSize = size
+					got = formattest.All(opened)
+				}
+				if strings.Contains(got, "ERROR") != (n < len(text)) {
+					t.Errorf("%q in %s and blocks of %d: %s", text[:n], encoding, size, got)
+				}
+			}
+		}
+	}
+}
+
+func TestExtremeRecords(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"a":1,` + strings.Repeat(" ", 5<<20) + `"b":2}` + "\n" + `{"c":3}`: "a:bigint b:bigint c:bigint\n1|2|NULL\nNULL|NULL|3",
+		`{"a":` + strings.Repeat("[", 1e6) + strings.Repeat("]", 1e6) + `}`:  "a:jsonb\nERROR: line 1 of file \"t\": column \"a\": stack depth limit exceeded",
+		`{"":1,"` + strings.Repeat("ä", 40) + `":2}`:                         "column0:bigint " + strings.Repeat("ä", 31) + ":bigint\n1|2",
+		`{"a\u0000":1}`:       "ERROR: line 1 of file \"t\": there is a zero byte in the text",
+		`{"a":NaN} {"a":1.5}`: "a:double precision\nNaN\n1.5",
+	} {
+		if got := formattest.Text(Format{}, []byte(text), formattest.Request()); got != want {
+			t.Errorf("%.40s: %.200q", text, got)
+		}
+	}
 }

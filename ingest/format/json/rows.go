@@ -2,11 +2,13 @@ package json
 
 import (
 	"bytes"
+	"strings"
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/guess"
 	"datapunk/ingest/format/lines"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/types"
 	pgformat "datapunk/types/format"
 	"datapunk/types/jsonb"
@@ -23,6 +25,7 @@ type rows struct {
 	places []int // for each column of the table its place in what is asked for, or -1
 	next   int   // the column whose key is likely to come
 	filled []int // for each column that is asked for the last row that has it, and one more
+	ended  bool  // the closing bracket of the array has been read
 	held   error
 }
 
@@ -52,6 +55,9 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 				break
 			}
 			if r.block, r.start, err = r.blocks.Next(); err != nil || r.block == nil {
+				if err == nil && r.t.array && !r.ended && r.blocks.AtEnd() {
+					err = r.t.file.Errorf(pgerr.BadCopyFileFormat, "the array has no closing bracket").WithHint("The file may be truncated.")
+				}
 				return 0, err
 			}
 			r.at, r.block = 0, append(r.block, '\n') // a number at the end is whole
@@ -60,12 +66,16 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 			}
 			continue
 		}
+		if r.ended {
+			r.held = r.t.invalid(r.start+int64(r.at), r.block[r.at:])
+			break
+		}
 		if r.t.array && r.block[r.at] == ']' {
 			if rest := skipSpace(r.block, r.at+1); rest < len(r.block) {
 				r.held = r.t.invalid(r.start+int64(rest), r.block[rest:])
 				break
 			}
-			r.at = len(r.block)
+			r.at, r.ended = len(r.block), true
 			continue
 		}
 		if err := r.record(out, n); err != nil {
@@ -111,7 +121,7 @@ func (r *rows) member(out []*vector.Vector, i int, key, value []byte) error {
 		if r.t.closed {
 			return nil
 		}
-		return r.t.lines.Errorf(r.start+int64(r.at), pgerr.BadCopyFileFormat, "there is a key %s, which the records before it do not have", key).
+		return r.t.lines.Errorf(r.start+int64(r.at), pgerr.BadCopyFileFormat, "there is a key %s, which the records before it do not have", short(key)).
 			WithHint("Look at all of them first: sample_size => -1.")
 	}
 	place := r.places[c]
@@ -128,16 +138,22 @@ func (r *rows) member(out []*vector.Vector, i int, key, value []byte) error {
 // column is the place of a key among the columns. Keys mostly come in the same order.
 func (r *rows) column(key []byte) int {
 	name := key[1 : len(key)-1]
-	if bytes.IndexByte(name, '\\') >= 0 {
+	if bytes.IndexByte(name, '\\') >= 0 && len(key) <= maxKey {
 		name, _ = text(key)
 	}
-	for k := range r.t.columns {
-		c := r.next + k
-		if c >= len(r.t.columns) {
-			c -= len(r.t.columns)
-		}
-		if r.t.columns[c].key == string(name) {
-			r.next = c + 1
+	if r.next >= len(r.t.columns) {
+		r.next = 0
+	}
+	if len(r.t.columns) > 0 && r.t.columns[r.next].key == string(name) {
+		r.next++
+		return r.next - 1
+	}
+	if c, ok := r.t.byKey[string(name)]; ok {
+		r.next = c + 1
+		return c
+	}
+	for _, c := range r.t.unseen { // as it would have been matched in the sample
+		if strings.EqualFold(r.t.columns[c].key, string(name)) {
 			return c
 		}
 	}
@@ -151,18 +167,26 @@ func (r *rows) set(c *column, out *vector.Vector, i int, value []byte) error {
 		return nil
 	}
 	out.Nulls.Clear(i) // a key may come twice: the last value counts
-	if c.Type == types.JSONB || c.Type == types.JSON {
+	if len(value) >= room.Large {
+		if err := room.For(3 * int64(len(value))); err != nil {
+			return err
+		}
+	}
+	if root := c.Type.Undomained(); root == types.JSONB || root == types.JSON {
+		if err := pgformat.CheckText(value); err != nil {
+			return err
+		}
 		return pgformat.ParseText(r.t.request.Values, c.Type, -1, string(value), out, i)
 	}
 	content, ok := value, true
 	if value[0] == '"' {
 		if content, ok = text(value); !ok {
-			return pgerr.Newf(pgerr.InvalidTextRepresentation, "invalid escape in %s", value)
+			return pgerr.Newf(pgerr.InvalidTextRepresentation, "invalid escape in %s", short(value))
 		}
 	}
 	if c.found {
 		if c.Type == types.Text {
-			if err := pgformat.CheckText(string(content)); err != nil {
+			if err := pgformat.CheckText(content); err != nil {
 				return err
 			}
 			out.SetBytes(i, content)
@@ -174,9 +198,12 @@ func (r *rows) set(c *column, out *vector.Vector, i int, value []byte) error {
 		return pgerr.Newf(pgerr.InvalidTextRepresentation, "%s is no %s as the values before it", short(value), pgformat.TypeName(c.Type, -1)).
 			WithHint("Give the column a type, as in types => '{\"%s\": \"text\"}', or look at all rows first: sample_size => -1.", c.Name)
 	}
+	if err := pgformat.CheckText(content); err != nil {
+		return err
+	}
 	literal := string(content)
 	if value[0] == '{' || value[0] == '[' {
-		b, err := jsonb.Parse(literal)
+		b, err := jsonb.ParseUntil(literal, r.t.request.Interrupt)
 		if err != nil {
 			return err
 		}

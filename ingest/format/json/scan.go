@@ -56,7 +56,7 @@ func end(b []byte, i int) int {
 
 // plain are the characters of numbers and of true, false and null.
 var plain = func() (set [256]bool) {
-	for _, c := range []byte("+-.0123456789eEtrufalsn") {
+	for _, c := range []byte("+-.0123456789eEtrufalsnNIiy") {
 		set[c] = true
 	}
 	return set
@@ -65,7 +65,7 @@ var plain = func() (set [256]bool) {
 // scalar tells whether a word is a number, true, false or null.
 func scalar(b []byte) bool {
 	switch string(b) {
-	case "true", "false", "null":
+	case "true", "false", "null", "NaN", "Infinity", "-Infinity": // Python writes the last three
 		return true
 	case "":
 		return false
@@ -107,12 +107,12 @@ func endString(b []byte, i int) int {
 		if next < 0 {
 			return cut
 		}
-		escape := bytes.IndexByte(b[i:i+next], '\\')
-		if escape < 0 {
-			return i + next + 1
+		escapes := 0
+		for escapes < next && b[i+next-1-escapes] == '\\' {
+			escapes++
 		}
-		if i += escape + 2; i > len(b) {
-			return cut
+		if i += next + 1; escapes%2 == 0 {
+			return i
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 )
 
 // Blocks are those of a part. Nobody else has their memory.
@@ -12,6 +13,7 @@ type Blocks struct {
 	s    *Source
 	part int
 	done bool
+	last bool
 	// Of a file that is read from its beginning:
 	in   io.ReadCloser
 	rest []byte // read, and in no block yet
@@ -20,6 +22,9 @@ type Blocks struct {
 
 // Read begins a part.
 func (s *Source) Read(part int) *Blocks { return &Blocks{s: s, part: part, at: s.start} }
+
+// AtEnd reports whether the blocks returned so far reach the end of the file.
+func (b *Blocks) AtEnd() bool { return b.last }
 
 // Close ends reading.
 func (b *Blocks) Close() {
@@ -38,7 +43,9 @@ func (b *Blocks) Next() (text []byte, at int64, err error) {
 		return nil, 0, nil
 	case b.s.plain:
 		b.done = true
-		return b.s.block(b.part)
+		text, at, err = b.s.block(b.part)
+		b.last = len(text) > 0 && at+int64(len(text)) >= b.s.end
+		return text, at, err
 	case b.in == nil:
 		if b.in, err = b.s.stream(b.s.start); err != nil {
 			return nil, 0, err
@@ -78,11 +85,12 @@ func (s *Source) read(part int) ([]byte, error) {
 	for {
 		end := min(s.end, limit+slack)
 		have := len(text)
-		grown := make([]byte, end-start, end-start+1+Room)
-		copy(grown, text)
-		text = grown
-		if _, err := s.file.ReadAt(text[have:], start+int64(have)); err != nil && err != io.EOF {
-			return nil, s.file.Broken(err)
+		var err error
+		if text, err = s.enlarge(text, int(end-start), start); err != nil {
+			return nil, err
+		}
+		if err := s.file.ReadFull(text[have:], start+int64(have)); err != nil {
+			return nil, err
 		}
 		if known {
 			break
@@ -98,9 +106,7 @@ func (s *Source) read(part int) ([]byte, error) {
 		if end == s.end {
 			return nil, s.unclosed(start + int64(next))
 		}
-		if slack *= 8; slack > maxRecord {
-			return nil, s.long(start)
-		}
+		slack = max(2*slack, 128<<10)
 	}
 	if start+int64(len(text)) == s.end {
 		text = append(text, s.stop)
@@ -112,21 +118,40 @@ func (s *Source) unclosed(at int64) error {
 	return s.Errorf(at, pgerr.BadCopyFileFormat, "a value from here on has no end")
 }
 
-func (s *Source) long(at int64) error {
-	return s.Errorf(at, pgerr.BadCopyFileFormat, "from here on there is a record of more than %d MB", maxRecord>>20).WithHint("A quote may not be closed.")
+// TooLong is the error for a record that exceeds maxRecord or the memory that is left.
+func (s *Source) TooLong(at int64) error {
+	return s.Errorf(at, pgerr.ProgramLimitExceeded, "a record from here on is longer than %d MB, or does not fit in memory", maxRecord>>20).
+		WithHint("A quote or bracket may not be closed.")
+}
+
+// enlarge copies the start of a block at an offset to a new buffer of a size, which has capacity for a line end and Room.
+func (s *Source) enlarge(text []byte, size int, at int64) ([]byte, error) {
+	if size > 4*blockSize {
+		taken, err := room.Take(int64(size))
+		defer taken.Release()
+		if err != nil || size > maxRecord+blockSize {
+			return nil, s.TooLong(at)
+		}
+	}
+	grown := make([]byte, size, size+1+Room)
+	copy(grown, text)
+	return grown, nil
 }
 
 // following gives the next block of a file that is read from its beginning.
 func (b *Blocks) following() ([]byte, int64, error) {
-	text, size := b.rest, max(int(b.s.BlockSize), 2*len(b.rest))
+	text, size := b.rest, int(b.s.BlockSize)+len(b.rest)
 	for {
 		have := len(text)
-		text = append(make([]byte, 0, size+1+Room), text...)[:size]
+		var err error
+		if text, err = b.s.enlarge(text, size, b.at); err != nil {
+			return nil, 0, err
+		}
 		n, err := io.ReadFull(b.in, text[have:])
 		text = text[:have+n]
 		if err == io.EOF || err == io.ErrUnexpectedEOF {
-			b.done = true
-			if text = bytes.TrimRight(text, "\r\n"); len(text) == 0 {
+			b.done, b.last = true, true
+			if text = bytes.TrimRight(text, b.s.Padding); len(text) == 0 {
 				return nil, 0, nil
 			}
 			text = append(text, b.s.stop)
@@ -138,13 +163,11 @@ func (b *Blocks) following() ([]byte, int64, error) {
 		if err != nil {
 			return nil, 0, b.s.file.Broken(err)
 		}
-		if next, ok := b.s.cut(text, 0, len(text)*7/8); ok {
+		if next, ok := b.s.cut(text, 0, min(len(text)*7/8, max(int(b.s.BlockSize), len(b.rest)))); ok {
 			at := b.at
 			b.rest, b.at = bytes.Clone(text[next:]), at+int64(next)
 			return text[:next], at, nil
 		}
-		if size *= 2; size > maxRecord {
-			return nil, 0, b.s.long(b.at)
-		}
+		size *= 2
 	}
 }

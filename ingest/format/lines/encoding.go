@@ -52,11 +52,12 @@ func decoderOf(f *format.File, name string, head []byte) (decoder, error) {
 	case set.Plain():
 		return nil, nil
 	}
-	return func(r io.Reader) io.Reader { return &decoded{from: r, set: set} }, nil
+	return func(r io.Reader) io.Reader { return &decoded{file: f, from: r, set: set} }, nil
 }
 
 // decoded reads text of a character set that PostgreSQL knows.
 type decoded struct {
+	file  *format.File
 	from  io.Reader
 	set   *charset.Set
 	whole []byte // decoded, and not read yet
@@ -79,8 +80,8 @@ func (d *decoded) Read(p []byte) (int, error) {
 		}
 		out, err := d.set.Decode(d.rest[:n])
 		if err != nil {
-			d.err = err
-			return 0, err
+			d.err = d.file.Wrap(err)
+			return 0, d.err
 		}
 		d.whole, d.rest = slices.Clone(out), slices.Clone(d.rest[n:])
 	}

@@ -18,7 +18,7 @@ const (
 	// blockSize is how much is read at once.
 	blockSize = 1 << 20
 	// maxRecord bounds a record: a quote that nobody closes would have the rest of the file in memory.
-	maxRecord = 64 << 20
+	maxRecord = 512 << 20
 	// Room is how many bytes a block has behind its end, so that eight may be looked at from any place.
 	Room = 8
 )
@@ -31,10 +31,13 @@ type Cut func(text []byte, from, limit int) (next int, ok bool)
 type Source struct {
 	// BlockSize is how much is read at once; tests have small blocks.
 	BlockSize int64
+	// Padding has the bytes that are ignored at the end of the file.
+	Padding string
 
 	file   *format.File
 	decode decoder
 	plain  bool  // it is read as it lies
+	marks  int64 // the length of the byte order mark
 	start  int64 // of the records, behind what stands before them
 	end    int64 // of a plain file, without empty lines
 	stop   byte  // that ends a line
@@ -45,51 +48,38 @@ type Source struct {
 	}
 }
 
-// Open finds out how a file is encoded, "" if nobody says it, and gives its beginning, which may end within a record unless it
-// is all there is.
-func Open(f *format.File, encoding string, most int) (s *Source, sample []byte, all bool, err error) {
-	s = &Source{file: f, BlockSize: blockSize}
+// Open prepares to read a file in an encoding, which is detected if it is "".
+func Open(f *format.File, encoding string) (*Source, error) {
+	s := &Source{file: f, BlockSize: blockSize, Padding: "\r\n\x1a"} // DOS programs end a file with Ctrl-Z
 	in, err := f.Stream()
 	if err != nil {
-		return nil, nil, false, err
-	}
-	var head [4]byte
-	n, err := io.ReadFull(in, head[:])
-	in.Close()
-	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
-		return nil, nil, false, f.Broken(err)
-	}
-	if s.decode, err = decoderOf(f, encoding, head[:n]); err != nil {
-		return nil, nil, false, err
-	}
-	if in, err = s.stream(0); err != nil {
-		return nil, nil, false, err
+		return nil, err
 	}
 	defer in.Close()
-	sample = make([]byte, min(int64(most), max(f.Size, int64(len(head)))*64)+1)
-	n, err = io.ReadFull(in, sample)
+	var head [8]byte
+	n, err := io.ReadFull(in, head[:])
 	if err != nil && err != io.EOF && err != io.ErrUnexpectedEOF {
-		return nil, nil, false, f.Broken(err)
+		return nil, f.Broken(err)
 	}
-	sample, all = sample[:n], err != nil
-	if bytes.HasPrefix(sample, []byte(mark)) {
-		sample, s.start = sample[len(mark):], int64(len(mark))
+	if err := refuseBinary(f, head[:n]); err != nil {
+		return nil, err
 	}
-	return s, sample, all, nil
+	s.decode, err = decoderOf(f, encoding, head[:n])
+	return s, err
 }
 
-// Begin says where the records begin within what Open gave, what ends a line, and how records are cut.
+// Begin says where the records begin in the sample, what ends a line, and how records are cut.
 func (s *Source) Begin(at int, stop byte, cut Cut) error {
-	s.start += int64(at)
+	s.start = s.Offset(at)
 	s.stop, s.cut, s.plain, s.end = stop, cut, s.decode == nil && !s.file.Packed(), s.file.Size
 	s.mu.starts = []int64{s.start}
 	var tail [512]byte
 	for s.plain && s.end > s.start {
 		piece := tail[:min(int64(len(tail)), s.end-s.start)]
-		if _, err := s.file.ReadAt(piece, s.end-int64(len(piece))); err != nil && err != io.EOF {
-			return s.file.Broken(err)
+		if err := s.file.ReadFull(piece, s.end-int64(len(piece))); err != nil {
+			return err
 		}
-		kept := len(bytes.TrimRight(piece, "\r\n"))
+		kept := len(bytes.TrimRight(piece, s.Padding))
 		if s.end -= int64(len(piece) - kept); kept > 0 {
 			break
 		}
@@ -161,12 +151,12 @@ func (s *Source) Line(at int64) int {
 
 // Errorf is an error about what is at a place.
 func (s *Source) Errorf(at int64, code pgerr.Code, text string, args ...any) *pgerr.Error {
-	return pgerr.Newf(code, "line %d of file \"%s\": "+text, append([]any{s.Line(at), s.file.Name}, args...)...)
+	return format.Printable(pgerr.Newf(code, "line %d of file \"%s\": "+text, append([]any{s.Line(at), s.file.Name}, args...)...))
 }
 
 // At says where the value stands that an error is about.
 func (s *Source) At(at int64, column string, err error) error {
 	e := *pgerr.Of(err)
 	e.Message = s.Errorf(at, e.Code, "column \"%s\": %s", column, e.Message).Message
-	return &e
+	return format.Printable(&e)
 }

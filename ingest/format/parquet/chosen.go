@@ -105,7 +105,9 @@ func (c *chosen) read(columns []reader, out []*vector.Vector, n int) (int, error
 				return 0, err
 			}
 		}
-		out[place].Take(v, c.rows, false)
+		if len(c.rows) > 0 { // otherwise out is used for the next batch, and must not keep this one's dictionary
+			out[place].Take(v, c.rows, false)
+		}
 	}
 	return len(c.rows), nil
 }

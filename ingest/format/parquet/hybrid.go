@@ -3,6 +3,7 @@ package parquet
 import (
 	"encoding/binary"
 	"errors"
+	"math/bits"
 )
 
 // hybrid reads small numbers as Parquet keeps levels and places in a dictionary: in runs, each of one number that is repeated or of
@@ -14,6 +15,8 @@ type hybrid struct {
 	value int32  // of a run that repeats it
 	bits  []byte // of a packed run, else nil
 	bit   uint   // where its next number begins
+
+	reversed bool // the highest bit of a number comes first, as in the deprecated BIT_PACKED encoding
 }
 
 var errRuns = errors.New("a page has fewer values than it says")
@@ -66,6 +69,11 @@ func (h *hybrid) read(out []int32) error {
 			}
 		} else {
 			h.unpack(out[:n])
+		}
+		if h.reversed {
+			for i, x := range out[:n] {
+				out[i] = int32(bits.Reverse32(uint32(x)) >> (32 - h.width))
+			}
 		}
 		h.left, out = h.left-n, out[n:]
 	}

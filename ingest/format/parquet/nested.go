@@ -1,8 +1,12 @@
 package parquet
 
 import (
+	"cmp"
 	"errors"
+	"strconv"
 
+	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/format"
@@ -12,9 +16,12 @@ import (
 
 // assembler puts nested values together from the entries of their leaves.
 type assembler struct {
-	node   *node
-	leaves []*leaf
-	at     []cursor // one for each leaf
+	node    *node
+	leaves  []*chunkReader
+	at      []cursor // one for each leaf
+	rows    int64    // not yet read
+	average int      // bytes of a row
+	memory  *room.Growing
 }
 
 // cursor is where a leaf is: its entries at hand, and the next of them.
@@ -25,29 +32,44 @@ type cursor struct {
 }
 
 // entries is how many are read at once.
-const entries = 1024
+const entries = min(1024, vector.Size)
 
-var errLevels = errors.New("the levels of a nested column do not fit together")
+var errLevels = errors.New("the definition or repetition levels are inconsistent")
 
-// read fills the first n places of a vector.
-func (a *assembler) read(out *vector.Vector, n int) error {
-	if a.at == nil {
-		a.at = make([]cursor, len(a.leaves))
-		for i, l := range a.leaves {
-			a.at[i].values = vector.New(l.kind, entries)
-		}
+func newAssembler(n *node, leaves []*chunkReader, group *rowGroup, memory *room.Growing) *assembler {
+	a := &assembler{node: n, leaves: leaves, at: make([]cursor, len(leaves)), rows: group.rows, memory: memory}
+	for i, l := range leaves {
+		a.at[i].values = vector.New(l.of.kind, 1)
+		l.definitions, l.repetitions = make([]int32, entries), make([]int32, entries)
+		c := group.chunks[l.of.number]
+		a.average += int(min(max(c.uncompressed, 8*c.values, 0)/group.rows, batchBytes))
 	}
+	return a
+}
+
+func (a *assembler) rowBytes() (int, error) { return a.average, nil }
+
+func (a *assembler) read(out *vector.Vector, n int) error { return a.leaves[0].of.wrap(a.fill(out, n)) }
+
+// fill sets the first n rows of a vector.
+func (a *assembler) fill(out *vector.Vector, n int) error {
 	for i := range n {
 		for leaf := range a.leaves {
 			if more, err := a.more(leaf); err != nil || !more {
-				if err == nil {
-					err = errShort
-				}
-				return err
+				return cmp.Or(err, errCount)
+			}
+			if a.repetition(leaf) != 0 {
+				return errLevels
 			}
 		}
 		if err := a.row(out, i); err != nil {
 			return err
+		}
+	}
+	a.rows -= int64(n)
+	for leaf, l := range a.leaves {
+		if a.rows == 0 && (a.at[leaf].next < a.at[leaf].n || l.remaining() > 0) {
+			return errCount
 		}
 	}
 	return nil
@@ -59,28 +81,47 @@ func (a *assembler) more(leaf int) (bool, error) {
 	if c.next < c.n {
 		return true, nil
 	}
-	c.values.Init(l.kind, entries)
-	n, err := l.fill(c.values, 0, entries)
-	if err == nil && n == 0 {
-		err = l.from.Err()
+	if l.remaining() == 0 {
+		return false, nil
 	}
-	c.next, c.n = 0, n
-	return n > 0, err
+	if err := l.turn(); err != nil {
+		return false, err
+	}
+	c.next, c.n = 0, min(entries, l.left)
+	c.values.Init(l.of.kind, c.n)
+	return true, l.fill(c.values, c.n)
 }
 
 // definition and repetition are the levels of the entry at hand.
 func (a *assembler) definition(leaf int) int16 {
-	if l := a.leaves[leaf]; len(l.definitions) > 0 {
-		return l.definitions[a.at[leaf].next]
-	}
-	return 0
+	return int16(a.leaves[leaf].definitions[a.at[leaf].next])
 }
 
 func (a *assembler) repetition(leaf int) int16 {
-	if l := a.leaves[leaf]; len(l.repetitions) > 0 {
-		return l.repetitions[a.at[leaf].next]
+	return int16(a.leaves[leaf].repetitions[a.at[leaf].next])
+}
+
+// size is about how much memory the current entry of a leaf takes once it is copied.
+func (c *cursor) size() int {
+	if c.values.Phys() == types.Bytes && !c.values.Null(c.next) {
+		return valueBytes + c.values.Len(c.next)
 	}
-	return 0
+	return valueBytes
+}
+
+// reserve makes room for n more bytes of a row's JSON text. A few bytes of levels can stand for billions of entries.
+func (a *assembler) reserve(dst []byte, n int) ([]byte, error) {
+	if err := cmp.Or(checkLength(len(dst)), a.memory.Add(n)); err != nil {
+		return nil, err
+	}
+	return room.Grow(dst, n)
+}
+
+func checkLength(n int) error {
+	if n > room.Longest {
+		return pgerr.New(pgerr.ProgramLimitExceeded, "a nested value is larger than 1 GB")
+	}
+	return nil
 }
 
 // row makes a value of the column.
@@ -97,7 +138,10 @@ func (a *assembler) row(out *vector.Vector, i int) error {
 	if err != nil {
 		return err
 	}
-	b, err := jsonb.Parse(string(text))
+	if err := room.For(4 * int64(len(text))); err != nil {
+		return err
+	}
+	b, err := jsonb.ParseUntil(string(text), a.memory.Stop)
 	out.SetBytes(i, b)
 	return err
 }
@@ -106,7 +150,7 @@ func (a *assembler) row(out *vector.Vector, i int) error {
 func (a *assembler) skip(first, n int) error {
 	for leaf := first; leaf < first+n; leaf++ {
 		if more, err := a.more(leaf); err != nil || !more {
-			return errors.Join(err, errLevels)
+			return cmp.Or(err, errLevels)
 		}
 		a.at[leaf].next++
 	}
@@ -121,13 +165,20 @@ func (a *assembler) goesOn(n *node, leaf int) (bool, error) {
 
 // array makes an array of a list of scalars.
 func (a *assembler) array(out *vector.Vector, i int) error {
-	n, l := a.node, a.leaves[0]
+	n, l := a.node, a.leaves[0].of
 	elements, count := vector.New(l.kind, 16), 0
 	if a.definition(0) < n.elements {
 		out.SetBytes(i, array.Empty(l.kind).Bytes())
 		return a.skip(0, 1)
 	}
 	for more := true; more; {
+		size := a.at[0].size()
+		if count == elements.Cap() {
+			size += valueBytes * count
+		}
+		if err := cmp.Or(checkLength(8*count+elements.HeapBytes()), a.memory.Add(size)); err != nil {
+			return err
+		}
 		elements.Grow(count + 1)
 		elements.Set(count, a.at[0].values, a.at[0].next)
 		count++
@@ -137,6 +188,9 @@ func (a *assembler) array(out *vector.Vector, i int) error {
 			return err
 		}
 	}
+	if err := room.For(int64(valueBytes*count + 3*elements.HeapBytes())); err != nil {
+		return err
+	}
 	out.SetBytes(i, array.FromVector(l.kind.OID, elements, count))
 	return nil
 }
@@ -144,15 +198,21 @@ func (a *assembler) array(out *vector.Vector, i int) error {
 // value appends a node's value as JSON; its leaves begin with one.
 func (a *assembler) value(dst []byte, n *node, leaf int) (_ []byte, err error) {
 	if more, err := a.more(leaf); err != nil || !more {
-		return nil, errors.Join(err, errLevels)
+		return nil, cmp.Or(err, errLevels)
 	}
-	count := len(n.leaves())
+	if dst, err = a.reserve(dst, len(n.name)+a.at[leaf].size()); err != nil {
+		return nil, err
+	}
+	count := n.count
 	if a.definition(leaf) < n.present {
 		return append(dst, "null"...), a.skip(leaf, count)
 	}
 	switch n.kind {
 	case scalar:
 		c := &a.at[leaf]
+		if err := room.For(8 * int64(c.size())); err != nil { // its text, and that with escapes
+			return nil, err
+		}
 		c.next++
 		return a.scalar(dst, c.values, c.next-1)
 	case object:
@@ -162,7 +222,7 @@ func (a *assembler) value(dst []byte, n *node, leaf int) (_ []byte, err error) {
 			if dst, err = a.value(dst, field, leaf); err != nil {
 				return nil, err
 			}
-			leaf += len(field.leaves())
+			leaf += field.count
 		}
 		return append(dst, '}'), nil
 	}
@@ -207,9 +267,12 @@ func (a *assembler) pair(dst []byte, n *node, leaf int) ([]byte, error) {
 		return nil, err
 	}
 	if key[0] != '"' {
+		if err := room.For(4 * int64(len(key))); err != nil { // maps as keys double their escapes at each level
+			return nil, err
+		}
 		key = jsonb.AppendQuoted(nil, string(key))
 	}
-	return a.value(append(append(dst, key...), ':'), n.children[1], leaf+len(n.children[0].leaves()))
+	return a.value(append(append(dst, key...), ':'), n.children[1], leaf+n.children[0].count)
 }
 
 // scalar appends a value as to_jsonb has it.
@@ -222,7 +285,7 @@ func (a *assembler) scalar(dst []byte, v *vector.Vector, i int) ([]byte, error) 
 	case err != nil:
 		return nil, err
 	case v.Type == types.BoolType:
-		return append(dst, map[bool]string{true: "true", false: "false"}[vector.Of[bool](v)[i]]...), nil
+		return strconv.AppendBool(dst, vector.Of[bool](v)[i]), nil
 	case v.Type == types.JSON:
 		return append(dst, text...), nil
 	case v.Type.Category == 'N' && (text[len(text)-1]-'0' <= 9):

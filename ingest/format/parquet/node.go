@@ -1,13 +1,15 @@
 package parquet
 
 import (
+	"errors"
 	"fmt"
 
 	"datapunk/ingest/format"
+	"datapunk/internal/room"
 	"datapunk/types"
+	pgformat "datapunk/types/format"
 
 	"github.com/apache/arrow-go/v18/parquet"
-	"github.com/apache/arrow-go/v18/parquet/schema"
 )
 
 // kind is what a node of the schema is to us.
@@ -23,25 +25,14 @@ const (
 // node is a column, or a part of a nested one. Levels are Parquet's: a definition level of an entry says how much of the way down
 // to its leaf is there, a repetition level at which list it goes on.
 type node struct {
-	kind     kind
-	name     string
-	present  int16 // from this definition level on it is not null
-	elements int16 // of a list: from this one on it has elements; 0 for others
-	again    int16 // of a list: the repetition level of an element that is not the first
-	children []*node
-	leaf     *leaf // of a scalar
-}
-
-// leaves are those below a node, in the order of the schema.
-func (n *node) leaves() []*leaf {
-	if n.kind == scalar {
-		return []*leaf{n.leaf}
-	}
-	var out []*leaf
-	for _, c := range n.children {
-		out = append(out, c.leaves()...)
-	}
-	return out
+	kind         kind
+	name         string
+	present      int16 // from this definition level on it is not null
+	elements     int16 // of a list: from this one on it has elements; 0 for others
+	again        int16 // of a list: the repetition level of an element that is not the first
+	children     []*node
+	leaf         *leaf // of a scalar
+	first, count int   // its leaves, by their numbers
 }
 
 // column is how a query sees the node: lists of scalars are arrays, what else is nested is jsonb.
@@ -49,95 +40,121 @@ func (n *node) column() format.Column {
 	c := format.Column{Name: n.name, Type: types.JSONB, Mod: -1}
 	switch {
 	case n.kind == scalar:
-		c.Type, c.Mod = n.leaf.kind, n.leaf.mod
+		c.Type, c.Mod, c.Untyped = n.leaf.kind, n.leaf.mod, n.leaf.logical.id == logicalNull
 	case n.kind == list && n.children[0].kind == scalar:
 		c.Type, c.Mod = types.Builtin(n.children[0].leaf.kind.Array), n.children[0].leaf.mod
+		c.Untyped = n.children[0].leaf.logical.id == logicalNull
 	}
 	return c
 }
 
-// builder makes nodes of a schema, whose leaves are numbered from left to right.
+// builder turns the flattened schema into trees of nodes, and numbers the leaves from left to right.
 type builder struct {
-	schema  *schema.Schema
-	strings bool                 // binary_as_string
-	named   map[string]types.OID // as shredder has it
-	next    int
+	schema  []*element // not yet consumed
+	strings bool       // binary_as_string
+	column  string     // the top-level column being built
+	leaves  []*leaf
 	depth   int
+	memory  *room.Growing
 }
 
-// deepest bounds how nested a column may be.
-const deepest = 100
+// maxDepth bounds the nesting of a column.
+const maxDepth = 100
 
-// node makes that of a part of the schema, below which levels have come so far.
-func (b *builder) node(s schema.Node, definition, repetition int16) (*node, error) {
-	if b.depth++; b.depth > deepest {
-		return nil, fmt.Errorf("it is nested too deeply")
-	}
-	defer func() { b.depth-- }()
-	if s.RepetitionType() == parquet.Repetitions.Repeated { // a list without a group around it
-		element, err := b.value(s, definition+1, repetition+1)
-		return &node{kind: list, name: s.Name(), elements: definition + 1, again: repetition + 1, children: []*node{element}}, err
-	}
-	if s.RepetitionType() == parquet.Repetitions.Optional {
-		definition++
-	}
-	return b.value(s, definition, repetition)
+var errSchema = errors.New("a group has fewer fields than it states")
+
+func (b *builder) take() *element {
+	e := b.schema[0]
+	b.schema = b.schema[1:]
+	return e
 }
 
-// value is node for what is there.
-func (b *builder) value(s schema.Node, definition, repetition int16) (*node, error) {
-	n := &node{name: s.Name(), present: definition}
-	group, ok := s.(*schema.GroupNode)
-	if !ok {
-		if b.next >= b.schema.NumColumns() {
-			return nil, fmt.Errorf("there are fewer columns than it says")
-		}
-		n.leaf = &leaf{number: b.next, column: b.schema.Column(b.next)}
-		b.next++
-		return n, n.leaf.choose(b.strings)
+// node builds the next field, given the levels of its parent.
+func (b *builder) node(definition, repetition int16) (*node, error) {
+	if len(b.schema) == 0 {
+		return nil, errSchema
 	}
-	if group.NumFields() == 0 {
-		return nil, fmt.Errorf("%s is a group without fields", s.Name())
+	e := b.take()
+	if err := pgformat.CheckText(e.name); err != nil {
+		return nil, err
 	}
-	repeated := group.Field(0).RepetitionType() == parquet.Repetitions.Repeated && group.NumFields() == 1
-	converted := group.ConvertedType()
-	switch {
-	case converted == schema.ConvertedTypes.List && repeated:
-		n.kind, n.elements, n.again = list, definition+1, repetition+1
-		inner, wrapped := group.Field(0).(*schema.GroupNode)
-		// Old files have the elements where others have a group around each.
-		wrapped = wrapped && inner.NumFields() == 1 && inner.Name() != "array" && inner.Name() != s.Name()+"_tuple"
-		var element *node
-		var err error
-		if wrapped {
-			element, err = b.node(inner.Field(0), definition+1, repetition+1)
-		} else {
-			element, err = b.value(group.Field(0), definition+1, repetition+1)
-		}
-		n.children = []*node{element}
-		return n, err
-	case (converted == schema.ConvertedTypes.Map || converted == schema.ConvertedTypes.MapKeyValue) && repeated:
-		inner, ok := group.Field(0).(*schema.GroupNode)
-		if !ok || inner.NumFields() != 2 {
-			break
-		}
-		n.kind, n.elements, n.again = pairs, definition+1, repetition+1
-		for i := range 2 {
-			part, err := b.node(inner.Field(i), definition+1, repetition+1)
-			if err != nil {
-				return nil, err
-			}
-			n.children = append(n.children, part)
-		}
-		return n, nil
+	if b.depth == 0 {
+		b.column = e.name
 	}
-	n.kind = object
-	for i := range group.NumFields() {
-		field, err := b.node(group.Field(i), definition, repetition)
+	switch e.repetition {
+	case parquet.Repetitions.Required:
+		return b.value(e, definition, repetition)
+	case parquet.Repetitions.Optional:
+		return b.value(e, definition+1, repetition)
+	case parquet.Repetitions.Repeated: // a list without a group around it
+		item, err := b.value(e, definition+1, repetition+1)
 		if err != nil {
 			return nil, err
 		}
-		n.children = append(n.children, field)
+		return &node{kind: list, name: e.name, elements: definition + 1, again: repetition + 1, children: []*node{item},
+			first: item.first, count: item.count}, nil
 	}
-	return n, nil
+	return nil, errMetadata
+}
+
+// value builds the node of an element, given its own levels.
+func (b *builder) value(e *element, definition, repetition int16) (n *node, err error) {
+	if b.depth++; b.depth > maxDepth {
+		return nil, fmt.Errorf("column \"%s\" is nested more than %d levels deep", b.column, maxDepth)
+	}
+	if err := b.memory.Add(2 * entryBytes); err != nil {
+		return nil, err
+	}
+	n = &node{name: e.name, present: definition, first: len(b.leaves)}
+	switch {
+	case e.children > len(b.schema):
+		err = errSchema
+	case e.children > 0:
+		err = b.group(n, e, definition, repetition)
+	case e.physical == parquet.Types.Undefined:
+		err = fmt.Errorf("group \"%s\" has no fields", e.name)
+	default:
+		n.leaf = &leaf{element: e, number: len(b.leaves), column: b.column, maxDefinition: definition, maxRepetition: repetition}
+		b.leaves = append(b.leaves, n.leaf)
+		err = n.leaf.wrap(n.leaf.choose(b.strings))
+	}
+	n.count = len(b.leaves) - n.first
+	b.depth--
+	return n, err
+}
+
+// group fills in the node of a list, map or struct.
+func (b *builder) group(n *node, e *element, definition, repetition int16) (err error) {
+	inner := b.schema[0]
+	switch repeated := e.children == 1 && inner.repetition == parquet.Repetitions.Repeated; {
+	case repeated && e.logical.id == logicalList:
+		n.kind = list
+	case repeated && e.logical.id == logicalMap && inner.children == 2:
+		n.kind = pairs
+	default:
+		n.kind = object
+		n.children, err = b.fields(e, definition, repetition)
+		return err
+	}
+	b.take()
+	n.elements, n.again = definition+1, repetition+1
+	// In old files the repeated field is the element itself, and not a group around it.
+	if n.kind == list && (inner.children != 1 || inner.name == "array" || inner.name == e.name+"_tuple") {
+		item, err := b.value(inner, n.elements, n.again)
+		n.children = []*node{item}
+		return err
+	}
+	n.children, err = b.fields(inner, n.elements, n.again)
+	return err
+}
+
+func (b *builder) fields(group *element, definition, repetition int16) (fields []*node, err error) {
+	for range group.children {
+		field, err := b.node(definition, repetition)
+		if err != nil {
+			return nil, err
+		}
+		fields = append(fields, field)
+	}
+	return fields, nil
 }

@@ -1,23 +1,19 @@
-// Package parquet reads and writes Parquet files, by Apache's arrow-go. Of this the package reads columns page by page. It decodes the
-// commonest pages itself, and puts what is nested together.
+// Package parquet reads and writes Parquet files. Apache's arrow-go writes them. The reader decodes metadata and pages itself, since
+// any client can send a file, and an allocation that fails ends the process (decision 028).
 //
-// A part is a row group. What a file says of itself is believed where nothing depends on it: pages have a greatest size, and
-// memory is taken for what is read. The library panics at some broken files; that is the file's error.
+// A part is a row group. Every size and count in a file is checked against the bytes that are there, and memory that grows with the
+// content is requested from internal/room first.
 package parquet
 
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/vector"
-
-	"github.com/apache/arrow-go/v18/arrow/memory"
-	"github.com/apache/arrow-go/v18/parquet"
-	"github.com/apache/arrow-go/v18/parquet/file"
 )
 
 // Format is Parquet.
@@ -30,7 +26,8 @@ func (Format) Options() []string { return []string{"binary_as_string"} }
 type table struct {
 	file    *format.File
 	request *format.Request
-	reader  *file.Reader
+	footer  *footer
+	leaves  []*leaf
 	columns []column
 }
 
@@ -40,10 +37,9 @@ type column struct {
 	node *node
 }
 
-// Open reads the end of a file, which says what is in it.
-func (Format) Open(f *format.File, r *format.Request) (_ format.Table, err error) {
+// Open reads the footer of a file.
+func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 	t := &table{file: f, request: r}
-	defer t.recover("its end", &err)
 	strings, err := r.Options.Bool("binary_as_string", false)
 	if err != nil {
 		return nil, err
@@ -51,81 +47,53 @@ func (Format) Open(f *format.File, r *format.Request) (_ format.Table, err error
 	if f.Packed() {
 		return nil, f.Errorf(pgerr.BadCopyFileFormat, "it is compressed as a whole, which Parquet files are not")
 	}
-	var magic [4]byte // of files whose end can be read; others have PARE there
-	if _, err := f.ReadAt(magic[:], max(0, f.Size-4)); f.Size < 12 || err != nil && err != io.EOF || string(magic[:]) != "PAR1" {
-		return nil, f.Errorf(pgerr.BadCopyFileFormat, "it is no Parquet file, or not all of one")
+	if t.footer, err = readFooter(f, r.Interrupt); err != nil {
+		return nil, err
 	}
-	t.reader, err = file.NewParquetReader(io.NewSectionReader(f, 0, f.Size), file.WithReadProps(properties()))
-	if err != nil {
-		return nil, t.broken("its end", err)
+	b := builder{schema: t.footer.schema, strings: strings, memory: &t.footer.memory}
+	fields, err := b.fields(b.take(), 0, 0)
+	switch t.leaves = b.leaves; {
+	case err != nil:
+		return nil, f.Wrap(fmt.Errorf("schema: %w", err))
+	case len(fields) == 0:
+		return nil, f.Errorf(pgerr.BadCopyFileFormat, "it has no columns")
+	case len(fields) > format.MaxColumns:
+		return nil, f.TooWide()
 	}
-	root := t.reader.MetaData().Schema.Root()
-	b := builder{schema: t.reader.MetaData().Schema, strings: strings}
-	if text := t.reader.MetaData().KeyValueMetadata().FindValue(typesKey); text != nil {
-		_ = json.Unmarshal([]byte(*text), &b.named) // without it they are text
-	}
-	var names []string
-	for i := range root.NumFields() {
-		n, err := b.node(root.Field(i), 0, 0)
-		if err != nil {
-			return nil, t.broken("column "+root.Field(i).Name(), err)
+	for i, g := range t.footer.groups {
+		if len(g.chunks) != len(t.leaves) && g.rows > 0 {
+			return nil, f.Errorf(pgerr.BadCopyFileFormat, "row group %d has %d columns, but the schema has %d", i+1, len(g.chunks), len(t.leaves))
 		}
-		if oid := b.named[n.name]; oid != 0 && n.kind == scalar && (n.leaf.kind == types.Text || n.leaf.kind == types.JSON) {
+	}
+	return t, t.choose(fields)
+}
+
+// choose sets the table's columns: the requested ones under the requested names, or else all.
+func (t *table) choose(fields []*node) error {
+	var original map[string]types.OID
+	if len(t.footer.types) < room.Large {
+		_ = json.Unmarshal(t.footer.types, &original) // without it they are text
+	}
+	names := make([]string, len(fields))
+	for i, n := range fields {
+		if oid := original[n.name]; oid != 0 && n.kind == scalar && (n.leaf.kind == types.Text || n.leaf.kind == types.JSON) {
 			n.leaf.restore(types.Builtin(oid))
 		}
-		t.columns = append(t.columns, column{n.column(), n})
-		names = append(names, n.name)
+		names[i] = n.name
 	}
-	if len(t.columns) == 0 {
-		return nil, f.Errorf(pgerr.BadCopyFileFormat, "it has no columns")
+	names = format.UniqueNames(names)
+	add := func(name string, n *node) {
+		c := column{n.column(), n}
+		c.Name = name
+		t.columns = append(t.columns, c)
 	}
-	for _, c := range r.Types {
-		if format.Find(names, c.Name) < 0 {
-			return nil, f.Missing(c.Name, names)
-		}
+	if t.request.Columns != nil {
+		return t.request.Resolve(t.file, names, t.request.Columns, func(c format.Column, i int) { add(c.Name, fields[i]) })
 	}
-	return t, t.choose(names)
-}
-
-func properties() *parquet.ReaderProperties {
-	p := parquet.NewReaderProperties(memory.NewGoAllocator())
-	p.BufferedStreamEnabled = true // a column is read piece by piece
-	p.BufferSize = 256 << 10
-	return p
-}
-
-// choose keeps the columns that are asked for, under the names that they are asked for by.
-func (t *table) choose(names []string) error {
-	if t.request.Columns == nil {
-		return nil
+	for i, n := range fields {
+		add(names[i], n)
 	}
-	var out []column
-	for _, want := range t.request.Columns {
-		i := format.Find(names, want.Name)
-		if i < 0 {
-			return t.file.Missing(want.Name, names)
-		}
-		c := t.columns[i]
-		c.Name = want.Name
-		out = append(out, c)
-	}
-	t.columns = out
 	return nil
-}
-
-// broken is the error of a file that the library does not understand.
-func (t *table) broken(where string, err error) error {
-	if e, ok := err.(*pgerr.Error); ok {
-		return e
-	}
-	return t.file.Errorf(pgerr.BadCopyFileFormat, "%s: %s", where, err)
-}
-
-// recover makes the library's panic an error.
-func (t *table) recover(where string, err *error) {
-	if fault := recover(); fault != nil {
-		*err = t.broken(where, fmt.Errorf("%v", fault))
-	}
 }
 
 // Columns are those that were found or asked for, with the types that they have in the file.
@@ -138,10 +106,10 @@ func (t *table) Columns() []format.Column {
 }
 
 // Rows is how many the file says that there are.
-func (t *table) Rows() float64 { return float64(t.reader.NumRows()) }
+func (t *table) Rows() float64 { return float64(t.footer.rows()) }
 
 // Parts is the number of row groups.
-func (t *table) Parts() int { return t.reader.NumRowGroups() }
+func (t *table) Parts() int { return len(t.footer.groups) }
 
 // Close closes the file.
 func (t *table) Close() error { return t.file.Close() }
@@ -149,7 +117,8 @@ func (t *table) Close() error { return t.file.Close() }
 // rows are those of a row group.
 type rows struct {
 	t       *table
-	where   string
+	part    int
+	memory  room.Growing
 	left    int64
 	columns []reader
 	chosen  chosen
@@ -160,21 +129,28 @@ type rows struct {
 type reader interface {
 	// read puts n values into a vector; an error tells which is missing.
 	read(out *vector.Vector, n int) error
+	// rowBytes estimates the size of each of the next values.
+	rowBytes() (int, error)
 }
 
 // Read begins a row group. It has no rows if its statistics say that none meets the conditions.
-func (t *table) Read(part int, columns []int, conditions []format.Condition) (_ format.Rows, err error) {
-	r := &rows{t: t, where: fmt.Sprintf("row group %d", part+1)}
-	defer t.recover(r.where, &err)
-	group := t.reader.RowGroup(part)
-	if t.hopeless(group, conditions) {
+func (t *table) Read(part int, columns []int, conditions []format.Condition) (format.Rows, error) {
+	r := &rows{t: t, part: part, memory: room.Growing{Stop: t.request.Interrupt}}
+	group := t.footer.groups[part]
+	if len(group.chunks) == 0 {
 		return r, nil
 	}
-	r.left = group.NumRows()
+	if err := t.leaves[0].check(t.file, group); err != nil { // count(*) opens no column
+		return nil, r.wrap(err)
+	}
+	if group.rows == 0 || t.pruned(group, conditions) {
+		return r, nil
+	}
+	r.left = group.rows
 	for _, c := range columns {
-		column, err := t.columns[c].node.open(group)
+		column, err := r.open(t.columns[c].node, group)
 		if err != nil {
-			return nil, t.broken(r.where, err)
+			return nil, r.wrap(err)
 		}
 		r.columns = append(r.columns, column)
 	}
@@ -182,46 +158,54 @@ func (t *table) Read(part int, columns []int, conditions []format.Condition) (_ 
 	return r, nil
 }
 
+func (r *rows) wrap(err error) error {
+	return r.t.file.Wrap(fmt.Errorf("row group %d: %w", r.part+1, err))
+}
+
 // open begins a column of a row group.
-func (n *node) open(group *file.RowGroupReader) (reader, error) {
-	single := n.kind == scalar && n.elements == 0
-	if single {
-		if f, err := n.leaf.openFlat(group); f != nil || err != nil {
-			return f, err
-		}
-	}
-	var leaves []*leaf
-	for _, l := range n.leaves() {
-		opened, err := l.open(group)
+func (r *rows) open(n *node, group *rowGroup) (reader, error) {
+	var leaves []*chunkReader
+	for _, l := range r.t.leaves[n.first:][:n.count] {
+		opened, err := l.open(r.t.file, group, &r.memory)
 		if err != nil {
 			return nil, err
 		}
 		leaves = append(leaves, opened)
 	}
-	if single {
+	if n.kind == scalar {
 		return leaves[0], nil
 	}
-	return &assembler{node: n, leaves: leaves}, nil
+	return newAssembler(n, leaves, group, &r.memory), nil
 }
 
 // Next reads rows into vectors.
 func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
-	defer r.t.recover(r.where, &err)
 	for n == 0 && r.left > 0 && r.held == nil {
 		if err := r.t.request.Interrupt(); err != nil {
 			return 0, err
 		}
-		here := int(min(int64(max), r.left))
-		r.left -= int64(here)
-		if n, err = r.read(out, here); err != nil {
-			r.held = r.t.broken(r.where, err)
+		if n, err = r.read(out, int(min(int64(max), r.left))); err != nil {
+			r.held = r.wrap(err)
 		}
 	}
 	return n, r.held
 }
 
-// read reads the next n rows, and tells how many of them are wanted.
+// batchBytes bounds a batch of long values. Those of a dictionary count for each row, since the consumer may copy them.
+const batchBytes = 16 << 20
+
+// read reads up to n rows, and returns how many of them it has put into out.
 func (r *rows) read(out []*vector.Vector, n int) (int, error) {
+	size := 1
+	for _, c := range r.columns {
+		bytes, err := c.rowBytes()
+		if err != nil {
+			return 0, err
+		}
+		size += bytes
+	}
+	n = max(1, min(n, batchBytes/size))
+	r.left -= int64(n)
 	if len(r.chosen.tests) > 0 {
 		return r.chosen.read(r.columns, out, n)
 	}

@@ -268,11 +268,20 @@ func TestBroken(t *testing.T) {
 	}
 }
 
-// FuzzRead: whatever a file has, reading it ends.
+// FuzzRead: whatever a file has, reading it ends, without a panic and in bounded memory.
 func FuzzRead(f *testing.F) {
 	for seed := range uint64(5) {
 		content, _ := random(f, seed)
 		f.Add(content)
+		content, _ = paged(f, seed)
+		f.Add(content)
 	}
-	f.Fuzz(func(_ *testing.T, content []byte) { formattest.Text(Format{}, content, formattest.Request()) })
+	for _, c := range encodings {
+		content, _ := encoded(f, c.physical, c.encoding, 3)
+		f.Add(content)
+	}
+	f.Fuzz(func(t *testing.T, content []byte) {
+		formattest.CapMemory(t)
+		formattest.Text(Format{}, content, formattest.Request())
+	})
 }

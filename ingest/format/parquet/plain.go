@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"datapunk/internal/room"
 	"datapunk/types/vector"
 
 	"github.com/apache/arrow-go/v18/parquet"
@@ -15,17 +16,20 @@ type plain struct {
 	data    []byte
 	wanted  []bool // rows whose values are to be set, if they are set one by one; nil: all
 	numbers []int64
+	memory  *room.Growing
 }
 
 // width is how many bytes a plain value takes at least, or 0 for those that plain does not read.
 func (l *leaf) width() int {
-	switch l.column.PhysicalType() {
+	switch l.physical {
 	case parquet.Types.Int32, parquet.Types.Float, parquet.Types.ByteArray:
 		return 4
 	case parquet.Types.Int64, parquet.Types.Double:
 		return 8
 	case parquet.Types.FixedLenByteArray:
-		return l.column.TypeLength()
+		return l.length
+	case parquet.Types.Int96:
+		return 12
 	}
 	return 0
 }
@@ -85,7 +89,8 @@ func (p *plain) converted(out *vector.Vector, rows []int32, data []byte, width i
 
 // pieces is values for bytes. Each has its length before it, unless all have the same.
 func (p *plain) pieces(out *vector.Vector, rows []int32) error {
-	data, size, varies := p.data, p.of.width(), p.of.column.PhysicalType() == parquet.Types.ByteArray
+	data, size, varies := p.data, p.of.width(), p.of.physical == parquet.Types.ByteArray
+	copied := 0
 	for _, i := range rows {
 		if varies {
 			if len(data) < 4 {
@@ -97,6 +102,12 @@ func (p *plain) pieces(out *vector.Vector, rows []int32) error {
 			return errRuns
 		}
 		if p.wanted == nil || p.wanted[i] {
+			if copied += size + p.of.expansion; copied >= room.Large {
+				if err := p.memory.Add(copied); err != nil {
+					return err
+				}
+				copied = 0
+			}
 			if err := p.of.set.bytes(out, int(i), data[:size]); err != nil {
 				return err
 			}
@@ -104,5 +115,5 @@ func (p *plain) pieces(out *vector.Vector, rows []int32) error {
 		data = data[size:]
 	}
 	p.data = data
-	return nil
+	return p.memory.Add(copied)
 }

@@ -1,88 +1,69 @@
 package parquet
 
 import (
+	"bytes"
+
 	"datapunk/ingest/format"
 	"datapunk/types"
 	"datapunk/types/kernel"
 	"datapunk/types/vector"
 
-	"github.com/apache/arrow-go/v18/parquet/file"
-	"github.com/apache/arrow-go/v18/parquet/metadata"
+	"github.com/apache/arrow-go/v18/parquet"
 )
 
-// bytewise is the collation "C", by which the statistics of texts are ordered.
-const bytewise types.OID = 950
-
-// hopeless tells whether the statistics of a row group say that none of its rows meets all conditions.
-func (t *table) hopeless(group *file.RowGroupReader, conditions []format.Condition) bool {
+// pruned reports whether the statistics of a row group prove that none of its rows meets all conditions.
+func (t *table) pruned(group *rowGroup, conditions []format.Condition) bool {
 	for _, c := range conditions {
-		n := t.columns[c.Column].node
-		if n.kind != scalar || n.leaf.kind != c.Value.Type {
+		l := t.columns[c.Column].node.leaf
+		if l == nil || l.kind != c.Value.Type || l.logical.id == logicalUnknown {
 			continue
 		}
-		chunk, err := group.MetaData().ColumnChunk(n.leaf.number)
-		if err != nil {
+		if order := t.footer.typeOrder; l.number < len(order) && !order[l.number] || l.kind == types.Text && !t.footer.textBoundsHold() {
 			continue
 		}
-		if set, err := chunk.StatsSet(); !set || err != nil {
-			continue
-		}
-		s, err := chunk.Statistics()
-		if err != nil || s == nil || !s.HasMinMax() {
-			continue
-		}
-		bounds := vector.New(n.leaf.kind, 2)
-		if !n.leaf.bounds(s, bounds) {
-			continue
-		}
-		compare := kernel.Comparer(n.leaf.kind, bytewise)
-		least, most := compare(bounds, 0, c.Value, 0), compare(bounds, 1, c.Value, 0)
-		switch c.Op {
-		case "=":
-			if least > 0 || most < 0 {
-				return true
-			}
-		case "<":
-			if least >= 0 {
-				return true
-			}
-		case "<=":
-			if least > 0 {
-				return true
-			}
-		case ">":
-			if most <= 0 {
-				return true
-			}
-		case ">=":
-			if most < 0 {
-				return true
-			}
+		lower, upper := l.compareBounds(group.chunks[l.number], c.Value)
+		switch {
+		case c.Op == "=" && (lower > 0 || upper < 0), c.Op == "<" && lower >= 0, c.Op == "<=" && lower > 0,
+			c.Op == ">" && upper <= 0, c.Op == ">=" && upper < 0:
+			return true
 		}
 	}
 	return false
 }
 
-// bounds are the least and the greatest value, as ours.
-func (l *leaf) bounds(s metadata.TypedStatistics, out *vector.Vector) bool {
-	integers := func(least, most int64) bool {
-		if l.set.integer != nil {
-			return l.set.integer(out, 0, least) == nil && l.set.integer(out, 1, most) == nil
-		}
-		if l.kind.Phys == types.Int32 {
-			vector.Of[int32](out)[0], vector.Of[int32](out)[1] = int32(least), int32(most)
-		} else {
-			vector.Of[int64](out)[0], vector.Of[int64](out)[1] = least, most
-		}
-		return true
+// textBoundsHold reports whether the file's writer is free of the bug that primeStatistics describes.
+func (m *footer) textBoundsHold() bool {
+	return string(m.createdBy) != "Datapunk" && !bytes.HasPrefix(m.createdBy, []byte("parquet-go version"))
+}
+
+// compareBounds compares the minimum and the maximum of a chunk with a value. Without usable bounds it returns -1 and 1, which
+// prune nothing. Those of floats are never used: they leave out NaN, which is PostgreSQL's greatest value.
+func (l *leaf) compareBounds(c *chunk, value *vector.Vector) (lower, upper int) {
+	switch {
+	case l.physical == parquet.Types.Int32 || l.physical == parquet.Types.Int64:
+		return l.compareIntegerBounds(c, value)
+	case l.kind != types.Text || c.min == nil || c.max == nil || bytes.Compare(c.min, c.max) > 0:
+		return -1, 1
+	case bytes.HasPrefix(value.Bytes(0), c.max): // the maximum may be truncated
+		return bytes.Compare(c.min, value.Bytes(0)), 1
 	}
-	switch s := s.(type) {
-	case *metadata.Int32Statistics:
-		return integers(int64(s.Min()), int64(s.Max()))
-	case *metadata.Int64Statistics:
-		return integers(s.Min(), s.Max())
-	case *metadata.ByteArrayStatistics:
-		return l.kind == types.Text && l.set.bytes(out, 0, s.Min()) == nil && l.set.bytes(out, 1, s.Max()) == nil
+	return bytes.Compare(c.min, value.Bytes(0)), bytes.Compare(c.max, value.Bytes(0))
+}
+
+func (l *leaf) compareIntegerBounds(c *chunk, value *vector.Vector) (lower, upper int) {
+	encoded := [2][]byte{c.min, c.max}
+	if c.min == nil && c.max == nil && (l.logical.id != logicalInteger || l.logical.signed) {
+		encoded = [2][]byte{c.oldMin, c.oldMax}
 	}
-	return false
+	bounds := vector.New(l.kind, 2)
+	for i, data := range encoded {
+		if p := (plain{of: l, data: data}); len(data) != l.width() || p.values(bounds, []int32{int32(i)}) != nil {
+			return -1, 1
+		}
+	}
+	compare := kernel.Comparer(l.kind, 0)
+	if compare(bounds, 0, bounds, 1) > 0 {
+		return -1, 1
+	}
+	return compare(bounds, 0, value, 0), compare(bounds, 1, value, 0)
 }

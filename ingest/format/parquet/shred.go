@@ -2,6 +2,7 @@ package parquet
 
 import (
 	"fmt"
+	"math"
 	"math/big"
 
 	"datapunk/internal/pgerr"
@@ -151,6 +152,9 @@ func (p *part) put(v *vector.Vector, i int, repetition int16) error {
 
 // keep copies bytes to where they stay until they are written.
 func (s *sink) keep(b []byte) []byte {
+	if len(b) == 0 {
+		return []byte{} // the statistics would ignore nil
+	}
 	at := len(s.text)
 	s.text = append(s.text, b...)
 	return s.text[at:len(s.text):len(s.text)]
@@ -170,6 +174,7 @@ func (s *sink) flush(to file.ColumnChunkWriter) (err error) {
 	case *file.Float64ColumnChunkWriter:
 		_, err = w.WriteBatch(s.doubles, s.definitions, s.repetitions)
 	case *file.ByteArrayColumnChunkWriter:
+		primeStatistics(w)
 		_, err = w.WriteBatch(s.bytes, s.definitions, s.repetitions)
 	case *file.FixedLenByteArrayColumnChunkWriter:
 		_, err = w.WriteBatch(s.fixed, s.definitions, s.repetitions)
@@ -215,7 +220,7 @@ func (s *sink) choose(t *types.Type, mod int32, values *format.Context) (parquet
 	case types.Date:
 		s.add = func(v *vector.Vector, i int) error {
 			if !vector.Of[datetime.Date](v)[i].IsFinite() {
-				return errInfinite
+				return infinite()
 			}
 			s.small = append(s.small, vector.Of[int32](v)[i]+epochDays)
 			return nil
@@ -230,7 +235,10 @@ func (s *sink) choose(t *types.Type, mod int32, values *format.Context) (parquet
 	case types.Timestamp, types.Timestamptz:
 		s.add = func(v *vector.Vector, i int) error {
 			if !vector.Of[datetime.Timestamp](v)[i].IsFinite() {
-				return errInfinite
+				return infinite()
+			}
+			if vector.Of[int64](v)[i] >= math.MaxInt64-epochMicros {
+				return pgerr.New(pgerr.DatetimeValueOutOfRange, "timestamp out of range for Parquet").WithHint("Write the column as text.")
 			}
 			s.integers = append(s.integers, vector.Of[int64](v)[i]+epochMicros)
 			return nil
@@ -260,19 +268,22 @@ func (s *sink) choose(t *types.Type, mod int32, values *format.Context) (parquet
 	return parquet.Types.ByteArray, schema.StringLogicalType{}, 0
 }
 
-var errInfinite = pgerr.New(pgerr.DatetimeValueOutOfRange, "Parquet has no infinite dates and times").WithHint("Write the column as text.")
+func infinite() error {
+	return pgerr.New(pgerr.DatetimeValueOutOfRange, "Parquet has no infinite dates and times").WithHint("Write the column as text.")
+}
 
 // decimal is choose for numeric(precision, scale).
 func (s *sink) decimal(precision, scale int) (parquet.Type, schema.LogicalType, int) {
 	logical := schema.NewDecimalLogicalType(int32(precision), int32(scale))
 	const short, long = 9, 18 // digits that always fit into 4 and 8 bytes
+	least, most := digitRange(precision)
 	s.add = func(v *vector.Vector, i int) error {
 		d := vector.Of[numeric.Decimal](v)[i]
 		if !d.IsFinite() {
 			return pgerr.New(pgerr.NumericValueOutOfRange, "Parquet has no decimals that are NaN or infinite").WithHint("Write the column as text, or as double precision.")
 		}
 		x, had, ok := d.Scaled()
-		if !ok || had != scale || precision > long {
+		if !ok || had != scale || precision > long || x < least || x > most {
 			return s.large(d, precision, scale)
 		}
 		if precision <= short {

@@ -2,7 +2,6 @@ package parquet
 
 import (
 	"encoding/json"
-	"fmt"
 	"io"
 
 	"datapunk/ingest/format"
@@ -27,6 +26,9 @@ const (
 	groupRows  = 122880
 	groupBytes = 128 << 20
 )
+
+// createdBy tells these files from those of "Datapunk", whose text statistics may be wrong (see primeStatistics).
+const createdBy = "Datapunk writer 2"
 
 // typesKey is where a file says which types of PostgreSQL columns have that are text to others: their OIDs by name, as JSON.
 const typesKey = "datapunk.types"
@@ -56,11 +58,14 @@ func (Format) Write(to io.Writer, columns []format.Column, r *format.Request) (_
 			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "compression \"%s\" not recognized", name).WithHint("There are snappy, zstd, gzip, brotli, lz4_raw and uncompressed.")
 		}
 	}
-	properties := []parquet.WriterProperty{parquet.WithCompression(codec), parquet.WithCreatedBy("Datapunk"), parquet.WithVersion(parquet.V2_LATEST)}
+	properties := []parquet.WriterProperty{parquet.WithCompression(codec), parquet.WithCreatedBy(createdBy), parquet.WithVersion(parquet.V2_LATEST)}
 	if _, ok := r.Options["compression_level"]; ok {
 		level, err := r.Options.Int("compression_level", 0, -10)
 		if err != nil {
 			return nil, err
+		}
+		if codec == compress.Codecs.Gzip && (level < -3 || level > 9) {
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "compression level %d is out of range for gzip", level).WithHint("Use 1 to 9.")
 		}
 		properties = append(properties, parquet.WithCompressionLevel(level))
 	}
@@ -70,8 +75,9 @@ func (Format) Write(to io.Writer, columns []format.Column, r *format.Request) (_
 	properties = append(properties, parquet.WithMaxRowGroupLength(int64(w.most)))
 	b := &shredder{values: r.Neutral(), named: map[string]types.OID{}}
 	var fields schema.FieldList
-	for _, c := range columns {
-		p, field, err := b.part(c.Name, c.Type, c.Mod, 0, 0)
+	names := format.UniqueNames(format.Names(columns)) // readers find columns by name
+	for i, c := range columns {
+		p, field, err := b.part(names[i], c.Type, c.Mod, 0, 0)
 		if err != nil {
 			return nil, err
 		}
@@ -95,6 +101,15 @@ func (Format) Write(to io.Writer, columns []format.Column, r *format.Request) (_
 	return w, err
 }
 
+// primeStatistics works around a bug in arrow-go. It copies a page's bounds into buffers that start as nil, and stay so for the empty
+// string. It then takes nil for "no values", and leaves the whole page out of the chunk's minimum and maximum.
+func primeStatistics(w *file.ByteArrayColumnChunkWriter) {
+	if s, ok := w.PageStatistics().(*metadata.ByteArrayStatistics); ok && s.Min() == nil {
+		s.SetMinMax([]byte{0}, []byte{0})
+		s.Reset() // keeps the buffers
+	}
+}
+
 // caught makes the library's panic an error.
 func caught(err *error) {
 	if fault := recover(); fault != nil {
@@ -106,7 +121,7 @@ func caught(err *error) {
 func (w *writer) Write(b *vector.Batch) (err error) {
 	defer caught(&err)
 	for from := 0; from < b.Rows(); {
-		if w.group == nil || w.rows >= w.most || w.group.TotalCompressedBytes() > groupBytes {
+		if w.group == nil || w.rows >= w.most || w.group.TotalBytesWritten() > groupBytes {
 			if w.group, err = w.file.AppendBufferedRowGroupChecked(); err != nil {
 				return err
 			}
@@ -116,7 +131,7 @@ func (w *writer) Write(b *vector.Batch) (err error) {
 		for c, p := range w.parts {
 			for k := from; k < from+n; k++ {
 				if err := p.put(b.Cols[c], b.Row(k), 0); err != nil {
-					return fmt.Errorf("column %s: %w", w.columns[c].Name, err)
+					return pgerr.Of(err).WithWhere("column %s", w.columns[c].Name)
 				}
 			}
 		}

@@ -1,0 +1,82 @@
+package files
+
+import (
+	"maps"
+	"net/url"
+	"path"
+	"slices"
+	"strings"
+
+	"datapunk/ingest/format"
+	"datapunk/ingest/format/guess"
+	"datapunk/ingest/format/lines"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+)
+
+// partitions returns the values of the key=value folders in a path, still escaped. Of two equal keys the inner one counts.
+func partitions(name string) map[string]string {
+	var values map[string]string
+	for folder := range strings.SplitSeq(path.Dir(name), "/") {
+		key, value, ok := strings.Cut(folder, "=")
+		if key = unescape(key); !ok || key == "" || strings.Contains(value, "=") || !lines.Text([]byte(key)) {
+			continue
+		}
+		if values == nil {
+			values = map[string]string{}
+		}
+		values[format.UniqueNames([]string{key})[0]] = value
+	}
+	return values
+}
+
+func unescape(text string) string {
+	if decoded, err := url.PathUnescape(text); err == nil {
+		return decoded
+	}
+	return text
+}
+
+// nullPartition reports whether a folder's value stands for NULL, as Hive or DuckDB write it.
+func nullPartition(value string) bool {
+	return value == "__HIVE_DEFAULT_PARTITION__" || value == "NULL"
+}
+
+// partitionKeys returns the keys of the folders that can be columns, sorted.
+//
+// Without the option hive_partitioning they are detected: all files must have them. Inferred columns include them only if the files
+// span partitions, so that a file does not gain a column merely by the folder that it is in.
+func (t *table) partitionKeys(o format.Options, patterns []string) ([]string, error) {
+	if on, err := o.Bool("hive_partitioning", true); !on || err != nil {
+		return nil, err
+	}
+	_, forced := o["hive_partitioning"]
+	first := partitions(t.members[0].name)
+	keys := slices.Sorted(maps.Keys(first))
+	spans := !maps.Equal(first, partitions(patterns[0])) // a wildcard has matched such a folder
+	for _, m := range t.members {
+		m.partition = partitions(m.name)
+		spans = spans || !maps.Equal(first, m.partition)
+		keys = slices.DeleteFunc(keys, func(key string) bool { _, ok := m.partition[key]; return !ok })
+		if forced && (len(keys) != len(first) || len(keys) != len(m.partition)) {
+			return nil, pgerr.Newf(pgerr.BadCopyFileFormat, "files \"%s\" and \"%s\" have different Hive partition keys", t.members[0].name, m.name).
+				WithHint("Narrow the pattern, or use hive_partitioning => false.")
+		}
+	}
+	named := slices.ContainsFunc(t.request.Types, func(c format.Column) bool { return format.Find(keys, c.Name) >= 0 })
+	if !forced && !spans && !named && t.request.Columns == nil {
+		return nil, nil
+	}
+	return keys, nil
+}
+
+// partitionType infers the type of a key from its values in all paths: bigint, date, timestamp or text.
+func (t *table) partitionType(key string) *types.Type {
+	kinds := guess.Kinds(guess.Any)
+	for _, m := range t.members {
+		if value := m.partition[key]; value != "" && !nullPartition(value) {
+			kinds &= guess.Of([]byte(unescape(value)), '.') & (guess.Int | guess.Date | guess.Timestamp)
+		}
+	}
+	return kinds.Type()
+}

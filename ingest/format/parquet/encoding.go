@@ -1,0 +1,241 @@
+package parquet
+
+import (
+	"encoding/binary"
+	"errors"
+	"slices"
+
+	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
+
+	"github.com/apache/arrow-go/v18/parquet"
+)
+
+// transcoder turns the values of a page into the PLAIN encoding, a batch at a time, so that there is one way to convert them to vectors.
+type transcoder interface {
+	// plain returns the next n values, reusing the memory of buffer.
+	plain(buffer []byte, n int) ([]byte, error)
+}
+
+func newTranscoder(l *leaf, encoding parquet.Encoding, data []byte) (transcoder, error) {
+	varies := l.physical == parquet.Types.ByteArray
+	switch {
+	case encoding == parquet.Encodings.DeltaBinaryPacked && (l.physical == parquet.Types.Int32 || l.physical == parquet.Types.Int64):
+		t := &deltaIntegers{width: l.width()}
+		return t, t.begin(data)
+	case encoding == parquet.Encodings.DeltaLengthByteArray && varies:
+		t := &deltaBytes{}
+		return t, t.begin(data)
+	case encoding == parquet.Encodings.DeltaByteArray && (varies || l.physical == parquet.Types.FixedLenByteArray):
+		t := &deltaBytes{prefixes: &deltas{}}
+		if !varies {
+			t.fixed = l.length
+		}
+		return t, t.begin(data)
+	case encoding == parquet.Encodings.ByteStreamSplit && !varies && l.physical != parquet.Types.Boolean:
+		if len(data)%l.width() != 0 {
+			return nil, errRuns
+		}
+		return &splitStreams{data: data, width: l.width()}, nil
+	}
+	return nil, pgerr.Unsupported("encoding %s (%d) for type %s", encoding, int(encoding), l.physical)
+}
+
+var errDeltas = errors.New("a delta-encoded page is invalid")
+
+// deltas decodes DELTA_BINARY_PACKED: a first value, then blocks of differences, each of bit-packed miniblocks.
+type deltas struct {
+	data                     []byte // after the current miniblock
+	miniblocks, perMiniblock int
+	total                    int // values after the current miniblock
+	last, minDelta           int64
+	widths                   []byte // of the block's remaining miniblocks
+
+	packed     []byte // from the current miniblock on
+	bit, width uint
+	left       int
+	values     []int64
+}
+
+func (d *deltas) begin(data []byte) error {
+	header := thrift{data: data} // which has the same varints
+	block, miniblocks, total, first := header.uvarint(), header.uvarint(), header.uvarint(), header.zigzag()
+	if header.err != nil || block >= 1<<31 || total >= 1<<31 || miniblocks == 0 || miniblocks > block || block%(8*miniblocks) != 0 {
+		return errDeltas
+	}
+	// The first value is treated as a miniblock with one difference of 0.
+	*d = deltas{data: header.data, miniblocks: int(miniblocks), perMiniblock: int(block / miniblocks), last: first, left: min(1, int(total))}
+	d.total = int(total) - d.left
+	return nil
+}
+
+func (d *deltas) nextMiniblock() error {
+	if d.total == 0 {
+		return errRuns
+	}
+	if len(d.widths) == 0 {
+		var size int
+		if d.minDelta, size = binary.Varint(d.data); size <= 0 || size+d.miniblocks > len(d.data) {
+			return errDeltas
+		}
+		d.widths, d.data = d.data[size:size+d.miniblocks], d.data[size+d.miniblocks:]
+	}
+	d.width, d.widths = uint(d.widths[0]), d.widths[1:]
+	d.packed, d.bit, d.left = d.data, 0, min(d.perMiniblock, d.total)
+	if d.width > 64 || d.left*int(d.width) > 8*len(d.data) {
+		return errDeltas
+	}
+	d.total -= d.left
+	d.data = d.data[min(len(d.data), d.perMiniblock*int(d.width)/8):] // some writers do not pad the last miniblock
+	return nil
+}
+
+// rest returns the bytes after the last value.
+func (d deltas) rest() ([]byte, error) {
+	for d.total > 0 {
+		if err := d.nextMiniblock(); err != nil {
+			return nil, err
+		}
+	}
+	return d.data, nil
+}
+
+// read returns the next n values, which are valid until the next call.
+func (d *deltas) read(n int) ([]int64, error) {
+	d.values = slices.Grow(d.values[:0], n)[:n]
+	for out := d.values; len(out) > 0; {
+		if d.left == 0 {
+			if err := d.nextMiniblock(); err != nil {
+				return nil, err
+			}
+		}
+		n := min(d.left, len(out))
+		d.unpack(out[:n])
+		d.left, out = d.left-n, out[n:]
+	}
+	return d.values, nil
+}
+
+func (d *deltas) unpack(out []int64) {
+	last, bit, mask := d.last, d.bit, uint64(1)<<d.width-1
+	for i := range out {
+		var x uint64
+		if from := d.packed[bit/8:]; len(from) >= 8 && d.width <= 56 {
+			x = binary.LittleEndian.Uint64(from) >> (bit % 8)
+		} else {
+			var padded [9]byte
+			copy(padded[:], from)
+			x = binary.LittleEndian.Uint64(padded[:])>>(bit%8) | uint64(padded[8])<<(64-bit%8)
+		}
+		last += d.minDelta + int64(x&mask)
+		out[i], bit = last, bit+d.width
+	}
+	d.last, d.bit = last, bit
+}
+
+type deltaIntegers struct {
+	deltas
+	width int // in bytes
+}
+
+func (t *deltaIntegers) plain(buffer []byte, n int) ([]byte, error) {
+	values, err := t.read(n)
+	buffer = slices.Grow(buffer[:0], n*t.width+8)[:n*t.width+8]
+	for i, x := range values { // a narrower value's upper bytes are overwritten by the next
+		binary.LittleEndian.PutUint64(buffer[i*t.width:], uint64(x))
+	}
+	return buffer[:n*t.width], err
+}
+
+// deltaBytes decodes DELTA_LENGTH_BYTE_ARRAY and, with prefixes, DELTA_BYTE_ARRAY.
+type deltaBytes struct {
+	prefixes *deltas // how many bytes each value shares with the previous one
+	lengths  deltas
+	data     []byte
+	previous []byte
+	fixed    int // the length of all values, or 0
+}
+
+func (t *deltaBytes) begin(data []byte) (err error) {
+	for _, d := range []*deltas{t.prefixes, &t.lengths} {
+		if d == nil {
+			continue
+		}
+		if err = d.begin(data); err == nil {
+			data, err = d.rest()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	t.data = data
+	return nil
+}
+
+func (t *deltaBytes) plain(buffer []byte, n int) ([]byte, error) {
+	var prefixes []int64
+	lengths, err := t.lengths.read(n)
+	if err == nil && t.prefixes != nil {
+		prefixes, err = t.prefixes.read(n)
+	}
+	if err != nil {
+		return nil, err
+	}
+	buffer, previous := buffer[:0], t.previous
+	for i := range lengths {
+		prefix, suffix := 0, int(uint32(lengths[i]))
+		if prefixes != nil {
+			prefix = int(uint32(prefixes[i]))
+		}
+		size := prefix + suffix
+		if prefix > len(previous) || suffix > len(t.data) || t.fixed > 0 && size != t.fixed {
+			return nil, errDeltas
+		}
+		if buffer, err = room.Grow(buffer, 4+size); err != nil {
+			return nil, err
+		}
+		if t.fixed == 0 {
+			buffer = binary.LittleEndian.AppendUint32(buffer, uint32(size))
+		}
+		buffer = append(append(buffer, previous[:prefix]...), t.data[:suffix]...)
+		previous, t.data = buffer[len(buffer)-size:], t.data[suffix:]
+	}
+	if t.previous, err = room.Grow(t.previous[:0], len(previous)); err != nil {
+		return nil, err
+	}
+	t.previous = append(t.previous, previous...)
+	return buffer, nil
+}
+
+// splitStreams decodes BYTE_STREAM_SPLIT: the first bytes of all values, then the second bytes, and so on.
+type splitStreams struct {
+	data        []byte
+	width, next int
+}
+
+func (t *splitStreams) plain(buffer []byte, n int) ([]byte, error) {
+	width, count := t.width, len(t.data)/t.width
+	if n > count-t.next {
+		return nil, errRuns
+	}
+	buffer, err := room.Grow(buffer[:0], n*width)
+	if err != nil {
+		return nil, err
+	}
+	buffer = buffer[:n*width]
+	stream := func(k int) []byte { return t.data[k*count+t.next:][:n] }
+	k := 0
+	for ; k+4 <= width; k += 4 {
+		a, b, c, d := stream(k), stream(k+1), stream(k+2), stream(k+3)
+		for i := range a {
+			binary.LittleEndian.PutUint32(buffer[i*width+k:], uint32(a[i])|uint32(b[i])<<8|uint32(c[i])<<16|uint32(d[i])<<24)
+		}
+	}
+	for ; k < width; k++ {
+		for i, b := range stream(k) {
+			buffer[i*width+k] = b
+		}
+	}
+	t.next += n
+	return buffer, nil
+}
