@@ -28,7 +28,7 @@ func (r *Reader) NewProbe(key []byte) (*Probe, error) {
 // Has tells whether there is a version of a key, whoever may see it.
 func (p *Probe) Has(key []byte) (bool, error) {
 	p.bare = store.AppendBare(p.bare[:0], key)
-	return p.it.SeekPrefixGE(p.bare), store.Wrap("read", p.it.Error())
+	return p.it.SeekPrefixGE(p.bare), store.WrapRead(storageOf(key), p.it.Error())
 }
 
 // Close ends it. Has has told of any error.

@@ -62,7 +62,7 @@ func (r *Reader) Get(key []byte, sight Sight) (f Found, err error) {
 	defer func() {
 		r.touched.note(it, storageOf(key), true)
 		if e := it.Close(); err == nil {
-			err = store.Wrap("read", e)
+			err = store.WrapRead(storageOf(key), e)
 		}
 	}()
 	for ok := it.SeekPrefixGE(bare); ok; ok = it.Next() {
@@ -76,7 +76,7 @@ func (r *Reader) Get(key []byte, sight Sight) (f Found, err error) {
 		}
 		stored, err := it.ValueAndErr()
 		if err != nil {
-			return f, store.Wrap("read value", err)
+			return f, store.WrapRead(storageOf(key), err)
 		}
 		flags, command, payload, err := ParseValue(stored)
 		if err != nil {
@@ -87,7 +87,7 @@ func (r *Reader) Get(key []byte, sight Sight) (f Found, err error) {
 		}
 		return Found{OK: true, Flags: flags, Value: bytes.Clone(payload), TS: at, Own: own, Command: command}, nil
 	}
-	return f, it.Error()
+	return f, store.WrapRead(storageOf(key), it.Error())
 }
 
 // Chain reads a key's versions, newest first, down to the first that the
@@ -101,7 +101,7 @@ func (r *Reader) Chain(key []byte, snap kv.Timestamp) (chain []Version, floor kv
 	defer func() {
 		r.touched.note(it, storageOf(key), true)
 		if e := it.Close(); err == nil {
-			err = store.Wrap("read", e)
+			err = store.WrapRead(storageOf(key), e)
 		}
 	}()
 	return r.chain(it, bare, snap)
@@ -116,7 +116,7 @@ func (r *Reader) Chains(keys [][]byte, snap kv.Timestamp, found func(i int, chai
 	defer func() {
 		r.touched.note(it, storageOf(keys[0]), true)
 		if e := it.Close(); err == nil {
-			err = store.Wrap("read", e)
+			err = store.WrapRead(storageOf(keys[0]), e)
 		}
 	}()
 	for i, key := range keys {
@@ -149,7 +149,7 @@ func (r *Reader) chain(it *pebble.Iterator, bare []byte, snap kv.Timestamp) (cha
 		}
 		stored, err := it.ValueAndErr()
 		if err != nil {
-			return nil, 0, false, store.Wrap("read value", err)
+			return nil, 0, false, store.WrapRead(storageOf(bare), err)
 		}
 		flags, _, payload, err := ParseValue(stored)
 		if err != nil {
@@ -163,7 +163,7 @@ func (r *Reader) chain(it *pebble.Iterator, bare []byte, snap kv.Timestamp) (cha
 			return chain, at, sure, nil
 		}
 	}
-	return chain, 0, sure, store.Wrap("read", it.Error())
+	return chain, 0, sure, store.WrapRead(storageOf(bare), it.Error())
 }
 
 // Behind gives the newest versions of the keys behind one, in the same storage, until add says that it is enough:
@@ -210,7 +210,7 @@ func (r *Reader) Behind(key []byte, most int, add func(key []byte, v Version, fl
 		}
 		stored, err := it.ValueAndErr()
 		if err != nil {
-			return 0, errors.Join(store.Wrap("read value", err), it.Close())
+			return 0, errors.Join(store.WrapRead(storageOf(key), err), it.Close())
 		}
 		flags, _, payload, err := ParseValue(stored)
 		if err != nil {
@@ -223,7 +223,7 @@ func (r *Reader) Behind(key []byte, most int, add func(key []byte, v Version, fl
 		give(0)
 	}
 	r.touched.note(it, storageOf(key), true)
-	return steps(it), store.Wrap("read", it.Close())
+	return steps(it), store.WrapRead(storageOf(key), it.Close())
 }
 
 // steps is how many entries of the store an iterator has passed, those among them that hide others.
@@ -260,7 +260,7 @@ func (r *Reader) After(dst, key, end []byte) (first []byte, passed int, err erro
 	} else {
 		dst = append(dst, end...)
 	}
-	return dst, steps(it), store.Wrap("read", it.Close())
+	return dst, steps(it), store.WrapRead(storageOf(key), it.Close())
 }
 
 // NextStorage is the first key of the storage after a key's.
@@ -374,7 +374,7 @@ func (i *Iter) Again(span kv.Span) {
 // Close closes the iterator.
 func (i *Iter) Close() error {
 	i.r.touched.note(i.it, i.storage, false)
-	return store.Wrap("scan", i.it.Close())
+	return store.WrapRead(i.storage, i.it.Close())
 }
 
 // Row returns the key and version the iterator stands on.
@@ -421,7 +421,7 @@ func (i *Iter) Next() (bool, error) {
 		}
 		stored, err := i.it.ValueAndErr()
 		if err != nil {
-			return false, store.Wrap("read value", err)
+			return false, store.WrapRead(i.storage, err)
 		}
 		flags, command, payload, err := ParseValue(stored)
 		if err != nil {
@@ -439,7 +439,7 @@ func (i *Iter) Next() (bool, error) {
 		i.row = Found{OK: true, Flags: flags, Value: payload, TS: at, Own: own, Command: command}
 		return true, nil
 	}
-	return false, store.Wrap("scan", i.it.Error())
+	return false, store.WrapRead(i.storage, i.it.Error())
 }
 
 // Fill appends up to limit rows, forward, to a batch, and tells whether there are no more: Next in a
@@ -449,13 +449,13 @@ func (i *Iter) Fill(b *kv.Batch, limit int) (end bool, err error) {
 	for first := true; !b.Full(limit); first = false {
 		if !first {
 			if !i.it.Next() {
-				return true, store.Wrap("scan", i.it.Error())
+				return true, store.WrapRead(i.storage, i.it.Error())
 			}
 			full, last := i.it.Key(), b.Key(b.Len()-1)
 			key := full[:max(store.Split(full)-1, 0)]
 			if bytes.Equal(key, last) {
 				if !i.skip() {
-					return true, store.Wrap("scan", i.it.Error())
+					return true, store.WrapRead(i.storage, i.it.Error())
 				}
 			} else if ts, kind, versioned := store.Version(full); versioned {
 				own, seen := false, true
@@ -465,7 +465,7 @@ func (i *Iter) Fill(b *kv.Batch, limit int) (end bool, err error) {
 				if seen && !own && ts <= i.sight.Snapshot {
 					stored, err := i.it.ValueAndErr()
 					if err != nil {
-						return false, store.Wrap("read value", err)
+						return false, store.WrapRead(i.storage, err)
 					}
 					flags, _, payload, err := ParseValue(stored)
 					if err != nil {
@@ -563,7 +563,7 @@ func (i *Iter) prev() (bool, error) {
 				if seen && (own || at <= i.sight.Snapshot) {
 					stored, err := i.it.ValueAndErr()
 					if err != nil {
-						return false, store.Wrap("read value", err)
+						return false, store.WrapRead(i.storage, err)
 					}
 					flags, command, payload, err := ParseValue(stored)
 					if err != nil {
@@ -577,13 +577,16 @@ func (i *Iter) prev() (bool, error) {
 			}
 			ok = i.it.Prev()
 		}
+		if !ok && i.it.Error() != nil {
+			break // a newer version of the key may be in the block that cannot be read
+		}
 		if i.found.OK && i.found.Flags&Deleted == 0 {
 			i.key, i.row = i.prefix[:n-1:n-1], i.found
 			i.row.Value = i.value
 			return true, nil
 		}
 	}
-	return false, store.Wrap("scan", i.it.Error())
+	return false, store.WrapRead(i.storage, i.it.Error())
 }
 
 // SeekAfter puts the iterator behind a key in its direction, for the next Next.

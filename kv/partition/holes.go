@@ -88,7 +88,7 @@ func (s *Set) Dig(ctx context.Context, span kv.Span) error {
 	// Commits from here on tell the hole; the iterator sees those before.
 	end, err := s.emptyUpTo(ctx, known, span.End)
 	s.holes.dugTo(x, end, err == nil)
-	return err
+	return unlessDamage(err)
 }
 
 // emptyUpTo goes on from the end of a hole to the next row.

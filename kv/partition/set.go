@@ -111,6 +111,7 @@ type Set struct {
 	holes    holes
 	kept     kept
 	member   member
+	backoff  backoff
 
 	prepared []*Prepared // found by the start, until they are asked for
 }
@@ -279,7 +280,7 @@ func (s *Set) fill(p *Partition, key []byte, snap kv.Timestamp, misses *Misses) 
 	if sure && !s.young.has(key) {
 		p.Cache.Fill(key, begun, chain, floor)
 		if found && misses.add() {
-			err = s.warm(p, key)
+			err = unlessDamage(s.warm(p, key))
 		}
 	}
 	return v, found, sure, err

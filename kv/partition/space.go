@@ -73,7 +73,7 @@ func (s *Set) giveBack(ctx context.Context) error {
 	}
 	for _, span := range spans {
 		if s.diskOf(span) > smallSpan {
-			if err := s.Store.CompactSpan(ctx, span.Start, span.End); err != nil {
+			if err := unlessDamage(s.Store.CompactSpan(ctx, span.Start, span.End)); err != nil {
 				return err
 			}
 		}
@@ -175,7 +175,7 @@ func (s *Set) Compact(ctx context.Context, spans ...kv.Span) error {
 		if s.diskOf(x) <= smallSpan {
 			continue
 		}
-		if err := s.Store.CompactSpan(ctx, x.Start, x.End); err != nil {
+		if err := unlessDamage(s.Store.CompactSpan(ctx, x.Start, x.End)); err != nil {
 			return err
 		}
 	}

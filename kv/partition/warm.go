@@ -85,7 +85,7 @@ func (s *Set) Expect(keys [][]byte, snap kv.Timestamp) error {
 			}
 		})
 		if err != nil {
-			return err
+			return unlessDamage(err)
 		}
 	}
 	return nil
@@ -117,7 +117,10 @@ func (s *Set) After(dst, key []byte) ([]byte, error) {
 	}
 	first, passed, err := s.Reader.After(dst, key, mvcc.NextStorage(key))
 	s.far.passed(key, passed)
-	return first, err
+	if err != nil {
+		return nil, unlessDamage(err)
+	}
+	return first, nil
 }
 
 // warm takes the rows behind a key that was missed into the cache, up to the next that is there, while it

@@ -157,7 +157,7 @@ func (s *Set) Noticed(span kv.Span) {
 // Reclaim cleans what is worn, removes what was rolled back, and gives back the disk of what was dropped. It takes its time, a third of a
 // processor at most, and ends with the context.
 func (s *Set) Reclaim(ctx context.Context) error {
-	if err := s.sweepRuns(ctx); err != nil {
+	if err := s.aroundDamage(ctx); err != nil {
 		return err
 	}
 	for ctx.Err() == nil && !s.slow.Load() {

@@ -11,12 +11,13 @@ import (
 type Folder struct {
 	fs           vfs.FS
 	parent, path string
+	damage       *damageList
 }
 
 // Folder names one.
 func (s *Store) Folder(name string) Folder {
 	parent := s.fs.PathDir(s.tmp)
-	return Folder{s.fs.FS, parent, s.fs.PathJoin(parent, name)}
+	return Folder{s.fs.FS, parent, s.fs.PathJoin(parent, name), &s.damage}
 }
 
 // Create makes an empty file.
@@ -31,7 +32,11 @@ func (f Folder) Create(name string) (vfs.File, error) {
 func (f Folder) Open(name string) (vfs.File, error) { return f.fs.Open(f.fs.PathJoin(f.path, name)) }
 
 // Remove removes a file. One that stays is found again by List.
-func (f Folder) Remove(name string) { _ = f.fs.Remove(f.fs.PathJoin(f.path, name)) }
+func (f Folder) Remove(name string) {
+	if f.damage.retire(f.fs.PathBase(f.path)+"/"+name) == nil {
+		_ = f.fs.Remove(f.fs.PathJoin(f.path, name))
+	}
+}
 
 // Sync makes the names of the files durable, and that of the folder.
 func (f Folder) Sync() error {
@@ -66,4 +71,22 @@ func (f Folder) LinkInto(dir string) error {
 		return nil
 	}
 	return err
+}
+
+// CopyFrom copies the files of the same folder in another data directory.
+func (f Folder) CopyFrom(dir string) error {
+	from := Folder{fs: f.fs, path: f.fs.PathJoin(dir, f.fs.PathBase(f.path))}
+	names, err := from.List()
+	if err == nil {
+		err = f.fs.MkdirAll(f.path, 0o700)
+	}
+	for _, name := range names {
+		if err == nil {
+			err = vfs.Copy(f.fs, f.fs.PathJoin(from.path, name), f.fs.PathJoin(f.path, name))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return f.Sync()
 }

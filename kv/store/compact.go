@@ -57,7 +57,7 @@ func (s *Store) CompactSpan(ctx context.Context, start, end []byte) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if err := s.DB.Compact(ctx, from, at, false); err != nil {
+		if err := s.compactUnlessHeld(ctx, from, at); err != nil {
 			return Wrap("compact", err)
 		}
 		from = at

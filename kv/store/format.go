@@ -58,8 +58,11 @@ func checkFormat(fs vfs.FS, dir string) (fresh bool, err error) {
 		return false, fmt.Errorf("read %s: %w", formatFile, err)
 	}
 	var version int
-	if _, err := fmt.Sscanf(string(text), formatName+"%d\n", &version); err != nil || version != FormatVersion {
-		return false, fmt.Errorf("%w: %q in %s, this program knows %d", kv.ErrFormat, strings.TrimSpace(string(text)), dir, FormatVersion)
+	if _, err := fmt.Sscanf(string(text), formatName+"%d\n", &version); err != nil {
+		return false, fmt.Errorf("%w in %s: %w", kv.ErrFormat, dir, corrupt(formatFile, -1, "it contains %q", text))
+	} else if version != FormatVersion {
+		return false, fmt.Errorf("%w: %q in %s, this program knows %d", kv.ErrFormat, strings.TrimSpace(string(text)),
+			fs.PathJoin(dir, formatFile), FormatVersion)
 	}
 	return false, nil
 }

@@ -5,8 +5,12 @@ import (
 	"fmt"
 	"io"
 
+	"datapunk/kv"
+
+	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/record"
+	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // Image makes a new directory that opens as this one would after a crash at some moment of the call. It shares the files of
@@ -24,60 +28,75 @@ func (s *Store) Image(dir string) error {
 			return Wrap("make an image", err)
 		}
 	}
-	fs := s.fs.FS
-	rows := fs.PathJoin(dir, rowsDir)
-	s.imaging.Lock()
-	err := s.DB.Checkpoint(rows, pebble.WithFlushedWAL())
-	s.imaging.Unlock()
-	if err != nil {
+	if err := s.LogData(nil, pebble.Sync); err != nil {
 		return Wrap("make an image", err)
 	}
-	logs := fs.PathJoin(rows, logsDir)
-	names, err := fs.List(rows)
+	fs, synced := s.fs.FS, s.fs.synced.lengths()
+	s.imaging.Lock()
+	err := s.DB.Checkpoint(fs.PathJoin(dir, rowsDir), pebble.WithFlushedWAL())
+	s.imaging.Unlock()
 	if err == nil {
-		err = fs.MkdirAll(logs, 0o700)
+		err = s.finishImage(dir, synced)
+	} else if x, _ := inspect(fs, s.dir); x != nil && len(x.fatal) > 0 && (record.IsInvalidRecord(err) || oserror.IsNotExist(err)) {
+		err = x.fatal[0] // names the file
 	}
-	for _, name := range names {
-		if number, is := logNumber(name); is && err == nil {
-			err = s.moveLog(fs.PathJoin(rows, name), fs.PathJoin(logs, name), number)
-		}
-	}
-	if err == nil {
-		err = writeFormat(fs, dir)
+	if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
+		s.found(damage)
 	}
 	return Wrap("make an image", err)
 }
 
-// moveLog moves the copy of a log, and cuts it after its last whole record. A log is written over zeroes or over an old log,
-// so its copy may have a gap and later records behind it, which Pebble would take for damage.
-func (s *Store) moveLog(from, to string, number uint64) error {
+// finishImage turns a checkpoint into a data directory. Its logs must have all that was synced before it began.
+func (s *Store) finishImage(dir string, synced syncedLengths) error {
 	fs := s.fs.FS
-	in, err := fs.Open(from)
-	if err != nil {
+	rows := fs.PathJoin(dir, rowsDir)
+	names, err := fs.List(rows)
+	if err = errors.Join(err, fs.MkdirAll(fs.PathJoin(rows, logsDir), 0o700)); err != nil {
 		return err
 	}
-	defer in.Close()
-	var whole int64
-	for records := numbered(record.NewReader, in, number); ; whole = records.Offset() {
-		r, err := records.Next()
-		if err == nil {
-			_, err = io.Copy(io.Discard, r)
-		}
-		if err == io.EOF || record.IsInvalidRecord(err) {
-			break
-		} else if err != nil {
-			return fmt.Errorf("read %s: %w", from, err)
+	copied := new(syncedSector).lengths()
+	for _, n := range fileNumbers(names, "", logSuffix) {
+		if copied.wals[n], err = moveLog(fs, dir, n, synced.wals[n]); err != nil {
+			return err
 		}
 	}
-	out, err := fs.Create(to, "pebble-wal")
-	if err != nil {
+	for _, n := range fileNumbers(names, manifestPrefix, "") {
+		info, err := fs.Stat(fs.PathJoin(dir, manifestPath(n)))
+		if err != nil {
+			return err
+		}
+		if copied.manifests[n] = info.Size(); info.Size() < synced.manifests[n] {
+			return corrupt(manifestPath(n), info.Size(), "the file is truncated")
+		}
+	}
+	var w syncedWriter
+	defer w.close()
+	if err := w.open(fs, rows, copied); err != nil {
 		return err
 	}
-	_, err = io.Copy(out, io.NewSectionReader(in, 0, whole))
-	return errors.Join(err, out.Close(), fs.Remove(from))
+	return writeFormat(fs, dir)
 }
 
-// numbered calls record.NewReader, whose type for the number of a log cannot be named outside Pebble.
-func numbered[N ~uint64](open func(io.Reader, N) *record.Reader, log io.Reader, number uint64) *record.Reader {
-	return open(log, N(number))
+// moveLog moves the copy of a WAL to its place, cuts it after its last complete record, and returns its length. A WAL is written
+// over zeros or over an old WAL, so its copy may have a gap with later records behind it, which would count as damage.
+func moveLog(fs vfs.FS, dir string, number uint64, synced int64) (int64, error) {
+	from := fs.PathJoin(rowsDir, walName(number))
+	in, size, err := openSized(fs, dir, from)
+	if err != nil {
+		return 0, err
+	}
+	defer in.Close()
+	end, err := recordFile{in, size, number}.scan(nil)
+	if err != nil {
+		return 0, fmt.Errorf("read %s: %w", from, err)
+	}
+	if end.chunks < synced {
+		return 0, corrupt(walPath(number), end.chunks, "invalid record within the %d bytes that were synced", synced)
+	}
+	out, err := fs.Create(fs.PathJoin(dir, walPath(number)), "pebble-wal")
+	if err != nil {
+		return 0, err
+	}
+	_, err = io.Copy(out, io.NewSectionReader(in, 0, end.records))
+	return end.records, errors.Join(err, out.Close(), fs.Remove(fs.PathJoin(dir, from)))
 }

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 
 	"datapunk/kv"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"golang.org/x/sys/unix"
 )
 
 // takeLock makes the directory this node's, for as long as what it returns is open. The error is kv.ErrInUse if it is
@@ -27,4 +29,22 @@ func takeLock(disk vfs.FS, dir string) (io.Closer, error) {
 		return nil, fmt.Errorf("cannot lock the directory %s: %w", dir, err)
 	}
 	return lock, nil
+}
+
+// LockShared keeps nodes from opening a directory until release is called. It writes nothing. The error is kv.ErrInUse if a
+// node has the directory open.
+func LockShared(dir string) (release func(), err error) {
+	file, err := os.Open(filepath.Join(dir, lockFile))
+	if errors.Is(err, os.ErrNotExist) {
+		return func() {}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	if err = unix.FcntlFlock(file.Fd(), setLock, &unix.Flock_t{Type: unix.F_RDLCK}); err == nil {
+		return func() { file.Close() }, nil
+	}
+	if file.Close(); errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES) {
+		err = kv.ErrInUse
+	}
+	return nil, fmt.Errorf("%w: %s", err, dir)
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
+const setLock = unix.F_OFD_SETLK
+
 // lockPath locks a file. The lock belongs to the open file and not to the process: one of the process would go as soon
 // as anything in it, such as pg_read_file, closed another descriptor of the file.
 func lockPath(disk vfs.FS, path string) (lock io.Closer, taken bool, err error) {
@@ -22,7 +24,7 @@ func lockPath(disk vfs.FS, path string) (lock io.Closer, taken bool, err error) 
 		return nil, false, err
 	}
 	whole := unix.Flock_t{Type: unix.F_WRLCK, Whence: io.SeekStart}
-	if err := unix.FcntlFlock(file.Fd(), unix.F_OFD_SETLK, &whole); err != nil {
+	if err := unix.FcntlFlock(file.Fd(), setLock, &whole); err != nil {
 		file.Close()
 		return nil, errors.Is(err, unix.EAGAIN) || errors.Is(err, unix.EACCES), err
 	}

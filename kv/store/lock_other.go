@@ -4,6 +4,7 @@ package store
 
 import (
 	"io"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -12,3 +13,5 @@ func lockPath(disk vfs.FS, path string) (lock io.Closer, taken bool, err error) 
 	lock, err = disk.Lock(path)
 	return lock, err != nil, nil
 }
+
+const setLock = syscall.F_SETLK

@@ -30,6 +30,10 @@ type fs struct {
 	limit int64        // spare logs grow up to this size
 	files descriptors
 
+	rows   string // Pebble's directory
+	synced syncedWriter
+	damage *damageList
+
 	wake chan struct{}
 	done chan struct{}
 	mu   struct {
@@ -87,6 +91,7 @@ func (f *fs) stop() {
 		return
 	}
 	f.files.close()
+	f.synced.close()
 	close(f.wake)
 	<-f.done
 	for _, s := range f.mu.spares {
@@ -205,7 +210,7 @@ func (f *fs) takeSpare(name string, category vfs.DiskWriteCategory) vfs.File {
 func (f *fs) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
 	if strings.HasSuffix(name, logSuffix) {
 		if file := f.takeSpare(name, category); file != nil {
-			return &watched{File: file, fs: f, log: true, vital: true}, nil
+			return f.watch(file, name), nil
 		}
 	}
 	// Pebble syncs the names of a new list of files and of its marker together. A crash could leave the marker alone.
@@ -218,11 +223,11 @@ func (f *fs) Create(name string, category vfs.DiskWriteCategory) (vfs.File, erro
 			return nil, err
 		}
 	}
-	log, vital := strings.HasSuffix(name, logSuffix), vital(f.FS.PathBase(name))
+	vital := vital(f.FS.PathBase(name))
 	for {
 		file, err := patiently(&f.files, func() (vfs.File, error) { return f.FS.Create(name, category) })
 		if err == nil {
-			return &watched{File: file, fs: f, log: log, vital: vital, table: strings.HasSuffix(name, tableSuffix)}, nil
+			return f.watch(file, name), nil
 		}
 		if !vital || !full(err) || f.closed() {
 			return nil, err
@@ -239,7 +244,7 @@ func (f *fs) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCatego
 	if err == nil && info.Size() < want {
 		if file := f.takeSpare(newname, category); file != nil {
 			_ = f.FS.Remove(oldname)
-			return &watched{File: file, fs: f, log: true, vital: true}, nil
+			return f.watch(file, newname), nil
 		}
 	}
 	file, err := patiently(&f.files, func() (vfs.File, error) { return f.FS.ReuseForWrite(oldname, newname, category) })
@@ -247,7 +252,7 @@ func (f *fs) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCatego
 		return nil, err
 	}
 	f.logMade()
-	return &watched{File: file, fs: f, log: true, vital: true}, nil
+	return f.watch(file, newname), nil
 }
 
 func (f *fs) OpenReadWrite(name string, category vfs.DiskWriteCategory, opts ...vfs.OpenOption) (vfs.File, error) {
@@ -267,7 +272,36 @@ func (f *fs) OpenDir(name string) (vfs.File, error) {
 }
 
 func (f *fs) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
-	return patiently(&f.files, func() (vfs.File, error) { return f.FS.Open(name, opts...) })
+	file, err := patiently(&f.files, func() (vfs.File, error) { return f.FS.Open(name, opts...) })
+	if err != nil || !strings.HasSuffix(name, tableSuffix) || f.PathDir(name) != f.rows {
+		return file, err
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	return &tableFile{file, blockFile{name: rowsDir + "/" + f.PathBase(name), r: file, size: info.Size()}, f.damage}, nil
+}
+
+func (f *fs) Remove(name string) error {
+	if f.PathDir(name) == f.rows {
+		if err := f.damage.retire(rowsDir + "/" + f.PathBase(name)); err != nil {
+			return err
+		}
+	}
+	return f.FS.Remove(name)
+}
+
+// watch wraps a file that is written from its start.
+func (f *fs) watch(file vfs.File, name string) *watched {
+	base := f.PathBase(name)
+	w := &watched{File: file, fs: f, log: strings.HasSuffix(base, logSuffix), vital: vital(base), table: strings.HasSuffix(base, tableSuffix)}
+	if n, ok := logNumber(base); ok && f.PathDir(f.PathDir(name)) == f.rows {
+		w.number = n
+	} else if n, ok := fileNumber(base, manifestPrefix, ""); ok && f.PathDir(name) == f.rows {
+		w.number = n
+	}
+	return w
 }
 
 func (f *fs) Unwrap() vfs.FS { return f.FS }
@@ -279,6 +313,9 @@ type watched struct {
 	log   bool
 	vital bool
 	table bool
+
+	number  uint64 // of a WAL or MANIFEST whose synced length is recorded, else 0
+	written atomic.Int64
 }
 
 func (f *fs) closed() bool {
@@ -312,6 +349,7 @@ func (w *watched) Write(b []byte) (n int, err error) {
 	for {
 		var part int
 		part, err = w.File.Write(b[n:])
+		w.written.Add(int64(part))
 		if n += part; err == nil || !w.vital || !full(err) || w.fs.closed() {
 			return n, err
 		}
@@ -319,18 +357,19 @@ func (w *watched) Write(b []byte) (n int, err error) {
 	}
 }
 
-func (w *watched) Sync() error {
-	if w.log {
-		w.fs.syncs.Add(1)
-	}
-	return w.check(w.File.Sync())
-}
+func (w *watched) Sync() error     { return w.sync(vfs.File.Sync) }
+func (w *watched) SyncData() error { return w.sync(vfs.File.SyncData) }
 
-func (w *watched) SyncData() error {
+func (w *watched) sync(sync func(vfs.File) error) error {
 	if w.log {
 		w.fs.syncs.Add(1)
 	}
-	return w.check(w.File.SyncData())
+	length := w.written.Load()
+	err := sync(w.File)
+	if err == nil && w.number != 0 {
+		w.fs.synced.record(!w.log, w.number, length)
+	}
+	return w.check(err)
 }
 
 func (w *watched) SyncTo(length int64) (bool, error) {

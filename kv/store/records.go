@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
+	"math/bits"
 )
 
 // The WAL and the MANIFEST share LevelDB's log format: a record is split into chunks, none of which crosses a 32 KB block.
@@ -20,6 +22,7 @@ const (
 	syncedHeader  = 19
 	lastChunkType = 12
 	trailerType   = 5
+	crcMask       = 0xa282ead8
 	sectorBytes   = 512
 )
 
@@ -27,8 +30,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // maskedCRC is the checksum of Pebble's chunks and blocks.
 func maskedCRC(b []byte) uint32 {
-	c := crc32.Checksum(b, castagnoli)
-	return (c>>15 | c<<17) + 0xa282ead8
+	return bits.RotateLeft32(crc32.Checksum(b, castagnoli), -15) + crcMask
 }
 
 type chunk struct {
@@ -129,4 +131,95 @@ func (f recordFile) scan(visit func(record []byte)) (logEnd, error) {
 	}
 	end.clean = !inRecord && end.chunks == f.size
 	return end, nil
+}
+
+// resync passes every valid chunk after an offset to visit, wherever it begins.
+func (f recordFile) resync(after int64, visit func(offset int64, c chunk)) error {
+	buf := make([]byte, logBlockBytes)
+	for start := (after + 1) &^ (logBlockBytes - 1); start < f.size; start += logBlockBytes {
+		block, err := f.block(buf, start)
+		if err != nil {
+			return err
+		}
+		if f.wal != 0 && !bytes.Contains(block, binary.LittleEndian.AppendUint32(nil, uint32(f.wal))) {
+			continue // zeros, or left from the file's earlier use
+		}
+		for at := int(max(after+1-start, 0)); at < len(block); at++ {
+			if c, ok := f.chunkAt(block[at:]); ok {
+				visit(start+int64(at), c)
+				at += c.size - 1
+			}
+		}
+	}
+	return nil
+}
+
+// diagnose returns why the end that scan found is damage, or "" if it is a clean end or may be a torn tail.
+// synced is how much of the file is known to have been durable.
+func (f recordFile) diagnose(end logEnd, synced int64) (reason string, err error) {
+	switch {
+	case f.size < synced:
+		return fmt.Sprintf("the file is truncated to %d of %d bytes", f.size, synced), nil
+	case end.chunks < synced:
+		return fmt.Sprintf("invalid record within the %d bytes that were synced", synced), nil
+	case end.clean:
+		return "", nil
+	}
+	// A WAL's chunks say what was synced before them. Each edit of a MANIFEST is synced before the next is written.
+	err = f.resync(end.chunks, func(_ int64, c chunk) {
+		if c.synced > end.chunks || f.wal == 0 && c.first {
+			reason = "invalid record, followed by records that were written after it was synced"
+		}
+	})
+	if reason != "" || err != nil {
+		return reason, err
+	}
+	// A power loss tears a write between sectors. That explains a single wrong bit only where a sector has few bytes of the chunk.
+	offset, _, err := f.flippedBit(end.chunks)
+	if at := offset % sectorBytes; offset >= 0 && at >= syncedHeader && at < sectorBytes-syncedHeader && (f.wal == 0 || synced == 0) {
+		reason = "a record has a flipped bit"
+	}
+	return reason, err
+}
+
+// flippedBit finds the one bit that makes the invalid chunk at an offset valid. The offset that it returns is -1 if there is none.
+func (f recordFile) flippedBit(offset int64) (at int64, mask byte, err error) {
+	start := offset &^ (logBlockBytes - 1)
+	block, err := f.block(make([]byte, logBlockBytes), start)
+	if err != nil || int(offset-start)+plainHeader > len(block) {
+		return -1, 0, err
+	}
+	b := block[offset-start:]
+	valid := func(i int, mask byte) bool {
+		b[i] ^= mask
+		defer func() { b[i] ^= mask }()
+		_, ok := f.chunkAt(b)
+		return ok || f.trailerAt(b)
+	}
+	for bit := range 8 * min(walHeader, len(b)) {
+		if valid(bit/8, 1<<(bit%8)) {
+			return offset + int64(bit/8), 1 << (bit % 8), nil
+		}
+	}
+	for _, header := range []int{plainHeader, walHeader, syncedHeader} {
+		if size := header + int(binary.LittleEndian.Uint16(b[4:])); size <= len(b) {
+			if i, mask := flippedBit(b[6:size], binary.LittleEndian.Uint32(b)); i >= 0 && valid(6+i, mask) {
+				return offset + int64(6+i), mask, nil
+			}
+		}
+	}
+	return -1, 0, nil
+}
+
+// flippedBit returns the one bit that would give data the stored checksum, or -1. A CRC is linear: the difference between the
+// two checksums depends only on the bit's distance from the end.
+func flippedBit(data []byte, stored uint32) (at int, mask byte) {
+	syndrome := crc32.Checksum(data, castagnoli) ^ bits.RotateLeft32(stored-crcMask, 15)
+	effect := uint32(1)
+	for bit := 8*len(data) - 1; bit >= 0; bit-- {
+		if effect = effect>>1 ^ effect&1*crc32.Castagnoli; effect == syndrome {
+			return bit / 8, 1 << (bit % 8)
+		}
+	}
+	return -1, 0
 }

@@ -20,6 +20,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"datapunk/internal/clock"
 	"datapunk/internal/volume"
 	"datapunk/kv"
 
@@ -45,11 +46,15 @@ type Options struct {
 	Logger     Logger
 	OnFatal    func(error)
 	OnFlush    func(kv.Flush) // hears of the beginning and the end of each; it must not call the store
+	Scratch    bool           // the directory is a Shadow: nothing is compacted, and no disk space is reserved
 }
 
 // Store is one directory of Pebble.
 type Store struct {
 	*pebble.DB
+	dir     string
+	damage  damageList
+	jobs    containment
 	fs      *fs
 	lock    io.Closer
 	cache   *pebble.Cache
@@ -73,7 +78,7 @@ const (
 	indexBlockBytes  = 256 << 10
 	bloomBits        = 10
 	l0CompactFiles   = 8
-	l0StopFiles      = 1000 // never stop under a lock: commits are slowed before
+	l0StopFiles      = 1 << 20 // never stop under a lock: commits are slowed before
 	stopMemtables    = 6
 	targetFileBytes  = 8 << 20
 	maxOpenFiles     = 1000
@@ -93,7 +98,8 @@ func Open(o Options) (*Store, error) {
 	if o.Memtable == 0 {
 		o.Memtable = defaultMemtable
 	}
-	s := &Store{onFatal: o.OnFatal, log: o.Logger, flushes: flushes{hear: o.OnFlush}}
+	s := &Store{dir: o.Dir, onFatal: o.OnFatal, log: o.Logger, flushes: flushes{hear: o.OnFlush}}
+	s.damage.clock, s.damage.report = clock.Wall{}, s.report
 	if !exists(o.FS, o.Dir) {
 		if err := o.FS.MkdirAll(o.Dir, 0o700); err != nil {
 			return nil, fmt.Errorf("make %s: %w", o.Dir, err)
@@ -110,7 +116,8 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	s.lock = lock
-	if o.FS == vfs.Default {
+	if o.FS == vfs.Default && !o.Scratch {
+		s.damage.dir = o.Dir
 		s.volume = volume.Watch(o.Dir, s.report)
 	}
 	if err := s.open(o); err != nil {
@@ -143,14 +150,19 @@ func (s *Store) open(o Options) error {
 	if err := syncDir(o.FS, o.Dir); err != nil {
 		return err
 	}
-	if !fresh {
-		if err := checkWhole(o.FS, rows, logs); err != nil {
-			return err
-		}
+	synced, err := s.admit(o.FS, o.Dir, fresh)
+	if err != nil {
+		return err
 	}
 	s.tmp = o.FS.PathJoin(o.Dir, "runs")
 	_ = o.FS.RemoveAll(s.tmp)
 	s.fs = newFS(vfs.OnDiskFull(o.FS, s.volume.Release), logs, int64(o.Memtable), s.Fail)
+	s.fs.rows, s.fs.damage = rows, &s.damage
+	if err := s.fs.synced.open(s.fs.FS, rows, synced); full(err) {
+		s.report("could not write %s: %v", syncedFile, err)
+	} else if err != nil {
+		return fmt.Errorf("write %s: %w", syncedFile, err)
+	}
 	// Pebble takes its memtables out of the cache.
 	s.cache = pebble.NewCache(max(o.CacheBytes, minCacheBytes) + cachedMemtables*int64(o.Memtable))
 	s.opts = &pebble.Options{
@@ -168,7 +180,7 @@ func (s *Store) open(o Options) error {
 		L0StopWritesThreshold:       l0StopFiles,
 		LBaseMaxBytes:               64 << 20,
 		MaxOpenFiles:                maxOpenFiles,
-		CompactionConcurrencyRange:  func() (int, int) { return 1, compactions },
+		DisableAutomaticCompactions: o.Scratch,
 		BlockPropertyCollectors:     []func() pebble.BlockPropertyCollector{newCollector},
 		Logger:                      fatalLogger{s},
 		EventListener:               s.flushes.listener(),
@@ -186,16 +198,14 @@ func (s *Store) open(o Options) error {
 	// An update writes a deletion of the version that it replaces, so half the entries of a busy table are
 	// deletions. Only where little else is left do they call for a compaction of their own.
 	s.opts.Experimental.NumDeletionsThreshold = math.MaxInt
+	s.containDamage(s.opts)
 	s.opts.EnsureDefaults()
 	s.fs.start()
 	db, err := pebble.Open(rows, s.opts)
 	if err != nil {
 		s.fs.stop()
 		s.cache.Unref()
-		if pebble.IsCorruptionError(err) {
-			err = errors.Join(kv.ErrCorrupt, err)
-		}
-		return fmt.Errorf("open %s: %w", rows, err)
+		return Wrap("open "+rows, err)
 	}
 	s.DB = db
 	if fresh {
@@ -298,6 +308,9 @@ func Wrap(what string, err error) error {
 	if err == nil {
 		return nil
 	}
+	if damage := describe(err, pebble.ExtractDataCorruptionInfo(err)); damage != nil {
+		return damage
+	}
 	if pebble.IsCorruptionError(err) {
 		return fmt.Errorf("%s: %w: %w", what, kv.ErrCorrupt, err)
 	}
@@ -325,7 +338,9 @@ func (s *Store) EstimateDiskUsage(start, end []byte) (uint64, error) {
 // them together.
 func (s *Store) Behind() bool {
 	m := s.Metrics()
-	return m.Levels[0].Sublevels > 24 || m.Levels[0].TablesCount > 600 || m.MemTable.Size >= (stopMemtables-1)*s.opts.MemTableSize
+	deep := m.Levels[0].Sublevels > 24 || m.Levels[0].TablesCount > 600
+	// Waiting is of no use if damage is what keeps level 0 from being compacted.
+	return deep && !s.damaged() || m.MemTable.Size >= (stopMemtables-1)*s.opts.MemTableSize
 }
 
 // fatalLogger makes Pebble's fatal errors ours.
@@ -472,6 +487,7 @@ func (s *Store) IngestRuns(ctx context.Context, runs []*Run) error {
 	paths := make([]string, len(runs))
 	for i, r := range runs {
 		paths[i] = r.path
+		s.probe(r)
 	}
 	s.imaging.RLock()
 	defer s.imaging.RUnlock()

@@ -36,7 +36,7 @@ func VerifyFile(name string, r io.ReaderAt, size int64) error {
 	number, isWAL := logNumber(base)
 	switch {
 	case strings.HasSuffix(base, tableSuffix):
-		return (&blockFile{name: name, r: r, size: size}).verifyTable(context.Background(), func(damage error) error { return damage })
+		return (&blockFile{name: name, r: r, size: size}).verifyTable(uncancelled, func(damage error) error { return damage })
 	case strings.HasSuffix(base, blobSuffix):
 		return (&blockFile{name: name, r: r, size: size}).verifyBlob()
 	case isWAL && base == walName(number), strings.HasPrefix(base, manifestPrefix):
@@ -49,6 +49,14 @@ func VerifyFile(name string, r io.ReaderAt, size int64) error {
 		}
 	}
 	return nil
+}
+
+// uncancelled is for reads whose caller has no context. Pebble uses one only for tracing.
+var uncancelled = context.Background()
+
+// unreadable reports whether an error is that of a bad sector, or of a file system's own checksum.
+func unreadable(err error) bool {
+	return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG)
 }
 
 func walName(number uint64) string { return fmt.Sprintf("%06d%s", number, logSuffix) }
@@ -71,6 +79,8 @@ type blockFile struct {
 	name string
 	r    io.ReaderAt
 	size int64
+
+	correct func(name string, block []byte, offset int64) bool // of a salvage, else nil
 }
 
 // ReadAt reads one block with its trailer, or the footer, which ends the file.
@@ -80,11 +90,13 @@ func (f *blockFile) ReadAt(_ context.Context, p []byte, offset int64) error {
 	switch {
 	case n < len(p) && errors.Is(err, io.EOF):
 		reason = "the file is truncated"
-	case n < len(p) && (errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG)):
+	case n < len(p) && unreadable(err):
 		reason = "the disk cannot read the block"
 	case n < len(p):
 		return fmt.Errorf("read %s: %w", f.name, err)
 	case offset+int64(n) == f.size, n >= block.TrailerLen && maskedCRC(p[:n-4]) == binary.LittleEndian.Uint32(p[n-4:]):
+		return nil
+	case f.correct != nil && f.correct(f.name, p, offset):
 		return nil
 	default:
 		reason = "block checksum mismatch"
@@ -151,7 +163,7 @@ func (f *blockFile) verifyTable(ctx context.Context, found func(damage error) er
 }
 
 func (f *blockFile) verifyBlob() error {
-	reader, err := blob.NewFileReader(context.Background(), f, blob.FileReaderOptions{})
+	reader, err := blob.NewFileReader(uncancelled, f, blob.FileReaderOptions{})
 	if err == nil {
 		_, err = reader.Layout() // reads every block
 	}

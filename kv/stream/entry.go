@@ -200,12 +200,12 @@ func (s *Stream) give(e *kv.Entry, steps *bytes.Reader, commit kv.Position, valu
 	if len(value) > headLen {
 		return fn(e)
 	}
-	f, err := s.folder.Open(fileName(e.XID))
+	f, err := s.openVerified(e.XID, int64(commit-e.Start))
 	if err != nil {
 		if !s.has(commit) {
 			return kv.ErrGone
 		}
-		return fmt.Errorf("open a file of the stream: %w", err)
+		return s.store.RecordDamage(err)
 	}
 	defer f.Close()
 	e.Steps = f

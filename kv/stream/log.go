@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"strconv"
 	"sync"
 
@@ -24,6 +25,8 @@ type Log struct {
 	tail     []byte   // the steps that are not in the file
 	filed    int64    // bytes of the file that count; after a rollback it may have more
 	file     vfs.File // while it is written
+	sum      uint32   // checksum of all bytes that were written to the file
+	summed   int64    // their number
 	named    bool     // the file is there
 	landmark bool
 }
@@ -145,11 +148,12 @@ func (l *Log) spill() (err error) {
 			l.file = nil
 			return fmt.Errorf("make a file of the stream: %w", err)
 		}
-		l.named = true
+		l.named, l.sum, l.summed = true, 0, 0
 	}
 	if _, err := l.file.WriteAt(l.tail, l.filed); err != nil {
 		return fmt.Errorf("write a file of the stream: %w", err)
 	}
+	l.sum, l.summed = crc32.Update(l.sum, castagnoli, l.tail), l.summed+int64(len(l.tail))
 	l.filed, l.tail = l.filed+int64(len(l.tail)), l.tail[:0]
 	return nil
 }
@@ -162,7 +166,7 @@ func (l *Log) seal() error {
 	if err := l.spill(); err != nil {
 		return err
 	}
-	err := errors.Join(l.file.Sync(), l.file.Close(), l.stream.folder.Sync())
+	err := errors.Join(l.writeTrailer(), l.file.Sync(), l.file.Close(), l.stream.folder.Sync())
 	if l.file = nil; err != nil {
 		return fmt.Errorf("sync a file of the stream: %w", err)
 	}

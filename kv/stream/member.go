@@ -45,9 +45,9 @@ func (l *Log) Pieces(fn func(piece []byte) error) error {
 	if err := l.seal(); err != nil {
 		return err
 	}
-	f, err := l.stream.folder.Open(fileName(l.xid))
+	f, err := l.stream.openVerified(l.xid, l.filed)
 	if err != nil {
-		return fmt.Errorf("open a file of the stream: %w", err)
+		return err
 	}
 	defer f.Close()
 	piece := make([]byte, min(pieceBytes, l.filed))

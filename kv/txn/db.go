@@ -63,6 +63,8 @@ type Options struct {
 	// Offline: the store is only looked at. Prepared transactions take no locks, and there may
 	// be any number.
 	Offline bool
+	// Scratch: the directory is a store.Shadow, in which nothing is done in the background.
+	Scratch bool
 	// Member: the directory is that of a member of a cluster. Only Join opens it for more than a look.
 	Member bool
 	// Waiting, if not nil, is given what makes images while Join waits for the log, and nil when that is over. The log may not
@@ -131,7 +133,7 @@ func Join(ctx context.Context, o Options, log kv.Log) (*DB, error) {
 	}
 	db := &DB{opts: o, life: newLifetime()}
 	st, err := store.Open(store.Options{Dir: o.Dir, FS: o.FS, CacheBytes: o.CacheBytes, Memtable: o.MemtableBytes,
-		Logger: o.Logger, OnFatal: o.OnFatal, OnFlush: o.OnFlush})
+		Logger: o.Logger, OnFatal: o.OnFatal, OnFlush: o.OnFlush, Scratch: o.Scratch})
 	if err != nil {
 		return nil, err
 	}
@@ -156,6 +158,9 @@ func Join(ctx context.Context, o Options, log kv.Log) (*DB, error) {
 	if err := db.resume(); err != nil {
 		_ = st.Close()
 		return nil, err
+	}
+	if o.Scratch {
+		return db, nil
 	}
 	db.stopped.Add(2)
 	go db.background()
@@ -188,6 +193,12 @@ func (f spilledLocks) Close() error {
 	return f.File.Close()
 }
 
+// worthLogging reports whether an error of the background work is news. The store logs each damaged block once.
+func (db *DB) worthLogging(err error) bool {
+	_, damage := errors.AsType[*kv.CorruptionError](err)
+	return err != nil && !damage && db.opts.Logger != nil && db.store.Failed() == nil
+}
+
 // background syncs asynchronous commits and collects garbage.
 func (db *DB) background() {
 	defer db.stopped.Done()
@@ -203,7 +214,7 @@ func (db *DB) background() {
 		if db.set.FlushAsync() != nil {
 			continue
 		}
-		if err := db.set.Collect(); err != nil && db.opts.Logger != nil && db.store.Failed() == nil {
+		if err := db.set.Collect(); db.worthLogging(err) {
 			db.opts.Logger.Errorf("collect garbage: %v", err)
 		}
 	}
@@ -220,7 +231,7 @@ func (db *DB) reclaim() {
 			return
 		case <-c:
 		}
-		if err := db.set.Reclaim(db.life); err != nil && db.opts.Logger != nil && db.store.Failed() == nil && db.life.Err() == nil {
+		if err := db.set.Reclaim(db.life); db.worthLogging(err) && db.life.Err() == nil {
 			db.opts.Logger.Errorf("reclaim space: %v", err)
 		}
 	}

@@ -31,6 +31,9 @@ type Log struct {
 	begun bool // a write failed, and may have left its record whole: the next try goes to the same place
 	buf   []byte
 
+	synced    File // may be nil
+	syncedBuf [syncedBytes]byte
+
 	mu struct {
 		sync.Mutex
 		segments []*segment
@@ -86,7 +89,12 @@ func Create(o Options, first *Batch) error {
 }
 
 // Close closes the files. Nothing else may run.
-func (l *Log) Close() error { return l.file.Close() }
+func (l *Log) Close() error {
+	if l.synced != nil {
+		_, _ = l.synced.Sync(), l.synced.Close()
+	}
+	return l.file.Close()
+}
 
 // Write adds a batch durably. After an error that is Passing it may be called again with the same batch.
 func (l *Log) Write(b *Batch) error {
@@ -114,6 +122,7 @@ func (l *Log) Write(b *Batch) error {
 	if err := final(l.file.Sync()); err != nil {
 		return err
 	}
+	l.recordSynced(position{s.number, s.end + size})
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.note(s, b)

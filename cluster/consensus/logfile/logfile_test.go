@@ -75,8 +75,29 @@ func TestCutAndForget(t *testing.T) {
 	}
 }
 
-// A changed byte is an error that names its file, unless it is padding or in the last record, which may have been torn.
+// A changed byte is an error that names its file, unless it is padding, or in a last record that is not known to have been synced.
 func TestEveryByte(t *testing.T) {
+	everyByte(t, true)
+	everyByte(t, false)
+}
+
+func TestTruncatedBetweenRecords(t *testing.T) {
+	o, l := filled(t, 9)
+	last := l.mu.segments[len(l.mu.segments)-1]
+	if index, err := Check(o.Disk.Path("")); index != 9 || err != nil {
+		t.Fatal(index, err)
+	}
+	must(t, os.Truncate(o.Disk.Path(segmentName(last.number)), last.end-(&Batch{Entries: []Entry{entry(9, 1)}}).size()))
+	if _, err := Check(o.Disk.Path("")); !errors.Is(err, ErrDamaged) {
+		t.Errorf("without the last record: %v", err)
+	}
+	must(t, o.Disk.Remove(segmentName(last.number)))
+	if _, _, err := reopen(o); !errors.Is(err, ErrDamaged) {
+		t.Errorf("without the last segment: %v", err)
+	}
+}
+
+func everyByte(t *testing.T, synced bool) {
 	o, l := filled(t, 9)
 	segments := l.mu.segments
 	lastRecord := segments[len(segments)-1].end - (&Batch{Entries: []Entry{entry(9, 1)}}).size()
@@ -89,8 +110,11 @@ func TestEveryByte(t *testing.T) {
 		defer file.Close()
 		for at := range s.end {
 			_, _ = file.WriteAt([]byte{content[at] ^ 1}, at)
+			if !synced {
+				_ = o.Disk.Remove(syncedName)
+			}
 			l, last, err := reopen(o)
-			switch tail := i == len(segments)-1 && at >= lastRecord; {
+			switch tail := !synced && i == len(segments)-1 && at >= lastRecord; {
 			case err == nil && (last == 9 && content[at] == 0 || last == 8 && tail):
 				l.Close()
 			case tail || !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), path):

@@ -38,12 +38,35 @@ func list(d Disk) (numbers []uint64, spares []string, err error) {
 // come before any base. A torn record at the end is left out, and will be written over.
 func Open(o Options, replay func(*Batch) error) (*Log, error) {
 	l := newLog(o)
+	spares, err := l.read(replay)
+	if err != nil {
+		return nil, err
+	}
+	// A process that was killed may have left what is written and not durable.
+	if err := final(errors.Join(l.file.Sync(), o.Disk.Sync())); err != nil {
+		_ = l.file.Close()
+		return nil, err
+	}
+	for _, name := range spares {
+		_ = o.Disk.Remove(name)
+	}
+	last := l.mu.segments[len(l.mu.segments)-1]
+	l.openSynced()
+	l.recordSynced(position{last.number, last.end})
+	return l, nil
+}
+
+func errNoLog(dir string) error { return fmt.Errorf("%w: there is no log in %s", ErrDamaged, dir) }
+
+// read replays all segments, and leaves the last one open.
+func (l *Log) read(replay func(*Batch) error) (spares []string, err error) {
+	o, synced := l.o, readSynced(l.o.Disk)
 	numbers, spares, err := list(o.Disk)
 	if err != nil {
 		return nil, err
 	}
 	if len(numbers) == 0 {
-		return nil, fmt.Errorf("there is no log in %s", o.Disk.Path(""))
+		return nil, errNoLog(o.Disk.Path(""))
 	}
 	var content []byte
 	for _, n := range numbers {
@@ -63,18 +86,13 @@ func Open(o Options, replay func(*Batch) error) (*Log, error) {
 	if m := &l.mu; err == nil && (m.based == 0 || len(m.runs) > 0 && m.runs[0].first > m.base+1) {
 		err = l.damaged(numbers[0], errors.New("what came before it is missing"))
 	}
-	// A process that was killed may have left what is written and not durable.
 	if err == nil {
-		err = final(errors.Join(l.file.Sync(), o.Disk.Sync()))
+		err = l.reaches(synced)
 	}
 	if err != nil {
 		_ = l.file.Close()
-		return nil, err
 	}
-	for _, name := range spares {
-		_ = o.Disk.Remove(name)
-	}
-	return l, nil
+	return spares, err
 }
 
 func readAll(f File, buf []byte) ([]byte, error) {

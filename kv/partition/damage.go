@@ -1,0 +1,113 @@
+package partition
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"datapunk/kv"
+	"datapunk/kv/store"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+const (
+	discardEvery = 2 * time.Second // between two looks at whether damaged blocks are still in use
+	damagePause  = time.Minute     // before background work is retried that has met damage
+)
+
+// backoff says when Reclaim may next try what damage concerns.
+type backoff struct{ discard, sweep time.Time }
+
+// aroundDamage does the parts of Reclaim that are retried until they succeed, without letting damage stop the rest.
+func (s *Set) aroundDamage(ctx context.Context) error {
+	now := s.clock.Now()
+	if !now.Before(s.backoff.discard) {
+		s.backoff.discard = now.Add(discardEvery)
+		for _, damage := range s.Store.Damage() {
+			if s.discardDamage(ctx, damage) {
+				s.backoff.discard = s.clock.Now().Add(discardEvery + wornRests*s.clock.Now().Sub(now))
+			}
+		}
+	}
+	if now.Before(s.backoff.sweep) {
+		return nil
+	}
+	err := s.sweepRuns(ctx)
+	if errors.Is(err, kv.ErrCorrupt) {
+		s.backoff.sweep = now.Add(damagePause)
+	}
+	return err
+}
+
+// discardDamage retires a damaged file if the damage lies in storages that were dropped, as by REINDEX or DROP TABLE.
+// It reports whether it tried. If that fails, the damage stays listed.
+func (s *Set) discardDamage(ctx context.Context, damage kv.CorruptionError) bool {
+	if len(damage.Start) < kv.StorageLen || len(damage.End) < kv.StorageLen {
+		return false
+	}
+	first, last := storageOf(damage.Start), storageOf(damage.End)
+	// Each bound is a separator from the file's index, and may lie in a neighbouring storage.
+	for _, ids := range [][2]kv.StorageID{{first, last}, {first + 1, last}, {first, last - 1}} {
+		span := kv.Span{Start: kv.StoragePrefix(nil, ids[0]), End: kv.StoragePrefix(nil, ids[1]+1)}
+		if ids[0] < kv.FirstStorage || ids[0] > ids[1] || s.diskOf(span) == 0 || !s.Store.Empty(span) {
+			continue
+		}
+		if s.exciseEmpty(ctx, span) == nil {
+			_ = s.Store.RewriteFile(ctx, damage.File)
+		}
+		return true
+	}
+	return false
+}
+
+// exciseEmpty keeps writers out, since an empty storage may be a table's. It is the one exception to P2.
+func (s *Set) exciseEmpty(ctx context.Context, span kv.Span) error {
+	if err := s.Store.FlushRows(ctx); err != nil { // so that commits do not wait for it
+		return err
+	}
+	s.loading.Lock()
+	defer s.loading.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.Store.Empty(span) {
+		return nil
+	}
+	return s.Store.ExciseSpan(ctx, span)
+}
+
+// unlessDamage drops a corruption error. It is for work that a statement can do without, such as reading ahead.
+func unlessDamage(err error) error {
+	if errors.Is(err, kv.ErrCorrupt) {
+		return nil
+	}
+	return err
+}
+
+// How many XIDs and storage ids a salvaged store skips, since their newest ceilings may be lost.
+const (
+	lostXIDs     = 1 << 24
+	lostStorages = 1 << 16
+)
+
+// RaiseCeilings keeps a salvaged store, which is not in use, from handing out a number that its rows have already.
+func RaiseCeilings(st *store.Store, newest kv.Timestamp, storages map[kv.StorageID]bool) error {
+	floors := map[byte]uint64{tagTime: uint64(newest), tagLocal: uint64(firstOwnStorage)}
+	for id := range storages {
+		tag := byte(tagStorage)
+		if id >= firstOwnStorage {
+			tag = tagLocal
+		}
+		floors[tag] = max(floors[tag], uint64(id))
+	}
+	for tag, skip := range map[byte]uint64{tagTime: 1, tagXID: lostXIDs, tagStorage: lostStorages, tagLocal: lostStorages} {
+		ceiling, err := (&Set{Store: st}).readMeta(tag)
+		if err == nil {
+			err = st.Set(metaKey(tag), metaValue(max(ceiling, floors[tag])+skip), pebble.Sync)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,261 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"datapunk/kv"
+
+	"github.com/cockroachdb/errors/oserror"
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/batchrepr"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// inspection is what can be told of a directory from its MANIFEST, its WALs and the sizes of its sstables. It runs before Pebble
+// opens the directory, since Pebble takes most damage in those for a torn tail, and then deletes the files that it has no record of.
+type inspection struct {
+	fs  vfs.FS
+	dir string
+
+	synced         syncedLengths
+	manifestNumber uint64
+	manifest       *manifest
+	complete       bool     // the MANIFEST was read to its end
+	wals           []uint64 // that are needed, in order
+	tables         []uint64 // on disk
+
+	fatal     []*kv.CorruptionError // the store must not be opened
+	contained []*kv.CorruptionError // in single sstables
+	harmless  []*kv.CorruptionError // in files that each start writes again
+}
+
+const missing = "the file is missing"
+
+func inspect(fs vfs.FS, dir string) (*inspection, error) {
+	x := &inspection{fs: fs, dir: dir, manifest: newManifest()}
+	var damaged bool
+	if x.synced, damaged = readSynced(fs, x.path(rowsDir)); damaged { // first: the logs of a running node only grow
+		x.harmless = append(x.harmless, corrupt(rowsDir+"/"+syncedFile, -1, "checksum mismatch"))
+	}
+	names, err := x.list(rowsDir)
+	if err != nil {
+		return nil, err
+	}
+	x.tables = fileNumbers(names, "", tableSuffix)
+	x.checkOptions(names)
+	if err := x.readManifest(names); err != nil {
+		return nil, err
+	}
+	if err := x.checkWALs(); err != nil {
+		return nil, err
+	}
+	return x, x.checkSizes()
+}
+
+func (x *inspection) path(name string) string { return x.fs.PathJoin(x.dir, name) }
+
+func (x *inspection) list(dir string) ([]string, error) {
+	names, err := x.fs.List(x.path(dir))
+	if err != nil && !oserror.IsNotExist(err) {
+		return nil, fmt.Errorf("list %s: %w", x.path(dir), err)
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+func fileNumbers(names []string, prefix, suffix string) (numbers []uint64) {
+	for _, name := range names {
+		if n, ok := fileNumber(name, prefix, suffix); ok {
+			numbers = append(numbers, n)
+		}
+	}
+	slices.Sort(numbers)
+	return numbers
+}
+
+// openSized opens a file of a data directory. A missing one is a *kv.CorruptionError.
+func openSized(fs vfs.FS, dir, name string) (vfs.File, int64, error) {
+	file, err := fs.Open(fs.PathJoin(dir, name))
+	if oserror.IsNotExist(err) {
+		return nil, 0, corrupt(name, -1, missing)
+	} else if err != nil {
+		return nil, 0, err
+	}
+	info, err := file.Stat()
+	if err != nil {
+		return nil, 0, errors.Join(err, file.Close())
+	}
+	return file, info.Size(), nil
+}
+
+// scanLog reads a WAL or a MANIFEST, and reports whether it is undamaged. Only a file that was still open may have a torn tail.
+func (x *inspection) scanLog(name string, wal uint64, synced int64, closed bool, visit func([]byte)) (bool, error) {
+	file, size, err := openSized(x.fs, x.dir, name)
+	if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
+		x.fatal = append(x.fatal, damage)
+		return false, nil
+	} else if err != nil {
+		return false, err
+	}
+	defer file.Close()
+	f, reason := recordFile{file, size, wal}, ""
+	end, err := f.scan(visit)
+	if err == nil {
+		reason, err = f.diagnose(end, synced)
+	}
+	switch {
+	case unreadable(err):
+		reason = "the disk cannot read the file"
+	case err != nil:
+		return false, fmt.Errorf("read %s: %w", x.path(name), err)
+	case reason == "" && (closed && !end.clean || wal == 0 && end.records == 0):
+		reason = "invalid or incomplete record"
+	case reason == "":
+		return true, nil
+	}
+	x.fatal = append(x.fatal, corrupt(name, end.chunks, "%s", reason))
+	return false, nil
+}
+
+func (x *inspection) readManifest(names []string) (err error) {
+	for _, marker := range []string{"marker.format-version.", "marker.manifest."} {
+		if !slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, marker) }) {
+			x.fatal = append(x.fatal, corrupt(rowsDir+"/"+marker+"*", -1, missing))
+		}
+	}
+	for _, name := range names { // marker.manifest.ITERATION.MANIFEST-NUMBER
+		if n, ok := fileNumber(name[strings.LastIndex(name, ".")+1:], manifestPrefix, ""); ok && strings.HasPrefix(name, "marker.manifest.") {
+			x.manifestNumber = max(x.manifestNumber, n)
+		}
+	}
+	if x.manifestNumber == 0 { // salvage goes by the newest
+		x.manifestNumber = slices.Max(append(fileNumbers(names, manifestPrefix, ""), 1))
+	}
+	name := manifestPath(x.manifestNumber)
+	x.complete, err = x.scanLog(name, 0, x.synced.manifests[x.manifestNumber], false, x.manifest.apply)
+	if x.complete && x.manifest.malformed {
+		x.complete, x.fatal = false, append(x.fatal, corrupt(name, -1, "a record cannot be decoded"))
+	}
+	return err
+}
+
+// checkWALs reads the WALs that have not been flushed. A directory may lack all of them: a start flushes and removes the old ones
+// before it creates a new one. Then only the list of their names shows that none is missing.
+func (x *inspection) checkWALs() error {
+	const dir = rowsDir + "/" + logsDir
+	listed := noted(x.fs, x.path(dir))
+	names, err := x.list(dir)
+	if err != nil {
+		return err
+	}
+	all := fileNumbers(names, "", logSuffix)
+	if len(all) == 0 && listed == nil {
+		x.fatal = append(x.fatal, corrupt(dir+"/*"+logSuffix, -1, missing))
+	}
+	if x.complete {
+		all = slices.AppendSeq(append(all, fileNumbers(listed, "", logSuffix)...), maps.Keys(x.synced.wals))
+	}
+	slices.Sort(all)
+	x.wals = slices.DeleteFunc(slices.Compact(all), func(n uint64) bool { return n < x.manifest.firstWAL })
+	var firstSequence uint64
+	for i, n := range x.wals {
+		closed := i+1 < len(x.wals) && slices.Contains(names, walName(x.wals[i+1]))
+		_, err := x.scanLog(walPath(n), n, x.synced.wals[n], closed, func(record []byte) {
+			if header, ok := batchrepr.ReadHeader(record); ok && firstSequence == 0 {
+				firstSequence = uint64(header.SeqNum)
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
+	// This finds a MANIFEST that was cut between two records, even without its synced length.
+	if m := x.manifest; x.fatal == nil && firstSequence > max(m.lastSequence+1, firstPebbleSequence) && x.wals[0] != m.firstWAL {
+		x.complete = false
+		x.fatal = append(x.fatal, corrupt(manifestPath(x.manifestNumber), -1, "it is truncated, or a WAL before %s is missing", walName(x.wals[0])))
+	}
+	return nil
+}
+
+// firstPebbleSequence is the sequence number of a new store's first write.
+const firstPebbleSequence = 10
+
+func (x *inspection) checkSizes() error {
+	if !x.complete {
+		return nil
+	}
+	files := x.manifest.files()
+	for _, n := range slices.Sorted(maps.Keys(files)) {
+		switch info, err := x.fs.Stat(x.path(tablePath(n))); {
+		case oserror.IsNotExist(err): // or the MANIFEST is not this directory's newest, and Pebble would delete newer files
+			x.fatal = append(x.fatal, files[n].clamp(corrupt(tablePath(n), -1, missing)))
+		case err != nil:
+			return err
+		case info.Size() != x.manifest.sizes[n]:
+			damage := corrupt(tablePath(n), -1, "the file has %d bytes instead of %d", info.Size(), x.manifest.sizes[n])
+			x.contained = append(x.contained, files[n].clamp(damage))
+		}
+	}
+	return nil
+}
+
+// checkOptions looks for what Pebble would refuse in an OPTIONS file, which has no checksum.
+func (x *inspection) checkOptions(names []string) {
+	options := &pebble.Options{Comparer: Comparer, FS: x.fs, WALDir: pebble.MakeStoreRelativePath(x.fs, logsDir)}
+	options.EnsureDefaults()
+	for _, name := range names {
+		if _, ok := fileNumber(name, "OPTIONS-", ""); !ok {
+			continue
+		}
+		name = rowsDir + "/" + name
+		if text, err := readFile(x.fs, x.path(name)); err == nil && options.CheckCompatibility(x.path(rowsDir), string(text)) != nil {
+			x.harmless = append(x.harmless, corrupt(name, -1, "invalid options"))
+		}
+	}
+}
+
+// unlisted returns the sstables that the MANIFEST has never heard of.
+func (x *inspection) unlisted() (numbers []uint64) {
+	return slices.DeleteFunc(slices.Clone(x.tables), func(n uint64) bool { return x.manifest.sizes[n] != 0 })
+}
+
+// admit inspects the directory before it is opened, and returns the synced lengths that still matter.
+func (s *Store) admit(fs vfs.FS, dir string, fresh bool) (keep syncedLengths, err error) {
+	x, err := inspect(fs, dir)
+	if err != nil || fresh && len(x.tables) == 0 {
+		return keep, err
+	}
+	if len(x.fatal) > 0 {
+		return keep, fmt.Errorf("cannot open %s: %w", dir, x.fatal[0])
+	}
+	for _, damage := range x.contained {
+		s.damage.record(damage)
+	}
+	for _, damage := range x.harmless {
+		s.report("%v; it holds no data, and is written again", damage)
+		if err := s.damage.quarantine(damage.Error(), damage.File); err != nil {
+			return keep, err
+		}
+		if err := fs.Remove(x.path(damage.File)); err != nil {
+			return keep, err
+		}
+	}
+	if unlisted := x.unlisted(); len(unlisted) > 0 && x.synced.manifests[x.manifestNumber] == 0 {
+		var names []string
+		for _, n := range unlisted {
+			names = append(names, tablePath(n))
+		}
+		if err := s.damage.quarantine("not in the MANIFEST, whose synced length is unknown; usually left by a crash", names...); err != nil {
+			return keep, err
+		}
+	}
+	if logs := fs.PathJoin(dir, rowsDir, logsDir); noted(fs, logs) == nil {
+		noteLogs(fs, logs)
+	}
+	maps.DeleteFunc(x.synced.manifests, func(n uint64, _ int64) bool { return n != x.manifestNumber })
+	return x.synced, nil
+}

@@ -1,0 +1,214 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"container/heap"
+	"context"
+	"encoding/binary"
+	"iter"
+	"maps"
+	"math"
+	"slices"
+
+	"datapunk/kv"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Salvaged is what Salvage has found.
+type Salvaged struct {
+	Corrected []*kv.CorruptionError // single flipped bits, which lost nothing
+	Manifest  *kv.CorruptionError   // if not nil, the sstables were found by listing the directory
+	Blocks    []LostBlock
+	WAL       *LostWAL // nil if the WAL was replayed to its end
+
+	Newest   kv.Timestamp          // of the versions that were copied
+	Storages map[kv.StorageID]bool // that have keys
+}
+
+// LostBlock is a part of an sstable that cannot be read. In its key range rows may be missing, or appear as they were earlier.
+type LostBlock struct {
+	*kv.CorruptionError
+	Entries int64 // row versions and deletions; 0 if unknown
+}
+
+// LostWAL is damage in a WAL. The commits after it are dropped too, since they may depend on the lost ones.
+type LostWAL struct {
+	*kv.CorruptionError
+	Records int                    // readable ones that were dropped
+	Writes  map[kv.StorageID]int64 // their row versions
+}
+
+// Exact reports whether the copy is known to have exactly what the store had.
+func (r *Salvaged) Exact() bool { return r.Manifest == nil && r.WAL == nil && len(r.Blocks) == 0 }
+
+// entry is a write as Pebble stores it.
+type entry struct {
+	key, value []byte
+	sequence   uint64
+	deleted    bool
+}
+
+func (e entry) compare(other entry) int {
+	return cmp.Or(compare(e.key, other.key), cmp.Compare(other.sequence, e.sequence))
+}
+
+type rangeDeletion struct {
+	start, end []byte
+	sequence   uint64
+}
+
+// salvager merges all sstables and WALs by sequence number, as a full compaction would. It needs neither levels nor a MANIFEST.
+type salvager struct {
+	Salvaged
+	ctx       context.Context
+	fs        *correctingFS
+	tables    map[uint64]tableEntry
+	logged    []entry // of the WALs
+	deletions []rangeDeletion
+	cut       uint64 // the first sequence number that a damaged WAL has lost
+	err       error  // other than damage
+}
+
+// Salvage fills a new store with what can be read of the store in another directory, which it does not change.
+func (s *Store) Salvage(ctx context.Context, from string) (*Salvaged, error) {
+	v := &salvager{ctx: ctx, cut: math.MaxUint64, fs: &correctingFS{FS: vfs.Default, dir: from, flips: map[string]map[int64]byte{}}}
+	x, err := inspect(v.fs, from)
+	for err == nil && slices.ContainsFunc(x.fatal, v.fs.correctLog) {
+		x, err = inspect(v.fs, from)
+	}
+	if err != nil {
+		return nil, err
+	}
+	v.Storages, v.tables = map[kv.StorageID]bool{}, x.manifest.tables
+	if !x.complete {
+		v.Manifest = x.damageIn(manifestPath(x.manifestNumber))
+		maps.DeleteFunc(v.tables, func(_ uint64, t tableEntry) bool { return !slices.Contains(x.tables, t.file) })
+		for _, n := range x.unlisted() {
+			v.tables[n] = tableEntry{file: n}
+		}
+	}
+	v.readWALs(x)
+	sources := v.sources()
+	err = v.write(s, v.live(sources.merged()))
+	v.Corrected = v.fs.corrected
+	return &v.Salvaged, cmp.Or(v.err, err)
+}
+
+func (x *inspection) damageIn(name string) *kv.CorruptionError {
+	if i := slices.IndexFunc(x.fatal, func(d *kv.CorruptionError) bool { return d.File == name }); i >= 0 {
+		return x.fatal[i]
+	}
+	return nil
+}
+
+// sources finds the first key of each table, and collects the range deletions.
+func (v *salvager) sources() (h mergeHeap) {
+	slices.SortFunc(v.logged, entry.compare)
+	h = append(h, &mergeSource{entries: slices.Values(v.logged)})
+	for _, n := range slices.Sorted(maps.Keys(v.tables)) {
+		if t, ok := v.survey(v.tables[n]); ok {
+			h = append(h, &mergeSource{entries: v.tableEntries(t), head: entry{key: t.smallest, sequence: math.MaxUint64}})
+		}
+	}
+	slices.SortFunc(v.deletions, func(a, b rangeDeletion) int { return compare(a.start, b.start) })
+	return h
+}
+
+// live keeps the newest entry of each key, unless it is deleted.
+func (v *salvager) live(merged iter.Seq[entry]) iter.Seq[entry] {
+	return func(yield func(entry) bool) {
+		var last []byte
+		var active []rangeDeletion
+		for e := range merged {
+			if e.sequence >= v.cut || bytes.Equal(e.key, last) {
+				continue
+			}
+			last = append(last[:0], e.key...)
+			for ; len(v.deletions) > 0 && compare(v.deletions[0].start, e.key) <= 0; v.deletions = v.deletions[1:] {
+				active = append(active, v.deletions[0])
+			}
+			active = slices.DeleteFunc(active, func(d rangeDeletion) bool { return compare(d.end, e.key) <= 0 })
+			if !e.deleted && !slices.ContainsFunc(active, func(d rangeDeletion) bool { return d.sequence > e.sequence }) && !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+func (v *salvager) write(s *Store, entries iter.Seq[entry]) (err error) {
+	var run *Run
+	ingest := func() error {
+		defer func() { run = nil }()
+		if err := run.Finish(); err != nil {
+			return err
+		}
+		return s.IngestRuns(v.ctx, []*Run{run})
+	}
+	for e := range entries {
+		if run == nil {
+			if run, err = s.NewRun(false); err != nil {
+				return err
+			}
+		}
+		if ts, _, versioned := Version(e.key); versioned {
+			v.Newest, v.Storages[storageOf(e.key)] = max(v.Newest, ts), true
+		}
+		if err = cmp.Or(run.Set(e.key, e.value), v.err, v.ctx.Err()); err != nil {
+			run.Abandon()
+		} else if run.Full() {
+			err = ingest()
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if run == nil {
+		return nil
+	}
+	return ingest()
+}
+
+func storageOf(key []byte) kv.StorageID { return kv.StorageID(binary.BigEndian.Uint32(key)) }
+
+// mergeSource is a sorted input of the merge. It is opened only when the merge reaches its lower bound, so few are open at once.
+type mergeSource struct {
+	entries iter.Seq[entry]
+	head    entry // the lower bound until it is opened
+	next    func() (entry, bool)
+}
+
+type mergeHeap []*mergeSource
+
+func (h mergeHeap) Len() int           { return len(h) }
+func (h mergeHeap) Less(i, j int) bool { return h[i].head.compare(h[j].head) < 0 }
+func (h mergeHeap) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
+func (h *mergeHeap) Push(x any)        { *h = append(*h, x.(*mergeSource)) }
+func (h *mergeHeap) Pop() any {
+	last := (*h)[len(*h)-1]
+	*h = (*h)[:len(*h)-1]
+	return last
+}
+
+// merged returns all entries by key, newest first. Each is valid until the next.
+func (h mergeHeap) merged() iter.Seq[entry] {
+	return func(yield func(entry) bool) {
+		for heap.Init(&h); len(h) > 0; {
+			top := h[0]
+			if top.next == nil {
+				var stop func()
+				top.next, stop = iter.Pull(top.entries)
+				defer stop()
+			} else if !yield(top.head) {
+				return
+			}
+			var more bool
+			if top.head, more = top.next(); more {
+				heap.Fix(&h, 0)
+			} else {
+				heap.Pop(&h)
+			}
+		}
+	}
+}

@@ -1,0 +1,169 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"iter"
+	"math"
+
+	"datapunk/kv"
+
+	"github.com/cockroachdb/pebble/v2/sstable"
+)
+
+// withTable opens an sstable for read. If either meets damage, the whole table counts as lost and the result is false.
+func (v *salvager) withTable(t tableEntry, read func(*blockFile, *sstable.Reader) error) bool {
+	file, size, err := openSized(v.fs, v.fs.dir, tablePath(t.file))
+	f := &blockFile{name: tablePath(t.file), r: file, size: size, correct: v.fs.correctBlock}
+	if err == nil {
+		defer file.Close()
+		var reader *sstable.Reader
+		if reader, err = sstable.NewReader(v.ctx, f, readerOptions()); err != nil && v.fs.correctFooter(v.ctx, *f) {
+			reader, err = sstable.NewReader(v.ctx, f, readerOptions())
+		}
+		if err == nil {
+			defer reader.Close()
+			err = read(f, reader)
+		}
+	}
+	v.lose(t, f.classify(err))
+	return err == nil
+}
+
+// lose reports damage as a loss. Any other error ends the salvage.
+func (v *salvager) lose(t tableEntry, err error) {
+	if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
+		v.Blocks = append(v.Blocks, LostBlock{CorruptionError: t.clamp(damage)})
+	}
+	v.fail(err)
+}
+
+// survey collects a table's range deletions, finds its first key if the MANIFEST does not say, and reports whether it opens.
+func (v *salvager) survey(t tableEntry) (tableEntry, bool) {
+	ok := v.withTable(t, func(f *blockFile, reader *sstable.Reader) error {
+		v.lose(t, f.classify(v.readDeletions(t, reader)))
+		if t.smallest != nil {
+			return nil
+		}
+		it, err := reader.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
+		if err != nil {
+			return err
+		}
+		defer it.Close()
+		if first := it.First(); first != nil {
+			t.smallest = bytes.Clone(first.K.UserKey)
+		}
+		return nil
+	})
+	return t, ok
+}
+
+func (v *salvager) readDeletions(t tableEntry, reader *sstable.Reader) error {
+	it, err := reader.NewRawRangeDelIter(v.ctx, sstable.NoFragmentTransforms, sstable.NoReadEnv)
+	if it == nil || err != nil {
+		return err
+	}
+	defer it.Close()
+	span, err := it.First()
+	for ; span != nil; span, err = it.Next() {
+		v.deletions = append(v.deletions, rangeDeletion{bytes.Clone(span.Start), bytes.Clone(span.End), uint64(span.LargestSeqNum())})
+	}
+	return err
+}
+
+// tableEntries returns the readable entries of a table in order.
+func (v *salvager) tableEntries(t tableEntry) iter.Seq[entry] {
+	return func(yield func(entry) bool) {
+		v.withTable(t, func(f *blockFile, reader *sstable.Reader) error {
+			scan := tableScan{salvager: v, table: t, file: f, lost: map[int64]*LostBlock{}}
+			return scan.run(reader, yield)
+		})
+	}
+}
+
+// tableScan reads one table, and continues after each damaged data block.
+type tableScan struct {
+	*salvager
+	table tableEntry
+	file  *blockFile
+	read  int64                // entries
+	last  []byte               // the key of the last of them
+	lost  map[int64]*LostBlock // value blocks, by offset
+}
+
+func (s *tableScan) run(reader *sstable.Reader, yield func(entry) bool) error {
+	var blocks []LostBlock
+	for from := s.table.smallest; ; {
+		err := s.file.classify(s.from(reader, from, yield))
+		damage, ok := errors.AsType[*kv.CorruptionError](err)
+		if !ok {
+			s.fail(err)
+			break
+		}
+		separator := s.file.locate(s.ctx, damage)
+		if s.last != nil {
+			narrow(damage, UserKey(s.last), nil)
+		}
+		if blocks = append(blocks, LostBlock{CorruptionError: s.table.clamp(damage)}); separator == nil {
+			break // the index is damaged, and the rest cannot be found
+		}
+		if _, _, versioned := Version(separator); versioned {
+			from = separator
+			from[len(from)-2]++ // the next kind: the least key after it
+		} else {
+			from = AppendVersion(nil, UserKey(separator), math.MaxUint64, Committed)
+		}
+	}
+	if p, err := reader.ReadPropertiesBlock(s.ctx, nil); err == nil && len(blocks) == 1 && !s.table.virtual {
+		blocks[0].Entries = int64(p.NumEntries-p.NumRangeDeletions) - s.read
+	}
+	for _, b := range s.lost {
+		blocks = append(blocks, *b)
+	}
+	s.Blocks = append(s.Blocks, blocks...)
+	return nil
+}
+
+// from reads from a key to the end of the table, or to the first damaged data block.
+func (s *tableScan) from(reader *sstable.Reader, start []byte, yield func(entry) bool) error {
+	it, err := reader.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
+	if err != nil {
+		return err
+	}
+	defer it.Close()
+	if start == nil {
+		start = AppendBare(nil, nil)
+	}
+	t := s.table
+	for row := it.SeekGE(start, 0); row != nil; row = it.Next() {
+		e := entry{key: row.K.UserKey, sequence: cmp.Or(t.sequence, uint64(row.SeqNum())), deleted: !isSet(row.Kind())}
+		if order := compare(e.key, t.largest); t.virtual && (order > 0 || order == 0 && t.exclusive) {
+			return nil
+		}
+		if e.deleted && e.sequence == 0 { // ingested at an unknown time, but a version is never set again (S2)
+			e.sequence = s.cut - 1
+		}
+		s.read, s.last = s.read+1, append(s.last[:0], e.key...)
+		if e.value, _, err = row.Value(nil); err != nil {
+			s.loseValue(e.key, s.file.classify(err))
+		} else if !yield(e) {
+			return nil
+		}
+	}
+	return it.Error()
+}
+
+// loseValue notes a version whose value is in a damaged value block. Only the older versions of a row are stored there.
+func (s *tableScan) loseValue(key []byte, err error) {
+	damage, ok := errors.AsType[*kv.CorruptionError](err)
+	if s.fail(err); !ok {
+		return
+	}
+	if s.lost[damage.Offset] == nil {
+		damage.Start = bytes.Clone(UserKey(key))
+		s.lost[damage.Offset] = &LostBlock{CorruptionError: damage}
+	}
+	b := s.lost[damage.Offset]
+	b.End, b.Entries = bytes.Clone(UserKey(key)), b.Entries+1
+}

@@ -1,0 +1,73 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+
+	"datapunk/kv"
+
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/sstable/block"
+	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
+	"github.com/cockroachdb/pebble/v2/sstable/colblk"
+	"github.com/cockroachdb/pebble/v2/sstable/rowblk"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// tableFile is an sstable as Pebble reads it. Each block is checked first (see blockFile), and damage is recorded.
+type tableFile struct {
+	vfs.File
+	blocks blockFile
+	damage *damageList
+}
+
+func (t *tableFile) ReadAt(p []byte, offset int64) (int, error) {
+	err := t.blocks.ReadAt(uncancelled, p, offset)
+	if err == nil {
+		return len(p), nil
+	}
+	if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
+		t.blocks.locate(uncancelled, damage)
+		t.damage.record(damage)
+	}
+	return 0, err
+}
+
+// locate sets the key range of damage in a data block from the table's index. It returns an encoded key that is at or after all of
+// the block's and before all of the next block's, or nil if the damage is elsewhere.
+func (f *blockFile) locate(ctx context.Context, damage *kv.CorruptionError) (separator []byte) {
+	reader, err := sstable.NewReader(ctx, f, readerOptions())
+	if err != nil {
+		return nil
+	}
+	defer reader.Close()
+	layout, err := reader.Layout()
+	if err != nil {
+		return nil
+	}
+	var previous []byte
+	for _, handle := range layout.Index {
+		buffer, err := reader.BlockReader().Read(ctx, block.NoReadEnv, nil, handle, blockkind.SSTableIndex,
+			func(*block.Metadata, []byte) error { return nil })
+		if err != nil {
+			return nil
+		}
+		defer buffer.Release()
+		var index block.IndexBlockIterator = new(rowblk.IndexIter)
+		if layout.Format.BlockColumnar() {
+			index = new(colblk.IndexIter)
+		}
+		if index.Init(Comparer, buffer.BlockData(), sstable.NoTransforms) != nil {
+			return nil
+		}
+		for ok := index.First(); ok; ok = index.Next() {
+			if b, err := index.BlockHandleWithProperties(); err == nil && int64(b.Offset) == damage.Offset {
+				narrow(damage, previous, UserKey(index.Separator()))
+				return bytes.Clone(index.Separator())
+			}
+			previous = append(previous[:0], UserKey(index.Separator())...)
+		}
+	}
+	return nil
+}

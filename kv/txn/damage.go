@@ -1,0 +1,47 @@
+package txn
+
+import (
+	"context"
+	"errors"
+
+	"datapunk/kv"
+	"datapunk/kv/partition"
+	"datapunk/kv/store"
+	"datapunk/kv/stream"
+)
+
+// Damage lists the damage that has been met in the store's files.
+func (db *DB) Damage() []kv.CorruptionError { return db.store.Damage() }
+
+// RecordDamage adds to that list.
+func (db *DB) RecordDamage(damage *kv.CorruptionError) { _ = db.store.RecordDamage(damage) }
+
+// CheckFiles verifies the checksums of all of the store's files, and returns the damage.
+func (db *DB) CheckFiles(ctx context.Context) ([]*kv.CorruptionError, error) {
+	found, err := db.store.CheckFiles(ctx)
+	if err != nil {
+		return nil, err
+	}
+	more, err := db.CheckStreamFiles()
+	return append(found, more...), err
+}
+
+// CheckStreamFiles is the part of CheckFiles that needs an open store.
+func (db *DB) CheckStreamFiles() ([]*kv.CorruptionError, error) { return db.set.Stream.CheckFiles() }
+
+// Salvage copies what can be read of the store in one directory into a new store in another.
+func Salvage(ctx context.Context, from, to string) (_ *store.Salvaged, err error) {
+	st, err := store.Open(store.Options{Dir: to})
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, st.Close()) }()
+	result, err := st.Salvage(ctx, from)
+	if err == nil && !result.Exact() {
+		err = partition.RaiseCeilings(st, result.Newest, result.Storages)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return result, st.Folder(stream.Folder).CopyFrom(from)
+}
