@@ -191,6 +191,16 @@ var subscriptionCases = map[string]func(pair){
 		p.pub.do("UPDATE t SET id = 4 - id", "UPDATE x SET r = int4range(3 - id, 4 - id)")
 		p.alike("TABLE t ORDER BY 1", "TABLE x ORDER BY 1")
 	},
+	"truncated after a swap": func(p pair) {
+		p.both(`CREATE TABLE t (id int PRIMARY KEY, v int UNIQUE DEFERRABLE);
+			CREATE TABLE u (id int PRIMARY KEY, v int UNIQUE DEFERRABLE INITIALLY DEFERRED)`)
+		p.sub.do(`CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+			CREATE CONSTRAINT TRIGGER c AFTER UPDATE ON t DEFERRABLE FOR EACH ROW EXECUTE FUNCTION f(); ALTER TABLE t ENABLE ALWAYS TRIGGER c`)
+		p.pub.do("INSERT INTO t VALUES (1, 1), (2, 2); INSERT INTO u TABLE t; CREATE PUBLICATION p FOR ALL TABLES")
+		p.subscribe("p", "")
+		p.pub.do("UPDATE u SET v = 0; UPDATE t SET v = 3 - v; TRUNCATE t; INSERT INTO t VALUES (3, 1); UPDATE u SET v = -id")
+		p.alike("TABLE t ORDER BY 1", "TABLE u ORDER BY 1")
+	},
 	"rewritten during the copy of another": func(p pair) {
 		p.both("CREATE TABLE a (id int); CREATE TABLE b (id int PRIMARY KEY)")
 		p.pub.do("INSERT INTO b VALUES (1); CREATE PUBLICATION p FOR ALL TABLES")

@@ -174,10 +174,34 @@ func (s *Session) altered(u *logical.Alter) []types.OID {
 	return list
 }
 
-// Defer lets all checks that may do so wait for the end of the transaction (subscriber.Session).
-func (s *Session) Defer() {
+// Defer implements subscriber.Session.
+func (s *Session) Defer(constraints []types.OID) {
 	s.begin()
-	s.timing = timing{set: true, all: true}
+	if !slices.ContainsFunc(constraints, func(oid types.OID) bool { return !s.timing.each[oid] }) {
+		return
+	}
+	each := map[types.OID]bool{}
+	maps.Copy(each, s.timing.each)
+	for _, oid := range constraints {
+		each[oid] = true
+	}
+	s.timing.each = each
+}
+
+// DiscardChecks implements subscriber.Session.
+func (s *Session) DiscardChecks(constraints []types.OID) error {
+	var kept agenda.Queue
+	for !s.deferred.Empty() {
+		duty, note, err := s.deferred.Take(&s.agendas)
+		if err == nil && !slices.Contains(constraints, duty.Constraint.OID) {
+			err = kept.Add(&s.agendas, duty, note)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	s.deferred = kept
+	return nil
 }
 
 // setConstraints runs SET CONSTRAINTS: the checks that wait no longer are made at the

@@ -157,8 +157,8 @@ func (a *applier) change(ctx context.Context, m *pgoutput.Message) error {
 	if a.values, a.shape, err = t.arguments(m, a.values[:0], a.shape[:0]); err != nil {
 		return err
 	}
-	if t.deferrable { // the rows of one statement of the publisher's come one by one
-		a.session.Defer()
+	if t.deferrable != nil { // the rows of one statement of the publisher's come one by one
+		a.session.Defer(t.deferrable)
 	}
 	name, known := t.statements[string(a.shape)]
 	if !known {
@@ -235,15 +235,20 @@ func (a *applier) execute(ctx context.Context, statement string, values []pgoutp
 // truncate empties the tables that the publisher names, and no others: it has followed its own foreign keys already.
 func (a *applier) truncate(ctx context.Context, m *pgoutput.Message) error {
 	var tables []string
+	var keys []types.OID
 	for _, oid := range m.Tables {
 		if t, err := a.target(oid); err != nil {
 			return err
 		} else if t != nil {
-			tables = append(tables, t.only())
+			tables, keys = append(tables, t.only()), append(keys, t.deferrable...)
 		}
 	}
 	if tables == nil {
 		return nil
+	}
+	// Pending checks would forbid TRUNCATE. Those of other tables stay pending: their rows may be in the middle of a swap.
+	if err := a.session.DiscardChecks(keys); err != nil {
+		return err
 	}
 	sql := "TRUNCATE " + strings.Join(tables, ", ")
 	if m.Restart {

@@ -5,25 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/url"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/replication/conninfo"
 	"datapunk/server/replication/sender"
 	"datapunk/types/format"
 )
 
 // connectTimeout is how long a publisher has to answer, unless the connection string says.
 const connectTimeout = time.Minute
-
-// libpqOnly are words of a connection string that libpq knows. Our driver would send them to the server as settings.
-var libpqOnly = strings.Fields(`fallback_application_name gssencmode gsslib keepalives keepalives_count keepalives_idle keepalives_interval
-	sslcompression tcp_user_timeout`)
 
 // Publisher is a replication connection to the server that a subscription follows.
 type Publisher struct {
@@ -33,16 +30,11 @@ type Publisher struct {
 
 // Connect opens one. The publisher knows it by the subscription's name.
 func Connect(ctx context.Context, connection, name string) (*Publisher, error) {
-	config, err := configOf(connection)
+	config, err := conninfo.Parse(connection, clock.Wall{}.Now()) // crypto/tls checks certificates by the same clock
 	if err != nil {
-		const after = "`: " // the string itself, which may have a password
-		why := err.Error()
-		return nil, pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax%s", strings.TrimPrefix(why[max(strings.LastIndex(why, after), 0):], "`"))
+		return nil, err
 	}
 	settings := config.RuntimeParams
-	for _, word := range libpqOnly {
-		delete(settings, word)
-	}
 	if settings["application_name"] == "" {
 		settings["application_name"] = name
 	}
@@ -60,29 +52,6 @@ func Connect(ctx context.Context, connection, name string) (*Publisher, error) {
 	p := &Publisher{conn: conn}
 	_, _ = fmt.Sscanf(conn.ParameterStatus("server_version"), "%d", &p.version) // without one it is taken for the oldest
 	return p, nil
-}
-
-// configOf reads a connection string. Our driver does not know hostaddr, the address that is used in place of a host's name.
-func configOf(connection string) (*pgconn.Config, error) {
-	config, err := pgconn.ParseConfig(connection)
-	if err != nil {
-		return nil, err
-	}
-	address := config.RuntimeParams["hostaddr"]
-	if network, _ := pgconn.NetworkAddress(config.Host, config.Port); address != "" && (network == "unix" || strings.Contains(address, ",")) {
-		// There is no one name to check a certificate by, so the addresses are the hosts.
-		host := " host='" + strings.NewReplacer(`\`, `\\`, "'", `\'`).Replace(address) + "'"
-		if strings.HasPrefix(connection, "postgresql://") || strings.HasPrefix(connection, "postgres://") {
-			host = "&host=" + url.QueryEscape(address)
-		}
-		if config, err = pgconn.ParseConfig(connection + host); err != nil {
-			return nil, err
-		}
-	} else if address != "" {
-		config.LookupFunc = func(context.Context, string) ([]string, error) { return []string{address}, nil }
-	}
-	delete(config.RuntimeParams, "hostaddr")
-	return config, nil
 }
 
 // remote words what went wrong at the publisher or on the way to it, unless the caller was cancelled.

@@ -54,8 +54,10 @@ type Session interface {
 	// PartitionOf is the partition of a table for a unique key, whose values are the last parameters of the unnamed portal. It is
 	// nil if there is none.
 	PartitionOf(c catalog.Snapshot, table *desc.Relation, key []*desc.Column) *desc.Relation
-	// Defer is SET CONSTRAINTS ALL DEFERRED.
-	Defer()
+	// Defer is SET CONSTRAINTS … DEFERRED.
+	Defer(constraints []types.OID)
+	// DiscardChecks drops the deferred checks of some constraints, whose tables are about to be truncated.
+	DiscardChecks(constraints []types.OID) error
 	// Relayed says which commit of the origin the transaction repeats: its end, and its time in µs since 2000.
 	Relayed(end kv.Position, time int64)
 	// Amend changes a descriptor within the transaction, if it is still there. change returns a changed copy.

@@ -26,7 +26,7 @@ type target struct {
 	key        []int             // the places, in a row of the publisher's, of the values by which a row is found
 	unique     bool              // they find one row at most, and are never null
 	unkeyed    error             // why no row can be found, or nil
-	deferrable bool              // it has a key or an exclusion whose check may wait
+	deferrable []types.OID       // its deferrable keys and exclusions, and those of its partitions
 	statements map[string]string // their names, by shape
 }
 
@@ -80,9 +80,14 @@ func (t *target) resolve(c catalog.Snapshot) (err error) {
 	}
 	t.catalog, t.statements = c, map[string]string{}
 	t.unkeyed = t.findKey(names)
-	t.deferrable = slices.ContainsFunc(t.table.Family(c), func(r *desc.Relation) bool {
-		return slices.ContainsFunc(r.Uniques, func(u desc.Unique) bool { return u.Deferrable })
-	})
+	t.deferrable = nil
+	for _, r := range t.table.Family(c) {
+		for _, u := range r.Uniques {
+			if u.Deferrable && (r.OID == t.table.OID || t.table.Partition != nil) {
+				t.deferrable = append(t.deferrable, u.OID)
+			}
+		}
+	}
 	return nil
 }
 

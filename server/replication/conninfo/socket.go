@@ -1,0 +1,73 @@
+package conninfo
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"os/user"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/sys/unix"
+)
+
+// dialer implements keepalives, keepalives_idle, keepalives_interval, keepalives_count, tcp_user_timeout and requirepeer.
+func (k keywords) dialer() (_ pgconn.DialFunc, err error) {
+	number := func(name, otherwise string) int {
+		text := cmp.Or(k.take(name), otherwise)
+		n, e := strconv.ParseInt(strings.TrimSpace(text), 10, 32)
+		if e != nil {
+			err = invalid(name, text)
+		}
+		return int(n)
+	}
+	d := net.Dialer{KeepAlive: -1, KeepAliveConfig: net.KeepAliveConfig{
+		Enable:   number("keepalives", "1") != 0,
+		Idle:     time.Duration(number("keepalives_idle", "0")) * time.Second,
+		Interval: time.Duration(number("keepalives_interval", "0")) * time.Second,
+		Count:    number("keepalives_count", "0"),
+	}}
+	timeout, peer := number("tcp_user_timeout", "0"), k.take("requirepeer")
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := d.DialContext(ctx, network, address)
+		switch {
+		case err != nil:
+			return nil, err
+		case network == "unix" && peer != "":
+			err = control(conn, func(fd int) error { return checkPeer(fd, peer) })
+		case network != "unix" && timeout > 0:
+			err = control(conn, func(fd int) error { return unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, timeout) })
+		}
+		if err != nil {
+			conn.Close()
+			return nil, err
+		}
+		return conn, nil
+	}, err
+}
+
+func control(conn net.Conn, use func(fd int) error) error {
+	raw, err := conn.(syscall.Conn).SyscallConn()
+	if err != nil {
+		return err
+	}
+	var inner error
+	err = raw.Control(func(fd uintptr) { inner = use(int(fd)) })
+	return cmp.Or(err, inner)
+}
+
+func checkPeer(fd int, name string) error {
+	credentials, err := unix.GetsockoptUcred(fd, unix.SOL_SOCKET, unix.SO_PEERCRED)
+	if err != nil {
+		return err
+	}
+	actual, err := user.LookupId(strconv.Itoa(int(credentials.Uid)))
+	if err == nil && actual.Username != name {
+		err = fmt.Errorf("requirepeer specifies \"%s\", but actual peer user name is \"%s\"", name, actual.Username)
+	}
+	return err
+}
