@@ -43,7 +43,11 @@ func targetOf(flags *flag.FlagSet, args []string) (*backup.Target, error) {
 }
 
 func interruptible() (context.Context, context.CancelFunc) {
-	return signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	signals := []os.Signal{os.Interrupt, syscall.SIGTERM}
+	if !signal.Ignored(syscall.SIGHUP) { // as it is under nohup
+		signals = append(signals, syscall.SIGHUP)
+	}
+	return signal.NotifyContext(context.Background(), signals...)
 }
 
 // call has a running node run a procedure, and prints what it says. An empty argument is null.

@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/signal"
 	"runtime"
 	"runtime/debug"
 	"syscall"
@@ -60,6 +59,7 @@ func startFlags(o *config.Options, g *given) *flag.FlagSet {
 // start runs a node until a signal: SIGTERM and SIGINT shut it down, SIGQUIT ends it
 // at once, SIGHUP makes it read the files of settings and the TLS certificate again.
 func start(args []string) error {
+	signals := catchSignals()
 	options, given := config.Defaults(), given{}
 	flags := startFlags(&options, &given)
 	if err := flags.Parse(args); err != nil {
@@ -99,8 +99,8 @@ func start(args []string) error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go hugePages(ctx)
-	n, err := node.Start(ctx, options)
-	if err != nil {
+	n, err := signals.startNode(ctx, options)
+	if n == nil {
 		return err
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
@@ -115,24 +115,20 @@ func start(args []string) error {
 	}
 	fmt.Fprintf(os.Stderr, "datapunk: ready on %s (%s)\n", where, n.Trust())
 	tell("READY=1")
-	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGHUP)
 	for {
 		select {
 		case err := <-n.Failed():
 			return err
-		case s := <-signals:
-			switch s {
-			case syscall.SIGQUIT:
-				os.Exit(1)
-			case syscall.SIGHUP:
-				if err := n.Reload(); err != nil {
-					fmt.Fprintln(os.Stderr, "datapunk: the certificate stays as it was:", err)
-				}
-			default:
-				tell("STOPPING=1")
-				return stop(n)
+		case <-signals.reload:
+			if err := n.Reload(); err != nil {
+				fmt.Fprintln(os.Stderr, "datapunk: the certificate stays as it was:", err)
 			}
+		case s := <-signals.stop:
+			if s == syscall.SIGQUIT {
+				os.Exit(1)
+			}
+			tell("STOPPING=1")
+			return stop(n)
 		}
 	}
 }
