@@ -164,12 +164,14 @@ type Role struct {
 	Replication bool         `json:"replication,omitempty"`
 	BypassRLS   bool         `json:"bypassrls,omitempty"`
 	ConnLimit   *int32       `json:"connlimit,omitempty"` // nil is -1, no limit
-	Password    string       `json:"password,omitempty"`  // a SCRAM verifier
+	Password    string       `json:"password,omitempty"`  // a SCRAM or MD5 verifier
 	ValidUntil  *int64       `json:"until,omitempty"`     // µs since 2000-01-01
 	MemberOf    []Membership `json:"memberof,omitempty"`
 	Config      []string     `json:"config,omitempty"` // name=value, in every database
 	// AllConfig is name=value for all roles in every database. Only the first superuser has it, who cannot be dropped.
 	AllConfig []string `json:"allconfig,omitempty"`
+	// PasswordsRequired, also of the first superuser only, ends trust for TCP connections on nodes without a pg_hba.conf.
+	PasswordsRequired bool `json:"passwordsrequired,omitempty"`
 }
 
 // Membership is one row of pg_auth_members, seen from the member.

@@ -129,6 +129,7 @@ var (
 	PgStatStatementsMax             = Whole{"pg_stat_statements.max"}
 	PgStatStatementsTrack           = Text{"pg_stat_statements.track"}
 	PgStatStatementsTrackUtility    = Flag{"pg_stat_statements.track_utility"}
+	PasswordEncryption              = Text{"password_encryption"}
 	PlanCacheMode                   = Text{"plan_cache_mode"}
 	PLpgSQLCheckAsserts             = Flag{"plpgsql.check_asserts"}
 	PLpgSQLExtraErrors              = Text{"plpgsql.extra_errors"}

@@ -5,7 +5,6 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"strconv"
@@ -30,10 +29,11 @@ var errDowngrade = (&pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthoriza
 
 // Exchange is one SCRAM conversation: the client's messages in, the server's out.
 type Exchange struct {
-	ForLog       string // what the log gets beside a failure: why no password fits, if none does, and who asked for one
+	ForLog       string        // what the log gets beside a failure: why no password fits, if none does, and who asked for one
+	MD5          *MD5Challenge // if set, it takes the place of the conversation
 	server       *scram.Server
 	conversation *scram.ServerConversation
-	cert         *tls.Certificate
+	binding      []byte // nil if channel binding is not offered
 }
 
 // NewExchange begins a conversation with a client that says it is a role with a
@@ -52,7 +52,11 @@ func NewExchange(user, verifier string, secret []byte, cert *tls.Certificate) (*
 			StoredKey: mock("stored"), ServerKey: mock("server")}
 	}
 	server, err := scram.SHA256.NewServer(func(string) (scram.StoredCredentials, error) { return *credentials, nil })
-	return &Exchange{server: server, cert: cert}, err
+	x := &Exchange{server: server}
+	if cert != nil {
+		x.binding = endpointHash(cert.Certificate[0])
+	}
+	return x, err
 }
 
 // parse takes a verifier apart; nil if it is none.
@@ -84,7 +88,7 @@ func Fits(verifier, password string) bool {
 
 // Mechanisms are what the client may choose from, best first.
 func (x *Exchange) Mechanisms() []string {
-	if x.cert != nil {
+	if x.binding != nil {
 		return []string{ScramPlus, Scram}
 	}
 	return []string{Scram}
@@ -93,20 +97,15 @@ func (x *Exchange) Mechanisms() []string {
 // Start takes the client's choice and first message.
 func (x *Exchange) Start(mechanism string, message []byte) (answer []byte, err error) {
 	switch {
-	case mechanism != Scram && (mechanism != ScramPlus || x.cert == nil):
+	case mechanism != Scram && (mechanism != ScramPlus || x.binding == nil):
 		return nil, errMechanism
-	case x.cert != nil && mechanism == Scram && bytes.HasPrefix(message, []byte("y,")):
+	case x.binding != nil && mechanism == Scram && bytes.HasPrefix(message, []byte("y,")):
 		return nil, errDowngrade
-	case x.cert == nil:
+	case x.binding == nil:
 		x.conversation = x.server.NewConversation()
 		return x.step(message)
 	}
-	// tls-server-end-point is a hash of the server's certificate, which the client
-	// sees as its peer's.
-	binding, err := scram.NewTLSServerEndpointBinding(&tls.ConnectionState{PeerCertificates: []*x509.Certificate{x.cert.Leaf}})
-	if err != nil {
-		return nil, err
-	}
+	binding := scram.ChannelBinding{Type: scram.ChannelBindingTLSServerEndpoint, Data: x.binding}
 	if mechanism == ScramPlus {
 		x.conversation = x.server.NewConversationWithChannelBindingRequired(binding)
 	} else {

@@ -1,16 +1,15 @@
 // Package auth says who a client is: passwords and their verifiers, SCRAM-SHA-256
-// (RFC 5802, 7677), and the TLS that carries it.
+// (RFC 5802, 7677), md5, and the TLS that carries them.
 //
 // Invariants:
 //
 //	A1  A password is kept as a verifier only, from which it cannot be had back.
-//	A2  A client without such a role, or with a wrong password, learns nothing of which.
+//	A2  A client without such a role, or with a wrong password, learns nothing of which. As in PostgreSQL, an md5
+//	    challenge does reveal that a role has an MD5 verifier.
 package auth
 
 import (
-	"crypto/md5"
 	"encoding/base64"
-	"fmt"
 	"io"
 	"regexp"
 	"strconv"
@@ -25,7 +24,7 @@ const iterations = 4096
 var ready = regexp.MustCompile(`^SCRAM-SHA-256\$(\d+):([A-Za-z0-9+/=]+)\$([A-Za-z0-9+/=]{44}):([A-Za-z0-9+/=]{44})$`)
 
 // old is the form of what PostgreSQL kept before SCRAM, and pg_dumpall may still have: the MD5 of the password
-// and the role's name. Nobody logs in with it.
+// and the role's name.
 var old = regexp.MustCompile(`^md5[0-9a-f]{32}$`)
 
 // Verifier is what the catalog keeps of a role's password (pg_authid.rolpassword): nothing of an empty one.
@@ -33,7 +32,7 @@ var old = regexp.MustCompile(`^md5[0-9a-f]{32}$`)
 // gives the salt.
 func Verifier(role, password string, entropy io.Reader) (string, error) {
 	switch {
-	case password == "" || Fits(password, "") || password == fmt.Sprintf("md5%x", md5.Sum([]byte(role))):
+	case password == "" || Fits(password, "") || password == md5Text(role):
 		return "", nil
 	case ready.MatchString(password) || old.MatchString(password):
 		return password, nil
@@ -50,7 +49,7 @@ func Verifier(role, password string, entropy io.Reader) (string, error) {
 	return "SCRAM-SHA-256$" + strconv.Itoa(iterations) + ":" + b64(salt) + "$" + b64(c.StoredKey) + ":" + b64(c.ServerKey), nil
 }
 
-// Usable tells a verifier that a client can prove itself by.
+// Usable reports whether a verifier is one for SCRAM.
 func Usable(verifier string) bool { return ready.MatchString(verifier) }
 
 // stored computes the keys that are kept of a password.

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ func admission(c *session.Configuration, wanted bool) (*hba.Rules, error) {
 }
 
 // Authenticate asks who wants to connect to prove that he may, as the rules of pg_hba.conf say (pgwire.Backend). Where there are
-// none, the unix socket trusts root and the user who runs the node, and TCP asks for a password if the node was given one.
+// none, the unix socket trusts root and the user who runs the node, and TCP asks for a password if the database was ever given one.
 func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 	if conn, ok := c.Conn.(*tls.Conn); ok {
 		o.secured = describeTLS(conn.ConnectionState())
@@ -83,7 +84,10 @@ func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 		method = rule.Method
 	case local:
 		method = "peer"
-	case n.options.Password != "":
+	case !n.requiresPasswords(n):
+	case r != nil && auth.IsMD5(r.Password):
+		method = "md5"
+	default:
 		method = "scram-sha-256"
 	}
 	switch method {
@@ -99,8 +103,13 @@ func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 		return nil, nil
 	}
 	o.proven(c.User, method, rules, rule)
-	verifier, hopeless := n.verifier(c.User, r)
-	x, err := auth.NewExchange(c.User, verifier, n.secret[:], c.Certificate)
+	verifier, hopeless := n.verifier(c.User, r, method)
+	var x *auth.Exchange
+	if auth.IsMD5(verifier) {
+		x, err = auth.NewMD5Exchange(verifier, rand.Reader)
+	} else {
+		x, err = auth.NewExchange(c.User, verifier, n.secret[:], c.Certificate)
+	}
 	if err == nil {
 		x.ForLog = strings.Trim(hopeless+"\n"+matched(rule), "\n")
 	}
@@ -157,7 +166,7 @@ func (n *Node) ruled(rules *hba.Rules, c pgwire.Client, shared catalog.Snapshot,
 }
 
 // verifier is that of a role which may prove itself by a password, or empty, with the reason.
-func (s *service) verifier(user string, r *desc.Role) (verifier, hopeless string) {
+func (s *service) verifier(user string, r *desc.Role, method string) (verifier, hopeless string) {
 	switch {
 	case r == nil:
 		return "", "Role \"" + user + "\" does not exist."
@@ -165,7 +174,7 @@ func (s *service) verifier(user string, r *desc.Role) (verifier, hopeless string
 		return "", "User \"" + user + "\" has no password assigned."
 	case r.ValidUntil != nil && *r.ValidUntil <= int64(s.engine.Now()):
 		return "", "User \"" + user + "\" has an expired password."
-	case !auth.Usable(r.Password):
+	case method == "scram-sha-256" && !auth.Usable(r.Password):
 		return "", "User \"" + user + "\" does not have a valid SCRAM secret."
 	}
 	return r.Password, ""
@@ -220,16 +229,4 @@ func peer(c *net.UnixConn) (int, error) {
 		err = inner
 	}
 	return uid, err
-}
-
-// setPassword gives the superuser the password the node was started with. Unless it is to replace another, it does so only if
-// there is none: a failover must not bring an old one back.
-func (s *service) setPassword(ctx context.Context, replace bool) error {
-	password := s.options.Password
-	if password == "" {
-		return nil
-	}
-	own := s.db.NewSession()
-	defer own.Close()
-	return s.engine.SetPassword(ctx, own, password, func(verifier string) bool { return !replace && verifier != "" || auth.Fits(verifier, password) })
 }

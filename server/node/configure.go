@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"strconv"
 
@@ -40,7 +41,8 @@ func configure(o config.Options) (*session.Configuration, *hba.Rules, []string, 
 	if rules != nil && !c.Given("unix_socket_permissions") {
 		c.Fix("unix_socket_permissions", strconv.Itoa(0o777)) // the rules say who may connect
 	}
-	addresses, port, err := o.Addresses(rules != nil)
+	_, err = os.Stat(within(o.Data, "FORMAT"))
+	addresses, port, err := o.Addresses(rules != nil || err == nil) // an existing database may have a password: see checkExposure
 	if err != nil {
 		return nil, nil, nil, err
 	}

@@ -121,6 +121,9 @@ func (n *Node) open(ctx context.Context) error {
 	} else if _, err := (host{n}).Open(ctx, nil, nil); err != nil {
 		return err
 	}
+	if err := n.checkExposure(); err != nil {
+		return err
+	}
 	return n.certify()
 }
 
@@ -303,7 +306,7 @@ func (n *Node) Trust() string {
 	switch {
 	case n.rules.Load() != nil:
 		return n.rules.Load().File + " says who may connect"
-	case n.options.Password != "":
+	case n.requiresPasswords(n.service.Load()):
 		return "TCP connections need passwords"
 	}
 	return "loopback connections are trusted"

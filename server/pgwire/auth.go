@@ -7,11 +7,13 @@ import (
 	"net"
 
 	"datapunk/internal/pgerr"
+	"datapunk/server/auth"
 )
 
 // The kinds of authentication request.
 const (
 	authOK           = 0
+	authMD5          = 5
 	authSASL         = 10
 	authSASLContinue = 11
 	authSASLFinal    = 12
@@ -46,6 +48,9 @@ func (c *Conn) authenticate(user, database string, options map[string]string) er
 	if err != nil || x == nil {
 		return err
 	}
+	if x.MD5 != nil {
+		return c.authenticateMD5(user, x)
+	}
 	c.begin('R')
 	c.int32(authSASL)
 	for _, m := range x.Mechanisms() {
@@ -53,7 +58,7 @@ func (c *Conn) authenticate(user, database string, options map[string]string) er
 	}
 	c.out = append(c.out, 0)
 	c.end()
-	body, err := c.saslMessage()
+	body, err := c.authResponse("SASL")
 	if err != nil {
 		return err
 	}
@@ -73,27 +78,44 @@ func (c *Conn) authenticate(user, database string, options map[string]string) er
 	if err != nil {
 		return wrongPassword(user, x.ForLog)
 	}
-	c.sasl(authSASLContinue, answer)
-	if body, err = c.saslMessage(); err != nil {
+	c.authRequest(authSASLContinue, answer)
+	if body, err = c.authResponse("SASL"); err != nil {
 		return err
 	}
 	answer, done, err := x.Next(body)
 	if err != nil || !done {
 		return wrongPassword(user, x.ForLog)
 	}
-	c.sasl(authSASLFinal, answer)
+	c.authRequest(authSASLFinal, answer)
 	return nil
 }
 
-func (c *Conn) sasl(kind int32, data []byte) {
+func (c *Conn) authenticateMD5(user string, x *auth.Exchange) error {
+	c.authRequest(authMD5, x.MD5.Salt[:])
+	body, err := c.authResponse("password")
+	if err != nil {
+		return err
+	}
+	r := reader{body}
+	response, ok := r.string()
+	if !ok || len(r.b) > 0 {
+		return fatal(pgerr.ProtocolViolation, "invalid password packet size")
+	}
+	if !x.MD5.Accepts(response) {
+		return wrongPassword(user, x.ForLog)
+	}
+	return nil
+}
+
+func (c *Conn) authRequest(kind int32, data []byte) {
 	c.begin('R')
 	c.int32(kind)
 	c.out = append(c.out, data...)
 	c.end()
 }
 
-// saslMessage waits for the client's next message of the conversation.
-func (c *Conn) saslMessage() ([]byte, error) {
+// authResponse waits for the client's next message of the conversation.
+func (c *Conn) authResponse(expected string) ([]byte, error) {
 	if c.flush(); c.err != nil {
 		return nil, errDone
 	}
@@ -102,7 +124,7 @@ func (c *Conn) saslMessage() ([]byte, error) {
 		return nil, errDone
 	}
 	if kind != 'p' {
-		return nil, fatal(pgerr.ProtocolViolation, "expected SASL response, got message type %d", kind)
+		return nil, fatal(pgerr.ProtocolViolation, "expected %s response, got message type %d", expected, kind)
 	}
 	return body, nil
 }

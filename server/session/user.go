@@ -13,6 +13,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/auth"
 	"datapunk/server/setting"
 	"datapunk/types"
 )
@@ -226,8 +227,16 @@ func (s *Session) resetAll(user bool) error {
 	return nil
 }
 
-// SetPassword gives the superuser a password, unless the one it has fits.
-func (e *Engine) SetPassword(ctx context.Context, k kv.Session, password string, fits func(verifier string) bool) error {
+// verifier returns what the catalog keeps of a password, according to password_encryption.
+func (s *Session) verifier(role, password string) (string, error) {
+	if knob.PasswordEncryption.In(s) == "md5" {
+		password = auth.HashMD5(role, password)
+	}
+	return s.engine.Verifier(role, password)
+}
+
+// AlterSuperuser passes a copy of the bootstrap superuser to change, and commits it if that reports a change.
+func (e *Engine) AlterSuperuser(ctx context.Context, k kv.Session, change func(*desc.Role) (bool, error)) error {
 	txn := k.Begin(kv.TxnOptions{})
 	defer txn.Rollback()
 	w, err := e.Catalog.Begin(0, txn)
@@ -235,11 +244,11 @@ func (e *Engine) SetPassword(ctx context.Context, k kv.Session, password string,
 		return err
 	}
 	r := w.Snapshot().Role(desc.Superuser)
-	if r == nil || fits(r.Password) {
+	if r == nil {
 		return nil
 	}
 	c := *r
-	if c.Password, err = e.Verifier(c.Name, password); err != nil {
+	if changed, err := change(&c); !changed || err != nil {
 		return err
 	}
 	if err := w.Put(ctx, &c); err != nil {

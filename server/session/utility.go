@@ -314,7 +314,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 	}
 	return s.recorded(ctx, &ddl.Executor{Extension: extension, Made: made, Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
 		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.progress, Indexing: s.indexing(), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
-		ForOwner: s.forOwner, Sequences: sequences{s}, Catalog: s.engine.Catalog, Verifier: s.engine.Verifier, Sessions: others{s},
+		ForOwner: s.forOwner, Sequences: sequences{s}, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: others{s},
 		CheckSetting: s.check, CheckProcedure: s.calls.Check, CheckDictionary: textSearch{s}.check,
 		Under:       func(config []string) (func(), error) { return s.under(config, nil) },
 		PinSequence: sequences{s}.pin,

@@ -1,0 +1,53 @@
+package node
+
+import (
+	"context"
+	"crypto/rand"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/server/auth"
+	"datapunk/server/hba"
+)
+
+// setPassword gives the superuser the password that the node was started with. Without replace it does so only if there is none: a
+// failover must not bring an old one back.
+//
+// It also records in the catalog that passwords are required, so that this holds after a restart, on restored copies and on the other
+// nodes of a cluster, which may have neither the password nor this node's pg_hba.conf.
+func (s *service) setPassword(ctx context.Context, replace bool) error {
+	password, rules := s.options.Password, s.rules.Load()
+	trustsTCP := func(r *hba.Rule) bool { return r.Kind != "local" && r.Method == "trust" }
+	if password == "" && (rules == nil || slices.ContainsFunc(rules.List, trustsTCP)) {
+		return nil
+	}
+	own := s.db.NewSession()
+	defer own.Close()
+	return s.engine.AlterSuperuser(ctx, own, func(r *desc.Role) (changed bool, err error) {
+		before := *r
+		if password != "" && (r.Password == "" || replace && !auth.Fits(r.Password, password)) {
+			r.Password, err = auth.Verifier(r.Name, password, rand.Reader)
+		}
+		r.PasswordsRequired = r.PasswordsRequired || r.Password != ""
+		return r.Password != before.Password || r.PasswordsRequired != before.PasswordsRequired, err
+	})
+}
+
+// passwordsRecorded reports whether the catalog says that passwords are required. If it cannot be read, they are.
+func (s *service) passwordsRecorded() bool {
+	shared, err := s.engine.Catalog.Latest(0)
+	return err != nil || shared.Role(desc.Superuser).PasswordsRequired
+}
+
+// requiresPasswords reports whether TCP connections need a password in the absence of pg_hba.conf. s is nil while no store is open.
+func (n *Node) requiresPasswords(s *service) bool {
+	_, _, exposed := n.options.Addresses(false)
+	return n.options.Password != "" || exposed != nil || s != nil && s.passwordsRecorded()
+}
+
+// checkExposure fails if the node listens beyond loopback with neither rules nor a password, given or recorded.
+func (n *Node) checkExposure() error {
+	s := n.service.Load()
+	_, _, err := n.options.Addresses(n.rules.Load() != nil || s == nil || s.passwordsRecorded())
+	return err
+}

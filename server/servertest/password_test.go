@@ -1,0 +1,121 @@
+package servertest
+
+import (
+	"crypto"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"math/big"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// wantLogin fails unless a connection with some parameters gets in, or else is refused for its password.
+func (p *peer) wantLogin(parameters string, want bool) {
+	p.Helper()
+	c, err := pgconn.Connect(p.Context(), p.url()+"&"+parameters)
+	if err == nil {
+		c.Close(p.Context())
+	}
+	if want && err != nil || !want && !strings.Contains(fmt.Sprint(err), "28P01") {
+		p.Errorf("%s: %v", parameters, err)
+	}
+}
+
+// writeRules writes pg_hba.conf with one method for TCP, and returns its path.
+func (p *peer) writeRules(method string) string {
+	file := filepath.Join(p.options.Data, "pg_hba.conf")
+	if err := os.WriteFile(file, []byte("host all all 127.0.0.1/32 "+method+"\n"), 0o600); err != nil {
+		p.Fatal(err)
+	}
+	return file
+}
+
+func TestPasswordStaysRequired(t *testing.T) {
+	t.Setenv("PGPASSWORD", "second")
+	a := newPeer(t, nil)
+	for _, password := range []string{"lost", "second"} {
+		a.options.Password = password
+		a.start().stop()
+	}
+	a.options.Password = ""
+	b := a.start().another()
+	for _, p := range []*peer{a, b} {
+		p.wantLogin("password=lost", false)
+		p.wantLogin("password=second", true)
+	}
+	a.writer().do("ALTER ROLE postgres PASSWORD NULL")
+	a.wantLogin("password=second", false)
+	b.writeRules("trust")
+	if err := b.node.Reload(); err != nil {
+		t.Fatal(err)
+	}
+	b.wantLogin("password=lost", true)
+}
+
+// TestPasswordOutlivesRules: ALTER ROLE alone, as in a dump, does not end trust. Rules that ask for the password do, for good.
+func TestPasswordOutlivesRules(t *testing.T) {
+	p := newPeer(t, nil).start()
+	p.writer().do("ALTER ROLE postgres PASSWORD 'right'")
+	p.wantLogin("password=wrong", true)
+	p.stop()
+	file := p.writeRules("scram-sha-256")
+	p.start().stop()
+	os.Remove(file)
+	p.start().wantLogin("password=wrong", false)
+}
+
+func TestMD5Authentication(t *testing.T) {
+	p := newPeer(t, nil).start()
+	hash := "md5900150983cd24fb0d6963f7d28e17f72" // of "abc"
+	p.writer().do("CREATE USER c PASSWORD '"+hash+"'; CREATE USER modern PASSWORD 'ab'", "SET password_encryption = md5",
+		"CREATE USER hashed PASSWORD 'ab'; CREATE USER expired PASSWORD 'ab' VALID UNTIL '2001-01-01'")
+	for _, method := range []string{"md5", "password", "scram-sha-256"} {
+		p.writeRules(method)
+		if err := p.node.Reload(); err != nil {
+			t.Fatal(err)
+		}
+		p.wantLogin("user=c&password=ab", method != "scram-sha-256")
+		p.wantLogin("user=hashed&password=ab", method != "scram-sha-256")
+		p.wantLogin("user=modern&password=ab&require_auth=scram-sha-256", true)
+		for _, wrong := range []string{"user=c&password=" + hash, "user=c&password=a", "user=expired&password=ab", "user=nobody&password=ab"} {
+			p.wantLogin(wrong, false)
+		}
+	}
+}
+
+func TestCertificateAlgorithms(t *testing.T) {
+	p := newPeer(t, nil)
+	p.options.Password = "right"
+	p.start()
+	rsaKey, err := rsa.GenerateKey(rand.Reader, 2048)
+	if err != nil {
+		t.Fatal(err)
+	}
+	write := func(name, kind string, der []byte) error {
+		return os.WriteFile(filepath.Join(p.options.Data, name), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600)
+	}
+	for _, algorithm := range []x509.SignatureAlgorithm{x509.SHA256WithRSAPSS, x509.SHA384WithRSAPSS, x509.SHA512WithRSA, x509.PureEd25519} {
+		key, binding := crypto.Signer(rsaKey), "require"
+		if algorithm == x509.PureEd25519 {
+			key, binding = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize)), "prefer"
+		}
+		template := &x509.Certificate{SerialNumber: big.NewInt(1), SignatureAlgorithm: algorithm}
+		der, errDER := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+		private, errKey := x509.MarshalPKCS8PrivateKey(key)
+		err := errors.Join(errDER, errKey, write("server.crt", "CERTIFICATE", der), write("server.key", "PRIVATE KEY", private), p.node.Reload())
+		if err != nil {
+			t.Fatal(err)
+		}
+		p.wantLogin("sslmode=require&password=right&channel_binding="+binding, true)
+		p.wantLogin("sslmode=require&password=wrong&channel_binding="+binding, false)
+	}
+}
