@@ -45,6 +45,15 @@ func Isolate(dir string, dry bool) (last, committed uint64, err error) {
 	return last, committed, err
 }
 
+// Membership returns the ID of the stopped member of a directory, and the last roster in its log.
+func Membership(dir string) (self ID, roster Roster, err error) {
+	err = amend(dir, func(s *core.Saved) (_ *logfile.Batch, err error) {
+		self, roster, err = s.Membership()
+		return nil, err
+	})
+	return self, roster, err
+}
+
 func create(dir string, first *logfile.Batch) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err

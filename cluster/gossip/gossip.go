@@ -25,7 +25,8 @@ type Facts struct {
 	Version  string `json:"version"`
 	Level    int    `json:"level,omitempty"` // what its program can do
 	Sessions int    `json:"sessions"`
-	Trouble  string `json:"trouble,omitempty"` // why it does not follow the log
+	Trouble  string `json:"trouble,omitempty"`  // why it does not follow the log
+	Settings string `json:"settings,omitempty"` // the values of settings that should agree
 }
 
 // Options of a node's part in it.

@@ -58,6 +58,10 @@ func (c *Conn) Close() error { return c.NetConn().Close() }
 type End struct {
 	Cluster trust.Fingerprint
 	Own     []tls.Certificate // none for a node that wants to join
+	// Stranger, if not nil, is called with the proofs that a node of another cluster shows.
+	Stranger func(trust.Retirements)
+	// System, if not nil, returns Expectation.System.
+	System func() string
 }
 
 // ErrAlone: the node at an address is in no cluster, or not yet.
@@ -75,7 +79,7 @@ func (e *End) Dial(ctx context.Context, address string, peer uint64, p Purpose) 
 	// The chain is checked against the cluster's fingerprint, in place of the machine's authorities and a host's name.
 	c.Conn = tls.Client(raw, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{string(p)}, Certificates: e.Own, InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) (err error) {
-			if c.Peer, err = e.Cluster.Member(s.PeerCertificates); err == nil && peer != 0 && c.Peer != peer {
+			if c.Peer, err = e.member(s.PeerCertificates); err == nil && peer != 0 && c.Peer != peer {
 				err = fmt.Errorf("node %d answers in place of node %d", c.Peer, peer)
 			}
 			return err
@@ -83,6 +87,8 @@ func (e *End) Dial(ctx context.Context, address string, peer uint64, p Purpose) 
 	stop := context.AfterFunc(ctx, func() { raw.Close() })
 	if err = knock(raw); err == nil {
 		err = c.Handshake()
+	} else if err == ErrAlone && peer != 0 && e.System != nil {
+		_ = Send(raw, Expectation{peer, e.System()}) // an older version has hung up
 	}
 	if !stop() {
 		err = ctx.Err()
@@ -124,7 +130,7 @@ func (e *End) Accept(ctx context.Context, raw net.Conn) (*Conn, error) {
 	c.Conn = tls.Server(raw, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: purposes, Certificates: e.Own, ClientAuth: tls.RequestClientCert,
 		SessionTicketsDisabled: true, VerifyConnection: func(s tls.ConnectionState) (err error) {
 			if c.Purpose = Purpose(s.NegotiatedProtocol); c.Purpose != Join {
-				c.Peer, err = e.Cluster.Member(s.PeerCertificates)
+				c.Peer, err = e.member(s.PeerCertificates)
 			}
 			return err
 		}})

@@ -24,7 +24,7 @@ func ends(t *testing.T) (list [3]End) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		list[id] = End{a.Fingerprint(), []tls.Certificate{own}}
+		list[id] = End{Cluster: a.Fingerprint(), Own: []tls.Certificate{own}}
 	}
 	return list
 }
@@ -76,7 +76,7 @@ func TestLink(t *testing.T) {
 func TestStrangers(t *testing.T) {
 	ours, theirs := ends(t), ends(t)
 	for _, p := range purposes[1:] {
-		for name, from := range map[string]End{"without a certificate": ours[0], "of another cluster": {ours[0].Cluster, theirs[1].Own}} {
+		for name, from := range map[string]End{"without a certificate": ours[0], "of another cluster": {Cluster: ours[0].Cluster, Own: theirs[1].Own}} {
 			if _, accepted, _ := meet(t, from, ours[2], 2, Purpose(p)); accepted != nil {
 				t.Errorf("a node %s gets a link for %s", name, p)
 			}

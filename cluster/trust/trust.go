@@ -35,13 +35,18 @@ func template(serial uint64, name string) *x509.Certificate {
 }
 
 // New makes that of a new cluster.
-func New(entropy io.Reader) (*Authority, error) {
+func New(entropy io.Reader) (*Authority, error) { return newAuthority(entropy, nil) }
+
+func newAuthority(entropy io.Reader, retired Retirements) (*Authority, error) {
 	public, key, err := ed25519.GenerateKey(entropy)
 	if err != nil {
 		return nil, err
 	}
 	t := template(1, "Datapunk cluster")
 	t.IsCA, t.BasicConstraintsValid, t.KeyUsage = true, true, x509.KeyUsageCertSign
+	if len(retired) > 0 {
+		t.ExtraExtensions = []pkix.Extension{{Id: retirementsOID, Value: retired}}
+	}
 	der, err := x509.CreateCertificate(entropy, t, t, public, key)
 	if err != nil {
 		return nil, err

@@ -59,6 +59,9 @@ func call(url, procedure string, arguments ...string) error {
 		return err
 	}
 	config.RuntimeParams["client_encoding"] = "UTF8" // another of the node's choice would change the target's name
+	if procedure == "activate" {
+		config.RuntimeParams["application_name"] = node.AdminApplication
+	}
 	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
 		fmt.Println(strings.TrimSpace(n.Message + "\n  " + n.Detail))
 	}

@@ -11,7 +11,7 @@ import (
 const usage = `usage: datapunk COMMAND [flags]
 
   start     run a node (--data DIR, --listen HOST:PORT, --socket DIR,
-            --config FILE, --memory SIZE, --password-file FILE,
+            --config FILE, --memory SIZE, --no-create, --password-file FILE,
             --tls-cert FILE, --tls-key FILE, -c NAME=VALUE for any setting;
             --join HOST and --token TOKEN for a new node of a cluster)
   sql       a small SQL shell (sql [URL]; without one it finds a node of
@@ -20,8 +20,9 @@ const usage = `usage: datapunk COMMAND [flags]
   restore   make a node of a backup (restore DIR --data DIR [--at TIME]), or
             bring --database NAME or --table NAME back into a running one
   verify    read all of the backups in a directory, and list them (verify DIR)
+  activate  let a restored copy, or a fenced single node, go into service
   token     print what lets nodes join; a node by itself becomes a cluster
-  status    show the nodes of the cluster, and what is wrong
+  status    show the nodes, the archive and the last backup, and what is wrong
   recover   go on with one node when the majority is gone (recover --data DIR)
   check     verify the directory of a stopped node (check DIR)
   version   print the version
@@ -44,6 +45,8 @@ func main() {
 		err = plainly(restore(os.Args[2:]))
 	case "verify":
 		err = plainly(verify(os.Args[2:]))
+	case "activate":
+		err = plainly(activate(os.Args[2:]))
 	case "token":
 		err = plainly(token(os.Args[2:]))
 	case "status":

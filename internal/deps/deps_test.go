@@ -72,6 +72,8 @@ var rules = map[string][]string{
 	"server/transfer":       {"catalog/desc", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/datetime", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
 	"server/backup":         {"kv", "kv/store", "server/config", "server/identity", "types", "types/format"},
+	"server/clusterconf":    {"server/identity", "server/setting"},
+	"server/probe":          {"sql/parser"},
 	"server/identity":       {"catalog/desc", "catalog/store", "kv", "types"},
 	"server/config":         {},
 }
@@ -84,7 +86,7 @@ var foreign = map[string][]string{
 	"github.com/minio/minio-go/v7":        {"server/backup"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/parquet"},
-	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/session", "server/cursor", "server/transfer", "executor/procedure"}, // the last keeps parsed SQL for the session,
+	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/probe", "server/session", "server/cursor", "server/transfer", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 
 // strangers may not import each other, in either direction.

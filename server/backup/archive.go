@@ -263,6 +263,9 @@ func (k *Keeper) write(ctx context.Context, closing bool) error {
 		return err
 	}
 	h, a := archiveHold(stream)
+	if k.Leading(ctx) != nil { // the marker is the next leader's to write
+		return nil
+	}
 	due := x.markerDue.Swap(false) || now.Sub(x.checkedAt) > idleEvery
 	if due {
 		a.Last, x.checkedAt = a.markAt(h), time.Time{}

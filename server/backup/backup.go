@@ -147,6 +147,8 @@ type Keeper struct {
 	Entropy io.Reader
 	// Identity returns the database's current identity.
 	Identity func() (identity.State, error)
+	// Leading fails if another member may have become the leader, and so may have commits that this one lacks.
+	Leading func(context.Context) error
 	// Refused, if not nil, is called with the owner of a target that this database may not write to.
 	Refused func(Owner)
 

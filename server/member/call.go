@@ -3,8 +3,8 @@ package member
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -21,8 +21,9 @@ import (
 type (
 	request struct {
 		Do      string
-		ID      consensus.ID `json:",omitempty"`
-		Address string       `json:",omitempty"`
+		ID      consensus.ID    `json:",omitempty"`
+		Address string          `json:",omitempty"`
+		Body    json.RawMessage `json:",omitempty"` // for Host.Answer
 	}
 	reply struct {
 		NotLeader bool   `json:",omitempty"`
@@ -30,7 +31,10 @@ type (
 		ID        consensus.ID
 		Roster    consensus.Roster
 		Status    consensus.Status
-		Roles     []byte `json:",omitempty"`
+		Roles     []byte          `json:",omitempty"`
+		Body      json.RawMessage `json:",omitempty"` // from Host.Answer
+		Address   string          `json:",omitempty"` // of the member that was greeted
+		Peers     []string        `json:",omitempty"` // where it believes the others to be
 	}
 )
 
@@ -41,6 +45,7 @@ const (
 	doUndrain   = "undrain"
 	doReaddress = "readdress"
 	doHandOver  = "hand over"
+	doGreet     = "greet" // any member answers it
 	doReport    = "report"
 	doRoles     = "tell its roles"
 )
@@ -85,6 +90,35 @@ func (m *Member) askOne(ctx context.Context, to consensus.Member, q request) (r 
 	if err != nil {
 		return r, err
 	}
+	return exchange(ctx, c, q)
+}
+
+// AskLeader has the leader's Host answer a question. body and answer travel as JSON; answer may be nil.
+func (m *Member) AskLeader(ctx context.Context, question string, body, answer any) error {
+	text, err := json.Marshal(body)
+	if err != nil {
+		return err
+	}
+	r, err := m.ask(ctx, request{Do: question, Body: text})
+	if err != nil || answer == nil {
+		return err
+	}
+	return json.Unmarshal(r.Body, answer)
+}
+
+func (m *Member) askHost(ctx context.Context, q request) ([]byte, error) {
+	if m.State() != Leading {
+		return nil, consensus.ErrNotLeader
+	}
+	answer, err := m.Host.Answer(ctx, q.Do, q.Body)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(answer)
+}
+
+// exchange sends a request, reads the reply and closes the link.
+func exchange(ctx context.Context, c *link.Conn, q request) (r reply, err error) {
 	defer c.Close()
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	if err := link.Send(c, q); err != nil {
@@ -105,6 +139,10 @@ func (m *Member) answer(c *link.Conn) {
 }
 
 func (m *Member) do(ctx context.Context, q request) (r reply) {
+	if q.Do == doGreet {
+		m.found(q.ID, q.Address)
+		return reply{Address: m.ownAddress(), Peers: m.peerAddresses()}
+	}
 	var err error
 	if r.Status = m.group.Status(); r.Status.Leader != m.self {
 		return reply{NotLeader: true}
@@ -128,7 +166,7 @@ func (m *Member) do(ctx context.Context, q request) (r reply) {
 			err = consensus.ErrNotLeader
 		}
 	default:
-		err = fmt.Errorf("the leader, of version %s, cannot %s", m.Version, q.Do)
+		r.Body, err = m.askHost(ctx, q)
 	}
 	if r.NotLeader = errors.Is(err, consensus.ErrNotLeader) || errors.Is(err, consensus.ErrDeposed) || ctx.Err() != nil && err != nil; err != nil {
 		r.Refusal = err.Error()

@@ -17,7 +17,7 @@ import (
 	"datapunk/internal/clock"
 )
 
-// How a directory becomes a member's: as the first of a cluster, or by a token. And how it becomes the only one.
+// How a directory becomes a member's: as the first of a cluster, or by a token.
 
 // create makes a member's folder, in place of what an attempt before has left. log makes the log in a directory.
 func create(data string, authority *trust.Authority, log func(dir string) error) error {
@@ -198,57 +198,4 @@ func (m *Member) reachable(ctx context.Context, address string) error {
 func loopback(address string) bool {
 	host, _, _ := net.SplitHostPort(address)
 	return strings.EqualFold(host, "localhost") || net.ParseIP(host).IsLoopback()
-}
-
-// readdress tells the cluster this node's address, if it has another one for it.
-func (m *Member) readdress() {
-	for m.life.Err() == nil {
-		own, known := find(m.group.Status().Roster, m.self)
-		want := m.Address
-		if _, port, _ := net.SplitHostPort(want); m.Guessed { // the host that the cluster has is the better guess
-			host, _, _ := net.SplitHostPort(own.Address)
-			want = net.JoinHostPort(host, port)
-		}
-		if !known || own.Address == want {
-			return
-		}
-		if _, err := m.ask(m.life, request{Do: doReaddress, ID: m.self, Address: want}); err == nil {
-			return
-		}
-		_ = clock.Sleep(m.life, m.Clock, againAfter)
-	}
-}
-
-// Isolated is what Isolate has found.
-type Isolated struct {
-	Last, Committed uint64 // entries of the log: all, and those known to have had a majority
-}
-
-// Isolate makes the stopped member of a directory the only one of its cluster. With dry it only looks.
-//
-// The cluster gets another authority, so that the nodes of before stay out if they come back.
-func Isolate(o Options, dry bool) (x Isolated, err error) {
-	if !Is(o.Data) {
-		return x, fmt.Errorf("%s is not the directory of a member of a cluster", o.Data)
-	}
-	held, err := lock(o.Data)
-	if err != nil {
-		return x, err
-	}
-	defer held.Close()
-	dir := filepath.Join(o.Data, folder)
-	if !exists(filepath.Join(o.Data, parts[len(parts)-1])) && !exists(filepath.Join(dir, receivedFolder)) && !exists(filepath.Join(dir, installingFolder)) {
-		return x, fmt.Errorf("the node of %s never got the cluster's data", o.Data)
-	}
-	if !dry {
-		a, err := trust.New(o.Entropy)
-		if err == nil {
-			err = writeAuthority(dir, a)
-		}
-		if err != nil {
-			return x, err
-		}
-	}
-	x.Last, x.Committed, err = consensus.Isolate(filepath.Join(dir, logFolder), dry)
-	return x, err
 }

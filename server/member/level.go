@@ -12,8 +12,10 @@ type Level int
 const (
 	// Relays: as a leader it puts notifications into the stream. Nodes below it pass these notes over.
 	Relays Level = 1
+	// SharesSettings: it obeys cluster-wide settings and the owner of an archive, and stops when its cluster is retired.
+	SharesSettings Level = 2
 
-	ownLevel = Relays
+	ownLevel = SharesSettings
 )
 
 // Below gives a node that is known to be below a level, or 0. A node that is down counts by its last word.

@@ -32,4 +32,6 @@ func TestLevels(t *testing.T) {
 
 type idleHost struct{ Host }
 
-func (idleHost) Sessions() int { return 0 }
+func (idleHost) ComparedSettings() string { return "" }
+func (idleHost) DiskTrouble() error       { return nil }
+func (idleHost) Sessions() int            { return 0 }

@@ -41,8 +41,9 @@ const largeWrite = 1 << 20
 // Options of a member.
 type Options struct {
 	Data     string
-	Address  string // at which the others reach this node
-	Guessed  bool   // nobody has said so, and the node listens on all its addresses
+	Address  string   // at which the others reach this node
+	Guessed  bool     // nobody has said so, and the node listens on all its addresses
+	Seeds    []string // where other members may be found if their recorded addresses are outdated
 	Zone     string
 	Version  string
 	Election time.Duration
@@ -65,6 +66,14 @@ type Host interface {
 	Share(ctx context.Context, order []byte, w io.WriteCloser)
 	// Room is an error if the store would refuse a write of so many bytes. Small ones go on for longer than large ones.
 	Room(bytes int) error
+	// DiskTrouble returns an error if the disk is stalled or failing. It does not wait.
+	DiskTrouble() error
+	// ComparedSettings returns the values of the settings that should agree among members.
+	ComparedSettings() string
+	// SystemDigest returns link.Expectation.System.
+	SystemDigest() string
+	// Answer handles a member's AskLeader on the leader.
+	Answer(ctx context.Context, question string, body []byte) (any, error)
 	// Fatal takes an error after which the member cannot go on.
 	Fatal(error)
 }
@@ -96,6 +105,8 @@ type Member struct {
 	watched    watched
 	idle       idleLinks
 	milestones milestones
+	addresses  addressBook
+	retired    chan consensus.ID // gets the member whose forced recovery has replaced this cluster
 
 	ready   chan struct{} // closed when links may be made
 	life    context.Context
@@ -153,6 +164,9 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 			m.shut()
 		}
 	}()
+	if err := m.checkFenced(); err != nil {
+		return nil, err
+	}
 	path := filepath.Join(m.dir, authorityFile)
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -183,9 +197,10 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 	if err != nil {
 		return nil, err
 	}
-	m.end = link.End{Cluster: m.authority.Fingerprint(), Own: []tls.Certificate{own}}
+	m.retired = make(chan consensus.ID, 1)
+	m.end = link.End{Cluster: m.authority.Fingerprint(), Own: []tls.Certificate{own}, Stranger: m.CheckRetired, System: o.Host.SystemDigest}
 	close(m.ready)
-	m.gossip, err = gossip.Start(ctx, gossip.Options{Self: uint64(m.self), Clock: o.Clock, Dial: m.dial, Members: m.members, Facts: m.facts})
+	m.gossip, err = gossip.Start(ctx, gossip.Options{Self: uint64(m.self), Clock: o.Clock, Dial: m.dial, Members: m.Members, Facts: m.facts})
 	m.gossips.Store(err == nil)
 	return m, err
 }
@@ -214,6 +229,9 @@ func (m *Member) start(s *serving) {
 	})
 	m.running.Go(m.watch)
 	m.running.Go(m.readdress)
+	m.running.Go(m.discover)
+	m.running.Go(m.awaitRetirement)
+	m.announceRecovery()
 	m.running.Go(func() {
 		select {
 		case err := <-m.group.Failed():
@@ -254,7 +272,8 @@ func (m *Member) shut() (err error) {
 	return errors.Join(err, m.lock.Close())
 }
 
-func (m *Member) members() (ids []uint64) {
+// Members returns the IDs of all members.
+func (m *Member) Members() (ids []uint64) {
 	for _, x := range m.group.Status().Roster.Members {
 		ids = append(ids, uint64(x.ID))
 	}
@@ -262,9 +281,11 @@ func (m *Member) members() (ids []uint64) {
 }
 
 func (m *Member) facts() gossip.Facts {
-	f := gossip.Facts{Zone: m.Zone, Version: m.Version, Level: int(ownLevel), Sessions: m.Host.Sessions()}
+	f := gossip.Facts{Zone: m.Zone, Version: m.Version, Level: int(ownLevel), Sessions: m.Host.Sessions(), Settings: m.Host.ComparedSettings()}
 	if text := m.trouble.Load(); text != nil {
 		f.Trouble = *text
+	} else if err := m.Host.DiskTrouble(); err != nil {
+		f.Trouble = err.Error()
 	}
 	return f
 }
@@ -289,7 +310,7 @@ func (m *Member) dial(ctx context.Context, id uint64, p link.Purpose) (*link.Con
 func (m *Member) dialAt(ctx context.Context, to consensus.Member, p link.Purpose) (*link.Conn, error) {
 	select {
 	case <-m.ready:
-		return m.end.Dial(ctx, to.Address, uint64(to.ID), p)
+		return m.end.Dial(ctx, m.addresses.resolve(to), uint64(to.ID), p)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -339,4 +360,13 @@ func (m *Member) Fresh(ctx context.Context, staleness time.Duration) error {
 		return nil
 	}
 	return cmp.Or(ctx.Err(), ErrBehind)
+}
+
+// TryFresh is Fresh for a caller that goes on in any case. It waits for one election timeout at most, and only if there is a leader.
+func (m *Member) TryFresh(staleness time.Duration) {
+	if m.group.Fresh(m.ended, staleness) != nil && m.HasLeader() {
+		ctx, cancel := context.WithTimeout(m.life, m.Election)
+		defer cancel()
+		_ = m.group.Fresh(ctx, staleness)
+	}
 }

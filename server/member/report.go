@@ -1,6 +1,7 @@
 package member
 
 import (
+	"sync"
 	"context"
 	"fmt"
 	"time"
@@ -43,7 +44,30 @@ func (m *Member) Report(ctx context.Context) Report {
 			s = r.Status
 		}
 	}
-	return report(s, m.gossip.Alive(), m.Policy(), m.silence())
+	alive := m.gossip.Alive()
+	if s.Leader != s.Self {
+		alive = m.answering(ctx, s.Roster)
+	}
+	return report(s, alive, m.Policy(), m.silence())
+}
+
+// answering calls every member, and returns the facts of those that answer. Gossip takes several seconds to notice a death.
+func (m *Member) answering(ctx context.Context, roster consensus.Roster) map[uint64]gossip.Facts {
+	ctx, cancel := context.WithTimeout(ctx, m.Election)
+	defer cancel()
+	errs := make([]error, len(roster.Members))
+	var calls sync.WaitGroup
+	for i, x := range roster.Members {
+		calls.Go(func() { _, errs[i] = m.askOne(ctx, x, request{Do: doReport}) })
+	}
+	calls.Wait()
+	known, alive := m.gossip.Known(), map[uint64]gossip.Facts{}
+	for i, x := range roster.Members {
+		if errs[i] == nil {
+			alive[uint64(x.ID)] = known[uint64(x.ID)]
+		}
+	}
+	return alive
 }
 
 // Votes tells whether this node is a voter, as far as it knows.
@@ -59,13 +83,14 @@ func (m *Member) Votes() bool {
 // report makes a Report of a status, which has Peers if it is the leader's.
 func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.Policy, silence time.Duration) Report {
 	r := Report{State: "healthy", Leader: uint64(s.Leader), Term: s.Term}
+	stuck := 0 // voters that answer, but cannot acknowledge commits
 	for _, x := range s.Roster.Members {
 		facts, gossips := alive[uint64(x.ID)]
 		n := Node{Facts: facts, ID: uint64(x.ID), Address: x.Address, Role: "spare", State: "ready", Behind: -1}
 		peer, known := s.Peers[x.ID]
 		switch {
 		case x.ID == s.Leader:
-			n.Role, n.Behind, known, peer = "leader", 0, s.Self == s.Leader, consensus.Peer{Applied: s.Committed}
+			n.Role, n.Behind, known, peer = "leader", 0, s.Self == s.Leader, consensus.Peer{Applied: s.Committed, Troubled: s.Self == s.Leader && s.Troubled}
 		case x.Voter:
 			n.Role = "voter"
 		}
@@ -80,6 +105,8 @@ func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.
 			n.State, n.Advice = "dead", fmt.Sprintf("Start it again. If it is gone for good, CALL datapunk.remove_node('%d') and let a new node join.", x.ID)
 		case facts.Trouble != "":
 			n.State, n.Advice = "stuck", "It cannot follow: "+facts.Trouble
+		case peer.Troubled:
+			n.State, n.Advice = "stuck", "It cannot write its Raft log: its disk is stalled or full."
 		case peer.Filling || known && peer.Applied == 0:
 			n.State, n.Advice = "filling", "It gets a copy of the data. Wait."
 		case n.Behind >= farBehind:
@@ -91,6 +118,9 @@ func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.
 			if r.Voters++; answers {
 				r.Alive++
 			}
+			if n.State == "stuck" {
+				stuck++
+			}
 		}
 		if n.State != "ready" && n.State != "drained" {
 			r.State, r.Advice = "degraded", fmt.Sprintf("Node %d is %s. %s", x.ID, n.State, n.Advice)
@@ -98,12 +128,14 @@ func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.
 		r.Nodes = append(r.Nodes, n)
 	}
 	majority := r.Voters/2 + 1
-	switch r.MayFail = max(r.Alive-majority, 0); {
+	switch r.MayFail = max(r.Alive-stuck-majority, 0); {
 	case r.Alive < majority:
 		r.State, r.Advice = "no leader", fmt.Sprintf("%d of %d voters are alive, and writes need %d. Start the others. If they are gone for good, stop this node and run datapunk recover on its directory.",
 			r.Alive, r.Voters, majority)
 	case s.Leader == 0:
 		r.State, r.Advice = "no leader", "The nodes are choosing one. If that lasts, look at the network between them, and at their logs."
+	case r.State == "healthy" && s.Self != s.Leader:
+		r.State, r.MayFail, r.Advice = "degraded", 0, "The leader does not answer this node."
 	case r.State == "healthy" && r.Voters < policy.Voters:
 		r.State, r.Advice = "degraded", fmt.Sprintf("There are %d voters of %d. Let more nodes join: datapunk token, then datapunk start --join.", r.Voters, policy.Voters)
 	}

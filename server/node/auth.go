@@ -72,6 +72,9 @@ func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 		return nil, err
 	}
 	r, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: c.User}).(*desc.Role)
+	if r != nil {
+		o.role = r.OID
+	}
 	method := "trust"
 	rules := n.rules.Load()
 	var rule *hba.Rule

@@ -8,12 +8,16 @@ import (
 	"syscall"
 	"time"
 
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
 	"datapunk/cluster/link"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/server/member"
 	"datapunk/server/pgwire"
+	"datapunk/server/probe"
 	"datapunk/server/session"
+	"datapunk/types"
 )
 
 // Where a client's session runs: on this node, or carried to the leader.
@@ -27,7 +31,8 @@ func errNotNow(message string) *pgerr.Error {
 
 func errNoLeader() error {
 	return errNotNow("this node has no leader, or has not caught up with it").
-		WithHint("datapunk status tells more. With the options -c default_transaction_read_only=on -c datapunk.max_staleness=-1 a session reads what this node has.")
+		WithHint("datapunk status tells more. With the options -c default_transaction_read_only=on -c datapunk.max_staleness=-1 " +
+			"a session reads what a follower has; a former leader needs a majority first.")
 }
 
 // patiently calls try until it is done. A client waits through an election.
@@ -45,8 +50,8 @@ func (c *caller) patiently(m *member.Member, try func(context.Context) (done boo
 }
 
 // arrive finds the service for a client. On a follower it waits until that has all commits so far. If that takes long, as
-// behind a large load, a session that is to be carried needs only the leader's roles and passwords, and a reader only
-// what it says of staleness.
+// behind a large load, a session that is to be carried needs only the leader's roles and passwords. A reader goes on
+// waiting, unless it accepts any staleness.
 func (c *caller) arrive(who pgwire.Client) error {
 	if err := c.starting(); err != nil {
 		return err
@@ -58,8 +63,12 @@ func (c *caller) arrive(who pgwire.Client) error {
 		}
 		return nil
 	}
+	began := time.Now()
 	return c.patiently(m, func(ctx context.Context) (bool, error) {
 		if c.service = c.Node.service.Load(); c.service == nil {
+			if isAdmin(who.Options) && time.Since(began) > m.Election {
+				return true, c.arriveWithoutStore(who)
+			}
 			return false, nil
 		}
 		e := c.service.engine
@@ -72,7 +81,8 @@ func (c *caller) arrive(who pgwire.Client) error {
 			return c.service == c.Node.service.Load(), nil
 		}
 		if reads, staleness := e.OnlyReads(who.User, who.Database, who.Options); reads {
-			return e.Follows() && (staleness < 0 || m.Fresh(soon, staleness) == nil), nil
+			// Only the commits from before the client came count, so that a follower under steady load gets there.
+			return e.Follows() && (staleness < 0 || m.Fresh(soon, time.Since(began)) == nil), nil
 		}
 		soon, cancel = context.WithTimeout(ctx, m.Election/2)
 		defer cancel()
@@ -84,11 +94,16 @@ func (c *caller) arrive(who pgwire.Client) error {
 type introduction struct {
 	Remote, Local, Proof string
 	TLS                  *session.TLS // nil without, and from an older node
+	Role                 types.OID    // that the client authenticated as; 0 from an older node
 }
 
 // Carry opens a session on the leader, unless it is to run here (pgwire.Backend).
 func (c *caller) Carry(user, database string, options map[string]string) (far *pgwire.Far, err error) {
 	m := c.Member()
+	if c.statusOnly {
+		shared, err := c.service.engine.Catalog.Latest(0)
+		return nil, c.statusWithoutStore(err == nil && privilege.Inherits(shared, c.role, system.ReadAllStats))
+	}
 	if m == nil || c.carried || m.State() == member.Leading {
 		return nil, nil
 	}
@@ -113,9 +128,32 @@ func (c *caller) Carry(user, database string, options map[string]string) (far *p
 		return true, nil
 	})
 	if far != nil {
+		far.Route = c.route
 		c.keyed(cancelKey{far.PID, far.Secret}, func() { c.cancelFar(far) })
 	}
 	return far, err
+}
+
+// route implements pgwire.Far.Route.
+func (c *caller) route(sql string) pgwire.Route {
+	kind := probe.Classify(sql)
+	c.beyondProbe = c.beyondProbe || kind != probe.Pure
+	switch kind {
+	case probe.Ordinary:
+		return pgwire.ToLeader
+	case probe.Setup:
+		return pgwire.Undecided
+	}
+	return pgwire.Stay
+}
+
+// sameRole fails if a session was opened for another role than the client authenticated as. A name can pass to another role
+// in between, and a proxied session may stay on its follower long after it connected.
+func (c *caller) sameRole(s *session.Session, name string) error {
+	if c.role != 0 && s.LoginRole() != c.role {
+		return refused("role \"%s\" was dropped or renamed after this connection was authenticated", name)
+	}
+	return nil
 }
 
 func (c *caller) dialLeader(ctx context.Context) (*member.Carrier, error) {
@@ -123,7 +161,7 @@ func (c *caller) dialLeader(ctx context.Context) (*member.Carrier, error) {
 	if carrier == nil {
 		return nil, err
 	}
-	if err := link.Send(carrier, introduction{c.conn.RemoteAddr().String(), c.conn.LocalAddr().String(), c.proof, c.secured}); err != nil {
+	if err := link.Send(carrier, introduction{c.conn.RemoteAddr().String(), c.conn.LocalAddr().String(), c.proof, c.secured, c.role}); err != nil {
 		carrier.Close()
 		return nil, err
 	}
@@ -159,7 +197,7 @@ func (c *caller) Other(conn net.Conn, code uint32) bool {
 	case c.carried || code != link.Code:
 		return false
 	case m == nil:
-		link.Refuse(conn)
+		c.refuseLink(conn)
 	default:
 		c.untrack(c.conn) // links last until the member is closed
 		_ = conn.SetReadDeadline(time.Time{})
@@ -177,7 +215,7 @@ func (n *Node) serveCarried(l *link.Conn) {
 	}
 	conn := carriedConn{l, addressOf(who.Remote), addressOf(who.Local)}
 	c := n.caller(conn)
-	c.carried, c.proof, c.secured = true, who.Proof, who.TLS
+	c.carried, c.proof, c.secured, c.role = true, who.Proof, who.TLS, who.Role
 	c.serve()
 }
 

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"slices"
 
 	"io"
@@ -36,6 +37,7 @@ func (h host) Open(ctx context.Context, log kv.Log, waiting func(image func(stri
 	}
 	s.startWork()
 	h.service.Store(s)
+	h.closedService.Store(nil)
 	return s, nil
 }
 
@@ -157,12 +159,14 @@ func (n *Node) openMember(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	for _, host := range strings.FieldsFunc(n.options.Join, func(r rune) bool { return r == ',' }) {
+		o.Seeds = append(o.Seeds, withPort(host, postgresPort))
+	}
 	if !member.Is(o.Data) {
-		var hosts []string
-		for host := range strings.SplitSeq(n.options.Join, ",") {
-			hosts = append(hosts, withPort(host, postgresPort))
+		if len(o.Seeds) == 0 {
+			return errors.New("--join names no host")
 		}
-		if err := member.Join(ctx, o, hosts, n.options.Token); err != nil {
+		if err := member.Join(ctx, o, o.Seeds, n.options.Token); err != nil {
 			return err
 		}
 	}
@@ -171,6 +175,7 @@ func (n *Node) openMember(ctx context.Context) error {
 		return err
 	}
 	n.member.Store(m)
+	close(n.joined)
 	return n.own()
 }
 
@@ -197,10 +202,12 @@ func (s *service) Found(ctx context.Context) (*member.Member, error) {
 		return nil, err
 	}
 	s.member.Store(m)
+	s.reportSettings(ctx) // before any other node can join with settings of its own
+	close(s.joined)
 	return m, nil
 }
 
 // Recover makes the stopped member of a directory the only one of its cluster. With dry it only looks.
 func Recover(data string, dry bool) (member.Isolated, error) {
-	return member.Isolate(member.Options{Data: data, Entropy: rand.Reader}, dry)
+	return member.Isolate(context.Background(), member.Options{Data: data, Clock: clock.Wall{}, Entropy: rand.Reader}, dry)
 }

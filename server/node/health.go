@@ -37,6 +37,10 @@ func (n *Node) health(lag string) health {
 	if n.starting() != nil || s == nil {
 		return h
 	}
+	if s.fenced() != nil {
+		h.State = "fenced"
+		return h
+	}
 	ctx, cancel := context.WithTimeout(n.living, time.Second)
 	defer cancel()
 	most, err := setting.Bytes(lag)

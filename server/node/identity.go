@@ -11,6 +11,7 @@ import (
 
 	"datapunk/internal/knob"
 	"datapunk/server/backup"
+	"datapunk/server/clusterconf"
 	"datapunk/server/config"
 	"datapunk/server/identity"
 	"datapunk/types"
@@ -56,13 +57,18 @@ func (s *service) openIdentity(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if state.Fenced != "" {
+		s.fence.raised.Store(true)
+		s.journal.Printf("this node is fenced: %s. %s", state.Fenced, fenceAdvice)
+	}
 	if state.Restored != nil {
 		s.journal.Printf("restored from %s. %s", state.Restored.Source, identity.RestoredAdvice)
 	}
 	if knob.MaxLogicalReplicationWorkers.In(s.configuration) == 0 {
 		s.journal.Printf("subscriptions are paused, because max_logical_replication_workers is 0")
 	}
-	_, err = s.engine.SystemID(ctx) // every backup has to have it
+	system, err := s.engine.SystemID(ctx) // every backup has to have it
+	s.fence.system.Store(system)
 	return err
 }
 
@@ -94,5 +100,5 @@ func markRestored(ctx context.Context, t *backup.Target, r backup.Restored, dir 
 		}
 		return s.Fork(rand.Reader, owner) // which may be a later timeline than the restored one
 	})
-	return cmp.Or(err, identity.LastBackup.Store(ctx, db, time.Time{}))
+	return cmp.Or(err, identity.LastBackup.Store(ctx, db, time.Time{}), clusterconf.Cell.Store(ctx, db, clusterconf.State{}))
 }

@@ -62,6 +62,12 @@ type Node struct {
 	pids          atomic.Int32
 	keys          sync.Map // cancelKey of a carried session → func()
 
+	joined        chan struct{}           // closed when member is set
+	closedService atomic.Pointer[service] // the last one, while no store is open; only its roles are used
+	settings      settingsSync
+	fence         fence
+	disk          diskProbe
+
 	conns struct {
 		sync.Mutex
 		of map[net.Conn]bool // of clients
@@ -106,6 +112,8 @@ func newNode(ctx context.Context) *Node {
 	n := &Node{failed: make(chan error, 1), founding: make(chan struct{}, 1), ctx: ctx, opened: make(chan struct{})}
 	n.living, n.die = context.WithCancel(context.WithoutCancel(ctx))
 	n.conns.of = map[net.Conn]bool{}
+	n.joined, n.fence.calls = make(chan struct{}), make(chan clusterCall, 1)
+	n.disk.write = func() error { return syncScratchFile(n.options.Data) }
 	rand.Read(n.secret[:])
 	return n
 }
@@ -141,6 +149,7 @@ func (n *Node) own() (err error) {
 func (n *Node) Reload() error {
 	n.journal.Printf("received SIGHUP, reloading configuration files")
 	n.configuration.Reload(n.journal.Printf)
+	n.reportSettings(n.living)
 	if s := n.service.Load(); s != nil {
 		s.keepHistory()
 	}

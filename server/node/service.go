@@ -120,6 +120,7 @@ func (s *service) startWork() {
 	s.work.Go(func() { s.giveBack(ctx, memoryOf(s.options)) })
 	s.work.Go(func() { s.tend(ctx) })
 	s.work.Go(func() { s.watch(ctx) })
+	s.work.Go(func() { s.superviseCluster(ctx) })
 	if !s.engine.Follows() {
 		s.replicate(ctx)
 		s.endArchive = s.archive(s.ctx)
@@ -157,6 +158,9 @@ func (s *service) Lead(lead func() error, sure func(context.Context) error) erro
 	if err := cmp.Or(s.takeOver(), s.setPassword(s.ctx, false)); err != nil {
 		return err
 	}
+	if err := s.prepareToLead(); err != nil {
+		return err
+	}
 	s.engine.Lead(sure)
 	s.startWork()
 	return nil
@@ -181,6 +185,7 @@ func (s *service) endSessions(why error) {
 // Close is that of member.Store.
 func (s *service) Close(rest func()) error {
 	why := session.ErrTerminated()
+	s.closedService.Store(s)
 	if s.Node.service.Store(nil); !s.stopping() {
 		if why = session.ErrDeposed(); s.engine.Follows() {
 			why = &pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node was too far behind, and starts anew from a copy"}
@@ -205,6 +210,9 @@ func (s *service) openSession(pid int32, user, database string, options map[stri
 	defer s.mu.Unlock()
 	if s.mu.closing {
 		return nil, errNotNow("the database system is shutting down")
+	}
+	if err := s.fenced(); err != nil && !isAdmin(options) {
+		return nil, err
 	}
 	opened, err := s.engine.NewAs(pid, user, database, options)
 	if err != nil {

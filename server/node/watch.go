@@ -14,6 +14,7 @@ import (
 	"datapunk/server/journal"
 	"datapunk/server/pgwire"
 	"datapunk/server/session"
+	"datapunk/types"
 )
 
 // watchEvery is how often the connections of busy sessions are looked at.
@@ -29,6 +30,10 @@ type caller struct {
 
 	secured *session.TLS // nil without TLS
 	proof   string       // how the client proved who he is, "" if he was trusted
+	role    types.OID    // that the client authenticated as, or 0
+
+	statusOnly  bool // service is closed, and the client gets statusWithoutStore
+	beyondProbe bool // its first statements do more than ask what this node is
 
 	carried bool      // here by another node
 	key     cancelKey // that the leader gave, if the session was carried there
@@ -82,9 +87,13 @@ func (c *caller) Open(user, database string, options map[string]string) (pgwire.
 	if err != nil {
 		return nil, err
 	}
+	if err := c.sameRole(s.Session, user); err != nil {
+		s.Close()
+		return nil, err
+	}
 	own := c.service.find(s.PID())
 	if c.key != (cancelKey{}) { // the client has the leader's, and stays since it asks what this node is
-		s.Probed()
+		s.Probed(!c.beyondProbe)
 		c.keyed(c.key, func() { c.service.engine.Cancel(s.PID()) })
 	}
 	own.session.Connected(c.conn.RemoteAddr(), c.conn.LocalAddr(), c.name, c.secured)

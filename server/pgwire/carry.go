@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
-	"regexp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,7 +17,7 @@ import (
 //
 // Clients do not say that they want a standby (target_session_attrs). They look at in_hot_standby, and ask
 // pg_is_in_recovery() if they were not told. So a carried client is not told, and its session stays here if that
-// question is the first thing that it says.
+// question is its first query (probe.go).
 
 // Far is a session on another node that is ready for its first query.
 type Far struct {
@@ -27,6 +26,8 @@ type Far struct {
 	greeting []byte // what the client is to be told first
 	PID      int32
 	Secret   uint32
+	// Route classifies the first statements of the session. The caller of Greet sets it.
+	Route func(sql string) Route
 }
 
 // Greet opens a session at the other end of a link, which asks for no password. A refusal there is a *pgerr.Error.
@@ -100,42 +101,15 @@ func CancelFar(link net.Conn, pid int32, secret uint32) {
 	}
 }
 
-// ofStandby is the first statements that mean the node at hand.
-var ofStandby = regexp.MustCompile(`(?i)^\s*select\s+(pg_catalog\.)?(pg_is_in_recovery|pg_promote)\s*\([^()]*\)[\s;]*\x00`)
-
-// longestProbe is the length of the longest message that is looked at for them.
-const longestProbe = 256
-
-// probes waits for the client's first message, and tells whether it is one of those.
-func (c *Conn) probes() bool {
-	head, err := c.in.Peek(5)
-	if err != nil || head[0] != 'Q' && head[0] != 'P' {
-		return false
-	}
-	n := binary.BigEndian.Uint32(head[1:])
-	if n < 4 || n > longestProbe {
-		return false
-	}
-	message, err := c.in.Peek(1 + int(n))
-	if err != nil {
-		return false
-	}
-	text := message[5:]
-	if message[0] == 'P' {
-		_, text, _ = bytes.Cut(text, []byte{0}) // the statement's name
-	}
-	return ofStandby.Match(text)
-}
-
 // carry passes bytes between the client and the leader until either goes. stays tells that the client wants this node in place
-// of the leader, and has been told nothing since its greeting.
+// of the leader, and has had all answers of the leader.
 func (c *Conn) carry(far *Far) (stays bool) {
 	c.out = append(c.out, far.greeting...)
 	c.flush()
 	var leaving atomic.Bool // the link is closed from here
 	var down sync.WaitGroup
+	var m messages
 	down.Go(func() {
-		var m messages
 		if _, _ = io.Copy(c.net, io.TeeReader(far.in, &m)); leaving.Load() {
 			return
 		}
@@ -148,7 +122,7 @@ func (c *Conn) carry(far *Far) (stays bool) {
 		}
 		c.net.Close()
 	})
-	if stays = c.probes(); !stays {
+	if stays = c.probes(far, &m); !stays {
 		if _, err := c.in.WriteTo(far.link); err != nil && !isTimeout(err) { // the other goroutine may have last words
 			_ = c.net.SetWriteDeadline(time.Now().Add(lastWords))
 			_ = far.link.SetReadDeadline(time.Now().Add(lastWords))
@@ -173,6 +147,9 @@ type messages struct {
 	have int // of head
 	left int // of the body
 	last byte
+
+	ready  atomic.Int32 // counts ReadyForQuery
+	failed atomic.Bool  // there was an ErrorResponse
 }
 
 func (m *messages) between() bool { return m.have == 0 && m.left == 0 }
@@ -184,6 +161,12 @@ func (m *messages) Write(b []byte) (int, error) {
 		n = copy(m.head[m.have:], rest)
 		if m.have, rest = m.have+n, rest[n:]; m.have == len(m.head) {
 			m.last, m.have, m.left = m.head[0], 0, max(int(binary.BigEndian.Uint32(m.head[1:]))-4, 0)
+			switch m.last {
+			case 'Z':
+				m.ready.Add(1)
+			case 'E':
+				m.failed.Store(true)
+			}
 		}
 	}
 	return len(b), nil

@@ -127,6 +127,7 @@ type Conn struct {
 	user, database string           // as asked for
 	tls            *tls.Certificate // of the secured connection, or nil
 	greeted        bool             // by another node, which has said that it is ready
+	setup          []string         // the statements that the other node ran before the session stayed here
 	dismissed      bool             // the client has been sent a FATAL error
 	midway         bool             // the client has spoken since the last ReadyForQuery, so it does not count as idle
 	in             *bufio.Reader
@@ -164,6 +165,11 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 	}
 	c.SetReadDeadline(time.Time{})
 	defer conn.session.Close()
+	if err := conn.repeatSetup(ctx); err != nil {
+		conn.fail(err)
+		conn.flush()
+		return err
+	}
 	conn.session.Attach(conn)
 	conn.session.OnTerminate(func() {
 		c.SetReadDeadline(time.Unix(1, 0))

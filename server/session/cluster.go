@@ -12,6 +12,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/server/backup"
 	"datapunk/server/client"
 	"datapunk/server/member"
 	"datapunk/server/setting"
@@ -27,6 +28,10 @@ type Cluster interface {
 	Member() *member.Member
 	// Found makes the node the first of a cluster, unless it is in one.
 	Found(ctx context.Context) (*member.Member, error)
+	// ArchiveStatus returns the state of the primary's archive.
+	ArchiveStatus(ctx context.Context) backup.Status
+	// HealthChecks examines all that the cluster's own report does not cover.
+	HealthChecks(ctx context.Context) []HealthCheck
 }
 
 // member is the node as a member, or an error that says how it becomes one.

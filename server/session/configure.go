@@ -26,6 +26,8 @@ type Configuration struct {
 	mu    sync.Mutex        // of who reads or writes the file
 	now   atomic.Pointer[configured]
 	clock func() datetime.Timestamp
+
+	cluster clusterLayer
 }
 
 // configured is the settings between two readings of the file. It does not change.
@@ -35,6 +37,7 @@ type configured struct {
 	// waiting are settings to which the file gives another value that only a start brings into effect.
 	waiting map[string]bool
 	at      datetime.Timestamp
+	below   *configured // the node's own settings, if these include the cluster's
 }
 
 // Configure checks the settings that a node is started with, and reads the file main, "" for that in its data directory, and what
@@ -222,7 +225,7 @@ func (c *Configuration) Setting(name string) string {
 func (c *Configuration) Reload(say func(format string, args ...any)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	before := c.now.Load()
+	before := c.now.Load().local()
 	list, err := c.examine(before)
 	if err != nil {
 		say("%v", err)
@@ -262,7 +265,8 @@ func (c *Configuration) Reload(say func(format string, args ...any)) {
 			say("parameter \"%s\" changed to \"%s\"", e.Name, e.Value)
 		}
 	}
-	c.now.Store(now)
+	c.cluster.noteReload()
+	c.now.Store(c.cluster.over(now))
 }
 
 // change writes the file anew, with a setting at its end, or without it (nil), or without any (no name).
@@ -285,6 +289,7 @@ func (c *Configuration) change(name string, value *string) error {
 	if err := config.WriteFile(c.path, list); err != nil {
 		return fileFailure(err, "could not write file \"%s\"", c.path)
 	}
+	c.cluster.noteAltered(strings.ToLower(name))
 	return nil
 }
 
@@ -392,6 +397,8 @@ func (s *Session) source(d *setting.Setting, value string) string {
 		return s.given[key]
 	case ok && value == given && s.configured.lines[key].Line > 0:
 		return fromFile
+	case ok && value == given && value != s.configured.local().value(key):
+		return "cluster"
 	case ok && value == given:
 		return "command line"
 	case value == d.Default:

@@ -14,6 +14,7 @@ var ownViews map[string]*ownView
 
 func init() {
 	ownViews = map[string]*ownView{"datapunk.segments": &segmentsView, "datapunk.nodes": nodesView(), "datapunk.quorum_status": quorumView()}
+	ownViews["datapunk.health"], ownViews["datapunk.archive_status"] = healthView(), archiveView()
 }
 
 type ownView struct {

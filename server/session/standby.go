@@ -146,9 +146,11 @@ func (r *redone) Abandoned() {
 
 // standby is the moment that a transaction on a follower reads.
 type standby struct {
-	on      bool // the transaction began while the node followed
-	due     bool // the statement has not chosen its moment yet
-	probed  bool // it only asks what the node is, which a node can tell however far behind it is
+	on      bool   // the transaction began while the node followed
+	due     bool   // the statement has not chosen its moment yet
+	probed  bool   // it only asks what the node is, which a node can tell however far behind it is
+	catchUp bool   // the session has yet to wait for the commits from before it connected
+	rights  uint64 // the catalog version whose access rules catalog has, if that is not its own
 	catalog catalog.Snapshot
 	view    kv.View    // of aside, which keeps the rows of the moment; nil before the first
 	aside   kv.Session // made when it is first needed
@@ -160,11 +162,12 @@ func (b *standby) end() {
 	if b.reader != nil {
 		b.reader.Rollback()
 	}
-	*b = standby{aside: b.aside}
+	*b = standby{aside: b.aside, catchUp: b.catchUp}
 }
 
-// Probed says that the session's first transaction only asks what the node is.
-func (s *Session) Probed() { s.standby.probed = true }
+// Probed marks a session that stays on a follower because it asks what the node is. With only, its first transaction reads
+// nothing else.
+func (s *Session) Probed(only bool) { s.standby.probed, s.standby.catchUp = only, true }
 
 // assure begins a statement. A leader that may have lost its place answers nothing, since others may have written since.
 func (s *Session) assure(ctx context.Context) error {
@@ -191,8 +194,10 @@ func errDatabaseDropped() error {
 // transaction reads as on a leader.
 func (s *Session) standbyCatalog() (catalog.Snapshot, error) {
 	b, o := &s.standby, s.txn.Options()
-	if b.catalog != nil && (!b.due || s.failed || s.queried && o.Isolation != kv.ReadCommitted) {
+	if b.catalog != nil && (!b.due || s.failed) {
 		return b.catalog, nil
+	} else if b.catalog != nil && s.queried && o.Isolation != kv.ReadCommitted {
+		return s.withCurrentRights()
 	}
 	if o.Isolation == kv.Serializable && b.probed { // it reads no rows
 		o.Isolation = kv.RepeatableRead
@@ -221,6 +226,27 @@ func (s *Session) standbyCatalog() (catalog.Snapshot, error) {
 	return b.catalog, nil
 }
 
+// withCurrentRights returns the catalog of a transaction that keeps its snapshot, under the access rules that hold now.
+func (s *Session) withCurrentRights() (catalog.Snapshot, error) {
+	b, e := &s.standby, s.engine
+	if s.kind == shareWorker { // it has the catalog of the leader's statement
+		return b.catalog, nil
+	}
+	if ms := knob.MaxStaleness.In(s); ms >= 0 && e.Follows() {
+		e.Cluster.Member().TryFresh(time.Duration(ms) * time.Millisecond) // a long dump has to outlive an election
+	}
+	now, err := e.Catalog.Latest(s.database.OID)
+	if err != nil {
+		s.End(errDatabaseDropped())
+		return nil, errDatabaseDropped()
+	}
+	if version := now.Version(); version != b.catalog.Version() && version != b.rights {
+		b.catalog, b.rights = e.Catalog.WithRights(b.catalog, now), version
+	}
+	b.due = false
+	return b.catalog, nil
+}
+
 // freshView gives a view that is fresh enough, and the catalog that belongs to it.
 func (s *Session) freshView() (kv.View, catalog.Snapshot, error) {
 	b, e, ctx := &s.standby, s.engine, s.env.Context
@@ -228,12 +254,16 @@ func (s *Session) freshView() (kv.View, catalog.Snapshot, error) {
 		ctx = e.Context
 	}
 	if ms := knob.MaxStaleness.In(s); ms >= 0 && e.Follows() && !b.probed {
+		if b.catchUp {
+			ms = 0
+		}
 		if err := e.Cluster.Member().Fresh(ctx, time.Duration(ms)*time.Millisecond); errors.Is(err, member.ErrBehind) {
 			return nil, nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "this node cannot make sure that it is within %s of the leader", stalenessSetting).
 				WithDetail("It has no leader, or is far behind.").WithHint("SET %s = -1 reads what it has. datapunk.quorum_status tells more.", stalenessSetting)
 		} else if err != nil {
 			return nil, nil, err
 		}
+		b.catchUp = false
 	}
 	if b.aside == nil {
 		b.aside = e.DB.NewSession()

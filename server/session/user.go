@@ -92,6 +92,9 @@ func (s *Session) superuser() bool {
 	return err == nil && privilege.Superuser(roles, s.user.OID)
 }
 
+// LoginRole returns the role that the session was opened for.
+func (s *Session) LoginRole() types.OID { return s.login.OID }
+
 // sessionUser is the role of SET SESSION AUTHORIZATION, or the login.
 func (s *Session) sessionUser() *desc.Role {
 	if name := s.settings["session_authorization"]; name != "" && name != s.login.Name {

@@ -26,7 +26,8 @@ type Request struct {
 	// Done is called once, from within a call of the core.
 	Done func(ID, Roster, error)
 
-	begun bool
+	begun     bool
+	submitted time.Duration
 }
 
 // Submit takes a request.
@@ -35,6 +36,7 @@ func (c *Core) Submit(now time.Duration, r *Request) {
 		r.Done(0, Roster{}, ErrNotLeader)
 		return
 	}
+	r.submitted = c.now
 	c.requests = append(c.requests, r)
 	c.settle()
 }
@@ -109,10 +111,13 @@ func (c *Core) edit(next *lineup, r *Request) (done bool, err error) {
 	case r.ID == c.self:
 		return false, fmt.Errorf("member %d leads: hand over before it is removed", r.ID)
 	case m.Voter: // K7
-		if m.Voter, m.Drained = false, true; next.majority(c.live) {
+		// A member that has just died still counts as live, so those who remain must answer a heartbeat sent after the request.
+		sound := func(id ID) bool { return id == c.self || c.live(id) && !c.tenure.peer(id).troubled }
+		confirmed := func(id ID) bool { return id == c.self || sound(id) && c.tenure.peer(id).stamp >= uint64(r.submitted) }
+		if m.Voter, m.Drained = false, true; next.majority(confirmed) {
 			break
 		}
-		if c.tenure.age <= ticks/2 {
+		if c.tenure.age <= ticks/2 || next.majority(sound) {
 			return false, errTooEarly
 		}
 		return false, fmt.Errorf("without member %d no majority of the voters would answer", r.ID)

@@ -75,6 +75,14 @@ func (s *Saved) check() error {
 // Ends gives the last index, and the last that is known to have been committed.
 func (s *Saved) Ends() (last, committed uint64) { return s.log.last(), s.log.state.Commit }
 
+// Membership returns the member's ID and the last roster in its log.
+func (s *Saved) Membership() (ID, Roster, error) {
+	if err := s.check(); err != nil {
+		return 0, Roster{}, err
+	}
+	return s.self, s.log.lineupAt(s.log.last()).Roster.clone(), nil
+}
+
 // lostIDs are passed over by Isolate: the lost majority may have given them to members that this log has not heard of.
 const lostIDs = 100
 

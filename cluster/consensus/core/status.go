@@ -13,6 +13,7 @@ type Status struct {
 	Roster                   Roster
 	Last, Committed, Applied uint64
 	LogBytes                 int64
+	Troubled                 bool          // as Peer.Troubled, of this member
 	LeaderSilent             time.Duration // at a follower: since it heard the leader
 	Peers                    map[ID]Peer   // at the leader alone; it is not among them
 }
@@ -22,18 +23,20 @@ type Peer struct {
 	Sent, Match, Applied uint64
 	Silent               time.Duration // since it was heard
 	Filling              bool          // it gets an image, or catches up from one
+	Troubled             bool          // its disk is full, or a write of its Raft log hangs
 }
 
 // Status lacks LogBytes, which the files know.
 func (c *Core) Status(now time.Duration) Status {
 	s := Status{
 		Self: c.self, Leader: c.leader, Term: c.log.state.Term, Roster: c.lineup.Roster.clone(),
-		Last: c.log.last(), Committed: c.log.state.Commit, Applied: c.applied,
+		Last: c.log.last(), Committed: c.log.state.Commit, Applied: c.applied, Troubled: c.troubled(c.o.Election),
 	}
 	if c.tenure != nil {
 		s.Peers = map[ID]Peer{}
 		for _, p := range c.tenure.peers {
-			s.Peers[p.id] = Peer{Sent: max(p.sent, p.match), Match: p.match, Applied: p.applied, Silent: max(now-p.heard, 0), Filling: p.filling}
+			s.Peers[p.id] = Peer{Sent: max(p.sent, p.match), Match: p.match, Applied: p.applied, Silent: max(now-p.heard, 0), Filling: p.filling,
+				Troubled: p.troubled}
 		}
 	} else {
 		s.LeaderSilent = max(now-(c.election.quietUntil-c.o.Election), 0)

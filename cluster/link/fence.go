@@ -1,0 +1,43 @@
+package link
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"net"
+
+	"datapunk/cluster/trust"
+)
+
+// Expectation is what a member tells a standalone node that answers at the address of another member. It is not
+// authenticated: a node that has lost its disk has nothing to check it with.
+type Expectation struct {
+	Member uint64 // that the cluster has at this address
+	System string // a digest of the cluster's system identifier, or "" if the caller's store is not open
+}
+
+// member verifies a peer's certificates, and passes on the proofs that a node of another cluster shows.
+func (e *End) member(chain []*x509.Certificate) (uint64, error) {
+	id, err := e.Cluster.Member(chain)
+	if err != nil && e.Stranger != nil {
+		e.Stranger(trust.RetirementsOf(chain))
+	}
+	return id, err
+}
+
+// Announce shows this node's certificates to the node at an address, whichever cluster it is in. Nothing else is sent.
+func (e *End) Announce(ctx context.Context, address string) error {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	raw, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+	if err != nil {
+		return err
+	}
+	defer raw.Close()
+	defer context.AfterFunc(ctx, func() { raw.Close() })()
+	if err := knock(raw); err != nil {
+		return err
+	}
+	config := &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{string(Call)}, Certificates: e.Own, InsecureSkipVerify: true}
+	return tls.Client(raw, config).Handshake()
+}

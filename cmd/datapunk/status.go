@@ -1,0 +1,100 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/internal/pgerr"
+	"datapunk/server/node"
+)
+
+// status prints the health of a running node and of its cluster, and fails unless all is well. It needs no leader.
+func status(args []string) error {
+	flags := flag.NewFlagSet("status", flag.ContinueOnError)
+	url := flags.String("url", nearby(), "the node, as psql would find it")
+	timeout := flags.Duration("timeout", 30*time.Second, "fail if the node has not answered by then")
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	config, err := pgconn.ParseConfig(*url)
+	if err != nil {
+		return err
+	}
+	for name, value := range map[string]string{"default_transaction_read_only": "on", "default_transaction_isolation": "read committed",
+		"datapunk.max_staleness": "-1", "application_name": node.AdminApplication} {
+		config.RuntimeParams[name] = value
+	}
+	ctx, stop := interruptible()
+	defer stop()
+	ctx, cancel := context.WithTimeout(ctx, *timeout)
+	defer cancel()
+	s := &shell{out: os.Stdout}
+	if s.conn, err = pgconn.ConnectConfig(ctx, config); err == nil {
+		defer s.conn.Close(ctx)
+		err = printStatus(ctx, s)
+	}
+	var refusal *pgconn.PgError
+	switch {
+	case errors.As(err, &refusal) && pgerr.Code(refusal.Code) == pgerr.CannotConnectNow && refusal.Detail != "":
+		fmt.Println(refusal.Detail) // a member whose store is closed lists the nodes there
+		return errors.New(strings.TrimSuffix(refusal.Message+": "+refusal.Hint, ": "))
+	case err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded):
+		return fmt.Errorf("the node has not answered within %v: it is unreachable or frozen, or its disk is stalled", *timeout)
+	}
+	return err
+}
+
+func printStatus(ctx context.Context, s *shell) error {
+	quorum := s.conn.ExecParams(ctx, "SELECT state, may_fail, advice FROM datapunk.quorum_status", nil, nil, nil, nil).Read()
+	if quorum.Err != nil {
+		return quorum.Err
+	}
+	var failures []error
+	summary := "this node is in no cluster: datapunk token makes it the first of one"
+	for _, row := range quorum.Rows {
+		s.statement(ctx, "SELECT id, address, role, state, behind, zone, version, sessions FROM datapunk.nodes ORDER BY id")
+		summary = fmt.Sprintf("healthy: writes go on if %s more of the voters fail", row[1])
+		if string(row[0]) != "healthy" {
+			failures = append(failures, fmt.Errorf("%s: %s", row[0], row[2]))
+		}
+	}
+	health := s.conn.ExecParams(ctx, "SELECT name, state, detail FROM datapunk.health", nil, nil, nil, nil).Read()
+	if e := (*pgconn.PgError)(nil); !errors.As(health.Err, &e) || pgerr.Code(e.Code) != pgerr.UndefinedTable { // older nodes lack the view
+		failures = append(failures, health.Err)
+	}
+	for _, row := range health.Rows {
+		switch string(row[1]) {
+		case "ok":
+			fmt.Printf("%s: %s\n", row[0], row[2])
+		case "warning":
+			fmt.Printf("%s: warning: %s\n", row[0], row[2])
+		default:
+			failures = append(failures, fmt.Errorf("%s: %s", row[0], row[2]))
+		}
+	}
+	if err := errors.Join(failures...); err != nil {
+		return err
+	}
+	fmt.Println(summary)
+	return nil
+}
+
+// activate puts a restored copy or a fenced standalone node into service.
+func activate(args []string) error {
+	flags := flag.NewFlagSet("activate", flag.ContinueOnError)
+	url := flags.String("url", nearby(), "the node, as psql would find it")
+	if err := flags.Parse(args); err != nil {
+		return err
+	}
+	if flags.NArg() > 0 {
+		return fmt.Errorf("activate takes no argument %q", flags.Arg(0))
+	}
+	return call(*url, "activate")
+}

@@ -1,0 +1,178 @@
+package member
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"datapunk/cluster/consensus"
+	"datapunk/cluster/link"
+	"datapunk/cluster/trust"
+	"datapunk/internal/clock"
+)
+
+// A forced recovery makes one member a new cluster, and fences the members of the old one (decision 027).
+
+const (
+	fencedFile = "fenced" // of an old member: why it does not start
+	formerFile = "former" // of the recovered member: a formerMembers
+
+	announceFor   = 30 * 24 * time.Hour
+	leaderTimeout = 2 * time.Second // for each member that Isolate asks whether it leads
+)
+
+// formerMembers lists where the members of the old cluster were.
+type formerMembers struct {
+	Addresses []string  `json:"addresses"`
+	Until     time.Time `json:"until"`
+}
+
+// Isolated is what Isolate has found.
+type Isolated struct {
+	Last, Committed uint64 // entries of the Raft log: all, and those known to have had a majority
+}
+
+// Isolate makes the stopped member of a directory the only one of a new cluster, whose authority retires the old one.
+// With dry it changes nothing.
+func Isolate(ctx context.Context, o Options, dry bool) (x Isolated, err error) {
+	if !Is(o.Data) {
+		return x, fmt.Errorf("%s is not the directory of a member of a cluster", o.Data)
+	}
+	held, err := lock(o.Data)
+	if err != nil {
+		return x, err
+	}
+	defer held.Close()
+	dir := filepath.Join(o.Data, folder)
+	if !exists(filepath.Join(o.Data, parts[len(parts)-1])) && !exists(filepath.Join(dir, receivedFolder)) && !exists(filepath.Join(dir, installingFolder)) {
+		return x, fmt.Errorf("the node of %s never got the cluster's data", o.Data)
+	}
+	if x.Last, x.Committed, err = consensus.Isolate(filepath.Join(dir, logFolder), true); err != nil || dry {
+		return x, err
+	}
+	if err := retireAuthority(ctx, o, dir); err != nil {
+		return x, err
+	}
+	if _, _, err := consensus.Isolate(filepath.Join(dir, logFolder), false); err != nil {
+		return x, err
+	}
+	return x, errors.Join(os.RemoveAll(filepath.Join(dir, fencedFile)), syncDirectory(dir))
+}
+
+// retireAuthority replaces the authority in a member's folder, unless the cluster still has a leader.
+func retireAuthority(ctx context.Context, o Options, dir string) error {
+	self, roster, err := consensus.Membership(filepath.Join(dir, logFolder))
+	if err != nil {
+		return err
+	}
+	text, err := os.ReadFile(filepath.Join(dir, authorityFile))
+	if err != nil {
+		return err
+	}
+	old, err := trust.Parse(text)
+	if err != nil { // the key is damaged, so the old members cannot be told
+		if old, err = trust.New(o.Entropy); err != nil {
+			return err
+		}
+	}
+	own, err := old.Issue(uint64(self), o.Entropy)
+	if err != nil {
+		return err
+	}
+	end := &link.End{Cluster: old.Fingerprint(), Own: []tls.Certificate{own}}
+	former := formerMembers{Until: o.Clock.Now().Add(announceFor)}
+	for _, x := range roster.Members {
+		if leads(ctx, end, x.Address) {
+			return fmt.Errorf("the cluster still has a leader at %s, which a recovery would shut down. "+
+				"Start this node as usual, or stop the others first", x.Address)
+		}
+		former.Addresses = append(former.Addresses, x.Address)
+	}
+	next, err := old.Succeed(uint64(self), o.Entropy)
+	if err != nil {
+		return err
+	}
+	text, _ = json.Marshal(former)
+	if err := writeFile(filepath.Join(dir, formerFile), bytes.NewReader(text)); err != nil {
+		return err
+	}
+	return writeAuthority(dir, next)
+}
+
+// leads reports whether the cluster's leader answers at an address.
+func leads(ctx context.Context, end *link.End, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	c, err := end.Dial(ctx, address, 0, link.Call)
+	if err != nil {
+		return false
+	}
+	r, err := exchange(ctx, c, request{Do: doReport})
+	return err == nil && !r.NotLeader
+}
+
+// announceRecovery keeps showing the new authority at the old members' addresses. They see it anyway when they call a member
+// of the new cluster, but none may be at an address that they know.
+func (m *Member) announceRecovery() {
+	var former formerMembers
+	if text, err := os.ReadFile(filepath.Join(m.dir, formerFile)); err != nil || json.Unmarshal(text, &former) != nil {
+		return
+	}
+	for _, address := range former.Addresses {
+		m.running.Go(func() {
+			for m.Clock.Now().Before(former.Until) {
+				if !slices.ContainsFunc(m.group.Status().Roster.Members, func(x consensus.Member) bool { return x.Address == address }) {
+					_ = m.end.Announce(m.life, address) // usually nobody is there
+				}
+				if clock.Sleep(m.life, m.Clock, m.Election/2) != nil { // sooner than they can elect a leader
+					return
+				}
+			}
+		})
+	}
+}
+
+// Retirements returns the proofs of the forced recoveries that led to this cluster.
+func (m *Member) Retirements() []byte { return m.authority.Retirements() }
+
+// CheckRetired fences this member if the proofs show that its cluster was replaced. A node that had been removed from the
+// cluster does not speak for it.
+func (m *Member) CheckRetired(proofs trust.Retirements) {
+	if by := consensus.ID(m.authority.RetiredBy(proofs)); m.group.Status().Roster.Knows(by) {
+		select {
+		case m.retired <- by:
+		default:
+		}
+	}
+}
+
+// awaitRetirement stops the member for good when CheckRetired says so.
+func (m *Member) awaitRetirement() {
+	select {
+	case <-m.life.Done():
+	case by := <-m.retired:
+		m.stop()
+		reason := fmt.Sprintf("node %d is fenced: datapunk recover on node %d has replaced its cluster. "+
+			"Move %s aside, since it may have commits that the new cluster lacks, and join with an empty directory and a new token",
+			m.self, by, m.Data)
+		m.Host.Fatal(errors.Join(errors.New(reason), writeFile(filepath.Join(m.dir, fencedFile), strings.NewReader(reason)), syncDirectory(m.dir)))
+	}
+}
+
+// checkFenced fails if the member was fenced before this start.
+func (m *Member) checkFenced() error {
+	path := filepath.Join(m.dir, fencedFile)
+	reason, err := os.ReadFile(path)
+	if os.IsNotExist(err) {
+		return nil
+	}
+	return errors.Join(fmt.Errorf("%s: %s", path, reason), err)
+}

@@ -1,0 +1,86 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const (
+	diskProbeEvery = 10 * time.Second // on a member of a cluster; a standalone node probes only when it is asked
+	diskStallAfter = 5 * time.Second
+)
+
+// diskProbe finds a stalled or failing disk even while nothing is committed. At most one probe runs at a time.
+type diskProbe struct {
+	write func() error
+
+	mu      sync.Mutex
+	began   time.Time
+	running chan struct{} // closed when the current probe ends; nil between probes
+	err     error         // of the last probe that ended
+}
+
+// syncScratchFile writes and syncs an unnamed file in a directory.
+func syncScratchFile(dir string) error {
+	f, err := os.OpenFile(dir, os.O_WRONLY|unix.O_TMPFILE, 0o600)
+	if err != nil { // not every file system has O_TMPFILE
+		if f, err = os.CreateTemp(dir, ".probe-*"); err != nil {
+			return err
+		}
+		_ = os.Remove(f.Name())
+	}
+	_, err = f.Write([]byte{0})
+	return cmp.Or(err, f.Sync(), f.Close())
+}
+
+// poll starts a probe if the last one is older than maxAge, and returns what is known so far without waiting.
+func (p *diskProbe) poll(maxAge time.Duration) (running <-chan struct{}, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch age := time.Since(p.began); {
+	case p.running != nil && age >= diskStallAfter:
+		return nil, fmt.Errorf("its disk is stalled: a write has not been synced within %v", diskStallAfter)
+	case p.running == nil && age >= maxAge:
+		p.began, p.running = time.Now(), make(chan struct{})
+		go p.run()
+	}
+	return p.running, p.err
+}
+
+func (p *diskProbe) run() {
+	err := p.write()
+	if err != nil {
+		err = fmt.Errorf("its disk fails: %w", err)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	close(p.running)
+	p.running, p.err = nil, err
+}
+
+// check probes now, and waits until the result is known.
+func (p *diskProbe) check(ctx context.Context) error {
+	running, err := p.poll(0)
+	if running == nil {
+		return err
+	}
+	select {
+	case <-running:
+	case <-time.After(diskStallAfter):
+	case <-ctx.Done():
+	}
+	_, err = p.poll(diskProbeEvery)
+	return err
+}
+
+// DiskTrouble implements member.Host.
+func (h host) DiskTrouble() error {
+	_, err := h.disk.poll(diskProbeEvery)
+	return err
+}

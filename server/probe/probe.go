@@ -1,0 +1,108 @@
+// Package probe recognizes the statements by which clients and monitors ask whether a node is a standby. A follower answers
+// these itself instead of proxying the session to the leader.
+package probe
+
+import (
+	"slices"
+	"strings"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"datapunk/sql/parser"
+)
+
+// Kind classifies the text of a query message.
+type Kind int
+
+const (
+	// Ordinary text runs on the leader.
+	Ordinary Kind = iota
+	// Setup is BEGIN or SET, as drivers send before the first query. It can be repeated on a standby.
+	Setup
+	// Reading text asks about recovery, and may read data too.
+	Reading
+	// Pure text asks only about recovery, which a follower can answer however far behind it is.
+	Pure
+)
+
+var recoveryFunctions = []string{"pg_is_in_recovery", "pg_promote", "pg_last_wal_receive_lsn", "pg_last_wal_replay_lsn",
+	"pg_last_xact_replay_timestamp"}
+
+// Classify returns the kind of a text of one or more statements.
+func Classify(sql string) Kind {
+	lower := strings.ToLower(strings.TrimSpace(sql))
+	if !slices.ContainsFunc(recoveryFunctions, func(name string) bool { return strings.Contains(lower, name) }) &&
+		!slices.ContainsFunc([]string{"begin", "start", "set"}, func(word string) bool { return strings.HasPrefix(lower, word) }) {
+		return Ordinary // without the cost of parsing
+	}
+	statements, err := parser.Parse(sql)
+	if err != nil {
+		return Ordinary
+	}
+	var f features
+	setup := 0
+	for _, s := range statements {
+		switch n := s.Node; {
+		case isSetup(n, strings.ToLower(s.Text)):
+			setup++
+		case n.GetSelectStmt() != nil:
+			f.collect(n.ProtoReflect())
+		case n.GetVariableShowStmt() != nil, n.GetTransactionStmt().GetKind() == pg.TransactionStmtKind_TRANS_STMT_COMMIT:
+		default:
+			return Ordinary
+		}
+	}
+	switch {
+	case setup == len(statements):
+		return Setup
+	case !f.asks || f.needsLeader:
+		return Ordinary
+	case f.reads || len(statements) > 1:
+		return Reading
+	}
+	return Pure
+}
+
+func isSetup(n *pg.Node, text string) bool {
+	if slices.ContainsFunc([]string{"write", "read_only", "serializable", "snapshot"}, func(s string) bool { return strings.Contains(text, s) }) {
+		return false // transaction modes that a standby may refuse
+	}
+	kind := n.GetTransactionStmt().GetKind()
+	return n.GetVariableSetStmt() != nil || kind == pg.TransactionStmtKind_TRANS_STMT_BEGIN || kind == pg.TransactionStmtKind_TRANS_STMT_START
+}
+
+// features is what a parse tree does.
+type features struct{ asks, reads, needsLeader bool }
+
+func (f *features) collect(m protoreflect.Message) {
+	switch n := m.Interface().(type) {
+	case *pg.FuncCall:
+		last := len(n.Funcname) - 1
+		builtin := last == 0 || parser.ConstText(n.Funcname[last-1]) == "pg_catalog"
+		if builtin && slices.Contains(recoveryFunctions, parser.ConstText(n.Funcname[last])) {
+			f.asks = true
+		} else {
+			f.reads = true
+		}
+	case *pg.ResTarget: // the client has been told the PID of its session on the leader, and may compare the two
+		if name := n.Val.GetFuncCall().GetFuncname(); len(name) > 0 && parser.ConstText(name[len(name)-1]) == "pg_backend_pid" {
+			f.needsLeader = true
+		}
+	case *pg.RangeVar:
+		f.reads = true
+	case *pg.IntoClause, *pg.LockingClause, *pg.InsertStmt, *pg.UpdateStmt, *pg.DeleteStmt, *pg.MergeStmt:
+		f.needsLeader = true
+	}
+	for field, value := range m.Range {
+		switch {
+		case field.Message() == nil:
+		case field.IsList():
+			for i := range value.List().Len() {
+				f.collect(value.List().Get(i).Message())
+			}
+		default:
+			f.collect(value.Message())
+		}
+	}
+}
