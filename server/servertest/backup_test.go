@@ -267,6 +267,7 @@ func TestUndrop(t *testing.T) {
 			db.comes(filmNow, want)
 			db.comes("INSERT INTO film DEFAULT VALUES RETURNING id > 2, no", "t|70")
 			db.refuses("CALL datapunk.undrop('film')", "already exists")
+			db.refuses("CALL datapunk.restore_table('film', now() + '1 day', 'later')", "in the future")
 			db.refuses("CALL datapunk.undrop('never')", "no dropped table")
 
 			db.do("DELETE FROM log", `CALL datapunk.restore_table('log', '`+before+`', new_name => '"Old Log"')`)

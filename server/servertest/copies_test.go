@@ -36,8 +36,8 @@ func (p *peer) says(text string, times int) {
 func twins(t *testing.T) (a, b *peer, target *backup.Target) {
 	target, _ = backup.Open(t.TempDir())
 	a = newPeer(t, map[string]string{"datapunk.archive": target.Name}).start()
-	a.writer().do("CREATE TABLE t (who text)")
 	a.says("can restore any moment", 1)
+	a.writer().do("CREATE TABLE t (who text)")
 	a.stop()
 	b = newPeer(t, a.options.Settings)
 	b.options.Data = copyOf(t, a.options.Data)

@@ -24,3 +24,14 @@ func TestDemoted(t *testing.T) {
 	db.do("ALTER ROLE boss SUPERUSER")
 	boss.do(all...)
 }
+
+// TestSetRoleNamesake: SET ROLE does not lead to another role that has taken the name.
+func TestSetRoleNamesake(t *testing.T) {
+	admin := dialEnd(t, Start(t))
+	admin.do("CREATE ROLE app LOGIN; CREATE ROLE staff ROLE app")
+	app := dialEnd(t, admin.url+"&user=app")
+	app.do("SET ROLE staff")
+	admin.do("DROP ROLE staff; CREATE ROLE staff SUPERUSER")
+	app.do("BEGIN; SET LOCAL ROLE NONE; COMMIT")
+	app.refuses("TABLE pg_authid", "permission denied")
+}

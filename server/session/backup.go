@@ -73,12 +73,13 @@ func (s *Session) backup(ctx context.Context, args given) error {
 }
 
 // momentOf is an argument as_of; null is the latest moment.
-func momentOf(args given, i int) (at backup.Moment, err error) {
+func (s *Session) momentOf(args given, i int) (at backup.Moment, err error) {
 	if args[i].Null(0) {
 		return at, nil
 	}
 	if micros := args.micros(i); micros > unixEpoch && micros < 1<<62 {
-		return backup.Moment{Time: timeOf(micros)}, nil
+		at.Time = timeOf(micros)
+		return at, at.CheckPast(s.engine.Backups.Clock.Now())
 	}
 	return at, pgerr.New(pgerr.InvalidParameterValue, "as_of is out of range")
 }
@@ -87,9 +88,6 @@ func momentOf(args given, i int) (at backup.Moment, err error) {
 func (s *Session) revive(ctx context.Context, source string, at backup.Moment) (then *Engine, done func(), err error) {
 	if s.readOnly {
 		return nil, nil, notReadOnly("a restore")
-	}
-	if err := at.CheckPast(s.engine.Backups.Clock.Now()); err != nil {
-		return nil, nil, err
 	}
 	t, err := s.target(source)
 	if err != nil {
@@ -111,7 +109,7 @@ func (s *Session) revive(ctx context.Context, source string, at backup.Moment) (
 // restoreDatabase is datapunk.restore_database(name, as_of, new_name, source).
 func (s *Session) restoreDatabase(ctx context.Context, args given) error {
 	name := cmp.Or(args.text(2), args.text(0))
-	at, err := momentOf(args, 1)
+	at, err := s.momentOf(args, 1)
 	if err == nil {
 		err = s.alone("datapunk.restore_database")
 	}

@@ -88,7 +88,7 @@ func (s *Session) texts(ctx context.Context, sql string) (rows [][]string, err e
 
 // restoreTable is datapunk.restore_table(name, as_of, new_name, source).
 func (s *Session) restoreTable(ctx context.Context, args given) error {
-	at, err := momentOf(args, 1)
+	at, err := s.momentOf(args, 1)
 	if err != nil {
 		return err
 	}

@@ -95,10 +95,17 @@ func (s *Session) superuser() bool {
 // LoginRole returns the role that the session was opened for.
 func (s *Session) LoginRole() types.OID { return s.login.OID }
 
+// actsAs reports whether the session already has a role's rights. The settings role and session_authorization hold names, which
+// may have passed to another role since they were set, so the right to any other role is checked again.
+func (s *Session) actsAs(r *desc.Role) bool {
+	return s.kind == shareWorker || s.user != nil && s.user.OID == r.OID && s.acting == ""
+}
+
 // sessionUser is the role of SET SESSION AUTHORIZATION, or the login.
 func (s *Session) sessionUser() *desc.Role {
 	if name := s.settings["session_authorization"]; name != "" && name != s.login.Name {
-		if r, _ := s.roleNamed(name); r != nil {
+		r, roles := s.roleNamed(name)
+		if r != nil && (s.actsAs(r) || r.OID == s.login.OID || s.login.Superuser || privilege.Superuser(roles, s.login.OID)) {
 			return r
 		}
 	}
@@ -109,7 +116,7 @@ func (s *Session) sessionUser() *desc.Role {
 // somebody else.
 func (s *Session) outerUser() *desc.Role {
 	if name := s.settings["role"]; name != "" && name != "none" {
-		if r, _ := s.roleNamed(name); r != nil {
+		if r, roles := s.roleNamed(name); r != nil && (s.actsAs(r) || privilege.Member(roles, s.sessionUser().OID, r.OID)) {
 			return r
 		}
 	}
