@@ -189,6 +189,9 @@ func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Ma
 	m.Time = k.Clock.Now().UTC()
 	m.Name = backupName(m.Time)
 	c := copying{Keeper: k, target: t, manifest: m}
+	if _, local := t.shelf.(directory); local && keep > 0 {
+		c.reread = map[string]bool{}
+	}
 	if err := c.all(ctx, image); err != nil {
 		return nil, err
 	}
@@ -217,6 +220,9 @@ type copying struct {
 	there    map[string]bool // the target's chunks
 	before   map[string]File // the files of the last backup
 	buffer   []byte
+	// reread, if not nil, has the chunks that were read back before being reused. A backup that expires others must not depend
+	// on a chunk that has rotted in a directory. An object store checks its own data, and reading from it costs money.
+	reread map[string]bool
 }
 
 // survey finds which chunks the target has.
@@ -230,6 +236,17 @@ func (c *copying) survey(ctx context.Context) error {
 }
 
 func (c *copying) missing(chunk string) bool { return !c.there[chunk] }
+
+// needsWrite reports whether a chunk is missing from the target, or found damaged there.
+func (c *copying) needsWrite(ctx context.Context, chunk string) bool {
+	if c.there[chunk] && c.reread != nil && !c.reread[chunk] {
+		rest := c.throttle(ctx)
+		_, err := c.target.read(ctx, chunksFolder+"/"+chunk)
+		c.there[chunk], c.reread[chunk] = err == nil, true
+		_ = rest() // the next call to the target notices a cancellation
+	}
+	return c.missing(chunk)
+}
 
 // whole makes sure that the target has lost nothing meanwhile, as one does that is unmounted (K1).
 func (c *copying) whole(ctx context.Context) error {
@@ -296,7 +313,8 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 		return err
 	}
 	f := File{Path: path, Modified: info.ModTime().UnixNano()}
-	if old := c.before[path]; filepath.Ext(path) == ".sst" && old.Size == info.Size() && old.Modified == f.Modified && !slices.ContainsFunc(old.Chunks, c.missing) {
+	if old := c.before[path]; filepath.Ext(path) == ".sst" && old.Size == info.Size() && old.Modified == f.Modified &&
+		!slices.ContainsFunc(old.Chunks, func(chunk string) bool { return c.needsWrite(ctx, chunk) }) {
 		c.manifest.Files = append(c.manifest.Files, old)
 		return nil
 	}
@@ -313,7 +331,7 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 			return err
 		}
 		chunk := digest(c.buffer[:n])
-		if c.missing(chunk) {
+		if c.needsWrite(ctx, chunk) {
 			added, err := c.target.write(ctx, chunksFolder+"/"+chunk, c.buffer[:n])
 			if err != nil {
 				return err

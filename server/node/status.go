@@ -137,8 +137,7 @@ func (c *caller) arriveWithoutStore(who pgwire.Client) error {
 	if _, local := who.Conn.(*net.UnixConn); local {
 		return c.statusWithoutStore(trusted(who.Conn, func(string) bool { return false }))
 	}
-	_, _, exposed := c.options.Addresses(false)
-	return c.statusWithoutStore(c.rules.Load() == nil && exposed == nil && c.options.Password == "")
+	return c.statusWithoutStore(c.rules.Load() == nil && !c.requiresPasswords(nil))
 }
 
 // statusWithoutStore returns this member's view of the cluster as the detail of a connection error.

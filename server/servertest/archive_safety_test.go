@@ -185,12 +185,18 @@ func TestRetentionIsCareful(t *testing.T) {
 	p, dir := newPeer(t, map[string]string{"autovacuum": "off"}).start(), t.TempDir()
 	db, expire := p.writer(), "CALL datapunk.backup('"+dir+"', keep => '1 ms')"
 	db.do(expire)
+	chunks, _ := filepath.Glob(dir + "/chunks/*")
+	for _, name := range chunks {
+		flipMiddleBit(name)
+	}
 	foreign := []string{"chunks/film.ts", "chunks/" + strings.Repeat("a", 64), "backups/README"}
 	for _, name := range foreign {
 		os.WriteFile(filepath.Join(dir, name), []byte("foreign"), 0o600)
 	}
 	db.refuses("CALL datapunk.backup('"+dir+"', keep => '2')", "needs a unit")
 	db.do(expire, expire)
+	target, _ := backup.Open(dir)
+	restoredAt(t, target, "") // the damaged chunks were not reused
 	for _, name := range foreign {
 		if _, err := os.Stat(filepath.Join(dir, name)); err != nil {
 			t.Error(err)
