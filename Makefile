@@ -15,7 +15,7 @@ build: ## build bin/datapunk (needs Go and a C compiler; the first build compile
 
 install: build ## install the binary below PREFIX (/usr/local), with samples of its configuration
 	install -D -m 755 $(BIN) $(DESTDIR)$(PREFIX)/bin/datapunk
-	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/datapunk $(addprefix cmd/datapunk/package/,postgresql.conf pg_hba.conf datapunk.service)
+	install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/datapunk $(addprefix cmd/datapunk/package/,postgresql.conf pg_hba.conf datapunk.service datapunk.default)
 
 package: ## make a tarball and a Debian package with a service, in bin/
 	@cmd/datapunk/package/build.sh

@@ -6,7 +6,7 @@ cd "$(dirname "$0")/.."
 deb=$(ls -t bin/datapunk_*.deb | head -1)
 root=$(mktemp -d)
 trap 'rm -rf "$root"' EXIT
-debootstrap --variant=minbase bookworm "$root" >"$root.log" || { tail -3 "$root.log"; exit 1; }
+debootstrap --variant=minbase --include=ca-certificates bookworm "$root" >"$root.log" || { tail -3 "$root.log"; exit 1; }
 rm "$root.log"
 chmod 755 "$root" # a service is not root
 cp "$deb" "$root/root/datapunk.deb"
@@ -17,12 +17,21 @@ asks() { # QUESTION ANSWER [URL]
 	[ "$answer" = "$2" ] || { echo "$1 gives '$answer', not '$2'"; exit 1; }
 	echo "ok: $1"
 }
+stopped() { if service datapunk status >/dev/null; then echo "the service runs $1"; exit 1; fi; echo "ok: stopped $1"; }
+dpkg-deb -f /root/datapunk.deb Depends | grep ca-certificates
+printf '#!/bin/sh\nexit 101\n' >/usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d
+dpkg -i /root/datapunk.deb >/dev/null
+stopped "under policy-rc.d"
+rm /usr/sbin/policy-rc.d
+dpkg --purge datapunk >/dev/null
 dpkg -i /root/datapunk.deb >/dev/null
 asks "SELECT current_user" postgres
 echo "CREATE TABLE t AS SELECT generate_series(1, 1000); CREATE ROLE app LOGIN PASSWORD 'secret';" | datapunk sql >/dev/null
 asks "SELECT current_user" app postgres://app:secret@127.0.0.1/postgres
 if echo "SELECT 1;" | datapunk sql postgres://app:wrong@127.0.0.1/postgres 2>/dev/null; then echo "a wrong password gets in"; exit 1; fi
+printf "DATAPUNK_OPTIONS='-c work_mem=7MB'\nDATAPUNK_PASSWORD=given\n" >>/etc/default/datapunk
 service datapunk restart
+asks "SHOW work_mem" 7MB postgres://postgres:given@127.0.0.1/postgres
 asks "SELECT count(*) FROM t" 1000
 dpkg -i /root/datapunk.deb >/dev/null
 asks "SELECT count(*) + 1 FROM t" 1001
@@ -31,6 +40,9 @@ sleep 0.5
 service datapunk start
 asks "SELECT count(*) + 2 FROM t" 1002
 service datapunk stop
+update-rc.d datapunk disable
+dpkg -i /root/datapunk.deb >/dev/null
+stopped "when it is disabled"
 TRY
 unshare --net --mount --pid --fork bash -c '
 	ip link set lo up
