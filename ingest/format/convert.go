@@ -7,6 +7,10 @@ import (
 	"datapunk/types/vector"
 )
 
+// ParseCost is what to add to a room.Growing before a text of a length is parsed. It is generous for short texts, since some, such as
+// 1e99999, take much time and memory: so cancellation and memory are checked every thousand values.
+func ParseCost(length int) int { return 4<<10 + 3*length }
+
 // Convert brings the first n values of a column to the type that a query wants, by way of text as COPY would.
 func Convert(values *format.Context, from *vector.Vector, n int, to *vector.Vector, as Column) (err error) {
 	if whole(from, n, to, as) {
@@ -14,13 +18,16 @@ func Convert(values *format.Context, from *vector.Vector, n int, to *vector.Vect
 	}
 	var text []byte
 	var memory room.Growing
+	if values != nil {
+		memory.Stop = values.Interrupt
+	}
 	for i := range n {
 		if from.Null(i) {
 			to.SetNull(i)
 			continue
 		}
 		if from.Phys() == types.Bytes {
-			if err := memory.Add(3 * from.Len(i)); err != nil {
+			if err := memory.Add(ParseCost(from.Len(i))); err != nil {
 				return err
 			}
 		}

@@ -3,6 +3,7 @@ package format
 import (
 	"bufio"
 	"compress/gzip"
+	"context"
 	"errors"
 	"io"
 	"strings"
@@ -100,14 +101,20 @@ func Printable(e *pgerr.Error) *pgerr.Error {
 	return e
 }
 
+// Interrupted reports whether an error says that the statement or session is to end, and nothing about the file.
+func Interrupted(err error) bool {
+	e := pgerr.Of(err)
+	return e.Code == pgerr.QueryCanceled || e.Severity == "FATAL" || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded)
+}
+
 // Wrap adds the file's name to an error. If that wraps an SQL error, its code and hint are kept.
 func (f *File) Wrap(err error) error {
+	if Interrupted(err) {
+		return err
+	}
 	var cause *pgerr.Error
 	if !errors.As(err, &cause) {
 		return f.Errorf(pgerr.BadCopyFileFormat, "%s", err)
-	}
-	if cause.Code == pgerr.QueryCanceled || cause.Severity == "FATAL" {
-		return cause
 	}
 	e := *cause
 	e.Message = f.Errorf(e.Code, "%s%s", strings.TrimSuffix(err.Error(), cause.Error()), e.Message).Message

@@ -35,7 +35,7 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 	for size, given := lines.SampleBytes, o.dialect; len(o.head) < 2 && !o.all; size *= 2 {
 		o.dialect = given
 		if err := o.readSample(size, skip); err != nil {
-			if len(o.head) > 0 && !pgerr.Is(err, pgerr.QueryCanceled) {
+			if len(o.head) > 0 && (pgerr.Is(err, pgerr.OutOfMemory) || pgerr.Is(err, pgerr.ProgramLimitExceeded)) {
 				err = o.lines.TooLong(o.lines.Offset(o.offset + o.head[0].end))
 			}
 			return nil, err

@@ -27,6 +27,7 @@ type rows struct {
 	fields []field // of the record at hand, in the order of asked
 	tests  []test  // by which records are left out before the rest of them is read
 	tested []bool  // the columns that these look at
+	memory room.Growing
 	held   error
 	plain  bool // the block is text without faults, so that its values need not be looked at
 }
@@ -45,7 +46,7 @@ type test struct {
 
 // Read begins a part.
 func (t *table) Read(part int, columns []int, conditions []format.Condition) (format.Rows, error) {
-	r := &rows{t: t, blocks: t.lines.Read(part), into: make([]int, t.width)}
+	r := &rows{t: t, blocks: t.lines.Read(part), into: make([]int, t.width), memory: room.Growing{Stop: t.request.Interrupt}}
 	for i := range r.into {
 		r.into[i] = -1
 	}
@@ -237,7 +238,7 @@ func (r *rows) set(c *column, out *vector.Vector, i int, f *field) error {
 	if err := r.t.lines.Check(value, at); err != nil {
 		return err
 	}
-	if err := room.For(3 * int64(len(value))); err != nil {
+	if err := r.memory.Add(format.ParseCost(len(value))); err != nil {
 		return r.t.lines.At(at, c.Name, err)
 	}
 	if err := text.ParseText(r.t.request.Values, c.Type, c.Mod, string(value), out, i); err != nil {

@@ -12,6 +12,9 @@ import (
 // shortDigits is how many digits always fit into an int64.
 const shortDigits = 18
 
+// maxExponentDigits covers every double. Something like 1e99999 is more likely a hash, and is expensive as a numeric.
+const maxExponentDigits = 3
+
 // number is what a text has of one.
 type number struct {
 	value    int64 // without the sign of its fraction, if it has no more than shortDigits
@@ -59,7 +62,7 @@ func scan(text []byte, point byte) (n number, ok bool) {
 		for i < len(text) && text[i]-'0' <= 9 {
 			i++
 		}
-		if n.exponent = true; i == start {
+		if n.exponent = true; i == start || len(bytes.TrimLeft(text[start:i], "0")) > maxExponentDigits {
 			return n, false
 		}
 	}

@@ -26,12 +26,14 @@ type rows struct {
 	next   int   // the column whose key is likely to come
 	filled []int // for each column that is asked for the last row that has it, and one more
 	ended  bool  // the closing bracket of the array has been read
+	memory room.Growing
 	held   error
 }
 
 // Read begins a part.
 func (t *table) Read(part int, columns []int, _ []format.Condition) (format.Rows, error) {
 	r := &rows{t: t, blocks: t.lines.Read(part), places: make([]int, len(t.columns)), filled: make([]int, len(columns))}
+	r.memory.Stop = t.request.Interrupt
 	for i := range r.places {
 		r.places[i] = -1
 	}
@@ -167,8 +169,8 @@ func (r *rows) set(c *column, out *vector.Vector, i int, value []byte) error {
 		return nil
 	}
 	out.Nulls.Clear(i) // a key may come twice: the last value counts
-	if len(value) >= room.Large {
-		if err := room.For(3 * int64(len(value))); err != nil {
+	if len(value) >= room.Large || !c.found || c.Type == types.JSONB {
+		if err := r.memory.Add(format.ParseCost(len(value))); err != nil {
 			return err
 		}
 	}

@@ -156,6 +156,9 @@ func (s *Source) Errorf(at int64, code pgerr.Code, text string, args ...any) *pg
 
 // At says where the value stands that an error is about.
 func (s *Source) At(at int64, column string, err error) error {
+	if format.Interrupted(err) {
+		return err
+	}
 	e := *pgerr.Of(err)
 	e.Message = s.Errorf(at, e.Code, "column \"%s\": %s", column, e.Message).Message
 	return format.Printable(&e)

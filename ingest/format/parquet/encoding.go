@@ -8,6 +8,8 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/endian"
 	"github.com/apache/arrow-go/v18/parquet"
 )
 
@@ -117,20 +119,31 @@ func (d *deltas) read(n int) ([]int64, error) {
 }
 
 func (d *deltas) unpack(out []int64) {
-	last, bit, mask := d.last, d.bit, uint64(1)<<d.width-1
-	for i := range out {
-		var x uint64
-		if from := d.packed[bit/8:]; len(from) >= 8 && d.width <= 56 {
-			x = binary.LittleEndian.Uint64(from) >> (bit % 8)
-		} else {
-			var padded [9]byte
-			copy(padded[:], from)
-			x = binary.LittleEndian.Uint64(padded[:])>>(bit%8) | uint64(padded[8])<<(64-bit%8)
+	last, step, packed, bit, width, mask := d.last, d.minDelta, d.packed, d.bit, d.width, uint64(1)<<d.width-1
+	switch d.bit += uint(len(out)) * width; {
+	case width == 0:
+		for i := range out {
+			last += step
+			out[i] = last
 		}
-		last += d.minDelta + int64(x&mask)
-		out[i], bit = last, bit+d.width
+	case width <= 56 && int(d.bit/8)+8 <= len(packed):
+		for i := range out {
+			last += step + int64(binary.LittleEndian.Uint64(packed[bit/8:])>>(bit%8)&mask)
+			out[i], bit = last, bit+width
+		}
+	default:
+		for i := range out {
+			from := packed[bit/8:]
+			if len(from) < 9 {
+				var padded [9]byte
+				copy(padded[:], from)
+				from = padded[:]
+			}
+			last += step + int64((binary.LittleEndian.Uint64(from)>>(bit%8)|uint64(from[8])<<(64-bit%8))&mask)
+			out[i], bit = last, bit+width
+		}
 	}
-	d.last, d.bit = last, bit
+	d.last = last
 }
 
 type deltaIntegers struct {
@@ -140,11 +153,15 @@ type deltaIntegers struct {
 
 func (t *deltaIntegers) plain(buffer []byte, n int) ([]byte, error) {
 	values, err := t.read(n)
-	buffer = slices.Grow(buffer[:0], n*t.width+8)[:n*t.width+8]
-	for i, x := range values { // a narrower value's upper bytes are overwritten by the next
-		binary.LittleEndian.PutUint64(buffer[i*t.width:], uint64(x))
+	if t.width == 8 && !endian.IsBigEndian {
+		return arrow.GetBytes(values), err
 	}
-	return buffer[:n*t.width], err
+	width := t.width
+	buffer = slices.Grow(buffer[:0], n*width+8)[:n*width+8]
+	for i, x := range values { // a narrower value's upper bytes are overwritten by the next
+		binary.LittleEndian.PutUint64(buffer[i*width:], uint64(x))
+	}
+	return buffer[:n*width], err
 }
 
 // deltaBytes decodes DELTA_LENGTH_BYTE_ARRAY and, with prefixes, DELTA_BYTE_ARRAY.
@@ -197,7 +214,10 @@ func (t *deltaBytes) plain(buffer []byte, n int) ([]byte, error) {
 		if t.fixed == 0 {
 			buffer = binary.LittleEndian.AppendUint32(buffer, uint32(size))
 		}
-		buffer = append(append(buffer, previous[:prefix]...), t.data[:suffix]...)
+		if prefix > 0 {
+			buffer = append(buffer, previous[:prefix]...)
+		}
+		buffer = append(buffer, t.data[:suffix]...)
 		previous, t.data = buffer[len(buffer)-size:], t.data[suffix:]
 	}
 	if t.previous, err = room.Grow(t.previous[:0], len(previous)); err != nil {

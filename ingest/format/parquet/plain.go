@@ -7,6 +7,8 @@ import (
 	"datapunk/internal/room"
 	"datapunk/types/vector"
 
+	"github.com/apache/arrow-go/v18/arrow"
+	"github.com/apache/arrow-go/v18/arrow/endian"
 	"github.com/apache/arrow-go/v18/parquet"
 )
 
@@ -47,6 +49,12 @@ func (p *plain) values(out *vector.Vector, rows []int32) error {
 	switch {
 	case p.of.set.integer != nil:
 		return p.converted(out, rows, data, width)
+	case len(rows) > 0 && int(rows[len(rows)-1]-rows[0]) == len(rows)-1 && !endian.IsBigEndian: // no nulls in between
+		if width == 4 {
+			copy(arrow.GetBytes(vector.Of[uint32](out)[rows[0]:][:len(rows)]), data)
+		} else {
+			copy(arrow.GetBytes(vector.Of[uint64](out)[rows[0]:][:len(rows)]), data)
+		}
 	case width == 4:
 		to := vector.Of[uint32](out)
 		for k, i := range rows {
