@@ -8,6 +8,7 @@ import (
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"math/big"
@@ -35,7 +36,8 @@ func Certificate(dir, certFile, keyFile string, now time.Time, entropy io.Reader
 	}
 	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
 	if err != nil {
-		return nil, err
+		const kinds = "an unencrypted RSA, ECDSA or Ed25519 key in PEM; RSA-PSS and Ed448 keys are not supported"
+		return nil, fmt.Errorf("could not load %s with %s: %w (it needs %s)", certFile, keyFile, err, kinds)
 	}
 	if pair.Leaf == nil {
 		if pair.Leaf, err = x509.ParseCertificate(pair.Certificate[0]); err != nil {

@@ -67,7 +67,7 @@ func readPart(t format.Table, part int, places []int, b *vector.Batch, out *stri
 		return err
 	}
 	defer rows.Close()
-	const batch = 7 // several of them even of a few rows
+	const batch = 9 // several of them even of a few rows
 	for out.Len() < most {
 		for _, c := range b.Cols {
 			c.Init(c.Type, batch)

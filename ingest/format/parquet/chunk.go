@@ -74,6 +74,7 @@ func (l *leaf) open(f *format.File, group *rowGroup, memory *room.Growing) (*chu
 		return nil, err
 	}
 	pages := pageReader{file: f, codec: c.codec, offset: c.start, end: min(c.start+c.size+chunkSlack, f.Size), memory: memory}
+	pages.pageBuffers = bufferPool.Get().(*pageBuffers)
 	return &chunkReader{plain: plain{of: l, memory: memory}, pages: pages, unread: c.values}, memory.Add(valueBytes * vector.Size)
 }
 

@@ -243,19 +243,50 @@ func (t *splitStreams) plain(buffer []byte, n int) ([]byte, error) {
 		return nil, err
 	}
 	buffer = buffer[:n*width]
-	stream := func(k int) []byte { return t.data[k*count+t.next:][:n] }
-	k := 0
-	for ; k+4 <= width; k += 4 {
-		a, b, c, d := stream(k), stream(k+1), stream(k+2), stream(k+3)
-		for i := range a {
-			binary.LittleEndian.PutUint32(buffer[i*width+k:], uint32(a[i])|uint32(b[i])<<8|uint32(c[i])<<16|uint32(d[i])<<24)
+	done := 0
+	if width == 4 || width == 8 {
+		for ; done+8 <= n; done += 8 {
+			transpose(buffer[done*width:], t.data[t.next+done:], count, width)
 		}
 	}
-	for ; k < width; k++ {
-		for i, b := range stream(k) {
-			buffer[i*width+k] = b
+	for k := range width {
+		for i, b := range t.data[k*count+t.next:][done:n] {
+			buffer[(done+i)*width+k] = b
 		}
 	}
 	t.next += n
 	return buffer, nil
+}
+
+// transpose joins eight values of 4 or 8 bytes from streams that lie stride bytes apart. It transposes the matrix of their bytes by
+// exchanging blocks of 1, 2 and 4 bytes between words.
+func transpose(dst, src []byte, stride, width int) {
+	const ones, twos, fours = 0x00ff00ff00ff00ff, 0x0000ffff0000ffff, 0x00000000ffffffff
+	exchange := func(a, b uint64, shift uint, mask uint64) (uint64, uint64) {
+		t := (a>>shift ^ b) & mask
+		return a ^ t<<shift, b ^ t
+	}
+	load := func(k int) uint64 { return binary.LittleEndian.Uint64(src[k*stride : k*stride+8]) }
+	store := func(i, k int, a, b uint64) {
+		a, b = exchange(a, b, 32, fours)
+		binary.LittleEndian.PutUint64(dst[8*i:8*i+8], a)
+		binary.LittleEndian.PutUint64(dst[8*k:8*k+8], b)
+	}
+	a, b := exchange(load(0), load(1), 8, ones)
+	c, d := exchange(load(2), load(3), 8, ones)
+	a, c = exchange(a, c, 16, twos)
+	b, d = exchange(b, d, 16, twos)
+	if width == 4 {
+		store(0, 2, a, b)
+		store(1, 3, c, d)
+		return
+	}
+	e, f := exchange(load(4), load(5), 8, ones)
+	g, h := exchange(load(6), load(7), 8, ones)
+	e, g = exchange(e, g, 16, twos)
+	f, h = exchange(f, h, 16, twos)
+	store(0, 4, a, e)
+	store(1, 5, b, f)
+	store(2, 6, c, g)
+	store(3, 7, d, h)
 }

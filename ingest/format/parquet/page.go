@@ -3,6 +3,7 @@ package parquet
 import (
 	"errors"
 	"hash/crc32"
+	"sync"
 
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
@@ -105,10 +106,22 @@ type pageReader struct {
 	codec       compress.Compression
 	offset, end int64 // of the bytes not yet in the buffer
 	memory      *room.Growing
-	buffer      []byte
-	unread      []byte // the end of buffer
-	output      []byte
-	page        page
+	*pageBuffers
+	unread []byte // the end of buffer
+	page   page
+}
+
+// pageBuffers hold a page before and after decompression. Vectors never point into them, so the next row group can reuse them.
+type pageBuffers struct{ buffer, output []byte }
+
+var bufferPool = sync.Pool{New: func() any { return new(pageBuffers) }}
+
+// close returns the buffers to the pool, unless they are unusually large.
+func (r *pageReader) close() {
+	if cap(r.buffer)+cap(r.output) <= 4<<20 {
+		bufferPool.Put(r.pageBuffers)
+	}
+	r.pageBuffers = nil
 }
 
 // resize returns a buffer of n bytes, which is b if that is large enough. It fails if the process has no memory for it.

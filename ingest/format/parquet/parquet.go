@@ -121,6 +121,7 @@ type rows struct {
 	memory  room.Growing
 	left    int64
 	columns []reader
+	chunks  []*chunkReader // of all columns
 	chosen  chosen
 	held    error
 }
@@ -170,7 +171,7 @@ func (r *rows) open(n *node, group *rowGroup) (reader, error) {
 		if err != nil {
 			return nil, err
 		}
-		leaves = append(leaves, opened)
+		leaves, r.chunks = append(leaves, opened), append(r.chunks, opened)
 	}
 	if n.kind == scalar {
 		return leaves[0], nil
@@ -218,4 +219,9 @@ func (r *rows) read(out []*vector.Vector, n int) (int, error) {
 }
 
 // Close ends reading.
-func (r *rows) Close() { r.left = 0 }
+func (r *rows) Close() {
+	for _, c := range r.chunks {
+		c.pages.close()
+	}
+	r.left, r.chunks = 0, nil
+}
