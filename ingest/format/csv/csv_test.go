@@ -210,6 +210,7 @@ func TestInference(t *testing.T) {
 		{"Sales by year\nplace,2023\nx,1\n", "place:text 2023:bigint\nx|1", "header", "true"},
 		{"a\n\n1\n\n2\n", "a:bigint\nNULL\n1\nNULL\n2"},
 		{"a, b, c\n1, \"x,\ny\", z\n2, , w\n", "a:bigint b:text c:text\n1|x,\ny|z\n2|NULL|w"},
+		{"a, b, c\n1,\"x\", y\n", "a:bigint b:text c:text\n1|x|y"},
 		{"a,b\n1, x\n", "a:bigint b:text\n1| x"},
 		{"a\tb\tc\n1\t\"x\" y\t\"v\" w\n", "a:bigint b:text c:text\n1|\"x\" y|\"v\" w"},
 		{"a\tb\n1\t\"x\n2\t7\" y\n", "a:bigint b:text\n" + stray},

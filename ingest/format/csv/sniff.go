@@ -19,7 +19,8 @@ type sampled struct {
 type record struct {
 	values  []sampled // at most format.MaxColumns + 1
 	at, end int
-	spaces  int // skipped after delimiters
+	spaces  int  // skipped after delimiters
+	tight   bool // an unquoted value follows a delimiter without a space
 }
 
 // filled counts the values that are not empty.
@@ -42,6 +43,8 @@ func (d *dialect) records(text []byte) iter.Seq[record] {
 			for more := true; more; i++ {
 				if d.spaced && i > r.at && text[i] == ' ' {
 					i, r.spaces = i+1, r.spaces+1
+				} else if c := text[i]; i > r.at && c > ' ' && c != d.quote && c != d.delim {
+					r.tight = true
 				}
 				var v sampled
 				if v.text, v.quoting, i = d.value(text, i); i < 0 {
@@ -129,11 +132,11 @@ func (d *dialect) sniffDelimiter(sample []byte, all, findEscape bool) {
 	d.sniffSpaces(sample)
 }
 
-// sniffSpaces detects files that have a space after every delimiter, as people type them.
+// sniffSpaces detects files that have a space after every delimiter, as people type them. Quoted values may lack it.
 func (d *dialect) sniffSpaces(sample []byte) {
 	d.spaced = true
 	list := d.head(sample, sniffRows)
-	d.spaced = len(list) > 1 && list[0].spaces > 0 && !slices.ContainsFunc(list, func(r record) bool { return r.spaces < r.filled()-1 })
+	d.spaced = len(list) > 1 && list[0].spaces > 0 && !slices.ContainsFunc(list, func(r record) bool { return r.tight })
 }
 
 // cleanShare rates the values that a delimiter gives. Numbers, dates and quoted values count for it. Those that start with a space, as
