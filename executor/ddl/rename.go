@@ -144,7 +144,11 @@ func (x *Executor) renameColumn(r *desc.Relation, u *logical.Rename) error {
 			}
 		}
 	}
-	return nil
+	indexes, err := x.wholeRowIndexes(r) // functions such as hstore(record) read the names of a row's columns
+	if err != nil {
+		return err
+	}
+	return x.rebuildIndexes(indexes)
 }
 
 func (x *Executor) renameConstraint(r *desc.Relation, old, name string) error {
