@@ -118,6 +118,8 @@ func permanent(err error) bool {
 		return false
 	case r.Code == "RequestTimeout", r.Code == "BadDigest", r.Code == "IncompleteBody":
 		return false
+	case r.Code == "OperationAborted": // 409: another request for the object, such as an abandoned attempt, is in progress
+		return false
 	default:
 		return r.StatusCode >= 300 && r.StatusCode < 500 || errors.As(err, new(*tls.CertificateVerificationError))
 	}

@@ -84,3 +84,15 @@ func TestS3ForeignObjects(t *testing.T) {
 		t.Errorf("got %q, %v", names, err)
 	}
 }
+
+func TestS3RetriesConflict(t *testing.T) {
+	target := testBucket(t, func(n int32, w http.ResponseWriter, _ *http.Request) {
+		if n == 1 {
+			w.WriteHeader(http.StatusConflict)
+			io.WriteString(w, "<Error><Code>OperationAborted</Code></Error>")
+		}
+	})
+	if err := target.put(t.Context(), ownerName, []byte("data")); err != nil {
+		t.Error(err)
+	}
+}

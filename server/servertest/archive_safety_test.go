@@ -215,3 +215,11 @@ func TestRetentionIsCareful(t *testing.T) {
 	}
 	db.refuses(expire, "cannot back up a damaged file")
 }
+
+func TestTypedRetentionNeedsUnit(t *testing.T) {
+	db := startRestartable(t, nil).restart()
+	call := "CALL datapunk.backup('" + t.TempDir() + "', keep => "
+	db.refuses(call+"interval '7')", "needs a unit")
+	db.refuses(call+"'7'::interval)", "needs a unit")
+	db.do(call+"interval '7' day)", call+"interval '7 days')")
+}

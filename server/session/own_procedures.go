@@ -90,7 +90,7 @@ func (s *Session) ownCall(n *pg.CallStmt) (p *ownProcedure, arguments *pg.Node, 
 		if place < 0 || place >= len(values) || values[place] != nil {
 			return nil, nil, pgerr.Newf(pgerr.UndefinedFunction, "procedure datapunk.%s does not take these arguments", word).WithHint("Its parameters are %q.", p.parameters)
 		}
-		if literal := value.GetAConst().GetSval(); literal != nil && p.parameters[place].name == "keep" {
+		if literal := intervalLiteral(value); literal != nil && p.parameters[place].name == "keep" {
 			if err := backup.CheckRetention(literal.Sval); err != nil {
 				return nil, nil, err
 			}
@@ -106,6 +106,14 @@ func (s *Session) ownCall(n *pg.CallStmt) (p *ownProcedure, arguments *pg.Node, 
 		query.TargetList = append(query.TargetList, pg.MakeResTargetNodeWithVal(&pg.Node{Node: &pg.Node_TypeCast{TypeCast: &pg.TypeCast{Arg: value, TypeName: typ}}}, 0))
 	}
 	return p, &pg.Node{Node: &pg.Node_SelectStmt{SelectStmt: query}}, nil
+}
+
+// intervalLiteral returns the string of '7' or interval '7'. It returns nil for other expressions, including interval '7' day.
+func intervalLiteral(value *pg.Node) *pg.String {
+	if cast := value.GetTypeCast(); cast != nil && len(cast.TypeName.Typmods) == 0 {
+		return intervalLiteral(cast.Arg)
+	}
+	return value.GetAConst().GetSval()
 }
 
 // replacedByTrusted reports whether the database has routines of its own under the name of a built-in one, all of which may take
