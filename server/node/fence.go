@@ -80,6 +80,9 @@ func (s *service) considerFence(ctx context.Context, call clusterCall) {
 		if state.Restored != nil {
 			return call.System == host{s.Node}.SystemDigest()
 		}
+		if s.options.NoCreate { // such a command cannot have replaced a lost disk by a new database
+			return false
+		}
 		return !state.Created.IsZero() && (next == desc.FirstUser || call.at.Sub(state.Created) < newDatabaseAge)
 	}
 	if state, failed := identity.Load(s.db); err != nil || failed != nil || state.Fenced != "" || !suspect(state) {

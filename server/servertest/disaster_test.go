@@ -105,6 +105,26 @@ func TestEmptiedMemberIsFenced(t *testing.T) {
 	a.writer().do("CREATE TABLE t ()")
 }
 
+func TestIntendedDatabaseIsNotFenced(t *testing.T) {
+	t.Parallel()
+	a := newPeer(t, quickElection).start()
+	a.another().reader().do("SELECT 1")
+	a.stop()
+	for _, noCreate := range []bool{true, false} {
+		single := newPeer(t, nil).start()
+		if !noCreate {
+			single.writer().do("CALL datapunk.activate()")
+		}
+		single.stop()
+		single.options.Listen, single.options.NoCreate = a.options.Listen, noCreate
+		single.start().says("but this node is in no cluster", 1)
+		db := single.writer()
+		db.do("CREATE TABLE t ()")
+		db.comes("SELECT state FROM datapunk.health WHERE name = 'identity'", "warning")
+		single.stop()
+	}
+}
+
 func TestAllAddressesChange(t *testing.T) {
 	t.Parallel()
 	a, b, c := three(t, quickElection, "CREATE TABLE t AS SELECT 1")
