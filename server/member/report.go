@@ -1,9 +1,9 @@
 package member
 
 import (
-	"sync"
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"datapunk/cluster/consensus"
