@@ -151,7 +151,8 @@ func (x *Executor) part(r, parent *desc.Relation) error {
 	if err := x.change(parent.OID, func(p *desc.Relation) { p.Disown(r.OID) }); err != nil {
 		return err
 	}
-	return x.change(r.OID, func(r *desc.Relation) {
+	inherited := slices.DeleteFunc(slices.Clone(r.ForeignKeys), func(f desc.ForeignKey) bool { return f.Parent == 0 || f.Guard })
+	err := x.change(r.OID, func(r *desc.Relation) {
 		r.Parents, r.Bound = without(r.Parents, parent.OID), nil
 		for i := range r.Columns {
 			if n, _ := parent.Column(r.Columns[i].Name); n != 0 {
@@ -176,6 +177,15 @@ func (x *Executor) part(r, parent *desc.Relation) error {
 			}
 		}
 	})
+	if err != nil {
+		return err
+	}
+	for _, f := range inherited { // the parent's guards no longer cover this table's rows
+		if err := x.guard(r.OID, f.OID); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // setParent is INHERIT and NO INHERIT.

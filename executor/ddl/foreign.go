@@ -124,6 +124,13 @@ func (x *Executor) guard(from, key types.OID) error {
 		return nil
 	}
 	for _, child := range partition.Of(x.Writer.Snapshot(), target).Order() {
+		exists := func(g desc.ForeignKey) bool { return g.Guard && g.Parent == key && g.Target == child }
+		if slices.ContainsFunc(x.Writer.Snapshot().Relation(from).ForeignKeys, exists) { // earlier versions kept guards at ATTACH
+			continue
+		}
+		if err := x.lock(child, kv.ShareRowExclusive); err != nil {
+			return err
+		}
 		if err := x.guardPartition(from, f, child); err != nil {
 			return err
 		}
@@ -308,10 +315,10 @@ func (x *Executor) partOfForeignKey(parent *desc.Relation, f *desc.ForeignKey, c
 	}
 	for i := range r.ForeignKeys {
 		have := &r.ForeignKeys[i]
-		if have.Parent == 0 && !have.Guard && have.Target == f.Target && slices.Equal(have.Keys, f.Keys) && have.OnDelete == f.OnDelete && have.OnUpdate == f.OnUpdate && have.Match == f.Match {
+		if have.Parent == 0 && !have.Guard && !have.NotValid && sameReference(have, f) {
 			numbers, err := columnNumbers(r, c.Columns, 'f')
 			if err == nil && slices.Equal(numbers, have.Columns) {
-				return x.change(child, func(r *desc.Relation) { r.ForeignKeys[i].Parent = f.OID })
+				return x.attachForeignKey(r, i, f.OID)
 			}
 		}
 	}
@@ -319,6 +326,27 @@ func (x *Executor) partOfForeignKey(parent *desc.Relation, f *desc.ForeignKey, c
 		c.Name = f.Name
 	}
 	return x.constraint(child, &c, fresh)
+}
+
+// sameReference reports whether two foreign keys have the same referenced key, actions and timing.
+func sameReference(a, b *desc.ForeignKey) bool {
+	return a.Target == b.Target && slices.Equal(a.Keys, b.Keys) && a.OnDelete == b.OnDelete && a.OnUpdate == b.OnUpdate &&
+		a.Match == b.Match && a.Deferrable == b.Deferrable && a.Deferred == b.Deferred
+}
+
+// attachForeignKey makes a partition's i-th foreign key a part of its parent's, whose guards replace its own.
+func (x *Executor) attachForeignKey(r *desc.Relation, i int, parent types.OID) error {
+	if err := x.change(r.OID, func(r *desc.Relation) { r.ForeignKeys[i].Parent = parent }); err != nil {
+		return err
+	}
+	for _, g := range r.ForeignKeys {
+		if g.Guard && g.Parent == r.ForeignKeys[i].OID {
+			if err := x.removeForeignKey(r.OID, g.OID); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 // removeForeignKey takes a foreign key off its table, with its parts and guards, and the
@@ -423,7 +451,13 @@ func (x *Executor) unneeded(from, partition *desc.Relation, f *desc.ForeignKey) 
 		on = append(on, x.equality(partition, f.Keys[i], from, f.Columns[i]))
 		cols, names = append(cols, "fk."+c), append(names, from.Columns[f.Columns[i]-1].Name)
 	}
-	sql := "SELECT " + strings.Join(cols, ", ") + " FROM " + x.qualified(from) + " fk JOIN " + x.qualified(partition) + " pk ON " + strings.Join(on, " AND ") + " LIMIT 1"
+	referencing := x.qualified(from)
+	if from.Partition == nil { // inheritance children do not have the foreign key
+		referencing = "ONLY " + referencing
+	}
+	sql := "SELECT " + strings.Join(cols, ", ") + " FROM " + referencing + " fk JOIN " + x.qualified(partition) + " pk ON " +
+		strings.Join(on, " AND ") + " LIMIT 1"
+	defer x.ForOwner(from.Owner)() // a cast between the keys may be a user's function
 	return x.Env.Runner.Query(sql, nil, func(row []*vector.Vector, i int) error {
 		var texts []string
 		for _, v := range row {
