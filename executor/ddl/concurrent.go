@@ -3,6 +3,7 @@ package ddl
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
@@ -172,35 +173,66 @@ func (f *filling) run() (last kv.Timestamp, err error) {
 func (f *filling) rows(keys [][]byte) (left [][]byte, busy []byte, ts kv.Timestamp, err error) {
 	tx := f.beside.Begin(kv.TxnOptions{Durability: kv.Async}) // the main commit makes it durable
 	defer tx.Rollback()
-	for _, key := range keys {
-		locked, err := f.row(tx, key)
-		if err != nil {
-			return nil, nil, 0, err
-		}
-		if locked != nil {
-			if left = append(left, key); busy == nil {
-				busy = locked
-			}
+	postpone := func(key, lock []byte) {
+		if left = append(left, key); busy == nil {
+			busy = lock
 		}
 	}
+	var held [][]byte
+	for _, key := range keys {
+		if lock, err := unlessSkipped(key, tx.LockRow(f.x.Context, key, kv.Share, kv.Wait{Policy: kv.Skip})); err != nil {
+			return nil, nil, 0, err
+		} else if lock != nil {
+			postpone(key, lock)
+		} else {
+			held = append(held, key)
+		}
+	}
+	err = f.eachLatest(tx, held, func(key, row []byte) error {
+		lock, err := f.row(tx, key, row)
+		if lock != nil {
+			postpone(key, lock)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, nil, 0, err
+	}
+	slices.SortFunc(left, bytes.Compare)
 	ts, err = tx.Commit(f.x.Context)
 	return left, busy, ts, err
 }
 
-// row adds the entry of one row, if it is still there; busy is the lock it lacks.
-func (f *filling) row(tx kv.Txn, key []byte) (busy []byte, err error) {
+// eachLatest calls fn with those of some locked rows that still exist. The keys are neighbours in ascending order, so one scan
+// is much cheaper than a lookup of each.
+func (f *filling) eachLatest(tx kv.Txn, keys [][]byte, fn func(key, row []byte) error) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	view, err := tx.View(f.x.Context) // while one is open, the lookups of unique keys share an iterator
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	span := kv.Span{Start: keys[0], End: append(bytes.Clone(keys[len(keys)-1]), 0)}
+	return f.x.each(tx.LatestScan(span, kv.ScanOptions{}), func(key, row []byte) error {
+		for bytes.Compare(keys[0], key) < 0 {
+			keys = keys[1:]
+		}
+		if !bytes.Equal(keys[0], key) {
+			return nil // postponed, or inserted by a writer that adds its own entry
+		}
+		return fn(keys[0], row)
+	})
+}
+
+// row adds the entry of a locked row; busy is the lock it lacks.
+func (f *filling) row(tx kv.Txn, key, row []byte) (busy []byte, err error) {
 	ctx, skip := f.x.Context, kv.Wait{Policy: kv.Skip}
-	if err := tx.LockRow(ctx, key, kv.Share, skip); err != nil {
-		return unlessSkipped(key, err)
-	}
-	row, err := tx.Latest(ctx, key)
-	if err != nil || !row.Found {
-		return nil, err
-	}
 	for i, t := range f.table.Types {
 		f.cols[i].Init(t, 1)
 	}
-	if err := f.table.Decode(row.Value, f.numbers, f.cols, 0); err != nil {
+	if err := f.table.Decode(row, f.numbers, f.cols, 0); err != nil {
 		return nil, err
 	}
 	rowKey := key[len(f.table.Prefix):]
@@ -208,7 +240,7 @@ func (f *filling) row(tx kv.Txn, key []byte) (busy []byte, err error) {
 	if err != nil || !applies {
 		return nil, err
 	}
-	if f.builder.index.Several {
+	if f.builder.index.Several || !f.builder.rel.Index.Unique { // the keys end in the row's, so its lock covers them
 		return nil, e.Each(func(key []byte) error { return tx.Put(key, e.Value) })
 	}
 	if err := tx.LockRow(ctx, e.Key, kv.Exclusive, skip); err != nil {
