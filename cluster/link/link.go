@@ -30,10 +30,11 @@ const (
 	Session Purpose = "datapunk-session/1"
 	Share   Purpose = "datapunk-share/1"
 	Packets Purpose = "datapunk-packets/1"
+	Repair  Purpose = "datapunk-repair/1"
 	Gossip  Purpose = "datapunk-gossip/1"
 )
 
-var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip)}
+var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair)}
 
 // The answers to the startup packet.
 const (

@@ -71,6 +71,9 @@ func Parse(text []byte) (*Authority, error) {
 	if !ok {
 		return nil, errors.New("the key is not an Ed25519 one")
 	}
+	if err := pair.Leaf.CheckSignatureFrom(pair.Leaf); err != nil { // a damaged certificate would be another cluster's
+		return nil, err
+	}
 	return &Authority{pair.Leaf, key}, nil
 }
 

@@ -1,24 +1,29 @@
 package main
 
 import (
-	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/term"
 
 	"datapunk/server/node"
 )
 
-// check verifies the directory of a stopped node.
+// check verifies a data directory, or a running node.
 func check(args []string) error {
 	flags := flag.NewFlagSet("check", flag.ContinueOnError)
+	url := flags.String("url", "", "check this running node, as psql would find it")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if flags.NArg() != 1 {
-		return fmt.Errorf("check wants the data directory")
+	if *url != "" && flags.NArg() == 0 {
+		return checkRunning(*url)
+	}
+	if *url != "" || flags.NArg() != 1 {
+		return errors.New("check wants the data directory, or --url for a running node")
 	}
 	if _, err := os.Stat(flags.Arg(0)); err != nil {
 		return err
@@ -42,9 +47,15 @@ func check(args []string) error {
 		}
 		fmt.Printf(format+"\n", args...)
 	}
-	err := node.Check(context.Background(), flags.Arg(0), step, report)
+	ctx, stop := interruptible()
+	defer stop()
+	err := node.Check(ctx, flags.Arg(0), step, report)
 	if terminal {
 		fmt.Fprint(os.Stderr, "\r\x1b[K")
+	}
+	if errors.Is(err, node.ErrRunning) {
+		fmt.Println(err)
+		err = nil
 	}
 	switch {
 	case err != nil:
@@ -53,5 +64,30 @@ func check(args []string) error {
 		return fmt.Errorf("%d faults found in %s", found, flags.Arg(0))
 	}
 	fmt.Println("no faults found in", flags.Arg(0))
+	return nil
+}
+
+// checkRunning has a node check itself. The session is read-only, so that a follower does not proxy it to the leader.
+func checkRunning(url string) error {
+	config, err := pgconn.ParseConfig(url)
+	if err != nil {
+		return err
+	}
+	for name, value := range map[string]string{"default_transaction_read_only": "on", "default_transaction_isolation": "read committed",
+		"statement_timeout": "0", "client_min_messages": "warning"} {
+		config.RuntimeParams[name] = value
+	}
+	config.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { fmt.Println(n.Message) }
+	ctx, stop := interruptible()
+	defer stop()
+	conn, err := pgconn.ConnectConfig(ctx, config)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	if err := conn.Exec(ctx, "CALL datapunk.check()").Close(); err != nil {
+		return err
+	}
+	fmt.Println("no faults found")
 	return nil
 }

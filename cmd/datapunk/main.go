@@ -24,7 +24,9 @@ const usage = `usage: datapunk COMMAND [flags]
   token     print what lets nodes join; a node by itself becomes a cluster
   status    show the nodes, the archive and the last backup, and what is wrong
   recover   go on with one node when the majority is gone (recover --data DIR)
-  check     verify the directory of a stopped node (check DIR)
+  check     look for corruption, without writing (check DIR, or check --url URL
+            for a running node)
+  salvage   copy what can be read of a damaged directory (salvage DIR --to DIR)
   version   print the version
 `
 
@@ -55,6 +57,8 @@ func main() {
 		err = recoverCluster(os.Args[2:])
 	case "check":
 		err = check(os.Args[2:])
+	case "salvage":
+		err = plainly(salvage(os.Args[2:]))
 	case "version":
 		fmt.Printf("datapunk %s (PostgreSQL %s)\n", setting.Product, setting.ServerVersion)
 	default:

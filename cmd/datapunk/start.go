@@ -14,6 +14,7 @@ import (
 
 	_ "datapunk/ext/contrib" // the extensions that every server has
 	"datapunk/server/config"
+	"datapunk/server/member"
 	"datapunk/server/node"
 )
 
@@ -101,7 +102,7 @@ func start(args []string) error {
 	go hugePages(ctx)
 	n, err := signals.startNode(ctx, options)
 	if n == nil {
-		return err
+		return node.WithRemedy(err, options.Data)
 	}
 	if os.Getenv("GOMEMLIMIT") == "" {
 		debug.SetMemoryLimit(n.Heap() + ballastBytes)
@@ -118,7 +119,15 @@ func start(args []string) error {
 	for {
 		select {
 		case err := <-n.Failed():
-			return err
+			if errors.Is(err, member.ErrLogDamaged) { // a start repairs it
+				fmt.Fprintln(os.Stderr, "datapunk: restarting:", err)
+				if err = stop(n); err == nil {
+					n, err = signals.startNode(ctx, options)
+				}
+			}
+			if n == nil || err != nil {
+				return node.WithRemedy(err, options.Data)
+			}
 		case <-signals.reload:
 			if err := n.Reload(); err != nil {
 				fmt.Fprintln(os.Stderr, "datapunk: the certificate stays as it was:", err)

@@ -13,18 +13,24 @@ import (
 
 // Check compares a table with its indexes, and its rows with the rows they point to.
 // What does not agree is reported, each thing once; an error means that the check could
-// not go on.
-func (x *Executor) Check(r *desc.Relation, report func(format string, args ...any)) error {
+// not go on. online: others may be writing, so foreign keys and exclusion constraints, which read past the snapshot, are left out.
+func (x *Executor) Check(r *desc.Relation, online bool, report func(format string, args ...any)) error {
 	t, err := table.Open(r, x.Writer.Snapshot())
 	if err != nil {
 		return err
 	}
-	checks, err := x.indexChecks(t, report)
+	checks, err := x.indexChecks(t, online, report)
 	if err != nil {
 		return err
 	}
+	view, err := x.Txn.View(x.Context)
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	scan := (&comparison{x: x, view: view}).scan
 	s := newStored(t)
-	err = x.scan(t.Prefix, func(key, row []byte) error {
+	err = scan(t.Prefix, func(key, row []byte) error {
 		if ok, _ := s.read(row); !ok {
 			report("table %s: the row at %x cannot be read", x.qualified(r), key)
 			return nil
@@ -33,7 +39,7 @@ func (x *Executor) Check(r *desc.Relation, report func(format string, args ...an
 			report("table %s: the row at %x belongs at %x", x.qualified(r), key[len(t.Prefix):], s.key)
 		}
 		for _, c := range checks {
-			if err := c.row(x, s.cols, s.key); err != nil {
+			if err := c.row(x, view, s.cols, s.key); err != nil {
 				return err
 			}
 		}
@@ -44,12 +50,15 @@ func (x *Executor) Check(r *desc.Relation, report func(format string, args ...an
 	}
 	for _, c := range checks {
 		entries := 0
-		if err := x.scan(c.index.Prefix, func([]byte, []byte) error { entries++; return nil }); err != nil {
+		if err := scan(c.index.Prefix, func([]byte, []byte) error { entries++; return nil }); err != nil {
 			return err
 		}
 		if entries != c.count && !c.reported {
 			report("index %s has %d entries, its table %d rows for it", x.qualified(c.index.Desc), entries, c.count)
 		}
+	}
+	if online {
+		return nil
 	}
 	for i := range r.ForeignKeys {
 		f := &r.ForeignKeys[i]
@@ -92,7 +101,7 @@ type indexCheck struct {
 	report   func(format string, args ...any)
 }
 
-func (x *Executor) indexChecks(t *table.Table, report func(string, ...any)) ([]*indexCheck, error) {
+func (x *Executor) indexChecks(t *table.Table, online bool, report func(string, ...any)) ([]*indexCheck, error) {
 	cols, layout := x.storedColumns(t)
 	var list []*indexCheck
 	for _, index := range t.Indexes {
@@ -104,7 +113,7 @@ func (x *Executor) indexChecks(t *table.Table, report func(string, ...any)) ([]*
 			return nil, err
 		}
 		c := &indexCheck{entries: e, report: report}
-		if index.Excludes != nil {
+		if index.Excludes != nil && !online {
 			if c.excludes, err = table.NewExclusion(index, &eval.Env{Env: x.Env}); err != nil {
 				return nil, err
 			}
@@ -115,15 +124,15 @@ func (x *Executor) indexChecks(t *table.Table, report func(string, ...any)) ([]*
 }
 
 // row looks for the entry of one row.
-func (c *indexCheck) row(x *Executor, cols []*vector.Vector, rowKey []byte) error {
+func (c *indexCheck) row(x *Executor, view kv.View, cols []*vector.Vector, rowKey []byte) error {
 	e, ok, err := c.of(cols, 0, rowKey)
 	if err != nil || !ok {
 		return err
 	}
 	err = e.Each(func(key []byte) error {
 		c.count++
-		latest, err := x.Txn.Latest(x.Context, key)
-		if err == nil && !c.reported && (!latest.Found || !bytes.Equal(latest.Value, e.Value)) {
+		value, found, err := view.Get(x.Context, key)
+		if err == nil && !c.reported && (!found || !bytes.Equal(value, e.Value)) {
 			c.reported = true
 			c.report("index %s lacks the entry of the row at %x of its table, or has another", x.qualified(c.index.Desc), rowKey)
 		}

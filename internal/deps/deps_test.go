@@ -30,7 +30,7 @@ var rules = map[string][]string{
 	"cluster/trust":         {},
 	"cluster/link":          {"cluster/trust"},
 	"cluster/gossip":        {"cluster/link"},
-	"server/member":         {"cluster/", "kv"},
+	"server/member":         {"cluster/", "kv", "kv/store", "kv/stream"},
 	"kv/router":             {"kv"},
 	"kv/txn":                {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/partition", "kv/stream"}, // Open wires them
 	"cluster/consensus":     {"cluster/consensus/"},

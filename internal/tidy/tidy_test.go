@@ -94,15 +94,15 @@ var passedIn = []struct {
 	banned, instead string
 	allowed         []string
 }{
-	{`context\.(Background|TODO)\(\)`, "take the context", []string{"server/pgwire/"}},
+	{`context\.(Background|TODO)\(\)`, "take the context", []string{"kv/store/verify.go", "server/pgwire/"}},
 	{`time\.(Now|Sleep)\(`, "take the clock", []string{"server/pgwire/"}},
-	{`(?m)^\s*go (func|[a-z])`, "the owner of the loop starts it", []string{"kv/txn/db.go", "kv/store/logfs.go"}},
+	{`(?m)^\s*go (func|[a-z])`, "the owner of the loop starts it", []string{"kv/txn/db.go", "kv/store/logfs.go", "kv/store/contain.go"}},
 	{`"crypto/rand"`, "take the source of entropy", nil},
 	{`\brand\.(Int|Uint|Float|Perm|Shuffle|Norm|Exp)\w*\(`, "take a seeded generator", nil},
 }
 
 // owners make everything that is passed in.
-var owners = []string{"cmd/", "test/", "testdata/", "kv/store/verify.go", "server/node/", "server/servertest/", "kv/kvtest/", "internal/clock/", "internal/tidy/"}
+var owners = []string{"cmd/", "test/", "testdata/", "server/node/", "server/servertest/", "kv/kvtest/", "internal/clock/", "internal/tidy/"}
 
 func TestPassedIn(t *testing.T) {
 	sources(t, func(path, text string) {

@@ -28,6 +28,8 @@ const (
 )
 
 type containment struct {
+	opened     atomic.Bool
+	stuck      chan error   // gets the error of a flush that pebble.Open would retry for ever
 	held       atomic.Int32 // compactions
 	statistics atomic.Bool  // their loading has been held
 	releases   atomic.Int32 // an increment lets the held jobs go
@@ -38,7 +40,7 @@ func (s *Store) containDamage(o *pebble.Options) {
 	o.DisableConsistencyCheck = true // admit has done it, and lets a store with a truncated sstable open
 	o.EventListener.DataCorruption = func(info pebble.DataCorruptionInfo) {
 		s.damage.record(describe(info.Details, &info))
-		if calledFrom(".compactAndWrite") {
+		if s.jobs.opened.Load() && calledFrom(".compactAndWrite") { // pebble.Open waits for compactions
 			s.jobs.held.Add(1)
 			defer s.jobs.held.Add(-1)
 			s.hold(holdCompaction)
@@ -50,6 +52,8 @@ func (s *Store) containDamage(o *pebble.Options) {
 		} else if calledFrom(".scanReadStateTableStats") {
 			s.jobs.statistics.Store(true)
 			s.hold(holdStatistics)
+		} else if calledFrom(".(*DB).flush") {
+			s.flushFailed(Wrap("flush", err))
 		}
 	}
 	o.CompactionConcurrencyRange = func() (int, int) {
@@ -59,6 +63,36 @@ func (s *Store) containDamage(o *pebble.Options) {
 	// An ingestion reads the block into which its first key falls. If it were queued behind the memtables, damage there would
 	// fail every later flush.
 	o.Experimental.DisableIngestAsFlushable = s.damaged
+}
+
+// flushFailed stops the store. A flush reads files only for an ingestion that was queued before the damage came about, and no
+// write can get past it.
+func (s *Store) flushFailed(err error) {
+	if !s.jobs.opened.Load() {
+		s.jobs.stuck <- err
+		select {} // pebble.Open cannot be cancelled
+	}
+	s.Fail(err)
+	<-time.After(holdStep)
+}
+
+// openPebble is pebble.Open, but gives up if the flush of the WAL meets damage.
+func (s *Store) openPebble(dir string) (*pebble.DB, error) {
+	s.jobs.stuck = make(chan error)
+	var db *pebble.DB
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		db, err = pebble.Open(dir, s.opts)
+		done <- err
+	}()
+	select {
+	case err := <-s.jobs.stuck:
+		return nil, err
+	case err := <-done:
+		s.jobs.opened.Store(true)
+		return db, err
+	}
 }
 
 func (s *Store) damaged() bool { return len(s.Damage()) > 0 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 )
 
 func openDir(t *testing.T, dir string) *Store {
@@ -28,7 +30,7 @@ func copyStore(t *testing.T, dir string) string {
 	to := t.TempDir()
 	_, err := vfs.Clone(vfs.Default, vfs.Default, dir, to, vfs.CloneSkip(func(path string) bool {
 		name := filepath.Base(path)
-		return strings.HasPrefix(name, sparePrefix) || strings.HasPrefix(name, ".") || strings.HasSuffix(name, ".tmp")
+		return strings.HasPrefix(name, sparePrefix) || name == "reserve" || strings.HasSuffix(name, ".tmp")
 	}))
 	must(t, err)
 	return to
@@ -255,7 +257,13 @@ func TestDamageDoesNotStallWrites(t *testing.T) {
 		if err := s.CompactSpan(t.Context(), userKey(19, 0), userKey(24, 0)); !errors.Is(err, kv.ErrCorrupt) {
 			t.Errorf("manual compaction: %v", err)
 		}
-		wantRows(t, s, 23, 40)
+		putRows(t, s, 23, 40, 41)
+		must(t, s.Close())
+		s = openDir(t, dir) // its flush starts a compaction, which must not be held
+		wantRows(t, s, 23, 41)
+		if s.Metrics().Compact.Duration >= holdCompaction {
+			t.Error("the start has waited for a held compaction")
+		}
 		must(t, s.Close())
 	}
 }
@@ -275,4 +283,41 @@ func TestImageOfDamagedWAL(t *testing.T) {
 	image := openDir(t, second)
 	defer image.Close()
 	wantRows(t, image, 20, 10)
+}
+
+// A kill leaves an ingestion in the WAL, and the file is damaged that its flush has to read.
+func TestQueuedIngestionMeetsDamage(t *testing.T) {
+	dir, name := damagedTable(t, func(b []byte) []byte { return b })
+	var blocked atomic.Bool
+	resume := make(chan struct{})
+	s, err := Open(Options{Dir: dir, FS: errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpCreate && strings.HasSuffix(op.Path, tableSuffix) && blocked.Load() {
+			<-resume // the flush
+		}
+		return nil
+	}))})
+	must(t, err)
+	defer s.Close()
+	defer close(resume)
+	var runs []*Run
+	for _, storage := range []byte{21, 30} { // within the file, and overlapping the memtable
+		run, err := s.NewRun(false)
+		must(t, err)
+		for _, i := range []int{0, 9} {
+			must(t, run.Set(AppendVersion(nil, userKey(storage, i), 9, Committed), []byte{0}))
+		}
+		must(t, run.Finish())
+		runs = append(runs, run)
+	}
+	putRows(t, s, 30, 0, 10)
+	blocked.Store(true)
+	must(t, s.IngestRuns(t.Context(), runs))
+	s.TestOnlyWaitForCleaning()
+	killed := copyStore(t, dir)
+	must(t, os.Truncate(filepath.Join(killed, name), 100))
+	if _, err := Open(Options{Dir: killed}); !errors.Is(err, kv.ErrCorrupt) || !strings.Contains(err.Error(), name) {
+		t.Fatal(err)
+	}
+	copied, _ := salvaged(t, killed)
+	wantRows(t, copied, 21, 2)
 }

@@ -27,8 +27,8 @@ func exists(fs vfs.FS, path string) bool {
 	return err == nil
 }
 
-// configures tells what may be in a directory before its first start: settings and certificates.
-func configures(name string) bool {
+// Configures reports whether a file may be in a directory before its first start: settings and certificates.
+func Configures(name string) bool {
 	return name == "conf.d" || slices.Contains([]string{".conf", ".crt", ".key", ".pem"}, path.Ext(name))
 }
 
@@ -44,7 +44,7 @@ func checkFormat(fs vfs.FS, dir string) (fresh bool, err error) {
 			return false, fmt.Errorf("list %s: %w", dir, err)
 		}
 		for _, name := range names {
-			if name != "LOCK" && name != "rows" && name != formatFile+".tmp" && !strings.HasPrefix(name, ".") && name != "lost+found" && !configures(name) {
+			if name != "LOCK" && name != "rows" && name != formatFile+".tmp" && !strings.HasPrefix(name, ".") && name != "lost+found" && !Configures(name) {
 				return false, fmt.Errorf("%w: %s has no file %s and is not empty", kv.ErrFormat, dir, formatFile)
 			}
 		}

@@ -201,7 +201,7 @@ func (s *Store) open(o Options) error {
 	s.containDamage(s.opts)
 	s.opts.EnsureDefaults()
 	s.fs.start()
-	db, err := pebble.Open(rows, s.opts)
+	db, err := s.openPebble(rows)
 	if err != nil {
 		s.fs.stop()
 		s.cache.Unref()

@@ -106,15 +106,6 @@ func Open(o Options) (kv.DB, error) {
 	return db, nil
 }
 
-// Copy makes an image of a directory that is not in use. It changes none of its keys.
-func Copy(o Options, dir string) error {
-	st, err := store.Open(store.Options{Dir: o.Dir, FS: o.FS, Memtable: o.MemtableBytes, Logger: o.Logger})
-	if err != nil {
-		return err
-	}
-	return errors.Join(stream.Image(st, dir), st.Close())
-}
-
 // Join opens the directory of a member of a cluster, as a follower; without a log it is Open. If the store has led, Join waits
 // until the log tells what has become of its last commits.
 func Join(ctx context.Context, o Options, log kv.Log) (*DB, error) {

@@ -84,7 +84,11 @@ func (m *Member) run(ctx context.Context, s *serving) error {
 		case errors.Is(err, kv.ErrDeposed):
 			m.Log("this node is no longer the leader")
 		case errors.Is(err, consensus.ErrImage):
-			if err := m.images.install(); err != nil {
+			if err := m.installImage(ctx); err != nil {
+				return err
+			}
+		case errors.Is(err, errRepair), errors.Is(err, kv.ErrCorrupt):
+			if err := m.repairStore(ctx, err); err != nil || ctx.Err() != nil {
 				return err
 			}
 		default:
@@ -97,6 +101,9 @@ func (m *Member) openStore(ctx context.Context) (*serving, error) {
 	log := committed{m.group}
 	if !m.images.hasStore() { // the log of a new member is empty until it has got an image
 		_, err := log.Read(ctx, 1)
+		if errors.Is(err, consensus.ErrImage) && !m.images.waiting() {
+			return nil, &kv.CorruptionError{File: "FORMAT", Offset: -1, Reason: "the file is missing"}
+		}
 		return nil, errors.Join(err, consensus.ErrImage)
 	}
 	s, err := m.Host.Open(ctx, log, m.images.from)
@@ -130,6 +137,7 @@ func (m *Member) closeStore(ctx context.Context, s *serving) error {
 func (m *Member) follow(ctx context.Context, s *serving) error {
 	m.images.from(s.Replica().Image)
 	m.group.Applied(s.Replica().Next() - 1)
+	defer m.trackDamage(s)()
 	if s.tenure == nil {
 		m.state.Store(int32(Following))
 	}
@@ -141,6 +149,9 @@ func (m *Member) follow(ctx context.Context, s *serving) error {
 			if index, err = s.Replica().Settle(); err == nil {
 				m.images.released(index)
 				m.group.Release(index)
+				if m.readyToRepair(ctx, s) {
+					return errRepair
+				}
 				continue
 			}
 		}

@@ -14,6 +14,10 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"datapunk/kv"
+	"datapunk/kv/store"
+	"datapunk/kv/stream"
 )
 
 // An image is a copy of a store, for a member that the log cannot bring up to date. It travels as the index up to which it
@@ -67,6 +71,30 @@ func exists(path string) bool {
 
 func (x *images) hasStore() bool { return exists(filepath.Join(x.data, parts[len(parts)-1])) }
 
+// waiting reports whether a snapshot has been received and not installed.
+func (x *images) waiting() bool {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.received != 0
+}
+
+// verify checks the checksums in a file of a snapshot, so that damage does not spread to another member.
+func verify(dir, name string) error {
+	f, err := os.Open(filepath.Join(dir, name))
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if filepath.Dir(name) == stream.Folder {
+		return stream.VerifyFile(name, f, info.Size())
+	}
+	return store.VerifyFile(name, f, info.Size())
+}
+
 // from says what makes images from now on. It waits for one that is being made.
 func (x *images) from(image func(dir string) error) {
 	x.source.Lock()
@@ -117,7 +145,14 @@ func (x *images) send(_ context.Context, w io.Writer) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
-		return pack(archive, path, strings.TrimPrefix(path, dir+string(filepath.Separator)))
+		name := strings.TrimPrefix(path, dir+string(filepath.Separator))
+		err = verify(dir, name)
+		if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
+			return damagedImage{damage}
+		} else if err != nil {
+			return err
+		}
+		return pack(archive, path, name)
 	})
 	if err != nil {
 		return err
@@ -198,6 +233,9 @@ func unpack(archive *tar.Reader, dir string) error {
 			return err
 		}
 		if err := writeFile(path, archive); err != nil {
+			return err
+		}
+		if err := verify(dir, h.Name); err != nil {
 			return err
 		}
 	}

@@ -84,6 +84,9 @@ type Store interface {
 	Watcher() kv.Watcher
 	// Lead calls lead, and lets sessions write afterwards. Each statement has to begin with a call of sure.
 	Lead(lead func() error, sure func(context.Context) error) error
+	// Damage lists the damage that has been found in the store's files, and RecordDamage adds to it.
+	Damage() []kv.CorruptionError
+	RecordDamage(*kv.CorruptionError)
 	// Reveal lets readers see the commits up to a ticket that a majority has.
 	Reveal(ticket uint64)
 	// Close ends the sessions and closes the store. rest, if not nil, is called between the two.
@@ -102,6 +105,7 @@ type Member struct {
 	gossip     *gossip.Gossip
 	gossips    atomic.Bool // it is started
 	images     images
+	repair     repair
 	watched    watched
 	idle       idleLinks
 	milestones milestones
@@ -173,15 +177,15 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 		return nil, err
 	}
 	if m.authority, err = trust.Parse(text); err != nil {
-		return nil, fmt.Errorf("%s: %w", path, err)
+		return nil, corruptAuthority(err.Error())
 	}
 	if err := m.images.open(o.Data); err != nil {
 		return nil, err
 	}
-	m.group, err = consensus.Open(consensus.Options{Dir: filepath.Join(m.dir, logFolder), Clock: o.Clock, Election: o.Election, Policy: m.policy, Log: o.Log,
-		SendImage: m.images.send, ReceiveImage: m.images.receive,
+	m.group, err = m.openLog(ctx, consensus.Options{Dir: filepath.Join(m.dir, logFolder), Clock: o.Clock, Election: o.Election, Policy: m.policy, Log: o.Log,
+		SendImage: m.sendImage, ReceiveImage: m.images.receive,
 		Room:    func(int) error { return o.Host.Room(0) }, // as long as small commits go on: they are how room is made
-		Cramped: func() bool { return o.Host.Room(largeWrite) != nil },
+		Cramped: func() bool { return o.Host.Room(largeWrite) != nil || m.repair.cause.Load() != nil },
 		Dial: func(ctx context.Context, to consensus.Member) (net.Conn, error) {
 			c, err := m.dialAt(ctx, to, link.Log)
 			if err != nil {
@@ -228,6 +232,7 @@ func (m *Member) start(s *serving) {
 		}
 	})
 	m.running.Go(m.watch)
+	m.running.Go(m.recordPeers)
 	m.running.Go(m.readdress)
 	m.running.Go(m.discover)
 	m.running.Go(m.awaitRetirement)
@@ -282,7 +287,7 @@ func (m *Member) Members() (ids []uint64) {
 
 func (m *Member) facts() gossip.Facts {
 	f := gossip.Facts{Zone: m.Zone, Version: m.Version, Level: int(ownLevel), Sessions: m.Host.Sessions(), Settings: m.Host.ComparedSettings()}
-	if text := m.trouble.Load(); text != nil {
+	if text := cmp.Or(m.repair.cause.Load(), m.trouble.Load()); text != nil {
 		f.Trouble = *text
 	} else if err := m.Host.DiskTrouble(); err != nil {
 		f.Trouble = err.Error()
@@ -336,6 +341,8 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 	case c.Purpose == link.Session:
 		defer m.watched.add(c, func(s *consensus.Status) bool { return s.Peers[from].Silent > goneAfter*m.Election })()
 		session(c)
+	case c.Purpose == link.Repair:
+		m.serveSnapshot(c)
 	case c.Purpose == link.Share:
 		m.doShares(c)
 	case c.Purpose == link.Packets, c.Purpose == link.Gossip:

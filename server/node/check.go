@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -10,49 +11,159 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/kv"
+	"datapunk/kv/store"
+	"datapunk/kv/stream"
 	"datapunk/kv/txn"
 	"datapunk/server/config"
-	"datapunk/server/member"
+	"datapunk/server/integrity"
+	"datapunk/server/session"
 )
 
-// Check verifies the directory of a stopped node: checksums and key order of all files,
-// every index against its table, foreign keys, and that each storage belongs to an
-// object of a catalog. step tells what is being done and how far it is, 0 to 1; report
-// is called for each thing that is wrong.
+// ErrRunning is returned by Check for the directory of a running node, after it has verified the checksums.
+var ErrRunning = errors.New("a node is running on the directory, so only its files were checked: check --url also checks its tables")
+
+// Check verifies a data directory without writing to it: the checksums and key order of all files, every index against its table,
+// foreign keys, and that each storage belongs to an object of a catalog. step gets what is being done and how far it is, 0 to 1.
+// report is called for each fault.
 func Check(ctx context.Context, data string, step func(what string, share float64), report func(format string, args ...any)) error {
-	o := config.Defaults()
-	o.Data = data
-	var failed error
-	options := storeOptions(o, func(err error) { failed = err }, storeLog{})
-	options.Offline, options.Member = true, member.Is(data)
-	db, err := txn.Open(options)
-	if errors.Is(err, kv.ErrInDoubt) { // opening it would remove what the member may have to bring back, so a copy is checked
-		scratch := filepath.Join(data, "backing")
-		copied := filepath.Join(scratch, "checked")
-		defer os.RemoveAll(copied)
-		if err = errors.Join(os.RemoveAll(copied), os.MkdirAll(scratch, 0o700), txn.Copy(options, copied)); err == nil {
-			options.Dir, options.Member = copied, false
-			db, err = txn.Open(options)
-		}
+	if err := isDataDirectory(data); err != nil {
+		return err
 	}
+	release, err := store.LockShared(data)
+	running := errors.Is(err, kv.ErrInUse)
+	if err == nil {
+		defer release()
+	} else if !running {
+		return err
+	}
+	found, err := store.CheckFiles(ctx, data, func(share float64) { step("verifying checksums", share) })
+	others, also := checkOtherFiles(data)
+	found = append(found, others...)
+	reportFiles := func(objects integrity.Objects) {
+		for _, damage := range found {
+			report("%s", objects.Describe(damage))
+		}
+		found = nil
+	}
+	defer reportFiles(nil) // if the catalog cannot be read
+	if err := cmp.Or(err, also); err != nil || running {
+		return cmp.Or(err, ErrRunning)
+	}
+	// Recovery writes, so it runs in a shadow of the directory.
+	shadow, err := os.MkdirTemp("", "datapunk-check-")
 	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(shadow)
+	if err := store.Shadow(data, shadow, stream.Folder); err != nil {
+		return err
+	}
+	db, engine, err := openOffline(ctx, shadow, true)
+	if errors.Is(err, kv.ErrCorrupt) && len(found) > 0 {
+		return errors.New("the damage keeps the store from opening, so its tables were not checked: restore a backup, or run datapunk salvage")
+	} else if err != nil {
 		return err
 	}
 	defer db.Close()
-	if err := db.Verify(ctx, func(share float64) { step("reading", share) }); err != nil {
-		report("%v", err)
+	if others, err = db.CheckStreamFiles(); err != nil {
+		return err
+	}
+	found = append(found, others...)
+	reportFiles(engine.Objects())
+	return checkContents(ctx, db, engine, step, report)
+}
+
+func isDataDirectory(data string) error {
+	_, err := os.Stat(filepath.Join(data, "rows"))
+	if _, format := os.Stat(filepath.Join(data, "FORMAT")); format == nil {
+		return nil
+	} else if errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("%s is not a Datapunk data directory", data)
+	}
+	return err
+}
+
+// openOffline opens a directory on which no node runs, as that of a standalone node. shadow: it is a store.Shadow.
+func openOffline(ctx context.Context, dir string, shadow bool) (*txn.DB, *session.Engine, error) {
+	o := config.Defaults()
+	o.Data = dir
+	options := storeOptions(o, nil, nil)
+	options.Offline, options.Scratch = true, shadow
+	db, err := txn.Join(ctx, options, nil)
+	if err != nil {
+		return nil, nil, err
 	}
 	engine, err := newEngine(ctx, db)
+	if err == nil {
+		err = cmp.Or(engine.ReadSegments(ctx), (&service{db: db, engine: engine}).limits(o))
+	}
+	if err != nil {
+		return nil, nil, errors.Join(err, db.Close())
+	}
+	return db, engine, nil
+}
+
+// checkContents verifies a store that nobody else uses. Damaged files have been reported already.
+func checkContents(ctx context.Context, db kv.DB, engine *session.Engine, step func(string, float64), report func(string, ...any)) error {
+	unreported := func(err error) error {
+		if _, inFile := errors.AsType[*kv.CorruptionError](err); inFile {
+			return nil
+		}
+		return err
+	}
+	if err := unreported(db.Verify(ctx, func(share float64) { step("reading", share) })); err != nil && ctx.Err() == nil {
+		report("%v", err)
+	}
+	if err := checkTables(ctx, engine, false, step, report); err != nil {
+		return err
+	}
+	step("looking for strays", 0)
+	known, err := ownedStorages(db, engine)
 	if err != nil {
 		return err
 	}
-	if err := engine.ReadSegments(ctx); err != nil {
-		return err
+	return unreported(strays(ctx, db, known, report))
+}
+
+func superuserSession(engine *session.Engine, database string) (*session.Session, error) {
+	shared, err := engine.Catalog.Latest(0)
+	if err != nil {
+		return nil, err
 	}
+	role := shared.Role(desc.Superuser)
+	if role == nil {
+		return nil, errors.New("the catalog lacks the bootstrap superuser")
+	}
+	return engine.New(role.Name, database, map[string]string{"application_name": "check", "statement_timeout": "0",
+		"default_transaction_isolation": "read committed"})
+}
+
+// checkTables compares the tables of all databases with their indexes and column segments.
+func checkTables(ctx context.Context, engine *session.Engine, online bool, step func(string, float64), report func(string, ...any)) error {
 	shared, err := engine.Catalog.Latest(0)
 	if err != nil {
 		return err
 	}
+	for o := range shared.All(desc.ClassDatabase) {
+		d := o.(*desc.Database)
+		if d.NoConnect {
+			continue
+		}
+		s, err := superuserSession(engine, d.Name)
+		if err != nil {
+			return fmt.Errorf("database %s: %w", d.Name, err)
+		}
+		err = s.Check(ctx, online, func(table string) { step("checking "+d.Name+"."+table, 0) },
+			func(format string, args ...any) { report("database %s: %s", d.Name, fmt.Sprintf(format, args...)) })
+		if s.Close(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ownedStorages returns the storages that belong to an object, with its name.
+func ownedStorages(db kv.DB, engine *session.Engine) (map[kv.StorageID]string, error) {
 	known := map[kv.StorageID]string{}
 	for _, id := range engine.SegmentStorages() {
 		known[id] = "segments"
@@ -62,36 +173,22 @@ func Check(ctx context.Context, data string, step func(what string, share float6
 			known[id] = p.Name
 		}
 	}
-	for o := range shared.All(desc.ClassDatabase) {
-		d := o.(*desc.Database)
-		own, err := engine.Catalog.Latest(d.OID)
+	shared, err := engine.Catalog.Latest(0)
+	if err != nil {
+		return nil, err
+	}
+	for d := range shared.All(desc.ClassDatabase) {
+		own, err := engine.Catalog.Latest(d.ID().OID)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		for o := range own.All(desc.ClassRelation) {
 			if r := o.(*desc.Relation); r.OID >= desc.FirstUser && r.HasStorage() {
 				known[kv.StorageID(r.Storage)] = r.Name
 			}
 		}
-		if d.NoConnect {
-			continue
-		}
-		s, err := engine.New(shared.Role(desc.Superuser).Name, d.Name, nil)
-		if err != nil {
-			return fmt.Errorf("database %s: %w", d.Name, err)
-		}
-		err = s.Check(ctx, func(table string) { step("checking "+d.Name+"."+table, 0) },
-			func(format string, args ...any) { report("database "+d.Name+": "+format, args...) })
-		s.Close()
-		if err != nil {
-			return err
-		}
 	}
-	step("looking for strays", 0)
-	if err := strays(ctx, db, known, report); err != nil {
-		return err
-	}
-	return failed
+	return known, nil
 }
 
 // strays finds storages that no object has, by a seek to the end of each.

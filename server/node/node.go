@@ -120,6 +120,9 @@ func newNode(ctx context.Context) *Node {
 
 // open opens the directory.
 func (n *Node) open(ctx context.Context) error {
+	if err := member.LostAuthority(n.options.Data); err != nil {
+		return err
+	}
 	if member.Is(n.options.Data) || n.options.Join != "" {
 		if err := n.openMember(ctx); err != nil {
 			return err
@@ -176,6 +179,8 @@ func (n *Node) certify() error {
 	certificate, err := auth.Certificate(n.options.Data, cert, key, time.Now(), rand.Reader)
 	if err == nil {
 		n.certificate.Store(certificate)
+	} else if damage := checkCertificate(n.options.Data); cert == "" && damage != nil {
+		return damage
 	}
 	return err
 }

@@ -83,6 +83,7 @@ func (s *service) open(follows bool) (err error) {
 	}
 	e := s.engine
 	e.Configuration, e.Reload, e.RotateLog, e.Cluster, e.PIDs = s.configuration, s.Reload, s.journal.Rotate, s, &s.pids
+	e.Integrity = s
 	if follows {
 		s.watcher = e.Follow()
 	}
@@ -188,7 +189,7 @@ func (s *service) Close(rest func()) error {
 	s.closedService.Store(s)
 	if s.Node.service.Store(nil); !s.stopping() {
 		if why = session.ErrDeposed(); s.engine.Follows() {
-			why = &pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node was too far behind, and starts anew from a copy"}
+			why = &pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node was too far behind or damaged, and starts anew from a copy"}
 		}
 	}
 	var ended sync.WaitGroup

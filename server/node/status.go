@@ -69,6 +69,7 @@ func (s *service) HealthChecks(ctx context.Context) []session.HealthCheck {
 	} else {
 		h.add("disk", "ok", "writable")
 	}
+	h.addCorruption(s.Damage())
 	archive := s.ArchiveStatus(ctx)
 	h.addArchive(archive)
 	switch state, err := identity.Load(s.db); {

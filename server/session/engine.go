@@ -66,6 +66,7 @@ type Engine struct {
 	// These are nil on a node that is only looked at.
 	Cluster     Cluster
 	Backups     *Backups
+	Integrity   Integrity
 	Slots       *slot.Slots
 	Subscribers *subscriber.Workers
 

@@ -30,6 +30,8 @@ func init() {
 		"undrop":            {[]parameter{text("name"), text("new_name")}, 1, (*Session).undrop},
 		"activate":          {nil, 0, (*Session).activate},
 		"take_over_archive": {[]parameter{text("target")}, 0, (*Session).takeOverArchive},
+		"check":             {nil, 0, (*Session).checkOnline},
+		"repair_index":      {[]parameter{text("name")}, 0, (*Session).repairIndex},
 		"token":             {[]parameter{{"valid", "interval"}}, 0, (*Session).token},
 		"remove_node":       {[]parameter{text("node")}, 1, onNode((*member.Member).Remove)},
 		"drain":             {[]parameter{text("node")}, 1, onNode((*member.Member).Drain)},

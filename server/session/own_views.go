@@ -13,7 +13,8 @@ import (
 var ownViews map[string]*ownView
 
 func init() {
-	ownViews = map[string]*ownView{"datapunk.segments": &segmentsView, "datapunk.nodes": nodesView(), "datapunk.quorum_status": quorumView()}
+	ownViews = map[string]*ownView{"datapunk.segments": &segmentsView, "datapunk.corruption": &corruptionView,
+		"datapunk.nodes": nodesView(), "datapunk.quorum_status": quorumView()}
 	ownViews["datapunk.health"], ownViews["datapunk.archive_status"] = healthView(), archiveView()
 }
 

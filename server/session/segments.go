@@ -64,8 +64,13 @@ func (s *Session) checkSegments(ctx context.Context, r *desc.Relation, report fu
 		return err
 	}
 	defer view.Close()
+	if segments != s.engine.segments.Newest(kv.StorageID(r.Storage)) {
+		return nil // replaced before the view could keep them
+	}
 	row, err := utility.CheckSegments(ctx, view, t, segments)
-	if err != nil {
+	if ctx.Err() != nil {
+		return ctx.Err()
+	} else if err != nil {
 		report("table %s: its column segments cannot be read: %v", r.Name, err)
 	} else if row >= 0 {
 		report("table %s: its column segments have another row number %d", r.Name, row+1)
@@ -354,7 +359,7 @@ func (e *Engine) DropSegments(ctx context.Context) error {
 		t := e.segments.Newest(rows)
 		switch {
 		case t == nil || !wanted:
-			if err := e.dropSegmentsOf(ctx, rows, t); err != nil && !errors.Is(err, kv.ErrLockNotAvailable) {
+			if err := e.dropSegmentsOf(ctx, rows, t, kv.Wait{Policy: kv.NoWait}); err != nil && !errors.Is(err, kv.ErrLockNotAvailable) {
 				return err
 			}
 		case since < t.Since && e.DB.Horizon() > t.Made:
@@ -367,13 +372,13 @@ func (e *Engine) DropSegments(ctx context.Context) error {
 }
 
 // dropSegmentsOf drops the segments of a table, or what was kept for them once they are gone.
-func (e *Engine) dropSegmentsOf(ctx context.Context, rows kv.StorageID, t *column.Table) error {
+func (e *Engine) dropSegmentsOf(ctx context.Context, rows kv.StorageID, t *column.Table, wait kv.Wait) error {
 	s := e.DB.NewSession()
 	defer s.Close()
 	txn := s.Begin(kv.TxnOptions{Local: true})
 	defer txn.Rollback()
 	key := column.Key(rows)
-	if err := txn.LockRow(ctx, key, kv.Exclusive, kv.Wait{Policy: kv.NoWait}); err != nil {
+	if err := txn.LockRow(ctx, key, kv.Exclusive, wait); err != nil {
 		return err // they are being made
 	}
 	if e.segments.Newest(rows) != t {

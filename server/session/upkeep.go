@@ -67,7 +67,8 @@ func (e *Engine) Stale(database types.OID) (list []*desc.Relation) {
 	all := e.upkeep()
 	for o := range snapshot.All(desc.ClassRelation) {
 		r := o.(*desc.Relation)
-		if r.OID >= desc.FirstUser && r.HasRows() && r.Persistence != desc.Temp && e.counts.stale(r.Storage, e.Now(), all.of(r)) {
+		if r.OID >= desc.FirstUser && r.HasRows() && r.Persistence != desc.Temp && e.counts.stale(r.Storage, e.Now(), all.of(r)) &&
+			e.Now() >= e.counts.retry(r.Storage) {
 			list = append(list, r)
 		}
 	}
@@ -104,6 +105,9 @@ func (s *Session) Tend(ctx context.Context, around func(table *Upkept, do func()
 		var e *pgerr.Error
 		if errors.As(err, &e) && e.Code == pgerr.LockNotAvailable {
 			continue // in use: next time
+		}
+		if errors.Is(err, kv.ErrCorrupt) || pgerr.Is(err, pgerr.DataCorrupted) { // the next rounds get to the other tables
+			s.engine.counts.failed(r.Storage, s.engine.Now()+segmentFailed)
 		}
 		if err != nil {
 			return err

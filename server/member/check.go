@@ -1,0 +1,57 @@
+package member
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+
+	"datapunk/cluster/consensus/logfile"
+	"datapunk/cluster/trust"
+	"datapunk/kv"
+)
+
+func corruptFile(name, reason string) *kv.CorruptionError {
+	return &kv.CorruptionError{File: folder + "/" + name, Offset: -1, Reason: reason}
+}
+
+func corruptAuthority(reason string) *kv.CorruptionError {
+	return corruptFile(authorityFile, reason+"; all members have the same file, so copy it from another")
+}
+
+// LostAuthority returns an error if a directory has the Raft log of a member, but not the file that makes it a member's.
+// It would start as a second primary. An interrupted founding or joining leaves a log without entries.
+func LostAuthority(data string) error {
+	if Is(data) {
+		return nil
+	}
+	if last, _ := logfile.Check(filepath.Join(data, folder, logFolder)); last > 1 {
+		return corruptAuthority("the file is missing")
+	}
+	return nil
+}
+
+// CheckFiles verifies the cluster's files in a data directory, and returns the damage. It only reads.
+func CheckFiles(data string) (found []*kv.CorruptionError, err error) {
+	add := func(err error) {
+		if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
+			found = append(found, damage)
+		}
+	}
+	if add(LostAuthority(data)); !Is(data) {
+		return found, nil
+	}
+	dir := filepath.Join(data, folder)
+	text, err := os.ReadFile(filepath.Join(dir, authorityFile))
+	if err != nil {
+		return nil, err
+	}
+	if _, err := trust.Parse(text); err != nil {
+		add(corruptAuthority(err.Error()))
+	}
+	_, err = readPeers(dir)
+	add(err)
+	if _, err = logfile.Check(filepath.Join(dir, logFolder)); errors.Is(err, ErrLogDamaged) {
+		return append(found, corruptFile(logFolder, err.Error()+"; the node repairs it at its next start")), nil
+	}
+	return found, err
+}
