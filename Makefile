@@ -4,7 +4,7 @@ GO ?= go
 BIN := bin/datapunk
 PREFIX ?= /usr/local
 
-.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash replication subscription-tests restores chaos failover demo-cluster soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-cluster bench-apps bench-everyday bench-forms calibrate clean
+.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash corruption replication subscription-tests restores chaos failover demo-cluster soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-cluster bench-apps bench-everyday bench-forms calibrate clean
 
 help: ## print this help
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -128,6 +128,9 @@ small: build ## TPC-H, ten big sorts at once and an UPDATE of all rows with the 
 
 crash: build ## kill -9 under pgbench, DDL, COPY and large transactions, ROUNDS times (10), the machine in distress every second time; nothing acknowledged may be lost
 	@.ci/crash.sh
+
+corruption: ## ROUNDS (1000) bit flips, truncations and zeroed sectors in the files of nodes, clusters and backups, from SEED (1)
+	@cd test/corruption && ROUNDS=$(or $(ROUNDS),1000) $(GO) test -count=1 -timeout 0
 
 replication: build ## subscriptions from and to PostgreSQL 15 under pgbench, either server killed ROUNDS (6) times: equal tables; then their speed
 	@.ci/replication.sh
