@@ -89,12 +89,15 @@ func (s *Stream) openVerified(x kv.XID, size int64) (vfs.File, error) {
 	return f, nil
 }
 
-// CheckFiles verifies the files of committed and prepared transactions, and returns the damage.
+// CheckFiles verifies the files of the commits that are held, and returns the damage. A restored copy lacks the others.
 func (s *Stream) CheckFiles() (found []*kv.CorruptionError, err error) {
 	current := func() map[kv.XID]file {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		return maps.Clone(s.mu.files)
+		files := maps.Clone(s.mu.files)
+		oldest, held := s.oldest()
+		maps.DeleteFunc(files, func(_ kv.XID, f file) bool { return !held || f.commit < oldest })
+		return files
 	}
 	files := current()
 	for _, x := range slices.Sorted(maps.Keys(files)) {
