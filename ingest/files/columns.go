@@ -12,6 +12,9 @@ import (
 // until sampleRows rows have been seen.
 const sampleFiles, sampleRows = 8, 20480
 
+// maxNotices is after how many notices further files are not inspected.
+const maxNotices = 10
+
 // wholePath marks the column of file names in table.fromPath. No partition key is empty.
 const wholePath = ""
 
@@ -54,6 +57,9 @@ func (t *table) findColumns(o format.Options, patterns []string) error {
 			t.addPathColumn(key, key, types.Text)
 		}
 	}
+	if !t.asksForKeys(o, keys) {
+		t.detectedKeys = len(keys)
+	}
 	t.request.Found = true
 	return t.request.Resolve(t.members[0].file(), format.Names(t.columns), t.request.Types, func(c format.Column, i int) {
 		t.columns[i].Type, t.columns[i].Mod = c.Type, c.Mod
@@ -73,6 +79,9 @@ func (t *table) inferColumns(keys []string) ([]string, error) {
 		untyped := slices.ContainsFunc(t.columns, func(c format.Column) bool { return c.Untyped })
 		if !all && files >= sampleFiles && (!untyped || rows >= sampleRows) {
 			break
+		}
+		if r.Notice = nil; len(t.notices) < maxNotices {
+			r.Notice = func(e *pgerr.Error) { t.notices = append(t.notices, e) }
 		}
 		r.Partial = files > 0 || i < len(t.members)-1 // if all files are empty, the last one says so
 		opened, err := m.open(r)

@@ -63,11 +63,16 @@ func (t *table) partitionKeys(o format.Options, patterns []string) ([]string, er
 				WithHint("Narrow the pattern, or use hive_partitioning => false.")
 		}
 	}
-	named := slices.ContainsFunc(t.request.Types, func(c format.Column) bool { return format.Find(keys, c.Name) >= 0 })
-	if !forced && !spans && !named && t.request.Columns == nil {
+	if !spans && !t.asksForKeys(o, keys) && t.request.Columns == nil {
 		return nil, nil
 	}
 	return keys, nil
+}
+
+// asksForKeys reports whether the options mention Hive partitioning or one of its keys.
+func (t *table) asksForKeys(o format.Options, keys []string) bool {
+	_, forced := o["hive_partitioning"]
+	return forced || slices.ContainsFunc(t.request.Types, func(c format.Column) bool { return format.Find(keys, c.Name) >= 0 })
 }
 
 // partitionType infers the type of a key from its values in all paths: bigint, date, timestamp or text.

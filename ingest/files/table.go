@@ -1,6 +1,9 @@
 package files
 
-import "datapunk/ingest/format"
+import (
+	"datapunk/ingest/format"
+	"datapunk/internal/pgerr"
+)
 
 // table is the concatenation of all files that a query names.
 type table struct {
@@ -12,6 +15,18 @@ type table struct {
 	fromPath map[int]string // the columns whose values are in the files' paths: their partition key, or wholePath
 	estimate float64        // of the rows, if files were sampled
 	parts    func() []piece
+
+	detectedKeys int
+	notices      []*pgerr.Error
+}
+
+// Findings returns what was found while a table's columns were inferred: how many of the last ones are Hive partition keys that no
+// option asked for, and notices about lines that may not be data.
+func Findings(opened format.Table) (keys int, notices []*pgerr.Error) {
+	if t, ok := opened.(*table); ok {
+		return t.detectedKeys, t.notices
+	}
+	return 0, nil
 }
 
 // piece is a part of a file, or (part below 0) a whole one.

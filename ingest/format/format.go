@@ -18,6 +18,7 @@ import (
 	"io"
 	"slices"
 
+	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
@@ -65,6 +66,8 @@ type Request struct {
 	Values  *format.Context // how values are read and written as text
 	// Interrupt gives an error if the work is to stop.
 	Interrupt func() error
+	// Notice, if set, is called by Open for lines that are read as rows but may not be data.
+	Notice func(*pgerr.Error)
 }
 
 // Inferred reports whether the type of one of Columns was inferred from files, and not chosen by the user.

@@ -16,17 +16,24 @@ import (
 // scratchSession runs statements in which @ stands for a scratch directory.
 type scratchSession struct {
 	*testing.T
-	conn *pgconn.PgConn
-	dir  string
+	conn    *pgconn.PgConn
+	dir     string
+	notices *[]string
 }
 
 func newScratchSession(t *testing.T) scratchSession {
-	c, err := pgconn.Connect(t.Context(), StartWith(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", ScanParts: 4}))
+	options, err := pgconn.ParseConfig(StartWith(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", ScanParts: 4}))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var notices []string
+	options.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notices = append(notices, n.Severity+": "+n.Message) }
+	c, err := pgconn.ConnectConfig(t.Context(), options)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { c.Close(t.Context()) })
-	return scratchSession{t, c, t.TempDir()}
+	return scratchSession{t, c, t.TempDir(), &notices}
 }
 
 // run returns the values of the last statement, or the error.

@@ -32,12 +32,12 @@ func (r readers) Reads(function string) bool {
 }
 
 // Find puts in the columns that the files of a call have now.
-func (r readers) Find(x *expr.FileRows) error {
+func (r readers) Find(x *expr.FileRows) (int, error) {
 	var params []*vector.Vector
 	if r.values != nil {
 		var err error
 		if params, err = r.values(); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	known := true
@@ -53,7 +53,7 @@ func (r readers) Find(x *expr.FileRows) error {
 		})
 	}
 	if !known {
-		return pgerr.Newf(pgerr.IndeterminateDatatype, "the columns of function %s depend on files that are not known yet", x.Function).
+		return 0, pgerr.Newf(pgerr.IndeterminateDatatype, "the columns of function %s depend on files that are not known yet", x.Function).
 			WithHint("Name them behind the alias, as in FROM %s($1) AS t(id bigint, name text).", x.Function)
 	}
 	env := r.s.env
@@ -62,15 +62,15 @@ func (r readers) Find(x *expr.FileRows) error {
 	for i, a := range x.Args {
 		compiled, err := eval.Compile(a, nil, &eval.Env{Env: &env, Params: params})
 		if err != nil {
-			return err
+			return 0, err
 		}
 		if values[i], err = compiled.Value(); err != nil {
-			return err
+			return 0, err
 		}
 	}
 	table, err := r.s.openFiles(env.Interrupt, x, values)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer table.Close()
 	for _, c := range table.Columns() {
@@ -78,7 +78,17 @@ func (r readers) Find(x *expr.FileRows) error {
 	}
 	x.Rows = table.Rows()
 	r.s.lifts.momentary = true // the columns are those of this moment
-	return nil
+	keys, notices := ingest.Findings(table)
+	for _, e := range notices {
+		r.Notice(e)
+	}
+	return keys, nil
+}
+
+// Notice implements bind.Files.
+func (r readers) Notice(e *pgerr.Error) {
+	e.Severity = "NOTICE"
+	r.s.notice(e)
 }
 
 // Files is op.Session's.

@@ -147,8 +147,9 @@ type Binder struct {
 	// keepUnknown: the query is a side of a set operation, whose literals get
 	// their type from the other side.
 	keepUnknown int
-	called      *pg.FuncCall         // by the CALL that is bound, or nil
-	tried       *pg.FuncCall         // in FROM, of a user's function or of one that reads files
+	called      *pg.FuncCall // by the CALL that is bound, or nil
+	tried       *pg.FuncCall // in FROM, of a user's function or of one that reads files
+	hive        hiveKeys
 	making      *logical.CreateTable // the table whose constraints are bound, or nil
 	inlining    []*function.Func
 	policing    []types.OID // tables whose policies are being bound

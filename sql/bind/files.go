@@ -17,7 +17,10 @@ import (
 type Files interface {
 	Reads(function string) bool
 	// Find puts in the columns that the files have. Arguments that depend on what is not known yet are an error.
-	Find(*expr.FileRows) error
+	// It returns how many of the last columns are Hive partition keys that no option asked for.
+	Find(*expr.FileRows) (keys int, err error)
+	// Notice sends a message to the client.
+	Notice(*pgerr.Error)
 }
 
 // functionFrom binds a call in FROM.
@@ -104,9 +107,11 @@ func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr
 	}
 	if x.Columns == nil {
 		x.Found = true
-		if err := b.Files.Find(x); err != nil {
+		keys, err := b.Files.Find(x)
+		if err != nil {
 			return nil, b.at(err, call.Location)
 		}
+		b.hive.add(x, keys)
 	}
 	return x, nil
 }

@@ -284,7 +284,7 @@ func (b *Binder) insertSource(s *scope, n *pg.InsertStmt, rel *desc.Relation, co
 		return q.out, exprs, nil
 	}
 	b.keepUnknown++
-	q, err := b.selectStmt(sel, s)
+	q, err := b.insertSelect(sel, s, rel, columns, len(n.Cols))
 	b.keepUnknown--
 	if err != nil {
 		return nil, nil, err

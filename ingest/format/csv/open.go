@@ -20,6 +20,8 @@ type opener struct {
 	all    bool   // the sample reaches the end of the file
 	head   []record
 	header []sampled // nil if there is none
+
+	noticed []string // the messages of the notices so far
 }
 
 // Open infers what the options do not say about a file.
@@ -52,6 +54,9 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 	}
 	kinds, err := o.inferTypes()
 	if err != nil {
+		return nil, err
+	}
+	if err := o.inspectEnds(); err != nil {
 		return nil, err
 	}
 	return o.table, o.chooseColumns(kinds)
@@ -146,17 +151,18 @@ func (o *opener) inferTypes() ([]guess.Kinds, error) {
 		most, explicit = headRows, false
 	}
 	kinds, rows, size := slices.Repeat([]guess.Kinds{guess.Any}, o.width), 0, 0
-	visit := func(text []byte, _ int64) (bool, error) {
+	visit := func(text []byte, at int64) (bool, error) {
 		for r := range o.records(text) {
 			if rows == most {
 				break
 			}
 			o.narrow(kinds, r)
+			o.inspect(r, at)
 			rows, size = rows+1, size+r.end-r.at
 		}
 		return rows < most, nil
 	}
-	if more, _ := visit(o.sample, 0); more && explicit && !o.all {
+	if more, _ := visit(o.sample, o.lines.Offset(o.offset)); more && explicit && !o.all {
 		rows, size = 0, 0
 		err = o.lines.Scan(o.request.Interrupt, visit)
 	}

@@ -54,6 +54,23 @@ func (s *Source) Sample(size int) (sample []byte, all bool, err error) {
 	return sample, all, nil
 }
 
+// LastLine returns the last line and its offset. It returns nil if that is the only line or a long one, or if the file can only be
+// read from its start.
+func (s *Source) LastLine() (line []byte, at int64, err error) {
+	if !s.plain || s.end <= s.start {
+		return nil, 0, nil
+	}
+	at = max(s.start, s.end-4096)
+	tail := make([]byte, s.end-at)
+	if err := s.file.ReadFull(tail, at); err != nil {
+		return nil, 0, err
+	}
+	if i := bytes.LastIndexByte(tail, s.stop) + 1; i > 0 {
+		return tail[i:], at + int64(i), nil
+	}
+	return nil, 0, nil
+}
+
 // Offset converts an index into a sample to an offset in the file's text.
 func (s *Source) Offset(i int) int64 { return s.marks + int64(i) }
 

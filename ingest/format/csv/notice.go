@@ -1,0 +1,88 @@
+package csv
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+
+	"datapunk/ingest/format/guess"
+	"datapunk/ingest/format/lines"
+	"datapunk/internal/pgerr"
+)
+
+// Spreadsheets have lines that are valid rows but probably not data. Dropping them could lose data, so they are read, and the first
+// of each kind in the sample gets a notice.
+
+const filterHint = "If it is not data, remove it from the file or exclude it with WHERE."
+
+// notice reports the line at an offset in the file, unless the same was said of an earlier line.
+func (o *opener) notice(at int64, message, hint string) {
+	if !slices.Contains(o.noticed, message) {
+		o.noticed = append(o.noticed, message)
+		o.request.Notice(o.lines.Errorf(at, pgerr.SuccessfulCompletion, "%s", message).WithHint("%s", hint))
+	}
+}
+
+// inspect reports a record that is empty, repeats the header or holds totals. base is the offset of the text that it is from.
+func (o *opener) inspect(r record, base int64) {
+	if o.request.Notice == nil || len(r.values) < 2 {
+		return
+	}
+	at := base + int64(r.at)
+	switch first := slices.IndexFunc(r.values, func(v sampled) bool { return len(v.text) > 0 }); {
+	case first < 0:
+		o.notice(at, "the line has no values, and is read as a row", filterHint)
+	case slices.EqualFunc(r.values, o.header, func(a, b sampled) bool { return bytes.Equal(a.text, b.text) }):
+		o.notice(at, "the line repeats the header, and is read as a row", filterHint)
+	case isTotalLabel(r.values[first].text) && areFigures(r.values[first+1:]):
+		o.notice(at, "the line looks like totals, and is read as a row", filterHint)
+	}
+}
+
+var totalLabel = regexp.MustCompile(`(?i)^ *((grand |sub-?)?total[es]?|sum|summe|gesamt(summe)?):? *$`)
+
+func isTotalLabel(text []byte) bool {
+	return len(text) < 16 && bytes.ContainsAny(text[:1], " GSTgst") && totalLabel.Match(text)
+}
+
+// areFigures reports whether all values that are not empty contain a digit.
+func areFigures(values []sampled) bool {
+	return !slices.ContainsFunc(values, func(v sampled) bool { return len(v.text) > 0 && !digits.Match(v.text) })
+}
+
+// inspectEnds reports units below the header, and inspects the last line, which the sample may not reach.
+func (o *opener) inspectEnds() error {
+	if o.request.Notice == nil {
+		return nil
+	}
+	if o.header != nil && len(o.head) > 2 && o.isUnits(o.head[1], o.head[2:]) {
+		o.notice(o.lines.Offset(o.offset+o.head[1].at-o.head[0].end),
+			"the line looks like units or a second header; it is read as a row, which makes its columns text",
+			"If it is not data, use skip with this line's number and header => false, and name the columns in the alias.")
+	}
+	line, at, err := o.lines.LastLine()
+	for r := range o.records(slices.Grow(append(line, o.end), lines.Room)) {
+		if len(r.values) == o.width {
+			o.inspect(r, at)
+		}
+	}
+	return err
+}
+
+// isUnits reports whether a record has only text, some of it in a column whose other values have another type.
+func (t *table) isUnits(r record, below []record) (units bool) {
+	kinds := slices.Repeat([]guess.Kinds{guess.Any}, len(r.values))
+	for _, row := range below {
+		t.narrow(kinds, row)
+	}
+	for c, v := range r.values {
+		if len(v.text) == 0 || t.null(v.text, v.quoting != bare) {
+			continue
+		}
+		if guess.Of(v.text, t.point) != 0 {
+			return false
+		}
+		units = units || kinds[c] != 0 && kinds[c] != guess.Any
+	}
+	return units
+}

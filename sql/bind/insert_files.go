@@ -1,0 +1,74 @@
+package bind
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+)
+
+// hiveKeys tracks the columns that file functions take from key=value folders without being asked to.
+type hiveKeys struct {
+	names []string
+	omit  bool
+}
+
+// add records the last n columns of a call, or removes them.
+func (h *hiveKeys) add(x *expr.FileRows, n int) {
+	stored := len(x.Columns) - n
+	if h.omit {
+		x.Columns = x.Columns[:stored]
+	}
+	for _, c := range x.Columns[stored:] {
+		h.names = append(h.names, c.Name)
+	}
+}
+
+// insertSelect binds the query of an INSERT into some columns, of which listed are named in the statement.
+//
+// INSERT assigns by position, so the Hive partition keys that * adds could overflow the table or fill unrelated columns. Unless they
+// meet columns of their own names, or the query refers to them, it is bound again without them.
+func (b *Binder) insertSelect(sel *pg.SelectStmt, s *scope, rel *desc.Relation, columns []int16, listed int) (*logical.Query, error) {
+	b.hive = hiveKeys{}
+	q, err := b.selectStmt(sel, s)
+	if err != nil || b.hive.names == nil || !selectsStar(sel) {
+		return q, err
+	}
+	targets, misplaced := visibleTargets(q), false
+	for i, t := range targets {
+		if slices.Contains(b.hive.names, t.Name) && (i >= len(columns) || !strings.EqualFold(rel.Columns[columns[i]-1].Name, t.Name)) {
+			misplaced = true
+		}
+	}
+	if !misplaced || listed == len(targets) {
+		return q, nil
+	}
+	b.hive.omit = true
+	narrow, err := b.selectStmt(sel, s)
+	b.hive.omit = false
+	if pgerr.Is(err, pgerr.QueryCanceled) {
+		return nil, err
+	}
+	if err != nil { // the query needs the keys
+		return q, nil
+	}
+	b.Files.Notice(pgerr.Newf(pgerr.SuccessfulCompletion, "Hive partition keys are not inserted: %s", strings.Join(b.hive.names, ", ")).
+		WithHint("Name them in the select list to insert them, or use hive_partitioning => false."))
+	return narrow, nil
+}
+
+// selectsStar reports whether the select list of a query, or of the first branch of a set operation, has a *.
+func selectsStar(sel *pg.SelectStmt) bool {
+	for sel.Larg != nil {
+		sel = sel.Larg
+	}
+	return slices.ContainsFunc(sel.TargetList, func(t *pg.Node) bool {
+		fields := t.GetResTarget().GetVal().GetColumnRef().GetFields()
+		return len(fields) > 0 && fields[len(fields)-1].GetAStar() != nil
+	})
+}
