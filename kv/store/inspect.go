@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/batchrepr"
+	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -197,10 +198,26 @@ func (x *inspection) checkSizes() error {
 			return err
 		case info.Size() != x.manifest.sizes[n]:
 			damage := corrupt(tablePath(n), -1, "the file has %d bytes instead of %d", info.Size(), x.manifest.sizes[n])
-			x.contained = append(x.contained, files[n].clamp(damage))
+			if x.opensAsTable(n) { // its checksums hold, so Pebble would return its rows
+				damage.Reason += ", and is a different sstable than the MANIFEST lists"
+				x.fatal = append(x.fatal, files[n].clamp(damage))
+			} else {
+				x.contained = append(x.contained, files[n].clamp(damage))
+			}
 		}
 	}
 	return nil
+}
+
+// opensAsTable reports whether a file has the footer and metadata of an sstable.
+func (x *inspection) opensAsTable(number uint64) bool {
+	file, size, err := openSized(x.fs, x.dir, tablePath(number))
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	reader, err := sstable.NewReader(uncancelled, &blockFile{name: tablePath(number), r: file, size: size}, readerOptions())
+	return err == nil && reader.Close() == nil
 }
 
 // checkOptions looks for what Pebble would refuse in an OPTIONS file, which has no checksum.

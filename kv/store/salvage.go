@@ -65,7 +65,8 @@ type salvager struct {
 	ctx       context.Context
 	fs        *correctingFS
 	tables    map[uint64]tableEntry
-	logged    []entry // of the WALs
+	sizes     map[uint64]int64 // of the files that the MANIFEST lists
+	logged    []entry          // of the WALs
 	deletions []rangeDeletion
 	cut       uint64 // the first sequence number that a damaged WAL has lost
 	err       error  // other than damage
@@ -81,7 +82,7 @@ func (s *Store) Salvage(ctx context.Context, from string) (*Salvaged, error) {
 	if err != nil {
 		return nil, err
 	}
-	v.Storages, v.tables = map[kv.StorageID]bool{}, x.manifest.tables
+	v.Storages, v.tables, v.sizes = map[kv.StorageID]bool{}, x.manifest.tables, x.manifest.sizes
 	if !x.complete {
 		v.Manifest = x.damageIn(manifestPath(x.manifestNumber))
 		maps.DeleteFunc(v.tables, func(_ uint64, t tableEntry) bool { return !slices.Contains(x.tables, t.file) })

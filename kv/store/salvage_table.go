@@ -15,6 +15,7 @@ import (
 // withTable opens an sstable for read. If either meets damage, the whole table counts as lost and the result is false.
 func (v *salvager) withTable(t tableEntry, read func(*blockFile, *sstable.Reader) error) bool {
 	file, size, err := openSized(v.fs, v.fs.dir, tablePath(t.file))
+	size = cmp.Or(v.sizes[t.file], size) // this ignores appended bytes, and finds no footer in a different sstable
 	f := &blockFile{name: tablePath(t.file), r: file, size: size, correct: v.fs.correctBlock}
 	if err == nil {
 		defer file.Close()
