@@ -62,6 +62,10 @@ type deltas struct {
 func (d *deltas) begin(data []byte) error {
 	header := thrift{data: data} // which has the same varints
 	block, miniblocks, total, first := header.uvarint(), header.uvarint(), header.uvarint(), header.zigzag()
+	if header.err == nil && total == 0 { // a page of nulls needs no block size
+		*d = deltas{data: header.data}
+		return nil
+	}
 	if header.err != nil || block >= 1<<31 || total >= 1<<31 || miniblocks == 0 || miniblocks > block || block%(8*miniblocks) != 0 {
 		return errDeltas
 	}

@@ -74,3 +74,13 @@ func TestEncodings(t *testing.T) {
 		}
 	}
 }
+
+func TestDeltaPageWithoutValues(t *testing.T) {
+	var d deltas
+	if err := d.begin([]byte{0, 0, 0, 0}); err != nil {
+		t.Fatal(err)
+	}
+	if values, err := d.read(1); err == nil {
+		t.Errorf("read %v from a page without values", values)
+	}
+}
