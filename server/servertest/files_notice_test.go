@@ -33,6 +33,8 @@ func TestInsertFromHivePartitions(t *testing.T) {
 			t.Errorf("%s: notices %q, want %d", c.insert, *s.notices, c.notices)
 		}
 	}
+	s.want("CREATE TABLE t (id int, n int DEFAULT 7); WITH f AS (SELECT * FROM "+files+"), once AS (INSERT INTO t VALUES (0, 0)) "+
+		"INSERT INTO t SELECT * FROM f; SELECT * FROM t ORDER BY id", "[[0 0] [1 7] [1 7]]")
 }
 
 func TestCSVNotices(t *testing.T) {

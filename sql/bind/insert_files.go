@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -15,6 +16,7 @@ import (
 // hiveKeys tracks the columns that file functions take from key=value folders without being asked to.
 type hiveKeys struct {
 	names []string
+	check bool // insertSelect may return errMisplacedKeys
 	omit  bool
 }
 
@@ -29,37 +31,41 @@ func (h *hiveKeys) add(x *expr.FileRows, n int) {
 	}
 }
 
-// insertSelect binds the query of an INSERT into some columns, of which listed are named in the statement.
+var errMisplacedKeys = errors.New("partition keys do not match the target columns")
+
+// insertStmt binds INSERT.
 //
 // INSERT assigns by position, so the Hive partition keys that * adds could overflow the table or fill unrelated columns. Unless they
-// meet columns of their own names, or the query refers to them, it is bound again without them.
-func (b *Binder) insertSelect(sel *pg.SelectStmt, s *scope, rel *desc.Relation, columns []int16, listed int) (*logical.Query, error) {
-	b.hive = hiveKeys{}
-	q, err := b.selectStmt(sel, s)
-	if err != nil || b.hive.names == nil || !selectsStar(sel) {
+// meet columns of their own names, or the statement refers to them, it is bound again without them.
+func (b *Binder) insertStmt(n *pg.InsertStmt, parent *scope) (*logical.Query, error) {
+	defer func(outer hiveKeys) { b.hive = outer }(b.hive)
+	b.hive = hiveKeys{check: true}
+	q, err := b.bindInsert(n, parent)
+	if !errors.Is(err, errMisplacedKeys) {
 		return q, err
 	}
-	targets, misplaced := visibleTargets(q), false
-	for i, t := range targets {
-		if slices.Contains(b.hive.names, t.Name) && (i >= len(columns) || !strings.EqualFold(rel.Columns[columns[i]-1].Name, t.Name)) {
-			misplaced = true
-		}
-	}
-	if !misplaced || listed == len(targets) {
-		return q, nil
-	}
-	b.hive.omit = true
-	narrow, err := b.selectStmt(sel, s)
-	b.hive.omit = false
-	if pgerr.Is(err, pgerr.QueryCanceled) {
-		return nil, err
-	}
-	if err != nil { // the query needs the keys
-		return q, nil
+	b.hive.check, b.hive.omit = false, true
+	if q, err = b.bindInsert(n, parent); err != nil { // it may need the keys
+		b.hive.omit = false
+		return b.bindInsert(n, parent)
 	}
 	b.Files.Notice(pgerr.Newf(pgerr.SuccessfulCompletion, "Hive partition keys are not inserted: %s", strings.Join(b.hive.names, ", ")).
 		WithHint("Name them in the select list to insert them, or use hive_partitioning => false."))
-	return narrow, nil
+	return q, nil
+}
+
+// insertSelect binds the query of an INSERT into some columns, of which listed are named in the statement.
+func (b *Binder) insertSelect(sel *pg.SelectStmt, s *scope, rel *desc.Relation, columns []int16, listed int) (*logical.Query, error) {
+	q, err := b.selectStmt(sel, s)
+	if err != nil || !b.hive.check || b.hive.names == nil || !selectsStar(sel) || listed == len(visibleTargets(q)) {
+		return q, err
+	}
+	for i, t := range visibleTargets(q) {
+		if slices.Contains(b.hive.names, t.Name) && (i >= len(columns) || !strings.EqualFold(rel.Columns[columns[i]-1].Name, t.Name)) {
+			return nil, errMisplacedKeys
+		}
+	}
+	return q, nil
 }
 
 // selectsStar reports whether the select list of a query, or of the first branch of a set operation, has a *.
