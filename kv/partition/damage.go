@@ -12,22 +12,42 @@ import (
 )
 
 const (
-	discardEvery = 2 * time.Second // between two looks at whether damaged blocks are still in use
-	damagePause  = time.Minute     // before background work is retried that has met damage
+	discardEvery    = 2 * time.Second  // between two looks at whether damaged blocks are still in use
+	maxDiscardPause = 10 * time.Minute // between attempts to retire a file
+	damagePause     = time.Minute      // before background work is retried that has met damage
 )
 
 // backoff says when Reclaim may next try what damage concerns.
-type backoff struct{ discard, sweep time.Time }
+type backoff struct {
+	discard, sweep time.Time
+	discards       map[damagedBlock]retry
+}
+
+type damagedBlock struct {
+	file   string
+	offset int64
+}
+
+type retry struct {
+	at    time.Time
+	pause time.Duration
+}
 
 // aroundDamage does the parts of Reclaim that are retried until they succeed, without letting damage stop the rest.
 func (s *Set) aroundDamage(ctx context.Context) error {
 	now := s.clock.Now()
 	if !now.Before(s.backoff.discard) {
 		s.backoff.discard = now.Add(discardEvery)
-		for _, damage := range s.Store.Damage() {
-			if s.discardDamage(ctx, damage) {
-				s.backoff.discard = s.clock.Now().Add(discardEvery + wornRests*s.clock.Now().Sub(now))
+		known, waits := s.Store.Damage(), s.backoff.discards
+		s.backoff.discards = make(map[damagedBlock]retry, len(known))
+		for _, damage := range known {
+			block := damagedBlock{damage.File, damage.Offset}
+			wait := waits[block]
+			if !now.Before(wait.at) && s.discardDamage(ctx, damage) {
+				wait.pause = min(2*max(wait.pause, discardEvery), maxDiscardPause)
+				wait.at = s.clock.Now().Add(wait.pause)
 			}
+			s.backoff.discards[block] = wait
 		}
 	}
 	if now.Before(s.backoff.sweep) {
@@ -42,7 +62,7 @@ func (s *Set) aroundDamage(ctx context.Context) error {
 
 // discardDamage retires a damaged file if the damage lies in storages that were dropped, as by REINDEX or DROP TABLE.
 // It reports whether it tried. If that fails, the damage stays listed.
-func (s *Set) discardDamage(ctx context.Context, damage kv.CorruptionError) bool {
+func (s *Set) discardDamage(ctx context.Context, damage kv.CorruptionError) (tried bool) {
 	if len(damage.Start) < kv.StorageLen || len(damage.End) < kv.StorageLen {
 		return false
 	}
@@ -50,15 +70,15 @@ func (s *Set) discardDamage(ctx context.Context, damage kv.CorruptionError) bool
 	// Each bound is a separator from the file's index, and may lie in a neighbouring storage.
 	for _, ids := range [][2]kv.StorageID{{first, last}, {first + 1, last}, {first, last - 1}} {
 		span := kv.Span{Start: kv.StoragePrefix(nil, ids[0]), End: kv.StoragePrefix(nil, ids[1]+1)}
-		if ids[0] < kv.FirstStorage || ids[0] > ids[1] || s.diskOf(span) == 0 || !s.Store.Empty(span) {
+		if ids[0] < kv.FirstStorage || ids[0] > ids[1] || !s.Store.Empty(span) {
 			continue
 		}
-		if s.exciseEmpty(ctx, span) == nil {
+		if tried = true; s.diskOf(span) == 0 || s.exciseEmpty(ctx, span) == nil {
 			_ = s.Store.RewriteFile(ctx, damage.File)
+			break
 		}
-		return true
 	}
-	return false
+	return tried
 }
 
 // exciseEmpty keeps writers out, since an empty storage may be a table's. It is the one exception to P2.

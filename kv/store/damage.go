@@ -99,10 +99,15 @@ func (s *Store) Damage() []kv.CorruptionError { return s.damage.all() }
 
 // RecordDamage adds an error to the known damage if it is a *kv.CorruptionError, and returns it.
 func (s *Store) RecordDamage(err error) error {
-	if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
+	if damage, ok := errors.AsType[*kv.CorruptionError](err); ok && !s.obsolete(damage) {
 		s.damage.record(damage)
 	}
 	return err
+}
+
+// obsolete reports whether damage is in an sstable that the store has removed. A checkpoint may still have it.
+func (s *Store) obsolete(damage *kv.CorruptionError) bool {
+	return filepath.Ext(damage.File) == tableSuffix && !exists(s.fs, s.fs.PathJoin(s.dir, damage.File))
 }
 
 // narrow intersects the keys that damage may affect with other bounds. nil is no bound.

@@ -226,6 +226,18 @@ func TestDamagedBlock(t *testing.T) {
 	wantRows(t, s, 22, 3000)
 }
 
+func TestSalvageWithoutIndex(t *testing.T) {
+	dir, _ := damagedTable(t, func(b []byte) []byte { return b[:len(b)/2] })
+	s, result := salvaged(t, dir)
+	if wantRows(t, s, 20, 3000); len(result.Blocks) != 1 || storageOf(result.Blocks[0].Start) != 21 || storageOf(result.Blocks[0].End) != 22 {
+		t.Errorf("%+v", result.Blocks)
+	}
+	_, dir = twoEnds(t) // its tables have value blocks
+	rewrite(t, glob(dir, "*.sst")[0], func(b []byte) []byte { return b[:len(b)-100] })
+	s, _ = salvaged(t, dir)
+	wantRows(t, s, 20, 3030)
+}
+
 func TestSalvageCorrectsTable(t *testing.T) {
 	for _, fromEnd := range []int{3, 50, 200, 30_000} {
 		dir, _ := damagedTable(t, func(b []byte) []byte { b[len(b)-fromEnd] ^= 2; return b })

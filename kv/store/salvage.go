@@ -109,9 +109,8 @@ func (v *salvager) sources() (h mergeHeap) {
 	slices.SortFunc(v.logged, entry.compare)
 	h = append(h, &mergeSource{entries: slices.Values(v.logged)})
 	for _, n := range slices.Sorted(maps.Keys(v.tables)) {
-		if t, ok := v.survey(v.tables[n]); ok {
-			h = append(h, &mergeSource{entries: v.tableEntries(t), head: entry{key: t.smallest, sequence: math.MaxUint64}})
-		}
+		t := v.survey(v.tables[n])
+		h = append(h, &mergeSource{entries: v.tableEntries(t), head: entry{key: t.smallest, sequence: math.MaxUint64}})
 	}
 	slices.SortFunc(v.deletions, func(a, b rangeDeletion) int { return compare(a.start, b.start) })
 	return h

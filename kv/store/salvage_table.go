@@ -12,24 +12,27 @@ import (
 	"github.com/cockroachdb/pebble/v2/sstable"
 )
 
-// withTable opens an sstable for read. If either meets damage, the whole table counts as lost and the result is false.
-func (v *salvager) withTable(t tableEntry, read func(*blockFile, *sstable.Reader) error) bool {
+// withFile calls read with the file of a table, and with its reader or the reason why it has none.
+func (v *salvager) withFile(t tableEntry, read func(*blockFile, *sstable.Reader, error)) error {
 	file, size, err := openSized(v.fs, v.fs.dir, tablePath(t.file))
-	size = cmp.Or(v.sizes[t.file], size) // this ignores appended bytes, and finds no footer in a different sstable
-	f := &blockFile{name: tablePath(t.file), r: file, size: size, correct: v.fs.correctBlock}
-	if err == nil {
-		defer file.Close()
-		var reader *sstable.Reader
-		if reader, err = sstable.NewReader(v.ctx, f, readerOptions()); err != nil && v.fs.correctFooter(v.ctx, *f) {
-			reader, err = sstable.NewReader(v.ctx, f, readerOptions())
-		}
-		if err == nil {
-			defer reader.Close()
-			err = read(f, reader)
-		}
+	if err != nil {
+		return err
 	}
-	v.lose(t, f.classify(err))
-	return err == nil
+	defer file.Close()
+	listed := cmp.Or(v.sizes[t.file], size) // this ignores appended bytes
+	if listed != size && (&inspection{fs: v.fs, dir: v.fs.dir}).opensAsTable(t.file) {
+		return corrupt(tablePath(t.file), -1, "it is a different sstable than the MANIFEST lists")
+	}
+	f := &blockFile{name: tablePath(t.file), r: file, size: listed, correct: v.fs.correctBlock}
+	reader, err := sstable.NewReader(v.ctx, f, readerOptions())
+	if err != nil && v.fs.correctFooter(v.ctx, *f) {
+		reader, err = sstable.NewReader(v.ctx, f, readerOptions())
+	}
+	if err == nil {
+		defer reader.Close()
+	}
+	read(f, reader, f.classify(err))
+	return nil
 }
 
 // lose reports damage as a loss. Any other error ends the salvage.
@@ -40,24 +43,19 @@ func (v *salvager) lose(t tableEntry, err error) {
 	v.fail(err)
 }
 
-// survey collects a table's range deletions, finds its first key if the MANIFEST does not say, and reports whether it opens.
-func (v *salvager) survey(t tableEntry) (tableEntry, bool) {
-	ok := v.withTable(t, func(f *blockFile, reader *sstable.Reader) error {
+// survey collects a table's range deletions, and finds its first key if the MANIFEST does not say. If the table does not open,
+// tableEntries reports that.
+func (v *salvager) survey(t tableEntry) tableEntry {
+	v.fail(v.withFile(t, func(f *blockFile, reader *sstable.Reader, err error) {
+		if v.fail(err); err != nil {
+			return
+		}
 		v.lose(t, f.classify(v.readDeletions(t, reader)))
-		if t.smallest != nil {
-			return nil
+		if t.smallest == nil {
+			_ = newTableScan(v, t, f).from(reader, nil, func(e entry) bool { t.smallest = bytes.Clone(e.key); return false })
 		}
-		it, err := reader.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
-		if err != nil {
-			return err
-		}
-		defer it.Close()
-		if first := it.First(); first != nil {
-			t.smallest = bytes.Clone(first.K.UserKey)
-		}
-		return nil
-	})
-	return t, ok
+	}))
+	return t
 }
 
 func (v *salvager) readDeletions(t tableEntry, reader *sstable.Reader) error {
@@ -76,10 +74,14 @@ func (v *salvager) readDeletions(t tableEntry, reader *sstable.Reader) error {
 // tableEntries returns the readable entries of a table in order.
 func (v *salvager) tableEntries(t tableEntry) iter.Seq[entry] {
 	return func(yield func(entry) bool) {
-		v.withTable(t, func(f *blockFile, reader *sstable.Reader) error {
-			scan := tableScan{salvager: v, table: t, file: f, lost: map[int64]*LostBlock{}}
-			return scan.run(reader, yield)
-		})
+		v.lose(t, v.withFile(t, func(f *blockFile, reader *sstable.Reader, err error) {
+			if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
+				newTableScan(v, t, f).carve(damage, yield)
+			} else if err == nil {
+				newTableScan(v, t, f).run(reader, yield)
+			}
+			v.lose(t, err)
+		}))
 	}
 }
 
@@ -93,7 +95,25 @@ type tableScan struct {
 	lost  map[int64]*LostBlock // value blocks, by offset
 }
 
-func (s *tableScan) run(reader *sstable.Reader, yield func(entry) bool) error {
+func newTableScan(v *salvager, t tableEntry, f *blockFile) *tableScan {
+	return &tableScan{salvager: v, table: t, file: f, lost: map[int64]*LostBlock{}}
+}
+
+// advance returns the entry of the next key without its value, and reports whether it is within the table's bounds.
+func (s *tableScan) advance(key sstable.InternalKey) (e entry, within bool) {
+	t := s.table
+	e = entry{key: key.UserKey, sequence: cmp.Or(t.sequence, uint64(key.SeqNum())), deleted: !isSet(key.Kind())}
+	if order := compare(e.key, t.largest); t.virtual && (order > 0 || order == 0 && t.exclusive) {
+		return e, false
+	}
+	if e.deleted && e.sequence == 0 { // ingested at an unknown time, but a version is never set again (S2)
+		e.sequence = s.cut - 1
+	}
+	s.read, s.last = s.read+1, append(s.last[:0], e.key...)
+	return e, true
+}
+
+func (s *tableScan) run(reader *sstable.Reader, yield func(entry) bool) {
 	var blocks []LostBlock
 	for from := s.table.smallest; ; {
 		err := s.file.classify(s.from(reader, from, yield))
@@ -107,7 +127,8 @@ func (s *tableScan) run(reader *sstable.Reader, yield func(entry) bool) error {
 			narrow(damage, UserKey(s.last), nil)
 		}
 		if blocks = append(blocks, LostBlock{CorruptionError: s.table.clamp(damage)}); separator == nil {
-			break // the index is damaged, and the rest cannot be found
+			s.carve(damage, yield) // the index is damaged
+			break
 		}
 		if _, _, versioned := Version(separator); versioned {
 			from = separator
@@ -123,7 +144,6 @@ func (s *tableScan) run(reader *sstable.Reader, yield func(entry) bool) error {
 		blocks = append(blocks, *b)
 	}
 	s.Blocks = append(s.Blocks, blocks...)
-	return nil
 }
 
 // from reads from a key to the end of the table, or to the first damaged data block.
@@ -136,16 +156,11 @@ func (s *tableScan) from(reader *sstable.Reader, start []byte, yield func(entry)
 	if start == nil {
 		start = AppendBare(nil, nil)
 	}
-	t := s.table
 	for row := it.SeekGE(start, 0); row != nil; row = it.Next() {
-		e := entry{key: row.K.UserKey, sequence: cmp.Or(t.sequence, uint64(row.SeqNum())), deleted: !isSet(row.Kind())}
-		if order := compare(e.key, t.largest); t.virtual && (order > 0 || order == 0 && t.exclusive) {
+		e, within := s.advance(row.K)
+		if !within {
 			return nil
 		}
-		if e.deleted && e.sequence == 0 { // ingested at an unknown time, but a version is never set again (S2)
-			e.sequence = s.cut - 1
-		}
-		s.read, s.last = s.read+1, append(s.last[:0], e.key...)
 		if e.value, _, err = row.Value(nil); err != nil {
 			s.loseValue(e.key, s.file.classify(err))
 		} else if !yield(e) {

@@ -36,7 +36,12 @@ func VerifyFile(name string, r io.ReaderAt, size int64) error {
 	number, isWAL := logNumber(base)
 	switch {
 	case strings.HasSuffix(base, tableSuffix):
-		return (&blockFile{name: name, r: r, size: size}).verifyTable(uncancelled, func(damage error) error { return damage })
+		f := &blockFile{name: name, r: r, size: size}
+		return f.verifyTable(uncancelled, func(err error) error {
+			damage := describe(err, nil)
+			f.locate(uncancelled, damage)
+			return damage
+		})
 	case strings.HasSuffix(base, blobSuffix):
 		return (&blockFile{name: name, r: r, size: size}).verifyBlob()
 	case isWAL && base == walName(number), strings.HasPrefix(base, manifestPrefix):

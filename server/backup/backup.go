@@ -151,6 +151,8 @@ type Keeper struct {
 	Leading func(context.Context) error
 	// Refused, if not nil, is called with the owner of a target that this database may not write to.
 	Refused func(Owner)
+	// Damaged, if not nil, is called with damage that a backup finds in the node's files.
+	Damaged func(*kv.CorruptionError)
 
 	busy     sync.Mutex // held through a backup
 	archival archival
@@ -350,6 +352,9 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 func (c *copying) verify(ctx context.Context, path string, in *os.File, size int64) error {
 	rest := c.throttle(ctx)
 	err := store.VerifyFile(path, in, size)
+	if damage, ok := errors.AsType[*kv.CorruptionError](err); ok && c.Damaged != nil {
+		c.Damaged(damage)
+	}
 	if errors.Is(err, kv.ErrCorrupt) {
 		return pgerr.Newf(pgerr.DataCorrupted, "cannot back up a damaged file: %v", err).
 			WithDetail("No backup was made or removed.").WithHint("datapunk check shows what is damaged.")

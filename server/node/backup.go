@@ -35,7 +35,8 @@ func (s *service) openBackups(ctx context.Context, o config.Options) error {
 		return err
 	}
 	keeper := &backup.Keeper{DB: s.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader,
-		Identity: func() (identity.State, error) { return identity.Load(s.db) }, Leading: s.engine.Sure, Refused: s.targetRefused}
+		Identity: func() (identity.State, error) { return identity.Load(s.db) }, Leading: s.engine.Sure, Refused: s.targetRefused,
+		Damaged: s.RecordDamage}
 	s.engine.Backups = &session.Backups{Keeper: keeper, Revive: s.revive}
 	s.keepHistory()
 	return s.openIdentity(ctx)

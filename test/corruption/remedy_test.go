@@ -37,6 +37,9 @@ func (f *fixtures) repairsDerivedData(t *testing.T) {
 	copyTree(t, f.dir("stopped"), dir)
 	index, segments := f.largest(t, dir, "sstable: index"), f.largest(t, dir, "sstable: column segments")
 	n := start(t, dir)
+	if out, ok := command(t, "backup", t.TempDir(), "--url", n.url()); ok || !index.named(n.run("SELECT file FROM datapunk.corruption")) {
+		t.Errorf("a backup has not made the damage known: %s", out)
+	}
 	failures := f.ask(n, "", queries...)
 	if wantText(t, failures, "index public.by_name of table public.account", index.name, "segments of table public.event"); len(failures) != 2 {
 		t.Errorf("other statements have failed too: %v", failures)
