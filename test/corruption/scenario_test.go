@@ -90,10 +90,11 @@ func (f *fixtures) serve(t *testing.T, d damage, dir string) string {
 		}
 	}
 	defer d.preserved(t, dir)
+	listed := n.run("SELECT file FROM datapunk.corruption") // first: a compaction may heal a Bloom filter at any time
 	if f.ask(n, "", all...) == nil && n.writes() {
 		return repaired
 	}
-	if !d.named(n.run("SELECT file FROM datapunk.corruption")) {
+	if !d.named(listed) {
 		t.Error("datapunk.corruption does not list the file")
 	}
 	return failing
