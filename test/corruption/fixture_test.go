@@ -1,6 +1,8 @@
 package corruption
 
 import (
+	"bytes"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -9,6 +11,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"datapunk/kv"
+	"datapunk/kv/store"
 )
 
 const byRows = "SET datapunk.columnar = off; "
@@ -44,13 +49,13 @@ func buildFixtures(t *testing.T) *fixtures {
 		"CREATE TABLE note (id serial PRIMARY KEY, body text)", "CREATE TABLE scratch (a int)", "ALTER SYSTEM SET work_mem = '8MB'", "CHECKPOINT",
 		"INSERT INTO account SELECT g, md5(g::text), g FROM generate_series(1, 6000) g", "CHECKPOINT",
 		"INSERT INTO event SELECT g, md5(g::text) FROM generate_series(1, 9000) g", "CHECKPOINT")
-	f.derive(n, "sstable: index", "CREATE INDEX by_name ON account (name)")
-	f.derive(n, "sstable: column segments", "ALTER TABLE event SET (datapunk.columnar = on)", "VACUUM event")
 	n.run("UPDATE account SET balance = -balance WHERE id % 3 = 0", "DELETE FROM account WHERE id % 50 = 0", "CHECKPOINT",
 		"SELECT pg_create_logical_replication_slot('s', 'test_decoding')",
 		fmt.Sprintf("ALTER SYSTEM SET datapunk.archive = '%s'", f.dir("backup")), "SELECT pg_reload_conf()")
 	eventually(t, "the archive has begun", func() bool { return len(listFiles(t, f.dir("backup/backups"))) > 0 })
 	n.run("INSERT INTO note (body) SELECT repeat(md5(g::text), 400) FROM generate_series(1, 100) g", "CHECKPOINT")
+	f.derive(n, "sstable: index", "CREATE INDEX by_name ON account (name)")
+	f.derive(n, "sstable: column segments", "ALTER TABLE event SET (datapunk.columnar = on)", "VACUUM event")
 	for i := range 60 {
 		n.run(fmt.Sprintf("INSERT INTO note (body) VALUES (repeat('%d', 400)); UPDATE account SET balance = 0 WHERE id = %[1]d", i))
 	}
@@ -68,15 +73,21 @@ func buildFixtures(t *testing.T) *fixtures {
 	return f
 }
 
-// derive runs statements, and notes that the sstables which they leave are of a kind.
+// derive runs statements that load a new storage, and notes the kind of its sstable, which is the one with the highest keys.
+// Nothing may be written to that storage afterwards, so that no compaction merges the file with another.
 func (f *fixtures) derive(n *node, kind string, statements ...string) {
-	before := listFiles(n.t, n.dir)
 	n.run(append(statements, "CHECKPOINT")...)
-	for name, info := range listFiles(n.t, n.dir) {
-		if before[name] == nil && strings.HasSuffix(name, ".sst") && info.Size() > 50_000 {
-			f.kinds[name] = kind
+	var highest kv.CorruptionError
+	for name := range listFiles(n.t, n.dir) {
+		if data, _ := os.ReadFile(filepath.Join(n.dir, name)); strings.HasSuffix(name, ".sst") && len(data) > 50_000 {
+			data[0]++ // the error then has the keys of the first block
+			d, ok := errors.AsType[*kv.CorruptionError](store.VerifyFile(name, bytes.NewReader(data), int64(len(data))))
+			if ok && len(d.End) >= kv.StorageLen && bytes.Compare(d.End, highest.End) > 0 {
+				highest = *d
+			}
 		}
 	}
+	f.kinds[highest.File] = kind
 }
 
 func (f *fixtures) buildCluster(t *testing.T) {

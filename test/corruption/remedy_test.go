@@ -70,7 +70,7 @@ func (f *fixtures) repairsDerivedData(t *testing.T) {
 
 func (f *fixtures) salvagesTable(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "node")
-	copyTree(t, f.dir("killed"), dir)
+	copyTree(t, f.dir("stopped"), dir) // a killed node may have sstables that are not in use
 	d := f.largest(t, dir, "sstable")
 	wantText(t, f.salvage(t, dir), d.name, "row versions of table public.", "rebuilt: ")
 	mustCommand(t, "check", dir+"-salvaged")
@@ -89,6 +89,8 @@ func (f *fixtures) repairsMembers(t *testing.T) {
 		follows, _ := nodes[leader].query(local, "SELECT pg_is_in_recovery()")
 		return follows == "[[f]]"
 	})
-	f.heal(t, f.largest(t, dirs[leader], "sstable"), nodes, leader)
-	wantText(t, nodes[leader].log(), "is repaired")
+	eventually(t, "the leader has repaired itself", func() bool { // a compaction may just have made the file obsolete
+		f.heal(t, f.largest(t, dirs[leader], "sstable"), nodes, leader)
+		return strings.Contains(nodes[leader].log(), "is repaired")
+	})
 }
