@@ -79,7 +79,7 @@ func TestFailedLogins(t *testing.T) {
 		"nobody":   `DETAIL:  Role "nobody" does not exist.`,
 		"bare":     `DETAIL:  User "bare" has no password assigned.`,
 		"late":     `DETAIL:  User "late" has an expired password.`,
-		"old":      `DETAIL:  User "old" does not have a valid SCRAM secret.`,
+		"old":      "", // a wrong password, by md5
 	} {
 		_, err := pgx.Connect(t.Context(), strings.Replace(url, "postgres@", user+":x@", 1))
 		if err == nil || strings.Contains(err.Error(), "DETAIL") || !strings.Contains(err.Error(), `password authentication failed for user "`+user+`"`) {
