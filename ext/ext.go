@@ -1,17 +1,23 @@
-// Package ext is the door for extensions: what CREATE EXTENSION finds, and what the functions that it makes do.
+// Package ext defines the interface between the server and its extensions.
 //
-// An extension is a folder with the files that PostgreSQL has for it too, a control file and scripts in SQL, and with the
-// functions of its library as kernels in Go. It registers itself when it is imported; who wants others imports them
-// beside package contrib and has a server of his own. Files alone may also lie in a directory (Path).
+// An extension is a Go package that calls Register from an init function, or whose Extension is passed to datapunk.Main. Like
+// PostgreSQL's, it has a control file and SQL scripts, which CREATE EXTENSION runs; its functions in LANGUAGE C are kernels in
+// Go. An extension in SQL alone may also lie in a directory (Path).
+//
+// Extension lists all that an extension can provide. Only Name and Files are required, and each field says when the server
+// calls it. In the other direction, the server implements Host (the node), Session (the calling session) and Conn (a session
+// that the extension opens). It may add methods to those, so extensions should not implement them.
 //
 // Invariants:
 //
 //	E1  Extensions are registered before a node starts, and never change.
 //	E2  Types and symbols that a database has stored keep their names and meaning in later versions.
+//	E3  An unused extension costs no start-up time, no goroutine and nothing per statement.
 package ext
 
 import (
 	"cmp"
+	"context"
 	"embed"
 	"fmt"
 	"io/fs"
@@ -39,6 +45,15 @@ type Extension struct {
 	Types map[string]*types.Form
 	// Settings are what its functions ask function.Settings for. They have to begin with the extension's name.
 	Settings []Setting
+
+	// Start returns the extension's state for one node. It is called once, by the first Host.State that asks for it. If the state is
+	// an io.Closer, it is closed when the node's store is, after all sessions and jobs have ended.
+	Start func(Host) (state any, err error)
+	// Statements observes the statements of all sessions, whether or not their databases have the extension.
+	Statements *StatementHook
+	// Jobs lists the extension's background jobs in one database that has it. It is called on the primary: when that starts, after
+	// JobRunner.Reload, and every minute. A job that it no longer lists is cancelled and loses its history.
+	Jobs func(ctx context.Context, host Host, database string) ([]Job, error)
 }
 
 // Setting is one of an extension's.
@@ -60,7 +75,16 @@ func Settings() (list []Setting) {
 	return list
 }
 
-var registered = map[string]*Extension{}
+var (
+	registered = map[string]*Extension{}
+	inOrder    []*Extension
+)
+
+// All returns the extensions in the order of their registration. The caller must not change them.
+func All() []*Extension { return inOrder }
+
+// Find returns the extension of a name, or nil.
+func Find(name string) *Extension { return registered[name] }
 
 // Register makes an extension known. It is for init functions.
 func Register(e Extension) {
@@ -70,7 +94,7 @@ func Register(e Extension) {
 	if _, err := fs.Stat(e.Files, e.Name+suffix); err != nil {
 		panic(fmt.Sprintf("ext: %q: %v", e.Name, err))
 	}
-	registered[e.Name] = &e
+	registered[e.Name], inOrder = &e, append(inOrder, &e)
 	for name, form := range e.Types {
 		form.Name = FormName(e.Name, name)
 		types.RegisterForm(form)

@@ -1,27 +1,30 @@
-// Package statements is the extension pg_stat_statements. The session counts what it shows.
+// Package statements is pg_stat_statements: calls, times and rows for each normalized statement. It counts while
+// shared_preload_libraries names it.
 package statements
 
 import (
 	"embed"
+	"strconv"
+	"strings"
 
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
 	"datapunk/ext"
-	"datapunk/sql/builtin/system"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
-	"datapunk/types/vector"
 )
 
 //go:embed *.control *.sql
 var files embed.FS
 
+const name = "pg_stat_statements"
+
 func init() {
-	number := func(v *vector.Vector, i int) int64 { return vector.Of[int64](v)[v.Index(i)] }
-	ext.Register(ext.Extension{Name: "pg_stat_statements", Files: files, Functions: function.Table{
-		"pg_stat_statements_1_10": system.Listed("pg_stat_statements"),
-		"pg_stat_statements_info": system.Told("pg_stat_statements_info", types.Int8, types.Timestamptz),
-		"pg_stat_statements_reset_1_7": function.Row(func(c *function.Call, args []*vector.Vector, i int, _ *vector.Vector) error {
-			return c.Env.State.ResetStatements(types.OID(number(args[0], i)), types.OID(number(args[1], i)), number(args[2], i))
-		}),
+	ext.Register(ext.Extension{Name: name, Files: files, Start: start, Statements: &ext.StatementHook{Wants: wants, Done: count}, Functions: function.Table{
+		"pg_stat_statements_1_10":      ext.SetFunction(list),
+		"pg_stat_statements_info":      ext.Function(info),
+		"pg_stat_statements_reset_1_7": ext.Function(reset),
 	}, Settings: []ext.Setting{
 		{Name: "pg_stat_statements.max", Kind: "integer", Default: "5000", Min: 100, Max: 1073741823, Context: "postmaster", About: "Sets the maximum number of statements tracked by pg_stat_statements."},
 		{Name: "pg_stat_statements.save", Kind: "bool", Default: "on", Context: "sighup", About: "Save pg_stat_statements statistics across server shutdowns."},
@@ -29,4 +32,77 @@ func init() {
 		{Name: "pg_stat_statements.track", Kind: "enum", Default: "top", Options: []string{"none", "top", "all"}, Context: "superuser", About: "Selects which statements are tracked by pg_stat_statements."},
 		{Name: "pg_stat_statements.track_utility", Kind: "bool", Default: "on", Context: "superuser", About: "Selects whether utility commands are tracked by pg_stat_statements."},
 	}})
+}
+
+func start(h ext.Host) (any, error) {
+	capacity, err := strconv.Atoi(h.Setting(name + ".max"))
+	return newTable(capacity, h.Now()), err
+}
+
+func preloaded(setting func(string) string) bool {
+	return strings.Contains(setting("shared_preload_libraries"), name)
+}
+
+func wants(setting func(string) string) ext.StatementKinds {
+	if !preloaded(setting) || setting("compute_query_id") == "off" || setting(name+".track") == "none" {
+		return 0
+	}
+	kinds := ext.Queries
+	if setting(name+".track") == "all" {
+		kinds |= ext.NestedQueries
+	}
+	if setting(name+".track_utility") == "on" {
+		kinds |= ext.Utilities
+	}
+	return kinds
+}
+
+func count(h ext.Host, s ext.Statement) {
+	if t, err := h.State(name); err == nil {
+		t.(*table).add(s)
+	}
+}
+
+func tableOf(s ext.Session) (*table, error) {
+	if !preloaded(s.Setting) {
+		return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "pg_stat_statements must be loaded via shared_preload_libraries")
+	}
+	t, err := s.Host().State(name)
+	if err != nil {
+		return nil, err
+	}
+	return t.(*table), nil
+}
+
+// list implements pg_stat_statements(showtext).
+func list(s ext.Session, args ext.Row) ([]ext.Row, error) {
+	t, err := tableOf(s)
+	if err != nil {
+		return nil, err
+	}
+	snapshot, err := s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	reader := s.User().OID
+	all := privilege.Inherits(snapshot, reader, system.ReadAllStats)
+	return t.rows(args.Bool(0), func(user types.OID) bool { return all || user == reader }), nil
+}
+
+// info implements pg_stat_statements_info().
+func info(s ext.Session, _ ext.Row) (any, error) {
+	t, err := tableOf(s)
+	if err != nil {
+		return nil, err
+	}
+	return t.info(), nil
+}
+
+// reset implements pg_stat_statements_reset(userid, dbid, queryid).
+func reset(s ext.Session, args ext.Row) (any, error) {
+	t, err := tableOf(s)
+	if err == nil {
+		t.reset(types.OID(args.Int(0)), types.OID(args.Int(1)), args.Int(2), s.Host().Now())
+	}
+	return nil, err
 }

@@ -167,6 +167,9 @@ func (n *Node) Reload() error {
 	} else {
 		n.rules.Store(rules)
 	}
+	if s := n.service.Load(); s != nil {
+		s.extensions.Runner.Refresh()
+	}
 	return n.certify()
 }
 

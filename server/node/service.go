@@ -15,6 +15,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/txn"
+	"datapunk/server/exthost"
 	"datapunk/server/session"
 )
 
@@ -22,10 +23,12 @@ import (
 // gets another when it has lost its place as leader, or has got an image.
 type service struct {
 	*Node
-	db      *txn.DB
-	engine  *session.Engine
-	watcher kv.Watcher // of a member
+	db         *txn.DB
+	engine     *session.Engine
+	extensions *exthost.Host
+	watcher    kv.Watcher // of a member
 
+	cancelWork func()
 	endWork    func() // ends the work in the background, and waits for it
 	work       sync.WaitGroup
 	endArchive func() // archives the last commits
@@ -48,7 +51,7 @@ type entry struct {
 
 // openService opens the directory and recovers what is in it. With a log the store follows that; see member.Host.
 func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image func(string) error)) (_ *service, err error) {
-	o, s := n.options, &service{Node: n, endWork: func() {}, endArchive: func() {}}
+	o, s := n.options, &service{Node: n, cancelWork: func() {}, endWork: func() {}, endArchive: func() {}}
 	s.mu.sessions, s.mu.shares, s.mu.gone.L = map[int32]*entry{}, map[io.Closer]bool{}, &s.mu
 	options := storeOptions(o, n.fatal, storeLog{n.journal})
 	if knob.LogCheckpoints.In(given(o.Settings)) {
@@ -90,6 +93,7 @@ func (s *service) open(follows bool) (err error) {
 	if err := s.limits(o); err != nil {
 		return err
 	}
+	s.openExtensions()
 	s.openReplication()
 	if err := s.openBackups(ctx, o); err != nil {
 		return err
@@ -117,13 +121,15 @@ func (s *service) takeOver() error {
 // startWork begins the work in the background.
 func (s *service) startWork() {
 	ctx, cancel := context.WithCancel(s.ctx)
-	s.endWork = func() { cancel(); s.work.Wait() }
+	s.cancelWork = cancel
+	s.endWork = func() { cancel(); s.work.Wait(); s.extensions.Runner.Wait() }
 	s.work.Go(func() { s.giveBack(ctx, memoryOf(s.options)) })
 	s.work.Go(func() { s.tend(ctx) })
 	s.work.Go(func() { s.watch(ctx) })
 	s.work.Go(func() { s.superviseCluster(ctx) })
 	if !s.engine.Follows() {
 		s.replicate(ctx)
+		s.extensions.Runner.Lead(ctx)
 		s.endArchive = s.archive(s.ctx)
 	}
 }
@@ -192,10 +198,12 @@ func (s *service) Close(rest func()) error {
 			why = &pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node was too far behind or damaged, and starts anew from a copy"}
 		}
 	}
+	s.cancelWork() // first, so that jobs count as interrupted and not as failed
 	var ended sync.WaitGroup
 	ended.Go(s.endWork)
 	s.endSessions(why)
 	ended.Wait()
+	s.extensions.Close()
 	s.endArchive()
 	if rest != nil {
 		rest()
@@ -205,6 +213,14 @@ func (s *service) Close(rest func()) error {
 
 // openSession opens a session, which Cancel finds.
 func (s *service) openSession(pid int32, user, database string, options map[string]string) (*tracked, error) {
+	if err := s.fenced(); err != nil && !isAdmin(options) {
+		return nil, err
+	}
+	return s.trackSession(func() (*session.Session, error) { return s.engine.NewAs(pid, user, database, options) })
+}
+
+// trackSession calls open unless the store is closing, and registers the session.
+func (s *service) trackSession(open func() (*session.Session, error)) (*tracked, error) {
 	var secret [4]byte
 	rand.Read(secret[:])
 	s.mu.Lock()
@@ -212,14 +228,11 @@ func (s *service) openSession(pid int32, user, database string, options map[stri
 	if s.mu.closing {
 		return nil, errNotNow("the database system is shutting down")
 	}
-	if err := s.fenced(); err != nil && !isAdmin(options) {
-		return nil, err
-	}
-	opened, err := s.engine.NewAs(pid, user, database, options)
+	opened, err := open()
 	if err != nil {
 		return nil, err
 	}
-	s.mu.sessions[pid] = &entry{session: opened, secret: binary.BigEndian.Uint32(secret[:])}
+	s.mu.sessions[opened.PID()] = &entry{session: opened, secret: binary.BigEndian.Uint32(secret[:])}
 	return &tracked{opened, s}, nil
 }
 

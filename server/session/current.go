@@ -36,8 +36,7 @@ type current struct {
 	noViews           bool // restrict_nonsystem_relation_kind has views
 	stages            stages
 	hintTable         bool // hints are looked for in hint_plan.hints
-	metered           bool // pg_stat_statements counts statements
-	meteredUtility    bool // and others than queries
+	hooks             hooks
 }
 
 func (s *Session) current() *current {
@@ -57,7 +56,7 @@ func (s *Session) current() *current {
 	c.activities, c.querySize, c.counts = knob.TrackActivities.In(s), int(knob.TrackActivityQuerySize.In(s))-1, knob.TrackCounts.In(s)
 	c.nullEquals = knob.TransformNullEquals.In(s)
 	c.hintTable = knob.HintPlanEnableHintTable.In(s)
-	c.metered, c.meteredUtility = s.meteredNow()
+	c.hooks = s.wantedHooks()
 	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))
 	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")
 	c.hashMem = int64(float64(c.workMem) * max(knob.HashMemMultiplier.In(s), 1))

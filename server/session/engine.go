@@ -16,6 +16,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/executor/tally"
+	"datapunk/ext"
 	"datapunk/index/column"
 	"datapunk/internal/budget"
 	"datapunk/kv"
@@ -65,6 +66,7 @@ type Engine struct {
 
 	// These are nil on a node that is only looked at.
 	Cluster     Cluster
+	Host        ext.Host
 	Backups     *Backups
 	Integrity   Integrity
 	Slots       *slot.Slots
@@ -85,7 +87,6 @@ type Engine struct {
 	tally        tally.Node
 	owners       owners
 	flushed      flushed
-	spending     spending
 	post         post
 	exports      exports
 	orphaned     atomic.Int32 // the greatest number in the name of an orphan

@@ -275,12 +275,13 @@ func (s *Session) Transaction(failure, before bool) (xid, virtual uint32) {
 
 // QueryID is the number that pg_stat_statements has for statements like the one that runs, 0 if nobody asks for such numbers.
 func (s *Session) QueryID() int64 {
-	if asked := knob.ComputeQueryID.In(s); asked == "off" || asked == "auto" && !s.current().metered {
+	if asked := knob.ComputeQueryID.In(s); asked == "off" || asked == "auto" && s.current().hooks.kinds == 0 {
 		return 0
 	}
 	list, err := s.parse(s.sqlNow)
 	if err != nil || len(list) == 0 {
 		return 0
 	}
-	return s.engine.spending.id(s.sqlNow, !parser.IsQuery(list[0].Node))
+	_, id := parser.Likeness(s.sqlNow, parser.IsQuery(list[0].Node))
+	return id
 }

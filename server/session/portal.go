@@ -439,7 +439,7 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 		if s.failed && !endsBlock(q.prepared.statement.Node) {
 			return errAborted()
 		}
-		tag, err = s.metered(q.prepared.statement.Text, q.prepared.statement.Node, func() (tag string, err error) {
+		tag, err = s.observed(q.prepared.statement.Text, q.prepared.statement.Node, func() (tag string, err error) {
 			tag, suspended, err = s.runPortal(ctx, name, q, limit)
 			return tag, err
 		})

@@ -636,6 +636,9 @@ func (x *execution) close() {
 		x.view.Close()
 	}
 	p := x.of
+	if p != nil && x.session.calls.Depth() > 0 && (x.ended || x.stopped) {
+		x.observeNested(p)
+	}
 	if x.of = nil; p != nil && len(x.env.Params) > 0 && x.session.engine.Now()-x.began > longRun && !indifferent(x.plan) {
 		p.slow, p = x.env.Params, nil
 	}

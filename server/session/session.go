@@ -246,7 +246,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if role == nil {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" does not exist"}
 	}
-	logsIn := kind != restoreWorker && kind != shareWorker // these work for a session that has
+	logsIn := kind != restoreWorker && kind != shareWorker && kind != extensionWorker // these work for a session that has
 	if !role.Login && logsIn {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" is not permitted to log in"}
 	}
@@ -277,6 +277,9 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: names{s}, Lax: new(atomic.Bool)}
 	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: settings{s}, Names: names{s}, Sequences: sequences{s},
 		Locks: locks{s}, Activity: activity{s}, State: state{s}, Objects: objects{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s}, Routines: &routines{s: s}, Large: largeObjects{s}, Files: files{s}, Search: textSearch{s}, Storage: storage{s}, Replication: replication{s}, Aside: e.Aside}
+	if e.Host != nil {
+		s.env.Session = extSession{s}
+	}
 	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.add, fromEncoding, s.env.Interrupt
 	s.settings["session_authorization"] = user
 	if e.Zone != nil {
@@ -679,7 +682,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	if l := s.lifted(sql); l != nil {
 		s.phase = byWord
 		return s.inOne(ctx, 1, func(ctx context.Context, _ int) (string, error) {
-			return s.metered(sql, nil, func() (string, error) { return s.runLifted(ctx, l) })
+			return s.observed(sql, nil, func() (string, error) { return s.runLifted(ctx, l) })
 		})
 	}
 	sql, err := s.conformed(sql)
@@ -698,7 +701,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	}
 	return s.inOne(ctx, len(list), func(ctx context.Context, i int) (string, error) {
 		s.nodeNow = list[i].Node
-		return s.metered(list[i].Text, list[i].Node, func() (string, error) { return s.run(ctx, sql, &list[i]) })
+		return s.observed(list[i].Text, list[i].Node, func() (string, error) { return s.run(ctx, sql, &list[i]) })
 	})
 }
 

@@ -102,13 +102,6 @@ func (x state) List(source string, arg any) ([][]any, error) {
 		return list, nil
 	case "pg_prepared_xact":
 		return x.s.engine.preparedRows()
-	case "pg_stat_statements":
-		return x.spent(arg != false)
-	case "pg_stat_statements_info":
-		p := &x.s.engine.spending
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		return [][]any{{p.mu.dropped, int64(max(p.mu.reset, x.s.engine.Start))}}, x.preloaded()
 	case "pg_stat_get_wal":
 		return [][]any{x.s.engine.logCounters()}, nil
 	case "pg_stat_get_archiver":

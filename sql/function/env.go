@@ -34,6 +34,8 @@ type Env struct {
 	Storage   Storage
 	// Replication is nil outside a session.
 	Replication Replication
+	// Session is an ext.Session, or nil outside a session.
+	Session any
 	// Aside runs work in a goroutine that may outlive the statement; nil: there is none.
 	Aside func(work func())
 }
@@ -198,8 +200,6 @@ type State interface {
 	ResetCalls(function types.OID)
 	// ResetServer forgets what was counted of a part of the server.
 	ResetServer(target string) error
-	// ResetStatements forgets what statements have cost: a user's, a database's, those like one, or (0) all.
-	ResetStatements(user, database types.OID, id int64) error
 	// DumpTable has the rows of a table of the extension dumped whose script runs, or those that a condition tells.
 	DumpTable(table types.OID, condition string) error
 }

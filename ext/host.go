@@ -1,0 +1,94 @@
+package ext
+
+import (
+	"context"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/types"
+)
+
+// Host is a node as extensions see it. The server implements it. Its methods may be called from any goroutine.
+//
+// A Host lasts while the node's store is open. A cluster member that loses the leadership reopens its store, and gets a new Host
+// with new states.
+type Host interface {
+	// Now returns the node's time.
+	Now() time.Time
+	// Setting returns the node's value of a setting, which has to exist.
+	Setting(name string) string
+	// Logf writes a line to the server log.
+	Logf(format string, args ...any)
+	// State returns what Extension.Start returned for this node. The first call starts the extension.
+	State(extension string) (any, error)
+	// Connect opens a session without authentication. The caller has to close it.
+	Connect(Login) (Conn, error)
+	// Jobs returns the job runner.
+	Jobs() JobRunner
+}
+
+// Login says which session Host.Connect opens.
+type Login struct {
+	Database string
+	// Role needs LOGIN and CONNECT, and gets its usual settings. An empty Role is the bootstrap superuser with pg_catalog as its
+	// search path and without the database's settings: for an extension's own statements, never for a user's.
+	Role string
+	// Application is shown in pg_stat_activity.
+	Application string
+}
+
+// Conn is a session that an extension has opened. It is used by one goroutine at a time.
+type Conn interface {
+	// Exec runs SQL, discards its rows, and returns the last command tag. Without arguments the text may have several statements.
+	// Cancelling ctx cancels the statement.
+	Exec(ctx context.Context, sql string, args ...any) (tag string, err error)
+	// Query is Exec with a function that gets each row. It must not use the Conn.
+	Query(ctx context.Context, sql string, each func(Row) error, args ...any) error
+	// PID returns the number of the session in pg_stat_activity.
+	PID() int32
+	// InTransaction reports whether a transaction block is open.
+	InTransaction() bool
+	// Close rolls back what is not committed and ends the session.
+	Close()
+}
+
+// Name identifies a role or a database.
+type Name struct {
+	OID  types.OID
+	Name string
+}
+
+// Session is the session in which a function, view or procedure of an extension runs. It is valid until that returns, on the
+// calling goroutine. Functions that use it must be PARALLEL RESTRICTED or UNSAFE.
+type Session interface {
+	Host() Host
+	// Context ends when the statement is cancelled.
+	Context() context.Context
+	// User returns the current role.
+	User() Name
+	Database() Name
+	// Superuser reports whether the current role is one.
+	Superuser() bool
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	// Setting returns the session's value of a setting.
+	Setting(name string) string
+	// Notice sends a message of the given Severity to the client.
+	Notice(*pgerr.Error)
+	// System runs one query of the extension's own in the current transaction, as the bootstrap superuser and with pg_catalog as
+	// its search path. The text must be constant. Arguments are typed as Row describes, and nil as text.
+	System(sql string, args ...any) ([]Row, error)
+	// OnCommit calls fn once the current transaction has committed, unless it was rolled back to an earlier savepoint. fn must not
+	// block or use the Session.
+	OnCommit(fn func())
+}
+
+// SessionOf returns the session in which a kernel runs.
+func SessionOf(env *function.Env) (Session, error) {
+	if s, ok := env.Session.(Session); ok {
+		return s, nil
+	}
+	return nil, pgerr.New(pgerr.InvalidTransactionState, "this function cannot run outside a session")
+}

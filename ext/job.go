@@ -1,0 +1,103 @@
+package ext
+
+import (
+	"context"
+	"errors"
+	"time"
+)
+
+// Job is work that the node does in the background. An extension keeps its jobs as rows of its own tables, so that they are
+// transactional and dumped, and lists them in Extension.Jobs. The runner keeps their progress and history in the store.
+//
+// A job runs on the primary only, and never twice at a time. A run that a crash, a stop or a failover interrupts is resumed:
+// Run is called again, and finds its last checkpoint. In a restored copy, jobs are paused until datapunk.activate().
+type Job struct {
+	// ID identifies the job among those of its extension and database. It must not be reused.
+	ID int64
+	// Name is for display. Owner is the role that may see and cancel the job; Run has to run a user's code as that role.
+	Name, Owner string
+	// Schedule says when the job is due. Without one it runs once, or with AtStart whenever a node becomes the primary.
+	Schedule Schedule
+	AtStart  bool
+	// Paused, if not empty, is why the job is not to start. A run under way goes on.
+	Paused  string
+	Overlap Overlap
+	// Retries is how often a failed run is repeated, after 1, 2, 4 … seconds and at most 5 minutes.
+	Retries int
+	// Run does the work and returns a message for the history. It has to return soon after ctx ends.
+	Run func(ctx context.Context, run JobRun) (message string, err error)
+}
+
+// Schedule says when a job is due.
+type Schedule interface {
+	// Next returns the first time after t, or the zero time if there is none.
+	Next(t time.Time) time.Time
+	// String describes the schedule. When it changes, the next time is computed again.
+	String() string
+}
+
+// Overlap says what happens when a job becomes due while it runs.
+type Overlap uint8
+
+// The overlap policies.
+const (
+	OverlapQueue   Overlap = iota // one more run starts when this one ends
+	OverlapSkip                   // that time is left out
+	OverlapReplace                // the run is cancelled, and a new one starts
+)
+
+// ErrNoRetry, wrapped in the error of a run, keeps it from being repeated.
+var ErrNoRetry = errors.New("not retried")
+
+// JobRun is a run under way. The runner implements it.
+type JobRun interface {
+	// Resumed reports whether the previous attempt was interrupted, as opposed to having failed.
+	Resumed() bool
+	// Checkpoint returns the last checkpoint that an earlier attempt of this run committed, or nil.
+	Checkpoint() []byte
+	// SaveCheckpoint writes up to 64 kB in the current or next transaction of conn, so that it commits together with the work
+	// that it describes. conn has to come from Host.Connect, and has to be closed before Run returns.
+	SaveCheckpoint(ctx context.Context, conn Conn, data []byte) error
+	// Progress shows how far the run is. total is 0 if it is not known.
+	Progress(done, total int64)
+}
+
+// JobRunner is the node's job runner.
+type JobRunner interface {
+	// Reload has the runner call Extension.Jobs again soon. It does not block, and is meant for Session.OnCommit.
+	Reload()
+	// Status lists the jobs of all databases, with their recent runs if asked.
+	Status(ctx context.Context, history bool) ([]JobStatus, error)
+	// Cancel cancels a job's run, and reports whether there was one.
+	Cancel(JobKey) bool
+	// Trigger has a job run once more as soon as it can, and reports whether it is known and not paused.
+	Trigger(JobKey) bool
+}
+
+// JobKey identifies a job in a cluster.
+type JobKey struct {
+	Database, Extension uint32 // OIDs
+	ID                  int64
+}
+
+// JobStatus describes a job.
+type JobStatus struct {
+	Key                                      JobKey
+	Extension, Name, Owner, Schedule, Paused string
+	State                                    string // scheduled, running, retrying, paused or idle
+	Next                                     time.Time
+	Done, Total                              int64 // known on the primary only
+	Last                                     JobAttempt
+	History                                  []JobAttempt
+}
+
+// JobAttempt is an entry of a job's history. The runner stores it as JSON.
+type JobAttempt struct {
+	Run     int64     `json:"run"`     // from 1
+	Attempt int       `json:"attempt"` // from 1 within the run
+	Due     time.Time `json:"due"`
+	Started time.Time `json:"started"`
+	Ended   time.Time `json:"ended,omitzero"`
+	Outcome string    `json:"outcome"` // running, succeeded, failed, cancelled or interrupted
+	Message string    `json:"message,omitempty"`
+}

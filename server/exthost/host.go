@@ -1,0 +1,121 @@
+// Package exthost implements ext.Host: the per-node states of extensions, their sessions, and the sources of their jobs.
+package exthost
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"sync"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/internal/clock"
+	"datapunk/kv"
+	"datapunk/server/identity"
+	"datapunk/server/jobs"
+	"datapunk/types"
+)
+
+// Options are what a Host needs of its node.
+type Options struct {
+	DB      kv.DB
+	Clock   clock.Clock
+	Catalog func(database types.OID) (catalog.Snapshot, error) // the latest one; 0 for the shared objects
+	Setting func(name string) string
+	Logf    func(format string, args ...any)
+	Open    func(ext.Login) (Session, error)
+}
+
+// Host implements ext.Host.
+type Host struct {
+	options Options
+	Runner  *jobs.Runner
+	states  sync.Map // extension name → func() (any, error), which starts it once
+}
+
+// New returns the host of an open store. It starts nothing.
+func New(o Options) *Host {
+	h := &Host{options: o}
+	h.Runner = jobs.New(jobs.Options{DB: o.DB, Clock: o.Clock, Sources: h.jobSources, Load: h.loadJobs, Logf: o.Logf})
+	return h
+}
+
+// Now implements ext.Host.
+func (h *Host) Now() time.Time { return h.options.Clock.Now() }
+
+// Setting implements ext.Host.
+func (h *Host) Setting(name string) string { return h.options.Setting(name) }
+
+// Logf implements ext.Host.
+func (h *Host) Logf(format string, args ...any) { h.options.Logf(format, args...) }
+
+// Jobs implements ext.Host.
+func (h *Host) Jobs() ext.JobRunner { return h.Runner }
+
+// State implements ext.Host.
+func (h *Host) State(extension string) (any, error) {
+	start, ok := h.states.Load(extension)
+	if !ok {
+		e := ext.Find(extension)
+		if e == nil || e.Start == nil {
+			return nil, fmt.Errorf("extension %q has no state", extension)
+		}
+		start, _ = h.states.LoadOrStore(extension, sync.OnceValues(func() (any, error) { return e.Start(h) }))
+	}
+	return start.(func() (any, error))()
+}
+
+// Close closes the states that are io.Closers. All sessions and jobs have ended before.
+func (h *Host) Close() {
+	for name, start := range h.states.Range {
+		state, err := start.(func() (any, error))()
+		if closer, ok := state.(io.Closer); ok && err == nil {
+			if err := closer.Close(); err != nil {
+				h.Logf("could not stop extension %q: %v", name, err)
+			}
+		}
+	}
+}
+
+// jobSources lists the installed extensions that have jobs. Templates and databases that take no connections run none.
+func (h *Host) jobSources() (list []jobs.Source, err error) {
+	shared, err := h.options.Catalog(0)
+	if err != nil {
+		return nil, err
+	}
+	restored := sync.OnceValues(func() (identity.State, error) { return identity.Load(h.options.DB) })
+	for o := range shared.All(desc.ClassDatabase) {
+		db := o.(*desc.Database)
+		if db.Template || db.NoConnect {
+			continue
+		}
+		snapshot, err := h.options.Catalog(db.OID)
+		if err != nil {
+			continue // dropped meanwhile
+		}
+		for o := range snapshot.All(desc.ClassExtension) {
+			installed := o.(*desc.Extension)
+			if e := ext.Find(installed.Name); e == nil || e.Jobs == nil {
+				continue
+			}
+			source := jobs.Source{Database: ext.Name{OID: db.OID, Name: db.Name}, Extension: ext.Name{OID: installed.OID, Name: installed.Name}}
+			if state, err := restored(); err != nil {
+				return nil, err
+			} else if state.Paused(installed.OID) || state.Fenced != "" {
+				source.Paused = "this node is a restored copy or fenced; CALL datapunk.activate() if it replaces the original"
+			}
+			list = append(list, source)
+		}
+	}
+	return list, nil
+}
+
+func (h *Host) loadJobs(ctx context.Context, source jobs.Source) ([]ext.Job, error) {
+	list, err := ext.Find(source.Extension.Name).Jobs(ctx, h, source.Database.Name)
+	if err != nil {
+		return nil, fmt.Errorf("%s in database %q: %w", source.Extension.Name, source.Database.Name, err)
+	}
+	return list, nil
+}

@@ -1,0 +1,24 @@
+package node
+
+import (
+	"datapunk/ext"
+	"datapunk/internal/clock"
+	"datapunk/server/exthost"
+	"datapunk/server/session"
+)
+
+// openExtensions gives the engine its extension host.
+func (s *service) openExtensions() {
+	s.extensions = exthost.New(exthost.Options{DB: s.db, Clock: clock.Wall{}, Catalog: s.engine.Catalog.Latest,
+		Setting: s.configuration.Setting, Logf: s.journal.Printf, Open: s.openBackground})
+	s.engine.Host = s.extensions
+}
+
+// openBackground opens a session for an extension. Like a client's, it is ended and waited for when the store closes.
+func (s *service) openBackground(login ext.Login) (exthost.Session, error) {
+	opened, err := s.trackSession(func() (*session.Session, error) { return s.engine.NewBackground(login) })
+	if err != nil {
+		return nil, err
+	}
+	return opened, nil
+}

@@ -1,0 +1,75 @@
+package session
+
+import (
+	"context"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// The kinds of sessions that extensions open.
+const (
+	backgroundWorker = "background worker" // logs in as a role
+	extensionWorker  = "extension worker"  // runs an extension's own statements
+)
+
+// NewBackground opens a session for ext.Host.Connect.
+func (e *Engine) NewBackground(login ext.Login) (*Session, error) {
+	options := map[string]string{"application_name": login.Application, "client_encoding": "UTF8"}
+	if login.Role != "" {
+		return e.open(e.PID(), backgroundWorker, login.Role, login.Database, options)
+	}
+	shared, err := e.Catalog.Latest(0)
+	if err != nil {
+		return nil, err
+	}
+	options["search_path"], options["default_transaction_isolation"] = "pg_catalog, pg_temp", "read committed"
+	return e.open(e.PID(), extensionWorker, shared.Role(desc.Superuser).Name, login.Database, options)
+}
+
+// Txn returns the transaction in which the next statement will run.
+func (s *Session) Txn() (kv.Txn, error) {
+	if s.failed {
+		return nil, errAborted()
+	}
+	s.begin()
+	return s.txn, nil
+}
+
+// extSession implements ext.Session.
+type extSession struct{ s *Session }
+
+func (x extSession) Host() ext.Host           { return x.s.engine.Host }
+func (x extSession) Context() context.Context { return x.s.env.Context }
+func (x extSession) User() ext.Name           { return ext.Name{OID: x.s.user.OID, Name: x.s.user.Name} }
+func (x extSession) Database() ext.Name {
+	return ext.Name{OID: x.s.database.OID, Name: x.s.database.Name}
+}
+func (x extSession) Superuser() bool                    { return x.s.superuser() }
+func (x extSession) Catalog() (catalog.Snapshot, error) { return x.s.snapshot() }
+func (x extSession) Setting(name string) string         { return x.s.Setting(name) }
+func (x extSession) Notice(e *pgerr.Error)              { x.s.notice(e) }
+func (x extSession) OnCommit(fn func())                 { x.s.txn.OnCommit(func(kv.Timestamp) { fn() }) }
+
+func (x extSession) System(sql string, args ...any) (rows []ext.Row, err error) {
+	params := make([]*vector.Vector, len(args))
+	for i, arg := range args {
+		_, t, _ := ext.TextOf(arg)
+		params[i] = vector.New(t, 1)
+		if err := ext.SetValue(&x.s.format, params[i], 0, arg); err != nil {
+			return nil, err
+		}
+		params[i].Const = true
+	}
+	defer x.s.forConstraint(desc.Superuser)()
+	err = runner{x.s}.kept(ownKey{sql, types.PgCatalog}, params, func(columns []*vector.Vector, i int) error {
+		rows = append(rows, ext.RowOf(&x.s.format, columns, i))
+		return nil
+	})
+	return rows, err
+}

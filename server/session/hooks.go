@@ -1,0 +1,94 @@
+package session
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/ext"
+	"datapunk/sql/parser"
+	"datapunk/types"
+	"datapunk/types/datetime"
+)
+
+// hooks are the statement hooks that a session's settings turn on.
+type hooks struct {
+	kinds ext.StatementKinds // that any of them wants
+	list  []hook
+}
+
+type hook struct {
+	kinds ext.StatementKinds
+	done  func(ext.Host, ext.Statement)
+}
+
+func (s *Session) wantedHooks() (h hooks) {
+	for _, e := range ext.All() {
+		if e.Statements == nil || s.engine.Host == nil {
+			continue
+		}
+		if kinds := e.Statements.Wants(s.Setting); kinds != 0 {
+			h.kinds, h.list = h.kinds|kinds, append(h.list, hook{kinds, e.Statements.Done})
+		}
+	}
+	return h
+}
+
+// observed runs a client's statement and reports it to the hooks. node is nil for a query that was not parsed.
+func (s *Session) observed(sql string, node *pg.Node, run func() (string, error)) (string, error) {
+	hooks := s.current().hooks
+	if hooks.kinds == 0 || node.GetDeallocateStmt() != nil {
+		return run()
+	}
+	kind := ext.Queries
+	if n := node.GetExecuteStmt(); n != nil {
+		if p := s.statements[n.Name]; p != nil && p.statement != nil {
+			sql = cmp.Or(p.statement.Text, p.sql)
+		}
+	} else if node != nil && node.GetSelectStmt() == nil && !parser.IsQuery(node) {
+		kind = ext.Utilities
+	}
+	user, began := s.user.OID, s.engine.Now()
+	tag, err := run()
+	if err != nil {
+		return tag, err
+	}
+	if n := node.GetPrepareStmt(); n != nil {
+		s.statements[n.Name].statement.Text = sql // for its executions
+	} else {
+		hooks.report(s, kind, sql, user, began, rowsOf(tag))
+	}
+	return tag, nil
+}
+
+// observeNested reports a query that a routine has run to its end.
+func (x *execution) observeNested(p *Prepared) {
+	s, rows := x.session, x.rows
+	if hooks := s.current().hooks; hooks.kinds&ext.NestedQueries != 0 && p.statement != nil {
+		if writes(x.plan.Command) {
+			rows = x.env.Changed
+		}
+		hooks.report(s, ext.NestedQueries, cmp.Or(p.statement.Text, p.sql), s.user.OID, x.began, rows)
+	}
+}
+
+func (h hooks) report(s *Session, kind ext.StatementKinds, sql string, user types.OID, began datetime.Timestamp, rows int64) {
+	took := time.Duration(max(s.engine.Now()-began, 0)) * time.Microsecond
+	for _, hook := range h.list {
+		if hook.kinds&kind != 0 {
+			hook.done(s.engine.Host, ext.Statement{Kind: kind, Text: sql, User: user, Database: s.database.OID, Duration: took, Rows: rows})
+		}
+	}
+}
+
+// rowsOf returns the row count of a command tag.
+func rowsOf(tag string) int64 {
+	if strings.HasPrefix(tag, "MOVE") {
+		return 0
+	}
+	n, _ := strconv.ParseInt(tag[strings.LastIndexByte(tag, ' ')+1:], 10, 64)
+	return n
+}
