@@ -81,7 +81,7 @@ func (x *Executor) rewriting(r *desc.Relation, actions []logical.Action) (why in
 			}
 		case *logical.SetType:
 			from, to := x.Writer.Snapshot().Type(r.Columns[a.Column-1].Type), x.Writer.Snapshot().Type(a.Type)
-			if a.Using != "" && from != to && !x.Bind("", x.Writer.Snapshot(), nil, false).SameLayout(from, to) {
+			if a.Using != "" && from != to && !x.Bind("", x.Writer.Snapshot(), nil, false).BinaryCoercible(from, to) {
 				why |= byColumn
 			}
 		}

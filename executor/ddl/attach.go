@@ -7,7 +7,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -79,7 +79,7 @@ func (x *Executor) attach(parent *desc.Relation, a *logical.Attach) error {
 
 // join makes a table that has all that a parent has its child.
 func (x *Executor) join(r, parent *desc.Relation, bound *desc.PartitionBound) error {
-	c, numbers := r.Clone(), bind.SameNames(parent, r)
+	c, numbers := r.Clone(), ddlbind.MapColumns(parent, r)
 	for i := range parent.Columns {
 		p := &parent.Columns[i]
 		if p.Dropped {
@@ -98,7 +98,7 @@ func (x *Executor) join(r, parent *desc.Relation, bound *desc.PartitionBound) er
 			return pgerr.Newf(pgerr.DatatypeMismatch, "column \"%s\" in child table must be marked NOT NULL", p.Name)
 		case p.Generated && !have.Generated:
 			return pgerr.Newf(pgerr.DatatypeMismatch, "column \"%s\" in child table must be a generated column", p.Name)
-		case p.Generated && have.Default != bind.Renumbered(p.Default, numbers):
+		case p.Generated && have.Default != ddlbind.RemapExpr(p.Default, numbers):
 			return pgerr.Newf(pgerr.DatatypeMismatch, "column \"%s\" in child table has a conflicting generation expression", p.Name)
 		}
 		have.Inherited++
@@ -113,7 +113,7 @@ func (x *Executor) join(r, parent *desc.Relation, bound *desc.PartitionBound) er
 		switch {
 		case at < 0:
 			return pgerr.Newf(pgerr.DatatypeMismatch, "child table is missing constraint \"%s\"", k.Name)
-		case c.Checks[at].Expr != bind.Renumbered(k.Expr, numbers):
+		case c.Checks[at].Expr != ddlbind.RemapExpr(k.Expr, numbers):
 			return pgerr.Newf(pgerr.DatatypeMismatch, "child table \"%s\" has different definition for check constraint \"%s\"", r.Name, k.Name)
 		case c.Checks[at].NoInherit:
 			return pgerr.Newf(pgerr.InvalidObjectDefinition, "constraint \"%s\" conflicts with non-inherited constraint on child table \"%s\"", k.Name, r.Name)

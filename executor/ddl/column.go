@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -420,12 +421,12 @@ func (x *Executor) reread(old, r *desc.Relation, a *logical.SetType, before cata
 			default:
 				continue
 			}
-			if err := binder.Indexable(def.Method, key); err != nil {
+			if err := ddlbind.New(binder).Indexable(def.Method, key); err != nil {
 				return err
 			}
 			if i := slices.IndexFunc(r.Uniques, func(u desc.Unique) bool { return u.Index == oid && u.Operators != nil }); i >= 0 {
 				operators := slices.Clone(r.Uniques[i].Operators)
-				if operators[k], err = binder.Excluding(def.Method, key, operators[k]); err != nil {
+				if operators[k], err = ddlbind.New(binder).ExclusionOperator(def.Method, key, operators[k]); err != nil {
 					return err
 				}
 				r.Uniques[i].Operators = operators

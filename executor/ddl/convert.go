@@ -6,7 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/kv"
-	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -32,7 +32,7 @@ func (x *Executor) actions(oid types.OID, list []logical.Action, only bool) erro
 		}
 		root := before.Relation(oid)
 		for _, old := range root.Family(before) {
-			if err := x.convertColumns(old, bind.SameNames(root, old), retyped); err != nil {
+			if err := x.convertColumns(old, ddlbind.MapColumns(root, old), retyped); err != nil {
 				return err
 			}
 		}
@@ -57,7 +57,7 @@ func (x *Executor) convertColumns(old *desc.Relation, numbers map[int16]int16, r
 	for _, a := range retyped {
 		switch n := numbers[a.Column]; {
 		case converts(&old.Columns[n-1], a):
-			values[n], changed[n] = bind.Renumbered(a.Using, numbers), true
+			values[n], changed[n] = ddlbind.RemapExpr(a.Using, numbers), true
 		case old.Columns[n-1].Collation != a.Collation: // the values stay, but keys are made by the collation
 			changed[n] = true
 			reorders = reorders || slices.ContainsFunc(old.Indexes, func(oid types.OID) bool {

@@ -16,6 +16,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/kvtest"
 	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/sql/sqltest"
@@ -77,7 +78,7 @@ func (s site) try(sql string) error {
 	if err != nil {
 		return err
 	}
-	change, err := s.Bind(sql, s.Writer.Snapshot(), nil, false).Utility(list[0].Node)
+	change, err := ddlbind.New(s.Bind(sql, s.Writer.Snapshot(), nil, false)).Bind(list[0].Node)
 	if err != nil {
 		return err
 	}

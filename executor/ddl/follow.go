@@ -7,7 +7,7 @@ import (
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -78,7 +78,7 @@ func (x *Executor) follow(oid types.OID, a logical.Action, only, below bool) err
 // carried is the action as it is to be done on a child, nil if it is not. r is the table as it
 // was before, now as it is.
 func carried(r, now, child *desc.Relation, a logical.Action) logical.Action {
-	numbers := bind.SameNames(r, child)
+	numbers := ddlbind.MapColumns(r, child)
 	switch a := a.(type) {
 	case *logical.AddColumn:
 		n, col := now.Column(a.Column.Name)
@@ -87,7 +87,7 @@ func carried(r, now, child *desc.Relation, a logical.Action) logical.Action {
 		}
 		next := *a
 		next.Column = desc.Column{Name: col.Name, Type: col.Type, Mod: col.Mod, Collation: col.Collation, Dims: col.Dims, NotNull: col.NotNull,
-			Default: bind.Renumbered(col.Default, numbers), Generated: col.Generated, Inherited: 1, Foreign: true}
+			Default: ddlbind.RemapExpr(col.Default, numbers), Generated: col.Generated, Inherited: 1, Foreign: true}
 		next.Serial, next.IfNotExists = nil, false
 		return &next
 	case *logical.DropColumn:
@@ -99,7 +99,7 @@ func carried(r, now, child *desc.Relation, a logical.Action) logical.Action {
 			return nil // done already, by way of another parent
 		}
 		next := *a
-		next.Column, next.Using = numbers[a.Column], bind.Renumbered(a.Using, numbers)
+		next.Column, next.Using = numbers[a.Column], ddlbind.RemapExpr(a.Using, numbers)
 		return &next
 	case *logical.SetDefault:
 		return &logical.SetDefault{Column: numbers[a.Column], Default: a.Default}

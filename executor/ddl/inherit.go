@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -264,17 +265,17 @@ func (x *Executor) spreadIndex(index types.OID, fresh bool) error {
 
 // moved is an index of a table as one of a child, whose columns may have other numbers.
 func (x *Executor) moved(def *desc.IndexDef, from, to *desc.Relation) desc.IndexDef {
-	numbers := bind.SameNames(from, to)
+	numbers := ddlbind.MapColumns(from, to)
 	out := *def
 	out.Table, out.Clustered, out.Replica, out.Invalid, out.Parent = to.OID, false, false, false, 0
 	out.Keys, out.Include = slices.Clone(def.Keys), slices.Clone(def.Include)
 	for i := range out.Keys {
-		out.Keys[i].Column, out.Keys[i].Expr = numbers[out.Keys[i].Column], bind.Renumbered(out.Keys[i].Expr, numbers)
+		out.Keys[i].Column, out.Keys[i].Expr = numbers[out.Keys[i].Column], ddlbind.RemapExpr(out.Keys[i].Expr, numbers)
 	}
 	for i, n := range out.Include {
 		out.Include[i] = numbers[n]
 	}
-	out.Predicate = bind.Renumbered(def.Predicate, numbers)
+	out.Predicate = ddlbind.RemapExpr(def.Predicate, numbers)
 	return out
 }
 
@@ -364,8 +365,8 @@ func (x *Executor) spread(table types.OID, c *logical.Constraint, fresh bool) er
 			return err
 		}
 		child := x.Writer.Snapshot().Relation(oid)
-		numbers := bind.SameNames(r, child)
-		text := bind.Renumbered(k.Expr, numbers)
+		numbers := ddlbind.MapColumns(r, child)
+		text := ddlbind.RemapExpr(k.Expr, numbers)
 		if at := slices.IndexFunc(child.Checks, func(o desc.Check) bool { return o.Name == k.Name }); at >= 0 {
 			if child.Checks[at].Expr != text {
 				return pgerr.Newf(pgerr.DuplicateObject, "constraint \"%s\" for relation \"%s\" already exists", k.Name, child.Name)
@@ -386,7 +387,7 @@ func (x *Executor) spread(table types.OID, c *logical.Constraint, fresh bool) er
 			continue
 		}
 		part := logical.Constraint{Kind: 'c', Name: k.Name, Expr: text, NotValid: c.NotValid, Inherited: 1, Foreign: true}
-		part.Mentions = bind.Moved(k.Columns, numbers)
+		part.Mentions = ddlbind.RemapColumns(k.Columns, numbers)
 		if err := x.constraint(oid, &part, fresh); err != nil {
 			return err
 		}

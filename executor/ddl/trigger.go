@@ -11,7 +11,7 @@ import (
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -118,7 +118,7 @@ func (x *Executor) partOfTrigger(t *desc.TriggerDef, child types.OID, replace bo
 
 // cloned is a trigger as a partition has it, whose columns may have other numbers.
 func (x *Executor) cloned(t *desc.TriggerDef, r *desc.Relation) *desc.TriggerDef {
-	numbers := bind.SameNames(x.Writer.Snapshot().Relation(t.Table), r)
+	numbers := ddlbind.MapColumns(x.Writer.Snapshot().Relation(t.Table), r)
 	c := t.Clone()
 	c.Table, c.Parent = r.OID, t.OID
 	for i, n := range c.Columns {
@@ -132,7 +132,7 @@ func (x *Executor) cloned(t *desc.TriggerDef, r *desc.Relation) *desc.TriggerDef
 	for n, to := range maps.Clone(numbers) {
 		numbers[n+desc.OldColumn] = to + desc.OldColumn
 	}
-	c.When = bind.Renumbered(c.When, numbers)
+	c.When = ddlbind.RemapExpr(c.When, numbers)
 	for _, wholeRow := range []int16{0, desc.OldColumn} {
 		c.When = token.ConvertRow(c.When, wholeRow, x.Writer.Snapshot().Relation(t.Table).RowType)
 	}

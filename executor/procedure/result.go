@@ -4,14 +4,15 @@ import (
 	"cmp"
 	"strings"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/parser"
 	lang "datapunk/sql/plpgsql"
 	"datapunk/types"
 	"datapunk/types/vector"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // composite tells a result that has fields.
@@ -251,7 +252,7 @@ func command(text string) string {
 		return ""
 	}
 	node := list[0].Node
-	if tag := cmp.Or(bind.CommandTag(node), bind.ChangeTag(node)); tag != "" {
+	if tag := cmp.Or(ddlbind.CommandTag(node), bind.ChangeTag(node)); tag != "" {
 		return tag
 	}
 	switch node.Node.(type) {

@@ -5,13 +5,14 @@ import (
 	"slices"
 	"strconv"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/proto"
-
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/parser"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
 )
 
 // selectInto gives the CREATE TABLE AS that a SELECT … INTO stands for, and any other statement as it is.
@@ -77,7 +78,7 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		b.Variables = of.variables
 	}
 	of.reading.resume(s, b)
-	t, err := b.CreateAs(n)
+	t, err := ddlbind.New(b).CreateAs(n)
 	if err != nil {
 		return "", err
 	}

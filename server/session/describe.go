@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -47,7 +48,7 @@ func (o objects) Address(kind string, names, args []string) (class, object types
 	if err != nil {
 		return 0, 0, 0, err
 	}
-	id, err := o.s.binder("", snapshot, nil, false).Address(kind, names, args)
+	id, err := ddlbind.New(o.s.binder("", snapshot, nil, false)).Address(kind, names, args)
 	return id.Class, id.OID, int32(id.Sub), err
 }
 

@@ -5,15 +5,15 @@ import (
 	"slices"
 	"strings"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
 	"datapunk/internal/pgerr"
-	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/types"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // Event triggers run before and after statements that change the catalog, and learn from functions what these did. What a
@@ -54,8 +54,8 @@ func (r recorder) Put(ctx context.Context, o desc.Object) error {
 
 // watched runs a statement with the event triggers that it sets off.
 func (s *Session) watched(ctx context.Context, node *pg.Node, run func() (string, error)) (string, error) {
-	tag := bind.CommandTag(node)
-	if !bind.Watched(tag) {
+	tag := ddlbind.CommandTag(node)
+	if !ddlbind.FiresEventTriggers(tag) {
 		return run()
 	}
 	s.begin()

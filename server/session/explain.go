@@ -7,19 +7,20 @@ import (
 	"slices"
 	"strings"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/catalog"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/explain"
 	"datapunk/planner/plan"
 	"datapunk/server/client"
 	"datapunk/server/setting"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // explainOptions are those of EXPLAIN, with what they imply.
@@ -188,7 +189,7 @@ func (e *explaining) unmade(ctx context.Context, sql string, n *pg.CreateTableAs
 	if err != nil {
 		return err
 	}
-	if e.s.binder(sql, snapshot, nil, false).Taken(n.Into.Rel) {
+	if ddlbind.New(e.s.binder(sql, snapshot, nil, false)).RelationExists(n.Into.Rel) {
 		skipped := pgerr.Newf(pgerr.DuplicateTable, "relation \"%s\" already exists, skipping", n.Into.Rel.Relname)
 		skipped.Severity = "NOTICE"
 		e.s.notice(skipped)

@@ -8,13 +8,14 @@ import (
 	"time"
 	"unicode"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/stack"
 	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/parser"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // Logging is what a session's settings want of its statements and errors in the server's log. The node does the
@@ -243,7 +244,7 @@ func doingTag(node *pg.Node) string {
 	case *pg.Node_DropdbStmt:
 		return "DROP DATABASE"
 	}
-	return cmp.Or(bind.ChangeTag(node), sessionTag(node), bind.CommandTag(node), "???")
+	return cmp.Or(bind.ChangeTag(node), sessionTag(node), ddlbind.CommandTag(node), "???")
 }
 
 var transactionTags = map[pg.TransactionStmtKind]string{

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -112,7 +113,7 @@ func (s *Session) keepBounds(snapshot catalog.Snapshot, change logical.Utility) 
 		if err != nil {
 			return err
 		}
-		add, err := s.binder(sql, snapshot, nil, false).Utility(parsed[0].Node)
+		add, err := ddlbind.New(s.binder(sql, snapshot, nil, false)).Bind(parsed[0].Node)
 		if err != nil {
 			return err
 		}

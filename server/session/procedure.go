@@ -3,14 +3,13 @@ package session
 import (
 	"context"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/executor/procedure"
 	"datapunk/internal/pgerr"
 	"datapunk/server/client"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -19,6 +18,8 @@ import (
 	"datapunk/types"
 	"datapunk/types/record"
 	"datapunk/types/vector"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // do runs DO.
@@ -41,7 +42,7 @@ func (s *Session) do(ctx context.Context, sql string, n *pg.DoStmt) (string, err
 	s.begin()
 	snapshot, err := s.snapshot()
 	if err == nil {
-		err = s.binder("", snapshot, nil, false).MayUse(routine.PLpgSQL)
+		err = ddlbind.New(s.binder("", snapshot, nil, false)).CheckLanguageUsage(routine.PLpgSQL)
 	}
 	if err != nil {
 		return "", err

@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
@@ -13,9 +11,12 @@ import (
 	"datapunk/executor/ddl"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // reindexStmt runs REINDEX: one table or index in the transaction, several, or beside
@@ -51,7 +52,7 @@ func (s *Session) reindexStmt(ctx context.Context, sql string, n *pg.ReindexStmt
 		if p.GetDefElem().Defname != "tablespace" {
 			continue
 		}
-		if r.space, err = s.binder(sql, w.Snapshot(), nil, false).Tablespace(parser.ConstText(p.GetDefElem().Arg)); err != nil {
+		if r.space, err = ddlbind.New(s.binder(sql, w.Snapshot(), nil, false)).Tablespace(parser.ConstText(p.GetDefElem().Arg)); err != nil {
 			return "", err
 		}
 		if err := s.ddl(ctx, w).MayPlace(r.space); err != nil {
@@ -304,7 +305,7 @@ func (s *Session) clusterStmt(ctx context.Context, sql string, n *pg.ClusterStmt
 	}
 	index := types.OID(0)
 	if n.Indexname != "" {
-		if index, err = s.binder(sql, snapshot, nil, false).Clusterable(rel, n.Indexname); err != nil {
+		if index, err = ddlbind.New(s.binder(sql, snapshot, nil, false)).Clusterable(rel, n.Indexname); err != nil {
 			return "", err
 		}
 	}

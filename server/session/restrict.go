@@ -3,10 +3,11 @@ package session
 import (
 	"strings"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // What a function may run depends on who asked for it: one that is not volatile runs queries alone, and what
@@ -98,7 +99,7 @@ func (s *Session) tagOf(sql string, node *pg.Node) string {
 		return tag
 	}
 	if b, err := (language{s}).Binder(sql); err == nil {
-		if change, err := b.Utility(node); err == nil {
+		if change, err := ddlbind.New(b).Bind(node); err == nil {
 			return change.Tag()
 		}
 	}

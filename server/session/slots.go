@@ -19,6 +19,7 @@ import (
 	"datapunk/server/replication/slot"
 	"datapunk/server/replication/testdecoding"
 	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/eval"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -70,7 +71,7 @@ func (s *Session) mayDecode(name, plugin string) error {
 	case !s.superuser() && !slices.Contains(format.SplitNames(knob.OutputPluginLibraries.In(s)), plugin):
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "library \"%s\" may not be used as an output plugin", plugin)
 	}
-	return bind.SlotName(name)
+	return ddlbind.SlotName(name)
 }
 
 // createSlot makes one of the session's database. seen is that of kv.Stream.Hold.

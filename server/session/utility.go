@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
@@ -16,11 +14,13 @@ import (
 	"datapunk/server/call"
 	"datapunk/server/client"
 	"datapunk/server/setting"
-	"datapunk/sql/bind"
+	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/vector"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // utility runs what is no query.
@@ -183,9 +183,9 @@ func (s *Session) sequencesOf(ctx context.Context, sql string, node *pg.Node) ([
 	var of *desc.Relation
 	var t *logical.CreateTable
 	if create != nil {
-		t, err = b.Sequences(create)
+		t, err = ddlbind.New(b).Sequences(create)
 	} else {
-		of, t = b.AddedSequences(alter)
+		of, t = ddlbind.New(b).AddedSequences(alter)
 	}
 	if err != nil || t == nil || t.Serial == nil { // what is wrong is said then too
 		return nil, nil
@@ -218,7 +218,7 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 			}
 		}
 	}
-	if tag := bind.CommandTag(node); s.readOnly && tag != "" {
+	if tag := ddlbind.CommandTag(node); s.readOnly && tag != "" {
 		return nil, notReadOnly(tag)
 	} else if s.readOnly && node.GetTruncateStmt() != nil {
 		return nil, notReadOnly("TRUNCATE TABLE")
@@ -239,7 +239,7 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 	if owner != 0 { // b and x keep the current role
 		defer s.forOwner(owner)()
 	}
-	change, err := b.Utility(node)
+	change, err := ddlbind.New(b).Bind(node)
 	if err != nil && b.WantsTemporary {
 		if _, err := s.makeTemporary(ctx); err != nil {
 			return nil, err
@@ -265,7 +265,7 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 		return nil, err
 	}
 	s.txn.NextCommand()
-	s.noteChange(change, bind.CommandTag(node))
+	s.noteChange(change, ddlbind.CommandTag(node))
 	return change, nil
 }
 
@@ -362,7 +362,7 @@ func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (strin
 	if n.IsLocal && !s.inBlock() { // in a pipeline it holds until Sync all the same
 		s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET LOCAL can only be used in transaction blocks"})
 	}
-	return "SET", s.set(n.Name, bind.SettingValue(n), n.IsLocal, false)
+	return "SET", s.set(n.Name, ddlbind.SettingValue(n), n.IsLocal, false)
 }
 
 // load is LOAD, which does nothing for the libraries of extensions that are built in: there are no others.
@@ -379,7 +379,7 @@ func (s *Session) load(file string) error {
 	case known, name == "plpgsql":
 		return nil
 	}
-	if err := bind.LibraryName(file); err != nil {
+	if err := ddlbind.LibraryName(file); err != nil {
 		return err
 	}
 	return pgerr.Newf(pgerr.UndefinedFile, "could not access file \"%s\": No such file or directory", file)
@@ -410,7 +410,7 @@ func (s *Session) alterSystem(n *pg.VariableSetStmt) error {
 	case n.Kind != pg.VariableSetKind_VAR_SET_VALUE:
 		return s.engine.Configuration.change(n.Name, nil)
 	}
-	value := bind.SettingValue(n)
+	value := ddlbind.SettingValue(n)
 	if _, err := s.value(d, value); err != nil {
 		return err
 	}

@@ -85,12 +85,12 @@ func (b *Binder) arbiters(s *scope, insert *pg.InsertStmt, change *logical.Chang
 func (b *Binder) wanted(row *scope, t *logical.TableRef, n *pg.IndexElem, location int32) (w wanted, err error) {
 	switch {
 	case n.Ordering != pg.SortByDir_SORTBY_DEFAULT:
-		return w, b.errorf(location, pgerr.InvalidColumnReference, "ASC/DESC is not allowed in ON CONFLICT clause")
+		return w, b.Errorf(location, pgerr.InvalidColumnReference, "ASC/DESC is not allowed in ON CONFLICT clause")
 	case n.NullsOrdering != pg.SortByNulls_SORTBY_NULLS_DEFAULT:
-		return w, b.errorf(location, pgerr.InvalidColumnReference, "NULLS FIRST/LAST is not allowed in ON CONFLICT clause")
+		return w, b.Errorf(location, pgerr.InvalidColumnReference, "NULLS FIRST/LAST is not allowed in ON CONFLICT clause")
 	}
 	if n.Expr != nil {
-		row.q.clause = inIndexExpr
+		row.q.clause = InIndexExpr
 		w.Expr, err = b.expr(row, n.Expr)
 	} else if w.Expr, err = b.column(row, n.Name, location); err == nil && w.Expr == nil {
 		err = b.missingColumn(row, "", n.Name, location)
@@ -104,13 +104,13 @@ func (b *Binder) wanted(row *scope, t *logical.TableRef, n *pg.IndexElem, locati
 		}
 	}
 	if n.Collation != nil {
-		if w.Collation, err = b.Collation(names(n.Collation), location); err != nil {
+		if w.Collation, err = b.Collation(Names(n.Collation), location); err != nil {
 			return w, err
 		}
 	}
 	if len(n.Opclass) > 0 {
-		w.Class = names(n.Opclass)[len(n.Opclass)-1]
-		if _, err := b.methodsOwn(pg.ObjectType_OBJECT_OPCLASS, "btree", names(n.Opclass)); err != nil {
+		w.Class = Names(n.Opclass)[len(n.Opclass)-1]
+		if _, err := b.LookupOperatorFamily(pg.ObjectType_OBJECT_OPCLASS, "btree", Names(n.Opclass)); err != nil {
 			return w, err
 		}
 	}

@@ -1,8 +1,7 @@
 // Package bind gives a parse tree its meaning: names become descriptors and
 // column numbers, operators and calls become functions, and every expression gets
 // a type, by PostgreSQL's rules (manual, chapter 10). The result is a
-// logical.Query (or a utility statement of sql/logical); no syntax tree goes
-// further.
+// logical.Query; no syntax tree goes further. DDL is bound by sql/bind/ddl.
 //
 // Invariants:
 //
@@ -150,7 +149,7 @@ type Binder struct {
 	called      *pg.FuncCall // by the CALL that is bound, or nil
 	tried       *pg.FuncCall // in FROM, of a user's function or of one that reads files
 	hive        hiveKeys
-	making      *logical.CreateTable // the table whose constraints are bound, or nil
+	Creating    *logical.CreateTable // the table whose constraints are bound, or nil
 	inlining    []*function.Func
 	policing    []types.OID // tables whose policies are being bound
 	// WantsTemporary: something is to be made in the session's temporary schema, which is not there yet.
@@ -265,26 +264,26 @@ func (b *Binder) newColumn(q *query) expr.ColumnID {
 	return b.nextID
 }
 
-// at puts the position of a byte offset on an error.
-func (b *Binder) at(err error, location int32) error {
+// At puts the position of a byte offset on an error.
+func (b *Binder) At(err error, location int32) error {
 	if e, ok := err.(*pgerr.Error); ok && location >= 0 && !b.stored && b.viewDepth == 0 {
-		e.At(b.characters(location))
+		e.At(b.Position(location))
 	}
 	return err
 }
 
-// characters turns a byte offset into a position. Errors are made and dropped too, as many as the text has names.
-func (b *Binder) characters(location int32) int {
+// Position converts a byte offset to the character position that errors report.
+func (b *Binder) Position(location int32) int {
 	if b.Positions == nil {
 		b.Positions = &parser.Positions{}
 	}
 	return b.Positions.Of(b.sql, int(location))
 }
 
-// errorf makes an error at a byte offset.
-func (b *Binder) errorf(location int32, code pgerr.Code, format string, args ...any) *pgerr.Error {
+// Errorf returns an error positioned at a byte offset of the statement.
+func (b *Binder) Errorf(location int32, code pgerr.Code, format string, args ...any) *pgerr.Error {
 	e := pgerr.Newf(code, format, args...)
-	b.at(e, location)
+	b.At(e, location)
 	return e
 }
 
@@ -294,7 +293,7 @@ type query struct {
 	depth  int
 	out    *logical.Query
 	// clause is what is being bound, as PostgreSQL names it in errors.
-	clause      clause
+	clause      Clause
 	aggregates  bool // an aggregate of this level was met
 	outer       map[expr.ColumnID]bool
 	inAgg       bool // within an aggregate's arguments
@@ -325,12 +324,12 @@ type note struct {
 	id expr.ColumnID
 }
 
-// clause is a place in a query, for errors about what may stand there.
-type clause uint8
+// Clause is a place in a query, for errors about what may stand there.
+type Clause uint8
 
 const (
-	inTargets clause = iota
-	inWhere
+	inTargets Clause = iota
+	InWhere
 	inFrom
 	inJoin
 	inGroup
@@ -348,44 +347,44 @@ const (
 	inInsertTarget
 	inUpdateSource
 	inFunctionFrom
-	inCheck
+	InCheck
 	inDefault
-	inIndexExpr
-	inIndexPredicate
-	inGenerated
+	InIndexExpr
+	InIndexPredicate
+	InGenerated
 	inExecuteParam
 	inPolicy
 	inColumnDef
 	inCopyWhere
 	inCall
-	inPartitionKey
+	InPartitionKey
 	inPartitionBound
 	inMergeWhen
 	inMergeInsert
 	inTriggerWhen
-	inStatistics
-	inTransform // USING of ALTER … TYPE
+	InStatistics
+	InTransform // USING of ALTER … TYPE
 )
 
 // names are PostgreSQL's words for the clauses.
 var clauseNames = [...]string{
-	inTargets: "SELECT", inWhere: "WHERE", inFrom: "FROM", inJoin: "JOIN conditions", inGroup: "GROUP BY",
+	inTargets: "SELECT", InWhere: "WHERE", inFrom: "FROM", inJoin: "JOIN conditions", inGroup: "GROUP BY",
 	inHaving: "HAVING", inOrder: "ORDER BY", inDistinct: "DISTINCT ON", inLimit: "LIMIT", inOffset: "OFFSET",
 	inValues: "VALUES", inReturning: "RETURNING", inFilter: "FILTER", inWindowPartition: "window PARTITION BY",
 	inWindowOrder: "window ORDER BY", inWindowFrame: "window frame", inInsertTarget: "INSERT", inUpdateSource: "UPDATE",
-	inFunctionFrom: "functions in FROM", inCheck: "check constraints", inDefault: "DEFAULT expressions",
-	inIndexExpr: "index expressions", inIndexPredicate: "index predicates", inGenerated: "column generation expressions",
+	inFunctionFrom: "functions in FROM", InCheck: "check constraints", inDefault: "DEFAULT expressions",
+	InIndexExpr: "index expressions", InIndexPredicate: "index predicates", InGenerated: "column generation expressions",
 	inExecuteParam: "EXECUTE parameters", inPolicy: "policy expressions", inColumnDef: "DEFAULT expressions",
-	inCopyWhere: "COPY FROM WHERE conditions", inCall: "CALL arguments", inPartitionKey: "partition key expressions", inPartitionBound: "partition bound",
+	inCopyWhere: "COPY FROM WHERE conditions", inCall: "CALL arguments", InPartitionKey: "partition key expressions", inPartitionBound: "partition bound",
 	inMergeWhen: "MERGE WHEN conditions", inMergeInsert: "VALUES", inTriggerWhen: "trigger WHEN conditions",
-	inStatistics: "statistics expressions", inTransform: "transform expressions",
+	InStatistics: "statistics expressions", InTransform: "transform expressions",
 }
 
 // withoutSubqueries are the clauses that take none, as the error for one has them.
-var withoutSubqueries = map[clause]string{inCheck: "check constraint", inDefault: "DEFAULT expression", inColumnDef: "DEFAULT expression",
-	inIndexExpr: "index expression", inIndexPredicate: "index predicate", inGenerated: "column generation expression", inExecuteParam: "EXECUTE parameter",
-	inTriggerWhen: "trigger WHEN condition", inPartitionBound: "partition bound", inPartitionKey: "partition key expression", inCall: "CALL argument",
-	inCopyWhere: "COPY FROM WHERE condition", inStatistics: "statistics expression", inTransform: "transform expression"}
+var withoutSubqueries = map[Clause]string{InCheck: "check constraint", inDefault: "DEFAULT expression", inColumnDef: "DEFAULT expression",
+	InIndexExpr: "index expression", InIndexPredicate: "index predicate", InGenerated: "column generation expression", inExecuteParam: "EXECUTE parameter",
+	inTriggerWhen: "trigger WHEN condition", inPartitionBound: "partition bound", InPartitionKey: "partition key expression", inCall: "CALL argument",
+	inCopyWhere: "COPY FROM WHERE condition", InStatistics: "statistics expression", InTransform: "transform expression"}
 
 func (b *Binder) newQuery(parent *scope) *query {
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}}
@@ -418,8 +417,8 @@ func (b *Binder) open(parent *scope, with *pg.WithClause) (*scope, error) {
 	return s, b.with(s, with)
 }
 
-// names returns the texts of a list of String nodes.
-func names(list []*pg.Node) []string {
+// Names returns the texts of a list of String nodes.
+func Names(list []*pg.Node) []string {
 	out := make([]string, len(list))
 	for i, n := range list {
 		if s := n.GetString_(); s != nil {

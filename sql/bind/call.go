@@ -31,7 +31,7 @@ func (b *Binder) withoutResults(n *pg.FuncCall) *pg.FuncCall {
 // call binds f(…): a function, an aggregate, a window function, a cast in
 // functional notation, or a field of a row.
 func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
-	parts := names(n.Funcname)
+	parts := Names(n.Funcname)
 	if b.stored && len(parts) == 1 {
 		if e, ok, err := b.storedRow(s, parts[0], n); ok || err != nil {
 			return e, err
@@ -51,10 +51,10 @@ func (b *Binder) call(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 		name := ""
 		if named := a.GetNamedArgExpr(); named != nil {
 			if name, a = named.Name, named.Arg; slices.Contains(argNames, name) {
-				return nil, b.errorf(named.Location, pgerr.SyntaxError, "argument name \"%s\" used more than once", name)
+				return nil, b.Errorf(named.Location, pgerr.SyntaxError, "argument name \"%s\" used more than once", name)
 			}
 		} else if len(argNames) > 0 && argNames[len(argNames)-1] != "" {
-			return nil, b.errorf(n.Location, pgerr.SyntaxError, "positional argument cannot follow named argument")
+			return nil, b.Errorf(n.Location, pgerr.SyntaxError, "positional argument cannot follow named argument")
 		}
 		e, err := b.expr(s, a)
 		if err != nil {
@@ -75,7 +75,7 @@ func (b *Binder) mark(s *scope) mark { return mark{len(b.noted), len(s.q.sets)} 
 
 // callWith is call for arguments that are bound.
 func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames []string, before mark) (expr.Expr, error) {
-	parts, q := names(n.Funcname), s.q
+	parts, q := Names(n.Funcname), s.q
 	// WITHIN GROUP: the sort keys are the aggregated arguments.
 	var within []expr.Order
 	if n.AggWithinGroup {
@@ -106,7 +106,7 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 		if err != nil {
 			return nil, err
 		}
-		return b.coerce(args[0], t, -1, types.Explicit, n.Location)
+		return b.Coerce(args[0], t, -1, types.Explicit, n.Location)
 	}
 	written := args
 	args, declared, variadic, err := b.arrange(fn, fit, args, n)
@@ -126,7 +126,7 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 		}
 	}
 	if variadic && fn.Variadic == types.Any && !args[len(args)-1].Type().Undomained().IsArray() {
-		return nil, b.errorf(location(n.Args[len(n.Args)-1]), pgerr.DatatypeMismatch, "VARIADIC argument must be an array")
+		return nil, b.Errorf(Location(n.Args[len(n.Args)-1]), pgerr.DatatypeMismatch, "VARIADIC argument must be an array")
 	}
 	if fit.spread && want[len(want)-1] != types.Any {
 		args, err = b.gather(fn, args, want, fit.extra, n.Location)
@@ -135,7 +135,7 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 		}
 	}
 	if n == b.called && fn.Kind != function.Procedure {
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "%s is not a procedure", b.callText(parts, typesOf(written), argNames)).WithHint("To call a function, use SELECT.")
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "%s is not a procedure", b.callText(parts, typesOf(written), argNames)).WithHint("To call a function, use SELECT.")
 	}
 	if n == b.called && fn.Modes != "" {
 		args, fn = inputs(fn, args), b.Functions.Func(fn.OID)
@@ -144,7 +144,7 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 		return nil, err
 	}
 	if err := b.supported(fn); err != nil {
-		return nil, b.at(err, n.Location)
+		return nil, b.At(err, n.Location)
 	}
 	b.noteCall(q, fn)
 	typing := expr.Of(result)
@@ -157,19 +157,19 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 	name := fn.Name
 	switch {
 	case fn.Kind == function.Window:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "window function %s requires an OVER clause", name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "window function %s requires an OVER clause", name)
 	case n.AggStar:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "%s(*) specified, but %s is not an aggregate function", name, name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "%s(*) specified, but %s is not an aggregate function", name, name)
 	case n.AggDistinct:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "DISTINCT specified, but %s is not an aggregate function", name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "DISTINCT specified, but %s is not an aggregate function", name)
 	case n.AggWithinGroup:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "WITHIN GROUP specified, but %s is not an aggregate function", name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "WITHIN GROUP specified, but %s is not an aggregate function", name)
 	case n.AggOrder != nil:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "ORDER BY specified, but %s is not an aggregate function", name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "ORDER BY specified, but %s is not an aggregate function", name)
 	case n.AggFilter != nil:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "FILTER specified, but %s is not an aggregate function", name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "FILTER specified, but %s is not an aggregate function", name)
 	case fn.Kind == function.Procedure && n != b.called:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "%s is a procedure", b.callText(parts, typesOf(written), argNames)).WithHint("To call a procedure, use CALL.")
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "%s is a procedure", b.callText(parts, typesOf(written), argNames)).WithHint("To call a procedure, use CALL.")
 	}
 	if fn.ReturnsSet {
 		if err := b.checkSet(q, before.sets, n.Location); err != nil {
@@ -214,14 +214,14 @@ func (b *Binder) checkSet(q *query, before int, location int32) error {
 		return nil
 	case inFunctionFrom:
 		if len(inside) > 0 {
-			return b.errorf(inside[len(inside)-1], pgerr.FeatureNotSupported, "set-returning functions must appear at top level of FROM")
+			return b.Errorf(inside[len(inside)-1], pgerr.FeatureNotSupported, "set-returning functions must appear at top level of FROM")
 		}
 		return nil
 	}
 	if q.clause == inMergeInsert {
-		return b.errorf(location, pgerr.FeatureNotSupported, "set-valued function called in context that cannot accept a set")
+		return b.Errorf(location, pgerr.FeatureNotSupported, "set-valued function called in context that cannot accept a set")
 	}
-	return b.errorf(location, pgerr.FeatureNotSupported, "set-returning functions are not allowed in %s", clauseNames[q.clause])
+	return b.Errorf(location, pgerr.FeatureNotSupported, "set-returning functions are not allowed in %s", clauseNames[q.clause])
 }
 
 // noSets refuses the set-returning functions that were noted since there were before, of
@@ -230,7 +230,7 @@ func (b *Binder) noSets(q *query, before int, what string) error {
 	if len(q.sets) == before {
 		return nil
 	}
-	return b.errorf(q.sets[len(q.sets)-1], pgerr.FeatureNotSupported, "set-returning functions are not allowed in %s", what).
+	return b.Errorf(q.sets[len(q.sets)-1], pgerr.FeatureNotSupported, "set-returning functions are not allowed in %s", what).
 		WithHint("You might be able to move the set-returning function into a LATERAL FROM item.")
 }
 
@@ -292,7 +292,7 @@ func (b *Binder) storedRow(s *scope, name string, n *pg.FuncCall) (expr.Expr, bo
 				return nil, true, err
 			}
 		}
-		e, err := b.coerce(e, f.Type, f.Mod, types.Explicit, -1)
+		e, err := b.Coerce(e, f.Type, f.Mod, types.Explicit, -1)
 		if err != nil {
 			return nil, true, err
 		}
@@ -348,10 +348,10 @@ func (b *Binder) storedCast(s *scope, name string, n *pg.FuncCall) (expr.Expr, b
 		mod = n.Args[1].GetAConst().GetIval().GetIval()
 	}
 	context := types.Explicit
-	if form == expr.Implied && b.canCoerce(e.Type(), t, types.Assignment) { // it must not cut the elements of an array
+	if form == expr.Implied && b.CanCoerce(e.Type(), t, types.Assignment) { // it must not cut the elements of an array
 		context = types.Assignment
 	}
-	out, err := b.coerce(e, t, mod, context, -1)
+	out, err := b.Coerce(e, t, mod, context, -1)
 	if err != nil {
 		return nil, true, err
 	}
@@ -382,5 +382,5 @@ func (b *Binder) filter(s *scope, n *pg.FuncCall) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.toBool(f, "FILTER", location(n.AggFilter))
+	return b.toBool(f, "FILTER", Location(n.AggFilter))
 }

@@ -16,13 +16,13 @@ import (
 // matchHypothetical gives the row that is not there the types of those that it is compared with.
 func (b *Binder) matchHypothetical(direct, sorted []expr.Expr, n *pg.FuncCall) error {
 	if len(direct) != len(sorted) {
-		name := names(n.Funcname)
+		name := Names(n.Funcname)
 		text := b.callText(name, typesOf(append(direct[:len(direct):len(direct)], sorted...)), make([]string, len(direct)+len(sorted)))
-		return b.errorf(n.Location, pgerr.UndefinedFunction, "function %s does not exist", text).
+		return b.Errorf(n.Location, pgerr.UndefinedFunction, "function %s does not exist", text).
 			WithHint("To use the hypothetical-set aggregate %s, the number of hypothetical direct arguments (here %d) must match the number of ordering columns (here %d).", strings.Join(name, "."), len(direct), len(sorted))
 	}
 	for i := range sorted {
-		at := location(n.Args[i])
+		at := Location(n.Args[i])
 		t, err := b.commonType([]expr.Expr{sorted[i], direct[i]}, "WITHIN GROUP", []int32{-1, at})
 		if err == nil {
 			direct[i], err = b.convert(direct[i], t, -1, types.Implicit, at)
@@ -44,16 +44,16 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 	name := fn.Name
 	switch {
 	case len(args) == 0 && !n.AggStar:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "%s(*) must be used to call a parameterless aggregate function", name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "%s(*) must be used to call a parameterless aggregate function", name)
 	case n.AggDistinct && n.AggWithinGroup:
-		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "cannot use DISTINCT with WITHIN GROUP")
+		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "cannot use DISTINCT with WITHIN GROUP")
 	case fn.Agg.Kind != 'n' && !n.AggWithinGroup:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "WITHIN GROUP is required for ordered-set aggregate %s", name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "WITHIN GROUP is required for ordered-set aggregate %s", name)
 	case fn.Agg.Kind == 'n' && n.AggWithinGroup:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "%s is not an ordered-set aggregate, so it cannot have WITHIN GROUP", name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "%s is not an ordered-set aggregate, so it cannot have WITHIN GROUP", name)
 	}
 	if q.inAgg {
-		return nil, b.errorf(n.Location, pgerr.GroupingError, "aggregate function calls cannot be nested")
+		return nil, b.Errorf(n.Location, pgerr.GroupingError, "aggregate function calls cannot be nested")
 	}
 	agg := &expr.Aggregate{Typing: typing, Func: fn, Args: args, Star: n.AggStar, Distinct: n.AggDistinct, Variadic: variadic, Position: n.Location + 1}
 	if fn.Agg.Kind == 'h' {
@@ -72,7 +72,7 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 				return at < 0
 			})
 			if at >= 0 {
-				return nil, b.errorf(at, pgerr.GroupingError, "aggregate function calls cannot be nested")
+				return nil, b.Errorf(at, pgerr.GroupingError, "aggregate function calls cannot be nested")
 			}
 		}
 		agg.Order = within
@@ -105,7 +105,7 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 					}
 				}
 				if !found {
-					return nil, b.errorf(location(n.AggOrder[k].GetSortBy().Node), pgerr.InvalidColumnReference, "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list")
+					return nil, b.Errorf(Location(n.AggOrder[k].GetSortBy().Node), pgerr.InvalidColumnReference, "in an aggregate with DISTINCT, ORDER BY expressions must appear in argument list")
 				}
 			}
 		}
@@ -120,13 +120,13 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 		for i, a := range agg.Args {
 			if a.Type() == types.Unknown { // a literal for a parameter of any type is compared as text
 				var err error
-				if a, err = b.resolveUnknown(a); err != nil {
+				if a, err = b.ResolveUnknown(a); err != nil {
 					return nil, err
 				}
 				agg.Args[i] = a
 			}
 			if _, _, err := b.ordering(a.Type(), false, n.Location); err != nil {
-				return nil, b.errorf(n.Location, pgerr.UndefinedFunction, "could not identify an equality operator for type %s", b.typeName(a.Type()))
+				return nil, b.Errorf(n.Location, pgerr.UndefinedFunction, "could not identify an equality operator for type %s", b.FormatType(a.Type()))
 			}
 			if err := b.decided(a, n.Location); err != nil {
 				return nil, err
@@ -147,7 +147,7 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 	}
 	for i := range agg.Direct {
 		if slices.ContainsFunc(b.queriesOf(agg.Direct[i:i+1], q.depth), func(of *query) bool { return of.depth > owner.depth }) {
-			return nil, b.errorf(location(n.Args[i]), pgerr.GroupingError, "outer-level aggregate cannot contain a lower-level variable in its direct arguments")
+			return nil, b.Errorf(Location(n.Args[i]), pgerr.GroupingError, "outer-level aggregate cannot contain a lower-level variable in its direct arguments")
 		}
 	}
 	var nested *expr.Aggregate
@@ -170,7 +170,7 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 		found(owner.outward(id))
 	}
 	if nested != nil {
-		return nil, b.errorf(nested.Position-1, pgerr.GroupingError, "aggregate function calls cannot be nested")
+		return nil, b.Errorf(nested.Position-1, pgerr.GroupingError, "aggregate function calls cannot be nested")
 	}
 	for _, a := range agg.Args {
 		w := false
@@ -181,10 +181,10 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 			return true
 		})
 		if w {
-			return nil, b.errorf(n.Location, pgerr.GroupingError, "aggregate function calls cannot contain window function calls")
+			return nil, b.Errorf(n.Location, pgerr.GroupingError, "aggregate function calls cannot contain window function calls")
 		}
 		if hasSet(a) {
-			return nil, b.errorf(q.sets[len(q.sets)-1], pgerr.FeatureNotSupported, "aggregate function calls cannot contain set-returning function calls").
+			return nil, b.Errorf(q.sets[len(q.sets)-1], pgerr.FeatureNotSupported, "aggregate function calls cannot contain set-returning function calls").
 				WithHint("You might be able to move the set-returning function into a LATERAL FROM item.")
 		}
 	}
@@ -232,9 +232,9 @@ func (b *Binder) checkAggregate(q *query, location int32, what string) error {
 	case inTargets, inHaving, inOrder, inDistinct, inWindowPartition, inWindowOrder, inWindowFrame:
 		return nil
 	case inFrom:
-		return b.errorf(location, pgerr.GroupingError, "%s are not allowed in FROM clause of their own query level", what)
+		return b.Errorf(location, pgerr.GroupingError, "%s are not allowed in FROM clause of their own query level", what)
 	}
-	return b.errorf(location, pgerr.GroupingError, "%s are not allowed in %s", what, clauseNames[q.clause])
+	return b.Errorf(location, pgerr.GroupingError, "%s are not allowed in %s", what, clauseNames[q.clause])
 }
 
 // queriesOf lists the queries, none deeper than depth, whose columns the expressions mention.

@@ -29,17 +29,17 @@ func (b *Binder) findFunction(s *scope, parts []string, args []expr.Expr, argNam
 			all = []*function.Func{fn}
 		}
 	case len(parts) > 1:
-		schema, err := b.schemaOf(parts, n.Location)
+		schema, err := b.QualifierSchema(parts, n.Location)
 		if err != nil {
 			return nil, candidate{}, err
 		}
-		if err := b.lookIn(schema); err != nil {
-			return nil, candidate{}, b.at(err, n.Location)
+		if err := b.CheckSchemaUsage(schema); err != nil {
+			return nil, candidate{}, b.At(err, n.Location)
 		}
 		all = b.Functions.NamedIn(schema, name)
 	}
 	if all == nil && len(parts) == 1 {
-		all = b.functionsNamed(name)
+		all = b.LookupFunctions(name)
 	}
 	if n == b.called {
 		all = procedures(all)
@@ -82,23 +82,23 @@ func (b *Binder) findFunction(s *scope, parts []string, args []expr.Expr, argNam
 		if c := b.best(fit, actual); c != nil && !c.several {
 			return all[c.index], *c, nil
 		}
-		return nil, candidate{}, b.errorf(n.Location, pgerr.AmbiguousFunction, "function %s is not unique", b.callText(parts, actual, argNames)).
+		return nil, candidate{}, b.Errorf(n.Location, pgerr.AmbiguousFunction, "function %s is not unique", b.callText(parts, actual, argNames)).
 			WithHint("Could not choose a best candidate function. You might need to add explicit type casts.")
 	}
 	what := "function"
 	if n == b.called {
 		what = "procedure"
 	}
-	e := b.errorf(n.Location, pgerr.UndefinedFunction, "%s %s does not exist", what, b.callText(parts, actual, argNames))
+	e := b.Errorf(n.Location, pgerr.UndefinedFunction, "%s %s does not exist", what, b.callText(parts, actual, argNames))
 	if len(n.AggOrder) > 1 && !n.AggWithinGroup {
 		return nil, candidate{}, e.WithHint("No aggregate function matches the given name and argument types. Perhaps you misplaced ORDER BY; ORDER BY must appear after all regular arguments of the aggregate.")
 	}
 	return nil, candidate{}, e.WithHint("No %s matches the given name and argument types. You might need to add explicit type casts.", what)
 }
 
-// functionsNamed lists the functions of a name along the search path: of those with the same
+// LookupFunctions lists the functions of a name along the search path: of those with the same
 // arguments, the first.
-func (b *Binder) functionsNamed(name string) []*function.Func {
+func (b *Binder) LookupFunctions(name string) []*function.Func {
 	var all []*function.Func
 	for _, schema := range b.SearchPath {
 		if schema == b.TempSchema {
@@ -293,7 +293,7 @@ func (b *Binder) gather(fn *function.Func, args []expr.Expr, want []*types.Type,
 	elem := want[fixed]
 	array := b.Catalog.Type(elem.Array)
 	if array == nil {
-		return nil, b.errorf(location, pgerr.UndefinedObject, "could not find array type for data type %s", b.typeName(elem))
+		return nil, b.Errorf(location, pgerr.UndefinedObject, "could not find array type for data type %s", b.FormatType(elem))
 	}
 	a := &expr.Array{Typing: expr.Of(array), Elems: args[fixed:]}
 	c, err := b.combine(a.Elems, location)
@@ -318,7 +318,7 @@ func typesOf(args []expr.Expr) []*types.Type {
 func (b *Binder) callText(parts []string, args []*types.Type, argNames []string) string {
 	var list []string
 	for i, t := range args {
-		text := b.typeName(t)
+		text := b.FormatType(t)
 		if argNames[i] != "" {
 			text = format.QuoteIdent(argNames[i]) + " => " + text
 		}
@@ -331,12 +331,12 @@ func (b *Binder) callText(parts []string, args []*types.Type, argNames []string)
 // unless their schema is named: anybody may put one there, where it would run in place of another's function.
 func (b *Binder) castNamed(parts []string, location int32) (*types.Type, error) {
 	if len(parts) > 1 || b.stored {
-		return b.findType(parts, location)
+		return b.LookupType(parts, location)
 	}
 	for _, schema := range b.SearchPath {
 		if t := b.Catalog.TypeNamed(schema, parts[0]); t != nil && schema != b.TempSchema {
 			return t, nil
 		}
 	}
-	return nil, b.errorf(location, pgerr.UndefinedObject, "type \"%s\" does not exist", parts[0])
+	return nil, b.Errorf(location, pgerr.UndefinedObject, "type \"%s\" does not exist", parts[0])
 }

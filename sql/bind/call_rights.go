@@ -5,7 +5,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
-	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -19,13 +18,13 @@ func (b *Binder) calls(fn *function.Func) error {
 	case b.needs.query:
 		b.needs.list = append(b.needs.list, &logical.Need{Function: fn.OID, As: b.caller, Privilege: desc.Execute, Inner: true})
 	case b.Inline && !b.AskLater:
-		return b.mayCall(fn)
+		return b.CheckExecute(fn)
 	}
 	return nil
 }
 
-// mayCall checks that the user may execute a function, also where a view calls it.
-func (b *Binder) mayCall(fn *function.Func) error { return MayCall(b.Catalog, b.caller, fn) }
+// CheckExecute checks that the user may execute a function, also where a view calls it.
+func (b *Binder) CheckExecute(fn *function.Func) error { return MayCall(b.Catalog, b.caller, fn) }
 
 // Running binds a stored expression that is to run for the current user, who has to have the right to call its functions.
 func (b *Binder) Running(text string, cols []logical.Col) (expr.Expr, error) {
@@ -40,7 +39,7 @@ func (b *Binder) Running(text string, cols []logical.Col) (expr.Expr, error) {
 func (b *Binder) MayRun(e expr.Expr) (err error) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		if call, ok := e.(*expr.Call); ok && err == nil {
-			err = b.mayCall(call.Func)
+			err = b.CheckExecute(call.Func)
 		}
 		return err == nil
 	})
@@ -51,19 +50,6 @@ func (b *Binder) MayRun(e expr.Expr) (err error) {
 func MayUse(s catalog.Snapshot, role types.OID, t *types.Type) bool {
 	held, _ := privilege.Held(s, role, t.Owner, 'T', system.GrantsOn(s, desc.ID{Class: desc.ClassType, OID: t.OID}))
 	return held&desc.Usage != 0
-}
-
-// mayUse checks that of some types, nil for none.
-func (b *Binder) mayUse(list ...*types.Type) error {
-	for _, t := range list {
-		if t != nil && t.IsArray() {
-			t = t.Elem
-		}
-		if t != nil && !MayUse(b.Catalog, b.User, t) {
-			return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for type %s", b.typeName(t))
-		}
-	}
-	return nil
 }
 
 // MayCall checks that a role may execute a function.

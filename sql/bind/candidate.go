@@ -32,7 +32,7 @@ func (b *Binder) fitting(list []candidate, args []*types.Type) []candidate {
 next:
 	for _, c := range list {
 		for i, want := range c.args {
-			if !b.canCoerce(args[c.argument(i)], want, types.Implicit) {
+			if !b.CanCoerce(args[c.argument(i)], want, types.Implicit) {
 				continue next
 			}
 		}
@@ -178,7 +178,7 @@ func (b *Binder) best(list []candidate, actual []*types.Type) *candidate {
 		for k := range list {
 			ok := b.consistent(list[k], all)
 			for i := range n {
-				ok = ok && b.canCoerce(known, at(&list[k], i), types.Implicit)
+				ok = ok && b.CanCoerce(known, at(&list[k], i), types.Implicit)
 			}
 			if ok {
 				if found != nil {

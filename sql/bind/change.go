@@ -22,7 +22,7 @@ func (b *Binder) target(s *scope, n *pg.RangeVar, verb string, privilege desc.Pr
 		return nil, err
 	}
 	if b.insteadOf(rel, verb) || rel.Kind == desc.ViewKind && (b.asIs || b.ruledView(rel, verb)) {
-		b.use(rel.OID, kv.RowExclusive)
+		b.UseRelation(rel.OID, kv.RowExclusive)
 		return b.targetRef(s.q, rel, n, privilege)
 	}
 	if rel.Kind == desc.ViewKind && rel.OID >= desc.FirstUser {
@@ -67,22 +67,22 @@ func (b *Binder) changeable(rel *desc.Relation, location int32, verb string) err
 			return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for table %s", rel.Name)
 		}
 		if rel.OID < desc.FirstUser && !slices.Contains(writable[verb], rel.Name) {
-			return b.errorf(location, pgerr.InsufficientPrivilege, "permission denied: \"%s\" is a system catalog", rel.Name)
+			return b.Errorf(location, pgerr.InsufficientPrivilege, "permission denied: \"%s\" is a system catalog", rel.Name)
 		}
 		return nil
 	case desc.ViewKind:
-		return b.errorf(location, pgerr.InsufficientPrivilege, "permission denied: \"%s\" is a system catalog", rel.Name)
+		return b.Errorf(location, pgerr.InsufficientPrivilege, "permission denied: \"%s\" is a system catalog", rel.Name)
 	case desc.MatView:
 		if rel.OID == b.Fills {
 			return nil
 		}
 		return pgerr.Newf(pgerr.WrongObjectType, "cannot change materialized view \"%s\"", rel.Name)
 	case desc.CompositeRel:
-		return b.errorf(location, pgerr.WrongObjectType, "\"%s\" is a composite type", rel.Name)
+		return b.Errorf(location, pgerr.WrongObjectType, "\"%s\" is a composite type", rel.Name)
 	case desc.SequenceKind:
-		return b.errorf(location, pgerr.WrongObjectType, "cannot change sequence \"%s\"", rel.Name)
+		return b.Errorf(location, pgerr.WrongObjectType, "cannot change sequence \"%s\"", rel.Name)
 	}
-	return b.errorf(location, pgerr.WrongObjectType, "\"%s\" is an index", rel.Name)
+	return b.Errorf(location, pgerr.WrongObjectType, "\"%s\" is an index", rel.Name)
 }
 
 // written is the table of a change as the statement sees it: with the names and defaults
@@ -126,13 +126,13 @@ func setTarget(q *logical.Query, id expr.ColumnID, e expr.Expr) {
 func (b *Binder) assign(e expr.Expr, rel *desc.Relation, column int16, at int32) (expr.Expr, error) {
 	c := &rel.Columns[column-1]
 	t := b.Catalog.Type(c.Type)
-	if !b.canCoerce(e.Type(), t, types.Assignment) {
-		err := b.errorf(at, pgerr.DatatypeMismatch, "column \"%s\" is of type %s but expression is of type %s", c.Name, b.typeNameMod(t, -1), b.typeName(e.Type())).
+	if !b.CanCoerce(e.Type(), t, types.Assignment) {
+		err := b.Errorf(at, pgerr.DatatypeMismatch, "column \"%s\" is of type %s but expression is of type %s", c.Name, b.FormatTypeMod(t, -1), b.FormatType(e.Type())).
 			WithHint("You will need to rewrite or cast the expression.")
 		err.Routine = "transformAssignedExpr" // by which postgres.js knows that it has to prepare again
 		return nil, err
 	}
-	return b.coerce(e, t, c.Mod, types.Assignment, at)
+	return b.Coerce(e, t, c.Mod, types.Assignment, at)
 }
 
 // defaultOf is a column's default as an expression.
@@ -157,14 +157,14 @@ func (b *Binder) defaultOf(rel *desc.Relation, column int16) (expr.Expr, error) 
 	if err != nil {
 		return nil, err
 	}
-	return b.coerce(e, t, c.Mod, types.Assignment, -1)
+	return b.Coerce(e, t, c.Mod, types.Assignment, -1)
 }
 
 // nextValue calls nextval on an identity column's sequence.
 func (b *Binder) nextValue(sequence types.OID, t *types.Type) (expr.Expr, error) {
 	for _, fn := range b.Functions.Named("nextval") {
 		call := &expr.Call{Typing: expr.Of(types.Int8), Form: expr.Implied, Func: fn, Args: []expr.Expr{expr.NewConst(types.Regclass, int64(sequence))}}
-		return b.coerce(call, t, -1, types.Assignment, -1)
+		return b.Coerce(call, t, -1, types.Assignment, -1)
 	}
 	return nil, pgerr.Internal("no nextval")
 }
@@ -218,7 +218,7 @@ func (b *Binder) newRow(q *query, change *logical.Change) error {
 			if err != nil {
 				return err
 			}
-			if e, err = b.coerce(e, b.Catalog.Type(c.Type), c.Mod, types.Assignment, -1); err != nil {
+			if e, err = b.Coerce(e, b.Catalog.Type(c.Type), c.Mod, types.Assignment, -1); err != nil {
 				return err
 			}
 			change.Generated = append(change.Generated, logical.Assign{Column: int16(i + 1), Expr: e})
@@ -348,10 +348,25 @@ func (b *Binder) returning(s *scope, table *pg.RangeVar, nodes []*pg.Node, chang
 		return err
 	}
 	for i := range list {
-		if list[i].Expr, err = b.resolveUnknown(list[i].Expr); err != nil {
+		if list[i].Expr, err = b.ResolveUnknown(list[i].Expr); err != nil {
 			return err
 		}
 	}
 	change.Returning = list
 	return nil
+}
+
+// ChangeTag is the word for a statement that changes rows, and "" for others.
+func ChangeTag(node *pg.Node) string {
+	switch node.Node.(type) {
+	case *pg.Node_InsertStmt:
+		return "INSERT"
+	case *pg.Node_UpdateStmt:
+		return "UPDATE"
+	case *pg.Node_DeleteStmt:
+		return "DELETE"
+	case *pg.Node_MergeStmt:
+		return "MERGE"
+	}
+	return ""
 }

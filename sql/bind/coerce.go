@@ -125,8 +125,8 @@ func sameRow(source, target *types.Type) bool {
 	return target.Kind == types.Composite && source.OID == target.OID && target.Schema == types.PgCatalog
 }
 
-// canCoerce tells whether values of one type may stand where another is wanted.
-func (b *Binder) canCoerce(source, target *types.Type, context types.CastContext) bool {
+// CanCoerce reports whether a cast from source to target is allowed in the context.
+func (b *Binder) CanCoerce(source, target *types.Type, context types.CastContext) bool {
 	if b.stored && source.Kind == types.Composite && target.Kind == types.Composite { // see rowByName
 		return true
 	}
@@ -142,9 +142,9 @@ func (b *Binder) canCoerce(source, target *types.Type, context types.CastContext
 
 // Coerce converts e to a type and typmod, or fails with PostgreSQL's 42804/42846.
 // A nil result without error does not occur.
-func (b *Binder) coerce(e expr.Expr, target *types.Type, mod int32, context types.CastContext, location int32) (expr.Expr, error) {
-	if !b.canCoerce(e.Type(), target, context) {
-		return nil, b.errorf(location, pgerr.CannotCoerce, "cannot cast type %s to %s", b.typeName(e.Type()), b.typeName(target))
+func (b *Binder) Coerce(e expr.Expr, target *types.Type, mod int32, context types.CastContext, location int32) (expr.Expr, error) {
+	if !b.CanCoerce(e.Type(), target, context) {
+		return nil, b.Errorf(location, pgerr.CannotCoerce, "cannot cast type %s to %s", b.FormatType(e.Type()), b.FormatType(target))
 	}
 	r, err := b.convert(e, target, mod, context, location)
 	if err != nil {
@@ -212,7 +212,7 @@ func (b *Binder) convert(e expr.Expr, target *types.Type, mod int32, context typ
 	}
 	typing := expr.Of(target)
 	own := target.Kind == types.Domain && typing.C != types.DefaultCollation // a domain's own collation yields only to COLLATE
-	if typing.C != 0 && collationOf(e) != 0 && (!own || b.isExplicitCollation(e)) {
+	if typing.C != 0 && CollationOf(e) != 0 && (!own || b.isExplicitCollation(e)) {
 		typing.C = e.Collation()
 	}
 	if target.Kind == types.Domain {
@@ -222,7 +222,7 @@ func (b *Binder) convert(e expr.Expr, target *types.Type, mod int32, context typ
 		if source == types.Record && root.Kind == types.Composite {
 			base, err = b.fromRecord(e, root, target, context, location)
 		} else {
-			base, err = b.coerce(e, root, mod, context, location)
+			base, err = b.Coerce(e, root, mod, context, location)
 		}
 		if err != nil {
 			return nil, err
@@ -251,7 +251,7 @@ func (b *Binder) convert(e expr.Expr, target *types.Type, mod int32, context typ
 		return ancestorRow(e, target.Undomained(), formOf(context)), nil
 	case byElement:
 		value := &expr.CaseValue{Typing: expr.Of(source.Undomained().Elem)}
-		elem, err := b.coerce(value, target.Elem, mod, context, location)
+		elem, err := b.Coerce(value, target.Elem, mod, context, location)
 		if err != nil {
 			return nil, err
 		}
@@ -278,10 +278,10 @@ func underDomains(t *types.Type) (*types.Type, int32) {
 func (b *Binder) fromRecord(e expr.Expr, target, wanted *types.Type, context types.CastContext, location int32) (expr.Expr, error) {
 	r, ok := e.(*expr.Row)
 	if !ok || target.Kind != types.Composite {
-		return nil, b.errorf(location, pgerr.CannotCoerce, "cannot cast type %s to %s", b.typeName(e.Type()), b.typeName(wanted))
+		return nil, b.Errorf(location, pgerr.CannotCoerce, "cannot cast type %s to %s", b.FormatType(e.Type()), b.FormatType(wanted))
 	}
 	if len(r.Fields) != len(target.Fields) {
-		e := b.errorf(location, pgerr.CannotCoerce, "cannot cast type record to %s", b.typeName(wanted))
+		e := b.Errorf(location, pgerr.CannotCoerce, "cannot cast type record to %s", b.FormatType(wanted))
 		if len(r.Fields) < len(target.Fields) {
 			return nil, e.WithDetail("Input has too few columns.")
 		}
@@ -289,7 +289,7 @@ func (b *Binder) fromRecord(e expr.Expr, target, wanted *types.Type, context typ
 	}
 	out := &expr.Row{Typing: expr.Of(target), Form: formOf(context)}
 	for i, f := range r.Fields {
-		c, err := b.coerce(f, target.Fields[i].Type, target.Fields[i].Mod, context, location)
+		c, err := b.Coerce(f, target.Fields[i].Type, target.Fields[i].Mod, context, location)
 		if err != nil {
 			return nil, err
 		}
@@ -366,7 +366,7 @@ func (b *Binder) readLiteral(c *expr.Const, target *types.Type, mod int32, conte
 	}
 	if target.Kind == types.Domain {
 		root, mod := underDomains(target)
-		base, err := b.coerce(c, root, mod, context, location)
+		base, err := b.Coerce(c, root, mod, context, location)
 		if err != nil {
 			return nil, err
 		}
@@ -377,7 +377,7 @@ func (b *Binder) readLiteral(c *expr.Const, target *types.Type, mod int32, conte
 		return &expr.Const{Typing: typing, Value: vector.NullConst(target)}, nil
 	}
 	if target.Unreadable() || target.Kind == types.Pseudo && !target.IsArray() && target != types.Cstring && target != types.Record && target != types.VoidType {
-		return nil, b.errorf(location, pgerr.FeatureNotSupported, "cannot accept a value of type %s", target.Name)
+		return nil, b.Errorf(location, pgerr.FeatureNotSupported, "cannot accept a value of type %s", target.Name)
 	}
 	if target != types.IntervalType {
 		mod = -1
@@ -389,7 +389,7 @@ func (b *Binder) readLiteral(c *expr.Const, target *types.Type, mod int32, conte
 	if target == types.Tsquery && style != nil && style.Notice != nil { // the only type that has something to say
 		placed, tell := *style, style.Notice
 		placed.Notice = func(e *pgerr.Error) {
-			b.at(e, location)
+			b.At(e, location)
 			tell(e)
 		}
 		style = &placed
@@ -404,13 +404,13 @@ func (b *Binder) readLiteral(c *expr.Const, target *types.Type, mod int32, conte
 		}
 		style = &kept
 	}
-	if target == types.Regclass && b.making != nil && b.Itself != nil {
-		if named, err := b.Itself(b.making, c.Value.String(0)); named || err != nil {
-			return expr.NewConst(target, int64(b.making.OID)), err
+	if target == types.Regclass && b.Creating != nil && b.Itself != nil {
+		if named, err := b.Itself(b.Creating, c.Value.String(0)); named || err != nil {
+			return expr.NewConst(target, int64(b.Creating.OID)), err
 		}
 	}
 	if err := format.ParseText(style, target, mod, c.Value.String(0), v, 0); err != nil {
-		return nil, b.at(err, location)
+		return nil, b.At(err, location)
 	}
 	v.Const = true
 	return &expr.Const{Typing: typing, Value: v}, nil
@@ -423,8 +423,8 @@ func (b *Binder) typeParam(p *expr.Param, target *types.Type, location int32) (e
 	case have == nil || have == types.Unknown:
 		b.params[p.N-1] = target
 	case have != target:
-		return nil, b.errorf(location, pgerr.AmbiguousParameter, "inconsistent types deduced for parameter $%d", p.N).
-			WithDetail("%s versus %s", b.typeName(have), b.typeName(target))
+		return nil, b.Errorf(location, pgerr.AmbiguousParameter, "inconsistent types deduced for parameter $%d", p.N).
+			WithDetail("%s versus %s", b.FormatType(have), b.FormatType(target))
 	}
 	return &expr.Param{Typing: expr.Of(target), N: p.N}, nil
 }
@@ -461,8 +461,8 @@ func (b *Binder) commonType(list []expr.Expr, what string, locations []int32) (*
 			if i < len(locations) {
 				location = locations[i]
 			}
-			return nil, b.errorf(location, pgerr.DatatypeMismatch, "%s types %s and %s cannot be matched", what, b.typeName(best), b.typeName(t))
-		case !old.Preferred && b.canCoerce(best, t, types.Implicit) && !b.canCoerce(t, best, types.Implicit):
+			return nil, b.Errorf(location, pgerr.DatatypeMismatch, "%s types %s and %s cannot be matched", what, b.FormatType(best), b.FormatType(t))
+		case !old.Preferred && b.CanCoerce(best, t, types.Implicit) && !b.CanCoerce(t, best, types.Implicit):
 			best = t
 		}
 	}
@@ -500,8 +500,8 @@ func (b *Binder) toCommon(list []expr.Expr, what string, locations []int32) (*ty
 		if i < len(locations) {
 			location = locations[i]
 		}
-		if e.Type() != t && !b.canCoerce(e.Type(), t, types.Implicit) {
-			return nil, b.errorf(location, pgerr.CannotCoerce, "%s could not convert type %s to %s", what, b.typeName(e.Type()), b.typeName(t))
+		if e.Type() != t && !b.CanCoerce(e.Type(), t, types.Implicit) {
+			return nil, b.Errorf(location, pgerr.CannotCoerce, "%s could not convert type %s to %s", what, b.FormatType(e.Type()), b.FormatType(t))
 		}
 		if list[i], err = b.convert(e, t, -1, types.Implicit, location); err != nil {
 			return nil, err
@@ -513,8 +513,8 @@ func (b *Binder) toCommon(list []expr.Expr, what string, locations []int32) (*ty
 // toBool makes a condition of e.
 func (b *Binder) toBool(e expr.Expr, what string, location int32) (expr.Expr, error) {
 	if e.Type() != types.BoolType {
-		if !b.canCoerce(e.Type(), types.BoolType, types.Assignment) {
-			return nil, b.errorf(location, pgerr.DatatypeMismatch, "argument of %s must be type boolean, not type %s", what, b.typeName(e.Type()))
+		if !b.CanCoerce(e.Type(), types.BoolType, types.Assignment) {
+			return nil, b.Errorf(location, pgerr.DatatypeMismatch, "argument of %s must be type boolean, not type %s", what, b.FormatType(e.Type()))
 		}
 		var err error
 		if e, err = b.convert(e, types.BoolType, -1, types.Assignment, location); err != nil {
@@ -522,7 +522,7 @@ func (b *Binder) toBool(e expr.Expr, what string, location int32) (expr.Expr, er
 		}
 	}
 	if returnsSet(e) {
-		return nil, b.errorf(location, pgerr.DatatypeMismatch, "argument of %s must not return a set", what)
+		return nil, b.Errorf(location, pgerr.DatatypeMismatch, "argument of %s must not return a set", what)
 	}
 	return e, nil
 }
@@ -532,14 +532,14 @@ func (b *Binder) specific(e expr.Expr, want *types.Type, what string, location i
 	if e.Type() == want {
 		return e, nil
 	}
-	if !b.canCoerce(e.Type(), want, types.Assignment) {
-		return nil, b.errorf(location, pgerr.DatatypeMismatch, "argument of %s must be type %s, not type %s", what, b.typeName(want), b.typeName(e.Type()))
+	if !b.CanCoerce(e.Type(), want, types.Assignment) {
+		return nil, b.Errorf(location, pgerr.DatatypeMismatch, "argument of %s must be type %s, not type %s", what, b.FormatType(want), b.FormatType(e.Type()))
 	}
 	return b.convert(e, want, -1, types.Assignment, location)
 }
 
-// toText resolves what is still unknown at the end of a target list.
-func (b *Binder) resolveUnknown(e expr.Expr) (expr.Expr, error) {
+// ResolveUnknown casts an expression of unknown type to text.
+func (b *Binder) ResolveUnknown(e expr.Expr) (expr.Expr, error) {
 	if e.Type() != types.Unknown {
 		return e, nil
 	}
@@ -561,12 +561,13 @@ func hasSet(e expr.Expr) bool {
 	return found
 }
 
-// typeName prints a type as errors do.
-func (b *Binder) typeName(t *types.Type) string {
-	return b.typeNameMod(t, -1)
+// FormatType prints a type as errors do.
+func (b *Binder) FormatType(t *types.Type) string {
+	return b.FormatTypeMod(t, -1)
 }
 
-func (b *Binder) typeNameMod(t *types.Type, mod int32) string {
+// FormatTypeMod prints a type with its modifier.
+func (b *Binder) FormatTypeMod(t *types.Type, mod int32) string {
 	if t.OID < types.FirstUser && t.Schema == types.PgCatalog {
 		return format.TypeName(t, mod)
 	}
@@ -595,18 +596,19 @@ func (b *Binder) typeNameMod(t *types.Type, mod int32) string {
 // supported refuses a function that is known by name only.
 func (b *Binder) supported(fn *function.Func) error {
 	if fn.Impl == nil {
-		return pgerr.Unsupported("function %s(%s)", fn.Name, b.typeList(fn.Args))
+		return pgerr.Unsupported("function %s(%s)", fn.Name, b.FormatTypes(fn.Args))
 	}
 	return nil
 }
 
-func (b *Binder) typeList(list []*types.Type) string {
+// FormatTypes prints a list of types as errors do.
+func (b *Binder) FormatTypes(list []*types.Type) string {
 	parts := make([]string, len(list))
 	for i, t := range list {
-		parts[i] = b.typeName(t)
+		parts[i] = b.FormatType(t)
 	}
 	return strings.Join(parts, ", ")
 }
 
 // Implicit tells whether a value of a type becomes one of another without being asked to.
-func (b *Binder) Implicit(from, to *types.Type) bool { return b.canCoerce(from, to, types.Implicit) }
+func (b *Binder) Implicit(from, to *types.Type) bool { return b.CanCoerce(from, to, types.Implicit) }

@@ -1,18 +1,13 @@
 package bind
 
 import (
-	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
-	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/collate"
-	"datapunk/types/format"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // Collation finds a collation by name.
@@ -25,7 +20,7 @@ func (b *Binder) Collation(parts []string, location int32) (types.OID, error) {
 	}
 	path := b.SearchPath
 	if len(parts) > 1 {
-		schema, err := b.schemaOf(parts, location)
+		schema, err := b.QualifierSchema(parts, location)
 		if err != nil {
 			return 0, err
 		}
@@ -39,170 +34,13 @@ func (b *Binder) Collation(parts []string, location int32) (types.OID, error) {
 			return c.ID().OID, nil
 		}
 	}
-	return 0, b.errorf(location, pgerr.UndefinedObject, "collation \"%s\" for encoding \"UTF8\" does not exist", strings.Join(parts, "."))
+	return 0, b.Errorf(location, pgerr.UndefinedObject, "collation \"%s\" for encoding \"UTF8\" does not exist", strings.Join(parts, "."))
 }
 
-func (b *Binder) collationName(oid types.OID) string {
+// CollationName returns the name of a collation.
+func (b *Binder) CollationName(oid types.OID) string {
 	if c, ok := b.Catalog.Get(desc.ClassCollation, oid).(*desc.Collation); ok {
 		return c.Name
 	}
 	return collate.Name(uint32(oid))
-}
-
-// createCollation binds CREATE COLLATION. A new one has the order of one that there is, by its locale.
-func (b *Binder) createCollation(n *pg.DefineStmt) (logical.Utility, error) {
-	c := &logical.CreateCollation{IfNotExists: n.IfNotExists}
-	parts := names(n.Defnames)
-	var err error
-	if c.Collation.Schema, err = b.creation(rangeOf(parts), false); err != nil {
-		return nil, err
-	}
-	c.Collation.Name = parts[len(parts)-1]
-	given := map[string]*pg.DefElem{}
-	for _, o := range n.Definition {
-		d := o.GetDefElem()
-		if !slices.Contains([]string{"from", "locale", "lc_collate", "lc_ctype", "provider", "deterministic", "version"}, d.Defname) {
-			return nil, b.errorf(d.Location, pgerr.SyntaxError, "collation attribute \"%s\" not recognized", d.Defname)
-		}
-		if given[d.Defname] != nil {
-			return nil, b.errorf(d.Location, pgerr.SyntaxError, "conflicting or redundant options")
-		}
-		given[d.Defname] = d
-	}
-	conflict := func(detail string) error {
-		return pgerr.New(pgerr.SyntaxError, "conflicting or redundant options").WithDetail("%s", detail)
-	}
-	switch {
-	case given["locale"] != nil && (given["lc_collate"] != nil || given["lc_ctype"] != nil):
-		return nil, conflict("LOCALE cannot be specified together with LC_COLLATE or LC_CTYPE.")
-	case given["from"] != nil && len(given) > 1:
-		return nil, conflict("FROM cannot be specified together with any other options.")
-	case given["from"] != nil:
-		from, err := b.Collation(optionNames(given["from"].Arg), -1)
-		if err != nil {
-			return nil, err
-		}
-		if from == types.DefaultCollation {
-			return nil, pgerr.New(pgerr.InvalidObjectDefinition, "collation \"default\" cannot be copied")
-		}
-		return c, b.likeCollation(&c.Collation, from)
-	}
-	return c, b.localeOf(&c.Collation, given)
-}
-
-// likeCollation makes a collation a copy of another.
-func (b *Binder) likeCollation(c *desc.Collation, from types.OID) error {
-	if old, ok := b.Catalog.Get(desc.ClassCollation, from).(*desc.Collation); ok {
-		c.Like, c.Provider, c.Encoding, c.Collate, c.Ctype, c.Locale = old.Like, old.Provider, old.Encoding, old.Collate, old.Ctype, old.Locale
-		c.Loose, c.Version = old.Loose, old.Version
-		return nil
-	}
-	for _, old := range collate.All() {
-		if types.OID(old.OID) == from {
-			known := func(field string) string { return strings.TrimPrefix(field, `\N`) }
-			c.Like, c.Provider, c.Encoding, c.Collate, c.Ctype, c.Locale = from, old.Provider, old.Encoding, known(old.Collate), known(old.Ctype), known(old.ICULocale)
-			if old.Provider == 'i' {
-				c.Version = collate.Version
-			}
-		}
-	}
-	return nil
-}
-
-// localeOf finds the collation whose order a locale has.
-func (b *Binder) localeOf(c *desc.Collation, given map[string]*pg.DefElem) error {
-	text := func(name string) (string, bool) {
-		if d := given[name]; d != nil {
-			return optionText(d.Arg), true
-		}
-		return optionText(nil), false
-	}
-	provider, chosen := text("provider")
-	switch strings.ToLower(provider) {
-	case "icu":
-		c.Provider, c.Encoding = 'i', -1
-	case "libc":
-		c.Provider, c.Encoding = 'c', 6
-	default:
-		if chosen {
-			return pgerr.Newf(pgerr.InvalidObjectDefinition, "unrecognized collation provider: %s", provider)
-		}
-		c.Provider, c.Encoding = 'c', 6
-	}
-	if d := given["deterministic"]; d != nil {
-		on, err := boolOption(d)
-		switch {
-		case err != nil:
-			return err
-		case !on && c.Provider == 'c':
-			return pgerr.New(pgerr.FeatureNotSupported, "nondeterministic collations not supported with this provider")
-		}
-		c.Loose = !on
-	}
-	locale, there := text("locale")
-	if c.Provider == 'i' {
-		if !there {
-			return pgerr.New(pgerr.InvalidObjectDefinition, "parameter \"locale\" must be specified")
-		}
-		if !collate.Understood(locale) {
-			return pgerr.Unsupported("the ICU locale \"%s\"", locale)
-		}
-		if c.Locale, c.Version = locale, collate.Version; given["version"] != nil {
-			c.Version = optionText(given["version"].Arg)
-		}
-		for _, old := range collate.All() {
-			if old.Provider == 'i' && (old.ICULocale == locale || old.ICULocale == "und" && c.Like == 0) {
-				c.Like = types.OID(old.OID)
-			}
-		}
-		return nil
-	}
-	c.Collate, c.Ctype = locale, locale
-	for _, p := range []struct {
-		name string
-		to   *string
-	}{{"lc_collate", &c.Collate}, {"lc_ctype", &c.Ctype}} {
-		if value, ok := text(p.name); ok {
-			*p.to = value
-		} else if !there {
-			return pgerr.Newf(pgerr.InvalidObjectDefinition, "parameter \"%s\" must be specified", p.name)
-		}
-	}
-	for _, value := range []string{c.Collate, c.Ctype} {
-		like, ok := collate.Located(value)
-		if !ok {
-			return pgerr.Newf(pgerr.InvalidParameterValue, "could not create locale \"%s\": No such file or directory", value).
-				WithDetail("The operating system could not find any locale data for the locale name \"%s\".", value)
-		}
-		if c.Like == 0 {
-			c.Like = types.OID(like)
-		}
-	}
-	return nil
-}
-
-// dropCollations binds DROP COLLATION.
-func (b *Binder) dropCollations(d *logical.Drop, n *pg.DropStmt) (logical.Utility, error) {
-	d.What = "COLLATION"
-	for _, o := range n.Objects {
-		parts := names(o.GetList().GetItems())
-		oid, err := b.Collation(parts, -1)
-		switch {
-		case err != nil && n.MissingOk:
-			d.Missing = append(d.Missing, "collation \""+strings.Join(parts, ".")+"\"")
-		case err != nil:
-			return nil, err
-		case oid < desc.FirstUser:
-			return nil, b.pinned("collation", strings.Join(parts, "."), "collation "+format.QuoteIdent(b.collationName(oid)))
-		default:
-			d.Objects = append(d.Objects, desc.ID{Class: desc.ClassCollation, OID: oid})
-		}
-	}
-	return d, nil
-}
-
-// refreshCollation binds ALTER COLLATION … REFRESH VERSION. An order of a program has its version in each index.
-func (b *Binder) refreshCollation(n *pg.AlterCollationStmt) (logical.Utility, error) {
-	oid, err := b.Collation(names(n.Collname), -1)
-	return &logical.RefreshCollation{Collation: oid}, err
 }

@@ -18,17 +18,17 @@ import (
 
 func (b *Binder) columnRef(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 	if s.columnless {
-		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "cannot use column reference in DEFAULT expression")
+		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "cannot use column reference in DEFAULT expression")
 	}
 	last := n.Fields[len(n.Fields)-1]
 	if last.GetAStar() != nil {
 		if len(n.Fields) == 1 {
-			return nil, b.errorf(n.Location, pgerr.SyntaxError, "row expansion via \"*\" is not supported here")
+			return nil, b.Errorf(n.Location, pgerr.SyntaxError, "row expansion via \"*\" is not supported here")
 		}
 		// t.* outside a target list is the whole row.
-		return b.wholeRow(s, names(n.Fields[:len(n.Fields)-1]), n.Location)
+		return b.wholeRow(s, Names(n.Fields[:len(n.Fields)-1]), n.Location)
 	}
-	parts := names(n.Fields)
+	parts := Names(n.Fields)
 	switch len(parts) {
 	case 1:
 		name := parts[0]
@@ -48,7 +48,7 @@ func (b *Binder) columnRef(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 			return b.rowOf(s, level, item, n.Location)
 		}
 		if item := s.outOfReach(name); item != nil {
-			e := b.errorf(n.Location, pgerr.UndefinedColumn, "column \"%s\" does not exist", name)
+			e := b.Errorf(n.Location, pgerr.UndefinedColumn, "column \"%s\" does not exist", name)
 			if item.name != "" {
 				e.WithHint("There is a column named \"%s\" in table \"%s\", but it cannot be referenced from this part of the query.", name, item.name)
 			}
@@ -80,11 +80,11 @@ func (b *Binder) columnRef(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 	case 3, 4:
 		if len(parts) == 4 {
 			if parts[0] != b.Database {
-				return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "cross-database references are not implemented: %s", strings.Join(parts, "."))
+				return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "cross-database references are not implemented: %s", strings.Join(parts, "."))
 			}
 			parts = parts[1:]
 		}
-		schema := b.findSchema(parts[0])
+		schema := b.FindSchema(parts[0])
 		item, level, err := b.relation(s, schema, parts[1], n.Location)
 		if err != nil {
 			return nil, err
@@ -103,14 +103,14 @@ func (b *Binder) columnRef(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 		}
 		return nil, b.missingColumn(s, parts[0]+"."+parts[1], parts[2], n.Location)
 	}
-	return nil, b.errorf(n.Location, pgerr.SyntaxError, "improper qualified name (too many dotted names): %s", strings.Join(parts, "."))
+	return nil, b.Errorf(n.Location, pgerr.SyntaxError, "improper qualified name (too many dotted names): %s", strings.Join(parts, "."))
 }
 
 // wholeRow is t.* or t as a value.
 func (b *Binder) wholeRow(s *scope, parts []string, location int32) (expr.Expr, error) {
 	schema := types.OID(0)
 	if len(parts) > 1 {
-		schema = b.findSchema(parts[len(parts)-2])
+		schema = b.FindSchema(parts[len(parts)-2])
 	}
 	item, level, err := b.relation(s, schema, parts[len(parts)-1], location)
 	if err != nil {
@@ -231,27 +231,27 @@ func (b *Binder) fieldOf(e expr.Expr, name string, location int32) (expr.Expr, e
 		}
 	}
 	if whole != nil && whole.Item != "" {
-		return nil, b.errorf(location, pgerr.UndefinedColumn, "column %s.%s does not exist", whole.Item, name)
+		return nil, b.Errorf(location, pgerr.UndefinedColumn, "column %s.%s does not exist", whole.Item, name)
 	}
 	if t == types.Record {
 		if f := b.recordField(e, name); f != nil {
 			return f, nil
 		}
-		return nil, b.errorf(location, pgerr.UndefinedColumn, "could not identify column \"%s\" in record data type", name)
+		return nil, b.Errorf(location, pgerr.UndefinedColumn, "could not identify column \"%s\" in record data type", name)
 	}
 	if t.Kind != types.Composite {
-		return nil, b.errorf(location, pgerr.WrongObjectType, "column notation .%s applied to type %s, which is not a composite type", name, b.typeName(e.Type()))
+		return nil, b.Errorf(location, pgerr.WrongObjectType, "column notation .%s applied to type %s, which is not a composite type", name, b.FormatType(e.Type()))
 	}
-	return nil, b.errorf(location, pgerr.UndefinedColumn, "column \"%s\" not found in data type %s", name, b.typeName(e.Type()))
+	return nil, b.Errorf(location, pgerr.UndefinedColumn, "column \"%s\" not found in data type %s", name, b.FormatType(e.Type()))
 }
 
 // computed is row.f that is no column but the function f of the row, or nil. node is where the row is written.
 func (b *Binder) computed(s *scope, row expr.Expr, node *pg.Node, name string, before mark) (expr.Expr, error) {
-	if b.stored || len(b.functionsNamed(name)) == 0 {
+	if b.stored || len(b.LookupFunctions(name)) == 0 {
 		return nil, nil
 	}
 	f := &pg.Node{Node: &pg.Node_String_{String_: &pg.String{Sval: name}}}
-	call := &pg.FuncCall{Funcname: []*pg.Node{f}, Args: []*pg.Node{node}, Location: location(node)}
+	call := &pg.FuncCall{Funcname: []*pg.Node{f}, Args: []*pg.Node{node}, Location: Location(node)}
 	e, err := b.callWith(s, call, []expr.Expr{row}, []string{""}, before)
 	if said, ok := err.(*pgerr.Error); ok && (said.Code == pgerr.UndefinedFunction || said.Code == pgerr.AmbiguousFunction) {
 		return nil, nil
@@ -261,7 +261,7 @@ func (b *Binder) computed(s *scope, row expr.Expr, node *pg.Node, name string, b
 
 // indirection binds a value with the fields and subscripts that follow it.
 func (b *Binder) indirection(s *scope, arg *pg.Node, list []*pg.Node) (expr.Expr, error) {
-	before, location := b.mark(s), location(arg)
+	before, location := b.mark(s), Location(arg)
 	e, err := b.expr(s, arg)
 	if err != nil {
 		return nil, err
@@ -278,7 +278,7 @@ func (b *Binder) indirection(s *scope, arg *pg.Node, list []*pg.Node) (expr.Expr
 			e = field
 			i++
 		case *pg.Node_AStar:
-			return nil, b.errorf(location, pgerr.SyntaxError, "row expansion via \"*\" is not supported here")
+			return nil, b.Errorf(location, pgerr.SyntaxError, "row expansion via \"*\" is not supported here")
 		default:
 			var subs []*pg.A_Indices
 			for i < len(list) && list[i].GetAIndices() != nil {

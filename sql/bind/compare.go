@@ -35,7 +35,7 @@ func (b *Binder) aExpr(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 			return nil, err
 		}
 		if call.T != types.BoolType {
-			return nil, b.errorf(n.Location, pgerr.DatatypeMismatch, "NULLIF requires = operator to yield boolean")
+			return nil, b.Errorf(n.Location, pgerr.DatatypeMismatch, "NULLIF requires = operator to yield boolean")
 		}
 		a := call.Args[0]
 		return &expr.NullIf{Typing: expr.Typing{T: a.Type(), M: a.Mod(), C: a.Collation()}, Call: call}, nil
@@ -73,7 +73,7 @@ func (b *Binder) pair(s *scope, n *pg.A_Expr) (left, right expr.Expr, err error)
 }
 
 func (b *Binder) operatorExpr(s *scope, n *pg.A_Expr) (expr.Expr, error) {
-	name, fixed, err := b.operatorName(n.Name, n.Location)
+	name, fixed, err := b.OperatorName(n.Name, n.Location)
 	if err != nil { // those of the operands come first
 		if n.Lexpr != nil {
 			if _, err := b.expr(s, n.Lexpr); err != nil {
@@ -117,10 +117,10 @@ func (b *Binder) operatorExpr(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 // rowCompare binds (a, b) op (c, d).
 func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, location int32) (expr.Expr, error) {
 	if len(left) != len(right) {
-		return nil, b.errorf(location, pgerr.SyntaxError, "unequal number of entries in row expressions")
+		return nil, b.Errorf(location, pgerr.SyntaxError, "unequal number of entries in row expressions")
 	}
 	if len(left) == 0 {
-		return nil, b.errorf(location, pgerr.FeatureNotSupported, "cannot compare rows of zero length")
+		return nil, b.Errorf(location, pgerr.FeatureNotSupported, "cannot compare rows of zero length")
 	}
 	calls := make([]*expr.Call, len(left))
 	for i := range left {
@@ -129,7 +129,7 @@ func (b *Binder) rowCompare(s *scope, op string, left, right []expr.Expr, locati
 			return nil, err
 		}
 		if call.T != types.BoolType {
-			return nil, b.errorf(location, pgerr.DatatypeMismatch, "row comparison operator must yield type boolean, not type %s", b.typeName(call.T))
+			return nil, b.Errorf(location, pgerr.DatatypeMismatch, "row comparison operator must yield type boolean, not type %s", b.FormatType(call.T))
 		}
 		if calls[i] = call; b.compared != nil { // for the comparisons that are made of this one
 			b.compared[call.Args[1]] = b.Functions.Operator(call.Operator)
@@ -180,7 +180,7 @@ func (b *Binder) familyCompare(s *scope, op string, calls []*expr.Call, location
 	for i, c := range calls {
 		o := system.OrderingOf(c.Operator)
 		if o.Strategy == 0 {
-			return nil, b.errorf(location, pgerr.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", op).
+			return nil, b.Errorf(location, pgerr.FeatureNotSupported, "could not determine interpretation of row comparison operator %s", op).
 				WithHint("Row comparison operators must be associated with btree operator families.")
 		}
 		if all = append(all, c); o.Strategy == equality {
@@ -219,7 +219,7 @@ func (b *Binder) distinctFrom(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 	if l, ok := left.(*expr.Row); ok && n.Lexpr.GetRowExpr() != nil {
 		if r, ok := right.(*expr.Row); ok && n.Rexpr.GetRowExpr() != nil {
 			if len(l.Fields) != len(r.Fields) {
-				return nil, b.errorf(n.Location, pgerr.SyntaxError, "unequal number of entries in row expressions")
+				return nil, b.Errorf(n.Location, pgerr.SyntaxError, "unequal number of entries in row expressions")
 			}
 			var list []expr.Expr
 			for i := range l.Fields {
@@ -245,7 +245,7 @@ func (b *Binder) distinctPair(s *scope, left, right expr.Expr, not bool, locatio
 		return nil, err
 	}
 	if call.T != types.BoolType {
-		return nil, b.errorf(location, pgerr.DatatypeMismatch, "IS DISTINCT FROM requires = operator to yield boolean")
+		return nil, b.Errorf(location, pgerr.DatatypeMismatch, "IS DISTINCT FROM requires = operator to yield boolean")
 	}
 	return &expr.Distinct{Typing: expr.Bool(), Call: call, Not: not}, nil
 }
@@ -308,7 +308,7 @@ func (b *Binder) between(s *scope, n *pg.A_Expr) (expr.Expr, error) {
 // inList binds x IN (a, b, c): an array test for the items that are constants of one
 // type, and a chain of equalities for the others.
 func (b *Binder) inList(s *scope, n *pg.A_Expr) (expr.Expr, error) {
-	not := names(n.Name)[0] == "<>"
+	not := Names(n.Name)[0] == "<>"
 	left, err := b.expr(s, n.Lexpr)
 	if err != nil {
 		return nil, err
@@ -373,7 +373,7 @@ func (b *Binder) listedConstants(left expr.Expr, items []expr.Expr, nodes []*pg.
 	all, places := []expr.Expr{left}, []int32(nil)
 	for i, e := range items {
 		if ofNoRow(e) {
-			all, places = append(all, e), append(places, location(nodes[i]))
+			all, places = append(all, e), append(places, Location(nodes[i]))
 		}
 	}
 	if len(places) < 2 {
@@ -385,7 +385,7 @@ func (b *Binder) listedConstants(left expr.Expr, items []expr.Expr, nodes []*pg.
 	}
 	elems := all[1:]
 	for i, e := range elems {
-		if !b.canCoerce(e.Type(), t, types.Implicit) {
+		if !b.CanCoerce(e.Type(), t, types.Implicit) {
 			return nil, nil
 		}
 		if elems[i], err = b.convert(e, t, -1, types.Implicit, places[i]); err != nil {
@@ -418,7 +418,7 @@ func chain(list []expr.Expr, and bool) expr.Expr {
 
 // anyAll binds x op ANY (array).
 func (b *Binder) anyAll(s *scope, n *pg.A_Expr, all bool) (expr.Expr, error) {
-	name, fixed, err := b.operatorName(n.Name, n.Location)
+	name, fixed, err := b.OperatorName(n.Name, n.Location)
 	if err != nil {
 		return nil, err
 	}
@@ -434,7 +434,7 @@ func (b *Binder) arrayTest(s *scope, name string, fixed *function.Operator, left
 	elem := types.Unknown
 	if t := right.Type().Undomained(); t != types.Unknown {
 		if t.Elem == nil || !(t.IsArray() || t.IsVector()) {
-			return nil, b.errorf(location, pgerr.WrongObjectType, "%s", what)
+			return nil, b.Errorf(location, pgerr.WrongObjectType, "%s", what)
 		}
 		elem = t.Elem
 	}
@@ -445,12 +445,12 @@ func (b *Binder) arrayTest(s *scope, name string, fixed *function.Operator, left
 	op := fixed
 	if op == nil {
 		var err error
-		if op, err = b.findOperator(name, left.Type(), elem, location); err != nil {
+		if op, err = b.ResolveOperator(name, left.Type(), elem, location); err != nil {
 			return nil, err
 		}
 	}
 	if op.Result != types.BoolType {
-		return nil, b.errorf(location, pgerr.WrongObjectType, "op ANY/ALL (array) requires operator to yield boolean")
+		return nil, b.Errorf(location, pgerr.WrongObjectType, "op ANY/ALL (array) requires operator to yield boolean")
 	}
 	// The array is coerced as a whole to the operator's element type.
 	want := op.Right
@@ -466,10 +466,10 @@ func (b *Binder) arrayTest(s *scope, name string, fixed *function.Operator, left
 	if elem != want {
 		array := b.Catalog.Type(want.Array)
 		if array == nil {
-			return nil, b.errorf(location, pgerr.UndefinedObject, "could not find array type for data type %s", b.typeName(want))
+			return nil, b.Errorf(location, pgerr.UndefinedObject, "could not find array type for data type %s", b.FormatType(want))
 		}
 		var err error
-		if right, err = b.coerce(right, array, -1, types.Implicit, location); err != nil {
+		if right, err = b.Coerce(right, array, -1, types.Implicit, location); err != nil {
 			return nil, err
 		}
 		value = &expr.CaseValue{Typing: expr.Typing{T: want, M: -1, C: right.Collation()}}
@@ -484,14 +484,14 @@ func (b *Binder) arrayTest(s *scope, name string, fixed *function.Operator, left
 // subLink binds a subquery in an expression.
 func (b *Binder) subLink(s *scope, n *pg.SubLink) (expr.Expr, error) {
 	if where := withoutSubqueries[s.q.clause]; where != "" && !b.stored {
-		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "cannot use subquery in %s", where)
+		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "cannot use subquery in %s", where)
 	}
 	sub := &expr.Subquery{Typing: expr.Bool()}
 	query, err := b.subquery(s, n.Subselect)
 	if err != nil {
 		return nil, err
 	}
-	visible := visibleTargets(query)
+	visible := VisibleTargets(query)
 	sub.Query, sub.Outer = query, query.Outer
 	if query.Volatile {
 		s.q.volatile = true
@@ -502,7 +502,7 @@ func (b *Binder) subLink(s *scope, n *pg.SubLink) (expr.Expr, error) {
 		return sub, nil
 	case pg.SubLinkType_EXPR_SUBLINK, pg.SubLinkType_ARRAY_SUBLINK:
 		if len(visible) != 1 {
-			return nil, b.errorf(n.Location, pgerr.SyntaxError, "subquery must return only one column")
+			return nil, b.Errorf(n.Location, pgerr.SyntaxError, "subquery must return only one column")
 		}
 		e := visible[0].Expr
 		sub.Typing = expr.Typing{T: e.Type(), M: e.Mod(), C: e.Collation()}
@@ -514,7 +514,7 @@ func (b *Binder) subLink(s *scope, n *pg.SubLink) (expr.Expr, error) {
 				array = b.Catalog.Type(e.Type().Array)
 			}
 			if array == nil {
-				return nil, b.errorf(n.Location, pgerr.UndefinedObject, "could not find array type for data type %s", b.typeName(e.Type()))
+				return nil, b.Errorf(n.Location, pgerr.UndefinedObject, "could not find array type for data type %s", b.FormatType(e.Type()))
 			}
 			sub.T = array
 			return sub, nil
@@ -532,7 +532,7 @@ func (b *Binder) subLink(s *scope, n *pg.SubLink) (expr.Expr, error) {
 		sub.Op = "="
 		var fixed *function.Operator
 		if len(n.OperName) > 0 {
-			if sub.Op, fixed, err = b.operatorName(n.OperName, n.Location); err != nil {
+			if sub.Op, fixed, err = b.OperatorName(n.OperName, n.Location); err != nil {
 				return nil, err
 			}
 		}
@@ -545,10 +545,10 @@ func (b *Binder) subLink(s *scope, n *pg.SubLink) (expr.Expr, error) {
 			sub.Left = r.Fields
 		}
 		if len(sub.Left) < len(visible) {
-			return nil, b.errorf(n.Location, pgerr.SyntaxError, "subquery has too many columns")
+			return nil, b.Errorf(n.Location, pgerr.SyntaxError, "subquery has too many columns")
 		}
 		if len(sub.Left) > len(visible) {
-			return nil, b.errorf(n.Location, pgerr.SyntaxError, "subquery has too few columns")
+			return nil, b.Errorf(n.Location, pgerr.SyntaxError, "subquery has too few columns")
 		}
 		var right []expr.Expr
 		for _, t := range visible {
@@ -567,7 +567,7 @@ func (b *Binder) subLink(s *scope, n *pg.SubLink) (expr.Expr, error) {
 			return nil, err
 		}
 		if call.T != types.BoolType {
-			return nil, b.errorf(n.Location, pgerr.DatatypeMismatch, "operator %s must return type boolean, not type %s", sub.Op, b.typeName(call.T))
+			return nil, b.Errorf(n.Location, pgerr.DatatypeMismatch, "operator %s must return type boolean, not type %s", sub.Op, b.FormatType(call.T))
 		}
 		sub.Tests = []expr.Expr{call}
 		return sub, nil
@@ -585,13 +585,13 @@ func (b *Binder) rowSubquery(s *scope, op string, row *pg.RowExpr, n *pg.SubLink
 	if err != nil {
 		return nil, err
 	}
-	visible := visibleTargets(query)
+	visible := VisibleTargets(query)
 	fields := left.(*expr.Row).Fields
 	if len(fields) < len(visible) {
-		return nil, b.errorf(n.Location, pgerr.SyntaxError, "subquery has too many columns")
+		return nil, b.Errorf(n.Location, pgerr.SyntaxError, "subquery has too many columns")
 	}
 	if len(fields) > len(visible) {
-		return nil, b.errorf(n.Location, pgerr.SyntaxError, "subquery has too few columns")
+		return nil, b.Errorf(n.Location, pgerr.SyntaxError, "subquery has too few columns")
 	}
 	sub := &expr.Subquery{Typing: expr.Of(types.Record), Kind: expr.MultiColumn, Query: query, Outer: query.Outer}
 	var right []expr.Expr
@@ -610,7 +610,8 @@ func (b *Binder) subquery(s *scope, node *pg.Node) (*logical.Query, error) {
 	return q, nil
 }
 
-func visibleTargets(q *logical.Query) []logical.Target {
+// VisibleTargets returns the output columns of a query, without junk columns.
+func VisibleTargets(q *logical.Query) []logical.Target {
 	list := q.Targets
 	if q.Change != nil {
 		list = q.Change.Returning

@@ -21,7 +21,7 @@ func (b *Binder) CopyFrom(n *pg.CopyStmt) (*logical.Query, []logical.Col, error)
 		return nil, nil, err
 	}
 	if rel.View != nil && !b.insteadOf(rel, "copy to") {
-		e := pgerr.Newf(pgerr.WrongObjectType, "cannot copy to %s \"%s\"", strings.TrimSuffix(plurals[rel.Kind], "s"), rel.Name)
+		e := pgerr.Newf(pgerr.WrongObjectType, "cannot copy to %s \"%s\"", strings.TrimSuffix(RelKindPlurals[rel.Kind], "s"), rel.Name)
 		if rel.Kind == desc.ViewKind {
 			e.WithHint("To enable copying to a view, provide an INSTEAD OF INSERT trigger.")
 		}
@@ -78,11 +78,11 @@ func (b *Binder) copyWhere(s *scope, node *pg.Node, change *logical.Change) erro
 	if err != nil {
 		return err
 	}
-	if e, err = b.toBool(e, "WHERE", location(node)); err != nil {
+	if e, err = b.toBool(e, "WHERE", Location(node)); err != nil {
 		return err
 	}
 	if expr.HasSubquery(e) {
-		return b.errorf(location(node), pgerr.FeatureNotSupported, "cannot use subquery in COPY FROM WHERE condition")
+		return b.Errorf(Location(node), pgerr.FeatureNotSupported, "cannot use subquery in COPY FROM WHERE condition")
 	}
 	values := make([]expr.Expr, len(row.items[0].cols))
 	for i, c := range row.items[0].cols {
@@ -117,7 +117,7 @@ func (b *Binder) copyColumns(rel *desc.Relation, n *pg.CopyStmt) ([]int16, error
 		}
 		return out, nil
 	}
-	for _, name := range names(n.Attlist) {
+	for _, name := range Names(n.Attlist) {
 		number, c := rel.Column(name)
 		if number == 0 {
 			return nil, pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name, rel.Name)
@@ -158,13 +158,13 @@ func (b *Binder) CopyTo(n *pg.CopyStmt) (*logical.Query, error) {
 		return nil, err
 	}
 	if rel.View != nil || rel.Source != nil {
-		return nil, pgerr.Newf(pgerr.WrongObjectType, "cannot copy from %s \"%s\"", strings.TrimSuffix(plurals[rel.Kind], "s"), rel.Name).WithHint("Try the COPY (SELECT ...) TO variant.")
+		return nil, pgerr.Newf(pgerr.WrongObjectType, "cannot copy from %s \"%s\"", strings.TrimSuffix(RelKindPlurals[rel.Kind], "s"), rel.Name).WithHint("Try the COPY (SELECT ...) TO variant.")
 	}
 	if holds, refused := b.secured(rel); rel.Partition != nil && !holds && refused == nil { // policies make a query of it, which may read a table without rows
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "cannot copy from partitioned table \"%s\"", rel.Name).WithHint("Try the COPY (SELECT ...) TO variant.")
 	}
 	q := b.newQuery(nil)
-	b.use(rel.OID, kv.AccessShare)
+	b.UseRelation(rel.OID, kv.AccessShare)
 	need := b.need(rel, desc.Select)
 	t, err := b.tableRef(q, rel, n.Relation)
 	if err != nil {

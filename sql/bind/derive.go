@@ -50,14 +50,14 @@ func (b *Binder) collated(e expr.Expr, args []expr.Expr) (expr.Expr, error) {
 func (b *Binder) combine(args []expr.Expr, location int32) (types.OID, error) {
 	var implicit, explicit, none types.OID
 	for _, a := range args {
-		switch c := collationOf(a); {
+		switch c := CollationOf(a); {
 		case c == 0:
 		case c == types.NoCollation && !derives(a): // a conflict in another query yields to any collation here
 			none = c
 		case b.isExplicitCollation(a):
 			if explicit != 0 && explicit != c {
-				return 0, b.errorf(location, pgerr.CollationMismatch, "collation mismatch between explicit collations \"%s\" and \"%s\"",
-					b.collationName(explicit), b.collationName(c))
+				return 0, b.Errorf(location, pgerr.CollationMismatch, "collation mismatch between explicit collations \"%s\" and \"%s\"",
+					b.CollationName(explicit), b.CollationName(c))
 			}
 			explicit = c
 		case implicit == 0 || implicit == types.DefaultCollation:
@@ -69,8 +69,8 @@ func (b *Binder) combine(args []expr.Expr, location int32) (types.OID, error) {
 	return cmp.Or(explicit, implicit, none), nil
 }
 
-// collationOf is the collation of e's values. That of a condition or a number tells only how it compares its arguments.
-func collationOf(e expr.Expr) types.OID {
+// CollationOf is the collation of e's values. That of a condition or a number tells only how it compares its arguments.
+func CollationOf(e expr.Expr) types.OID {
 	if t := e.Type(); !t.Collatable() && t != types.Unknown {
 		return 0
 	}
@@ -99,7 +99,7 @@ func (b *Binder) isExplicitCollation(e expr.Expr) bool {
 		if c, ok := e.(*expr.Cast); ok && c.Form == expr.AsSQL {
 			found = true
 		}
-		return !found && derives(e) && collationOf(e) != 0
+		return !found && derives(e) && CollationOf(e) != 0
 	})
 	if seen > 16 {
 		if b.collates == nil {
@@ -112,12 +112,12 @@ func (b *Binder) isExplicitCollation(e expr.Expr) bool {
 
 // decided refuses a key of a sort or a grouping that has no collation. What the catalog has is read in any case.
 func (b *Binder) decided(key expr.Expr, location int32) error {
-	if collationOf(key) != types.NoCollation || b.stored {
+	if CollationOf(key) != types.NoCollation || b.stored {
 		return nil
 	}
 	var met []types.OID
 	expr.Walk(key, func(e expr.Expr) bool {
-		c := collationOf(e)
+		c := CollationOf(e)
 		if c != 0 && c != types.DefaultCollation && c != types.NoCollation && !slices.Contains(met, c) {
 			if met = append(met, c); len(met) == 2 {
 				if column, ok := e.(*expr.Column); ok && column.Position > 0 {
@@ -134,7 +134,7 @@ func (b *Binder) decided(key expr.Expr, location int32) error {
 }
 
 func (b *Binder) conflict(x, y types.OID, location int32) error {
-	return b.errorf(location, pgerr.CollationMismatch, "collation mismatch between implicit collations \"%s\" and \"%s\"", b.collationName(x), b.collationName(y)).
+	return b.Errorf(location, pgerr.CollationMismatch, "collation mismatch between implicit collations \"%s\" and \"%s\"", b.CollationName(x), b.CollationName(y)).
 		WithHint("You can choose the collation by applying the COLLATE clause to one or both expressions.")
 }
 
@@ -144,10 +144,4 @@ func (b *Binder) groupable(key expr.Expr, location int32) error {
 		return err
 	}
 	return b.decided(key, location)
-}
-
-// underived is the error of a column or a key that would be stored without a collation.
-func (b *Binder) underived(code pgerr.Code, what string, t *types.Type) error {
-	return pgerr.Newf(code, "no collation was derived for %s with collatable type %s", what, b.typeName(t)).
-		WithHint("Use the COLLATE clause to set the collation explicitly.")
 }

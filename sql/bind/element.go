@@ -35,9 +35,9 @@ func (b *Binder) partOf(c *desc.Column, path []*pg.Node, where int32) (*part, er
 			i := b.fieldCalled(t, name)
 			switch {
 			case t.Kind != types.Composite:
-				return nil, b.errorf(where, pgerr.DatatypeMismatch, "cannot assign to field \"%s\" of column \"%s\" because its type %s is not a composite type", name, p.name, b.typeName(p.t))
+				return nil, b.Errorf(where, pgerr.DatatypeMismatch, "cannot assign to field \"%s\" of column \"%s\" because its type %s is not a composite type", name, p.name, b.FormatType(p.t))
 			case i < 0:
-				return nil, b.errorf(where, pgerr.UndefinedColumn, "cannot assign to field \"%s\" of column \"%s\" because there is no such column in data type %s", name, p.name, b.typeName(p.t))
+				return nil, b.Errorf(where, pgerr.UndefinedColumn, "cannot assign to field \"%s\" of column \"%s\" because there is no such column in data type %s", name, p.name, b.FormatType(p.t))
 			}
 			p.name, p.field, p.t, p.mod, path = t.Fields[i].Name, true, t.Fields[i].Type, t.Fields[i].Mod, path[1:]
 			continue
@@ -54,9 +54,9 @@ func (b *Binder) partOf(c *desc.Column, path []*pg.Node, where int32) (*part, er
 		}
 		switch {
 		case t.IsVector():
-			return nil, b.errorf(where, pgerr.CannotCoerce, "cannot cast type %s to %s", b.typeName(b.Catalog.Type(t.Elem.Array)), b.typeName(t))
+			return nil, b.Errorf(where, pgerr.CannotCoerce, "cannot cast type %s to %s", b.FormatType(b.Catalog.Type(t.Elem.Array)), b.FormatType(t))
 		case !t.IsArray() && !t.FixedArray():
-			return nil, b.errorf(where, pgerr.DatatypeMismatch, "cannot subscript type %s because it does not support subscripting", b.typeName(p.t))
+			return nil, b.Errorf(where, pgerr.DatatypeMismatch, "cannot subscript type %s because it does not support subscripting", b.FormatType(p.t))
 		}
 		subs := subscripts(path)
 		path = path[len(subs):]
@@ -71,9 +71,9 @@ func (b *Binder) partOf(c *desc.Column, path []*pg.Node, where int32) (*part, er
 // partDefault refuses DEFAULT for a part of a column.
 func (b *Binder) partDefault(path []*pg.Node, where int32) error {
 	if path[0].GetAIndices() != nil {
-		return b.errorf(where, pgerr.FeatureNotSupported, "cannot set an array element to DEFAULT")
+		return b.Errorf(where, pgerr.FeatureNotSupported, "cannot set an array element to DEFAULT")
 	}
-	return b.errorf(where, pgerr.FeatureNotSupported, "cannot set a subfield to DEFAULT")
+	return b.Errorf(where, pgerr.FeatureNotSupported, "cannot set a subfield to DEFAULT")
 }
 
 // fieldCalled is fieldNamed for what may be a token of a stored statement.
@@ -156,15 +156,15 @@ func (b *Binder) assignPart(s *scope, e expr.Expr, rel *desc.Relation, column in
 }
 
 func (b *Binder) fitPart(e expr.Expr, p *part, at int32) (expr.Expr, error) {
-	if !b.canCoerce(e.Type(), p.t, types.Assignment) {
+	if !b.CanCoerce(e.Type(), p.t, types.Assignment) {
 		text := "subscripted assignment to \"%s\" requires type %s but expression is of type %s"
 		if p.field {
 			text = "subfield \"%s\" is of type %s but expression is of type %s"
 		}
-		return nil, b.errorf(p.where, pgerr.DatatypeMismatch, text, p.name, b.typeName(p.t), b.typeName(e.Type())).
+		return nil, b.Errorf(p.where, pgerr.DatatypeMismatch, text, p.name, b.FormatType(p.t), b.FormatType(e.Type())).
 			WithHint("You will need to rewrite or cast the expression.")
 	}
-	return b.coerce(e, p.t, p.mod, types.Assignment, at)
+	return b.Coerce(e, p.t, p.mod, types.Assignment, at)
 }
 
 // store gives a value in which the part at the end of a path is another.
@@ -231,7 +231,7 @@ func (b *Binder) assignElement(s *scope, rel *desc.Relation, number int16, r *pg
 	} else if whole, err = b.field(s, s, s.items[0], name, r.Location); err != nil { // of the table that changes, whatever else has such a column
 		return nil, err
 	}
-	if value, err = b.assignPart(s, value, rel, number, p, location(r.Val)); err != nil {
+	if value, err = b.assignPart(s, value, rel, number, p, Location(r.Val)); err != nil {
 		return nil, err
 	}
 	return b.storePart(s, whole, p.path, value, r.Location)

@@ -31,7 +31,7 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 	case *pg.Node_ColumnRef:
 		e, err := b.named(s, n.ColumnRef)
 		if err != nil && b.Routine != nil {
-			if p, wrong := b.argument(s, names(n.ColumnRef.Fields), n.ColumnRef.Location); p != nil || wrong != nil {
+			if p, wrong := b.argument(s, Names(n.ColumnRef.Fields), n.ColumnRef.Location); p != nil || wrong != nil {
 				return p, wrong
 			}
 		}
@@ -77,7 +77,7 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		if arg, err = b.resolveUnknown(arg); err != nil {
+		if arg, err = b.ResolveUnknown(arg); err != nil {
 			return nil, err
 		}
 		row := arg.Type() == types.Record || arg.Type().Undomained().Kind == types.Composite
@@ -99,7 +99,7 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 	case *pg.Node_GroupingFunc:
 		return b.grouping(s, n.GroupingFunc)
 	case *pg.Node_SetToDefault:
-		return nil, b.errorf(n.SetToDefault.Location, pgerr.SyntaxError, "DEFAULT is not allowed in this context")
+		return nil, b.Errorf(n.SetToDefault.Location, pgerr.SyntaxError, "DEFAULT is not allowed in this context")
 	case *pg.Node_NamedArgExpr:
 		return b.expr(s, n.NamedArgExpr.Arg)
 	case *pg.Node_CurrentOfExpr:
@@ -158,7 +158,7 @@ func (b *Binder) constant(n *pg.A_Const) (expr.Expr, error) {
 		}
 		c := vector.New(types.NumericType, 1)
 		if err := format.ParseText(b.Format, types.NumericType, -1, strings.ReplaceAll(text, "_", ""), c, 0); err != nil {
-			return nil, b.at(err, n.Location)
+			return nil, b.At(err, n.Location)
 		}
 		c.Const = true
 		return &expr.Const{Typing: expr.Of(types.NumericType), Value: c}, nil
@@ -171,7 +171,7 @@ func (b *Binder) constant(n *pg.A_Const) (expr.Expr, error) {
 	case *pg.A_Const_Bsval:
 		c := vector.New(types.Bit, 1)
 		if err := format.ParseText(b.Format, types.Bit, -1, v.Bsval.GetBsval(), c, 0); err != nil {
-			return nil, b.at(err, n.Location)
+			return nil, b.At(err, n.Location)
 		}
 		c.Const = true
 		return &expr.Const{Typing: expr.Of(types.Bit), Value: c}, nil
@@ -190,14 +190,14 @@ func (b *Binder) param(s *scope, n *pg.ParamRef) (expr.Expr, error) {
 		}
 	}
 	if i < 1 || i > math.MaxUint16 || (i > len(b.params) && !b.Infer) {
-		return nil, b.errorf(n.Location, pgerr.UndefinedParameter, "there is no parameter $%d", i)
+		return nil, b.Errorf(n.Location, pgerr.UndefinedParameter, "there is no parameter $%d", i)
 	}
 	for len(b.params) < i {
 		b.params = append(b.params, nil)
 	}
 	if b.params[i-1] == nil {
 		if !b.Infer {
-			return nil, b.errorf(n.Location, pgerr.UndefinedParameter, "there is no parameter $%d", i)
+			return nil, b.Errorf(n.Location, pgerr.UndefinedParameter, "there is no parameter $%d", i)
 		}
 		b.params[i-1] = types.Unknown
 	}
@@ -223,13 +223,13 @@ func (b *Binder) typeCast(s *scope, n *pg.TypeCast) (expr.Expr, error) {
 	if location < 0 {
 		location = n.TypeName.Location
 	}
-	r, err := b.coerce(e, t, mod, types.Explicit, location)
+	r, err := b.Coerce(e, t, mod, types.Explicit, location)
 	if err != nil {
 		// The position of a literal's own error is the literal's.
 		if c := n.Arg.GetAConst(); c != nil {
 			if pe, ok := err.(*pgerr.Error); ok && pe.Code != pgerr.CannotCoerce {
 				pe.Position = 0
-				return nil, b.at(pe, c.Location)
+				return nil, b.At(pe, c.Location)
 			}
 		}
 		return nil, err
@@ -243,9 +243,9 @@ func (b *Binder) collateClause(s *scope, n *pg.CollateClause) (expr.Expr, error)
 		return nil, err
 	}
 	if !e.Type().Collatable() && e.Type() != types.Unknown {
-		return nil, b.errorf(n.Location, pgerr.DatatypeMismatch, "collations are not supported by type %s", b.typeName(e.Type()))
+		return nil, b.Errorf(n.Location, pgerr.DatatypeMismatch, "collations are not supported by type %s", b.FormatType(e.Type()))
 	}
-	c, err := b.Collation(names(n.Collname), n.Location)
+	c, err := b.Collation(Names(n.Collname), n.Location)
 	if err != nil {
 		return nil, err
 	}
@@ -260,7 +260,7 @@ func (b *Binder) boolExpr(s *scope, n *pg.BoolExpr) (expr.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		if args[i], err = b.toBool(e, what, location(a)); err != nil {
+		if args[i], err = b.toBool(e, what, Location(a)); err != nil {
 			return nil, err
 		}
 	}
@@ -294,7 +294,7 @@ func (b *Binder) booleanTest(s *scope, n *pg.BooleanTest) (expr.Expr, error) {
 	case pg.BoolTestType_IS_NOT_UNKNOWN:
 		what, t.Want, t.Not = "IS NOT UNKNOWN", expr.Unknown, true
 	}
-	if t.Arg, err = b.toBool(arg, what, location(n.Arg)); err != nil {
+	if t.Arg, err = b.toBool(arg, what, Location(n.Arg)); err != nil {
 		return nil, err
 	}
 	return t, nil
@@ -309,7 +309,7 @@ func (b *Binder) caseExpr(s *scope, n *pg.CaseExpr) (expr.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
-		if arg, err = b.resolveUnknown(arg); err != nil {
+		if arg, err = b.ResolveUnknown(arg); err != nil {
 			return nil, err
 		}
 		out.Arg = arg
@@ -330,7 +330,7 @@ func (b *Binder) caseExpr(s *scope, n *pg.CaseExpr) (expr.Expr, error) {
 			}
 			cond = call
 		}
-		if cond, err = b.toBool(cond, "CASE/WHEN", location(w.Expr)); err != nil {
+		if cond, err = b.toBool(cond, "CASE/WHEN", Location(w.Expr)); err != nil {
 			return nil, err
 		}
 		result, err := b.expr(s, w.Result)
@@ -338,7 +338,7 @@ func (b *Binder) caseExpr(s *scope, n *pg.CaseExpr) (expr.Expr, error) {
 			return nil, err
 		}
 		out.Whens = append(out.Whens, expr.When{Cond: cond})
-		results, where = append(results, result), append(where, location(w.Result))
+		results, where = append(results, result), append(where, Location(w.Result))
 	}
 	var otherwise expr.Expr = expr.NullConst(types.Unknown)
 	if n.Defresult != nil {
@@ -352,7 +352,7 @@ func (b *Binder) caseExpr(s *scope, n *pg.CaseExpr) (expr.Expr, error) {
 	}
 	// The default decides first, as in PostgreSQL.
 	all := append([]expr.Expr{otherwise}, results...)
-	t, err := b.toCommon(all, "CASE", append([]int32{location(n.Defresult)}, where...))
+	t, err := b.toCommon(all, "CASE", append([]int32{Location(n.Defresult)}, where...))
 	if err != nil {
 		return nil, err
 	}
@@ -379,7 +379,7 @@ func (b *Binder) minMax(s *scope, n *pg.MinMaxExpr) (expr.Expr, error) {
 	}
 	op, err := b.ownOperator("<", t, n.Location)
 	if err != nil {
-		return nil, b.errorf(n.Location, pgerr.UndefinedFunction, "could not identify a comparison function for type %s", b.typeName(t))
+		return nil, b.Errorf(n.Location, pgerr.UndefinedFunction, "could not identify a comparison function for type %s", b.FormatType(t))
 	}
 	if err := b.supported(op.Func); err != nil {
 		return nil, err
@@ -418,13 +418,13 @@ func (b *Binder) arrayExpr(s *scope, n *pg.A_ArrayExpr, want *types.Type, mod in
 		}
 		for i, e := range elems {
 			var err error
-			if elems[i], err = b.coerce(e, target, mod, types.Explicit, location(n.Elements[i])); err != nil {
+			if elems[i], err = b.Coerce(e, target, mod, types.Explicit, Location(n.Elements[i])); err != nil {
 				return nil, err
 			}
 		}
 		t = want
 	case len(elems) == 0:
-		return nil, b.errorf(n.Location, pgerr.IndeterminateDatatype, "cannot determine type of empty array").
+		return nil, b.Errorf(n.Location, pgerr.IndeterminateDatatype, "cannot determine type of empty array").
 			WithHint("Explicitly cast to the desired type, for example ARRAY[]::integer[].")
 	default:
 		elem, err := b.toCommon(elems, "ARRAY", locations(n.Elements))
@@ -434,7 +434,7 @@ func (b *Binder) arrayExpr(s *scope, n *pg.A_ArrayExpr, want *types.Type, mod in
 		if nested && elem.IsArray() {
 			t = elem
 		} else if t = b.Catalog.Type(elem.Array); elem.Array == 0 || t == nil {
-			return nil, b.errorf(n.Location, pgerr.UndefinedObject, "could not find array type for data type %s", b.typeName(elem))
+			return nil, b.Errorf(n.Location, pgerr.UndefinedObject, "could not find array type for data type %s", b.FormatType(elem))
 		}
 	}
 	return b.collated(&expr.Array{Typing: expr.Typing{T: t, M: mod, C: t.Collation}, Elems: elems, Nested: nested}, elems)
@@ -452,7 +452,7 @@ func (b *Binder) rowExpr(s *scope, n *pg.RowExpr) (expr.Expr, error) {
 		}
 	}
 	if len(r.Fields) > 1664 {
-		return nil, b.errorf(n.Location, pgerr.TooManyColumns, "ROW expressions can have at most 1664 entries")
+		return nil, b.Errorf(n.Location, pgerr.TooManyColumns, "ROW expressions can have at most 1664 entries")
 	}
 	return r, nil
 }
@@ -500,7 +500,7 @@ func (b *Binder) sqlValue(s *scope, n *pg.SQLValueFunction) (expr.Expr, error) {
 	}
 	call.Form = expr.Implied
 	target := types.BuiltinNamed(text)
-	e, err := b.coerce(call, target, -1, types.Explicit, n.Location)
+	e, err := b.Coerce(call, target, -1, types.Explicit, n.Location)
 	if err != nil {
 		return nil, err
 	}
@@ -524,7 +524,7 @@ func (b *Binder) grouping(s *scope, n *pg.GroupingFunc) (expr.Expr, error) {
 		return nil, err
 	}
 	if len(args) > 31 {
-		return nil, b.errorf(n.Location, pgerr.TooManyArguments, "GROUPING must have fewer than 32 arguments")
+		return nil, b.Errorf(n.Location, pgerr.TooManyArguments, "GROUPING must have fewer than 32 arguments")
 	}
 	owner := s.q
 	if columns := b.queriesOf(args, s.q.depth); len(columns) > 0 {
@@ -534,15 +534,15 @@ func (b *Binder) grouping(s *scope, n *pg.GroupingFunc) (expr.Expr, error) {
 		return nil, err
 	}
 	owner.aggregates = true
-	g := &expr.Grouping{Typing: expr.Of(types.Int4), Args: args, Position: location(n.Args[0]) + 1}
+	g := &expr.Grouping{Typing: expr.Of(types.Int4), Args: args, Position: Location(n.Args[0]) + 1}
 	if owner != s.q {
 		return b.outward(s, owner, g, "grouping", noted), nil
 	}
 	return g, nil
 }
 
-// location is the byte offset of a node, -1 if it has none.
-func location(n *pg.Node) int32 {
+// Location is the byte offset of a node, -1 if it has none.
+func Location(n *pg.Node) int32 {
 	if n == nil {
 		return -1
 	}
@@ -555,14 +555,14 @@ func location(n *pg.Node) int32 {
 		return n.ParamRef.Location
 	case *pg.Node_AExpr:
 		// An operator's node stands at the operator; its text begins at the left.
-		if l := location(n.AExpr.Lexpr); l >= 0 && l < n.AExpr.Location {
+		if l := Location(n.AExpr.Lexpr); l >= 0 && l < n.AExpr.Location {
 			return l
 		}
 		return n.AExpr.Location
 	case *pg.Node_FuncCall:
 		return n.FuncCall.Location
 	case *pg.Node_TypeCast:
-		if l := location(n.TypeCast.Arg); l >= 0 && (l < n.TypeCast.Location || n.TypeCast.Location < 0) {
+		if l := Location(n.TypeCast.Arg); l >= 0 && (l < n.TypeCast.Location || n.TypeCast.Location < 0) {
 			return l
 		}
 		return n.TypeCast.Location
@@ -579,14 +579,14 @@ func location(n *pg.Node) int32 {
 	case *pg.Node_RowExpr:
 		return n.RowExpr.Location
 	case *pg.Node_AIndirection:
-		return location(n.AIndirection.Arg)
+		return Location(n.AIndirection.Arg)
 	case *pg.Node_SqlvalueFunction:
 		return n.SqlvalueFunction.Location
 	case *pg.Node_CollateClause:
 		return n.CollateClause.Location
 	case *pg.Node_BoolExpr:
 		if len(n.BoolExpr.Args) > 0 {
-			if l := location(n.BoolExpr.Args[0]); l >= 0 && l < n.BoolExpr.Location {
+			if l := Location(n.BoolExpr.Args[0]); l >= 0 && l < n.BoolExpr.Location {
 				return l
 			}
 		}
@@ -596,9 +596,9 @@ func location(n *pg.Node) int32 {
 	case *pg.Node_XmlSerialize:
 		return n.XmlSerialize.Location
 	case *pg.Node_NullTest:
-		return location(n.NullTest.Arg)
+		return Location(n.NullTest.Arg)
 	case *pg.Node_BooleanTest:
-		return location(n.BooleanTest.Arg)
+		return Location(n.BooleanTest.Arg)
 	case *pg.Node_ResTarget:
 		return n.ResTarget.Location
 	case *pg.Node_SetToDefault:
@@ -612,7 +612,7 @@ func location(n *pg.Node) int32 {
 func locations(nodes []*pg.Node) []int32 {
 	out := make([]int32, len(nodes))
 	for i, n := range nodes {
-		out[i] = location(n)
+		out[i] = Location(n)
 	}
 	return out
 }

@@ -29,7 +29,7 @@ func (b *Binder) functionFrom(s *scope, node *pg.Node, coldefs []*pg.Node) (expr
 	if !b.readsFiles(call) {
 		return b.expr(s, node)
 	}
-	if !b.stored && b.functionsNamed(names(call.Funcname)[0]) != nil { // a user's own
+	if !b.stored && b.LookupFunctions(Names(call.Funcname)[0]) != nil { // a user's own
 		b.tried = call
 		if e, err := b.expr(s, node); !pgerr.Is(err, pgerr.UndefinedFunction) {
 			return e, err
@@ -40,7 +40,7 @@ func (b *Binder) functionFrom(s *scope, node *pg.Node, coldefs []*pg.Node) (expr
 
 // readsFiles tells a call by whose name files are read.
 func (b *Binder) readsFiles(call *pg.FuncCall) bool {
-	return call != nil && b.Files != nil && len(call.Funcname) == 1 && b.Files.Reads(names(call.Funcname)[0])
+	return call != nil && b.Files != nil && len(call.Funcname) == 1 && b.Files.Reads(Names(call.Funcname)[0])
 }
 
 // misplaced is the error of such a call elsewhere than in FROM, where no function has its name.
@@ -48,17 +48,17 @@ func (b *Binder) misplaced(call *pg.FuncCall, err error) error {
 	if !pgerr.Is(err, pgerr.UndefinedFunction) || call == b.tried || !b.readsFiles(call) {
 		return err
 	}
-	name := names(call.Funcname)[0]
-	return b.errorf(call.Location, pgerr.FeatureNotSupported, "function %s reads files as a table, which stands in FROM", name).
+	name := Names(call.Funcname)[0]
+	return b.Errorf(call.Location, pgerr.FeatureNotSupported, "function %s reads files as a table, which stands in FROM", name).
 		WithHint("Write SELECT … FROM %s(…).", name)
 }
 
 // fileRows binds a call that reads files: the files first, then options by name.
 func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr.Expr, error) {
-	x := &expr.FileRows{Typing: expr.Of(types.Record), Function: names(call.Funcname)[0]}
+	x := &expr.FileRows{Typing: expr.Of(types.Record), Function: Names(call.Funcname)[0]}
 	own := strings.HasPrefix(x.Function, ownSchema+".")
 	if (len(call.Args) == 0) != own || call.AggOrder != nil || call.AggFilter != nil || call.AggDistinct || call.AggStar || call.Over != nil || call.FuncVariadic {
-		return nil, b.errorf(call.Location, pgerr.SyntaxError, "function %s takes a file, or an array of them, and options", x.Function)
+		return nil, b.Errorf(call.Location, pgerr.SyntaxError, "function %s takes a file, or an array of them, and options", x.Function)
 	}
 	for i, a := range call.Args {
 		named := a.GetNamedArgExpr()
@@ -66,25 +66,25 @@ func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr
 			a = named.Arg
 		}
 		if (named == nil) != (i == 0) {
-			e := b.errorf(call.Location, pgerr.SyntaxError, "function %s takes a file, or an array of them, and options", x.Function)
+			e := b.Errorf(call.Location, pgerr.SyntaxError, "function %s takes a file, or an array of them, and options", x.Function)
 			if i > 0 {
-				e = b.errorf(location(a), pgerr.SyntaxError, "options of function %s have names", x.Function).WithHint("Write name => value, as in header => true.")
+				e = b.Errorf(Location(a), pgerr.SyntaxError, "options of function %s have names", x.Function).WithHint("Write name => value, as in header => true.")
 			}
 			return nil, e
 		}
 		e, err := b.expr(s, a)
 		if err == nil {
-			e, err = b.resolveUnknown(e)
+			e, err = b.ResolveUnknown(e)
 		}
 		if err != nil {
 			return nil, err
 		}
 		if t := e.Type().Root(); i == 0 && t.Category != 'S' && !(t.IsArray() && t.Elem.Category == 'S') {
-			return nil, b.errorf(location(a), pgerr.DatatypeMismatch, "argument of %s must be type %s, not type %s", x.Function, "text", b.typeName(e.Type()))
+			return nil, b.Errorf(Location(a), pgerr.DatatypeMismatch, "argument of %s must be type %s, not type %s", x.Function, "text", b.FormatType(e.Type()))
 		}
 		if x.Args = append(x.Args, e); named != nil {
 			if slices.Contains(x.Options, named.Name) {
-				return nil, b.errorf(named.Location, pgerr.SyntaxError, "option \"%s\" is there more than once", named.Name)
+				return nil, b.Errorf(named.Location, pgerr.SyntaxError, "option \"%s\" is there more than once", named.Name)
 			}
 			x.Options = append(x.Options, named.Name)
 		}
@@ -97,7 +97,7 @@ func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr
 			return nil, err
 		}
 		if seen[c.Colname] {
-			return nil, b.errorf(c.Location, pgerr.DuplicateColumn, "column name \"%s\" specified more than once", c.Colname)
+			return nil, b.Errorf(c.Location, pgerr.DuplicateColumn, "column name \"%s\" specified more than once", c.Colname)
 		}
 		seen[c.Colname] = !b.stored
 		x.Columns = append(x.Columns, types.Field{Name: c.Colname, Type: t, Mod: mod})
@@ -109,7 +109,7 @@ func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr
 		x.Found = true
 		keys, err := b.Files.Find(x)
 		if err != nil {
-			return nil, b.at(err, call.Location)
+			return nil, b.At(err, call.Location)
 		}
 		b.hive.add(x, keys)
 	}

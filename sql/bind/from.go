@@ -110,9 +110,9 @@ func (b *Binder) rangeVar(s *scope, n *pg.RangeVar) (logical.FromItem, error) {
 	}
 	switch rel.Kind {
 	case desc.Index:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "\"%s\" is an index", rel.Name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "\"%s\" is an index", rel.Name)
 	case desc.CompositeRel:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "\"%s\" is a composite type", rel.Name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "\"%s\" is a composite type", rel.Name)
 	}
 	b.useFamily(rel, n.Inh, kv.AccessShare)
 	need := b.need(rel, desc.Select)
@@ -152,7 +152,7 @@ func (b *Binder) tableRef(q *query, rel *desc.Relation, n *pg.RangeVar) (*logica
 	var aliases []string
 	if n != nil && n.Alias != nil {
 		t.Alias, t.Aliased = n.Alias.Aliasname, true
-		aliases = names(n.Alias.Colnames)
+		aliases = Names(n.Alias.Colnames)
 	}
 	numbered := b.numberedAliases(aliases)
 	if numbered != nil {
@@ -185,7 +185,7 @@ func (b *Binder) tableRef(q *query, rel *desc.Relation, n *pg.RangeVar) (*logica
 		}
 	}
 	if len(aliases) > live {
-		return nil, b.errorf(n.Location, pgerr.InvalidColumnReference, "table \"%s\" has %d columns available but %d columns specified", t.Alias, live, len(aliases))
+		return nil, b.Errorf(n.Location, pgerr.InvalidColumnReference, "table \"%s\" has %d columns available but %d columns specified", t.Alias, live, len(aliases))
 	}
 	for _, c := range systemColumns {
 		c.ID = b.newColumn(q)
@@ -236,23 +236,23 @@ func SystemColumn(name string) bool {
 
 // viewRef binds a view's query in its place.
 func (b *Binder) viewRef(s *scope, rel *desc.Relation, n *pg.RangeVar) (logical.FromItem, error) {
-	b.use(rel.OID, kv.AccessShare)
+	b.UseRelation(rel.OID, kv.AccessShare)
 	need := b.need(rel, desc.Select)
 	need.View = true
-	query, err := b.viewQuery(rel)
+	query, err := b.ViewQuery(rel)
 	if err != nil {
 		return nil, err
 	}
 	ref := &logical.SubqueryRef{Query: query, Alias: rel.Name, View: rel, Barrier: set(rel, "security_barrier")}
 	var aliases []string
 	if n.Alias != nil {
-		ref.Alias, aliases, ref.Aliased = n.Alias.Aliasname, names(n.Alias.Colnames), true
+		ref.Alias, aliases, ref.Aliased = n.Alias.Aliasname, Names(n.Alias.Colnames), true
 	}
 	if b.stored && token.IsUnnamed(ref.Alias) {
 		ref.Alias, ref.Aliased = rel.Name, false
 	}
 	numbered := b.numberedAliases(aliases)
-	visible := visibleTargets(query)
+	visible := VisibleTargets(query)
 	for i, t := range visible {
 		name, aliased := rel.Columns[i].Name, false
 		if numbered != nil {
@@ -304,9 +304,9 @@ func (b *Binder) deeper() error {
 	return stack.Check()
 }
 
-// viewQuery binds the stored query of a view, as its owner or, with security_invoker, whoever runs the
+// ViewQuery binds the stored query of a view, as its owner or, with security_invoker, whoever runs the
 // statement, even if another view reads this one.
-func (b *Binder) viewQuery(rel *desc.Relation) (*logical.Query, error) {
+func (b *Binder) ViewQuery(rel *desc.Relation) (*logical.Query, error) {
 	if b.outline {
 		return b.outlineOf(rel), nil
 	}
@@ -356,10 +356,10 @@ func (b *Binder) rangeSubselect(s *scope, n *pg.RangeSubselect) (logical.FromIte
 	ref := &logical.SubqueryRef{Query: query, Lateral: n.Lateral}
 	var aliases []string
 	if n.Alias != nil {
-		ref.Alias, aliases, ref.Aliased = n.Alias.Aliasname, names(n.Alias.Colnames), true
+		ref.Alias, aliases, ref.Aliased = n.Alias.Aliasname, Names(n.Alias.Colnames), true
 		ref.ColAlias = len(aliases) > 0
 	}
-	visible := visibleTargets(query)
+	visible := VisibleTargets(query)
 	if len(aliases) > len(visible) {
 		return nil, pgerr.Newf(pgerr.InvalidColumnReference, "table \"%s\" has %d columns available but %d columns specified", ref.Alias, len(visible), len(aliases))
 	}
@@ -406,14 +406,14 @@ func (b *Binder) Relation(n *pg.RangeVar) (*desc.Relation, error) {
 			return nil, pgerr.Internal("stored query reads relation %d, which is gone", oid)
 		}
 	}
-	if r, err := b.findRelation(n); r != nil || err != nil {
-		return r, b.at(err, n.Location)
+	if r, err := b.FindRelation(n); r != nil || err != nil {
+		return r, b.At(err, n.Location)
 	}
 	name := n.Relname
 	if n.Schemaname != "" {
 		name = n.Schemaname + "." + name
 	}
-	return nil, b.errorf(n.Location, pgerr.UndefinedTable, "relation \"%s\" does not exist", name)
+	return nil, b.Errorf(n.Location, pgerr.UndefinedTable, "relation \"%s\" does not exist", name)
 }
 
 // MayShadow reports whether an owner's object may take the place of the built-in datapunk.* object of its name for a user: only
@@ -430,7 +430,7 @@ func (b *Binder) Named(n *pg.RangeVar) (*desc.Relation, error) {
 		return rel, nil
 	}
 	if n.Schemaname != "" {
-		if _, err := b.schema(n.Schemaname, -1); err != nil {
+		if _, err := b.LookupSchema(n.Schemaname, -1); err != nil {
 			return nil, err
 		}
 	}
@@ -438,13 +438,13 @@ func (b *Binder) Named(n *pg.RangeVar) (*desc.Relation, error) {
 	return nil, err
 }
 
-// findRelation finds a relation, nil if there is none.
-func (b *Binder) findRelation(n *pg.RangeVar) (*desc.Relation, error) {
+// FindRelation finds a relation, nil if there is none.
+func (b *Binder) FindRelation(n *pg.RangeVar) (*desc.Relation, error) {
 	if n.Catalogname != "" && n.Catalogname != b.Database {
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cross-database references are not implemented: \"%s.%s.%s\"", n.Catalogname, n.Schemaname, n.Relname)
 	}
 	if n.Schemaname != "" {
-		schema := b.findSchema(n.Schemaname)
+		schema := b.FindSchema(n.Schemaname)
 		if schema == 0 {
 			return nil, nil
 		}
@@ -452,7 +452,7 @@ func (b *Binder) findRelation(n *pg.RangeVar) (*desc.Relation, error) {
 		if r != nil && r.OID == b.Fills {
 			return r, nil
 		}
-		return r, b.lookIn(schema)
+		return r, b.CheckSchemaUsage(schema)
 	}
 	for _, schema := range b.SearchPath {
 		if r := b.Catalog.RelationNamed(schema, n.Relname); r != nil {

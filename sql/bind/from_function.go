@@ -18,7 +18,7 @@ func (b *Binder) rangeFunction(s *scope, n *pg.RangeFunction) (logical.FromItem,
 	var aliases []string
 	if n.Alias != nil {
 		ref.Alias, ref.Aliased = n.Alias.Aliasname, true
-		aliases = names(n.Alias.Colnames)
+		aliases = Names(n.Alias.Colnames)
 	}
 	var cols []logical.Col
 	functions := n.Functions
@@ -45,7 +45,7 @@ func (b *Binder) rangeFunction(s *scope, n *pg.RangeFunction) (logical.FromItem,
 			return nil, err
 		}
 		ref.Lateral = ref.Lateral || b.looksBeside(s, e)
-		name := b.columnName(items[0])
+		name := b.ColumnName(items[0])
 		if ref.Alias == "" {
 			ref.Alias = name
 		}
@@ -129,7 +129,7 @@ func (b *Binder) inPlace(s *scope, q *logical.Query, f *logical.FunctionRef, row
 	if row.Kind == types.Composite {
 		ref.Row = row
 	}
-	for i, t := range visibleTargets(q) {
+	for i, t := range VisibleTargets(q) {
 		c := cols[i]
 		if i < len(aliases) {
 			c.Name = aliases[i]
@@ -148,7 +148,7 @@ func spreadUnnest(functions []*pg.Node) []*pg.Node {
 	for _, f := range functions {
 		items := f.GetList().Items
 		call := items[0].GetFuncCall()
-		if call == nil || len(call.Args) < 2 || len(call.Funcname) != 1 || names(call.Funcname)[0] != "unnest" || call.FuncVariadic || len(call.AggOrder) > 0 ||
+		if call == nil || len(call.Args) < 2 || len(call.Funcname) != 1 || Names(call.Funcname)[0] != "unnest" || call.FuncVariadic || len(call.AggOrder) > 0 ||
 			call.AggFilter != nil || call.AggDistinct || call.AggStar || call.Over != nil {
 			out = append(out, f)
 			continue
@@ -183,7 +183,7 @@ func (b *Binder) functionColumns(s *scope, e expr.Expr, name string, ref *logica
 			text = "a column definition list is redundant for a function with OUT parameters"
 		}
 		if text != "" {
-			return nil, false, b.errorf(coldefs[0].GetColumnDef().Location, pgerr.SyntaxError, "%s", text)
+			return nil, false, b.Errorf(coldefs[0].GetColumnDef().Location, pgerr.SyntaxError, "%s", text)
 		}
 		var cols []logical.Col
 		for _, d := range coldefs {
@@ -218,7 +218,7 @@ func (b *Binder) functionColumns(s *scope, e expr.Expr, name string, ref *logica
 		return cols, false, nil
 	}
 	if t == types.Record {
-		return nil, false, b.errorf(location(node), pgerr.SyntaxError, "a column definition list is required for functions returning \"record\"")
+		return nil, false, b.Errorf(Location(node), pgerr.SyntaxError, "a column definition list is required for functions returning \"record\"")
 	}
 	if ref.Aliased && !ref.RowsFrom {
 		name = ref.Alias

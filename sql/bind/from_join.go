@@ -36,7 +36,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 	middle := len(s.items)
 	if s.items[middle-1].name == "asof" && !b.stored && b.viewDepth == 0 && aliased(n.Larg) {
 		if at := parser.AsOfJoin(b.sql); at >= 0 {
-			return nil, b.errorf(int32(at), pgerr.FeatureNotSupported, "ASOF JOIN is not supported").
+			return nil, b.Errorf(int32(at), pgerr.FeatureNotSupported, "ASOF JOIN is not supported").
 				WithDetail("The word would be taken for an alias. If it is meant as one, write AS before it.").WithHint("%s", parser.AsOfHint)
 		}
 	}
@@ -57,7 +57,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 		return nil, err
 	}
 	leftCols, rightCols := visibleCols(left), visibleCols(right)
-	using := names(n.UsingClause)
+	using := Names(n.UsingClause)
 	if n.IsNatural {
 		j.Natural = true
 		for _, l := range leftCols {
@@ -143,7 +143,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 		if err != nil {
 			return nil, err
 		}
-		if on, err = b.toBool(on, "JOIN/ON", location(quals)); err != nil {
+		if on, err = b.toBool(on, "JOIN/ON", Location(quals)); err != nil {
 			return nil, err
 		}
 		conditions = append(conditions, on)
@@ -195,7 +195,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 				all.exprs[c.col.ID] = e
 			}
 		}
-		aliases := names(n.Alias.Colnames)
+		aliases := Names(n.Alias.Colnames)
 		name, storedAlias := token.ReadJoinAlias(j.Alias)
 		if storedAlias = storedAlias && b.stored; storedAlias { // it hides nothing
 			j.Alias, all.name, all.named = name, "", false

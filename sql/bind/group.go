@@ -123,7 +123,7 @@ func (b *Binder) groupItem(s *scope, named *outputKeys, node *pg.Node) ([][]int,
 			return sets, item, nil
 		}
 		if len(parts) > 12 {
-			return nil, item, b.errorf(g.Location, pgerr.TooManyColumns, "CUBE is limited to 12 elements")
+			return nil, item, b.Errorf(g.Location, pgerr.TooManyColumns, "CUBE is limited to 12 elements")
 		}
 		// All subsets, the full one first, as PostgreSQL lists them.
 		for k := 1<<len(parts) - 1; k >= 0; k-- {
@@ -186,7 +186,7 @@ func (b *Binder) groupKeys(s *scope, named *outputKeys, node *pg.Node) ([]int, e
 	if err != nil {
 		return nil, err
 	}
-	e, err := b.resolveUnknown(q.out.Targets[place].Expr)
+	e, err := b.ResolveUnknown(q.out.Targets[place].Expr)
 	if err != nil {
 		return nil, err
 	}
@@ -199,16 +199,16 @@ func (b *Binder) groupKeys(s *scope, named *outputKeys, node *pg.Node) ([]int, e
 	expr.Walk(e, func(e expr.Expr) bool {
 		switch e.(type) {
 		case *expr.Aggregate, *expr.Grouping:
-			bad = b.errorf(location(node), pgerr.GroupingError, "aggregate functions are not allowed in GROUP BY")
+			bad = b.Errorf(Location(node), pgerr.GroupingError, "aggregate functions are not allowed in GROUP BY")
 		case *expr.Window:
-			bad = b.errorf(location(node), pgerr.WindowingError, "window functions are not allowed in GROUP BY")
+			bad = b.Errorf(Location(node), pgerr.WindowingError, "window functions are not allowed in GROUP BY")
 		}
 		return bad == nil
 	})
 	if bad != nil {
 		return nil, bad
 	}
-	if err := b.groupable(e, location(node)); err != nil {
+	if err := b.groupable(e, Location(node)); err != nil {
 		return nil, err
 	}
 	if place >= before { // an expression means the first output that shows it
@@ -348,7 +348,7 @@ func (c *groupCheck) check(e expr.Expr) error {
 		case *expr.Grouping:
 			for _, a := range n.Args {
 				if !c.grouped(a) {
-					bad = c.b.errorf(n.Position-1, pgerr.GroupingError, "arguments to GROUPING must be grouping expressions of the associated query level")
+					bad = c.b.Errorf(n.Position-1, pgerr.GroupingError, "arguments to GROUPING must be grouping expressions of the associated query level")
 				}
 			}
 			return false
@@ -361,7 +361,7 @@ func (c *groupCheck) check(e expr.Expr) error {
 		switch n := e.(type) {
 		case *expr.Column:
 			if c.b.home.of(n.ID) == c.q && c.q.outward(n.ID) == nil && !c.dependent(n) {
-				bad = c.b.at(c.ungrouped(n.ID, ""), n.Position-1)
+				bad = c.b.At(c.ungrouped(n.ID, ""), n.Position-1)
 			}
 		case *expr.Subquery:
 			for _, id := range n.Outer {
@@ -376,7 +376,7 @@ func (c *groupCheck) check(e expr.Expr) error {
 					}
 				}
 				if !found && !c.dependent(c.typed(col)) {
-					bad = c.b.at(c.ungrouped(id, "subquery uses ungrouped column \"%s\" from outer query"), c.b.outerAt[id]-1)
+					bad = c.b.At(c.ungrouped(id, "subquery uses ungrouped column \"%s\" from outer query"), c.b.outerAt[id]-1)
 				}
 			}
 		}

@@ -48,7 +48,7 @@ func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
 			return nil
 		}
 	}
-	if collationOf(c) == 0 {
+	if CollationOf(c) == 0 {
 		return e
 	}
 	if e = standsFor(e, c.C); e != nil && b.isExplicitCollation(e) != b.isExplicitCollation(c) {
@@ -59,7 +59,7 @@ func (b *Binder) inlined(s *scope, c *expr.Call) expr.Expr {
 
 // standsFor is e with another collation; nil if it would compare otherwise by that.
 func standsFor(e expr.Expr, collation types.OID) expr.Expr {
-	own := collationOf(e)
+	own := CollationOf(e)
 	if own == 0 || own == collation {
 		return e
 	}
@@ -90,7 +90,7 @@ func (b *Binder) inlinedSet(s *scope, c *expr.Call, cols []logical.Col) *logical
 	if q == nil {
 		return nil
 	}
-	list := visibleTargets(q)
+	list := VisibleTargets(q)
 	if len(list) != len(cols) {
 		return nil
 	}

@@ -179,13 +179,13 @@ func (b *Binder) insertColumns(rel *desc.Relation, n *pg.InsertStmt) ([]int16, [
 			}
 		}
 		if number == 0 {
-			return nil, nil, nil, b.errorf(r.Location, pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", r.Name, rel.Name)
+			return nil, nil, nil, b.Errorf(r.Location, pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", r.Name, rel.Name)
 		}
 		if whole, before := seen[number]; before && (whole || len(r.Indirection) == 0) {
 			if v := b.through[rel]; v != nil && !assigns(n.Cols[:i], r.Name) {
 				return nil, nil, nil, v.assignedTwice(number)
 			}
-			return nil, nil, nil, b.errorf(r.Location, pgerr.DuplicateColumn, "column \"%s\" specified more than once", r.Name)
+			return nil, nil, nil, b.Errorf(r.Location, pgerr.DuplicateColumn, "column \"%s\" specified more than once", r.Name)
 		}
 		seen[number] = len(r.Indirection) == 0
 		columns, where, subs = append(columns, number), append(where, r.Location), append(subs, r.Indirection)
@@ -289,7 +289,7 @@ func (b *Binder) insertSource(s *scope, n *pg.InsertStmt, rel *desc.Relation, co
 	if err != nil {
 		return nil, nil, err
 	}
-	visible := visibleTargets(q)
+	visible := VisibleTargets(q)
 	values := make([]*pg.Node, len(sel.TargetList))
 	for i, t := range sel.TargetList {
 		values[i] = t.GetResTarget().Val
@@ -301,7 +301,7 @@ func (b *Binder) insertSource(s *scope, n *pg.InsertStmt, rel *desc.Relation, co
 	for i, t := range visible {
 		at := int32(-1)
 		if i < len(sel.TargetList) {
-			at = location(sel.TargetList[i].GetResTarget().Val)
+			at = Location(sel.TargetList[i].GetResTarget().Val)
 		}
 		// A literal is read as the column's type where it stands.
 		if c, ok := t.Expr.(*expr.Const); ok && c.T == types.Unknown && q.SetOp == nil {
@@ -337,7 +337,7 @@ func (b *Binder) assignRow(s *scope, row []expr.Expr, items []*pg.Node, rel *des
 		if _, ok := e.(*expr.Default); ok {
 			continue
 		}
-		if row[i], err = b.assignPart(s, e, rel, columns[i], parts[i], location(items[min(i, len(items)-1)])); err != nil {
+		if row[i], err = b.assignPart(s, e, rel, columns[i], parts[i], Location(items[min(i, len(items)-1)])); err != nil {
 			return err
 		}
 	}
@@ -350,11 +350,11 @@ func (b *Binder) insertWidth(list []*pg.Node, where []int32, got int, values []*
 	case got > len(where):
 		at := int32(-1)
 		if len(values) > len(where) {
-			at = location(values[len(where)])
+			at = Location(values[len(where)])
 		}
-		return b.errorf(at, pgerr.SyntaxError, "INSERT has more expressions than target columns")
+		return b.Errorf(at, pgerr.SyntaxError, "INSERT has more expressions than target columns")
 	case len(list) > got:
-		return b.errorf(where[got], pgerr.SyntaxError, "INSERT has more target columns than expressions")
+		return b.Errorf(where[got], pgerr.SyntaxError, "INSERT has more target columns than expressions")
 	}
 	return nil
 }
@@ -376,7 +376,7 @@ func (b *Binder) conflictAction(s *scope, insert *pg.InsertStmt, change *logical
 	c := &logical.Conflict{Update: n.Action == pg.OnConflictAction_ONCONFLICT_UPDATE}
 	change.Conflict = c
 	if n.Infer == nil && c.Update {
-		return b.errorf(n.Location, pgerr.SyntaxError, "ON CONFLICT DO UPDATE requires inference specification or constraint name").
+		return b.Errorf(n.Location, pgerr.SyntaxError, "ON CONFLICT DO UPDATE requires inference specification or constraint name").
 			WithHint("For example, ON CONFLICT (column_name).")
 	}
 	s.q.clause = inInsertTarget

@@ -57,10 +57,10 @@ func (b *Binder) insertStmt(n *pg.InsertStmt, parent *scope) (*logical.Query, er
 // insertSelect binds the query of an INSERT into some columns, of which listed are named in the statement.
 func (b *Binder) insertSelect(sel *pg.SelectStmt, s *scope, rel *desc.Relation, columns []int16, listed int) (*logical.Query, error) {
 	q, err := b.selectStmt(sel, s)
-	if err != nil || !b.hive.check || b.hive.names == nil || !selectsStar(sel) || listed == len(visibleTargets(q)) {
+	if err != nil || !b.hive.check || b.hive.names == nil || !selectsStar(sel) || listed == len(VisibleTargets(q)) {
 		return q, err
 	}
-	for i, t := range visibleTargets(q) {
+	for i, t := range VisibleTargets(q) {
 		if slices.Contains(b.hive.names, t.Name) && (i >= len(columns) || !strings.EqualFold(rel.Columns[columns[i]-1].Name, t.Name)) {
 			return nil, errMisplacedKeys
 		}

@@ -57,7 +57,7 @@ func (b *Binder) locking(s *scope, nodes []*pg.Node) error {
 		for _, r := range n.LockedRels {
 			rv := r.GetRangeVar()
 			if rv.Schemaname != "" {
-				return b.errorf(rv.Location, pgerr.SyntaxError, "%s must specify unqualified relation names", text)
+				return b.Errorf(rv.Location, pgerr.SyntaxError, "%s must specify unqualified relation names", text)
 			}
 			var found *source
 			for _, item := range s.items {
@@ -66,7 +66,7 @@ func (b *Binder) locking(s *scope, nodes []*pg.Node) error {
 				}
 			}
 			if found == nil {
-				return b.errorf(rv.Location, pgerr.UndefinedTable, "relation \"%s\" in %s clause not found in FROM clause", rv.Relname, text)
+				return b.Errorf(rv.Location, pgerr.UndefinedTable, "relation \"%s\" in %s clause not found in FROM clause", rv.Relname, text)
 			}
 			switch f := found.item.(type) {
 			case *logical.TableRef:
@@ -76,13 +76,13 @@ func (b *Binder) locking(s *scope, nodes []*pg.Node) error {
 					return err
 				}
 			case *logical.Join:
-				return b.errorf(rv.Location, pgerr.FeatureNotSupported, "%s cannot be applied to a join", text)
+				return b.Errorf(rv.Location, pgerr.FeatureNotSupported, "%s cannot be applied to a join", text)
 			case *logical.FunctionRef:
-				return b.errorf(rv.Location, pgerr.FeatureNotSupported, "%s cannot be applied to a function", text)
+				return b.Errorf(rv.Location, pgerr.FeatureNotSupported, "%s cannot be applied to a function", text)
 			case *logical.ValuesRef:
-				return b.errorf(rv.Location, pgerr.FeatureNotSupported, "%s cannot be applied to VALUES", text)
+				return b.Errorf(rv.Location, pgerr.FeatureNotSupported, "%s cannot be applied to VALUES", text)
 			case *logical.CTERef:
-				return b.errorf(rv.Location, pgerr.FeatureNotSupported, "%s cannot be applied to a WITH query", text)
+				return b.Errorf(rv.Location, pgerr.FeatureNotSupported, "%s cannot be applied to a WITH query", text)
 			}
 		}
 		if hidden != nil {
@@ -126,7 +126,7 @@ func (b *Binder) lockedTables(item logical.FromItem, text string, l *logical.Loc
 	logical.Tables(item, add, func(f *logical.SubqueryRef) {
 		if b.needLocked(f.Cols); f.View != nil {
 			l.Views = append(l.Views, f)
-			b.use(f.View.OID, kv.RowShare)
+			b.UseRelation(f.View.OID, kv.RowShare)
 		}
 		if q := f.Query; failed == nil {
 			failed = unlockable(q, q.Aggregates, q.SetReturning, text)

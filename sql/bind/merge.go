@@ -45,7 +45,7 @@ func (b *Binder) mergeStmt(n *pg.MergeStmt, parent *scope) (*logical.Query, erro
 	if err != nil {
 		return nil, err
 	}
-	if on, err = b.toBool(on, "JOIN/ON", location(n.JoinCondition)); err != nil {
+	if on, err = b.toBool(on, "JOIN/ON", Location(n.JoinCondition)); err != nil {
 		return nil, err
 	}
 	change := &logical.Change{Table: t}
@@ -73,7 +73,7 @@ func (b *Binder) newerMerge(n *pg.MergeStmt) error {
 	if len(n.ReturningList) > 0 {
 		const word = "returning"
 		if at := strings.LastIndex(strings.ToLower(b.sql[:n.ReturningList[0].GetResTarget().Location]), word); at >= 0 {
-			return b.errorf(int32(at), pgerr.SyntaxError, "syntax error at or near \"%s\"", b.sql[at:at+len(word)])
+			return b.Errorf(int32(at), pgerr.SyntaxError, "syntax error at or near \"%s\"", b.sql[at:at+len(word)])
 		}
 	}
 	for _, w := range n.MergeWhenClauses {
@@ -152,7 +152,7 @@ func (b *Binder) mergeWhen(s *scope, change *logical.Change, n *pg.MergeWhenClau
 		if w.Cond, err = b.expr(s, n.Condition); err != nil {
 			return w, err
 		}
-		if w.Cond, err = b.toBool(w.Cond, "WHEN", location(n.Condition)); err != nil {
+		if w.Cond, err = b.toBool(w.Cond, "WHEN", Location(n.Condition)); err != nil {
 			return w, err
 		}
 	}

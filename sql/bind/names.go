@@ -18,8 +18,8 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// findSchema returns a schema's OID, 0 if there is none. pg_temp is the session's own.
-func (b *Binder) findSchema(name string) types.OID {
+// FindSchema returns a schema's OID, 0 if there is none. pg_temp is the session's own.
+func (b *Binder) FindSchema(name string) types.OID {
 	if name == "pg_temp" {
 		return b.TempSchema
 	}
@@ -29,8 +29,8 @@ func (b *Binder) findSchema(name string) types.OID {
 	return 0
 }
 
-// lookIn checks that the user may look names up in a schema.
-func (b *Binder) lookIn(schema types.OID) error {
+// CheckSchemaUsage checks that the user may look names up in a schema.
+func (b *Binder) CheckSchemaUsage(schema types.OID) error {
 	s := b.Catalog.Schema(schema)
 	if s == nil || schema == b.TempSchema || privilege.Uses(b.Catalog, b.User, s) {
 		return nil
@@ -48,8 +48,8 @@ func (b *Binder) noArgs(name string) *function.Func {
 	return nil
 }
 
-// use notes that the statement reads or writes a relation under a lock.
-func (b *Binder) use(oid types.OID, mode kv.Mode) {
+// UseRelation notes that the statement reads or writes a relation under a lock.
+func (b *Binder) UseRelation(oid types.OID, mode kv.Mode) {
 	if b.defining && b.viewDepth > 0 {
 		return
 	}
@@ -66,7 +66,7 @@ func (b *Binder) use(oid types.OID, mode kv.Mode) {
 // useAll adds what another binder has noted.
 func (b *Binder) useAll(uses []logical.Use) {
 	for _, use := range uses {
-		b.use(use.Relation, kv.Mode(use.Mode))
+		b.UseRelation(use.Relation, kv.Mode(use.Mode))
 	}
 }
 
@@ -76,12 +76,12 @@ func (b *Binder) Uses() []logical.Use { return b.useList }
 // useFamily calls use for a table and, unless it is ONLY that table, for those that inherit from it. Of a partitioned table
 // the plan says which partitions are read (plan.Parts).
 func (b *Binder) useFamily(rel *desc.Relation, inherit bool, mode kv.Mode) {
-	b.use(rel.OID, mode)
+	b.UseRelation(rel.OID, mode)
 	if !inherit || len(rel.Children) == 0 || rel.Partition != nil || b.defining {
 		return
 	}
 	for _, r := range partition.Under(b.Catalog, rel).All[1:] {
-		b.use(r.OID, mode)
+		b.UseRelation(r.OID, mode)
 	}
 }
 
@@ -93,13 +93,13 @@ func (b *Binder) Parameter(node *pg.Node, number int, t *types.Type) (expr.Expr,
 		return nil, err
 	}
 	if expr.HasSubquery(e) {
-		return nil, b.errorf(location(node), pgerr.FeatureNotSupported, "cannot use subquery in EXECUTE parameter")
+		return nil, b.Errorf(Location(node), pgerr.FeatureNotSupported, "cannot use subquery in EXECUTE parameter")
 	}
-	if !b.canCoerce(e.Type(), t, types.Assignment) {
-		return nil, b.errorf(location(node), pgerr.DatatypeMismatch, "parameter $%d of type %s cannot be coerced to the expected type %s", number, b.typeName(e.Type()), b.typeName(t)).
+	if !b.CanCoerce(e.Type(), t, types.Assignment) {
+		return nil, b.Errorf(Location(node), pgerr.DatatypeMismatch, "parameter $%d of type %s cannot be coerced to the expected type %s", number, b.FormatType(e.Type()), b.FormatType(t)).
 			WithHint("You will need to rewrite or cast the expression.")
 	}
-	return b.coerce(e, t, -1, types.Assignment, location(node))
+	return b.Coerce(e, t, -1, types.Assignment, Location(node))
 }
 
 // parseStored parses a stored query.
@@ -183,7 +183,7 @@ func (b *Binder) storedNode(node *pg.Node, cols []logical.Col) (expr.Expr, error
 	inner.ofRelation = byColumn[relationColumn]{} // what a constraint reads, the user need not
 	inner.viewDepth++
 	inner.Routine, inner.Variables = nil, nil
-	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}, clause: inCheck}
+	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}, clause: InCheck}
 	s := &scope{q: q, noOuter: true}
 	tokens := make([]logical.Col, len(cols))
 	for i, c := range cols {
@@ -203,3 +203,7 @@ func (b *Binder) storedNode(node *pg.Node, cols []logical.Col) (expr.Expr, error
 	b.nextID = inner.nextID
 	return e, err
 }
+
+// RelKindPlurals are the kinds of relation that PostgreSQL rejects something for.
+var RelKindPlurals = map[desc.RelKind]string{desc.Table: "tables", desc.ViewKind: "views", desc.MatView: "materialized views", desc.Index: "indexes",
+	desc.SequenceKind: "sequences", desc.CompositeRel: "composite types", desc.ForeignTable: "foreign tables"}

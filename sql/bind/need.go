@@ -4,8 +4,6 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
-	"datapunk/catalog/privilege"
-	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -192,26 +190,8 @@ func (b *Binder) needed() []*logical.Need {
 
 // Behind are the relations that a view reads, at any depth, and as whom.
 func (b *Binder) Behind(view *desc.Relation) ([]*logical.Need, error) {
-	if _, err := b.viewQuery(view); err != nil {
+	if _, err := b.ViewQuery(view); err != nil {
 		return nil, err
 	}
 	return b.needed(), nil
-}
-
-// pinned is the error for who drops an object of the system's: that it is not his, or else that it stays. what is how the second
-// one calls it.
-func (b *Binder) pinned(word, name, what string) error {
-	if err := (privilege.Object{Word: word, Name: name, Owner: desc.Superuser}).Owned(b.Catalog, b.User); err != nil {
-		return err
-	}
-	return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop %s because it is required by the database system", what)
-}
-
-// owned refuses to alter a relation of somebody else's, before a word is said of what is to be altered.
-func (b *Binder) owned(rel *desc.Relation) error {
-	o := privilege.Relation(rel)
-	if rel.Kind == desc.CompositeRel {
-		o.Word = "table" // as PostgreSQL calls it here
-	}
-	return o.Owned(b.Catalog, b.User)
 }

@@ -13,10 +13,10 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// operatorName takes apart [schema.]op; a stored expression's schema is a token of
+// OperatorName takes apart [schema.]op; a stored expression's schema is a token of
 // the operator itself. Otherwise the name keeps its schema.
-func (b *Binder) operatorName(list []*pg.Node, location int32) (string, *function.Operator, error) {
-	parts := names(list)
+func (b *Binder) OperatorName(list []*pg.Node, location int32) (string, *function.Operator, error) {
+	parts := Names(list)
 	name := parts[len(parts)-1]
 	if len(parts) == 1 {
 		return name, nil, nil
@@ -26,7 +26,7 @@ func (b *Binder) operatorName(list []*pg.Node, location int32) (string, *functio
 			return name, b.Functions.Operator(oid), nil
 		}
 	}
-	_, err := b.searchedIn(parts, location)
+	_, err := b.UsableQualifierSchema(parts, location)
 	return strings.Join(parts, "."), nil, err
 }
 
@@ -38,7 +38,7 @@ func bareOperator(name string) string { return name[strings.LastIndexByte(name, 
 func (b *Binder) operatorsNamed(name string) []*function.Operator {
 	path := b.SearchPath
 	if i := strings.LastIndexByte(name, '.'); i >= 0 {
-		path = []types.OID{b.findSchema(name[strings.LastIndexByte(name[:i], '.')+1 : i])}
+		path = []types.OID{b.FindSchema(name[strings.LastIndexByte(name[:i], '.')+1 : i])}
 		name = name[i+1:]
 	}
 	own, users := b.Functions.OperatorsNamed(name), b.Functions.UsersOperators(name)
@@ -65,9 +65,9 @@ func (b *Binder) operatorsNamed(name string) []*function.Operator {
 	return all
 }
 
-// findOperator chooses the operator for two operands; left is nil for a prefix
+// ResolveOperator chooses the operator for two operands; left is nil for a prefix
 // operator.
-func (b *Binder) findOperator(name string, left, right *types.Type, location int32) (*function.Operator, error) {
+func (b *Binder) ResolveOperator(name string, left, right *types.Type, location int32) (*function.Operator, error) {
 	if b.Own && left != nil && left.Undomained().Like != nil && strings.HasPrefix(name, "pg_catalog.") {
 		return b.classOperator(bareOperator(name), left.Undomained())
 	}
@@ -111,10 +111,10 @@ func (b *Binder) chooseOperator(all []*function.Operator, name string, left, rig
 	var list []candidate
 	for i, op := range all {
 		switch {
-		case op.Right == nil || !b.canCoerce(right, op.Right, types.Implicit): // most fall out here, before they take memory
+		case op.Right == nil || !b.CanCoerce(right, op.Right, types.Implicit): // most fall out here, before they take memory
 		case left == nil && op.Left == nil:
 			list = append(list, candidate{args: []*types.Type{op.Right}, index: i})
-		case left != nil && op.Left != nil && b.canCoerce(left, op.Left, types.Implicit):
+		case left != nil && op.Left != nil && b.CanCoerce(left, op.Left, types.Implicit):
 			list = append(list, candidate{args: []*types.Type{op.Left, op.Right}, index: i})
 		}
 	}
@@ -130,21 +130,20 @@ func (b *Binder) chooseOperator(all []*function.Operator, name string, left, rig
 		if c := b.best(fit, actual); c != nil {
 			return all[c.index], nil
 		}
-		e := b.errorf(location, pgerr.AmbiguousFunction, "operator is not unique: %s", b.operatorText(name, left, right))
+		e := b.Errorf(location, pgerr.AmbiguousFunction, "operator is not unique: %s", b.operatorText(name, left, right))
 		return nil, e.WithHint("Could not choose a best candidate operator. You might need to add explicit type casts.")
 	}
-	e := b.errorf(location, pgerr.UndefinedFunction, "operator does not exist: %s", b.operatorText(name, left, right))
+	e := b.Errorf(location, pgerr.UndefinedFunction, "operator does not exist: %s", b.operatorText(name, left, right))
 	if left == nil {
 		return nil, e.WithHint("No operator matches the given name and argument type. You might need to add an explicit type cast.")
 	}
 	return nil, e.WithHint("No operator matches the given name and argument types. You might need to add explicit type casts.")
 }
 
-// operatorFor finds the operator that another object is to be made of, which takes operands of
-// just these types.
-func (b *Binder) operatorFor(parts []string, left, right *types.Type) (*function.Operator, error) {
+// LookupExactOperator finds the operator with exactly these operand types.
+func (b *Binder) LookupExactOperator(parts []string, left, right *types.Type) (*function.Operator, error) {
 	if len(parts) > 1 {
-		if _, err := b.searchedIn(parts, -1); err != nil {
+		if _, err := b.UsableQualifierSchema(parts, -1); err != nil {
 			return nil, err
 		}
 	}
@@ -159,9 +158,9 @@ func (b *Binder) operatorFor(parts []string, left, right *types.Type) (*function
 
 func (b *Binder) operatorText(name string, left, right *types.Type) string {
 	if left == nil {
-		return name + " " + b.typeName(right)
+		return name + " " + b.FormatType(right)
 	}
-	return b.typeName(left) + " " + name + " " + b.typeName(right)
+	return b.FormatType(left) + " " + name + " " + b.FormatType(right)
 }
 
 // operate builds the call of an operator; left is nil for a prefix operator.
@@ -176,19 +175,19 @@ func (b *Binder) operate(q *query, name string, fixed *function.Operator, left, 
 			lt = left.Type()
 		}
 		var err error
-		if op, err = b.findOperator(name, lt, right.Type(), location); err != nil {
+		if op, err = b.ResolveOperator(name, lt, right.Type(), location); err != nil {
 			return nil, err
 		}
 	}
 	if op.Func == nil {
-		return nil, b.errorf(location, pgerr.UndefinedFunction, "operator is only a shell: %s", name)
+		return nil, b.Errorf(location, pgerr.UndefinedFunction, "operator is only a shell: %s", name)
 	}
 	if op.Func.Impl == nil {
 		var lt *types.Type
 		if left != nil {
 			lt = op.Left
 		}
-		return nil, b.at(pgerr.Unsupported("operator %s", b.operatorText(name, lt, op.Right)), location)
+		return nil, b.At(pgerr.Unsupported("operator %s", b.operatorText(name, lt, op.Right)), location)
 	}
 	args := []expr.Expr{right}
 	declared := []*types.Type{op.Right}

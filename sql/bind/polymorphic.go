@@ -18,7 +18,7 @@ func (b *Binder) family(declared, actual []*types.Type) (*family, error) {
 	var compatible []*types.Type
 	inconsistent := func(what string, t *types.Type, other string, o *types.Type) error {
 		return pgerr.Newf(pgerr.DatatypeMismatch, "argument declared %s is not consistent with argument declared %s", what, other).
-			WithDetail("%s versus %s", b.typeName(t), b.typeName(o))
+			WithDetail("%s versus %s", b.FormatType(t), b.FormatType(o))
 	}
 	for i, d := range declared {
 		t := actual[i]
@@ -57,7 +57,7 @@ func (b *Binder) family(declared, actual []*types.Type) (*family, error) {
 		}
 		if *seen != nil && *seen != t {
 			return nil, pgerr.Newf(pgerr.DatatypeMismatch, "arguments declared \"%s\" are not all alike", name).
-				WithDetail("%s versus %s", b.typeName(*seen), b.typeName(t))
+				WithDetail("%s versus %s", b.FormatType(*seen), b.FormatType(t))
 		}
 		*seen = t
 	}
@@ -94,7 +94,7 @@ func (b *Binder) family(declared, actual []*types.Type) (*family, error) {
 		return nil, pgerr.New(pgerr.DatatypeMismatch, "arguments of anycompatible family cannot be cast to a common type")
 	}
 	if s := f.commonSpan; s != nil && s.Subtype != f.common {
-		return nil, pgerr.Newf(pgerr.DatatypeMismatch, "anycompatiblerange type %s does not match anycompatible type %s", b.typeName(s), b.typeName(f.common))
+		return nil, pgerr.Newf(pgerr.DatatypeMismatch, "anycompatiblerange type %s does not match anycompatible type %s", b.FormatType(s), b.FormatType(f.common))
 	}
 	return f, nil
 }
@@ -104,7 +104,7 @@ func isArray(t *types.Type) bool { return t.Undomained().IsArray() || t.Undomain
 
 // isNo says that an argument is not what its parameter asks for.
 func (b *Binder) isNo(declared *types.Type, what string, t *types.Type) error {
-	return pgerr.Newf(pgerr.DatatypeMismatch, "argument declared %s is not %s but type %s", declared.Name, what, b.typeName(t))
+	return pgerr.Newf(pgerr.DatatypeMismatch, "argument declared %s is not %s but type %s", declared.Name, what, b.FormatType(t))
 }
 
 // spans checks a range and a multirange, and finds the one by the other.
@@ -115,7 +115,7 @@ func (b *Binder) spans(span, multi **types.Type, anyRange, anyMultirange *types.
 		}
 		if *span != nil && *span != m.Parts {
 			return pgerr.Newf(pgerr.DatatypeMismatch, "argument declared %s is not consistent with argument declared %s", anyMultirange.Name, anyRange.Name).
-				WithDetail("%s versus %s", b.typeName(m), b.typeName(*span))
+				WithDetail("%s versus %s", b.FormatType(m), b.FormatType(*span))
 		}
 		*span = m.Parts
 	}
@@ -144,7 +144,7 @@ func (b *Binder) commonOf(list []*types.Type) *types.Type {
 		case t == common:
 		case category(t) != category(common):
 			return nil
-		case !common.Undomained().Preferred && b.canCoerce(common, t, types.Implicit) && !b.canCoerce(t, common, types.Implicit):
+		case !common.Undomained().Preferred && b.CanCoerce(common, t, types.Implicit) && !b.CanCoerce(t, common, types.Implicit):
 			common = t
 		}
 	}
@@ -218,7 +218,7 @@ func (b *Binder) unify(declared []*types.Type, actual []*types.Type, result *typ
 		if t := b.Catalog.Type(elem.Array); t != nil {
 			return t, nil
 		}
-		return nil, pgerr.Newf(pgerr.UndefinedObject, "could not find array type for data type %s", b.typeName(elem))
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "could not find array type for data type %s", b.FormatType(elem))
 	}
 	concrete := func(t *types.Type) (*types.Type, error) {
 		c := t
@@ -253,7 +253,7 @@ func (b *Binder) unify(declared []*types.Type, actual []*types.Type, result *typ
 			return nil, nil, err
 		}
 		if d == types.AnyNonArray && out[i].IsArray() {
-			return nil, nil, pgerr.Newf(pgerr.DatatypeMismatch, "type matched to anynonarray is an array type: %s", b.typeName(out[i]))
+			return nil, nil, pgerr.Newf(pgerr.DatatypeMismatch, "type matched to anynonarray is an array type: %s", b.FormatType(out[i]))
 		}
 	}
 	r, err := concrete(result)

@@ -181,7 +181,7 @@ func (b *Binder) dependencyOrder(list []*pg.CommonTableExpr) ([]*pg.CommonTableE
 			k++
 		}
 		if k == len(list) {
-			return nil, nil, b.errorf(list[i].Location, pgerr.FeatureNotSupported, "mutual recursion between WITH items is not implemented")
+			return nil, nil, b.Errorf(list[i].Location, pgerr.FeatureNotSupported, "mutual recursion between WITH items is not implemented")
 		}
 		list[i], list[k] = list[k], list[i]
 		for _, later := range list[i+1:] {
@@ -196,17 +196,17 @@ func (b *Binder) dependencyOrder(list []*pg.CommonTableExpr) ([]*pg.CommonTableE
 func (b *Binder) wellFormed(c *pg.CommonTableExpr) error {
 	n := c.Ctequery.GetSelectStmt()
 	if n == nil {
-		return b.errorf(c.Location, pgerr.InvalidRecursion, "recursive query \"%s\" must not contain data-modifying statements", c.Ctename)
+		return b.Errorf(c.Location, pgerr.InvalidRecursion, "recursive query \"%s\" must not contain data-modifying statements", c.Ctename)
 	}
 	if n.Op != pg.SetOperation_SETOP_UNION {
-		return b.errorf(c.Location, pgerr.InvalidRecursion, "recursive query \"%s\" does not have the form non-recursive-term UNION [ALL] recursive-term", c.Ctename)
+		return b.Errorf(c.Location, pgerr.InvalidRecursion, "recursive query \"%s\" does not have the form non-recursive-term UNION [ALL] recursive-term", c.Ctename)
 	}
 	for _, x := range []struct {
 		clause string
 		at     *pg.Node
 	}{{"ORDER BY", first(n.SortClause).GetSortBy().GetNode()}, {"OFFSET", n.LimitOffset}, {"LIMIT", n.LimitCount}, {"FOR UPDATE/SHARE", first(n.LockingClause)}} {
 		if x.at != nil {
-			return b.errorf(location(x.at), pgerr.FeatureNotSupported, "%s in a recursive query is not implemented", x.clause)
+			return b.Errorf(Location(x.at), pgerr.FeatureNotSupported, "%s in a recursive query is not implemented", x.clause)
 		}
 	}
 	count := 0
@@ -215,10 +215,10 @@ func (b *Binder) wellFormed(c *pg.CommonTableExpr) error {
 			return nil
 		}
 		if within != "" {
-			return b.errorf(v.Location, pgerr.InvalidRecursion, "recursive reference to query \"%s\" must not appear within %s", c.Ctename, within)
+			return b.Errorf(v.Location, pgerr.InvalidRecursion, "recursive reference to query \"%s\" must not appear within %s", c.Ctename, within)
 		}
 		if count++; count > 1 {
-			return b.errorf(v.Location, pgerr.InvalidRecursion, "recursive reference to query \"%s\" must not appear more than once", c.Ctename)
+			return b.Errorf(v.Location, pgerr.InvalidRecursion, "recursive reference to query \"%s\" must not appear more than once", c.Ctename)
 		}
 		return nil
 	}}
@@ -275,5 +275,5 @@ func (b *Binder) noRecursion(q *query) error {
 			return at == 0
 		})
 	}
-	return b.errorf(at-1, pgerr.InvalidRecursion, "aggregate functions are not allowed in a recursive query's recursive term")
+	return b.Errorf(at-1, pgerr.InvalidRecursion, "aggregate functions are not allowed in a recursive query's recursive term")
 }

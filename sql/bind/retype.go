@@ -32,13 +32,13 @@ func (b *Binder) Retyped(before *Binder, stored string, from, to *desc.Relation,
 	inner := *b
 	inner.SearchPath, inner.shownPath = []types.OID{types.PgCatalog}, b.SearchPath
 	s := inner.columnScope(to.Schema, to.Name, to.Columns)
-	s.q.clause = inCheck
+	s.q.clause = InCheck
 	e, err = inner.expr(s, node)
 	if err == nil {
 		if condition {
 			e, err = inner.toBool(e, "WHERE", -1)
 		} else {
-			e, err = inner.resolveUnknown(e)
+			e, err = inner.ResolveUnknown(e)
 		}
 	}
 	b.nextID = inner.nextID
@@ -82,7 +82,7 @@ func (n plainNames) Operator(oid types.OID) string {
 	return "?"
 }
 
-func (n plainNames) Collation(oid types.OID) string { return format.QuoteIdent(n.b.collationName(oid)) }
+func (n plainNames) Collation(oid types.OID) string { return format.QuoteIdent(n.b.CollationName(oid)) }
 
 func (n plainNames) Function(f *function.Func) string {
 	if f.Schema == types.PgCatalog {
@@ -92,3 +92,21 @@ func (n plainNames) Function(f *function.Func) string {
 }
 
 func (n plainNames) Format() *format.Context { return nil }
+
+// DefaultAs is a column's default, cast to the column's new type.
+func (b *Binder) DefaultAs(col *desc.Column, to *types.Type, mod int32) (stored string, err error) {
+	if col.Default == "" || col.Generated {
+		return col.Default, nil
+	}
+	old, err := b.Stored(col.Default, nil)
+	if err != nil {
+		return "", err
+	}
+	if !b.CanCoerce(old.Type(), to, types.Assignment) {
+		return "", pgerr.Newf(pgerr.DatatypeMismatch, "default for column \"%s\" cannot be cast automatically to type %s", col.Name, b.FormatType(to))
+	}
+	if old, err = b.Coerce(old, to, mod, types.Assignment, -1); err != nil {
+		return "", err
+	}
+	return deparse.Stored(old, func(expr.ColumnID) (int16, bool) { return 0, false })
+}

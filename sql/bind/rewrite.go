@@ -419,7 +419,7 @@ func columnOfRow(c logical.Col) expr.Expr {
 // sourceRef reads what INSERT takes its rows from, by the columns that it has there.
 func sourceRef(q *logical.Query) *logical.SubqueryRef {
 	ref := &logical.SubqueryRef{Query: q, Alias: "*SELECT*", Lateral: len(q.Outer) > 0}
-	for i, t := range visibleTargets(q) {
+	for i, t := range VisibleTargets(q) {
 		ref.Cols = append(ref.Cols, logical.Col{ID: t.ID, Name: t.Name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation(), Number: int16(i + 1)})
 	}
 	return ref

@@ -98,7 +98,7 @@ func Body(f *function.Func, backslashes bool) ([]parser.Statement, error) {
 
 // mismatch is the error of a body that does not give what the function returns.
 func (b *Binder) mismatch(detail string, args ...any) error {
-	return pgerr.Newf(pgerr.InvalidFunctionDefinition, "return type mismatch in function declared to return %s", b.typeName(b.Routine.Return)).WithDetail(detail, args...)
+	return pgerr.Newf(pgerr.InvalidFunctionDefinition, "return type mismatch in function declared to return %s", b.FormatType(b.Routine.Return)).WithDetail(detail, args...)
 }
 
 // returned checks that a query gives what the function returns, and converts it where an
@@ -108,7 +108,7 @@ func (b *Binder) returned(q *logical.Query) (*logical.Query, error) {
 	if r.Return == types.VoidType {
 		return q, nil
 	}
-	list := visibleTargets(q)
+	list := VisibleTargets(q)
 	if q.Change != nil && len(list) == 0 {
 		return nil, b.noResult()
 	}
@@ -116,13 +116,13 @@ func (b *Binder) returned(q *logical.Query) (*logical.Query, error) {
 		if len(list) != 1 {
 			return nil, b.mismatch("Final statement must return exactly one column.")
 		}
-		if t := list[0].Expr.Type(); !b.canCoerce(t, r.Return, types.Assignment) {
-			return nil, b.mismatch("Actual return type is %s.", b.typeName(t))
+		if t := list[0].Expr.Type(); !b.CanCoerce(t, r.Return, types.Assignment) {
+			return nil, b.mismatch("Actual return type is %s.", b.FormatType(t))
 		}
 		return b.cast(q, []types.Field{{Type: r.Return, Mod: -1}})
 	}
 	if len(list) == 1 && r.Func.Kind != function.Procedure { // one column may be all of a function's row
-		if t := list[0].Expr.Type(); t == r.Return || r.Return != types.Record && t.Kind == types.Composite && b.canCoerce(t, r.Return, types.Assignment) || t == types.Record && r.Return == types.Record && len(r.Columns) != 1 {
+		if t := list[0].Expr.Type(); t == r.Return || r.Return != types.Record && t.Kind == types.Composite && b.CanCoerce(t, r.Return, types.Assignment) || t == types.Record && r.Return == types.Record && len(r.Columns) != 1 {
 			return q, nil
 		}
 	}
@@ -133,8 +133,8 @@ func (b *Binder) returned(q *logical.Query) (*logical.Query, error) {
 		if i >= len(r.Columns) {
 			return nil, b.mismatch("Final statement returns too many columns.")
 		}
-		if !b.canCoerce(t.Expr.Type(), r.Columns[i].Type, types.Assignment) {
-			return nil, b.mismatch("Final statement returns %s instead of %s at column %d.", b.typeName(t.Expr.Type()), b.typeName(r.Columns[i].Type), i+1)
+		if !b.CanCoerce(t.Expr.Type(), r.Columns[i].Type, types.Assignment) {
+			return nil, b.mismatch("Final statement returns %s instead of %s at column %d.", b.FormatType(t.Expr.Type()), b.FormatType(r.Columns[i].Type), i+1)
 		}
 	}
 	if len(list) < len(r.Columns) {
@@ -151,7 +151,7 @@ func (b *Binder) noResult() error {
 // ORDER BY are about the columns as they were.
 func (b *Binder) cast(q *logical.Query, want []types.Field) (*logical.Query, error) {
 	same := true
-	for i, t := range visibleTargets(q) {
+	for i, t := range VisibleTargets(q) {
 		same = same && t.Expr.Type() == want[i].Type && (want[i].Mod < 0 || want[i].Mod == t.Expr.Mod())
 	}
 	if same {
@@ -170,7 +170,7 @@ func (b *Binder) cast(q *logical.Query, want []types.Field) (*logical.Query, err
 		outer := b.newQuery(around)
 		ref := &logical.SubqueryRef{Query: q, Alias: "result"}
 		list = nil
-		for i, t := range visibleTargets(q) {
+		for i, t := range VisibleTargets(q) {
 			c := logical.Col{ID: t.ID, Name: t.Name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation(), Number: int16(i + 1)}
 			b.home.set(t.ID, outer)
 			ref.Cols = append(ref.Cols, c)
@@ -180,7 +180,7 @@ func (b *Binder) cast(q *logical.Query, want []types.Field) (*logical.Query, err
 		out.From, out.Targets, out.Volatile = []logical.FromItem{ref}, list, q.Volatile
 	}
 	for i := range want {
-		e, err := b.coerce(list[i].Expr, want[i].Type, want[i].Mod, types.Assignment, -1)
+		e, err := b.Coerce(list[i].Expr, want[i].Type, want[i].Mod, types.Assignment, -1)
 		if err != nil {
 			return nil, err
 		}
@@ -281,10 +281,10 @@ func (b *Binder) CallStatement(n *pg.CallStmt) (*expr.Call, error) {
 	}
 	c, ok := e.(*expr.Call)
 	if !ok { // a cast in functional notation
-		return nil, b.errorf(n.Funccall.Location, pgerr.UndefinedFunction, "procedure %s does not exist", quoted(names(n.Funccall.Funcname)))
+		return nil, b.Errorf(n.Funccall.Location, pgerr.UndefinedFunction, "procedure %s does not exist", quoted(Names(n.Funccall.Funcname)))
 	}
 	if expr.HasSubquery(c) {
-		return nil, b.errorf(n.Funccall.Location, pgerr.FeatureNotSupported, "cannot use subquery in CALL argument")
+		return nil, b.Errorf(n.Funccall.Location, pgerr.FeatureNotSupported, "cannot use subquery in CALL argument")
 	}
 	return c, nil
 }

@@ -29,14 +29,14 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 		if r := n.Relation.GetRangeVar(); r != nil {
 			at = r.Location
 		}
-		return nil, b.errorf(at, pgerr.FeatureNotSupported, "TABLESAMPLE clause can only be applied to tables and materialized views")
+		return nil, b.Errorf(at, pgerr.FeatureNotSupported, "TABLESAMPLE clause can only be applied to tables and materialized views")
 	}
-	method := strings.Join(names(n.Method), ".")
+	method := strings.Join(Names(n.Method), ".")
 	if t.Sample, err = b.sampleMethod(n); err != nil {
 		return nil, err
 	}
 	if len(n.Args) != 1 {
-		return nil, b.errorf(n.Location, pgerr.InvalidTablesampleArgument, "tablesample method %s requires 1 argument, not %d", method, len(n.Args))
+		return nil, b.Errorf(n.Location, pgerr.InvalidTablesampleArgument, "tablesample method %s requires 1 argument, not %d", method, len(n.Args))
 	}
 	around := b.lateralScope(s, false)
 	value := func(node *pg.Node, want *types.Type, what string) (expr.Expr, error) {
@@ -47,7 +47,7 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 		if err != nil {
 			return nil, err
 		}
-		return b.specific(e, want, what, location(node))
+		return b.specific(e, want, what, Location(node))
 	}
 	size := types.Float4
 	if t.Sample.Method != nil {
@@ -57,7 +57,7 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 		return t, err
 	}
 	if t.Sample.Method != nil {
-		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "tablesample method %s does not support REPEATABLE", method)
+		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "tablesample method %s does not support REPEATABLE", method)
 	}
 	t.Sample.Seed, err = value(n.Repeatable, types.Float8, "REPEATABLE")
 	return t, err
@@ -65,7 +65,7 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 
 // sampleMethod finds one of the two methods that every server has, or that of an extension.
 func (b *Binder) sampleMethod(n *pg.RangeTableSample) (*logical.Sample, error) {
-	parts := names(n.Method)
+	parts := Names(n.Method)
 	name := parts[len(parts)-1]
 	if name == "system" || name == "bernoulli" {
 		return &logical.Sample{System: name == "system"}, nil
@@ -74,13 +74,13 @@ func (b *Binder) sampleMethod(n *pg.RangeTableSample) (*logical.Sample, error) {
 	if oid, ok := token.Call.Read(name); ok && b.stored {
 		f = b.Functions.Func(oid)
 	} else {
-		f, _ = b.exactFunction(parts, []*types.Type{types.Internal}) // nobody needs the right to call it
+		f, _ = b.LookupExactFunction(parts, []*types.Type{types.Internal}) // nobody needs the right to call it
 	}
 	switch {
 	case f == nil:
-		return nil, b.errorf(n.Location, pgerr.UndefinedObject, "tablesample method %s does not exist", strings.Join(parts, "."))
+		return nil, b.Errorf(n.Location, pgerr.UndefinedObject, "tablesample method %s does not exist", strings.Join(parts, "."))
 	case f.Impl == nil || f.Impl.Sample == nil:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "function %s must return type %s", strings.Join(parts, "."), "tsm_handler")
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "function %s must return type %s", strings.Join(parts, "."), "tsm_handler")
 	}
 	return &logical.Sample{Method: f}, nil
 }

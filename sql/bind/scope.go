@@ -65,7 +65,7 @@ func (b *Binder) column(s *scope, name string, location int32) (expr.Expr, error
 					if c.Hidden {
 						continue // a system column of a second table
 					}
-					return nil, b.errorf(location, pgerr.AmbiguousColumn, "column reference \"%s\" is ambiguous", name)
+					return nil, b.Errorf(location, pgerr.AmbiguousColumn, "column reference \"%s\" is ambiguous", name)
 				}
 				if err := b.readable(s, c, location); err != nil {
 					return nil, err
@@ -182,7 +182,7 @@ func (b *Binder) relation(s *scope, schema types.OID, table string, location int
 				continue
 			}
 			if found != nil {
-				return nil, nil, b.errorf(location, pgerr.AmbiguousAlias, "table reference \"%s\" is ambiguous", table)
+				return nil, nil, b.Errorf(location, pgerr.AmbiguousAlias, "table reference \"%s\" is ambiguous", table)
 			}
 			found = item
 		}
@@ -201,7 +201,7 @@ func (b *Binder) relation(s *scope, schema types.OID, table string, location int
 
 // entryError is the error for a table that is there and cannot be seen.
 func (b *Binder) entryError(code pgerr.Code, table string, location int32) error {
-	return b.errorf(location, code, "invalid reference to FROM-clause entry for table \"%s\"", table).
+	return b.Errorf(location, code, "invalid reference to FROM-clause entry for table \"%s\"", table).
 		WithHint("There is an entry for table \"%s\", but it cannot be referenced from this part of the query.", table)
 }
 
@@ -210,7 +210,7 @@ func (b *Binder) barredError(item *source, location int32) error {
 	if !item.outer {
 		return b.entryError(pgerr.InvalidColumnReference, item.name, location)
 	}
-	return b.errorf(location, pgerr.InvalidColumnReference, "invalid reference to FROM-clause entry for table \"%s\"", item.name).
+	return b.Errorf(location, pgerr.InvalidColumnReference, "invalid reference to FROM-clause entry for table \"%s\"", item.name).
 		WithDetail("The combining JOIN type must be INNER or LEFT for a LATERAL reference.")
 }
 
@@ -226,7 +226,7 @@ func (b *Binder) field(s, level *scope, item *source, name string, location int3
 		c := &item.cols[i]
 		if c.Name == name && !(c.Hidden && c.Number >= 0) {
 			if found != nil {
-				return nil, b.errorf(location, pgerr.AmbiguousColumn, "column reference \"%s\" is ambiguous", name)
+				return nil, b.Errorf(location, pgerr.AmbiguousColumn, "column reference \"%s\" is ambiguous", name)
 			}
 			found = c
 		}
@@ -243,9 +243,9 @@ func (b *Binder) field(s, level *scope, item *source, name string, location int3
 // readable refuses system columns in the conditions of MERGE, and in most expressions of a table.
 func (b *Binder) readable(s *scope, c *logical.Col, location int32) error {
 	if s.q.clause == inMergeWhen && c.Hidden && c.Number < 0 && c.Name != "tableoid" {
-		return b.errorf(location, pgerr.InvalidColumnReference, "cannot use system column \"%s\" in MERGE WHEN condition", c.Name)
+		return b.Errorf(location, pgerr.InvalidColumnReference, "cannot use system column \"%s\" in MERGE WHEN condition", c.Name)
 	}
-	if c.Number == thisTable && s.q.clause != inCheck && s.q.clause != inGenerated {
+	if c.Number == thisTable && s.q.clause != InCheck && s.q.clause != InGenerated {
 		return b.missingColumn(s, "", c.Name, location)
 	}
 	return nil
@@ -257,7 +257,7 @@ func (b *Binder) missingTable(s *scope, table string, location int32) error {
 	for level := s; level != nil; level = level.parent {
 		for _, item := range level.items {
 			if item.rel != nil && item.rel.Aliased && item.rel.Relation.Name == table {
-				e := b.errorf(location, pgerr.UndefinedTable, "invalid reference to FROM-clause entry for table \"%s\"", table)
+				e := b.Errorf(location, pgerr.UndefinedTable, "invalid reference to FROM-clause entry for table \"%s\"", table)
 				return e.WithHint("Perhaps you meant to reference the table alias \"%s\".", item.name)
 			}
 		}
@@ -265,7 +265,7 @@ func (b *Binder) missingTable(s *scope, table string, location int32) error {
 			return b.entryError(pgerr.UndefinedTable, table, location)
 		}
 	}
-	return b.errorf(location, pgerr.UndefinedTable, "missing FROM-clause entry for table \"%s\"", table)
+	return b.Errorf(location, pgerr.UndefinedTable, "missing FROM-clause entry for table \"%s\"", table)
 }
 
 // missingColumn is the error for an unknown column, with PostgreSQL's hint where a
@@ -273,23 +273,23 @@ func (b *Binder) missingTable(s *scope, table string, location int32) error {
 func (b *Binder) missingColumn(s *scope, table, name string, location int32) error {
 	if SystemColumn(name) { // which a table's own expressions do not have
 		switch s.q.clause {
-		case inIndexExpr, inIndexPredicate:
+		case InIndexExpr, InIndexPredicate:
 			return pgerr.New(pgerr.FeatureNotSupported, "index creation on system columns is not supported")
-		case inStatistics:
+		case InStatistics:
 			return pgerr.New(pgerr.FeatureNotSupported, "statistics creation on system columns is not supported")
-		case inPartitionKey:
+		case InPartitionKey:
 			return pgerr.New(pgerr.InvalidObjectDefinition, "partition key expressions cannot contain system column references")
-		case inGenerated:
-			return b.errorf(location, pgerr.InvalidColumnReference, "cannot use system column \"%s\" in column generation expression", name)
-		case inCheck:
-			return b.errorf(location, pgerr.InvalidColumnReference, "system column \"%s\" reference in check constraint is invalid", name)
+		case InGenerated:
+			return b.Errorf(location, pgerr.InvalidColumnReference, "cannot use system column \"%s\" in column generation expression", name)
+		case InCheck:
+			return b.Errorf(location, pgerr.InvalidColumnReference, "system column \"%s\" reference in check constraint is invalid", name)
 		}
 	}
 	var e *pgerr.Error
 	if table != "" {
-		e = b.errorf(location, pgerr.UndefinedColumn, "column %s.%s does not exist", table, name)
+		e = b.Errorf(location, pgerr.UndefinedColumn, "column %s.%s does not exist", table, name)
 	} else {
-		e = b.errorf(location, pgerr.UndefinedColumn, "column \"%s\" does not exist", name)
+		e = b.Errorf(location, pgerr.UndefinedColumn, "column \"%s\" does not exist", name)
 	}
 	// As PostgreSQL: at most 3 letters differ, and half of the name; of more than two
 	// equally near names none is meant.

@@ -23,7 +23,7 @@ func (b *Binder) selectStmt(n *pg.SelectStmt, parent *scope) (*logical.Query, er
 	q := s.q
 	q.keepUnknown = saved > 0
 	if n.IntoClause != nil {
-		return nil, b.errorf(n.IntoClause.Rel.GetLocation(), pgerr.SyntaxError, "SELECT ... INTO is not allowed here")
+		return nil, b.Errorf(n.IntoClause.Rel.GetLocation(), pgerr.SyntaxError, "SELECT ... INTO is not allowed here")
 	}
 	switch {
 	case n.Op != pg.SetOperation_SETOP_NONE && n.Op != pg.SetOperation_SET_OPERATION_UNDEFINED:
@@ -93,7 +93,7 @@ func (b *Binder) plainSelect(s *scope, n *pg.SelectStmt) error {
 		if err != nil {
 			return err
 		}
-		if q.out.Having, err = b.toBool(h, "HAVING", location(n.HavingClause)); err != nil {
+		if q.out.Having, err = b.toBool(h, "HAVING", Location(n.HavingClause)); err != nil {
 			return err
 		}
 	}
@@ -133,18 +133,18 @@ func (b *Binder) where(s *scope, node *pg.Node) (expr.Expr, error) {
 	if node == nil {
 		return nil, nil
 	}
-	s.q.clause = inWhere
+	s.q.clause = InWhere
 	e, err := b.expr(s, node)
 	if err != nil {
 		return nil, err
 	}
-	return b.toBool(e, "WHERE", location(node))
+	return b.toBool(e, "WHERE", Location(node))
 }
 
 func (b *Binder) limit(s *scope, n *pg.SelectStmt) error {
 	q := s.q
 	q.out.WithTies = n.LimitOption == pg.LimitOption_LIMIT_OPTION_WITH_TIES
-	bound := func(node *pg.Node, c clause, what string) (expr.Expr, error) {
+	bound := func(node *pg.Node, c Clause, what string) (expr.Expr, error) {
 		if node == nil {
 			return nil, nil
 		}
@@ -160,15 +160,15 @@ func (b *Binder) limit(s *scope, n *pg.SelectStmt) error {
 		if err != nil {
 			if pe, ok := err.(*pgerr.Error); ok && pe.Code == pgerr.UndefinedColumn {
 				if _, e2 := b.expr(s, node); e2 == nil {
-					return nil, b.errorf(location(node), pgerr.InvalidColumnReference, "argument of %s must not contain variables", what)
+					return nil, b.Errorf(Location(node), pgerr.InvalidColumnReference, "argument of %s must not contain variables", what)
 				}
 			}
 			return nil, err
 		}
-		if !b.canCoerce(e.Type(), types.Int8, types.Assignment) {
-			return nil, b.errorf(location(node), pgerr.DatatypeMismatch, "argument of %s must be type bigint, not type %s", what, b.typeName(e.Type()))
+		if !b.CanCoerce(e.Type(), types.Int8, types.Assignment) {
+			return nil, b.Errorf(Location(node), pgerr.DatatypeMismatch, "argument of %s must be type bigint, not type %s", what, b.FormatType(e.Type()))
 		}
-		return b.convert(e, types.Int8, -1, types.Assignment, location(node))
+		return b.convert(e, types.Int8, -1, types.Assignment, Location(node))
 	}
 	var err error
 	if q.out.Offset, err = bound(n.LimitOffset, inOffset, "OFFSET"); err != nil {
@@ -226,7 +226,7 @@ func (b *Binder) valuesOrder(s *scope, n *pg.SelectStmt) error {
 		return err
 	}
 	if len(q.out.Targets) > before && q.out.SetOp != nil {
-		return b.errorf(location(n.SortClause[0].GetSortBy().Node), pgerr.FeatureNotSupported, "invalid UNION/INTERSECT/EXCEPT ORDER BY clause").
+		return b.Errorf(Location(n.SortClause[0].GetSortBy().Node), pgerr.FeatureNotSupported, "invalid UNION/INTERSECT/EXCEPT ORDER BY clause").
 			WithDetail("Only result column names can be used, not expressions or functions.").
 			WithHint("Add the expression/function to every SELECT, or move the UNION into a FROM clause.")
 	}
@@ -254,7 +254,7 @@ func (b *Binder) valuesLists(s *scope, lists []*pg.Node, coerce func(row []expr.
 			}
 		}
 		if len(rows) > 0 && len(row) != len(rows[0]) {
-			return nil, nil, b.errorf(location(items[0]), pgerr.SyntaxError, "VALUES lists must all be the same length")
+			return nil, nil, b.Errorf(Location(items[0]), pgerr.SyntaxError, "VALUES lists must all be the same length")
 		}
 		if coerce != nil {
 			if err := coerce(row, items); err != nil {
@@ -268,7 +268,7 @@ func (b *Binder) valuesLists(s *scope, lists []*pg.Node, coerce func(row []expr.
 		column := make([]expr.Expr, len(rows))
 		where := make([]int32, len(rows))
 		for r := range rows {
-			column[r], where[r] = rows[r][c], location(lists[r].GetList().Items[min(c, len(lists[r].GetList().Items)-1)])
+			column[r], where[r] = rows[r][c], Location(lists[r].GetList().Items[min(c, len(lists[r].GetList().Items)-1)])
 		}
 		if coerce != nil {
 			columns[c] = expr.Of(types.Unknown)

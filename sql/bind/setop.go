@@ -35,28 +35,28 @@ func (b *Binder) setOperation(s *scope, n *pg.SelectStmt) error {
 	if err != nil {
 		return err
 	}
-	l, r := visibleTargets(left), visibleTargets(right)
+	l, r := VisibleTargets(left), VisibleTargets(right)
 	if len(l) != len(r) {
 		where := int32(-1)
 		if len(n.Rarg.TargetList) > 0 {
-			where = location(n.Rarg.TargetList[0])
+			where = Location(n.Rarg.TargetList[0])
 		}
-		return b.errorf(where, pgerr.SyntaxError, "each %s query must have the same number of columns", what)
+		return b.Errorf(where, pgerr.SyntaxError, "each %s query must have the same number of columns", what)
 	}
 	want := make([]logical.Target, len(l))
 	for i := range l {
 		pair := []expr.Expr{l[i].Expr, r[i].Expr}
 		where := int32(-1)
 		if i < len(n.Rarg.TargetList) {
-			where = location(n.Rarg.TargetList[i])
+			where = Location(n.Rarg.TargetList[i])
 		}
 		t, err := b.commonType(pair, what, []int32{-1, where})
 		if err != nil {
 			return err
 		}
 		for _, e := range pair {
-			if !b.canCoerce(e.Type(), t, types.Implicit) {
-				return b.errorf(where, pgerr.CannotCoerce, "%s could not convert type %s to %s", what, b.typeName(e.Type()), b.typeName(t))
+			if !b.CanCoerce(e.Type(), t, types.Implicit) {
+				return b.Errorf(where, pgerr.CannotCoerce, "%s could not convert type %s to %s", what, b.FormatType(e.Type()), b.FormatType(t))
 			}
 		}
 		if !(n.All && op.Kind == logical.Union) {
@@ -107,7 +107,7 @@ func (b *Binder) side(s *scope, n *pg.SelectStmt) (*logical.Query, error) {
 // coerceOutput gives a query's columns the types of want: in place where nothing
 // in the query depends on the output expression, else in a query around it.
 func (b *Binder) coerceOutput(q *query, in *logical.Query, want []logical.Target) (*logical.Query, error) {
-	targets := visibleTargets(in)
+	targets := VisibleTargets(in)
 	same := true
 	for i, t := range targets {
 		same = same && t.Expr.Type() == want[i].Expr.Type()

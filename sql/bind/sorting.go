@@ -22,7 +22,7 @@ func (b *Binder) orderBy(s *scope, nodes []*pg.Node) error {
 		if err != nil {
 			return err
 		}
-		e, err := b.resolveUnknown(q.out.Targets[place].Expr)
+		e, err := b.ResolveUnknown(q.out.Targets[place].Expr)
 		if err != nil {
 			return err
 		}
@@ -36,7 +36,7 @@ func (b *Binder) orderBy(s *scope, nodes []*pg.Node) error {
 				return pgerr.Unsupported("ORDER BY ... USING %s of a set operation", sort.UseOp[len(sort.UseOp)-1].GetString_().GetSval())
 			}
 			place = len(q.out.Targets)
-			q.out.Targets = append(q.out.Targets, logical.Target{ID: b.newColumn(q), Name: b.columnName(sort.Node), Expr: byBytes(e), Junk: true})
+			q.out.Targets = append(q.out.Targets, logical.Target{ID: b.newColumn(q), Name: b.ColumnName(sort.Node), Expr: byBytes(e), Junk: true})
 		}
 		order.Target = place
 		twice := false
@@ -53,14 +53,14 @@ func (b *Binder) orderBy(s *scope, nodes []*pg.Node) error {
 // sortOf reads ASC, DESC, USING and NULLS.
 func (b *Binder) sortOf(e expr.Expr, sort *pg.SortBy) (logical.Sort, error) {
 	out := logical.Sort{Desc: sort.SortbyDir == pg.SortByDir_SORTBY_DESC}
-	where := location(sort.Node)
+	where := Location(sort.Node)
 	if sort.SortbyDir == pg.SortByDir_SORTBY_USING {
-		name, fixed, err := b.operatorName(sort.UseOp, sort.Location)
+		name, fixed, err := b.OperatorName(sort.UseOp, sort.Location)
 		if err != nil {
 			return out, err
 		}
 		if fixed == nil {
-			if fixed, err = b.findOperator(name, e.Type(), e.Type(), sort.Location); err != nil {
+			if fixed, err = b.ResolveOperator(name, e.Type(), e.Type(), sort.Location); err != nil {
 				return out, err
 			}
 		}
@@ -72,7 +72,7 @@ func (b *Binder) sortOf(e expr.Expr, sort *pg.SortBy) (logical.Sort, error) {
 			const less, greater = 1, 5
 			o := system.OrderingOf(fixed.OID)
 			if o.Strategy != less && o.Strategy != greater || !e.Type().Collatable() { // only text has a second order
-				return out, b.errorf(sort.Location, pgerr.WrongObjectType, "operator %s is not a valid ordering operator", name).
+				return out, b.Errorf(sort.Location, pgerr.WrongObjectType, "operator %s is not a valid ordering operator", name).
 					WithHint("Ordering operators must be \"<\" or \">\" members of btree operator families.")
 			}
 			out.Using, out.Desc = fixed.OID, o.Strategy == greater
@@ -107,7 +107,7 @@ func byBytes(e expr.Expr) expr.Expr {
 // ordering finds a type's default ordering and equality operators.
 func (b *Binder) ordering(t *types.Type, desc bool, where int32) (order, equal types.OID, err error) {
 	fail := func() (types.OID, types.OID, error) {
-		return 0, 0, b.errorf(where, pgerr.UndefinedFunction, "could not identify an ordering operator for type %s", b.typeName(t)).
+		return 0, 0, b.Errorf(where, pgerr.UndefinedFunction, "could not identify an ordering operator for type %s", b.FormatType(t)).
 			WithHint("Use an explicit ordering operator or modify the query.")
 	}
 	if madeOf(t, unequal...) || madeOf(t, types.Unknown, types.Xid, types.Cid, types.Aclitem) {
@@ -129,7 +129,7 @@ func (b *Binder) ordering(t *types.Type, desc bool, where int32) (order, equal t
 }
 
 // orderList binds the ORDER BY of an aggregate or window.
-func (b *Binder) orderList(s *scope, nodes []*pg.Node, c clause) ([]expr.Order, error) {
+func (b *Binder) orderList(s *scope, nodes []*pg.Node, c Clause) ([]expr.Order, error) {
 	var out []expr.Order
 	for _, node := range nodes {
 		sort := node.GetSortBy()
@@ -137,7 +137,7 @@ func (b *Binder) orderList(s *scope, nodes []*pg.Node, c clause) ([]expr.Order, 
 		if err != nil {
 			return nil, err
 		}
-		if e, err = b.resolveUnknown(e); err != nil {
+		if e, err = b.ResolveUnknown(e); err != nil {
 			return nil, err
 		}
 		o, err := b.sortOf(e, sort)
@@ -147,7 +147,7 @@ func (b *Binder) orderList(s *scope, nodes []*pg.Node, c clause) ([]expr.Order, 
 		if o.Using != 0 {
 			e = byBytes(e)
 		}
-		_, equal, err := b.ordering(e.Type(), false, location(sort.Node))
+		_, equal, err := b.ordering(e.Type(), false, Location(sort.Node))
 		if err != nil {
 			return nil, err
 		}
@@ -158,7 +158,7 @@ func (b *Binder) orderList(s *scope, nodes []*pg.Node, c clause) ([]expr.Order, 
 
 // outputRef finds the target that an item of ORDER BY, DISTINCT ON or GROUP BY
 // means, adding a hidden one if it is a new expression.
-func (b *Binder) outputRef(s *scope, node *pg.Node, c clause, what string) (int, error) {
+func (b *Binder) outputRef(s *scope, node *pg.Node, c Clause, what string) (int, error) {
 	q := s.q
 	if ref := node.GetColumnRef(); ref != nil && len(ref.Fields) == 1 && ref.Fields[0].GetString_() != nil {
 		name := ref.Fields[0].GetString_().Sval
@@ -180,7 +180,7 @@ func (b *Binder) outputRef(s *scope, node *pg.Node, c clause, what string) (int,
 					continue
 				}
 				if found >= 0 && !expr.Equal(q.out.Targets[found].Expr, t.Expr) {
-					return 0, b.errorf(ref.Location, pgerr.AmbiguousColumn, "%s \"%s\" is ambiguous", what, name)
+					return 0, b.Errorf(ref.Location, pgerr.AmbiguousColumn, "%s \"%s\" is ambiguous", what, name)
 				}
 				if found < 0 {
 					found = i
@@ -194,7 +194,7 @@ func (b *Binder) outputRef(s *scope, node *pg.Node, c clause, what string) (int,
 	if k := node.GetAConst(); k != nil && !k.Isnull {
 		i, ok := k.Val.(*pg.A_Const_Ival)
 		if !ok {
-			return 0, b.errorf(k.Location, pgerr.SyntaxError, "non-integer constant in %s", what)
+			return 0, b.Errorf(k.Location, pgerr.SyntaxError, "non-integer constant in %s", what)
 		}
 		place := int(i.Ival.GetIval())
 		visible := 0
@@ -205,7 +205,7 @@ func (b *Binder) outputRef(s *scope, node *pg.Node, c clause, what string) (int,
 				}
 			}
 		}
-		return 0, b.errorf(k.Location, pgerr.InvalidColumnReference, "%s position %d is not in select list", what, place)
+		return 0, b.Errorf(k.Location, pgerr.InvalidColumnReference, "%s position %d is not in select list", what, place)
 	}
 	saved := q.clause
 	q.clause = c
@@ -222,7 +222,7 @@ func (b *Binder) outputRef(s *scope, node *pg.Node, c clause, what string) (int,
 	if len(q.out.Targets) >= 2*mostTargets {
 		return 0, errManyTargets()
 	}
-	q.out.Targets = append(q.out.Targets, logical.Target{ID: b.newColumn(q), Name: b.columnName(node), Expr: e, Junk: true})
+	q.out.Targets = append(q.out.Targets, logical.Target{ID: b.newColumn(q), Name: b.ColumnName(node), Expr: e, Junk: true})
 	return len(q.out.Targets) - 1, nil
 }
 
@@ -238,18 +238,18 @@ func (b *Binder) distinct(s *scope, n *pg.SelectStmt) error {
 			if t.Junk {
 				for k, o := range q.out.OrderBy {
 					if o.Target == i {
-						return b.errorf(location(q.sorted[k]), pgerr.InvalidColumnReference, "for SELECT DISTINCT, ORDER BY expressions must appear in select list")
+						return b.Errorf(Location(q.sorted[k]), pgerr.InvalidColumnReference, "for SELECT DISTINCT, ORDER BY expressions must appear in select list")
 					}
 				}
 				continue
 			}
-			e, err := b.resolveUnknown(t.Expr)
+			e, err := b.ResolveUnknown(t.Expr)
 			if err != nil {
 				return err
 			}
 			t.Expr = e
 			at := int32(-1)
-			if len(n.TargetList) == 1 || len(n.TargetList) == len(visibleTargets(q.out)) { // else a star stands for some
+			if len(n.TargetList) == 1 || len(n.TargetList) == len(VisibleTargets(q.out)) { // else a star stands for some
 				at = targetAt(n, min(i, len(n.TargetList)-1))
 			}
 			if err := b.groupable(e, at); err != nil {
@@ -283,17 +283,17 @@ func (b *Binder) distinct(s *scope, n *pg.SelectStmt) error {
 				}
 			}
 			if rest < len(places) {
-				return b.errorf(location(n.DistinctClause[0]), pgerr.InvalidColumnReference, "SELECT DISTINCT ON expressions must match initial ORDER BY expressions")
+				return b.Errorf(Location(n.DistinctClause[0]), pgerr.InvalidColumnReference, "SELECT DISTINCT ON expressions must match initial ORDER BY expressions")
 			}
 		}
 	}
 	for _, p := range places {
-		e, err := b.resolveUnknown(q.out.Targets[p].Expr)
+		e, err := b.ResolveUnknown(q.out.Targets[p].Expr)
 		if err != nil {
 			return err
 		}
 		q.out.Targets[p].Expr = e
-		if err := b.groupable(e, location(n.DistinctClause[0])); err != nil {
+		if err := b.groupable(e, Location(n.DistinctClause[0])); err != nil {
 			return err
 		}
 		q.out.On = append(q.out.On, targetColumn(q.out.Targets[p]))
@@ -318,5 +318,5 @@ func (b *Binder) equality(t *types.Type, where int32) (types.OID, error) {
 			return op.OID, nil
 		}
 	}
-	return 0, b.errorf(where, pgerr.UndefinedFunction, "could not identify an equality operator for type %s", b.typeName(t))
+	return 0, b.Errorf(where, pgerr.UndefinedFunction, "could not identify an equality operator for type %s", b.FormatType(t))
 }

@@ -19,7 +19,7 @@ func (b *Binder) subscript(s *scope, e expr.Expr, subs []*pg.A_Indices, location
 		return b.keySubscript(s, e, subs)
 	}
 	if !t.IsArray() && !t.IsVector() && !t.FixedArray() {
-		return nil, b.errorf(location, pgerr.DatatypeMismatch, "cannot subscript type %s because it does not support subscripting", b.typeName(e.Type()))
+		return nil, b.Errorf(location, pgerr.DatatypeMismatch, "cannot subscript type %s because it does not support subscripting", b.FormatType(e.Type()))
 	}
 	if len(subs) > array.MaxDims {
 		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (%d)", len(subs), array.MaxDims)
@@ -61,8 +61,8 @@ func (b *Binder) subscriptInt(s *scope, n *pg.Node, location int32) (expr.Expr, 
 	if err != nil {
 		return nil, err
 	}
-	if !b.canCoerce(e.Type(), types.Int4, types.Assignment) {
-		return nil, b.errorf(location, pgerr.DatatypeMismatch, "array subscript must have type integer")
+	if !b.CanCoerce(e.Type(), types.Int4, types.Assignment) {
+		return nil, b.Errorf(location, pgerr.DatatypeMismatch, "array subscript must have type integer")
 	}
 	return b.convert(e, types.Int4, -1, types.Assignment, location)
 }
@@ -76,14 +76,14 @@ func (b *Binder) jsonSubscript(s *scope, e expr.Expr, subs []*pg.A_Indices) (exp
 			if at == nil {
 				at = subs[0].Lidx
 			}
-			return nil, b.errorf(location(at), pgerr.DatatypeMismatch, "jsonb subscript does not support slices")
+			return nil, b.Errorf(Location(at), pgerr.DatatypeMismatch, "jsonb subscript does not support slices")
 		}
 		sub, err := b.expr(s, i.Uidx)
 		if err != nil {
 			return nil, err
 		}
 		target, t := types.Text, sub.Type()
-		number, text := b.canCoerce(t, types.Int4, types.Implicit), b.canCoerce(t, types.Text, types.Implicit)
+		number, text := b.CanCoerce(t, types.Int4, types.Implicit), b.CanCoerce(t, types.Text, types.Implicit)
 		hint := ""
 		switch {
 		case t == types.Unknown:
@@ -95,9 +95,9 @@ func (b *Binder) jsonSubscript(s *scope, e expr.Expr, subs []*pg.A_Indices) (exp
 			hint = "jsonb subscript must be coercible to either integer or text."
 		}
 		if hint != "" {
-			return nil, b.errorf(location(i.Uidx), pgerr.DatatypeMismatch, "subscript type %s is not supported", b.typeName(t)).WithHint("%s", hint)
+			return nil, b.Errorf(Location(i.Uidx), pgerr.DatatypeMismatch, "subscript type %s is not supported", b.FormatType(t)).WithHint("%s", hint)
 		}
-		if sub, err = b.coerce(sub, target, -1, types.Implicit, location(i.Uidx)); err != nil {
+		if sub, err = b.Coerce(sub, target, -1, types.Implicit, Location(i.Uidx)); err != nil {
 			return nil, err
 		}
 		out.Upper = append(out.Upper, sub)
@@ -107,7 +107,7 @@ func (b *Binder) jsonSubscript(s *scope, e expr.Expr, subs []*pg.A_Indices) (exp
 
 // keySubscript binds h['key'] for the types of extensions.
 func (b *Binder) keySubscript(s *scope, e expr.Expr, subs []*pg.A_Indices) (expr.Expr, error) {
-	name, at := b.typeName(e.Type().Undomained()), subs[0].Uidx
+	name, at := b.FormatType(e.Type().Undomained()), subs[0].Uidx
 	if at == nil {
 		at = subs[0].Lidx
 	}
@@ -118,9 +118,9 @@ func (b *Binder) keySubscript(s *scope, e expr.Expr, subs []*pg.A_Indices) (expr
 	if err != nil {
 		return nil, err
 	}
-	if !b.canCoerce(key.Type(), types.Text, types.Assignment) {
-		return nil, b.errorf(location(at), pgerr.DatatypeMismatch, "%s subscript must have type text", name)
+	if !b.CanCoerce(key.Type(), types.Text, types.Assignment) {
+		return nil, b.Errorf(Location(at), pgerr.DatatypeMismatch, "%s subscript must have type text", name)
 	}
-	key, err = b.convert(key, types.Text, -1, types.Assignment, location(at))
+	key, err = b.convert(key, types.Text, -1, types.Assignment, Location(at))
 	return &expr.Subscript{Typing: expr.Typing{T: types.Text, M: -1, C: types.DefaultCollation}, Arg: e, Lower: make([]expr.Expr, 1), Upper: []expr.Expr{key}}, err
 }

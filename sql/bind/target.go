@@ -56,13 +56,13 @@ func (b *Binder) expandable(s *scope, node *pg.Node) ([]logical.Target, error) {
 		if err != nil {
 			return nil, err
 		}
-		return b.fieldsOf(e, location(i.Arg))
+		return b.fieldsOf(e, Location(i.Arg))
 	}
 	e, err := b.expr(s, node)
 	if err != nil {
 		return nil, err
 	}
-	t := logical.Target{Name: b.columnName(node), Expr: e}
+	t := logical.Target{Name: b.ColumnName(node), Expr: e}
 	b.origin(s, &t)
 	return []logical.Target{t}, nil
 }
@@ -119,14 +119,14 @@ func (b *Binder) star(s *scope, c *pg.ColumnRef) ([]logical.Target, error) {
 			}
 		}
 		if !found {
-			return nil, b.errorf(c.Location, pgerr.SyntaxError, "SELECT * with no tables specified is not valid")
+			return nil, b.Errorf(c.Location, pgerr.SyntaxError, "SELECT * with no tables specified is not valid")
 		}
 		return out, nil
 	}
-	parts := names(c.Fields[:len(c.Fields)-1])
+	parts := Names(c.Fields[:len(c.Fields)-1])
 	schema := types.OID(0)
 	if len(parts) > 1 {
-		schema = b.findSchema(parts[len(parts)-2])
+		schema = b.FindSchema(parts[len(parts)-2])
 	}
 	item, level, err := b.relation(s, schema, parts[len(parts)-1], c.Location)
 	if err != nil {
@@ -175,7 +175,7 @@ func (b *Binder) fieldsOf(e expr.Expr, location int32) ([]logical.Target, error)
 			}
 			return out, nil
 		}
-		return nil, b.errorf(location, pgerr.WrongObjectType, "type %s is not composite", b.typeName(e.Type()))
+		return nil, b.Errorf(location, pgerr.WrongObjectType, "type %s is not composite", b.FormatType(e.Type()))
 	}
 	var out []logical.Target
 	for i, f := range t.Fields {
@@ -185,8 +185,8 @@ func (b *Binder) fieldsOf(e expr.Expr, location int32) ([]logical.Target, error)
 	return out, nil
 }
 
-// columnName is the name PostgreSQL gives an unnamed output column.
-func (b *Binder) columnName(node *pg.Node) string {
+// ColumnName is the name PostgreSQL gives an unnamed output column.
+func (b *Binder) ColumnName(node *pg.Node) string {
 	if name, _ := b.figureName(node); name != "" {
 		return name
 	}
@@ -213,7 +213,7 @@ func (b *Binder) figureName(node *pg.Node) (string, int) {
 		}
 		return b.figureName(n.AIndirection.Arg)
 	case *pg.Node_FuncCall:
-		list := names(n.FuncCall.Funcname)
+		list := Names(n.FuncCall.Funcname)
 		return list[len(list)-1], 2
 	case *pg.Node_AExpr:
 		if n.AExpr.Kind == pg.A_Expr_Kind_AEXPR_NULLIF {
@@ -224,7 +224,7 @@ func (b *Binder) figureName(node *pg.Node) (string, int) {
 			return name, strength
 		}
 		if t := n.TypeCast.TypeName; t != nil {
-			list := names(t.Names)
+			list := Names(t.Names)
 			return list[len(list)-1], 1
 		}
 	case *pg.Node_CollateClause:
@@ -297,7 +297,7 @@ func (b *Binder) resolveTargets(q *query, keep bool) error {
 		return nil
 	}
 	for i := range q.out.Targets {
-		e, err := b.resolveUnknown(q.out.Targets[i].Expr)
+		e, err := b.ResolveUnknown(q.out.Targets[i].Expr)
 		if err != nil {
 			return err
 		}

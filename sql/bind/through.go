@@ -96,7 +96,7 @@ func (b *Binder) as(role types.OID, fn func()) {
 // face binds the view down to its table, with columns of its own.
 func (b *Binder) face(q *query, v *through, verb string) (*face, error) {
 	before := len(b.needs.list)
-	query, err := b.viewQuery(v.view)
+	query, err := b.ViewQuery(v.view)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (b *Binder) face(q *query, v *through, verb string) (*face, error) {
 
 // behind descends from a view's query to its table, and gives the view's columns over it.
 func (b *Binder) behind(f *face, v *through, l level, query *logical.Query, verb string) ([]expr.Expr, error) {
-	if why := fixed(query, verb != "delete from"); why != "" {
+	if why := NotUpdatable(query, verb != "delete from"); why != "" {
 		return nil, unwritable(l.rel, verb, why)
 	}
 	v.levels = append(v.levels, l)
@@ -133,7 +133,7 @@ func (b *Binder) behind(f *face, v *through, l level, query *logical.Query, verb
 	if invoked(l.rel) {
 		next.as = b.caller
 	}
-	visible := visibleTargets(query)
+	visible := VisibleTargets(query)
 	trace := func(cols []logical.Col) {
 		for i, n := range l.numbers {
 			if n == 0 {
@@ -250,9 +250,9 @@ func correlated(x *expr.Subquery, cols []logical.Col, values []expr.Expr) expr.E
 	return &y
 }
 
-// fixed says why a view with such a query cannot be written to, "" if it can. Only to
-// delete from it no column needs to be one of the table.
-func fixed(q *logical.Query, columns bool) string {
+// NotUpdatable returns the reason why a view of this query is not automatically updatable, or "". With columns it also requires an
+// updatable column, which DELETE does not need.
+func NotUpdatable(q *logical.Query, columns bool) string {
 	what := ""
 	windows := slices.ContainsFunc(q.Targets, func(t logical.Target) bool { return hasWindow(t.Expr) })
 	switch {
@@ -388,7 +388,7 @@ func (b *Binder) viewSource(q *query, v *through, f *face, n *pg.RangeVar) *sour
 	src := &source{name: v.view.Name, schema: v.view.Schema, item: &logical.SubqueryRef{View: v.view}, visible: true, named: true, reach: true, exprs: map[expr.ColumnID]expr.Expr{}}
 	var aliases []string
 	if n != nil && n.Alias != nil {
-		src.name, src.schema, aliases = n.Alias.Aliasname, 0, names(n.Alias.Colnames)
+		src.name, src.schema, aliases = n.Alias.Aliasname, 0, Names(n.Alias.Colnames)
 	}
 	for i := range v.view.Columns {
 		c := &v.view.Columns[i]
@@ -478,8 +478,8 @@ func (b *Binder) Updatable(view *desc.Relation, columns []int16, triggers bool, 
 			events |= event
 		}
 	}
-	query, err := b.viewQuery(view)
-	if err != nil || fixed(query, false) != "" { // one that reads itself fails only when it is read
+	query, err := b.ViewQuery(view)
+	if err != nil || NotUpdatable(query, false) != "" { // one that reads itself fails only when it is read
 		return events, nil
 	}
 	able := int32(deletes)
@@ -493,7 +493,7 @@ func (b *Binder) Updatable(view *desc.Relation, columns []int16, triggers bool, 
 	} else {
 		cols = inner.Cols
 	}
-	for i, t := range visibleTargets(query) {
+	for i, t := range VisibleTargets(query) {
 		c, ok := t.Expr.(*expr.Column)
 		if !ok || len(columns) > 0 && !slices.Contains(columns, int16(i+1)) {
 			continue

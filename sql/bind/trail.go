@@ -40,9 +40,9 @@ func (b *Binder) trail(q *query, n *pg.CommonTableExpr, cte *logical.CTE, left *
 			return nil, err
 		}
 		if b.ownColumn(cte, c.SearchSeqColumn) >= 0 {
-			return nil, b.errorf(c.Location, pgerr.SyntaxError, "search sequence column name \"%s\" already used in WITH query column list", c.SearchSeqColumn)
+			return nil, b.Errorf(c.Location, pgerr.SyntaxError, "search sequence column name \"%s\" already used in WITH query column list", c.SearchSeqColumn)
 		}
-		cte.Trail.Search = &logical.Search{Breadth: c.SearchBreadthFirst, By: names(c.SearchColList), Set: c.SearchSeqColumn}
+		cte.Trail.Search = &logical.Search{Breadth: c.SearchBreadthFirst, By: Names(c.SearchColList), Set: c.SearchSeqColumn}
 		if c.SearchBreadthFirst {
 			out = append(out, b.levels(q, c.SearchSeqColumn, by))
 		} else {
@@ -71,13 +71,13 @@ func (b *Binder) ownColumn(cte *logical.CTE, name string) int {
 // trailBy finds the columns that a clause lists.
 func (b *Binder) trailBy(cte *logical.CTE, list []*pg.Node, what string, location int32) ([]int, error) {
 	var out []int
-	for _, name := range names(list) {
+	for _, name := range Names(list) {
 		i := b.ownColumn(cte, name)
 		if i < 0 {
-			return nil, b.errorf(location, pgerr.SyntaxError, "%s column \"%s\" not in WITH query column list", what, name)
+			return nil, b.Errorf(location, pgerr.SyntaxError, "%s column \"%s\" not in WITH query column list", what, name)
 		}
 		if slices.Contains(out, i) {
-			return nil, b.errorf(location, pgerr.DuplicateColumn, "%s column \"%s\" specified more than once", what, name)
+			return nil, b.Errorf(location, pgerr.DuplicateColumn, "%s column \"%s\" specified more than once", what, name)
 		}
 		out = append(out, i)
 	}
@@ -127,14 +127,14 @@ func (b *Binder) cycle(q *query, c *pg.CTECycleClause, cte *logical.CTE, search 
 			return nil, err
 		}
 	}
-	t, err := b.toCommon(marks, "CYCLE", []int32{location(c.CycleMarkValue), location(c.CycleMarkDefault)})
+	t, err := b.toCommon(marks, "CYCLE", []int32{Location(c.CycleMarkValue), Location(c.CycleMarkDefault)})
 	if err != nil {
 		return nil, err
 	}
 	if _, err := b.ownOperator("<>", t, -1); err != nil || t.Undomained() == types.JSON || t.Undomained().Category == 'G' {
-		return nil, pgerr.Newf(pgerr.UndefinedFunction, "could not identify an equality operator for type %s", b.typeName(t))
+		return nil, pgerr.Newf(pgerr.UndefinedFunction, "could not identify an equality operator for type %s", b.FormatType(t))
 	}
-	syntax := func(text string, args ...any) error { return b.errorf(c.Location, pgerr.SyntaxError, text, args...) }
+	syntax := func(text string, args ...any) error { return b.Errorf(c.Location, pgerr.SyntaxError, text, args...) }
 	switch {
 	case b.ownColumn(cte, c.CycleMarkColumn) >= 0:
 		return nil, syntax("cycle mark column name \"%s\" already used in WITH query column list", c.CycleMarkColumn)
@@ -143,11 +143,11 @@ func (b *Binder) cycle(q *query, c *pg.CTECycleClause, cte *logical.CTE, search 
 	case c.CycleMarkColumn == c.CyclePathColumn:
 		return nil, syntax("cycle mark column name and cycle path column name are the same")
 	case search != nil && search.SearchSeqColumn == c.CycleMarkColumn:
-		return nil, b.errorf(search.Location, pgerr.SyntaxError, "search sequence column name and cycle mark column name are the same")
+		return nil, b.Errorf(search.Location, pgerr.SyntaxError, "search sequence column name and cycle mark column name are the same")
 	case search != nil && search.SearchSeqColumn == c.CyclePathColumn:
-		return nil, b.errorf(search.Location, pgerr.SyntaxError, "search sequence column name and cycle path column name are the same")
+		return nil, b.Errorf(search.Location, pgerr.SyntaxError, "search sequence column name and cycle path column name are the same")
 	}
-	cte.Trail.Cycle = &logical.Cycle{By: names(c.CycleColList), Mark: c.CycleMarkColumn, Value: marks[0], Default: marks[1], Path: c.CyclePathColumn}
+	cte.Trail.Cycle = &logical.Cycle{By: Names(c.CycleColList), Mark: c.CycleMarkColumn, Value: marks[0], Default: marks[1], Path: c.CyclePathColumn}
 	mark := trailColumn{c.CycleMarkColumn, expr.Typing{T: t, M: commonMod(marks, t), C: t.Collation},
 		func([]expr.Expr) expr.Expr { return marks[1] },
 		func(own, last []expr.Expr) (expr.Expr, error) {
@@ -209,7 +209,7 @@ func (b *Binder) around(q *query, term *logical.Query, alias string, trail []tra
 	ref := &logical.SubqueryRef{Query: term, Alias: alias}
 	out := &logical.Query{From: []logical.FromItem{ref}, Outer: term.Outer, Volatile: term.Volatile}
 	var cols []expr.Expr
-	for i, t := range visibleTargets(term) {
+	for i, t := range VisibleTargets(term) {
 		ref.Cols = append(ref.Cols, logical.Col{ID: t.ID, Name: t.Name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation(), Number: int16(i + 1)})
 		cols = append(cols, targetColumn(t))
 		if i < own {

@@ -2,10 +2,8 @@ package bind
 
 import (
 	"slices"
-	"strings"
 
 	"datapunk/catalog/desc"
-	"datapunk/catalog/privilege"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/deparse"
@@ -16,175 +14,6 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
-
-// relationKinds are the words that errors have for kinds of relation.
-var relationKinds = map[desc.RelKind]string{desc.ForeignTable: "a foreign table", desc.Table: "a table", desc.ViewKind: "a view", desc.MatView: "a materialized view", desc.Index: "an index",
-	desc.SequenceKind: "a sequence", desc.CompositeRel: "a composite type"}
-
-// createTrigger binds CREATE TRIGGER.
-func (b *Binder) createTrigger(n *pg.CreateTrigStmt) (logical.Utility, error) {
-	c := &logical.CreateTrigger{Replace: n.Replace}
-	t := &c.Trigger
-	rel, _, err := b.altered(n.Relation, false)
-	if err != nil {
-		return nil, err
-	}
-	t.Name, t.Table, t.Type = n.Trigname, rel.OID, desc.Fires(n.Timing)|desc.Fires(n.Events)
-	if n.Row {
-		t.Type |= desc.ForRow
-	}
-	for _, a := range n.Args {
-		t.Args = append(t.Args, a.GetString_().GetSval())
-	}
-	if n.Isconstraint {
-		t.Constraint, t.Deferrable, t.Deferred = 1, n.Deferrable, n.Initdeferred // the OID is given later
-	}
-	if err := b.triggerFits(rel, t, len(n.TransitionRels) > 0); err != nil {
-		return nil, err
-	}
-	if n.Isconstraint {
-		if n.Constrrel != nil {
-			from, _, err := b.altered(n.Constrrel, false)
-			if err != nil {
-				return nil, err
-			}
-			t.From = from.OID
-		}
-	}
-	if held, _ := privilege.Held(b.Catalog, b.User, rel.Owner, 'r', rel.Grants); held&desc.Trigger == 0 {
-		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for %s %s", strings.TrimPrefix(strings.TrimPrefix(relationKinds[rel.Kind], "a "), "an "), rel.Name)
-	}
-	if err := triggerMakesSense(t, n.WhenClause != nil, len(n.Columns) > 0); err != nil {
-		return nil, err
-	}
-	if err := transitions(rel, t, n); err != nil {
-		return nil, err
-	}
-	if n.WhenClause != nil {
-		if err := b.when(rel, t, n.WhenClause); err != nil {
-			return nil, err
-		}
-	}
-	if t.Function, err = b.triggerFunction(names(n.Funcname)); err != nil {
-		return nil, err
-	}
-	for _, name := range names(n.Columns) {
-		k, _ := rel.Column(name)
-		if k == 0 {
-			return nil, pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name, rel.Name)
-		}
-		if slices.Contains(t.Columns, k) {
-			return nil, pgerr.Newf(pgerr.DuplicateColumn, "column \"%s\" specified more than once", name)
-		}
-		t.Columns = append(t.Columns, k)
-		t.Depends = append(t.Depends, desc.Need{On: desc.ID{Class: desc.ClassRelation, OID: rel.OID, Sub: k}})
-	}
-	return c, nil
-}
-
-// triggerFits checks that a kind of relation can have a kind of trigger.
-func (b *Binder) triggerFits(rel *desc.Relation, t *desc.TriggerDef, transition bool) error {
-	wrong := func(detail string) error {
-		return pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is %s", rel.Name, relationKinds[rel.Kind]).WithDetail("%s", detail)
-	}
-	switch rel.Kind {
-	case desc.Table:
-		if t.Type&desc.InsteadOf != 0 {
-			return wrong("Tables cannot have INSTEAD OF triggers.")
-		}
-		if rel.Partition != nil && transition && t.Type&desc.ForRow != 0 {
-			return pgerr.Newf(pgerr.FeatureNotSupported, "\"%s\" is a partitioned table", rel.Name).
-				WithDetail("ROW triggers with transition tables are not supported on partitioned tables.")
-		}
-	case desc.ForeignTable:
-		switch {
-		case t.Type&desc.InsteadOf != 0:
-			return wrong("Foreign tables cannot have INSTEAD OF triggers.")
-		case t.Type&desc.OnTruncate != 0:
-			return wrong("Foreign tables cannot have TRUNCATE triggers.")
-		case t.Constraint != 0:
-			return wrong("Foreign tables cannot have constraint triggers.")
-		case transition:
-			return wrong("Triggers on foreign tables cannot have transition tables.")
-		}
-	case desc.ViewKind:
-		if t.Type&desc.InsteadOf == 0 && t.Type&desc.ForRow != 0 {
-			return wrong("Views cannot have row-level BEFORE or AFTER triggers.")
-		}
-		if t.Type&desc.OnTruncate != 0 {
-			return wrong("Views cannot have TRUNCATE triggers.")
-		}
-	default:
-		what := strings.TrimPrefix(strings.TrimPrefix(relationKinds[rel.Kind], "a "), "an ")
-		plural := what + "s"
-		if strings.HasSuffix(what, "x") {
-			plural = what + "es"
-		}
-		return pgerr.Newf(pgerr.WrongObjectType, "relation \"%s\" cannot have triggers", rel.Name).WithDetail("This operation is not supported for %s.", plural)
-	}
-	return nil
-}
-
-// triggerMakesSense checks what does not depend on the table.
-func triggerMakesSense(t *desc.TriggerDef, when, columns bool) error {
-	unsupported := func(message string) error { return pgerr.New(pgerr.FeatureNotSupported, message) }
-	switch {
-	case t.Type&desc.ForRow != 0 && t.Type&desc.OnTruncate != 0:
-		return unsupported("TRUNCATE FOR EACH ROW triggers are not supported")
-	case t.Type&desc.InsteadOf == 0:
-	case t.Type&desc.ForRow == 0:
-		return unsupported("INSTEAD OF triggers must be FOR EACH ROW")
-	case when:
-		return unsupported("INSTEAD OF triggers cannot have WHEN conditions")
-	case columns:
-		return unsupported("INSTEAD OF triggers cannot have column lists")
-	}
-	return nil
-}
-
-// transitions reads REFERENCING.
-func transitions(rel *desc.Relation, t *desc.TriggerDef, n *pg.CreateTrigStmt) error {
-	wrong := func(message string) error { return pgerr.New(pgerr.InvalidObjectDefinition, message) }
-	for _, node := range n.TransitionRels {
-		r := node.GetTriggerTransition()
-		events := t.Type & (desc.OnInsert | desc.OnDelete | desc.OnUpdate)
-		switch {
-		case !r.IsTable:
-			return pgerr.New(pgerr.FeatureNotSupported, "ROW variable naming in the REFERENCING clause is not supported").WithHint("Use OLD TABLE or NEW TABLE for naming transition tables.")
-		case rel.Kind == desc.ViewKind:
-			return pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is a view", rel.Name).WithDetail("Triggers on views cannot have transition tables.")
-		case t.Type&desc.ForRow != 0 && rel.Bound != nil:
-			return pgerr.New(pgerr.FeatureNotSupported, "ROW triggers with transition tables are not supported on partitions")
-		case t.Type&desc.ForRow != 0 && len(rel.Parents) > 0:
-			return pgerr.New(pgerr.FeatureNotSupported, "ROW triggers with transition tables are not supported on inheritance children")
-		case t.Type&desc.Before != 0:
-			return wrong("transition table name can only be specified for an AFTER trigger")
-		case t.Type&desc.OnTruncate != 0:
-			return pgerr.New(pgerr.FeatureNotSupported, "TRUNCATE triggers with transition tables are not supported")
-		case events&(events-1) != 0:
-			return pgerr.New(pgerr.FeatureNotSupported, "transition tables cannot be specified for triggers with more than one event")
-		case len(n.Columns) > 0:
-			return pgerr.New(pgerr.FeatureNotSupported, "transition tables cannot be specified for triggers with column lists")
-		case r.IsNew && events&(desc.OnInsert|desc.OnUpdate) == 0:
-			return wrong("NEW TABLE can only be specified for an INSERT or UPDATE trigger")
-		case r.IsNew && t.NewTable != "":
-			return wrong("NEW TABLE cannot be specified multiple times")
-		case !r.IsNew && events&(desc.OnDelete|desc.OnUpdate) == 0:
-			return wrong("OLD TABLE can only be specified for a DELETE or UPDATE trigger")
-		case !r.IsNew && t.OldTable != "":
-			return wrong("OLD TABLE cannot be specified multiple times")
-		}
-		if r.IsNew {
-			t.NewTable = r.Name
-		} else {
-			t.OldTable = r.Name
-		}
-		if t.NewTable != "" && t.NewTable == t.OldTable {
-			return wrong("OLD TABLE name and NEW TABLE name cannot be the same")
-		}
-	}
-	return nil
-}
 
 // TriggerColumns are a table's columns as a trigger's condition sees them: the new row's, then the
 // old one's, each with tableoid as the last.
@@ -202,8 +31,8 @@ func TriggerColumns(rel *desc.Relation, typeOf func(types.OID) *types.Type) []lo
 	return append(fresh, old...)
 }
 
-// when binds the condition of a trigger to stored form.
-func (b *Binder) when(rel *desc.Relation, t *desc.TriggerDef, node *pg.Node) error {
+// StoreTriggerCondition binds the condition of a trigger to stored form.
+func (b *Binder) StoreTriggerCondition(rel *desc.Relation, t *desc.TriggerDef, node *pg.Node) error {
 	cols := TriggerColumns(rel, b.Catalog.Type)
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}, clause: inTriggerWhen}
 	s := &scope{q: q, noOuter: true}
@@ -220,13 +49,13 @@ func (b *Binder) when(rel *desc.Relation, t *desc.TriggerDef, node *pg.Node) err
 	}
 	e, err := b.expr(s, node)
 	if err == nil {
-		e, err = b.toBool(e, "WHEN", location(node))
+		e, err = b.toBool(e, "WHEN", Location(node))
 	}
 	if err != nil {
 		return err
 	}
 	if expr.HasSubquery(e) {
-		return b.errorf(location(node), pgerr.FeatureNotSupported, "cannot use subquery in trigger WHEN condition")
+		return b.Errorf(Location(node), pgerr.FeatureNotSupported, "cannot use subquery in trigger WHEN condition")
 	}
 	if err := b.whenColumns(rel, t, e, cols[0].ID); err != nil {
 		return err
@@ -242,7 +71,7 @@ func (b *Binder) when(rel *desc.Relation, t *desc.TriggerDef, node *pg.Node) err
 	return err
 }
 
-// whenColumns refuses columns of rows that there are not.
+// whenColumns rejects references to OLD and NEW that the kind of trigger does not allow.
 func (b *Binder) whenColumns(rel *desc.Relation, t *desc.TriggerDef, e expr.Expr, first expr.ColumnID) (err error) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		c, ok := e.(*expr.Column)
@@ -254,55 +83,23 @@ func (b *Binder) whenColumns(rel *desc.Relation, t *desc.TriggerDef, e expr.Expr
 		at := c.Position - 1
 		switch {
 		case t.Type&desc.ForRow == 0:
-			err = b.errorf(at, pgerr.InvalidObjectDefinition, "statement trigger's WHEN condition cannot reference column values")
+			err = b.Errorf(at, pgerr.InvalidObjectDefinition, "statement trigger's WHEN condition cannot reference column values")
 		case old && t.Type&desc.OnInsert != 0:
-			err = b.errorf(at, pgerr.InvalidObjectDefinition, "INSERT trigger's WHEN condition cannot reference OLD values")
+			err = b.Errorf(at, pgerr.InvalidObjectDefinition, "INSERT trigger's WHEN condition cannot reference OLD values")
 		case !old && t.Type&desc.OnDelete != 0:
-			err = b.errorf(at, pgerr.InvalidObjectDefinition, "DELETE trigger's WHEN condition cannot reference NEW values")
+			err = b.Errorf(at, pgerr.InvalidObjectDefinition, "DELETE trigger's WHEN condition cannot reference NEW values")
 		case !old && t.Type&desc.Before != 0 && i == len(rel.Columns):
-			err = b.errorf(at, pgerr.FeatureNotSupported, "BEFORE trigger's WHEN condition cannot reference NEW system columns")
+			err = b.Errorf(at, pgerr.FeatureNotSupported, "BEFORE trigger's WHEN condition cannot reference NEW system columns")
 		case !old && t.Type&desc.Before != 0 && rel.Columns[i].Generated:
 			detail := "Column \"" + rel.Columns[i].Name + "\" is a generated column."
 			if c.Position == 0 {
 				detail = "A whole-row reference is used and the table contains generated columns."
 			}
-			err = b.errorf(at, pgerr.InvalidObjectDefinition, "BEFORE trigger's WHEN condition cannot reference NEW generated columns").WithDetail("%s", detail)
+			err = b.Errorf(at, pgerr.InvalidObjectDefinition, "BEFORE trigger's WHEN condition cannot reference NEW generated columns").WithDetail("%s", detail)
 		}
 		return err == nil
 	})
 	return err
-}
-
-// triggerFunction finds the function that a trigger calls.
-func (b *Binder) triggerFunction(parts []string) (types.OID, error) {
-	return b.functionReturning(types.Trigger, parts)
-}
-
-// functionReturning finds the function without arguments that a trigger calls, by what it returns.
-func (b *Binder) functionReturning(t *types.Type, parts []string) (types.OID, error) {
-	name := parts[len(parts)-1]
-	list := b.functionsNamed(name)
-	if len(parts) > 1 {
-		schema, err := b.searchedIn(parts, -1)
-		if err != nil {
-			return 0, err
-		}
-		list = b.Functions.NamedIn(schema, name)
-	}
-	at := slices.IndexFunc(list, func(f *function.Func) bool { return len(f.Args) == 0 })
-	if at < 0 {
-		return 0, pgerr.Newf(pgerr.UndefinedFunction, "function %s() does not exist", strings.Join(parts, "."))
-	}
-	f := list[at]
-	written := *f
-	written.Name = strings.Join(parts, ".") // as the error has it
-	if err := b.mayCall(&written); err != nil {
-		return 0, err
-	}
-	if f.Return != t {
-		return 0, pgerr.Newf(pgerr.InvalidObjectDefinition, "function %s must return type %s", strings.Join(parts, "."), t.Name)
-	}
-	return f.OID, nil
 }
 
 // insteadOf tells a view whose triggers do what a statement of a kind asks for.
@@ -313,22 +110,13 @@ func (b *Binder) insteadOf(rel *desc.Relation, verb string) bool {
 	})
 }
 
-// triggerOf finds a trigger of a table by name.
-func (b *Binder) triggerOf(rel *desc.Relation, name string) (*desc.TriggerDef, error) {
-	t, ok := b.Catalog.Find(desc.Lookup{Class: desc.ClassTrigger, Namespace: rel.OID, Name: name}).(*desc.TriggerDef)
-	if !ok {
-		return nil, pgerr.Newf(pgerr.UndefinedObject, "trigger \"%s\" for table \"%s\" does not exist", name, rel.Name)
-	}
-	return t, nil
-}
-
 // transitionRef reads a transition table, whose rows a function gives.
 func (b *Binder) transitionRef(s *scope, f *function.Func, n *pg.RangeVar) (logical.FromItem, error) {
 	call := &expr.Call{Typing: expr.Of(f.Return), Func: f}
 	ref := &logical.FunctionRef{Alias: n.Relname}
 	var aliases []string
 	if n.Alias != nil {
-		ref.Alias, ref.Aliased, aliases = n.Alias.Aliasname, true, names(n.Alias.Colnames)
+		ref.Alias, ref.Aliased, aliases = n.Alias.Aliasname, true, Names(n.Alias.Colnames)
 	}
 	for i, c := range f.Return.Fields {
 		if i < len(aliases) {
@@ -339,50 +127,4 @@ func (b *Binder) transitionRef(s *scope, f *function.Func, n *pg.RangeVar) (logi
 	ref.Calls = []logical.FunctionCall{{Expr: call, Columns: len(ref.Cols)}}
 	s.items = append(s.items, &source{name: ref.Alias, cols: ref.Cols, item: ref, visible: true, named: true, reach: true})
 	return ref, nil
-}
-
-// enabling are the actions of ALTER TABLE on triggers.
-var enabling = map[pg.AlterTableType]*logical.EnableTriggers{pg.AlterTableType_AT_EnableTrig: {Enabled: 'O'}, pg.AlterTableType_AT_DisableTrig: {Enabled: 'D'},
-	pg.AlterTableType_AT_EnableReplicaTrig: {Enabled: 'R'}, pg.AlterTableType_AT_EnableAlwaysTrig: {Enabled: 'A'},
-	pg.AlterTableType_AT_EnableTrigAll: {Enabled: 'O'}, pg.AlterTableType_AT_DisableTrigAll: {Enabled: 'D'},
-	pg.AlterTableType_AT_EnableTrigUser: {Enabled: 'O', User: true}, pg.AlterTableType_AT_DisableTrigUser: {Enabled: 'D', User: true}}
-
-// dropTrigger binds DROP TRIGGER.
-func (b *Binder) dropTrigger(d *logical.Drop, n *pg.DropStmt) (logical.Utility, error) {
-	d.What = "TRIGGER"
-	for _, o := range n.Objects {
-		parts := names(o.GetList().GetItems())
-		of, name := rangeOf(parts[:len(parts)-1]), parts[len(parts)-1]
-		if missing := b.missingOwner(parts[:len(parts)-1]); missing != "" && n.MissingOk {
-			d.Missing = append(d.Missing, missing)
-			continue
-		}
-		rel, _, err := b.altered(of, false)
-		if err != nil {
-			return nil, err
-		}
-		t, err := b.triggerOf(rel, name)
-		if err != nil {
-			if !n.MissingOk {
-				return nil, err
-			}
-			d.Missing = append(d.Missing, "trigger \""+name+"\" for relation \""+strings.Join(parts[:len(parts)-1], ".")+"\"")
-			continue
-		}
-		d.Objects = append(d.Objects, t.ID())
-	}
-	return d, nil
-}
-
-// missingOwner says, for IF EXISTS, what there is not of the table whose trigger, rule or policy is meant, as it is written; "" if it is there.
-func (b *Binder) missingOwner(name []string) string {
-	of := rangeOf(name)
-	rel, err := b.findRelation(of)
-	switch {
-	case rel != nil && err == nil:
-		return ""
-	case of.Schemaname != "" && b.findSchema(of.Schemaname) == 0:
-		return "schema \"" + of.Schemaname + "\""
-	}
-	return "relation \"" + strings.Join(name, ".") + "\""
 }

@@ -14,34 +14,34 @@ import (
 
 // TypeName resolves a type with its modifiers; mod is -1 if there are none.
 func (b *Binder) TypeName(n *pg.TypeName) (*types.Type, int32, error) {
-	t, mod, err := b.typeOrShell(n)
+	t, mod, err := b.TypeOrShell(n)
 	if err == nil && t.Shell {
-		return nil, 0, b.errorf(n.Location, pgerr.UndefinedObject, "type \"%s\" is only a shell", strings.Join(names(n.Names), "."))
+		return nil, 0, b.Errorf(n.Location, pgerr.UndefinedObject, "type \"%s\" is only a shell", strings.Join(Names(n.Names), "."))
 	}
 	return t, mod, err
 }
 
-// writtenType is a type's name as it is written.
-func writtenType(n *pg.TypeName) string {
-	name := strings.Join(names(n.Names), ".")
+// WrittenType is a type's name as it is written.
+func WrittenType(n *pg.TypeName) string {
+	name := strings.Join(Names(n.Names), ".")
 	if len(n.ArrayBounds) > 0 {
 		name += "[]"
 	}
 	return name
 }
 
-// typeOrShell is TypeName for statements that may name a type which is still to be made.
-func (b *Binder) typeOrShell(n *pg.TypeName) (*types.Type, int32, error) {
+// TypeOrShell is TypeName for statements that may name a type which is still to be made.
+func (b *Binder) TypeOrShell(n *pg.TypeName) (*types.Type, int32, error) {
 	if n.PctType {
 		t, err := b.typeOfColumn(n)
 		return t, -1, err
 	}
 	if n.Setof {
-		return nil, 0, b.errorf(n.Location, pgerr.InvalidTableDefinition, "type \"%s\" cannot be SETOF here", strings.Join(names(n.Names), "."))
+		return nil, 0, b.Errorf(n.Location, pgerr.InvalidTableDefinition, "type \"%s\" cannot be SETOF here", strings.Join(Names(n.Names), "."))
 	}
-	t, err := b.findType(names(n.Names), n.Location)
+	t, err := b.LookupType(Names(n.Names), n.Location)
 	if err != nil && len(n.ArrayBounds) > 0 && pgerr.Is(err, pgerr.UndefinedObject) {
-		return nil, 0, b.errorf(n.Location, pgerr.UndefinedObject, "type \"%s\" does not exist", writtenType(n))
+		return nil, 0, b.Errorf(n.Location, pgerr.UndefinedObject, "type \"%s\" does not exist", WrittenType(n))
 	}
 	if err != nil {
 		return nil, 0, err
@@ -59,10 +59,10 @@ func (b *Binder) typeOrShell(n *pg.TypeName) (*types.Type, int32, error) {
 	if len(n.ArrayBounds) > 0 {
 		array := b.Catalog.Type(t.Array)
 		if t.Shell {
-			return nil, 0, b.errorf(n.Location, pgerr.UndefinedObject, "type \"%s\" does not exist", writtenType(n))
+			return nil, 0, b.Errorf(n.Location, pgerr.UndefinedObject, "type \"%s\" does not exist", WrittenType(n))
 		}
 		if t.Array == 0 || array == nil {
-			return nil, 0, b.errorf(n.Location, pgerr.UndefinedObject, "could not find array type for data type %s", format.TypeName(t, -1))
+			return nil, 0, b.Errorf(n.Location, pgerr.UndefinedObject, "could not find array type for data type %s", format.TypeName(t, -1))
 		}
 		t = array
 	}
@@ -71,11 +71,11 @@ func (b *Binder) typeOrShell(n *pg.TypeName) (*types.Type, int32, error) {
 
 // typeOfColumn is relation.column%TYPE of a function's parameter or result, which keeps the type alone.
 func (b *Binder) typeOfColumn(n *pg.TypeName) (*types.Type, error) {
-	parts := names(n.Names)
+	parts := Names(n.Names)
 	name := strings.Join(parts, ".")
 	switch {
 	case len(parts) < 2:
-		return nil, b.errorf(n.Location, pgerr.SyntaxError, "improper %%TYPE reference (too few dotted names): %s", name)
+		return nil, b.Errorf(n.Location, pgerr.SyntaxError, "improper %%TYPE reference (too few dotted names): %s", name)
 	case len(parts) > 4:
 		return nil, pgerr.Newf(pgerr.SyntaxError, "improper %%TYPE reference (too many dotted names): %s", name)
 	}
@@ -96,12 +96,12 @@ func (b *Binder) typeOfColumn(n *pg.TypeName) (*types.Type, error) {
 		return nil, pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", column, rel.Name)
 	}
 	t := b.Catalog.Type(rel.Columns[at-1].Type)
-	b.notice(pgerr.SuccessfulCompletion, "type reference %s%%TYPE converted to %s", name, b.typeName(t))
+	b.Noticef(pgerr.SuccessfulCompletion, "type reference %s%%TYPE converted to %s", name, b.FormatType(t))
 	return t, nil
 }
 
-// findType resolves a type's name along the search path.
-func (b *Binder) findType(parts []string, location int32) (*types.Type, error) {
+// LookupType resolves a type's name along the search path.
+func (b *Binder) LookupType(parts []string, location int32) (*types.Type, error) {
 	name := parts[len(parts)-1]
 	if b.stored {
 		if oid, ok := token.Type.Read(name); ok {
@@ -122,24 +122,24 @@ func (b *Binder) findType(parts []string, location int32) (*types.Type, error) {
 		if err := b.here(parts, -1); err != nil {
 			return nil, err
 		}
-		schema, err := b.schema(parts[len(parts)-2], location)
+		schema, err := b.LookupSchema(parts[len(parts)-2], location)
 		if err != nil {
 			return nil, err
 		}
-		if err := b.lookIn(schema); err != nil {
-			return nil, b.at(err, location)
+		if err := b.CheckSchemaUsage(schema); err != nil {
+			return nil, b.At(err, location)
 		}
 		if t := b.Catalog.TypeNamed(schema, name); t != nil {
 			return t, nil
 		}
 	}
-	return nil, b.errorf(location, pgerr.UndefinedObject, "type \"%s\" does not exist", strings.Join(parts, "."))
+	return nil, b.Errorf(location, pgerr.UndefinedObject, "type \"%s\" does not exist", strings.Join(parts, "."))
 }
 
 // typmod turns (10, 2) into a type modifier.
 func (b *Binder) typmod(t *types.Type, list []*pg.Node, location int32) (int32, error) {
 	if err := format.Modifiable(t); err != nil {
-		return 0, b.at(err, location)
+		return 0, b.At(err, location)
 	}
 	args := make([]string, len(list))
 	for i, n := range list {
@@ -154,66 +154,69 @@ func (b *Binder) typmod(t *types.Type, list []*pg.Node, location int32) (int32, 
 				args[i] = v.Sval.Sval
 			}
 		case *pg.Node_ColumnRef:
-			args[i] = names(c.ColumnRef.Fields)[0]
+			args[i] = Names(c.ColumnRef.Fields)[0]
 		case *pg.Node_AExpr: // a negative number
-			if k := c.AExpr; k.Lexpr == nil && names(k.Name)[0] == "-" {
+			if k := c.AExpr; k.Lexpr == nil && Names(k.Name)[0] == "-" {
 				args[i] = "-" + strconv.Itoa(int(k.Rexpr.GetAConst().GetIval().GetIval()))
 			}
 		}
 		if args[i] == "" {
-			return 0, b.errorf(location, pgerr.SyntaxError, "type modifiers must be simple constants or identifiers")
+			return 0, b.Errorf(location, pgerr.SyntaxError, "type modifiers must be simple constants or identifiers")
 		}
 	}
 	mod, err := format.ParseMod(t, args)
 	if reduced := format.ReducedPrecision(t, args); err == nil && reduced != "" {
 		w := pgerr.Newf(pgerr.InvalidParameterValue, "%s precision reduced to maximum allowed, 6", reduced)
-		b.at(w, location)
-		b.say("WARNING", w)
+		b.At(w, location)
+		b.Report("WARNING", w)
 	}
-	return mod, b.at(err, location)
+	return mod, b.At(err, location)
 }
 
-// schemaOf finds the schema that stands before a name, perhaps behind the database's.
-func (b *Binder) schemaOf(parts []string, location int32) (types.OID, error) {
+// QualifierSchema finds the schema that stands before a name, perhaps behind the database's.
+func (b *Binder) QualifierSchema(parts []string, location int32) (types.OID, error) {
 	if err := b.here(parts, location); err != nil {
 		return 0, err
 	}
-	return b.schema(parts[len(parts)-2], location)
+	return b.LookupSchema(parts[len(parts)-2], location)
 }
 
-// searchedIn is schemaOf for what a statement looks for there.
-func (b *Binder) searchedIn(parts []string, location int32) (types.OID, error) {
+// UsableQualifierSchema is QualifierSchema with a check of the USAGE privilege.
+func (b *Binder) UsableQualifierSchema(parts []string, location int32) (types.OID, error) {
 	if err := b.here(parts, location); err != nil {
 		return 0, err
 	}
-	return b.searched(parts[len(parts)-2], location)
+	return b.UsableSchema(parts[len(parts)-2], location)
 }
 
 // here refuses names of other databases.
 func (b *Binder) here(parts []string, location int32) error {
 	switch {
 	case len(parts) > 3:
-		return b.errorf(location, pgerr.SyntaxError, "improper qualified name (too many dotted names): %s", strings.Join(parts, "."))
+		return b.Errorf(location, pgerr.SyntaxError, "improper qualified name (too many dotted names): %s", strings.Join(parts, "."))
 	case len(parts) == 3 && parts[0] != b.Database:
-		return b.errorf(location, pgerr.FeatureNotSupported, "cross-database references are not implemented: %s", strings.Join(parts, "."))
+		return b.Errorf(location, pgerr.FeatureNotSupported, "cross-database references are not implemented: %s", strings.Join(parts, "."))
 	}
 	return nil
 }
 
-// schema finds a schema by name.
-func (b *Binder) schema(name string, location int32) (types.OID, error) {
-	oid := b.findSchema(name)
+// LookupSchema finds a schema by name.
+func (b *Binder) LookupSchema(name string, location int32) (types.OID, error) {
+	oid := b.FindSchema(name)
 	if oid == 0 {
-		return 0, b.errorf(location, pgerr.InvalidSchemaName, "schema \"%s\" does not exist", name)
+		return 0, b.Errorf(location, pgerr.InvalidSchemaName, "schema \"%s\" does not exist", name)
 	}
 	return oid, nil
 }
 
-// searched finds a schema in which a statement looks for something by name.
-func (b *Binder) searched(name string, location int32) (types.OID, error) {
-	oid, err := b.schema(name, location)
+// UsableSchema is LookupSchema with a check of the USAGE privilege.
+func (b *Binder) UsableSchema(name string, location int32) (types.OID, error) {
+	oid, err := b.LookupSchema(name, location)
 	if err == nil && !b.stored {
-		err = b.at(b.lookIn(oid), location)
+		err = b.At(b.CheckSchemaUsage(oid), location)
 	}
 	return oid, err
 }
+
+// quoted is a name as PostgreSQL puts it in quotes.
+func quoted(parts []string) string { return `"` + strings.Join(parts, ".") + `"` }

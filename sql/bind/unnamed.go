@@ -23,7 +23,7 @@ func (b *Binder) unnamed(n *pg.RangeSubselect) error {
 	if place >= 0 {
 		place = int32(strings.LastIndexByte(b.sql[:place], '('))
 	}
-	return b.errorf(place, pgerr.SyntaxError, "%s in FROM must have an alias", what).WithHint("For example, FROM (%s ...) [AS] foo.", example)
+	return b.Errorf(place, pgerr.SyntaxError, "%s in FROM must have an alias", what).WithHint("For example, FROM (%s ...) [AS] foo.", example)
 }
 
 // firstPlace is where a query begins, or something near its beginning; -1 if nothing of it has a place.
@@ -39,7 +39,7 @@ func firstPlace(n *pg.SelectStmt) int32 {
 		return n.TargetList[0].GetResTarget().GetLocation()
 	case len(n.ValuesLists) > 0:
 		if items := n.ValuesLists[0].GetList().GetItems(); len(items) > 0 {
-			return location(items[0]) - 1 // before the row's own parenthesis
+			return Location(items[0]) - 1 // before the row's own parenthesis
 		}
 	}
 	return -1

@@ -65,7 +65,7 @@ func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]lo
 		if number == 0 {
 			for _, col := range systemColumns {
 				if col.Name == r.Name {
-					return nil, b.errorf(r.Location, pgerr.FeatureNotSupported, "cannot assign to system column \"%s\"", r.Name)
+					return nil, b.Errorf(r.Location, pgerr.FeatureNotSupported, "cannot assign to system column \"%s\"", r.Name)
 				}
 			}
 			if v := b.through[rel]; v != nil {
@@ -73,7 +73,7 @@ func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]lo
 					return nil, err
 				}
 			}
-			e := b.errorf(r.Location, pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", r.Name, rel.Name)
+			e := b.Errorf(r.Location, pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", r.Name, rel.Name)
 			return nil, e
 		}
 		needWritten(s.q, number, desc.Update)
@@ -118,7 +118,7 @@ func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]lo
 			}
 			return nil, assignedTwice(c.Name)
 		} else {
-			value, err = b.assign(value, rel, number, location(r.Val))
+			value, err = b.assign(value, rel, number, Location(r.Val))
 		}
 		if err != nil {
 			return nil, err
@@ -148,7 +148,7 @@ func (b *Binder) multiRow(s *scope, m *pg.MultiAssignRef, several *[]expr.Expr) 
 		*several = e.(*expr.Row).Fields
 	}
 	if len(*several) != int(m.Ncolumns) {
-		return given{}, b.errorf(m.Source.GetRowExpr().Location, pgerr.SyntaxError, "number of columns does not match number of values")
+		return given{}, b.Errorf(m.Source.GetRowExpr().Location, pgerr.SyntaxError, "number of columns does not match number of values")
 	}
 	return given{value: (*several)[m.Colno-1]}, nil
 }
@@ -160,7 +160,7 @@ func (b *Binder) multiAssign(s *scope, m *pg.MultiAssignRef, several *[]expr.Exp
 			return b.multiRow(s, m, several)
 		}
 		if len(row.Args) != int(m.Ncolumns) {
-			return given{}, b.errorf(row.Location, pgerr.SyntaxError, "number of columns does not match number of values")
+			return given{}, b.Errorf(row.Location, pgerr.SyntaxError, "number of columns does not match number of values")
 		}
 		a := row.Args[m.Colno-1]
 		if a.GetSetToDefault() != nil {
@@ -175,9 +175,9 @@ func (b *Binder) multiAssign(s *scope, m *pg.MultiAssignRef, several *[]expr.Exp
 			if err != nil {
 				return given{}, err
 			}
-			visible := visibleTargets(query)
+			visible := VisibleTargets(query)
 			if len(visible) != int(m.Ncolumns) {
-				return given{}, b.errorf(sub.Location, pgerr.SyntaxError, "number of columns does not match number of values")
+				return given{}, b.Errorf(sub.Location, pgerr.SyntaxError, "number of columns does not match number of values")
 			}
 			e := &expr.Subquery{Typing: expr.Of(types.Record), Kind: expr.MultiColumn, Query: query, Outer: query.Outer, Assigned: true}
 			for i, t := range visible {
@@ -186,7 +186,7 @@ func (b *Binder) multiAssign(s *scope, m *pg.MultiAssignRef, several *[]expr.Exp
 		}
 		return given{value: (*several)[m.Colno-1]}, nil
 	}
-	return given{}, b.errorf(location(m.Source), pgerr.FeatureNotSupported, "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression")
+	return given{}, b.Errorf(Location(m.Source), pgerr.FeatureNotSupported, "source for a multiple-column UPDATE item must be a sub-SELECT or ROW() expression")
 }
 
 // updateStmt binds UPDATE.

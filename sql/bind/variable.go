@@ -50,7 +50,7 @@ func (b *Binder) named(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 	if b.Variables == nil {
 		return b.columnRef(s, n)
 	}
-	parts := names(n.Fields)
+	parts := Names(n.Fields)
 	if n.Fields[len(n.Fields)-1].GetAStar() != nil {
 		parts = parts[:len(parts)-1]
 	}
@@ -74,7 +74,7 @@ func (b *Binder) named(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 		return e, nil
 	}
 	if v, _ := b.Variables.Variable(parts, false); v != nil {
-		return nil, b.errorf(n.Location, pgerr.AmbiguousColumn, "column reference \"%s\" is ambiguous", strings.Join(parts, ".")).
+		return nil, b.Errorf(n.Location, pgerr.AmbiguousColumn, "column reference \"%s\" is ambiguous", strings.Join(parts, ".")).
 			WithDetail("It could refer to either a PL/pgSQL variable or a table column.")
 	}
 	return e, nil
@@ -96,7 +96,7 @@ func (b *Binder) assigned(node *pg.Node, whole expr.Expr, path []*pg.Node, name 
 	if err != nil {
 		return nil, err
 	}
-	list := visibleTargets(q)
+	list := VisibleTargets(q)
 	if len(list) != 1 {
 		return nil, pgerr.Newf(pgerr.SyntaxError, "assignment source returned %d columns", len(list))
 	}
@@ -109,7 +109,7 @@ func (b *Binder) assigned(node *pg.Node, whole expr.Expr, path []*pg.Node, name 
 		if err != nil {
 			return nil, err
 		}
-		if !b.canCoerce(value.Type(), p.t, types.Assignment) && !b.byText(value.Type(), p.t) {
+		if !b.CanCoerce(value.Type(), p.t, types.Assignment) && !b.byText(value.Type(), p.t) {
 			_, err := b.fitPart(value, p, -1)
 			return nil, err
 		}
@@ -124,7 +124,7 @@ func (b *Binder) assigned(node *pg.Node, whole expr.Expr, path []*pg.Node, name 
 	} else if t := whole.Type(); row(t) && row(value.Type()) {
 		return q, nil // the fields are converted one by one
 	} else if row(t) != row(value.Type()) && value.Type() != types.Unknown && row(t) {
-		return nil, b.errorf(-1, pgerr.DatatypeMismatch, "cannot assign non-composite value to a record variable")
+		return nil, b.Errorf(-1, pgerr.DatatypeMismatch, "cannot assign non-composite value to a record variable")
 	} else if value, err = b.Converted(value, t, whole.Mod()); err != nil {
 		return nil, err
 	}
@@ -149,8 +149,8 @@ func (b *Binder) Converted(e expr.Expr, t *types.Type, mod int32) (expr.Expr, er
 	if t == types.Record {
 		return e, nil
 	}
-	if b.canCoerce(e.Type(), t, types.Assignment) {
-		return b.coerce(e, t, mod, types.Assignment, -1)
+	if b.CanCoerce(e.Type(), t, types.Assignment) {
+		return b.Coerce(e, t, mod, types.Assignment, -1)
 	}
 	if t.Kind != types.Domain {
 		return &expr.Cast{Typing: expr.Typing{T: t, M: mod, C: t.Collation}, Arg: e, Method: expr.ByIO}, nil
@@ -201,7 +201,7 @@ func (b *Binder) RowType(parts []string) (*types.Type, error) {
 func (b *Binder) relationOf(parts []string) *desc.Relation {
 	schemas := b.SearchPath
 	if len(parts) > 1 {
-		schemas = []types.OID{b.findSchema(parts[len(parts)-2])}
+		schemas = []types.OID{b.FindSchema(parts[len(parts)-2])}
 	}
 	for _, schema := range schemas {
 		if r, ok := b.Catalog.Find(desc.Lookup{Class: desc.ClassRelation, Namespace: schema, Name: parts[len(parts)-1]}).(*desc.Relation); ok {

@@ -62,11 +62,21 @@ func (b *Binder) rowByName(row *expr.Row, target *types.Type, form expr.Form) (e
 		if at := fieldNamed(row.T.Undomained(), f.Name); at >= 0 && at < len(row.Fields) {
 			field = row.Fields[at]
 		}
-		field, err := b.coerce(field, f.Type, f.Mod, types.Explicit, -1)
+		field, err := b.Coerce(field, f.Type, f.Mod, types.Explicit, -1)
 		if err != nil {
 			return nil, err
 		}
 		out.Fields, out.Names = append(out.Fields, field), append(out.Names, f.Name)
 	}
 	return out, nil
+}
+
+// HasWholeRow reports whether an expression contains a whole-row reference.
+func HasWholeRow(e expr.Expr) (found bool) {
+	expr.Walk(e, func(e expr.Expr) bool {
+		r, ok := e.(*expr.Row)
+		found = found || ok && r.Whole
+		return !found
+	})
+	return found
 }

@@ -44,30 +44,30 @@ func (b *Binder) windowCall(s *scope, n *pg.FuncCall, fn *function.Func, args []
 	name := fn.Name
 	switch {
 	case fn.Kind == function.Scalar:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "OVER specified, but %s is not a window function nor an aggregate function", name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "OVER specified, but %s is not a window function nor an aggregate function", name)
 	case n.AggDistinct:
-		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "DISTINCT is not implemented for window functions")
+		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "DISTINCT is not implemented for window functions")
 	case n.AggOrder != nil && !n.AggWithinGroup:
-		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "aggregate ORDER BY is not implemented for window functions")
+		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "aggregate ORDER BY is not implemented for window functions")
 	case n.AggWithinGroup:
-		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "OVER is not supported for ordered-set aggregate %s", name)
+		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "OVER is not supported for ordered-set aggregate %s", name)
 	case n.AggFilter != nil && fn.Kind == function.Window:
 		if _, err := b.filter(s, n); err != nil {
 			return nil, err
 		}
-		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "FILTER is not implemented for non-aggregate window functions")
+		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "FILTER is not implemented for non-aggregate window functions")
 	case fn.Kind == function.Aggregate && len(args) == 0 && !n.AggStar:
-		return nil, b.errorf(n.Location, pgerr.WrongObjectType, "%s(*) must be used to call a parameterless aggregate function", name)
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "%s(*) must be used to call a parameterless aggregate function", name)
 	case fn.ReturnsSet:
-		return nil, b.errorf(n.Location, pgerr.InvalidFunctionDefinition, "window functions cannot return sets")
+		return nil, b.Errorf(n.Location, pgerr.InvalidFunctionDefinition, "window functions cannot return sets")
 	}
 	switch q.clause {
 	case inTargets, inOrder, inDistinct:
 	default:
-		return nil, b.errorf(n.Location, pgerr.WindowingError, "window functions are not allowed in %s", clauseNames[q.clause])
+		return nil, b.Errorf(n.Location, pgerr.WindowingError, "window functions are not allowed in %s", clauseNames[q.clause])
 	}
 	if q.inWindow {
-		return nil, b.errorf(n.Location, pgerr.WindowingError, "window function calls cannot be nested")
+		return nil, b.Errorf(n.Location, pgerr.WindowingError, "window function calls cannot be nested")
 	}
 	for _, a := range args {
 		nested := false
@@ -78,10 +78,10 @@ func (b *Binder) windowCall(s *scope, n *pg.FuncCall, fn *function.Func, args []
 			return !nested
 		})
 		if nested {
-			return nil, b.errorf(n.Location, pgerr.WindowingError, "window function calls cannot be nested")
+			return nil, b.Errorf(n.Location, pgerr.WindowingError, "window function calls cannot be nested")
 		}
 		if hasSet(a) {
-			return nil, b.errorf(q.sets[len(q.sets)-1], pgerr.FeatureNotSupported, "window function calls cannot contain set-returning function calls").
+			return nil, b.Errorf(q.sets[len(q.sets)-1], pgerr.FeatureNotSupported, "window function calls cannot contain set-returning function calls").
 				WithHint("You might be able to move the set-returning function into a LATERAL FROM item.")
 		}
 	}
@@ -140,7 +140,7 @@ func (b *Binder) namedWindow(s *scope, name string, location int32) (int, error)
 		}
 		return w.place - 1, nil
 	}
-	return 0, b.errorf(location, pgerr.UndefinedObject, "window \"%s\" does not exist", name)
+	return 0, b.Errorf(location, pgerr.UndefinedObject, "window \"%s\" does not exist", name)
 }
 
 // windowClauses binds the named windows that nothing used, for their errors.
@@ -149,7 +149,7 @@ func (b *Binder) windowClauses(s *scope) error {
 	for i := range s.q.windows {
 		w := &s.q.windows[i]
 		if seen[w.def.Name] {
-			return b.errorf(w.def.Location, pgerr.WindowingError, "window \"%s\" is already defined", w.def.Name)
+			return b.Errorf(w.def.Location, pgerr.WindowingError, "window \"%s\" is already defined", w.def.Name)
 		}
 		seen[w.def.Name] = true
 		if w.place == 0 {
@@ -173,13 +173,13 @@ func (b *Binder) windowSpec(s *scope, def *pg.WindowDef) (*logical.WindowSpec, e
 		copied := q.out.Windows[place]
 		base = &copied
 		if len(def.PartitionClause) > 0 {
-			return nil, b.errorf(def.Location, pgerr.WindowingError, "cannot override PARTITION BY clause of window \"%s\"", def.Refname)
+			return nil, b.Errorf(def.Location, pgerr.WindowingError, "cannot override PARTITION BY clause of window \"%s\"", def.Refname)
 		}
 		if len(def.OrderClause) > 0 && len(base.Order) > 0 && !b.stored { // some stored queries repeat the base's
-			return nil, b.errorf(def.Location, pgerr.WindowingError, "cannot override ORDER BY clause of window \"%s\"", def.Refname)
+			return nil, b.Errorf(def.Location, pgerr.WindowingError, "cannot override ORDER BY clause of window \"%s\"", def.Refname)
 		}
 		if !base.Frame.Default {
-			return nil, b.errorf(def.Location, pgerr.WindowingError, "cannot copy window \"%s\" because it has a frame clause", def.Refname)
+			return nil, b.Errorf(def.Location, pgerr.WindowingError, "cannot copy window \"%s\" because it has a frame clause", def.Refname)
 		}
 		spec.Partition, spec.Order = base.Partition, base.Order
 	}
@@ -192,7 +192,7 @@ func (b *Binder) windowSpec(s *scope, def *pg.WindowDef) (*logical.WindowSpec, e
 		if err != nil {
 			return nil, err
 		}
-		if err := b.groupable(e, location(p)); err != nil {
+		if err := b.groupable(e, Location(p)); err != nil {
 			return nil, err
 		}
 		spec.Partition = append(spec.Partition, e)
@@ -213,7 +213,7 @@ func (b *Binder) windowExpr(s *scope, n *pg.Node) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.resolveUnknown(e)
+	return b.ResolveUnknown(e)
 }
 
 func (b *Binder) frame(s *scope, def *pg.WindowDef, spec *logical.WindowSpec) error {
@@ -226,7 +226,7 @@ func (b *Binder) frame(s *scope, def *pg.WindowDef, spec *logical.WindowSpec) er
 	case o&frameGroups != 0:
 		f.Mode = logical.Groups
 		if len(spec.Order) == 0 {
-			return b.errorf(def.Location, pgerr.WindowingError, "GROUPS mode requires an ORDER BY clause")
+			return b.Errorf(def.Location, pgerr.WindowingError, "GROUPS mode requires an ORDER BY clause")
 		}
 	}
 	bound := func(unboundedPrec, unboundedFoll, current, preceding int32) logical.Bound {
@@ -266,24 +266,24 @@ func (b *Binder) frame(s *scope, def *pg.WindowDef, spec *logical.WindowSpec) er
 		mode := [...]string{logical.Range: "RANGE", logical.RowsMode: "ROWS", logical.Groups: "GROUPS"}[f.Mode]
 		for id := range set {
 			if b.home.of(id) == s.q {
-				return nil, 0, b.errorf(location(node), pgerr.InvalidColumnReference, "argument of %s must not contain variables", mode)
+				return nil, 0, b.Errorf(Location(node), pgerr.InvalidColumnReference, "argument of %s must not contain variables", mode)
 			}
 		}
 		if f.Mode != logical.Range {
-			if !b.canCoerce(e.Type(), types.Int8, types.Assignment) {
-				return nil, 0, b.errorf(location(node), pgerr.DatatypeMismatch, "argument of %s must be type bigint, not type %s", mode, b.typeName(e.Type()))
+			if !b.CanCoerce(e.Type(), types.Int8, types.Assignment) {
+				return nil, 0, b.Errorf(Location(node), pgerr.DatatypeMismatch, "argument of %s must be type bigint, not type %s", mode, b.FormatType(e.Type()))
 			}
-			e, err = b.convert(e, types.Int8, -1, types.Assignment, location(node))
+			e, err = b.convert(e, types.Int8, -1, types.Assignment, Location(node))
 			return e, 0, err
 		}
 		if len(spec.Order) != 1 {
-			return nil, 0, b.errorf(def.Location, pgerr.WindowingError, "RANGE with offset PRECEDING/FOLLOWING requires exactly one ORDER BY column")
+			return nil, 0, b.Errorf(def.Location, pgerr.WindowingError, "RANGE with offset PRECEDING/FOLLOWING requires exactly one ORDER BY column")
 		}
-		fn, want, err := b.inRange(spec.Order[0].Expr.Type(), e.Type(), location(node))
+		fn, want, err := b.inRange(spec.Order[0].Expr.Type(), e.Type(), Location(node))
 		if err != nil {
 			return nil, 0, err
 		}
-		e, err = b.convert(e, want, -1, types.Implicit, location(node))
+		e, err = b.convert(e, want, -1, types.Implicit, Location(node))
 		return e, fn.OID, err
 	}
 	var err error
@@ -311,7 +311,7 @@ func (b *Binder) inRange(key, offset *types.Type, where int32) (*function.Func, 
 		if offset == types.Unknown && (fn.Args[2] == key || preferred == nil) {
 			preferred = fn
 		}
-		if exact == nil && offset != types.Unknown && b.canCoerce(offset, fn.Args[2], types.Implicit) && preferred == nil {
+		if exact == nil && offset != types.Unknown && b.CanCoerce(offset, fn.Args[2], types.Implicit) && preferred == nil {
 			preferred = fn
 		}
 	}
@@ -321,10 +321,10 @@ func (b *Binder) inRange(key, offset *types.Type, where int32) (*function.Func, 
 	case preferred != nil:
 		return preferred, preferred.Args[2], nil
 	case any == nil:
-		return nil, nil, b.errorf(where, pgerr.FeatureNotSupported, "RANGE with offset PRECEDING/FOLLOWING is not supported for column type %s", b.typeName(key))
+		return nil, nil, b.Errorf(where, pgerr.FeatureNotSupported, "RANGE with offset PRECEDING/FOLLOWING is not supported for column type %s", b.FormatType(key))
 	}
-	return nil, nil, b.errorf(where, pgerr.FeatureNotSupported, "RANGE with offset PRECEDING/FOLLOWING is not supported for column type %s and offset type %s",
-		b.typeName(key), b.typeName(offset)).WithHint("Cast the offset value to an appropriate type.")
+	return nil, nil, b.Errorf(where, pgerr.FeatureNotSupported, "RANGE with offset PRECEDING/FOLLOWING is not supported for column type %s and offset type %s",
+		b.FormatType(key), b.FormatType(offset)).WithHint("Cast the offset value to an appropriate type.")
 }
 
 func sameWindow(a, w *logical.WindowSpec) bool {

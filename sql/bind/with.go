@@ -21,14 +21,14 @@ func (b *Binder) with(s *scope, w *pg.WithClause) error {
 	for i, node := range w.Ctes {
 		list[i] = node.GetCommonTableExpr()
 		if s.later[list[i].Ctename] {
-			return b.errorf(list[i].Location, pgerr.DuplicateAlias, "WITH query name \"%s\" specified more than once", list[i].Ctename)
+			return b.Errorf(list[i].Location, pgerr.DuplicateAlias, "WITH query name \"%s\" specified more than once", list[i].Ctename)
 		}
 		s.later[list[i].Ctename] = true
 		if m := list[i].Ctequery.GetMergeStmt(); m != nil {
 			if err := b.newerMerge(m); err != nil {
 				return err
 			}
-			return b.errorf(list[i].Location, pgerr.FeatureNotSupported, "MERGE not supported in WITH query")
+			return b.Errorf(list[i].Location, pgerr.FeatureNotSupported, "MERGE not supported in WITH query")
 		}
 	}
 	var recursive map[*pg.CommonTableExpr]bool
@@ -56,7 +56,7 @@ func (b *Binder) with(s *scope, w *pg.WithClause) error {
 			b.noteDefinition(cte, *s, n)
 		}
 		if err == nil && !recursive[n] && (n.SearchClause != nil || n.CycleClause != nil) {
-			err = b.errorf(n.Location, pgerr.SyntaxError, "WITH query is not recursive")
+			err = b.Errorf(n.Location, pgerr.SyntaxError, "WITH query is not recursive")
 		}
 		if err != nil {
 			return err
@@ -82,16 +82,16 @@ func (b *Binder) plainCTE(s *scope, n *pg.CommonTableExpr) (*logical.CTE, error)
 	}
 	cte := &logical.CTE{Name: n.Ctename, Query: query, Changes: query.Change != nil}
 	if cte.Changes && s.parent != nil && !(b.acts && s.parent.parent == nil) {
-		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "WITH clause containing a data-modifying statement must be at the top level")
+		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "WITH clause containing a data-modifying statement must be at the top level")
 	}
-	return cte, b.cteColumns(cte, n, visibleTargets(query))
+	return cte, b.cteColumns(cte, n, VisibleTargets(query))
 }
 
 func (b *Binder) cteColumns(cte *logical.CTE, n *pg.CommonTableExpr, targets []logical.Target) error {
-	aliases := names(n.Aliascolnames)
+	aliases := Names(n.Aliascolnames)
 	cte.ColAlias = len(aliases) > 0
 	if len(aliases) > len(targets) {
-		return b.errorf(n.Location, pgerr.InvalidColumnReference, "WITH query \"%s\" has %d columns available but %d columns specified", n.Ctename, len(targets), len(aliases))
+		return b.Errorf(n.Location, pgerr.InvalidColumnReference, "WITH query \"%s\" has %d columns available but %d columns specified", n.Ctename, len(targets), len(aliases))
 	}
 	for i, t := range targets {
 		b.noteRecord(t.ID, t.Expr)
@@ -156,11 +156,11 @@ func (b *Binder) cteRef(s *scope, c *logical.CTE, n *pg.RangeVar) (logical.FromI
 		}
 	}
 	if c.Query != nil && c.Query.Change != nil && len(c.Query.Change.Returning) == 0 {
-		return nil, b.errorf(n.Location, pgerr.FeatureNotSupported, "WITH query \"%s\" does not have a RETURNING clause", c.Name)
+		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "WITH query \"%s\" does not have a RETURNING clause", c.Name)
 	}
 	var aliases []string
 	if n.Alias != nil {
-		ref.Alias, aliases = n.Alias.Aliasname, names(n.Alias.Colnames)
+		ref.Alias, aliases = n.Alias.Aliasname, Names(n.Alias.Colnames)
 	}
 	if len(aliases) > len(c.Cols) {
 		return nil, pgerr.Newf(pgerr.InvalidColumnReference, "table \"%s\" has %d columns available but %d columns specified", ref.Alias, len(c.Cols), len(aliases))
@@ -205,7 +205,7 @@ func (b *Binder) recursive(s *scope, n *pg.CommonTableExpr) (*logical.CTE, error
 	}
 	op := &logical.SetOp{Kind: logical.Union, All: sel.All, Left: left}
 	q.out.SetOp = op
-	visible := visibleTargets(left)
+	visible := VisibleTargets(left)
 	for _, t := range visible {
 		id := b.newColumn(q)
 		q.out.Targets = append(q.out.Targets, logical.Target{ID: id, Name: t.Name,
@@ -221,9 +221,9 @@ func (b *Binder) recursive(s *scope, n *pg.CommonTableExpr) (*logical.CTE, error
 	if err = cmp.Or(err, wrong); err != nil {
 		return nil, err
 	}
-	other := visibleTargets(right)
+	other := VisibleTargets(right)
 	if len(other) != len(visible) {
-		return nil, b.errorf(n.Location, pgerr.SyntaxError, "each UNION query must have the same number of columns")
+		return nil, b.Errorf(n.Location, pgerr.SyntaxError, "each UNION query must have the same number of columns")
 	}
 	for i := range visible {
 		if err := b.sameOverall(n.Ctename, i, visible[i].Expr, other[i].Expr, targetAt(sel.Larg, i), targetAt(sel.Rarg, i)); err != nil {
@@ -252,8 +252,8 @@ func (b *Binder) sameOverall(name string, column int, first, second expr.Expr, f
 		return err
 	}
 	if mod := commonMod(pair, t); t != first.Type() || mod != first.Mod() {
-		return b.errorf(firstAt, pgerr.DatatypeMismatch, "recursive query \"%s\" column %d has type %s in non-recursive term but type %s overall",
-			name, column+1, b.typeNameMod(first.Type(), first.Mod()), b.typeNameMod(t, mod)).
+		return b.Errorf(firstAt, pgerr.DatatypeMismatch, "recursive query \"%s\" column %d has type %s in non-recursive term but type %s overall",
+			name, column+1, b.FormatTypeMod(first.Type(), first.Mod()), b.FormatTypeMod(t, mod)).
 			WithHint("Cast the output of the non-recursive term to the correct type.")
 	}
 	if !t.Collatable() {
@@ -264,8 +264,8 @@ func (b *Binder) sameOverall(name string, column int, first, second expr.Expr, f
 		return err
 	}
 	if c != first.Collation() && c != 0 {
-		return b.errorf(firstAt, pgerr.CollationMismatch, "recursive query \"%s\" column %d has collation \"%s\" in non-recursive term but collation \"%s\" overall",
-			name, column+1, b.collationName(first.Collation()), b.collationName(c)).
+		return b.Errorf(firstAt, pgerr.CollationMismatch, "recursive query \"%s\" column %d has collation \"%s\" in non-recursive term but collation \"%s\" overall",
+			name, column+1, b.CollationName(first.Collation()), b.CollationName(c)).
 			WithHint("Use the COLLATE clause to set the collation of the non-recursive term.")
 	}
 	return nil
@@ -280,5 +280,5 @@ func targetAt(n *pg.SelectStmt, column int) int32 {
 	if c := e.GetCollateClause(); c != nil {
 		return c.Location
 	}
-	return location(e)
+	return Location(e)
 }

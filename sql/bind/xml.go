@@ -54,7 +54,7 @@ func (b *Binder) xmlExpr(s *scope, n *pg.XmlExpr) (expr.Expr, error) {
 	for i, a := range args {
 		e, err := b.expr(s, a)
 		if err == nil && len(form.args) > 0 {
-			e, err = b.specific(e, form.args[min(i, len(form.args)-1)], form.word, location(a))
+			e, err = b.specific(e, form.args[min(i, len(form.args)-1)], form.word, Location(a))
 		}
 		if err != nil {
 			return nil, err
@@ -83,14 +83,14 @@ func (b *Binder) xmlNamed(s *scope, x *expr.XML, n *pg.ResTarget) error {
 	case n.Name != "":
 		name = b.xmlName(n.Name, false)
 	case n.Val.GetColumnRef() != nil:
-		name = b.xmlName(b.columnName(n.Val), true)
+		name = b.xmlName(b.ColumnName(n.Val), true)
 	case x.Op == expr.XMLElement:
-		return b.errorf(location(n.Val), pgerr.SyntaxError, "unnamed XML attribute value must be a column reference")
+		return b.Errorf(Location(n.Val), pgerr.SyntaxError, "unnamed XML attribute value must be a column reference")
 	default:
-		return b.errorf(location(n.Val), pgerr.SyntaxError, "unnamed XML element value must be a column reference")
+		return b.Errorf(Location(n.Val), pgerr.SyntaxError, "unnamed XML element value must be a column reference")
 	}
 	if x.Op == expr.XMLElement && slices.Contains(x.Names, name) {
-		return b.errorf(location(n.Val), pgerr.SyntaxError, "XML attribute name \"%s\" appears more than once", name)
+		return b.Errorf(Location(n.Val), pgerr.SyntaxError, "XML attribute name \"%s\" appears more than once", name)
 	}
 	x.Names, x.Args = append(x.Names, name), append(x.Args, e)
 	return nil
@@ -105,7 +105,7 @@ func (b *Binder) xmlSerialize(s *scope, n *pg.XmlSerialize) (expr.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e, err = b.specific(e, types.XML, "XMLSERIALIZE", location(n.Expr)); err != nil {
+	if e, err = b.specific(e, types.XML, "XMLSERIALIZE", Location(n.Expr)); err != nil {
 		return nil, err
 	}
 	t, mod, err := b.TypeName(n.TypeName)
@@ -116,10 +116,10 @@ func (b *Binder) xmlSerialize(s *scope, n *pg.XmlSerialize) (expr.Expr, error) {
 	if b.stored { // the cast is written
 		return x, nil
 	}
-	if !b.canCoerce(types.Text, t, types.Implicit) {
-		return nil, b.errorf(n.Location, pgerr.CannotCoerce, "cannot cast XMLSERIALIZE result to %s", b.typeName(t))
+	if !b.CanCoerce(types.Text, t, types.Implicit) {
+		return nil, b.Errorf(n.Location, pgerr.CannotCoerce, "cannot cast XMLSERIALIZE result to %s", b.FormatType(t))
 	}
-	return b.coerce(x, t, mod, types.Implicit, -1)
+	return b.Coerce(x, t, mod, types.Implicit, -1)
 }
 
 // xmlTable binds XMLTABLE. What is in it may look at the items before it, whether or not LATERAL is written.
@@ -138,7 +138,7 @@ func (b *Binder) xmlTable(s *scope, n *pg.RangeTableFunc) (logical.FromItem, err
 		if err != nil {
 			return nil, err
 		}
-		if e, err = b.specific(e, t, word, location(node)); err != nil || mod < 0 {
+		if e, err = b.specific(e, t, word, Location(node)); err != nil || mod < 0 {
 			return e, err
 		}
 		return b.applyMod(e, t, mod, types.Implicit)
@@ -168,9 +168,9 @@ func (b *Binder) xmlTable(s *scope, n *pg.RangeTableFunc) (logical.FromItem, err
 		}
 		if slices.Contains(x.Prefixes, r.Name) {
 			if r.Name == "" {
-				return nil, b.errorf(r.Location, pgerr.SyntaxError, "only one default namespace is allowed")
+				return nil, b.Errorf(r.Location, pgerr.SyntaxError, "only one default namespace is allowed")
 			}
-			return nil, b.errorf(r.Location, pgerr.SyntaxError, "namespace name \"%s\" is not unique", r.Name)
+			return nil, b.Errorf(r.Location, pgerr.SyntaxError, "namespace name \"%s\" is not unique", r.Name)
 		}
 		x.Prefixes, x.Spaces = append(x.Prefixes, r.Name), append(x.Spaces, uri)
 	}
@@ -181,7 +181,7 @@ func (b *Binder) xmlTable(s *scope, n *pg.RangeTableFunc) (logical.FromItem, err
 		if !b.stored || !token.IsUnnamed(called) { // else it was given none
 			ref.Alias, ref.Aliased = called, true
 		}
-		aliases := names(n.Alias.Colnames)
+		aliases := Names(n.Alias.Colnames)
 		if named := b.functionAliases(aliases); named != nil {
 			named.give(0, &ref.Calls[0], cols)
 			aliases = nil
@@ -204,11 +204,11 @@ func (b *Binder) xmlColumn(n *pg.RangeTableFuncCol, before []expr.XMLColumn, val
 	c = expr.XMLColumn{Name: n.Colname, NotNull: n.IsNotNull, Ordinality: n.ForOrdinality, Type: types.Int4, Mod: -1}
 	if c.Ordinality {
 		if slices.ContainsFunc(before, func(o expr.XMLColumn) bool { return o.Ordinality }) {
-			return c, b.errorf(n.Location, pgerr.SyntaxError, "only one FOR ORDINALITY column is allowed")
+			return c, b.Errorf(n.Location, pgerr.SyntaxError, "only one FOR ORDINALITY column is allowed")
 		}
 	} else {
 		if n.TypeName.Setof {
-			return c, b.errorf(n.Location, pgerr.InvalidTableDefinition, "column \"%s\" cannot be declared SETOF", n.Colname)
+			return c, b.Errorf(n.Location, pgerr.InvalidTableDefinition, "column \"%s\" cannot be declared SETOF", n.Colname)
 		}
 		if c.Type, c.Mod, err = b.TypeName(n.TypeName); err != nil {
 			return c, err
@@ -221,7 +221,7 @@ func (b *Binder) xmlColumn(n *pg.RangeTableFuncCol, before []expr.XMLColumn, val
 		return c, err
 	}
 	if slices.ContainsFunc(before, func(o expr.XMLColumn) bool { return o.Name == c.Name }) {
-		return c, b.errorf(n.Location, pgerr.SyntaxError, "column name \"%s\" is not unique", n.Colname)
+		return c, b.Errorf(n.Location, pgerr.SyntaxError, "column name \"%s\" is not unique", n.Colname)
 	}
 	return c, nil
 }

@@ -86,9 +86,13 @@ func (w *World) Bind(sql string) (*logical.Query, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := bind.New(sql, bind.Options{Catalog: w.Snapshot, Functions: w.Functions, Format: w.Env.Format, SearchPath: []types.OID{types.PgCatalog, types.Public},
+	return w.Binder(sql).Statement(list[0].Node)
+}
+
+// Binder returns a binder for a superuser's statement.
+func (w *World) Binder(sql string) *bind.Binder {
+	return bind.New(sql, bind.Options{Catalog: w.Snapshot, Functions: w.Functions, Format: w.Env.Format, SearchPath: []types.OID{types.PgCatalog, types.Public},
 		User: desc.Superuser, SessionUser: desc.Superuser, Database: "postgres", Infer: true})
-	return b.Statement(list[0].Node)
 }
 
 // Show prints a statement as it was understood.

@@ -1,0 +1,133 @@
+package ddl
+
+import (
+	"strconv"
+
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+)
+
+func (t *alteration) identity(c *pg.AlterTableCmd, n int16, col *desc.Column) ([]logical.Action, error) {
+	b := t.b
+	a := &logical.SetIdentity{Column: n, IfExists: c.MissingOk}
+	switch c.Subtype {
+	case pg.AlterTableType_AT_DropIdentity:
+		if col.Identity == 0 {
+			if c.MissingOk {
+				b.Noticef(pgerr.SuccessfulCompletion, "column \"%s\" of relation \"%s\" is not an identity column, skipping", col.Name, t.rel.Name)
+				return nil, nil
+			}
+			return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "column \"%s\" of relation \"%s\" is not an identity column", col.Name, t.rel.Name)
+		}
+		col.Identity = 0
+		return one(a), nil
+	case pg.AlterTableType_AT_AddIdentity:
+		k := c.Def.GetConstraint()
+		typ := b.Catalog.Type(col.Type)
+		switch {
+		case typ != types.Int2 && typ != types.Int4 && typ != types.Int8:
+			return nil, pgerr.New(pgerr.InvalidParameterValue, "identity column type must be smallint, integer, or bigint")
+		case !col.NotNull:
+			return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "column \"%s\" of relation \"%s\" must be declared NOT NULL before identity can be added", col.Name, t.rel.Name)
+		case col.Identity != 0:
+			return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "column \"%s\" of relation \"%s\" is already an identity column", col.Name, t.rel.Name)
+		case col.Default != "":
+			return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "column \"%s\" of relation \"%s\" already has a default value", col.Name, t.rel.Name)
+		}
+		def := sequenceOf(typ)
+		if err := b.sequenceOptions(&def, k.Options); err != nil {
+			return nil, err
+		}
+		a.Kind, a.Def, a.Add = k.GeneratedWhen[0], &def, true
+		t.number(n, &def)
+		col.Identity = a.Kind
+		for _, o := range k.Options {
+			if d := o.GetDefElem(); d.Defname == "sequence_name" {
+				a.Name = d.Arg.GetList().Items[len(d.Arg.GetList().Items)-1].GetString_().GetSval()
+			}
+		}
+		return one(a), nil
+	}
+	if col.Identity == 0 {
+		return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "column \"%s\" of relation \"%s\" is not an identity column", col.Name, t.rel.Name)
+	}
+	a.Kind = col.Identity
+	var rest []*pg.Node
+	var restart *pg.DefElem
+	for _, o := range c.Def.GetList().Items {
+		switch d := o.GetDefElem(); d.Defname {
+		case "generated":
+			a.Kind = byte(d.Arg.GetInteger().GetIval())
+		case "restart":
+			restart = d
+		default:
+			rest = append(rest, o)
+		}
+	}
+	col.Identity = a.Kind
+	was := t.sequence(n, col)
+	if was == nil { // the statement adds the column: as on PostgreSQL, there is nothing yet that options could change
+		return one(a), nil
+	}
+	def := *was
+	if len(rest) > 0 {
+		if err := b.sequenceChanges(&def, rest); err != nil {
+			return nil, err
+		}
+		a.Def = &def
+		t.number(n, &def)
+	}
+	if restart != nil { // with the start that is set with it
+		a.Restart = restartOf(restart, &def)
+	}
+	return one(a), nil
+}
+
+// sequence is that of an identity column as the actions so far leave it, nil if it has none.
+func (t *alteration) sequence(n int16, col *desc.Column) *desc.SequenceDef {
+	if def := t.numbering[n]; def != nil {
+		return def
+	}
+	if r := t.b.Catalog.Relation(col.Sequence); r != nil {
+		return r.Sequence
+	}
+	return nil
+}
+
+func (t *alteration) number(n int16, def *desc.SequenceDef) {
+	if t.numbering == nil {
+		t.numbering = map[int16]*desc.SequenceDef{}
+	}
+	t.numbering[n] = def
+}
+
+// retyped returns the sequence of an identity column the column's new type.
+func (t *alteration) retyped(n int16, col *desc.Column, to *pg.TypeName) ([]logical.Action, error) {
+	seq := t.sequence(n, col)
+	if col.Identity == 0 || seq == nil {
+		return nil, nil
+	}
+	def := *seq
+	as := &pg.DefElem{Defname: "as", Arg: &pg.Node{Node: &pg.Node_TypeName{TypeName: to}}}
+	if typ, _, err := t.b.TypeName(to); err == nil && typ != types.Int2 && typ != types.Int4 && typ != types.Int8 {
+		return nil, pgerr.New(pgerr.InvalidParameterValue, "identity column type must be smallint, integer, or bigint")
+	}
+	if err := t.b.sequenceChanges(&def, []*pg.Node{{Node: &pg.Node_DefElem{DefElem: as}}}); err != nil {
+		return nil, err
+	}
+	t.number(n, &def)
+	return []logical.Action{&logical.SetIdentity{Column: n, Kind: col.Identity, Def: &def}}, nil
+}
+
+// restartOf is the value of RESTART [WITH n].
+func restartOf(d *pg.DefElem, def *desc.SequenceDef) *int64 {
+	v := def.Start
+	if d.Arg != nil {
+		v, _ = strconv.ParseInt(optionText(d.Arg), 10, 64)
+	}
+	return &v
+}

@@ -1,0 +1,188 @@
+package ddl
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/types/term"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+)
+
+// parameter is a storage parameter: a boolean or a bounded number.
+type parameter struct {
+	on       byte // t table, c column; classes: B of Bloom filters, M of several ranges, or a term.Option; indexes: i btree, h hash, g gist, s spgist, n gin, b brin
+	name     string
+	boolean  bool
+	min, max float64
+}
+
+// parameters are those of PostgreSQL (manual, CREATE TABLE, ALTER TABLE and CREATE INDEX), which are kept
+// and shown, since this storage has no use for most of them, and columnar.
+var parameters = []parameter{
+	{'t', "fillfactor", false, 10, 100},
+	{'t', "toast_tuple_target", false, 128, 8160},
+	{'t', "parallel_workers", false, 0, 1024},
+	{'t', "user_catalog_table", true, 0, 0},
+	{'t', "vacuum_truncate", true, 0, 0},
+	{'t', cleanup, false, 0, 0},
+	{'t', "autovacuum_enabled", true, 0, 0},
+	{'t', "autovacuum_vacuum_threshold", false, 0, 2147483647},
+	{'t', "autovacuum_vacuum_insert_threshold", false, -1, 2147483647},
+	{'t', "autovacuum_analyze_threshold", false, 0, 2147483647},
+	{'t', "autovacuum_vacuum_cost_limit", false, 1, 10000},
+	{'t', "autovacuum_freeze_min_age", false, 0, 1000000000},
+	{'t', "autovacuum_freeze_max_age", false, 100000, 2000000000},
+	{'t', "autovacuum_freeze_table_age", false, 0, 2000000000},
+	{'t', "autovacuum_multixact_freeze_min_age", false, 0, 1000000000},
+	{'t', "autovacuum_multixact_freeze_max_age", false, 10000, 2000000000},
+	{'t', "autovacuum_multixact_freeze_table_age", false, 0, 2000000000},
+	{'t', "log_autovacuum_min_duration", false, -1, 2147483647},
+	{'t', "autovacuum_vacuum_cost_delay", false, 0, 100},
+	{'t', "autovacuum_vacuum_scale_factor", false, 0, 100},
+	{'t', "autovacuum_vacuum_insert_scale_factor", false, 0, 100},
+	{'t', "autovacuum_analyze_scale_factor", false, 0, 100},
+	{'t', columnar, false, 0, 0},
+	{'i', "fillfactor", false, 10, 100},
+	{'i', "deduplicate_items", true, 0, 0},
+	{'h', "fillfactor", false, 10, 100},
+	{'g', "fillfactor", false, 10, 100},
+	{'g', buffering, false, 0, 0},
+	{'s', "fillfactor", false, 10, 100},
+	{'n', "fastupdate", true, 0, 0},
+	{'n', "gin_pending_list_limit", false, 64, 2147483647},
+	{'c', "n_distinct", false, -1, math.MaxFloat64},
+	{'c', "n_distinct_inherited", false, -1, math.MaxFloat64},
+	{'B', "n_distinct_per_range", false, -1, math.MaxInt32},
+	{'B', "false_positive_rate", false, 0.0001, 0.25},
+	{byte(term.Siglen), "siglen", false, 1, 2024},
+	{byte(term.Siglen4), "siglen", false, 4, 2024},
+	{byte(term.Numranges), "numranges", false, 1, 252},
+	{'M', "values_per_range", false, 8, 256},
+	{'b', "pages_per_range", false, 1, 131072},
+	{'b', "autosummarize", true, 0, 0},
+	{'T', "random_page_cost", false, 0, math.MaxFloat64},
+	{'T', "seq_page_cost", false, 0, math.MaxFloat64},
+	{'T', "effective_io_concurrency", false, 0, 1000},
+	{'T', "maintenance_io_concurrency", false, 0, 1000},
+}
+
+// These are on, off or auto, the second in other words too: the third is whether a table is kept column by column too.
+const (
+	buffering = "buffering"
+	cleanup   = "vacuum_index_cleanup"
+	columnar  = "datapunk.columnar"
+)
+
+// parameterName is a parameter's name with its namespace, which pg_dump writes as one word.
+func parameterName(d *pg.DefElem) string {
+	if d.Defnamespace == "datapunk" || d.Defnamespace == "toast" {
+		return d.Defnamespace + "." + d.Defname
+	}
+	return d.Defname
+}
+
+// storageParameters parses WITH (…) of a table or an index: name=value each.
+func storageParameters(on byte, list []*pg.Node) ([]string, error) {
+	var out []string
+	for _, o := range list {
+		d := o.GetDefElem()
+		value := optionText(d.Arg)
+		name := parameterName(d)
+		toast := d.Defnamespace == "toast" && (on == 't' || on == 'p')
+		if d.Defnamespace != "" && name != columnar && !toast {
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized parameter namespace \"%s\"", d.Defnamespace)
+		}
+		if name == "oids" && (on == 't' || on == 'p') {
+			if value != "false" {
+				return nil, pgerr.New(pgerr.FeatureNotSupported, "tables declared WITH OIDS are not supported")
+			}
+			continue
+		}
+		if d.Defname == "pg_attver" && on == 'c' {
+			continue // PostgreSQL 15.20 writes it into dumps, and does not heed it either
+		}
+		i := slices.IndexFunc(parameters, func(p parameter) bool {
+			if toast {
+				return p.on == 't' && p.name == d.Defname && p.toast()
+			}
+			return p.on == on && p.name == name
+		})
+		if i < 0 {
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized parameter \"%s\"", strings.TrimPrefix(name, "toast."))
+		}
+		if err := parameters[i].check(value); err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(out, func(o string) bool { return strings.HasPrefix(o, name+"=") }) {
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "parameter \"%s\" specified more than once", parameters[i].name)
+		}
+		out = append(out, name+"="+value)
+	}
+	return out, nil
+}
+
+// toast reports whether the parameter also applies to TOAST tables.
+func (p *parameter) toast() bool {
+	return strings.HasPrefix(strings.TrimPrefix(p.name, "log_"), "autovacuum_") && !strings.Contains(p.name, "_analyze_") || strings.HasPrefix(p.name, "vacuum_")
+}
+
+func (p *parameter) check(value string) error {
+	booleans := []string{"true", "false", "on", "off", "yes", "no", "1", "0"}
+	if p.name == buffering || p.name == columnar || p.name == cleanup {
+		if value = strings.ToLower(value); !slices.Contains([]string{"on", "off", "auto"}, value) && (p.name != cleanup || !slices.Contains(booleans, value)) {
+			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for enum option \"%s\": %s", p.name, value).
+				WithDetail("Valid values are \"on\", \"off\", and \"auto\".")
+		}
+		return nil
+	}
+	if p.boolean {
+		if !slices.Contains(booleans, strings.ToLower(value)) {
+			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for boolean option \"%s\": %s", p.name, value)
+		}
+		return nil
+	}
+	kind := "integer"
+	if strings.HasSuffix(p.name, "_factor") && p.name != "fillfactor" || strings.HasSuffix(p.name, "_delay") || strings.HasSuffix(p.name, "_page_cost") || p.on == 'c' || p.on == 'B' {
+		kind = "floating point"
+	}
+	n, err := strconv.ParseFloat(value, 64)
+	if kind == "integer" {
+		n = math.RoundToEven(n)
+	}
+	if err != nil {
+		return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for %s option \"%s\": %s", kind, p.name, value)
+	}
+	if n < p.min || n > p.max {
+		least, most := strconv.FormatInt(int64(p.min), 10), strconv.FormatInt(int64(p.max), 10)
+		if kind != "integer" {
+			least, most = strconv.FormatFloat(p.min, 'f', 6, 64), strconv.FormatFloat(p.max, 'f', 6, 64)
+		}
+		return pgerr.Newf(pgerr.InvalidParameterValue, "value %s out of bounds for option \"%s\"", value, p.name).
+			WithDetail("Valid values are between \"%s\" and \"%s\".", least, most)
+	}
+	if p.on == byte(term.Siglen4) && math.Mod(n, 4) != 0 {
+		return pgerr.Newf(pgerr.InvalidParameterValue, "%s value must be a multiple of 4", p.name)
+	}
+	return nil
+}
+
+// isColumnar reports whether an access method is the built-in alias columnar, which means datapunk.columnar = on.
+func (b *Binder) isColumnar(method string) bool {
+	return method == "columnar" && b.Catalog.Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: method}) == nil
+}
+
+// withMethod adds the parameter that an access method stands for to those of a new table.
+func (b *Binder) withMethod(options []string, method string) ([]string, error) {
+	if !b.isColumnar(method) {
+		return options, nil
+	}
+	if slices.ContainsFunc(options, func(o string) bool { return strings.HasPrefix(o, columnar+"=") }) {
+		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "parameter \"%s\" cannot be given together with USING %s", columnar, method)
+	}
+	return append(options, columnar+"=on"), nil
+}
