@@ -2,12 +2,14 @@ package corruption
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"math/rand/v2"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 )
@@ -39,6 +41,17 @@ func usedBytes(data []byte) int {
 		data = data[:len(data)-len(page)]
 	}
 	return len(bytes.TrimRight(data, "\x00"))
+}
+
+// liveWALBytes returns where the last unfragmented record of a WAL ends, or 0. A recycled file has older records after it.
+func liveWALBytes(name string, data []byte) int {
+	const fullChunk, afterLength = 9, 13 // the chunk's type, and the bytes of its header from there on
+	n, _ := strconv.Atoi(strings.TrimSuffix(path.Base(name), ".log"))
+	at := bytes.LastIndex(data, []byte{fullChunk, byte(n), byte(n >> 8), 0, 0})
+	if at < 2 {
+		return 0
+	}
+	return min(at+afterLength+int(data[at-2])+int(data[at-1])<<8, len(data))
 }
 
 // damage is what was done to one file.
@@ -97,8 +110,12 @@ func (d *damage) apply(t *testing.T, dir string, offset func(used int) int) {
 		must(t, os.Remove(name))
 		return
 	}
-	at := offset(usedBytes(data))
-	t.Logf("%s %s at %d of %d", d.fault, name, at, usedBytes(data))
+	used := usedBytes(data)
+	if d.kind == "WAL" {
+		used = cmp.Or(liveWALBytes(d.name, data), used)
+	}
+	at := offset(used)
+	t.Logf("%s %s at %d of %d", d.fault, name, at, used)
 	file, err := os.OpenFile(name, os.O_WRONLY, 0)
 	must(t, err)
 	defer file.Close()
