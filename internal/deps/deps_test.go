@@ -86,7 +86,8 @@ var foreign = map[string][]string{
 	"github.com/minio/minio-go/v7":        {"server/backup"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/parquet"},
-	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/probe", "server/session", "server/cursor", "server/transfer", "executor/procedure"}, // the last keeps parsed SQL for the session,
+	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
+		"server/cursor", "server/transfer", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 
 // strangers may not import each other, in either direction.

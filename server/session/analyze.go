@@ -19,6 +19,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/lo"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
@@ -287,7 +288,7 @@ func (s *Session) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, re
 
 // countCatalog stores how many rows a table of the catalog has, for pg_class to show. No plan goes by that.
 func (s *Session) countCatalog(ctx context.Context, rel *desc.Relation) error {
-	if holdsLargeObjects(rel) { // they would all have to be read
+	if lo.IsCatalog(rel) { // they would all have to be read
 		return nil
 	}
 	w, err := s.changes()

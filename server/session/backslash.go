@@ -2,9 +2,7 @@ package session
 
 import (
 	"datapunk/internal/knob"
-	"datapunk/sql/function"
 	"datapunk/sql/parser"
-	"datapunk/types"
 )
 
 // A session that has standard_conforming_strings off writes and reads strings in the old way. Its texts are respelled here, as
@@ -32,24 +30,4 @@ func (s *Session) parseQuietly(sql string) (list []parser.Statement, err error) 
 		}
 	}
 	return s.parse(sql)
-}
-
-// spelled is a definition as the client would write it.
-func (s *Session) spelled(sql string) string {
-	if s.current().conforming {
-		return sql
-	}
-	return parser.Nonconforming(sql)
-}
-
-// Definition is function.Names'.
-func (n names) Definition(class string, object types.OID, column int, pretty bool) (string, bool, error) {
-	text, found, err := n.definition(class, object, column, pretty)
-	return n.s.spelled(text), found, err
-}
-
-// Expression is function.Names'.
-func (n names) Expression(stored string, relation types.OID, layout function.Layout) (string, bool, error) {
-	text, found, err := n.expression(stored, relation, layout)
-	return n.s.spelled(text), found, err
 }

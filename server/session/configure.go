@@ -13,6 +13,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/server/config"
+	"datapunk/server/serverfile"
 	"datapunk/server/setting"
 	"datapunk/types/datetime"
 )
@@ -279,7 +280,7 @@ func (c *Configuration) change(name string, value *string) error {
 		if list, err = config.ReadFile(c.path); errors.As(err, new(*config.SyntaxError)) {
 			return pgerr.Newf(pgerr.ConfigFileError, "could not parse contents of file \"%s\"", c.path)
 		} else if err != nil {
-			return fileFailure(err, "could not open file \"%s\"", c.path)
+			return serverfile.Error(err, "could not open file \"%s\"", c.path)
 		}
 		list = slices.DeleteFunc(list, func(e config.Entry) bool { return strings.EqualFold(e.Name, name) })
 		if value != nil {
@@ -287,7 +288,7 @@ func (c *Configuration) change(name string, value *string) error {
 		}
 	}
 	if err := config.WriteFile(c.path, list); err != nil {
-		return fileFailure(err, "could not write file \"%s\"", c.path)
+		return serverfile.Error(err, "could not write file \"%s\"", c.path)
 	}
 	c.cluster.noteAltered(strings.ToLower(name))
 	return nil

@@ -4,22 +4,20 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/privilege"
 	ingest "datapunk/ingest/files"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
+	"datapunk/server/serverfile"
 	"datapunk/server/transfer"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
-	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -27,7 +25,7 @@ import (
 func (s *Session) copyStmt(ctx context.Context, sql string, st *parser.Statement) (string, error) {
 	n := st.Node.GetCopyStmt()
 	if n.Filename != "" {
-		if err := s.mayUseFile(n); err != nil {
+		if err := serverfile.New(facade{s}).CheckCopy(n); err != nil {
 			return "", err
 		}
 	}
@@ -80,7 +78,7 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *t
 	if s.readOnly && query.Change.Table.Relation.Persistence != desc.Temp {
 		return "", pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute COPY FROM in a read-only transaction")
 	}
-	if err := s.privileges(snapshot, query.Needs); err != nil {
+	if err := s.inspect().CheckPrivileges(snapshot, query.Needs); err != nil {
 		return "", err
 	}
 	if f.Freeze && query.Change.Table.Relation.Partition != nil {
@@ -152,7 +150,7 @@ func (s *Session) copyRefused(snapshot catalog.Snapshot, query *logical.Query, e
 	if query == nil {
 		return err
 	}
-	return cmp.Or(s.privileges(snapshot, query.Needs), err)
+	return cmp.Or(s.inspect().CheckPrivileges(snapshot, query.Needs), err)
 }
 
 func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *transfer.Copy) (string, error) {
@@ -201,39 +199,4 @@ func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *tra
 		return "", err
 	}
 	return fmt.Sprintf("COPY %d", x.rows), nil
-}
-
-// The predefined roles that may read and write files, and run programs (manual, 22.5).
-const (
-	readServerFiles      types.OID = 4569
-	writeServerFiles     types.OID = 4570
-	executeServerProgram types.OID = 4571
-)
-
-// mayUseFile checks COPY with a file or a program of the server.
-func (s *Session) mayUseFile(n *pg.CopyStmt) error {
-	s.begin()
-	snapshot, err := s.snapshot()
-	if err != nil {
-		return err
-	}
-	if n.IsProgram {
-		if !privilege.Inherits(snapshot, s.user.OID, executeServerProgram) {
-			return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the pg_execute_server_program role to COPY to or from an external program").
-				WithHint("Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
-		}
-		return nil
-	}
-	role, what, verb := readServerFiles, "pg_read_server_files", "from"
-	if !n.IsFrom {
-		role, what, verb = writeServerFiles, "pg_write_server_files", "to"
-	}
-	if !privilege.Inherits(snapshot, s.user.OID, role) {
-		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the %s role to COPY %s a file", what, verb).
-			WithHint("Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
-	}
-	if !n.IsFrom && !filepath.IsAbs(n.Filename) {
-		return pgerr.New(pgerr.InvalidName, "relative path not allowed for COPY to file")
-	}
-	return nil
 }

@@ -195,7 +195,7 @@ func (e *Engine) Forget() {
 		}
 	}
 	e.counts.keep(live)
-	e.rows.keep(live)
+	e.rows.Retain(live)
 	e.tally.Forget(func(id tally.ID) bool { return !there[id] })
 	e.tally.ForgetCalls(func(id tally.ID) bool { return !functions[id] })
 }

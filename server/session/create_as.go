@@ -5,14 +5,17 @@ import (
 	"slices"
 	"strconv"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+	"google.golang.org/protobuf/proto"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/server/matview"
 	"datapunk/sql/bind"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/parser"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/proto"
+	"datapunk/types"
+	"datapunk/types/vector"
 )
 
 // selectInto gives the CREATE TABLE AS that a SELECT … INTO stands for, and any other statement as it is.
@@ -98,14 +101,14 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		}
 	}
 	if !n.Into.SkipData {
-		if err := s.privileges(w.Snapshot(), t.Reads); err != nil {
+		if err := s.inspect().CheckPrivileges(w.Snapshot(), t.Reads); err != nil {
 			return "", err
 		}
 	}
 	taken := func() *desc.Relation {
 		schema := t.Schema
 		if t.Temp {
-			schema = s.temporary(w.Snapshot().Schema)
+			schema = s.temp.Find(w.Snapshot().Schema)
 		}
 		return w.Snapshot().RelationNamed(schema, t.Name)
 	}
@@ -117,16 +120,14 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		return "", err
 	}
 	s.txn.NextCommand()
-	if s.happening != nil {
-		s.noteChange(t, s.happening.tag)
-	}
+	s.events.RecordMain(t)
 	if before != nil { // IF NOT EXISTS, and it does
 		return tag, nil
 	}
 	rows := int64(0)
 	if t.View != nil && !n.Into.SkipData {
 		made := taken()
-		if rows, err = s.refill(ctx, made, made.OID, how); err != nil {
+		if rows, err = s.fillView(ctx, made, matview.FillQuery(w.Snapshot(), made.OID, made.OID), made.OID, how); err != nil {
 			return "", err
 		}
 	} else if !n.Into.SkipData {
@@ -157,4 +158,28 @@ func insertOf(table *pg.RangeVar, query *pg.Node) *pg.Node {
 		insert.SelectStmt.GetSelectStmt().WithClause = nil
 	}
 	return &pg.Node{Node: &pg.Node_InsertStmt{InsertStmt: insert}}
+}
+
+// fillView runs a statement that may write to a materialized view as the view's owner, and returns the number of rows written.
+func (s *Session) fillView(ctx context.Context, view *desc.Relation, sql string, expands types.OID, how filling) (int64, error) {
+	list, err := parser.Parse(sql)
+	if err != nil {
+		return 0, err
+	}
+	defer s.forOwner(view.Owner)()
+	x, err := s.prepareWith(ctx, &Prepared{sql: sql, wrap: how.wrap}, list[0].Node, nil, func(b *bind.Binder) { b.Fills, b.Expands = view.OID, expands })
+	if err != nil {
+		return 0, err
+	}
+	defer x.close()
+	err = how.run(x)
+	return x.env.Changed, err
+}
+
+func (f facade) ExecAsOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, out func(*vector.Batch) error) error {
+	_, err := f.s.fillView(ctx, view, sql, expands, filling{run: func(x *execution) error {
+		_, err := x.fetch(0, out)
+		return err
+	}})
+	return err
 }

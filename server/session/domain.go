@@ -63,7 +63,7 @@ func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
 	if d.notNull {
 		for k, i := range sel {
 			if v.Null(int(i)) {
-				fail(i, pgerr.NotNullViolation, "", "domain %s does not allow null values", n.typeName(t))
+				fail(i, pgerr.NotNullViolation, "", "domain %s does not allow null values", n.TypeName(t))
 				sel = sel[:k]
 				break
 			}
@@ -87,7 +87,7 @@ func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
 		}
 		for k, i := range sel {
 			if !ok.Null(int(i)) && !vector.Of[bool](ok)[ok.Index(int(i))] {
-				fail(i, pgerr.CheckViolation, c.name, "value for domain %s violates check constraint \"%s\"", n.typeName(t), c.name)
+				fail(i, pgerr.CheckViolation, c.name, "value for domain %s violates check constraint \"%s\"", n.TypeName(t), c.name)
 				sel = sel[:k]
 				break
 			}

@@ -2,9 +2,7 @@ package session
 
 import (
 	"context"
-	"encoding/binary"
 	"io"
-	"maps"
 	"sync"
 	"sync/atomic"
 
@@ -20,8 +18,11 @@ import (
 	"datapunk/index/column"
 	"datapunk/internal/budget"
 	"datapunk/kv"
+	"datapunk/server/notify"
 	"datapunk/server/replication/slot"
 	"datapunk/server/replication/subscriber"
+	"datapunk/server/sequence"
+	"datapunk/server/tempschema"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -79,73 +80,21 @@ type Engine struct {
 	writers  writers
 	workers  atomic.Int64 // goroutines that read for others
 	spread   atomic.Int64 // scans that had some
-	rows     rowNumbers
+	rows     sequence.RowNumbers
 	counts   counts
 	segments column.Tables
 
-	segmentScans atomic.Int64
-	tally        tally.Node
-	owners       owners
-	flushed      flushed
-	post         post
-	exports      exports
-	orphaned     atomic.Int32 // the greatest number in the name of an orphan
-	orphans      []orphan     // of the node's start, and then of who tends it
-	mu           struct {
+	segmentScans  atomic.Int64
+	tally         tally.Node
+	owners        owners
+	flushed       flushed
+	notifications notify.Hub
+	exports       exports
+	orphans       tempschema.Orphans
+	mu            struct {
 		sync.Mutex
 		sessions map[int32]*Session
 	}
-}
-
-// rowNumbers hands out row numbers from memory; a ceiling is kept in a cell.
-type rowNumbers struct {
-	mu struct {
-		sync.Mutex
-		of map[uint32]*reserved
-	}
-}
-
-// reserved are the numbers of a storage that are left below its ceiling.
-type reserved struct{ next, limit uint64 }
-
-// rowBlock is how many row numbers a cell update reserves.
-const rowBlock = 4096
-
-// keep forgets the storages that are not among those listed.
-func (r *rowNumbers) keep(live map[uint32]bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	maps.DeleteFunc(r.mu.of, func(storage uint32, _ *reserved) bool { return !live[storage] })
-}
-
-// take allots count numbers of a storage.
-func (r *rowNumbers) take(ctx context.Context, txn kv.Txn, storage uint32, count uint64) (uint64, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	free := r.mu.of[storage]
-	if free == nil {
-		if r.mu.of == nil {
-			r.mu.of = map[uint32]*reserved{}
-		}
-		free = &reserved{}
-		r.mu.of[storage] = free
-	}
-	if free.next+count > free.limit {
-		key := binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), "row"...), storage)
-		err := txn.UpdateCell(ctx, key, func(old kv.Cell) (kv.Cell, error) {
-			first := uint64(1)
-			if len(old.Value) == 8 {
-				first = binary.BigEndian.Uint64(old.Value)
-			}
-			*free = reserved{first, first + max(rowBlock, count)}
-			return kv.Cell{Value: binary.BigEndian.AppendUint64(nil, free.limit)}, nil
-		})
-		if err != nil {
-			return 0, err
-		}
-	}
-	free.next += count
-	return free.next - count, nil
 }
 
 // statistics is the planner's view of the counts.
@@ -220,3 +169,16 @@ func (s statistics) guess(rel *desc.Relation) int64 {
 	}
 	return int64(stored.Rows * float64(size) / float64(stored.Bytes))
 }
+
+// FindOrphans finds the temporary schemas that a crash or a former leader has left, and skips the PIDs in their names.
+func (e *Engine) FindOrphans() error {
+	err := e.orphans.Find(e.DB, e.Catalog)
+	e.PIDs.Add(max(e.orphans.MaxPID()-firstPID-e.PIDs.Load(), 0))
+	return err
+}
+
+// Orphaned reports whether an orphaned schema may have the name that this PID would use.
+func (e *Engine) Orphaned(pid int32) bool { return pid <= e.orphans.MaxPID() }
+
+// DropOrphans drops the orphaned schemas that are not locked.
+func (e *Engine) DropOrphans(ctx context.Context) error { return e.orphans.Drop(ctx) }

@@ -292,7 +292,7 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 	}
 	o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, x.env.Params) }
 	o.Below = func(n *plan.FileScan) *explain.Node { return e.share(x.catalog, n.Rows) }
-	tree := explain.Tree(p, shown{s, snapshot}, o.Options, e.measures.actual())
+	tree := explain.Tree(p, s.inspect().Names(snapshot), o.Options, e.measures.actual())
 	if o.markup != nil {
 		e.told = append(e.told, []string{explainJSON(tree, o, s.steering(o), planning, running)})
 	} else {

@@ -10,6 +10,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/server/serverfile"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -108,7 +109,7 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 	if err != nil {
 		return nil, err
 	}
-	if !privilege.Inherits(snapshot, s.user.OID, readServerFiles) {
+	if !privilege.Inherits(snapshot, s.user.OID, serverfile.ReadRole) {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the %s role to read a file with %s", "pg_read_server_files", x.Function).
 			WithHint("Anyone can COPY from stdin. psql's \\copy command also works for anyone.")
 	}

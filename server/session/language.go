@@ -65,7 +65,7 @@ func (l language) Within(run func() error) error {
 	s := l.s
 	s.mark("")
 	at := len(s.savepoints) - 1
-	calls, atEnd := s.calls.Mark(), s.atEnd
+	calls, atEnd := s.calls.Mark(), s.checks.Immediate
 	err := run()
 	if err == nil {
 		s.release(at)
@@ -73,7 +73,7 @@ func (l language) Within(run func() error) error {
 	}
 	err = l.Error(err) // as things are now
 	s.calls.BackTo(calls)
-	s.atEnd = atEnd
+	s.checks.Immediate = atEnd
 	if e := s.backTo(at); e != nil {
 		return e
 	}
@@ -154,8 +154,8 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 		return nil, err
 	}
 	s, node := i.s, i.p.statement.Node
-	step := &step{s: s, atEnd: s.atEnd, levels: s.levels}
-	s.atEnd, s.levels = agenda.Queue{}, nil
+	step := &step{s: s, atEnd: s.checks.Immediate, levels: s.levels}
+	s.checks.Immediate, s.levels = agenda.Queue{}, nil
 	if !s.calls.Steady() {
 		s.txn.NextCommand()
 	}
@@ -166,7 +166,7 @@ func (i *inner) Start(params []*vector.Vector) (procedure.Running, error) {
 			err = x.onlyReads()
 		}
 		if err != nil {
-			s.atEnd, s.levels = step.atEnd, step.levels
+			s.checks.Immediate, s.levels = step.atEnd, step.levels
 			return nil, err
 		}
 		step.x = x
@@ -334,7 +334,7 @@ func (t *step) Close(err error) error {
 	if err == nil {
 		err = s.finishStatement()
 	}
-	s.atEnd, s.levels = t.atEnd, t.levels
+	s.checks.Immediate, s.levels = t.atEnd, t.levels
 	return err
 }
 

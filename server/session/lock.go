@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/sql/introspect"
 	"datapunk/types"
 )
 
@@ -37,7 +38,7 @@ func (s *Session) lockTable(ctx context.Context, sql string, n *pg.LockStmt) (st
 			return "", err
 		}
 		if rel.Kind != desc.Table && rel.Kind != desc.ViewKind {
-			return "", pgerr.Newf(pgerr.WrongObjectType, "cannot lock relation \"%s\"", rel.Name).WithDetail("This operation is not supported for %s.", kindWords[rel.Kind]+"s")
+			return "", pgerr.Newf(pgerr.WrongObjectType, "cannot lock relation \"%s\"", rel.Name).WithDetail("This operation is not supported for %s.", introspect.RelKindNames[rel.Kind]+"s")
 		}
 		if err := s.lockAs(ctx, snapshot, rel, s.user.OID, kv.Mode(n.Mode), r.GetRangeVar().Inh, wait); err != nil {
 			return "", err

@@ -2,11 +2,8 @@ package session
 
 import (
 	"context"
-	"encoding/binary"
 	"time"
 
-	"datapunk/catalog/store"
-	"datapunk/kv"
 	"datapunk/types"
 )
 
@@ -49,25 +46,4 @@ func (o others) End(database types.OID) {
 	for _, x := range o.in(database) {
 		x.Terminate()
 	}
-}
-
-// copyCells copies a sequence's state and the next number of a row from one storage to
-// another.
-func (s *Session) copyCells(ctx context.Context, source kv.Txn, from, to uint32) error {
-	for _, kind := range []string{"seq", "row"} {
-		key := func(storage uint32) []byte {
-			return binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), kind...), storage)
-		}
-		cell, err := source.ReadCell(key(from))
-		if err != nil {
-			return err
-		}
-		if cell.Value == nil {
-			continue
-		}
-		if err := s.txn.UpdateCell(ctx, key(to), func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: cell.Value}, nil }); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -89,7 +89,7 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 		return b.Stored(text, cols)
 	}
 	s.env.Functions = s.functions(snapshot) // estimates go by what operators say, users' too
-	o.TempSchema, o.Rewritten, o.Env = s.temporary(snapshot.Schema), s.rewriting(snapshot), &s.env
+	o.TempSchema, o.Rewritten, o.Env = s.temp.Find(snapshot.Schema), s.rewriting(snapshot), &s.env
 	if snapshot.Count(desc.ClassOperator) > 0 { // of users, which the planner looks up
 		env := s.env
 		env.Functions, o.Env = s.functions(snapshot), &env

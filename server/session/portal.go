@@ -587,7 +587,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if snapshot.Version() != k.version || s.behind(snapshot) != 0 || s.barred(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) {
 		return nil, errMoved
 	}
-	if err := s.privileges(snapshot, k.plan.Needs); err != nil {
+	if err := s.inspect().CheckPrivileges(snapshot, k.plan.Needs); err != nil {
 		return nil, err
 	}
 	if params, err = p.values(params); err != nil {
@@ -740,7 +740,7 @@ func (s *Session) closePortals() {
 
 // closePortalsSince closes those made after a savepoint, and the large objects opened since.
 func (s *Session) closePortalsSince(savepoint int) {
-	s.closeObjects(savepoint)
+	s.largeObjects.RollbackTo(savepoint)
 	for name, q := range s.portals {
 		if q.depth > savepoint && !(q.cursor != nil && q.cursor.Held() && q.run == nil) {
 			s.closePortal(name)

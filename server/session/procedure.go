@@ -92,7 +92,7 @@ func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, arou
 			return nil, err
 		}
 	}
-	if err := s.privileges(snapshot, k.needs); err != nil {
+	if err := s.inspect().CheckPrivileges(snapshot, k.needs); err != nil {
 		return nil, err
 	}
 	if around.variables != nil {
@@ -121,7 +121,7 @@ func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, arou
 		return &calling{}, nil
 	}
 	c := &calling{}
-	if c.fields, err = record.Decode(v.Bytes(0), names{s}.TypeByOID); err != nil {
+	if c.fields, err = record.Decode(v.Bytes(0), s.inspect().TypeByOID); err != nil {
 		return nil, err
 	}
 	for i, f := range call.Func.Results() {

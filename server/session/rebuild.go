@@ -173,7 +173,7 @@ func (s *Session) reindexed(snapshot catalog.Snapshot, what, name string, concur
 	var list []types.OID
 	for o := range snapshot.All(desc.ClassRelation) {
 		if r := o.(*desc.Relation); r.OID >= desc.FirstUser && r.HasRows() && len(r.Indexes) > 0 && what != "SYSTEM" &&
-			(schema == 0 || r.Schema == schema) && (r.Persistence != desc.Temp || r.Schema == s.temporary(snapshot.Schema)) {
+			(schema == 0 || r.Schema == schema) && (r.Persistence != desc.Temp || r.Schema == s.temp.Find(snapshot.Schema)) {
 			list = append(list, r.OID)
 		}
 	}

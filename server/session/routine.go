@@ -117,9 +117,9 @@ func (s source) Close()       { s.x.close() }
 // then, and not at the end of the statement that calls the function.
 func (s source) Run(limit int64, out cursor.Out) error {
 	session := s.x.session
-	atEnd, levels := session.atEnd, session.levels
-	session.atEnd, session.levels = agenda.Queue{}, nil
-	defer func() { session.atEnd, session.levels = atEnd, levels }()
+	atEnd, levels := session.checks.Immediate, session.levels
+	session.checks.Immediate, session.levels = agenda.Queue{}, nil
+	defer func() { session.checks.Immediate, session.levels = atEnd, levels }()
 	if _, err := s.x.first(limit, out); err != nil {
 		return err
 	}

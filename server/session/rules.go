@@ -2,13 +2,10 @@ package session
 
 import (
 	"context"
-	"strings"
 
 	"datapunk/catalog"
-	"datapunk/catalog/desc"
 	"datapunk/executor/spill"
 	"datapunk/planner/hint"
-	"datapunk/sql/deparse"
 	"datapunk/sql/logical"
 	"datapunk/types/vector"
 )
@@ -82,51 +79,4 @@ func (x *execution) some(limit int64, out func(*vector.Batch) error) (ended bool
 		limit -= int64(b.Rows())
 	}
 	return false, nil
-}
-
-// rule prints CREATE RULE; name is that of the relation.
-func (d definer) rule(r *desc.Relation, x *desc.Rule, name string) (string, error) {
-	cond, actions, rows, err := d.s.binder("", d.snapshot, nil, false).RuleText(r, x)
-	if err != nil {
-		return "", err
-	}
-	var out strings.Builder
-	out.WriteString("CREATE RULE " + d.s.ident(x.Name) + " AS\n    ON " + map[byte]string{'2': "UPDATE", '3': "INSERT", '4': "DELETE"}[x.Event] + " TO " + name)
-	if cond != nil {
-		text, err := deparse.ShowRuleCondition(cond, actions, rows, d.shown, d.pretty)
-		if err != nil {
-			return "", err
-		}
-		out.WriteString("\n   WHERE " + text)
-	}
-	out.WriteString(" DO ")
-	if x.Instead {
-		out.WriteString("INSTEAD ")
-	}
-	if len(actions) == 0 {
-		out.WriteString("NOTHING")
-	}
-	for i, q := range actions {
-		if i == 0 && len(actions) > 1 {
-			out.WriteString("(")
-		}
-		text := ""
-		if n := x.Actions[i].Notify; n != nil {
-			line := strings.TrimRight(out.String(), " ")
-			out.Reset()
-			out.WriteString(line)
-			if text = "\n NOTIFY " + d.s.ident(n.Channel); n.Payload != "" {
-				text += ", " + deparse.Literal(n.Payload)
-			}
-		} else if text, err = deparse.ShowAction(q, rows, d.shown, d.pretty); err != nil {
-			return "", err
-		}
-		if out.WriteString(text); len(actions) > 1 {
-			out.WriteString(";\n")
-		}
-	}
-	if len(actions) > 1 {
-		out.WriteString(")")
-	}
-	return out.String() + ";", nil
 }

@@ -41,7 +41,7 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 	case *pg.Node_TransactionStmt:
 		return s.transaction(ctx, n.TransactionStmt)
 	case *pg.Node_CreateTableAsStmt:
-		return s.watched(ctx, node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
+		return s.events.Run(ctx, node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
 	case *pg.Node_SelectStmt, *pg.Node_InsertStmt, *pg.Node_UpdateStmt, *pg.Node_DeleteStmt, *pg.Node_MergeStmt:
 		x, err := s.prepareWith(ctx, &Prepared{sql: sql, answers: true}, st.Node, nil, func(*bind.Binder) {})
 		if err != nil {
@@ -75,20 +75,16 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 			params[i] = now
 		}
 	}
-	extension := ""
-	if s.script != nil {
-		extension = s.script.Name
-	}
 	var positions *parser.Positions
 	if len(sql) >= parser.Slow {
 		positions = &s.positions
 	}
-	return bind.New(sql, bind.Options{Extension: extension, Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
+	return bind.New(sql, bind.Options{Extension: s.scripts.Name(), Catalog: snapshot, Functions: s.functions(snapshot), Format: &s.format,
 		Files: readers{s: s, snapshot: snapshot}, Transitions: s.calls.Transitions(), SearchPath: s.searchPath(snapshot, true),
 		NamesCatalog: func() bool { return slices.Contains(s.searchPath(snapshot, false), types.PgCatalog) },
 		TempFirst:    func() bool { return s.tempFirst(snapshot) },
-		TempSchema:   s.temporary(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
-		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: largeObjects{s}.exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
+		TempSchema:   s.temp.Find(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
+		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
 		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions})
 }
 
@@ -275,7 +271,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	if err := s.mayWrite(snapshot, query); err != nil && !of.idle {
 		return nil, err
 	}
-	if err := s.privileges(snapshot, query.Needs); err != nil {
+	if err := s.inspect().CheckPrivileges(snapshot, query.Needs); err != nil {
 		return nil, err
 	}
 	if err := s.writable(snapshot, query.Uses); err != nil {
@@ -657,56 +653,6 @@ func (x *execution) close() {
 // long tells a value whose memory is not to be kept for the next one.
 func long(v *vector.Vector) bool { return v.HeapBytes() > 64<<10 }
 
-// privileges checks what a statement needs.
-func (s *Session) privileges(snapshot catalog.Snapshot, needs []*logical.Need) error {
-	for _, need := range needs {
-		if need.Function != 0 {
-			if err := bind.MayCall(snapshot, need.As, s.functions(snapshot).Func(need.Function)); err != nil {
-				return err
-			}
-			continue
-		}
-		rel := snapshot.Relation(need.Relation)
-		if rel == nil {
-			continue
-		}
-		if held, _ := privilege.Relation(rel).Held(snapshot, need.As); !columnsHeld(snapshot, need, rel, held) {
-			return privilege.Relation(rel).Denied()
-		}
-	}
-	return nil
-}
-
-// columnsHeld tells whether what a role needs, and does not hold on a relation, it
-// holds on each column concerned, or where no column is, on any.
-func columnsHeld(snapshot catalog.Snapshot, need *logical.Need, rel *desc.Relation, held desc.Privilege) bool {
-	missing := need.Privilege &^ held
-	if missing&^(desc.Select|desc.Insert|desc.Update|desc.References) != 0 {
-		return false
-	}
-	on := func(column int16) desc.Privilege { return privilege.HasColumn(snapshot, need.As, rel, column) }
-	for bit := desc.Insert; bit <= missing; bit <<= 1 {
-		if missing&bit == 0 {
-			continue
-		}
-		named, any := false, false
-		for _, c := range need.Columns {
-			if c.Privilege&bit != 0 {
-				if named = true; on(c.Column)&bit == 0 {
-					return false
-				}
-			}
-		}
-		for n := range rel.Numbers() {
-			any = any || n > 0 && on(n)&bit != 0
-		}
-		if !named && !any {
-			return false
-		}
-	}
-	return true
-}
-
 // searchPath lists the schemas of search_path that exist; implicit adds pg_catalog
 // in front unless it is named.
 func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.OID {
@@ -714,7 +660,7 @@ func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.O
 	named := false
 	for _, name := range s.pathNames() {
 		if name == "pg_temp" {
-			if oid := s.temporary(snapshot.Schema); oid != 0 {
+			if oid := s.temp.Find(snapshot.Schema); oid != 0 {
 				out = append(out, oid)
 			}
 			continue
@@ -727,7 +673,7 @@ func (s *Session) searchPath(snapshot catalog.Snapshot, implicit bool) []types.O
 	if implicit && !named {
 		out = append([]types.OID{types.PgCatalog}, out...)
 	}
-	if oid := s.temporary(snapshot.Schema); oid != 0 && implicit && !slices.Contains(out, oid) {
+	if oid := s.temp.Find(snapshot.Schema); oid != 0 && implicit && !slices.Contains(out, oid) {
 		out = append([]types.OID{oid}, out...)
 	}
 	return out

@@ -39,8 +39,17 @@ import (
 	"datapunk/kv"
 	"datapunk/server/call"
 	"datapunk/server/client"
+	"datapunk/server/deferred"
+	"datapunk/server/eventtrigger"
+	"datapunk/server/extscript"
+	"datapunk/server/lo"
+	"datapunk/server/notify"
 	"datapunk/server/replication/sender"
+	"datapunk/server/sequence"
+	"datapunk/server/serverfile"
 	"datapunk/server/setting"
+	"datapunk/server/tempschema"
+	"datapunk/server/textsearch"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -51,33 +60,31 @@ import (
 
 // Session is one client's session. It is used by one goroutine, but for Cancel.
 type Session struct {
-	engine    *Engine
-	kv        kv.Session
-	pid       int32
-	kind      string // clientBackend or one of its kin
-	user      *desc.Role
-	acting    string // for somebody else: within what, or ""
-	unforced  bool   // policies hold for no owner of a table, not even a forced one
-	database  *desc.Database
-	settings  map[string]string // changed ones, by lower-case name
-	sets      int               // grows whenever a setting changes, but an application's own
-	plain     map[string]int    // how often SET without LOCAL gave a setting its value
-	epoch     int               // stands for the values of the settings that a plan may depend on: see changed
-	marks     map[string]int    // the part that each has in it
-	results   client.Results
-	explained *explaining // the EXPLAIN ANALYZE whose query runs, or nil
-	bound     *Portal     // whose statement begins, if that is no query: see takeBound
-	format    format.Context
-	heard     heard
-	style     datetime.Style
-	encoding  *charset.Set          // of the client
-	domains   map[types.OID]*domain // whose constraints were asked for
-	env       function.Env
-	random    *rand.Rand // that setseed replaces
-	lots      *rand.Rand // by which statements are drawn for the log
-	sampled   bool       // the transaction's are logged
-	// tempSchema is the session's temporary schema, 0 if it never made one.
-	tempSchema    types.OID
+	engine        *Engine
+	kv            kv.Session
+	pid           int32
+	kind          string // clientBackend or one of its kin
+	user          *desc.Role
+	acting        string // for somebody else: within what, or ""
+	unforced      bool   // policies hold for no owner of a table, not even a forced one
+	database      *desc.Database
+	settings      map[string]string // changed ones, by lower-case name
+	sets          int               // grows whenever a setting changes, but an application's own
+	plain         map[string]int    // how often SET without LOCAL gave a setting its value
+	epoch         int               // stands for the values of the settings that a plan may depend on: see changed
+	marks         map[string]int    // the part that each has in it
+	results       client.Results
+	explained     *explaining // the EXPLAIN ANALYZE whose query runs, or nil
+	bound         *Portal     // whose statement begins, if that is no query: see takeBound
+	format        format.Context
+	heard         heard
+	style         datetime.Style
+	encoding      *charset.Set          // of the client
+	domains       map[types.OID]*domain // whose constraints were asked for
+	env           function.Env
+	random        *rand.Rand // that setseed replaces
+	lots          *rand.Rand // by which statements are drawn for the log
+	sampled       bool       // the transaction's are logged
 	lifts         lifts
 	settingsNow   current
 	plans         planning
@@ -88,8 +95,6 @@ type Session struct {
 	tempFilesFrom int64             // bytes from which on one is told of when it is removed, below 0: never
 	login         *desc.Role        // as authenticated
 	initial       map[string]string // settings at the start of the session
-	happening     *happening        // the statement that event triggers watch, or nil
-	script        *script           // of an extension, under way, or nil
 	refilling     types.OID         // the owner of a table that gets its rows back, which NOT VALID checks may not refuse; else 0
 	given         map[string]string // where those come from that are not the node's, as pg_settings has it
 	own           map[string]bool   // settings that were SET here
@@ -123,10 +128,6 @@ type Session struct {
 	claims     []string                 // settings that this transaction has put into own or taken out, in their order
 	overdue    []string                 // settings that a reload has changed while this transaction had values of its own for them
 	tentative  bool                     // a SET has begun the implicit transaction, which has no txn so far
-	deferred   agenda.Queue             // checks of deferred constraints
-	agendas    agenda.Store             // of deferred and atEnd
-	timing     timing                   // what SET CONSTRAINTS said
-	atEnd      agenda.Queue             // of this statement
 	begun      uint32                   // transactions so far
 	lost       numbers                  // of the transaction that the last error was in
 	calls      *call.Stack              // the routines under way
@@ -135,12 +136,16 @@ type Session struct {
 	lasting    []*spill.Space           // of rows that triggers read
 	newest     bool                     // the next query is to see all that is committed
 	counts     []count
-	drawn      map[types.OID]*drawn
-	lastSeq    types.OID
-	values     []int64   // what the last nextval gave
-	announced  announced // by LISTEN and NOTIFY
-	channels   []string  // listened to
-	exports    bool      // the transaction's snapshot is given to others
+	exports    bool // the transaction's snapshot is given to others
+
+	// The state of the feature packages.
+	checks       deferred.Checks
+	events       eventtrigger.State
+	largeObjects lo.Descriptors
+	notify       notify.Backend
+	scripts      extscript.Installer
+	sequences    sequence.Cache
+	temp         tempschema.Schema
 
 	past     past
 	standby  standby
@@ -153,7 +158,6 @@ type Session struct {
 	portals    map[string]*Portal
 	spoiled    map[string]bool // portals that the failed block had
 	held       []string        // cursors that were read to their ends for the commit at hand
-	open       []*openObject   // large objects, by descriptor
 	unnamed    int             // portals of functions
 
 	positions parser.Positions // in the last long text that was bound: a script, or the body of a function
@@ -167,9 +171,6 @@ type Session struct {
 		cancel func(error) // of the running statement
 		ended  error       // why the session must go, or nil
 		wake   func()      // interrupts the connection's reading
-		heard  []client.Notification
-		silent bool // the connection waits for the client
-		woken  bool // and was interrupted by a notification
 	}
 }
 
@@ -177,11 +178,9 @@ type savepoint struct {
 	name     string
 	mark     kv.Savepoint
 	writes   int // of the catalog writer
-	deferred agenda.Queue
-	timing   timing
+	checks   deferred.Mark
 	counts   int // row counts noted
-	notes    int // notifications announced
-	listens  int
+	notify   notify.Mark
 	claims   int
 	readOnly bool
 	settings map[string]string
@@ -268,15 +267,20 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 		return nil, err
 	}
 	s := &Session{engine: e, tally: e.tally.Session(db.OID), kv: e.DB.NewSession(), pid: pid, kind: kind, login: role, user: role, database: db, settings: map[string]string{}, encoding: charset.UTF8,
-		statements: map[string]*Prepared{}, portals: map[string]*Portal{}, drawn: map[types.OID]*drawn{}, started: e.Now(),
+		statements: map[string]*Prepared{}, portals: map[string]*Portal{}, started: e.Now(),
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.lots = e.Memory.Child(), e.Temporary, s.removed, s.random
-	s.agendas.Space, s.calls = s.space, call.New(language{s})
+	f, names := facade{s}, &names{s.inspect(), s}
+	s.calls, s.events, s.largeObjects = call.New(language{s}), eventtrigger.New(f), lo.New(f)
+	s.scripts, s.sequences, s.temp = extscript.New(f), sequence.New(f), tempschema.New(f)
+	s.checks.Init(f)
+	s.notify.Init(f, &e.notifications)
 	s.kv.OnLongWait(s.waited)
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
-	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: names{s}, Lax: new(atomic.Bool)}
-	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: settings{s}, Names: names{s}, Sequences: sequences{s},
-		Locks: locks{s}, Activity: activity{s}, State: state{s}, Objects: objects{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s}, Routines: &routines{s: s}, Large: largeObjects{s}, Files: files{s}, Search: textSearch{s}, Storage: storage{s}, Replication: replication{s}, Aside: e.Aside}
+	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: names, Lax: new(atomic.Bool)}
+	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: settings{s}, Names: names, Sequences: &s.sequences,
+		Locks: locks{s}, Activity: activity{s}, State: state{s}, Objects: names, Functions: e.Functions, Runner: runner{s}, Random: random{s}, Routines: &routines{s: s},
+		Large: &s.largeObjects, Files: serverfile.New(f), Search: textsearch.New(facade{s}), Storage: storage{s}, Replication: replication{s}, Aside: e.Aside}
 	if e.Host != nil {
 		s.env.Session = extSession{s}
 	}
@@ -431,6 +435,7 @@ func (s *Session) End(why error) {
 
 // OnTerminate sets what interrupts the connection while it waits for the client.
 func (s *Session) OnTerminate(wake func()) {
+	s.notify.OnNotification(wake)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.wake = wake; s.mu.ended != nil { // it was ended while it was being opened
@@ -499,7 +504,7 @@ func (s *Session) Close() {
 
 // forgetTemporary drops the temporary objects; what fails here the next start makes good.
 func (s *Session) forgetTemporary() {
-	if err := s.dropTemporary(s.engine.Context); err == nil {
+	if err := s.temp.Drop(s.engine.Context); err == nil {
 		s.commit(s.engine.Context)
 	}
 }
@@ -517,7 +522,7 @@ func (s *Session) leave() {
 			d.Killed++
 		}
 	})
-	s.deaf()
+	s.notify.UnlistenAll()
 	s.takeBack()
 	s.leaveOrigin()
 	s.dropTemporarySlots()
@@ -597,15 +602,15 @@ func (s *Session) commit(ctx context.Context) error {
 		return nil
 	}
 	s.lost.xid, s.lost.virtual = s.Transaction(false, true) // should it fail
-	if err := s.checkDeferred(); err != nil {
+	if err := s.checks.PreCommit(); err != nil {
 		s.end()
 		return err
 	}
-	if err := s.endTemporary(ctx); err != nil {
+	if err := s.temp.PreCommit(ctx); err != nil {
 		s.end()
 		return err
 	}
-	if err := s.noteNotified(ctx); err != nil {
+	if err := s.notify.PreCommit(ctx); err != nil {
 		s.end()
 		return err
 	}
@@ -617,9 +622,9 @@ func (s *Session) commit(ctx context.Context) error {
 		s.end()
 		return err
 	}
-	s.closeObjects(-1)
+	s.largeObjects.CloseAll()
 	s.withdraw()
-	err := s.commitAnnounced(ctx)
+	err := s.notify.Commit(ctx)
 	if err == nil {
 		for _, c := range s.counts {
 			s.engine.counts.add(c.storage, c.n, c.changed)
@@ -642,7 +647,7 @@ func (s *Session) commit(ctx context.Context) error {
 // end forgets the transaction, rolling back what is not committed.
 func (s *Session) end() {
 	if s.txn != nil {
-		s.closeObjects(-1)
+		s.largeObjects.CloseAll()
 		s.withdraw()
 		s.txn.Rollback()
 		committed := s.committed
@@ -660,9 +665,8 @@ func (s *Session) end() {
 	s.tentative, s.held = false, nil
 	s.txn, s.writer, s.block, s.failed, s.readOnly, s.queried = nil, nil, false, false, false, false
 	s.savepoints, s.locals, s.before, s.counts, s.spoiled = nil, nil, nil, nil, nil
-	s.deferred, s.atEnd = agenda.Queue{}, agenda.Queue{}
-	s.agendas.Close()
-	s.timing, s.announced = timing{}, announced{}
+	s.checks.EndTxn()
+	s.notify.EndTxn()
 }
 
 // Simple runs a simple-protocol message: all its statements in one transaction,
@@ -740,7 +744,7 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 // windUp does what an implicit transaction has left to its end. That may take long, so it can be cancelled. As in PostgreSQL,
 // statement_timeout does not count it.
 func (s *Session) windUp(ctx context.Context) error {
-	if s.deferred.Empty() && !s.mustHold() {
+	if !s.checks.Pending() && !s.mustHold() {
 		return nil
 	}
 	if _, within := ctx.(*interrupt); !within { // else a COMMIT is under way
@@ -749,7 +753,7 @@ func (s *Session) windUp(ctx context.Context) error {
 		s.enter(i)
 		defer s.exit(i)
 	}
-	if err := s.checkDeferred(); err != nil {
+	if err := s.checks.PreCommit(); err != nil {
 		return s.translate(ctx, err)
 	}
 	if err := s.holdCursors(ctx); err != nil {
@@ -797,7 +801,7 @@ func (s *Session) Refuse(ctx context.Context, why error) error { return s.fail(c
 func (s *Session) fail(ctx context.Context, err error) error {
 	err = s.translate(ctx, err)
 	s.dropTemporarySlots() // as PostgreSQL does after any error
-	s.atEnd = agenda.Queue{}
+	s.checks.Immediate = agenda.Queue{}
 	s.lost.xid, s.lost.virtual = s.Transaction(false, true)
 	if s.block {
 		if !s.failed {
@@ -817,7 +821,7 @@ func (s *Session) fail(ctx context.Context, err error) error {
 			}
 		} else if s.txn != nil {
 			s.closePortals()
-			s.closeObjects(-1)
+			s.largeObjects.CloseAll()
 			s.withdraw()
 			s.txn.Rollback()
 			s.writer = nil

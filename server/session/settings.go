@@ -269,11 +269,11 @@ func (s *Session) value(d *setting.Setting, value string) (string, error) {
 		if s.engine == nil { // whether there is one is a matter of the database
 			return value, nil
 		}
-		config, err := names{s}.RegIn("regconfig", value)
+		config, err := s.inspect().RegIn("regconfig", value)
 		if err != nil {
 			return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"default_text_search_config\": \"%s\"", value)
 		}
-		found, _, err := objects{s}.Identify(desc.ClassTSConfig, config, 0)
+		found, _, err := s.inspect().Identify(desc.ClassTSConfig, config, 0)
 		if err != nil || len(found.Names) < 2 {
 			return "", err
 		}

@@ -60,7 +60,7 @@ func (e *explaining) share(snapshot catalog.Snapshot, rows *expr.FileRows) *expl
 	}
 	o := e.Options
 	o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, w.params) }
-	tree := explain.Tree(w.plan, shown{s, snapshot}, o, w.measures.actual())
+	tree := explain.Tree(w.plan, s.inspect().Names(snapshot), o, w.measures.actual())
 	tree.Label, tree.Relation = "Share 1", "SubPlan"
 	return tree
 }

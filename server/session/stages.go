@@ -27,7 +27,7 @@ func (s *Session) stage(title, text string) {
 
 func (s *Session) showParsed(snapshot catalog.Snapshot, q *logical.Query) {
 	if s.current().stages.parsed {
-		s.stage("parse tree:", boundText(q, shown{s, snapshot}, false))
+		s.stage("parse tree:", boundText(q, s.inspect().Names(snapshot), false))
 	}
 }
 
@@ -38,7 +38,7 @@ func (s *Session) rewriting(snapshot catalog.Snapshot) func(*logical.Query) {
 	}
 	said := map[string]bool{}
 	return func(q *logical.Query) {
-		if text := boundText(q, shown{s, snapshot}, true); !said[text] {
+		if text := boundText(q, s.inspect().Names(snapshot), true); !said[text] {
 			said[text] = true
 			s.stage("rewritten parse tree:", text)
 		}
@@ -48,7 +48,7 @@ func (s *Session) rewriting(snapshot catalog.Snapshot) func(*logical.Query) {
 func (s *Session) showPlanned(snapshot catalog.Snapshot, p *plan.Plan) {
 	if s.current().stages.planned {
 		o := explain.Options{Costs: true}
-		s.stage("plan:", strings.Join(explain.Text(explain.Tree(p, shown{s, snapshot}, o, nil), o), "\n"))
+		s.stage("plan:", strings.Join(explain.Text(explain.Tree(p, s.inspect().Names(snapshot), o, nil), o), "\n"))
 	}
 }
 

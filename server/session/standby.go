@@ -129,7 +129,7 @@ func (r *redone) Shown(last kv.Timestamp) {
 	}
 	r.unseen = r.unseen[:0]
 	if len(r.notified) > 0 {
-		r.engine.post.relay(r.notified)
+		r.engine.notifications.Relay(r.notified)
 		r.notified, r.applied = nil, 0
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"datapunk/kv"
 	"datapunk/server/cursor"
 	"datapunk/server/setting"
+	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/datetime"
 )
@@ -32,7 +33,7 @@ const unixEpoch = -946684800000000
 func (x state) List(source string, arg any) ([][]any, error) {
 	switch source {
 	case "pg_event_trigger_ddl_commands", "pg_event_trigger_dropped_objects", "pg_event_trigger_table_rewrite_oid", "pg_event_trigger_table_rewrite_reason":
-		return x.happened(source)
+		return x.s.events.Rows(source)
 	case "pg_relation_is_publishable":
 		snapshot, err := x.s.snapshot()
 		if err != nil {
@@ -63,10 +64,10 @@ func (x state) List(source string, arg any) ([][]any, error) {
 		}
 		oid := types.OID(arg.(int64))
 		if source == "pg_partition_tree" {
-			return partitionTree(snapshot, oid), nil
+			return introspect.PartitionTree(snapshot, oid), nil
 		}
 		var list [][]any
-		for _, oid := range ancestors(snapshot, oid) {
+		for _, oid := range introspect.PartitionAncestors(snapshot, oid) {
 			list = append(list, []any{oid})
 		}
 		return list, nil
@@ -114,7 +115,7 @@ func (x state) List(source string, arg any) ([][]any, error) {
 		return list, nil
 	case "pg_listening_channels":
 		var list [][]any
-		for _, name := range x.s.channels {
+		for _, name := range x.s.notify.Channels() {
 			list = append(list, []any{name})
 		}
 		return list, nil
@@ -127,9 +128,9 @@ func (x state) List(source string, arg any) ([][]any, error) {
 	case "pg_ident_file_mappings":
 		return x.s.userMaps()
 	case "pg_available_extensions", "pg_available_extension_versions":
-		return x.s.availableExtensions(source), nil
+		return x.s.scripts.Available(source), nil
 	case "pg_extension_update_paths":
-		return x.s.updatePaths(arg.(string))
+		return x.s.scripts.UpdatePaths(arg.(string))
 	case "pg_get_catalog_foreign_keys":
 		return system.ForeignKeys(), nil
 	case "pg_tablespace_databases":

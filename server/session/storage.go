@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/function"
+	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/rowcodec"
 )
@@ -200,7 +201,7 @@ func (x storage) CheckTable(oid types.OID, how function.CheckTable) ([][]any, er
 	}
 	defer done()
 	if !r.HasRows() && r.Kind != desc.SequenceKind || r.Partition != nil {
-		what := kindWords[r.Kind] + "s"
+		what := introspect.RelKindNames[r.Kind] + "s"
 		switch {
 		case r.Partition != nil:
 			what = "partitioned tables"

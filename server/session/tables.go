@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/executor/op"
+	"datapunk/server/lo"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -32,18 +33,13 @@ func (t tables) rows(rel *desc.Relation) (float64, bool) {
 	return 0, false
 }
 
-// holdsLargeObjects tells the two tables of the catalog whose rows are not made of descriptors.
-func holdsLargeObjects(rel *desc.Relation) bool {
-	return rel.OID == desc.ClassLargeObject || rel.OID == desc.LargeObjectHeads
-}
-
 // Rows gives a whole table.
 func (t tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.Batch, error) {
 	switch {
 	case rel.Kind == desc.SequenceKind:
 		return t.sequence(rel)
-	case holdsLargeObjects(rel):
-		return t.s.largeObjectRows(env.Env.Context, rel.OID)
+	case lo.IsCatalog(rel):
+		return t.s.largeObjects.CatalogRows(env.Env.Context, rel.OID)
 	case rel.OID == desc.ClassSubscribedTable:
 		return t.s.engine.System.Collect(rel.OID, func(r *system.Rows) error {
 			system.SubscribedTables(r, t.snapshot, t.s.engine.Subscribers.Begun)
@@ -55,7 +51,7 @@ func (t tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 
 // Find looks rows up.
 func (t tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vector.Vector, env *op.Env) (*vector.Batch, []int32, error) {
-	if holdsLargeObjects(rel) || rel.OID == desc.ClassSubscribedTable {
+	if lo.IsCatalog(rel) || rel.OID == desc.ClassSubscribedTable {
 		batch, err := t.Rows(rel, numbers, env)
 		if err != nil {
 			return nil, nil, err
@@ -71,7 +67,7 @@ func (t tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vecto
 
 // sequence is a sequence's state.
 func (t tables) sequence(rel *desc.Relation) (*vector.Batch, error) {
-	last, called, ahead, err := sequences{t.s}.state(rel)
+	last, called, ahead, err := t.s.sequences.Read(rel)
 	if err != nil {
 		return nil, err
 	}

@@ -118,7 +118,7 @@ func (s *Session) transaction(ctx context.Context, n *pg.TransactionStmt) (strin
 
 // mark makes a savepoint.
 func (s *Session) mark(name string) {
-	p := savepoint{name: name, mark: s.txn.Savepoint(), deferred: s.deferred, timing: s.timing, counts: len(s.counts), notes: len(s.announced.notes), listens: len(s.announced.listens), claims: len(s.claims), readOnly: s.readOnly, settings: maps.Clone(s.settings), locals: maps.Clone(s.locals)}
+	p := savepoint{name: name, mark: s.txn.Savepoint(), checks: s.checks.Mark(), counts: len(s.counts), notify: s.notify.Mark(), claims: len(s.claims), readOnly: s.readOnly, settings: maps.Clone(s.settings), locals: maps.Clone(s.locals)}
 	if s.writer != nil {
 		p.writes, p.catalog = s.writer.Mark(), s.writer.Snapshot()
 	}
@@ -133,11 +133,7 @@ func (s *Session) release(at int) {
 	for _, q := range s.portals {
 		q.depth = min(q.depth, at)
 	}
-	for _, o := range s.open {
-		if o != nil {
-			o.depth = min(o.depth, at)
-		}
-	}
+	s.largeObjects.Release(at)
 }
 
 // backTo undoes what was done since a savepoint, which stays.
@@ -154,8 +150,9 @@ func (s *Session) backTo(at int) error {
 	s.settingsBackTo(p.settings)
 	s.claimsBackTo(p.claims)
 	s.locals = maps.Clone(p.locals)
-	s.deferred, s.timing, s.counts = p.deferred, p.timing, s.counts[:p.counts]
-	s.announced.forget(p.notes, p.listens)
+	s.checks.RollbackTo(p.checks)
+	s.counts = s.counts[:p.counts]
+	s.notify.RollbackTo(p.notify)
 	s.savepoints = s.savepoints[:at+1]
 	s.failed, s.spoiled = false, nil
 	return nil

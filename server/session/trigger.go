@@ -2,7 +2,6 @@ package session
 
 import (
 	"bytes"
-	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/op"
@@ -10,8 +9,8 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
+	"datapunk/server/textsearch"
 	"datapunk/sql/bind"
-	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -20,106 +19,6 @@ import (
 	"datapunk/types/record"
 	"datapunk/types/vector"
 )
-
-// userTrigger prints a trigger as CREATE TRIGGER makes it (pg_get_triggerdef).
-func (d definer) userTrigger(t *desc.TriggerDef) (string, error) {
-	r := d.snapshot.Relation(t.Table)
-	var b strings.Builder
-	b.WriteString("CREATE ")
-	if t.Constraint != 0 {
-		b.WriteString("CONSTRAINT ")
-	}
-	b.WriteString("TRIGGER " + d.s.ident(t.Name) + " ")
-	switch {
-	case t.Type&desc.Before != 0:
-		b.WriteString("BEFORE")
-	case t.Type&desc.InsteadOf != 0:
-		b.WriteString("INSTEAD OF")
-	default:
-		b.WriteString("AFTER")
-	}
-	word := " "
-	for _, e := range []struct {
-		on   desc.Fires
-		name string
-	}{{desc.OnInsert, "INSERT"}, {desc.OnDelete, "DELETE"}, {desc.OnUpdate, "UPDATE"}, {desc.OnTruncate, "TRUNCATE"}} {
-		if t.Type&e.on == 0 {
-			continue
-		}
-		b.WriteString(word + e.name)
-		if word = " OR "; e.on == desc.OnUpdate && len(t.Columns) > 0 {
-			b.WriteString(" OF " + d.columnNames(r, t.Columns))
-		}
-	}
-	b.WriteString(" ON ")
-	if d.pretty {
-		b.WriteString(d.Relation(r))
-	} else {
-		b.WriteString(d.qualified(r))
-	}
-	if t.Constraint != 0 {
-		if t.From != 0 {
-			b.WriteString(" FROM " + d.Relation(d.snapshot.Relation(t.From)))
-		}
-		if !t.Deferrable {
-			b.WriteString(" NOT")
-		}
-		b.WriteString(" DEFERRABLE INITIALLY ")
-		if t.Deferred {
-			b.WriteString("DEFERRED")
-		} else {
-			b.WriteString("IMMEDIATE")
-		}
-	}
-	if t.OldTable != "" || t.NewTable != "" {
-		b.WriteString(" REFERENCING")
-		if t.OldTable != "" {
-			b.WriteString(" OLD TABLE AS " + d.s.ident(t.OldTable))
-		}
-		if t.NewTable != "" {
-			b.WriteString(" NEW TABLE AS " + d.s.ident(t.NewTable))
-		}
-	}
-	if t.Type&desc.ForRow != 0 {
-		b.WriteString(" FOR EACH ROW")
-	} else {
-		b.WriteString(" FOR EACH STATEMENT")
-	}
-	if t.When != "" {
-		text, err := d.condition(r, t)
-		if err != nil {
-			return "", err
-		}
-		b.WriteString(" WHEN (" + text + ")")
-	}
-	f := d.s.functions(d.snapshot).Func(t.Function)
-	b.WriteString(" EXECUTE FUNCTION " + d.Function(f) + "(")
-	for i, a := range t.Args {
-		if i > 0 {
-			b.WriteString(", ")
-		}
-		b.WriteString("'" + strings.ReplaceAll(a, "'", "''") + "'")
-	}
-	return b.String() + ")", nil
-}
-
-// condition prints WHEN, in which the columns are those of old and new.
-func (d definer) condition(r *desc.Relation, t *desc.TriggerDef) (string, error) {
-	cols := bind.TriggerColumns(r, d.snapshot.Type)
-	e, err := d.s.binder("", d.snapshot, nil, false).Stored(t.When, cols)
-	if err != nil {
-		return "", err
-	}
-	columns, bare := map[expr.ColumnID]string{}, map[expr.ColumnID]string{}
-	for i := range cols {
-		name := d.s.ident(cols[i].Name)
-		bare[cols[i].ID], columns[cols[i].ID] = cols[i].Name, d.s.ident("new")+"."+name
-		if cols[i].Number > desc.OldColumn {
-			columns[cols[i].ID] = d.s.ident("old") + "." + name
-		}
-	}
-	return deparse.ShowRows(e, columns, bare, d.shown, d.pretty)
-}
 
 // TriggerCondition binds the condition of a trigger.
 func (o operators) TriggerCondition(t *desc.TriggerDef, table *desc.Relation) (expr.Expr, []logical.Col, error) {
@@ -245,7 +144,7 @@ func (o operators) fireInternal(fn *function.Func, f *op.Firing) ([]*vector.Vect
 	switch fn.Source {
 	case "suppress_redundant_updates_trigger":
 	case "tsvector_update_trigger_byid", "tsvector_update_trigger_bycolumn":
-		return o.fireSearch(fn.Source == "tsvector_update_trigger_bycolumn", f)
+		return textsearch.New(facade(o)).UpdateTrigger(fn.Source == "tsvector_update_trigger_bycolumn", f)
 	default:
 		return nil, pgerr.Unsupported("trigger function %s", fn.Name)
 	}

@@ -7,10 +7,10 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
-	"datapunk/catalog/desc"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/notify"
 	"datapunk/types"
 	"datapunk/types/datetime"
 )
@@ -61,7 +61,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	if err := s.notOnStandby("PREPARE TRANSACTION"); err != nil {
 		return err
 	}
-	if err := s.checkDeferred(); err != nil {
+	if err := s.checks.PreCommit(); err != nil {
 		return err
 	}
 	if err := s.noteOrigin(ctx); err != nil {
@@ -73,7 +73,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 		}
 	}
 	most := knob.MaxPreparedTransactions.In(s)
-	switch temporary, err := s.usedTemporary(); {
+	switch temporary, err := s.temp.UsedByTxn(s.kv.ID()); {
 	case err != nil:
 		return err
 	case temporary:
@@ -85,7 +85,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 			WithHint("Set max_prepared_transactions to a nonzero value.")
 	case s.exports:
 		return pgerr.New(pgerr.FeatureNotSupported, "cannot PREPARE a transaction that has exported snapshots")
-	case len(s.announced.notes) > 0 || len(s.announced.listens) > 0:
+	case s.notify.Mark() != notify.Mark{}:
 		return pgerr.New(pgerr.FeatureNotSupported, "cannot PREPARE a transaction that has executed LISTEN, UNLISTEN, or NOTIFY")
 	}
 	note := twoPhase{Owner: s.user.OID, Database: s.database.OID, At: s.engine.Now()}
@@ -106,7 +106,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 		return err
 	}
 	s.closePortals() // their views
-	s.closeObjects(-1)
+	s.largeObjects.CloseAll()
 	switch err := s.txn.Prepare(ctx, name, text); {
 	case errors.Is(err, kv.ErrPreparedName):
 		return pgerr.Newf(pgerr.DuplicateObject, "transaction identifier \"%s\" is already in use", name)
@@ -121,29 +121,6 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	s.txn = nil
 	s.keepSettings() // what SET said stays, whatever becomes of the transaction
 	return nil
-}
-
-// usedTemporary tells whether the transaction has used the session's temporary objects: it has
-// changed them, or holds a lock on one.
-func (s *Session) usedTemporary() (bool, error) {
-	if s.tempSchema == 0 {
-		return false, nil
-	}
-	if s.writer != nil && s.writer.Touches(s.tempSchema) {
-		return true, nil
-	}
-	snapshot, err := s.snapshot()
-	if err != nil {
-		return false, err
-	}
-	for _, l := range s.engine.DB.Locks() {
-		if l.Session == s.kv.ID() && l.Kind == kv.RelationLock && types.OID(l.Object.Class) == desc.ClassRelation {
-			if r := snapshot.Relation(types.OID(l.Object.Object)); r != nil && r.Schema == s.tempSchema {
-				return true, nil
-			}
-		}
-	}
-	return false, nil
 }
 
 // endPrepared runs COMMIT PREPARED and ROLLBACK PREPARED.

@@ -244,8 +244,8 @@ func (m *remaking) refill(ctx context.Context, table, source string) error {
 	if err := w.Put(ctx, plain); err != nil {
 		return err
 	}
-	m.s.refilling, m.from.format.Names = m.owner, lastingNames{names{m.from}, w.Snapshot()}
-	defer func() { m.s.refilling, m.from.format.Names = 0, names{m.from} }()
+	m.s.refilling, m.from.format.Names = m.owner, lastingNames{names{m.from.inspect(), m.from}, w.Snapshot()}
+	defer func() { m.s.refilling, m.from.format.Names = 0, names{m.from.inspect(), m.from} }()
 	err = m.local.Pipe(func(out io.Writer) error {
 		m.from.Attach(&client.Local{Out: out})
 		return m.from.Simple(ctx, source)
@@ -367,7 +367,7 @@ func (m *remaking) runAll(ctx context.Context, sql string) error {
 		if node := list[i].Node; node.GetCopyStmt() != nil || parser.IsQuery(node) { // refill, and setval
 			_, err = s.run(ctx, sql, &list[i])
 		} else {
-			_, err = s.watched(ctx, node, func() (string, error) {
+			_, err = s.events.Run(ctx, node, func() (string, error) {
 				_, err := s.defineFor(ctx, sql, node, m.owner)
 				return "", err
 			})

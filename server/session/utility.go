@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
@@ -13,14 +15,14 @@ import (
 	"datapunk/kv"
 	"datapunk/server/call"
 	"datapunk/server/client"
+	"datapunk/server/matview"
 	"datapunk/server/setting"
+	"datapunk/server/textsearch"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/vector"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // utility runs what is no query.
@@ -71,17 +73,19 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_ExplainStmt:
 		return "EXPLAIN", s.explain(ctx, sql, n.ExplainStmt)
 	case *pg.Node_ListenStmt:
-		return "LISTEN", s.listen(listen{channel: n.ListenStmt.Conditionname})
+		return "LISTEN", s.listen(n.ListenStmt.Conditionname)
 	case *pg.Node_UnlistenStmt:
-		return "UNLISTEN", s.listen(listen{channel: n.UnlistenStmt.Conditionname, stop: true})
+		s.begin()
+		s.notify.Unlisten(n.UnlistenStmt.Conditionname)
+		return "UNLISTEN", nil
 	case *pg.Node_NotifyStmt:
-		return "NOTIFY", s.notify(n.NotifyStmt.Conditionname, n.NotifyStmt.Payload)
+		return "NOTIFY", s.notify.Notify(n.NotifyStmt.Conditionname, n.NotifyStmt.Payload)
 	case *pg.Node_RefreshMatViewStmt:
-		return s.watched(ctx, st.Node, func() (string, error) { return s.refreshStmt(ctx, sql, n.RefreshMatViewStmt) })
+		return s.events.Run(ctx, st.Node, func() (string, error) { return matview.Refresh(ctx, facade{s}, sql, n.RefreshMatViewStmt) })
 	case *pg.Node_CheckPointStmt:
 		return "CHECKPOINT", s.checkpoint()
 	case *pg.Node_ConstraintsSetStmt:
-		return "SET CONSTRAINTS", s.setConstraints(n.ConstraintsSetStmt)
+		return "SET CONSTRAINTS", s.checks.SetConstraints(n.ConstraintsSetStmt)
 	case *pg.Node_LockStmt:
 		return s.lockTable(ctx, sql, n.LockStmt)
 	case *pg.Node_CopyStmt:
@@ -98,7 +102,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 			return "", err
 		}
 	}
-	return s.watched(ctx, st.Node, func() (string, error) { return s.definition(ctx, sql, st) })
+	return s.events.Run(ctx, st.Node, func() (string, error) { return s.definition(ctx, sql, st) })
 }
 
 // definition runs a statement that changes the catalog.
@@ -229,7 +233,7 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 	}
 	b := s.binder(sql, w.Snapshot(), nil, false)
 	b.Itself = func(t *logical.CreateTable, text string) (named bool, err error) {
-		if named = (names{s: s}).coming(w.Snapshot(), t, text); named && t.OID == 0 {
+		if named = s.inspect().WillName(w.Snapshot(), t, text); named && t.OID == 0 {
 			t.OID, err = w.NewOID(ctx)
 		}
 		return named, err
@@ -241,7 +245,7 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 	}
 	change, err := ddlbind.New(b).Bind(node)
 	if err != nil && b.WantsTemporary {
-		if _, err := s.makeTemporary(ctx); err != nil {
+		if _, err := s.temp.Create(ctx); err != nil {
 			return nil, err
 		}
 		return s.defineOnce(ctx, sql, node, made, owner)
@@ -253,10 +257,10 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 		return nil, notReadOnly(change.Tag())
 	}
 	withSequences(change, made)
-	if err := s.unchecked(change); err != nil {
+	if err := s.checks.CheckNotInUse(change, s.inUse); err != nil {
 		return nil, err
 	}
-	if err := s.keepBounds(w.Snapshot(), change); err != nil {
+	if err := s.inspect().KeepBounds(w.Snapshot(), change); err != nil {
 		return nil, err
 	}
 	s.queried = true
@@ -265,16 +269,16 @@ func (s *Session) defineOnce(ctx context.Context, sql string, node *pg.Node, mad
 		return nil, err
 	}
 	s.txn.NextCommand()
-	s.noteChange(change, ddlbind.CommandTag(node))
+	s.events.Record(change, ddlbind.CommandTag(node))
 	return change, nil
 }
 
 func (s *Session) change(ctx context.Context, x *ddl.Executor, w catalog.Writer, change logical.Utility) error {
 	switch u := change.(type) {
 	case *logical.CreateExtension:
-		return s.createExtension(ctx, w, u)
+		return s.scripts.Create(ctx, w, u)
 	case *logical.UpdateExtension:
-		return s.alterExtension(ctx, w, u)
+		return s.scripts.Update(ctx, w, u)
 	case *logical.CreateIndex:
 		if u.Concurrently {
 			return s.createConcurrently(ctx, w, u)
@@ -308,17 +312,13 @@ func (s *Session) change(ctx context.Context, x *ddl.Executor, w catalog.Writer,
 func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 	env := s.env
 	env.Context, env.Functions = ctx, s.functions(w.Snapshot())
-	extension, made := types.OID(0), func(desc.ID) bool { return false }
-	if run := s.script; run != nil {
-		w, extension, made = collector{w, run}, run.OID, func(id desc.ID) bool { return slices.Contains(run.made, id) }
-	}
-	return s.recorded(ctx, &ddl.Executor{Extension: extension, Made: made, Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
+	return s.events.Observe(ctx, s.scripts.Observe(&ddl.Executor{Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
 		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.progress, Indexing: s.indexing(), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
-		ForOwner: s.forOwner, Sequences: sequences{s}, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: others{s},
-		CheckSetting: s.check, CheckProcedure: s.calls.Check, CheckDictionary: textSearch{s}.check,
+		ForOwner: s.forOwner, Sequences: &s.sequences, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: others{s},
+		CheckSetting: s.check, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
 		Under:       func(config []string) (func(), error) { return s.under(config, nil) },
-		PinSequence: sequences{s}.pin,
-		CopyCells:   func(source kv.Txn, from, to uint32) error { return s.copyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.makeTemporary(ctx) }, Temporary: s.temporary(w.Snapshot().Schema)}).Careful()
+		PinSequence: s.sequences.Pin,
+		CopyCells:   func(source kv.Txn, from, to uint32) error { return s.sequences.CopyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.temp.Create(ctx) }, Temporary: s.temp.Find(w.Snapshot().Schema)})).Careful()
 }
 
 func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (string, error) {
@@ -468,21 +468,21 @@ func (s *Session) discard(n *pg.DiscardStmt) (string, error) {
 		}
 		s.closeCursors()
 		clear(s.statements)
-		s.deaf()
+		s.notify.UnlistenAll()
 		s.kv.UnlockAllAdvisory()
 		if err := s.resetAll(true); err != nil {
 			return "", err
 		}
-		if err := s.dropTemporary(s.engine.Context); err != nil {
+		if err := s.temp.Drop(s.engine.Context); err != nil {
 			return "", err
 		}
-		s.forgetSequences()
+		s.sequences.Discard()
 		return "DISCARD ALL", nil
 	case pg.DiscardMode_DISCARD_PLANS:
 		return "DISCARD PLANS", nil
 	case pg.DiscardMode_DISCARD_SEQUENCES:
-		s.forgetSequences()
+		s.sequences.Discard()
 		return "DISCARD SEQUENCES", nil
 	}
-	return "DISCARD TEMP", s.dropTemporary(s.engine.Context)
+	return "DISCARD TEMP", s.temp.Drop(s.engine.Context)
 }

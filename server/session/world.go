@@ -222,11 +222,11 @@ func (a activity) ServerAddress() netip.AddrPort { return a.s.view().server }
 func (a activity) BackendStart() int64           { return int64(a.s.started) }
 func (a activity) Isolated() bool                { return a.s.engine.Follows() }
 
-func (a activity) Notify(channel, payload string) error { return a.s.notify(channel, payload) }
+func (a activity) Notify(channel, payload string) error { return a.s.notify.Notify(channel, payload) }
 
 func (a activity) Export() (string, error) { return a.s.export(a.s.env.Context) }
 
-func (a activity) Unheard() float64 { return float64(a.s.engine.post.waiting.Load()) / maxWaiting }
+func (a activity) Unheard() float64 { return a.s.engine.notifications.Usage() }
 
 // runner runs SQL of the server's own within the current transaction. It sees rows that came after
 // the transaction's snapshot too, since they refer to others no less.
@@ -421,7 +421,7 @@ func (o operators) RowCount(storage uint32, inserted, updated, deleted int64) {
 }
 
 func (o operators) NextRow(ctx context.Context, storage uint32, n uint64) (uint64, error) {
-	return o.s.engine.rows.take(ctx, o.s.txn, storage, n)
+	return o.s.engine.rows.Allocate(ctx, o.s.txn, storage, n)
 }
 
 type lookKey types.OID

@@ -1,4 +1,6 @@
-package session
+// Package serverfile gives SQL access to the server's files (pg_read_file, pg_ls_dir, pg_stat_file) and checks the privileges for
+// it, also for COPY.
+package serverfile
 
 import (
 	"errors"
@@ -10,28 +12,47 @@ import (
 	"syscall"
 	"time"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/executor/spill"
 	"datapunk/internal/knob"
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/sql/function"
+	"datapunk/sql/introspect"
 	"datapunk/types"
+	"datapunk/types/datetime"
 )
 
-// files is function.Files.
-type files struct{ s *Session }
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	User() *desc.Role
+	Setting(name string) string
+	Inspect() introspect.Inspector
+	// Begin starts a transaction unless one is open.
+	Begin()
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	TempFiles() *spill.Directory
+}
 
-// longestFile is how many bytes a value may have.
-const longestFile = 1<<30 - 1 - 4
+// Access implements function.Files.
+type Access struct{ s Session }
+
+// New returns the file access of a session.
+func New(s Session) Access { return Access{s} }
+
+// maxFileSize is how many bytes a value may have.
+const maxFileSize = 1<<30 - 1 - 4
 
 // path is where a name leads, and "" no path. Who may not read all files of the server is kept to the data directory.
-func (f files) path(name string) (string, error) {
+func (f Access) path(name string) (string, error) {
 	if name == "" {
 		return "", nil
 	}
-	snapshot, err := f.s.snapshot()
+	snapshot, err := f.s.Catalog()
 	if err != nil {
 		return "", err
 	}
@@ -40,7 +61,7 @@ func (f files) path(name string) (string, error) {
 	if !filepath.IsAbs(full) {
 		full = filepath.Join(data, full)
 	}
-	if privilege.Inherits(snapshot, f.s.user.OID, readServerFiles) {
+	if privilege.Inherits(snapshot, f.s.User().OID, ReadRole) {
 		return full, nil
 	}
 	if inside, err := filepath.Rel(data, full); err != nil || !filepath.IsLocal(inside) {
@@ -52,23 +73,24 @@ func (f files) path(name string) (string, error) {
 	return full, nil
 }
 
-func fileFailure(err error, format, name string) error {
+// Error converts an error of the operating system. format has one verb, for the file name.
+func Error(err error, format, name string) error {
 	code, text := oserr.Describe(err)
 	return pgerr.Newf(code, format+": %s", name, text)
 }
 
 // Read gives a part of a file.
-func (f files) Read(name string, offset, length int64) ([]byte, error) {
+func (f Access) Read(name string, offset, length int64) ([]byte, error) {
 	path, err := f.path(name)
 	if err != nil {
 		return nil, err
 	}
-	if length > longestFile {
+	if length > maxFileSize {
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "requested length too large")
 	}
 	file, err := os.Open(path)
 	if err != nil {
-		return nil, fileFailure(err, "could not open file \"%s\" for reading", name)
+		return nil, Error(err, "could not open file \"%s\" for reading", name)
 	}
 	defer file.Close()
 	whence := io.SeekStart
@@ -76,13 +98,13 @@ func (f files) Read(name string, offset, length int64) ([]byte, error) {
 		whence = io.SeekEnd
 	}
 	if _, err := file.Seek(offset, whence); err != nil {
-		return nil, fileFailure(err, "could not seek in file \"%s\"", name)
+		return nil, Error(err, "could not seek in file \"%s\"", name)
 	}
 	limit := length
 	if length < 0 {
-		limit = longestFile + 1
+		limit = maxFileSize + 1
 	}
-	if info, err := file.Stat(); err == nil && info.Size() <= longestFile {
+	if info, err := file.Stat(); err == nil && info.Size() <= maxFileSize {
 		if err := room.For(3 * min(info.Size(), limit)); err != nil { // while it grows, and as a value
 			return nil, err
 		}
@@ -90,22 +112,22 @@ func (f files) Read(name string, offset, length int64) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(file, limit))
 	switch {
 	case err != nil:
-		return nil, fileFailure(err, "could not read file \"%s\"", name)
-	case len(data) > longestFile:
+		return nil, Error(err, "could not read file \"%s\"", name)
+	case len(data) > maxFileSize:
 		return nil, pgerr.New(pgerr.ProgramLimitExceeded, "file length too large")
 	}
 	return data, nil
 }
 
 // List gives the names in a directory, with . and .. first.
-func (f files) List(name string) ([]string, error) {
+func (f Access) List(name string) ([]string, error) {
 	path, err := f.path(name)
 	if err != nil {
 		return nil, err
 	}
 	entries, err := os.ReadDir(path)
 	if err != nil {
-		return nil, fileFailure(err, "could not open directory \"%s\"", name)
+		return nil, Error(err, "could not open directory \"%s\"", name)
 	}
 	list := []string{".", ".."}
 	for _, e := range entries {
@@ -115,50 +137,50 @@ func (f files) List(name string) ([]string, error) {
 }
 
 // Stat tells of a file or directory.
-func (f files) Stat(name string) (function.File, error) {
+func (f Access) Stat(name string) (function.File, error) {
 	path, err := f.path(name)
 	if err != nil {
 		return function.File{}, err
 	}
 	info, err := os.Stat(path)
 	if err != nil {
-		return function.File{}, fileFailure(err, "could not stat file \"%s\"", name)
+		return function.File{}, Error(err, "could not stat file \"%s\"", name)
 	}
 	return fileInfo(info), nil
 }
 
 func fileInfo(info fs.FileInfo) function.File {
-	out := function.File{Name: info.Name(), Size: info.Size(), Directory: info.IsDir(), Modified: second(info.ModTime())}
+	out := function.File{Name: info.Name(), Size: info.Size(), Directory: info.IsDir(), Modified: wholeSeconds(info.ModTime())}
 	if s, ok := info.Sys().(*syscall.Stat_t); ok {
-		out.Accessed, out.Changed = second(time.Unix(s.Atim.Unix())), second(time.Unix(s.Ctim.Unix()))
+		out.Accessed, out.Changed = wholeSeconds(time.Unix(s.Atim.Unix())), wholeSeconds(time.Unix(s.Ctim.Unix()))
 	}
 	return out
 }
 
-// second is a time without its fraction, which PostgreSQL does not show of files.
-func second(t time.Time) int64 { return t.Unix()*1e6 + unixEpoch }
+// wholeSeconds is a time without its fraction, which PostgreSQL does not show of files.
+func wholeSeconds(t time.Time) int64 { return int64(datetime.TimestampOf(t.Truncate(time.Second))) }
 
 // Temporary lists the temporary files of a tablespace: all are in the default one.
-func (f files) Temporary(tablespace types.OID) ([]function.File, error) {
-	snapshot, err := f.s.snapshot()
+func (f Access) Temporary(tablespace types.OID) ([]function.File, error) {
+	snapshot, err := f.s.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	if names(f).row(snapshot, desc.ClassTablespace, tablespace) == nil {
+	if f.s.Inspect().CatalogRow(snapshot, desc.ClassTablespace, tablespace) == nil {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "tablespace with OID %d does not exist", tablespace)
 	}
 	if tablespace != desc.DefaultSpace {
 		return nil, nil
 	}
-	list, err := f.s.engine.Temporary.Left()
+	list, err := f.s.TempFiles().Left()
 	if err != nil {
 		return nil, err
 	}
-	return plainFiles(f.s.engine.Temporary.Path(), list)
+	return plainFiles(f.s.TempFiles().Path(), list)
 }
 
 // Logs lists the files in log_directory.
-func (f files) Logs() ([]function.File, error) {
+func (f Access) Logs() ([]function.File, error) {
 	name := knob.LogDirectory.In(f.s)
 	directory := name
 	if !filepath.IsAbs(name) {
@@ -166,7 +188,7 @@ func (f files) Logs() ([]function.File, error) {
 	}
 	entries, err := os.ReadDir(directory)
 	if err != nil {
-		return nil, fileFailure(err, "could not open directory \"%s\"", name)
+		return nil, Error(err, "could not open directory \"%s\"", name)
 	}
 	var list []string
 	for _, e := range entries {
@@ -183,7 +205,7 @@ func plainFiles(directory string, list []string) (out []function.File, err error
 			continue
 		}
 		if err != nil {
-			return nil, fileFailure(err, "could not stat file \"%s\"", name)
+			return nil, Error(err, "could not stat file \"%s\"", name)
 		}
 		if info.Mode().IsRegular() && !strings.HasPrefix(name, ".") {
 			out = append(out, fileInfo(info))

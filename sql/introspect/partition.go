@@ -1,4 +1,4 @@
-package session
+package introspect
 
 import (
 	"slices"
@@ -21,13 +21,13 @@ import (
 )
 
 // boundText prints FOR VALUES … of a partition.
-func (d definer) boundText(r *desc.Relation) string {
+func (d printer) boundText(r *desc.Relation) string {
 	b, parent := r.Bound, d.snapshot.Relation(r.Parents[0])
 	list := func(values []desc.Datum) string {
 		var parts []string
 		for i, v := range values {
 			k := &parent.Partition.Keys[min(i, len(parent.Partition.Keys)-1)]
-			parts = append(parts, partition.Text(&d.s.format, d.snapshot.Type(k.Type), v))
+			parts = append(parts, partition.Text(d.s.Format(), d.snapshot.Type(k.Type), v))
 		}
 		return "(" + strings.Join(parts, ", ") + ")"
 	}
@@ -43,13 +43,13 @@ func (d definer) boundText(r *desc.Relation) string {
 }
 
 // partitionKey prints the key of a partitioned table: RANGE (a, lower(b)).
-func (d definer) partitionKey(r *desc.Relation) (string, error) {
+func (d printer) partitionKey(r *desc.Relation) (string, error) {
 	var parts []string
 	for _, k := range r.Partition.Keys {
 		text, usual := "", types.OID(0)
 		if k.Column != 0 {
 			c := &r.Columns[k.Column-1]
-			text, usual = d.s.ident(c.Name), c.Collation
+			text, usual = d.ident(c.Name), c.Collation
 		} else {
 			e, err := d.expression(r, k.Expr)
 			if err != nil {
@@ -71,7 +71,7 @@ func (d definer) partitionKey(r *desc.Relation) (string, error) {
 }
 
 // partitionConstraint prints which rows a partition takes, as a condition.
-func (d definer) partitionConstraint(r *desc.Relation) (string, error) {
+func (d printer) partitionConstraint(r *desc.Relation) (string, error) {
 	var all []string
 	for t := r; t.Bound != nil; {
 		parent := d.snapshot.Relation(t.Parents[0])
@@ -88,8 +88,8 @@ func (d definer) partitionConstraint(r *desc.Relation) (string, error) {
 	return joined(all, " AND "), nil
 }
 
-// keepBounds makes a constraint of the bounds of a partition that DETACH CONCURRENTLY takes away.
-func (s *Session) keepBounds(snapshot catalog.Snapshot, change logical.Utility) error {
+// KeepBounds makes a constraint of the bounds of a partition that DETACH CONCURRENTLY takes away.
+func (n Inspector) KeepBounds(snapshot catalog.Snapshot, change logical.Utility) error {
 	alter, ok := change.(*logical.Alter)
 	if !ok {
 		return nil
@@ -103,22 +103,22 @@ func (s *Session) keepBounds(snapshot catalog.Snapshot, change logical.Utility) 
 		if r.Bound == nil || r.Bound.Default || r.Bound.Modulus > 0 {
 			continue
 		}
-		printer := definer{shown: shown{s, snapshot}}
-		text, err := printer.partitionConstraint(r)
+		p := printer{Names: Names{n.s, snapshot}}
+		text, err := p.partitionConstraint(r)
 		if err != nil {
 			return err
 		}
-		sql := "ALTER TABLE " + printer.qualified(r) + " ADD CHECK (" + text + ")"
+		sql := "ALTER TABLE " + p.qualified(r) + " ADD CHECK (" + text + ")"
 		parsed, err := parser.Parse(sql)
 		if err != nil {
 			return err
 		}
-		add, err := ddlbind.New(s.binder(sql, snapshot, nil, false)).Bind(parsed[0].Node)
+		add, err := ddlbind.New(n.s.Binder(sql, snapshot)).Bind(parsed[0].Node)
 		if err != nil {
 			return err
 		}
 		c := &add.(*logical.Alter).Actions[0].(*logical.AddConstraintAction).Constraint
-		if known, err := s.implied(snapshot, r, c.Expr); err != nil {
+		if known, err := n.implied(snapshot, r, c.Expr); err != nil {
 			return err
 		} else if !known {
 			d.Check = c
@@ -128,8 +128,8 @@ func (s *Session) keepBounds(snapshot catalog.Snapshot, change logical.Utility) 
 }
 
 // implied tells whether what a table's columns and valid constraints say already makes a stored condition true.
-func (s *Session) implied(snapshot catalog.Snapshot, r *desc.Relation, condition string) (bool, error) {
-	cols, b := bind.StoredColumns(r, snapshot.Type), s.binder("", snapshot, nil, false)
+func (n Inspector) implied(snapshot catalog.Snapshot, r *desc.Relation, condition string) (bool, error) {
+	cols, b := bind.StoredColumns(r, snapshot.Type), n.s.Binder("", snapshot)
 	want, err := b.Stored(condition, cols)
 	if err != nil {
 		return false, err
@@ -150,12 +150,12 @@ func (s *Session) implied(snapshot catalog.Snapshot, r *desc.Relation, condition
 		}
 		have = append(have, expr.Conjuncts(e)...)
 	}
-	return proof.Implies(s.functions(snapshot).Operator, have, want), nil
+	return proof.Implies(n.s.Functions(snapshot).Operator, have, want), nil
 }
 
 // HashKey is the key of a table that is partitioned by HASH.
-func (o objects) HashKey(table types.OID) (keys []*types.Type, hashes []*function.Func, err error) {
-	snapshot, err := o.s.snapshot()
+func (n Inspector) HashKey(table types.OID) (keys []*types.Type, hashes []*function.Func, err error) {
+	snapshot, err := n.s.Catalog()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -166,7 +166,7 @@ func (o objects) HashKey(table types.OID) (keys []*types.Type, hashes []*functio
 	case r.Partition == nil || r.Partition.Strategy != 'h':
 		return nil, nil, pgerr.Newf(pgerr.InvalidParameterValue, "\"%s\" is not a hash partitioned table", r.Name)
 	}
-	functions := o.s.functions(snapshot)
+	functions := n.s.Functions(snapshot)
 	for i := range r.Partition.Keys {
 		k := &r.Partition.Keys[i]
 		keys, hashes = append(keys, snapshot.Type(k.Type)), append(hashes, functions.Func(system.PartitionHash(k)))
@@ -185,13 +185,13 @@ func joined(list []string, word string) string {
 type boundKey struct{ text, compared string }
 
 // boundConds are the conditions of one level.
-func (d definer) boundConds(parent, r *desc.Relation) ([]string, error) {
+func (d printer) boundConds(parent, r *desc.Relation) ([]string, error) {
 	var keys []boundKey
 	var plain []string
 	for i := range parent.Partition.Keys {
 		k := &parent.Partition.Keys[i]
 		if k.Column != 0 {
-			plain = append(plain, d.s.ident(parent.Columns[k.Column-1].Name))
+			plain = append(plain, d.ident(parent.Columns[k.Column-1].Name))
 		} else {
 			e, err := d.expression(parent, k.Expr)
 			if err != nil {
@@ -211,7 +211,7 @@ func (d definer) boundConds(parent, r *desc.Relation) ([]string, error) {
 			mod = parent.Columns[k.Column-1].Mod
 		}
 		t := d.snapshot.Type(k.Type)
-		text := partition.Text(&d.s.format, t, v)
+		text := partition.Text(d.s.Format(), t, v)
 		if strings.HasPrefix(text, "'") || t == types.NumericType && mod >= 0 {
 			text += "::" + d.Type(t, mod)
 		}
@@ -220,9 +220,9 @@ func (d definer) boundConds(parent, r *desc.Relation) ([]string, error) {
 	b := r.Bound
 	switch {
 	case b.Modulus > 0:
-		return []string{d.s.ident("satisfies_hash_partition") + "('" + strconv.Itoa(int(parent.OID)) + "'::" + d.s.ident("oid") + ", " + strconv.Itoa(int(b.Modulus)) + ", " + strconv.Itoa(int(b.Remainder)) + ", " + strings.Join(plain, ", ") + ")"}, nil
+		return []string{d.ident("satisfies_hash_partition") + "('" + strconv.Itoa(int(parent.OID)) + "'::" + d.ident("oid") + ", " + strconv.Itoa(int(b.Modulus)) + ", " + strconv.Itoa(int(b.Remainder)) + ", " + strings.Join(plain, ", ") + ")"}, nil
 	case b.Default:
-		return d.otherwise(parent, keys, value)
+		return d.defaultConds(parent, keys, value)
 	case b.From != nil:
 		return append(notNull(keys), rangeConds(keys, b, value)...), nil
 	}
@@ -298,8 +298,8 @@ func rangeConds(keys []boundKey, b *desc.PartitionBound, value func(int, desc.Da
 	return out
 }
 
-// otherwise is the condition of a default partition: none of the others.
-func (d definer) otherwise(parent *desc.Relation, keys []boundKey, value func(int, desc.Datum) string) ([]string, error) {
+// defaultConds is the condition of a default partition: none of the others.
+func (d printer) defaultConds(parent *desc.Relation, keys []boundKey, value func(int, desc.Datum) string) ([]string, error) {
 	var arms []string
 	var values []desc.Datum
 	for _, oid := range partition.Of(d.snapshot, parent).Order() {
@@ -318,8 +318,8 @@ func (d definer) otherwise(parent *desc.Relation, keys []boundKey, value func(in
 	return nil, nil
 }
 
-// partitionTree lists a partitioned table with its partitions, as pg_partition_tree does.
-func partitionTree(c catalog.Snapshot, oid types.OID) [][]any {
+// PartitionTree lists a partitioned table with its partitions, as pg_partition_tree does.
+func PartitionTree(c catalog.Snapshot, oid types.OID) [][]any {
 	root := c.Relation(oid)
 	if root == nil || !partitioned(root) {
 		return nil
@@ -344,8 +344,8 @@ func partitioned(r *desc.Relation) bool {
 	return r.Partition != nil || r.Bound != nil || r.Index != nil && (r.Index.Parent != 0 || r.Kind == desc.Index)
 }
 
-// ancestors lists a partition and the tables or indexes above it.
-func ancestors(c catalog.Snapshot, oid types.OID) []types.OID {
+// PartitionAncestors lists a partition and the tables or indexes above it.
+func PartitionAncestors(c catalog.Snapshot, oid types.OID) []types.OID {
 	var out []types.OID
 	for r := c.Relation(oid); r != nil && partitioned(r); r = system.PartitionParent(c, r) {
 		out = append(out, r.OID)

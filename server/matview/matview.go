@@ -1,4 +1,5 @@
-package session
+// Package matview implements REFRESH MATERIALIZED VIEW.
+package matview
 
 import (
 	"context"
@@ -14,81 +15,104 @@ import (
 	"datapunk/executor/ddl"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/bind"
+	"datapunk/sql/introspect"
 	"datapunk/sql/logical"
-	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// refreshStmt runs REFRESH MATERIALIZED VIEW, again if the view was changed before it could
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	User() *desc.Role
+	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
+	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
+	ReadOnly() bool
+	// Txn returns the open transaction, or nil.
+	Txn() kv.Txn
+	// Begin starts a transaction unless one is open.
+	Begin()
+	CatalogWriter() (catalog.Writer, error)
+	// TempSchema returns the session's temporary schema if find knows it, else 0.
+	TempSchema(find func(types.OID) *desc.Schema) types.OID
+	// ExecAsOwner runs a statement that may write to the view. The relation expands, if not 0, is replaced by its query.
+	ExecAsOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, out func(*vector.Batch) error) error
+	// RecordCommand reports a changed object to event triggers.
+	RecordCommand(id desc.ID, tag string)
+}
+
+type refresher struct{ s Session }
+
+// Refresh runs the statement and returns its command tag.
+func Refresh(ctx context.Context, s Session, sql string, n *pg.RefreshMatViewStmt) (string, error) {
+	return refresher{s}.run(ctx, sql, n)
+}
+
+// FillQuery returns the statement that stores the result of a view's query in a table, which may be the view itself.
+func FillQuery(snapshot catalog.Snapshot, view, into types.OID) string {
+	return "INSERT INTO " + qualified(snapshot, into) + " SELECT * FROM " + qualified(snapshot, view)
+}
+
+func discard(*vector.Batch) error { return nil }
+
+// run runs REFRESH MATERIALIZED VIEW, again if the view was changed before it could
 // be locked.
-func (s *Session) refreshStmt(ctx context.Context, sql string, n *pg.RefreshMatViewStmt) (string, error) {
+func (m refresher) run(ctx context.Context, sql string, n *pg.RefreshMatViewStmt) (string, error) {
 	const tag = "REFRESH MATERIALIZED VIEW"
 	if n.Concurrent && n.SkipData {
 		return "", pgerr.New(pgerr.SyntaxError, "CONCURRENTLY and WITH NO DATA options cannot be used together")
 	}
-	s.begin()
-	if s.readOnly {
+	m.s.Begin()
+	if m.s.ReadOnly() {
 		return "", pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s in a read-only transaction", tag)
 	}
-	w, err := s.changes()
+	w, err := m.s.CatalogWriter()
 	if err != nil {
 		return "", err
 	}
 	for {
-		view, err := s.refreshed(sql, w.Snapshot(), n.Relation)
+		view, err := m.lookup(sql, w.Snapshot(), n.Relation)
 		if err != nil {
 			return "", err
 		}
-		indexes, err := s.ddl(ctx, w).Refresh(view.OID, n.SkipData, n.Concurrent)
+		indexes, err := m.s.DDL(ctx, w).Refresh(view.OID, n.SkipData, n.Concurrent)
 		if err == ddl.ErrChanged && ctx.Err() == nil {
 			continue
 		}
 		if err != nil {
 			return "", err
 		}
-		s.txn.NextCommand()
-		if h := s.happening; h != nil {
-			h.changed = append(h.changed, changedObject{ID: view.ID(), tag: tag})
-		}
+		m.s.Txn().NextCommand()
+		m.s.RecordCommand(view.ID(), tag)
 		view = w.Snapshot().Relation(view.OID)
 		if n.Concurrent {
-			return tag, s.refreshBeside(ctx, w, view)
+			return tag, m.refreshConcurrently(ctx, w, view)
 		}
 		if !n.SkipData {
-			if _, err := s.refill(ctx, view, view.OID, plainly); err != nil {
+			if err := m.s.ExecAsOwner(ctx, view, FillQuery(w.Snapshot(), view.OID, view.OID), view.OID, discard); err != nil {
 				return "", err
 			}
 		}
-		return tag, s.ddl(ctx, w).Indexed(view.OID, indexes)
+		return tag, m.s.DDL(ctx, w).Indexed(view.OID, indexes)
 	}
 }
 
-// refreshed finds the materialized view of a REFRESH.
-func (s *Session) refreshed(sql string, snapshot catalog.Snapshot, name *pg.RangeVar) (*desc.Relation, error) {
-	view, err := s.binder(sql, snapshot, nil, false).Named(name)
+// lookup finds the materialized view of a REFRESH.
+func (m refresher) lookup(sql string, snapshot catalog.Snapshot, name *pg.RangeVar) (*desc.Relation, error) {
+	view, err := m.s.Binder(sql, snapshot).Named(name)
 	switch {
 	case err != nil:
 		return nil, err
 	case !view.HasRows():
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table or materialized view", view.Name)
-	case !privilege.Inherits(snapshot, s.user.OID, view.Owner):
-		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s %s", kindWords[view.Kind], view.Name)
+	case !privilege.Inherits(snapshot, m.s.User().OID, view.Owner):
+		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s %s", introspect.RelKindNames[view.Kind], view.Name)
 	case view.Kind != desc.MatView:
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "\"%s\" is not a materialized view", view.Name)
 	}
 	return view, nil
-}
-
-// refill writes the rows of a materialized view's query to a table, which may be the view.
-func (s *Session) refill(ctx context.Context, view *desc.Relation, into types.OID, how filling) (int64, error) {
-	snapshot, err := s.snapshot()
-	if err != nil {
-		return 0, err
-	}
-	return s.asOwner(ctx, view, "INSERT INTO "+qualified(snapshot, into)+" SELECT * FROM "+qualified(snapshot, view.OID), view.OID, how)
 }
 
 // qualified is a relation's name with its schema, for SQL of our own.
@@ -97,40 +121,23 @@ func qualified(snapshot catalog.Snapshot, oid types.OID) string {
 	return format.QuoteIdent(snapshot.Schema(r.Schema).Name) + "." + format.QuoteIdent(r.Name)
 }
 
-// asOwner runs a statement that may write to a materialized view, as its owner, and tells how
-// many rows it wrote. expands is the view if its query is to stand for it.
-func (s *Session) asOwner(ctx context.Context, view *desc.Relation, sql string, expands types.OID, how filling) (int64, error) {
-	list, err := parser.Parse(sql)
-	if err != nil {
-		return 0, err
-	}
-	defer s.forOwner(view.Owner)()
-	x, err := s.prepareWith(ctx, &Prepared{sql: sql, wrap: how.wrap}, list[0].Node, nil, func(b *bind.Binder) { b.Fills, b.Expands = view.OID, expands })
-	if err != nil {
-		return 0, err
-	}
-	defer x.close()
-	err = how.run(x)
-	return x.env.Changed, err
-}
-
-// refreshBeside brings a materialized view up to date beside its readers: what its query
+// refreshConcurrently brings a materialized view up to date beside its readers: what its query
 // gives now is put in a temporary table, and the rows that differ are exchanged.
-func (s *Session) refreshBeside(ctx context.Context, w catalog.Writer, view *desc.Relation) error {
+func (m refresher) refreshConcurrently(ctx context.Context, w catalog.Writer, view *desc.Relation) error {
 	name := qualified(w.Snapshot(), view.OID)
-	same := identical(w.Snapshot(), view)
+	same := sameRowCondition(w.Snapshot(), view)
 	if same == "" {
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot refresh materialized view \"%s\" concurrently", strings.ReplaceAll(name, "\"", "")).
 			WithHint("Create a unique index with no WHERE clause on one or more columns of the materialized view.")
 	}
 	t := &logical.CreateTable{Temp: true, Name: "pg_temp_" + strconv.Itoa(int(view.OID)), Columns: slices.Clone(view.Columns)}
-	x := s.ddl(ctx, w)
+	x := m.s.DDL(ctx, w)
 	x.User = view.Owner
 	if err := x.Run(t); err != nil {
 		return err
 	}
-	fresh := w.Snapshot().RelationNamed(s.temporary(w.Snapshot().Schema), t.Name)
-	if _, err := s.refill(ctx, view, fresh.OID, plainly); err != nil {
+	fresh := w.Snapshot().RelationNamed(m.s.TempSchema(w.Snapshot().Schema), t.Name)
+	if err := m.s.ExecAsOwner(ctx, view, FillQuery(w.Snapshot(), view.OID, fresh.OID), view.OID, discard); err != nil {
 		return err
 	}
 	temp := qualified(w.Snapshot(), fresh.OID)
@@ -139,10 +146,7 @@ func (s *Session) refreshBeside(ctx context.Context, w catalog.Writer, view *des
 		return pgerr.Newf(pgerr.CardinalityViolation, "new data for materialized view \"%s\" contains duplicate rows without any null columns", view.Name).
 			WithDetail("Row: %s", b.Cols[0].String(b.Row(0)))
 	}
-	if _, err := s.asOwner(ctx, view, twice, 0, filling{run: func(x *execution) error {
-		_, err := x.fetch(0, refuse)
-		return err
-	}}); err != nil {
+	if err := m.s.ExecAsOwner(ctx, view, twice, 0, refuse); err != nil {
 		return err
 	}
 	for _, sql := range []string{
@@ -150,16 +154,16 @@ func (s *Session) refreshBeside(ctx context.Context, w catalog.Writer, view *des
 		"DELETE FROM " + temp + " n WHERE EXISTS (SELECT FROM " + name + " m WHERE " + same + ")",
 		"INSERT INTO " + name + " SELECT * FROM " + temp,
 	} {
-		if _, err := s.asOwner(ctx, view, sql, 0, plainly); err != nil {
+		if err := m.s.ExecAsOwner(ctx, view, sql, 0, discard); err != nil {
 			return err
 		}
 	}
 	return x.Run(&logical.Drop{What: "TABLE", Objects: []desc.ID{fresh.ID()}})
 }
 
-// identical is the condition that a row m of a materialized view is row n of another table:
+// sameRowCondition is the condition that a row m of a materialized view is row n of another table:
 // they have the key of each unique index in common, and all else. It is "" without such an index.
-func identical(snapshot catalog.Snapshot, view *desc.Relation) string {
+func sameRowCondition(snapshot catalog.Snapshot, view *desc.Relation) string {
 	var parts []string
 	for _, oid := range view.Indexes {
 		x := snapshot.Relation(oid).Index

@@ -1,4 +1,4 @@
-package session
+package introspect
 
 import (
 	"strings"
@@ -6,31 +6,50 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/deparse"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
-// ident spells a name for the client, as quote_all_identifiers says.
-func (s *Session) ident(name string) string { return s.format.Quoting().Ident(name) }
+// Definition is function.Names'.
+func (n Inspector) Definition(class string, object types.OID, column int, pretty bool) (string, bool, error) {
+	text, found, err := n.definition(class, object, column, pretty)
+	return n.respell(text), found, err
+}
 
-// shown are the names of a snapshot as the session's search path shows them.
-type shown struct {
-	s        *Session
+// Expression is function.Names'.
+func (n Inspector) Expression(stored string, relation types.OID, layout function.Layout) (string, bool, error) {
+	text, found, err := n.expression(stored, relation, layout)
+	return n.respell(text), found, err
+}
+
+// respell is a definition as the client would write it.
+func (n Inspector) respell(sql string) string {
+	if knob.StandardConformingStrings.In(n.s) {
+		return sql
+	}
+	return parser.Nonconforming(sql)
+}
+
+// Names are the names of a snapshot as the session's search path shows them.
+type Names struct {
+	s        Session
 	snapshot catalog.Snapshot
 }
 
-func (n shown) Relation(r *desc.Relation) string {
-	for _, schema := range n.s.searchPath(n.snapshot, true) {
+func (n Names) Relation(r *desc.Relation) string {
+	for _, schema := range n.s.SearchPath(n.snapshot, true) {
 		if found := n.snapshot.RelationNamed(schema, r.Name); found != nil {
 			if found.OID == r.OID {
-				return n.s.ident(r.Name)
+				return n.ident(r.Name)
 			}
 			break
 		}
@@ -38,35 +57,35 @@ func (n shown) Relation(r *desc.Relation) string {
 	return n.qualified(r)
 }
 
-func (n shown) Collation(oid types.OID) string {
-	name, _ := names{n.s}.RegOut("regcollation", oid)
+func (n Names) Collation(oid types.OID) string {
+	name, _ := Inspector{n.s}.RegOut("regcollation", oid)
 	return name
 }
 
 // Class is an operator class of that name.
-func (n shown) Class(oid types.OID, name string) string {
+func (n Names) Class(oid types.OID, name string) string {
 	if c, own := n.snapshot.Get(desc.ClassOpClass, oid).(*desc.OperatorClass); own {
-		return names{n.s}.shown("opclass", oid, c.Schema, c.Name)
+		return Inspector{n.s}.displayName("opclass", oid, c.Schema, c.Name)
 	}
-	return n.s.ident(name)
+	return n.ident(name)
 }
 
-func (n shown) Function(f *function.Func) string {
-	if f.Schema == types.PgCatalog || (names{n.s}).visible(n.snapshot, f) {
-		return n.s.ident(f.Name)
+func (n Names) Function(f *function.Func) string {
+	if f.Schema == types.PgCatalog || (Inspector{n.s}).visible(n.snapshot, f) {
+		return n.ident(f.Name)
 	}
-	return n.s.ident(n.snapshot.Schema(f.Schema).Name) + "." + n.s.ident(f.Name)
+	return n.ident(n.snapshot.Schema(f.Schema).Name) + "." + n.ident(f.Name)
 }
 
-func (n shown) qualified(r *desc.Relation) string {
+func (n Names) qualified(r *desc.Relation) string {
 	if schema := n.snapshot.Schema(r.Schema); schema != nil {
-		return n.s.ident(schema.Name) + "." + n.s.ident(r.Name)
+		return n.ident(schema.Name) + "." + n.ident(r.Name)
 	}
-	return n.s.ident(r.Name)
+	return n.ident(r.Name)
 }
 
 // Schema is the name of a relation's schema, as EXPLAIN VERBOSE has it.
-func (n shown) Schema(r *desc.Relation) string {
+func (n Names) Schema(r *desc.Relation) string {
 	if r.Persistence == desc.Temp {
 		return "pg_temp"
 	}
@@ -77,30 +96,30 @@ func (n shown) Schema(r *desc.Relation) string {
 }
 
 // Type prints a type of which the modifier is known: character without one is bpchar.
-func (n shown) Type(t *types.Type, mod int32) string {
+func (n Names) Type(t *types.Type, mod int32) string {
 	if elem := t.Elem; t.OID >= desc.FirstUser || t.Schema == system.InformationSchema || elem != nil && elem.Schema != types.PgCatalog {
-		return names{n.s}.typeName(t)
+		return Inspector{n.s}.TypeName(t)
 	}
-	return n.s.format.Quoting().ColumnTypeName(t, mod)
+	return n.s.Format().Quoting().ColumnTypeName(t, mod)
 }
-func (n shown) Format() *format.Context { return &n.s.format }
+func (n Names) Format() *format.Context { return n.s.Format() }
 
-func (n shown) Operator(oid types.OID) string {
-	if op := n.s.functions(n.snapshot).Operator(oid); op != nil && (names{n.s}).operatorVisible(n.snapshot, op) {
+func (n Names) Operator(oid types.OID) string {
+	if op := n.s.Functions(n.snapshot).Operator(oid); op != nil && (Inspector{n.s}).operatorVisible(n.snapshot, op) {
 		return op.Name
 	} else if op != nil {
-		return "OPERATOR(" + n.s.ident(n.snapshot.Schema(op.Schema).Name) + "." + op.Name + ")"
+		return "OPERATOR(" + n.ident(n.snapshot.Schema(op.Schema).Name) + "." + op.Name + ")"
 	}
 	return "?"
 }
 
 // definition prints an object as pg_get_*def do.
-func (n names) definition(class string, object types.OID, column int, pretty bool) (string, bool, error) {
-	snapshot, err := n.s.snapshot()
+func (n Inspector) definition(class string, object types.OID, column int, pretty bool) (string, bool, error) {
+	snapshot, err := n.s.Catalog()
 	if err != nil {
 		return "", false, err
 	}
-	d := definer{shown{n.s, snapshot}, pretty, false}
+	d := printer{Names{n.s, snapshot}, pretty, false}
 	switch class {
 	case "view":
 		if r := snapshot.Relation(object); r != nil && r.View != nil {
@@ -168,14 +187,14 @@ func (n names) definition(class string, object types.OID, column int, pretty boo
 			return text, text != "", err
 		}
 	case "function body":
-		text, err := d.body(n.s.functions(snapshot).Func(object))
+		text, err := d.body(n.s.Functions(snapshot).Func(object))
 		return text, true, err
 	case "trigger":
 		if t, ok := snapshot.Get(desc.ClassTrigger, object).(*desc.TriggerDef); ok {
 			text, err := d.userTrigger(t)
 			return text, true, err
 		}
-		if row := n.row(snapshot, desc.ClassTrigger, object); row != nil {
+		if row := n.CatalogRow(snapshot, desc.ClassTrigger, object); row != nil {
 			return d.trigger(row), true, nil
 		}
 	}
@@ -183,7 +202,7 @@ func (n names) definition(class string, object types.OID, column int, pretty boo
 }
 
 // body prints a function's body in SQL's own syntax.
-func (d definer) body(f *function.Func) (string, error) {
+func (d printer) body(f *function.Func) (string, error) {
 	of := &deparse.Parameters{Function: f.Name}
 	for i := range f.Args {
 		name := ""
@@ -198,21 +217,21 @@ func (d definer) body(f *function.Func) (string, error) {
 	}
 	var out strings.Builder
 	for i := range list {
-		b := d.s.binder(f.Body[i], d.snapshot, f.Args, false)
+		b := d.s.ParamBinder(f.Body[i], d.snapshot, f.Args)
 		b.Routine = &bind.Routine{Func: f, Args: f.Args, Return: f.Return}
 		q, err := b.Kept(list[i].Node)
 		if err != nil {
 			return "", err
 		}
 		if f.Expression {
-			text, err := deparse.ShowReturn(q.Targets[0].Expr, of, d.shown)
+			text, err := deparse.ShowReturn(q.Targets[0].Expr, of, d.Names)
 			return "RETURN " + text, err
 		}
 		if f.Returns && i == len(list)-1 {
-			text, err := deparse.ShowReturn(q.Targets[0].Expr, of, d.shown)
+			text, err := deparse.ShowReturn(q.Targets[0].Expr, of, d.Names)
 			return "BEGIN ATOMIC\n" + out.String() + " RETURN " + text + ";\nEND", err
 		}
-		text, err := deparse.ShowBody(q, of, d.shown)
+		text, err := deparse.ShowBody(q, of, d.Names)
 		if err != nil {
 			return "", err
 		}
@@ -222,11 +241,11 @@ func (d definer) body(f *function.Func) (string, error) {
 }
 
 // statistics prints a statistics object, whole or its columns.
-func (d definer) statistics(o *desc.StatisticsObject, whole bool) (string, error) {
+func (d printer) statistics(o *desc.StatisticsObject, whole bool) (string, error) {
 	r := d.snapshot.Relation(o.Relation)
 	var columns, kinds []string
 	for _, c := range o.Columns {
-		columns = append(columns, d.s.ident(r.Columns[c-1].Name))
+		columns = append(columns, d.ident(r.Columns[c-1].Name))
 	}
 	d.pretty, d.flat = true, true // a single pair of parentheses
 	for i := range o.Exprs {
@@ -246,7 +265,7 @@ func (d definer) statistics(o *desc.StatisticsObject, whole bool) (string, error
 	for _, k := range strings.Trim(o.Kinds, "e") {
 		kinds = append(kinds, map[rune]string{'d': "ndistinct", 'f': "dependencies", 'm': "mcv"}[k])
 	}
-	name := d.s.ident(d.snapshot.Schema(o.Schema).Name) + "." + d.s.ident(o.Name)
+	name := d.ident(d.snapshot.Schema(o.Schema).Name) + "." + d.ident(o.Name)
 	if len(kinds) == 1 || len(kinds) == 2 {
 		name += " (" + strings.Join(kinds, ", ") + ")"
 	}
@@ -254,7 +273,7 @@ func (d definer) statistics(o *desc.StatisticsObject, whole bool) (string, error
 }
 
 // trigger prints a row of pg_trigger that keeps a constraint.
-func (d definer) trigger(row []*vector.Vector) string {
+func (d printer) trigger(row []*vector.Vector) string {
 	const relid, name, function, kind, from, deferrable, deferred = 1, 3, 4, 5, 8, 11, 12
 	relation := func(column int) *desc.Relation {
 		return d.snapshot.Relation(types.OID(vector.Of[int64](row[column])[row[column].Index(0)]))
@@ -268,7 +287,7 @@ func (d definer) trigger(row []*vector.Vector) string {
 		}
 	}
 	on := relation(relid)
-	text := "CREATE CONSTRAINT TRIGGER " + d.s.ident(row[name].String(0)) + " AFTER " + strings.Join(events, " OR ") + " ON "
+	text := "CREATE CONSTRAINT TRIGGER " + d.ident(row[name].String(0)) + " AFTER " + strings.Join(events, " OR ") + " ON "
 	if d.pretty {
 		text += d.Relation(on)
 	} else {
@@ -286,18 +305,18 @@ func (d definer) trigger(row []*vector.Vector) string {
 	} else {
 		text += "IMMEDIATE"
 	}
-	called := d.s.engine.Functions.Func(types.OID(vector.Of[int64](row[function])[row[function].Index(0)]))
-	return text + " FOR EACH ROW EXECUTE FUNCTION " + d.s.ident(called.Name) + "()"
+	called := d.s.Functions(d.snapshot).Func(types.OID(vector.Of[int64](row[function])[row[function].Index(0)]))
+	return text + " FOR EACH ROW EXECUTE FUNCTION " + d.ident(called.Name) + "()"
 }
 
-// definer prints definitions over one snapshot.
-type definer struct {
-	shown
+// printer prints definitions over one snapshot.
+type printer struct {
+	Names
 	pretty bool
 	flat   bool // expressions are in one line
 }
 
-func (d definer) layout() (l function.Layout) {
+func (d printer) layout() (l function.Layout) {
 	if d.pretty {
 		l |= function.Pretty
 	}
@@ -307,8 +326,8 @@ func (d definer) layout() (l function.Layout) {
 	return l
 }
 
-func (d definer) view(r *desc.Relation) (string, error) {
-	q, err := d.s.binder(r.View.Query, d.snapshot, nil, false).View(r)
+func (d printer) view(r *desc.Relation) (string, error) {
+	q, err := d.s.Binder(r.View.Query, d.snapshot).View(r)
 	if err != nil {
 		return "", err
 	}
@@ -316,28 +335,28 @@ func (d definer) view(r *desc.Relation) (string, error) {
 	for i := range r.Columns {
 		columns = append(columns, r.Columns[i].Name)
 	}
-	return deparse.ShowQuery(q, columns, d.shown, d.pretty)
+	return deparse.ShowQuery(q, columns, d.Names, d.pretty)
 }
 
-// printed is a stored expression as it is shown.
-type printed struct {
+// printedExpr is a stored expression as it is shown.
+type printedExpr struct {
 	text      string
 	call      bool // a bare function call
 	collation types.OID
 }
 
 // expression prints a stored expression over a relation's columns.
-func (d definer) expression(r *desc.Relation, text string) (out printed, err error) {
+func (d printer) expression(r *desc.Relation, text string) (out printedExpr, err error) {
 	var cols []logical.Col
 	if r != nil {
 		cols = bind.ShownColumns(r, d.snapshot.Type)
 	}
-	return d.over(cols, text)
+	return d.expressionOver(cols, text)
 }
 
-// over prints a stored expression over columns.
-func (d definer) over(cols []logical.Col, text string) (out printed, err error) {
-	e, err := d.s.binder("", d.snapshot, nil, false).Stored(text, cols)
+// expressionOver prints a stored expression over columns.
+func (d printer) expressionOver(cols []logical.Col, text string) (out printedExpr, err error) {
+	e, err := d.s.Binder("", d.snapshot).Stored(text, cols)
 	if err != nil {
 		return out, err
 	}
@@ -352,16 +371,16 @@ func (d definer) over(cols []logical.Col, text string) (out printed, err error) 
 	return out, err
 }
 
-func (d definer) show(list []expr.Expr, cols []logical.Col) (string, error) {
+func (d printer) show(list []expr.Expr, cols []logical.Col) (string, error) {
 	return deparse.Show(list, func(id expr.ColumnID) string {
 		if len(cols) == 0 {
 			return ""
 		}
 		return cols[id-cols[0].ID].Name
-	}, d.shown, d.layout())
+	}, d.Names, d.layout())
 }
 
-func (d definer) index(r *desc.Relation, column int) (string, error) {
+func (d printer) index(r *desc.Relation, column int) (string, error) {
 	t, x := d.snapshot.Relation(r.Index.Table), r.Index
 	if t == nil {
 		return "", nil
@@ -372,7 +391,7 @@ func (d definer) index(r *desc.Relation, column int) (string, error) {
 			text, _, err := d.indexKey(t, x.Keys[column-1])
 			return text, err
 		case column <= len(x.Keys)+len(x.Include):
-			return d.s.ident(t.Columns[x.Include[column-len(x.Keys)-1]-1].Name), nil
+			return d.ident(t.Columns[x.Include[column-len(x.Keys)-1]-1].Name), nil
 		}
 		return "", nil
 	}
@@ -388,14 +407,14 @@ func (d definer) index(r *desc.Relation, column int) (string, error) {
 		on = "ONLY " + on // the partitions' parts are there by themselves
 	}
 	rest, err := d.indexRest(t, r, nil)
-	return "CREATE " + unique + "INDEX " + d.s.ident(r.Name) + " ON " + on + rest, err
+	return "CREATE " + unique + "INDEX " + d.ident(r.Name) + " ON " + on + rest, err
 }
 
 // indexKey prints a key column and gives the collation that goes without saying.
-func (d definer) indexKey(t *desc.Relation, k desc.IndexKey) (string, types.OID, error) {
+func (d printer) indexKey(t *desc.Relation, k desc.IndexKey) (string, types.OID, error) {
 	if k.Column > 0 {
 		c := &t.Columns[k.Column-1]
-		return d.s.ident(c.Name), c.Collation, nil
+		return d.ident(c.Name), c.Collation, nil
 	}
 	e, err := d.expression(t, k.Expr)
 	if !e.call {
@@ -405,10 +424,10 @@ func (d definer) indexKey(t *desc.Relation, k desc.IndexKey) (string, types.OID,
 }
 
 // indexRest prints an index from USING on, with the operators of an exclusion constraint.
-func (d definer) indexRest(t, r *desc.Relation, operators []types.OID) (string, error) {
+func (d printer) indexRest(t, r *desc.Relation, operators []types.OID) (string, error) {
 	x := r.Index
 	var b strings.Builder
-	b.WriteString(" USING " + d.s.ident(x.Method) + " (")
+	b.WriteString(" USING " + d.ident(x.Method) + " (")
 	for i, k := range x.Keys {
 		if i > 0 {
 			b.WriteString(", ")
@@ -460,33 +479,33 @@ func (d definer) indexRest(t, r *desc.Relation, operators []types.OID) (string, 
 }
 
 // options prints reloptions within WITH (…).
-func (d definer) options(list []string) string {
+func (d printer) options(list []string) string {
 	var parts []string
 	for _, o := range list {
 		name, value, _ := strings.Cut(o, "=")
-		if d.s.ident(value) != value {
+		if d.ident(value) != value {
 			value = "'" + strings.ReplaceAll(value, "'", "''") + "'"
 		}
-		parts = append(parts, d.s.ident(name)+"="+value)
+		parts = append(parts, d.ident(name)+"="+value)
 	}
 	return strings.Join(parts, ", ")
 }
 
-func (d definer) columnNames(t *desc.Relation, numbers []int16) string {
+func (d printer) columnNames(t *desc.Relation, numbers []int16) string {
 	var list []string
 	for _, n := range numbers {
-		list = append(list, d.s.ident(t.Columns[n-1].Name))
+		list = append(list, d.ident(t.Columns[n-1].Name))
 	}
 	return strings.Join(list, ", ")
 }
 
 // domainCheck prints the expression of a domain's constraint.
-func (d definer) domainCheck(t *types.Type, text string) (string, error) {
-	e, err := d.over(bind.DomainValue(t.Base, t.BaseMod, t.Collation), text)
+func (d printer) domainCheck(t *types.Type, text string) (string, error) {
+	e, err := d.expressionOver(bind.DomainValue(t.Base, t.BaseMod, t.Collation), text)
 	return e.text, err
 }
 
-func (d definer) constraint(r *desc.Relation, oid types.OID) (string, bool, error) {
+func (d printer) constraint(r *desc.Relation, oid types.OID) (string, bool, error) {
 	for _, c := range r.Checks {
 		if c.OID != oid {
 			continue
@@ -545,7 +564,7 @@ func deferral(deferrable, deferred bool) string {
 	return out
 }
 
-func (d definer) foreignKey(r *desc.Relation, f *desc.ForeignKey) string {
+func (d printer) foreignKey(r *desc.Relation, f *desc.ForeignKey) string {
 	target := d.snapshot.Relation(f.Target)
 	if target == nil {
 		return ""
@@ -573,7 +592,7 @@ func (d definer) foreignKey(r *desc.Relation, f *desc.ForeignKey) string {
 }
 
 // classOptions prints the options of an operator class: (name='value').
-func (d definer) classOptions(list []string) string {
+func (d printer) classOptions(list []string) string {
 	if len(list) == 0 {
 		return ""
 	}

@@ -1,4 +1,4 @@
-package session
+package introspect
 
 import (
 	"slices"
@@ -65,7 +65,7 @@ func identifiers(text string) ([]string, error) {
 }
 
 // split reads a name with an optional schema; the schema's OID is 0 without one. Errors have other words for relations.
-func (n names) split(snapshot catalog.Snapshot, text string, relation bool) (schema types.OID, name string, err error) {
+func (n Inspector) split(snapshot catalog.Snapshot, text string, relation bool) (schema types.OID, name string, err error) {
 	what, across := "qualified", "%s"
 	if relation {
 		what, across = "relation", "\"%s\""
@@ -78,7 +78,7 @@ func (n names) split(snapshot catalog.Snapshot, text string, relation bool) (sch
 	case 1:
 		return 0, parts[0], nil
 	case 3:
-		if parts[0] != n.s.database.Name {
+		if parts[0] != n.s.Database().Name {
 			return 0, "", pgerr.Newf(pgerr.FeatureNotSupported, "cross-database references are not implemented: "+across, strings.Join(parts, "."))
 		}
 		parts = parts[1:]
@@ -86,11 +86,11 @@ func (n names) split(snapshot catalog.Snapshot, text string, relation bool) (sch
 	default:
 		return 0, "", pgerr.Newf(pgerr.SyntaxError, "improper %s name (too many dotted names): %s", what, strings.Join(parts, "."))
 	}
-	if own := n.s.temporary(snapshot.Schema); own != 0 && parts[0] == "pg_temp" {
+	if own := n.s.TempSchema(snapshot.Schema); own != 0 && parts[0] == "pg_temp" {
 		return own, parts[1], nil
 	}
 	if x, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: parts[0]}).(*desc.Schema); ok {
-		if x.OID != n.s.tempSchema && !privilege.Uses(snapshot, n.s.user.OID, x) {
+		if x.OID != n.s.TempSchemaOID() && !privilege.Uses(snapshot, n.s.User().OID, x) {
 			return 0, "", pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for schema %s", x.Name)
 		}
 		return x.OID, parts[1], nil
@@ -99,14 +99,14 @@ func (n names) split(snapshot catalog.Snapshot, text string, relation bool) (sch
 }
 
 // relation finds a relation by its name in a text.
-func (n names) relation(snapshot catalog.Snapshot, text string) (*desc.Relation, error) {
+func (n Inspector) relation(snapshot catalog.Snapshot, text string) (*desc.Relation, error) {
 	schema, name, err := n.split(snapshot, text, true)
 	if err != nil {
 		return nil, err
 	}
 	path := []types.OID{schema}
 	if schema == 0 {
-		path = n.s.searchPath(snapshot, true)
+		path = n.s.SearchPath(snapshot, true)
 	}
 	for _, s := range path {
 		if r := snapshot.RelationNamed(s, name); r != nil {
@@ -120,8 +120,8 @@ func (n names) relation(snapshot catalog.Snapshot, text string) (*desc.Relation,
 	return nil, pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", shown)
 }
 
-// coming tells whether a text will name a table once that is made.
-func (n names) coming(snapshot catalog.Snapshot, t *logical.CreateTable, text string) bool {
+// WillName tells whether a text will name a table once that is made.
+func (n Inspector) WillName(snapshot catalog.Snapshot, t *logical.CreateTable, text string) bool {
 	schema, name, err := n.split(snapshot, text, true)
 	switch {
 	case err != nil || name != t.Name:
@@ -131,7 +131,7 @@ func (n names) coming(snapshot catalog.Snapshot, t *logical.CreateTable, text st
 	case schema != 0:
 		return schema == t.Schema
 	}
-	for _, s := range n.s.searchPath(snapshot, true) {
+	for _, s := range n.s.SearchPath(snapshot, true) {
 		if s == t.Schema || snapshot.RelationNamed(s, name) != nil {
 			return s == t.Schema
 		}
@@ -140,8 +140,8 @@ func (n names) coming(snapshot catalog.Snapshot, t *logical.CreateTable, text st
 }
 
 // RegIn finds what a reg* value names.
-func (n names) RegIn(class, text string) (types.OID, error) {
-	snapshot, err := n.s.snapshot()
+func (n Inspector) RegIn(class, text string) (types.OID, error) {
+	snapshot, err := n.s.Catalog()
 	if err != nil {
 		return 0, err
 	}
@@ -215,7 +215,7 @@ func (n names) RegIn(class, text string) (types.OID, error) {
 		}
 		path := []types.OID{schema}
 		if schema == 0 {
-			path = n.s.searchPath(snapshot, true)
+			path = n.s.SearchPath(snapshot, true)
 		}
 		for _, schema := range path {
 			if oid, ok := collate.Named(name); ok && schema == types.PgCatalog {
@@ -234,7 +234,7 @@ func (n names) RegIn(class, text string) (types.OID, error) {
 		}
 		path := []types.OID{schema}
 		if schema == 0 {
-			path = n.s.searchPath(snapshot, true)
+			path = n.s.SearchPath(snapshot, true)
 		}
 		for _, schema := range path {
 			if schema == types.PgCatalog {
@@ -259,8 +259,8 @@ var searchObjects = map[string]struct {
 }{"regconfig": {desc.ClassTSConfig, "text search configuration", "ts_config"}, "regdictionary": {desc.ClassTSDictionary, "text search dictionary", "ts_dict"}}
 
 // functions lists the functions of a name in a schema (0: wherever the path leads).
-func (n names) functions(snapshot catalog.Snapshot, schema types.OID, name string) []*function.Func {
-	all := n.s.functions(snapshot)
+func (n Inspector) functions(snapshot catalog.Snapshot, schema types.OID, name string) []*function.Func {
+	all := n.s.Functions(snapshot)
 	if schema != 0 {
 		return all.NamedIn(schema, name)
 	}
@@ -276,22 +276,22 @@ func (n names) functions(snapshot catalog.Snapshot, schema types.OID, name strin
 }
 
 // routinePath is where functions and operators are found without their schema: never among what is temporary.
-func (n names) routinePath(snapshot catalog.Snapshot) []types.OID {
-	own := n.s.temporary(snapshot.Schema)
-	return slices.DeleteFunc(n.s.searchPath(snapshot, true), func(schema types.OID) bool { return schema == own })
+func (n Inspector) routinePath(snapshot catalog.Snapshot) []types.OID {
+	own := n.s.TempSchema(snapshot.Schema)
+	return slices.DeleteFunc(n.s.SearchPath(snapshot, true), func(schema types.OID) bool { return schema == own })
 }
 
 // visible tells a function that its name and arguments find without its schema.
-func (n names) visible(snapshot catalog.Snapshot, f *function.Func) bool {
+func (n Inspector) visible(snapshot catalog.Snapshot, f *function.Func) bool {
 	return slices.Contains(n.functions(snapshot, 0, f.Name), f)
 }
 
 // typeNamed reads a type's name.
-func (n names) typeNamed(snapshot catalog.Snapshot, text string) (*types.Type, error) {
+func (n Inspector) typeNamed(snapshot catalog.Snapshot, text string) (*types.Type, error) {
 	parsed, err := parser.ParseTypeName(text)
 	var t *types.Type
 	if err == nil {
-		t, _, err = n.s.binder(text, snapshot, nil, false).TypeName(parsed)
+		t, _, err = n.s.Binder(text, snapshot).TypeName(parsed)
 	}
 	if err != nil {
 		e := pgerr.Of(err)
@@ -302,7 +302,7 @@ func (n names) typeNamed(snapshot catalog.Snapshot, text string) (*types.Type, e
 }
 
 // signature takes name(type, …) apart.
-func (n names) signature(snapshot catalog.Snapshot, text string) (schema types.OID, name string, args []*types.Type, err error) {
+func (n Inspector) signature(snapshot catalog.Snapshot, text string) (schema types.OID, name string, args []*types.Type, err error) {
 	head, inner, err := parentheses(text)
 	if err != nil {
 		return 0, "", nil, err
@@ -315,7 +315,7 @@ func (n names) signature(snapshot catalog.Snapshot, text string) (schema types.O
 }
 
 // typesNamed finds the types of a list; NONE is nil.
-func (n names) typesNamed(snapshot catalog.Snapshot, text string) (list []*types.Type, err error) {
+func (n Inspector) typesNamed(snapshot catalog.Snapshot, text string) (list []*types.Type, err error) {
 	for _, name := range commas(text) {
 		if strings.EqualFold(name, "none") {
 			list = append(list, nil)
@@ -360,7 +360,7 @@ func commas(text string) []string {
 }
 
 // operatorIn reads regoper and regoperator.
-func (n names) operatorIn(snapshot catalog.Snapshot, class, text string) (types.OID, error) {
+func (n Inspector) operatorIn(snapshot catalog.Snapshot, class, text string) (types.OID, error) {
 	head, args := text, []*types.Type(nil)
 	if class == "regoperator" {
 		var inner string
@@ -406,8 +406,8 @@ func (n names) operatorIn(snapshot catalog.Snapshot, class, text string) (types.
 
 // RegOut prints an object by its name, with its schema where the name alone would not
 // be read back.
-func (n names) RegOut(class string, oid types.OID) (string, bool) {
-	snapshot, err := n.s.snapshot()
+func (n Inspector) RegOut(class string, oid types.OID) (string, bool) {
+	snapshot, err := n.s.Catalog()
 	if err != nil {
 		return "", false
 	}
@@ -418,102 +418,102 @@ func (n names) RegOut(class string, oid types.OID) (string, bool) {
 		}
 	case "regtype":
 		if t := snapshot.Type(oid); t != nil {
-			return n.typeName(t), true
+			return n.TypeName(t), true
 		}
 	case "regnamespace":
 		name, ok := n.SchemaName(oid)
-		return n.s.ident(name), ok
+		return n.ident(name), ok
 	case "regrole":
 		name, ok := n.RoleName(oid)
-		return n.s.ident(name), ok
+		return n.ident(name), ok
 	case "regproc":
-		if f := n.s.functions(snapshot).Func(oid); f != nil {
+		if f := n.s.Functions(snapshot).Func(oid); f != nil {
 			if list := n.functions(snapshot, 0, f.Name); len(list) != 1 || list[0] != f {
-				return n.s.ident(snapshot.Schema(f.Schema).Name) + "." + n.s.ident(f.Name), true
+				return n.ident(snapshot.Schema(f.Schema).Name) + "." + n.ident(f.Name), true
 			}
-			return n.s.ident(f.Name), true
+			return n.ident(f.Name), true
 		}
 	case "regprocedure":
-		if f := n.s.functions(snapshot).Func(oid); f != nil {
+		if f := n.s.Functions(snapshot).Func(oid); f != nil {
 			return n.functionName(snapshot, f), true
 		}
 	case "regoper":
-		if o := n.s.functions(snapshot).Operator(oid); o != nil {
+		if o := n.s.Functions(snapshot).Operator(oid); o != nil {
 			if len(n.operators(snapshot, 0, o.Name)) != 1 || !n.operatorVisible(snapshot, o) {
-				return n.s.ident(snapshot.Schema(o.Schema).Name) + "." + o.Name, true
+				return n.ident(snapshot.Schema(o.Schema).Name) + "." + o.Name, true
 			}
 			return o.Name, true
 		}
 	case "regoperator":
-		if o := n.s.functions(snapshot).Operator(oid); o != nil {
+		if o := n.s.Functions(snapshot).Operator(oid); o != nil {
 			return n.operatorName(snapshot, o), true
 		}
 	case "regcollation":
 		if c, ok := snapshot.Get(desc.ClassCollation, oid).(*desc.Collation); ok {
-			return n.shown("collation", oid, c.Schema, c.Name), true
+			return n.displayName("collation", oid, c.Schema, c.Name), true
 		}
 		if name := collate.Name(uint32(oid)); name != "" {
-			return n.s.ident(name), true
+			return n.ident(name), true
 		}
 	case "regconfig", "regdictionary":
-		if row := n.row(snapshot, searchObjects[class].table, oid); row != nil {
-			return n.shown(searchObjects[class].class, oid, types.OID(vector.Of[int64](row[2])[row[2].Index(0)]), row[1].String(0)), true
+		if row := n.CatalogRow(snapshot, searchObjects[class].table, oid); row != nil {
+			return n.displayName(searchObjects[class].class, oid, types.OID(vector.Of[int64](row[2])[row[2].Index(0)]), row[1].String(0)), true
 		}
 	}
 	return "", false
 }
 
 // relationName is a relation's name, with its schema unless it is found without.
-func (n names) relationName(rel *desc.Relation) string {
-	return n.shown("relation", rel.OID, rel.Schema, rel.Name)
+func (n Inspector) relationName(rel *desc.Relation) string {
+	return n.displayName("relation", rel.OID, rel.Schema, rel.Name)
 }
 
-// shown is an object's name, with its schema unless it is found without; class is one of Visible.
-func (n names) shown(class string, object, schema types.OID, name string) string {
+// displayName is an object's name, with its schema unless it is found without; class is one of Visible.
+func (n Inspector) displayName(class string, object, schema types.OID, name string) string {
 	if visible, _ := n.Visible(class, object); visible {
-		return n.s.ident(name)
+		return n.ident(name)
 	}
 	in, _ := n.SchemaName(schema)
-	return n.s.ident(in) + "." + n.s.ident(name)
+	return n.ident(in) + "." + n.ident(name)
 }
 
-// typeName is a type's name, with its schema unless it is found without.
-func (n names) typeName(t *types.Type) string {
+// TypeName is a type's name, with its schema unless it is found without.
+func (n Inspector) TypeName(t *types.Type) string {
 	elem := t
 	if t.IsArray() {
 		elem = t.Elem
 	}
 	if visible, _ := n.Visible("type", elem.OID); visible || elem.Schema == types.PgCatalog {
-		return n.s.format.Quoting().TypeName(t, -1)
+		return n.s.Format().Quoting().TypeName(t, -1)
 	}
 	schema, _ := n.SchemaName(elem.Schema)
-	return n.s.ident(schema) + "." + n.s.format.Quoting().TypeName(t, -1)
+	return n.ident(schema) + "." + n.s.Format().Quoting().TypeName(t, -1)
 }
 
-func (n names) operand(t *types.Type) string {
+func (n Inspector) operand(t *types.Type) string {
 	if t == nil {
 		return "NONE"
 	}
-	return n.typeName(t)
+	return n.TypeName(t)
 }
 
 // functionName is a function's name with the types of its arguments, and with its schema
 // unless it is found without.
-func (n names) functionName(snapshot catalog.Snapshot, f *function.Func) string {
+func (n Inspector) functionName(snapshot catalog.Snapshot, f *function.Func) string {
 	args := make([]string, len(f.Args))
 	for i, t := range f.Args {
-		args[i] = n.typeName(t)
+		args[i] = n.TypeName(t)
 	}
-	text := n.s.ident(f.Name) + "(" + strings.Join(args, ",") + ")"
+	text := n.ident(f.Name) + "(" + strings.Join(args, ",") + ")"
 	if f.OID >= desc.FirstUser && !n.visible(snapshot, f) {
-		return n.s.ident(snapshot.Schema(f.Schema).Name) + "." + text
+		return n.ident(snapshot.Schema(f.Schema).Name) + "." + text
 	}
 	return text
 }
 
 // operators lists those of a name in a schema, or (0) along the search path.
-func (n names) operators(snapshot catalog.Snapshot, schema types.OID, name string) []*function.Operator {
-	functions, path := n.s.functions(snapshot), []types.OID{schema}
+func (n Inspector) operators(snapshot catalog.Snapshot, schema types.OID, name string) []*function.Operator {
+	functions, path := n.s.Functions(snapshot), []types.OID{schema}
 	if schema == 0 {
 		path = n.routinePath(snapshot)
 	}
@@ -531,12 +531,12 @@ func (n names) operators(snapshot catalog.Snapshot, schema types.OID, name strin
 
 // operatorVisible tells whether an operator is the first of its name and operands along the
 // search path.
-func (n names) operatorVisible(snapshot catalog.Snapshot, op *function.Operator) bool {
-	functions := n.s.functions(snapshot)
+func (n Inspector) operatorVisible(snapshot catalog.Snapshot, op *function.Operator) bool {
+	functions := n.s.Functions(snapshot)
 	if op.Schema == types.PgCatalog && functions.UsersOperators(op.Name) == nil {
 		return true
 	}
-	for _, schema := range n.s.searchPath(snapshot, true) {
+	for _, schema := range n.s.SearchPath(snapshot, true) {
 		for _, o := range n.operators(snapshot, schema, op.Name) {
 			if o.Left == op.Left && o.Right == op.Right {
 				return o == op
@@ -548,10 +548,10 @@ func (n names) operatorVisible(snapshot catalog.Snapshot, op *function.Operator)
 
 // operatorName is an operator's name with its operands, and with its schema unless it is found
 // without.
-func (n names) operatorName(snapshot catalog.Snapshot, o *function.Operator) string {
+func (n Inspector) operatorName(snapshot catalog.Snapshot, o *function.Operator) string {
 	text := o.Name + "(" + n.operand(o.Left) + "," + n.operand(o.Right) + ")"
 	if !n.operatorVisible(snapshot, o) {
-		return n.s.ident(snapshot.Schema(o.Schema).Name) + "." + text
+		return n.ident(snapshot.Schema(o.Schema).Name) + "." + text
 	}
 	return text
 }

@@ -1,4 +1,4 @@
-package session
+package introspect
 
 import (
 	"slices"
@@ -15,12 +15,12 @@ import (
 )
 
 // expression prints what a catalog has as an expression (pg_get_expr): one, a list, or a partition's bound.
-func (n names) expression(text string, relation types.OID, layout function.Layout) (string, bool, error) {
-	snapshot, err := n.s.snapshot()
+func (n Inspector) expression(text string, relation types.OID, layout function.Layout) (string, bool, error) {
+	snapshot, err := n.s.Catalog()
 	if err != nil {
 		return "", false, err
 	}
-	d := definer{shown{n.s, snapshot}, layout&function.Pretty != 0, layout&function.Lines == 0}
+	d := printer{Names{n.s, snapshot}, layout&function.Pretty != 0, layout&function.Lines == 0}
 	r := snapshot.Relation(relation)
 	if relation != 0 && r == nil {
 		return "", false, nil
@@ -51,18 +51,18 @@ func (n names) expression(text string, relation types.OID, layout function.Layou
 		cols = bind.TriggerColumns(table, snapshot.Type)
 	default:
 		if r != nil && slices.ContainsFunc(r.Policies, func(p desc.Policy) bool { return text == p.Using || text == p.Check }) {
-			e, t, err := n.s.binder("", snapshot, nil, false).PolicyText(r, text)
+			e, t, err := n.s.Binder("", snapshot).PolicyText(r, text)
 			if err != nil {
 				return "", false, err
 			}
-			out, err := deparse.ShowPolicy(e, t, d.shown, d.pretty)
+			out, err := deparse.ShowPolicy(e, t, d.Names, d.pretty)
 			return out, true, err
 		}
 		if r != nil {
 			cols = bind.ShownColumns(r, snapshot.Type)
 		}
 	}
-	list, err := n.s.binder("", snapshot, nil, false).StoredList(text, cols)
+	list, err := n.s.Binder("", snapshot).StoredList(text, cols)
 	if pgerr.Is(err, pgerr.UndefinedColumn) && r == nil { // there are none
 		return "", false, pgerr.New(pgerr.InvalidParameterValue, "expression contains variables")
 	} else if err != nil {

@@ -1,4 +1,4 @@
-package session
+package introspect
 
 import (
 	"strings"
@@ -8,6 +8,8 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/bind"
+	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
@@ -17,8 +19,8 @@ var privilegeBits = map[string]desc.Privilege{"INSERT": desc.Insert, "SELECT": d
 	"CREATE": desc.Create, "TEMPORARY": desc.Temporary, "TEMP": desc.Temporary, "CONNECT": desc.Connect, "SET": desc.SetParameter, "ALTER SYSTEM": desc.AlterSystem}
 
 // Has answers the has_*_privilege family.
-func (n names) Has(role types.OID, class string, object types.OID, column int16, wanted string) (has, found bool, err error) {
-	snapshot, err := n.s.snapshot()
+func (n Inspector) Has(role types.OID, class string, object types.OID, column int16, wanted string) (has, found bool, err error) {
+	snapshot, err := n.s.Catalog()
 	if err != nil {
 		return false, false, err
 	}
@@ -62,7 +64,7 @@ func (n names) Has(role types.OID, class string, object types.OID, column int16,
 			return test(x.Owner, 'n', x.Grants), true, nil
 		}
 	case "function":
-		if f := n.s.functions(snapshot).Func(object); f != nil {
+		if f := n.s.Functions(snapshot).Func(object); f != nil {
 			return test(system.OwnerOf(snapshot, object, f.Owner), 'f', system.GrantsOn(snapshot, desc.ID{Class: desc.ClassProc, OID: object})), true, nil
 		}
 	case "type":
@@ -70,14 +72,14 @@ func (n names) Has(role types.OID, class string, object types.OID, column int16,
 			return test(t.Owner, 'T', system.GrantsOn(snapshot, desc.ID{Class: desc.ClassType, OID: object})), true, nil
 		}
 	case "language":
-		if n.row(snapshot, desc.ClassLanguage, object) != nil {
+		if n.CatalogRow(snapshot, desc.ClassLanguage, object) != nil {
 			return test(desc.Superuser, 'l', system.GrantsOn(snapshot, desc.ID{Class: desc.ClassLanguage, OID: object})), true, nil
 		}
 	case "tablespace":
 		if t, ok := snapshot.Get(desc.ClassTablespace, object).(*desc.Tablespace); ok {
 			return test(t.Owner, 't', t.Grants), true, nil
 		}
-		if n.row(snapshot, desc.ClassTablespace, object) != nil {
+		if n.CatalogRow(snapshot, desc.ClassTablespace, object) != nil {
 			return test(desc.Superuser, 't', system.GrantsOn(snapshot, desc.ID{Class: desc.ClassTablespace, OID: object})), true, nil
 		}
 	case "foreign_data_wrapper":
@@ -97,7 +99,7 @@ func (n names) Has(role types.OID, class string, object types.OID, column int16,
 }
 
 // hasColumn tests a relation's own privileges, then those of its columns.
-func (n names) hasColumn(snapshot catalog.Snapshot, rel *desc.Relation, class string, column int16, test func(types.OID, byte, []desc.Grant) bool) (has, found bool, err error) {
+func (n Inspector) hasColumn(snapshot catalog.Snapshot, rel *desc.Relation, class string, column int16, test func(types.OID, byte, []desc.Grant) bool) (has, found bool, err error) {
 	letter := byte('r')
 	if rel.Kind == desc.SequenceKind {
 		letter = 's'
@@ -122,4 +124,54 @@ func (n names) hasColumn(snapshot catalog.Snapshot, rel *desc.Relation, class st
 		}
 	}
 	return false, true, nil
+}
+
+// CheckPrivileges checks what a statement needs.
+func (n Inspector) CheckPrivileges(snapshot catalog.Snapshot, needs []*logical.Need) error {
+	for _, need := range needs {
+		if need.Function != 0 {
+			if err := bind.MayCall(snapshot, need.As, n.s.Functions(snapshot).Func(need.Function)); err != nil {
+				return err
+			}
+			continue
+		}
+		rel := snapshot.Relation(need.Relation)
+		if rel == nil {
+			continue
+		}
+		if held, _ := privilege.Relation(rel).Held(snapshot, need.As); !columnsHeld(snapshot, need, rel, held) {
+			return privilege.Relation(rel).Denied()
+		}
+	}
+	return nil
+}
+
+// columnsHeld tells whether what a role needs, and does not hold on a relation, it
+// holds on each column concerned, or where no column is, on any.
+func columnsHeld(snapshot catalog.Snapshot, need *logical.Need, rel *desc.Relation, held desc.Privilege) bool {
+	missing := need.Privilege &^ held
+	if missing&^(desc.Select|desc.Insert|desc.Update|desc.References) != 0 {
+		return false
+	}
+	on := func(column int16) desc.Privilege { return privilege.HasColumn(snapshot, need.As, rel, column) }
+	for bit := desc.Insert; bit <= missing; bit <<= 1 {
+		if missing&bit == 0 {
+			continue
+		}
+		named, any := false, false
+		for _, c := range need.Columns {
+			if c.Privilege&bit != 0 {
+				if named = true; on(c.Column)&bit == 0 {
+					return false
+				}
+			}
+		}
+		for n := range rel.Numbers() {
+			any = any || n > 0 && on(n)&bit != 0
+		}
+		if !named && !any {
+			return false
+		}
+	}
+	return true
 }

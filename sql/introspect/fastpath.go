@@ -1,4 +1,4 @@
-package session
+package introspect
 
 import (
 	"strconv"
@@ -10,14 +10,14 @@ import (
 	"datapunk/types/format"
 )
 
-// Function gives the query that calls a function by its number, as the protocol's FunctionCall
+// FastPathQuery gives the query that calls a function by its number, as the protocol's FunctionCall
 // does, and the types of its parameters.
-func (s *Session) Function(oid types.OID) (sql string, params []types.OID, err error) {
-	snapshot, err := s.snapshot()
+func (n Inspector) FastPathQuery(oid types.OID) (sql string, params []types.OID, err error) {
+	snapshot, err := n.s.Catalog()
 	if err != nil {
 		return "", nil, err
 	}
-	f := s.functions(snapshot).Func(oid)
+	f := n.s.Functions(snapshot).Func(oid)
 	if f == nil {
 		return "", nil, pgerr.Newf(pgerr.UndefinedFunction, "function with OID %d does not exist", oid)
 	}

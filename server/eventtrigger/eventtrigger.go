@@ -1,27 +1,75 @@
-package session
+// Package eventtrigger fires event triggers around DDL commands and collects what these create, alter and drop.
+package eventtrigger
 
 import (
 	"context"
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/call"
+	"datapunk/server/tempschema"
 	ddlbind "datapunk/sql/bind/ddl"
+	"datapunk/sql/function"
+	"datapunk/sql/introspect"
 	"datapunk/sql/logical"
 	"datapunk/types"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	Env() *function.Env
+	Functions(snapshot catalog.Snapshot) *function.Registry
+	Inspect() introspect.Inspector
+	// Txn returns the open transaction, or nil.
+	Txn() kv.Txn
+	// Begin starts a transaction unless one is open.
+	Begin()
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	// CatalogChanges returns the transaction's catalog writer, or nil if it has not needed one.
+	CatalogChanges() catalog.Writer
+	// Replica reports whether session_replication_role is replica.
+	Replica() bool
+	Calls() *call.Stack
+	InExtensionScript() bool
+}
+
+// State tracks the DDL commands that one session is running.
+type State struct {
+	s       Session
+	current *command // nil unless there are event triggers
+}
+
+// New returns the State of a session.
+func New(s Session) State { return State{s: s} }
+
+// RecordObject adds an object to pg_event_trigger_ddl_commands.
+func (ev *State) RecordObject(id desc.ID, tag string) {
+	if h := ev.current; h != nil {
+		h.changed = append(h.changed, changedObject{ID: id, tag: tag})
+	}
+}
+
+// RecordMain is Record under the tag of the running command.
+func (ev *State) RecordMain(change logical.Utility) {
+	if ev.current != nil {
+		ev.Record(change, ev.current.tag)
+	}
+}
 
 // Event triggers run before and after statements that change the catalog, and learn from functions what these did. What a
 // statement made or changed is read from the descriptors that it wrote, and only if there is a trigger that could ask.
 
-// happening is a statement that event triggers watch.
-type happening struct {
-	around  *happening
+// command is a statement that event triggers watch.
+type command struct {
+	outer   *command
 	tag     string
 	event   string // whose triggers run
 	written []desc.Object
@@ -29,20 +77,20 @@ type happening struct {
 	changed []changedObject
 	dropped [][]any
 	rewrite types.OID // the table that is about to be written again, and why
-	why     int32
+	reason  int32
 }
 
 // changedObject is a row of pg_event_trigger_ddl_commands, whose names are those of when it is asked for.
 type changedObject struct {
 	desc.ID
-	tag, word string
-	scripted  bool // by an extension
+	tag, objectType string
+	scripted        bool // by an extension
 }
 
 // recorder notes what a statement writes to the catalog.
 type recorder struct {
 	catalog.Writer
-	to *happening
+	to *command
 }
 
 func (r recorder) Put(ctx context.Context, o desc.Object) error {
@@ -52,21 +100,21 @@ func (r recorder) Put(ctx context.Context, o desc.Object) error {
 	return r.Writer.Put(ctx, o)
 }
 
-// watched runs a statement with the event triggers that it sets off.
-func (s *Session) watched(ctx context.Context, node *pg.Node, run func() (string, error)) (string, error) {
+// Run runs a statement with the event triggers that it sets off.
+func (ev *State) Run(ctx context.Context, node *pg.Node, run func() (string, error)) (string, error) {
 	tag := ddlbind.CommandTag(node)
 	if !ddlbind.FiresEventTriggers(tag) {
 		return run()
 	}
-	s.begin()
-	snapshot, err := s.snapshot()
+	ev.s.Begin()
+	snapshot, err := ev.s.Catalog()
 	if err != nil || snapshot.Count(desc.ClassEventTrigger) == 0 {
 		return run()
 	}
-	h := &happening{around: s.happening, tag: tag, before: snapshot}
-	s.happening = h
-	defer func() { s.happening = h.around }()
-	if err := s.announce(ctx, h, "ddl_command_start"); err != nil {
+	h := &command{outer: ev.current, tag: tag, before: snapshot}
+	ev.current = h
+	defer func() { ev.current = h.outer }()
+	if err := ev.fire(ctx, h, "ddl_command_start"); err != nil {
 		return "", err
 	}
 	result, err := run()
@@ -74,23 +122,23 @@ func (s *Session) watched(ctx context.Context, node *pg.Node, run func() (string
 		return "", err
 	}
 	if len(h.dropped) > 0 {
-		if err := s.announce(ctx, h, "sql_drop"); err != nil {
+		if err := ev.fire(ctx, h, "sql_drop"); err != nil {
 			return "", err
 		}
 	}
-	return result, s.announce(ctx, h, "ddl_command_end")
+	return result, ev.fire(ctx, h, "ddl_command_end")
 }
 
-// announce runs the triggers of an event, in the order of their names.
-func (s *Session) announce(ctx context.Context, h *happening, event string) error {
-	snapshot, err := s.snapshot()
+// fire runs the triggers of an event, in the order of their names.
+func (ev *State) fire(ctx context.Context, h *command, event string) error {
+	snapshot, err := ev.s.Catalog()
 	if err != nil {
 		return err
 	}
 	var list []*desc.EventTrigger
 	for o := range snapshot.All(desc.ClassEventTrigger) {
 		t := o.(*desc.EventTrigger)
-		replica := s.current().replica
+		replica := ev.s.Replica()
 		fires := t.Enabled == 'A' || t.Enabled == 'R' && replica || (t.Enabled == 'O' || t.Enabled == 0) && !replica
 		if t.Event == event && fires && (t.Tags == nil || slices.Contains(t.Tags, h.tag)) {
 			list = append(list, t)
@@ -101,26 +149,26 @@ func (s *Session) announce(ctx context.Context, h *happening, event string) erro
 	h.event = event
 	defer func() { h.event = around }()
 	for _, t := range list {
-		s.env.Context = ctx
-		fn := s.functions(snapshot).Func(t.Function)
-		if err := s.calls.Announce(fn, t.OID, event, h.tag); err != nil {
+		ev.s.Env().Context = ctx
+		fn := ev.s.Functions(snapshot).Func(t.Function)
+		if err := ev.s.Calls().Announce(fn, t.OID, event, h.tag); err != nil {
 			return err
 		}
-		s.txn.NextCommand()
+		ev.s.Txn().NextCommand()
 	}
 	return nil
 }
 
-// recorded lets the triggers of a statement know what an executor does.
-func (s *Session) recorded(ctx context.Context, x *ddl.Executor) *ddl.Executor {
-	h := s.happening
+// Observe lets the triggers of a statement know what an executor does.
+func (ev *State) Observe(ctx context.Context, x *ddl.Executor) *ddl.Executor {
+	h := ev.current
 	if h == nil {
 		return x
 	}
 	x.Writer = recorder{x.Writer, h}
 	x.Dropping = func(list []ddl.Dropped) error {
 		for _, d := range list {
-			row, err := s.droppedRow(d)
+			row, err := ev.droppedRow(d)
 			if err != nil {
 				return err
 			}
@@ -131,22 +179,22 @@ func (s *Session) recorded(ctx context.Context, x *ddl.Executor) *ddl.Executor {
 		return nil
 	}
 	x.Rewriting = func(table types.OID, why int32) error {
-		h.rewrite, h.why = table, why
-		return s.announce(ctx, h, "table_rewrite")
+		h.rewrite, h.reason = table, why
+		return ev.fire(ctx, h, "table_rewrite")
 	}
 	return x
 }
 
 // droppedRow describes an object that is about to go; nil for one that nobody is told of.
-func (s *Session) droppedRow(d ddl.Dropped) ([]any, error) {
+func (ev *State) droppedRow(d ddl.Dropped) ([]any, error) {
 	if d.Class == desc.ClassStatistics || d.Class == desc.ClassEventTrigger {
 		return nil, nil
 	}
-	c, err := (objects{s}).find(d.Class, d.OID, int32(d.Sub))
+	c, err := ev.s.Inspect().Describe(d.Class, d.OID, int32(d.Sub))
 	if c == nil || err != nil {
 		return nil, err
 	}
-	schema, name := inTemp(unquoted(c.Schema)), any(unquoted(c.Name))
+	schema, name := tempAlias(unquoted(c.Schema)), any(unquoted(c.Name))
 	if c.Name == "" || d.Sub != 0 {
 		name = nil
 	}
@@ -158,7 +206,7 @@ func (s *Session) droppedRow(d ddl.Dropped) ([]any, error) {
 	if args == nil {
 		args = []string{}
 	}
-	return []any{d.Class, d.OID, int32(d.Sub), d.Original, d.Normal, schema == "pg_temp", c.Kind, orNothing(schema), name, c.Identity, c.Names, args}, nil
+	return []any{d.Class, d.OID, int32(d.Sub), d.Original, d.Normal, schema == "pg_temp", c.Kind, nullIfEmpty(schema), name, c.Identity, c.Names, args}, nil
 }
 
 func unquoted(name string) string {
@@ -168,24 +216,24 @@ func unquoted(name string) string {
 	return name
 }
 
-// inTemp calls a temporary schema as everybody calls his own.
-func inTemp(schema string) string {
-	if strings.HasPrefix(schema, tempPrefix) {
+// tempAlias calls a temporary schema as everybody calls his own.
+func tempAlias(schema string) string {
+	if strings.HasPrefix(schema, tempschema.Prefix) {
 		return "pg_temp"
 	}
 	return schema
 }
 
-func orNothing(text string) any {
+func nullIfEmpty(text string) any {
 	if text == "" {
 		return nil
 	}
 	return text
 }
 
-// noteChange finds out which objects a statement, or a part of one, has made or changed.
-func (s *Session) noteChange(change logical.Utility, tag string) {
-	h := s.happening
+// Record finds out which objects a statement, or a part of one, has made or changed.
+func (ev *State) Record(change logical.Utility, tag string) {
+	h := ev.current
 	if p, ok := change.(*logical.ChangeParts); h == nil || ok && strings.HasPrefix(p.What, "DROP") {
 		return
 	}
@@ -193,15 +241,15 @@ func (s *Session) noteChange(change logical.Utility, tag string) {
 	h.written = nil
 	add := func(id desc.ID, tag string) {
 		if !slices.ContainsFunc(h.changed, func(c changedObject) bool { return c.ID == id && c.tag == tag }) {
-			h.changed = append(h.changed, changedObject{ID: id, tag: tag, scripted: s.script != nil})
+			h.changed = append(h.changed, changedObject{ID: id, tag: tag, scripted: ev.s.InExtensionScript()})
 		}
 	}
 	switch u := change.(type) {
 	case *logical.Grant:
-		h.changed = append(h.changed, changedObject{tag: tag, word: grantWords[u.Class]})
+		h.changed = append(h.changed, changedObject{tag: tag, objectType: grantObjectTypes[u.Class]})
 		return
 	case *logical.DefaultGrants:
-		h.changed = append(h.changed, changedObject{tag: tag, word: grantWords[u.Class] + "S"})
+		h.changed = append(h.changed, changedObject{tag: tag, objectType: grantObjectTypes[u.Class] + "S"})
 		return
 	case *logical.Drop, *logical.DropOwned, *logical.ReassignOwned:
 		return
@@ -210,7 +258,7 @@ func (s *Session) noteChange(change logical.Utility, tag string) {
 		return
 	case *logical.Rename:
 		id := u.Object
-		if r := s.writer.Snapshot().Relation(id.OID); u.Part == logical.ColumnPart && r != nil {
+		if r := ev.s.CatalogChanges().Snapshot().Relation(id.OID); u.Part == logical.ColumnPart && r != nil {
 			id.Sub, _ = r.Column(u.New)
 		}
 		add(id, tag)
@@ -233,11 +281,11 @@ func (s *Session) noteChange(change logical.Utility, tag string) {
 			keys = keys || r.Partition == nil && slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return !f.Guard && f.Parent == 0 })
 		}
 		if !seen[o.ID()] && h.before.Get(o.ID().Class, o.ID().OID) == nil && desc.CommentedClass(o.ID().Class) == 0 && desc.GrantedClass(o.ID().Class) == 0 {
-			fresh = append(fresh, s.writer.Snapshot().Get(o.ID().Class, o.ID().OID))
+			fresh = append(fresh, ev.s.CatalogChanges().Snapshot().Get(o.ID().Class, o.ID().OID))
 		}
 		seen[o.ID()] = true
 	}
-	h.before = s.writer.Snapshot()
+	h.before = ev.s.CatalogChanges().Snapshot()
 	main, sequences := false, []desc.ID(nil)
 	if a, ok := change.(*logical.Alter); ok && a.Bound != nil {
 		main = true
@@ -285,7 +333,7 @@ func (s *Session) noteChange(change logical.Utility, tag string) {
 		}
 	}
 	if p, ok := change.(*logical.ChangeParts); ok && p.Bound != nil {
-		if part := changedPart(p.Bound, s.writer.Snapshot().Relation(p.Bound.OID)); part != nil {
+		if part := changedPart(p.Bound, ev.s.CatalogChanges().Snapshot().Relation(p.Bound.OID)); part != nil {
 			add(*part, tag)
 		}
 		return
@@ -315,12 +363,12 @@ func changedPart(old, now *desc.Relation) *desc.ID {
 	return nil
 }
 
-// grantWords are the words for the classes of privilege.Defaults.
-var grantWords = map[byte]string{'r': "TABLE", 's': "SEQUENCE", 'f': "FUNCTION", 'T': "TYPE", 'n': "SCHEMA", 'l': "LANGUAGE", 'L': "LARGE OBJECT"}
+// grantObjectTypes are the words for the classes of privilege.Defaults.
+var grantObjectTypes = map[byte]string{'r': "TABLE", 's': "SEQUENCE", 'f': "FUNCTION", 'T': "TYPE", 'n': "SCHEMA", 'l': "LANGUAGE", 'L': "LARGE OBJECT"}
 
-// happened are the rows of the functions that event triggers call.
-func (x state) happened(source string) ([][]any, error) {
-	h := x.s.happening
+// Rows are the rows of the functions that event triggers call.
+func (ev *State) Rows(source string) ([][]any, error) {
+	h := ev.current
 	outside := func(kind string) error {
 		return pgerr.Newf(pgerr.ERIEEventTriggerProtocolViolated, "%s() can only be called in %s event trigger function", source, kind)
 	}
@@ -334,25 +382,25 @@ func (x state) happened(source string) ([][]any, error) {
 		if h == nil || h.event != "table_rewrite" {
 			return nil, outside("a table_rewrite")
 		}
-		return [][]any{{h.rewrite, h.why}}, nil
+		return [][]any{{h.rewrite, h.reason}}, nil
 	}
 	if h == nil || h.event == "" {
 		return nil, outside("an")
 	}
 	var rows [][]any
 	for _, c := range h.changed {
-		if c.word != "" {
-			rows = append(rows, []any{nil, nil, nil, c.tag, c.word, nil, nil, false, nil})
+		if c.objectType != "" {
+			rows = append(rows, []any{nil, nil, nil, c.tag, c.objectType, nil, nil, false, nil})
 			continue
 		}
-		o, err := objects(x).find(c.Class, c.OID, int32(c.Sub))
+		o, err := ev.s.Inspect().Describe(c.Class, c.OID, int32(c.Sub))
 		if err != nil {
 			return nil, err
 		}
 		if o == nil {
 			continue
 		}
-		rows = append(rows, []any{c.Class, c.OID, int32(c.Sub), c.tag, o.Kind, orNothing(inTemp(o.Schema)), o.Identity, c.scripted, nil})
+		rows = append(rows, []any{c.Class, c.OID, int32(c.Sub), c.tag, o.Kind, nullIfEmpty(tempAlias(o.Schema)), o.Identity, c.scripted, nil})
 	}
 	return rows, nil
 }

@@ -1,4 +1,6 @@
-package session
+// Package textsearch builds and caches text search configurations and dictionaries from the catalog, and implements
+// tsvector_update_trigger.
+package textsearch
 
 import (
 	"os"
@@ -9,6 +11,7 @@ import (
 	"sync"
 	"unicode/utf8"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/executor/op"
@@ -18,29 +21,42 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/fulltext"
 	"datapunk/sql/function"
+	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// textSearch is the configurations and dictionaries of text search.
-type textSearch struct{ s *Session }
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	Setting(name string) string
+	Env() *function.Env
+	Inspect() introspect.Inspector
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+}
 
-var _ function.Search = textSearch{}
+// Loader implements function.Search.
+type Loader struct{ s Session }
+
+// New returns the Loader of a session.
+func New(s Session) Loader { return Loader{s} }
+
+var _ function.Search = Loader{}
 
 // Current is default_text_search_config.
-func (f textSearch) Current() (types.OID, error) {
-	return names(f).RegIn("regconfig", knob.DefaultTextSearchConfig.In(f.s))
+func (f Loader) Current() (types.OID, error) {
+	return f.s.Inspect().RegIn("regconfig", knob.DefaultTextSearchConfig.In(f.s))
 }
 
 // Dictionaries and configurations that were made, by OID. They hold as long as what they were made of is the same.
 var dictionaries, configurations sync.Map
 
 type (
-	madeDictionary struct {
+	cachedDictionary struct {
 		of   *desc.SearchDictionary
 		made *analyze.Dictionary
 	}
-	madeConfiguration struct {
+	cachedConfiguration struct {
 		of    *desc.SearchConfig
 		parts []*analyze.Dictionary
 		made  *analyze.Configuration
@@ -48,17 +64,17 @@ type (
 )
 
 // Dictionary is one by its OID.
-func (f textSearch) Dictionary(oid types.OID) (*analyze.Dictionary, error) {
+func (f Loader) Dictionary(oid types.OID) (*analyze.Dictionary, error) {
 	var of *desc.SearchDictionary // the system's own do not change
-	snapshot, err := f.s.snapshot()
+	snapshot, err := f.s.Catalog()
 	if err != nil {
 		return nil, err
 	}
 	if oid >= desc.FirstUser {
 		of, _ = snapshot.Get(desc.ClassTSDictionary, oid).(*desc.SearchDictionary)
 	}
-	if d, ok := dictionaries.Load(oid); ok && d.(madeDictionary).of == of {
-		return d.(madeDictionary).made, nil
+	if d, ok := dictionaries.Load(oid); ok && d.(cachedDictionary).of == of {
+		return d.(cachedDictionary).made, nil
 	}
 	from := system.SearchDictionary(snapshot, oid)
 	if from == nil {
@@ -69,25 +85,25 @@ func (f textSearch) Dictionary(oid types.OID) (*analyze.Dictionary, error) {
 		return nil, err
 	}
 	d.ID = uint32(oid)
-	dictionaries.Store(oid, madeDictionary{of, d})
+	dictionaries.Store(oid, cachedDictionary{of, d})
 	return d, nil
 }
 
-func (f textSearch) make(of *desc.SearchDictionary) (*analyze.Dictionary, error) {
+func (f Loader) make(of *desc.SearchDictionary) (*analyze.Dictionary, error) {
 	var options []analyze.Option
 	for _, o := range of.Options {
 		options = append(options, analyze.Option{Name: o.Name, Value: o.Value})
 	}
-	snapshot, err := f.s.snapshot()
+	snapshot, err := f.s.Catalog()
 	if err != nil {
 		return nil, err
 	}
 	return analyze.New(system.SearchTemplate(snapshot, of.Template), options, dictionarySource(f))
 }
 
-// check tells whether a dictionary could be made. That of a language whose stemmer is missing may be there, as PostgreSQL's own
+// Check tells whether a dictionary could be made. That of a language whose stemmer is missing may be there, as PostgreSQL's own
 // are: only who asks it hears so.
-func (f textSearch) check(of *desc.SearchDictionary) error {
+func (f Loader) Check(of *desc.SearchDictionary) error {
 	_, err := f.make(of)
 	if pgerr.Is(err, pgerr.FeatureNotSupported) {
 		return nil
@@ -96,7 +112,7 @@ func (f textSearch) check(of *desc.SearchDictionary) error {
 }
 
 // dictionarySource is analyze.Source: the node's files, and other dictionaries.
-type dictionarySource struct{ s *Session }
+type dictionarySource struct{ s Session }
 
 // searchFiles is the directory, in that of the data, for files that dictionaries are made of.
 const searchFiles = "tsearch_data"
@@ -125,20 +141,20 @@ func (f dictionarySource) File(name, kind, what string) (string, error) {
 
 // Dictionary finds another dictionary by its name.
 func (f dictionarySource) Dictionary(name string) (*analyze.Dictionary, error) {
-	oid, err := names(f).RegIn("regdictionary", name)
+	oid, err := f.s.Inspect().RegIn("regdictionary", name)
 	if err != nil {
 		return nil, err
 	}
-	return textSearch(f).Dictionary(oid)
+	return Loader(f).Dictionary(oid)
 }
 
 // Configuration is one by its OID.
-func (f textSearch) Configuration(oid types.OID) (*analyze.Configuration, error) {
+func (f Loader) Configuration(oid types.OID) (*analyze.Configuration, error) {
 	kept, ok := configurations.Load(oid)
 	if ok && oid < desc.FirstUser {
-		return kept.(*madeConfiguration).made, nil
+		return kept.(*cachedConfiguration).made, nil
 	}
-	snapshot, err := f.s.snapshot()
+	snapshot, err := f.s.Catalog()
 	if err != nil {
 		return nil, err
 	}
@@ -146,10 +162,10 @@ func (f textSearch) Configuration(oid types.OID) (*analyze.Configuration, error)
 	if of == nil {
 		return nil, pgerr.Newf(pgerr.InternalError, "cache lookup failed for text search configuration %d", oid)
 	}
-	if ok && kept.(*madeConfiguration).of == of && f.current(kept.(*madeConfiguration).parts) {
-		return kept.(*madeConfiguration).made, nil
+	if ok && kept.(*cachedConfiguration).of == of && f.current(kept.(*cachedConfiguration).parts) {
+		return kept.(*cachedConfiguration).made, nil
 	}
-	c := &madeConfiguration{of: of, made: &analyze.Configuration{}}
+	c := &cachedConfiguration{of: of, made: &analyze.Configuration{}}
 	for kind, list := range of.Dictionaries {
 		for _, id := range list {
 			d, err := f.Dictionary(id)
@@ -167,38 +183,38 @@ func (f textSearch) Configuration(oid types.OID) (*analyze.Configuration, error)
 }
 
 // current tells whether dictionaries are still the same.
-func (f textSearch) current(list []*analyze.Dictionary) bool {
+func (f Loader) current(list []*analyze.Dictionary) bool {
 	return !slices.ContainsFunc(list, func(d *analyze.Dictionary) bool {
 		other, err := f.Dictionary(types.OID(d.ID))
 		return err != nil || other != d
 	})
 }
 
-// fireSearch is tsvector_update_trigger: it makes a tsvector of the texts in a row. Its arguments name the
+// UpdateTrigger is tsvector_update_trigger: it makes a tsvector of the texts in a row. Its arguments name the
 // column of the result, the configuration or (byColumn) the column that has it, and the columns of the texts.
-func (o operators) fireSearch(byColumn bool, f *op.Firing) ([]*vector.Vector, error) {
-	args := f.Trigger.Args
+func (f Loader) UpdateTrigger(byColumn bool, firing *op.Firing) ([]*vector.Vector, error) {
+	args := firing.Trigger.Args
 	wrong := func(when string) error {
 		return pgerr.Newf(pgerr.InternalError, "tsvector_update_trigger: must be fired %s", when)
 	}
 	switch {
-	case f.Trigger.Type&desc.ForRow == 0:
+	case firing.Trigger.Type&desc.ForRow == 0:
 		return nil, wrong("for row")
-	case f.Trigger.Type&desc.Before == 0:
+	case firing.Trigger.Type&desc.Before == 0:
 		return nil, wrong("BEFORE event")
-	case f.Event != desc.OnInsert && f.Event != desc.OnUpdate:
+	case firing.Event != desc.OnInsert && firing.Event != desc.OnUpdate:
 		return nil, wrong("for INSERT or UPDATE")
 	case len(args) < 3:
 		return nil, pgerr.New(pgerr.InternalError, "tsvector_update_trigger: arguments must be tsvector_field, ts_config, text_field1, ...)")
 	}
 	// column finds one whose type is right, missing and unlike being the errors for others.
 	column := func(name, missing, unlike string, right func(*types.Type) bool) (int, error) {
-		number, c := f.Table.Column(name)
+		number, c := firing.Table.Column(name)
 		i := int(number) - 1
 		if c == nil {
 			return 0, pgerr.Newf(pgerr.UndefinedColumn, missing+" \"%s\" does not exist", name)
 		}
-		if !right(f.New[i].Type.Root()) {
+		if !right(firing.New[i].Type.Root()) {
 			return 0, pgerr.Newf(pgerr.DatatypeMismatch, "column \"%s\" is not of "+unlike, name)
 		}
 		return i, nil
@@ -214,34 +230,34 @@ func (o operators) fireSearch(byColumn bool, f *op.Firing) ([]*vector.Vector, er
 		if err != nil {
 			return nil, err
 		}
-		if f.New[i].Null(0) {
+		if firing.New[i].Null(0) {
 			return nil, pgerr.Newf(pgerr.NullValueNotAllowed, "configuration column \"%s\" must not be null", args[1])
 		}
-		config = types.OID(vector.Of[int64](f.New[i])[0])
+		config = types.OID(vector.Of[int64](firing.New[i])[0])
 	} else {
 		if !strings.Contains(args[1], ".") {
 			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "text search configuration name \"%s\" must be schema-qualified", args[1])
 		}
-		if config, err = names(o).RegIn("regconfig", args[1]); err != nil {
+		if config, err = f.s.Inspect().RegIn("regconfig", args[1]); err != nil {
 			return nil, err
 		}
 	}
-	changed := f.Event == desc.OnInsert
+	changed := firing.Event == desc.OnInsert
 	var texts []string
 	for _, name := range args[2:] {
 		i, err := column(name, "column", "a character type", func(t *types.Type) bool { return t == types.Text || t == types.Varchar || t == types.BPChar })
 		if err != nil {
 			return nil, err
 		}
-		changed = changed || slices.Contains(f.Columns, int16(i+1))
-		if !f.New[i].Null(0) {
-			texts = append(texts, f.New[i].String(0))
+		changed = changed || slices.Contains(firing.Columns, int16(i+1))
+		if !firing.New[i].Null(0) {
+			texts = append(texts, firing.New[i].String(0))
 		}
 	}
 	if !changed {
-		return f.New, nil
+		return firing.New, nil
 	}
-	d, err := fulltext.Document(&o.s.env, config, 0, texts)
+	d, err := fulltext.Document(f.s.Env(), config, 0, texts)
 	if err != nil {
 		return nil, err
 	}
@@ -249,7 +265,7 @@ func (o operators) fireSearch(byColumn bool, f *op.Firing) ([]*vector.Vector, er
 	if err != nil {
 		return nil, err
 	}
-	row := slices.Clone(f.New)
-	row[result] = vector.Value(f.New[result].Type, stored)
+	row := slices.Clone(firing.New)
+	row[result] = vector.Value(firing.New[result].Type, stored)
 	return row, nil
 }

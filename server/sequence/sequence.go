@@ -1,26 +1,49 @@
-package session
+// Package sequence implements nextval, currval, lastval and setval, and allocates row numbers. Both are stored in non-transactional
+// cells of the key-value store.
+package sequence
 
 import (
+	"context"
 	"encoding/binary"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/store"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
-// sequences are those of the session's database, as functions see them (function.Env).
-type sequences struct{ s *Session }
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	Context() context.Context
+	User() *desc.Role
+	ReadOnly() bool
+	// Txn returns the open transaction, or nil.
+	Txn() kv.Txn
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	LockRelation(oid types.OID, mode kv.Mode) error
+}
+
+// Cache holds the sequence values that one session has fetched. It implements function.Sequences.
+type Cache struct {
+	s      Session
+	cached map[types.OID]*cached
+	last   types.OID // the sequence that lastval reads
+	values []int64   // the result of Next, reused
+}
+
+// New returns an empty Cache.
+func New(s Session) Cache { return Cache{s: s, cached: map[types.OID]*cached{}} }
 
 // loggedAhead is how many values of a sequence may be given out before its state is written again. A crash skips
 // those that were not.
 const loggedAhead = 32
 
-// drawn is what a session knows of a sequence.
-type drawn struct {
+// cached is what a session knows of a sequence.
+type cached struct {
 	def     *desc.SequenceDef // when it last took a value
 	storage uint32
 	value   int64 // the last that it gave out
@@ -28,16 +51,16 @@ type drawn struct {
 }
 
 // relation locks and returns a sequence on which the user has one of the privileges, if any is asked for.
-func (q sequences) relation(oid types.OID, any desc.Privilege) (*desc.Relation, []byte, error) {
-	if err := q.s.lockRelations(q.s.env.Context, []logical.Use{{Relation: oid, Mode: uint8(kv.RowExclusive)}}); err != nil {
+func (q *Cache) relation(oid types.OID, any desc.Privilege) (*desc.Relation, []byte, error) {
+	if err := q.s.LockRelation(oid, kv.RowExclusive); err != nil {
 		return nil, nil, err
 	}
 	return q.find(oid, any)
 }
 
 // find is relation without the lock.
-func (q sequences) find(oid types.OID, any desc.Privilege) (*desc.Relation, []byte, error) {
-	snapshot, err := q.s.snapshot()
+func (q *Cache) find(oid types.OID, any desc.Privilege) (*desc.Relation, []byte, error) {
+	snapshot, err := q.s.Catalog()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -48,7 +71,7 @@ func (q sequences) find(oid types.OID, any desc.Privilege) (*desc.Relation, []by
 	if rel.Sequence == nil {
 		return nil, nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a sequence", rel.Name)
 	}
-	if held, _ := privilege.Held(snapshot, q.s.user.OID, rel.Owner, 's', rel.Grants); any != 0 && held&any == 0 {
+	if held, _ := privilege.Held(snapshot, q.s.User().OID, rel.Owner, 's', rel.Grants); any != 0 && held&any == 0 {
 		return nil, nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for sequence %s", rel.Name)
 	}
 	return rel, sequenceKey(rel), nil
@@ -58,9 +81,9 @@ func sequenceKey(rel *desc.Relation) []byte {
 	return binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), "seq"...), rel.Storage)
 }
 
-// pin gives a sequence a cell if it has none.
-func (q sequences) pin(rel *desc.Relation) error {
-	return q.s.txn.UpdateCell(q.s.env.Context, sequenceKey(rel), func(c kv.Cell) (kv.Cell, error) {
+// Pin gives a sequence a cell if it has none.
+func (q *Cache) Pin(rel *desc.Relation) error {
+	return q.s.Txn().UpdateCell(q.s.Context(), sequenceKey(rel), func(c kv.Cell) (kv.Cell, error) {
 		if c.Value == nil {
 			c = kv.Cell{Value: sequenceCell(rel.Sequence.Start, false)}
 		}
@@ -68,13 +91,13 @@ func (q sequences) pin(rel *desc.Relation) error {
 	})
 }
 
-// state is a sequence's last value, whether it was given out, and how many more may be before it is written.
-func (q sequences) state(rel *desc.Relation) (last int64, called bool, ahead int64, err error) {
+// Read is a sequence's last value, whether it was given out, and how many more may be before it is written.
+func (q *Cache) Read(rel *desc.Relation) (last int64, called bool, ahead int64, err error) {
 	_, key, err := q.find(rel.OID, desc.Usage|desc.Select|desc.Update)
 	if err != nil {
 		return 0, false, 0, err
 	}
-	cell, err := q.s.txn.ReadCell(key)
+	cell, err := q.s.Txn().ReadCell(key)
 	if err != nil {
 		return 0, false, 0, err
 	}
@@ -101,16 +124,16 @@ func sequenceCell(last int64, called bool) []byte {
 	return append(b, 0)
 }
 
-func (q sequences) State(oid types.OID) (last int64, called bool, err error) {
+func (q *Cache) State(oid types.OID) (last int64, called bool, err error) {
 	rel, _, err := q.relation(oid, desc.Usage|desc.Select)
 	if err != nil {
 		return 0, false, err
 	}
-	last, called, _, err = q.state(rel)
+	last, called, _, err = q.Read(rel)
 	return last, called, err
 }
 
-func (q sequences) Next(oid types.OID, n int, identity bool) ([]int64, error) {
+func (q *Cache) Next(oid types.OID, n int, identity bool) ([]int64, error) {
 	needed := desc.Usage | desc.Update
 	if identity {
 		needed = 0
@@ -119,41 +142,41 @@ func (q sequences) Next(oid types.OID, n int, identity bool) ([]int64, error) {
 	if err != nil {
 		return nil, err
 	}
-	if q.s.readOnly && rel.Persistence != desc.Temp {
+	if q.s.ReadOnly() && rel.Persistence != desc.Temp {
 		return nil, pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute nextval() in a read-only transaction")
 	}
 	d := rel.Sequence
-	own := q.s.drawn[oid]
+	own := q.cached[oid]
 	if own == nil {
-		own = new(drawn)
+		own = new(cached)
 	}
-	q.s.values = q.s.values[:0]
+	q.values = q.values[:0]
 	for ; n > 0; n-- {
 		if own.def == d && own.storage == rel.Storage && own.value != own.taken {
 			own.value += d.Increment
 		} else {
-			fresh, err := q.draw(rel, key, int64(n))
+			fresh, err := q.fetch(rel, key, int64(n))
 			if err != nil {
-				return q.s.values, err
+				return q.values, err
 			}
 			*own = fresh
 		}
-		q.s.drawn[oid], q.s.lastSeq = own, oid
-		q.s.values = append(q.s.values, own.value)
+		q.cached[oid], q.last = own, oid
+		q.values = append(q.values, own.value)
 	}
-	return q.s.values, nil
+	return q.values, nil
 }
 
-// draw takes the next n values of a sequence, and the rest of a CACHE that the last of them begins. At the end of
+// fetch takes the next n values of a sequence, and the rest of a CACHE that the last of them begins. At the end of
 // the sequence they are fewer.
-func (q sequences) draw(rel *desc.Relation, key []byte, n int64) (drawn, error) {
+func (q *Cache) fetch(rel *desc.Relation, key []byte, n int64) (cached, error) {
 	d := rel.Sequence
 	cache := max(d.Cache, 1)
 	if n = max(n, cache); n%cache != 0 {
 		n += cache - n%cache
 	}
 	var first, last int64
-	err := q.s.txn.UpdateCell(q.s.env.Context, key, func(old kv.Cell) (kv.Cell, error) {
+	err := q.s.Txn().UpdateCell(q.s.Context(), key, func(old kv.Cell) (kv.Cell, error) {
 		was, called := sequenceState(old.Value, d)
 		if first = was; called {
 			left := steps(d, was, 1)
@@ -177,7 +200,7 @@ func (q sequences) draw(rel *desc.Relation, key []byte, n int64) (drawn, error) 
 		}
 		return kv.Cell{Value: sequenceCell(last, true), Kept: kept}, nil
 	})
-	return drawn{def: d, storage: rel.Storage, value: first, taken: last}, err
+	return cached{def: d, storage: rel.Storage, value: first, taken: last}, err
 }
 
 // steps is how many times, at most n, a sequence can go on from a value without a turn.
@@ -196,53 +219,74 @@ func reaches(d *desc.SequenceDef, from, third, to int64) bool {
 	return from > third && third >= to
 }
 
-func (q sequences) Current(oid types.OID) (int64, error) {
+func (q *Cache) Current(oid types.OID) (int64, error) {
 	rel, _, err := q.relation(oid, desc.Usage|desc.Select)
 	if err != nil {
 		return 0, err
 	}
-	own := q.s.drawn[oid]
+	own := q.cached[oid]
 	if own == nil {
 		return 0, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "currval of sequence \"%s\" is not yet defined in this session", rel.Name)
 	}
 	return own.value, nil
 }
 
-func (q sequences) Last() (int64, error) {
-	if snapshot, err := q.s.snapshot(); err != nil || snapshot.Relation(q.s.lastSeq) == nil {
+func (q *Cache) Last() (int64, error) {
+	if snapshot, err := q.s.Catalog(); err != nil || snapshot.Relation(q.last) == nil {
 		return 0, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "lastval is not yet defined in this session")
 	}
-	return q.Current(q.s.lastSeq)
+	return q.Current(q.last)
 }
 
-// forgetSequences forgets what the session took from sequences (DISCARD).
-func (s *Session) forgetSequences() {
-	clear(s.drawn)
-	s.lastSeq = 0
+// Discard forgets what the session took from sequences (DISCARD).
+func (q *Cache) Discard() {
+	clear(q.cached)
+	q.last = 0
 }
 
-func (q sequences) Set(oid types.OID, value int64, called bool) error {
+func (q *Cache) Set(oid types.OID, value int64, called bool) error {
 	rel, key, err := q.relation(oid, desc.Update)
 	if err != nil {
 		return err
 	}
-	if q.s.readOnly && rel.Persistence != desc.Temp {
+	if q.s.ReadOnly() && rel.Persistence != desc.Temp {
 		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot execute setval() in a read-only transaction")
 	}
 	d := rel.Sequence
 	if value < d.Min || value > d.Max {
 		return pgerr.Newf(pgerr.NumericValueOutOfRange, "setval: value %d is out of bounds for sequence \"%s\" (%d..%d)", value, rel.Name, d.Min, d.Max)
 	}
-	own := q.s.drawn[oid]
+	own := q.cached[oid]
 	if called {
 		if own == nil {
-			own = new(drawn)
-			q.s.drawn[oid] = own
+			own = new(cached)
+			q.cached[oid] = own
 		}
 		own.value = value
 	}
 	if own != nil { // what it had taken is void
 		own.taken = own.value
 	}
-	return q.s.txn.UpdateCell(q.s.env.Context, key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: sequenceCell(value, called)}, nil })
+	return q.s.Txn().UpdateCell(q.s.Context(), key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: sequenceCell(value, called)}, nil })
+}
+
+// CopyCells copies a sequence's state and the next number of a row from one storage to
+// another.
+func (q *Cache) CopyCells(ctx context.Context, source kv.Txn, from, to uint32) error {
+	for _, kind := range []string{"seq", "row"} {
+		key := func(storage uint32) []byte {
+			return binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), kind...), storage)
+		}
+		cell, err := source.ReadCell(key(from))
+		if err != nil {
+			return err
+		}
+		if cell.Value == nil {
+			continue
+		}
+		if err := q.s.Txn().UpdateCell(ctx, key(to), func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: cell.Value}, nil }); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -1,4 +1,6 @@
-package session
+// Package lo implements the large object functions (lo_open, loread and so on) and a session's descriptors. executor/largeobject
+// stores the data.
+package lo
 
 import (
 	"context"
@@ -6,6 +8,7 @@ import (
 	"os"
 	"slices"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
@@ -18,10 +21,47 @@ import (
 	"datapunk/types/vector"
 )
 
-// largeObjects are those of the session's database, as functions see them (function.LargeObjects).
-type largeObjects struct{ s *Session }
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	Context() context.Context
+	User() *desc.Role
+	Database() *desc.Database
+	Setting(name string) string
+	System() *system.Catalog
+	ReadOnly() bool
+	// Txn returns the open transaction, or nil.
+	Txn() kv.Txn
+	// Depth returns the number of open savepoints.
+	Depth() int
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	CatalogWriter() (catalog.Writer, error)
+	// LockTimeout returns lock_timeout in milliseconds.
+	LockTimeout() int64
+}
 
-// openObject is a large object that is open; its descriptor is its place in Session.open.
+// Descriptors are the large objects that a transaction has open. It implements function.LargeObjects.
+type Descriptors struct {
+	s    Session
+	open []*openObject
+}
+
+// New returns an empty descriptor table.
+func New(s Session) Descriptors { return Descriptors{s: s} }
+
+// CloseAll closes all descriptors.
+func (l *Descriptors) CloseAll() { l.RollbackTo(-1) }
+
+// Release passes the descriptors of released savepoints to the enclosing level.
+func (l *Descriptors) Release(depth int) {
+	for _, o := range l.open {
+		if o != nil {
+			o.depth = min(o.depth, depth)
+		}
+	}
+}
+
+// openObject is a large object that is open; its descriptor is its place in Descriptors.open.
 type openObject struct {
 	oid types.OID
 	// view is what it is read by, nil if it is written too: then all that is committed counts.
@@ -42,56 +82,56 @@ const maxLargeRead = 1<<30 - 5
 // shortRead is how many bytes are read without a look at how many there are.
 const shortRead = 1 << 20
 
-func (l largeObjects) all() largeobject.Objects {
-	return largeobject.Objects{Txn: l.s.txn, Database: l.s.database.OID, Wait: kv.Wait{Timeout: l.s.current().lockTimeout}}
+func (l *Descriptors) store() largeobject.Objects {
+	return largeobject.Objects{Txn: l.s.Txn(), Database: l.s.Database().OID, Wait: kv.Wait{Timeout: l.s.LockTimeout()}}
 }
 
-func (l largeObjects) writing(function string) error {
-	if l.s.readOnly {
+func (l *Descriptors) checkWritable(function string) error {
+	if l.s.ReadOnly() {
 		return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s() in a read-only transaction", function)
 	}
 	return nil
 }
 
 // Create makes an empty object; of the OID 0, any that is free.
-func (l largeObjects) Create(oid types.OID) (types.OID, error) {
-	if err := l.writing("lo_create"); err != nil {
+func (l *Descriptors) Create(oid types.OID) (types.OID, error) {
+	if err := l.checkWritable("lo_create"); err != nil {
 		return 0, err
 	}
 	if oid == 0 {
-		w, err := l.s.changes()
+		w, err := l.s.CatalogWriter()
 		if err != nil {
 			return 0, err
 		}
-		if oid, err = w.NewOID(l.s.env.Context); err != nil {
+		if oid, err = w.NewOID(l.s.Context()); err != nil {
 			return 0, err
 		}
 	}
-	err := l.all().Create(l.s.env.Context, oid, l.s.user.OID)
-	l.s.txn.NextCommand()
+	err := l.store().Create(l.s.Context(), oid, l.s.User().OID)
+	l.s.Txn().NextCommand()
 	return oid, err
 }
 
 // Remove removes an object, and closes it wherever the session has it open.
-func (l largeObjects) Remove(oid types.OID) error {
-	if err := l.writing("lo_unlink"); err != nil {
+func (l *Descriptors) Remove(oid types.OID) error {
+	if err := l.checkWritable("lo_unlink"); err != nil {
 		return err
 	}
-	ctx := l.s.env.Context
-	head, err := l.all().Lock(ctx, oid)
+	ctx := l.s.Context()
+	head, err := l.store().Lock(ctx, oid)
 	if err != nil {
 		return err
 	}
-	w, err := l.s.changes()
+	w, err := l.s.CatalogWriter()
 	if err != nil {
 		return err
 	}
-	if !l.compatible() && !privilege.Inherits(w.Snapshot(), l.s.user.OID, head.Owner) {
+	if !l.compatible() && !privilege.Inherits(w.Snapshot(), l.s.User().OID, head.Owner) {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of large object %d", oid)
 	}
-	for i, o := range l.s.open {
+	for i, o := range l.open {
 		if o != nil && o.oid == oid {
-			l.s.closeObject(i)
+			l.closeObject(i)
 		}
 	}
 	on := desc.ID{Class: desc.ClassLargeObject, OID: oid}
@@ -100,19 +140,19 @@ func (l largeObjects) Remove(oid types.OID) error {
 			return err
 		}
 	}
-	err = l.all().Remove(ctx, oid)
-	l.s.txn.NextCommand()
+	err = l.store().Remove(ctx, oid)
+	l.s.Txn().NextCommand()
 	return err
 }
 
-// exists gives an error if there is no such object.
-func (l largeObjects) exists(oid types.OID) error {
-	view, err := l.s.txn.View(l.s.env.Context)
+// Exists gives an error if there is no such object.
+func (l *Descriptors) Exists(oid types.OID) error {
+	view, err := l.s.Txn().View(l.s.Context())
 	if err != nil {
 		return err
 	}
 	defer view.Close()
-	head, err := l.all().Head(l.s.env.Context, view, oid)
+	head, err := l.store().Head(l.s.Context(), view, oid)
 	if err == nil && head == nil {
 		return largeobject.Undefined(oid)
 	}
@@ -120,22 +160,22 @@ func (l largeObjects) exists(oid types.OID) error {
 }
 
 // compatible tells whether large objects are everybody's, as before PostgreSQL 9.0.
-func (l largeObjects) compatible() bool { return knob.LoCompatPrivileges.In(l.s) }
+func (l *Descriptors) compatible() bool { return knob.LoCompatPrivileges.In(l.s) }
 
 // Open gives an object the lowest free descriptor.
-func (l largeObjects) Open(oid types.OID, mode int32) (descriptor int32, err error) {
+func (l *Descriptors) Open(oid types.OID, mode int32) (descriptor int32, err error) {
 	if mode&(openRead|openWrite) == 0 {
 		return 0, pgerr.Newf(pgerr.InvalidParameterValue, "invalid flags for opening a large object: %d", mode)
 	}
-	ctx, o := l.s.env.Context, &openObject{oid: oid, depth: len(l.s.savepoints)}
-	from, wanted := largeobject.Source(largeobject.Newest{Txn: l.s.txn}), desc.Select
+	ctx, o := l.s.Context(), &openObject{oid: oid, depth: l.s.Depth()}
+	from, wanted := largeobject.Source(largeobject.Newest{Txn: l.s.Txn()}), desc.Select
 	if mode&openWrite != 0 {
-		if err := l.writing("lo_open(INV_WRITE)"); err != nil {
+		if err := l.checkWritable("lo_open(INV_WRITE)"); err != nil {
 			return 0, err
 		}
 		wanted |= desc.Update
 	} else {
-		if o.view, err = l.s.txn.View(ctx); err != nil {
+		if o.view, err = l.s.Txn().View(ctx); err != nil {
 			return 0, err
 		}
 		from = o.view
@@ -145,38 +185,38 @@ func (l largeObjects) Open(oid types.OID, mode int32) (descriptor int32, err err
 			o.view.Close()
 		}
 	}()
-	head, err := l.all().Head(ctx, from, oid)
+	head, err := l.store().Head(ctx, from, oid)
 	if err != nil {
 		return 0, err
 	}
 	if head == nil {
 		return 0, largeobject.Undefined(oid)
 	}
-	snapshot, err := l.s.snapshot()
+	snapshot, err := l.s.Catalog()
 	if err != nil {
 		return 0, err
 	}
-	if held, _ := privilege.Held(snapshot, l.s.user.OID, head.Owner, 'L', head.Grants); held&wanted != wanted && !l.compatible() {
+	if held, _ := privilege.Held(snapshot, l.s.User().OID, head.Owner, 'L', head.Grants); held&wanted != wanted && !l.compatible() {
 		return 0, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for large object %d", oid)
 	}
-	at := slices.Index(l.s.open, nil)
+	at := slices.Index(l.open, nil)
 	if at < 0 {
-		at = len(l.s.open)
-		l.s.open = append(l.s.open, nil)
+		at = len(l.open)
+		l.open = append(l.open, nil)
 	}
-	l.s.open[at] = o
+	l.open[at] = o
 	return int32(at), nil
 }
 
-func (l largeObjects) find(descriptor int32) (*openObject, error) {
-	if descriptor < 0 || int(descriptor) >= len(l.s.open) || l.s.open[descriptor] == nil {
+func (l *Descriptors) find(descriptor int32) (*openObject, error) {
+	if descriptor < 0 || int(descriptor) >= len(l.open) || l.open[descriptor] == nil {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "invalid large-object descriptor: %d", descriptor)
 	}
-	return l.s.open[descriptor], nil
+	return l.open[descriptor], nil
 }
 
 // writable finds an object that is open for writing.
-func (l largeObjects) writable(descriptor int32) (*openObject, error) {
+func (l *Descriptors) writable(descriptor int32) (*openObject, error) {
 	o, err := l.find(descriptor)
 	if err == nil && o.view != nil {
 		err = pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "large object descriptor %d was not opened for writing", descriptor)
@@ -185,32 +225,32 @@ func (l largeObjects) writable(descriptor int32) (*openObject, error) {
 }
 
 // source is the state by which an object is read.
-func (l largeObjects) source(o *openObject) largeobject.Source {
+func (l *Descriptors) source(o *openObject) largeobject.Source {
 	if o.view != nil {
 		return o.view
 	}
-	return largeobject.Newest{Txn: l.s.txn}
+	return largeobject.Newest{Txn: l.s.Txn()}
 }
 
-func (l largeObjects) Close(descriptor int32) error {
+func (l *Descriptors) Close(descriptor int32) error {
 	_, err := l.find(descriptor)
 	if err == nil {
-		l.s.closeObject(int(descriptor))
+		l.closeObject(int(descriptor))
 	}
 	return err
 }
 
 // Read gives the next n bytes; fewer at the end.
-func (l largeObjects) Read(descriptor int32, n int64) ([]byte, error) {
+func (l *Descriptors) Read(descriptor int32, n int64) ([]byte, error) {
 	o, err := l.find(descriptor)
 	if err != nil {
 		return nil, err
 	}
-	ctx, from := l.s.env.Context, l.source(o)
-	data, err := l.all().Read(ctx, from, o.oid, nil, o.offset, min(n, shortRead))
+	ctx, from := l.s.Context(), l.source(o)
+	data, err := l.store().Read(ctx, from, o.oid, nil, o.offset, min(n, shortRead))
 	if err == nil && n > shortRead && len(data) == shortRead {
 		if n > maxLargeRead {
-			size, err := l.all().Size(ctx, from, o.oid)
+			size, err := l.store().Size(ctx, from, o.oid)
 			if err != nil {
 				return nil, err
 			}
@@ -218,31 +258,31 @@ func (l largeObjects) Read(descriptor int32, n int64) ([]byte, error) {
 				return nil, pgerr.New(pgerr.ProgramLimitExceeded, "large object read request is too large")
 			}
 		}
-		data, err = l.all().Read(ctx, from, o.oid, data, o.offset+shortRead, n-shortRead)
+		data, err = l.store().Read(ctx, from, o.oid, data, o.offset+shortRead, n-shortRead)
 	}
 	o.offset += int64(len(data))
 	return data, err
 }
 
-func (l largeObjects) Write(descriptor int32, data []byte) error {
+func (l *Descriptors) Write(descriptor int32, data []byte) error {
 	o, err := l.writable(descriptor)
 	if err != nil {
 		return err
 	}
-	if _, err := l.all().Lock(l.s.env.Context, o.oid); err != nil {
+	if _, err := l.store().Lock(l.s.Context(), o.oid); err != nil {
 		return err
 	}
-	if err := l.all().Write(l.s.env.Context, o.oid, o.offset, data); err != nil {
+	if err := l.store().Write(l.s.Context(), o.oid, o.offset, data); err != nil {
 		return err
 	}
 	o.offset += int64(len(data))
-	l.s.txn.NextCommand()
+	l.s.Txn().NextCommand()
 	return nil
 }
 
 // Seek sets where the next byte is read or written: from the start (0), from there (1) or from the
 // end (2).
-func (l largeObjects) Seek(descriptor int32, offset int64, whence int32) (int64, error) {
+func (l *Descriptors) Seek(descriptor int32, offset int64, whence int32) (int64, error) {
 	o, err := l.find(descriptor)
 	if err != nil {
 		return 0, err
@@ -253,7 +293,7 @@ func (l largeObjects) Seek(descriptor int32, offset int64, whence int32) (int64,
 	case io.SeekCurrent:
 		to += o.offset
 	case io.SeekEnd:
-		size, err := l.all().Size(l.s.env.Context, l.source(o), o.oid)
+		size, err := l.store().Size(l.s.Context(), l.source(o), o.oid)
 		if err != nil {
 			return 0, err
 		}
@@ -268,7 +308,7 @@ func (l largeObjects) Seek(descriptor int32, offset int64, whence int32) (int64,
 	return to, nil
 }
 
-func (l largeObjects) Truncate(descriptor int32, size int64) error {
+func (l *Descriptors) Truncate(descriptor int32, size int64) error {
 	o, err := l.writable(descriptor)
 	if err != nil {
 		return err
@@ -276,17 +316,17 @@ func (l largeObjects) Truncate(descriptor int32, size int64) error {
 	if size < 0 || size > largeobject.MaxSize {
 		return pgerr.Newf(pgerr.InvalidParameterValue, "invalid large object truncation target: %d", size)
 	}
-	if _, err := l.all().Lock(l.s.env.Context, o.oid); err != nil {
+	if _, err := l.store().Lock(l.s.Context(), o.oid); err != nil {
 		return err
 	}
-	err = l.all().Truncate(l.s.env.Context, o.oid, size)
-	l.s.txn.NextCommand()
+	err = l.store().Truncate(l.s.Context(), o.oid, size)
+	l.s.Txn().NextCommand()
 	return err
 }
 
 // Import makes an object of a file of the server.
-func (l largeObjects) Import(name string, oid types.OID) (types.OID, error) {
-	if err := l.writing("lo_import"); err != nil {
+func (l *Descriptors) Import(name string, oid types.OID) (types.OID, error) {
+	if err := l.checkWritable("lo_import"); err != nil {
 		return 0, err
 	}
 	file, err := os.Open(name)
@@ -301,14 +341,14 @@ func (l largeObjects) Import(name string, oid types.OID) (types.OID, error) {
 	buffer := make([]byte, 512*largeobject.PageSize)
 	for offset := int64(0); ; {
 		n, err := io.ReadFull(file, buffer)
-		if err := l.all().Write(l.s.env.Context, oid, offset, buffer[:n]); err != nil {
+		if err := l.store().Write(l.s.Context(), oid, offset, buffer[:n]); err != nil {
 			return 0, err
 		}
 		offset += int64(n)
 		switch err {
 		case nil:
 		case io.EOF, io.ErrUnexpectedEOF:
-			l.s.txn.NextCommand()
+			l.s.Txn().NextCommand()
 			return oid, nil
 		default:
 			code, text := oserr.Describe(err)
@@ -318,12 +358,12 @@ func (l largeObjects) Import(name string, oid types.OID) (types.OID, error) {
 }
 
 // Export writes an object into a file of the server.
-func (l largeObjects) Export(oid types.OID, name string) error {
+func (l *Descriptors) Export(oid types.OID, name string) error {
 	descriptor, err := l.Open(oid, openRead)
 	if err != nil {
 		return err
 	}
-	defer l.s.closeObject(int(descriptor))
+	defer l.closeObject(int(descriptor))
 	failed := func(verb string, err error) error {
 		code, text := oserr.Describe(err)
 		return pgerr.Newf(code, "could not %s server file \"%s\": %s", verb, name, text)
@@ -352,43 +392,48 @@ func (l largeObjects) Export(oid types.OID, name string) error {
 	return nil
 }
 
-func (s *Session) closeObject(descriptor int) {
-	if o := s.open[descriptor]; o != nil && o.view != nil {
+func (l *Descriptors) closeObject(descriptor int) {
+	if o := l.open[descriptor]; o != nil && o.view != nil {
 		o.view.Close()
 	}
-	s.open[descriptor] = nil
+	l.open[descriptor] = nil
 }
 
-// closeObjects closes the large objects opened within more than so many savepoints.
-func (s *Session) closeObjects(savepoints int) {
-	for i, o := range s.open {
+// RollbackTo closes the large objects opened within more than so many savepoints.
+func (l *Descriptors) RollbackTo(savepoints int) {
+	for i, o := range l.open {
 		if o != nil && o.depth > savepoints {
-			s.closeObject(i)
+			l.closeObject(i)
 		}
 	}
 }
 
-// largeObjectRows are the rows of pg_largeobject or pg_largeobject_metadata.
-func (s *Session) largeObjectRows(ctx context.Context, table types.OID) (*vector.Batch, error) {
-	view, err := s.txn.View(ctx)
+// CatalogRows are the rows of pg_largeobject or pg_largeobject_metadata.
+func (l *Descriptors) CatalogRows(ctx context.Context, table types.OID) (*vector.Batch, error) {
+	view, err := l.s.Txn().View(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer view.Close()
-	snapshot, err := s.snapshot()
+	snapshot, err := l.s.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	return s.engine.System.Collect(table, func(r *system.Rows) error {
+	return l.s.System().Collect(table, func(r *system.Rows) error {
 		if table == desc.ClassLargeObject {
-			return largeObjects{s}.all().Pages(ctx, view, func(oid types.OID, page int32, data []byte) error {
+			return l.store().Pages(ctx, view, func(oid types.OID, page int32, data []byte) error {
 				r.Add(oid, page, data)
 				return nil
 			})
 		}
-		return largeObjects{s}.all().Each(ctx, view, func(oid types.OID, head *largeobject.Head) error {
+		return l.store().Each(ctx, view, func(oid types.OID, head *largeobject.Head) error {
 			r.Add(oid, head.Owner, system.ACL(snapshot, head.Grants))
 			return nil
 		})
 	})
+}
+
+// IsCatalog tells the two tables of the catalog whose rows are not made of descriptors.
+func IsCatalog(rel *desc.Relation) bool {
+	return rel.OID == desc.ClassLargeObject || rel.OID == desc.LargeObjectHeads
 }

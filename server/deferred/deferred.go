@@ -1,0 +1,381 @@
+// Package deferred queues the constraint checks and AFTER triggers that run at the end of a statement or transaction, and implements
+// SET CONSTRAINTS.
+package deferred
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/agenda"
+	"datapunk/executor/op"
+	"datapunk/executor/spill"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	Context() context.Context
+	Database() *desc.Database
+	Notice(e *pgerr.Error)
+	// Begin starts a transaction unless one is open.
+	Begin()
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	// CatalogChanges returns the transaction's catalog writer, or nil if it has not needed one.
+	CatalogChanges() catalog.Writer
+	SearchPath(snapshot catalog.Snapshot, implicit bool) []types.OID
+	// InBlock reports whether the statement is part of a larger transaction.
+	InBlock() bool
+	// Restricted reports whether a security-restricted operation is running.
+	Restricted() bool
+	// Space returns a new memory and temporary file budget, which the caller closes.
+	Space() *spill.Space
+}
+
+// Checks holds the pending checks of one session.
+type Checks struct {
+	// Immediate holds those of the running statement. A nested statement swaps in a queue of its own.
+	Immediate agenda.Queue
+
+	s        Session
+	deferred agenda.Queue
+	timing   timing
+	store    agenda.Store // backs both queues
+}
+
+// Init attaches the Checks to their session.
+func (d *Checks) Init(s Session) { d.s, d.store.Space = s, s.Space }
+
+// Pending reports whether any check waits for the commit.
+func (d *Checks) Pending() bool { return !d.deferred.Empty() }
+
+// EndStatement runs the checks of the current statement.
+func (d *Checks) EndStatement() error { return d.drain(&d.Immediate, false) }
+
+// Mark is the state at a savepoint.
+type Mark struct {
+	deferred agenda.Queue
+	timing   timing
+}
+
+// Mark returns the current state.
+func (d *Checks) Mark() Mark { return Mark{d.deferred, d.timing} }
+
+// RollbackTo restores the state of a savepoint.
+func (d *Checks) RollbackTo(m Mark) { d.deferred, d.timing = m.deferred, m.timing }
+
+// EndTxn discards all checks and the effect of SET CONSTRAINTS.
+func (d *Checks) EndTxn() {
+	d.deferred, d.Immediate, d.timing = agenda.Queue{}, agenda.Queue{}, timing{}
+	d.store.Close()
+}
+
+// timing is what SET CONSTRAINTS said in this transaction. A value is never changed,
+// so that a savepoint can keep it.
+type timing struct {
+	set  bool // ALL
+	all  bool // deferred
+	each map[types.OID]bool
+}
+
+// isDeferred tells whether a constraint's checks wait for the end of the transaction.
+func (d *Checks) isDeferred(c op.Constraint) bool {
+	if !c.Deferrable {
+		return false
+	}
+	if deferred, ok := d.timing.each[c.OID]; ok {
+		return deferred
+	}
+	if d.timing.set {
+		return d.timing.all
+	}
+	return c.Deferred
+}
+
+// Add puts a duty off for a note (op.Session).
+func (d *Checks) Add(duty *op.Duty, note []byte) error {
+	switch {
+	case !d.isDeferred(duty.Constraint):
+	case d.s.Restricted(): // it would run for whoever ends the transaction
+		duty = &op.Duty{Env: duty.Env, Run: func([]byte) error {
+			return pgerr.New(pgerr.InsufficientPrivilege, "cannot fire deferred trigger within security-restricted operation")
+		}}
+	default:
+		return d.deferred.Add(&d.store, duty, note)
+	}
+	return d.Immediate.Add(&d.store, duty, note)
+}
+
+// PreCommit makes the checks that have waited for the end of the transaction.
+func (d *Checks) PreCommit() error { return d.drain(&d.deferred, true) }
+
+// drain runs the duties of a queue, also those that they add. The constraints of old ones may be gone.
+func (d *Checks) drain(q *agenda.Queue, old bool) error {
+	for !q.Empty() {
+		duty, note, err := q.Take(&d.store)
+		if err != nil {
+			return err
+		}
+		if old && d.dropped(duty.Constraint) {
+			continue
+		}
+		if err := d.s.Context().Err(); err != nil {
+			return err
+		}
+		duty.Env.Context = d.s.Context()
+		if err := duty.Run(note); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropped tells a constraint that is no more since a check was put off.
+func (d *Checks) dropped(c op.Constraint) bool {
+	if d.s.CatalogChanges() == nil || !d.s.CatalogChanges().Dirty() || c.OID == 0 {
+		return false
+	}
+	snapshot := d.s.CatalogChanges().Snapshot()
+	if snapshot.Holder(c.OID) != nil {
+		return false
+	}
+	r := snapshot.Relation(c.Table)
+	return r == nil || !slices.ContainsFunc(r.Triggers, func(oid types.OID) bool {
+		return snapshot.Get(desc.ClassTrigger, oid).(*desc.TriggerDef).Constraint == c.OID
+	})
+}
+
+// CheckNotInUse refuses to change a table that a query under way reads or changes, or some of whose
+// rows wait to be checked.
+func (d *Checks) CheckNotInUse(change logical.Utility, inUse func(types.OID) *desc.Relation) error {
+	var what string
+	var tables []types.OID
+	switch u := change.(type) {
+	case *logical.Alter:
+		if u.Bound != nil {
+			what, tables = "ALTER TABLE", d.altered(u)
+		}
+	case *logical.CreateTable:
+		if u.Bound != nil {
+			what, tables = "CREATE TABLE .. PARTITION OF", []types.OID{u.Parents[0].OID}
+		}
+	case *logical.Truncate:
+		what, tables = "TRUNCATE", u.Tables
+	case *logical.CreateIndex:
+		what, tables = "CREATE INDEX", []types.OID{u.Table}
+	case *logical.Drop:
+		what = "DROP TABLE"
+		for _, o := range u.Objects {
+			if o.Class == desc.ClassRelation {
+				tables = append(tables, o.OID)
+			}
+		}
+	}
+	for _, oid := range tables {
+		if r := inUse(oid); r != nil {
+			return pgerr.Newf(pgerr.ObjectInUse, "cannot %s \"%s\" because it is being used by active queries in this session", what, r.Name)
+		}
+	}
+	for duty := range d.deferred.Duties() {
+		if duty.Constraint.Table != 0 && slices.Contains(tables, duty.Constraint.Table) {
+			name := ""
+			if snapshot, err := d.s.Catalog(); err != nil {
+				return err
+			} else if r := snapshot.Relation(duty.Constraint.Table); r != nil {
+				name = r.Name
+			}
+			return pgerr.Newf(pgerr.ObjectInUse, "cannot %s \"%s\" because it has pending trigger events", what, name)
+		}
+	}
+	return nil
+}
+
+// altered are the tables that an ALTER TABLE changes: also those to which a foreign key points that
+// it drops.
+func (d *Checks) altered(u *logical.Alter) []types.OID {
+	list := []types.OID{u.Bound.OID}
+	snapshot, err := d.s.Catalog()
+	if err != nil {
+		return list
+	}
+	for _, a := range u.Actions {
+		drop, ok := a.(*logical.DropConstraint)
+		if !ok {
+			continue
+		}
+		for _, r := range u.Bound.Family(snapshot) {
+			list = append(list, r.OID)
+		}
+		for i := range u.Bound.ForeignKeys {
+			if f := &u.Bound.ForeignKeys[i]; f.Name == drop.Name {
+				for _, r := range snapshot.Relation(f.Target).Family(snapshot) {
+					list = append(list, r.OID)
+				}
+			}
+		}
+	}
+	return list
+}
+
+// Defer implements subscriber.Session.
+func (d *Checks) Defer(constraints []types.OID) {
+	d.s.Begin()
+	if !slices.ContainsFunc(constraints, func(oid types.OID) bool { return !d.timing.each[oid] }) {
+		return
+	}
+	each := map[types.OID]bool{}
+	maps.Copy(each, d.timing.each)
+	for _, oid := range constraints {
+		each[oid] = true
+	}
+	d.timing.each = each
+}
+
+// Discard implements subscriber.Session.
+func (d *Checks) Discard(constraints []types.OID) error {
+	var kept agenda.Queue
+	for !d.deferred.Empty() {
+		duty, note, err := d.deferred.Take(&d.store)
+		if err == nil && !slices.Contains(constraints, duty.Constraint.OID) {
+			err = kept.Add(&d.store, duty, note)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	d.deferred = kept
+	return nil
+}
+
+// SetConstraints runs SET CONSTRAINTS: the checks that wait no longer are made at the
+// end of this statement.
+func (d *Checks) SetConstraints(n *pg.ConstraintsSetStmt) error {
+	if !d.s.InBlock() {
+		d.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET CONSTRAINTS can only be used in transaction blocks"})
+	}
+	d.s.Begin()
+	if len(n.Constraints) == 0 {
+		d.timing = timing{set: true, all: n.Deferred}
+	} else {
+		snapshot, err := d.s.Catalog()
+		if err != nil {
+			return err
+		}
+		each := maps.Clone(d.timing.each)
+		if each == nil {
+			each = map[types.OID]bool{}
+		}
+		for _, c := range n.Constraints {
+			list, err := d.deferrable(snapshot, c.GetRangeVar(), n.Deferred)
+			if err != nil {
+				return err
+			}
+			for _, oid := range list {
+				each[oid] = n.Deferred
+			}
+		}
+		d.timing.each = each
+	}
+	if n.Deferred {
+		return nil
+	}
+	var still agenda.Queue
+	for all := d.deferred; !all.Empty(); {
+		duty, note, err := all.Take(&d.store)
+		if err != nil {
+			return err
+		}
+		to := &d.Immediate
+		if d.isDeferred(duty.Constraint) {
+			to = &still
+		}
+		if err := to.Add(&d.store, duty, note); err != nil {
+			return err
+		}
+	}
+	d.deferred = still
+	return nil
+}
+
+// deferrable finds the deferrable constraints of a name, in the first schema of the
+// search path that has a constraint of the name.
+func (d *Checks) deferrable(snapshot catalog.Snapshot, name *pg.RangeVar, deferred bool) ([]types.OID, error) {
+	if name.Catalogname != "" && name.Catalogname != d.s.Database().Name {
+		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cross-database references are not implemented: \"%s.%s.%s\"", name.Catalogname, name.Schemaname, name.Relname)
+	}
+	path := d.s.SearchPath(snapshot, true)
+	if name.Schemaname != "" {
+		schema, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: name.Schemaname}).(*desc.Schema)
+		if !ok {
+			return nil, pgerr.Newf(pgerr.InvalidSchemaName, "schema \"%s\" does not exist", name.Schemaname)
+		}
+		path = []types.OID{schema.OID}
+	}
+	for _, schema := range path {
+		var list []types.OID
+		found, fixed := false, false
+		see := func(oid types.OID, is string, deferrable bool) {
+			if is != name.Relname {
+				return
+			}
+			found = true
+			if deferrable {
+				list = append(list, oid)
+			} else {
+				fixed = true
+			}
+		}
+		for o := range snapshot.All(desc.ClassRelation) {
+			r := o.(*desc.Relation)
+			if r.Schema != schema {
+				continue
+			}
+			for i := range r.Checks {
+				see(r.Checks[i].OID, r.Checks[i].Name, false)
+			}
+			for i := range r.Uniques {
+				see(r.Uniques[i].OID, r.Uniques[i].Name, r.Uniques[i].Deferrable)
+			}
+			for _, oid := range r.Triggers {
+				if t := snapshot.Get(desc.ClassTrigger, oid).(*desc.TriggerDef); t.Constraint != 0 {
+					see(t.Constraint, t.Name, t.Deferrable)
+				}
+			}
+			for i := range r.ForeignKeys {
+				see(r.ForeignKeys[i].OID, r.ForeignKeys[i].Name, r.ForeignKeys[i].Deferrable)
+			}
+		}
+		if fixed && deferred {
+			return nil, pgerr.Newf(pgerr.WrongObjectType, "constraint \"%s\" is not deferrable", name.Relname)
+		}
+		if found {
+			return withPartitions(snapshot, list), nil
+		}
+	}
+	return nil, pgerr.Newf(pgerr.UndefinedObject, "constraint \"%s\" does not exist", name.Relname)
+}
+
+// withPartitions adds to constraints of partitioned tables those of their partitions.
+func withPartitions(snapshot catalog.Snapshot, list []types.OID) []types.OID {
+	parts := map[types.OID][]types.OID{}
+	for o := range snapshot.All(desc.ClassRelation) {
+		r := o.(*desc.Relation)
+		for i := range r.Uniques {
+			parts[r.Uniques[i].Parent] = append(parts[r.Uniques[i].Parent], r.Uniques[i].OID)
+		}
+		for i := range r.ForeignKeys {
+			parts[r.ForeignKeys[i].Parent] = append(parts[r.ForeignKeys[i].Parent], r.ForeignKeys[i].OID)
+		}
+	}
+	for i := 0; i < len(list); i++ {
+		list = append(list, parts[list[i]]...)
+	}
+	return list
+}

@@ -1,0 +1,396 @@
+// Package notify implements LISTEN, UNLISTEN and NOTIFY.
+package notify
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"unsafe"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/note"
+	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
+	"datapunk/kv"
+	"datapunk/server/client"
+	"datapunk/types"
+)
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	PID() int32
+	Database() *desc.Database
+	DB() kv.DB
+	// Txn returns the open transaction, or nil.
+	Txn() kv.Txn
+	// Begin starts a transaction unless one is open.
+	Begin()
+	PreventOnStandby(command string) error
+	// Terminate ends the session; any goroutine may call it.
+	Terminate(why error)
+	// Clustered reports whether the node has peers.
+	Clustered() bool
+}
+
+// Backend is the state of one session: its channels, its transaction's pending actions, and its unsent notifications.
+type Backend struct {
+	s        Session
+	hub      *Hub
+	pending  pending
+	channels []string
+	mu       struct {
+		sync.Mutex
+		inbox []client.Notification
+		wake  func() // interrupts the connection's read
+		idle  bool   // the connection is waiting for the client
+		woken bool   // a notification has interrupted that wait
+	}
+}
+
+// Init attaches the Backend to its session and node.
+func (b *Backend) Init(s Session, hub *Hub) { b.s, b.hub = s, hub }
+
+// OnNotification sets the function that wakes an idle connection.
+func (b *Backend) OnNotification(wake func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.mu.wake = wake
+}
+
+// Channels returns the channels that the session listens on.
+func (b *Backend) Channels() []string { return b.channels }
+
+// Listen queues a LISTEN for the commit.
+func (b *Backend) Listen(channel string) {
+	b.pending.listens = append(b.pending.listens, listenAction{channel: channel})
+}
+
+// Unlisten queues an UNLISTEN for the commit; "" means all channels.
+func (b *Backend) Unlisten(channel string) {
+	if len(b.channels) > 0 || len(b.pending.listens) > 0 {
+		b.pending.listens = append(b.pending.listens, listenAction{channel: channel, stop: true})
+	}
+}
+
+// Mark is a position in a transaction's pending actions. The zero Mark is the start.
+type Mark struct{ notes, listens int }
+
+// Mark returns the current position.
+func (b *Backend) Mark() Mark { return Mark{len(b.pending.notes), len(b.pending.listens)} }
+
+// RollbackTo discards the actions after m.
+func (b *Backend) RollbackTo(m Mark) { b.pending.truncate(m.notes, m.listens) }
+
+// EndTxn discards all pending actions.
+func (b *Backend) EndTxn() { b.pending = pending{} }
+
+// Usage implements pg_notification_queue_usage.
+func (p *Hub) Usage() float64 { return float64(p.queued.Load()) / maxQueued }
+
+// LISTEN, UNLISTEN and NOTIFY take effect when their transaction is committed. What it
+// notifies takes its place in the node's post as the commit does among commits, goes to the
+// sessions that listen once the commit is durable, and to their clients between transactions.
+//
+// In a cluster the notifications go into the stream too. A follower hands them out once its readers see their commit.
+
+// The limits of PostgreSQL, and how many bytes may wait for clients.
+const (
+	maxChannel = 63
+	maxPayload = 7999
+	maxQueued  = 256 << 20
+)
+
+// pending is what a transaction has said so far.
+type pending struct {
+	notes   []client.Notification
+	seen    map[client.Notification]bool
+	listens []listenAction
+	grown   room.Growing
+}
+
+// listenAction is LISTEN, or UNLISTEN of a channel or, where it is "", of all.
+type listenAction struct {
+	channel string
+	stop    bool
+}
+
+// Hub carries notifications between the sessions of a node. Its lock is taken before that
+// of a session.
+type Hub struct {
+	queued atomic.Int64 // bytes that clients have not been sent
+	mu     struct {
+		sync.Mutex
+		queue     []*batch // of commits, in their order
+		listeners map[channel][]*Backend
+	}
+}
+
+type channel struct {
+	database types.OID
+	name     string
+}
+
+// batch is what a transaction notifies.
+type batch struct {
+	database types.OID
+	notes    []client.Notification
+	ready    bool
+}
+
+// size is what a notification counts for while it waits.
+func size(n client.Notification) int64 { return int64(len(n.Channel) + len(n.Payload) + 64) }
+
+// Notify keeps a notification for the commit, each but once.
+func (b *Backend) Notify(channel, payload string) error {
+	switch {
+	case channel == "":
+		return pgerr.New(pgerr.InvalidParameterValue, "channel name cannot be empty")
+	case len(channel) > maxChannel:
+		return pgerr.New(pgerr.InvalidParameterValue, "channel name too long")
+	case len(payload) > maxPayload:
+		return pgerr.New(pgerr.InvalidParameterValue, "payload string too long")
+	}
+	b.s.Begin()
+	if err := b.s.PreventOnStandby("NOTIFY"); err != nil {
+		return err
+	}
+	a, n := &b.pending, client.Notification{PID: b.s.PID(), Channel: channel, Payload: payload}
+	if a.seen[n] {
+		return nil
+	}
+	if err := a.grown.Add(int(size(n)) + 2*int(unsafe.Sizeof(n))); err != nil {
+		return err
+	}
+	if a.seen == nil {
+		a.seen = map[client.Notification]bool{}
+	}
+	a.notes, a.seen[n] = append(a.notes, n), true
+	return nil
+}
+
+// truncate takes back what was said since there were so many notifications and listens.
+func (a *pending) truncate(notes, listens int) {
+	for _, n := range a.notes[notes:] {
+		delete(a.seen, n)
+	}
+	a.notes, a.listens = a.notes[:notes], a.listens[:listens]
+}
+
+// PreCommit tells the other nodes of a cluster what the transaction notifies.
+func (b *Backend) PreCommit(ctx context.Context) error {
+	if len(b.pending.notes) == 0 {
+		return nil
+	}
+	if !b.s.Clustered() {
+		return nil
+	}
+	txn := b.s.Txn()
+	if txn.Options().ReadOnly { // it reads the past, and has nothing else to commit
+		own := b.s.DB().NewSession()
+		defer own.Close()
+		txn = own.Begin(kv.TxnOptions{Durability: txn.Options().Durability})
+	}
+	for _, n := range b.pending.notes {
+		if err := txn.Note((&note.Notification{Database: b.s.Database().OID, PID: n.PID, Channel: n.Channel, Payload: n.Payload}).Note(), false); err != nil {
+			return err
+		}
+	}
+	if txn == b.s.Txn() {
+		return nil
+	}
+	_, err := txn.Commit(ctx)
+	return err
+}
+
+// Commit commits the transaction, and does what it has actions.
+func (b *Backend) Commit(ctx context.Context) error {
+	actions, p := b.pending, b.hub
+	if len(actions.notes) == 0 && len(actions.listens) == 0 {
+		_, err := b.s.Txn().Commit(ctx)
+		return err
+	}
+	if len(actions.notes) > 0 && p.queued.Load() > maxQueued {
+		return pgerr.New(pgerr.ProgramLimitExceeded, "too many notifications in the NOTIFY queue")
+	}
+	l, committed := &batch{database: b.s.Database().OID, notes: actions.notes}, false
+	b.s.Txn().OnCommit(func(kv.Timestamp) {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.mu.queue = append(p.mu.queue, l)
+	})
+	defer func() { // whatever happens, since other letters wait behind this one
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if committed {
+			b.applyListens(actions.listens)
+		} else {
+			l.notes = nil
+		}
+		l.ready = true
+		p.deliver()
+	}()
+	_, err := b.s.Txn().Commit(ctx)
+	committed = err == nil
+	return err
+}
+
+// applyListens does what LISTEN and UNLISTEN actions, under the post's lock.
+func (b *Backend) applyListens(listens []listenAction) {
+	p := b.hub
+	for _, l := range listens {
+		c := channel{b.s.Database().OID, l.channel}
+		switch {
+		case !l.stop:
+			if slices.Contains(b.channels, l.channel) {
+				continue
+			}
+			if p.mu.listeners == nil {
+				p.mu.listeners = map[channel][]*Backend{}
+			}
+			b.channels = append(b.channels, l.channel)
+			p.mu.listeners[c] = append(p.mu.listeners[c], b)
+		case l.channel == "":
+			for _, name := range slices.Clone(b.channels) {
+				b.applyListens([]listenAction{{channel: name, stop: true}})
+			}
+		default:
+			b.channels = slices.DeleteFunc(b.channels, func(name string) bool { return name == l.channel })
+			b.discard(l.channel)
+			if rest := slices.DeleteFunc(p.mu.listeners[c], func(x *Backend) bool { return x == b }); len(rest) > 0 {
+				p.mu.listeners[c] = rest
+			} else {
+				delete(p.mu.listeners, c)
+			}
+		}
+	}
+}
+
+// deliver hands out the letters up to the first whose commit is not durable yet.
+func (p *Hub) deliver() {
+	for len(p.mu.queue) > 0 && p.mu.queue[0].ready {
+		l := p.mu.queue[0]
+		p.mu.queue = p.mu.queue[1:]
+		for _, n := range l.notes {
+			p.dispatch(l.database, n)
+		}
+	}
+}
+
+func (p *Hub) dispatch(database types.OID, n client.Notification) {
+	for _, b := range p.mu.listeners[channel{database, n.Channel}] {
+		p.queued.Add(size(n))
+		b.receive(n)
+	}
+}
+
+// Relay hands out what the leader's commits have notified. A follower cannot refuse these, so when too much waits, the session
+// has to go that has the most of it.
+func (p *Hub) Relay(notified []note.Notification) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for p.queued.Load() > maxQueued {
+		b := p.slowest()
+		if b == nil {
+			break
+		}
+		b.s.Terminate(&pgerr.Error{Severity: "FATAL", Code: pgerr.ProgramLimitExceeded, Message: "terminating connection because too many notifications wait for it"})
+		p.disconnect(b)
+	}
+	for _, n := range notified {
+		p.dispatch(n.Database, client.Notification{PID: n.PID, Channel: n.Channel, Payload: n.Payload})
+	}
+}
+
+// slowest is the listener for which the most bytes wait, or nil if none do.
+func (p *Hub) slowest() (slowest *Backend) {
+	var most int64
+	for _, listeners := range p.mu.listeners {
+		for _, b := range listeners {
+			var sum int64
+			b.mu.Lock()
+			for _, n := range b.mu.inbox {
+				sum += size(n)
+			}
+			if b.mu.Unlock(); sum > most {
+				slowest, most = b, sum
+			}
+		}
+	}
+	return slowest
+}
+
+// disconnect has a session that is ended hear nothing more. Its own goroutine forgets its channels.
+func (p *Hub) disconnect(b *Backend) {
+	for c, listeners := range p.mu.listeners {
+		if i := slices.Index(listeners, b); i >= 0 {
+			p.mu.listeners[c] = slices.Delete(listeners, i, i+1)
+			b.discard(c.name)
+		}
+	}
+}
+
+// receive takes a notification, and wakes the connection if it waits for its client.
+func (b *Backend) receive(n client.Notification) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.mu.inbox = append(b.mu.inbox, n)
+	if b.mu.idle && !b.mu.woken && b.mu.wake != nil {
+		b.mu.woken = true
+		b.mu.wake()
+	}
+}
+
+// discard forgets the notifications of a channel that were not sent.
+func (b *Backend) discard(channel string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.mu.inbox = slices.DeleteFunc(b.mu.inbox, func(n client.Notification) bool {
+		if n.Channel == channel {
+			b.hub.queued.Add(-size(n))
+		}
+		return n.Channel == channel
+	})
+}
+
+// Listening tells whether notifications may come for the client while it is silent.
+func (b *Backend) Listening() bool { return len(b.channels) > 0 && b.s.Txn() == nil }
+
+// Take gives the notifications to be sent now.
+func (b *Backend) Take() []client.Notification {
+	if !b.Listening() {
+		return nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	inbox := b.mu.inbox
+	b.mu.inbox = nil
+	for _, n := range inbox {
+		b.hub.queued.Add(-size(n))
+	}
+	return inbox
+}
+
+// SetIdle notes whether the connection waits for its client, which notifications then
+// interrupt. It tells whether there are any to send first, or whether they have interrupted.
+func (b *Backend) SetIdle(now bool) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if now && len(b.mu.inbox) > 0 {
+		return true
+	}
+	woken := b.mu.woken
+	b.mu.idle, b.mu.woken = now, false
+	return woken
+}
+
+// UnlistenAll ends all listening.
+func (b *Backend) UnlistenAll() {
+	if len(b.channels) == 0 {
+		return
+	}
+	p := b.hub
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	b.applyListens([]listenAction{{stop: true}})
+}

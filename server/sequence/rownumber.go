@@ -1,0 +1,62 @@
+package sequence
+
+import (
+	"context"
+	"encoding/binary"
+	"maps"
+	"sync"
+
+	"datapunk/catalog/store"
+	"datapunk/kv"
+)
+
+// RowNumbers hands out row numbers from memory; a ceiling is kept in a cell.
+type RowNumbers struct {
+	mu struct {
+		sync.Mutex
+		of map[uint32]*reserved
+	}
+}
+
+// reserved are the numbers of a storage that are left below its ceiling.
+type reserved struct{ next, limit uint64 }
+
+// rowBlock is how many row numbers a cell update reserves.
+const rowBlock = 4096
+
+// Retain forgets the storages that are not among those listed.
+func (r *RowNumbers) Retain(live map[uint32]bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.DeleteFunc(r.mu.of, func(storage uint32, _ *reserved) bool { return !live[storage] })
+}
+
+// Allocate allots count numbers of a storage.
+func (r *RowNumbers) Allocate(ctx context.Context, txn kv.Txn, storage uint32, count uint64) (uint64, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	free := r.mu.of[storage]
+	if free == nil {
+		if r.mu.of == nil {
+			r.mu.of = map[uint32]*reserved{}
+		}
+		free = &reserved{}
+		r.mu.of[storage] = free
+	}
+	if free.next+count > free.limit {
+		key := binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), "row"...), storage)
+		err := txn.UpdateCell(ctx, key, func(old kv.Cell) (kv.Cell, error) {
+			first := uint64(1)
+			if len(old.Value) == 8 {
+				first = binary.BigEndian.Uint64(old.Value)
+			}
+			*free = reserved{first, first + max(rowBlock, count)}
+			return kv.Cell{Value: binary.BigEndian.AppendUint64(nil, free.limit)}, nil
+		})
+		if err != nil {
+			return 0, err
+		}
+	}
+	free.next += count
+	return free.next - count, nil
+}

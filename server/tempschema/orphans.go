@@ -1,0 +1,107 @@
+package tempschema
+
+import (
+	"context"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
+	"datapunk/executor/ddl"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// Orphans are the temporary schemas that a crash or a former leader has left.
+type Orphans struct {
+	db      kv.DB
+	store   *store.Store
+	orphans []orphan
+	maxPID  atomic.Int32
+}
+
+// orphan is a temporary schema that a crash has left.
+type orphan struct {
+	database types.OID
+	schema   *desc.Schema
+}
+
+// orphanTimeout is how long dropping one may take: a prepared transaction can hold a lock
+// that it needs, for days.
+const orphanTimeout = time.Second
+
+// Find finds the temporary relations that a crash or another leader has left.
+func (e *Orphans) Find(db kv.DB, catalogs *store.Store) error {
+	e.db, e.store = db, catalogs
+	shared, err := e.store.Latest(0)
+	if err != nil {
+		return err
+	}
+	for d := range shared.All(desc.ClassDatabase) {
+		snapshot, err := e.store.Latest(d.ID().OID)
+		if err != nil {
+			return err
+		}
+		for o := range snapshot.All(desc.ClassSchema) {
+			if o := o.(*desc.Schema); o.Temp {
+				e.orphans = append(e.orphans, orphan{d.ID().OID, o})
+			}
+		}
+	}
+	for _, o := range e.orphans { // no new session may want the name
+		if n, err := strconv.Atoi(strings.TrimPrefix(o.schema.Name, Prefix)); err == nil {
+			e.maxPID.Store(max(e.maxPID.Load(), int32(n)))
+		}
+	}
+	return nil
+}
+
+// MaxPID returns the highest PID in the name of an orphan. New sessions need higher ones.
+func (e *Orphans) MaxPID() int32 { return e.maxPID.Load() }
+
+// Drop drops what temporary schemas of the time before the start are still there. It
+// leaves those that are locked to the next call.
+func (e *Orphans) Drop(ctx context.Context) error {
+	var left []orphan
+	for i, o := range e.orphans {
+		if _, err := e.store.Latest(o.database); err != nil {
+			continue // gone with its database
+		}
+		patient, cancel := context.WithTimeout(function.Pinned(ctx), orphanTimeout)
+		err := e.dropOrphan(patient, o)
+		late := patient.Err() != nil && ctx.Err() == nil
+		cancel()
+		switch {
+		case err == nil:
+		case late:
+			left = append(left, o)
+		default:
+			e.orphans = append(left, e.orphans[i:]...)
+			return err
+		}
+	}
+	e.orphans = left
+	return nil
+}
+
+func (e *Orphans) dropOrphan(ctx context.Context, o orphan) error {
+	k := e.db.NewSession()
+	defer k.Close()
+	txn := k.Begin(kv.TxnOptions{})
+	defer txn.Rollback()
+	w, err := e.store.Begin(o.database, txn)
+	if err != nil {
+		return err
+	}
+	x := &ddl.Executor{Context: ctx, Txn: txn, Writer: w, Database: o.database, User: desc.Superuser, Notice: func(*pgerr.Error) {}}
+	if err := x.Careful().Run(&logical.Drop{What: "SCHEMA", Objects: []desc.ID{o.schema.ID()}, Cascade: true}); err != nil {
+		return err
+	}
+	_, err = txn.Commit(ctx)
+	return err
+}

@@ -1,0 +1,186 @@
+// Package tempschema manages a session's temporary schema, its ON COMMIT actions, and the cleanup of schemas that a crash has
+// orphaned.
+package tempschema
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/executor/ddl"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	PID() int32
+	User() *desc.Role
+	Database() *desc.Database
+	DB() kv.DB
+	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
+	// Begin starts a transaction unless one is open.
+	Begin()
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	CatalogWriter() (catalog.Writer, error)
+	// CatalogChanges returns the transaction's catalog writer, or nil if it has not needed one.
+	CatalogChanges() catalog.Writer
+	// Restricted reports whether a security-restricted operation is running.
+	Restricted() bool
+}
+
+// Schema is the temporary schema of one session, pg_temp_N. It is created on first use and dropped with the session.
+type Schema struct {
+	s   Session
+	oid types.OID
+}
+
+// New returns the Schema of a session, without creating it.
+func New(s Session) Schema { return Schema{s: s} }
+
+// OID returns the OID reserved for the schema, or 0 if it was never created.
+func (t *Schema) OID() types.OID { return t.oid }
+
+// Prefix starts the name of every temporary schema.
+const Prefix = "pg_temp_"
+
+// Find finds the session's temporary schema, 0 if there is none.
+func (t *Schema) Find(find func(types.OID) *desc.Schema) types.OID {
+	if t.oid != 0 && find(t.oid) != nil {
+		return t.oid
+	}
+	return 0
+}
+
+// Create makes sure that the session has a temporary schema.
+func (t *Schema) Create(ctx context.Context) (types.OID, error) {
+	if t.s.Restricted() {
+		return 0, pgerr.New(pgerr.InsufficientPrivilege, "cannot create temporary table within security-restricted operation")
+	}
+	w, err := t.s.CatalogWriter()
+	if err != nil {
+		return 0, err
+	}
+	if oid := t.Find(w.Snapshot().Schema); oid != 0 {
+		return oid, nil
+	}
+	d, _ := w.Snapshot().Get(desc.ClassDatabase, t.s.Database().OID).(*desc.Database)
+	if held, _ := privilege.Database(d).Held(w.Snapshot(), t.s.User().OID); held&desc.Temporary == 0 {
+		return 0, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to create temporary tables in database \"%s\"", d.Name)
+	}
+	if t.oid == 0 { // else it keeps its OID, since a rollback may bring back the one that was discarded
+		if t.oid, err = w.NewOID(ctx); err != nil {
+			return 0, err
+		}
+	}
+	// It is the system's: others of the user's sessions are strangers there.
+	return t.oid, w.Put(ctx, &desc.Schema{OID: t.oid, Name: Prefix + strconv.Itoa(int(t.s.PID())), Owner: desc.Superuser, Temp: true})
+}
+
+// PreCommit does what ON COMMIT says of the session's temporary tables.
+func (t *Schema) PreCommit(ctx context.Context) error {
+	if t.oid == 0 {
+		return nil
+	}
+	snapshot, err := t.s.Catalog()
+	if err != nil || snapshot.Schema(t.oid) == nil {
+		return err
+	}
+	var drop []desc.ID
+	var empty []types.OID
+	for _, id := range snapshot.Dependents(desc.ID{Class: desc.ClassSchema, OID: t.oid}) {
+		if r := snapshot.Relation(id.OID); id.Class == desc.ClassRelation && r != nil {
+			switch r.OnCommit {
+			case 'D':
+				drop = append(drop, r.ID())
+			case 'd':
+				empty = append(empty, r.OID)
+			}
+		}
+	}
+	if drop == nil && empty == nil {
+		return nil
+	}
+	w, err := t.s.CatalogWriter()
+	if err != nil {
+		return err
+	}
+	x := t.s.DDL(ctx, w)
+	x.Notice, x.User = func(*pgerr.Error) {}, desc.Superuser // the tables may be another role's than the present one
+	if drop != nil {
+		if err := x.Run(&logical.Drop{What: "TABLE", Objects: drop, Cascade: true}); err != nil {
+			return err
+		}
+	}
+	for _, oid := range empty {
+		if w.Snapshot().Relation(oid) == nil {
+			continue // dropped with its parent
+		}
+		if err := checkTruncatable(w.Snapshot(), oid, empty); err != nil {
+			return err
+		}
+		if err := x.Empty(oid); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Drop drops the session's temporary relations.
+func (t *Schema) Drop(ctx context.Context) error {
+	if t.oid == 0 {
+		return nil
+	}
+	t.s.Begin()
+	if snapshot, err := t.s.Catalog(); err != nil || snapshot.Schema(t.oid) == nil {
+		return err
+	}
+	w, err := t.s.CatalogWriter()
+	if err != nil {
+		return err
+	}
+	x := t.s.DDL(ctx, w)
+	x.Notice, x.User = func(*pgerr.Error) {}, desc.Superuser
+	return x.Run(&logical.Drop{What: "SCHEMA", Objects: []desc.ID{{Class: desc.ClassSchema, OID: t.oid}}, Cascade: true})
+}
+
+// UsedByTxn tells whether the transaction has used the session's temporary objects: it has
+// changed them, or holds a lock on one.
+func (t *Schema) UsedByTxn(locker kv.SessionID) (bool, error) {
+	if t.oid == 0 {
+		return false, nil
+	}
+	if t.s.CatalogChanges() != nil && t.s.CatalogChanges().Touches(t.oid) {
+		return true, nil
+	}
+	snapshot, err := t.s.Catalog()
+	if err != nil {
+		return false, err
+	}
+	for _, l := range t.s.DB().Locks() {
+		if l.Session == locker && l.Kind == kv.RelationLock && types.OID(l.Object.Class) == desc.ClassRelation {
+			if r := snapshot.Relation(types.OID(l.Object.Object)); r != nil && r.Schema == t.oid {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
+}
+
+// checkTruncatable refuses to empty a table to which another one refers that is not among those to be emptied.
+func checkTruncatable(snapshot catalog.Snapshot, table types.OID, all []types.OID) error {
+	r := snapshot.Relation(table)
+	for _, oid := range r.References {
+		if child := snapshot.Relation(oid); child != nil && !slices.Contains(all, child.OID) {
+			return pgerr.New(pgerr.FeatureNotSupported, "unsupported ON COMMIT and foreign key combination").
+				WithDetail("Table \"%s\" references \"%s\", but they do not have the same ON COMMIT setting.", child.Name, r.Name)
+		}
+	}
+	return nil
+}
