@@ -61,7 +61,7 @@ var rules = map[string][]string{
 	"sql/parser":            {},
 	"sql/expr":              {"sql/function", "types", "types/vector"},
 	"sql/function":          {"types", "types/vector", "types/format", "types/datetime", "types/record", "types/collate", "index/fulltext/analyze"},
-	"planner/plan":          {"planner/cost", "sql/prune", "sql/expr", "sql/logical", "types", "types/vector", "catalog/desc"},
+	"planner/plan":          {"planner/cost", "sql/fdw", "sql/prune", "sql/expr", "sql/logical", "types", "types/vector", "catalog/desc"},
 	"planner/cost":          {},
 	"executor/spill":        {"types", "types/vector"}, // knows rows, not operators: all of them use it
 	"executor/tally":        {"types", "types/datetime"},
@@ -69,7 +69,7 @@ var rules = map[string][]string{
 	"server/client":         {"types", "types/format", "types/vector"},
 	"server/call":           {"catalog", "catalog/desc", "executor/op", "executor/procedure", "executor/spill", "kv", "sql/", "types", "types/"},
 	"server/cursor":         {"executor/flow", "executor/op", "executor/scan", "executor/spill", "kv", "planner/plan", "sql/eval", "sql/expr", "types", "types/datetime", "types/vector"},
-	"server/transfer":       {"catalog/desc", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/datetime", "types/format", "types/vector"},
+	"server/transfer":       {"catalog/desc", "executor/copyio", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/datetime", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
 	"server/backup":         {"kv", "kv/store", "server/config", "server/identity", "types", "types/format"},
 	"server/clusterconf":    {"server/identity", "server/setting"},
@@ -87,7 +87,7 @@ var foreign = map[string][]string{
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/parquet"},
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
-		"server/cursor", "server/transfer", "executor/procedure"}, // the last keeps parsed SQL for the session,
+		"server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 
 // strangers may not import each other, in either direction.

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/copyio"
 	"datapunk/executor/spill"
 	"datapunk/executor/tally"
 	ingest "datapunk/ingest/files"
@@ -39,8 +40,8 @@ type Input struct {
 		Total() int
 		Close()
 	}
-	lines    *Rows    // the same, if they are in one of PostgreSQL's formats
-	program  *Program // that writes them, or nil
+	lines    *copyio.Rows    // the same, if they are in one of PostgreSQL's formats
+	program  *copyio.Program // that writes them, or nil
 	triggers bool
 	copying  *copying
 	given    int64
@@ -61,7 +62,7 @@ func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relati
 	var source client.CopySource // nil for a file that its format opens itself
 	switch n := f.statement; {
 	case n.IsProgram:
-		if in.program, err = Start(ctx, n.Filename, true); err != nil {
+		if in.program, err = copyio.Start(ctx, n.Filename, "", true); err != nil {
 			return err
 		}
 		source, in.closers = in.program, append(in.closers, in.program.Close)
@@ -70,7 +71,7 @@ func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relati
 			return err
 		}
 	case f.form == nil:
-		file, err := Open(n.Filename)
+		file, err := copyio.Open(n.Filename)
 		if err != nil {
 			return err
 		}
@@ -82,7 +83,7 @@ func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relati
 		source = countedSource{source, in.copying}
 	}
 	if f.form == nil {
-		in.lines = NewRows(source, Into{Table: table.Name, Columns: cols, Single: in.triggers}, f.CopyFormat, env.Values, env.Encoding, env.Now)
+		in.lines = copyio.NewRows(source, copyio.Target{Table: table.Name, Columns: cols, Single: in.triggers}, f.CopyFormat, env.Values, env.Encoding, env.Now)
 		in.rows, in.closers = in.lines, append(in.closers, in.lines.Close)
 		return nil
 	}
@@ -113,7 +114,7 @@ func (in *Input) Next(max int) (*vector.Batch, error) {
 func (in *Input) Total() int { return in.rows.Total() }
 
 // Context tells triggers which line they are called for. It is nil if there are no triggers or no lines.
-func (in *Input) Context() *Rows {
+func (in *Input) Context() *copyio.Rows {
 	if !in.triggers {
 		return nil
 	}
@@ -161,14 +162,14 @@ func (f *Copy) To(ctx context.Context, env *Env, q Query) error {
 	var out Sink = env.Client
 	switch n := f.statement; {
 	case n.IsProgram:
-		program, err := Start(ctx, n.Filename, false)
+		program, err := copyio.Start(ctx, n.Filename, "", false)
 		if err != nil {
 			return err
 		}
 		defer program.Close()
 		out = program
 	case n.Filename != "":
-		file, err := Create(n.Filename)
+		file, err := copyio.Create(n.Filename)
 		if err != nil {
 			return err
 		}

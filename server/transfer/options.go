@@ -1,218 +1,37 @@
+// Package transfer runs COPY: it moves data from and to clients, files and programs. New parses a statement, and From or To runs it.
+// The session checks privileges and supplies the plan; executor/copyio reads PostgreSQL's formats.
 package transfer
 
 import (
-	"slices"
-	"strings"
+	"datapunk/executor/copyio"
+	"datapunk/ingest/format"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-
-	"datapunk/catalog/desc"
-	"datapunk/executor/utility"
-	"datapunk/ingest/format"
-	"datapunk/internal/pgerr"
-	"datapunk/sql/parser"
-	"datapunk/types/charset"
 )
 
 // Copy is one COPY: its options, and where its data come from or go to.
 type Copy struct {
 	statement *pg.CopyStmt
-	utility.CopyFormat
-	forceQuote, forceNull, forceNotNull []string
-	Freeze                              bool
-	match                               bool
-	Encoding                            *charset.Set // nil: the client's
-	// form is one of the formats that read_… knows, if it is none of PostgreSQL's; then options are its.
+	copyio.Options
+	// form is set for a format that is not PostgreSQL's, such as Parquet; options are then those of that format.
 	form     format.Format
 	formName string
 	options  format.Options
 }
 
-// Resolve finds the columns that options name; relation is nil for a query.
-func (f *Copy) Resolve(columns []string, relation *desc.Relation) error {
-	find := func(list []string, option string) (map[int]bool, error) {
-		out := map[int]bool{}
-		for _, name := range list {
-			i := slices.Index(columns, name)
-			if i < 0 && relation == nil {
-				return nil, pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" does not exist", name)
-			}
-			if i < 0 {
-				if _, c := relation.Column(name); c == nil {
-					return nil, pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name, relation.Name)
-				}
-				return nil, pgerr.Newf(pgerr.InvalidColumnReference, "%s column \"%s\" not referenced by COPY", option, name)
-			}
-			out[i] = true
-		}
-		return out, nil
-	}
-	var err error
-	if f.ForceQuote, err = find(f.forceQuote, "FORCE_QUOTE"); err != nil {
-		return err
-	}
-	if f.ForceNull, err = find(f.forceNull, "FORCE_NULL"); err != nil {
-		return err
-	}
-	if f.ForceValue, err = find(f.forceNotNull, "FORCE_NOT_NULL"); err != nil {
-		return err
-	}
-	if f.match {
-		f.Match = columns
-	}
-	return nil
-}
-
-// New reads the options of a statement, which stands in the text sql.
+// New parses the options of the statement n, whose text is sql.
 func New(sql string, n *pg.CopyStmt) (*Copy, error) {
-	f, err := copyOptions(sql, n.Options, n.IsFrom)
+	f, err := formOptions(sql, n.Options, n.IsFrom)
 	if err != nil {
 		return nil, err
 	}
-	f.statement = n
-	return f, nil
-}
-
-// copyOptions reads the options in old and new spelling.
-func copyOptions(sql string, options []*pg.Node, from bool) (*Copy, error) {
-	if f, err := formOptions(sql, options, from); f != nil || err != nil {
-		return f, err
+	if f != nil {
+		f.statement = n
+		return f, nil
 	}
-	f := &Copy{CopyFormat: utility.CopyFormat{Delimiter: '\t', Null: `\N`, Quote: '"', Escape: '"'}}
-	given, texts := map[string]bool{}, map[string]string{}
-	for _, o := range options {
-		d := o.GetDefElem()
-		name, value := d.Defname, parser.ConstText(d.Arg)
-		if given[name] {
-			return nil, pgerr.New(pgerr.SyntaxError, "conflicting or redundant options").At(parser.Position(sql, int(d.Location)))
-		}
-		given[name] = true
-		var err error
-		switch name {
-		case "format":
-			switch value {
-			case "csv":
-				f.CSV = true
-			case "text":
-			case "binary":
-				f.Binary = true
-			default:
-				return nil, pgerr.Newf(pgerr.InvalidParameterValue, "COPY format \"%s\" not recognized", value).At(parser.Position(sql, int(d.Location)))
-			}
-		case "delimiter", "quote", "escape":
-			texts[name] = value
-		case "null":
-			f.Null = value
-		case "header":
-			f.match = strings.EqualFold(value, "match")
-			if f.match && !from {
-				return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot use \"match\" with HEADER in COPY TO")
-			}
-			on, wrong := parser.OptionOn(d)
-			if wrong != nil && !f.match {
-				return nil, pgerr.New(pgerr.SyntaxError, "header requires a Boolean value or \"match\"")
-			}
-			f.Header = on || f.match
-		case "freeze":
-			f.Freeze, err = parser.OptionOn(d)
-		case "encoding":
-			if f.Encoding = charset.Find(value); f.Encoding == nil || !f.Encoding.Converts() {
-				return nil, pgerr.New(pgerr.InvalidParameterValue, "argument to option \"encoding\" must be a valid encoding name").At(parser.Position(sql, int(d.Location)))
-			}
-		case "force_quote":
-			if d.Arg.GetAStar() != nil {
-				f.ForceAll = true
-			} else {
-				f.forceQuote = nodeNames(d.Arg)
-			}
-		case "force_null":
-			f.forceNull = nodeNames(d.Arg)
-		case "force_not_null":
-			f.forceNotNull = nodeNames(d.Arg)
-		default:
-			return nil, pgerr.Newf(pgerr.SyntaxError, "option \"%s\" not recognized", name).At(parser.Position(sql, int(d.Location)))
-		}
-		if err != nil {
-			return nil, err
-		}
+	options, err := copyio.ParseOptions(sql, n.Options, n.IsFrom)
+	if err != nil {
+		return nil, err
 	}
-	return f, f.check(texts, given, from)
-}
-
-// check sets what is usual where options say nothing, and refuses those that contradict themselves, in PostgreSQL's order.
-// texts are the values of options that are to be one character.
-func (f *Copy) check(texts map[string]string, given map[string]bool, from bool) error {
-	unsupported := func(text string) error { return pgerr.New(pgerr.FeatureNotSupported, text) }
-	invalid := func(text string) error { return pgerr.New(pgerr.InvalidParameterValue, text) }
-	switch {
-	case f.Binary && given["delimiter"]:
-		return pgerr.New(pgerr.SyntaxError, "cannot specify DELIMITER in BINARY mode")
-	case f.Binary && given["null"]:
-		return pgerr.New(pgerr.SyntaxError, "cannot specify NULL in BINARY mode")
-	}
-	if f.CSV && !given["delimiter"] {
-		f.Delimiter = ','
-	}
-	if f.CSV && !given["null"] {
-		f.Null = ""
-	}
-	one := func(option string, to *byte) bool {
-		text, ok := texts[option]
-		if ok && len(text) == 1 {
-			*to = text[0]
-		}
-		return !ok || len(text) == 1
-	}
-	if !one("delimiter", &f.Delimiter) {
-		return unsupported("COPY delimiter must be a single one-byte character")
-	}
-	switch {
-	case f.Delimiter == '\n' || f.Delimiter == '\r':
-		return invalid("COPY delimiter cannot be newline or carriage return")
-	case strings.ContainsAny(f.Null, "\r\n"):
-		return invalid("COPY null representation cannot use newline or carriage return")
-	case !f.CSV && strings.IndexByte("\\.abcdefghijklmnopqrstuvwxyz0123456789", f.Delimiter) >= 0:
-		return invalid("COPY delimiter cannot be \"" + string(f.Delimiter) + "\"")
-	case f.Binary && given["header"]:
-		return unsupported("cannot specify HEADER in BINARY mode")
-	case !f.CSV && given["quote"]:
-		return unsupported("COPY quote available only in CSV mode")
-	case !one("quote", &f.Quote):
-		return unsupported("COPY quote must be a single one-byte character")
-	case f.CSV && f.Delimiter == f.Quote:
-		return invalid("COPY delimiter and quote must be different")
-	case !f.CSV && given["escape"]:
-		return unsupported("COPY escape available only in CSV mode")
-	}
-	f.Escape = f.Quote
-	switch {
-	case !one("escape", &f.Escape):
-		return unsupported("COPY escape must be a single one-byte character")
-	case !f.CSV && given["force_quote"]:
-		return unsupported("COPY force quote available only in CSV mode")
-	case from && given["force_quote"]:
-		return unsupported("COPY force quote only available using COPY TO")
-	case !f.CSV && given["force_not_null"]:
-		return unsupported("COPY force not null available only in CSV mode")
-	case !from && given["force_not_null"]:
-		return unsupported("COPY force not null only available using COPY FROM")
-	case !f.CSV && given["force_null"]:
-		return unsupported("COPY force null available only in CSV mode")
-	case !from && given["force_null"]:
-		return unsupported("COPY force null only available using COPY FROM")
-	case !f.Binary && strings.IndexByte(f.Null, f.Delimiter) >= 0:
-		return unsupported("COPY delimiter must not appear in the NULL specification")
-	case f.CSV && strings.IndexByte(f.Null, f.Quote) >= 0:
-		return unsupported("CSV quote character must not appear in the NULL specification")
-	}
-	return nil
-}
-
-// nodeNames are the texts of a list of names.
-func nodeNames(n *pg.Node) []string {
-	var out []string
-	for _, item := range n.GetList().GetItems() {
-		out = append(out, item.GetString_().GetSval())
-	}
-	return out
+	return &Copy{statement: n, Options: *options}, nil
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"datapunk/executor/copyio"
 	"datapunk/executor/utility"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -37,7 +38,7 @@ func TestThereAndBack(t *testing.T) {
 		"binary": {Binary: true},
 	} {
 		path := filepath.Join(t.TempDir(), name)
-		out, err := Create(path)
+		out, err := copyio.Create(path)
 		must(err)
 		w, err := NewWriter(out, &layout, &format.Context{}, []string{"a"})
 		must(err)
@@ -45,9 +46,9 @@ func TestThereAndBack(t *testing.T) {
 		must(w.Finish())
 		out.Close()
 
-		in, err := Open(path)
+		in, err := copyio.Open(path)
 		must(err)
-		r := NewRows(in, Into{Table: "t", Columns: []logical.Col{{Name: "a", Type: types.Text, Mod: -1}}}, layout, &format.Context{}, charset.UTF8, func() datetime.Timestamp { return 0 })
+		r := copyio.NewRows(in, copyio.Target{Table: "t", Columns: []logical.Col{{Name: "a", Type: types.Text, Mod: -1}}}, layout, &format.Context{}, charset.UTF8, func() datetime.Timestamp { return 0 })
 		var got []string
 		for {
 			b, err := r.Next(3)

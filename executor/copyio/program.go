@@ -1,4 +1,4 @@
-package transfer
+package copyio
 
 import (
 	"bufio"
@@ -27,10 +27,10 @@ type Program struct {
 	over   bool
 }
 
-// Start starts a command, which ends with the statement.
-func Start(ctx context.Context, text string, reads bool) (*Program, error) {
+// Start starts a command in a directory ("" for the current one). It is killed when ctx ends.
+func Start(ctx context.Context, text, dir string, reads bool) (*Program, error) {
 	p := &Program{text: text, cmd: exec.CommandContext(ctx, "/bin/sh", "-c", text), ended: func() error { return context.Cause(ctx) }}
-	p.cmd.Stderr = os.Stderr
+	p.cmd.Dir, p.cmd.Stderr = dir, os.Stderr
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	p.cmd.Cancel = p.kill
 	var err error
@@ -53,7 +53,7 @@ func Start(ctx context.Context, text string, reads bool) (*Program, error) {
 // kill ends the shell and what it has started.
 func (p *Program) kill() error { return syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL) }
 
-// Next gives the next piece, which lives until the next call.
+// Next returns the next chunk, which lives until the next call.
 func (p *Program) Next() ([]byte, error) {
 	n, err := p.from.Read(p.buffer)
 	if n > 0 {
@@ -69,7 +69,7 @@ func (p *Program) Interrupt(now bool) {
 	}
 }
 
-// CopyData writes a piece.
+// CopyData writes a chunk.
 func (p *Program) CopyData(data []byte) error {
 	_, err := p.out.Write(data)
 	return p.broken(err)
@@ -95,7 +95,7 @@ func (p *Program) broken(err error) error {
 	return pgerr.Newf(pgerr.InternalError, "could not write to COPY program: %s", why)
 }
 
-// Finish waits for the program's end, and tells if it failed.
+// Finish waits for the program's end, and reports whether it failed.
 func (p *Program) Finish() error {
 	if p.over {
 		return nil

@@ -1,4 +1,4 @@
-package transfer
+package copyio
 
 import (
 	"bufio"
@@ -15,7 +15,7 @@ type File struct {
 	buffer []byte
 }
 
-// Open opens one.
+// Open opens a file for reading.
 func Open(name string) (*File, error) {
 	file, err := os.Open(name)
 	if err != nil {
@@ -28,7 +28,7 @@ func Open(name string) (*File, error) {
 	return &File{File: file, buffer: make([]byte, 64<<10)}, nil
 }
 
-// Next gives the next piece, which lives until the next call.
+// Next returns the next chunk, which lives until the next call.
 func (f *File) Next() ([]byte, error) {
 	n, err := f.Read(f.buffer)
 	if n > 0 {
@@ -50,7 +50,7 @@ type OutFile struct {
 	out  *bufio.Writer
 }
 
-// Create makes one, or empties it.
+// Create creates or truncates a file.
 func Create(name string) (*OutFile, error) {
 	file, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o644)
 	if err != nil {
@@ -59,7 +59,7 @@ func Create(name string) (*OutFile, error) {
 	return &OutFile{file, bufio.NewWriterSize(file, 64<<10)}, nil
 }
 
-// CopyData writes a piece.
+// CopyData writes a chunk.
 func (f *OutFile) CopyData(data []byte) error {
 	_, err := f.out.Write(data)
 	return err

@@ -1,25 +1,24 @@
-package transfer
+package copyio
 
 import (
 	"io"
 
-	"datapunk/server/client"
 	"datapunk/types/charset"
 )
 
-// decoded gives a COPY's data in UTF8.
-type decoded struct {
-	client.CopySource
+// decoder converts a source to UTF8.
+type decoder struct {
+	Source
 	set  *charset.Set
-	rest []byte // of a character that goes on in the next piece
+	rest []byte // of a character that goes on in the next chunk
 }
 
-func (d *decoded) Next() ([]byte, error) {
-	piece, err := d.CopySource.Next()
+func (d *decoder) Next() ([]byte, error) {
+	chunk, err := d.Source.Next()
 	if err != nil && (err != io.EOF || len(d.rest) == 0) {
 		return nil, err
 	}
-	d.rest = append(d.rest, piece...)
+	d.rest = append(d.rest, chunk...)
 	n := len(d.rest)
 	if err == nil {
 		n = d.set.Whole(d.rest)

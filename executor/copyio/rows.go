@@ -1,6 +1,6 @@
-// Package transfer is COPY: its options, its formats, and the way of its data from and to clients, files and programs.
-// New reads a statement; From and To are the doors. Who may do so, and which plan takes or gives the rows, is the session's business.
-package transfer
+// Package copyio parses the options of COPY and reads its text, CSV and binary formats from files, programs and other sources.
+// COPY FROM and foreign data wrappers share it. It checks no privileges.
+package copyio
 
 import (
 	"errors"
@@ -12,7 +12,6 @@ import (
 	"datapunk/executor/utility"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
-	"datapunk/server/client"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/charset"
@@ -21,39 +20,46 @@ import (
 	"datapunk/types/vector"
 )
 
+// Source supplies data in chunks of any size, and then io.EOF.
+type Source interface {
+	Next() ([]byte, error)
+	// Interrupt(true) ends a blocked Next, after which Next is not called again. Interrupt(false) follows when it has returned.
+	Interrupt(now bool)
+}
+
 // Rows turns lines into batches. Where nothing can tell how far it is, a goroutine reads
 // the next batch while one is inserted.
 type Rows struct {
-	source client.CopySource
+	source Source
 	format *format.Context
 	reader *utility.CopyReader
 	binary *utility.BinaryReader // instead, or nil
 	cols   []logical.Col
 	table  string
 	total  int // rows given so far
-	now    *copied
+	now    *parsedBatch
 	// single: triggers see each line before the next is read, and say which one it is.
 	single bool
 	clock  func() datetime.Timestamp
 
-	ahead chan *copied // nil: no goroutine
-	free  chan *copied
+	ahead chan *parsedBatch // nil: no goroutine
+	free  chan *parsedBatch
 	stop  chan struct{}
 	done  sync.WaitGroup
 }
 
-// Into is what rows are read for.
-type Into struct {
+// Target is what rows are read for.
+type Target struct {
 	Table   string
 	Columns []logical.Col
 	Single  bool // triggers are to see each line before the next is read
 }
 
-// NewRows begins to read what a source sends in a character set.
-func NewRows(source client.CopySource, into Into, layout utility.CopyFormat, values *format.Context, set *charset.Set, clock func() datetime.Timestamp) *Rows {
+// NewRows begins to read what a source sends in a character set. Only Next needs the clock.
+func NewRows(source Source, into Target, layout utility.CopyFormat, values *format.Context, set *charset.Set, clock func() datetime.Timestamp) *Rows {
 	decode := set.Decode
 	if set.Embeds() { // whose bytes cannot be looked at one by one
-		source, decode = &decoded{CopySource: source, set: set}, charset.UTF8.Decode
+		source, decode = &decoder{Source: source, set: set}, charset.UTF8.Decode
 	}
 	c := &Rows{source: source, format: values, reader: utility.NewCopyReader(source, decode, layout), cols: into.Columns, table: into.Table, single: into.Single, clock: clock}
 	if layout.Binary {
@@ -65,8 +71,8 @@ func NewRows(source client.CopySource, into Into, layout utility.CopyFormat, val
 // Total is how many rows were given so far.
 func (c *Rows) Total() int { return c.total }
 
-// copied is a batch, and where its rows were.
-type copied struct {
+// parsedBatch is a batch, and where its rows were.
+type parsedBatch struct {
 	vector.Batch
 	lines []int    // their numbers
 	texts [][]byte // in text format
@@ -104,7 +110,35 @@ func (c *Rows) Next(max int) (*vector.Batch, error) {
 	return &c.now.Batch, nil
 }
 
-// independent tells whether the columns' values can be read without the session: no names of
+// Fill is an alternative to Next that never reads ahead. It parses up to max lines into cols, which has a vector or nil for each
+// column. It returns the number of rows together with the error that followed them, which is io.EOF at the end.
+func (c *Rows) Fill(cols []*vector.Vector, max int) (n int, err error) {
+	for size := 0; n < max && size < vector.MaxBytes; n++ {
+		length, err := c.readRow(cols, n)
+		if err != nil {
+			return n, err
+		}
+		size += length
+	}
+	return n, nil
+}
+
+// readRow parses the next line into row i and returns the length of its fields.
+func (c *Rows) readRow(cols []*vector.Vector, i int) (length int, err error) {
+	fields, err := c.next()
+	if err != nil {
+		return 0, err
+	}
+	for k := range fields {
+		length += len(fields[k].Text)
+	}
+	if err := room.For(int64(length) * memoryFactor); err != nil {
+		return 0, err
+	}
+	return length, c.row(fields, cols, i)
+}
+
+// independent reports whether the columns' values can be read without the session: no names of
 // objects, no conditions of domains.
 func (c *Rows) independent() bool {
 	for _, col := range c.cols {
@@ -121,7 +155,7 @@ func (c *Rows) independent() bool {
 
 // start begins to read ahead, which ends with the lines, an error, or Close.
 func (c *Rows) start(max int) {
-	c.ahead, c.free, c.stop = make(chan *copied, 1), make(chan *copied, 3), make(chan struct{})
+	c.ahead, c.free, c.stop = make(chan *parsedBatch, 1), make(chan *parsedBatch, 3), make(chan struct{})
 	c.free <- nil
 	c.done.Go(func() {
 		for used := range c.free {
@@ -150,25 +184,25 @@ func (c *Rows) Close() {
 	}
 }
 
-func (c *Rows) readSafely(b *copied, max int) (out *copied) {
+func (c *Rows) readSafely(b *parsedBatch, max int) (out *parsedBatch) {
 	defer func() {
 		if fault := recover(); fault != nil {
-			out = &copied{fault: fmt.Sprintf("%v\n%s", fault, debug.Stack())}
+			out = &parsedBatch{fault: fmt.Sprintf("%v\n%s", fault, debug.Stack())}
 		}
 	}()
 	return c.read(b, max)
 }
 
-// storing is how many times its length a long line takes while it becomes a row that is stored.
-const storing = 6
+// memoryFactor is how many times its length a long line takes while it becomes a row that is stored.
+const memoryFactor = 6
 
-// patience is how long rows wait for others that come slowly. Their errors wait with them.
-const patience = 100_000 // µs
+// maxBatchDelay is how long rows wait for others that come slowly. Their errors wait with them.
+const maxBatchDelay = 100_000 // µs
 
 // read fills a batch, or a new one. Long lines and slow ones come in smaller ones.
-func (c *Rows) read(b *copied, max int) *copied {
+func (c *Rows) read(b *parsedBatch, max int) *parsedBatch {
 	if b == nil {
-		b = &copied{}
+		b = &parsedBatch{}
 		for _, col := range c.cols {
 			b.Cols = append(b.Cols, vector.New(col.Type, max))
 		}
@@ -179,18 +213,8 @@ func (c *Rows) read(b *copied, max int) *copied {
 	b.N, b.lines, b.texts, b.err = 0, b.lines[:0], b.texts[:0], nil
 	began := c.clock()
 	for size := 0; b.N < max && size < vector.MaxBytes && b.err == nil; {
-		fields, err := c.next()
-		length := 0
-		for i := range fields {
-			length += len(fields[i].Text)
-		}
+		length, err := c.readRow(b.Cols, b.N)
 		size += length
-		if err == nil {
-			err = room.For(int64(length) * storing)
-		}
-		if err == nil {
-			err = c.row(fields, b.Cols, b.N)
-		}
 		if err != nil {
 			b.err = err
 			if err != io.EOF {
@@ -203,14 +227,14 @@ func (c *Rows) read(b *copied, max int) *copied {
 		if c.binary == nil {
 			b.texts = append(b.texts, c.reader.Raw())
 		}
-		if b.N&(b.N-1) == 0 && c.clock()-began > patience { // the clock is read whenever their number has doubled
+		if b.N&(b.N-1) == 0 && c.clock()-began > maxBatchDelay { // the clock is read whenever their number has doubled
 			break
 		}
 	}
 	return b
 }
 
-// next gives the fields of the next line; an error says where it is.
+// next returns the fields of the next line; an error says where it is.
 func (c *Rows) next() (fields []utility.Field, err error) {
 	var text []byte
 	if c.binary != nil {
@@ -237,7 +261,7 @@ func (c *Rows) line() int {
 	return c.reader.Line
 }
 
-// row reads the fields of a line into row i.
+// row reads the fields of a line into row i. A column whose vector is nil is not converted.
 func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 	if len(c.cols) == 0 && len(fields) == 1 && len(fields[0].Text) == 0 {
 		return nil // an empty line is a row of no columns
@@ -252,6 +276,7 @@ func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 		var err error
 		what := ": null input"
 		switch f := &fields[k]; {
+		case cols[k] == nil:
 		case f.Null:
 			err = format.SetNull(c.format, col.Type, cols[k], i)
 		case c.binary != nil:
