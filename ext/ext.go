@@ -43,6 +43,8 @@ type Extension struct {
 	// Types are the forms of its base types, by the types' names; those of a type that PostgreSQL's own functions read and
 	// write, and that compares as PostgreSQL's does, need none.
 	Types map[string]*types.Form
+	// Wrappers are its foreign data wrappers, by name. Each adds the symbols NAME_handler and NAME_validator.
+	Wrappers map[string]Wrapper
 	// Settings are what its functions ask function.Settings for. They have to begin with the extension's name.
 	Settings []Setting
 
@@ -95,6 +97,7 @@ func Register(e Extension) {
 		panic(fmt.Sprintf("ext: %q: %v", e.Name, err))
 	}
 	registered[e.Name], inOrder = &e, append(inOrder, &e)
+	e.registerWrappers()
 	for name, form := range e.Types {
 		form.Name = FormName(e.Name, name)
 		types.RegisterForm(form)

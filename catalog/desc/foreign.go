@@ -14,9 +14,11 @@ const (
 	ClassForeignTable   types.OID = 3118
 )
 
-// ForeignWrapper is a foreign-data wrapper (pg_foreign_data_wrapper). There are none with a handler.
+// ForeignWrapper is a foreign-data wrapper (pg_foreign_data_wrapper).
 type ForeignWrapper struct {
 	Plain
+	// Handler is the function that names the implementation (sql/fdw), or 0.
+	Handler types.OID `json:"handler,omitempty"`
 	// Validator is the function that checks the options of the wrapper and of what belongs to it, or 0.
 	Validator types.OID `json:"validator,omitempty"`
 	Options   []string  `json:"options,omitempty"` // name=value
@@ -28,8 +30,8 @@ func (w *ForeignWrapper) ID() ID { return ID{Class: ClassForeignWrapper, OID: w.
 // Lookup is the wrapper's name.
 func (w *ForeignWrapper) Lookup() Lookup { return Lookup{Class: ClassForeignWrapper, Name: w.Name} }
 
-// Needs is the validator.
-func (w *ForeignWrapper) Needs() []Need { return appendUsers(nil, ClassProc, w.Validator) }
+// Needs returns the handler and the validator.
+func (w *ForeignWrapper) Needs() []Need { return appendUsers(nil, ClassProc, w.Handler, w.Validator) }
 
 // Copy makes a descriptor that may be changed, but for its options.
 func (w *ForeignWrapper) Copy() PlainObject {

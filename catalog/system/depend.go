@@ -219,7 +219,7 @@ func depends() Table {
 		}
 		for _, class := range []types.OID{desc.ClassProc, desc.ClassOperator, desc.ClassCast, desc.ClassOpFamily, desc.ClassOpClass, desc.ClassStatisticsObject, desc.ClassEventTrigger,
 			desc.ClassPublicationTable, desc.ClassPublicationSchema, desc.ClassCollation, desc.ClassTSDictionary, desc.ClassTSConfig, desc.ClassTSTemplate, desc.ClassTSParser, desc.ClassConversion,
-			desc.ClassForeignServer, desc.ClassUserMapping} {
+			desc.ClassForeignWrapper, desc.ClassForeignServer, desc.ClassUserMapping} {
 			for o := range s.All(class) {
 				for _, n := range o.Needs() {
 					if methods := class == desc.ClassOpFamily || class == desc.ClassOpClass; methods && (n.On.Class == desc.ClassOperator || n.On.Class == desc.ClassProc) {

@@ -7,7 +7,7 @@ func foreignTables() []Table {
 	return []Table{{Name: "pg_foreign_data_wrapper", Fill: func(r *Rows, s *Source) {
 		for o := range s.All(desc.ClassForeignWrapper) {
 			w := o.(*desc.ForeignWrapper)
-			r.Add(w.OID, w.Name, w.Owner, 0, w.Validator, aclOf(s, w.Grants), w.Options)
+			r.Add(w.OID, w.Name, w.Owner, w.Handler, w.Validator, aclOf(s, w.Grants), w.Options)
 		}
 	}}, {Name: "pg_foreign_server", Fill: func(r *Rows, s *Source) {
 		for o := range s.All(desc.ClassForeignServer) {

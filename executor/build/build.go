@@ -127,6 +127,8 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 		return scan.NewSystem(b.Env, n, b.System)
 	case *plan.FunctionScan:
 		return scan.NewFunction(b.Env, n)
+	case *plan.ForeignScan:
+		return scan.NewForeign(b.Env, n, b.Catalog)
 	case *plan.FileScan:
 		return scan.NewFile(b.Env, n)
 	case *plan.CTEScan:

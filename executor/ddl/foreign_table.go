@@ -3,6 +3,7 @@ package ddl
 import (
 	"slices"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/eval"
@@ -15,9 +16,8 @@ import (
 
 // wrapper is the foreign-data wrapper of a server.
 func (x *Executor) wrapper(server types.OID) *desc.ForeignWrapper {
-	snapshot := x.Writer.Snapshot()
-	s := snapshot.Get(desc.ClassForeignServer, server).(*desc.ForeignServer)
-	return snapshot.Get(desc.ClassForeignWrapper, s.Wrapper).(*desc.ForeignWrapper)
+	_, w := catalog.WrapperOf(x.Writer.Snapshot(), server)
+	return w
 }
 
 // validOptions has the validator of a wrapper, if it has one, check options of an object of a class: the wrapper itself or what

@@ -36,7 +36,7 @@ func (x *Executor) truncate(u *logical.Truncate) error {
 		if rel == nil {
 			return pgerr.Newf(pgerr.UndefinedTable, "relation with OID %d does not exist", oid)
 		}
-		if err := catalog.Unreachable(x.Writer.Snapshot(), rel); err != nil {
+		if err := catalog.Unwritable(x.Writer.Snapshot(), rel, "truncate"); err != nil {
 			return err
 		}
 		list = append(list, rel)

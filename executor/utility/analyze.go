@@ -66,6 +66,11 @@ func Analyze(ctx context.Context, txn kv.Txn, t *table.Table, computed []Compute
 	if err != nil {
 		return nil, err
 	}
+	return s.statistics(t, computed, objects, target)
+}
+
+// statistics computes what Analyze returns from the sample.
+func (s *sample) statistics(t *table.Table, computed []Computed, objects []*desc.StatisticsObject, target int) (*desc.Statistics, error) {
 	out := &desc.Statistics{Relation: t.Desc.OID, Rows: float64(s.rows)}
 	if s.size == 0 {
 		return out, nil

@@ -30,6 +30,8 @@ func aliases(p *plan.Plan) map[plan.Node]string {
 				x.alias = n.Alias
 			case *plan.FunctionScan:
 				x.alias = n.Alias
+			case *plan.ForeignScan:
+				x.alias = n.Alias
 			case *plan.FileScan:
 				x.alias = n.Alias
 			case *plan.CTEScan:

@@ -95,7 +95,7 @@ func Tree(p *plan.Plan, names Names, o Options, actual map[plan.Node]*Actual) *N
 					m.bare[b] = n.Of
 				}
 			})
-		case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.CTEScan:
+		case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.ForeignScan, *plan.CTEScan:
 			relations++
 		}
 	}
@@ -384,6 +384,8 @@ func (m *maker) describe(n *Node, p plan.Node) {
 			break
 		}
 		m.functions(n, x)
+	case *plan.ForeignScan:
+		m.foreignScan(n, x)
 	case *plan.FileScan:
 		m.relation(x.Out, m.alias(x, x.Alias))
 		m.files(n, x)
@@ -519,6 +521,9 @@ func (m *maker) describe(n *Node, p plan.Node) {
 func (m *maker) families(a *plan.Append) {
 	plan.Walk(a, func(n plan.Node) {
 		if s, ok := n.(*plan.Scan); ok && s.Of != nil {
+			m.relation(s.Out, s.Of.Alias)
+		}
+		if s, ok := n.(*plan.ForeignScan); ok && s.Of != nil {
 			m.relation(s.Out, s.Of.Alias)
 		}
 	})

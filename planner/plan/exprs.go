@@ -52,6 +52,8 @@ func Expressions(n Node, fn func(expr.Expr)) {
 			fn(c.Expr)
 		}
 		all(n.Filter)
+	case *ForeignScan:
+		all(n.Filter)
 	case *FileScan:
 		all(n.Rows.Args)
 		all(n.Filter)

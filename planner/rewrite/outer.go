@@ -151,7 +151,7 @@ func full(item logical.FromItem, id expr.ColumnID) bool {
 		return false
 	}
 	return slices.ContainsFunc(t.Cols, func(c logical.Col) bool {
-		return c.ID == id && c.Number > 0 && t.Relation.Columns[c.Number-1].NotNull
+		return c.ID == id && c.Number > 0 && t.Relation.Columns[c.Number-1].NotNull && t.Relation.Source == nil // foreign tables do not enforce it
 	})
 }
 

@@ -3,7 +3,6 @@ package search
 import (
 	"slices"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
@@ -22,7 +21,7 @@ func (s *Search) change(q *logical.Query) (plan.Node, error) {
 	if c.Table.Relation.Kind == desc.ViewKind || c.Table.Relation.OID < desc.FirstUser {
 		return s.instead(q, &c)
 	}
-	if err := catalog.Unreachable(s.catalog, c.Table.Relation); err != nil {
+	if err := s.writable(q.Command, c.Table.Relation); err != nil {
 		return nil, err
 	}
 	s.plan.Routes = s.plan.Routes || c.Table.Relation.Partition != nil && q.Command != logical.Delete
@@ -61,6 +60,9 @@ func (s *Search) change(q *logical.Query) (plan.Node, error) {
 	node, err := s.from(q.From, expr.Conjuncts(q.Where))
 	s.barred = false
 	if err != nil {
+		return nil, err
+	}
+	if err := s.childrenWritable(q.Command, c.Table, node); err != nil {
 		return nil, err
 	}
 	mark, ok := s.mark(node, c.Table)

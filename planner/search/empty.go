@@ -28,7 +28,7 @@ func (s *Search) present(conds []expr.Expr, items []logical.FromItem) []expr.Exp
 					continue
 				}
 				for _, c := range t.Cols {
-					full[c.ID] = c.Number > 0 && t.Relation.Columns[c.Number-1].NotNull
+					full[c.ID] = c.Number > 0 && t.Relation.Columns[c.Number-1].NotNull && t.Relation.Source == nil // foreign tables do not enforce it
 				}
 			}
 		}

@@ -81,6 +81,9 @@ func (s *Search) family(f *logical.TableRef, members []*logical.TableRef, later 
 			if scan, ok := n.(*plan.Scan); ok && scan.Of == f {
 				scan.Alias = f.Alias
 			}
+			if scan, ok := n.(*plan.ForeignScan); ok && scan.Of == f {
+				scan.Alias = f.Alias
+			}
 		})
 		return a.List[0], nil
 	}

@@ -11,7 +11,6 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
-	"datapunk/types/collate"
 )
 
 // fileRows is about how many rows files have.
@@ -42,13 +41,7 @@ func (s *Search) fileScan(f *logical.FunctionRef, x *expr.FileRows, conds []expr
 		}
 	}
 	for i, c := range n.Out {
-		key := &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name}
-		for _, cond := range conds {
-			op, value, ok := compared(cond, key, own, &desc.IndexKey{})
-			if ok && (!c.T.Collatable() || op == "=" && !estimate.Loose(cond.(*expr.Call)) || collate.Bytewise(uint32(cond.(*expr.Call).Under()))) {
-				n.Told = append(n.Told, plan.Told{Column: n.Places[i], Op: op, Value: value})
-			}
-		}
+		n.Told = append(n.Told, pushable(c, n.Places[i], conds, own)...)
 	}
 	n.Est = plan.Estimate{Rows: s.selected(rows, conds), Total: rows * (s.cost.ScanRow + float64(len(conds))*s.cost.FilterRow)}
 	return n, nil

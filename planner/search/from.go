@@ -6,7 +6,6 @@ import (
 	"math/bits"
 	"slices"
 
-	"datapunk/catalog"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
@@ -70,7 +69,9 @@ func (s *Search) found(items []logical.FromItem, conds []expr.Expr) (best, error
 	}
 	for _, item := range leaves {
 		if f, ok := item.(*logical.TableRef); ok && f.Relation.Source != nil { // even if no row of it is wanted
-			return best{}, catalog.Unreachable(s.catalog, f.Relation)
+			if err := s.foreignTable(f.Relation).err; err != nil {
+				return best{}, err
+			}
 		}
 	}
 	leaves, conds, outer := s.optionals(leaves, conds)

@@ -19,7 +19,7 @@ func (s *Search) inOrder(a *plan.Aggregate) {
 	if !ok || scan.Index != nil {
 		return
 	}
-	for _, way := range s.indexOrders(scan, a.Keys) {
+	for _, way := range s.orderedPaths(scan, a.Keys) {
 		if way.Index.OID != way.Table.Primary {
 			continue
 		}

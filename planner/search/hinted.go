@@ -124,6 +124,10 @@ func (s *Search) namesOf(node plan.Node) []string {
 		if names = []string{n.Alias}; n.Of != nil {
 			names[0] = n.Of.Alias
 		}
+	case *plan.ForeignScan:
+		if names = []string{n.Alias}; n.Of != nil {
+			names[0] = n.Of.Alias
+		}
 	case *plan.SystemScan:
 		names = []string{n.Alias}
 	case *plan.Append: // each input has them all

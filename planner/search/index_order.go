@@ -8,7 +8,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
-	"datapunk/sql/logical"
 )
 
 // What a scan reads can be read by an index too, for the order that this gives.
@@ -23,7 +22,7 @@ type direction struct {
 // indexed lists the ways that give an order by the first of some keys at least, forwards or backwards.
 func (s *Search) indexed(scan *plan.Scan, keys []plan.SortKey) iter.Seq[*plan.Scan] {
 	return func(yield func(*plan.Scan) bool) {
-		for _, way := range s.indexOrders(scan, sortedBy(keys)) {
+		for _, way := range s.orderedPaths(scan, sortedBy(keys)) {
 			n := *way
 			n.Out = scan.Out
 			for _, n.Reverse = range [...]bool{false, true} {
@@ -43,7 +42,7 @@ func sortedBy(keys []plan.SortKey) []expr.Expr {
 	return values
 }
 
-// along makes a node of one of a scan's indexOrders.
+// along makes a node of one of a scan's orderedPaths.
 func (s *Search) along(scan, way *plan.Scan, reverse bool) *plan.Scan {
 	key := direction{scan, way.Index, reverse}
 	n := s.indexes[key]
@@ -55,16 +54,8 @@ func (s *Search) along(scan, way *plan.Scan, reverse bool) *plan.Scan {
 	return n
 }
 
-// indexOrders tell the order and the cost of each index that may give an order by some values, read forwards. They are shared, and
-// must not enter a plan.
-func (s *Search) indexOrders(scan *plan.Scan, values []expr.Expr) (list []*plan.Scan) {
-	h := s.scanHint(&logical.TableRef{Alias: scan.Alias, Of: scan.Of})
-	if h != nil {
-		defer s.obey(h)()
-	}
-	if s.opts.NoIndexScan {
-		return nil
-	}
+// appendIndexOrders appends a path for each index that may be ordered by some values.
+func (s *Search) appendIndexOrders(list []*plan.Scan, scan *plan.Scan, values []expr.Expr) []*plan.Scan {
 	known := s.read[scan]
 	if len(known) > 0 && !slices.Equal(known[0].Numbers, scan.Numbers) {
 		known = nil
@@ -84,7 +75,7 @@ func (s *Search) indexOrders(scan *plan.Scan, values []expr.Expr) (list []*plan.
 			s.read[scan] = known
 		}
 	}
-	return s.allowed(h, list, false)
+	return list
 }
 
 // orderPath reads what a scan reads by an index; nil if that has no order, or not all rows.

@@ -119,6 +119,15 @@ func (s *Search) direct(item logical.FromItem, tables map[*logical.TableRef]bool
 func (s *Search) mark(node plan.Node, t *logical.TableRef) (expr.ColumnID, bool) {
 	var id expr.ColumnID
 	plan.Walk(node, func(n plan.Node) {
+		if scan, ok := n.(*plan.ForeignScan); ok && scan.Of == t { // all inputs of an Append have the same columns
+			if len(scan.Out) == len(scan.Numbers) {
+				if id == 0 {
+					id = s.newID()
+				}
+				scan.Out = append(slices.Clip(scan.Out), plan.Column{ID: id, Typing: expr.Of(types.Bytea), Name: "row mark"})
+			}
+			id = scan.Out[len(scan.Out)-1].ID
+		}
 		scan, ok := n.(*plan.Scan)
 		if !ok || scan.Bare || scan.Of != t && scan.Ref != t {
 			return

@@ -77,7 +77,7 @@ func (s *Search) mergeJoins(left, right plan.Node, on []expr.Expr, pairs []pair,
 	}{{left, lefts}, {right, rights}} {
 		add(runs(side.node, side.exprs))
 		if scan, ok := side.node.(*plan.Scan); ok {
-			for _, n := range s.indexOrders(scan, side.exprs) {
+			for _, n := range s.orderedPaths(scan, side.exprs) {
 				add(scanRuns(n, side.exprs))
 			}
 		}
@@ -178,7 +178,7 @@ func (s *Search) unsorted(node plan.Node, keys []plan.SortKey) (best plan.Node) 
 	if !ok {
 		return nil
 	}
-	for _, way := range s.indexOrders(scan, sortedBy(keys)) {
+	for _, way := range s.orderedPaths(scan, sortedBy(keys)) {
 		n := *way
 		for _, n.Reverse = range [...]bool{false, true} {
 			if scanSorted(&n, keys, false) {

@@ -36,6 +36,8 @@ func (s *Search) locked(p *plan.Plan) {
 		switch n := n.(type) {
 		case *plan.Scan:
 			mode(n.Table, true)
+		case *plan.ForeignScan:
+			mode(n.Table, true)
 		case *plan.Append:
 			if n.Prune != nil {
 				n.Mode = mode(n.Prune.Top, false)

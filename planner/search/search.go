@@ -120,7 +120,7 @@ type Search struct {
 	copies      map[expr.ColumnID]usage // how columns stand in what replaces others, unless once and alone
 	outputOf    map[plan.Node]map[expr.ColumnID]bool
 	indexes     map[direction]*plan.Scan                     // along, kept
-	read        map[*plan.Scan][]*plan.Scan                  // indexOrders, kept
+	read        map[*plan.Scan][]*plan.Scan                  // orderedPaths, kept
 	shares      map[condList]float64                         // joined, kept
 	outside     map[plan.Node]outside                        // outsideOf, kept
 	rounds      map[*plan.RecursiveUnion]bool                // whose work tables the WITH query being planned reads
@@ -132,12 +132,13 @@ type Search struct {
 	parts       map[plan.Node]byPartition                    // of those that read a partitioned table
 	followed    []expr.Expr                                  // conditions that follow from others
 	substitutes []substitute
-	bindings    map[storedKey]expr.Expr    // storedOf, kept
-	latest      map[*logical.Query]*latest // latestOf, kept
-	dearest     float64                    // the most that a SELECT of the statement costs
-	changing    bool                       // rows that are read will be changed
-	named       map[plan.Node][]string     // namesOf, kept
-	leading     *hint.Hint                 // if the statement has all of its relations
+	bindings    map[storedKey]expr.Expr     // storedOf, kept
+	latest      map[*logical.Query]*latest  // latestOf, kept
+	dearest     float64                     // the most that a SELECT of the statement costs
+	changing    bool                        // rows that are read will be changed
+	named       map[plan.Node][]string      // namesOf, kept
+	foreign     map[types.OID]*foreignTable // cache of foreignTable
+	leading     *hint.Hint                  // if the statement has all of its relations
 }
 
 // byDefault is what things take if no setting weighs them.

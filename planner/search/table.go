@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"datapunk/catalog"
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/planner/cost"
@@ -69,21 +68,13 @@ func (s *Search) table(f *logical.TableRef, conds []expr.Expr) (plan.Node, error
 	if s.opts.Checks == ChecksOfAll && f.Of == nil && s.excluded(f, conds) {
 		return s.nothing([]logical.FromItem{f}), nil
 	}
-	if rows, ok := s.system(f.Relation); ok {
-		return s.systemScan(f, conds, nil, rows), nil
-	}
-	paths, ordered, err := s.paths(f, conds, nil)
+	rel, err := s.accessPaths(f, conds, nil)
 	if err != nil {
 		return nil, err
 	}
-	var chosen *plan.Scan
-	for _, p := range paths {
-		if chosen == nil || p.Est.Total < chosen.Est.Total {
-			chosen = p
-		}
-	}
-	if ordered != nil && !chosen.Unique {
-		s.read[chosen] = ordered
+	chosen := cheapestPath(rel.paths)
+	if scan, ok := chosen.(*plan.Scan); ok && rel.ordered != nil && !scan.Unique {
+		s.read[scan] = rel.ordered
 	}
 	return chosen, nil
 }
@@ -92,6 +83,9 @@ func (s *Search) table(f *logical.TableRef, conds []expr.Expr) (plan.Node, error
 func (s *Search) rows(rel *desc.Relation) float64 {
 	if rows, ok := s.system(rel); ok {
 		return rows
+	}
+	if rel.Source != nil {
+		return max(s.foreignTable(rel).estimate.Rows, 1)
 	}
 	rows := s.stats.Rows(rel.OID)
 	if rows <= 0 {
@@ -179,13 +173,6 @@ const mostUnindexed = 1000
 // lookup plans the inner side of a nested loop: an index of the table whose first
 // keys are bound by the join's equalities. Nil if no index fits.
 func (s *Search) lookup(f *logical.TableRef, conds, on []expr.Expr, outer map[expr.ColumnID]bool) (plan.Node, error) {
-	if rows, ok := s.system(f.Relation); ok {
-		n := s.systemScan(f, append(append([]expr.Expr(nil), on...), conds...), outer, rows)
-		if !s.usesOuter(n, outer) {
-			return nil, nil
-		}
-		return n, nil
-	}
 	all, err := s.guarded(f, slices.Concat(on, conds))
 	if err != nil {
 		return nil, err
@@ -195,37 +182,28 @@ func (s *Search) lookup(f *logical.TableRef, conds, on []expr.Expr, outer map[ex
 		some := len(members) == 0
 		node, err := s.family(f, members, later, func(m *logical.TableRef) (plan.Node, error) {
 			found, err := s.lookup(m, all, nil, outer)
-			if some = some || found != nil; found != nil || err != nil || s.rows(m.Relation) > mostUnindexed {
+			if some = some || found != nil; found != nil || err != nil || m.Relation.Source != nil || s.rows(m.Relation) > mostUnindexed {
 				return found, err
 			}
-			paths, _, err := s.paths(m, all, nil)
-			if err != nil || len(paths) == 0 {
+			rel, err := s.accessPaths(m, all, nil)
+			if err != nil {
 				return nil, err
 			}
-			return paths[0], nil
+			return rel.paths[0], nil
 		})
 		if !some {
 			return nil, err
 		}
 		return node, err
 	}
-	paths, _, err := s.paths(f, all, outer)
+	rel, err := s.accessPaths(f, all, outer)
 	if err != nil {
 		return nil, err
 	}
-	var chosen *plan.Scan
-	for _, p := range paths {
-		if p.Index == nil && p.Found == nil {
-			continue
-		}
-		if seeksOuter(p, outer) && (chosen == nil || p.Est.Total < chosen.Est.Total) {
-			chosen = p
-		}
+	chosen := cheapestPath(slices.DeleteFunc(rel.paths, func(n plan.Node) bool { return !s.seeks(n, outer) }))
+	if scan, ok := chosen.(*plan.Scan); ok {
+		scan.Est.Total += s.far(scan)
 	}
-	if chosen == nil {
-		return nil, nil
-	}
-	chosen.Est.Total += s.far(chosen)
 	return chosen, nil
 }
 
@@ -286,113 +264,6 @@ func (s *Search) readColumns(f *logical.TableRef) (out []plan.Column, numbers []
 		}
 	}
 	return out, numbers
-}
-
-// paths lists the ways to read a table: in storage order, and by each index that a
-// condition or nothing but its order makes useful. outer are columns that a nested
-// loop provides: with them, storage order is left out. ordered are those of the ways that were looked at which have an order.
-func (s *Search) paths(f *logical.TableRef, conds []expr.Expr, outer map[expr.ColumnID]bool) (out, ordered []*plan.Scan, err error) {
-	if out, ordered, err = s.cheapPaths(f, conds, outer); err != nil {
-		return nil, nil, err
-	}
-	if h := s.scanHint(f); h != nil {
-		out, ordered = s.allowed(h, out, true), s.allowed(h, ordered, false)
-	}
-	if dear := s.dear(s.rows(f.Relation), conds); dear > 0 {
-		for _, n := range out {
-			n.Est.Total += dear
-		}
-		for _, n := range ordered {
-			if !slices.Contains(out, n) {
-				n.Est.Total += dear
-			}
-		}
-	}
-	return out, ordered, nil
-}
-
-// cheapPaths are the same without the cost of subqueries in conditions.
-func (s *Search) cheapPaths(f *logical.TableRef, conds []expr.Expr, outer map[expr.ColumnID]bool) (out, ordered []*plan.Scan, err error) {
-	if err := catalog.Unreachable(s.catalog, f.Relation); err != nil {
-		return nil, nil, err
-	}
-	h := s.scanHint(f)
-	if h != nil {
-		defer s.obey(h)()
-	}
-	own := s.ownColumns(f)
-	rows := s.rows(f.Relation)
-	table := f.Relation.At(s.opts.Snapshot)
-	read, numbers := s.readColumns(f)
-	places, selected := s.places(table), s.selected(rows, conds)
-	base := func() *plan.Scan {
-		n := &plan.Scan{Table: table, Alias: f.Alias, Ref: f, Of: f.Of, Numbers: numbers, Given: conds, Places: places}
-		n.Out, n.Est.Rows = read, selected
-		return n
-	}
-	within, ranges := s.unpruned(f, rows, conds, own)
-	tests := len(conds) - ranges
-	if s.byColumns(f) && ranges == 0 {
-		tests -= secondBounds(conds)
-	}
-	best := s.throughout(f, within, len(numbers), tests)
-	if s.byColumns(f) {
-		best += s.textTests(rows, conds, conds)
-	}
-	if s.opts.NoSeqScan {
-		best += cost.Disabled
-	}
-	if outer == nil {
-		seq := base()
-		seq.Filter, seq.Est.Total = conds, best
-		out = append(out, seq)
-	}
-	if place := rowPlace(f); place != 0 && table.Primary == 0 && !s.opts.NoTidScan && slices.ContainsFunc(conds, func(c expr.Expr) bool { return mentionsAny(c, map[expr.ColumnID]bool{place: true}) }) {
-		n, ok, err := s.indexPath(f, plan.ByPlace, base(), conds, own, rows)
-		if err != nil {
-			return nil, nil, err
-		}
-		if ok && n.Bounded() || len(n.Ranges) > 0 {
-			out = append(out, n)
-		}
-	}
-	if s.opts.NoIndexScan {
-		return out, nil, nil
-	}
-	asked := numbersIn(conds, read, numbers)
-	for _, oid := range table.Indexes {
-		index := s.catalog.Relation(oid)
-		if !s.usable(index) {
-			continue
-		}
-		// Without a condition, an index can only stand for the table: if it has to, or if it has all that is read.
-		instead := outer == nil && (h != nil || s.opts.NoSeqScan || oid != table.Primary && index.Index.Predicate == "" && s.covers(table, index, numbers))
-		if !instead && !asked.narrow(index.Index) {
-			continue
-		}
-		n, ok, err := s.indexPath(f, index, base(), conds, own, rows)
-		if err != nil {
-			return nil, nil, err
-		}
-		if n != nil && outer == nil && len(n.Filter) > 0 && s.byColumns(f) { // as the scan does that it is compared with
-			n.Est.Total += s.textTests(rows, conds, n.Filter)
-		}
-		can := access.Ability(index.Index)
-		if ok || n != nil && outer == nil && namesIndex(h) && can.Ordered {
-			out = append(out, n)
-		}
-		if n != nil && outer == nil && (can.Ordered || ok && can.ByRow) {
-			ordered = append(ordered, n)
-		}
-	}
-	for _, n := range out {
-		best = min(best, n.Est.Total)
-	}
-	k := &keyFinder{Search: s, f: f, table: table, conds: conds, own: own, rows: rows, hint: h}
-	if n, err := k.scan(base, best); n != nil || err != nil {
-		return append(out, n), ordered, err
-	}
-	return out, ordered, nil
 }
 
 // byColumns tells whether a scan of a table reads its segments.

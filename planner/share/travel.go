@@ -3,6 +3,7 @@ package share
 import (
 	"slices"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
@@ -87,4 +88,16 @@ func anywhere(f *function.Func) bool {
 	}
 	return f.Volatility == function.Immutable || f.Name == "now" || len(f.Args) > 0 && f.Name != "to_char" &&
 		slices.ContainsFunc(f.Args, func(t *types.Type) bool { return slices.Contains(ofTime, t.OID) })
+}
+
+// HasForeignChildren reports whether a statement reads a table with a foreign partition or child. Such a statement is not
+// distributed, since a wrapper may return different rows on another node.
+func HasForeignChildren(snapshot catalog.Snapshot, q *logical.Query) bool {
+	foreign := func(r *desc.Relation) bool { return r.Source != nil }
+	for _, u := range q.Uses {
+		if r := snapshot.Relation(u.Relation); r != nil && len(r.Children) > 0 && slices.ContainsFunc(r.Family(snapshot)[1:], foreign) {
+			return true
+		}
+	}
+	return false
 }

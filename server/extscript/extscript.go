@@ -102,7 +102,8 @@ func isDirectMember(o desc.Object) bool {
 		return o.Index == nil
 	case *desc.StatisticsObject:
 		return false
-	case *desc.Type, *desc.Function, *desc.Operator, *desc.Cast, *desc.OperatorClass, *desc.OperatorFamily, *desc.Schema, *desc.EventTrigger, desc.PlacedObject:
+	case *desc.Type, *desc.Function, *desc.Operator, *desc.Cast, *desc.OperatorClass, *desc.OperatorFamily, *desc.Schema, *desc.EventTrigger, desc.PlacedObject,
+		*desc.ForeignWrapper, *desc.ForeignServer:
 		return true
 	}
 	return false

@@ -100,7 +100,7 @@ func (s *Session) vacuumStmt(ctx context.Context, sql string, n *pg.VacuumStmt) 
 			}
 		}
 		switch {
-		case !rel.HasRows():
+		case !rel.HasRows() && (n.IsVacuumcmd || rel.Source == nil || catalog.Unreachable(snapshot, rel) != nil):
 			s.warn("skipping \"%s\" --- cannot %s non-tables or special system tables", rel.Name, t.what)
 			continue
 		case !s.mayVacuum(snapshot, rel):
@@ -338,6 +338,17 @@ func (s *Session) analyzeTable(ctx context.Context, rel *desc.Relation, noted fu
 		return err
 	}
 	defer s.working("ANALYZE", 0, rel)()
+	if rel.Source != nil {
+		defer s.forOwner(rel.Owner)() // reading runs the checks of domains
+		found, err := utility.AnalyzeForeign(&s.env, w.Snapshot(), t, computed, objects, int(knob.DefaultStatisticsTarget.In(s)), s.random)
+		if found != nil {
+			return w.Put(ctx, found)
+		}
+		if err == nil {
+			s.warn("skipping \"%s\" --- cannot analyze this foreign table", rel.Name)
+		}
+		return err
+	}
 	found, err := utility.Analyze(ctx, s.txn, t, computed, objects, int(knob.DefaultStatisticsTarget.In(s)), s.random, &s.progress)
 	if err != nil {
 		return err

@@ -297,7 +297,7 @@ func steady(p *plan.Plan) bool {
 		other := false
 		plan.Walk(n, func(n plan.Node) {
 			switch n.(type) {
-			case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan:
+			case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.ForeignScan:
 				other = true
 			}
 		})
@@ -318,7 +318,7 @@ func indifferent(p *plan.Plan) bool {
 		switch x := n.(type) {
 		case *plan.Scan:
 			return x.Unique && len(x.Keys) > 0 && x.In == nil
-		case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.CTEScan, *plan.Limit:
+		case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.ForeignScan, *plan.CTEScan, *plan.Limit:
 			return false
 		}
 		for _, in := range n.Inputs() {

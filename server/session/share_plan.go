@@ -107,7 +107,7 @@ func (s *Session) overlooked(k *cachedPlan) bool {
 // share rewrites the parts of a bound statement that are worth sharing. If there are some, the statement's view has to be
 // taken before done is called. Else done is nil.
 func (s *Session) share(ctx context.Context, snapshot catalog.Snapshot, b *bind.Binder, written *pg.Node, q *logical.Query, params []*vector.Vector) (done func(), err error) {
-	if !s.mayShare(snapshot, q) {
+	if !s.mayShare(snapshot, q) || share.HasForeignChildren(snapshot, q) {
 		return nil, nil
 	}
 	h := &sharing{s: s, snapshot: snapshot, binder: b, written: written, whole: q, params: params, always: knob.Distribute.In(s) == "always", orders: map[*expr.FileRows]*order{},

@@ -457,7 +457,7 @@ func (o operators) Member(table *desc.Relation) (*logical.Change, []plan.IndexEx
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := catalog.Unreachable(snapshot, table); err != nil {
+	if err := catalog.Unwritable(snapshot, table, "insert into"); err != nil {
 		return nil, nil, err
 	}
 	b := o.s.binder("", snapshot, nil, false)

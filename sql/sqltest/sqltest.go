@@ -7,6 +7,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/stat"
 	"datapunk/catalog/store"
 	"datapunk/catalog/system"
 	"datapunk/kv"
@@ -121,3 +122,12 @@ func (n names) Function(f *function.Func) string   { return f.Name }
 func (n names) Collation(oid types.OID) string     { return "\"C\"" }
 func (n names) Operator(oid types.OID) string      { return n.Functions.Operator(oid).Name }
 func (n names) Format() *format.Context            { return n.Env.Format }
+
+// RowCount is a stat.Source by which every table has this many rows and has not been analyzed.
+type RowCount float64
+
+// Rows implements stat.Source.
+func (n RowCount) Rows(types.OID) float64 { return float64(n) }
+
+// Table implements stat.Source.
+func (RowCount) Table(types.OID) *stat.Table { return nil }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
@@ -19,6 +20,9 @@ func genericOptions(old []string, list []*pg.Node) ([]string, error) {
 	for _, o := range list {
 		d := o.GetDefElem()
 		at := slices.IndexFunc(options, func(s string) bool { return strings.HasPrefix(s, d.Defname+"=") })
+		if strings.Contains(d.Defname, "=") && d.Defaction != pg.DefElemAction_DEFELEM_SET && d.Defaction != pg.DefElemAction_DEFELEM_DROP {
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid option name \"%s\": must not contain \"=\"", d.Defname)
+		}
 		value := d.Defname + "=" + optionText(d.Arg)
 		switch d.Defaction {
 		case pg.DefElemAction_DEFELEM_SET, pg.DefElemAction_DEFELEM_DROP:
@@ -41,7 +45,7 @@ func genericOptions(old []string, list []*pg.Node) ([]string, error) {
 	return options, nil
 }
 
-// wrapperFunctions parses HANDLER and VALIDATOR of a wrapper. There is no function that could be a handler, since those are C's.
+// wrapperFunctions parses HANDLER and VALIDATOR of a wrapper.
 func (b *Binder) wrapperFunctions(w *desc.ForeignWrapper, list []*pg.Node) error {
 	seen := map[string]bool{}
 	for _, o := range list {
@@ -66,7 +70,7 @@ func (b *Binder) wrapperFunctions(w *desc.ForeignWrapper, list []*pg.Node) error
 		case fn.Return == nil || fn.Return.Name != "fdw_handler":
 			return pgerr.Newf(pgerr.WrongObjectType, "function %s must return type fdw_handler", strings.Join(optionNames(d.Arg), "."))
 		default:
-			return pgerr.Unsupported("a foreign-data wrapper with a handler")
+			w.Handler = fn.OID
 		}
 	}
 	return nil
@@ -97,11 +101,18 @@ func (b *Binder) alterWrapper(n *pg.AlterFdwStmt) (logical.Utility, error) {
 		err = b.wrapperFunctions(&read, n.FuncOptions)
 	}
 	validator := slices.ContainsFunc(n.FuncOptions, func(o *pg.Node) bool { return o.GetDefElem().Defname == "validator" })
+	handler := slices.ContainsFunc(n.FuncOptions, func(o *pg.Node) bool { return o.GetDefElem().Defname == "handler" })
+	if handler && err == nil {
+		b.warning(pgerr.Warning, "changing the foreign-data wrapper handler can change behavior of existing foreign tables")
+	}
 	if read.Validator != 0 && err == nil {
 		b.warning(pgerr.Warning, "changing the foreign-data wrapper validator can cause the options for dependent objects to become invalid")
 	}
 	return &logical.AlterPlain{What: "FOREIGN DATA WRAPPER", Object: id, Validate: n.Options != nil, Change: func(o desc.PlainObject) (err error) {
 		w := o.(*desc.ForeignWrapper)
+		if handler {
+			w.Handler = read.Handler
+		}
 		if validator {
 			w.Validator = read.Validator
 		}
@@ -171,7 +182,7 @@ func (b *Binder) mapUser(do string, user *pg.RoleSpec, server string, options []
 	return m, err
 }
 
-// importSchema is refused as PostgreSQL does without a library.
+// importSchema checks IMPORT FOREIGN SCHEMA and rejects it: no wrapper supports it.
 func (b *Binder) importSchema(n *pg.ImportForeignSchemaStmt) (logical.Utility, error) {
 	id, err := b.plainNamed(desc.ClassForeignServer, n.ServerName)
 	if err == nil {
@@ -187,7 +198,9 @@ func (b *Binder) importSchema(n *pg.ImportForeignSchemaStmt) (logical.Utility, e
 	if err := privilege.Schema(b.Catalog.Schema(into)).Allows(b.Catalog, b.User, desc.Create); err != nil {
 		return nil, err
 	}
-	s := b.Catalog.Get(id.Class, id.OID).(*desc.ForeignServer)
-	w := b.Catalog.Get(desc.ClassForeignWrapper, s.Wrapper).(*desc.ForeignWrapper)
+	_, w := catalog.WrapperOf(b.Catalog, id.OID)
+	if w.Handler != 0 {
+		return nil, pgerr.Newf(pgerr.FdwNoSchemas, "foreign-data wrapper \"%s\" does not support IMPORT FOREIGN SCHEMA", w.Name)
+	}
 	return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "foreign-data wrapper \"%s\" has no handler", w.Name)
 }

@@ -1,0 +1,133 @@
+package search
+
+import (
+	"slices"
+
+	"datapunk/catalog/access"
+	"datapunk/planner/cost"
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+)
+
+// seqPaths reads all rows or column segments of a table in storage order.
+type seqPaths struct{}
+
+func (seqPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) error {
+	if order != nil {
+		return nil
+	}
+	s, f := rel.search, rel.ref
+	read, ranges := s.unpruned(f, rel.rows, predicates, s.ownColumns(f))
+	tests, columnar := len(predicates)-ranges, s.byColumns(f)
+	if columnar && ranges == 0 {
+		tests -= secondBounds(predicates)
+	}
+	rel.seqCost = s.throughout(f, read, len(rel.numbers), tests)
+	if columnar {
+		rel.seqCost += s.textTests(rel.rows, predicates, predicates)
+	}
+	if s.opts.NoSeqScan {
+		rel.seqCost += cost.Disabled
+	}
+	if rel.outer == nil {
+		n := rel.newScan(predicates)
+		n.Filter, n.Est.Total = predicates, rel.seqCost
+		rel.add(n)
+	}
+	return nil
+}
+
+// tidPaths reads rows by conditions on ctid.
+type tidPaths struct{}
+
+func (tidPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) error {
+	s, f := rel.search, rel.ref
+	if order != nil || rel.table.Primary != 0 || s.opts.NoTidScan {
+		return nil
+	}
+	ctid := rowPlace(f)
+	mentions := func(e expr.Expr) bool { return expr.Mentions(e, func(id expr.ColumnID) bool { return id == ctid }) }
+	if ctid == 0 || !slices.ContainsFunc(predicates, mentions) {
+		return nil
+	}
+	n, ok, err := s.indexPath(f, plan.ByPlace, rel.newScan(predicates), predicates, s.ownColumns(f), rel.rows)
+	if err == nil && (ok && n.Bounded() || len(n.Ranges) > 0) {
+		rel.add(n)
+	}
+	return err
+}
+
+// indexPaths reads a table through each index that is useful for a predicate, for its order, or because it covers the query.
+type indexPaths struct{}
+
+func (indexPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) error {
+	s, f, table := rel.search, rel.ref, rel.table
+	if s.opts.NoIndexScan {
+		return nil
+	}
+	if order != nil {
+		rel.ordered = s.appendIndexOrders(rel.ordered, rel.unordered, order)
+		return nil
+	}
+	restricted, plain := numbersIn(predicates, rel.columns, rel.numbers), rel.outer == nil
+	for _, oid := range table.Indexes {
+		index := s.catalog.Relation(oid)
+		if !s.usable(index) {
+			continue
+		}
+		// Without a predicate an index can only replace the sequential scan: if that is disabled, or if the index covers the query.
+		full := plain && (rel.hint != nil || s.opts.NoSeqScan ||
+			oid != table.Primary && index.Index.Predicate == "" && s.covers(table, index, rel.numbers))
+		if !full && !restricted.narrow(index.Index) {
+			continue
+		}
+		n, useful, err := s.indexPath(f, index, rel.newScan(predicates), predicates, s.ownColumns(f), rel.rows)
+		if err != nil {
+			return err
+		}
+		if n == nil {
+			continue
+		}
+		if plain && len(n.Filter) > 0 && s.byColumns(f) { // as for the sequential scan that it competes with
+			n.Est.Total += s.textTests(rel.rows, predicates, n.Filter)
+		}
+		can := access.Ability(index.Index)
+		if useful || plain && namesIndex(rel.hint) && can.Ordered {
+			rel.add(n)
+		}
+		if plain && (can.Ordered || useful && can.ByRow) {
+			rel.ordered = append(rel.ordered, n)
+		}
+	}
+	return nil
+}
+
+// bitmapPaths combines several indexes by AND and OR, if that beats the paths found so far.
+type bitmapPaths struct{}
+
+func (bitmapPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) error {
+	s := rel.search
+	if order != nil || s.opts.NoIndexScan {
+		return nil
+	}
+	best := rel.seqCost
+	for _, n := range rel.paths {
+		best = min(best, n.Estimate().Total)
+	}
+	k := &keyFinder{Search: s, f: rel.ref, table: rel.table, conds: predicates, own: s.ownColumns(rel.ref), rows: rel.rows, hint: rel.hint}
+	n, err := k.scan(func() *plan.Scan { return rel.newScan(predicates) }, best)
+	if n != nil {
+		rel.add(n)
+	}
+	return err
+}
+
+// systemPaths reads a system catalog, whose rows are computed.
+type systemPaths struct{}
+
+func (systemPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) error {
+	if order == nil {
+		rel.add(rel.search.systemScan(rel.ref, predicates, rel.outer, rel.rows))
+	}
+	return nil
+}

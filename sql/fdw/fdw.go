@@ -1,0 +1,84 @@
+// Package fdw is the interface between foreign data wrappers and the planner and executor. The comment of ext.Wrapper
+// describes how a wrapper is registered and when each method is called.
+package fdw
+
+import (
+	"datapunk/catalog/desc"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// Wrapper is what every foreign data wrapper implements.
+type Wrapper interface {
+	// Validate checks the complete option list of an object that the current user creates or alters.
+	Validate(env *function.Env, object Object, options Options) error
+	// Estimate returns the size of a table. It cannot fail: if the source is unavailable it guesses, and Scan reports the error.
+	Estimate(env *function.Env, t *Table) Estimate
+	// Scan starts to read a table. env stays valid until Close, but env.Context changes with each FETCH of a cursor.
+	Scan(env *function.Env, r Request) (Rows, error)
+}
+
+// Explainer is an optional interface of a Wrapper.
+type Explainer interface {
+	// Explain returns lines for a Foreign Scan node. Without costs it omits what depends on the data.
+	Explain(env *function.Env, t *Table, costs bool) []Property
+}
+
+// Analyzer is an optional interface of a Wrapper.
+type Analyzer interface {
+	// Analyze reports whether a table may be sampled by a full scan, and returns its size.
+	Analyze(env *function.Env, t *Table) (bytes int64, ok bool, err error)
+}
+
+// Rows is one scan. Its methods are not called concurrently.
+type Rows interface {
+	// Next writes up to max rows to out, which has an empty vector for each of Request.Columns, and returns their number: 0 at the
+	// end. It may return rows together with an error, which is raised only if the statement reads past them. A Next that blocks must
+	// return when env.Context ends.
+	Next(out []*vector.Vector, max int) (int, error)
+	// Close releases the scan. It is called once, also after an error or before the last row.
+	Close()
+}
+
+// Object is the kind of object that has options, by the OID of its system catalog.
+type Object types.OID
+
+// The kinds of object.
+const (
+	OfWrapper     = Object(desc.ClassForeignWrapper)
+	OfServer      = Object(desc.ClassForeignServer)
+	OfUserMapping = Object(desc.ClassUserMapping)
+	OfTable       = Object(desc.ClassForeignTable)
+	OfColumn      = Object(desc.ClassAttribute)
+)
+
+// Estimate is the size of a whole table. The planner applies the selectivity of conditions itself.
+type Estimate struct {
+	Rows float64
+	// Startup is the cost of starting a scan and PerRow that of reading a row, in microseconds.
+	Startup, PerRow float64
+}
+
+// Request describes a scan.
+type Request struct {
+	Table *Table
+	// Columns are the columns that the statement needs, as indexes into Table.Columns. There may be none.
+	Columns []int
+	// Conditions may be used to skip rows, or ignored: the executor rechecks them all.
+	Conditions []Condition
+}
+
+// Condition compares a column with a value.
+type Condition struct {
+	Column int            // index into Table.Columns
+	Op     string         // =, <, <=, > or >=; text is compared bytewise
+	Value  *vector.Vector // one non-null value of the column's type
+}
+
+// Property is a line of EXPLAIN.
+type Property struct {
+	Name  string
+	Value any    // a string or an int64
+	Unit  string // follows the value in the text format
+}

@@ -1,0 +1,97 @@
+package fdw
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+)
+
+// Table describes a foreign table. It is immutable.
+type Table struct {
+	Name    string
+	Columns []Column // without dropped ones
+	// Options are those of the table, and the others those of its server and wrapper.
+	Options, ServerOptions, WrapperOptions Options
+	// AnalyzedRows and AnalyzedBytes are the size at the last ANALYZE, or 0.
+	AnalyzedRows  float64
+	AnalyzedBytes int64
+}
+
+// Column is a column of a foreign table.
+type Column struct {
+	Name      string
+	Number    int16 // attnum
+	Type      *types.Type
+	Mod       int32
+	Generated bool
+	Options   Options
+}
+
+// Index returns the index in Columns of the column with a number, or -1 for a system column.
+func (t *Table) Index(number int16) int {
+	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.Number == number })
+}
+
+// Option is an item of an OPTIONS clause.
+type Option struct{ Name, Value string }
+
+// Options is an OPTIONS clause, in order.
+type Options []Option
+
+// Get returns the value of an option and whether it is set.
+func (list Options) Get(name string) (string, bool) {
+	for _, o := range list {
+		if o.Name == name {
+			return o.Value, true
+		}
+	}
+	return "", false
+}
+
+// ParseOptions converts the catalog's name=value form.
+func ParseOptions(stored []string) (list Options) {
+	for _, s := range stored {
+		name, value, _ := strings.Cut(s, "=")
+		list = append(list, Option{name, value})
+	}
+	return list
+}
+
+type symbol struct{ library, name string }
+
+var handlers = map[symbol]Wrapper{}
+
+// Register associates a wrapper with the symbol of its handler function. ext.Register calls it before any node starts.
+func Register(library, handler string, w Wrapper) { handlers[symbol{library, handler}] = w }
+
+// Open returns the wrapper and the description of a foreign table.
+func Open(s catalog.Snapshot, r *desc.Relation) (Wrapper, *Table, error) {
+	if err := catalog.Unreachable(s, r); err != nil {
+		return nil, nil, err
+	}
+	server, def := catalog.WrapperOf(s, r.Source.Server)
+	var w Wrapper
+	if f, ok := s.Get(desc.ClassProc, def.Handler).(*desc.Function); ok {
+		w = handlers[symbol{strings.TrimSuffix(strings.TrimPrefix(f.Library, "$libdir/"), ".so"), f.Source}]
+	}
+	if w == nil {
+		return nil, nil, pgerr.Newf(pgerr.UndefinedFunction, "the handler of foreign-data wrapper \"%s\" is not built into this server", def.Name).
+			WithHint("Run a server that includes the wrapper's extension, or choose another HANDLER.")
+	}
+	t := &Table{Name: r.Name, Options: ParseOptions(r.Source.Options), ServerOptions: ParseOptions(server.Options),
+		WrapperOptions: ParseOptions(def.Options)}
+	for i := range r.Columns {
+		if c := &r.Columns[i]; !c.Dropped {
+			t.Columns = append(t.Columns, Column{Name: c.Name, Number: int16(i + 1), Type: s.Type(c.Type), Mod: c.Mod,
+				Generated: c.Generated, Options: ParseOptions(c.ForWrapper)})
+		}
+	}
+	if stats, _ := s.Get(desc.ClassStatistics, r.OID).(*desc.Statistics); stats.Counted() {
+		t.AnalyzedRows, t.AnalyzedBytes = stats.Rows, stats.Bytes
+	}
+	return w, t, nil
+}
