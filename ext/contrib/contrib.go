@@ -10,6 +10,7 @@ import (
 	_ "datapunk/ext/dict_int"
 	_ "datapunk/ext/dict_xsyn"
 	_ "datapunk/ext/earthdistance"
+	_ "datapunk/ext/file_fdw"
 	_ "datapunk/ext/fuzzystrmatch"
 	_ "datapunk/ext/hstore"
 	_ "datapunk/ext/insert_username"
