@@ -22,9 +22,9 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/auth"
+	"datapunk/server/guc"
 	"datapunk/server/hba"
 	"datapunk/server/pgwire"
-	"datapunk/server/session"
 )
 
 // Certificate is that for TLS; a client that asks for it while the node starts waits
@@ -42,7 +42,7 @@ func (n *Node) Certificate() *tls.Certificate {
 }
 
 // admission reads the rules of who may connect. Without the file there are none (nil), unless there has to be one.
-func admission(c *session.Configuration, wanted bool) (*hba.Rules, error) {
+func admission(c *guc.Configuration, wanted bool) (*hba.Rules, error) {
 	files := [2]string{knob.HBAFile.In(c), knob.IdentFile.In(c)}
 	if _, err := os.Stat(files[0]); errors.Is(err, fs.ErrNotExist) && !wanted {
 		return nil, nil

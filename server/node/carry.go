@@ -17,6 +17,7 @@ import (
 	"datapunk/server/pgwire"
 	"datapunk/server/probe"
 	"datapunk/server/session"
+	"datapunk/server/stats"
 	"datapunk/types"
 )
 
@@ -93,8 +94,8 @@ func (c *caller) arrive(who pgwire.Client) error {
 // introduction is what the leader is told of a carried client, before its startup packet.
 type introduction struct {
 	Remote, Local, Proof string
-	TLS                  *session.TLS // nil without, and from an older node
-	Role                 types.OID    // that the client authenticated as; 0 from an older node
+	TLS                  *stats.TLS // nil without, and from an older node
+	Role                 types.OID  // that the client authenticated as; 0 from an older node
 }
 
 // Carry opens a session on the leader, unless it is to run here (pgwire.Backend).

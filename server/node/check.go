@@ -95,7 +95,7 @@ func openOffline(ctx context.Context, dir string, shadow bool) (*txn.DB, *sessio
 	}
 	engine, err := newEngine(ctx, db)
 	if err == nil {
-		err = cmp.Or(engine.ReadSegments(ctx), (&service{db: db, engine: engine}).limits(o))
+		err = cmp.Or(engine.Maintenance.ReadSegments(ctx), (&service{db: db, engine: engine}).limits(o))
 	}
 	if err != nil {
 		return nil, nil, errors.Join(err, db.Close())
@@ -153,7 +153,7 @@ func checkTables(ctx context.Context, engine *session.Engine, online bool, step 
 		if err != nil {
 			return fmt.Errorf("database %s: %w", d.Name, err)
 		}
-		err = s.Check(ctx, online, func(table string) { step("checking "+d.Name+"."+table, 0) },
+		err = s.Maintenance().Check(ctx, online, func(table string) { step("checking "+d.Name+"."+table, 0) },
 			func(format string, args ...any) { report("database %s: %s", d.Name, fmt.Sprintf(format, args...)) })
 		if s.Close(); err != nil {
 			return err
@@ -165,7 +165,7 @@ func checkTables(ctx context.Context, engine *session.Engine, online bool, step 
 // ownedStorages returns the storages that belong to an object, with its name.
 func ownedStorages(db kv.DB, engine *session.Engine) (map[kv.StorageID]string, error) {
 	known := map[kv.StorageID]string{}
-	for _, id := range engine.SegmentStorages() {
+	for _, id := range engine.Maintenance.SegmentStorages() {
 		known[id] = "segments"
 	}
 	for _, p := range db.Prepared() {

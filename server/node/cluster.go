@@ -88,11 +88,11 @@ func (h host) Share(ctx context.Context, order []byte, w io.WriteCloser) {
 		delete(s.mu.shares, w)
 		s.mu.gone.Broadcast()
 	}()
-	s.engine.Share(ctx, order, w)
+	s.engine.DistSQL.Serve(ctx, order, w)
 }
 
 // Shared is how many shares of queries other nodes have done for this one.
-func (n *Node) Shared() int64 { return n.service.Load().engine.Shared() }
+func (n *Node) Shared() int64 { return n.service.Load().engine.DistSQL.RemoteFragments() }
 
 func (h host) Room(bytes int) error {
 	if s := h.service.Load(); s != nil {

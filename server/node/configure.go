@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"datapunk/server/config"
+	"datapunk/server/guc"
 	"datapunk/server/hba"
 	"datapunk/server/session"
 )
@@ -16,14 +17,14 @@ import (
 var placed = map[string]string{"config_file": "--config", "data_directory": "--data", "listen_addresses": "--listen", "port": "--listen", "unix_socket_directories": "--socket"}
 
 // configure reads the settings and the rules of who may connect, and finds the addresses to listen on.
-func configure(o config.Options) (*session.Configuration, *hba.Rules, []string, error) {
+func configure(o config.Options) (*guc.Configuration, *hba.Rules, []string, error) {
 	for name, flag := range placed {
 		if _, given := o.Settings[name]; given {
 			return nil, nil, nil, fmt.Errorf("parameter %q cannot be set: give %s instead", name, flag)
 		}
 	}
 	session.DefineSettings()
-	c, err := session.Configure(o.Settings, o.File, o.Data, moment)
+	c, err := guc.Configure(o.Settings, o.File, o.Data, moment)
 	if err != nil {
 		return nil, nil, nil, err
 	}

@@ -75,8 +75,8 @@ func (s *service) limits(o config.Options) (err error) {
 	if limit == 0 {
 		limit = memoryOf(o).statements
 	}
-	s.engine.Memory, s.engine.SpillRows, s.engine.Parts, s.engine.Segmented = budget.New(limit), o.SpillRows, o.ScanParts, o.Segments
-	s.engine.CacheColumns(memoryOf(o).columns)
+	s.engine.Memory, s.engine.SpillRows, s.engine.Parts, s.engine.Maintenance.Segmented = budget.New(limit), o.SpillRows, o.ScanParts, o.Segments
+	s.engine.Maintenance.CacheColumns(memoryOf(o).columns)
 	if s.engine.Temporary, err = spill.OpenDirectory(filepath.Join(o.Data, "temporary")); err != nil {
 		return err
 	}
@@ -178,4 +178,4 @@ func (n *Node) Memory() *budget.Account { return n.service.Load().engine.Memory 
 func (n *Node) Spread() int64 { return n.service.Load().engine.Spread() }
 
 // SegmentScans is how often scans have read column segments.
-func (n *Node) SegmentScans() int64 { return n.service.Load().engine.SegmentScans() }
+func (n *Node) SegmentScans() int64 { return n.service.Load().engine.Maintenance.SegmentScans() }

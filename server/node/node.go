@@ -26,6 +26,7 @@ import (
 	"datapunk/kv"
 	"datapunk/server/auth"
 	"datapunk/server/config"
+	"datapunk/server/guc"
 	"datapunk/server/hba"
 	"datapunk/server/journal"
 	"datapunk/server/member"
@@ -52,7 +53,7 @@ type Node struct {
 	options       config.Options
 	journal       *journal.Journal
 	logger        *logger // of the system
-	configuration *session.Configuration
+	configuration *guc.Configuration
 	manners       atomic.Pointer[manners]
 	certificate   atomic.Pointer[tls.Certificate]
 	rules         atomic.Pointer[hba.Rules] // who may connect, nil: see Authenticate
@@ -222,10 +223,11 @@ func newEngine(ctx context.Context, db kv.DB) (*session.Engine, error) {
 	if err != nil {
 		zone = datetime.UTC
 	}
-	return &session.Engine{Context: ctx, DB: db, Catalog: catalog, Functions: functions, Now: moment, Zone: zone, Start: moment(), Entropy: rand.Reader, Aside: func(work func()) { go work() },
-		Cores: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), Loads: make(chan struct{}, 1), PIDs: new(atomic.Int32),
+	e := &session.Engine{Context: ctx, DB: db, Catalog: catalog, Functions: functions, Now: moment, Zone: zone, Start: moment(), Entropy: rand.Reader, Aside: func(work func()) { go work() },
+		Cores: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), PIDs: new(atomic.Int32),
 		Verifier: func(role, password string) (string, error) { return auth.Verifier(role, password, rand.Reader) },
-		System:   system.New(append(system.Tables(), functionTables(functions)...)...)}, nil
+		System:   system.New(append(system.Tables(), functionTables(functions)...)...)}
+	return e.Init(), nil
 }
 
 // moment is the time, in µs since 2000-01-01.

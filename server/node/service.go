@@ -98,7 +98,7 @@ func (s *service) open(follows bool) (err error) {
 	if err := s.openBackups(ctx, o); err != nil {
 		return err
 	}
-	if err := e.ReadSegments(ctx); err != nil || follows {
+	if err := e.Maintenance.ReadSegments(ctx); err != nil || follows {
 		return err
 	}
 	if err := cmp.Or(s.takeOver(), e.Slots.Check()); err != nil {

@@ -44,8 +44,8 @@ func (s *service) tend(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			s.engine.TidySegments()
-		case <-s.engine.Loads:
+			s.engine.Maintenance.EvictSegments()
+		case <-s.engine.Maintenance.Loads:
 			if !lull(ctx, afterLoad, tick.C, s.engine.Busy) {
 				return
 			}
@@ -57,14 +57,14 @@ func (s *service) tend(ctx context.Context) {
 		}
 		for o := range shared.All(desc.ClassDatabase) {
 			d := o.(*desc.Database)
-			if d.NoConnect || !s.engine.Untended(d.OID) {
+			if d.NoConnect || !s.engine.Maintenance.NeedsAutovacuum(d.OID) {
 				continue
 			}
 			own, err := s.engine.New(shared.Role(desc.Superuser).Name, d.Name, map[string]string{"lock_timeout": "100", "application_name": "statistics"})
 			if err != nil {
 				continue // dropped, or its limit is reached
 			}
-			if err := own.Tend(ctx, s.analyzed); err != nil && ctx.Err() == nil {
+			if err := own.Maintenance().Autovacuum(ctx, s.analyzed); err != nil && ctx.Err() == nil {
 				s.journal.Printf("gathering statistics of database %s: %v", d.Name, err)
 			}
 			own.Close()
@@ -72,7 +72,7 @@ func (s *service) tend(ctx context.Context) {
 		if err := s.engine.DropOrphans(ctx); err != nil && ctx.Err() == nil {
 			s.journal.Printf("dropping temporary tables of before the start: %v", err)
 		}
-		if err := s.engine.DropSegments(ctx); err != nil && ctx.Err() == nil {
+		if err := s.engine.Maintenance.DropSegments(ctx); err != nil && ctx.Err() == nil {
 			s.journal.Printf("dropping column segments: %v", err)
 		}
 		s.engine.Forget()

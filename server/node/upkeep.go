@@ -6,12 +6,12 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/server/journal"
-	"datapunk/server/session"
+	"datapunk/server/maintenance"
 )
 
 // analyzed runs an automatic ANALYZE, and logs it if it took long enough (log_autovacuum_min_duration).
-func (s *service) analyzed(table *session.Upkept, do func() error) error {
-	took, usage, err := s.engine.Measured(do)
+func (s *service) analyzed(table *maintenance.Report, do func() error) error {
+	took, usage, err := s.engine.Maintenance.Measured(do)
 	if err != nil {
 		return err
 	}
@@ -27,7 +27,7 @@ func (s *service) analyzed(table *session.Upkept, do func() error) error {
 
 // cleaned logs where the store has removed what nobody can see any more: PostgreSQL's automatic vacuum.
 func (s *service) cleaned() {
-	for _, table := range s.engine.Cleaned() {
+	for _, table := range s.engine.Maintenance.Cleaned() {
 		c := &table.Cleaned
 		s.upkept(table, c.Took, "automatic vacuum of table \"%s\": index scans: 0\n"+
 			"pages: 0 removed, %d remain\n"+
@@ -37,7 +37,7 @@ func (s *service) cleaned() {
 	}
 }
 
-func (n *Node) upkept(table *session.Upkept, took time.Duration, format string, args ...any) {
+func (n *Node) upkept(table *maintenance.Report, took time.Duration, format string, args ...any) {
 	if table.LogFrom >= 0 && took.Milliseconds() >= table.LogFrom {
 		n.journal.Write(&journal.Line{Error: &pgerr.Error{Severity: "LOG", Message: fmt.Sprintf(format, args...)}, Backend: "autovacuum worker"})
 	}

@@ -14,6 +14,7 @@ import (
 	"datapunk/server/journal"
 	"datapunk/server/pgwire"
 	"datapunk/server/session"
+	"datapunk/server/stats"
 	"datapunk/types"
 )
 
@@ -28,9 +29,9 @@ type caller struct {
 	client  *journal.Client
 	name    string // of the client's machine, if names are looked up and it has one
 
-	secured *session.TLS // nil without TLS
-	proof   string       // how the client proved who he is, "" if he was trusted
-	role    types.OID    // that the client authenticated as, or 0
+	secured *stats.TLS // nil without TLS
+	proof   string     // how the client proved who he is, "" if he was trusted
+	role    types.OID  // that the client authenticated as, or 0
 
 	statusOnly  bool // service is closed, and the client gets statusWithoutStore
 	beyondProbe bool // its first statements do more than ask what this node is
@@ -131,8 +132,8 @@ func (c *caller) welcome(application string) {
 }
 
 // describeTLS says how a connection is secured, in OpenSSL's words.
-func describeTLS(state tls.ConnectionState) *session.TLS {
-	t := &session.TLS{Version: strings.ReplaceAll(tls.VersionName(state.Version), " ", "v"), Cipher: tls.CipherSuiteName(state.CipherSuite), Bits: 256}
+func describeTLS(state tls.ConnectionState) *stats.TLS {
+	t := &stats.TLS{Version: strings.ReplaceAll(tls.VersionName(state.Version), " ", "v"), Cipher: tls.CipherSuiteName(state.CipherSuite), Bits: 256}
 	if strings.Contains(t.Cipher, "AES_128") {
 		t.Bits = 128
 	}

@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"datapunk/catalog/desc"
 	"datapunk/internal/knob"
-	"datapunk/internal/pgerr"
 	"datapunk/server/identity"
 )
 
@@ -41,15 +39,4 @@ func (s *Session) takeOverArchive(ctx context.Context, args given) error {
 		return err
 	}
 	return ofTarget(ctx, t, s.engine.Backups.TakeOver(ctx, t))
-}
-
-// mayDropSlot keeps a restored copy from dropping the publisher's slot, which the original subscriber may still be reading.
-func (s *Session) mayDropSlot(subscription *desc.Subscription) error {
-	state, err := identity.Load(s.engine.DB)
-	if err != nil || !state.Paused(subscription.OID) {
-		return err
-	}
-	return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "a restored copy cannot drop the replication slot of subscription \"%s\"", subscription.Name).
-		WithHint("Use ALTER SUBSCRIPTION ... DISABLE and ALTER SUBSCRIPTION ... SET (slot_name = NONE) to leave the slot to the original, " +
-			"or CALL datapunk.activate() if this copy replaces it.")
 }

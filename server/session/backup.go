@@ -20,9 +20,6 @@ import (
 	"datapunk/types/format"
 )
 
-// archiveSetting names the target to which the stream is archived.
-const archiveSetting = "datapunk.archive"
-
 // Backups is what a node does for the procedures that back up and restore.
 type Backups struct {
 	*backup.Keeper
@@ -187,7 +184,7 @@ func (e *Engine) reader(database types.OID, at kv.Timestamp, searchPath string) 
 		"row_security": "off", "quote_all_identifiers": "off", "default_transaction_isolation": "read committed"})
 	if err == nil {
 		s.past.fixed = at
-		s.sets++
+		s.vars.Invalidate()
 	}
 	return s, err
 }

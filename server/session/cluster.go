@@ -181,7 +181,7 @@ func quorumView() *ownView {
 	return clusterView([]format.Column{{Name: "state", Type: types.Text}, {Name: "leader", Type: types.Int8}, {Name: "term", Type: types.Int8},
 		{Name: "voters", Type: types.Int4}, {Name: "alive", Type: types.Int4}, {Name: "may_fail", Type: types.Int4}, {Name: "advice", Type: types.Text}},
 		func(r member.Report, add func(row ...any)) {
-			add(r.State, unlessZero(int64(r.Leader)), int64(r.Term), int32(r.Voters), int32(r.Alive), int32(r.MayFail), unlessEmpty(r.Advice))
+			add(r.State, nullIf(int64(r.Leader), 0), int64(r.Term), int32(r.Voters), int32(r.Alive), int32(r.MayFail), unlessEmpty(r.Advice))
 		})
 }
 

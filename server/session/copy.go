@@ -45,7 +45,7 @@ func (s *Session) copyStmt(ctx context.Context, sql string, st *parser.Statement
 }
 
 func (s *Session) copyEnv() *transfer.Env {
-	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: ingest.Disk{Dir: knob.DataDirectory.In(s)}, Space: s.space, Progress: &s.progress, Now: s.engine.Now}
+	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: ingest.Disk{Dir: knob.DataDirectory.In(s)}, Space: s.space, Progress: &s.backend.Progress, Now: s.engine.Now}
 }
 
 // madeHere tells a table that was created or truncated since the last savepoint.

@@ -28,7 +28,9 @@ type Integrity interface {
 }
 
 // Objects lists the owners of all storages.
-func (e *Engine) Objects() integrity.Objects { return integrity.List(e.Catalog, &e.segments) }
+func (e *Engine) Objects() integrity.Objects {
+	return integrity.List(e.Catalog, &e.Maintenance.Segments)
+}
 
 func (e *Engine) damage() []kv.CorruptionError {
 	if e.Integrity == nil {
@@ -179,7 +181,7 @@ func (s *Session) derivedFrom(snapshot catalog.Snapshot, name string, objects in
 
 // rebuildDerived rebuilds an index or a table's column segments from the rows, and commits.
 func (s *Session) rebuildDerived(ctx context.Context, o integrity.Object) error {
-	err := s.next(ctx, func(x *ddl.Executor) error {
+	err := s.Maintenance().InNewTxn(ctx, func(x *ddl.Executor) error {
 		r := x.Writer.Snapshot().Relation(o.Relation)
 		if r == nil {
 			return nil // dropped meanwhile
@@ -190,12 +192,12 @@ func (s *Session) rebuildDerived(ctx context.Context, o integrity.Object) error 
 		}
 		// Dropped first, since new segments would take over those of the old ones in which no row has changed.
 		rows := kv.StorageID(r.Storage)
-		for old := s.engine.segments.Newest(rows); old != nil; old = s.engine.segments.Newest(rows) {
-			if err := s.engine.dropSegmentsOf(ctx, rows, old, kv.Wait{Timeout: s.current().lockTimeout}); err != nil {
+		for old := s.engine.Maintenance.Segments.Newest(rows); old != nil; old = s.engine.Maintenance.Segments.Newest(rows) {
+			if err := s.engine.Maintenance.DropSegmentsOf(ctx, rows, old, kv.Wait{Timeout: s.current().lockTimeout}); err != nil {
 				return err
 			}
 		}
-		return s.segment(ctx, r)
+		return s.Maintenance().BuildSegments(ctx, r)
 	})
 	if err == nil {
 		err = s.commit(ctx)

@@ -41,10 +41,10 @@ type current struct {
 
 func (s *Session) current() *current {
 	c := &s.settingsNow
-	if c.sets == s.sets+1 {
+	if c.sets == s.vars.Version()+1 {
 		return c
 	}
-	*c = current{sets: s.sets + 1, statementTimeout: knob.StatementTimeout.In(s), columnar: knob.Columnar.In(s), lockTimeout: knob.LockTimeout.In(s),
+	*c = current{sets: s.vars.Version() + 1, statementTimeout: knob.StatementTimeout.In(s), columnar: knob.Columnar.In(s), lockTimeout: knob.LockTimeout.In(s),
 		idle: knob.IdleSessionTimeout.In(s), idleInTransaction: knob.IdleInTransactionSessionTimeout.In(s), application: knob.ApplicationName.In(s),
 		replica:    knob.SessionReplicationRole.In(s) == "replica",
 		unsecured:  !knob.RowSecurity.In(s),
@@ -60,7 +60,7 @@ func (s *Session) current() *current {
 	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))
 	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")
 	c.hashMem = int64(float64(c.workMem) * max(knob.HashMemMultiplier.In(s), 1))
-	_, c.limited = s.settings[knob.WorkMem.Name()]
+	_, c.limited = s.vars.Lookup(knob.WorkMem.Name())
 	c.options.Isolation, c.options.Uncommitted = levelNamed(knob.DefaultTransactionIsolation.In(s))
 	c.options.ReadOnly, c.options.Deferrable = knob.DefaultTransactionReadOnly.In(s), knob.DefaultTransactionDeferrable.In(s)
 	c.options.Past = s.asOf()

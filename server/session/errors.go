@@ -9,6 +9,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/stats"
 	"datapunk/types/vector"
 )
 
@@ -41,7 +42,7 @@ func (s *Session) translate(ctx context.Context, err error) error {
 	switch {
 	case errors.As(err, &deadlock):
 		d := pgerr.New(pgerr.TRDeadlockDetected, "deadlock detected").WithHint("See server log for query details.")
-		pids := state{s}.backends()
+		pids := stats.PIDs(s.engine.backends())
 		var lines, queries []string
 		for i, l := range deadlock.Cycle {
 			next := deadlock.Cycle[(i+1)%len(deadlock.Cycle)]
@@ -97,7 +98,7 @@ func (e *Engine) runs(pid int32) string {
 	if s == nil {
 		return "<backend information not available>"
 	}
-	return s.view().query
+	return s.backend.Status().Query
 }
 
 // awaited says what a waiter waits for: holder is the transaction that has it, of the process by.

@@ -47,7 +47,7 @@ func (f facade) RunScript(ctx context.Context, sql string, list []parser.Stateme
 	s := f.s
 	user, acting, outer := s.user, s.acting, s.env.Context
 	defer func() { s.user, s.acting, s.env.Context = user, acting, outer }()
-	restore, err := s.under(settings, nil)
+	restore, err := s.vars.OverrideAll(settings, nil)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,6 @@ import (
 	"datapunk/kv"
 	"datapunk/planner/hint"
 	"datapunk/planner/plan"
-	"datapunk/server/setting"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -83,13 +82,13 @@ func (s *Session) hinted(hints *hint.List, search func() (*plan.Plan, error)) (*
 		if h.Kind != hint.Set || !h.Valid() {
 			continue
 		}
-		end, err := s.meanwhile(h.Names[0], h.Value)
+		end, err := s.vars.OverrideForPlanner(h.Names[0], h.Value)
 		if err != nil {
 			h.State, hints.Faults = hint.Wrong, append(hints.Faults, pgerr.Of(err))
 			continue
 		}
-		h.State = hint.Used
-		defer end()
+		h.State, s.plans.epoch = hint.Used, 0
+		defer func() { end(); s.plans.epoch = 0 }()
 	}
 	p, err := search()
 	if err != nil {
@@ -121,35 +120,6 @@ func (s *Session) tell(e *pgerr.Error, level string) error {
 	e.Severity = strings.ToUpper(level)
 	s.notice(e)
 	return nil
-}
-
-// meanwhile gives a setting a value for the planner alone, until end is called. Kept plans stay as they are.
-func (s *Session) meanwhile(name, value string) (end func(), err error) {
-	d := setting.Find(name)
-	switch {
-	case d == nil && !setting.Custom(name):
-		return nil, setting.Unknown(name)
-	case d == nil:
-	case d.Name == "role" || d.Name == "session_authorization" || strings.HasPrefix(d.Name, "transaction_"):
-		return nil, pgerr.Unsupported("a Set hint for parameter \"%s\"", d.Name)
-	default:
-		if err = s.settable(d); err != nil {
-			return nil, err
-		}
-		if value, err = s.value(d, value); err != nil {
-			return nil, err
-		}
-	}
-	forget := func() { s.sets, s.plans.epoch = s.sets+1, 0 }
-	old, was := s.settings[name]
-	s.settings[name] = value
-	forget()
-	return func() {
-		if s.settings[name] = old; !was {
-			delete(s.settings, name)
-		}
-		forget()
-	}, nil
 }
 
 // steered is the session as the operators of a plan with hints see it.

@@ -10,6 +10,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/server/distsql"
 	"datapunk/server/serverfile"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
@@ -99,8 +100,8 @@ func (o operators) Files(interrupt func() error, x *expr.FileRows, values []*vec
 
 // openFiles opens the files that a call reads.
 func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*vector.Vector) (format.Table, error) {
-	if x.Function == sharesFunction {
-		return s.openShares(x, values[0].Bytes(0), values[1:])
+	if x.Function == distsql.Function {
+		return s.distsql().Open(x, values[0].Bytes(0), values[1:], s.explained)
 	}
 	if view := ownViews[x.Function]; view != nil {
 		return viewed{view, s, s.env.Context}, nil

@@ -1,12 +1,11 @@
 package session
 
 import (
-	"strings"
-
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/server/client"
-	"datapunk/server/setting"
+	"datapunk/server/explaincmd"
+	"datapunk/server/guc"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -49,9 +48,9 @@ func (s *Session) analyzeUtility(p *Prepared, declared []types.OID) error {
 	}
 	switch n := node.Node.(type) {
 	case *pg.Node_ExplainStmt:
-		p.Columns = []client.Column{explainColumn(p.sql, n.ExplainStmt)}
+		p.Columns = []client.Column{explaincmd.Column(p.sql, n.ExplainStmt)}
 	case *pg.Node_VariableShowStmt:
-		p.Columns = showColumns(n.VariableShowStmt.Name)
+		p.Columns = guc.ShowColumns(n.VariableShowStmt.Name)
 	case *pg.Node_CallStmt:
 		return s.analyzeCall(p, n.CallStmt, declared)
 	}
@@ -98,18 +97,6 @@ func (s *Session) analyzeCall(p *Prepared, n *pg.CallStmt, declared []types.OID)
 		p.Columns = append(p.Columns, client.Column{Name: f.Name, Type: f.Type, Mod: -1})
 	}
 	return nil
-}
-
-// showColumns are those of SHOW.
-func showColumns(name string) []client.Column {
-	text := func(name string) client.Column { return client.Column{Name: name, Type: types.Text, Mod: -1} }
-	if strings.EqualFold(name, "all") {
-		return []client.Column{text("name"), text("setting"), text("description")}
-	}
-	if d := setting.Find(name); d != nil {
-		name = d.Name
-	}
-	return []client.Column{text(name)}
 }
 
 // bind lets the query in a statement name what is around it: the parameters or variables of a function.

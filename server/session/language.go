@@ -36,7 +36,7 @@ func (l language) Stamp() (procedure.Stamp, error) {
 	if err != nil {
 		return procedure.Stamp{}, err
 	}
-	stamp := procedure.Stamp{Catalog: snapshot.Version(), Setting: l.s.epoch, User: l.s.user.OID}
+	stamp := procedure.Stamp{Catalog: snapshot.Version(), Setting: l.s.vars.Epoch(), User: l.s.user.OID}
 	if l.s.writer != nil {
 		stamp.Changes = l.s.writer.Mark()
 	}

@@ -8,6 +8,7 @@ import (
 	"datapunk/internal/invariant"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/server/replication"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -86,8 +87,8 @@ func (s *Session) lifted(sql string) *lift {
 	}
 	found := s.lifts.known[string(l.Key)]
 	switch {
-	case found == nil || found.epoch != s.epoch:
-		found = &lift{epoch: s.epoch}
+	case found == nil || found.epoch != s.vars.Epoch():
+		found = &lift{epoch: s.vars.Epoch()}
 		s.keepLift(l.Key, found)
 		if !invariant.Enabled { // most texts come once
 			return nil
@@ -132,7 +133,7 @@ func (s *Session) study(sql string, l *parser.Lifted) *lift {
 	}
 	text := made
 	if made.prepared != nil && slices.Contains(stay, true) {
-		text = &lift{stay: stay, epoch: s.epoch, made: 1}
+		text = &lift{stay: stay, epoch: s.vars.Epoch(), made: 1}
 	}
 	text.known = true
 	s.keepLift(l.Key, text)
@@ -181,7 +182,7 @@ func (s *Session) sameAs(sql string, made *lift) bool {
 func (s *Session) particular(sql string, l *parser.Lifted, of *lift, version uint64) *lift {
 	key := of.particular(l)
 	found := s.lifts.known[string(key)]
-	if found != nil && found.epoch == s.epoch && (found.prepared == nil || found.prepared.version == version) {
+	if found != nil && found.epoch == s.vars.Epoch() && (found.prepared == nil || found.prepared.version == version) {
 		of.used++
 		return found
 	}
@@ -211,7 +212,7 @@ func (l *lift) particular(of *parser.Lifted) []byte {
 // learn prepares a statement whose literals are parameters but those that stay. If others have to, it gives all that do.
 func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, more []bool) {
 	defer s.learning(func() { out.prepared = nil })()
-	out = &lift{epoch: s.epoch}
+	out = &lift{epoch: s.vars.Epoch()}
 	list, err := parser.Parse(sql)
 	if err != nil || len(list) != 1 || !parser.IsQuery(list[0].Node) {
 		return out, nil
@@ -285,7 +286,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 		if out.plan, err = s.planner(snapshot, params, true).Plan(query); err != nil {
 			out.prepared = nil
 		}
-	} else if followable(snapshot, made, nil) == nil && !query.ByRules() {
+	} else if replication.CheckReplicaIdentity(snapshot, made, nil) == nil && !query.ByRules() {
 		s.keepPlan(p, made, snapshot)
 	}
 	return out, nil

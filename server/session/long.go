@@ -8,6 +8,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/stats"
 )
 
 // A session tells the log of its own accord what made a statement slow: waits for locks, and temporary files.
@@ -17,7 +18,7 @@ func (s *Session) waited(w kv.LongWait) {
 	if !s.current().logging.lockWaits {
 		return
 	}
-	pids, holder := state{s}.backends(), kv.SessionID(0)
+	pids, holder := stats.PIDs(s.engine.backends()), kv.SessionID(0)
 	if len(w.Holders) > 0 {
 		holder = w.Holders[0]
 	}

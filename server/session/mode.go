@@ -42,7 +42,7 @@ func (s *Session) chain(n *pg.TransactionStmt, mode kv.TxnOptions) error {
 func (s *Session) modes(options []*pg.Node) error {
 	for _, o := range options {
 		d := o.GetDefElem()
-		if err := s.set(d.Defname, parser.ConstText(d.Arg), true, false); err != nil {
+		if err := s.vars.Set(d.Defname, parser.ConstText(d.Arg), true); err != nil {
 			return err
 		}
 	}

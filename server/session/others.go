@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"datapunk/catalog/desc"
 	"datapunk/types"
 )
 
@@ -46,4 +47,10 @@ func (o others) End(database types.OID) {
 	for _, x := range o.in(database) {
 		x.Terminate()
 	}
+}
+
+func (o others) Follows(d *desc.Database) error { return o.s.replication.CheckDropDatabase(d) }
+
+func (o others) DropSlots(ctx context.Context, database types.OID) error {
+	return o.s.replication.DropSlots(ctx, database)
 }

@@ -12,6 +12,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
+	"datapunk/server/replication"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -40,7 +41,7 @@ func untilStill(prepare func() (*execution, error)) (*execution, error) {
 // lockParts locks the partitions that a plan reads when it runs with some parameters, and lists them. The error is errMoved
 // if the catalog has changed while the locks were awaited.
 func (s *Session) lockParts(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error) {
-	if len(p.Parts)+len(p.Choices) == 0 || s.kind == shareWorker { // the statement that it works for has locked them
+	if len(p.Parts)+len(p.Choices) == 0 || s.kind == fragmentWorker { // the statement that it works for has locked them
 		return nil, nil
 	}
 	uses := s.partsOf(snapshot, p, params)
@@ -121,7 +122,7 @@ func (e *entered) Enter(partition types.OID) (moved bool, err error) {
 	if moved = now.Version() != e.Version(); moved {
 		e.Snapshot = now
 	}
-	if err := upsertable(now, e.x.plan, now.Relation(partition)); err != nil {
+	if err := replication.CheckUpsertIdentity(now, e.x.plan, now.Relation(partition)); err != nil {
 		return false, err
 	}
 	e.list[partition] = true

@@ -7,6 +7,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/guc"
 	"datapunk/server/setting"
 	"datapunk/types/datetime"
 )
@@ -37,18 +38,12 @@ func timeOf(micros int64) time.Time { return datetime.Timestamp(micros).GoTime()
 
 // asOfValue checks a value of the setting, and writes it so that it means the same whenever it is read.
 func (s *Session) asOfValue(d *setting.Setting, value string) (string, error) {
-	if value == "" {
-		return "", nil
-	}
-	if s.engine == nil {
-		return "", invalidValue(d, value).WithDetail("Only a session can set it.")
-	}
 	at, err := datetime.ParseTimestampTZ(value, -1, &s.style)
 	if err != nil {
-		return "", invalidValue(d, value).WithDetail("%s", pgerr.Of(err).Message)
+		return "", guc.InvalidValue(d, value).WithDetail("%s", pgerr.Of(err).Message)
 	}
 	if at > s.engine.Now() || int64(at) <= unixEpoch {
-		return "", invalidValue(d, value).WithDetail("It has to be a moment of the past.")
+		return "", guc.InvalidValue(d, value).WithDetail("It has to be a moment of the past.")
 	}
 	if s.inBlock() { // the statements after it would go on reading the present
 		return "", s.alone("SET " + asOfSetting)

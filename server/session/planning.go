@@ -7,6 +7,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/planner/cost"
 	"datapunk/planner/search"
+	"datapunk/server/tablestats"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types/vector"
@@ -22,12 +23,12 @@ type planning struct {
 }
 
 func (s *Session) planning() *planning {
-	if s.plans.epoch == s.epoch+1 {
+	if s.plans.epoch == s.vars.Epoch()+1 {
 		return &s.plans
 	}
-	s.plans = planning{epoch: s.epoch + 1, generic: knob.PlanCacheMode.In(s) == "force_generic_plan", fraction: knob.CursorTupleFraction.In(s),
+	s.plans = planning{epoch: s.vars.Epoch() + 1, generic: knob.PlanCacheMode.In(s) == "force_generic_plan", fraction: knob.CursorTupleFraction.In(s),
 		setup: max(1, dear*knob.ParallelSetupCost.In(s)/1000),
-		options: search.Options{Columnar: s.engine.columnar(s.current().columnar),
+		options: search.Options{Columnar: s.engine.Maintenance.HasSegments(s.current().columnar),
 			NoHashJoin: !knob.EnableHashjoin.In(s), NoMergeJoin: !knob.EnableMergejoin.In(s), NoNestLoop: !knob.EnableNestloop.In(s),
 			NoIndexScan: !knob.EnableIndexscan.In(s), NoIndexOnlyScan: !knob.EnableIndexonlyscan.In(s),
 			NoBitmapScan: !knob.EnableBitmapscan.In(s), NoSeqScan: !knob.EnableSeqscan.In(s),
@@ -40,25 +41,25 @@ func (s *Session) planning() *planning {
 			Costs: cost.New(cost.Settings{
 				SeqPage: knob.SeqPageCost.In(s), RandomPage: knob.RandomPageCost.In(s), Tuple: knob.CPUTupleCost.In(s),
 				IndexTuple: knob.CPUIndexTupleCost.In(s), Operator: knob.CPUOperatorCost.In(s), Handed: knob.ParallelTupleCost.In(s),
-				Cache: float64(knob.EffectiveCacheSize.In(s)) * blockBytes,
+				Cache: float64(knob.EffectiveCacheSize.In(s)) * tablestats.PageSize,
 			}),
 		}}
 	return &s.plans
 }
 
-// mostOrdered is how many relations can be ordered by looking at all their orders, whatever the settings ask for.
-const mostOrdered = 12
+// maxExhaustive is how many relations can be ordered by looking at all their orders, whatever the settings ask for.
+const maxExhaustive = 12
 
 // collapseLimit is up to how many relations all orders are looked at: join_collapse_limit, or what geqo and geqo_threshold ask for.
 // At their defaults the planner has a limit of its own.
 func (s *Session) collapseLimit() int {
 	switch {
 	case knob.JoinCollapseLimit.In(s) != 8:
-		return int(min(knob.JoinCollapseLimit.In(s), mostOrdered))
+		return int(min(knob.JoinCollapseLimit.In(s), maxExhaustive))
 	case !knob.Geqo.In(s):
-		return mostOrdered
+		return maxExhaustive
 	case knob.GeqoThreshold.In(s) != 12:
-		return int(min(knob.GeqoThreshold.In(s)-1, mostOrdered))
+		return int(min(knob.GeqoThreshold.In(s)-1, maxExhaustive))
 	}
 	return 0
 }
@@ -95,6 +96,11 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 		env.Functions, o.Env = s.functions(snapshot), &env
 	}
 	o.System, o.Snapshot = tables{s, snapshot}.rows, s.behind(snapshot)
-	o.Keyed = func(rel *desc.Relation, common *stat.Column) *vector.Batch { return s.keyed(snapshot, rel, common) }
+	o.Keyed = func(rel *desc.Relation, common *stat.Column) *vector.Batch {
+		if common.Keyed == nil || !s.seesAll(snapshot, rel) { // an estimate would leak the rows
+			return nil
+		}
+		return s.engine.tables.CommonRows(s.engine.Context, snapshot, rel, common)
+	}
 	return o
 }

@@ -16,6 +16,8 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/server/client"
 	"datapunk/server/cursor"
+	"datapunk/server/replication"
+	"datapunk/server/tablestats"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -197,7 +199,7 @@ func (s *Session) parsedBefore(name, sql string, declared []types.OID) *Prepared
 		return nil
 	}
 	p := s.lifts.parsed[keyOf(sql, declared)]
-	if p == nil || p.epoch != s.epoch {
+	if p == nil || p.epoch != s.vars.Epoch() {
 		return nil
 	}
 	s.begin()
@@ -215,7 +217,7 @@ func (s *Session) rememberParsed(name string, declared []types.OID, p *Prepared)
 	if s.lifts.parsed == nil || len(s.lifts.parsed) >= maxLifts {
 		s.lifts.parsed = map[parsedKey]*Prepared{}
 	}
-	p.epoch = s.epoch
+	p.epoch = s.vars.Epoch()
 	s.lifts.parsed[keyOf(p.sql, declared)] = p
 }
 
@@ -532,7 +534,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 	case x.ruled != nil || s.behind(x.catalog) != 0:
 	case !x.plan.Fixed:
 		s.keepPlan(p, x.plan, x.catalog)
-		p.cached.alone = s.sharesNow()
+		p.cached.alone = s.mayDistribute()
 	case x.optional:
 		p.customs.add(x.plan)
 	}
@@ -544,7 +546,7 @@ const mostOthers = 3
 
 // suits tells whether a plan was made for the user and the settings of now.
 func (s *Session) suits(k *cachedPlan) bool {
-	return k.epoch == s.epoch && k.user == s.user.OID && k.unforced == s.unforced
+	return k.epoch == s.vars.Epoch() && k.user == s.user.OID && k.unforced == s.unforced
 }
 
 // fitting finds the plan of a statement that suits, and makes it the latest; nil if there is none.
@@ -569,7 +571,7 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, snapshot catalog.Snapsh
 	if k := p.cached; k != nil && !s.suits(k) {
 		p.others = slices.Insert(p.others[:min(len(p.others), mostOthers-1)], 0, k)
 	}
-	p.cached = &cachedPlan{plan: made, version: snapshot.Version(), epoch: s.epoch, user: s.user.OID, unforced: s.unforced, runs: runs, left: runs, repeats: repeatable(made) && !p.cursor, many: p.many}
+	p.cached = &cachedPlan{plan: made, version: snapshot.Version(), epoch: s.vars.Epoch(), user: s.user.OID, unforced: s.unforced, runs: runs, left: runs, repeats: repeatable(made) && !p.cursor, many: p.many}
 	if !indifferent(made) {
 		p.cached.measure(s.statistics(snapshot))
 	}
@@ -595,7 +597,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	}
 	parts, err := s.lockParts(ctx, snapshot, k.plan, params)
 	if err == nil && len(parts) > 0 { // the other tables were asked when the plan was made
-		err = followable(snapshot, k.plan, parts)
+		err = replication.CheckReplicaIdentity(snapshot, k.plan, parts)
 	}
 	if err != nil {
 		return nil, err
@@ -616,7 +618,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 }
 
 // measure notes how large the tables are that a plan may read.
-func (k *cachedPlan) measure(now statistics) {
+func (k *cachedPlan) measure(now tablestats.Provider) {
 	k.sizes = map[types.OID]float64{}
 	for _, u := range slices.Concat(k.plan.Uses, k.plan.Parts) {
 		k.sizes[u.Relation] = now.Rows(u.Relation)
@@ -629,7 +631,7 @@ func (k *cachedPlan) measure(now statistics) {
 }
 
 // outgrown tells a plan made when a table was so much smaller that another one may be far better.
-func (k *cachedPlan) outgrown(now statistics) bool {
+func (k *cachedPlan) outgrown(now tablestats.Provider) bool {
 	const few = 100
 	for oid, rows := range k.sizes {
 		if now.Rows(oid) > 2*rows+few {

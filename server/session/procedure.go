@@ -87,7 +87,7 @@ func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, arou
 		return nil, err
 	}
 	k := around.call
-	if around.call = nil; k == nil || k.version != snapshot.Version() || k.epoch != s.epoch || k.user != s.user.OID {
+	if around.call = nil; k == nil || k.version != snapshot.Version() || k.epoch != s.vars.Epoch() || k.user != s.user.OID {
 		if k, err = s.bindCall(snapshot, sql, n, around, params); err != nil {
 			return nil, err
 		}
@@ -156,5 +156,5 @@ func (s *Session) bindCall(snapshot catalog.Snapshot, sql string, n *pg.CallStmt
 	if err != nil {
 		return nil, err
 	}
-	return &boundCall{call: call, needs: b.Needed(), version: snapshot.Version(), epoch: s.epoch, user: s.user.OID}, nil
+	return &boundCall{call: call, needs: b.Needed(), version: snapshot.Version(), epoch: s.vars.Epoch(), user: s.user.OID}, nil
 }

@@ -36,7 +36,7 @@ func (s *Session) newReading(snapshot catalog.Snapshot, uses []logical.Use) *rea
 }
 
 func (r *reading) note(s *Session) {
-	r.epoch, r.path, r.nullEquals = s.epoch, knob.SearchPath.In(s), s.current().nullEquals
+	r.epoch, r.path, r.nullEquals = s.vars.Epoch(), knob.SearchPath.In(s), s.current().nullEquals
 	r.style, r.format = s.style, s.format
 	r.format.Datetime = &r.style
 }
@@ -46,7 +46,7 @@ func (r *reading) resume(s *Session, b *bind.Binder) {
 	if r == nil {
 		return
 	}
-	stale := r.epoch != s.epoch && r.path != knob.SearchPath.In(s)
+	stale := r.epoch != s.vars.Epoch() && r.path != knob.SearchPath.In(s)
 	for i, rel := range r.relations {
 		if now := b.Catalog.Relation(rel.OID); now != rel {
 			r.relations[i], stale = now, true
@@ -56,7 +56,7 @@ func (r *reading) resume(s *Session, b *bind.Binder) {
 		r.relations = slices.DeleteFunc(r.relations, func(rel *desc.Relation) bool { return rel == nil })
 		r.note(s)
 	}
-	if r.epoch != s.epoch {
+	if r.epoch != s.vars.Epoch() {
 		b.Format, b.NullEquals = &r.format, r.nullEquals
 	}
 }

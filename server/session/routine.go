@@ -2,7 +2,6 @@ package session
 
 import (
 	"slices"
-	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
@@ -88,26 +87,7 @@ func (l language) Assume(f *function.Func) (leave func(), err error) {
 	if level > 1 || level > 0 && f.Language == routine.PLpgSQL {
 		undo = append(undo, s.tally.Call(f.OID, s.engine.Now))
 	}
-	return s.under(f.Config, undo)
-}
-
-// under gives settings the values of a function's SET clauses, until leave is called. That undoes the earlier steps too.
-func (s *Session) under(config []string, undo []func()) (leave func(), err error) {
-	for _, c := range config {
-		restore, err := s.override(c)
-		if err != nil {
-			backward(undo)
-			return nil, err
-		}
-		undo = append(undo, restore)
-	}
-	return func() { backward(undo) }, nil
-}
-
-func backward(steps []func()) {
-	for _, step := range slices.Backward(steps) {
-		step()
-	}
+	return s.vars.OverrideAll(f.Config, undo)
 }
 
 func (s source) Writes() bool { return s.x.plan.Changes() }
@@ -223,23 +203,4 @@ func (silent) Batch(*vector.Batch) error     { return nil }
 // functions are those there are in a catalog.
 func (s *Session) functions(snapshot catalog.Snapshot) *function.Registry {
 	return routine.Registry(s.engine.Functions, snapshot)
-}
-
-// override sets name=value for a while. What SET without LOCAL says meanwhile stays.
-func (s *Session) override(config string) (restore func(), err error) {
-	name, value, _ := strings.Cut(config, "=")
-	key := strings.ToLower(name)
-	var old *string
-	if v, ok := s.settings[key]; ok {
-		old = &v
-	}
-	if err := s.set(name, value, true, false); err != nil {
-		return nil, err
-	}
-	said := s.plain[key]
-	return func() {
-		if s.plain[key] == said {
-			s.restore(key, old)
-		}
-	}, nil
 }

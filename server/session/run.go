@@ -19,6 +19,8 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
 	"datapunk/server/client"
+	"datapunk/server/guc"
+	"datapunk/server/replication"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -84,7 +86,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 		NamesCatalog: func() bool { return slices.Contains(s.searchPath(snapshot, false), types.PgCatalog) },
 		TempFirst:    func() bool { return s.tempFirst(snapshot) },
 		TempSchema:   s.temp.Find(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
-		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.check, CheckParameter: checkParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
+		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
 		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions})
 }
 
@@ -156,7 +158,7 @@ type execution struct {
 	inner    []openSet
 	optional bool      // the statement was planned for its parameters, which decide what conditions it has
 	ruled    *ruled    // what rules have added, or nil
-	unshared *unshared // nil unless other nodes do shares of it, and the client has no row yet
+	fallback *fallback // nil unless other nodes do shares of it, and the client has no row yet
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
 }
@@ -210,8 +212,8 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		return s.rewritten(ctx, p, snapshot, query, values, hints)
 	}
 	var shared func()
-	if hints == nil && !p.cursor {
-		if shared, err = s.share(ctx, snapshot, b, node, query, values); shared != nil {
+	if hints == nil && !p.cursor && query.Command == logical.Select && s.mayDistribute() {
+		if shared, err = s.distsql().Distribute(ctx, snapshot, b, node, query, values); shared != nil {
 			defer shared()
 		}
 		if err != nil {
@@ -220,7 +222,7 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 	}
 	x, err := s.planAs(ctx, p, snapshot, query, values, hints)
 	if err == nil && shared != nil {
-		x.unshared = &unshared{binder: s.runBinder(p, snapshot, params, adjust), written: node, epoch: s.epoch, user: s.user.OID}
+		x.fallback = &fallback{binder: s.runBinder(p, snapshot, params, adjust), written: node, epoch: s.vars.Epoch(), user: s.user.OID}
 	}
 	return x, err
 }
@@ -295,7 +297,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	if err != nil {
 		return nil, err
 	}
-	if err := followable(snapshot, p, parts); err != nil {
+	if err := replication.CheckReplicaIdentity(snapshot, p, parts); err != nil {
 		return nil, err
 	}
 	s.showPlanned(snapshot, p)
@@ -515,7 +517,7 @@ func (x *execution) first(limit int64, out func(*vector.Batch) error) (ended boo
 }
 
 func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) (ended bool, err error) {
-	if ended, err = x.pull(limit, whole, out); err != nil && x.alone(err) {
+	if ended, err = x.pull(limit, whole, out); err != nil && x.retryLocally(err) {
 		return x.pull(limit, whole, out)
 	}
 	return ended, err
@@ -552,7 +554,7 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 			return false, err
 		}
 		if b == nil {
-			if err := x.giveHeld(out); err != nil {
+			if err := x.flushHeld(out); err != nil {
 				return false, err
 			}
 			x.ended = true
@@ -574,11 +576,11 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 		}
 		given += int64(b.Rows())
 		x.rows += int64(b.Rows())
-		if err := x.give(b, out); err != nil {
+		if err := x.emit(b, out); err != nil {
 			return false, err
 		}
 	}
-	if err := x.giveHeld(out); err != nil {
+	if err := x.flushHeld(out); err != nil {
 		return false, err
 	}
 	if x.stopped = !x.ended; x.stopped { // nobody may ask for more, and a WITH query changes its rows whether it is read or not

@@ -5,10 +5,8 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
-	"datapunk/types/format"
 )
 
 // createSchema runs CREATE SCHEMA with elements: each is a statement of its own, run as
@@ -23,17 +21,10 @@ func (s *Session) createSchema(ctx context.Context, sql string, n *pg.CreateSche
 	if err != nil {
 		return "", err
 	}
-	var path *string
-	if old, ok := s.settings["search_path"]; ok {
-		path = &old
-	}
 	user, acting := s.user, s.acting
-	defer func() {
-		s.user, s.acting = user, acting
-		s.restore("search_path", path)
-	}()
-	s.user, s.settings["search_path"] = s.writer.Snapshot().Role(schema.Owner), format.QuoteIdent(schema.Name)+", "+knob.SearchPath.In(s)
-	s.changed("search_path")
+	defer s.vars.PrependSchema(schema.Name)()
+	defer func() { s.user, s.acting = user, acting }()
+	s.user = s.writer.Snapshot().Role(schema.Owner)
 	if s.acting == "" {
 		s.acting = asDefiner
 	}

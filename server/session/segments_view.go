@@ -51,7 +51,7 @@ func (s *Session) seesAll(snapshot catalog.Snapshot, r *desc.Relation) bool {
 
 // segmentRows adds the rows of one table. What takes reading is found out only if it is wanted.
 func (s *Session) segmentRows(ctx context.Context, view kv.View, snapshot catalog.Snapshot, r *desc.Relation, wanted func(string) bool, add func(...any)) error {
-	segments := s.engine.segments.Of(kv.StorageID(r.Storage), view.Snapshot())
+	segments := s.engine.Maintenance.Segments.Of(kv.StorageID(r.Storage), view.Snapshot())
 	if segments == nil {
 		return nil
 	}

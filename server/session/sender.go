@@ -8,26 +8,22 @@ import (
 	"strconv"
 	"time"
 
-	"datapunk/catalog/privilege"
 	"datapunk/catalog/store"
-	"datapunk/catalog/system"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
 	"datapunk/server/replication/sender"
-	"datapunk/types"
-	"datapunk/types/datetime"
-	"datapunk/types/vector"
+	"datapunk/server/stats"
 )
 
 // The kinds of sessions, as pg_stat_activity has them.
 const (
-	clientBackend = "client backend"
-	walSender     = "walsender"
-	applyWorker   = "logical replication worker"
-	restoreWorker = "restore worker"
-	shareWorker   = "parallel worker"
+	clientBackend  = "client backend"
+	walSender      = stats.WALSender
+	applyWorker    = "logical replication worker"
+	restoreWorker  = "restore worker"
+	fragmentWorker = "parallel worker"
 )
 
 // lent is a snapshot that a new slot has exported. It is there until the connection's next command.
@@ -80,35 +76,13 @@ func (s *Session) obey(ctx context.Context, c *sender.Command) error {
 			return err
 		}
 		_, end := s.engine.DB.Stream().Ends()
-		return s.answer([]string{"systemid", "timeline", "xlogpos", "dbname"}, strconv.FormatUint(id, 10), int32(1), end.String(), s.database.Name)
+		return s.replication.Reply([]string{"systemid", "timeline", "xlogpos", "dbname"}, strconv.FormatUint(id, 10), int32(1), end.String(), s.database.Name)
 	case sender.Create:
 		return s.slotWithSnapshot(ctx, c)
 	case sender.Drop:
 		return s.engine.Slots.Drop(ctx, c.Slot, s.pid, c.Wait)
 	}
-	return s.send(ctx, c)
-}
-
-// answer sends the one row of a command: texts, numbers and nulls.
-func (s *Session) answer(names []string, values ...any) error {
-	var columns []client.Column
-	row := &vector.Batch{N: 1}
-	for i, value := range values {
-		v := vector.New(types.Text, 1)
-		switch value := value.(type) {
-		case string:
-			v.SetString(0, value)
-		case int32:
-			v = vector.Value(types.Int4, value)
-		default:
-			v.SetNull(0)
-		}
-		columns, row.Cols = append(columns, client.Column{Name: names[i], Type: v.Type, Mod: -1}), append(row.Cols, v)
-	}
-	if err := s.results.Columns(columns); err != nil {
-		return err
-	}
-	return s.results.Batch(row)
+	return s.replication.Stream(ctx, c, s.senderTimeout(), s.reconfigure)
 }
 
 // SystemID tells this node's data from that of others. It is drawn when it is first asked for.
@@ -158,7 +132,7 @@ func (s *Session) slotWithSnapshot(ctx context.Context, c *sender.Command) error
 			return s.readAt(ctx, at)
 		}
 	}
-	at, err := s.createSlot(ctx, c, seen)
+	at, err := s.replication.CreateSlot(ctx, c, seen)
 	if err != nil {
 		return err
 	}
@@ -166,7 +140,7 @@ func (s *Session) slotWithSnapshot(ctx context.Context, c *sender.Command) error
 	if s.exported != nil {
 		snapshot = s.exported.name
 	}
-	return s.answer([]string{"slot_name", "consistent_point", "snapshot_name", "output_plugin"}, c.Slot, at.String(), snapshot, c.Plugin)
+	return s.replication.Reply([]string{"slot_name", "consistent_point", "snapshot_name", "output_plugin"}, c.Slot, at.String(), snapshot, c.Plugin)
 }
 
 // lend exports a snapshot that is no transaction's of the session.
@@ -190,87 +164,14 @@ func (s *Session) takeBack() {
 	}
 }
 
-// send is START_REPLICATION.
-func (s *Session) send(ctx context.Context, c *sender.Command) error {
-	if err := s.alone(c.Name); err != nil {
-		return err
-	}
-	x, err := s.acquireSlot(ctx, c.Slot)
-	if err != nil {
-		return err
-	}
-	defer s.engine.Slots.Release(x.Name)
-	w := &sender.Sender{Slots: s.engine.Slots, Slot: x.Name, Clock: s.engine.Subscribers.Clock, Timeout: s.senderTimeout(), Reconfigure: s.reconfigure}
-	d, _, err := s.decoder(ctx, x, c.Options, w.Send)
-	if err != nil {
-		return err
-	}
-	d.From = c.From
-	link, err := s.results.(client.Linker).CopyBoth()
-	if err != nil {
-		return err
-	}
-	s.sending.Store(w)
-	defer s.sending.Store(nil)
-	if err = w.Run(ctx, link, d); errors.Is(err, sender.ErrSilent) {
-		err = &pgerr.Error{Severity: "FATAL", Code: pgerr.ConnectionFailure, Message: err.Error()}
-	}
-	if err == nil {
-		err = s.results.CopyDone()
-	}
-	if err == nil {
-		err = s.results.Complete("COPY 0")
-	}
-	return err
-}
-
 // senderTimeout gives wal_sender_timeout to any goroutine: the session's own, or else the node's of the moment.
 func (s *Session) senderTimeout() func() time.Duration {
 	in := func(from knob.Source) time.Duration {
 		return time.Duration(knob.WALSenderTimeout.In(from)) * time.Millisecond
 	}
-	if name := knob.WALSenderTimeout.Name(); s.own[name] || s.given[name] != "" {
+	if !s.vars.FollowsNode(knob.WALSenderTimeout.Name()) {
 		own := in(s)
 		return func() time.Duration { return own }
 	}
 	return func() time.Duration { return in(s.engine.Configuration) }
-}
-
-// senderRows is pg_stat_get_wal_senders.
-func (s *Session) senderRows() (rows [][]any, err error) {
-	snapshot, err := s.snapshot()
-	if err != nil {
-		return nil, err
-	}
-	privileged := privilege.Inherits(snapshot, s.user.OID, system.ReadAllStats)
-	for _, p := range s.engine.partners() {
-		if !p.Leads {
-			rows = append(rows, p.senderRow(privileged))
-		}
-	}
-	for _, other := range (state{s}).sessions() {
-		if other.kind != walSender {
-			continue
-		}
-		row := make([]any, 12)
-		rows, row[0] = append(rows, row), other.pid
-		if !privileged {
-			continue
-		}
-		row[1], row[9], row[10] = "startup", 0, "async"
-		w := other.sending.Load()
-		if w == nil {
-			continue
-		}
-		now := w.Status()
-		if row[1], row[2], row[11] = "catchup", lsn(now.Sent), unlessZero(now.Replied); now.CaughtUp {
-			row[1] = "streaming"
-		}
-		for i, at := range now.Positions {
-			if row[3+i] = lsn(at); now.Lags[i] != 0 {
-				row[6+i] = datetime.Interval{Micros: now.Lags[i].Microseconds()}
-			}
-		}
-	}
-	return rows, nil
 }

@@ -40,14 +40,17 @@ import (
 	"datapunk/server/call"
 	"datapunk/server/client"
 	"datapunk/server/deferred"
+	"datapunk/server/distsql"
 	"datapunk/server/eventtrigger"
 	"datapunk/server/extscript"
+	"datapunk/server/guc"
 	"datapunk/server/lo"
 	"datapunk/server/notify"
-	"datapunk/server/replication/sender"
+	"datapunk/server/replication"
 	"datapunk/server/sequence"
 	"datapunk/server/serverfile"
-	"datapunk/server/setting"
+	"datapunk/server/stats"
+	"datapunk/server/tablestats"
 	"datapunk/server/tempschema"
 	"datapunk/server/textsearch"
 	"datapunk/sql/function"
@@ -68,14 +71,9 @@ type Session struct {
 	acting        string // for somebody else: within what, or ""
 	unforced      bool   // policies hold for no owner of a table, not even a forced one
 	database      *desc.Database
-	settings      map[string]string // changed ones, by lower-case name
-	sets          int               // grows whenever a setting changes, but an application's own
-	plain         map[string]int    // how often SET without LOCAL gave a setting its value
-	epoch         int               // stands for the values of the settings that a plan may depend on: see changed
-	marks         map[string]int    // the part that each has in it
 	results       client.Results
-	explained     *explaining // the EXPLAIN ANALYZE whose query runs, or nil
-	bound         *Portal     // whose statement begins, if that is no query: see takeBound
+	explained     *distsql.Explain // the EXPLAIN ANALYZE whose query runs, or nil
+	bound         *Portal          // whose statement begins, if that is no query: see takeBound
 	format        format.Context
 	heard         heard
 	style         datetime.Style
@@ -91,27 +89,18 @@ type Session struct {
 	hinting       hinting
 	interrupt     *interrupt
 	memory        *budget.Account
-	files         spill.Files       // temporary ones
-	tempFilesFrom int64             // bytes from which on one is told of when it is removed, below 0: never
-	login         *desc.Role        // as authenticated
-	initial       map[string]string // settings at the start of the session
-	refilling     types.OID         // the owner of a table that gets its rows back, which NOT VALID checks may not refuse; else 0
-	given         map[string]string // where those come from that are not the node's, as pg_settings has it
-	own           map[string]bool   // settings that were SET here
-	configured    *configured       // what the node's settings were when they were last looked at
-	started       datetime.Timestamp
+	files         spill.Files // temporary ones
+	tempFilesFrom int64       // bytes from which on one is told of when it is removed, below 0: never
+	login         *desc.Role  // as authenticated
+	refilling     types.OID   // the owner of a table that gets its rows back, which NOT VALID checks may not refuse; else 0
 	onNotice      func(*pgerr.Error)
 	onKeepalives  func(Keepalives)
 	sqlNow        string   // the text of the statement that runs or ran last
 	phase         string   // PARSE or BIND, if it is only that
 	nodeNow       *pg.Node // the one of its statements that runs; nil: it is only read yet
 	atLock        bool     // it waits for a lock, and says so
-	status        status
 	tally         *tally.Session
-	figures       *figures // nil until the transaction looks at some
-	progress      tally.Progress
-	deadlocks     int64 // of kv's, counted so far
-	committed     bool  // the transaction that end forgets was committed
+	committed     bool // the transaction that end forgets was committed
 
 	txn        kv.Txn // nil when idle
 	writer     catalog.Writer
@@ -123,11 +112,6 @@ type Session struct {
 	txnTime    datetime.Timestamp
 	stmtTime   datetime.Timestamp
 	savepoints []savepoint
-	locals     map[string]*string       // values before SET LOCAL, restored at the end
-	before     map[string]*string       // values before SET in this transaction, for ROLLBACK
-	claims     []string                 // settings that this transaction has put into own or taken out, in their order
-	overdue    []string                 // settings that a reload has changed while this transaction had values of its own for them
-	tentative  bool                     // a SET has begun the implicit transaction, which has no txn so far
 	begun      uint32                   // transactions so far
 	lost       numbers                  // of the transaction that the last error was in
 	calls      *call.Stack              // the routines under way
@@ -135,10 +119,14 @@ type Session struct {
 	levels     map[tableEvent]*op.Level // of the query under way
 	lasting    []*spill.Space           // of rows that triggers read
 	newest     bool                     // the next query is to see all that is committed
-	counts     []count
+	counts     []tablestats.Delta
 	exports    bool // the transaction's snapshot is given to others
 
 	// The state of the feature packages.
+	backend      stats.Backend
+	stats        stats.Reader
+	vars         guc.Values
+	replication  replication.Backend
 	checks       deferred.Checks
 	events       eventtrigger.State
 	largeObjects lo.Descriptors
@@ -149,9 +137,7 @@ type Session struct {
 
 	past     past
 	standby  standby
-	relay    relay
-	exported *lent                         // by a replication connection's new slot, or nil
-	sending  atomic.Pointer[sender.Sender] // while that connection sends a slot's changes
+	exported *lent // by a replication connection's new slot, or nil
 
 	statements map[string]*Prepared
 	stored     room.Growing // by them
@@ -164,7 +150,6 @@ type Session struct {
 
 	// interrupted is what Interrupt was called with since the client's text came. The text's next statement ends with it.
 	interrupted atomic.Pointer[error]
-	sleeping    atomic.Int32 // how many of the statement's goroutines are in pg_sleep
 
 	mu struct {
 		sync.Mutex
@@ -181,18 +166,9 @@ type savepoint struct {
 	checks   deferred.Mark
 	counts   int // row counts noted
 	notify   notify.Mark
-	claims   int
+	vars     guc.Mark
 	readOnly bool
-	settings map[string]string
-	locals   map[string]*string
 	catalog  catalog.Snapshot // with the transaction's changes, nil without any
-}
-
-// count is how a storage's rows grew.
-type count struct {
-	storage uint32
-	n       int64
-	changed int64 // rows written
 }
 
 // firstPID is what the numbers of sessions are above.
@@ -227,11 +203,10 @@ func (e *Engine) NewWorker(user, database string, settings map[string]string) (*
 		return nil, err
 	}
 	for name, value := range settings {
-		if err := s.assign(name, value, false, true); err != nil {
+		if err := s.vars.SetInitial(name, value, "override"); err != nil {
 			s.Close()
 			return nil, err
 		}
-		s.given[name], s.initial[name] = "override", s.settings[name]
 	}
 	return s, nil
 }
@@ -245,7 +220,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if role == nil {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" does not exist"}
 	}
-	logsIn := kind != restoreWorker && kind != shareWorker && kind != extensionWorker // these work for a session that has
+	logsIn := kind != restoreWorker && kind != fragmentWorker && kind != extensionWorker // these work for a session that has
 	if !role.Login && logsIn {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" is not permitted to log in"}
 	}
@@ -266,39 +241,36 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if err := e.mayConnect(shared, role, db); err != nil {
 		return nil, err
 	}
-	s := &Session{engine: e, tally: e.tally.Session(db.OID), kv: e.DB.NewSession(), pid: pid, kind: kind, login: role, user: role, database: db, settings: map[string]string{}, encoding: charset.UTF8,
-		statements: map[string]*Prepared{}, portals: map[string]*Portal{}, started: e.Now(),
+	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kv: e.DB.NewSession(), pid: pid, kind: kind, login: role, user: role, database: db, encoding: charset.UTF8,
+		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.lots = e.Memory.Child(), e.Temporary, s.removed, s.random
 	f, names := facade{s}, &names{s.inspect(), s}
 	s.calls, s.events, s.largeObjects = call.New(language{s}), eventtrigger.New(f), lo.New(f)
 	s.scripts, s.sequences, s.temp = extscript.New(f), sequence.New(f), tempschema.New(f)
+	s.stats, s.replication = stats.NewReader(f, &e.stats), replication.New(f, &e.origins)
+	s.backend = stats.Backend{PID: pid, Kind: kind, Database: db.OID, Role: role.OID, Locker: s.kv.ID(), Started: e.Now()}
 	s.checks.Init(f)
 	s.notify.Init(f, &e.notifications)
 	s.kv.OnLongWait(s.waited)
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
 	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: names, Lax: new(atomic.Bool)}
-	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: settings{s}, Names: names, Sequences: &s.sequences,
+	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: &s.vars, Names: names, Sequences: &s.sequences,
 		Locks: locks{s}, Activity: activity{s}, State: state{s}, Objects: names, Functions: e.Functions, Runner: runner{s}, Random: random{s}, Routines: &routines{s: s},
-		Large: &s.largeObjects, Files: serverfile.New(f), Search: textsearch.New(facade{s}), Storage: storage{s}, Replication: replication{s}, Aside: e.Aside}
+		Large: &s.largeObjects, Files: serverfile.New(f), Search: textsearch.New(facade{s}), Storage: s.Maintenance(), Replication: &s.replication, Aside: e.Aside}
 	if e.Host != nil {
 		s.env.Session = extSession{s}
 	}
 	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.add, fromEncoding, s.env.Interrupt
-	s.settings["session_authorization"] = user
-	if e.Zone != nil {
-		s.settings["timezone"] = e.Zone.Name()
-	}
-	s.configure()
-	s.given = map[string]string{}
+	s.vars.Init(f, e.Configuration, e.Zone, user)
 	for i, list := range configsOf(shared, role, db) {
 		if !logsIn { // they could name another role or another moment
 			break
 		}
 		for _, c := range list {
 			if name, value, ok := strings.Cut(c, "="); ok {
-				s.given[strings.ToLower(name)] = [...]string{"global", "database", "user", "database user"}[i]
-				if err := s.assign(name, value, false, true); err != nil { // whoever kept it was allowed to
+				source := [...]string{"global", "database", "user", "database user"}[i]
+				if err := s.vars.SetInitial(name, value, source); err != nil { // whoever kept it was allowed to
 					e := pgerr.Of(err)
 					e.Severity = "WARNING"
 					s.heard.add(e)
@@ -307,16 +279,15 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 		}
 	}
 	for name, value := range options {
-		s.given[strings.ToLower(name)] = "client"
-		if err := s.set(name, value, false, true); err != nil {
+		if err := s.vars.SetInitial(name, value, guc.FromClient); err != nil {
 			s.kv.Close()
 			return nil, err
 		}
 	}
 	if !role.Superuser {
-		s.settings["is_superuser"] = "off"
+		s.vars.SetSuperuser("off")
 	}
-	s.initial = maps.Clone(s.settings)
+	s.vars.Start()
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.mu.sessions == nil {
@@ -329,7 +300,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	}
 	e.mu.sessions[s.pid] = s
 	s.tally.Began()
-	s.resting()
+	s.Status()
 	return s, nil
 }
 
@@ -363,30 +334,6 @@ func (s *Session) PID() int32 { return s.pid }
 
 // Attach sets where results and notices go.
 func (s *Session) Attach(r client.Results) { s.results = r }
-
-// Parameters lists the settings that a client is told at the start.
-func (s *Session) Parameters() [][2]string {
-	var out [][2]string
-	all := setting.All()
-	for i := range all {
-		if all[i].Report {
-			out = append(out, [2]string{all[i].Name, s.show(&all[i])})
-		}
-	}
-	return out
-}
-
-// Status is what ReadyForQuery shows: I, T or E.
-func (s *Session) Status() byte {
-	s.resting()
-	switch {
-	case s.failed:
-		return 'E'
-	case s.block:
-		return 'T'
-	}
-	return 'I'
-}
 
 // Cancel ends the running statement, if there is one.
 func (e *Engine) Cancel(pid int32) bool {
@@ -517,15 +464,15 @@ func (s *Session) leave() {
 		s.engine.mu.Unlock()
 	}()
 	defer s.kv.Close()
-	s.engine.tally.Note(s.database.OID, func(d *tally.Database) {
-		if d.Times = d.Times.Plus(s.times()); s.Ended() != nil {
+	s.engine.stats.Tally.Note(s.database.OID, func(d *tally.Database) {
+		if d.Times = d.Times.Plus(s.backend.Times(s.engine.Now())); s.Ended() != nil {
 			d.Killed++
 		}
 	})
 	s.notify.UnlistenAll()
 	s.takeBack()
-	s.leaveOrigin()
-	s.dropTemporarySlots()
+	s.replication.ResetOrigin()
+	s.replication.DropTemporarySlots()
 	s.kv.UnlockAllAdvisory()
 	if s.standby.aside != nil {
 		s.standby.aside.Close()
@@ -595,8 +542,8 @@ func (s *Session) flushCatalog(ctx context.Context) error {
 // commit ends the transaction well.
 func (s *Session) commit(ctx context.Context) error {
 	if s.txn == nil {
-		if s.tentative {
-			s.keepSettings()
+		if s.vars.Implicit() {
+			s.vars.Commit()
 			s.end()
 		}
 		return nil
@@ -614,7 +561,7 @@ func (s *Session) commit(ctx context.Context) error {
 		s.end()
 		return err
 	}
-	if err := s.noteOrigin(ctx); err != nil {
+	if err := s.replication.PreCommit(ctx); err != nil {
 		s.end()
 		return err
 	}
@@ -627,19 +574,19 @@ func (s *Session) commit(ctx context.Context) error {
 	err := s.notify.Commit(ctx)
 	if err == nil {
 		for _, c := range s.counts {
-			s.engine.counts.add(c.storage, c.n, c.changed)
-			s.engine.loaded(c.n)
+			s.engine.tables.Rows.Add(c.Storage, c.Rows, c.Changed)
+			s.engine.Maintenance.NoteLoad(c.Rows)
 		}
 		if len(s.counts) > 0 {
 			s.engine.writers.committed(s.engine.Now)
 		}
 		s.committed = true
-		s.keepSettings()
+		s.vars.Commit()
 	}
 	wrote := len(s.counts) > 0
 	s.end()
-	if err == nil && wrote && s.engine.Segmented {
-		return s.tendSegments(ctx)
+	if err == nil && wrote && s.engine.Maintenance.Segmented {
+		return s.Maintenance().RefreshSegments(ctx)
 	}
 	return err
 }
@@ -654,17 +601,18 @@ func (s *Session) end() {
 		if !committed {
 			s.unhold()
 		}
-		s.committed, s.figures = false, nil
+		s.committed = false
+		s.stats.ClearSnapshot()
 		s.tally.End(committed, s.current().counts)
-		s.countDeadlocks()
+		s.stats.CountDeadlocks(s.kv.Deadlocks())
 		if s.standby.on {
 			s.standby.end()
 		}
 	}
-	s.settingsBack()
-	s.tentative, s.held = false, nil
+	s.vars.EndTxn()
+	s.held = nil
 	s.txn, s.writer, s.block, s.failed, s.readOnly, s.queried = nil, nil, false, false, false, false
-	s.savepoints, s.locals, s.before, s.counts, s.spoiled = nil, nil, nil, nil, nil
+	s.savepoints, s.counts, s.spoiled = nil, nil, nil
 	s.checks.EndTxn()
 	s.notify.EndTxn()
 }
@@ -800,7 +748,7 @@ func (s *Session) Refuse(ctx context.Context, why error) error { return s.fail(c
 // fail makes an error of the client's and spoils the transaction.
 func (s *Session) fail(ctx context.Context, err error) error {
 	err = s.translate(ctx, err)
-	s.dropTemporarySlots() // as PostgreSQL does after any error
+	s.replication.DropTemporarySlots() // as PostgreSQL does after any error
 	s.checks.Immediate = agenda.Queue{}
 	s.lost.xid, s.lost.virtual = s.Transaction(false, true)
 	if s.block {
@@ -815,7 +763,7 @@ func (s *Session) fail(ctx context.Context, err error) error {
 		// to the last savepoint, and the cursors made since.
 		if n := len(s.savepoints); n > 0 && s.txn != nil {
 			s.closePortalsSince(n - 1)
-			s.settingsBackTo(s.savepoints[n-1].settings)
+			s.vars.RestoreValues(s.savepoints[n-1].vars)
 			if e := s.txn.RollbackTo(s.savepoints[n-1].mark); e != nil {
 				return s.translate(ctx, e)
 			}
@@ -825,7 +773,7 @@ func (s *Session) fail(ctx context.Context, err error) error {
 			s.withdraw()
 			s.txn.Rollback()
 			s.writer = nil
-			s.settingsBack()
+			s.vars.Rollback()
 		}
 	} else {
 		s.closePortals()
@@ -876,3 +824,9 @@ func (s *Session) Format() *format.Context { return &s.format }
 
 // Encoding is the client's character set; nil is UTF8.
 func (s *Session) Encoding() *charset.Set { return s.encoding }
+
+func (s *Session) warn(format string, args ...any) {
+	e := pgerr.Newf(pgerr.Warning, format, args...)
+	e.Severity = "WARNING"
+	s.notice(e)
+}

@@ -13,7 +13,10 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/distsql"
 	"datapunk/server/member"
+	"datapunk/server/stats"
+	"datapunk/server/tablestats"
 	"datapunk/types/datetime"
 )
 
@@ -28,13 +31,13 @@ type role struct {
 	replayed atomic.Int64                                // when the leader made the last commit that was redone, in µs since 2000
 	changed  atomic.Uint64                               // the last redone commit that changed the catalog
 
-	processes processes
+	processes stats.PeerTable
 }
 
 // Follow makes the engine that of a follower, before it has sessions. What it returns hears what the store redoes.
 func (e *Engine) Follow() kv.Watcher {
 	e.role.follows.Store(true)
-	return &redone{engine: e, catalog: store.Redone{Store: e.Catalog}, counts: map[kv.StorageID]count{}}
+	return &redone{engine: e, catalog: store.Redone{Store: e.Catalog}, counts: map[kv.StorageID]tablestats.Delta{}}
 }
 
 // Lead lets transactions write from now on. Each statement begins with a call of sure.
@@ -58,10 +61,10 @@ func (e *Engine) Follows() bool { return e.role.follows.Load() }
 type redone struct {
 	engine  *Engine
 	catalog store.Redone
-	counts  map[kv.StorageID]count
-	moment  *moment      // that the commit is, or nil
-	written kv.StorageID // by the last step
-	unseen  []count      // of commits that readers do not see yet
+	counts  map[kv.StorageID]tablestats.Delta
+	moment  *distsql.Snapshot  // that the commit is, or nil
+	written kv.StorageID       // by the last step
+	unseen  []tablestats.Delta // of commits that readers do not see yet
 
 	notified []note.Notification // by commits that readers do not see yet
 	applied  int                 // so many of them are of commits that are applied
@@ -70,7 +73,7 @@ type redone struct {
 func (r *redone) Step(step *kv.Step) (err error) {
 	add := func(id kv.StorageID, n int64) {
 		c := r.counts[id]
-		r.counts[id] = count{uint32(id), c.n + n, c.changed + 1}
+		r.counts[id] = tablestats.Delta{Storage: uint32(id), Rows: c.Rows + n, Changed: c.Changed + 1}
 	}
 	switch step.Kind {
 	case kv.StepPut, kv.StepDelete:
@@ -82,7 +85,7 @@ func (r *redone) Step(step *kv.Step) (err error) {
 	case kv.StepNote:
 		switch kind, body := note.Split(step.Value); kind {
 		case note.Moment:
-			r.moment, err = r.engine.expect(body)
+			r.moment, err = r.engine.DistSQL.PinSnapshot(body)
 		case note.Notified:
 			var n note.Notification
 			n, err = note.ReadNotification(body)
@@ -101,13 +104,13 @@ func (r *redone) Step(step *kv.Step) (err error) {
 func (r *redone) Applied(at kv.Timestamp) {
 	e := r.engine
 	r.applied = len(r.notified)
-	r.catalog.Sizes(e.counts.begin, func(storage uint32, rows float64) {
-		if r.counts[kv.StorageID(storage)].changed == 0 { // else the commit may have written more after it counted
-			e.counts.set(storage, int64(rows))
+	r.catalog.Sizes(e.tables.Rows.Create, func(storage uint32, rows float64) {
+		if r.counts[kv.StorageID(storage)].Changed == 0 { // else the commit may have written more after it counted
+			e.tables.Rows.Set(storage, int64(rows))
 		}
 	})
 	for _, c := range r.counts {
-		e.counts.grown(c.storage, c.n, c.changed)
+		e.tables.Rows.Replay(c.Storage, c.Rows, c.Changed)
 		r.unseen = append(r.unseen, c)
 	}
 	clear(r.counts)
@@ -116,7 +119,7 @@ func (r *redone) Applied(at kv.Timestamp) {
 		r.catalog.Publish()
 	}
 	if r.moment != nil {
-		e.keep(r.moment, at)
+		e.DistSQL.PublishSnapshot(r.moment, at)
 		r.moment = nil
 	}
 }
@@ -124,8 +127,8 @@ func (r *redone) Applied(at kv.Timestamp) {
 func (r *redone) Shown(last kv.Timestamp) {
 	r.engine.role.replayed.Store(int64(datetime.TimestampOf(last.Time())))
 	for _, c := range r.unseen { // segments that were made before now lack these rows
-		r.engine.counts.wrote(c.storage, c.changed)
-		r.engine.loaded(c.n)
+		r.engine.tables.Rows.AddWritten(c.Storage, c.Changed)
+		r.engine.Maintenance.NoteLoad(c.Rows)
 	}
 	r.unseen = r.unseen[:0]
 	if len(r.notified) > 0 {
@@ -136,7 +139,7 @@ func (r *redone) Shown(last kv.Timestamp) {
 
 func (r *redone) Abandoned() {
 	if r.moment != nil {
-		r.moment.keeper.Close()
+		r.moment.Abandon()
 		r.moment = nil
 	}
 	r.notified = r.notified[:r.applied]
@@ -229,7 +232,7 @@ func (s *Session) standbyCatalog() (catalog.Snapshot, error) {
 // withCurrentRights returns the catalog of a transaction that keeps its snapshot, under the access rules that hold now.
 func (s *Session) withCurrentRights() (catalog.Snapshot, error) {
 	b, e := &s.standby, s.engine
-	if s.kind == shareWorker { // it has the catalog of the leader's statement
+	if s.kind == fragmentWorker { // it has the catalog of the leader's statement
 		return b.catalog, nil
 	}
 	if ms := knob.MaxStaleness.In(s); ms >= 0 && e.Follows() {

@@ -1,72 +1,14 @@
 package session
 
 import (
+	"cmp"
 	"maps"
 	"net"
-	"net/netip"
 	"slices"
-	"sync"
 
 	"datapunk/internal/knob"
-	"datapunk/types/datetime"
+	"datapunk/server/stats"
 )
-
-// status is what other sessions may see of one (pg_stat_activity).
-type status struct {
-	mu struct {
-		sync.Mutex
-		seen
-	}
-}
-
-// seen is a copy of a status.
-type seen struct {
-	state       string // active, idle, idle in transaction, idle in transaction (aborted)
-	query       string
-	application string
-	queryStart  datetime.Timestamp
-	changed     datetime.Timestamp
-	xactStart   datetime.Timestamp // 0: no transaction
-	client      netip.AddrPort     // not valid if the connection is local
-	server      netip.AddrPort
-	active      datetime.Timestamp // µs spent in statements so far
-	waiting     datetime.Timestamp // and within a transaction between them
-	hostname    string
-	secured     *TLS // or nil
-}
-
-// TLS is how a client's connection is secured.
-type TLS struct {
-	Version, Cipher string
-	Bits            int32
-}
-
-// Connected notes the ends of the session's connection, the name of the client's machine if it is known, and its TLS if it has that.
-func (s *Session) Connected(client, server net.Addr, name string, secured *TLS) {
-	s.status.mu.Lock()
-	defer s.status.mu.Unlock()
-	s.status.mu.client, s.status.mu.server, s.status.mu.hostname = address(client), address(server), name
-	s.status.mu.secured = secured
-}
-
-func address(a net.Addr) netip.AddrPort {
-	tcp, ok := a.(*net.TCPAddr)
-	if !ok {
-		return netip.AddrPort{}
-	}
-	p := tcp.AddrPort()
-	return netip.AddrPortFrom(p.Addr().Unmap().WithZone(""), p.Port())
-}
-
-// spent adds the time until now to what the session has spent in its state.
-func (m *seen) spent(now datetime.Timestamp) {
-	switch m.state {
-	case "active":
-		m.active += max(now-m.changed, 0)
-	case "idle in transaction", "idle in transaction (aborted)":
-		m.waiting += max(now-m.changed, 0)
-	}
-}
 
 // running notes that a statement begins.
 func (s *Session) running(sql string) {
@@ -77,35 +19,7 @@ func (s *Session) running(sql string) {
 	} else if len(sql) > c.querySize {
 		sql = sql[:c.querySize]
 	}
-	s.status.mu.Lock()
-	defer s.status.mu.Unlock()
-	m := &s.status.mu
-	m.spent(s.stmtTime)
-	m.state, m.query, m.queryStart, m.changed, m.application = state, sql, s.stmtTime, s.stmtTime, c.application
-	if m.xactStart == 0 || s.txn == nil {
-		m.xactStart = s.stmtTime
-	}
-}
-
-// resting notes that the client is awaited.
-func (s *Session) resting() {
-	now, application := s.engine.Now(), s.current().application
-	s.status.mu.Lock()
-	defer s.status.mu.Unlock()
-	m := &s.status.mu
-	m.spent(now)
-	m.changed, m.application = now, application
-	switch {
-	case m.state == "disabled":
-	case s.failed:
-		if m.state = "idle in transaction (aborted)"; len(s.savepoints) == 0 { // nothing is left of it
-			m.xactStart = 0
-		}
-	case s.block:
-		m.state = "idle in transaction"
-	default:
-		m.state, m.xactStart = "idle", 0
-	}
+	s.backend.ReportActive(s.stmtTime, state, sql, c.application, s.txn != nil)
 }
 
 // Busy tells whether some session runs a statement.
@@ -113,14 +27,7 @@ func (e *Engine) Busy() bool {
 	e.mu.Lock()
 	sessions := slices.Collect(maps.Values(e.mu.sessions))
 	e.mu.Unlock()
-	return slices.ContainsFunc(sessions, func(s *Session) bool { return s.Busy() && s.sending.Load() == nil }) // a sender never ends
-}
-
-// view copies the status.
-func (s *Session) view() seen {
-	s.status.mu.Lock()
-	defer s.status.mu.Unlock()
-	return s.status.mu.seen
+	return slices.ContainsFunc(sessions, func(s *Session) bool { return s.Busy() && s.backend.Sender.Load() == nil }) // a sender never ends
 }
 
 // Keepalives are how a connection finds out that the client's machine is gone; 0: as the system does.
@@ -134,4 +41,41 @@ func (s *Session) OnKeepalives(apply func(Keepalives)) {
 
 func (s *Session) keepalives() Keepalives {
 	return Keepalives{int(knob.TCPKeepalivesIdle.In(s)), int(knob.TCPKeepalivesInterval.In(s)), int(knob.TCPKeepalivesCount.In(s)), int(knob.TCPUserTimeout.In(s))}
+}
+
+// Status publishes that the session is idle, and returns the status for ReadyForQuery: I, T or E.
+func (s *Session) Status() byte {
+	status := byte('I')
+	if s.failed {
+		status = 'E'
+	} else if s.block {
+		status = 'T'
+	}
+	s.backend.ReportIdle(s.engine.Now(), s.current().application, status, len(s.savepoints) > 0)
+	return status
+}
+
+// Connected publishes the endpoints of the session's connection.
+func (s *Session) Connected(client, server net.Addr, hostname string, tls *stats.TLS) {
+	s.backend.Connected(client, server, hostname, tls)
+}
+
+// backends returns the status of all sessions, ordered by PID.
+func (e *Engine) backends() (list []*stats.Backend) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, s := range e.mu.sessions {
+		list = append(list, &s.backend)
+	}
+	slices.SortFunc(list, func(a, b *stats.Backend) int { return cmp.Compare(a.PID, b.PID) })
+	return list
+}
+
+// peers returns the replication peers of a cluster member.
+func (e *Engine) peers() []stats.Peer {
+	if e.Cluster == nil || e.Cluster.Member() == nil {
+		return nil
+	}
+	_, committed := e.DB.Stream().Ends()
+	return e.role.processes.Update(e.Cluster.Member().Partners(committed), e.PID, e.Now())
 }

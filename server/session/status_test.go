@@ -11,7 +11,7 @@ func TestEngineBusy(t *testing.T) {
 	var e Engine
 	idle, sending, running := &Session{}, &Session{}, &Session{}
 	sending.mu.cancel, running.mu.cancel = func(error) {}, func(error) {}
-	sending.sending.Store(&sender.Sender{})
+	sending.backend.Sender.Store(&sender.Sender{})
 	e.mu.sessions = map[int32]*Session{1: idle, 2: sending}
 	if e.Busy() {
 		t.Error("an idle session and a sender make the engine busy")

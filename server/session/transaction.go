@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"maps"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
@@ -118,7 +117,7 @@ func (s *Session) transaction(ctx context.Context, n *pg.TransactionStmt) (strin
 
 // mark makes a savepoint.
 func (s *Session) mark(name string) {
-	p := savepoint{name: name, mark: s.txn.Savepoint(), checks: s.checks.Mark(), counts: len(s.counts), notify: s.notify.Mark(), claims: len(s.claims), readOnly: s.readOnly, settings: maps.Clone(s.settings), locals: maps.Clone(s.locals)}
+	p := savepoint{name: name, mark: s.txn.Savepoint(), checks: s.checks.Mark(), counts: len(s.counts), notify: s.notify.Mark(), readOnly: s.readOnly, vars: s.vars.Mark()}
 	if s.writer != nil {
 		p.writes, p.catalog = s.writer.Mark(), s.writer.Snapshot()
 	}
@@ -147,58 +146,11 @@ func (s *Session) backTo(at int) error {
 	if s.writer != nil {
 		s.writer.RollbackTo(p.writes)
 	}
-	s.settingsBackTo(p.settings)
-	s.claimsBackTo(p.claims)
-	s.locals = maps.Clone(p.locals)
+	s.vars.RollbackTo(p.vars)
 	s.checks.RollbackTo(p.checks)
 	s.counts = s.counts[:p.counts]
 	s.notify.RollbackTo(p.notify)
 	s.savepoints = s.savepoints[:at+1]
 	s.failed, s.spoiled = false, nil
 	return nil
-}
-
-// settingsBackTo gives the settings the values that they had at a savepoint.
-func (s *Session) settingsBackTo(then map[string]string) {
-	for key, value := range s.settings {
-		if old, ok := then[key]; !ok {
-			s.restore(key, nil)
-		} else if old != value {
-			s.restore(key, &old)
-		}
-	}
-	for key, old := range then {
-		if _, ok := s.settings[key]; !ok { // it was reset
-			s.restore(key, &old)
-		}
-	}
-}
-
-// settingsBack gives them those that they had before the transaction.
-func (s *Session) settingsBack() {
-	for name, old := range s.locals {
-		s.restore(name, old)
-	}
-	for name, old := range s.before {
-		s.restore(name, old)
-	}
-	s.locals, s.before = nil, nil
-	s.claimsBackTo(0)
-	for _, key := range s.overdue {
-		if !s.own[key] {
-			s.catchUp(key)
-		}
-	}
-	s.overdue = nil
-}
-
-// keepSettings lets what SET has said outlast the transaction.
-func (s *Session) keepSettings() { s.before, s.claims = nil, nil }
-
-// claimsBackTo undoes all but the first n claims.
-func (s *Session) claimsBackTo(n int) {
-	for _, key := range s.claims[n:] {
-		s.own[key] = !s.own[key]
-	}
-	s.claims = s.claims[:n]
 }

@@ -64,7 +64,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	if err := s.checks.PreCommit(); err != nil {
 		return err
 	}
-	if err := s.noteOrigin(ctx); err != nil {
+	if err := s.replication.PreCommit(ctx); err != nil {
 		return err
 	}
 	for _, q := range s.portals {
@@ -90,7 +90,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	}
 	note := twoPhase{Owner: s.user.OID, Database: s.database.OID, At: s.engine.Now()}
 	for _, c := range s.counts {
-		note.Rows = append(note.Rows, grown{c.storage, c.n, c.changed})
+		note.Rows = append(note.Rows, grown{c.Storage, c.Rows, c.Changed})
 	}
 	err := s.flushCatalog(ctx)
 	if err != nil {
@@ -119,7 +119,7 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 		return err
 	}
 	s.txn = nil
-	s.keepSettings() // what SET said stays, whatever becomes of the transaction
+	s.vars.Commit() // what SET said stays, whatever becomes of the transaction
 	return nil
 }
 
@@ -179,7 +179,7 @@ func (e *Engine) commitPrepared(ctx context.Context, x kv.XID, note *twoPhase) e
 		return err
 	}
 	for _, r := range note.Rows {
-		e.counts.add(r.Storage, r.Rows, r.Changed)
+		e.tables.Rows.Add(r.Storage, r.Rows, r.Changed)
 	}
 	return nil
 }

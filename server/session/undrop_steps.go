@@ -76,7 +76,7 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 		settings = slices.Concat(settings, []string{"default_tablespace=", "default_table_access_method=heap"})
 	}
 	for _, setting := range settings {
-		restore, err := s.override(setting)
+		restore, err := s.vars.Override(setting)
 		if err != nil {
 			return err
 		}
@@ -206,7 +206,7 @@ func (m *remaking) run(ctx context.Context, sql string) error {
 }
 
 func (m *remaking) withPath(ctx context.Context, sql string) error {
-	restore, err := m.s.override("search_path=" + m.path)
+	restore, err := m.s.vars.Override("search_path=" + m.path)
 	if err != nil {
 		return err
 	}

@@ -2,8 +2,6 @@ package session
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"strings"
 
 	"datapunk/catalog"
@@ -14,7 +12,6 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/auth"
-	"datapunk/server/setting"
 	"datapunk/types"
 )
 
@@ -39,7 +36,7 @@ func (e *Engine) mayConnect(shared catalog.Snapshot, role *desc.Role, db *desc.D
 		if s.login.OID == role.OID {
 			ofRole++
 		}
-		if s.database.OID == db.OID && s.kind != shareWorker {
+		if s.database.OID == db.OID && s.kind != fragmentWorker {
 			ofDatabase++
 		}
 	}
@@ -98,12 +95,12 @@ func (s *Session) LoginRole() types.OID { return s.login.OID }
 // actsAs reports whether the session already has a role's rights. The settings role and session_authorization hold names, which
 // may have passed to another role since they were set, so the right to any other role is checked again.
 func (s *Session) actsAs(r *desc.Role) bool {
-	return s.kind == shareWorker || s.user != nil && s.user.OID == r.OID && s.acting == ""
+	return s.kind == fragmentWorker || s.user != nil && s.user.OID == r.OID && s.acting == ""
 }
 
 // sessionUser is the role of SET SESSION AUTHORIZATION, or the login.
 func (s *Session) sessionUser() *desc.Role {
-	if name := s.settings["session_authorization"]; name != "" && name != s.login.Name {
+	if name, _ := s.vars.Lookup("session_authorization"); name != "" && name != s.login.Name {
 		r, roles := s.roleNamed(name)
 		if r != nil && (s.actsAs(r) || r.OID == s.login.OID || s.login.Superuser || privilege.Superuser(roles, s.login.OID)) {
 			return r
@@ -115,7 +112,7 @@ func (s *Session) sessionUser() *desc.Role {
 // outerUser is the role of SET ROLE, or the session's user: the current one but in functions that run as
 // somebody else.
 func (s *Session) outerUser() *desc.Role {
-	if name := s.settings["role"]; name != "" && name != "none" {
+	if name, _ := s.vars.Lookup("role"); name != "" && name != "none" {
 		if r, roles := s.roleNamed(name); r != nil && (s.actsAs(r) || privilege.Member(roles, s.sessionUser().OID, r.OID)) {
 			return r
 		}
@@ -141,14 +138,14 @@ func (s *Session) steadfast(name string) error {
 // user code through here: as the object's owner, and without a lasting effect on the session's settings. If the owner is gone,
 // it runs as pg_database_owner, which has no privileges beyond the database.
 func (s *Session) forOwner(owner types.OID) (restore func()) {
-	user, acting, settings, locals := s.user, s.acting, maps.Clone(s.settings), maps.Clone(s.locals)
+	user, acting, settings := s.user, s.acting, s.vars.Mark()
 	s.user, s.acting = &desc.Role{OID: privilege.DatabaseOwner, Name: "pg_database_owner"}, restricted
 	if snapshot, err := s.snapshot(); err == nil && snapshot.Role(owner) != nil {
 		s.user = snapshot.Role(owner)
 	}
 	return func() {
-		s.settingsBackTo(settings)
-		s.user, s.acting, s.locals = user, acting, locals
+		s.vars.Restore(settings)
+		s.user, s.acting = user, acting
 	}
 }
 
@@ -186,21 +183,6 @@ func (s *Session) mayBecome(setting, name string) error {
 	return nil
 }
 
-// foresee warns who keeps such a setting for later of what will be refused then.
-func (s *Session) foresee(setting, name string) error {
-	err := s.mayBecome(setting, name)
-	if err == nil {
-		return nil
-	}
-	e := pgerr.Of(err)
-	e.Severity, e.Message = "NOTICE", strings.Replace(e.Message, "permission denied", "permission will be denied", 1)
-	if e.Code != pgerr.InvalidParameterValue {
-		e.Code = pgerr.SuccessfulCompletion
-	}
-	s.notice(e)
-	return nil
-}
-
 // become brings the settings role and session_authorization into effect.
 func (s *Session) become() {
 	s.user = s.outerUser()
@@ -209,32 +191,11 @@ func (s *Session) become() {
 		super = "on"
 	}
 	if onOff(knob.IsSuperuser.In(s)) != super {
-		s.settings["is_superuser"] = super
+		s.vars.SetSuperuser(super)
 		if s.results != nil {
 			s.results.Parameter("is_superuser", super)
 		}
 	}
-}
-
-// leaveRole ends SET ROLE, as saying who the session's user is does. Both are undone together.
-func (s *Session) leaveRole(local bool) {
-	s.remember("role", local)
-	s.restore("role", nil)
-}
-
-// resetAll returns all settings to their values at the start of the session, those
-// that say who the user is only if asked.
-func (s *Session) resetAll(user bool) error {
-	for _, name := range slices.Sorted(maps.Keys(s.settings)) {
-		if name == "is_superuser" || !user && (name == "session_authorization" || name == "role") {
-			continue
-		}
-		if err := s.steadfast(name); err != nil {
-			return err
-		}
-		s.restart(setting.Find(name), name)
-	}
-	return nil
 }
 
 // verifier returns what the catalog keeps of a password, according to password_encryption.

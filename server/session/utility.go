@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"errors"
-	"slices"
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -14,7 +13,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/call"
-	"datapunk/server/client"
+	"datapunk/server/maintenance"
 	"datapunk/server/matview"
 	"datapunk/server/setting"
 	"datapunk/server/textsearch"
@@ -22,7 +21,6 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
-	"datapunk/types/vector"
 )
 
 // utility runs what is no query.
@@ -36,9 +34,9 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_LoadStmt:
 		return "LOAD", s.load(n.LoadStmt.Filename)
 	case *pg.Node_AlterSystemStmt:
-		return "ALTER SYSTEM", s.alterSystem(n.AlterSystemStmt.Setstmt)
+		return "ALTER SYSTEM", s.vars.AlterSystem(n.AlterSystemStmt.Setstmt)
 	case *pg.Node_VariableShowStmt:
-		return "SHOW", s.variableShow(n.VariableShowStmt.Name)
+		return "SHOW", s.vars.Show(n.VariableShowStmt.Name)
 	case *pg.Node_DiscardStmt:
 		return s.discard(n.DiscardStmt)
 	case *pg.Node_DeallocateStmt:
@@ -91,11 +89,11 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_CopyStmt:
 		return s.copyStmt(ctx, sql, st)
 	case *pg.Node_VacuumStmt:
-		return s.vacuumStmt(ctx, sql, n.VacuumStmt)
+		return s.Maintenance().Vacuum(ctx, sql, n.VacuumStmt)
 	case *pg.Node_ReindexStmt:
-		return s.reindexStmt(ctx, sql, n.ReindexStmt)
+		return s.Maintenance().Reindex(ctx, sql, n.ReindexStmt)
 	case *pg.Node_ClusterStmt:
-		return s.clusterStmt(ctx, sql, n.ClusterStmt)
+		return s.Maintenance().Cluster(ctx, sql, n.ClusterStmt)
 	}
 	if what := aloneOnly(st.Node); what != "" {
 		if err := s.alone(what); err != nil {
@@ -281,28 +279,28 @@ func (s *Session) change(ctx context.Context, x *ddl.Executor, w catalog.Writer,
 		return s.scripts.Update(ctx, w, u)
 	case *logical.CreateIndex:
 		if u.Concurrently {
-			return s.createConcurrently(ctx, w, u)
+			return s.Maintenance().CreateConcurrently(ctx, w, u)
 		}
 	case *logical.Drop:
 		if u.Concurrently {
-			return s.dropConcurrently(ctx, w, u)
+			return s.Maintenance().DropConcurrently(ctx, w, u)
 		}
 		if len(u.Objects) == 1 && u.Objects[0].Class == desc.ClassSubscription {
-			return s.unsubscribe(ctx, w, u)
+			return s.replication.DropSubscription(ctx, w, u)
 		}
 	case *logical.Alter:
 		for _, a := range u.Actions {
 			if d, ok := a.(*logical.Detach); ok && d.Concurrently {
-				return s.detachConcurrently(ctx, w, u, d)
+				return s.Maintenance().DetachConcurrently(ctx, w, u, d)
 			}
 		}
 	case *logical.CreatePlain:
 		if u.Object.ID().Class == desc.ClassSubscription {
-			return s.createSubscription(ctx, w, u)
+			return s.replication.CreateSubscription(ctx, w, u)
 		}
 	case *logical.AlterPlain:
 		if u.Refresh != nil {
-			return s.alterSubscription(ctx, w, u)
+			return s.replication.AlterSubscription(ctx, w, u)
 		}
 	}
 	return x.RunOrRebind(change)
@@ -313,23 +311,23 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 	env := s.env
 	env.Context, env.Functions = ctx, s.functions(w.Snapshot())
 	return s.events.Observe(ctx, s.scripts.Observe(&ddl.Executor{Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
-		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.progress, Indexing: s.indexing(), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
+		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.backend.Progress, Indexing: s.indexing(), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
 		ForOwner: s.forOwner, Sequences: &s.sequences, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: others{s},
-		CheckSetting: s.check, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
-		Under:       func(config []string) (func(), error) { return s.under(config, nil) },
+		CheckSetting: s.vars.CheckStored, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
+		Under:       func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
 		PinSequence: s.sequences.Pin,
 		CopyCells:   func(source kv.Txn, from, to uint32) error { return s.sequences.CopyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.temp.Create(ctx) }, Temporary: s.temp.Find(w.Snapshot().Schema)})).Careful()
 }
 
 func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (string, error) {
-	s.tentative = s.txn == nil
+	s.vars.BeginImplicit()
 	switch n.Kind {
 	case pg.VariableSetKind_VAR_RESET_ALL:
-		return "RESET", s.resetAll(false)
+		return "RESET", s.vars.ResetAll(false)
 	case pg.VariableSetKind_VAR_RESET:
-		return "RESET", s.reset(n.Name)
+		return "RESET", s.vars.Reset(n.Name)
 	case pg.VariableSetKind_VAR_SET_DEFAULT:
-		return "SET", s.reset(n.Name)
+		return "SET", s.vars.Reset(n.Name)
 	case pg.VariableSetKind_VAR_SET_MULTI:
 		if n.Name != "SESSION CHARACTERISTICS" && !s.inBlock() {
 			s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET TRANSACTION can only be used in transaction blocks"})
@@ -344,25 +342,25 @@ func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (strin
 			if n.Name == "SESSION CHARACTERISTICS" {
 				name = "default_" + name
 			}
-			if err := s.set(name, parser.ConstText(d.Arg), n.Name == "TRANSACTION", false); err != nil {
+			if err := s.vars.Set(name, parser.ConstText(d.Arg), n.Name == "TRANSACTION"); err != nil {
 				return "", err
 			}
 		}
 		return "SET", nil
 	case pg.VariableSetKind_VAR_SET_CURRENT:
 		if d := setting.Find(n.Name); d != nil {
-			return "SET", s.set(d.Name, s.Setting(d.Name), n.IsLocal, false)
+			return "SET", s.vars.Set(d.Name, s.Setting(d.Name), n.IsLocal)
 		}
-		value, _, err := settings{s}.Get(n.Name, false)
+		value, _, err := s.vars.Get(n.Name, false)
 		if err != nil {
 			return "", err
 		}
-		return "SET", s.set(n.Name, value, n.IsLocal, false)
+		return "SET", s.vars.Set(n.Name, value, n.IsLocal)
 	}
 	if n.IsLocal && !s.inBlock() { // in a pipeline it holds until Sync all the same
 		s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET LOCAL can only be used in transaction blocks"})
 	}
-	return "SET", s.set(n.Name, ddlbind.SettingValue(n), n.IsLocal, false)
+	return "SET", s.vars.Set(n.Name, ddlbind.SettingValue(n), n.IsLocal)
 }
 
 // load is LOAD, which does nothing for the libraries of extensions that are built in: there are no others.
@@ -374,7 +372,7 @@ func (s *Session) load(file string) error {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "access to library \"%s\" is not allowed", file)
 	case name == hintPlan:
 		s.hinting.loaded = true
-		s.epoch++
+		s.vars.Invalidate()
 		return nil
 	case known, name == "plpgsql":
 		return nil
@@ -383,81 +381,6 @@ func (s *Session) load(file string) error {
 		return err
 	}
 	return pgerr.Newf(pgerr.UndefinedFile, "could not access file \"%s\": No such file or directory", file)
-}
-
-// alterSystem changes the file of settings for all sessions, which the next reload or start reads.
-func (s *Session) alterSystem(n *pg.VariableSetStmt) error {
-	if err := s.alone("ALTER SYSTEM"); err != nil {
-		return err
-	}
-	all := n.Kind == pg.VariableSetKind_VAR_RESET_ALL
-	switch {
-	case s.superuser():
-	case all:
-		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to perform ALTER SYSTEM RESET ALL")
-	case !s.granted(n.Name, desc.AlterSystem):
-		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", n.Name)
-	}
-	if all {
-		return s.engine.Configuration.change("", nil)
-	}
-	d := setting.Find(n.Name)
-	switch {
-	case d == nil:
-		return pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", n.Name)
-	case d.Context == setting.Internal || slices.Contains(unfiled, d.Name):
-		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed", n.Name)
-	case n.Kind != pg.VariableSetKind_VAR_SET_VALUE:
-		return s.engine.Configuration.change(n.Name, nil)
-	}
-	value := ddlbind.SettingValue(n)
-	if _, err := s.value(d, value); err != nil {
-		return err
-	}
-	if strings.Contains(value, "\n") {
-		return pgerr.New(pgerr.InvalidParameterValue, "parameter value for ALTER SYSTEM must not contain a newline")
-	}
-	return s.engine.Configuration.change(n.Name, &value)
-}
-
-// unfiled are settings that no file may have.
-var unfiled = []string{"config_file", "data_directory", "transaction_deferrable", "transaction_isolation", "transaction_read_only", "role", "session_authorization"}
-
-func (s *Session) variableShow(name string) error {
-	one := func(cols []client.Column, rows [][]string) error {
-		if err := s.results.Columns(cols); err != nil {
-			return err
-		}
-		b := &vector.Batch{N: len(rows)}
-		for c := range cols {
-			v := vector.New(types.Text, len(rows))
-			for r := range rows {
-				v.SetString(r, rows[r][c])
-			}
-			b.Cols = append(b.Cols, v)
-		}
-		return s.results.Batch(b)
-	}
-	if strings.EqualFold(name, "all") {
-		var rows [][]string
-		all := setting.All()
-		for i := range all {
-			if about := setting.Describe(all[i].Name); about.Category != "" && (s.superuser() || !setting.Private(all[i].Name)) && (all[i].Extension == "" || s.installed(all[i].Extension)) {
-				rows = append(rows, []string{all[i].Name, s.show(&all[i]), about.Short})
-			}
-		}
-		return one(showColumns(name), rows)
-	}
-	if d := setting.Find(name); d != nil {
-		if err := s.mayShow(d); err != nil {
-			return err
-		}
-		return one(showColumns(name), [][]string{{s.show(d)}})
-	}
-	if v, ok := s.settings[strings.ToLower(name)]; ok {
-		return one(showColumns(name), [][]string{{v}})
-	}
-	return pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", name)
 }
 
 func (s *Session) discard(n *pg.DiscardStmt) (string, error) {
@@ -470,7 +393,7 @@ func (s *Session) discard(n *pg.DiscardStmt) (string, error) {
 		clear(s.statements)
 		s.notify.UnlistenAll()
 		s.kv.UnlockAllAdvisory()
-		if err := s.resetAll(true); err != nil {
+		if err := s.vars.ResetAll(true); err != nil {
 			return "", err
 		}
 		if err := s.temp.Drop(s.engine.Context); err != nil {
@@ -486,3 +409,22 @@ func (s *Session) discard(n *pg.DiscardStmt) (string, error) {
 	}
 	return "DISCARD TEMP", s.temp.Drop(s.engine.Context)
 }
+
+// indexing is which of the commands that fill an index runs: CREATE INDEX or REINDEX, each also CONCURRENTLY.
+func (s *Session) indexing() int {
+	if n := s.nodeNow.GetReindexStmt(); n != nil {
+		for _, p := range n.Params {
+			if p.GetDefElem().Defname == "concurrently" {
+				return 4
+			}
+		}
+		return 3
+	}
+	if s.nodeNow.GetIndexStmt().GetConcurrent() {
+		return 2
+	}
+	return 1
+}
+
+// Maintenance returns the runner of maintenance commands in this session.
+func (s *Session) Maintenance() maintenance.Runner { return s.engine.Maintenance.Runner(facade{s}) }

@@ -9,23 +9,25 @@ import (
 	"slices"
 	"time"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/index/column"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/server/cursor"
-	"datapunk/server/setting"
+	"datapunk/server/stats"
+	"datapunk/server/tablestats"
 	"datapunk/sql/bind"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/vector"
-
-	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
 // The types below are the session as functions see it (function.Env).
@@ -37,8 +39,8 @@ func (c clock) Statement() int64   { return int64(c.s.stmtTime) }
 func (c clock) Now() int64         { return int64(c.s.engine.Now()) }
 
 func (c clock) Sleep(ctx context.Context, micros int64) error {
-	c.s.sleeping.Add(1)
-	defer c.s.sleeping.Add(-1)
+	c.s.backend.Sleeping.Add(1)
+	defer c.s.backend.Sleeping.Add(-1)
 	return c.s.engine.sleep(ctx, micros)
 }
 
@@ -58,27 +60,6 @@ func (e *Engine) sleep(ctx context.Context, micros int64) error {
 // after calls fn once, later; the returned function stops that.
 func (e *Engine) after(ms int64, fn func()) func() bool {
 	return time.AfterFunc(time.Duration(ms)*time.Millisecond, fn).Stop
-}
-
-type settings struct{ s *Session }
-
-func (x settings) Get(name string, missing bool) (string, bool, error) {
-	if d := setting.Find(name); d != nil {
-		return x.s.show(d), true, x.s.mayShow(d)
-	}
-	if v, ok := x.s.settings[name]; ok && setting.Custom(name) {
-		return v, true, nil
-	}
-	if missing {
-		return "", false, nil
-	}
-	return "", false, pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", name)
-}
-
-func (x settings) Setting(name string) string { return x.s.Setting(name) }
-
-func (x settings) Set(name, value string, local bool) error {
-	return x.s.set(name, value, local, false)
 }
 
 type locks struct{ s *Session }
@@ -176,7 +157,7 @@ func (a activity) BlockedBy(pid int32) []int32 {
 		return nil
 	}
 	var list []int32
-	backends := state(a).backends()
+	backends := stats.PIDs(a.s.engine.backends())
 	for _, id := range a.s.engine.DB.BlockedBy(other.kv.ID()) {
 		if pid, ok := backends[id]; ok {
 			list = append(list, pid)
@@ -214,12 +195,12 @@ func (a activity) Fate(xid uint64) (string, error) {
 }
 
 func (a activity) StartTime() int64              { return int64(a.s.engine.Start) }
-func (a activity) ReloadTime() int64             { return int64(a.s.configured.at) }
+func (a activity) ReloadTime() int64             { return int64(a.s.vars.LoadTime()) }
 func (a activity) RotateLog() bool               { return a.s.engine.RotateLog() }
 func (a activity) Reload() bool                  { return a.s.engine.Reload() == nil }
-func (a activity) ClientAddress() netip.AddrPort { return a.s.view().client }
-func (a activity) ServerAddress() netip.AddrPort { return a.s.view().server }
-func (a activity) BackendStart() int64           { return int64(a.s.started) }
+func (a activity) ClientAddress() netip.AddrPort { return a.s.backend.Status().Client }
+func (a activity) ServerAddress() netip.AddrPort { return a.s.backend.Status().Server }
+func (a activity) BackendStart() int64           { return int64(a.s.backend.Started) }
 func (a activity) Isolated() bool                { return a.s.engine.Follows() }
 
 func (a activity) Notify(channel, payload string) error { return a.s.notify.Notify(channel, payload) }
@@ -417,7 +398,7 @@ func (r random) Bytes(b []byte) {
 type operators struct{ s *Session }
 
 func (o operators) RowCount(storage uint32, inserted, updated, deleted int64) {
-	o.s.count(count{storage, inserted - deleted, inserted + updated + deleted})
+	o.s.count(tablestats.Delta{Storage: storage, Rows: inserted - deleted, Changed: inserted + updated + deleted})
 }
 
 func (o operators) NextRow(ctx context.Context, storage uint32, n uint64) (uint64, error) {
@@ -503,3 +484,11 @@ func (o operators) ChangeCatalog(ctx context.Context, table *desc.Relation, old,
 }
 
 func (o operators) Notice(e *pgerr.Error) { o.s.notice(e) }
+
+// Segments is op.Session's.
+func (o operators) Segments(t *desc.Relation, snapshot kv.Timestamp) *column.Table {
+	if !o.s.current().columnar {
+		return nil
+	}
+	return o.s.engine.Maintenance.SegmentsToScan(t, snapshot)
+}

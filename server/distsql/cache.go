@@ -1,0 +1,101 @@
+package distsql
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"google.golang.org/protobuf/proto"
+
+	"datapunk/catalog"
+	"datapunk/sql/logical"
+	"datapunk/types/datetime"
+)
+
+// Reports ask the same again and again, by any session of a pool. Planning is not divided among the nodes, so each node keeps for a while
+// what it has found: the leader what the ways to share a statement cost, and all nodes the plans of their shares.
+
+const (
+	cacheTTL    = 60_000_000 // µs; tables grow and get segments meanwhile
+	maxCached   = 64         // of each kind, for one state of a database's catalog
+	maxKeyBytes = 16 << 10   // the length of a statement or an order, at most
+)
+
+// cache has what was found lately, by what was asked.
+type cache[V any] struct {
+	mu sync.Mutex
+	by map[string]cacheEntry[V]
+}
+
+type cacheEntry[V any] struct {
+	value V
+	made  datetime.Timestamp
+}
+
+// cacheOf gives the one for a kind of value. Any change of the catalog, its statistics too, brings an empty one.
+func cacheOf[V any](snapshot catalog.Snapshot) *cache[V] {
+	return snapshot.Memo((*cache[V])(nil), func() any { return &cache[V]{by: map[string]cacheEntry[V]{}} }).(*cache[V])
+}
+
+// take removes a value, so that one session has it at a time. If there is none it gives the zero value, made now.
+func (s *cache[V]) take(key string, now datetime.Timestamp) cacheEntry[V] {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	v, found := s.by[key]
+	if delete(s.by, key); !found || now < v.made || now > v.made+cacheTTL {
+		return cacheEntry[V]{made: now}
+	}
+	return v
+}
+
+// put keeps a value. On a full shelf any other makes room.
+func (s *cache[V]) put(key string, v cacheEntry[V]) {
+	if len(key) > maxKeyBytes {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for other := range s.by {
+		if len(s.by) < maxCached {
+			break
+		}
+		delete(s.by, other)
+	}
+	s.by[key] = v
+}
+
+// estimates is what the leader has found out about a statement. It decides which way is taken, and never what the answer is.
+type estimates struct {
+	list  []*estimate // in the order in which they were asked for
+	texts []string    // of shares that were read back as the same
+}
+
+// loadEstimates takes up the weighing of an earlier run. A statement with partitions has none: only its plan tells which of them are to be locked.
+func (h *planner) loadEstimates() {
+	if slices.ContainsFunc(h.whole.Uses, func(u logical.Use) bool {
+		r := h.snapshot.Relation(u.Relation)
+		return r != nil && len(r.Children) > 0
+	}) {
+		return
+	}
+	key, err := proto.Marshal(h.parsed)
+	if err != nil {
+		return
+	}
+	key = fmt.Append(key, h.whole.Uses, len(h.nodes), h.always, h.s.User().OID, h.fragmentSettings())
+	for _, p := range h.params {
+		if p == nil {
+			return
+		}
+		v := valuesOf(p, 1)
+		key = append(fmt.Append(key, v.Type, len(v.Block), ""), v.Block...)
+	}
+	kept := cacheOf[estimates](h.snapshot)
+	before := kept.take(string(key), h.s.Now())
+	h.known = before.value
+	h.saveEstimates = func() {
+		if h.estimated > 1 && !slices.Contains(h.known.list, nil) { // planning fails for a statement that is cancelled, too
+			kept.put(string(key), cacheEntry[estimates]{h.known, before.made})
+		}
+	}
+}

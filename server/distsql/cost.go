@@ -1,0 +1,119 @@
+package distsql
+
+import (
+	"cmp"
+	"fmt"
+
+	"datapunk/planner/plan"
+	"datapunk/planner/search"
+	"datapunk/planner/share"
+	"datapunk/sql/eval"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// estimate is what the rough plan of a query says.
+type estimate struct {
+	cost      float64
+	root      plan.Estimate
+	fullScans []expr.ColumnID // the first columns of the large tables of which all rows are looked at
+}
+
+// estimate weighs a query, or gives nil if it cannot be planned. The first one is the statement as it was written.
+func (h *planner) estimate(q *logical.Query) *estimate {
+	if h.estimated++; h.estimated > len(h.known.list) {
+		o := h.s.PlanOptions(h.snapshot, h.params, true)
+		o.Rough, o.CollapseLimit = true, min(o.CollapseLimit, roughJoins)
+		var w *estimate
+		if p, err := search.New(h.snapshot, h.s.Statistics(h.snapshot), o).Try(q); err == nil {
+			w = &estimate{p.Cost(), *p.Root.Estimate(), fullScans(p)}
+			if h.estimated == 1 {
+				h.parts.Parts, h.parts.Choices = p.Parts, p.Choices
+			}
+		}
+		h.known.list = append(h.known.list, w)
+	}
+	return h.known.list[h.estimated-1]
+}
+
+// fullScans finds price.whole.
+func fullScans(p *plan.Plan) (list []expr.ColumnID) {
+	for _, root := range p.Trees() {
+		plan.Walk(root, func(n plan.Node) {
+			if scan, ok := n.(*plan.Scan); ok && scan.Index == nil && scan.Found == nil {
+				table := cmp.Or(scan.Of, scan.Ref)
+				if table != nil && len(table.Cols) > 0 && scan.Est.Total >= minFilterCost/float64(len(table.Relation.Children)+1) {
+					list = append(list, table.Cols[0].ID)
+				}
+			}
+		})
+	}
+	return list
+}
+
+// expensive tells whether what is left of the statement is worth sharing.
+func (h *planner) expensive() bool {
+	if s := h.s; h.estimated == 0 {
+		h.loadEstimates()
+		if h.local = h.estimate(h.whole); h.local != nil {
+			h.cost = h.local.cost
+		}
+		h.facts = share.Facts{Catalog: h.snapshot, Stats: s.Statistics(h.snapshot).Table, Read: map[types.OID]bool{}, Env: &eval.Env{Env: s.Env(), Params: h.params}}
+		for _, u := range s.Partitions(h.snapshot, &h.parts, h.params) {
+			h.facts.Read[u.Relation] = true
+		}
+	}
+	return h.local != nil && (h.cost >= MinCost || h.always)
+}
+
+// candidate is one way to share a query.
+type candidate struct {
+	split    *share.Split
+	cut      *share.Cut
+	given    *logical.Query // the share with parameters for the Spare arguments of rows
+	rows     *expr.FileRows // of all shares
+	rest     logical.Query  // that reads them
+	restCost float64        // of the statement with the rest in the query's place
+	one      float64        // of one share
+	cost     float64        // of one share, and of sending the rows of all
+}
+
+// beats tells whether the statement costs less by a way than by another. Each may be nil.
+func (w *candidate) beats(other *candidate) bool {
+	return w != nil && (other == nil || w.cost+w.restCost < other.cost+other.restCost)
+}
+
+// gains tells whether a way costs no more than a part of the work that it takes from the statement.
+func (h *planner) gains(w *candidate, part float64) bool { return w.cost <= part*(h.cost-w.restCost) }
+
+// costCandidate finds what a way costs, or gives nil if it cannot be planned. It leaves the rest in the query's place.
+func (h *planner) costCandidate(q *logical.Query, split *share.Split, cut *share.Cut) *candidate {
+	n := len(h.nodes) + 1
+	one := h.estimate(cut.Range(split.Share, n/2, h.s.Builtins()))
+	if one == nil {
+		return nil
+	}
+	given, subqueries := split.Given(len(h.params))
+	w := &candidate{split: split, cut: cut, given: given, one: one.cost, cost: requestCost + one.cost}
+	if len(subqueries) > 0 { // the rest pays for these
+		w.cost = requestCost + one.root.Total
+	}
+	w.rows = &expr.FileRows{Typing: expr.Of(types.Record), Function: Function, Args: append([]expr.Expr{textConst("")}, subqueries...), Spare: len(subqueries),
+		Columns: split.Columns(), Distinct: split.Distinct(&h.facts), Found: true, Rows: one.root.Rows * float64(n)}
+	for _, c := range w.rows.Columns {
+		if c.Type.Phys == types.Bytes {
+			w.cost += w.rows.Rows * varValueCost
+		} else {
+			w.cost += w.rows.Rows * fixedValueCost
+		}
+	}
+	w.rest = split.Rest(w.rows, fmt.Sprintf("on %d nodes by %s", n, h.snapshot.Relation(cut.Table).Columns[cut.Column-1].Name))
+	*q = w.rest
+	rest := h.estimate(h.whole)
+	if rest == nil {
+		return nil
+	}
+	w.restCost = rest.cost
+	return w
+}

@@ -1,0 +1,118 @@
+// Package distsql runs large queries on all nodes of a cluster (decision 024). The leader replaces parts of a bound query by
+// fragments over key ranges, sends one to each node, and gathers their rows. All fragments read one distributed snapshot.
+// planner/share has the query rewrites.
+package distsql
+
+import (
+	"context"
+	"io"
+	"iter"
+	"sync/atomic"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
+	"datapunk/executor/op"
+	"datapunk/executor/spill"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
+	"datapunk/planner/search"
+	"datapunk/server/member"
+	"datapunk/server/tablestats"
+	"datapunk/sql/bind"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/introspect"
+	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/datetime"
+	"datapunk/types/vector"
+)
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	Context() context.Context
+	User() *desc.Role
+	Database() *desc.Database
+	Setting(name string) string
+	Env() *function.Env
+	Now() datetime.Timestamp
+	TxnTime() datetime.Timestamp
+	ParamBinder(sql string, snapshot catalog.Snapshot, params []*types.Type) *bind.Binder
+	Inspect() introspect.Inspector
+	// Txn returns the open transaction, or nil.
+	Txn() kv.Txn
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	// Space returns a new memory and temporary file budget, which the caller closes.
+	Space() *spill.Space
+	Builtins() *function.Registry
+	Member() *member.Member
+	Statistics(snapshot catalog.Snapshot) tablestats.Provider
+	PlanOptions(snapshot catalog.Snapshot, params []*vector.Vector, fixed bool) search.Options
+	// Partitions returns the partitions that a plan reads.
+	Partitions(snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) []logical.Use
+	LockPartitions(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector) ([]logical.Use, error)
+	// Unpruned returns the partitions left by run-time pruning.
+	Unpruned(snapshot catalog.Snapshot, a *plan.Append, params []*vector.Vector) []types.OID
+	ChangedSettings() iter.Seq2[string, string]
+}
+
+// Worker is a session that runs one fragment.
+type Worker interface {
+	Session
+	// ReadAt makes the transaction read a snapshot, which the caller keeps open meanwhile.
+	ReadAt(ctx context.Context, at kv.Timestamp, snapshot catalog.Snapshot) error
+	// PinnedCatalog returns the catalog that ReadAt was given.
+	PinnedCatalog() catalog.Snapshot
+	// Execute runs the cached plan, or plans q if that is nil. It returns the plan if execution has started, even with an error.
+	Execute(ctx context.Context, cached *plan.Plan, q *logical.Query, params []*vector.Vector, wrap Wrapper, out func(*vector.Batch) error) (*plan.Plan, error)
+}
+
+// Wrapper decorates each operator of a plan.
+type Wrapper = func(plan.Node, op.Operator) op.Operator
+
+// Node holds the distributed snapshots of one node and runs fragments on it.
+type Node struct {
+	Context context.Context // ends with the node
+	DB      kv.DB
+	Catalog *store.Store
+	Entropy io.Reader
+	// RunWorker opens a superuser session and calls run in a transaction with the given start time. The end of ctx terminates it.
+	RunWorker func(ctx context.Context, database string, settings map[string]string, now datetime.Timestamp, run func(context.Context, Worker) error) error
+
+	snapshots snapshots
+	remote    atomic.Int64 // fragments that other nodes have run for this one
+}
+
+// Coordinator distributes the queries of one session.
+type Coordinator struct {
+	s    Session
+	node *Node
+}
+
+// Coordinator returns the Coordinator of a session.
+func (e *Node) Coordinator(s Session) Coordinator { return Coordinator{s, e} }
+
+// IsDataError tells an error that some rows cause and others do not.
+func IsDataError(err error) bool {
+	code := pgerr.Of(err).Code
+	return code.Class() == pgerr.DataException.Class() || code == pgerr.CardinalityViolation
+}
+
+// hasSideEffects tells a query that calls a function which may do something, at any depth.
+func hasSideEffects(q *logical.Query) (found bool) {
+	within := func(in *logical.Query) { found = found || hasSideEffects(in) }
+	rewrite.Expressions(q, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if sub, ok := e.(*expr.Subquery); ok {
+				within(sub.Query.(*logical.Query))
+			}
+			found = found || expr.CallsItself(e, (*function.Func).Acts)
+			return !found
+		})
+	}, within)
+	return found
+}

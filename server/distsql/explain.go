@@ -1,0 +1,96 @@
+package distsql
+
+import (
+	"cmp"
+	"encoding/json"
+
+	"datapunk/catalog"
+	"datapunk/planner/explain"
+	"datapunk/planner/plan"
+	"datapunk/planner/search"
+	"datapunk/server/explaincmd"
+	"datapunk/sql/expr"
+	"datapunk/types"
+	"datapunk/types/datetime"
+	"datapunk/types/vector"
+)
+
+// EXPLAIN shows the plan of the leader's own share below the node that reads all shares. The other nodes plan for themselves.
+
+// trace is what that share did. Its methods do nothing for nil.
+type trace struct {
+	measures explaincmd.Instrumentation
+	plan     *plan.Plan // nil until it has run
+	params   []*vector.Vector
+}
+
+// trace gives one for an order, or nil if nothing is explained.
+func (e *Explain) trace(key string, now func() datetime.Timestamp) *trace {
+	if e == nil {
+		return nil
+	}
+	if e.traces == nil {
+		e.traces = map[string]*trace{}
+	}
+	e.traces[key] = &trace{measures: explaincmd.Instrumentation{Now: now, Timing: e.Options.Timing}}
+	return e.traces[key]
+}
+
+func (w *trace) wrapper() Wrapper {
+	if w == nil {
+		return nil
+	}
+	return w.measures.Wrap
+}
+
+func (w *trace) ran(p *plan.Plan, params []*vector.Vector) {
+	if w != nil {
+		w.plan, w.params = p, params
+	}
+}
+
+// share is the tree of the first share of some rows, or nil if they are those of files.
+func (co Coordinator) ExplainFragment(e *Explain, snapshot catalog.Snapshot, rows *expr.FileRows) *explain.Node {
+	if rows.Function != Function {
+		return nil
+	}
+	s, text := co.s, rows.Args[0].(*expr.Const).Value.Bytes(0)
+	w := e.traces[string(text)]
+	if w == nil || w.plan == nil {
+		if w = co.planOnly(snapshot, text, rows.Args[1:]); w == nil {
+			return nil
+		}
+	}
+	o := e.Options
+	o.Kept = func(a *plan.Append) []types.OID { return s.Unpruned(snapshot, a, w.params) }
+	tree := explain.Tree(w.plan, s.Inspect().Names(snapshot), o, w.measures.Actual())
+	tree.Label, tree.Relation = "Share 1", "SubPlan"
+	return tree
+}
+
+// planOnly plans a share that has not run, or gives nil. The values of its subqueries are not known.
+func (co Coordinator) planOnly(snapshot catalog.Snapshot, text []byte, subqueries []expr.Expr) *trace {
+	var o request
+	if json.Unmarshal(text, &o) != nil {
+		return nil
+	}
+	o.Query = cmp.Or(o.Given, o.Query)
+	q, params, err := co.bindRequest(snapshot, o.withNulls(subqueries))
+	if err != nil {
+		return nil
+	}
+	if len(subqueries) > 0 {
+		params = nil
+	}
+	p, err := search.New(snapshot, co.s.Statistics(snapshot), co.s.PlanOptions(snapshot, params, false)).Plan(q)
+	if err != nil {
+		return nil
+	}
+	return &trace{plan: p, params: params}
+}
+
+// Explain collects the leader's own fragments for one EXPLAIN.
+type Explain struct {
+	Options explain.Options
+	traces  map[string]*trace // by request
+}

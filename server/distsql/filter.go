@@ -1,0 +1,82 @@
+package distsql
+
+import (
+	"slices"
+
+	"datapunk/planner/share"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+)
+
+// How many rows may be left of a table: mostSifted, or of a large one a part. The planner knows little about their values, so the
+// rest has to be quick in any order of its joins.
+const (
+	maxFiltered    = 30_000
+	maxSelectivity = 1.0 / 200
+)
+
+// minFilterCost is what the scan of a table has to cost, in µs.
+const minFilterCost = 20_000
+
+// filterSubqueries shares the search in the tables of a query's subqueries, where each share of the query would have to do all of it.
+func (h *planner) filterSubqueries(q *logical.Query) {
+	if q.Where == nil || !expr.HasSubquery(q.Where) || !h.expensive() {
+		return
+	}
+	var first *share.Cut
+	if cuts := share.Cuts(q, len(h.nodes)+1, &h.facts); len(cuts) > 0 {
+		first = cuts[0]
+	}
+	_, inner := share.Siftable(q, first, &h.facts)
+	h.filter(q, inner)
+}
+
+// filterAll shares the search in the tables of a query that is not shared itself.
+func (h *planner) filterAll(q *logical.Query) {
+	if q.Where != nil && h.expensive() {
+		own, inner := share.Siftable(q, nil, &h.facts)
+		h.filter(q, append(inner, own...))
+	}
+}
+
+// filter puts shares in the place of those of some tables for which that gains enough.
+func (h *planner) filter(q *logical.Query, tables []*logical.TableRef) {
+	for _, table := range tables {
+		if h.locks || h.filtered[table] || !h.always && !h.readsAll(table) {
+			continue
+		}
+		h.filtered[table] = true
+		filtered, cte := share.Sift(q, table, &h.facts, h.binder.NewColumn)
+		if filtered == nil {
+			continue
+		}
+		before, ctes := *q, h.whole.CTEs
+		*q = *filtered
+		h.whole.CTEs = append([]*logical.CTE{cte}, ctes...)
+		if !h.distributeFilter(cte.Query) {
+			*q = before
+			h.whole.CTEs = ctes
+		}
+	}
+}
+
+// readsAll tells whether one node would look at all rows of a large table, or of its partitions.
+func (h *planner) readsAll(table *logical.TableRef) bool {
+	return len(table.Cols) > 0 && slices.Contains(h.local.fullScans, table.Cols[0].ID)
+}
+
+// distributeFilter shares the query that gives a filtered table's rows, if that gains enough.
+func (h *planner) distributeFilter(q *logical.Query) bool {
+	n := len(h.nodes) + 1
+	split, cuts, whole := share.Whole(q, h.s.Builtins(), h.binder.NewColumn), share.Cuts(q, n, &h.facts), h.estimate(q)
+	if split == nil || len(cuts) == 0 || whole == nil || whole.root.Rows > max(maxFiltered, maxSelectivity*cuts[0].Rows) && !h.always {
+		return false
+	}
+	w := h.costCandidate(q, split, cuts[0])
+	if w == nil {
+		return false
+	}
+	// Each share reads the other tables by which rows are left out, and so does the rest. Only what is divided is taken from the statement.
+	taken := (whole.cost - w.one) * float64(n) / float64(n-1)
+	return (h.always || w.cost <= maxCostRatio*taken && w.restCost <= h.cost+requestCost) && h.adopt(q, w)
+}

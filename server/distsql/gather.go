@@ -1,0 +1,235 @@
+package distsql
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"io"
+	"slices"
+	"sync"
+
+	"datapunk/catalog"
+	"datapunk/executor/spill"
+	"datapunk/ingest/format"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// gatherer is the rows of all shares of a query, as a format.Table of one part. All are asked for at once, and given one after
+// another. No row of a share is given before it is whole: one that fails on another node is done again on this one.
+type gatherer struct {
+	Coordinator
+	request   request
+	types     []*types.Type
+	catalog   catalog.Snapshot
+	ctx       context.Context
+	stop      func()
+	working   sync.WaitGroup
+	responses []*response // by range
+
+	next     int // range
+	gathered int // so many ranges are read whole
+	space    *spill.Space
+	scan     *spill.Scan
+	columns  []int
+}
+
+// Open begins the shares of an order. given are the values of its subqueries. If one of these has failed there are none, and
+// the shares run them: they raise the error only if a row gets so far.
+func (co Coordinator) Open(x *expr.FileRows, text []byte, given []*vector.Vector, explained *Explain) (format.Table, error) {
+	t := &gatherer{Coordinator: co}
+	err := json.Unmarshal(text, &t.request)
+	if err == nil {
+		t.catalog, err = co.s.Catalog()
+	}
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range given {
+		t.request.Query, t.request.Values = t.request.Given, append(t.request.Values, valuesOf(v, 1))
+	}
+	t.request.Given, t.request.Scaled, t.request.trace = "", true, explained.trace(string(text), co.s.Now)
+	for _, c := range x.Columns {
+		t.types = append(t.types, c.Type)
+	}
+	t.ctx, t.stop = context.WithCancel(co.node.Context)
+	t.space = co.s.Space()
+	for i := range len(t.request.Nodes) + 1 {
+		a := &response{rows: t.space.NewRows(spill.Kept, t.types), batch: vector.NewBatch(t.types, 1)}
+		if t.responses = append(t.responses, a); i > 0 {
+			a.pending.Go(func() { t.runRemote(i, a) })
+		}
+	}
+	return t, nil
+}
+
+// response is the rows of one range, as far as they are read.
+type response struct {
+	pending  sync.WaitGroup
+	from     io.Reader // nil while no other node answers
+	done     func()
+	rows     *spill.Rows
+	complete bool
+
+	batch *vector.Batch
+	block []byte
+}
+
+// runRemote has another node do a range. It reads the answer while that fits into memory, so that the node need not wait for its turn.
+func (t *gatherer) runRemote(i int, a *response) {
+	defer func() { _ = recover() }() // the range is done again on this node
+	o := t.request
+	o.Range = i
+	text, _ := json.Marshal(o)
+	from, done, err := t.s.Member().Share(t.ctx, o.Nodes[i-1], text)
+	for err == nil && !a.complete && !a.rows.Spilled() {
+		err = a.readFrame(from)
+	}
+	if err == nil {
+		a.from, a.done = from, done
+	}
+}
+
+// runLocal does a range on this node.
+func (t *gatherer) runLocal(i int) io.Reader {
+	o := t.request
+	if o.Range = i; i > 0 {
+		o.trace = nil
+	}
+	r, w := io.Pipe()
+	context.AfterFunc(t.ctx, func() { r.Close() })
+	t.working.Go(func() {
+		defer w.Close()
+		t.node.respond(t.ctx, &o, w, func(s Worker) error { return s.ReadAt(t.ctx, o.At, t.catalog) }) // the statement's view keeps it
+	})
+	return r
+}
+
+// advance goes on to the next share. Those of an inner query are all read first: one may fail, and the statement can begin anew only
+// while its client has no row.
+func (t *gatherer) advance() error {
+	if t.next > 0 {
+		t.responses[t.next-1].close()
+	}
+	for ; t.gathered <= t.next || t.request.Inner && t.gathered < len(t.responses); t.gathered++ {
+		if err := t.gather(t.gathered); err != nil {
+			return err
+		}
+	}
+	t.scan = t.responses[t.next].rows.Scan()
+	t.next++
+	return nil
+}
+
+// gather reads a share whole.
+func (t *gatherer) gather(i int) error {
+	statement, a := t.s.Context(), t.responses[i]
+	defer context.AfterFunc(function.Pinned(statement), t.stop)()
+	a.pending.Wait()
+	var err error
+	if a.from != nil && a.readAll(a.from) == nil {
+		a.done()
+		t.node.remote.Add(1)
+	} else if statement.Err() == nil {
+		a.rows.Reset()
+		a.complete = false
+		err = a.readAll(t.runLocal(i))
+	}
+	return cmp.Or(statement.Err(), err)
+}
+
+func (a *response) readAll(r io.Reader) (err error) {
+	for err == nil && !a.complete {
+		err = a.readFrame(r)
+	}
+	return err
+}
+
+// readFrame reads one frame.
+func (a *response) readFrame(r io.Reader) error {
+	var head [8]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return err
+	}
+	rows, size := int(binary.BigEndian.Uint32(head[:])), int(binary.BigEndian.Uint32(head[4:]))
+	a.block = slices.Grow(a.block[:0], size)[:size]
+	if _, err := io.ReadFull(r, a.block); err != nil {
+		return err
+	}
+	switch {
+	case rows == 0 && size == 0:
+		a.complete = true
+		return a.rows.Finish()
+	case rows == 0:
+		failure := new(pgerr.Error)
+		return cmp.Or(json.Unmarshal(a.block, failure), error(failure))
+	}
+	if err := spill.Decode(a.batch, rows, a.block); err != nil {
+		return err
+	}
+	return a.rows.Add(a.batch.Cols, a.batch.Selection(nil))
+}
+
+// close forgets the rows.
+func (a *response) close() {
+	if a.pending.Wait(); a.rows != nil {
+		a.rows.Close()
+		a.rows = nil
+	}
+}
+
+func (t *gatherer) Columns() []format.Column { return nil }
+func (t *gatherer) Rows() float64            { return 0 }
+func (t *gatherer) Parts() int               { return 1 }
+
+func (t *gatherer) Read(_ int, columns []int, _ []format.Condition) (format.Rows, error) {
+	t.columns = columns
+	return gatherRows{t}, nil
+}
+
+// Close stops what is still at work, and waits for it.
+func (t *gatherer) Close() error {
+	t.stop()
+	t.working.Wait()
+	for _, a := range t.responses {
+		a.close()
+	}
+	t.space.Close()
+	return nil
+}
+
+// gatherRows is the one part.
+type gatherRows struct{ *gatherer }
+
+func (t gatherRows) Next(out []*vector.Vector, max int) (int, error) {
+	for {
+		if t.scan != nil {
+			b, err := t.scan.Next(max)
+			if err != nil {
+				return 0, err
+			}
+			if b != nil {
+				rows := b.Selection(nil)
+				for k, c := range t.columns {
+					out[k].Gather(0, b.Cols[c], rows)
+				}
+				return b.Rows(), nil
+			}
+		}
+		if t.scan = nil; t.next == len(t.responses) {
+			return 0, nil
+		}
+		if err := t.advance(); err != nil {
+			return 0, err
+		}
+	}
+}
+
+func (gatherRows) Close() {}
+
+// RemoteFragments is how many shares other nodes have done for this one.
+func (e *Node) RemoteFragments() int64 { return e.remote.Load() }

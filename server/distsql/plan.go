@@ -1,0 +1,247 @@
+package distsql
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog"
+	"datapunk/internal/knob"
+	"datapunk/kv"
+	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
+	"datapunk/planner/search"
+	"datapunk/planner/share"
+	"datapunk/sql/bind"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+const (
+	// Function stands in FROM for the rows of all shares. No statement can name it.
+	Function = "datapunk.shares"
+
+	// In µs, as the planner's costs are.
+	MinCost        = 10_000 // a statement that costs less is not looked at
+	requestCost    = 1_500  // of asking, whatever the query
+	fixedValueCost = 0.02   // of sending one value of a fixed size
+	varValueCost   = 0.06   // and one of another
+	// maxCostRatio is the part of its cost that a query may have afterwards, at most. Estimates of shares tend to be too low.
+	maxCostRatio = 0.8
+	// goodCostRatio is the part with which no other way is tried.
+	goodCostRatio = 0.5
+	// minRows is how many rows a table of the statement must have before it is planned for this.
+	minRows = 100_000
+	// roughJoins is of how many tables all orders are tried, where only the cost of a plan is wanted.
+	roughJoins = 4
+	// maxEager is how many ways are tried to group some of a query's tables first.
+	maxEager = 2
+)
+
+// planner looks for the parts of one statement.
+type planner struct {
+	Coordinator
+	snapshot catalog.Snapshot
+	binder   *bind.Binder
+	whole    *logical.Query
+	params   []*vector.Vector
+	nodes    []uint64
+	always   bool
+	locks    bool      // a query locks rows, which may be those of the queries within it
+	local    *estimate // of the statement on one node; nil until it is needed
+	parts    plan.Plan // has the partitions that it reads, and nothing else
+	facts    share.Facts
+	cost     float64 // of the statement as it is now, without its shares
+	requests map[*expr.FileRows]*request
+	filtered map[*logical.TableRef]bool // or tried
+
+	parsed        *pg.Node
+	known         estimates
+	estimated     int    // how many of its prices were asked for
+	saveEstimates func() // keeps it for the next run
+}
+
+// eligible tells whether a statement may be shared at all. The others must see what it sees: no writes of its own, and a
+// snapshot that is taken for it alone.
+func (co Coordinator) eligible(snapshot catalog.Snapshot, q *logical.Query) bool {
+	if q.Command != logical.Select || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
+		return false
+	}
+	large := func(u logical.Use) bool { return co.rowsUpTo(snapshot, u.Relation, minRows) >= minRows }
+	return (knob.Distribute.In(co.s) == "always" || slices.ContainsFunc(q.Uses, large)) && !hasSideEffects(q)
+}
+
+// rowsUpTo counts the rows of a table and its partitions, until they are enough.
+func (co Coordinator) rowsUpTo(snapshot catalog.Snapshot, table types.OID, enough float64) float64 {
+	rows := co.s.Statistics(snapshot).Rows(table)
+	if r := snapshot.Relation(table); r != nil && r.Partition != nil {
+		for i := 0; i < len(r.Children) && rows < enough; i++ {
+			rows += co.rowsUpTo(snapshot, r.Children[i], enough-rows)
+		}
+	}
+	return rows
+}
+
+// Distribute rewrites the parts of a bound statement that are worth sharing. If there are some, the statement's view has to be
+// taken before done is called. Else done is nil.
+func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot, b *bind.Binder, written *pg.Node, q *logical.Query, params []*vector.Vector) (done func(), err error) {
+	if !co.eligible(snapshot, q) || share.HasForeignChildren(snapshot, q) {
+		return nil, nil
+	}
+	h := &planner{Coordinator: co, snapshot: snapshot, binder: b, parsed: written, whole: q, params: params, always: knob.Distribute.In(co.s) == "always", requests: map[*expr.FileRows]*request{},
+		filtered: map[*logical.TableRef]bool{}, saveEstimates: func() {}, nodes: co.s.Member().Helpers()}
+	if len(h.nodes) > 0 { // a share must not compute what nobody reads: that might fail
+		search.Trim(q)
+		h.visit(q)
+		h.saveEstimates()
+	}
+	if len(h.requests) == 0 {
+		return nil, nil
+	}
+	if _, err := co.s.LockPartitions(ctx, snapshot, &h.parts, params); err != nil {
+		return nil, err
+	}
+	seen, err := co.s.Txn().View(ctx)
+	if err != nil {
+		return nil, err
+	}
+	m, err := co.node.acquire(ctx, seen)
+	for rows, o := range h.requests {
+		var text []byte
+		if o.Moment, o.At = m.id, m.at; err == nil {
+			text, err = json.Marshal(o)
+		}
+		rows.Args[0] = textConst(string(text))
+	}
+	at := func(snapshot kv.Timestamp) {
+		o := co.s.Txn().Options()
+		o.Snapshot = snapshot
+		co.s.Txn().SetOptions(o)
+	}
+	at(m.at)
+	return func() { at(0); seen.Close() }, err
+}
+
+func textConst(text string) *expr.Const {
+	v := vector.New(types.Text, 1)
+	v.SetString(0, text)
+	return &expr.Const{Typing: expr.Of(types.Text), Value: vector.NewConst(v, 0)}
+}
+
+// visit shares a query if it can, and then what is left within it. It does not go into a query that runs again and again.
+func (h *planner) visit(q *logical.Query) { h.visitAs(q, q) }
+
+// visitAs does so with a guarded form of the query in its place (share.Within). That stays only if something is shared.
+func (h *planner) visitAs(q, guarded *logical.Query) {
+	if len(q.Outer) > 0 || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Recursive }) {
+		return
+	}
+	before, requests := *q, len(h.requests)
+	defer func() {
+		if len(h.requests) == requests {
+			*q = before
+		}
+	}()
+	*q = *rewrite.Having(guarded)
+	h.locks = h.locks || len(q.Locks) > 0
+	unfiltered := share.Within(q) // sifting takes conditions away
+	h.filterSubqueries(q)
+	if !h.try(q) {
+		h.filterAll(q)
+	}
+	nested := share.Within(q)
+	rewrite.Expressions(q, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if sub, ok := e.(*expr.Subquery); ok {
+				h.visit(sub.Query.(*logical.Query))
+			}
+			return true
+		})
+	}, func(in *logical.Query) { // of WITH and of set operations; those of FROM come below
+		if !slices.ContainsFunc(nested, func(n share.Nested) bool { return n.Query == in }) &&
+			!slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Query == in && c.Inlined() }) {
+			h.visit(in)
+		}
+	})
+	for _, n := range nested {
+		if i := slices.IndexFunc(unfiltered, func(u share.Nested) bool { return u.Query == n.Query }); i >= 0 {
+			n = unfiltered[i]
+		}
+		h.visitAs(n.Query, n.Guarded)
+	}
+}
+
+// try puts the rest of a query in its place, if that makes the whole statement cheaper.
+func (h *planner) try(q *logical.Query) bool {
+	w := h.best(q)
+	if w != nil && (h.gains(w, goodCostRatio) || h.always) {
+		return h.adopt(q, w) || h.tryEager(q, nil)
+	}
+	return h.tryEager(q, w) || w != nil && h.adopt(q, w)
+}
+
+// best is the cheapest way to cut a query, or nil if none gains enough.
+func (h *planner) best(q *logical.Query) *candidate {
+	functions := h.s.Builtins()
+	parts := share.Of(q, functions, h.binder.NewColumn)
+	var whole *share.Split
+	if q == h.whole || q.Grouped { // a subquery without groups stays, since the planner takes it apart
+		whole = share.Whole(q, functions, h.binder.NewColumn)
+	}
+	if parts == nil && whole == nil || !h.expensive() {
+		return nil
+	}
+	before := *q
+	var best *candidate
+	for _, c := range share.Cuts(q, len(h.nodes)+1, &h.facts) {
+		split := parts
+		if c.Apart && whole != nil {
+			split = whole
+		}
+		if split == nil || best != nil && h.gains(best, goodCostRatio) {
+			continue
+		}
+		w := h.costCandidate(q, split, c)
+		if *q = before; w.beats(best) {
+			best = w
+		}
+	}
+	if best == nil || !h.gains(best, maxCostRatio) && !h.always {
+		return nil
+	}
+	return best
+}
+
+// tryEager shares the grouping of some of a query's tables. The others are joined to the groups afterwards, on this node alone: the
+// shares send a customer's key then, and not the names and addresses. That has to beat another way, which may be nil.
+func (h *planner) tryEager(q *logical.Query, other *candidate) bool {
+	if !q.Grouped || !h.expensive() {
+		return false
+	}
+	o := h.s.PlanOptions(h.snapshot, h.params, true)
+	o.NewColumn = h.binder.NewColumn
+	before, forms := *q, search.New(h.snapshot, h.s.Statistics(h.snapshot), o).Eager(q)
+	for _, form := range forms[:min(len(forms), maxEager)] {
+		*q = *form
+		grouped := q.From[len(q.From)-1].(*logical.SubqueryRef).Query
+		if w := h.best(grouped); w.beats(other) && h.adopt(grouped, w) {
+			return true
+		}
+	}
+	*q = before
+	return false
+}
+
+// adopt puts the rest of a way in its query's place, if the share can be written down.
+func (h *planner) adopt(q *logical.Query, w *candidate) bool {
+	o := h.request(w)
+	if o != nil {
+		o.Inner = q != h.whole
+		*q, h.cost, h.requests[w.rows] = w.rest, w.restCost, o
+	}
+	return o != nil
+}

@@ -1,0 +1,145 @@
+package distsql
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"io"
+	"maps"
+
+	"datapunk/executor/spill"
+	"datapunk/internal/pgerr"
+	"datapunk/planner/plan"
+	"datapunk/sql/logical"
+	"datapunk/types/datetime"
+	"datapunk/types/vector"
+)
+
+// A share is done in a session of its own, as the superuser: the statement that it is a part of has checked the rights, and a
+// share calls nothing that could tell (share.H3). It takes no locks either. That statement holds them on the leader, and on
+// a follower nothing is locked.
+//
+// Its answer is frames: a number of rows (4) and the length of a block of them (4). No rows end it; if bytes follow, they are
+// an error as JSON.
+
+// A frame is sent when it has so many rows, or bytes.
+const (
+	frameRows  = vector.Size / 2
+	frameBytes = 64 << 10
+)
+
+// Serve does one for the leader, and writes the answer. It stops when the context ends.
+func (e *Node) Serve(ctx context.Context, text []byte, w io.Writer) {
+	var o request
+	err := json.Unmarshal(text, &o)
+	e.respond(ctx, &o, w, func(s Worker) error {
+		if err != nil {
+			return err
+		}
+		m := s.Member()
+		limited, cancel := context.WithTimeout(ctx, m.Election)
+		defer cancel()
+		if err := m.Fresh(limited, 0); err != nil { // so that the log hurries, and the moment can be seen
+			return err
+		}
+		return e.withSnapshot(limited, o.Moment, func(m *Snapshot) error {
+			then, err := m.catalogs(s.Database().OID)
+			if err != nil {
+				return err
+			}
+			return s.ReadAt(ctx, m.at, then)
+		})
+	})
+}
+
+// respond does a share at the moment that stand chooses.
+func (e *Node) respond(ctx context.Context, o *request, to io.Writer, pin func(Worker) error) {
+	w := bufio.NewWriterSize(to, 64<<10)
+	frame := func(rows int, data []byte) error {
+		_, _ = w.Write(binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(nil, uint32(rows)), uint32(len(data))))
+		_, err := w.Write(data)
+		return err
+	}
+	var block, failure []byte
+	var few *vector.Batch // rows that wait for more, since a frame costs as much as many rows
+	send := func(b *vector.Batch) error {
+		if b == nil || b.Rows() == 0 {
+			return nil
+		}
+		block = spill.Encode(block[:0], b, o.Scaled)
+		return frame(b.Rows(), block)
+	}
+	err := e.run(ctx, o, pin, func(b *vector.Batch) error {
+		if few == nil && b.Rows() >= frameRows {
+			return send(b)
+		}
+		if few == nil {
+			few = &vector.Batch{}
+			for _, c := range b.Cols {
+				few.Cols = append(few.Cols, vector.New(c.Type, 1))
+			}
+		}
+		if few.AppendRows(b.Cols, b.Selection(nil)); few.N < frameRows && spill.Size(few) < frameBytes {
+			return nil
+		}
+		defer func() { few = nil }()
+		return send(few)
+	})
+	if err == nil {
+		err = send(few)
+	}
+	if err != nil {
+		failure, _ = json.Marshal(pgerr.Of(err))
+	}
+	_ = errors.Join(frame(0, failure), w.Flush()) // who reads finds out
+}
+
+// run executes a fragment in a new worker session.
+func (e *Node) run(ctx context.Context, o *request, pin func(Worker) error, out func(*vector.Batch) error) (err error) {
+	defer func() {
+		if fault := recover(); fault != nil { // fail the fragment, not the node
+			err = pgerr.Internal("%v", fault)
+		}
+	}()
+	settings := map[string]string{"statement_timeout": "0", "default_transaction_isolation": "read committed", "datapunk.as_of": ""}
+	maps.Copy(settings, o.Settings)
+	return e.RunWorker(ctx, o.Database, settings, datetime.Timestamp(o.Now), func(statement context.Context, w Worker) error {
+		if o.OID != 0 && o.OID != w.Database().OID { // this node has not replayed a rename yet
+			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "another database has the name \"%s\" on this node", o.Database)
+		}
+		if err := errors.Join(ctx.Err(), pin(w)); err != nil {
+			return err
+		}
+		return e.execute(statement, w, o, out)
+	})
+}
+
+// execute runs a fragment through the plan cache.
+func (e *Node) execute(ctx context.Context, w Worker, o *request, out func(*vector.Batch) error) error {
+	snapshot, timeless := w.PinnedCatalog(), *o
+	timeless.Moment, timeless.At, timeless.Now = 0, 0, 0
+	key, err := json.Marshal(timeless)
+	if err != nil {
+		return err
+	}
+	plans := cacheOf[*plan.Plan](snapshot)
+	cached := plans.take(string(key), w.Now())
+	var q *logical.Query
+	var params []*vector.Vector
+	if cached.value != nil {
+		_, params, err = o.vectors(snapshot)
+	} else {
+		q, params, err = e.Coordinator(w).bindRequest(snapshot, o)
+	}
+	if err != nil {
+		return err
+	}
+	p, err := w.Execute(ctx, cached.value, q, params, o.trace.wrapper(), out)
+	o.trace.ran(p, params)
+	if p != nil && !p.Fixed {
+		plans.put(string(key), cacheEntry[*plan.Plan]{p, cached.made})
+	}
+	return err
+}

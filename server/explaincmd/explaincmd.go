@@ -1,0 +1,100 @@
+// Package explaincmd parses the options of EXPLAIN, instruments operators for EXPLAIN ANALYZE, and assembles the result.
+// planner/explain renders the plan tree; the session plans and runs the statement.
+package explaincmd
+
+import (
+	"strings"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/internal/pgerr"
+	"datapunk/planner/explain"
+	"datapunk/server/client"
+	"datapunk/sql/parser"
+	"datapunk/types"
+)
+
+// Options are those of EXPLAIN, with what they imply.
+type Options struct {
+	explain.Options
+	summary  bool
+	Settings bool
+	markup   func(json string) string // of a format that is not text: what it makes of JSON
+	column   *types.Type              // of the answer
+}
+
+func ParseOptions(sql string, options []*pg.Node) (Options, error) {
+	o := Options{Options: explain.Options{Costs: true}, column: types.Text}
+	timing, summary := (*bool)(nil), (*bool)(nil)
+	var only string
+	for _, n := range options {
+		d := n.GetDefElem()
+		text := strings.ToLower(parser.ConstText(d.Arg))
+		on, wrong := parser.OptionOn(d)
+		switch d.Defname {
+		case "analyze":
+			o.Analyze = on
+		case "verbose":
+			o.Verbose = on
+		case "costs":
+			o.Costs = on
+		case "buffers": // there are none: the counters are 0, and not shown as text
+			o.Buffers = on
+		case "wal":
+			if o.WAL = on; on {
+				only = "WAL"
+			}
+		case "settings":
+			o.Settings = on
+		case "timing":
+			timing = &on
+			if on {
+				only = "TIMING"
+			}
+		case "summary":
+			summary = &on
+		case "format":
+			switch {
+			case d.Arg == nil:
+				return o, pgerr.Newf(pgerr.SyntaxError, "%s requires a parameter", d.Defname)
+			}
+			switch text {
+			case "text":
+				o.markup, o.column = nil, types.Text
+			case "json":
+				o.markup, o.column = func(json string) string { return json }, types.JSON
+			case "xml":
+				o.markup, o.column = explain.XML, types.XML
+			case "yaml":
+				o.markup, o.column = explain.YAML, types.Text
+			default:
+				return o, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized value for EXPLAIN option \"format\": \"%s\"", parser.ConstText(d.Arg)).At(parser.Position(sql, int(d.Location)))
+			}
+		default:
+			return o, pgerr.Newf(pgerr.SyntaxError, "unrecognized EXPLAIN option \"%s\"", d.Defname).At(parser.Position(sql, int(d.Location)))
+		}
+		if wrong != nil && d.Defname != "format" {
+			return o, wrong
+		}
+	}
+	if only != "" && !o.Analyze {
+		return o, pgerr.Newf(pgerr.InvalidParameterValue, "EXPLAIN option %s requires ANALYZE", only)
+	}
+	o.Timing, o.summary = o.Analyze, o.Analyze
+	if timing != nil {
+		o.Timing = *timing
+	}
+	if summary != nil {
+		o.summary = *summary
+	}
+	return o, nil
+}
+
+// Column is the result column of EXPLAIN.
+func Column(sql string, n *pg.ExplainStmt) client.Column {
+	c := client.Column{Name: "QUERY PLAN", Type: types.Text, Mod: -1}
+	if o, err := ParseOptions(sql, n.Options); err == nil {
+		c.Type = o.column
+	}
+	return c
+}

@@ -1,0 +1,168 @@
+package explaincmd
+
+import (
+	"sync"
+	"time"
+
+	"datapunk/executor/op"
+	"datapunk/planner/explain"
+	"datapunk/planner/plan"
+	"datapunk/types/datetime"
+	"datapunk/types/vector"
+)
+
+// Instrumentation are what EXPLAIN ANALYZE has found out about all operators of an execution.
+type Instrumentation struct {
+	Now    func() datetime.Timestamp
+	Timing bool
+	mu     sync.Mutex
+	list   []*instrumented
+	paused bool // nothing is counted at the moment, but by clones, which other goroutines run
+}
+
+// Wrap stands around every operator that is built.
+func (m *Instrumentation) Wrap(n plan.Node, in op.Operator) op.Operator { return m.add(n, in, false) }
+
+func (m *Instrumentation) add(n plan.Node, in op.Operator, clone bool) *instrumented {
+	o := &instrumented{all: m, node: n, in: in, clone: clone}
+	m.mu.Lock() // partitions are built when they are first read, by whichever goroutine does
+	defer m.mu.Unlock()
+	m.list = append(m.list, o)
+	return o
+}
+
+// Actual adds up by node, once the operators are closed; nil if nothing was measured. Twins are at work
+// at the same time: that which took longest counts.
+func (m *Instrumentation) Actual() map[plan.Node]*explain.Actual {
+	if len(m.list) == 0 {
+		return nil
+	}
+	all, clones := map[plan.Node]*explain.Actual{}, map[plan.Node]time.Duration{}
+	for _, o := range m.list {
+		a := all[o.node]
+		if a == nil {
+			a = &explain.Actual{}
+			all[o.node] = a
+		}
+		a.Loops, a.Rows = a.Loops+o.Loops, a.Rows+o.Rows
+		if !o.clone || a.Startup == 0 {
+			a.Startup += o.Startup
+		}
+		a.Usage = a.Usage.With(o.Usage)
+		if !o.clone {
+			a.Total += o.Total
+			continue
+		}
+		a.Workers++
+		if more := o.Total - clones[o.node]; more > 0 {
+			a.Total, clones[o.node] = a.Total+more, o.Total
+		}
+	}
+	return all
+}
+
+// instrumented counts and times an operator.
+type instrumented struct {
+	explain.Actual
+	all    *Instrumentation
+	node   plan.Node
+	in     op.Operator
+	any    bool          // Next has answered in this run
+	before time.Duration // Total when the run began
+	clone  bool
+}
+
+func (m *instrumented) clock() datetime.Timestamp {
+	if m.all.Timing {
+		return m.all.Now()
+	}
+	return 0
+}
+
+func (m *instrumented) elapsed(since datetime.Timestamp) time.Duration {
+	return time.Duration(m.clock()-since) * time.Microsecond
+}
+
+// Open begins a run.
+func (m *instrumented) Open() error {
+	if m.all.paused {
+		return m.in.Open()
+	}
+	m.Loops++
+	m.any, m.before = false, m.Total
+	t := m.clock()
+	err := m.in.Open()
+	m.Total += m.elapsed(t)
+	m.recordUsage()
+	return err
+}
+
+// Next counts rows.
+func (m *instrumented) Next(budget int) (*vector.Batch, error) {
+	if !m.clone && m.all.paused {
+		return m.in.Next(budget)
+	}
+	t := m.clock()
+	b, err := m.in.Next(budget)
+	m.Total += m.elapsed(t)
+	if !m.any {
+		m.any, m.Startup = true, m.Startup+m.Total-m.before
+	}
+	if b != nil {
+		m.Rows += int64(b.Rows())
+	}
+	m.recordUsage()
+	return b, err
+}
+
+// Unseen is op.Measured's.
+func (m *instrumented) Unseen(run func() error) error {
+	m.all.paused = true
+	defer func() { m.all.paused = false }()
+	return run()
+}
+
+// recordUsage notes what the run needed so far, of several runs that which needed most.
+func (m *instrumented) recordUsage() {
+	if r, ok := m.in.(op.Reporter); ok {
+		if u := r.Usage(); u.Memory+u.Disk >= m.Usage.Memory+m.Usage.Disk {
+			m.Usage = u
+		}
+	}
+}
+
+// Close ends a run.
+func (m *instrumented) Close() { m.in.Close() }
+
+// Divide is op.Divisible's.
+func (m *instrumented) Divide(ask op.Ask) (*op.Parts, error) {
+	if in, ok := m.in.(op.Divisible); ok {
+		return in.Divide(ask)
+	}
+	return nil, nil
+}
+
+// Twin is op.Divisible's.
+func (m *instrumented) Twin(env *op.Env) (op.Twin, error) {
+	in, err := m.in.(op.Divisible).Twin(env)
+	if in == nil || err != nil {
+		return nil, err
+	}
+	return &instrumentedClone{m.all.add(m.node, in, true), in}, nil
+}
+
+type instrumentedClone struct {
+	*instrumented
+	op.Twin
+}
+
+// Next counts rows.
+func (t *instrumentedClone) Next(budget int) (*vector.Batch, error) {
+	return t.instrumented.Next(budget)
+}
+
+// Open is never called.
+func (t *instrumentedClone) Open() error { return nil }
+
+// Close ends the work.
+func (t *instrumentedClone) Close() { t.Twin.Close() }

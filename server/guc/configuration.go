@@ -1,0 +1,325 @@
+package guc
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+
+	"datapunk/internal/pgerr"
+	"datapunk/server/config"
+	"datapunk/server/serverfile"
+	"datapunk/server/setting"
+	"datapunk/types/datetime"
+)
+
+// Configuration is what all sessions begin with, and what the node itself goes by: the settings of its start, and behind
+// them those of the files: the one that ALTER SYSTEM writes, and behind it the one that people write.
+type Configuration struct {
+	main  string            // the file that people write
+	path  string            // the one that ALTER SYSTEM writes
+	start map[string]string // by lower-case name
+	mu    sync.Mutex        // of who reads or writes the file
+	now   atomic.Pointer[generation]
+	clock func() datetime.Timestamp
+
+	cluster clusterLayer
+}
+
+// generation is the settings between two readings of the file. It does not change.
+type generation struct {
+	values map[string]string
+	lines  map[string]config.Entry // of the files, where values come from them
+	// pendingRestart are settings to which the file gives another value that only a start brings into effect.
+	pendingRestart map[string]bool
+	at             datetime.Timestamp
+	below          *generation // the node's own settings, if these include the cluster's
+}
+
+// Configure checks the settings that a node is started with, and reads the file main, "" for that in its data directory, and what
+// ALTER SYSTEM wrote there.
+func Configure(given map[string]string, main, data string, clock func() datetime.Timestamp) (*Configuration, error) {
+	c := &Configuration{clock: clock, main: cmp.Or(main, filepath.Join(data, config.MainFile)), path: filepath.Join(data, config.AutoFile), start: map[string]string{}}
+	for _, path := range []*string{&c.main, &c.path} {
+		if absolute, err := filepath.Abs(*path); err == nil {
+			*path = absolute
+		}
+	}
+	for name, value := range given {
+		normal, err := validateGlobal(name, value)
+		if err != nil {
+			return nil, err
+		}
+		c.start[strings.ToLower(name)] = normal
+	}
+	list, err := c.readFiles(nil)
+	if err != nil {
+		return nil, err
+	}
+	for _, e := range list {
+		if e.problem != "" {
+			return nil, fmt.Errorf("%s in file \"%s\" line %d", e.problem, e.File, e.Line)
+		}
+	}
+	c.now.Store(c.merge(list, nil))
+	return c, nil
+}
+
+// validateGlobal checks a value of a setting for all sessions, and gives its usual form.
+func validateGlobal(name, value string) (string, error) {
+	d := setting.Find(strings.ToLower(name))
+	if d == nil {
+		if !setting.Custom(name) {
+			return "", pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", name)
+		}
+		return value, nil
+	}
+	switch d.Name {
+	case "role", "session_authorization": // there is nobody yet
+		return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"%s\": \"%s\"", d.Name, value)
+	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
+		return "", pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed", d.Name).
+			WithHint("Set \"default_%s\" instead.", d.Name)
+	}
+	if d.Context == setting.Internal {
+		return "", pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed", d.Name)
+	}
+	return new(Values).validate(d, value)
+}
+
+// fileEntry is an entry of the file, and what became of it.
+type fileEntry struct {
+	config.Entry
+	key, normal string
+	applied     bool
+	problem     string
+}
+
+// notApplied is what is said of an entry that is right as it is written, but has no effect.
+const notApplied = "setting could not be applied"
+
+// readFiles reads the files. An entry that comes again counts for nothing before. before is what holds, and nil at a start.
+func (c *Configuration) readFiles(before *generation) ([]fileEntry, error) {
+	entries, err := config.ReadFile(c.main)
+	if err != nil {
+		return nil, err
+	}
+	written, err := config.ReadFile(c.path)
+	if err != nil {
+		return nil, err
+	}
+	entries = append(entries, written...)
+	list := make([]fileEntry, len(entries))
+	last, unknown := map[string]int{}, false
+	for i, e := range entries {
+		list[i] = fileEntry{Entry: e, key: strings.ToLower(e.Name)}
+		last[list[i].key] = i
+	}
+	for i := range list {
+		e := &list[i]
+		if last[e.key] != i {
+			continue
+		}
+		var err error
+		switch e.normal, err = validateGlobal(e.Name, e.Value); {
+		case pgerr.Is(err, pgerr.UndefinedObject):
+			e.problem, unknown = pgerr.Of(err).Message, true
+		case err != nil && before == nil:
+			e.problem = pgerr.Of(err).Message
+		case err != nil, before != nil && needsRestart(e.key) && before.value(e.key) != e.normal:
+			e.problem = notApplied
+		default:
+			e.applied = true
+		}
+	}
+	for i := range list { // one unknown name, and nothing is believed
+		list[i].applied = list[i].applied && !unknown
+	}
+	return list, nil
+}
+
+// needsRestart tells a setting that holds as long as the node runs.
+func needsRestart(key string) bool {
+	d := setting.Find(key)
+	return d != nil && d.Context == setting.Startup
+}
+
+// value is a setting as it is shown, whoever gave it.
+func (c *generation) value(key string) string {
+	if v, ok := c.values[key]; ok {
+		return v
+	}
+	if d := setting.Find(key); d != nil {
+		return d.Default
+	}
+	return ""
+}
+
+// merge is the settings of the start and of the file together; those that hold as long as the node runs stay as before.
+func (c *Configuration) merge(list []fileEntry, before *generation) *generation {
+	now := &generation{values: map[string]string{}, lines: map[string]config.Entry{}, pendingRestart: map[string]bool{}, at: c.clock()}
+	for _, e := range list {
+		if e.applied {
+			now.values[e.key], now.lines[e.key] = e.normal, e.Entry
+		}
+	}
+	if before != nil {
+		for _, e := range list {
+			now.pendingRestart[e.key] = e.problem != "" && needsRestart(e.key) && c.start[e.key] == ""
+		}
+		for key, value := range before.values {
+			if _, stays := now.values[key]; !stays && needsRestart(key) {
+				now.values[key] = value
+				now.pendingRestart[key] = now.pendingRestart[key] || c.start[key] == ""
+			}
+		}
+	}
+	for key, value := range c.start {
+		now.values[key] = value
+		delete(now.lines, key)
+	}
+	return now
+}
+
+// Fix gives a setting the value that it has as long as the node runs, whatever the files say. It is for the node's start.
+func (c *Configuration) Fix(name, value string) {
+	if now := c.now.Load(); now.lines[name].Line > 0 && now.values[name] == value {
+		return // it is the file's
+	}
+	c.start[name] = value
+	now := *c.now.Load()
+	now.values = maps.Clone(now.values)
+	now.values[name] = value
+	c.now.Store(&now)
+}
+
+// File is the file of settings that people write.
+func (c *Configuration) File() string { return c.main }
+
+// Settings are all that have another value than their default.
+func (c *Configuration) Settings() map[string]string { return maps.Clone(c.now.Load().values) }
+
+// Given tells whether a setting has another value than its default.
+func (c *Configuration) Given(name string) bool {
+	if c == nil {
+		return false
+	}
+	_, ok := c.now.Load().values[name]
+	return ok
+}
+
+// Setting is one of the node's own settings, which no session changes, by its lower-case name.
+func (c *Configuration) Setting(name string) string {
+	if c == nil {
+		return setting.Find(name).Default
+	}
+	return c.now.Load().value(name)
+}
+
+// Reload reads the file again, and tells what has changed. After an error, or where say tells of one, what cannot be
+// applied stays as it was.
+func (c *Configuration) Reload(say func(format string, args ...any)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	before := c.now.Load().local()
+	list, err := c.readFiles(before)
+	if err != nil {
+		say("%v", err)
+		say("configuration file \"%s\" contains errors; no changes were applied", c.path)
+		return
+	}
+	wrong, applied := false, false
+	for _, e := range list {
+		applied = applied || e.applied
+		if e.problem == "" {
+			continue
+		}
+		wrong = true
+		if needsRestart(e.key) {
+			say("parameter \"%s\" cannot be changed without restarting the server", e.Name)
+		} else if _, err := validateGlobal(e.Name, e.Value); err != nil {
+			say("%s", pgerr.Of(err).Message)
+		}
+	}
+	switch {
+	case wrong && !applied:
+		say("configuration file \"%s\" contains errors; no changes were applied", c.path)
+	case wrong:
+		say("configuration file \"%s\" contains errors; unaffected changes were applied", c.path)
+	}
+	if slices.ContainsFunc(list, func(e fileEntry) bool { return e.problem != "" && e.problem != notApplied }) {
+		return
+	}
+	now := c.merge(list, before)
+	for _, key := range slices.Sorted(maps.Keys(before.values)) {
+		if _, stays := now.values[key]; !stays {
+			say("parameter \"%s\" removed from configuration file, reset to default", key)
+		}
+	}
+	for _, e := range list {
+		if old, was := before.values[e.key]; e.applied && (!was || old != now.values[e.key]) {
+			say("parameter \"%s\" changed to \"%s\"", e.Name, e.Value)
+		}
+	}
+	c.cluster.noteReload()
+	c.now.Store(c.cluster.over(now))
+}
+
+// writeAuto writes the file anew, with a setting at its end, or without it (nil), or without any (no name).
+func (c *Configuration) writeAuto(name string, value *string) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	var list []config.Entry
+	if name != "" {
+		var err error
+		if list, err = config.ReadFile(c.path); errors.As(err, new(*config.SyntaxError)) {
+			return pgerr.Newf(pgerr.ConfigFileError, "could not parse contents of file \"%s\"", c.path)
+		} else if err != nil {
+			return serverfile.Error(err, "could not open file \"%s\"", c.path)
+		}
+		list = slices.DeleteFunc(list, func(e config.Entry) bool { return strings.EqualFold(e.Name, name) })
+		if value != nil {
+			list = append(list, config.Entry{Name: name, Value: *value})
+		}
+	}
+	if err := config.WriteFile(c.path, list); err != nil {
+		return serverfile.Error(err, "could not write file \"%s\"", c.path)
+	}
+	c.cluster.noteAltered(strings.ToLower(name))
+	return nil
+}
+
+// FileSettings are those of pg_file_settings.
+func (c *Configuration) FileSettings() [][]any {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	list, err := c.readFiles(c.now.Load())
+	if bad := (*config.SyntaxError)(nil); errors.As(err, &bad) {
+		return [][]any{{bad.File, int32(bad.Line), int32(1), nil, nil, false, "syntax error"}}
+	}
+	var out [][]any
+	for i, e := range list {
+		problem := any(nil)
+		if e.problem != "" {
+			if problem = e.problem; e.problem != notApplied {
+				problem = "unrecognized configuration parameter"
+			}
+		}
+		out = append(out, []any{e.File, int32(e.Line), int32(i + 1), e.Name, e.Value, e.applied, problem})
+	}
+	return out
+}
+
+var unconfigured = &generation{}
+
+func (c *Configuration) current() *generation {
+	if c == nil {
+		return unconfigured
+	}
+	return c.now.Load()
+}

@@ -1,0 +1,319 @@
+// Package guc holds the values of run-time settings: the node's Configuration, and each session's transactional Values. It
+// implements SET, RESET, SHOW and ALTER SYSTEM. server/setting defines which settings exist.
+package guc
+
+import (
+	"hash/maphash"
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/client"
+	"datapunk/server/setting"
+	"datapunk/sql/introspect"
+	"datapunk/types/datetime"
+)
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	User() *desc.Role
+	Superuser() bool
+	Results() client.Results
+	Notice(e *pgerr.Error)
+	Inspect() introspect.Inspector
+	// Txn returns the open transaction, or nil.
+	Txn() kv.Txn
+	// Begin starts a transaction unless one is open.
+	Begin()
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	// PreventInBlock returns an error unless the statement is a transaction of its own.
+	PreventInBlock(command string) error
+	// ApplySetting is called after a setting has changed.
+	ApplySetting(d *setting.Setting)
+	// EffectiveValue returns a value, including those that the transaction or the node determines.
+	EffectiveValue(d *setting.Setting) string
+	// SetTxnMode sets transaction_isolation, transaction_read_only or transaction_deferrable.
+	SetTxnMode(name, value string) error
+	// CheckRoleFixed rejects a change of the role while code runs on behalf of another role.
+	CheckRoleFixed(name string) error
+	// CheckRole validates SET ROLE and SET SESSION AUTHORIZATION.
+	CheckRole(setting, name string) error
+	// CheckAsOf validates and normalizes datapunk.as_of.
+	CheckAsOf(d *setting.Setting, value string) (string, error)
+	Installed(extension string) bool
+	// Loaded reports whether an extension's library is active without CREATE EXTENSION.
+	Loaded(extension string) bool
+}
+
+// Values are the settings of one session, keyed by lower-case name. They implement function.Settings.
+type Values struct {
+	s          Session // nil while the node's own configuration is validated
+	node       *Configuration
+	generation *generation    // of node, when it was last read
+	zone       *datetime.Zone // the default of TimeZone, or nil
+
+	values         map[string]string // those that somebody has set
+	initial        map[string]string // values at the start of the session
+	sources        map[string]string // pg_settings.source of the initial values that are not the node's
+	explicit       map[string]bool   // changed by SET, and so unaffected by a reload
+	assignments    map[string]int    // how often SET without LOCAL has assigned each
+	version, epoch int
+	hashes         map[string]int // each setting's contribution to epoch
+
+	// The undo state of the transaction. A nil value means "not set".
+	locals        map[string]*string // values before SET LOCAL
+	before        map[string]*string // values before SET
+	toggled       []string           // changes to explicit, in order
+	pendingReload []string           // reloaded while the transaction had values of its own
+	implicit      bool               // SET has started an implicit transaction, which has no kv.Txn yet
+}
+
+// Init starts a session's settings from the node's. SetInitial may follow, then Start.
+func (g *Values) Init(s Session, node *Configuration, zone *datetime.Zone, user string) {
+	g.s, g.node, g.zone = s, node, zone
+	g.values, g.sources = map[string]string{"session_authorization": user}, map[string]string{}
+	if zone != nil {
+		g.values["timezone"] = zone.Name()
+	}
+	g.configure()
+}
+
+// FromClient is the source of the settings in the startup message.
+const FromClient = "client"
+
+// SetInitial sets a value that RESET returns to and that a reload leaves alone. Only values FromClient need privileges.
+func (g *Values) SetInitial(name, value, source string) error {
+	key := strings.ToLower(name)
+	g.sources[key] = source
+	if source == FromClient {
+		return g.set(name, value, false, true)
+	}
+	err := g.assign(name, value, false, true)
+	if err == nil && g.initial != nil {
+		g.initial[key] = g.values[key]
+	}
+	return err
+}
+
+// Start records the current values as those that RESET returns to.
+func (g *Values) Start() { g.initial = maps.Clone(g.values) }
+
+// SetSuperuser sets is_superuser, which follows the current role instead of the transaction.
+func (g *Values) SetSuperuser(value string) { g.values["is_superuser"] = value }
+
+// Lookup returns a value if somebody has set it.
+func (g *Values) Lookup(key string) (value string, set bool) {
+	value, set = g.values[key]
+	return value, set
+}
+
+// All iterates over the values that somebody has set.
+func (g *Values) All() iter.Seq2[string, string] { return maps.All(g.values) }
+
+// FollowsNode reports whether a reload changes the setting for this session.
+func (g *Values) FollowsNode(key string) bool { return !g.explicit[key] && g.sources[key] == "" }
+
+// LoadTime implements pg_conf_load_time.
+func (g *Values) LoadTime() datetime.Timestamp { return g.generation.at }
+
+// Version increases whenever a built-in setting other than search_path changes.
+func (g *Values) Version() int { return g.version }
+
+// Epoch is a hash of the settings that a cached plan may depend on.
+func (g *Values) Epoch() int { return g.epoch }
+
+// Invalidate changes Version and Epoch, and so invalidates everything derived from the settings.
+func (g *Values) Invalidate() { g.version, g.epoch = g.version+1, g.epoch+1 }
+
+// Setting is a setting's value, normalized.
+func (g *Values) Setting(name string) string {
+	d := setting.Find(name)
+	if d == nil {
+		return g.values[strings.ToLower(name)]
+	}
+	if v, ok := g.values[d.Key]; ok {
+		return v
+	}
+	return d.Default
+}
+
+func (g *Values) Get(name string, missing bool) (string, bool, error) {
+	if d := setting.Find(name); d != nil {
+		return g.show(d), true, g.mayShow(d)
+	}
+	if v, ok := g.values[name]; ok && setting.Custom(name) {
+		return v, true, nil
+	}
+	if missing {
+		return "", false, nil
+	}
+	return "", false, pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", name)
+}
+
+func (g *Values) Set(name, value string, local bool) error {
+	return g.set(name, value, local, false)
+}
+
+// set changes a setting; local lasts until the transaction's end. start is for the
+// startup message, which may set what clients cannot change later.
+func (g *Values) set(name, value string, local, start bool) error {
+	if err := g.s.CheckRoleFixed(name); err != nil {
+		return err
+	}
+	if d := setting.Find(name); d != nil {
+		if err := g.settable(d); err != nil {
+			return err
+		}
+	}
+	return g.assign(name, value, local, start)
+}
+
+// assign is set without looking at who asks.
+func (g *Values) assign(name, value string, local, start bool) error {
+	key := strings.ToLower(name)
+	d := setting.Find(key)
+	if d == nil {
+		if !setting.Custom(name) {
+			return setting.Unknown(name)
+		}
+		g.saveUndo(key, local)
+		g.values[key] = value
+		return nil
+	}
+	normal, err := g.validate(d, value)
+	if err != nil {
+		return err
+	}
+	if g.implicit && strings.HasPrefix(d.Name, "transaction_") { // it is for the statements that follow
+		g.s.Begin()
+	}
+	switch d.Name {
+	case "transaction_isolation", "transaction_read_only", "transaction_deferrable":
+		return g.s.SetTxnMode(d.Name, normal)
+	case "session_authorization":
+		g.leaveRole(local)
+	}
+	if !local && !start {
+		if g.assignments == nil {
+			g.assignments = map[string]int{}
+		}
+		g.assignments[key]++
+		g.setExplicit(key, true)
+	}
+	old := g.Setting(key)
+	_, set := g.values[key] // that somebody has chosen the default counts too: see current.limited
+	if _, passing := g.locals[key]; set && old == normal && !local && !passing {
+		return nil
+	}
+	g.saveUndo(key, local)
+	if g.values[key] = normal; !set || old != normal {
+		g.changed(key)
+	}
+	if old == normal {
+		return nil
+	}
+	g.s.ApplySetting(d)
+	if d.Report && g.s.Results() != nil && !start {
+		g.s.Results().Parameter(d.Name, g.show(d))
+	}
+	return nil
+}
+
+// changed notes that a setting has another value. An application's own changes nothing that the session keeps, and most
+// others no plan. The epoch is a hash of the rest, so that plans are good again when the values are back: after SET LOCAL in each
+// transaction, or around each call of a function with a search_path of its own.
+func (g *Values) changed(key string) {
+	d := setting.Find(key)
+	if d == nil {
+		return
+	}
+	if key != "search_path" { // functions set it on every call
+		g.version++
+	}
+	if d.Aside() {
+		return
+	}
+	value, set := g.values[key]
+	mark := int(maphash.Comparable(markSeed, hashedValue{key, value, set}))
+	if g.hashes == nil {
+		g.hashes = map[string]int{}
+	}
+	g.epoch, g.hashes[key] = g.epoch^g.hashes[key]^mark, mark
+}
+
+// hashedValue is a setting with its value.
+type hashedValue struct {
+	key, value string
+	set        bool
+}
+
+var markSeed = maphash.MakeSeed()
+
+// Reset returns a setting to its value at the start of the session.
+func (g *Values) Reset(name string) error {
+	if err := g.s.CheckRoleFixed(name); err != nil {
+		return err
+	}
+	d := setting.Find(name)
+	if d == nil && !setting.Custom(name) {
+		return setting.Unknown(name)
+	}
+	if d != nil {
+		if err := g.settable(d); err != nil {
+			return err
+		}
+	}
+	g.resetToInitial(d, strings.ToLower(name))
+	return nil
+}
+
+// resetToInitial gives a setting the value that it had at the start of the session.
+func (g *Values) resetToInitial(d *setting.Setting, key string) {
+	if key == "session_authorization" {
+		g.leaveRole(false)
+	}
+	g.setExplicit(key, false)
+	g.saveUndo(key, false)
+	switch v, ok := g.initial[key]; {
+	case ok:
+		g.values[key] = v
+	case d == nil:
+		g.values[key] = "" // see restore
+	default:
+		delete(g.values, key)
+	}
+	g.changed(key)
+	if d != nil {
+		g.s.ApplySetting(d)
+		if d.Report {
+			g.s.Results().Parameter(d.Name, g.show(d))
+		}
+	}
+}
+
+// ResetAll returns all settings to their values at the start of the session, those
+// that say who the user is only if asked.
+func (g *Values) ResetAll(user bool) error {
+	for _, name := range slices.Sorted(maps.Keys(g.values)) {
+		if name == "is_superuser" || !user && (name == "session_authorization" || name == "role") {
+			continue
+		}
+		if err := g.s.CheckRoleFixed(name); err != nil {
+			return err
+		}
+		g.resetToInitial(setting.Find(name), name)
+	}
+	return nil
+}
+
+// leaveRole ends SET ROLE, as saying who the session's user is does. Both are undone together.
+func (g *Values) leaveRole(local bool) {
+	g.saveUndo("role", local)
+	g.restore("role", nil)
+}

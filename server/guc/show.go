@@ -1,0 +1,194 @@
+package guc
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
+	"datapunk/internal/pgerr"
+	"datapunk/server/client"
+	"datapunk/server/setting"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// show is a setting's value as SHOW prints it.
+func (g *Values) show(d *setting.Setting) string { return d.Show(g.s.EffectiveValue(d)) }
+
+// readsSettings tells who may see all settings.
+func (g *Values) readsSettings() bool {
+	snapshot, err := g.s.Catalog()
+	return err == nil && privilege.Inherits(snapshot, g.s.User().OID, system.ReadAllSettings)
+}
+
+// mayShow checks that the user may see a setting.
+func (g *Values) mayShow(d *setting.Setting) error {
+	if !setting.Private(d.Name) || g.readsSettings() {
+		return nil
+	}
+	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser or have privileges of pg_read_all_settings to examine \"%s\"", d.Name)
+}
+
+// Reported lists the settings that a client is told at the start.
+func (g *Values) Reported() [][2]string {
+	var out [][2]string
+	all := setting.All()
+	for i := range all {
+		if all[i].Report {
+			out = append(out, [2]string{all[i].Name, g.show(&all[i])})
+		}
+	}
+	return out
+}
+
+func (g *Values) Show(name string) error {
+	one := func(cols []client.Column, rows [][]string) error {
+		if err := g.s.Results().Columns(cols); err != nil {
+			return err
+		}
+		b := &vector.Batch{N: len(rows)}
+		for c := range cols {
+			v := vector.New(types.Text, len(rows))
+			for r := range rows {
+				v.SetString(r, rows[r][c])
+			}
+			b.Cols = append(b.Cols, v)
+		}
+		return g.s.Results().Batch(b)
+	}
+	if strings.EqualFold(name, "all") {
+		var rows [][]string
+		all := setting.All()
+		for i := range all {
+			if about := setting.Describe(all[i].Name); about.Category != "" && (g.s.Superuser() || !setting.Private(all[i].Name)) && (all[i].Extension == "" || g.s.Installed(all[i].Extension)) {
+				rows = append(rows, []string{all[i].Name, g.show(&all[i]), about.Short})
+			}
+		}
+		return one(ShowColumns(name), rows)
+	}
+	if d := setting.Find(name); d != nil {
+		if err := g.mayShow(d); err != nil {
+			return err
+		}
+		return one(ShowColumns(name), [][]string{{g.show(d)}})
+	}
+	if v, ok := g.values[strings.ToLower(name)]; ok {
+		return one(ShowColumns(name), [][]string{{v}})
+	}
+	return pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", name)
+}
+
+// ShowColumns are those of SHOW.
+func ShowColumns(name string) []client.Column {
+	text := func(name string) client.Column { return client.Column{Name: name, Type: types.Text, Mod: -1} }
+	if strings.EqualFold(name, "all") {
+		return []client.Column{text("name"), text("setting"), text("description")}
+	}
+	if d := setting.Find(name); d != nil {
+		name = d.Name
+	}
+	return []client.Column{text(name)}
+}
+
+// Rows is pg_show_all_settings.
+func (g *Values) Rows() [][]any {
+	var list [][]any
+	all, everything := setting.All(), g.readsSettings()
+	kinds := map[setting.Kind]string{setting.Bool: "bool", setting.Int: "integer", setting.Real: "real", setting.String: "string", setting.Enum: "enum"}
+	for i := range all {
+		d := &all[i]
+		about := setting.Describe(d.Name)
+		if about.Category == "" || !everything && setting.Private(d.Name) { // PostgreSQL shows it to SHOW alone
+			continue
+		}
+		if d.Extension != "" && !g.s.Installed(d.Extension) && !g.s.Loaded(d.Extension) {
+			continue
+		}
+		value := g.s.EffectiveValue(d)
+		row := []any{d.Name, value, nil, about.Category, about.Short, nil, string(d.Context), kinds[d.Kind], g.source(d, value), nil, nil, nil, d.Default, g.resetValue(d), nil, nil, false}
+		if d.Unit != "" {
+			row[2] = d.Unit
+		}
+		key := strings.ToLower(d.Name)
+		if entry := g.generation.lines[key]; everything && row[8] == fromFile {
+			row[14], row[15] = entry.File, int32(entry.Line)
+		}
+		row[16] = g.generation.pendingRestart[key]
+		if about.Extra != "" {
+			row[5] = about.Extra
+		}
+		switch d.Kind {
+		case setting.Int:
+			row[9], row[10] = strconv.FormatFloat(d.Min, 'f', -1, 64), strconv.FormatFloat(d.Max, 'f', -1, 64)
+		case setting.Real:
+			row[9], row[10] = fmt.Sprintf("%.6g", d.Min), fmt.Sprintf("%.6g", d.Max)
+		}
+		if d.Kind == setting.Enum {
+			row[11] = d.Options
+		}
+		list = append(list, row)
+	}
+	return list
+}
+
+// fromFile is the source of what the file gives.
+const fromFile = "configuration file"
+
+// source is where a setting's value comes from, as pg_settings has it.
+func (g *Values) source(d *setting.Setting, value string) string {
+	key := strings.ToLower(d.Name)
+	given, ok := g.generation.values[key]
+	_, set := g.values[key]
+	initial, began := g.initial[key]
+	switch {
+	case set && (g.explicit[key] || !began || value != initial):
+		return "session"
+	case g.sources[key] != "" && value == initial:
+		return g.sources[key]
+	case ok && value == given && g.generation.lines[key].Line > 0:
+		return fromFile
+	case ok && value == given && value != g.generation.local().value(key):
+		return "cluster"
+	case ok && value == given:
+		return "command line"
+	case value == d.Default:
+		return "default"
+	}
+	return "session"
+}
+
+// resetValue is the value to which RESET returns a setting.
+func (g *Values) resetValue(d *setting.Setting) string {
+	if v, ok := g.initial[strings.ToLower(d.Name)]; ok {
+		return v
+	}
+	return d.Default
+}
+
+// ForExplain lists the settings that PostgreSQL shows with plans and that are not at their
+// defaults, if they are asked for.
+func (g *Values) ForExplain() [][2]string {
+	var out [][2]string
+	all := setting.All()
+	for i := range all {
+		d := &all[i]
+		switch d.Name {
+		case "work_mem", "hash_mem_multiplier", "temp_buffers", "search_path", "effective_io_concurrency", "max_parallel_workers", "max_parallel_workers_per_gather":
+		default:
+			if !AffectsPlanner(d.Name) {
+				continue
+			}
+		}
+		if g.Setting(d.Name) != d.Default {
+			out = append(out, [2]string{d.Name, g.show(d)})
+		}
+	}
+	return out
+}
+
+// AffectsPlanner tells the planner's settings.
+func AffectsPlanner(name string) bool {
+	return strings.HasPrefix(setting.Describe(name).Category, "Query Tuning")
+}

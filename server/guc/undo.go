@@ -1,0 +1,241 @@
+package guc
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/server/setting"
+	"datapunk/types/format"
+)
+
+// undoable tells whether a change of a setting belongs to a transaction.
+func (g *Values) undoable() bool { return g.s.Txn() != nil || g.implicit }
+
+// setExplicit notes whether a setting has a value of the session's own, which a reload leaves alone.
+func (g *Values) setExplicit(key string, own bool) {
+	if g.explicit[key] == own {
+		return
+	}
+	if g.explicit == nil {
+		g.explicit = map[string]bool{}
+	}
+	if g.explicit[key] = own; g.undoable() {
+		g.toggled = append(g.toggled, key)
+	}
+}
+
+// saveUndo keeps the value to restore: at the end of the transaction after SET
+// LOCAL, at its rollback after SET.
+func (g *Values) saveUndo(key string, local bool) {
+	if !g.undoable() {
+		return
+	}
+	var old *string
+	if v, ok := g.values[key]; ok {
+		old = &v
+	}
+	if local {
+		if g.locals == nil {
+			g.locals = map[string]*string{}
+		}
+		if _, ok := g.locals[key]; !ok {
+			g.locals[key] = old
+		}
+		return
+	}
+	if v, ok := g.locals[key]; ok { // SET LOCAL before it is over
+		old = v
+		delete(g.locals, key)
+	}
+	if g.before == nil {
+		g.before = map[string]*string{}
+	}
+	if _, ok := g.before[key]; !ok {
+		g.before[key] = old
+	}
+}
+
+func (g *Values) restore(key string, old *string) {
+	if now, ok := g.values[key]; ok == (old != nil) && (!ok || now == *old) {
+		return
+	}
+	switch {
+	case old != nil:
+		g.values[key] = *old
+	case setting.Find(key) == nil:
+		g.values[key] = "" // a custom one that was set stays known
+	default:
+		delete(g.values, key)
+	}
+	g.changed(key)
+	if d := setting.Find(key); d != nil {
+		g.s.ApplySetting(d)
+		if d.Report && g.s.Results() != nil {
+			g.s.Results().Parameter(d.Name, g.show(d))
+		}
+	}
+}
+
+// restoreAll gives the settings the values that they had at a savepoint.
+func (g *Values) restoreAll(then map[string]string) {
+	for key, value := range g.values {
+		if old, ok := then[key]; !ok {
+			g.restore(key, nil)
+		} else if old != value {
+			g.restore(key, &old)
+		}
+	}
+	for key, old := range then {
+		if _, ok := g.values[key]; !ok { // it was reset
+			g.restore(key, &old)
+		}
+	}
+}
+
+// Rollback gives them those that they had before the transaction.
+func (g *Values) Rollback() {
+	for name, old := range g.locals {
+		g.restore(name, old)
+	}
+	for name, old := range g.before {
+		g.restore(name, old)
+	}
+	g.locals, g.before = nil, nil
+	g.undoToggles(0)
+	for _, key := range g.pendingReload {
+		if !g.explicit[key] {
+			g.catchUp(key)
+		}
+	}
+	g.pendingReload = nil
+}
+
+// Commit lets what SET has said outlast the transaction.
+func (g *Values) Commit() { g.before, g.toggled = nil, nil }
+
+// undoToggles undoes all but the first n claims.
+func (g *Values) undoToggles(n int) {
+	for _, key := range g.toggled[n:] {
+		g.explicit[key] = !g.explicit[key]
+	}
+	g.toggled = g.toggled[:n]
+}
+
+// Override sets name=value for a while. What SET without LOCAL says meanwhile stays.
+func (g *Values) Override(config string) (restore func(), err error) {
+	name, value, _ := strings.Cut(config, "=")
+	key := strings.ToLower(name)
+	var old *string
+	if v, ok := g.values[key]; ok {
+		old = &v
+	}
+	if err := g.set(name, value, true, false); err != nil {
+		return nil, err
+	}
+	assigned := g.assignments[key]
+	return func() {
+		if g.assignments[key] == assigned {
+			g.restore(key, old)
+		}
+	}, nil
+}
+
+// OverrideAll gives settings the values of a function's SET clauses, until leave is called. That undoes the earlier steps too.
+func (g *Values) OverrideAll(config []string, undo []func()) (leave func(), err error) {
+	for _, c := range config {
+		restore, err := g.Override(c)
+		if err != nil {
+			backward(undo)
+			return nil, err
+		}
+		undo = append(undo, restore)
+	}
+	return func() { backward(undo) }, nil
+}
+
+func backward(steps []func()) {
+	for _, step := range slices.Backward(steps) {
+		step()
+	}
+}
+
+// OverrideForPlanner gives a setting a value for the planner alone, until end is called. Kept plans stay as they are.
+func (g *Values) OverrideForPlanner(name, value string) (end func(), err error) {
+	d := setting.Find(name)
+	switch {
+	case d == nil && !setting.Custom(name):
+		return nil, setting.Unknown(name)
+	case d == nil:
+	case d.Name == "role" || d.Name == "session_authorization" || strings.HasPrefix(d.Name, "transaction_"):
+		return nil, pgerr.Unsupported("a Set hint for parameter \"%s\"", d.Name)
+	default:
+		if err = g.settable(d); err != nil {
+			return nil, err
+		}
+		if value, err = g.validate(d, value); err != nil {
+			return nil, err
+		}
+	}
+	old, was := g.values[name]
+	g.values[name] = value
+	g.version++
+	return func() {
+		if g.values[name] = old; !was {
+			delete(g.values, name)
+		}
+		g.version++
+	}, nil
+}
+
+// Mark is the state of the settings at a savepoint.
+type Mark struct {
+	values  map[string]string
+	locals  map[string]*string
+	toggled int
+}
+
+// Mark returns the current state.
+func (g *Values) Mark() Mark { return Mark{maps.Clone(g.values), maps.Clone(g.locals), len(g.toggled)} }
+
+// RestoreValues restores the values at m, but not the undo state. RollbackTo or Rollback has to follow.
+func (g *Values) RestoreValues(m Mark) { g.restoreAll(m.values) }
+
+// Restore undoes the changes of a security-restricted operation. It consumes m.
+func (g *Values) Restore(m Mark) {
+	g.restoreAll(m.values)
+	g.locals = m.locals
+}
+
+// RollbackTo restores the state of a savepoint. m stays valid.
+func (g *Values) RollbackTo(m Mark) {
+	g.restoreAll(m.values)
+	g.undoToggles(m.toggled)
+	g.locals = maps.Clone(m.locals)
+}
+
+// BeginImplicit makes the following changes transactional even if no kv.Txn is open.
+func (g *Values) BeginImplicit() { g.implicit = g.s.Txn() == nil }
+
+// Implicit reports whether BeginImplicit has started the transaction.
+func (g *Values) Implicit() bool { return g.implicit }
+
+// EndTxn undoes SET LOCAL, and SET unless Commit was called.
+func (g *Values) EndTxn() {
+	g.Rollback()
+	g.implicit = false
+}
+
+// PrependSchema puts a schema first on search_path until restore is called.
+func (g *Values) PrependSchema(name string) (restore func()) {
+	const key = "search_path"
+	var old *string
+	if v, ok := g.values[key]; ok {
+		old = &v
+	}
+	g.values[key] = format.QuoteIdent(name) + ", " + knob.SearchPath.In(g)
+	g.changed(key)
+	return func() { g.restore(key, old) }
+}

@@ -1,0 +1,287 @@
+package guc
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"datapunk/catalog/access"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/server/backup"
+	"datapunk/server/call"
+	"datapunk/server/setting"
+	"datapunk/types/charset"
+	"datapunk/types/datetime"
+	"datapunk/types/format"
+)
+
+// settable checks that the user may change a setting now.
+func (g *Values) settable(d *setting.Setting) error {
+	switch d.Context {
+	case setting.Internal:
+		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed", d.Name)
+	case setting.Reload:
+		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed now", d.Name)
+	case setting.Backend, setting.SuperuserBackend:
+		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be set after connection start", d.Name)
+	case setting.Startup:
+		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed without restarting the server", d.Name)
+	case setting.Superuser:
+		if !g.s.Superuser() && !g.granted(d.Name, desc.SetParameter) {
+			return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", d.Name)
+		}
+	}
+	return nil
+}
+
+// granted tells whether the user was granted a privilege on a setting.
+func (g *Values) granted(name string, what desc.Privilege) bool {
+	if g.s == nil {
+		return false
+	}
+	snapshot, err := g.s.Catalog()
+	if err != nil {
+		return false
+	}
+	held, _ := privilege.Parameter(snapshot, name).Held(snapshot, g.s.User().OID)
+	return held&what != 0
+}
+
+func InvalidValue(d *setting.Setting, value string) *pgerr.Error {
+	return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"%s\": \"%s\"", d.Name, value)
+}
+
+// tableMethod refuses a setting that names no access method for tables.
+func (g *Values) tableMethod(d *setting.Setting, name string) error {
+	switch {
+	case g.s == nil || name == "heap":
+		return nil
+	case access.Methods[name] != nil:
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "access method \"%s\" is not of type %s", name, "TABLE")
+	}
+	if snapshot, err := g.s.Catalog(); err != nil || snapshot.Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}) != nil {
+		return err
+	}
+	return InvalidValue(d, name).WithDetail("Table access method \"%s\" does not exist.", name)
+}
+
+// hasTablespace tells whether there is one of a name. Before the session has a database it may be.
+func (g *Values) hasTablespace(name string) bool {
+	if g.s == nil || system.Named(desc.ClassTablespace, name) != 0 {
+		return true
+	}
+	snapshot, err := g.s.Catalog()
+	return err == nil && snapshot.Find(desc.Lookup{Class: desc.ClassTablespace, Name: name}) != nil
+}
+
+// validate checks a value and gives its usual form.
+func (g *Values) validate(d *setting.Setting, value string) (string, error) {
+	normal, err := d.Normalize(value)
+	if err != nil {
+		return "", err
+	}
+	if d.Fixed && normal != d.Default {
+		return "", pgerr.Unsupported("%s = %s", d.Name, normal)
+	}
+	switch d.Name {
+	case "TimeZone":
+		z, err := datetime.ParseZoneSetting(value)
+		if err != nil {
+			e := pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"TimeZone\": \"%s\"", value)
+			if why := pgerr.Of(err).Detail; why != "" {
+				e.WithDetail("%s", why)
+			}
+			return "", e
+		}
+		return z.Name(), nil
+	case "plpgsql.extra_errors", "plpgsql.extra_warnings":
+		return value, call.CheckExtra(d.Name, value)
+	case "datapunk.as_of":
+		if value == "" {
+			return "", nil
+		}
+		if g.s == nil {
+			return "", InvalidValue(d, value).WithDetail("Only a session can set it.")
+		}
+		return g.s.CheckAsOf(d, value)
+	case "datapunk.archive":
+		if value == "" {
+			return "", nil
+		}
+		_, err := backup.Open(value)
+		return value, err
+	case "log_timezone":
+		z, err := datetime.LoadZone(value)
+		if err != nil {
+			return "", InvalidValue(d, value)
+		}
+		return z.Name(), nil
+	case "log_destination":
+		for _, word := range format.SplitNames(value) {
+			switch word {
+			case "", "stderr", "csvlog", "jsonlog", "syslog":
+			default:
+				return "", InvalidValue(d, value).WithDetail("Unrecognized key word: \"%s\".", word)
+			}
+		}
+	case "role", "session_authorization":
+		return value, g.s.CheckRole(d.Name, value)
+	case "DateStyle":
+		return dateStyle(knob.Datestyle.In(g), value)
+	case "client_encoding":
+		set := charset.Find(value)
+		if set == nil {
+			return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"client_encoding\": \"%s\"", value)
+		}
+		if !set.Converts() {
+			return "", pgerr.Newf(pgerr.FeatureNotSupported, "conversion between %s and %s is not supported", set.Name, charset.UTF8.Name)
+		}
+		return set.Name, nil
+	case "default_text_search_config":
+		if g.s == nil { // whether there is one is a matter of the database
+			return value, nil
+		}
+		config, err := g.s.Inspect().RegIn("regconfig", value)
+		if err != nil {
+			return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"default_text_search_config\": \"%s\"", value)
+		}
+		found, _, err := g.s.Inspect().Identify(desc.ClassTSConfig, config, 0)
+		if err != nil || len(found.Names) < 2 {
+			return "", err
+		}
+		return format.QuoteIdent(found.Names[0]) + "." + format.QuoteIdent(found.Names[1]), nil // roles and databases may keep it
+	case "default_tablespace":
+		if value != "" && !g.hasTablespace(value) {
+			return "", InvalidValue(d, value).WithDetail("Tablespace \"%s\" does not exist.", value)
+		}
+	case "temp_tablespaces":
+		for _, name := range format.SplitNames(value) {
+			if name != "" && !g.hasTablespace(name) {
+				return "", pgerr.Newf(pgerr.UndefinedObject, "tablespace \"%s\" does not exist", name)
+			}
+		}
+	case "default_table_access_method":
+		if value == "" {
+			return "", InvalidValue(d, value).WithDetail("%s cannot be empty.", d.Name)
+		}
+		if err := g.tableMethod(d, value); err != nil {
+			return "", err
+		}
+	case "restrict_nonsystem_relation_kind":
+		for _, kind := range format.SplitNames(value) {
+			if kind != "" && kind != "view" && kind != "foreign-table" {
+				return "", InvalidValue(d, value).WithDetail("Unrecognized key word: \"%s\".", kind)
+			}
+		}
+	case "lc_monetary":
+		if !slices.Contains([]string{"", "C", "POSIX", "C.UTF-8", "C.utf8"}, value) {
+			return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"lc_monetary\": \"%s\"", value)
+		}
+	}
+	return normal, nil
+}
+
+// CheckStored refuses to keep a setting for roles or databases that there is not, that the user may not change, or
+// whose value it cannot have (nil: any), and gives the name's usual form.
+func (g *Values) CheckStored(name string, value *string) (string, error) {
+	d := setting.Find(strings.ToLower(name))
+	switch {
+	case d != nil:
+	case !setting.Custom(name):
+		return "", setting.Unknown(name)
+	case !g.s.Superuser() && !g.granted(name, desc.SetParameter): // it may turn out to be one that matters
+		return "", pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", name)
+	default:
+		return name, nil
+	}
+	if err := g.settable(d); value == nil || err != nil {
+		return d.Name, err
+	}
+	if d.Name == "role" || d.Name == "session_authorization" {
+		return d.Name, g.warnAboutRole(d.Name, *value)
+	}
+	_, err := g.validate(d, *value)
+	if what := objectSettings[d.Name]; what != "" && *value != "" && (pgerr.Is(err, pgerr.InvalidParameterValue) || pgerr.Is(err, pgerr.UndefinedObject)) {
+		missing := pgerr.Newf(pgerr.UndefinedObject, "%s \"%s\" does not exist", what, *value)
+		missing.Severity, err = "NOTICE", nil
+		g.s.Notice(missing)
+	}
+	return d.Name, err
+}
+
+// objectSettings are the settings that name an object. It need not be there when the value is kept: a dump may make it later.
+var objectSettings = map[string]string{"default_text_search_config": "text search configuration", "default_tablespace": "tablespace",
+	"temp_tablespaces": "tablespace", "default_table_access_method": "table access method"}
+
+// CheckParameter refuses to grant privileges on a setting that there cannot be.
+func CheckParameter(name string) error {
+	if setting.Find(name) == nil && !setting.Custom(name) {
+		return pgerr.Newf(pgerr.InvalidName, "invalid parameter name \"%s\"", name)
+	}
+	return nil
+}
+
+// dateStyle merges a new value into the old one: a style, an order, or both. German brings its order
+// with it, and what default says gives way to other words.
+func dateStyle(old, value string) (string, error) {
+	invalid := pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"DateStyle\": \"%s\"", value)
+	var style, order string
+	var weakStyle, weakOrder string
+	words := strings.Split(value, ",")
+	if strings.TrimSpace(value) == "" {
+		words = nil
+	}
+	for _, word := range words {
+		word = strings.TrimSpace(word)
+		if inner := strings.Trim(word, `"`); len(inner) == len(word)-2 {
+			word = inner
+		}
+		if word == "" || strings.ContainsAny(word, " \t\n\"") {
+			return "", invalid.WithDetail("List syntax is invalid.")
+		}
+		newStyle, newOrder := "", ""
+		switch upper := strings.ToUpper(word); {
+		case upper == "ISO", upper == "SQL":
+			newStyle = upper
+		case strings.HasPrefix(upper, "POSTGRES"):
+			newStyle = "Postgres"
+		case upper == "GERMAN":
+			newStyle, weakOrder = "German", "DMY"
+		case upper == "MDY", upper == "US", strings.HasPrefix(upper, "NONEURO"):
+			newOrder = "MDY"
+		case upper == "DMY", strings.HasPrefix(upper, "EURO"):
+			newOrder = "DMY"
+		case upper == "YMD":
+			newOrder = "YMD"
+		case upper == "DEFAULT":
+			weakStyle, weakOrder = "ISO", "MDY"
+		default:
+			return "", invalid.WithDetail("Unrecognized key word: \"%s\".", strings.ToLower(word))
+		}
+		if style != "" && newStyle != "" && style != newStyle || order != "" && newOrder != "" && order != newOrder {
+			return "", invalid.WithDetail("Conflicting \"datestyle\" specifications.")
+		}
+		style, order = cmp.Or(newStyle, style), cmp.Or(newOrder, order)
+	}
+	oldStyle, oldOrder, _ := strings.Cut(old, ", ")
+	return cmp.Or(style, weakStyle, oldStyle) + ", " + cmp.Or(order, weakOrder, oldOrder), nil
+}
+
+// warnAboutRole warns who keeps such a setting for later of what will be refused then.
+func (g *Values) warnAboutRole(setting, name string) error {
+	err := g.s.CheckRole(setting, name)
+	if err == nil {
+		return nil
+	}
+	e := pgerr.Of(err)
+	e.Severity, e.Message = "NOTICE", strings.Replace(e.Message, "permission denied", "permission will be denied", 1)
+	if e.Code != pgerr.InvalidParameterValue {
+		e.Code = pgerr.SuccessfulCompletion
+	}
+	g.s.Notice(e)
+	return nil
+}

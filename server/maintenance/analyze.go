@@ -1,0 +1,145 @@
+package maintenance
+
+import (
+	"context"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/table"
+	"datapunk/executor/tally"
+	"datapunk/executor/utility"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/lo"
+	"datapunk/server/tablestats"
+	"datapunk/sql/bind"
+	"datapunk/sql/eval"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// countCatalog stores how many rows a table of the catalog has, for pg_class to show. No plan goes by that.
+func (m Runner) countCatalog(ctx context.Context, rel *desc.Relation) error {
+	if lo.IsCatalog(rel) { // they would all have to be read
+		return nil
+	}
+	w, err := m.s.CatalogWriter()
+	if err != nil {
+		return err
+	}
+	snapshot := w.Snapshot()
+	rows := m.s.System().Rows(snapshot, rel.OID)
+	stored, _ := snapshot.Get(desc.ClassStatistics, rel.OID).(*desc.Statistics)
+	if stored.Counted() && stored.Said == nil && stored.Rows == float64(rows.N) {
+		return nil
+	}
+	now := stored.Recounted(rel.OID, float64(rows.N))
+	now.Bytes = int64(rows.N) * tablestats.BytesPerRow
+	return w.Put(ctx, now)
+}
+
+// analyzeTable gathers a table's statistics and stores them, and notes it where the table's tally has it.
+func (m Runner) analyzeTable(ctx context.Context, rel *desc.Relation, noted func(*tally.Total) *tally.Upkeep) error {
+	if err := m.s.Txn().LockRelation(ctx, m.s.LockID(rel), kv.ShareUpdateExclusive, kv.Wait{Timeout: m.s.LockTimeout()}); err != nil {
+		return err
+	}
+	w, err := m.s.CatalogWriter()
+	if err != nil {
+		return err
+	}
+	if rel = w.Snapshot().Relation(rel.OID); rel == nil {
+		return nil // dropped while its lock was awaited
+	}
+	t, err := table.Open(rel, w.Snapshot())
+	if err != nil {
+		return err
+	}
+	var objects []*desc.StatisticsObject
+	for o := range w.Snapshot().All(desc.ClassStatisticsObject) {
+		if o := o.(*desc.StatisticsObject); o.Relation == rel.OID {
+			objects = append(objects, o)
+		}
+	}
+	computed, err := m.statisticsExprs(w.Snapshot(), t, objects)
+	if err != nil {
+		return err
+	}
+	defer m.s.Backend().BeginProgress("ANALYZE", 0, rel)()
+	if rel.Source != nil {
+		defer m.s.AsOwner(rel.Owner)() // reading runs the checks of domains
+		found, err := utility.AnalyzeForeign(m.s.Env(), w.Snapshot(), t, computed, objects, int(knob.DefaultStatisticsTarget.In(m.s)), m.s.Random())
+		if found != nil {
+			return w.Put(ctx, found)
+		}
+		if err == nil {
+			m.s.Warn("skipping \"%s\" --- cannot analyze this foreign table", rel.Name)
+		}
+		return err
+	}
+	found, err := utility.Analyze(ctx, m.s.Txn(), t, computed, objects, int(knob.DefaultStatisticsTarget.In(m.s)), m.s.Random(), &m.s.Backend().Progress)
+	if err != nil {
+		return err
+	}
+	found.Bytes = m.node.Tables.StorageSize(rel.Storage)
+	if err := w.Put(ctx, found); err != nil {
+		return err
+	}
+	rows, own := int64(found.Rows), m.s.Statistics(w.Snapshot()).Uncommitted(rel.Storage)
+	m.s.Txn().OnCommit(func(kv.Timestamp) {
+		now := m.node.Now()
+		m.node.Tables.Rows.Analyzed(rel.Storage, rows, own, now)
+		m.updateCounters(rel, func(t *tally.Total) { t.Analyzed(noted(t), now) })
+	})
+	return nil
+}
+
+// statisticsExprs are the expressions of which ANALYZE gathers statistics: the keys of a table's indexes, and those that
+// statistics objects name. They run as the table's owner.
+func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objects []*desc.StatisticsObject) (list []utility.Computed, err error) {
+	cols, layout := bind.StoredColumns(t.Desc, snapshot.Type), eval.Layout{}
+	for i, c := range cols {
+		layout[c.ID] = i
+	}
+	compile := func(text string) func(*vector.Batch, []int32) (*vector.Vector, error) {
+		defer m.s.AsOwner(t.Desc.Owner)()
+		e, fault := m.s.Binder("", snapshot).Running(text, cols)
+		var x *eval.Eval
+		if fault == nil {
+			x, fault = eval.Compile(e, layout, &eval.Env{Env: m.s.Env()})
+		}
+		denied := pgerr.Is(fault, pgerr.InsufficientPrivilege) // nobody minds as long as there are no rows
+		if fault != nil && !denied && err == nil {
+			err = fault
+		}
+		return func(rows *vector.Batch, sel []int32) (*vector.Vector, error) {
+			if denied {
+				return nil, fault
+			}
+			defer m.s.AsOwner(t.Desc.Owner)()
+			return x.Run(rows, sel)
+		}
+	}
+	add := func(of types.OID, number int16, text string, typ, collation types.OID) *utility.Computed {
+		list = append(list, utility.Computed{Of: of, Number: number, Type: snapshot.Type(typ), Collation: collation, Values: compile(text)})
+		return &list[len(list)-1]
+	}
+	for _, oid := range t.Desc.Indexes {
+		def := snapshot.Relation(oid).Index
+		for i, k := range def.Keys {
+			if k.Column != 0 {
+				continue
+			}
+			c := add(oid, int16(i+1), k.Expr, k.Type, k.Collation)
+			if c.Target = k.Statistics; def.Predicate != "" {
+				c.Where = compile(def.Predicate)
+			}
+		}
+	}
+	for _, o := range objects {
+		for i, e := range o.Exprs {
+			add(o.OID, int16(-1-i), e.Expr, e.Type, e.Collation)
+		}
+	}
+	return list, err
+}

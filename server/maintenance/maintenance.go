@@ -1,0 +1,162 @@
+// Package maintenance implements VACUUM, ANALYZE, REINDEX, CLUSTER, concurrent index builds, autovacuum, the building of column
+// segments, and consistency checks.
+package maintenance
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+	"golang.org/x/sys/unix"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
+	"datapunk/catalog/system"
+	"datapunk/executor/ddl"
+	"datapunk/executor/spill"
+	"datapunk/index/column"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/stats"
+	"datapunk/server/tablestats"
+	"datapunk/sql/bind"
+	"datapunk/sql/function"
+	"datapunk/sql/parser"
+	"datapunk/types"
+	"datapunk/types/datetime"
+)
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	Context() context.Context
+	User() *desc.Role
+	Database() *desc.Database
+	Setting(name string) string
+	Env() *function.Env
+	Notice(e *pgerr.Error)
+	Warn(message string, args ...any)
+	System() *system.Catalog
+	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
+	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
+	// Txn returns the open transaction, or nil.
+	Txn() kv.Txn
+	// Begin starts a transaction unless one is open.
+	Begin()
+	Commit(ctx context.Context) error
+	// Rollback aborts the open transaction, if there is one.
+	Rollback()
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	CatalogWriter() (catalog.Writer, error)
+	// TempSchema returns the session's temporary schema if find knows it, else 0.
+	TempSchema(find func(types.OID) *desc.Schema) types.OID
+	// LockTimeout returns lock_timeout in milliseconds.
+	LockTimeout() int64
+	LockID(r *desc.Relation) kv.ObjectID
+	// PreventInBlock returns an error unless the statement is a transaction of its own.
+	PreventInBlock(command string) error
+	PreventOnStandby(command string) error
+	// AsOwner starts a security-restricted operation as the given role.
+	AsOwner(owner types.OID) (restore func())
+	// RunStatement runs a function with the cancellation and timeout of a statement.
+	RunStatement(ctx context.Context, run func(context.Context) error) error
+	// Space returns a new memory and temporary file budget, which the caller closes.
+	Space() *spill.Space
+	// MemoryLimit returns the node's memory budget for statements.
+	MemoryLimit() int64
+	Random() *rand.Rand
+	// Backend returns the session's published status.
+	Backend() *stats.Backend
+	// Backends returns the status of all sessions, ordered by PID.
+	Backends() []*stats.Backend
+	Statistics(snapshot catalog.Snapshot) tablestats.Provider
+	// LeaveStandbySnapshot lets a transaction on a follower read the latest rows and write node-local data.
+	LeaveStandbySnapshot()
+	// CorruptionError translates kv.ErrCorrupt.
+	CorruptionError(err error) *pgerr.Error
+}
+
+// Node holds the maintenance state of one node.
+type Node struct {
+	DB            kv.DB
+	Catalog       *store.Store
+	Tables        *tablestats.Node
+	Stats         *stats.Node
+	Configuration knob.Source
+	Now           func() datetime.Timestamp
+	// Follows reports whether the node is a follower.
+	Follows func() bool
+	// Loads is signalled, without blocking, after a commit has added many rows to a table.
+	Loads chan struct{}
+	// Segmented builds segments for every table as soon as it has rows, for tests.
+	Segmented bool
+	Segments  column.Tables
+
+	segmentScans atomic.Int64
+}
+
+// Runner runs maintenance commands in a session. It implements function.Storage.
+type Runner struct {
+	s    Session
+	node *Node
+}
+
+// Runner returns the Runner of a session.
+func (e *Node) Runner(s Session) Runner { return Runner{s, e} }
+
+// InNewTxn commits what a statement has done and goes on in a new transaction.
+func (m Runner) InNewTxn(ctx context.Context, run func(*ddl.Executor) error) error {
+	if err := m.s.Commit(ctx); err != nil {
+		return err
+	}
+	m.s.Begin()
+	w, err := m.s.CatalogWriter()
+	if err != nil {
+		return err
+	}
+	return run(m.s.DDL(ctx, w))
+}
+
+// boolOptions reads the options of a statement that has only those that are on or off.
+func (m Runner) boolOptions(sql, statement string, list []*pg.Node, known map[string]*bool) error {
+	for _, o := range list {
+		d := o.GetDefElem()
+		flag := known[d.Defname]
+		if flag == nil {
+			e := pgerr.Newf(pgerr.SyntaxError, "unrecognized %s option \"%s\"", statement, d.Defname)
+			return e.At(parser.Position(sql, int(d.Location)))
+		}
+		var err error
+		if *flag, err = parser.OptionOn(d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Measured does something, and tells how long it took and what PostgreSQL would say of it.
+func (e *Node) Measured(do func() error) (took time.Duration, usage string, err error) {
+	runtime.LockOSThread() // whose processor time is this work's
+	defer runtime.UnlockOSThread()
+	begin := e.Now()
+	user, system := threadTime()
+	err = do()
+	took = time.Duration(e.Now()-begin) * time.Microsecond
+	userNow, systemNow := threadTime()
+	return took, fmt.Sprintf("CPU: user: %.2f s, system: %.2f s, elapsed: %.2f s", (userNow - user).Seconds(), (systemNow - system).Seconds(), took.Seconds()), err
+}
+
+// threadTime is the processor time of this thread.
+func threadTime() (user, system time.Duration) {
+	var u unix.Rusage
+	if unix.Getrusage(unix.RUSAGE_THREAD, &u) != nil {
+		return 0, 0
+	}
+	return time.Duration(u.Utime.Nano()), time.Duration(u.Stime.Nano())
+}

@@ -1,0 +1,265 @@
+package maintenance
+
+import (
+	"context"
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
+	"datapunk/executor/ddl"
+	"datapunk/internal/pgerr"
+	ddlbind "datapunk/sql/bind/ddl"
+	"datapunk/sql/logical"
+	"datapunk/sql/parser"
+	"datapunk/types"
+)
+
+// Reindex runs REINDEX: one table or index in the transaction, several, or beside
+// writers, in their own.
+func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt) (string, error) {
+	if err := m.s.PreventOnStandby("REINDEX"); err != nil {
+		return "", err
+	}
+	concurrently, verbose := false, false
+	params := slices.DeleteFunc(slices.Clone(n.Params), func(p *pg.Node) bool { return p.GetDefElem().Defname == "tablespace" })
+	if err := m.boolOptions(sql, "REINDEX", params, map[string]*bool{"concurrently": &concurrently, "verbose": &verbose}); err != nil {
+		return "", err
+	}
+	what := map[pg.ReindexObjectType]string{pg.ReindexObjectType_REINDEX_OBJECT_SCHEMA: "SCHEMA", pg.ReindexObjectType_REINDEX_OBJECT_SYSTEM: "SYSTEM",
+		pg.ReindexObjectType_REINDEX_OBJECT_DATABASE: "DATABASE"}[n.Kind]
+	if concurrently {
+		if err := m.s.PreventInBlock("REINDEX CONCURRENTLY"); err != nil {
+			return "", err
+		}
+	}
+	if what != "" {
+		if err := m.s.PreventInBlock("REINDEX " + what); err != nil {
+			return "", err
+		}
+	}
+	m.s.Begin()
+	w, err := m.s.CatalogWriter()
+	if err != nil {
+		return "", err
+	}
+	r := reindexRun{Runner: m, verbose: verbose, concurrently: concurrently}
+	for _, p := range n.Params {
+		if p.GetDefElem().Defname != "tablespace" {
+			continue
+		}
+		if r.space, err = ddlbind.New(m.s.Binder(sql, w.Snapshot())).Tablespace(parser.ConstText(p.GetDefElem().Arg)); err != nil {
+			return "", err
+		}
+		if err := m.s.DDL(ctx, w).MayPlace(r.space); err != nil {
+			return "", err
+		}
+	}
+	if what != "" {
+		list, err := m.tablesToReindex(w.Snapshot(), what, n.Name, concurrently)
+		if err != nil {
+			return "", err
+		}
+		for _, table := range list {
+			if err := m.InNewTxn(ctx, func(x *ddl.Executor) error { return r.table(ctx, x, table, 0) }); err != nil {
+				return "", err
+			}
+		}
+		return "REINDEX", nil
+	}
+	rel, err := m.ownedRelation(sql, w.Snapshot(), n.Relation, n.Kind == pg.ReindexObjectType_REINDEX_OBJECT_INDEX)
+	switch {
+	case err != nil:
+		return "", err
+	case rel.OID < desc.FirstUser && concurrently:
+		return "", pgerr.New(pgerr.FeatureNotSupported, "cannot reindex system catalogs concurrently")
+	case rel.OID < desc.FirstUser && r.space != 0:
+		return "", pgerr.Newf(pgerr.FeatureNotSupported, "cannot move system relation \"%s\"", firstIndex(w.Snapshot(), rel).Name)
+	case concurrently && r.space == desc.GlobalSpace:
+		return "", pgerr.New(pgerr.FeatureNotSupported, "cannot move non-shared relation to tablespace \"pg_global\"")
+	case rel.OID < desc.FirstUser:
+		return "REINDEX", nil // computed, with no index of its own
+	case rel.Index != nil && w.Snapshot().Relation(rel.Index.Table).Partition != nil:
+		if err := m.s.PreventInBlock("REINDEX INDEX"); err != nil {
+			return "", pgerr.Of(err).WithWhere("while reindexing partitioned index \"%s.%s\"", w.Snapshot().Schema(rel.Schema).Name, rel.Name)
+		}
+		for _, part := range system.PartitionFamily(w.Snapshot(), rel) {
+			if w.Snapshot().Relation(part.Index.Table).Partition != nil {
+				continue
+			}
+			if err := m.InNewTxn(ctx, func(x *ddl.Executor) error { return r.table(ctx, x, part.Index.Table, part.OID) }); err != nil {
+				return "", err
+			}
+		}
+		return "REINDEX", nil
+	case rel.Index != nil:
+		return "REINDEX", r.table(ctx, m.s.DDL(ctx, w), rel.Index.Table, rel.OID)
+	case rel.Partition != nil:
+		if err := m.s.PreventInBlock("REINDEX TABLE"); err != nil {
+			return "", pgerr.Of(err).WithWhere("while reindexing partitioned table \"%s.%s\"", w.Snapshot().Schema(rel.Schema).Name, rel.Name)
+		}
+		for _, leaf := range rel.Partitions(w.Snapshot()) {
+			if err := m.InNewTxn(ctx, func(x *ddl.Executor) error { return r.table(ctx, x, leaf.OID, 0) }); err != nil {
+				return "", err
+			}
+		}
+		return "REINDEX", nil
+	case len(rel.Indexes) == 0 && system.LongRows(w.Snapshot(), rel):
+		return "REINDEX", nil
+	case len(rel.Indexes) == 0:
+		text := "table \"%s\" has no indexes to reindex"
+		if concurrently {
+			text = "table \"%s\" has no indexes that can be reindexed concurrently"
+		}
+		e := pgerr.Newf(pgerr.SuccessfulCompletion, text, rel.Name)
+		e.Severity = "NOTICE"
+		m.s.Notice(e)
+		return "REINDEX", nil
+	}
+	return "REINDEX", r.table(ctx, m.s.DDL(ctx, w), rel.OID, 0)
+}
+
+// ownedRelation finds a table or an index that is the user's.
+func (m Runner) ownedRelation(sql string, snapshot catalog.Snapshot, name *pg.RangeVar, index bool) (*desc.Relation, error) {
+	rel, err := m.s.Binder(sql, snapshot).Named(name)
+	if err != nil {
+		return nil, err
+	}
+	word := "table"
+	switch {
+	case index && rel.Index == nil:
+		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not an index", rel.Name)
+	case index:
+		word = "index"
+	case !rel.HasRows():
+		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table or materialized view", rel.Name)
+	}
+	if !privilege.Inherits(snapshot, m.s.User().OID, rel.Owner) {
+		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s %s", word, rel.Name)
+	}
+	return rel, nil
+}
+
+// tablesToReindex lists the tables of REINDEX SCHEMA, SYSTEM or DATABASE.
+func (m Runner) tablesToReindex(snapshot catalog.Snapshot, what, name string, concurrently bool) ([]types.OID, error) {
+	schema := types.OID(0)
+	if what == "SCHEMA" {
+		o, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: name}).(*desc.Schema)
+		if !ok {
+			return nil, pgerr.Newf(pgerr.InvalidSchemaName, "schema \"%s\" does not exist", name)
+		}
+		if !privilege.Inherits(snapshot, m.s.User().OID, o.Owner) {
+			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of schema %s", name)
+		}
+		schema = o.OID
+	} else {
+		if what == "SYSTEM" && concurrently {
+			return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot reindex system catalogs concurrently")
+		}
+		if name != "" && name != m.s.Database().Name {
+			return nil, pgerr.New(pgerr.FeatureNotSupported, "can only reindex the currently open database")
+		}
+		if !privilege.Inherits(snapshot, m.s.User().OID, m.s.Database().Owner) {
+			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of database %s", m.s.Database().Name)
+		}
+		if concurrently {
+			m.s.Warn("cannot reindex system catalogs concurrently, skipping all")
+		}
+	}
+	var list []types.OID
+	for o := range snapshot.All(desc.ClassRelation) {
+		if r := o.(*desc.Relation); r.OID >= desc.FirstUser && r.HasRows() && len(r.Indexes) > 0 && what != "SYSTEM" &&
+			(schema == 0 || r.Schema == schema) && (r.Persistence != desc.Temp || r.Schema == m.s.TempSchema(snapshot.Schema)) {
+			list = append(list, r.OID)
+		}
+	}
+	return list, nil
+}
+
+// reindexRun is how indexes are built anew.
+type reindexRun struct {
+	Runner
+	verbose, concurrently bool
+	space                 types.OID // where the indexes are to be then, or 0
+}
+
+// firstIndex is the first index of a relation, or the relation.
+func firstIndex(snapshot catalog.Snapshot, rel *desc.Relation) *desc.Relation {
+	if len(rel.Indexes) > 0 {
+		return snapshot.Relation(rel.Indexes[0])
+	}
+	return rel
+}
+
+// table builds one index of a table or all of them.
+func (r reindexRun) table(ctx context.Context, x *ddl.Executor, on, index types.OID) error {
+	rel := x.Writer.Snapshot().Relation(on)
+	if rel == nil {
+		return nil
+	}
+	if r.space != 0 {
+		if err := x.MoveIndexes(rel, index, r.space); err != nil {
+			return err
+		}
+	}
+	var names []string
+	if r.concurrently && rel.Persistence != desc.Temp {
+		for _, oid := range rel.Indexes {
+			if index != 0 && oid != index {
+				continue
+			}
+			c := x.Writer.Snapshot().Relation(oid)
+			if rel.Excluding(oid) != nil {
+				if index != 0 {
+					return pgerr.New(pgerr.FeatureNotSupported, "concurrent index creation for exclusion constraints is not supported")
+				}
+				e := pgerr.Newf(pgerr.FeatureNotSupported, "cannot reindex exclusion constraint index \"%s.%s\" concurrently, skipping", x.Writer.Snapshot().Schema(c.Schema).Name, c.Name)
+				e.Severity = "WARNING"
+				r.s.Notice(e)
+				continue
+			}
+			names = append(names, c.Name)
+			if err := r.swapConcurrently(ctx, oid); err != nil {
+				return err
+			}
+		}
+	} else {
+		var err error
+		if names, err = x.Reindex(on, index); err != nil {
+			return err
+		}
+	}
+	for _, name := range names {
+		if r.verbose {
+			e := pgerr.Newf(pgerr.SuccessfulCompletion, "index \"%s\" was reindexed", name)
+			e.Severity = "INFO"
+			r.s.Notice(e)
+		}
+	}
+	return nil
+}
+
+// swapConcurrently builds an index beside writers: a replacement of it, whose entries it then gets.
+func (r reindexRun) swapConcurrently(ctx context.Context, index types.OID) error {
+	var replacement types.OID
+	if err := r.InNewTxn(ctx, func(x *ddl.Executor) (err error) {
+		replacement, err = x.Twin(index)
+		return err
+	}); err != nil || replacement == 0 {
+		return err
+	}
+	if err := r.finishIndex(ctx, replacement); err != nil {
+		return err
+	}
+	if err := r.InNewTxn(ctx, func(x *ddl.Executor) error { return x.Exchange(index, replacement) }); err != nil {
+		return err
+	}
+	drop := &logical.Drop{What: "INDEX", Objects: []desc.ID{{Class: desc.ClassRelation, OID: replacement}}, Concurrently: true}
+	if err := r.InNewTxn(ctx, func(x *ddl.Executor) error { return x.DetachIndex(replacement) }); err != nil {
+		return err
+	}
+	return r.InNewTxn(ctx, func(x *ddl.Executor) error { return x.DropDetached(drop) })
+}

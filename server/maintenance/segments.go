@@ -1,0 +1,399 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/access"
+	"datapunk/catalog/desc"
+	"datapunk/executor/table"
+	"datapunk/executor/tally"
+	"datapunk/executor/utility"
+	"datapunk/index/column"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// Large tables are kept column by column too (index/column). Segments in which something has changed are made again when much has,
+// or when scans have spent enough on the changes.
+
+// HasSegments tells the planner which tables have segments; nil if they are not to be read.
+func (e *Node) HasSegments(on bool) func(*desc.Relation) bool {
+	if !on {
+		return nil
+	}
+	return func(r *desc.Relation) bool { return e.Segments.Newest(kv.StorageID(r.Storage)) != nil }
+}
+
+// SegmentScans is how often scans have read segments.
+func (e *Node) SegmentScans() int64 { return e.segmentScans.Load() }
+
+// checkSegments compares the segments of a table, if it has some, with its rows.
+func (m Runner) checkSegments(ctx context.Context, r *desc.Relation, report func(format string, args ...any)) error {
+	segments := m.node.Segments.Newest(kv.StorageID(r.Storage))
+	if segments == nil {
+		return nil
+	}
+	w, err := m.s.CatalogWriter()
+	if err != nil {
+		return err
+	}
+	t, err := table.Open(r, w.Snapshot())
+	if err != nil {
+		return err
+	}
+	view, err := m.s.Txn().View(ctx)
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	if segments != m.node.Segments.Newest(kv.StorageID(r.Storage)) {
+		return nil // replaced before the view could keep them
+	}
+	row, err := utility.CheckSegments(ctx, view, t, segments)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	} else if err != nil {
+		report("table %s: its column segments cannot be read: %v", r.Name, err)
+	} else if row >= 0 {
+		report("table %s: its column segments have another row number %d", r.Name, row+1)
+	}
+	return nil
+}
+
+// ReadSegments finds the tables that have segments, after a start.
+func (e *Node) ReadSegments(ctx context.Context) error {
+	s := e.DB.NewSession()
+	defer s.Close()
+	txn := s.Begin(kv.TxnOptions{})
+	defer txn.Rollback()
+	scan := txn.LatestScan(kv.Span{Start: kv.StoragePrefix(nil, column.Directory), End: kv.StoragePrefix(nil, column.Directory+1)}, kv.ScanOptions{})
+	defer scan.Close()
+	var batch kv.Batch
+	for {
+		if err := scan.Next(ctx, &batch, 100); err != nil || batch.Len() == 0 {
+			return err
+		}
+		for i := range batch.Len() {
+			t, err := column.Decode(batch.Value(i))
+			if err != nil {
+				return err
+			}
+			e.Segments.Set(column.TableOf(batch.Key(i)), t)
+		}
+	}
+}
+
+// SegmentStorages lists where segments are.
+func (e *Node) SegmentStorages() []kv.StorageID { return e.Segments.Storages() }
+
+const (
+	// segmentRows is from how many rows on a table has segments without being asked for.
+	segmentRows = 2 * column.Rows
+	// A smaller table has them from scannedRows on, once scans have read it scannedTimes over: the calendar that each report joins.
+	scannedRows, scannedTimes = 8 << 10, 4
+	// segmentStale is the share of rows whose change makes new ones worth their while.
+	segmentStale = 0.1
+	// segmentCooldown is how many times as long as it took segments are left as they are, so that a table that changes all the time
+	// costs a twentieth of a processor at most.
+	segmentCooldown = 20
+	// segmentOld is after how many times as long, and after how many µs at least, they are made again if anything has changed:
+	// deleted rows are not forgotten before.
+	segmentOld, segmentAge = 200, 600e6
+	// segmentMerged is how many changed rows scans put among the others before new segments are worth their while.
+	segmentMerged = column.Rows
+	// segmentMemoryDivisor is the part of the memory of all statements that the rows of one segment may take, within bounds.
+	segmentMemoryDivisor, minSegmentBytes, maxSegmentBytes = 32, 4 << 20, 128 << 20
+	// failureBackoff is for how many µs a table is left alone whose segments could not be made.
+	failureBackoff = 300e6
+)
+
+// writerTimeout is how many ms are waited for who writes to a table.
+const writerTimeout = 100
+
+// BuildSegments brings the segments of a table up to date. It leaves that for another time if somebody writes to it for long.
+func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
+	db, rows, begun := m.node.DB, kv.StorageID(rel.Storage), m.node.Now()
+	key := column.Key(rows)
+	before := m.node.Segments.Newest(rows)
+	if err := m.s.Txn().LockRow(ctx, key, kv.Exclusive, kv.Wait{Timeout: m.s.LockTimeout()}); err != nil { // against another, and DropSegments
+		return err
+	}
+	old := m.node.Segments.Newest(rows)
+	if old != before {
+		return nil // another has made them meanwhile
+	}
+	if _, kept := db.Remembered()[rows]; !kept { // what is deleted from now on has to be found
+		if err := db.Remember(rows, db.Visible()); err != nil {
+			return err
+		}
+	}
+	written := m.node.Tables.Rows.Written(rel.Storage) // the view has these rows; those that come meanwhile count against the new segments
+	view, err := m.settledView(ctx, rel)
+	if view == nil || err != nil {
+		return err
+	}
+	defer view.Close()
+	w, err := m.s.CatalogWriter()
+	if err != nil {
+		return err
+	}
+	// The table is not locked. Its descriptor is read after the view was taken, so that it has every column of the rows there.
+	if err := w.Refresh(); err != nil {
+		return err
+	}
+	if rel = w.Snapshot().Relation(rel.OID); rel == nil || kv.StorageID(rel.Storage) != rows {
+		return nil
+	}
+	t, err := table.Open(rel, w.Snapshot())
+	if err != nil {
+		return err
+	}
+	defer m.s.Txn().SetOptions(m.s.Txn().Options())
+	local := m.s.Txn().Options()
+	local.Local = true // each node makes its own segments
+	m.s.Txn().SetOptions(local)
+	storage, err := m.s.Txn().CreateStorage(ctx)
+	if err != nil {
+		return err
+	}
+	space := m.s.Space()
+	defer space.Close()
+	memory := space.Sorting()
+	defer memory.Close()
+	work := utility.Segmenting{Txn: m.s.Txn(), View: view, Table: t, Old: old, Storage: storage, Memory: memory,
+		MostBytes: int(min(max(m.s.MemoryLimit()/segmentMemoryDivisor, minSegmentBytes), maxSegmentBytes))}
+	made, err := work.Run(ctx)
+	if err != nil {
+		return err
+	}
+	had, used := []kv.StorageID{storage}, made.Storages()
+	if old != nil {
+		had = append(had, old.Storages()...)
+	}
+	for _, id := range had {
+		if _, found := slices.BinarySearch(used, id); !found {
+			m.s.Txn().DropStorage(id)
+		}
+	}
+	if err := m.s.Txn().Put(key, made.Encode()); err != nil {
+		return err
+	}
+	m.s.Txn().OnCommit(func(at kv.Timestamp) {
+		now := m.node.Now()
+		made.Made, made.Rests, made.Old = at, int64(now+segmentCooldown*(now-begun)), int64(now+max(segmentOld*(now-begun), segmentAge))
+		m.node.Segments.Set(rows, made)
+		m.node.Tables.Rows.AddWritten(rel.Storage, -written)
+	})
+	return nil
+}
+
+// settledView opens a view that misses nothing of what will not be found by what has changed since, or gives nil if it cannot be had soon.
+func (m Runner) settledView(ctx context.Context, rel *desc.Relation) (kv.View, error) {
+	for range 3 {
+		view, err := m.s.Txn().View(ctx)
+		if err != nil {
+			return nil, err
+		}
+		if err := m.s.Txn().OutwaitHolders(ctx, m.s.LockID(rel), kv.ShareMode, kv.Wait{Timeout: writerTimeout}); err != nil {
+			view.Close()
+			if errors.Is(err, kv.ErrLockTimeout) {
+				err = nil
+			}
+			return nil, err
+		}
+		if view.Settled() {
+			return view, nil
+		}
+		view.Close()
+	}
+	return nil, nil
+}
+
+// columnarMode tells whether a table is to have segments: on, off or auto, as its parameter datapunk.columnar says. An index that is made of
+// them turns auto into on.
+func columnarMode(snapshot catalog.Snapshot, r *desc.Relation) string {
+	for _, o := range r.Options {
+		if value, found := strings.CutPrefix(strings.ToLower(o), "datapunk.columnar="); found && value != "auto" {
+			return value
+		}
+	}
+	for _, oid := range r.Indexes {
+		if x := snapshot.Relation(oid); x != nil && access.Ability(x.Index).Columnar {
+			return "on"
+		}
+	}
+	return "auto"
+}
+
+// wantsSegments tells whether a table's segments are to be made, or to be made again.
+func (e *Node) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
+	if r.OID < desc.FirstUser || !r.HasRows() || r.Partition != nil || r.Persistence == desc.Temp || r.Storage == 0 {
+		return false
+	}
+	have, rows, wanted := e.Segments.Newest(kv.StorageID(r.Storage)), e.Tables.Provider(snapshot, nil).Rows(r.OID), columnarMode(snapshot, r)
+	switch {
+	case wanted == "off" || rows == 0 || have != nil && int64(e.Now()) < have.Rests:
+		return false
+	case have == nil:
+		return wanted == "on" || rows >= segmentRows || rows >= scannedRows && e.scanned(snapshot, r) >= scannedTimes*rows || e.Segmented
+	case e.Segmented: // so that some of the rows are changed ones
+		return float64(e.Tables.Rows.Written(r.Storage)) > 2*rows
+	}
+	written := e.Tables.Rows.Written(r.Storage)
+	return float64(written) > segmentStale*rows || have.Merged.Load() > segmentMerged || written > 0 && int64(e.Now()) > have.Old
+}
+
+// scanned is how many rows of a table sequential scans have read.
+func (e *Node) scanned(snapshot catalog.Snapshot, r *desc.Relation) float64 {
+	return float64(e.Stats.Tally.Relation(tally.ID{Database: snapshot.Database(), Relation: r.OID}).Read)
+}
+
+// vacuumsSegments tells whether VACUUM is to bring a table's segments up to date, as it does where they were asked for.
+func (e *Node) vacuumsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
+	wanted, have := columnarMode(snapshot, r), e.Segments.Newest(kv.StorageID(r.Storage))
+	if have == nil {
+		return wanted == "on" && e.wantsSegments(snapshot, r)
+	}
+	return wanted == "on" && (e.Tables.Rows.Written(r.Storage) > 0 || have.Merged.Load() > 0)
+}
+
+// staleSegments lists the tables of a database whose segments are missing or stale.
+func (e *Node) staleSegments(database types.OID) (list []*desc.Relation) {
+	snapshot, err := e.Catalog.Latest(database)
+	if err != nil {
+		return nil // dropped
+	}
+	for o := range snapshot.All(desc.ClassRelation) {
+		if r := o.(*desc.Relation); e.wantsSegments(snapshot, r) && e.Now() >= e.Tables.Rows.RetryAt(r.Storage) {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// RefreshSegments makes the segments of the session's database that are missing or stale, each table's in a transaction of its own.
+func (m Runner) RefreshSegments(ctx context.Context) error {
+	loaded := false
+	for _, r := range m.node.staleSegments(m.s.Database().OID) {
+		before := m.node.Segments.Newest(kv.StorageID(r.Storage))
+		if err := m.buildSegmentsInTxn(ctx, r); err != nil {
+			return err
+		}
+		made := m.node.Segments.Newest(kv.StorageID(r.Storage))
+		loaded = loaded || before == nil && made != nil && made.Rows() >= segmentRows
+	}
+	if loaded { // else each scan would look for changes among the last rows of the load
+		return m.node.DB.Shelve()
+	}
+	return nil
+}
+
+// buildSegmentsInTxn makes the segments of a table in a transaction of their own, unless it is in use.
+func (m Runner) buildSegmentsInTxn(ctx context.Context, r *desc.Relation) error {
+	m.s.Begin()
+	defer m.s.Rollback()
+	m.s.LeaveStandbySnapshot() // it reads the newest rows, and writes what is this node's own
+	err := m.BuildSegments(ctx, r)
+	var e *pgerr.Error
+	if errors.Is(err, kv.ErrLockTimeout) || errors.As(err, &e) && e.Code == pgerr.LockNotAvailable {
+		return nil // next time
+	}
+	if err != nil {
+		m.node.Tables.Rows.BackOff(r.Storage, m.node.Now()+failureBackoff)
+		return fmt.Errorf("column segments of table %s: %w", r.Name, err)
+	}
+	return m.s.Commit(ctx)
+}
+
+// NoteLoad notes that a commit has written rows. If they are many, the node is not to wait for its next round to make segments.
+func (e *Node) NoteLoad(rows int64) {
+	if rows < column.Rows {
+		return
+	}
+	select {
+	case e.Loads <- struct{}{}:
+	default:
+	}
+}
+
+// CacheColumns says how many bytes of segments are kept ready to be read.
+func (e *Node) CacheColumns(bytes int64) { e.Segments.Cache.Limit = bytes }
+
+// EvictSegments forgets the segments that no snapshot can ask for, and the columns that nobody reads.
+func (e *Node) EvictSegments() { e.Segments.Tidy(e.DB.Horizon()) }
+
+// DropSegments lets go of the segments of tables that are gone, that have other rows, or that shall have none, and of the deletions
+// that were kept for segments that nobody reads any more.
+func (e *Node) DropSegments(ctx context.Context) error {
+	remembered := e.DB.Remembered()
+	if len(remembered) == 0 {
+		return nil
+	}
+	owners := e.Stats.StorageOwners()
+	for rows, since := range remembered {
+		wanted := false
+		if owner, there := owners[rows]; there {
+			if snapshot, err := e.Catalog.Latest(owner.Database); err == nil {
+				r := snapshot.Relation(owner.Relation)
+				wanted = r != nil && columnarMode(snapshot, r) != "off"
+			}
+		}
+		t := e.Segments.Newest(rows)
+		switch {
+		case t == nil || !wanted:
+			if err := e.DropSegmentsOf(ctx, rows, t, kv.Wait{Policy: kv.NoWait}); err != nil && !errors.Is(err, kv.ErrLockNotAvailable) {
+				return err
+			}
+		case since < t.Since && e.DB.Horizon() > t.Made:
+			if err := e.DB.Remember(rows, t.Since); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// DropSegmentsOf drops the segments of a table, or what was kept for them once they are gone.
+func (e *Node) DropSegmentsOf(ctx context.Context, rows kv.StorageID, t *column.Table, wait kv.Wait) error {
+	s := e.DB.NewSession()
+	defer s.Close()
+	txn := s.Begin(kv.TxnOptions{Local: true})
+	defer txn.Rollback()
+	key := column.Key(rows)
+	if err := txn.LockRow(ctx, key, kv.Exclusive, wait); err != nil {
+		return err // they are being made
+	}
+	if e.Segments.Newest(rows) != t {
+		return nil // they were made meanwhile
+	}
+	if t == nil {
+		if !e.Segments.Unread(rows, e.DB.Horizon()) {
+			return nil
+		}
+		return e.DB.Forget(rows)
+	}
+	for _, id := range t.Storages() {
+		txn.DropStorage(id)
+	}
+	if err := txn.Delete(key, nil); err != nil {
+		return err
+	}
+	txn.OnCommit(func(at kv.Timestamp) { e.Segments.Drop(rows, at) })
+	_, err := txn.Commit(ctx)
+	return err
+}
+
+// SegmentsToScan returns the segments of a table at a snapshot, or nil, and counts the scan.
+func (e *Node) SegmentsToScan(t *desc.Relation, snapshot kv.Timestamp) *column.Table {
+	found := e.Segments.Of(kv.StorageID(t.Storage), snapshot)
+	if found != nil {
+		e.segmentScans.Add(1)
+	}
+	return found
+}

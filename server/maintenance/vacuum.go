@@ -1,0 +1,282 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/executor/ddl"
+	"datapunk/executor/tally"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/sql/parser"
+	"datapunk/types"
+)
+
+// vacuumOptions are those of VACUUM alone. All but analyze and full change nothing here: indexes are always cleaned, and there are no pages.
+var vacuumOptions = []string{"analyze", "disable_page_skipping", "freeze", "full", "index_cleanup", "parallel", "process_toast", "truncate"}
+
+// Vacuum runs VACUUM and ANALYZE: of the tables named, or of all that are the user's.
+func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (string, error) {
+	tag, analyze := "ANALYZE", true
+	if n.IsVacuumcmd {
+		tag = "VACUUM"
+	}
+	given, err := parseVacuumOptions(sql, tag, n)
+	if err == nil {
+		err = m.s.PreventOnStandby(tag)
+	}
+	if err != nil {
+		return "", err
+	}
+	if n.IsVacuumcmd {
+		if err := m.s.PreventInBlock(tag); err != nil {
+			return "", err
+		}
+		analyze = given["analyze"]
+		switch {
+		case given["full"] && given["disable_page_skipping"]:
+			return "", pgerr.New(pgerr.FeatureNotSupported, "VACUUM option DISABLE_PAGE_SKIPPING cannot be used with FULL")
+		case given["full"] && !given["process_toast"]:
+			return "", pgerr.New(pgerr.FeatureNotSupported, "PROCESS_TOAST required with VACUUM FULL")
+		}
+	}
+	m.s.Begin()
+	snapshot, err := m.s.Catalog()
+	if err != nil {
+		return "", err
+	}
+	var list []*desc.Relation
+	b := m.s.Binder(sql, snapshot)
+	for _, r := range n.Rels {
+		v := r.GetVacuumRelation()
+		rel, err := b.Named(v.Relation)
+		if err != nil {
+			return "", err
+		}
+		var columns []int16
+		for _, c := range v.VaCols {
+			name := c.GetString_().GetSval()
+			number, _ := rel.Column(name)
+			switch {
+			case number == 0:
+				return "", pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name, rel.Name)
+			case slices.Contains(columns, number):
+				return "", pgerr.Newf(pgerr.DuplicateColumn, "column \"%s\" of relation \"%s\" appears more than once", name, rel.Name)
+			}
+			columns = append(columns, number)
+		}
+		if list = append(list, rel); rel.Partition != nil {
+			list = append(list, rel.Family(snapshot)[1:]...)
+		}
+	}
+	if len(n.Rels) == 0 {
+		for o := range snapshot.All(desc.ClassRelation) {
+			if r := o.(*desc.Relation); r.HasRows() && m.mayVacuum(snapshot, r) {
+				list = append(list, r)
+			}
+		}
+	}
+	t := vacuumRun{Runner: m, what: strings.ToLower(tag), skip: given["skip_locked"], full: given["full"], verbose: given["verbose"]}
+	apart := len(list) > 1 && m.s.PreventInBlock(tag) == nil
+	for i, rel := range list {
+		if apart && i > 0 { // each in a transaction of its own, so that no lock is kept for the next; the last one waits for the disk
+			o := m.s.Txn().Options()
+			o.Durability = kv.Async
+			m.s.Txn().SetOptions(o)
+			if err := m.InNewTxn(ctx, func(*ddl.Executor) error { return nil }); err != nil {
+				return "", err
+			}
+		}
+		switch {
+		case !rel.HasRows() && (n.IsVacuumcmd || rel.Source == nil || catalog.Unreachable(snapshot, rel) != nil):
+			m.s.Warn("skipping \"%s\" --- cannot %s non-tables or special system tables", rel.Name, t.what)
+			continue
+		case !m.mayVacuum(snapshot, rel):
+			who := "table or database owner"
+			if rel.Schema == types.PgCatalog {
+				who = "superuser or database owner"
+			}
+			m.s.Warn("skipping \"%s\" --- only %s can %s it", rel.Name, who, t.what)
+			continue
+		}
+		t.named = slices.ContainsFunc(n.Rels, func(r *pg.Node) bool { return r.GetVacuumRelation().Relation.Relname == rel.Name })
+		if there, err := t.lock(ctx, rel); !there || err != nil {
+			if err != nil {
+				return "", err
+			}
+			continue
+		}
+		if rel.OID < desc.FirstUser {
+			if err := m.countCatalog(ctx, rel); err != nil {
+				return "", err
+			}
+			continue
+		}
+		if n.IsVacuumcmd {
+			if err := t.reportVacuum(snapshot, rel, func() (kv.VacuumStats, error) { return m.vacuumTable(ctx, snapshot, rel, t.full) }); err != nil {
+				return "", err
+			}
+			if rel.Partition == nil {
+				m.updateCounters(rel, func(t *tally.Total) { t.Vacuumed(&t.Vacuum, m.node.Now()) })
+			}
+			if m.node.vacuumsSegments(snapshot, rel) {
+				if err := m.BuildSegments(ctx, rel); err != nil {
+					return "", err
+				}
+			}
+			m.s.Txn().UnlockRelation(m.s.LockID(rel), kv.ShareUpdateExclusive)
+		}
+		if analyze {
+			if len(rel.Children) > 0 { // whose rows its statistics include
+				for _, r := range rel.Family(snapshot)[1:] {
+					if err := m.s.Txn().LockRelation(ctx, m.s.LockID(r), kv.AccessShare, kv.Wait{Timeout: m.s.LockTimeout()}); err != nil {
+						return "", err
+					}
+				}
+			}
+			if err := t.reportAnalyze(snapshot, rel, func() error {
+				return m.analyzeTable(ctx, rel, func(t *tally.Total) *tally.Upkeep { return &t.Analyze })
+			}); err != nil {
+				return "", err
+			}
+		}
+	}
+	return tag, nil
+}
+
+// parseVacuumOptions reads the options of VACUUM or ANALYZE, which are on or off, and refuses those that do not go together.
+func parseVacuumOptions(sql, tag string, n *pg.VacuumStmt) (map[string]bool, error) {
+	given := map[string]bool{"process_toast": true}
+	for _, o := range n.Options {
+		d := o.GetDefElem()
+		wrong := func(format string, args ...any) (map[string]bool, error) {
+			return nil, pgerr.Newf(pgerr.SyntaxError, format, args...).At(parser.Position(sql, int(d.Location)))
+		}
+		name := d.Defname
+		if name != "verbose" && name != "skip_locked" && (!n.IsVacuumcmd || !slices.Contains(vacuumOptions, name)) {
+			return wrong("unrecognized %s option \"%s\"", tag, name)
+		}
+		text := strings.ToLower(parser.ConstText(d.Arg))
+		switch {
+		case name == "parallel" && d.Arg == nil:
+			return wrong("parallel option requires a value between 0 and %d", maxWorkers)
+		case name == "parallel":
+			workers, err := strconv.Atoi(text)
+			if err != nil {
+				return nil, pgerr.New(pgerr.SyntaxError, "parallel requires an integer value")
+			}
+			if workers < 0 || workers > maxWorkers {
+				return wrong("parallel workers for vacuum must be between 0 and %d", maxWorkers)
+			}
+			given[name] = workers > 0
+		case d.Arg == nil || slices.Contains([]string{"true", "on", "1"}, text):
+			given[name] = true
+		case slices.Contains([]string{"false", "off", "0"}, text):
+			given[name] = false
+		case name != "index_cleanup" || text != "auto":
+			return nil, pgerr.Newf(pgerr.SyntaxError, "%s requires a Boolean value", name)
+		}
+	}
+	refuse := func(why string) (map[string]bool, error) { return nil, pgerr.New(pgerr.FeatureNotSupported, why) }
+	switch {
+	case given["full"] && given["parallel"]:
+		return refuse("VACUUM FULL cannot be performed in parallel")
+	case n.IsVacuumcmd && !given["analyze"] && slices.ContainsFunc(n.Rels, func(r *pg.Node) bool { return len(r.GetVacuumRelation().VaCols) > 0 }):
+		return refuse("ANALYZE option must be specified when a column list is provided")
+	}
+	return given, nil
+}
+
+// maxWorkers is how many processes VACUUM may ask for at most.
+const maxWorkers = 1024
+
+// vacuumRun is one VACUUM or ANALYZE.
+type vacuumRun struct {
+	Runner
+	what  string
+	skip  bool // tables that are locked
+	named bool // the table at hand is, by the statement
+
+	full, verbose bool
+}
+
+// lock keeps others from tending a table or changing its definition, and tells whether it is there still.
+func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
+	s := t.s
+	wait := kv.Wait{Timeout: s.LockTimeout()}
+	if t.skip {
+		wait = kv.Wait{Policy: kv.NoWait}
+	}
+	why := "lock not available"
+	err := s.Txn().LockRelation(ctx, s.LockID(rel), kv.ShareUpdateExclusive, wait)
+	if err == nil {
+		snapshot, err := s.Catalog()
+		if err != nil || snapshot.Relation(rel.OID) != nil {
+			return true, err
+		}
+		why = "relation no longer exists"
+	} else if !errors.Is(err, kv.ErrLockNotAvailable) || !t.skip {
+		return false, err
+	}
+	if t.named {
+		s.Warn("skipping %s of \"%s\" --- %s", t.what, rel.Name, why)
+	}
+	return false, nil
+}
+
+// mayVacuum tells the owner of a table and of the database.
+func (m Runner) mayVacuum(snapshot catalog.Snapshot, r *desc.Relation) bool {
+	return privilege.Inherits(snapshot, m.s.User().OID, r.Owner) || privilege.Inherits(snapshot, m.s.User().OID, m.s.Database().Owner)
+}
+
+// vacuumTable removes the versions of a table's rows that nobody can see any more, and tells how many it met. Whoever comes next
+// need not wait until their bytes are gone from the disk, unless all of these are asked for.
+func (m Runner) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation, full bool) (found kv.VacuumStats, err error) {
+	whole := func(storage uint32) kv.Span {
+		return kv.Span{Start: kv.StoragePrefix(nil, kv.StorageID(storage)), End: kv.StoragePrefix(nil, kv.StorageID(storage+1))}
+	}
+	if full {
+		defer m.s.Backend().BeginProgress("CLUSTER", 2, rel)()
+	} else {
+		defer m.s.Backend().BeginProgress("VACUUM", 0, rel)()
+	}
+	spans := []kv.Span{whole(rel.Storage)}
+	for _, oid := range rel.Indexes {
+		if x := snapshot.Relation(oid); x != nil && x.Storage != rel.Storage {
+			spans = append(spans, whole(x.Storage))
+		}
+	}
+	if found, err = m.node.DB.Vacuum(ctx, spans[0]); err != nil {
+		return found, err
+	}
+	m.s.Backend().Progress.Note(rel.OID, func(w *tally.Work) { w.Rows, w.Read = found.Rows, true })
+	if _, err := m.node.DB.Vacuum(ctx, spans[1:]...); err != nil {
+		return found, err
+	}
+	if full {
+		if err := m.node.DB.Compact(ctx, spans...); err != nil {
+			return found, err
+		}
+	}
+	if stored, _ := snapshot.Get(desc.ClassStatistics, rel.OID).(*desc.Statistics); rel.Partition == nil && (!stored.Counted() || stored.Said != nil) {
+		w, err := m.s.CatalogWriter()
+		if err != nil {
+			return found, err
+		}
+		return found, w.Put(ctx, stored.Recounted(rel.OID, m.s.Statistics(snapshot).LiveRows(rel.OID)))
+	}
+	return found, nil
+}
+
+// updateCounters notes what was done for the upkeep of a table.
+func (m Runner) updateCounters(rel *desc.Relation, note func(*tally.Total)) {
+	m.node.Stats.Tally.Keep(tally.ID{Database: m.s.Database().OID, Relation: rel.OID}, note)
+}

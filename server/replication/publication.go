@@ -1,0 +1,102 @@
+package replication
+
+import (
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
+	"datapunk/internal/pgerr"
+	"datapunk/planner/plan"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// PublicationTables are the rows of pg_get_publication_tables.
+func (b *Backend) PublicationTables(name any) ([][]any, error) {
+	snapshot, err := b.s.Catalog()
+	if err != nil || name == nil {
+		return nil, err
+	}
+	p := system.PublicationNamed(snapshot, name.(string))
+	if p == nil {
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "publication \"%s\" does not exist", name)
+	}
+	var rows [][]any
+	for _, t := range system.PublishedTables(snapshot, p) {
+		var columns []int16
+		where := any(nil)
+		if t.By != nil {
+			if columns = t.By.Columns; t.By.Where != "" {
+				where = t.By.Where
+			}
+		}
+		if columns == nil {
+			for i := range t.Relation.Columns {
+				if !t.Relation.Columns[i].Dropped {
+					columns = append(columns, int16(i+1))
+				}
+			}
+		}
+		rows = append(rows, []any{t.Relation.OID, columns, where})
+	}
+	return rows, nil
+}
+
+// CheckReplicaIdentity refuses a run that updates or deletes rows which those who follow a publication could not tell from others.
+// Of partitions it asks those that the run has locked.
+func CheckReplicaIdentity(snapshot catalog.Snapshot, p *plan.Plan, parts []logical.Use) error {
+	if len(p.Overwrites) == 0 || snapshot.Count(desc.ClassPublication) == 0 {
+		return nil
+	}
+	locked := map[types.OID]bool{}
+	for _, u := range slices.Concat(p.Uses, parts) {
+		locked[u.Relation] = true
+	}
+	for _, o := range p.Overwrites {
+		tables := []*desc.Relation{o.Table}
+		if !o.Only && !o.Upsert {
+			tables = o.Table.Partitions(snapshot)
+		}
+		if o.Table.Partition != nil {
+			tables = slices.DeleteFunc(tables, func(r *desc.Relation) bool { return r.Partition != nil || !locked[r.OID] })
+		}
+		if err := checkIdentity(snapshot, tables, o.Command); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckUpsertIdentity does the same for ON CONFLICT DO UPDATE, when its first row goes to a partition.
+func CheckUpsertIdentity(snapshot catalog.Snapshot, p *plan.Plan, part *desc.Relation) error {
+	if part.Partition != nil || snapshot.Count(desc.ClassPublication) == 0 {
+		return nil
+	}
+	for above := part; above.Bound != nil; {
+		above = snapshot.Relation(above.Parents[0])
+		if slices.ContainsFunc(p.Overwrites, func(o plan.Overwrite) bool { return o.Upsert && o.Table.OID == above.OID }) {
+			return checkIdentity(snapshot, []*desc.Relation{part}, logical.Update)
+		}
+	}
+	return nil
+}
+
+// checkIdentity refuses a command if one of the tables publishes it, and lacks the replica identity for that.
+func checkIdentity(snapshot catalog.Snapshot, tables []*desc.Relation, command logical.Command) error {
+	change, doing, done, set := desc.Update, "update", "updates", "updating"
+	if command == logical.Delete {
+		change, doing, done, set = desc.Delete, "delete from", "deletes", "deleting from"
+	}
+	for _, r := range tables {
+		reason, anonymous := system.Unfollowable(snapshot, r, change)
+		switch {
+		case reason != "":
+			return pgerr.Newf(pgerr.InvalidColumnReference, "cannot %s table \"%s\"", doing, r.Name).WithDetail("%s", reason)
+		case anonymous:
+			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot %s table \"%s\" because it does not have a replica identity and publishes %s", doing, r.Name, done).
+				WithHint("To enable %s the table, set REPLICA IDENTITY using ALTER TABLE.", set)
+		}
+	}
+	return nil
+}

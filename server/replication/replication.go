@@ -1,0 +1,277 @@
+// Package replication is the SQL interface of logical replication: slots, origins, subscriptions, publication checks and the WAL
+// functions. Its subpackages decode, send and apply the changes.
+package replication
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/note"
+	"datapunk/catalog/store"
+	"datapunk/catalog/system"
+	"datapunk/executor/ddl"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/client"
+	"datapunk/server/replication/decode"
+	"datapunk/server/replication/slot"
+	"datapunk/server/replication/subscriber"
+	"datapunk/server/stats"
+	"datapunk/sql/bind"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/charset"
+	"datapunk/types/datetime"
+	"datapunk/types/format"
+)
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	Context() context.Context
+	PID() int32
+	User() *desc.Role
+	Database() *desc.Database
+	Superuser() bool
+	Setting(name string) string
+	Format() *format.Context
+	Env() *function.Env
+	Results() client.Results
+	Notice(e *pgerr.Error)
+	Now() datetime.Timestamp
+	StatementTime() datetime.Timestamp
+	DB() kv.DB
+	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
+	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
+	ReadOnly() bool
+	// Txn returns the open transaction, or nil.
+	Txn() kv.Txn
+	// Begin starts a transaction unless one is open.
+	Begin()
+	Commit(ctx context.Context) error
+	// Rollback aborts the open transaction, if there is one.
+	Rollback()
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	CatalogWriter() (catalog.Writer, error)
+	SearchPath(snapshot catalog.Snapshot, implicit bool) []types.OID
+	// PreventInBlock returns an error unless the statement is a transaction of its own.
+	PreventInBlock(command string) error
+	Catalogs() *store.Store
+	// Standby reports whether the node is a follower.
+	Standby() bool
+	NodeStart() datetime.Timestamp
+	SystemID(ctx context.Context) (uint64, error)
+	Slots() *slot.Slots
+	Subscribers() *subscriber.Workers
+	// LastReplay returns the commit time of the last transaction that a follower has replayed.
+	LastReplay() int64
+	Promote(ctx context.Context, wait bool, seconds int64) (bool, error)
+	// Backend returns the session's published status.
+	Backend() *stats.Backend
+	// Backends returns the status of all sessions, ordered by PID.
+	Backends() []*stats.Backend
+	// Peers returns the replication peers in the cluster.
+	Peers() []stats.Peer
+	Encoding() *charset.Set
+	// Debug writes to the server log only.
+	Debug(message string, args ...any)
+}
+
+// Backend is the replication state of one session. It implements function.Replication.
+type Backend struct {
+	s       Session
+	origins *Origins
+	origin  sessionOrigin
+}
+
+// New returns the Backend of a session.
+func New(s Session, origins *Origins) Backend { return Backend{s: s, origins: origins} }
+
+func notReadOnly(command string) error {
+	return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s in a read-only transaction", command)
+}
+
+// arguments are those of such a function.
+type arguments []any
+
+func (a arguments) text(i int) string          { return a[i].(string) }
+func (a arguments) flag(i int) bool            { return a[i].(bool) }
+func (a arguments) oid(i int) types.OID        { return types.OID(a[i].(int64)) }
+func (a arguments) position(i int) kv.Position { return kv.Position(a[i].(int64)) }
+
+// oneRow is the result of a function with one row.
+func oneRow(values ...any) [][]any { return [][]any{values} }
+
+// void is the result of a function without one.
+func void(err error) ([][]any, error) { return oneRow(nil), err }
+
+// lsn is a position as a value, null for 0.
+func lsn[P ~uint64](p P) any {
+	if p == 0 {
+		return nil
+	}
+	return int64(p)
+}
+
+// nullIfZero is a number, or null for 0.
+func nullIfZero[N ~int32 | ~int64 | ~uint32](n N) any {
+	if n == 0 {
+		return nil
+	}
+	return int64(n)
+}
+
+// Call runs one by its pg_proc.prosrc.
+func (b *Backend) Call(source string, values []any) ([][]any, error) {
+	ctx, args := b.s.Context(), arguments(values)
+	stream := b.s.DB().Stream()
+	written, durable := stream.Ends()
+	switch follows := b.s.Standby(); {
+	case source == "pg_promote":
+		done, err := b.s.Promote(ctx, args.flag(0), args[1].(int64))
+		return oneRow(done), err
+	case strings.HasPrefix(source, "pg_last_") && !follows:
+		return oneRow(nil), nil
+	case source == "pg_last_xact_replay_timestamp":
+		return oneRow(nullIfZero(b.s.LastReplay())), nil
+	case strings.HasPrefix(source, "pg_last_"):
+		return oneRow(lsn(written)), nil
+	case follows && (strings.HasPrefix(source, "pg_current_wal") || source == "pg_switch_wal"):
+		return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "recovery is in progress").WithHint("WAL control functions cannot be executed during recovery.")
+	}
+	switch source {
+	case "pg_current_wal_lsn", "pg_current_wal_insert_lsn":
+		return oneRow(lsn(written)), nil
+	case "pg_current_wal_flush_lsn":
+		return oneRow(lsn(durable)), nil
+	case "pg_switch_wal": // there are no segments to switch, but all before the answer is durable
+		return oneRow(lsn(written)), stream.Flush()
+	case "pg_walfile_name", "pg_walfile_name_offset": // monitors compare these, though there are no such files
+		at := args.position(0)
+		return oneRow(walFile(at), int64(at%walFileBytes)), nil
+	case "pg_control_system", "pg_control_checkpoint", "pg_control_init", "pg_control_recovery":
+		return b.control(ctx, source, durable)
+	case "pg_get_wal_replay_pause_state":
+		if !b.s.Standby() {
+			return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "recovery is not in progress").
+				WithHint("Recovery control functions can only be executed during recovery.")
+		}
+		return oneRow("not paused"), nil
+	case "pg_logical_emit_message_text", "pg_logical_emit_message_bytea":
+		return b.emit(ctx, &note.Message{Database: b.s.Database().OID, Transactional: args.flag(0), Prefix: args.text(1), Content: []byte(args.text(2))})
+	case "pg_get_replica_identity_index":
+		return b.identityIndex(args.oid(0))
+	case "pg_get_replication_slots":
+		return b.slotRows(), nil
+	case "pg_stat_get_replication_slot":
+		found, _ := b.s.Slots().Find(args.text(0)) // one that is not there has counted nothing
+		t := found.Totals
+		return oneRow(args[0], 0, 0, 0, 0, 0, 0, t.Transactions, t.Bytes, nullIfZero(t.Reset)), nil
+	case "pg_stat_reset_replication_slot":
+		return void(b.resetSlots(args[0]))
+	case "pg_stat_get_wal_senders":
+		return b.senderRows()
+	case "pg_stat_get_subscription", "pg_stat_get_subscription_stats", "pg_stat_reset_subscription_stats":
+		return b.subscriptionCounts(source, args)
+	}
+	if rows, is, err := b.originFunction(ctx, source, args); is {
+		return rows, err
+	}
+	return b.slotFunction(ctx, source, args)
+}
+
+// emit writes a message to the stream. A transaction has no position before its commit, so the answer is the stream's end.
+func (b *Backend) emit(ctx context.Context, m *note.Message) ([][]any, error) {
+	txn := b.s.Txn()
+	if !m.Transactional {
+		own := b.s.DB().NewSession()
+		defer own.Close()
+		txn = own.Begin(kv.TxnOptions{Durability: kv.Async})
+	}
+	err := txn.Note(m.Note(), false)
+	if err == nil && !m.Transactional {
+		_, err = txn.Commit(ctx)
+	}
+	end, _ := b.s.DB().Stream().Ends()
+	return oneRow(lsn(end)), err
+}
+
+// identityIndex is pg_get_replica_identity_index.
+func (b *Backend) identityIndex(table types.OID) ([][]any, error) {
+	snapshot, err := b.s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	r := snapshot.Relation(table)
+	if r == nil {
+		return nil, pgerr.Newf(pgerr.InternalError, "could not open relation with OID %d", table)
+	}
+	if x := system.IdentityIndex(snapshot, r); x != nil {
+		return oneRow(x.OID), nil
+	}
+	return oneRow(nil), nil
+}
+
+// resetSlots forgets what was counted for the slot of a name, or for all (nil).
+func (b *Backend) resetSlots(name any) error {
+	list := b.s.Slots().List()
+	if name != nil {
+		if list = slices.DeleteFunc(list, func(x slot.Slot) bool { return x.Name != name }); len(list) == 0 {
+			return pgerr.Newf(pgerr.InvalidParameterValue, "replication slot \"%s\" does not exist", name)
+		}
+	}
+	for _, x := range list {
+		b.s.Slots().Count(x.Name, func(t *slot.Totals) { *t = slot.Totals{Reset: int64(b.s.StatementTime())} })
+	}
+	return nil
+}
+
+// subscriptionCounts is the functions behind pg_stat_subscription and pg_stat_subscription_stats.
+func (b *Backend) subscriptionCounts(source string, args arguments) (rows [][]any, err error) {
+	meant := func(oid types.OID) bool { return args[0] == nil || args.oid(0) == oid }
+	if source == "pg_stat_reset_subscription_stats" {
+		if args[0] == int64(0) {
+			return nil, pgerr.New(pgerr.InvalidParameterValue, "invalid subscription OID 0")
+		}
+		snapshot, err := b.s.Catalog()
+		if err != nil {
+			return nil, err
+		}
+		for o := range snapshot.All(desc.ClassSubscription) {
+			if meant(o.ID().OID) {
+				b.s.Subscribers().Reset(o.ID().OID, int64(b.s.StatementTime()))
+			}
+		}
+		return void(nil)
+	}
+	for _, w := range b.s.Subscribers().List() {
+		switch {
+		case !meant(w.Subscription):
+		case source == "pg_stat_get_subscription_stats":
+			return oneRow(w.Subscription, w.ApplyErrors, w.CopyErrors, nullIfZero(w.Reset)), nil
+		case w.PID != 0:
+			rows = append(rows, []any{w.Subscription, nullIfZero(w.Copying), w.PID, lsn(w.Received), nullIfZero(w.Sent), nullIfZero(w.Heard), lsn(w.Confirmed), nullIfZero(w.Answered)})
+		}
+	}
+	if source == "pg_stat_get_subscription_stats" {
+		return oneRow(args[0], 0, 0, nil), nil
+	}
+	return rows, nil
+}
+
+// pluginOptions pairs the texts that a function was given for an output plugin.
+func pluginOptions(texts []*string) (options []decode.Option, err error) {
+	if slices.Contains(texts, nil) {
+		return nil, pgerr.New(pgerr.FeatureNotSupported, "array must not contain nulls")
+	}
+	if len(texts)%2 != 0 {
+		return nil, pgerr.New(pgerr.FeatureNotSupported, "array must have even number of elements")
+	}
+	for pair := range slices.Chunk(texts, 2) {
+		options = append(options, decode.Option{Name: *pair[0], Value: pair[1]})
+	}
+	return options, nil
+}

@@ -1,0 +1,168 @@
+package session
+
+import (
+	"context"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/build"
+	"datapunk/executor/spill"
+	"datapunk/internal/knob"
+	"datapunk/kv"
+	"datapunk/planner/plan"
+	"datapunk/planner/search"
+	"datapunk/server/client"
+	"datapunk/server/distsql"
+	"datapunk/sql/bind"
+	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/datetime"
+	"datapunk/types/vector"
+)
+
+func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordinator(facade{s}) }
+
+// mayDistribute is the part of mayShare that does not depend on the statement.
+func (s *Session) mayDistribute() bool {
+	if s.engine.role.sure.Load() == nil || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 || s.calls.Lent() != nil || s.newest {
+		return false
+	}
+	o := s.txn.Options()
+	return knob.Distribute.In(s) != "off" && o.Isolation == kv.ReadCommitted && o.Snapshot == 0 && s.txn.Assigned() == 0 && s.writer == nil
+}
+
+// overlooked tells whether a kept plan is to be made anew, because it is dear and nobody has looked whether it can be shared.
+func (s *Session) overlooked(k *cachedPlan) bool {
+	return !k.alone && k.plan.Command == logical.Select && s.mayDistribute() && (k.plan.Cost() >= distsql.MinCost || knob.Distribute.In(s) == "always")
+}
+
+// runWorker implements distsql.Node.RunWorker.
+func (e *Engine) runWorker(ctx context.Context, database string, settings map[string]string, now datetime.Timestamp,
+	run func(context.Context, distsql.Worker) error) error {
+	shared, err := e.Catalog.Latest(0)
+	if err != nil {
+		return err
+	}
+	s, err := e.open(e.PID(), fragmentWorker, shared.Role(desc.Superuser).Name, database, settings)
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	s.Attach(&client.Local{})
+	defer context.AfterFunc(ctx, s.Terminate)()
+	return s.statement(e.Context, func(ctx context.Context) error {
+		s.stmtTime = now
+		s.begin()
+		return run(ctx, fragmentSession{facade{s}})
+	})
+}
+
+// fragmentSession implements distsql.Worker.
+type fragmentSession struct{ facade }
+
+func (w fragmentSession) ReadAt(ctx context.Context, at kv.Timestamp, snapshot catalog.Snapshot) error {
+	w.s.txn.SetOptions(kv.TxnOptions{Snapshot: at})
+	w.s.standby = standby{on: true, catalog: snapshot}
+	_, err := w.s.txn.View(ctx) // it is closed with the transaction
+	return err
+}
+
+func (w fragmentSession) PinnedCatalog() catalog.Snapshot { return w.s.standby.catalog }
+
+func (w fragmentSession) Execute(ctx context.Context, cached *plan.Plan, q *logical.Query, params []*vector.Vector, wrap wrapping,
+	out func(*vector.Batch) error) (_ *plan.Plan, err error) {
+	var x *execution
+	if cached != nil {
+		x, err = w.s.execute(ctx, w.PinnedCatalog(), cached, params, wrap)
+	} else {
+		x, err = w.s.planAs(ctx, &Prepared{wrap: wrap}, w.PinnedCatalog(), q, params, nil)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer x.close()
+	_, err = x.fetch(0, func(b *vector.Batch) error {
+		return out(&vector.Batch{Cols: b.Cols[:len(x.plan.Targets)], N: b.N, Sel: b.Sel})
+	})
+	return x.plan, err
+}
+
+// A share may compute a row that one node never looks at, since a join or a LIMIT leaves it out there. The statement must not fail for
+// that row. So after an error that values have caused, the leader runs the statement alone, over the same view. That run counts.
+// The client must not get a row twice, so the first rows are held back. And nothing may be done twice, so a statement that acts is not shared.
+
+const (
+	heldBack  = 1 << 20 // bytes of a result
+	heldBatch = 1 << 10 // what a batch takes besides its values, about
+)
+
+// fallback is what a shared statement needs for that.
+type fallback struct {
+	binder  *bind.Binder // not yet used
+	written *pg.Node
+	epoch   int // of the settings
+	user    types.OID
+
+	held  []*vector.Batch
+	bytes int64 // of these
+}
+
+// emit passes rows on to the client, or holds them back while the statement can begin anew.
+func (x *execution) emit(b *vector.Batch, out func(*vector.Batch) error) error {
+	u := x.fallback
+	if u == nil {
+		return out(b)
+	}
+	own := b.Like()
+	own.AppendRows(b.Cols, b.Selection(nil))
+	if u.held, u.bytes = append(u.held, own), u.bytes+spill.Size(own)+heldBatch; u.bytes < heldBack {
+		return nil
+	}
+	return x.flushHeld(out)
+}
+
+// flushHeld passes on the rows that were held back. From then on a failure stands.
+func (x *execution) flushHeld(out func(*vector.Batch) error) error {
+	u := x.fallback
+	if u == nil {
+		return nil
+	}
+	x.fallback = nil
+	for _, b := range u.held {
+		if err := out(b); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// retryLocally gives an execution that has failed the operators of one node, not yet opened. It is false if the failure stands: the client has
+// rows already, or a second run might mean something else.
+func (x *execution) retryLocally(failure error) bool {
+	s, u, params := x.session, x.fallback, x.env.Params
+	if x.fallback = nil; u == nil || !distsql.IsDataError(failure) || u.epoch != s.vars.Epoch() || u.user != s.user.OID {
+		return false
+	}
+	said := s.heard.count()
+	q, err := u.binder.Statement(u.written)
+	if s.heard.backTo(said); err != nil {
+		return false
+	}
+	p, err := s.planner(x.catalog, params, len(params) > 0 && search.Custom(x.catalog, q)).Plan(q)
+	if err != nil {
+		return false
+	}
+	if x.parts, err = s.lockParts(x.env.Context, x.catalog, p, params); err != nil {
+		return false
+	}
+	x.shut()
+	x.rows = 0
+	*x.plan = *p // EXPLAIN ANALYZE holds it, and nobody else: a shared plan is not kept
+	wrap := x.builder.Wrap
+	x.builder = build.New(x.env, x.catalog, tables{s, x.catalog}, x.plan)
+	x.builder.Wrap = wrap
+	x.root, err = x.builder.Root()
+	return err == nil
+}

@@ -1,0 +1,132 @@
+package stats
+
+import (
+	"net"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+
+	"datapunk/executor/tally"
+	"datapunk/kv"
+	"datapunk/server/replication/sender"
+	"datapunk/types"
+	"datapunk/types/datetime"
+)
+
+// Status is a copy of a status.
+type Status struct {
+	state       string // active, idle, idle in transaction, idle in transaction (aborted)
+	Query       string
+	application string
+	queryStart  datetime.Timestamp
+	changed     datetime.Timestamp
+	xactStart   datetime.Timestamp // 0: no transaction
+	Client      netip.AddrPort     // not valid if the connection is local
+	Server      netip.AddrPort
+	active      datetime.Timestamp // µs spent in statements so far
+	waiting     datetime.Timestamp // and within a transaction between them
+	hostname    string
+	tls         *TLS // or nil
+}
+
+// TLS is how a client's connection is secured.
+type TLS struct {
+	Version, Cipher string
+	Bits            int32
+}
+
+// Connected notes the ends of the session's connection, the name of the client's machine if it is known, and its TLS if it has that.
+func (b *Backend) Connected(client, server net.Addr, name string, secured *TLS) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.mu.Client, b.mu.Server, b.mu.hostname = address(client), address(server), name
+	b.mu.tls = secured
+}
+
+func address(a net.Addr) netip.AddrPort {
+	tcp, ok := a.(*net.TCPAddr)
+	if !ok {
+		return netip.AddrPort{}
+	}
+	p := tcp.AddrPort()
+	return netip.AddrPortFrom(p.Addr().Unmap().WithZone(""), p.Port())
+}
+
+// account adds the time until now to what the session has spent in its state.
+func (m *Status) account(now datetime.Timestamp) {
+	switch m.state {
+	case "active":
+		m.active += max(now-m.changed, 0)
+	case "idle in transaction", "idle in transaction (aborted)":
+		m.waiting += max(now-m.changed, 0)
+	}
+}
+
+// Status copies the status.
+func (b *Backend) Status() Status {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.mu.Status
+}
+
+// WALSender is the backend_type of a replication connection.
+const WALSender = "walsender"
+
+// Backend is what a session publishes about itself. Other sessions read it concurrently; the plain fields never change.
+type Backend struct {
+	PID            int32
+	Kind           string // backend_type
+	Database, Role types.OID
+	Locker         kv.SessionID
+	Started        datetime.Timestamp
+
+	Progress tally.Progress
+	Sleeping atomic.Int32                  // goroutines in pg_sleep
+	Sender   atomic.Pointer[sender.Sender] // set during START_REPLICATION
+
+	mu struct {
+		sync.Mutex
+		Status
+	}
+}
+
+// ReportActive publishes the start of a statement. state is "active", or "disabled" if track_activities is off.
+func (b *Backend) ReportActive(now datetime.Timestamp, state, sql, application string, inTxn bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	m := &b.mu
+	m.account(now)
+	m.state, m.Query, m.queryStart, m.changed, m.application = state, sql, now, now, application
+	if m.xactStart == 0 || !inTxn {
+		m.xactStart = now
+	}
+}
+
+// ReportIdle publishes that the session waits for its client. txnStatus is that of ReadyForQuery.
+func (b *Backend) ReportIdle(now datetime.Timestamp, application string, txnStatus byte, hasSavepoints bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	m := &b.mu
+	m.account(now)
+	m.changed, m.application = now, application
+	switch {
+	case m.state == "disabled":
+	case txnStatus == 'E':
+		if m.state = "idle in transaction (aborted)"; !hasSavepoints { // it is already rolled back
+			m.xactStart = 0
+		}
+	case txnStatus == 'T':
+		m.state = "idle in transaction"
+	default:
+		m.state, m.xactStart = "idle", 0
+	}
+}
+
+// PIDs maps the lock owners of some backends to their PIDs.
+func PIDs(backends []*Backend) map[kv.SessionID]int32 {
+	m := map[kv.SessionID]int32{}
+	for _, b := range backends {
+		m[b.Locker] = b.PID
+	}
+	return m
+}

@@ -1,0 +1,338 @@
+// Package stats implements the cumulative statistics system (pg_stat_*) and the views of current activity: pg_stat_activity,
+// pg_locks and progress reporting.
+package stats
+
+import (
+	"strings"
+	"sync"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
+	"datapunk/executor/tally"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/tablestats"
+	"datapunk/types"
+	"datapunk/types/datetime"
+	"datapunk/types/numeric"
+)
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	PID() int32
+	User() *desc.Role
+	Database() *desc.Database
+	Setting(name string) string
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	Tally() *tally.Session
+	// Backends returns the status of all sessions, ordered by PID.
+	Backends() []*Backend
+	// Peers returns the replication peers in the cluster.
+	Peers() []Peer
+	// CatalogsInUse returns the system catalogs that the session's running queries read.
+	CatalogsInUse() []types.OID
+}
+
+// Node holds the counters of one node.
+type Node struct {
+	DB      kv.DB
+	Catalog *store.Store
+	Tables  *tablestats.Node
+	Now     func() datetime.Timestamp
+	Start   datetime.Timestamp
+	Tally   tally.Node
+
+	owners   owners
+	baseline baseline
+}
+
+// Reader reads and resets the statistics for one session.
+type Reader struct {
+	s         Session
+	node      *Node
+	cache     *cache // nil until the transaction reads statistics
+	deadlocks int64  // already counted
+}
+
+// NewReader returns the Reader of a session.
+func NewReader(s Session, node *Node) Reader { return Reader{s: s, node: node} }
+
+// Counter is what is counted of a relation or database, for the functions behind pg_stat_all_tables,
+// pg_stat_database and their kin. Times are in µs, and not ok if there was none.
+func (x *Reader) Counter(name string, object types.OID) (int64, bool) {
+	if name, ok := strings.CutPrefix(name, "xact_function_"); ok {
+		calls, ok := x.s.Tally().Called(object)
+		return callCounter(name, calls), ok
+	}
+	if name, ok := strings.CutPrefix(name, "xact_"); ok {
+		return counter(name, x.s.Tally().Sofar(object))
+	}
+	snapshot, err := x.s.Catalog()
+	if err != nil {
+		return 0, false
+	}
+	if name, ok := strings.CutPrefix(name, "db_"); ok {
+		return x.databaseCounter(snapshot, name, object)
+	}
+	if name, ok := strings.CutPrefix(name, "function_"); ok {
+		f := x.functionStats(snapshot, object)
+		return callCounter(name, f.Calls), f.called
+	}
+	if name == "snapshot_timestamp" {
+		if f := x.cache; f != nil && f.takenAt != 0 {
+			return int64(f.takenAt), true
+		}
+		return 0, false
+	}
+	if object == 0 {
+		return x.node.serverCounter(name)
+	}
+	return relationCounter(name, x.relationStats(snapshot, object))
+}
+
+// relationCounter is one of the figures of a table or an index.
+func relationCounter(name string, f relationStats) (int64, bool) {
+	last := func(u tally.Upkeep) (int64, bool) { return int64(u.Last), u.Times > 0 }
+	switch name {
+	case "dead_tuples":
+		return f.dead, true
+	case "live_tuples":
+		return f.live, true
+	case "mod_since_analyze":
+		return f.changed, true
+	case "ins_since_vacuum":
+		return f.Inserted - f.Old, true
+	case "blocks_fetched", "blocks_hit":
+		return blocks(name, f.Blocks, f.lookedUp), true
+	case "autovacuum_count":
+		return f.AutoVacuum.Times, true
+	case "last_autovacuum_time":
+		return last(f.AutoVacuum)
+	case "vacuum_count":
+		return f.Vacuum.Times, true
+	case "analyze_count":
+		return f.Analyze.Times, true
+	case "autoanalyze_count":
+		return f.AutoAnalyze.Times, true
+	case "last_vacuum_time":
+		return last(f.Vacuum)
+	case "last_analyze_time":
+		return last(f.Analyze)
+	case "last_autoanalyze_time":
+		return last(f.AutoAnalyze)
+	}
+	return counter(name, f.Counts)
+}
+
+// callCounter is one of the counts of a function's calls.
+func callCounter(name string, c tally.Calls) int64 {
+	switch name {
+	case "total_time":
+		return c.Total
+	case "self_time":
+		return c.Self
+	}
+	return c.Times
+}
+
+// blockSize is the size of PostgreSQL's blocks, in which others count.
+const blockSize = 8 << 10
+
+// blocks gives how many blocks were needed, or how many of them were in memory. A row that is looked up by its key needs
+// one: most of them are in memory without their block.
+func blocks(name string, b tally.Blocks, rows int64) int64 {
+	read := (b.Disk + blockSize - 1) / blockSize
+	fetched := max((b.Touched+blockSize-1)/blockSize+rows, read)
+	if strings.HasSuffix(name, "hit") {
+		return fetched - read
+	}
+	return fetched
+}
+
+// CountDeadlocks counts those that have ended statements of the session since it did so last.
+func (x *Reader) CountDeadlocks(n int64) {
+	if n > x.deadlocks {
+		x.node.Tally.Note(x.s.Database().OID, func(d *tally.Database) { d.Deadlocks += n - x.deadlocks })
+		x.deadlocks = n
+	}
+}
+
+// Times are what the session has spent so far, whatever became of its database's counts.
+func (b *Backend) Times(now datetime.Timestamp) tally.Times {
+	v := b.Status()
+	return tally.Times{Session: int64(now - b.Started), Active: int64(v.active), Waiting: int64(v.waiting)}
+}
+
+// openSessionTimes are the times of the sessions that a database has.
+func (x *Reader) openSessionTimes(database types.OID) (all tally.Times) {
+	for _, b := range x.s.Backends() {
+		if b.Database == database {
+			all = all.Plus(b.Times(x.node.Now()))
+		}
+	}
+	return all
+}
+
+// ResetCounters is pg_stat_reset, and for one relation pg_stat_reset_single_table_counters.
+func (x *Reader) ResetCounters(relation types.OID) {
+	e, now := x.node, x.node.Now()
+	snapshot, err := x.s.Catalog()
+	if err != nil {
+		return
+	}
+	e.Collect()
+	reset := func(r *desc.Relation) {
+		live, changed := int64(0), int64(0)
+		if r.HasRows() {
+			live, changed = int64(e.Tables.Provider(snapshot, nil).Rows(r.OID)), e.Tables.Rows.Changed(r.Storage)
+		}
+		e.Tally.Reset(tally.ID{Database: x.s.Database().OID, Relation: r.OID}, now, live, changed)
+	}
+	if relation != 0 {
+		if r := snapshot.Relation(relation); r != nil && relation >= desc.FirstUser {
+			reset(r)
+		}
+		return
+	}
+	e.Tally.ResetDatabase(x.s.Database().OID, now)
+	spent := x.openSessionTimes(x.s.Database().OID)
+	e.Tally.Note(x.s.Database().OID, func(d *tally.Database) {
+		d.Times = tally.Times{Session: -spent.Session, Active: -spent.Active, Waiting: -spent.Waiting}
+	})
+	for o := range snapshot.All(desc.ClassRelation) {
+		if r := o.(*desc.Relation); r.OID >= desc.FirstUser && r.HasRows() {
+			reset(r)
+		}
+	}
+}
+
+// ResetCalls is pg_stat_reset_single_function_counters.
+func (x *Reader) ResetCalls(function types.OID) {
+	x.node.Tally.ResetCalls(tally.ID{Database: x.s.Database().OID, Relation: function})
+}
+
+// ResetServer is pg_stat_reset_shared.
+func (x *Reader) ResetServer(target string) error {
+	e := x.node
+	e.baseline.mu.Lock()
+	defer e.baseline.mu.Unlock()
+	m, now := e.DB.Metrics(), e.Now()
+	switch target {
+	case "bgwriter":
+		e.baseline.mu.flushes, e.baseline.mu.reset = m.Flushes, now
+	case "wal":
+		e.baseline.mu.log, e.baseline.mu.logReset = m, now
+	case "archiver", "recovery_prefetch":
+	default:
+		return pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized reset target: \"%s\"", target).
+			WithHint("Target must be \"archiver\", \"bgwriter\", \"recovery_prefetch\", or \"wal\".")
+	}
+	return nil
+}
+
+// baseline is what the server had done when its counts were forgotten.
+type baseline struct {
+	mu struct {
+		sync.Mutex
+		flushes         kv.Flushes
+		log             kv.Metrics
+		reset, logReset datetime.Timestamp
+	}
+}
+
+// serverCounter counts what the store writes, in the words of PostgreSQL's checkpoints.
+func (e *Node) serverCounter(name string) (int64, bool) {
+	now := e.DB.Metrics().Flushes
+	e.baseline.mu.Lock()
+	defer e.baseline.mu.Unlock()
+	before := &e.baseline.mu.flushes
+	switch name {
+	case "bgwriter_timed_checkpoints":
+		return now.Due - before.Due, true
+	case "bgwriter_requested_checkpoints":
+		return now.Asked - before.Asked, true
+	case "bgwriter_buf_written_checkpoints":
+		return (now.Bytes - before.Bytes) / blockSize, true
+	case "checkpoint_write_time":
+		return (now.Write - before.Write).Microseconds(), true
+	case "checkpoint_sync_time":
+		return (now.Sync - before.Sync).Microseconds(), true
+	case "bgwriter_stat_reset_time":
+		return int64(max(e.baseline.mu.reset, e.Start)), true
+	}
+	return 0, false
+}
+
+// WALRow is the row of pg_stat_wal: commits are its records.
+func (e *Node) WALRow() []any {
+	now := e.DB.Metrics()
+	e.baseline.mu.Lock()
+	defer e.baseline.mu.Unlock()
+	before := &e.baseline.mu.log
+	syncs := now.Syncs - before.Syncs
+	return []any{now.Commits - before.Commits, 0, numeric.FromInt64(now.LogBytes - before.LogBytes), 0, syncs, syncs, 0.0, 0.0, int64(max(e.baseline.mu.logReset, e.Start))}
+}
+
+// counter is one of a relation's or database's counts.
+func counter(name string, c tally.Counts) (int64, bool) {
+	switch name {
+	case "numscans":
+		return c.Scans, true
+	case "tuples_returned":
+		return c.Read, true
+	case "tuples_fetched":
+		return c.Fetched, true
+	case "tuples_inserted":
+		return c.Inserted, true
+	case "tuples_updated":
+		return c.Updated, true
+	case "tuples_deleted":
+		return c.Deleted, true
+	case "tuples_hot_updated":
+		return c.Spared, true
+	}
+	return 0, false
+}
+
+func (x *Reader) databaseCounter(snapshot catalog.Snapshot, name string, database types.OID) (int64, bool) {
+	total := x.databaseStats(snapshot, database)
+	switch name {
+	case "numbackends":
+		n := int64(0)
+		for _, b := range x.s.Backends() {
+			if b.Database == database {
+				n++
+			}
+		}
+		return n, true
+	case "xact_commit":
+		return total.Commits, true
+	case "xact_rollback":
+		return total.Rollbacks, true
+	case "sessions":
+		return total.Sessions, true
+	case "session_time":
+		return total.Times.Session, true
+	case "active_time":
+		return total.Times.Active, true
+	case "idle_in_transaction_time":
+		return total.Times.Waiting, true
+	case "sessions_killed":
+		return total.Killed, true
+	case "blk_read_time":
+		return total.Time, true
+	case "deadlocks":
+		return total.Deadlocks, true
+	case "blocks_fetched", "blocks_hit":
+		return blocks(name, total.Blocks, total.Fetched), true
+	case "temp_files":
+		return total.TempFiles, true
+	case "temp_bytes":
+		return total.TempBytes, true
+	case "stat_reset_time":
+		return int64(total.Reset), total.Reset != 0
+	}
+	return counter(name, total.Counts)
+}

@@ -1,0 +1,78 @@
+package tablestats
+
+import (
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// The columns of pg_class that change without the catalog's version.
+const (
+	RelPages  = 10
+	RelTuples = 11
+)
+
+// HasSizeColumns tells whether such columns are asked for.
+func HasSizeColumns(rel *desc.Relation, numbers []int16) bool {
+	return rel.OID == desc.ClassRelation && (slices.Contains(numbers, RelPages) || slices.Contains(numbers, RelTuples))
+}
+
+// FillSizeColumns puts the columns in place that no snapshot knows.
+func (e *Node) FillSizeColumns(snapshot catalog.Snapshot, rel *desc.Relation, numbers []int16, batch *vector.Batch, rows []int32) *vector.Batch {
+	if !HasSizeColumns(rel, numbers) {
+		return batch
+	}
+	out := &vector.Batch{N: batch.N, Cols: slices.Clone(batch.Cols)}
+	pages, tuples := vector.New(types.Int4, batch.N), vector.New(types.Float4, batch.N)
+	out.Cols[RelPages-1], out.Cols[RelTuples-1] = pages, tuples
+	if rows == nil {
+		rows = vector.Sequence(nil, batch.N)
+	}
+	for _, i := range rows {
+		pages.Set(int(i), batch.Cols[RelPages-1], int(i))
+		tuples.Set(int(i), batch.Cols[RelTuples-1], int(i))
+		r := snapshot.Relation(types.OID(vector.Of[int64](batch.Cols[0])[i]))
+		if r != nil && r.Index == nil {
+			if override := Override(snapshot, r.OID); override != nil {
+				vector.Of[float32](tuples)[i], vector.Of[int32](pages)[i] = override.Rows, override.Pages
+				continue
+			}
+		}
+		if r != nil && r.OID < desc.FirstUser {
+			if stored, _ := snapshot.Get(desc.ClassStatistics, r.OID).(*desc.Statistics); stored.Counted() {
+				vector.Of[float32](tuples)[i], vector.Of[int32](pages)[i] = float32(stored.Rows), int32((stored.Bytes+PageSize-1)/PageSize)
+			}
+			continue
+		}
+		if r == nil || r.Storage == 0 {
+			continue
+		}
+		table, least := r, int32(0)
+		if r.Index != nil {
+			least = 1 // PostgreSQL's begin with a page about themselves
+			vector.Of[int32](pages)[i] = least
+			table = snapshot.Relation(r.Index.Table)
+		}
+		if table == nil || r.Kind == desc.SequenceKind {
+			continue
+		}
+		if stored, _ := snapshot.Get(desc.ClassStatistics, table.OID).(*desc.Statistics); !stored.Counted() {
+			continue
+		}
+		n := Provider{e, snapshot, nil}.Rows(table.OID)
+		vector.Of[float32](tuples)[i] = float32(n)
+		if r.Partition != nil { // it has no pages of its own
+			vector.Of[int32](pages)[i] = -1
+			continue
+		}
+		size := e.StorageSize(r.Storage)
+		if n > 0 { // though they may not be on disk yet
+			size = max(size, 1)
+		}
+		vector.Of[int32](pages)[i] = max(least, int32((size+PageSize-1)/PageSize))
+	}
+	return out
+}

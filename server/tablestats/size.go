@@ -1,0 +1,105 @@
+package tablestats
+
+import (
+	"math"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// PageSize is PostgreSQL's, by which sizes are told in pages.
+const PageSize = 8192
+
+// Size is how large something is on disk.
+func (e *Node) Size(snapshot catalog.Snapshot, class string, object types.OID) (int64, bool) {
+	switch {
+	case class == "database":
+		return e.databaseSize(object)
+	case class == "tablespace" && object == desc.DefaultSpace:
+		return RoundToPages(e.DB.ApproximateSize(kv.Span{End: kv.StoragePrefix(nil, math.MaxUint32)}), true), true
+	case class == "tablespace" && object == desc.GlobalSpace:
+		return RoundToPages(e.StorageSize(catalogStorage), true), true
+	case class == "tablespace":
+		return e.spaceSize(snapshot, object)
+	}
+	rel := snapshot.Relation(object)
+	if rel == nil {
+		return 0, false
+	}
+	size := e.relationSize(rel)
+	switch class {
+	case "relation":
+		return size, true
+	case "indexes":
+		size = 0
+	}
+	if class != "table" {
+		for _, x := range rel.Indexes {
+			if i := snapshot.Relation(x); x == rel.Primary { // the rows are kept in it
+				size += PageSize
+			} else if i != nil {
+				size += e.relationSize(i)
+			}
+		}
+	}
+	return size, true
+}
+
+func (e *Node) relationSize(r *desc.Relation) int64 {
+	if r.Storage == 0 { // a view has none
+		return 0
+	}
+	return RoundToPages(e.StorageSize(r.Storage), r.Index != nil || r.Kind == desc.SequenceKind || e.Rows.Known(r.Storage) > 0)
+}
+
+// RoundToPages rounds a size up.
+func RoundToPages(size int64, some bool) int64 {
+	if size == 0 && some {
+		return PageSize
+	}
+	return (size + PageSize - 1) / PageSize * PageSize
+}
+
+// catalogStorage has what is in the catalogs of all databases.
+const catalogStorage = 1
+
+// databaseSize is that of all its relations, and of the catalogs.
+func (e *Node) databaseSize(database types.OID) (int64, bool) {
+	snapshot, err := e.Catalog.Latest(database)
+	if err != nil {
+		return 0, false
+	}
+	size, seen := RoundToPages(e.StorageSize(catalogStorage), true), map[uint32]bool{0: true}
+	for o := range snapshot.All(desc.ClassRelation) {
+		if r := o.(*desc.Relation); !seen[r.Storage] {
+			seen[r.Storage] = true
+			size += e.relationSize(r)
+		}
+	}
+	return size, true
+}
+
+// spaceSize is that of what was put into a tablespace.
+func (e *Node) spaceSize(snapshot catalog.Snapshot, space types.OID) (size int64, ok bool) {
+	if snapshot.Get(desc.ClassTablespace, space) == nil {
+		return 0, false
+	}
+	for d := range snapshot.All(desc.ClassDatabase) {
+		latest, err := e.Catalog.Latest(d.ID().OID)
+		if err != nil {
+			return 0, false
+		}
+		for o := range latest.All(desc.ClassRelation) {
+			if r := o.(*desc.Relation); r.Space == space {
+				size += e.relationSize(r)
+			}
+		}
+	}
+	return size, true
+}
+
+func (e *Node) StorageSize(storage uint32) int64 {
+	return e.DB.ApproximateSize(kv.Span{Start: kv.StoragePrefix(nil, kv.StorageID(storage)), End: kv.StoragePrefix(nil, kv.StorageID(storage+1))})
+}
