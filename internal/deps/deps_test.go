@@ -87,7 +87,7 @@ var foreign = map[string][]string{
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/parquet"},
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
-		"server/distsql", "server/explaincmd", "server/guc", "server/maintenance",
+		"server/distsql", "server/explaincmd", "server/guc", "server/maintenance", "server/locking", "server/twophase",
 		"server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 

@@ -49,9 +49,6 @@ type Descriptors struct {
 // New returns an empty descriptor table.
 func New(s Session) Descriptors { return Descriptors{s: s} }
 
-// CloseAll closes all descriptors.
-func (l *Descriptors) CloseAll() { l.RollbackTo(-1) }
-
 // Release passes the descriptors of released savepoints to the enclosing level.
 func (l *Descriptors) Release(depth int) {
 	for _, o := range l.open {

@@ -17,6 +17,7 @@ import (
 	"datapunk/server/pgwire"
 	"datapunk/server/session"
 	"datapunk/server/setting"
+	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/datetime"
 )
@@ -188,7 +189,7 @@ func (l *logged) run(what string, runs bool, text func() (sql, detail string), d
 		return nil
 	}
 	sql, detail := text()
-	shown := runs && want.Kind > session.None && l.Kind(sql) <= want.Kind
+	shown := runs && want.Kind > stmt.None && l.Kind(sql) <= want.Kind
 	if shown {
 		l.say(&pgerr.Error{Severity: "LOG", Message: what + ": " + sql, Detail: detail}, "")
 	}

@@ -175,7 +175,7 @@ func (n *Node) Overtaken() *op.Overtaken { return &n.service.Load().engine.Overt
 func (n *Node) Memory() *budget.Account { return n.service.Load().engine.Memory }
 
 // Spread is how many scans went to several goroutines.
-func (n *Node) Spread() int64 { return n.service.Load().engine.Spread() }
+func (n *Node) Spread() int64 { return n.service.Load().engine.Workers.Grants() }
 
 // SegmentScans is how often scans have read column segments.
 func (n *Node) SegmentScans() int64 { return n.service.Load().engine.Maintenance.SegmentScans() }

@@ -2,11 +2,9 @@ package session
 
 import (
 	"context"
-	"slices"
 	"strconv"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
-	"google.golang.org/protobuf/proto"
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
@@ -14,25 +12,10 @@ import (
 	"datapunk/sql/bind"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
-
-// selectInto gives the CREATE TABLE AS that a SELECT … INTO stands for, and any other statement as it is.
-// The given tree stays whole, since it may be run again.
-func selectInto(n *pg.Node) *pg.Node {
-	if q := n.GetSelectStmt(); q == nil || parser.IntoClause(q) == nil {
-		return n
-	}
-	n = proto.CloneOf(n)
-	first := n.GetSelectStmt()
-	for first.Larg != nil {
-		first = first.Larg
-	}
-	into := first.IntoClause
-	first.IntoClause = nil
-	return &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: &pg.CreateTableAsStmt{Query: n, Into: into, Objtype: pg.ObjectType_OBJECT_TABLE, IsSelectInto: true}}}
-}
 
 func boundView() *pgerr.Error {
 	return pgerr.New(pgerr.FeatureNotSupported, "materialized views may not be defined using bound parameters")
@@ -47,16 +30,9 @@ type filling struct {
 // plainly is the usual way.
 var plainly = filling{run: drain}
 
-func createAsTag(n *pg.CreateTableAsStmt) string {
-	if n.Objtype == pg.ObjectType_OBJECT_MATVIEW {
-		return "CREATE MATERIALIZED VIEW"
-	}
-	return "CREATE TABLE AS"
-}
-
 // createAs runs CREATE TABLE AS: it makes the table, then inserts the query's rows.
 func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsStmt, how filling) (string, error) {
-	tag := createAsTag(n)
+	tag := stmt.CreateAsTag(n)
 	s.begin()
 	w, err := s.changes()
 	if err != nil {
@@ -134,7 +110,7 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		made := taken()
 		rel := &pg.RangeVar{Schemaname: w.Snapshot().Schema(made.Schema).Name, Relname: t.Name, Inh: true, Relpersistence: "p", Location: -1}
 		of.sql, of.wrap, of.adjust = sql, how.wrap, func(b *bind.Binder) { b.Fills = made.OID }
-		x, err := s.prepareIn(ctx, of, insertOf(rel, n.Query), params)
+		x, err := s.prepareIn(ctx, of, stmt.InsertOf(rel, n.Query), params)
 		if err != nil {
 			return "", err
 		}
@@ -147,17 +123,6 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		return tag, nil
 	}
 	return "SELECT " + strconv.FormatInt(rows, 10), nil
-}
-
-// insertOf is the statement that fills a table from a query. A WITH that changes rows goes to the top, where alone it may stand.
-func insertOf(table *pg.RangeVar, query *pg.Node) *pg.Node {
-	insert := &pg.InsertStmt{Relation: table, SelectStmt: query, Override: pg.OverridingKind_OVERRIDING_NOT_SET}
-	changes := func(n *pg.Node) bool { return n.GetCommonTableExpr().Ctequery.GetSelectStmt() == nil }
-	if with := query.GetSelectStmt().GetWithClause(); slices.ContainsFunc(with.GetCtes(), changes) {
-		insert.WithClause, insert.SelectStmt = with, proto.CloneOf(query)
-		insert.SelectStmt.GetSelectStmt().WithClause = nil
-	}
-	return &pg.Node{Node: &pg.Node_InsertStmt{InsertStmt: insert}}
 }
 
 // fillView runs a statement that may write to a materialized view as the view's owner, and returns the number of rows written.

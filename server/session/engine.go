@@ -18,6 +18,7 @@ import (
 	"datapunk/server/guc"
 	"datapunk/server/maintenance"
 	"datapunk/server/notify"
+	"datapunk/server/parallel"
 	"datapunk/server/replication"
 	"datapunk/server/replication/slot"
 	"datapunk/server/replication/subscriber"
@@ -73,14 +74,13 @@ type Engine struct {
 	// Init sets these up.
 	Maintenance maintenance.Node
 	DistSQL     distsql.Node
+	Workers     parallel.Pool
 	tables      tablestats.Node
 	stats       stats.Node
 
 	role    role
 	origins replication.Origins
-	writers writers
-	workers atomic.Int64 // goroutines that read for others
-	spread  atomic.Int64 // scans that had some
+	writers parallel.WriteLoad
 	rows    sequence.RowNumbers
 
 	notifications notify.Hub

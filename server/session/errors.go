@@ -9,6 +9,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/locking"
 	"datapunk/server/stats"
 	"datapunk/types/vector"
 )
@@ -46,7 +47,7 @@ func (s *Session) translate(ctx context.Context, err error) error {
 		var lines, queries []string
 		for i, l := range deadlock.Cycle {
 			next := deadlock.Cycle[(i+1)%len(deadlock.Cycle)]
-			lines = append(lines, fmt.Sprintf("Process %d waits for %s; blocked by process %d.", pids[l.Session], awaited(l, next.XID, pids[next.Session]), pids[next.Session]))
+			lines = append(lines, fmt.Sprintf("Process %d waits for %s; blocked by process %d.", pids[l.Session], locking.DescribeWait(l, next.XID, pids[next.Session]), pids[next.Session]))
 			queries = append(queries, fmt.Sprintf("Process %d: %s", pids[l.Session], s.engine.runs(pids[l.Session])))
 		}
 		d.Detail = strings.Join(lines, "\n")
@@ -99,24 +100,4 @@ func (e *Engine) runs(pid int32) string {
 		return "<backend information not available>"
 	}
 	return s.backend.Status().Query
-}
-
-// awaited says what a waiter waits for: holder is the transaction that has it, of the process by.
-func awaited(l kv.LockInfo, holder kv.XID, by int32) string {
-	switch l.Kind {
-	case kv.RelationLock:
-		return fmt.Sprintf("%s on relation %d of database %d", l.Mode, l.Object.Object, l.Object.Database)
-	case kv.AdvisoryLock:
-		sub := 1
-		if l.Advisory.Pair {
-			sub = 2
-		}
-		return fmt.Sprintf("%s on advisory lock [%d,%d,%d,%d]", l.Mode, l.Advisory.Database, uint32(l.Advisory.Key>>32), uint32(l.Advisory.Key), sub)
-	case kv.TransactionLock:
-		return fmt.Sprintf("%s on virtual transaction -1/%d", l.Mode, by)
-	}
-	if holder == 0 { // it has not written
-		return fmt.Sprintf("%s on virtual transaction -1/%d", kv.ShareMode, by)
-	}
-	return fmt.Sprintf("%s on transaction %d", kv.ShareMode, uint32(holder))
 }

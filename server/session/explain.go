@@ -15,6 +15,7 @@ import (
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/vector"
@@ -40,7 +41,7 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 	if e.measures = (&explaincmd.Instrumentation{Timing: e.Timing}); e.Analyze {
 		e.measures.Now, e.wrap = s.engine.Now, e.measures.Wrap
 	}
-	sql, node, err := s.executed(ctx, sql, selectInto(n.Query))
+	sql, node, err := s.executed(ctx, sql, stmt.SelectInto(n.Query))
 	if err != nil {
 		return err
 	}
@@ -105,7 +106,7 @@ func (e *explaining) unmade(ctx context.Context, sql string, n *pg.CreateTableAs
 		skipped.Severity = "NOTICE"
 		e.s.notice(skipped)
 		e.Reset()
-		e.AddUtility(createAsTag(n))
+		e.AddUtility(stmt.CreateAsTag(n))
 	}
 	return nil
 }

@@ -24,6 +24,7 @@ import (
 	"datapunk/server/setting"
 	"datapunk/server/stats"
 	"datapunk/server/tablestats"
+	"datapunk/server/textsearch"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/introspect"
@@ -149,3 +150,5 @@ func (f facade) Installed(extension string) bool   { return f.s.installed(extens
 func (f facade) Loaded(extension string) bool      { return extension == hintPlan && f.s.hearsHints() }
 func (f facade) Encoding() *charset.Set            { return f.s.encoding }
 func (f facade) Debug(message string, args ...any) { f.s.Debug(message, args...) }
+func (f facade) Locker() kv.Session                { return f.s.kv }
+func (f facade) TextSearch() textsearch.Loader     { return textsearch.New(f) }

@@ -7,6 +7,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
+	"datapunk/server/planshape"
 	"datapunk/types/vector"
 )
 
@@ -50,18 +51,10 @@ func (s *Session) generic(ctx context.Context, p *Prepared, node *pg.Node, param
 		return err
 	}
 	defer x.close()
-	if x.ruled != nil || x.plan.Fixed || s.behind(x.catalog) != 0 || worst(x.plan) > p.customs.cost+planCost {
+	if x.ruled != nil || x.plan.Fixed || s.behind(x.catalog) != 0 || planshape.WorstCost(x.plan) > p.customs.cost+planCost {
 		p.customs.next = 16 * p.customs.runs
 	} else {
 		s.keepPlan(p, x.plan, x.catalog)
 	}
 	return nil
-}
-
-// worst is the cost of a plan if no LIMIT ends it early: some values may find nothing.
-func worst(p *plan.Plan) (cost float64) {
-	for _, tree := range p.Trees() {
-		plan.Walk(tree, func(n plan.Node) { cost = max(cost, n.Estimate().Total) })
-	}
-	return cost
 }

@@ -7,38 +7,19 @@ import (
 	"datapunk/server/explaincmd"
 	"datapunk/server/guc"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// innerQuery is the query that another statement runs, and whose parameters are therefore
-// that statement's; nil if it has none.
-func innerQuery(n *pg.Node) *pg.Node {
-	var q *pg.Node
-	switch n := n.Node.(type) {
-	case *pg.Node_ExplainStmt:
-		q = n.ExplainStmt.Query
-	case *pg.Node_DeclareCursorStmt:
-		q = n.DeclareCursorStmt.Query
-	case *pg.Node_CreateTableAsStmt:
-		q = n.CreateTableAsStmt.Query
-	default:
-		return nil
-	}
-	if parser.IsQuery(q) {
-		return q
-	}
-	return innerQuery(selectInto(q))
-}
-
 // analyzeUtility finds the parameter types and result columns of what is no query. The
 // columns must be known here: the extended protocol tells them before the statement runs.
 func (s *Session) analyzeUtility(p *Prepared, declared []types.OID) error {
-	node := selectInto(p.statement.Node)
+	node := stmt.SelectInto(p.statement.Node)
 	if node != p.statement.Node {
 		p.statement = &parser.Statement{Node: node, Text: p.statement.Text, Start: p.statement.Start}
 	}
-	if q := innerQuery(node); q != nil {
+	if q := stmt.InnerQuery(node); q != nil {
 		if _, err := s.analyzeQuery(p, q, declared); err != nil {
 			return err
 		}
@@ -101,7 +82,7 @@ func (s *Session) analyzeCall(p *Prepared, n *pg.CallStmt, declared []types.OID)
 
 // bind lets the query in a statement name what is around it: the parameters or variables of a function.
 func (s *Session) bind(node *pg.Node, around *Prepared, params []*vector.Vector) {
-	if s.bound = nil; innerQuery(node) != nil || node.GetSelectStmt() != nil || node.GetCallStmt() != nil {
+	if s.bound = nil; stmt.InnerQuery(node) != nil || node.GetSelectStmt() != nil || node.GetCallStmt() != nil {
 		s.bound = &Portal{prepared: around, params: params}
 	}
 }

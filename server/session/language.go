@@ -17,6 +17,7 @@ import (
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -137,7 +138,7 @@ func (i *inner) executed(params []*vector.Vector) (*inner, []*vector.Vector, err
 	if n == nil || i.s.calls.Steady() {
 		return i, params, nil
 	}
-	if p := i.s.statements[n.Name]; p == nil || p.statement == nil || !selects(p.statement.Node) {
+	if p := i.s.statements[n.Name]; p == nil || p.statement == nil || !stmt.IsPlainSelect(p.statement.Node) {
 		return i, params, nil
 	}
 	p, values, err := i.s.executing(i.s.env.Context, i.p.sql, n)

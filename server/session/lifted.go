@@ -8,6 +8,7 @@ import (
 	"datapunk/internal/invariant"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
+	"datapunk/server/planshape"
 	"datapunk/server/replication"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
@@ -175,7 +176,7 @@ func (s *Session) sameAs(sql string, made *lift) bool {
 		return false
 	}
 	own, err := s.planner(snapshot, nil, false).Plan(query)
-	return err == nil && alike(own.Root, made.plan.Root) && worst(made.plan) <= 2*worst(own)+planCost
+	return err == nil && planshape.Equivalent(own.Root, made.plan.Root) && planshape.WorstCost(made.plan) <= 2*planshape.WorstCost(own)+planCost
 }
 
 // particular finds the statement for the values of those literals that stay.
@@ -268,8 +269,8 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 	if err != nil || made.Fixed {
 		return out, nil
 	}
-	if p.many = !indifferent(made); p.many {
-		if !valued || !steady(made) {
+	if p.many = !planshape.ParamIndependent(made); p.many {
+		if !valued || !planshape.StableEstimates(made) {
 			return out, nil
 		}
 		for n := range made.Weighed {
@@ -290,46 +291,6 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 		s.keepPlan(p, made, snapshot)
 	}
 	return out, nil
-}
-
-// steady tells a plan whose nodes are estimated by what conditions say, and not by the calls and settings that made them.
-func steady(p *plan.Plan) bool {
-	for _, n := range p.Trees() {
-		other := false
-		plan.Walk(n, func(n plan.Node) {
-			switch n.(type) {
-			case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.ForeignScan:
-				other = true
-			}
-		})
-		if other {
-			return false
-		}
-	}
-	return true
-}
-
-// indifferent tells a plan that is the best one whatever its parameters are.
-func indifferent(p *plan.Plan) bool {
-	if len(p.Subplans) > 0 || len(p.CTEs) > 0 {
-		return false
-	}
-	var same func(n plan.Node) bool
-	same = func(n plan.Node) bool {
-		switch x := n.(type) {
-		case *plan.Scan:
-			return x.Unique && len(x.Keys) > 0 && x.In == nil
-		case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.ForeignScan, *plan.CTEScan, *plan.Limit:
-			return false
-		}
-		for _, in := range n.Inputs() {
-			if !same(in) {
-				return false
-			}
-		}
-		return true
-	}
-	return same(p.Root)
 }
 
 // set reads the literals into the parameters; a value that its type does not take is

@@ -7,6 +7,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/introspect"
 	"datapunk/types"
+	"datapunk/types/vector"
 )
 
 func (n names) CurrentUser() string       { return n.s.user.Name }
@@ -53,4 +54,12 @@ func (n names) Size(class string, object types.OID) (int64, bool) {
 		return 0, false
 	}
 	return n.s.engine.tables.Size(snapshot, class, object)
+}
+
+func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
+	n.s.begin()                                 // a parameter is read before its statement runs, and a constraint may run a query
+	if n.s.refilling != 0 && n.s.acting == "" { // a restored copy of a table belongs to the restoring role
+		defer n.s.forOwner(n.s.refilling)()
+	}
+	return n.s.domains.Check(t, v, sel, n.s.refilling != 0)
 }

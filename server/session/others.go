@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/server/twophase"
 	"datapunk/types"
 )
 
@@ -28,7 +29,7 @@ func (o others) in(database types.OID) []*Session {
 // that is about to go is no hindrance, and its prepared transactions.
 func (o others) Count(ctx context.Context, database types.OID) (sessions, prepared int, err error) {
 	for range 500 {
-		sessions, prepared = len(o.in(database)), o.s.engine.preparedIn(database)
+		sessions, prepared = len(o.in(database)), twophase.Count(o.s.engine.DB, database)
 		if sessions == 0 && prepared == 0 {
 			break
 		}
@@ -40,7 +41,7 @@ func (o others) Count(ctx context.Context, database types.OID) (sessions, prepar
 }
 
 // Prepared counts the prepared transactions of a database.
-func (o others) Prepared(database types.OID) int { return o.s.engine.preparedIn(database) }
+func (o others) Prepared(database types.OID) int { return twophase.Count(o.s.engine.DB, database) }
 
 // End terminates those of a database.
 func (o others) End(database types.OID) {

@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"encoding/binary"
-	"reflect"
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -16,11 +15,13 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/server/client"
 	"datapunk/server/cursor"
+	"datapunk/server/planshape"
 	"datapunk/server/replication"
 	"datapunk/server/tablestats"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
@@ -123,7 +124,7 @@ type Portal struct {
 // Parse prepares a statement; declared are parameter types (0: to be inferred).
 func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.OID) error {
 	return s.step(ctx, func(ctx context.Context) error {
-		s.sqlNow, s.phase = sql, "PARSE"
+		s.log.sql, s.log.phase = sql, "PARSE"
 		if name != "" && s.statements[name] != nil {
 			return pgerr.Newf(pgerr.DuplicatePstatement, "prepared statement \"%s\" already exists", name)
 		}
@@ -148,7 +149,7 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		p := &Prepared{sql: sql, made: s.stmtTime, told: true}
 		if len(list) == 1 {
 			p.statement = &list[0]
-			if s.failed && !endsBlock(list[0].Node) {
+			if s.failed && !stmt.EndsBlock(list[0].Node) {
 				return errAborted()
 			}
 			s.lifts.momentary = false
@@ -329,14 +330,14 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 		if err != nil {
 			return err
 		}
-		s.sqlNow, s.phase = p.sql, "BIND"
+		s.log.sql, s.log.phase = p.sql, "BIND"
 		if len(values) != len(p.Params) {
 			return pgerr.Newf(pgerr.ProtocolViolation, "bind message supplies %d parameters, but prepared statement \"%s\" requires %d", len(values), statement, len(p.Params))
 		}
 		if len(formats) > 1 && len(formats) != len(values) {
 			return pgerr.Newf(pgerr.ProtocolViolation, "bind message has %d parameter formats but %d parameters", len(formats), len(values))
 		}
-		if s.failed && (p.statement == nil || !endsBlock(p.statement.Node)) {
+		if s.failed && (p.statement == nil || !stmt.EndsBlock(p.statement.Node)) {
 			return errAborted()
 		}
 		if portal != "" && s.portals[portal] != nil {
@@ -437,8 +438,8 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 			return nil
 		}
 		s.running(q.prepared.sql)
-		s.nodeNow = q.prepared.statement.Node
-		if s.failed && !endsBlock(q.prepared.statement.Node) {
+		s.log.node = q.prepared.statement.Node
+		if s.failed && !stmt.EndsBlock(q.prepared.statement.Node) {
 			return errAborted()
 		}
 		tag, err = s.observed(q.prepared.statement.Text, q.prepared.statement.Node, func() (tag string, err error) {
@@ -565,14 +566,14 @@ func (s *Session) fitting(p *Prepared) *cachedPlan {
 // keepPlan keeps the plan of a statement for its next runs.
 func (s *Session) keepPlan(p *Prepared, made *plan.Plan, snapshot catalog.Snapshot) {
 	runs := planRuns
-	if k := p.cached; k != nil && alike(made.Root, k.plan.Root) {
+	if k := p.cached; k != nil && planshape.Equivalent(made.Root, k.plan.Root) {
 		runs = min(4*k.runs, mostRuns)
 	}
 	if k := p.cached; k != nil && !s.suits(k) {
 		p.others = slices.Insert(p.others[:min(len(p.others), mostOthers-1)], 0, k)
 	}
-	p.cached = &cachedPlan{plan: made, version: snapshot.Version(), epoch: s.vars.Epoch(), user: s.user.OID, unforced: s.unforced, runs: runs, left: runs, repeats: repeatable(made) && !p.cursor, many: p.many}
-	if !indifferent(made) {
+	p.cached = &cachedPlan{plan: made, version: snapshot.Version(), epoch: s.vars.Epoch(), user: s.user.OID, unforced: s.unforced, runs: runs, left: runs, repeats: planshape.Reopenable(made) && !p.cursor, many: p.many}
+	if !planshape.ParamIndependent(made) {
 		p.cached.measure(s.statistics(snapshot))
 	}
 }
@@ -664,37 +665,13 @@ func (s *Session) doubt(ctx context.Context, p *Prepared, node *pg.Node) error {
 		return err
 	}
 	defer x.close()
-	if k.trusted = alike(x.plan.Root, k.plan.Root); !k.trusted {
+	if k.trusted = planshape.Equivalent(x.plan.Root, k.plan.Root); !k.trusted {
 		p.own = planRuns
 		if p.customs.runs > 0 { // the plan for all values was a mistake
 			p.cached, p.customs = nil, customs{refused: true}
 		}
 	}
 	return nil
-}
-
-// alike tells two plans of one statement that do the same.
-func alike(a, b plan.Node) bool {
-	if reflect.TypeOf(a) != reflect.TypeOf(b) || len(a.Inputs()) != len(b.Inputs()) {
-		return false
-	}
-	if x, ok := a.(*plan.Scan); ok {
-		if y := b.(*plan.Scan); x.Table.OID != y.Table.OID || (x.Index == nil) != (y.Index == nil) || x.Index != nil && x.Index.OID != y.Index.OID {
-			return false
-		}
-	}
-	if x, ok := a.(*plan.Join); ok && x.Method != b.(*plan.Join).Method {
-		return false
-	}
-	if x, ok := a.(*plan.Sort); ok && (x.Firsts == nil) != (b.(*plan.Sort).Firsts == nil) {
-		return false
-	}
-	for i, in := range a.Inputs() {
-		if !alike(in, b.Inputs()[i]) {
-			return false
-		}
-	}
-	return true
 }
 
 func writes(c logical.Command) bool { return c != logical.Select && c != logical.Values }
@@ -740,9 +717,8 @@ func (s *Session) closePortals() {
 	}
 }
 
-// closePortalsSince closes those made after a savepoint, and the large objects opened since.
+// closePortalsSince closes those made after a savepoint.
 func (s *Session) closePortalsSince(savepoint int) {
-	s.largeObjects.RollbackTo(savepoint)
 	for name, q := range s.portals {
 		if q.depth > savepoint && !(q.cursor != nil && q.cursor.Held() && q.run == nil) {
 			s.closePortal(name)

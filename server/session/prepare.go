@@ -13,6 +13,7 @@ import (
 	"datapunk/sql/eval"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -36,8 +37,8 @@ func (s *Session) prepareStatement(ctx context.Context, sql string, n *pg.Prepar
 		}
 		declared = append(declared, t.OID)
 	}
-	p := &Prepared{sql: sql, statement: &parser.Statement{Node: selectInto(n.Query)}, made: s.stmtTime, fromSQL: true, told: true}
-	inner := innerQuery(p.statement.Node)              // of SELECT … INTO
+	p := &Prepared{sql: sql, statement: &parser.Statement{Node: stmt.SelectInto(n.Query)}, made: s.stmtTime, fromSQL: true, told: true}
+	inner := stmt.InnerQuery(p.statement.Node)         // of SELECT … INTO
 	if s.txn.Options().Isolation != kv.ReadCommitted { // it counts as the transaction's first query
 		s.keptSnapshot()
 	}

@@ -20,13 +20,14 @@ import (
 	"datapunk/planner/search"
 	"datapunk/server/client"
 	"datapunk/server/guc"
+	"datapunk/server/planshape"
 	"datapunk/server/replication"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
-	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/datetime"
 	"datapunk/types/format"
@@ -35,10 +36,10 @@ import (
 
 // run runs one statement of a text and returns its command tag.
 func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (string, error) {
-	if s.failed && !endsBlock(st.Node) {
+	if s.failed && !stmt.EndsBlock(st.Node) {
 		return "", errAborted()
 	}
-	node := selectInto(st.Node)
+	node := stmt.SelectInto(st.Node)
 	switch n := node.Node.(type) {
 	case *pg.Node_TransactionStmt:
 		return s.transaction(ctx, n.TransactionStmt)
@@ -53,20 +54,6 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 		return x.answer()
 	}
 	return s.utility(ctx, sql, st)
-}
-
-// endsBlock tells the statements that a failed transaction accepts.
-func endsBlock(n *pg.Node) bool {
-	t := n.GetTransactionStmt()
-	if t == nil {
-		return false
-	}
-	switch t.Kind {
-	case pg.TransactionStmtKind_TRANS_STMT_COMMIT, pg.TransactionStmtKind_TRANS_STMT_ROLLBACK, pg.TransactionStmtKind_TRANS_STMT_ROLLBACK_TO,
-		pg.TransactionStmtKind_TRANS_STMT_PREPARE:
-		return true
-	}
-	return false
 }
 
 // binder makes a binder for a text over a snapshot.
@@ -423,7 +410,7 @@ func (x *execution) answer() (string, error) {
 		return "", x.unreadable
 	}
 	changes := x.plan.Changes()
-	if !changes && !constant(x.plan.Root) {
+	if !changes && !planshape.Constant(x.plan.Root) {
 		if err := describe(); err != nil {
 			return "", err
 		}
@@ -437,72 +424,6 @@ func (x *execution) answer() (string, error) {
 		return "", err
 	}
 	return x.tag(), describe()
-}
-
-// constant tells a plan that reads nothing and whose expressions PostgreSQL computes when it plans.
-func constant(n plan.Node) bool {
-	var exprs []expr.Expr
-	switch n := n.(type) {
-	case *plan.Result:
-		exprs = n.Exprs
-	case *plan.Project:
-		exprs = n.Exprs
-	case *plan.Filter:
-	default:
-		return false
-	}
-	for _, e := range exprs {
-		fixed := true
-		expr.Walk(e, func(e expr.Expr) bool {
-			n, cast := e.(*expr.Cast)
-			_, markup := e.(*expr.XML)
-			fixed = fixed && !markup && !(cast && n.Method == expr.ToDomain) &&
-				!expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility != function.Immutable || f.ReturnsSet })
-			return fixed
-		})
-		if !fixed {
-			return false
-		}
-	}
-	for _, in := range n.Inputs() {
-		if !constant(in) {
-			return false
-		}
-	}
-	return true
-}
-
-// repeatable tells a plan whose operators can be opened again with other parameters:
-// all of their state is made anew by Open.
-func repeatable(p *plan.Plan) bool {
-	if len(p.CTEs) > 0 || p.Routes { // it knows partitions as they were when it met them
-		return false
-	}
-	var each func(n plan.Node) bool
-	each = func(n plan.Node) bool {
-		switch n.(type) {
-		case *plan.Scan, *plan.RowKeys, *plan.Result, *plan.Values, *plan.Project, *plan.Filter, *plan.Limit, *plan.Insert, *plan.Update, *plan.Delete,
-			*plan.LockRows, *plan.Sort, *plan.Join, *plan.Aggregate, *plan.Nearest:
-		case *plan.Append:
-			if p.Command != logical.Select {
-				return false
-			}
-		default:
-			return false
-		}
-		for _, in := range n.Inputs() {
-			if !each(in) {
-				return false
-			}
-		}
-		return true
-	}
-	for q, sub := range p.Subplans {
-		if sub.Set != nil || q.Kind == expr.Any || q.Kind == expr.All || !each(sub.Root) {
-			return false // these keep rows
-		}
-	}
-	return each(p.Root)
 }
 
 // fetch runs the query for up to limit rows (0: all) and reports whether it is at
@@ -637,7 +558,7 @@ func (x *execution) close() {
 	if p != nil && x.session.calls.Depth() > 0 && (x.ended || x.stopped) {
 		x.observeNested(p)
 	}
-	if x.of = nil; p != nil && len(x.env.Params) > 0 && x.session.engine.Now()-x.began > longRun && !indifferent(x.plan) {
+	if x.of = nil; p != nil && len(x.env.Params) > 0 && x.session.engine.Now()-x.began > longRun && !planshape.ParamIndependent(x.plan) {
 		p.slow, p = x.env.Params, nil
 	}
 	if k := x.keeper; k != nil {
@@ -705,4 +626,9 @@ func (s *Session) pathNames() []string {
 		}
 	}
 	return names
+}
+
+// lockID names a relation in locks.
+func (s *Session) lockID(r *desc.Relation) kv.ObjectID {
+	return kv.ObjectID{Database: uint32(s.database.OID), Class: uint32(desc.ClassRelation), Object: uint32(r.OID)}
 }

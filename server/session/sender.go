@@ -41,8 +41,8 @@ func (s *Session) command(ctx context.Context, text string) (is bool, err error)
 	} else if c == nil {
 		return false, nil
 	}
-	if knob.LogReplicationCommands.In(s) && s.onNotice != nil {
-		s.onNotice(&pgerr.Error{Severity: "LOG", Message: "received replication command: " + text})
+	if knob.LogReplicationCommands.In(s) && s.log.onNotice != nil {
+		s.log.onNotice(&pgerr.Error{Severity: "LOG", Message: "received replication command: " + text})
 	}
 	// statement_timeout is not for these: a sender runs without end.
 	i := s.statementContext(ctx)

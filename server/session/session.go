@@ -1,6 +1,6 @@
 // Package session is one client: its settings, the state of its transaction, its
 // prepared statements and portals, and the way of a statement: parse, bind, plan,
-// run.
+// run. Features live in packages of their own, which see the session through facade (docs/internals/sessions.md).
 //
 // The transaction is in one of three states, which ReadyForQuery shows:
 //
@@ -24,8 +24,6 @@ import (
 	"sync"
 	"sync/atomic"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/agenda"
@@ -41,16 +39,17 @@ import (
 	"datapunk/server/client"
 	"datapunk/server/deferred"
 	"datapunk/server/distsql"
+	"datapunk/server/domain"
 	"datapunk/server/eventtrigger"
 	"datapunk/server/extscript"
 	"datapunk/server/guc"
 	"datapunk/server/lo"
+	"datapunk/server/locking"
 	"datapunk/server/notify"
 	"datapunk/server/replication"
 	"datapunk/server/sequence"
 	"datapunk/server/serverfile"
 	"datapunk/server/stats"
-	"datapunk/server/tablestats"
 	"datapunk/server/tempschema"
 	"datapunk/server/textsearch"
 	"datapunk/sql/function"
@@ -63,64 +62,46 @@ import (
 
 // Session is one client's session. It is used by one goroutine, but for Cancel.
 type Session struct {
-	engine        *Engine
-	kv            kv.Session
-	pid           int32
-	kind          string // clientBackend or one of its kin
-	user          *desc.Role
-	acting        string // for somebody else: within what, or ""
-	unforced      bool   // policies hold for no owner of a table, not even a forced one
-	database      *desc.Database
-	results       client.Results
-	explained     *distsql.Explain // the EXPLAIN ANALYZE whose query runs, or nil
-	bound         *Portal          // whose statement begins, if that is no query: see takeBound
-	format        format.Context
-	heard         heard
-	style         datetime.Style
-	encoding      *charset.Set          // of the client
-	domains       map[types.OID]*domain // whose constraints were asked for
-	env           function.Env
-	random        *rand.Rand // that setseed replaces
-	lots          *rand.Rand // by which statements are drawn for the log
-	sampled       bool       // the transaction's are logged
-	lifts         lifts
-	settingsNow   current
-	plans         planning
-	hinting       hinting
-	interrupt     *interrupt
-	memory        *budget.Account
-	files         spill.Files // temporary ones
-	tempFilesFrom int64       // bytes from which on one is told of when it is removed, below 0: never
-	login         *desc.Role  // as authenticated
-	refilling     types.OID   // the owner of a table that gets its rows back, which NOT VALID checks may not refuse; else 0
-	onNotice      func(*pgerr.Error)
-	onKeepalives  func(Keepalives)
-	sqlNow        string   // the text of the statement that runs or ran last
-	phase         string   // PARSE or BIND, if it is only that
-	nodeNow       *pg.Node // the one of its statements that runs; nil: it is only read yet
-	atLock        bool     // it waits for a lock, and says so
-	tally         *tally.Session
-	committed     bool // the transaction that end forgets was committed
+	txnState
 
-	txn        kv.Txn // nil when idle
-	writer     catalog.Writer
-	block      bool // within BEGIN … COMMIT
-	several    bool // within a simple message of several statements
-	failed     bool
-	readOnly   bool // the transaction
-	queried    bool // it has run a query
-	txnTime    datetime.Timestamp
-	stmtTime   datetime.Timestamp
-	savepoints []savepoint
-	begun      uint32                   // transactions so far
-	lost       numbers                  // of the transaction that the last error was in
-	calls      *call.Stack              // the routines under way
-	active     []*execution             // queries under way
-	levels     map[tableEvent]*op.Level // of the query under way
-	lasting    []*spill.Space           // of rows that triggers read
-	newest     bool                     // the next query is to see all that is committed
-	counts     []tablestats.Delta
-	exports    bool // the transaction's snapshot is given to others
+	engine       *Engine
+	kv           kv.Session
+	pid          int32
+	kind         string // clientBackend or one of its kin
+	user         *desc.Role
+	acting       string // for somebody else: within what, or ""
+	unforced     bool   // policies hold for no owner of a table, not even a forced one
+	database     *desc.Database
+	results      client.Results
+	log          logState
+	explained    *distsql.Explain // the EXPLAIN ANALYZE whose query runs, or nil
+	bound        *Portal          // whose statement begins, if that is no query: see takeBound
+	format       format.Context
+	heard        heard
+	style        datetime.Style
+	encoding     *charset.Set // of the client
+	env          function.Env
+	random       *rand.Rand // that setseed replaces
+	lifts        lifts
+	settingsNow  current
+	plans        planning
+	hinting      hinting
+	interrupt    *interrupt
+	memory       *budget.Account
+	files        spill.Files // temporary ones
+	login        *desc.Role  // as authenticated
+	refilling    types.OID   // the owner of a table that gets its rows back, which NOT VALID checks may not refuse; else 0
+	onKeepalives func(Keepalives)
+	tally        *tally.Session
+
+	several  bool // within a simple message of several statements
+	txnTime  datetime.Timestamp
+	stmtTime datetime.Timestamp
+	calls    *call.Stack              // the routines under way
+	active   []*execution             // queries under way
+	levels   map[tableEvent]*op.Level // of the query under way
+	lasting  []*spill.Space           // of rows that triggers read
+	newest   bool                     // the next query is to see all that is committed
 
 	// The state of the feature packages.
 	backend      stats.Backend
@@ -128,6 +109,7 @@ type Session struct {
 	vars         guc.Values
 	replication  replication.Backend
 	checks       deferred.Checks
+	domains      domain.Checker
 	events       eventtrigger.State
 	largeObjects lo.Descriptors
 	notify       notify.Backend
@@ -142,9 +124,7 @@ type Session struct {
 	statements map[string]*Prepared
 	stored     room.Growing // by them
 	portals    map[string]*Portal
-	spoiled    map[string]bool // portals that the failed block had
-	held       []string        // cursors that were read to their ends for the commit at hand
-	unnamed    int             // portals of functions
+	unnamed    int // portals of functions
 
 	positions parser.Positions // in the last long text that was bound: a script, or the body of a function
 
@@ -157,18 +137,6 @@ type Session struct {
 		ended  error       // why the session must go, or nil
 		wake   func()      // interrupts the connection's reading
 	}
-}
-
-type savepoint struct {
-	name     string
-	mark     kv.Savepoint
-	writes   int // of the catalog writer
-	checks   deferred.Mark
-	counts   int // row counts noted
-	notify   notify.Mark
-	vars     guc.Mark
-	readOnly bool
-	catalog  catalog.Snapshot // with the transaction's changes, nil without any
 }
 
 // firstPID is what the numbers of sessions are above.
@@ -244,19 +212,20 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kv: e.DB.NewSession(), pid: pid, kind: kind, login: role, user: role, database: db, encoding: charset.UTF8,
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
-	s.memory, s.files.Directory, s.files.Removed, s.lots = e.Memory.Child(), e.Temporary, s.removed, s.random
+	s.memory, s.files.Directory, s.files.Removed, s.log.sampler = e.Memory.Child(), e.Temporary, s.removed, s.random
 	f, names := facade{s}, &names{s.inspect(), s}
 	s.calls, s.events, s.largeObjects = call.New(language{s}), eventtrigger.New(f), lo.New(f)
 	s.scripts, s.sequences, s.temp = extscript.New(f), sequence.New(f), tempschema.New(f)
 	s.stats, s.replication = stats.NewReader(f, &e.stats), replication.New(f, &e.origins)
 	s.backend = stats.Backend{PID: pid, Kind: kind, Database: db.OID, Role: role.OID, Locker: s.kv.ID(), Started: e.Now()}
+	s.domains = domain.New(f)
 	s.checks.Init(f)
 	s.notify.Init(f, &e.notifications)
 	s.kv.OnLongWait(s.waited)
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
 	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: names, Lax: new(atomic.Bool)}
 	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: &s.vars, Names: names, Sequences: &s.sequences,
-		Locks: locks{s}, Activity: activity{s}, State: state{s}, Objects: names, Functions: e.Functions, Runner: runner{s}, Random: random{s}, Routines: &routines{s: s},
+		Locks: locking.New(f), Activity: activity{s}, State: state{s}, Objects: names, Functions: e.Functions, Runner: runner{s}, Random: random{s}, Routines: &routines{s: s},
 		Large: &s.largeObjects, Files: serverfile.New(f), Search: textsearch.New(facade{s}), Storage: s.Maintenance(), Replication: &s.replication, Aside: e.Aside}
 	if e.Host != nil {
 		s.env.Session = extSession{s}
@@ -416,8 +385,8 @@ func (s *Session) notice(e *pgerr.Error) {
 	if e.Where == "" && s.calls.Inside() {
 		e.Where = s.calls.Where()
 	}
-	if s.onNotice != nil {
-		s.onNotice(e)
+	if s.log.onNotice != nil {
+		s.log.onNotice(e)
 	}
 	if e.Severity == "INFO" || loudness(e.Severity) >= loudness(knob.ClientMinMessages.In(s)) {
 		s.results.Notice(e)
@@ -480,143 +449,6 @@ func (s *Session) leave() {
 	s.memory.Close()
 }
 
-// begin makes sure that a transaction is open.
-func (s *Session) begin() {
-	if s.txn != nil {
-		return
-	}
-	c := s.current()
-	options := c.options
-	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
-	s.standby.on = s.engine.Follows()
-	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.on
-	s.txn = s.kv.Begin(options)
-	s.txnTime = s.stmtTime
-	s.begun++
-}
-
-// snapshot is the catalog as the transaction sees it.
-func (s *Session) snapshot() (catalog.Snapshot, error) {
-	if s.txn == nil {
-		s.past.at = s.current().options.Past
-	}
-	if s.past.at != 0 {
-		return s.pastCatalog(s.past.at)
-	}
-	if s.standby.on {
-		if then, err := s.standbyCatalog(); then != nil || err != nil {
-			return then, err
-		}
-	}
-	if s.writer != nil {
-		if err := s.writer.Refresh(); err != nil {
-			return nil, err
-		}
-		return s.withLeaving(s.writer.Snapshot()), nil
-	}
-	latest, err := s.engine.Catalog.Latest(s.database.OID)
-	return s.withLeaving(latest), err
-}
-
-// changes is the transaction's catalog writer.
-func (s *Session) changes() (catalog.Writer, error) {
-	if s.writer == nil {
-		w, err := s.engine.Catalog.Begin(s.database.OID, s.txn)
-		if err != nil {
-			return nil, err
-		}
-		s.writer = w
-		w.PutOff() // until flushCatalog
-	}
-	return s.writer, s.writer.Refresh()
-}
-
-// flushCatalog writes the descriptors that wait for the transaction's end.
-func (s *Session) flushCatalog(ctx context.Context) error {
-	if s.writer == nil {
-		return nil
-	}
-	return s.writer.Flush(ctx)
-}
-
-// commit ends the transaction well.
-func (s *Session) commit(ctx context.Context) error {
-	if s.txn == nil {
-		if s.vars.Implicit() {
-			s.vars.Commit()
-			s.end()
-		}
-		return nil
-	}
-	s.lost.xid, s.lost.virtual = s.Transaction(false, true) // should it fail
-	if err := s.checks.PreCommit(); err != nil {
-		s.end()
-		return err
-	}
-	if err := s.temp.PreCommit(ctx); err != nil {
-		s.end()
-		return err
-	}
-	if err := s.notify.PreCommit(ctx); err != nil {
-		s.end()
-		return err
-	}
-	if err := s.replication.PreCommit(ctx); err != nil {
-		s.end()
-		return err
-	}
-	if err := s.flushCatalog(ctx); err != nil {
-		s.end()
-		return err
-	}
-	s.largeObjects.CloseAll()
-	s.withdraw()
-	err := s.notify.Commit(ctx)
-	if err == nil {
-		for _, c := range s.counts {
-			s.engine.tables.Rows.Add(c.Storage, c.Rows, c.Changed)
-			s.engine.Maintenance.NoteLoad(c.Rows)
-		}
-		if len(s.counts) > 0 {
-			s.engine.writers.committed(s.engine.Now)
-		}
-		s.committed = true
-		s.vars.Commit()
-	}
-	wrote := len(s.counts) > 0
-	s.end()
-	if err == nil && wrote && s.engine.Maintenance.Segmented {
-		return s.Maintenance().RefreshSegments(ctx)
-	}
-	return err
-}
-
-// end forgets the transaction, rolling back what is not committed.
-func (s *Session) end() {
-	if s.txn != nil {
-		s.largeObjects.CloseAll()
-		s.withdraw()
-		s.txn.Rollback()
-		committed := s.committed
-		if !committed {
-			s.unhold()
-		}
-		s.committed = false
-		s.stats.ClearSnapshot()
-		s.tally.End(committed, s.current().counts)
-		s.stats.CountDeadlocks(s.kv.Deadlocks())
-		if s.standby.on {
-			s.standby.end()
-		}
-	}
-	s.vars.EndTxn()
-	s.held = nil
-	s.txn, s.writer, s.block, s.failed, s.readOnly, s.queried = nil, nil, false, false, false, false
-	s.savepoints, s.counts, s.spoiled = nil, nil, nil
-	s.checks.EndTxn()
-	s.notify.EndTxn()
-}
-
 // Simple runs a simple-protocol message: all its statements in one transaction,
 // unless they say otherwise. The unnamed statement and portal end with it.
 func (s *Session) Simple(ctx context.Context, sql string) error {
@@ -632,7 +464,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 		}
 	}
 	if l := s.lifted(sql); l != nil {
-		s.phase = byWord
+		s.log.phase = byWord
 		return s.inOne(ctx, 1, func(ctx context.Context, _ int) (string, error) {
 			return s.observed(sql, nil, func() (string, error) { return s.runLifted(ctx, l) })
 		})
@@ -652,7 +484,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 		return s.results.Empty()
 	}
 	return s.inOne(ctx, len(list), func(ctx context.Context, i int) (string, error) {
-		s.nodeNow = list[i].Node
+		s.log.node = list[i].Node
 		return s.observed(list[i].Text, list[i].Node, func() (string, error) { return s.run(ctx, sql, &list[i]) })
 	})
 }
@@ -750,7 +582,7 @@ func (s *Session) fail(ctx context.Context, err error) error {
 	err = s.translate(ctx, err)
 	s.replication.DropTemporarySlots() // as PostgreSQL does after any error
 	s.checks.Immediate = agenda.Queue{}
-	s.lost.xid, s.lost.virtual = s.Transaction(false, true)
+	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true)
 	if s.block {
 		if !s.failed {
 			s.spoiled = map[string]bool{}
@@ -762,15 +594,14 @@ func (s *Session) fail(ctx context.Context, err error) error {
 		// Others need not wait for the client's ROLLBACK: locks, writes and settings go at once, back
 		// to the last savepoint, and the cursors made since.
 		if n := len(s.savepoints); n > 0 && s.txn != nil {
-			s.closePortalsSince(n - 1)
+			s.closeViews(n - 1)
 			s.vars.RestoreValues(s.savepoints[n-1].vars)
 			if e := s.txn.RollbackTo(s.savepoints[n-1].mark); e != nil {
 				return s.translate(ctx, e)
 			}
 		} else if s.txn != nil {
 			s.closePortals()
-			s.largeObjects.CloseAll()
-			s.withdraw()
+			s.closeViews(wholeTxn)
 			s.txn.Rollback()
 			s.writer = nil
 			s.vars.Rollback()
@@ -787,7 +618,7 @@ func (s *Session) statement(ctx context.Context, run func(context.Context) error
 	i := s.statementContext(ctx)
 	ctx = i
 	if s.txn == nil {
-		s.sampled = s.luck(s.current().logging.Transactions)
+		s.log.sampled = s.luck(s.current().logging.Transactions)
 	}
 	defer s.limit(i)()
 	s.enter(i)

@@ -1,14 +1,11 @@
 package session
 
 import (
-	"strings"
-
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/guc"
 	"datapunk/server/setting"
 	"datapunk/types/charset"
-	"datapunk/types/datetime"
 )
 
 // valueNow is a setting's value, also of those that the transaction or the node has in place of the session.
@@ -51,19 +48,6 @@ func (s *Session) apply(d *setting.Setting) {
 			o.DeadlockAfter = s.current().options.DeadlockAfter
 			s.txn.SetOptions(o)
 		}
-	case "TimeZone":
-		if z, err := datetime.ParseZoneSetting(knob.Timezone.In(s)); err == nil {
-			s.style.Zone = z
-		}
-	case "DateStyle":
-		style, order, _ := strings.Cut(knob.Datestyle.In(s), ", ")
-		s.style.DateStyle = map[string]datetime.DateStyle{"ISO": datetime.StyleISO, "SQL": datetime.StyleSQL, "Postgres": datetime.StylePostgres, "German": datetime.StyleGerman}[style]
-		s.style.DateOrder = map[string]datetime.DateOrder{"MDY": datetime.MDY, "DMY": datetime.DMY, "YMD": datetime.YMD}[order]
-	case "IntervalStyle":
-		s.style.IntervalStyle = map[string]datetime.IntervalStyle{"postgres": datetime.IntervalPostgres, "postgres_verbose": datetime.IntervalPostgresVerbose,
-			"sql_standard": datetime.IntervalSQLStandard, "iso_8601": datetime.IntervalISO8601}[knob.Intervalstyle.In(s)]
-	case "extra_float_digits":
-		s.format.ExtraFloatDigits = int(knob.ExtraFloatDigits.In(s))
 	case "client_encoding":
 		if s.encoding, s.format.Client = charset.Find(knob.ClientEncoding.In(s)), nil; !s.encoding.Plain() {
 			s.format.Client = s.encoding
@@ -74,16 +58,8 @@ func (s *Session) apply(d *setting.Setting) {
 		if s.onKeepalives != nil {
 			s.onKeepalives(s.keepalives())
 		}
-	case "array_nulls":
-		s.format.NoArrayNulls = !knob.ArrayNulls.In(s)
-	case "quote_all_identifiers":
-		s.format.QuoteAll = knob.QuoteAllIdentifiers.In(s)
-	case "xmloption":
-		s.format.XMLDocument = knob.Xmloption.In(s) == "document"
-	case "xmlbinary":
-		s.format.XMLHex = knob.Xmlbinary.In(s) == "hex"
-	case "bytea_output":
-		s.format.ByteaEscape = knob.ByteaOutput.In(s) == "escape"
+	default:
+		s.vars.ApplyFormat(d, &s.format)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/cursor"
 	"datapunk/server/setting"
+	"datapunk/server/twophase"
 	"datapunk/sql/introspect"
 	"datapunk/types"
 )
@@ -93,7 +94,7 @@ func (x state) List(source string, arg any) ([][]any, error) {
 		}
 		return list, nil
 	case "pg_prepared_xact":
-		return x.s.engine.preparedRows()
+		return twophase.Rows(x.s.engine.DB)
 	case "pg_stat_get_wal":
 		return [][]any{x.s.engine.stats.WALRow()}, nil
 	case "pg_stat_get_archiver":
@@ -115,9 +116,9 @@ func (x state) List(source string, arg any) ([][]any, error) {
 	case "show_all_file_settings":
 		return x.s.engine.Configuration.FileSettings(), nil
 	case "pg_hba_file_rules":
-		return x.s.connectionRules()
+		return x.s.vars.HBARules()
 	case "pg_ident_file_mappings":
-		return x.s.userMaps()
+		return x.s.vars.IdentMappings()
 	case "pg_available_extensions", "pg_available_extension_versions":
 		return x.s.scripts.Available(source), nil
 	case "pg_extension_update_paths":

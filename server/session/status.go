@@ -12,7 +12,7 @@ import (
 
 // running notes that a statement begins.
 func (s *Session) running(sql string) {
-	s.sqlNow, s.phase, s.nodeNow = sql, "", nil
+	s.log.sql, s.log.phase, s.log.node = sql, "", nil
 	c, state := s.current(), "active"
 	if !c.activities {
 		sql, state = "", "disabled"

@@ -6,6 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/internal/pgerr"
+	"datapunk/server/twophase"
 )
 
 // inBlock tells that a statement is no transaction of its own: it stands in a block, in a text of several, or in a function.
@@ -112,45 +113,5 @@ func (s *Session) transaction(ctx context.Context, n *pg.TransactionStmt) (strin
 	case pg.TransactionStmtKind_TRANS_STMT_PREPARE:
 		return s.prepareTransaction(ctx, n.Gid)
 	}
-	return s.endPrepared(ctx, n)
-}
-
-// mark makes a savepoint.
-func (s *Session) mark(name string) {
-	p := savepoint{name: name, mark: s.txn.Savepoint(), checks: s.checks.Mark(), counts: len(s.counts), notify: s.notify.Mark(), readOnly: s.readOnly, vars: s.vars.Mark()}
-	if s.writer != nil {
-		p.writes, p.catalog = s.writer.Mark(), s.writer.Snapshot()
-	}
-	s.savepoints = append(s.savepoints, p)
-}
-
-// release forgets a savepoint and those after it; what was opened since is now its surroundings'.
-func (s *Session) release(at int) {
-	since := s.savepoints[at].counts
-	s.savepoints = s.savepoints[:at]
-	s.recount(since)
-	for _, q := range s.portals {
-		q.depth = min(q.depth, at)
-	}
-	s.largeObjects.Release(at)
-}
-
-// backTo undoes what was done since a savepoint, which stays.
-func (s *Session) backTo(at int) error {
-	p := s.savepoints[at]
-	s.readOnly = p.readOnly
-	s.closePortalsSince(at)
-	if err := s.txn.RollbackTo(p.mark); err != nil {
-		return err
-	}
-	if s.writer != nil {
-		s.writer.RollbackTo(p.writes)
-	}
-	s.vars.RollbackTo(p.vars)
-	s.checks.RollbackTo(p.checks)
-	s.counts = s.counts[:p.counts]
-	s.notify.RollbackTo(p.notify)
-	s.savepoints = s.savepoints[:at+1]
-	s.failed, s.spoiled = false, nil
-	return nil
+	return twophase.Finish(ctx, facade{s}, &s.engine.tables.Rows, n)
 }

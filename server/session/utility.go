@@ -13,6 +13,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/call"
+	"datapunk/server/locking"
 	"datapunk/server/maintenance"
 	"datapunk/server/matview"
 	"datapunk/server/setting"
@@ -20,6 +21,7 @@ import (
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmt"
 	"datapunk/types"
 )
 
@@ -85,7 +87,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_ConstraintsSetStmt:
 		return "SET CONSTRAINTS", s.checks.SetConstraints(n.ConstraintsSetStmt)
 	case *pg.Node_LockStmt:
-		return s.lockTable(ctx, sql, n.LockStmt)
+		return locking.New(facade{s}).LockTable(ctx, sql, n.LockStmt)
 	case *pg.Node_CopyStmt:
 		return s.copyStmt(ctx, sql, st)
 	case *pg.Node_VacuumStmt:
@@ -95,7 +97,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_ClusterStmt:
 		return s.Maintenance().Cluster(ctx, sql, n.ClusterStmt)
 	}
-	if what := aloneOnly(st.Node); what != "" {
+	if what := stmt.NonTransactional(st.Node); what != "" {
 		if err := s.alone(what); err != nil {
 			return "", err
 		}
@@ -117,29 +119,6 @@ func (s *Session) definition(ctx context.Context, sql string, st *parser.Stateme
 		return "", err
 	}
 	return change.Tag(), nil
-}
-
-// aloneOnly names a statement that may not be part of a transaction block.
-func aloneOnly(n *pg.Node) string {
-	switch n := n.Node.(type) {
-	case *pg.Node_CreatedbStmt:
-		return "CREATE DATABASE"
-	case *pg.Node_DropdbStmt:
-		return "DROP DATABASE"
-	case *pg.Node_CreateTableSpaceStmt:
-		return "CREATE TABLESPACE"
-	case *pg.Node_DropTableSpaceStmt:
-		return "DROP TABLESPACE"
-	case *pg.Node_IndexStmt:
-		if n.IndexStmt.Concurrent {
-			return "CREATE INDEX CONCURRENTLY"
-		}
-	case *pg.Node_DropStmt:
-		if n.DropStmt.Concurrent {
-			return "DROP INDEX CONCURRENTLY"
-		}
-	}
-	return ""
 }
 
 // define runs a statement that changes the catalog, again if what it is about was changed
@@ -311,7 +290,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 	env := s.env
 	env.Context, env.Functions = ctx, s.functions(w.Snapshot())
 	return s.events.Observe(ctx, s.scripts.Observe(&ddl.Executor{Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
-		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.backend.Progress, Indexing: s.indexing(), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
+		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.backend.Progress, Indexing: stmt.IndexCommand(s.log.node), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
 		ForOwner: s.forOwner, Sequences: &s.sequences, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: others{s},
 		CheckSetting: s.vars.CheckStored, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
 		Under:       func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
@@ -408,22 +387,6 @@ func (s *Session) discard(n *pg.DiscardStmt) (string, error) {
 		return "DISCARD SEQUENCES", nil
 	}
 	return "DISCARD TEMP", s.temp.Drop(s.engine.Context)
-}
-
-// indexing is which of the commands that fill an index runs: CREATE INDEX or REINDEX, each also CONCURRENTLY.
-func (s *Session) indexing() int {
-	if n := s.nodeNow.GetReindexStmt(); n != nil {
-		for _, p := range n.Params {
-			if p.GetDefElem().Defname == "concurrently" {
-				return 4
-			}
-		}
-		return 3
-	}
-	if s.nodeNow.GetIndexStmt().GetConcurrent() {
-		return 2
-	}
-	return 1
 }
 
 // Maintenance returns the runner of maintenance commands in this session.

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	pg "github.com/pganalyze/pg_query_go/v6"
-
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
@@ -26,6 +24,7 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
+	"datapunk/sql/stmt"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -61,45 +60,6 @@ func (e *Engine) sleep(ctx context.Context, micros int64) error {
 func (e *Engine) after(ms int64, fn func()) func() bool {
 	return time.AfterFunc(time.Duration(ms)*time.Millisecond, fn).Stop
 }
-
-type locks struct{ s *Session }
-
-func (l locks) id(key int64, pair bool) kv.AdvisoryID {
-	return kv.AdvisoryID{Database: uint32(l.s.database.OID), Key: key, Pair: pair}
-}
-
-func (l locks) lock(key int64, pair, shared, session bool, wait kv.Wait) error {
-	if session {
-		return l.s.kv.LockAdvisory(l.s.env.Context, l.id(key, pair), shared, wait)
-	}
-	return l.s.txn.LockAdvisory(l.s.env.Context, l.id(key, pair), shared, wait)
-}
-
-func (l locks) Lock(key int64, pair, shared, session bool) error {
-	return l.lock(key, pair, shared, session, kv.Wait{Timeout: l.s.current().lockTimeout})
-}
-
-func (l locks) Try(key int64, pair, shared, session bool) (bool, error) {
-	err := l.lock(key, pair, shared, session, kv.Wait{Policy: kv.NoWait})
-	if err == kv.ErrLockNotAvailable {
-		return false, nil
-	}
-	return err == nil, err
-}
-
-func (l locks) Unlock(key int64, pair, shared bool) (bool, error) {
-	was := l.s.kv.UnlockAdvisory(l.id(key, pair), shared)
-	if !was {
-		mode := "ExclusiveLock"
-		if shared {
-			mode = "ShareLock"
-		}
-		l.s.warn("you don't own a lock of type %s", mode)
-	}
-	return was, nil
-}
-
-func (l locks) UnlockAll() { l.s.kv.UnlockAllAdvisory() }
 
 type activity struct{ s *Session }
 
@@ -236,7 +196,7 @@ func (r runner) Select(sql string, check func([]types.Field) error, fn func(row 
 	if err == nil && len(list) != 1 {
 		return pgerr.New(pgerr.InvalidCursorDefinition, "cannot open multi-query plan as cursor")
 	}
-	if err == nil && !selects(list[0].Node) {
+	if err == nil && !stmt.IsPlainSelect(list[0].Node) {
 		return pgerr.Newf(pgerr.InvalidCursorDefinition, "cannot open %s query as cursor", r.s.tagOf(sql, list[0].Node))
 	}
 	if err == nil {
@@ -258,7 +218,7 @@ func (r runner) Execute(sql string, check func([]types.Field) error, fn func(row
 		return pgerr.New(pgerr.DataException, "invalid query")
 	}
 	for i := range list {
-		if !selects(list[i].Node) {
+		if !stmt.IsPlainSelect(list[i].Node) {
 			return pgerr.Of(notChanging(r.s.tagOf(sql, list[i].Node))).WithWhere("%s", text(sql).Where())
 		}
 		p := &Prepared{sql: sql, statement: &list[i]}
@@ -272,11 +232,6 @@ func (r runner) Execute(sql string, check func([]types.Field) error, fn func(row
 		}
 	}
 	return nil
-}
-
-func selects(node *pg.Node) bool {
-	s := node.GetSelectStmt()
-	return s != nil && s.IntoClause == nil
 }
 
 // within says that the place of an error is in a text of its own.

@@ -1,4 +1,4 @@
-package session
+package guc
 
 import (
 	"errors"
@@ -10,12 +10,12 @@ import (
 	"datapunk/server/hba"
 )
 
-// connectionRules are the rows of pg_hba_file_rules: what the file says at this moment.
-func (s *Session) connectionRules() (rows [][]any, err error) {
-	if _, err := os.Stat(knob.HBAFile.In(s)); errors.Is(err, fs.ErrNotExist) { // then there are none
+// HBARules are the rows of pg_hba_file_rules: what the file says at this moment.
+func (g *Values) HBARules() (rows [][]any, err error) {
+	if _, err := os.Stat(knob.HBAFile.In(g)); errors.Is(err, fs.ErrNotExist) { // then there are none
 		return nil, nil
 	}
-	rules, err := hba.Read(knob.HBAFile.In(s), "")
+	rules, err := hba.Read(knob.HBAFile.In(g), "")
 	if err != nil {
 		return nil, pgerr.New(pgerr.ConfigFileError, err.Error())
 	}
@@ -39,9 +39,9 @@ func (s *Session) connectionRules() (rows [][]any, err error) {
 	return rows, nil
 }
 
-// userMaps are the rows of pg_ident_file_mappings.
-func (s *Session) userMaps() (rows [][]any, err error) {
-	maps, err := hba.ReadMaps(knob.IdentFile.In(s))
+// IdentMappings are the rows of pg_ident_file_mappings.
+func (g *Values) IdentMappings() (rows [][]any, err error) {
+	maps, err := hba.ReadMaps(knob.IdentFile.In(g))
 	if err != nil {
 		return nil, pgerr.New(pgerr.ConfigFileError, err.Error())
 	}

@@ -1,4 +1,5 @@
-package session
+// Package domain checks values against the constraints of domains, and caches the compiled constraints.
+package domain
 
 import (
 	"slices"
@@ -11,12 +12,33 @@ import (
 	"datapunk/internal/stack"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
+	"datapunk/sql/function"
+	"datapunk/sql/introspect"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
 
-// domain is the constraints of a domain and of those under it, ready to be checked.
-type domain struct {
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	User() *desc.Role
+	Env() *function.Env
+	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
+	Inspect() introspect.Inspector
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+}
+
+// Checker checks the domain values of one session.
+type Checker struct {
+	s       Session
+	domains map[types.OID]*compiled
+}
+
+// New returns the Checker of a session.
+func New(s Session) Checker { return Checker{s: s} }
+
+// compiled is the constraints of a domain and of those under it, ready to be checked.
+type compiled struct {
 	of      catalog.Snapshot
 	user    types.OID // who may run what the checks call
 	notNull bool
@@ -29,41 +51,37 @@ type domainCheck struct {
 	*eval.Eval
 }
 
-// CheckDomain is the one place where values become a domain's: casts, input of any kind and
+// Check is the one place where values become a domain's: casts, input of any kind and
 // the elements of arrays and rows come here.
-func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
+func (n *Checker) Check(t *types.Type, v *vector.Vector, sel []int32, skipNotValid bool) error {
 	if err := stack.Check(); err != nil { // a check may make a value of its own domain
 		return err
 	}
-	n.s.begin()                                 // a parameter is read before its statement runs, and a constraint may run a query
-	if n.s.refilling != 0 && n.s.acting == "" { // a copy of the table, which belongs to who restores it
-		defer n.s.forOwner(n.s.refilling)()
-	}
-	snapshot, err := n.s.snapshot()
+	snapshot, err := n.s.Catalog()
 	if err != nil {
 		return err
 	}
-	d := n.s.domains[t.OID]
-	if d == nil || d.of != snapshot || d.user != n.s.user.OID {
-		if d, err = n.domain(snapshot, t); err != nil {
+	d := n.domains[t.OID]
+	if d == nil || d.of != snapshot || d.user != n.s.User().OID {
+		if d, err = n.compile(snapshot, t); err != nil {
 			return err
 		}
-		if n.s.domains == nil {
-			n.s.domains = map[types.OID]*domain{}
+		if n.domains == nil {
+			n.domains = map[types.OID]*compiled{}
 		}
-		n.s.domains[t.OID] = d
+		n.domains[t.OID] = d
 	}
 	var failed *vector.RowError
 	fail := func(row int32, code pgerr.Code, check, format string, args ...any) {
 		e := pgerr.Newf(code, format, args...)
-		e.Schema, _ = n.SchemaName(t.Schema)
+		e.Schema, _ = n.s.Inspect().SchemaName(t.Schema)
 		e.DataType, e.Constraint = t.Name, check
 		failed = &vector.RowError{Row: int(row), Err: e}
 	}
 	if d.notNull {
 		for k, i := range sel {
 			if v.Null(int(i)) {
-				fail(i, pgerr.NotNullViolation, "", "domain %s does not allow null values", n.TypeName(t))
+				fail(i, pgerr.NotNullViolation, "", "domain %s does not allow null values", n.s.Inspect().TypeName(t))
 				sel = sel[:k]
 				break
 			}
@@ -73,7 +91,7 @@ func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
 	for _, c := range d.checks {
 		if len(sel) == 0 {
 			break
-		} else if c.notValid && n.s.refilling != 0 {
+		} else if c.notValid && skipNotValid {
 			continue
 		}
 		ok, err := c.Run(&vector.Batch{Cols: []*vector.Vector{v}, N: int(slices.Max(sel)) + 1}, sel) // sorted rows come in any order
@@ -87,7 +105,7 @@ func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
 		}
 		for k, i := range sel {
 			if !ok.Null(int(i)) && !vector.Of[bool](ok)[ok.Index(int(i))] {
-				fail(i, pgerr.CheckViolation, c.name, "value for domain %s violates check constraint \"%s\"", n.TypeName(t), c.name)
+				fail(i, pgerr.CheckViolation, c.name, "value for domain %s violates check constraint \"%s\"", n.s.Inspect().TypeName(t), c.name)
 				sel = sel[:k]
 				break
 			}
@@ -99,9 +117,12 @@ func (n names) CheckDomain(t *types.Type, v *vector.Vector, sel []int32) error {
 	return nil
 }
 
-func (n names) domain(snapshot catalog.Snapshot, t *types.Type) (*domain, error) {
-	d := &domain{of: snapshot, user: n.s.user.OID}
-	for t = latest(snapshot, t); t.Kind == types.Domain; t = t.Base {
+func (n *Checker) compile(snapshot catalog.Snapshot, t *types.Type) (*compiled, error) {
+	d := &compiled{of: snapshot, user: n.s.User().OID}
+	if now := snapshot.Type(t.OID); now != nil && t.OID >= desc.FirstUser { // it may have been altered since binding
+		t = now
+	}
+	for ; t.Kind == types.Domain; t = t.Base {
 		d.notNull = d.notNull || t.NotNull
 		def := system.Domain(snapshot, t.OID)
 		if def == nil {
@@ -110,12 +131,12 @@ func (n names) domain(snapshot catalog.Snapshot, t *types.Type) (*domain, error)
 		cols := bind.DomainValue(t.Base, def.Mod, def.Collation)
 		var own []domainCheck
 		for _, c := range sorted(def.Checks) {
-			e, err := n.s.binder("", snapshot, nil, false).Running(c.Expr, cols)
+			e, err := n.s.Binder("", snapshot).Running(c.Expr, cols)
 			if err != nil {
 				return nil, err
 			}
 			check := domainCheck{name: c.Name, notValid: c.NotValid}
-			if check.Eval, err = eval.Compile(e, eval.Layout{cols[0].ID: 0}, &eval.Env{Env: &n.s.env}); err != nil {
+			if check.Eval, err = eval.Compile(e, eval.Layout{cols[0].ID: 0}, &eval.Env{Env: n.s.Env()}); err != nil {
 				return nil, err
 			}
 			own = append(own, check)

@@ -1,0 +1,39 @@
+package guc
+
+import (
+	"strings"
+
+	"datapunk/internal/knob"
+	"datapunk/server/setting"
+	"datapunk/types/datetime"
+	"datapunk/types/format"
+)
+
+// ApplyFormat copies a setting into f if it affects the input or output of values.
+func (g *Values) ApplyFormat(d *setting.Setting, f *format.Context) {
+	switch d.Name {
+	case "TimeZone":
+		if z, err := datetime.ParseZoneSetting(knob.Timezone.In(g)); err == nil {
+			f.Datetime.Zone = z
+		}
+	case "DateStyle":
+		style, order, _ := strings.Cut(knob.Datestyle.In(g), ", ")
+		f.Datetime.DateStyle = map[string]datetime.DateStyle{"ISO": datetime.StyleISO, "SQL": datetime.StyleSQL, "Postgres": datetime.StylePostgres, "German": datetime.StyleGerman}[style]
+		f.Datetime.DateOrder = map[string]datetime.DateOrder{"MDY": datetime.MDY, "DMY": datetime.DMY, "YMD": datetime.YMD}[order]
+	case "IntervalStyle":
+		f.Datetime.IntervalStyle = map[string]datetime.IntervalStyle{"postgres": datetime.IntervalPostgres, "postgres_verbose": datetime.IntervalPostgresVerbose,
+			"sql_standard": datetime.IntervalSQLStandard, "iso_8601": datetime.IntervalISO8601}[knob.Intervalstyle.In(g)]
+	case "extra_float_digits":
+		f.ExtraFloatDigits = int(knob.ExtraFloatDigits.In(g))
+	case "array_nulls":
+		f.NoArrayNulls = !knob.ArrayNulls.In(g)
+	case "quote_all_identifiers":
+		f.QuoteAll = knob.QuoteAllIdentifiers.In(g)
+	case "xmloption":
+		f.XMLDocument = knob.Xmloption.In(g) == "document"
+	case "xmlbinary":
+		f.XMLHex = knob.Xmlbinary.In(g) == "hex"
+	case "bytea_output":
+		f.ByteaEscape = knob.ByteaOutput.In(g) == "escape"
+	}
+}

@@ -1,0 +1,53 @@
+package guc
+
+import (
+	"datapunk/internal/knob"
+	"datapunk/planner/cost"
+	"datapunk/planner/search"
+	"datapunk/server/tablestats"
+)
+
+// maxExhaustive is how many relations can be ordered by looking at all their orders, whatever the settings ask for.
+const maxExhaustive = 12
+
+// collapseLimit is up to how many relations all orders are looked at: join_collapse_limit, or what geqo and geqo_threshold ask for.
+// At their defaults the planner has a limit of its own.
+func (g *Values) collapseLimit() int {
+	switch {
+	case knob.JoinCollapseLimit.In(g) != 8:
+		return int(min(knob.JoinCollapseLimit.In(g), maxExhaustive))
+	case !knob.Geqo.In(g):
+		return maxExhaustive
+	case knob.GeqoThreshold.In(g) != 12:
+		return int(min(knob.GeqoThreshold.In(g)-1, maxExhaustive))
+	}
+	return 0
+}
+
+// fromLimit is from_collapse_limit, 0 at its default: then all subqueries that can be are taken apart.
+func (g *Values) fromLimit() int {
+	if knob.FromCollapseLimit.In(g) == 8 {
+		return 0
+	}
+	return int(knob.FromCollapseLimit.In(g))
+}
+
+// PlannerOptions returns the planner options that the settings determine.
+func (g *Values) PlannerOptions() search.Options {
+	return search.Options{
+		NoHashJoin: !knob.EnableHashjoin.In(g), NoMergeJoin: !knob.EnableMergejoin.In(g), NoNestLoop: !knob.EnableNestloop.In(g),
+		NoIndexScan: !knob.EnableIndexscan.In(g), NoIndexOnlyScan: !knob.EnableIndexonlyscan.In(g),
+		NoBitmapScan: !knob.EnableBitmapscan.In(g), NoSeqScan: !knob.EnableSeqscan.In(g),
+		NoSort: !knob.EnableSort.In(g), NoIncrementalSort: !knob.EnableIncrementalSort.In(g),
+		NoHashAgg: !knob.EnableHashagg.In(g), NoMaterial: !knob.EnableMaterial.In(g), NoMemoize: !knob.EnableMemoize.In(g), NoTidScan: !knob.EnableTidscan.In(g), NoPruning: !knob.EnablePartitionPruning.In(g),
+		NoGatherMerge: !knob.EnableGathermerge.In(g), NoParallelAppend: !knob.EnableParallelAppend.In(g), NoParallelHash: !knob.EnableParallelHash.In(g),
+		PartitionJoin: knob.EnablePartitionwiseJoin.In(g), PartitionAggregate: knob.EnablePartitionwiseAggregate.In(g),
+		Checks:        map[string]search.Checks{"on": search.ChecksOfAll, "off": search.ChecksOfNone}[knob.ConstraintExclusion.In(g)],
+		CollapseLimit: g.collapseLimit(), FromLimit: g.fromLimit(), Rounds: knob.RecursiveWorktableFactor.In(g),
+		Costs: cost.New(cost.Settings{
+			SeqPage: knob.SeqPageCost.In(g), RandomPage: knob.RandomPageCost.In(g), Tuple: knob.CPUTupleCost.In(g),
+			IndexTuple: knob.CPUIndexTupleCost.In(g), Operator: knob.CPUOperatorCost.In(g), Handed: knob.ParallelTupleCost.In(g),
+			Cache: float64(knob.EffectiveCacheSize.In(g)) * tablestats.PageSize,
+		}),
+	}
+}

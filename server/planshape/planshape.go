@@ -1,0 +1,149 @@
+// Package planshape reports the properties of finished plans that decide whether a session may cache, share or reopen them.
+package planshape
+
+import (
+	"reflect"
+
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+)
+
+// StableEstimates tells a plan whose nodes are estimated by what conditions say, and not by the calls and settings that made them.
+func StableEstimates(p *plan.Plan) bool {
+	for _, n := range p.Trees() {
+		other := false
+		plan.Walk(n, func(n plan.Node) {
+			switch n.(type) {
+			case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.ForeignScan:
+				other = true
+			}
+		})
+		if other {
+			return false
+		}
+	}
+	return true
+}
+
+// ParamIndependent tells a plan that is the best one whatever its parameters are.
+func ParamIndependent(p *plan.Plan) bool {
+	if len(p.Subplans) > 0 || len(p.CTEs) > 0 {
+		return false
+	}
+	var same func(n plan.Node) bool
+	same = func(n plan.Node) bool {
+		switch x := n.(type) {
+		case *plan.Scan:
+			return x.Unique && len(x.Keys) > 0 && x.In == nil
+		case *plan.SystemScan, *plan.FunctionScan, *plan.FileScan, *plan.ForeignScan, *plan.CTEScan, *plan.Limit:
+			return false
+		}
+		for _, in := range n.Inputs() {
+			if !same(in) {
+				return false
+			}
+		}
+		return true
+	}
+	return same(p.Root)
+}
+
+// Equivalent tells two plans of one statement that do the same.
+func Equivalent(a, b plan.Node) bool {
+	if reflect.TypeOf(a) != reflect.TypeOf(b) || len(a.Inputs()) != len(b.Inputs()) {
+		return false
+	}
+	if x, ok := a.(*plan.Scan); ok {
+		if y := b.(*plan.Scan); x.Table.OID != y.Table.OID || (x.Index == nil) != (y.Index == nil) || x.Index != nil && x.Index.OID != y.Index.OID {
+			return false
+		}
+	}
+	if x, ok := a.(*plan.Join); ok && x.Method != b.(*plan.Join).Method {
+		return false
+	}
+	if x, ok := a.(*plan.Sort); ok && (x.Firsts == nil) != (b.(*plan.Sort).Firsts == nil) {
+		return false
+	}
+	for i, in := range a.Inputs() {
+		if !Equivalent(in, b.Inputs()[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// WorstCost is the cost of a plan if no LIMIT ends it early: some values may find nothing.
+func WorstCost(p *plan.Plan) (cost float64) {
+	for _, tree := range p.Trees() {
+		plan.Walk(tree, func(n plan.Node) { cost = max(cost, n.Estimate().Total) })
+	}
+	return cost
+}
+
+// Constant tells a plan that reads nothing and whose expressions PostgreSQL computes when it plans.
+func Constant(n plan.Node) bool {
+	var exprs []expr.Expr
+	switch n := n.(type) {
+	case *plan.Result:
+		exprs = n.Exprs
+	case *plan.Project:
+		exprs = n.Exprs
+	case *plan.Filter:
+	default:
+		return false
+	}
+	for _, e := range exprs {
+		fixed := true
+		expr.Walk(e, func(e expr.Expr) bool {
+			n, cast := e.(*expr.Cast)
+			_, markup := e.(*expr.XML)
+			fixed = fixed && !markup && !(cast && n.Method == expr.ToDomain) &&
+				!expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility != function.Immutable || f.ReturnsSet })
+			return fixed
+		})
+		if !fixed {
+			return false
+		}
+	}
+	for _, in := range n.Inputs() {
+		if !Constant(in) {
+			return false
+		}
+	}
+	return true
+}
+
+// Reopenable tells a plan whose operators can be opened again with other parameters:
+// all of their state is made anew by Open.
+func Reopenable(p *plan.Plan) bool {
+	if len(p.CTEs) > 0 || p.Routes { // it knows partitions as they were when it met them
+		return false
+	}
+	var each func(n plan.Node) bool
+	each = func(n plan.Node) bool {
+		switch n.(type) {
+		case *plan.Scan, *plan.RowKeys, *plan.Result, *plan.Values, *plan.Project, *plan.Filter, *plan.Limit, *plan.Insert, *plan.Update, *plan.Delete,
+			*plan.LockRows, *plan.Sort, *plan.Join, *plan.Aggregate, *plan.Nearest:
+		case *plan.Append:
+			if p.Command != logical.Select {
+				return false
+			}
+		default:
+			return false
+		}
+		for _, in := range n.Inputs() {
+			if !each(in) {
+				return false
+			}
+		}
+		return true
+	}
+	for q, sub := range p.Subplans {
+		if sub.Set != nil || q.Kind == expr.Any || q.Kind == expr.All || !each(sub.Root) {
+			return false // these keep rows
+		}
+	}
+	return each(p.Root)
+}

@@ -1,0 +1,121 @@
+package session
+
+import (
+	"context"
+)
+
+// A participant is a feature whose state follows the transaction. Every callback is optional.
+type participant struct {
+	// preCommit may still write. An error aborts the transaction.
+	preCommit func(*Session, context.Context) error
+	// closeViews closes the kv.Views opened since a savepoint (or wholeTxn), before the store commits or rolls back.
+	closeViews func(s *Session, since int)
+	// commit and abort run after the store has done so. Neither runs for PREPARE TRANSACTION.
+	commit, abort func(*Session)
+	// end resets the state, whatever the outcome. It may run without an open transaction.
+	end func(*Session)
+	// savepoint saves the state and rollbackTo restores it. release runs after the savepoint has been removed.
+	savepoint, rollbackTo, release func(*Session, *savepoint)
+}
+
+// participants are called in this order for every event.
+var participants []*participant
+
+func init() { // not an initializer, since the callbacks refer back to the list
+	participants = []*participant{
+		{ // Deferred checks come first: their triggers may use every other feature.
+			preCommit:  func(s *Session, _ context.Context) error { return s.checks.PreCommit() },
+			end:        func(s *Session) { s.checks.EndTxn() },
+			savepoint:  func(s *Session, sp *savepoint) { sp.checks = s.checks.Mark() },
+			rollbackTo: func(s *Session, sp *savepoint) { s.checks.RollbackTo(sp.checks) },
+		},
+		{ // ON COMMIT of temporary tables.
+			preCommit: func(s *Session, ctx context.Context) error { return s.temp.PreCommit(ctx) },
+		},
+		{ // LISTEN and NOTIFY.
+			preCommit:  func(s *Session, ctx context.Context) error { return s.notify.PreCommit(ctx) },
+			end:        func(s *Session) { s.notify.EndTxn() },
+			savepoint:  func(s *Session, sp *savepoint) { sp.notify = s.notify.Mark() },
+			rollbackTo: func(s *Session, sp *savepoint) { s.notify.RollbackTo(sp.notify) },
+		},
+		{ // The progress of the replication origin.
+			preCommit: func(s *Session, ctx context.Context) error { return s.replication.PreCommit(ctx) },
+		},
+		{ // The catalog is flushed after all who may change it.
+			preCommit: (*Session).flushCatalog,
+			savepoint: func(s *Session, sp *savepoint) {
+				if s.writer != nil {
+					sp.writes, sp.catalog = s.writer.Mark(), s.writer.Snapshot()
+				}
+			},
+			rollbackTo: func(s *Session, sp *savepoint) {
+				if s.writer != nil {
+					s.writer.RollbackTo(sp.writes)
+				}
+			},
+		},
+		{ // Large object descriptors.
+			closeViews: func(s *Session, since int) { s.largeObjects.RollbackTo(since) },
+			release:    func(s *Session, _ *savepoint) { s.largeObjects.Release(len(s.savepoints)) },
+		},
+		{ // Exported snapshots.
+			closeViews: func(s *Session, since int) {
+				if since == wholeTxn {
+					s.withdraw()
+				}
+			},
+		},
+		{ // Portals. They survive the internal commits of a statement such as VACUUM, so whoever ends the transaction closes them.
+			closeViews: func(s *Session, since int) {
+				if since != wholeTxn {
+					s.closePortalsSince(since)
+				}
+			},
+			abort: (*Session).unhold,
+			release: func(s *Session, _ *savepoint) {
+				for _, q := range s.portals {
+					q.depth = min(q.depth, len(s.savepoints))
+				}
+			},
+		},
+		{ // Row counts.
+			commit:     (*Session).publishCounts,
+			savepoint:  func(s *Session, sp *savepoint) { sp.counts = len(s.counts) },
+			rollbackTo: func(s *Session, sp *savepoint) { s.counts = s.counts[:sp.counts] },
+			release:    func(s *Session, sp *savepoint) { s.recount(sp.counts) },
+		},
+		{ // Cumulative statistics.
+			commit: (*Session).flushStats,
+			abort:  (*Session).flushStats,
+		},
+		{ // The snapshot of a follower.
+			end: func(s *Session) {
+				if s.txn != nil && s.standby.on {
+					s.standby.end()
+				}
+			},
+		},
+		{ // Settings come last: the others run under the transaction's values.
+			commit:     func(s *Session) { s.vars.Commit() },
+			end:        func(s *Session) { s.vars.EndTxn() },
+			savepoint:  func(s *Session, sp *savepoint) { sp.vars = s.vars.Mark() },
+			rollbackTo: func(s *Session, sp *savepoint) { s.vars.RollbackTo(sp.vars) },
+		},
+	}
+}
+
+func (s *Session) publishCounts() {
+	for _, c := range s.counts {
+		s.engine.tables.Rows.Add(c.Storage, c.Rows, c.Changed)
+		s.engine.Maintenance.NoteLoad(c.Rows)
+	}
+	if len(s.counts) > 0 {
+		s.engine.writers.Committed(s.engine.Now)
+	}
+}
+
+func (s *Session) flushStats() {
+	s.stats.ClearSnapshot()
+	s.tally.End(s.committed, s.current().counts)
+	s.stats.CountDeadlocks(s.kv.Deadlocks())
+}

@@ -1,0 +1,208 @@
+package session
+
+import (
+	"context"
+
+	"datapunk/catalog"
+	"datapunk/kv"
+	"datapunk/server/deferred"
+	"datapunk/server/guc"
+	"datapunk/server/notify"
+	"datapunk/server/tablestats"
+)
+
+// txnState is the state of the open transaction. It is zero between transactions.
+type txnState struct {
+	txn        kv.Txn         // nil when idle
+	writer     catalog.Writer // nil until the catalog is changed
+	block      bool           // within BEGIN … COMMIT
+	failed     bool
+	readOnly   bool
+	queried    bool // it has run a query
+	committed  bool
+	exports    bool // it has exported a snapshot
+	savepoints []savepoint
+	counts     []tablestats.Delta
+	spoiled    map[string]bool // portals that were open when the block failed
+	held       []string        // WITH HOLD cursors materialized for the commit
+}
+
+// savepoint holds the state of the store and of each participant.
+type savepoint struct {
+	name     string
+	mark     kv.Savepoint
+	readOnly bool
+	writes   int              // of the catalog writer
+	catalog  catalog.Snapshot // with the transaction's changes, nil without any
+	counts   int
+	checks   deferred.Mark
+	notify   notify.Mark
+	vars     guc.Mark
+}
+
+// begin makes sure that a transaction is open.
+func (s *Session) begin() {
+	if s.txn != nil {
+		return
+	}
+	c := s.current()
+	options := c.options
+	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
+	s.standby.on = s.engine.Follows()
+	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.on
+	s.txn = s.kv.Begin(options)
+	s.txnTime = s.stmtTime
+	s.log.begun++
+}
+
+// snapshot is the catalog as the transaction sees it.
+func (s *Session) snapshot() (catalog.Snapshot, error) {
+	if s.txn == nil {
+		s.past.at = s.current().options.Past
+	}
+	if s.past.at != 0 {
+		return s.pastCatalog(s.past.at)
+	}
+	if s.standby.on {
+		if then, err := s.standbyCatalog(); then != nil || err != nil {
+			return then, err
+		}
+	}
+	if s.writer != nil {
+		if err := s.writer.Refresh(); err != nil {
+			return nil, err
+		}
+		return s.withLeaving(s.writer.Snapshot()), nil
+	}
+	latest, err := s.engine.Catalog.Latest(s.database.OID)
+	return s.withLeaving(latest), err
+}
+
+// changes is the transaction's catalog writer.
+func (s *Session) changes() (catalog.Writer, error) {
+	if s.writer == nil {
+		w, err := s.engine.Catalog.Begin(s.database.OID, s.txn)
+		if err != nil {
+			return nil, err
+		}
+		s.writer = w
+		w.PutOff() // until flushCatalog
+	}
+	return s.writer, s.writer.Refresh()
+}
+
+// flushCatalog writes the descriptors that wait for the transaction's end.
+func (s *Session) flushCatalog(ctx context.Context) error {
+	if s.writer == nil {
+		return nil
+	}
+	return s.writer.Flush(ctx)
+}
+
+// commit commits and ends the transaction. After an error it is rolled back.
+func (s *Session) commit(ctx context.Context) error {
+	if s.txn == nil {
+		if s.vars.Implicit() {
+			s.vars.Commit()
+			s.end()
+		}
+		return nil
+	}
+	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true) // in case it fails
+	err := s.tryCommit(ctx)
+	wrote := len(s.counts) > 0
+	s.end()
+	if err == nil && wrote && s.engine.Maintenance.Segmented {
+		return s.Maintenance().RefreshSegments(ctx)
+	}
+	return err
+}
+
+func (s *Session) tryCommit(ctx context.Context) error {
+	for _, p := range participants {
+		if p.preCommit == nil {
+			continue
+		}
+		if err := p.preCommit(s, ctx); err != nil {
+			return err
+		}
+	}
+	s.closeViews(wholeTxn)
+	if err := s.notify.Commit(ctx); err != nil { // it wraps kv.Txn.Commit, to queue notifications in commit order
+		return err
+	}
+	s.committed = true
+	for _, p := range participants {
+		if p.commit != nil {
+			p.commit(s)
+		}
+	}
+	return nil
+}
+
+// end ends the transaction, and rolls it back unless it is committed or prepared.
+func (s *Session) end() {
+	if s.txn != nil {
+		s.closeViews(wholeTxn)
+		s.txn.Rollback()
+	}
+	for _, p := range participants {
+		if p.abort != nil && s.txn != nil && !s.committed {
+			p.abort(s)
+		}
+		if p.end != nil {
+			p.end(s)
+		}
+	}
+	s.txnState = txnState{}
+}
+
+// wholeTxn stands for the start of the transaction where the index of a savepoint is expected.
+const wholeTxn = -1
+
+func (s *Session) closeViews(since int) {
+	for _, p := range participants {
+		if p.closeViews != nil {
+			p.closeViews(s, since)
+		}
+	}
+}
+
+// mark creates a savepoint.
+func (s *Session) mark(name string) {
+	s.savepoints = append(s.savepoints, savepoint{name: name, mark: s.txn.Savepoint(), readOnly: s.readOnly})
+	for _, p := range participants {
+		if p.savepoint != nil {
+			p.savepoint(s, &s.savepoints[len(s.savepoints)-1])
+		}
+	}
+}
+
+// release releases a savepoint and all later ones.
+func (s *Session) release(at int) {
+	sp := &s.savepoints[at]
+	s.savepoints = s.savepoints[:at]
+	for _, p := range participants {
+		if p.release != nil {
+			p.release(s, sp)
+		}
+	}
+}
+
+// backTo rolls back to a savepoint, which stays open.
+func (s *Session) backTo(at int) error {
+	sp := &s.savepoints[at]
+	s.readOnly = sp.readOnly
+	s.closeViews(at)
+	if err := s.txn.RollbackTo(sp.mark); err != nil {
+		return err
+	}
+	for _, p := range participants {
+		if p.rollbackTo != nil {
+			p.rollbackTo(s, sp)
+		}
+	}
+	s.savepoints = s.savepoints[:at+1]
+	s.failed, s.spoiled = false, nil
+	return nil
+}

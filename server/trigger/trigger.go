@@ -1,0 +1,138 @@
+// Package trigger calls the function of a table trigger: one in PL/pgSQL, an extension's, or a built-in one.
+package trigger
+
+import (
+	"bytes"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/op"
+	"datapunk/executor/procedure"
+	"datapunk/executor/table"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/call"
+	"datapunk/server/textsearch"
+	"datapunk/sql/function"
+	"datapunk/sql/routine"
+	"datapunk/types/record"
+	"datapunk/types/vector"
+)
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	Env() *function.Env
+	Functions(snapshot catalog.Snapshot) *function.Registry
+	// Txn returns the open transaction, or nil.
+	Txn() kv.Txn
+	// Catalog returns the catalog as the transaction sees it.
+	Catalog() (catalog.Snapshot, error)
+	Calls() *call.Stack
+	TextSearch() textsearch.Loader
+}
+
+// Fire runs a trigger's function.
+func Fire(s Session, f *op.Firing) (row []*vector.Vector, err error) {
+	snapshot, err := s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	fn := s.Functions(snapshot).Func(f.Trigger.Function)
+	if fn.Language != routine.PLpgSQL {
+		return fireInternal(s, fn, f)
+	}
+	t := &procedure.Trigger{Name: f.Trigger.Name, When: "AFTER", Level: "STATEMENT", RelID: f.Table.OID, Table: f.Table.Name, Schema: snapshot.Schema(f.Table.Schema).Name,
+		Args: f.Trigger.Args, Row: snapshot.Type(f.Table.RowType),
+		Event: eventNames[f.Event]}
+	switch {
+	case f.Trigger.Type&desc.Before != 0:
+		t.When = "BEFORE"
+	case f.Trigger.Type&desc.InsteadOf != 0:
+		t.When = "INSTEAD OF"
+	}
+	if f.Trigger.Type&desc.ForRow != 0 {
+		t.Level = "ROW"
+	}
+	t.Old, t.New, t.Place = liveColumns(f.Table, f.Old), liveColumns(f.Table, f.New), table.CTID(f.Number)
+	if t.When == "AFTER" {
+		t.XID = uint32(s.Txn().XID())
+	}
+	row, err = s.Calls().Fire(fn, f, t)
+	if row == nil || err != nil || len(row) == len(f.Table.Columns) {
+		return row, err
+	}
+	all, next := append([]*vector.Vector(nil), f.New...), 0
+	if f.New == nil {
+		all = append(all, f.Old...)
+	}
+	for i := range f.Table.Columns {
+		if !f.Table.Columns[i].Dropped {
+			all[i] = row[next]
+			next++
+		}
+	}
+	return all, nil
+}
+
+// liveColumns are the columns of a row that are not dropped.
+func liveColumns(r *desc.Relation, row []*vector.Vector) []*vector.Vector {
+	if row == nil || r.Live() == len(row) {
+		return row
+	}
+	var out []*vector.Vector
+	for i := range r.Columns {
+		if !r.Columns[i].Dropped {
+			out = append(out, row[i])
+		}
+	}
+	return out
+}
+
+// eventNames are the words for what triggers are set off by.
+var eventNames = map[desc.Fires]string{desc.OnInsert: "INSERT", desc.OnUpdate: "UPDATE", desc.OnDelete: "DELETE", desc.OnTruncate: "TRUNCATE"}
+
+// fireKernel runs the function of an extension.
+func fireKernel(s Session, fn *function.Func, f *op.Firing) ([]*vector.Vector, error) {
+	firing := &function.Firing{Trigger: f.Trigger.Name, Table: f.Table.Name, Args: f.Trigger.Args, Event: eventNames[f.Event],
+		Before: f.Trigger.Type&desc.Before != 0, ForRow: f.Trigger.Type&desc.ForRow != 0, Old: f.Old, New: f.New}
+	for i := range f.Table.Columns {
+		name := f.Table.Columns[i].Name
+		if f.Table.Columns[i].Dropped {
+			name = ""
+		}
+		firing.Columns = append(firing.Columns, name)
+	}
+	for _, n := range f.Columns {
+		firing.Set = append(firing.Set, int(n)-1)
+	}
+	return s.Calls().FireKernel(fn, s.Env(), firing)
+}
+
+// fireInternal is what PostgreSQL's own trigger functions do.
+func fireInternal(s Session, fn *function.Func, f *op.Firing) ([]*vector.Vector, error) {
+	if fn.Impl != nil && fn.Impl.Fire != nil {
+		return fireKernel(s, fn, f)
+	}
+	switch fn.Source {
+	case "suppress_redundant_updates_trigger":
+	case "tsvector_update_trigger_byid", "tsvector_update_trigger_bycolumn":
+		return s.TextSearch().UpdateTrigger(fn.Source == "tsvector_update_trigger_bycolumn", f)
+	default:
+		return nil, pgerr.Unsupported("trigger function %s", fn.Name)
+	}
+	wrong := func(when string) error {
+		return pgerr.Newf(pgerr.ERIETriggerProtocolViolated, "suppress_redundant_updates_trigger: must be called %s", when)
+	}
+	switch {
+	case f.Event != desc.OnUpdate:
+		return nil, wrong("on update")
+	case f.Trigger.Type&desc.Before == 0:
+		return nil, wrong("before update")
+	case f.Trigger.Type&desc.ForRow == 0:
+		return nil, wrong("for each row")
+	}
+	if bytes.Equal(record.Append(nil, f.Old, 0), record.Append(nil, f.New, 0)) {
+		return nil, nil
+	}
+	return f.New, nil
+}

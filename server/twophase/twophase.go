@@ -1,0 +1,152 @@
+// Package twophase stores the state of prepared transactions, and implements COMMIT PREPARED and ROLLBACK PREPARED (decision 009).
+package twophase
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
+	"datapunk/executor/tally"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/tablestats"
+	"datapunk/types"
+	"datapunk/types/datetime"
+)
+
+// Session is what this package needs from the session that it works for.
+type Session interface {
+	User() *desc.Role
+	Database() *desc.Database
+	Superuser() bool
+	Setting(name string) string
+	DB() kv.DB
+	// PreventInBlock returns an error unless the statement is a transaction of its own.
+	PreventInBlock(command string) error
+	PreventOnStandby(command string) error
+	Catalogs() *store.Store
+	Tally() *tally.Session
+}
+
+// State is the state of a prepared transaction.
+type State struct {
+	Owner    types.OID          `json:"owner"`
+	Database types.OID          `json:"db"`
+	At       datetime.Timestamp `json:"at"`
+	Catalog  json.RawMessage    `json:"catalog,omitempty"` // catalog.Writer.Changes
+	Rows     []RowDelta         `json:"rows,omitempty"`
+}
+
+// RowDelta is a count, written down.
+type RowDelta struct {
+	Storage uint32 `json:"storage"`
+	Rows    int64  `json:"rows"`
+	Changed int64  `json:"changed"`
+}
+
+// endPrepared runs COMMIT PREPARED and ROLLBACK PREPARED.
+func Finish(ctx context.Context, s Session, counts *tablestats.RowCounts, n *pg.TransactionStmt) (string, error) {
+	tag, commit := "COMMIT PREPARED", n.Kind == pg.TransactionStmtKind_TRANS_STMT_COMMIT_PREPARED
+	if !commit {
+		tag = "ROLLBACK PREPARED"
+	}
+	if err := s.PreventOnStandby(tag); err != nil {
+		return "", err
+	}
+	if err := s.PreventInBlock(tag); err != nil {
+		return "", err
+	}
+	missing := pgerr.Newf(pgerr.UndefinedObject, "prepared transaction with identifier \"%s\" does not exist", n.Gid)
+	x, state, err := find(s.DB(), n.Gid)
+	switch {
+	case err != nil:
+		return "", err
+	case x == 0:
+		return "", missing
+	case state.Owner != s.User().OID && !s.Superuser():
+		return "", pgerr.New(pgerr.InsufficientPrivilege, "permission denied to finish prepared transaction").
+			WithHint("Must be superuser or the user that prepared the transaction.")
+	case state.Database != s.Database().OID:
+		return "", pgerr.New(pgerr.FeatureNotSupported, "prepared transaction belongs to another database").
+			WithHint("Connect to the database where the transaction was prepared to finish it.")
+	}
+	if commit {
+		err = commitPrepared(ctx, s, counts, x, state)
+	} else {
+		err = s.DB().RollbackPrepared(ctx, x)
+	}
+	switch {
+	case errors.Is(err, kv.ErrNotPrepared): // somebody else was faster
+		return "", missing
+	case errors.Is(err, kv.ErrPreparedBusy):
+		return "", pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "prepared transaction with identifier \"%s\" is busy", n.Gid)
+	case err != nil:
+		return "", err
+	case commit:
+		s.Tally().End(true, knob.TrackCounts.In(s))
+	default:
+		s.Tally().End(false, knob.TrackCounts.In(s))
+	}
+	return tag, nil
+}
+
+// commitPrepared commits a prepared transaction and does what its session would have done.
+func commitPrepared(ctx context.Context, s Session, counts *tablestats.RowCounts, x kv.XID, state *State) error {
+	publish, err := s.Catalogs().Publisher(state.Database, state.Catalog)
+	if err != nil {
+		return err
+	}
+	if _, err := s.DB().CommitPrepared(ctx, x, publish); err != nil {
+		return err
+	}
+	for _, r := range state.Rows {
+		counts.Add(r.Storage, r.Rows, r.Changed)
+	}
+	return nil
+}
+
+// find finds a prepared transaction by its name; 0 if there is none.
+func find(db kv.DB, name string) (kv.XID, *State, error) {
+	for _, p := range db.Prepared() {
+		if p.Name == name {
+			state, err := decode(p)
+			return p.XID, state, err
+		}
+	}
+	return 0, nil, nil
+}
+
+func decode(p kv.Prepared) (*State, error) {
+	state := &State{}
+	if err := json.Unmarshal(p.Note, state); err != nil {
+		return nil, pgerr.Newf(pgerr.DataCorrupted, "prepared transaction \"%s\": %v", p.Name, err)
+	}
+	return state, nil
+}
+
+// Count counts the prepared transactions of a database.
+func Count(db kv.DB, database types.OID) (n int) {
+	for _, p := range db.Prepared() {
+		if state, err := decode(p); err != nil || state.Database == database {
+			n++
+		}
+	}
+	return n
+}
+
+// Rows is pg_prepared_xact.
+func Rows(db kv.DB) (list [][]any, err error) {
+	for _, p := range db.Prepared() {
+		state, err := decode(p)
+		if err != nil {
+			return nil, err
+		}
+		list = append(list, []any{int64(uint32(p.XID)), p.Name, int64(state.At), state.Owner, state.Database})
+	}
+	return list, nil
+}
