@@ -77,15 +77,14 @@ func (d *Checks) EndTxn() {
 	d.store.Close()
 }
 
-// timing is what SET CONSTRAINTS said in this transaction. A value is never changed,
-// so that a savepoint can keep it.
+// timing is the state of SET CONSTRAINTS. It is copied on write, so that savepoints can share it.
 type timing struct {
 	set  bool // ALL
 	all  bool // deferred
 	each map[types.OID]bool
 }
 
-// isDeferred tells whether a constraint's checks wait for the end of the transaction.
+// isDeferred reports whether a constraint's checks wait for the end of the transaction.
 func (d *Checks) isDeferred(c op.Constraint) bool {
 	if !c.Deferrable {
 		return false
@@ -99,7 +98,7 @@ func (d *Checks) isDeferred(c op.Constraint) bool {
 	return c.Deferred
 }
 
-// Add puts a duty off for a note (op.Session).
+// Add queues a check for the end of the statement or of the transaction. note is its argument.
 func (d *Checks) Add(duty *op.Duty, note []byte) error {
 	switch {
 	case !d.isDeferred(duty.Constraint):
@@ -113,10 +112,10 @@ func (d *Checks) Add(duty *op.Duty, note []byte) error {
 	return d.Immediate.Add(&d.store, duty, note)
 }
 
-// PreCommit makes the checks that have waited for the end of the transaction.
+// PreCommit runs the deferred checks.
 func (d *Checks) PreCommit() error { return d.drain(&d.deferred, true) }
 
-// drain runs the duties of a queue, also those that they add. The constraints of old ones may be gone.
+// drain runs a queue, including the checks added meanwhile. With old, it skips those of dropped constraints.
 func (d *Checks) drain(q *agenda.Queue, old bool) error {
 	for !q.Empty() {
 		duty, note, err := q.Take(&d.store)
@@ -137,7 +136,7 @@ func (d *Checks) drain(q *agenda.Queue, old bool) error {
 	return nil
 }
 
-// dropped tells a constraint that is no more since a check was put off.
+// dropped reports whether the constraint was dropped after its check was queued.
 func (d *Checks) dropped(c op.Constraint) bool {
 	if d.s.CatalogChanges() == nil || !d.s.CatalogChanges().Dirty() || c.OID == 0 {
 		return false
@@ -152,8 +151,7 @@ func (d *Checks) dropped(c op.Constraint) bool {
 	})
 }
 
-// CheckNotInUse refuses to change a table that a query under way reads or changes, or some of whose
-// rows wait to be checked.
+// CheckNotInUse rejects DDL on a table that has pending trigger events, or for which inUse returns a relation.
 func (d *Checks) CheckNotInUse(change logical.Utility, inUse func(types.OID) *desc.Relation) error {
 	var what string
 	var tables []types.OID
@@ -197,8 +195,7 @@ func (d *Checks) CheckNotInUse(change logical.Utility, inUse func(types.OID) *de
 	return nil
 }
 
-// altered are the tables that an ALTER TABLE changes: also those to which a foreign key points that
-// it drops.
+// altered returns the tables that an ALTER TABLE affects, including the targets of the foreign keys that it drops.
 func (d *Checks) altered(u *logical.Alter) []types.OID {
 	list := []types.OID{u.Bound.OID}
 	snapshot, err := d.s.Catalog()
@@ -224,7 +221,7 @@ func (d *Checks) altered(u *logical.Alter) []types.OID {
 	return list
 }
 
-// Defer implements subscriber.Session.
+// Defer defers some constraints for the rest of the transaction.
 func (d *Checks) Defer(constraints []types.OID) {
 	d.s.Begin()
 	if !slices.ContainsFunc(constraints, func(oid types.OID) bool { return !d.timing.each[oid] }) {
@@ -238,7 +235,7 @@ func (d *Checks) Defer(constraints []types.OID) {
 	d.timing.each = each
 }
 
-// Discard implements subscriber.Session.
+// Discard removes the deferred checks of some constraints.
 func (d *Checks) Discard(constraints []types.OID) error {
 	var kept agenda.Queue
 	for !d.deferred.Empty() {
@@ -254,8 +251,7 @@ func (d *Checks) Discard(constraints []types.OID) error {
 	return nil
 }
 
-// SetConstraints runs SET CONSTRAINTS: the checks that wait no longer are made at the
-// end of this statement.
+// SetConstraints runs SET CONSTRAINTS. Checks that become immediate run at the end of this statement.
 func (d *Checks) SetConstraints(n *pg.ConstraintsSetStmt) error {
 	if !d.s.InBlock() {
 		d.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.NoActiveSqlTransaction, Message: "SET CONSTRAINTS can only be used in transaction blocks"})

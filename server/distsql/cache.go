@@ -12,16 +12,16 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Reports ask the same again and again, by any session of a pool. Planning is not divided among the nodes, so each node keeps for a while
-// what it has found: the leader what the ways to share a statement cost, and all nodes the plans of their shares.
+// Reports repeat their queries, from any session of a pool, and planning is not distributed. So the leader caches the cost estimates
+// of a statement's candidates, and each node caches the plans of its fragments.
 
 const (
 	cacheTTL    = 60_000_000 // µs; tables grow and get segments meanwhile
 	maxCached   = 64         // of each kind, for one state of a database's catalog
-	maxKeyBytes = 16 << 10   // the length of a statement or an order, at most
+	maxKeyBytes = 16 << 10   // the length of a statement or a request, at most
 )
 
-// cache has what was found lately, by what was asked.
+// cache is a bounded map whose entries expire.
 type cache[V any] struct {
 	mu sync.Mutex
 	by map[string]cacheEntry[V]
@@ -32,12 +32,12 @@ type cacheEntry[V any] struct {
 	made  datetime.Timestamp
 }
 
-// cacheOf gives the one for a kind of value. Any change of the catalog, its statistics too, brings an empty one.
+// cacheOf returns a catalog snapshot's cache for a type of value. DDL and ANALYZE therefore invalidate it.
 func cacheOf[V any](snapshot catalog.Snapshot) *cache[V] {
 	return snapshot.Memo((*cache[V])(nil), func() any { return &cache[V]{by: map[string]cacheEntry[V]{}} }).(*cache[V])
 }
 
-// take removes a value, so that one session has it at a time. If there is none it gives the zero value, made now.
+// take removes a value, so that one session has it at a time. If there is none it returns the zero value, made now.
 func (s *cache[V]) take(key string, now datetime.Timestamp) cacheEntry[V] {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -48,7 +48,7 @@ func (s *cache[V]) take(key string, now datetime.Timestamp) cacheEntry[V] {
 	return v
 }
 
-// put keeps a value. On a full shelf any other makes room.
+// put stores a value. A full cache evicts an arbitrary entry.
 func (s *cache[V]) put(key string, v cacheEntry[V]) {
 	if len(key) > maxKeyBytes {
 		return
@@ -64,13 +64,14 @@ func (s *cache[V]) put(key string, v cacheEntry[V]) {
 	s.by[key] = v
 }
 
-// estimates is what the leader has found out about a statement. It decides which way is taken, and never what the answer is.
+// estimates holds the costs of one statement's candidates. They affect the choice of a plan, never the result.
 type estimates struct {
 	list  []*estimate // in the order in which they were asked for
-	texts []string    // of shares that were read back as the same
+	texts []string    // fragment queries known to survive deparsing
 }
 
-// loadEstimates takes up the weighing of an earlier run. A statement with partitions has none: only its plan tells which of them are to be locked.
+// loadEstimates reuses the estimates of an earlier run. Statements on partitions are excluded, since only planning finds the
+// partitions to lock.
 func (h *planner) loadEstimates() {
 	if slices.ContainsFunc(h.whole.Uses, func(u logical.Use) bool {
 		r := h.snapshot.Relation(u.Relation)

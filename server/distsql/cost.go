@@ -13,14 +13,14 @@ import (
 	"datapunk/types"
 )
 
-// estimate is what the rough plan of a query says.
+// estimate summarizes the rough plan of a query.
 type estimate struct {
 	cost      float64
 	root      plan.Estimate
 	fullScans []expr.ColumnID // the first columns of the large tables of which all rows are looked at
 }
 
-// estimate weighs a query, or gives nil if it cannot be planned. The first one is the statement as it was written.
+// estimate plans a query roughly, or returns nil if that fails. The first call is for the original statement.
 func (h *planner) estimate(q *logical.Query) *estimate {
 	if h.estimated++; h.estimated > len(h.known.list) {
 		o := h.s.PlanOptions(h.snapshot, h.params, true)
@@ -37,7 +37,7 @@ func (h *planner) estimate(q *logical.Query) *estimate {
 	return h.known.list[h.estimated-1]
 }
 
-// fullScans finds price.whole.
+// fullScans computes estimate.fullScans.
 func fullScans(p *plan.Plan) (list []expr.ColumnID) {
 	for _, root := range p.Trees() {
 		plan.Walk(root, func(n plan.Node) {
@@ -52,7 +52,7 @@ func fullScans(p *plan.Plan) (list []expr.ColumnID) {
 	return list
 }
 
-// expensive tells whether what is left of the statement is worth sharing.
+// expensive reports whether what is left of the statement is worth distributing.
 func (h *planner) expensive() bool {
 	if s := h.s; h.estimated == 0 {
 		h.loadEstimates()
@@ -67,27 +67,27 @@ func (h *planner) expensive() bool {
 	return h.local != nil && (h.cost >= MinCost || h.always)
 }
 
-// candidate is one way to share a query.
+// candidate is one way to distribute a query: a fragment for each node, and the rest for the leader.
 type candidate struct {
 	split    *share.Split
 	cut      *share.Cut
-	given    *logical.Query // the share with parameters for the Spare arguments of rows
-	rows     *expr.FileRows // of all shares
+	given    *logical.Query // the fragment with parameters for the Spare arguments of rows
+	rows     *expr.FileRows // of all fragments
 	rest     logical.Query  // that reads them
 	restCost float64        // of the statement with the rest in the query's place
-	one      float64        // of one share
-	cost     float64        // of one share, and of sending the rows of all
+	one      float64        // of one fragment
+	cost     float64        // of one fragment, and of sending the rows of all
 }
 
-// beats tells whether the statement costs less by a way than by another. Each may be nil.
+// beats reports whether w makes the statement cheaper than other does. Either may be nil.
 func (w *candidate) beats(other *candidate) bool {
 	return w != nil && (other == nil || w.cost+w.restCost < other.cost+other.restCost)
 }
 
-// gains tells whether a way costs no more than a part of the work that it takes from the statement.
+// gains reports whether a candidate costs at most the given fraction of the work that it replaces.
 func (h *planner) gains(w *candidate, part float64) bool { return w.cost <= part*(h.cost-w.restCost) }
 
-// costCandidate finds what a way costs, or gives nil if it cannot be planned. It leaves the rest in the query's place.
+// costCandidate builds and costs a candidate, or returns nil if it cannot be planned. It leaves the rest in the query's place.
 func (h *planner) costCandidate(q *logical.Query, split *share.Split, cut *share.Cut) *candidate {
 	n := len(h.nodes) + 1
 	one := h.estimate(cut.Range(split.Share, n/2, h.s.Builtins()))

@@ -96,13 +96,13 @@ type Coordinator struct {
 // Coordinator returns the Coordinator of a session.
 func (e *Node) Coordinator(s Session) Coordinator { return Coordinator{s, e} }
 
-// IsDataError tells an error that some rows cause and others do not.
+// IsDataError reports whether an error depends on the rows that were evaluated.
 func IsDataError(err error) bool {
 	code := pgerr.Of(err).Code
 	return code.Class() == pgerr.DataException.Class() || code == pgerr.CardinalityViolation
 }
 
-// hasSideEffects tells a query that calls a function which may do something, at any depth.
+// hasSideEffects reports whether a query, at any depth, calls a function with side effects.
 func hasSideEffects(q *logical.Query) (found bool) {
 	within := func(in *logical.Query) { found = found || hasSideEffects(in) }
 	rewrite.Expressions(q, func(e expr.Expr) {

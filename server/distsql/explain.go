@@ -15,16 +15,16 @@ import (
 	"datapunk/types/vector"
 )
 
-// EXPLAIN shows the plan of the leader's own share below the node that reads all shares. The other nodes plan for themselves.
+// EXPLAIN shows the plan of the leader's own fragment below the node that reads all fragments. The other nodes plan for themselves.
 
-// trace is what that share did. Its methods do nothing for nil.
+// trace is what that fragment did. Its methods do nothing for nil.
 type trace struct {
 	measures explaincmd.Instrumentation
 	plan     *plan.Plan // nil until it has run
 	params   []*vector.Vector
 }
 
-// trace gives one for an order, or nil if nothing is explained.
+// trace registers a trace for a request. It returns nil if e is nil.
 func (e *Explain) trace(key string, now func() datetime.Timestamp) *trace {
 	if e == nil {
 		return nil
@@ -49,7 +49,7 @@ func (w *trace) ran(p *plan.Plan, params []*vector.Vector) {
 	}
 }
 
-// share is the tree of the first share of some rows, or nil if they are those of files.
+// ExplainFragment returns the plan of the leader's fragment, or nil if rows is not a call of Function.
 func (co Coordinator) ExplainFragment(e *Explain, snapshot catalog.Snapshot, rows *expr.FileRows) *explain.Node {
 	if rows.Function != Function {
 		return nil
@@ -68,7 +68,7 @@ func (co Coordinator) ExplainFragment(e *Explain, snapshot catalog.Snapshot, row
 	return tree
 }
 
-// planOnly plans a share that has not run, or gives nil. The values of its subqueries are not known.
+// planOnly plans a fragment that has not run, or returns nil. The values of its subqueries are not known.
 func (co Coordinator) planOnly(snapshot catalog.Snapshot, text []byte, subqueries []expr.Expr) *trace {
 	var o request
 	if json.Unmarshal(text, &o) != nil {

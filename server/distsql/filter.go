@@ -8,8 +8,8 @@ import (
 	"datapunk/sql/logical"
 )
 
-// How many rows may be left of a table: mostSifted, or of a large one a part. The planner knows little about their values, so the
-// rest has to be quick in any order of its joins.
+// A distributed filter (with semi-join reduction) may leave maxFiltered rows, or maxSelectivity of a large table. The planner has no
+// statistics for them, so the rest has to be fast in any join order.
 const (
 	maxFiltered    = 30_000
 	maxSelectivity = 1.0 / 200
@@ -18,7 +18,7 @@ const (
 // minFilterCost is what the scan of a table has to cost, in µs.
 const minFilterCost = 20_000
 
-// filterSubqueries shares the search in the tables of a query's subqueries, where each share of the query would have to do all of it.
+// filterSubqueries distributes the filters on the tables of subqueries, which each fragment would otherwise scan in full.
 func (h *planner) filterSubqueries(q *logical.Query) {
 	if q.Where == nil || !expr.HasSubquery(q.Where) || !h.expensive() {
 		return
@@ -31,7 +31,7 @@ func (h *planner) filterSubqueries(q *logical.Query) {
 	h.filter(q, inner)
 }
 
-// filterAll shares the search in the tables of a query that is not shared itself.
+// filterAll distributes the table filters of a query that is not distributed itself.
 func (h *planner) filterAll(q *logical.Query) {
 	if q.Where != nil && h.expensive() {
 		own, inner := share.Siftable(q, nil, &h.facts)
@@ -39,7 +39,7 @@ func (h *planner) filterAll(q *logical.Query) {
 	}
 }
 
-// filter puts shares in the place of those of some tables for which that gains enough.
+// filter replaces table scans by distributed filters where that gains enough.
 func (h *planner) filter(q *logical.Query, tables []*logical.TableRef) {
 	for _, table := range tables {
 		if h.locks || h.filtered[table] || !h.always && !h.readsAll(table) {
@@ -60,12 +60,12 @@ func (h *planner) filter(q *logical.Query, tables []*logical.TableRef) {
 	}
 }
 
-// readsAll tells whether one node would look at all rows of a large table, or of its partitions.
+// readsAll reports whether one node would look at all rows of a large table, or of its partitions.
 func (h *planner) readsAll(table *logical.TableRef) bool {
 	return len(table.Cols) > 0 && slices.Contains(h.local.fullScans, table.Cols[0].ID)
 }
 
-// distributeFilter shares the query that gives a filtered table's rows, if that gains enough.
+// distributeFilter distributes the query that filters one table, if that gains enough.
 func (h *planner) distributeFilter(q *logical.Query) bool {
 	n := len(h.nodes) + 1
 	split, cuts, whole := share.Whole(q, h.s.Builtins(), h.binder.NewColumn), share.Cuts(q, n, &h.facts), h.estimate(q)
@@ -76,7 +76,8 @@ func (h *planner) distributeFilter(q *logical.Query) bool {
 	if w == nil {
 		return false
 	}
-	// Each share reads the other tables by which rows are left out, and so does the rest. Only what is divided is taken from the statement.
+	// Each fragment reads the other tables by which rows are left out, and so does the rest. Only what is divided is taken from the
+	// statement.
 	taken := (whole.cost - w.one) * float64(n) / float64(n-1)
 	return (h.always || w.cost <= maxCostRatio*taken && w.restCost <= h.cost+requestCost) && h.adopt(q, w)
 }

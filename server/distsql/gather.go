@@ -19,8 +19,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// gatherer is the rows of all shares of a query, as a format.Table of one part. All are asked for at once, and given one after
-// another. No row of a share is given before it is whole: one that fails on another node is done again on this one.
+// gatherer reads the rows of all fragments as a format.Table of one part. Fragments start together and are returned in order. None
+// is returned before it is complete, so one that fails remotely can be retried locally.
 type gatherer struct {
 	Coordinator
 	request   request
@@ -38,8 +38,8 @@ type gatherer struct {
 	columns  []int
 }
 
-// Open begins the shares of an order. given are the values of its subqueries. If one of these has failed there are none, and
-// the shares run them: they raise the error only if a row gets so far.
+// Open starts the fragments of a request. given holds the values of its subqueries. It is empty if one has failed: the fragments
+// then evaluate them, and fail only if a row needs the value. explained may be nil.
 func (co Coordinator) Open(x *expr.FileRows, text []byte, given []*vector.Vector, explained *Explain) (format.Table, error) {
 	t := &gatherer{Coordinator: co}
 	err := json.Unmarshal(text, &t.request)
@@ -79,7 +79,7 @@ type response struct {
 	block []byte
 }
 
-// runRemote has another node do a range. It reads the answer while that fits into memory, so that the node need not wait for its turn.
+// runRemote sends a range to another node. It reads the response while that fits in memory, so that the node is not blocked.
 func (t *gatherer) runRemote(i int, a *response) {
 	defer func() { _ = recover() }() // the range is done again on this node
 	o := t.request
@@ -94,7 +94,7 @@ func (t *gatherer) runRemote(i int, a *response) {
 	}
 }
 
-// runLocal does a range on this node.
+// runLocal runs a range on this node.
 func (t *gatherer) runLocal(i int) io.Reader {
 	o := t.request
 	if o.Range = i; i > 0 {
@@ -109,8 +109,8 @@ func (t *gatherer) runLocal(i int) io.Reader {
 	return r
 }
 
-// advance goes on to the next share. Those of an inner query are all read first: one may fail, and the statement can begin anew only
-// while its client has no row.
+// advance moves to the next fragment. For an inner query all are gathered first, since the statement can be retried only before the
+// client has a row.
 func (t *gatherer) advance() error {
 	if t.next > 0 {
 		t.responses[t.next-1].close()
@@ -125,7 +125,7 @@ func (t *gatherer) advance() error {
 	return nil
 }
 
-// gather reads a share whole.
+// gather reads a fragment whole.
 func (t *gatherer) gather(i int) error {
 	statement, a := t.s.Context(), t.responses[i]
 	defer context.AfterFunc(function.Pinned(statement), t.stop)()
@@ -174,7 +174,7 @@ func (a *response) readFrame(r io.Reader) error {
 	return a.rows.Add(a.batch.Cols, a.batch.Selection(nil))
 }
 
-// close forgets the rows.
+// close discards the rows.
 func (a *response) close() {
 	if a.pending.Wait(); a.rows != nil {
 		a.rows.Close()
@@ -231,5 +231,5 @@ func (t gatherRows) Next(out []*vector.Vector, max int) (int, error) {
 
 func (gatherRows) Close() {}
 
-// RemoteFragments is how many shares other nodes have done for this one.
+// RemoteFragments returns how many fragments other nodes have done for this one.
 func (e *Node) RemoteFragments() int64 { return e.remote.Load() }

@@ -22,27 +22,27 @@ import (
 )
 
 const (
-	// Function stands in FROM for the rows of all shares. No statement can name it.
+	// Function stands in FROM for the rows of all fragments. No statement can name it.
 	Function = "datapunk.shares"
 
 	// In µs, as the planner's costs are.
 	MinCost        = 10_000 // a statement that costs less is not looked at
-	requestCost    = 1_500  // of asking, whatever the query
+	requestCost    = 1_500  // of a round trip
 	fixedValueCost = 0.02   // of sending one value of a fixed size
 	varValueCost   = 0.06   // and one of another
-	// maxCostRatio is the part of its cost that a query may have afterwards, at most. Estimates of shares tend to be too low.
+	// maxCostRatio is the highest accepted ratio of distributed to local cost. Fragments tend to be underestimated.
 	maxCostRatio = 0.8
-	// goodCostRatio is the part with which no other way is tried.
+	// goodCostRatio is the ratio at which the search stops.
 	goodCostRatio = 0.5
 	// minRows is how many rows a table of the statement must have before it is planned for this.
 	minRows = 100_000
-	// roughJoins is of how many tables all orders are tried, where only the cost of a plan is wanted.
+	// roughJoins limits the exhaustive join search where only a cost is needed.
 	roughJoins = 4
-	// maxEager is how many ways are tried to group some of a query's tables first.
+	// maxEager limits the eager aggregation candidates.
 	maxEager = 2
 )
 
-// planner looks for the parts of one statement.
+// planner chooses the fragments of one statement.
 type planner struct {
 	Coordinator
 	snapshot catalog.Snapshot
@@ -55,18 +55,17 @@ type planner struct {
 	local    *estimate // of the statement on one node; nil until it is needed
 	parts    plan.Plan // has the partitions that it reads, and nothing else
 	facts    share.Facts
-	cost     float64 // of the statement as it is now, without its shares
+	cost     float64 // of the statement as it is now, without its fragments
 	requests map[*expr.FileRows]*request
 	filtered map[*logical.TableRef]bool // or tried
 
 	parsed        *pg.Node
 	known         estimates
-	estimated     int    // how many of its prices were asked for
-	saveEstimates func() // keeps it for the next run
+	estimated     int    // calls of estimate so far
+	saveEstimates func() // caches known for the next run
 }
 
-// eligible tells whether a statement may be shared at all. The others must see what it sees: no writes of its own, and a
-// snapshot that is taken for it alone.
+// eligible reports whether a statement is read-only and large enough to be considered.
 func (co Coordinator) eligible(snapshot catalog.Snapshot, q *logical.Query) bool {
 	if q.Command != logical.Select || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Changes }) {
 		return false
@@ -86,15 +85,15 @@ func (co Coordinator) rowsUpTo(snapshot catalog.Snapshot, table types.OID, enoug
 	return rows
 }
 
-// Distribute rewrites the parts of a bound statement that are worth sharing. If there are some, the statement's view has to be
-// taken before done is called. Else done is nil.
+// Distribute replaces the expensive parts of a bound statement by fragments. The transaction must have no writes and no snapshot of
+// its own. If there are fragments, the caller takes the statement's view and then calls done; otherwise done is nil.
 func (co Coordinator) Distribute(ctx context.Context, snapshot catalog.Snapshot, b *bind.Binder, written *pg.Node, q *logical.Query, params []*vector.Vector) (done func(), err error) {
 	if !co.eligible(snapshot, q) || share.HasForeignChildren(snapshot, q) {
 		return nil, nil
 	}
 	h := &planner{Coordinator: co, snapshot: snapshot, binder: b, parsed: written, whole: q, params: params, always: knob.Distribute.In(co.s) == "always", requests: map[*expr.FileRows]*request{},
 		filtered: map[*logical.TableRef]bool{}, saveEstimates: func() {}, nodes: co.s.Member().Helpers()}
-	if len(h.nodes) > 0 { // a share must not compute what nobody reads: that might fail
+	if len(h.nodes) > 0 { // a fragment must not compute what nobody reads: that might fail
 		search.Trim(q)
 		h.visit(q)
 		h.saveEstimates()
@@ -132,10 +131,10 @@ func textConst(text string) *expr.Const {
 	return &expr.Const{Typing: expr.Of(types.Text), Value: vector.NewConst(v, 0)}
 }
 
-// visit shares a query if it can, and then what is left within it. It does not go into a query that runs again and again.
+// visit distributes a query if it can, and then its subqueries. It skips correlated and recursive ones.
 func (h *planner) visit(q *logical.Query) { h.visitAs(q, q) }
 
-// visitAs does so with a guarded form of the query in its place (share.Within). That stays only if something is shared.
+// visitAs does so with a guarded form of the query in its place (share.Within). That stays only if something is distributed.
 func (h *planner) visitAs(q, guarded *logical.Query) {
 	if len(q.Outer) > 0 || slices.ContainsFunc(q.CTEs, func(c *logical.CTE) bool { return c.Recursive }) {
 		return
@@ -148,7 +147,7 @@ func (h *planner) visitAs(q, guarded *logical.Query) {
 	}()
 	*q = *rewrite.Having(guarded)
 	h.locks = h.locks || len(q.Locks) > 0
-	unfiltered := share.Within(q) // sifting takes conditions away
+	unfiltered := share.Within(q) // distributed filters remove conditions
 	h.filterSubqueries(q)
 	if !h.try(q) {
 		h.filterAll(q)
@@ -184,7 +183,7 @@ func (h *planner) try(q *logical.Query) bool {
 	return h.tryEager(q, w) || w != nil && h.adopt(q, w)
 }
 
-// best is the cheapest way to cut a query, or nil if none gains enough.
+// best returns the cheapest candidate, or nil if none gains enough.
 func (h *planner) best(q *logical.Query) *candidate {
 	functions := h.s.Builtins()
 	parts := share.Of(q, functions, h.binder.NewColumn)
@@ -216,8 +215,8 @@ func (h *planner) best(q *logical.Query) *candidate {
 	return best
 }
 
-// tryEager shares the grouping of some of a query's tables. The others are joined to the groups afterwards, on this node alone: the
-// shares send a customer's key then, and not the names and addresses. That has to beat another way, which may be nil.
+// tryEager distributes an eager aggregation of some tables, and joins the others on the leader, so that fragments send keys instead
+// of wide rows. It has to beat other, which may be nil.
 func (h *planner) tryEager(q *logical.Query, other *candidate) bool {
 	if !q.Grouped || !h.expensive() {
 		return false
@@ -236,7 +235,7 @@ func (h *planner) tryEager(q *logical.Query, other *candidate) bool {
 	return false
 }
 
-// adopt puts the rest of a way in its query's place, if the share can be written down.
+// adopt applies a candidate, if its fragment can be serialized.
 func (h *planner) adopt(q *logical.Query, w *candidate) bool {
 	o := h.request(w)
 	if o != nil {

@@ -18,12 +18,12 @@ import (
 	"datapunk/types/vector"
 )
 
-// request is all that a node needs to do a share.
+// request is the message that makes a node run a fragment. Its field names are part of the protocol between nodes.
 type request struct {
 	Database string
 	OID      types.OID `json:",omitempty"` // of the database; an older leader does not tell
 	Moment   uint64
-	At       kv.Timestamp // of the moment, on the leader
+	At       kv.Timestamp // of the snapshot, on the leader
 	Nodes    []uint64     // that do the ranges after the first
 	Range    int
 	Query    string // in stored form
@@ -33,12 +33,12 @@ type request struct {
 	Settings map[string]string
 	Now      int64 // the transaction's time
 	Inner    bool  `json:",omitempty"` // the query stands within another, which may not want all of its rows
-	Scaled   bool  `json:",omitempty"` // the answer may have numerics as integers (spill.Encode)
+	Scaled   bool  `json:",omitempty"` // the response may have numerics as integers (spill.Encode)
 
-	trace *trace // of the leader's own share under EXPLAIN ANALYZE, else nil
+	trace *trace // of the leader's own fragment under EXPLAIN ANALYZE, else nil
 }
 
-// values are some of one type.
+// values is an encoded vector.
 type values struct {
 	Type  types.OID
 	N     int
@@ -49,10 +49,10 @@ func valuesOf(v *vector.Vector, n int) values {
 	return values{v.Type.OID, n, spill.Encode(nil, &vector.Batch{Cols: []*vector.Vector{v}, N: n}, false)}
 }
 
-// resultSettings are those that the functions of a share may depend on. Their defaults travel too: each node may have others.
+// resultSettings are those that the functions of a fragment may depend on. Their defaults travel too: each node may have others.
 var resultSettings = []string{"timezone", "datestyle", "intervalstyle", "quote_all_identifiers", "extra_float_digits", "bytea_output"}
 
-// fragmentSettings are the session's that travel: answerSettings, and those that say how a query is planned and run, if they are set.
+// fragmentSettings returns the settings sent with a request: resultSettings, and the planner and executor settings that are set.
 func (co Coordinator) fragmentSettings() map[string]string {
 	list := map[string]string{}
 	for name, value := range co.s.ChangedSettings() {
@@ -66,7 +66,7 @@ func (co Coordinator) fragmentSettings() map[string]string {
 	return list
 }
 
-// request writes a share down, or gives nil if what it has written would not be read back as the same.
+// request serializes a candidate, or returns nil if its query does not survive deparsing.
 func (h *planner) request(w *candidate) *request {
 	s := h.s
 	db, ok := h.snapshot.Get(desc.ClassDatabase, s.Database().OID).(*desc.Database) // it may have been renamed while the node followed
@@ -89,7 +89,8 @@ func (h *planner) request(w *candidate) *request {
 	return o
 }
 
-// text is the stored form of an order's query, which has more parameters for some subqueries. It is "" if it is not read back as the same.
+// text returns the stored form of a request's query, which has more parameters for some subqueries. It is "" if it is not read back
+// as the same.
 func (h *planner) text(o request, q *logical.Query, subqueries []expr.Expr) string {
 	var err error
 	if o.Query, _, err = deparse.StoredQuery(q); err != nil {
@@ -106,7 +107,7 @@ func (h *planner) text(o request, q *logical.Query, subqueries []expr.Expr) stri
 	return o.Query
 }
 
-// withNulls is the order with nulls for the values of its subqueries.
+// withNulls returns the request with nulls for the values of its subqueries.
 func (o request) withNulls(subqueries []expr.Expr) *request {
 	for _, sub := range subqueries {
 		o.Values = append(slices.Clip(o.Values), valuesOf(vector.NullConst(sub.Type()), 1))
@@ -114,7 +115,7 @@ func (o request) withNulls(subqueries []expr.Expr) *request {
 	return &o
 }
 
-// vectors reads the order's Values.
+// vectors reads the request's Values.
 func (o *request) vectors(snapshot catalog.Snapshot) (bounds *vector.Vector, params []*vector.Vector, err error) {
 	var vectors []*vector.Vector
 	for _, x := range o.Values {
@@ -132,7 +133,7 @@ func (o *request) vectors(snapshot catalog.Snapshot) (bounds *vector.Vector, par
 	return vectors[0], vectors[1:], nil
 }
 
-// bindRequest binds the query of an order for its range, and reads its parameters.
+// bindRequest binds the query of a request for its range, and reads its parameters.
 func (co Coordinator) bindRequest(snapshot catalog.Snapshot, o *request) (*logical.Query, []*vector.Vector, error) {
 	bounds, params, err := o.vectors(snapshot)
 	if err != nil {

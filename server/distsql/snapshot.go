@@ -13,23 +13,23 @@ import (
 	"datapunk/types"
 )
 
-// Each node has its own timestamps, so nodes that share a query name its snapshot by a commit. The leader makes one that has
-// nothing but a note with a number. Each follower keeps the rows and catalogs of just after that commit for a moment.
+// Timestamps are local to each node, so a distributed snapshot is identified by a commit. The leader commits a note with a random
+// ID, and each follower briefly retains its rows and catalogs as of that commit.
 
 const (
-	snapshotRetention = 2 * time.Second       // by a follower; it holds garbage back for so long
+	snapshotRetention = 2 * time.Second       // on a follower; it delays MVCC GC
 	snapshotReuse     = snapshotRetention / 2 // by the leader, while nothing else is committed
 )
 
-// Snapshot is one of these.
+// Snapshot is a distributed snapshot as one node sees it.
 type Snapshot struct {
 	id       uint64
 	at       kv.Timestamp
 	catalogs func(database types.OID) (catalog.Snapshot, error) // on a follower
-	pin      kv.Session                                         // has a view of no later moment
+	pin      kv.Session                                         // holds a view no later than at
 }
 
-// snapshots are those of a node.
+// snapshots holds the distributed snapshots of a node.
 type snapshots struct {
 	sync.Mutex
 	last    Snapshot // that the leader has made; its id is 0 when it is too old
@@ -37,7 +37,7 @@ type snapshots struct {
 	arrived chan struct{} // closed when one does, if somebody waits
 }
 
-// acquire gives one that sees all that a view does. The view has to stay open until the moment is read.
+// acquire returns a distributed snapshot that includes all that seen does. seen has to stay open until the snapshot is read.
 func (e *Node) acquire(ctx context.Context, seen kv.View) (Snapshot, error) {
 	all := &e.snapshots
 	all.Lock()
@@ -53,7 +53,7 @@ func (e *Node) acquire(ctx context.Context, seen kv.View) (Snapshot, error) {
 	own := e.DB.NewSession()
 	defer own.Close()
 	txn := own.Begin(kv.TxnOptions{})
-	err := txn.Note(note.Append(nil, note.Moment, id[:]), true) // a follower redoes a landmark by itself
+	err := txn.Note(note.Append(nil, note.Moment, id[:]), true) // a follower replays a landmark by itself
 	if m = (Snapshot{id: binary.BigEndian.Uint64(id[:])}); err == nil {
 		m.at, err = txn.Commit(ctx)
 	}
@@ -73,7 +73,7 @@ func (e *Node) acquire(ctx context.Context, seen kv.View) (Snapshot, error) {
 	return m, nil
 }
 
-// PinSnapshot makes ready for the commit of a moment, which a follower is redoing.
+// PinSnapshot holds back MVCC GC for a snapshot whose commit a follower is replaying.
 func (e *Node) PinSnapshot(body []byte) (*Snapshot, error) {
 	if len(body) != 8 {
 		return nil, kv.ErrCorrupt
@@ -83,7 +83,7 @@ func (e *Node) PinSnapshot(body []byte) (*Snapshot, error) {
 	return m, err
 }
 
-// PublishSnapshot keeps a moment whose commit is applied.
+// PublishSnapshot makes a pinned snapshot available once its commit is applied.
 func (e *Node) PublishSnapshot(m *Snapshot, at kv.Timestamp) {
 	all := &e.snapshots
 	all.Lock()
@@ -103,7 +103,7 @@ func (e *Node) PublishSnapshot(m *Snapshot, at kv.Timestamp) {
 	})
 }
 
-// withSnapshot calls fn while a follower keeps a moment. It waits for the moment until the context ends.
+// withSnapshot waits for a snapshot to arrive on a follower, and calls fn while it is retained.
 func (e *Node) withSnapshot(ctx context.Context, id uint64, fn func(*Snapshot) error) error {
 	for all := &e.snapshots; ; {
 		all.Lock()

@@ -17,12 +17,10 @@ import (
 	"datapunk/types/vector"
 )
 
-// A share is done in a session of its own, as the superuser: the statement that it is a part of has checked the rights, and a
-// share calls nothing that could tell (share.H3). It takes no locks either. That statement holds them on the leader, and on
-// a follower nothing is locked.
-//
-// Its answer is frames: a number of rows (4) and the length of a block of them (4). No rows end it; if bytes follow, they are
-// an error as JSON.
+// A fragment runs in its own session as the superuser: its statement has checked the privileges, and it calls nothing that depends
+// on the role (share.H3). It takes no locks: the statement holds them on the leader, and followers need none. The response is a
+// series of frames: a row count (4 bytes), a length (4 bytes) and the block. A frame without rows ends it; its block, if any, is an
+// error in JSON.
 
 // A frame is sent when it has so many rows, or bytes.
 const (
@@ -30,7 +28,7 @@ const (
 	frameBytes = 64 << 10
 )
 
-// Serve does one for the leader, and writes the answer. It stops when the context ends.
+// Serve runs a fragment for the leader and writes the response. It stops when ctx ends.
 func (e *Node) Serve(ctx context.Context, text []byte, w io.Writer) {
 	var o request
 	err := json.Unmarshal(text, &o)
@@ -41,7 +39,7 @@ func (e *Node) Serve(ctx context.Context, text []byte, w io.Writer) {
 		m := s.Member()
 		limited, cancel := context.WithTimeout(ctx, m.Election)
 		defer cancel()
-		if err := m.Fresh(limited, 0); err != nil { // so that the log hurries, and the moment can be seen
+		if err := m.Fresh(limited, 0); err != nil { // catch up with the Raft log
 			return err
 		}
 		return e.withSnapshot(limited, o.Moment, func(m *Snapshot) error {
@@ -54,7 +52,7 @@ func (e *Node) Serve(ctx context.Context, text []byte, w io.Writer) {
 	})
 }
 
-// respond does a share at the moment that stand chooses.
+// respond runs a fragment at the snapshot that pin chooses.
 func (e *Node) respond(ctx context.Context, o *request, to io.Writer, pin func(Worker) error) {
 	w := bufio.NewWriterSize(to, 64<<10)
 	frame := func(rows int, data []byte) error {
@@ -93,7 +91,7 @@ func (e *Node) respond(ctx context.Context, o *request, to io.Writer, pin func(W
 	if err != nil {
 		failure, _ = json.Marshal(pgerr.Of(err))
 	}
-	_ = errors.Join(frame(0, failure), w.Flush()) // who reads finds out
+	_ = errors.Join(frame(0, failure), w.Flush()) // the reader notices a failure
 }
 
 // run executes a fragment in a new worker session.

@@ -51,8 +51,7 @@ type domainCheck struct {
 	*eval.Eval
 }
 
-// Check is the one place where values become a domain's: casts, input of any kind and
-// the elements of arrays and rows come here.
+// Check verifies the selected values. Casts, input functions, and the elements of arrays and records all come here.
 func (n *Checker) Check(t *types.Type, v *vector.Vector, sel []int32, skipNotValid bool) error {
 	if err := stack.Check(); err != nil { // a check may make a value of its own domain
 		return err
@@ -146,7 +145,7 @@ func (n *Checker) compile(snapshot catalog.Snapshot, t *types.Type) (*compiled, 
 	return d, nil
 }
 
-// sorted are checks in the order of their names, in which they are made.
+// sorted returns the checks in execution order, which is by name.
 func sorted(checks []desc.Check) []desc.Check {
 	checks = slices.Clone(checks)
 	slices.SortFunc(checks, func(a, b desc.Check) int { return strings.Compare(a.Name, b.Name) })

@@ -64,8 +64,8 @@ func (ev *State) RecordMain(change logical.Utility) {
 	}
 }
 
-// Event triggers run before and after statements that change the catalog, and learn from functions what these did. What a
-// statement made or changed is read from the descriptors that it wrote, and only if there is a trigger that could ask.
+// The objects that a command creates or alters are derived from the descriptors that it writes, and only if the database has event
+// triggers.
 
 // command is a statement that event triggers watch.
 type command struct {
@@ -80,21 +80,21 @@ type command struct {
 	reason  int32
 }
 
-// changedObject is a row of pg_event_trigger_ddl_commands, whose names are those of when it is asked for.
+// changedObject is a row of pg_event_trigger_ddl_commands. Names are resolved when it is read.
 type changedObject struct {
 	desc.ID
 	tag, objectType string
 	scripted        bool // by an extension
 }
 
-// recorder notes what a statement writes to the catalog.
+// recorder records what a statement writes to the catalog.
 type recorder struct {
 	catalog.Writer
 	to *command
 }
 
 func (r recorder) Put(ctx context.Context, o desc.Object) error {
-	if o.ID().Class != desc.ClassStatistics { // they are nothing that a statement makes
+	if o.ID().Class != desc.ClassStatistics { // statistics are not objects
 		r.to.written = append(r.to.written, o)
 	}
 	return r.Writer.Put(ctx, o)
@@ -159,7 +159,7 @@ func (ev *State) fire(ctx context.Context, h *command, event string) error {
 	return nil
 }
 
-// Observe lets the triggers of a statement know what an executor does.
+// Observe hooks x, so that the running command records its writes, drops and table rewrites.
 func (ev *State) Observe(ctx context.Context, x *ddl.Executor) *ddl.Executor {
 	h := ev.current
 	if h == nil {
@@ -185,7 +185,7 @@ func (ev *State) Observe(ctx context.Context, x *ddl.Executor) *ddl.Executor {
 	return x
 }
 
-// droppedRow describes an object that is about to go; nil for one that nobody is told of.
+// droppedRow returns a row of pg_event_trigger_dropped_objects, or nil for an object that is not reported.
 func (ev *State) droppedRow(d ddl.Dropped) ([]any, error) {
 	if d.Class == desc.ClassStatistics || d.Class == desc.ClassEventTrigger {
 		return nil, nil
@@ -216,7 +216,7 @@ func unquoted(name string) string {
 	return name
 }
 
-// tempAlias calls a temporary schema as everybody calls his own.
+// tempAlias replaces the name of a temporary schema by pg_temp.
 func tempAlias(schema string) string {
 	if strings.HasPrefix(schema, tempschema.Prefix) {
 		return "pg_temp"
@@ -231,7 +231,7 @@ func nullIfEmpty(text string) any {
 	return text
 }
 
-// Record finds out which objects a statement, or a part of one, has made or changed.
+// Record finds out which objects a statement, or a part of one, has created or changed.
 func (ev *State) Record(change logical.Utility, tag string) {
 	h := ev.current
 	if p, ok := change.(*logical.ChangeParts); h == nil || ok && strings.HasPrefix(p.What, "DROP") {
@@ -366,7 +366,7 @@ func changedPart(old, now *desc.Relation) *desc.ID {
 // grantObjectTypes are the words for the classes of privilege.Defaults.
 var grantObjectTypes = map[byte]string{'r': "TABLE", 's': "SEQUENCE", 'f': "FUNCTION", 'T': "TYPE", 'n': "SCHEMA", 'l': "LANGUAGE", 'L': "LARGE OBJECT"}
 
-// Rows are the rows of the functions that event triggers call.
+// Rows returns the rows of the functions that event triggers call.
 func (ev *State) Rows(source string) ([][]any, error) {
 	h := ev.current
 	outside := func(kind string) error {

@@ -14,15 +14,16 @@ import (
 	"datapunk/types"
 )
 
-// Options are those of EXPLAIN, with what they imply.
+// Options are the options of EXPLAIN, with defaults applied.
 type Options struct {
 	explain.Options
 	summary  bool
 	Settings bool
-	markup   func(json string) string // of a format that is not text: what it makes of JSON
-	column   *types.Type              // of the answer
+	markup   func(json string) string // converts JSON to the output format; nil for text
+	column   *types.Type              // of the result
 }
 
+// ParseOptions parses and validates the option list.
 func ParseOptions(sql string, options []*pg.Node) (Options, error) {
 	o := Options{Options: explain.Options{Costs: true}, column: types.Text}
 	timing, summary := (*bool)(nil), (*bool)(nil)
@@ -90,7 +91,7 @@ func ParseOptions(sql string, options []*pg.Node) (Options, error) {
 	return o, nil
 }
 
-// Column is the result column of EXPLAIN.
+// Column returns the result column of EXPLAIN.
 func Column(sql string, n *pg.ExplainStmt) client.Column {
 	c := client.Column{Name: "QUERY PLAN", Type: types.Text, Mod: -1}
 	if o, err := ParseOptions(sql, n.Options); err == nil {

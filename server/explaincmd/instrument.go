@@ -11,16 +11,16 @@ import (
 	"datapunk/types/vector"
 )
 
-// Instrumentation are what EXPLAIN ANALYZE has found out about all operators of an execution.
+// Instrumentation collects the row counts and times of all operators of one execution.
 type Instrumentation struct {
 	Now    func() datetime.Timestamp
 	Timing bool
 	mu     sync.Mutex
 	list   []*instrumented
-	paused bool // nothing is counted at the moment, but by clones, which other goroutines run
+	paused bool // only per-worker clones are counted meanwhile
 }
 
-// Wrap stands around every operator that is built.
+// Wrap instruments an operator.
 func (m *Instrumentation) Wrap(n plan.Node, in op.Operator) op.Operator { return m.add(n, in, false) }
 
 func (m *Instrumentation) add(n plan.Node, in op.Operator, clone bool) *instrumented {
@@ -31,8 +31,8 @@ func (m *Instrumentation) add(n plan.Node, in op.Operator, clone bool) *instrume
 	return o
 }
 
-// Actual adds up by node, once the operators are closed; nil if nothing was measured. Twins are at work
-// at the same time: that which took longest counts.
+// Actual sums the results by plan node after the operators are closed; nil if there are none. Of parallel clones, the slowest gives
+// the time.
 func (m *Instrumentation) Actual() map[plan.Node]*explain.Actual {
 	if len(m.list) == 0 {
 		return nil
@@ -115,14 +115,14 @@ func (m *instrumented) Next(budget int) (*vector.Batch, error) {
 	return b, err
 }
 
-// Unseen is op.Measured's.
+// Unseen implements op.Measured.
 func (m *instrumented) Unseen(run func() error) error {
 	m.all.paused = true
 	defer func() { m.all.paused = false }()
 	return run()
 }
 
-// recordUsage notes what the run needed so far, of several runs that which needed most.
+// recordUsage keeps the peak memory and disk usage over all loops.
 func (m *instrumented) recordUsage() {
 	if r, ok := m.in.(op.Reporter); ok {
 		if u := r.Usage(); u.Memory+u.Disk >= m.Usage.Memory+m.Usage.Disk {
@@ -134,7 +134,7 @@ func (m *instrumented) recordUsage() {
 // Close ends a run.
 func (m *instrumented) Close() { m.in.Close() }
 
-// Divide is op.Divisible's.
+// Divide implements op.Divisible.
 func (m *instrumented) Divide(ask op.Ask) (*op.Parts, error) {
 	if in, ok := m.in.(op.Divisible); ok {
 		return in.Divide(ask)
@@ -142,7 +142,7 @@ func (m *instrumented) Divide(ask op.Ask) (*op.Parts, error) {
 	return nil, nil
 }
 
-// Twin is op.Divisible's.
+// Twin implements op.Divisible.
 func (m *instrumented) Twin(env *op.Env) (op.Twin, error) {
 	in, err := m.in.(op.Divisible).Twin(env)
 	if in == nil || err != nil {

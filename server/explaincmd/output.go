@@ -11,7 +11,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// AddUtility adds a statement without a plan to the answer: lines of text, or in another format what it is.
+// AddUtility adds a statement without a plan to the result: lines of text, or in another format what it is.
 func (e *Output) AddUtility(what string, lines ...string) {
 	if e.markup != nil {
 		lines = []string{`  "` + what + `"`}
@@ -19,7 +19,7 @@ func (e *Output) AddUtility(what string, lines ...string) {
 	e.statements = append(e.statements, lines)
 }
 
-// lines are the rows of the answer. As text, an empty one stands between two statements.
+// lines returns the rows of the result. As text, an empty one stands between two statements.
 func (e *Output) lines() (lines []string) {
 	switch {
 	case e.markup != nil && e.statements == nil:
@@ -36,7 +36,7 @@ func (e *Output) lines() (lines []string) {
 	return lines
 }
 
-// Send sends the answer.
+// Send sends the result.
 func (e *Output) Send(results client.Results, column client.Column) error {
 	lines := e.lines()
 	if err := results.Columns([]client.Column{column}); err != nil || len(lines) == 0 {
@@ -49,7 +49,7 @@ func (e *Output) Send(results client.Results, column client.Column) error {
 	return results.Batch(&vector.Batch{N: len(lines), Cols: []*vector.Vector{v}})
 }
 
-// explainText is the answer in the format text. Times are in ms.
+// explainText returns the result in the format text. Times are in ms.
 func explainText(tree *explain.Node, o Options, settings [][2]string, planning, running float64) []string {
 	lines := explain.Text(tree, o.Options)
 	if len(settings) > 0 {
@@ -68,7 +68,7 @@ func explainText(tree *explain.Node, o Options, settings [][2]string, planning, 
 	return lines
 }
 
-// explainJSON is the same as an element of a list in JSON.
+// explainJSON returns the same as an element of a list in JSON.
 func explainJSON(tree *explain.Node, o Options, settings [][2]string, planning, running float64) string {
 	var b strings.Builder
 	b.WriteString("  {\n    \"Plan\": ")

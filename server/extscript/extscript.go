@@ -73,16 +73,15 @@ func nullIfEmpty(text string) any {
 	return text
 }
 
-// An extension is what its scripts make. They run as other statements do, in the transaction of the one that asks for them;
-// only, what they make is noted and becomes the extension's own.
+// Scripts run as ordinary statements in the caller's transaction. The objects that they create become members of the extension.
 
-// script is that of an extension under way.
+// script is a running extension script.
 type script struct {
 	*desc.Extension
 	created []desc.ID
 }
 
-// collector notes what a script makes.
+// collector records the objects that a script creates.
 type collector struct {
 	catalog.Writer
 	to *script
@@ -95,7 +94,7 @@ func (c collector) Put(ctx context.Context, o desc.Object) error {
 	return c.Writer.Put(ctx, o)
 }
 
-// isDirectMember tells the objects that belong to an extension by themselves, and not by their table, say.
+// isDirectMember reports whether an object is an extension member itself, rather than through its table.
 func isDirectMember(o desc.Object) bool {
 	switch o := o.(type) {
 	case *desc.Relation:
@@ -109,9 +108,10 @@ func isDirectMember(o desc.Object) bool {
 	return false
 }
 
-// controlPath are where extensions are looked for.
+// controlPath returns where extensions are looked for.
 func (in *Installer) controlPath() ext.Path { return ext.ParsePath(knob.ExtensionControlPath.In(in.s)) }
 
+// Create runs CREATE EXTENSION.
 func (in *Installer) Create(ctx context.Context, w catalog.Writer, u *logical.CreateExtension) error {
 	if w.Snapshot().Find(desc.Lookup{Class: desc.ClassExtension, Name: u.Name}) != nil {
 		if u.IfNotExists {
@@ -128,7 +128,7 @@ func (in *Installer) Create(ctx context.Context, w catalog.Writer, u *logical.Cr
 	return in.install(ctx, w, u, nil)
 }
 
-// install makes an extension; parents are those for which it is made.
+// install creates an extension. parents are the extensions that require it.
 func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.CreateExtension, parents []string) error {
 	if u.Name == "plpgsql" { // it was dropped
 		return in.s.DDL(ctx, w).AddExtension(&desc.Extension{OID: system.PLpgSQL, Name: u.Name, Owner: in.s.User().OID, Schema: types.PgCatalog, Version: "1.0"}, "")
@@ -187,7 +187,7 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 	return in.updateExtension(ctx, w, c, e.OID, steps[1:])
 }
 
-// targetSchema finds the schema for an extension's objects: the one given, or that of the control file, which is made if need be,
+// targetSchema finds the schema for an extension's objects: the one given, or that of the control file, which is created if need be,
 // or the first of the search path.
 func (in *Installer) targetSchema(ctx context.Context, w catalog.Writer, given, fixed string) (types.OID, error) {
 	find := func(name string) types.OID {
@@ -219,7 +219,7 @@ func (in *Installer) targetSchema(ctx context.Context, w catalog.Writer, given, 
 	return 0, pgerr.New(pgerr.InvalidSchemaName, "no schema has been selected to create in")
 }
 
-// required finds the extensions that another requires, or makes them with CASCADE.
+// required finds the extensions that another requires, or creates them with CASCADE.
 func (in *Installer) required(ctx context.Context, w catalog.Writer, c *ext.Control, u *logical.CreateExtension, parents []string) ([]types.OID, error) {
 	var list []types.OID
 	for _, name := range c.Requires {
@@ -244,7 +244,8 @@ func (in *Installer) required(ctx context.Context, w catalog.Writer, c *ext.Cont
 	return list, nil
 }
 
-// mayInstall checks that the user may run an extension's scripts; super: as a superuser, since it is trusted.
+// mayInstall checks the privilege to run an extension's scripts. super is set if a trusted extension has to run as the bootstrap
+// superuser.
 func (in *Installer) mayInstall(snapshot catalog.Snapshot, c *ext.Control, verb string) (super bool, err error) {
 	if !c.Superuser || in.s.Superuser() {
 		return false, nil
@@ -260,7 +261,7 @@ func (in *Installer) mayInstall(snapshot catalog.Snapshot, c *ext.Control, verb 
 	return false, e.WithHint("Must be superuser to %s this extension.", verb)
 }
 
-// Update makes another version of an extension.
+// Update runs ALTER EXTENSION UPDATE.
 func (in *Installer) Update(ctx context.Context, w catalog.Writer, u *logical.UpdateExtension) error {
 	e, _ := w.Snapshot().Find(desc.Lookup{Class: desc.ClassExtension, Name: u.Name}).(*desc.Extension)
 	if e == nil {
@@ -328,7 +329,7 @@ func (in *Installer) updateExtension(ctx context.Context, w catalog.Writer, c *e
 
 var echo = regexp.MustCompile(`(?m)^\\echo.*$`)
 
-// runScript runs the script of an extension that makes a version of it, and gives the extension what came of it.
+// runScript runs one install or update script and adds the objects that it creates to the extension.
 func (in *Installer) runScript(ctx context.Context, w catalog.Writer, c *ext.Control, e *desc.Extension, from, to string, super bool) error {
 	text, err := c.Script(from, to)
 	if err != nil {
@@ -376,7 +377,7 @@ func (in *Installer) runScript(ctx context.Context, w catalog.Writer, c *ext.Con
 	})
 }
 
-// DumpTable is pg_extension_config_dump.
+// DumpTable implements pg_extension_config_dump.
 func (in *Installer) DumpTable(table types.OID, condition string) error {
 	const name = "pg_extension_config_dump"
 	if in.running == nil {
@@ -400,7 +401,7 @@ func (in *Installer) DumpTable(table types.OID, condition string) error {
 	})
 }
 
-// Available are the rows of the functions about extensions that could be installed.
+// Available returns the rows of the functions about extensions that could be installed.
 func (in *Installer) Available(source string) [][]any {
 	versions := source == "pg_available_extension_versions"
 	rows := [][]any{{"plpgsql", "1.0", "PL/pgSQL procedural language"}}
@@ -437,7 +438,7 @@ func (in *Installer) Available(source string) [][]any {
 	return rows
 }
 
-// UpdatePaths are the rows of pg_extension_update_paths.
+// UpdatePaths returns the rows of pg_extension_update_paths.
 func (in *Installer) UpdatePaths(name string) ([][]any, error) {
 	if name == "plpgsql" || system.AvailableExtension(name) != nil {
 		return nil, nil // there is one version

@@ -10,7 +10,7 @@ import (
 	"datapunk/server/hba"
 )
 
-// HBARules are the rows of pg_hba_file_rules: what the file says at this moment.
+// HBARules returns the rows of pg_hba_file_rules: what the file says at this moment.
 func (g *Values) HBARules() (rows [][]any, err error) {
 	if _, err := os.Stat(knob.HBAFile.In(g)); errors.Is(err, fs.ErrNotExist) { // then there are none
 		return nil, nil
@@ -39,7 +39,7 @@ func (g *Values) HBARules() (rows [][]any, err error) {
 	return rows, nil
 }
 
-// IdentMappings are the rows of pg_ident_file_mappings.
+// IdentMappings returns the rows of pg_ident_file_mappings.
 func (g *Values) IdentMappings() (rows [][]any, err error) {
 	maps, err := hba.ReadMaps(knob.IdentFile.In(g))
 	if err != nil {

@@ -18,24 +18,24 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Configuration is what all sessions begin with, and what the node itself goes by: the settings of its start, and behind
-// them those of the files: the one that ALTER SYSTEM writes, and behind it the one that people write.
+// Configuration holds the node's settings, which sessions inherit. The command line overrides ALTER SYSTEM, which overrides the main
+// file.
 type Configuration struct {
-	main  string            // the file that people write
+	main  string            // the main configuration file
 	path  string            // the one that ALTER SYSTEM writes
 	start map[string]string // by lower-case name
-	mu    sync.Mutex        // of who reads or writes the file
+	mu    sync.Mutex        // serializes access to the files
 	now   atomic.Pointer[generation]
 	clock func() datetime.Timestamp
 
 	cluster clusterLayer
 }
 
-// generation is the settings between two readings of the file. It does not change.
+// generation is the immutable result of one load of the configuration.
 type generation struct {
 	values map[string]string
 	lines  map[string]config.Entry // of the files, where values come from them
-	// pendingRestart are settings to which the file gives another value that only a start brings into effect.
+	// pendingRestart marks the settings whose new value needs a restart.
 	pendingRestart map[string]bool
 	at             datetime.Timestamp
 	below          *generation // the node's own settings, if these include the cluster's
@@ -70,7 +70,7 @@ func Configure(given map[string]string, main, data string, clock func() datetime
 	return c, nil
 }
 
-// validateGlobal checks a value of a setting for all sessions, and gives its usual form.
+// validateGlobal checks a value of a setting for all sessions, and returns its canonical form.
 func validateGlobal(name, value string) (string, error) {
 	d := setting.Find(strings.ToLower(name))
 	if d == nil {
@@ -100,10 +100,10 @@ type fileEntry struct {
 	problem     string
 }
 
-// notApplied is what is said of an entry that is right as it is written, but has no effect.
+// notApplied is the problem of a valid entry that has no effect.
 const notApplied = "setting could not be applied"
 
-// readFiles reads the files. An entry that comes again counts for nothing before. before is what holds, and nil at a start.
+// readFiles parses and validates the files. The last entry of a name wins. before is the current generation, nil at startup.
 func (c *Configuration) readFiles(before *generation) ([]fileEntry, error) {
 	entries, err := config.ReadFile(c.main)
 	if err != nil {
@@ -137,19 +137,19 @@ func (c *Configuration) readFiles(before *generation) ([]fileEntry, error) {
 			e.applied = true
 		}
 	}
-	for i := range list { // one unknown name, and nothing is believed
+	for i := range list { // an unknown name invalidates all entries
 		list[i].applied = list[i].applied && !unknown
 	}
 	return list, nil
 }
 
-// needsRestart tells a setting that holds as long as the node runs.
+// needsRestart reports whether a setting is fixed at startup.
 func needsRestart(key string) bool {
 	d := setting.Find(key)
 	return d != nil && d.Context == setting.Startup
 }
 
-// value is a setting as it is shown, whoever gave it.
+// value returns a setting as it is shown, whoever gave it.
 func (c *generation) value(key string) string {
 	if v, ok := c.values[key]; ok {
 		return v
@@ -160,7 +160,7 @@ func (c *generation) value(key string) string {
 	return ""
 }
 
-// merge is the settings of the start and of the file together; those that hold as long as the node runs stay as before.
+// merge combines the command line and the files. Settings that need a restart keep their values.
 func (c *Configuration) merge(list []fileEntry, before *generation) *generation {
 	now := &generation{values: map[string]string{}, lines: map[string]config.Entry{}, pendingRestart: map[string]bool{}, at: c.clock()}
 	for _, e := range list {
@@ -186,7 +186,7 @@ func (c *Configuration) merge(list []fileEntry, before *generation) *generation 
 	return now
 }
 
-// Fix gives a setting the value that it has as long as the node runs, whatever the files say. It is for the node's start.
+// Fix overrides a setting for the life of the node. Call it only during startup.
 func (c *Configuration) Fix(name, value string) {
 	if now := c.now.Load(); now.lines[name].Line > 0 && now.values[name] == value {
 		return // it is the file's
@@ -198,13 +198,13 @@ func (c *Configuration) Fix(name, value string) {
 	c.now.Store(&now)
 }
 
-// File is the file of settings that people write.
+// File returns the path of the main configuration file.
 func (c *Configuration) File() string { return c.main }
 
-// Settings are all that have another value than their default.
+// Settings returns all configured values.
 func (c *Configuration) Settings() map[string]string { return maps.Clone(c.now.Load().values) }
 
-// Given tells whether a setting has another value than its default.
+// Given reports whether a setting has another value than its default.
 func (c *Configuration) Given(name string) bool {
 	if c == nil {
 		return false
@@ -213,7 +213,7 @@ func (c *Configuration) Given(name string) bool {
 	return ok
 }
 
-// Setting is one of the node's own settings, which no session changes, by its lower-case name.
+// Setting returns one of the node's own settings, which no session changes, by its lower-case name.
 func (c *Configuration) Setting(name string) string {
 	if c == nil {
 		return setting.Find(name).Default
@@ -221,8 +221,7 @@ func (c *Configuration) Setting(name string) string {
 	return c.now.Load().value(name)
 }
 
-// Reload reads the file again, and tells what has changed. After an error, or where say tells of one, what cannot be
-// applied stays as it was.
+// Reload rereads the files, and logs changes and errors through say. Invalid entries are not applied.
 func (c *Configuration) Reload(say func(format string, args ...any)) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -270,7 +269,7 @@ func (c *Configuration) Reload(say func(format string, args ...any)) {
 	c.now.Store(c.cluster.over(now))
 }
 
-// writeAuto writes the file anew, with a setting at its end, or without it (nil), or without any (no name).
+// writeAuto rewrites the file of ALTER SYSTEM. A nil value removes the setting, and an empty name removes all.
 func (c *Configuration) writeAuto(name string, value *string) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -294,7 +293,7 @@ func (c *Configuration) writeAuto(name string, value *string) error {
 	return nil
 }
 
-// FileSettings are those of pg_file_settings.
+// FileSettings returns the rows of pg_file_settings.
 func (c *Configuration) FileSettings() [][]any {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -131,7 +131,7 @@ func (g *Values) Epoch() int { return g.epoch }
 // Invalidate changes Version and Epoch, and so invalidates everything derived from the settings.
 func (g *Values) Invalidate() { g.version, g.epoch = g.version+1, g.epoch+1 }
 
-// Setting is a setting's value, normalized.
+// Setting returns a setting's value, normalized.
 func (g *Values) Setting(name string) string {
 	d := setting.Find(name)
 	if d == nil {
@@ -143,6 +143,7 @@ func (g *Values) Setting(name string) string {
 	return d.Default
 }
 
+// Get implements current_setting.
 func (g *Values) Get(name string, missing bool) (string, bool, error) {
 	if d := setting.Find(name); d != nil {
 		return g.show(d), true, g.mayShow(d)
@@ -156,6 +157,7 @@ func (g *Values) Get(name string, missing bool) (string, bool, error) {
 	return "", false, pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", name)
 }
 
+// Set runs SET or SET LOCAL.
 func (g *Values) Set(name, value string, local bool) error {
 	return g.set(name, value, local, false)
 }
@@ -174,7 +176,7 @@ func (g *Values) set(name, value string, local, start bool) error {
 	return g.assign(name, value, local, start)
 }
 
-// assign is set without looking at who asks.
+// assign is set without the privilege checks.
 func (g *Values) assign(name, value string, local, start bool) error {
 	key := strings.ToLower(name)
 	d := setting.Find(key)
@@ -225,9 +227,8 @@ func (g *Values) assign(name, value string, local, start bool) error {
 	return nil
 }
 
-// changed notes that a setting has another value. An application's own changes nothing that the session keeps, and most
-// others no plan. The epoch is a hash of the rest, so that plans are good again when the values are back: after SET LOCAL in each
-// transaction, or around each call of a function with a search_path of its own.
+// changed updates Version and Epoch. The epoch is a hash of the values, so cached plans become valid again when the values return:
+// after SET LOCAL, or after a function with its own search_path.
 func (g *Values) changed(key string) {
 	d := setting.Find(key)
 	if d == nil {
@@ -273,7 +274,7 @@ func (g *Values) Reset(name string) error {
 	return nil
 }
 
-// resetToInitial gives a setting the value that it had at the start of the session.
+// resetToInitial restores the value from the start of the session.
 func (g *Values) resetToInitial(d *setting.Setting, key string) {
 	if key == "session_authorization" {
 		g.leaveRole(false)
@@ -297,8 +298,7 @@ func (g *Values) resetToInitial(d *setting.Setting, key string) {
 	}
 }
 
-// ResetAll returns all settings to their values at the start of the session, those
-// that say who the user is only if asked.
+// ResetAll runs RESET ALL. With user it includes role and session_authorization.
 func (g *Values) ResetAll(user bool) error {
 	for _, name := range slices.Sorted(maps.Keys(g.values)) {
 		if name == "is_superuser" || !user && (name == "session_authorization" || name == "role") {
@@ -312,7 +312,7 @@ func (g *Values) ResetAll(user bool) error {
 	return nil
 }
 
-// leaveRole ends SET ROLE, as saying who the session's user is does. Both are undone together.
+// leaveRole resets SET ROLE as part of SET SESSION AUTHORIZATION.
 func (g *Values) leaveRole(local bool) {
 	g.saveUndo("role", local)
 	g.restore("role", nil)

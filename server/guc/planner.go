@@ -7,11 +7,11 @@ import (
 	"datapunk/server/tablestats"
 )
 
-// maxExhaustive is how many relations can be ordered by looking at all their orders, whatever the settings ask for.
+// maxExhaustive caps the number of relations in an exhaustive join search.
 const maxExhaustive = 12
 
-// collapseLimit is up to how many relations all orders are looked at: join_collapse_limit, or what geqo and geqo_threshold ask for.
-// At their defaults the planner has a limit of its own.
+// collapseLimit returns the limit of the exhaustive join search from join_collapse_limit, geqo and geqo_threshold; 0 at their
+// defaults.
 func (g *Values) collapseLimit() int {
 	switch {
 	case knob.JoinCollapseLimit.In(g) != 8:
@@ -24,7 +24,7 @@ func (g *Values) collapseLimit() int {
 	return 0
 }
 
-// fromLimit is from_collapse_limit, 0 at its default: then all subqueries that can be are taken apart.
+// fromLimit returns from_collapse_limit; 0 at its default, which flattens all possible subqueries.
 func (g *Values) fromLimit() int {
 	if knob.FromCollapseLimit.In(g) == 8 {
 		return 0

@@ -18,7 +18,8 @@ func (g *Values) configure() {
 	}
 }
 
-// Reload takes over what has changed for all sessions since the last statement, unless somebody set it for this one.
+// Reload adopts changes of the node's configuration, except for settings that the session has set. It updates the open savepoints
+// too.
 func (g *Values) Reload(savepoints func() []Mark) {
 	before, now := g.generation, g.node.current()
 	if before == now {
@@ -56,7 +57,7 @@ func (g *Values) Reload(savepoints func() []Mark) {
 	}
 }
 
-// catchUp gives a setting the value that the node has for it now.
+// catchUp applies the node's current value.
 func (g *Values) catchUp(key string) {
 	if value, ok := g.initial[key]; ok {
 		g.restore(key, &value)

@@ -14,10 +14,10 @@ import (
 	"datapunk/types/vector"
 )
 
-// show is a setting's value as SHOW prints it.
+// show returns a setting's value as SHOW prints it.
 func (g *Values) show(d *setting.Setting) string { return d.Show(g.s.EffectiveValue(d)) }
 
-// readsSettings tells who may see all settings.
+// readsSettings reports whether the user has pg_read_all_settings.
 func (g *Values) readsSettings() bool {
 	snapshot, err := g.s.Catalog()
 	return err == nil && privilege.Inherits(snapshot, g.s.User().OID, system.ReadAllSettings)
@@ -43,6 +43,7 @@ func (g *Values) Reported() [][2]string {
 	return out
 }
 
+// Show runs SHOW.
 func (g *Values) Show(name string) error {
 	one := func(cols []client.Column, rows [][]string) error {
 		if err := g.s.Results().Columns(cols); err != nil {
@@ -80,7 +81,7 @@ func (g *Values) Show(name string) error {
 	return pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", name)
 }
 
-// ShowColumns are those of SHOW.
+// ShowColumns returns the result columns of SHOW.
 func ShowColumns(name string) []client.Column {
 	text := func(name string) client.Column { return client.Column{Name: name, Type: types.Text, Mod: -1} }
 	if strings.EqualFold(name, "all") {
@@ -92,7 +93,7 @@ func ShowColumns(name string) []client.Column {
 	return []client.Column{text(name)}
 }
 
-// Rows is pg_show_all_settings.
+// Rows implements pg_show_all_settings.
 func (g *Values) Rows() [][]any {
 	var list [][]any
 	all, everything := setting.All(), g.readsSettings()
@@ -133,10 +134,10 @@ func (g *Values) Rows() [][]any {
 	return list
 }
 
-// fromFile is the source of what the file gives.
+// fromFile is the source of what the file returns.
 const fromFile = "configuration file"
 
-// source is where a setting's value comes from, as pg_settings has it.
+// source returns where a setting's value comes from, as pg_settings has it.
 func (g *Values) source(d *setting.Setting, value string) string {
 	key := strings.ToLower(d.Name)
 	given, ok := g.generation.values[key]
@@ -159,7 +160,7 @@ func (g *Values) source(d *setting.Setting, value string) string {
 	return "session"
 }
 
-// resetValue is the value to which RESET returns a setting.
+// resetValue returns the value to which RESET returns a setting.
 func (g *Values) resetValue(d *setting.Setting) string {
 	if v, ok := g.initial[strings.ToLower(d.Name)]; ok {
 		return v
@@ -167,8 +168,7 @@ func (g *Values) resetValue(d *setting.Setting) string {
 	return d.Default
 }
 
-// ForExplain lists the settings that PostgreSQL shows with plans and that are not at their
-// defaults, if they are asked for.
+// ForExplain returns the non-default settings for EXPLAIN (SETTINGS).
 func (g *Values) ForExplain() [][2]string {
 	var out [][2]string
 	all := setting.All()
@@ -188,7 +188,7 @@ func (g *Values) ForExplain() [][2]string {
 	return out
 }
 
-// AffectsPlanner tells the planner's settings.
+// AffectsPlanner reports whether a setting is in a Query Tuning category.
 func AffectsPlanner(name string) bool {
 	return strings.HasPrefix(setting.Describe(name).Category, "Query Tuning")
 }

@@ -11,10 +11,10 @@ import (
 	"datapunk/types/format"
 )
 
-// undoable tells whether a change of a setting belongs to a transaction.
+// undoable reports whether a change of a setting belongs to a transaction.
 func (g *Values) undoable() bool { return g.s.Txn() != nil || g.implicit }
 
-// setExplicit notes whether a setting has a value of the session's own, which a reload leaves alone.
+// setExplicit records whether a setting has a value of the session's own, which a reload leaves alone.
 func (g *Values) setExplicit(key string, own bool) {
 	if g.explicit[key] == own {
 		return
@@ -79,7 +79,7 @@ func (g *Values) restore(key string, old *string) {
 	}
 }
 
-// restoreAll gives the settings the values that they had at a savepoint.
+// restoreAll restores the values of a Mark.
 func (g *Values) restoreAll(then map[string]string) {
 	for key, value := range g.values {
 		if old, ok := then[key]; !ok {
@@ -95,7 +95,7 @@ func (g *Values) restoreAll(then map[string]string) {
 	}
 }
 
-// Rollback gives them those that they had before the transaction.
+// Rollback restores the values from before the transaction.
 func (g *Values) Rollback() {
 	for name, old := range g.locals {
 		g.restore(name, old)
@@ -113,10 +113,10 @@ func (g *Values) Rollback() {
 	g.pendingReload = nil
 }
 
-// Commit lets what SET has said outlast the transaction.
+// Commit makes the transaction's SET commands permanent.
 func (g *Values) Commit() { g.before, g.toggled = nil, nil }
 
-// undoToggles undoes all but the first n claims.
+// undoToggles undoes all but the first n changes to explicit.
 func (g *Values) undoToggles(n int) {
 	for _, key := range g.toggled[n:] {
 		g.explicit[key] = !g.explicit[key]
@@ -124,7 +124,7 @@ func (g *Values) undoToggles(n int) {
 	g.toggled = g.toggled[:n]
 }
 
-// Override sets name=value for a while. What SET without LOCAL says meanwhile stays.
+// Override sets name=value until restore is called. A SET without LOCAL in between survives.
 func (g *Values) Override(config string) (restore func(), err error) {
 	name, value, _ := strings.Cut(config, "=")
 	key := strings.ToLower(name)
@@ -143,7 +143,7 @@ func (g *Values) Override(config string) (restore func(), err error) {
 	}, nil
 }
 
-// OverrideAll gives settings the values of a function's SET clauses, until leave is called. That undoes the earlier steps too.
+// OverrideAll applies a function's SET clauses until leave is called, which also runs undo.
 func (g *Values) OverrideAll(config []string, undo []func()) (leave func(), err error) {
 	for _, c := range config {
 		restore, err := g.Override(c)
@@ -162,7 +162,7 @@ func backward(steps []func()) {
 	}
 }
 
-// OverrideForPlanner gives a setting a value for the planner alone, until end is called. Kept plans stay as they are.
+// OverrideForPlanner sets a value until end is called, without changing Epoch.
 func (g *Values) OverrideForPlanner(name, value string) (end func(), err error) {
 	d := setting.Find(name)
 	switch {

@@ -38,7 +38,7 @@ func (g *Values) settable(d *setting.Setting) error {
 	return nil
 }
 
-// granted tells whether the user was granted a privilege on a setting.
+// granted reports whether the user was granted a privilege on a setting.
 func (g *Values) granted(name string, what desc.Privilege) bool {
 	if g.s == nil {
 		return false
@@ -51,11 +51,12 @@ func (g *Values) granted(name string, what desc.Privilege) bool {
 	return held&what != 0
 }
 
+// InvalidValue returns the error for an invalid value.
 func InvalidValue(d *setting.Setting, value string) *pgerr.Error {
 	return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"%s\": \"%s\"", d.Name, value)
 }
 
-// tableMethod refuses a setting that names no access method for tables.
+// tableMethod rejects a setting that names no access method for tables.
 func (g *Values) tableMethod(d *setting.Setting, name string) error {
 	switch {
 	case g.s == nil || name == "heap":
@@ -69,7 +70,7 @@ func (g *Values) tableMethod(d *setting.Setting, name string) error {
 	return InvalidValue(d, name).WithDetail("Table access method \"%s\" does not exist.", name)
 }
 
-// hasTablespace tells whether there is one of a name. Before the session has a database it may be.
+// hasTablespace reports whether there is one of a name. Before the session has a database it may be.
 func (g *Values) hasTablespace(name string) bool {
 	if g.s == nil || system.Named(desc.ClassTablespace, name) != 0 {
 		return true
@@ -78,7 +79,7 @@ func (g *Values) hasTablespace(name string) bool {
 	return err == nil && snapshot.Find(desc.Lookup{Class: desc.ClassTablespace, Name: name}) != nil
 }
 
-// validate checks a value and gives its usual form.
+// validate checks a value and returns its canonical form.
 func (g *Values) validate(d *setting.Setting, value string) (string, error) {
 	normal, err := d.Normalize(value)
 	if err != nil {
@@ -185,8 +186,7 @@ func (g *Values) validate(d *setting.Setting, value string) (string, error) {
 	return normal, nil
 }
 
-// CheckStored refuses to keep a setting for roles or databases that there is not, that the user may not change, or
-// whose value it cannot have (nil: any), and gives the name's usual form.
+// CheckStored validates a setting for ALTER ROLE or ALTER DATABASE SET, and returns its canonical name. A nil value is not checked.
 func (g *Values) CheckStored(name string, value *string) (string, error) {
 	d := setting.Find(strings.ToLower(name))
 	switch {
@@ -225,8 +225,8 @@ func CheckParameter(name string) error {
 	return nil
 }
 
-// dateStyle merges a new value into the old one: a style, an order, or both. German brings its order
-// with it, and what default says gives way to other words.
+// dateStyle merges a new value into the old one: a style, an order, or both. German brings its order with it, and what default says
+// returns way to other words.
 func dateStyle(old, value string) (string, error) {
 	invalid := pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"DateStyle\": \"%s\"", value)
 	var style, order string
@@ -271,7 +271,7 @@ func dateStyle(old, value string) (string, error) {
 	return cmp.Or(style, weakStyle, oldStyle) + ", " + cmp.Or(order, weakOrder, oldOrder), nil
 }
 
-// warnAboutRole warns who keeps such a setting for later of what will be refused then.
+// warnAboutRole sends a notice if a stored role setting would be rejected at login.
 func (g *Values) warnAboutRole(setting, name string) error {
 	err := g.s.CheckRole(setting, name)
 	if err == nil {

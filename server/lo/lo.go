@@ -61,7 +61,7 @@ func (l *Descriptors) Release(depth int) {
 // openObject is a large object that is open; its descriptor is its place in Descriptors.open.
 type openObject struct {
 	oid types.OID
-	// view is what it is read by, nil if it is written too: then all that is committed counts.
+	// view is the snapshot of a read-only descriptor. A writable one has none and reads the latest committed data.
 	view   kv.View
 	offset int64
 	depth  int // savepoints around it
@@ -76,7 +76,7 @@ const (
 // maxLargeRead is how many bytes of an object fit into one value.
 const maxLargeRead = 1<<30 - 5
 
-// shortRead is how many bytes are read without a look at how many there are.
+// shortRead is the largest read that skips the size check.
 const shortRead = 1 << 20
 
 func (l *Descriptors) store() largeobject.Objects {
@@ -90,7 +90,7 @@ func (l *Descriptors) checkWritable(function string) error {
 	return nil
 }
 
-// Create makes an empty object; of the OID 0, any that is free.
+// Create creates an empty object. With OID 0 it allocates one.
 func (l *Descriptors) Create(oid types.OID) (types.OID, error) {
 	if err := l.checkWritable("lo_create"); err != nil {
 		return 0, err
@@ -142,7 +142,7 @@ func (l *Descriptors) Remove(oid types.OID) error {
 	return err
 }
 
-// Exists gives an error if there is no such object.
+// Exists returns an error if there is no such object.
 func (l *Descriptors) Exists(oid types.OID) error {
 	view, err := l.s.Txn().View(l.s.Context())
 	if err != nil {
@@ -156,10 +156,10 @@ func (l *Descriptors) Exists(oid types.OID) error {
 	return err
 }
 
-// compatible tells whether large objects are everybody's, as before PostgreSQL 9.0.
+// compatible reports whether lo_compat_privileges disables the privilege checks.
 func (l *Descriptors) compatible() bool { return knob.LoCompatPrivileges.In(l.s) }
 
-// Open gives an object the lowest free descriptor.
+// Open opens an object and returns the lowest free descriptor.
 func (l *Descriptors) Open(oid types.OID, mode int32) (descriptor int32, err error) {
 	if mode&(openRead|openWrite) == 0 {
 		return 0, pgerr.Newf(pgerr.InvalidParameterValue, "invalid flags for opening a large object: %d", mode)
@@ -221,7 +221,7 @@ func (l *Descriptors) writable(descriptor int32) (*openObject, error) {
 	return o, err
 }
 
-// source is the state by which an object is read.
+// source returns the state by which an object is read.
 func (l *Descriptors) source(o *openObject) largeobject.Source {
 	if o.view != nil {
 		return o.view
@@ -229,6 +229,7 @@ func (l *Descriptors) source(o *openObject) largeobject.Source {
 	return largeobject.Newest{Txn: l.s.Txn()}
 }
 
+// Close implements function.LargeObjects.
 func (l *Descriptors) Close(descriptor int32) error {
 	_, err := l.find(descriptor)
 	if err == nil {
@@ -237,7 +238,7 @@ func (l *Descriptors) Close(descriptor int32) error {
 	return err
 }
 
-// Read gives the next n bytes; fewer at the end.
+// Read returns the next n bytes; fewer at the end.
 func (l *Descriptors) Read(descriptor int32, n int64) ([]byte, error) {
 	o, err := l.find(descriptor)
 	if err != nil {
@@ -261,6 +262,7 @@ func (l *Descriptors) Read(descriptor int32, n int64) ([]byte, error) {
 	return data, err
 }
 
+// Write implements function.LargeObjects.
 func (l *Descriptors) Write(descriptor int32, data []byte) error {
 	o, err := l.writable(descriptor)
 	if err != nil {
@@ -305,6 +307,7 @@ func (l *Descriptors) Seek(descriptor int32, offset int64, whence int32) (int64,
 	return to, nil
 }
 
+// Truncate implements function.LargeObjects.
 func (l *Descriptors) Truncate(descriptor int32, size int64) error {
 	o, err := l.writable(descriptor)
 	if err != nil {
@@ -396,7 +399,7 @@ func (l *Descriptors) closeObject(descriptor int) {
 	l.open[descriptor] = nil
 }
 
-// RollbackTo closes the large objects opened within more than so many savepoints.
+// RollbackTo closes the descriptors that were opened at a greater savepoint depth; -1 closes all.
 func (l *Descriptors) RollbackTo(savepoints int) {
 	for i, o := range l.open {
 		if o != nil && o.depth > savepoints {
@@ -405,7 +408,7 @@ func (l *Descriptors) RollbackTo(savepoints int) {
 	}
 }
 
-// CatalogRows are the rows of pg_largeobject or pg_largeobject_metadata.
+// CatalogRows returns the rows of pg_largeobject or pg_largeobject_metadata.
 func (l *Descriptors) CatalogRows(ctx context.Context, table types.OID) (*vector.Batch, error) {
 	view, err := l.s.Txn().View(ctx)
 	if err != nil {
@@ -430,7 +433,7 @@ func (l *Descriptors) CatalogRows(ctx context.Context, table types.OID) (*vector
 	})
 }
 
-// IsCatalog tells the two tables of the catalog whose rows are not made of descriptors.
+// IsCatalog reports whether rel is pg_largeobject or pg_largeobject_metadata.
 func IsCatalog(rel *desc.Relation) bool {
 	return rel.OID == desc.ClassLargeObject || rel.OID == desc.LargeObjectHeads
 }

@@ -15,10 +15,12 @@ func (l Locks) lock(key int64, pair, shared, session bool, wait kv.Wait) error {
 	return l.s.Txn().LockAdvisory(l.s.Context(), l.id(key, pair), shared, wait)
 }
 
+// Lock implements function.Locks.
 func (l Locks) Lock(key int64, pair, shared, session bool) error {
 	return l.lock(key, pair, shared, session, kv.Wait{Timeout: l.s.LockTimeout()})
 }
 
+// Try implements function.Locks.
 func (l Locks) Try(key int64, pair, shared, session bool) (bool, error) {
 	err := l.lock(key, pair, shared, session, kv.Wait{Policy: kv.NoWait})
 	if err == kv.ErrLockNotAvailable {
@@ -27,6 +29,7 @@ func (l Locks) Try(key int64, pair, shared, session bool) (bool, error) {
 	return err == nil, err
 }
 
+// Unlock implements function.Locks.
 func (l Locks) Unlock(key int64, pair, shared bool) (bool, error) {
 	was := l.s.Locker().UnlockAdvisory(l.id(key, pair), shared)
 	if !was {
@@ -39,4 +42,5 @@ func (l Locks) Unlock(key int64, pair, shared bool) (bool, error) {
 	return was, nil
 }
 
+// UnlockAll implements function.Locks.
 func (l Locks) UnlockAll() { l.s.Locker().UnlockAllAdvisory() }

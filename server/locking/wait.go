@@ -9,7 +9,7 @@ import (
 	"datapunk/kv"
 )
 
-// DescribeWait says what a waiter waits for: holder is the transaction that has it, of the process by.
+// DescribeWait describes an awaited lock. holder is the transaction that holds it, and by its PID.
 func DescribeWait(l kv.LockInfo, holder kv.XID, by int32) string {
 	switch l.Kind {
 	case kv.RelationLock:
@@ -29,7 +29,7 @@ func DescribeWait(l kv.LockInfo, holder kv.XID, by int32) string {
 	return fmt.Sprintf("%s on transaction %d", kv.ShareMode, uint32(holder))
 }
 
-// waited hears of waits that last (log_lock_waits).
+// WaitMessage returns the message of log_lock_waits.
 func WaitMessage(w kv.LongWait, pid int32, pids map[kv.SessionID]int32) *pgerr.Error {
 	holder := kv.SessionID(0)
 	if len(w.Holders) > 0 {

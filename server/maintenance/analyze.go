@@ -39,7 +39,7 @@ func (m Runner) countCatalog(ctx context.Context, rel *desc.Relation) error {
 	return w.Put(ctx, now)
 }
 
-// analyzeTable gathers a table's statistics and stores them, and notes it where the table's tally has it.
+// analyzeTable gathers a table's statistics and stores them, and records it where the table's tally has it.
 func (m Runner) analyzeTable(ctx context.Context, rel *desc.Relation, noted func(*tally.Total) *tally.Upkeep) error {
 	if err := m.s.Txn().LockRelation(ctx, m.s.LockID(rel), kv.ShareUpdateExclusive, kv.Wait{Timeout: m.s.LockTimeout()}); err != nil {
 		return err
@@ -94,7 +94,7 @@ func (m Runner) analyzeTable(ctx context.Context, rel *desc.Relation, noted func
 	return nil
 }
 
-// statisticsExprs are the expressions of which ANALYZE gathers statistics: the keys of a table's indexes, and those that
+// statisticsExprs returns the expressions of which ANALYZE gathers statistics: the keys of a table's indexes, and those that
 // statistics objects name. They run as the table's owner.
 func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objects []*desc.StatisticsObject) (list []utility.Computed, err error) {
 	cols, layout := bind.StoredColumns(t.Desc, snapshot.Type), eval.Layout{}
@@ -108,7 +108,7 @@ func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objec
 		if fault == nil {
 			x, fault = eval.Compile(e, layout, &eval.Env{Env: m.s.Env()})
 		}
-		denied := pgerr.Is(fault, pgerr.InsufficientPrivilege) // nobody minds as long as there are no rows
+		denied := pgerr.Is(fault, pgerr.InsufficientPrivilege) // an error only if there are rows
 		if fault != nil && !denied && err == nil {
 			err = fault
 		}

@@ -18,14 +18,13 @@ import (
 	"datapunk/types/datetime"
 )
 
-// policy is when a table's statistics are gathered without being asked: as autovacuum's settings say, unless the
-// table has its own.
+// policy holds the autovacuum settings.
 type policy struct {
 	on        bool
 	threshold float64            // rows that have changed
-	scale     float64            // and the share of all that has
-	nap       datetime.Timestamp // between two times, unless the table has grown
-	log       int64              // ms from which on there is a line in the log, below 0: none
+	scale     float64            // plus this fraction of the table
+	nap       datetime.Timestamp // the minimum interval, unless the table has grown
+	log       int64              // log_autovacuum_min_duration
 }
 
 func (e *Node) policy() policy {
@@ -34,7 +33,7 @@ func (e *Node) policy() policy {
 		scale: knob.AutovacuumAnalyzeScaleFactor.In(c), nap: datetime.Timestamp(knob.AutovacuumNaptime.In(c) * 1e6), log: knob.LogAutovacuumMinDuration.In(c)}
 }
 
-// forTable is the upkeep of a table with parameters of its own.
+// forTable applies a table's storage parameters.
 func (u policy) forTable(r *desc.Relation) policy {
 	for _, o := range r.Options {
 		name, value, _ := strings.Cut(o, "=")
@@ -54,7 +53,7 @@ func (u policy) forTable(r *desc.Relation) policy {
 	return u
 }
 
-// NeedsAutovacuum tells whether there is anything to do for the tables of a database.
+// NeedsAutovacuum reports whether there is anything to do for the tables of a database.
 func (e *Node) NeedsAutovacuum(database types.OID) bool {
 	return e.Stale(database) != nil || e.staleSegments(database) != nil
 }
@@ -76,10 +75,10 @@ func (e *Node) Stale(database types.OID) (list []*desc.Relation) {
 	return list
 }
 
-// Report is something that was done for a table without being asked.
+// Report describes one autovacuum run for the server log.
 type Report struct {
 	Table     string // database.schema.table
-	LogFrom   int64  // ms from which on it is to be logged, below 0: never
+	LogFrom   int64  // log_autovacuum_min_duration
 	Hit, Read int64  // bytes of the table's blocks that were in memory, and on disk
 	Size      int64  // bytes
 	Cleaned   kv.Cleaned
@@ -90,8 +89,8 @@ func (e *Node) newReport(database *desc.Database, snapshot catalog.Snapshot, r *
 	return &Report{Table: name, LogFrom: e.policy().forTable(r).log, Size: e.Tables.StorageSize(r.Storage)}
 }
 
-// Autovacuum gathers the statistics of the stale tables of the session's database, each in a transaction of its own. around
-// does what it is given, and may look at its time.
+// Autovacuum analyzes the stale tables of the session's database, each in its own transaction, and refreshes column segments. around
+// wraps each ANALYZE, to time and log it.
 func (m Runner) Autovacuum(ctx context.Context, around func(table *Report, do func() error) error) error {
 	snapshot, err := m.node.Catalog.Latest(m.s.Database().OID)
 	if err != nil {
@@ -137,7 +136,7 @@ func (m Runner) autoAnalyze(ctx context.Context, r *desc.Relation, what *Report)
 	return err
 }
 
-// Cleaned lists the tables behind whose changes the store has cleaned up, and counts it as their vacuuming.
+// Cleaned returns the tables on which MVCC GC has run, and counts that as an autovacuum.
 func (e *Node) Cleaned() (list []*Report) {
 	cleaned := e.DB.Cleaned()
 	if len(cleaned) == 0 {

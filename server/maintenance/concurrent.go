@@ -19,7 +19,7 @@ func (m Runner) CreateConcurrently(ctx context.Context, w catalog.Writer, u *log
 	return m.finishIndex(ctx, index)
 }
 
-// finishIndex makes an index that was started whole and valid, beside its table's writers.
+// finishIndex builds and validates a started index without blocking writers.
 func (m Runner) finishIndex(ctx context.Context, index types.OID) error {
 	if err := m.InNewTxn(ctx, func(x *ddl.Executor) error { return x.KeepIndex(index) }); err != nil {
 		return err

@@ -17,7 +17,7 @@ import (
 	"datapunk/types/rowcodec"
 )
 
-// open finds a relation, and keeps others from changing it in a way until done is called.
+// open finds a relation and locks it until done is called.
 func (m Runner) open(oid types.OID, mode kv.Mode) (r *desc.Relation, snapshot catalog.Snapshot, done func(), err error) {
 	if snapshot, err = m.s.Catalog(); err != nil {
 		return nil, nil, nil, err
@@ -54,7 +54,7 @@ func spanOf(r *desc.Relation) kv.Span {
 	return kv.Span{Start: kv.StoragePrefix(nil, kv.StorageID(r.Storage)), End: kv.StoragePrefix(nil, kv.StorageID(r.Storage)+1)}
 }
 
-// Warm reads the part of a relation in which its blocks would be if all were alike.
+// Warm implements pg_prewarm. It maps the block range proportionally to a key range.
 func (m Runner) Warm(oid types.OID, first, last, blocks int64) error {
 	r, snapshot, done, err := m.open(oid, kv.AccessShare)
 	if err != nil {
@@ -91,7 +91,7 @@ func (m Runner) Warm(oid types.OID, first, last, blocks int64) error {
 	return m.each(view, span, func(*kv.Batch, int) error { return nil })
 }
 
-// RowLocks gives the rows that the statement sees and somebody has locked.
+// RowLocks returns the rows that the statement sees and somebody has locked.
 func (m Runner) RowLocks(oid types.OID) ([][]any, error) {
 	r, snapshot, done, err := m.open(oid, kv.AccessShare)
 	if err != nil {
@@ -139,7 +139,7 @@ func (m Runner) RowLocks(oid types.OID) ([][]any, error) {
 	return list, err
 }
 
-// rowLockName is what pgrowlocks calls a lock; of several it leaves out a FOR.
+// rowLockName returns what pgrowlocks calls a lock; of several it leaves out a FOR.
 func rowLockName(l kv.LockInfo, several bool) string {
 	word := [...]string{kv.KeyShare: "Key Share", kv.Share: "Share", kv.NoKeyExclusive: "No Key Update", kv.Exclusive: "Update"}[l.Strength]
 	if l.Writes || several && l.Strength < kv.NoKeyExclusive {

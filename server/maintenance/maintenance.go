@@ -123,7 +123,7 @@ func (m Runner) InNewTxn(ctx context.Context, run func(*ddl.Executor) error) err
 	return run(m.s.DDL(ctx, w))
 }
 
-// boolOptions reads the options of a statement that has only those that are on or off.
+// boolOptions parses a list of Boolean options.
 func (m Runner) boolOptions(sql, statement string, list []*pg.Node, known map[string]*bool) error {
 	for _, o := range list {
 		d := o.GetDefElem()
@@ -140,9 +140,9 @@ func (m Runner) boolOptions(sql, statement string, list []*pg.Node, known map[st
 	return nil
 }
 
-// Measured does something, and tells how long it took and what PostgreSQL would say of it.
+// Measured runs do, and returns its duration and its resource usage in PostgreSQL's format.
 func (e *Node) Measured(do func() error) (took time.Duration, usage string, err error) {
-	runtime.LockOSThread() // whose processor time is this work's
+	runtime.LockOSThread() // to measure the thread's CPU time
 	defer runtime.UnlockOSThread()
 	begin := e.Now()
 	user, system := threadTime()
@@ -152,7 +152,7 @@ func (e *Node) Measured(do func() error) (took time.Duration, usage string, err 
 	return took, fmt.Sprintf("CPU: user: %.2f s, system: %.2f s, elapsed: %.2f s", (userNow - user).Seconds(), (systemNow - system).Seconds(), took.Seconds()), err
 }
 
-// threadTime is the processor time of this thread.
+// threadTime returns the processor time of this thread.
 func threadTime() (user, system time.Duration) {
 	var u unix.Rusage
 	if unix.Getrusage(unix.RUSAGE_THREAD, &u) != nil {

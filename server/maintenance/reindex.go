@@ -18,8 +18,7 @@ import (
 	"datapunk/types"
 )
 
-// Reindex runs REINDEX: one table or index in the transaction, several, or beside
-// writers, in their own.
+// Reindex runs REINDEX. Several tables, or CONCURRENTLY, use transactions of their own.
 func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt) (string, error) {
 	if err := m.s.PreventOnStandby("REINDEX"); err != nil {
 		return "", err
@@ -179,14 +178,14 @@ func (m Runner) tablesToReindex(snapshot catalog.Snapshot, what, name string, co
 	return list, nil
 }
 
-// reindexRun is how indexes are built anew.
+// reindexRun is one REINDEX.
 type reindexRun struct {
 	Runner
 	verbose, concurrently bool
 	space                 types.OID // where the indexes are to be then, or 0
 }
 
-// firstIndex is the first index of a relation, or the relation.
+// firstIndex returns the first index of a relation, or the relation.
 func firstIndex(snapshot catalog.Snapshot, rel *desc.Relation) *desc.Relation {
 	if len(rel.Indexes) > 0 {
 		return snapshot.Relation(rel.Indexes[0])
@@ -242,7 +241,7 @@ func (r reindexRun) table(ctx context.Context, x *ddl.Executor, on, index types.
 	return nil
 }
 
-// swapConcurrently builds an index beside writers: a replacement of it, whose entries it then gets.
+// swapConcurrently builds a replacement index without blocking writers, swaps the two, and drops the old one.
 func (r reindexRun) swapConcurrently(ctx context.Context, index types.OID) error {
 	var replacement types.OID
 	if err := r.InNewTxn(ctx, func(x *ddl.Executor) (err error) {

@@ -19,10 +19,10 @@ import (
 	"datapunk/types"
 )
 
-// Large tables are kept column by column too (index/column). Segments in which something has changed are made again when much has,
-// or when scans have spent enough on the changes.
+// Large tables also have column segments (index/column). A changed segment is rebuilt when many rows have changed, or when scans
+// have spent enough on merging the changes.
 
-// HasSegments tells the planner which tables have segments; nil if they are not to be read.
+// HasSegments returns the planner's test for column segments, or nil if they are disabled.
 func (e *Node) HasSegments(on bool) func(*desc.Relation) bool {
 	if !on {
 		return nil
@@ -30,7 +30,7 @@ func (e *Node) HasSegments(on bool) func(*desc.Relation) bool {
 	return func(r *desc.Relation) bool { return e.Segments.Newest(kv.StorageID(r.Storage)) != nil }
 }
 
-// SegmentScans is how often scans have read segments.
+// SegmentScans returns how often scans have read segments.
 func (e *Node) SegmentScans() int64 { return e.segmentScans.Load() }
 
 // checkSegments compares the segments of a table, if it has some, with its rows.
@@ -93,30 +93,29 @@ func (e *Node) ReadSegments(ctx context.Context) error {
 func (e *Node) SegmentStorages() []kv.StorageID { return e.Segments.Storages() }
 
 const (
-	// segmentRows is from how many rows on a table has segments without being asked for.
+	// segmentRows is the row count at which a table gets segments automatically.
 	segmentRows = 2 * column.Rows
-	// A smaller table has them from scannedRows on, once scans have read it scannedTimes over: the calendar that each report joins.
+	// A table of at least scannedRows gets them after scannedTimes full scans, as dimension tables do.
 	scannedRows, scannedTimes = 8 << 10, 4
-	// segmentStale is the share of rows whose change makes new ones worth their while.
+	// segmentStale is the fraction of changed rows that triggers a rebuild.
 	segmentStale = 0.1
-	// segmentCooldown is how many times as long as it took segments are left as they are, so that a table that changes all the time
-	// costs a twentieth of a processor at most.
+	// segmentCooldown is the minimum interval between builds, in multiples of the build time. It limits a busy table to 5 % of a CPU.
 	segmentCooldown = 20
-	// segmentOld is after how many times as long, and after how many µs at least, they are made again if anything has changed:
-	// deleted rows are not forgotten before.
+	// After segmentOld times the build time, and at least segmentAge µs, any change triggers a rebuild, so that deleted rows can be
+	// collected.
 	segmentOld, segmentAge = 200, 600e6
-	// segmentMerged is how many changed rows scans put among the others before new segments are worth their while.
+	// segmentMerged is the number of changed rows merged by scans that triggers a rebuild.
 	segmentMerged = column.Rows
-	// segmentMemoryDivisor is the part of the memory of all statements that the rows of one segment may take, within bounds.
+	// One segment may take 1/segmentMemoryDivisor of the statement memory, within these bounds.
 	segmentMemoryDivisor, minSegmentBytes, maxSegmentBytes = 32, 4 << 20, 128 << 20
-	// failureBackoff is for how many µs a table is left alone whose segments could not be made.
+	// failureBackoff is the delay after a failure, in µs.
 	failureBackoff = 300e6
 )
 
-// writerTimeout is how many ms are waited for who writes to a table.
+// writerTimeout is how long a build waits for a table's writers, in ms.
 const writerTimeout = 100
 
-// BuildSegments brings the segments of a table up to date. It leaves that for another time if somebody writes to it for long.
+// BuildSegments brings a table's segments up to date. It gives up if a writer holds the table for long.
 func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 	db, rows, begun := m.node.DB, kv.StorageID(rel.Storage), m.node.Now()
 	key := column.Key(rows)
@@ -126,7 +125,7 @@ func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 	}
 	old := m.node.Segments.Newest(rows)
 	if old != before {
-		return nil // another has made them meanwhile
+		return nil // another has built them meanwhile
 	}
 	if _, kept := db.Remembered()[rows]; !kept { // what is deleted from now on has to be found
 		if err := db.Remember(rows, db.Visible()); err != nil {
@@ -156,7 +155,7 @@ func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 	}
 	defer m.s.Txn().SetOptions(m.s.Txn().Options())
 	local := m.s.Txn().Options()
-	local.Local = true // each node makes its own segments
+	local.Local = true // each node builds its own segments
 	m.s.Txn().SetOptions(local)
 	storage, err := m.s.Txn().CreateStorage(ctx)
 	if err != nil {
@@ -193,7 +192,8 @@ func (m Runner) BuildSegments(ctx context.Context, rel *desc.Relation) error {
 	return nil
 }
 
-// settledView opens a view that misses nothing of what will not be found by what has changed since, or gives nil if it cannot be had soon.
+// settledView returns a view such that every write that it misses will be found by a scan for later changes; nil if writers prevent
+// that for now.
 func (m Runner) settledView(ctx context.Context, rel *desc.Relation) (kv.View, error) {
 	for range 3 {
 		view, err := m.s.Txn().View(ctx)
@@ -215,8 +215,7 @@ func (m Runner) settledView(ctx context.Context, rel *desc.Relation) (kv.View, e
 	return nil, nil
 }
 
-// columnarMode tells whether a table is to have segments: on, off or auto, as its parameter datapunk.columnar says. An index that is made of
-// them turns auto into on.
+// columnarMode returns a table's datapunk.columnar: on, off or auto. A columnar index turns auto into on.
 func columnarMode(snapshot catalog.Snapshot, r *desc.Relation) string {
 	for _, o := range r.Options {
 		if value, found := strings.CutPrefix(strings.ToLower(o), "datapunk.columnar="); found && value != "auto" {
@@ -231,7 +230,7 @@ func columnarMode(snapshot catalog.Snapshot, r *desc.Relation) string {
 	return "auto"
 }
 
-// wantsSegments tells whether a table's segments are to be made, or to be made again.
+// wantsSegments reports whether a table's segments are to be built, or to be built again.
 func (e *Node) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	if r.OID < desc.FirstUser || !r.HasRows() || r.Partition != nil || r.Persistence == desc.Temp || r.Storage == 0 {
 		return false
@@ -249,12 +248,12 @@ func (e *Node) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	return float64(written) > segmentStale*rows || have.Merged.Load() > segmentMerged || written > 0 && int64(e.Now()) > have.Old
 }
 
-// scanned is how many rows of a table sequential scans have read.
+// scanned returns how many rows of a table sequential scans have read.
 func (e *Node) scanned(snapshot catalog.Snapshot, r *desc.Relation) float64 {
 	return float64(e.Stats.Tally.Relation(tally.ID{Database: snapshot.Database(), Relation: r.OID}).Read)
 }
 
-// vacuumsSegments tells whether VACUUM is to bring a table's segments up to date, as it does where they were asked for.
+// vacuumsSegments reports whether VACUUM is to bring a table's segments up to date, as it does where they were asked for.
 func (e *Node) vacuumsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	wanted, have := columnarMode(snapshot, r), e.Segments.Newest(kv.StorageID(r.Storage))
 	if have == nil {
@@ -277,7 +276,7 @@ func (e *Node) staleSegments(database types.OID) (list []*desc.Relation) {
 	return list
 }
 
-// RefreshSegments makes the segments of the session's database that are missing or stale, each table's in a transaction of its own.
+// RefreshSegments builds the segments of the session's database that are missing or stale, each table's in a transaction of its own.
 func (m Runner) RefreshSegments(ctx context.Context) error {
 	loaded := false
 	for _, r := range m.node.staleSegments(m.s.Database().OID) {
@@ -294,7 +293,7 @@ func (m Runner) RefreshSegments(ctx context.Context) error {
 	return nil
 }
 
-// buildSegmentsInTxn makes the segments of a table in a transaction of their own, unless it is in use.
+// buildSegmentsInTxn builds the segments of a table in a transaction of their own, unless it is in use.
 func (m Runner) buildSegmentsInTxn(ctx context.Context, r *desc.Relation) error {
 	m.s.Begin()
 	defer m.s.Rollback()
@@ -311,7 +310,7 @@ func (m Runner) buildSegmentsInTxn(ctx context.Context, r *desc.Relation) error 
 	return m.s.Commit(ctx)
 }
 
-// NoteLoad notes that a commit has written rows. If they are many, the node is not to wait for its next round to make segments.
+// NoteLoad signals Loads if a commit has added enough rows for a segment.
 func (e *Node) NoteLoad(rows int64) {
 	if rows < column.Rows {
 		return
@@ -322,14 +321,14 @@ func (e *Node) NoteLoad(rows int64) {
 	}
 }
 
-// CacheColumns says how many bytes of segments are kept ready to be read.
+// CacheColumns sets the size of the column cache.
 func (e *Node) CacheColumns(bytes int64) { e.Segments.Cache.Limit = bytes }
 
-// EvictSegments forgets the segments that no snapshot can ask for, and the columns that nobody reads.
+// EvictSegments discards the segments that no snapshot can ask for, and the columns that nobody reads.
 func (e *Node) EvictSegments() { e.Segments.Tidy(e.DB.Horizon()) }
 
-// DropSegments lets go of the segments of tables that are gone, that have other rows, or that shall have none, and of the deletions
-// that were kept for segments that nobody reads any more.
+// DropSegments drops the segments of tables that were dropped, rewritten or opted out, and releases the tombstones retained for
+// them.
 func (e *Node) DropSegments(ctx context.Context) error {
 	remembered := e.DB.Remembered()
 	if len(remembered) == 0 {
@@ -367,10 +366,10 @@ func (e *Node) DropSegmentsOf(ctx context.Context, rows kv.StorageID, t *column.
 	defer txn.Rollback()
 	key := column.Key(rows)
 	if err := txn.LockRow(ctx, key, kv.Exclusive, wait); err != nil {
-		return err // they are being made
+		return err // they are being built
 	}
 	if e.Segments.Newest(rows) != t {
-		return nil // they were made meanwhile
+		return nil // they were built meanwhile
 	}
 	if t == nil {
 		if !e.Segments.Unread(rows, e.DB.Horizon()) {

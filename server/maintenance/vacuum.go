@@ -20,7 +20,8 @@ import (
 	"datapunk/types"
 )
 
-// vacuumOptions are those of VACUUM alone. All but analyze and full change nothing here: indexes are always cleaned, and there are no pages.
+// vacuumOptions are the options that ANALYZE lacks. Only analyze and full have an effect: indexes are always cleaned, and there are
+// no pages.
 var vacuumOptions = []string{"analyze", "disable_page_skipping", "freeze", "full", "index_cleanup", "parallel", "process_toast", "truncate"}
 
 // Vacuum runs VACUUM and ANALYZE: of the tables named, or of all that are the user's.
@@ -152,7 +153,7 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 	return tag, nil
 }
 
-// parseVacuumOptions reads the options of VACUUM or ANALYZE, which are on or off, and refuses those that do not go together.
+// parseVacuumOptions reads the options of VACUUM or ANALYZE, which are on or off, and rejects those that do not go together.
 func parseVacuumOptions(sql, tag string, n *pg.VacuumStmt) (map[string]bool, error) {
 	given := map[string]bool{"process_toast": true}
 	for _, o := range n.Options {
@@ -202,13 +203,13 @@ const maxWorkers = 1024
 type vacuumRun struct {
 	Runner
 	what  string
-	skip  bool // tables that are locked
-	named bool // the table at hand is, by the statement
+	skip  bool // SKIP_LOCKED
+	named bool // the statement names the current table
 
 	full, verbose bool
 }
 
-// lock keeps others from tending a table or changing its definition, and tells whether it is there still.
+// lock takes the table's ShareUpdateExclusiveLock, and reports whether the table is to be processed.
 func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
 	s := t.s
 	wait := kv.Wait{Timeout: s.LockTimeout()}
@@ -232,13 +233,12 @@ func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
 	return false, nil
 }
 
-// mayVacuum tells the owner of a table and of the database.
+// mayVacuum reports whether the user owns the table or the database.
 func (m Runner) mayVacuum(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	return privilege.Inherits(snapshot, m.s.User().OID, r.Owner) || privilege.Inherits(snapshot, m.s.User().OID, m.s.Database().Owner)
 }
 
-// vacuumTable removes the versions of a table's rows that nobody can see any more, and tells how many it met. Whoever comes next
-// need not wait until their bytes are gone from the disk, unless all of these are asked for.
+// vacuumTable removes dead row versions. Only with full does it wait for compaction to free the space.
 func (m Runner) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation, full bool) (found kv.VacuumStats, err error) {
 	whole := func(storage uint32) kv.Span {
 		return kv.Span{Start: kv.StoragePrefix(nil, kv.StorageID(storage)), End: kv.StoragePrefix(nil, kv.StorageID(storage+1))}
@@ -276,7 +276,7 @@ func (m Runner) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, rel 
 	return found, nil
 }
 
-// updateCounters notes what was done for the upkeep of a table.
+// updateCounters changes a table's cumulative statistics.
 func (m Runner) updateCounters(rel *desc.Relation, note func(*tally.Total)) {
 	m.node.Stats.Tally.Keep(tally.ID{Database: m.s.Database().OID, Relation: rel.OID}, note)
 }

@@ -12,7 +12,7 @@ import (
 	"datapunk/server/tablestats"
 )
 
-// What VACUUM, ANALYZE and CLUSTER tell if they are VERBOSE. The texts are PostgreSQL's, with as many of their lines as there is something to say.
+// The VERBOSE messages of VACUUM, ANALYZE and CLUSTER are PostgreSQL's, without the lines that do not apply.
 
 func (m Runner) info(detail, format string, args ...any) {
 	e := pgerr.Newf(pgerr.SuccessfulCompletion, format, args...)
@@ -20,7 +20,7 @@ func (m Runner) info(detail, format string, args ...any) {
 	m.s.Notice(e)
 }
 
-// reportVacuum tells of the work of do, which vacuums a table.
+// reportVacuum runs do, which vacuums a table, and reports on it.
 func (t vacuumRun) reportVacuum(snapshot catalog.Snapshot, rel *desc.Relation, do func() (kv.VacuumStats, error)) error {
 	if !t.verbose || rel.Partition != nil {
 		_, err := do()
@@ -54,13 +54,13 @@ func (t vacuumRun) reportVacuum(snapshot catalog.Snapshot, rel *desc.Relation, d
 	return nil
 }
 
-// reportRewrite tells what became of a table that was written anew.
+// reportRewrite reports the result of a table rewrite.
 func (m Runner) reportRewrite(name string, removed, rows, stay, pages int64, usage string) {
 	m.info(fmt.Sprintf("%d dead row versions cannot be removed yet.\n%s.", stay, usage),
 		"\"%s\": found %d removable, %d nonremovable row versions in %d pages", name, removed, rows+stay, pages)
 }
 
-// reportCluster tells of the work of do, which sorts a table, if it is asked to.
+// reportCluster runs do, which sorts a table, and reports on it.
 func (m Runner) reportCluster(verbose bool, snapshot catalog.Snapshot, rel *desc.Relation, do func() error) error {
 	defer m.s.Backend().BeginProgress("CLUSTER", 1, rel)()
 	if !verbose {
@@ -76,7 +76,7 @@ func (m Runner) reportCluster(verbose bool, snapshot catalog.Snapshot, rel *desc
 	return err
 }
 
-// reportAnalyze tells of the work of do, which gathers a table's statistics.
+// reportAnalyze runs do, which analyzes a table, and reports on it.
 func (t vacuumRun) reportAnalyze(snapshot catalog.Snapshot, rel *desc.Relation, do func() error) error {
 	if !t.verbose {
 		return do()

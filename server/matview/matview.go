@@ -115,14 +115,13 @@ func (m refresher) lookup(sql string, snapshot catalog.Snapshot, name *pg.RangeV
 	return view, nil
 }
 
-// qualified is a relation's name with its schema, for SQL of our own.
+// qualified returns a relation's name with its schema, for SQL of our own.
 func qualified(snapshot catalog.Snapshot, oid types.OID) string {
 	r := snapshot.Relation(oid)
 	return format.QuoteIdent(snapshot.Schema(r.Schema).Name) + "." + format.QuoteIdent(r.Name)
 }
 
-// refreshConcurrently brings a materialized view up to date beside its readers: what its query
-// gives now is put in a temporary table, and the rows that differ are exchanged.
+// refreshConcurrently stores the query's result in a temporary table and applies the difference, without blocking readers.
 func (m refresher) refreshConcurrently(ctx context.Context, w catalog.Writer, view *desc.Relation) error {
 	name := qualified(w.Snapshot(), view.OID)
 	same := sameRowCondition(w.Snapshot(), view)
@@ -161,8 +160,8 @@ func (m refresher) refreshConcurrently(ctx context.Context, w catalog.Writer, vi
 	return x.Run(&logical.Drop{What: "TABLE", Objects: []desc.ID{fresh.ID()}})
 }
 
-// sameRowCondition is the condition that a row m of a materialized view is row n of another table:
-// they have the key of each unique index in common, and all else. It is "" without such an index.
+// sameRowCondition returns the condition that a row m of a materialized view is row n of another table: they have the key of each
+// unique index in common, and all else. It is "" without such an index.
 func sameRowCondition(snapshot catalog.Snapshot, view *desc.Relation) string {
 	var parts []string
 	for _, oid := range view.Indexes {

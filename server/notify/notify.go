@@ -88,11 +88,9 @@ func (b *Backend) EndTxn() { b.pending = pending{} }
 // Usage implements pg_notification_queue_usage.
 func (p *Hub) Usage() float64 { return float64(p.queued.Load()) / maxQueued }
 
-// LISTEN, UNLISTEN and NOTIFY take effect when their transaction is committed. What it
-// notifies takes its place in the node's post as the commit does among commits, goes to the
-// sessions that listen once the commit is durable, and to their clients between transactions.
-//
-// In a cluster the notifications go into the stream too. A follower hands them out once its readers see their commit.
+// LISTEN, UNLISTEN and NOTIFY take effect at commit. Notifications enter the Hub's queue in commit order, reach the listening
+// sessions once the commit is durable, and reach their clients between transactions. In a cluster they are also written to the
+// commit stream, and a follower delivers them when the commit becomes visible.
 
 // The limits of PostgreSQL, and how many bytes may wait for clients.
 const (
@@ -101,7 +99,7 @@ const (
 	maxQueued  = 256 << 20
 )
 
-// pending is what a transaction has said so far.
+// pending holds a transaction's uncommitted actions.
 type pending struct {
 	notes   []client.Notification
 	seen    map[client.Notification]bool
@@ -115,8 +113,7 @@ type listenAction struct {
 	stop    bool
 }
 
-// Hub carries notifications between the sessions of a node. Its lock is taken before that
-// of a session.
+// Hub routes notifications between the sessions of a node. Its lock is taken before that of a Backend.
 type Hub struct {
 	queued atomic.Int64 // bytes that clients have not been sent
 	mu     struct {
@@ -131,17 +128,17 @@ type channel struct {
 	name     string
 }
 
-// batch is what a transaction notifies.
+// batch holds the notifications of one transaction.
 type batch struct {
 	database types.OID
 	notes    []client.Notification
 	ready    bool
 }
 
-// size is what a notification counts for while it waits.
+// size returns the bytes that a queued notification accounts for.
 func size(n client.Notification) int64 { return int64(len(n.Channel) + len(n.Payload) + 64) }
 
-// Notify keeps a notification for the commit, each but once.
+// Notify queues a notification for the commit, and drops duplicates.
 func (b *Backend) Notify(channel, payload string) error {
 	switch {
 	case channel == "":
@@ -169,7 +166,7 @@ func (b *Backend) Notify(channel, payload string) error {
 	return nil
 }
 
-// truncate takes back what was said since there were so many notifications and listens.
+// truncate keeps only the given numbers of actions.
 func (a *pending) truncate(notes, listens int) {
 	for _, n := range a.notes[notes:] {
 		delete(a.seen, n)
@@ -177,7 +174,7 @@ func (a *pending) truncate(notes, listens int) {
 	a.notes, a.listens = a.notes[:notes], a.listens[:listens]
 }
 
-// PreCommit tells the other nodes of a cluster what the transaction notifies.
+// PreCommit writes the transaction's notifications to the commit stream, for the other nodes.
 func (b *Backend) PreCommit(ctx context.Context) error {
 	if len(b.pending.notes) == 0 {
 		return nil
@@ -203,7 +200,7 @@ func (b *Backend) PreCommit(ctx context.Context) error {
 	return err
 }
 
-// Commit commits the transaction, and does what it has actions.
+// Commit commits the kv transaction and applies its pending actions.
 func (b *Backend) Commit(ctx context.Context) error {
 	actions, p := b.pending, b.hub
 	if len(actions.notes) == 0 && len(actions.listens) == 0 {
@@ -219,7 +216,7 @@ func (b *Backend) Commit(ctx context.Context) error {
 		defer p.mu.Unlock()
 		p.mu.queue = append(p.mu.queue, l)
 	})
-	defer func() { // whatever happens, since other letters wait behind this one
+	defer func() { // always, since later batches wait for this one
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if committed {
@@ -235,7 +232,7 @@ func (b *Backend) Commit(ctx context.Context) error {
 	return err
 }
 
-// applyListens does what LISTEN and UNLISTEN actions, under the post's lock.
+// applyListens applies LISTEN and UNLISTEN. The caller holds the Hub's lock.
 func (b *Backend) applyListens(listens []listenAction) {
 	p := b.hub
 	for _, l := range listens {
@@ -266,7 +263,7 @@ func (b *Backend) applyListens(listens []listenAction) {
 	}
 }
 
-// deliver hands out the letters up to the first whose commit is not durable yet.
+// deliver dispatches the queued batches up to the first whose commit is not yet durable.
 func (p *Hub) deliver() {
 	for len(p.mu.queue) > 0 && p.mu.queue[0].ready {
 		l := p.mu.queue[0]
@@ -284,8 +281,7 @@ func (p *Hub) dispatch(database types.OID, n client.Notification) {
 	}
 }
 
-// Relay hands out what the leader's commits have notified. A follower cannot refuse these, so when too much waits, the session
-// has to go that has the most of it.
+// Relay delivers the leader's notifications on a follower. They cannot be rejected, so a full queue terminates the slowest listener.
 func (p *Hub) Relay(notified []note.Notification) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -302,7 +298,7 @@ func (p *Hub) Relay(notified []note.Notification) {
 	}
 }
 
-// slowest is the listener for which the most bytes wait, or nil if none do.
+// slowest returns the listener for which the most bytes wait, or nil if none do.
 func (p *Hub) slowest() (slowest *Backend) {
 	var most int64
 	for _, listeners := range p.mu.listeners {
@@ -320,7 +316,7 @@ func (p *Hub) slowest() (slowest *Backend) {
 	return slowest
 }
 
-// disconnect has a session that is ended hear nothing more. Its own goroutine forgets its channels.
+// disconnect stops delivery to a terminated session. Its own goroutine clears its channel list.
 func (p *Hub) disconnect(b *Backend) {
 	for c, listeners := range p.mu.listeners {
 		if i := slices.Index(listeners, b); i >= 0 {
@@ -341,7 +337,7 @@ func (b *Backend) receive(n client.Notification) {
 	}
 }
 
-// discard forgets the notifications of a channel that were not sent.
+// discard discards the notifications of a channel that were not sent.
 func (b *Backend) discard(channel string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -353,10 +349,10 @@ func (b *Backend) discard(channel string) {
 	})
 }
 
-// Listening tells whether notifications may come for the client while it is silent.
+// Listening reports whether an idle client may receive notifications.
 func (b *Backend) Listening() bool { return len(b.channels) > 0 && b.s.Txn() == nil }
 
-// Take gives the notifications to be sent now.
+// Take returns the notifications to be sent now.
 func (b *Backend) Take() []client.Notification {
 	if !b.Listening() {
 		return nil
@@ -371,8 +367,7 @@ func (b *Backend) Take() []client.Notification {
 	return inbox
 }
 
-// SetIdle notes whether the connection waits for its client, which notifications then
-// interrupt. It tells whether there are any to send first, or whether they have interrupted.
+// SetIdle marks the connection as waiting for its client, or not. It reports whether notifications are pending or have woken it.
 func (b *Backend) SetIdle(now bool) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -22,16 +22,16 @@ type Limits struct {
 }
 
 const (
-	// morselBytes is the size on disk of a part of a table: some ten batches of rows.
+	// morselBytes is the size of a morsel on disk: about ten batches.
 	morselBytes = 1 << 20
-	// DefaultSetupCost is the cost from which work is worth other goroutines, and of which there is at least a part, where
-	// parallel_setup_cost has its default.
+	// DefaultSetupCost is Limits.SetupCost at the default of parallel_setup_cost.
 	DefaultSetupCost = 10000
-	// maxMorsels bounds them where little is read for much work.
+	// maxMorsels limits the morsels of CPU-bound work.
 	maxMorsels = 256
 )
 
-// spread gives up to gather goroutines to work that costs l.SetupCost at least.
+// Acquire divides work into morsels and reserves workers for it. It returns no workers if the work is cheap or the pool is
+// exhausted.
 func (e *Pool) Acquire(db kv.DB, span kv.Span, cost float64, l Limits) (morsels, workers int, release func()) {
 	if morsels = l.Morsels; morsels == 0 {
 		if cost < l.SetupCost {
@@ -53,5 +53,5 @@ func (e *Pool) Acquire(db kv.DB, span kv.Span, cost float64, l Limits) (morsels,
 	return morsels, int(want), func() { e.active.Add(-want) }
 }
 
-// Grants is how often work went to several goroutines.
+// Grants returns how often Acquire has granted workers.
 func (e *Pool) Grants() int64 { return e.grants.Load() }

@@ -26,7 +26,8 @@ func TestWriters(t *testing.T) {
 	}
 }
 
-// TestThrottle: a short scan never rests, nor a long one that is in nobody's way. Else it rests most of the time, and still gets on.
+// TestThrottle: a short scan never pauses, nor a long one that is in nobody's way. Else it pauses most of the time, and still gets
+// on.
 func TestThrottle(t *testing.T) {
 	for _, c := range []struct {
 		steps, step, rested int64

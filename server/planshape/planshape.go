@@ -10,7 +10,7 @@ import (
 	"datapunk/sql/logical"
 )
 
-// StableEstimates tells a plan whose nodes are estimated by what conditions say, and not by the calls and settings that made them.
+// StableEstimates reports whether a plan's estimates depend only on its predicates, and not on function calls or settings.
 func StableEstimates(p *plan.Plan) bool {
 	for _, n := range p.Trees() {
 		other := false
@@ -27,7 +27,7 @@ func StableEstimates(p *plan.Plan) bool {
 	return true
 }
 
-// ParamIndependent tells a plan that is the best one whatever its parameters are.
+// ParamIndependent reports whether a plan is the best for all parameter values.
 func ParamIndependent(p *plan.Plan) bool {
 	if len(p.Subplans) > 0 || len(p.CTEs) > 0 {
 		return false
@@ -50,7 +50,7 @@ func ParamIndependent(p *plan.Plan) bool {
 	return same(p.Root)
 }
 
-// Equivalent tells two plans of one statement that do the same.
+// Equivalent reports whether two plans of one statement use the same operators and access paths.
 func Equivalent(a, b plan.Node) bool {
 	if reflect.TypeOf(a) != reflect.TypeOf(b) || len(a.Inputs()) != len(b.Inputs()) {
 		return false
@@ -74,7 +74,7 @@ func Equivalent(a, b plan.Node) bool {
 	return true
 }
 
-// WorstCost is the cost of a plan if no LIMIT ends it early: some values may find nothing.
+// WorstCost returns the cost of a plan if no LIMIT ends it early: some values may find nothing.
 func WorstCost(p *plan.Plan) (cost float64) {
 	for _, tree := range p.Trees() {
 		plan.Walk(tree, func(n plan.Node) { cost = max(cost, n.Estimate().Total) })
@@ -82,7 +82,7 @@ func WorstCost(p *plan.Plan) (cost float64) {
 	return cost
 }
 
-// Constant tells a plan that reads nothing and whose expressions PostgreSQL computes when it plans.
+// Constant reports whether a plan reads nothing and PostgreSQL would constant-fold it.
 func Constant(n plan.Node) bool {
 	var exprs []expr.Expr
 	switch n := n.(type) {
@@ -115,8 +115,7 @@ func Constant(n plan.Node) bool {
 	return true
 }
 
-// Reopenable tells a plan whose operators can be opened again with other parameters:
-// all of their state is made anew by Open.
+// Reopenable reports whether Open resets all operator state, so that an execution can be reused with other parameters.
 func Reopenable(p *plan.Plan) bool {
 	if len(p.CTEs) > 0 || p.Routes { // it knows partitions as they were when it met them
 		return false

@@ -17,13 +17,13 @@ const (
 	timeline = 1
 )
 
-// walFile is the name of the file in which PostgreSQL would have what ends at a position.
+// walFile returns PostgreSQL's WAL segment name for an LSN.
 func walFile(at kv.Position) string {
 	file := (uint64(at) - 1) / walFileBytes
 	return fmt.Sprintf("%08X%08X%08X", timeline, uint32(file>>8), file&0xff)
 }
 
-// control gives the row of one of these functions. All that is durable counts as behind a checkpoint, and the next OID is null.
+// control returns the row of one of these functions. All that is durable counts as behind a checkpoint, and the next OID is null.
 func (b *Backend) control(ctx context.Context, function string, durable kv.Position) ([][]any, error) {
 	switch function {
 	case "pg_control_init":

@@ -14,17 +14,17 @@ import (
 	"datapunk/types"
 )
 
-// An origin stands for a server whose commits are repeated here. How far it is, is a row that those commits write, so that a
-// crash leaves both or neither.
+// A replication origin identifies a server whose transactions are applied here. Its progress is a row that those transactions write,
+// so both are atomic.
 
-// sessionOrigin is the origin of a session's commits, and which commit of it the transaction repeats.
+// sessionOrigin is the session's origin, and the remote commit that its transaction applies.
 type sessionOrigin struct {
 	origin *desc.Origin // nil: the commits are the node's own
 	end    kv.Position  // 0: it is not known
 	time   int64
 }
 
-// Origins are the sessions that have set up an origin, by its OID.
+// Origins tracks which session has set up each origin.
 type Origins struct {
 	sync.Mutex
 	by map[types.OID]int32
@@ -34,7 +34,7 @@ func progressKey(origin types.OID) []byte {
 	return binary.BigEndian.AppendUint32(kv.StoragePrefix(nil, store.OriginStorage), uint32(origin))
 }
 
-// originFunction runs the functions pg_replication_origin_…, and tells whether source is one.
+// originFunction runs the functions pg_replication_origin_…, and reports whether source is one.
 func (b *Backend) originFunction(ctx context.Context, source string, args arguments) (rows [][]any, is bool, err error) {
 	if source == "pg_show_replication_origin_status" {
 		rows, err = b.originRows(ctx)
@@ -111,7 +111,7 @@ func (b *Backend) findOrigin(name string) (*desc.Origin, error) {
 	return o, nil
 }
 
-// createOrigin makes one with the least number that is free.
+// createOrigin creates an origin with the lowest free ID.
 func (b *Backend) createOrigin(ctx context.Context, name string) (types.OID, error) {
 	if b.s.ReadOnly() {
 		return 0, notReadOnly("pg_replication_origin_create()")
@@ -158,7 +158,7 @@ func originInUse(o *desc.Origin, pid int32) error {
 	return pgerr.Newf(pgerr.ObjectInUse, "replication origin with ID %d is already active for PID %d", o.OID, pid)
 }
 
-// setupOrigin makes an origin that of the session's commits.
+// setupOrigin implements pg_replication_origin_session_setup.
 func (b *Backend) setupOrigin(o *desc.Origin) error {
 	if b.origin.origin != nil {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot setup replication origin when one is already setup")
@@ -176,6 +176,7 @@ func (b *Backend) setupOrigin(o *desc.Origin) error {
 	return nil
 }
 
+// ResetOrigin releases the session's origin, if it has one.
 func (b *Backend) ResetOrigin() {
 	if o, r := b.origin.origin, b.origins; o != nil {
 		r.Lock()
@@ -185,12 +186,12 @@ func (b *Backend) ResetOrigin() {
 	}
 }
 
-// SetOriginCommit says which commit of the session's origin the transaction repeats (subscriber.Session).
+// SetOriginCommit sets the LSN and time of the remote commit that the transaction applies.
 func (b *Backend) SetOriginCommit(end kv.Position, time int64) {
 	b.origin.end, b.origin.time = end, time
 }
 
-// PreCommit is the last thing that a transaction with an origin writes.
+// PreCommit records the origin and its progress in a transaction that has written.
 func (b *Backend) PreCommit(ctx context.Context) error {
 	r := &b.origin
 	if r.origin == nil || b.s.Txn().Assigned() == 0 {
@@ -204,7 +205,7 @@ func (b *Backend) PreCommit(ctx context.Context) error {
 	return b.s.Txn().Note((&note.Origin{Name: r.origin.Name, Position: r.end, Time: r.time}).Note(), false)
 }
 
-// setProgress writes how far an origin is, and where the node's own stream was then. 0 removes the row.
+// setProgress stores an origin's remote and local LSN. 0 removes the row.
 func (b *Backend) setProgress(ctx context.Context, o *desc.Origin, remote kv.Position) error {
 	if b.s.ReadOnly() {
 		return notReadOnly("a change of a replication origin")
@@ -229,7 +230,7 @@ func (b *Backend) originProgress(ctx context.Context, o *desc.Origin) (remote, l
 	return kv.Position(binary.BigEndian.Uint64(row.Value)), kv.Position(binary.BigEndian.Uint64(row.Value[8:])), nil
 }
 
-// progressValue is how far an origin is. With flush that is durable.
+// progressValue returns an origin's remote LSN. flush makes it durable first.
 func (b *Backend) progressValue(ctx context.Context, o *desc.Origin, flush bool) (any, error) {
 	remote, _, err := b.originProgress(ctx, o)
 	if err == nil && flush {
@@ -238,7 +239,7 @@ func (b *Backend) progressValue(ctx context.Context, o *desc.Origin, flush bool)
 	return lsn(remote), err
 }
 
-// originRows is pg_show_replication_origin_status.
+// originRows implements pg_show_replication_origin_status.
 func (b *Backend) originRows(ctx context.Context) (rows [][]any, err error) {
 	snapshot, err := b.s.Catalog()
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"datapunk/types"
 )
 
-// PublicationTables are the rows of pg_get_publication_tables.
+// PublicationTables returns the rows of pg_get_publication_tables.
 func (b *Backend) PublicationTables(name any) ([][]any, error) {
 	snapshot, err := b.s.Catalog()
 	if err != nil || name == nil {
@@ -43,8 +43,8 @@ func (b *Backend) PublicationTables(name any) ([][]any, error) {
 	return rows, nil
 }
 
-// CheckReplicaIdentity refuses a run that updates or deletes rows which those who follow a publication could not tell from others.
-// Of partitions it asks those that the run has locked.
+// CheckReplicaIdentity rejects UPDATE and DELETE on published tables without a suitable replica identity. It checks only the locked
+// partitions.
 func CheckReplicaIdentity(snapshot catalog.Snapshot, p *plan.Plan, parts []logical.Use) error {
 	if len(p.Overwrites) == 0 || snapshot.Count(desc.ClassPublication) == 0 {
 		return nil
@@ -82,7 +82,7 @@ func CheckUpsertIdentity(snapshot catalog.Snapshot, p *plan.Plan, part *desc.Rel
 	return nil
 }
 
-// checkIdentity refuses a command if one of the tables publishes it, and lacks the replica identity for that.
+// checkIdentity rejects a command if one of the tables publishes it, and lacks the replica identity for that.
 func checkIdentity(snapshot catalog.Snapshot, tables []*desc.Relation, command logical.Command) error {
 	change, doing, done, set := desc.Update, "update", "updates", "updating"
 	if command == logical.Delete {

@@ -94,7 +94,7 @@ func notReadOnly(command string) error {
 	return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s in a read-only transaction", command)
 }
 
-// arguments are those of such a function.
+// arguments are the arguments of a replication function.
 type arguments []any
 
 func (a arguments) text(i int) string          { return a[i].(string) }
@@ -102,13 +102,13 @@ func (a arguments) flag(i int) bool            { return a[i].(bool) }
 func (a arguments) oid(i int) types.OID        { return types.OID(a[i].(int64)) }
 func (a arguments) position(i int) kv.Position { return kv.Position(a[i].(int64)) }
 
-// oneRow is the result of a function with one row.
+// oneRow returns the result of a function with one row.
 func oneRow(values ...any) [][]any { return [][]any{values} }
 
-// void is the result of a function without one.
+// void returns the result of a function without one.
 func void(err error) ([][]any, error) { return oneRow(nil), err }
 
-// lsn is a position as a value, null for 0.
+// lsn returns a position as a value, null for 0.
 func lsn[P ~uint64](p P) any {
 	if p == 0 {
 		return nil
@@ -116,7 +116,7 @@ func lsn[P ~uint64](p P) any {
 	return int64(p)
 }
 
-// nullIfZero is a number, or null for 0.
+// nullIfZero returns a number, or null for 0.
 func nullIfZero[N ~int32 | ~int64 | ~uint32](n N) any {
 	if n == 0 {
 		return nil
@@ -124,7 +124,7 @@ func nullIfZero[N ~int32 | ~int64 | ~uint32](n N) any {
 	return int64(n)
 }
 
-// Call runs one by its pg_proc.prosrc.
+// Call runs a function, identified by its pg_proc.prosrc.
 func (b *Backend) Call(source string, values []any) ([][]any, error) {
 	ctx, args := b.s.Context(), arguments(values)
 	stream := b.s.DB().Stream()
@@ -147,7 +147,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 		return oneRow(lsn(written)), nil
 	case "pg_current_wal_flush_lsn":
 		return oneRow(lsn(durable)), nil
-	case "pg_switch_wal": // there are no segments to switch, but all before the answer is durable
+	case "pg_switch_wal": // there are no segments to switch, but all before the result is durable
 		return oneRow(lsn(written)), stream.Flush()
 	case "pg_walfile_name", "pg_walfile_name_offset": // monitors compare these, though there are no such files
 		at := args.position(0)
@@ -183,7 +183,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 	return b.slotFunction(ctx, source, args)
 }
 
-// emit writes a message to the stream. A transaction has no position before its commit, so the answer is the stream's end.
+// emit writes a message to the stream. A transaction has no position before its commit, so the result is the stream's end.
 func (b *Backend) emit(ctx context.Context, m *note.Message) ([][]any, error) {
 	txn := b.s.Txn()
 	if !m.Transactional {
@@ -199,7 +199,7 @@ func (b *Backend) emit(ctx context.Context, m *note.Message) ([][]any, error) {
 	return oneRow(lsn(end)), err
 }
 
-// identityIndex is pg_get_replica_identity_index.
+// identityIndex implements pg_get_replica_identity_index.
 func (b *Backend) identityIndex(table types.OID) ([][]any, error) {
 	snapshot, err := b.s.Catalog()
 	if err != nil {
@@ -215,7 +215,7 @@ func (b *Backend) identityIndex(table types.OID) ([][]any, error) {
 	return oneRow(nil), nil
 }
 
-// resetSlots forgets what was counted for the slot of a name, or for all (nil).
+// resetSlots discards what was counted for the slot of a name, or for all (nil).
 func (b *Backend) resetSlots(name any) error {
 	list := b.s.Slots().List()
 	if name != nil {
@@ -229,7 +229,7 @@ func (b *Backend) resetSlots(name any) error {
 	return nil
 }
 
-// subscriptionCounts is the functions behind pg_stat_subscription and pg_stat_subscription_stats.
+// subscriptionCounts implements the functions behind pg_stat_subscription and pg_stat_subscription_stats.
 func (b *Backend) subscriptionCounts(source string, args arguments) (rows [][]any, err error) {
 	meant := func(oid types.OID) bool { return args[0] == nil || args.oid(0) == oid }
 	if source == "pg_stat_reset_subscription_stats" {

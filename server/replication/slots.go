@@ -62,7 +62,7 @@ func (b *Backend) slotFunction(ctx context.Context, source string, args argument
 	return b.slotChanges(ctx, args, strings.Contains(source, "_get_"), strings.Contains(source, "_binary_"))
 }
 
-// mayDecode checks that a slot of a name and a plugin may be made.
+// mayDecode checks that a slot of a name and a plugin may be created.
 func (b *Backend) mayDecode(name, plugin string) error {
 	switch {
 	case knob.WALLevel.In(b.s) != "logical":
@@ -75,7 +75,7 @@ func (b *Backend) mayDecode(name, plugin string) error {
 	return ddlbind.SlotName(name)
 }
 
-// CreateSlot makes one of the session's database. seen is that of kv.Stream.Hold.
+// CreateSlot creates a logical slot in the session's database. seen is passed to kv.Stream.Hold.
 func (b *Backend) CreateSlot(ctx context.Context, c *sender.Command, seen func(kv.Timestamp) error) (kv.Position, error) {
 	if err := b.mayDecode(c.Slot, c.Plugin); err != nil {
 		return 0, err
@@ -89,14 +89,14 @@ func (b *Backend) CreateSlot(ctx context.Context, c *sender.Command, seen func(k
 	return b.s.Slots().Create(ctx, c.Slot, slot.Definition{Plugin: c.Plugin, Database: b.s.Database().OID, Temporary: c.Temporary}, b.s.PID(), seen)
 }
 
-// DropTemporarySlots drops those of the session.
+// DropTemporarySlots drops the session's temporary slots.
 func (b *Backend) DropTemporarySlots() {
 	if b.s.Slots() != nil {
 		b.s.Slots().Leave(b.s.PID())
 	}
 }
 
-// copySlot is pg_copy_logical_replication_slot.
+// copySlot implements pg_copy_logical_replication_slot.
 func (b *Backend) copySlot(args arguments) ([][]any, error) {
 	from, err := b.s.Slots().Find(args.text(0))
 	if err != nil {
@@ -133,7 +133,7 @@ func (b *Backend) acquireSlot(ctx context.Context, name string) (slot.Slot, erro
 	return x, err
 }
 
-// streamEnd makes all commits so far readable, and returns where they end.
+// streamEnd creates all commits so far readable, and returns where they end.
 func (b *Backend) streamEnd() (kv.Position, error) {
 	stream := b.s.DB().Stream()
 	written, durable := stream.Ends()
@@ -143,7 +143,7 @@ func (b *Backend) streamEnd() (kv.Position, error) {
 	return written, stream.Flush()
 }
 
-// advanceSlot is pg_replication_slot_advance.
+// advanceSlot implements pg_replication_slot_advance.
 func (b *Backend) advanceSlot(ctx context.Context, name string, to kv.Position) ([][]any, error) {
 	if to == 0 {
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "invalid target WAL LSN")
@@ -180,7 +180,7 @@ var errEnoughChanges = errors.New("session: as many changes as were asked for")
 // changeBytes is about what a row of changes takes in memory beside its data.
 const changeBytes = 128
 
-// slotChanges is pg_logical_slot_get_changes and its kin. The slot moves only when all rows have found room in memory.
+// slotChanges implements pg_logical_slot_get_changes and its variants. The slot advances only if all rows fit in memory.
 func (b *Backend) slotChanges(ctx context.Context, args arguments, consume, binary bool) (rows [][]any, err error) {
 	if args[3] == nil {
 		return nil, pgerr.New(pgerr.NullValueNotAllowed, "options array must not be null")
@@ -232,7 +232,7 @@ func (b *Backend) slotChanges(ctx context.Context, args arguments, consume, bina
 	return rows, nil
 }
 
-// slotRows is pg_get_replication_slots.
+// slotRows implements pg_get_replication_slots.
 func (b *Backend) slotRows() (rows [][]any) {
 	end, _ := b.s.DB().Stream().Ends()
 	for _, x := range b.s.Slots().List() {

@@ -17,8 +17,6 @@ import (
 	"datapunk/types"
 )
 
-// What statements about subscriptions do beside changing their descriptors, and what their workers ask of a session.
-
 // subscribe runs CREATE or ALTER SUBSCRIPTION that has to ask the publisher.
 func (b *Backend) subscribe(ctx context.Context, w catalog.Writer, change logical.Utility, r *logical.Refresh) error {
 	if r.Alone != "" {
@@ -52,7 +50,7 @@ func (b *Backend) subscribe(ctx context.Context, w catalog.Writer, change logica
 	return err
 }
 
-// publishedTables are the tables here that have the names of those of a subscription's publications.
+// publishedTables returns the tables here that have the names of those of a subscription's publications.
 func (b *Backend) publishedTables(ctx context.Context, c catalog.Snapshot, p *subscriber.Publisher, refresh *logical.Refresh) (tables []types.OID, err error) {
 	missing, err := p.Missing(ctx, refresh.Named)
 	if err != nil {
@@ -76,7 +74,7 @@ func (b *Backend) publishedTables(ctx context.Context, c catalog.Snapshot, p *su
 	return tables, err
 }
 
-// setTables makes some tables those of a subscription. The new ones are copied first, if that is wanted.
+// setTables replaces the tables of a subscription. With copy, new ones get an initial synchronization.
 func (b *Backend) setTables(ctx context.Context, w catalog.Writer, subscription types.OID, tables []types.OID, copy bool) error {
 	slices.Sort(tables)
 	for o := range w.Snapshot().All(desc.ClassSubscribedTable) {
@@ -107,7 +105,7 @@ func (b *Backend) setTables(ctx context.Context, w catalog.Writer, subscription 
 func (b *Backend) DropSubscription(ctx context.Context, w catalog.Writer, drop *logical.Drop) error {
 	x := w.Snapshot().Get(desc.ClassSubscription, drop.Objects[0].OID).(*desc.Subscription)
 	if !privilege.Inherits(w.Snapshot(), b.s.User().OID, x.Owner) {
-		return b.s.DDL(ctx, w).Run(drop) // which refuses it
+		return b.s.DDL(ctx, w).Run(drop) // which rejects it
 	}
 	if x.Slot != nil {
 		if err := cmp.Or(b.s.PreventInBlock("DROP SUBSCRIPTION"), b.mayDropSlot(x)); err != nil {
@@ -149,12 +147,12 @@ func (b *Backend) DropSubscription(ctx context.Context, w catalog.Writer, drop *
 // AlterSubscription runs ALTER SUBSCRIPTION with a refresh. Only its owner may make the node connect.
 func (b *Backend) AlterSubscription(ctx context.Context, w catalog.Writer, alter *logical.AlterPlain) error {
 	if !privilege.Inherits(w.Snapshot(), b.s.User().OID, alter.Refresh.Subscription.Owner) {
-		return b.s.DDL(ctx, w).Run(alter) // which refuses it
+		return b.s.DDL(ctx, w).Run(alter) // which rejects it
 	}
 	return b.subscribe(ctx, w, alter, alter.Refresh)
 }
 
-// CreateSubscription runs CREATE SUBSCRIPTION, which makes an origin too.
+// CreateSubscription runs CREATE SUBSCRIPTION, which creates an origin too.
 func (b *Backend) CreateSubscription(ctx context.Context, w catalog.Writer, create *logical.CreatePlain) (err error) {
 	if create.Refresh != nil {
 		err = b.subscribe(ctx, w, create, create.Refresh)
@@ -167,7 +165,7 @@ func (b *Backend) CreateSubscription(ctx context.Context, w catalog.Writer, crea
 	return err
 }
 
-// StartApply is that of subscriber.Session. A subscription that an earlier version made has no origin yet.
+// StartApply sets up a subscription's origin and returns its progress. It creates the origin if an earlier version has not.
 func (b *Backend) StartApply(ctx context.Context, subscription types.OID) (from kv.Position, err error) {
 	name := (&desc.Subscription{Plain: desc.Plain{OID: subscription}}).Origin()
 	b.s.Begin()

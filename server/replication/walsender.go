@@ -39,7 +39,7 @@ func (b *Backend) Reply(names []string, values ...any) error {
 	return b.s.Results().Batch(row)
 }
 
-// Stream is START_REPLICATION.
+// Stream implements START_REPLICATION.
 func (b *Backend) Stream(ctx context.Context, c *sender.Command, timeout func() time.Duration, reload func()) error {
 	if err := b.s.PreventInBlock(c.Name); err != nil {
 		return err
@@ -73,7 +73,7 @@ func (b *Backend) Stream(ctx context.Context, c *sender.Command, timeout func() 
 	return err
 }
 
-// senderRows is pg_stat_get_wal_senders.
+// senderRows implements pg_stat_get_wal_senders.
 func (b *Backend) senderRows() (rows [][]any, err error) {
 	snapshot, err := b.s.Catalog()
 	if err != nil {
@@ -112,7 +112,7 @@ func (b *Backend) senderRows() (rows [][]any, err error) {
 	return rows, nil
 }
 
-// senderRow is a follower's row of pg_stat_get_wal_senders.
+// senderRow returns a follower's row of pg_stat_get_wal_senders.
 func senderRow(p *stats.Peer, privileged bool) []any {
 	row := make([]any, 12)
 	if row[0] = p.PID; !privileged {

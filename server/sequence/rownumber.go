@@ -10,7 +10,7 @@ import (
 	"datapunk/kv"
 )
 
-// RowNumbers hands out row numbers from memory; a ceiling is kept in a cell.
+// RowNumbers allocates row numbers from blocks in memory. A cell stores each storage's high-water mark.
 type RowNumbers struct {
 	mu struct {
 		sync.Mutex
@@ -18,13 +18,13 @@ type RowNumbers struct {
 	}
 }
 
-// reserved are the numbers of a storage that are left below its ceiling.
+// reserved is the unused part of a block.
 type reserved struct{ next, limit uint64 }
 
 // rowBlock is how many row numbers a cell update reserves.
 const rowBlock = 4096
 
-// Retain forgets the storages that are not among those listed.
+// Retain discards the storages that are not among those listed.
 func (r *RowNumbers) Retain(live map[uint32]bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

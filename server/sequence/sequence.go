@@ -38,16 +38,15 @@ type Cache struct {
 // New returns an empty Cache.
 func New(s Session) Cache { return Cache{s: s, cached: map[types.OID]*cached{}} }
 
-// loggedAhead is how many values of a sequence may be given out before its state is written again. A crash skips
-// those that were not.
+// loggedAhead is the number of values that are logged in advance. A crash skips the unused ones.
 const loggedAhead = 32
 
-// cached is what a session knows of a sequence.
+// cached is the session's state of one sequence.
 type cached struct {
-	def     *desc.SequenceDef // when it last took a value
+	def     *desc.SequenceDef // at the last fetch
 	storage uint32
-	value   int64 // the last that it gave out
-	taken   int64 // the last that it took: those between are its own (CACHE)
+	value   int64 // the last value returned
+	taken   int64 // the last value fetched (CACHE)
 }
 
 // relation locks and returns a sequence on which the user has one of the privileges, if any is asked for.
@@ -81,7 +80,7 @@ func sequenceKey(rel *desc.Relation) []byte {
 	return binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, store.CellStorage), "seq"...), rel.Storage)
 }
 
-// Pin gives a sequence a cell if it has none.
+// Pin creates a sequence's cell if it has none.
 func (q *Cache) Pin(rel *desc.Relation) error {
 	return q.s.Txn().UpdateCell(q.s.Context(), sequenceKey(rel), func(c kv.Cell) (kv.Cell, error) {
 		if c.Value == nil {
@@ -91,7 +90,7 @@ func (q *Cache) Pin(rel *desc.Relation) error {
 	})
 }
 
-// Read is a sequence's last value, whether it was given out, and how many more may be before it is written.
+// Read returns last_value, is_called and log_cnt.
 func (q *Cache) Read(rel *desc.Relation) (last int64, called bool, ahead int64, err error) {
 	_, key, err := q.find(rel.OID, desc.Usage|desc.Select|desc.Update)
 	if err != nil {
@@ -108,7 +107,7 @@ func (q *Cache) Read(rel *desc.Relation) (last int64, called bool, ahead int64, 
 	return last, called, ahead, nil
 }
 
-// A sequence's cell is its last value and whether it was given out.
+// A sequence's cell holds last_value and is_called.
 func sequenceState(cell []byte, d *desc.SequenceDef) (last int64, called bool) {
 	if len(cell) != 9 {
 		return d.Start, false
@@ -124,6 +123,7 @@ func sequenceCell(last int64, called bool) []byte {
 	return append(b, 0)
 }
 
+// State implements function.Sequences.
 func (q *Cache) State(oid types.OID) (last int64, called bool, err error) {
 	rel, _, err := q.relation(oid, desc.Usage|desc.Select)
 	if err != nil {
@@ -133,6 +133,7 @@ func (q *Cache) State(oid types.OID) (last int64, called bool, err error) {
 	return last, called, err
 }
 
+// Next implements function.Sequences.
 func (q *Cache) Next(oid types.OID, n int, identity bool) ([]int64, error) {
 	needed := desc.Usage | desc.Update
 	if identity {
@@ -167,8 +168,7 @@ func (q *Cache) Next(oid types.OID, n int, identity bool) ([]int64, error) {
 	return q.values, nil
 }
 
-// fetch takes the next n values of a sequence, and the rest of a CACHE that the last of them begins. At the end of
-// the sequence they are fewer.
+// fetch reserves the next n values, rounded up to a multiple of CACHE; fewer at the end of the sequence.
 func (q *Cache) fetch(rel *desc.Relation, key []byte, n int64) (cached, error) {
 	d := rel.Sequence
 	cache := max(d.Cache, 1)
@@ -203,7 +203,7 @@ func (q *Cache) fetch(rel *desc.Relation, key []byte, n int64) (cached, error) {
 	return cached{def: d, storage: rel.Storage, value: first, taken: last}, err
 }
 
-// steps is how many times, at most n, a sequence can go on from a value without a turn.
+// steps returns how many increments, at most n, fit before the sequence wraps around.
 func steps(d *desc.SequenceDef, from, n int64) int64 {
 	if d.Increment > 0 {
 		return min(n, int64((uint64(d.Max)-uint64(from))/uint64(d.Increment)))
@@ -211,7 +211,7 @@ func steps(d *desc.SequenceDef, from, n int64) int64 {
 	return min(n, int64((uint64(from)-uint64(d.Min))/-uint64(d.Increment)))
 }
 
-// reaches tells whether a sequence that goes on from one value to another meets a third on its way.
+// reaches reports whether third lies in (from, to], in the direction of the sequence.
 func reaches(d *desc.SequenceDef, from, third, to int64) bool {
 	if d.Increment > 0 {
 		return from < third && third <= to
@@ -219,6 +219,7 @@ func reaches(d *desc.SequenceDef, from, third, to int64) bool {
 	return from > third && third >= to
 }
 
+// Current implements function.Sequences.
 func (q *Cache) Current(oid types.OID) (int64, error) {
 	rel, _, err := q.relation(oid, desc.Usage|desc.Select)
 	if err != nil {
@@ -231,6 +232,7 @@ func (q *Cache) Current(oid types.OID) (int64, error) {
 	return own.value, nil
 }
 
+// Last implements function.Sequences.
 func (q *Cache) Last() (int64, error) {
 	if snapshot, err := q.s.Catalog(); err != nil || snapshot.Relation(q.last) == nil {
 		return 0, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "lastval is not yet defined in this session")
@@ -238,12 +240,13 @@ func (q *Cache) Last() (int64, error) {
 	return q.Current(q.last)
 }
 
-// Discard forgets what the session took from sequences (DISCARD).
+// Discard implements DISCARD SEQUENCES.
 func (q *Cache) Discard() {
 	clear(q.cached)
 	q.last = 0
 }
 
+// Set implements function.Sequences.
 func (q *Cache) Set(oid types.OID, value int64, called bool) error {
 	rel, key, err := q.relation(oid, desc.Update)
 	if err != nil {
@@ -264,7 +267,7 @@ func (q *Cache) Set(oid types.OID, value int64, called bool) error {
 		}
 		own.value = value
 	}
-	if own != nil { // what it had taken is void
+	if own != nil { // discard the cached values
 		own.taken = own.value
 	}
 	return q.s.Txn().UpdateCell(q.s.Context(), key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: sequenceCell(value, called)}, nil })

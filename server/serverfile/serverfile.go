@@ -47,7 +47,7 @@ func New(s Session) Access { return Access{s} }
 // maxFileSize is how many bytes a value may have.
 const maxFileSize = 1<<30 - 1 - 4
 
-// path is where a name leads, and "" no path. Who may not read all files of the server is kept to the data directory.
+// path resolves a file name. Roles without pg_read_server_files are confined to the data directory.
 func (f Access) path(name string) (string, error) {
 	if name == "" {
 		return "", nil
@@ -79,7 +79,7 @@ func Error(err error, format, name string) error {
 	return pgerr.Newf(code, format+": %s", name, text)
 }
 
-// Read gives a part of a file.
+// Read returns a part of a file.
 func (f Access) Read(name string, offset, length int64) ([]byte, error) {
 	path, err := f.path(name)
 	if err != nil {
@@ -119,7 +119,7 @@ func (f Access) Read(name string, offset, length int64) ([]byte, error) {
 	return data, nil
 }
 
-// List gives the names in a directory, with . and .. first.
+// List returns the names in a directory, with . and .. first.
 func (f Access) List(name string) ([]string, error) {
 	path, err := f.path(name)
 	if err != nil {
@@ -136,7 +136,7 @@ func (f Access) List(name string) ([]string, error) {
 	return list, nil
 }
 
-// Stat tells of a file or directory.
+// Stat implements pg_stat_file.
 func (f Access) Stat(name string) (function.File, error) {
 	path, err := f.path(name)
 	if err != nil {
@@ -157,7 +157,7 @@ func fileInfo(info fs.FileInfo) function.File {
 	return out
 }
 
-// wholeSeconds is a time without its fraction, which PostgreSQL does not show of files.
+// wholeSeconds returns a time without its fraction, which PostgreSQL does not show of files.
 func wholeSeconds(t time.Time) int64 { return int64(datetime.TimestampOf(t.Truncate(time.Second))) }
 
 // Temporary lists the temporary files of a tablespace: all are in the default one.
@@ -197,7 +197,7 @@ func (f Access) Logs() ([]function.File, error) {
 	return plainFiles(directory, list)
 }
 
-// plainFiles tells of those among some names in a directory that are files, and not hidden.
+// plainFiles returns the regular, non-hidden files among some names in a directory.
 func plainFiles(directory string, list []string) (out []function.File, err error) {
 	for _, name := range list {
 		info, err := os.Stat(filepath.Join(directory, name))

@@ -24,7 +24,8 @@ import (
 
 func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordinator(facade{s}) }
 
-// mayDistribute is the part of mayShare that does not depend on the statement.
+// mayDistribute reports whether other nodes can see what the next statement will: it has its own snapshot, and the transaction has
+// not written.
 func (s *Session) mayDistribute() bool {
 	if s.engine.role.sure.Load() == nil || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 || s.calls.Lent() != nil || s.newest {
 		return false
@@ -33,7 +34,7 @@ func (s *Session) mayDistribute() bool {
 	return knob.Distribute.In(s) != "off" && o.Isolation == kv.ReadCommitted && o.Snapshot == 0 && s.txn.Assigned() == 0 && s.writer == nil
 }
 
-// overlooked tells whether a kept plan is to be made anew, because it is dear and nobody has looked whether it can be shared.
+// overlooked reports whether a cached plan is expensive and was never considered for distribution.
 func (s *Session) overlooked(k *cachedPlan) bool {
 	return !k.alone && k.plan.Command == logical.Select && s.mayDistribute() && (k.plan.Cost() >= distsql.MinCost || knob.Distribute.In(s) == "always")
 }
@@ -89,16 +90,16 @@ func (w fragmentSession) Execute(ctx context.Context, cached *plan.Plan, q *logi
 	return x.plan, err
 }
 
-// A share may compute a row that one node never looks at, since a join or a LIMIT leaves it out there. The statement must not fail for
-// that row. So after an error that values have caused, the leader runs the statement alone, over the same view. That run counts.
-// The client must not get a row twice, so the first rows are held back. And nothing may be done twice, so a statement that acts is not shared.
+// A fragment may evaluate a row that a join or LIMIT would have skipped on one node, and the statement must not fail for that row.
+// So after a data error the leader runs the statement again locally, on the same view. The first rows are held back, so that the
+// client gets none twice. Statements with side effects are never distributed.
 
 const (
 	heldBack  = 1 << 20 // bytes of a result
 	heldBatch = 1 << 10 // what a batch takes besides its values, about
 )
 
-// fallback is what a shared statement needs for that.
+// fallback is what a distributed statement needs for that.
 type fallback struct {
 	binder  *bind.Binder // not yet used
 	written *pg.Node
@@ -109,7 +110,7 @@ type fallback struct {
 	bytes int64 // of these
 }
 
-// emit passes rows on to the client, or holds them back while the statement can begin anew.
+// emit passes rows on to the client, or holds them back while the statement can begin again.
 func (x *execution) emit(b *vector.Batch, out func(*vector.Batch) error) error {
 	u := x.fallback
 	if u == nil {
@@ -138,8 +139,8 @@ func (x *execution) flushHeld(out func(*vector.Batch) error) error {
 	return nil
 }
 
-// retryLocally gives an execution that has failed the operators of one node, not yet opened. It is false if the failure stands: the client has
-// rows already, or a second run might mean something else.
+// retryLocally replaces the operators of a failed execution by a local plan. It returns false if the error stands: the client has
+// rows already, or the role or settings have changed.
 func (x *execution) retryLocally(failure error) bool {
 	s, u, params := x.session, x.fallback, x.env.Params
 	if x.fallback = nil; u == nil || !distsql.IsDataError(failure) || u.epoch != s.vars.Epoch() || u.user != s.user.OID {
@@ -159,7 +160,7 @@ func (x *execution) retryLocally(failure error) bool {
 	}
 	x.shut()
 	x.rows = 0
-	*x.plan = *p // EXPLAIN ANALYZE holds it, and nobody else: a shared plan is not kept
+	*x.plan = *p // EXPLAIN ANALYZE holds it, and nobody else: a distributed plan is not kept
 	wrap := x.builder.Wrap
 	x.builder = build.New(x.env, x.catalog, tables{s, x.catalog}, x.plan)
 	x.builder.Wrap = wrap

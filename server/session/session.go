@@ -224,9 +224,10 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	s.kv.OnLongWait(s.waited)
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
 	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: names, Lax: new(atomic.Bool)}
-	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: &s.vars, Names: names, Sequences: &s.sequences,
-		Locks: locking.New(f), Activity: activity{s}, State: state{s}, Objects: names, Functions: e.Functions, Runner: runner{s}, Random: random{s}, Routines: &routines{s: s},
-		Large: &s.largeObjects, Files: serverfile.New(f), Search: textsearch.New(facade{s}), Storage: s.Maintenance(), Replication: &s.replication, Aside: e.Aside}
+	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: &s.vars, Names: names, Objects: names, Sequences: &s.sequences,
+		Locks: locking.New(f), Activity: activity{s}, State: state{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s},
+		Routines: &routines{s: s}, Large: &s.largeObjects, Files: serverfile.New(f), Search: textsearch.New(f), Storage: s.Maintenance(),
+		Replication: &s.replication, Aside: e.Aside}
 	if e.Host != nil {
 		s.env.Session = extSession{s}
 	}

@@ -7,7 +7,7 @@ import (
 	"datapunk/types/datetime"
 )
 
-// nullableTime is a time, or null.
+// nullableTime returns a time, or null.
 func nullableTime(t datetime.Timestamp) any {
 	if t == 0 {
 		return nil
@@ -15,11 +15,10 @@ func nullableTime(t datetime.Timestamp) any {
 	return int64(t)
 }
 
-// waitEvents are the words of pg_stat_activity for what a session waits for.
+// waitEvents are the wait_event names of lock kinds.
 var waitEvents = map[kv.LockKind]string{kv.RowLock: "tuple", kv.RelationLock: "relation", kv.AdvisoryLock: "advisory", kv.TransactionLock: "virtualxid"}
 
-// Activity is pg_stat_get_activity. Of sessions of others, only those who may read
-// all statistics see more than that they are there.
+// Activity implements pg_stat_get_activity. Details of other roles' sessions need pg_read_all_stats.
 func (x *Reader) Activity(arg any) [][]any {
 	snapshot, err := x.s.Catalog()
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Status is a copy of a status.
+// Status is the mutable part of a Backend.
 type Status struct {
 	state       string // active, idle, idle in transaction, idle in transaction (aborted)
 	Query       string
@@ -24,7 +24,7 @@ type Status struct {
 	Client      netip.AddrPort     // not valid if the connection is local
 	Server      netip.AddrPort
 	active      datetime.Timestamp // µs spent in statements so far
-	waiting     datetime.Timestamp // and within a transaction between them
+	waiting     datetime.Timestamp // µs spent idle in transaction
 	hostname    string
 	tls         *TLS // or nil
 }
@@ -35,7 +35,8 @@ type TLS struct {
 	Bits            int32
 }
 
-// Connected notes the ends of the session's connection, the name of the client's machine if it is known, and its TLS if it has that.
+// Connected records the ends of the session's connection, the name of the client's machine if it is known, and its TLS if it has
+// that.
 func (b *Backend) Connected(client, server net.Addr, name string, secured *TLS) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

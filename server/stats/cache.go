@@ -10,13 +10,12 @@ import (
 	"datapunk/types/datetime"
 )
 
-// cache are the statistics that a transaction has looked at. It sees them again as they were, so that its queries agree
-// with each other (stats_fetch_consistency).
+// cache holds the statistics that a transaction has read, so that its queries agree (stats_fetch_consistency).
 type cache struct {
 	relations map[types.OID]relationStats
 	functions map[types.OID]functionStats
 	databases map[types.OID]tally.Database
-	// takenAt is when all were taken at once, or 0. What is not among them was not there then.
+	// takenAt is the time of a full snapshot, or 0.
 	takenAt datetime.Timestamp
 }
 
@@ -33,7 +32,7 @@ type functionStats struct {
 	called bool
 }
 
-// cached gives the transaction's figures. They are new for each look if none are to be kept.
+// cached returns the transaction's cache; a new one each time if stats_fetch_consistency is none.
 func (x *Reader) cached(snapshot catalog.Snapshot) *cache {
 	consistency := knob.StatsFetchConsistency.In(x.s)
 	if x.cache != nil && consistency != "none" {
@@ -58,7 +57,7 @@ func (x *Reader) cached(snapshot catalog.Snapshot) *cache {
 	return f
 }
 
-// ClearSnapshot is pg_stat_clear_snapshot.
+// ClearSnapshot implements pg_stat_clear_snapshot.
 func (x *Reader) ClearSnapshot() { x.cache = nil }
 
 func (x *Reader) relationStats(snapshot catalog.Snapshot, oid types.OID) relationStats {

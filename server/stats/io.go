@@ -8,7 +8,7 @@ import (
 	"datapunk/kv"
 )
 
-// owners knows whose a storage is.
+// owners maps storages to relations.
 type owners struct {
 	mu struct {
 		sync.Mutex
@@ -16,7 +16,7 @@ type owners struct {
 	}
 }
 
-// find gives the owners of storages, those of the catalog and of tables that came and went apart.
+// find returns the relations of some storages. It omits the catalog and tables that were dropped before they were seen.
 func (o *owners) find(e *Node, touched map[kv.StorageID]kv.Touched) map[kv.StorageID]tally.ID {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -37,7 +37,7 @@ func (o *owners) find(e *Node, touched map[kv.StorageID]kv.Touched) map[kv.Stora
 	return found
 }
 
-// StorageOwners are those of all tables and indexes.
+// StorageOwners maps the storages of all tables and indexes to their relations.
 func (e *Node) StorageOwners() map[kv.StorageID]tally.ID {
 	all := map[kv.StorageID]tally.ID{}
 	shared, err := e.Catalog.Latest(0)

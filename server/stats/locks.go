@@ -14,8 +14,7 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Locks is pg_lock_status. Row locks are shown while they are waited for, as in
-// PostgreSQL.
+// Locks implements pg_lock_status. Row locks are shown while they are waited for, as in PostgreSQL.
 func (x *Reader) Locks() ([][]any, error) {
 	snapshot, err := x.s.Catalog()
 	if err != nil {
@@ -24,7 +23,7 @@ func (x *Reader) Locks() ([][]any, error) {
 	pids := map[kv.SessionID]int32{}
 	var list [][]any
 	transaction := func(pid int32) string { return "-1/" + strconv.Itoa(int(pid)) }
-	// holder is whose lock it is: of a prepared transaction, nobody's.
+	// holder returns the owner of a lock. A prepared transaction has no PID.
 	prepared := map[kv.SessionID]string{}
 	for _, p := range x.node.DB.Prepared() {
 		prepared[p.Session] = "-1/" + strconv.FormatUint(uint64(p.XID), 10)
@@ -100,8 +99,8 @@ func (x *Reader) Locks() ([][]any, error) {
 	return list, nil
 }
 
-// indexesLocked are a table's indexes, which PostgreSQL locks as the statement that reads
-// or changes the rows locks the table. Here the table's lock is enough.
+// indexesLocked returns a table's indexes, which PostgreSQL locks as the statement that reads or changes the rows locks the table.
+// Here the table's lock is enough.
 func indexesLocked(snapshot catalog.Snapshot, l kv.LockInfo) []types.OID {
 	if l.Kind != kv.RelationLock || types.OID(l.Object.Class) != desc.ClassRelation || !l.Granted || l.Mode > kv.RowExclusive {
 		return nil

@@ -11,8 +11,8 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Monitors look for PostgreSQL's processes of physical replication. So a leader shows a walsender for each follower that it
-// hears, and a follower a walreceiver. They are no sessions.
+// Monitoring tools expect the processes of physical replication, so a leader shows a walsender for each live follower, and a
+// follower shows a walreceiver. These are not sessions.
 
 const walReceiver = "walreceiver"
 
@@ -27,13 +27,13 @@ type process struct {
 	started datetime.Timestamp // when somebody first looked at it
 }
 
-// PeerTable are those of the partners, by their IDs.
+// PeerTable gives peers stable PIDs, by node ID.
 type PeerTable struct {
 	sync.Mutex
 	of map[uint64]process
 }
 
-// peers are none on a node by itself.
+// Update replaces the set of peers and returns it.
 func (all *PeerTable) Update(others []member.Partner, nextPID func() int32, at datetime.Timestamp) (list []Peer) {
 	all.Lock()
 	defer all.Unlock()

@@ -11,12 +11,12 @@ import (
 	"datapunk/server/tablestats"
 )
 
-// BeginProgress notes a command that reads all rows of a table, until end is called.
+// BeginProgress records a command that reads all rows of a table, until end is called.
 func (b *Backend) BeginProgress(command string, variant int, rel *desc.Relation) (end func()) {
 	return b.Progress.Begin(tally.Work{Command: command, Variant: variant, Relation: rel.OID, Storage: rel.Storage})
 }
 
-// Progress is pg_stat_get_progress_info. Of the work of others, only those who may read all statistics see more than that it is there.
+// Progress implements pg_stat_get_progress_info. Details of other roles' commands need pg_read_all_stats.
 func (x *Reader) Progress(command string) ([][]any, error) {
 	command = strings.ToUpper(command)
 	if progressOf[command] == nil {
@@ -46,7 +46,7 @@ func (x *Reader) Progress(command string) ([][]any, error) {
 	return list, nil
 }
 
-// scanExtent is how large the table of some work is, and how far the work has come in it. Blocks are reckoned by the rows.
+// scanExtent is the size of a table and the progress within it. Blocks are estimated from rows.
 type scanExtent struct{ rows, blocks, blocksDone int64 }
 
 func (e *Node) extentOf(w tally.Work) (r scanExtent) {
@@ -83,7 +83,7 @@ var progressOf = map[string]func(tally.Work, scanExtent) progressParams{
 	"BASEBACKUP": func(tally.Work, scanExtent) progressParams { return progressParams{} },
 }
 
-// phase is one number while the table is read, and another afterwards.
+// phase returns one number while the table is read, and another afterwards.
 func phase(w tally.Work, reading, afterwards int64) int64 {
 	if w.Read {
 		return afterwards

@@ -59,8 +59,7 @@ type Reader struct {
 // NewReader returns the Reader of a session.
 func NewReader(s Session, node *Node) Reader { return Reader{s: s, node: node} }
 
-// Counter is what is counted of a relation or database, for the functions behind pg_stat_all_tables,
-// pg_stat_database and their kin. Times are in µs, and not ok if there was none.
+// Counter returns one counter for the pg_stat_get_* functions, and false for NULL. Times are in µs.
 func (x *Reader) Counter(name string, object types.OID) (int64, bool) {
 	if name, ok := strings.CutPrefix(name, "xact_function_"); ok {
 		calls, ok := x.s.Tally().Called(object)
@@ -92,7 +91,7 @@ func (x *Reader) Counter(name string, object types.OID) (int64, bool) {
 	return relationCounter(name, x.relationStats(snapshot, object))
 }
 
-// relationCounter is one of the figures of a table or an index.
+// relationCounter returns one of the counters of a table or an index.
 func relationCounter(name string, f relationStats) (int64, bool) {
 	last := func(u tally.Upkeep) (int64, bool) { return int64(u.Last), u.Times > 0 }
 	switch name {
@@ -126,7 +125,7 @@ func relationCounter(name string, f relationStats) (int64, bool) {
 	return counter(name, f.Counts)
 }
 
-// callCounter is one of the counts of a function's calls.
+// callCounter returns one of the counts of a function's calls.
 func callCounter(name string, c tally.Calls) int64 {
 	switch name {
 	case "total_time":
@@ -140,8 +139,8 @@ func callCounter(name string, c tally.Calls) int64 {
 // blockSize is the size of PostgreSQL's blocks, in which others count.
 const blockSize = 8 << 10
 
-// blocks gives how many blocks were needed, or how many of them were in memory. A row that is looked up by its key needs
-// one: most of them are in memory without their block.
+// blocks returns how many blocks were needed, or how many of them were in memory. A row that is looked up by its key needs one: most
+// of them are in memory without their block.
 func blocks(name string, b tally.Blocks, rows int64) int64 {
 	read := (b.Disk + blockSize - 1) / blockSize
 	fetched := max((b.Touched+blockSize-1)/blockSize+rows, read)
@@ -151,7 +150,7 @@ func blocks(name string, b tally.Blocks, rows int64) int64 {
 	return fetched
 }
 
-// CountDeadlocks counts those that have ended statements of the session since it did so last.
+// CountDeadlocks updates pg_stat_database from n, the session's total of deadlocks.
 func (x *Reader) CountDeadlocks(n int64) {
 	if n > x.deadlocks {
 		x.node.Tally.Note(x.s.Database().OID, func(d *tally.Database) { d.Deadlocks += n - x.deadlocks })
@@ -159,13 +158,13 @@ func (x *Reader) CountDeadlocks(n int64) {
 	}
 }
 
-// Times are what the session has spent so far, whatever became of its database's counts.
+// Times returns the session's times so far, regardless of resets.
 func (b *Backend) Times(now datetime.Timestamp) tally.Times {
 	v := b.Status()
 	return tally.Times{Session: int64(now - b.Started), Active: int64(v.active), Waiting: int64(v.waiting)}
 }
 
-// openSessionTimes are the times of the sessions that a database has.
+// openSessionTimes returns the times of the sessions that a database has.
 func (x *Reader) openSessionTimes(database types.OID) (all tally.Times) {
 	for _, b := range x.s.Backends() {
 		if b.Database == database {
@@ -175,7 +174,7 @@ func (x *Reader) openSessionTimes(database types.OID) (all tally.Times) {
 	return all
 }
 
-// ResetCounters is pg_stat_reset, and for one relation pg_stat_reset_single_table_counters.
+// ResetCounters implements pg_stat_reset, and for one relation pg_stat_reset_single_table_counters.
 func (x *Reader) ResetCounters(relation types.OID) {
 	e, now := x.node, x.node.Now()
 	snapshot, err := x.s.Catalog()
@@ -208,12 +207,12 @@ func (x *Reader) ResetCounters(relation types.OID) {
 	}
 }
 
-// ResetCalls is pg_stat_reset_single_function_counters.
+// ResetCalls implements pg_stat_reset_single_function_counters.
 func (x *Reader) ResetCalls(function types.OID) {
 	x.node.Tally.ResetCalls(tally.ID{Database: x.s.Database().OID, Relation: function})
 }
 
-// ResetServer is pg_stat_reset_shared.
+// ResetServer implements pg_stat_reset_shared.
 func (x *Reader) ResetServer(target string) error {
 	e := x.node
 	e.baseline.mu.Lock()
@@ -232,7 +231,7 @@ func (x *Reader) ResetServer(target string) error {
 	return nil
 }
 
-// baseline is what the server had done when its counts were forgotten.
+// baseline holds the store's counters at the last reset.
 type baseline struct {
 	mu struct {
 		sync.Mutex
@@ -242,7 +241,7 @@ type baseline struct {
 	}
 }
 
-// serverCounter counts what the store writes, in the words of PostgreSQL's checkpoints.
+// serverCounter reports the store's flushes as PostgreSQL's checkpoint counters.
 func (e *Node) serverCounter(name string) (int64, bool) {
 	now := e.DB.Metrics().Flushes
 	e.baseline.mu.Lock()
@@ -265,7 +264,7 @@ func (e *Node) serverCounter(name string) (int64, bool) {
 	return 0, false
 }
 
-// WALRow is the row of pg_stat_wal: commits are its records.
+// WALRow returns the row of pg_stat_wal: commits are its records.
 func (e *Node) WALRow() []any {
 	now := e.DB.Metrics()
 	e.baseline.mu.Lock()
@@ -275,7 +274,7 @@ func (e *Node) WALRow() []any {
 	return []any{now.Commits - before.Commits, 0, numeric.FromInt64(now.LogBytes - before.LogBytes), 0, syncs, syncs, 0.0, 0.0, int64(max(e.baseline.mu.logReset, e.Start))}
 }
 
-// counter is one of a relation's or database's counts.
+// counter returns one of a relation's or database's counts.
 func counter(name string, c tally.Counts) (int64, bool) {
 	switch name {
 	case "numscans":

@@ -13,7 +13,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// keyedRows are the rows of a table whose keys are the common values of a column, as they are kept; nil where there is none.
+// keyedRows caches the encoded rows whose primary keys are the most common values of a column. A missing row is nil.
 type keyedRows struct {
 	of   *desc.Relation
 	rows [][]byte
@@ -22,8 +22,8 @@ type keyedRows struct {
 // maxKeyedBytes is how long such rows may be.
 const maxKeyedBytes = 8 << 10
 
-// CommonRows is search.Options' Keyed. An estimate would tell something of the rows, so there are none for who may not read them all.
-// They are read once for the statistics that have the values, and outside of the session's transaction, which is not to notice.
+// CommonRows implements search.Options.Keyed. The caller checks that the user may read all rows. They are read once per version of
+// the statistics, outside the session's transaction.
 func (e *Node) CommonRows(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation, common *stat.Column) *vector.Batch {
 	if common.Keyed == nil || rel.OID < desc.FirstUser {
 		return nil

@@ -13,8 +13,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// decoder turns stored statistics into those the planner reads. What is of a type that a column or an expression
-// no longer has is of no use, and left out.
+// decoder converts stored statistics for the planner. It skips values whose column or expression has changed its type.
 type decoder struct {
 	catalog catalog.Snapshot
 	table   *desc.Relation
@@ -89,8 +88,7 @@ func (d *decoder) values(form []byte, oid types.OID) (*vector.Vector, int) {
 	return a.Elems, a.N
 }
 
-// computed adds what is known of an expression. The first that knows it is believed, those that only looked at
-// some rows last.
+// computed adds the statistics of an expression. Those of a partial index count only if there are no others.
 func (d *decoder) computed(k *desc.ComputedStatistics) {
 	text, typ, partial := d.expression(k.Of, k.Column)
 	known := slices.ContainsFunc(d.out.Computed, func(e *stat.Expression) bool { return e.Text == text })
@@ -101,7 +99,7 @@ func (d *decoder) computed(k *desc.ComputedStatistics) {
 	d.out.Computed = append(d.out.Computed, e)
 }
 
-// expression is the key of an index or that of a statistics object, if it is there still.
+// expression returns the key of an index or that of a statistics object, if it is there still.
 func (d *decoder) expression(of types.OID, number int16) (text string, typ types.OID, partial bool) {
 	if x := d.catalog.Relation(of); x != nil && x.Index != nil && int(number) <= len(x.Index.Keys) {
 		k := &x.Index.Keys[number-1]

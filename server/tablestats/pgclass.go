@@ -15,12 +15,12 @@ const (
 	RelTuples = 11
 )
 
-// HasSizeColumns tells whether such columns are asked for.
+// HasSizeColumns reports whether a scan reads pg_class.relpages or reltuples.
 func HasSizeColumns(rel *desc.Relation, numbers []int16) bool {
 	return rel.OID == desc.ClassRelation && (slices.Contains(numbers, RelPages) || slices.Contains(numbers, RelTuples))
 }
 
-// FillSizeColumns puts the columns in place that no snapshot knows.
+// FillSizeColumns fills in relpages and reltuples, which are not part of a catalog snapshot.
 func (e *Node) FillSizeColumns(snapshot catalog.Snapshot, rel *desc.Relation, numbers []int16, batch *vector.Batch, rows []int32) *vector.Batch {
 	if !HasSizeColumns(rel, numbers) {
 		return batch
@@ -52,7 +52,7 @@ func (e *Node) FillSizeColumns(snapshot catalog.Snapshot, rel *desc.Relation, nu
 		}
 		table, least := r, int32(0)
 		if r.Index != nil {
-			least = 1 // PostgreSQL's begin with a page about themselves
+			least = 1 // the metapage
 			vector.Of[int32](pages)[i] = least
 			table = snapshot.Relation(r.Index.Table)
 		}

@@ -7,16 +7,15 @@ import (
 	"datapunk/types/datetime"
 )
 
-// Delta is how a storage's rows grew.
+// Delta is the change in a storage's row count.
 type Delta struct {
 	Storage uint32
 	Rows    int64
 	Changed int64 // rows written
 }
 
-// RowCounts are the live rows of storages: guessed from the bytes on disk when first
-// asked for, then counted as transactions commit. A storage is new after TRUNCATE or
-// a rewrite, and so is its count. A follower counts the commits that it redoes, and takes over what the leader has counted.
+// RowCounts tracks the live rows of each storage: estimated from its size on first use, then updated at each commit. TRUNCATE and
+// rewrites create a new storage. A follower counts the commits that it replays and adopts the leader's ANALYZE results.
 type RowCounts struct {
 	mu struct {
 		sync.RWMutex
@@ -32,18 +31,18 @@ type entry struct {
 	analyzed int64 // rows that it found
 	at       datetime.Timestamp
 	written  int64              // rows written since there are segments
-	retry    datetime.Timestamp // before which none are made, since that has failed
+	retry    datetime.Timestamp // no maintenance before this time, after a failure
 }
 
+// Add applies a committed Delta.
 func (c *RowCounts) Add(storage uint32, n, changed int64) {
 	c.change(storage, func(k *entry) { k.rows, k.changed, k.written = k.rows+n, k.changed+changed, k.written+changed })
 }
 
-// Create notes a new storage, whose rows are counted from none and need no guess.
+// Create registers an empty storage, which needs no estimate.
 func (c *RowCounts) Create(storage uint32) { c.change(storage, func(*entry) {}) }
 
-// Replay is add for a follower, which may hear of rows before it has guessed how many there were. Readers do not see them yet:
-// wrote has to follow when they do.
+// Replay is Add for a follower, which may not have an initial estimate yet. AddWritten has to follow when the rows become visible.
 func (c *RowCounts) Replay(storage uint32, n, changed int64) {
 	c.change(storage, func(k *entry) {
 		_, known := c.mu.of[storage]
@@ -51,17 +50,17 @@ func (c *RowCounts) Replay(storage uint32, n, changed int64) {
 	})
 }
 
-// AddWritten adds to the rows that the segments of a storage lack, or takes from them.
+// AddWritten adjusts the number of rows written since the column segments were built.
 func (c *RowCounts) AddWritten(storage uint32, rows int64) {
 	c.change(storage, func(k *entry) { k.written = max(k.written+rows, 0) })
 }
 
-// Set says how many rows a storage has.
+// Set sets the row count of a storage.
 func (c *RowCounts) Set(storage uint32, rows int64) {
 	c.change(storage, func(k *entry) { k.rows, k.partial = rows, false })
 }
 
-// Analyzed sets the rows of a storage to what ANALYZE counted. Among them are own rows of its transaction, which add still brings.
+// Analyzed records the count of an ANALYZE. It includes own uncommitted rows, which Add will report later.
 func (c *RowCounts) Analyzed(storage uint32, rows, own int64, now datetime.Timestamp) {
 	c.change(storage, func(k *entry) {
 		*k = entry{rows: rows - own, analyzed: rows, at: now, written: k.written, retry: k.retry}
@@ -79,8 +78,8 @@ func (c *RowCounts) change(storage uint32, fn func(*entry)) {
 	c.mu.of[storage] = k
 }
 
-// Stale tells whether so much has changed in a storage that its statistics should be gathered again. New ones are
-// new plans for everybody, so a table that only changes has them once in a while; one that grows, at once.
+// Stale reports whether a storage needs ANALYZE. New statistics invalidate all plans, so it waits for nap unless the table has
+// doubled.
 func (c *RowCounts) Stale(storage uint32, now datetime.Timestamp, threshold, scale float64, nap datetime.Timestamp) bool {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
@@ -88,39 +87,40 @@ func (c *RowCounts) Stale(storage uint32, now datetime.Timestamp, threshold, sca
 	return float64(k.changed) > threshold+scale*float64(k.rows) && (k.rows > 2*k.analyzed || now-k.at > nap)
 }
 
-// Changed is how many rows of a storage were written since its last ANALYZE.
+// Changed returns how many rows of a storage were written since its last ANALYZE.
 func (c *RowCounts) Changed(storage uint32) int64 {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.mu.of[storage].changed
 }
 
-// BackOff notes that no segments of a storage are to be tried before a time, and retry tells it.
+// BackOff suspends automatic maintenance of a storage until the given time.
 func (c *RowCounts) BackOff(storage uint32, until datetime.Timestamp) {
 	c.change(storage, func(k *entry) { k.retry = until })
 }
 
+// RetryAt returns the time set by BackOff.
 func (c *RowCounts) RetryAt(storage uint32) datetime.Timestamp {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.mu.of[storage].retry
 }
 
-// Written is how many rows were written since the segments of a storage were made.
+// Written returns how many rows were written since the segments of a storage were made.
 func (c *RowCounts) Written(storage uint32) int64 {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.mu.of[storage].written
 }
 
-// Known is how many rows of a storage are known of.
+// Known returns the row count without estimating a missing one.
 func (c *RowCounts) Known(storage uint32) int64 {
 	c.mu.RLock()
 	defer c.mu.RUnlock()
 	return c.mu.of[storage].rows
 }
 
-// Retain forgets the storages that are not among those listed.
+// Retain discards the storages that are not among those listed.
 func (c *RowCounts) Retain(live map[uint32]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -9,10 +9,10 @@ import (
 	"datapunk/types"
 )
 
-// PageSize is PostgreSQL's, by which sizes are told in pages.
+// PageSize is PostgreSQL's block size, the unit of reported sizes.
 const PageSize = 8192
 
-// Size is how large something is on disk.
+// Size returns the size on disk in whole pages. Recent writes may be in memory only, so anything non-empty has at least one page.
 func (e *Node) Size(snapshot catalog.Snapshot, class string, object types.OID) (int64, bool) {
 	switch {
 	case class == "database":
@@ -62,10 +62,10 @@ func RoundToPages(size int64, some bool) int64 {
 	return (size + PageSize - 1) / PageSize * PageSize
 }
 
-// catalogStorage has what is in the catalogs of all databases.
+// catalogStorage stores the catalogs of all databases.
 const catalogStorage = 1
 
-// databaseSize is that of all its relations, and of the catalogs.
+// databaseSize returns the size of a database's relations and of the catalogs.
 func (e *Node) databaseSize(database types.OID) (int64, bool) {
 	snapshot, err := e.Catalog.Latest(database)
 	if err != nil {
@@ -81,7 +81,7 @@ func (e *Node) databaseSize(database types.OID) (int64, bool) {
 	return size, true
 }
 
-// spaceSize is that of what was put into a tablespace.
+// spaceSize returns the size of a tablespace.
 func (e *Node) spaceSize(snapshot catalog.Snapshot, space types.OID) (size int64, ok bool) {
 	if snapshot.Get(desc.ClassTablespace, space) == nil {
 		return 0, false
@@ -100,6 +100,7 @@ func (e *Node) spaceSize(snapshot catalog.Snapshot, space types.OID) (size int64
 	return size, true
 }
 
+// StorageSize returns the approximate bytes of a storage on disk.
 func (e *Node) StorageSize(storage uint32) int64 {
 	return e.DB.ApproximateSize(kv.Span{Start: kv.StoragePrefix(nil, kv.StorageID(storage)), End: kv.StoragePrefix(nil, kv.StorageID(storage+1))})
 }

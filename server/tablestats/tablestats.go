@@ -33,7 +33,7 @@ func (s Provider) Uncommitted(storage uint32) (n int64) {
 	return n
 }
 
-// Provider is the planner's view of the counts.
+// Provider supplies the planner with row counts and column statistics.
 type Provider struct {
 	node    *Node
 	catalog catalog.Snapshot
@@ -50,10 +50,10 @@ func (s Provider) Table(oid types.OID) *stat.Table {
 	return s.catalog.Memo(key{stored}, func() any { return decodeStatistics(s.catalog, stored) }).(*stat.Table)
 }
 
-// BytesPerRow is what a row is taken to need on disk, where only bytes are known.
+// BytesPerRow is the assumed row size where only bytes are known.
 const BytesPerRow = 50
 
-// Override is what a superuser wrote into pg_class of a relation, or nil.
+// Override returns what a superuser wrote into pg_class of a relation, or nil.
 func Override(catalog catalog.Snapshot, oid types.OID) *desc.Said {
 	if stored, ok := catalog.Get(desc.ClassStatistics, oid).(*desc.Statistics); ok {
 		return stored.Said
@@ -61,7 +61,7 @@ func Override(catalog catalog.Snapshot, oid types.OID) *desc.Said {
 	return nil
 }
 
-// Rows is the live rows of a table, or how many it is said to have.
+// Rows returns the cardinality of a table: its Override, or else its live rows.
 func (s Provider) Rows(oid types.OID) float64 {
 	if override := Override(s.catalog, oid); override != nil {
 		return max(float64(override.Rows), 0)
@@ -69,6 +69,7 @@ func (s Provider) Rows(oid types.OID) float64 {
 	return s.LiveRows(oid)
 }
 
+// LiveRows returns the row count of a table, ignoring its Override.
 func (s Provider) LiveRows(oid types.OID) float64 {
 	rel := s.catalog.Relation(oid)
 	if rel == nil || rel.Storage == 0 {
@@ -84,8 +85,8 @@ func (s Provider) LiveRows(oid types.OID) float64 {
 	return float64(own + s.node.Rows.Get(rel.Storage, func() int64 { return max(s.estimate(rel)-max(own, 0), 0) }))
 }
 
-// estimate is the number of rows after a start: as ANALYZE counted them, and more if the table has
-// grown much since. What was not yet written out then tells nothing by its size.
+// estimate returns the initial row count: that of the last ANALYZE, scaled up if the table has grown much. Small sizes are
+// unreliable, since rows may not have been flushed.
 func (s Provider) estimate(rel *desc.Relation) int64 {
 	size := s.node.StorageSize(rel.Storage)
 	stored, _ := s.catalog.Get(desc.ClassStatistics, rel.OID).(*desc.Statistics)

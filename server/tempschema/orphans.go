@@ -64,8 +64,7 @@ func (e *Orphans) Find(db kv.DB, catalogs *store.Store) error {
 // MaxPID returns the highest PID in the name of an orphan. New sessions need higher ones.
 func (e *Orphans) MaxPID() int32 { return e.maxPID.Load() }
 
-// Drop drops what temporary schemas of the time before the start are still there. It
-// leaves those that are locked to the next call.
+// Drop drops the orphans. Locked ones are left for the next call.
 func (e *Orphans) Drop(ctx context.Context) error {
 	var left []orphan
 	for i, o := range e.orphans {

@@ -79,11 +79,11 @@ func (t *Schema) Create(ctx context.Context) (types.OID, error) {
 			return 0, err
 		}
 	}
-	// It is the system's: others of the user's sessions are strangers there.
+	// The bootstrap superuser owns it, so the user's other sessions have no access.
 	return t.oid, w.Put(ctx, &desc.Schema{OID: t.oid, Name: Prefix + strconv.Itoa(int(t.s.PID())), Owner: desc.Superuser, Temp: true})
 }
 
-// PreCommit does what ON COMMIT says of the session's temporary tables.
+// PreCommit runs the ON COMMIT actions.
 func (t *Schema) PreCommit(ctx context.Context) error {
 	if t.oid == 0 {
 		return nil
@@ -150,8 +150,7 @@ func (t *Schema) Drop(ctx context.Context) error {
 	return x.Run(&logical.Drop{What: "SCHEMA", Objects: []desc.ID{{Class: desc.ClassSchema, OID: t.oid}}, Cascade: true})
 }
 
-// UsedByTxn tells whether the transaction has used the session's temporary objects: it has
-// changed them, or holds a lock on one.
+// UsedByTxn reports whether the transaction has used the session's temporary objects: it has changed them, or holds a lock on one.
 func (t *Schema) UsedByTxn(locker kv.SessionID) (bool, error) {
 	if t.oid == 0 {
 		return false, nil
@@ -173,7 +172,7 @@ func (t *Schema) UsedByTxn(locker kv.SessionID) (bool, error) {
 	return false, nil
 }
 
-// checkTruncatable refuses to empty a table to which another one refers that is not among those to be emptied.
+// checkTruncatable rejects ON COMMIT DELETE ROWS for a table that is referenced by one that keeps its rows.
 func checkTruncatable(snapshot catalog.Snapshot, table types.OID, all []types.OID) error {
 	r := snapshot.Relation(table)
 	for _, oid := range r.References {

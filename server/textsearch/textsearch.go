@@ -48,7 +48,7 @@ func (f Loader) Current() (types.OID, error) {
 	return f.s.Inspect().RegIn("regconfig", knob.DefaultTextSearchConfig.In(f.s))
 }
 
-// Dictionaries and configurations that were made, by OID. They hold as long as what they were made of is the same.
+// The process-wide caches, by OID. An entry is valid while its descriptors are unchanged.
 var dictionaries, configurations sync.Map
 
 type (
@@ -63,9 +63,9 @@ type (
 	}
 )
 
-// Dictionary is one by its OID.
+// Dictionary returns a dictionary by OID.
 func (f Loader) Dictionary(oid types.OID) (*analyze.Dictionary, error) {
-	var of *desc.SearchDictionary // the system's own do not change
+	var of *desc.SearchDictionary // nil for built-in dictionaries, which never change
 	snapshot, err := f.s.Catalog()
 	if err != nil {
 		return nil, err
@@ -101,8 +101,7 @@ func (f Loader) make(of *desc.SearchDictionary) (*analyze.Dictionary, error) {
 	return analyze.New(system.SearchTemplate(snapshot, of.Template), options, dictionarySource(f))
 }
 
-// Check tells whether a dictionary could be made. That of a language whose stemmer is missing may be there, as PostgreSQL's own
-// are: only who asks it hears so.
+// Check validates a dictionary. A missing stemmer is accepted, since PostgreSQL's built-in dictionaries need that; using it fails.
 func (f Loader) Check(of *desc.SearchDictionary) error {
 	_, err := f.make(of)
 	if pgerr.Is(err, pgerr.FeatureNotSupported) {
@@ -114,12 +113,12 @@ func (f Loader) Check(of *desc.SearchDictionary) error {
 // dictionarySource is analyze.Source: the node's files, and other dictionaries.
 type dictionarySource struct{ s Session }
 
-// searchFiles is the directory, in that of the data, for files that dictionaries are made of.
+// searchFiles is the subdirectory of the data directory for dictionary files.
 const searchFiles = "tsearch_data"
 
 var fileName = regexp.MustCompile("^[a-z0-9_]+$")
 
-// File reads one. Lists of stop words are built in, unless there is a file of the name.
+// File reads a dictionary file. Stop word lists fall back to the built-in ones.
 func (f dictionarySource) File(name, kind, what string) (string, error) {
 	if !fileName.MatchString(name) {
 		return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid text search configuration file name \"%s\"", name)
@@ -148,7 +147,7 @@ func (f dictionarySource) Dictionary(name string) (*analyze.Dictionary, error) {
 	return Loader(f).Dictionary(oid)
 }
 
-// Configuration is one by its OID.
+// Configuration returns a configuration by OID.
 func (f Loader) Configuration(oid types.OID) (*analyze.Configuration, error) {
 	kept, ok := configurations.Load(oid)
 	if ok && oid < desc.FirstUser {
@@ -182,7 +181,7 @@ func (f Loader) Configuration(oid types.OID) (*analyze.Configuration, error) {
 	return c.made, nil
 }
 
-// current tells whether dictionaries are still the same.
+// current reports whether dictionaries are still the same.
 func (f Loader) current(list []*analyze.Dictionary) bool {
 	return !slices.ContainsFunc(list, func(d *analyze.Dictionary) bool {
 		other, err := f.Dictionary(types.OID(d.ID))
@@ -190,8 +189,8 @@ func (f Loader) current(list []*analyze.Dictionary) bool {
 	})
 }
 
-// UpdateTrigger is tsvector_update_trigger: it makes a tsvector of the texts in a row. Its arguments name the
-// column of the result, the configuration or (byColumn) the column that has it, and the columns of the texts.
+// UpdateTrigger implements tsvector_update_trigger: it makes a tsvector of the texts in a row. Its arguments name the column of the
+// result, the configuration or (byColumn) the column that has it, and the columns of the texts.
 func (f Loader) UpdateTrigger(byColumn bool, firing *op.Firing) ([]*vector.Vector, error) {
 	args := firing.Trigger.Args
 	wrong := func(when string) error {
@@ -207,7 +206,7 @@ func (f Loader) UpdateTrigger(byColumn bool, firing *op.Firing) ([]*vector.Vecto
 	case len(args) < 3:
 		return nil, pgerr.New(pgerr.InternalError, "tsvector_update_trigger: arguments must be tsvector_field, ts_config, text_field1, ...)")
 	}
-	// column finds one whose type is right, missing and unlike being the errors for others.
+	// column finds a column and checks its type. missing and unlike are parts of the error messages.
 	column := func(name, missing, unlike string, right func(*types.Type) bool) (int, error) {
 		number, c := firing.Table.Column(name)
 		i := int(number) - 1

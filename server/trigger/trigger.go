@@ -74,7 +74,7 @@ func Fire(s Session, f *op.Firing) (row []*vector.Vector, err error) {
 	return all, nil
 }
 
-// liveColumns are the columns of a row that are not dropped.
+// liveColumns returns the columns of a row that are not dropped.
 func liveColumns(r *desc.Relation, row []*vector.Vector) []*vector.Vector {
 	if row == nil || r.Live() == len(row) {
 		return row
@@ -88,7 +88,7 @@ func liveColumns(r *desc.Relation, row []*vector.Vector) []*vector.Vector {
 	return out
 }
 
-// eventNames are the words for what triggers are set off by.
+// eventNames are the values of TG_OP.
 var eventNames = map[desc.Fires]string{desc.OnInsert: "INSERT", desc.OnUpdate: "UPDATE", desc.OnDelete: "DELETE", desc.OnTruncate: "TRUNCATE"}
 
 // fireKernel runs the function of an extension.
@@ -108,7 +108,7 @@ func fireKernel(s Session, fn *function.Func, f *op.Firing) ([]*vector.Vector, e
 	return s.Calls().FireKernel(fn, s.Env(), firing)
 }
 
-// fireInternal is what PostgreSQL's own trigger functions do.
+// fireInternal runs a trigger function that is not in PL/pgSQL.
 func fireInternal(s Session, fn *function.Func, f *op.Firing) ([]*vector.Vector, error) {
 	if fn.Impl != nil && fn.Impl.Fire != nil {
 		return fireKernel(s, fn, f)

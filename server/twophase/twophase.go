@@ -33,7 +33,7 @@ type Session interface {
 	Tally() *tally.Session
 }
 
-// State is the state of a prepared transaction.
+// State is stored with a prepared transaction, for the work that its session would have done at commit.
 type State struct {
 	Owner    types.OID          `json:"owner"`
 	Database types.OID          `json:"db"`
@@ -42,14 +42,14 @@ type State struct {
 	Rows     []RowDelta         `json:"rows,omitempty"`
 }
 
-// RowDelta is a count, written down.
+// RowDelta is the change in a table's row count.
 type RowDelta struct {
 	Storage uint32 `json:"storage"`
 	Rows    int64  `json:"rows"`
 	Changed int64  `json:"changed"`
 }
 
-// endPrepared runs COMMIT PREPARED and ROLLBACK PREPARED.
+// Finish runs COMMIT PREPARED and ROLLBACK PREPARED.
 func Finish(ctx context.Context, s Session, counts *tablestats.RowCounts, n *pg.TransactionStmt) (string, error) {
 	tag, commit := "COMMIT PREPARED", n.Kind == pg.TransactionStmtKind_TRANS_STMT_COMMIT_PREPARED
 	if !commit {
@@ -139,7 +139,7 @@ func Count(db kv.DB, database types.OID) (n int) {
 	return n
 }
 
-// Rows is pg_prepared_xact.
+// Rows implements pg_prepared_xact.
 func Rows(db kv.DB) (list [][]any, err error) {
 	for _, p := range db.Prepared() {
 		state, err := decode(p)

@@ -19,19 +19,19 @@ import (
 	"datapunk/types/vector"
 )
 
-// Definition is function.Names'.
+// Definition implements function.Names.
 func (n Inspector) Definition(class string, object types.OID, column int, pretty bool) (string, bool, error) {
 	text, found, err := n.definition(class, object, column, pretty)
 	return n.respell(text), found, err
 }
 
-// Expression is function.Names'.
+// Expression implements function.Names.
 func (n Inspector) Expression(stored string, relation types.OID, layout function.Layout) (string, bool, error) {
 	text, found, err := n.expression(stored, relation, layout)
 	return n.respell(text), found, err
 }
 
-// respell is a definition as the client would write it.
+// respell adapts the string literals of a definition to standard_conforming_strings.
 func (n Inspector) respell(sql string) string {
 	if knob.StandardConformingStrings.In(n.s) {
 		return sql
@@ -39,7 +39,7 @@ func (n Inspector) respell(sql string) string {
 	return parser.Nonconforming(sql)
 }
 
-// Names are the names of a snapshot as the session's search path shows them.
+// Names prints object names, qualified unless search_path finds them. It implements deparse.Names.
 type Names struct {
 	s        Session
 	snapshot catalog.Snapshot
@@ -62,7 +62,7 @@ func (n Names) Collation(oid types.OID) string {
 	return name
 }
 
-// Class is an operator class of that name.
+// Class returns an operator class of that name.
 func (n Names) Class(oid types.OID, name string) string {
 	if c, own := n.snapshot.Get(desc.ClassOpClass, oid).(*desc.OperatorClass); own {
 		return Inspector{n.s}.displayName("opclass", oid, c.Schema, c.Name)
@@ -84,7 +84,7 @@ func (n Names) qualified(r *desc.Relation) string {
 	return n.ident(r.Name)
 }
 
-// Schema is the name of a relation's schema, as EXPLAIN VERBOSE has it.
+// Schema returns the name of a relation's schema, as EXPLAIN VERBOSE has it.
 func (n Names) Schema(r *desc.Relation) string {
 	if r.Persistence == desc.Temp {
 		return "pg_temp"
@@ -272,7 +272,7 @@ func (d printer) statistics(o *desc.StatisticsObject, whole bool) (string, error
 	return "CREATE STATISTICS " + name + " ON " + text + " FROM " + d.Relation(r), nil
 }
 
-// trigger prints a row of pg_trigger that keeps a constraint.
+// trigger prints the internal trigger of a constraint from its pg_trigger row.
 func (d printer) trigger(row []*vector.Vector) string {
 	const relid, name, function, kind, from, deferrable, deferred = 1, 3, 4, 5, 8, 11, 12
 	relation := func(column int) *desc.Relation {
@@ -404,13 +404,13 @@ func (d printer) index(r *desc.Relation, column int) (string, error) {
 		on = d.Relation(t)
 	}
 	if t.Partition != nil {
-		on = "ONLY " + on // the partitions' parts are there by themselves
+		on = "ONLY " + on // the partitions' indexes are dumped separately
 	}
 	rest, err := d.indexRest(t, r, nil)
 	return "CREATE " + unique + "INDEX " + d.ident(r.Name) + " ON " + on + rest, err
 }
 
-// indexKey prints a key column and gives the collation that goes without saying.
+// indexKey prints a key column and returns its default collation.
 func (d printer) indexKey(t *desc.Relation, k desc.IndexKey) (string, types.OID, error) {
 	if k.Column > 0 {
 		c := &t.Columns[k.Column-1]

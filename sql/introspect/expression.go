@@ -63,7 +63,7 @@ func (n Inspector) expression(text string, relation types.OID, layout function.L
 		}
 	}
 	list, err := n.s.Binder("", snapshot).StoredList(text, cols)
-	if pgerr.Is(err, pgerr.UndefinedColumn) && r == nil { // there are none
+	if pgerr.Is(err, pgerr.UndefinedColumn) && r == nil { // without a relation there are no columns
 		return "", false, pgerr.New(pgerr.InvalidParameterValue, "expression contains variables")
 	} else if err != nil {
 		return "", false, err
@@ -77,8 +77,8 @@ func (n Inspector) expression(text string, relation types.OID, layout function.L
 	return out, true, err
 }
 
-// onlyOld refuses the condition of a trigger that names columns of NEW, or any if there is no relation: pg_get_expr
-// knows one row at most, and takes it for OLD.
+// onlyOld rejects the condition of a trigger that names columns of NEW, or any if there is no relation: pg_get_expr knows one row at
+// most, and takes it for OLD.
 func onlyOld(e expr.Expr, cols []logical.Col, relation bool) (err error) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		c, ok := e.(*expr.Column)

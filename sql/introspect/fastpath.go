@@ -10,8 +10,8 @@ import (
 	"datapunk/types/format"
 )
 
-// FastPathQuery gives the query that calls a function by its number, as the protocol's FunctionCall
-// does, and the types of its parameters.
+// FastPathQuery returns the query that calls a function by its number, as the protocol's FunctionCall does, and the types of its
+// parameters.
 func (n Inspector) FastPathQuery(oid types.OID) (sql string, params []types.OID, err error) {
 	snapshot, err := n.s.Catalog()
 	if err != nil {

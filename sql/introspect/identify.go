@@ -16,7 +16,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Identify tells what an object is called.
+// Identify implements pg_identify_object.
 func (n Inspector) Identify(class, object types.OID, sub int32) (function.Object, bool, error) {
 	c, err := n.Describe(class, object, sub)
 	if err != nil {
@@ -45,7 +45,7 @@ func (n Inspector) Address(kind string, names, args []string) (class, object typ
 	return id.Class, id.OID, int32(id.Sub), err
 }
 
-// className is the word for the objects of a catalog of which no more is known.
+// className returns the generic object type of a catalog.
 func className(class types.OID) string {
 	if k, ok := system.Kinds[class]; ok {
 		return k.Word
@@ -61,10 +61,11 @@ var classNames = map[types.OID]string{desc.ClassRelation: "relation", desc.Class
 	desc.ClassDefaultGrants: "default acl", 2328: "foreign-data wrapper", 1417: "server", 1418: "user mapping", 3466: "event trigger", 6243: "parameter ACL",
 	desc.ClassPolicy: "policy", 6104: "publication", 6237: "publication namespace", 6106: "publication relation", 6100: "subscription", 3576: "transform"}
 
-// RelKindNames are the words for the kinds of relation.
+// RelKindNames are the names of relation kinds in messages.
 var RelKindNames = map[desc.RelKind]string{desc.Table: "table", desc.Index: "index", desc.SequenceKind: "sequence", desc.ViewKind: "view",
 	desc.MatView: "materialized view", desc.CompositeRel: "composite type", desc.ForeignTable: "foreign table"}
 
+// Describe returns the names of an object, or nil if it does not exist.
 func (n Inspector) Describe(class, object types.OID, sub int32) (*function.Object, error) {
 	snapshot, err := n.s.Catalog()
 	if err != nil {
@@ -223,7 +224,7 @@ func (n Inspector) Describe(class, object types.OID, sub int32) (*function.Objec
 	return nil, nil
 }
 
-// schemaOrTemp is a schema's name, pg_temp for the session's own.
+// schemaOrTemp returns a schema's name, pg_temp for the session's own.
 func (n Inspector) schemaOrTemp(schema types.OID) string {
 	if schema != 0 && schema == n.s.TempSchemaOID() {
 		return "pg_temp"
@@ -232,7 +233,7 @@ func (n Inspector) schemaOrTemp(schema types.OID) string {
 	return name
 }
 
-// qualifiedType is a type's name with its schema, but for those that SQL itself names.
+// qualifiedType returns a type's name with its schema, but for those that SQL itself names.
 func (n Inspector) qualifiedType(t *types.Type) string {
 	if t == nil {
 		return "NONE"
@@ -288,7 +289,7 @@ func (n Inspector) describeRelationPart(snapshot catalog.Snapshot, class, object
 		Names: []string{schema, rel.Name, column}}
 }
 
-// describeCatalogRow finds a row of one of the catalogs of facts.
+// describeCatalogRow describes an object from its row in a system catalog.
 func (n Inspector) describeCatalogRow(snapshot catalog.Snapshot, class, object types.OID) (*function.Object, error) {
 	if k, ok := system.Kinds[class]; ok {
 		row := n.CatalogRow(snapshot, class, object)

@@ -48,6 +48,7 @@ func (n Inspector) Names(snapshot catalog.Snapshot) Names { return Names{n.s, sn
 func (n Inspector) ident(name string) string { return n.s.Format().Quoting().Ident(name) }
 func (n Names) ident(name string) string     { return n.s.Format().Quoting().Ident(name) }
 
+// Readable implements function.Names.
 func (n Inspector) Readable(relation types.OID, column int16) bool {
 	snapshot, err := n.s.Catalog()
 	if err != nil {
@@ -57,9 +58,11 @@ func (n Inspector) Readable(relation types.OID, column int16) bool {
 	return r != nil && privilege.Reads(snapshot, n.s.User().OID, r, column)
 }
 
+// Database implements function.Names.
 func (n Inspector) Database() string       { return n.s.Database().Name }
 func (n Inspector) DatabaseOID() types.OID { return n.s.Database().OID }
 
+// SearchPath implements function.Names.
 func (n Inspector) SearchPath(implicit bool) []types.OID {
 	snapshot, err := n.s.Catalog()
 	if err != nil {
@@ -68,6 +71,7 @@ func (n Inspector) SearchPath(implicit bool) []types.OID {
 	return n.s.SearchPath(snapshot, implicit)
 }
 
+// SchemaName implements function.Names.
 func (n Inspector) SchemaName(oid types.OID) (string, bool) {
 	if snapshot, err := n.s.Catalog(); err == nil {
 		if x := snapshot.Schema(oid); x != nil {
@@ -77,6 +81,7 @@ func (n Inspector) SchemaName(oid types.OID) (string, bool) {
 	return "", false
 }
 
+// RoleName implements function.Names.
 func (n Inspector) RoleName(oid types.OID) (string, bool) {
 	if snapshot, err := n.s.Catalog(); err == nil {
 		if x := snapshot.Role(oid); x != nil {
@@ -86,6 +91,7 @@ func (n Inspector) RoleName(oid types.OID) (string, bool) {
 	return "", false
 }
 
+// RoleOID implements function.Names.
 func (n Inspector) RoleOID(name string) (types.OID, bool) {
 	if snapshot, err := n.s.Catalog(); err == nil {
 		if x, ok := snapshot.Find(desc.Lookup{Class: desc.ClassRole, Name: name}).(*desc.Role); ok {
@@ -95,7 +101,7 @@ func (n Inspector) RoleOID(name string) (types.OID, bool) {
 	return 0, false
 }
 
-// Visible tells whether a name without schema finds the object first.
+// Visible reports whether search_path resolves the object's unqualified name to it.
 func (n Inspector) Visible(class string, object types.OID) (visible, found bool) {
 	snapshot, err := n.s.Catalog()
 	if err != nil {
@@ -152,7 +158,7 @@ func (n Inspector) Visible(class string, object types.OID) (visible, found bool)
 	return false, true
 }
 
-// Updatable says by which statements a relation can be written to.
+// Updatable returns the bit mask of pg_relation_is_updatable.
 func (n Inspector) Updatable(relation types.OID, column int16, triggers bool) (int32, error) {
 	snapshot, err := n.s.Catalog()
 	if err != nil {
@@ -181,15 +187,15 @@ func (n Inspector) Updatable(relation types.OID, column int16, triggers bool) (i
 	return other(rel)
 }
 
-// visibleCatalogs are the tables of the other objects that lie in schemas, and the columns of their
-// names, which those of the schemas follow.
+// visibleCatalogs maps the remaining schema-qualified object classes to their catalog and name column. The namespace column follows
+// the name.
 var visibleCatalogs = map[string]struct {
 	table types.OID
 	name  int16
 }{"collation": {3456, 2}, "opclass": {2616, 3}, "opfamily": {2753, 3}, "conversion": {2607, 2}, "statistics": {3381, 3},
 	"ts_config": {3602, 2}, "ts_dict": {3600, 2}, "ts_parser": {3601, 2}, "ts_template": {3764, 2}}
 
-// CatalogRow is the catalog row of an object, found by the first column.
+// CatalogRow returns the catalog row of an object, found by the first column.
 func (n Inspector) CatalogRow(snapshot catalog.Snapshot, table, object types.OID) []*vector.Vector {
 	batch, rows := n.s.System().Find(snapshot, table, nil, []int16{1}, []*vector.Vector{vector.Value(types.Oid, int64(object))})
 	if len(rows) == 0 {
@@ -202,9 +208,7 @@ func (n Inspector) CatalogRow(snapshot catalog.Snapshot, table, object types.OID
 	return out
 }
 
-// Sizes are in blocks as PostgreSQL's are. What was written lately may be in memory alone, so that whatever has something in
-// it has a block at least.
-
+// FileNode implements function.Names.
 func (n Inspector) FileNode(relation types.OID) types.OID {
 	if snapshot, err := n.s.Catalog(); err == nil && snapshot.Relation(relation) != nil {
 		return system.FileNode(snapshot, snapshot.Relation(relation))
@@ -212,7 +216,7 @@ func (n Inspector) FileNode(relation types.OID) types.OID {
 	return 0
 }
 
-// Comment is an object's comment; without a catalog, that of any object of the number.
+// Comment returns an object's comment; without a catalog, that of any object of the number.
 func (n Inspector) Comment(catalog, object types.OID, sub int32) (string, bool) {
 	snapshot, err := n.s.Catalog()
 	if err != nil {
@@ -235,7 +239,7 @@ func (n Inspector) Comment(catalog, object types.OID, sub int32) (string, bool) 
 	return system.Comment(on)
 }
 
-// SerialSequence is the sequence that a column owns: serial, identity or OWNED BY.
+// SerialSequence returns the sequence that a column owns: serial, identity or OWNED BY.
 func (n Inspector) SerialSequence(table, column string) (string, bool, error) {
 	snapshot, err := n.s.Catalog()
 	if err != nil {
@@ -261,6 +265,7 @@ func (n Inspector) SerialSequence(table, column string) (string, bool, error) {
 	return "", false, nil
 }
 
+// TypeByOID implements function.Names.
 func (n Inspector) TypeByOID(oid types.OID) *types.Type {
 	if snapshot, err := n.s.Catalog(); err == nil {
 		return snapshot.Type(oid)

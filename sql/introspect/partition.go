@@ -88,7 +88,7 @@ func (d printer) partitionConstraint(r *desc.Relation) (string, error) {
 	return joined(all, " AND "), nil
 }
 
-// KeepBounds makes a constraint of the bounds of a partition that DETACH CONCURRENTLY takes away.
+// KeepBounds adds a CHECK constraint for the bounds of a partition that is detached CONCURRENTLY.
 func (n Inspector) KeepBounds(snapshot catalog.Snapshot, change logical.Utility) error {
 	alter, ok := change.(*logical.Alter)
 	if !ok {
@@ -127,7 +127,7 @@ func (n Inspector) KeepBounds(snapshot catalog.Snapshot, change logical.Utility)
 	return nil
 }
 
-// implied tells whether what a table's columns and valid constraints say already makes a stored condition true.
+// implied reports whether a table's NOT NULL and valid CHECK constraints imply a stored condition.
 func (n Inspector) implied(snapshot catalog.Snapshot, r *desc.Relation, condition string) (bool, error) {
 	cols, b := bind.StoredColumns(r, snapshot.Type), n.s.Binder("", snapshot)
 	want, err := b.Stored(condition, cols)
@@ -153,7 +153,7 @@ func (n Inspector) implied(snapshot catalog.Snapshot, r *desc.Relation, conditio
 	return proof.Implies(n.s.Functions(snapshot).Operator, have, want), nil
 }
 
-// HashKey is the key of a table that is partitioned by HASH.
+// HashKey returns the key of a table that is partitioned by HASH.
 func (n Inspector) HashKey(table types.OID) (keys []*types.Type, hashes []*function.Func, err error) {
 	snapshot, err := n.s.Catalog()
 	if err != nil {
@@ -184,7 +184,7 @@ func joined(list []string, word string) string {
 // boundKey is a part of a partition key, as it stands alone and as it is compared: varchar as text.
 type boundKey struct{ text, compared string }
 
-// boundConds are the conditions of one level.
+// boundConds returns the conditions of one level.
 func (d printer) boundConds(parent, r *desc.Relation) ([]string, error) {
 	var keys []boundKey
 	var plain []string
@@ -258,8 +258,8 @@ func listConds(key boundKey, values []desc.Datum, value func(int, desc.Datum) st
 	return []string{"(" + key.text + " IS NOT NULL)", cond}
 }
 
-// rangeConds are those of a range of several columns: what both ends begin with is equal, and
-// of what follows each column counts where those before it are equal.
+// rangeConds returns the conditions of a multicolumn range: equality on the common prefix of both bounds, then a lexicographic
+// comparison.
 func rangeConds(keys []boundKey, b *desc.PartitionBound, value func(int, desc.Datum) string) []string {
 	var out []string
 	first := 0
@@ -298,7 +298,7 @@ func rangeConds(keys []boundKey, b *desc.PartitionBound, value func(int, desc.Da
 	return out
 }
 
-// defaultConds is the condition of a default partition: none of the others.
+// defaultConds returns the condition of a default partition: none of the others.
 func (d printer) defaultConds(parent *desc.Relation, keys []boundKey, value func(int, desc.Datum) string) ([]string, error) {
 	var arms []string
 	var values []desc.Datum

@@ -40,7 +40,7 @@ func (n Inspector) Has(role types.OID, class string, object types.OID, column in
 	bit := privilegeBits[wanted]
 	test := func(owner types.OID, letter byte, grants []desc.Grant) bool {
 		held, grantable := privilege.Held(snapshot, role, owner, letter, grants)
-		if option { // which an owner keeps, whatever he took from himself
+		if option { // an owner always keeps the grant option
 			held = grantable
 		}
 		return held&bit == bit && bit != 0
@@ -146,8 +146,8 @@ func (n Inspector) CheckPrivileges(snapshot catalog.Snapshot, needs []*logical.N
 	return nil
 }
 
-// columnsHeld tells whether what a role needs, and does not hold on a relation, it
-// holds on each column concerned, or where no column is, on any.
+// columnsHeld reports whether column privileges cover what the role lacks on the relation: on each column used, or on any if none
+// is.
 func columnsHeld(snapshot catalog.Snapshot, need *logical.Need, rel *desc.Relation, held desc.Privilege) bool {
 	missing := need.Privilege &^ held
 	if missing&^(desc.Select|desc.Insert|desc.Update|desc.References) != 0 {

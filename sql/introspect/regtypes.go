@@ -120,7 +120,7 @@ func (n Inspector) relation(snapshot catalog.Snapshot, text string) (*desc.Relat
 	return nil, pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", shown)
 }
 
-// WillName tells whether a text will name a table once that is made.
+// WillName reports whether text will resolve to the table that is being created.
 func (n Inspector) WillName(snapshot catalog.Snapshot, t *logical.CreateTable, text string) bool {
 	schema, name, err := n.split(snapshot, text, true)
 	switch {
@@ -275,13 +275,13 @@ func (n Inspector) functions(snapshot catalog.Snapshot, schema types.OID, name s
 	return list
 }
 
-// routinePath is where functions and operators are found without their schema: never among what is temporary.
+// routinePath returns the search path for functions and operators, which excludes the temporary schema.
 func (n Inspector) routinePath(snapshot catalog.Snapshot) []types.OID {
 	own := n.s.TempSchema(snapshot.Schema)
 	return slices.DeleteFunc(n.s.SearchPath(snapshot, true), func(schema types.OID) bool { return schema == own })
 }
 
-// visible tells a function that its name and arguments find without its schema.
+// visible reports whether search_path resolves the function's unqualified signature to it.
 func (n Inspector) visible(snapshot catalog.Snapshot, f *function.Func) bool {
 	return slices.Contains(n.functions(snapshot, 0, f.Name), f)
 }
@@ -463,12 +463,12 @@ func (n Inspector) RegOut(class string, oid types.OID) (string, bool) {
 	return "", false
 }
 
-// relationName is a relation's name, with its schema unless it is found without.
+// relationName returns a relation's name, qualified unless it is visible.
 func (n Inspector) relationName(rel *desc.Relation) string {
 	return n.displayName("relation", rel.OID, rel.Schema, rel.Name)
 }
 
-// displayName is an object's name, with its schema unless it is found without; class is one of Visible.
+// displayName returns an object's name, qualified unless it is visible; class is one of Visible.
 func (n Inspector) displayName(class string, object, schema types.OID, name string) string {
 	if visible, _ := n.Visible(class, object); visible {
 		return n.ident(name)
@@ -477,7 +477,7 @@ func (n Inspector) displayName(class string, object, schema types.OID, name stri
 	return n.ident(in) + "." + n.ident(name)
 }
 
-// TypeName is a type's name, with its schema unless it is found without.
+// TypeName returns a type's name, qualified unless it is visible.
 func (n Inspector) TypeName(t *types.Type) string {
 	elem := t
 	if t.IsArray() {
@@ -497,8 +497,7 @@ func (n Inspector) operand(t *types.Type) string {
 	return n.TypeName(t)
 }
 
-// functionName is a function's name with the types of its arguments, and with its schema
-// unless it is found without.
+// functionName returns a function's name with the types of its arguments, and qualified unless it is visible.
 func (n Inspector) functionName(snapshot catalog.Snapshot, f *function.Func) string {
 	args := make([]string, len(f.Args))
 	for i, t := range f.Args {
@@ -529,8 +528,7 @@ func (n Inspector) operators(snapshot catalog.Snapshot, schema types.OID, name s
 	return list
 }
 
-// operatorVisible tells whether an operator is the first of its name and operands along the
-// search path.
+// operatorVisible reports whether an operator is the first of its name and operands along the search path.
 func (n Inspector) operatorVisible(snapshot catalog.Snapshot, op *function.Operator) bool {
 	functions := n.s.Functions(snapshot)
 	if op.Schema == types.PgCatalog && functions.UsersOperators(op.Name) == nil {
@@ -546,8 +544,7 @@ func (n Inspector) operatorVisible(snapshot catalog.Snapshot, op *function.Opera
 	return false
 }
 
-// operatorName is an operator's name with its operands, and with its schema unless it is found
-// without.
+// operatorName returns an operator's name with its operands, and qualified unless it is visible.
 func (n Inspector) operatorName(snapshot catalog.Snapshot, o *function.Operator) string {
 	text := o.Name + "(" + n.operand(o.Left) + "," + n.operand(o.Right) + ")"
 	if !n.operatorVisible(snapshot, o) {

@@ -6,10 +6,10 @@ import (
 	"datapunk/internal/stack"
 )
 
-// LogLevel is how much a statement may change, as log_statement sorts them.
+// LogLevel is the class of a statement for log_statement.
 type LogLevel int
 
-// The kinds; log_statement logs those above its own.
+// The levels. Each value of log_statement includes the lower ones.
 const (
 	None LogLevel = iota
 	DDL
@@ -17,8 +17,10 @@ const (
 	All
 )
 
+// LogLevelNames are the values of log_statement, by LogLevel.
 var LogLevelNames = []string{"none", "ddl", "mod", "all"}
 
+// LevelOf classifies a statement. prepared resolves the name in an EXECUTE, and may return nil.
 func LevelOf(node *pg.Node, prepared func(name string) *pg.Node) LogLevel {
 	switch n := node.Node.(type) {
 	case *pg.Node_SelectStmt:

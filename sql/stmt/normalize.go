@@ -10,8 +10,8 @@ import (
 	"datapunk/sql/parser"
 )
 
-// SelectInto gives the CREATE TABLE AS that a SELECT … INTO stands for, and any other statement as it is.
-// The given tree stays whole, since it may be run again.
+// SelectInto returns the CREATE TABLE AS that a SELECT … INTO stands for, and any other statement as it is. The given tree stays
+// whole, since it may be run again.
 func SelectInto(n *pg.Node) *pg.Node {
 	if q := n.GetSelectStmt(); q == nil || parser.IntoClause(q) == nil {
 		return n
@@ -26,7 +26,8 @@ func SelectInto(n *pg.Node) *pg.Node {
 	return &pg.Node{Node: &pg.Node_CreateTableAsStmt{CreateTableAsStmt: &pg.CreateTableAsStmt{Query: n, Into: into, Objtype: pg.ObjectType_OBJECT_TABLE, IsSelectInto: true}}}
 }
 
-// InsertOf is the statement that fills a table from a query. A WITH that changes rows goes to the top, where alone it may stand.
+// InsertOf returns the INSERT that fills a table from a query. A data-modifying WITH moves to the top level, the only place that
+// allows it.
 func InsertOf(table *pg.RangeVar, query *pg.Node) *pg.Node {
 	insert := &pg.InsertStmt{Relation: table, SelectStmt: query, Override: pg.OverridingKind_OVERRIDING_NOT_SET}
 	changes := func(n *pg.Node) bool { return n.GetCommonTableExpr().Ctequery.GetSelectStmt() == nil }
@@ -37,7 +38,7 @@ func InsertOf(table *pg.RangeVar, query *pg.Node) *pg.Node {
 	return &pg.Node{Node: &pg.Node_InsertStmt{InsertStmt: insert}}
 }
 
-// OrderSchemaElements puts the elements of a schema in the order in which they may need one another.
+// OrderSchemaElements sorts the elements of CREATE SCHEMA into dependency order.
 func OrderSchemaElements(schema string, elements []*pg.Node) ([]*pg.Node, error) {
 	var sequences, tables, views, indexes, triggers, grants []*pg.Node
 	for _, e := range elements {

@@ -31,7 +31,7 @@ func NonTransactional(n *pg.Node) string {
 	return ""
 }
 
-// EndsBlock tells the statements that a failed transaction accepts.
+// EndsBlock reports whether a failed transaction accepts the statement.
 func EndsBlock(n *pg.Node) bool {
 	t := n.GetTransactionStmt()
 	if t == nil {
@@ -45,13 +45,13 @@ func EndsBlock(n *pg.Node) bool {
 	return false
 }
 
+// IsPlainSelect reports whether a statement is a SELECT without INTO.
 func IsPlainSelect(node *pg.Node) bool {
 	s := node.GetSelectStmt()
 	return s != nil && s.IntoClause == nil
 }
 
-// InnerQuery is the query that another statement runs, and whose parameters are therefore
-// that statement's; nil if it has none.
+// InnerQuery returns the query that another statement runs, and whose parameters are therefore that statement's; nil if it has none.
 func InnerQuery(n *pg.Node) *pg.Node {
 	var q *pg.Node
 	switch n := n.Node.(type) {
@@ -70,7 +70,7 @@ func InnerQuery(n *pg.Node) *pg.Node {
 	return InnerQuery(SelectInto(q))
 }
 
-// IndexCommand is which of the commands that fill an index runs: CREATE INDEX or REINDEX, each also CONCURRENTLY.
+// IndexCommand returns the command number for pg_stat_progress_create_index.
 func IndexCommand(node *pg.Node) int {
 	if n := node.GetReindexStmt(); n != nil {
 		for _, p := range n.Params {

@@ -11,7 +11,7 @@ import (
 	"datapunk/sql/parser"
 )
 
-// sessionTags are the tags of statements that the session runs itself.
+// UtilityTag returns the command tag of a utility statement that the session runs itself, else "".
 func UtilityTag(node *pg.Node) string {
 	switch n := node.Node.(type) {
 	case *pg.Node_VariableSetStmt:
@@ -84,7 +84,7 @@ func UtilityTag(node *pg.Node) string {
 	return ""
 }
 
-// LogTag is the tag of a statement as the log has it.
+// LogTag returns the tag of a statement as the log has it.
 func LogTag(node *pg.Node) string {
 	switch n := node.Node.(type) {
 	case *pg.Node_SelectStmt:
@@ -129,6 +129,7 @@ var transactionTags = map[pg.TransactionStmtKind]string{
 	pg.TransactionStmtKind_TRANS_STMT_COMMIT_PREPARED: "COMMIT PREPARED", pg.TransactionStmtKind_TRANS_STMT_ROLLBACK_PREPARED: "ROLLBACK PREPARED",
 }
 
+// CreateAsTag returns the command tag of CREATE TABLE AS or CREATE MATERIALIZED VIEW.
 func CreateAsTag(n *pg.CreateTableAsStmt) string {
 	if n.Objtype == pg.ObjectType_OBJECT_MATVIEW {
 		return "CREATE MATERIALIZED VIEW"
