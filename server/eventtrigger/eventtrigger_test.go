@@ -1,0 +1,33 @@
+package eventtrigger
+
+import (
+	"testing"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/ddl"
+	"datapunk/internal/pgerr"
+	"datapunk/server/sessiontest"
+	"datapunk/sql/logical"
+)
+
+type fake struct {
+	*sessiontest.Fake
+	unimplemented
+}
+
+type unimplemented struct{ Session }
+
+func (fake) InExtensionScript() bool { return false }
+
+func TestCommandsAreRecorded(t *testing.T) {
+	s := fake{Fake: sessiontest.New(t)}
+	ev := New(s)
+	_, err := ev.Rows("pg_event_trigger_ddl_commands")
+	s.Fails(err, pgerr.ERIEEventTriggerProtocolViolated)
+	ev.current = &command{tag: "CREATE SCHEMA", event: "ddl_command_end", before: s.CatalogChanges().Snapshot()}
+	x := ev.Observe(t.Context(), &ddl.Executor{Writer: s.CatalogChanges()})
+	s.Must(x.Writer.Put(t.Context(), &desc.Schema{OID: 20000, Name: "sales", Owner: desc.Superuser}))
+	ev.RecordMain(&logical.CreateSchema{})
+	rows, err := ev.Rows("pg_event_trigger_ddl_commands")
+	s.Equal("[[2615 20000 0 CREATE SCHEMA schema <nil> sales false <nil>]] <nil>", rows, err)
+}

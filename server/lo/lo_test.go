@@ -1,0 +1,35 @@
+package lo
+
+import (
+	"testing"
+
+	"datapunk/internal/pgerr"
+	"datapunk/server/sessiontest"
+)
+
+type fake struct {
+	*sessiontest.Fake
+	unimplemented
+}
+
+type unimplemented struct{ Session }
+
+func TestDescriptorsFollowSavepoints(t *testing.T) {
+	s := fake{Fake: sessiontest.New(t)}
+	l := New(s)
+	oid, err := l.Create(500)
+	s.Must(err)
+	s.Savepoints = 1
+	writer, err := l.Open(oid, openWrite)
+	s.Must(err)
+	s.Must(l.Write(writer, []byte("old")))
+	l.Release(0)
+	reader, err := l.Open(oid, openRead)
+	s.Must(err)
+	s.Must(l.Write(writer, []byte("new")))
+	data, err := l.Read(reader, 10)
+	s.Equal("old <nil>", string(data), err)
+	l.RollbackTo(0)
+	s.Fails(l.Close(reader), pgerr.UndefinedObject)
+	s.Must(l.Close(writer))
+}

@@ -1,0 +1,41 @@
+package notify
+
+import (
+	"errors"
+	"testing"
+
+	"datapunk/kv"
+	"datapunk/server/sessiontest"
+)
+
+type fake struct {
+	*sessiontest.Fake
+	unimplemented
+}
+
+type unimplemented struct{ Session }
+
+type idle struct{ fake }
+
+func (idle) Txn() kv.Txn { return nil }
+
+func TestDeliveryAtCommit(t *testing.T) {
+	s := fake{Fake: sessiontest.New(t)}
+	var hub Hub
+	var b Backend
+	b.Init(s, &hub)
+	wakes := 0
+	b.OnNotification(func() { wakes++ })
+	b.SetIdle(true)
+	b.Listen("c")
+	s.Must(b.Notify("c", "first"))
+	mark := b.Mark()
+	s.Must(b.Notify("c", "undone"))
+	b.RollbackTo(mark)
+	s.Must(errors.Join(b.Notify("c", "first"), b.Notify("c", "second"), b.Notify("other", "")))
+	s.Equal("0", wakes)
+	s.Must(b.Commit(t.Context()))
+	s.Equal("1 []", wakes, b.Take()) // not within a transaction
+	b.s = idle{s}
+	s.Equal("[{1001 c first} {1001 c second}] 0", b.Take(), hub.Usage())
+}

@@ -1,0 +1,35 @@
+package trigger
+
+import (
+	"testing"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/op"
+	"datapunk/internal/pgerr"
+	"datapunk/server/sessiontest"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+type fake struct {
+	*sessiontest.Fake
+	unimplemented
+}
+
+type unimplemented struct{ Session }
+
+func TestSuppressRedundantUpdates(t *testing.T) {
+	s := fake{Fake: sessiontest.New(t)}
+	const suppressRedundantUpdates = 1291
+	row := func(a int32) []*vector.Vector { return []*vector.Vector{vector.Value(types.Int4, a)} }
+	f := &op.Firing{Trigger: &desc.TriggerDef{Function: suppressRedundantUpdates, Type: desc.Before | desc.ForRow},
+		Event: desc.OnUpdate, Old: row(1), New: row(1)}
+	out, err := Fire(s, f)
+	s.Equal("0 <nil>", len(out), err)
+	f.New = row(2)
+	out, err = Fire(s, f)
+	s.Equal("1 <nil>", len(out), err)
+	f.Event = desc.OnInsert
+	_, err = Fire(s, f)
+	s.Fails(err, pgerr.ERIETriggerProtocolViolated)
+}

@@ -1,0 +1,39 @@
+package twophase
+
+import (
+	"fmt"
+	"testing"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/tally"
+	"datapunk/internal/pgerr"
+	"datapunk/server/sessiontest"
+	"datapunk/server/tablestats"
+)
+
+type fake struct {
+	*sessiontest.Fake
+	unimplemented
+}
+
+type unimplemented struct{ Session }
+
+func (f fake) Tally() *tally.Session { return new(tally.Node).Session(f.Database().OID) }
+
+func TestFinishPublishesRowCounts(t *testing.T) {
+	s := fake{Fake: sessiontest.New(t)}
+	const stored = `{"owner":10,"db":%d,"at":0,"rows":[{"storage":20000,"rows":3,"changed":5}]}`
+	s.Must(s.Txn().Prepare(t.Context(), "x", fmt.Appendf(nil, stored, s.Database().OID)))
+	s.Equal("1 0", Count(s.DB(), s.Database().OID), Count(s.DB(), 99))
+	var counts tablestats.RowCounts
+	finish := func(role *desc.Role) error {
+		s.Role = role
+		_, err := Finish(t.Context(), s, &counts, s.Parse("COMMIT PREPARED 'x'").Node.GetTransactionStmt())
+		return err
+	}
+	owner := s.Role
+	s.Fails(finish(sessiontest.Guest), pgerr.InsufficientPrivilege)
+	s.Must(finish(owner))
+	s.Equal("3 5", counts.Known(20000), counts.Changed(20000))
+	s.Fails(finish(owner), pgerr.UndefinedObject)
+}
