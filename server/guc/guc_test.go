@@ -20,6 +20,7 @@ func (fake) CheckRoleFixed(string) error   { return nil }
 
 func TestValuesFollowTransaction(t *testing.T) {
 	s := fake{Fake: sessiontest.New(t)}
+	setting.Define(nil, nil)
 	var g Values
 	g.Init(s, nil, nil, "postgres")
 	s.Must(g.SetInitial("work_mem", "100", "user"))

@@ -20,8 +20,8 @@ const slotsEvery = time.Second
 // openReplication prepares the slots and the workers of subscriptions.
 func (s *service) openReplication() {
 	e := s.engine
-	e.Slots = slot.New(s.db.Stream(), int(knob.MaxReplicationSlots.In(s.configuration)))
-	e.Subscribers = subscriber.New(subscriber.Node{Catalog: e.Catalog, Stream: s.db.Stream(), Clock: clock.Wall{},
+	e.Replication.Slots = slot.New(s.db.Stream(), int(knob.MaxReplicationSlots.In(s.configuration)))
+	e.Replication.Subscribers = subscriber.New(subscriber.Node{Catalog: e.Catalog, Stream: s.db.Stream(), Clock: clock.Wall{},
 		Open: s.openWorker, Settings: s.configuration, Log: s.logWorker, Paused: s.subscriptionPaused})
 }
 
@@ -43,7 +43,7 @@ func (s *service) logWorker(e *pgerr.Error) { s.journal.Write(&journal.Line{Erro
 
 // replicate runs the workers of subscriptions, and keeps slots within their limit, until the context ends.
 func (s *service) replicate(ctx context.Context) {
-	s.work.Go(func() { s.engine.Subscribers.Run(ctx) })
+	s.work.Go(func() { s.engine.Replication.Subscribers.Run(ctx) })
 	s.work.Go(func() {
 		tick := time.NewTicker(slotsEvery)
 		defer tick.Stop()
@@ -63,7 +63,7 @@ func (s *service) limitSlots() {
 	if most < 0 {
 		return
 	}
-	lost, err := s.engine.Slots.Limit(most << 20)
+	lost, err := s.engine.Replication.Slots.Limit(most << 20)
 	for _, x := range lost {
 		s.journal.Printf("invalidating slot \"%s\" because its restart_lsn %v exceeds max_slot_wal_keep_size", x.Name, x.Position)
 	}

@@ -101,7 +101,7 @@ func (s *service) open(follows bool) (err error) {
 	if err := e.Maintenance.ReadSegments(ctx); err != nil || follows {
 		return err
 	}
-	if err := cmp.Or(s.takeOver(), e.Slots.Check()); err != nil {
+	if err := cmp.Or(s.takeOver(), e.Replication.Slots.Check()); err != nil {
 		return err
 	}
 	if err := e.DropOrphans(ctx); err != nil {
@@ -112,7 +112,7 @@ func (s *service) open(follows bool) (err error) {
 
 // takeOver finds what the sessions of before have left: of the last start, or of the last leader.
 func (s *service) takeOver() error {
-	if err := s.engine.Slots.Load(); err != nil {
+	if err := s.engine.Replication.Slots.Load(); err != nil {
 		return err
 	}
 	return s.engine.FindOrphans()

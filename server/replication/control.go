@@ -30,16 +30,16 @@ func (b *Backend) control(ctx context.Context, function string, durable kv.Posit
 		const alignment, block, blocksPerFile, name, indexColumns, toastChunk, objectChunk = 8, 8192, 131072, 64, 32, 1996, 2048
 		return oneRow(alignment, block, blocksPerFile, block, walFileBytes, name, indexColumns, toastChunk, objectChunk, true, 0), nil
 	case "pg_control_recovery":
-		if b.s.Standby() {
+		if b.node.Follows() {
 			return oneRow(int64(durable), timeline, int64(0), int64(0), false), nil
 		}
 		return oneRow(int64(0), 0, int64(0), int64(0), false), nil
 	case "pg_control_checkpoint":
-		next := uint64(b.s.DB().NextXID())
+		next := uint64(b.node.DB.NextXID())
 		oldest := int64(uint32(next)) // no transaction's number has to be frozen
 		return oneRow(int64(durable), int64(durable), walFile(durable), timeline, timeline, true, fmt.Sprintf("%d:%d", next>>32, uint32(next)), nil,
-			1, 0, oldest, 1, 0, 1, 1, 0, 0, int64(b.s.Now())), nil
+			1, 0, oldest, 1, 0, 1, 1, 0, 0, int64(b.node.Now())), nil
 	}
-	id, err := b.s.SystemID(ctx)
-	return oneRow(controlVersion, catalogVersion, int64(id), int64(b.s.NodeStart())), err
+	id, err := b.node.SystemID(ctx)
+	return oneRow(controlVersion, catalogVersion, int64(id), int64(b.node.Start)), err
 }

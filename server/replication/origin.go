@@ -24,8 +24,8 @@ type sessionOrigin struct {
 	time   int64
 }
 
-// Origins tracks which session has set up each origin.
-type Origins struct {
+// origins tracks which session has set up each origin.
+type origins struct {
 	sync.Mutex
 	by map[types.OID]int32
 }
@@ -96,7 +96,7 @@ func (b *Backend) namedOriginFunction(ctx context.Context, what string, args arg
 	case what == "drop":
 		return nil, b.dropOrigin(ctx, o)
 	}
-	if pid := b.origins.holder(o); pid != 0 {
+	if pid := b.node.origins.holder(o); pid != 0 {
 		return nil, originInUse(o, pid)
 	}
 	return nil, b.setProgress(ctx, o, args.position(1))
@@ -135,7 +135,7 @@ func (b *Backend) createOrigin(ctx context.Context, name string) (types.OID, err
 }
 
 func (b *Backend) dropOrigin(ctx context.Context, o *desc.Origin) error {
-	if pid := b.origins.holder(o); pid != 0 {
+	if pid := b.node.origins.holder(o); pid != 0 {
 		return pgerr.Newf(pgerr.ObjectInUse, "could not drop replication origin with ID %d, in use by PID %d", o.OID, pid)
 	}
 	w, err := b.s.CatalogWriter()
@@ -148,7 +148,7 @@ func (b *Backend) dropOrigin(ctx context.Context, o *desc.Origin) error {
 	return w.Delete(ctx, o.ID())
 }
 
-func (r *Origins) holder(o *desc.Origin) int32 {
+func (r *origins) holder(o *desc.Origin) int32 {
 	r.Lock()
 	defer r.Unlock()
 	return r.by[o.OID]
@@ -163,7 +163,7 @@ func (b *Backend) setupOrigin(o *desc.Origin) error {
 	if b.origin.origin != nil {
 		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot setup replication origin when one is already setup")
 	}
-	r := b.origins
+	r := &b.node.origins
 	r.Lock()
 	defer r.Unlock()
 	if pid := r.by[o.OID]; pid != 0 {
@@ -178,7 +178,7 @@ func (b *Backend) setupOrigin(o *desc.Origin) error {
 
 // ResetOrigin releases the session's origin, if it has one.
 func (b *Backend) ResetOrigin() {
-	if o, r := b.origin.origin, b.origins; o != nil {
+	if o, r := b.origin.origin, &b.node.origins; o != nil {
 		r.Lock()
 		defer r.Unlock()
 		delete(r.by, o.OID)
@@ -217,7 +217,7 @@ func (b *Backend) setProgress(ctx context.Context, o *desc.Origin, remote kv.Pos
 	if remote == 0 {
 		return b.s.Txn().Delete(key, nil)
 	}
-	local, _ := b.s.DB().Stream().Ends()
+	local, _ := b.node.DB.Stream().Ends()
 	return b.s.Txn().Put(key, binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(remote)), uint64(local)))
 }
 
@@ -251,7 +251,7 @@ func (b *Backend) originRows(ctx context.Context) (rows [][]any, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if remote != 0 || b.origins.holder(o) != 0 {
+		if remote != 0 || b.node.origins.holder(o) != 0 {
 			rows = append(rows, []any{o.OID, o.Name, int64(remote), int64(local)})
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -40,9 +41,7 @@ type Session interface {
 	Env() *function.Env
 	Results() client.Results
 	Notice(e *pgerr.Error)
-	Now() datetime.Timestamp
 	StatementTime() datetime.Timestamp
-	DB() kv.DB
 	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
 	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
 	ReadOnly() bool
@@ -59,36 +58,42 @@ type Session interface {
 	SearchPath(snapshot catalog.Snapshot, implicit bool) []types.OID
 	// PreventInBlock returns an error unless the statement is a transaction of its own.
 	PreventInBlock(command string) error
-	Catalogs() *store.Store
-	// Standby reports whether the node is a follower.
-	Standby() bool
-	NodeStart() datetime.Timestamp
-	SystemID(ctx context.Context) (uint64, error)
-	Slots() *slot.Slots
-	Subscribers() *subscriber.Workers
-	// LastReplay returns the commit time of the last transaction that a follower has replayed.
-	LastReplay() int64
 	Promote(ctx context.Context, wait bool, seconds int64) (bool, error)
 	// Backend returns the session's published status.
 	Backend() *stats.Backend
-	// Backends returns the status of all sessions, ordered by PID.
-	Backends() []*stats.Backend
-	// Peers returns the replication peers in the cluster.
-	Peers() []stats.Peer
 	Encoding() *charset.Set
 	// Debug writes to the server log only.
 	Debug(message string, args ...any)
 }
 
+// Node is the replication state of one node.
+type Node struct {
+	DB      kv.DB
+	Catalog *store.Store
+	// Slots and Subscribers are nil on a node that does not serve clients.
+	Slots       *slot.Slots
+	Subscribers *subscriber.Workers
+	Start       datetime.Timestamp
+	Now         func() datetime.Timestamp
+	Follows     func() bool
+	SystemID    func(context.Context) (uint64, error)
+	Backends    func() []*stats.Backend
+	Peers       func() []stats.Peer
+	// LastReplay is the commit time of the last transaction that a follower has replayed, in µs since 2000.
+	LastReplay atomic.Int64
+
+	origins origins
+}
+
 // Backend is the replication state of one session. It implements function.Replication.
 type Backend struct {
-	s       Session
-	origins *Origins
-	origin  sessionOrigin
+	s      Session
+	node   *Node
+	origin sessionOrigin
 }
 
 // New returns the Backend of a session.
-func New(s Session, origins *Origins) Backend { return Backend{s: s, origins: origins} }
+func New(s Session, node *Node) Backend { return Backend{s: s, node: node} }
 
 func notReadOnly(command string) error {
 	return pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s in a read-only transaction", command)
@@ -127,16 +132,16 @@ func nullIfZero[N ~int32 | ~int64 | ~uint32](n N) any {
 // Call runs a function, identified by its pg_proc.prosrc.
 func (b *Backend) Call(source string, values []any) ([][]any, error) {
 	ctx, args := b.s.Context(), arguments(values)
-	stream := b.s.DB().Stream()
+	stream := b.node.DB.Stream()
 	written, durable := stream.Ends()
-	switch follows := b.s.Standby(); {
+	switch follows := b.node.Follows(); {
 	case source == "pg_promote":
 		done, err := b.s.Promote(ctx, args.flag(0), args[1].(int64))
 		return oneRow(done), err
 	case strings.HasPrefix(source, "pg_last_") && !follows:
 		return oneRow(nil), nil
 	case source == "pg_last_xact_replay_timestamp":
-		return oneRow(nullIfZero(b.s.LastReplay())), nil
+		return oneRow(nullIfZero(b.node.LastReplay.Load())), nil
 	case strings.HasPrefix(source, "pg_last_"):
 		return oneRow(lsn(written)), nil
 	case follows && (strings.HasPrefix(source, "pg_current_wal") || source == "pg_switch_wal"):
@@ -155,7 +160,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 	case "pg_control_system", "pg_control_checkpoint", "pg_control_init", "pg_control_recovery":
 		return b.control(ctx, source, durable)
 	case "pg_get_wal_replay_pause_state":
-		if !b.s.Standby() {
+		if !b.node.Follows() {
 			return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "recovery is not in progress").
 				WithHint("Recovery control functions can only be executed during recovery.")
 		}
@@ -167,7 +172,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 	case "pg_get_replication_slots":
 		return b.slotRows(), nil
 	case "pg_stat_get_replication_slot":
-		found, _ := b.s.Slots().Find(args.text(0)) // one that is not there has counted nothing
+		found, _ := b.node.Slots.Find(args.text(0)) // one that is not there has counted nothing
 		t := found.Totals
 		return oneRow(args[0], 0, 0, 0, 0, 0, 0, t.Transactions, t.Bytes, nullIfZero(t.Reset)), nil
 	case "pg_stat_reset_replication_slot":
@@ -187,7 +192,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 func (b *Backend) emit(ctx context.Context, m *note.Message) ([][]any, error) {
 	txn := b.s.Txn()
 	if !m.Transactional {
-		own := b.s.DB().NewSession()
+		own := b.node.DB.NewSession()
 		defer own.Close()
 		txn = own.Begin(kv.TxnOptions{Durability: kv.Async})
 	}
@@ -195,7 +200,7 @@ func (b *Backend) emit(ctx context.Context, m *note.Message) ([][]any, error) {
 	if err == nil && !m.Transactional {
 		_, err = txn.Commit(ctx)
 	}
-	end, _ := b.s.DB().Stream().Ends()
+	end, _ := b.node.DB.Stream().Ends()
 	return oneRow(lsn(end)), err
 }
 
@@ -217,14 +222,14 @@ func (b *Backend) identityIndex(table types.OID) ([][]any, error) {
 
 // resetSlots discards what was counted for the slot of a name, or for all (nil).
 func (b *Backend) resetSlots(name any) error {
-	list := b.s.Slots().List()
+	list := b.node.Slots.List()
 	if name != nil {
 		if list = slices.DeleteFunc(list, func(x slot.Slot) bool { return x.Name != name }); len(list) == 0 {
 			return pgerr.Newf(pgerr.InvalidParameterValue, "replication slot \"%s\" does not exist", name)
 		}
 	}
 	for _, x := range list {
-		b.s.Slots().Count(x.Name, func(t *slot.Totals) { *t = slot.Totals{Reset: int64(b.s.StatementTime())} })
+		b.node.Slots.Count(x.Name, func(t *slot.Totals) { *t = slot.Totals{Reset: int64(b.s.StatementTime())} })
 	}
 	return nil
 }
@@ -242,12 +247,12 @@ func (b *Backend) subscriptionCounts(source string, args arguments) (rows [][]an
 		}
 		for o := range snapshot.All(desc.ClassSubscription) {
 			if meant(o.ID().OID) {
-				b.s.Subscribers().Reset(o.ID().OID, int64(b.s.StatementTime()))
+				b.node.Subscribers.Reset(o.ID().OID, int64(b.s.StatementTime()))
 			}
 		}
 		return void(nil)
 	}
-	for _, w := range b.s.Subscribers().List() {
+	for _, w := range b.node.Subscribers.List() {
 		switch {
 		case !meant(w.Subscription):
 		case source == "pg_stat_get_subscription_stats":

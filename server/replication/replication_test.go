@@ -16,8 +16,8 @@ type unimplemented struct{ Session }
 
 func TestOriginHasOneSession(t *testing.T) {
 	s := fake{Fake: sessiontest.New(t)}
-	var origins Origins
-	a, b := New(s, &origins), New(s, &origins)
+	var node Node
+	a, b := New(s, &node), New(s, &node)
 	call := func(in *Backend, name string, args ...any) error {
 		_, _, err := in.originFunction(t.Context(), "pg_replication_origin_"+name, args)
 		return err

@@ -39,7 +39,7 @@ func (b *Backend) slotFunction(ctx context.Context, source string, args argument
 	if me := snapshot.Role(b.s.User().OID); me == nil || !me.Superuser && !me.Replication {
 		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser or replication role to use replication slots")
 	}
-	if b.s.Standby() {
+	if b.node.Follows() {
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "logical decoding cannot be used while in recovery")
 	}
 	if args[0] == nil {
@@ -55,7 +55,7 @@ func (b *Backend) slotFunction(ctx context.Context, source string, args argument
 	case "pg_copy_logical_replication_slot_a", "pg_copy_logical_replication_slot_b", "pg_copy_logical_replication_slot_c":
 		return b.copySlot(args)
 	case "pg_drop_replication_slot":
-		return void(b.s.Slots().Drop(ctx, name, b.s.PID(), false))
+		return void(b.node.Slots.Drop(ctx, name, b.s.PID(), false))
 	case "pg_replication_slot_advance":
 		return b.advanceSlot(ctx, name, args.position(1))
 	}
@@ -86,19 +86,19 @@ func (b *Backend) CreateSlot(ctx context.Context, c *sender.Command, seen func(k
 	if b.s.Txn() != nil && b.s.Txn().Assigned() != 0 { // it would wait for itself
 		return 0, pgerr.New(pgerr.ActiveSqlTransaction, "cannot create logical replication slot in transaction that has performed writes")
 	}
-	return b.s.Slots().Create(ctx, c.Slot, slot.Definition{Plugin: c.Plugin, Database: b.s.Database().OID, Temporary: c.Temporary}, b.s.PID(), seen)
+	return b.node.Slots.Create(ctx, c.Slot, slot.Definition{Plugin: c.Plugin, Database: b.s.Database().OID, Temporary: c.Temporary}, b.s.PID(), seen)
 }
 
 // DropTemporarySlots drops the session's temporary slots.
 func (b *Backend) DropTemporarySlots() {
-	if b.s.Slots() != nil {
-		b.s.Slots().Leave(b.s.PID())
+	if b.node.Slots != nil {
+		b.node.Slots.Leave(b.s.PID())
 	}
 }
 
 // copySlot implements pg_copy_logical_replication_slot.
 func (b *Backend) copySlot(args arguments) ([][]any, error) {
-	from, err := b.s.Slots().Find(args.text(0))
+	from, err := b.node.Slots.Find(args.text(0))
 	if err != nil {
 		return nil, err
 	}
@@ -112,13 +112,13 @@ func (b *Backend) copySlot(args arguments) ([][]any, error) {
 	if err := b.mayDecode(args.text(1), d.Plugin); err != nil {
 		return nil, err
 	}
-	at, err := b.s.Slots().Copy(from.Name, args.text(1), d, b.s.PID())
+	at, err := b.node.Slots.Copy(from.Name, args.text(1), d, b.s.PID())
 	return oneRow(args[1], lsn(at)), err
 }
 
 // acquireSlot takes a slot of the session's database, which the caller has to release.
 func (b *Backend) acquireSlot(ctx context.Context, name string) (slot.Slot, error) {
-	x, err := b.s.Slots().Acquire(ctx, name, b.s.PID(), false)
+	x, err := b.node.Slots.Acquire(ctx, name, b.s.PID(), false)
 	switch {
 	case err != nil:
 		return x, err
@@ -129,13 +129,13 @@ func (b *Backend) acquireSlot(ctx context.Context, name string) (slot.Slot, erro
 	default:
 		return x, nil
 	}
-	b.s.Slots().Release(name)
+	b.node.Slots.Release(name)
 	return x, err
 }
 
 // streamEnd creates all commits so far readable, and returns where they end.
 func (b *Backend) streamEnd() (kv.Position, error) {
-	stream := b.s.DB().Stream()
+	stream := b.node.DB.Stream()
 	written, durable := stream.Ends()
 	if durable >= written {
 		return durable, nil
@@ -152,7 +152,7 @@ func (b *Backend) advanceSlot(ctx context.Context, name string, to kv.Position) 
 	if err != nil {
 		return nil, err
 	}
-	defer b.s.Slots().Release(name)
+	defer b.node.Slots.Release(name)
 	end, err := b.streamEnd()
 	if err != nil {
 		return nil, err
@@ -160,18 +160,18 @@ func (b *Backend) advanceSlot(ctx context.Context, name string, to kv.Position) 
 	if to = min(to, end); to < x.Position {
 		return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot advance replication slot to %v, minimum is %v", to, x.Position)
 	}
-	return oneRow(name, lsn(to)), b.s.Slots().Confirm(name, to)
+	return oneRow(name, lsn(to)), b.node.Slots.Confirm(name, to)
 }
 
 // decoder begins to read an acquired slot.
 func (b *Backend) decoder(ctx context.Context, x slot.Slot, options []decode.Option, sink decode.Sink) (*decode.Decoder, decode.Output, error) {
-	out, err := plugins[x.Plugin](pluginSession{b.s}, options, sink)
+	out, err := plugins[x.Plugin](pluginSession{b}, options, sink)
 	if err != nil {
 		e := pgerr.Of(err)
 		e.Where = "slot \"" + x.Name + "\", output plugin \"" + x.Plugin + "\", in the startup callback"
 		return nil, nil, e
 	}
-	d, err := decode.New(ctx, b.s.DB().Stream(), b.s.Catalogs(), x.Database, x.Position, out)
+	d, err := decode.New(ctx, b.node.DB.Stream(), b.node.Catalog, x.Database, x.Position, out)
 	return d, out, slot.Gone(x.Name, err)
 }
 
@@ -193,7 +193,7 @@ func (b *Backend) slotChanges(ctx context.Context, args arguments, consume, bina
 	if err != nil {
 		return nil, err
 	}
-	defer b.s.Slots().Release(x.Name)
+	defer b.node.Slots.Release(x.Name)
 	var taken room.Growing
 	d, out, err := b.decoder(ctx, x, options, func(at kv.Position, xid kv.XID, data []byte) error {
 		if !binary && (!utf8.Valid(data) || slices.Contains(data, 0)) { // a message may have any bytes
@@ -217,7 +217,7 @@ func (b *Backend) slotChanges(ctx context.Context, args arguments, consume, bina
 		end = min(end, args.position(1))
 	}
 	d.Done = func(t *decode.Transaction) error {
-		b.s.Slots().Decoded(x.Name, t.End-t.Start)
+		b.node.Slots.Decoded(x.Name, t.End-t.Start)
 		if most, _ := args[2].(int64); most > 0 && int64(len(rows)) >= most {
 			return errEnoughChanges
 		}
@@ -227,15 +227,15 @@ func (b *Backend) slotChanges(ctx context.Context, args arguments, consume, bina
 		return nil, slot.Gone(x.Name, err)
 	}
 	if consume {
-		return rows, b.s.Slots().Confirm(x.Name, d.Position())
+		return rows, b.node.Slots.Confirm(x.Name, d.Position())
 	}
 	return rows, nil
 }
 
 // slotRows implements pg_get_replication_slots.
 func (b *Backend) slotRows() (rows [][]any) {
-	end, _ := b.s.DB().Stream().Ends()
-	for _, x := range b.s.Slots().List() {
+	end, _ := b.node.DB.Stream().Ends()
+	for _, x := range b.node.Slots.List() {
 		restart, status, safe := lsn(x.Position), "reserved", any(nil)
 		if x.Lost {
 			restart, status = nil, "lost"
@@ -248,14 +248,14 @@ func (b *Backend) slotRows() (rows [][]any) {
 }
 
 // pluginSession is the session as output plugins see it (decode.Session).
-type pluginSession struct{ s Session }
+type pluginSession struct{ *Backend }
 
 func (d pluginSession) Format() *format.Context           { return d.s.Format() }
 func (d pluginSession) Encoding() *charset.Set            { return d.s.Encoding() }
 func (d pluginSession) Debug(message string, args ...any) { d.s.Debug(message, args...) }
 
 func (d pluginSession) Latest() (catalog.Snapshot, error) {
-	return d.s.Catalogs().Latest(d.s.Database().OID)
+	return d.node.Catalog.Latest(d.s.Database().OID)
 }
 
 func (d pluginSession) TypeName(c catalog.Snapshot, t *types.Type) string {

@@ -112,7 +112,7 @@ func (b *Backend) DropSubscription(ctx context.Context, w catalog.Writer, drop *
 			return err
 		}
 	}
-	if err := b.s.Subscribers().Halt(ctx, x); err != nil {
+	if err := b.node.Subscribers.Halt(ctx, x); err != nil {
 		return err
 	}
 	if err := b.s.DDL(ctx, w).Run(drop); err != nil {
@@ -189,12 +189,12 @@ func (b *Backend) StartApply(ctx context.Context, subscription types.OID) (from 
 
 // CheckDropDatabase refuses to drop a database that a subscription or a slot's reader uses (ddl.Sessions).
 func (b *Backend) CheckDropDatabase(d *desc.Database) error {
-	c, err := b.s.Catalogs().Latest(d.OID)
+	c, err := b.node.Catalog.Latest(d.OID)
 	if err != nil {
 		return err
 	}
 	active := 0
-	for _, x := range b.s.Slots().List() {
+	for _, x := range b.node.Slots.List() {
 		if x.Database == d.OID && x.User != 0 {
 			active++
 		}
@@ -216,9 +216,9 @@ func (b *Backend) CheckDropDatabase(d *desc.Database) error {
 
 // DropSlots drops the slots of a database (ddl.Sessions).
 func (b *Backend) DropSlots(ctx context.Context, database types.OID) error {
-	for _, x := range b.s.Slots().List() {
+	for _, x := range b.node.Slots.List() {
 		if x.Database == database {
-			if err := b.s.Slots().Drop(ctx, x.Name, b.s.PID(), false); err != nil {
+			if err := b.node.Slots.Drop(ctx, x.Name, b.s.PID(), false); err != nil {
 				return err
 			}
 		}
@@ -228,7 +228,7 @@ func (b *Backend) DropSlots(ctx context.Context, database types.OID) error {
 
 // mayDropSlot keeps a restored copy from dropping the publisher's slot, which the original subscriber may still be reading.
 func (b *Backend) mayDropSlot(subscription *desc.Subscription) error {
-	state, err := identity.Load(b.s.DB())
+	state, err := identity.Load(b.node.DB)
 	if err != nil || !state.Paused(subscription.OID) {
 		return err
 	}

@@ -48,8 +48,8 @@ func (b *Backend) Stream(ctx context.Context, c *sender.Command, timeout func() 
 	if err != nil {
 		return err
 	}
-	defer b.s.Slots().Release(x.Name)
-	w := &sender.Sender{Slots: b.s.Slots(), Slot: x.Name, Clock: b.s.Subscribers().Clock, Timeout: timeout, Reconfigure: reload}
+	defer b.node.Slots.Release(x.Name)
+	w := &sender.Sender{Slots: b.node.Slots, Slot: x.Name, Clock: b.node.Subscribers.Clock, Timeout: timeout, Reconfigure: reload}
 	d, _, err := b.decoder(ctx, x, c.Options, w.Send)
 	if err != nil {
 		return err
@@ -80,12 +80,12 @@ func (b *Backend) senderRows() (rows [][]any, err error) {
 		return nil, err
 	}
 	privileged := privilege.Inherits(snapshot, b.s.User().OID, system.ReadAllStats)
-	for _, p := range b.s.Peers() {
+	for _, p := range b.node.Peers() {
 		if !p.Leads {
 			rows = append(rows, senderRow(&p, privileged))
 		}
 	}
-	for _, other := range b.s.Backends() {
+	for _, other := range b.node.Backends() {
 		if other.Kind != stats.WALSender {
 			continue
 		}

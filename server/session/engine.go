@@ -20,8 +20,6 @@ import (
 	"datapunk/server/notify"
 	"datapunk/server/parallel"
 	"datapunk/server/replication"
-	"datapunk/server/replication/slot"
-	"datapunk/server/replication/subscriber"
 	"datapunk/server/sequence"
 	"datapunk/server/stats"
 	"datapunk/server/tablestats"
@@ -64,22 +62,20 @@ type Engine struct {
 	Parts int
 
 	// These are nil on a node that is only looked at.
-	Cluster     Cluster
-	Host        ext.Host
-	Backups     *Backups
-	Integrity   Integrity
-	Slots       *slot.Slots
-	Subscribers *subscriber.Workers
+	Cluster   Cluster
+	Host      ext.Host
+	Backups   *Backups
+	Integrity Integrity
 
 	// Init sets these up.
 	Maintenance maintenance.Node
 	DistSQL     distsql.Node
+	Replication replication.Node
 	Workers     parallel.Pool
 	tables      tablestats.Node
 	stats       stats.Node
 
 	role    role
-	origins replication.Origins
 	writers parallel.WriteLoad
 	rows    sequence.RowNumbers
 
@@ -117,6 +113,8 @@ func (e *Engine) Init() *Engine {
 	e.Maintenance = maintenance.Node{DB: e.DB, Catalog: e.Catalog, Tables: &e.tables, Stats: &e.stats, Configuration: e, Now: e.Now,
 		Follows: e.Follows, Loads: make(chan struct{}, 1)}
 	e.DistSQL = distsql.Node{Context: e.Context, DB: e.DB, Catalog: e.Catalog, Entropy: e.Entropy, RunWorker: e.runWorker}
+	e.Replication = replication.Node{DB: e.DB, Catalog: e.Catalog, Start: e.Start, Now: e.Now, Follows: e.Follows, SystemID: e.SystemID,
+		Backends: e.backends, Peers: e.peers}
 	return e
 }
 

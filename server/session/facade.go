@@ -19,8 +19,6 @@ import (
 	"datapunk/server/call"
 	"datapunk/server/client"
 	"datapunk/server/member"
-	"datapunk/server/replication/slot"
-	"datapunk/server/replication/subscriber"
 	"datapunk/server/setting"
 	"datapunk/server/stats"
 	"datapunk/server/tablestats"
@@ -94,24 +92,18 @@ func (f facade) AsOwner(owner types.OID) (restore func()) { return f.s.forOwner(
 func (f facade) RunStatement(ctx context.Context, run func(context.Context) error) error {
 	return f.s.statement(ctx, run)
 }
-func (f facade) Replica() bool                                { return f.s.current().replica }
-func (f facade) Calls() *call.Stack                           { return f.s.calls }
-func (f facade) Space() *spill.Space                          { return f.s.space() }
-func (f facade) TempFiles() *spill.Directory                  { return f.s.engine.Temporary }
-func (f facade) CheckLargeObject(oid types.OID) error         { return f.s.largeObjects.Exists(oid) }
-func (f facade) InExtensionScript() bool                      { return f.s.scripts.Name() != "" }
-func (f facade) Terminate(why error)                          { f.s.End(why) }
-func (f facade) RecordCommand(id desc.ID, tag string)         { f.s.events.RecordObject(id, tag) }
-func (f facade) Catalogs() *store.Store                       { return f.s.engine.Catalog }
-func (f facade) Builtins() *function.Registry                 { return f.s.engine.Functions }
-func (f facade) Standby() bool                                { return f.s.engine.Follows() }
-func (f facade) NodeStart() datetime.Timestamp                { return f.s.engine.Start }
-func (f facade) SystemID(ctx context.Context) (uint64, error) { return f.s.engine.SystemID(ctx) }
-func (f facade) Slots() *slot.Slots                           { return f.s.engine.Slots }
-func (f facade) Subscribers() *subscriber.Workers             { return f.s.engine.Subscribers }
-func (f facade) MemoryLimit() int64                           { return f.s.engine.Memory.Limit() }
-func (f facade) Member() *member.Member                       { return f.s.engine.Cluster.Member() }
-func (f facade) LastReplay() int64                            { return f.s.engine.role.replayed.Load() }
+func (f facade) Replica() bool                        { return f.s.current().replica }
+func (f facade) Calls() *call.Stack                   { return f.s.calls }
+func (f facade) Space() *spill.Space                  { return f.s.space() }
+func (f facade) TempFiles() *spill.Directory          { return f.s.engine.Temporary }
+func (f facade) CheckLargeObject(oid types.OID) error { return f.s.largeObjects.Exists(oid) }
+func (f facade) InExtensionScript() bool              { return f.s.scripts.Name() != "" }
+func (f facade) Terminate(why error)                  { f.s.End(why) }
+func (f facade) RecordCommand(id desc.ID, tag string) { f.s.events.RecordObject(id, tag) }
+func (f facade) Catalogs() *store.Store               { return f.s.engine.Catalog }
+func (f facade) Builtins() *function.Registry         { return f.s.engine.Functions }
+func (f facade) MemoryLimit() int64                   { return f.s.engine.Memory.Limit() }
+func (f facade) Member() *member.Member               { return f.s.engine.Cluster.Member() }
 func (f facade) Promote(ctx context.Context, wait bool, seconds int64) (bool, error) {
 	return f.s.promote(ctx, wait, seconds)
 }

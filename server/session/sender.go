@@ -80,7 +80,7 @@ func (s *Session) obey(ctx context.Context, c *sender.Command) error {
 	case sender.Create:
 		return s.slotWithSnapshot(ctx, c)
 	case sender.Drop:
-		return s.engine.Slots.Drop(ctx, c.Slot, s.pid, c.Wait)
+		return s.engine.Replication.Slots.Drop(ctx, c.Slot, s.pid, c.Wait)
 	}
 	return s.replication.Stream(ctx, c, s.senderTimeout(), s.reconfigure)
 }

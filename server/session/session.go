@@ -45,6 +45,7 @@ import (
 	"datapunk/server/guc"
 	"datapunk/server/lo"
 	"datapunk/server/locking"
+	"datapunk/server/maintenance"
 	"datapunk/server/notify"
 	"datapunk/server/replication"
 	"datapunk/server/sequence"
@@ -139,6 +140,16 @@ type Session struct {
 	}
 }
 
+// adapters holds the stateless parts of a session's function.Env in one allocation.
+type adapters struct {
+	names    names
+	routines routines
+	locks    locking.Locks
+	files    serverfile.Access
+	search   textsearch.Loader
+	storage  maintenance.Runner
+}
+
 // firstPID is what the numbers of sessions are above.
 const firstPID = 1000
 
@@ -213,20 +224,21 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
 		random: rand.New(rand.NewPCG(binary.LittleEndian.Uint64(seed[:]), binary.LittleEndian.Uint64(seed[8:])))}
 	s.memory, s.files.Directory, s.files.Removed, s.log.sampler = e.Memory.Child(), e.Temporary, s.removed, s.random
-	f, names := facade{s}, &names{s.inspect(), s}
+	f := facade{s}
 	s.calls, s.events, s.largeObjects = call.New(language{s}), eventtrigger.New(f), lo.New(f)
 	s.scripts, s.sequences, s.temp = extscript.New(f), sequence.New(f), tempschema.New(f)
-	s.stats, s.replication = stats.NewReader(f, &e.stats), replication.New(f, &e.origins)
+	s.stats, s.replication = stats.NewReader(f, &e.stats), replication.New(f, &e.Replication)
 	s.backend = stats.Backend{PID: pid, Kind: kind, Database: db.OID, Role: role.OID, Locker: s.kv.ID(), Started: e.Now()}
 	s.domains = domain.New(f)
 	s.checks.Init(f)
 	s.notify.Init(f, &e.notifications)
 	s.kv.OnLongWait(s.waited)
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
-	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: names, Lax: new(atomic.Bool)}
-	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: &s.vars, Names: names, Objects: names, Sequences: &s.sequences,
-		Locks: locking.New(f), Activity: activity{s}, State: state{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s},
-		Routines: &routines{s: s}, Large: &s.largeObjects, Files: serverfile.New(f), Search: textsearch.New(f), Storage: s.Maintenance(),
+	a := &adapters{names{s.inspect(), s}, routines{s: s}, locking.New(f), serverfile.New(f), textsearch.New(f), s.Maintenance()}
+	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: &a.names, Lax: new(atomic.Bool)}
+	s.env = function.Env{Format: &s.format, Clock: clock{s}, Settings: &s.vars, Names: &a.names, Objects: &a.names, Sequences: &s.sequences,
+		Locks: &a.locks, Activity: activity{s}, State: state{s}, Functions: e.Functions, Runner: runner{s}, Random: random{s},
+		Routines: &a.routines, Large: &s.largeObjects, Files: &a.files, Search: &a.search, Storage: &a.storage,
 		Replication: &s.replication, Aside: e.Aside}
 	if e.Host != nil {
 		s.env.Session = extSession{s}

@@ -26,10 +26,9 @@ import (
 
 // role is what the node is in its cluster.
 type role struct {
-	follows  atomic.Bool
-	sure     atomic.Pointer[func(context.Context) error] // of a leader: that it still is
-	replayed atomic.Int64                                // when the leader made the last commit that was redone, in µs since 2000
-	changed  atomic.Uint64                               // the last redone commit that changed the catalog
+	follows atomic.Bool
+	sure    atomic.Pointer[func(context.Context) error] // of a leader: that it still is
+	changed atomic.Uint64                               // the last redone commit that changed the catalog
 
 	processes stats.PeerTable
 }
@@ -125,7 +124,7 @@ func (r *redone) Applied(at kv.Timestamp) {
 }
 
 func (r *redone) Shown(last kv.Timestamp) {
-	r.engine.role.replayed.Store(int64(datetime.TimestampOf(last.Time())))
+	r.engine.Replication.LastReplay.Store(int64(datetime.TimestampOf(last.Time())))
 	for _, c := range r.unseen { // segments that were made before now lack these rows
 		r.engine.tables.Rows.AddWritten(c.Storage, c.Changed)
 		r.engine.Maintenance.NoteLoad(c.Rows)

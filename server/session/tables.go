@@ -43,7 +43,7 @@ func (t tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 		return t.s.largeObjects.CatalogRows(env.Env.Context, rel.OID)
 	case rel.OID == desc.ClassSubscribedTable:
 		return t.s.engine.System.Collect(rel.OID, func(r *system.Rows) error {
-			system.SubscribedTables(r, t.snapshot, t.s.engine.Subscribers.Begun)
+			system.SubscribedTables(r, t.snapshot, t.s.engine.Replication.Subscribers.Begun)
 			return nil
 		})
 	}
