@@ -45,7 +45,7 @@ type Extension struct {
 	Types map[string]*types.Form
 	// Wrappers are its foreign data wrappers, by name. Each adds the symbols NAME_handler and NAME_validator.
 	Wrappers map[string]Wrapper
-	// Settings are what its functions ask function.Settings for. They have to begin with the extension's name.
+	// Settings are what its functions ask function.Settings for. Their names have a prefix and a dot.
 	Settings []Setting
 
 	// Start returns the extension's state for one node. It is called once, by the first Host.State that asks for it. If the state is
@@ -67,12 +67,17 @@ type Setting struct {
 	Options     []string
 	Context     string // who may change it and when, as pg_settings has it; "" is user
 	About, More string
+	// Extension is the name of the extension, which Settings fills in.
+	Extension string
 }
 
 // Settings are those of all extensions.
 func Settings() (list []Setting) {
 	for _, name := range slices.Sorted(maps.Keys(registered)) {
-		list = append(list, registered[name].Settings...)
+		for _, s := range registered[name].Settings {
+			s.Extension = name
+			list = append(list, s)
+		}
 	}
 	return list
 }

@@ -80,8 +80,8 @@ type Session interface {
 	// System runs one query of the extension's own in the current transaction, as the bootstrap superuser and with pg_catalog as
 	// its search path. The text must be constant. Arguments are typed as Row describes, and nil as text.
 	System(sql string, args ...any) ([]Row, error)
-	// OnCommit calls fn once the current transaction has committed, unless it was rolled back to an earlier savepoint. fn must not
-	// block or use the Session.
+	// OnCommit calls fn once the current transaction has committed, unless it was rolled back to an earlier savepoint. fn runs
+	// on another goroutine, when other sessions see the commit. It must not use the Session.
 	OnCommit(fn func())
 }
 

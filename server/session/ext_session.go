@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"time"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -54,7 +55,23 @@ func (x extSession) Superuser() bool                    { return x.s.superuser()
 func (x extSession) Catalog() (catalog.Snapshot, error) { return x.s.snapshot() }
 func (x extSession) Setting(name string) string         { return x.s.Setting(name) }
 func (x extSession) Notice(e *pgerr.Error)              { x.s.notice(e) }
-func (x extSession) OnCommit(fn func())                 { x.s.txn.OnCommit(func(kv.Timestamp) { fn() }) }
+
+// OnCommit implements ext.Session. The store calls back before the commit is durable and visible, so fn waits for that.
+func (x extSession) OnCommit(fn func()) {
+	e := x.s.engine
+	x.s.txn.OnCommit(func(at kv.Timestamp) {
+		e.Aside(func() {
+			ctx, cancel := context.WithTimeout(e.Context, time.Minute) // a deposed leader's commit never becomes visible
+			defer cancel()
+			for e.DB.Visible() < at {
+				if e.sleep(ctx, 1000) != nil {
+					return
+				}
+			}
+			fn()
+		})
+	})
+}
 
 func (x extSession) System(sql string, args ...any) (rows []ext.Row, err error) {
 	params := make([]*vector.Vector, len(args))

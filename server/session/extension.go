@@ -3,7 +3,6 @@ package session
 import (
 	"cmp"
 	"context"
-	"strings"
 	"sync"
 
 	"datapunk/catalog/desc"
@@ -35,9 +34,8 @@ var DefineSettings = sync.OnceFunc(func() {
 	var list []setting.Setting
 	about := map[string]setting.Description{}
 	for _, s := range ext.Settings() {
-		of, _, _ := strings.Cut(s.Name, ".")
 		list = append(list, setting.Setting{Name: s.Name, Kind: setting.KindNamed(s.Kind), Default: s.Default, Min: s.Min, Max: s.Max, Options: s.Options,
-			Context: setting.Context(cmp.Or(s.Context, string(setting.User))), Extension: of})
+			Context: setting.Context(cmp.Or(s.Context, string(setting.User))), Extension: s.Extension})
 		about[s.Name] = setting.Description{Category: "Customized Options", Short: s.About, Extra: s.More}
 	}
 	setting.Define(list, about)
