@@ -19,6 +19,7 @@ import (
 	_ "datapunk/ext/lo"
 	_ "datapunk/ext/ltree"
 	_ "datapunk/ext/moddatetime"
+	_ "datapunk/ext/pg_cron"
 	_ "datapunk/ext/pg_hint_plan"
 	_ "datapunk/ext/pg_prewarm"
 	_ "datapunk/ext/pg_stat_statements"

@@ -1,0 +1,1 @@
+-- The objects are the same. This version exists for scripts that name it.

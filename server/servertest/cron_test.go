@@ -1,0 +1,47 @@
+package servertest
+
+import "testing"
+
+func TestCron(t *testing.T) {
+	t.Parallel()
+	url := Start(t)
+	db := freshEnd(t, url, "shop")
+	db.do(`CREATE EXTENSION pg_cron; CREATE ROLE al LOGIN; GRANT USAGE ON SCHEMA cron TO al; CREATE TABLE ran (who text); GRANT ALL ON ran TO al;
+		CREATE SEQUENCE tries; CREATE PROCEDURE two() LANGUAGE plpgsql AS 'BEGIN COMMIT; END';
+		CREATE ROLE reader LOGIN; ALTER ROLE reader SET default_transaction_read_only = on`)
+	db.reload("cron.log_statement", "off")
+	db.do("BEGIN", "SELECT cron.schedule('1 second', $$INSERT INTO ran VALUES ('undone')$$)", "ROLLBACK")
+	db.do(`SELECT cron.schedule(name, 'RETRIES=1 1 second', command) FROM (VALUES ('call', 'CALL two()'), ('open', 'BEGIN'), ('vacuum', 'VACUUM ran'),
+		('retry', 'SELECT 1 / (nextval(''tries'') - 1)'), ('serializable', 'BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE ran; COMMIT')) j (name, command)`,
+		"SELECT cron.schedule_in_database('read', '1 second', 'SELECT 1', 'shop', 'reader'), cron.schedule('sleep', '1 second', 'SELECT pg_sleep(600)')",
+		"SET ROLE al", "SELECT cron.schedule('own', '1 second', 'RESET ROLE; INSERT INTO ran VALUES (current_user)')")
+	db.comes("SELECT jobname FROM cron.job", "own")
+	db.refuses("UPDATE cron.job SET username = 'postgres'", "permission denied")
+	db.refuses("SELECT cron.unschedule(2)", "permission denied")
+	db.do("RESET ROLE")
+	db.refuses("SELECT cron.schedule_in_database('far', '@daily', '', 'postgres')", "cron.database_name")
+	db.comes("SELECT DISTINCT jobname, status FROM cron.job JOIN cron.job_run_details USING (jobid) WHERE status <> 'running' ORDER BY 1, 2",
+		"call|succeeded open|failed own|succeeded read|succeeded retry|failed retry|succeeded serializable|succeeded vacuum|succeeded")
+	db.comes("SELECT DISTINCT who FROM ran", "al")
+
+	db.reload("cron.max_run_details", "2")
+	db.do("DELETE FROM cron.job WHERE jobname <> 'own'")
+	db.comes("SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)'", "0")
+	db.comes("SELECT count(*) FROM cron.job_run_details", "2")
+}
+
+// TestCronFailover stops the leader while one job has not committed yet and another has. Each takes effect once.
+func TestCronFailover(t *testing.T) {
+	a, b, _ := three(t, nil, `CREATE EXTENSION pg_cron; CREATE TABLE effect (job text); CREATE TABLE hold (); INSERT INTO hold DEFAULT VALUES;
+		CREATE PROCEDURE wait() LANGUAGE plpgsql AS 'BEGIN WHILE EXISTS (TABLE hold) LOOP PERFORM pg_sleep(0.02); END LOOP; END'`)
+	db := a.writer()
+	db.do(`SELECT cron.schedule('1 second', $$INSERT INTO effect VALUES ('pending'); CALL wait()$$),
+		cron.schedule('RETRIES=3 1 second', $$BEGIN; INSERT INTO effect VALUES ('committed'); COMMIT; CALL wait()$$)`)
+	db.comes("SELECT count(*), (TABLE effect) FROM cron.job_run_details WHERE status = 'running'", "2|committed")
+	db.do("UPDATE cron.job SET schedule = 'RETRIES=3 0 0 30 2 *'") // no further runs
+	a.stop()
+	db = b.writer()
+	db.do("DELETE FROM hold")
+	db.comes("SELECT jobid, status FROM cron.job_run_details ORDER BY jobid, runid", "1|failed 1|succeeded 2|failed")
+	db.comes("TABLE effect ORDER BY 1", "committed pending")
+}
