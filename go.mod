@@ -97,4 +97,5 @@ require (
 	github.com/hashicorp/memberlist v0.5.4
 	github.com/minio/minio-go/v7 v7.4.1
 	go.etcd.io/raft/v3 v3.7.0
+	golang.org/x/time v0.16.0
 )

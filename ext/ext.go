@@ -53,6 +53,8 @@ type Extension struct {
 	Start func(Host) (state any, err error)
 	// Statements observes the statements of all sessions, whether or not their databases have the extension.
 	Statements *StatementHook
+	// Routes are served whether or not a database has the extension.
+	Routes []Route
 	// Jobs lists the extension's background jobs in one database that has it. It is called on the primary: when that starts, after
 	// JobRunner.Reload, and every minute. A job that it no longer lists is cancelled and loses its history.
 	Jobs func(ctx context.Context, host Host, database string) ([]Job, error)

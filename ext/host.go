@@ -2,6 +2,7 @@ package ext
 
 import (
 	"context"
+	"net/http"
 	"time"
 
 	"datapunk/catalog"
@@ -25,6 +26,9 @@ type Host interface {
 	State(extension string) (any, error)
 	// Connect opens a session without authentication. The caller has to close it.
 	Connect(Login) (Conn, error)
+	// HTTPClient returns the client for calls to other servers on behalf of a role, or an error if the role may make none. The client
+	// has the node's allow-list and timeout of this moment, so it should not be kept.
+	HTTPClient(role types.OID) (*http.Client, error)
 	// Jobs returns the job runner.
 	Jobs() JobRunner
 }
@@ -76,7 +80,7 @@ type Session interface {
 	// Setting returns the session's value of a setting.
 	Setting(name string) string
 	// Notice sends a message of the given Severity to the client.
-	Notice(*pgerr.Error)
+	Notice(*Error)
 	// System runs one query of the extension's own in the current transaction, as the bootstrap superuser and with pg_catalog as
 	// its search path. The text must be constant. Arguments are typed as Row describes, and nil as text.
 	System(sql string, args ...any) ([]Row, error)

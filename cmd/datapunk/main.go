@@ -12,7 +12,7 @@ const usage = `usage: datapunk COMMAND [flags]
 
   start     run a node (--data DIR, --listen HOST:PORT, --socket DIR,
             --config FILE, --memory SIZE, --no-create, --password-file FILE,
-            --tls-cert FILE, --tls-key FILE, -c NAME=VALUE for any setting;
+            --tls-cert FILE, --tls-key FILE, --http ADDR|off, -c NAME=VALUE;
             --join HOST and --token TOKEN for a new node of a cluster)
   sql       a small SQL shell (sql [URL]; without one it finds a node of
             this machine)

@@ -13,6 +13,7 @@ import (
 	_ "datapunk/ext/file_fdw"
 	_ "datapunk/ext/fuzzystrmatch"
 	_ "datapunk/ext/hstore"
+	_ "datapunk/ext/http"
 	_ "datapunk/ext/insert_username"
 	_ "datapunk/ext/intarray"
 	_ "datapunk/ext/isn"

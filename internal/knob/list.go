@@ -28,6 +28,13 @@ var (
 	Distribute                      = Text{"datapunk.distribute"}
 	ElectionTimeout                 = Whole{"datapunk.election_timeout"}
 	History                         = Whole{"datapunk.history"}
+	HTTP                            = Text{"datapunk.http"}
+	HTTPHosts                       = Text{"datapunk.http_hosts"}
+	HTTPMaxBody                     = Whole{"datapunk.http_max_body"}
+	HTTPRateLimit                   = Whole{"datapunk.http_rate_limit"}
+	HTTPTimeout                     = Whole{"datapunk.http_timeout"}
+	OutboundAllow                   = Text{"datapunk.outbound_allow"}
+	OutboundTimeout                 = Whole{"datapunk.outbound_timeout"}
 	LogKeepSize                     = Whole{"datapunk.log_keep_size"}
 	MaxStaleness                    = Whole{"datapunk.max_staleness"}
 	ReplaceAfter                    = Whole{"datapunk.replace_after"}
@@ -126,9 +133,6 @@ var (
 	HintPlanEnableHintTable         = Flag{"pg_hint_plan.enable_hint_table"}
 	HintPlanMessageLevel            = Text{"pg_hint_plan.message_level"}
 	HintPlanParseMessages           = Text{"pg_hint_plan.parse_messages"}
-	PgStatStatementsMax             = Whole{"pg_stat_statements.max"}
-	PgStatStatementsTrack           = Text{"pg_stat_statements.track"}
-	PgStatStatementsTrackUtility    = Flag{"pg_stat_statements.track_utility"}
 	PasswordEncryption              = Text{"password_encryption"}
 	PlanCacheMode                   = Text{"plan_cache_mode"}
 	PLpgSQLCheckAsserts             = Flag{"plpgsql.check_asserts"}

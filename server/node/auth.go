@@ -80,8 +80,9 @@ func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 	var rule *hba.Rule
 	_, local := c.Conn.(*net.UnixConn)
 	switch {
+	case o.via == viaDial:
 	case rules != nil:
-		if rule, err = n.ruled(rules, c, shared, r); err != nil {
+		if rule, err = n.ruled(rules, c, o.secured != nil, shared, r); err != nil {
 			return nil, err
 		}
 		method = rule.Method
@@ -92,6 +93,9 @@ func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 		method = "md5"
 	default:
 		method = "scram-sha-256"
+	}
+	if o.via == viaHTTP && (method == "trust" || method == "peer") {
+		method = "md5" // which takes SCRAM passwords too
 	}
 	switch method {
 	case "trust":
@@ -142,8 +146,8 @@ func refused(message string, args ...any) *pgerr.Error {
 }
 
 // ruled is the rule for a client who may come in if he proves who he is.
-func (n *Node) ruled(rules *hba.Rules, c pgwire.Client, shared catalog.Snapshot, r *desc.Role) (*hba.Rule, error) {
-	who := hba.Client{Encrypted: c.Certificate != nil, User: c.User, Database: c.Database, Member: func(name string) bool {
+func (n *Node) ruled(rules *hba.Rules, c pgwire.Client, encrypted bool, shared catalog.Snapshot, r *desc.Role) (*hba.Rule, error) {
+	who := hba.Client{Encrypted: encrypted, User: c.User, Database: c.Database, Member: func(name string) bool {
 		of, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: name}).(*desc.Role)
 		return r != nil && of != nil && privilege.Reaches(shared, r.OID, of.OID)
 	}}

@@ -1,12 +1,8 @@
 package node
 
 import (
-	"bufio"
-	"bytes"
 	"context"
 	"encoding/json"
-	"io"
-	"net"
 	"net/http"
 	"strings"
 	"time"
@@ -18,9 +14,6 @@ import (
 
 // A node answers HTTP on the port of its clients, as Patroni does on its own, so that load balancers and probes find the
 // leader. It tells nothing but its own role.
-
-// mostRequest is how long the head of a request may be.
-const mostRequest = 16 << 10
 
 // health is the body of an answer.
 type health struct {
@@ -63,12 +56,8 @@ func (n *Node) health(lag string) health {
 	return h
 }
 
-// HTTP answers one request (pgwire.Backend).
-func (n *Node) HTTP(conn net.Conn, in io.Reader) {
-	request, err := http.ReadRequest(bufio.NewReader(io.LimitReader(in, mostRequest)))
-	if err != nil {
-		return
-	}
+// serveProbe answers a health probe, and any request that no route takes.
+func (n *Node) serveProbe(w http.ResponseWriter, request *http.Request) {
 	h, status := n.health(request.URL.Query().Get("lag")), http.StatusServiceUnavailable
 	good := h.State == "running"
 	switch strings.TrimSuffix(request.URL.Path, "/") {
@@ -93,11 +82,9 @@ func (n *Node) HTTP(conn net.Conn, in io.Reader) {
 	if good {
 		status = http.StatusOK
 	}
-	body, _ := json.Marshal(h)
-	if body = append(body, '\n'); request.Method == http.MethodOptions {
-		body = nil
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Connection", "close")
+	if w.WriteHeader(status); request.Method != http.MethodOptions {
+		_ = json.NewEncoder(w).Encode(h) // the client may be gone
 	}
-	_ = conn.SetWriteDeadline(time.Now().Add(time.Second))
-	_ = (&http.Response{StatusCode: status, ProtoMajor: 1, ProtoMinor: 1, Close: true, Request: request, Header: http.Header{"Content-Type": {"application/json"}},
-		ContentLength: int64(len(body)), Body: io.NopCloser(bytes.NewReader(body))}).Write(conn)
 }

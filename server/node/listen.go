@@ -34,6 +34,9 @@ func (n *Node) listen(o config.Options, addresses []string) error {
 			return err
 		}
 	}
+	if err := n.listenHTTP(); err != nil {
+		return err
+	}
 	n.accept()
 	return nil
 }
@@ -58,6 +61,10 @@ func (n *Node) accept() {
 	for _, l := range n.listeners {
 		n.wait.Add(1)
 		go n.acceptAt(l)
+	}
+	if n.httpListener != nil {
+		n.wait.Add(1)
+		go n.acceptAt(n.httpListener)
 	}
 }
 
@@ -94,7 +101,11 @@ func (n *Node) acceptAt(l net.Listener) {
 		}
 		n.wait.Go(func() {
 			defer n.untrack(c)
-			n.caller(c).serve()
+			if l == n.httpListener {
+				n.web().Serve(n.living, c, c, true)
+			} else {
+				n.caller(c).serve()
+			}
 		})
 	}
 }
@@ -118,6 +129,9 @@ func (n *Node) untrack(c net.Conn) {
 func (n *Node) closeListeners() {
 	for _, l := range n.listeners {
 		l.Close()
+	}
+	if n.httpListener != nil {
+		n.httpListener.Close()
 	}
 	for _, path := range n.sockets {
 		os.Remove(path)

@@ -31,6 +31,7 @@ import (
 	"datapunk/server/journal"
 	"datapunk/server/member"
 	"datapunk/server/session"
+	"datapunk/server/web"
 	"datapunk/sql/builtin"
 	"datapunk/sql/function"
 	"datapunk/types/datetime"
@@ -69,6 +70,9 @@ type Node struct {
 	fence         fence
 	disk          diskProbe
 
+	web          func() *web.Server
+	httpListener net.Listener // nil unless HTTP has an address of its own
+
 	conns struct {
 		sync.Mutex
 		of map[net.Conn]bool // of clients
@@ -86,7 +90,7 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 	configuration.Fix("datapunk.memory", strconv.FormatInt(memoryOf(o).all>>20, 10))
 	o.Settings = configuration.Settings()
 	n := newNode(ctx)
-	n.configuration, n.options = configuration, o
+	n.configuration, n.options, n.web = configuration, o, sync.OnceValue(n.newWebServer)
 	n.rules.Store(rules)
 	if err := n.conduct(o); err != nil {
 		return nil, err

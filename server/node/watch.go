@@ -26,6 +26,7 @@ type caller struct {
 	*Node
 	service *service // from its authentication on
 	conn    net.Conn
+	via     via
 	client  *journal.Client
 	name    string // of the client's machine, if names are looked up and it has one
 

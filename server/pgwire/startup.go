@@ -14,8 +14,12 @@ import (
 // other gives the backend a connection that does not speak this protocol, and tells whether it was one.
 func (c *Conn) other() bool {
 	head, _ := c.in.Peek(4)
+	if strings.HasPrefix(string(head), "\x16\x03") { // a TLS handshake without an SSLRequest is HTTPS
+		c.backend.HTTP(c.net, c.in)
+		return true
+	}
 	switch string(head) {
-	case "GET ", "HEAD", "OPTI":
+	case "GET ", "HEAD", "OPTI", "POST", "PUT ", "PATC", "DELE":
 		c.backend.HTTP(c.net, c.in)
 		return true
 	case "\x00\x00\x00\x08":

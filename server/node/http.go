@@ -1,0 +1,82 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"datapunk/ext"
+	"datapunk/internal/clock"
+	"datapunk/internal/knob"
+	"datapunk/server/web"
+)
+
+// newWebServer is called for the node's first HTTP connection.
+func (n *Node) newWebServer() *web.Server {
+	o := web.Options{Clock: clock.Wall{}, Probes: http.HandlerFunc(n.serveProbe), Limits: n.httpLimits, Login: n.httpLogin,
+		Certificate: n.Certificate, Logf: n.journal.Printf}
+	for _, e := range ext.All() {
+		o.Routes = append(o.Routes, e.Routes...)
+	}
+	return web.New(o)
+}
+
+// HTTP serves a connection to the SQL port that speaks HTTP or HTTPS (pgwire.Backend).
+func (n *Node) HTTP(conn net.Conn, in io.Reader) {
+	n.web().Serve(n.living, conn, in, knob.HTTP.In(n.configuration) == "")
+}
+
+// listenHTTP opens the address of datapunk.http, if it has one.
+func (n *Node) listenHTTP() (err error) {
+	address := knob.HTTP.In(n.configuration)
+	if address == "" || address == "off" {
+		return nil
+	}
+	if n.httpListener, err = net.Listen("tcp", strings.TrimPrefix(address, "*")); err != nil {
+		return fmt.Errorf("--http takes HOST:PORT or off: %w", err)
+	}
+	return nil
+}
+
+func (n *Node) httpLimits() web.Limits {
+	c := n.configuration
+	machine, _ := os.Hostname()
+	own, _, _ := net.SplitHostPort(knob.HTTP.In(c))
+	names := strings.Join([]string{machine, own, c.Setting("listen_addresses"), knob.HTTPHosts.In(c)}, ",")
+	return web.Limits{Hosts: strings.Fields(strings.ReplaceAll(names, ",", " ")), Body: knob.HTTPMaxBody.In(c) << 10,
+		Rate: int(knob.HTTPRateLimit.In(c)), Timeout: time.Duration(knob.HTTPTimeout.In(c)) * time.Millisecond}
+}
+
+// httpLogin connects as a SQL client at the request's address would, so pg_hba.conf, limits and proxying to the leader all apply.
+func (n *Node) httpLogin(r *http.Request, user, password, database string) (*pgx.Conn, error) {
+	config, err := connConfig(user, database, func(context.Context) (net.Conn, error) {
+		return n.dialPipe(func(conn net.Conn) *caller {
+			c := n.caller(addressedConn{conn, addressOf(r.RemoteAddr), r.Context().Value(http.LocalAddrContextKey).(net.Addr)})
+			if c.via = viaHTTP; r.TLS != nil {
+				c.secured = describeTLS(*r.TLS)
+			}
+			return c
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	config.Password, config.RuntimeParams["application_name"] = password, "http"
+	return pgx.ConnectConfig(r.Context(), config)
+}
+
+// addressedConn is a connection with the addresses of another.
+type addressedConn struct {
+	net.Conn
+	remote, local net.Addr
+}
+
+func (c addressedConn) RemoteAddr() net.Addr { return c.remote }
+func (c addressedConn) LocalAddr() net.Addr  { return c.local }

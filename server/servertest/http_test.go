@@ -1,0 +1,107 @@
+package servertest
+
+import (
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+)
+
+// postSQL sends a body to /sql at a base URL with credentials, and checks that status and answer begin with want.
+func postSQL(t *testing.T, base, body, want string) {
+	t.Helper()
+	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
+	answer, err := client.Post(base+"/sql", "application/json", strings.NewReader(body))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer answer.Body.Close()
+	text, err := io.ReadAll(answer.Body)
+	if err != nil {
+		text = []byte("broken off")
+	}
+	if got := fmt.Sprintf("%d %s", answer.StatusCode, text); !strings.HasPrefix(got, want) {
+		t.Errorf("%s %s:\n got %s\nwant %s", base, body, cut(got, 300), want)
+	}
+}
+
+func TestHTTPSessions(t *testing.T) {
+	t.Parallel()
+	leader := newPeer(t, map[string]string{"datapunk.http_rate_limit": "100000"}).start()
+	db, address := leader.writer(), leader.node.Addr()
+	db.do(`CREATE ROLE al LOGIN PASSWORD 'secret'; CREATE TABLE note (who text); INSERT INTO note VALUES ('al'), ('bo');
+		ALTER TABLE note ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON note USING (who = current_user); GRANT SELECT, INSERT ON note TO al`)
+	const one = `{"query": "SELECT 1"}`
+	al, secure := "http://al:secret@"+address, "https://al:secret@"+address
+	postSQL(t, "http://postgres:any@"+address, one, "401") // though SQL connections are trusted
+	postSQL(t, al, `{"query": "SELECT *, $1::int a, $2::jsonb b, $3 c, $4 d, inet_client_addr() e FROM note", "params": [1, {"k": true}, null, ""]}`,
+		`200 {"columns":["who","a","b","c","d","e"],"rows":[["al",1,{"k":true},null,"","127.0.0.1"]],"tag":"SELECT 1"}`)
+	postSQL(t, al, `{"query": "DELETE FROM note"}`, `403 {"code":"42501"`)
+	postSQL(t, al, `{"query": "COPY note TO STDOUT"}`, `400 {"code":"0A000"`)
+	postSQL(t, al, `{"query": "SELECT 1 / (g - 90000) FROM generate_series(1, 90000) g"}`, "200 broken off")
+	postSQL(t, "http://al:secret@"+leader.another().node.Addr(), `{"query": "INSERT INTO note VALUES ('al')"}`, "200")
+
+	if err := os.WriteFile(db.do("SHOW hba_file"), []byte("hostssl all al 127.0.0.1/32 trust\nhost all postgres all trust\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	db.do("SELECT pg_reload_conf()")
+	postSQL(t, al, one, `401 {"code":"28000"`)
+	postSQL(t, "https://al:wrong@"+address, one, `401 {"code":"28P01"`)
+	postSQL(t, secure, one, "200")
+	db.reload("datapunk.http_timeout", "500ms")
+	postSQL(t, secure, `{"query": "SELECT pg_sleep(600)"}`, "504")
+	db.comes("SELECT count(*) FROM pg_stat_activity WHERE usename = 'al'", "0")
+}
+
+func TestHTTPAddress(t *testing.T) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.Close()
+	for _, setting := range []string{"off", l.Addr().String()} {
+		address := newPeer(t, map[string]string{"datapunk.http": setting}).start().node.Addr()
+		postSQL(t, "http://"+address, "", "404")
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			t.Fatal(err)
+		}
+		fmt.Fprint(conn, "GET /primary HTTP/1.1\r\n\r\n") // without a Host
+		if answer, _ := io.ReadAll(conn); !strings.Contains(string(answer), " 200 OK") {
+			t.Errorf("the probe got %q", answer)
+		}
+		conn.Close()
+	}
+	postSQL(t, "http://"+l.Addr().String(), "", "401")
+}
+
+func TestOutbound(t *testing.T) {
+	var requests atomic.Int32
+	remote := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		requests.Add(1)
+		body, _ := io.ReadAll(r.Body)
+		if r.URL.Path == "/stall" {
+			<-r.Context().Done()
+		}
+		fmt.Fprintf(w, "%s,%s", r.Method, body)
+	}))
+	defer remote.Close()
+	db, post := dialEnd(t, Start(t)), "SELECT status, content FROM http_post('"+remote.URL+"', urlencode('a&b'), 'text/plain')"
+	db.do("CREATE EXTENSION http; CREATE ROLE al")
+	db.refuses(post, "are not allowed")
+	db.reload("datapunk.outbound_allow", remote.Listener.Addr().String())
+	db.refuses("SET ROLE al; "+post, "datapunk_outbound")
+	db.do("CREATE ROLE datapunk_outbound ROLE al", "SET ROLE al")
+	if got := db.do(post); got != "200|POST,a%26b" || requests.Load() != 1 {
+		t.Errorf("%s after %d requests", got, requests.Load())
+	}
+	db.refuses(`SELECT http(('GET', '`+remote.URL+`', ARRAY[http_header('A', E'b\r\nC: d')], NULL, NULL))`, "invalid header")
+	db.do("SET statement_timeout = 200")
+	db.refuses("SELECT http_get('"+remote.URL+"/stall')", "statement timeout")
+}

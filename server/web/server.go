@@ -1,0 +1,102 @@
+// Package web is the node's HTTP server: the health probes, POST /sql, and the routes of extensions (ext.Route).
+//
+// Invariants:
+//
+//	W1  Apart from the probes, a request runs in a session of the role whose password it has. No address is trusted, since any
+//	    web page can send requests to loopback.
+//	W2  A request with a foreign Host (DNS rebinding) or Origin (cross-site request forgery) is refused before authentication.
+//	W3  There is no goroutine while there is no connection.
+package web
+
+import (
+	"context"
+	"crypto/tls"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"datapunk/ext"
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+)
+
+// Options are what a Server needs of its node.
+type Options struct {
+	Clock clock.Clock
+	// Probes answers all requests that match no route, without any check.
+	Probes http.Handler
+	Routes []ext.Route
+	// Limits returns the current limits.
+	Limits func() Limits
+	// Login opens a session under the rules for the request's address.
+	Login func(r *http.Request, user, password, database string) (*pgx.Conn, error)
+	// Certificate returns the node's, or nil if TLS is off.
+	Certificate func() *tls.Certificate
+	Logf        func(format string, args ...any)
+}
+
+// Limits hold for the requests to routes.
+type Limits struct {
+	Hosts   []string // names of this node, besides localhost and IP addresses
+	Body    int64    // bytes
+	Rate    int      // requests per second from one address
+	Timeout time.Duration
+}
+
+const (
+	maxHeaderBytes = 16 << 10
+	maxConnections = 1024
+	headerTimeout  = 10 * time.Second
+	idleTimeout    = time.Minute
+)
+
+// Server serves HTTP and HTTPS on connections that the node has accepted.
+type Server struct {
+	Options
+	routes      *http.ServeMux
+	rates       rates
+	connections chan struct{}
+}
+
+// New returns a server. It panics if the patterns of two routes conflict.
+func New(o Options) *Server {
+	s := &Server{Options: o, routes: http.NewServeMux(), connections: make(chan struct{}, maxConnections)}
+	s.routes.Handle("/", o.Probes)
+	for _, route := range append([]ext.Route{{Pattern: "POST /sql", Serve: serveSQL}}, o.Routes...) {
+		s.routes.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { s.serveRoute(w, r, route) })
+	}
+	return s
+}
+
+// Serve serves a connection until it is closed, reading from in. Without routes, or past maxConnections, it answers probes only.
+func (s *Server) Serve(ctx context.Context, c net.Conn, in io.Reader, routes bool) {
+	handler := s.Probes
+	select {
+	case s.connections <- struct{}{}:
+		defer func() { <-s.connections }()
+		if routes {
+			handler = s.routes
+		}
+	default:
+		handler = http.HandlerFunc(s.serveBusy)
+	}
+	_ = c.SetDeadline(s.Clock.Now().Add(headerTimeout))
+	l := newConnListener(c, in, s.Certificate)
+	server := &http.Server{Handler: handler, MaxHeaderBytes: maxHeaderBytes, ReadTimeout: headerTimeout, WriteTimeout: headerTimeout,
+		IdleTimeout: idleTimeout, BaseContext: func(net.Listener) context.Context { return ctx },
+		ErrorLog: log.New(io.Discard, "", 0)} // failed handshakes would fill the log; serveRoute logs panics
+	_ = server.Serve(l)
+}
+
+func (s *Server) serveBusy(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Connection", "close")
+	if _, pattern := s.routes.Handler(r); pattern == "/" {
+		s.Probes.ServeHTTP(w, r)
+		return
+	}
+	writeError(w, pgerr.New(pgerr.TooManyConnections, "too many HTTP connections"))
+}
