@@ -14,7 +14,7 @@ import (
 // and lower ones only.
 var levels = map[string]int{
 	"internal": 0, "types": 1, "cluster": 1, "kv": 2, "ingest": 2, "index": 3, "catalog": 3, "sql": 4, "planner": 5,
-	"executor": 6, "ext": 7, "server": 8, "cmd": 9, "test": 10,
+	"executor": 6, "ext": 7, "server": 8, "cmd": 9, "datapunk": 9, "test": 10, "bench": 10,
 }
 
 // rules says what a package may import of the module besides internal; a folder

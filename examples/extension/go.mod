@@ -1,0 +1,7 @@
+module example/extension
+
+go 1.26.0
+
+require datapunk v0.0.0
+
+replace datapunk => ../..

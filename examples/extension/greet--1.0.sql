@@ -1,0 +1,1 @@
+CREATE FUNCTION greet(name text) RETURNS text STRICT LANGUAGE C AS 'MODULE_PATHNAME', 'greet';
