@@ -4,14 +4,26 @@ GO ?= go
 BIN := bin/datapunk
 PREFIX ?= /usr/local
 
-.PHONY: help build install package try-package demo test test-server test-packages test-rare test-invariants long check oracle race invariants profile cliffs small crash corruption replication subscription-tests restores chaos failover demo-cluster soak fuzz sqlfuzz access history bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-clicks bench-mixed bench-growth bench-orders bench-files bench-cluster bench-apps bench-everyday bench-forms calibrate clean
+##@ Build and run
+.PHONY: help build quick compiler demo demo-cluster install package clean
 
 help: ## print this help
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^##@/ {print "\n" substr($$0, 5)} /^[a-z-]+:.*## / {printf "  make %-19s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-build: ## build bin/datapunk (needs Go and a C compiler; the first build compiles PostgreSQL's grammar)
-	@command -v $${CC:-cc} >/dev/null || { echo "a C compiler is needed: apt-get install gcc libc6-dev"; exit 1; }
+build: compiler ## build bin/datapunk with profile-guided optimization (needs Go and a C compiler)
 	$(GO) build -trimpath -pgo=cmd/datapunk/cpu.pprof -o $(BIN) ./cmd/datapunk
+
+quick: compiler ## build it without that optimization, which takes much less time
+	$(GO) build -trimpath -o $(BIN) ./cmd/datapunk
+
+compiler:
+	@command -v $${CC:-cc} >/dev/null || { echo "a C compiler is needed: apt-get install gcc libc6-dev"; exit 1; }
+
+demo: quick ## start a node on a scratch directory with a sample database, and serve until interrupted
+	@examples/demo/demo.sh $(BIN)
+
+demo-cluster: quick ## three nodes on loopback under load; the leader is killed and brought back, and the gap is printed
+	@examples/demo/cluster.sh $(BIN)
 
 install: build ## install the binary below PREFIX (/usr/local), with samples of its configuration
 	install -D -m 755 $(BIN) $(DESTDIR)$(PREFIX)/bin/datapunk
@@ -20,18 +32,15 @@ install: build ## install the binary below PREFIX (/usr/local), with samples of 
 package: ## make a tarball and a Debian package with a service, in bin/
 	@cmd/datapunk/package/build.sh
 
-try-package: package ## install the package on a bare Debian, restart, upgrade and kill it there (needs root and debootstrap)
-	@.ci/package.sh
+clean: ## remove what was built
+	rm -rf bin
 
-demo: build ## start a node on a scratch directory with a sample database, and serve until interrupted
-	@testdata/demo/demo.sh $(BIN)
+##@ Tests and checks (CI runs these)
+.PHONY: test test-server test-packages test-rare test-invariants test-example check race-short
 
-demo-cluster: build ## three nodes on loopback under load; the leader is killed and brought back, and the gap is printed
-	@testdata/demo/cluster.sh $(BIN)
-
-test: ## run all tests, and say how often they went the rare ways
+test: ## run all tests, and count the rare paths that they took
 	$(GO) build ./...
-	@GOGC=300 $(MAKE) --no-print-directory -j2 test-server test-packages test-rare test-invariants
+	@GOGC=300 $(MAKE) --no-print-directory -j2 test-server test-packages test-rare test-invariants test-example
 
 # These tests run by themselves, since what they count is shown.
 RARE := ^Test(LogicSpilled|LockRecheck|AgainstModel)$$
@@ -52,6 +61,35 @@ test-rare:
 test-invariants:
 	$(GO) test -tags invariants -run '^TestLogic$$|$(CHECKED)' ./server/servertest
 
+test-example:
+	cd examples/extension && $(GO) test ./...
+
+check: ## vet, staticcheck, format, module tidiness and the package lattice
+	$(GO) vet ./...
+	$(GO) tool staticcheck ./...
+	staticcheck=$$($(GO) tool -n staticcheck) && for module in examples/extension bench/tpch bench/duckdb; do \
+		(cd $$module && $(GO) vet ./... && $$staticcheck ./...) || exit 1; done
+	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); exit 1; }
+	$(GO) mod tidy -diff
+	$(GO) test -count=1 ./internal/deps ./internal/tidy
+
+race-short: ## run the tests of the most concurrent code under the race detector
+	$(GO) test -race ./kv/lock ./kv/mvcc ./cluster/link ./server/jobs ./server/web ./server/outbound
+	$(GO) test -race -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
+
+##@ Long suites (test/)
+.PHONY: nightly try-package long race invariants oracle cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz access history
+
+NIGHTLY ?= long invariants race oracle sqlfuzz access history crash corruption restores replication failover cliffs small fuzz soak
+
+nightly: ## run the long suites in NIGHTLY one after another, with logs in bin/nightly (hours; needs PostgreSQL 15)
+	@mkdir -p bin/nightly; failed=0; for suite in $(NIGHTLY); do \
+		if FUZZTIME=$${FUZZTIME:-1m} $(MAKE) $$suite >bin/nightly/$$suite.log 2>&1; then echo "ok   $$suite"; \
+		else echo "FAIL $$suite: see bin/nightly/$$suite.log"; failed=1; fi; done; exit $$failed
+
+try-package: package ## install the package on a bare Debian, restart, upgrade and kill it there (needs root and debootstrap)
+	@test/package.sh
+
 long: ## run the random tests of transactions with all their rounds: crashes, and play against a model; and testdata/logic through the stream, and on three nodes
 	$(GO) test ./kv/txn -long
 	STREAMED=1 CLUSTERED=1 $(GO) test -count=1 -timeout 30m -run 'TestLogic(Streamed|Cluster)' ./server/servertest
@@ -59,108 +97,101 @@ long: ## run the random tests of transactions with all their rounds: crashes, an
 race: ## run all tests under the race detector
 	$(GO) test -race -timeout 60m ./...
 
-invariants: ## run all tests with dear checks: batches of four rows, and memory written over before it is used again
+invariants: ## run all tests with expensive checks: batches of four rows, and memory written over before it is used again
 	$(GO) test -tags invariants -timeout 60m ./...
 
-check: ## vet, staticcheck, format, module tidiness and the package lattice
-	$(GO) vet ./...
-	$(GO) tool staticcheck ./...
-	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); exit 1; }
-	$(GO) mod tidy -diff
-	$(GO) test -count=1 ./internal/deps ./internal/tidy
-
 oracle: build ## run testdata/logic against a scratch PostgreSQL 15 too; any difference fails
-	@.ci/oracle.sh
-
-bench: ## Go benchmarks
-	$(GO) test -run '^$$' -bench . -benchmem ./...
-
-bench-oltp: build ## pgbench against PostgreSQL 15 and Datapunk, interleaved: ratios, and server CPU per transaction
-	@.ci/bench-oltp.sh
-
-bench-tpcc: build ## TPC-C against PostgreSQL 15 and Datapunk, interleaved: new orders per minute, ratios, CPU per transaction, and its checks
-	@.ci/bench-tpcc.sh
-
-bench-tpch: build ## TPC-H (SF=1) against PostgreSQL 15 and Datapunk: equal answers, and ratios
-	@.ci/bench-tpch.sh
-
-bench-duckdb: build ## the same against DuckDB with two threads: ratios; SUITE=operators asks a question for each kind of operator
-	@.ci/bench-duckdb.sh
-
-bench-files: build ## counts, sums, groups and filters over a CSV and a Parquet file, against DuckDB: ratios
-	@.ci/bench-files.sh
-
-bench-clicks: build ## forty questions about a wide log of ROWS (5000000) hits, against DuckDB with two threads: ratios
-	@SUITE=clicks .ci/bench-duckdb.sh
-
-bench-mixed: build ## pgbench alone and beside a client that adds up all balances: its share of the rate; every sum has to balance
-	@.ci/bench-mixed.sh
-
-bench-growth: build ## TPC-H's queries 1, 9 and 18 and a count of different values at SCALES (1 3 10): time for each unit, and memory
-	@.ci/bench-growth.sh
-
-bench-orders: build ## joins of up to twelve skewed tables: the planner's order beside the best of random ones
-	@.ci/bench-orders.sh
-
-bench-cluster: build ## three nodes against one: processor time of a commit over all of them, TPC-H shared among them, and pgbench while a fourth is filled
-	@.ci/bench-cluster.sh
-
-bench-apps: build ## two hundred questions of applications, asked of PostgreSQL 15 and Datapunk in turn: equal answers, ratios, estimates
-	@.ci/bench-apps.sh
-
-bench-everyday: build ## a hundred and fifty everyday statements, changes and DDL too, on PostgreSQL 15 and Datapunk in turn: ratios
-	@.ci/bench-everyday.sh
-
-bench-forms: build ## COUNT (3000) random questions that need few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
-	@.ci/bench-forms.sh
-
-calibrate: ## measure what steps of plans take, and say where the planner's costs (planner/cost) are off
-	@CALIBRATE=1 $(GO) test -count=1 -v -run 'TestCosts$$' ./server/servertest | grep -E 'µs|FAIL|panic'
-
-profile: ## make cmd/datapunk/cpu.pprof anew, by which make build optimizes
-	@.ci/profile.sh
+	@test/oracle.sh
 
 cliffs: ## ten times the work may not take much more than ten times as long, or as much memory (testdata/cliffs); ONLY=text for some
 	CLIFFS=$${ONLY:-1} $(GO) test -count=1 -timeout 60m -v -run 'TestCliffs$$' ./server/servertest
 
 small: build ## TPC-H, ten big sorts at once and an UPDATE of all rows with the memory of a 2 GB machine: what is resident
-	@.ci/small.sh
+	@test/small.sh
 
 crash: build ## kill -9 under pgbench, DDL, COPY and large transactions, ROUNDS times (10), the machine in distress every second time; nothing acknowledged may be lost
-	@.ci/crash.sh
+	@test/crash.sh
 
 corruption: ## ROUNDS (1000) bit flips, truncations and zeroed sectors in the files of nodes, clusters and backups, from SEED (1)
 	@cd test/corruption && ROUNDS=$(or $(ROUNDS),1000) $(GO) test -count=1 -timeout 0
 
 replication: build ## subscriptions from and to PostgreSQL 15 under pgbench, either server killed ROUNDS (6) times: equal tables; then their speed
-	@.ci/replication.sh
+	@test/replication.sh
 
 subscription-tests: $(if $(filter file,$(origin BIN)),build) ## PostgreSQL's own tests of subscriptions between nodes; TESTS=its src/test/subscription, ONLY=name for some
-	@.ci/subscription-tests.sh
+	@test/subscription-tests.sh
 
 restores: build ## RESTORES (100) restores to random moments under pgbench, a kill among them; with weed also from an S3 store; then costs and sizes
-	@.ci/restores.sh
+	@test/restores.sh
 
 chaos: ## three nodes killed, paused, cut off, with full disks and wrong clocks for MINUTES (3) a LEVEL (all); their histories are checked (needs root)
-	@.ci/chaos.sh
+	@test/chaos.sh
 
 failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (10) times, under pgbench: writes are back within 5 s, 2 s in the median
-	@.ci/failover.sh
+	@test/failover.sh
 
 soak: build ## CLIENTS (32) do everything at once for MINUTES (60); no trace may stay: memory, goroutines, locks, disk, errors
-	@.ci/soak.sh
+	@test/soak.sh
 
 fuzz: ## every fuzzer for FUZZTIME (10m) each: wire, key and row codecs, types' text, regular expressions; ONLY=name for some
-	@.ci/fuzz.sh
+	@test/fuzz.sh
 
 sqlfuzz: ## COUNT (20000) random statements of SEED, and broken ones, and values' texts, against a scratch PostgreSQL 15 too; differences without a reason fail
-	@.ci/sqlfuzz.sh
+	@test/sqlfuzz.sh
 
 access: ## COUNT (100000) statements by random roles in random worlds of rights, from SEED on, on a scratch PostgreSQL 15 too; differences without a reason fail
-	@.ci/access.sh
+	@test/access.sh
 
 history: ## random transactions for MINUTES (3) a LEVEL (all), the node killed now and then; what they saw is checked for anomalies
-	@.ci/history.sh
+	@test/history.sh
 
-clean: ## remove what was built
-	rm -rf bin
+##@ Benchmarks (bench/)
+.PHONY: bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-files bench-clicks bench-mixed bench-growth bench-orders bench-cluster bench-apps bench-everyday bench-forms calibrate profile
+
+bench: ## Go benchmarks
+	$(GO) test -run '^$$' -bench . -benchmem ./...
+
+bench-oltp: build ## pgbench against PostgreSQL 15 and Datapunk, interleaved: ratios, and server CPU per transaction
+	@bench/oltp.sh
+
+bench-tpcc: build ## TPC-C against PostgreSQL 15 and Datapunk, interleaved: new orders per minute, ratios, CPU per transaction, and its checks
+	@bench/tpcc.sh
+
+bench-tpch: build ## TPC-H (SF=1) against PostgreSQL 15 and Datapunk: equal answers, and ratios
+	@bench/tpch.sh
+
+bench-duckdb: build ## the same against DuckDB with two threads: ratios; SUITE=operators runs a query for each kind of operator
+	@bench/duckdb.sh
+
+bench-files: build ## counts, sums, groups and filters over a CSV and a Parquet file, against DuckDB: ratios
+	@bench/files.sh
+
+bench-clicks: build ## forty queries on a wide log of ROWS (5000000) hits, against DuckDB with two threads: ratios
+	@SUITE=clicks bench/duckdb.sh
+
+bench-mixed: build ## pgbench alone and beside a client that adds up all balances: its share of the rate; every sum has to balance
+	@bench/mixed.sh
+
+bench-growth: build ## TPC-H's queries 1, 9 and 18 and a count of distinct values at SCALES (1 3 10): time for each unit, and memory
+	@bench/growth.sh
+
+bench-orders: build ## joins of up to twelve skewed tables: the planner's order beside the best of random ones
+	@bench/orders.sh
+
+bench-cluster: build ## three nodes against one: processor time of a commit over all of them, TPC-H shared among them, and pgbench while a fourth is filled
+	@bench/cluster.sh
+
+bench-apps: build ## queries of applications on PostgreSQL 15 and Datapunk in turn: equal answers, ratios, estimates
+	@bench/apps.sh
+
+bench-everyday: build ## everyday statements, changes and DDL too, on PostgreSQL 15 and Datapunk in turn: ratios
+	@bench/everyday.sh
+
+bench-forms: build ## COUNT (3000) random queries that need few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
+	@bench/forms.sh
+
+calibrate: ## measure what steps of plans take, and say where the planner's costs (planner/cost) are off
+	@CALIBRATE=1 $(GO) test -count=1 -v -run 'TestCosts$$' ./server/servertest | grep -E 'µs|FAIL|panic'
+
+profile: ## regenerate cmd/datapunk/cpu.pprof, by which make build optimizes
+	@bench/profile.sh

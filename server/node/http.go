@@ -49,7 +49,8 @@ func (n *Node) httpLimits() web.Limits {
 	c := n.configuration
 	machine, _ := os.Hostname()
 	own, _, _ := net.SplitHostPort(knob.HTTP.In(c))
-	names := strings.Join([]string{machine, own, c.Setting("listen_addresses"), knob.HTTPHosts.In(c)}, ",")
+	listened, _, _ := net.SplitHostPort(n.options.Listen)
+	names := strings.Join([]string{machine, own, listened, knob.HTTPHosts.In(c)}, ",")
 	return web.Limits{Hosts: strings.Fields(strings.ReplaceAll(names, ",", " ")), Body: knob.HTTPMaxBody.In(c) << 10,
 		Rate: int(knob.HTTPRateLimit.In(c)), Timeout: time.Duration(knob.HTTPTimeout.In(c)) * time.Millisecond}
 }

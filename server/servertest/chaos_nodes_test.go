@@ -18,7 +18,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// The nodes of TestChaos, and what is done to them. .ci/chaos.sh makes their namespaces and disks.
+// The nodes of TestChaos, and what is done to them. test/chaos.sh makes their namespaces and disks.
 
 const chaosPassword = "chaos"
 

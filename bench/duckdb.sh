@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# DuckDB, which is asked inside a program of its own with two threads, against Datapunk, through psql: each query of one, then
+# of the other. Both have the tables in memory after the first time; the answers must be equal. SUITE is tpch, operators (other
+# questions about its tables), or clicks: a wide log (bench/clicks) of ROWS (5000000).
+# SF (1), RUNS (3), DATA and QUERIES as for bench-tpch.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. bench/servers.sh
+rows=${DATA:-$dir/rows}
+mkdir -p "$rows"
+apart() { # each question of a file gets a file of its own
+  mkdir "${queries:=$dir/queries}"
+  awk -v RS= -v to="$queries" '/SELECT/ { print > sprintf("%s/%02d.sql", to, ++n) }' "$1"
+}
+queries=
+if [ "${SUITE:-tpch}" = clicks ]; then
+  schema=$dir/schema.sql tables=hits kept=hits
+  go build -o "$dir/clicks" ./bench/clicks
+  "$dir/clicks" -schema >"$schema"
+  apart bench/clicks/questions.sql
+  [ -e "$rows/hits.tsv" ] || "$dir/clicks" -rows "${ROWS:-5000000}" "$rows"
+else
+  schema=bench/tpch/schema.sql kept='part partsupp customer orders lineitem'
+  if [ "${SUITE:-}" = operators ]; then apart bench/tpch/operators.sql; else queries=bench/tpch/queries; fi
+  tables="region nation supplier $kept"
+  [ -e "$rows/region.tsv" ] || (cd bench/tpch && go run . -sf "${SF:-1}" "$rows" >/dev/null)
+fi
+(cd bench/duckdb && go build -o "$dir/duckdb" .)
+coproc duck { "$dir/duckdb" -schema "$schema" -rows "$rows"; }
+# shellcheck disable=SC2154 # coproc sets it
+trap 'kill "$duck_PID" 2>/dev/null || true; stop' EXIT # which waits for all children
+read -r loaded <&"${duck[0]}"
+start=$(date +%s%N)
+sql 5492 -f "$schema"
+for t in $tables; do sql 5492 -c "\\copy $t from '$rows/$t.tsv'"; done
+sql 5492 -c 'vacuum analyze' -c checkpoint
+for t in $kept; do sql 5492 -c "alter table $t set (datapunk.columnar = on)" -c "vacuum $t"; done
+echo "loaded in ms: DuckDB $loaded, Datapunk $((($(date +%s%N) - start) / 1000000))"
+printf '%-6s %10s %12s %8s\n' query 'DuckDB ms' 'Datapunk ms' ratio
+log=0 count=0 wrong=0
+for q in ${QUERIES:-$(basename -s .sql "$queries"/*.sql)}; do
+  file=$queries/$q.sql a= b=
+  for run in $(seq 0 "${RUNS:-3}"); do
+    echo "$file" >&"${duck[1]}"
+    read -r ms <&"${duck[0]}"
+    psql -X -At -v ON_ERROR_STOP=1 -h "$dir" -p 5492 -U postgres -c '\timing' -f "$file" >"$dir/answer"
+    [ "$run" = 0 ] || a="$a $ms" b="$b $(awk '/^Time:/ { print int($2 + 0.5) }' "$dir/answer")"
+  done
+  sql 5492 --csv -t -P 'null=\N' -f "$file" >"$dir/answer"
+  printf '%s\t%s\n' "$file" "$dir/answer" >&"${duck[1]}"
+  read -r difference <&"${duck[0]}"
+  [ -z "$difference" ] || wrong=1
+  a=$(tr ' ' '\n' <<<"$a" | sort -n | awk 'NF' | awk '{ x[NR] = $1 } END { print x[int((NR + 1) / 2)] }')
+  b=$(tr ' ' '\n' <<<"$b" | sort -n | awk 'NF' | awk '{ x[NR] = $1 } END { print x[int((NR + 1) / 2)] }')
+  printf '%-6s %10s %12s %7sx%s\n' "$q" "$a" "$b" "$(awk "BEGIN { printf \"%.2f\", ($a + 0.5) / ($b + 0.5) }")" "${difference:+  DIFFERENT: $difference}"
+  log=$(awk "BEGIN { print $log + log(($a + 0.5) / ($b + 0.5)) }") count=$((count + 1))
+done
+awk "BEGIN { printf \"geometric mean %.2fx\\n\", exp($log / $count) }"
+exit $wrong
