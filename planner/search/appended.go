@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/partition"
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -129,7 +130,7 @@ func (s *Search) branches(q *logical.Query) (_ *logical.Query, merged bool) {
 			fits = false
 			return b
 		}
-		c, places := *b, visible(b)
+		c, places := *b, rewrite.VisibleTargets(b)
 		c.OrderBy = slices.Clone(q.OrderBy)
 		for i, o := range q.OrderBy {
 			if t := q.Targets[o.Target]; t.Junk {
@@ -161,9 +162,9 @@ func (s *Search) branches(q *logical.Query) (_ *logical.Query, merged bool) {
 
 // first is how many rows a LIMIT that is written as a number reads.
 func (s *Search) first(q *logical.Query) (float64, bool) {
-	n, ok := constant(q.Limit)
+	n, ok := rewrite.IntLiteral(q.Limit)
 	if ok && q.Offset != nil {
-		skip, known := constant(q.Offset)
+		skip, known := rewrite.IntLiteral(q.Offset)
 		return n + skip, known
 	}
 	return n, ok

@@ -52,7 +52,7 @@ func (s *Search) latestOf(q *logical.Query) (*latest, error) {
 func (s *Search) takenApart(q *logical.Query) (*latest, error) {
 	free := *q
 	free.OrderBy, free.Limit, free.Outer, free.Targets = nil, nil, nil, nil
-	if n, ok := constant(q.Limit); !ok || n != 1 || q.WithTies || q.Barred || len(q.Outer) == 0 || !s.simple(&free) || hasWindow(q) {
+	if n, ok := rewrite.IntLiteral(q.Limit); !ok || n != 1 || q.WithTies || q.Barred || len(q.Outer) == 0 || !s.simple(&free) || hasWindow(q) {
 		return nil, nil
 	}
 	if slices.ContainsFunc(q.Targets, func(t logical.Target) bool { return expr.HasSubquery(t.Expr) }) {
@@ -121,7 +121,7 @@ func (l *latest) add(call *expr.Call, own, outer expr.Expr) {
 
 // timed finds the time among the comparisons with the outer row: what the query orders by first. ties is the rest of its order.
 func (l *latest) timed(q *logical.Query, ranges []expr.Expr, outer map[expr.ColumnID]bool) (ties []logical.Sort, ok bool) {
-	order := slices.DeleteFunc(slices.Clone(q.OrderBy), func(o logical.Sort) bool { return has(l.own, q.Targets[o.Target].Expr) })
+	order := slices.DeleteFunc(slices.Clone(q.OrderBy), func(o logical.Sort) bool { return rewrite.Contains(l.own, q.Targets[o.Target].Expr) })
 	if len(order) == 0 || slices.ContainsFunc(order, func(o logical.Sort) bool {
 		e := q.Targets[o.Target].Expr
 		return o.Using != 0 || !eval.Quiet(e) || mentionsAny(e, outer)

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 )
 
@@ -110,7 +111,7 @@ func (s *Search) textTests(rows float64, conds, tested []expr.Expr) float64 {
 func textCalls(cond expr.Expr) int {
 	n := 1
 	expr.Walk(cond, func(e expr.Expr) bool {
-		if c, ok := e.(*expr.Call); ok && c.T.Collatable() && !fixed(c) {
+		if c, ok := e.(*expr.Call); ok && c.T.Collatable() && !rewrite.RowIndependent(c) {
 			n++
 		}
 		return true

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -73,7 +74,7 @@ func (s *Search) early(r *relation) (plan.Node, error) {
 // ordered by expressions of these too, for which it gets hidden targets.
 func (s *Search) wantedOf(q *logical.Query, cols []logical.Col) (order []logical.Sort) {
 	s.resolve()
-	places := visible(q)
+	places := rewrite.VisibleTargets(q)
 	placeOf := func(id expr.ColumnID) int {
 		return slices.IndexFunc(cols[:min(len(cols), len(places))], func(c logical.Col) bool { return c.ID == id })
 	}
@@ -132,16 +133,6 @@ func (s *Search) hiddenTarget(q *logical.Query, key expr.Expr) int {
 // sameWay tells whether two keys order by one target in one direction.
 func sameWay(a, b logical.Sort) bool {
 	return a.Target == b.Target && a.Desc == b.Desc && a.NullsFirst == b.NullsFirst
-}
-
-// visible are the places of the targets that a query gives.
-func visible(q *logical.Query) (places []int) {
-	for i, t := range q.Targets {
-		if !t.Junk {
-			places = append(places, i)
-		}
-	}
-	return places
 }
 
 // unitesAll tells a UNION ALL.

@@ -1,15 +1,10 @@
 package search
 
 import (
-	"slices"
-	"strings"
-
-	"datapunk/catalog/desc"
 	"datapunk/catalog/stat"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
-	"datapunk/sql/function"
 	"datapunk/sql/logical"
 )
 
@@ -45,13 +40,4 @@ func (s *Search) fileScan(f *logical.FunctionRef, x *expr.FileRows, conds []expr
 	}
 	n.Est = plan.Estimate{Rows: s.selected(rows, conds), Total: rows * (s.cost.ScanRow + float64(len(conds))*s.cost.FilterRow)}
 	return n, nil
-}
-
-// parsesInSession reports whether a scan converts text to a type whose input needs the session, as the checks of a domain do.
-// Workers must not run these. The functions in schema datapunk return values that are parsed already.
-func parsesInSession(n *plan.FileScan) bool {
-	return !strings.HasPrefix(n.Rows.Function, "datapunk.") && slices.ContainsFunc(n.Places, func(i int) bool {
-		t := n.Rows.Columns[i].Type
-		return t.OID >= desc.FirstUser || !function.SelfContained(t)
-	})
 }

@@ -7,7 +7,6 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/planner/estimate"
 	"datapunk/planner/rewrite"
-	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -62,56 +61,6 @@ func (s *Search) chosenOrder(q *logical.Query) *logical.Query {
 	return &c
 }
 
-// fold computes what of a condition depends on constants alone, so that it can be estimated:
-// date '1994-01-01' + interval '1 year'. What fails is left to fail when it runs.
-func (s *Search) fold(e expr.Expr) expr.Expr {
-	if s.opts.Env == nil {
-		return e
-	}
-	var operators rewrite.Operators
-	if s.opts.Env.Functions != nil {
-		operators = s.opts.Env.Functions.Operator
-	}
-	return rewrite.Simplify(expr.Rewrite(e, func(e expr.Expr) expr.Expr {
-		var args []expr.Expr
-		switch n := e.(type) {
-		case *expr.Call:
-			if n.Func.Volatility != function.Immutable || n.Func.ReturnsSet || n.Func.OID >= desc.FirstUser {
-				return e
-			}
-			args = n.Args
-		case *expr.Array:
-			args = n.Elems
-		case *expr.Cast:
-			if sameBytes(n) || n.Method == expr.ByIO && plainText(n.T) && plainText(n.Arg.Type()) {
-				args = []expr.Expr{n.Arg}
-			}
-		}
-		if len(args) == 0 {
-			return e
-		}
-		return s.valueOf(e, args)
-	}), operators)
-}
-
-// valueOf is the value of an expression if its arguments are constants and it does not fail, else the expression.
-func (s *Search) valueOf(e expr.Expr, args []expr.Expr) expr.Expr {
-	for _, a := range args {
-		if _, ok := a.(*expr.Const); !ok {
-			return e
-		}
-	}
-	x, err := eval.Compile(e, nil, &eval.Env{Env: s.opts.Env})
-	if err != nil {
-		return e
-	}
-	v, err := x.Value()
-	if err != nil {
-		return e
-	}
-	return &expr.Const{Typing: expr.Typing{T: e.Type(), M: e.Mod(), C: e.Collation()}, Value: v}
-}
-
 // dated puts into conditions the values that dates and times have now: now() - interval '1 hour'. The result serves
 // estimates alone, since the plan may run later or in another time zone.
 func (s *Search) dated(conds []expr.Expr) []expr.Expr {
@@ -127,11 +76,11 @@ func (s *Search) dated(conds []expr.Expr) []expr.Expr {
 			switch n := e.(type) {
 			case *expr.Call:
 				if n.Func.Volatility != function.Volatile && !n.Func.ReturnsSet && n.Func.OID < desc.FirstUser {
-					return s.valueOf(e, n.Args)
+					return rewrite.Evaluate(s.opts.Env, e, n.Args)
 				}
 			case *expr.Cast:
-				if n.Method == expr.ByIO && plainText(n.Arg.Type()) {
-					return s.valueOf(e, []expr.Expr{n.Arg})
+				if n.Method == expr.ByIO && rewrite.StableText(n.Arg.Type()) {
+					return rewrite.Evaluate(s.opts.Env, e, []expr.Expr{n.Arg})
 				}
 			}
 			return e
@@ -144,21 +93,6 @@ func (s *Search) dated(conds []expr.Expr) []expr.Expr {
 		}
 	}
 	return out
-}
-
-// sameBytes tells that a cast leaves the bytes of a value, or of each element, as they are.
-func sameBytes(n *expr.Cast) bool {
-	elem, ok := n.Elem.(*expr.Cast)
-	return n.Method == expr.Relabel || n.Method == expr.ByElement && ok && sameBytes(elem)
-}
-
-// plainText tells the types whose text depends on no setting.
-func plainText(t *types.Type) bool {
-	switch t {
-	case types.Text, types.Varchar, types.Int2, types.Int4, types.Int8, types.NumericType, types.UUID, types.BoolType, types.Inet, types.Cidr, types.JSONB:
-		return true
-	}
-	return false
 }
 
 // share is the part of the rows for which conditions are true, with the parameters' values of now.
@@ -239,3 +173,5 @@ func never(e expr.Expr) bool {
 	c, ok := e.(*expr.Const)
 	return ok && c.T == types.BoolType && (c.Value.Null(0) || !vector.Of[bool](c.Value)[0])
 }
+
+func (s *Search) fold(e expr.Expr) expr.Expr { return rewrite.Fold(s.opts.Env, e) }

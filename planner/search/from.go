@@ -301,9 +301,9 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 	var late, once []expr.Expr // those that are volatile, and those over no relation at all
 	var equal classes
 	conds = s.settled(s.present(conds, leaves))
-	for before := 0; before < len(constants(conds)); { // each that becomes known may make another known
-		known := constants(conds)
-		before, conds = len(known), s.bound(conds, known)
+	for before := 0; before < len(rewrite.ConstantEqualities(conds)); { // each that becomes known may make another known
+		known := rewrite.ConstantEqualities(conds)
+		before, conds = len(known), rewrite.PropagateConstants(s.opts.Env, conds, known)
 	}
 	conds = slices.DeleteFunc(conds, expr.IsTrue)
 	more := s.follow(conds, conds, func(id expr.ColumnID) bool { _, ok := home[id]; return ok })
@@ -319,7 +319,7 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 	}
 	// Subqueries in conditions are planned where the conditions end up: planning an outer
 	// join pulls subqueries up, whose columns they may mention.
-	for _, c := range factored(conds) {
+	for _, c := range rewrite.FactorOr(conds) {
 		mask := reach(c)
 		switch {
 		case volatile(c):
@@ -336,7 +336,7 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 				if mask&(1<<i) == 0 {
 					continue
 				}
-				if more := implied(c, func(e expr.Expr) bool { return reach(e) == 1<<i }); more != nil {
+				if more := rewrite.OrRestriction(c, func(e expr.Expr) bool { return reach(e) == 1<<i }); more != nil {
 					r.conds = append(r.conds, more)
 				}
 			}
@@ -483,7 +483,7 @@ func itemColumns(item logical.FromItem, set map[expr.ColumnID]bool) {
 	}
 	switch f := item.(type) {
 	case *joined:
-		maps.Copy(set, columnSet(f.node))
+		maps.Copy(set, plan.ColumnSet(f.node))
 	case *logical.TableRef:
 		cols(f.Cols, 0)
 	case *logical.SubqueryRef:

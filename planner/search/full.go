@@ -29,7 +29,7 @@ func merging(on, conds []expr.Expr, leftCols, rightCols map[expr.ColumnID]bool) 
 			if many != nil {
 				value = many.Array
 			}
-			if !ok || len(both.Args) != 2 || !fixed(value) {
+			if !ok || len(both.Args) != 2 || !rewrite.RowIndependent(value) {
 				continue
 			}
 			sides := both.Args

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -54,11 +55,11 @@ func (s *Search) setRows(call *expr.Call) float64 {
 	}
 	switch {
 	case call.Func.Name == "generate_series" && len(args) >= 2:
-		low, ok1 := constant(args[0])
-		high, ok2 := constant(args[1])
+		low, ok1 := rewrite.IntLiteral(args[0])
+		high, ok2 := rewrite.IntLiteral(args[1])
 		step, ok3 := 1.0, true
 		if len(args) > 2 {
-			step, ok3 = constant(args[2])
+			step, ok3 = rewrite.IntLiteral(args[2])
 		}
 		if ok1 && ok2 && ok3 && step != 0 {
 			return math.Max(1, math.Floor((high-low)/step)+1)

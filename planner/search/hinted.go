@@ -305,26 +305,3 @@ func (s *Search) follows(node plan.Node) bool {
 	ask := s.askedOf(j.Left, j.Right)
 	return !ask.astray && (ask.outer == nil || slices.Equal(ask.outer, s.namesOf(j.Left)))
 }
-
-// workers notes in the plan how many goroutines hints want for its tables.
-func (s *Search) workers() {
-	if s.opts.Hints == nil {
-		return
-	}
-	s.plan.Asked.Workers = map[uint32]plan.Workers{}
-	for _, tree := range s.plan.Trees() {
-		plan.Walk(tree, func(n plan.Node) {
-			scan, ok := n.(*plan.Scan)
-			if !ok || !scan.Parallel {
-				return
-			}
-			name := scan.Alias
-			if scan.Of != nil {
-				name = scan.Of.Alias
-			}
-			if h := s.opts.Hints.Find(hint.Parallel, name); h != nil {
-				s.plan.Asked.Workers[scan.Table.Storage] = plan.Workers{Most: int64(h.Workers), Hard: h.Hard}
-			}
-		})
-	}
-}

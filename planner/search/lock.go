@@ -165,7 +165,7 @@ func refreshOutputs(node plan.Node) {
 		}
 	case *plan.Join:
 		n.Out = nil
-		complete(n)
+		plan.CompleteJoin(n)
 	case *plan.Sort:
 		n.Out = n.Input.Output()
 	case *plan.Sample:

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/planner/estimate"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -47,7 +48,7 @@ func (s *Search) ungrouped(q *logical.Query, first *logical.SubqueryRef) *logica
 		out.Targets[i].Expr = alone(t.Expr)
 	}
 	if having := alone(q.Having); having != nil { // it may be tested on groups that the join drops
-		ok, out.Where = ok && harmless(having), expr.Conjoin(slices.Concat(expr.Conjuncts(q.Where), expr.Conjuncts(having)))
+		ok, out.Where = ok && rewrite.Harmless(having), expr.Conjoin(slices.Concat(expr.Conjuncts(q.Where), expr.Conjuncts(having)))
 	}
 	if !ok {
 		return q

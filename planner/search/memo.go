@@ -63,43 +63,10 @@ func looksUp(node plan.Node) (found bool) {
 	return found
 }
 
-// memoize lets the subqueries within expressions remember what they gave.
-func (s *Search) memoize() {
-	if len(s.plan.Subplans) == 0 {
-		return
-	}
-	runs := map[*expr.Subquery]float64{}
-	for _, tree := range s.plan.Trees() {
-		plan.Walk(tree, func(n plan.Node) {
-			rows := 1.0 // that its expressions are computed of
-			for _, in := range n.Inputs() {
-				rows *= in.Estimate().Rows
-			}
-			if j, ok := n.(*plan.Join); ok && j.Method != plan.NestLoop {
-				rows = n.Estimate().Rows
-			}
-			plan.Expressions(n, func(e expr.Expr) {
-				expr.Walk(e, func(e expr.Expr) bool {
-					if sub, ok := e.(*expr.Subquery); ok {
-						runs[sub] = max(runs[sub], rows)
-					}
-					return true
-				})
-			})
-		})
-	}
-	for sub, p := range s.plan.Subplans {
-		s.memoized(sub, p, runs[sub])
-	}
-}
-
-// memoized lets one remember. It may run more often than the node that has it tells, as that may run again itself: at least as
+// memoized caches the results of a correlated subquery.
+// It may run more often than the node that has it tells, as that may run again itself: at least as
 // often, it is thought, as there are rows in the table whose columns it is given.
 func (s *Search) memoized(sub *expr.Subquery, p *plan.Subplan, runs float64) {
-	if len(p.Outer) == 0 {
-		return
-	}
-	s.keepWithin(&p.Root, runs)
 	if sub.Kind == expr.Any || sub.Kind == expr.All { // which stop when they know the answer
 		return
 	}

@@ -235,7 +235,7 @@ func runs(node plan.Node, exprs []expr.Expr) []mergeKey {
 		moved := make([]expr.Expr, len(exprs))
 		for i, e := range exprs {
 			if c, ok := e.(*expr.Column); ok {
-				if place := placeIn(n.Out, c.ID); place >= 0 {
+				if place := plan.ColumnIndex(n.Out, c.ID); place >= 0 {
 					moved[i] = n.Exprs[place]
 				}
 			}

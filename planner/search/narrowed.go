@@ -6,21 +6,6 @@ import (
 	"datapunk/sql/expr"
 )
 
-// A set of answers to a subquery is made of all rows that the subquery could be about. Where a hash join has found out which of them
-// matter (transferSets), it is made of those, and takes little more than the scan of its tables.
-
-// scans is what the scans of a plan cost.
-func scans(n plan.Node) float64 {
-	if s, ok := n.(*plan.Scan); ok {
-		return s.Est.Total
-	}
-	total := 0.0
-	for _, in := range n.Inputs() {
-		total += scans(in)
-	}
-	return total
-}
-
 // spared is what the sets of a table's conditions would take less if a hash join knew the rows on the other side, and a nested loop
 // does not.
 func (s *Search) spared(conds, on []expr.Expr, rows float64, others, own map[expr.ColumnID]bool) (cost float64) {
@@ -45,7 +30,7 @@ func (s *Search) spared(conds, on []expr.Expr, rows float64, others, own map[exp
 				}
 			}
 			runs := rows * s.plan.Subplans[sub].Root.Estimate().Total // few of them need no set
-			cost += min(runs, max(0, (set.Root.Estimate().Total-scans(set.Root))*(1-share)))
+			cost += min(runs, max(0, (set.Root.Estimate().Total-plan.ScanCost(set.Root))*(1-share)))
 			return true
 		})
 	}

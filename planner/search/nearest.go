@@ -75,7 +75,7 @@ func (s *Search) nearest(q *logical.Query, otherwise func() (plan.Node, error)) 
 func belowLocks(n *plan.Nearest, within, all plan.Node) bool {
 	near, _ := ownLocks(within)
 	far, above := ownLocks(all)
-	if near == nil || far == nil || len(near.Locks) != len(far.Locks) || hasLocks(near.Input) || hasLocks(far.Input) {
+	if near == nil || far == nil || len(near.Locks) != len(far.Locks) || plan.HasLocks(near.Input) || plan.HasLocks(far.Input) {
 		return false
 	}
 	marks := map[expr.ColumnID]expr.ColumnID{}
@@ -114,12 +114,6 @@ func ownLocks(node plan.Node) (locks *plan.LockRows, above []plan.Node) {
 			return nil, nil
 		}
 	}
-}
-
-// hasLocks tells a plan that locks rows.
-func hasLocks(node plan.Node) bool {
-	_, locks := node.(*plan.LockRows)
-	return locks || slices.ContainsFunc(node.Inputs(), hasLocks)
 }
 
 // circled is a copy of a query that gives only the rows within n's radius, and the table that the distance is of; nil if it is of none.

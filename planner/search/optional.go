@@ -120,7 +120,7 @@ func (s *Search) added(o optional, known []expr.Expr, left map[expr.ColumnID]boo
 // joinOptional joins a node with what left joins add to it, one after another.
 func (s *Search) joinOptional(b best, list []optional, known []expr.Expr) (best, error) {
 	for _, o := range list {
-		h, err := s.added(o, known, columnSet(b.node))
+		h, err := s.added(o, known, plan.ColumnSet(b.node))
 		if err != nil {
 			return best{}, err
 		}

@@ -65,8 +65,8 @@ func (s *Search) joinWays(kind logical.JoinKind, l best, right plan.Node, on []e
 			return best{}, err
 		}
 		b.node, b.ordered = cheaper(b.node, node), s.sooner(b.ordered, ordered)
-		complete(b.node)
-		complete(b.ordered)
+		plan.CompleteJoin(b.node)
+		plan.CompleteJoin(b.ordered)
 	}
 	return b, nil
 }
@@ -294,8 +294,8 @@ func (s *Search) try(table []*best, rels []*relation, joins []condition, set, le
 			t.node, t.left = node, left
 		}
 		t.ordered = s.sooner(t.ordered, ordered)
-		complete(t.node)
-		complete(t.ordered)
+		plan.CompleteJoin(t.node)
+		plan.CompleteJoin(t.ordered)
 	}
 	return nil
 }
@@ -317,7 +317,7 @@ func (s *Search) test(table []*best, rels []*relation, set, left uint64, h *half
 			return err
 		}
 		for _, n := range []plan.Node{node, ordered} {
-			if complete(n); n != nil {
+			if plan.CompleteJoin(n); n != nil {
 				n.Estimate().Rows = b.node.Estimate().Rows
 			}
 		}
@@ -392,7 +392,7 @@ func (s *Search) written(rels []*relation, joins []condition) (plan.Node, error)
 			if err != nil {
 				return nil, err
 			}
-			complete(joined)
+			plan.CompleteJoin(joined)
 			node = joined
 		}
 		set |= 1 << next
@@ -449,7 +449,7 @@ func (s *Search) greedy(rels []*relation, joins []condition) (plan.Node, error) 
 		if chosen == nil {
 			return nil, pgerr.Internal("no join order found")
 		}
-		complete(chosen)
+		plan.CompleteJoin(chosen)
 		merged := part{parts[ci].set | parts[cj].set, best{node: chosen, deps: (parts[ci].deps | parts[cj].deps) &^ (parts[ci].set | parts[cj].set)}}
 		var rest []part
 		for k := range parts {
@@ -552,7 +552,7 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 			joining := s.cost.HashJoin(r.Rows, l.Rows, rows, dropped)
 			hash.Est.Total = l.Total + r.Total + joining - unread*(r.Total+joining)
 			keep(hash)
-			if turned, ok := turnedKind[kind]; ok {
+			if turned, ok := plan.SwappedKind[kind]; ok {
 				keep(s.turn(hash, turned, met))
 			}
 		}
@@ -708,27 +708,12 @@ func fullJoinable(on []expr.Expr, left, right map[expr.ColumnID]bool) bool {
 	return constants
 }
 
-// complete says which columns a join gives: few of those that are tried are kept.
-func complete(node plan.Node) {
-	if j, ok := node.(*plan.Join); ok && j.Out == nil {
-		j.Out = j.Columns()
-	}
-}
-
 // columnsOf is columnSet, kept: the search asks for a node's columns again and again.
 func (s *Search) columnsOf(n plan.Node) map[expr.ColumnID]bool {
 	set, ok := s.outputOf[n]
 	if !ok {
-		set = columnSet(n)
+		set = plan.ColumnSet(n)
 		s.outputOf[n] = set
-	}
-	return set
-}
-
-func columnSet(n plan.Node) map[expr.ColumnID]bool {
-	set := make(map[expr.ColumnID]bool, len(n.Output()))
-	for _, c := range n.Output() {
-		set[c.ID] = true
 	}
 	return set
 }

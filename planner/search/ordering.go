@@ -8,6 +8,7 @@ import (
 	"datapunk/planner/cost"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -59,7 +60,7 @@ func (s *Search) want(q *logical.Query) *ordering {
 			asked = append(asked, plan.SortKey{Expr: q.Targets[k.Target].Expr, Desc: k.Desc, NullsFirst: k.NullsFirst})
 		}
 		if len(asked) == 1 && len(q.Windows[0].Partition) == 0 && !asked[0].Desc {
-			if w, ok := asked[0].Expr.(*expr.Window); ok && rising(w) {
+			if w, ok := asked[0].Expr.(*expr.Window); ok && rewrite.IsRanking(w) {
 				asked = nil
 			}
 		}
@@ -75,7 +76,7 @@ func (s *Search) want(q *logical.Query) *ordering {
 		o.groups = true
 		var list []expr.Expr
 		for _, t := range q.Targets {
-			if !has(list, t.Expr) {
+			if !rewrite.Contains(list, t.Expr) {
 				list = append(list, t.Expr)
 			}
 		}
@@ -167,10 +168,10 @@ func (s *Search) count(e expr.Expr) (float64, bool) {
 		return 0, false
 	}
 	e = s.valued([]expr.Expr{e})[0]
-	if n, ok := constant(e); ok {
+	if n, ok := rewrite.IntLiteral(e); ok {
 		return n, true
 	}
-	return constant(s.fold(e))
+	return rewrite.IntLiteral(s.fold(e))
 }
 
 // wants tells whether a node gives its rows as the query wants them, or nearly so.
@@ -386,8 +387,8 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 		if len(keys) == 1 && !keys[0].Desc && len(n.Partition) == 0 {
 			if c, ok := keys[0].Expr.(*expr.Column); ok {
 				first := len(n.Out) - len(n.Calls)
-				if i := placeIn(n.Out[first:], c.ID); i >= 0 {
-					return rising(n.Calls[i])
+				if i := plan.ColumnIndex(n.Out[first:], c.ID); i >= 0 {
+					return rewrite.IsRanking(n.Calls[i])
 				}
 			}
 		}
@@ -401,7 +402,7 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 			if !ok {
 				return false
 			}
-			place := placeIn(n.Out[:len(n.Keys)], c.ID)
+			place := plan.ColumnIndex(n.Out[:len(n.Keys)], c.ID)
 			if !slices.Contains(n.Sorted, place) {
 				return false
 			}
@@ -430,11 +431,6 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 		return sortedWithin(n.Left, moved, nulls, most)
 	}
 	return false
-}
-
-// placeIn is where a column is among some, or -1.
-func placeIn(columns []plan.Column, id expr.ColumnID) int {
-	return slices.IndexFunc(columns, func(c plan.Column) bool { return c.ID == id })
 }
 
 // oneRow tells a node that gives one row at most.
@@ -479,7 +475,7 @@ func joinKeepsOrder(n *plan.Join) bool { return n.Method != plan.HashJoin && n.K
 
 // gives tells whether an expression is over a node's columns alone.
 func gives(node plan.Node, e expr.Expr) bool {
-	return e != nil && !expr.Mentions(e, func(id expr.ColumnID) bool { return !carries(node, id) })
+	return e != nil && !expr.Mentions(e, func(id expr.ColumnID) bool { return !plan.HasColumn(node, id) })
 }
 
 // leftKey is the left side's key of an inner join for the right side's, which is equal to
@@ -625,10 +621,10 @@ func uniqueNotNull(n *plan.Scan) bool {
 // projected is a key over the columns of a projection as one over those of its input, or nil.
 func projected(n *plan.Project, key expr.Expr) expr.Expr {
 	if c, collation := orderColumn(key); c != nil && collation == c.C {
-		if place := placeIn(n.Out, c.ID); place >= 0 {
+		if place := plan.ColumnIndex(n.Out, c.ID); place >= 0 {
 			return n.Exprs[place]
 		}
 		return nil
 	}
-	return computedBy(key, func(id expr.ColumnID) int { return placeIn(n.Out, id) }, func(at int) expr.Expr { return n.Exprs[at] })
+	return computedBy(key, func(id expr.ColumnID) int { return plan.ColumnIndex(n.Out, id) }, func(at int) expr.Expr { return n.Exprs[at] })
 }

@@ -52,7 +52,7 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 				leftConds = append(leftConds, c)
 			} else {
 				rest = append(rest, c)
-				if more := implied(c, func(e expr.Expr) bool { return onlyIn(e, leftCols, rightCols) }); more != nil && !volatile(c) {
+				if more := rewrite.OrRestriction(c, func(e expr.Expr) bool { return onlyIn(e, leftCols, rightCols) }); more != nil && !volatile(c) {
 					leftConds = append(leftConds, more)
 				}
 			}
@@ -101,7 +101,7 @@ func (s *Search) outerJoin(j *logical.Join, conds []expr.Expr) (best, error) {
 // those that follow from what is known of the other side; and the rest.
 func (s *Search) sidesOf(on, known []expr.Expr, leftCols, rightCols map[expr.ColumnID]bool) (rightConds, keep []expr.Expr, more spread) {
 	more = s.follow(on, known, among(rightCols))
-	for _, c := range append(s.bound(on, constants(known)), more.conds...) {
+	for _, c := range append(rewrite.PropagateConstants(s.opts.Env, on, rewrite.ConstantEqualities(known)), more.conds...) {
 		if onlyIn(c, rightCols, leftCols) && !volatile(c) {
 			rightConds = append(rightConds, c)
 		} else {

@@ -1,17 +1,14 @@
 package search
 
 import (
-	"math"
 	"slices"
 
 	"datapunk/catalog/desc"
 	"datapunk/planner/rewrite"
-	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
-	"datapunk/types/numeric"
 )
 
 // partials computes aggregates in two steps: over the rows of tables that are grouped first (eager.go), and then over these
@@ -138,41 +135,7 @@ func (p *partials) early(a *expr.Aggregate) bool {
 			return false
 		}
 	}
-	return !mayFail(a) && (!p.optional || a.Star && a.Filter == nil || len(a.Args) == 1 && rewrite.NullWith(a.Args[0], among(p.own)))
-}
-
-// mayFail tells an aggregate that may raise an error for some row.
-func mayFail(a *expr.Aggregate) bool {
-	return a.Func.OID >= desc.FirstUser || !slices.Contains([]string{"count", "sum", "avg", "min", "max", "bool_and", "bool_or", "every"}, a.Func.Name) ||
-		a.Filter != nil && !harmless(a.Filter) || slices.ContainsFunc(a.Args, func(e expr.Expr) bool { return !harmless(e) })
-}
-
-// harmless is quiet, but for choices and for the arithmetic of numerics, which have room for 131,072 digits.
-func harmless(e expr.Expr) bool {
-	switch n := e.(type) {
-	case *expr.Case, *expr.Coalesce, *expr.And, *expr.Or, *expr.Not:
-	case *expr.Call:
-		if n.Func.OID < desc.FirstUser && n.Func.Source == "numeric_div" {
-			return divides(n.Args[1]) && harmless(n.Args[0])
-		}
-		if n.Func.OID >= desc.FirstUser || !slices.Contains([]string{"numeric_add", "numeric_sub", "numeric_mul", "int2_numeric", "int4_numeric", "int8_numeric"}, n.Func.Source) {
-			return eval.Quiet(e)
-		}
-	default:
-		return eval.Quiet(e)
-	}
-	ok := true
-	expr.Children(e, func(e expr.Expr) { ok = ok && harmless(e) })
-	return ok
-}
-
-// divides tells a constant by which any numeric can be divided.
-func divides(e expr.Expr) bool {
-	if c, ok := e.(*expr.Const); ok && c.T == types.NumericType && !c.Value.Null(0) {
-		return c.Value.Number(0).Abs().Cmp(numeric.One) >= 0
-	}
-	by, ok := constant(e)
-	return ok && math.Abs(by) >= 1
+	return !rewrite.MayFail(a) && (!p.optional || a.Star && a.Filter == nil || len(a.Args) == 1 && rewrite.NullWith(a.Args[0], among(p.own)))
 }
 
 // first adds an aggregate to the first grouping, and gives its column.

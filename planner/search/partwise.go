@@ -117,11 +117,11 @@ func (s *Search) joinParts(kind logical.JoinKind, left, right plan.Node, on []ex
 		if err != nil || node == nil {
 			return nil, err
 		}
-		complete(node)
+		plan.CompleteJoin(node)
 		e := node.Estimate()
 		e.Rows = math.Max(1, rows*x.Estimate().Rows/all)
 		if len(a.List) > 0 {
-			node = inColumns(node, a.List[0].Output())
+			node = plan.WithColumns(node, a.List[0].Output())
 		}
 		a.List, joined.parts[place] = append(a.List, node), node
 		a.Est.Rows, a.Est.Total = a.Est.Rows+e.Rows, a.Est.Total+e.Total
@@ -153,20 +153,6 @@ func ties(e expr.Expr, left, right []expr.ColumnID) bool {
 	a, ok := call.Args[0].(*expr.Column)
 	b, ok2 := call.Args[1].(*expr.Column)
 	return ok && ok2 && a.T == b.T && (slices.Contains(left, a.ID) && slices.Contains(right, b.ID) || slices.Contains(left, b.ID) && slices.Contains(right, a.ID))
-}
-
-// inColumns gives a node's columns in the order of others.
-func inColumns(node plan.Node, out []plan.Column) plan.Node {
-	same := func(a, b plan.Column) bool { return a.ID == b.ID }
-	if slices.EqualFunc(node.Output(), out, same) {
-		return node
-	}
-	p := &plan.Project{Unary: plan.Unary{Input: node}}
-	p.Out, p.Est = out, *node.Estimate()
-	for _, c := range out {
-		p.Exprs = append(p.Exprs, &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name})
-	}
-	return p
 }
 
 // groupParts groups the rows of each partition by themselves, if no group has rows of two; else it gives the node back.

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/stat"
+	"datapunk/planner/pass"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -49,7 +50,7 @@ func (s *Search) meeting(f *logical.TableRef, conds []expr.Expr, of *stat.Column
 		})
 		return others
 	})
-	if len(conds) == 0 || !anywhere(conds) {
+	if len(conds) == 0 || !pass.ParallelSafe(conds) {
 		return nil
 	}
 	rows := s.opts.Keyed(f.Relation, of)

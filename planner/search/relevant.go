@@ -18,7 +18,7 @@ type columnNumbers []int16
 // numbersIn lists those that expressions mention, of the columns that a scan gives under their numbers.
 func numbersIn(list []expr.Expr, out []plan.Column, numbers []int16) (found columnNumbers) {
 	note := func(id expr.ColumnID) bool {
-		if at := placeIn(out, id); at >= 0 && at < len(numbers) && !slices.Contains(found, numbers[at]) {
+		if at := plan.ColumnIndex(out, id); at >= 0 && at < len(numbers) && !slices.Contains(found, numbers[at]) {
 			found = append(found, numbers[at])
 		}
 		return false

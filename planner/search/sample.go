@@ -2,6 +2,7 @@ package search
 
 import (
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 )
@@ -30,7 +31,7 @@ func (s *Search) sampled(f *logical.TableRef, conds []expr.Expr) (plan.Node, err
 		return nil, err
 	}
 	n.Out, n.Est = node.Output(), *node.Estimate()
-	if size, ok := constant(n.Size); ok && n.Rows != nil {
+	if size, ok := rewrite.IntLiteral(n.Size); ok && n.Rows != nil {
 		n.Est.Rows = max(1, min(n.Est.Rows, size))
 	} else if ok {
 		n.Est.Rows = max(1, n.Est.Rows*size/100)

@@ -91,6 +91,8 @@ type Options struct {
 	Rewritten func(*logical.Query)
 	// Hints are those of the statement, or nil.
 	Hints *hint.List
+	// Disabled names entries of rewrite.Rules and pass.List that are skipped. It is for tests.
+	Disabled []string
 }
 
 // Search plans one statement.
@@ -171,7 +173,7 @@ func (s *Search) Plan(q *logical.Query) (*plan.Plan, error) {
 
 func (s *Search) statement(q *logical.Query) (*plan.Plan, error) {
 	s.plan = &plan.Plan{Command: q.Command, Subplans: map[*expr.Subquery]*plan.Subplan{}, Uses: q.Uses, Needs: q.Needs, Fixed: s.opts.Fixed, Handed: s.cost.HandedRow}
-	q = rewrite.Unread(rewrite.Outer(s.placed(q)), s.uniqueKeys)
+	q = s.rewrite(rewrite.OnStatement, s.placed(q))
 	s.collect(q, s.needed)
 	s.listen(q)
 	if len(q.Locks) > 0 { // rows are locked by what is read of them
@@ -191,20 +193,7 @@ func (s *Search) statement(q *logical.Query) (*plan.Plan, error) {
 			s.plan.Targets = append(s.plan.Targets, t)
 		}
 	}
-	s.common()
-	s.memoize() // all columns are known by now
-	for _, n := range s.plan.Trees() {
-		s.invariants(n)
-	}
-	s.spread(s.plan)
-	s.workers()
-	s.stepwise()
-	for _, n := range s.plan.Trees() {
-		heads(n)
-	}
-	if s.divided {
-		s.locked(s.plan)
-	}
+	s.runPasses()
 	return s.plan, nil
 }
 
@@ -643,34 +632,6 @@ func trim(node plan.Node, targets []logical.Target) plan.Node {
 	return p
 }
 
-// constant reads a bigint literal.
-func constant(e expr.Expr) (float64, bool) {
-	for {
-		switch n := e.(type) {
-		case *expr.Cast:
-			e = n.Arg
-		case *expr.Call:
-			if len(n.Args) != 1 || n.Form != expr.Implied {
-				return 0, false
-			}
-			e = n.Args[0]
-		case *expr.Const:
-			if n.Value.Null(0) {
-				return 0, false
-			}
-			switch n.T {
-			case types.Int4:
-				return float64(int32At(n)), true
-			case types.Int8:
-				return float64(int64At(n)), true
-			}
-			return 0, false
-		default:
-			return 0, false
-		}
-	}
-}
-
 // sort orders a node, unless it is ordered already; with a LIMIT only the first
 // rows are kept.
 func (s *Search) sort(node plan.Node, keys []plan.SortKey, q *logical.Query) plan.Node {
@@ -698,7 +659,7 @@ func (s *Search) sort(node plan.Node, keys []plan.SortKey, q *logical.Query) pla
 
 // collect notes every column that any expression of a query mentions.
 func (s *Search) collect(q *logical.Query, set map[expr.ColumnID]bool) {
-	collector{set, &s.mentions, s.uniqueKeys, map[*expr.Subquery]bool{}}.query(q)
+	collector{set, &s.mentions, s, map[*expr.Subquery]bool{}}.query(q)
 }
 
 // ownIDs is where the IDs of the columns begin that a search makes. The binder counts its own up from 0.
@@ -727,7 +688,7 @@ func (m mentions) of(id expr.ColumnID) int {
 type collector struct {
 	set      map[expr.ColumnID]bool
 	mentions *mentions
-	keys     func(*logical.TableRef) [][]int16
+	search   *Search
 	seen     map[*expr.Subquery]bool // BETWEEN and others have one at two places
 }
 
@@ -747,7 +708,7 @@ func (c collector) query(q *logical.Query) {
 				if n.Kind == expr.Exists {
 					q = existing(q)
 				}
-				q = rewrite.Unread(q, c.keys)
+				q = c.search.rewrite(rewrite.OnSubplan, q)
 				n.Query = q
 				c.query(q)
 			}
@@ -757,11 +718,11 @@ func (c collector) query(q *logical.Query) {
 	// These are planned by themselves too.
 	for _, with := range q.CTEs {
 		if with.Trail == nil && !with.Inlined() {
-			with.Query = rewrite.Unread(with.Query, c.keys)
+			with.Query = c.search.rewrite(rewrite.OnSubplan, with.Query)
 		}
 	}
 	if q.Change != nil && q.Change.Source != nil {
-		q.Change.Source = rewrite.Unread(q.Change.Source, c.keys)
+		q.Change.Source = c.search.rewrite(rewrite.OnSubplan, q.Change.Source)
 	}
 	own := *q
 	own.CTEs = nil

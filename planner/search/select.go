@@ -15,7 +15,7 @@ import (
 // selectQuery plans a SELECT: FROM and WHERE, grouping, windows, the select list,
 // DISTINCT, ORDER BY, LIMIT.
 func (s *Search) selectQuery(q *logical.Query) (plan.Node, error) {
-	q = s.ranked(s.limited(rewrite.Windows(rewrite.Steady(rewrite.Outer(rewrite.Having(q))))))
+	q = s.rewrite(rewrite.OnSelect, q)
 	return s.contained(q, func() (plan.Node, error) {
 		node, err := s.joinedSelect(q)
 		if err != nil {
@@ -28,7 +28,7 @@ func (s *Search) selectQuery(q *logical.Query) (plan.Node, error) {
 
 // joinedSelect plans one whose relations are all joined before they are grouped.
 func (s *Search) joinedSelect(q *logical.Query) (plan.Node, error) {
-	q = rewrite.Determined(q, s.uniqueKeys)
+	q = s.rewrite(rewrite.OnGrouping, q)
 	around, apart, locks := s.wanted, s.apart, s.locks
 	s.wanted, s.apart, s.locks = s.want(q), len(q.Sets) > 0, q.Locks
 	node, once, err := s.behind(q.From, expr.Conjuncts(q.Where))
@@ -178,7 +178,7 @@ func (s *Search) sortFirst(q *logical.Query, node plan.Node, targets []logical.T
 
 // same tells whether an expression has one value for all rows of a node, as those of an outer query's row do.
 func same(node plan.Node, e expr.Expr) bool {
-	return !expr.Mentions(e, func(id expr.ColumnID) bool { return carries(node, id) }) && !expr.HasSubquery(e) && !volatile(e)
+	return !expr.Mentions(e, func(id expr.ColumnID) bool { return plan.HasColumn(node, id) }) && !expr.HasSubquery(e) && !volatile(e)
 }
 
 // sortKeys are the keys of ORDER BY over what the select list is computed from; nil
@@ -634,7 +634,7 @@ func different(node plan.Node) []plan.Column {
 		if !ok || volatile(p.Exprs[at]) {
 			return false
 		}
-		again := has(kept, p.Exprs[at])
+		again := rewrite.Contains(kept, p.Exprs[at])
 		kept = append(kept, p.Exprs[at])
 		return again
 	})
@@ -651,7 +651,7 @@ func (s *Search) distinctFirst(q *logical.Query, node plan.Node) plan.Node {
 	var keys []plan.SortKey
 	var seen []expr.Expr
 	add := func(t logical.Target, desc, nulls bool) {
-		if volatile(t.Expr) || !has(seen, t.Expr) {
+		if volatile(t.Expr) || !rewrite.Contains(seen, t.Expr) {
 			seen = append(seen, t.Expr)
 			keys = append(keys, plan.SortKey{Expr: &expr.Column{Typing: typing(t.Expr), ID: t.ID, Name: t.Name}, Desc: desc, NullsFirst: nulls})
 		}

@@ -67,7 +67,7 @@ func (s *Search) outward(j semi) (conds []expr.Expr) {
 		all = append(all, s.replace(c))
 	}
 	var own map[expr.ColumnID]bool
-	for i, c := range s.bound(all, constants(all)) {
+	for i, c := range rewrite.PropagateConstants(s.opts.Env, all, rewrite.ConstantEqualities(all)) {
 		if c == all[i] {
 			continue
 		}
@@ -200,7 +200,7 @@ func (s *Search) applySemis(b best, list []semi) (best, error) {
 
 // applySemi joins a node with a subquery of which only existence matters.
 func (s *Search) applySemi(b best, j semi) (best, error) {
-	h, err := s.half(j, columnSet(b.node))
+	h, err := s.half(j, plan.ColumnSet(b.node))
 	if err != nil {
 		return best{}, err
 	}
@@ -308,7 +308,7 @@ func (s *Search) half(j semi, left map[expr.ColumnID]bool) (*half, error) {
 	s.pullTargets(q)
 	defer s.restoreTargets(q)
 	var leaves []logical.FromItem
-	for _, item := range rewrite.Outer(q).From {
+	for _, item := range s.rewrite(rewrite.OnSemiJoin, q).From {
 		leaves, conds = s.flatten(item, leaves, conds)
 	}
 	conds = append(conds, expr.Conjuncts(q.Where)...)
@@ -326,8 +326,8 @@ func (s *Search) half(j semi, left map[expr.ColumnID]bool) (*half, error) {
 		ties = append(ties, s.replace(c))
 	}
 	more := s.follow(ties, j.known, among(rightCols))
-	more.conds = slices.DeleteFunc(more.conds, func(c expr.Expr) bool { return has(conds, c) })
-	for _, c := range append(s.bound(conds, constants(j.known)), more.conds...) {
+	more.conds = slices.DeleteFunc(more.conds, func(c expr.Expr) bool { return rewrite.Contains(conds, c) })
+	for _, c := range append(rewrite.PropagateConstants(s.opts.Env, conds, rewrite.ConstantEqualities(j.known)), more.conds...) {
 		if mentionsAny(c, left) {
 			h.on = append(h.on, c)
 		} else {

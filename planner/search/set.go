@@ -1,7 +1,6 @@
 package search
 
 import (
-	"math"
 	"slices"
 
 	"datapunk/planner/estimate"
@@ -28,7 +27,7 @@ func (s *Search) set(sub *expr.Subquery, root plan.Node) (*plan.Set, error) {
 	}
 	tests := expr.Conjuncts(sub.Tests[0])
 	var left, right []expr.Expr
-	own := columnSet(root)
+	own := plan.ColumnSet(root)
 	for _, t := range tests {
 		call, ok := t.(*expr.Call)
 		if !ok || len(call.Args) != 2 || volatile(t) {
@@ -156,9 +155,6 @@ func (s *Search) untied(q *logical.Query) (free *logical.Query, left []expr.Expr
 	return &f, left
 }
 
-// fewRuns of a subplan are not waited for, if a set costs no more: there will be others.
-const fewRuns = 3
-
 // freeSet plans the query of a set, if it does without the outer row.
 func (s *Search) freeSet(free *logical.Query, left []expr.Expr, outer []expr.ColumnID, root plan.Node) (*plan.Set, error) {
 	set := map[expr.ColumnID]bool{}
@@ -172,16 +168,7 @@ func (s *Search) freeSet(free *logical.Query, left []expr.Expr, outer []expr.Col
 	if err != nil {
 		return nil, err
 	}
-	return &plan.Set{Root: node, Left: left, After: enoughRuns(node.Estimate().Total, root)}, nil
-}
-
-// enoughRuns is how many runs of a subplan cost as much as a set.
-func enoughRuns(set float64, root plan.Node) int {
-	runs := set / math.Max(root.Estimate().Total, 0.001)
-	if runs < fewRuns {
-		runs = 0
-	}
-	return int(math.Min(runs, 1<<30))
+	return &plan.Set{Root: node, Left: left, After: plan.BreakEvenRuns(node.Estimate().Total, root)}, nil
 }
 
 // keysOf gives the expressions over a node as its columns.

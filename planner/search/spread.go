@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/planner/estimate"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 )
 
@@ -61,14 +62,14 @@ func (s *Search) follow(equalities, known []expr.Expr, of func(expr.ColumnID) bo
 				if !of(other.ID) {
 					continue
 				}
-				if more := with(other); !has(known, more) && !has(f.conds, more) {
+				if more := with(other); !rewrite.Contains(known, more) && !rewrite.Contains(f.conds, more) {
 					f.conds = append(f.conds, more)
 				}
 			}
 		}
 	}
 	for _, e := range f.conds {
-		if !has(s.followed, e) { // a relation may be planned many times
+		if !rewrite.Contains(s.followed, e) { // a relation may be planned many times
 			s.followed = append(s.followed, e)
 		}
 	}
@@ -82,13 +83,13 @@ func Implied(conds []expr.Expr) []expr.Expr {
 	for _, e := range conds {
 		equal.add(e)
 	}
-	known := constants(conds)
+	known := rewrite.ConstantEqualities(conds)
 	for _, k := range equal.by {
 		i := slices.IndexFunc(k.columns, func(c *expr.Column) bool { return known[c.ID] != nil && known[c.ID].Operator == k.like.Operator })
 		for _, other := range k.columns {
 			if i >= 0 && known[other.ID] == nil {
 				same := *known[k.columns[i].ID]
-				same.Args = []expr.Expr{other, valueOf(&same)}
+				same.Args = []expr.Expr{other, rewrite.Comparand(&same)}
 				more = append(more, &same)
 			}
 		}
@@ -113,7 +114,7 @@ func (s *Search) beside(conds, on []expr.Expr) []expr.Expr {
 	}
 	return slices.DeleteFunc(slices.Clone(conds), func(e expr.Expr) bool {
 		c, _ := likened(e)
-		return c != nil && tied[c.ID] && has(s.followed, e)
+		return c != nil && tied[c.ID] && rewrite.Contains(s.followed, e)
 	})
 }
 
@@ -126,7 +127,7 @@ func likened(e expr.Expr) (c *expr.Column, with func(*expr.Column) expr.Expr) {
 			return nil, nil
 		}
 		for i, a := range n.Args {
-			if c, ok := a.(*expr.Column); ok && fixed(n.Args[1-i]) {
+			if c, ok := a.(*expr.Column); ok && rewrite.RowIndependent(n.Args[1-i]) {
 				return c, func(other *expr.Column) expr.Expr {
 					like := *n
 					like.Args = []expr.Expr{n.Args[0], n.Args[1]}
@@ -136,7 +137,7 @@ func likened(e expr.Expr) (c *expr.Column, with func(*expr.Column) expr.Expr) {
 			}
 		}
 	case *expr.AnyAll:
-		if c, ok := n.Call.Args[0].(*expr.Column); ok && !n.All && estimate.Operator(n.Call) == "=" && fixed(n.Array) {
+		if c, ok := n.Call.Args[0].(*expr.Column); ok && !n.All && estimate.Operator(n.Call) == "=" && rewrite.RowIndependent(n.Array) {
 			return c, func(other *expr.Column) expr.Expr {
 				like, call := *n, *n.Call
 				call.Args = []expr.Expr{other, n.Call.Args[1]}

@@ -9,6 +9,7 @@ import (
 	"datapunk/planner/cost"
 	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -417,7 +418,7 @@ func (s *Search) indexPath(f *logical.TableRef, index *desc.Relation, n *plan.Sc
 			n.Range, n.Ranges, n.Entries, n.Filter = a.Range, ranges, entries, filter
 			n.Conds, matched, n.Est.Total = a.shown, found, total
 			for _, c := range entries {
-				if onKey(c) && !has(n.Conds, c) {
+				if onKey(c) && !rewrite.Contains(n.Conds, c) {
 					n.Conds = append(n.Conds[:len(n.Conds):len(n.Conds)], c)
 				}
 			}

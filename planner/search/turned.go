@@ -7,9 +7,6 @@ import (
 	"datapunk/sql/logical"
 )
 
-// turnedKind is what a join becomes when its sides change places.
-var turnedKind = map[logical.JoinKind]logical.JoinKind{logical.Left: logical.Right, logical.Semi: logical.RightSemi, logical.Anti: logical.RightAnti}
-
 // turn makes the hash join that holds the other side in memory; there are so many pairs. The keys there keep most rows that meet
 // none from being read.
 func (s *Search) turn(j *plan.Join, kind logical.JoinKind, pairs float64) *plan.Join {

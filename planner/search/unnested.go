@@ -26,7 +26,7 @@ func (s *Search) queryOf(sub *expr.Subquery) *logical.Query {
 		if s.opts.Fixed {
 			limit = s.valued([]expr.Expr{limit})[0]
 		}
-		if n, known := constant(limit); !known || n < 1 {
+		if n, known := rewrite.IntLiteral(limit); !known || n < 1 {
 			return q
 		}
 	}

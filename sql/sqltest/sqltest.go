@@ -28,9 +28,13 @@ type World struct {
 	Snapshot  catalog.Snapshot
 	Functions *function.Registry
 	Env       *function.Env
+
+	session kv.Session
+	store   catalog.Store
 }
 
 // New makes a database with tables, each given as "name(column type, column type not null)". Types have PostgreSQL's own names, as int4.
+// "index name(column, column)" and "unique name(column)" add a B-tree index to the table before them.
 func New(t testing.TB, tables ...string) *World {
 	t.Helper()
 	ctx, db := t.Context(), kvtest.New()
@@ -44,8 +48,15 @@ func New(t testing.TB, tables ...string) *World {
 	objects, err := store.Open(ctx, db, system.Objects(), system.Domains()...)
 	must(err)
 	list := []desc.Object{&desc.Schema{OID: types.Public, Name: "public", Owner: desc.Superuser}}
+	var last *desc.Relation
 	for i, text := range tables {
-		list = append(list, table(t, types.OID(20000+10*i), text))
+		oid := types.OID(20000 + 10*i)
+		if kind, rest, _ := strings.Cut(text, " "); kind == "index" || kind == "unique" {
+			list = append(list, index(last, oid, rest, kind == "unique"))
+			continue
+		}
+		last = table(t, oid, text)
+		list = append(list, last)
 	}
 	must(objects.Bootstrap(ctx, txn, map[types.OID][]desc.Object{desc.PostgresDatabase: list,
 		0: {&desc.Role{OID: desc.Superuser, Name: "postgres", Superuser: true}, &desc.Database{OID: desc.PostgresDatabase, Name: "postgres", Owner: desc.Superuser}}}))
@@ -53,7 +64,7 @@ func New(t testing.TB, tables ...string) *World {
 	must(err)
 	objects, err = store.Open(ctx, db, system.Objects(), system.Domains()...)
 	must(err)
-	w := &World{}
+	w := &World{session: session, store: objects}
 	w.Snapshot, err = objects.Latest(desc.PostgresDatabase)
 	must(err)
 	w.Functions, err = function.New(builtin.Tables()...)
@@ -79,6 +90,29 @@ func table(t testing.TB, oid types.OID, text string) *desc.Relation {
 		r.Columns = append(r.Columns, desc.Column{Name: name, Type: kind.OID, Mod: -1, NotNull: required, Collation: kind.Collation})
 	}
 	return r
+}
+
+func index(table *desc.Relation, oid types.OID, text string, unique bool) *desc.Relation {
+	name, columns, _ := strings.Cut(strings.TrimSuffix(text, ")"), "(")
+	def := &desc.IndexDef{Table: table.OID, Method: "btree", Unique: unique, Immediate: true}
+	for _, column := range strings.Split(columns, ", ") {
+		number, c := table.Column(column)
+		def.Keys = append(def.Keys, desc.IndexKey{Column: number, Name: c.Name, Type: c.Type, Mod: c.Mod, Collation: c.Collation})
+	}
+	table.Indexes = append(table.Indexes, oid)
+	return &desc.Relation{OID: oid, Name: name, Schema: types.Public, Owner: desc.Superuser, Kind: desc.Index, Storage: uint32(oid), Index: def}
+}
+
+// Begin starts a transaction that is rolled back when the test ends.
+func (w *World) Begin(t testing.TB) (kv.Txn, catalog.Writer) {
+	t.Helper()
+	txn := w.session.Begin(kv.TxnOptions{})
+	t.Cleanup(txn.Rollback)
+	writer, err := w.store.Begin(desc.PostgresDatabase, txn)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return txn, writer
 }
 
 // Bind gives a statement its meaning.

@@ -1,4 +1,4 @@
-package search
+package pass
 
 import (
 	"slices"
@@ -6,19 +6,26 @@ import (
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
 )
 
-// heads lets scans of an index pass over entries that begin alike, where each of their beginnings is wanted once:
+func (x *Context) skipScans() {
+	for _, n := range x.Plan.Trees() {
+		markSkipScans(n)
+	}
+}
+
+// markSkipScans lets an index scan skip entries with the same key prefix when each prefix is needed once:
 //
 //	SELECT DISTINCT customer FROM orders ORDER BY customer LIMIT 10
-func heads(root plan.Node) {
+func markSkipScans(root plan.Node) {
 	plan.Walk(root, func(n plan.Node) {
 		u, ok := n.(*plan.Unique)
 		if !ok {
 			return
 		}
 		in := u.Input
-		if p, ok := in.(*plan.Project); ok && !p.Sets && !slices.ContainsFunc(p.Exprs, volatile) {
+		if p, ok := in.(*plan.Project); ok && !p.Sets && !slices.ContainsFunc(p.Exprs, rewrite.Volatile) {
 			in = p.Input
 		}
 		scan, ok := in.(*plan.Scan)

@@ -1,4 +1,4 @@
-package search
+package rewrite
 
 import (
 	"slices"
@@ -6,13 +6,13 @@ import (
 	"datapunk/sql/expr"
 )
 
-// factored takes out of each OR what all its arms demand: (a AND b) OR (a AND c) is
-// a AND (b OR c), also where a value is null.
-func factored(conds []expr.Expr) []expr.Expr {
+// FactorOr extracts the conjuncts common to all arms of an OR: (a AND b) OR (a AND c) becomes a AND (b OR c). This holds for nulls
+// too.
+func FactorOr(conds []expr.Expr) []expr.Expr {
 	var out []expr.Expr
 	for _, c := range conds {
 		or, ok := c.(*expr.Or)
-		if !ok || volatile(c) {
+		if !ok || Volatile(c) {
 			out = append(out, c)
 			continue
 		}
@@ -22,7 +22,7 @@ func factored(conds []expr.Expr) []expr.Expr {
 		}
 		var common []expr.Expr
 		for _, e := range arms[0] {
-			if !slices.ContainsFunc(arms[1:], func(arm []expr.Expr) bool { return !has(arm, e) }) {
+			if !slices.ContainsFunc(arms[1:], func(arm []expr.Expr) bool { return !Contains(arm, e) }) {
 				common = append(common, e)
 			}
 		}
@@ -33,7 +33,7 @@ func factored(conds []expr.Expr) []expr.Expr {
 		out = append(out, common...)
 		rest := make([]expr.Expr, len(arms))
 		for i, arm := range arms {
-			rest[i] = expr.Conjoin(slices.DeleteFunc(arm, func(e expr.Expr) bool { return has(common, e) }))
+			rest[i] = expr.Conjoin(slices.DeleteFunc(arm, func(e expr.Expr) bool { return Contains(common, e) }))
 		}
 		if !slices.Contains(rest, nil) { // an arm without more lets all through
 			out = append(out, &expr.Or{Typing: or.Typing, Args: rest})
@@ -42,13 +42,13 @@ func factored(conds []expr.Expr) []expr.Expr {
 	return out
 }
 
-func has(list []expr.Expr, e expr.Expr) bool {
+// Contains reports whether a list has an expression equal to e.
+func Contains(list []expr.Expr, e expr.Expr) bool {
 	return slices.ContainsFunc(list, func(o expr.Expr) bool { return expr.Equal(o, e) })
 }
 
-// implied is what an OR over several relations demands of one of them: each arm's conditions on it
-// alone. It is nil if an arm has none.
-func implied(e expr.Expr, over func(expr.Expr) bool) expr.Expr {
+// OrRestriction derives from an OR over several relations the condition that it implies for one of them, or nil.
+func OrRestriction(e expr.Expr, over func(expr.Expr) bool) expr.Expr {
 	or, ok := e.(*expr.Or)
 	if !ok {
 		return nil

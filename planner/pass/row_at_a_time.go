@@ -1,4 +1,4 @@
-package search
+package pass
 
 import (
 	"slices"
@@ -16,37 +16,37 @@ import (
 //
 // In such a statement the nodes that call these functions work on one row at a time.
 
-// calls counts what of a plan could tell.
+// calls counts the calls that could observe batching.
 type calls struct {
-	acting   int // may do and see anything
-	watching int // do nothing, but see what others do: users' stable functions, and current_setting
-	drawing  int // nextval
-	asking   int // currval, lastval and setval
+	effects   int // may do and see anything
+	observers int // do nothing, but see what others do: users' stable functions, and current_setting
+	nextvals  int // nextval
+	currvals  int // currval, lastval and setval
 }
 
 func (c *calls) add(f *function.Func) bool {
 	switch {
 	case f.OID >= desc.FirstUser && f.Volatility == function.Stable, f.OID < desc.FirstUser && f.Name == "current_setting":
-		c.watching++
+		c.observers++
 	case !f.Acts():
 	case f.OID >= desc.FirstUser || !slices.Contains([]string{"nextval", "currval", "lastval", "setval"}, f.Name):
-		c.acting++
+		c.effects++
 	case f.Name == "nextval":
-		c.drawing++
+		c.nextvals++
 	default:
-		c.asking++
+		c.currvals++
 	}
 	return false
 }
 
-func (c *calls) all() int { return c.acting + c.watching + c.drawing + c.asking }
+func (c *calls) all() int { return c.effects + c.observers + c.nextvals + c.currvals }
 
-// stepwise marks the nodes that are to give one row at a time.
-func (s *Search) stepwise() {
+// rowAtATime marks the nodes that must return one row at a time.
+func (x *Context) rowAtATime() {
 	var seen calls
 	callers := map[plan.Node]bool{}
 	writes, triggers := false, false
-	for _, tree := range s.plan.Trees() {
+	for _, tree := range x.Plan.Trees() {
 		plan.Walk(tree, func(n plan.Node) {
 			before, within := seen.all(), false
 			plan.Expressions(n, func(e expr.Expr) {
@@ -64,23 +64,23 @@ func (s *Search) stepwise() {
 			}
 		})
 	}
-	if seen.acting > 0 && (writes || seen.all() > 1) || seen.drawing > 0 && (seen.asking > 0 || triggers) || seen.watching > 0 && seen.asking > 0 {
-		for _, tree := range s.plan.Trees() {
-			step(tree, callers)
+	if seen.effects > 0 && (writes || seen.all() > 1) || seen.nextvals > 0 && (seen.currvals > 0 || triggers) || seen.observers > 0 && seen.currvals > 0 {
+		for _, tree := range x.Plan.Trees() {
+			markStepwise(tree, callers)
 		}
 	}
-	for _, c := range s.plan.CTEs { // which does no more than is read of it
-		if !c.Changes && (hasLocks(c.Root) || seen.acting+seen.drawing > 0 && acts(c.Root)) {
+	for _, c := range x.Plan.CTEs { // which does no more than is read of it
+		if !c.Changes && (plan.HasLocks(c.Root) || seen.effects+seen.nextvals > 0 && hasSideEffects(c.Root)) {
 			*c.Root.Pace() = plan.Stepwise
 		}
 	}
 }
 
-// step lets callers compute their expressions for one row at a time, and has the nodes above hand each such row on at once. It tells
-// whether a node is one of either.
-func step(n plan.Node, callers map[plan.Node]bool) (stepped bool) {
+// markStepwise makes callers evaluate one row at a time, and their ancestors pass each row on at once. It reports whether n is
+// either.
+func markStepwise(n plan.Node, callers map[plan.Node]bool) (stepped bool) {
 	for _, in := range n.Inputs() {
-		stepped = step(in, callers) || stepped
+		stepped = markStepwise(in, callers) || stepped
 	}
 	switch n.(type) {
 	case *plan.Update, *plan.Delete, *plan.Merge: // they work row by row anyway
@@ -90,7 +90,7 @@ func step(n plan.Node, callers map[plan.Node]bool) (stepped bool) {
 	}
 	if callers[n] {
 		for _, in := range n.Inputs() {
-			if *in.Pace() = max(*in.Pace(), plan.Doled); hasLocks(in) {
+			if *in.Pace() = max(*in.Pace(), plan.Doled); plan.HasLocks(in) {
 				*in.Pace() = plan.Stepwise
 			}
 		}
@@ -101,8 +101,8 @@ func step(n plan.Node, callers map[plan.Node]bool) (stepped bool) {
 	return stepped
 }
 
-// acts tells a plan that calls a function which does something.
-func acts(root plan.Node) (found bool) {
+// hasSideEffects reports whether a tree calls a function with side effects.
+func hasSideEffects(root plan.Node) (found bool) {
 	plan.Walk(root, func(n plan.Node) {
 		plan.Expressions(n, func(e expr.Expr) { found = found || expr.Calls(e, (*function.Func).Acts) })
 	})

@@ -1,4 +1,4 @@
-package search
+package pass
 
 import (
 	"slices"
@@ -8,8 +8,28 @@ import (
 	"datapunk/sql/expr"
 )
 
-// extremes tells the scan below an aggregation if nothing but the least and the greatest values of its columns are asked for.
-func extremes(n *plan.Aggregate) {
+func (x *Context) minMax() {
+	if r := x.readOnly(); r.aggregates {
+		walkOnce(r.once, func(n plan.Node) {
+			if n, ok := n.(*plan.Aggregate); ok {
+				markMinMax(n)
+			}
+		})
+	}
+}
+
+func (x *Context) topN() {
+	if r := x.readOnly(); r.sorts {
+		walkOnce(r.once, func(n plan.Node) {
+			if n, ok := n.(*plan.Sort); ok {
+				pushTopN(n)
+			}
+		})
+	}
+}
+
+// markMinMax marks the scan below an aggregation that computes only min and max of columns, which zone maps can answer.
+func markMinMax(n *plan.Aggregate) {
 	scan, ok := n.Input.(*plan.Scan)
 	if !ok || len(n.Keys) > 0 || len(n.Extra) > 0 || len(scan.Filter) > 0 || len(n.Calls) == 0 {
 		return
@@ -25,16 +45,15 @@ func extremes(n *plan.Aggregate) {
 	scan.Extremes = true
 }
 
-// tellBest lets a sort that keeps its first rows tell the scan below it which values are too late, if rows go from one to the other as
-// they are.
-func tellBest(n *plan.Sort) {
+// pushTopN lets a top-N sort pass its current cutoff to the scan directly below it.
+func pushTopN(n *plan.Sort) {
 	if n.Top == nil || n.Given > 0 || len(n.Keys) == 0 {
 		return
 	}
 	in := n.Input
 	key, plain := n.Keys[0].Expr.(*expr.Column)
 	if p, ok := in.(*plan.Project); ok && plain {
-		at := placeIn(p.Out, key.ID)
+		at := plan.ColumnIndex(p.Out, key.ID)
 		if at < 0 || slices.ContainsFunc(p.Exprs, func(e expr.Expr) bool { _, plain := e.(*expr.Column); return !plain }) {
 			return
 		}
@@ -44,7 +63,7 @@ func tellBest(n *plan.Sort) {
 	if !ok || !plain {
 		return
 	}
-	if at := placeIn(scan.Out, key.ID); at >= 0 && at < len(scan.Numbers) {
+	if at := plan.ColumnIndex(scan.Out, key.ID); at >= 0 && at < len(scan.Numbers) {
 		n.Best = &plan.Best{Place: at, Desc: n.Keys[0].Desc, NullsFirst: n.Keys[0].NullsFirst}
 		scan.Best = n.Best
 	}

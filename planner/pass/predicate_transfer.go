@@ -1,4 +1,4 @@
-package search
+package pass
 
 import (
 	"slices"
@@ -8,10 +8,28 @@ import (
 	"datapunk/sql/logical"
 )
 
-// transfer lets the keys that a hash join has found on its right side narrow the scans below its left
-// side, before their rows are joined, grouped or sorted (Yang et al., Predicate Transfer, CIDR 2024).
-// The plan must read alone, and call no volatile function.
-func transfer(root plan.Node) {
+func (x *Context) predicateTransfer() {
+	r, p := x.readOnly(), x.Plan
+	if !r.joins {
+		return
+	}
+	if transferKeys(r.root); !r.whole {
+		return
+	}
+	for _, c := range p.CTEs {
+		transferKeys(c.Root)
+	}
+	for _, sub := range p.Subplans {
+		if transferKeys(sub.Root); sub.Set != nil {
+			transferKeys(sub.Set.Root)
+		}
+	}
+	transferToSubplans(p, p.Root)
+}
+
+// transferKeys filters the scans on the probe side of each hash join by the keys of its build side (Yang et al., Predicate Transfer,
+// CIDR 2024). The plan must be read-only and free of volatile functions.
+func transferKeys(root plan.Node) {
 	plan.Walk(root, func(n plan.Node) {
 		j, ok := n.(*plan.Join)
 		if !ok || j.Method != plan.HashJoin {
@@ -24,7 +42,7 @@ func transfer(root plan.Node) {
 		for k, e := range j.LeftKeys {
 			if c, ok := e.(*expr.Column); ok {
 				f := &plan.KeyFilter{Key: k}
-				if narrow(j.Left, c.ID, f) {
+				if pushFilter(j.Left, c.ID, f) {
 					j.Filters = append(j.Filters, f)
 				}
 			}
@@ -32,16 +50,15 @@ func transfer(root plan.Node) {
 	})
 }
 
-// transferSets lets the keys narrow the queries of sets too, by which subqueries over the joined rows
-// are answered: of parts with one brand, say, the average quantity. A set is made once, so that this
-// must be of rows that are joined once.
-func transferSets(p *plan.Plan, n plan.Node) {
+// transferToSubplans applies these filters to decorrelated subplans over the joined rows too. Such a subplan is built once, so the
+// join must run only once.
+func transferToSubplans(p *plan.Plan, n plan.Node) {
 	switch n := n.(type) {
 	case nil, *plan.RecursiveUnion:
 		return
 	case *plan.Scan:
 		for _, w := range n.Narrow {
-			narrowSets(p, n.Filter, n.Out[w.Place].ID, w.Filter)
+			filterSubplans(p, n.Filter, n.Out[w.Place].ID, w.Filter)
 		}
 	case *plan.Join:
 		if n.Method == plan.HashJoin && (n.Kind == logical.Inner || n.Kind == logical.Semi) {
@@ -53,7 +70,7 @@ func transferSets(p *plan.Plan, n plan.Node) {
 				some := false
 				for _, e := range []expr.Expr{n.LeftKeys[k], n.RightKeys[k]} {
 					if c, ok := e.(*expr.Column); ok {
-						some = narrowSets(p, n.On, c.ID, f) || some
+						some = filterSubplans(p, n.On, c.ID, f) || some
 					}
 				}
 				if some && !slices.Contains(n.Filters, f) {
@@ -61,20 +78,20 @@ func transferSets(p *plan.Plan, n plan.Node) {
 				}
 			}
 		}
-		transferSets(p, n.Left)
+		transferToSubplans(p, n.Left)
 		if n.Method != plan.NestLoop || len(n.Params) == 0 {
-			transferSets(p, n.Right)
+			transferToSubplans(p, n.Right)
 		}
 		return
 	}
 	for _, in := range n.Inputs() {
-		transferSets(p, in)
+		transferToSubplans(p, in)
 	}
 }
 
-// narrowSets narrows the sets of the subqueries in conditions that look a column up. Not those of ANY
-// and ALL, whose answer also depends on a null among the values, or on there being any.
-func narrowSets(p *plan.Plan, conds []expr.Expr, column expr.ColumnID, f *plan.KeyFilter) (some bool) {
+// filterSubplans filters the decorrelated subplans that are probed by a column. It skips ANY and ALL, whose result also depends on
+// nulls and on emptiness.
+func filterSubplans(p *plan.Plan, conds []expr.Expr, column expr.ColumnID, f *plan.KeyFilter) (some bool) {
 	for _, e := range conds {
 		expr.Walk(e, func(e expr.Expr) bool {
 			sub, ok := e.(*expr.Subquery)
@@ -84,11 +101,11 @@ func narrowSets(p *plan.Plan, conds []expr.Expr, column expr.ColumnID, f *plan.K
 			set, cheaper := p.Subplans[sub].Set, false
 			for k, l := range set.Left {
 				if c, ok := l.(*expr.Column); ok && c.ID == column {
-					cheaper = narrow(set.Root, set.Root.Output()[k].ID, f) || cheaper
+					cheaper = pushFilter(set.Root, set.Root.Output()[k].ID, f) || cheaper
 				}
 			}
 			if cheaper {
-				some, set.After = true, min(set.After, enoughRuns(scans(set.Root), p.Subplans[sub].Root))
+				some, set.After = true, min(set.After, plan.BreakEvenRuns(plan.ScanCost(set.Root), p.Subplans[sub].Root))
 			}
 			return true
 		})
@@ -96,9 +113,8 @@ func narrowSets(p *plan.Plan, conds []expr.Expr, column expr.ColumnID, f *plan.K
 	return some
 }
 
-// narrow puts a filter on the scans whose rows do not matter if it drops a column's value, and tells
-// whether there are any.
-func narrow(n plan.Node, column expr.ColumnID, f *plan.KeyFilter) bool {
+// pushFilter attaches a filter on a column to the scans where that is safe, and reports whether there are any.
+func pushFilter(n plan.Node, column expr.ColumnID, f *plan.KeyFilter) bool {
 	switch n := n.(type) {
 	case *plan.Scan:
 		for i, c := range n.Out {
@@ -108,56 +124,55 @@ func narrow(n plan.Node, column expr.ColumnID, f *plan.KeyFilter) bool {
 			}
 		}
 	case *plan.Filter:
-		return narrow(n.Input, column, f)
+		return pushFilter(n.Input, column, f)
 	case *plan.Sort:
-		return n.Top == nil && narrow(n.Input, column, f)
+		return n.Top == nil && pushFilter(n.Input, column, f)
 	case *plan.Project:
 		if !n.Sets {
-			return through(n.Exprs, n.Out, n.Input, column, f)
+			return pushThrough(n.Exprs, n.Out, n.Input, column, f)
 		}
 	case *plan.Aggregate: // a group is dropped whole
 		if n.Sets == nil {
-			return through(n.Keys, n.Out[:len(n.Keys)], n.Input, column, f)
+			return pushThrough(n.Keys, n.Out[:len(n.Keys)], n.Input, column, f)
 		}
 	case *plan.Append:
 		some, place := false, slices.IndexFunc(n.Out, func(c plan.Column) bool { return c.ID == column })
 		for _, in := range n.List {
 			if n.Family {
-				some = narrow(in, column, f) || some
+				some = pushFilter(in, column, f) || some
 			} else if place >= 0 && in.Output()[place].T == n.Out[place].T { // the arms of a UNION ALL have columns of their own
-				some = narrow(in, in.Output()[place].ID, f) || some
+				some = pushFilter(in, in.Output()[place].ID, f) || some
 			}
 		}
 		return some
 	case *plan.Join:
-		return narrowJoin(n, column, f)
+		return pushIntoJoin(n, column, f)
 	}
 	return false
 }
 
-// through follows a column that a node passes on.
-func through(exprs []expr.Expr, out []plan.Column, in plan.Node, column expr.ColumnID, f *plan.KeyFilter) bool {
+// pushThrough follows a column that a node passes on unchanged.
+func pushThrough(exprs []expr.Expr, out []plan.Column, in plan.Node, column expr.ColumnID, f *plan.KeyFilter) bool {
 	for i, c := range out {
 		if c.ID == column {
 			from, ok := exprs[i].(*expr.Column)
-			return ok && narrow(in, from.ID, f)
+			return ok && pushFilter(in, from.ID, f)
 		}
 	}
 	return false
 }
 
-// narrowJoin follows a column to its side, and to the other one if that has to equal it. But in a full join, one side's rows
-// matter as matches of the other's alone.
-func narrowJoin(n *plan.Join, column expr.ColumnID, f *plan.KeyFilter) bool {
+// pushIntoJoin follows a column to its side of a join, and through equalities to the other side.
+func pushIntoJoin(n *plan.Join, column expr.ColumnID, f *plan.KeyFilter) bool {
 	if n.Kind == logical.Full {
 		return false
 	}
 	from, to, left, right := n.LeftKeys, n.RightKeys, n.Left, n.Right
-	turned := n.Kind == logical.Right || n.Kind == logical.RightSemi || n.Kind == logical.RightAnti
-	if turned {
+	swapped := n.Kind == logical.Right || n.Kind == logical.RightSemi || n.Kind == logical.RightAnti
+	if swapped {
 		from, to, left, right = to, from, right, left
 	}
-	if !carries(left, column) {
+	if !plan.HasColumn(left, column) {
 		if n.Kind != logical.Inner {
 			return false
 		}
@@ -165,23 +180,14 @@ func narrowJoin(n *plan.Join, column expr.ColumnID, f *plan.KeyFilter) bool {
 	}
 	some := false
 	if left == n.Left || n.Method != plan.NestLoop && !n.Kept { // a table that is kept outlives the filter
-		some = narrow(left, column, f)
+		some = pushFilter(left, column, f)
 	}
 	for k, e := range from {
 		if c, ok := e.(*expr.Column); ok && c.ID == column && !(n.Kept && right == n.Right) {
 			if c, ok := to[k].(*expr.Column); ok {
-				some = narrow(right, c.ID, f) || some
+				some = pushFilter(right, c.ID, f) || some
 			}
 		}
 	}
 	return some
-}
-
-func carries(n plan.Node, column expr.ColumnID) bool {
-	for _, c := range n.Output() {
-		if c.ID == column {
-			return true
-		}
-	}
-	return false
 }

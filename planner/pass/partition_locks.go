@@ -1,4 +1,4 @@
-package search
+package pass
 
 import (
 	"cmp"
@@ -10,10 +10,13 @@ import (
 	"datapunk/types"
 )
 
-// locked notes in a plan which partitions it reads, and what they are partitions of. While a statement is bound only the table
-// that it names is locked, since nobody knows yet what conditions leave. All are in one order, so that two statements do not
-// wait for each other.
-func (s *Search) locked(p *plan.Plan) {
+// partitionLocks lists the partitions that a plan reads, and their ancestors. The binder locks only the named table, since pruning
+// comes later. The list is sorted to avoid deadlocks.
+func (x *Context) partitionLocks() {
+	if !x.Partitioned {
+		return
+	}
+	p := x.Plan
 	modes := map[types.OID]uint8{}
 	for _, u := range p.Uses {
 		modes[u.Relation] = u.Mode
@@ -24,7 +27,7 @@ func (s *Search) locked(p *plan.Plan) {
 		if known || t.Bound == nil {
 			return m
 		}
-		m = mode(s.catalog.Relation(t.Parents[0]), read)
+		m = mode(x.Catalog.Relation(t.Parents[0]), read)
 		if read {
 			modes[t.OID] = m
 			p.Parts = append(p.Parts, logical.Use{Relation: t.OID, Mode: m})

@@ -1,4 +1,4 @@
-package search
+package pass
 
 import (
 	"maps"
@@ -9,8 +9,8 @@ import (
 	"datapunk/sql/expr"
 )
 
-// mayHide tells the nodes without which hide has nothing to do.
-func mayHide(n plan.Node) bool {
+// prunable reports whether pruneColumns could change a node.
+func prunable(n plan.Node) bool {
 	switch n := n.(type) {
 	case *plan.Join:
 		return true
@@ -20,16 +20,19 @@ func mayHide(n plan.Node) bool {
 	return false
 }
 
-// hide keeps the columns that only a scan's own conditions look at from the joins above it, which would
-// copy them, hold them in memory and write them to disk.
-func (s *Search) hide(p *plan.Plan) {
-	users := make(map[expr.ColumnID]int, len(s.needed)) // nodes that mention a column
+// pruneColumns removes from joins the columns that only a scan's own filter uses, which saves copying, memory and spilling.
+func (x *Context) pruneColumns() {
+	if r := x.readOnly(); !r.whole || !r.prunable {
+		return
+	}
+	p := x.Plan
+	users := make(map[expr.ColumnID]int, x.Columns) // nodes that mention a column
 	var tops []plan.Node
-	keys := spentKeys{lent: map[expr.ColumnID]bool{}, parents: map[*plan.Join]int{}}
+	keys := joinPruner{correlated: map[expr.ColumnID]bool{}, parents: map[*plan.Join]int{}}
 	count := func(ids []expr.ColumnID) {
 		for _, id := range ids {
 			users[id]++
-			keys.lent[id] = true
+			keys.correlated[id] = true
 		}
 	}
 	own := map[expr.ColumnID]bool{}
@@ -70,9 +73,9 @@ func (s *Search) hide(p *plan.Plan) {
 		}
 	}
 	for _, n := range tops {
-		s.answered(n.Inputs()[0], users)
+		x.pruneIndexScans(n.Inputs()[0], users)
 		if j, ok := n.Inputs()[0].(*plan.Join); ok {
-			hideBelow(j, users)
+			pruneBelow(j, users)
 		}
 	}
 	for _, n := range tops {
@@ -80,14 +83,14 @@ func (s *Search) hide(p *plan.Plan) {
 	}
 }
 
-// spentKeys takes the columns from the rows of hash joins that no node above looks at. Most are keys by which rows were joined.
-type spentKeys struct {
-	lent    map[expr.ColumnID]bool // to subqueries and to the right sides of loops
-	parents map[*plan.Join]int     // a join that stands in several trees stays as it is
+// joinPruner removes from the output of hash joins the columns that no ancestor uses, mostly join keys.
+type joinPruner struct {
+	correlated map[expr.ColumnID]bool // to subqueries and to the right sides of loops
+	parents    map[*plan.Join]int     // a join that stands in several trees stays as it is
 }
 
 // dropBelow does so for the joins below a node. above has what each node above that one mentions.
-func (k spentKeys) dropBelow(n plan.Node, above []map[expr.ColumnID]bool) {
+func (k joinPruner) dropBelow(n plan.Node, above []map[expr.ColumnID]bool) {
 	for _, in := range n.Inputs() {
 		j, ok := in.(*plan.Join)
 		if !ok || k.parents[j] > 1 {
@@ -97,15 +100,15 @@ func (k spentKeys) dropBelow(n plan.Node, above []map[expr.ColumnID]bool) {
 		k.dropBelow(j, wanted)
 		if j.Out = j.Columns(); j.Method == plan.HashJoin {
 			j.Out = slices.DeleteFunc(slices.Clone(j.Out), func(c plan.Column) bool {
-				return !k.lent[c.ID] && !slices.ContainsFunc(wanted, func(set map[expr.ColumnID]bool) bool { return set[c.ID] })
+				return !k.correlated[c.ID] && !slices.ContainsFunc(wanted, func(set map[expr.ColumnID]bool) bool { return set[c.ID] })
 			})
 		}
 	}
 }
 
-// answered takes the columns from scans by indexes that tell the rows alone, and that nobody looks at, since the index has answered all that was
-// asked of them. Often the entries alone tell the rest.
-func (s *Search) answered(n plan.Node, users map[expr.ColumnID]int) {
+// pruneIndexScans removes the columns whose conditions a bitmap or inverted index has answered exactly. The scan may then be index-
+// only.
+func (x *Context) pruneIndexScans(n plan.Node, users map[expr.ColumnID]int) {
 	switch n := n.(type) {
 	case *plan.Scan:
 		if n.Index == nil || !access.Ability(n.Index.Index).ByRow || n.RowMark || len(n.Numbers) != len(n.Out) {
@@ -119,32 +122,32 @@ func (s *Search) answered(n plan.Node, users map[expr.ColumnID]int) {
 			}
 		}
 		n.Out, n.Numbers = out, numbers
-		n.IndexOnly = !s.opts.NoIndexOnlyScan && s.covers(n.Table, n.Index, numbers)
+		n.IndexOnly = !x.NoIndexOnlyScan && x.Covers(n.Table, n.Index, numbers)
 	case *plan.Sort:
-		s.answered(n.Input, users)
+		x.pruneIndexScans(n.Input, users)
 		n.Out = n.Input.Output()
 	case *plan.Limit:
-		s.answered(n.Input, users)
+		x.pruneIndexScans(n.Input, users)
 		n.Out = n.Input.Output()
 	case *plan.Join:
-		s.answered(n.Left, users)
-		s.answered(n.Right, users)
+		x.pruneIndexScans(n.Left, users)
+		x.pruneIndexScans(n.Right, users)
 		n.Out = nil
-		complete(n)
+		plan.CompleteJoin(n)
 	}
 }
 
-func hideBelow(j *plan.Join, users map[expr.ColumnID]int) {
+func pruneBelow(j *plan.Join, users map[expr.ColumnID]int) {
 	for _, in := range j.Inputs() {
 		switch n := in.(type) {
 		case *plan.Join:
-			hideBelow(n, users)
+			pruneBelow(n, users)
 		case *plan.Scan:
 			hideColumns(n, users)
 		}
 	}
 	j.Out = nil
-	complete(j)
+	plan.CompleteJoin(j)
 }
 
 // hideColumns puts the columns that nobody else mentions behind the others.

@@ -1,13 +1,13 @@
-package search
+package rewrite
 
 import (
 	"datapunk/planner/estimate"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 )
 
-// constants lists the columns that conditions make equal to a value: by the column,
-// the comparison.
-func constants(conds []expr.Expr) map[expr.ColumnID]*expr.Call {
+// ConstantEqualities returns, by column, the conditions that equate a column with a constant.
+func ConstantEqualities(conds []expr.Expr) map[expr.ColumnID]*expr.Call {
 	var found map[expr.ColumnID]*expr.Call
 	for _, c := range conds {
 		call, ok := c.(*expr.Call)
@@ -15,7 +15,7 @@ func constants(conds []expr.Expr) map[expr.ColumnID]*expr.Call {
 			continue
 		}
 		for k, a := range call.Args {
-			if col, ok := a.(*expr.Column); ok && fixed(call.Args[1-k]) && call.Args[1-k].Type() == col.T {
+			if col, ok := a.(*expr.Column); ok && RowIndependent(call.Args[1-k]) && call.Args[1-k].Type() == col.T {
 				if found == nil {
 					found = map[expr.ColumnID]*expr.Call{}
 				}
@@ -26,9 +26,9 @@ func constants(conds []expr.Expr) map[expr.ColumnID]*expr.Call {
 	return found
 }
 
-// fixed tells an expression that is the same for every row.
-func fixed(e expr.Expr) bool {
-	ok := !volatile(e)
+// RowIndependent reports whether an expression has the same value for every row.
+func RowIndependent(e expr.Expr) bool {
+	ok := !Volatile(e)
 	expr.Walk(e, func(e expr.Expr) bool {
 		switch e.(type) {
 		case *expr.Column, *expr.Subquery, *expr.CaseValue:
@@ -39,10 +39,9 @@ func fixed(e expr.Expr) bool {
 	return ok
 }
 
-// bound puts b = 5 in place of a = b where a = 5 holds, for columns of one type under
-// one operator: so each relation is narrowed by itself, and by an index if it has one.
-// It is the same, since equality is transitive and a is 5 in every row that counts.
-func (s *Search) bound(conds []expr.Expr, equal map[expr.ColumnID]*expr.Call) []expr.Expr {
+// PropagateConstants replaces a = b by b = 5 where a = 5 holds, for columns of one type under one operator. Each relation can then
+// be restricted on its own.
+func PropagateConstants(env *function.Env, conds []expr.Expr, equal map[expr.ColumnID]*expr.Call) []expr.Expr {
 	if len(equal) == 0 {
 		return conds
 	}
@@ -66,13 +65,13 @@ func (s *Search) bound(conds []expr.Expr, equal map[expr.ColumnID]*expr.Call) []
 			continue
 		}
 		k := *call
-		k.Args = []expr.Expr{other, valueOf(known)}
+		k.Args = []expr.Expr{other, Comparand(known)}
 		if too := equal[other.ID]; too != nil { // of a = b, a = 5 and b = 7 is left that 7 = 5
 			if too.Operator != call.Operator {
 				continue
 			}
-			k.Args[0] = valueOf(too)
-			out[i] = s.fold(&k)
+			k.Args[0] = Comparand(too)
+			out[i] = Fold(env, &k)
 			continue
 		}
 		out[i] = &k
@@ -80,8 +79,8 @@ func (s *Search) bound(conds []expr.Expr, equal map[expr.ColumnID]*expr.Call) []
 	return out
 }
 
-// valueOf is what a comparison of a column compares it with.
-func valueOf(n *expr.Call) expr.Expr {
+// Comparand returns the value with which a column is compared.
+func Comparand(n *expr.Call) expr.Expr {
 	if _, isColumn := n.Args[0].(*expr.Column); isColumn {
 		return n.Args[1]
 	}

@@ -1,4 +1,4 @@
-package search
+package rewrite
 
 import (
 	"slices"
@@ -8,11 +8,21 @@ import (
 	"datapunk/types"
 )
 
-// limited cuts a subquery as the query around it does that reads nothing else, as views with an ORDER BY are read:
+// VisibleTargets returns the indexes of the targets that are not junk.
+func VisibleTargets(q *logical.Query) (places []int) {
+	for i, t := range q.Targets {
+		if !t.Junk {
+			places = append(places, i)
+		}
+	}
+	return places
+}
+
+// pushLimit pushes a LIMIT into the subquery that is the only FROM item, typically an ordered view:
 //
 //	SELECT … FROM (SELECT … FROM t ORDER BY a) s WHERE b = 5 LIMIT 10
 //	SELECT … FROM (SELECT … FROM t WHERE b = 5 ORDER BY a LIMIT 10) s LIMIT 10
-func (s *Search) limited(q *logical.Query) *logical.Query {
+func pushLimit(p Planner, q *logical.Query) *logical.Query {
 	if q.Limit == nil || q.WithTies || q.Grouped || len(q.Windows) > 0 || q.Distinct || len(q.On) > 0 || q.SetReturning ||
 		len(q.Locks) > 0 || len(q.From) != 1 {
 		return q
@@ -21,17 +31,17 @@ func (s *Search) limited(q *logical.Query) *logical.Query {
 	if !ok || f.Query.Limit != nil || f.Query.Offset != nil || f.Query.Volatile || f.Query.Change != nil || len(f.Query.Locks) > 0 {
 		return q
 	}
-	n, ok := s.first(q)
+	n, ok := p.RowLimit(q)
 	if !ok {
 		return q
 	}
-	within, rest := s.narrow(f.Query, f, expr.Conjuncts(q.Where))
+	within, rest := p.PushConditions(f, expr.Conjuncts(q.Where))
 	if len(rest) > 0 {
 		return q
 	}
 	inner, ref, out := *within, *f, *q
 	if len(q.OrderBy) > 0 {
-		if inner.OrderBy = s.orderWithin(q, f); inner.OrderBy == nil {
+		if inner.OrderBy = subqueryOrder(p, q, f); inner.OrderBy == nil {
 			return q
 		}
 	}
@@ -42,13 +52,13 @@ func (s *Search) limited(q *logical.Query) *logical.Query {
 	return &out
 }
 
-// orderWithin is the ORDER BY of a query as one of the subquery that it reads; nil if that cannot have it, or need not: what is
-// no subquery in the plan is ordered as the query wants it anyway.
-func (s *Search) orderWithin(q *logical.Query, f *logical.SubqueryRef) []logical.Sort {
-	if s.simple(f.Query) || len(f.Query.On) > 0 {
+// subqueryOrder translates the ORDER BY of a query for its subquery. It returns nil if that is impossible, or needless because the
+// subquery will be pulled up.
+func subqueryOrder(p Planner, q *logical.Query, f *logical.SubqueryRef) []logical.Sort {
+	if p.CanPullUp(f.Query) || len(f.Query.On) > 0 {
 		return nil
 	}
-	places := visible(f.Query)
+	places := VisibleTargets(f.Query)
 	order := slices.Clone(q.OrderBy)
 	for i, o := range order {
 		c, ok := q.Targets[o.Target].Expr.(*expr.Column)

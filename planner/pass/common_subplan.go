@@ -1,0 +1,338 @@
+package pass
+
+import (
+	"reflect"
+	"slices"
+	"strconv"
+
+	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+)
+
+// Where a statement does the same join or grouping at two places, the rows are made once and kept, as those of a WITH query are:
+//
+//	SELECT part, sum(cost) FROM offer JOIN supplier … GROUP BY part HAVING sum(cost) > (SELECT sum(cost) / 100 FROM offer JOIN supplier …)
+//
+// Two nodes are the same if they differ in nothing but the IDs of their columns and in which columns their scans read. Their rows
+// then come in the same order too, so that whatever is above either may rely on it as before.
+
+// minCommonCost is the cost below which a subplan is not worth sharing.
+const (
+	// minCommonCost is what a node has to cost before its like is looked for.
+	minCommonCost = 2000 // µs
+	// maxCandidates is how many nodes are compared with each other.
+	maxCandidates = 32
+)
+
+// occurrence is the position of a node in a plan.
+type occurrence struct {
+	node   *plan.Node
+	parent plan.Node
+	// filtered: a hash join above may drop its rows before they are made (predicate_transfer.go).
+	filtered bool
+	shape    uint64 // the same for nodes that may be the same
+}
+
+// commonSubplans materializes subplans that occur several times, where that is cheaper than running them again.
+func (x *Context) commonSubplans() {
+	if x.Plan.Command != logical.Select || x.Modifies || x.NoMaterial || x.Hints != nil || x.MaxCost < minCommonCost {
+		return
+	}
+	for x.shareOne(x.candidates()) {
+	}
+}
+
+// candidates lists the expensive uncorrelated joins and aggregations that run once, outermost first.
+func (x *Context) candidates() (list []occurrence) {
+	seen, shapes := map[plan.Node]bool{}, map[plan.Node]uint64{}
+	var visit func(at occurrence)
+	visit = func(at occurrence) {
+		node := *at.node
+		if seen[node] {
+			return
+		}
+		seen[node] = true
+		switch n := node.(type) {
+		case *plan.Join, *plan.Aggregate:
+			if n.Estimate().Total > minCommonCost && len(list) < maxCandidates {
+				at.shape = shapeOf(node, shapes)
+				list = append(list, at)
+			}
+		case *plan.LockRows, *plan.RecursiveUnion, *plan.Nearest:
+			return
+		}
+		for i, in := range inputSlots(node) {
+			j, ok := node.(*plan.Join)
+			if ok && i == 1 && len(j.Params) > 0 {
+				break
+			}
+			visit(occurrence{node: in, parent: node, filtered: at.filtered || ok && i == 0 && j.Method == plan.HashJoin})
+		}
+		if len(x.Plan.Subplans) == 0 {
+			return
+		}
+		plan.Expressions(node, func(e expr.Expr) {
+			expr.Walk(e, func(e expr.Expr) bool {
+				if sub, ok := e.(*expr.Subquery); ok {
+					if p := x.Plan.Subplans[sub]; p != nil && len(p.Outer) == 0 && p.Set == nil {
+						visit(occurrence{node: &p.Root})
+					}
+				}
+				return true
+			})
+		})
+	}
+	visit(occurrence{node: &x.Plan.Root})
+	for _, c := range x.Plan.CTEs {
+		if !c.Changes && len(c.Outer)+len(c.Rounds) == 0 {
+			visit(occurrence{node: &c.Root})
+		}
+	}
+	return list
+}
+
+// shapeOf hashes the tables below a node and the shape of the tree.
+func shapeOf(node plan.Node, known map[plan.Node]uint64) uint64 {
+	if scan, ok := node.(*plan.Scan); ok {
+		return uint64(scan.Table.OID)
+	}
+	shape, ok := known[node]
+	if !ok {
+		for _, in := range node.Inputs() {
+			shape = (shape ^ shapeOf(in, known) + 1) * 0x9e3779b97f4a7c15
+		}
+		known[node] = shape
+	}
+	return shape
+}
+
+// inputSlots returns pointers to the fields that hold the inputs of a query node.
+func inputSlots(node plan.Node) (list []*plan.Node) {
+	switch n := node.(type) {
+	case interface{ Below() *plan.Node }:
+		return []*plan.Node{n.Below()}
+	case *plan.Join:
+		return []*plan.Node{&n.Left, &n.Right}
+	case *plan.AsOf:
+		return []*plan.Node{&n.Left, &n.Right}
+	case *plan.SetOp:
+		return []*plan.Node{&n.Left, &n.Right}
+	case *plan.Append:
+		for i := range n.List {
+			if !n.Family {
+				list = append(list, &n.List[i])
+			}
+		}
+	}
+	return list
+}
+
+// shareOne materializes one subplan that has several occurrences, and reports whether it found one.
+func (x *Context) shareOne(occurrences []occurrence) bool {
+	for i, first := range occurrences {
+		all, alike := *first.node, []occurrence{first}
+		names := []columnMap{{}}
+		for _, other := range occurrences[i+1:] {
+			if other.shape != first.shape {
+				continue
+			}
+			l := columnMap{}
+			if both := x.merge(all, *other.node, l); both != nil {
+				all, alike, names = both, append(alike, other), append(names, l)
+			}
+		}
+		if len(alike) > 1 && x.materialize(all, alike, names) {
+			return true
+		}
+	}
+	return false
+}
+
+// materialize makes the occurrences read the materialized rows of one node, if that pays off. names maps their columns to the
+// node's.
+func (x *Context) materialize(all plan.Node, occurrences []occurrence, names []columnMap) bool {
+	if !x.invariant(all) || !slices.ContainsFunc(occurrences, func(p occurrence) bool { return !p.filtered }) {
+		return false
+	}
+	read := map[expr.ColumnID]bool{}
+	wanted := make([][]plan.Column, len(occurrences))
+	for i, p := range occurrences {
+		wanted[i] = x.neededColumns(p.parent, *p.node)
+		for _, c := range wanted[i] {
+			read[names[i].of(c.ID)] = true
+		}
+	}
+	kept := slices.DeleteFunc(slices.Clone(all.Output()), func(c plan.Column) bool { return !read[c.ID] })
+	est := *all.Estimate()
+	reading := est.Rows * x.Cost.KeptRow * float64(1+len(kept))
+	if others := float64(len(occurrences) - 1); est.Rows*x.Cost.HashBuild+(others+2)*reading > others*est.Total/2 {
+		return false
+	}
+	c := &plan.CTE{Name: "common_" + strconv.Itoa(len(x.Plan.CTEs)+1), Root: plan.WithColumns(all, kept)}
+	x.Plan.CTEs = append(x.Plan.CTEs, c)
+	for i, p := range occurrences {
+		scan := &plan.CTEScan{CTE: c, Alias: c.Name}
+		scan.Out, scan.Est = slices.Clone(kept), plan.Estimate{Rows: est.Rows, Total: reading}
+		for k := range scan.Out {
+			scan.Out[k].ID = x.NewColumn()
+		}
+		n := &plan.Project{Unary: plan.Unary{Input: scan}}
+		n.Out, n.Est = wanted[i], scan.Est
+		for _, col := range wanted[i] {
+			at := slices.IndexFunc(kept, func(k plan.Column) bool { return k.ID == names[i].of(col.ID) })
+			n.Exprs = append(n.Exprs, &expr.Column{Typing: col.Typing, ID: scan.Out[at].ID, Name: col.Name})
+		}
+		*p.node = n
+	}
+	return true
+}
+
+// neededColumns are the columns of a node that the one above needs: all, unless that makes what it gives of expressions.
+func (x *Context) neededColumns(above, node plan.Node) []plan.Column {
+	switch above.(type) {
+	case *plan.Aggregate, *plan.Project:
+		read := mentioned(above)
+		return slices.DeleteFunc(slices.Clone(node.Output()), func(c plan.Column) bool { return !read[c.ID] })
+	}
+	return node.Output()
+}
+
+// columnMap maps the columns of one node to the equal columns of another.
+type columnMap map[expr.ColumnID]expr.ColumnID
+
+func (l columnMap) of(id expr.ColumnID) expr.ColumnID {
+	if other, ok := l[id]; ok {
+		return other
+	}
+	return id
+}
+
+// translate is an expression over the other's columns.
+func (l columnMap) translate(e expr.Expr) expr.Expr {
+	return expr.RewriteDown(e, func(e expr.Expr) expr.Expr {
+		if c, ok := e.(*expr.Column); ok {
+			return &expr.Column{Typing: c.Typing, ID: l.of(c.ID), Name: c.Name}
+		}
+		return nil
+	})
+}
+
+// same reports whether two lists of expressions are equal under the map. Subqueries never are.
+func (l columnMap) same(a, b []expr.Expr) bool {
+	return slices.EqualFunc(a, b, func(u, y expr.Expr) bool { return !expr.HasSubquery(u) && expr.Equal(u, l.translate(y)) })
+}
+
+// merge returns a node equivalent to both a and b that outputs the columns of both, or nil. It adds the columns of b to l.
+func (x *Context) merge(a, b plan.Node, l columnMap) plan.Node {
+	if reflect.TypeOf(a) != reflect.TypeOf(b) {
+		return nil
+	}
+	switch u := a.(type) {
+	case *plan.Scan:
+		return x.mergeScans(u, b.(*plan.Scan), l)
+	case *plan.Filter:
+		n, y := *u, b.(*plan.Filter)
+		if n.Input = x.merge(u.Input, y.Input, l); n.Input != nil && u.Once == y.Once && l.same(u.Conds, y.Conds) {
+			n.Out = n.Input.Output()
+			return &n
+		}
+	case *plan.Sort:
+		n, y := *u, b.(*plan.Sort)
+		if n.Input = x.merge(u.Input, y.Input, l); n.Input != nil && u.Top == nil && y.Top == nil && slices.EqualFunc(u.Keys, y.Keys, func(k, m plan.SortKey) bool {
+			return k.Desc == m.Desc && k.NullsFirst == m.NullsFirst && l.same([]expr.Expr{k.Expr}, []expr.Expr{m.Expr})
+		}) {
+			n.Out = n.Input.Output()
+			return &n
+		}
+	case *plan.Project:
+		n, y := *u, b.(*plan.Project)
+		if n.Input = x.merge(u.Input, y.Input, l); n.Input != nil && !u.Sets && !y.Sets && l.same(u.Exprs, y.Exprs) {
+			for i, c := range y.Out {
+				l[c.ID] = u.Out[i].ID
+			}
+			return &n
+		}
+	case *plan.Aggregate:
+		return x.mergeAggregates(u, b.(*plan.Aggregate), l)
+	case *plan.Join:
+		n, y := *u, b.(*plan.Join)
+		if u.Method != y.Method || u.Kind != y.Kind || !slices.Equal(u.Desc, y.Desc) {
+			return nil
+		}
+		if n.Left = x.merge(u.Left, y.Left, l); n.Left == nil {
+			return nil
+		}
+		if n.Right = x.merge(u.Right, y.Right, l); n.Right != nil && l.same(u.LeftKeys, y.LeftKeys) && l.same(u.RightKeys, y.RightKeys) && l.same(u.On, y.On) &&
+			slices.EqualFunc(u.Equals, y.Equals, func(c, d *expr.Call) bool { return c.Func == d.Func && c.Under() == d.Under() }) {
+			n.Out = nil
+			plan.CompleteJoin(&n)
+			return &n
+		}
+	}
+	return nil
+}
+
+func (x *Context) mergeScans(a, b *plan.Scan, l columnMap) plan.Node {
+	plain := func(n *plan.Scan) bool {
+		return n.Found == nil && !n.RowMark && n.Cursor == "" && n.Most == 0 && n.Of == nil && len(n.Out) == len(n.Numbers)
+	}
+	if a.Table.OID != b.Table.OID || a.Index != b.Index || a.Reverse != b.Reverse || !plain(a) || !plain(b) {
+		return nil
+	}
+	n := *a
+	n.Out, n.Numbers = slices.Clip(a.Out), slices.Clip(a.Numbers)
+	for i, number := range b.Numbers {
+		at := slices.Index(n.Numbers, number)
+		if at < 0 {
+			c := b.Out[i]
+			c.ID = x.NewColumn()
+			at, n.Out, n.Numbers = len(n.Out), append(n.Out, c), append(n.Numbers, number)
+			if n.IndexOnly = n.IndexOnly && b.IndexOnly; n.Fixed != nil {
+				return nil
+			}
+		}
+		l[b.Out[i].ID] = n.Out[at].ID
+	}
+	if !l.same(a.Given, b.Given) {
+		return nil
+	}
+	return &n
+}
+
+// mergeAggregates computes the aggregates of both, if their groups are the same.
+func (x *Context) mergeAggregates(a, b *plan.Aggregate, l columnMap) plan.Node {
+	if a.Sets != nil || b.Sets != nil || len(a.Grouping)+len(b.Grouping) > 0 || !slices.Equal(a.Sorted, b.Sorted) {
+		return nil
+	}
+	n := *a
+	if n.Input = x.merge(a.Input, b.Input, l); n.Input == nil || !l.same(a.Keys, b.Keys) || !l.same(a.Extra, b.Extra) {
+		return nil
+	}
+	n.Out, n.Calls = slices.Clip(a.Out), slices.Clip(a.Calls)
+	first := len(a.Keys) + len(a.Extra)
+	ids := make([]expr.ColumnID, len(b.Out))
+	for i, c := range b.Out {
+		at := i
+		if i >= first {
+			call := l.translate(b.Calls[i-first]).(*expr.Aggregate)
+			if expr.HasSubquery(call) {
+				return nil
+			}
+			if at = first + slices.IndexFunc(n.Calls, func(k *expr.Aggregate) bool { return expr.Equal(k, call) }); at < first {
+				c.ID = x.NewColumn()
+				at, n.Out, n.Calls = len(n.Out), append(n.Out, c), append(n.Calls, call)
+			}
+		}
+		ids[i] = n.Out[at].ID
+	}
+	// One of the two may never run, so that what it alone computes must not fail.
+	if (len(n.Calls) > len(a.Calls) || len(n.Calls) > len(b.Calls)) && slices.ContainsFunc(n.Calls, rewrite.MayFail) {
+		return nil
+	}
+	for i, c := range b.Out {
+		l[c.ID] = ids[i]
+	}
+	return &n
+}

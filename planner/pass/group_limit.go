@@ -1,0 +1,84 @@
+package pass
+
+import (
+	"slices"
+
+	"datapunk/planner/plan"
+	"datapunk/planner/rewrite"
+	"datapunk/sql/expr"
+)
+
+// A sort need not order the rows that nobody above it reads. Both of these read the first rows of each group:
+//
+//	SELECT DISTINCT ON (customer) * FROM sale ORDER BY customer, day DESC
+//	SELECT * FROM (SELECT *, rank() OVER (PARTITION BY shop ORDER BY amount DESC) AS n FROM sale) s WHERE n <= 3
+
+const (
+	// maxPerGroup is how many rows of a group may be wanted.
+	maxPerGroup = 100
+	// minReduction is how many rows there have to be for each one that is wanted.
+	minReduction = 3
+)
+
+func (x *Context) groupLimits() {
+	if r := x.readOnly(); r.sorts {
+		walkOnce(r.once, x.pushGroupLimit)
+	}
+}
+
+// pushGroupLimit tells the sort below a node how many rows per group the node reads.
+func (x *Context) pushGroupLimit(n plan.Node) {
+	switch n := n.(type) {
+	case *plan.Unique:
+		var keys []expr.Expr
+		for _, c := range n.Out {
+			if slices.Contains(n.Keys, c.ID) {
+				keys = append(keys, &expr.Column{Typing: c.Typing, ID: c.ID})
+			}
+		}
+		x.limitGroups(n.Input, keys, nil, 1)
+	case *plan.Filter:
+		for _, c := range n.Conds {
+			if column, most, ok := x.UpperBound(c); ok && most >= 1 && most <= maxPerGroup {
+				if w := rankingWindow(n.Input, column.ID); w != nil && len(w.Order) > 0 {
+					x.limitGroups(w.Input, w.Partition, w.Order[0].Expr, int(most))
+				}
+			}
+		}
+	}
+}
+
+// rankingWindow returns the window that computes a column, if all its functions are rankings, or nil.
+func rankingWindow(n plan.Node, column expr.ColumnID) *plan.Window {
+	at := plan.ColumnIndex(n.Output(), column)
+	switch n := n.(type) {
+	case *plan.Project:
+		if at < 0 || n.Sets {
+			return nil
+		}
+		if c, ok := n.Exprs[at].(*expr.Column); ok {
+			return rankingWindow(n.Input, c.ID)
+		}
+	case *plan.Window:
+		if at >= len(n.Input.Output()) && !slices.ContainsFunc(n.Calls, func(w *expr.Window) bool { return !rewrite.IsRanking(w) }) {
+			return n
+		}
+	}
+	return nil
+}
+
+// limitGroups limits the rows per group of a sort that starts with the group keys. Unless by is nil, it must be the next sort key.
+func (x *Context) limitGroups(n plan.Node, keys []expr.Expr, by expr.Expr, rows int) {
+	sort, ok := n.(*plan.Sort)
+	if !ok || sort.Given > 0 || sort.Top != nil || len(keys) == 0 || len(sort.Keys) <= len(keys) || by != nil && !expr.Equal(by, sort.Keys[len(keys)].Expr) {
+		return
+	}
+	for _, key := range keys {
+		if !slices.ContainsFunc(sort.Keys[:len(keys)], func(k plan.SortKey) bool { return expr.Equal(key, k.Expr) }) {
+			return
+		}
+	}
+	if x.Groups(sort.Keys[:len(keys)], sort.Est.Rows)*float64(rows)*minReduction <= sort.Est.Rows {
+		sort.Firsts = &plan.Firsts{Keys: len(keys), Rows: rows}
+	}
+}

@@ -1,0 +1,135 @@
+package pass
+
+import (
+	"slices"
+
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+)
+
+// A subquery that is correlated, the right side of a nested loop and the second half of a recursive query run again and again. Some
+// of their parts give the same each time:
+//
+//	SELECT (SELECT … FROM line JOIN (SELECT … GROUP BY …) total ON … WHERE line.sale = s.id) FROM sale s
+//
+// A hash join keeps its table of such a part, and the rows of others are remembered.
+
+const (
+	// minCachingGain is how many times more it has to cost to make rows than to read them again.
+	minCachingGain = 4
+	// manyRuns is from how many runs on a join hashes its invariant side though that is the larger one, up to maxHashedRows rows.
+	manyRuns, maxHashedRows = 4, 500_000
+	// minCachedRows is from how many rows on a copy of a table is worth making.
+	minCachedRows = 200
+)
+
+func (x *Context) loopInvariants() {
+	for _, n := range x.Plan.Trees() {
+		x.cacheLoopInvariants(n)
+	}
+}
+
+// cacheLoopInvariants caches the invariant parts of the loops in a tree.
+func (x *Context) cacheLoopInvariants(root plan.Node) {
+	plan.Walk(root, func(n plan.Node) {
+		switch n := n.(type) {
+		case *plan.Join:
+			if len(n.Params) > 0 {
+				x.cacheInvariants(&n.Right, n.Left.Estimate().Rows)
+			}
+		case *plan.RecursiveUnion:
+			x.cacheInvariants(&n.Right, x.Rounds)
+		}
+	})
+}
+
+// invariant reports whether a node returns the same rows in every run.
+func (x *Context) invariant(n plan.Node) bool {
+	return x.Repeatable(n) && !x.Correlated(n)
+}
+
+// cacheInvariants caches the invariant parts of a node that runs the given number of times.
+func (x *Context) cacheInvariants(at *plan.Node, runs float64) {
+	if x.NoMaterial {
+		return
+	}
+	node := *at
+	if m, ok := node.(*plan.Memo); ok && len(m.Keys) == 0 {
+		return
+	}
+	if x.invariant(node) {
+		if est := node.Estimate(); est.Total > minCachingGain*(x.Cost.KeptStart+est.Rows*(x.Cost.KeptRow+x.Cost.HashBuild))+x.Cost.IndexSeek {
+			m := &plan.Memo{Unary: plan.Unary{Input: node}}
+			m.Out, m.Est = node.Output(), *est
+			*at = m
+		}
+		return
+	}
+	if scan, ok := node.(*plan.Scan); ok && x.worthCachingScan(scan, runs) {
+		*at = x.cacheScan(scan)
+		return
+	}
+	j, ok := node.(*plan.Join)
+	if ok && j.Method == plan.HashJoin {
+		if other := x.swapToInvariant(j); other != nil && runs >= manyRuns {
+			j, *at = other, plan.WithColumns(other, j.Out)
+		}
+		if j.Kept = slices.Contains(reusableKinds, j.Kind) && x.invariant(j.Right); j.Kept {
+			x.cacheInvariants(&j.Left, runs)
+			return
+		}
+	}
+	for _, in := range inputSlots(node) {
+		x.cacheInvariants(in, runs)
+	}
+}
+
+// worthCachingScan reports whether a sequential scan that is repeated should read a cached copy of its columns. Column segments are
+// one already. A run may stop at its first match, so there must be more runs than matches.
+func (x *Context) worthCachingScan(scan *plan.Scan, runs float64) bool {
+	if scan.Index != nil || scan.Found != nil || !x.Repeatable(scan) || x.Hints != nil || x.Columnar != nil && x.Columnar(scan.Table) {
+		return false
+	}
+	rows := x.TableRows(scan.Table)
+	return rows >= minCachedRows && rows <= maxHashedRows && runs >= manyRuns*max(scan.Est.Rows, manyRuns)
+}
+
+// cacheScan caches the rows that pass the filters before the first correlated one, which preserves the order of filters.
+func (x *Context) cacheScan(scan *plan.Scan) plan.Node {
+	own := plan.ColumnSet(scan)
+	tied := slices.IndexFunc(scan.Filter, func(e expr.Expr) bool {
+		return expr.HasSubquery(e) || expr.Mentions(e, func(id expr.ColumnID) bool { return !own[id] })
+	})
+	if tied < 0 {
+		return scan
+	}
+	all := *scan
+	all.Filter, all.Est.Rows = scan.Filter[:tied:tied], x.TableRows(scan.Table)
+	m := &plan.Memo{Unary: plan.Unary{Input: &all}}
+	m.Out, m.Est = scan.Out, all.Est
+	m.Est.Startup = m.Est.Total // so it is read to its end
+	f := &plan.Filter{Unary: plan.Unary{Input: m}, Conds: scan.Filter[tied:]}
+	f.Out, f.Est = scan.Out, scan.Est
+	return f
+}
+
+// reusableKinds are the kinds of hash join that do not modify their hash table.
+var reusableKinds = []logical.JoinKind{logical.Inner, logical.Left, logical.Semi, logical.Anti}
+
+// swapToInvariant returns the hash join with its sides swapped so that it builds on the invariant one, or nil.
+func (x *Context) swapToInvariant(j *plan.Join) *plan.Join {
+	kind, ok := j.Kind, j.Kind == logical.Inner
+	for straight, swapped := range plan.SwappedKind {
+		if swapped == j.Kind {
+			kind, ok = straight, true
+		}
+	}
+	if !ok || !x.invariant(j.Left) || j.Left.Estimate().Rows > maxHashedRows || x.Hints != nil {
+		return nil
+	}
+	t := &plan.Join{Method: plan.HashJoin, Kind: kind, Left: j.Right, Right: j.Left, LeftKeys: j.RightKeys, RightKeys: j.LeftKeys, Equals: j.Equals, On: j.On}
+	t.Est = j.Est
+	plan.CompleteJoin(t)
+	return t
+}

@@ -1,0 +1,39 @@
+package pass
+
+import (
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+)
+
+// memoizeSubplans caches the invariant parts and the results of correlated subqueries.
+func (x *Context) memoizeSubplans() {
+	if len(x.Plan.Subplans) == 0 {
+		return
+	}
+	runs := map[*expr.Subquery]float64{}
+	for _, tree := range x.Plan.Trees() {
+		plan.Walk(tree, func(n plan.Node) {
+			rows := 1.0 // that its expressions are computed of
+			for _, in := range n.Inputs() {
+				rows *= in.Estimate().Rows
+			}
+			if j, ok := n.(*plan.Join); ok && j.Method != plan.NestLoop {
+				rows = n.Estimate().Rows
+			}
+			plan.Expressions(n, func(e expr.Expr) {
+				expr.Walk(e, func(e expr.Expr) bool {
+					if sub, ok := e.(*expr.Subquery); ok {
+						runs[sub] = max(runs[sub], rows)
+					}
+					return true
+				})
+			})
+		})
+	}
+	for sub, p := range x.Plan.Subplans {
+		if len(p.Outer) > 0 {
+			x.cacheInvariants(&p.Root, runs[sub])
+			x.Memoize(sub, p, runs[sub])
+		}
+	}
+}

@@ -1,0 +1,363 @@
+package pass
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/planner/hint"
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// parsesInSession reports whether a scan converts text to a type whose input needs the session, as the checks of a domain do.
+// Workers must not run these. The functions in schema datapunk return values that are parsed already.
+func parsesInSession(n *plan.FileScan) bool {
+	return !strings.HasPrefix(n.Rows.Function, "datapunk.") && slices.ContainsFunc(n.Places, func(i int) bool {
+		t := n.Rows.Columns[i].Type
+		return t.OID >= desc.FirstUser || !function.SelfContained(t)
+	})
+}
+
+// parallelHints records the numbers of workers that hints request.
+func (x *Context) parallelHints() {
+	if x.Hints == nil {
+		return
+	}
+	x.Plan.Asked.Workers = map[uint32]plan.Workers{}
+	for _, tree := range x.Plan.Trees() {
+		plan.Walk(tree, func(n plan.Node) {
+			scan, ok := n.(*plan.Scan)
+			if !ok || !scan.Parallel {
+				return
+			}
+			name := scan.Alias
+			if scan.Of != nil {
+				name = scan.Of.Alias
+			}
+			if h := x.Hints.Find(hint.Parallel, name); h != nil {
+				x.Plan.Asked.Workers[scan.Table.Storage] = plan.Workers{Most: int64(h.Workers), Hard: h.Hard}
+			}
+		})
+	}
+}
+
+// parallelize marks the nodes that workers may run.
+func (x *Context) parallelize() {
+	r := x.readOnly()
+	if r.root == nil {
+		return
+	}
+	if x.AllRows {
+		markDrained(r.root)
+	}
+	x.Plan.Still = !r.userFunctions
+	for _, n := range r.once {
+		x.markParallel(n, false)
+	}
+}
+
+// minParallelDistinct is the input size from which a parallel DISTINCT may pay off.
+const minParallelDistinct = 10_000
+
+// markDrained records that all rows of a node will be read.
+func markDrained(n plan.Node) {
+	switch n := n.(type) {
+	case *plan.Project, *plan.Filter:
+		markDrained(n.Inputs()[0])
+	case *plan.Distinct:
+		n.Drained = n.Input.Estimate().Rows >= minParallelDistinct
+	}
+}
+
+// markParallel marks the nodes whose input can be split into morsels: scans, and the row-at-a-time nodes above them. It reports
+// whether n is one. With serial, a setting forbids parallel scans below n.
+func (x *Context) markParallel(n plan.Node, serial bool) bool {
+	switch n := n.(type) {
+	case *plan.Scan:
+		serial = serial || x.NoGatherMerge && n.Index != nil
+		n.Parallel = !serial && n.Cursor == "" && !n.RowMark && n.Found == nil && (n.Index == nil || n.Index.OID == n.Table.Primary) && ParallelSafe(x.withoutInitPlans(n.Filter))
+		return n.Parallel
+	case *plan.FileScan:
+		n.Parallel = ParallelSafe(n.Filter) && !parsesInSession(n)
+		return n.Parallel
+	case *plan.Filter:
+		n.Parallel = x.markParallel(n.Input, serial) && ParallelSafe(n.Conds)
+		return n.Parallel
+	case *plan.Join:
+		left := x.markParallel(n.Left, serial)
+		rescanned := n.Method == plan.NestLoop && len(n.Params) > 0
+		if !rescanned {
+			x.markParallel(n.Right, serial)
+		}
+		switch {
+		case rescanned:
+			n.Parallel = left && ParallelSafe(n.On) && clonable(n.Right)
+		case n.Method == plan.HashJoin:
+			parallel := left && !x.NoParallelHash && ParallelSafe(n.LeftKeys) && ParallelSafe(n.On)
+			switch n.Kind {
+			case logical.Full, logical.Right: // its unmatched rows belong to no morsel
+				n.Parallel = parallel
+				return false
+			case logical.RightSemi, logical.RightAnti:
+				n.Shared = parallel
+			default:
+				n.Parallel = parallel
+			}
+		}
+		return n.Parallel
+	case *plan.Append: // each input gathers its own rows
+		parallel := x.Hints == nil && (n.Order == nil || n.Apart) && len(n.List) > 0
+		for _, in := range n.List {
+			parallel = x.markParallel(in, serial || x.NoParallelAppend) && parallel && cheapToOpen(in)
+		}
+		return parallel
+	case *plan.Project:
+		parallel := x.markParallel(n.Input, serial) && !n.Sets && ParallelSafe(n.Exprs)
+		n.Work = n.Est.Rows * expensiveCallCost * float64(expensiveCalls(n.Exprs))
+		n.Parallel = parallel && n.Work > 0
+		return parallel
+	case *plan.Distinct:
+		if n.Drained {
+			n.Shared = x.markParallel(n.Input, serial)
+		} else {
+			x.markPartialDistinct(n.Input, serial)
+		}
+		return false
+	case *plan.SetOp:
+		if n.All {
+			x.markParallel(n.Left, serial)
+		} else {
+			x.markPartialDistinct(n.Left, serial)
+		}
+		n.Shared = x.markParallel(n.Right, serial)
+		return false
+	}
+	if blocking(n) {
+		markDrained(n.Inputs()[0])
+	}
+	parallel := true
+	for _, in := range n.Inputs() {
+		parallel = x.markParallel(in, serial) && parallel
+	}
+	if n, ok := n.(*plan.Window); ok {
+		n.Parallel = parallelWindow(n)
+		return n.Parallel
+	}
+	if n, ok := n.(*plan.Aggregate); ok {
+		n.Rounds = parallelSafeNode(n)
+		n.Shared = parallel && n.Rounds && partialAggregable(n)
+		if parallel && len(n.Sorted) == len(n.Keys) && parallelSafeNode(n) {
+			n.Together = groupedKeyPrefix(n, n.Input)
+			n.Parallel = n.Together > 0
+		}
+	}
+	return false
+}
+
+// cheapToOpen reports whether a node holds almost no memory while open. A parallel Append has all its inputs open at once.
+func cheapToOpen(n plan.Node) bool {
+	switch n.(type) {
+	case *plan.Scan, *plan.Filter, *plan.Project, *plan.Append:
+		return !slices.ContainsFunc(n.Inputs(), func(in plan.Node) bool { return !cheapToOpen(in) })
+	}
+	return false
+}
+
+// expensiveCallCost is the approximate cost of a call that handles variable-length values or needs the time zone.
+const expensiveCallCost = 0.1 // µs
+
+// expensiveCalls counts such calls.
+func expensiveCalls(list []expr.Expr) (n int) {
+	long := func(e expr.Expr) bool { return e.Type().Phys == types.Bytes }
+	for _, e := range list {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if c, ok := e.(*expr.Call); ok && (long(c) || slices.ContainsFunc(c.Args, long) || c.Func.Volatility == function.Stable && len(c.Args) > 0) {
+				n++
+			}
+			return true
+		})
+	}
+	return n
+}
+
+// withoutInitPlans replaces by constants the uncorrelated subqueries that a scan can evaluate before it starts workers: scalar ones,
+// and hashed ones over one column.
+func (x *Context) withoutInitPlans(conds []expr.Expr) []expr.Expr {
+	if len(x.Plan.Subplans) == 0 {
+		return conds
+	}
+	out := make([]expr.Expr, len(conds))
+	for i, c := range conds {
+		out[i] = expr.RewriteDown(c, func(e expr.Expr) expr.Expr {
+			sub, ok := e.(*expr.Subquery)
+			if !ok || len(sub.Outer) > 0 {
+				return nil
+			}
+			p := x.Plan.Subplans[sub]
+			if p == nil || len(p.Outer) > 0 {
+				return nil
+			}
+			root := p.Root
+			if sub.Kind == expr.Any || sub.Kind == expr.All {
+				if p.Set == nil || len(p.Set.Left) != 1 || !parallelRowExpr(p.Set.Left[0]) {
+					return nil
+				}
+				root = p.Set.Root
+			}
+			plan.Walk(root, func(n plan.Node) {
+				switch n.(type) {
+				case *plan.CTEScan, *plan.WorkTable: // their rows have other readers
+					ok = false
+				}
+				ok = ok && parallelSafeNode(n)
+			})
+			if !ok {
+				return nil
+			}
+			return &expr.Const{Typing: sub.Typing}
+		})
+	}
+	return out
+}
+
+// parallelRowExpr reports whether an expression depends on the row and is parallel safe.
+func parallelRowExpr(e expr.Expr) bool {
+	columns := map[expr.ColumnID]bool{}
+	expr.Columns(e, columns)
+	return len(columns) > 0 && ParallelSafe([]expr.Expr{e})
+}
+
+// markPartialDistinct is markParallel for a node whose duplicate rows do not matter, so that each worker may drop its own.
+func (x *Context) markPartialDistinct(n plan.Node, serial bool) {
+	switch n := n.(type) {
+	case *plan.Append:
+		if n.Order == nil {
+			for _, in := range n.List {
+				x.markPartialDistinct(in, serial || x.NoParallelAppend)
+			}
+			return
+		}
+	case *plan.Project:
+		n.Parallel = x.markParallel(n, serial)
+		n.Thin = n.Parallel
+		return
+	}
+	x.markParallel(n, serial)
+}
+
+// parallelWindow reports whether workers can compute a window per partition, from a sort directly below it.
+func parallelWindow(n *plan.Window) bool {
+	sort, ok := n.Input.(*plan.Sort)
+	if !ok || len(n.Partition) == 0 || len(sort.Keys) < len(n.Partition) || sort.Top != nil {
+		return false
+	}
+	for _, k := range sort.Keys[:len(n.Partition)] {
+		ok = ok && slices.ContainsFunc(n.Partition, func(e expr.Expr) bool { return expr.Equal(e, k.Expr) })
+	}
+	return ok && parallelSafeNode(n)
+}
+
+// partialAggregable reports whether an aggregation is independent of the order of its input.
+func partialAggregable(n *plan.Aggregate) bool {
+	if len(n.Sorted) > 0 {
+		return false
+	}
+	for _, c := range n.Calls {
+		if len(c.Order) > 0 && len(c.Direct) == 0 { // percentiles need no order of their rows
+			return false
+		}
+	}
+	return true
+}
+
+// parallelSafeNode reports whether all expressions of a node are parallel safe.
+func parallelSafeNode(n plan.Node) bool {
+	ok := true
+	plan.Expressions(n, func(e expr.Expr) { ok = ok && ParallelSafe([]expr.Expr{e}) })
+	return ok
+}
+
+// groupedKeyPrefix returns the length of the primary key prefix that equals the grouping keys, or 0.
+func groupedKeyPrefix(n *plan.Aggregate, in plan.Node) int {
+	switch in := in.(type) {
+	case *plan.Filter:
+		return groupedKeyPrefix(n, in.Input)
+	case *plan.Join:
+		if in.Method == plan.NestLoop {
+			return groupedKeyPrefix(n, in.Left)
+		}
+	case *plan.Scan:
+		if in.Index == nil || in.Index.OID != in.Table.Primary || len(in.Index.Index.Keys) < len(n.Keys) || len(n.Keys) == 0 {
+			return 0
+		}
+		for _, k := range in.Index.Index.Keys[:len(n.Keys)] {
+			if !slices.ContainsFunc(n.Keys, func(e expr.Expr) bool {
+				c, ok := e.(*expr.Column)
+				at := slices.IndexFunc(in.Out, func(o plan.Column) bool { return ok && o.ID == c.ID })
+				return at >= 0 && at < len(in.Numbers) && in.Numbers[at] == k.Column && k.Column > 0
+			}) {
+				return 0
+			}
+		}
+		return len(n.Keys)
+	}
+	return 0
+}
+
+// clonable reports whether each worker can run its own copy of the inner side of a nested loop.
+func clonable(n plan.Node) bool {
+	switch n := n.(type) {
+	case *plan.Scan:
+		if n.Cursor != "" || n.RowMark {
+			return false
+		}
+	case *plan.Filter, *plan.Project:
+	case *plan.Join:
+		if n.Method != plan.NestLoop || len(n.Params) == 0 {
+			return false
+		}
+	default:
+		return false
+	}
+	ok := true
+	plan.Expressions(n, func(e expr.Expr) { ok = ok && ParallelSafe([]expr.Expr{e}) })
+	for _, in := range n.Inputs() {
+		ok = ok && clonable(in)
+	}
+	return ok
+}
+
+// ParallelSafe reports whether workers may evaluate the expressions.
+func ParallelSafe(conds []expr.Expr) bool {
+	ok := true
+	for _, c := range conds {
+		expr.Walk(c, func(e expr.Expr) bool {
+			if c, is := e.(*expr.Call); is && c.Func.OID < desc.FirstUser && c.Func.Prints() {
+				ok = ok && !slices.ContainsFunc(c.Args, func(a expr.Expr) bool { return !function.SelfContained(a.Type()) })
+				return ok
+			}
+			ok = ok && !expr.CallsItself(e, needsSession)
+			switch n := e.(type) {
+			case *expr.Subquery:
+				ok = false
+			case *expr.Aggregate:
+				ok = ok && !needsSession(n.Func)
+			case *expr.Window:
+				ok = ok && !needsSession(n.Func)
+			case *expr.Cast:
+				ok = ok && n.Method != expr.ToDomain // its checks may call any function
+			}
+			return ok
+		})
+	}
+	return ok
+}
+
+// needsSession reports whether only the session's goroutine may call a function.
+func needsSession(f *function.Func) bool {
+	return f.OID >= desc.FirstUser || f.Volatility != function.Immutable && !f.OfTime()
+}

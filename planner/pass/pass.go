@@ -1,0 +1,92 @@
+// Package pass holds the passes over a finished plan. They run once, in the order of List, after the search has chosen access paths
+// and joins. A pass modifies the plan in place. Unless it is Required, the plan returns the same rows without it.
+package pass
+
+import (
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/planner/cost"
+	"datapunk/planner/hint"
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+)
+
+// Pass is a named step.
+type Pass struct {
+	Name string
+	// Required passes are needed for correctness. Disable them only to inspect a plan.
+	Required bool
+	run      func(*Context)
+}
+
+// List has the passes in order. The first three add nodes; the others annotate them.
+var List = []Pass{
+	{Name: "common-subplans", run: (*Context).commonSubplans},
+	{Name: "subplan-memoization", run: (*Context).memoizeSubplans},
+	{Name: "loop-invariants", run: (*Context).loopInvariants},
+	{Name: "group-limit", run: (*Context).groupLimits},
+	{Name: "top-n", run: (*Context).topN},
+	{Name: "min-max", run: (*Context).minMax},
+	{Name: "parallel", run: (*Context).parallelize},
+	{Name: "column-pruning", run: (*Context).pruneColumns},
+	{Name: "predicate-transfer", run: (*Context).predicateTransfer}, // refers to column positions, which pruning changes
+	{Name: "adaptive-lookup", run: (*Context).adaptiveLookups},
+	{Name: "parallel-hints", run: (*Context).parallelHints},
+	{Name: "row-at-a-time", Required: true, run: (*Context).rowAtATime},
+	{Name: "skip-scan", run: (*Context).skipScans},
+	{Name: "partition-locks", Required: true, run: (*Context).partitionLocks},
+}
+
+// Planner is what passes ask of the search that made the plan.
+type Planner interface {
+	// NewColumn returns an unused column ID.
+	NewColumn() expr.ColumnID
+	// TableRows estimates the cardinality of a table.
+	TableRows(*desc.Relation) float64
+	// Groups estimates the number of distinct keys among rows.
+	Groups(keys []plan.SortKey, rows float64) float64
+	// UpperBound matches a condition that bounds an integer column from above.
+	UpperBound(expr.Expr) (column *expr.Column, bound int64, ok bool)
+	// Covers reports whether an index holds all the given columns of its table.
+	Covers(table, index *desc.Relation, columns []int16) bool
+	// Correlated reports whether a node references outer columns.
+	Correlated(plan.Node) bool
+	// Repeatable reports whether a node returns the same rows whenever those columns have the same values.
+	Repeatable(plan.Node) bool
+	// Memoize puts a cache above a correlated subplan, if that pays off for the number of runs.
+	Memoize(sub *expr.Subquery, p *plan.Subplan, runs float64)
+}
+
+// Context is the input of the passes for one plan.
+type Context struct {
+	Planner
+	Plan     *plan.Plan
+	Catalog  catalog.Snapshot
+	Cost     *cost.Model
+	Hints    *hint.List                // may be nil
+	Columnar func(*desc.Relation) bool // reports whether scans of a table read column segments; may be nil
+
+	MaxCost     float64 // of any SELECT in the statement
+	Rounds      float64 // expected iterations of a recursive query
+	Columns     int     // referenced by the statement
+	AllRows     bool    // the client reads the whole result
+	Modifies    bool    // rows that are read will be updated or deleted
+	Partitioned bool    // a partitioned table is read
+
+	// The enable_* settings, negated.
+	NoSeqScan, NoIndexOnlyScan, NoHashJoin, NoMaterial, NoGatherMerge, NoParallelAppend, NoParallelHash bool
+
+	part     readOnlyPart
+	analyzed bool
+}
+
+// Run runs the passes, except the disabled ones.
+func (x *Context) Run(disabled []string) {
+	for _, p := range List {
+		if !slices.Contains(disabled, p.Name) {
+			p.run(x)
+		}
+	}
+}

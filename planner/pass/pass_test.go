@@ -1,0 +1,82 @@
+package pass_test
+
+import (
+	"testing"
+
+	"datapunk/catalog/desc"
+	"datapunk/planner/hint"
+	"datapunk/planner/pass"
+	"datapunk/planner/plan"
+	"datapunk/planner/search"
+	"datapunk/sql/sqltest"
+	"datapunk/types"
+)
+
+// has returns a test for a node of type N that satisfies a condition.
+func has[N plan.Node](condition func(N) bool) func(*plan.Plan) bool {
+	return func(p *plan.Plan) (found bool) {
+		for _, tree := range p.Trees() {
+			plan.Walk(tree, func(node plan.Node) {
+				n, ok := node.(N)
+				found = found || ok && condition(n)
+			})
+		}
+		return found
+	}
+}
+
+// TestPasses plans a query for each pass, and expects the effect with the pass and not without it.
+func TestPasses(t *testing.T) {
+	const grouped = "(SELECT a, sum(b) s FROM t GROUP BY a)"
+	cases := map[string]struct {
+		sql    string
+		effect func(*plan.Plan) bool
+	}{
+		"common-subplans":     {grouped + " UNION ALL " + grouped, func(p *plan.Plan) bool { return len(p.CTEs) == 1 }},
+		"subplan-memoization": {"SELECT (SELECT max(s + u.b) FROM " + grouped + " g) FROM u", has(func(*plan.Memo) bool { return true })},
+		"loop-invariants": {"WITH RECURSIVE r(n) AS (SELECT 1 UNION SELECT b FROM r JOIN t ON a = n) TABLE r",
+			has(func(n *plan.Join) bool { return n.Kept })},
+		"group-limit":        {"SELECT DISTINCT ON (a) * FROM t ORDER BY a, b", has(func(n *plan.Sort) bool { return n.Firsts != nil })},
+		"top-n":              {"SELECT * FROM t ORDER BY a LIMIT 3", has(func(n *plan.Scan) bool { return n.Best != nil })},
+		"min-max":            {"SELECT min(a), max(b) FROM t", has(func(n *plan.Scan) bool { return n.Extremes })},
+		"parallel":           {"SELECT * FROM t WHERE a > 1", has(func(n *plan.Scan) bool { return n.Parallel })},
+		"column-pruning":     {"SELECT count(*) FROM t JOIN u USING (c) WHERE t.b > 1", has(func(n *plan.Scan) bool { return n.Hidden == 1 })},
+		"predicate-transfer": {"SELECT * FROM t JOIN u USING (c)", has(func(n *plan.Scan) bool { return len(n.Narrow) == 1 })},
+		"adaptive-lookup":    {"SELECT * FROM (SELECT a FROM t LIMIT 2) s JOIN v USING (a)", has(func(n *plan.Scan) bool { return n.Whole != nil })},
+		"parallel-hints":     {"SELECT * FROM t", func(p *plan.Plan) bool { return len(p.Asked.Workers) == 1 }},
+		"row-at-a-time": {"SELECT set_config('a.b', a::text, true), current_setting('a.b') FROM t",
+			func(p *plan.Plan) bool { return *p.Root.Pace() == plan.Stepwise }},
+		"skip-scan":       {"SELECT DISTINCT a FROM u ORDER BY a LIMIT 3", has(func(n *plan.Scan) bool { return n.Heads == 1 })},
+		"partition-locks": {"SELECT * FROM p", func(p *plan.Plan) bool { return len(p.Parts) == 1 }},
+	}
+	w := sqltest.New(t, "t(a int4, b int4, c int4)", "u(a int4, b int4, c int4)", "index u_ab(a, b)", "v(a int4, b int4)", "unique v_a(a)",
+		"p(a int4)", "p1(a int4)")
+	parent, child := w.Snapshot.RelationNamed(types.Public, "p"), w.Snapshot.RelationNamed(types.Public, "p1")
+	parent.Partition = &desc.PartitionDef{Strategy: 'l', Keys: []desc.PartitionKey{{Column: 1, Type: types.Int4.OID}}}
+	parent.Children, child.Parents, child.Bound = []types.OID{child.OID}, []types.OID{parent.OID}, &desc.PartitionBound{Default: true}
+	for _, each := range pass.List {
+		t.Run(each.Name, func(t *testing.T) {
+			c, ok := cases[each.Name]
+			if !ok {
+				t.Fatal("the pass has no test case")
+			}
+			for _, disabled := range [][]string{nil, {each.Name}} {
+				q, err := w.Bind(c.sql)
+				if err != nil {
+					t.Fatal(err)
+				}
+				o := search.Options{Env: w.Env, Disabled: disabled, Columnar: func(r *desc.Relation) bool { return r.Name == "v" }}
+				if each.Name == "parallel-hints" {
+					o.Hints = hint.Read("Parallel(t 2)")
+				}
+				p, err := search.New(w.Snapshot, sqltest.RowCount(400_000), o).Plan(q)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if got := c.effect(p); got != (disabled == nil) {
+					t.Errorf("disabled %v: effect is %v", disabled, got)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,90 @@
+package plan
+
+import (
+	"math"
+	"slices"
+
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+)
+
+// A set of answers to a subquery is made of all rows that the subquery could be about. Where a hash join has found out which of them
+// matter (transferSets), it is made of those, and takes little more than the scan of its tables.
+
+// ScanCost returns the total cost of the table scans in a tree.
+func ScanCost(n Node) float64 {
+	if s, ok := n.(*Scan); ok {
+		return s.Est.Total
+	}
+	total := 0.0
+	for _, in := range n.Inputs() {
+		total += ScanCost(in)
+	}
+	return total
+}
+
+// HasLocks reports whether a tree locks rows.
+func HasLocks(node Node) bool {
+	_, locks := node.(*LockRows)
+	return locks || slices.ContainsFunc(node.Inputs(), HasLocks)
+}
+
+// CompleteJoin computes the output of a join that has none yet. The search defers this, since it discards most joins.
+func CompleteJoin(node Node) {
+	if j, ok := node.(*Join); ok && j.Out == nil {
+		j.Out = j.Columns()
+	}
+}
+
+// ColumnSet returns the IDs of a node's output columns.
+func ColumnSet(n Node) map[expr.ColumnID]bool {
+	set := make(map[expr.ColumnID]bool, len(n.Output()))
+	for _, c := range n.Output() {
+		set[c.ID] = true
+	}
+	return set
+}
+
+// ColumnIndex returns the index of a column in a list, or -1.
+func ColumnIndex(columns []Column, id expr.ColumnID) int {
+	return slices.IndexFunc(columns, func(c Column) bool { return c.ID == id })
+}
+
+// WithColumns projects a node to the given columns, unless they are its output already.
+func WithColumns(node Node, out []Column) Node {
+	same := func(a, b Column) bool { return a.ID == b.ID }
+	if slices.EqualFunc(node.Output(), out, same) {
+		return node
+	}
+	p := &Project{Unary: Unary{Input: node}}
+	p.Out, p.Est = out, *node.Estimate()
+	for _, c := range out {
+		p.Exprs = append(p.Exprs, &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name})
+	}
+	return p
+}
+
+// fewRuns is the break-even point below which the decorrelated form is built at once.
+const fewRuns = 3
+
+// BreakEvenRuns returns how many runs of a subplan cost as much as building its decorrelated form.
+func BreakEvenRuns(set float64, root Node) int {
+	runs := set / math.Max(root.Estimate().Total, 0.001)
+	if runs < fewRuns {
+		runs = 0
+	}
+	return int(math.Min(runs, 1<<30))
+}
+
+// HasColumn reports whether a node outputs a column.
+func HasColumn(n Node, column expr.ColumnID) bool {
+	for _, c := range n.Output() {
+		if c.ID == column {
+			return true
+		}
+	}
+	return false
+}
+
+// SwappedKind maps a kind of join to the one that results from swapping its sides.
+var SwappedKind = map[logical.JoinKind]logical.JoinKind{logical.Left: logical.Right, logical.Semi: logical.RightSemi, logical.Anti: logical.RightAnti}

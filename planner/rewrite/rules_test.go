@@ -1,0 +1,45 @@
+package rewrite_test
+
+import (
+	"testing"
+
+	"datapunk/planner/rewrite"
+	"datapunk/planner/search"
+	"datapunk/sql/sqltest"
+)
+
+// TestRules plans a query for each rule, and expects a cheaper plan with the rule than without it.
+func TestRules(t *testing.T) {
+	cases := map[string]string{
+		"having-pushdown":      "SELECT a, count(*) FROM t GROUP BY a HAVING a = 5",
+		"outer-join-reduction": "SELECT * FROM u x LEFT JOIN u y ON x.a = y.b JOIN (SELECT a FROM t LIMIT 1) s ON s.a = y.a",
+		"unused-removal":       "SELECT t.b FROM t LEFT JOIN u USING (a)",
+		"constant-sort-keys":   "SELECT * FROM t WHERE a = 7 ORDER BY a",
+		"window-ordering":      "SELECT sum(b) OVER (PARTITION BY a), rank() OVER (PARTITION BY a ORDER BY b) FROM t",
+		"limit-pushdown":       "SELECT * FROM (SELECT * FROM t ORDER BY a) s LIMIT 3",
+		"rank-limit":           "SELECT * FROM (SELECT row_number() OVER (ORDER BY a) n FROM u) s WHERE n <= 3",
+		"group-key-reduction":  "SELECT a, b, count(*) FROM u GROUP BY b, a LIMIT 3",
+	}
+	w := sqltest.New(t, "t(a int4, b int4)", "u(a int4 not null, b int4)", "unique u_a(a)")
+	for _, rule := range rewrite.Rules {
+		t.Run(rule.Name, func(t *testing.T) {
+			if cases[rule.Name] == "" {
+				t.Fatal("the rule has no test case")
+			}
+			cost := func(disabled ...string) float64 {
+				q, err := w.Bind(cases[rule.Name])
+				if err != nil {
+					t.Fatal(err)
+				}
+				p, err := search.New(w.Snapshot, sqltest.RowCount(100_000), search.Options{Env: w.Env, Disabled: disabled}).Plan(q)
+				if err != nil {
+					t.Fatal(err)
+				}
+				return p.Root.Estimate().Total
+			}
+			if with, without := cost(), cost(rule.Name); with >= without {
+				t.Errorf("cost %g with the rule, %g without", with, without)
+			}
+		})
+	}
+}
