@@ -97,7 +97,7 @@ func (x *Executor) followAttribute(old *desc.Relation, before catalog.Snapshot, 
 	}
 	for i := range r.Checks {
 		if mentions(r.Checks[i].Expr) {
-			if err := x.validateCheck(r, &r.Checks[i]); err != nil {
+			if err := x.backfill().ValidateCheck(r, &r.Checks[i]); err != nil {
 				return err
 			}
 		}

@@ -1,7 +1,6 @@
 package ddl
 
 import (
-	"bytes"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -61,40 +60,13 @@ func (x *Executor) copyDatabase(d *desc.Database, source Source) (err error) {
 			if err := x.CopyCells(source.Txn, r.Storage, uint32(made)); err != nil {
 				return nil, err
 			}
-			if err := x.copyStorage(source.Txn, kv.StorageID(r.Storage), made); err != nil {
+			if err := x.backfill().CopyStorage(source.Txn, kv.StorageID(r.Storage), made); err != nil {
 				return nil, err
 			}
 		}
 		c.Storage = storages[r.Storage]
 		return c, nil
 	})
-}
-
-// copyStorage copies all entries of a storage into a new one. Within one store they keep their timestamps.
-func (x *Executor) copyStorage(source kv.Txn, from, to kv.StorageID) error {
-	old, prefix := kv.StoragePrefix(nil, from), kv.StoragePrefix(nil, to)
-	load := x.Txn.NewLoad(to)
-	defer load.Abandon()
-	scan := source.LatestScan(kv.Span{Start: old, End: kv.StoragePrefix(nil, from+1)}, kv.ScanOptions{Versions: true})
-	defer scan.Close()
-	var batch kv.Batch
-	for {
-		if err := scan.Next(x.Context, &batch, 1024); err != nil {
-			return err
-		}
-		if batch.Len() == 0 {
-			return load.Finish(x.Context)
-		}
-		if source != x.Txn {
-			clear(batch.Versions)
-		}
-		for i := range batch.Len() {
-			key := append(bytes.Clone(prefix), batch.Key(i)[len(old):]...)
-			if err := load.Add(x.Context, key, batch.Value(i), batch.Versions[i]); err != nil {
-				return err
-			}
-		}
-	}
 }
 
 // RestoreDatabase makes a database of a restored store here, under a name. roles are those that its objects name.

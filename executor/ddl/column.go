@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
+	"datapunk/executor/backfill"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
@@ -64,11 +65,11 @@ func (x *Executor) addColumn(r *desc.Relation, a *logical.AddColumn) error {
 	number := int16(len(r.Columns))
 	switch {
 	case a.Volatile:
-		how := &changes{added: number}
+		how := &backfill.Changes{Added: number}
 		if col.Generated {
-			how = &changes{exprs: map[int16]string{number: col.Default}}
+			how = &backfill.Changes{Exprs: map[int16]string{number: col.Default}}
 		}
-		if err := x.rewrite(old, r, how, nil); err != nil {
+		if err := x.backfill().Rewrite(old, r, how, nil); err != nil {
 			return err
 		}
 	default:
@@ -486,7 +487,7 @@ func (x *Executor) setNotNull(r *desc.Relation, a *logical.SetNotNull) error {
 
 // noNulls reads a column and fails at a null.
 func (x *Executor) noNulls(r *desc.Relation, n int16) error {
-	return x.eachRow(r, func(values []*vector.Vector) error {
+	return x.backfill().EachRow(r, func(values []*vector.Vector) error {
 		if values[n-1].Null(0) {
 			return x.containsNull(&r.Columns[n-1], r)
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/backfill"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
@@ -119,7 +120,7 @@ func (x *Executor) reshape(old *desc.Relation) error {
 			return err
 		}
 		t := x.Writer.Snapshot().Relation(oid)
-		if err := x.rewrite(t, t.Clone(), &changes{shape: s}, nil); err != nil {
+		if err := x.backfill().Rewrite(t, t.Clone(), &backfill.Changes{Reshape: s}, nil); err != nil {
 			return err
 		}
 	}
@@ -133,9 +134,9 @@ type reshaping struct {
 	find   func(types.OID) *types.Type
 }
 
-func (s *reshaping) concerns(t *types.Type) bool { return derives(t, s.row) || contains(t, s.row) }
+func (s *reshaping) Affects(t *types.Type) bool { return derives(t, s.row) || contains(t, s.row) }
 
-func (s *reshaping) value(t *types.Type, b []byte) ([]byte, error) {
+func (s *reshaping) Convert(t *types.Type, b []byte) ([]byte, error) {
 	t = t.Root()
 	if t.IsArray() {
 		a, err := array.Decode(b, t.Elem)
@@ -148,7 +149,7 @@ func (s *reshaping) value(t *types.Type, b []byte) ([]byte, error) {
 				elems.SetNull(i)
 				continue
 			}
-			e, err := s.value(t.Elem, a.Elems.Bytes(i))
+			e, err := s.Convert(t.Elem, a.Elems.Bytes(i))
 			if err != nil {
 				return nil, err
 			}
@@ -176,10 +177,10 @@ func (s *reshaping) value(t *types.Type, b []byte) ([]byte, error) {
 		}
 	}
 	for i, f := range fields {
-		if f.Null(0) || !s.concerns(f.Type) {
+		if f.Null(0) || !s.Affects(f.Type) {
 			continue
 		}
-		e, err := s.value(f.Type, f.Bytes(0))
+		e, err := s.Convert(f.Type, f.Bytes(0))
 		if err != nil {
 			return nil, err
 		}
@@ -201,7 +202,7 @@ func (s *reshaping) bounds(t *types.Type, b []byte) ([]byte, error) {
 			if end.Value == nil {
 				continue
 			}
-			e, err := s.value(t.Subtype, end.Value.Bytes(end.Row))
+			e, err := s.Convert(t.Subtype, end.Value.Bytes(end.Row))
 			if err != nil {
 				return nil, err
 			}

@@ -101,7 +101,7 @@ func (x *Executor) validate(r *desc.Relation, name string) error {
 			continue
 		}
 		if r.Checks[i].NotValid {
-			if err := x.validateCheck(r, &r.Checks[i]); err != nil {
+			if err := x.backfill().ValidateCheck(r, &r.Checks[i]); err != nil {
 				return err
 			}
 		}

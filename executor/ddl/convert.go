@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/executor/backfill"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
@@ -66,19 +67,19 @@ func (x *Executor) convertColumns(old *desc.Relation, numbers map[int16]int16, r
 			})
 		}
 	}
-	var how *changes
+	var how *backfill.Changes
 	if len(values) > 0 {
-		how = &changes{exprs: values}
+		how = &backfill.Changes{Exprs: values}
 	}
 	if how != nil || reorders {
-		if err := x.rewrite(old, x.Writer.Snapshot().Relation(old.OID).Clone(), how, nil); err != nil {
+		if err := x.backfill().Rewrite(old, x.Writer.Snapshot().Relation(old.OID).Clone(), how, nil); err != nil {
 			return err
 		}
 	}
 	r := x.Writer.Snapshot().Relation(old.OID)
 	for i := range r.Checks {
 		if k := &r.Checks[i]; !k.NotValid && slices.ContainsFunc(k.Columns, func(n int16) bool { return changed[n] || n == 0 && len(changed) > 0 }) {
-			if err := x.validateCheck(r, k); err != nil {
+			if err := x.backfill().ValidateCheck(r, k); err != nil {
 				return err
 			}
 		}

@@ -477,3 +477,10 @@ func without(list []types.OID, oid types.OID) []types.OID {
 	}
 	return out
 }
+
+func (x *Executor) qualified(r *desc.Relation) string { return x.backfill().QualifiedName(r) }
+
+// about names the table that an error is about, and returns the error.
+func (x *Executor) about(r *desc.Relation, e *pgerr.Error) *pgerr.Error {
+	return x.backfill().TableError(r, e)
+}

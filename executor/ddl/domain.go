@@ -106,7 +106,7 @@ func (x *Executor) checkDomain(t *desc.Type, c *desc.Check) error {
 	if c != nil {
 		cols := bind.DomainValue(snapshot.Type(t.Domain.Base), t.Domain.Mod, t.Domain.Collation)
 		var err error
-		if allowed, err = x.compileStored(c.Expr, cols, eval.Layout{cols[0].ID: 0}); err != nil {
+		if allowed, err = x.backfill().Compile(c.Expr, cols, eval.Layout{cols[0].ID: 0}); err != nil {
 			return err
 		}
 	}
@@ -133,7 +133,7 @@ func (x *Executor) checkDomain(t *desc.Type, c *desc.Check) error {
 		if err := x.lock(r.OID, kv.ShareMode); err != nil {
 			return err
 		}
-		if err := x.eachRow(r, func(values []*vector.Vector) error {
+		if err := x.backfill().EachRow(r, func(values []*vector.Vector) error {
 			for _, i := range columns {
 				if err := x.allows(allowed, values[i], r, &r.Columns[i]); err != nil {
 					return err

@@ -443,7 +443,7 @@ func (x *Executor) fitsBound(r *desc.Relation, wrong func(*desc.Relation) error)
 		if err != nil {
 			return err
 		}
-		if err := x.eachRow(t.Desc, func(values []*vector.Vector) error {
+		if err := x.backfill().EachRow(t.Desc, func(values []*vector.Vector) error {
 			if at, err := route.Fits(values, 0); err != nil || at {
 				return err
 			}

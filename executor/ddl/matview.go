@@ -50,5 +50,5 @@ func (x *Executor) Indexed(view types.OID, indexes []types.OID) error {
 		return err
 	}
 	r := x.Writer.Snapshot().Relation(view)
-	return x.fill(r, r, false, indexes, nil, nil)
+	return x.backfill().BuildIndexes(r, r, indexes)
 }

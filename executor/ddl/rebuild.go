@@ -52,7 +52,7 @@ func (x *Executor) Reindex(on, index types.OID) ([]string, error) {
 	if list == nil {
 		return names, nil
 	}
-	return names, x.fill(r, r, false, list, nil, nil)
+	return names, x.backfill().BuildIndexes(r, r, list)
 }
 
 // Twin begins an index like another, to be built beside it; 0 if the other has no entries
@@ -109,5 +109,5 @@ func (x *Executor) Cluster(on, index types.OID) error {
 	if r.Primary != 0 || by == nil {
 		return nil
 	}
-	return x.rewrite(r, r.Clone(), nil, kv.StoragePrefix(nil, kv.StorageID(by.Storage)))
+	return x.backfill().Rewrite(r, r.Clone(), nil, kv.StoragePrefix(nil, kv.StorageID(by.Storage)))
 }

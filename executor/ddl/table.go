@@ -262,7 +262,7 @@ func (x *Executor) ownConstraint(table types.OID, c *logical.Constraint, fresh b
 			return err
 		}
 		if !fresh && !c.NotValid {
-			return x.validateCheck(r, &r.Checks[len(r.Checks)-1])
+			return x.backfill().ValidateCheck(r, &r.Checks[len(r.Checks)-1])
 		}
 		return x.copiedComment(desc.ID{Class: desc.ClassConstraint, OID: oid}, c.Comment)
 	}
@@ -414,12 +414,12 @@ func (x *Executor) usingIndex(r *desc.Relation, c *logical.Constraint, numbers [
 	}
 	switch {
 	case r.Primary == index.OID:
-		return x.rewrite(old, r, nil, nil)
+		return x.backfill().Rewrite(old, r, nil, nil)
 	case !rebuilt:
 		return x.Writer.Put(x.Context, r)
 	}
 	if err := x.Writer.Put(x.Context, r); err != nil {
 		return err
 	}
-	return x.fill(old, r, false, []types.OID{index.OID}, nil, nil)
+	return x.backfill().BuildIndexes(old, r, []types.OID{index.OID})
 }

@@ -49,5 +49,5 @@ func (m Runner) checkTable(ctx context.Context, r *desc.Relation, online bool, r
 	if r = w.Snapshot().Relation(r.OID); r == nil {
 		return nil // dropped meanwhile
 	}
-	return errors.Join(m.s.DDL(ctx, w).Check(r, online, report), m.checkSegments(ctx, r, report))
+	return errors.Join(m.s.DDL(ctx, w).Checker().Check(r, online, report), m.checkSegments(ctx, r, report))
 }

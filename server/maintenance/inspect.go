@@ -185,7 +185,7 @@ func (m Runner) CheckIndex(oid types.OID, how function.CheckIndex) error {
 	if err != nil {
 		return err
 	}
-	return m.s.DDL(m.s.Context(), w).CheckIndex(snapshot.Relation(r.Index.Table), r, how)
+	return m.s.DDL(m.s.Context(), w).Checker().CheckIndex(snapshot.Relation(r.Index.Table), r, how)
 }
 
 // CheckTable looks for rows that cannot be read.
@@ -212,5 +212,5 @@ func (m Runner) CheckTable(oid types.OID, how function.CheckTable) ([][]any, err
 	if err != nil {
 		return nil, err
 	}
-	return m.s.DDL(m.s.Context(), w).CheckTable(r, how)
+	return m.s.DDL(m.s.Context(), w).Checker().CheckTable(r, how)
 }

@@ -1,4 +1,4 @@
-package ddl
+package backfill
 
 import (
 	"datapunk/catalog/desc"
@@ -6,24 +6,23 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/eval"
-	"datapunk/types/keycodec"
+	"datapunk/types"
 	"datapunk/types/vector"
-	"slices"
 )
 
-// changes are what becomes other in the rows of a table that is written anew.
-type changes struct {
-	// exprs gives, by column number, the stored expression of a column's new value over the
+// Changes describes the columns that a table rewrite recomputes.
+type Changes struct {
+	// Exprs gives, by column number, the stored expression of a column's new value over the
 	// old row (and, for a generated column, the new).
-	exprs map[int16]string
-	added int16 // the column that gets its default, or 0
-	shape *reshaping
+	Exprs   map[int16]string
+	Added   int16    // the column that gets its default, or 0
+	Reshape Reshaper // or nil
 }
 
-// rewrite writes the rows of a table as it was into new storages for the table as it
-// shall be, indexes included.
-// order is the storage of an index by which they are written. Without values the rows stay the same, and snapshots of before read the old ones.
-func (x *Executor) rewrite(old, r *desc.Relation, values *changes, order []byte) error {
+// Rewrite copies the rows of old to new storage for r, rebuilds its indexes and stores the descriptors. If order is the key prefix
+// of an index, rows are written in its order. With nil values the rows are unchanged, and older snapshots keep reading the old
+// storage.
+func (x *Runner) Rewrite(old, r *desc.Relation, values *Changes, order []byte) error {
 	storage, err := x.Txn.CreateStorage(x.Context)
 	if err != nil {
 		return err
@@ -67,17 +66,17 @@ type converter struct {
 	out    []*vector.Vector
 	same   bool // every column is as it was
 	sel    [1]int32
-	*changes
+	*Changes
 }
 
-func (x *Executor) converter(source, target *table.Table, how *changes, env *eval.Env) (*converter, error) {
+func (x *Runner) converter(source, target *table.Table, how *Changes, env *eval.Env) (*converter, error) {
 	if how == nil {
-		how = &changes{}
+		how = &Changes{}
 	}
-	c := &converter{values: make([]*eval.Eval, len(target.Types)), changes: how}
-	cols, layout := x.storedColumns(source)
-	binder := x.Bind("", x.Writer.Snapshot(), nil, false)
-	for n, text := range how.exprs {
+	c := &converter{values: make([]*eval.Eval, len(target.Types)), Changes: how}
+	cols, layout := x.Columns(source)
+	binder := x.Binder()
+	for n, text := range how.Exprs {
 		e, err := binder.Running(text, cols)
 		if err != nil {
 			return nil, err
@@ -86,7 +85,7 @@ func (x *Executor) converter(source, target *table.Table, how *changes, env *eva
 			return nil, err
 		}
 	}
-	if n := how.added; n != 0 {
+	if n := how.Added; n != 0 {
 		e, err := binder.Default(target.Desc, n)
 		if err == nil {
 			err = binder.MayRun(e)
@@ -102,7 +101,7 @@ func (x *Executor) converter(source, target *table.Table, how *changes, env *eva
 		c.into = append(c.into, vector.New(t, 1))
 	}
 	c.out = make([]*vector.Vector, len(c.values))
-	c.same = len(how.exprs) == 0 && how.shape == nil && len(target.Types) == len(source.Types)
+	c.same = len(how.Exprs) == 0 && how.Reshape == nil && len(target.Types) == len(source.Types)
 	return c, nil
 }
 
@@ -115,7 +114,7 @@ func (c *converter) begin(old []*vector.Vector, target *table.Table, n int) {
 	}
 	for i, t := range target.Types {
 		c.into[i].Init(t, n)
-		if c.out[i] = c.into[i]; i < len(old) && c.values[i] == nil && (c.shape == nil || !c.shape.concerns(t)) {
+		if c.out[i] = c.into[i]; i < len(old) && c.values[i] == nil && (c.Reshape == nil || !c.Reshape.Affects(t)) {
 			c.out[i] = old[i]
 		}
 	}
@@ -142,7 +141,7 @@ func (c *converter) row(i int, target *table.Table) ([]*vector.Vector, error) {
 				into.Set(i, v, v.Index(i))
 			}
 		case n < len(c.old.Cols) && !c.old.Cols[n].Null(i):
-			b, err := c.shape.value(target.Types[n], c.old.Cols[n].Bytes(i))
+			b, err := c.Reshape.Convert(target.Types[n], c.old.Cols[n].Bytes(i))
 			if err != nil {
 				return nil, err
 			}
@@ -154,47 +153,10 @@ func (c *converter) row(i int, target *table.Table) ([]*vector.Vector, error) {
 	return c.out, nil
 }
 
-// eachRow reads every row of a table, all columns by number.
-func (x *Executor) eachRow(r *desc.Relation, fn func([]*vector.Vector) error) error {
-	t, err := table.Open(r, x.Writer.Snapshot())
-	if err != nil {
-		return err
-	}
-	values, numbers := t.Row()
-	scan := x.Txn.LatestScan(kv.Span{Start: t.Prefix, End: keycodec.Successor(t.Prefix)}, kv.ScanOptions{})
-	defer scan.Close()
-	var rows kv.Batch
-	for {
-		if err := scan.Next(x.Context, &rows, 512); err != nil {
-			return err
-		}
-		if rows.Len() == 0 {
-			return nil
-		}
-		for k := range rows.Len() {
-			for i, typ := range t.Types {
-				values[i].Init(typ, 1)
-			}
-			if err := t.Decode(rows.Value(k), numbers, values, 0); err != nil {
-				return err
-			}
-			if err := fn(values); err != nil {
-				return err
-			}
-		}
-	}
-}
-
-// dropPrimary drops the primary key by which a table's rows lie, and gives them their numbers as keys.
-func (x *Executor) dropPrimary(old *desc.Relation) error {
-	r, index := old.Clone(), desc.ID{Class: desc.ClassRelation, OID: old.Primary}
-	r.Primary, r.Indexes = 0, without(r.Indexes, index.OID)
-	r.Uniques = slices.DeleteFunc(r.Uniques, func(u desc.Unique) bool { return u.Index == index.OID })
-	if err := x.rewrite(old, r, nil, nil); err != nil {
-		return err
-	}
-	if err := x.forgetIndex(old, index.OID); err != nil {
-		return err
-	}
-	return x.Writer.Delete(x.Context, index) // its storage was the rows' own, which the rewrite has dropped
+// Reshaper converts stored values after a composite type has changed.
+type Reshaper interface {
+	// Affects reports whether values of a type contain the composite type.
+	Affects(*types.Type) bool
+	// Convert returns such a value in its new layout.
+	Convert(t *types.Type, value []byte) ([]byte, error)
 }

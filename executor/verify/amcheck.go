@@ -1,9 +1,10 @@
-package ddl
+package verify
 
 import (
 	"bytes"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/backfill"
 	"datapunk/executor/table"
 	"datapunk/index"
 	"datapunk/internal/pgerr"
@@ -14,10 +15,10 @@ import (
 	"datapunk/types/vector"
 )
 
-// What amcheck asks about one table or index. All is read by one View, so that others may go on writing.
+// The checks of amcheck. Each reads one snapshot, so writers are not blocked.
 
-// stored is a row as it is stored, column by column.
-type stored struct {
+// storedRow is a decoded row of a table.
+type storedRow struct {
 	*table.Table
 	cols    []*vector.Vector
 	numbers []int16
@@ -25,14 +26,14 @@ type stored struct {
 	key     []byte // where the row belongs
 }
 
-func newStored(t *table.Table) *stored {
-	s := &stored{Table: t}
+func newStoredRow(t *table.Table) *storedRow {
+	s := &storedRow{Table: t}
 	s.cols, s.numbers = t.Row()
 	return s
 }
 
-// read tells whether a row can be read, and else which column cannot, 0 if it is all of it.
-func (s *stored) read(row []byte) (ok bool, column int16) {
+// decode reports whether a row can be decoded. If not, column is the damaged column, or 0 for the header.
+func (s *storedRow) decode(row []byte) (ok bool, column int16) {
 	if s.header, ok = rowcodec.ReadHeader(row); !ok {
 		return false, 0
 	}
@@ -46,17 +47,17 @@ func (s *stored) read(row []byte) (ok bool, column int16) {
 	return true, 0
 }
 
-// at tells whether the row belongs under a key.
-func (s *stored) at(key []byte) bool { return bytes.Equal(key[len(s.Prefix):], s.key) }
+// belongsAt reports whether the row belongs under a key.
+func (s *storedRow) belongsAt(key []byte) bool { return bytes.Equal(key[len(s.Prefix):], s.key) }
 
-// place is the row's ctid.
-func (s *stored) place() (block, row int64) {
+// ctid is the row's ctid.
+func (s *storedRow) ctid() (block, row int64) {
 	ctid := table.CTID(s.header.Number)
 	return ctid >> 16, ctid & (1<<16 - 1)
 }
 
-// CheckIndex compares a btree index with its table, and fails with what does not fit.
-func (x *Executor) CheckIndex(r *desc.Relation, index *desc.Relation, how function.CheckIndex) error {
+// CheckIndex compares a B-tree index with its table and returns the first inconsistency, as bt_index_check does.
+func (x *Checker) CheckIndex(r *desc.Relation, index *desc.Relation, how function.CheckIndex) error {
 	t, err := table.Open(r, x.Writer.Snapshot())
 	if err != nil {
 		return err
@@ -66,35 +67,35 @@ func (x *Executor) CheckIndex(r *desc.Relation, index *desc.Relation, how functi
 		return err
 	}
 	defer view.Close()
-	c := &comparison{x: x, view: view, row: newStored(t), index: index}
+	c := &comparison{x: x, view: view, row: newStoredRow(t), index: index}
 	for _, i := range t.Indexes {
 		if i.Desc.OID == index.OID {
-			cols, layout := x.storedColumns(t)
-			if c.entries, err = x.entriesOf(i, cols, layout); err != nil {
+			cols, layout := x.Columns(t)
+			if c.entries, err = x.Encoder(i, cols, layout); err != nil {
 				return err
 			}
 		}
 	}
-	if c.entries == nil { // the primary key, by which the rows lie
-		return c.scan(t.Prefix, c.placed)
+	if c.entries == nil { // the primary key, which is the table itself
+		return c.scan(t.Prefix, c.checkKey)
 	}
-	if err := c.scan(c.entries.index.Prefix, func(key, value []byte) error { return c.entry(key, value, how.Search) }); err != nil || !how.Rows {
+	if err := c.scan(c.entries.Index.Prefix, func(key, value []byte) error { return c.checkEntry(key, value, how.Search) }); err != nil || !how.Rows {
 		return err
 	}
-	return c.scan(t.Prefix, c.indexed)
+	return c.scan(t.Prefix, c.checkIndexed)
 }
 
-// comparison is one of an index with its table.
+// comparison compares an index with its table in one snapshot.
 type comparison struct {
-	x       *Executor
+	x       *Checker
 	view    kv.View
-	row     *stored
+	row     *storedRow
 	index   *desc.Relation
-	entries *entries
+	entries *backfill.Encoder
 }
 
 func (c *comparison) scan(prefix []byte, fn func(key, value []byte) error) error {
-	return c.x.each(c.view.Scan(kv.Span{Start: prefix, End: keycodec.Successor(prefix)}, kv.ScanOptions{}), fn)
+	return c.x.ForEach(c.view.Scan(kv.Span{Start: prefix, End: keycodec.Successor(prefix)}, kv.ScanOptions{}), fn)
 }
 
 func (c *comparison) corrupt(format string, args ...any) error {
@@ -102,26 +103,26 @@ func (c *comparison) corrupt(format string, args ...any) error {
 }
 
 func (c *comparison) read(row []byte) error {
-	if ok, _ := c.row.read(row); !ok {
+	if ok, _ := c.row.decode(row); !ok {
 		return pgerr.Newf(pgerr.DataCorrupted, "row of table \"%s\" is corrupt", c.row.Desc.Name)
 	}
 	return nil
 }
 
-// placed checks that a row lies where its primary key says.
-func (c *comparison) placed(key, value []byte) error {
+// checkKey checks that a row is stored under its primary key.
+func (c *comparison) checkKey(key, value []byte) error {
 	if err := c.read(value); err != nil {
 		return err
 	}
-	if !c.row.at(key) {
-		block, n := c.row.place()
+	if !c.row.belongsAt(key) {
+		block, n := c.row.ctid()
 		return c.corrupt("row (%d,%d) of table \"%s\" has another key than index \"%s\" has for it", block, n, c.row.Desc.Name, c.index.Name)
 	}
 	return nil
 }
 
-// entry checks that an entry is that of a row.
-func (c *comparison) entry(key, value []byte, search bool) error {
+// checkEntry checks that an entry matches a row.
+func (c *comparison) checkEntry(key, value []byte, search bool) error {
 	rowKey, _, ok := index.RowKeyOf(value)
 	if !ok {
 		return c.corrupt("index \"%s\" has an entry that cannot be read", c.index.Name)
@@ -136,11 +137,11 @@ func (c *comparison) entry(key, value []byte, search bool) error {
 	if err := c.read(row); err != nil {
 		return err
 	}
-	e, ok, err := c.entries.of(c.row.cols, 0, c.row.key)
+	e, ok, err := c.entries.Entry(c.row.cols, 0, c.row.key)
 	if err != nil {
 		return err
 	}
-	block, n := c.row.place()
+	block, n := c.row.ctid()
 	if !ok || !bytes.Equal(e.Key, key) || !bytes.Equal(e.Value, value) {
 		return c.corrupt("index \"%s\" has an entry for row (%d,%d) of table \"%s\" that does not fit it", c.index.Name, block, n, c.row.Desc.Name)
 	}
@@ -153,24 +154,24 @@ func (c *comparison) entry(key, value []byte, search bool) error {
 	return err
 }
 
-// indexed checks that a row has its entry.
-func (c *comparison) indexed(_, value []byte) error {
+// checkIndexed checks that a row has its entry.
+func (c *comparison) checkIndexed(_, value []byte) error {
 	if err := c.read(value); err != nil {
 		return err
 	}
-	e, ok, err := c.entries.of(c.row.cols, 0, c.row.key)
+	e, ok, err := c.entries.Entry(c.row.cols, 0, c.row.key)
 	if err != nil || !ok {
 		return err
 	}
 	if _, found, err := c.view.Get(c.x.Context, e.Key); err != nil || found {
 		return err
 	}
-	block, n := c.row.place()
+	block, n := c.row.ctid()
 	return pgerr.Newf(pgerr.DataCorrupted, "heap tuple (%d,%d) from table \"%s\" lacks matching index tuple within index \"%s\"", block, n, c.row.Desc.Name, c.index.Name)
 }
 
-// CheckTable gives for each row with something wrong its block and its number there, the column, and what is wrong.
-func (x *Executor) CheckTable(r *desc.Relation, how function.CheckTable) ([][]any, error) {
+// CheckTable returns the block, offset, column and a message for each damaged row, as verify_heapam does.
+func (x *Checker) CheckTable(r *desc.Relation, how function.CheckTable) ([][]any, error) {
 	t, err := table.Open(r, x.Writer.Snapshot())
 	if err != nil {
 		return nil, err
@@ -180,7 +181,7 @@ func (x *Executor) CheckTable(r *desc.Relation, how function.CheckTable) ([][]an
 		return nil, err
 	}
 	defer view.Close()
-	c := &comparison{x: x, view: view, row: newStored(t)}
+	c := &comparison{x: x, view: view, row: newStoredRow(t)}
 	if how.First != nil || how.Last != nil {
 		last := int64(-1)
 		err := c.scan(t.Prefix, func(_, value []byte) error {
@@ -200,11 +201,11 @@ func (x *Executor) CheckTable(r *desc.Relation, how function.CheckTable) ([][]an
 	}
 	var faults [][]any
 	err = c.scan(t.Prefix, func(key, value []byte) error {
-		ok, column := c.row.read(value)
-		if ok && c.row.at(key) || how.Stop && faults != nil {
+		ok, column := c.row.decode(value)
+		if ok && c.row.belongsAt(key) || how.Stop && faults != nil {
 			return nil
 		}
-		block, n := c.row.place()
+		block, n := c.row.ctid()
 		switch {
 		case how.First != nil && block < *how.First, how.Last != nil && block > *how.Last:
 		case ok:

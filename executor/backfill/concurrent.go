@@ -1,0 +1,201 @@
+package backfill
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/table"
+	"datapunk/index"
+	"datapunk/kv"
+	"datapunk/types/keycodec"
+	"datapunk/types/vector"
+)
+
+// BuildConcurrently adds the missing entries to an index that writers already maintain. It commits them in small transactions of
+// a second session, and returns the timestamp of the last commit.
+func (x *Runner) BuildConcurrently(index *desc.Relation, session kv.Session) (kv.Timestamp, error) {
+	f, err := x.newConcurrentBuild(index, session)
+	if err != nil {
+		return 0, err
+	}
+	return f.run()
+}
+
+// concurrentBuild adds the entries of a table's rows to an index that others write to.
+type concurrentBuild struct {
+	x       *Runner
+	session kv.Session
+	to      *desc.Relation
+	table   *table.Table
+	builder *builder
+	cols    []*vector.Vector // one row
+	numbers []int16
+}
+
+func (x *Runner) newConcurrentBuild(rel *desc.Relation, session kv.Session) (*concurrentBuild, error) {
+	snapshot := x.Writer.Snapshot()
+	to := snapshot.Relation(rel.Index.Table)
+	t, err := table.Open(to, snapshot)
+	if err != nil {
+		return nil, err
+	}
+	f := &concurrentBuild{x: x, session: session, to: to, table: t, builder: &builder{rel: rel}}
+	for i, typ := range t.Types {
+		f.cols, f.numbers = append(f.cols, vector.New(typ, 1)), append(f.numbers, int16(i+1))
+	}
+	for _, i := range t.Indexes {
+		if i.Desc.OID == rel.OID {
+			f.builder.index = i
+		}
+	}
+	cols, layout := x.Columns(t)
+	f.builder.entries, err = x.Encoder(f.builder.index, cols, layout)
+	return f, err
+}
+
+// run goes through the table; last is the newest commit of entries.
+func (f *concurrentBuild) run() (last kv.Timestamp, err error) {
+	const rows = 512
+	var batch kv.Batch
+	span := kv.Span{Start: f.table.Prefix, End: keycodec.Successor(f.table.Prefix)}
+	for {
+		scan := f.x.Txn.LatestScan(span, kv.ScanOptions{KeysOnly: true, Limit: rows})
+		err := scan.Next(f.x.Context, &batch, rows)
+		scan.Close()
+		if err != nil || batch.Len() == 0 {
+			return last, err
+		}
+		keys := make([][]byte, batch.Len())
+		for i := range keys {
+			keys[i] = bytes.Clone(batch.Key(i))
+		}
+		span.Start = append(bytes.Clone(keys[len(keys)-1]), 0)
+		for len(keys) > 0 {
+			var busy []byte
+			var ts kv.Timestamp
+			if keys, busy, ts, err = f.rows(keys); err != nil {
+				return 0, err
+			}
+			last = max(last, ts)
+			if busy != nil {
+				if err := f.await(busy); err != nil {
+					return 0, err
+				}
+			}
+		}
+	}
+}
+
+// rows adds the entries of the rows under the keys; left are those that were locked,
+// busy the first lock that was not free.
+func (f *concurrentBuild) rows(keys [][]byte) (left [][]byte, busy []byte, ts kv.Timestamp, err error) {
+	tx := f.session.Begin(kv.TxnOptions{Durability: kv.Async}) // the main commit makes it durable
+	defer tx.Rollback()
+	postpone := func(key, lock []byte) {
+		if left = append(left, key); busy == nil {
+			busy = lock
+		}
+	}
+	var held [][]byte
+	for _, key := range keys {
+		if lock, err := unlessSkipped(key, tx.LockRow(f.x.Context, key, kv.Share, kv.Wait{Policy: kv.Skip})); err != nil {
+			return nil, nil, 0, err
+		} else if lock != nil {
+			postpone(key, lock)
+		} else {
+			held = append(held, key)
+		}
+	}
+	err = f.eachLatest(tx, held, func(key, row []byte) error {
+		lock, err := f.row(tx, key, row)
+		if lock != nil {
+			postpone(key, lock)
+		}
+		return err
+	})
+	if err != nil {
+		return nil, nil, 0, err
+	}
+	slices.SortFunc(left, bytes.Compare)
+	ts, err = tx.Commit(f.x.Context)
+	return left, busy, ts, err
+}
+
+// eachLatest calls fn with those of some locked rows that still exist. The keys are neighbours in ascending order, so one scan
+// is much cheaper than a lookup of each.
+func (f *concurrentBuild) eachLatest(tx kv.Txn, keys [][]byte, fn func(key, row []byte) error) error {
+	if len(keys) == 0 {
+		return nil
+	}
+	view, err := tx.View(f.x.Context) // while one is open, the lookups of unique keys share an iterator
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	span := kv.Span{Start: keys[0], End: append(bytes.Clone(keys[len(keys)-1]), 0)}
+	return f.x.ForEach(tx.LatestScan(span, kv.ScanOptions{}), func(key, row []byte) error {
+		for bytes.Compare(keys[0], key) < 0 {
+			keys = keys[1:]
+		}
+		if !bytes.Equal(keys[0], key) {
+			return nil // postponed, or inserted by a writer that adds its own entry
+		}
+		return fn(keys[0], row)
+	})
+}
+
+// row adds the entry of a locked row; busy is the lock it lacks.
+func (f *concurrentBuild) row(tx kv.Txn, key, row []byte) (busy []byte, err error) {
+	ctx, skip := f.x.Context, kv.Wait{Policy: kv.Skip}
+	for i, t := range f.table.Types {
+		f.cols[i].Init(t, 1)
+	}
+	if err := f.table.Decode(row, f.numbers, f.cols, 0); err != nil {
+		return nil, err
+	}
+	rowKey := key[len(f.table.Prefix):]
+	e, applies, err := f.builder.entries.Entry(f.cols, 0, rowKey)
+	if err != nil || !applies {
+		return nil, err
+	}
+	if f.builder.index.Several || !f.builder.rel.Index.Unique { // the keys end in the row's, so its lock covers them
+		return nil, e.Each(func(key []byte) error { return tx.Put(key, e.Value) })
+	}
+	if err := tx.LockRow(ctx, e.Key, kv.Exclusive, skip); err != nil {
+		return unlessSkipped(e.Key, err)
+	}
+	existing, err := tx.Latest(ctx, e.Key)
+	if err != nil {
+		return nil, err
+	}
+	if existing.Found {
+		if bytes.Equal(existing.Value, e.Value) {
+			return nil, nil
+		}
+		if other, _, ok := index.RowKeyOf(existing.Value); !ok {
+			return nil, kv.ErrCorrupt
+		} else if !bytes.Equal(other, rowKey) {
+			return nil, f.builder.duplicate(f.x, &kv.DuplicateKeyError{Key: e.Key, Value: e.Value}, f.to)
+		}
+	}
+	return nil, tx.Put(e.Key, e.Value)
+}
+
+func unlessSkipped(key []byte, err error) ([]byte, error) {
+	if errors.Is(err, kv.ErrSkipped) {
+		return bytes.Clone(key), nil
+	}
+	return nil, err
+}
+
+// await waits, in the main transaction, until a lock is free.
+func (f *concurrentBuild) await(key []byte) error {
+	tx := f.x.Txn
+	mark := tx.Savepoint()
+	if err := tx.LockRow(f.x.Context, key, kv.Share, kv.Wait{Timeout: f.x.LockTimeout}); err != nil {
+		return err
+	}
+	return tx.RollbackTo(mark)
+}

@@ -1,0 +1,83 @@
+package backfill
+
+import (
+	"datapunk/catalog/token"
+	"datapunk/executor/table"
+	"datapunk/index"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/eval"
+	"datapunk/sql/logical"
+	"datapunk/types/vector"
+)
+
+// Encoder computes the index entries of rows.
+type Encoder struct {
+	Index     *table.Index
+	keys      []*eval.Eval     // of the keys that are expressions
+	predicate *eval.Eval       // nil: every row has an entry
+	hasExprs  bool             // there is a key expression or a predicate
+	Values    []*vector.Vector // the keys of the last entry
+	entry     index.Entry
+	forOwner  func() (restore func())
+	denied    error // the owner may not execute a key expression
+}
+
+// Encoder returns an encoder for an index. Its expressions run as the owner of the index.
+func (x *Runner) Encoder(index *table.Index, cols []logical.Col, layout eval.Layout) (*Encoder, error) {
+	e := &Encoder{Index: index, keys: make([]*eval.Eval, len(index.Keys))}
+	def := index.Desc.Index
+	e.forOwner = func() func() { return x.ForOwner(index.Desc.Owner) }
+	defer e.forOwner()()
+	var err error
+	for i, k := range index.Keys {
+		if k.Number == 0 {
+			e.hasExprs = true
+			if e.keys[i], err = x.Compile(def.Keys[i].Expr, cols, layout); pgerr.Is(err, pgerr.InsufficientPrivilege) {
+				e.denied, err = err, nil // raised only if there is a row
+			} else if err != nil {
+				return nil, err
+			}
+		}
+	}
+	if def.Predicate != "" {
+		e.hasExprs = true
+		e.predicate, err = x.Compile(def.Predicate, cols, layout)
+		if err == nil && len(token.Columns(def.Predicate)) == 0 { // a constant fails even where there is no row
+			_, err = e.predicate.Value()
+		}
+	}
+	return e, err
+}
+
+// Entry returns the entry of row i, which is valid until the next call. ok is false if a partial index excludes the row.
+func (e *Encoder) Entry(cols []*vector.Vector, i int, rowKey []byte) (entry index.Entry, ok bool, err error) {
+	var row vector.Batch
+	var sel []int32
+	if e.denied != nil {
+		return entry, false, e.denied
+	}
+	if e.hasExprs {
+		defer e.forOwner()()
+		row, sel = vector.Batch{Cols: cols, N: i + 1}, []int32{int32(i)}
+	}
+	if e.predicate != nil {
+		v, err := e.predicate.Run(&row, sel)
+		if err != nil || v.Null(i) || !vector.Of[bool](v)[v.Index(i)] {
+			return entry, false, err
+		}
+	}
+	e.Values = e.Values[:0]
+	for n, k := range e.Index.Keys {
+		if k.Number != 0 {
+			e.Values = append(e.Values, cols[k.Number-1])
+			continue
+		}
+		v, err := e.keys[n].Run(&row, sel)
+		if err != nil {
+			return entry, false, err
+		}
+		e.Values = append(e.Values, v)
+	}
+	e.entry = e.Index.Entry(e.entry, e.Values, cols, i, rowKey)
+	return e.entry, true, nil
+}

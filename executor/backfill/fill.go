@@ -1,0 +1,216 @@
+package backfill
+
+import (
+	"errors"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/table"
+	"datapunk/executor/tally"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/sql/eval"
+	"datapunk/types"
+	"datapunk/types/rowcodec"
+	"datapunk/types/vector"
+)
+
+// BuildIndexes loads empty indexes from the rows of their table and checks their constraints. old and r describe the table before
+// and after the statement; columns that have become NOT NULL are checked too.
+func (x *Runner) BuildIndexes(old, r *desc.Relation, indexes []types.OID) error {
+	return x.fill(old, r, false, indexes, nil, nil)
+}
+
+// fill reads the rows of from and loads the given indexes of to. With rows it also loads the table, with the changes applied and
+// with new row numbers in the order of reading: that of the index whose key prefix is order, or else storage order.
+func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, how *Changes, order []byte) error {
+	snapshot := x.Writer.Snapshot()
+	source, err := table.Open(from, snapshot)
+	if err != nil {
+		return err
+	}
+	target, err := table.Open(to, snapshot)
+	if err != nil {
+		return err
+	}
+	if !rows && len(indexes) > 0 {
+		defer x.Progress.Begin(tally.Work{Command: "CREATE INDEX", Variant: x.Indexing, Relation: to.OID, Index: indexes[0], Storage: from.Storage})()
+	}
+	env := &eval.Env{Env: x.Env}
+	cols, layout := x.Columns(target)
+	builds := make([]*builder, 0, len(indexes))
+	defer func() {
+		for _, b := range builds {
+			b.load.Abandon()
+		}
+	}()
+	if rows {
+		b := &builder{rel: to, primary: true, index: target.Primary, load: x.Txn.NewLoad(kv.StorageID(to.Storage))}
+		if to.Primary != 0 {
+			b.rel = snapshot.Relation(to.Primary)
+		}
+		builds = append(builds, b)
+	}
+	for _, oid := range indexes {
+		if oid == to.Primary {
+			continue
+		}
+		rel := snapshot.Relation(oid)
+		b := &builder{rel: rel, load: x.Txn.NewLoad(kv.StorageID(rel.Storage))}
+		builds = append(builds, b)
+		for _, i := range target.Indexes {
+			if i.Desc.OID == oid {
+				b.index = i
+			}
+		}
+		if b.entries, err = x.Encoder(b.index, cols, layout); err != nil {
+			return err
+		}
+	}
+	view, err := x.Txn.View(x.Context)
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	changed, err := x.converter(source, target, how, env)
+	if err != nil {
+		return err
+	}
+	next, done := x.reader(source, order)
+	if how == nil && !slices.ContainsFunc(builds, func(b *builder) bool { return b.entries != nil && b.entries.hasExprs }) {
+		next, done = prefetch(next, done)
+	}
+	defer done()
+	numbers, notNull := neededColumns(from, to, builds, how != nil)
+	old, decoded := make([]*vector.Vector, len(source.Types)), make([]*vector.Vector, len(numbers))
+	for i, n := range numbers {
+		decoded[i] = vector.New(source.Types[n-1], readRows)
+		old[n-1] = decoded[i]
+	}
+	var written, rowKey []byte
+	read, all := make([][]byte, 0, readRows), make([]int32, 0, readRows)
+	total := 0
+	for {
+		batch, err := next()
+		if err != nil {
+			return err
+		}
+		x.Progress.Note(to.OID, func(w *tally.Work) { w.Rows, w.Read = int64(total), batch.Len() == 0 })
+		if batch.Len() == 0 {
+			break
+		}
+		number := uint64(0)
+		if rows {
+			if number, err = x.Counters.NextRow(x.Context, to.Storage, uint64(batch.Len())); err != nil {
+				return err
+			}
+		}
+		total += batch.Len()
+		read, all = read[:0], all[:0]
+		for k := range batch.Len() {
+			read, all = append(read, batch.Value(k)), append(all, int32(k))
+		}
+		for _, v := range decoded {
+			v.Init(v.Type, len(read))
+		}
+		if err := source.DecodeRows(read, all, numbers, decoded); err != nil {
+			return err
+		}
+		changed.begin(old, target, len(read))
+		for k, row := range read {
+			h, _ := rowcodec.ReadHeader(row)
+			values, err := changed.row(k, target)
+			if err != nil {
+				return err
+			}
+			if rows {
+				h.Number = number + uint64(k)
+				if how != nil {
+					written = target.Codec.Encode(written[:0], h, values, k)
+				} else {
+					written = append(written[:0], row...)
+					rowcodec.Renumber(written, h.Number)
+				}
+			}
+			for _, n := range notNull {
+				if c := &to.Columns[n-1]; values[n-1].Null(k) {
+					e := pgerr.Newf(pgerr.NotNullViolation, "column \"%s\" of relation \"%s\" contains null values", c.Name, to.Name)
+					e.Column = c.Name
+					return x.TableError(to, e)
+				}
+			}
+			if rows {
+				rowKey = target.RowKey(rowKey[:0], values, k, h.Number)
+			} else {
+				rowKey = batch.Key(k)[len(source.Prefix):]
+			}
+			for _, b := range builds {
+				if err := b.add(x, target, values, k, rowKey, written, view.Snapshot()); err != nil {
+					return err
+				}
+			}
+		}
+	}
+	if rows {
+		x.Counters.RowCount(to.Storage, int64(total), 0, 0)
+	}
+	if total > 0 && len(to.Indexes) > 0 {
+		stored, _ := snapshot.Get(desc.ClassStatistics, to.OID).(*desc.Statistics)
+		if err := x.Writer.Put(x.Context, stored.Recounted(to.OID, float64(total))); err != nil {
+			return err
+		}
+	}
+	scanned := x.Tally.Of(from.OID)
+	scanned.Now().Scans++
+	scanned.Now().Read += int64(total)
+	for _, b := range builds {
+		if err := b.finish(x, env, target); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// finish completes the load and checks the constraints of the index.
+func (b *builder) finish(x *Runner, env *eval.Env, t *table.Table) error {
+	if err := b.load.Finish(x.Context); err != nil {
+		if errors.Is(err, kv.ErrDuplicateKey) {
+			return b.duplicate(x, err, t.Desc)
+		}
+		return err
+	}
+	if err := b.checkDeferrable(x, t.Desc); err != nil {
+		return err
+	}
+	return b.checkExclusion(x, env, t)
+}
+
+// neededColumns returns the columns to decode, and those to check for nulls. Expressions and recomputed columns need all.
+func neededColumns(from, to *desc.Relation, builds []*builder, computed bool) (numbers, notNull []int16) {
+	all := computed || len(from.Columns) != len(to.Columns)
+	for i := range to.Columns {
+		if c := &to.Columns[i]; c.NotNull && !c.Dropped && (all || !from.Columns[i].NotNull) {
+			notNull = append(notNull, int16(i+1))
+		}
+	}
+	numbers = slices.Clone(notNull)
+	for _, b := range builds {
+		if b.index == nil {
+			continue
+		}
+		for _, k := range b.index.Keys {
+			all = all || k.Number == 0
+			numbers = append(numbers, k.Number)
+		}
+		numbers = append(numbers, b.index.Include...)
+		all = all || b.entries != nil && b.entries.predicate != nil
+	}
+	if all {
+		numbers = nil
+		for i := range from.Columns {
+			numbers = append(numbers, int16(i+1))
+		}
+	}
+	slices.Sort(numbers)
+	return slices.Compact(numbers), notNull
+}

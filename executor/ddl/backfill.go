@@ -1,0 +1,19 @@
+package ddl
+
+import (
+	"datapunk/executor/backfill"
+	"datapunk/executor/verify"
+	"datapunk/sql/bind"
+)
+
+// backfill returns what does the statement's work on stored rows.
+func (x *Executor) backfill() *backfill.Runner {
+	return &backfill.Runner{Context: x.Context, Txn: x.Txn, Writer: x.Writer, Env: x.Env, Counters: x.Session, ForOwner: x.ForOwner,
+		LockTimeout: x.LockTimeout, Tally: x.Tally, Progress: x.Progress, Indexing: x.Indexing,
+		Binder: func() *bind.Binder { return x.Bind("", x.Writer.Snapshot(), nil, false) }}
+}
+
+// Checker returns a consistency checker in the executor's transaction.
+func (x *Executor) Checker() *verify.Checker {
+	return &verify.Checker{Runner: x.backfill(), ValidateForeignKey: x.validateForeign}
+}

@@ -1,0 +1,139 @@
+// Package verify checks that tables, their indexes and their constraints agree, for `datapunk check` and amcheck. It recomputes index
+// entries as an index build does, and writes nothing. The caller checks privileges and takes locks.
+package verify
+
+import (
+	"bytes"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/backfill"
+	"datapunk/executor/table"
+	"datapunk/kv"
+	"datapunk/sql/eval"
+	"datapunk/types/vector"
+)
+
+// Checker runs checks in one transaction.
+type Checker struct {
+	*backfill.Runner
+	// ValidateForeignKey returns an error if a row of r has no match in target.
+	ValidateForeignKey func(r, target *desc.Relation, key *desc.ForeignKey) error
+}
+
+// Check compares a table with its indexes and checks its foreign keys. Each inconsistency is reported once; an error means that the
+// check could not continue. With online, others may be writing, so foreign keys and exclusion constraints, which read past the
+// snapshot, are skipped.
+func (x *Checker) Check(r *desc.Relation, online bool, report func(format string, args ...any)) error {
+	t, err := table.Open(r, x.Writer.Snapshot())
+	if err != nil {
+		return err
+	}
+	checks, err := x.indexChecks(t, online, report)
+	if err != nil {
+		return err
+	}
+	view, err := x.Txn.View(x.Context)
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	scan := (&comparison{x: x, view: view}).scan
+	s := newStoredRow(t)
+	err = scan(t.Prefix, func(key, row []byte) error {
+		if ok, _ := s.decode(row); !ok {
+			report("table %s: the row at %x cannot be read", x.QualifiedName(r), key)
+			return nil
+		}
+		if !s.belongsAt(key) {
+			report("table %s: the row at %x belongs at %x", x.QualifiedName(r), key[len(t.Prefix):], s.key)
+		}
+		for _, c := range checks {
+			if err := c.row(x, view, s.cols, s.key); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, c := range checks {
+		entries := 0
+		if err := scan(c.Index.Prefix, func([]byte, []byte) error { entries++; return nil }); err != nil {
+			return err
+		}
+		if entries != c.count && !c.reported {
+			report("index %s has %d entries, its table %d rows for it", x.QualifiedName(c.Index.Desc), entries, c.count)
+		}
+	}
+	if online {
+		return nil
+	}
+	for i := range r.ForeignKeys {
+		f := &r.ForeignKeys[i]
+		target := x.Writer.Snapshot().Relation(f.Target)
+		if target == nil {
+			report("foreign key %s of %s points to a table that is gone", f.Name, x.QualifiedName(r))
+		} else if err := x.ValidateForeignKey(r, target, f); err != nil && !f.NotValid {
+			report("%v", err)
+		}
+	}
+	return nil
+}
+
+// indexCheck follows one index through the rows of its table.
+type indexCheck struct {
+	*backfill.Encoder
+	excludes *table.Exclusion
+	count    int // of entries, as there should be
+	reported bool
+	report   func(format string, args ...any)
+}
+
+func (x *Checker) indexChecks(t *table.Table, online bool, report func(string, ...any)) ([]*indexCheck, error) {
+	cols, layout := x.Columns(t)
+	var list []*indexCheck
+	for _, index := range t.Indexes {
+		if index.Desc.Index.Invalid {
+			continue
+		}
+		e, err := x.Encoder(index, cols, layout)
+		if err != nil {
+			return nil, err
+		}
+		c := &indexCheck{Encoder: e, report: report}
+		if index.Excludes != nil && !online {
+			if c.excludes, err = table.NewExclusion(index, &eval.Env{Env: x.Env}); err != nil {
+				return nil, err
+			}
+		}
+		list = append(list, c)
+	}
+	return list, nil
+}
+
+// row looks for the entry of one row.
+func (c *indexCheck) row(x *Checker, view kv.View, cols []*vector.Vector, rowKey []byte) error {
+	e, ok, err := c.Entry(cols, 0, rowKey)
+	if err != nil || !ok {
+		return err
+	}
+	err = e.Each(func(key []byte) error {
+		c.count++
+		value, found, err := view.Get(x.Context, key)
+		if err == nil && !c.reported && (!found || !bytes.Equal(value, e.Value)) {
+			c.reported = true
+			c.report("index %s lacks the entry of the row at %x of its table, or has another", x.QualifiedName(c.Index.Desc), rowKey)
+		}
+		return err
+	})
+	if c.excludes == nil || c.reported || err != nil {
+		return err
+	}
+	other, err := c.excludes.Find(x.Context, x.Txn, e, c.Values, 0, kv.Wait{Timeout: x.LockTimeout})
+	if other != nil {
+		c.reported = true
+		c.report("constraint %s does not allow the rows at %x and %x of its table together", x.QualifiedName(c.Index.Desc), rowKey, other.RowKey)
+	}
+	return err
+}
