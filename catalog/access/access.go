@@ -22,7 +22,7 @@ type Method struct {
 	OID      types.OID // in pg_am
 	Kind     index.Kind
 	Own      bool // PostgreSQL has none such: its indexes have the operator classes of btree, and pg_am lists it where there is one
-	Options  byte // whose storage parameters it takes (sql/bind/parameter.go); 'm' has none
+	Options  byte // whose storage parameters it takes (sql/bind/ddl/storage_parameter.go); 'm' has none
 	Unique   bool
 	Include  bool
 	Several  bool // columns
