@@ -48,7 +48,7 @@ func (e *Node) Size(snapshot catalog.Snapshot, class string, object types.OID) (
 }
 
 func (e *Node) relationSize(r *desc.Relation) int64 {
-	if r.Storage == 0 { // a view has none
+	if r.Storage == 0 || r.Source != nil { // a view or a foreign table
 		return 0
 	}
 	return RoundToPages(e.StorageSize(r.Storage), r.Index != nil || r.Kind == desc.SequenceKind || e.Rows.Known(r.Storage) > 0)

@@ -24,7 +24,7 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 	if ok && t.Relation.OID < desc.FirstUser {
 		return nil, pgerr.Unsupported("TABLESAMPLE of system catalogs")
 	}
-	if !ok {
+	if !ok || t.Relation.Source != nil {
 		at := int32(-1)
 		if r := n.Relation.GetRangeVar(); r != nil {
 			at = r.Location
