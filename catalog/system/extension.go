@@ -19,7 +19,6 @@ type Available struct{ Name, Version, Comment string }
 
 // Extensions are those that have no script, besides PL/pgSQL: functions alone.
 var Extensions = []Available{
-	{"pgcrypto", "1.3", "cryptographic functions"},
 	{"uuid-ossp", "1.1", "generate universally unique identifiers (UUIDs)"},
 }
 

@@ -25,6 +25,7 @@ import (
 	_ "datapunk/ext/pg_prewarm"
 	_ "datapunk/ext/pg_stat_statements"
 	_ "datapunk/ext/pg_trgm"
+	_ "datapunk/ext/pgcrypto"
 	_ "datapunk/ext/pgrowlocks"
 	_ "datapunk/ext/seg"
 	_ "datapunk/ext/tablefunc"

@@ -134,6 +134,9 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 		return in.s.DDL(ctx, w).AddExtension(&desc.Extension{OID: system.PLpgSQL, Name: u.Name, Owner: in.s.User().OID, Schema: types.PgCatalog, Version: "1.0"}, "")
 	}
 	c, err := in.controlPath().Find(u.Name)
+	if err == nil && c.Module != "" && ext.Find(u.Name) != nil && len(c.Versions()) == 0 { // a control file without scripts
+		c, err = ext.ParsePath("$system").Find(u.Name)
+	}
 	// PostgreSQL's own files may be on the path, but their library cannot be loaded.
 	if own := system.AvailableExtension(u.Name); own != nil && (err != nil || c.Module != "") {
 		if u.Version != "" && u.Version != own.Version {

@@ -101,7 +101,12 @@ func Func(own *function.Registry, d *desc.Function, c catalog.Snapshot) *functio
 		f.Agg, f.Impl = facts(d), aggregateImpl(own, d)
 	case d.Library != "":
 		f.Impl, _ = own.Symbol(d.Library, d.Source)
-	case d.Language == Internal || d.Extension != 0:
+	case d.Extension != 0: // installed without a script, as pgcrypto was by earlier versions
+		f.Impl, _ = own.Internal(d.Source)
+		if e := c.Get(desc.ClassExtension, d.Extension); f.Impl == nil && e != nil {
+			f.Impl, _ = own.Symbol(e.Lookup().Name, d.Source)
+		}
+	case d.Language == Internal:
 		if f.Impl, _ = own.Internal(d.Source); f.Impl != nil && (f.Impl.Window != nil) != (f.Kind == function.Window) {
 			f.Impl = nil // that of another kind of function
 		}

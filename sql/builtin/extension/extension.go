@@ -1,5 +1,4 @@
-// Package extension has the kernels of the functions that extensions add: uuid-ossp and
-// pgcrypto.
+// Package extension has the kernels of uuid-ossp, the one extension without a script.
 package extension
 
 import "datapunk/sql/function"
@@ -8,10 +7,5 @@ import "datapunk/sql/function"
 func Table() function.Table {
 	t := function.Table{}
 	uuids(t)
-	digests(t)
-	passwords(t)
-	ciphers(t)
-	armors(t)
-	pgp(t)
 	return t
 }

@@ -37,7 +37,7 @@ func uuids(t function.Table) {
 		out.SetBytes(i, stamped(u[:], 4))
 		return nil
 	})
-	t["uuid_generate_v4"], t["pg_random_uuid"] = random, random
+	t["uuid_generate_v4"] = random
 	// The node is a random one, also for v1: the machine's address is nobody's business.
 	timed := function.Row(func(c *function.Call, _ []*vector.Vector, i int, out *vector.Vector) error {
 		const (

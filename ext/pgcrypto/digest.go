@@ -1,4 +1,4 @@
-package extension
+package pgcrypto
 
 import (
 	"crypto/hmac"

@@ -1,4 +1,4 @@
-package extension
+package pgcrypto
 
 import (
 	"encoding/binary"
