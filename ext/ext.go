@@ -48,6 +48,10 @@ type Extension struct {
 	// Settings are what its functions ask function.Settings for. Their names have a prefix and a dot.
 	Settings []Setting
 
+	// Views and Procedures are added to the built-in schema datapunk of every database. An extension that has any needs no Files.
+	Views      []View
+	Procedures []Procedure
+
 	// Start returns the extension's state for one node. It is called once, by the first Host.State that asks for it. If the state is
 	// an io.Closer, it is closed when the node's store is, after all sessions and jobs have ended.
 	Start func(Host) (state any, err error)
@@ -100,11 +104,17 @@ func Register(e Extension) {
 	if registered[e.Name] != nil {
 		panic(fmt.Sprintf("ext: two extensions are called %q", e.Name))
 	}
-	if _, err := fs.Stat(e.Files, e.Name+suffix); err != nil {
+	if _, err := fs.Stat(e.Files, e.Name+suffix); err != nil && (e.Files != embed.FS{} || len(e.Views)+len(e.Procedures) == 0) {
 		panic(fmt.Sprintf("ext: %q: %v", e.Name, err))
 	}
 	registered[e.Name], inOrder = &e, append(inOrder, &e)
 	e.registerWrappers()
+	for i := range e.Views {
+		e.Views[i].register()
+	}
+	for i := range e.Procedures {
+		e.Procedures[i].register()
+	}
 	for name, form := range e.Types {
 		form.Name = FormName(e.Name, name)
 		types.RegisterForm(form)

@@ -174,3 +174,11 @@ func setRow(style *format.Context, out []*vector.Vector, i int, row Row) error {
 	}
 	return nil
 }
+
+// NullIf returns nil if a value equals null, and otherwise the value.
+func NullIf[T comparable](value, null T) any {
+	if value == null {
+		return nil
+	}
+	return value
+}

@@ -101,3 +101,8 @@ func HasColumn(s catalog.Snapshot, role types.OID, r *desc.Relation, column int1
 	held, _ := Held(s, role, r.Owner, 'c', grants)
 	return held
 }
+
+// ReadsAll reports whether a role may read all columns and rows of a table.
+func ReadsAll(s catalog.Snapshot, role types.OID, r *desc.Relation) bool {
+	return Reads(s, role, r, 0) && !Secured(s, role, r, false)
+}

@@ -353,6 +353,9 @@ func newState() *state {
 
 func (st *state) addSystem(system []desc.Object) {
 	for _, o := range system {
+		if o.ID() == builtinSchemaID && st.objects.at(builtinSchemaID) != nil {
+			continue // stored with its privileges
+		}
 		if old, ok := st.objects.at(o.ID()).(*desc.Relation); ok {
 			o = granted(o.(*desc.Relation), old)
 		}
@@ -395,9 +398,10 @@ func (st *state) put(o desc.Object) {
 	st.remove(id)
 	st.objects.set(id, o)
 	st.relist(id)
-	if name := o.Lookup(); name.Name != "" {
+	if name := o.Lookup(); name.Name != "" && id != builtinSchemaID {
 		st.names.set(name, o)
 	}
+	st.nameBuiltinSchema(o)
 	st.counts[id.Class]++
 	st.countConstraints(o, 1)
 	for _, oid := range typesOf(o) {
@@ -483,6 +487,7 @@ func (st *state) remove(id desc.ID) {
 	if name := old.Lookup(); st.names.at(name) == old {
 		st.names.remove(name)
 	}
+	st.nameBuiltinSchema(old)
 	st.counts[id.Class]--
 	st.countConstraints(old, -1)
 	for _, oid := range typesOf(old) {

@@ -180,6 +180,9 @@ func sourceOf(o desc.Object) desc.Object {
 }
 
 func (w *writer) Put(ctx context.Context, o desc.Object) error {
+	if err := w.view.checkBuiltin(o); err != nil {
+		return err
+	}
 	if err := w.claim(ctx, o.ID(), sourceOf(o)); err != nil {
 		return err
 	}

@@ -86,6 +86,9 @@ func GrantsOn(s catalog.Snapshot, on desc.ID) []desc.Grant {
 	if g, ok := s.Get(desc.GrantsClass(on.Class), on.OID).(*desc.ObjectGrants); ok {
 		return g.Grants
 	}
+	if catalog.IsBuiltin(on.OID) {
+		return builtinGrants(on)
+	}
 	if on.Class == desc.ClassProc {
 		return functionGrants()[on.OID]
 	}
@@ -127,8 +130,11 @@ func LanguageName(oid types.OID) string {
 	return ""
 }
 
-// addInitial adds to pg_init_privs what the scripts of extensions have granted and revoked.
+// addInitial adds to pg_init_privs the built-in schema, and what the scripts of extensions have granted and revoked.
 func addInitial(r *Rows, s *Source) {
+	for _, m := range builtins.members {
+		r.Add(m.On.OID, m.On.Class, m.On.Sub, byte('i'), aclOf(s, m.Grants))
+	}
 	for o := range s.All(desc.ClassExtension) {
 		for _, g := range o.(*desc.Extension).Initial {
 			if s.Get(g.On.Class, g.On.OID) != nil {

@@ -195,6 +195,9 @@ func depends() Table {
 		}
 	}
 	return Table{Name: "pg_depend", Fill: func(r *Rows, s *Source) {
+		for _, m := range builtins.members {
+			add(r, m.On, object(desc.ClassExtension, builtinExtension(s)), 'e')
+		}
 		for o := range s.All(desc.ClassRelation) {
 			if c := o.(*desc.Relation); c.OID >= desc.FirstUser {
 				relation(r, s, c)

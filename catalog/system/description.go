@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	_ "embed"
 	"io"
+	"maps"
 	"strings"
 	"sync"
 
@@ -15,7 +16,7 @@ import (
 //go:embed facts/pg_description.tsv.gz
 var descriptionFacts []byte
 
-// builtinComments are the comments on PostgreSQL's own objects.
+// builtinComments are the comments on PostgreSQL's own objects and on the built-in schema.
 var builtinComments = sync.OnceValue(func() map[desc.ID]string {
 	z, err := gzip.NewReader(bytes.NewReader(descriptionFacts))
 	if err != nil {
@@ -25,7 +26,7 @@ var builtinComments = sync.OnceValue(func() map[desc.ID]string {
 	if err != nil {
 		panic(err)
 	}
-	m := map[desc.ID]string{}
+	m := maps.Clone(builtins.comments)
 	for _, f := range types.Facts(string(text)) {
 		m[desc.ID{Class: oids(f, 1), OID: oids(f, 0), Sub: int16(number(f[2]))}] = unescape.Replace(f[3])
 	}

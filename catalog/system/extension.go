@@ -38,6 +38,9 @@ const PLpgSQL = desc.PLpgSQL
 // extensions is pg_extension.
 func extensions() Table {
 	return Table{Name: "pg_extension", Fill: func(r *Rows, s *Source) {
+		if builtinExtension(s) == fallbackExtension {
+			r.Add(fallbackExtension, catalog.BuiltinName, desc.Superuser, types.PgCatalog, false, "1.0", nil, nil)
+		}
 		for o := range s.All(desc.ClassExtension) {
 			e := o.(*desc.Extension)
 			var tables, conditions any

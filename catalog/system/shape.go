@@ -2,6 +2,7 @@ package system
 
 import (
 	_ "embed"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -69,8 +70,8 @@ type domainCheck struct {
 var loaded = sync.OnceValue(load)
 
 // Objects lists what every database has: schemas, and the relations of pg_catalog
-// and information_schema with their indexes.
-func Objects() []desc.Object { return loaded().objects }
+// and information_schema with their indexes, and the built-in schema with its views.
+func Objects() []desc.Object { return slices.Concat(loaded().objects, builtins.objects) }
 
 // Relations lists the relations of pg_catalog and information_schema.
 func Relations() []*desc.Relation { return loaded().relations }

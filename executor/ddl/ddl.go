@@ -259,7 +259,8 @@ func (x *Executor) claim(l desc.Lookup) (taken bool, err error) {
 	if err := x.Writer.Refresh(); err != nil {
 		return false, err
 	}
-	return x.Writer.Snapshot().Find(l) != nil, nil
+	holder := x.Writer.Snapshot().Find(l)
+	return holder != nil && holder.ID().OID != catalog.BuiltinSchema, nil // that schema yields its name
 }
 
 func (x *Executor) createSchema(u *logical.CreateSchema) error {

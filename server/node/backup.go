@@ -18,6 +18,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/txn"
+	"datapunk/server/admin"
 	"datapunk/server/backup"
 	"datapunk/server/config"
 	"datapunk/server/identity"
@@ -37,7 +38,7 @@ func (s *service) openBackups(ctx context.Context, o config.Options) error {
 	keeper := &backup.Keeper{DB: s.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader,
 		Identity: func() (identity.State, error) { return identity.Load(s.db) }, Leading: s.engine.Sure, Refused: s.targetRefused,
 		Damaged: s.RecordDamage}
-	s.engine.Backups = &session.Backups{Keeper: keeper, Revive: s.revive}
+	s.engine.Backups = &admin.Backups{Keeper: keeper, RestoreNode: s.restoreNode}
 	s.keepHistory()
 	return s.openIdentity(ctx)
 }
@@ -67,13 +68,14 @@ func offline(o config.Options) func(dir string) (kv.DB, error) {
 	}
 }
 
-// revive is that of session.Backups.
-func (s *service) revive(ctx context.Context, t *backup.Target, at backup.Moment) (then *session.Engine, r backup.Restored, done func(), err error) {
+// restoreNode implements admin.Backups.RestoreNode.
+func (s *service) restoreNode(ctx context.Context, t *backup.Target, at backup.Moment) (restored admin.Store, r backup.Restored, done func(), err error) {
 	dir, err := os.MkdirTemp(s.engine.Backups.Scratch, "restored-")
 	if err != nil {
-		return nil, r, nil, err
+		return restored, r, nil, err
 	}
 	var db kv.DB
+	var then *session.Engine
 	remove := func() {
 		if db != nil {
 			_ = db.Close() // it is about to go
@@ -92,10 +94,10 @@ func (s *service) revive(ctx context.Context, t *backup.Target, at backup.Moment
 	}
 	if err != nil {
 		remove()
-		return nil, r, nil, err
+		return restored, r, nil, err
 	}
 	then.Memory, then.Temporary = s.engine.Memory, s.engine.Temporary
-	return then, r, remove, nil
+	return then.Store(), r, remove, nil
 }
 
 // sameNode refuses the store of another node, whose OIDs mean other things.

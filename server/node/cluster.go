@@ -7,10 +7,9 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
-	"slices"
-
 	"io"
 	"net"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -179,10 +178,10 @@ func (n *Node) openMember(ctx context.Context) error {
 	return n.own()
 }
 
-// Member is nil while the node is by itself (session.Cluster).
+// Member is nil while the node is by itself (admin.Cluster).
 func (n *Node) Member() *member.Member { return n.member.Load() }
 
-// Found makes the node the first of a cluster, unless it is in one (session.Cluster).
+// Found makes the node the first of a cluster, unless it is in one (admin.Cluster).
 func (s *service) Found(ctx context.Context) (*member.Member, error) {
 	select {
 	case s.founding <- struct{}{}:

@@ -14,13 +14,13 @@ import (
 	"datapunk/server/member"
 )
 
-// Damage implements session.Integrity and member.Store.
+// Damage implements admin.Integrity and member.Store.
 func (s *service) Damage() []kv.CorruptionError { return s.db.Damage() }
 
 // RecordDamage implements member.Store.
 func (s *service) RecordDamage(damage *kv.CorruptionError) { s.db.RecordDamage(damage) }
 
-// CheckOnline implements session.Integrity.
+// CheckOnline implements admin.Integrity.
 func (s *service) CheckOnline(ctx context.Context, report func(format string, args ...any)) error {
 	found, err := s.db.CheckFiles(ctx)
 	if err != nil {

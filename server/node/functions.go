@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/sql/function"
@@ -30,7 +31,8 @@ func functionTables(functions *function.Registry) []system.Table {
 				}
 			},
 			"proname": func(r *system.Rows, s *system.Source, key system.Key) {
-				for _, f := range slices.Concat(functions.Named(key.Text), functions.NamedIn(function.InformationSchema, key.Text)) {
+				for _, f := range slices.Concat(functions.Named(key.Text), functions.NamedIn(function.InformationSchema, key.Text),
+					functions.NamedIn(catalog.BuiltinSchema, key.Text)) {
 					addFunction(r, s, f)
 				}
 				for _, f := range routine.Registry(functions, s).Users() {

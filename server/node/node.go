@@ -223,6 +223,7 @@ func newEngine(ctx context.Context, db kv.DB) (*session.Engine, error) {
 		return nil, err
 	}
 	functions.Extend(ext.Libraries())
+	functions.Add(ext.Procedures())
 	zone, err := datetime.LoadZone(localZone())
 	if err != nil {
 		zone = datetime.UTC

@@ -9,12 +9,12 @@ import (
 
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/server/admin"
 	"datapunk/server/backup"
 	"datapunk/server/clusterconf"
 	"datapunk/server/identity"
 	"datapunk/server/member"
 	"datapunk/server/pgwire"
-	"datapunk/server/session"
 )
 
 // AdminApplication is the application_name of datapunk status and datapunk activate. A fenced node admits such clients, and a
@@ -34,7 +34,7 @@ func (s *service) ownArchiveStatus() backup.Status {
 	return status
 }
 
-// ArchiveStatus implements session.Cluster. Only the leader archives, so a follower asks it.
+// ArchiveStatus implements admin.Cluster. Only the leader archives, so a follower asks it.
 func (s *service) ArchiveStatus(ctx context.Context) backup.Status {
 	status := s.ownArchiveStatus()
 	if m := s.Member(); m != nil && s.engine.Follows() {
@@ -52,14 +52,14 @@ func (s *service) ArchiveStatus(ctx context.Context) backup.Status {
 }
 
 // healthChecks collects the rows of datapunk.health.
-type healthChecks []session.HealthCheck
+type healthChecks []admin.HealthCheck
 
 func (h *healthChecks) add(name, state, format string, args ...any) {
-	*h = append(*h, session.HealthCheck{Name: name, State: state, Detail: fmt.Sprintf(format, args...)})
+	*h = append(*h, admin.HealthCheck{Name: name, State: state, Detail: fmt.Sprintf(format, args...)})
 }
 
-// HealthChecks implements session.Cluster.
-func (s *service) HealthChecks(ctx context.Context) []session.HealthCheck {
+// HealthChecks implements admin.Cluster.
+func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 	var h healthChecks
 	if err := s.disk.check(ctx); err != nil {
 		h.add("disk", "failing", "this node cannot write: %v", err)

@@ -293,7 +293,7 @@ func TestUndrop(t *testing.T) {
 				"SET ROLE gone; GRANT SELECT ON a.g TO agent; RESET ROLE", "DROP TABLE a.g", "DROP OWNED BY gone; DROP ROLE gone", "CALL datapunk.undrop('g')")
 			db.comes("SELECT has_table_privilege('agent', 'a.g', 'select'), has_table_privilege('agent', 'a.g', 'insert')", "f|t")
 			db.do("CREATE ROLE twice; GRANT SELECT ON a.g TO twice WITH GRANT OPTION", "DROP TABLE a.g", "DROP ROLE twice; CREATE ROLE twice", "CALL datapunk.undrop('a.g')")
-			db.refuses("SET ROLE owner; CALL datapunk.undrop('studio')", "must be superuser")
+			db.refuses("SET ROLE owner; CALL datapunk.undrop('studio')", "permission denied for procedure undrop")
 		})
 	}
 }

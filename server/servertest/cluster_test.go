@@ -243,7 +243,7 @@ func TestClusterSessions(t *testing.T) {
 	other.do("CREATE ROLE report LOGIN", "ALTER ROLE report SET default_transaction_read_only = on")
 	report := dialEnd(t, strings.Replace(b.url(), "postgres@", "report@", 1))
 	report.comes("SELECT current_setting('in_hot_standby'), pg_last_wal_replay_lsn() IS NOT NULL", "on|t")
-	report.refuses("TABLE datapunk.nodes", "pg_read_all_stats")
+	report.refuses("TABLE datapunk.nodes", "permission denied for view nodes")
 	report.refuses("SELECT pg_promote()", "permission denied")
 	if _, err := pgconn.Connect(t.Context(), strings.Replace(b.url(), "/postgres?", "/none?", 1)); err == nil || !strings.Contains(err.Error(), "3D000") {
 		t.Errorf("a database that is not there: %v", err)

@@ -32,7 +32,7 @@ GRANT UPDATE (note) ON shop.orders TO shop_reader WITH GRANT OPTION;
 
 // described are the commands; sizes are masked.
 var described = []string{`\d`, `\d shop.*`, `\d+ shop.*`, `\d plain`, `\d+ plain`, `\d nothing`, `\dt`, `\dt shop.*`, `\dt+ shop.*`, `\di shop.*`, `\di+ shop.*`,
-	`\dv shop.*`, `\dv+ shop.*`, `\ds shop.*`, `\ds+ shop.*`, `\dn`, `\dn+`, `\du`, `\du+`, `\dg shop*`, `\l postgres`, `\dp`, `\dp shop.*`, `\z shop.orders`,
+	`\dv shop.*`, `\dv+ shop.*`, `\ds shop.*`, `\ds+ shop.*`, `\dn (public|shop)`, `\dn+ (public|shop)`, `\du`, `\du+`, `\dg shop*`, `\l postgres`, `\dp`, `\dp shop.*`, `\z shop.orders`,
 	`\df lower`, `\df+ generate_series`, `\dfa`, `\dfw`, `\da sum`, `\dT`, `\dT+ int4`, `\dTS`, `\dC`, `\dC+ int*`, `\do ||`, `\doS+ =`, `\dO`, `\dOS`, `\dcS`,
 	`\dD`, `\dx`, `\db`, `\drds`, `\ddp`, `\det`, `\des`, `\dew`, `\deu`, `\dm`, `\dE`, `\dy`, `\dF`, `\dF simple`, `\dFd`, `\dFp`, `\dFt`, `\dL`, `\dLS+`,
 	`\dAc btree int*`, `\dAf btree text_pattern*`, `\dAo btree integer_ops`, `\dAp btree integer_ops`, `\dRp`, `\dRs`, `\dX`, `\dP`, `\dd`, `\ddS`, `\dS pg_class`,

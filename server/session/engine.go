@@ -14,6 +14,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/budget"
 	"datapunk/kv"
+	"datapunk/server/admin"
 	"datapunk/server/distsql"
 	"datapunk/server/guc"
 	"datapunk/server/maintenance"
@@ -62,10 +63,10 @@ type Engine struct {
 	Parts int
 
 	// These are nil on a node that is only looked at.
-	Cluster   Cluster
+	Cluster   admin.Cluster
 	Host      ext.Host
-	Backups   *Backups
-	Integrity Integrity
+	Backups   *admin.Backups
+	Integrity admin.Integrity
 
 	// Init sets these up.
 	Maintenance maintenance.Node

@@ -78,7 +78,7 @@ func (s *Session) translate(ctx context.Context, err error) error {
 	case errors.Is(err, syscall.EIO):
 		return pgerr.Newf(pgerr.IoError, "%v", err)
 	case errors.Is(err, kv.ErrCorrupt):
-		return s.corruptionError(err)
+		return s.admin(s.env.Context).CorruptionError(err)
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		if cause := context.Cause(ctx); cause != nil && cause != err {
 			var e *pgerr.Error

@@ -116,8 +116,10 @@ func (f facade) CatalogsInUse() []types.OID { return f.s.readsCatalogs() }
 func (f facade) Statistics(snapshot catalog.Snapshot) tablestats.Provider {
 	return f.s.statistics(snapshot)
 }
-func (f facade) LeaveStandbySnapshot()                  { f.s.standby.on = false }
-func (f facade) CorruptionError(err error) *pgerr.Error { return f.s.corruptionError(err) }
+func (f facade) LeaveStandbySnapshot() { f.s.standby.on = false }
+func (f facade) CorruptionError(err error) *pgerr.Error {
+	return f.s.admin(f.s.env.Context).CorruptionError(err)
+}
 func (f facade) PlanOptions(snapshot catalog.Snapshot, params []*vector.Vector, fixed bool) search.Options {
 	return f.s.planOptions(snapshot, params, fixed)
 }

@@ -11,6 +11,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/distsql"
+	"datapunk/server/exthost"
 	"datapunk/server/serverfile"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
@@ -30,7 +31,7 @@ type readers struct {
 }
 
 func (r readers) Reads(function string) bool {
-	return ingest.Reader(function) != nil || ownViews[function] != nil
+	return ingest.Reader(function) != nil || exthost.ViewOf(function) != nil
 }
 
 // Find puts in the columns that the files of a call have now.
@@ -103,8 +104,8 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 	if x.Function == distsql.Function {
 		return s.distsql().Open(x, values[0].Bytes(0), values[1:], s.explained)
 	}
-	if view := ownViews[x.Function]; view != nil {
-		return viewed{view, s, s.env.Context}, nil
+	if view := exthost.ViewOf(x.Function); view != nil {
+		return exthost.OpenView(view, extSession{s}, &s.format), nil
 	}
 	snapshot, err := s.snapshot()
 	if err != nil {

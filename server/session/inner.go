@@ -57,7 +57,7 @@ func (s *Session) borrowColumns(p *Prepared) {
 }
 
 func (s *Session) analyzeCall(p *Prepared, n *pg.CallStmt, declared []types.OID) error {
-	if own, arguments, err := s.ownCall(n); err != nil {
+	if own, arguments, err := s.builtinCall(p.sql, n, p); err != nil {
 		return err
 	} else if own != nil {
 		_, err := s.analyzeQuery(p, arguments, declared)

@@ -3,6 +3,7 @@ package session
 import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/catalog/stat"
 	"datapunk/internal/knob"
 	"datapunk/planner/search"
@@ -57,7 +58,7 @@ func (s *Session) planOptions(snapshot catalog.Snapshot, params []*vector.Vector
 	}
 	o.System, o.Snapshot = tables{s, snapshot}.rows, s.behind(snapshot)
 	o.Keyed = func(rel *desc.Relation, common *stat.Column) *vector.Batch {
-		if common.Keyed == nil || !s.seesAll(snapshot, rel) { // an estimate would leak the rows
+		if common.Keyed == nil || !privilege.ReadsAll(snapshot, s.user.OID, rel) { // an estimate would leak the rows
 			return nil
 		}
 		return s.engine.tables.CommonRows(s.engine.Context, snapshot, rel, common)

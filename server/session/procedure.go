@@ -77,10 +77,11 @@ type calling struct {
 
 // callWith runs CALL, which may stand in a function whose variables or parameters it sees.
 func (s *Session) callWith(ctx context.Context, sql string, n *pg.CallStmt, around *Prepared, params []*vector.Vector) (*calling, error) {
-	if own, arguments, err := s.ownCall(n); err != nil {
+	if own, arguments, err := s.builtinCall(sql, n, around); err != nil {
 		return nil, err
 	} else if own != nil {
-		return &calling{}, s.callOwn(ctx, sql, own, arguments, around, params)
+		q := &Prepared{sql: sql, Params: typesOf(params), variables: around.variables, routine: around.routine}
+		return &calling{}, s.callBuiltin(ctx, own, q, arguments, params)
 	}
 	snapshot, err := s.snapshot()
 	if err != nil {

@@ -620,6 +620,11 @@ func (s *Session) tempFirst(snapshot catalog.Snapshot) bool {
 // pathNames are those of search_path, with the user's own in its place.
 func (s *Session) pathNames() []string {
 	names := format.SplitNames(knob.SearchPath.In(s))
+	if s.user.Name == catalog.BuiltinName { // the built-in schema is not that role's own
+		if c, err := s.snapshot(); err == nil && c.Schema(catalog.BuiltinSchema).Name == s.user.Name {
+			return slices.DeleteFunc(names, func(name string) bool { return name == "$user" })
+		}
+	}
 	for i, name := range names {
 		if name == "$user" {
 			names[i] = s.user.Name

@@ -1,10 +1,10 @@
 package bind
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/types"
@@ -56,7 +56,7 @@ func (b *Binder) misplaced(call *pg.FuncCall, err error) error {
 // fileRows binds a call that reads files: the files first, then options by name.
 func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr.Expr, error) {
 	x := &expr.FileRows{Typing: expr.Of(types.Record), Function: Names(call.Funcname)[0]}
-	own := strings.HasPrefix(x.Function, ownSchema+".")
+	view, own := strings.CutPrefix(x.Function, catalog.BuiltinName+".")
 	if (len(call.Args) == 0) != own || call.AggOrder != nil || call.AggFilter != nil || call.AggDistinct || call.AggStar || call.Over != nil || call.FuncVariadic {
 		return nil, b.Errorf(call.Location, pgerr.SyntaxError, "function %s takes a file, or an array of them, and options", x.Function)
 	}
@@ -103,6 +103,7 @@ func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr
 		x.Columns = append(x.Columns, types.Field{Name: c.Colname, Type: t, Mod: mod})
 	}
 	if own {
+		b.needBuiltinView(view)
 		x.Columns = nil // they are the view's, whatever a statement says
 	}
 	if x.Columns == nil {
@@ -114,17 +115,4 @@ func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr
 		b.hive.add(x, keys)
 	}
 	return x, nil
-}
-
-// ownSchema has the views of what PostgreSQL does not have. It is in no catalog.
-const ownSchema = "datapunk"
-
-// ownView is the call that a mention of such a view stands for, or nil.
-func (b *Binder) ownView(n *pg.RangeVar) *pg.RangeFunction {
-	name := n.Schemaname + "." + n.Relname
-	if n.Schemaname != ownSchema || b.Files == nil || !b.Files.Reads(name) {
-		return nil
-	}
-	call := pg.MakeFuncCallNode([]*pg.Node{pg.MakeStrNode(name)}, nil, n.Location)
-	return &pg.RangeFunction{Functions: []*pg.Node{pg.MakeListNode([]*pg.Node{call})}, Alias: cmp.Or(n.Alias, &pg.Alias{Aliasname: n.Relname})}
 }

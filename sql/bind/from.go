@@ -3,9 +3,7 @@ package bind
 import (
 	"slices"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/privilege"
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/stack"
@@ -92,10 +90,7 @@ func (b *Binder) rangeVar(s *scope, n *pg.RangeVar) (logical.FromItem, error) {
 	if f := b.Transitions[n.Relname]; f != nil && n.Schemaname == "" && !b.stored && b.viewDepth == 0 {
 		return b.transitionRef(s, f, n)
 	}
-	rel, err := b.Relation(n)
-	if call := b.ownView(n); call != nil && (err != nil || !MayShadow(b.Catalog, rel.Owner, b.caller)) {
-		return b.rangeFunction(s, call)
-	}
+	rel, err := b.fromRelation(n)
 	if err != nil {
 		for level := s; level != nil; level = level.parent {
 			if e, ok := err.(*pgerr.Error); ok && n.Schemaname == "" && level.later[n.Relname] {
@@ -414,12 +409,6 @@ func (b *Binder) Relation(n *pg.RangeVar) (*desc.Relation, error) {
 		name = n.Schemaname + "." + name
 	}
 	return nil, b.Errorf(n.Location, pgerr.UndefinedTable, "relation \"%s\" does not exist", name)
-}
-
-// MayShadow reports whether an owner's object may take the place of the built-in datapunk.* object of its name for a user: only
-// if the owner has all privileges of that user anyway.
-func MayShadow(c catalog.Snapshot, owner, user types.OID) bool {
-	return owner == user || privilege.Superuser(c, owner)
 }
 
 // Named is Relation for a command that is no query: it misses a schema before the relation, and

@@ -214,6 +214,14 @@ func (r *Registry) Extend(libraries map[string]Table) {
 	}
 }
 
+// Add adds built-in functions outside pg_catalog, whose OIDs follow PostgreSQL's. It must be called before the registry is used.
+func (r *Registry) Add(list []*Func) {
+	for _, f := range slices.SortedFunc(slices.Values(list), func(a, b *Func) int { return cmp.Compare(a.OID, b.OID) }) {
+		key := schemaName{f.Schema, f.Name}
+		r.funcs[f.OID], r.elsewhere[key], r.list = f, append(r.elsewhere[key], f), append(r.list, f)
+	}
+}
+
 // Symbol finds what a function of LANGUAGE C does, by its library's name, perhaps with PostgreSQL's directory, and the symbol
 // in it; known tells whether there is such a library at all.
 func (r *Registry) Symbol(library, symbol string) (impl *Impl, known bool) {

@@ -97,7 +97,7 @@ func (n Names) Schema(r *desc.Relation) string {
 
 // Type prints a type of which the modifier is known: character without one is bpchar.
 func (n Names) Type(t *types.Type, mod int32) string {
-	if elem := t.Elem; t.OID >= desc.FirstUser || t.Schema == system.InformationSchema || elem != nil && elem.Schema != types.PgCatalog {
+	if elem := t.Elem; t.OID >= catalog.BuiltinSchema || t.Schema == system.InformationSchema || elem != nil && elem.Schema != types.PgCatalog {
 		return Inspector{n.s}.TypeName(t)
 	}
 	return n.s.Format().Quoting().ColumnTypeName(t, mod)

@@ -504,7 +504,7 @@ func (n Inspector) functionName(snapshot catalog.Snapshot, f *function.Func) str
 		args[i] = n.TypeName(t)
 	}
 	text := n.ident(f.Name) + "(" + strings.Join(args, ",") + ")"
-	if f.OID >= desc.FirstUser && !n.visible(snapshot, f) {
+	if (f.OID >= desc.FirstUser || f.Schema == catalog.BuiltinSchema) && !n.visible(snapshot, f) {
 		return n.ident(snapshot.Schema(f.Schema).Name) + "." + text
 	}
 	return text

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
@@ -39,6 +40,10 @@ func (b *Binder) dropObjects(n *pg.DropStmt) (logical.Utility, error) {
 		for _, o := range n.Objects {
 			name := o.GetString_().GetSval()
 			oid := b.FindSchema(name)
+			if oid == catalog.BuiltinSchema && n.MissingOk { // as in pg_dump --clean --if-exists of a user's schema of that name
+				d.Missing = append(d.Missing, "user-defined schema \""+name+"\"")
+				continue
+			}
 			if oid == 0 {
 				if !n.MissingOk {
 					return nil, pgerr.Newf(pgerr.InvalidSchemaName, "schema \"%s\" does not exist", name)

@@ -1,8 +1,7 @@
-package session
+package admin
 
 import (
 	"cmp"
-	"context"
 	"io"
 	"slices"
 	"strconv"
@@ -15,30 +14,28 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/backup"
 	"datapunk/server/client"
-	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/format"
 )
 
-// remakeSettings hold while a table is made again. Its texts have to mean what they meant, and event triggers have done their
-// work on it when it was first made.
-var remakeSettings = []string{"search_path=pg_catalog, pg_temp", "array_nulls=on", "standard_conforming_strings=on", "xmloption=content",
-	"session_replication_role=replica"}
+// restoreSettings hold while a table is recreated, so that its definition and values are read as they were written.
+var restoreSettings = []string{"search_path=pg_catalog, pg_temp", "array_nulls=on", "standard_conforming_strings=on", "xmloption=content"}
 
-// remaking is a table on its way from a session that reads the past.
-type remaking struct {
-	s, from      *Session
+// tableRestore is the state of recreateTable.
+type tableRestore struct {
+	*Admin
+	from         Reader
 	then, before catalog.Snapshot // of from, and of s before the first step
 	local        *client.Local
 	path         string    // the caller's search_path, on which the bodies of functions may rely
 	copies       bool      // the table gets a new name and belongs to the caller
 	owner        types.OID // as whom the user code of the current step runs
-	last         []string  // statements that take back what was lent
+	last         []string  // statements that revoke temporary grants
 }
 
-// transplant makes a table of another session's here, within this one's transaction.
-func (s *Session) transplant(ctx context.Context, from *Session, table types.OID, newName string) error {
-	then, err := from.snapshot()
+// recreateTable copies a table from a Reader, in the current transaction.
+func (a *Admin) recreateTable(from Reader, table types.OID, newName string) error {
+	then, err := from.Catalog()
 	if err != nil {
 		return err
 	}
@@ -53,30 +50,35 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 		}
 		newName = format.QuoteIdent(cmp.Or(schema, then.Schema(r.Schema).Name)) + "." + format.QuoteIdent(name)
 	}
-	before, err := s.snapshot()
+	before, err := a.s.Catalog()
 	if err != nil {
 		return err
 	}
-	results, encoding := s.results, s.encoding
-	m := &remaking{s: s, from: from, then: then, before: before, local: &client.Local{OnNotice: results.Notice}, path: knob.SearchPath.In(s)}
+	m := &tableRestore{Admin: a, from: from, then: then, before: before,
+		local: &client.Local{OnNotice: a.s.Results().Notice}, path: knob.SearchPath.In(a.s)}
+	if err := m.checkOwner(r, r.Owner); err != nil {
+		return err
+	}
 	if m.copies = newName != ""; !m.copies {
 		if err := m.refuseOrphanedCode(r); err != nil {
 			return err
 		}
 	}
-	from.format.Later = m.laterTypes(r)
-	steps, err := from.texts(ctx, `SET search_path = ''; BEGIN ISOLATION LEVEL REPEATABLE READ; `+backup.TableSteps(table, newName))
+	from.Format().Later = m.laterTypes(r)
+	steps, err := queryTexts(a.ctx, from, `SET search_path = ''; BEGIN ISOLATION LEVEL REPEATABLE READ; `+backup.TableSteps(table, newName))
 	if err != nil {
 		return err
 	}
-	defer func() { s.results, s.encoding = results, encoding }()
-	s.results, s.encoding = m.local, from.encoding
-	settings := remakeSettings
+	defer a.s.Redirect(m.local)()
+	settings := restoreSettings
+	if a.s.Superuser() { // event triggers have seen the table before; other roles must not be able to bypass triggers
+		settings = slices.Concat(settings, []string{"session_replication_role=replica"})
+	}
 	if newName == "" {
 		settings = slices.Concat(settings, []string{"default_tablespace=", "default_table_access_method=heap"})
 	}
 	for _, setting := range settings {
-		restore, err := s.vars.Override(setting)
+		restore, err := a.s.Override(setting)
 		if err != nil {
 			return err
 		}
@@ -84,12 +86,15 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 	}
 	for _, step := range steps {
 		oid, _ := strconv.ParseUint(step[1], 10, 32)
+		if err := m.checkOwner(r, cmp.Or(types.OID(oid), r.Owner)); err != nil {
+			return err
+		}
 		owner, err := m.role(cmp.Or(types.OID(oid), r.Owner))
 		if m.owner = privilege.DatabaseOwner; owner != nil {
 			m.owner = owner.OID
 		}
 		if err == nil {
-			err = m.step(ctx, step[0], owner, step[2], step[3])
+			err = m.step(step[0], owner, step[2], step[3])
 		}
 		if pgerr.Is(err, pgerr.DuplicateTable) && newName == "" {
 			return pgerr.Of(err).WithHint("Give it a new_name.")
@@ -98,15 +103,27 @@ func (s *Session) transplant(ctx context.Context, from *Session, table types.OID
 		}
 	}
 	for _, statement := range m.last {
-		if err := m.run(ctx, statement); err != nil {
+		if err := m.run(statement); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// checkOwner requires the privileges of the role that owned a table or a part of it, and of the role that has its name now: the
+// caller gets the rows, and user code runs as that role.
+func (m *tableRestore) checkOwner(table *desc.Relation, owner types.OID) error {
+	if m.s.Superuser() {
+		return nil
+	}
+	if now, _ := m.role(owner); now != nil && now.OID == owner && privilege.Inherits(m.before, m.s.User().OID, owner) {
+		return nil
+	}
+	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of table %s and of all its parts to restore it", table.Name)
+}
+
 // role finds today's role for an OID of then, by its name. It is nil if the role is gone.
-func (m *remaking) role(oid types.OID) (*desc.Role, error) {
+func (m *tableRestore) role(oid types.OID) (*desc.Role, error) {
 	old, now := m.then.Role(oid), m.before.Role(oid)
 	if old == nil {
 		return now, nil
@@ -124,7 +141,7 @@ func (m *remaking) role(oid types.OID) (*desc.Role, error) {
 
 // refuseOrphanedCode refuses a table whose owner is gone if its indexes or statistics call user code. The table would belong to
 // the caller, and maintenance would run that code as a superuser.
-func (m *remaking) refuseOrphanedCode(root *desc.Relation) error {
+func (m *tableRestore) refuseOrphanedCode(root *desc.Relation) error {
 	for _, r := range root.Family(m.then) {
 		if owner, err := m.role(r.Owner); err != nil {
 			return err
@@ -161,20 +178,20 @@ func maintainsUserCode(c catalog.Snapshot, table *desc.Relation) bool {
 }
 
 // step does a row of backup.TableSteps.
-func (m *remaking) step(ctx context.Context, kind string, owner *desc.Role, statement, source string) error {
+func (m *tableRestore) step(kind string, owner *desc.Role, statement, source string) error {
 	switch kind {
 	case "m":
-		return m.run(ctx, statement)
+		return m.run(statement)
 	case "w":
 		if owner != nil {
-			return m.run(ctx, statement)
+			return m.run(statement)
 		}
 	case "u":
-		return m.lend(ctx, owner, statement)
+		return m.grantUsage(owner, statement)
 	case "c":
-		return m.refill(ctx, statement, source)
+		return m.refill(statement, source)
 	case "q":
-		rows, err := m.from.texts(ctx, source)
+		rows, err := queryTexts(m.ctx, m.from, source)
 		if err != nil {
 			return err
 		}
@@ -186,49 +203,49 @@ func (m *remaking) step(ctx context.Context, kind string, owner *desc.Role, stat
 		return nil
 	case kind == "g":
 		oid, _ := strconv.ParseUint(statement, 10, 32)
-		return m.s.regrant(ctx, source, m.then, m.then.Relation(types.OID(oid)))
+		return m.regrant(source, m.then, m.then.Relation(types.OID(oid)))
 	}
-	failure, err := m.s.attempt(ctx, func() error { return m.run(ctx, statement) })
+	failure, err := m.s.Attempt(m.ctx, func() error { return m.run(statement) })
 	if failure != nil {
-		m.s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "a part of the table was left out: " + pgerr.Of(failure).Message, Detail: statement})
+		m.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "a part of the table was left out: " + pgerr.Of(failure).Message, Detail: statement})
 	}
 	return err
 }
 
 // run runs statements. They get the caller's search path only if they miss a name without it.
-func (m *remaking) run(ctx context.Context, sql string) error {
-	failure, err := m.s.attempt(ctx, func() error { return m.runAll(ctx, sql) })
+func (m *tableRestore) run(sql string) error {
+	failure, err := m.s.Attempt(m.ctx, func() error { return m.s.RunScript(m.ctx, sql, m.owner) })
 	missing := []pgerr.Code{pgerr.UndefinedFunction, pgerr.UndefinedTable, pgerr.UndefinedObject}
 	if err != nil || failure == nil || !slices.Contains(missing, pgerr.Of(failure).Code) {
 		return cmp.Or(err, failure)
 	}
-	return m.withPath(ctx, sql)
+	return m.withPath(sql)
 }
 
-func (m *remaking) withPath(ctx context.Context, sql string) error {
-	restore, err := m.s.vars.Override("search_path=" + m.path)
+func (m *tableRestore) withPath(sql string) error {
+	restore, err := m.s.Override("search_path=" + m.path)
 	if err != nil {
 		return err
 	}
 	defer restore()
-	return m.runAll(ctx, sql)
+	return m.s.RunScript(m.ctx, sql, m.owner)
 }
 
-// lend lets an owner use the schema of its table until the last step. DROP OWNED takes both away.
-func (m *remaking) lend(ctx context.Context, owner *desc.Role, schema string) error {
+// grantUsage lets an owner use the schema of its table until the last step. DROP OWNED takes both away.
+func (m *tableRestore) grantUsage(owner *desc.Role, schema string) error {
 	in, ok := m.before.Find(desc.Lookup{Class: desc.ClassSchema, Name: schema}).(*desc.Schema)
 	if owner == nil || !ok || privilege.Uses(m.before, owner.OID, in) {
 		return nil
 	}
 	what, who := " USAGE ON SCHEMA "+format.QuoteIdent(schema), format.QuoteIdent(owner.Name)
 	m.last = append(m.last, "REVOKE"+what+" FROM "+who)
-	return m.run(ctx, "GRANT"+what+" TO "+who)
+	return m.run("GRANT" + what + " TO " + who)
 }
 
 // refill gives a table the rows of a COPY TO of then. Generated columns are plain ones meanwhile: computed again, by today's
 // functions and settings, they could get other values.
-func (m *remaking) refill(ctx context.Context, table, source string) error {
-	w, err := m.s.changes()
+func (m *tableRestore) refill(table, source string) error {
+	w, err := m.s.CatalogWriter()
 	if err != nil {
 		return err
 	}
@@ -241,19 +258,21 @@ func (m *remaking) refill(ctx context.Context, table, source string) error {
 	for i := range plain.Columns {
 		plain.Columns[i].Generated = false
 	}
-	if err := w.Put(ctx, plain); err != nil {
+	if err := w.Put(m.ctx, plain); err != nil {
 		return err
 	}
-	m.s.refilling, m.from.format.Names = m.owner, lastingNames{names{m.from.inspect(), m.from}, w.Snapshot()}
-	defer func() { m.s.refilling, m.from.format.Names = 0, names{m.from.inspect(), m.from} }()
+	defer m.s.Refilling(m.owner)()
+	style := m.from.Format()
+	defer func(names format.Names) { style.Names = names }(style.Names)
+	style.Names = stableNames{style.Names, w.Snapshot()}
 	err = m.local.Pipe(func(out io.Writer) error {
 		m.from.Attach(&client.Local{Out: out})
-		return m.from.Simple(ctx, source)
+		return m.from.Simple(m.ctx, source)
 	}, func() error {
 		if made.Owner == m.owner { // else domains are the only user code, see CheckDomain
-			defer m.s.forOwner(m.owner)()
+			defer m.s.AsOwner(m.owner)()
 		}
-		return m.withPath(ctx, "COPY "+table+" FROM STDIN")
+		return m.withPath("COPY " + table + " FROM STDIN")
 	})
 	if err != nil {
 		return err
@@ -264,47 +283,47 @@ func (m *remaking) refill(ctx context.Context, table, source string) error {
 	for i, c := range made.Columns {
 		filled.Columns[i].Generated = c.Generated
 	}
-	return w.Put(ctx, filled)
+	return w.Put(m.ctx, filled)
 }
 
 // warnIfPublished says that subscribers do not get the restored rows. A drop is not replicated, so they still have their own.
-func (m *remaking) warnIfPublished(c catalog.Snapshot, table *desc.Relation) {
+func (m *tableRestore) warnIfPublished(c catalog.Snapshot, table *desc.Relation) {
 	for o := range c.All(desc.ClassPublication) {
 		if as, _ := system.PublishedAs(c, o.(*desc.Publication), table); as != nil {
-			m.s.inform("WARNING", "the restored rows of table \"%s\" are not sent to the subscribers of publication \"%s\"", table.Name, o.Lookup().Name)
+			m.inform("WARNING", "the restored rows of table \"%s\" are not sent to the subscribers of publication \"%s\"", table.Name, o.Lookup().Name)
 		}
 	}
 }
 
-// lastingNames writes values of regclass and its kin so that they mean the same object now.
-type lastingNames struct {
-	names
+// stableNames writes values of regclass and similar types so that they mean the same object now.
+type stableNames struct {
+	format.Names
 	now catalog.Snapshot
 }
 
-var lastingClasses = map[string]types.OID{"regclass": desc.ClassRelation, "regproc": desc.ClassProc, "regprocedure": desc.ClassProc, "regoper": desc.ClassOperator,
+var regClasses = map[string]types.OID{"regclass": desc.ClassRelation, "regproc": desc.ClassProc, "regprocedure": desc.ClassProc, "regoper": desc.ClassOperator,
 	"regoperator": desc.ClassOperator, "regnamespace": desc.ClassSchema, "regrole": desc.ClassRole, "regconfig": desc.ClassTSConfig}
 
 // RegOut leaves it at the number for an object that is still there, whose name may be ambiguous or another's by now, and for
 // a relation that is gone.
-func (n lastingNames) RegOut(class string, oid types.OID) (string, bool) {
-	of := lastingClasses[class]
+func (n stableNames) RegOut(class string, oid types.OID) (string, bool) {
+	of := regClasses[class]
 	if oid < desc.FirstUser || class == "regtype" && n.now.Type(oid) != nil || of != 0 && n.now.Get(of, oid) != nil {
 		return "", false
 	}
-	name, ok := n.names.RegOut(class, oid)
+	name, ok := n.Names.RegOut(class, oid)
 	return name, ok && (class != "regclass" || relationNamed(n.now, name) != nil)
 }
 
 // laterTypes is format.Context.Later for a table. It warns of attributes whose values do not come back as they were.
-func (m *remaking) laterTypes(r *desc.Relation) func(*types.Type) *types.Type {
+func (m *tableRestore) laterTypes(r *desc.Relation) func(*types.Type) *types.Type {
 	later := map[types.OID]*types.Type{}
 	var visit func(then, now *types.Type)
 	visit = func(then, now *types.Type) {
 		if then == nil || now == nil || then.OID < desc.FirstUser || then.Kind != now.Kind || later[then.OID] != nil {
 			return
 		}
-		same := then.OID == now.OID // one that was made anew reads the texts as it would those of a dump
+		same := then.OID == now.OID // one that was recreated reads the texts as it would those of a dump
 		if same {
 			later[then.OID] = now
 		}
@@ -321,7 +340,7 @@ func (m *remaking) laterTypes(r *desc.Relation) func(*types.Type) *types.Type {
 					continue
 				}
 			}
-			m.s.notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Hint: "datapunk.restore_database gives its values as they were.",
+			m.s.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Hint: "datapunk.restore_database gives its values as they were.",
 				Message: "attribute \"" + f.Name + "\" of type " + then.Name + " was dropped or changed since"})
 		}
 	}
@@ -339,58 +358,22 @@ func (m *remaking) laterTypes(r *desc.Relation) func(*types.Type) *types.Type {
 }
 
 // regrant gives the relation of a name, if it could be made, the grants of one of then.
-func (s *Session) regrant(ctx context.Context, name string, then catalog.Snapshot, old *desc.Relation) error {
-	w, err := s.changes()
+func (a *Admin) regrant(name string, then catalog.Snapshot, old *desc.Relation) error {
+	w, err := a.s.CatalogWriter()
 	if err != nil {
 		return err
 	}
 	if r := relationNamed(w.Snapshot(), name); r != nil {
-		return s.ddl(ctx, w).RestoreGrants(r, then, old)
+		return a.s.DDL(a.ctx, w).RestoreGrants(r, then, old)
 	}
 	return nil
 }
 
-// relationNamed finds a name with its schema, or gives nil.
+// relationNamed finds a name with its schema, or returns nil.
 func relationNamed(c catalog.Snapshot, name string) *desc.Relation {
 	schema, relation, _ := tableName(name)
 	if in := c.Find(desc.Lookup{Class: desc.ClassSchema, Name: schema}); in != nil {
 		return c.RelationNamed(in.ID().OID, relation)
 	}
 	return nil
-}
-
-// runAll runs the statements of a text within the current one. Those that define something run user code as the table's owner.
-func (m *remaking) runAll(ctx context.Context, sql string) error {
-	s := m.s
-	list, err := parser.Parse(sql)
-	for i := 0; i < len(list) && err == nil; i++ {
-		if node := list[i].Node; node.GetCopyStmt() != nil || parser.IsQuery(node) { // refill, and setval
-			_, err = s.run(ctx, sql, &list[i])
-		} else {
-			_, err = s.events.Run(ctx, node, func() (string, error) {
-				_, err := s.defineFor(ctx, sql, node, m.owner)
-				return "", err
-			})
-		}
-		if err == nil {
-			err = s.finishStatement()
-		}
-	}
-	if err != nil {
-		e := pgerr.Of(s.translate(ctx, err))
-		e.Position = 0
-		return e
-	}
-	return nil
-}
-
-// attempt undoes a step that fails. After err nothing can go on.
-func (s *Session) attempt(ctx context.Context, run func() error) (failure, err error) {
-	at := len(s.savepoints)
-	s.mark("")
-	defer s.release(at)
-	if failure = run(); failure == nil || ctx.Err() != nil {
-		return nil, failure
-	}
-	return failure, s.backTo(at)
 }

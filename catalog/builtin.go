@@ -1,0 +1,16 @@
+package catalog
+
+import "datapunk/types"
+
+// The built-in schema holds the views and procedures that PostgreSQL does not have (decision 029).
+const (
+	// BuiltinSchema is its OID. Its objects have the OIDs from there up to types.FirstUser.
+	BuiltinSchema types.OID = 15000
+	// BuiltinName is its name, unless a user's schema has that.
+	BuiltinName = "datapunk"
+	// BuiltinAlias always finds it, and is its name while a user's schema has BuiltinName.
+	BuiltinAlias = "pg_datapunk"
+)
+
+// IsBuiltin reports whether an OID is that of the built-in schema or of one of its objects.
+func IsBuiltin(oid types.OID) bool { return oid >= BuiltinSchema && oid < types.FirstUser }

@@ -1,0 +1,118 @@
+// Package admin implements the administrative views and procedures that ext/datapunk declares: backup, point-in-time recovery,
+// cluster membership and repair. The server has checked SELECT or EXECUTE before a method of Admin is called.
+package admin
+
+import (
+	"context"
+	"fmt"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/store"
+	"datapunk/executor/ddl"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/client"
+	"datapunk/server/maintenance"
+	"datapunk/types"
+	"datapunk/types/format"
+)
+
+// Session is what Admin needs of the calling session.
+type Session interface {
+	User() *desc.Role
+	Database() *desc.Database
+	Superuser() bool
+	Setting(name string) string
+	// PathNames returns the schema names of search_path.
+	PathNames() []string
+	// Notice sends a message to the client and the server log; Results reaches the client alone.
+	Notice(*pgerr.Error)
+	Results() client.Results
+
+	Txn() kv.Txn
+	Begin()
+	Commit(context.Context) error
+	ReadOnly() bool
+	LockTimeout() int64
+	PreventInBlock(command string) error
+	PreventOnStandby(command string) error
+
+	Catalog() (catalog.Snapshot, error)
+	CatalogWriter() (catalog.Writer, error)
+	// Relation resolves a name, by the search path if schema is empty.
+	Relation(c catalog.Snapshot, schema, name string) (*desc.Relation, error)
+	DDL(context.Context, catalog.Writer) *ddl.Executor
+	Maintenance() maintenance.Runner
+	ScriptRunner
+}
+
+// ScriptRunner runs the statements that recreate a table, within the current statement.
+type ScriptRunner interface {
+	// RunScript runs statements with the current role's privileges. Expressions that DDL evaluates run as owner, unless that is 0.
+	RunScript(ctx context.Context, sql string, owner types.OID) error
+	// Attempt runs a function in a subtransaction, and rolls that back on failure. After err the transaction cannot continue.
+	Attempt(ctx context.Context, run func() error) (failure, err error)
+	// Redirect replaces the client with one that uses UTF-8.
+	Redirect(client.Results) (restore func())
+	// Override applies a setting given as name=value.
+	Override(setting string) (restore func(), err error)
+	// AsOwner begins a security-restricted operation.
+	AsOwner(owner types.OID) (restore func())
+	// Refilling has domain constraints run as owner, and skips those that are NOT VALID.
+	Refilling(owner types.OID) (restore func())
+}
+
+// Reader is a superuser's session on a past state of a database.
+type Reader interface {
+	Attach(client.Results)
+	Simple(ctx context.Context, sql string) error
+	Catalog() (catalog.Snapshot, error)
+	Format() *format.Context
+	Close()
+}
+
+// Store is the data of the running node, or of a temporary one that was restored from a backup.
+type Store struct {
+	DB      kv.DB
+	Catalog *store.Store
+	// OpenReader opens a session that reads at a timestamp, or the latest state for 0.
+	OpenReader func(database types.OID, at kv.Timestamp, searchPath string) (Reader, error)
+	// ReadAt calls read with an MVCC snapshot, or returns kv.ErrTooOld.
+	ReadAt func(at kv.Timestamp, read func(kv.View) error) error
+	// DropTempTables removes what the sessions of a restored node left behind.
+	DropTempTables func(context.Context) error
+}
+
+// Node is what Admin needs of the running node. Cluster, Backups and Integrity are nil in offline tools.
+type Node struct {
+	Store
+	Settings    knob.Source
+	Maintenance *maintenance.Node
+	Cluster     Cluster
+	Backups     *Backups
+	Integrity   Integrity
+}
+
+// Admin implements datapunk.Admin for one statement.
+type Admin struct {
+	ctx  context.Context
+	s    Session
+	node Node
+}
+
+// New returns the Admin of the statement that ctx belongs to.
+func New(ctx context.Context, s Session, node Node) *Admin { return &Admin{ctx, s, node} }
+
+func (a *Admin) inform(severity, message string, args ...any) {
+	a.s.Notice(&pgerr.Error{Severity: severity, Code: pgerr.SuccessfulCompletion, Message: fmt.Sprintf(message, args...)})
+}
+
+// requireSuperuser guards an action by which the grantee of a procedure could become a superuser.
+func (a *Admin) requireSuperuser(action string) error {
+	if a.s.Superuser() {
+		return nil
+	}
+	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser to %s", action)
+}

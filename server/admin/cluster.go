@@ -1,0 +1,108 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/server/backup"
+	"datapunk/server/member"
+)
+
+// Cluster is the node's part in one.
+type Cluster interface {
+	// Member is nil while the node is by itself.
+	Member() *member.Member
+	// Found makes the node the first of a cluster, unless it is in one.
+	Found(ctx context.Context) (*member.Member, error)
+	// ArchiveStatus returns the state of the primary's archive.
+	ArchiveStatus(ctx context.Context) backup.Status
+	// HealthChecks examines all that the cluster's own report does not cover.
+	HealthChecks(ctx context.Context) []HealthCheck
+}
+
+// HealthCheck is a row of datapunk.health.
+type HealthCheck struct {
+	Name   string
+	State  string // ok, warning or failing
+	Detail string
+}
+
+// member returns the node as a member, or an error that says how it becomes one.
+func (a *Admin) member() (*member.Member, error) {
+	if c := a.node.Cluster; c != nil && c.Member() != nil {
+		return c.Member(), nil
+	}
+	return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "this node is in no cluster").WithHint("datapunk token makes it the first of one.")
+}
+
+// Token implements datapunk.Admin.
+func (a *Admin) Token(valid time.Duration) error {
+	// Founding a cluster waits for all writing transactions.
+	if err := cmp.Or(a.requireSuperuser("create a token"), a.s.PreventInBlock("datapunk.token")); err != nil {
+		return err
+	}
+	m, err := a.node.Cluster.Found(a.ctx)
+	if err == nil { // the token must not reach the server log
+		a.s.Results().Notice(&pgerr.Error{Severity: "INFO", Code: pgerr.SuccessfulCompletion, Message: m.Token(valid)})
+	}
+	return err
+}
+
+// RemoveNode implements datapunk.Admin.
+func (a *Admin) RemoveNode(node string) error { return a.changeMember((*member.Member).Remove, node) }
+
+// Drain implements datapunk.Admin.
+func (a *Admin) Drain(node string) error { return a.changeMember((*member.Member).Drain, node) }
+
+// Undrain implements datapunk.Admin.
+func (a *Admin) Undrain(node string) error { return a.changeMember((*member.Member).Undrain, node) }
+
+func (a *Admin) changeMember(change func(*member.Member, context.Context, string) error, node string) error {
+	m, err := a.member()
+	if err != nil {
+		return err
+	}
+	return change(m, a.ctx, node)
+}
+
+// Nodes implements datapunk.Admin.
+func (a *Admin) Nodes() (rows []ext.Row, _ error) {
+	if m, err := a.member(); err == nil {
+		for _, n := range m.Report(a.ctx).Nodes {
+			rows = append(rows, ext.Row{n.ID, n.Address, n.Role, n.State, ext.NullIf(n.Behind, -1), ext.NullIf(n.Zone, ""),
+				ext.NullIf(n.Version, ""), n.Sessions, ext.NullIf(n.Advice, "")})
+		}
+	}
+	return rows, nil
+}
+
+// QuorumStatus implements datapunk.Admin.
+func (a *Admin) QuorumStatus() (rows []ext.Row, _ error) {
+	if m, err := a.member(); err == nil {
+		r := m.Report(a.ctx)
+		rows = []ext.Row{{r.State, ext.NullIf(int64(r.Leader), 0), int64(r.Term), r.Voters, r.Alive, r.MayFail, ext.NullIf(r.Advice, "")}}
+	}
+	return rows, nil
+}
+
+// Health implements datapunk.Admin.
+func (a *Admin) Health() (rows []ext.Row, _ error) {
+	if a.node.Cluster != nil {
+		for _, check := range a.node.Cluster.HealthChecks(a.ctx) {
+			rows = append(rows, ext.Row{check.Name, check.State, check.Detail})
+		}
+	}
+	return rows, nil
+}
+
+// ArchiveStatus implements datapunk.Admin.
+func (a *Admin) ArchiveStatus() (rows []ext.Row, _ error) {
+	if a.node.Cluster != nil {
+		s := a.node.Cluster.ArchiveStatus(a.ctx)
+		rows = []ext.Row{{ext.NullIf(s.Target, ""), s.State, s.Through, s.LastBackup, ext.NullIf(s.Error, "")}}
+	}
+	return rows, nil
+}

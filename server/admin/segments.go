@@ -1,0 +1,72 @@
+package admin
+
+import (
+	"math"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/executor/table"
+	"datapunk/ext"
+	"datapunk/kv"
+)
+
+// Segments implements datapunk.Admin.
+func (a *Admin) Segments(wanted func(column string) bool) (rows []ext.Row, err error) {
+	add := func(row ...any) { rows = append(rows, row) }
+	snapshot, err := a.s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	view, err := a.s.Txn().View(a.ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+	for o := range snapshot.All(desc.ClassRelation) {
+		r := o.(*desc.Relation)
+		if !r.HasRows() || !privilege.ReadsAll(snapshot, a.s.User().OID, r) {
+			continue
+		}
+		if err := a.segmentRows(view, snapshot, r, wanted, add); err != nil {
+			return nil, err
+		}
+	}
+	return rows, nil
+}
+
+// segmentRows adds the rows of one table. Columns that cost I/O are computed only if they are wanted.
+func (a *Admin) segmentRows(view kv.View, snapshot catalog.Snapshot, r *desc.Relation, wanted func(string) bool, add func(...any)) error {
+	segments := a.node.Maintenance.Segments.Of(kv.StorageID(r.Storage), view.Snapshot())
+	if segments == nil {
+		return nil
+	}
+	t, err := table.Open(r, snapshot)
+	if err != nil {
+		return err
+	}
+	for i := range segments.Segments {
+		segment := &segments.Segments[i]
+		var changed, size int
+		var encodings []string
+		if wanted("changed_rows") {
+			if changed, err = segments.Changes(a.ctx, view, t.Prefix, i, math.MaxInt); err != nil {
+				return err
+			}
+		}
+		if wanted("bytes") || wanted("encodings") {
+			err := segment.Forms(a.ctx, view, func(column, bytes int, form string) {
+				if size += bytes; column > 0 && !r.Columns[column-1].Dropped {
+					encodings = append(encodings, r.Columns[column-1].Name+": "+form)
+				}
+			})
+			if err != nil {
+				return err
+			}
+		}
+		add(int64(r.OID), snapshot.Schema(r.Schema).Name, r.Name, int32(i+1), int64(segment.Rows), int64(changed),
+			int64(size), a.node.DB.ApproximateSize(segment.Span()), strings.Join(encodings, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,138 @@
+package servertest
+
+import (
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+func TestBuiltinSchemaCatalog(t *testing.T) {
+	db := dialEnd(t, Start(t))
+	db.comes("SELECT string_agg(column_name, ',' ORDER BY ordinal_position) FROM information_schema.columns WHERE table_name = 'health'",
+		"name,state,detail")
+	db.comes("SELECT 'datapunk.nodes'::regclass, 'datapunk.drain'::regproc::regprocedure", "datapunk.nodes|datapunk.drain(text)")
+	db.comes("SELECT col_description('datapunk.health'::regclass, 2)", "ok, warning or failing.")
+	db.comes("SELECT prokind, pronargdefaults FROM pg_proc WHERE proname = 'undrop'", "p|1")
+	db.comes("CREATE VIEW v AS SELECT n FROM datapunk.nodes n; SELECT pg_get_viewdef('v') ~ '::datapunk.nodes'", "t")
+	db.do("CREATE TABLE t (i int); CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN END'; CREATE ROLE al")
+	for _, sql := range []string{
+		"DROP SCHEMA datapunk CASCADE", "DROP VIEW datapunk.nodes", "DROP PROCEDURE datapunk.drain", "DROP TYPE datapunk.nodes",
+		"ALTER SCHEMA datapunk RENAME TO x", "ALTER SCHEMA datapunk OWNER TO al", "ALTER VIEW datapunk.nodes RENAME TO x",
+		"ALTER VIEW datapunk.nodes RENAME id TO x", "ALTER VIEW datapunk.nodes SET SCHEMA public", "ALTER VIEW datapunk.nodes OWNER TO al",
+		"ALTER PROCEDURE datapunk.drain OWNER TO al", "ALTER PROCEDURE datapunk.drain SECURITY DEFINER",
+		"ALTER PROCEDURE datapunk.drain RENAME TO x", "ALTER PROCEDURE datapunk.drain SET SCHEMA public",
+		"CREATE TABLE datapunk.t ()", "CREATE TYPE datapunk.e AS ENUM ()", "ALTER TABLE t SET SCHEMA datapunk",
+		"CREATE EXTENSION pgcrypto SCHEMA datapunk", "CREATE OR REPLACE PROCEDURE datapunk.drain(node text) LANGUAGE sql AS ''",
+		"CREATE OR REPLACE VIEW datapunk.health AS SELECT '' AS name, '' AS state, '' AS detail", "DELETE FROM datapunk.jobs",
+		"CREATE TRIGGER x INSTEAD OF INSERT ON datapunk.nodes FOR EACH ROW EXECUTE FUNCTION f()",
+	} {
+		if _, err := db.try(sql); err == nil || strings.Contains(err.Error(), "XX000") {
+			t.Errorf("%s: %v, want a refusal", sql, err)
+		}
+	}
+	db.do("DROP SCHEMA IF EXISTS datapunk CASCADE", "SET search_path = public, datapunk", "TABLE nodes",
+		"CREATE PROCEDURE drain(int) LANGUAGE sql AS ''", "CALL drain(2)")
+	db.refuses("CALL datapunk.drain(2)", "in no cluster")
+	db.refuses("CALL backup(keep => '2')", "needs a unit")
+	db.comes("RESET search_path; CREATE ROLE datapunk; SET ROLE datapunk; SELECT current_schema", "public")
+}
+
+func TestBuiltinSchemaPrivileges(t *testing.T) {
+	n, db, _ := archiving(t, "datapunk.history=3600")
+	db.do("CREATE ROLE al; GRANT CREATE ON SCHEMA public TO al; GRANT SELECT (id) ON datapunk.nodes TO al", "SET ROLE al")
+	db.refuses("TABLE datapunk.health", "permission denied for view health")
+	db.refuses(`SELECT * FROM "datapunk.nodes"()`, "permission denied for view nodes")
+	db.refuses("CALL datapunk.backup()", "permission denied for procedure backup")
+	db.do("SELECT id FROM datapunk.nodes", "RESET ROLE", `GRANT SELECT ON datapunk.health TO al; REVOKE ALL ON datapunk.segments FROM PUBLIC;
+		GRANT EXECUTE ON ALL PROCEDURES IN SCHEMA datapunk TO al; REVOKE USAGE ON SCHEMA datapunk FROM PUBLIC`)
+	db = n.restart()
+	db.do("CREATE TABLE secret (i int); CREATE INDEX ON secret (i)", "SET ROLE al")
+	db.refuses("TABLE datapunk.health", "permission denied for schema")
+	db.refuses("CALL datapunk.check()", "permission denied for schema")
+	db.do("RESET ROLE; GRANT USAGE ON SCHEMA datapunk TO al; SET ROLE al", "TABLE datapunk.health", "CALL datapunk.backup()",
+		"CALL datapunk.check()", "CALL datapunk.repair_index('secret')", "CALL datapunk.activate()",
+		"CREATE TABLE mine (i serial PRIMARY KEY); INSERT INTO mine DEFAULT VALUES", "DROP TABLE mine", "CALL datapunk.undrop('mine')")
+	db.comes("INSERT INTO mine DEFAULT VALUES; TABLE mine", "1 2")
+	db.refuses("TABLE datapunk.segments", "permission denied for view segments")
+	db.refuses("CALL datapunk.backup('"+t.TempDir()+"')", "pg_write_server_files")
+	db.refuses("CALL datapunk.restore_table('secret', now(), 'copy')", "must be owner")
+	db.refuses("CALL datapunk.restore_table('mine', source => '"+t.TempDir()+"')", "must be superuser")
+	db.refuses("CALL datapunk.restore_database('postgres', new_name => 'copy')", "must be superuser")
+	db.refuses("CALL datapunk.token()", "must be superuser")
+	db.do("RESET ROLE", "DROP OWNED BY al", "DROP ROLE al")
+	db.comes("SELECT proacl FROM pg_proc WHERE proname = 'undrop'", "{postgres=X/postgres}")
+}
+
+func TestBuiltinSchemaFromFunctions(t *testing.T) {
+	db := startRestartable(t, map[string]string{"datapunk.history": "3600"}).restart()
+	db.do(`CREATE TABLE t (i serial PRIMARY KEY); INSERT INTO t VALUES (7); CREATE ROLE al;
+		CREATE FUNCTION recover(copy text) RETURNS int SECURITY DEFINER LANGUAGE plpgsql
+			AS 'DECLARE old text := ''t''; BEGIN CALL datapunk.undrop(old, copy); RETURN 1; END';
+		CREATE PROCEDURE recover_sql(copy text) LANGUAGE sql AS 'CALL datapunk.undrop(''t'', copy)';
+		CREATE VIEW checks AS SELECT name FROM datapunk.health; GRANT SELECT ON checks TO al`, "DROP TABLE t")
+	db.do("SET ROLE al", "SELECT recover(x) FROM unnest('{a,b,NULL}'::text[]) x", "TABLE checks", "RESET ROLE", "CALL recover_sql('c')")
+	db.comes("SELECT * FROM a, b, c, t", "7|7|7|7")
+	// The foreign keys of the outer statement are checked at its end, not by the restore.
+	db.do("CREATE TABLE tree (id int PRIMARY KEY, up int REFERENCES tree)",
+		"INSERT INTO tree SELECT g * recover('d' || g), 3 FROM generate_series(1, 3) g")
+	db.refuses("DO 'BEGIN CALL datapunk.check(); END'", "cannot be executed from a function")
+}
+
+func TestBuiltinSchemaYieldsItsName(t *testing.T) {
+	const names = "SELECT nspname FROM pg_namespace WHERE nspname ~ 'datapunk' ORDER BY oid"
+	n := startRestartable(t, map[string]string{})
+	db := n.restart()
+	db.do("BEGIN; CREATE SCHEMA datapunk; ROLLBACK")
+	db.comes(names, "datapunk")
+	db.do(`CREATE ROLE al; GRANT USAGE ON SCHEMA datapunk TO al; CREATE SCHEMA datapunk AUTHORIZATION al; SET ROLE al;
+		CREATE TABLE datapunk.jobs AS SELECT 1 AS own; CREATE TABLE datapunk.nodes (); CREATE VIEW datapunk.job_runs AS SELECT`)
+	db = n.restart()
+	db.comes(names, "pg_datapunk datapunk")
+	db.comes("SELECT own FROM datapunk.jobs", "1")
+	db.do("SELECT address, attempt, next_run FROM datapunk.nodes, datapunk.job_runs, pg_datapunk.jobs", "CALL datapunk.activate()",
+		"ALTER SCHEMA datapunk RENAME TO other")
+	db.comes(names, "datapunk")
+	db.do("ALTER SCHEMA other RENAME TO datapunk", "DROP SCHEMA datapunk CASCADE", "TABLE pg_datapunk.nodes")
+	db.comes(names, "datapunk")
+}
+
+func TestBuiltinSchemaIsNotDumped(t *testing.T) {
+	if _, err := exec.LookPath("pg_dump"); err != nil {
+		t.Skip("no pg_dump is installed (apt-get install postgresql-client)")
+	}
+	url := Start(t)
+	db := dialEnd(t, url)
+	for _, step := range []struct{ sql, want string }{
+		{"SELECT", ""},
+		{"DROP EXTENSION plpgsql", ""},
+		{"GRANT SELECT ON datapunk.nodes TO PUBLIC", "GRANT SELECT ON TABLE datapunk.nodes TO PUBLIC;\n"},
+	} {
+		db.do(step.sql)
+		out, err := exec.Command("pg_dump", url).CombinedOutput()
+		got := ""
+		for line := range strings.Lines(string(out)) {
+			if strings.Contains(line, "datapunk") && !strings.HasPrefix(line, "--") {
+				got += line
+			}
+		}
+		if err != nil || got != step.want {
+			t.Errorf("after %s: %v\n%s", step.sql, err, out)
+		}
+	}
+}
+
+func TestBuiltinSchemaJobs(t *testing.T) {
+	db := dialEnd(t, Start(t))
+	db.do(`CREATE EXTENSION pg_cron; CREATE ROLE al LOGIN; CREATE ROLE bo; CREATE ROLE watcher IN ROLE pg_read_all_stats;
+		GRANT USAGE ON SCHEMA cron TO al`, "SET ROLE al", "SELECT cron.schedule('slow', '0 0 29 2 *', 'SELECT pg_sleep(100)')")
+	db.comes("SELECT extension, job_id, name, owner, state, next_run > now() FROM datapunk.jobs", "pg_cron|1|slow|al|scheduled|t")
+	db.do("CALL datapunk.run_job(1)")
+	db.comes("SELECT state FROM datapunk.jobs", "running")
+	db.comes("SET ROLE bo; SELECT job_id FROM datapunk.jobs UNION SELECT job_id FROM datapunk.job_runs", "")
+	db.refuses("CALL datapunk.cancel_job(1)", "belongs to another role")
+	db.comes("SET ROLE watcher; SELECT job_id FROM datapunk.jobs", "1")
+	db.refuses("CALL datapunk.cancel_job(1)", "must be owner")
+	db.do("SET ROLE al", "CALL datapunk.cancel_job(1, 'pg_cron')")
+	db.comes("SELECT run, attempt, outcome, ended >= started FROM datapunk.job_runs", "1|1|cancelled|t")
+	db.refuses("CALL datapunk.run_job(1, 'other')", "does not exist")
+}

@@ -1,0 +1,151 @@
+package session
+
+import (
+	"cmp"
+	"context"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext/datapunk"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/admin"
+	"datapunk/server/backup"
+	"datapunk/server/client"
+	"datapunk/server/integrity"
+	"datapunk/server/maintenance"
+	"datapunk/sql/parser"
+	"datapunk/types"
+	"datapunk/types/charset"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+)
+
+// Admin implements datapunk.Session.
+func (x extSession) Admin() datapunk.Admin { return x.s.admin(x.s.env.Context) }
+
+func (s *Session) admin(ctx context.Context) *admin.Admin {
+	e := s.engine
+	return admin.New(ctx, adminSession{facade{s}}, admin.Node{Store: e.Store(), Settings: e.Configuration, Maintenance: &e.Maintenance,
+		Cluster: e.Cluster, Backups: e.Backups, Integrity: e.Integrity})
+}
+
+// Store returns the engine's data as a source of restores.
+func (e *Engine) Store() admin.Store {
+	return admin.Store{DB: e.DB, Catalog: e.Catalog, OpenReader: e.openReader, ReadAt: e.inPast,
+		DropTempTables: func(ctx context.Context) error { return cmp.Or(e.FindOrphans(), e.DropOrphans(ctx)) }}
+}
+
+// adminSession implements admin.Session.
+type adminSession struct{ facade }
+
+func (a adminSession) PathNames() []string                     { return a.s.pathNames() }
+func (a adminSession) Maintenance() maintenance.Runner         { return a.s.Maintenance() }
+func (a adminSession) Override(setting string) (func(), error) { return a.s.vars.Override(setting) }
+
+func (a adminSession) Relation(c catalog.Snapshot, schema, name string) (*desc.Relation, error) {
+	return a.Binder("", c).Named(&pg.RangeVar{Schemaname: schema, Relname: name, Location: -1})
+}
+
+func (a adminSession) Redirect(to client.Results) func() {
+	results, encoding := a.s.results, a.s.encoding
+	a.s.results, a.s.encoding = to, charset.Find("UTF8")
+	return func() { a.s.results, a.s.encoding = results, encoding }
+}
+
+func (a adminSession) Refilling(owner types.OID) func() {
+	before := a.s.refilling
+	a.s.refilling = owner
+	return func() { a.s.refilling = before }
+}
+
+func (a adminSession) RunScript(ctx context.Context, sql string, owner types.OID) error {
+	s := a.s
+	list, err := parser.Parse(sql)
+	for i := 0; i < len(list) && err == nil; i++ {
+		if node := list[i].Node; node.GetCopyStmt() != nil || parser.IsQuery(node) { // refill, and setval
+			_, err = s.run(ctx, sql, &list[i])
+		} else {
+			_, err = s.events.Run(ctx, node, func() (string, error) {
+				_, err := s.defineFor(ctx, sql, node, owner)
+				return "", err
+			})
+		}
+		if err == nil {
+			err = s.finishStatement()
+		}
+	}
+	if err != nil {
+		e := pgerr.Of(s.translate(ctx, err))
+		e.Position = 0
+		return e
+	}
+	return nil
+}
+
+func (a adminSession) Attempt(ctx context.Context, run func() error) (failure, err error) {
+	s := a.s
+	at := len(s.savepoints)
+	s.mark("")
+	defer s.release(at)
+	if failure = run(); failure == nil || ctx.Err() != nil {
+		return nil, failure
+	}
+	return failure, s.backTo(at)
+}
+
+// pastReader implements admin.Reader.
+type pastReader struct{ *Session }
+
+func (r pastReader) Catalog() (catalog.Snapshot, error) { return r.snapshot() }
+
+// openReader opens a session of the superuser on a database of a node, to read what it has. It needs no room for a client,
+// and takes no settings of roles and databases.
+func (e *Engine) openReader(database types.OID, at kv.Timestamp, searchPath string) (admin.Reader, error) {
+	shared, err := e.Catalog.Latest(0)
+	if err != nil {
+		return nil, err
+	}
+	d, _ := shared.Get(desc.ClassDatabase, database).(*desc.Database)
+	if d == nil {
+		return nil, pgerr.New(pgerr.UndefinedDatabase, "the current database did not exist then").WithHint("Use datapunk.restore_database.")
+	}
+	s, err := e.open(e.PID(), restoreWorker, shared.Role(desc.Superuser).Name, d.Name, map[string]string{"search_path": searchPath, "client_encoding": "UTF8",
+		"datestyle": "ISO", "intervalstyle": "postgres", "extra_float_digits": "3", "statement_timeout": "0", "standard_conforming_strings": "on",
+		"row_security": "off", "quote_all_identifiers": "off", "default_transaction_isolation": "read committed"})
+	if err == nil {
+		s.past.fixed = at
+		s.vars.Invalidate()
+	}
+	return pastReader{s}, err
+}
+
+// archiverRow is pg_stat_get_archiver.
+func (e *Engine) archiverRow() []any {
+	var c backup.Counts
+	if e.Backups != nil {
+		c = e.Backups.Counts()
+	}
+	row := []any{c.Archived, nil, nil, c.Failed, nil, nil, int64(e.Start)}
+	if c.Archived > 0 {
+		row[1], row[2] = c.LastArchived, c.ArchivedAt.UnixMicro()+unixEpoch
+	}
+	if c.Failed > 0 {
+		row[4], row[5] = c.LastFailed, c.FailedAt.UnixMicro()+unixEpoch
+	}
+	return row
+}
+
+// Objects lists the owners of all storages.
+func (e *Engine) Objects() integrity.Objects {
+	return integrity.List(e.Catalog, &e.Maintenance.Segments)
+}
+
+// Rebuild rebuilds derived data of the session's database.
+func (s *Session) Rebuild(ctx context.Context, o integrity.Object) error {
+	return s.statement(ctx, func(ctx context.Context) error {
+		s.begin()
+		defer s.end()
+		return s.admin(ctx).Rebuild(o)
+	})
+}
