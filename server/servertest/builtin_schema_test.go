@@ -82,6 +82,8 @@ func TestBuiltinSchemaYieldsItsName(t *testing.T) {
 	const names = "SELECT nspname FROM pg_namespace WHERE nspname ~ 'datapunk' ORDER BY oid"
 	n := startRestartable(t, map[string]string{})
 	db := n.restart()
+	db.do(`DROP POLICY IF EXISTS p ON datapunk.jobs; DROP TRIGGER IF EXISTS t ON datapunk.jobs; DROP PROCEDURE IF EXISTS datapunk.drain(text);
+		ALTER TABLE IF EXISTS datapunk.jobs DROP CONSTRAINT IF EXISTS k; DROP TABLE IF EXISTS datapunk.jobs`) // as pg_dump --clean begins
 	db.do("BEGIN; CREATE SCHEMA datapunk; ROLLBACK")
 	db.comes(names, "datapunk")
 	db.do(`CREATE ROLE al; GRANT USAGE ON SCHEMA datapunk TO al; CREATE SCHEMA datapunk AUTHORIZATION al; SET ROLE al;

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
@@ -23,6 +24,9 @@ func (b *Binder) alterTarget(n *pg.RangeVar, missingOk bool) (rel *desc.Relation
 		}
 		_, err = b.Named(n)
 		return nil, "", err
+	}
+	if missingOk && catalog.IsBuiltin(rel.OID) {
+		return nil, userDefined("relation", rel.Name), nil
 	}
 	if rel.OID < desc.FirstUser {
 		if err := b.checkOwner(rel); err != nil {

@@ -40,8 +40,8 @@ func (b *Binder) dropObjects(n *pg.DropStmt) (logical.Utility, error) {
 		for _, o := range n.Objects {
 			name := o.GetString_().GetSval()
 			oid := b.FindSchema(name)
-			if oid == catalog.BuiltinSchema && n.MissingOk { // as in pg_dump --clean --if-exists of a user's schema of that name
-				d.Missing = append(d.Missing, "user-defined schema \""+name+"\"")
+			if oid == catalog.BuiltinSchema && n.MissingOk {
+				d.Missing = append(d.Missing, userDefined("schema", name))
 				continue
 			}
 			if oid == 0 {
@@ -141,6 +141,10 @@ func (b *Binder) dropObjects(n *pg.DropStmt) (logical.Utility, error) {
 			d.Missing = append(d.Missing, what+" \""+r.Relname+"\"")
 			continue
 		}
+		if n.MissingOk && catalog.IsBuiltin(rel.OID) {
+			d.Missing = append(d.Missing, userDefined(word, rel.Name))
+			continue
+		}
 		if rel.Kind != want {
 			e := pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not %s %s", rel.Name, article(word), word)
 			for _, other := range relationKeywords {
@@ -168,3 +172,7 @@ func article(word string) string {
 	}
 	return "a"
 }
+
+// userDefined names what IF EXISTS misses when it finds the built-in schema or one of its objects. Those are skipped, since a dump
+// with --clean --if-exists drops the objects of a user's schema datapunk before it creates that schema.
+func userDefined(kind, name string) string { return "user-defined " + kind + " \"" + name + "\"" }

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
@@ -544,6 +545,10 @@ func (b *Binder) dropFunctions(d *logical.Drop, n *pg.DropStmt) (logical.Utility
 			}
 			e.Position = 0
 			return nil, err
+		}
+		if n.MissingOk && catalog.IsBuiltin(fn.OID) {
+			d.Missing = append(d.Missing, userDefined("procedure", fn.Name))
+			continue
 		}
 		if fn.OID < desc.FirstUser {
 			return nil, b.pinned(strings.ToLower(d.What), strings.Join(parts, "."), "function "+b.signature(fn))

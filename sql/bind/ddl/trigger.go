@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
@@ -261,6 +262,9 @@ func (b *Binder) dropTrigger(d *logical.Drop, n *pg.DropStmt) (logical.Utility, 
 // missingTable names, for IF EXISTS, the missing schema or table of a trigger, rule or policy; "" if the table exists.
 func (b *Binder) missingTable(name []string) string {
 	of := rangeVar(name)
+	if rel, _ := b.FindRelation(of); rel != nil && catalog.IsBuiltin(rel.OID) {
+		return userDefined("relation", rel.Name)
+	}
 	rel, err := b.FindRelation(of)
 	switch {
 	case rel != nil && err == nil:
