@@ -150,7 +150,7 @@ func pruneBelow(j *plan.Join, users map[expr.ColumnID]int) {
 	plan.CompleteJoin(j)
 }
 
-// hideColumns puts the columns that nobody else mentions behind the others.
+// hideColumns moves the columns that only the scan itself references to the end of its output.
 func hideColumns(n *plan.Scan, users map[expr.ColumnID]int) {
 	if n.RowMark || n.Hidden > 0 || len(n.Numbers) != len(n.Out) || !slices.ContainsFunc(n.Out, func(c plan.Column) bool { return users[c.ID] == 1 }) {
 		return

@@ -11,7 +11,7 @@ import (
 	"datapunk/sql/logical"
 )
 
-// Where a statement does the same join or grouping at two places, the rows are made once and kept, as those of a WITH query are:
+// A join or aggregation that occurs twice in a statement is computed once and materialized, like a WITH query:
 //
 //	SELECT part, sum(cost) FROM offer JOIN supplier … GROUP BY part HAVING sum(cost) > (SELECT sum(cost) / 100 FROM offer JOIN supplier …)
 //
@@ -189,7 +189,7 @@ func (x *Context) materialize(all plan.Node, occurrences []occurrence, names []c
 	return true
 }
 
-// neededColumns are the columns of a node that the one above needs: all, unless that makes what it gives of expressions.
+// neededColumns returns the columns of a node that its parent needs: all, unless the parent projects or aggregates.
 func (x *Context) neededColumns(above, node plan.Node) []plan.Column {
 	switch above.(type) {
 	case *plan.Aggregate, *plan.Project:

@@ -8,7 +8,7 @@ import (
 	"datapunk/sql/expr"
 )
 
-// A sort need not order the rows that nobody above it reads. Both of these read the first rows of each group:
+// A sort can discard rows that its parent never reads. Both of these read the first rows of each group:
 //
 //	SELECT DISTINCT ON (customer) * FROM sale ORDER BY customer, day DESC
 //	SELECT * FROM (SELECT *, rank() OVER (PARTITION BY shop ORDER BY amount DESC) AS n FROM sale) s WHERE n <= 3

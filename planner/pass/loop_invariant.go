@@ -9,7 +9,7 @@ import (
 )
 
 // A subquery that is correlated, the right side of a nested loop and the second half of a recursive query run again and again. Some
-// of their parts give the same each time:
+// of their parts are loop-invariant:
 //
 //	SELECT (SELECT … FROM line JOIN (SELECT … GROUP BY …) total ON … WHERE line.sale = s.id) FROM sale s
 //

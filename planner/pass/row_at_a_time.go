@@ -10,7 +10,7 @@ import (
 )
 
 // PostgreSQL takes each row through the whole plan before it begins with the next. Here a node does its work for a batch of rows. Only
-// a function can tell the two apart, if it does something or sees what was done:
+// a function that has or observes side effects can see the difference:
 //
 //	INSERT INTO invoice SELECT next_number(), … FROM draft	-- next_number() reads invoice
 //

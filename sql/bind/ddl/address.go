@@ -243,7 +243,7 @@ func (b *Binder) builtinNamed(class types.OID, parts []string) (desc.ID, error) 
 	return desc.ID{}, pgerr.Newf(pgerr.UndefinedObject, "%s \"%s\" does not exist", system.Kinds[class].Word, strings.Join(parts, "."))
 }
 
-// addressSyntax is how the parser gives an object's name and arguments.
+// addressSyntax is how the parser represents an object's name and arguments.
 type addressSyntax uint8
 
 const (

@@ -379,7 +379,7 @@ func (a *aggregate) transition(t *desc.Transition, state *types.Type, option str
 	return nil
 }
 
-// final finds the final function, if there is one, and the type of what the aggregate gives.
+// final finds the final function, if any, and the result type of the aggregate.
 func (a *aggregate) final(t *desc.Transition, state *types.Type, option string) (*types.Type, error) {
 	if a.o[option] == nil {
 		return state, nil

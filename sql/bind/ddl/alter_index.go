@@ -65,7 +65,7 @@ func (b *Binder) Clusterable(rel *desc.Relation, name string) (types.OID, error)
 	return x.OID, nil
 }
 
-// usingIndex finds the index that a new constraint shall be kept by.
+// usingIndex finds the index of ADD CONSTRAINT … USING INDEX.
 func (t *alteration) usingIndex(k *pg.Constraint, c *logical.Constraint) error {
 	b, at := t.b, k.Location
 	x := b.Catalog.RelationNamed(t.rel.Schema, k.Indexname)

@@ -26,7 +26,7 @@ func (b *Binder) comment(n *pg.CommentStmt) (logical.Utility, error) {
 	return c, err
 }
 
-// rangeVar is a relation's name as the parser gives it.
+// rangeVar converts a qualified name to a RangeVar.
 func rangeVar(parts []string) *pg.RangeVar {
 	r := &pg.RangeVar{Relname: parts[len(parts)-1], Inh: true, Location: -1}
 	if len(parts) > 1 {

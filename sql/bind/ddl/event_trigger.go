@@ -19,7 +19,7 @@ import (
 //go:embed facts/command_tags.tsv
 var tagFacts string
 
-// commandTag tells which event triggers may be on a statement.
+// commandTag records which event triggers a statement can fire.
 type commandTag struct{ any, rewrite bool }
 
 var commandTags = sync.OnceValue(func() map[string]commandTag {

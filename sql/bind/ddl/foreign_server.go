@@ -14,7 +14,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// genericOptions changes a list of name=value by OPTIONS: each is added, or set or dropped if that is said.
+// genericOptions applies the ADD, SET and DROP items of OPTIONS to a list of name=value.
 func genericOptions(old []string, list []*pg.Node) ([]string, error) {
 	options := slices.Clone(old)
 	for _, o := range list {

@@ -84,7 +84,7 @@ func (b *Binder) grant(n *pg.GrantStmt) (logical.Utility, error) {
 	return g, nil
 }
 
-// grantPrivileges parses which privileges a statement gives to whom.
+// grantPrivileges parses the privileges and grantees of a statement.
 func (b *Binder) grantPrivileges(g *logical.Grant, n *pg.GrantStmt, class privilegeClass) error {
 	g.Revoke, g.Class, g.Option, g.Cascade = !n.IsGrant, class.letter, n.GrantOption, n.Behavior == pg.DropBehavior_DROP_CASCADE
 	g.All = len(n.Privileges) == 0

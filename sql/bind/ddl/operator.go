@@ -102,7 +102,7 @@ func (b *Binder) operandType(arg *pg.Node) (*types.Type, error) {
 	return t, err
 }
 
-// checkOperatorAttributes checks that the operator can have what is said of it.
+// checkOperatorAttributes rejects attributes that the operator's operand and result types do not allow.
 func checkOperatorAttributes(op *desc.Operator, given map[string][]string) error {
 	for _, rule := range []struct {
 		has    bool

@@ -10,7 +10,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// optionText is what an option says, as text.
+// optionText returns the value of an option as text.
 func optionText(n *pg.Node) string {
 	if n == nil {
 		return "true"

@@ -46,7 +46,7 @@ func (b *Binder) createPublication(n *pg.CreatePublicationStmt) (logical.Utility
 // publicationKinds are the keywords of the option publish.
 var publicationKinds = map[string]desc.Privilege{"insert": desc.Insert, "update": desc.Update, "delete": desc.Delete, "truncate": desc.Truncate}
 
-// publicationOptions parses WITH (…), and gives what applies it.
+// publicationOptions parses WITH (…) and returns a function that applies it.
 func (b *Binder) publicationOptions(list []*pg.Node) (func(*desc.Publication), error) {
 	var without *desc.Privilege
 	var root *bool

@@ -129,7 +129,7 @@ func (b *Binder) alterRole(n *pg.AlterRoleStmt) (logical.Utility, error) {
 		}}, nil
 }
 
-// SettingValue is the value that SET gives, several with commas.
+// SettingValue returns the value of a SET statement; a list is joined with commas.
 func SettingValue(n *pg.VariableSetStmt) string {
 	var parts []string
 	for _, a := range n.Args {

@@ -76,7 +76,7 @@ func (b *Binder) selectRule(rel *desc.Relation, n *pg.RuleStmt) (logical.Utility
 	return u, err
 }
 
-// sameColumns checks that a query gives the columns that a relation has.
+// sameColumns checks that a query returns the columns of a relation.
 func (b *Binder) sameColumns(rel *desc.Relation, given []logical.Target) error {
 	wrong := func(format string, args ...any) *pgerr.Error {
 		return pgerr.Newf(pgerr.InvalidObjectDefinition, format, args...)

@@ -11,7 +11,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// plainKinds are the kinds of object that lie in no schema and are descriptors of one form (desc.Plain).
+// plainKinds are the kinds of object that belong to no schema and embed desc.Plain.
 var plainKinds = map[pg.ObjectType]types.OID{pg.ObjectType_OBJECT_EVENT_TRIGGER: desc.ClassEventTrigger,
 	pg.ObjectType_OBJECT_PUBLICATION: desc.ClassPublication, pg.ObjectType_OBJECT_SUBSCRIPTION: desc.ClassSubscription,
 	pg.ObjectType_OBJECT_FDW: desc.ClassForeignWrapper, pg.ObjectType_OBJECT_FOREIGN_SERVER: desc.ClassForeignServer}

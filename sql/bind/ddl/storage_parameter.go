@@ -71,7 +71,7 @@ var parameters = []parameter{
 	{'T', "maintenance_io_concurrency", false, 0, 1000},
 }
 
-// These are on, off or auto, the second in other words too: the third is whether a table is kept column by column too.
+// These take on, off or auto; the second also takes other boolean spellings. The third controls columnar storage.
 const (
 	buffering = "buffering"
 	cleanup   = "vacuum_index_cleanup"

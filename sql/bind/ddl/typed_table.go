@@ -35,7 +35,7 @@ func typedColumns(of *desc.Relation) []desc.Column {
 	return list
 }
 
-// typedOptions notes what a column list says of a typed table's column.
+// typedOptions applies WITH OPTIONS to a column of a typed table.
 func (b *Binder) typedOptions(columns []desc.Column, defs []*pg.ColumnDef, d *pg.ColumnDef) error {
 	i := slices.IndexFunc(columns, func(c desc.Column) bool { return c.Name == d.Colname })
 	switch {

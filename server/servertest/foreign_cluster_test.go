@@ -1,0 +1,32 @@
+package servertest
+
+import (
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// TestForeignPartitionNotDistributed reads a foreign partition whose file exists on one node only.
+func TestForeignPartitionNotDistributed(t *testing.T) {
+	t.Parallel()
+	a, _, _ := three(t, map[string]string{"datapunk.distribute": "always"})
+	conn, err := pgconn.Connect(t.Context(), a.url())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	if _, err := conn.Exec(t.Context(), `CREATE EXTENSION file_fdw; CREATE SERVER s FOREIGN DATA WRAPPER file_fdw;
+		CREATE FOREIGN TABLE setup () SERVER s OPTIONS (program 'seq 100 > numbers'); TABLE setup;
+		CREATE TABLE p (k int) PARTITION BY RANGE (k);
+		CREATE FOREIGN TABLE f PARTITION OF p DEFAULT SERVER s OPTIONS (filename 'numbers');
+		CREATE TABLE t (k int PRIMARY KEY); INSERT INTO t SELECT generate_series(1, 5000); ANALYZE t`).ReadAll(); err != nil {
+		t.Fatal(err)
+	}
+	results, err := conn.Exec(t.Context(), "SELECT sum(k) FROM t JOIN p USING (k)").ReadAll()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if sum := string(results[0].Rows[0][0]); sum != "5050" || a.node.Shared() != 0 {
+		t.Errorf("sum %s from %d remote fragments", sum, a.node.Shared())
+	}
+}
