@@ -21,7 +21,7 @@ const (
 )
 
 func (x *Context) groupLimits() {
-	if r := x.readOnly(); r.sorts {
+	if r := x.readOnly(); r.perGroup {
 		walkOnce(r.once, x.pushGroupLimit)
 	}
 }

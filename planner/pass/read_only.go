@@ -19,7 +19,7 @@ type readOnlyPart struct {
 	once      []plan.Node
 	initPlans int
 	// What the part contains. Passes with nothing to do skip their walk.
-	userFunctions, joins, sorts, aggregates, prunable bool
+	userFunctions, joins, topN, perGroup, ungrouped, prunable bool
 }
 
 // readOnly analyzes the plan on its first call. Passes that add or replace nodes must come before that.
@@ -42,15 +42,17 @@ func findReadOnly(p *plan.Plan) readOnlyPart {
 		writes, r.userFunctions = writes || rewrite.Volatile(e), r.userFunctions || callsUserFunction(e)
 	}
 	visit := func(n plan.Node) {
-		switch n.(type) {
+		switch n := n.(type) {
 		case *plan.Insert, *plan.Update, *plan.Delete, *plan.Merge, *plan.LockRows:
 			writes = true
 		case *plan.Join:
 			r.joins = true
 		case *plan.Sort:
-			r.sorts = true
+			r.topN = r.topN || n.Top != nil
+		case *plan.Unique, *plan.Window:
+			r.perGroup = true
 		case *plan.Aggregate:
-			r.aggregates = true
+			r.ungrouped = r.ungrouped || len(n.Keys) == 0
 		}
 		r.prunable = r.prunable || prunable(n)
 		plan.Expressions(n, inspect)

@@ -9,7 +9,7 @@ import (
 )
 
 func (x *Context) minMax() {
-	if r := x.readOnly(); r.aggregates {
+	if r := x.readOnly(); r.ungrouped {
 		walkOnce(r.once, func(n plan.Node) {
 			if n, ok := n.(*plan.Aggregate); ok {
 				markMinMax(n)
@@ -19,7 +19,7 @@ func (x *Context) minMax() {
 }
 
 func (x *Context) topN() {
-	if r := x.readOnly(); r.sorts {
+	if r := x.readOnly(); r.topN {
 		walkOnce(r.once, func(n plan.Node) {
 			if n, ok := n.(*plan.Sort); ok {
 				pushTopN(n)

@@ -10,6 +10,9 @@ import (
 )
 
 func (x *Context) skipScans() {
+	if r := x.readOnly(); r.whole && !r.perGroup && len(x.Plan.Subplans) == 0 {
+		return
+	}
 	for _, n := range x.Plan.Trees() {
 		markSkipScans(n)
 	}

@@ -54,7 +54,7 @@ func (foreignPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64
 	n.Out, n.Numbers = s.readColumns(f)
 	for i, c := range n.Out {
 		if n.Numbers[i] > 0 {
-			n.Pushed = append(n.Pushed, pushable(c, t.table.Index(n.Numbers[i]), predicates, s.ownColumns(f))...)
+			n.Pushed = append(n.Pushed, pushable(c, t.table.Index(n.Numbers[i]), predicates, rel.own)...)
 		}
 	}
 	if e, ok := t.wrapper.(fdw.Explainer); ok {

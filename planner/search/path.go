@@ -28,11 +28,13 @@ var (
 	foreignProviders = []pathProvider{foreignPaths{}}
 )
 
-// baseRel is a relation whose access paths are being collected.
+// baseRel is a relation whose access paths are being collected. A search has only one, since the join search asks for paths
+// very often: it is valid until the next call of accessPaths or orderedPaths, and providers must call neither.
 type baseRel struct {
 	search *Search
 	ref    *logical.TableRef
 	rows   float64                // before predicates; not set when an order is asked for
+	own    map[expr.ColumnID]bool // the columns of ref; likewise
 	outer  map[expr.ColumnID]bool // columns that a nested loop supplies; if not nil, only parameterized paths are wanted
 
 	// For stored tables only:
@@ -78,13 +80,15 @@ func (r *baseRel) collect(providers []pathProvider, predicates, order []expr.Exp
 
 // accessPaths collects the paths of a relation without children. There is at least one unless outer is set.
 func (s *Search) accessPaths(f *logical.TableRef, predicates []expr.Expr, outer map[expr.ColumnID]bool) (*baseRel, error) {
-	rel := &baseRel{search: s, ref: f, rows: s.rows(f.Relation), outer: outer}
+	rel := &s.rel
+	*rel = baseRel{search: s, ref: f, outer: outer}
 	rel.paths = rel.buffer[:0]
-	if f.Relation.Source != nil {
-		return rel, rel.collect(foreignProviders, predicates, nil)
-	}
-	if _, ok := s.system(f.Relation); ok {
+	if rows, ok := s.system(f.Relation); ok {
+		rel.rows = rows
 		return rel, rel.collect(systemProviders, predicates, nil)
+	}
+	if rel.rows, rel.own = s.rows(f.Relation), s.ownColumns(f); f.Relation.Source != nil {
+		return rel, rel.collect(foreignProviders, predicates, nil)
 	}
 	rel.hint, rel.table = s.scanHint(f), f.Relation.At(s.opts.Snapshot)
 	rel.columns, rel.numbers = s.readColumns(f)
@@ -121,7 +125,8 @@ func (s *Search) orderedPaths(scan *plan.Scan, order []expr.Expr) []*plan.Scan {
 	if order == nil {
 		order = []expr.Expr{}
 	}
-	rel := &baseRel{search: s, ref: scan.Ref, table: scan.Table, columns: scan.Out, numbers: scan.Numbers, places: scan.Places,
+	rel := &s.rel
+	*rel = baseRel{search: s, ref: scan.Ref, table: scan.Table, columns: scan.Out, numbers: scan.Numbers, places: scan.Places,
 		selected: scan.Est.Rows, unordered: scan, hint: s.scanHint(&logical.TableRef{Alias: scan.Alias, Of: scan.Of})}
 	if rel.collect(tableProviders, scan.Given, order) != nil {
 		return nil // the caller sorts instead

@@ -17,7 +17,7 @@ func (seqPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) er
 		return nil
 	}
 	s, f := rel.search, rel.ref
-	read, ranges := s.unpruned(f, rel.rows, predicates, s.ownColumns(f))
+	read, ranges := s.unpruned(f, rel.rows, predicates, rel.own)
 	tests, columnar := len(predicates)-ranges, s.byColumns(f)
 	if columnar && ranges == 0 {
 		tests -= secondBounds(predicates)
@@ -50,7 +50,7 @@ func (tidPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) er
 	if ctid == 0 || !slices.ContainsFunc(predicates, mentions) {
 		return nil
 	}
-	n, ok, err := s.indexPath(f, plan.ByPlace, rel.newScan(predicates), predicates, s.ownColumns(f), rel.rows)
+	n, ok, err := s.indexPath(f, plan.ByPlace, rel.newScan(predicates), predicates, rel.own, rel.rows)
 	if err == nil && (ok && n.Bounded() || len(n.Ranges) > 0) {
 		rel.add(n)
 	}
@@ -81,7 +81,7 @@ func (indexPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) 
 		if !full && !restricted.narrow(index.Index) {
 			continue
 		}
-		n, useful, err := s.indexPath(f, index, rel.newScan(predicates), predicates, s.ownColumns(f), rel.rows)
+		n, useful, err := s.indexPath(f, index, rel.newScan(predicates), predicates, rel.own, rel.rows)
 		if err != nil {
 			return err
 		}
@@ -114,7 +114,7 @@ func (bitmapPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64)
 	for _, n := range rel.paths {
 		best = min(best, n.Estimate().Total)
 	}
-	k := &keyFinder{Search: s, f: rel.ref, table: rel.table, conds: predicates, own: s.ownColumns(rel.ref), rows: rel.rows, hint: rel.hint}
+	k := &keyFinder{Search: s, f: rel.ref, table: rel.table, conds: predicates, own: rel.own, rows: rel.rows, hint: rel.hint}
 	n, err := k.scan(func() *plan.Scan { return rel.newScan(predicates) }, best)
 	if n != nil {
 		rel.add(n)

@@ -139,6 +139,7 @@ type Search struct {
 	dearest     float64                     // the most that a SELECT of the statement costs
 	changing    bool                        // rows that are read will be changed
 	named       map[plan.Node][]string      // namesOf, kept
+	rel         baseRel                     // whose paths are being collected
 	foreign     map[types.OID]*foreignTable // cache of foreignTable
 	leading     *hint.Hint                  // if the statement has all of its relations
 }

@@ -201,7 +201,12 @@ func (s *Search) lookup(f *logical.TableRef, conds, on []expr.Expr, outer map[ex
 	if err != nil {
 		return nil, err
 	}
-	chosen := cheapestPath(slices.DeleteFunc(rel.paths, func(n plan.Node) bool { return !s.seeks(n, outer) }))
+	chosen := cheapestPath(slices.DeleteFunc(rel.paths, func(n plan.Node) bool {
+		if scan, ok := n.(*plan.Scan); ok {
+			return !seeksOuter(scan, outer)
+		}
+		return !s.seeks(n, outer)
+	}))
 	if scan, ok := chosen.(*plan.Scan); ok {
 		scan.Est.Total += s.far(scan)
 	}
