@@ -84,7 +84,7 @@ func (x extSession) System(sql string, args ...any) (rows []ext.Row, err error) 
 		params[i].Const = true
 	}
 	defer x.s.forConstraint(desc.Superuser)()
-	err = runner{x.s}.kept(ownKey{sql, types.PgCatalog}, params, func(columns []*vector.Vector, i int) error {
+	err = runner(x).kept(ownKey{sql, types.PgCatalog}, params, func(columns []*vector.Vector, i int) error {
 		rows = append(rows, ext.RowOf(&x.s.format, columns, i))
 		return nil
 	})
