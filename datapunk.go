@@ -7,9 +7,11 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/stdlib"
 
@@ -92,6 +94,7 @@ func Open(dir string, list ...Option) (_ *sql.DB, err error) {
 	if e.node, err = node.Start(ctx, o.node); err != nil {
 		return nil, node.WithRemedy(err, o.node.Data)
 	}
+	go e.watch(ctx)
 	conf, err := e.node.ConnConfig(o.user, o.database)
 	if err != nil {
 		return nil, err
@@ -112,9 +115,34 @@ type embedded struct {
 	temporary string
 	cancel    func()
 	stop      func() error
+	failure   atomic.Pointer[error] // why the node has stopped by itself
 }
 
-func (e *embedded) Close() error { return e.stop() }
+// watch stops the node after an error at which a server would exit, such as a failed write to the WAL.
+func (e *embedded) watch(ctx context.Context) {
+	select {
+	case err := <-e.node.Failed():
+		err = fmt.Errorf("the database has stopped; remove the cause and restart the program: %w", err)
+		e.failure.Store(&err)
+		_ = e.stop() // Close reports the failure instead
+	case <-ctx.Done():
+	}
+}
+
+func (e *embedded) Connect(ctx context.Context) (driver.Conn, error) {
+	if failure := e.failure.Load(); failure != nil {
+		return nil, *failure
+	}
+	return e.Connector.Connect(ctx)
+}
+
+func (e *embedded) Close() error {
+	err := e.stop()
+	if failure := e.failure.Load(); failure != nil {
+		return *failure
+	}
+	return err
+}
 
 func (e *embedded) stopNode() (err error) {
 	defer e.cancel()

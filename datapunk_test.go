@@ -1,9 +1,12 @@
 package datapunk_test
 
 import (
+	"errors"
 	"os"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"datapunk"
 )
@@ -43,6 +46,46 @@ func TestFailedOpenLeavesNothing(t *testing.T) {
 	}
 	if left, _ := os.ReadDir(os.TempDir()); len(left) > 0 {
 		t.Errorf("left behind: %v", left)
+	}
+}
+
+// TestDiskFailure makes writes to the WAL fail, through the process's limit on file sizes.
+func TestDiskFailure(t *testing.T) {
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	dir := t.TempDir()
+	db, err := datapunk.Open(dir)
+	check(err)
+	_, err = db.Exec("CREATE TABLE t (v text)")
+	check(err)
+	var limit syscall.Rlimit
+	check(syscall.Getrlimit(syscall.RLIMIT_FSIZE, &limit))
+	check(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &syscall.Rlimit{Cur: 128 << 10, Max: limit.Max}))
+	acknowledged := -1
+	for ; err == nil && acknowledged < 1000; acknowledged++ {
+		_, err = db.Exec("INSERT INTO t SELECT string_agg(md5(g::text), '') FROM generate_series(1, 500) g")
+	}
+	check(syscall.Setrlimit(syscall.RLIMIT_FSIZE, &limit))
+	for deadline := time.Now().Add(20 * time.Second); !errors.Is(err, syscall.EFBIG); err = db.Ping() {
+		if time.Now().After(deadline) {
+			t.Fatalf("the cause is not reported: %v", err)
+		}
+	}
+	if err := db.Close(); !errors.Is(err, syscall.EFBIG) {
+		t.Errorf("Close: %v", err)
+	}
+	copied := t.TempDir() // the failed store keeps its lock until the process ends
+	check(os.CopyFS(copied, os.DirFS(dir)))
+	db, err = datapunk.Open(copied)
+	check(err)
+	defer db.Close()
+	var rows int
+	if check(db.QueryRow("SELECT count(*) FROM t").Scan(&rows)); rows != acknowledged {
+		t.Errorf("%d rows of %d", rows, acknowledged)
 	}
 }
 
