@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io"
 	"maps"
+	"mime"
 	"net/http"
 	"net/url"
 	"slices"
@@ -19,6 +20,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
+	"datapunk/types/charset"
 	"datapunk/types/vector"
 )
 
@@ -89,6 +91,10 @@ func exchange(ctx context.Context, client *http.Client, m message) (*message, er
 	for _, h := range m.Headers {
 		request.Header.Add(h.Field, h.Value)
 	}
+	request.Host = cmp.Or(request.Header.Get("Host"), request.Host) // net/http ignores the header
+	if request.Header.Get("Accept-Encoding") != "identity" {
+		request.Header.Del("Accept-Encoding") // net/http decompresses only if it has set this itself
+	}
 	if m.ContentType != "" {
 		request.Header.Set("Content-Type", m.ContentType)
 	}
@@ -97,14 +103,9 @@ func exchange(ctx context.Context, client *http.Client, m message) (*message, er
 		return nil, err
 	}
 	defer response.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(response.Body, maxContent+1))
-	switch {
-	case err != nil:
+	body, err := readText(response)
+	if err != nil {
 		return nil, err
-	case len(body) > maxContent:
-		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "the HTTP response exceeds %d MB", maxContent>>20)
-	case !utf8.Valid(body) || bytes.IndexByte(body, 0) >= 0:
-		return nil, pgerr.Unsupported("an HTTP response that is not UTF-8 text")
 	}
 	out := &message{Status: response.StatusCode, ContentType: response.Header.Get("Content-Type"), Content: string(body)}
 	for _, field := range slices.Sorted(maps.Keys(response.Header)) {
@@ -113,4 +114,23 @@ func exchange(ctx context.Context, client *http.Client, m message) (*message, er
 		}
 	}
 	return out, nil
+}
+
+// readText returns the body of a response in UTF-8.
+func readText(response *http.Response) ([]byte, error) {
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxContent+1))
+	if err != nil {
+		return nil, err
+	}
+	if len(body) > maxContent {
+		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "the HTTP response exceeds %d MB", maxContent>>20)
+	}
+	_, params, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
+	if set := charset.Find(params["charset"]); set != nil && !set.Plain() {
+		return set.Decode(body)
+	}
+	if !utf8.Valid(body) || bytes.IndexByte(body, 0) >= 0 {
+		return nil, pgerr.Unsupported("an HTTP response that is not text in UTF-8 or its declared charset")
+	}
+	return body, nil
 }

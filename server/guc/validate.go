@@ -13,6 +13,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/backup"
 	"datapunk/server/call"
+	"datapunk/server/outbound"
 	"datapunk/server/setting"
 	"datapunk/types/charset"
 	"datapunk/types/datetime"
@@ -114,6 +115,9 @@ func (g *Values) validate(d *setting.Setting, value string) (string, error) {
 			return "", nil
 		}
 		_, err := backup.Open(value)
+		return value, err
+	case "datapunk.outbound_allow":
+		_, err := outbound.ParseAllowList(value)
 		return value, err
 	case "log_timezone":
 		z, err := datetime.LoadZone(value)

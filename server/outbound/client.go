@@ -6,6 +6,7 @@ package outbound
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"net/http"
 	"net/netip"
@@ -19,15 +20,30 @@ import (
 // Role is the role whose privileges allow calling out. An administrator creates it.
 const Role = "datapunk_outbound"
 
-const maxHeaderBytes = 256 << 10
+const (
+	maxHeaderBytes = 256 << 10
+	maxRedirects   = 10
+)
 
 // NewClient returns a client whose requests end after timeout, redirects and body included.
 func NewClient(list AllowList, timeout time.Duration) *http.Client {
-	return &http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: maxHeaderBytes,
+	return &http.Client{Timeout: timeout, CheckRedirect: checkRedirect, Transport: &http.Transport{
+		DisableKeepAlives: true, MaxResponseHeaderBytes: maxHeaderBytes,
 		TLSHandshakeTimeout: timeout, // net/http lets a dial outlive its request
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
 			return list.dial(ctx, address, timeout)
 		}}}
+}
+
+// checkRedirect removes the Referer that net/http adds, since the previous URL may contain a secret.
+func checkRedirect(next *http.Request, via []*http.Request) error {
+	if len(via) > maxRedirects {
+		return fmt.Errorf("stopped after %d redirects", maxRedirects)
+	}
+	if via[0].Referer() == "" {
+		next.Header.Del("Referer")
+	}
+	return nil
 }
 
 func (l AllowList) dial(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {

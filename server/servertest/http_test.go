@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"compress/gzip"
 	"crypto/tls"
 	"fmt"
 	"io"
@@ -43,6 +44,8 @@ func TestHTTPSessions(t *testing.T) {
 	postSQL(t, al, `{"query": "SELECT *, $1::int a, $2::jsonb b, $3 c, $4 d, inet_client_addr() e FROM note", "params": [1, {"k": true}, null, ""]}`,
 		`200 {"columns":["who","a","b","c","d","e"],"rows":[["al",1,{"k":true},null,"","127.0.0.1"]],"tag":"SELECT 1"}`)
 	postSQL(t, al, `{"query": "DELETE FROM note"}`, `403 {"code":"42501"`)
+	postSQL(t, al, `{"query": "BEGIN"}`, `400 {"code":"0A000"`)
+	postSQL(t, al, `{"query": "SELECT 1", "database": "other"}`, `400 {"code":"22023"`)
 	postSQL(t, al, `{"query": "COPY note TO STDOUT"}`, `400 {"code":"0A000"`)
 	postSQL(t, al, `{"query": "SELECT 1 / (g - 90000) FROM generate_series(1, 90000) g"}`, "200 broken off")
 	postSQL(t, "http://al:secret@"+leader.another().node.Addr(), `{"query": "INSERT INTO note VALUES ('al')"}`, "200")
@@ -57,6 +60,21 @@ func TestHTTPSessions(t *testing.T) {
 	db.reload("datapunk.http_timeout", "500ms")
 	postSQL(t, secure, `{"query": "SELECT pg_sleep(600)"}`, "504")
 	db.comes("SELECT count(*) FROM pg_stat_activity WHERE usename = 'al'", "0")
+}
+
+func TestHTTPStalledBody(t *testing.T) {
+	t.Parallel()
+	p := newPeer(t, map[string]string{"datapunk.http_timeout": "300"}).start()
+	p.writer().do("CREATE ROLE a LOGIN PASSWORD 'b'")
+	conn, err := net.Dial("tcp", p.node.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	fmt.Fprint(conn, "POST /sql HTTP/1.1\r\nHost: localhost\r\nAuthorization: Basic YTpi\r\nContent-Length: 9\r\n\r\n{")
+	if answer, _ := io.ReadAll(conn); !strings.HasPrefix(string(answer), "HTTP/1.1 504") {
+		t.Errorf("got %q", answer)
+	}
 }
 
 func TestHTTPAddress(t *testing.T) {
@@ -104,4 +122,25 @@ func TestOutbound(t *testing.T) {
 	db.refuses(`SELECT http(('GET', '`+remote.URL+`', ARRAY[http_header('A', E'b\r\nC: d')], NULL, NULL))`, "invalid header")
 	db.do("SET statement_timeout = 200")
 	db.refuses("SELECT http_get('"+remote.URL+"/stall')", "statement timeout")
+}
+
+func TestOutboundHeaders(t *testing.T) {
+	remote := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/moved" {
+			http.Redirect(w, r, "/", http.StatusFound)
+			return
+		}
+		w.Header().Set("Content-Type", "text/plain; charset=ISO-8859-1")
+		w.Header().Set("Content-Encoding", "gzip")
+		out := gzip.NewWriter(w)
+		fmt.Fprintf(out, "\xe4,%s,%s", r.Host, r.Referer())
+		out.Close()
+	}))
+	defer remote.Close()
+	db := dialEnd(t, Start(t))
+	db.do("CREATE EXTENSION http")
+	db.refuses("ALTER SYSTEM SET datapunk.outbound_allow = '"+remote.URL+"'", "invalid entry")
+	db.reload("datapunk.outbound_allow", remote.Listener.Addr().String())
+	db.comes(`SELECT content FROM http(('GET', '`+remote.URL+`/moved?key=secret',
+		ARRAY[http_header('Host', 'virtual'), http_header('Accept-Encoding', 'gzip, br')], NULL, NULL))`, "ä,virtual,")
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -39,7 +40,7 @@ func describe(err error) (status int, p problem) {
 	}
 	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
 		p = problem{e.Code, e.Message, e.Detail, e.Hint}
-	} else if errors.Is(err, context.DeadlineExceeded) {
+	} else if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
 		p = problem{Code: "57014", Message: "the request exceeded datapunk.http_timeout"}
 	} else {
 		e := pgerr.Of(err)

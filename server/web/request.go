@@ -33,7 +33,7 @@ func (s *Server) serveRoute(w http.ResponseWriter, r *http.Request, route ext.Ro
 	defer cancel()
 	last := s.Clock.Now().Add(limits.Timeout + time.Second) // leaves time to say that it is over
 	_ = control.SetReadDeadline(last)
-	_ = control.SetWriteDeadline(last)
+	_ = control.SetWriteDeadline(last.Add(time.Second)) // also after a stalled body
 	r = r.WithContext(ctx)
 	r.Body = http.MaxBytesReader(w, r.Body, limits.Body)
 	w.Header().Set("X-Content-Type-Options", "nosniff")

@@ -2,6 +2,7 @@ package web
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -59,6 +60,9 @@ func serveSQL(w http.ResponseWriter, r *http.Request, conn *pgx.Conn) error {
 	if err != nil {
 		return err
 	}
+	if conn.PgConn().TxStatus() != 'I' {
+		return pgerr.Unsupported("a transaction block over HTTP").WithHint("Each request commits by itself. Use DO or a function for several statements.")
+	}
 	_ = put(`],"tag":`, tag.String())
 	_, _ = out.WriteString("}\n")
 	return out.Flush()
@@ -74,6 +78,12 @@ func readSQLRequest(body io.Reader) (query string, params [][]byte, err error) {
 	if err := json.Unmarshal(text, &request); err != nil || request.Query == "" || strings.ContainsRune(request.Query, 0) {
 		return "", nil, pgerr.New(pgerr.InvalidParameterValue, "the body is not a JSON object with a query").
 			WithHint(`Send {"query": "SELECT $1", "params": ["text"]}.`)
+	}
+	strict := json.NewDecoder(bytes.NewReader(text))
+	strict.DisallowUnknownFields()
+	if err := strict.Decode(&request); err != nil {
+		return "", nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid body: %v", err).
+			WithHint("The fields are query and params. Name a database in the URL: /sql?database=NAME.")
 	}
 	if err := refuseClientCopy(request.Query); err != nil {
 		return "", nil, err
