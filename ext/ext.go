@@ -73,6 +73,8 @@ type Setting struct {
 	Options     []string
 	Context     string // who may change it and when, as pg_settings has it; "" is user
 	About, More string
+	// Check, if not nil, validates a value of kind string.
+	Check func(value string) error
 	// Extension is the name of the extension, which Settings fills in.
 	Extension string
 }

@@ -24,6 +24,8 @@ type Job struct {
 	Overlap Overlap
 	// Retries is how often a failed run is repeated, after 1, 2, 4 … seconds and at most 5 minutes.
 	Retries int
+	// MaxRunning is how many jobs of the extension run at once, 32 if it is 0. The first value holds until the node restarts.
+	MaxRunning int
 	// Run does the work and returns a message for the history. It has to return soon after ctx ends.
 	Run func(ctx context.Context, run JobRun) (message string, err error)
 }
@@ -56,8 +58,12 @@ type JobRun interface {
 	// Checkpoint returns the last checkpoint that an earlier attempt of this run committed, or nil.
 	Checkpoint() []byte
 	// SaveCheckpoint writes up to 64 kB in the current or next transaction of conn, so that it commits together with the work
-	// that it describes. conn has to come from Host.Connect, and has to be closed before Run returns.
+	// that it describes. conn has to come from Host.Connect, and has to be closed before Run returns. The transaction must
+	// not be prepared.
 	SaveCheckpoint(ctx context.Context, conn Conn, data []byte) error
+	// CheckpointOnCommit saves a checkpoint with the first transaction of conn that commits a change, or just before one is
+	// prepared. It is for SQL that the extension does not control, and has to be called outside a transaction.
+	CheckpointOnCommit(conn Conn, data []byte) error
 	// Progress shows how far the run is. total is 0 if it is not known.
 	Progress(done, total int64)
 }

@@ -24,7 +24,10 @@ func init() {
 		},
 		Settings: []ext.Setting{
 			{Name: "cron.database_name", Kind: "string", Default: "postgres", Context: "sighup", About: "The database whose jobs may run in other databases."},
-			{Name: "cron.timezone", Kind: "string", Default: "GMT", Context: "sighup", About: "The time zone of schedules that name none."},
+			{Name: "cron.timezone", Kind: "string", Default: "GMT", Context: "sighup", About: "The time zone of schedules that name none.",
+				Check: func(name string) error { _, err := loadZone(name); return err }},
+			{Name: "cron.max_running_jobs", Kind: "integer", Default: "32", Min: 1, Max: 262143, Context: "postmaster",
+				About: "How many jobs run at once."},
 			{Name: "cron.launch_active_jobs", Kind: "bool", Default: "on", Context: "sighup", About: "Starts jobs that are active."},
 			{Name: "cron.enable_superuser_jobs", Kind: "bool", Default: "on", Context: "sighup", About: "Allows jobs that run as a superuser."},
 			{Name: "cron.log_statement", Kind: "bool", Default: "on", Context: "sighup", About: "Writes the start and end of each run to the server log."},

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -42,6 +43,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (list []ext.Job,
 		j := job{h, database, r.Int(0), r.Text(1), r.Text(2), r.Text(3), r.Text(4), r.Bool(5)}
 		def, err := parseSchedule(j.schedule, h.Setting("cron.timezone"))
 		def.ID, def.Name, def.Owner, def.Run = j.id, r.Text(6), j.user, j.run
+		def.MaxRunning, _ = strconv.Atoi(h.Setting("cron.max_running_jobs"))
 		switch node := r.Text(7); {
 		case err != nil:
 			def.Paused = pgerr.Of(err).Message
@@ -52,7 +54,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (list []ext.Job,
 		case r.Bool(8) && h.Setting("cron.enable_superuser_jobs") == "off":
 			def.Paused = "cron.enable_superuser_jobs is off"
 		case !reaches(h, database, j.database):
-			def.Paused = otherDatabase
+			def.Paused = fmt.Sprintf("cron.job.database is \"%s\", but %s", j.database, otherDatabase)
 		case !slices.Contains([]string{"", "localhost", "127.0.0.1", "::1"}, node) && !strings.HasPrefix(node, "/"):
 			def.Paused = "jobs on other servers (nodename) are not supported"
 		}
@@ -62,7 +64,7 @@ func listJobs(ctx context.Context, h ext.Host, database string) (list []ext.Job,
 	return list, err
 }
 
-// run runs the command once. A checkpoint commits with the command's first transaction, so a resumed run can tell whether the
+// run runs the command once. A checkpoint commits with the command's first change, so a resumed run can tell whether the
 // command has had any effect, and repeats it only if not.
 func (j job) run(ctx context.Context, run ext.JobRun) (message string, err error) {
 	if run.Resumed() {
@@ -85,7 +87,7 @@ func (j job) run(ctx context.Context, run ext.JobRun) (message string, err error
 	}
 	status := "succeeded"
 	if err != nil {
-		status, message = "failed", "ERROR:  "+pgerr.Of(err).Message
+		status, message = "failed", errorText(err)
 	}
 	j.logf("%s: %s", status, message)
 	if runID != 0 {
@@ -97,7 +99,7 @@ func (j job) run(ctx context.Context, run ext.JobRun) (message string, err error
 }
 
 func (j job) execute(ctx context.Context, run ext.JobRun, conn ext.Conn) (message string, err error) {
-	if err := run.SaveCheckpoint(ctx, conn, []byte{1}); err != nil {
+	if err := run.CheckpointOnCommit(conn, []byte{1}); err != nil {
 		return "", err
 	}
 	tag, err := conn.Exec(ctx, j.command)
@@ -111,6 +113,18 @@ func (j job) execute(ctx context.Context, run ext.JobRun, conn ext.Conn) (messag
 		return rows + " rows", err
 	}
 	return tag, err
+}
+
+// errorText formats an error as libpq does.
+func errorText(err error) string {
+	e := pgerr.Of(err)
+	text := "ERROR:  " + e.Message
+	for _, field := range [][2]string{{"DETAIL", e.Detail}, {"HINT", e.Hint}, {"CONTEXT", e.Where}} {
+		if field[1] != "" {
+			text += "\n" + field[0] + ":  " + field[1]
+		}
+	}
+	return text
 }
 
 func (j job) logf(format string, args ...any) {
@@ -134,7 +148,7 @@ func (j job) record(ctx context.Context, sql string, args ...any) (returned int6
 		defer conn.Close()
 		err = conn.Query(ctx, sql, func(r ext.Row) error { returned = r.Int(0); return nil }, args...)
 	}
-	if err != nil {
+	if err != nil && ctx.Err() != context.Canceled {
 		j.host.Logf("could not record the run of cron job %d: %v", j.id, err)
 	}
 	return returned

@@ -43,9 +43,9 @@ func parseSchedule(text, zoneName string) (job ext.Job, err error) {
 			return job, invalid.WithHint("The options are CRON_TZ=zone, OVERLAP=queue|skip|replace and RETRIES=0 to 100.")
 		}
 	}
-	zone, err := datetime.LoadZone(zoneName)
+	zone, err := loadZone(zoneName)
 	if err != nil {
-		return job, pgerr.Newf(pgerr.InvalidParameterValue, "time zone \"%s\" not recognized", zoneName)
+		return job, err
 	}
 	timing := strings.ToLower(strings.Join(words, " "))
 	if timing == "@reboot" || timing == "@restart" {
@@ -62,6 +62,14 @@ func parseSchedule(text, zoneName string) (job ext.Job, err error) {
 		return job, nil
 	}
 	return job, invalid
+}
+
+func loadZone(name string) (*datetime.Zone, error) {
+	zone, err := datetime.LoadZone(name)
+	if err != nil {
+		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "time zone \"%s\" not recognized", name)
+	}
+	return zone, nil
 }
 
 // parseCalendar reads the five fields or a nickname, in lower case. It returns nil if they are not valid.

@@ -24,6 +24,7 @@ type Session interface {
 	Ended() error
 	PID() int32
 	Txn() (kv.Txn, error)
+	WrapStore(func(kv.Session) kv.Session)
 	Close()
 }
 

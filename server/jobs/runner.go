@@ -15,6 +15,7 @@ package jobs
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -42,7 +43,7 @@ type Options struct {
 }
 
 const (
-	// maxRunning is how many jobs run at once. Others wait.
+	// maxRunning is the default of ext.Job.MaxRunning.
 	maxRunning = 32
 	// reloadEvery catches the changes that no extension reports, such as those of a prepared transaction.
 	reloadEvery = time.Minute
@@ -55,7 +56,6 @@ type Runner struct {
 	Options
 	store  store
 	reload chan struct{}
-	slots  chan struct{}
 	wait   sync.WaitGroup
 
 	mu struct {
@@ -63,13 +63,14 @@ type Runner struct {
 		ctx     context.Context // of the node's time as the primary; nil on a follower
 		started bool
 		workers map[ext.JobKey]*worker
+		slots   map[string]chan struct{} // by extension
 	}
 }
 
 // New returns a runner that runs nothing until Lead.
 func New(o Options) *Runner {
-	r := &Runner{Options: o, store: store{o.DB}, reload: make(chan struct{}, 1), slots: make(chan struct{}, maxRunning)}
-	r.mu.workers = map[ext.JobKey]*worker{}
+	r := &Runner{Options: o, store: store{o.DB}, reload: make(chan struct{}, 1)}
+	r.mu.workers, r.mu.slots = map[ext.JobKey]*worker{}, map[string]chan struct{}{}
 	return r
 }
 
@@ -175,17 +176,16 @@ func (r *Runner) reconcile(ctx context.Context, sources []Source, initial *[]Sou
 	gone := func(k ext.JobKey) bool {
 		return !defined[k] && !unknown[ext.JobKey{Database: k.Database, Extension: k.Extension}]
 	}
-	for _, w := range r.takeWorkers(gone) {
+	removed := r.takeWorkers(gone)
+	for _, w := range removed { // all at once, or waiting jobs would start in the slots of the cancelled ones
 		w.stop()
+	}
+	for _, w := range removed {
 		<-w.stopped
 		stored[w.key] = &w.state
 	}
-	for key, st := range stored {
-		if gone(key) {
-			failure = cmp.Or(r.store.remove(ctx, key, st), failure)
-		}
-	}
-	return failure
+	maps.DeleteFunc(stored, func(key ext.JobKey, _ *state) bool { return !gone(key) })
+	return cmp.Or(r.store.remove(ctx, stored), failure)
 }
 
 // define gives a job's worker its definition, and starts the worker if there is none.
@@ -203,6 +203,16 @@ func (r *Runner) define(ctx context.Context, key ext.JobKey, job ext.Job, st *st
 	w.triggered.Store(atStart && job.AtStart && job.Paused == "")
 	r.mu.workers[key] = w
 	r.wait.Go(func() { w.work(ctx) })
+}
+
+// slots returns the semaphore that limits the running jobs of an extension.
+func (r *Runner) slots(extension string, limit int) chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.slots[extension] == nil {
+		r.mu.slots[extension] = make(chan struct{}, cmp.Or(max(limit, 0), maxRunning))
+	}
+	return r.mu.slots[extension]
 }
 
 func (r *Runner) takeWorkers(which func(ext.JobKey) bool) (list []*worker) {

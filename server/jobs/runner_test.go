@@ -120,7 +120,8 @@ type txnConn struct {
 	txn kv.Txn
 }
 
-func (c txnConn) Txn() (kv.Txn, error) { return c.txn, nil }
+func (txnConn) WrapStore(func(kv.Session) kv.Session) { panic("not used") }
+func (c txnConn) Txn() (kv.Txn, error)                { return c.txn, nil }
 
 func TestRestart(t *testing.T) {
 	simulate(t, "checkpoints", func(r *rig) {

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"datapunk/ext"
@@ -114,13 +116,24 @@ func (s store) save(ctx context.Context, k ext.JobKey, st *state) error {
 	return s.commit(ctx, writes)
 }
 
-// remove deletes all that is stored of a job.
-func (s store) remove(ctx context.Context, k ext.JobKey, st *state) error {
-	writes := []write{{key: keyOf(stateTag, k)}, {key: keyOf(checkpointTag, k)}}
-	for n := range min(st.Attempts, historySize) {
-		writes = append(writes, write{key: historyKey(k, n)})
+// removeBatch is how many jobs one commit removes.
+const removeBatch = 256
+
+// remove deletes all that is stored of some jobs.
+func (s store) remove(ctx context.Context, jobs map[ext.JobKey]*state) error {
+	for batch := range slices.Chunk(slices.Collect(maps.Keys(jobs)), removeBatch) {
+		var writes []write
+		for _, k := range batch {
+			writes = append(writes, write{key: keyOf(stateTag, k)}, write{key: keyOf(checkpointTag, k)})
+			for n := range min(jobs[k].Attempts, historySize) {
+				writes = append(writes, write{key: historyKey(k, n)})
+			}
+		}
+		if err := s.commit(ctx, writes); err != nil {
+			return err
+		}
 	}
-	return s.commit(ctx, writes)
+	return nil
 }
 
 // scan calls fn for the keys with a prefix, which it cuts off.

@@ -14,7 +14,6 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
-	"datapunk/kv"
 )
 
 // The outcomes of attempts.
@@ -66,10 +65,11 @@ func (w *worker) work(ctx context.Context) {
 			w.runner.sleep(ctx, wait, w.wake)
 			continue
 		}
+		slots := w.runner.slots(w.state.Extension, job.MaxRunning)
 		select {
-		case w.runner.slots <- struct{}{}:
+		case slots <- struct{}{}:
 			w.runAttempt(ctx, job)
-			<-w.runner.slots
+			<-slots
 		case <-w.wake:
 		case <-ctx.Done():
 		}
@@ -172,7 +172,7 @@ func (w *worker) runAttempt(ctx context.Context, job *ext.Job) {
 	st, now := w.state, w.now()
 	limited, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	a := &attempt{key: w.key, cancel: cancel}
+	a := &attempt{store: w.runner.store, key: w.key, cancel: cancel}
 	w.triggered.Store(false)
 	if st.Retry.IsZero() {
 		st.Last = ext.JobAttempt{Run: st.Last.Run + 1, Due: now}
@@ -252,6 +252,7 @@ func (w *worker) finished(job *ext.Job, message string, err, cause error) state 
 
 // attempt implements ext.JobRun.
 type attempt struct {
+	store       store
 	key         ext.JobKey
 	resumed     bool
 	checkpoint  []byte
@@ -265,25 +266,4 @@ func (a *attempt) Checkpoint() []byte { return a.checkpoint }
 func (a *attempt) Progress(done, total int64) {
 	a.total.Store(total)
 	a.done.Store(done)
-}
-
-// Transactional is an ext.Conn that can hold a checkpoint.
-type Transactional interface {
-	// Txn returns the session's transaction, which it begins if there is none.
-	Txn() (kv.Txn, error)
-}
-
-func (a *attempt) SaveCheckpoint(ctx context.Context, conn ext.Conn, data []byte) error {
-	session, ok := conn.(Transactional)
-	if !ok {
-		return errors.New("a checkpoint needs a connection from Host.Connect")
-	}
-	if len(data) > maxCheckpoint {
-		return pgerr.Newf(pgerr.ProgramLimitExceeded, "a checkpoint of %d bytes exceeds the limit of %d", len(data), maxCheckpoint)
-	}
-	txn, err := session.Txn()
-	if err != nil {
-		return err
-	}
-	return write{keyOf(checkpointTag, a.key), data}.in(ctx, txn)
 }

@@ -1,6 +1,10 @@
 package servertest
 
-import "testing"
+import (
+	"testing"
+
+	"datapunk/server/backup"
+)
 
 func TestCron(t *testing.T) {
 	t.Parallel()
@@ -35,8 +39,8 @@ func TestCronFailover(t *testing.T) {
 	a, b, _ := three(t, nil, `CREATE EXTENSION pg_cron; CREATE TABLE effect (job text); CREATE TABLE hold (); INSERT INTO hold DEFAULT VALUES;
 		CREATE PROCEDURE wait() LANGUAGE plpgsql AS 'BEGIN WHILE EXISTS (TABLE hold) LOOP PERFORM pg_sleep(0.02); END LOOP; END'`)
 	db := a.writer()
-	db.do(`SELECT cron.schedule('1 second', $$INSERT INTO effect VALUES ('pending'); CALL wait()$$),
-		cron.schedule('RETRIES=3 1 second', $$BEGIN; INSERT INTO effect VALUES ('committed'); COMMIT; CALL wait()$$)`)
+	db.do(`SELECT cron.schedule('1 second', $$BEGIN; SELECT; COMMIT; INSERT INTO effect VALUES ('pending'); CALL wait()$$),
+		cron.schedule('RETRIES=3 1 second', $$BEGIN; ROLLBACK; BEGIN; INSERT INTO effect VALUES ('committed'); COMMIT; CALL wait()$$)`)
 	db.comes("SELECT count(*), (TABLE effect) FROM cron.job_run_details WHERE status = 'running'", "2|committed")
 	db.do("UPDATE cron.job SET schedule = 'RETRIES=3 0 0 30 2 *'") // no further runs
 	a.stop()
@@ -44,4 +48,37 @@ func TestCronFailover(t *testing.T) {
 	db.do("DELETE FROM hold")
 	db.comes("SELECT jobid, status FROM cron.job_run_details ORDER BY jobid, runid", "1|failed 1|succeeded 2|failed")
 	db.comes("TABLE effect ORDER BY 1", "committed pending")
+}
+
+// TestCronCommands runs commands that would notice the runner's checkpoint in their transaction, one job at a time.
+func TestCronCommands(t *testing.T) {
+	t.Parallel()
+	db := newPeer(t, map[string]string{"max_prepared_transactions": "1", "cron.max_running_jobs": "1"}).start().writer()
+	db.refuses("ALTER SYSTEM SET cron.timezone = 'Nowhere'", "not recognized")
+	db.do(`CREATE EXTENSION pg_cron; CREATE TABLE t (i int); SELECT cron.schedule('1 second', command) FROM unnest(ARRAY[
+		$$BEGIN; INSERT INTO t VALUES (1); PREPARE TRANSACTION 'p'$$, 'SELECT 1 / (txid_current_if_assigned() IS NULL)::int, pg_sleep(0.1)',
+		$$DO 'BEGIN RAISE ''x'' USING DETAIL = ''why''; END'$$]) command`)
+	db.comes("SELECT outcome FROM datapunk.job_runs WHERE run = 1 ORDER BY job_id", "succeeded succeeded failed")
+	db.comes("SELECT DISTINCT jobid FROM cron.job_run_details WHERE return_message ~ 'DETAIL:  why.CONTEXT:  PL/pgSQL'", "3")
+	db.comes("SELECT count(*) FROM datapunk.job_runs a, datapunk.job_runs b WHERE a.started > b.started AND a.started < b.ended", "0")
+	db.do("SELECT cron.schedule('@yearly', '') FROM generate_series(1, 300)")
+	db.comes("SELECT count(*) FROM datapunk.jobs", "303")
+	db.do("DELETE FROM cron.job")
+	db.comes("SELECT count(*) FROM datapunk.jobs", "0")
+	db.do("COMMIT PREPARED 'p'")
+}
+
+func TestCronRestoredCopy(t *testing.T) {
+	t.Parallel()
+	target, _ := backup.Open(t.TempDir())
+	newPeer(t, nil).start().writer().do(`CREATE EXTENSION pg_cron; CREATE TABLE ran (port text DEFAULT current_setting('port'));
+		SELECT cron.schedule(s, 'INSERT INTO ran DEFAULT VALUES') FROM unnest('{1 second, @reboot}'::text[]) s`,
+		"CALL datapunk.backup('"+target.Name+"')")
+	db := restoredPeer(t, target, nil).start().writer()
+	const ranHere = "SELECT count(*) > 0 FROM ran WHERE port = current_setting('port')"
+	db.comes("SELECT state FROM datapunk.jobs WHERE paused_because ~ 'restored copy'", "paused paused")
+	db.refuses("CALL datapunk.run_job(1)", "restored copy")
+	db.comes(ranHere, "f")
+	db.do("CALL datapunk.activate()")
+	db.comes(ranHere, "t")
 }

@@ -42,6 +42,9 @@ func (s *Session) Txn() (kv.Txn, error) {
 	return s.txn, nil
 }
 
+// WrapStore lets the owner of a background session intercept its future transactions (jobs.Transactional).
+func (s *Session) WrapStore(wrap func(kv.Session) kv.Session) { s.kv = wrap(s.kv) }
+
 // extSession implements ext.Session.
 type extSession struct{ s *Session }
 

@@ -57,6 +57,8 @@ type Setting struct {
 	Extension string
 	// Fixed: known too, but another value than the default would have to act, and is refused.
 	Fixed bool
+	// Check, if not nil, validates the value of a String.
+	Check func(value string) error
 }
 
 // table is every setting that acts here, or is often set. It is small data, read by people: keep it
@@ -299,6 +301,10 @@ func Unknown(name string) *pgerr.Error {
 // (numbers without unit are in the setting's unit).
 func (s *Setting) Normalize(value string) (string, error) {
 	switch s.Kind {
+	case String:
+		if s.Check != nil {
+			return value, s.Check(value)
+		}
 	case Bool:
 		b, ok := ParseBool(value)
 		if !ok {
