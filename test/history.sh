@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs random transactions against nodes that are killed now and then, MINUTES for each isolation level (or for
-# LEVEL alone), and looks in what they saw for anomalies (docs/isolation.md).
+# LEVEL alone), and looks in what they saw for anomalies (docs/internals/isolation-testing.md).
 set -euo pipefail
 cd "$(dirname "$0")/.."
 seed=${SEED:-$RANDOM}

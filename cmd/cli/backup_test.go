@@ -17,9 +17,9 @@ import (
 // word is one of a command line, which may be in quotes.
 var word = regexp.MustCompile(`'[^']*'|\S+`)
 
-// TestBackupPage runs the commands of docs/backup.md in their order, on directories and at a moment of its own.
+// TestBackupPage runs the commands of the backup guides in their order, on directories and at a moment of its own.
 func TestBackupPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/backup.md")
+	page, err := readGuides("backup", "restore")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -30,9 +30,9 @@ func printed(t *testing.T, run func([]string) error, args []string) (string, err
 	return strings.TrimSpace(string(text)), err
 }
 
-// TestClusterPage runs the commands of docs/cluster.md in their order, on directories and ports of its own.
+// TestClusterPage runs the commands of the cluster guides in their order, on directories and ports of its own.
 func TestClusterPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/cluster.md")
+	page, err := readGuides("cluster", "cluster-monitoring", "cluster-maintenance")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ func stop(n *node.Node) error {
 // given are the flags of start that are no option of the node.
 type given struct{ passwordFile, profiles string }
 
-// startFlags are the flags of start. docs/configuration.md lists them.
+// startFlags are the flags of start. docs/guide/configuration.md lists them.
 func startFlags(o *config.Options, g *given) *flag.FlagSet {
 	flags := flag.NewFlagSet("start", flag.ContinueOnError)
 	flags.StringVar(&o.File, "config", "", "file of settings (postgresql.conf in the data directory, if it is there)")

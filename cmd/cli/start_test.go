@@ -10,9 +10,9 @@ import (
 	"datapunk/server/config"
 )
 
-// TestManual compares the flags of start with those that docs/configuration.md lists.
+// TestManual compares the flags of start with those that docs/guide/configuration.md lists.
 func TestManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/configuration.md")
+	page, err := os.ReadFile("../../docs/guide/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,4 +27,16 @@ func TestManual(t *testing.T) {
 	if !slices.Equal(told, there) {
 		t.Errorf("the page has %v, start has %v", told, there)
 	}
+}
+
+// readGuides returns the concatenated text of pages in docs/guide.
+func readGuides(names ...string) (text []byte, err error) {
+	for _, name := range names {
+		page, err := os.ReadFile("../../docs/guide/" + name + ".md")
+		if err != nil {
+			return nil, err
+		}
+		text = append(text, page...)
+	}
+	return text, nil
 }

@@ -70,7 +70,7 @@ func TestNoDrawers(t *testing.T) {
 func TestPackageComments(t *testing.T) {
 	documented := map[string]bool{}
 	sources(t, func(path, text string) {
-		if strings.HasSuffix(path, "_test.go") && !strings.HasPrefix(path, "internal/") || strings.Contains(text, "//go:build ignore") {
+		if strings.HasSuffix(path, "_test.go") && !strings.HasPrefix(path, "internal/") || strings.Contains("\n"+text, "\n//go:build ignore") {
 			return
 		}
 		f, err := parser.ParseFile(token.NewFileSet(), path, text, parser.PackageClauseOnly|parser.ParseComments)

@@ -1,5 +1,5 @@
 // Package integrity says which tables, indexes and column segments are affected by damage in a file, and what to do about it
-// (docs/corruption.md).
+// (docs/guide/corruption.md).
 package integrity
 
 import (

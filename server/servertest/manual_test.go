@@ -10,18 +10,26 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/server/config"
+	"datapunk/sql/parser"
 )
 
 // example is a block of SQL in a page of the manual, and the block with its answer.
 var example = regexp.MustCompile("(?s)```sql\n(.*?)```\n(?:\n```\n(.*?)```\n)?")
 
-// TestManual runs the examples of pages, whose answers stand below them. /data is where their files are.
+// externalExample needs another server, so it is only parsed.
+var externalExample = regexp.MustCompile("(?s)```sql external\n(.*?)```\n")
+
+// TestManual runs the examples of the guides, whose answers stand below them. /data is where their files are.
 func TestManual(t *testing.T) {
 	if *oracle != "" {
 		t.Skip("PostgreSQL reads no files as tables, and hears no hints")
 	}
-	for _, name := range []string{"analytics", "files", "hints"} {
-		t.Run(name, func(t *testing.T) { manual(t, "../../docs/"+name+".md") })
+	pages, _ := filepath.Glob("../../docs/guide/*.md")
+	if len(pages) == 0 {
+		t.Fatal("no guides found")
+	}
+	for _, page := range pages {
+		t.Run(filepath.Base(page), func(t *testing.T) { manual(t, page) })
 	}
 }
 
@@ -29,6 +37,14 @@ func manual(t *testing.T, page string) {
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
+	}
+	for _, m := range externalExample.FindAllSubmatch(text, -1) {
+		if _, err := parser.Parse(string(m[1])); err != nil {
+			t.Errorf("%s: %v", m[1], err)
+		}
+	}
+	if !example.Match(text) {
+		return
 	}
 	o := config.Options{}
 	url := startWithFiles(t, &o)
@@ -48,9 +64,7 @@ func manual(t *testing.T, page string) {
 		t.Fatal(err)
 	}
 	defer c.Close(t.Context())
-	examples := 0
 	out := example.ReplaceAllStringFunc(string(text), func(block string) string {
-		examples++
 		m := example.FindStringSubmatch(block)
 		got := shown(t, c, m[1], data)
 		got, heard = heard+got, ""
@@ -62,9 +76,6 @@ func manual(t *testing.T, page string) {
 		}
 		return "```sql\n" + m[1] + "```\n\n```\n" + got + "```\n"
 	})
-	if examples < 5 {
-		t.Errorf("only %d examples found", examples)
-	}
 	if *rewrite {
 		if err := os.WriteFile(page, []byte(out), 0o644); err != nil {
 			t.Fatal(err)

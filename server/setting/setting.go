@@ -51,7 +51,7 @@ type Setting struct {
 	Min, Max float64
 	Options  []string // of an Enum
 	Report   bool     // sent to the client as ParameterStatus
-	// Harmless: known to PostgreSQL users and accepted, without effect here. docs/configuration.md says why.
+	// Harmless: known to PostgreSQL users and accepted, without effect here. docs/reference/ignored-settings.md says why.
 	Harmless bool
 	// Extension is whose setting it is, "" for PostgreSQL's and our own.
 	Extension string

@@ -9,16 +9,16 @@ import (
 	"testing"
 )
 
-// TestManual compares docs/configuration.md with what the code says of each setting: whether it acts, does nothing or is refused.
+// TestManual compares docs/reference/ignored-settings.md with what the code says of each setting: whether it is ignored or refused.
 func TestManual(t *testing.T) {
-	page, err := os.ReadFile("../../docs/configuration.md")
+	page, err := os.ReadFile("../../docs/reference/ignored-settings.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	told := map[string]string{}
 	for _, part := range strings.Split(string(page), "\n## ")[1:] {
 		title, text, _ := strings.Cut(part, "\n")
-		how := map[string]string{"Settings that act": "acting", "Without effect": "harmless", "Refused": "refused"}[title]
+		how := map[string]string{"Without effect": "harmless", "Refused": "refused"}[title]
 		if how == "" {
 			continue
 		}
@@ -32,7 +32,7 @@ func TestManual(t *testing.T) {
 		}
 	}
 	for _, s := range All() {
-		want := "acting"
+		want := "" // the others are in the generated reference
 		if s.Fixed {
 			want = "refused"
 		} else if s.Harmless {
@@ -99,7 +99,7 @@ func TestRead(t *testing.T) {
 	}
 	for _, s := range All() {
 		if !s.Harmless && !s.Fixed && s.Context != Internal && !quoted[strings.ToLower(s.Name)] {
-			t.Errorf("nobody reads %s: if it has no effect, it is without effect on docs/configuration.md", s.Name)
+			t.Errorf("nobody reads %s: if it has no effect, it is without effect on docs/reference/ignored-settings.md", s.Name)
 		}
 	}
 }

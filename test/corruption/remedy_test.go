@@ -31,7 +31,7 @@ func wantText(t *testing.T, got any, parts ...string) {
 	}
 }
 
-// repairsDerivedData follows docs/corruption.md for an index and for column segments.
+// repairsDerivedData follows docs/guide/corruption.md for an index and for column segments.
 func (f *fixtures) repairsDerivedData(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "node")
 	copyTree(t, f.dir("stopped"), dir)

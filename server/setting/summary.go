@@ -1,0 +1,38 @@
+package setting
+
+import "cmp"
+
+// Summary returns a one-line description of a setting. Unlike Describe, it covers the settings that pg_settings does not list.
+func Summary(name string) string { return cmp.Or(summaries[name], Describe(name).Short) }
+
+var summaries = map[string]string{
+	"datapunk.advertise":          "The address at which other nodes reach this one.",
+	"datapunk.archive":            "The directory or s3://BUCKET/PREFIX that receives every commit, for point-in-time recovery. Cluster-wide.",
+	"datapunk.as_of":              "The point in time that the session's transactions read.",
+	"datapunk.columnar":           "Allows queries to read column segments.",
+	"datapunk.distribute":         "Distributes queries over the cluster: when that is cheaper (auto), whenever possible (always), or never.",
+	"datapunk.election_timeout":   "How long the leader may be silent before a new one is elected.",
+	"datapunk.history":            "How long old row versions stay readable through datapunk.as_of.",
+	"datapunk.http":               "The address of the HTTP server, or off. Empty means the SQL port.",
+	"datapunk.http_hosts":         "Additional host names that HTTP requests may use.",
+	"datapunk.http_max_body":      "The maximum size of an HTTP request body.",
+	"datapunk.http_rate_limit":    "The limit on HTTP requests per second.",
+	"datapunk.http_timeout":       "The maximum duration of an HTTP request.",
+	"datapunk.log_keep_size":      "How much Raft log is kept for absent nodes. Cluster-wide.",
+	"datapunk.max_staleness":      "How far a statement on a follower may lag behind the leader; -1 means no limit.",
+	"datapunk.memory":             "The memory budget of the whole node; 0 means half of the machine's memory.",
+	"datapunk.outbound_allow":     "The servers that SQL may call.",
+	"datapunk.outbound_timeout":   "The maximum duration of a call to another server.",
+	"datapunk.replace_after":      "How long a voter may be silent before a learner replaces it; 0 means never. Cluster-wide.",
+	"datapunk.voters":             "The number of voting nodes. Cluster-wide.",
+	"datapunk.zone":               "The node's availability zone. Voters are spread over zones.",
+	"extension_control_path":      "Directories with additional extensions, as in PostgreSQL 18.",
+	"is_superuser":                "Shows whether the current user is a superuser.",
+	"plpgsql.check_asserts":       "Checks ASSERT statements.",
+	"plpgsql.extra_errors":        "Additional PL/pgSQL checks that raise errors.",
+	"plpgsql.extra_warnings":      "Additional PL/pgSQL checks that raise warnings.",
+	"plpgsql.print_strict_params": "Shows parameters in the errors of INTO STRICT.",
+	"plpgsql.variable_conflict":   "Resolves names that match both a variable and a column.",
+	"role":                        "The current role.",
+	"session_authorization":       "The session user.",
+}
