@@ -660,7 +660,8 @@ func (s *Search) sort(node plan.Node, keys []plan.SortKey, q *logical.Query) pla
 
 // collect notes every column that any expression of a query mentions.
 func (s *Search) collect(q *logical.Query, set map[expr.ColumnID]bool) {
-	collector{set, &s.mentions, s, map[*expr.Subquery]bool{}}.query(q)
+	trim := func(q *logical.Query) *logical.Query { return s.rewrite(rewrite.OnSubplan, q) }
+	collector{set, &s.mentions, trim, map[*expr.Subquery]bool{}}.query(q)
 }
 
 // ownIDs is where the IDs of the columns begin that a search makes. The binder counts its own up from 0.
@@ -689,8 +690,8 @@ func (m mentions) of(id expr.ColumnID) int {
 type collector struct {
 	set      map[expr.ColumnID]bool
 	mentions *mentions
-	search   *Search
-	seen     map[*expr.Subquery]bool // BETWEEN and others have one at two places
+	trim     func(*logical.Query) *logical.Query // for a query that is planned separately
+	seen     map[*expr.Subquery]bool             // BETWEEN and others have one at two places
 }
 
 func (c collector) query(q *logical.Query) {
@@ -709,7 +710,7 @@ func (c collector) query(q *logical.Query) {
 				if n.Kind == expr.Exists {
 					q = existing(q)
 				}
-				q = c.search.rewrite(rewrite.OnSubplan, q)
+				q = c.trim(q)
 				n.Query = q
 				c.query(q)
 			}
@@ -719,11 +720,11 @@ func (c collector) query(q *logical.Query) {
 	// These are planned by themselves too.
 	for _, with := range q.CTEs {
 		if with.Trail == nil && !with.Inlined() {
-			with.Query = c.search.rewrite(rewrite.OnSubplan, with.Query)
+			with.Query = c.trim(with.Query)
 		}
 	}
 	if q.Change != nil && q.Change.Source != nil {
-		q.Change.Source = c.search.rewrite(rewrite.OnSubplan, q.Change.Source)
+		q.Change.Source = c.trim(q.Change.Source)
 	}
 	own := *q
 	own.CTEs = nil

@@ -12,8 +12,9 @@ import (
 
 // Trim does so to a statement and all within it, without planning it. Joins stay, so that it can still be written down.
 func Trim(q *logical.Query) {
-	*q = *rewrite.Unread(q, nil)
-	collector{map[expr.ColumnID]bool{}, new(mentions), nil, map[*expr.Subquery]bool{}}.query(q)
+	trim := func(q *logical.Query) *logical.Query { return rewrite.Unread(q, nil) }
+	*q = *trim(q)
+	collector{map[expr.ColumnID]bool{}, new(mentions), trim, map[*expr.Subquery]bool{}}.query(q)
 }
 
 // Try plans a statement, and leaves its queries in their places.
