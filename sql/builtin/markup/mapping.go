@@ -229,7 +229,7 @@ func (m *mapping) visible(schema types.OID) ([]types.OID, []string, error) {
 // schemas are those of the database but for the system's.
 func (m *mapping) schemas() ([]types.OID, []string, error) {
 	return m.list("SELECT oid, nspname FROM pg_catalog.pg_namespace WHERE pg_catalog.has_schema_privilege(oid, 'USAGE') " +
-		"AND nspname !~ '^pg_' AND nspname <> 'information_schema' ORDER BY nspname")
+		"AND nspname !~ '^pg_' AND nspname <> 'information_schema' AND oid <> 'pg_datapunk'::regnamespace ORDER BY nspname")
 }
 
 func (m *mapping) find(schema string) (types.OID, error) {
