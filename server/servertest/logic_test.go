@@ -37,6 +37,17 @@ func TestLogicTwoPhase(t *testing.T) {
 	logicOf(t, url, nil, asWanted, "../../testdata/twophase/*.slt")
 }
 
+// TestLogicNewer runs testdata/newer: SQL of PostgreSQL 16 to 18, with the answers of 18.
+func TestLogicNewer(t *testing.T) {
+	url := *oracle
+	if url == "" {
+		url = Start(t)
+	} else if release(plainConn(t, url).ParameterStatus("server_version")) < release("18.0") {
+		t.Skip("the oracle is older than PostgreSQL 18")
+	}
+	logicOf(t, url, nil, asWanted, "../../testdata/newer/*.slt")
+}
+
 // asWanted compares what a block gave with what it should give.
 func asWanted(b *Block, got []string) bool {
 	return strings.Join(got, "\n") == strings.Join(b.Want, "\n")
