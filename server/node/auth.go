@@ -133,6 +133,7 @@ func matched(r *hba.Rule) string {
 
 // proven notes for the log who a client is, if he gets in, and how he proved it.
 func (o *caller) proven(identity, method string, rules *hba.Rules, r *hba.Rule) {
+	o.systemUser = method + ":" + identity
 	o.proof = fmt.Sprintf("identity=\"%s\" method=%s", identity, method)
 	if r != nil {
 		o.proof += fmt.Sprintf(" (%s:%d)", rules.File, r.Line)

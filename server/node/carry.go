@@ -96,6 +96,7 @@ type introduction struct {
 	Remote, Local, Proof string
 	TLS                  *stats.TLS // nil without, and from an older node
 	Role                 types.OID  // that the client authenticated as; 0 from an older node
+	SystemUser           string
 }
 
 // Carry opens a session on the leader, unless it is to run here (pgwire.Backend).
@@ -162,7 +163,7 @@ func (c *caller) dialLeader(ctx context.Context) (*member.Carrier, error) {
 	if carrier == nil {
 		return nil, err
 	}
-	if err := link.Send(carrier, introduction{c.conn.RemoteAddr().String(), c.conn.LocalAddr().String(), c.proof, c.secured, c.role}); err != nil {
+	if err := link.Send(carrier, introduction{c.conn.RemoteAddr().String(), c.conn.LocalAddr().String(), c.proof, c.secured, c.role, c.systemUser}); err != nil {
 		carrier.Close()
 		return nil, err
 	}
@@ -216,7 +217,7 @@ func (n *Node) serveCarried(l *link.Conn) {
 	}
 	conn := carriedConn{l, addressOf(who.Remote), addressOf(who.Local)}
 	c := n.caller(conn)
-	c.carried, c.proof, c.secured, c.role = true, who.Proof, who.TLS, who.Role
+	c.carried, c.proof, c.secured, c.role, c.systemUser = true, who.Proof, who.TLS, who.Role, who.SystemUser
 	c.serve()
 }
 

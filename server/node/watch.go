@@ -30,9 +30,10 @@ type caller struct {
 	client  *journal.Client
 	name    string // of the client's machine, if names are looked up and it has one
 
-	secured *stats.TLS // nil without TLS
-	proof   string     // how the client proved who he is, "" if he was trusted
-	role    types.OID  // that the client authenticated as, or 0
+	secured    *stats.TLS // nil without TLS
+	proof      string     // how the client proved who he is, "" if he was trusted
+	systemUser string     // the same as method:identity
+	role       types.OID  // that the client authenticated as, or 0
 
 	statusOnly  bool // service is closed, and the client gets statusWithoutStore
 	beyondProbe bool // its first statements do more than ask what this node is
@@ -98,7 +99,7 @@ func (c *caller) Open(user, database string, options map[string]string) (pgwire.
 		s.Probed(!c.beyondProbe)
 		c.keyed(c.key, func() { c.service.engine.Cancel(s.PID()) })
 	}
-	own.session.Connected(c.conn.RemoteAddr(), c.conn.LocalAddr(), c.name, c.secured)
+	own.session.Connected(c.conn.RemoteAddr(), c.conn.LocalAddr(), c.name, c.systemUser, c.secured)
 	if conn, ok := c.conn.(syscall.Conn); ok {
 		raw, err := conn.SyscallConn()
 		if err != nil {

@@ -12,6 +12,7 @@ import (
 
 func (n names) CurrentUser() string       { return n.s.user.Name }
 func (n names) SessionUser() string       { return n.s.sessionUser().Name }
+func (n names) SystemUser() string        { return n.s.backend.Status().SystemUser }
 func (n names) CurrentUserOID() types.OID { return n.s.user.OID }
 
 func (n names) Secured(relation types.OID) bool {

@@ -56,8 +56,8 @@ func (s *Session) Status() byte {
 }
 
 // Connected publishes the endpoints of the session's connection.
-func (s *Session) Connected(client, server net.Addr, hostname string, tls *stats.TLS) {
-	s.backend.Connected(client, server, hostname, tls)
+func (s *Session) Connected(client, server net.Addr, hostname, systemUser string, tls *stats.TLS) {
+	s.backend.Connected(client, server, hostname, systemUser, tls)
 }
 
 // backends returns the status of all sessions, ordered by PID.

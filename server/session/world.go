@@ -342,6 +342,7 @@ func (r random) Seed(x float64) {
 	r.s.random = rand.New(rand.NewPCG(math.Float64bits(x), 0x9e3779b97f4a7c15))
 }
 func (r random) Float64() float64 { return r.s.random.Float64() }
+func (r random) Uint64() uint64   { return r.s.random.Uint64() }
 func (r random) Normal() float64  { return r.s.random.NormFloat64() }
 func (r random) Bytes(b []byte) {
 	if _, err := io.ReadFull(r.s.engine.Entropy, b); err != nil {

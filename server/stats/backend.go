@@ -26,7 +26,8 @@ type Status struct {
 	active      datetime.Timestamp // µs spent in statements so far
 	waiting     datetime.Timestamp // µs spent idle in transaction
 	hostname    string
-	tls         *TLS // or nil
+	SystemUser  string // method:identity, or "" if the client did not authenticate
+	tls         *TLS   // or nil
 }
 
 // TLS is how a client's connection is secured.
@@ -37,11 +38,11 @@ type TLS struct {
 
 // Connected records the ends of the session's connection, the name of the client's machine if it is known, and its TLS if it has
 // that.
-func (b *Backend) Connected(client, server net.Addr, name string, secured *TLS) {
+func (b *Backend) Connected(client, server net.Addr, name, systemUser string, secured *TLS) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.mu.Client, b.mu.Server, b.mu.hostname = address(client), address(server), name
-	b.mu.tls = secured
+	b.mu.tls, b.mu.SystemUser = secured, systemUser
 }
 
 func address(a net.Addr) netip.AddrPort {

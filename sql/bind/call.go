@@ -99,6 +99,9 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 		}
 	}
 	if err != nil {
+		fn, fit, err = b.findNewerFunction(n, args, argNames, err)
+	}
+	if err != nil {
 		return nil, b.misplaced(n, err)
 	}
 	if fn == nil { // a cast in functional notation

@@ -41,6 +41,12 @@ func (b *Binder) findFunction(s *scope, parts []string, args []expr.Expr, argNam
 	if all == nil && len(parts) == 1 {
 		all = b.LookupFunctions(name)
 	}
+	return b.chooseFunction(all, parts, args, argNames, n)
+}
+
+// chooseFunction resolves a call among the given overloads. Its results are those of findFunction.
+func (b *Binder) chooseFunction(all []*function.Func, parts []string, args []expr.Expr, argNames []string,
+	n *pg.FuncCall) (*function.Func, candidate, error) {
 	if n == b.called {
 		all = procedures(all)
 	}

@@ -58,6 +58,11 @@ func (b *Binder) findPath(source, target *types.Type, context types.CastContext)
 		}
 		return relabel, nil
 	}
+	if context == types.Explicit {
+		if fn := b.Functions.NewerCast(source, target); fn != nil {
+			return byFunction, fn
+		}
+	}
 	if source.Multi != 0 && source.Multi == target.OID && context == types.Explicit {
 		return byFunction, b.Functions.Func(toMultirange)
 	}

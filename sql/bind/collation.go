@@ -10,6 +10,9 @@ import (
 	"datapunk/types/collate"
 )
 
+// collationAliases maps collations of later PostgreSQL versions to their equivalents in 15. A user's collation takes precedence.
+var collationAliases = map[string]string{"pg_c_utf8": "C.utf8", "unicode": "und-x-icu"}
+
 // Collation finds a collation by name.
 func (b *Binder) Collation(parts []string, location int32) (types.OID, error) {
 	name := parts[len(parts)-1]
@@ -32,6 +35,14 @@ func (b *Binder) Collation(parts []string, location int32) (types.OID, error) {
 		}
 		if c := b.Catalog.Find(desc.Lookup{Class: desc.ClassCollation, Namespace: schema, Name: name}); c != nil {
 			return c.ID().OID, nil
+		}
+	}
+	if len(parts) == 1 || path[0] == types.PgCatalog {
+		if oid, ok := collate.Named(collationAliases[name]); ok {
+			return types.OID(oid), nil
+		}
+		if name == "pg_unicode_fast" {
+			return 0, b.At(pgerr.Unsupported("collation pg_unicode_fast"), location)
 		}
 	}
 	return 0, b.Errorf(location, pgerr.UndefinedObject, "collation \"%s\" for encoding \"UTF8\" does not exist", strings.Join(parts, "."))

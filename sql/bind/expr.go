@@ -8,6 +8,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
+	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -145,19 +146,15 @@ func (b *Binder) constant(n *pg.A_Const) (expr.Expr, error) {
 	case *pg.A_Const_Ival:
 		return expr.NewConst(types.Int4, v.Ival.GetIval()), nil
 	case *pg.A_Const_Fval:
-		text := v.Fval.Fval
-		base := 10 // also behind a zero
-		if strings.ContainsAny(text, "xXoObB") {
-			base = 0
-		}
-		if i, err := strconv.ParseInt(strings.ReplaceAll(text, "_", ""), base, 64); err == nil {
+		text := parser.DecimalText(v.Fval)
+		if i, err := strconv.ParseInt(text, 10, 64); err == nil {
 			if i >= math.MinInt32 && i <= math.MaxInt32 { // -2147483648, whose digits alone are too large
 				return expr.NewConst(types.Int4, int32(i)), nil
 			}
 			return expr.NewConst(types.Int8, i), nil
 		}
 		c := vector.New(types.NumericType, 1)
-		if err := format.ParseText(b.Format, types.NumericType, -1, strings.ReplaceAll(text, "_", ""), c, 0); err != nil {
+		if err := format.ParseText(b.Format, types.NumericType, -1, text, c, 0); err != nil {
 			return nil, b.At(err, n.Location)
 		}
 		c.Const = true

@@ -85,7 +85,7 @@ func (n plainNames) Operator(oid types.OID) string {
 func (n plainNames) Collation(oid types.OID) string { return format.QuoteIdent(n.b.CollationName(oid)) }
 
 func (n plainNames) Function(f *function.Func) string {
-	if f.Schema == types.PgCatalog {
+	if f.Schema == types.PgCatalog && !f.HiddenBy(n.b.LookupFunctions(f.Name)) {
 		return format.QuoteIdent(f.Name)
 	}
 	return format.QuoteIdent(n.b.Catalog.Schema(f.Schema).Name) + "." + format.QuoteIdent(f.Name)

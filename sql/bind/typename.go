@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/parser"
 	"datapunk/types"
 	"datapunk/types/format"
 
@@ -149,7 +150,7 @@ func (b *Binder) typmod(t *types.Type, list []*pg.Node, location int32) (int32, 
 			case *pg.A_Const_Ival:
 				args[i] = strconv.Itoa(int(v.Ival.Ival))
 			case *pg.A_Const_Fval:
-				args[i] = v.Fval.Fval
+				args[i] = parser.DecimalText(v.Fval)
 			case *pg.A_Const_Sval:
 				args[i] = v.Sval.Sval
 			}

@@ -45,8 +45,18 @@ func (b *Binder) Statement(node *pg.Node) (*logical.Query, error) {
 	return b.assigned(node, whole, path, name)
 }
 
-// named finds a column or a variable.
+// named binds a name. SYSTEM_USER, which PostgreSQL 16 reserves, is the function only if nothing else has that name.
 func (b *Binder) named(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
+	e, err := b.columnOrVariable(s, n)
+	if err != nil && len(n.Fields) == 1 && n.Fields[0].GetString_().GetSval() == "system_user" &&
+		(s.columnless || pgerr.Is(err, pgerr.UndefinedColumn)) {
+		return b.call(s, &pg.FuncCall{Funcname: []*pg.Node{pg.MakeStrNode("pg_catalog"), n.Fields[0]}, Location: n.Location})
+	}
+	return e, err
+}
+
+// columnOrVariable finds a column or a variable.
+func (b *Binder) columnOrVariable(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 	if b.Variables == nil {
 		return b.columnRef(s, n)
 	}

@@ -98,9 +98,6 @@ func (b *Binder) xmlNamed(s *scope, x *expr.XML, n *pg.ResTarget) error {
 
 // xmlSerialize binds XMLSERIALIZE: a text, cast to the type that is named.
 func (b *Binder) xmlSerialize(s *scope, n *pg.XmlSerialize) (expr.Expr, error) {
-	if n.Indent {
-		return nil, pgerr.Unsupported("XMLSERIALIZE with INDENT")
-	}
 	e, err := b.expr(s, n.Expr)
 	if err != nil {
 		return nil, err
@@ -113,6 +110,7 @@ func (b *Binder) xmlSerialize(s *scope, n *pg.XmlSerialize) (expr.Expr, error) {
 		return nil, err
 	}
 	x := &expr.XML{Typing: expr.Of(types.Text), Op: expr.XMLSerialize, Args: []expr.Expr{e}, Document: n.Xmloption == pg.XmlOptionType_XMLOPTION_DOCUMENT, As: t, AsMod: mod}
+	x.Indent = n.Indent
 	if b.stored { // the cast is written
 		return x, nil
 	}

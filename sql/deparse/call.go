@@ -187,6 +187,10 @@ func (p *printer) special(n *expr.Call) bool {
 		p.write(" AT TIME ZONE ")
 		p.within(a[0], n, false)
 		p.write(")")
+	case name == "timezone" && len(a) == 1:
+		p.write("(")
+		p.within(a[0], n, false)
+		p.write(" AT LOCAL)")
 	case name == "extract" && len(a) == 2:
 		field, ok := a[0].(*expr.Const)
 		if !ok {

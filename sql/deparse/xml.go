@@ -57,6 +57,9 @@ func (p *printer) xml(n *expr.XML) {
 			expr.StandaloneOmitted: ""}[n.Standalone])
 	case expr.XMLSerialize:
 		p.write(" AS ", p.typeName(n.As, n.AsMod))
+		if n.Indent {
+			p.write(" INDENT")
+		}
 	}
 	p.write(")")
 }

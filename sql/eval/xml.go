@@ -82,6 +82,9 @@ func (s *markup) changed(vals []*vector.Vector, i int) (string, error) {
 		if s.n.Document && s.check(vals[0], i, true, false) != nil {
 			return "", cmp.Or[error](s.env.Interrupt(), pgerr.New(pgerr.NotAnXmlDocument, "not an XML document"))
 		}
+		if s.n.Indent {
+			return xml.Indent(text, s.n.Document)
+		}
 	}
 	return text, nil
 }

@@ -100,7 +100,7 @@ func Equal(a, b Expr) bool {
 		return ok && x.Func == y.Func && x.Spec == y.Spec && x.Star == y.Star && equalLists(x.Args, y.Args) && Equal(x.Filter, y.Filter)
 	case *XML:
 		y, ok := b.(*XML)
-		return ok && x.Op == y.Op && x.Name == y.Name && slices.Equal(x.Names, y.Names) && x.Document == y.Document &&
+		return ok && x.Op == y.Op && x.Name == y.Name && slices.Equal(x.Names, y.Names) && x.Document == y.Document && x.Indent == y.Indent &&
 			x.Standalone == y.Standalone && equalLists(x.Args, y.Args)
 	case *Subquery, *XMLTable, *FileRows, *Default, *CurrentOf:
 		return false

@@ -287,8 +287,9 @@ type (
 		Preserve   bool // XMLPARSE with PRESERVE WHITESPACE, which makes no difference
 		Standalone Standalone
 		// As is the type that XMLSERIALIZE names: its text is cast to that.
-		As    *types.Type
-		AsMod int32
+		As     *types.Type
+		AsMod  int32
+		Indent bool // XMLSERIALIZE … INDENT
 	}
 
 	// XMLTable is XMLTABLE, in FROM.

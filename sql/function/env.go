@@ -79,6 +79,8 @@ type Settings interface {
 type Names interface {
 	CurrentUser() string
 	SessionUser() string
+	// SystemUser returns method:identity as the client authenticated, or "" if it did not.
+	SystemUser() string
 	CurrentUserOID() types.OID
 	Database() string
 	DatabaseOID() types.OID
@@ -119,6 +121,8 @@ type Names interface {
 	Comment(catalog, object types.OID, sub int32) (string, bool)
 	// SerialSequence is pg_get_serial_sequence.
 	SerialSequence(table, column string) (string, bool, error)
+	// ParseType resolves a type name as SQL writes it, and returns the type and its modifier.
+	ParseType(text string) (*types.Type, int32, error)
 	// TypeByOID finds any type.
 	TypeByOID(types.OID) *types.Type
 }
@@ -334,6 +338,7 @@ type Search interface {
 type Random interface {
 	Seed(float64)
 	Float64() float64 // in [0, 1)
+	Uint64() uint64
 	Normal() float64
 	// Bytes fills b from the operating system's generator (gen_random_uuid).
 	Bytes(b []byte)

@@ -62,6 +62,7 @@ type Func struct {
 	Leakproof  bool
 	Volatility Volatility
 	Parallel   byte
+	Since      uint8 // the PostgreSQL version that added it, if later than 15
 	Cost       float32
 	Rows       float32
 	Support    types.OID
@@ -91,7 +92,8 @@ func (f *Func) Acts() bool {
 		return false
 	}
 	switch f.Source {
-	case "drandom", "gen_random_uuid", "clock_timestamp", "timeofday", "pg_random_uuid", "uuid_generate_v4", "uuid_generate_v1", "uuid_generate_v1mc":
+	case "drandom", "gen_random_uuid", "clock_timestamp", "timeofday", "pg_random_uuid", "uuid_generate_v4", "uuid_generate_v1", "uuid_generate_v1mc",
+		"uuidv7", "uuidv7_interval", "int4random", "int8random", "numeric_random", "drandom_normal", "array_sample", "array_shuffle":
 		return false
 	}
 	return true

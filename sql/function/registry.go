@@ -62,6 +62,7 @@ type Registry struct {
 	funcs     map[types.OID]*Func
 	elsewhere map[schemaName][]*Func // of schemas other than pg_catalog
 	byName    map[string][]*Func
+	newer     map[string][]*Func // see newer.go
 	operators map[types.OID]*Operator
 	opsByName map[string][]*Operator
 	list      []*Func
@@ -139,10 +140,7 @@ func New(tables ...Table) (*Registry, error) {
 		}
 	}
 	for _, f := range types.Facts(aggregateFacts) {
-		direct, _ := strconv.Atoi(f[2])
-		r.funcs[types.FactOID(f[0])].Agg = &AggFacts{Kind: f[1][0], Direct: direct, Row: f,
-			SortOp: types.FactOID(f[15]), Transition: types.FactOID(f[3]), TransType: types.FactOID(f[16]),
-			InitialNull: f[20] == `\N`}
+		r.funcs[types.FactOID(f[0])].Agg = readAggregate(f)
 	}
 	for _, f := range types.Facts(operatorFacts) {
 		op := &Operator{OID: types.FactOID(f[0]), Name: f[1], Schema: types.PgCatalog, Owner: 10, CanMerge: f[3] == "t", CanHash: f[4] == "t",
@@ -164,6 +162,7 @@ func New(tables ...Table) (*Registry, error) {
 			}
 		}
 	}
+	r.addNewer(impls, used)
 	for _, key := range slices.Sorted(maps.Keys(impls)) {
 		if !used[key] {
 			return nil, fmt.Errorf("function: kernel %q belongs to no function of facts/proc.tsv", key)
@@ -382,6 +381,13 @@ func readFunc(f []string) *Func {
 		fn.Defaults = Commas(f[19], '\'')
 	}
 	return fn
+}
+
+// readAggregate converts a row of facts/aggregate.tsv.
+func readAggregate(f []string) *AggFacts {
+	direct, _ := strconv.Atoi(f[2])
+	return &AggFacts{Kind: f[1][0], Direct: direct, Row: f, SortOp: types.FactOID(f[15]), Transition: types.FactOID(f[3]),
+		TransType: types.FactOID(f[16]), InitialNull: f[20] == `\N`}
 }
 
 // braced splits {a,b,""} as array_out prints simple elements.

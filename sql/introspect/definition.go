@@ -71,6 +71,9 @@ func (n Names) Class(oid types.OID, name string) string {
 }
 
 func (n Names) Function(f *function.Func) string {
+	if f.Since != 0 && f.HiddenBy(Inspector{n.s}.functions(n.snapshot, 0, f.Name)) {
+		return n.ident("pg_catalog") + "." + n.ident(f.Name)
+	}
 	if f.Schema == types.PgCatalog || (Inspector{n.s}).visible(n.snapshot, f) {
 		return n.ident(f.Name)
 	}

@@ -288,17 +288,30 @@ func (n Inspector) visible(snapshot catalog.Snapshot, f *function.Func) bool {
 
 // typeNamed reads a type's name.
 func (n Inspector) typeNamed(snapshot catalog.Snapshot, text string) (*types.Type, error) {
+	t, _, err := n.parseType(snapshot, text)
+	return t, err
+}
+
+// ParseType implements function.Names.
+func (n Inspector) ParseType(text string) (*types.Type, int32, error) {
+	snapshot, err := n.s.Catalog()
+	if err != nil {
+		return nil, 0, err
+	}
+	return n.parseType(snapshot, text)
+}
+
+func (n Inspector) parseType(snapshot catalog.Snapshot, text string) (t *types.Type, mod int32, err error) {
 	parsed, err := parser.ParseTypeName(text)
-	var t *types.Type
 	if err == nil {
-		t, _, err = n.s.Binder(text, snapshot).TypeName(parsed)
+		t, mod, err = n.s.Binder(text, snapshot).TypeName(parsed)
 	}
 	if err != nil {
 		e := pgerr.Of(err)
 		e.Position = 0
-		return nil, e
+		return nil, 0, e
 	}
-	return t, nil
+	return t, mod, nil
 }
 
 // signature takes name(type, …) apart.

@@ -1,6 +1,7 @@
 package parser
 
 import (
+	"math/big"
 	"strconv"
 	"strings"
 
@@ -25,7 +26,7 @@ func ConstText(n *pg.Node) string {
 	case *pg.A_Const_Ival:
 		return strconv.Itoa(int(v.Ival.GetIval()))
 	case *pg.A_Const_Fval:
-		return v.Fval.Fval
+		return DecimalText(v.Fval)
 	case *pg.A_Const_Sval:
 		return v.Sval.Sval
 	case *pg.A_Const_Boolval:
@@ -52,4 +53,18 @@ func OptionOn(d *pg.DefElem) (bool, error) {
 		return true, nil
 	}
 	return false, pgerr.Newf(pgerr.SyntaxError, "%s requires a Boolean value", d.Defname)
+}
+
+// maxLiteralBits exceeds the size of the largest numeric.
+const maxLiteralBits = 1 << 19
+
+// DecimalText returns a numeric literal in decimal and without underscores. The grammar converts only those that fit in 32 bits.
+func DecimalText(literal *pg.Float) string {
+	text := strings.ReplaceAll(literal.GetFval(), "_", "")
+	if strings.ContainsAny(text, "xXoObB") && len(text) <= maxLiteralBits {
+		if n, ok := new(big.Int).SetString(text, 0); ok {
+			return n.String()
+		}
+	}
+	return text
 }

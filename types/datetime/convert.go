@@ -137,6 +137,18 @@ func ZoneArgument(name string, t Timestamp, local bool) (*Zone, error) {
 	return &Zone{name: a.Name, offset: off, abbrev: a.Name}, nil
 }
 
+// ArithmeticZone resolves the zone argument of date_add and generate_series. A dynamic abbreviation stands for its underlying zone.
+func ArithmeticZone(name string) (*Zone, error) {
+	a, isAbbrev, z, err := lookupZoneOrAbbrev(strings.Clone(name))
+	switch {
+	case !isAbbrev:
+		return z, err
+	case a.Zone != "":
+		return LoadZone(a.Zone)
+	}
+	return FixedZone(a.Offset), nil
+}
+
 // LastZone is ZoneArgument for row after row, which mostly name the same zone.
 type LastZone struct {
 	name string

@@ -375,6 +375,8 @@ func ExtractInterval(name string, v Interval) (Part, error) {
 		return Part{units: f.hour}, nil
 	case kDay:
 		return Part{units: f.day}, nil
+	case kWeek:
+		return Part{units: f.day / 7}, nil
 	case kMonth:
 		return Part{units: f.mon}, nil
 	case kQuarter:

@@ -22,6 +22,7 @@ type templateReader struct {
 	d, dd, ddd, mm, year, bc     int
 	ww, w, cc, j, yearDigits     int
 	zoneSign, zoneHour, zoneMin  int
+	abbreviation                 *Abbreviation // read by TZ
 	clock12                      bool
 	precision                    int // to which the result is rounded, of FF1 to FF6; 0 if there is none
 }
@@ -292,20 +293,8 @@ func (t *templateReader) field(n *node, i, extra int) (err error) {
 			err = t.set(&t.mm, 12-v, n)
 		}
 		return err
-	case "TZ", "OF":
-		return pgerr.Newf(pgerr.FeatureNotSupported, "formatting field \"%s\" is only supported in to_char", n.pat.name)
-	case "TZH":
-		t.zoneSign = 1
-		if t.s != "" && (t.s[0] == '+' || t.s[0] == '-' || t.s[0] == ' ') {
-			if t.s[0] == '-' {
-				t.zoneSign = -1
-			}
-			t.s = t.s[1:]
-		} else if p := len(t.in) - len(t.s); extra > 0 && p > 0 && t.in[p-1] == '-' {
-			t.zoneSign = -1
-		}
-		_, err = t.integer(&t.zoneHour, 2, i)
-		return err
+	case "TZ", "OF", "TZH":
+		return t.zoneField(n, i, extra)
 	case "TZM":
 		if t.zoneSign == 0 {
 			t.zoneSign = 1
@@ -391,6 +380,40 @@ func (t *templateReader) field(n *node, i, extra int) (err error) {
 				t.skipChar()
 			}
 		}
+	}
+	return err
+}
+
+// maxAbbreviation is the length limit of a time zone abbreviation.
+const maxAbbreviation = 10
+
+// zoneField reads TZH (signed hours), OF (also minutes) or TZ (an abbreviation, else as OF).
+func (t *templateReader) zoneField(n *node, i, extra int) error {
+	if n.pat.id == "TZ" && t.s != "" {
+		for length := min(len(t.s), maxAbbreviation); length > 0; length-- {
+			if a, ok := abbreviations()[strings.ToLower(t.s[:length])]; ok {
+				t.abbreviation, t.zoneSign, t.s = &a, 0, t.s[length:]
+				return nil
+			}
+		}
+		if c := t.s[0] | 0x20; c >= 'a' && c <= 'z' {
+			return pgerr.Newf(pgerr.InvalidDatetimeFormat, "invalid value \"%s\" for \"%s\"", t.s, n.pat.name).
+				WithDetail("Time zone abbreviation is not recognized.")
+		}
+	}
+	t.zoneSign = 1
+	if t.s != "" && (t.s[0] == '+' || t.s[0] == '-' || t.s[0] == ' ') {
+		if t.s[0] == '-' {
+			t.zoneSign = -1
+		}
+		t.s = t.s[1:]
+	} else if p := len(t.in) - len(t.s); extra > 0 && p > 0 && t.in[p-1] == '-' {
+		t.zoneSign = -1
+	}
+	_, err := t.integer(&t.zoneHour, 2, i)
+	if err == nil && n.pat.id != "TZH" && strings.HasPrefix(t.s, ":") {
+		t.s = t.s[1:]
+		_, err = t.integer(&t.zoneMin, 2, i)
 	}
 	return err
 }
@@ -533,6 +556,12 @@ func (t *templateReader) result(f *fields, typeName string) (zone string, err er
 		}
 		f.zone = -t.zoneSign * (t.zoneHour*60 + t.zoneMin) * 60
 		zone = "set"
+	} else if a := t.abbreviation; a != nil {
+		offset := a.Offset
+		if a.Zone != "" && validJulian(f.year, f.mon) {
+			offset, _ = a.offsetLocal(f)
+		}
+		f.zone, zone = -offset, "set"
 	}
 	return zone, nil
 }

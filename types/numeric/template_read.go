@@ -40,7 +40,8 @@ func ToNumber(s, format string) (d Decimal, ok bool, err error) {
 		return d, false, pgerr.New(pgerr.FeatureNotSupported, "\"EEEE\" not supported for input")
 	}
 	if t.has(flagRoman) {
-		return d, false, pgerr.New(pgerr.FeatureNotSupported, "\"RN\" not supported for input")
+		d, err = t.readRoman(s)
+		return d, err == nil, err
 	}
 	r := numberReader{t: t, s: s, sign: ' '}
 	r.run()
@@ -171,4 +172,41 @@ func (r *numberReader) digit(id string) {
 		// where the sign of MI, PL and SG stands is not known
 		r.sign = c
 	}
+}
+
+// readRoman reads input by a template that contains RN.
+func (t *template) readRoman(s string) (Decimal, error) {
+	seen := false
+	for _, p := range t.pieces {
+		switch id := strings.ToUpper(p.id); {
+		case id == "RN" && seen:
+			return Decimal{}, pgerr.New(pgerr.SyntaxError, "cannot use \"RN\" twice")
+		case id == "RN":
+			seen = true
+		case id != "" && id != "FM" && (id != "9" || !seen):
+			return Decimal{}, pgerr.New(pgerr.SyntaxError, "\"RN\" is incompatible with other formats").
+				WithDetail("\"RN\" may only be used together with \"FM\".")
+		case id == "" && !seen:
+			_, width := utf8.DecodeRuneInString(s)
+			s = s[width:]
+		}
+	}
+	if s == "" {
+		return Parse(" ") // the error of any template for empty input
+	}
+	s = strings.TrimLeft(s, " \t\n\v\f\r")
+	const longest = len("MMMDCCCLXXXVIII")
+	numeral := strings.ToUpper(s[:min(longest, len(s)-len(strings.TrimLeft(s, "IVXLCDMivxlcdm")))])
+	var value, previous int64
+	for _, c := range numeral {
+		digit := [...]int64{1, 5, 10, 50, 100, 500, 1000}[strings.IndexRune("IVXLCDM", c)]
+		if value += digit; previous < digit {
+			value -= 2 * previous
+		}
+		previous = digit
+	}
+	if !strings.EqualFold(strings.TrimSpace(t.roman(value)), numeral) { // only the canonical spelling is valid
+		return Decimal{}, pgerr.New(pgerr.InvalidTextRepresentation, "invalid Roman numeral")
+	}
+	return FromInt64(value), nil
 }

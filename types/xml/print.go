@@ -45,8 +45,10 @@ func AppendEscaped(dst []byte, text string) []byte {
 }
 
 type printer struct {
-	dst   []byte
-	ascii bool // attributes of a part of a document have numbers for other characters
+	dst    []byte
+	ascii  bool // attributes of a part of a document have numbers for other characters
+	indent bool // children go on lines of their own
+	level  int
 }
 
 // foreign lists the namespaces that a node's elements and attributes have from elements around it.
@@ -136,9 +138,7 @@ func (w *printer) element(n *Node, spaces []*Node) {
 		return
 	}
 	w.write(">")
-	for _, c := range n.Children {
-		w.node(c, nil)
-	}
+	w.children(n)
 	w.write("</", name, ">")
 }
 

@@ -13,6 +13,7 @@ import (
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 	"datapunk/sql/routine"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -237,7 +238,7 @@ func (b *Binder) grantObjects(g *logical.Grant, n *pg.GrantStmt, class privilege
 
 // largeObject finds a large object by OID.
 func (b *Binder) largeObject(n *pg.Node) (desc.ID, error) {
-	text := n.GetFloat().GetFval()
+	text := parser.DecimalText(n.GetFloat())
 	if i := n.GetInteger(); i != nil {
 		text = strconv.Itoa(int(i.Ival))
 	}

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
+	"datapunk/sql/parser"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
@@ -19,7 +20,7 @@ func optionText(n *pg.Node) string {
 		return strconv.Itoa(int(i.Ival))
 	}
 	if f := n.GetFloat(); f != nil {
-		return f.Fval
+		return parser.DecimalText(f)
 	}
 	if s := n.GetString_(); s != nil {
 		return s.Sval

@@ -5,19 +5,73 @@ import (
 	"math"
 
 	"datapunk/sql/builtin/loop"
+	"datapunk/sql/builtin/order"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/collate"
 	"datapunk/types/kernel"
+	"datapunk/types/record"
 	"datapunk/types/vector"
 )
 
 func extremes(t function.Table) {
 	for _, name := range []string{"int2", "int4", "int8", "float4", "float8", "numeric", "text", "bpchar", "date", "time",
-		"timetz", "timestamp", "timestamptz", "interval", "oid", "tid", "anyarray", "anyenum", "pg_lsn", "xid8", "inet", "money"} {
+		"timetz", "timestamp", "timestamptz", "interval", "oid", "tid", "anyarray", "anyenum", "pg_lsn", "xid8", "inet", "money", "bytea"} {
 		t["min("+name+")"] = agg(func(c *function.Call) function.Aggregator { return newExtreme(c, -1) })
 		t["max("+name+")"] = agg(func(c *function.Call) function.Aggregator { return newExtreme(c, 1) })
 	}
+	t["min(record)"] = agg(func(c *function.Call) function.Aggregator { return newRecordExtreme(c, -1) })
+	t["max(record)"] = agg(func(c *function.Call) function.Aggregator { return newRecordExtreme(c, 1) })
+	t["any_value(anyelement)"] = agg(func(c *function.Call) function.Aggregator {
+		// If all values compare equal, the first one stays.
+		equal := func(*vector.Vector, int, *vector.Vector, int) int { return 0 }
+		return &extreme{compare: equal, best: vector.New(c.Args[0], 1), limit: firstLimit}
+	})
+}
+
+// newRecordExtreme is min or max of records, whose comparison fails for fields that have no order or differ in type.
+func newRecordExtreme(c *function.Call, want int) function.Aggregator {
+	a := &extreme{want: want, best: vector.New(c.Args[0], 1), limit: firstLimit}
+	a.compare = func(x *vector.Vector, i int, y *vector.Vector, j int) (result int) {
+		if a.err == nil {
+			result, a.err = order.Records(c, y.Bytes(j), x.Bytes(i))
+		}
+		return -result
+	}
+	if t := c.Args[0].Root(); t.Kind == types.Composite {
+		return &rowExtreme{a, c}
+	}
+	return a
+}
+
+// rowExtreme is min or max of a composite type. The result is an anonymous record, which must carry the field names itself.
+type rowExtreme struct {
+	*extreme
+	call *function.Call
+}
+
+func (a *rowExtreme) Merge(other function.Aggregator, from, to int) error {
+	return a.extreme.Merge(other.(*rowExtreme).extreme, from, to)
+}
+
+func (a *rowExtreme) Result(first, n int, out *vector.Vector) error {
+	var list []string
+	for _, f := range a.call.Args[0].Root().Fields {
+		list = append(list, f.Name)
+	}
+	names := record.NewNames(list)
+	for i := range n {
+		if a.best.Null(first + i) {
+			out.SetNull(i)
+			continue
+		}
+		fields, err := record.Decode(a.best.Bytes(first+i), a.call.Env.Names.TypeByOID)
+		if err != nil {
+			return err
+		}
+		out.SetBytes(i, record.AppendNamed(nil, names, fields, 0))
+	}
+	return nil
 }
 
 func newExtreme(c *function.Call, want int) function.Aggregator {
@@ -37,7 +91,8 @@ func newExtreme(c *function.Call, want int) function.Aggregator {
 	case types.Float64:
 		return &extremeOf[float64]{want: want, zeros: true, compare: compareZeros}
 	}
-	return &extreme{same: t.Phys == types.Bool || t == types.Text && !collate.Loose(uint32(c.Collation)), want: want, compare: kernel.Comparer(c.Args[0], c.Collation),
+	return &extreme{same: t.Phys == types.Bool || t == types.Bytea || t == types.Text && !collate.Loose(uint32(c.Collation)),
+		want: want, compare: kernel.Comparer(c.Args[0], c.Collation),
 		undecided: c.Collation == types.NoCollation, best: vector.New(c.Args[0], 1), limit: firstLimit}
 }
 
@@ -118,6 +173,7 @@ type extreme struct {
 	best      *vector.Vector
 	n         int
 	limit     int
+	err       error // the first failure of compare
 }
 
 // Orderless tells whether it does not matter which of equal values is kept.
@@ -155,7 +211,7 @@ func (a *extreme) Add(groups []int32, args []*vector.Vector, sel []int32) error 
 		a.best = fresh
 		a.limit = max(firstLimit, 4*fresh.HeapBytes())
 	}
-	return nil
+	return a.err
 }
 
 func (a *extreme) Merge(other function.Aggregator, from, to int) error {
@@ -166,7 +222,7 @@ func (a *extreme) Merge(other function.Aggregator, from, to int) error {
 	if !o.best.Null(from) && (a.best.Null(to) || a.compare(o.best, from, a.best, to)*a.want > 0) {
 		a.best.Set(to, o.best, from)
 	}
-	return nil
+	return a.err
 }
 
 func (a *extreme) Result(first, n int, out *vector.Vector) error {

@@ -34,6 +34,7 @@ func Table() function.Table {
 	}
 	searches(t)
 	makers(t)
+	reorderings(t)
 	containment(t)
 	return t
 }

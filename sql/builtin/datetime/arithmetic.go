@@ -38,6 +38,9 @@ func arithmetic(t function.Table) {
 	t["timestamptz_mi_interval"] = function.Map2C(func(c *function.Call, u timestamp, v interval) (timestamp, error) {
 		return u.SubIntervalIn(v, zone(c))
 	})
+	t["date_add(timestamptz,interval)"], t["date_subtract(timestamptz,interval)"] = t["timestamptz_pl_interval"], t["timestamptz_mi_interval"]
+	t["date_add(timestamptz,interval,text)"] = inNamedZone(timestamp.AddIn)
+	t["date_subtract(timestamptz,interval,text)"] = inNamedZone(timestamp.SubIntervalIn)
 	t["interval_pl_timestamp(interval,timestamp)"] = function.Map2E(func(v interval, u timestamp) (timestamp, error) { return u.Add(v) })
 	t["interval_pl_timestamptz(interval,timestamptz)"] = function.Map2C(func(c *function.Call, v interval, u timestamp) (timestamp, error) { return plus(c, u, v) })
 	t["time_pl_interval"] = function.Map2(clock.Add)
@@ -78,4 +81,15 @@ func arithmetic(t function.Table) {
 	t["date_finite"] = function.Map1(date.IsFinite)
 	t["timestamp_finite"] = function.Map1(timestamp.IsFinite)
 	t["interval_finite"] = function.Map1(func(interval) bool { return true })
+}
+
+// inNamedZone makes a kernel that does interval arithmetic in the zone that its third argument names.
+func inNamedZone(f func(timestamp, interval, *datetime.Zone) (timestamp, error)) function.Impl {
+	return function.Map3E(func(u timestamp, v interval, name string) (timestamp, error) {
+		z, err := datetime.ArithmeticZone(name)
+		if err != nil {
+			return 0, err
+		}
+		return f(u, v, z)
+	})
 }

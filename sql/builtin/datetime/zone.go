@@ -5,8 +5,12 @@ import (
 	"datapunk/types/datetime"
 )
 
-// zones adds AT TIME ZONE.
+// zones adds AT TIME ZONE and AT LOCAL.
 func zones(t function.Table) {
+	t["timezone(timestamp)"], t["timezone(timestamptz)"] = t["timestamp_timestamptz"], t["timestamptz_timestamp"]
+	t["timezone(timetz)"] = function.Map1C(func(c *function.Call, u clockTZ) (clockTZ, error) {
+		return u.In(zone(c), timestamp(c.Env.Clock.Transaction())), nil
+	})
 	t["timestamp_zone"] = function.Map2C(func(c *function.Call, name string, u timestamp) (timestamp, error) {
 		if !u.IsFinite() {
 			return u, nil

@@ -17,8 +17,9 @@ func Table() function.Table {
 		"texttoxml": function.Map1C(func(c *function.Call, text string) (string, error) {
 			return text, xml.Check(text, c.Env.Format.XMLDocument, c.Env.Format.Warn)
 		}),
-		"xmltotext":  function.Map1(func(value string) string { return value }),
-		"xmlcomment": function.Map1E(comment),
+		"xmltotext":     function.Map1(func(value string) string { return value }),
+		"xmlcomment":    function.Map1E(comment),
+		"xmltext(text)": function.Map1(strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", `"`, "&quot;", "\r", "&#13;").Replace),
 		"xmlvalidate": function.Map2E(func(string, string) (bool, error) {
 			return false, pgerr.New(pgerr.FeatureNotSupported, "xmlvalidate is not implemented")
 		}),

@@ -17,6 +17,8 @@ func Table() function.Table {
 	floats(t)
 	numerics(t)
 	trigonometry(t)
+	randoms(t)
+	specialFunctions(t)
 	casts(t)
 	scaledFirst(t)
 	hashes(t)

@@ -176,6 +176,11 @@ func compareRecords(c *function.Call, need string, a, b []byte) (int, error) {
 	return 0, nil
 }
 
+// Records compares two encoded records as the operator < does.
+func Records(c *function.Call, a, b []byte) (int, error) {
+	return compareRecords(c, "a comparison function", a, b)
+}
+
 // compareImages orders records of like fields by their bytes.
 func compareImages(a, b []byte) (int, error) {
 	x, _ := record.Types(a)

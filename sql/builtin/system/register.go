@@ -62,6 +62,19 @@ func registers(t function.Table) {
 			return int64(found), true, nil
 		})
 	}
+	t["to_regtypemod(text)"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (int32, bool, error) {
+		_, mod, err := c.Env.Names.ParseType(args[0].String(i))
+		if pgerr.Is(err, pgerr.UndefinedObject) || pgerr.Is(err, pgerr.UndefinedSchema) {
+			return 0, false, nil
+		}
+		return mod, true, err
+	})
+	t["pg_basetype(regtype)"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (int64, bool, error) {
+		if t := typeByOID(c, oid(args[0], i)); t != nil {
+			return int64(t.Undomained().OID), true, nil
+		}
+		return 0, false, nil
+	})
 	t["text_regclass"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 		return format.ParseText(c.Env.Format, types.Regclass, -1, args[0].String(i), out, i)
 	})

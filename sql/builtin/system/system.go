@@ -34,6 +34,8 @@ func Table() function.Table {
 	privileges(t)
 	definitions(t)
 	registers(t)
+	uuids(t)
+	inputChecks(t)
 	t["currtid_byrelname"] = maybe(latest)
 	descriptions(t)
 	sizes(t)
@@ -115,6 +117,10 @@ func oidParam(oid types.OID) *vector.Vector { return vector.Value(types.Oid, int
 func sessions(t function.Table) {
 	t["current_user"] = value(func(c *function.Call) string { return c.Env.Names.CurrentUser() })
 	t["session_user"] = value(func(c *function.Call) string { return c.Env.Names.SessionUser() })
+	t["system_user()"] = maybe(func(c *function.Call, _ []*vector.Vector, _ int) (string, bool, error) {
+		name := c.Env.Names.SystemUser()
+		return name, name != "", nil
+	})
 	t["current_database"] = value(func(c *function.Call) string { return c.Env.Names.Database() })
 	t["current_schema"] = maybe(func(c *function.Call, _ []*vector.Vector, _ int) (string, bool, error) {
 		if err := c.Env.Names.MakeCurrentSchema(c.Env.Context); err != nil {
@@ -221,13 +227,6 @@ func sessions(t function.Table) {
 	})
 	t["pg_stat_reset_single_function_counters"] = void(func(c *function.Call, args []*vector.Vector, i int) error {
 		c.Env.State.ResetCalls(oid(args[0], i))
-		return nil
-	})
-	t["gen_random_uuid"] = function.Row(func(c *function.Call, _ []*vector.Vector, i int, out *vector.Vector) error {
-		var u [16]byte
-		c.Env.Random.Bytes(u[:])
-		u[6], u[8] = u[6]&0x0f|0x40, u[8]&0x3f|0x80
-		out.SetBytes(i, u[:])
 		return nil
 	})
 }

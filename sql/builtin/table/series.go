@@ -15,6 +15,7 @@ func series(t function.Table) {
 	t["generate_series_numeric"], t["generate_series_step_numeric"] = function.Impl{Set: decimals}, function.Impl{Set: decimals}
 	t["generate_series_timestamp"] = function.Impl{Set: moments(false)}
 	t["generate_series_timestamptz"] = function.Impl{Set: moments(true)}
+	t["generate_series(timestamptz,timestamptz,interval,text)"] = function.Impl{Set: moments(true)}
 }
 
 func zeroStep() error { return pgerr.New(pgerr.InvalidParameterValue, "step size cannot equal zero") }
@@ -126,7 +127,12 @@ func moments(zoned bool) function.SetKernel {
 			return nil, zeroStep()
 		}
 		s.forward = direction > 0
-		if zoned {
+		if len(args) > 3 {
+			var err error
+			if s.zone, err = datetime.ArithmeticZone(args[3].String(0)); err != nil {
+				return nil, err
+			}
+		} else if zoned {
 			s.zone = datetime.UTC
 			if f := c.Env.Format; f != nil && f.Datetime != nil && f.Datetime.Zone != nil {
 				s.zone = f.Datetime.Zone

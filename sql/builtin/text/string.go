@@ -325,4 +325,8 @@ func strings_(t function.Table) {
 	t["split_part"] = function.Map3E(splitPart)
 	t["to_hex32"] = function.Map1(func(n int32) string { return strconv.FormatUint(uint64(uint32(n)), 16) })
 	t["to_hex64"] = function.Map1(func(n int64) string { return strconv.FormatUint(uint64(n), 16) })
+	for name, base := range map[string]int{"to_bin": 2, "to_oct": 8} {
+		t[name+"(int4)"] = function.Map1(func(n int32) string { return strconv.FormatUint(uint64(uint32(n)), base) })
+		t[name+"(int8)"] = function.Map1(func(n int64) string { return strconv.FormatUint(uint64(n), base) })
+	}
 }

@@ -40,6 +40,8 @@ func Table() function.Table {
 	formats(t)
 	encodings(t)
 	unicodes(t)
+	unicodeProperties(t)
+	byteaConversions(t)
 	identifiers(t)
 	regexes(t)
 	for what, names := range exact {
