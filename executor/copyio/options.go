@@ -18,9 +18,11 @@ type Options struct {
 	utility.CopyFormat
 	Freeze   bool
 	Encoding *charset.Set // nil: the client's
+	OnError  OnError
 
 	forceQuote, forceNull, forceNotNull []string
 	match                               bool
+	forceNullAll, forceNotNullAll       bool
 }
 
 // Resolve finds the columns that options name; relation is nil for a query.
@@ -41,6 +43,12 @@ func (f *Options) Resolve(columns []string, relation *desc.Relation) error {
 			out[i] = true
 		}
 		return out, nil
+	}
+	if f.forceNullAll {
+		f.forceNull = columns
+	}
+	if f.forceNotNullAll {
+		f.forceNotNull = columns
 	}
 	var err error
 	if f.ForceQuote, err = find(f.forceQuote, "FORCE_QUOTE"); err != nil {
@@ -68,6 +76,9 @@ type Option struct {
 func ReadOptions(list []Option) (*Options, error) {
 	var nodes []*pg.Node
 	for _, o := range list {
+		if slices.Contains([]string{"default", "on_error", "log_verbosity", "reject_limit"}, o.Name) {
+			return nil, pgerr.Unsupported("option \"%s\" outside a COPY statement", o.Name)
+		}
 		arg := pg.MakeStrNode(o.Value)
 		if o.Columns != nil {
 			var names []*pg.Node
@@ -125,15 +136,16 @@ func ParseOptions(sql string, options []*pg.Node, from bool) (*Options, error) {
 				return nil, pgerr.New(pgerr.InvalidParameterValue, "argument to option \"encoding\" must be a valid encoding name").At(parser.Position(sql, int(d.Location)))
 			}
 		case "force_quote":
-			if d.Arg.GetAStar() != nil {
-				f.ForceAll = true
-			} else {
-				f.forceQuote = nodeNames(d.Arg)
-			}
+			f.forceQuote, f.ForceAll, err = columnList(sql, d)
 		case "force_null":
-			f.forceNull = nodeNames(d.Arg)
+			f.forceNull, f.forceNullAll, err = columnList(sql, d)
 		case "force_not_null":
-			f.forceNotNull = nodeNames(d.Arg)
+			f.forceNotNull, f.forceNotNullAll, err = columnList(sql, d)
+		case "default":
+			value, err = requiredText(d)
+			f.Default = &value
+		case "on_error", "log_verbosity", "reject_limit":
+			err = f.OnError.parse(sql, d, from)
 		default:
 			return nil, pgerr.Newf(pgerr.SyntaxError, "option \"%s\" not recognized", name).At(parser.Position(sql, int(d.Location)))
 		}
@@ -209,15 +221,50 @@ func (f *Options) check(texts map[string]string, given map[string]bool, from boo
 		return unsupported("COPY delimiter must not appear in the NULL specification")
 	case f.CSV && strings.IndexByte(f.Null, f.Quote) >= 0:
 		return unsupported("CSV quote character must not appear in the NULL specification")
+	case f.Binary && f.OnError.Ignore:
+		return pgerr.New(pgerr.SyntaxError, "only ON_ERROR STOP is allowed in BINARY mode")
+	case f.OnError.RejectLimit > 0 && !f.OnError.Ignore:
+		return invalid("COPY REJECT_LIMIT requires ON_ERROR to be set to IGNORE")
+	}
+	switch marker := f.Default; {
+	case marker == nil:
+	case f.Binary:
+		return pgerr.New(pgerr.SyntaxError, "cannot specify DEFAULT in BINARY mode")
+	case strings.ContainsAny(*marker, "\r\n"):
+		return invalid("COPY default representation cannot use newline or carriage return")
+	case !from:
+		return unsupported("COPY DEFAULT cannot be used with COPY TO")
+	case strings.IndexByte(*marker, f.Delimiter) >= 0:
+		return unsupported("COPY delimiter character must not appear in the DEFAULT specification")
+	case f.CSV && strings.IndexByte(*marker, f.Quote) >= 0:
+		return unsupported("CSV quote character must not appear in the DEFAULT specification")
+	case *marker == f.Null:
+		return unsupported("NULL specification and DEFAULT specification cannot be the same")
 	}
 	return nil
 }
 
-// nodeNames are the texts of a list of names.
-func nodeNames(n *pg.Node) []string {
-	var out []string
-	for _, item := range n.GetList().GetItems() {
-		out = append(out, item.GetString_().GetSval())
+// columnList parses the argument of an option that takes column names or *.
+func columnList(sql string, d *pg.DefElem) (names []string, all bool, err error) {
+	if all = d.Arg.GetAStar() != nil; !all && d.Arg.GetList() == nil {
+		return nil, false, pgerr.Newf(pgerr.InvalidParameterValue, "argument to option \"%s\" must be a list of column names", d.Defname).
+			At(parser.Position(sql, int(d.Location)))
 	}
-	return out
+	for _, item := range d.Arg.GetList().GetItems() {
+		names = append(names, item.GetString_().GetSval())
+	}
+	return names, all, nil
+}
+
+// requiredText returns the argument of an option that must have one.
+func requiredText(d *pg.DefElem) (string, error) {
+	switch {
+	case d.Arg == nil:
+		return "", pgerr.Newf(pgerr.SyntaxError, "%s requires a parameter", d.Defname)
+	case d.Arg.GetFloat() != nil:
+		return d.Arg.GetFloat().Fval, nil
+	case d.Arg.GetAStar() != nil:
+		return "*", nil
+	}
+	return parser.ConstText(d.Arg), nil
 }

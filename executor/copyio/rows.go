@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"runtime/debug"
+	"slices"
 	"sync"
 
 	"datapunk/executor/utility"
@@ -30,14 +31,16 @@ type Source interface {
 // Rows turns lines into batches. Where nothing can tell how far it is, a goroutine reads
 // the next batch while one is inserted.
 type Rows struct {
-	source Source
-	format *format.Context
-	reader *utility.CopyReader
-	binary *utility.BinaryReader // instead, or nil
-	cols   []logical.Col
-	table  string
-	total  int // rows given so far
-	now    *parsedBatch
+	source  Source
+	format  *format.Context
+	reader  *utility.CopyReader
+	binary  *utility.BinaryReader // instead, or nil
+	cols    []logical.Col
+	flags   []logical.Col // see Target.DefaultFlags
+	rejects *Rejects
+	table   string
+	total   int // rows given so far
+	now     *parsedBatch
 	// single: triggers see each line before the next is read, and say which one it is.
 	single bool
 	clock  func() datetime.Timestamp
@@ -53,6 +56,9 @@ type Target struct {
 	Table   string
 	Columns []logical.Col
 	Single  bool // triggers are to see each line before the next is read
+	// DefaultFlags follow Columns in a batch. Each is true where the column with its number has the DEFAULT marker.
+	DefaultFlags []logical.Col
+	Rejects      *Rejects // nil unless rows with invalid values are skipped
 }
 
 // NewRows begins to read what a source sends in a character set. Only Next needs the clock.
@@ -62,6 +68,7 @@ func NewRows(source Source, into Target, layout utility.CopyFormat, values *form
 		source, decode = &decoder{Source: source, set: set}, charset.UTF8.Decode
 	}
 	c := &Rows{source: source, format: values, reader: utility.NewCopyReader(source, decode, layout), cols: into.Columns, table: into.Table, single: into.Single, clock: clock}
+	c.flags, c.rejects = into.DefaultFlags, into.Rejects
 	if layout.Binary {
 		c.binary = utility.NewBinaryReader(source)
 	}
@@ -85,6 +92,13 @@ func (c *Rows) Next(max int) (*vector.Batch, error) {
 	switch {
 	case c.now != nil && c.now.err != nil:
 		return nil, nil // the end
+	case c.rejects != nil: // no read-ahead, since only the session may send notices
+		if c.single {
+			max = 1
+		}
+		for c.now = c.read(c.now, max); c.now.N == 0 && c.now.err == nil; {
+			c.now = c.read(c.now, max)
+		}
 	case c.single:
 		c.now = c.read(c.now, 1)
 	case c.ahead == nil && (c.now == nil || !c.independent()):
@@ -203,18 +217,27 @@ const maxBatchDelay = 100_000 // µs
 func (c *Rows) read(b *parsedBatch, max int) *parsedBatch {
 	if b == nil {
 		b = &parsedBatch{}
-		for _, col := range c.cols {
+		for _, col := range slices.Concat(c.cols, c.flags) {
 			b.Cols = append(b.Cols, vector.New(col.Type, max))
 		}
 	}
 	for i, col := range c.cols {
 		b.Cols[i].Init(col.Type, max)
 	}
+	for _, flag := range b.Cols[len(c.cols):] {
+		flag.Init(types.BoolType, max)
+	}
 	b.N, b.lines, b.texts, b.err = 0, b.lines[:0], b.texts[:0], nil
 	began := c.clock()
 	for size := 0; b.N < max && size < vector.MaxBytes && b.err == nil; {
 		length, err := c.readRow(b.Cols, b.N)
 		size += length
+		if err == errSkipped {
+			for _, v := range b.Cols {
+				v.Nulls.Clear(b.N)
+			}
+			continue
+		}
 		if err != nil {
 			b.err = err
 			if err != io.EOF {
@@ -269,14 +292,24 @@ func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 	if len(fields) > len(c.cols) {
 		return c.broken("extra data after last expected column")
 	}
+	flag := 0
 	for k, col := range c.cols {
 		if k >= len(fields) {
 			return c.broken("missing data for column \"" + col.Name + "\"")
+		}
+		hasDefault := flag < len(c.flags) && c.flags[flag].Number == col.Number
+		if hasDefault {
+			vector.Of[bool](cols[len(c.cols)+flag])[i] = fields[k].Default
+			flag++
 		}
 		var err error
 		what := ": null input"
 		switch f := &fields[k]; {
 		case cols[k] == nil:
+		case f.Default && !hasDefault:
+			return pgerr.Of(c.broken("unexpected default marker in COPY data")).WithDetail("Column \"%s\" has no default value.", col.Name)
+		case f.Default:
+			cols[k].SetNull(i)
 		case f.Null:
 			err = format.SetNull(c.format, col.Type, cols[k], i)
 		case c.binary != nil:
@@ -289,6 +322,9 @@ func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 			}
 		}
 		if err != nil {
+			if err = c.rejects.skip(err, c.line(), col.Name, what); err == errSkipped {
+				return err
+			}
 			return pgerr.Of(err).WithWhere("COPY %s, line %d, column %s%s", c.table, c.line(), col.Name, what)
 		}
 	}

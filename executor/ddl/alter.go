@@ -81,7 +81,9 @@ func (x *Executor) rewriting(r *desc.Relation, actions []logical.Action) (why in
 			}
 		case *logical.SetType:
 			from, to := x.Writer.Snapshot().Type(r.Columns[a.Column-1].Type), x.Writer.Snapshot().Type(a.Type)
-			if a.Using != "" && from != to && !x.Bind("", x.Writer.Snapshot(), nil, false).BinaryCoercible(from, to) {
+			if a.Generated {
+				why |= byDefault
+			} else if a.Using != "" && from != to && !x.Bind("", x.Writer.Snapshot(), nil, false).BinaryCoercible(from, to) {
 				why |= byColumn
 			}
 		}
@@ -164,6 +166,9 @@ func (x *Executor) action(oid types.OID, a logical.Action) error {
 	case *logical.DropColumn:
 		return x.dropColumn(r, a)
 	case *logical.SetType:
+		if a.Generated {
+			return x.setDefault(r, &logical.SetDefault{Column: a.Column, Default: a.Using})
+		}
 		return x.setType(r, a)
 	case *logical.SetDefault:
 		return x.setDefault(r, a)
@@ -215,7 +220,7 @@ func (x *Executor) action(oid types.OID, a logical.Action) error {
 			}
 		})
 	case *logical.SetMethod:
-		return x.change(oid, func(r *desc.Relation) { r.Method = userMethod(a.Method) })
+		return x.setMethod(oid, a)
 	case *logical.SetSpace:
 		return x.setSpace(oid, a.Space)
 	case *logical.SetSource:

@@ -15,9 +15,12 @@ import (
 func (x *Executor) grantRole(u *logical.GrantRole) error {
 	for _, role := range u.Roles {
 		var err error
-		if u.Revoke {
+		switch {
+		case u.Revoke:
 			err = x.dismiss(role, u.Members, u.Admin)
-		} else {
+		case u.NoAdmin:
+			err = x.grantWithoutAdmin(role, u)
+		default:
 			err = x.enroll(role, u.Members, u.Grantor, u.Admin)
 		}
 		if err != nil {
@@ -25,6 +28,22 @@ func (x *Executor) grantRole(u *logical.GrantRole) error {
 		}
 	}
 	return nil
+}
+
+// grantWithoutAdmin grants a role WITH ADMIN FALSE: members that have the admin option lose it.
+func (x *Executor) grantWithoutAdmin(role types.OID, u *logical.GrantRole) error {
+	var admins, others []types.OID
+	for _, member := range u.Members {
+		if slices.ContainsFunc(x.Writer.Snapshot().Role(member).MemberOf, func(m desc.Membership) bool { return m.Role == role && m.Admin }) {
+			admins = append(admins, member)
+		} else {
+			others = append(others, member)
+		}
+	}
+	if err := x.enroll(role, others, u.Grantor, false); err != nil {
+		return err
+	}
+	return x.dismiss(role, admins, true)
 }
 
 // mayEnroll checks who changes the members of a role: for a superuser's, that is a superuser.

@@ -3,6 +3,7 @@ package ddl
 import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/knob"
+	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
@@ -24,4 +25,15 @@ func userMethod(oid types.OID) types.OID {
 		return 0
 	}
 	return oid
+}
+
+// setMethod runs SET ACCESS METHOD.
+func (x *Executor) setMethod(table types.OID, a *logical.SetMethod) (err error) {
+	method := userMethod(a.Method)
+	if a.Default {
+		if method, err = x.methodFor(0); err != nil {
+			return err
+		}
+	}
+	return x.change(table, func(r *desc.Relation) { r.Method = method })
 }

@@ -11,7 +11,9 @@ import (
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
+	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -26,6 +28,9 @@ type Merge struct {
 	did   budget.Counts // inserted, updated, deleted, nothing
 	// tables are the rows that triggers read as such, by event.
 	tables map[desc.Fires]*transition
+	// hasSource and rejoin are nil without a NOT MATCHED BY SOURCE clause.
+	hasSource *eval.Eval
+	rejoin    *table.Recheck
 }
 
 type when struct {
@@ -43,11 +48,20 @@ func NewMerge(env *op.Env, node *plan.Merge, in op.Operator, catalog Catalog) (*
 	if err != nil {
 		return nil, err
 	}
-	if c.returning, err = newReturning(env, nil, nil, nil, node.Change, nil, c.writer); err != nil {
+	input := append(slices.Clip(c.input), plan.Column{ID: node.Change.Action, Typing: expr.Of(types.Text)})
+	if c.returning, err = newReturning(env, node.Returning, node.Out, c.writer.layout, node.Change, input, c.writer); err != nil {
 		return nil, err
 	}
 	c.merges = true
 	m := &Merge{Change: c}
+	if node.Rejoin != nil {
+		if m.hasSource, err = eval.Compile(node.Change.HasSource, c.layout, env.Env); err != nil {
+			return nil, err
+		}
+		if m.rejoin, err = table.NewRecheck(c.targets.family, node.Rejoin, c.layout, c.mark, env.Env); err != nil {
+			return nil, err
+		}
+	}
 	for _, clause := range node.Change.Whens {
 		w := when{When: clause, strong: clause.Command == logical.Delete}
 		if clause.Cond != nil {
@@ -90,7 +104,7 @@ func (m *Merge) events() (list []desc.Fires, columns []int16) {
 
 // Open fires the triggers before the statement, and opens the input.
 func (m *Merge) Open() error {
-	m.started = m.env.Txn.Command()
+	m.done, m.started = false, m.env.Txn.Command()
 	if fires := m.writer.fires; fires != nil {
 		m.tables = map[desc.Fires]*transition{}
 		events, columns := m.events()
@@ -118,72 +132,95 @@ func (m *Merge) end() error {
 	return nil
 }
 
-// Next runs to the end.
+// Next merges rows until RETURNING has a batch or the input ends.
 func (m *Merge) Next(int) (*vector.Batch, error) {
-	for {
+	for !m.done {
 		b, err := m.in.Next(vector.Size)
 		if err != nil {
 			return nil, err
 		}
-		if b == nil {
+		if m.done = b == nil; m.done {
 			return nil, m.end()
 		}
 		for k := range b.Rows() {
-			row := table.Constants(b, b.Row(k))
-			matched := m.mark >= 0 && !row.Cols[m.mark].Null(0)
-			if matched {
-				if matched, err = m.matched(row); err != nil {
-					return nil, err
-				}
-			}
-			if !matched {
-				if err := m.unmatched(row); err != nil {
-					return nil, err
-				}
+			if err := m.mergeRow(table.Constants(b, b.Row(k))); err != nil {
+				return nil, err
 			}
 		}
 		if err := m.env.Interrupt(); err != nil {
 			return nil, err
 		}
-	}
-}
-
-// first finds the clause for a row, nil if there is none.
-func (m *Merge) first(row *vector.Batch, matched bool) (*when, error) {
-	for i := range m.whens {
-		w := &m.whens[i]
-		if w.Matched != matched {
-			continue
+		if out := m.returning.take(); out != nil {
+			return out, nil
 		}
-		if w.cond != nil {
-			v, err := w.cond.Run(row, []int32{0})
-			if err != nil {
-				return nil, plain(err)
-			}
-			if v.Null(0) || !vector.Of[bool](v)[v.Index(0)] {
-				continue
-			}
-		}
-		return w, nil
 	}
 	return nil, nil
 }
 
-// matched does what is to be done to a row of the table; false means that there is no
-// match any more.
-func (m *Merge) matched(row *vector.Batch) (bool, error) {
+// mergeRow acts on one joined row. If a concurrent change breaks its match, both sides are treated as unmatched.
+func (m *Merge) mergeRow(row *vector.Batch) error {
+	if m.mark < 0 || row.Cols[m.mark].Null(0) {
+		return m.unmatched(row)
+	}
+	hasSource, err := satisfies(row, m.hasSource)
+	if err != nil {
+		return err
+	}
+	if matched, err := m.changeTarget(row, hasSource); matched || !hasSource || err != nil {
+		return err
+	}
+	return m.unmatched(row)
+}
+
+// satisfies reports whether a condition is nil or true for the only row of a batch.
+func satisfies(row *vector.Batch, cond *eval.Eval) (bool, error) {
+	if cond == nil {
+		return true, nil
+	}
+	v, err := cond.Run(row, []int32{0})
+	if err != nil {
+		return false, plain(err)
+	}
+	return !v.Null(0) && vector.Of[bool](v)[v.Index(0)], nil
+}
+
+// setAction puts the value of merge_action() after the input's columns.
+func (m *Merge) setAction(row *vector.Batch, action string) {
+	if m.change.Action != 0 {
+		row.Cols = append(row.Cols[:len(m.input)], vector.Value(types.Text, action))
+	}
+}
+
+// first finds the clause for a row, nil if there is none.
+func (m *Merge) first(row *vector.Batch, kind logical.MatchKind) (*when, error) {
+	for i := range m.whens {
+		if w := &m.whens[i]; w.Match == kind {
+			if ok, err := satisfies(row, w.cond); ok || err != nil {
+				return w, err
+			}
+		}
+	}
+	return nil, nil
+}
+
+// changeTarget acts on a row of the table, and reports whether it still matches a source row.
+func (m *Merge) changeTarget(row *vector.Batch, matched bool) (bool, error) {
 	var h held
 	for {
-		w, err := m.first(row, true)
+		kind := logical.NotMatchedBySource
+		if matched {
+			kind = logical.Matched
+		}
+		w, err := m.first(row, kind)
 		if err != nil {
-			return true, err
+			return matched, err
 		}
 		if w == nil || w.Command == logical.Select {
 			m.did[3]++
-			return true, nil
+			return matched, nil
 		}
 		if err := w.asked.pass(row, 0); err != nil {
-			return true, err
+			return matched, err
 		}
 		if h.state == newer { // the lock is there already, but may be too weak
 			if w.strong {
@@ -194,6 +231,11 @@ func (m *Merge) matched(row *vector.Batch) (bool, error) {
 			switch {
 			case err != nil || h.state == same:
 			case h.state == newer:
+				if matched && m.rejoin != nil {
+					if matched, err = m.rejoin.Row(row, h.key, h.value); err != nil {
+						return false, err
+					}
+				}
 				continue
 			case h.state == gone:
 				return false, nil
@@ -203,22 +245,24 @@ func (m *Merge) matched(row *vector.Batch) (bool, error) {
 			}
 		}
 		if err != nil {
-			return true, err
+			return matched, err
 		}
 		if m.update = w.Command == logical.Update; !m.update {
 			m.did[2]++
+			m.setAction(row, "DELETE")
 			m.changed = m.tables[desc.OnDelete]
-			return true, m.remove(row, h)
+			return matched, m.remove(row, h)
 		}
 		m.did[1]++
+		m.setAction(row, "UPDATE")
 		m.changed = m.tables[desc.OnUpdate]
-		return true, m.replace(row, h, w.columns, w.values)
+		return matched, m.replace(row, h, w.columns, w.values)
 	}
 }
 
 // unmatched does what is to be done for a row without a match.
 func (m *Merge) unmatched(row *vector.Batch) error {
-	w, err := m.first(row, false)
+	w, err := m.first(row, logical.NotMatchedByTarget)
 	if err != nil {
 		return err
 	}
@@ -238,7 +282,18 @@ func (m *Merge) unmatched(row *vector.Batch) error {
 		fresh[w.columns[k]-1].Set(0, v, 0)
 	}
 	m.did[0]++
-	return m.targets.put(fresh, 0, m.tables[desc.OnInsert])
+	to, stored, err := m.targets.put(fresh, 0, m.tables[desc.OnInsert])
+	if to == nil || err != nil || m.returning.exprs == nil {
+		return err
+	}
+	m.setAction(row, "INSERT")
+	system := map[string]int64{"ctid": table.CTID(to.last), "tableoid": int64(to.Table.Desc.OID), "xmin": int64(uint32(m.env.Txn.XID()))}
+	for _, c := range m.change.Table.Cols {
+		if p, read := m.layout[c.ID]; read && c.Number < 0 {
+			row.Cols[p] = vector.Value(c.Type, system[c.Name])
+		}
+	}
+	return m.returning.add(&vector.Batch{N: 1, Cols: slices.Concat(stored[:m.returning.width], row.Cols)}, 0)
 }
 
 // Usage tells EXPLAIN ANALYZE what was done.

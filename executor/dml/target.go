@@ -123,32 +123,34 @@ func (t *targets) place(cols []*vector.Vector, i int) (*target, error) {
 	return t.of(m)
 }
 
-// put stores row i of the named table where it belongs.
-func (t *targets) put(named []*vector.Vector, i int, tables *transition) error {
+// put stores row i of the named table where it belongs. It returns that table and the row as stored,
+// or nil if a trigger has skipped it.
+func (t *targets) put(named []*vector.Vector, i int, tables *transition) (*target, []*vector.Vector, error) {
 	to, err := t.place(named, i)
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 	cols := to.member.In(named, i)
 	if skip, err := to.beforeInsert(cols, i); skip || err != nil {
-		return err
+		return nil, nil, err
 	}
 	if err := to.complete(cols, i, t.inserted); err != nil {
-		return err
+		return nil, nil, err
 	}
 	if err := t.named.belongs(named, i); err != nil {
-		return err
+		return nil, nil, err
 	}
 	if _, err := to.insert(cols, i, nil, false); err != nil {
-		return err
+		return nil, nil, err
 	}
 	to.count(1, 0)
 	if to.fires != nil || tables != nil {
 		if err := to.told(desc.OnInsert, nil, cols, i, to.last, nil, tables); err != nil {
-			return err
+			return nil, nil, err
 		}
 	}
-	return t.named.seen(to.member.Out(cols), i)
+	stored := to.member.Out(cols)
+	return to, stored, t.named.seen(stored, i)
 }
 
 // keyText prints the partition key of a row: (a, b) = (1, x), or "" for who may not read it.

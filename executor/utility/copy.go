@@ -20,6 +20,7 @@ type CopyFormat struct {
 	Binary     bool
 	Delimiter  byte
 	Null       string
+	Default    *string // the marker for a column's default, or nil
 	Header     bool
 	Match      []string // the names that the header must have, or nil
 	Quote      byte
@@ -32,9 +33,12 @@ type CopyFormat struct {
 
 // Field is one value of a line.
 type Field struct {
-	Text []byte // never written again
-	Null bool
+	Text    []byte // never written again
+	Null    bool
+	Default bool // it is the DEFAULT marker
 }
+
+func (f *CopyFormat) isDefault(raw []byte) bool { return f.Default != nil && string(raw) == *f.Default }
 
 // String is the text in its place.
 func (f *Field) String() string { return unsafe.String(unsafe.SliceData(f.Text), len(f.Text)) }
@@ -269,6 +273,8 @@ func (r *CopyReader) splitText(line []byte) ([]Field, error) {
 		start = i + 1
 		if string(raw) == r.format.Null {
 			r.fields = append(r.fields, Field{Null: true})
+		} else if r.format.isDefault(raw) {
+			r.fields = append(r.fields, Field{Text: raw, Default: true})
 		} else if plain {
 			r.fields = append(r.fields, Field{Text: raw})
 		} else {
@@ -345,7 +351,8 @@ func (r *CopyReader) splitCSV(line []byte) ([]Field, error) {
 				end = i + next
 			}
 			text := line[i:end:end]
-			r.fields = append(r.fields, Field{Text: text, Null: string(text) == r.format.Null && !r.format.ForceValue[len(r.fields)]})
+			null := string(text) == r.format.Null && !r.format.ForceValue[len(r.fields)]
+			r.fields = append(r.fields, Field{Text: text, Null: null, Default: r.format.isDefault(text)})
 			if end == len(line) {
 				return r.fields, nil
 			}
@@ -384,7 +391,7 @@ func (r *CopyReader) splitCSV(line []byte) ([]Field, error) {
 		r.quoted = r.quoted[:len(r.quoted)+len(text)]
 		column := len(r.fields)
 		null := string(text) == r.format.Null && (wasQuoted && r.format.ForceNull[column] || !wasQuoted && !r.format.ForceValue[column])
-		r.fields = append(r.fields, Field{Text: text, Null: null})
+		r.fields = append(r.fields, Field{Text: text, Null: null, Default: !wasQuoted && r.format.isDefault(text)})
 		if i >= len(line) {
 			return r.fields, nil
 		}

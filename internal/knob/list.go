@@ -174,6 +174,7 @@ var (
 	TrackActivityQuerySize          = Whole{"track_activity_query_size"}
 	TrackCounts                     = Flag{"track_counts"}
 	TrackFunctions                  = Text{"track_functions"}
+	TransactionTimeout              = Whole{"transaction_timeout"}
 	TransformNullEquals             = Flag{"transform_null_equals"}
 	UnixSocketPermissions           = Whole{"unix_socket_permissions"}
 	WALLevel                        = Text{"wal_level"}

@@ -116,6 +116,8 @@ func Expressions(n Node, fn func(expr.Expr)) {
 		all(n.Old)
 		all(n.Returning)
 	case *Merge:
+		one(n.Change.HasSource)
+		all(n.Returning)
 		for _, w := range n.Change.Whens {
 			one(w.Cond)
 			assigns(w.Set)

@@ -642,6 +642,9 @@ type (
 		Old     []Column
 		Indexes []IndexExprs
 		Recheck *Recheck
+		// Rejoin rechecks the join condition if there is a NOT MATCHED BY SOURCE clause. Recheck then omits it.
+		Rejoin    *Recheck
+		Returning []expr.Expr
 	}
 )
 

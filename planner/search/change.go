@@ -98,9 +98,13 @@ func (s *Search) change(q *logical.Query) (plan.Node, error) {
 		return nil, err
 	}
 	if q.Command == logical.Merge {
-		n := &plan.Merge{Unary: plan.Unary{Input: node}, Change: &c, Mark: mark, Old: old, Indexes: indexes, Recheck: check}
-		n.Est = *node.Estimate()
-		return n, nil
+		n := &plan.Merge{Unary: plan.Unary{Input: node}, Change: &c, Mark: mark, Old: old, Indexes: indexes, Returning: returning, Recheck: check}
+		n.Out, n.Est = out, *node.Estimate()
+		if c.HasSource != nil {
+			n.Rejoin = check
+			n.Recheck, err = s.recheck(&logical.Query{}, c.Table)
+		}
+		return n, err
 	}
 	if q.Command == logical.Update {
 		n := &plan.Update{Unary: plan.Unary{Input: node}, Change: &c, Mark: mark, Old: old, Indexes: indexes, Returning: returning, Recheck: check}
@@ -236,6 +240,9 @@ func (s *Search) prepare(c *logical.Change) ([]expr.Expr, []plan.Column, error) 
 		whens[i] = w
 	}
 	c.Whens = whens
+	if c.HasSource, err = s.expression(c.HasSource); err != nil {
+		return nil, nil, err
+	}
 	return s.returning(c)
 }
 

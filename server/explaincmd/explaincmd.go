@@ -19,6 +19,7 @@ type Options struct {
 	explain.Options
 	summary  bool
 	Settings bool
+	Generic  bool                     // GENERIC_PLAN
 	markup   func(json string) string // converts JSON to the output format; nil for text
 	column   *types.Type              // of the result
 }
@@ -47,6 +48,13 @@ func ParseOptions(sql string, options []*pg.Node) (Options, error) {
 			}
 		case "settings":
 			o.Settings = on
+		case "generic_plan":
+			o.Generic = on
+		case "memory", "serialize":
+			if off := wrong == nil && !on || d.Defname == "serialize" && text == "none"; !off {
+				return o, pgerr.Unsupported("EXPLAIN option %s", strings.ToUpper(d.Defname))
+			}
+			continue
 		case "timing":
 			timing = &on
 			if on {
@@ -80,6 +88,9 @@ func ParseOptions(sql string, options []*pg.Node) (Options, error) {
 	}
 	if only != "" && !o.Analyze {
 		return o, pgerr.Newf(pgerr.InvalidParameterValue, "EXPLAIN option %s requires ANALYZE", only)
+	}
+	if o.Generic && o.Analyze {
+		return o, pgerr.New(pgerr.InvalidParameterValue, "EXPLAIN options ANALYZE and GENERIC_PLAN cannot be used together")
 	}
 	o.Timing, o.summary = o.Analyze, o.Analyze
 	if timing != nil {

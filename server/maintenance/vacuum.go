@@ -16,13 +16,15 @@ import (
 	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/setting"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
 
-// vacuumOptions are the options that ANALYZE lacks. Only analyze and full have an effect: indexes are always cleaned, and there are
-// no pages.
-var vacuumOptions = []string{"analyze", "disable_page_skipping", "freeze", "full", "index_cleanup", "parallel", "process_toast", "truncate"}
+// vacuumOptions are the options that ANALYZE lacks. Only analyze, full, process_main and only_database_stats have an effect:
+// indexes are always cleaned, and there are no pages or frozen transaction IDs.
+var vacuumOptions = []string{"analyze", "disable_page_skipping", "freeze", "full", "index_cleanup", "parallel", "process_toast", "truncate",
+	"process_main", "skip_database_stats", "only_database_stats"}
 
 // Vacuum runs VACUUM and ANALYZE: of the tables named, or of all that are the user's.
 func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (string, error) {
@@ -47,6 +49,8 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 			return "", pgerr.New(pgerr.FeatureNotSupported, "VACUUM option DISABLE_PAGE_SKIPPING cannot be used with FULL")
 		case given["full"] && !given["process_toast"]:
 			return "", pgerr.New(pgerr.FeatureNotSupported, "PROCESS_TOAST required with VACUUM FULL")
+		case given["only_database_stats"]:
+			return tag, nil
 		}
 	}
 	m.s.Begin()
@@ -121,7 +125,7 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 			}
 			continue
 		}
-		if n.IsVacuumcmd {
+		if n.IsVacuumcmd && given["process_main"] {
 			if err := t.reportVacuum(snapshot, rel, func() (kv.VacuumStats, error) { return m.vacuumTable(ctx, snapshot, rel, t.full) }); err != nil {
 				return "", err
 			}
@@ -155,18 +159,23 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 
 // parseVacuumOptions reads the options of VACUUM or ANALYZE, which are on or off, and rejects those that do not go together.
 func parseVacuumOptions(sql, tag string, n *pg.VacuumStmt) (map[string]bool, error) {
-	given := map[string]bool{"process_toast": true}
+	given := map[string]bool{"process_toast": true, "process_main": true}
 	for _, o := range n.Options {
 		d := o.GetDefElem()
 		wrong := func(format string, args ...any) (map[string]bool, error) {
 			return nil, pgerr.Newf(pgerr.SyntaxError, format, args...).At(parser.Position(sql, int(d.Location)))
 		}
 		name := d.Defname
-		if name != "verbose" && name != "skip_locked" && (!n.IsVacuumcmd || !slices.Contains(vacuumOptions, name)) {
+		if name != "verbose" && name != "skip_locked" && name != "buffer_usage_limit" && (!n.IsVacuumcmd || !slices.Contains(vacuumOptions, name)) {
 			return wrong("unrecognized %s option \"%s\"", tag, name)
 		}
 		text := strings.ToLower(parser.ConstText(d.Arg))
 		switch {
+		case name == "buffer_usage_limit":
+			if err := checkBufferUsageLimit(parser.ConstText(d.Arg)); err != nil {
+				return nil, err
+			}
+			given[name] = true
 		case name == "parallel" && d.Arg == nil:
 			return wrong("parallel option requires a value between 0 and %d", maxWorkers)
 		case name == "parallel":
@@ -188,12 +197,30 @@ func parseVacuumOptions(sql, tag string, n *pg.VacuumStmt) (map[string]bool, err
 	}
 	refuse := func(why string) (map[string]bool, error) { return nil, pgerr.New(pgerr.FeatureNotSupported, why) }
 	switch {
+	case given["full"] && given["buffer_usage_limit"] && !given["analyze"]:
+		return refuse("BUFFER_USAGE_LIMIT cannot be specified for VACUUM FULL")
+	case given["only_database_stats"] && len(n.Rels) > 0:
+		return refuse("ONLY_DATABASE_STATS cannot be specified with a list of tables")
+	case given["only_database_stats"] && (given["analyze"] || given["freeze"] || given["full"] || given["skip_locked"] ||
+		given["disable_page_skipping"] || given["skip_database_stats"]):
+		return refuse("ONLY_DATABASE_STATS cannot be specified with other VACUUM options")
 	case given["full"] && given["parallel"]:
 		return refuse("VACUUM FULL cannot be performed in parallel")
 	case n.IsVacuumcmd && !given["analyze"] && slices.ContainsFunc(n.Rels, func(r *pg.Node) bool { return len(r.GetVacuumRelation().VaCols) > 0 }):
 		return refuse("ANALYZE option must be specified when a column list is provided")
 	}
 	return given, nil
+}
+
+// checkBufferUsageLimit validates the size of PostgreSQL's buffer ring, which has no counterpart here.
+func checkBufferUsageLimit(text string) error {
+	const least, most = 128, 16 << 20 // kB
+	size := setting.Setting{Kind: setting.Int, Unit: "kB", Max: most}
+	value, err := size.Normalize(text)
+	if kB, _ := strconv.Atoi(value); err != nil || kB != 0 && kB < least {
+		return pgerr.Newf(pgerr.InvalidParameterValue, "BUFFER_USAGE_LIMIT option must be 0 or between %d kB and %d kB", least, most)
+	}
+	return nil
 }
 
 // maxWorkers is how many processes VACUUM may ask for at most.

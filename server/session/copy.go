@@ -45,7 +45,8 @@ func (s *Session) copyStmt(ctx context.Context, sql string, st *parser.Statement
 }
 
 func (s *Session) copyEnv() *transfer.Env {
-	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: ingest.Disk{Dir: knob.DataDirectory.In(s)}, Space: s.space, Progress: &s.backend.Progress, Now: s.engine.Now}
+	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: ingest.Disk{Dir: knob.DataDirectory.In(s)},
+		Space: s.space, Progress: &s.backend.Progress, Now: s.engine.Now, Notice: s.notice}
 }
 
 // madeHere tells a table that was created or truncated since the last savepoint.
@@ -109,7 +110,9 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *t
 	}
 	var columns []string
 	for _, c := range cols {
-		columns = append(columns, c.Name)
+		if !c.Hidden {
+			columns = append(columns, c.Name)
+		}
 	}
 	if err := f.Resolve(columns, snapshot.Relation(query.Uses[0].Relation)); err != nil {
 		return "", err

@@ -17,6 +17,7 @@ type current struct {
 	lockTimeout       int64
 	idle              int64
 	idleInTransaction int64
+	txnTimeout        int64
 	application       string
 	conforming        bool          // standard_conforming_strings
 	nullEquals        bool          // transform_null_equals
@@ -54,6 +55,7 @@ func (s *Session) current() *current {
 		workers: knob.MaxParallelWorkers.In(s), gather: knob.MaxParallelWorkersPerGather.In(s)}
 	c.logging, c.stages = s.loggingNow(), s.stagesNow()
 	c.activities, c.querySize, c.counts = knob.TrackActivities.In(s), int(knob.TrackActivityQuerySize.In(s))-1, knob.TrackCounts.In(s)
+	c.txnTimeout = knob.TransactionTimeout.In(s)
 	c.nullEquals = knob.TransformNullEquals.In(s)
 	c.hintTable = knob.HintPlanEnableHintTable.In(s)
 	c.hooks = s.wantedHooks()

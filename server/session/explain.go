@@ -136,6 +136,14 @@ func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs 
 		return pgerr.Unsupported("EXPLAIN of this statement")
 	}
 	of.sql, of.explained, of.idle, of.wrap = sql, e, !runs, e.wrap
+	if of.anyValues = e.Generic; e.Generic && len(params) == 0 && of.variables == nil {
+		if _, err := e.s.analyzeQuery(of, node, nil); err != nil {
+			return err
+		}
+		for _, t := range of.Params {
+			params = append(params, vector.NullConst(t))
+		}
+	}
 	x, err := e.s.prepareIn(ctx, of, node, params)
 	if err != nil {
 		return err
@@ -200,7 +208,9 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 	if err != nil {
 		return err
 	}
-	o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, x.env.Params) }
+	if !o.Generic {
+		o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, x.env.Params) }
+	}
 	o.Below = func(n *plan.FileScan) *explain.Node {
 		return s.distsql().ExplainFragment(&e.fragments, x.catalog, n.Rows)
 	}

@@ -48,6 +48,10 @@ func (s *Session) apply(d *setting.Setting) {
 			o.DeadlockAfter = s.current().options.DeadlockAfter
 			s.txn.SetOptions(o)
 		}
+	case "transaction_timeout":
+		if s.txn != nil {
+			s.setTxnTimeout(s.current().txnTimeout)
+		}
 	case "client_encoding":
 		if s.encoding, s.format.Client = charset.Find(knob.ClientEncoding.In(s)), nil; !s.encoding.Plain() {
 			s.format.Client = s.encoding

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"datapunk/catalog"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/deferred"
 	"datapunk/server/guc"
@@ -25,6 +26,7 @@ type txnState struct {
 	counts     []tablestats.Delta
 	spoiled    map[string]bool // portals that were open when the block failed
 	held       []string        // WITH HOLD cursors materialized for the commit
+	stopTimer  func() bool     // stops transaction_timeout; nil if it is not running
 }
 
 // savepoint holds the state of the store and of each participant.
@@ -53,6 +55,7 @@ func (s *Session) begin() {
 	s.txn = s.kv.Begin(options)
 	s.txnTime = s.stmtTime
 	s.log.begun++
+	s.setTxnTimeout(c.txnTimeout)
 }
 
 // snapshot is the catalog as the transaction sees it.
@@ -154,7 +157,26 @@ func (s *Session) end() {
 			p.end(s)
 		}
 	}
+	s.setTxnTimeout(0)
 	s.txnState = txnState{}
+}
+
+// transactionTimeout is a SQLSTATE of PostgreSQL 17.
+const transactionTimeout pgerr.Code = "25P04"
+
+// setTxnTimeout starts transaction_timeout, or stops it if ms is 0. As in PostgreSQL, a running timer keeps its deadline.
+func (s *Session) setTxnTimeout(ms int64) {
+	switch {
+	case ms == 0 && s.stopTimer != nil:
+		s.stopTimer()
+		s.stopTimer = nil
+	case ms > 0 && s.stopTimer == nil && s.kind == clientBackend:
+		s.stopTimer = s.engine.after(ms, func() {
+			e := pgerr.New(transactionTimeout, "terminating connection due to transaction timeout")
+			e.Severity = "FATAL"
+			s.End(e)
+		})
+	}
 }
 
 // wholeTxn stands for the start of the transaction where the index of a savepoint is expected.

@@ -140,6 +140,7 @@ var table = []Setting{
 	{Name: "geqo_threshold", Kind: Int, Default: "12", Context: User, Min: 2, Max: math.MaxInt32},
 	{Name: "gin_fuzzy_search_limit", Kind: Int, Default: "0", Context: User, Max: math.MaxInt32, Harmless: true},
 	{Name: "hash_mem_multiplier", Kind: Real, Default: "2", Context: User, Min: 1, Max: 1000},
+	{Name: "transaction_timeout", Kind: Int, Default: "0", Context: User, Unit: "ms", Max: math.MaxInt32},
 	{Name: "idle_in_transaction_session_timeout", Kind: Int, Default: "0", Context: User, Unit: "ms", Max: math.MaxInt32},
 	{Name: "idle_session_timeout", Kind: Int, Default: "0", Context: User, Unit: "ms", Max: math.MaxInt32},
 	{Name: "in_hot_standby", Kind: Bool, Default: "off", Context: Internal, Report: true},
@@ -495,7 +496,7 @@ func ParseBool(s string) (value, ok bool) {
 
 // aside are settings that are looked at while statements run, or never by them.
 var aside = map[string]bool{"application_name": true, "statement_timeout": true, "lock_timeout": true, "idle_in_transaction_session_timeout": true,
-	"idle_session_timeout": true, "deadlock_timeout": true, "client_min_messages": true, "default_transaction_isolation": true,
+	"transaction_timeout": true, "idle_session_timeout": true, "deadlock_timeout": true, "client_min_messages": true, "default_transaction_isolation": true,
 	"default_transaction_read_only": true, "default_transaction_deferrable": true, "synchronous_commit": true, "commit_delay": true, "commit_siblings": true,
 	"vacuum_cost_delay": true, "vacuum_cost_limit": true, "maintenance_work_mem": true, "client_connection_check_interval": true,
 	"tcp_keepalives_idle": true, "tcp_keepalives_interval": true, "tcp_keepalives_count": true, "tcp_user_timeout": true}

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -28,6 +29,7 @@ type Env struct {
 	Space    func() *spill.Space
 	Progress *tally.Progress
 	Now      func() datetime.Timestamp
+	Notice   func(*pgerr.Error)
 }
 
 // Input is the rows of a COPY FROM (plan.Rows).
@@ -42,6 +44,7 @@ type Input struct {
 	}
 	lines    *copyio.Rows    // the same, if they are in one of PostgreSQL's formats
 	program  *copyio.Program // that writes them, or nil
+	rejects  *copyio.Rejects
 	triggers bool
 	copying  *copying
 	given    int64
@@ -59,6 +62,13 @@ func (f *Copy) From(ctx context.Context, env *Env, table *desc.Relation, cols []
 }
 
 func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relation, cols []logical.Col) (err error) {
+	var flags []logical.Col
+	if i := slices.IndexFunc(cols, func(c logical.Col) bool { return c.Hidden }); i >= 0 {
+		cols, flags = cols[:i], cols[i:]
+	}
+	if f.OnError.Ignore {
+		in.rejects = &copyio.Rejects{OnError: f.OnError, Context: ctx, Notice: env.Notice}
+	}
 	var source client.CopySource // nil for a file that its format opens itself
 	switch n := f.statement; {
 	case n.IsProgram:
@@ -83,7 +93,8 @@ func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relati
 		source = countedSource{source, in.copying}
 	}
 	if f.form == nil {
-		in.lines = copyio.NewRows(source, copyio.Target{Table: table.Name, Columns: cols, Single: in.triggers}, f.CopyFormat, env.Values, env.Encoding, env.Now)
+		target := copyio.Target{Table: table.Name, Columns: cols, Single: in.triggers, DefaultFlags: flags, Rejects: in.rejects}
+		in.lines = copyio.NewRows(source, target, f.CopyFormat, env.Values, env.Encoding, env.Now)
 		in.rows, in.closers = in.lines, append(in.closers, in.lines.Close)
 		return nil
 	}
@@ -132,8 +143,9 @@ func (in *Input) Locate(e *pgerr.Error, row int) *pgerr.Error {
 	return e
 }
 
-// Finish waits for the program, if there is one, and tells whether it has failed.
+// Finish reports skipped rows, waits for the program, if there is one, and tells whether it has failed.
 func (in *Input) Finish() error {
+	in.rejects.Report()
 	program := in.program
 	if in.program = nil; program == nil {
 		return nil

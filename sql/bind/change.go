@@ -339,6 +339,9 @@ func (b *Binder) returning(s *scope, table *pg.RangeVar, nodes []*pg.Node, chang
 		src.cols = cols
 	}
 	inner := &scope{parent: s.parent, q: s.q, ctes: s.ctes, items: append([]*source{src}, others...)}
+	if s.q.out.Command == logical.Merge { // * lists the source first
+		inner.items = append(slices.Clone(others), src)
+	}
 	if change.Conflict != nil && change.Conflict.Update {
 		inner.hidden = []string{"excluded"}
 	}

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -8,6 +9,7 @@ import (
 	"datapunk/kv"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/types"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
@@ -49,6 +51,13 @@ func (b *Binder) CopyFrom(n *pg.CopyStmt) (*logical.Query, []logical.Col, error)
 		needWritten(q, number, desc.Insert)
 		assigned[number] = &expr.Column{Typing: expr.Typing{T: col.Type, M: col.Mod, C: col.Collation}, ID: col.ID, Name: col.Name}
 	}
+	if slices.ContainsFunc(n.Options, func(o *pg.Node) bool { return o.GetDefElem().Defname == "default" }) {
+		flags, err := b.copyDefaults(q, t.Relation, cols, assigned)
+		if err != nil {
+			return nil, nil, err
+		}
+		cols = append(cols, flags...)
+	}
 	if change.Full, err = b.fullRow(t.Relation, assigned); err != nil {
 		return nil, nil, err
 	}
@@ -66,6 +75,26 @@ func (b *Binder) CopyFrom(n *pg.CopyStmt) (*logical.Query, []logical.Col, error)
 		err = pgerr.New(pgerr.FeatureNotSupported, "COPY FROM not supported with row-level security").WithHint("Use INSERT statements instead.")
 	}
 	return q.out, cols, err
+}
+
+// copyDefaults implements the DEFAULT option. For each of cols that has a default, it returns a hidden Boolean column
+// with the same number, which the reader sets where it finds the marker, and makes the assigned value depend on it.
+func (b *Binder) copyDefaults(q *query, rel *desc.Relation, cols []logical.Col, assigned map[int16]expr.Expr) ([]logical.Col, error) {
+	var flags []logical.Col
+	for _, col := range cols {
+		if c := &rel.Columns[col.Number-1]; c.Default == "" && c.Identity == 0 && col.Type.Kind != types.Domain && col.Type.Like == nil {
+			continue
+		}
+		value, err := b.defaultOf(rel, col.Number)
+		if err != nil {
+			return nil, err
+		}
+		flag := logical.Col{ID: b.newColumn(q), Name: col.Name, Type: types.BoolType, Mod: -1, Number: col.Number, Hidden: true}
+		flags = append(flags, flag)
+		assigned[col.Number] = &expr.Case{Typing: expr.Typing{T: col.Type, M: col.Mod, C: col.Collation},
+			Whens: []expr.When{{Cond: &expr.Column{Typing: expr.Bool(), ID: flag.ID}, Result: value}}, Else: assigned[col.Number]}
+	}
+	return flags, nil
 }
 
 // copyWhere binds WHERE of COPY FROM over the rows as they would be inserted, and turns it
@@ -140,9 +169,6 @@ func (b *Binder) copyColumns(rel *desc.Relation, n *pg.CopyStmt) ([]int16, error
 func (b *Binder) CopyTo(n *pg.CopyStmt) (*logical.Query, error) {
 	b.Inline = true
 	if n.Query != nil {
-		if n.Query.GetMergeStmt() != nil {
-			return nil, pgerr.New(pgerr.FeatureNotSupported, "MERGE not supported in COPY")
-		}
 		if n.Query.GetSelectStmt().GetIntoClause() != nil {
 			return nil, pgerr.New(pgerr.FeatureNotSupported, "COPY (SELECT INTO) is not supported")
 		}
@@ -157,7 +183,7 @@ func (b *Binder) CopyTo(n *pg.CopyStmt) (*logical.Query, error) {
 	if err != nil {
 		return nil, err
 	}
-	if rel.View != nil || rel.Source != nil {
+	if rel.Kind == desc.ViewKind && rel.View != nil || rel.Source != nil {
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "cannot copy from %s \"%s\"", strings.TrimSuffix(RelKindPlurals[rel.Kind], "s"), rel.Name).WithHint("Try the COPY (SELECT ...) TO variant.")
 	}
 	if holds, refused := b.secured(rel); rel.Partition != nil && !holds && refused == nil { // policies make a query of it, which may read a table without rows

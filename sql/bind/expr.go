@@ -52,6 +52,9 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 	case *pg.Node_BoolExpr:
 		return b.boolExpr(s, n.BoolExpr)
 	case *pg.Node_FuncCall:
+		if isMergeAction(s, n.FuncCall) {
+			return b.mergeAction(s, n.FuncCall.Location)
+		}
 		return b.partly(b.call(s, n.FuncCall))
 	case *pg.Node_TypeCast:
 		return b.typeCast(s, n.TypeCast)
@@ -120,7 +123,7 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 		*pg.Node_JsonParseExpr, *pg.Node_JsonScalarExpr, *pg.Node_JsonSerializeExpr:
 		return nil, pgerr.Unsupported("SQL/JSON syntax")
 	case *pg.Node_MergeSupportFunc:
-		return nil, pgerr.Unsupported("MERGE_ACTION")
+		return b.mergeAction(s, n.MergeSupportFunc.Location)
 	case *pg.Node_MultiAssignRef:
 		return nil, pgerr.Internal("multiple assignment outside UPDATE")
 	}

@@ -340,9 +340,6 @@ func (b *Binder) openView(rel *desc.Relation) (*logical.Query, error) {
 }
 
 func (b *Binder) rangeSubselect(s *scope, n *pg.RangeSubselect) (logical.FromItem, error) {
-	if n.Alias == nil && !b.stored && b.viewDepth == 0 {
-		return nil, b.unnamed(n)
-	}
 	inner := b.lateralScope(s, n.Lateral)
 	query, err := b.statement(n.Subquery, inner)
 	if err != nil {
@@ -369,6 +366,9 @@ func (b *Binder) rangeSubselect(s *scope, n *pg.RangeSubselect) (logical.FromIte
 		ref.Cols = append(ref.Cols, logical.Col{ID: t.ID, Name: name, Type: t.Expr.Type(), Mod: t.Expr.Mod(), Collation: t.Expr.Collation(), Number: int16(i + 1)})
 	}
 	s.items = append(s.items, &source{name: ref.Alias, cols: ref.Cols, item: ref, visible: true, named: ref.Alias != "", reach: true})
+	if n.Alias == nil { // for deparsing only: the query cannot refer to this name
+		ref.Alias = "unnamed_subquery"
+	}
 	return ref, nil
 }
 

@@ -1,22 +1,18 @@
 package bind
 
 import (
-	"strings"
-
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/types"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// mergeStmt binds MERGE: a join of the table and the source, an outer one if rows of the
-// source without a match are to be inserted, and the clauses for its rows.
+// mergeStmt binds MERGE: a join of the table and the source, an outer one if unmatched rows
+// of either are acted on, and the clauses for its rows.
 func (b *Binder) mergeStmt(n *pg.MergeStmt, parent *scope) (*logical.Query, error) {
-	if err := b.newerMerge(n); err != nil {
-		return nil, err
-	}
 	if n.WithClause.GetRecursive() {
 		return nil, pgerr.New(pgerr.SyntaxError, "WITH RECURSIVE is not supported for MERGE statement")
 	}
@@ -50,6 +46,14 @@ func (b *Binder) mergeStmt(n *pg.MergeStmt, parent *scope) (*logical.Query, erro
 	}
 	change := &logical.Change{Table: t}
 	q.out.Command, q.out.Change = logical.Merge, change
+	if kind == logical.Left || kind == logical.Full {
+		if change.HasSource, err = b.hasRow(s, q.out.From[0]); err != nil {
+			return nil, err
+		}
+		for _, item := range s.items[1:] {
+			item.maybe = true
+		}
+	}
 	q.out.From = []logical.FromItem{&logical.Join{Kind: kind, Left: t, Right: q.out.From[0], On: on}}
 	for _, node := range n.MergeWhenClauses {
 		w, err := b.mergeWhen(s, change, node.GetMergeWhenClause())
@@ -61,6 +65,9 @@ func (b *Binder) mergeStmt(n *pg.MergeStmt, parent *scope) (*logical.Query, erro
 	if err := b.newRow(q, change); err != nil {
 		return nil, err
 	}
+	if err := b.returning(s, n.Relation, n.ReturningList, change, s.items[1:]); err != nil {
+		return nil, err
+	}
 	if err := b.guard(q, change); err != nil {
 		return nil, err
 	}
@@ -68,20 +75,65 @@ func (b *Binder) mergeStmt(n *pg.MergeStmt, parent *scope) (*logical.Query, erro
 	return q.out, nil
 }
 
-// newerMerge refuses what the grammar knows of later versions.
-func (b *Binder) newerMerge(n *pg.MergeStmt) error {
-	if len(n.ReturningList) > 0 {
-		const word = "returning"
-		if at := strings.LastIndex(strings.ToLower(b.sql[:n.ReturningList[0].GetResTarget().Location]), word); at >= 0 {
-			return b.Errorf(int32(at), pgerr.SyntaxError, "syntax error at or near \"%s\"", b.sql[at:at+len(word)])
+// hasRow returns a condition that is false where an outer join has null-extended the item.
+func (b *Binder) hasRow(s *scope, item logical.FromItem) (expr.Expr, error) {
+	var mark expr.Expr
+	switch f := item.(type) {
+	case *logical.Join:
+		left, err := b.hasRow(s, f.Left)
+		if err != nil {
+			return nil, err
 		}
-	}
-	for _, w := range n.MergeWhenClauses {
-		if w.GetMergeWhenClause().MatchKind == pg.MergeMatchKind_MERGE_WHEN_NOT_MATCHED_BY_SOURCE {
-			return pgerr.Unsupported("WHEN NOT MATCHED BY SOURCE")
+		right, err := b.hasRow(s, f.Right)
+		return &expr.Case{Typing: expr.Bool(), Whens: []expr.When{{Cond: left, Result: expr.NewConst(types.BoolType, true)}}, Else: right}, err
+	case *logical.TableRef: // markOf would require a privilege on the system column
+		for _, c := range f.Cols {
+			if c.Number == systemColumns[0].Number {
+				mark = &expr.Column{Typing: expr.Of(c.Type), ID: c.ID, Name: c.Name}
+			}
 		}
+	default:
+		mark = b.markOf(s, s, &source{item: item})
 	}
-	return nil
+	if mark == nil {
+		return nil, pgerr.Unsupported("WHEN NOT MATCHED BY SOURCE with this kind of source").WithHint("Put the source in a subquery.")
+	}
+	return &expr.IsNull{Typing: expr.Bool(), Arg: mark, Not: true}, nil
+}
+
+// returningMerge returns the MERGE whose RETURNING list encloses s, or nil.
+func returningMerge(s *scope) *query {
+	q := s.q
+	for q != nil && (q.clause != inReturning || q.out.Command != logical.Merge) {
+		q = q.parent
+	}
+	return q
+}
+
+// isMergeAction reports whether a call is merge_action() in MERGE's RETURNING list. Elsewhere the name is free, as in PostgreSQL 15.
+func isMergeAction(s *scope, n *pg.FuncCall) bool {
+	return len(n.Args) == 0 && len(n.Funcname) == 1 && n.Funcname[0].GetString_().GetSval() == "merge_action" &&
+		!n.AggStar && !n.AggWithinGroup && n.AggFilter == nil && n.Over == nil && returningMerge(s) != nil
+}
+
+// mergeAction binds merge_action() as a column that the executor supplies.
+func (b *Binder) mergeAction(s *scope, location int32) (expr.Expr, error) {
+	q := returningMerge(s)
+	if q == nil {
+		return nil, b.Errorf(location, pgerr.SyntaxError, "MERGE_ACTION() can only be used in the RETURNING list of a MERGE command")
+	}
+	if q.out.Change.Action == 0 {
+		q.out.Change.Action = b.newColumn(q)
+	}
+	c := &expr.Column{Typing: expr.Of(types.Text), ID: q.out.Change.Action, Name: "merge_action"}
+	b.noteOuter(c, s)
+	return c, nil
+}
+
+var matchKinds = map[pg.MergeMatchKind]logical.MatchKind{
+	pg.MergeMatchKind_MERGE_WHEN_MATCHED:               logical.Matched,
+	pg.MergeMatchKind_MERGE_WHEN_NOT_MATCHED_BY_TARGET: logical.NotMatchedByTarget,
+	pg.MergeMatchKind_MERGE_WHEN_NOT_MATCHED_BY_SOURCE: logical.NotMatchedBySource,
 }
 
 // clausesNeed is the privileges that the clauses need, and the join that gives their rows.
@@ -105,6 +157,11 @@ func clausesNeed(whens []*pg.Node) (desc.Privilege, logical.JoinKind, error) {
 		default:
 			needs |= desc.Select
 		}
+	}
+	if _, bySource := last[pg.MergeMatchKind_MERGE_WHEN_NOT_MATCHED_BY_SOURCE]; bySource && kind == logical.Right {
+		kind = logical.Full
+	} else if bySource {
+		kind = logical.Left
 	}
 	return needs, kind, nil
 }
@@ -140,12 +197,16 @@ func (b *Binder) mergeSource(s *scope, t *logical.TableRef, n *pg.MergeStmt) err
 	return nil
 }
 
-// mergeWhen binds one WHEN clause. Without a match there is no row of the table to speak of.
+// mergeWhen binds one WHEN clause. It cannot refer to the side of the join that has no row.
 func (b *Binder) mergeWhen(s *scope, change *logical.Change, n *pg.MergeWhenClause) (logical.When, error) {
-	w := logical.When{Matched: n.MatchKind == pg.MergeMatchKind_MERGE_WHEN_MATCHED}
-	own := s.items[0]
-	own.reach = w.Matched
-	defer func() { own.reach = true }()
+	w := logical.When{Match: matchKinds[n.MatchKind]}
+	s.items[0].reach = true
+	for i, item := range s.items {
+		if item.reach && (i == 0 && w.Match == logical.NotMatchedByTarget || i > 0 && w.Match == logical.NotMatchedBySource) {
+			item.reach = false
+			defer func() { item.reach = true }()
+		}
+	}
 	var err error
 	if n.Condition != nil {
 		s.q.clause = inMergeWhen

@@ -300,7 +300,7 @@ func (b *Binder) guardChange(q *query, change *logical.Change, reads bool) error
 			}
 		}
 		ask(&change.Updated, change.NewRow, logical.FreshRow, 'w', false)
-		if reads = false; err == nil { // MERGE gives no new row back
+		if reads = reads && len(change.Returning) > 0; err == nil { // only RETURNING reads an inserted row
 			ask(&change.Inserted, change.NewRow, logical.FreshRow, 'a', false)
 		}
 		if err == nil {

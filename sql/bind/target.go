@@ -229,6 +229,8 @@ func (b *Binder) figureName(node *pg.Node) (string, int) {
 		}
 	case *pg.Node_CollateClause:
 		return b.figureName(n.CollateClause.Arg)
+	case *pg.Node_MergeSupportFunc:
+		return "merge_action", 2
 	case *pg.Node_GroupingFunc:
 		return "grouping", 2
 	case *pg.Node_SubLink:

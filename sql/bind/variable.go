@@ -220,3 +220,14 @@ func (b *Binder) relationOf(parts []string) *desc.Relation {
 	}
 	return nil
 }
+
+// ArrayType returns the array type of elem, or elem if it is an array.
+func (b *Binder) ArrayType(elem *types.Type) (*types.Type, error) {
+	switch {
+	case elem.Array != 0:
+		return b.Catalog.Type(elem.Array), nil
+	case elem.Elem != nil:
+		return elem, nil
+	}
+	return nil, pgerr.Newf(pgerr.UndefinedObject, "could not find array type for data type %s", b.FormatType(elem))
+}

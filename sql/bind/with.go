@@ -24,12 +24,6 @@ func (b *Binder) with(s *scope, w *pg.WithClause) error {
 			return b.Errorf(list[i].Location, pgerr.DuplicateAlias, "WITH query name \"%s\" specified more than once", list[i].Ctename)
 		}
 		s.later[list[i].Ctename] = true
-		if m := list[i].Ctequery.GetMergeStmt(); m != nil {
-			if err := b.newerMerge(m); err != nil {
-				return err
-			}
-			return b.Errorf(list[i].Location, pgerr.FeatureNotSupported, "MERGE not supported in WITH query")
-		}
 	}
 	var recursive map[*pg.CommonTableExpr]bool
 	if w.Recursive {

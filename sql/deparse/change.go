@@ -128,7 +128,6 @@ func (p *printer) statement(q *logical.Query) {
 		p.fromList(" USING ", q.From[1:])
 	default:
 		p.merge(q)
-		return
 	}
 	if q.Where != nil {
 		p.keyword(" WHERE ", -step, step, 1)
@@ -154,6 +153,9 @@ func (p *printer) nameTarget(q *logical.Query) {
 	alias := ""
 	if q.Command == logical.Merge {
 		alias = p.alias[t]
+		if id := q.Change.Action; id != 0 {
+			p.columns[id] = "MERGE_ACTION()"
+		}
 	} else if len(q.From) > 0 {
 		alias = p.alias[q.From[0]]
 	} else {

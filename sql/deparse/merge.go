@@ -4,6 +4,12 @@ import (
 	"datapunk/sql/logical"
 )
 
+var matchWords = [...]string{
+	logical.Matched:            " WHEN MATCHED",
+	logical.NotMatchedByTarget: " WHEN NOT MATCHED",
+	logical.NotMatchedBySource: " WHEN NOT MATCHED BY SOURCE",
+}
+
 // merge prints MERGE as it was understood: an INSERT of it gives every column its value.
 func (p *printer) merge(q *logical.Query) {
 	c, join := q.Change, q.From[0].(*logical.Join)
@@ -15,7 +21,10 @@ func (p *printer) merge(q *logical.Query) {
 	p.keyword(" ON ", -step, step, 2)
 	p.expr(join.On, false)
 	for _, w := range c.Whens {
-		p.keyword(map[bool]string{true: " WHEN MATCHED", false: " WHEN NOT MATCHED"}[w.Matched], -step, step, 2)
+		p.keyword(matchWords[w.Match], -step, step, 2)
+		if w.Match == logical.NotMatchedByTarget && c.HasSource != nil {
+			p.write(" BY TARGET")
+		}
 		if w.Cond != nil {
 			p.keyword(" AND ", -step, step, 3)
 			p.expr(w.Cond, false)

@@ -119,6 +119,7 @@ type (
 		Collation types.OID
 		Using     string
 		Explicit  bool // the statement has USING
+		Generated bool // SET EXPRESSION: the type stays, and Using becomes the generation expression
 	}
 
 	// SetDefault changes a default; "" drops it.
@@ -162,7 +163,10 @@ type (
 	}
 
 	// SetMethod is SET ACCESS METHOD.
-	SetMethod struct{ Method types.OID }
+	SetMethod struct {
+		Method  types.OID
+		Default bool // use default_table_access_method
+	}
 
 	// SetSpace is SET TABLESPACE.
 	SetSpace struct{ Space types.OID }

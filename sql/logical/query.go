@@ -534,6 +534,10 @@ type Change struct {
 	NewRow []Col
 	// Whens are the clauses of MERGE, whose From is one join of the table and the source.
 	Whens []When
+	// HasSource is true for joined rows that include a source row. It is nil without WHEN NOT MATCHED BY SOURCE.
+	HasSource expr.Expr
+	// Action is the column by which Returning reads merge_action(), or 0.
+	Action expr.ColumnID
 	// Inserted and Updated are what row-level security asks of new rows, over NewRow.
 	Inserted, Updated []Guard
 }
@@ -557,10 +561,20 @@ const (
 	TargetRow              // that a clause of MERGE is to change
 )
 
+// MatchKind selects the joined rows to which a clause of MERGE applies.
+type MatchKind uint8
+
+// The match kinds.
+const (
+	Matched MatchKind = iota
+	NotMatchedByTarget
+	NotMatchedBySource
+)
+
 // When is one WHEN clause of MERGE: what is done to a row that matched, or did not, and
 // meets a condition.
 type When struct {
-	Matched bool
+	Match   MatchKind
 	Cond    expr.Expr // or nil
 	Command Command   // Insert, Update, Delete, or Select for DO NOTHING
 	Set     []Assign  // of UPDATE what is assigned, of INSERT as Change.Full

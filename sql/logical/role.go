@@ -42,6 +42,7 @@ type (
 		Roles   []types.OID
 		Members []types.OID
 		Admin   bool // WITH ADMIN OPTION; ADMIN OPTION FOR
+		NoAdmin bool // WITH ADMIN FALSE
 		Grantor types.OID
 	}
 

@@ -16,7 +16,13 @@ int __real_ScanKeywordLookup(const char *word, const void *list);
 
 static char is_later[1024]; /* by number of keyword */
 
+static int matched, by, source, target; /* SOURCE and TARGET are keywords after MATCHED BY */
+
 __attribute__((constructor)) static void number_later(void) {
+	matched = __real_ScanKeywordLookup("matched", &ScanKeywords);
+	by = __real_ScanKeywordLookup("by", &ScanKeywords);
+	source = __real_ScanKeywordLookup("source", &ScanKeywords);
+	target = __real_ScanKeywordLookup("target", &ScanKeywords);
 	for (unsigned i = 0; i < sizeof later / sizeof *later; i++) {
 		int number = __real_ScanKeywordLookup(later[i], &ScanKeywords);
 		if (number >= 0)
@@ -27,6 +33,9 @@ __attribute__((constructor)) static void number_later(void) {
 /* A word's number in the list of keywords, -1 if it is none. */
 int __wrap_ScanKeywordLookup(const char *word, const void *list) {
 	int number = __real_ScanKeywordLookup(word, list);
-	return number >= 0 && is_later[number] ? -1 : number;
+	static __thread int last, second; /* the two previous words */
+	int in_merge = second == matched && last == by && (number == source || number == target);
+	second = last, last = number;
+	return number >= 0 && is_later[number] && !in_merge ? -1 : number;
 }
 #endif

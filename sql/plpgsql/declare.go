@@ -238,10 +238,16 @@ func (p *parse) datatype() (*types.Type, int32, types.OID, error) {
 				return none(err)
 			case what.is("type"):
 				if t, mod, c, err := p.typeOf(first.parts); t != nil || err != nil {
+					if err == nil {
+						t, err = p.arraySuffix(t)
+					}
 					return t, mod, c, err
 				}
 			case what.is("rowtype"):
 				t, err := p.catalog.RowType(first.parts)
+				if err == nil {
+					t, err = p.arraySuffix(t)
+				}
 				return t, -1, 0, err
 			}
 		}
@@ -276,6 +282,33 @@ func (p *parse) datatype() (*types.Type, int32, types.OID, error) {
 	}
 	p.back(t)
 	return p.typeNamed(name, first.start)
+}
+
+// arraySuffix reads ARRAY or bounds after %TYPE or %ROWTYPE. It returns the array type of elem if there are any, else elem.
+func (p *parse) arraySuffix(elem *types.Type) (*types.Type, error) {
+	for array := false; ; array = true {
+		t, err := p.next()
+		switch {
+		case err != nil:
+			return nil, err
+		case t.is("array") && !array:
+		case t.sign("["):
+			if t, err = p.next(); err == nil && t.kind == number {
+				t, err = p.next()
+			}
+			if err != nil {
+				return nil, err
+			}
+			if !t.sign("]") {
+				return nil, p.unexpected("syntax error, expected \"]\"")
+			}
+		default:
+			if p.back(t); !array {
+				return elem, nil
+			}
+			return p.catalog.ArrayType(elem)
+		}
+	}
 }
 
 // typeOf is name%TYPE: of a variable, or a column.

@@ -16,6 +16,8 @@ type Catalog interface {
 	Collation(parts []string, location int32) (types.OID, error)
 	// ColumnType is relation.column%TYPE; nil if there is none.
 	ColumnType(parts []string) (t *types.Type, mod int32, collation types.OID, err error)
+	// ArrayType is the type of name%TYPE[].
+	ArrayType(elem *types.Type) (*types.Type, error)
 	// RowType is relation%ROWTYPE.
 	RowType(parts []string) (*types.Type, error)
 }

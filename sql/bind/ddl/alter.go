@@ -154,7 +154,7 @@ func actionPass(c *pg.AlterTableCmd) int {
 		return 3
 	case pg.AlterTableType_AT_AlterColumnType:
 		return retypingPass
-	case pg.AlterTableType_AT_AddColumn:
+	case pg.AlterTableType_AT_AddColumn, pg.AlterTableType_AT_SetExpression:
 		return 2
 	case pg.AlterTableType_AT_SetNotNull, pg.AlterTableType_AT_AddIdentity, pg.AlterTableType_AT_SetIdentity:
 		return 3
@@ -167,13 +167,14 @@ func actionPass(c *pg.AlterTableCmd) int {
 // alteration is an ALTER TABLE being bound: its later actions see the columns that
 // the earlier ones make.
 type alteration struct {
-	b         *Binder
-	rel       *desc.Relation
-	only      bool
-	columns   []desc.Column
-	moved     bool                        // there was a SET ACCESS METHOD
-	typed     bool                        // the actions are those on the type of a typed table
-	numbering map[int16]*desc.SequenceDef // sequences of identity columns as the statement has made them so far
+	b           *Binder
+	rel         *desc.Relation
+	only        bool
+	columns     []desc.Column
+	moved       bool                        // there was a SET ACCESS METHOD
+	typeChanged bool                        // there was an ALTER COLUMN TYPE
+	typed       bool                        // the actions are those on the type of a typed table
+	numbering   map[int16]*desc.SequenceDef // sequences of identity columns as the statement has made them so far
 }
 
 func (t *alteration) column(name string) (int16, *desc.Column, error) {

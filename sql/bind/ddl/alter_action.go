@@ -134,7 +134,7 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		t.moved = true
 		method, err := b.tableMethod(c.Name, false)
 		columns := &logical.SetOptions{Options: []string{columnar + "=on"}, Reset: !b.isColumnar(c.Name)}
-		return append(one(&logical.SetMethod{Method: method}), columns), err
+		return append(one(&logical.SetMethod{Method: method, Default: c.Name == ""}), columns), err
 	case pg.AlterTableType_AT_DropOids: // there are none any more
 		return nil, nil
 	case pg.AlterTableType_AT_SetRelOptions, pg.AlterTableType_AT_ResetRelOptions:
@@ -216,6 +216,7 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		return nil, pgerr.Unsupported("ALTER %s action %s", "TABLE", actionName(c))
 	}
 	if c.Subtype == pg.AlterTableType_AT_AlterColumnType {
+		t.typeChanged = true
 		return t.setType(c)
 	}
 	n, col, err := t.column(c.Name)
@@ -266,15 +267,10 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 	case pg.AlterTableType_AT_SetStatistics:
 		return one(&logical.SetColumnOption{Column: n, Statistics: statisticsTarget(c)}), nil
 	case pg.AlterTableType_AT_SetStorage:
-		word := strings.ToUpper(c.Def.GetString_().GetSval())
-		letter := map[string]byte{"PLAIN": 'p', "EXTERNAL": 'e', "EXTENDED": 'x', "MAIN": 'm'}[word]
-		if letter == 0 {
-			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid storage type \"%s\"", c.Def.GetString_().GetSval())
-		}
-		if typ := b.Catalog.Type(col.Type); letter != 'p' && !toastable(typ) {
-			return nil, pgerr.Newf(pgerr.FeatureNotSupported, "column data type %s can only have storage PLAIN", b.FormatType(typ))
-		}
-		return one(&logical.SetColumnOption{Column: n, Storage: letter}), nil
+		letter, err := b.columnStorage(b.Catalog.Type(col.Type), c.Def.GetString_().GetSval())
+		return one(&logical.SetColumnOption{Column: n, Storage: letter}), err
+	case pg.AlterTableType_AT_SetExpression:
+		return t.setExpression(n, col, c.Def)
 	case pg.AlterTableType_AT_SetCompression:
 		letter, err := b.compression(b.Catalog.Type(col.Type), c.Def.GetString_().GetSval())
 		return one(&logical.SetColumnOption{Column: n, Compression: &letter}), err
@@ -306,6 +302,19 @@ func (t *alteration) other(n *pg.RangeVar) (*desc.Relation, error) {
 
 // toastable recognizes the types whose values PostgreSQL may compress or keep elsewhere.
 func toastable(t *types.Type) bool { return t.Len == -1 && t.Storage != 'p' }
+
+// columnStorage parses a column's storage mode. It returns 0 if none is given.
+func (b *Binder) columnStorage(t *types.Type, name string) (byte, error) {
+	letter, known := map[string]byte{"plain": 'p', "external": 'e', "extended": 'x', "main": 'm', "default": t.Storage}[strings.ToLower(name)]
+	switch {
+	case name == "":
+	case !known:
+		return 0, pgerr.Newf(pgerr.InvalidParameterValue, "invalid storage type \"%s\"", name)
+	case letter != 'p' && !toastable(t):
+		return 0, pgerr.Newf(pgerr.FeatureNotSupported, "column data type %s can only have storage PLAIN", b.FormatType(t))
+	}
+	return letter, nil
+}
 
 // compression parses the name of a column's compression method.
 func (b *Binder) compression(t *types.Type, name string) (byte, error) {

@@ -20,6 +20,7 @@ var allowedRelKinds = map[pg.AlterTableType]struct{ name, kinds string }{
 	pg.AlterTableType_AT_DropIdentity:              {"ALTER COLUMN ... DROP IDENTITY", "rvf"},
 	pg.AlterTableType_AT_SetNotNull:                {"ALTER COLUMN ... SET NOT NULL", "rf"},
 	pg.AlterTableType_AT_DropNotNull:               {"ALTER COLUMN ... DROP NOT NULL", "rf"},
+	pg.AlterTableType_AT_SetExpression:             {"ALTER COLUMN ... SET EXPRESSION", "rf"},
 	pg.AlterTableType_AT_DropExpression:            {"ALTER COLUMN ... DROP EXPRESSION", "rf"},
 	pg.AlterTableType_AT_SetStatistics:             {"ALTER COLUMN ... SET STATISTICS", "rmif"},
 	pg.AlterTableType_AT_SetOptions:                {"ALTER COLUMN ... SET", "rmf"},

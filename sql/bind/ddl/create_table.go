@@ -272,7 +272,8 @@ func (b *Binder) columnDef(d *pg.ColumnDef, place int) (*desc.Column, *logical.S
 	c := &desc.Column{Name: d.Colname, Mod: -1}
 	if t, ok := serials[parts[len(parts)-1]]; ok && len(parts) == 1 {
 		c.Type, c.NotNull = t.OID, true
-		return c, &logical.Serial{Column: place, Def: sequenceOf(t)}, nil
+		_, err := b.columnStorage(t, d.StorageName)
+		return c, &logical.Serial{Column: place, Def: sequenceOf(t)}, err
 	}
 	t, mod, err := b.TypeName(d.TypeName)
 	if err != nil {
@@ -289,6 +290,9 @@ func (b *Binder) columnDef(d *pg.ColumnDef, place int) (*desc.Column, *logical.S
 		if !t.Collatable() {
 			return nil, nil, b.Errorf(d.CollClause.Location, pgerr.DatatypeMismatch, "collations are not supported by type %s", b.FormatType(t))
 		}
+	}
+	if c.Storage, err = b.columnStorage(t, d.StorageName); err != nil {
+		return nil, nil, err
 	}
 	c.Compression, err = b.compression(t, d.Compression)
 	return c, nil, err
@@ -313,31 +317,7 @@ func (b *Binder) columnConstraint(s *bind.TableScope, t *logical.CreateTable, i 
 	case pg.ConstrType_CONSTR_IDENTITY:
 		return b.identity(t, i, k)
 	case pg.ConstrType_CONSTR_GENERATED:
-		e, err := s.Expr(bind.InGenerated, k.RawExpr)
-		if err != nil {
-			return err
-		}
-		if e, err = b.Coerce(e, b.Catalog.Type(c.Type), c.Mod, types.Assignment, bind.Location(k.RawExpr)); err != nil {
-			return err
-		}
-		if whole := bind.HasWholeRow(e); whole {
-			return b.Errorf(bind.Location(k.RawExpr), pgerr.InvalidObjectDefinition, "cannot use whole-row variable in column generation expression").
-				WithDetail("This would cause the generated column to depend on its own value.")
-		}
-		if !s.Immutable(e) {
-			return pgerr.New(pgerr.InvalidObjectDefinition, "generation expression is not immutable")
-		}
-		var mentions []int16
-		if c.Default, mentions, err = s.Store(e); err != nil {
-			return err
-		}
-		for _, n := range mentions {
-			if n > 0 && int(n) <= len(t.Columns) && t.Columns[n-1].Generated {
-				return b.Errorf(bind.Location(k.RawExpr), pgerr.InvalidObjectDefinition, "cannot use generated column \"%s\" in column generation expression", t.Columns[n-1].Name).
-					WithDetail("A generated column cannot reference another generated column.")
-			}
-		}
-		c.Generated = true
+		return b.generationExpr(s, t.Columns, c, k.RawExpr)
 	case pg.ConstrType_CONSTR_ATTR_DEFERRABLE, pg.ConstrType_CONSTR_ATTR_DEFERRED, pg.ConstrType_CONSTR_ATTR_NOT_DEFERRABLE, pg.ConstrType_CONSTR_ATTR_IMMEDIATE:
 		if n := len(t.Constraints); n > 0 {
 			x := &t.Constraints[n-1]

@@ -384,17 +384,14 @@ func (b *Binder) grantRole(n *pg.GrantRoleStmt) (logical.Utility, error) {
 			return nil, err
 		}
 	}
-	for _, o := range n.Opt {
-		switch d := o.GetDefElem(); d.Defname {
-		case "admin":
-			g.Admin = d.Arg == nil || d.Arg.GetBoolean().GetBoolval() || g.Revoke
-		default:
-			return nil, pgerr.Unsupported("role option %s", d.Defname)
-		}
-	}
 	var err error
 	if g.Members, err = b.roles(n.GranteeRoles); err != nil {
 		return nil, err
+	}
+	for _, o := range n.Opt {
+		if err := b.membershipOption(g, o.GetDefElem()); err != nil {
+			return nil, err
+		}
 	}
 	for _, r := range n.GrantedRoles {
 		if a := r.GetAccessPriv(); a.PrivName == "" || len(a.Cols) > 0 {
@@ -403,6 +400,30 @@ func (b *Binder) grantRole(n *pg.GrantRoleStmt) (logical.Utility, error) {
 	}
 	g.Roles, err = b.roles(n.GrantedRoles)
 	return g, err
+}
+
+// membershipOption binds an option of GRANT or REVOKE of a role. A membership stores only ADMIN, so INHERIT and SET
+// are accepted only with the values that hold without them.
+func (b *Binder) membershipOption(g *logical.GrantRole, d *pg.DefElem) error {
+	on := d.Arg.GetBoolean().GetBoolval()
+	differs := func(member types.OID) bool {
+		r := b.Catalog.Role(member)
+		return r != nil && r.NoInherit == on
+	}
+	switch name := d.Defname; {
+	case name == "admin":
+		g.Admin, g.NoAdmin = on || g.Revoke, !on && !g.Revoke
+	case name != "inherit" && name != "set":
+		return b.Errorf(d.Location, pgerr.SyntaxError, "unrecognized role option \"%s\"", name)
+	case g.Revoke:
+		return pgerr.Unsupported("REVOKE %s OPTION FOR", strings.ToUpper(name))
+	case name == "set" && !on:
+		return pgerr.Unsupported("role option SET FALSE")
+	case name == "inherit" && slices.ContainsFunc(g.Members, differs):
+		return pgerr.Unsupported("an INHERIT option that differs from the member's attribute").
+			WithHint("Use ALTER ROLE with INHERIT or NOINHERIT, which applies to all memberships of the role.")
+	}
+	return nil
 }
 
 // relationsIn are the tables of a schema, views among them, or its sequences: kind by kind, in the order in which PostgreSQL

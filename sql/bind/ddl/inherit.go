@@ -182,6 +182,9 @@ func (b *Binder) mergeColumn(inherited, own *desc.Column, moved bool) error {
 	if err := sameCompression(inherited, own); err != nil {
 		return err
 	}
+	if own.Storage != 0 {
+		inherited.Storage = own.Storage
+	}
 	inherited.Foreign = false
 	inherited.NotNull = inherited.NotNull || own.NotNull
 	return nil

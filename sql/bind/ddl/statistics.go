@@ -163,6 +163,9 @@ func (b *Binder) statisticsNamed(parts []string) (*desc.StatisticsObject, error)
 // alterStatistics binds ALTER STATISTICS … SET STATISTICS.
 func (b *Binder) alterStatistics(n *pg.AlterStatsStmt) (logical.Utility, error) {
 	a := &logical.AlterStatistics{Target: n.Stxstattarget.GetInteger().GetIval()}
+	if n.Stxstattarget == nil { // DEFAULT
+		a.Target = -1
+	}
 	const most = 10000
 	if a.Target > most {
 		b.warning(pgerr.InvalidParameterValue, "lowering statistics target to %d", most)

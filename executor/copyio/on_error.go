@@ -1,0 +1,100 @@
+package copyio
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"datapunk/internal/pgerr"
+	"datapunk/sql/parser"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+)
+
+// OnError holds the options ON_ERROR, LOG_VERBOSITY and REJECT_LIMIT.
+type OnError struct {
+	Ignore      bool
+	Verbosity   string
+	RejectLimit int64 // 0 for none
+}
+
+func (o *OnError) parse(sql string, d *pg.DefElem, from bool) error {
+	text, err := requiredText(d)
+	if err != nil {
+		return err
+	}
+	at := parser.Position(sql, int(d.Location))
+	switch name, word := d.Defname, strings.ToLower(text); {
+	case name == "reject_limit":
+		if o.RejectLimit, err = strconv.ParseInt(text, 10, 64); err != nil {
+			return pgerr.Newf(pgerr.InvalidTextRepresentation, "invalid input syntax for type bigint: \"%s\"", text)
+		}
+		if o.RejectLimit <= 0 {
+			return pgerr.Newf(pgerr.InvalidParameterValue, "REJECT_LIMIT (%d) must be greater than zero", o.RejectLimit)
+		}
+	case name == "on_error" && !from:
+		return pgerr.New(pgerr.InvalidParameterValue, "COPY ON_ERROR cannot be used with COPY TO").At(at)
+	case name == "on_error" && (word == "stop" || word == "ignore"):
+		o.Ignore = word == "ignore"
+	case name == "log_verbosity" && (word == "silent" || word == "default" || word == "verbose"):
+		o.Verbosity = word
+	default:
+		return pgerr.Newf(pgerr.InvalidParameterValue, "COPY %s \"%s\" not recognized", strings.ToUpper(name), text).At(at)
+	}
+	return nil
+}
+
+// Rejects counts and reports the rows that ON_ERROR IGNORE skips.
+type Rejects struct {
+	OnError
+	Context context.Context // of the statement
+	Notice  func(*pgerr.Error)
+	count   int64
+}
+
+var errSkipped = errors.New("row skipped")
+
+// skip returns errSkipped if a row with this conversion error is to be skipped, and otherwise the error that ends the COPY.
+func (r *Rejects) skip(err error, line int, column, value string) error {
+	if r == nil || !invalidInput(pgerr.Of(err)) {
+		return err
+	}
+	if r.Context.Err() != nil {
+		return context.Cause(r.Context)
+	}
+	if r.Verbosity == "verbose" {
+		r.notice("skipping row due to data type incompatibility at line %d for column \"%s\"%s", line, column, value)
+	}
+	if r.count++; r.RejectLimit > 0 && r.count > r.RejectLimit {
+		return pgerr.Newf(pgerr.InvalidTextRepresentation, "skipped more than REJECT_LIMIT (%d) rows due to data type incompatibility", r.RejectLimit)
+	}
+	return errSkipped
+}
+
+// invalidInput reports whether a type has rejected a value. The failure of a function that a domain calls does not count,
+// since nothing rolls its effects back.
+func invalidInput(e *pgerr.Error) bool {
+	if strings.Contains(e.Where, "SQL function ") || e.Code == pgerr.InsufficientPrivilege {
+		return false
+	}
+	class := e.Code[:2]
+	return class == "22" || class == "23" || class == "42" || class == "3F"
+}
+
+// Report sends the number of skipped rows. r may be nil.
+func (r *Rejects) Report() {
+	switch {
+	case r == nil || r.count == 0 || r.Verbosity == "silent":
+	case r.count == 1:
+		r.notice("1 row was skipped due to data type incompatibility")
+	default:
+		r.notice("%d rows were skipped due to data type incompatibility", r.count)
+	}
+}
+
+func (r *Rejects) notice(format string, args ...any) {
+	e := pgerr.Newf(pgerr.SuccessfulCompletion, format, args...)
+	e.Severity = "NOTICE"
+	r.Notice(e)
+}
