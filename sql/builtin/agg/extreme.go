@@ -39,7 +39,7 @@ func newRecordExtreme(c *function.Call, want int) function.Aggregator {
 		return -result
 	}
 	if t := c.Args[0].Root(); t.Kind == types.Composite {
-		return &rowExtreme{a, c}
+		return &rowExtreme{a, t.Fields}
 	}
 	return a
 }
@@ -47,7 +47,7 @@ func newRecordExtreme(c *function.Call, want int) function.Aggregator {
 // rowExtreme is min or max of a composite type. The result is an anonymous record, which must carry the field names itself.
 type rowExtreme struct {
 	*extreme
-	call *function.Call
+	fields []types.Field
 }
 
 func (a *rowExtreme) Merge(other function.Aggregator, from, to int) error {
@@ -56,7 +56,9 @@ func (a *rowExtreme) Merge(other function.Aggregator, from, to int) error {
 
 func (a *rowExtreme) Result(first, n int, out *vector.Vector) error {
 	var list []string
-	for _, f := range a.call.Args[0].Root().Fields {
+	byOID := map[types.OID]*types.Type{}
+	for _, f := range a.fields {
+		byOID[f.Type.OID] = f.Type
 		list = append(list, f.Name)
 	}
 	names := record.NewNames(list)
@@ -65,7 +67,7 @@ func (a *rowExtreme) Result(first, n int, out *vector.Vector) error {
 			out.SetNull(i)
 			continue
 		}
-		fields, err := record.Decode(a.best.Bytes(first+i), a.call.Env.Names.TypeByOID)
+		fields, err := record.Decode(a.best.Bytes(first+i), func(oid types.OID) *types.Type { return cmp.Or(byOID[oid], types.Builtin(oid)) })
 		if err != nil {
 			return err
 		}
