@@ -27,6 +27,7 @@ import (
 	_ "datapunk/ext/pg_trgm"
 	_ "datapunk/ext/pgcrypto"
 	_ "datapunk/ext/pgrowlocks"
+	_ "datapunk/ext/pgstattuple"
 	_ "datapunk/ext/seg"
 	_ "datapunk/ext/tablefunc"
 	_ "datapunk/ext/tsm_system_rows"

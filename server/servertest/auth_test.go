@@ -45,6 +45,10 @@ func TestPassword(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	var identity string
+	if err := al.QueryRow(ctx, "SELECT system_user").Scan(&identity); err != nil || identity != "scram-sha-256:al" {
+		t.Errorf("system_user is %q, %v", identity, err)
+	}
 	al.Close(ctx)
 	if _, err := as("old", "x", "sslmode=disable"); code(err) != "28P01" {
 		t.Errorf("an expired password: %v", err)

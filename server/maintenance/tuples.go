@@ -1,0 +1,51 @@
+package maintenance
+
+import (
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/sql/bind"
+	"datapunk/types"
+)
+
+// RequireStorage fails for a relation that stores nothing. purpose completes "cannot get … relation".
+func (m Runner) RequireStorage(oid types.OID, purpose string) error {
+	r, _, done, err := m.open(oid, kv.AccessShare)
+	if err != nil {
+		return err
+	}
+	defer done()
+	if !r.HasStorage() || r.Source != nil || r.Partition != nil {
+		return pgerr.Newf(pgerr.WrongObjectType, "cannot get %s relation \"%s\"", purpose, r.Name).
+			WithDetail("This operation is not supported for %s.", bind.RelKindPlurals[r.Kind])
+	}
+	return nil
+}
+
+// CountTuples returns the number and uncompressed size of the visible rows of a table or entries of an index.
+func (m Runner) CountTuples(oid types.OID) (count, bytes int64, err error) {
+	r, snapshot, done, err := m.open(oid, kv.AccessShare)
+	if err != nil {
+		return 0, 0, err
+	}
+	defer done()
+	primary := r.Index != nil && snapshot.Relation(r.Index.Table).Primary == oid
+	if primary { // its entries are the keys of the table
+		r = snapshot.Relation(r.Index.Table)
+	}
+	if r.Storage == 0 { // a system catalog is computed, not stored
+		return 0, 0, nil
+	}
+	view, err := m.s.Txn().View(m.s.Context())
+	if err != nil {
+		return 0, 0, err
+	}
+	defer view.Close()
+	err = m.each(view, spanOf(r), func(b *kv.Batch, i int) error {
+		count++
+		if bytes += int64(len(b.Key(i))); !primary {
+			bytes += int64(len(b.Value(i)))
+		}
+		return nil
+	})
+	return count, bytes, err
+}
