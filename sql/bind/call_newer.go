@@ -25,3 +25,11 @@ func (b *Binder) findNewerFunction(n *pg.FuncCall, args []expr.Expr, argNames []
 	}
 	return b.chooseFunction(all, parts, args, argNames, n)
 }
+
+// isSystemUser reports whether a name that failed to resolve is SYSTEM_USER. PostgreSQL 16 reserves the word; here columns, variables
+// and parameters may still have that name.
+func (b *Binder) isSystemUser(s *scope, n *pg.ColumnRef, failure error) bool {
+	quoted := n.Location >= 0 && int(n.Location) < len(b.sql) && b.sql[n.Location] == '"'
+	return len(n.Fields) == 1 && n.Fields[0].GetString_().GetSval() == "system_user" && !quoted &&
+		(s.columnless || pgerr.Is(failure, pgerr.UndefinedColumn))
+}

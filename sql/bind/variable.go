@@ -45,23 +45,8 @@ func (b *Binder) Statement(node *pg.Node) (*logical.Query, error) {
 	return b.assigned(node, whole, path, name)
 }
 
-// named binds a name. SYSTEM_USER, which PostgreSQL 16 reserves, is the function only if nothing else has that name.
+// named finds a column or a variable.
 func (b *Binder) named(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
-	e, err := b.columnOrVariable(s, n)
-	if err != nil && len(n.Fields) == 1 && n.Fields[0].GetString_().GetSval() == "system_user" && !b.quotedAt(n.Location) &&
-		(s.columnless || pgerr.Is(err, pgerr.UndefinedColumn)) {
-		return b.call(s, &pg.FuncCall{Funcname: []*pg.Node{pg.MakeStrNode("pg_catalog"), n.Fields[0]}, Location: n.Location})
-	}
-	return e, err
-}
-
-// quotedAt reports whether a quoted identifier starts at a location.
-func (b *Binder) quotedAt(location int32) bool {
-	return location >= 0 && int(location) < len(b.sql) && b.sql[location] == '"'
-}
-
-// columnOrVariable finds a column or a variable.
-func (b *Binder) columnOrVariable(s *scope, n *pg.ColumnRef) (expr.Expr, error) {
 	if b.Variables == nil {
 		return b.columnRef(s, n)
 	}

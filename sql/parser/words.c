@@ -5,7 +5,7 @@
  * other: of types, of functions and, system_user too, of columns.
  */
 static const char *const later[] = {
-	"absent", "conditional", "empty", "error", "format", "indent", "json", "json_array", "json_arrayagg", "json_exists",
+	"absent", "conditional", "empty", "error", "format", "json", "json_array", "json_arrayagg", "json_exists",
 	"json_object", "json_objectagg", "json_query", "json_scalar", "json_serialize", "json_table", "json_value", "keep", "keys",
 	"merge_action", "nested", "omit", "path", "plan", "quotes", "scalar", "source", "string", "system_user", "target",
 	"unconditional",

@@ -366,7 +366,7 @@ func hexDigit(c byte) bool { return digit(c) || c|0x20 >= 'a' && c|0x20 <= 'f' }
 
 // element adds one to the tree.
 func (p *parser) element(prefix, name string, list []attribute, spaces []binding) *Node {
-	if !p.faults.strict {
+	if !p.faults.strict && p.node == nil {
 		return nil
 	}
 	uri, bound := p.space(prefix)
