@@ -288,7 +288,7 @@ func steady(e expr.Expr) bool {
 	expr.Walk(e, func(e expr.Expr) bool {
 		ok = ok && !expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility != function.Immutable })
 		switch c := e.(type) {
-		case *expr.Param:
+		case *expr.Param, *expr.JSON:
 			ok = false
 		case *expr.Cast:
 			ok = ok && c.Method != expr.ByIO && c.Method != expr.ToDomain

@@ -31,6 +31,7 @@ type SetCall struct {
 	call    *expr.Call // nil: a plain expression, one row, or XMLTABLE
 	plain   *eval.Eval
 	table   *xmlTable
+	json    *jsonTable
 	files   *fileRows
 	args    []*eval.Eval
 	run     function.Call
@@ -53,6 +54,11 @@ func NewSetCall(env *op.Env, e expr.Expr, layout eval.Layout, columns []*types.T
 	if x, ok := e.(*expr.XMLTable); ok {
 		var err error
 		s.table, err = newXMLTable(env, x)
+		return s, err
+	}
+	if x, ok := e.(*expr.JSONTable); ok {
+		var err error
+		s.json, err = newJSONTable(env, x)
 		return s, err
 	}
 	if x, ok := e.(*expr.FileRows); ok {
@@ -113,6 +119,10 @@ func (s *SetCall) Start(b *vector.Batch, i int32) error {
 		v, err := at(s.plain)
 		s.one = v
 		return err
+	}
+	if s.json != nil {
+		s.rows = s.json
+		return s.json.open()
 	}
 	if s.table != nil {
 		rows, err := s.table.open()

@@ -144,9 +144,8 @@ func (m *maker) texts(list []expr.Expr) []string {
 	return out
 }
 
-// tableFunction is a node that reads XMLTABLE.
-func (m *maker) tableFunction(n *Node, x *plan.FunctionScan, table *expr.XMLTable) {
-	const name = "xmltable"
+// tableFunction is a node that reads XMLTABLE or JSON_TABLE.
+func (m *maker) tableFunction(n *Node, x *plan.FunctionScan, name string) {
 	n.Type = "Table Function Scan on " + m.ident(name)
 	if x.Alias != name {
 		n.Type += " " + m.ident(x.Alias)
@@ -155,7 +154,7 @@ func (m *maker) tableFunction(n *Node, x *plan.FunctionScan, table *expr.XMLTabl
 	n.field("Table Function Name", name)
 	n.field("Alias", x.Alias)
 	if m.options.Verbose {
-		n.add("Table Function Call", m.text(table))
+		n.add("Table Function Call", m.text(x.Calls[0].Expr))
 	}
 	if len(x.Filter) > 0 {
 		n.add("Filter", m.conds(x.Filter))
@@ -379,8 +378,8 @@ func (m *maker) describe(n *Node, p plan.Node) {
 		n.Type = "Foreign Scan"
 	case *plan.FunctionScan:
 		m.relation(x.Out, m.alias(x, x.Alias))
-		if table, ok := x.Calls[0].Expr.(*expr.XMLTable); ok {
-			m.tableFunction(n, x, table)
+		if name, _ := expr.TableFunction(x.Calls[0].Expr); name != "" {
+			m.tableFunction(n, x, name)
 			break
 		}
 		m.functions(n, x)

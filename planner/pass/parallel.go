@@ -350,6 +350,8 @@ func ParallelSafe(conds []expr.Expr) bool {
 				ok = ok && !needsSession(n.Func)
 			case *expr.Cast:
 				ok = ok && n.Method != expr.ToDomain // its checks may call any function
+			case *expr.JSON:
+				ok = ok && !n.UsesSession()
 			}
 			return ok
 		})

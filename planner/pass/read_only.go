@@ -130,6 +130,10 @@ func callsUserFunction(e expr.Expr) (found bool) {
 			found = found || user(n.Func)
 		case *expr.Cast:
 			found = found || n.Method == expr.ToDomain
+		case *expr.JSON:
+			found = found || n.UsesSession()
+		case *expr.JSONTable:
+			found = true
 		}
 		found = found || expr.CallsItself(e, user)
 		return !found

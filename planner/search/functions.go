@@ -28,7 +28,7 @@ func (s *Search) functionScan(f *logical.FunctionRef, conds []expr.Expr) (plan.N
 		n.Calls = append(n.Calls, logical.FunctionCall{Expr: e, Columns: c.Columns, Defined: c.Defined})
 		if call, ok := e.(*expr.Call); ok && call.Func.ReturnsSet {
 			rows = math.Max(rows, s.setRows(call))
-		} else if _, ok := e.(*expr.XMLTable); ok {
+		} else if name, _ := expr.TableFunction(e); name != "" {
 			rows = tableRows
 		} else if x, ok := e.(*expr.FileRows); ok {
 			rows = math.Max(rows, s.fileRows(x))

@@ -72,7 +72,7 @@ func nodeTravels(e expr.Expr) bool {
 		return e.Method == expr.Relabel || e.Method == expr.Widen
 	case *expr.Param:
 		return Plain(e.T)
-	case *expr.XML, *expr.CurrentOf:
+	case *expr.XML, *expr.JSON, *expr.CurrentOf:
 		return false
 	}
 	return !expr.CallsItself(e, func(f *function.Func) bool { return !anywhere(f) })

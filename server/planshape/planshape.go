@@ -99,7 +99,8 @@ func Constant(n plan.Node) bool {
 		expr.Walk(e, func(e expr.Expr) bool {
 			n, cast := e.(*expr.Cast)
 			_, markup := e.(*expr.XML)
-			fixed = fixed && !markup && !(cast && n.Method == expr.ToDomain) &&
+			_, json := e.(*expr.JSON)
+			fixed = fixed && !markup && !json && !(cast && n.Method == expr.ToDomain) &&
 				!expr.CallsItself(e, func(f *function.Func) bool { return f.Volatility != function.Immutable || f.ReturnsSet })
 			return fixed
 		})

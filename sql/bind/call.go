@@ -98,6 +98,12 @@ func (b *Binder) callWith(s *scope, n *pg.FuncCall, args []expr.Expr, argNames [
 			}
 		}
 	}
+	// A stored expression names functions by OID, so a user's function never hides SQL/JSON there.
+	if b.stored || err != nil && pgerr.Is(err, pgerr.UndefinedFunction) {
+		if e, err := b.plainJSONCall(s, n, args, before); e != nil || err != nil {
+			return e, err
+		}
+	}
 	if err != nil {
 		fn, fit, err = b.findNewerFunction(n, args, argNames, err)
 	}

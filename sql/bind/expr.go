@@ -121,10 +121,18 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 		return b.xmlExpr(s, n.XmlExpr)
 	case *pg.Node_XmlSerialize:
 		return b.xmlSerialize(s, n.XmlSerialize)
-	case *pg.Node_JsonObjectConstructor, *pg.Node_JsonArrayConstructor, *pg.Node_JsonArrayQueryConstructor,
-		*pg.Node_JsonFuncExpr, *pg.Node_JsonIsPredicate, *pg.Node_JsonObjectAgg, *pg.Node_JsonArrayAgg,
+	case *pg.Node_JsonObjectConstructor, *pg.Node_JsonArrayConstructor, *pg.Node_JsonIsPredicate,
 		*pg.Node_JsonParseExpr, *pg.Node_JsonScalarExpr, *pg.Node_JsonSerializeExpr:
-		return nil, pgerr.Unsupported("SQL/JSON syntax")
+		return b.jsonExpr(s, node)
+	case *pg.Node_JsonFuncExpr:
+		return b.jsonQuery(s, n.JsonFuncExpr)
+	case *pg.Node_JsonArrayQueryConstructor:
+		return b.jsonArrayQuery(s, n.JsonArrayQueryConstructor)
+	case *pg.Node_JsonArrayAgg:
+		return b.jsonAggregate(s, n.JsonArrayAgg.Constructor, n.JsonArrayAgg.AbsentOnNull, false, n.JsonArrayAgg.Arg)
+	case *pg.Node_JsonObjectAgg:
+		a := n.JsonObjectAgg
+		return b.jsonAggregate(s, a.Constructor, a.AbsentOnNull, a.Unique, unformatted(a.Arg.Key), a.Arg.Value)
 	case *pg.Node_MergeSupportFunc:
 		return b.mergeAction(s, n.MergeSupportFunc.Location)
 	case *pg.Node_MultiAssignRef:

@@ -65,7 +65,7 @@ func (b *Binder) fromItem(s *scope, node *pg.Node) (logical.FromItem, error) {
 	case *pg.Node_RangeTableFunc:
 		return b.xmlTable(s, n.RangeTableFunc)
 	case *pg.Node_JsonTable:
-		return nil, pgerr.Unsupported("JSON_TABLE")
+		return b.jsonTable(s, n.JsonTable)
 	}
 	return nil, pgerr.Internal("unknown FROM item %T", node.Node)
 }

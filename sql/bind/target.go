@@ -262,6 +262,22 @@ func (b *Binder) figureName(node *pg.Node) (string, int) {
 		if form := xmlOps[n.XmlExpr.Op]; form.op != expr.IsDocument {
 			return strings.ToLower(form.word), 2
 		}
+	case *pg.Node_JsonFuncExpr:
+		return jsonQueryName(n.JsonFuncExpr.Op), 2
+	case *pg.Node_JsonObjectConstructor:
+		return "json_object", 2
+	case *pg.Node_JsonArrayConstructor, *pg.Node_JsonArrayQueryConstructor:
+		return "json_array", 2
+	case *pg.Node_JsonObjectAgg:
+		return "json_objectagg", 2
+	case *pg.Node_JsonArrayAgg:
+		return "json_arrayagg", 2
+	case *pg.Node_JsonParseExpr:
+		return "json", 2
+	case *pg.Node_JsonScalarExpr:
+		return "json_scalar", 2
+	case *pg.Node_JsonSerializeExpr:
+		return "json_serialize", 2
 	case *pg.Node_XmlSerialize:
 		return "xmlserialize", 2
 	case *pg.Node_SqlvalueFunction:

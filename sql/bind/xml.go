@@ -2,6 +2,7 @@ package bind
 
 import (
 	"slices"
+	"strings"
 
 	"datapunk/catalog/token"
 	"datapunk/internal/pgerr"
@@ -148,7 +149,6 @@ func (b *Binder) xmlTable(s *scope, n *pg.RangeTableFunc) (logical.FromItem, err
 	if x.Document, err = value(n.Docexpr, types.XML, -1); err != nil {
 		return nil, err
 	}
-	ref := &logical.FunctionRef{Lateral: n.Lateral, Alias: "xmltable"}
 	var cols []logical.Col
 	for _, node := range n.Columns {
 		c, err := b.xmlColumn(node.GetRangeTableFuncCol(), x.Columns, value)
@@ -172,14 +172,20 @@ func (b *Binder) xmlTable(s *scope, n *pg.RangeTableFunc) (logical.FromItem, err
 		}
 		x.Prefixes, x.Spaces = append(x.Prefixes, r.Name), append(x.Spaces, uri)
 	}
+	return b.tableFunctionRef(s, x, cols, n.Alias, n.Lateral)
+}
+
+// tableFunctionRef adds XMLTABLE or JSON_TABLE to a scope.
+func (b *Binder) tableFunctionRef(s *scope, x expr.Expr, cols []logical.Col, alias *pg.Alias, lateral bool) (logical.FromItem, error) {
+	called, _ := expr.TableFunction(x)
+	ref, word := &logical.FunctionRef{Lateral: lateral, Alias: called}, strings.ToUpper(called)
 	ref.Calls = []logical.FunctionCall{{Expr: x, Columns: len(cols)}}
-	called := ref.Alias
-	if n.Alias != nil {
-		called = n.Alias.Aliasname
+	if alias != nil {
+		called = alias.Aliasname
 		if !b.stored || !token.IsUnnamed(called) { // else it was given none
 			ref.Alias, ref.Aliased = called, true
 		}
-		aliases := Names(n.Alias.Colnames)
+		aliases := Names(alias.Colnames)
 		if named := b.functionAliases(aliases); named != nil {
 			named.give(0, &ref.Calls[0], cols)
 			aliases = nil

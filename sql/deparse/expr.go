@@ -220,6 +220,10 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 			p.compared(n.Calls[i], func() { p.aloneList(right[i : i+1]) })
 		}
 		p.write("))")
+	case *expr.JSON:
+		p.json(n)
+	case *expr.JSONTable:
+		p.jsonTable(n)
 	case *expr.XML:
 		p.xml(n)
 	case *expr.XMLTable:

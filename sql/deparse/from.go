@@ -61,7 +61,7 @@ func (p *printer) nameItem(f logical.FromItem) {
 			at += n.Calls[i].Columns
 		}
 		alias := n.Alias
-		if _, ok := n.Calls[0].Expr.(*expr.XMLTable); ok {
+		if name, _ := expr.TableFunction(n.Calls[0].Expr); name != "" {
 			alias = p.storedAlias(alias, n.Aliased)
 		}
 		p.nameCols(f, alias, n.Cols)
@@ -378,8 +378,8 @@ func (p *printer) numberedNames(n *logical.FunctionRef) {
 }
 
 func (p *printer) functionRef(n *logical.FunctionRef, alias string) {
-	if x, ok := n.Calls[0].Expr.(*expr.XMLTable); ok {
-		p.xmlRef(n, x, alias)
+	if name, columns := expr.TableFunction(n.Calls[0].Expr); name != "" {
+		p.tableFunctionRef(n, columns, alias)
 		return
 	}
 	if x, ok := n.Calls[0].Expr.(*expr.FileRows); ok && len(n.Calls) == 1 && !n.Ordinality {
@@ -442,6 +442,8 @@ func (p *printer) called(e expr.Expr) {
 		call = n.Operator == 0 && (p.stored() || n.Form != expr.AsCast && n.Form != expr.Implied)
 	case *expr.Coalesce, *expr.MinMax, *expr.NullIf, *expr.FileRows:
 		call = true
+	case *expr.JSON:
+		call = n.Op != expr.IsJSON
 	}
 	if call {
 		p.expr(e, true)

@@ -135,8 +135,8 @@ func (n *naming) measureSource(f logical.FromItem, s *shape) {
 		}
 	case *logical.FunctionRef:
 		plain(t.Cols)
-		x, ok := t.Calls[0].Expr.(*expr.XMLTable)
-		s.listed = !ok || otherNames(t, x)
+		name, columns := expr.TableFunction(t.Calls[0].Expr)
+		s.listed = name == "" || otherNames(t, columns)
 	case *logical.ValuesRef:
 		plain(t.Cols)
 		s.listed = true

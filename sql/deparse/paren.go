@@ -15,6 +15,8 @@ func (p *printer) simple(e, parent expr.Expr) bool {
 		return true
 	case *expr.XML:
 		return n.Op != expr.IsDocument || junction(parent) || bracketed(parent)
+	case *expr.JSON:
+		return n.Op != expr.IsJSON || junction(parent) || bracketed(parent)
 	case *expr.Field:
 		_, nested := parent.(*expr.Field)
 		return !nested

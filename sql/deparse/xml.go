@@ -134,28 +134,28 @@ func (p *printer) xmlTable(n *expr.XMLTable) {
 	p.write(")")
 }
 
-// xmlRef prints XMLTABLE in FROM. It has an alias only if it was given one, and names for its columns only if they have
+// tableFunctionRef prints XMLTABLE or JSON_TABLE in FROM. It has an alias only if it was given one, and names for its columns only if they have
 // others than those within.
-func (p *printer) xmlRef(n *logical.FunctionRef, x *expr.XMLTable, alias string) {
+func (p *printer) tableFunctionRef(n *logical.FunctionRef, columns []string, alias string) {
 	if n.Lateral {
 		p.write("LATERAL ")
 	}
-	p.xmlTable(x)
+	p.expr(n.Calls[0].Expr, true)
 	switch {
 	case p.stored():
 		p.write(" ", alias)
 		p.numberedNames(n)
 	case n.Aliased || alias != p.ident(n.Alias):
-		if p.write(" ", alias); otherNames(n, x) {
+		if p.write(" ", alias); otherNames(n, columns) {
 			p.itemNames(n, n.Cols)
 		}
 	}
 }
 
 // otherNames tells whether columns of XMLTABLE got other names behind it.
-func otherNames(n *logical.FunctionRef, x *expr.XMLTable) bool {
+func otherNames(n *logical.FunctionRef, columns []string) bool {
 	for i, c := range n.Cols {
-		if c.Name != x.Columns[i].Name {
+		if c.Name != columns[i] {
 			return true
 		}
 	}

@@ -433,6 +433,8 @@ func (c *compiler) step(e expr.Expr) (step, error) {
 		return &field{arg: arg, index: n.Index, t: n.T, env: c.env}, err
 	case *expr.RowCompare:
 		return c.rowCompare(n)
+	case *expr.JSON:
+		return c.json(n)
 	case *expr.XML:
 		return c.xml(n)
 	case *expr.Subquery:

@@ -102,7 +102,10 @@ func Equal(a, b Expr) bool {
 		y, ok := b.(*XML)
 		return ok && x.Op == y.Op && x.Name == y.Name && slices.Equal(x.Names, y.Names) && x.Document == y.Document && x.Indent == y.Indent &&
 			x.Standalone == y.Standalone && equalLists(x.Args, y.Args)
-	case *Subquery, *XMLTable, *FileRows, *Default, *CurrentOf:
+	case *JSON:
+		y, ok := b.(*JSON)
+		return ok && x.equal(y)
+	case *Subquery, *XMLTable, *JSONTable, *FileRows, *Default, *CurrentOf:
 		return false
 	}
 	// The rest differ only in their kind and operands.

@@ -81,6 +81,10 @@ func CallsItself(e Expr, fn func(*function.Func) bool) bool {
 		return fn(n.Call.Func)
 	case *MinMax:
 		return fn(n.Less)
+	case *JSON:
+		return fn(n.standIn())
+	case *JSONTable:
+		return fn(stableJSON)
 	case *RowCompare:
 		is := func(c *Call) bool { return fn(c.Func) }
 		return slices.ContainsFunc(n.Calls, is) || slices.ContainsFunc(n.Equals, is)
@@ -237,6 +241,10 @@ func Map(e Expr, fn func(Expr) Expr) Expr {
 		if a || c.Filter != n.Filter {
 			return kept(c)
 		}
+	case *JSON:
+		return n.mapOperands(fn)
+	case *JSONTable:
+		return n.mapOperands(fn)
 	case *XML:
 		if args, changed := mapList(n.Args, fn); changed {
 			c := *n

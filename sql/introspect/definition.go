@@ -369,6 +369,8 @@ func (d printer) expressionOver(cols []logical.Col, text string) (out printedExp
 		out.call = n.Operator == 0 && n.Form != expr.AsCast && n.Form != expr.Implied
 	case *expr.Coalesce, *expr.MinMax, *expr.NullIf:
 		out.call = true
+	case *expr.JSON:
+		out.call = n.Op <= expr.JSONValue
 	}
 	out.text, err = d.show([]expr.Expr{e}, cols)
 	return out, err

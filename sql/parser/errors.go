@@ -34,6 +34,8 @@ var messages = []struct {
 	{"MATCH PARTIAL not yet implemented", pgerr.FeatureNotSupported, ""},
 	{"current database cannot be changed", pgerr.FeatureNotSupported, ""},
 	{"OLD TABLE and NEW TABLE", pgerr.FeatureNotSupported, ""},
+	{"unrecognized JSON encoding", pgerr.InvalidParameterValue, ""},
+	{"only string constants are supported in JSON_TABLE", pgerr.FeatureNotSupported, ""},
 	{"frame", pgerr.WindowingError, ""},
 	{"interval precision specified twice", pgerr.SyntaxError, ""},
 	{"LIMIT #,# syntax is not supported", pgerr.SyntaxError, "Use separate LIMIT and OFFSET clauses."},

@@ -82,6 +82,9 @@ func treeOf(sql string) (*pg.ParseResult, error) {
 		}
 	}
 	if err != nil {
+		encoded, err = parseSQLJSON(sql, err)
+	}
+	if err != nil {
 		return nil, translate(err)
 	}
 	tree := &pg.ParseResult{}

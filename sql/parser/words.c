@@ -1,5 +1,7 @@
 #ifdef __linux__ /* as encode.c */
 
+#include <strings.h>
+
 /*
  * Words that are keywords since PostgreSQL 16 and 17, whose grammar the library has. In PostgreSQL 15 they are names like any
  * other: of types, of functions and, system_user too, of columns.
@@ -32,6 +34,10 @@ __attribute__((constructor)) static void number_later(void) {
 
 /* A word's number in the list of keywords, -1 if it is none. */
 int __wrap_ScanKeywordLookup(const char *word, const void *list) {
+	if (word[0] == '\xff') /* keywordMark of json.go, in place of the first letter */
+		for (unsigned i = 0; i < sizeof later / sizeof *later; i++)
+			if (strcasecmp(word + 1, later[i] + 1) == 0)
+				return __real_ScanKeywordLookup(later[i], list);
 	int number = __real_ScanKeywordLookup(word, list);
 	static __thread int last, second; /* the two previous words */
 	int in_merge = second == matched && last == by && (number == source || number == target);

@@ -34,6 +34,13 @@ func (x *run) method(n *node, v item, out *[]item) (bool, error) {
 	case "keyvalue":
 		return x.keyvalue(n, v, out)
 	}
+	if _, ok := conversions[n.text]; ok {
+		v, err := x.convert(n, v)
+		if err != nil {
+			return false, err
+		}
+		return x.next(n, v, out)
+	}
 	if !v.is(jsonb.Number) {
 		return false, x.fault(pgerr.NonNumericSqlJsonItem, "jsonpath item method .%s() can only be applied to a numeric value", n.text)
 	}

@@ -494,6 +494,9 @@ func (p *parser) member() (*node, error) {
 		return nil, err
 	}
 	word := strings.ToLower(t.text)
+	if _, ok := conversions[word]; ok && p.is("(") {
+		return p.conversion(word)
+	}
 	if !p.is("(") || !methods[word] && word != "datetime" {
 		return &node{kind: member, text: t.text}, nil
 	}

@@ -76,8 +76,9 @@ type node struct {
 	value       []byte // of a literal
 	left, right *node  // operands; left is a filter's condition and datetime's template
 	ranges      []span
-	from, to    uint32 // of anyLevel
-	flags       string // of like_regex
+	args        []string // the integer arguments of a method
+	from, to    uint32   // of anyLevel
+	flags       string   // of like_regex
 	pattern     *regex.Regexp
 	next        *node
 }

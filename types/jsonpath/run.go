@@ -30,6 +30,8 @@ type Options struct {
 	Vars   []byte // an object, or nil
 	Silent bool   // faults of the document are not told
 	Zoned  bool   // what has no time zone may be taken to be in the session's
+	// Datetimes overrides the Vars that are dates or times.
+	Datetimes map[string]*datetime.Moment
 }
 
 // errSilent is a fault that is not told.
@@ -265,7 +267,7 @@ func (x *run) literal(n *node, out *[]item) (bool, error) {
 		if !ok {
 			return false, pgerr.Newf(pgerr.UndefinedObject, "could not find jsonpath variable \"%s\"", n.text)
 		}
-		x.base = base{x.Vars, 1}
+		x.base, v.moment = base{x.Vars, 1}, x.Datetimes[n.text]
 	}
 	found, err := x.next(n, v, out)
 	x.base = saved

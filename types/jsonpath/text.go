@@ -2,6 +2,7 @@ package jsonpath
 
 import (
 	"strconv"
+	"strings"
 
 	"datapunk/types/jsonb"
 )
@@ -115,7 +116,7 @@ func (n *node) append(dst []byte, enclose bool) []byte {
 	case anyLevel:
 		dst = n.appendLevels(append(dst, ".**"...))
 	case method:
-		dst = append(append(append(dst, '.'), n.text...), "()"...)
+		dst = append(dst, "."+n.text+"("+strings.Join(n.args, ",")+")"...)
 	case datetimeMethod:
 		between(".datetime(", n.left, ")")
 	default:

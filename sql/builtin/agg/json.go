@@ -9,6 +9,7 @@ import (
 )
 
 func documents(t function.Table) {
+	jsonVariants(t)
 	t["json_agg(anyelement)"] = agg(func(c *function.Call) function.Aggregator { return &jsonList{call: c, w: json.Writer{Env: c.Env}} })
 	t["jsonb_agg(anyelement)"] = agg(func(c *function.Call) function.Aggregator { return &jsonbList{call: c, w: json.Writer{Env: c.Env}} })
 	t["json_object_agg(any,any)"] = agg(func(c *function.Call) function.Aggregator { return &jsonMap{call: c, w: json.Writer{Env: c.Env}} })

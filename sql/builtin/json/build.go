@@ -2,6 +2,7 @@ package json
 
 import (
 	"strconv"
+	"strings"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
@@ -30,6 +31,10 @@ func spread(c *function.Call, args []*vector.Vector, i int) (values []*vector.Ve
 func (w Writer) Key(v *vector.Vector, i int) (string, error) {
 	if t := v.Type.Root(); Structured(t) || t == types.JSON || t == types.JSONB {
 		return "", pgerr.New(pgerr.InvalidParameterValue, "key value must be scalar, not array, composite, or json")
+	}
+	if c := v.Type.Root().Category; c == 'B' || c == 'D' { // spelled as in JSON: true, 2020-01-02T03:04:05
+		text, err := w.Append(nil, v, i)
+		return strings.Trim(string(text), `"`), err
 	}
 	return string(format.AppendText(nil, w.context(), v, i)), nil
 }

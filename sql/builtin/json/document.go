@@ -1,6 +1,7 @@
 package json
 
 import (
+	"slices"
 	"strings"
 
 	"datapunk/internal/pgerr"
@@ -21,7 +22,7 @@ func noArray(scalar bool) error {
 func kindName(k jsonb.Kind) string { return jsonb.TypeName([]byte{byte(k)}) }
 
 // stripTree writes a json without the null fields of its objects.
-func stripTree(b *strings.Builder, t *jsonb.Tree) {
+func stripTree(b *strings.Builder, t *jsonb.Tree, inArrays bool) {
 	switch t.Kind {
 	case jsonb.Object:
 		b.WriteByte('{')
@@ -36,16 +37,19 @@ func stripTree(b *strings.Builder, t *jsonb.Tree) {
 			first = false
 			b.Write(jsonb.AppendQuoted(nil, c.Key))
 			b.WriteByte(':')
-			stripTree(b, c)
+			stripTree(b, c, inArrays)
 		}
 		b.WriteByte('}')
 	case jsonb.Array:
 		b.WriteByte('[')
+		if inArrays {
+			t.Children = slices.DeleteFunc(t.Children, func(c *jsonb.Tree) bool { return c.Kind == jsonb.Null })
+		}
 		for k, c := range t.Children {
 			if k > 0 {
 				b.WriteByte(',')
 			}
-			stripTree(b, c)
+			stripTree(b, c, inArrays)
 		}
 		b.WriteByte(']')
 	case jsonb.String:
@@ -53,6 +57,16 @@ func stripTree(b *strings.Builder, t *jsonb.Tree) {
 	default:
 		b.WriteString(t.Raw)
 	}
+}
+
+func stripNulls(text string, inArrays bool) (string, error) {
+	tree, err := jsonb.ParseTree(text, true)
+	if err != nil {
+		return "", err
+	}
+	var b strings.Builder
+	stripTree(&b, tree, inArrays)
+	return b.String(), nil
 }
 
 // documents adds what looks at a whole value.
@@ -81,14 +95,14 @@ func documents(t function.Table) {
 		}
 		return int32(jsonb.Len(b)), nil
 	})
-	t["json_strip_nulls"] = function.Map1E(func(s string) (string, error) {
-		tree, err := jsonb.ParseTree(s, true)
+	t["json_strip_nulls"] = function.Map1E(func(s string) (string, error) { return stripNulls(s, false) })
+	t["json_strip_nulls(json,bool)"] = function.Map2E(stripNulls)
+	t["jsonb_strip_nulls(jsonb,bool)"] = function.Map2E(func(b []byte, inArrays bool) ([]byte, error) {
+		text, err := stripNulls(string(jsonb.AppendText(nil, b)), inArrays)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
-		var b strings.Builder
-		stripTree(&b, tree)
-		return b.String(), nil
+		return jsonb.Parse(text)
 	})
 	t["jsonb_strip_nulls"] = function.Map1(jsonb.StripNulls)
 	t["jsonb_pretty"] = function.Map1(func(b []byte) []byte { return jsonb.AppendPretty(nil, b) })

@@ -1,5 +1,5 @@
-// Package json is the kernels of json, jsonb and jsonpath: the manual's section 9.16 but
-// for SQL/JSON.
+// Package json is the kernels of json, jsonb and jsonpath: the manual's section 9.16,
+// including the evaluation of SQL/JSON expressions.
 //
 // A json value is its text: what is taken out of it is shown as it was written. A
 // jsonb value is package types/jsonb's form and is worked on where it lies.

@@ -283,6 +283,18 @@ func records(t function.Table) {
 		}
 		return err
 	})
+	t["jsonb_populate_record_valid(anyelement,jsonb)"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+		call := &function.Call{Func: c.Func, Args: c.Args, Return: c.Args[0], Mod: -1, Env: c.Env}
+		if t := call.Return.Root(); t.Kind != types.Composite && t.OID != types.OIDRecord {
+			return pgerr.New(pgerr.DatatypeMismatch, "first argument of jsonb_populate_record must be a row type")
+		}
+		err := populate.Eval(call, []*vector.Vector{vector.NewConst(args[0], i), vector.NewConst(args[1], i)}, []int32{0}, vector.New(call.Return, 1))
+		if failed, ok := err.(*vector.RowError); ok {
+			err = failed.Err
+		}
+		vector.Of[bool](out)[i] = err == nil
+		return hardError(err)
+	})
 	toRecord := function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 		fields, err := shape(c, nil)
 		if err != nil {
