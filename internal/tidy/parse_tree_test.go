@@ -30,7 +30,6 @@ func TestParseTreeFields(t *testing.T) {
 		for f := range message.Underlying().(*types.Struct).Fields() {
 			switch field := name + "." + f.Name(); {
 			case !f.Exported() || read[field] || strings.HasSuffix(field, "Location") && f.Type() == types.Typ[types.Int32] || f.Name() == "Xpr":
-			case strings.HasPrefix(name, "Json"):
 			case exempt[name]:
 				needed[name] = true
 			case exempt[field]:
