@@ -15,6 +15,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/server/serverfile"
 	"datapunk/server/transfer"
+	"datapunk/sql/builtin/json"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -198,7 +199,9 @@ func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *tra
 	if relation != nil {
 		q.Relation = relation.OID
 	}
-	if err := f.To(ctx, s.copyEnv(), q); err != nil {
+	env := s.copyEnv()
+	env.AppendJSON = json.Writer{Env: x.env.Env.Env}.Append
+	if err := f.To(ctx, env, q); err != nil {
 		return "", err
 	}
 	return fmt.Sprintf("COPY %d", x.rows), nil

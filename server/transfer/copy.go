@@ -30,6 +30,8 @@ type Env struct {
 	Progress *tally.Progress
 	Now      func() datetime.Timestamp
 	Notice   func(*pgerr.Error)
+	// AppendJSON appends a value as to_json converts it.
+	AppendJSON func(dst []byte, v *vector.Vector, row int) ([]byte, error)
 }
 
 // Input is the rows of a COPY FROM (plan.Rows).
@@ -195,6 +197,9 @@ func (f *Copy) To(ctx context.Context, env *Env, q Query) error {
 	progress, end := f.begin(env.Progress, q.Relation)
 	defer end()
 	out = &countedSink{Sink: out, copying: progress, rows: q.Rows}
+	if f.formName == jsonFormat {
+		return writeJSON(env, q, out)
+	}
 	if f.form != nil {
 		return f.writeForm(env, q, out)
 	}

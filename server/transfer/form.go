@@ -30,6 +30,12 @@ func formOptions(sql string, options []*pg.Node, from bool) (*Copy, error) {
 	if f.form == nil {
 		return nil, nil
 	}
+	if !from && f.formName == jsonFormat {
+		if len(options) > 1 {
+			return nil, pgerr.New(pgerr.SyntaxError, "COPY TO with format json takes no other options")
+		}
+		return f, nil
+	}
 	known := f.form.Options()
 	if !from {
 		written, ok := f.form.(format.Written)
