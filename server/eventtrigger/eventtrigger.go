@@ -37,6 +37,8 @@ type Session interface {
 	CatalogChanges() catalog.Writer
 	// Replica reports whether session_replication_role is replica.
 	Replica() bool
+	// EventTriggers reports whether the setting event_triggers is on.
+	EventTriggers() bool
 	Calls() *call.Stack
 	InExtensionScript() bool
 }
@@ -131,6 +133,9 @@ func (ev *State) Run(ctx context.Context, node *pg.Node, run func() (string, err
 
 // fire runs the triggers of an event, in the order of their names.
 func (ev *State) fire(ctx context.Context, h *command, event string) error {
+	if !ev.s.EventTriggers() {
+		return nil
+	}
 	snapshot, err := ev.s.Catalog()
 	if err != nil {
 		return err

@@ -150,6 +150,19 @@ type Conn struct {
 	changed    [][2]string       // since the last ReadyForQuery
 }
 
+// initSession fires the login triggers, if the session supports them, and repeats the statements that another node has run.
+func (c *Conn) initSession(ctx context.Context) error {
+	if s, ok := c.session.(interface{ FireLoginTriggers(context.Context) error }); ok {
+		c.session.Attach(c)
+		if err := s.FireLoginTriggers(ctx); err != nil {
+			e := pgerr.Of(err)
+			e.Severity = "FATAL"
+			return e
+		}
+	}
+	return c.repeatSetup(ctx)
+}
+
 // Serve talks to one client until it goes.
 func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 	conn := &Conn{net: c, backend: backend, in: bufio.NewReaderSize(c, 16<<10), told: map[string]string{}}
@@ -165,7 +178,7 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 	}
 	c.SetReadDeadline(time.Time{})
 	defer conn.session.Close()
-	if err := conn.repeatSetup(ctx); err != nil {
+	if err := conn.initSession(ctx); err != nil {
 		conn.fail(err)
 		conn.flush()
 		return err

@@ -2,8 +2,11 @@ package servertest
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 )
 
 func TestTransactionTimeout(t *testing.T) {
@@ -61,4 +64,43 @@ func TestNewerOptionsRefused(t *testing.T) {
 			t.Errorf("%s: %v", sql, err)
 		}
 	}
+}
+
+func TestCopyToJSON(t *testing.T) {
+	conn := connect(t, Start(t))
+	run(t, conn, "CREATE TYPE e AS ENUM ('a')", "CREATE FUNCTION j(e) RETURNS json LANGUAGE plpgsql AS 'BEGIN RETURN to_json(7); END'",
+		"CREATE CAST (e AS json) WITH FUNCTION j")
+	var out strings.Builder
+	_, err := conn.PgConn().CopyTo(t.Context(), &out, `COPY (SELECT n "a""", E'\\\n' s, E'[\n1]'::json j, NULL z, r, 'a'::e
+		FROM (SELECT generate_series(1, 3) n) r WHERE n <> 2) TO STDOUT (FORMAT json)`)
+	const want = `{"a\"":1,"s":"\\\n","j":[ 1],"z":null,"r":{"n":1},"e":7}
+{"a\"":3,"s":"\\\n","j":[ 1],"z":null,"r":{"n":3},"e":7}
+`
+	if err != nil || out.String() != want {
+		t.Errorf("got %s, %v", &out, err)
+	}
+}
+
+func TestLoginTrigger(t *testing.T) {
+	ctx, url := t.Context(), Start(t)
+	admin := connect(t, url)
+	run(t, admin, "CREATE TABLE logins (what text UNIQUE)", `CREATE FUNCTION f() RETURNS event_trigger LANGUAGE plpgsql AS
+		$$BEGIN INSERT INTO logins VALUES (tg_event || tg_tag); SET application_name = 'set'; RAISE NOTICE 'hello'; END$$`,
+		"CREATE EVENT TRIGGER l ON login EXECUTE FUNCTION f()")
+	if got := connect(t, url).PgConn().ParameterStatus("application_name"); got != "set" {
+		t.Errorf("application_name is %q", got)
+	}
+	var got string
+	if err := admin.QueryRow(ctx, "TABLE logins").Scan(&got); err != nil || got != "loginLOGIN" {
+		t.Errorf("got %q, %v", got, err)
+	}
+	if _, err := pgx.Connect(ctx, url); code(err) != "23505" {
+		t.Errorf("failing trigger: %v", err)
+	}
+	run(t, admin, "CREATE ROLE u LOGIN", "CREATE EVENT TRIGGER d ON ddl_command_start EXECUTE FUNCTION f()")
+	if _, err := pgx.Connect(ctx, url+"&user=u&event_triggers=off"); code(err) != "42501" || !strings.Contains(err.Error(), "event_triggers") {
+		t.Errorf("setting without the privilege: %v", err)
+	}
+	run(t, connect(t, url+"&event_triggers=false"), "CREATE TABLE a ()", "CREATE TABLE b ()", "ALTER EVENT TRIGGER l DISABLE")
+	connect(t, url)
 }

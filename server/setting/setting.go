@@ -128,6 +128,7 @@ var table = []Setting{
 	{Name: "enable_tidscan", Kind: Bool, Default: "on", Context: User},
 	{Name: "escape_string_warning", Kind: Bool, Default: "on", Context: User},
 	{Name: "extension_control_path", Kind: String, Default: "$system", Context: Superuser},
+	{Name: "event_triggers", Kind: Bool, Default: "on", Context: Superuser},
 	{Name: "extra_float_digits", Kind: Int, Default: "1", Context: User, Min: -15, Max: 3},
 	{Name: "force_parallel_mode", Kind: Enum, Default: "off", Context: User, Options: []string{"off", "on", "regress"}, Harmless: true},
 	{Name: "from_collapse_limit", Kind: Int, Default: "8", Context: User, Min: 1, Max: math.MaxInt32},

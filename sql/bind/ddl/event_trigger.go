@@ -40,7 +40,7 @@ func (b *Binder) createEventTrigger(n *pg.CreateEventTrigStmt) (logical.Utility,
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to create event trigger \"%s\"", t.Name).
 			WithHint("Must be superuser to create an event trigger.")
 	}
-	if !slices.Contains([]string{"ddl_command_start", "ddl_command_end", "sql_drop", "table_rewrite"}, t.Event) {
+	if !slices.Contains([]string{"ddl_command_start", "ddl_command_end", "sql_drop", "table_rewrite", "login"}, t.Event) {
 		return nil, pgerr.Newf(pgerr.SyntaxError, "unrecognized event name \"%s\"", t.Event)
 	}
 	for i, w := range n.Whenclause {
@@ -50,6 +50,9 @@ func (b *Binder) createEventTrigger(n *pg.CreateEventTrigStmt) (logical.Utility,
 		}
 		if i > 0 {
 			return nil, pgerr.Newf(pgerr.SyntaxError, "filter variable \"%s\" specified more than once", d.Defname)
+		}
+		if t.Event == "login" {
+			return nil, pgerr.New(pgerr.FeatureNotSupported, "tag filtering is not supported for login event triggers")
 		}
 		for _, written := range bind.Names(d.Arg.GetList().Items) {
 			tag := strings.ToUpper(written)

@@ -1,0 +1,20 @@
+package session
+
+import (
+	"context"
+
+	"datapunk/server/eventtrigger"
+)
+
+// FireLoginTriggers runs and commits the database's login triggers. After an error the caller must close the session.
+func (s *Session) FireLoginTriggers(ctx context.Context) error {
+	latest, err := s.engine.Catalog.Latest(s.database.OID)
+	if err != nil || !eventtrigger.HasLogin(latest) {
+		return err
+	}
+	s.stmtTime = s.engine.Now()
+	if err := s.statement(ctx, s.events.Login); err != nil {
+		return s.fail(ctx, err)
+	}
+	return s.Sync(ctx)
+}
