@@ -274,7 +274,9 @@ func (x *Executor) attachIndex(whole *desc.Relation, a *logical.AttachIndex) err
 			return refuse(pgerr.ObjectNotInPrerequisiteState, "Another index is already attached for partition \"%s\".", part.Name)
 		}
 	}
-	if def := x.moved(whole.Index, table, part); !sameIndex(&def, index.Index) {
+	def := x.moved(whole.Index, table, part)
+	exclusion := table.Excluding(whole.OID)
+	if !sameIndex(&def, index.Index) || exclusion != nil && !sameExclusion(exclusion, part.Excluding(index.OID)) {
 		return refuse(pgerr.InvalidObjectDefinition, "The index definitions do not match.")
 	}
 	of := slices.IndexFunc(table.Uniques, func(u desc.Unique) bool { return u.Index == whole.OID })

@@ -274,7 +274,7 @@ func (d *dropping) visit(o doomed) error {
 	if d.seen[o.id] {
 		return nil
 	}
-	if t, u := d.excludes(o.id); u != nil && o.by != (desc.ID{}) && !d.seen[t.ID()] {
+	if t, u := d.excludes(o.id); u != nil && u.Parent == 0 && o.by != (desc.ID{}) && !d.seen[t.ID()] {
 		return d.visit(doomed{id: desc.ID{Class: desc.ClassConstraint, OID: u.OID}, table: t, by: o.by})
 	}
 	if n := d.whole(o.id); n != nil && !d.seen[n.On] {

@@ -14,6 +14,15 @@ func (x *Executor) exclusionConstraint(r *desc.Relation, c *logical.Constraint, 
 	def := *c.Excludes
 	def.Table = r.OID
 	u := &desc.Unique{OID: oid, Name: c.Name, Deferrable: c.Deferrable, Deferred: c.Deferred, Operators: c.Operators}
+	if err := x.checkPartitionedExclusion(r, &def, c.Operators); err != nil {
+		return err
+	}
+	def.Parent = 0
+	if c.Part != 0 {
+		parent := x.Writer.Snapshot().Relation(r.Parents[0])
+		at := slices.IndexFunc(parent.Uniques, func(u desc.Unique) bool { return u.OID == c.Part })
+		u.Parent, def.Parent = c.Part, parent.Uniques[at].Index
+	}
 	var parts []string
 	for i := range def.Keys {
 		u.Columns, parts = append(u.Columns, def.Keys[i].Column), append(parts, def.Keys[i].Name)
@@ -63,4 +72,43 @@ func (d *dropping) excludedBy(r *desc.Relation, column desc.ID) []doomed {
 		}
 	}
 	return list
+}
+
+// checkPartitionedExclusion rejects a constraint under which rows of different partitions could conflict.
+func (x *Executor) checkPartitionedExclusion(r *desc.Relation, def *desc.IndexDef, operators []types.OID) error {
+	if r.Partition == nil {
+		return nil
+	}
+	for _, k := range r.Partition.Keys {
+		if k.Column == 0 {
+			return pgerr.New(pgerr.FeatureNotSupported, "unsupported EXCLUDE constraint with partition key definition").
+				WithDetail("EXCLUDE constraints cannot be used when partition keys include expressions.")
+		}
+		if k.OpClassName != "" {
+			return pgerr.Unsupported("an exclusion constraint on a table partitioned with operator class %s", k.OpClassName)
+		}
+		column := r.Columns[k.Column-1].Name
+		at := slices.IndexFunc(def.Keys, func(i desc.IndexKey) bool { return i.Column == k.Column && i.Collation == k.Collation })
+		if at < 0 {
+			return pgerr.New(pgerr.FeatureNotSupported, "unique constraint on partitioned table must include all partitioning columns").
+				WithDetail("EXCLUDE constraint on table \"%s\" lacks column \"%s\" which is part of the partition key.", r.Name, column)
+		}
+		op := x.Env.Functions.Operator(operators[at])
+		if op == nil {
+			return ErrChanged
+		}
+		if op.Name != "=" || !op.CanMerge && !op.CanHash {
+			return pgerr.Newf(pgerr.FeatureNotSupported,
+				"cannot match partition key to index on column \"%s\" using non-equal operator \"%s\"", column, op.Name)
+		}
+	}
+	return nil
+}
+
+// sameExclusion reports whether two exclusion constraints are checked alike, or both are nil.
+func sameExclusion(a, b *desc.Unique) bool {
+	if a == nil || b == nil {
+		return a == b
+	}
+	return slices.Equal(a.Operators, b.Operators) && a.Deferrable == b.Deferrable && a.Deferred == b.Deferred
 }

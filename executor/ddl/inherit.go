@@ -181,6 +181,8 @@ func (x *Executor) partOfIndex(index *desc.Relation, child types.OID, fresh, inv
 	def := x.moved(index.Index, parent, r)
 	switch {
 	case r.Source == nil:
+	case parent.Excluding(index.OID) != nil:
+		return pgerr.Unsupported("an exclusion constraint on a table with the foreign partition \"%s\"", r.Name)
 	case !def.Unique:
 		return nil
 	default:
@@ -197,7 +199,8 @@ func (x *Executor) partOfIndex(index *desc.Relation, child types.OID, fresh, inv
 		for _, oid := range r.Indexes {
 			have := snapshot.Relation(oid)
 			at := slices.IndexFunc(r.Uniques, func(u desc.Unique) bool { return u.Index == oid })
-			if have.Index.Parent == 0 && (invalid || !have.Index.Invalid) && (of == nil || at >= 0) && r.Excluding(oid) == nil && sameIndex(have.Index, &def) {
+			if have.Index.Parent == 0 && (invalid || !have.Index.Invalid) && (of == nil || at >= 0) &&
+				sameExclusion(r.Excluding(oid), parent.Excluding(index.OID)) && sameIndex(have.Index, &def) {
 				if of != nil {
 					if err := x.change(child, func(r *desc.Relation) { r.Uniques[at].Parent = of.OID }); err != nil {
 						return err
@@ -215,8 +218,12 @@ func (x *Executor) partOfIndex(index *desc.Relation, child types.OID, fresh, inv
 		if of.Primary {
 			c.Kind = 'p'
 		}
-		for _, n := range of.Columns {
-			c.Columns = append(c.Columns, parent.Columns[n-1].Name)
+		if of.Operators != nil {
+			c.Kind, c.Excludes, c.Operators, c.Options = 'x', &def, of.Operators, index.Options
+		} else {
+			for _, n := range of.Columns {
+				c.Columns = append(c.Columns, parent.Columns[n-1].Name)
+			}
 		}
 		for _, n := range index.Index.Include {
 			c.Include = append(c.Include, parent.Columns[n-1].Name)
@@ -330,9 +337,7 @@ func (x *Executor) spreadNotNull(r *desc.Relation, c *logical.Constraint) error 
 func (x *Executor) spread(table types.OID, c *logical.Constraint, fresh bool) error {
 	r := x.Writer.Snapshot().Relation(table)
 	switch c.Kind {
-	case 'x':
-		return nil
-	case 'p', 'u':
+	case 'p', 'u', 'x':
 		if err := x.spreadNotNull(r, c); err != nil || r.Partition == nil {
 			return err
 		}

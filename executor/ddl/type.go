@@ -217,12 +217,21 @@ func (x *Executor) alterEnum(u *logical.AlterEnum) error {
 			at++
 		}
 	}
-	l := types.Label{Name: u.New, New: true}
+	latest, err := x.Catalog.Latest(x.Database)
+	if err != nil {
+		return err
+	}
+	committed := latest.Get(desc.ClassType, t.OID) != nil
+	l := types.Label{Name: u.New, New: committed}
 	if l.OID, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
 	}
 	if at == len(t.Labels) {
+		labels := t.Labels
 		t = t.Appending()
+		if !committed && at < cap(labels) && labels[:at+1][at].OID == 0 {
+			t.Labels = labels // no other transaction sees them, so the unused capacity is ours
+		}
 	} else {
 		t = t.Clone()
 	}

@@ -92,9 +92,6 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		return one(&logical.SetSource{Source: &s}), err
 	case pg.AlterTableType_AT_AddConstraint:
 		k := c.Def.GetConstraint()
-		if t.rel.Partition != nil && k.Contype == pg.ConstrType_CONSTR_EXCLUSION {
-			return nil, b.Errorf(k.Location, pgerr.FeatureNotSupported, "exclusion constraints are not supported on partitioned tables")
-		}
 		s := b.TableScope(t.rel.Schema, t.rel.Name, t.columns)
 		x, err := b.constraint(s, k, nil)
 		if err != nil {

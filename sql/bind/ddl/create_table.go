@@ -208,11 +208,6 @@ func (b *Binder) tableConstraints(t *logical.CreateTable, n *pg.CreateStmt, defs
 		return nil, err
 	}
 	if n.Partspec != nil {
-		for _, e := range n.TableElts {
-			if k := e.GetConstraint(); k.GetContype() == pg.ConstrType_CONSTR_EXCLUSION {
-				return nil, b.Errorf(k.Location, pgerr.FeatureNotSupported, "exclusion constraints are not supported on partitioned tables")
-			}
-		}
 		if err := b.partitionBy(t, scope, n.Partspec); err != nil {
 			return nil, err
 		}
