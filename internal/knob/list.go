@@ -154,6 +154,7 @@ var (
 	SSLMaxProtocolVersion           = Text{"ssl_max_protocol_version"}
 	SSLMinProtocolVersion           = Text{"ssl_min_protocol_version"}
 	EscapeStringWarning             = Flag{"escape_string_warning"}
+	EventTriggers                   = Flag{"event_triggers"}
 	StandardConformingStrings       = Flag{"standard_conforming_strings"}
 	StatementTimeout                = Whole{"statement_timeout"}
 	StatsFetchConsistency           = Text{"stats_fetch_consistency"}
