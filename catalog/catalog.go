@@ -15,6 +15,7 @@ import (
 	"iter"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -25,6 +26,9 @@ import (
 type Snapshot interface {
 	Version() uint64
 	Database() types.OID
+	// Level is the compatibility level whose system relations the snapshot presents. At returns the same catalog at another level.
+	Level() compat.Level
+	At(compat.Level) Snapshot
 
 	// Get returns the object of an id (Sub ignored), or nil.
 	Get(class, oid types.OID) desc.Object
@@ -97,6 +101,8 @@ func Overtaken() error {
 type Writer interface {
 	// Snapshot is the latest committed catalog under the transaction's own changes.
 	Snapshot() Snapshot
+	// SetLevel chooses the compatibility level of Snapshot.
+	SetLevel(compat.Level)
 	// Refresh moves the base to the latest committed version.
 	Refresh() error
 	// Dirty tells whether anything was changed.

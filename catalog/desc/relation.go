@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/token"
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
@@ -88,6 +89,10 @@ type Relation struct {
 	// Left is the commit that took Leaving off the list, Pending until then. Older snapshots still see that partition. Any later
 	// change of the table ends this, since the partition does not follow it.
 	Left uint64 `json:"-"`
+	// Level is the compatibility level that added a system relation, or gave it this shape. Shapes are its descriptors at the later
+	// levels that changed it, in ascending order. They have its OID, and row types of their own.
+	Level  compat.Level `json:"-"`
+	Shapes []*Relation  `json:"-"`
 
 	original *Relation // see Original
 }

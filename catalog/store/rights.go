@@ -65,6 +65,9 @@ func (s *snapshot) relationWithRights(old, current *desc.Relation, now *snapshot
 	for i := range min(len(r.Columns), len(current.Columns)) {
 		r.Columns[i].Grants = current.Columns[i].Grants
 	}
+	if current.Shapes != nil {
+		return current // a system relation, whose definition never changes
+	}
 	for i := range r.Policies {
 		if p := &r.Policies[i]; !s.satisfies(p.Depends, now) { // it cannot be evaluated on the old rows, so it admits none
 			p.Using, p.Check, p.Depends = "false", "", nil

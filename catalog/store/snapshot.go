@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
@@ -17,6 +18,7 @@ type snapshot struct {
 	own      *state
 	shared   *state
 	builtin  builtin
+	level    compat.Level
 }
 
 func (s *snapshot) Version() uint64     { return s.version }
@@ -36,12 +38,15 @@ func (s *snapshot) Comment(on desc.ID) *desc.Comment {
 }
 
 func (s *snapshot) Get(class, oid types.OID) desc.Object {
-	return s.in(class).objects.at(desc.ID{Class: class, OID: oid})
+	return s.shaped(s.in(class).objects.at(desc.ID{Class: class, OID: oid}))
 }
 
-func (s *snapshot) Find(l desc.Lookup) desc.Object { return s.in(l.Class).names.at(l) }
+func (s *snapshot) Find(l desc.Lookup) desc.Object { return s.listed(s.in(l.Class).names.at(l)) }
 
 func (s *snapshot) All(class types.OID) iter.Seq[desc.Object] {
+	if class == desc.ClassRelation {
+		return s.relations()
+	}
 	return slices.Values(s.in(class).list(class))
 }
 
@@ -99,7 +104,7 @@ func (s *snapshot) Role(oid types.OID) *desc.Role {
 }
 
 func (s *snapshot) RelationNamed(schema types.OID, name string) *desc.Relation {
-	r, _ := s.own.names.at(desc.Lookup{Class: desc.ClassRelation, Namespace: schema, Name: name}).(*desc.Relation)
+	r, _ := s.listed(s.own.names.at(desc.Lookup{Class: desc.ClassRelation, Namespace: schema, Name: name})).(*desc.Relation)
 	return r
 }
 
@@ -111,7 +116,10 @@ func (s *snapshot) Holder(oid types.OID) *desc.Relation {
 	if oid == 0 {
 		return nil
 	}
-	return s.own.holders.at(oid)
+	if r := s.own.holders.at(oid); r != nil {
+		return r.ShapeAt(s.level)
+	}
+	return nil
 }
 
 // Stored is the table that has a storage, or nil.
@@ -129,6 +137,9 @@ type memo struct {
 // Memo computes once for each state of the catalog; a change of shared objects makes
 // what was kept useless.
 func (s *snapshot) Memo(key any, make func() any) any {
+	if s.level != compat.PG15 {
+		key = levelKey{s.level, key}
+	}
 	if old, ok := s.own.memos.Load(key); ok && old.(*memo).shared == s.shared {
 		return old.(*memo).get(make)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -330,18 +331,19 @@ func (s *Store) publish(database types.OID, changes []change) {
 type state struct {
 	objects     layered[desc.ID, desc.Object]
 	names       layered[desc.Lookup, desc.Object]
-	dependents  layered[desc.ID, *dependents]      // by what is needed, Sub 0
-	typed       layered[types.OID, desc.Object]    // relations by their row types, and types; by their arrays too
-	types       *sync.Map                          // OID → *types.Type, made when first asked for; states share it while typed is the same
-	known       *known                             // the types of all states of the database
-	memos       sync.Map                           // key → *memo, made when first asked for; see snapshot.Memo
-	lists       sync.Map                           // class → *listing, likewise
-	holders     layered[types.OID, *desc.Relation] // by their constraints, defaults and rules
-	stored      layered[uint32, *desc.Relation]    // tables by their storages
-	constraints layered[desc.Lookup, int]          // how many of a schema have a name
-	parting     []*desc.Relation                   // see noteParting
-	counts      map[types.OID]int                  // of objects, by class
-	snapshot    atomic.Pointer[snapshot]           // the newest that was asked for
+	dependents  layered[desc.ID, *dependents]          // by what is needed, Sub 0
+	typed       layered[types.OID, desc.Object]        // relations by their row types, and types; by their arrays too
+	types       *sync.Map                              // OID → *types.Type, made when first asked for; states share it while typed is the same
+	known       *known                                 // the types of all states of the database
+	memos       sync.Map                               // key → *memo, made when first asked for; see snapshot.Memo
+	lists       sync.Map                               // class → *listing, likewise
+	holders     layered[types.OID, *desc.Relation]     // by their constraints, defaults and rules
+	stored      layered[uint32, *desc.Relation]        // tables by their storages
+	constraints layered[desc.Lookup, int]              // how many of a schema have a name
+	parting     []*desc.Relation                       // see noteParting
+	counts      map[types.OID]int                      // of objects, by class
+	snapshot    atomic.Pointer[snapshot]               // the newest that was asked for
+	leveled     [compat.Count]atomic.Pointer[snapshot] // the last result of snapshot.At
 }
 
 // dependents is the set of objects that need one; it is shared until written.
@@ -361,16 +363,6 @@ func (st *state) addSystem(system []desc.Object) {
 		}
 		st.put(o)
 	}
-}
-
-// granted is a system table with the privileges of its stored descriptor, of which nothing else counts.
-func granted(system, stored *desc.Relation) *desc.Relation {
-	r := system.Clone()
-	r.Grants = stored.Grants
-	for i := range min(len(r.Columns), len(stored.Columns)) {
-		r.Columns[i].Grants = stored.Columns[i].Grants
-	}
-	return r
 }
 
 // clone copies a state.
@@ -394,6 +386,7 @@ func (st *state) put(o desc.Object) {
 		c.Columns = sequenceColumns
 		o = &c
 	}
+	o = st.reshaped(o)
 	id := o.ID()
 	st.remove(id)
 	st.objects.set(id, o)
@@ -409,6 +402,11 @@ func (st *state) put(o desc.Object) {
 		st.types = &sync.Map{}
 	}
 	if r, ok := o.(*desc.Relation); ok {
+		for _, shape := range r.Shapes {
+			for _, oid := range typesOf(shape) {
+				st.typed.set(oid, shape)
+			}
+		}
 		for oid := range parts(r) {
 			st.holders.set(oid, r)
 		}

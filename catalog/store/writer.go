@@ -9,6 +9,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/kv"
 	"datapunk/types"
 )
@@ -37,6 +38,7 @@ type writer struct {
 	changes  []change
 	hooked   bool
 	putsOff  bool
+	level    compat.Level
 }
 
 // Begin starts a change set on top of the latest version.
@@ -45,7 +47,9 @@ func (s *Store) Begin(database types.OID, txn kv.Txn) (catalog.Writer, error) {
 	return w, w.Refresh()
 }
 
-func (w *writer) Snapshot() catalog.Snapshot { return w.view }
+func (w *writer) Snapshot() catalog.Snapshot { return w.view.At(w.level) }
+
+func (w *writer) SetLevel(level compat.Level) { w.level = level }
 
 // Refresh moves to the latest committed version and applies the changes again.
 func (w *writer) Refresh() error {
@@ -183,6 +187,7 @@ func (w *writer) Put(ctx context.Context, o desc.Object) error {
 	if err := w.view.checkBuiltin(o); err != nil {
 		return err
 	}
+	o = w.view.own.reshaped(o)
 	if err := w.claim(ctx, o.ID(), sourceOf(o)); err != nil {
 		return err
 	}
@@ -197,7 +202,7 @@ func (w *writer) Put(ctx context.Context, o desc.Object) error {
 }
 
 func (w *writer) write(ctx context.Context, o desc.Object) error {
-	value, err := json.Marshal(o)
+	value, err := json.Marshal(storedForm(o))
 	if err != nil {
 		return err
 	}
@@ -281,7 +286,7 @@ func (s *Store) Clone(ctx context.Context, txn kv.Txn, from catalog.Snapshot, to
 		if err != nil {
 			return err
 		}
-		value, err := json.Marshal(o)
+		value, err := json.Marshal(storedForm(o))
 		if err != nil {
 			return err
 		}
@@ -333,7 +338,7 @@ func (s *Store) Bootstrap(ctx context.Context, txn kv.Txn, objects map[types.OID
 	for database, list := range objects {
 		var changes []change
 		for _, o := range list {
-			value, err := json.Marshal(o)
+			value, err := json.Marshal(storedForm(o))
 			if err != nil {
 				return err
 			}

@@ -5,6 +5,7 @@
 //	"@c3"                   column 3 of the relation, in an expression
 //	"@c0"                   its whole row (wholerow.go)
 //	"@r16384"               a relation; its alias lists the columns (alias.go)
+//	"17"."@r1249"           a system relation in the shape of that compatibility level; otherwise it has that of 15
 //	OPERATOR("@o96".=)      an operator; the token decides, not the sign
 //	NULLIF(x, "@m96"(y))    the operator of syntax that has no sign, where it is not plain which one that is
 //	"@t23", "@t1043"(7)     a type, and one with its modifier as a number

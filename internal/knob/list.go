@@ -25,6 +25,7 @@ var (
 	Archive                         = Text{"datapunk.archive"}
 	AsOf                            = Text{"datapunk.as_of"}
 	Columnar                        = Flag{"datapunk.columnar"}
+	Compatibility                   = Text{"datapunk.compatibility"}
 	Distribute                      = Text{"datapunk.distribute"}
 	ElectionTimeout                 = Whole{"datapunk.election_timeout"}
 	History                         = Whole{"datapunk.history"}
@@ -147,7 +148,6 @@ var (
 	RowSecurity                     = Flag{"row_security"}
 	SearchPath                      = Text{"search_path"}
 	SeqPageCost                     = Real{"seq_page_cost"}
-	ServerVersion                   = Text{"server_version"}
 	SessionPreloadLibraries         = Text{"session_preload_libraries"}
 	SessionReplicationRole          = Text{"session_replication_role"}
 	SharedPreloadLibraries          = Text{"shared_preload_libraries"}

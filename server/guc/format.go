@@ -12,6 +12,9 @@ import (
 // ApplyFormat copies a setting into f if it affects the input or output of values.
 func (g *Values) ApplyFormat(d *setting.Setting, f *format.Context) {
 	switch d.Name {
+	case LevelSetting:
+		f.Level = Level(g)
+		f.Datetime.Level = f.Level
 	case "TimeZone":
 		if z, err := datetime.ParseZoneSetting(knob.Timezone.In(g)); err == nil {
 			f.Datetime.Zone = z

@@ -169,7 +169,11 @@ func (g *Values) set(name, value string, local, start bool) error {
 		return err
 	}
 	if d := setting.Find(name); d != nil {
-		if err := g.settable(d); err != nil {
+		check := g.settable
+		if start {
+			check = g.settableAtStart
+		}
+		if err := check(d); err != nil {
 			return err
 		}
 	}

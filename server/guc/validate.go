@@ -28,13 +28,19 @@ func (g *Values) settable(d *setting.Setting) error {
 	case setting.Reload:
 		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed now", d.Name)
 	case setting.Backend, setting.SuperuserBackend:
-		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be set after connection start", d.Name)
+		return errAfterStart(d)
 	case setting.Startup:
 		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed without restarting the server", d.Name)
 	case setting.Superuser:
-		if !g.s.Superuser() && !g.granted(d.Name, desc.SetParameter) {
-			return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", d.Name)
-		}
+		return g.privileged(d)
+	}
+	return nil
+}
+
+// privileged checks that the user may set a superuser's setting.
+func (g *Values) privileged(d *setting.Setting) error {
+	if !g.s.Superuser() && !g.granted(d.Name, desc.SetParameter) {
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", d.Name)
 	}
 	return nil
 }
@@ -202,7 +208,7 @@ func (g *Values) CheckStored(name string, value *string) (string, error) {
 	default:
 		return name, nil
 	}
-	if err := g.settable(d); value == nil || err != nil {
+	if err := g.settableAtStart(d); value == nil || err != nil {
 		return d.Name, err
 	}
 	if d.Name == "role" || d.Name == "session_authorization" {

@@ -48,6 +48,17 @@ func TestLogicNewer(t *testing.T) {
 	logicOf(t, url, nil, asWanted, "../../testdata/newer/*.slt")
 }
 
+// TestLogicLevel17 runs testdata/level17 at that compatibility level, with the answers of PostgreSQL 17.
+func TestLogicLevel17(t *testing.T) {
+	url := *oracle
+	if url == "" {
+		url = StartWith(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Settings: map[string]string{"datapunk.compatibility": "17"}})
+	} else if !strings.HasPrefix(plainConn(t, url).ParameterStatus("server_version"), "17.") {
+		t.Skip("the oracle is not PostgreSQL 17")
+	}
+	logicOf(t, url, nil, asWanted, "../../testdata/level17/*.slt")
+}
+
 // asWanted compares what a block gave with what it should give.
 func asWanted(b *Block, got []string) bool {
 	return strings.Join(got, "\n") == strings.Join(b.Want, "\n")

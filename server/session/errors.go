@@ -10,6 +10,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/locking"
+	"datapunk/server/reword"
 	"datapunk/server/stats"
 	"datapunk/types/vector"
 )
@@ -36,7 +37,7 @@ func (s *Session) translate(ctx context.Context, err error) error {
 	}
 	var e *pgerr.Error
 	if errors.As(err, &e) {
-		return e
+		return reword.At(s.format.Level, e)
 	}
 	var deadlock *kv.DeadlockError
 	var serialization *kv.SerializationError

@@ -48,6 +48,7 @@ import (
 	"datapunk/server/maintenance"
 	"datapunk/server/notify"
 	"datapunk/server/replication"
+	"datapunk/server/reword"
 	"datapunk/server/sequence"
 	"datapunk/server/serverfile"
 	"datapunk/server/stats"
@@ -394,6 +395,7 @@ func (s *Session) notice(e *pgerr.Error) {
 		s.lifts.momentary = true
 		return
 	}
+	e = reword.At(s.format.Level, e)
 	e.Locate()
 	if e.Where == "" && s.calls.Inside() {
 		e.Where = s.calls.Where()

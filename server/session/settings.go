@@ -21,6 +21,10 @@ func (s *Session) valueNow(d *setting.Setting) string {
 			return onOff(knob.DefaultTransactionReadOnly.In(s) || s.engine.Follows())
 		}
 		return onOff(s.readOnly)
+	case "server_version":
+		return s.format.Level.Version()
+	case "server_version_num":
+		return s.format.Level.VersionNum()
 	case "in_hot_standby":
 		return onOff(s.engine.Follows())
 	case "transaction_deferrable":

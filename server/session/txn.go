@@ -60,6 +60,15 @@ func (s *Session) begin() {
 
 // snapshot is the catalog as the transaction sees it.
 func (s *Session) snapshot() (catalog.Snapshot, error) {
+	snapshot, err := s.visibleCatalog()
+	if err != nil {
+		return nil, err
+	}
+	return snapshot.At(s.format.Level), nil
+}
+
+// visibleCatalog returns the version of the catalog that the transaction sees, at any compatibility level.
+func (s *Session) visibleCatalog() (catalog.Snapshot, error) {
 	if s.txn == nil {
 		s.past.at = s.current().options.Past
 	}
@@ -89,6 +98,7 @@ func (s *Session) changes() (catalog.Writer, error) {
 			return nil, err
 		}
 		s.writer = w
+		w.SetLevel(s.format.Level)
 		w.PutOff() // until flushCatalog
 	}
 	return s.writer, s.writer.Refresh()

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 )
 
@@ -79,6 +80,7 @@ var table = []Setting{
 	{Name: "datapunk.archive", Kind: String, Context: Reload},
 	{Name: "datapunk.as_of", Kind: String, Context: Superuser},
 	{Name: "datapunk.columnar", Kind: Bool, Default: "on", Context: User},
+	{Name: "datapunk.compatibility", Kind: Enum, Default: compat.PG15.String(), Context: SuperuserBackend, Options: compat.Names()},
 	{Name: "datapunk.distribute", Kind: Enum, Default: "auto", Context: User, Options: []string{"auto", "always", "off"}},
 	{Name: "datapunk.election_timeout", Kind: Int, Default: "1000", Context: Startup, Unit: "ms", Min: 100, Max: 60000},
 	{Name: "datapunk.history", Kind: Int, Default: "0", Context: Reload, Unit: "s", Max: math.MaxInt32},

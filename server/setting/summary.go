@@ -10,6 +10,7 @@ var summaries = map[string]string{
 	"datapunk.archive":            "The directory or s3://BUCKET/PREFIX that receives every commit, for point-in-time recovery. Cluster-wide.",
 	"datapunk.as_of":              "The point in time that the session's transactions read.",
 	"datapunk.columnar":           "Allows queries to read column segments.",
+	"datapunk.compatibility":      "Sets the major version of PostgreSQL that new sessions present.",
 	"datapunk.distribute":         "Distributes queries over the cluster: when that is cheaper (auto), whenever possible (always), or never.",
 	"datapunk.election_timeout":   "How long the leader may be silent before a new one is elected.",
 	"datapunk.history":            "How long old row versions stay readable through datapunk.as_of.",

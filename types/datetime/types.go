@@ -15,6 +15,7 @@ package datetime
 import (
 	"math"
 
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 )
 
@@ -104,6 +105,7 @@ type Style struct {
 	IntervalStyle IntervalStyle
 	Zone          *Zone
 	Now           func() Timestamp // start of the transaction, UTC
+	Level         compat.Level
 }
 
 func (s *Style) zone() *Zone {

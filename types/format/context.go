@@ -22,6 +22,7 @@ package format
 import (
 	"sync/atomic"
 
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -31,6 +32,7 @@ import (
 // Context is the session's choices for input and output.
 type Context struct {
 	Datetime         *datetime.Style
+	Level            compat.Level
 	NoArrayNulls     bool // array_nulls = off; it does not hold for Positions
 	QuoteAll         bool // quote_all_identifiers = on
 	ByteaEscape      bool // bytea_output = escape

@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -150,7 +149,7 @@ func sessions(t function.Table) {
 		return nil
 	})
 	t["pgsql_version"] = function.Map0C(func(c *function.Call) (string, error) {
-		v := knob.ServerVersion.In(c.Env.Settings)
+		v := c.Env.Format.Level.Version()
 		return "PostgreSQL " + v + " (Datapunk 0.1) on x86_64-pc-linux-gnu, compiled by go, 64-bit", nil
 	})
 	t["pg_backend_pid"] = value(func(c *function.Call) int32 { return c.Env.Activity.PID() })

@@ -1,0 +1,46 @@
+package compat
+
+// Names and printed definitions.
+var (
+	NewKeywords            = change(16, "`system_user` is reserved, and the words of SQL/JSON are keywords.")
+	ViewColumnsUnqualified = change(16, "A printed query over a single relation does not qualify its columns.")
+	NewSyntaxPrinted       = change(16, "Printed definitions use the newer syntax, such as `SYSTEM_USER` and `AT LOCAL`.")
+)
+
+// Types and functions.
+var (
+	StrictDatetimeInput = change(16, "Date and time input rejects `epoch` and `infinity` beside other fields, and the form `Y2001M02D04`.")
+	StrictIntervalInput = change(17, "Interval input accepts `ago` only at the end, and rejects a unit without a number.")
+	StrictArrayInput    = change(17, "Array input follows the stricter rules for dimensions and quoting.")
+	StrictXIDInput      = change(16, "Input of `xid`, `xid8` and `cid` rejects malformed numbers.")
+	NumericPowerScale   = change(16, "`power` of a `numeric` with an integer exponent chooses its scale as with other exponents.")
+	CanonicalICULocales = change(16, "ICU locales are stored as language tags.")
+	NewCollations       = change(16, "`pg_collation` lists `unicode` and `pg_c_utf8`.")
+)
+
+// Roles and administration.
+var (
+	RestrictedCreateRole  = change(16, "`CREATEROLE` manages only the roles that it administers, and is granted ADMIN on those that it creates.")
+	MembershipOptions     = change(16, "A membership keeps the `INHERIT` option of the moment when it was granted.")
+	MembershipGrantors    = change(16, "Memberships are recorded for each grantor, and depend on the grantor's ADMIN option.")
+	NewPredefinedRoles    = change(16, "`pg_roles` lists `pg_maintain`, `pg_create_subscription` and `pg_use_reserved_connections`.")
+	MaintainPrivilege     = change(17, "`ALL` on a table includes `MAINTAIN`, and access control lists show it as `m`.")
+	MaintenanceSearchPath = change(17, "Maintenance commands run functions with the search path `pg_catalog, pg_temp`.")
+	NewExtensionVersions  = change(17, "Bundled extensions default to the versions of PostgreSQL 17.")
+)
+
+// Statements.
+var (
+	PartitionIdentity        = change(17, "Partitions share the identity columns of their parent.")
+	GeneratedInheritance     = change(16, "A child's column must be generated exactly if its parent's is.")
+	DomainNotNullConstraints = change(17, "A domain's `NOT NULL` is a named constraint in `pg_constraint`.")
+	UnnamedBoundCursors      = change(16, "A bound cursor of PL/pgSQL gets a generated portal name.")
+	DistinctPrimaryKeys      = change(16, "A primary key cannot use a `NULLS NOT DISTINCT` index.")
+	NoViewsByRule            = change(16, "An `ON SELECT` rule cannot turn a table into a view.")
+)
+
+// Catalogs and settings.
+var (
+	NoResetOfTxnModes = change(16, "`RESET` rejects `transaction_isolation`, `transaction_read_only`, `transaction_deferrable` and `seed`.")
+	NoViewSelfDepends = change(16, "`pg_depend` has no normal dependency of a view's rule on the view itself.")
+)

@@ -1,0 +1,34 @@
+package guc
+
+import (
+	"datapunk/internal/compat"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/server/setting"
+)
+
+// LevelSetting names the compatibility level. Clients cache the server's version, so it is fixed once a session has started.
+const LevelSetting = "datapunk.compatibility"
+
+// Level returns the compatibility level in the settings of a session or a node.
+func Level(settings knob.Source) compat.Level {
+	level, _ := compat.Parse(knob.Compatibility.In(settings))
+	return level
+}
+
+// settableAtStart checks that the user may choose the value with which sessions start.
+func (g *Values) settableAtStart(d *setting.Setting) error {
+	if d.Name == LevelSetting {
+		return g.privileged(d)
+	}
+	return g.settable(d)
+}
+
+// errAfterStart is the error for changing a setting that is fixed for a session.
+func errAfterStart(d *setting.Setting) error {
+	e := pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be set after connection start", d.Name)
+	if d.Name == LevelSetting {
+		e.WithHint("Use ALTER DATABASE ... SET and reconnect, or pass -c %s=17 in the connection's options.", d.Name)
+	}
+	return e
+}

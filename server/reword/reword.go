@@ -1,0 +1,58 @@
+// Package reword gives errors and notices the wording and SQLSTATE of a later compatibility level. The rest of the server raises those
+// of PostgreSQL 15.
+package reword
+
+import (
+	_ "embed"
+	"regexp"
+	"strconv"
+	"sync"
+
+	"datapunk/internal/compat"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+)
+
+//go:embed messages.tsv
+var table string
+
+// rule is a row of the table.
+type rule struct {
+	change          compat.Change
+	pattern         *regexp.Regexp
+	code            pgerr.Code
+	message, detail string
+}
+
+// rules are indexed by the SQLSTATE that they apply to.
+var rules = sync.OnceValue(func() map[pgerr.Code][]rule {
+	byCode := map[pgerr.Code][]rule{}
+	for _, f := range types.Facts(table) {
+		since, _ := strconv.Atoi(f[0])
+		r := rule{change: compat.Change{Since: since}, pattern: regexp.MustCompile("(?s)^" + f[2] + "$"), code: pgerr.Code(f[3]), message: f[4]}
+		if len(f) > 5 {
+			r.detail = f[5]
+		}
+		byCode[pgerr.Code(f[1])] = append(byCode[pgerr.Code(f[1])], r)
+	}
+	return byCode
+})
+
+// At returns e as a level words it. It does not modify e.
+func At(level compat.Level, e *pgerr.Error) *pgerr.Error {
+	if level == compat.PG15 {
+		return e
+	}
+	for _, r := range rules()[e.Code] {
+		if !r.change.In(level) || !r.pattern.MatchString(e.Message) {
+			continue
+		}
+		worded := *e
+		worded.Code, worded.Message = r.code, r.pattern.ReplaceAllString(e.Message, r.message)
+		if r.detail != "" {
+			worded.Detail = r.pattern.ReplaceAllString(e.Message, r.detail)
+		}
+		return &worded
+	}
+	return e
+}
