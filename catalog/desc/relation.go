@@ -68,7 +68,7 @@ type Relation struct {
 	Secured     bool            `json:"secured,omitempty"` // ROW LEVEL SECURITY: the policies hold
 	Forced      bool            `json:"forced,omitempty"`  // for the owner too
 	Sequence    *SequenceDef    `json:"sequence,omitempty"`
-	Method      types.OID       `json:"method,omitempty"`      // the user's access method of a table, or 0
+	Method      types.OID       `json:"method,omitempty"`      // a user's access method, or 0; heap too if partitioned
 	Space       types.OID       `json:"space,omitempty"`       // its tablespace, 0: the database's
 	Source      *ForeignSource  `json:"source,omitempty"`      // of a foreign table
 	OnCommit    byte            `json:"oncommit,omitempty"`    // of a temporary table: 0 keep, 'd' delete rows, 'D' drop
@@ -81,6 +81,8 @@ type Relation struct {
 	System      []SystemGrants  `json:"sysacl,omitempty"` // on system columns
 	Owned       *ID             `json:"owned,omitempty"`  // of a sequence: OWNED BY, or the identity column
 	Depends     []Need          `json:"needs,omitempty"`
+	// OwnedInternally marks a sequence whose dependency on Owned a superuser has made internal in pg_depend.
+	OwnedInternally bool `json:"ownedinternally,omitempty"`
 	// Since is the commit that gave the relation its storage, Pending until then, if older
 	// versions of its rows are missing there; Before is where a table's are. They are kept
 	// in memory, since no snapshot outlives the server.
@@ -136,6 +138,8 @@ type Column struct {
 	Generated  bool      `json:"generated,omitempty"` // Default is GENERATED ALWAYS AS … STORED
 	Identity   byte      `json:"identity,omitempty"`  // 'a' ALWAYS, 'd' BY DEFAULT
 	Sequence   types.OID `json:"sequence,omitempty"`  // of an identity column
+	// NotNullName is the name that the column's NOT NULL constraint was given, if any.
+	NotNullName string `json:"notnullname,omitempty"`
 	// Missing is the value of rows older than the column, as a datum
 	// (vector.AppendDatum); HasMissing without bytes is null.
 	Missing    []byte `json:"missing,omitempty"`
@@ -346,9 +350,7 @@ func (r *Relation) Needs() []Need {
 	if r.Owned != nil {
 		needs = append(needs, Need{On: *r.Owned, Kind: Automatic})
 	}
-	if r.Method != 0 {
-		needs = append(needs, Need{On: ID{Class: ClassAccessMethod, OID: r.Method}})
-	}
+	needs = appendUsers(needs, ClassAccessMethod, r.Method)
 	if r.Source != nil {
 		needs = append(needs, Need{On: ID{Class: ClassForeignServer, OID: r.Source.Server}})
 	}
@@ -423,6 +425,20 @@ func (r *Relation) Column(name string) (int16, *Column) {
 func (r *Relation) NumbersIdentity(table *Relation) bool {
 	return r.Owned != nil && table != nil && r.Owned.Sub > 0 && int(r.Owned.Sub) <= len(table.Columns) &&
 		table.Columns[r.Owned.Sub-1].Identity != 0 && table.Columns[r.Owned.Sub-1].Sequence == r.OID
+}
+
+// SharedIdentity returns the identity column of the nearest ancestor from which a partition's column n takes its values, or nil.
+// A column with a default or an identity of its own shares none.
+func (r *Relation) SharedIdentity(n int16, relation func(types.OID) *Relation) *Column {
+	for c := &r.Columns[n-1]; r.Bound != nil && c.NotNull && c.Identity == 0 && c.Default == ""; {
+		if r = relation(r.Parents[0]); r == nil {
+			break
+		}
+		if _, c = r.Column(c.Name); c == nil || c.Identity != 0 {
+			return c
+		}
+	}
+	return nil
 }
 
 // Original is the stored version of the relation that this one is a copy of, or nil.

@@ -2,6 +2,7 @@ package desc
 
 import (
 	"slices"
+	"strings"
 
 	"datapunk/catalog/token"
 	"datapunk/types"
@@ -82,6 +83,20 @@ type DomainDef struct {
 	// DefaultText is the default as it was printed when it was set.
 	DefaultText string  `json:"defaulttext,omitempty"`
 	Checks      []Check `json:"checks,omitempty"` // stored expressions, in which the value is column 1
+	// NotNullName is the name of the NOT NULL constraint. Domains of earlier versions have none.
+	NotNullName string `json:"notnullname,omitempty"`
+}
+
+// NotNullConstraint returns the name of a domain's NOT NULL constraint, or "". The constraint has the domain's OID.
+func (t *Type) NotNullConstraint() string {
+	const suffix, maxName = "_not_null", 63
+	switch d := t.Domain; {
+	case d == nil || !d.NotNull:
+		return ""
+	case d.NotNullName != "":
+		return d.NotNullName
+	}
+	return strings.ToValidUTF8(t.Name[:min(len(t.Name), maxName-len(suffix))], "") + suffix
 }
 
 // ID names the type.
@@ -103,7 +118,7 @@ func (t *Type) Needs() []Need {
 		if r.Diff >= FirstUser {
 			needs = append(needs, Need{On: ID{Class: ClassProc, OID: r.Diff}})
 		}
-		return needs
+		return appendUsers(needs, ClassOpClass, r.OpClass)
 	}
 	if b := t.Base; b != nil {
 		return appendUsers(needs, ClassProc, b.Input, b.Output, b.Receive, b.Send, b.Subscript)

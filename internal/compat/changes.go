@@ -36,6 +36,7 @@ var (
 	DomainNotNullConstraints = change(17, "A domain's `NOT NULL` is a named constraint in `pg_constraint`.")
 	UnnamedBoundCursors      = change(16, "A bound cursor of PL/pgSQL gets a generated portal name.")
 	DistinctPrimaryKeys      = change(16, "A primary key cannot use a `NULLS NOT DISTINCT` index.")
+	ExclusiveOperatorLinks   = change(17, "`CREATE OPERATOR` rejects a commutator or negator that is already that of another operator.")
 	NoViewsByRule            = change(16, "An `ON SELECT` rule cannot turn a table into a view.")
 )
 

@@ -132,6 +132,7 @@ type (
 	SetNotNull struct {
 		Column  int16
 		NotNull bool
+		Name    string // of the constraint, or ""
 	}
 
 	// DropExpression makes a generated column a plain one.
@@ -147,7 +148,8 @@ type (
 		Def      *desc.SequenceDef // nil: keep
 		Restart  *int64
 		Add      bool
-		Name     string // of the sequence, "": chosen
+		Logging  desc.Persistence // as in Serial
+		Name     string           // of the sequence, "": chosen
 		IfExists bool
 	}
 

@@ -13,10 +13,12 @@ type (
 		Commutator, Negator *desc.Operator
 	}
 
-	// AlterOperator changes the estimators of an operator; nil stays.
+	// AlterOperator changes the attributes of an operator; nil stays.
 	AlterOperator struct {
-		Object         desc.ID
-		Restrict, Join *types.OID
+		Object              desc.ID
+		Restrict, Join      *types.OID
+		Commutator, Negator *desc.Operator
+		Hashes, Merges      bool // true sets them
 	}
 
 	// CreateCast makes a cast; Source and Target are the names of its types.

@@ -536,10 +536,23 @@ type Change struct {
 	Whens []When
 	// HasSource is true for joined rows that include a source row. It is nil without WHEN NOT MATCHED BY SOURCE.
 	HasSource expr.Expr
+	// HasTarget is true for joined rows that include a row of the target view. It is nil for a table, and if all rows do.
+	HasTarget expr.Expr
+	// Versions are old and new of RETURNING, in the order of VersionNames. One that is not referenced is nil.
+	Versions [2]*RowVersion
 	// Action is the column by which Returning reads merge_action(), or 0.
 	Action expr.ColumnID
 	// Inserted and Updated are what row-level security asks of new rows, over NewRow.
 	Inserted, Updated []Guard
+}
+
+// VersionNames are the names by which RETURNING refers to a row before and after the change.
+var VersionNames = [2]string{"old", "new"}
+
+// RowVersion is old or new in RETURNING. The executor supplies its columns, which are null if the row does not exist.
+type RowVersion struct {
+	Cols   []Col
+	Exists expr.ColumnID // true or null
 }
 
 // Guard is a condition of row-level security that a row must meet, or the statement fails; null is

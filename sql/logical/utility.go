@@ -117,8 +117,9 @@ type Serial struct {
 	Column   int // place in CreateTable.Columns
 	Def      desc.SequenceDef
 	Identity bool
-	Name     string    // "": chosen
-	Made     types.OID // the sequence, if it is there before the table
+	Logging  desc.Persistence // LOGGED or UNLOGGED; 0 follows the table
+	Name     string           // "": chosen
+	Made     types.OID        // the sequence, if it is there before the table
 }
 
 // Constraint is a table constraint to be made. Kind is 'p', 'u', 'c' or 'f'.
