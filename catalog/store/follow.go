@@ -90,6 +90,7 @@ func (r *Redone) Publish() {
 	for _, c := range r.changes { // most are of one, whose state is then copied once
 		database = max(database, c.database)
 	}
+	r.upgrade()
 	r.Store.publish(database, r.changes)
 	for _, c := range r.changes {
 		if c.id.Class == desc.ClassDatabase && c.object == nil {
@@ -97,4 +98,25 @@ func (r *Redone) Publish() {
 		}
 	}
 	r.Forget()
+}
+
+// upgrade converts the descriptors that a leader of an earlier version wrote, as Open does.
+func (r *Redone) upgrade() {
+	changed := map[[2]types.OID]*desc.Relation{}
+	for _, c := range r.changes {
+		if rel, ok := c.object.(*desc.Relation); ok {
+			changed[[2]types.OID{c.database, rel.OID}] = rel
+		}
+	}
+	for _, c := range r.changes {
+		desc.UpgradeWholeRows(c.object, func(oid types.OID) *desc.Relation {
+			if rel := changed[[2]types.OID{c.database, oid}]; rel != nil {
+				return rel
+			}
+			if before, err := r.Store.latest(c.database); err == nil {
+				return before.Relation(oid)
+			}
+			return nil
+		})
+	}
 }

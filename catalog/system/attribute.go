@@ -29,7 +29,7 @@ func addAttributes(r *Rows, s *Source, c *desc.Relation) {
 	case desc.Table, desc.SequenceKind, desc.MatView, desc.ForeignTable:
 		for _, x := range systemColumns {
 			r.Add(c.OID, x.name, x.typ.OID, 0, x.typ.Len, x.number, 0, -1, -1, x.typ.ByVal, x.typ.Align, x.typ.Storage, 0,
-				true, false, false, 0, 0, false, true, 0, 0, aclOf(s, c.ColumnGrants(x.number)), nil, nil, nil)
+				true, false, false, 0, 0, false, true, 0, 0, aclOf(s, c.ColumnGrants(x.number)), nil, nil, nil, nil)
 		}
 	}
 }
@@ -55,7 +55,8 @@ func addAttribute(r *Rows, s *Source, relation types.OID, number int16, c *desc.
 		missing = missingValue(t, c.Missing)
 	}
 	r.Add(relation, c.Name, oid, target, t.Len, number, c.Dims, -1, c.Mod, t.ByVal, t.Align, orElse(c.Storage, t.Storage), c.Compression,
-		c.NotNull, c.Default != "", missing != nil, c.Identity, generated, c.Dropped, !c.Foreign, c.Inherited, c.Collation, aclOf(s, c.Grants), c.Options, c.ForWrapper, missing)
+		c.NotNull, c.Default != "", missing != nil, c.Identity, generated, c.Dropped, !c.Foreign, c.Inherited, c.Collation, aclOf(s, c.Grants), c.Options, c.ForWrapper, missing,
+		statisticsTarget(c.Statistics))
 }
 
 // addIndexAttributes gives an index a column for each key and each included column.

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
@@ -12,19 +13,19 @@ const classTrigger, classCast types.OID = desc.ClassTrigger, 2605
 
 // depends is pg_depend. What the program itself is made of is pinned, and has no rows.
 func depends() Table {
-	add := func(r *Rows, from, on desc.ID, kind byte) {
-		r.Add(from.Class, from.OID, from.Sub, on.Class, on.OID, on.Sub, kind)
+	add := func(r *dependencies, from, on desc.ID, kind byte) {
+		*r = append(*r, dependency{from, on, kind})
 	}
 	object := func(class, oid types.OID) desc.ID { return desc.ID{Class: class, OID: oid} }
 	column := func(relation types.OID, n int16) desc.ID {
 		return desc.ID{Class: desc.ClassRelation, OID: relation, Sub: n}
 	}
 	// part is of a partition, whose table it goes with, and of the whole.
-	part := func(r *Rows, from, whole desc.ID, table types.OID) {
+	part := func(r *dependencies, from, whole desc.ID, table types.OID) {
 		add(r, from, whole, 'P')
 		add(r, from, object(desc.ClassRelation, table), 'S')
 	}
-	relation := func(r *Rows, s *Source, c *desc.Relation) {
+	relation := func(r *dependencies, s *Source, c *desc.Relation) {
 		self := object(desc.ClassRelation, c.OID)
 		if c.Index == nil {
 			add(r, self, object(desc.ClassSchema, c.Schema), 'n')
@@ -163,7 +164,9 @@ func depends() Table {
 		if c.View != nil {
 			rule := object(desc.ClassRewrite, c.View.RuleOID)
 			add(r, rule, self, 'i')
-			add(r, rule, self, 'n')
+			if !compat.NoViewSelfDepends.In(s.Level()) {
+				add(r, rule, self, 'n')
+			}
 		}
 		for part, needs := range c.Dependent() {
 			add(r, part, self, 'a')
@@ -194,14 +197,9 @@ func depends() Table {
 			add(r, from, n.On, byte(n.Deptype()))
 		}
 	}
-	return Table{Name: "pg_depend", Fill: func(r *Rows, s *Source) {
+	others := func(r *dependencies, s *Source) {
 		for _, m := range builtins.members {
 			add(r, m.On, object(desc.ClassExtension, builtinExtension(s)), 'e')
-		}
-		for o := range s.All(desc.ClassRelation) {
-			if c := o.(*desc.Relation); c.OID >= desc.FirstUser {
-				relation(r, s, c)
-			}
 		}
 		for o := range s.All(desc.ClassType) {
 			t := o.(*desc.Type)
@@ -276,7 +274,8 @@ func depends() Table {
 				add(r, g.ID(), object(desc.ClassSchema, g.Schema), 'a')
 			}
 		}
-	}}
+	}
+	return (&dependTable{ofRelation: relation, ofOthers: others}).table()
 }
 
 // namedClasses are the classes of what pg_depend shows of a stored expression, besides relations.

@@ -11,3 +11,13 @@ func eventTriggers() Table {
 		}
 	}}
 }
+
+// hasLoginTrigger computes pg_database.dathasloginevt. A snapshot has the event triggers of its own database only.
+func hasLoginTrigger(s *Source, d *desc.Database) bool {
+	for o := range s.All(desc.ClassEventTrigger) {
+		if o.(*desc.EventTrigger).Event == "login" {
+			return d.OID == s.Database()
+		}
+	}
+	return false
+}

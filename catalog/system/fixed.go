@@ -10,7 +10,7 @@ import (
 	"datapunk/types/collate"
 )
 
-//go:embed facts/*.tsv
+//go:embed facts/*.tsv facts/*/*.tsv
 var factFiles embed.FS
 
 // fixedNames are the tables whose rows are facts, a column a field.
@@ -84,6 +84,7 @@ func fixed() []Table {
 				}
 			}
 			if name == "pg_init_privs" {
+				addInitialRelations(r, s)
 				addInitial(r, s)
 			}
 			addMembers(r, s, name)
@@ -123,10 +124,12 @@ func collations() Table {
 	return Table{Name: "pg_collation", Fill: func(r *Rows, s *Source) {
 		for o := range s.All(desc.ClassCollation) {
 			c := o.(*desc.Collation)
-			r.Add(c.OID, c.Name, c.Schema, c.Owner, c.Provider, !c.Loose, c.Encoding, orNull(c.Collate), orNull(c.Ctype), locale(c), orNull(c.Version))
+			r.Add(c.OID, c.Name, c.Schema, c.Owner, c.Provider, !c.Loose, c.Encoding, orNull(c.Collate), orNull(c.Ctype), locale(c), orNull(c.Version),
+				locale(c), nil)
 		}
 		for _, c := range collate.All() {
-			r.Add(types.OID(c.OID), c.Name, types.PgCatalog, 10, c.Provider, true, c.Encoding, known(c.Collate), known(c.Ctype), known(c.ICULocale), version(c.Provider))
+			r.Add(types.OID(c.OID), c.Name, types.PgCatalog, 10, c.Provider, true, c.Encoding, known(c.Collate), known(c.Ctype), known(c.ICULocale), version(c.Provider),
+				known(c.ICULocale), nil)
 		}
 	}}
 }

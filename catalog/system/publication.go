@@ -179,7 +179,8 @@ func subscriptions() Table {
 			if x.Slot != nil {
 				slot = *x.Slot
 			}
-			r.Add(x.OID, s.Database(), x.Skip, x.Name, x.Owner, x.Enabled, x.Binary, x.Stream, twoPhase, x.DisableOnError, x.Connection, slot, orElse(x.Commit, "off"), x.Publications)
+			r.Add(x.OID, s.Database(), x.Skip, x.Name, x.Owner, x.Enabled, x.Binary, x.Stream, twoPhase, x.DisableOnError, x.Connection, slot, orElse(x.Commit, "off"), x.Publications,
+				map[bool]byte{true: 't', false: 'f'}[x.Stream], true, false, false, "any")
 		}
 	}}
 }

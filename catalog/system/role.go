@@ -76,7 +76,7 @@ func members() Table {
 		for o := range s.All(desc.ClassRole) {
 			x := o.(*desc.Role)
 			for _, m := range x.MemberOf {
-				r.Add(m.Role, x.OID, m.Grantor, m.Admin)
+				r.Add(m.Role, x.OID, m.Grantor, m.Admin, 0, !x.NoInherit, true)
 			}
 		}
 	}}
@@ -90,7 +90,7 @@ func databases() Table {
 		for o := range s.All(desc.ClassDatabase) {
 			d := o.(*desc.Database)
 			r.Add(d.OID, d.Name, d.Owner, utf8, byte('c'), d.Template, !d.NoConnect, limit(d.ConnLimit), frozen, 1, cmp.Or(d.Space, desc.DefaultSpace),
-				d.Collate, d.Ctype, nil, nil, aclOf(s, d.Grants))
+				d.Collate, d.Ctype, nil, nil, aclOf(s, d.Grants), hasLoginTrigger(s, d), nil, nil)
 		}
 	}}
 }

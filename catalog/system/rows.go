@@ -14,11 +14,14 @@ type Rows struct {
 	types []*types.Type
 	cols  []*vector.Vector // nil: not asked for
 	n     int
+	// places has each column's position among the width values of Add (see valuePlaces); nil if they are the same.
+	places []int
+	width  int
 }
 
 // newRows begins a table, of some columns by number or (nil) of all.
 func newRows(cols []*types.Type, numbers []int16) *Rows {
-	r := &Rows{types: cols, cols: make([]*vector.Vector, len(cols))}
+	r := &Rows{types: cols, cols: make([]*vector.Vector, len(cols)), width: len(cols)}
 	if numbers == nil {
 		for i, t := range cols {
 			r.cols[i] = vector.New(t, 1)
@@ -40,18 +43,35 @@ func (r *Rows) Len() int { return r.n }
 // Add adds a row: nil is null; numbers of any width, texts, bytes ("char"), and lists
 // of numbers, OIDs or texts for arrays and vectors.
 func (r *Rows) Add(values ...any) {
-	if len(values) != len(r.cols) {
-		panic(fmt.Sprintf("system: %d values for %d columns", len(values), len(r.cols)))
+	if len(values) != r.width {
+		panic(fmt.Sprintf("system: %d values for %d columns", len(values), r.width))
 	}
-	for i, value := range values {
-		v := r.cols[i]
+	for i, v := range r.cols {
 		if v == nil {
 			continue
 		}
 		if r.n >= v.Cap() {
 			v.Grow(r.n + 1)
 		}
-		r.put(v, r.types[i], value)
+		place := i
+		if r.places != nil {
+			place = r.places[i]
+		}
+		r.put(v, r.types[i], values[place])
+	}
+	r.n++
+}
+
+// addNumbers is a faster Add for a table of numbers that has one shape.
+func (r *Rows) addNumbers(values ...int64) {
+	for i, v := range r.cols {
+		if v == nil {
+			continue
+		}
+		if r.n >= v.Cap() {
+			v.Grow(r.n + 1)
+		}
+		r.number(v, values[i])
 	}
 	r.n++
 }

@@ -10,17 +10,9 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system/views"
 	"datapunk/catalog/token"
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
-
-//go:embed facts/relations.tsv
-var relationFacts string
-
-//go:embed facts/columns.tsv
-var columnFacts string
-
-//go:embed facts/indexes.tsv
-var indexFacts string
 
 //go:embed facts/domains.tsv
 var domainFacts string
@@ -106,8 +98,30 @@ func load() *shape {
 		s.objects = append(s.objects, x)
 	}
 	s.loadDomains()
-	byOID := map[types.OID]*desc.Relation{}
-	for _, f := range types.Facts(relationFacts) {
+	first := map[types.OID]*desc.Relation{}
+	for level := range compat.Count {
+		for _, r := range s.loadRelations(level) {
+			r.Level = level
+			base := first[r.OID]
+			if r.View != nil {
+				r.View.Query = s.typed(r, levelQuery(r, base))
+			}
+			if base != nil {
+				base.Shapes = append(base.Shapes, r)
+				continue
+			}
+			first[r.OID], s.named[r.Name] = r, r
+			s.relations, s.objects = append(s.relations, r), append(s.objects, r)
+		}
+	}
+	s.named["pg_settings"].Rules = settingRules
+	return s
+}
+
+// loadRelations reads the relations that a level adds or reshapes.
+func (s *shape) loadRelations(level compat.Level) (list []*desc.Relation) {
+	named, byOID := map[string]*desc.Relation{}, map[types.OID]*desc.Relation{}
+	for _, f := range levelFacts(level, "relations") {
 		r := &desc.Relation{OID: types.FactOID(f[0]), Name: f[2], Schema: types.PgCatalog, Owner: desc.Superuser,
 			Kind: desc.RelKind(f[3][0]), Persistence: desc.Permanent, RowType: types.FactOID(f[4]), RowArray: types.FactOID(f[5]),
 			Replica: 'n', Grants: grants(f[7])}
@@ -121,16 +135,15 @@ func load() *shape {
 			r.View = &desc.ViewDef{Query: views.Query(f[1], r.Name), RuleOID: types.FactOID(f[9])}
 		}
 		s.shared[r.OID] = f[6] == "t"
-		s.named[r.Name], byOID[r.OID] = r, r
-		s.relations = append(s.relations, r)
+		named[r.Name], byOID[r.OID] = r, r
+		list = append(list, r)
 	}
-	s.named["pg_settings"].Rules = settingRules
-	for _, f := range types.Facts(columnFacts) {
-		r := s.named[f[0]]
+	for _, f := range levelFacts(level, "columns") {
+		r := named[f[0]]
 		r.Columns = append(r.Columns, desc.Column{Name: f[1], Type: types.FactOID(f[2]), Mod: int32(number(f[3])),
 			NotNull: f[4] == "t", Collation: types.FactOID(f[5]), Dims: int16(number(f[6])), Grants: grants(f[7])})
 	}
-	for _, f := range types.Facts(indexFacts) {
+	for _, f := range levelFacts(level, "indexes") {
 		t := byOID[types.FactOID(f[2])]
 		if t == nil {
 			continue // of a TOAST table
@@ -151,15 +164,9 @@ func load() *shape {
 		if u.OID != 0 {
 			t.Uniques = append(t.Uniques, u)
 		}
-		s.relations = append(s.relations, r)
+		list = append(list, r)
 	}
-	for _, r := range s.relations {
-		if r.View != nil {
-			r.View.Query = s.typed(r, r.View.Query)
-		}
-		s.objects = append(s.objects, r)
-	}
-	return s
+	return list
 }
 
 // typed casts the columns of a view's query to the types that they have to be of; a view

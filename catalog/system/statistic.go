@@ -97,7 +97,8 @@ func statisticsObjects() Table {
 			for _, e := range x.Exprs {
 				exprs = append(exprs, e.Expr)
 			}
-			r.Add(x.OID, x.Relation, x.Name, x.Schema, x.Owner, target, append([]int16{}, x.Columns...), strings.Split(x.Kinds, ""), orNull(strings.Join(exprs, ", ")))
+			r.Add(x.OID, x.Relation, x.Name, x.Schema, x.Owner, target, append([]int16{}, x.Columns...), strings.Split(x.Kinds, ""), orNull(strings.Join(exprs, ", ")),
+				statisticsTarget(x.Target))
 		}
 	}}
 }

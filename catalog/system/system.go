@@ -23,6 +23,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -80,19 +81,34 @@ func Tables() []Table {
 
 // Catalog answers scans of the system's tables.
 type Catalog struct {
-	tables map[types.OID]*table
+	tables map[shapeID]*table
+}
+
+// shapeID names one shape of a table.
+type shapeID struct {
+	relation types.OID
+	level    compat.Level
 }
 
 type table struct {
 	Table
-	rel  *desc.Relation
-	cols []*types.Type
-	own  atomic.Pointer[vector.Batch] // what Own adds, once it was asked for
+	rel    *desc.Relation
+	cols   []*types.Type
+	places []int // see valuePlaces
+	width  int
+	own    [compat.Count]atomic.Pointer[vector.Batch] // what Own adds, by the level of the snapshot
+}
+
+// newRows begins rows with the columns of the given numbers, or with all for nil.
+func (t *table) newRows(numbers []int16) *Rows {
+	r := newRows(t.cols, numbers)
+	r.places, r.width = t.places, t.width
+	return r
 }
 
 // begin starts the rows of a whole table with its own.
 func (t *table) begin(s *Source) *Rows {
-	r := newRows(t.cols, nil)
+	r := t.newRows(nil)
 	switch {
 	case t.Own == nil:
 		return r
@@ -100,12 +116,12 @@ func (t *table) begin(s *Source) *Rows {
 		t.Own(r, s)
 		return r
 	}
-	own := t.own.Load()
+	own := t.own[s.Level()].Load()
 	if own == nil {
-		first := newRows(t.cols, nil)
+		first := t.newRows(nil)
 		t.Own(first, s)
 		own = first.batch()
-		t.own.Store(own)
+		t.own[s.Level()].Store(own)
 	}
 	b := r.batch()
 	b.AppendRows(own.Cols, vector.Sequence(nil, own.N))
@@ -119,23 +135,26 @@ func New(tables ...Table) *Catalog {
 	for _, t := range tables {
 		byName[t.Name] = t
 	}
-	c := &Catalog{tables: map[types.OID]*table{}}
+	c := &Catalog{tables: map[shapeID]*table{}}
 	for _, rel := range Relations() {
 		if rel.Kind != desc.Table {
 			continue
 		}
-		t := &table{Table: byName[rel.Name], rel: rel}
-		for _, col := range rel.Columns {
-			t.cols = append(t.cols, columnType(col.Type))
+		for _, shape := range append([]*desc.Relation{rel}, rel.Shapes...) {
+			t := &table{Table: byName[rel.Name], rel: shape}
+			t.places, t.width = valuePlaces(rel, shape)
+			for _, col := range shape.Columns {
+				t.cols = append(t.cols, columnType(col.Type))
+			}
+			c.tables[shapeID{rel.OID, shape.Level}] = t
 		}
-		c.tables[rel.OID] = t
 	}
 	return c
 }
 
 // Estimate is about how many rows a table has.
 func (c *Catalog) Estimate(snapshot catalog.Snapshot, relation types.OID) float64 {
-	e, ok := estimates[c.tables[relation].Name]
+	e, ok := estimates[snapshot.Relation(relation).Name]
 	own := snapshot.Count(relation) // a row for each object of the class that the table is
 	switch {
 	case e.each > 0:
@@ -155,20 +174,15 @@ var estimates = map[string]struct{ fixed, each float64 }{
 	"pg_ts_dict": {30, 0}, "pg_ts_config": {30, 0}, "pg_ts_config_map": {550, 0}, "pg_ts_template": {5, 0}, "pg_language": {4, 0}, "pg_range": {6, 0},
 }
 
-// Has tells the relations whose rows are computed here.
-func (c *Catalog) Has(rel types.OID) bool { return c.tables[rel] != nil }
-
-type memoKey struct{ relation types.OID }
-
 type hashKey struct {
-	relation types.OID
-	columns  string
+	table   *table
+	columns string
 }
 
 // Rows gives all rows of a table. The batch must not be changed.
-func (c *Catalog) Rows(snapshot catalog.Snapshot, relation types.OID) *vector.Batch {
-	t := c.tables[relation]
-	return snapshot.Memo(memoKey{relation}, func() any {
+func (c *Catalog) Rows(snapshot catalog.Snapshot, relation *desc.Relation) *vector.Batch {
+	t := c.tables[shapeID{relation.OID, relation.Level}]
+	return snapshot.Memo(t, func() any {
 		r := t.begin(&Source{snapshot})
 		if t.Fill != nil {
 			t.Fill(r, &Source{snapshot})
@@ -179,25 +193,25 @@ func (c *Catalog) Rows(snapshot catalog.Snapshot, relation types.OID) *vector.Ba
 
 // Collect makes a batch of the rows of a table that the catalog does not know.
 func (c *Catalog) Collect(relation types.OID, fill func(*Rows) error) (*vector.Batch, error) {
-	r := newRows(c.tables[relation].cols, nil)
+	r := c.tables[shapeID{relation: relation}].newRows(nil)
 	err := fill(r)
 	return r.batch(), err
 }
 
 // Find gives a batch and those of its rows whose columns have values (and perhaps
 // others, Y3). Of the columns, those of numbers are there, nil for all.
-func (c *Catalog) Find(snapshot catalog.Snapshot, relation types.OID, numbers, columns []int16, keys []*vector.Vector) (*vector.Batch, []int32) {
-	t := c.tables[relation]
+func (c *Catalog) Find(snapshot catalog.Snapshot, relation *desc.Relation, numbers, columns []int16, keys []*vector.Vector) (*vector.Batch, []int32) {
+	t := c.tables[shapeID{relation.OID, relation.Level}]
 	for i, n := range columns {
 		if find := t.Find[t.rel.Columns[n-1].Name]; find != nil {
-			r := newRows(t.cols, numbers)
+			r := t.newRows(numbers)
 			find(r, &Source{snapshot}, keyOf(keys[i], 0))
 			return r.batch(), vector.Sequence(nil, r.n)
 		}
 	}
 	batch := c.Rows(snapshot, relation)
 	var name [16]byte
-	places := snapshot.Memo(hashKey{relation, string(appendNumbers(name[:0], columns))}, func() any {
+	places := snapshot.Memo(hashKey{t, string(appendNumbers(name[:0], columns))}, func() any {
 		m := make(map[string][]int32, batch.N)
 		var form []byte
 		for i := range batch.N {

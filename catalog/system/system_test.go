@@ -15,7 +15,7 @@ func TestViewNames(t *testing.T) {
 	for _, name := range views.Names() {
 		schema, view, _ := strings.Cut(name, ".")
 		r := loaded().named[view]
-		if r == nil || r.Kind != desc.ViewKind || (schema == "pg_catalog") != (r.Schema == types.PgCatalog) {
+		if r == nil || r.Kind != desc.ViewKind || strings.HasSuffix(schema, "pg_catalog") != (r.Schema == types.PgCatalog) {
 			t.Errorf("%s is no view of PostgreSQL 15", name)
 		}
 	}

@@ -21,6 +21,7 @@ package token
 import (
 	"strconv"
 
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
@@ -67,6 +68,14 @@ func (k Kind) Read(name string) (types.OID, bool) {
 	}
 	n, err := strconv.ParseUint(name[2:], 10, 32)
 	return types.OID(n), err == nil
+}
+
+// RelationText returns the token of a relation in the shape of a level.
+func RelationText(relation types.OID, level compat.Level) string {
+	if level == compat.PG15 {
+		return Relation.Text(relation)
+	}
+	return `"` + level.String() + `".` + Relation.Text(relation)
 }
 
 // ColumnName is the token of a column, without quotes.

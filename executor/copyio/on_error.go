@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
@@ -50,7 +51,7 @@ type Rejects struct {
 	OnError
 	Context context.Context // of the statement
 	Notice  func(*pgerr.Error)
-	count   int64
+	count   atomic.Int64
 }
 
 var errSkipped = errors.New("row skipped")
@@ -66,7 +67,7 @@ func (r *Rejects) skip(err error, line int, column, value string) error {
 	if r.Verbosity == "verbose" {
 		r.notice("skipping row due to data type incompatibility at line %d for column \"%s\"%s", line, column, value)
 	}
-	if r.count++; r.RejectLimit > 0 && r.count > r.RejectLimit {
+	if n := r.count.Add(1); r.RejectLimit > 0 && n > r.RejectLimit {
 		return pgerr.Newf(pgerr.InvalidTextRepresentation, "skipped more than REJECT_LIMIT (%d) rows due to data type incompatibility", r.RejectLimit)
 	}
 	return errSkipped
@@ -85,11 +86,11 @@ func invalidInput(e *pgerr.Error) bool {
 // Report sends the number of skipped rows. r may be nil.
 func (r *Rejects) Report() {
 	switch {
-	case r == nil || r.count == 0 || r.Verbosity == "silent":
-	case r.count == 1:
+	case r == nil || r.Count() == 0 || r.Verbosity == "silent":
+	case r.Count() == 1:
 		r.notice("1 row was skipped due to data type incompatibility")
 	default:
-		r.notice("%d rows were skipped due to data type incompatibility", r.count)
+		r.notice("%d rows were skipped due to data type incompatibility", r.Count())
 	}
 }
 
@@ -97,4 +98,12 @@ func (r *Rejects) notice(format string, args ...any) {
 	e := pgerr.Newf(pgerr.SuccessfulCompletion, format, args...)
 	e.Severity = "NOTICE"
 	r.Notice(e)
+}
+
+// Count returns the number of rows skipped so far. r may be nil.
+func (r *Rejects) Count() int64 {
+	if r == nil {
+		return 0
+	}
+	return r.count.Load()
 }

@@ -15,6 +15,7 @@ type Node struct {
 		relations map[ID]*Total
 		databases map[types.OID]*Database
 		functions map[ID]*Calls
+		reset     Database // the Counts and Blocks that ResetDatabase has discarded
 	}
 }
 
@@ -26,6 +27,7 @@ type Total struct {
 	Counts
 	Blocks
 	Vacuum, AutoVacuum, Analyze, AutoAnalyze Upkeep
+	LastScan                                 datetime.Timestamp // the last statement of the latest transaction that scanned it, or 0
 	// Old are the rows that had been inserted when it was vacuumed last.
 	Old int64
 	// Before are the rows that there were, and had changed, when the counts were forgotten. Nobody knows of them until
@@ -93,7 +95,7 @@ func (t *Total) Analyzed(how *Upkeep, at datetime.Timestamp) {
 // Session begins to count for a session on a database.
 func (n *Node) Session(database types.OID) *Session { return &Session{node: n, database: database} }
 
-func (n *Node) add(database types.OID, list []*counted, functions map[types.OID]*Calls, committed bool) {
+func (n *Node) add(database types.OID, list []*counted, functions map[types.OID]*Calls, committed bool, at datetime.Timestamp) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	whole := n.database(database)
@@ -106,7 +108,10 @@ func (n *Node) add(database types.OID, list []*counted, functions map[types.OID]
 		n.addCalls(database, functions)
 	}
 	for _, c := range list {
-		n.total(ID{database, c.relation}).Counts.add(&c.Counts)
+		t := n.total(ID{database, c.relation})
+		if t.Counts.add(&c.Counts); c.Scans > 0 {
+			t.LastScan = max(t.LastScan, at)
+		}
 		whole.Counts.add(&c.Counts)
 	}
 }
@@ -185,6 +190,7 @@ func (n *Node) Reset(id ID, now datetime.Timestamp, live, changed int64) {
 func (n *Node) ResetDatabase(oid types.OID, now datetime.Timestamp) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.mu.reset.addAccess(n.database(oid))
 	*n.database(oid) = Database{Reset: now}
 	maps.DeleteFunc(n.mu.relations, func(id ID, _ *Total) bool { return id.Database == oid })
 	for id, c := range n.mu.functions {
@@ -207,4 +213,20 @@ func (n *Node) Forget(gone func(ID) bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	maps.DeleteFunc(n.mu.relations, func(id ID, _ *Total) bool { return gone(id) })
+}
+
+// All returns the Counts and Blocks of all databases since the start, regardless of resets.
+func (n *Node) All() Database {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	all := n.mu.reset
+	for _, d := range n.mu.databases {
+		all.addAccess(d)
+	}
+	return all
+}
+
+func (d *Database) addAccess(other *Database) {
+	d.Counts.add(&other.Counts)
+	d.Blocks.add(other.Blocks)
 }

@@ -24,6 +24,7 @@ type Work struct {
 	Excluded        int64
 	File            int
 	Bytes, AllBytes int64
+	Skipped         int64 // rows that ON_ERROR has ignored
 }
 
 // Begin notes some work until end is called. Work within other work is not noted.

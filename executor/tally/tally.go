@@ -4,7 +4,10 @@
 // are added to the node's, under one lock and without new memory.
 package tally
 
-import "datapunk/types"
+import (
+	"datapunk/types"
+	"datapunk/types/datetime"
+)
 
 // Counts are what happened to a table or to an index.
 type Counts struct {
@@ -133,7 +136,7 @@ func (s *Session) Temporary(bytes int64) {
 }
 
 // End counts a transaction and adds its counts to the node's, if they are wanted.
-func (s *Session) End(committed, wanted bool) {
+func (s *Session) End(committed, wanted bool, at datetime.Timestamp) {
 	list := s.counts[:len(s.place)]
 	for _, c := range list {
 		if c.before != nil && !committed {
@@ -141,9 +144,9 @@ func (s *Session) End(committed, wanted bool) {
 		}
 	}
 	if !wanted {
-		s.node.add(s.database, nil, nil, committed)
+		s.node.add(s.database, nil, nil, committed, at)
 	} else {
-		s.node.add(s.database, list, s.functions, committed)
+		s.node.add(s.database, list, s.functions, committed, at)
 	}
 	clear(s.functions)
 	for _, c := range list {

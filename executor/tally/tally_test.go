@@ -21,7 +21,7 @@ func TestTransactions(t *testing.T) {
 		if got := s.Sofar(7); got.Read != 2 {
 			t.Errorf("in the transaction: %+v", got)
 		}
-		s.End(true, true)
+		s.End(true, true, 0)
 	}
 	if got := s.Sofar(7); got != (Counts{}) {
 		t.Errorf("after it: %+v", got)
@@ -45,7 +45,7 @@ func TestMemory(t *testing.T) {
 	r := s.Of(7)
 	if n := testing.AllocsPerRun(100, func() {
 		r.Now().Read++
-		s.End(true, true)
+		s.End(true, true, 0)
 	}); n > 0 {
 		t.Errorf("%v allocations", n)
 	}

@@ -43,5 +43,7 @@ var (
 // Catalogs and settings.
 var (
 	NoResetOfTxnModes = change(16, "`RESET` rejects `transaction_isolation`, `transaction_read_only`, `transaction_deferrable` and `seed`.")
+	NewSettings       = change(16, "`pg_settings` lists the settings of PostgreSQL 17.")
+	CheckpointerStats = change(17, "Checkpoints are counted in `pg_stat_checkpointer`, and reset separately from `pg_stat_bgwriter`.")
 	NoViewSelfDepends = change(16, "`pg_depend` has no normal dependency of a view's rule on the view itself.")
 )

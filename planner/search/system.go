@@ -75,7 +75,7 @@ func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[ex
 	}
 	conds = slices.DeleteFunc(slices.Clone(conds), loose)
 	for _, oid := range f.Relation.Indexes {
-		index := s.catalog.Relation(oid)
+		index := s.catalog.At(f.Relation.Level).Relation(oid)
 		if index == nil || h != nil && !h.Allows(index.Name) {
 			continue
 		}

@@ -63,6 +63,9 @@ func (g *Values) Show(name string) error {
 		var rows [][]string
 		all := setting.All()
 		for i := range all {
+			if !all[i].Listed(Level(g)) {
+				continue
+			}
 			if about := setting.Describe(all[i].Name); about.Category != "" && (g.s.Superuser() || !setting.Private(all[i].Name)) && (all[i].Extension == "" || g.s.Installed(all[i].Extension)) {
 				rows = append(rows, []string{all[i].Name, g.show(&all[i]), about.Short})
 			}
@@ -104,7 +107,7 @@ func (g *Values) Rows() [][]any {
 		if about.Category == "" || !everything && setting.Private(d.Name) { // PostgreSQL shows it to SHOW alone
 			continue
 		}
-		if d.Extension != "" && !g.s.Installed(d.Extension) && !g.s.Loaded(d.Extension) {
+		if !d.Listed(Level(g)) || d.Extension != "" && !g.s.Installed(d.Extension) && !g.s.Loaded(d.Extension) {
 			continue
 		}
 		value := g.s.EffectiveValue(d)

@@ -29,7 +29,7 @@ func (m Runner) countCatalog(ctx context.Context, rel *desc.Relation) error {
 		return err
 	}
 	snapshot := w.Snapshot()
-	rows := m.s.System().Rows(snapshot, rel.OID)
+	rows := m.s.System().Rows(snapshot, rel)
 	stored, _ := snapshot.Get(desc.ClassStatistics, rel.OID).(*desc.Statistics)
 	if stored.Counted() && stored.Said == nil && stored.Rows == float64(rows.N) {
 		return nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"datapunk/internal/knob"
+	"datapunk/server/guc"
 	"datapunk/server/member"
 	"datapunk/server/setting"
 )
@@ -30,6 +31,7 @@ func (n *Node) health(lag string) health {
 	if n.starting() != nil || s == nil {
 		return h
 	}
+	h.ServerVersion = guc.Level(s.configuration).Version()
 	if s.fenced() != nil {
 		h.State = "fenced"
 		return h

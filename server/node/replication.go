@@ -20,7 +20,7 @@ const slotsEvery = time.Second
 // openReplication prepares the slots and the workers of subscriptions.
 func (s *service) openReplication() {
 	e := s.engine
-	e.Replication.Slots = slot.New(s.db.Stream(), int(knob.MaxReplicationSlots.In(s.configuration)))
+	e.Replication.Slots = slot.New(s.db.Stream(), int(knob.MaxReplicationSlots.In(s.configuration)), e.Now)
 	e.Replication.Subscribers = subscriber.New(subscriber.Node{Catalog: e.Catalog, Stream: s.db.Stream(), Clock: clock.Wall{},
 		Open: s.openWorker, Settings: s.configuration, Log: s.logWorker, Paused: s.subscriptionPaused})
 }

@@ -247,6 +247,18 @@ func (b *Backend) slotRows() (rows [][]any) {
 	return rows
 }
 
+// SlotTimes returns the name and inactive_since of each slot.
+func (b *Backend) SlotTimes() (rows [][]any) {
+	for _, x := range b.node.Slots.List() {
+		row := []any{x.Name, nil}
+		if x.User == 0 {
+			row[1] = int64(x.Released)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
 // pluginSession is the session as output plugins see it (decode.Session).
 type pluginSession struct{ *Backend }
 

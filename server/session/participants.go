@@ -116,6 +116,6 @@ func (s *Session) publishCounts() {
 
 func (s *Session) flushStats() {
 	s.stats.ClearSnapshot()
-	s.tally.End(s.committed, s.current().counts)
+	s.tally.End(s.committed, s.current().counts, s.stmtTime)
 	s.stats.CountDeadlocks(s.kv.Deadlocks())
 }

@@ -9,6 +9,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/server/cursor"
 	"datapunk/server/setting"
+	"datapunk/server/stats"
 	"datapunk/server/twophase"
 	"datapunk/sql/introspect"
 	"datapunk/types"
@@ -93,6 +94,14 @@ func (x state) List(source string, arg any) ([][]any, error) {
 			}
 		}
 		return list, nil
+	case "pg_prepared_statement_results":
+		return x.resultTypes(), nil
+	case "pg_get_replication_slot_times":
+		return x.s.replication.SlotTimes(), nil
+	case "pg_stat_get_io":
+		return x.s.engine.stats.IORows(), nil
+	case "pg_get_wait_events":
+		return stats.WaitEvents(), nil
 	case "pg_prepared_xact":
 		return twophase.Rows(x.s.engine.DB)
 	case "pg_stat_get_wal":
@@ -102,7 +111,7 @@ func (x state) List(source string, arg any) ([][]any, error) {
 	case "pg_stat_get_slru": // there are no such caches
 		var list [][]any
 		for _, name := range []string{"CommitTs", "MultiXactMember", "MultiXactOffset", "Notify", "Serial", "Subtrans", "Xact", "other"} {
-			list = append(list, []any{name, 0, 0, 0, 0, 0, 0, 0, int64(x.s.engine.Start)})
+			list = append(list, []any{name, 0, 0, 0, 0, 0, 0, 0, x.s.engine.stats.ResetTime("slru")})
 		}
 		return list, nil
 	case "pg_listening_channels":
@@ -134,11 +143,27 @@ func (x state) List(source string, arg any) ([][]any, error) {
 		}
 		return [][]any{{setting.Flags(d.Name)}}, nil
 	case "pg_config":
-		return [][]any{{"VERSION", "PostgreSQL " + setting.ServerVersion + " (Datapunk " + setting.Product + ")"}}, nil
+		return [][]any{{"VERSION", "PostgreSQL " + x.s.format.Level.Version() + " (Datapunk " + setting.Product + ")"}}, nil
 	case "current_query":
 		return [][]any{{x.s.backend.Status().Query}}, nil
 	}
 	return nil, nil
+}
+
+// resultTypes returns the name and result_types of each prepared statement.
+func (x state) resultTypes() (rows [][]any) {
+	for _, name := range slices.Sorted(maps.Keys(x.s.statements)) {
+		row := []any{name, nil}
+		if columns := x.s.statements[name].Columns; columns != nil {
+			oids := make([]types.OID, len(columns))
+			for i, c := range columns {
+				oids[i] = c.Type.OID
+			}
+			row[1] = oids
+		}
+		rows = append(rows, row)
+	}
+	return rows
 }
 
 // databases lists the databases in a tablespace.

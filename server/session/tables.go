@@ -47,7 +47,7 @@ func (t tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 			return nil
 		})
 	}
-	return t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, t.s.engine.System.Rows(t.snapshot, rel.OID), nil), nil
+	return t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, t.s.engine.System.Rows(t.snapshot, rel), nil), nil
 }
 
 // Find looks rows up.
@@ -62,7 +62,7 @@ func (t tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vecto
 	if tablestats.HasSizeColumns(rel, numbers) {
 		numbers = append(slices.Clone(numbers), 1, tablestats.RelPages, tablestats.RelTuples)
 	}
-	batch, rows := t.s.engine.System.Find(t.snapshot, rel.OID, numbers, columns, keys)
+	batch, rows := t.s.engine.System.Find(t.snapshot, rel, numbers, columns, keys)
 	return t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, batch, rows), rows, nil
 }
 

@@ -2,6 +2,7 @@ package setting
 
 import (
 	_ "embed"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,12 @@ type Description struct {
 var unescape = strings.NewReplacer(`\N`, "", `\\`, `\`)
 
 var descriptions = sync.OnceValue(func() map[string]Description {
+	m := parseFacts(facts)
+	maps.Copy(m, added())
+	return m
+})
+
+func parseFacts(facts string) map[string]Description {
 	m := map[string]Description{}
 	for _, line := range strings.Split(facts, "\n") {
 		if f := strings.Split(unescape.Replace(line), "\t"); len(f) == 11 && line[0] != '#' {
@@ -28,7 +35,7 @@ var descriptions = sync.OnceValue(func() map[string]Description {
 		}
 	}
 	return m
-})
+}
 
 // Describe is what pg_settings says about a setting of PostgreSQL's.
 func Describe(name string) Description { return descriptions()[name] }
@@ -56,7 +63,7 @@ var fixed = strings.Fields(`exit_on_error timezone_abbreviations
 	log_executor_stats log_parser_stats log_planner_stats log_statement_stats
 	archive_cleanup_command archive_command archive_library archive_mode primary_conninfo primary_slot_name promote_trigger_file recovery_end_command
 	recovery_min_apply_delay recovery_target recovery_target_lsn recovery_target_name recovery_target_time recovery_target_xid restore_command
-	synchronous_standby_names track_commit_timestamp
+	synchronous_standby_names track_commit_timestamp summarize_wal sync_replication_slots synchronized_standby_slots gss_accept_delegation
 	bonjour db_user_namespace krb_caseins_users krb_server_keyfile
 	ssl_ca_file ssl_ciphers ssl_crl_dir ssl_crl_file ssl_dh_params_file ssl_ecdh_curve ssl_passphrase_command unix_socket_group`)
 

@@ -78,3 +78,17 @@ func (x *Reader) Activity(arg any) [][]any {
 	}
 	return list
 }
+
+// WaitEvents implements pg_get_wait_events. It lists the events that pg_stat_activity can show.
+func WaitEvents() [][]any {
+	return [][]any{
+		{"Activity", "WalReceiverMain", "Following the leader of the cluster"},
+		{"Activity", "WalSenderMain", "Sending the Raft log to a follower"},
+		{"Client", "ClientRead", "Waiting for the client's next message"},
+		{"Lock", waitEvents[kv.AdvisoryLock], "Waiting for an advisory lock"},
+		{"Lock", waitEvents[kv.RelationLock], "Waiting for a lock on a relation"},
+		{"Lock", waitEvents[kv.RowLock], "Waiting for a lock on a row"},
+		{"Lock", waitEvents[kv.TransactionLock], "Waiting for another transaction to end"},
+		{"Timeout", "PgSleep", "Sleeping in pg_sleep"},
+	}
+}

@@ -66,7 +66,7 @@ type progressParams [21]int64
 
 var progressOf = map[string]func(tally.Work, scanExtent) progressParams{
 	"COPY": func(w tally.Work, _ scanExtent) progressParams {
-		return progressParams{1: w.Bytes, 2: w.AllBytes, 3: w.Rows, 4: w.Excluded, 5: int64(w.Variant), 6: int64(w.File)}
+		return progressParams{1: w.Bytes, 2: w.AllBytes, 3: w.Rows, 4: w.Excluded, 5: int64(w.Variant), 6: int64(w.File), 7: w.Skipped}
 	},
 	"CREATE INDEX": func(w tally.Work, r scanExtent) progressParams {
 		return progressParams{1: int64(w.Variant), 7: int64(w.Index), 10: 2, 11: phase(w, 2, 5), 12: r.rows, 13: w.Rows, 16: r.blocks, 17: r.blocksDone}

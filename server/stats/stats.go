@@ -4,18 +4,15 @@ package stats
 
 import (
 	"strings"
-	"sync"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/executor/tally"
-	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/tablestats"
 	"datapunk/types"
 	"datapunk/types/datetime"
-	"datapunk/types/numeric"
 )
 
 // Session is what this package needs from the session that it works for.
@@ -95,6 +92,8 @@ func (x *Reader) Counter(name string, object types.OID) (int64, bool) {
 func relationCounter(name string, f relationStats) (int64, bool) {
 	last := func(u tally.Upkeep) (int64, bool) { return int64(u.Last), u.Times > 0 }
 	switch name {
+	case "lastscan":
+		return int64(f.LastScan), f.LastScan != 0
 	case "dead_tuples":
 		return f.dead, true
 	case "live_tuples":
@@ -210,68 +209,6 @@ func (x *Reader) ResetCounters(relation types.OID) {
 // ResetCalls implements pg_stat_reset_single_function_counters.
 func (x *Reader) ResetCalls(function types.OID) {
 	x.node.Tally.ResetCalls(tally.ID{Database: x.s.Database().OID, Relation: function})
-}
-
-// ResetServer implements pg_stat_reset_shared.
-func (x *Reader) ResetServer(target string) error {
-	e := x.node
-	e.baseline.mu.Lock()
-	defer e.baseline.mu.Unlock()
-	m, now := e.DB.Metrics(), e.Now()
-	switch target {
-	case "bgwriter":
-		e.baseline.mu.flushes, e.baseline.mu.reset = m.Flushes, now
-	case "wal":
-		e.baseline.mu.log, e.baseline.mu.logReset = m, now
-	case "archiver", "recovery_prefetch":
-	default:
-		return pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized reset target: \"%s\"", target).
-			WithHint("Target must be \"archiver\", \"bgwriter\", \"recovery_prefetch\", or \"wal\".")
-	}
-	return nil
-}
-
-// baseline holds the store's counters at the last reset.
-type baseline struct {
-	mu struct {
-		sync.Mutex
-		flushes         kv.Flushes
-		log             kv.Metrics
-		reset, logReset datetime.Timestamp
-	}
-}
-
-// serverCounter reports the store's flushes as PostgreSQL's checkpoint counters.
-func (e *Node) serverCounter(name string) (int64, bool) {
-	now := e.DB.Metrics().Flushes
-	e.baseline.mu.Lock()
-	defer e.baseline.mu.Unlock()
-	before := &e.baseline.mu.flushes
-	switch name {
-	case "bgwriter_timed_checkpoints":
-		return now.Due - before.Due, true
-	case "bgwriter_requested_checkpoints":
-		return now.Asked - before.Asked, true
-	case "bgwriter_buf_written_checkpoints":
-		return (now.Bytes - before.Bytes) / blockSize, true
-	case "checkpoint_write_time":
-		return (now.Write - before.Write).Microseconds(), true
-	case "checkpoint_sync_time":
-		return (now.Sync - before.Sync).Microseconds(), true
-	case "bgwriter_stat_reset_time":
-		return int64(max(e.baseline.mu.reset, e.Start)), true
-	}
-	return 0, false
-}
-
-// WALRow returns the row of pg_stat_wal: commits are its records.
-func (e *Node) WALRow() []any {
-	now := e.DB.Metrics()
-	e.baseline.mu.Lock()
-	defer e.baseline.mu.Unlock()
-	before := &e.baseline.mu.log
-	syncs := now.Syncs - before.Syncs
-	return []any{now.Commits - before.Commits, 0, numeric.FromInt64(now.LogBytes - before.LogBytes), 0, syncs, syncs, 0.0, 0.0, int64(max(e.baseline.mu.logReset, e.Start))}
 }
 
 // counter returns one of a relation's or database's counts.

@@ -111,6 +111,7 @@ func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relati
 // Next gives up to max rows. Those before are done with, and count as progress.
 func (in *Input) Next(max int) (*vector.Batch, error) {
 	in.copying.progress.Note(in.copying.relation, func(w *tally.Work) {
+		w.Skipped = in.rejects.Count()
 		if w.Rows = in.given; in.Inserted != nil {
 			w.Rows = in.Inserted()
 			w.Excluded = in.given - w.Rows

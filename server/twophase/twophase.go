@@ -88,9 +88,9 @@ func Finish(ctx context.Context, s Session, counts *tablestats.RowCounts, n *pg.
 	case err != nil:
 		return "", err
 	case commit:
-		s.Tally().End(true, knob.TrackCounts.In(s))
+		s.Tally().End(true, knob.TrackCounts.In(s), 0)
 	default:
-		s.Tally().End(false, knob.TrackCounts.In(s))
+		s.Tally().End(false, knob.TrackCounts.In(s), 0)
 	}
 	return tag, nil
 }

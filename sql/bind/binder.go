@@ -198,7 +198,7 @@ func (b *Binder) ParamTypes() ([]*types.Type, error) {
 func (b *Binder) Query(node *pg.Node) (*logical.Query, error) {
 	b.needs.query = true
 	b.stored = b.stored || b.Routine != nil && b.Routine.Func.Body != nil
-	q, err := stack.Interruptible(b.Interrupt, func() (*logical.Query, error) { return b.statement(node, nil) })
+	q, err := stack.Interruptible(b.Interrupt, func() (*logical.Query, error) { return b.statementAtAnyLevel(node) })
 	if err != nil {
 		return nil, err
 	}

@@ -324,6 +324,7 @@ func (b *Binder) openView(rel *desc.Relation) (*logical.Query, error) {
 	inner.viewDepth++
 	inner.sql = rel.View.Query
 	if !inner.stored {
+		inner.Catalog = b.Catalog.At(rel.Level)
 		inner.SearchPath = []types.OID{types.PgCatalog}
 		if rel.Schema != types.PgCatalog {
 			inner.SearchPath = append(inner.SearchPath, rel.Schema)
@@ -395,7 +396,7 @@ func isTarget(item *source) bool { return item.rel != nil && item.rel.Target }
 func (b *Binder) Relation(n *pg.RangeVar) (*desc.Relation, error) {
 	if b.stored {
 		if oid, ok := token.Relation.Read(n.Relname); ok {
-			if r := b.Catalog.Relation(oid); r != nil {
+			if r := b.storedRelation(n, oid); r != nil {
 				return r, nil
 			}
 			return nil, pgerr.Internal("stored query reads relation %d, which is gone", oid)

@@ -80,7 +80,7 @@ func (n *needs) ofUnread() (list []bool) {
 
 // need notes a mention of a relation, and what it needs whatever the columns are.
 func (b *Binder) need(rel *desc.Relation, privilege desc.Privilege) *logical.Need {
-	n := &logical.Need{Relation: rel.OID, As: b.User, Privilege: privilege, Inner: b.viewDepth > 0}
+	n := &logical.Need{Relation: rel.OID, Level: rel.Level, As: b.User, Privilege: privilege, Inner: b.viewDepth > 0}
 	if rel.OID != b.Fills {
 		b.needs.list = append(b.needs.list, n)
 	}

@@ -330,7 +330,7 @@ func (w *rewriting) act(m *meeting, a *desc.RuleAction, cond expr.Expr, kind ori
 		return []product{{q, kind}}, false, err
 	}
 	oid, _ := token.Relation.Read(name.Relname)
-	list, err = w.apply(w.Catalog.Relation(oid), command, kind, bind)
+	list, err = w.apply(w.storedRelation(name, oid), command, kind, bind)
 	return list, answers, err
 }
 

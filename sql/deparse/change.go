@@ -179,7 +179,7 @@ func (p *printer) changed(t *logical.TableRef) {
 		p.write("ONLY ")
 	}
 	if p.stored() {
-		p.write(token.Relation.Text(t.Relation.OID), " AS ", p.ident(p.alias[t]), " ")
+		p.write(token.RelationText(t.Relation.OID, t.Relation.Level), " AS ", p.ident(p.alias[t]), " ")
 		return
 	}
 	p.write(p.names.Relation(t.Relation), " ")

@@ -321,7 +321,7 @@ func (p *printer) relation(f logical.FromItem, rel *desc.Relation, cols []logica
 	alias := p.ident(p.alias[f])
 	if p.stored() {
 		p.need(rel.ID())
-		p.write(token.Relation.Text(rel.OID), " ", alias)
+		p.write(token.RelationText(rel.OID, rel.Level), " ", alias)
 		var list []string
 		for _, c := range cols {
 			if c.Number > 0 {

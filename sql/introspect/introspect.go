@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
@@ -151,7 +152,7 @@ func (n Inspector) Visible(class string, object types.OID) (visible, found bool)
 			const method = 2
 			columns, values = append(columns, method), append(values, row[method-1])
 		}
-		if _, rows := n.s.System().Find(snapshot, c.table, nil, columns, values); len(rows) > 0 {
+		if _, rows := n.s.System().Find(snapshot, snapshot.At(compat.PG15).Relation(c.table), nil, columns, values); len(rows) > 0 {
 			return vector.Of[int64](row[c.name])[row[c.name].Index(0)] == int64(schema), true
 		}
 	}
@@ -197,7 +198,7 @@ var visibleCatalogs = map[string]struct {
 
 // CatalogRow returns the catalog row of an object, found by the first column.
 func (n Inspector) CatalogRow(snapshot catalog.Snapshot, table, object types.OID) []*vector.Vector {
-	batch, rows := n.s.System().Find(snapshot, table, nil, []int16{1}, []*vector.Vector{vector.Value(types.Oid, int64(object))})
+	batch, rows := n.s.System().Find(snapshot, snapshot.At(compat.PG15).Relation(table), nil, []int16{1}, []*vector.Vector{vector.Value(types.Oid, int64(object))})
 	if len(rows) == 0 {
 		return nil
 	}

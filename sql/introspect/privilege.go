@@ -135,7 +135,7 @@ func (n Inspector) CheckPrivileges(snapshot catalog.Snapshot, needs []*logical.N
 			}
 			continue
 		}
-		rel := snapshot.Relation(need.Relation)
+		rel := snapshot.At(need.Level).Relation(need.Relation)
 		if rel == nil {
 			continue
 		}

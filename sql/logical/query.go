@@ -12,6 +12,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/token"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -129,7 +130,8 @@ type Use struct {
 // the owner of the view that reads it. Each mention of a relation has its own.
 type Need struct {
 	Relation  types.OID
-	Function  types.OID // instead: it is called
+	Level     compat.Level // of the shape by which Columns are numbered (desc.Relation.Level)
+	Function  types.OID    // instead: it is called
 	As        types.OID
 	Privilege desc.Privilege
 	// Columns are on which columns alone that would do; none for a privilege: any column.

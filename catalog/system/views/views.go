@@ -4,15 +4,19 @@
 // A file holds CREATE VIEW statements. Names are looked up in pg_catalog, then in the
 // view's own schema. A view about what does not exist here (standbys, say) is not
 // written: catalog/system gives it no rows.
+//
+// The folder of a later compatibility level has the views that it adds or reshapes; their schema is "17/pg_catalog", for example. There
+// FROM previous reads the view's earlier shape, and the columns are selected by name.
 package views
 
 import (
 	"embed"
+	"io/fs"
 	"strings"
 	"sync"
 )
 
-//go:embed pg_catalog/*.sql information_schema/*.sql
+//go:embed pg_catalog/*.sql information_schema/*.sql */*/*.sql
 var files embed.FS
 
 // Query is the SELECT of a view, or "".
@@ -31,7 +35,8 @@ const create = "CREATE VIEW "
 
 var load = sync.OnceValue(func() map[string]string {
 	queries := map[string]string{}
-	for _, schema := range []string{"pg_catalog", "information_schema"} {
+	later, _ := fs.Glob(files, "[0-9]*/*")
+	for _, schema := range append(later, "pg_catalog", "information_schema") {
 		entries, err := files.ReadDir(schema)
 		if err != nil {
 			panic(err)

@@ -18,6 +18,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
+	"datapunk/types/datetime"
 )
 
 // holdPrefix sets the names of slots apart from those of other holds.
@@ -35,8 +36,9 @@ type Slot struct {
 	Definition
 	Name     string
 	Position kv.Position
-	Lost     bool  // the stream that it needs is gone
-	User     int32 // the session that has it, or 0
+	Lost     bool               // the stream that it needs is gone
+	User     int32              // the session that has it, or 0
+	Released datetime.Timestamp // when it was last released, or loaded
 	Totals   Totals
 }
 
@@ -50,6 +52,7 @@ type Totals struct {
 type Slots struct {
 	stream kv.Stream
 	most   int
+	now    func() datetime.Timestamp
 
 	mu    sync.Mutex
 	slots map[string]*Slot // without Position and Lost, which the stream knows
@@ -57,8 +60,8 @@ type Slots struct {
 }
 
 // New makes the slots of a stream, of which there may be most. There are none before Load.
-func New(stream kv.Stream, most int) *Slots {
-	return &Slots{stream: stream, most: most, slots: map[string]*Slot{}, freed: make(chan struct{})}
+func New(stream kv.Stream, most int, now func() datetime.Timestamp) *Slots {
+	return &Slots{stream: stream, most: most, now: now, slots: map[string]*Slot{}, freed: make(chan struct{})}
 }
 
 // Load finds the slots, after a start or when the node becomes a leader. Temporary ones have lost their sessions, and go.
@@ -70,7 +73,7 @@ func (s *Slots) Load() error {
 		if !ours {
 			continue
 		}
-		slot := &Slot{Name: name}
+		slot := &Slot{Name: name, Released: s.now()}
 		if err := json.Unmarshal(h.Note, &slot.Definition); err != nil {
 			return fmt.Errorf("%w: replication slot %s: %v", kv.ErrCorrupt, name, err)
 		}
@@ -211,7 +214,7 @@ func (s *Slots) Release(name string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if slot := s.slots[name]; slot != nil && !slot.Temporary {
-		slot.User = 0
+		slot.User, slot.Released = 0, s.now()
 		s.wake()
 	}
 }

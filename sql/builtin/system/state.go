@@ -189,7 +189,7 @@ func states(t function.Table) {
 		return list[0][0].(string), true, nil
 	})
 	// pg_stat_get_backend_* show a field of one session.
-	for name, column := range map[string]int{"pid": 2, "dbid": 0, "userid": 1, "activity": 5, "wait_event_type": 6, "wait_event": 7,
+	for name, column := range map[string]int{"pid": 1, "dbid": 0, "userid": 2, "activity": 5, "wait_event_type": 6, "wait_event": 7,
 		"xact_start": 8, "activity_start": 9, "start": 10, "client_addr": 12, "client_port": 14} {
 		t["pg_stat_get_backend_"+name] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 			list, err := c.Env.State.List("pg_stat_get_activity", int64(loop.At[int32](args[0], i)))

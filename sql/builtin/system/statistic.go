@@ -38,14 +38,28 @@ func counted(args []*vector.Vector, i int) types.OID {
 	return oid(args[0], i)
 }
 
+// counter returns the kernel of a count.
+func counter(name string) function.Impl {
+	return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+		n, _ := c.Env.State.Counter(name, counted(args, i))
+		putNumber(out, i, n)
+		return nil
+	})
+}
+
+// timeCounter returns the kernel of a time, which is null until the event has occurred.
+func timeCounter(name string) function.Impl {
+	return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+		if at, ok := c.Env.State.Counter(name, counted(args, i)); ok {
+			putNumber(out, i, at)
+		} else {
+			out.SetNull(i)
+		}
+		return nil
+	})
+}
+
 func statistics(t function.Table) {
-	counter := func(name string) function.Impl {
-		return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-			n, _ := c.Env.State.Counter(name, counted(args, i))
-			putNumber(out, i, n)
-			return nil
-		})
-	}
 	for _, list := range []string{relationCounters, databaseCounters, serverCounters} {
 		for _, name := range strings.Fields(list) {
 			t["pg_stat_get_"+name] = counter(name)
@@ -64,15 +78,9 @@ func statistics(t function.Table) {
 		return nil
 	})
 	for _, name := range strings.Fields(times) {
-		t["pg_stat_get_"+name] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-			if at, ok := c.Env.State.Counter(name, counted(args, i)); ok {
-				putNumber(out, i, at)
-			} else {
-				out.SetNull(i)
-			}
-			return nil
-		})
+		t["pg_stat_get_"+name] = timeCounter(name)
 	}
+	newerStatistics(t)
 	t["pg_stat_get_db_checksum_failures"] = null
 	for _, kind := range []string{"function_", "xact_function_"} { // null for a function that was not called
 		for _, what := range []string{"calls", "total_time", "self_time"} {
@@ -100,7 +108,7 @@ func statistics(t function.Table) {
 	t["pg_stat_have_stats"] = function.Map3C(func(c *function.Call, kind string, database, object int64) (bool, error) {
 		here := types.OID(database) == c.Env.Names.DatabaseOID()
 		switch kind {
-		case "archiver", "bgwriter", "checkpointer", "slru", "wal":
+		case "archiver", "bgwriter", "checkpointer", "io", "slru", "wal":
 			return true, nil
 		case "database":
 			return here && object == 0, nil

@@ -206,7 +206,7 @@ func sessions(t function.Table) {
 		return c.Env.Activity.Notify(strings.Clone(channel), strings.Clone(payload)) // which keeps them
 	})
 	nothing := void(func(*function.Call, []*vector.Vector, int) error { return nil })
-	t["pg_stat_force_next_flush"], t["pg_stat_reset_slru"] = nothing, nothing
+	t["pg_stat_force_next_flush"], t["pg_stat_reset_slru"] = nothing, resetShared("slru")
 	t["pg_stat_clear_snapshot"] = void(func(c *function.Call, _ []*vector.Vector, _ int) error {
 		c.Env.State.ForgetFigures()
 		return nil

@@ -1,0 +1,149 @@
+package system
+
+import (
+	"sync"
+	"sync/atomic"
+
+	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
+	"datapunk/types"
+)
+
+// Migration tools read pg_depend after each DDL statement. It is therefore maintained incrementally: the rows of a relation are
+// computed once for each version of its descriptor, and the first lookups scan them without building a table.
+
+// dependency is a row of pg_depend.
+type dependency struct {
+	from, on desc.ID
+	kind     byte
+}
+
+type dependencies []dependency
+
+// relationDependencies are the rows of one relation. They also depend on the table of an index or an owned sequence.
+type relationDependencies struct {
+	relation, table *desc.Relation
+	rows            dependencies
+}
+
+// dependTable computes pg_depend.
+type dependTable struct {
+	ofRelation func(*dependencies, *Source, *desc.Relation)
+	ofOthers   func(*dependencies, *Source)
+	last       atomic.Pointer[relationCache] // of the snapshot that was read last
+}
+
+// relationCache has the rows of the users' relations, in order of OID.
+type relationCache struct {
+	level compat.Level
+	list  []relationDependencies
+}
+
+func (t *dependTable) table() Table {
+	find := func(side int) func(*Rows, *Source, Key) {
+		return func(r *Rows, s *Source, key Key) { t.of(s).find(side, key.OID()).addTo(r) }
+	}
+	return Table{Name: "pg_depend", Find: map[string]func(*Rows, *Source, Key){"objid": find(0), "refobjid": find(1)},
+		Fill: func(r *Rows, s *Source) {
+			for _, part := range t.of(s).parts {
+				part.addTo(r)
+			}
+		}}
+}
+
+// of returns the rows of a snapshot.
+func (t *dependTable) of(s *Source) *dependIndex {
+	return s.Memo(t, func() any {
+		relations := t.relations(s)
+		x := &dependIndex{parts: make([]dependencies, len(relations)+1)}
+		for i := range relations {
+			x.parts[i] = relations[i].rows
+		}
+		t.ofOthers(&x.parts[len(relations)], s)
+		return x
+	}).(*dependIndex)
+}
+
+// relations merges the snapshot's relations with the cache, and computes the rows of those that have changed.
+func (t *dependTable) relations(s *Source) []relationDependencies {
+	var cached []relationDependencies
+	if last := t.last.Load(); last != nil && last.level == s.Level() {
+		cached = last.list
+	}
+	list := make([]relationDependencies, 0, s.Count(desc.ClassRelation))
+	for o := range s.All(desc.ClassRelation) {
+		r := o.(*desc.Relation)
+		now := relationDependencies{relation: r}
+		switch {
+		case r.OID < desc.FirstUser:
+			continue
+		case r.Index != nil:
+			now.table = s.Relation(r.Index.Table)
+		case r.Owned != nil:
+			now.table = s.Relation(r.Owned.OID)
+		}
+		for len(cached) > 0 && cached[0].relation.OID < r.OID {
+			cached = cached[1:]
+		}
+		if len(cached) > 0 && cached[0].relation == r && cached[0].table == now.table {
+			list = append(list, cached[0])
+		} else {
+			list = append(list, now)
+			t.ofRelation(&list[len(list)-1].rows, s, r)
+		}
+	}
+	t.last.Store(&relationCache{s.Level(), list})
+	return list
+}
+
+// dependIndex looks up the rows of one snapshot by objid (side 0) or refobjid (side 1).
+type dependIndex struct {
+	parts []dependencies
+	sides [2]struct {
+		scans  atomic.Int64
+		once   sync.Once
+		hashed map[types.OID]dependencies
+	}
+}
+
+// maxScans is the number of scans that cost about as much as building a hash table.
+const maxScans = 32
+
+func (d *dependency) oid(side int) types.OID {
+	if side == 0 {
+		return d.from.OID
+	}
+	return d.on.OID
+}
+
+func (x *dependIndex) find(side int, oid types.OID) (found dependencies) {
+	by := &x.sides[side]
+	if by.scans.Add(1) > maxScans {
+		by.once.Do(func() { by.hashed = x.hash(side) })
+		return by.hashed[oid]
+	}
+	for _, part := range x.parts {
+		for i := range part {
+			if part[i].oid(side) == oid {
+				found = append(found, part[i])
+			}
+		}
+	}
+	return found
+}
+
+func (x *dependIndex) hash(side int) map[types.OID]dependencies {
+	hashed := map[types.OID]dependencies{}
+	for _, part := range x.parts {
+		for _, d := range part {
+			hashed[d.oid(side)] = append(hashed[d.oid(side)], d)
+		}
+	}
+	return hashed
+}
+
+func (list dependencies) addTo(r *Rows) {
+	for _, d := range list {
+		r.addNumbers(int64(d.from.Class), int64(d.from.OID), int64(d.from.Sub), int64(d.on.Class), int64(d.on.OID), int64(d.on.Sub), int64(d.kind))
+	}
+}

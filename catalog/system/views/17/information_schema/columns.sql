@@ -1,0 +1,2 @@
+CREATE VIEW element_types AS
+SELECT * FROM previous;

@@ -1,0 +1,52 @@
+package bind
+
+import (
+	"regexp"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
+	"datapunk/internal/compat"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+// storedRelation returns the relation of a token, or nil. A system relation keeps the shape with which the text was stored.
+func (b *Binder) storedRelation(n *pg.RangeVar, oid types.OID) *desc.Relation {
+	level, _ := compat.Parse(n.Schemaname)
+	return b.Catalog.At(level).Relation(oid)
+}
+
+// missingName extracts the unqualified name from the error about an undefined column or relation.
+var missingName = regexp.MustCompile(`(\w+)"? does not exist$`)
+
+// statementAtAnyLevel binds a statement. If that fails for a name which the catalogs of another compatibility level have, it binds the
+// statement again with those. Newer system views and their newer columns are accepted; other names keep their error, with a hint.
+func (b *Binder) statementAtAnyLevel(node *pg.Node) (*logical.Query, error) {
+	before := *b.needs
+	query, err := b.statement(node, nil)
+	if err == nil || !pgerr.Is(err, pgerr.UndefinedColumn) && !pgerr.Is(err, pgerr.UndefinedTable) {
+		return query, err
+	}
+	name := missingName.FindStringSubmatch(pgerr.Of(err).Message)
+	if name == nil {
+		return nil, err
+	}
+	own := b.Catalog
+	other, inView, found := system.Elsewhere(name[1], own.Level())
+	if !found {
+		return nil, err
+	}
+	*b.needs, b.Catalog = before, own.At(other)
+	defer func() { b.Catalog = own }()
+	query, again := b.statement(node, nil)
+	switch {
+	case again != nil:
+		return nil, err
+	case inView && other > own.Level():
+		return query, nil
+	}
+	return nil, other.Suggest(pgerr.Of(err))
+}
