@@ -273,6 +273,9 @@ func (g *Values) Reset(name string) error {
 		if err := g.settable(d); err != nil {
 			return err
 		}
+		if err := g.resettable(d); err != nil {
+			return err
+		}
 	}
 	g.resetToInitial(d, strings.ToLower(name))
 	return nil

@@ -32,3 +32,14 @@ func errAfterStart(d *setting.Setting) error {
 	}
 	return e
 }
+
+// resettable rejects RESET of a setting that has no value to return to.
+func (g *Values) resettable(d *setting.Setting) error {
+	switch d.Name {
+	case "transaction_isolation", "transaction_read_only", "transaction_deferrable", "seed":
+		if level := Level(g); compat.NoResetOfTxnModes.In(level) {
+			return compat.NoResetOfTxnModes.Hint(pgerr.Newf(pgerr.FeatureNotSupported, "parameter \"%s\" cannot be reset", d.Name), level)
+		}
+	}
+	return nil
+}

@@ -186,8 +186,8 @@ func (b *Block) failure(out []string, err error) []string {
 	if e.Detail != "" {
 		out = append(out, "DETAIL: "+strings.ReplaceAll(e.Detail, "\n", `\n`))
 	}
-	if e.Hint != "" {
-		out = append(out, "HINT: "+e.Hint)
+	if hint, _, _ := strings.Cut(e.Hint, "This works at compatibility level"); hint != "" { // PostgreSQL has no levels
+		out = append(out, "HINT: "+strings.TrimSuffix(hint, "\n"))
 	}
 	var object []string
 	for _, f := range [][2]string{{"schema", e.SchemaName}, {"table", e.TableName}, {"column", e.ColumnName}, {"type", e.DataTypeName}, {"constraint", e.ConstraintName}} {

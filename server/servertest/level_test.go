@@ -1,0 +1,113 @@
+package servertest
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/internal/compat"
+)
+
+// atLevel connects as the superuser at a compatibility level.
+func atLevel(t *testing.T, url string, level compat.Level) *pgx.Conn {
+	return connect(t, url+"&datapunk.compatibility="+level.String())
+}
+
+// wantOutput checks the first row of a statement, with | between its values, or a part of its error's code, message and hint.
+func wantOutput(t *testing.T, conn *pgx.Conn, sql, want string) {
+	t.Helper()
+	result := conn.PgConn().ExecParams(t.Context(), sql, nil, nil, nil, nil).Read()
+	if e, ok := result.Err.(*pgconn.PgError); ok {
+		if got := e.Code + " " + e.Message + " " + e.Hint; len(want) < len(e.Code) || !strings.Contains(got, want) {
+			t.Errorf("%s: got %s, want %s", sql, got, want)
+		}
+	} else if len(result.Rows) == 0 || string(bytes.Join(result.Rows[0], []byte("|"))) != want {
+		t.Errorf("%s: got %s, %v, want %s", sql, result.Rows, result.Err, want)
+	}
+}
+
+func TestChooseLevel(t *testing.T) {
+	url := Start(t)
+	before := connect(t, url)
+	run(t, before, "ALTER DATABASE postgres SET datapunk.compatibility = 17", "CREATE ROLE plain LOGIN")
+	after := connect(t, url)
+	run(t, after, "DISCARD ALL")
+	for conn, level := range map[*pgx.Conn]compat.Level{before: compat.PG15, after: compat.PG17, atLevel(t, url, compat.PG15): compat.PG15} {
+		wantOutput(t, conn, "SHOW server_version_num", level.VersionNum())
+		if told := conn.PgConn().ParameterStatus("server_version"); told != level.Version() {
+			t.Errorf("level %s reports %s", level, told)
+		}
+	}
+	wantOutput(t, before, "SET datapunk.compatibility = 17", "55P02")
+	wantOutput(t, before, "ALTER DATABASE postgres SET datapunk.compatibility = 16", "22023")
+	wantOutput(t, before, "SELECT d.datlocale FROM pg_database d", "compatibility level 17")
+	wantOutput(t, after, "SELECT checkpoints_timed FROM pg_stat_bgwriter", "compatibility level 15")
+
+	// Level 17 restricts CREATEROLE, so a role must not be able to leave it.
+	wantOutput(t, connect(t, url+"&user=plain"), "ALTER ROLE plain SET datapunk.compatibility = 15", "42501")
+	if _, err := pgx.Connect(t.Context(), url+"&user=plain&datapunk.compatibility=15"); code(err) != "42501" {
+		t.Errorf("an unprivileged role chose its level: %v", err)
+	}
+}
+
+// Definitions over system relations, and privileges on them, mean the same at every level and after a restart.
+func TestCatalogsAcrossLevels(t *testing.T) {
+	dir := t.TempDir()
+	check := func(t *testing.T, url string) {
+		for level := range compat.Count {
+			conn := atLevel(t, url, level)
+			wantOutput(t, conn, "TABLE v15", "relname|-1|2|26")
+			wantOutput(t, conn, "TABLE v17", "relname||2|26")
+			wantOutput(t, conn, "SELECT (a).datconnlimit, (b).datconnlimit, (b).dathasloginevt FROM t15 x(a), t17 y(b)", "-1|-1|f")
+			run(t, conn, "SET ROLE plain")
+			wantOutput(t, conn, "SELECT count(subname) FROM pg_subscription", "0")
+			for _, sql := range []string{"TABLE secret15", "TABLE secret17", "TABLE origin", "TABLE pg_stats", "TABLE pg_stat_io",
+				"SELECT last_seq_scan FROM pg_stat_user_tables", "SELECT subslotname FROM pg_subscription", "SELECT pg_stat_reset_shared()"} {
+				wantOutput(t, conn, sql, "42501")
+			}
+		}
+	}
+	t.Run("create", func(t *testing.T) {
+		url := StartAt(t, dir)
+		run(t, atLevel(t, url, compat.PG17), "CREATE ROLE plain", "REVOKE ALL ON pg_stats, pg_stat_io FROM PUBLIC",
+			"REVOKE SELECT (suborigin) ON pg_subscription FROM PUBLIC",
+			"CREATE VIEW origin AS SELECT suborigin FROM pg_subscription", "ALTER VIEW origin OWNER TO plain")
+		run(t, connect(t, url), "REVOKE ALL ON pg_stat_user_tables FROM PUBLIC", "REVOKE SELECT (subslotname) ON pg_subscription FROM PUBLIC")
+		for level := range compat.Count {
+			run(t, atLevel(t, url, level), fmt.Sprintf(`
+				CREATE VIEW v%[1]s AS SELECT attname, attstattarget, attnum, (SELECT count(*) FROM json_each(to_json(a)))
+					FROM pg_attribute a WHERE attrelid = 1259 AND attnum = 2;
+				CREATE TABLE t%[1]s AS SELECT d FROM pg_database d WHERE datname = 'postgres';
+				CREATE VIEW secret%[1]s AS SELECT subconninfo FROM pg_subscription;
+				ALTER VIEW secret%[1]s OWNER TO plain`, level))
+		}
+		check(t, url)
+	})
+	t.Run("restart", func(t *testing.T) { check(t, StartAt(t, dir)) })
+}
+
+// TestLevelsPage keeps the manual's table of changed behaviour equal to compat.Changes.
+func TestLevelsPage(t *testing.T) {
+	const page, header = "../../docs/reference/levels.md", "| Since | At level 17 |\n|---|---|\n"
+	got, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+	want, _, _ := strings.Cut(string(got), header)
+	want += header
+	for _, c := range compat.Changes() {
+		want += fmt.Sprintf("| %d | %s |\n", c.Since, c.Summary)
+	}
+	if *rewrite {
+		if err := os.WriteFile(page, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	} else if string(got) != want {
+		t.Errorf("%s is stale: run this test with -rewrite", page)
+	}
+}
