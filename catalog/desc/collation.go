@@ -13,6 +13,7 @@ type Collation struct {
 	Locale   string    `json:"locale,omitempty"`
 	Loose    bool      `json:"loose,omitempty"`   // it is nondeterministic
 	Version  string    `json:"version,omitempty"` // of an ICU locale's order when the collation was made
+	Tag      string    `json:"tag,omitempty"`     // shown instead of Locale, which determines the order
 }
 
 // ID names the collation.

@@ -191,7 +191,8 @@ type Database struct {
 	ConnLimit  *int32              `json:"connlimit,omitempty"`
 	Collate    string              `json:"collate"`
 	Ctype      string              `json:"ctype"`
-	Grants     []Grant             `json:"acl"` // null: the default
+	Builtin    string              `json:"builtin,omitempty"` // the locale, if the provider is builtin
+	Grants     []Grant             `json:"acl"`               // null: the default
 	Config     []string            `json:"config,omitempty"`
 	RoleConfig map[string][]string `json:"roleconfig,omitempty"` // by role OID in decimal
 	Space      types.OID           `json:"space,omitempty"`      // its tablespace, 0: pg_default

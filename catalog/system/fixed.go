@@ -7,7 +7,6 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/types"
-	"datapunk/types/collate"
 )
 
 //go:embed facts/*.tsv facts/*/*.tsv
@@ -117,43 +116,4 @@ func Value(t *types.Type, field string, s *Source) any {
 		n = -n
 	}
 	return n
-}
-
-// collations is pg_collation.
-func collations() Table {
-	return Table{Name: "pg_collation", Fill: func(r *Rows, s *Source) {
-		for o := range s.All(desc.ClassCollation) {
-			c := o.(*desc.Collation)
-			r.Add(c.OID, c.Name, c.Schema, c.Owner, c.Provider, !c.Loose, c.Encoding, orNull(c.Collate), orNull(c.Ctype), locale(c), orNull(c.Version),
-				locale(c), nil)
-		}
-		for _, c := range collate.All() {
-			r.Add(types.OID(c.OID), c.Name, types.PgCatalog, 10, c.Provider, true, c.Encoding, known(c.Collate), known(c.Ctype), known(c.ICULocale), version(c.Provider),
-				known(c.ICULocale), nil)
-		}
-	}}
-}
-
-// locale is that of an ICU collation, which may be "", or null.
-func locale(c *desc.Collation) any {
-	if c.Provider != 'i' {
-		return nil
-	}
-	return c.Locale
-}
-
-// version is that of the order of PostgreSQL's own collations: those of the C library that there are order by bytes.
-func version(provider byte) any {
-	if provider != 'i' {
-		return nil
-	}
-	return collate.Version
-}
-
-// known is a field of facts, or null.
-func known(field string) any {
-	if field == `\N` {
-		return nil
-	}
-	return field
 }

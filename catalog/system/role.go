@@ -89,8 +89,9 @@ func databases() Table {
 	return Table{Name: "pg_database", Fill: func(r *Rows, s *Source) {
 		for o := range s.All(desc.ClassDatabase) {
 			d := o.(*desc.Database)
-			r.Add(d.OID, d.Name, d.Owner, utf8, byte('c'), d.Template, !d.NoConnect, limit(d.ConnLimit), frozen, 1, cmp.Or(d.Space, desc.DefaultSpace),
-				d.Collate, d.Ctype, nil, nil, aclOf(s, d.Grants), hasLoginTrigger(s, d), nil, nil)
+			provider, locale, version := databaseLocale(s, d)
+			r.Add(d.OID, d.Name, d.Owner, utf8, provider, d.Template, !d.NoConnect, limit(d.ConnLimit), frozen, 1, cmp.Or(d.Space, desc.DefaultSpace),
+				d.Collate, d.Ctype, nil, version, aclOf(s, d.Grants), hasLoginTrigger(s, d), locale, nil)
 		}
 	}}
 }

@@ -4,18 +4,25 @@ package compat
 var (
 	NewKeywords            = change(16, "`system_user` is reserved, and the words of SQL/JSON are keywords.")
 	ViewColumnsUnqualified = change(16, "A printed query over a single relation does not qualify its columns.")
-	NewSyntaxPrinted       = change(16, "Printed definitions use the newer syntax, such as `SYSTEM_USER` and `AT LOCAL`.")
+	NewSyntaxPrinted       = change(16, "Printed definitions use the newer syntax, such as `SYSTEM_USER` and `JSON_ARRAYAGG`.")
 )
 
 // Types and functions.
 var (
-	StrictDatetimeInput = change(16, "Date and time input rejects `epoch` and `infinity` beside other fields, and the form `Y2001M02D04`.")
-	StrictIntervalInput = change(17, "Interval input accepts `ago` only at the end, and rejects a unit without a number.")
-	StrictArrayInput    = change(17, "Array input follows the stricter rules for dimensions and quoting.")
-	StrictXIDInput      = change(16, "Input of `xid`, `xid8` and `cid` rejects malformed numbers.")
-	NumericPowerScale   = change(16, "`power` of a `numeric` with an integer exponent chooses its scale as with other exponents.")
-	CanonicalICULocales = change(16, "ICU locales are stored as language tags.")
-	NewCollations       = change(16, "`pg_collation` lists `unicode` and `pg_c_utf8`.")
+	StrictDatetimeInput   = change(16, "Date and time input rejects `epoch` and `infinity` beside other fields, and the form `Y2001M02D04`.")
+	StrictIntervalInput   = change(17, "Interval input accepts `ago` only at the end, and rejects a unit without a number.")
+	StrictArrayInput      = change(17, "Array input rejects uneven nesting and malformed or overflowing bounds.")
+	StrictXIDInput        = change(16, "Input of `xid`, `xid8` and `cid` rejects malformed numbers.")
+	NumericPowerScale     = change(16, "`power` of a `numeric` with an integer exponent chooses its scale as with other exponents.")
+	CanonicalICULocales   = change(16, "ICU locales are stored as language tags.")
+	NewCollations         = change(16, "`unicode` and `pg_c_utf8` are collations of their own, and precede a user's of the same name.")
+	BuiltinProvider       = change(17, "Catalogs show the locale provider `builtin` instead of the equivalent `libc` locale.")
+	InfiniteAge           = change(17, "`age` of an infinite timestamp is an infinite interval.")
+	IntervalOverflow      = change(17, "Timestamp subtraction, `make_interval` and the rounding of intervals report overflow.")
+	ImmutableDateTrunc    = change(16, "`date_trunc` with a time zone argument is immutable.")
+	SoftRegInput          = change(16, "`to_regclass` and related functions accept OIDs, and return null for malformed names.")
+	MinimalHeadlineCovers = change(16, "`ts_headline` starts from the shortest passages that satisfy the query.")
+	JSONPathZoneNames     = change(17, "The path method `.datetime()` reads zone abbreviations such as `Z`.")
 )
 
 // Roles and administration.

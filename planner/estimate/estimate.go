@@ -354,7 +354,7 @@ const startsWith types.OID = 3696
 // nondeterministic collation says that they are equal cannot stand for each other.
 func Operator(n *expr.Call) string {
 	op := operator(n)
-	if (op == "=" || op == "<>") && Loose(n) {
+	if (op == "=" || op == "<>" || op == "~~" || op == "!~~") && Loose(n) {
 		return ""
 	}
 	return op

@@ -138,6 +138,9 @@ func (s *Search) member(c, key expr.Expr, class types.OID, number func(s catalog
 	if !ok || call.Operator == 0 || len(call.Args) != 2 {
 		return 0, nil
 	}
+	if impl := call.Func.Impl; impl != nil && impl.Nondeterministic != nil && estimate.Loose(call) { // index terms are compared bytewise
+		return 0, nil
+	}
 	if sameKey(call.Args[0], key) {
 		if n := number(s.catalog, class, call.Operator); n != 0 {
 			return n, call.Args[1]

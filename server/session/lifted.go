@@ -163,7 +163,7 @@ func (s *Session) moment() datetime.Timestamp {
 
 // sameAs tells whether the plan of a lifted statement is that which the text has by itself.
 func (s *Session) sameAs(sql string, made *lift) bool {
-	list, err := parser.Parse(sql)
+	list, err := parser.ParseAt(sql, s.Format().Level)
 	snapshot, e := s.snapshot()
 	if err != nil || e != nil || made.plan == nil {
 		return made.plan == nil
@@ -214,7 +214,7 @@ func (l *lift) particular(of *parser.Lifted) []byte {
 func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, more []bool) {
 	defer s.learning(func() { out.prepared = nil })()
 	out = &lift{epoch: s.vars.Epoch()}
-	list, err := parser.Parse(sql)
+	list, err := parser.ParseAt(sql, s.Format().Level)
 	if err != nil || len(list) != 1 || !parser.IsQuery(list[0].Node) {
 		return out, nil
 	}
@@ -333,7 +333,8 @@ func (s *Session) parse(sql string) ([]parser.Statement, error) {
 	if list, ok := s.lifts.blocks[sql]; ok {
 		return list, nil
 	}
-	list, err := function.OfText(&s.env, sql, parser.Slow, parser.Parse)
+	level := s.Format().Level
+	list, err := function.OfText(&s.env, sql, parser.Slow, func(sql string) ([]parser.Statement, error) { return parser.ParseAt(sql, level) })
 	if err == nil && len(list) == 1 && len(sql) <= 32 && list[0].Node.GetTransactionStmt() != nil {
 		if s.lifts.blocks == nil || len(s.lifts.blocks) >= maxLifts {
 			s.lifts.blocks = map[string][]parser.Statement{}

@@ -55,7 +55,8 @@ func (b *Binder) aggregateCall(s *scope, n *pg.FuncCall, fn *function.Func, args
 	if q.inAgg {
 		return nil, b.Errorf(n.Location, pgerr.GroupingError, "aggregate function calls cannot be nested")
 	}
-	agg := &expr.Aggregate{Typing: typing, Func: fn, Args: args, Star: n.AggStar, Distinct: n.AggDistinct, Variadic: variadic, Position: n.Location + 1}
+	agg := &expr.Aggregate{Typing: typing, Func: fn, Args: args, Star: n.AggStar, Distinct: n.AggDistinct, Variadic: variadic,
+		Form: aggregateForm(n), Position: n.Location + 1}
 	if fn.Agg.Kind == 'h' {
 		if err := b.matchHypothetical(args[:len(n.Args)], args[len(n.Args):], n); err != nil {
 			return nil, err

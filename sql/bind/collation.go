@@ -10,9 +10,6 @@ import (
 	"datapunk/types/collate"
 )
 
-// collationAliases maps collations of later PostgreSQL versions to their equivalents in 15. A user's collation takes precedence.
-var collationAliases = map[string]string{"pg_c_utf8": "C.utf8", "unicode": "und-x-icu"}
-
 // Collation finds a collation by name.
 func (b *Binder) Collation(parts []string, location int32) (types.OID, error) {
 	name := parts[len(parts)-1]
@@ -30,7 +27,7 @@ func (b *Binder) Collation(parts []string, location int32) (types.OID, error) {
 		path = []types.OID{schema}
 	}
 	for _, schema := range path {
-		if oid, ok := collate.Named(name); ok && schema == types.PgCatalog {
+		if oid, ok := collate.NamedAt(name, b.Catalog.Level()); ok && schema == types.PgCatalog {
 			return types.OID(oid), nil
 		}
 		if c := b.Catalog.Find(desc.Lookup{Class: desc.ClassCollation, Namespace: schema, Name: name}); c != nil {
@@ -38,11 +35,8 @@ func (b *Binder) Collation(parts []string, location int32) (types.OID, error) {
 		}
 	}
 	if len(parts) == 1 || path[0] == types.PgCatalog {
-		if oid, ok := collate.Named(collationAliases[name]); ok {
+		if oid, ok := collate.Fallback(name); ok {
 			return types.OID(oid), nil
-		}
-		if name == "pg_unicode_fast" {
-			return 0, b.At(pgerr.Unsupported("collation pg_unicode_fast"), location)
 		}
 	}
 	return 0, b.Errorf(location, pgerr.UndefinedObject, "collation \"%s\" for encoding \"UTF8\" does not exist", strings.Join(parts, "."))

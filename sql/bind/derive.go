@@ -13,8 +13,9 @@ import (
 // An expression takes its collation from its operands (manual, 24.2.2). One that is written with COLLATE wins, then any but the
 // default. Where two of the latter differ the expression has types.NoCollation, which is an error for whatever needs one.
 
-// collate gives a call the collation of its arguments.
+// collate completes a call with the collation of its arguments and the kernel of the session's level.
 func (b *Binder) collate(call *expr.Call, location int32) error {
+	b.revise(call)
 	c, err := b.combine(call.Args, location)
 	if c != 0 {
 		call.C = c

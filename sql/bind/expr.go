@@ -37,7 +37,8 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 			}
 		}
 		if ref := n.ColumnRef; err != nil && b.isSystemUser(s, ref, err) {
-			return b.call(s, &pg.FuncCall{Funcname: []*pg.Node{pg.MakeStrNode("pg_catalog"), ref.Fields[0]}, Location: ref.Location})
+			return b.call(s, &pg.FuncCall{Funcname: []*pg.Node{pg.MakeStrNode("pg_catalog"), ref.Fields[0]}, Location: ref.Location,
+				Funcformat: pg.CoercionForm_COERCE_SQL_SYNTAX})
 		}
 		if c, ok := e.(*expr.Column); ok && err == nil && !b.stored && b.viewDepth == 0 && c.Position == 0 {
 			placed := *c

@@ -44,7 +44,11 @@ func (b *Binder) jsonAggregateCall(s *scope, c *pg.JsonAggConstructor, o expr.JS
 		name += "_strict"
 	}
 	call := &pg.FuncCall{Funcname: []*pg.Node{pg.MakeStrNode("pg_catalog"), pg.MakeStrNode(name)},
-		AggFilter: c.AggFilter, AggOrder: c.AggOrder, Over: c.Over, Location: c.Location}
+		AggFilter: c.AggFilter, AggOrder: c.AggOrder, Over: c.Over, Location: c.Location, Funcformat: pg.CoercionForm_COERCE_SQL_SYNTAX}
+	serialized := x.T == types.Bytea || x.T.Category == 'S'
+	if serialized {
+		call.Funcformat = pg.CoercionForm_COERCE_IMPLICIT_CAST
+	}
 	for _, a := range args {
 		call.Args = append(call.Args, pg.MakeAConstIntNode(0, a.location)) // for error positions only
 	}
@@ -52,7 +56,7 @@ func (b *Binder) jsonAggregateCall(s *scope, c *pg.JsonAggConstructor, o expr.JS
 	switch {
 	case err != nil || e.Type() == x.T:
 		return e, err
-	case x.T == types.Bytea || x.T.Category == 'S':
+	case serialized:
 		return b.jsonConstructor(&expr.JSON{Op: expr.JSONSerialize}, []jsonArg{{Expr: e}}, c.Output)
 	}
 	return b.Coerce(e, x.T, x.M, types.Explicit, c.Location)
@@ -75,4 +79,16 @@ func (b *Binder) jsonArrayQuery(s *scope, n *pg.JsonArrayQueryConstructor) (expr
 		}
 	}
 	return e, err
+}
+
+// aggregateForm returns expr.Aggregate.Form for a call that jsonAggregateCall made, or that was stored.
+func aggregateForm(n *pg.FuncCall) expr.Form {
+	switch n.Funcformat {
+	case pg.CoercionForm_COERCE_SQL_SYNTAX:
+		return expr.AsSQL
+	case pg.CoercionForm_COERCE_IMPLICIT_CAST:
+		return expr.Implied
+	}
+	_, form, _ := callToken(n.Funcname[0].GetString_().GetSval())
+	return form
 }

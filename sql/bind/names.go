@@ -179,7 +179,7 @@ func (b *Binder) storedNode(node *pg.Node, cols []logical.Col) (expr.Expr, error
 		return nil, err
 	}
 	inner := *b
-	inner.stored = true
+	inner.stored, inner.views = true, nil
 	inner.ofRelation = byColumn[relationColumn]{} // what a constraint reads, the user need not
 	inner.viewDepth++
 	inner.Routine, inner.Variables = nil, nil

@@ -85,7 +85,7 @@ func (b *Binder) windowCall(s *scope, n *pg.FuncCall, fn *function.Func, args []
 				WithHint("You might be able to move the set-returning function into a LATERAL FROM item.")
 		}
 	}
-	w := &expr.Window{Typing: typing, Func: fn, Args: args, Star: n.AggStar}
+	w := &expr.Window{Typing: typing, Func: fn, Args: args, Star: n.AggStar, Form: aggregateForm(n)}
 	if c, err := b.combine(args, n.Location); err != nil {
 		return nil, err
 	} else if c != 0 {

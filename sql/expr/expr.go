@@ -252,6 +252,8 @@ type (
 		Order    []Order
 		Filter   Expr // or nil
 		Variadic bool
+		// Form is AsSQL for JSON_ARRAYAGG and JSON_OBJECTAGG, or Implied if the JSON_SERIALIZE above stands for their RETURNING clause.
+		Form     Form
 		Position int32
 	}
 
@@ -262,7 +264,8 @@ type (
 		Args   []Expr
 		Star   bool
 		Filter Expr
-		Spec   int // index into the query's windows
+		Spec   int  // index into the query's windows
+		Form   Form // as in Aggregate
 	}
 
 	// Grouping is GROUPING(…): bit i is 1 where argument i is not grouped by.

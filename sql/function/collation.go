@@ -25,6 +25,10 @@ func (f *Func) Under(collation types.OID) *Func {
 	case f.Impl == nil:
 	case collation == types.NoCollation && f.Impl.Collated != "":
 		return f.failing(Undecided(f.Impl.Collated))
+	case f.Impl.Nondeterministic != nil && collate.Loose(uint32(collation)):
+		variant := *f
+		variant.Impl = f.Impl.Nondeterministic
+		return &variant
 	case f.Impl.Exact != "" && collate.Loose(uint32(collation)):
 		return f.failing(pgerr.Newf(pgerr.FeatureNotSupported, "nondeterministic collations are not supported for %s", f.Impl.Exact))
 	}

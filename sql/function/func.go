@@ -146,6 +146,10 @@ type Impl struct {
 	Fire TriggerKernel
 	// Sample is what it does as a method of TABLESAMPLE: it says how many rows are taken for an argument.
 	Sample func(argument int64) (rows int64, err error)
+	// Revision replaces this kernel at later compatibility levels, or is nil.
+	Revision *Revision
+	// Nondeterministic replaces this kernel under a nondeterministic collation, or is nil.
+	Nondeterministic *Impl
 	// Exact is what the function does, if it asks which characters a text has: that cannot be said under a nondeterministic
 	// collation.
 	Exact string

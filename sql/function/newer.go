@@ -2,12 +2,14 @@ package function
 
 import (
 	_ "embed"
+	"slices"
 
 	"datapunk/types"
 )
 
 // The functions of PostgreSQL 16 and later are kept apart from those of 15, because applications define functions of the same names.
-// Func finds them by OID; Named, NamedIn and Funcs do not list them. A row is registered only if a table has a kernel under its
+// Func finds them by OID; Named, NamedIn and Funcs list them only at a level that has them (see At).
+// A row is registered only if a table has a kernel under its
 // signature, such as "uuidv7(interval)". The OIDs are PostgreSQL's, except for the two-argument json_strip_nulls and
 // jsonb_strip_nulls, which there took over the OIDs of the one-argument forms.
 var (
@@ -61,7 +63,7 @@ func (r *Registry) NewerCast(source, target *types.Type) *Func {
 // HiddenBy reports whether f is a newer function over which one of the visible functions of its name may take precedence.
 func (f *Func) HiddenBy(visible []*Func) bool {
 	for _, other := range visible {
-		if f.Since != 0 && !other.Own() {
+		if f.Since != 0 && !other.Own() && !slices.Contains(visible, f) {
 			return true
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
@@ -62,7 +63,9 @@ type Registry struct {
 	funcs     map[types.OID]*Func
 	elsewhere map[schemaName][]*Func // of schemas other than pg_catalog
 	byName    map[string][]*Func
-	newer     map[string][]*Func // see newer.go
+	newer     map[string][]*Func             // see newer.go
+	levels    [compat.Count]func() *Registry // see At; built on first use
+	revised   map[*Func]*Func
 	operators map[types.OID]*Operator
 	opsByName map[string][]*Operator
 	list      []*Func
@@ -163,6 +166,9 @@ func New(tables ...Table) (*Registry, error) {
 		}
 	}
 	r.addNewer(impls, used)
+	for level := compat.PG15 + 1; level < compat.Count; level++ {
+		r.levels[level] = sync.OnceValue(func() *Registry { return r.buildLevel(level) })
+	}
 	for _, key := range slices.Sorted(maps.Keys(impls)) {
 		if !used[key] {
 			return nil, fmt.Errorf("function: kernel %q belongs to no function of facts/proc.tsv", key)

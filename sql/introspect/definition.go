@@ -74,6 +74,9 @@ func (n Names) Function(f *function.Func) string {
 	if f.Since != 0 && f.HiddenBy(Inspector{n.s}.functions(n.snapshot, 0, f.Name)) {
 		return n.ident("pg_catalog") + "." + n.ident(f.Name)
 	}
+	if f.Since != 0 && n.ident(f.Name) == f.Name {
+		return format.QuoteIdent(f.Name) // system_user() does not parse at later levels
+	}
 	if f.Schema == types.PgCatalog || (Inspector{n.s}).visible(n.snapshot, f) {
 		return n.ident(f.Name)
 	}
@@ -352,7 +355,7 @@ type printedExpr struct {
 func (d printer) expression(r *desc.Relation, text string) (out printedExpr, err error) {
 	var cols []logical.Col
 	if r != nil {
-		cols = bind.ShownColumns(r, d.snapshot.Type)
+		cols, text = bind.ShownColumns(r, d.snapshot.Type), withWholeRows(r, text)
 	}
 	return d.expressionOver(cols, text)
 }

@@ -59,7 +59,7 @@ func (n Inspector) expression(text string, relation types.OID, layout function.L
 			return out, true, err
 		}
 		if r != nil {
-			cols = bind.ShownColumns(r, snapshot.Type)
+			cols, text = bind.ShownColumns(r, snapshot.Type), withWholeRows(r, text)
 		}
 	}
 	list, err := n.s.Binder("", snapshot).StoredList(text, cols)
@@ -92,4 +92,11 @@ func onlyOld(e expr.Expr, cols []logical.Col, relation bool) (err error) {
 		return err == nil
 	})
 	return err
+}
+
+// withWholeRows restores the whole-row references of an index that an older release stored as lists of columns.
+func withWholeRows(table *desc.Relation, stored string) string {
+	index := desc.IndexDef{Predicate: stored}
+	index.UpgradeWholeRows(table, true)
+	return index.Predicate
 }

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
@@ -141,6 +142,24 @@ func (n Inspector) WillName(snapshot catalog.Snapshot, t *logical.CreateTable, t
 
 // RegIn finds what a reg* value names.
 func (n Inspector) RegIn(class, text string) (types.OID, error) {
+	oid, err := n.regIn(class, text)
+	if err != nil && pgerr.Is(err, pgerr.UndefinedSchema) && compat.SoftRegInput.In(n.s.Format().Level) {
+		parts, _ := identifiers(text)
+		switch name := strings.Join(parts, "."); class {
+		case "regclass":
+			err = pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", name)
+		case "regproc", "regprocedure":
+			err = pgerr.Newf(pgerr.UndefinedFunction, "function \"%s\" does not exist", text)
+		case "regoper", "regoperator":
+			err = pgerr.Newf(pgerr.UndefinedFunction, "operator does not exist: %s", text)
+		case "regcollation":
+			err = pgerr.Newf(pgerr.UndefinedObject, "collation \"%s\" for encoding \"UTF8\" does not exist", name)
+		}
+	}
+	return oid, err
+}
+
+func (n Inspector) regIn(class, text string) (types.OID, error) {
 	snapshot, err := n.s.Catalog()
 	if err != nil {
 		return 0, err
@@ -218,12 +237,15 @@ func (n Inspector) RegIn(class, text string) (types.OID, error) {
 			path = n.s.SearchPath(snapshot, true)
 		}
 		for _, schema := range path {
-			if oid, ok := collate.Named(name); ok && schema == types.PgCatalog {
+			if oid, ok := collate.NamedAt(name, snapshot.Level()); ok && schema == types.PgCatalog {
 				return types.OID(oid), nil
 			}
 			if c := snapshot.Find(desc.Lookup{Class: desc.ClassCollation, Namespace: schema, Name: name}); c != nil {
 				return c.ID().OID, nil
 			}
+		}
+		if oid, ok := collate.Fallback(name); ok && (schema == 0 || schema == types.PgCatalog) {
+			return types.OID(oid), nil
 		}
 		return 0, pgerr.Newf(pgerr.UndefinedObject, "collation \"%s\" for encoding \"UTF8\" does not exist", name)
 	case "regconfig", "regdictionary":
@@ -466,6 +488,11 @@ func (n Inspector) RegOut(class string, oid types.OID) (string, bool) {
 			return n.displayName("collation", oid, c.Schema, c.Name), true
 		}
 		if name := collate.Name(uint32(oid)); name != "" {
+			if collate.IsNewer(uint32(oid)) {
+				if found, _ := n.RegIn(class, name); found >= desc.FirstUser {
+					return n.ident("pg_catalog") + "." + n.ident(name), true
+				}
+			}
 			return n.ident(name), true
 		}
 	case "regconfig", "regdictionary":

@@ -51,7 +51,9 @@ result __wrap_pg_query_parse_protobuf(const char *text) {
 	result r;
 	parsing.floor = (uintptr_t)__builtin_frame_address(0) - stackBytes;
 	parsing.is_long = strnlen(text, LONG_TEXT) == LONG_TEXT;
-	r = __real_pg_query_parse_protobuf(text);
+	allKeywords = text[0] == '\xfe'; /* allKeywordsMark of level.go */
+	r = __real_pg_query_parse_protobuf(text + allKeywords);
+	allKeywords = 0;
 	parsing.floor = 0;
 	return r;
 }

@@ -20,7 +20,7 @@ import (
 func Likeness(sql string, constants bool) (text string, number int64) {
 	sql = strings.TrimRight(strings.TrimSpace(sql), "; \t\r\n")
 	h := fnv.New64a()
-	tree, err := treeOf(sql)
+	tree, err := treeOf(sql, "")
 	if err != nil {
 		h.Write([]byte(sql))
 		return sql, int64(h.Sum64())
@@ -43,7 +43,7 @@ func Likeness(sql string, constants bool) (text string, number int64) {
 // Pattern is a text with a question mark for each constant, without the semicolon at its end.
 func Pattern(sql string) string {
 	sql = strings.TrimRight(strings.TrimSpace(sql), "; \t\r\n")
-	tree, err := treeOf(sql)
+	tree, err := treeOf(sql, "")
 	if err != nil {
 		return sql
 	}

@@ -113,11 +113,11 @@ func (s *shortened) cut(after int32, c *cut, from, to int) {
 
 // parse gives the tree of a text that is lists of literals for the most part; nil: it is not, or there is something about it
 // that the grammar has to say itself.
-func (s *shortened) parse() *pg.ParseResult {
+func (s *shortened) parse(mark string) *pg.ParseResult {
 	if 2*s.saved < len(s.sql) {
 		return nil
 	}
-	tree, err := treeOf(string(s.text))
+	tree, err := treeOf(string(s.text), mark)
 	if err != nil || !s.restore(tree) {
 		return nil
 	}

@@ -58,8 +58,8 @@ func TestLists(t *testing.T) {
 			"insert into t values %[1]s, ",
 			"insert into t select (%[1]s)",
 		}[r.IntN(9)], rows(1000+r.IntN(1000), width, odd), items(2000+r.IntN(1000), odd), items(r.IntN(3000)+1, odd))
-		want, err := treeOf(sql)
-		got := shorten(sql).parse()
+		want, err := treeOf(sql, "")
+		got := shorten(sql).parse("")
 		switch {
 		case got == nil:
 		case err != nil:

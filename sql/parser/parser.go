@@ -9,7 +9,7 @@
 //	P2  A tree has at most maxDepth levels, whatever its shape, so that functions
 //	    which call themselves for each level may do so.
 //	P3  Its errors carry no SQLSTATE; errors.go finds it.
-//	P4  Words that became keywords after PostgreSQL 15 are names here (words.c), where the linker can put functions around others.
+//	P4  Words that became keywords after PostgreSQL 15 are names except in ParseAt (words.c), where the linker can put functions around others.
 //	P5  It ends a string at a comment between its pieces (skip.go), and its Go side cannot turn standard_conforming_strings off
 //	    (backslash.go). Such texts are respelled.
 package parser
@@ -42,17 +42,20 @@ const TreeBytes = 32
 const Slow = 64 << 10
 
 // Parse parses a text of any number of statements.
-func Parse(sql string) ([]Statement, error) {
+func Parse(sql string) ([]Statement, error) { return parse(sql, "") }
+
+// parse implements Parse. mark is empty or allKeywordsMark.
+func parse(sql, mark string) ([]Statement, error) {
 	if err := room.For(TreeBytes * int64(len(sql))); err != nil {
 		return nil, err
 	}
 	var tree *pg.ParseResult
 	if len(sql) >= longText {
-		tree = shorten(sql).parse()
+		tree = shorten(sql).parse(mark)
 	}
 	if tree == nil {
 		var err error
-		if tree, err = treeOf(sql); err != nil {
+		if tree, err = treeOf(sql, mark); err != nil {
 			return nil, err
 		}
 	}
@@ -74,14 +77,14 @@ func Parse(sql string) ([]Statement, error) {
 }
 
 // treeOf is what the grammar makes of a text.
-func treeOf(sql string) (*pg.ParseResult, error) {
-	encoded, err := encodedTree(sql)
+func treeOf(sql, mark string) (*pg.ParseResult, error) {
+	encoded, err := encodedTree(mark + sql)
 	if err != nil && strings.Contains(sql, "--") {
 		if text := joined(sql); text != sql {
-			encoded, err = encodedTree(text)
+			encoded, err = encodedTree(mark + text)
 		}
 	}
-	if err != nil {
+	if err != nil && mark == "" {
 		encoded, err = parseSQLJSON(sql, err)
 	}
 	if err != nil {

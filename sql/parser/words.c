@@ -1,6 +1,9 @@
 #ifdef __linux__ /* as encode.c */
 
 #include <strings.h>
+#include "guard.h"
+
+__thread int allKeywords;
 
 /*
  * Words that are keywords since PostgreSQL 16 and 17, whose grammar the library has. In PostgreSQL 15 they are names like any
@@ -42,6 +45,6 @@ int __wrap_ScanKeywordLookup(const char *word, const void *list) {
 	static __thread int last, second; /* the two previous words */
 	int in_merge = second == matched && last == by && (number == source || number == target);
 	second = last, last = number;
-	return number >= 0 && is_later[number] && !in_merge ? -1 : number;
+	return number >= 0 && is_later[number] && !in_merge && !allKeywords ? -1 : number;
 }
 #endif

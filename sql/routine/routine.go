@@ -6,6 +6,7 @@ package routine
 import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -19,15 +20,16 @@ const (
 	PLpgSQL  types.OID = desc.PLpgSQLLanguage
 )
 
-type key struct{}
+type key struct{ level compat.Level }
 
 // Registry is the functions, operators and casts there are in a catalog: PostgreSQL's own and
 // the users'.
 func Registry(own *function.Registry, c catalog.Snapshot) *function.Registry {
+	own = own.At(c.Level())
 	if c.Count(desc.ClassProc)+c.Count(desc.ClassOperator)+c.Count(desc.ClassCast) == 0 {
 		return own
 	}
-	return c.Memo(key{}, func() any {
+	return c.Memo(key{c.Level()}, func() any {
 		u := functions(own, c)
 		functions := own.With(u)
 		for o := range c.All(desc.ClassOperator) {

@@ -29,7 +29,7 @@ const Version = "CLDR " + collate.CLDRVersion
 type Collation struct {
 	OID                       uint32
 	Name                      string
-	Provider                  byte // d default, c libc, i ICU
+	Provider                  byte // d default, c libc, i ICU, b builtin
 	Encoding                  int32
 	Collate, Ctype, ICULocale string // "\N" is null
 	loose                     bool
@@ -159,7 +159,7 @@ func Register(oid, as uint32, locale string, loose bool) {
 		return
 	}
 	c := *like
-	if c.loose = loose; c.Provider == 'i' {
+	if c.loose = loose; c.Provider == 'i' || c.Provider == 'b' {
 		c.ICULocale = locale
 	}
 	c.prepare()
@@ -233,10 +233,10 @@ func Located(locale string) (uint32, bool) {
 // All lists the collations by OID. It must not be changed.
 func All() []*Collation { return list }
 
-// Named finds a collation by name.
+// Named finds a collation of PostgreSQL 15 by name.
 func Named(name string) (uint32, bool) {
 	c, ok := byName[name]
-	if !ok {
+	if !ok || IsNewer(c.OID) {
 		return 0, false
 	}
 	return c.OID, true
@@ -257,7 +257,7 @@ func Bytewise(oid uint32) bool {
 		return true
 	}
 	c := find(oid)
-	return c == nil || c.Provider == 'c' && (strings.HasPrefix(c.Collate, "C") || c.Collate == "POSIX")
+	return c == nil || c.Provider == 'b' || c.Provider == 'c' && (strings.HasPrefix(c.Collate, "C") || c.Collate == "POSIX")
 }
 
 // language is whose order the collation has: the root's if it names none.
@@ -269,11 +269,14 @@ func (c *Collation) language() language.Tag {
 	return language.Make(name)
 }
 
-// Language is that of an ICU collation, by whose rules text changes between upper and lower case.
+// Language is that of an ICU collation or of PG_UNICODE_FAST, by whose rules text changes between upper and lower case.
 func Language(oid uint32) (tag language.Tag, ok bool) {
 	c := find(oid)
-	if c == nil || c.Provider != 'i' {
+	if c == nil || c.Provider != 'i' && c.ICULocale != UnicodeFast {
 		return tag, false
+	}
+	if c.Provider == 'b' {
+		return language.Und, true
 	}
 	return c.language(), true
 }

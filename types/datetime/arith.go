@@ -1,6 +1,7 @@
 package datetime
 
 import (
+	"cmp"
 	"math"
 	"math/bits"
 
@@ -28,6 +29,9 @@ func (t Timestamp) AddIn(v Interval, z *Zone) (Timestamp, error) {
 }
 
 func (t Timestamp) addIn(v Interval, z *Zone) (Timestamp, error) {
+	if !v.IsFinite() {
+		return infiniteTimestamp(t.InfSign() + v.InfSign())
+	}
 	if !t.IsFinite() {
 		return t, nil
 	}
@@ -78,14 +82,23 @@ func (t Timestamp) addIn(v Interval, z *Zone) (Timestamp, error) {
 
 // Neg returns -v; 22008 out of range.
 func (v Interval) Neg() (Interval, error) {
+	if !v.IsFinite() {
+		return InfiniteInterval(-v.InfSign())
+	}
 	if v.Months == math.MinInt32 || v.Days == math.MinInt32 || v.Micros == math.MinInt64 {
 		return v, intervalRange()
 	}
-	return Interval{-v.Micros, -v.Days, -v.Months}, nil
+	return Interval{-v.Micros, -v.Days, -v.Months}.finite()
 }
 
 // negWrap negates without a check, as timestamp - interval does.
-func (v Interval) negWrap() Interval { return Interval{-v.Micros, -v.Days, -v.Months} }
+func (v Interval) negWrap() Interval {
+	if !v.IsFinite() {
+		v, _ = v.Neg()
+		return v
+	}
+	return Interval{-v.Micros, -v.Days, -v.Months}
+}
 
 // SubInterval returns t - v without zone.
 func (t Timestamp) SubInterval(v Interval) (Timestamp, error) { return t.Add(v.negWrap()) }
@@ -95,10 +108,10 @@ func (t Timestamp) SubIntervalIn(v Interval, z *Zone) (Timestamp, error) {
 	return t.AddIn(v.negWrap(), z)
 }
 
-// Sub returns t - u in days and microseconds; 22008 for an infinite operand.
+// Sub returns t - u in days and microseconds; 22008 for equal infinities.
 func (t Timestamp) Sub(u Timestamp) (Interval, error) {
 	if !t.IsFinite() || !u.IsFinite() {
-		return Interval{}, pgerr.New(pgerr.DatetimeValueOutOfRange, "cannot subtract infinite timestamps")
+		return InfiniteInterval(t.InfSign() - u.InfSign())
 	}
 	// the difference wraps around in PostgreSQL 15 too
 	return Interval{Micros: int64(t) - int64(u)}.JustifyHours()
@@ -106,20 +119,26 @@ func (t Timestamp) Sub(u Timestamp) (Interval, error) {
 
 // Add returns v + w; 22008 out of range.
 func (v Interval) Add(w Interval) (Interval, error) {
+	if !v.IsFinite() || !w.IsFinite() {
+		return InfiniteInterval(v.InfSign() + w.InfSign())
+	}
 	m, d, us := int64(v.Months)+int64(w.Months), int64(v.Days)+int64(w.Days), v.Micros
 	if !fits32(m) || !fits32(d) || !addOK(&us, w.Micros) {
 		return Interval{}, intervalRange()
 	}
-	return Interval{us, int32(d), int32(m)}, nil
+	return Interval{us, int32(d), int32(m)}.finite()
 }
 
 // Sub returns v - w; 22008 out of range.
 func (v Interval) Sub(w Interval) (Interval, error) {
+	if !v.IsFinite() || !w.IsFinite() {
+		return InfiniteInterval(v.InfSign() - w.InfSign())
+	}
 	m, d, us := int64(v.Months)-int64(w.Months), int64(v.Days)-int64(w.Days), v.Micros-w.Micros
 	if !fits32(m) || !fits32(d) || (v.Micros^w.Micros)&(v.Micros^us) < 0 {
 		return Interval{}, intervalRange()
 	}
-	return Interval{us, int32(d), int32(m)}, nil
+	return Interval{us, int32(d), int32(m)}.finite()
 }
 
 func roundMicro(f float64) float64 { return roundEven(f*1e6) / 1e6 }
@@ -127,6 +146,9 @@ func roundMicro(f float64) float64 { return roundEven(f*1e6) / 1e6 }
 // Mul returns v * factor; fractions of months and days cascade down. 22008 out
 // of range.
 func (v Interval) Mul(factor float64) (Interval, error) {
+	if math.IsInf(factor, 0) || !v.IsFinite() && !math.IsNaN(factor) {
+		return InfiniteInterval(v.Cmp(Interval{}) * cmp.Compare(factor, 0))
+	}
 	return v.scale(float64(v.Months)*factor, float64(v.Days)*factor, float64(v.Micros)*factor)
 }
 
@@ -134,6 +156,12 @@ func (v Interval) Mul(factor float64) (Interval, error) {
 func (v Interval) Div(factor float64) (Interval, error) {
 	if factor == 0 {
 		return v, pgerr.New(pgerr.DivisionByZero, "division by zero")
+	}
+	if !v.IsFinite() {
+		if math.IsInf(factor, 0) {
+			return v, intervalRange()
+		}
+		return v.Mul(factor) // only the sign matters
 	}
 	return v.scale(float64(v.Months)/factor, float64(v.Days)/factor, float64(v.Micros)/factor)
 }
@@ -158,11 +186,14 @@ func (v Interval) scale(months, days, micros float64) (r Interval, err error) {
 		return r, intervalRange()
 	}
 	r.Days, r.Micros = int32(d), int64(us)
-	return r, nil
+	return r.finite()
 }
 
 // JustifyHours turns 24 hours into a day; 22008 out of range.
 func (v Interval) JustifyHours() (Interval, error) {
+	if !v.IsFinite() {
+		return v, nil
+	}
 	n := v.Micros / microsPerDay
 	v.Micros -= n * microsPerDay
 	d := int64(v.Days) + n
@@ -182,6 +213,9 @@ func (v Interval) JustifyHours() (Interval, error) {
 
 // JustifyDays turns 30 days into a month; 22008 out of range.
 func (v Interval) JustifyDays() (Interval, error) {
+	if !v.IsFinite() {
+		return v, nil
+	}
 	n := v.Days / 30
 	v.Days -= n * 30
 	m := int64(v.Months) + int64(n)
@@ -201,6 +235,9 @@ func (v Interval) JustifyDays() (Interval, error) {
 
 // JustifyInterval does both and gives all parts one sign; 22008 out of range.
 func (v Interval) JustifyInterval() (Interval, error) {
+	if !v.IsFinite() {
+		return v, nil
+	}
 	m, d, us := int64(v.Months), int64(v.Days), v.Micros
 	if d > 0 && us > 0 || d < 0 && us < 0 {
 		m += d / 30
@@ -227,7 +264,7 @@ func (v Interval) JustifyInterval() (Interval, error) {
 	if !fits32(m) || !fits32(d) {
 		return v, intervalRange()
 	}
-	return Interval{us, int32(d), int32(m)}, nil
+	return Interval{us, int32(d), int32(m)}.finite()
 }
 
 // order splits the length of v, with months of 30 days, in days and the rest.
@@ -331,12 +368,12 @@ func (t TimeTZ) Cmp(u TimeTZ) int {
 }
 
 // Age returns t - u in years, months, days and time, for local timestamps.
-// PostgreSQL 15 takes infinity as its bare number of microseconds; -infinity is
-// an error (22008).
+// PostgreSQL 15 takes infinity as its bare number of microseconds; with -infinity
+// the result is that of Sub.
 func Age(t, u Timestamp) (Interval, error) {
 	var a, b fields
 	if t == TimestampNegInfinity || u == TimestampNegInfinity {
-		return Interval{}, timestampRange()
+		return t.Sub(u)
 	}
 	t.split(&a)
 	u.split(&b)
@@ -347,7 +384,7 @@ func Age(t, u Timestamp) (Interval, error) {
 func AgeIn(t, u Timestamp, z *Zone) (Interval, error) {
 	var a, b fields
 	if t == TimestampNegInfinity || u == TimestampNegInfinity {
-		return Interval{}, timestampRange()
+		return t.Sub(u)
 	}
 	t.splitIn(z, &a)
 	u.splitIn(z, &b)

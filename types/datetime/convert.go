@@ -171,6 +171,9 @@ func (l *LastZone) Zone(name string, t Timestamp, local bool) (*Zone, error) {
 
 // ZoneInterval is the interval operand of AT TIME ZONE; 22023 with months or days.
 func ZoneInterval(v Interval) (*Zone, error) {
+	if !v.IsFinite() {
+		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "interval time zone \"%s\" must be finite", AppendInterval(nil, v, nil))
+	}
 	if v.Months != 0 || v.Days != 0 {
 		return nil, pgerr.Newf(pgerr.InvalidParameterValue,
 			"interval time zone \"%s\" must not include months or days", AppendInterval(nil, v, nil))
@@ -365,5 +368,5 @@ func MakeInterval(years, months, weeks, days, hours, mins int32, secs float64) (
 	if !addOK(&t, int64(us)) {
 		return Interval{}, intervalRange()
 	}
-	return Interval{Micros: t, Days: weeks*7 + days, Months: years*12 + months}, nil
+	return Interval{Micros: t, Days: weeks*7 + days, Months: years*12 + months}.finite()
 }

@@ -4,6 +4,9 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"datapunk/internal/compat"
+	"datapunk/internal/pgerr"
 )
 
 func roundEven(f float64) float64 { return math.RoundToEven(f) }
@@ -33,6 +36,7 @@ type decoder struct {
 	dynamic   *Abbreviation
 	special   kind // kEpoch, kLate, kEarly; 0 otherwise
 	timeOnly  bool // the result is a time of day
+	lax       bool // the text is valid only before compat.StrictDatetimeInput
 }
 
 func (d *decoder) setJulian(jd int) { d.tm.year, d.tm.mon, d.tm.day = fromJulian(jd) }
@@ -397,6 +401,7 @@ func (d *decoder) today(days int) {
 func (d *decoder) labelled(s string) (tmask uint32, r result) {
 	label := d.label
 	d.label, d.special = 0, 0
+	d.lax = d.lax || label != kJulian && label != kTime
 	v, n, over := number(s)
 	if over {
 		return 0, fieldOverflow
@@ -529,6 +534,7 @@ func (d *decoder) word(l *lexer, i int) (tmask uint32, skip bool, r result) {
 		tm.wday = t.value
 	case kUnits:
 		tmask = 0
+		d.lax = d.lax || d.label != 0
 		d.label = kind(t.value)
 	case kISOTime:
 		tmask = 0
@@ -538,6 +544,7 @@ func (d *decoder) word(l *lexer, i int) (tmask uint32, skip bool, r result) {
 		if i >= l.n-1 || l.fields[i+1].typ != ftNumber && l.fields[i+1].typ != ftTime && l.fields[i+1].typ != ftDate {
 			return 0, false, badFormat
 		}
+		d.lax = d.lax || d.label != 0
 		d.label = kTime
 	default:
 		return 0, false, badFormat
@@ -715,4 +722,16 @@ func (d *decoder) numberField(s string) (tmask uint32, r result) {
 		return tmask, r
 	}
 	return d.number(s, d.textMonth, d.mask)
+}
+
+// check returns the error of a decoded text, if any. It applies the rules of the session's level.
+func (d *decoder) check(r result, text, typeName string) error {
+	if r != decodeOK {
+		return r.parseError(text, typeName)
+	}
+	mixed := d.mask&bit(kReserved) != 0 && d.mask&(maskDate|maskTime|bit(kZone)) != 0
+	if (d.lax || mixed || d.label != 0) && d.style.has(compat.StrictDatetimeInput) {
+		return compat.StrictDatetimeInput.Hint(pgerr.Of(badFormat.parseError(text, typeName)), d.style.Level)
+	}
+	return nil
 }

@@ -42,6 +42,7 @@ func (d *decoder) decodeTime(s string) (r result, err error) {
 				tmask = bit(kZone)
 			}
 		case ftTime:
+			d.lax = d.lax || d.label != 0 && d.label != kTime
 			d.label = 0
 			tmask, r = d.clock(f.text)
 		case ftZone:

@@ -360,6 +360,9 @@ func ExtractInterval(name string, v Interval) (Part, error) {
 	if err != nil {
 		return Part{}, err
 	}
+	if !v.IsFinite() {
+		return v.infiniteField(k, low)
+	}
 	f := v.split()
 	us := int64(f.sec)*microsPerSecond + int64(f.us)
 	switch k {

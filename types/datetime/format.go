@@ -255,6 +255,12 @@ func absI(v int64) int64 {
 
 // AppendInterval appends an interval in the session's interval style.
 func AppendInterval(dst []byte, v Interval, s *Style) []byte {
+	switch v {
+	case IntervalInfinity:
+		return append(dst, "infinity"...)
+	case IntervalNegInfinity:
+		return append(dst, "-infinity"...)
+	}
 	f := v.split()
 	style := IntervalPostgres
 	if s != nil {

@@ -39,7 +39,7 @@ func ToCharTZ(t Timestamp, format string, z *Zone) (text string, ok bool, err er
 
 // ToCharInterval is to_char(interval, text); ok and err as ToChar.
 func ToCharInterval(v Interval, format string) (text string, ok bool, err error) {
-	if format == "" {
+	if format == "" || !v.IsFinite() {
 		return "", false, nil
 	}
 	f := v.split()

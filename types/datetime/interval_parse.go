@@ -5,6 +5,9 @@ import (
 	"math/bits"
 	"strconv"
 	"strings"
+
+	"datapunk/internal/compat"
+	"datapunk/internal/pgerr"
 )
 
 // Bits of the field range in an interval's type modifier.
@@ -32,6 +35,7 @@ type span struct {
 	micros       int64
 	days, months int64 // kept within int32 by the adders
 	years        int64
+	lax          bool // the text is valid only before compat.StrictIntervalInput
 }
 
 func addOK(a *int64, b int64) bool {
@@ -214,11 +218,12 @@ func (s *span) decode(text string, fieldRange int, style *Style) result {
 	}
 	var mask uint32
 	unit := kIgnore
-	before := false
+	before, pending := false, false // pending: a unit has no number yet
 	for i := l.n - 1; i >= 0; i-- {
 		f := l.fields[i].text
 		typ := l.fields[i].typ
 		var tmask uint32
+		pending = pending && (typ == ftString || typ == ftSpecial)
 		switch typ {
 		case ftTime:
 			if r := s.clock(f, fieldRange); r != decodeOK {
@@ -265,8 +270,10 @@ func (s *span) decode(text string, fieldRange int, style *Style) result {
 				continue
 			case kUnits:
 				unit = kind(t.value)
+				s.lax, pending = s.lax || pending, true
 			case kAgo:
 				before = true
+				s.lax = s.lax || i != l.n-1
 				unit = kReserved
 			default:
 				return badFormat
@@ -280,6 +287,7 @@ func (s *span) decode(text string, fieldRange int, style *Style) result {
 	if mask == 0 {
 		return badFormat
 	}
+	s.lax = s.lax || pending
 	if before {
 		if s.micros == math.MinInt64 || s.days == math.MinInt32 || s.months == math.MinInt32 || s.years == math.MinInt32 {
 			return fieldOverflow
@@ -558,6 +566,9 @@ func ParseInterval(text string, typmod int32, style *Style) (Interval, error) {
 	var s span
 	r := s.decode(text, fieldRange, style)
 	if r == badFormat {
+		if sign := parseInfinity(text); sign != 0 {
+			return InfiniteInterval(sign)
+		}
 		s = span{}
 		r = s.decodeISO(text)
 	}
@@ -567,9 +578,15 @@ func ParseInterval(text string, typmod int32, style *Style) (Interval, error) {
 	if r != decodeOK {
 		return Interval{}, r.parseError(text, "interval")
 	}
+	if s.lax && style.has(compat.StrictIntervalInput) {
+		return Interval{}, compat.StrictIntervalInput.Hint(pgerr.Of(badFormat.parseError(text, "interval")), style.Level)
+	}
 	v, ok := s.interval()
 	if !ok {
 		return Interval{}, intervalRange()
+	}
+	if style.has(compat.IntervalOverflow) {
+		return v.ApplyTypmodChecked(typmod)
 	}
 	return v.ApplyTypmod(typmod), nil
 }
@@ -577,7 +594,7 @@ func ParseInterval(text string, typmod int32, style *Style) (Interval, error) {
 // ApplyTypmod drops the fields below the modifier's range and rounds to its
 // precision; -1 changes nothing.
 func (v Interval) ApplyTypmod(typmod int32) Interval {
-	if typmod < 0 {
+	if typmod < 0 || !v.IsFinite() {
 		return v
 	}
 	r, p := int(typmod>>16)&0x7FFF, int(typmod)&0xFFFF

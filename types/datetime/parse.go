@@ -17,8 +17,8 @@ func ParseDate(s string, style *Style) (Date, error) {
 	if err != nil {
 		return 0, err
 	}
-	if r != decodeOK {
-		return 0, r.parseError(s, "date")
+	if err := d.check(r, s, "date"); err != nil {
+		return 0, err
 	}
 	switch d.special {
 	case kEpoch:
@@ -61,8 +61,8 @@ func parseTimestamp(s string, precision int, style *Style, zoned bool) (Timestam
 	if err != nil {
 		return 0, err
 	}
-	if r != decodeOK {
-		return 0, r.parseError(s, name)
+	if err := d.check(r, s, name); err != nil {
+		return 0, err
 	}
 	switch d.special {
 	case kEpoch:
@@ -110,8 +110,8 @@ func ParseTime(s string, precision int, style *Style) (Time, error) {
 	if err != nil {
 		return 0, err
 	}
-	if r != decodeOK {
-		return 0, r.parseError(s, "time")
+	if err := d.check(r, s, "time"); err != nil {
+		return 0, err
 	}
 	return Time(d.tm.timeMicros()).Round(precision), nil
 }
@@ -123,8 +123,8 @@ func ParseTimeTZ(s string, precision int, style *Style) (TimeTZ, error) {
 	if err != nil {
 		return TimeTZ{}, err
 	}
-	if r != decodeOK {
-		return TimeTZ{}, r.parseError(s, "time with time zone")
+	if err := d.check(r, s, "time with time zone"); err != nil {
+		return TimeTZ{}, err
 	}
 	return TimeTZ{Micros: int64(Time(d.tm.timeMicros()).Round(precision)), Zone: int32(d.tm.zone)}, nil
 }

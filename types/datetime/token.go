@@ -80,7 +80,7 @@ func lookup(m map[string]token, word string) (token, bool) {
 // dateTokens are the words of date and time input.
 var dateTokens = func() map[string]token {
 	m := map[string]token{
-		"-infinity": {kReserved, int(kEarly)}, "infinity": {kReserved, int(kLate)},
+		"-infinity": {kReserved, int(kEarly)}, "infinity": {kReserved, int(kLate)}, "+infinity": {kReserved, int(kLate)},
 		"ad": {kEra, 0}, "bc": {kEra, 1}, "allballs": {kReserved, int(kZulu)},
 		"am": {kAMPM, 1}, "pm": {kAMPM, 2}, "at": {kIgnore, 0}, "on": {kIgnore, 0},
 		"d": {kUnits, int(kDay)}, "dst": {kDSTMod, 3600}, "epoch": {kReserved, int(kEpoch)},

@@ -112,6 +112,10 @@ func dateTrunc(unit string, t Timestamp, z *Zone, typeName string) (Timestamp, e
 
 // TruncInterval is date_trunc for an interval; errors as DateTrunc.
 func TruncInterval(unit string, v Interval) (Interval, error) {
+	if !v.IsFinite() {
+		_, err := TruncInterval(unit, Interval{})
+		return v, err
+	}
 	low, k, err := truncUnit(unit, "interval")
 	if err != nil {
 		return v, err
@@ -165,6 +169,9 @@ func DateBin(stride Interval, t, origin Timestamp) (Timestamp, error) {
 	}
 	if !origin.IsFinite() {
 		return 0, pgerr.New(pgerr.DatetimeValueOutOfRange, "origin out of range")
+	}
+	if !stride.IsFinite() {
+		return 0, pgerr.New(pgerr.DatetimeValueOutOfRange, "timestamps cannot be binned into infinite intervals")
 	}
 	if stride.Months != 0 {
 		return 0, pgerr.New(pgerr.FeatureNotSupported, "timestamps cannot be binned into intervals containing months or years")

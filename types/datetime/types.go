@@ -108,6 +108,9 @@ type Style struct {
 	Level         compat.Level
 }
 
+// has reports whether the session's level includes a change.
+func (s *Style) has(c compat.Change) bool { return s != nil && c.In(s.Level) }
+
 func (s *Style) zone() *Zone {
 	if s == nil || s.Zone == nil {
 		return UTC

@@ -2,16 +2,20 @@ package format
 
 import (
 	"cmp"
+	"errors"
 	"math"
 	"strconv"
 	"strings"
 
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
 	"datapunk/types/vector"
 )
+
+const unevenArray = "Multidimensional arrays must have sub-arrays with matching dimensions."
 
 func badArray(text, detail string, args ...any) error {
 	return pgerr.Newf(pgerr.InvalidTextRepresentation, "malformed array literal: \"%s\"", text).WithDetail(detail, args...)
@@ -38,14 +42,19 @@ const (
 )
 
 // scanArray splits the braces of an array's text.
-func scanArray(s string, delim byte) (items []arrayItem, dims []array.Dim, err error) {
+func scanArray(s string, delim byte, compatLevel compat.Level) (items []arrayItem, dims []array.Dim, err error) {
 	var counts, lasts [array.MaxDims]int
 	var buffer []byte
 	state, level, ndim, keep, escaped, quotes, empty := noLevel, 0, 0, 0, false, false, true
 	for i := range counts {
 		counts[i] = 1
 	}
+	noElements := strings.Trim(s, "{},; \t\n") == ""
+	shallowest := array.MaxDims // the least depth of an element or an empty sub-array
 	finish := func() {
+		if state != levelCompleted {
+			shallowest = min(shallowest, level)
+		}
 		if state == elemStarted {
 			items = append(items, arrayItem{string(buffer[:keep]), escaped})
 		} else if state == quotedCompleted {
@@ -97,13 +106,13 @@ func scanArray(s string, delim byte) (items []arrayItem, dims []array.Dim, err e
 			ndim = max(ndim, level)
 			state = levelStarted
 		case c == '}':
-			if state != elemStarted && state != quotedCompleted && state != levelCompleted && !(level == 1 && state == levelStarted) {
+			if state != elemStarted && state != quotedCompleted && state != levelCompleted && !((level == 1 || noElements) && state == levelStarted) {
 				return nil, nil, badArray(s, "Unexpected \"%c\" character.", '}')
 			}
 			finish()
 			level--
 			if lasts[level] != 0 && counts[level] != lasts[level] {
-				return nil, nil, badArray(s, "Multidimensional arrays must have sub-arrays with matching dimensions.")
+				return nil, nil, badArray(s, unevenArray)
 			}
 			lasts[level], counts[level] = counts[level], 1
 			state = levelCompleted
@@ -111,7 +120,7 @@ func scanArray(s string, delim byte) (items []arrayItem, dims []array.Dim, err e
 				if trimSpace(s[i:]) != "" {
 					return nil, nil, badArray(s, "Junk after closing right brace.")
 				}
-				if empty && len(items) == 0 {
+				if empty && len(items) == 0 && shallowest == ndim {
 					return nil, nil, nil
 				}
 				n := 1
@@ -120,7 +129,10 @@ func scanArray(s string, delim byte) (items []arrayItem, dims []array.Dim, err e
 					n *= lasts[k]
 				}
 				if n != len(items) { // some lie deeper than others
-					return nil, nil, badArray(s, "Multidimensional arrays must have sub-arrays with matching dimensions.")
+					return nil, nil, badArray(s, unevenArray)
+				}
+				if shallowest < ndim && compat.StrictArrayInput.In(compatLevel) {
+					return nil, nil, compat.StrictArrayInput.Hint(pgerr.Of(badArray(s, unevenArray)), compatLevel)
 				}
 				return items, dims, nil
 			}
@@ -205,6 +217,25 @@ func scanBounds(text, s string) (dims []array.Dim, rest string, err error) {
 	return dims, s, nil
 }
 
+// checkBounds rejects the bounds that scanBounds would truncate.
+func checkBounds(text string, level compat.Level) error {
+	if !strings.HasPrefix(trimLeft(text), "[") {
+		return nil
+	}
+	bounds, _, _ := strings.Cut(text, "{")
+	for _, number := range strings.FieldsFunc(bounds, func(r rune) bool { return !strings.ContainsRune("+-0123456789", r) }) {
+		switch n, err := strconv.ParseInt(number, 10, 32); {
+		case errors.Is(err, strconv.ErrRange):
+			return compat.StrictArrayInput.Hint(pgerr.New(pgerr.ProgramLimitExceeded, "array bound is out of integer range"), level)
+		case err != nil:
+			return compat.StrictArrayInput.Hint(pgerr.Of(badArray(text, "Missing \"]\" after array dimensions.")), level)
+		case n == math.MaxInt32:
+			return pgerr.Newf(pgerr.ProgramLimitExceeded, "array upper bound is too large: %d", n)
+		}
+	}
+	return nil
+}
+
 func trimLeft(s string) string {
 	for len(s) > 0 && isSpace(s[0]) {
 		s = s[1:]
@@ -213,6 +244,11 @@ func trimLeft(s string) string {
 }
 
 func parseArray(ctx *Context, t *types.Type, mod int32, text string, out *vector.Vector, i int) error {
+	if compat.StrictArrayInput.In(ctx.Level) {
+		if err := checkBounds(text, ctx.Level); err != nil {
+			return err
+		}
+	}
 	bounds, rest, err := scanBounds(text, text)
 	if err != nil {
 		return err
@@ -222,7 +258,7 @@ func parseArray(ctx *Context, t *types.Type, mod int32, text string, out *vector
 	if delim == 0 {
 		delim = ','
 	}
-	items, dims, err := scanArray(rest, delim)
+	items, dims, err := scanArray(rest, delim, ctx.Level)
 	if err != nil {
 		return err
 	}

@@ -78,7 +78,15 @@ type Names interface {
 var defaults = &Context{ExtraFloatDigits: 1}
 
 // Quoting is how names are spelled for the client.
-func (c *Context) Quoting() Quoting { return Quoting(c != nil && c.QuoteAll) }
+func (c *Context) Quoting() (q Quoting) {
+	if c != nil && c.QuoteAll {
+		q |= QuoteAll
+	}
+	if c != nil && compat.NewKeywords.In(c.Level) {
+		q |= quoteNewer
+	}
+	return q
+}
 
 // Copy is a context that keeps the settings which c has now.
 func (c *Context) Copy() *Context {

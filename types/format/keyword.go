@@ -2,8 +2,10 @@ package format
 
 import (
 	_ "embed"
+	"slices"
 	"strings"
 
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
@@ -18,42 +20,65 @@ type Keyword struct {
 	Describe, Labeled string
 }
 
-var keywords, keywordList = loadKeywords()
+//go:embed newer_keywords.tsv
+var newerKeywordFacts string
 
-func loadKeywords() (map[string]byte, []Keyword) {
+var (
+	keywords, keywordList           = loadKeywords(keywordFacts)
+	newerKeywords, newerKeywordList = loadKeywords(newerKeywordFacts)
+)
+
+func loadKeywords(facts string) (map[string]byte, []Keyword) {
 	index := map[string]byte{}
 	var list []Keyword
-	for _, f := range types.Facts(keywordFacts) {
+	for _, f := range types.Facts(facts) {
 		index[f[0]] = f[1][0]
 		list = append(list, Keyword{f[0], f[1][0], f[2] == "1", f[3], f[4]})
 	}
 	return index, list
 }
 
-// Keywords lists SQL's keywords in order. It must not be changed.
-func Keywords() []Keyword { return keywordList }
+// Keywords lists the keywords of a level in order. The result must not be changed.
+func Keywords(level compat.Level) []Keyword {
+	if !compat.NewKeywords.In(level) {
+		return keywordList
+	}
+	all := slices.Concat(keywordList, newerKeywordList)
+	slices.SortFunc(all, func(a, b Keyword) int { return strings.Compare(a.Word, b.Word) })
+	return all
+}
 
 // Quoting says which names are put in quotes.
-type Quoting bool
+type Quoting uint8
 
-// The values of quote_all_identifiers.
+// The flags of Quoting.
 const (
-	QuoteNeeded Quoting = false
-	QuoteAll    Quoting = true
+	QuoteNeeded Quoting = 0
+	QuoteAll    Quoting = 1 // quote_all_identifiers
+	quoteNewer  Quoting = 2 // also the keywords of compat.NewKeywords
 )
 
-// QuoteIdent quotes a name if it needs it, whatever the session's settings are.
-func QuoteIdent(name string) string { return QuoteNeeded.Ident(name) }
+// QuoteIdent quotes a name if it needs it, whatever the session's settings are. The result names a column or table at every level.
+func QuoteIdent(name string) string {
+	if newerKeywords[name] == 'R' {
+		return QuoteAll.Ident(name)
+	}
+	return QuoteNeeded.Ident(name)
+}
 
 // Ident spells a name (quote_ident).
 func (q Quoting) Ident(name string) string {
-	safe := name != "" && q == QuoteNeeded
+	safe := name != "" && q&QuoteAll == 0
 	for i := 0; i < len(name) && safe; i++ {
 		c := name[i]
 		safe = c >= 'a' && c <= 'z' || c == '_' || i > 0 && c >= '0' && c <= '9'
 	}
 	if safe {
-		if category, ok := keywords[name]; !ok || category == 'U' {
+		category, ok := keywords[name]
+		if !ok && q&quoteNewer != 0 {
+			category, ok = newerKeywords[name]
+		}
+		if !ok || category == 'U' {
 			return name
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/types/numeric"
 )
 
 // ParseInt reads an integer of 16, 32 or 64 bits; name is the type's in errors.
@@ -32,7 +33,13 @@ func ParseInt(text string, bits int, name string) (int64, error) {
 	for i := range len(digits) {
 		c := digits[i] - '0'
 		if c > 9 {
-			return 0, syntax(name, text)
+			var valid bool
+			if n, valid = parseRadix(digits); n > limit {
+				return 0, outOfRange()
+			} else if !valid {
+				return 0, syntax(name, text)
+			}
+			break
 		}
 		if n > tenth || n*10+uint64(c) > limit {
 			return 0, outOfRange() // whatever comes behind
@@ -46,6 +53,14 @@ func ParseInt(text string, bits int, name string) (int64, error) {
 		return -int64(n), nil
 	}
 	return int64(n), nil
+}
+
+// parseRadix reads an unsigned integer that may have a radix prefix and underscores. The result saturates on overflow.
+func parseRadix(s string) (n uint64, valid bool) {
+	base, digits := numeric.CutRadix(s)
+	end := numeric.ScanDigits(digits, base)
+	n, _ = strconv.ParseUint(strings.ReplaceAll(digits[:end], "_", ""), base, 64)
+	return n, end > 0 && end == len(digits)
 }
 
 // ParseFloat reads a float of 32 or 64 bits; name is the type's in errors.

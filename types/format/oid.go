@@ -1,11 +1,13 @@
 package format
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"strconv"
 	"strings"
 
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -28,10 +30,8 @@ func parseOID(ctx *Context, t *types.Type, text string) (n int64, done bool, err
 	switch t.OID {
 	case types.OIDOid:
 		n, err = ParseOID(text)
-	case types.OIDXid, types.OIDCid:
-		n = int64(uint32(prefixUint(text)))
-	case types.OIDXid8:
-		n = int64(prefixUint(text))
+	case types.OIDXid, types.OIDCid, types.OIDXid8:
+		n, err = parseXID(ctx.Level, t, text)
 	case types.OIDTid:
 		n, err = parseTid(text)
 	case types.OIDPgLSN:
@@ -90,8 +90,8 @@ func isDigits(s string) bool {
 	return s != ""
 }
 
-// prefixUint reads the number at the head of a text as C's strtoul does.
-func prefixUint(s string) uint64 {
+// prefixUint reads the number at the head of a text as C's strtoul does. The error is strconv's if the text is not just that number.
+func prefixUint(s string) (uint64, error) {
 	s = trimSpace(s)
 	negative := strings.HasPrefix(s, "-")
 	s = strings.TrimLeft(s, "+-")
@@ -110,11 +110,35 @@ func prefixUint(s string) uint64 {
 		}
 		end++
 	}
-	n, _ := strconv.ParseUint(s[:end], base, 64)
+	n, err := strconv.ParseUint(s[:end], base, 64)
+	if err == nil && end < len(s) {
+		err = strconv.ErrSyntax
+	}
 	if negative {
 		n = -n
 	}
-	return n
+	return n, err
+}
+
+// parseXID reads an xid, xid8 or cid.
+func parseXID(level compat.Level, t *types.Type, text string) (int64, error) {
+	u, err := prefixUint(text)
+	n := int64(u)
+	if t.OID != types.OIDXid8 {
+		if err == nil && (n < math.MinInt32 || n > math.MaxUint32) {
+			err = strconv.ErrRange
+		}
+		n = int64(uint32(n))
+	}
+	switch {
+	case err == nil || !compat.StrictXIDInput.In(level):
+		return n, nil
+	case errors.Is(err, strconv.ErrRange):
+		err = pgerr.Newf(pgerr.NumericValueOutOfRange, "value \"%s\" is out of range for type %s", text, t.Name)
+	default:
+		err = syntax(t.Name, text)
+	}
+	return 0, compat.StrictXIDInput.Hint(pgerr.Of(err), level)
 }
 
 func parseTid(text string) (int64, error) {
@@ -152,7 +176,8 @@ func parseLSN(text string) (int64, error) {
 }
 
 func parseReg(ctx *Context, t *types.Type, text string) (int64, error) {
-	if text == "-" && t.OID != types.OIDRegnamespace && t.OID != types.OIDRegrole || text == "0" && t.OID != types.OIDRegclass {
+	operator := (t.OID == types.OIDRegoper || t.OID == types.OIDRegoperator) && compat.SoftRegInput.In(ctx.Level)
+	if text == "-" && !operator && t.OID != types.OIDRegnamespace && t.OID != types.OIDRegrole || text == "0" && t.OID != types.OIDRegclass {
 		return 0, nil
 	}
 	if isDigits(text) {

@@ -66,7 +66,7 @@ func ParseText(ctx *Context, t *types.Type, mod int32, text string, out *vector.
 		vector.Of[float32](out)[i] = float32(f)
 		return err
 	case types.OIDNumeric:
-		d, err := numeric.Parse(text)
+		d, err := numeric.ParseInput(text)
 		if err == nil {
 			d, err = d.CoerceTypmod(mod)
 		}

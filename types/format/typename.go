@@ -30,7 +30,9 @@ func (q Quoting) TypeName(t *types.Type, mod int32) string {
 		return q.TypeName(t.Elem, mod) + "[]"
 	}
 	name, ok := sqlNames[t.OID]
-	if !ok {
+	if t.OID == types.OIDJSON && q&quoteNewer != 0 {
+		name = t.Name
+	} else if !ok {
 		name = q.Ident(t.Name)
 	}
 	if mod < 0 {

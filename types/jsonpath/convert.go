@@ -114,7 +114,7 @@ func (x *run) toInteger(n *node, v item, text string) (item, error) {
 }
 
 func (x *run) toDecimal(n *node, text string) (item, error) {
-	d, err := numeric.Parse(text)
+	d, err := numeric.ParseInput(text)
 	switch {
 	case err != nil:
 		return item{}, x.invalidArgument(n, text, "numeric")
@@ -150,6 +150,9 @@ func (x *run) toDatetime(n *node, v item, to datetime.MomentKind) (item, error) 
 		if err != nil {
 			return v, x.fault(code, "time precision of jsonpath item method .%s() is out of range for type integer", n.text)
 		}
+		if p > 6 {
+			x.warnPrecision(to, p)
+		}
 		precision = min(precision, int(p))
 	}
 	for _, t := range conversionTemplates {
@@ -167,6 +170,21 @@ func (x *run) toDatetime(n *node, v item, to datetime.MomentKind) (item, error) 
 		return item{moment: &m}, err
 	}
 	return v, x.fault(code, "%s format is not recognized: \"%s\"", n.text, jsonb.Text(v.json))
+}
+
+func (x *run) warnPrecision(kind datetime.MomentKind, precision int64) {
+	name, zone := "TIMESTAMP", ""
+	if isTime(kind) {
+		name = "TIME"
+	}
+	if hasZone(kind) {
+		zone = " WITH TIME ZONE"
+	}
+	if x.Notice != nil {
+		e := pgerr.Newf(pgerr.InvalidParameterValue, "%s(%d)%s precision reduced to maximum allowed, 6", name, precision, zone)
+		e.Severity = "WARNING"
+		x.Notice(e)
+	}
 }
 
 func isTime(k datetime.MomentKind) bool { return k == datetime.AsTime || k == datetime.AsTimeTZ }

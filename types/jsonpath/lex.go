@@ -5,6 +5,7 @@ import (
 	"unicode/utf8"
 
 	"datapunk/internal/pgerr"
+	"datapunk/types/numeric"
 )
 
 // token is what the lexer reads.
@@ -115,13 +116,20 @@ func (l *lexer) comment() error {
 func (l *lexer) number() (token, bool, error) {
 	text := l.text
 	end, kind := l.at, integer
+	digits := func(i int) int { return i + numeric.ScanDigits(text[i:], 10) }
+	if base, rest := numeric.CutRadix(text[end:]); base != 10 && numeric.ScanDigits(rest, base) > 0 && rest[0] != '_' {
+		if end += 2 + numeric.ScanDigits(rest, base); end < len(text) && !ends(text[end]) {
+			return token{}, false, nil
+		}
+		return l.numberToken(integer, end)
+	}
 	if text[end] == '0' {
 		end++
 	} else {
-		end = l.run(end, digit)
+		end = digits(end)
 	}
 	if end < len(text) && text[end] == '.' {
-		end, kind = l.run(end+1, digit), decimal
+		end, kind = digits(end+1), decimal
 	}
 	message := ""
 	if end < len(text) && text[end]|0x20 == 'e' {
@@ -130,7 +138,7 @@ func (l *lexer) number() (token, bool, error) {
 		if signed {
 			e++
 		}
-		if to := l.run(e, digit); to > e {
+		if to := digits(e); to > e {
 			end, kind = to, decimal
 		} else if signed {
 			end, message = e, "invalid numeric literal"
@@ -143,12 +151,28 @@ func (l *lexer) number() (token, bool, error) {
 	if l.run(l.at, func(c byte) bool { return !ends(c) }) > end {
 		return token{}, false, nil
 	}
-	word := text[l.at:end]
 	if message != "" {
-		return token{}, false, fault(message, word)
+		return token{}, false, fault(message, text[l.at:end])
+	}
+	return l.numberToken(kind, end)
+}
+
+// numberToken consumes a number and returns it in plain decimal notation. After a dot, a word such as 0x1F remains a key, as in 15.
+func (l *lexer) numberToken(kind tokenKind, end int) (token, bool, error) {
+	word := l.text[l.at:end]
+	t := token{kind, word, word}
+	if strings.ContainsAny(word, "_xXoObB") {
+		if strings.HasSuffix(strings.TrimRight(l.text[:l.at], " \t\n\r\f"), ".") {
+			return token{}, false, nil
+		}
+		d, err := numeric.ParseInput(word)
+		if err != nil {
+			return token{}, false, err
+		}
+		t.text = d.String()
 	}
 	l.at = end
-	return token{kind, word, word}, true, nil
+	return t, true, nil
 }
 
 // name reads a name without quotes, which may have escapes.

@@ -132,7 +132,11 @@ func (x *run) datetime(n *node, v item, out *[]item) (bool, error) {
 		}
 		return x.next(n, item{moment: &m}, out)
 	}
-	for _, t := range templates {
+	formats := templates
+	if x.ZoneNames {
+		formats = conversionTemplates
+	}
+	for _, t := range formats {
 		if m, err := datetime.ReadMoment(text, t); err == nil {
 			return x.next(n, item{moment: &m}, out)
 		}

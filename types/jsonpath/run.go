@@ -14,9 +14,12 @@ import (
 
 // Runner runs paths for one goroutine, and keeps what it prepared for them.
 type Runner struct {
-	Style *datetime.Style
-	Float func(string) (float64, error) // reads a double precision
-	Poll  func() error                  // an error ends a run
+	Style  *datetime.Style
+	Float  func(string) (float64, error) // reads a double precision
+	Poll   func() error                  // an error ends a run
+	Notice func(*pgerr.Error)            // receives warnings; may be nil
+	// ZoneNames makes datetime() read zone abbreviations.
+	ZoneNames bool
 
 	text     string // of path
 	path     *Path

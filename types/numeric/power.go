@@ -402,8 +402,7 @@ func powerInt(base Decimal, n, s int) (Decimal, error) {
 	if base.IsZero() {
 		return Decimal{scale: uint16(s)}, nil
 	}
-	w, v, g := base.topDigits(4)
-	f := float64(n) * (math.Log10(float64(v)) + float64((w-g+1)*4))
+	f := base.powerWeight(n)
 	if f > 3*32767*4 || f > maxIntDigits+1 {
 		return Decimal{}, overflow()
 	}
@@ -448,4 +447,21 @@ func powerInt(base Decimal, n, s int) (Decimal, error) {
 	z, _ := r.Int(nil)
 	d, err := makeBig(z, s+1)
 	return d.roundTo(s), err
+}
+
+// powerWeight estimates the decimal logarithm of |d|^n for a nonzero d.
+func (d Decimal) powerWeight(n int) float64 {
+	w, v, g := d.topDigits(4)
+	return float64(n) * (math.Log10(float64(v)) + float64((w-g+1)*4))
+}
+
+// PowerSignificant is Power as of PostgreSQL 16: an integer exponent yields 16 significant digits instead of 16 decimal places.
+func PowerSignificant(base, exp Decimal) (Decimal, error) {
+	if base.IsFinite() && exp.IsFinite() && !base.IsZero() && exp.isIntegral() {
+		if n, err := exp.Int32(); err == nil {
+			scale := max(minSigDigits-int(base.powerWeight(int(n))), int(base.scale), int(exp.scale))
+			return powerInt(base, int(n), min(scale, maxDisplayScale))
+		}
+	}
+	return Power(base, exp)
 }

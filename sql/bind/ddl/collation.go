@@ -27,7 +27,7 @@ func (b *Binder) createCollation(n *pg.DefineStmt) (logical.Utility, error) {
 	given := map[string]*pg.DefElem{}
 	for _, o := range n.Definition {
 		d := o.GetDefElem()
-		if !slices.Contains([]string{"from", "locale", "lc_collate", "lc_ctype", "provider", "deterministic", "version"}, d.Defname) {
+		if !slices.Contains([]string{"from", "locale", "lc_collate", "lc_ctype", "provider", "deterministic", "version", "rules"}, d.Defname) {
 			return nil, b.Errorf(d.Location, pgerr.SyntaxError, "collation attribute \"%s\" not recognized", d.Defname)
 		}
 		if given[d.Defname] != nil {
@@ -60,7 +60,7 @@ func (b *Binder) createCollation(n *pg.DefineStmt) (logical.Utility, error) {
 func (b *Binder) likeCollation(c *desc.Collation, from types.OID) error {
 	if old, ok := b.Catalog.Get(desc.ClassCollation, from).(*desc.Collation); ok {
 		c.Like, c.Provider, c.Encoding, c.Collate, c.Ctype, c.Locale = old.Like, old.Provider, old.Encoding, old.Collate, old.Ctype, old.Locale
-		c.Loose, c.Version = old.Loose, old.Version
+		c.Loose, c.Version, c.Tag = old.Loose, old.Version, old.Tag
 		return nil
 	}
 	for _, old := range collate.All() {
@@ -69,6 +69,8 @@ func (b *Binder) likeCollation(c *desc.Collation, from types.OID) error {
 			c.Like, c.Provider, c.Encoding, c.Collate, c.Ctype, c.Locale = from, old.Provider, old.Encoding, known(old.Collate), known(old.Ctype), known(old.ICULocale)
 			if old.Provider == 'i' {
 				c.Version = collate.Version
+			} else if old.Provider == 'b' {
+				c.Version = collate.BuiltinVersion
 			}
 		}
 	}
@@ -87,6 +89,8 @@ func (b *Binder) localeOf(c *desc.Collation, given map[string]*pg.DefElem) error
 	switch strings.ToLower(provider) {
 	case "icu":
 		c.Provider, c.Encoding = 'i', -1
+	case "builtin":
+		c.Provider, c.Encoding = 'b', 6
 	case "libc":
 		c.Provider, c.Encoding = 'c', 6
 	default:
@@ -100,28 +104,30 @@ func (b *Binder) localeOf(c *desc.Collation, given map[string]*pg.DefElem) error
 		switch {
 		case err != nil:
 			return err
-		case !on && c.Provider == 'c':
+		case !on && c.Provider != 'i':
 			return pgerr.New(pgerr.FeatureNotSupported, "nondeterministic collations not supported with this provider")
 		}
 		c.Loose = !on
 	}
 	locale, there := text("locale")
-	if c.Provider == 'i' {
-		if !there {
-			return pgerr.New(pgerr.InvalidObjectDefinition, "parameter \"locale\" must be specified")
+	rules, tailored := text("rules")
+	switch {
+	case c.Provider != 'c' && !there:
+		return pgerr.New(pgerr.InvalidObjectDefinition, "parameter \"locale\" must be specified")
+	case tailored && c.Provider != 'i':
+		return errRulesNeedICU()
+	case tailored && rules != "":
+		return pgerr.Unsupported("a collation with ICU rules")
+	case c.Provider != 'c':
+		set := b.setICULocale
+		if c.Provider == 'b' {
+			set = setBuiltinLocale
 		}
-		if !collate.Understood(locale) {
-			return pgerr.Unsupported("the ICU locale \"%s\"", locale)
+		err := set(c, locale)
+		if version, ok := text("version"); ok {
+			c.Version = version
 		}
-		if c.Locale, c.Version = locale, collate.Version; given["version"] != nil {
-			c.Version = optionText(given["version"].Arg)
-		}
-		for _, old := range collate.All() {
-			if old.Provider == 'i' && (old.ICULocale == locale || old.ICULocale == "und" && c.Like == 0) {
-				c.Like = types.OID(old.OID)
-			}
-		}
-		return nil
+		return err
 	}
 	c.Collate, c.Ctype = locale, locale
 	for _, p := range []struct {

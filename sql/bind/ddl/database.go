@@ -15,6 +15,7 @@ func (b *Binder) createDatabase(n *pg.CreatedbStmt) (logical.Utility, error) {
 	c := &logical.CreateDatabase{Template: desc.TemplateDatabase}
 	c.Database = desc.Database{Name: n.Dbname, Owner: b.User}
 	template, encoding := "template1", "UTF8"
+	localeOptions := map[string]string{}
 	for _, o := range n.Options {
 		d := o.GetDefElem()
 		text := optionText(d.Arg)
@@ -40,10 +41,9 @@ func (b *Binder) createDatabase(n *pg.CreatedbStmt) (logical.Utility, error) {
 			c.Database.Ctype = text
 		case "locale":
 			c.Database.Collate, c.Database.Ctype = text, text
-		case "locale_provider":
-			if text != "libc" {
-				return nil, pgerr.Unsupported("locale provider \"%s\"", text)
-			}
+			localeOptions[d.Defname] = text
+		case "locale_provider", "builtin_locale", "icu_locale", "icu_rules":
+			localeOptions[d.Defname] = text
 		case "strategy", "collation_version", "oid": // without effect here
 		case "tablespace":
 			space, err := b.Tablespace(text)
@@ -65,6 +65,10 @@ func (b *Binder) createDatabase(n *pg.CreatedbStmt) (logical.Utility, error) {
 	}
 	if encoding != "UTF8" {
 		return nil, otherEncoding(encoding, template)
+	}
+	var err error
+	if c.Database.Builtin, err = databaseProvider(localeOptions, from); err != nil {
+		return nil, err
 	}
 	c.Template = from.OID
 	if c.Database.Collate == "" {

@@ -195,10 +195,38 @@ func (a *sumFloat[T]) Result(first, n int, out *vector.Vector) error {
 
 func (a *sumFloat[T]) Size() int { return 9 * len(a.sum) }
 
+// intervalSum counts infinite inputs apart, so that a moving frame can remove them.
+type intervalSum struct {
+	finite             datetime.Interval
+	positive, negative int64
+}
+
+// update adds v if count is 1, and removes it if count is -1.
+func (s *intervalSum) update(v datetime.Interval, count int64) (err error) {
+	switch sign := v.InfSign(); {
+	case sign > 0:
+		s.positive += count
+	case sign < 0:
+		s.negative += count
+	case count > 0:
+		s.finite, err = s.finite.Add(v)
+	default:
+		s.finite, err = s.finite.Sub(v)
+	}
+	return err
+}
+
+func (s *intervalSum) total() (datetime.Interval, error) {
+	if s.positive+s.negative == 0 {
+		return s.finite, nil
+	}
+	return datetime.InfiniteInterval(int(min(s.positive, 1) - min(s.negative, 1)))
+}
+
 // sumInterval sums intervals.
 type sumInterval struct {
 	avg bool
-	sum []datetime.Interval
+	sum []intervalSum
 	n   []int64
 }
 
@@ -210,11 +238,9 @@ func (a *sumInterval) Add(groups []int32, args []*vector.Vector, sel []int32) er
 			continue
 		}
 		g := groups[k]
-		s, err := a.sum[g].Add(loop.At[datetime.Interval](args[0], int(i)))
-		if err != nil {
+		if err := a.sum[g].update(loop.At[datetime.Interval](args[0], int(i)), 1); err != nil {
 			return err
 		}
-		a.sum[g] = s
 		a.n[g]++
 	}
 	return nil
@@ -224,21 +250,19 @@ func (a *sumInterval) Remove(group int32, args []*vector.Vector, row int32) erro
 	if args[0].Null(int(row)) {
 		return nil
 	}
-	s, err := a.sum[group].Sub(loop.At[datetime.Interval](args[0], int(row)))
-	if err != nil {
+	if err := a.sum[group].update(loop.At[datetime.Interval](args[0], int(row)), -1); err != nil {
 		return err
 	}
-	a.sum[group] = s
 	a.n[group]--
 	return nil
 }
 
 func (a *sumInterval) Merge(other function.Aggregator, from, to int) error {
 	o := other.(*sumInterval)
-	s, err := a.sum[to].Add(o.sum[from])
-	a.sum[to] = s
+	a.sum[to].positive += o.sum[from].positive
+	a.sum[to].negative += o.sum[from].negative
 	a.n[to] += o.n[from]
-	return err
+	return a.sum[to].update(o.sum[from].finite, 1)
 }
 
 func (a *sumInterval) Result(first, n int, out *vector.Vector) error {
@@ -248,16 +272,16 @@ func (a *sumInterval) Result(first, n int, out *vector.Vector) error {
 			out.SetNull(i)
 			continue
 		}
-		v := a.sum[g]
-		if a.avg {
-			var err error
-			if v, err = v.Div(float64(a.n[g])); err != nil {
-				return err
-			}
+		v, err := a.sum[g].total()
+		if err == nil && a.avg {
+			v, err = v.Div(float64(a.n[g]))
+		}
+		if err != nil {
+			return err
 		}
 		loop.Put(out, i, v)
 	}
 	return nil
 }
 
-func (a *sumInterval) Size() int { return 24 * len(a.sum) }
+func (a *sumInterval) Size() int { return 40 * len(a.sum) }

@@ -24,7 +24,8 @@ func casts(t function.Table) {
 		v, ok := u.TimeTZIn(zone(c))
 		return v, ok, nil
 	})
-	t["time_interval"], t["interval_time"] = function.Map1(clock.Interval), function.Map1(interval.Time)
+	t["time_interval"] = function.Map1(clock.Interval)
+	t["interval_time"] = function.Map1E(func(v interval) (clock, error) { return v.Time(), requireFinite(v, "convert", "to") })
 	t["time_timetz"] = function.Map1C(func(c *function.Call, u clock) (clockTZ, error) { return u.TimeTZ(style(c)), nil })
 	t["timetz_time"] = function.Map1(func(u clockTZ) clock { return clock(u.Micros) })
 	t["time_scale"] = function.Map2(func(u clock, mod int32) clock { return u.Round(int(mod)) })
@@ -34,7 +35,8 @@ func casts(t function.Table) {
 	})
 	t["timestamp_scale"] = function.Map2E(scale)
 	t["timestamptz_scale"] = function.Map2E(scale)
-	t["interval_scale"] = function.Map2(interval.ApplyTypmod)
+	t["interval_scale"] = byOverflowRule(func(v interval, mod int32) (interval, error) { return v.ApplyTypmod(mod), nil },
+		interval.ApplyTypmodChecked)
 	t["timestamptz(date,time)"] = function.Map2C(func(c *function.Call, d date, u clock) (timestamp, error) {
 		local, err := d.At(u)
 		if err != nil {

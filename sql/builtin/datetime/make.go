@@ -26,8 +26,12 @@ func makers(t function.Table) {
 		return err
 	})
 	t["make_timestamptz"], t["make_timestamptz_at_timezone"] = zoned, zoned
-	t["make_interval"] = function.Row(func(_ *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-		v, err := datetime.MakeInterval(n(args, 0, i), n(args, 1, i), n(args, 2, i), n(args, 3, i), n(args, 4, i), n(args, 5, i), loop.At[float64](args[6], i))
+	t["make_interval"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+		build := datetime.MakeInterval
+		if checksOverflow(c) {
+			build = datetime.MakeIntervalChecked
+		}
+		v, err := build(n(args, 0, i), n(args, 1, i), n(args, 2, i), n(args, 3, i), n(args, 4, i), n(args, 5, i), loop.At[float64](args[6], i))
 		loop.Put(out, i, v)
 		return err
 	})

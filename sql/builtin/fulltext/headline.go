@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"datapunk/index/fulltext/analyze"
+	"datapunk/internal/compat"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -39,28 +40,33 @@ func headlines(t function.Table) {
 		}},
 	} {
 		for _, byID := range []bool{false, true} {
-			f := function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-				config := types.OID(0)
-				if byID {
-					config, args = types.OID(loop.At[int64](args[0], i)), args[1:]
-				}
-				analyzer, err := configuration(c.Env, config)
-				if err != nil {
-					return err
-				}
-				h := headline{call: c, config: analyzer, query: asked(c, args[1], i).decoded, most: 35, least: 15, short: 3, start: "<b>", stop: "</b>", between: " ... "}
-				if len(args) > 2 {
-					if err := h.choose(args[2].String(i)); err != nil {
+			kernel := func(minimal bool) function.Impl {
+				return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+					config := types.OID(0)
+					if byID {
+						config, args = types.OID(loop.At[int64](args[0], i)), args[1:]
+					}
+					analyzer, err := configuration(c.Env, config)
+					if err != nil {
 						return err
 					}
-				}
-				return kind.show(&h, args[0], i, out)
-			})
+					h := headline{call: c, config: analyzer, query: asked(c, args[1], i).decoded, most: 35, least: 15, short: 3, start: "<b>", stop: "</b>", between: " ... ",
+						minimal: minimal}
+					if len(args) > 2 {
+						if err := h.choose(args[2].String(i)); err != nil {
+							return err
+						}
+					}
+					return kind.show(&h, args[0], i, out)
+				})
+			}
 			name := "ts_headline" + kind.name
 			if byID {
 				name += "_byid"
 			}
-			t[name], t[name+"_opt"] = f, f
+			t[name] = kernel(false)
+			t.Revise(name, compat.MinimalHeadlineCovers, kernel(true))
+			t[name+"_opt"] = t[name]
 		}
 	}
 }
@@ -74,6 +80,7 @@ type headline struct {
 	short                int // letters of words that it does not end with
 	fragments            int
 	all                  bool
+	minimal              bool // a cover starts as late as possible
 	start, stop, between string
 
 	words []shown
@@ -272,6 +279,11 @@ func (h *headline) cover(from int) (first, last int, ok bool) {
 	for first = h.next(from); first >= 0 && h.query != nil; first = h.next(first + 1) {
 		for last = first; last >= 0 && last-first < longest; last = h.next(last + 1) {
 			if h.query.Holds(h.finder(first, last)) {
+				for later := h.next(first + 1); h.minimal && later >= 0 && later <= last; later = h.next(later + 1) {
+					if h.query.Holds(h.finder(later, last)) {
+						first = later
+					}
+				}
 				return first, last, true
 			}
 		}

@@ -2,9 +2,11 @@ package json
 
 import (
 	"datapunk/internal/pgerr"
+	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types/jsonb"
 	"datapunk/types/numeric"
+	"datapunk/types/vector"
 )
 
 func cannotCast(b []byte, to string) error {
@@ -15,8 +17,22 @@ func cannotCast(b []byte, to string) error {
 	return pgerr.Newf(pgerr.InvalidParameterValue, "cannot cast jsonb %s to type %s", kind, to)
 }
 
+// scalarCast makes the kernel of a cast that turns JSON null into SQL null.
+func scalarCast[R any](f func([]byte) (R, error)) function.Impl {
+	return function.Row(func(_ *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+		b := args[0].Bytes(i)
+		if jsonb.KindOf(b) == jsonb.Null {
+			out.SetNull(i)
+			return nil
+		}
+		r, err := f(b)
+		loop.Put(out, i, r)
+		return err
+	})
+}
+
 func toNumber[R any](to string, f func(numeric.Decimal) (R, error)) function.Impl {
-	return function.Map1E(func(b []byte) (R, error) {
+	return scalarCast(func(b []byte) (R, error) {
 		if jsonb.KindOf(b) != jsonb.Number {
 			var zero R
 			return zero, cannotCast(b, to)
@@ -26,7 +42,7 @@ func toNumber[R any](to string, f func(numeric.Decimal) (R, error)) function.Imp
 }
 
 func casts(t function.Table) {
-	t["jsonb_bool"] = function.Map1E(func(b []byte) (bool, error) {
+	t["jsonb_bool"] = scalarCast(func(b []byte) (bool, error) {
 		switch jsonb.KindOf(b) {
 		case jsonb.True:
 			return true, nil

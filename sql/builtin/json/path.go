@@ -1,6 +1,9 @@
 package json
 
 import (
+	"strings"
+
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -18,7 +21,7 @@ func runner(c *function.Call) *jsonpath.Runner {
 	}
 	r := &jsonpath.Runner{Float: func(s string) (float64, error) { return format.ParseFloat(s, 64, "double precision") }, Poll: c.Env.Interrupt}
 	if c.Env.Format != nil {
-		r.Style = c.Env.Format.Datetime
+		r.Style, r.Notice = c.Env.Format.Datetime, c.Env.Format.Notice
 	}
 	c.State = r
 	return r
@@ -100,4 +103,26 @@ func paths(t function.Table) {
 			return nil
 		})
 	}
+	for key, impl := range t {
+		if strings.HasPrefix(key, "jsonb_path_") {
+			t.Revise(key, compat.JSONPathZoneNames, withZoneNames(impl))
+		}
+	}
+}
+
+// withZoneNames returns the variant of a kernel whose datetime() reads zone abbreviations.
+func withZoneNames(impl function.Impl) function.Impl {
+	revised := impl
+	if impl.Set != nil {
+		revised.Set = func(c *function.Call, args []*vector.Vector) (function.Rows, error) {
+			runner(c).ZoneNames = true
+			return impl.Set(c, args)
+		}
+		return revised
+	}
+	revised.Eval = func(c *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		runner(c).ZoneNames = true
+		return impl.Eval(c, args, sel, out)
+	}
+	return revised
 }

@@ -30,7 +30,11 @@ func NewQuery(env *function.Env, n *expr.JSON, defaults [2]func() (*vector.Vecto
 }
 
 // NewRunner returns a path runner with the session's settings.
-func NewRunner(env *function.Env) *jsonpath.Runner { return runner(&function.Call{Env: env}) }
+func NewRunner(env *function.Env) *jsonpath.Runner {
+	r := runner(&function.Call{Env: env})
+	r.ZoneNames = true
+	return r
+}
 
 // hardError returns err unless it is caused by the data, so that ON ERROR may handle it.
 func hardError(err error) error {

@@ -1,6 +1,7 @@
 package math
 
 import (
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -25,6 +26,7 @@ func numerics(t function.Table) {
 	t["numeric_div_trunc"] = function.Map2E(decimal.DivTrunc)
 	t["numeric_mod"] = function.Map2E(decimal.Mod)
 	t["numeric_power"] = function.Map2E(numeric.Power)
+	t.Revise("numeric_power", compat.NumericPowerScale, function.Map2E(numeric.PowerSignificant))
 	t["numeric_log"] = function.Map2E(numeric.Log)
 	t["log(numeric)"] = function.Map1E(decimal.Log10)
 	t["log10(numeric)"] = function.Map1E(decimal.Log10)

@@ -42,6 +42,10 @@ func hashes(t function.Table) {
 			return err
 		})
 	}
+	for _, name := range []string{"bytea", "date", "bool", "xid", "xid8", "cid"} {
+		add("hash"+name+"("+name+")", "hash"+name+"extended("+name+",int8)", value)
+	}
+	add("timestamptz_hash(timestamptz)", "timestamptz_hash_extended(timestamptz,int8)", value)
 	add("hashtid", "hashtidextended", func(_ *function.Call, v *vector.Vector, i int, seed uint64, _ bool) (uint64, error) {
 		n := loop.At[int64](v, i)
 		b := binary.LittleEndian.AppendUint16(nil, uint16(n>>32))

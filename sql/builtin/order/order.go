@@ -102,6 +102,11 @@ func values(t function.Table) {
 	loop.All(t, "jsonb_", documents)
 	loop.All(t, "oidvector", vectors)
 	t["btarraycmp"], t["jsonb_cmp"], t["btoidvectorcmp"] = loop.Cmp(byType), loop.Cmp(documents), loop.Cmp(vectors)
+	t["bytea_larger(bytea,bytea)"], t["bytea_smaller(bytea,bytea)"] = loop.Pick(true, byType), loop.Pick(false, byType)
+	t["any_value_transfn(anyelement,anyelement)"] = function.Row(func(_ *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+		out.Set(i, args[0], i)
+		return nil
+	})
 	t["array_larger"], t["array_smaller"] = loop.Pick(true, byType), loop.Pick(false, byType)
 	for _, name := range strings.Fields("array_eq array_ne array_lt array_le array_gt array_ge btarraycmp array_larger array_smaller") {
 		impl := t[name]
@@ -210,6 +215,15 @@ func records(t function.Table) {
 		t["record_image_"+suffix] = function.Map2C(func(_ *function.Call, a, b []byte) (bool, error) {
 			order, err := compareImages(a, b)
 			return loop.Op(op).Holds(order), err
+		})
+	}
+	for name, sign := range map[string]int{"record_larger": 1, "record_smaller": -1} {
+		t[name+"(record,record)"] = function.Map2C(func(c *function.Call, a, b []byte) ([]byte, error) {
+			order, err := Records(c, a, b)
+			if order*sign > 0 {
+				return a, err
+			}
+			return b, err
 		})
 	}
 	t["btrecordcmp"] = function.Map2C(func(c *function.Call, a, b []byte) (int32, error) {

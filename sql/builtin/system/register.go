@@ -3,6 +3,7 @@ package system
 import (
 	"strings"
 
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -51,15 +52,28 @@ func typeName(c *function.Call, oid types.OID, mod int32, given bool) string {
 func registers(t function.Table) {
 	for _, class := range []string{"regclass", "regcollation", "regnamespace", "regoper", "regoperator", "regproc", "regprocedure", "regrole", "regtype"} {
 		t["to_"+class] = maybe(func(c *function.Call, args []*vector.Vector, i int) (int64, bool, error) {
-			found, err := register(class)(c, args[0].String(i))
+			soft := compat.SoftRegInput.In(c.Env.Format.Level)
+			found := vector.New(types.BuiltinNamed(class), 1)
+			var err error
+			if soft {
+				err = format.ParseText(c.Env.Format, found.Type, -1, args[0].String(i), found, 0)
+			} else {
+				var id types.OID
+				id, err = register(class)(c, args[0].String(i))
+				loop.Put(found, 0, int64(id))
+			}
 			if err != nil {
 				switch pgerr.Of(err).Code {
+				case pgerr.InvalidName, pgerr.InvalidTextRepresentation, pgerr.NumericValueOutOfRange:
+					if soft {
+						return 0, false, nil
+					}
 				case pgerr.UndefinedTable, pgerr.UndefinedFunction, pgerr.UndefinedObject, pgerr.UndefinedSchema, pgerr.AmbiguousFunction:
 					return 0, false, nil
 				}
 				return 0, false, err
 			}
-			return int64(found), true, nil
+			return loop.At[int64](found, 0), true, nil
 		})
 	}
 	t["to_regtypemod(text)"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (int32, bool, error) {

@@ -124,7 +124,7 @@ func sizeBytes(text string) (int64, error) {
 		return 0, err
 	}
 	if name := strings.TrimLeft(s[end:], " \t\n\r\f\v"); name != "" {
-		found := false
+		found := strings.EqualFold(name, "B")
 		for _, u := range units {
 			if strings.EqualFold(u.name, name) {
 				if d, err = d.Mul(numeric.FromInt64(1 << u.bits)); err != nil {

@@ -4,6 +4,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/collate"
 	"datapunk/types/vector"
 )
 
@@ -25,7 +26,9 @@ func versions(t function.Table) {
 			return version, ok, err
 		})
 	}
-	t["pg_collation_actual_version"] = of("collation", `SELECT CASE WHEN collprovider = 'i' THEN
+	t["pg_collation_actual_version"] = of("collation", `SELECT CASE WHEN collprovider = 'b' THEN '`+collate.BuiltinVersion+`'
+		WHEN collprovider = 'd' THEN (SELECT datcollversion FROM pg_catalog.pg_database WHERE datname = pg_catalog.current_database())
+		WHEN collprovider = 'i' THEN
 		(SELECT collversion FROM pg_catalog.pg_collation WHERE collname = 'und-x-icu' AND collnamespace = 11) END FROM pg_catalog.pg_collation WHERE oid = $1`)
 	t["pg_import_system_collations"] = function.Map1C(importCollations)
 	t["pg_database_collation_actual_version"] = of("database", "SELECT datcollversion FROM pg_catalog.pg_database WHERE oid = $1")

@@ -126,6 +126,9 @@ func moments(zoned bool) function.SetKernel {
 		if direction == 0 {
 			return nil, zeroStep()
 		}
+		if !s.step.IsFinite() {
+			return nil, pgerr.New(pgerr.InvalidParameterValue, "step size cannot be infinite")
+		}
 		s.forward = direction > 0
 		if len(args) > 3 {
 			var err error

@@ -98,8 +98,8 @@ func options(_ *function.Call, args []*vector.Vector) (function.Rows, error) {
 	}}, nil
 }
 
-func keywords(*function.Call, []*vector.Vector) (function.Rows, error) {
-	list := format.Keywords()
+func keywords(c *function.Call, _ []*vector.Vector) (function.Rows, error) {
+	list := format.Keywords(c.Env.Format.Level)
 	return &loop.Lines{Types: []*types.Type{types.Text, types.Char, types.BoolType, types.Text, types.Text}, Fill: func(cols []*vector.Vector, max int) (int, error) {
 		n := min(max, len(list))
 		for k, w := range list[:n] {

@@ -160,6 +160,9 @@ func folding(collation types.OID) func(string) string {
 	if tag, ok := collate.Language(uint32(collation)); ok {
 		return cases.Lower(tag).String
 	}
+	if collate.BuiltinLocale(uint32(collation)) == collate.ASCIIOnly {
+		return func(s string) string { return mapASCII(s, lower) }
+	}
 	return lower
 }
 

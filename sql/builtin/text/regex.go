@@ -62,7 +62,7 @@ func asciiOnly(oid types.OID) bool {
 			return c.Provider == 'c' && (c.Ctype == "C" || c.Ctype == "POSIX")
 		}
 	}
-	return false
+	return collate.BuiltinLocale(uint32(oid)) == collate.ASCIIOnly
 }
 
 // matcher is the compiled form of a pattern.

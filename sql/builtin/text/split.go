@@ -7,6 +7,7 @@ import (
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/array"
+	"datapunk/types/collate"
 	"datapunk/types/vector"
 )
 
@@ -45,7 +46,13 @@ func parts(c *function.Call, args []*vector.Vector, i int) (*vector.Vector, int,
 	if err := c.Room(int64(pieces)*each + 2*int64(len(text))); err != nil {
 		return nil, 0, err
 	}
-	list := split(text, args[1], i)
+	list, loose := split(text, args[1], i), collate.Loose(uint32(c.Collation))
+	if loose && text != "" && !args[1].Null(i) {
+		var err error
+		if list, err = collatedSplit(c, text, args[1].String(i)); err != nil {
+			return nil, 0, err
+		}
+	}
 	v := vector.New(types.Text, len(list))
 	for k, p := range list {
 		if k%rowsBetween == 0 {
@@ -53,7 +60,8 @@ func parts(c *function.Call, args []*vector.Vector, i int) (*vector.Vector, int,
 				return nil, 0, err
 			}
 		}
-		if len(args) > 2 && !args[2].Null(i) && args[2].String(i) == p {
+		if len(args) > 2 && !args[2].Null(i) &&
+			(args[2].String(i) == p || loose && collate.Compare(uint32(c.Collation), args[2].String(i), p) == 0) {
 			v.SetNull(k)
 		} else {
 			v.SetString(k, p)

@@ -44,14 +44,26 @@ func length(s string) int32 {
 	return int32(utf8.RuneCountInString(s))
 }
 
-// cased changes letters one by one, or for an ICU collation as its language does.
-func cased(plain func(string) string, rules func(language.Tag, ...cases.Option) cases.Caser) function.Impl {
-	impl := function.Map1C(func(c *function.Call, s string) (string, error) {
-		if tag, ok := collate.Language(uint32(c.Collation)); ok {
-			return rules(tag).String(s), nil
-		}
-		return plain(s), nil
-	})
+// caseRules is cases.Lower, cases.Upper or cases.Title.
+type caseRules = func(language.Tag, ...cases.Option) cases.Caser
+
+// changeCase changes letters one by one, or for an ICU collation as its language does.
+func changeCase(c *function.Call, s string, plain func(string) string, rules caseRules) string {
+	if tag, ok := collate.Language(uint32(c.Collation)); ok {
+		return rules(tag).String(s)
+	}
+	if collate.BuiltinLocale(uint32(c.Collation)) == collate.ASCIIOnly {
+		return mapASCII(s, plain)
+	}
+	return plain(s)
+}
+
+// cased makes the kernel of lower or upper.
+func cased(plain func(string) string, rules caseRules) function.Impl {
+	return infallible(function.Map1C(func(c *function.Call, s string) (string, error) { return changeCase(c, s, plain, rules), nil }))
+}
+
+func infallible(impl function.Impl) function.Impl {
 	impl.CanRaise = false
 	return impl
 }
@@ -280,15 +292,19 @@ func splitPart(s, sep string, n int32) (string, error) {
 		}
 		return "", nil
 	}
-	parts := strings.Split(s, sep)
+	return nthPart(strings.Split(s, sep), n), nil
+}
+
+// nthPart counts from 1, or from the end if n is negative.
+func nthPart(parts []string, n int32) string {
 	at := int(n) - 1
 	if n < 0 {
 		at = len(parts) + int(n)
 	}
 	if at < 0 || at >= len(parts) {
-		return "", nil
+		return ""
 	}
-	return parts[at], nil
+	return parts[at]
 }
 
 func strings_(t function.Table) {
@@ -299,7 +315,7 @@ func strings_(t function.Table) {
 	t["bit_length(text)"] = function.Map1(func(s string) int32 { return int32(8 * len(s)) })
 	t["bit_length(bytea)"] = t["bit_length(text)"]
 	t["lower"], t["upper"] = cased(lower, cases.Lower), cased(upper, cases.Upper)
-	t["initcap"] = cased(initcap, cases.Title)
+	t["initcap"] = infallible(function.Map1C(initcapUnder))
 	t["text_substr"] = function.Map3E(func(s string, from, n int32) (string, error) { return substring(s, from, n, true) })
 	t["text_substr_no_len"] = function.Map2E(func(s string, from int32) (string, error) { return substring(s, from, 0, false) })
 	t["textoverlay"] = function.Map4C(func(_ *function.Call, s, with string, from, n int32) (string, error) {

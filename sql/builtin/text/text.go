@@ -44,6 +44,7 @@ func Table() function.Table {
 	byteaConversions(t)
 	identifiers(t)
 	regexes(t)
+	nondeterministic(t)
 	for what, names := range exact {
 		for _, name := range strings.Fields(names) {
 			impl := t[name]

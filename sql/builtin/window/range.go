@@ -99,10 +99,18 @@ func inRangeNumeric(_ *function.Call, value, base, offset numeric.Decimal, sub, 
 
 func negative(v datetime.Interval) bool { return v.Cmp(datetime.Interval{}) < 0 }
 
+// cancels reports whether an infinite offset leads away from an infinite base. Every value is then in range.
+func cancels(baseInfSign int, offset datetime.Interval, sub bool) bool {
+	return !offset.IsFinite() && baseInfSign != 0 && sub == (baseInfSign > 0)
+}
+
 func inRangeTimestamp(zone func(*function.Call) *datetime.Zone) func(c *function.Call, value, base datetime.Timestamp, offset datetime.Interval, sub, less bool) (bool, error) {
 	return func(c *function.Call, value, base datetime.Timestamp, offset datetime.Interval, sub, less bool) (bool, error) {
 		if negative(offset) {
 			return false, badOffset()
+		}
+		if cancels(base.InfSign(), offset, sub) {
+			return true, nil
 		}
 		sum, err := datetime.Timestamp(0), error(nil)
 		switch z := zone(c); {
@@ -158,6 +166,9 @@ func ranges(t function.Table) {
 		if negative(offset) {
 			return false, badOffset()
 		}
+		if cancels(base.InfSign(), offset, sub) {
+			return true, nil
+		}
 		sum, err := base.Add(offset)
 		if sub {
 			sum, err = base.Sub(offset)
@@ -178,7 +189,7 @@ func ranges(t function.Table) {
 		if offset.Micros < 0 {
 			return false, badOffset()
 		}
-		delta := offset.Micros
+		delta := min(offset.Micros, math.MaxInt64/2) // far beyond any time, without overflow
 		if sub {
 			delta = -delta
 		}

@@ -1,0 +1,58 @@
+package system
+
+import (
+	"cmp"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
+	"datapunk/types"
+	"datapunk/types/collate"
+)
+
+// collations is pg_collation. Every level lists the newer collations, because pg_dump omits a COLLATE clause that it cannot resolve.
+func collations() Table {
+	return Table{Name: "pg_collation", Fill: func(r *Rows, s *Source) {
+		for o := range s.All(desc.ClassCollation) {
+			addCollation(r, s, *o.(*desc.Collation))
+		}
+		text := func(field string) string { return strings.TrimPrefix(field, `\N`) }
+		for _, p := range collate.All() {
+			c := desc.Collation{Provider: p.Provider, Encoding: p.Encoding, Collate: text(p.Collate), Ctype: text(p.Ctype), Locale: text(p.ICULocale)}
+			c.OID, c.Name, c.Schema, c.Owner = types.OID(p.OID), p.Name, types.PgCatalog, desc.Superuser
+			if c.Name == "ucs_basic" {
+				c.Provider, c.Locale, c.Collate, c.Ctype = 'b', collate.ASCIIOnly, "", ""
+			}
+			switch c.Provider {
+			case 'i':
+				c.Version = collate.Version
+			case 'b':
+				c.Version = collate.BuiltinVersion
+			}
+			addCollation(r, s, c)
+		}
+	}}
+}
+
+// libcLocales are the equivalents of the locales of the provider builtin.
+var libcLocales = map[string]string{collate.ASCIIOnly: "C", collate.UnicodeSimple: "C.utf8"}
+
+func addCollation(r *Rows, s *Source, c desc.Collation) {
+	if libc := libcLocales[c.Locale]; c.Provider == 'b' && libc != "" && !compat.BuiltinProvider.In(s.Level()) {
+		c.Provider, c.Collate, c.Ctype, c.Version = 'c', libc, libc, ""
+	}
+	var locale any
+	if c.Provider == 'i' || c.Provider == 'b' {
+		locale = cmp.Or(c.Tag, c.Locale)
+	}
+	r.Add(c.OID, c.Name, c.Schema, c.Owner, c.Provider, !c.Loose, c.Encoding, orNull(c.Collate), orNull(c.Ctype), locale, orNull(c.Version),
+		locale, nil)
+}
+
+// databaseLocale returns datlocprovider, datlocale and datcollversion.
+func databaseLocale(s *Source, d *desc.Database) (provider byte, locale, version any) {
+	if d.Builtin == "" || !compat.BuiltinProvider.In(s.Level()) {
+		return 'c', nil, nil
+	}
+	return 'b', d.Builtin, collate.BuiltinVersion
+}
