@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/token"
+	"datapunk/internal/compat"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -242,6 +243,8 @@ func (p *printer) special(n *expr.Call) bool {
 		p.write(" FROM ")
 		p.expr(a[0], false)
 		p.write(")")
+	case name == "system_user" && p.has(compat.NewSyntaxPrinted):
+		p.write("SYSTEM_USER")
 	case name == "pg_collation_for":
 		between("COLLATION FOR (")
 	case name == "xmlexists":

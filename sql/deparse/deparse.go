@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -110,7 +111,11 @@ func ShowPolicy(e expr.Expr, t *logical.TableRef, names Names, pretty bool) (str
 func ShowQuery(q *logical.Query, columns []string, names Names, pretty bool) (string, error) {
 	p := newPrinter(names, pretty)
 	p.indent = true
-	p.used["old"], p.used["new"] = true, true // the rule's own, as in PostgreSQL
+	if !p.has(compat.ViewColumnsUnqualified) {
+		p.used["old"], p.used["new"] = true, true // the rule's own, as in PostgreSQL 15
+	} else if singleSource(q) {
+		p.unqualified = &unqualifiedView{query: q, columns: columns}
+	}
 	p.query(q, columns, true)
 	return p.out.String(), p.err
 }
@@ -195,6 +200,8 @@ type printer struct {
 
 	parameters *Parameters // of the function around, or nil
 	beside     bool        // a FROM is around: parameters are qualified
+
+	unqualified *unqualifiedView // nil where columns are qualified
 }
 
 func newPrinter(names Names, pretty bool) *printer {

@@ -95,7 +95,7 @@ func (p *printer) expr(e expr.Expr, implicit bool) {
 		p.write(name)
 		return
 	}
-	if p.rowSubquery(e) {
+	if p.rowSubquery(e) || p.jsonAggregate(e) {
 		return
 	}
 	switch n := p.spelt(e).(type) {
@@ -266,6 +266,9 @@ func (p *printer) column(n *expr.Column) {
 	if name, ok := p.columns[n.ID]; ok && (p.named == nil || p.beside) {
 		if id, ok := p.sources[n.ID]; ok {
 			p.need(id)
+		}
+		if p.unqualified != nil {
+			name = p.ident(p.bare(n))
 		}
 		p.write(name)
 		return
@@ -473,10 +476,6 @@ func (p *printer) row(n *expr.Row) {
 		p.write(p.ident(n.Item), ".*")
 		return
 	}
-	if p.ownRow(n) {
-		p.write(p.ident(n.T.Name), ".*")
-		return
-	}
 	p.write("ROW(")
 	p.aloneList(n.Fields)
 	p.write(")")
@@ -505,19 +504,6 @@ func (p *printer) shadowed(alias string) bool {
 		}
 	}
 	return false
-}
-
-// ownRow tells the row of the table whose expression this is; columns it got later are not in it.
-func (p *printer) ownRow(n *expr.Row) bool {
-	if p.named == nil || n.Form != expr.Implied || n.T.Kind != types.Composite || len(n.Fields) == 0 || len(n.Fields) > len(n.T.Fields) {
-		return false
-	}
-	for i, f := range n.Fields {
-		if c, ok := f.(*expr.Column); !ok || p.named(c.ID) != n.T.Fields[i].Name {
-			return false
-		}
-	}
-	return true
 }
 
 // whole is the name of the FROM item whose row a row is, "" for any other.
@@ -600,7 +586,7 @@ func (p *printer) direction(desc, nullsFirst bool, using types.OID) {
 }
 
 func (p *printer) aggregate(n *expr.Aggregate) {
-	p.write(p.function(n.Func, token.Call), "(")
+	p.write(p.function(n.Func, forms[n.Form]), "(")
 	if n.Distinct {
 		p.write("DISTINCT ")
 	}
@@ -633,13 +619,18 @@ func (p *printer) filter(e expr.Expr) {
 }
 
 func (p *printer) window(n *expr.Window) {
-	p.write(p.function(n.Func, token.Call), "(")
+	p.write(p.function(n.Func, forms[n.Form]), "(")
 	if n.Star {
 		p.write("*")
 	} else {
 		p.arguments(n.Args, gathered(n.Func))
 	}
 	p.write(")")
+	p.over(n)
+}
+
+// over prints what follows the arguments of a window function.
+func (p *printer) over(n *expr.Window) {
 	p.filter(n.Filter)
 	p.write(" OVER ")
 	spec := p.windows[n.Spec]

@@ -43,7 +43,11 @@ func (p *printer) nameItem(f logical.FromItem) {
 		p.nameCols(f, p.storedAlias(n.Alias, n.Aliased), n.Cols)
 	case *logical.SubqueryRef:
 		if n.View == nil {
-			p.nameCols(f, n.Alias, n.Cols)
+			alias := n.Alias
+			if alias == "" && !p.stored() && !p.loose {
+				alias = "unnamed_subquery"
+			}
+			p.nameCols(f, alias, n.Cols)
 			return
 		}
 		p.noteSource(n.View, n.Cols)
@@ -229,7 +233,7 @@ func (p *printer) fromItem(f logical.FromItem) {
 		p.write("(")
 		p.nested(n.Query, nil, true)
 		p.write(")")
-		if n.Alias != "" {
+		if p.alias[f] != "" {
 			p.write(" ", alias)
 			if p.listed(f, n.ColAlias || renamed(n)) {
 				p.itemNames(f, n.Cols)

@@ -3,7 +3,9 @@ package deparse
 import (
 	"strings"
 
+	"datapunk/internal/compat"
 	"datapunk/sql/expr"
+	"datapunk/types"
 	"datapunk/types/jsonpath"
 )
 
@@ -27,6 +29,8 @@ func (p *printer) json(n *expr.JSON) {
 		}
 		if c, ok := n.Args[i].(*expr.Const); ok && n.Op <= expr.JSONValue && i == 1 && !c.Value.Null(0) {
 			p.jsonPath(c.Value.String(0))
+		} else if n.Op == expr.JSONObject && i%2 == 0 {
+			p.jsonKey(n.Args[i])
 		} else {
 			p.jsonArg(n, i)
 		}
@@ -56,6 +60,15 @@ func (p *printer) writeIf(cond bool, parts ...string) {
 func (p *printer) jsonArg(n *expr.JSON, i int) {
 	p.expr(n.Args[i], true)
 	p.writeIf(n.Formatted[i], " FORMAT JSON")
+}
+
+// jsonKey prints a key, where PostgreSQL leaves a string literal untyped.
+func (p *printer) jsonKey(e expr.Expr) {
+	if c, ok := e.(*expr.Const); ok && c.T == types.Text && p.has(compat.NewSyntaxPrinted) {
+		p.constant(c, false)
+	} else {
+		p.expr(e, true)
+	}
 }
 
 // jsonPath prints a path as a string literal without a cast.

@@ -16,6 +16,8 @@ import (
 
 // nested prints a query within another, whose aliases it must not repeat.
 func (p *printer) nested(q *logical.Query, columns []string, named bool) {
+	defer func(outer *unqualifiedView) { p.unqualified = outer }(p.unqualified)
+	p.unqualified = nil
 	used, level, windows, beside := maps.Clone(p.used), p.level, p.windows, p.beside
 	if q.Change != nil {
 		p.statement(q)
@@ -225,7 +227,8 @@ func (p *printer) values(q *logical.Query, columns []string) {
 			p.write(", ")
 			p.keyword("", -step, step, itemStep)
 		}
-		p.write(`"*VALUES*".`, p.ident("column"+number(i+1)), " AS ", p.ident(name))
+		p.writeIf(p.unqualified == nil, `"*VALUES*".`)
+		p.write(p.ident("column"+number(i+1)), " AS ", p.ident(name))
 	}
 	p.keyword(" FROM ", -step, step, 2)
 	p.write("(VALUES ")
@@ -335,7 +338,13 @@ func (p *printer) key(e expr.Expr) {
 	paren := p.pretty
 	switch n := e.(type) {
 	case *expr.Column:
+		if p.needsPrefix(n) {
+			p.write(p.columns[n.ID])
+			return
+		}
 		paren = false
+	case *expr.JSON:
+		paren = paren || !p.stored() && n.Op > expr.JSONValue && n.Op != expr.IsJSON
 	case *expr.Row:
 		paren = paren && p.whole(n) == ""
 	case *expr.Const:
@@ -376,6 +385,10 @@ func (p *printer) groupBy(q *logical.Query) {
 	}
 	for _, key := range q.Keys {
 		p.need(desc.ID{Class: desc.ClassConstraint, OID: key})
+	}
+	if v := p.unqualified; v != nil {
+		v.grouping = true
+		defer func() { v.grouping = false }()
 	}
 	p.keyword(" GROUP BY ", -step, step, 1)
 	if q.Sets == nil {
@@ -448,6 +461,9 @@ func (p *printer) orderBy(q *logical.Query) {
 		for _, t := range q.Targets {
 			if c, ok := t.Expr.(*expr.Column); ok && !t.Junk {
 				p.columns[c.ID] = `"*VALUES*".` + p.ident(t.Name)
+				if p.unqualified != nil {
+					p.bareNames[c.ID] = t.Name
+				}
 			}
 		}
 	}

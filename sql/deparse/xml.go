@@ -1,6 +1,7 @@
 package deparse
 
 import (
+	"datapunk/internal/compat"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types/xml"
@@ -59,6 +60,8 @@ func (p *printer) xml(n *expr.XML) {
 		p.write(" AS ", p.typeName(n.As, n.AsMod))
 		if n.Indent {
 			p.write(" INDENT")
+		} else if p.has(compat.NewSyntaxPrinted) {
+			p.write(" NO INDENT")
 		}
 	}
 	p.write(")")
