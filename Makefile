@@ -78,7 +78,7 @@ race-short: ## run the tests of the most concurrent code under the race detector
 	$(GO) test -race -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
 
 ##@ Long suites (test/)
-.PHONY: nightly try-package long race invariants oracle cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz access history
+.PHONY: nightly try-package long race invariants oracle levels cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz access history
 
 NIGHTLY ?= long invariants race oracle sqlfuzz access history crash corruption restores replication failover cliffs small fuzz soak
 
@@ -102,6 +102,9 @@ invariants: ## run all tests with expensive checks: batches of four rows, and me
 
 oracle: build ## run testdata/logic against a scratch PostgreSQL 15 too; any difference fails
 	@test/oracle.sh
+
+levels: quick ## the clients of PostgreSQL 15, 17 and 18 against both compatibility levels, beside real servers (needs micromamba)
+	@test/levels.sh
 
 cliffs: ## ten times the work may not take much more than ten times as long, or as much memory (testdata/cliffs); ONLY=text for some
 	CLIFFS=$${ONLY:-1} $(GO) test -count=1 -timeout 60m -v -run 'TestCliffs$$' ./server/servertest
@@ -146,7 +149,7 @@ history: ## random transactions for MINUTES (3) a LEVEL (all), the node killed n
 	@test/history.sh
 
 ##@ Benchmarks (bench/)
-.PHONY: bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-files bench-clicks bench-mixed bench-growth bench-orders bench-cluster bench-apps bench-everyday bench-forms calibrate profile
+.PHONY: bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-files bench-clicks bench-mixed bench-growth bench-orders bench-cluster bench-apps bench-everyday bench-forms bench-depend calibrate profile
 
 bench: ## Go benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
@@ -189,6 +192,9 @@ bench-everyday: build ## everyday statements, changes and DDL too, on PostgreSQL
 
 bench-forms: build ## COUNT (3000) random queries that need few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
 	@bench/forms.sh
+
+bench-depend: build ## queries of pg_depend after DDL, on PostgreSQL 15 and Datapunk: ratios
+	@bench/depend.sh
 
 calibrate: ## measure what steps of plans take, and say where the planner's costs (planner/cost) are off
 	@CALIBRATE=1 $(GO) test -count=1 -v -run 'TestCosts$$' ./server/servertest | grep -E 'µs|FAIL|panic'

@@ -91,6 +91,9 @@ func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[ex
 			if i < 0 {
 				i, value = findPattern(conds, key)
 			}
+			if i < 0 && f.Relation.Name == "pg_depend" && k.Column == index.Index.Keys[0].Column {
+				continue // queries often omit the class, and the lookup goes by the object alone
+			}
 			if i < 0 && len(columns) == 0 {
 				if i = slices.IndexFunc(conds, func(c expr.Expr) bool { return anyOf(c, key, own, &k) != nil }); i >= 0 {
 					in = conds[i].(*expr.AnyAll).Array

@@ -1,0 +1,16 @@
+# Installs the servers and clients that suites need. A suite sources this file from the project's root.
+
+# debian PACKAGE...: installs those that are missing.
+debian() {
+  dpkg -s "$@" >/dev/null 2>&1 || { apt-get update -q && apt-get install -qy --no-upgrade --no-install-recommends "$@"; } >&2
+}
+
+# conda NAME SPEC...: installs packages of conda-forge below PEERS, once, and prints the directory of their programs.
+conda() {
+  local prefix=${PEERS:-/var/tmp/datapunk-peers-$(id -u)}/$1
+  if [ ! -d "$prefix/bin" ]; then
+    command -v micromamba >/dev/null || { echo "micromamba is needed to install ${*:2}" >&2; return 1; }
+    micromamba create -qy -p "$prefix" -c conda-forge "${@:2}" >&2 || return
+  fi
+  echo "$prefix/bin"
+}
