@@ -52,8 +52,12 @@ func (s *snapshot) listed(o desc.Object) desc.Object {
 // relations iterates over the relations of the snapshot's level.
 func (s *snapshot) relations() iter.Seq[desc.Object] {
 	return func(yield func(desc.Object) bool) {
+		system := true // these come first; the others' descriptors are not touched
 		for _, o := range s.own.list(desc.ClassRelation) {
-			if o = s.listed(o); o != nil && !yield(o) {
+			if system {
+				system, o = o.ID().OID < desc.FirstUser, s.listed(o)
+			}
+			if o != nil && !yield(o) {
 				return
 			}
 		}

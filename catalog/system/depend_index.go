@@ -22,8 +22,9 @@ type dependencies []dependency
 
 // relationDependencies are the rows of one relation. They also depend on the table of an index or an owned sequence.
 type relationDependencies struct {
-	relation, table *desc.Relation
-	rows            dependencies
+	relation *desc.Relation
+	table    types.OID
+	rows     dependencies
 }
 
 // dependTable computes pg_depend.
@@ -36,7 +37,7 @@ type dependTable struct {
 // relationCache has the rows of the users' relations, in order of OID.
 type relationCache struct {
 	level compat.Level
-	list  []relationDependencies
+	list  []*relationDependencies
 }
 
 func (t *dependTable) table() Table {
@@ -65,35 +66,42 @@ func (t *dependTable) of(s *Source) *dependIndex {
 }
 
 // relations merges the snapshot's relations with the cache, and computes the rows of those that have changed.
-func (t *dependTable) relations(s *Source) []relationDependencies {
-	var cached []relationDependencies
+func (t *dependTable) relations(s *Source) []*relationDependencies {
+	var cached []*relationDependencies
 	if last := t.last.Load(); last != nil && last.level == s.Level() {
 		cached = last.list
 	}
-	list := make([]relationDependencies, 0, s.Count(desc.ClassRelation))
+	list, changed := make([]*relationDependencies, 0, s.Count(desc.ClassRelation)), map[types.OID]bool{}
 	for o := range s.All(desc.ClassRelation) {
 		r := o.(*desc.Relation)
-		now := relationDependencies{relation: r}
-		switch {
-		case r.OID < desc.FirstUser:
-			continue
-		case r.Index != nil:
-			now.table = s.Relation(r.Index.Table)
-		case r.Owned != nil:
-			now.table = s.Relation(r.Owned.OID)
-		}
-		for len(cached) > 0 && cached[0].relation.OID < r.OID {
+		for len(cached) > 0 && cached[0].relation != r && cached[0].relation.OID <= r.OID {
 			cached = cached[1:]
 		}
-		if len(cached) > 0 && cached[0].relation == r && cached[0].table == now.table {
-			list = append(list, cached[0])
-		} else {
-			list = append(list, now)
-			t.ofRelation(&list[len(list)-1].rows, s, r)
+		if len(cached) > 0 && cached[0].relation == r {
+			list, cached = append(list, cached[0]), cached[1:]
+		} else if r.OID >= desc.FirstUser {
+			list, changed[r.OID] = append(list, t.compute(s, r)), true
+		}
+	}
+	for i, d := range list {
+		if changed[d.table] && !changed[d.relation.OID] {
+			list[i] = t.compute(s, d.relation)
 		}
 	}
 	t.last.Store(&relationCache{s.Level(), list})
 	return list
+}
+
+func (t *dependTable) compute(s *Source, r *desc.Relation) *relationDependencies {
+	d := &relationDependencies{relation: r}
+	switch {
+	case r.Index != nil:
+		d.table = r.Index.Table
+	case r.Owned != nil:
+		d.table = r.Owned.OID
+	}
+	t.ofRelation(&d.rows, s, r)
+	return d
 }
 
 // dependIndex looks up the rows of one snapshot by objid (side 0) or refobjid (side 1).

@@ -74,6 +74,7 @@ func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[ex
 		return n
 	}
 	conds = slices.DeleteFunc(slices.Clone(conds), loose)
+	depend := f.Relation.Name == "pg_depend"
 	for _, oid := range f.Relation.Indexes {
 		index := s.catalog.At(f.Relation.Level).Relation(oid)
 		if index == nil || h != nil && !h.Allows(index.Name) {
@@ -91,7 +92,7 @@ func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[ex
 			if i < 0 {
 				i, value = findPattern(conds, key)
 			}
-			if i < 0 && f.Relation.Name == "pg_depend" && k.Column == index.Index.Keys[0].Column {
+			if i < 0 && depend && k.Column == index.Index.Keys[0].Column {
 				continue // queries often omit the class, and the lookup goes by the object alone
 			}
 			if i < 0 && len(columns) == 0 {
@@ -114,6 +115,10 @@ func (s *Search) systemScan(f *logical.TableRef, conds []expr.Expr, outer map[ex
 		}
 		if index.Index.Unique && len(keys) == len(index.Index.Keys) {
 			matched = 1
+		}
+		if depend && in == nil && slices.Contains(columns, index.Index.Keys[1].Column) {
+			const perObject = 4 // whatever the size of the catalog
+			matched, n.Est.Rows = min(matched, perObject), min(n.Est.Rows, perObject)
 		}
 		matched = math.Max(matched, 1)
 		if total := s.cost.SystemSeek + matched*s.cost.SystemRow; total < n.Est.Total {
