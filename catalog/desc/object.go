@@ -147,10 +147,11 @@ const (
 	Connect
 	SetParameter
 	AlterSystem
+	Maintain
 )
 
 // PrivilegeLetters has the letter of each privilege at its bit.
-const PrivilegeLetters = "arwdDxtXUCTcsA"
+const PrivilegeLetters = "arwdDxtXUCTcsAm"
 
 // Role is a role (pg_authid), with its memberships.
 type Role struct {
@@ -172,13 +173,6 @@ type Role struct {
 	AllConfig []string `json:"allconfig,omitempty"`
 	// PasswordsRequired, also of the first superuser only, ends trust for TCP connections on nodes without a pg_hba.conf.
 	PasswordsRequired bool `json:"passwordsrequired,omitempty"`
-}
-
-// Membership is one row of pg_auth_members, seen from the member.
-type Membership struct {
-	Role    types.OID `json:"role"`
-	Grantor types.OID `json:"by"`
-	Admin   bool      `json:"admin,omitempty"`
 }
 
 // Database is a database.

@@ -39,6 +39,9 @@ func RolesOf(o Object) iter.Seq[types.OID] {
 	case *Role:
 		for _, m := range o.MemberOf {
 			add(m.Role, nil)
+			if m.Tracked() {
+				add(m.Grantor, nil)
+			}
 		}
 	case *Type:
 		add(o.Owner, nil)

@@ -21,6 +21,9 @@ type Statistics struct {
 type Said struct {
 	Rows  float32 `json:"rows"`
 	Pages int32   `json:"pages"`
+	// Restored: they come from pg_restore_relation_stats, and the planner prefers the live row count of a table that has rows.
+	Restored   bool  `json:"restored,omitempty"`
+	AllVisible int32 `json:"allvisible,omitempty"`
 }
 
 // ComputedStatistics are of an expression, as if it were a column: of a key of an index, whose place is

@@ -26,6 +26,12 @@ type Subscription struct {
 	DisableOnError bool     `json:"disableonerror,omitempty"`
 	Commit         string   `json:"commit,omitempty"` // synchronous_commit; "" is off
 	Skip           int64    `json:"skip,omitempty"`   // the position of a transaction that is left out
+
+	Parallel         bool `json:"parallel,omitempty"`         // streaming = parallel
+	NoOrigin         bool `json:"noorigin,omitempty"`         // origin = none
+	AsTableOwner     bool `json:"astableowner,omitempty"`     // run_as_owner = false
+	PasswordRequired bool `json:"passwordrequired,omitempty"` // if the owner is no superuser
+	Failover         bool `json:"failover,omitempty"`
 }
 
 // ID names the subscription.

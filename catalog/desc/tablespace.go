@@ -4,7 +4,8 @@ package desc
 // as in PostgreSQL what is in a tablespace without a location does.
 type Tablespace struct {
 	Plain
-	Options []string `json:"options,omitempty"` // name=value
+	Options  []string `json:"options,omitempty"`  // name=value
+	Location string   `json:"location,omitempty"` // recorded for dumps; no rows are stored there
 }
 
 // ID names the tablespace.

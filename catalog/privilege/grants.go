@@ -119,7 +119,7 @@ func Grantor(s catalog.Snapshot, role, owner types.OID, grants []desc.Grant, wan
 		return owner, wanted
 	}
 	grantor = role
-	walk(s, role, true, func(r types.OID) bool {
+	walk(s, role, withInherit, func(r types.OID) bool {
 		options := desc.Privilege(0)
 		if r == owner {
 			options = wanted

@@ -9,8 +9,11 @@
 package privilege
 
 import (
+	"slices"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
@@ -27,7 +30,7 @@ const (
 // L large object, F foreign-data wrapper, S server, p parameter.
 var Defaults = map[byte]struct{ Public, Owner desc.Privilege }{
 	'c': {}, // column
-	'r': {0, desc.Insert | desc.Select | desc.Update | desc.Delete | desc.Truncate | desc.References | desc.Trigger},
+	'r': {0, desc.ClassicTablePrivileges | desc.Maintain},
 	's': {0, desc.Select | desc.Update | desc.Usage},
 	'd': {desc.Temporary | desc.Connect, desc.Create | desc.Temporary | desc.Connect},
 	'f': {desc.Execute, desc.Execute},
@@ -41,9 +44,17 @@ var Defaults = map[byte]struct{ Public, Owner desc.Privilege }{
 	'p': {0, desc.SetParameter | desc.AlterSystem},
 }
 
-// walk calls fn on a role and those it is a member of, once each, until fn says so;
-// inherited follows only memberships whose privileges come without SET ROLE.
-func walk(s catalog.Snapshot, role types.OID, inherited bool, fn func(types.OID) (done bool)) {
+// path selects the memberships that a search follows.
+type path uint8
+
+const (
+	anyGrant path = iota
+	withInherit
+	withSet
+)
+
+// walk calls fn on a role and those it is a member of, once each and nearest first, until fn returns true.
+func walk(s catalog.Snapshot, role types.OID, by path, fn func(types.OID) (done bool)) {
 	seen := map[types.OID]bool{role: true}
 	list := []types.OID{role}
 	for i := 0; i < len(list); i++ {
@@ -51,7 +62,7 @@ func walk(s catalog.Snapshot, role types.OID, inherited bool, fn func(types.OID)
 			return
 		}
 		r := s.Role(list[i])
-		if r == nil || inherited && r.NoInherit {
+		if r == nil {
 			continue
 		}
 		next := func(of types.OID) {
@@ -61,7 +72,12 @@ func walk(s catalog.Snapshot, role types.OID, inherited bool, fn func(types.OID)
 			}
 		}
 		for _, m := range r.MemberOf {
-			next(m.Role)
+			if by == anyGrant || by == withInherit && r.Inherits(m) || by == withSet && !m.NoSet {
+				next(m.Role)
+			}
+		}
+		if by == withInherit && r.NoInherit && !compat.MembershipOptions.In(s.Level()) {
+			continue
 		}
 		if d, ok := s.Get(desc.ClassDatabase, s.Database()).(*desc.Database); ok && d.Owner == list[i] {
 			next(DatabaseOwner)
@@ -75,9 +91,9 @@ func Superuser(s catalog.Snapshot, role types.OID) bool {
 	return r != nil && r.Superuser
 }
 
-func reaches(s catalog.Snapshot, role, of types.OID, inherited bool) bool {
+func reaches(s catalog.Snapshot, role, of types.OID, by path) bool {
 	found := false
-	walk(s, role, inherited, func(r types.OID) bool {
+	walk(s, role, by, func(r types.OID) bool {
 		found = r == of
 		return found
 	})
@@ -87,32 +103,40 @@ func reaches(s catalog.Snapshot, role, of types.OID, inherited bool) bool {
 // Member tells whether a role is another, directly or through others, or is a
 // superuser.
 func Member(s catalog.Snapshot, role, of types.OID) bool {
-	return Superuser(s, role) || reaches(s, role, of, false)
+	return Superuser(s, role) || reaches(s, role, of, anyGrant)
 }
 
 // Reaches tells whether a role is a member of another, superuser or not.
-func Reaches(s catalog.Snapshot, role, of types.OID) bool { return reaches(s, role, of, false) }
+func Reaches(s catalog.Snapshot, role, of types.OID) bool { return reaches(s, role, of, anyGrant) }
 
 // Inherits tells whether a role has the privileges of another without SET ROLE.
 func Inherits(s catalog.Snapshot, role, of types.OID) bool {
-	return Superuser(s, role) || reaches(s, role, of, true)
+	return Superuser(s, role) || reaches(s, role, of, withInherit)
 }
 
-// Admin tells whether a role may grant another.
+// CanSet reports whether a role may SET ROLE to another.
+func CanSet(s catalog.Snapshot, role, to types.OID) bool {
+	return Superuser(s, role) || reaches(s, role, to, withSet)
+}
+
+// Admin reports whether a role may grant another.
 func Admin(s catalog.Snapshot, role, of types.OID) bool {
-	if Superuser(s, role) {
-		return true
-	}
-	found := false
-	walk(s, role, false, func(x types.OID) bool {
-		if r := s.Role(x); r != nil {
-			for _, m := range r.MemberOf {
-				found = found || m.Role == of && m.Admin
-			}
+	return Superuser(s, role) || findAdmin(s, role, of, anyGrant) != 0
+}
+
+// NearestAdmin returns the nearest role that has the ADMIN option on another and whose privileges role inherits, or 0.
+func NearestAdmin(s catalog.Snapshot, role, of types.OID) types.OID {
+	return findAdmin(s, role, of, withInherit)
+}
+
+func findAdmin(s catalog.Snapshot, role, of types.OID, by path) (admin types.OID) {
+	walk(s, role, by, func(x types.OID) bool {
+		if r := s.Role(x); r != nil && slices.ContainsFunc(r.MemberOf, func(m desc.Membership) bool { return m.Role == of && m.Admin }) {
+			admin = x
 		}
-		return found
+		return admin != 0
 	})
-	return found
+	return admin
 }
 
 // Held gives what a role has on an object, and what of that it may grant. class is a
@@ -127,12 +151,15 @@ func Held(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc.G
 		grants = []desc.Grant{{Grantee: owner, Privileges: d.Owner}, {Privileges: d.Public}}
 	}
 	roles := map[types.OID]bool{}
-	walk(s, role, true, func(r types.OID) bool {
+	walk(s, role, withInherit, func(r types.OID) bool {
 		roles[r] = true
 		return false
 	})
 	for _, g := range grants {
 		if g.Grantee == 0 || roles[g.Grantee] {
+			if g.ImpliesMaintain() && g.Grantee != owner { // a grant to oneself confers nothing new
+				g.Privileges &^= desc.Maintain
+			}
 			held |= g.Privileges
 			if g.Grantee != 0 {
 				grantable |= g.Options
@@ -149,6 +176,9 @@ func Held(s catalog.Snapshot, role, owner types.OID, class byte, grants []desc.G
 		if roles[WriteAllData] {
 			held |= desc.Insert | desc.Update | desc.Delete
 		}
+	}
+	if class == 'r' && roles[desc.MaintainRole] {
+		held |= desc.Maintain
 	}
 	if class == 'n' && (roles[ReadAllData] || roles[WriteAllData]) {
 		held |= desc.Usage

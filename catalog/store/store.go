@@ -106,6 +106,11 @@ func Open(ctx context.Context, db kv.DB, system []desc.Object, domains ...*types
 	for _, st := range s.mu.databases {
 		st.addSystem(system)
 	}
+	for _, role := range desc.NewerRoles {
+		if st := s.mu.shared; !st.objects.empty() && st.objects.at(role.ID()) == nil {
+			st.put(role)
+		}
+	}
 	return s, nil
 }
 

@@ -6,16 +6,22 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
 // aclItems prints grants as aclitems: grantee=privileges/grantor.
-func aclItems(grants []desc.Grant, name func(types.OID) string) []string {
-	list := make([]string, len(grants))
-	for i, g := range grants {
+func aclItems(grants []desc.Grant, s *Source) []string {
+	list := make([]string, 0, len(grants))
+	for _, g := range grants {
+		if g.Grantee == g.Grantor && !compat.MaintainPrivilege.In(s.Level()) {
+			if g.Privileges &^= desc.Maintain; g.Privileges == 0 {
+				continue
+			}
+		}
 		var b strings.Builder
 		if g.Grantee != 0 {
-			b.WriteString(aclRole(name(g.Grantee)))
+			b.WriteString(aclRole(s.roleName(g.Grantee)))
 		}
 		b.WriteByte('=')
 		for bit, letter := range desc.PrivilegeLetters {
@@ -27,8 +33,8 @@ func aclItems(grants []desc.Grant, name func(types.OID) string) []string {
 			}
 		}
 		b.WriteByte('/')
-		b.WriteString(aclRole(name(g.Grantor)))
-		list[i] = b.String()
+		b.WriteString(aclRole(s.roleName(g.Grantor)))
+		list = append(list, b.String())
 	}
 	return list
 }

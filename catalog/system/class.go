@@ -144,7 +144,7 @@ func aclOf(s *Source, grants []desc.Grant) any {
 	if grants == nil {
 		return nil
 	}
-	return aclItems(grants, s.roleName)
+	return aclItems(grants, s)
 }
 
 // ACL is a list of grants as the catalogs show it.

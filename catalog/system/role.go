@@ -3,10 +3,12 @@ package system
 import (
 	"cmp"
 	_ "embed"
+	"slices"
 	"strconv"
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
@@ -25,7 +27,7 @@ func PredefinedRoles() []*desc.Role {
 		}
 		list = append(list, role)
 	}
-	return list
+	return append(list, desc.NewerRoles...)
 }
 
 // The predefined roles that the program itself asks for.
@@ -55,11 +57,27 @@ func limit(n *int32) int32 {
 	return *n
 }
 
+// hidesRole reports whether a role is a predefined one that the session's level lacks and that is in no membership.
+func (s *Source) hidesRole(oid types.OID) bool {
+	if compat.NewPredefinedRoles.In(s.Level()) || !slices.ContainsFunc(desc.NewerRoles, func(r *desc.Role) bool { return r.OID == oid }) {
+		return false
+	}
+	for o := range s.All(desc.ClassRole) {
+		if slices.ContainsFunc(o.(*desc.Role).MemberOf, func(m desc.Membership) bool { return m.Role == oid || o.ID().OID == oid }) {
+			return false
+		}
+	}
+	return true
+}
+
 // roles is pg_authid.
 func roles() Table {
 	return Table{Name: "pg_authid", Fill: func(r *Rows, s *Source) {
 		for o := range s.All(desc.ClassRole) {
 			x := o.(*desc.Role)
+			if s.hidesRole(x.OID) {
+				continue
+			}
 			var until any
 			if x.ValidUntil != nil {
 				until = *x.ValidUntil

@@ -260,6 +260,9 @@ func grants(text string) []desc.Grant {
 		for _, c := range letters {
 			g.Privileges |= 1 << strings.IndexRune(desc.PrivilegeLetters, c)
 		}
+		if g.ImpliesMaintain() {
+			g.Privileges |= desc.Maintain
+		}
 		list = append(list, g)
 	}
 	return list

@@ -104,8 +104,8 @@ func (x *Executor) mayComment(u *logical.Comment) (owners []types.OID, what stri
 		r := snapshot.Relation(o.Table)
 		return of(r.Owner, "relation "+r.Name)
 	case *desc.Role:
-		if me := x.me(); !me.Superuser && !(me.CreateRole && !o.Superuser) {
-			return nil, "", pgerr.Newf(pgerr.InsufficientPrivilege, "must be member of role \"%s\"", o.Name)
+		if err := x.mayCommentOnRole(o); err != nil {
+			return nil, "", err
 		}
 		return of(x.User, "")
 	case *desc.Schema:

@@ -16,8 +16,10 @@ func (x *Executor) configure(u *logical.Configure) error {
 	snapshot, me := x.Writer.Snapshot(), x.me()
 	d, _ := snapshot.Get(desc.ClassDatabase, u.Database).(*desc.Database)
 	if r := snapshot.Role(u.Role); u.Role != 0 {
-		switch {
+		switch denied := x.mayManage(r, "alter"); {
 		case me.Superuser:
+		case denied != nil && r.OID != x.User:
+			return denied
 		case r.Superuser:
 			return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to alter superusers")
 		case !me.CreateRole && r.OID != x.User:

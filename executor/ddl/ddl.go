@@ -60,6 +60,8 @@ type Executor struct {
 	Sessions        Sessions
 	// ForOwner lets functions run as the owner of a table, until restore.
 	ForOwner func(owner types.OID) (restore func())
+	// ForMaintenance is ForOwner with a safe search path, for index builds.
+	ForMaintenance func(owner types.OID) (restore func())
 	// PinSequence writes down where a sequence is. One that was never used is at its start, wherever that is.
 	PinSequence func(*desc.Relation) error
 	// CopyCells copies what is counted beside a storage to another's: a sequence's state, or

@@ -6,7 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
-	"datapunk/internal/pgerr"
+	"datapunk/internal/compat"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -29,8 +29,13 @@ func (x *Executor) defaultGrants(u *logical.DefaultGrants) error {
 		schemas = []types.OID{0}
 	}
 	for _, role := range u.Roles {
-		if !privilege.Member(x.Writer.Snapshot(), x.User, role) {
-			return pgerr.Newf(pgerr.InsufficientPrivilege, "must be member of role \"%s\"", x.Writer.Snapshot().Role(role).Name)
+		if !x.isOwner(role) {
+			if x.follows(compat.MembershipOptions) {
+				return deniedTo("change default privileges")
+			}
+			if err := x.mayBe(role); err != nil {
+				return err
+			}
 		}
 		for _, schema := range schemas {
 			if err := x.defaultGrantsOf(role, schema, &u.Grant); err != nil {
@@ -51,7 +56,7 @@ func (x *Executor) defaultGrantsOf(role, schema types.OID, u *logical.Grant) err
 	}
 	bits := u.Privileges
 	if u.All {
-		bits = privilege.Defaults[u.Class].Owner
+		bits = privilege.All(x.Writer.Snapshot(), u.Class, u.Revoke)
 	}
 	var err error
 	if g.Grants, err = x.merge(u, g.Grants, bits, role, role); err != nil {

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -157,7 +158,7 @@ func (x *Executor) grantRelation(r *desc.Relation, u *logical.Grant) error {
 	all := privilege.Defaults[on.Class].Owner
 	bits := u.Privileges
 	if u.All {
-		bits = all
+		bits = privilege.All(x.Writer.Snapshot(), on.Class, u.Revoke)
 	}
 	if bits&^all != 0 {
 		if on.Class == 'r' {
@@ -291,6 +292,9 @@ func (x *Executor) merge(u *logical.Grant, list []desc.Grant, bits desc.Privileg
 		}
 		if err != nil {
 			return nil, err
+		}
+		if grantee == owner && u.Privileges&desc.Maintain == 0 && !x.follows(compat.MaintainPrivilege) {
+			list = privilege.AlignMaintain(list, owner)
 		}
 	}
 	return list, nil

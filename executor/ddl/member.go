@@ -6,22 +6,89 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
 
-// grantRole makes roles members of others, or ends it.
+// roleGrant is a membership together with its member.
+type roleGrant struct {
+	member types.OID
+	desc.Membership
+}
+
+// roleGrants is a working copy of all memberships in one role.
+type roleGrants []roleGrant
+
+// grantsOf returns the memberships in a role.
+func (x *Executor) grantsOf(role types.OID) (list roleGrants) {
+	for o := range x.Writer.Snapshot().All(desc.ClassRole) {
+		for _, m := range o.(*desc.Role).MemberOf {
+			if m.Role == role {
+				list = append(list, roleGrant{o.ID().OID, m})
+			}
+		}
+	}
+	return list
+}
+
+// admins returns the roles whose ADMIN option derives from the bootstrap superuser by a chain of grants that avoids some members.
+func (list roleGrants) admins(avoid ...types.OID) map[types.OID]bool {
+	found := map[types.OID]bool{desc.Superuser: true}
+	for before := 0; before != len(found); {
+		before = len(found)
+		for _, g := range list {
+			if g.Admin && found[g.Authority()] && !slices.Contains(avoid, g.member) {
+				found[g.member] = true
+			}
+		}
+	}
+	return found
+}
+
+// storeGrants replaces the memberships in a role.
+func (x *Executor) storeGrants(role types.OID, list roleGrants) error {
+	byMember := map[types.OID][]desc.Membership{}
+	for _, g := range list {
+		byMember[g.member] = append(byMember[g.member], g.Membership)
+	}
+	inRole := func(m desc.Membership) bool { return m.Role == role }
+	for o := range x.Writer.Snapshot().All(desc.ClassRole) {
+		old := o.(*desc.Role)
+		if byMember[old.OID] == nil && !slices.ContainsFunc(old.MemberOf, inRole) {
+			continue
+		}
+		c := *old
+		c.MemberOf = append(slices.DeleteFunc(slices.Clone(old.MemberOf), inRole), byMember[old.OID]...)
+		slices.SortStableFunc(c.MemberOf, func(a, b desc.Membership) int { return cmp.Compare(a.Role, b.Role) }) // the search order
+		if !slices.Equal(c.MemberOf, old.MemberOf) {
+			if err := x.Writer.Put(x.Context, &c); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// grantRole runs GRANT or REVOKE of roles.
 func (x *Executor) grantRole(u *logical.GrantRole) error {
-	for _, role := range u.Roles {
-		var err error
-		switch {
-		case u.Revoke:
-			err = x.dismiss(role, u.Members, u.Admin)
-		case u.NoAdmin:
-			err = x.grantWithoutAdmin(role, u)
-		default:
-			err = x.enroll(role, u.Members, u.Grantor, u.Admin)
+	if len(u.Members) == 0 {
+		return nil
+	}
+	for _, oid := range u.Roles {
+		role, err := x.lockMembers(oid)
+		if err != nil {
+			return err
+		}
+		grantor, err := x.roleGrantor(role, u)
+		if err != nil {
+			return err
+		}
+		if u.Revoke {
+			err = x.removeMembers(role, grantor, u)
+		} else {
+			err = x.addMembers(role, grantor, u)
 		}
 		if err != nil {
 			return err
@@ -30,101 +97,152 @@ func (x *Executor) grantRole(u *logical.GrantRole) error {
 	return nil
 }
 
-// grantWithoutAdmin grants a role WITH ADMIN FALSE: members that have the admin option lose it.
-func (x *Executor) grantWithoutAdmin(role types.OID, u *logical.GrantRole) error {
-	var admins, others []types.OID
-	for _, member := range u.Members {
-		if slices.ContainsFunc(x.Writer.Snapshot().Role(member).MemberOf, func(m desc.Membership) bool { return m.Role == role && m.Admin }) {
-			admins = append(admins, member)
-		} else {
-			others = append(others, member)
-		}
+// lockMembers serializes changes to the members of a role, and returns the role.
+func (x *Executor) lockMembers(oid types.OID) (*desc.Role, error) {
+	id := desc.ID{Class: desc.ClassRole, OID: oid}
+	if err := x.Writer.Lock(x.Context, id); err != nil {
+		return nil, err
 	}
-	if err := x.enroll(role, others, u.Grantor, false); err != nil {
-		return err
+	if role := x.Writer.Snapshot().Role(oid); role != nil {
+		return role, nil
 	}
-	return x.dismiss(role, admins, true)
+	return nil, x.gone(id)
 }
 
-// mayEnroll checks who changes the members of a role: for a superuser's, that is a superuser.
-func (x *Executor) mayEnroll(r *desc.Role, grantor types.OID) error {
-	switch {
-	case x.me().Superuser:
-	case r.Superuser:
-		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to alter superusers")
-	case !x.me().CreateRole && !privilege.Admin(x.Writer.Snapshot(), grantor, r.OID):
-		return pgerr.Newf(pgerr.InsufficientPrivilege, "must have admin option on role \"%s\"", r.Name)
+// addMembers grants a role, or changes the options of existing grants. The caller has checked the user's rights.
+func (x *Executor) addMembers(role *desc.Role, grantor types.OID, u *logical.GrantRole) (err error) {
+	snapshot, list, tracked := x.Writer.Snapshot(), x.grantsOf(role.OID), x.follows(compat.MembershipGrantors)
+	if tracked && u.Admin != nil && *u.Admin && grantor != desc.Superuser &&
+		(slices.Contains(u.Members, desc.Superuser) || !list.admins(u.Members...)[grantor]) {
+		return pgerr.New(pgerr.InvalidGrantOperation, "ADMIN option cannot be granted back to your own grantor")
 	}
-	return nil
-}
-
-// enroll makes roles members of another.
-func (x *Executor) enroll(role types.OID, members []types.OID, grantor types.OID, admin bool) error {
-	if len(members) == 0 {
-		return nil
-	}
-	r := x.Writer.Snapshot().Role(role)
-	if err := x.mayEnroll(r, grantor); err != nil {
-		return err
-	}
-	switch {
-	case role == privilege.DatabaseOwner: // whose only member is who owns the database
-		return pgerr.Newf(pgerr.InternalError, "role \"%s\" cannot have explicit members", r.Name)
-	case grantor != x.User && !x.me().Superuser:
-		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to set grantor")
-	}
-	for _, member := range members {
-		c := *x.Writer.Snapshot().Role(member)
+	for _, oid := range u.Members {
+		member := snapshot.Role(oid)
 		switch {
-		case member == privilege.DatabaseOwner:
-			return pgerr.Newf(pgerr.InternalError, "role \"%s\" cannot be a member of any role", c.Name)
-		case privilege.Reaches(x.Writer.Snapshot(), role, member):
-			return pgerr.Newf(pgerr.InvalidGrantOperation, "role \"%s\" is a member of role \"%s\"", r.Name, c.Name)
+		case member == nil:
+			return x.gone(desc.ID{Class: desc.ClassRole, OID: oid})
+		case oid == privilege.DatabaseOwner:
+			return pgerr.Newf(pgerr.InternalError, "role \"%s\" cannot be a member of any role", member.Name)
+		case privilege.Reaches(snapshot, role.OID, oid):
+			return pgerr.Newf(pgerr.InvalidGrantOperation, "role \"%s\" is a member of role \"%s\"", role.Name, member.Name)
 		}
-		c.MemberOf = slices.Clone(c.MemberOf)
-		at := slices.IndexFunc(c.MemberOf, func(m desc.Membership) bool { return m.Role == role })
+		found, changed := false, false
+		for i := range list {
+			if g := &list[i]; g.member == oid && (!tracked || g.Authority() == grantor) {
+				found, changed = true, g.setOptions(member, grantor, u) || changed
+			}
+		}
 		switch {
-		case at < 0:
-			c.MemberOf = append(c.MemberOf, desc.Membership{Role: role, Grantor: grantor, Admin: admin})
-			slices.SortFunc(c.MemberOf, func(a, b desc.Membership) int { return cmp.Compare(a.Role, b.Role) }) // in which rights are looked for
-		case admin && !c.MemberOf[at].Admin:
-			c.MemberOf[at].Admin, c.MemberOf[at].Grantor = true, grantor
+		case !found:
+			g := roleGrant{oid, desc.Membership{Role: role.OID, Grantor: grantor}}
+			if g.setOptions(member, grantor, u); tracked {
+				if g.OID, err = x.Writer.NewOID(x.Context); err != nil {
+					return err
+				}
+			}
+			list = append(list, g)
+		case changed:
+		case tracked:
+			x.notice(pgerr.SuccessfulCompletion, "role \"%s\" has already been granted membership in role \"%s\" by role \"%s\"",
+				member.Name, role.Name, x.roleName(grantor))
 		default:
-			x.notice(pgerr.SuccessfulCompletion, "role \"%s\" is already a member of role \"%s\"", c.Name, r.Name)
-			continue
+			x.notice(pgerr.SuccessfulCompletion, "role \"%s\" is already a member of role \"%s\"", member.Name, role.Name)
 		}
-		if err := x.Writer.Put(x.Context, &c); err != nil {
+	}
+	return x.storeGrants(role.OID, list.untrackOrphans())
+}
+
+// setOptions applies the options that a statement names, and reports whether one of them had another value.
+func (g *roleGrant) setOptions(member *desc.Role, grantor types.OID, u *logical.GrantRole) bool {
+	old := g.Membership
+	if u.Admin != nil {
+		g.Admin = *u.Admin
+	}
+	if u.Set != nil {
+		g.NoSet = !*u.Set
+	}
+	g.Inherit = cmp.Or(u.Inherit, g.Inherit)
+	if g.Admin && !old.Admin && !g.Tracked() {
+		g.Grantor = grantor
+	}
+	return g.Admin != old.Admin || g.NoSet != old.NoSet || member.Inherits(g.Membership) != member.Inherits(old)
+}
+
+// untrackOrphans makes grants independent of a grantor that has lost the ADMIN option, so that a dump can still restore them.
+func (list roleGrants) untrackOrphans() roleGrants {
+	admins := list.admins()
+	for i := range list {
+		if !admins[list[i].Authority()] {
+			list[i].OID = 0
+		}
+	}
+	return list
+}
+
+// removeMembers revokes a role or one option. Any admin may revoke a membership that is not tracked.
+func (x *Executor) removeMembers(role *desc.Role, grantor types.OID, u *logical.GrantRole) error {
+	list, tracked := x.grantsOf(role.OID), x.follows(compat.MembershipGrantors)
+	for _, oid := range u.Members {
+		revoked := func(g roleGrant) bool {
+			return g.member == oid && (!tracked || g.Authority() == grantor || g.Grantor == grantor || !g.Tracked() && u.Grantor == 0)
+		}
+		switch found := slices.ContainsFunc(list, revoked); {
+		case !found && tracked:
+			x.warning(pgerr.Warning, "role \"%s\" has not been granted membership in role \"%s\" by role \"%s\"",
+				x.roleName(oid), role.Name, x.roleName(grantor))
+		case !found:
+			x.warning(pgerr.Warning, "role \"%s\" is not a member of role \"%s\"", x.roleName(oid), role.Name)
+		case cmp.Or(u.Admin, u.Inherit, u.Set) == nil:
+			list = slices.DeleteFunc(list, revoked)
+		default:
+			for i := range list {
+				if revoked(list[i]) {
+					list[i].setOptions(x.Writer.Snapshot().Role(oid), grantor, u)
+				}
+			}
+		}
+	}
+	admins := list.admins()
+	dependent := func(g roleGrant) bool { return !admins[g.Authority()] }
+	if u.Cascade {
+		list = slices.DeleteFunc(list, dependent)
+	} else if tracked && slices.ContainsFunc(list, dependent) {
+		return pgerr.New(pgerr.DependentObjectsStillExist, "dependent privileges exist").WithHint("Use CASCADE to revoke them too.")
+	}
+	return x.storeGrants(role.OID, list.untrackOrphans())
+}
+
+// grantsBy returns the memberships that depend on a grantor.
+func (x *Executor) grantsBy(grantor types.OID) (list []roleGrant) {
+	for o := range x.Writer.Snapshot().All(desc.ClassRole) {
+		for _, m := range o.(*desc.Role).MemberOf {
+			if m.Authority() == grantor {
+				list = append(list, roleGrant{o.ID().OID, m})
+			}
+		}
+	}
+	return list
+}
+
+// revokeGrantsBy removes the memberships that depend on a grantor, for DROP OWNED.
+func (x *Executor) revokeGrantsBy(grantor types.OID) error {
+	for _, g := range x.grantsBy(grantor) {
+		if _, err := x.lockMembers(g.Role); err != nil {
+			return err
+		}
+		list := slices.DeleteFunc(x.grantsOf(g.Role), func(g roleGrant) bool { return g.Authority() == grantor })
+		if err := x.storeGrants(g.Role, list.untrackOrphans()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// dismiss ends memberships in a role, or takes the option to grant it alone.
-func (x *Executor) dismiss(role types.OID, members []types.OID, option bool) error {
-	if len(members) == 0 {
-		return nil
+// pinInheritance returns the memberships of a role, made independent of later changes to its INHERIT attribute.
+func pinInheritance(r *desc.Role) []desc.Membership {
+	list, inherit := slices.Clone(r.MemberOf), !r.NoInherit
+	for i := range list {
+		list[i].Inherit = cmp.Or(list[i].Inherit, &inherit)
 	}
-	r := x.Writer.Snapshot().Role(role)
-	if err := x.mayEnroll(r, x.User); err != nil {
-		return err
-	}
-	for _, member := range members {
-		c := *x.Writer.Snapshot().Role(member)
-		c.MemberOf = slices.Clone(c.MemberOf)
-		at := slices.IndexFunc(c.MemberOf, func(m desc.Membership) bool { return m.Role == role })
-		switch {
-		case at < 0:
-			x.warning(pgerr.Warning, "role \"%s\" is not a member of role \"%s\"", c.Name, r.Name)
-			continue
-		case option:
-			c.MemberOf[at].Admin = false
-		default:
-			c.MemberOf = slices.Delete(c.MemberOf, at, at+1)
-		}
-		if err := x.Writer.Put(x.Context, &c); err != nil {
-			return err
-		}
-	}
-	return nil
+	return list
 }

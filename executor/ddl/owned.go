@@ -111,6 +111,9 @@ func (x *Executor) usesOf(role types.OID) ([]string, error) {
 	}); err != nil {
 		return nil, err
 	}
+	for _, g := range x.grantsBy(role) {
+		here = append(here, use{g.OID, "privileges for membership of role " + x.roleName(g.member) + " in role " + x.roleName(g.Role)})
+	}
 	slices.SortStableFunc(here, func(a, b use) int { return cmp.Compare(a.oid, b.oid) })
 	var uses []string
 	for _, u := range here {
@@ -151,10 +154,13 @@ func (x *Executor) usesOf(role types.OID) ([]string, error) {
 
 // reassignOwned gives what roles own in this database to another.
 func (x *Executor) reassignOwned(u *logical.ReassignOwned) error {
-	for _, oid := range append(slices.Clone(u.Roles), u.To) {
-		if !privilege.Inherits(x.Writer.Snapshot(), x.User, oid) {
-			return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to reassign objects")
+	for _, oid := range u.Roles {
+		if err := x.mayActFor(oid, "reassign", "owned by"); err != nil {
+			return err
 		}
+	}
+	if err := x.mayActFor(u.To, "reassign", "to"); err != nil {
+		return err
 	}
 	if slices.Contains(u.Roles, desc.Superuser) {
 		return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot reassign ownership of objects owned by role %s because they are required by the database system", x.Writer.Snapshot().Role(desc.Superuser).Name)
@@ -162,6 +168,9 @@ func (x *Executor) reassignOwned(u *logical.ReassignOwned) error {
 	snapshot := x.Writer.Snapshot()
 	for o := range snapshot.All(desc.ClassRelation) {
 		if r := o.(*desc.Relation); slices.Contains(u.Roles, r.Owner) {
+			if err := x.mayBe(u.To); err != nil { // or a view would run with the rights of a role that the user cannot become
+				return err
+			}
 			if err := x.lock(r.OID, kv.AccessExclusive); err != nil {
 				return err
 			}
@@ -207,8 +216,8 @@ func (x *Executor) reassignOwned(u *logical.ReassignOwned) error {
 func (x *Executor) dropOwned(u *logical.DropOwned) error {
 	snapshot := x.Writer.Snapshot()
 	for _, oid := range u.Roles {
-		if !privilege.Inherits(snapshot, x.User, oid) {
-			return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to drop objects")
+		if err := x.mayActFor(oid, "drop", "owned by"); err != nil {
+			return err
 		}
 	}
 	if slices.Contains(u.Roles, desc.Superuser) {
@@ -321,6 +330,9 @@ func (x *Executor) dropOwnedBy(role types.OID) (drop []desc.ID, err error) {
 		case named(g.Grants):
 			err = x.defaultGrantsOf(g.Role, g.Schema, &logical.Grant{Revoke: true, Class: g.Class, All: true, Grantees: []types.OID{role}, Cascade: true})
 		}
+	}
+	if err == nil {
+		err = x.revokeGrantsBy(role)
 	}
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -167,16 +168,15 @@ func (x *Executor) mayCreateSchema() error {
 	return privilege.Database(d).Allows(x.Writer.Snapshot(), x.User, desc.Create)
 }
 
-// mayBe checks that the user could be another role itself.
+// mayBe checks that the user could SET ROLE to another role.
 func (x *Executor) mayBe(owner types.OID) error {
-	if privilege.Member(x.Writer.Snapshot(), x.User, owner) {
+	switch snapshot := x.Writer.Snapshot(); {
+	case privilege.CanSet(snapshot, x.User, owner):
 		return nil
+	case x.follows(compat.MembershipOptions) || privilege.Member(snapshot, x.User, owner):
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be able to SET ROLE \"%s\"", x.roleName(owner))
 	}
-	name := ""
-	if r := x.Writer.Snapshot().Role(owner); r != nil {
-		name = r.Name
-	}
-	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be member of role \"%s\"", name)
+	return pgerr.Newf(pgerr.InsufficientPrivilege, "must be member of role \"%s\"", x.roleName(owner))
 }
 
 // mayGive checks that the user may give what lies in a schema to another owner.

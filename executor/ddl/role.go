@@ -5,14 +5,12 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
-
-// CREATEROLE makes, changes and drops roles, but none that is more than an ordinary one: superusers are
-// superusers' to change, and so are the attributes that let a role see or copy everything.
 
 func (x *Executor) me() *desc.Role {
 	if r := x.Writer.Snapshot().Role(x.User); r != nil {
@@ -36,17 +34,8 @@ func unreserved(name string) error {
 }
 
 func (x *Executor) createRole(u *logical.CreateRole) error {
-	me := x.me()
-	switch r := &u.Role; {
-	case me.Superuser:
-	case r.Superuser:
-		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to create superusers")
-	case r.Replication:
-		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to create replication users")
-	case r.BypassRLS:
-		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to create bypassrls users")
-	case !me.CreateRole:
-		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to create role")
+	if err := x.mayCreateRole(&u.Role); err != nil {
+		return err
 	}
 	if err := unreserved(u.Role.Name); err != nil {
 		return err
@@ -68,15 +57,17 @@ func (x *Executor) createRole(u *logical.CreateRole) error {
 	if err := x.Writer.Put(x.Context, &r); err != nil {
 		return err
 	}
-	for _, of := range u.In {
-		if err := x.enroll(of, []types.OID{r.OID}, x.User, false); err != nil {
-			return err
-		}
-	}
-	if err := x.enroll(r.OID, u.Admins, x.User, true); err != nil {
+	self, admin := []types.OID{r.OID}, true
+	if err := x.grantRole(&logical.GrantRole{Roles: u.In, Members: self}); err != nil {
 		return err
 	}
-	return x.enroll(r.OID, u.Members, x.User, false)
+	if err := x.grantToCreator(&r); err != nil {
+		return err
+	}
+	if err := x.grantRole(&logical.GrantRole{Roles: self, Members: u.Admins, Admin: &admin}); err != nil {
+		return err
+	}
+	return x.grantRole(&logical.GrantRole{Roles: self, Members: u.Members})
 }
 
 // setPassword keeps the verifier of a password; nil leaves the old one, an empty one removes it.
@@ -92,22 +83,22 @@ func (x *Executor) setPassword(r *desc.Role, password *string) error {
 }
 
 func (x *Executor) alterRole(u *logical.AlterRole) error {
-	me, r := x.me(), x.Writer.Snapshot().Role(u.Role)
-	switch {
-	case r == nil:
+	r := x.Writer.Snapshot().Role(u.Role)
+	if r == nil {
 		return pgerr.Internal("role %d is gone", u.Role)
-	case me.Superuser:
-	case r.Superuser || u.Super:
-		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to alter superuser roles or change superuser attribute")
-	case r.Replication || u.Replication:
-		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to alter replication roles or change replication attribute")
-	case u.BypassRLS:
-		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to change bypassrls attribute")
-	case !me.CreateRole && !(u.OwnOnly && r.OID == me.OID):
-		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied")
+	}
+	if err := x.mayAlterRole(r, u); err != nil {
+		return err
 	}
 	c := *r
 	u.Change(&c)
+	if r.OID == desc.Superuser && u.Super && !c.Superuser && x.follows(compat.MembershipGrantors) {
+		return pgerr.New(pgerr.FeatureNotSupported, "permission denied to alter role").
+			WithDetail("The bootstrap superuser must have the SUPERUSER attribute.")
+	}
+	if c.NoInherit != r.NoInherit && x.follows(compat.MembershipOptions) {
+		c.MemberOf = pinInheritance(r)
+	}
 	if u.NoPassword {
 		c.Password = ""
 	}
@@ -117,10 +108,7 @@ func (x *Executor) alterRole(u *logical.AlterRole) error {
 	if err := x.Writer.Put(x.Context, &c); err != nil {
 		return err
 	}
-	if u.Remove {
-		return x.dismiss(u.Role, u.Members, false)
-	}
-	return x.enroll(u.Role, u.Members, x.User, false)
+	return x.grantRole(&logical.GrantRole{Revoke: u.Remove, Roles: []types.OID{u.Role}, Members: u.Members})
 }
 
 func (x *Executor) renameRole(r *desc.Role, name string) error {
@@ -136,11 +124,13 @@ func (x *Executor) renameRole(r *desc.Role, name string) error {
 		}
 	}
 	taken, err := x.claim(desc.Lookup{Class: desc.ClassRole, Name: name})
-	switch {
+	switch denied := x.mayManage(r, "rename"); {
 	case err != nil:
 		return err
 	case taken:
 		return pgerr.Newf(pgerr.DuplicateObject, "role \"%s\" already exists", name)
+	case denied != nil:
+		return denied
 	case r.Superuser && !x.me().Superuser:
 		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to rename superusers")
 	case !x.makesRoles():
@@ -154,11 +144,15 @@ func (x *Executor) renameRole(r *desc.Role, name string) error {
 	return x.Writer.Put(x.Context, &c)
 }
 
-// dropRole drops roles that own nothing and hold no privileges.
+// dropRole drops roles that own nothing and hold no privileges. All their memberships go first, as these may depend on one of them.
 func (x *Executor) dropRole(u *logical.DropRole) error {
-	if !x.makesRoles() {
-		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to drop role")
+	if denied := deniedTo("drop role"); !x.makesRoles() {
+		if x.follows(compat.RestrictedCreateRole) {
+			return denied.WithDetail("Only roles with the CREATEROLE attribute and the ADMIN option on the target roles may drop roles.")
+		}
+		return denied
 	}
+	var pending []*desc.Role
 	for _, name := range u.Names {
 		r, _ := x.Writer.Snapshot().Find(desc.Lookup{Class: desc.ClassRole, Name: name}).(*desc.Role)
 		switch {
@@ -167,44 +161,72 @@ func (x *Executor) dropRole(u *logical.DropRole) error {
 		case r == nil:
 			x.notice(pgerr.SuccessfulCompletion, "role \"%s\" does not exist, skipping", name)
 			continue
-		case r.OID == x.User, r.OID == x.OuterUser:
-			return pgerr.New(pgerr.ObjectInUse, "current user cannot be dropped")
-		case r.OID == x.SessionUser:
-			return pgerr.New(pgerr.ObjectInUse, "session user cannot be dropped")
-		case r.Superuser && !x.me().Superuser:
-			return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to drop superusers")
-		case r.OID < desc.FirstUser:
-			return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop role %s because it is required by the database system", r.Name)
+		case slices.ContainsFunc(pending, func(p *desc.Role) bool { return p.OID == r.OID }):
+			continue
 		}
-		if err := x.lockObject(r.ID(), kv.AccessExclusive); err != nil {
+		if err := x.mayDropRole(r); err != nil {
 			return err
 		}
-		if x.object(r.ID()) == nil {
-			return x.gone(r.ID())
-		}
-		uses, err := x.usesOf(r.OID)
-		if err != nil {
+		if err := x.dropMemberships(r); err != nil {
 			return err
 		}
-		if uses != nil {
-			return pgerr.Newf(pgerr.DependentObjectsStillExist, "role \"%s\" cannot be dropped because some objects depend on it", r.Name).
-				WithDetail("%s", strings.Join(uses, "\n"))
-		}
-		for o := range x.Writer.Snapshot().All(desc.ClassRole) {
-			if m := o.(*desc.Role); slices.ContainsFunc(m.MemberOf, func(m desc.Membership) bool { return m.Role == r.OID }) {
-				c := *m
-				c.MemberOf = slices.DeleteFunc(slices.Clone(c.MemberOf), func(m desc.Membership) bool { return m.Role == r.OID })
-				if err := x.Writer.Put(x.Context, &c); err != nil {
-					return err
-				}
-			}
-		}
-		if err := x.forget(r.ID()); err != nil {
+		if x.follows(compat.MembershipGrantors) {
+			pending = append(pending, r)
+		} else if err := x.deleteRole(r); err != nil {
 			return err
 		}
-		if err := x.Writer.Delete(x.Context, r.ID()); err != nil {
+	}
+	for _, r := range pending {
+		if err := x.deleteRole(r); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func (x *Executor) mayDropRole(r *desc.Role) error {
+	switch denied := x.mayManage(r, "drop"); {
+	case r.OID == x.User, r.OID == x.OuterUser:
+		return pgerr.New(pgerr.ObjectInUse, "current user cannot be dropped")
+	case r.OID == x.SessionUser:
+		return pgerr.New(pgerr.ObjectInUse, "session user cannot be dropped")
+	case denied != nil:
+		return denied
+	case r.Superuser && !x.me().Superuser:
+		return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to drop superusers")
+	case r.OID < desc.FirstUser:
+		return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop role %s because it is required by the database system", r.Name)
+	}
+	return nil
+}
+
+// dropMemberships locks a role that is to be dropped, and removes the memberships in it and of it.
+func (x *Executor) dropMemberships(r *desc.Role) error {
+	if err := x.lockObject(r.ID(), kv.AccessExclusive); err != nil {
+		return err
+	}
+	if x.object(r.ID()) == nil {
+		return x.gone(r.ID())
+	}
+	if err := x.storeGrants(r.OID, nil); err != nil {
+		return err
+	}
+	c := *x.Writer.Snapshot().Role(r.OID)
+	c.MemberOf = nil
+	return x.Writer.Put(x.Context, &c)
+}
+
+func (x *Executor) deleteRole(r *desc.Role) error {
+	uses, err := x.usesOf(r.OID)
+	if err != nil {
+		return err
+	}
+	if uses != nil {
+		return pgerr.Newf(pgerr.DependentObjectsStillExist, "role \"%s\" cannot be dropped because some objects depend on it", r.Name).
+			WithDetail("%s", strings.Join(uses, "\n"))
+	}
+	if err := x.forget(r.ID()); err != nil {
+		return err
+	}
+	return x.Writer.Delete(x.Context, r.ID())
 }

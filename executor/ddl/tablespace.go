@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 	"strings"
 
@@ -23,6 +24,8 @@ import (
 func (x *Executor) createTablespace(u *logical.CreateTablespace) error {
 	switch {
 	case u.Location == "" && knob.AllowInPlaceTablespaces.In(x.Env.Settings):
+	case strings.Contains(u.Location, "'"):
+		return pgerr.New(pgerr.InvalidName, "tablespace location cannot contain single quotes")
 	case !strings.HasPrefix(u.Location, "/"):
 		return pgerr.New(pgerr.InvalidObjectDefinition, "tablespace location must be an absolute path")
 	}
@@ -36,18 +39,38 @@ func (x *Executor) createTablespace(u *logical.CreateTablespace) error {
 	if taken {
 		return pgerr.Newf(pgerr.DuplicateObject, "tablespace \"%s\" already exists", u.Name)
 	}
-	if u.Location != "" {
-		if _, err := os.Stat(u.Location); errors.Is(err, fs.ErrNotExist) {
-			return pgerr.Newf(pgerr.UndefinedFile, "directory \"%s\" does not exist", u.Location)
-		}
-		return pgerr.Unsupported("a tablespace outside of the data directory").WithHint("Use an empty location, with allow_in_place_tablespaces on.")
-	}
 	t := u.Tablespace
+	if u.Location != "" {
+		t.Location = path.Clean(u.Location)
+		if err := x.checkLocation(t.Location); err != nil {
+			return err
+		}
+		x.notice(pgerr.SuccessfulCompletion, "the contents of tablespace \"%s\" are stored in the data directory, not in \"%s\"", t.Name, t.Location)
+	}
 	t.Owner = cmp.Or(t.Owner, x.User)
 	if t.OID, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
 	}
 	return x.Writer.Put(x.Context, &t)
+}
+
+// checkLocation checks that the location of a new tablespace is a directory that no other tablespace has.
+func (x *Executor) checkLocation(dir string) error {
+	info, err := os.Stat(dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return pgerr.Newf(pgerr.UndefinedFile, "directory \"%s\" does not exist", dir)
+	case err != nil:
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "could not stat directory \"%s\": %v", dir, errors.Unwrap(err))
+	case !info.IsDir():
+		return pgerr.Newf(pgerr.WrongObjectType, "\"%s\" exists but is not a directory", dir)
+	}
+	for o := range x.Writer.Snapshot().All(desc.ClassTablespace) {
+		if other, err := os.Stat(o.(*desc.Tablespace).Location); err == nil && os.SameFile(info, other) {
+			return pgerr.Newf(pgerr.ObjectInUse, "directory \"%s\" already in use as a tablespace", dir)
+		}
+	}
+	return nil
 }
 
 func spaceNamed(name string) error {

@@ -33,6 +33,9 @@ var (
 	NewPredefinedRoles    = change(16, "`pg_roles` lists `pg_maintain`, `pg_create_subscription` and `pg_use_reserved_connections`.")
 	MaintainPrivilege     = change(17, "`ALL` on a table includes `MAINTAIN`, and access control lists show it as `m`.")
 	MaintenanceSearchPath = change(17, "Maintenance commands run functions with the search path `pg_catalog, pg_temp`.")
+	SubscriptionOwners    = change(16, "New subscriptions apply changes as each table's owner, and need a password unless a superuser owns them.")
+	ReindexUserTables     = change(16, "`REINDEX DATABASE` leaves out the system catalogs.")
+	ReindexEvents         = change(17, "`REINDEX` fires event triggers that have no tag filter.")
 	NewExtensionVersions  = change(17, "Bundled extensions default to the versions of PostgreSQL 17.")
 )
 

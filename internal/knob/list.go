@@ -2,6 +2,7 @@ package knob
 
 // The settings that code reads, in the order of their names.
 var (
+	AllowAlterSystem                = Flag{"allow_alter_system"}
 	AllowInPlaceTablespaces         = Flag{"allow_in_place_tablespaces"}
 	ApplicationName                 = Text{"application_name"}
 	ArrayNulls                      = Flag{"array_nulls"}
@@ -19,6 +20,7 @@ var (
 	CPUIndexTupleCost               = Real{"cpu_index_tuple_cost"}
 	CPUOperatorCost                 = Real{"cpu_operator_cost"}
 	CPUTupleCost                    = Real{"cpu_tuple_cost"}
+	CreateroleSelfGrant             = Text{"createrole_self_grant"}
 	CursorTupleFraction             = Real{"cursor_tuple_fraction"}
 	DataDirectory                   = Text{"data_directory"}
 	Advertise                       = Text{"datapunk.advertise"}
@@ -144,8 +146,10 @@ var (
 	QuoteAllIdentifiers             = Flag{"quote_all_identifiers"}
 	RandomPageCost                  = Real{"random_page_cost"}
 	RecursiveWorktableFactor        = Real{"recursive_worktable_factor"}
+	ReservedConnections             = Whole{"reserved_connections"}
 	RestrictNonsystemRelationKind   = Text{"restrict_nonsystem_relation_kind"}
 	RowSecurity                     = Flag{"row_security"}
+	ScramIterations                 = Whole{"scram_iterations"}
 	SearchPath                      = Text{"search_path"}
 	SeqPageCost                     = Real{"seq_page_cost"}
 	SessionPreloadLibraries         = Text{"session_preload_libraries"}

@@ -31,6 +31,11 @@ var old = regexp.MustCompile(`^md5[0-9a-f]{32}$`)
 // A text that is a verifier already, as psql's \password and pg_dumpall send, is kept as it is. entropy
 // gives the salt.
 func Verifier(role, password string, entropy io.Reader) (string, error) {
+	return IteratedVerifier(role, password, iterations, entropy)
+}
+
+// IteratedVerifier is Verifier with an iteration count (scram_iterations).
+func IteratedVerifier(role, password string, iterations int, entropy io.Reader) (string, error) {
 	switch {
 	case password == "" || Fits(password, "") || password == md5Text(role):
 		return "", nil

@@ -7,6 +7,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/setting"
 	ddlbind "datapunk/sql/bind/ddl"
@@ -19,6 +20,8 @@ func (g *Values) AlterSystem(n *pg.VariableSetStmt) error {
 	}
 	all := n.Kind == pg.VariableSetKind_VAR_RESET_ALL
 	switch {
+	case !knob.AllowAlterSystem.In(g):
+		return pgerr.New(pgerr.FeatureNotSupported, "ALTER SYSTEM is not allowed in this environment")
 	case g.s.Superuser():
 	case all:
 		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to perform ALTER SYSTEM RESET ALL")
@@ -29,10 +32,16 @@ func (g *Values) AlterSystem(n *pg.VariableSetStmt) error {
 		return g.node.writeAuto("", nil)
 	}
 	d := setting.Find(n.Name)
+	if d == nil && strings.Contains(n.Name, ".") && !strings.HasPrefix(strings.ToLower(n.Name), "datapunk.") {
+		if err := CheckParameter(n.Name); err != nil {
+			return err
+		}
+		d = &setting.Setting{Name: n.Name, Kind: setting.String, Context: setting.User}
+	}
 	switch {
 	case d == nil:
 		return pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", n.Name)
-	case d.Context == setting.Internal || slices.Contains(notInFile, d.Name):
+	case d.Context == setting.Internal || slices.Contains(notInFile, d.Name) || d.Name == "allow_alter_system":
 		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed", n.Name)
 	case n.Kind != pg.VariableSetKind_VAR_SET_VALUE:
 		return g.node.writeAuto(n.Name, nil)

@@ -188,6 +188,12 @@ func (g *Values) validate(d *setting.Setting, value string) (string, error) {
 				return "", InvalidValue(d, value).WithDetail("Unrecognized key word: \"%s\".", kind)
 			}
 		}
+	case "createrole_self_grant":
+		for _, option := range format.SplitNames(value) {
+			if option != "" && option != "set" && option != "inherit" {
+				return "", InvalidValue(d, value).WithDetail("Unrecognized key word: \"%s\".", option)
+			}
+		}
 	case "lc_monetary":
 		if !slices.Contains([]string{"", "C", "POSIX", "C.UTF-8", "C.utf8"}, value) {
 			return "", pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for parameter \"lc_monetary\": \"%s\"", value)

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
@@ -95,11 +96,16 @@ func (l Locks) LockTable(ctx context.Context, sql string, n *pg.LockStmt) (strin
 // lockAs locks a relation, and those that inherit from it, if a role may.
 func (l Locks) lockAs(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation, role types.OID, mode kv.Mode, family bool, wait kv.Wait) error {
 	any := desc.Update | desc.Delete | desc.Truncate
-	switch mode {
-	case kv.AccessShare:
+	switch newer := compat.MaintainPrivilege.In(snapshot.Level()); {
+	case mode == kv.AccessShare && newer:
+		any |= desc.Select | desc.Insert
+	case mode == kv.AccessShare:
 		any = desc.Select
-	case kv.RowExclusive:
+	case mode == kv.RowExclusive, mode == kv.RowShare && newer:
 		any |= desc.Insert
+	}
+	if role != rel.Owner || compat.MaintainPrivilege.In(snapshot.Level()) {
+		any |= desc.Maintain
 	}
 	if err := privilege.Relation(rel).Allows(snapshot, role, any); err != nil || rel.OID < desc.FirstUser {
 		return err

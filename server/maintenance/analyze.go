@@ -67,7 +67,7 @@ func (m Runner) analyzeTable(ctx context.Context, rel *desc.Relation, noted func
 	}
 	defer m.s.Backend().BeginProgress("ANALYZE", 0, rel)()
 	if rel.Source != nil {
-		defer m.s.AsOwner(rel.Owner)() // reading runs the checks of domains
+		defer m.s.ForMaintenance(rel.Owner)() // reading runs the checks of domains
 		found, err := utility.AnalyzeForeign(m.s.Env(), w.Snapshot(), t, computed, objects, int(knob.DefaultStatisticsTarget.In(m.s)), m.s.Random())
 		if found != nil {
 			return w.Put(ctx, found)
@@ -102,7 +102,7 @@ func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objec
 		layout[c.ID] = i
 	}
 	compile := func(text string) func(*vector.Batch, []int32) (*vector.Vector, error) {
-		defer m.s.AsOwner(t.Desc.Owner)()
+		defer m.s.ForMaintenance(t.Desc.Owner)()
 		e, fault := m.s.Binder("", snapshot).Running(text, cols)
 		var x *eval.Eval
 		if fault == nil {
@@ -116,7 +116,7 @@ func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objec
 			if denied {
 				return nil, fault
 			}
-			defer m.s.AsOwner(t.Desc.Owner)()
+			defer m.s.ForMaintenance(t.Desc.Owner)()
 			return x.Run(rows, sel)
 		}
 	}

@@ -5,10 +5,12 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/executor/ddl"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
@@ -38,7 +40,7 @@ func (m Runner) Cluster(ctx context.Context, sql string, n *pg.ClusterStmt) (str
 	if n.Relation == nil {
 		for o := range snapshot.All(desc.ClassRelation) {
 			i := o.(*desc.Relation)
-			if i.Index == nil || !i.Index.Clustered || !privilege.Inherits(snapshot, m.s.User().OID, i.Owner) {
+			if i.Index == nil || !i.Index.Clustered || !m.mayCluster(snapshot, snapshot.Relation(i.Index.Table), false) {
 				continue
 			}
 			if err := m.reportCluster(verbose, snapshot, snapshot.Relation(i.Index.Table), func() error {
@@ -77,7 +79,7 @@ func (m Runner) Cluster(ctx context.Context, sql string, n *pg.ClusterStmt) (str
 		return "", err
 	}
 	for _, part := range system.PartitionFamily(snapshot, snapshot.Relation(index)) {
-		if table := snapshot.Relation(part.Index.Table); table.Partition != nil || !m.mayVacuum(snapshot, table) {
+		if table := snapshot.Relation(part.Index.Table); table.Partition != nil || !m.mayCluster(snapshot, table, true) {
 			continue
 		}
 		if err := m.reportCluster(verbose, snapshot, snapshot.Relation(part.Index.Table), func() error {
@@ -87,4 +89,16 @@ func (m Runner) Cluster(ctx context.Context, sql string, n *pg.ClusterStmt) (str
 		}
 	}
 	return "CLUSTER", nil
+}
+
+// mayCluster reports whether CLUSTER includes a table that the statement does not name.
+func (m Runner) mayCluster(snapshot catalog.Snapshot, table *desc.Relation, partition bool) bool {
+	if privilege.MayMaintain(snapshot, m.s.User().OID, table) == nil {
+		return true
+	}
+	if !compat.MaintainPrivilege.In(snapshot.Level()) {
+		return partition && m.mayVacuum(snapshot, table)
+	}
+	m.s.Warn("permission denied to cluster \"%s\", skipping it", table.Name)
+	return false
 }

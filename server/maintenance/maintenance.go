@@ -62,8 +62,8 @@ type Session interface {
 	// PreventInBlock returns an error unless the statement is a transaction of its own.
 	PreventInBlock(command string) error
 	PreventOnStandby(command string) error
-	// AsOwner starts a security-restricted operation as the given role.
-	AsOwner(owner types.OID) (restore func())
+	// ForMaintenance starts a security-restricted operation as the given role.
+	ForMaintenance(owner types.OID) (restore func())
 	// RunStatement runs a function with the cancellation and timeout of a statement.
 	RunStatement(ctx context.Context, run func(context.Context) error) error
 	// Space returns a new memory and temporary file budget, which the caller closes.

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/executor/ddl"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
@@ -121,36 +122,30 @@ func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt) (str
 	return "REINDEX", r.table(ctx, m.s.DDL(ctx, w), rel.OID, 0)
 }
 
-// ownedRelation finds a table or an index that is the user's.
+// ownedRelation finds a table or an index that the user may maintain.
 func (m Runner) ownedRelation(sql string, snapshot catalog.Snapshot, name *pg.RangeVar, index bool) (*desc.Relation, error) {
 	rel, err := m.s.Binder(sql, snapshot).Named(name)
 	if err != nil {
 		return nil, err
 	}
-	word := "table"
 	switch {
 	case index && rel.Index == nil:
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not an index", rel.Name)
-	case index:
-		word = "index"
-	case !rel.HasRows():
+	case !index && !rel.HasRows():
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table or materialized view", rel.Name)
 	}
-	if !privilege.Inherits(snapshot, m.s.User().OID, rel.Owner) {
-		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s %s", word, rel.Name)
-	}
-	return rel, nil
+	return rel, privilege.MayMaintain(snapshot, m.s.User().OID, rel)
 }
 
 // tablesToReindex lists the tables of REINDEX SCHEMA, SYSTEM or DATABASE.
 func (m Runner) tablesToReindex(snapshot catalog.Snapshot, what, name string, concurrently bool) ([]types.OID, error) {
-	schema := types.OID(0)
+	schema, maintainer := types.OID(0), privilege.Inherits(snapshot, m.s.User().OID, desc.MaintainRole)
 	if what == "SCHEMA" {
 		o, ok := snapshot.Find(desc.Lookup{Class: desc.ClassSchema, Name: name}).(*desc.Schema)
 		if !ok {
 			return nil, pgerr.Newf(pgerr.InvalidSchemaName, "schema \"%s\" does not exist", name)
 		}
-		if !privilege.Inherits(snapshot, m.s.User().OID, o.Owner) {
+		if !maintainer && !privilege.Inherits(snapshot, m.s.User().OID, o.Owner) {
 			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of schema %s", name)
 		}
 		schema = o.OID
@@ -161,10 +156,10 @@ func (m Runner) tablesToReindex(snapshot catalog.Snapshot, what, name string, co
 		if name != "" && name != m.s.Database().Name {
 			return nil, pgerr.New(pgerr.FeatureNotSupported, "can only reindex the currently open database")
 		}
-		if !privilege.Inherits(snapshot, m.s.User().OID, m.s.Database().Owner) {
+		if !maintainer && !privilege.Inherits(snapshot, m.s.User().OID, m.s.Database().Owner) {
 			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of database %s", m.s.Database().Name)
 		}
-		if concurrently {
+		if concurrently && !compat.ReindexUserTables.In(snapshot.Level()) {
 			m.s.Warn("cannot reindex system catalogs concurrently, skipping all")
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/executor/ddl"
 	"datapunk/executor/tally"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/setting"
@@ -103,6 +104,9 @@ func (m Runner) Vacuum(ctx context.Context, sql string, n *pg.VacuumStmt) (strin
 		switch {
 		case !rel.HasRows() && (n.IsVacuumcmd || rel.Source == nil || catalog.Unreachable(snapshot, rel) != nil):
 			m.s.Warn("skipping \"%s\" --- cannot %s non-tables or special system tables", rel.Name, t.what)
+			continue
+		case !m.mayVacuum(snapshot, rel) && compat.MaintainPrivilege.In(snapshot.Level()):
+			m.s.Warn("permission denied to %s \"%s\", skipping it", t.what, rel.Name)
 			continue
 		case !m.mayVacuum(snapshot, rel):
 			who := "table or database owner"
@@ -260,9 +264,9 @@ func (t vacuumRun) lock(ctx context.Context, rel *desc.Relation) (bool, error) {
 	return false, nil
 }
 
-// mayVacuum reports whether the user owns the table or the database.
+// mayVacuum reports whether the user may maintain the table or owns the database.
 func (m Runner) mayVacuum(snapshot catalog.Snapshot, r *desc.Relation) bool {
-	return privilege.Inherits(snapshot, m.s.User().OID, r.Owner) || privilege.Inherits(snapshot, m.s.User().OID, m.s.Database().Owner)
+	return privilege.MayMaintain(snapshot, m.s.User().OID, r) == nil || privilege.Inherits(snapshot, m.s.User().OID, m.s.Database().Owner)
 }
 
 // vacuumTable removes dead row versions. Only with full does it wait for compaction to free the space.

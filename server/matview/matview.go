@@ -17,7 +17,6 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
-	"datapunk/sql/introspect"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -107,9 +106,11 @@ func (m refresher) lookup(sql string, snapshot catalog.Snapshot, name *pg.RangeV
 		return nil, err
 	case !view.HasRows():
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a table or materialized view", view.Name)
-	case !privilege.Inherits(snapshot, m.s.User().OID, view.Owner):
-		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s %s", introspect.RelKindNames[view.Kind], view.Name)
-	case view.Kind != desc.MatView:
+	}
+	if err := privilege.MayMaintain(snapshot, m.s.User().OID, view); err != nil {
+		return nil, err
+	}
+	if view.Kind != desc.MatView {
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "\"%s\" is not a materialized view", view.Name)
 	}
 	return view, nil

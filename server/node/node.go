@@ -230,8 +230,10 @@ func newEngine(ctx context.Context, db kv.DB) (*session.Engine, error) {
 	}
 	e := &session.Engine{Context: ctx, DB: db, Catalog: catalog, Functions: functions, Now: moment, Zone: zone, Start: moment(), Entropy: rand.Reader, Aside: func(work func()) { go work() },
 		Cores: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), PIDs: new(atomic.Int32),
-		Verifier: func(role, password string) (string, error) { return auth.Verifier(role, password, rand.Reader) },
-		System:   system.New(append(system.Tables(), functionTables(functions)...)...)}
+		Verifier: func(role, password string, iterations int) (string, error) {
+			return auth.IteratedVerifier(role, password, iterations, rand.Reader)
+		},
+		System: system.New(append(system.Tables(), functionTables(functions)...)...)}
 	return e.Init(), nil
 }
 

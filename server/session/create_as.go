@@ -131,7 +131,7 @@ func (s *Session) fillView(ctx context.Context, view *desc.Relation, sql string,
 	if err != nil {
 		return 0, err
 	}
-	defer s.forOwner(view.Owner)()
+	defer s.forMaintenance(view.Owner)()
 	x, err := s.prepareWith(ctx, &Prepared{sql: sql, wrap: how.wrap}, list[0].Node, nil, func(b *bind.Binder) { b.Fills, b.Expands = view.OID, expands })
 	if err != nil {
 		return 0, err

@@ -40,7 +40,7 @@ type Engine struct {
 	Entropy   io.Reader         // of random(), of UUIDs
 	Aside     func(work func()) // runs what may outlive its statement (function.Env)
 	// Verifier turns a role's password into what the catalog keeps of it, "" if that is as good as none.
-	Verifier func(role, password string) (string, error)
+	Verifier func(role, password string, iterations int) (string, error)
 	Zone     *datetime.Zone
 	// Configuration is the settings with which sessions begin, nil: the defaults.
 	Configuration *guc.Configuration

@@ -148,3 +148,5 @@ func (f facade) Encoding() *charset.Set            { return f.s.encoding }
 func (f facade) Debug(message string, args ...any) { f.s.Debug(message, args...) }
 func (f facade) Locker() kv.Session                { return f.s.kv }
 func (f facade) TextSearch() textsearch.Loader     { return textsearch.New(f) }
+
+func (f facade) ForMaintenance(owner types.OID) (restore func()) { return f.s.forMaintenance(owner) }

@@ -308,6 +308,8 @@ func (s *Session) noRoom() string {
 		return "sorry, too many clients already"
 	case free <= knob.SuperuserReservedConnections.In(s) && !s.login.Superuser:
 		return "remaining connection slots are reserved for non-replication superuser connections"
+	case free <= knob.SuperuserReservedConnections.In(s)+knob.ReservedConnections.In(s) && !s.usesReservedConnections():
+		return `remaining connection slots are reserved for roles with privileges of the "pg_use_reserved_connections" role`
 	}
 	return ""
 }

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/compat"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -113,7 +114,7 @@ func (s *Session) sessionUser() *desc.Role {
 // somebody else.
 func (s *Session) outerUser() *desc.Role {
 	if name, _ := s.vars.Lookup("role"); name != "" && name != "none" {
-		if r, roles := s.roleNamed(name); r != nil && (s.actsAs(r) || privilege.Member(roles, s.sessionUser().OID, r.OID)) {
+		if r, roles := s.roleNamed(name); r != nil && (s.actsAs(r) || privilege.CanSet(roles, s.sessionUser().OID, r.OID)) {
 			return r
 		}
 	}
@@ -149,6 +150,23 @@ func (s *Session) forOwner(owner types.OID) (restore func()) {
 	}
 }
 
+// forMaintenance is forOwner with a search path that the user cannot choose. At level 15, owners of the table or database keep theirs.
+func (s *Session) forMaintenance(owner types.OID) (restore func()) {
+	snapshot, err := s.snapshot()
+	keep := err == nil && !compat.MaintenanceSearchPath.In(snapshot.Level()) &&
+		(privilege.Inherits(snapshot, s.user.OID, owner) || privilege.Inherits(snapshot, s.user.OID, s.database.Owner))
+	leave := s.forOwner(owner)
+	const safePath = "pg_catalog, pg_temp"
+	if keep || knob.SearchPath.In(s) == safePath {
+		return leave
+	}
+	reset, _ := s.vars.Override("search_path=" + safePath) // which every role may set
+	return func() {
+		reset()
+		leave()
+	}
+}
+
 // forConstraint lets a statement of a constraint run as the owner of its table, until restore. Policies
 // do not keep rows from it, even if they hold for the owner.
 func (s *Session) forConstraint(owner types.OID) (restore func()) {
@@ -172,7 +190,7 @@ func (s *Session) mayBecome(setting, name string) error {
 		return pgerr.Newf(pgerr.InvalidParameterValue, "role \"%s\" does not exist", name)
 	}
 	if setting == "role" {
-		if !privilege.Member(snapshot, s.sessionUser().OID, r.OID) {
+		if !privilege.CanSet(snapshot, s.sessionUser().OID, r.OID) {
 			return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set role \"%s\"", name)
 		}
 		return nil
@@ -203,7 +221,7 @@ func (s *Session) verifier(role, password string) (string, error) {
 	if knob.PasswordEncryption.In(s) == "md5" {
 		password = auth.HashMD5(role, password)
 	}
-	return s.engine.Verifier(role, password)
+	return s.engine.Verifier(role, password, int(knob.ScramIterations.In(s)))
 }
 
 // AlterSuperuser passes a copy of the bootstrap superuser to change, and commits it if that reports a change.
@@ -227,4 +245,10 @@ func (e *Engine) AlterSuperuser(ctx context.Context, k kv.Session, change func(*
 	}
 	_, err = txn.Commit(ctx)
 	return err
+}
+
+// usesReservedConnections reports whether the login may take a slot of reserved_connections.
+func (s *Session) usesReservedConnections() bool {
+	roles, err := s.engine.Catalog.Latest(0)
+	return s.login.Superuser || err == nil && privilege.Inherits(roles, s.login.OID, desc.UseReservedConnectionsRole)
 }

@@ -65,6 +65,7 @@ type Setting struct {
 // table is every setting that acts here, or is often set. It is small data, read by people: keep it
 // sorted. The others of PostgreSQL come from its facts.
 var table = []Setting{
+	{Name: "allow_alter_system", Kind: Bool, Default: "on", Context: Reload},
 	{Name: "application_name", Kind: String, Context: User, Report: true},
 	{Name: "backslash_quote", Kind: Enum, Default: "safe_encoding", Context: User, Options: []string{"safe_encoding", "on", "off"}, Harmless: true},
 	{Name: "bytea_output", Kind: Enum, Default: "hex", Context: User, Options: []string{"escape", "hex"}},
@@ -75,6 +76,7 @@ var table = []Setting{
 	{Name: "cpu_index_tuple_cost", Kind: Real, Default: "0.005", Context: User, Max: math.MaxFloat64},
 	{Name: "cpu_operator_cost", Kind: Real, Default: "0.0025", Context: User, Max: math.MaxFloat64},
 	{Name: "cpu_tuple_cost", Kind: Real, Default: "0.01", Context: User, Max: math.MaxFloat64},
+	{Name: "createrole_self_grant", Kind: String, Context: User},
 	{Name: "cursor_tuple_fraction", Kind: Real, Default: "0.1", Context: User, Max: 1},
 	{Name: "datapunk.advertise", Kind: String, Context: Startup},
 	{Name: "datapunk.archive", Kind: String, Context: Reload},
@@ -186,7 +188,9 @@ var table = []Setting{
 	{Name: "random_page_cost", Kind: Real, Default: "4", Context: User, Max: math.MaxFloat64},
 	{Name: "recursive_worktable_factor", Kind: Real, Default: "10", Context: User, Min: 0.001, Max: 1e+06},
 	{Name: "role", Kind: String, Default: "none", Context: User},
+	{Name: "reserved_connections", Kind: Int, Default: "0", Context: Startup, Max: 262143},
 	{Name: "row_security", Kind: Bool, Default: "on", Context: User},
+	{Name: "scram_iterations", Kind: Int, Default: "4096", Context: User, Min: 1, Max: math.MaxInt32},
 	{Name: "search_path", Kind: String, Default: `"$user", public`, Context: User},
 	{Name: "seq_page_cost", Kind: Real, Default: "1", Context: User, Max: math.MaxFloat64},
 	{Name: "server_encoding", Kind: String, Default: "UTF8", Context: Internal, Report: true},

@@ -16,7 +16,8 @@ import (
 // privilegeBits are the names of privileges.
 var privilegeBits = map[string]desc.Privilege{"INSERT": desc.Insert, "SELECT": desc.Select, "UPDATE": desc.Update, "DELETE": desc.Delete,
 	"TRUNCATE": desc.Truncate, "REFERENCES": desc.References, "TRIGGER": desc.Trigger, "RULE": 0, "EXECUTE": desc.Execute, "USAGE": desc.Usage,
-	"CREATE": desc.Create, "TEMPORARY": desc.Temporary, "TEMP": desc.Temporary, "CONNECT": desc.Connect, "SET": desc.SetParameter, "ALTER SYSTEM": desc.AlterSystem}
+	"CREATE": desc.Create, "TEMPORARY": desc.Temporary, "TEMP": desc.Temporary, "CONNECT": desc.Connect, "SET": desc.SetParameter, "ALTER SYSTEM": desc.AlterSystem,
+	"MAINTAIN": desc.Maintain}
 
 // Has answers the has_*_privilege family.
 func (n Inspector) Has(role types.OID, class string, object types.OID, column int16, wanted string) (has, found bool, err error) {
@@ -32,6 +33,8 @@ func (n Inspector) Has(role types.OID, class string, object types.OID, column in
 		switch {
 		case option:
 			return privilege.Admin(snapshot, role, object), true, nil
+		case wanted == "SET":
+			return privilege.CanSet(snapshot, role, object), true, nil
 		case wanted == "MEMBER":
 			return privilege.Member(snapshot, role, object), true, nil
 		}

@@ -41,9 +41,10 @@ type (
 		Revoke  bool
 		Roles   []types.OID
 		Members []types.OID
-		Admin   bool // WITH ADMIN OPTION; ADMIN OPTION FOR
-		NoAdmin bool // WITH ADMIN FALSE
-		Grantor types.OID
+		// The options that the statement names; nil for the others. REVOKE … OPTION FOR sets one to false.
+		Admin, Inherit, Set *bool
+		Grantor             types.OID // GRANTED BY, or 0
+		Cascade             bool
 	}
 
 	// CreateRole makes a role. Password is as given, plain or a verifier.
@@ -60,11 +61,12 @@ type (
 	AlterRole struct {
 		Role   types.OID
 		Change func(*desc.Role)
-		// Super, Replication and BypassRLS: these attributes are named, which superusers alone may change.
-		Super, Replication, BypassRLS bool
-		Password                      *string
-		NoPassword                    bool // PASSWORD NULL
-		OwnOnly                       bool // nothing but the password
+		// These privileged attributes are named.
+		Super, Replication, BypassRLS, CreateDB bool
+		Attributes                              bool // anything but members is named
+		Password                                *string
+		NoPassword                              bool // PASSWORD NULL
+		OwnOnly                                 bool // nothing but the password
 		// Members are those of ALTER GROUP: to be added, or removed.
 		Members []types.OID
 		Remove  bool

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
@@ -26,6 +27,7 @@ var privileges = map[string]desc.Privilege{
 	"insert": desc.Insert, "select": desc.Select, "update": desc.Update, "delete": desc.Delete, "truncate": desc.Truncate,
 	"references": desc.References, "trigger": desc.Trigger, "execute": desc.Execute, "usage": desc.Usage, "create": desc.Create,
 	"temporary": desc.Temporary, "temp": desc.Temporary, "connect": desc.Connect, "set": desc.SetParameter, "alter system": desc.AlterSystem,
+	"maintain": desc.Maintain,
 }
 
 // privilegeClass describes a class of objects for GRANT: its code, keyword and privileges.
@@ -36,7 +38,7 @@ type privilegeClass struct {
 }
 
 var grantable = map[pg.ObjectType]privilegeClass{
-	pg.ObjectType_OBJECT_TABLE:    {'r', "table", desc.Insert | desc.Select | desc.Update | desc.Delete | desc.Truncate | desc.References | desc.Trigger | desc.Usage}, // a sequence may stand there
+	pg.ObjectType_OBJECT_TABLE:    {'r', "table", desc.ClassicTablePrivileges | desc.Maintain | desc.Usage}, // a sequence may stand there
 	pg.ObjectType_OBJECT_SEQUENCE: {'s', "sequence", desc.Select | desc.Update | desc.Usage},
 	pg.ObjectType_OBJECT_SCHEMA:   {'n', "schema", desc.Usage | desc.Create},
 	pg.ObjectType_OBJECT_DATABASE: {'d', "database", desc.Create | desc.Temporary | desc.Connect},
@@ -377,8 +379,8 @@ func (b *Binder) roles(list []*pg.Node) ([]types.OID, error) {
 }
 
 func (b *Binder) grantRole(n *pg.GrantRoleStmt) (logical.Utility, error) {
-	g := &logical.GrantRole{Revoke: !n.IsGrant, Grantor: b.User}
-	if n.Grantor != nil && n.IsGrant {
+	g := &logical.GrantRole{Revoke: !n.IsGrant, Cascade: n.Behavior == pg.DropBehavior_DROP_CASCADE}
+	if n.Grantor != nil && (n.IsGrant || compat.MembershipGrantors.In(b.Format.Level)) {
 		var err error
 		if g.Grantor, err = b.role(n.Grantor); err != nil {
 			return nil, err
@@ -402,26 +404,17 @@ func (b *Binder) grantRole(n *pg.GrantRoleStmt) (logical.Utility, error) {
 	return g, err
 }
 
-// membershipOption binds an option of GRANT or REVOKE of a role. A membership stores only ADMIN, so INHERIT and SET
-// are accepted only with the values that hold without them.
+// membershipOption binds an option of GRANT or REVOKE of a role.
 func (b *Binder) membershipOption(g *logical.GrantRole, d *pg.DefElem) error {
-	on := d.Arg.GetBoolean().GetBoolval()
-	differs := func(member types.OID) bool {
-		r := b.Catalog.Role(member)
-		return r != nil && r.NoInherit == on
-	}
-	switch name := d.Defname; {
-	case name == "admin":
-		g.Admin, g.NoAdmin = on || g.Revoke, !on && !g.Revoke
-	case name != "inherit" && name != "set":
-		return b.Errorf(d.Location, pgerr.SyntaxError, "unrecognized role option \"%s\"", name)
-	case g.Revoke:
-		return pgerr.Unsupported("REVOKE %s OPTION FOR", strings.ToUpper(name))
-	case name == "set" && !on:
-		return pgerr.Unsupported("role option SET FALSE")
-	case name == "inherit" && slices.ContainsFunc(g.Members, differs):
-		return pgerr.Unsupported("an INHERIT option that differs from the member's attribute").
-			WithHint("Use ALTER ROLE with INHERIT or NOINHERIT, which applies to all memberships of the role.")
+	switch on := d.Arg.GetBoolean().GetBoolval(); d.Defname {
+	case "admin":
+		g.Admin = &on
+	case "inherit":
+		g.Inherit = &on
+	case "set":
+		g.Set = &on
+	default:
+		return b.Errorf(d.Location, pgerr.SyntaxError, "unrecognized role option \"%s\"", d.Defname)
 	}
 	return nil
 }

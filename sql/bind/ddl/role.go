@@ -122,6 +122,7 @@ func (b *Binder) alterRole(n *pg.AlterRoleStmt) (logical.Utility, error) {
 	}
 	return &logical.AlterRole{Role: oid, Super: o.named["superuser"], Replication: o.named["isreplication"], BypassRLS: o.named["bypassrls"],
 		Password: o.password, NoPassword: o.noPassword, OwnOnly: o.only, Members: o.lists["rolemembers"], Remove: n.Action < 0,
+		CreateDB: o.named["createdb"], Attributes: len(o.set) > 0 || o.named["password"],
 		Change: func(r *desc.Role) {
 			for _, set := range o.set {
 				set(r)

@@ -1,8 +1,11 @@
 package system
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -12,10 +15,11 @@ import (
 )
 
 // aclLetters are the privileges' letters in the order in which they are printed.
-const aclLetters = "arwdDxtXUCTcsA"
+const aclLetters = "arwdDxtXUCTcsAm"
 
 var aclNames = map[byte]string{'a': "INSERT", 'r': "SELECT", 'w': "UPDATE", 'd': "DELETE", 'D': "TRUNCATE", 'x': "REFERENCES",
-	't': "TRIGGER", 'X': "EXECUTE", 'U': "USAGE", 'C': "CREATE", 'T': "TEMPORARY", 'c': "CONNECT", 's': "SET", 'A': "ALTER SYSTEM"}
+	't': "TRIGGER", 'X': "EXECUTE", 'U': "USAGE", 'C': "CREATE", 'T': "TEMPORARY", 'c': "CONNECT", 's': "SET", 'A': "ALTER SYSTEM",
+	'm': "MAINTAIN"}
 
 // aclEntry is one aclitem taken apart: grantee=privileges/grantor.
 type aclEntry struct {
@@ -114,6 +118,9 @@ func acls(t function.Table) {
 		if !ok {
 			return pgerr.Internal("unrecognized objtype abbreviation: %c", kind)
 		}
+		if kind == 'r' && compat.MaintainPrivilege.In(c.Env.Format.Level) {
+			rights[1] += "m"
+		}
 		owner := quoteRole(c, oid(args[1], i))
 		list := vector.New(types.Aclitem, 2)
 		n := 0
@@ -127,19 +134,18 @@ func acls(t function.Table) {
 		return nil
 	})
 	t["makeaclitem"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-		text := args[2].String(i)
-		letter := byte(0)
-		for k, name := range aclNames {
-			if strings.EqualFold(name, strings.Trim(text, " ")) {
-				letter = k
+		names, err := wanted(args[2].String(i), slices.Collect(maps.Values(aclNames)), "")
+		if err != nil {
+			return err
+		}
+		rights := ""
+		for _, letter := range []byte(aclLetters) {
+			if !slices.Contains(names, aclNames[letter]) {
+				continue
 			}
-		}
-		if letter == 0 {
-			return pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized privilege type: \"%s\"", text)
-		}
-		rights := string(letter)
-		if loop.At[bool](args[3], i) {
-			rights += "*"
+			if rights += string(letter); loop.At[bool](args[3], i) {
+				rights += "*"
+			}
 		}
 		out.SetString(i, quoteRole(c, oid(args[0], i))+"="+rights+"/"+quoteRole(c, oid(args[1], i)))
 		return nil

@@ -19,7 +19,7 @@ type class struct {
 }
 
 var classes = []class{
-	{"table", []string{"SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "RULE"}, register("regclass")},
+	{"table", []string{"SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER", "RULE", "MAINTAIN"}, register("regclass")},
 	{"sequence", []string{"USAGE", "SELECT", "UPDATE"}, register("regclass")},
 	{"any_column", []string{"SELECT", "INSERT", "UPDATE", "REFERENCES"}, register("regclass")},
 	{"column", []string{"SELECT", "INSERT", "UPDATE", "REFERENCES"}, register("regclass")},
@@ -184,7 +184,7 @@ func privileges(t function.Table) {
 			return false, false, err
 		}
 		text := strings.ReplaceAll(strings.ToUpper(args[1].String(i)), "ADMIN OPTION", "GRANT OPTION")
-		list, err := wanted(text, []string{"USAGE", "MEMBER"}, grantOption)
+		list, err := wanted(text, []string{"USAGE", "MEMBER", "SET"}, grantOption)
 		if err != nil {
 			return false, false, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized privilege type: \"%s\"", args[1].String(i))
 		}
