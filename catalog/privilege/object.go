@@ -106,3 +106,12 @@ func HasColumn(s catalog.Snapshot, role types.OID, r *desc.Relation, column int1
 func ReadsAll(s catalog.Snapshot, role types.OID, r *desc.Relation) bool {
 	return Reads(s, role, r, 0) && !Secured(s, role, r, false)
 }
+
+// CheckPasswordOption checks that only a superuser creates or changes a subscription that needs no password.
+func CheckPasswordOption(s catalog.Snapshot, role types.OID, subscription *desc.Subscription) error {
+	if subscription.PasswordRequired || Superuser(s, role) {
+		return nil
+	}
+	return pgerr.New(pgerr.InsufficientPrivilege, "password_required=false is superuser-only").
+		WithHint("Subscriptions with the password_required option set to false may only be created or modified by the superuser.")
+}

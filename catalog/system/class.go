@@ -98,7 +98,7 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 	if shared {
 		tablespace = desc.GlobalSpace
 	}
-	r.Add(c.OID, c.Name, c.Schema, c.RowType, c.OfType, c.Owner, am, FileNode(s, c), tablespace, pages, rows, 0, toastOf(s, c),
+	r.Add(c.OID, c.Name, c.Schema, c.RowType, c.OfType, c.Owner, am, FileNode(s, c), tablespace, pages, rows, allVisible(s, c), toastOf(s, c),
 		len(c.Indexes) > 0, shared, byte(orElse(c.Persistence, desc.Permanent)), kind, columns, len(c.Checks),
 		c.View != nil || len(c.Rules) > 0 || c.Kind == desc.ViewKind, len(c.Triggers) > 0 || len(c.ForeignKeys) > 0 || len(c.References) > 0 || rechecked(c), hasSubclass(s, c), c.Secured, c.Forced, c.View == nil || !c.View.Empty, replica, c.Bound != nil || c.Index != nil && c.Index.Parent != 0, 0,
 		frozenXID, minMXID, aclOf(s, c.Grants), portable(c.Options), bound)
@@ -280,4 +280,12 @@ func portable(options []string) (out []string) {
 		}
 	}
 	return out
+}
+
+// allVisible returns relallvisible, which is 0 unless it was restored: there is no visibility map.
+func allVisible(s *Source, c *desc.Relation) int32 {
+	if stored, ok := s.Get(desc.ClassStatistics, c.OID).(*desc.Statistics); ok && stored.Said != nil {
+		return stored.Said.AllVisible
+	}
+	return 0
 }

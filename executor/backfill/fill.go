@@ -67,6 +67,9 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 			return err
 		}
 	}
+	if how == nil { // once, since a change of the search path for each row would invalidate cached plans
+		defer x.ForOwner(to.Owner)()
+	}
 	view, err := x.Txn.View(x.Context)
 	if err != nil {
 		return err

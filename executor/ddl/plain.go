@@ -1,10 +1,12 @@
 package ddl
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -65,6 +67,11 @@ func (x *Executor) changePlain(id desc.ID, fn func(desc.PlainObject) error) erro
 		return err
 	}
 	if o.Lookup() != old.Lookup() {
+		if s, ok := o.(*desc.Subscription); ok && x.follows(compat.SubscriptionOwners) {
+			if err := cmp.Or(x.mayCreateSchema(), privilege.CheckPasswordOption(x.Writer.Snapshot(), x.User, s)); err != nil {
+				return err
+			}
+		}
 		taken, err := x.claim(o.Lookup())
 		if err != nil {
 			return err
@@ -90,6 +97,10 @@ func (x *Executor) givePlain(id desc.ID, to types.OID) error {
 		}
 		if s, ok := o.(*desc.ForeignServer); ok {
 			return x.giveServer(s, to)
+		}
+		if s, ok := o.(*desc.Subscription); ok && (s.PasswordRequired || x.follows(compat.SubscriptionOwners)) {
+			s.Owner = to
+			return cmp.Or(privilege.CheckPasswordOption(x.Writer.Snapshot(), x.User, s), x.mayBe(to), x.mayCreateSchema())
 		}
 		if !privilege.Superuser(x.Writer.Snapshot(), to) {
 			word := plainWords[id.Class]

@@ -268,6 +268,7 @@ func (x *Executor) say(r *row, fn func(*desc.Said)) (bool, error) {
 		said.Rows, said.Pages = vector.Of[float32](tuples)[tuples.Index(0)], vector.Of[int32](pages)[pages.Index(0)]
 	}
 	fn(&said)
+	said.Restored = false
 	now.Said = &said
 	return true, x.Writer.Put(x.Context, &now)
 }

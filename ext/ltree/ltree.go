@@ -27,6 +27,8 @@ func init() {
 	}
 	ext.Compare(t, "ltree_")
 	t["ltree_cmp"] = function.Map2(compare)
+	t["hash_ltree"] = function.Map1(func(path string) int32 { return int32(hash(path, 0)) })
+	t["hash_ltree_extended"] = function.Map2(hash)
 	paths(t)
 	operators(t)
 	indexes(t)
@@ -289,4 +291,16 @@ func common(trees []string, out *vector.Vector, i int) {
 		above = above[:n]
 	}
 	out.SetString(i, strings.Join(above, between))
+}
+
+// hash combines the hashes of a path's labels, with PostgreSQL's results.
+func hash(path string, seed int64) int64 {
+	if path == "" {
+		return 1 + seed
+	}
+	h := int64(1)
+	for _, label := range labels(path) {
+		h = 31*h + int64(loop.HashBytes([]byte(label), uint64(seed)))
+	}
+	return h
 }

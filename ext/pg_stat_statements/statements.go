@@ -22,9 +22,11 @@ const name = "pg_stat_statements"
 
 func init() {
 	ext.Register(ext.Extension{Name: name, Files: files, Start: start, Statements: &ext.StatementHook{Wants: wants, Done: count}, Functions: function.Table{
-		"pg_stat_statements_1_10":      ext.SetFunction(list),
-		"pg_stat_statements_info":      ext.Function(info),
-		"pg_stat_statements_reset_1_7": ext.Function(reset),
+		"pg_stat_statements_1_10":       ext.SetFunction(listOld),
+		"pg_stat_statements_1_11":       ext.SetFunction(list),
+		"pg_stat_statements_info":       ext.Function(info),
+		"pg_stat_statements_reset_1_7":  ext.Function(resetOld),
+		"pg_stat_statements_reset_1_11": ext.Function(reset),
 	}, Settings: []ext.Setting{
 		{Name: "pg_stat_statements.max", Kind: "integer", Default: "5000", Min: 100, Max: 1073741823, Context: "postmaster", About: "Sets the maximum number of statements tracked by pg_stat_statements."},
 		{Name: "pg_stat_statements.save", Kind: "bool", Default: "on", Context: "sighup", About: "Save pg_stat_statements statistics across server shutdowns."},
@@ -59,7 +61,7 @@ func wants(setting func(string) string) ext.StatementKinds {
 
 func count(h ext.Host, s ext.Statement) {
 	if t, err := h.State(name); err == nil {
-		t.(*table).add(s)
+		t.(*table).add(s, h.Now)
 	}
 }
 
@@ -98,11 +100,28 @@ func info(s ext.Session, _ ext.Row) (any, error) {
 	return t.info(), nil
 }
 
-// reset implements pg_stat_statements_reset(userid, dbid, queryid).
+// reset implements pg_stat_statements_reset(userid, dbid, queryid, minmax_only).
 func reset(s ext.Session, args ext.Row) (any, error) {
 	t, err := tableOf(s)
+	now := s.Host().Now()
 	if err == nil {
-		t.reset(types.OID(args.Int(0)), types.OID(args.Int(1)), args.Int(2), s.Host().Now())
+		t.reset(types.OID(args.Int(0)), types.OID(args.Int(1)), args.Int(2), len(args) > 3 && args.Bool(3), now)
 	}
+	return now, err
+}
+
+// listOld is list for version 1.10. Its columns differ only among those that are 0, and at the end.
+func listOld(s ext.Session, args ext.Row) ([]ext.Row, error) {
+	const columns = 43
+	rows, err := list(s, args)
+	for i := range rows {
+		rows[i] = rows[i][:columns]
+	}
+	return rows, err
+}
+
+// resetOld is reset for version 1.10, which returns void.
+func resetOld(s ext.Session, args ext.Row) (any, error) {
+	_, err := reset(s, args)
 	return nil, err
 }

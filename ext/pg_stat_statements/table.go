@@ -42,6 +42,7 @@ type entry struct {
 	text                           string
 	calls, rows                    int64
 	total, min, max, mean, squares float64
+	since, minMaxSince             time.Time
 }
 
 // maxCached is the longest text whose normalized form is cached.
@@ -53,7 +54,7 @@ func newTable(capacity int, now time.Time) *table {
 	return t
 }
 
-func (t *table) add(s ext.Statement) {
+func (t *table) add(s ext.Statement, now func() time.Time) {
 	t.mu.Lock()
 	n, cached := t.mu.normalized[s.Text]
 	t.mu.Unlock()
@@ -74,7 +75,8 @@ func (t *table) add(s ext.Statement) {
 		if len(t.mu.entries) >= t.capacity {
 			t.evict()
 		}
-		e = &entry{text: n.text, min: math.Inf(1)}
+		e = &entry{text: n.text, min: math.Inf(1), since: now()}
+		e.minMaxSince = e.since
 		t.mu.entries[k] = e
 	}
 	ms := float64(s.Duration) / float64(time.Millisecond)
@@ -96,13 +98,14 @@ func (t *table) evict() {
 
 // rows returns the rows of the view. visible reports whether the reader may see a user's statements.
 func (t *table) rows(texts bool, visible func(user types.OID) bool) (list []ext.Row) {
-	const columns = 43 // those on plans, buffers, WAL and JIT are 0
+	const columns = 49 // those on plans, buffers, WAL and JIT are 0
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for k, e := range t.mu.entries {
 		row := slices.Repeat(ext.Row{"0"}, columns)
 		copy(row, ext.Row{k.user, k.database, k.topLevel, k.id, e.text})
-		copy(row[11:], ext.Row{e.calls, e.total, e.min, e.max, e.mean, math.Sqrt(e.squares / float64(e.calls)), e.rows})
+		copy(row[11:], ext.Row{e.calls, e.total, min(e.min, e.max), e.max, e.mean, math.Sqrt(e.squares / float64(e.calls)), e.rows})
+		copy(row[columns-2:], ext.Row{e.since, e.minMaxSince})
 		if !visible(k.user) {
 			row[3], row[4] = nil, "<insufficient privilege>"
 		}
@@ -120,14 +123,18 @@ func (t *table) info() ext.Row {
 	return ext.Row{t.mu.evictions, t.mu.reset}
 }
 
-// reset removes the entries that match; 0 matches all.
-func (t *table) reset(user, database types.OID, id int64, now time.Time) {
+// reset removes the entries that match, or clears only their minimum and maximum; 0 matches all.
+func (t *table) reset(user, database types.OID, id int64, minMaxOnly bool, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	maps.DeleteFunc(t.mu.entries, func(k key, _ *entry) bool {
-		return (user == 0 || user == k.user) && (database == 0 || database == k.database) && (id == 0 || id == k.id)
+	maps.DeleteFunc(t.mu.entries, func(k key, e *entry) bool {
+		matches := (user == 0 || user == k.user) && (database == 0 || database == k.database) && (id == 0 || id == k.id)
+		if matches && minMaxOnly {
+			e.min, e.max, e.minMaxSince = math.Inf(1), 0, now
+		}
+		return matches && !minMaxOnly
 	})
-	if user == 0 && database == 0 && id == 0 {
+	if user == 0 && database == 0 && id == 0 && !minMaxOnly {
 		t.mu.evictions, t.mu.reset = 0, now
 	}
 }

@@ -33,6 +33,9 @@ type Session interface {
 	SearchPath(snapshot catalog.Snapshot, implicit bool) []types.OID
 	// InBlock reports whether the statement is part of a larger transaction.
 	InBlock() bool
+	User() *desc.Role
+	Replica() bool
+	AsOwner(owner types.OID) (restore func())
 	// Restricted reports whether a security-restricted operation is running.
 	Restricted() bool
 	// Space returns a new memory and temporary file budget, which the caller closes.
@@ -102,6 +105,14 @@ func (d *Checks) isDeferred(c op.Constraint) bool {
 func (d *Checks) Add(duty *op.Duty, note []byte) error {
 	switch {
 	case !d.isDeferred(duty.Constraint):
+	case d.s.Restricted() && d.s.Replica(): // a subscription defers the keys of a table while it acts as its owner
+		asOwner, owner := *duty, d.s.User().OID
+		run := duty.Run
+		asOwner.Run = func(note []byte) error {
+			defer d.s.AsOwner(owner)()
+			return run(note)
+		}
+		return d.deferred.Add(&d.store, &asOwner, note)
 	case d.s.Restricted(): // it would run for whoever ends the transaction
 		duty = &op.Duty{Env: duty.Env, Run: func([]byte) error {
 			return pgerr.New(pgerr.InsufficientPrivilege, "cannot fire deferred trigger within security-restricted operation")

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/call"
@@ -140,12 +141,13 @@ func (ev *State) fire(ctx context.Context, h *command, event string) error {
 	if err != nil {
 		return err
 	}
+	unfiltered := h.tag != "REINDEX" || compat.ReindexEvents.In(snapshot.Level())
 	var list []*desc.EventTrigger
 	for o := range snapshot.All(desc.ClassEventTrigger) {
 		t := o.(*desc.EventTrigger)
 		replica := ev.s.Replica()
 		fires := t.Enabled == 'A' || t.Enabled == 'R' && replica || (t.Enabled == 'O' || t.Enabled == 0) && !replica
-		if t.Event == event && fires && (t.Tags == nil || slices.Contains(t.Tags, h.tag)) {
+		if t.Event == event && fires && (t.Tags == nil && unfiltered || slices.Contains(t.Tags, h.tag)) {
 			list = append(list, t)
 		}
 	}

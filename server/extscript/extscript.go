@@ -31,6 +31,7 @@ type Session interface {
 	Setting(name string) string
 	Notice(e *pgerr.Error)
 	DDL(ctx context.Context, w catalog.Writer) *ddl.Executor
+	Catalog() (catalog.Snapshot, error)
 	CatalogWriter() (catalog.Writer, error)
 	SearchPath(snapshot catalog.Snapshot, implicit bool) []types.OID
 	// TempSchema returns the session's temporary schema if find knows it, else 0.
@@ -153,7 +154,7 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 	}
 	version := u.Version
 	if version == "" {
-		version = c.Default
+		version = in.defaultVersion(c)
 	}
 	if version == "" {
 		return pgerr.New(pgerr.InvalidParameterValue, "version to install must be specified")
@@ -285,7 +286,7 @@ func (in *Installer) Update(ctx context.Context, w catalog.Writer, u *logical.Up
 		return err
 	}
 	if to == "" {
-		to = c.Default
+		to = in.defaultVersion(c)
 	}
 	if to == e.Version {
 		n := pgerr.Newf(pgerr.SuccessfulCompletion, "version \"%s\" of extension \"%s\" is already installed", to, e.Name)
@@ -343,6 +344,14 @@ func (in *Installer) runScript(ctx context.Context, w catalog.Writer, c *ext.Con
 	home := format.QuoteIdent(w.Snapshot().Schema(e.Schema).Name)
 	if !c.Relocatable {
 		text = strings.ReplaceAll(text, "@extschema@", home)
+	}
+	for _, oid := range e.Requires {
+		other := w.Snapshot().Get(desc.ClassExtension, oid).(*desc.Extension)
+		marker, schema := "@extschema:"+other.Name+"@", w.Snapshot().Schema(other.Schema).Name
+		if strings.Contains(text, marker) && strings.ContainsAny(schema, `"$'\`) {
+			return pgerr.Newf(pgerr.InvalidTextRepresentation, `invalid character in extension "%s" schema: must not contain any of ""$'\"`, other.Name)
+		}
+		text = strings.ReplaceAll(text, marker, format.QuoteIdent(schema))
 	}
 	if c.Module != "" {
 		text = strings.ReplaceAll(text, "MODULE_PATHNAME", c.Module)
@@ -413,7 +422,7 @@ func (in *Installer) Available(source string) [][]any {
 	}
 	for _, c := range in.controlPath().All() {
 		if !versions {
-			rows = append(rows, []any{c.Name, nullIfEmpty(c.Default), nullIfEmpty(c.Comment)})
+			rows = append(rows, []any{c.Name, nullIfEmpty(in.defaultVersion(c)), nullIfEmpty(c.Comment)})
 			continue
 		}
 		for _, v := range c.Versions() {

@@ -12,20 +12,20 @@ import (
 
 // Rules are those of pg_hba.conf, of which the first that fits counts, and the user name maps of pg_ident.conf.
 type Rules struct {
-	File, MapFile string
-	List          []*Rule
-	Maps          []*Mapping
+	File string
+	List []*Rule
+	Maps []*Mapping
 }
 
 // Read reads the two files; without the second one there are no maps. What is wrong with a single line is in it.
 func Read(file, maps string) (*Rules, error) {
-	r := &Rules{File: file, MapFile: maps}
-	list, err := lines(file)
+	r := &Rules{File: file}
+	list, err := expandedLines(file)
 	if err != nil {
 		return nil, err
 	}
 	for _, l := range list {
-		r.List = append(r.List, rule(file, l))
+		r.List = append(r.List, rule(l))
 	}
 	r.Maps, err = ReadMaps(maps)
 	return r, err
@@ -35,12 +35,12 @@ func Read(file, maps string) (*Rules, error) {
 func (r *Rules) Problems() (list []string) {
 	for _, x := range r.List {
 		if x.Problem != "" {
-			list = append(list, fmt.Sprintf("%s (line %d of configuration file \"%s\")", x.Problem, x.Line, r.File))
+			list = append(list, fmt.Sprintf("%s (line %d of configuration file \"%s\")", x.Problem, x.Line, x.File))
 		}
 	}
 	for _, m := range r.Maps {
 		if m.Problem != "" {
-			list = append(list, fmt.Sprintf("%s (line %d of configuration file \"%s\")", m.Problem, m.Line, r.MapFile))
+			list = append(list, fmt.Sprintf("%s (line %d of configuration file \"%s\")", m.Problem, m.Line, m.File))
 		}
 	}
 	if len(r.List) == 0 {
@@ -85,7 +85,7 @@ func (c *Client) asks(w word) bool {
 	case w.is("samerole"), w.is("samegroup"):
 		return c.Member(c.Database)
 	}
-	return w.text == c.Database && !w.is("replication")
+	return w.matches(c.Database) && !w.is("replication")
 }
 
 // named tells whether a word of a rule means the client's role.
@@ -93,7 +93,7 @@ func (c *Client) named(w word) bool {
 	if group, is := strings.CutPrefix(w.text, "+"); is && !w.quoted {
 		return c.Member(group)
 	}
-	return w.is("all") || w.text == c.User
+	return w.is("all") || w.matches(c.User)
 }
 
 // from tells whether an address is among those that a rule is about.

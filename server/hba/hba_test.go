@@ -104,7 +104,7 @@ host all "+staff" 127.0.0.1/32 reject
 		system, role string
 		may          bool
 	}{{"root", "postgres", true}, {"root", "root", false}, {"ann@here", "ann", true}, {"ann@here", "bob", false}, {"ann", "bob", false}} {
-		if rules.May(rules.List[0], c.system, c.role) != c.may {
+		if rules.May(rules.List[0], c.system, Client{User: c.role}) != c.may {
 			t.Errorf("%+v", c)
 		}
 	}

@@ -1,22 +1,20 @@
 package hba
 
 import (
+	"cmp"
 	"errors"
-	"fmt"
 	"os"
 	"strings"
-
-	"datapunk/internal/pgerr"
-	"datapunk/internal/regex"
 )
 
 // Mapping is a line of pg_ident.conf: in a map, a user of the system who may be a role. A user that begins with a slash is a
 // regular expression, whose first group the role may have as \1.
 type Mapping struct {
+	File              string
 	Line              int
 	Map, System, Role string
 	Problem           string
-	pattern           *regex.Regexp
+	system, role      word
 }
 
 // ReadMaps reads a file of them; one that is not there has none.
@@ -24,23 +22,24 @@ func ReadMaps(path string) (list []*Mapping, err error) {
 	if _, err := os.Stat(path); path == "" || errors.Is(err, os.ErrNotExist) {
 		return nil, nil
 	}
-	all, err := lines(path)
+	all, err := expandedLines(path)
 	if err != nil {
 		return nil, err
 	}
 	for _, l := range all {
-		m := &Mapping{Line: l.number}
+		m := &Mapping{File: l.file, Line: l.number}
 		switch {
+		case l.problem != nil:
+			m.Problem = l.problem.Error()
 		case len(l.fields) < 3:
 			m.Problem = "missing entry at end of line"
 		case len(l.fields[0])+len(l.fields[1])+len(l.fields[2]) > 3:
 			m.Problem = "multiple values in ident field"
 		default:
 			m.Map, m.System, m.Role = l.fields[0][0].text, l.fields[1][0].text, l.fields[2][0].text
-			if pattern, is := strings.CutPrefix(m.System, "/"); is {
-				if m.pattern, err = regex.Compile(pattern, regex.Advanced); err != nil {
-					*m = Mapping{Line: l.number, Problem: fmt.Sprintf("invalid regular expression \"%s\": %s", pattern, pgerr.Of(err).Message)}
-				}
+			m.system, m.role = l.fields[1][0], l.fields[2][0]
+			if err := cmp.Or(m.system.compile(), m.role.compile()); err != nil {
+				*m = Mapping{File: l.file, Line: l.number, Problem: err.Error()}
 			}
 		}
 		list = append(list, m)
@@ -48,30 +47,21 @@ func ReadMaps(path string) (list []*Mapping, err error) {
 	return list, nil
 }
 
-// May tells whether a user of the system may be a role by a rule: the role of his name, or one that the rule's map gives him.
-func (r *Rules) May(rule *Rule, system, role string) bool {
+// May reports whether a system user may connect as the client's role: that of the same name, or one that the rule's map allows.
+func (r *Rules) May(rule *Rule, system string, c Client) bool {
 	if rule.mapped == "" {
-		return system == role
+		return system == c.User
 	}
 	for _, m := range r.Maps {
 		if m.Problem != "" || m.Map != rule.mapped {
 			continue
 		}
-		if m.pattern == nil {
-			if m.System == system && m.Role == role {
-				return true
-			}
-			continue
+		group, found := m.system.find(system)
+		role := m.role
+		if m.system.pattern != nil && role.pattern == nil && strings.Contains(role.text, `\1`) {
+			role = word{text: strings.Replace(role.text, `\1`, group, 1), quoted: true} // a name, never a keyword
 		}
-		spans := make([]int, 4)
-		if found, err := m.pattern.Matcher(nil).Find(system, 0, spans); err != nil || !found {
-			continue
-		}
-		group := ""
-		if m.pattern.Groups() > 0 && spans[2] >= 0 {
-			group = system[spans[2]:spans[3]]
-		}
-		if strings.Replace(m.Role, `\1`, group, 1) == role {
+		if found && c.named(role) {
 			return true
 		}
 	}

@@ -1,6 +1,7 @@
 package hba
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/netip"
@@ -11,6 +12,7 @@ import (
 
 // Rule is a line of pg_hba.conf.
 type Rule struct {
+	File      string
 	Line      int
 	Text      string   // as it is written
 	Kind      string   // local, host, hostssl …
@@ -34,10 +36,10 @@ var (
 )
 
 // rule reads a line.
-func rule(path string, l line) *Rule {
-	r := &Rule{Line: l.number, Text: l.text}
-	if err := r.read(path, l.fields); err != nil {
-		*r = Rule{Line: l.number, Text: l.text, Problem: err.Error()}
+func rule(l line) *Rule {
+	r := &Rule{File: l.file, Line: l.number, Text: l.text}
+	if err := cmp.Or(l.problem, r.read(l.file, l.fields)); err != nil {
+		*r = Rule{File: l.file, Line: l.number, Text: l.text, Problem: err.Error()}
 	}
 	return r
 }

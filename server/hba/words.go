@@ -6,12 +6,47 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"datapunk/internal/pgerr"
+	"datapunk/internal/regex"
 )
 
 // word is a name or keyword; within quotes it is a name whatever it says.
 type word struct {
-	text   string
-	quoted bool
+	text    string
+	quoted  bool
+	pattern *regex.Regexp // see compile
+}
+
+// compile makes a word that starts with a slash a regular expression.
+func (w *word) compile() (err error) {
+	if pattern, is := strings.CutPrefix(w.text, "/"); is {
+		if w.pattern, err = regex.Compile(pattern, regex.Advanced); err != nil {
+			return fmt.Errorf("invalid regular expression \"%s\": %s", pattern, pgerr.Of(err).Message)
+		}
+	}
+	return nil
+}
+
+// matches reports whether a name equals the word or matches its pattern.
+func (w word) matches(name string) bool {
+	_, found := w.find(name)
+	return found
+}
+
+// find is matches that also returns the text of the pattern's first group.
+func (w word) find(name string) (group string, found bool) {
+	if w.pattern == nil {
+		return "", w.text == name
+	}
+	spans := make([]int, 4)
+	if found, err := w.pattern.Matcher(nil).Find(name, 0, spans); err != nil || !found {
+		return "", false
+	}
+	if w.pattern.Groups() > 0 && spans[2] >= 0 {
+		group = name[spans[2]:spans[3]]
+	}
+	return group, true
 }
 
 // is tells whether a word is a keyword.
@@ -19,9 +54,11 @@ func (w word) is(keyword string) bool { return !w.quoted && w.text == keyword }
 
 // line is the fields of a line, each of them a list of words.
 type line struct {
-	number int
-	text   string
-	fields [][]word
+	number  int
+	text    string
+	fields  [][]word
+	file    string
+	problem error // of an include directive
 }
 
 // lines reads a file. A backslash at the end of a line goes on with the next one.
@@ -46,12 +83,12 @@ func lines(path string) (list []line, err error) {
 			continue
 		}
 		if fields := split(whole + part); len(fields) > 0 {
-			list = append(list, line{first, whole + part, fields})
+			list = append(list, line{number: first, text: whole + part, fields: fields})
 		}
 		whole = ""
 	}
 	if fields := split(whole); len(fields) > 0 {
-		list = append(list, line{first, whole, fields})
+		list = append(list, line{number: first, text: whole, fields: fields})
 	}
 	return list, nil
 }
@@ -110,6 +147,9 @@ func named(list []word, from string, depth int) (out []word, err error) {
 	for _, w := range list {
 		file, is := strings.CutPrefix(w.text, "@")
 		if !is || w.quoted || file == "" {
+			if err := w.compile(); err != nil {
+				return nil, err
+			}
 			out = append(out, w)
 			continue
 		}

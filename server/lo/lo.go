@@ -144,16 +144,37 @@ func (l *Descriptors) Remove(oid types.OID) error {
 
 // Exists returns an error if there is no such object.
 func (l *Descriptors) Exists(oid types.OID) error {
-	view, err := l.s.Txn().View(l.s.Context())
-	if err != nil {
-		return err
-	}
-	defer view.Close()
-	head, err := l.store().Head(l.s.Context(), view, oid)
+	head, err := l.head(oid)
 	if err == nil && head == nil {
 		return largeobject.Undefined(oid)
 	}
 	return err
+}
+
+// head returns the metadata of an object, or nil.
+func (l *Descriptors) head(oid types.OID) (*largeobject.Head, error) {
+	view, err := l.s.Txn().View(l.s.Context())
+	if err != nil {
+		return nil, err
+	}
+	defer view.Close()
+	return l.store().Head(l.s.Context(), view, oid)
+}
+
+// Held returns the privileges of a role on an object, and those that it may grant.
+func (l *Descriptors) Held(role, oid types.OID) (held, grantable desc.Privilege, found bool, err error) {
+	head, err := l.head(oid)
+	if head == nil || err != nil {
+		return 0, 0, false, err
+	}
+	if all := privilege.Defaults['L'].Owner; l.compatible() {
+		return all, all, true, nil
+	}
+	snapshot, err := l.s.Catalog()
+	if err == nil {
+		held, grantable = privilege.Held(snapshot, role, head.Owner, 'L', head.Grants)
+	}
+	return held, grantable, true, err
 }
 
 // compatible reports whether lo_compat_privileges disables the privilege checks.

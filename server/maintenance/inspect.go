@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"slices"
+	"strconv"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -213,4 +214,16 @@ func (m Runner) CheckTable(oid types.OID, how function.CheckTable) ([][]any, err
 		return nil, err
 	}
 	return m.s.DDL(m.s.Context(), w).Checker().CheckTable(r, how)
+}
+
+// TablespaceLocation implements pg_tablespace_location.
+func (m Runner) TablespaceLocation(space types.OID) (string, error) {
+	snapshot, err := m.s.Catalog()
+	if err != nil || space < desc.FirstUser {
+		return "", err
+	}
+	if t, ok := snapshot.Get(desc.ClassTablespace, space).(*desc.Tablespace); ok && t.Location != "" {
+		return t.Location, nil
+	}
+	return "pg_tblspc/" + strconv.FormatUint(uint64(space), 10), nil
 }

@@ -19,8 +19,8 @@ import (
 	"datapunk/types"
 )
 
-// Reindex runs REINDEX. Several tables, or CONCURRENTLY, use transactions of their own.
-func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt) (string, error) {
+// Reindex runs REINDEX. Several tables, or CONCURRENTLY, use transactions of their own. record is told each index.
+func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt, record func(index desc.ID, tag string)) (string, error) {
 	if err := m.s.PreventOnStandby("REINDEX"); err != nil {
 		return "", err
 	}
@@ -46,7 +46,7 @@ func (m Runner) Reindex(ctx context.Context, sql string, n *pg.ReindexStmt) (str
 	if err != nil {
 		return "", err
 	}
-	r := reindexRun{Runner: m, verbose: verbose, concurrently: concurrently}
+	r := reindexRun{Runner: m, verbose: verbose, concurrently: concurrently, record: record}
 	for _, p := range n.Params {
 		if p.GetDefElem().Defname != "tablespace" {
 			continue
@@ -178,6 +178,7 @@ type reindexRun struct {
 	Runner
 	verbose, concurrently bool
 	space                 types.OID // where the indexes are to be then, or 0
+	record                func(index desc.ID, tag string)
 }
 
 // firstIndex returns the first index of a relation, or the relation.
@@ -226,7 +227,14 @@ func (r reindexRun) table(ctx context.Context, x *ddl.Executor, on, index types.
 			return err
 		}
 	}
+	snapshot, err := r.s.Catalog()
+	if err != nil {
+		return err
+	}
 	for _, name := range names {
+		if built := snapshot.RelationNamed(rel.Schema, name); built != nil {
+			r.record(built.ID(), "REINDEX")
+		}
 		if r.verbose {
 			e := pgerr.Newf(pgerr.SuccessfulCompletion, "index \"%s\" was reindexed", name)
 			e.Severity = "INFO"

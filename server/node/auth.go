@@ -101,15 +101,17 @@ func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 	case "trust":
 		return nil, nil
 	case "peer":
-		if !trusted(c.Conn, func(system string) bool { return rule != nil && rules.May(rule, system, c.User) }) {
+		if !trusted(c.Conn, func(system string) bool {
+			return rule != nil && rules.May(rule, system, hbaClient(c, false, shared, r))
+		}) {
 			err := refused("Peer authentication failed for user \"%s\"", c.User)
 			err.ForLog = matched(rule)
 			return nil, err
 		}
-		o.proven(systemName(c.Conn), method, rules, rule)
+		o.proven(systemName(c.Conn), method, rule)
 		return nil, nil
 	}
-	o.proven(c.User, method, rules, rule)
+	o.proven(c.User, method, rule)
 	verifier, hopeless := n.verifier(c.User, r, method)
 	var x *auth.Exchange
 	if auth.IsMD5(verifier) {
@@ -132,11 +134,11 @@ func matched(r *hba.Rule) string {
 }
 
 // proven notes for the log who a client is, if he gets in, and how he proved it.
-func (o *caller) proven(identity, method string, rules *hba.Rules, r *hba.Rule) {
+func (o *caller) proven(identity, method string, r *hba.Rule) {
 	o.systemUser = method + ":" + identity
 	o.proof = fmt.Sprintf("identity=\"%s\" method=%s", identity, method)
 	if r != nil {
-		o.proof += fmt.Sprintf(" (%s:%d)", rules.File, r.Line)
+		o.proof += fmt.Sprintf(" (%s:%d)", r.File, r.Line)
 	}
 }
 
@@ -148,10 +150,7 @@ func refused(message string, args ...any) *pgerr.Error {
 
 // ruled is the rule for a client who may come in if he proves who he is.
 func (n *Node) ruled(rules *hba.Rules, c pgwire.Client, encrypted bool, shared catalog.Snapshot, r *desc.Role) (*hba.Rule, error) {
-	who := hba.Client{Encrypted: encrypted, User: c.User, Database: c.Database, Member: func(name string) bool {
-		of, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: name}).(*desc.Role)
-		return r != nil && of != nil && privilege.Reaches(shared, r.OID, of.OID)
-	}}
+	who := hbaClient(c, encrypted, shared, r)
 	host, encryption := "[local]", "no encryption"
 	if address, err := netip.ParseAddrPort(c.Conn.RemoteAddr().String()); err == nil {
 		who.Address = address.Addr()
@@ -237,4 +236,12 @@ func peer(c *net.UnixConn) (int, error) {
 		err = inner
 	}
 	return uid, err
+}
+
+// hbaClient describes a client, whose role r may be nil, without its address.
+func hbaClient(c pgwire.Client, encrypted bool, shared catalog.Snapshot, r *desc.Role) hba.Client {
+	return hba.Client{Encrypted: encrypted, User: c.User, Database: c.Database, Member: func(name string) bool {
+		of, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: name}).(*desc.Role)
+		return r != nil && of != nil && privilege.Reaches(shared, r.OID, of.OID)
+	}}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"encoding/binary"
 	"net"
+	"slices"
 
 	"datapunk/internal/pgerr"
 	"datapunk/server/auth"
@@ -33,8 +34,19 @@ func (c *Conn) secure() error {
 	if _, err := c.net.Write([]byte{'S'}); err != nil {
 		return err
 	}
+	return c.handshake(c.net, cert)
+}
+
+// handshake switches the connection to TLS over conn.
+func (c *Conn) handshake(conn net.Conn, cert *tls.Certificate) error {
 	terms := c.backend.Terms()
-	secured := tls.Server(c.net, &tls.Config{Certificates: []tls.Certificate{*cert}, MinVersion: terms.Oldest, MaxVersion: terms.Newest})
+	secured := tls.Server(conn, &tls.Config{GetConfigForClient: func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+		config := &tls.Config{Certificates: []tls.Certificate{*cert}, MinVersion: terms.Oldest, MaxVersion: terms.Newest}
+		if slices.Contains(hello.SupportedProtos, alpnProtocol) { // after an SSLRequest, other offers are ignored
+			config.NextProtos = []string{alpnProtocol}
+		}
+		return config, nil
+	}})
 	if err := secured.Handshake(); err != nil {
 		return errDone
 	}

@@ -31,7 +31,11 @@ func (c *Conn) other() bool {
 
 // startup reads until the session is open.
 func (c *Conn) startup() error {
-	if c.other() {
+	if c.wantsDirectTLS() {
+		if err := c.secureDirectly(); err != nil {
+			return err
+		}
+	} else if c.other() {
 		return errDone
 	}
 	c.backend.Received()

@@ -50,7 +50,8 @@ func (b *Backend) slotFunction(ctx context.Context, source string, args argument
 	case "pg_create_physical_replication_slot":
 		return nil, sender.Physical("a physical replication slot")
 	case "pg_create_logical_replication_slot":
-		at, err := b.CreateSlot(ctx, &sender.Command{Slot: name, Plugin: args.text(1), Temporary: args.flag(2), TwoPhase: args.flag(3)}, nil)
+		at, err := b.CreateSlot(ctx, &sender.Command{Slot: name, Plugin: args.text(1), Temporary: args.flag(2), TwoPhase: args.flag(3),
+			Failover: len(args) > 4 && args.flag(4)}, nil)
 		return oneRow(name, lsn(at)), err
 	case "pg_copy_logical_replication_slot_a", "pg_copy_logical_replication_slot_b", "pg_copy_logical_replication_slot_c":
 		return b.copySlot(args)
@@ -86,7 +87,11 @@ func (b *Backend) CreateSlot(ctx context.Context, c *sender.Command, seen func(k
 	if b.s.Txn() != nil && b.s.Txn().Assigned() != 0 { // it would wait for itself
 		return 0, pgerr.New(pgerr.ActiveSqlTransaction, "cannot create logical replication slot in transaction that has performed writes")
 	}
-	return b.node.Slots.Create(ctx, c.Slot, slot.Definition{Plugin: c.Plugin, Database: b.s.Database().OID, Temporary: c.Temporary}, b.s.PID(), seen)
+	if c.Failover && c.Temporary {
+		return 0, pgerr.New(pgerr.FeatureNotSupported, "cannot enable failover for a temporary replication slot")
+	}
+	d := slot.Definition{Plugin: c.Plugin, Database: b.s.Database().OID, Temporary: c.Temporary, Failover: c.Failover}
+	return b.node.Slots.Create(ctx, c.Slot, d, b.s.PID(), seen)
 }
 
 // DropTemporarySlots drops the session's temporary slots.
@@ -103,6 +108,7 @@ func (b *Backend) copySlot(args arguments) ([][]any, error) {
 		return nil, err
 	}
 	d := from.Definition
+	d.Failover = false
 	if d.Database = b.s.Database().OID; len(args) > 2 {
 		d.Temporary = args.flag(2)
 	}

@@ -25,7 +25,7 @@ func (b *Backend) subscribe(ctx context.Context, w catalog.Writer, change logica
 		}
 	}
 	// The slot comes before this transaction writes: a publisher on this very node waits for all that have written.
-	p, err := subscriber.Connect(ctx, r.Subscription.Connection, r.Subscription.Name)
+	p, err := subscriber.Connect(ctx, w.Snapshot(), r.Subscription)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (b *Backend) subscribe(ctx context.Context, w catalog.Writer, change logica
 		return err
 	}
 	if r.CreateSlot {
-		if err := p.CreateSlot(ctx, *r.Subscription.Slot); err != nil {
+		if err := p.CreateSlot(ctx, *r.Subscription.Slot, r.Subscription.Failover); err != nil {
 			return err
 		}
 	}
@@ -128,7 +128,7 @@ func (b *Backend) DropSubscription(ctx context.Context, w catalog.Writer, drop *
 	if err != nil || x.Slot == nil {
 		return err
 	}
-	p, err := subscriber.Connect(ctx, x.Connection, x.Name)
+	p, err := subscriber.Connect(ctx, w.Snapshot(), x)
 	if err != nil && ctx.Err() == nil {
 		e := pgerr.Of(err)
 		e.Message = strings.Replace(e.Message, "to the publisher", "to publisher when attempting to drop replication slot \""+*x.Slot+"\"", 1)

@@ -51,12 +51,8 @@ func TestMergeBySourceRecheck(t *testing.T) {
 
 func TestNewerOptionsRefused(t *testing.T) {
 	conn := connect(t, Start(t))
-	run(t, conn, "CREATE ROLE a", "CREATE ROLE b", "CREATE TABLE t (n int, g int GENERATED ALWAYS AS (n) STORED)")
+	run(t, conn, "CREATE TABLE t (n int, g int GENERATED ALWAYS AS (n) STORED)")
 	for _, sql := range []string{
-		"GRANT a TO b WITH INHERIT FALSE",
-		"GRANT a TO b WITH SET FALSE",
-		"REVOKE INHERIT OPTION FOR a FROM b",
-		"REVOKE SET OPTION FOR a FROM b",
 		"EXPLAIN (MEMORY) SELECT",
 		"ALTER TABLE t ALTER g SET EXPRESSION AS (n + 1), ALTER g TYPE bigint",
 	} {

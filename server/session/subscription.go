@@ -58,3 +58,9 @@ func (s *Session) Follow(ctx context.Context, subscription types.OID) (kv.Positi
 
 // Relayed implements subscriber.Session.
 func (s *Session) Relayed(end kv.Position, time int64) { s.replication.SetOriginCommit(end, time) }
+
+// ActAs implements subscriber.Session.
+func (s *Session) ActAs(role types.OID) (restore func()) {
+	s.begin()
+	return s.forOwner(role)
+}

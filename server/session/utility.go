@@ -93,7 +93,9 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	case *pg.Node_VacuumStmt:
 		return s.Maintenance().Vacuum(ctx, sql, n.VacuumStmt)
 	case *pg.Node_ReindexStmt:
-		return s.Maintenance().Reindex(ctx, sql, n.ReindexStmt)
+		return s.events.Run(ctx, st.Node, func() (string, error) {
+			return s.Maintenance().Reindex(ctx, sql, n.ReindexStmt, s.events.RecordObject)
+		})
 	case *pg.Node_ClusterStmt:
 		return s.Maintenance().Cluster(ctx, sql, n.ClusterStmt)
 	}

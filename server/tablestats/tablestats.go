@@ -63,7 +63,7 @@ func Override(catalog catalog.Snapshot, oid types.OID) *desc.Said {
 
 // Rows returns the cardinality of a table: its Override, or else its live rows.
 func (s Provider) Rows(oid types.OID) float64 {
-	if override := Override(s.catalog, oid); override != nil {
+	if override := Override(s.catalog, oid); override != nil && (!override.Restored || s.LiveRows(oid) == 0) {
 		return max(float64(override.Rows), 0)
 	}
 	return s.LiveRows(oid)

@@ -9,6 +9,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"strconv"
+	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -23,7 +24,7 @@ import (
 )
 
 const (
-	newestVersion = 3
+	newestVersion = 4
 	// firstUnknownType is the OID from which on a reader is told what a type is called.
 	firstUnknownType = 10000
 )
@@ -33,6 +34,7 @@ type output struct {
 	sink             decode.Sink
 	publications     []string
 	binary, messages bool
+	noOrigin         bool // leave out transactions that were replicated from elsewhere
 
 	announced bool // Begin is written
 	buffer    []byte
@@ -53,7 +55,7 @@ type description struct {
 func Start(session decode.Session, options []decode.Option, sink decode.Sink) (decode.Output, error) {
 	o := &output{session: session, sink: sink, routes: map[types.OID]*route{}, described: map[types.OID]description{}}
 	var version uint64
-	var streaming, twoPhase bool
+	var streaming, parallel, twoPhase bool
 	flags := map[string]*bool{"binary": &o.binary, "messages": &o.messages, "streaming": &streaming, "two_phase": &twoPhase}
 	for i, option := range options {
 		value, ok := "", true
@@ -70,6 +72,12 @@ func Start(session decode.Session, options []decode.Option, sink decode.Sink) (d
 			}
 		case option.Name == "publication_names":
 			o.publications = format.SplitNames(value)
+		case option.Name == "origin":
+			if o.noOrigin = strings.EqualFold(value, "none"); !o.noOrigin && !strings.EqualFold(value, "any") {
+				return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized origin value: \"%s\"", value)
+			}
+		case option.Name == "streaming" && strings.EqualFold(value, "parallel"):
+			parallel = true
 		case flag == nil:
 			return nil, pgerr.Newf(pgerr.InternalError, "unrecognized pgoutput option: %s", option.Name)
 		case option.Value == nil:
@@ -89,6 +97,8 @@ func Start(session decode.Session, options []decode.Option, sink decode.Sink) (d
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "publication_names parameter missing")
 	case streaming && version < 2:
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "requested proto_version=%d does not support streaming, need 2 or higher", version)
+	case parallel && version < 4:
+		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "requested proto_version=%d does not support parallel streaming, need 4 or higher", version)
 	case twoPhase:
 		return nil, pgerr.Unsupported("decoding of prepared transactions before their commit (two_phase)")
 	}
@@ -133,6 +143,8 @@ func (o *output) Begin(*decode.Transaction) error {
 	return nil
 }
 
+func (o *output) filtered(t *decode.Transaction) bool { return o.noOrigin && t.Origin != nil }
+
 func (o *output) announce(t *decode.Transaction) error {
 	if o.announced {
 		return nil
@@ -165,6 +177,9 @@ func (o *output) Commit(t *decode.Transaction) error {
 }
 
 func (o *output) Change(t *decode.Transaction, c *decode.Change) error {
+	if o.filtered(t) {
+		return nil
+	}
 	r, err := o.route(t.Catalog, c.Table.Relation)
 	if err != nil {
 		return err
@@ -274,6 +289,9 @@ func (o *output) relation(c catalog.Snapshot, r *route) {
 }
 
 func (o *output) Truncate(t *decode.Transaction, what *note.Truncation) error {
+	if o.filtered(t) {
+		return nil
+	}
 	var tables []types.OID
 	for _, oid := range what.Tables {
 		r, err := o.route(t.Catalog, t.Catalog.Relation(oid))
@@ -308,7 +326,7 @@ func (o *output) Truncate(t *decode.Transaction, what *note.Truncation) error {
 }
 
 func (o *output) Message(t *decode.Transaction, m *note.Message) error {
-	if !o.messages {
+	if !o.messages || o.filtered(t) {
 		return nil
 	}
 	var flags byte

@@ -19,6 +19,7 @@ type Command struct {
 	// Of CREATE_REPLICATION_SLOT.
 	Plugin              string
 	Temporary, TwoPhase bool
+	Failover            bool
 	Snapshot            string // export, use or nothing
 
 	// Of START_REPLICATION.
@@ -113,7 +114,9 @@ func Parse(text string) (c *Command, err error) {
 		c.Slot, c.Wait = p.name(), p.has("WAIT")
 	case Start:
 		err = p.start(c)
-	case "BASE_BACKUP", "TIMELINE_HISTORY", "READ_REPLICATION_SLOT":
+	case "ALTER_REPLICATION_SLOT":
+		return nil, pgerr.Unsupported("ALTER_REPLICATION_SLOT")
+	case "BASE_BACKUP", "UPLOAD_MANIFEST", "TIMELINE_HISTORY", "READ_REPLICATION_SLOT":
 		return nil, Physical(c.Name)
 	default:
 		return nil, nil
@@ -158,6 +161,10 @@ func (p *parser) create(c *Command) error {
 		case o.Name == "snapshot":
 			if c.Snapshot = value; value != "export" && value != "nothing" && value != "use" {
 				return pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized value for CREATE_REPLICATION_SLOT option \"snapshot\": \"%s\"", value)
+			}
+		case o.Name == "failover":
+			if c.Failover, ok = setting.ParseBool(value); !ok {
+				return pgerr.New(pgerr.SyntaxError, "failover requires a Boolean value")
 			}
 		case o.Name == "two_phase":
 			if c.TwoPhase, ok = setting.ParseBool(value); !ok {

@@ -29,6 +29,7 @@ type Definition struct {
 	Plugin    string    `json:"plugin"`
 	Database  types.OID `json:"database"`
 	Temporary bool      `json:"temporary,omitempty"`
+	Failover  bool      `json:"failover,omitempty"` // as requested; every permanent slot survives a change of leader
 }
 
 // Slot is a slot as it is at one moment.

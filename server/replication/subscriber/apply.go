@@ -160,6 +160,11 @@ func (a *applier) change(ctx context.Context, m *pgoutput.Message) error {
 	if t.deferrable != nil { // the rows of one statement of the publisher's come one by one
 		a.session.Defer(t.deferrable)
 	}
+	restore, err := a.actAsWriter(a.catalog, t.table)
+	if err != nil {
+		return err
+	}
+	defer restore()
 	name, known := t.statements[string(a.shape)]
 	if !known {
 		if len(t.statements) >= mostShapes {
@@ -236,11 +241,13 @@ func (a *applier) execute(ctx context.Context, statement string, values []pgoutp
 func (a *applier) truncate(ctx context.Context, m *pgoutput.Message) error {
 	var tables []string
 	var keys []types.OID
+	var targets []*desc.Relation
 	for _, oid := range m.Tables {
 		if t, err := a.target(oid); err != nil {
 			return err
 		} else if t != nil {
 			tables, keys = append(tables, t.only()), append(keys, t.deferrable...)
+			targets = append(targets, t.table)
 		}
 	}
 	if tables == nil {
@@ -250,6 +257,11 @@ func (a *applier) truncate(ctx context.Context, m *pgoutput.Message) error {
 	if err := a.session.DiscardChecks(keys); err != nil {
 		return err
 	}
+	restore, err := a.actAsTruncator(a.catalog, targets)
+	if err != nil {
+		return err
+	}
+	defer restore()
 	sql := "TRUNCATE " + strings.Join(tables, ", ")
 	if m.Restart {
 		sql += " RESTART IDENTITY"

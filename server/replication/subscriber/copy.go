@@ -39,7 +39,7 @@ func (r *round) copyTables(ctx context.Context) error {
 		}
 		var err error
 		if p == nil {
-			if p, err = Connect(ctx, r.subscription.Connection, r.subscription.Name); err == nil {
+			if p, err = r.connect(ctx); err == nil {
 				madeOf, err = r.survey(ctx, p)
 			}
 			if err == nil {
@@ -128,7 +128,15 @@ func (r *round) copyTable(ctx context.Context, p *Publisher, t *desc.SubscribedT
 	copying, stop := context.WithCancel(ctx)
 	err = local.Pipe(func(w io.Writer) error { return p.copyTo(copying, w, name, query) }, func() error {
 		defer stop()
-		return r.session.Simple(ctx, "BEGIN; COPY "+into+" FROM STDIN")
+		if err := r.session.Simple(ctx, "BEGIN"); err != nil {
+			return err
+		}
+		restore, err := r.actAsWriter(c, table)
+		if err != nil {
+			return err
+		}
+		defer restore()
+		return r.session.Simple(ctx, "COPY "+into+" FROM STDIN")
 	})
 	if err == nil {
 		err = r.stillNamed(table)

@@ -38,6 +38,9 @@ func (p *Publisher) start(ctx context.Context, s *desc.Subscription, from kv.Pos
 	if s.Binary && p.version >= 14 {
 		command += ", binary 'true'"
 	}
+	if s.NoOrigin { // a publisher that cannot filter refuses, which is safer than a replication loop
+		command += ", origin 'none'"
+	}
 	err := p.conn.SyncConn(ctx)
 	var taken *pgconn.HijackedConn
 	if err == nil {

@@ -11,6 +11,9 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -29,14 +32,19 @@ type Publisher struct {
 }
 
 // Connect opens one. The publisher knows it by the subscription's name.
-func Connect(ctx context.Context, connection, name string) (*Publisher, error) {
-	config, err := conninfo.Parse(connection, clock.Wall{}.Now()) // crypto/tls checks certificates by the same clock
+func Connect(ctx context.Context, roles catalog.Snapshot, s *desc.Subscription) (*Publisher, error) {
+	config, err := conninfo.Parse(s.Connection, clock.Wall{}.Now()) // crypto/tls checks certificates by the same clock
 	if err != nil {
 		return nil, err
 	}
+	if s.PasswordRequired && !privilege.Superuser(roles, s.Owner) {
+		if err := requirePassword(config, s); err != nil {
+			return nil, err
+		}
+	}
 	settings := config.RuntimeParams
 	if settings["application_name"] == "" {
-		settings["application_name"] = name
+		settings["application_name"] = s.Name
 	}
 	settings["replication"], settings["client_encoding"] = "database", "UTF8"
 	// Values have to come in forms that mean the same whatever the settings of both servers are.
@@ -129,8 +137,12 @@ func (p *Publisher) Tables(ctx context.Context, publications []string) (tables [
 }
 
 // CreateSlot makes the slot of a subscription.
-func (p *Publisher) CreateSlot(ctx context.Context, name string) error {
-	if _, err := p.ask(ctx, sender.Create+" "+quoted(name)+" LOGICAL pgoutput NOEXPORT_SNAPSHOT"); err != nil {
+func (p *Publisher) CreateSlot(ctx context.Context, name string, failover bool) error {
+	options := "NOEXPORT_SNAPSHOT"
+	if failover {
+		options = "(SNAPSHOT 'nothing', FAILOVER)"
+	}
+	if _, err := p.ask(ctx, sender.Create+" "+quoted(name)+" LOGICAL pgoutput "+options); err != nil {
 		return remote(ctx, pgerr.ProtocolViolation, err, "could not create replication slot \"%s\"", name)
 	}
 	return nil

@@ -49,6 +49,8 @@ type Session interface {
 
 	// Follow makes the session's commits those of a subscription's origin, and tells how far that is.
 	Follow(ctx context.Context, subscription types.OID) (kv.Position, error)
+	// ActAs starts a security-restricted operation as a role.
+	ActAs(role types.OID) (restore func())
 	// Modify has the parameters of a named statement read with type modifiers, one for each.
 	Modify(statement string, mods []int32)
 	// PartitionOf is the partition of a table for a unique key, whose values are the last parameters of the unnamed portal. It is

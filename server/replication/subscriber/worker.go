@@ -171,7 +171,7 @@ func (r *round) run(ctx context.Context) (err error) {
 
 // unsecured refuses a table whose policies hold for the subscription's owner: they would leave changes out without a word.
 func (r *round) unsecured(c catalog.Snapshot, table *desc.Relation) error {
-	if owner := c.Role(r.subscription.Owner); owner != nil && privilege.Secured(c, owner.OID, table, false) {
+	if owner := c.Role(r.writer(table)); owner != nil && privilege.Secured(c, owner.OID, table, false) {
 		return pgerr.Newf(pgerr.FeatureNotSupported, "user \"%s\" cannot replicate into relation with row-level security enabled: \"%s\"", owner.Name, table.Name)
 	}
 	return nil
@@ -210,7 +210,7 @@ func (r *round) amend(ctx context.Context, s Session, change func(*desc.Subscrip
 
 // follow applies what the publisher sends from a position on. It ends by an error only.
 func (r *round) follow(ctx context.Context, stop context.CancelCauseFunc, from kv.Position) error {
-	p, err := Connect(ctx, r.subscription.Connection, r.subscription.Name)
+	p, err := r.connect(ctx)
 	if err != nil {
 		return err
 	}

@@ -70,6 +70,15 @@ func (b *Binder) publicationOptions(list []*pg.Node) (func(*desc.Publication), e
 				}
 				all &^= publicationKinds[word]
 			}
+		case "publish_generated_columns":
+			switch value := optionText(d.Arg); strings.ToLower(value) {
+			case "none":
+			case "stored":
+				return nil, pgerr.Unsupported("publish_generated_columns = stored")
+			default:
+				return nil, pgerr.Newf(pgerr.SyntaxError, "invalid value for publication parameter \"%s\": \"%s\"", d.Defname, value).
+					WithDetail(`Valid values are "none" and "stored".`)
+			}
 		case "publish_via_partition_root":
 			if root != nil {
 				return nil, again

@@ -1,11 +1,14 @@
 package ddl
 
 import (
+	"cmp"
+	"net/url"
 	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
@@ -18,8 +21,9 @@ import (
 
 // subscriptionOptions are those of a subscription as they were given; others are nil.
 type subscriptionOptions struct {
-	flags map[string]*bool
-	texts map[string]*string
+	flags    map[string]*bool
+	texts    map[string]*string
+	parallel bool // streaming = parallel
 }
 
 func (o *subscriptionOptions) on(name string, usual bool) bool {
@@ -31,7 +35,7 @@ func (o *subscriptionOptions) on(name string, usual bool) bool {
 
 // subscriptionOptions parses WITH (…), in which only some names may stand.
 func (b *Binder) subscriptionOptions(list []*pg.Node, known ...string) (*subscriptionOptions, error) {
-	o := &subscriptionOptions{map[string]*bool{}, map[string]*string{}}
+	o := &subscriptionOptions{flags: map[string]*bool{}, texts: map[string]*string{}}
 	for _, n := range list {
 		d := n.GetDefElem()
 		switch {
@@ -39,6 +43,15 @@ func (b *Binder) subscriptionOptions(list []*pg.Node, known ...string) (*subscri
 			return nil, pgerr.Newf(pgerr.SyntaxError, "unrecognized subscription parameter: \"%s\"", d.Defname)
 		case o.flags[d.Defname] != nil || o.texts[d.Defname] != nil:
 			return nil, b.Errorf(d.Location, pgerr.SyntaxError, "conflicting or redundant options")
+		case d.Defname == "origin":
+			text := strings.ToLower(optionText(d.Arg))
+			if text != "none" && text != "any" {
+				return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized origin value: \"%s\"", optionText(d.Arg))
+			}
+			o.texts[d.Defname] = &text
+		case d.Defname == "streaming" && d.Arg != nil && strings.EqualFold(optionText(d.Arg), "parallel"):
+			o.parallel = true
+			o.flags[d.Defname] = &o.parallel
 		case d.Defname == "slot_name", d.Defname == "synchronous_commit", d.Defname == "lsn":
 			text := optionText(d.Arg)
 			if d.Defname == "slot_name" && text != "none" {
@@ -80,6 +93,14 @@ func SlotName(name string) error {
 // apply sets what the options say of the subscription itself.
 func (o *subscriptionOptions) apply(s *desc.Subscription) {
 	s.Binary, s.Stream, s.DisableOnError = o.on("binary", s.Binary), o.on("streaming", s.Stream), o.on("disable_on_error", s.DisableOnError)
+	s.AsTableOwner, s.PasswordRequired = !o.on("run_as_owner", !s.AsTableOwner), o.on("password_required", s.PasswordRequired)
+	s.Failover = o.on("failover", s.Failover)
+	if o.flags["streaming"] != nil {
+		s.Parallel = o.parallel
+	}
+	if origin := o.texts["origin"]; origin != nil {
+		s.NoOrigin = *origin == "none"
+	}
 	if name := o.texts["slot_name"]; name != nil {
 		if s.Slot = name; *name == "none" {
 			s.Slot = nil
@@ -92,7 +113,8 @@ func (o *subscriptionOptions) apply(s *desc.Subscription) {
 
 // createSubscription binds CREATE SUBSCRIPTION.
 func (b *Binder) createSubscription(n *pg.CreateSubscriptionStmt) (logical.Utility, error) {
-	o, err := b.subscriptionOptions(n.Options, "connect", "enabled", "create_slot", "slot_name", "copy_data", "synchronous_commit", "binary", "streaming", "two_phase", "disable_on_error")
+	o, err := b.subscriptionOptions(n.Options, "connect", "enabled", "create_slot", "slot_name", "copy_data", "synchronous_commit", "binary", "streaming", "two_phase",
+		"disable_on_error", "origin", "run_as_owner", "password_required", "failover")
 	if err != nil {
 		return nil, err
 	}
@@ -106,6 +128,8 @@ func (b *Binder) createSubscription(n *pg.CreateSubscriptionStmt) (logical.Utili
 		}
 	}
 	s := &desc.Subscription{Plain: desc.Plain{Name: n.Subname}, Connection: n.Conninfo, Slot: &n.Subname, TwoPhase: o.on("two_phase", false)}
+	restricted := compat.SubscriptionOwners.In(b.Format.Level) || !privilege.Superuser(b.Catalog, b.User)
+	s.Owner, s.AsTableOwner, s.PasswordRequired = b.User, restricted, restricted
 	o.apply(s)
 	for _, name := range []string{"enabled", "create_slot"} {
 		switch given := o.flags[name]; {
@@ -116,13 +140,13 @@ func (b *Binder) createSubscription(n *pg.CreateSubscriptionStmt) (logical.Utili
 			return nil, pgerr.Newf(pgerr.SyntaxError, "subscription with slot_name = NONE must also set %s = false", name)
 		}
 	}
-	if !privilege.Superuser(b.Catalog, b.User) {
-		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to create subscriptions")
+	if err := b.mayCreateSubscription(s); err != nil {
+		return nil, err
 	}
 	if b.Catalog.Find(s.Lookup()) != nil {
 		return nil, pgerr.Newf(pgerr.DuplicateObject, "subscription \"%s\" already exists", s.Name)
 	}
-	if err := checkConninfo(n.Conninfo); err != nil {
+	if err := b.checkConnection(s); err != nil {
 		return nil, err
 	}
 	if s.Publications, err = checkDistinctPublications(bind.Names(n.Publication)); err != nil {
@@ -140,6 +164,11 @@ func (b *Binder) createSubscription(n *pg.CreateSubscriptionStmt) (logical.Utili
 		return &logical.CreatePlain{What: "SUBSCRIPTION", Object: s, Refresh: r}, nil
 	}
 	return &logical.CreatePlain{What: "SUBSCRIPTION", Object: s, Done: func() {
+		if compat.SubscriptionOwners.In(b.Format.Level) {
+			b.Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "subscription was created, but is not connected",
+				Hint: "To initiate replication, you must manually create the replication slot, enable the subscription, and refresh the subscription."})
+			return
+		}
 		b.warning(pgerr.Warning, "tables were not subscribed, you will have to run ALTER SUBSCRIPTION ... REFRESH PUBLICATION to subscribe the tables")
 	}}, nil
 }
@@ -162,22 +191,26 @@ var conninfoKeywords = strings.Fields(`application_name channel_binding client_e
 	service servicefile ssl_max_protocol_version ssl_min_protocol_version sslcert sslcompression sslcrl sslcrldir sslkey sslmode
 	sslnegotiation sslpassword sslrootcert sslsni target_session_attrs tcp_user_timeout user`)
 
-// checkConninfo checks the form of a connection string: a URI, or words as name=value.
-func checkConninfo(text string) error {
+// conninfoPassword checks the form of a connection string, a URI or name=value pairs, and returns its password.
+func conninfoPassword(text string) (password string, err error) {
 	if strings.HasPrefix(text, "postgresql://") || strings.HasPrefix(text, "postgres://") {
-		return nil
+		if u, err := url.Parse(text); err == nil {
+			password, _ = u.User.Password()
+			password = cmp.Or(u.Query().Get("password"), password)
+		}
+		return password, nil
 	}
 	for rest := strings.TrimSpace(text); rest != ""; rest = strings.TrimSpace(rest) {
 		name, value, ok := strings.Cut(rest, "=")
 		if name = strings.TrimSpace(name); !ok || strings.ContainsAny(name, " \t\n") {
-			return pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax: missing \"=\" after \"%s\" in connection info string\n", strings.Fields(rest)[0])
+			return "", pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax: missing \"=\" after \"%s\" in connection info string\n", strings.Fields(rest)[0])
 		}
 		if !slices.Contains(conninfoKeywords, name) {
-			return pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax: invalid connection option \"%s\"\n", name)
+			return "", pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax: invalid connection option \"%s\"\n", name)
 		}
 		value = strings.TrimLeft(value, " \t\n")
 		quoted := strings.HasPrefix(value, "'")
-		end := 0
+		end, unescaped := 0, []byte(nil)
 		if quoted {
 			end = 1
 		}
@@ -185,16 +218,51 @@ func checkConninfo(text string) error {
 			if value[end] == '\\' {
 				end++
 			}
+			unescaped = append(unescaped, value[end:min(end+1, len(value))]...)
 		}
 		if quoted && end >= len(value) {
-			return pgerr.New(pgerr.SyntaxError, "invalid connection string syntax: unterminated quoted string in connection info string\n")
+			return "", pgerr.New(pgerr.SyntaxError, "invalid connection string syntax: unterminated quoted string in connection info string\n")
 		}
 		if quoted {
 			end++
 		}
+		if name == "password" {
+			password = string(unescaped)
+		}
 		rest = value[min(end, len(value)):]
 	}
-	return nil
+	return password, nil
+}
+
+// RequiredPassword returns the password in a connection string, which must have one.
+func RequiredPassword(connection string) (string, error) {
+	password, err := conninfoPassword(connection)
+	if err == nil && password == "" {
+		err = pgerr.New(pgerr.SREProhibitedSqlStatementAttempted, "password is required").
+			WithDetail("Non-superusers must provide a password in the connection string.")
+	}
+	return password, err
+}
+
+func (b *Binder) checkConnection(s *desc.Subscription) error {
+	check := conninfoPassword
+	if s.PasswordRequired && !privilege.Superuser(b.Catalog, s.Owner) {
+		check = RequiredPassword
+	}
+	_, err := check(s.Connection)
+	return err
+}
+
+func (b *Binder) mayCreateSubscription(s *desc.Subscription) error {
+	switch {
+	case privilege.Inherits(b.Catalog, b.User, desc.CreateSubscriptionRole):
+		db := b.Catalog.Get(desc.ClassDatabase, b.Catalog.Database()).(*desc.Database)
+		return cmp.Or(privilege.Database(db).Allows(b.Catalog, b.User, desc.Create), privilege.CheckPasswordOption(b.Catalog, b.User, s))
+	case compat.SubscriptionOwners.In(b.Format.Level):
+		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to create subscription").
+			WithDetail(`Only roles with privileges of the "pg_create_subscription" role may create subscriptions.`)
+	}
+	return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to create subscriptions")
 }
 
 // alterSubscription binds ALTER SUBSCRIPTION.
@@ -203,6 +271,12 @@ func (b *Binder) alterSubscription(n *pg.AlterSubscriptionStmt) (logical.Utility
 	if err != nil {
 		return nil, err
 	}
+	if s := b.Catalog.Get(id.Class, id.OID).(*desc.Subscription); compat.SubscriptionOwners.In(b.Format.Level) &&
+		privilege.Inherits(b.Catalog, b.User, s.Owner) {
+		if err := privilege.CheckPasswordOption(b.Catalog, b.User, s); err != nil {
+			return nil, err
+		}
+	}
 	a := &logical.AlterPlain{What: "SUBSCRIPTION", Object: id}
 	change := func(fn func(*desc.Subscription) error) (logical.Utility, error) {
 		a.Change = func(o desc.PlainObject) error { return fn(o.(*desc.Subscription)) }
@@ -210,13 +284,20 @@ func (b *Binder) alterSubscription(n *pg.AlterSubscriptionStmt) (logical.Utility
 	}
 	switch n.Kind {
 	case pg.AlterSubscriptionType_ALTER_SUBSCRIPTION_OPTIONS:
-		o, err := b.subscriptionOptions(n.Options, "slot_name", "synchronous_commit", "binary", "streaming", "disable_on_error")
+		o, err := b.subscriptionOptions(n.Options, "slot_name", "synchronous_commit", "binary", "streaming",
+			"disable_on_error", "origin", "run_as_owner", "password_required", "failover")
 		if err != nil {
 			return nil, err
 		}
 		return change(func(s *desc.Subscription) error {
+			if o.on("failover", s.Failover) != s.Failover {
+				return pgerr.Unsupported("changing the failover option of a subscription")
+			}
 			if o.apply(s); s.Slot == nil && s.Enabled {
 				return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot set slot_name = NONE for enabled subscription")
+			}
+			if o.flags["password_required"] != nil {
+				return privilege.CheckPasswordOption(b.Catalog, b.User, s)
 			}
 			return nil
 		})
@@ -232,12 +313,9 @@ func (b *Binder) alterSubscription(n *pg.AlterSubscriptionStmt) (logical.Utility
 			return nil
 		})
 	case pg.AlterSubscriptionType_ALTER_SUBSCRIPTION_CONNECTION:
-		if err := checkConninfo(n.Conninfo); err != nil {
-			return nil, err
-		}
 		return change(func(s *desc.Subscription) error {
 			s.Connection = n.Conninfo
-			return nil
+			return cmp.Or(privilege.CheckPasswordOption(b.Catalog, b.User, s), b.checkConnection(s))
 		})
 	case pg.AlterSubscriptionType_ALTER_SUBSCRIPTION_SKIP:
 		o, err := b.subscriptionOptions(n.Options, "lsn")

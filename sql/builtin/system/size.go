@@ -4,7 +4,6 @@ import (
 	"strconv"
 	"strings"
 
-	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -197,12 +196,6 @@ func sizes(t function.Table) {
 	t["pg_column_compression"] = function.Row(func(_ *function.Call, _ []*vector.Vector, i int, out *vector.Vector) error {
 		out.SetNull(i)
 		return nil
-	})
-	t["pg_tablespace_location"] = function.Map1(func(space int64) string {
-		if space < int64(desc.FirstUser) {
-			return ""
-		}
-		return "pg_tblspc/" + strconv.FormatInt(space, 10)
 	})
 	t["pg_relation_filepath"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
 		file := c.Env.Names.FileNode(oid(args[0], i))

@@ -28,6 +28,7 @@ func Table() function.Table {
 	t := function.Table{}
 	sessions(t)
 	settings(t)
+	administration(t)
 	sequences(t)
 	largeObjects(t)
 	privileges(t)

@@ -1,0 +1,80 @@
+package servertest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/server/config"
+)
+
+func startWithSettings(t *testing.T, password string, settings map[string]string) *end {
+	url := StartWith(t, config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Password: password, Settings: settings})
+	return dialEnd(t, url+"&password="+password)
+}
+
+func TestDirectTLS(t *testing.T) {
+	e := startWithSettings(t, "secret", nil)
+	options := "sslmode=require&sslnegotiation=direct&channel_binding=require&max_protocol_version=3.2"
+	dialEnd(t, strings.Replace(e.url, "sslmode=disable", options, 1)).comes("SELECT ssl FROM pg_stat_ssl WHERE pid = pg_backend_pid()", "t")
+}
+
+func TestReservedConnectionsRole(t *testing.T) {
+	e := startWithSettings(t, "", map[string]string{"max_connections": "5", "superuser_reserved_connections": "1", "reserved_connections": "3"})
+	e.do("CREATE USER plain; CREATE USER monitor IN ROLE pg_use_reserved_connections")
+	if _, err := pgconn.Connect(t.Context(), e.url+"&user=plain"); code(err) != "53300" {
+		t.Error(err)
+	}
+	dialEnd(t, e.url+"&user=monitor")
+}
+
+func TestAlterSystemOfNewerVersions(t *testing.T) {
+	e := startWithSettings(t, "", nil)
+	e.do("ALTER SYSTEM SET app.colour = 'it''s red'", "SELECT pg_reload_conf()")
+	e.comes("SELECT current_setting('app.colour', true)", "it's red")
+	e.refuses(`ALTER SYSTEM SET app."a b" = 1`, "42602")
+	e.refuses("ALTER SYSTEM SET allow_alter_system = off", "cannot be changed")
+	startWithSettings(t, "", map[string]string{"allow_alter_system": "off"}).refuses("ALTER SYSTEM RESET ALL", "not allowed")
+}
+
+func TestTablespaceLocation(t *testing.T) {
+	e, dir := dialEnd(t, Start(t)), t.TempDir()
+	e.do("CREATE TABLESPACE s LOCATION '"+dir+"/'", "CREATE TABLE t TABLESPACE s AS SELECT 1")
+	e.comes("SELECT pg_tablespace_location(reltablespace) FROM pg_class WHERE relname = 't'", dir)
+	e.refuses("CREATE TABLESPACE again LOCATION '"+dir+"'", "already in use")
+	e.refuses("CREATE TABLESPACE missing LOCATION '"+dir+"/x'", "does not exist")
+}
+
+func TestRestoredStatisticsReachPlanner(t *testing.T) {
+	e := dialEnd(t, Start(t))
+	plan := e.do("CREATE TABLE t (a int)", "SELECT pg_restore_relation_stats('schemaname', 'public', 'relname', 't', 'reltuples', 1e4::real)",
+		`SELECT pg_restore_attribute_stats('schemaname', 'public', 'relname', 't', 'attname', 'a', 'inherited', false,
+			'most_common_vals', '{7}', 'most_common_freqs', '{0.25}'::real[])`, "EXPLAIN SELECT FROM t WHERE a = 7")
+	if !strings.Contains(plan, "rows=2500 ") {
+		t.Error(plan)
+	}
+}
+
+func TestSubscriptionOfOrdinaryRole(t *testing.T) {
+	logical := map[string]string{"wal_level": "logical"}
+	p := pair{startWithSettings(t, "secret", logical), startWithSettings(t, "", logical)}
+	p.both("CREATE TABLE t (a int PRIMARY KEY, b int UNIQUE DEFERRABLE)")
+	p.pub.do("INSERT INTO t VALUES (1, 1); CREATE PUBLICATION p FOR TABLE t")
+	p.sub.do(`CREATE ROLE keeper; CREATE USER follower IN ROLE pg_create_subscription, keeper; GRANT CREATE ON DATABASE postgres TO follower;
+		ALTER TABLE t ADD who name DEFAULT current_user, OWNER TO keeper; SET ROLE follower`)
+	create := "CREATE SUBSCRIPTION s CONNECTION '" + p.sub.url
+	p.sub.refuses(create+"' PUBLICATION p", "password is required")
+	p.sub.refuses(create+"unused' PUBLICATION p", "require_auth") // this node trusts its clients
+	p.sub.refuses(create+"' PUBLICATION p WITH (password_required = false)", "superuser-only")
+	p.subscribe("p", "WITH (origin = none, streaming = parallel, failover)")
+	p.sub.refuses("ALTER SUBSCRIPTION s SET (password_required = false)", "superuser-only")
+	p.pub.do("SELECT pg_replication_origin_create('o')", "SELECT pg_replication_origin_session_setup('o')", "INSERT INTO t VALUES (9, 9)",
+		"SELECT pg_replication_origin_session_reset()", "INSERT INTO t VALUES (2, 2)", "UPDATE t SET b = 3 - b WHERE a < 3")
+	p.sub.comes("SELECT * FROM t ORDER BY a", "1|2|keeper 2|1|keeper")
+	p.pub.do("TRUNCATE t")
+	p.sub.comes("TABLE t", "")
+	p.sub.do("ALTER SUBSCRIPTION s SET (run_as_owner)")
+	p.pub.do("INSERT INTO t VALUES (3, 3)")
+	p.sub.comes("TABLE t", "3|3|follower")
+}
