@@ -11,17 +11,17 @@ import (
 )
 
 // aclItems prints grants as aclitems: grantee=privileges/grantor.
-func aclItems(grants []desc.Grant, s *Source) []string {
+func aclItems(grants []desc.Grant, name func(types.OID) string, level compat.Level) []string {
 	list := make([]string, 0, len(grants))
 	for _, g := range grants {
-		if g.Grantee == g.Grantor && !compat.MaintainPrivilege.In(s.Level()) {
+		if g.Grantee == g.Grantor && !compat.MaintainPrivilege.In(level) {
 			if g.Privileges &^= desc.Maintain; g.Privileges == 0 {
 				continue
 			}
 		}
 		var b strings.Builder
 		if g.Grantee != 0 {
-			b.WriteString(aclRole(s.roleName(g.Grantee)))
+			b.WriteString(aclRole(name(g.Grantee)))
 		}
 		b.WriteByte('=')
 		for bit, letter := range desc.PrivilegeLetters {
@@ -33,7 +33,7 @@ func aclItems(grants []desc.Grant, s *Source) []string {
 			}
 		}
 		b.WriteByte('/')
-		b.WriteString(aclRole(s.roleName(g.Grantor)))
+		b.WriteString(aclRole(name(g.Grantor)))
 		list = append(list, b.String())
 	}
 	return list

@@ -144,7 +144,7 @@ func aclOf(s *Source, grants []desc.Grant) any {
 	if grants == nil {
 		return nil
 	}
-	return aclItems(grants, s)
+	return aclItems(grants, s.roleName, s.Level())
 }
 
 // ACL is a list of grants as the catalogs show it.

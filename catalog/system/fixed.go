@@ -107,7 +107,7 @@ func Value(t *types.Type, field string, s *Source) any {
 		}
 		return field[0]
 	case t.OID == types.OIDAclitemArray:
-		return aclItems(grants(field), s)
+		return aclItems(grants(field), s.roleName, s.Level())
 	case t.Phys == types.Bytes:
 		return unescape.Replace(field)
 	}

@@ -176,11 +176,20 @@ func subscriptions() Table {
 			if x.TwoPhase {
 				twoPhase = 'p'
 			}
+			stream, origin := byte('f'), "any"
+			if x.Parallel {
+				stream = 'p'
+			} else if x.Stream {
+				stream = 't'
+			}
+			if x.NoOrigin {
+				origin = "none"
+			}
 			if x.Slot != nil {
 				slot = *x.Slot
 			}
 			r.Add(x.OID, s.Database(), x.Skip, x.Name, x.Owner, x.Enabled, x.Binary, x.Stream, twoPhase, x.DisableOnError, x.Connection, slot, orElse(x.Commit, "off"), x.Publications,
-				map[bool]byte{true: 't', false: 'f'}[x.Stream], true, false, false, "any")
+				stream, x.PasswordRequired, !x.AsTableOwner, x.Failover, origin)
 		}
 	}}
 }

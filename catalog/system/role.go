@@ -3,6 +3,8 @@ package system
 import (
 	"cmp"
 	_ "embed"
+	"encoding/binary"
+	"hash/crc32"
 	"slices"
 	"strconv"
 	"strings"
@@ -94,10 +96,20 @@ func members() Table {
 		for o := range s.All(desc.ClassRole) {
 			x := o.(*desc.Role)
 			for _, m := range x.MemberOf {
-				r.Add(m.Role, x.OID, m.Grantor, m.Admin, 0, !x.NoInherit, true)
+				grantor := m.Grantor
+				if compat.MembershipGrantors.In(s.Level()) {
+					grantor = m.Authority()
+				}
+				r.Add(m.Role, x.OID, grantor, m.Admin, membershipOID(x.OID, m), x.Inherits(m), !m.NoSet)
 			}
 		}
 	}}
+}
+
+// membershipOID returns the OID of a membership. One that is not tracked gets a stable hash above the usual OIDs.
+func membershipOID(member types.OID, m desc.Membership) types.OID {
+	key, _ := binary.Append(nil, binary.BigEndian, []types.OID{member, m.Role, m.Grantor})
+	return cmp.Or(m.OID, types.OID(crc32.ChecksumIEEE(key)|1<<31))
 }
 
 const utf8 = 6 // pg_char_to_encoding('UTF8')

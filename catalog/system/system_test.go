@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system/views"
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
@@ -55,7 +56,7 @@ func TestIndexColumns(t *testing.T) {
 func TestGrants(t *testing.T) {
 	const text = "{postgres=arwdDxt/postgres,=r/postgres}"
 	name := func(oid types.OID) string { return "postgres" }
-	if got := "{" + strings.Join(aclItems(grants(text), name), ",") + "}"; got != text {
+	if got := "{" + strings.Join(aclItems(grants(text), name, compat.PG15), ",") + "}"; got != text {
 		t.Errorf("%s became %s", text, got)
 	}
 	if grants(`\N`) != nil {

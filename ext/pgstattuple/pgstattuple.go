@@ -1,7 +1,7 @@
 // Package pgstattuple is the extension pgstattuple: the number and size of a relation's tuples.
 //
 // Live tuples are counted by a scan, and dead ones are estimated from the cumulative statistics. An LSM tree has neither free space
-// nor index pages, so the functions that describe such pages are refused.
+// nor index pages, so the columns about the layout of an index are null.
 package pgstattuple
 
 import (
@@ -24,19 +24,19 @@ const pageSize = 8192
 
 func init() {
 	tuples, pages := function.Row(tupleStatistics(false)), function.Row(pageCount)
-	refused := function.Row(func(c *function.Call, _ []*vector.Vector, _ int, _ *vector.Vector) error {
-		return pgerr.Unsupported("%s", c.Func.Name).WithHint("Indexes are not stored in pages. Use pgstattuple or pg_relation_size.")
-	})
+	btree := indexStatistics("btree", btreeColumns)
 	ext.Register(ext.Extension{Name: "pgstattuple", Files: files, Functions: function.Table{
 		"pgstattuple_v1_5": tuples, "pgstattuplebyid_v1_5": tuples, "pgstattuple_approx_v1_5": function.Row(tupleStatistics(true)),
 		"pg_relpages_v1_5": pages, "pg_relpagesbyid_v1_5": pages,
-		"pgstatindex_v1_5": refused, "pgstatindexbyid_v1_5": refused, "pgstatginindex_v1_5": refused, "pgstathashindex": refused,
+		"pgstatindex_v1_5": btree, "pgstatindexbyid_v1_5": btree,
+		"pgstatginindex_v1_5": indexStatistics("GIN", ginColumns), "pgstathashindex": indexStatistics("hash", hashColumns),
 	}})
 }
 
 // storage is what this extension needs of a session's function.Storage.
 type storage interface {
 	CountTuples(relation types.OID) (count, bytes int64, err error)
+	IndexedTable(index types.OID, method string) (types.OID, error)
 	RequireStorage(relation types.OID, purpose string) error
 }
 
@@ -85,7 +85,6 @@ func tupleStatistics(approx bool) func(*function.Call, []*vector.Vector, int, *v
 			deadBytes = liveBytes / live * dead
 		}
 		size = max(size, liveBytes+deadBytes) // the files are compressed, and the percentages must not exceed 100
-		number := func(n int64) *vector.Vector { return vector.Value(types.Int8, n) }
 		percent := func(n int64) *vector.Vector {
 			return vector.Value(types.Float8, math.Round(1e4*float64(n)/float64(max(size, 1)))/100)
 		}

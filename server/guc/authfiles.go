@@ -54,3 +54,14 @@ func (g *Values) IdentMappings() (rows [][]any, err error) {
 	}
 	return rows, nil
 }
+
+// AuthFileSources returns the file of each row of HBARules or IdentMappings, given the setting hba_file or ident_file.
+func (g *Values) AuthFileSources(setting string) (rows [][]any, err error) {
+	if setting != "hba_file" && setting != "ident_file" || !g.readsSettings() {
+		return nil, nil
+	}
+	for _, file := range hba.Sources(g.Setting(setting)) {
+		rows = append(rows, []any{file})
+	}
+	return rows, nil
+}

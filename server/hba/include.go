@@ -58,3 +58,12 @@ func includedFiles(l line) (files []string, err error) {
 	}
 	return files, nil
 }
+
+// Sources returns the file that each entry of a configuration file comes from, or nil if it cannot be read.
+func Sources(path string) (files []string) {
+	list, _ := expandedLines(path)
+	for _, l := range list {
+		files = append(files, l.file)
+	}
+	return files
+}

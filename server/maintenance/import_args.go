@@ -49,7 +49,7 @@ func (a *importArgs) set(name string, v *vector.Vector, i int) {
 // readPairs reads alternating names and values.
 func (a *importArgs) readPairs(c *function.Call, args []*vector.Vector, i int, known map[string]*types.Type) error {
 	if len(args)%2 != 0 {
-		return invalidArgument("variadic arguments must be name/value pairs").
+		return pgerr.New(pgerr.InternalError, "variadic arguments must be name/value pairs").
 			WithHint("Provide an even number of variadic arguments that can be divided into pairs.")
 	}
 	snapshot, err := a.s.Catalog()

@@ -248,7 +248,7 @@ func (r reindexRun) table(ctx context.Context, x *ddl.Executor, on, index types.
 func (r reindexRun) swapConcurrently(ctx context.Context, index types.OID) error {
 	var replacement types.OID
 	if err := r.InNewTxn(ctx, func(x *ddl.Executor) (err error) {
-		replacement, err = x.Twin(index)
+		replacement, err = authorized(x).Twin(index)
 		return err
 	}); err != nil || replacement == 0 {
 		return err
@@ -263,5 +263,13 @@ func (r reindexRun) swapConcurrently(ctx context.Context, index types.OID) error
 	if err := r.InNewTxn(ctx, func(x *ddl.Executor) error { return x.DetachIndex(replacement) }); err != nil {
 		return err
 	}
-	return r.InNewTxn(ctx, func(x *ddl.Executor) error { return x.DropDetached(drop) })
+	return r.InNewTxn(ctx, func(x *ddl.Executor) error { return authorized(x).DropDetached(drop) })
+}
+
+// authorized lets an executor create and drop the replacement of an index, for which the checked right to maintain it suffices.
+func authorized(x *ddl.Executor) *ddl.Executor {
+	if privilege.Superuser(x.Writer.Snapshot(), desc.Superuser) {
+		x.User = desc.Superuser
+	}
+	return x
 }

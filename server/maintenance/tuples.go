@@ -1,6 +1,8 @@
 package maintenance
 
 import (
+	"strings"
+
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/bind"
@@ -48,4 +50,17 @@ func (m Runner) CountTuples(oid types.OID) (count, bytes int64, err error) {
 		return nil
 	})
 	return count, bytes, err
+}
+
+// IndexedTable returns the table of an index, which must have storage and an access method.
+func (m Runner) IndexedTable(index types.OID, method string) (types.OID, error) {
+	r, snapshot, done, err := m.open(index, kv.AccessShare)
+	if err != nil {
+		return 0, err
+	}
+	defer done()
+	if r.Index == nil || !strings.EqualFold(r.Index.Method, method) || snapshot.Relation(r.Index.Table).Partition != nil {
+		return 0, pgerr.Newf(pgerr.WrongObjectType, "relation \"%s\" is not a %s index", r.Name, method)
+	}
+	return r.Index.Table, nil
 }

@@ -18,7 +18,11 @@ func (b *Backend) PublicationTables(name any) ([][]any, error) {
 	if err != nil || name == nil {
 		return nil, err
 	}
-	p := system.PublicationNamed(snapshot, name.(string))
+	return publicationTables(snapshot, name.(string))
+}
+
+func publicationTables(snapshot catalog.Snapshot, name string) ([][]any, error) {
+	p := system.PublicationNamed(snapshot, name)
 	if p == nil {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "publication \"%s\" does not exist", name)
 	}
@@ -41,6 +45,36 @@ func (b *Backend) PublicationTables(name any) ([][]any, error) {
 		rows = append(rows, []any{t.Relation.OID, columns, where})
 	}
 	return rows, nil
+}
+
+// tablesOfPublications implements the variadic pg_get_publication_tables. It leaves out partitions that are published via an ancestor.
+func (b *Backend) tablesOfPublications(names []*string) (rows [][]any, err error) {
+	snapshot, err := b.s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	listed := map[types.OID]bool{}
+	for _, name := range names {
+		if name == nil {
+			return nil, pgerr.New(pgerr.NullValueNotAllowed, "null array element not allowed in this context")
+		}
+		tables, err := publicationTables(snapshot, *name)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range tables {
+			listed[row[0].(types.OID)] = true
+			rows = append(rows, append([]any{system.PublicationNamed(snapshot, *name).OID}, row...))
+		}
+	}
+	return slices.DeleteFunc(rows, func(row []any) bool {
+		for r := snapshot.Relation(row[1].(types.OID)); r.Bound != nil; r = snapshot.Relation(r.Parents[0]) {
+			if listed[r.Parents[0]] {
+				return true
+			}
+		}
+		return false
+	}), nil
 }
 
 // CheckReplicaIdentity rejects UPDATE and DELETE on published tables without a suitable replica identity. It checks only the locked

@@ -166,7 +166,10 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 		}
 		return oneRow("not paused"), nil
 	case "pg_logical_emit_message_text", "pg_logical_emit_message_bytea":
-		return b.emit(ctx, &note.Message{Database: b.s.Database().OID, Transactional: args.flag(0), Prefix: args.text(1), Content: []byte(args.text(2))})
+		m := &note.Message{Database: b.s.Database().OID, Transactional: args.flag(0), Prefix: args.text(1), Content: []byte(args.text(2))}
+		return b.emit(ctx, m, len(args) > 3 && args.flag(3))
+	case "pg_get_publication_tables":
+		return b.tablesOfPublications(args[0].([]*string))
 	case "pg_get_replica_identity_index":
 		return b.identityIndex(args.oid(0))
 	case "pg_get_replication_slots":
@@ -189,7 +192,7 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 }
 
 // emit writes a message to the stream. A transaction has no position before its commit, so the result is the stream's end.
-func (b *Backend) emit(ctx context.Context, m *note.Message) ([][]any, error) {
+func (b *Backend) emit(ctx context.Context, m *note.Message, flush bool) ([][]any, error) {
 	txn := b.s.Txn()
 	if !m.Transactional {
 		own := b.node.DB.NewSession()
@@ -198,7 +201,9 @@ func (b *Backend) emit(ctx context.Context, m *note.Message) ([][]any, error) {
 	}
 	err := txn.Note(m.Note(), false)
 	if err == nil && !m.Transactional {
-		_, err = txn.Commit(ctx)
+		if _, err = txn.Commit(ctx); err == nil && flush {
+			err = b.node.DB.Stream().Flush()
+		}
 	}
 	end, _ := b.node.DB.Stream().Ends()
 	return oneRow(lsn(end)), err

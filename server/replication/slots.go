@@ -253,10 +253,10 @@ func (b *Backend) slotRows() (rows [][]any) {
 	return rows
 }
 
-// SlotTimes returns the name and inactive_since of each slot.
+// SlotTimes returns the name, inactive_since and failover of each slot.
 func (b *Backend) SlotTimes() (rows [][]any) {
 	for _, x := range b.node.Slots.List() {
-		row := []any{x.Name, nil}
+		row := []any{x.Name, nil, x.Failover}
 		if x.User == 0 {
 			row[1] = int64(x.Released)
 		}

@@ -78,3 +78,24 @@ func TestSubscriptionOfOrdinaryRole(t *testing.T) {
 	p.pub.do("INSERT INTO t VALUES (3, 3)")
 	p.sub.comes("TABLE t", "3|3|follower")
 }
+
+func TestIndexStatistics(t *testing.T) {
+	e := dialEnd(t, Start(t))
+	e.do(`CREATE EXTENSION pgstattuple; CREATE TABLE t AS SELECT generate_series(1, 50) a;
+		CREATE INDEX b ON t (a); CREATE INDEX h ON t USING hash (a); CREATE INDEX g ON t USING gin ((ARRAY[a]))`)
+	e.comes("SELECT avg_leaf_density, live_items, pending_tuples FROM pgstatindex('b'), pgstathashindex('h'), pgstatginindex('g')", "100|50|0")
+	e.refuses("SELECT pgstatindex('h')", "not a btree index")
+}
+
+func TestPublisherForNewerSubscribers(t *testing.T) {
+	e := startWithSettings(t, "", map[string]string{"wal_level": "logical", "datapunk.compatibility": "17"})
+	e.do(`CREATE TABLE t (a int) PARTITION BY LIST (a); CREATE TABLE part PARTITION OF t DEFAULT; CREATE PUBLICATION leaf FOR TABLE part;
+		CREATE PUBLICATION root FOR TABLE t WITH (publish_via_partition_root, publish_generated_columns = none)`,
+		"SELECT pg_create_logical_replication_slot('s', 'pgoutput', failover => true)",
+		"SELECT pg_create_logical_replication_slot('t', 'pgoutput')", "SELECT pg_logical_emit_message(false, 'p', 'm', true)")
+	e.comes("SELECT relid::regclass FROM (SELECT (pg_get_publication_tables(VARIADIC array_agg(pubname::text))).* FROM pg_publication)", "t")
+	e.comes("SELECT relid::regclass FROM pg_get_publication_tables('leaf')", "part")
+	e.comes("SELECT failover FROM pg_replication_slots ORDER BY slot_name", "t f")
+	e.comes(`SELECT count(*) FROM pg_logical_slot_peek_binary_changes('s', NULL, NULL,
+		'proto_version', '4', 'publication_names', 'root', 'streaming', 'parallel', 'origin', 'any', 'messages', 'on')`, "1")
+}

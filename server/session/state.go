@@ -124,6 +124,8 @@ func (x state) List(source string, arg any) ([][]any, error) {
 		return x.s.vars.Rows(), nil
 	case "show_all_file_settings":
 		return x.s.engine.Configuration.FileSettings(), nil
+	case "pg_auth_file_sources":
+		return x.s.vars.AuthFileSources(arg.(string))
 	case "pg_hba_file_rules":
 		return x.s.vars.HBARules()
 	case "pg_ident_file_mappings":

@@ -45,6 +45,7 @@ func administration(t function.Table) {
 	for _, args := range []string{"name,oid,text", "oid,oid,text", "oid,text"} {
 		t["has_largeobject_privilege("+args+")"] = maybe(hasLargeObjectPrivilege)
 	}
+	t["pg_auth_file_sources(text)"] = Listed("pg_auth_file_sources")
 	t["pg_get_acl(oid,oid,int4)"] = function.Row(getACL)
 	t["pg_get_sequence_data(regclass)"] = function.Row(sequenceData)
 	t["pg_split_walfile_name(text)"] = function.Row(splitWALFileName)

@@ -44,6 +44,13 @@ func replication(t function.Table) {
 			return err
 		})
 	}
+	t["pg_create_logical_replication_slot(name,name,bool,bool,bool)"] = t["pg_create_logical_replication_slot"]
+	t["pg_logical_emit_message(bool,text,text,bool)"] = t["pg_logical_emit_message_text"]
+	t["pg_logical_emit_message(bool,text,bytea,bool)"] = t["pg_logical_emit_message_bytea"]
+	t["pg_get_publication_tables(_text)"] = function.Impl{Set: func(c *function.Call, args []*vector.Vector) (function.Rows, error) {
+		list, err := replicate(c, "pg_get_publication_tables", args, 0)
+		return rows(c, list), err
+	}}
 }
 
 // replicate calls the session with the arguments of row i.

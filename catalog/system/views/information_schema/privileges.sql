@@ -23,7 +23,7 @@ FROM pg_class c
      CROSS JOIN LATERAL aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) x
      JOIN pg_authid g ON g.oid = x.grantor
      LEFT JOIN pg_authid r ON r.oid = x.grantee
-WHERE c.relkind IN ('r', 'v', 'f', 'p') AND (x.grantee = 0 OR r.oid IS NOT NULL)
+WHERE c.relkind IN ('r', 'v', 'f', 'p') AND x.privilege_type <> 'MAINTAIN' AND (x.grantee = 0 OR r.oid IS NOT NULL)
   AND x.privilege_type IN ('INSERT', 'SELECT', 'UPDATE', 'DELETE', 'TRUNCATE', 'REFERENCES', 'TRIGGER')
   AND (pg_has_role(g.oid, 'USAGE') OR pg_has_role(r.oid, 'USAGE') OR x.grantee = 0);
 
