@@ -17,7 +17,7 @@ import (
 func functionTables(functions *function.Registry) []system.Table {
 	return []system.Table{
 		{Name: "pg_proc", Own: func(r *system.Rows, s *system.Source) {
-			for _, f := range functions.Funcs() {
+			for _, f := range functions.At(s.Level()).Funcs() {
 				addFunction(r, s, f)
 			}
 		}, Fill: func(r *system.Rows, s *system.Source) {
@@ -31,7 +31,7 @@ func functionTables(functions *function.Registry) []system.Table {
 				}
 			},
 			"proname": func(r *system.Rows, s *system.Source, key system.Key) {
-				for _, f := range slices.Concat(functions.Named(key.Text), functions.NamedIn(function.InformationSchema, key.Text),
+				for _, f := range slices.Concat(functions.At(s.Level()).Named(key.Text), functions.NamedIn(function.InformationSchema, key.Text),
 					functions.NamedIn(catalog.BuiltinSchema, key.Text)) {
 					addFunction(r, s, f)
 				}
