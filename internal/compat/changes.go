@@ -14,7 +14,7 @@ var (
 	StrictArrayInput      = change(17, "Array input rejects uneven nesting and malformed or overflowing bounds.")
 	StrictXIDInput        = change(16, "Input of `xid`, `xid8` and `cid` rejects malformed numbers.")
 	NumericPowerScale     = change(16, "`power` of a `numeric` with an integer exponent chooses its scale as with other exponents.")
-	CanonicalICULocales   = change(16, "ICU locales are stored as language tags.")
+	CanonicalICULocales   = change(16, "ICU locales are stored as language tags, and checked according to `icu_validation_level`.")
 	NewCollations         = change(16, "`unicode` and `pg_c_utf8` are collations of their own, and precede a user's of the same name.")
 	BuiltinProvider       = change(17, "Catalogs show the locale provider `builtin` instead of the equivalent `libc` locale.")
 	InfiniteAge           = change(17, "`age` of an infinite timestamp is an infinite interval.")
@@ -22,6 +22,7 @@ var (
 	ImmutableDateTrunc    = change(16, "`date_trunc` with a time zone argument is immutable.")
 	SoftRegInput          = change(16, "`to_regclass` and related functions accept OIDs, and return null for malformed names.")
 	MinimalHeadlineCovers = change(16, "`ts_headline` starts from the shortest passages that satisfy the query.")
+	JSONErrorDetails      = change(16, "A null key of a `json` object raises 22004, and errors of `.double()` name the value.")
 	JSONPathZoneNames     = change(17, "The path method `.datetime()` reads zone abbreviations such as `Z`.")
 )
 

@@ -43,6 +43,8 @@ func TestLevelsShareValues(t *testing.T) {
 		expect(older, "SET enable_seqscan = off; SELECT count(*) FROM t WHERE "+key+" = 0", "2")
 	}
 
+	expect(newer, "SET icu_validation_level = error; CREATE COLLATION c (provider = icu, locale = 'zzz')",
+		`ERROR: ICU locale "zzz" has unknown language "zzz" (SQLSTATE 22023)`)
 	expect(newer, "CREATE DATABASE b TEMPLATE template0 LOCALE_PROVIDER builtin LOCALE 'C' BUILTIN_LOCALE 'C.UTF-8'", "")
 	expect(newer, "SELECT (datlocprovider, datlocale) FROM pg_database WHERE datname = 'b'", "(b,C.UTF-8)")
 	expect(older, "SELECT datlocprovider FROM pg_database WHERE datname = 'b'", "c")

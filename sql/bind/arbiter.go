@@ -42,6 +42,8 @@ func (b *Binder) arbiters(s *scope, insert *pg.InsertStmt, change *logical.Chang
 		return pgerr.Newf(pgerr.UndefinedObject, "constraint \"%s\" for table \"%s\" does not exist", n.Conname, rel.Name)
 	}
 	row := &scope{parent: s.parent, q: s.q, ctes: s.ctes, items: []*source{b.targetSource(s, change.Table, insert.Relation)}}
+	b.inferring = true
+	defer func() { b.inferring = false }()
 	var list []wanted
 	for _, e := range n.IndexElems {
 		w, err := b.wanted(row, change.Table, e.GetIndexElem(), n.Location)

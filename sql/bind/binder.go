@@ -17,6 +17,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/stack"
 	"datapunk/sql/expr"
@@ -66,6 +67,8 @@ type Options struct {
 	// CheckParameter refuses a name that no setting can have, CheckLargeObject an OID that is none's: what the catalog does not know.
 	CheckParameter   func(name string) error
 	CheckLargeObject func(types.OID) error
+	// Settings is for utility statements, whose results are not cached. It may be nil.
+	Settings knob.Source
 	// Notice passes a notice on.
 	Notice func(*pgerr.Error)
 	// Routine is the function in whose body the statement stands, or nil.
@@ -158,8 +161,12 @@ type Binder struct {
 	Itself func(t *logical.CreateTable, text string) (bool, error)
 	// inlineBuiltins: those of PostgreSQL's functions whose body is SQL, which we have computed.
 	inlineBuiltins bool
+	// inferring: an ON CONFLICT target is bound, which must equal the stored expressions of an index.
+	inferring bool
 	// defining: the statement stores its queries and does not run them.
 	defining bool
+	// definesQuery: it defines a view, rule, function or policy.
+	definesQuery bool
 	// shownPath is the search path by which errors name types, if it is not SearchPath.
 	shownPath []types.OID
 	// titles are the names of the columns of scalar subqueries, by which their own columns are called.

@@ -39,7 +39,10 @@ func (b *Binder) isSystemUser(s *scope, n *pg.ColumnRef, failure error) bool {
 // revise gives a call the kernel of the session's level, in statements and views only. The expressions of tables and the bodies of
 // functions may compute index entries, which must not depend on the level.
 func (b *Binder) revise(call *expr.Call) {
-	if call.Func.Impl == nil || call.Func.Impl.Revision == nil || b.stored && len(b.views) == 0 || b.Routine != nil || b.Variables != nil {
+	if call.Func.Impl == nil || call.Func.Impl.Revision == nil {
+		return
+	}
+	if b.inferring || b.stored && len(b.views) == 0 || b.Routine != nil || b.Variables != nil {
 		return
 	}
 	for _, arg := range call.Args { // an unaffected call must continue to match expression indexes

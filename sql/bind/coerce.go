@@ -127,7 +127,11 @@ func ancestorRow(e expr.Expr, target *types.Type, form expr.Form) expr.Expr {
 // sameRow knows the rows of PostgreSQL's own relations, which its functions take without
 // knowing their fields.
 func sameRow(source, target *types.Type) bool {
-	return target.Kind == types.Composite && source.OID == target.OID && target.Schema == types.PgCatalog
+	if target.Kind != types.Composite || target.Schema != types.PgCatalog {
+		return false
+	}
+	// A catalog's row type has another OID at each level that changes its columns.
+	return source.OID == target.OID || target.Fields == nil && source.Schema == types.PgCatalog && source.Name == target.Name
 }
 
 // CanCoerce reports whether a cast from source to target is allowed in the context.
@@ -231,6 +235,10 @@ func (b *Binder) convert(e expr.Expr, target *types.Type, mod int32, context typ
 		}
 		if err != nil {
 			return nil, err
+		}
+		// Only one cast was written. Expressions of tables keep both, because their stored texts are compared with older ones.
+		if b.definesQuery && base != e && !root.IsArray() {
+			hide(base)
 		}
 		method := expr.ToDomain
 		if b.viewDepth > 0 && !b.stored && b.inlining == nil { // the system's views know what they give
@@ -375,7 +383,12 @@ func (b *Binder) readLiteral(c *expr.Const, target *types.Type, mod int32, conte
 		if err != nil {
 			return nil, err
 		}
-		return &expr.Cast{Typing: expr.Of(target), Arg: base, Method: expr.ToDomain, Form: expr.Implied}, nil
+		form := expr.Implied
+		if b.definesQuery && !root.IsArray() { // see convert
+			hide(base)
+			form = formOf(context)
+		}
+		return &expr.Cast{Typing: expr.Of(target), Arg: base, Method: expr.ToDomain, Form: form}, nil
 	}
 	typing := expr.Of(target)
 	if c.Value.Null(0) {

@@ -94,7 +94,13 @@ func (b *Binder) PartitionBoundValue(parent *desc.Relation, i int, node *pg.Node
 }
 
 // BeginDefinition declares that the statement stores its queries and does not run them, which takes fewer locks.
-func (b *Binder) BeginDefinition() { b.defining = true }
+func (b *Binder) BeginDefinition(node *pg.Node) {
+	b.defining, b.definesQuery = true, false
+	switch node.Node.(type) {
+	case *pg.Node_ViewStmt, *pg.Node_CreateTableAsStmt, *pg.Node_RuleStmt, *pg.Node_CreateFunctionStmt, *pg.Node_CreatePolicyStmt:
+		b.definesQuery = true
+	}
+}
 
 // ViewDefinition binds the query of a new view without expanding the views that it reads.
 func (b *Binder) ViewDefinition(node *pg.Node) (*logical.Query, error) {

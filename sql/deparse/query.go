@@ -304,7 +304,7 @@ func (p *printer) target(t logical.Target, n int, columns []string, named, side 
 	shown := ""
 	if merged, ok := p.bareMerged[e]; ok && !p.stored() {
 		shown = merged
-	} else if c, ok := e.(*expr.Column); ok && !p.stored() {
+	} else if c, ok := e.(*expr.Column); ok && !p.stored() && (p.outward[c.ID] == nil || p.loose) {
 		shown = p.bare(c)
 	} else if !named && !p.stored() {
 		shown = "?column?"

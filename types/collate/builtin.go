@@ -58,9 +58,12 @@ func BuiltinLocale(oid uint32) string {
 	return ""
 }
 
-// LanguageTag converts an ICU locale ID, such as de_DE@collation=phonebook, to a BCP 47 tag.
-func LanguageTag(locale string) string {
+// LanguageTag converts an ICU locale ID, such as de_DE@collation=phonebook, to a BCP 47 tag. ok is false for an unknown keyword.
+func LanguageTag(locale string) (tag string, ok bool) {
 	name, keywords, _ := strings.Cut(strings.ToLower(locale), "@")
+	if keywords = older.Replace(keywords); strings.Contains(keywords, "=") {
+		return "", false
+	}
 	name, _, _ = strings.Cut(name, ".")
 	name, extension, _ := strings.Cut(strings.ReplaceAll(name, "_", "-"), "-u-")
 	parts := strings.Split(name, "-")
@@ -74,11 +77,11 @@ func LanguageTag(locale string) string {
 			parts[i] = strings.ToUpper(part[:1]) + part[1:]
 		}
 	}
-	options := regexp.MustCompile(`\w+(-\w{3,})*`).FindAllString(extension+" "+older.Replace(keywords), -1)
+	options := regexp.MustCompile(`\w+(-\w{3,})*`).FindAllString(extension+" "+keywords, -1)
 	if slices.Sort(options); len(options) > 0 {
 		parts = append(append(parts, "u"), options...)
 	}
-	return strings.ReplaceAll(strings.Join(parts, "-"), "-true", "")
+	return strings.ReplaceAll(strings.Join(parts, "-"), "-true", ""), true
 }
 
 // ExplicitFlags spells out the value of Boolean options, which canonical tags omit and x/text requires.
@@ -92,3 +95,6 @@ func ExplicitFlags(tag string) string {
 	}
 	return strings.Join(parts, "-")
 }
+
+// KnownLanguage reports whether a predefined ICU collation has a language code.
+func KnownLanguage(code string) bool { return byName[code+"-x-icu"] != nil }

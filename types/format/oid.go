@@ -49,6 +49,11 @@ func parseOID(ctx *Context, t *types.Type, text string) (n int64, done bool, err
 func ParseOID(text string) (int64, error) {
 	s := trimSpace(text)
 	n, rest, over := longPrefix(s)
+	if strings.HasPrefix(s, "0x") || strings.HasPrefix(s, "0X") {
+		if hex, err := strconv.ParseUint(s[2:], 16, 32); err == nil {
+			return int64(hex), nil
+		}
+	}
 	switch {
 	case !over && (rest != "" || s == ""):
 		return 0, syntax("oid", text)

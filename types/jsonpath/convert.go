@@ -106,6 +106,10 @@ func (x *run) toInteger(n *node, v item, text string) (item, error) {
 	i, err := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	if err != nil && v.is(jsonb.Number) {
 		i, err = jsonb.Num(v.json).Int64()
+	} else if err != nil && (strings.ContainsAny(text, "xX") || !strings.ContainsAny(text, ".eE")) { // another base, or underscores
+		if d, invalid := numeric.ParseInput(text); invalid == nil {
+			i, err = d.Int64()
+		}
 	}
 	if err != nil || n.text == "integer" && int64(int32(i)) != i {
 		return v, x.invalidArgument(n, text, n.text)

@@ -3,6 +3,7 @@ package jsonpath
 import (
 	"math"
 
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/types/datetime"
 	"datapunk/types/jsonb"
@@ -61,18 +62,30 @@ func (x *run) double(n *node, v item, out *[]item) (bool, error) {
 	switch {
 	case v.is(jsonb.Number):
 		if !finite(x.Float(jsonb.Num(v.json).String())) {
-			return false, x.fault(pgerr.NonNumericSqlJsonItem, "numeric argument of jsonpath item method .double() is out of range for type double precision")
+			return false, x.invalidDouble(n, v, "numeric argument of jsonpath item method .double() is out of range for type double precision")
 		}
 	case v.is(jsonb.String):
 		f, err := x.Float(jsonb.Text(v.json))
 		if !finite(f, err) {
-			return false, x.fault(pgerr.NonNumericSqlJsonItem, "string argument of jsonpath item method .double() is not a valid representation of a double precision number")
+			return false, x.invalidDouble(n, v, "string argument of jsonpath item method .double() is not a valid representation of a double precision number")
 		}
 		v = number(numeric.FromFloat64(f))
 	default:
 		return false, x.fault(pgerr.NonNumericSqlJsonItem, "jsonpath item method .double() can only be applied to a string or numeric value")
 	}
 	return x.next(n, v, out)
+}
+
+// invalidDouble returns the error for an item that is no finite double precision. message is that of PostgreSQL 15.
+func (x *run) invalidDouble(n *node, v item, message string) error {
+	if x.Style != nil && compat.JSONErrorDetails.In(x.Style.Level) {
+		text, _ := jsonb.AsText(nil, v.json)
+		if _, err := x.Float(string(text)); err != nil {
+			return x.invalidArgument(n, string(text), "double precision")
+		}
+		message = "NaN or Infinity is not allowed for jsonpath item method .double()"
+	}
+	return x.fault(pgerr.NonNumericSqlJsonItem, "%s", message)
 }
 
 // keyvalue gives an object for each pair of an object.

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/collate"
@@ -20,13 +21,11 @@ func (b *Binder) setICULocale(c *desc.Collation, locale string) error {
 	if !collate.Understood(locale) {
 		return pgerr.Unsupported("the ICU locale \"%s\"", locale)
 	}
-	if tag := collate.LanguageTag(locale); tag != locale && compat.CanonicalICULocales.In(b.Catalog.Level()) {
-		if b.Format.Notice != nil {
-			e := pgerr.Newf(pgerr.SuccessfulCompletion, "using standard form \"%s\" for ICU locale \"%s\"", tag, locale)
-			e.Severity = "NOTICE"
-			b.Format.Notice(e)
+	if compat.CanonicalICULocales.In(b.Catalog.Level()) {
+		var err error
+		if locale, err = b.canonicalLocale(locale); err != nil {
+			return err
 		}
-		locale = tag
 	}
 	if c.Locale, c.Version = collate.ExplicitFlags(locale), collate.Version; c.Locale != locale {
 		c.Tag = locale
@@ -37,6 +36,42 @@ func (b *Binder) setICULocale(c *desc.Collation, locale string) error {
 		}
 	}
 	return nil
+}
+
+// canonicalLocale validates an ICU locale and converts it to a language tag.
+func (b *Binder) canonicalLocale(locale string) (string, error) {
+	tag, ok := collate.LanguageTag(locale)
+	if !ok {
+		return locale, b.invalidLocale("could not convert locale name \"%s\" to language tag: U_ILLEGAL_ARGUMENT_ERROR", locale)
+	}
+	if tag != locale {
+		b.report("NOTICE", pgerr.Newf(pgerr.SuccessfulCompletion, "using standard form \"%s\" for ICU locale \"%s\"", tag, locale))
+	}
+	if language, _, _ := strings.Cut(tag, "-"); !collate.KnownLanguage(language) {
+		return tag, b.invalidLocale("ICU locale \"%s\" has unknown language \"%s\"", tag, language)
+	}
+	return tag, nil
+}
+
+// invalidLocale reports a problem with the severity of icu_validation_level.
+func (b *Binder) invalidLocale(message string, args ...any) error {
+	severity := "WARNING"
+	if b.Settings != nil {
+		severity = strings.TrimRight(strings.ToUpper(knob.ICUValidationLevel.In(b.Settings)), "12345")
+	}
+	if severity == "ERROR" {
+		return pgerr.Newf(pgerr.InvalidParameterValue, message, args...)
+	}
+	if severity != "DISABLED" {
+		b.report(severity, pgerr.Newf(pgerr.Warning, message, args...))
+	}
+	return nil
+}
+
+func (b *Binder) report(severity string, e *pgerr.Error) {
+	if e.Severity = severity; b.Options.Notice != nil {
+		b.Options.Notice(e)
+	}
 }
 
 // setBuiltinLocale completes a collation of the provider builtin.

@@ -12,7 +12,7 @@ import (
 
 // Bind binds a statement that changes the catalog.
 func (b *Binder) Bind(node *pg.Node) (logical.Utility, error) {
-	b.BeginDefinition()
+	b.BeginDefinition(node)
 	switch n := node.Node.(type) {
 	case *pg.Node_CreateStmt:
 		return b.createTable(n.CreateStmt)

@@ -85,7 +85,9 @@ func (a *jsonList) Result(first, n int, out *vector.Vector) error {
 	return a.result("[", "]", first, n, out)
 }
 
-func nullKey() error { return pgerr.New(pgerr.InvalidParameterValue, "field name must not be null") }
+func nullKey(c *function.Call) error {
+	return json.NullKey(c, pgerr.New(pgerr.InvalidParameterValue, "field name must not be null"))
+}
 
 // jsonMap is json_object_agg.
 type jsonMap struct {
@@ -97,7 +99,7 @@ type jsonMap struct {
 func (a *jsonMap) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	for k, i := range sel {
 		if args[0].Null(int(i)) {
-			return nullKey()
+			return nullKey(a.call)
 		}
 		key, err := a.w.Key(args[0], int(i))
 		if err != nil {
@@ -177,7 +179,7 @@ func (a *jsonbMap) Grow(n int) { a.pairs = grow(a.pairs, n) }
 func (a *jsonbMap) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	for k, i := range sel {
 		if args[0].Null(int(i)) {
-			return nullKey()
+			return nullKey(a.call)
 		}
 		key, err := a.w.Key(args[0], int(i))
 		if err != nil {

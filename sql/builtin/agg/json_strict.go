@@ -5,7 +5,6 @@ import (
 
 	"datapunk/sql/builtin/json"
 	"datapunk/sql/function"
-	"datapunk/types"
 	"datapunk/types/jsonb"
 	"datapunk/types/vector"
 )
@@ -15,7 +14,7 @@ func jsonVariants(t function.Table) {
 	add := func(name, suffix, args string, empty []byte, plain func(*function.Call, json.Writer) function.Aggregator) {
 		t[name+suffix+args] = agg(func(c *function.Call) function.Aggregator {
 			w := json.Writer{Env: c.Env}
-			return &jsonVariant{plain: plain(c, w), w: w, result: c.Return, empty: empty,
+			return &jsonVariant{plain: plain(c, w), w: w, call: c, empty: empty,
 				strict: strings.Contains(suffix, "strict"), unique: strings.Contains(suffix, "unique")}
 		})
 	}
@@ -35,7 +34,7 @@ func jsonVariants(t function.Table) {
 type jsonVariant struct {
 	plain          function.Aggregator
 	w              json.Writer
-	result         *types.Type
+	call           *function.Call
 	empty          []byte // the result if all rows were skipped
 	strict, unique bool
 	hasRows        []bool
@@ -51,7 +50,7 @@ func (a *jsonVariant) Grow(n int) {
 func (a *jsonVariant) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	for k, i := range sel {
 		if a.hasRows[groups[k]] = true; len(args) == 2 && args[0].Null(int(i)) {
-			return nullKey()
+			return nullKey(a.call)
 		}
 		if a.unique {
 			key, err := a.w.Key(args[0], int(i))
@@ -74,7 +73,7 @@ func (a *jsonVariant) Add(groups []int32, args []*vector.Vector, sel []int32) er
 
 func (a *jsonVariant) addKey(group int, key string) error {
 	if a.keys[group][key] {
-		return json.DuplicateKey(key, a.result)
+		return json.DuplicateKey(key, a.call.Return)
 	}
 	if a.keys[group] == nil {
 		a.keys[group] = map[string]bool{}
@@ -97,7 +96,7 @@ func (a *jsonVariant) Merge(other function.Aggregator, from, to int) error {
 }
 
 func (a *jsonVariant) Result(first, n int, out *vector.Vector) error {
-	results := vector.New(a.result, n)
+	results := vector.New(a.call.Return, n)
 	if err := a.plain.Result(first, n, results); err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
@@ -78,7 +79,7 @@ func builders(t function.Table) {
 				dst = append(dst, ", "...)
 			}
 			if values[k].Null(rows[k]) {
-				return pgerr.Newf(pgerr.InvalidParameterValue, "argument %d cannot be null", k+1).WithHint("Object keys should be text.")
+				return NullKey(c, pgerr.Newf(pgerr.InvalidParameterValue, "argument %d cannot be null", k+1).WithHint("Object keys should be text."))
 			}
 			key, err := w.Key(values[k], rows[k])
 			if err != nil {
@@ -226,4 +227,12 @@ func object(keys, values []*string, binary bool, i int, out *vector.Vector) erro
 		out.SetBytes(i, append(dst, '}'))
 	}
 	return nil
+}
+
+// NullKey returns the error for a null key in the object that a call builds. older is that of PostgreSQL 15, which jsonb has kept.
+func NullKey(c *function.Call, older error) error {
+	if c.Return == types.JSON && c.Env.Format != nil && compat.JSONErrorDetails.In(c.Env.Format.Level) {
+		return pgerr.New(pgerr.NullValueNotAllowed, "null value not allowed for object key")
+	}
+	return older
 }

@@ -155,6 +155,8 @@ func (q *Query) behave(b expr.JSONBehavior, clause string, fallback func() (*vec
 	value := behaviorValues[b]
 	if b == expr.JSONDefault {
 		switch v, err := fallback(); {
+		case err != nil && pgerr.Of(err).DataType == q.node.T.Name: // a constraint of the RETURNING domain
+			return cannotCoerce(err, b, clause)
 		case err != nil:
 			return err
 		case v.Null(0):
@@ -165,7 +167,11 @@ func (q *Query) behave(b expr.JSONBehavior, clause string, fallback func() (*vec
 			return nil
 		}
 	}
-	err := q.set(value)
+	return cannotCoerce(q.set(value), b, clause)
+}
+
+// cannotCoerce wraps an error, if any, from converting the value of a behavior.
+func cannotCoerce(err error, b expr.JSONBehavior, clause string) error {
 	if err != nil && hardError(err) == nil {
 		return pgerr.Newf(pgerr.DatatypeMismatch, "could not coerce %s expression (%s) to the RETURNING type", clause, b).
 			WithDetail("%s", pgerr.Of(err).Message)
