@@ -24,7 +24,7 @@ create() { # PORT DATABASE
 }
 dump() { "${bin[client]}/pg_dump" -p "$1" -d "$2" | grep -vE '^(\\(un)?restrict|-- Dumped)'; }
 describe() {
-  printf '\\%s\n' {d,dp,df,dT,dD,dX}' public.*' dn ddp dRp | "${bin[client]}/psql" -X -v ON_ERROR_STOP=1 -p "$1" -d "$2"
+  printf '\\%s\n' {d,dp,df,dT,dD,dX}' public.*' 'dn+ public' ddp dRp | "${bin[client]}/psql" -X -v ON_ERROR_STOP=1 -p "$1" -d "$2"
 }
 # The archive is restored without errors only if the server knows the client's settings, so PostgreSQL 15 may complain.
 restored() {

@@ -83,7 +83,7 @@ func fixed() []Table {
 				}
 			}
 			if name == "pg_init_privs" {
-				addInitialRelations(r, s)
+				addInitialBuiltins(r, s)
 				addInitial(r, s)
 			}
 			addMembers(r, s, name)

@@ -88,8 +88,11 @@ func statisticsTarget[T int16 | int32](target *T) any {
 	return *target
 }
 
-// addInitialRelations adds the rows of pg_init_privs for the relations of pg_catalog.
-func addInitialRelations(r *Rows, s *Source) {
+// addInitialBuiltins adds the rows of pg_init_privs for the functions and relations of pg_catalog.
+func addInitialBuiltins(r *Rows, s *Source) {
+	for _, f := range factRows("proc_acl") {
+		r.Add(types.FactOID(f[0]), desc.ClassProc, 0, byte('i'), aclOf(s, grants(f[1])))
+	}
 	for _, rel := range Relations() {
 		if rel = rel.ShapeAt(s.Level()); rel.Level > s.Level() || rel.Schema != types.PgCatalog || rel.Grants == nil {
 			continue
