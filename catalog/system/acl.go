@@ -87,6 +87,10 @@ var functionGrants = sync.OnceValue(func() map[types.OID][]desc.Grant {
 	return m
 })
 
+// extendedFunctions maps newer forms of pg_logical_emit_message and pg_create_logical_replication_slot to the forms of PostgreSQL 15,
+// whose privileges they share, so that an existing REVOKE covers them.
+var extendedFunctions = map[types.OID]types.OID{14762: 3577, 14763: 3578, 14764: 3786}
+
 // GrantsOn lists the privileges on a function, type or language, nil for the usual ones.
 func GrantsOn(s catalog.Snapshot, on desc.ID) []desc.Grant {
 	if g, ok := s.Get(desc.GrantsClass(on.Class), on.OID).(*desc.ObjectGrants); ok {
@@ -96,6 +100,9 @@ func GrantsOn(s catalog.Snapshot, on desc.ID) []desc.Grant {
 		return builtinGrants(on)
 	}
 	if on.Class == desc.ClassProc {
+		if original := extendedFunctions[on.OID]; original != 0 {
+			return GrantsOn(s, desc.ID{Class: on.Class, OID: original})
+		}
 		return functionGrants()[on.OID]
 	}
 	return nil

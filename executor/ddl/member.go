@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -54,18 +55,24 @@ func (x *Executor) storeGrants(role types.OID, list roleGrants) error {
 		byMember[g.member] = append(byMember[g.member], g.Membership)
 	}
 	inRole := func(m desc.Membership) bool { return m.Role == role }
+	replaced := func(r *desc.Role) []desc.Membership {
+		all := append(slices.DeleteFunc(slices.Clone(r.MemberOf), inRole), byMember[r.OID]...)
+		slices.SortStableFunc(all, func(a, b desc.Membership) int { return cmp.Compare(a.Role, b.Role) }) // the search order
+		return all
+	}
 	for o := range x.Writer.Snapshot().All(desc.ClassRole) {
 		old := o.(*desc.Role)
 		if byMember[old.OID] == nil && !slices.ContainsFunc(old.MemberOf, inRole) {
 			continue
 		}
-		c := *old
-		c.MemberOf = append(slices.DeleteFunc(slices.Clone(old.MemberOf), inRole), byMember[old.OID]...)
-		slices.SortStableFunc(c.MemberOf, func(a, b desc.Membership) int { return cmp.Compare(a.Role, b.Role) }) // the search order
-		if !slices.Equal(c.MemberOf, old.MemberOf) {
-			if err := x.Writer.Put(x.Context, &c); err != nil {
-				return err
-			}
+		now := x.Writer.Snapshot().Role(old.OID) // an earlier Put may have waited
+		if now == nil || slices.Equal(replaced(old), old.MemberOf) {
+			continue
+		}
+		c := *now
+		c.MemberOf = replaced(now)
+		if err := x.Writer.Put(x.Context, &c); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -97,10 +104,14 @@ func (x *Executor) grantRole(u *logical.GrantRole) error {
 	return nil
 }
 
-// lockMembers serializes changes to the members of a role, and returns the role.
+// lockMembers locks and returns a role. Where grants depend on each other, it serializes changes to the members.
 func (x *Executor) lockMembers(oid types.OID) (*desc.Role, error) {
 	id := desc.ID{Class: desc.ClassRole, OID: oid}
-	if err := x.Writer.Lock(x.Context, id); err != nil {
+	err := x.lockObject(id, kv.AccessShare) // first, as DROP ROLE does
+	if err == nil && x.follows(compat.MembershipGrantors) {
+		err = x.Writer.Lock(x.Context, id)
+	}
+	if err != nil {
 		return nil, err
 	}
 	if role := x.Writer.Snapshot().Role(oid); role != nil {
@@ -181,7 +192,7 @@ func (list roleGrants) untrackOrphans() roleGrants {
 
 // removeMembers revokes a role or one option. Any admin may revoke a membership that is not tracked.
 func (x *Executor) removeMembers(role *desc.Role, grantor types.OID, u *logical.GrantRole) error {
-	list, tracked := x.grantsOf(role.OID), x.follows(compat.MembershipGrantors)
+	list, tracked := x.grantsOf(role.OID).untrackOrphans(), x.follows(compat.MembershipGrantors)
 	for _, oid := range u.Members {
 		revoked := func(g roleGrant) bool {
 			return g.member == oid && (!tracked || g.Authority() == grantor || g.Grantor == grantor || !g.Tracked() && u.Grantor == 0)

@@ -28,9 +28,13 @@ func relation(v *vector.Vector, i int) types.OID { return types.OID(loop.At[int6
 func index(locked bool) function.Impl {
 	return function.Row(func(c *function.Call, args []*vector.Vector, i int, _ *vector.Vector) error {
 		how := function.CheckIndex{Locked: locked}
-		for k, also := range []*bool{&how.Rows, &how.Search} {
+		options := []*bool{&how.Rows, &how.Rows} // checkunique, the last, holds if each row has its own entry
+		if locked {
+			options = slices.Insert(options, 1, &how.Search)
+		}
+		for k, also := range options {
 			if len(args) > k+1 {
-				*also = loop.At[bool](args[k+1], i)
+				*also = *also || loop.At[bool](args[k+1], i)
 			}
 		}
 		return c.Env.Storage.CheckIndex(relation(args[0], i), how)

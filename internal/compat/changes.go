@@ -36,6 +36,7 @@ var (
 	MaintenanceSearchPath = change(17, "Maintenance commands run functions with the search path `pg_catalog, pg_temp`.")
 	SubscriptionOwners    = change(16, "New subscriptions apply changes as each table's owner, and need a password unless a superuser owns them.")
 	ReindexUserTables     = change(16, "`REINDEX DATABASE` leaves out the system catalogs.")
+	WALFileBoundary       = change(17, "`pg_walfile_name` returns the following segment for a location at a segment boundary.")
 	ReindexEvents         = change(17, "`REINDEX` fires event triggers that have no tag filter.")
 	NewExtensionVersions  = change(17, "Bundled extensions default to the versions of PostgreSQL 17.")
 )

@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/catalog/system"
 	"datapunk/executor/ddl"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
@@ -156,6 +157,13 @@ func (b *Backend) Call(source string, values []any) ([][]any, error) {
 		return oneRow(lsn(written)), stream.Flush()
 	case "pg_walfile_name", "pg_walfile_name_offset": // monitors compare these, though there are no such files
 		at := args.position(0)
+		snapshot, err := b.s.Catalog()
+		if err != nil {
+			return nil, err
+		}
+		if compat.WALFileBoundary.In(snapshot.Level()) {
+			return oneRow(walFile(at+1), int64(at%walFileBytes)), nil
+		}
 		return oneRow(walFile(at), int64(at%walFileBytes)), nil
 	case "pg_control_system", "pg_control_checkpoint", "pg_control_init", "pg_control_recovery":
 		return b.control(ctx, source, durable)

@@ -149,7 +149,33 @@ func (b *Backend) AlterSubscription(ctx context.Context, w catalog.Writer, alter
 	if !privilege.Inherits(w.Snapshot(), b.s.User().OID, alter.Refresh.Subscription.Owner) {
 		return b.s.DDL(ctx, w).Run(alter) // which rejects it
 	}
+	if alter.Refresh.AlterSlot {
+		return b.alterFailover(ctx, w, alter)
+	}
 	return b.subscribe(ctx, w, alter, alter.Refresh)
+}
+
+// alterFailover changes the options of a subscription, and then the failover option of its slot.
+func (b *Backend) alterFailover(ctx context.Context, w catalog.Writer, alter *logical.AlterPlain) error {
+	s := alter.Refresh.Subscription
+	switch {
+	case s.Slot == nil:
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot set failover for a subscription that does not have a slot name")
+	case s.Enabled:
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot set failover for enabled subscription")
+	}
+	if err := b.s.PreventInBlock(alter.Refresh.Alone); err != nil {
+		return err
+	}
+	if err := b.s.DDL(ctx, w).Run(alter); err != nil {
+		return err
+	}
+	p, err := subscriber.Connect(ctx, w.Snapshot(), s)
+	if err != nil {
+		return err
+	}
+	defer p.Close(ctx)
+	return p.SetFailover(ctx, *s.Slot, s.Failover)
 }
 
 // CreateSubscription runs CREATE SUBSCRIPTION, which creates an origin too.

@@ -77,6 +77,9 @@ func TestSubscriptionOfOrdinaryRole(t *testing.T) {
 	p.sub.do("ALTER SUBSCRIPTION s SET (run_as_owner)")
 	p.pub.do("INSERT INTO t VALUES (3, 3)")
 	p.sub.comes("TABLE t", "3|3|follower")
+	p.pub.comes("SELECT failover FROM pg_replication_slots", "t")
+	p.sub.do("ALTER SUBSCRIPTION s DISABLE", "ALTER SUBSCRIPTION s SET (failover = false)")
+	p.pub.comes("SELECT failover FROM pg_replication_slots", "f")
 }
 
 func TestIndexStatistics(t *testing.T) {
@@ -96,6 +99,17 @@ func TestPublisherForNewerSubscribers(t *testing.T) {
 	e.comes("SELECT relid::regclass FROM (SELECT (pg_get_publication_tables(VARIADIC array_agg(pubname::text))).* FROM pg_publication)", "t")
 	e.comes("SELECT relid::regclass FROM pg_get_publication_tables('leaf')", "part")
 	e.comes("SELECT failover FROM pg_replication_slots ORDER BY slot_name", "t f")
+	e.refuses("SELECT pg_logical_slot_peek_binary_changes('s', NULL, NULL, 'proto_version', '9')", "protocol 4 or lower")
 	e.comes(`SELECT count(*) FROM pg_logical_slot_peek_binary_changes('s', NULL, NULL,
 		'proto_version', '4', 'publication_names', 'root', 'streaming', 'parallel', 'origin', 'any', 'messages', 'on')`, "1")
+}
+
+func TestNewerOverloadsAreRestricted(t *testing.T) {
+	e := dialEnd(t, Start(t))
+	e.comes("SELECT pg_read_file('none', true) IS NULL, pg_read_binary_file('none', true) IS NULL", "t|t")
+	e.refuses("SELECT pg_read_file('none', false)", "58P01")
+	e.do("REVOKE ALL ON FUNCTION pg_logical_emit_message(bool, text, text) FROM PUBLIC; CREATE ROLE u; SET ROLE u")
+	for _, call := range []string{"pg_read_file('x', true)", "pg_read_binary_file('x', true)", "pg_logical_emit_message(true, 'p', 'm', true)"} {
+		e.refuses("SELECT "+call, "permission denied for function")
+	}
 }

@@ -79,6 +79,8 @@ func (s *Session) obey(ctx context.Context, c *sender.Command) error {
 		return s.replication.Reply([]string{"systemid", "timeline", "xlogpos", "dbname"}, strconv.FormatUint(id, 10), int32(1), end.String(), s.database.Name)
 	case sender.Create:
 		return s.slotWithSnapshot(ctx, c)
+	case sender.Alter:
+		return s.engine.Replication.Slots.SetFailover(ctx, c.Slot, s.pid, c.Failover)
 	case sender.Drop:
 		return s.engine.Replication.Slots.Drop(ctx, c.Slot, s.pid, c.Wait)
 	}

@@ -190,7 +190,7 @@ var table = []Setting{
 	{Name: "role", Kind: String, Default: "none", Context: User},
 	{Name: "reserved_connections", Kind: Int, Default: "0", Context: Startup, Max: 262143},
 	{Name: "row_security", Kind: Bool, Default: "on", Context: User},
-	{Name: "scram_iterations", Kind: Int, Default: "4096", Context: User, Min: 1, Max: math.MaxInt32},
+	{Name: "scram_iterations", Kind: Int, Default: "4096", Context: User, Min: 1, Max: math.MaxInt32, Report: true},
 	{Name: "search_path", Kind: String, Default: `"$user", public`, Context: User},
 	{Name: "seq_page_cost", Kind: Real, Default: "1", Context: User, Max: math.MaxFloat64},
 	{Name: "server_encoding", Kind: String, Default: "UTF8", Context: Internal, Report: true},

@@ -30,6 +30,7 @@ type (
 		Copy         bool               // the rows of tables that are new to it
 		Named        []string           // publications of which it is told if they are missing
 		CreateSlot   bool
+		AlterSlot    bool   // only the failover option of the slot changes, and the tables stay
 		Alone        string // what the statement is called, if it may be no part of a transaction block
 	}
 )

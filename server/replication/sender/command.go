@@ -33,6 +33,7 @@ type Command struct {
 const (
 	Identify = "IDENTIFY_SYSTEM"
 	Create   = "CREATE_REPLICATION_SLOT"
+	Alter    = "ALTER_REPLICATION_SLOT"
 	Drop     = "DROP_REPLICATION_SLOT"
 	Start    = "START_REPLICATION"
 )
@@ -114,8 +115,8 @@ func Parse(text string) (c *Command, err error) {
 		c.Slot, c.Wait = p.name(), p.has("WAIT")
 	case Start:
 		err = p.start(c)
-	case "ALTER_REPLICATION_SLOT":
-		return nil, pgerr.Unsupported("ALTER_REPLICATION_SLOT")
+	case Alter:
+		err = p.alter(c)
 	case "BASE_BACKUP", "UPLOAD_MANIFEST", "TIMELINE_HISTORY", "READ_REPLICATION_SLOT":
 		return nil, Physical(c.Name)
 	default:
@@ -174,6 +175,24 @@ func (p *parser) create(c *Command) error {
 			return pgerr.Newf(pgerr.InternalError, "unrecognized option: %s", o.Name)
 		}
 		given[o.Name] = true
+	}
+	return nil
+}
+
+func (p *parser) alter(c *Command) error {
+	c.Slot, c.Failover = p.name(), true
+	options := p.options()
+	p.bad = p.bad || len(options) != 1
+	for _, o := range options {
+		if o.Name != "failover" {
+			return pgerr.Unsupported("%s option %s", Alter, o.Name)
+		}
+		if o.Value != nil {
+			var ok bool
+			if c.Failover, ok = setting.ParseBool(*o.Value); !ok {
+				return pgerr.New(pgerr.SyntaxError, "failover requires a Boolean value")
+			}
+		}
 	}
 	return nil
 }

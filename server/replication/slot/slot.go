@@ -220,6 +220,29 @@ func (s *Slots) Release(name string) {
 	}
 }
 
+// SetFailover changes that option of a slot, once no other session has it.
+func (s *Slots) SetFailover(ctx context.Context, name string, user int32, failover bool) error {
+	slot, err := s.Acquire(ctx, name, user, true)
+	if err != nil {
+		return err
+	}
+	defer s.Release(name)
+	if slot.Failover = failover; failover && slot.Temporary {
+		return pgerr.New(pgerr.FeatureNotSupported, "cannot enable failover for a temporary replication slot")
+	}
+	note, err := json.Marshal(slot.Definition)
+	if err == nil {
+		err = Gone(name, s.stream.Advance(holdPrefix+name, slot.Position, note))
+	}
+	if err != nil {
+		return err
+	}
+	s.mu.Lock()
+	s.slots[name].Failover = failover
+	s.mu.Unlock()
+	return s.stream.Flush()
+}
+
 // Confirm moves an acquired slot forward.
 func (s *Slots) Confirm(name string, to kv.Position) error {
 	return Gone(name, s.stream.Advance(holdPrefix+name, to, nil))

@@ -263,3 +263,11 @@ func (p *Publisher) unchanged(ctx context.Context, table Name, was string) error
 	}
 	return nil
 }
+
+// SetFailover changes that option of a slot.
+func (p *Publisher) SetFailover(ctx context.Context, name string, failover bool) error {
+	if _, err := p.ask(ctx, fmt.Sprintf("%s %s (FAILOVER %t)", sender.Alter, quoted(name), failover)); err != nil {
+		return remote(ctx, pgerr.ProtocolViolation, err, "could not alter replication slot \"%s\"", name)
+	}
+	return nil
+}

@@ -289,10 +289,12 @@ func (b *Binder) alterSubscription(n *pg.AlterSubscriptionStmt) (logical.Utility
 		if err != nil {
 			return nil, err
 		}
+		if o.flags["failover"] != nil {
+			s := *b.Catalog.Get(id.Class, id.OID).(*desc.Subscription)
+			o.apply(&s)
+			a.Refresh = &logical.Refresh{Subscription: &s, AlterSlot: true, Alone: "ALTER SUBSCRIPTION ... SET (failover)"}
+		}
 		return change(func(s *desc.Subscription) error {
-			if o.on("failover", s.Failover) != s.Failover {
-				return pgerr.Unsupported("changing the failover option of a subscription")
-			}
 			if o.apply(s); s.Slot == nil && s.Enabled {
 				return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot set slot_name = NONE for enabled subscription")
 			}

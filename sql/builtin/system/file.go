@@ -20,13 +20,13 @@ func files(t function.Table) {
 	read := func(text bool) function.Impl {
 		return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 			offset, length := int64(0), int64(-1)
-			if len(args) > 1 {
+			if len(args) > 2 {
 				if offset, length = loop.At[int64](args[1], i), loop.At[int64](args[2], i); length < 0 {
 					return pgerr.New(pgerr.InvalidParameterValue, "requested length cannot be negative")
 				}
 			}
 			data, err := c.Env.Files.Read(args[0].String(i), offset, length)
-			if missing(args, i, 4, err) {
+			if missing(args, i, 4, err) || missing(args, i, 2, err) {
 				out.SetNull(i)
 				return nil
 			}
@@ -42,6 +42,7 @@ func files(t function.Table) {
 	}
 	t["pg_read_file_all"], t["pg_read_file_off_len"], t["pg_read_file_v2"] = read(true), read(true), read(true)
 	t["pg_read_binary_file_all"], t["pg_read_binary_file_off_len"], t["pg_read_binary_file"] = read(false), read(false), read(false)
+	t["pg_read_file(text,bool)"], t["pg_read_binary_file(text,bool)"] = read(true), read(false)
 
 	list := function.Impl{Set: func(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 		names, err := c.Env.Files.List(args[0].String(0))
