@@ -23,7 +23,7 @@ func addAttributes(r *Rows, s *Source, c *desc.Relation) {
 		return
 	}
 	for i := range c.Columns {
-		addAttribute(r, s, c.OID, int16(i+1), &c.Columns[i])
+		addAttribute(r, s, c.OID, int16(i+1), withSharedIdentity(s, c, int16(i+1)))
 	}
 	switch c.Kind {
 	case desc.Table, desc.SequenceKind, desc.MatView, desc.ForeignTable:

@@ -81,7 +81,7 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 	kind, bound := byte(c.Kind), any(nil)
 	switch {
 	case c.Partition != nil:
-		kind, am, frozenXID, minMXID = 'p', 0, 0, 0
+		kind, am, frozenXID, minMXID = 'p', c.Method, 0, 0
 	case c.Index != nil:
 		if t := s.Relation(c.Index.Table); t != nil && t.Partition != nil {
 			kind = 'I'
@@ -218,7 +218,8 @@ func addIndex(r *Rows, s *Source, c *desc.Relation) {
 		}
 	}
 	r.Add(c.OID, x.Table, len(keys), len(x.Keys), x.Unique, x.NullsEqual, x.Primary, excludes, immediate, x.Clustered,
-		!x.Invalid && !x.Unused, false, kept && !x.Unready && !x.Idle, kept, x.Replica, keys, collations, classes, options, orNull(exprs), orNull(x.Predicate))
+		!x.Invalid && !x.Unused, false, kept && !x.Unready && !x.Idle, kept, x.Replica, keys, collations, classes, options,
+		withVarNodes(t, exprs), withVarNodes(t, x.Predicate))
 }
 
 // sequences is pg_sequence.

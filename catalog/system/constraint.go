@@ -20,6 +20,10 @@ func constraints() Table {
 		}
 		for o := range s.All(desc.ClassType) {
 			if t := o.(*desc.Type); t.Domain != nil {
+				if listsNotNull(s, t) {
+					r.Add(t.OID, t.NotNullConstraint(), t.Schema, byte('n'), false, false, true, 0, t.OID, 0, 0, 0, byte(' '), byte(' '), byte(' '),
+						true, 0, false, nil, nil, nil, nil, nil, nil, nil, nil)
+				}
 				for i := range t.Domain.Checks {
 					k := &t.Domain.Checks[i]
 					r.Add(k.OID, k.Name, t.Schema, byte('c'), false, false, !k.NotValid, 0, t.OID, 0, 0, 0, byte(' '), byte(' '), byte(' '),

@@ -39,7 +39,7 @@ func depends() Table {
 		}
 		if c.Owned != nil {
 			kind := byte('a')
-			if c.NumbersIdentity(s.Relation(c.Owned.OID)) {
+			if c.OwnedInternally || c.NumbersIdentity(s.Relation(c.Owned.OID)) {
 				kind = 'i'
 			}
 			add(r, self, *c.Owned, kind)
@@ -155,7 +155,7 @@ func depends() Table {
 				add(r, column(c.OID, n), self, 'i')
 			}
 		}
-		if c.Method != 0 {
+		if c.Method >= desc.FirstUser {
 			add(r, self, object(desc.ClassAccessMethod, c.Method), 'n')
 		}
 		if c.Source != nil {
@@ -208,6 +208,9 @@ func depends() Table {
 			}
 			add(r, object(desc.ClassType, t.Array), t.ID(), 'i')
 			if t.Domain != nil {
+				if listsNotNull(s, t) {
+					add(r, object(desc.ClassConstraint, t.OID), t.ID(), 'a')
+				}
 				for i := range t.Domain.Checks {
 					add(r, object(desc.ClassConstraint, t.Domain.Checks[i].OID), t.ID(), 'a')
 				}

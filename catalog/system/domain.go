@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/types"
 )
 
@@ -18,7 +19,7 @@ func Domain(s catalog.Snapshot, oid types.OID) *desc.DomainDef {
 
 // DomainCheck finds a constraint of a domain, with the domain's type, or nil.
 func DomainCheck(s catalog.Snapshot, constraint types.OID) (*types.Type, *desc.Check) {
-	if t := DomainOf(s, constraint); t != nil {
+	if t := DomainOf(s, constraint); t != nil && t.OID != constraint {
 		i := slices.IndexFunc(t.Domain.Checks, func(c desc.Check) bool { return c.OID == constraint })
 		return s.Type(t.OID), &t.Domain.Checks[i]
 	}
@@ -32,6 +33,9 @@ func DomainCheck(s catalog.Snapshot, constraint types.OID) (*types.Type, *desc.C
 
 // DomainOf finds the user's domain that a constraint belongs to, or nil.
 func DomainOf(s catalog.Snapshot, constraint types.OID) *desc.Type {
+	if t := DomainNotNull(s, constraint); t != nil {
+		return t
+	}
 	of := func(t *desc.Type) bool {
 		return t.Domain != nil && slices.ContainsFunc(t.Domain.Checks, func(c desc.Check) bool { return c.OID == constraint })
 	}
@@ -41,4 +45,17 @@ func DomainOf(s catalog.Snapshot, constraint types.OID) *desc.Type {
 		}
 	}
 	return nil
+}
+
+// DomainNotNull returns the domain whose NOT NULL constraint has this OID, or nil.
+func DomainNotNull(s catalog.Snapshot, constraint types.OID) *desc.Type {
+	if t, ok := s.Get(desc.ClassType, constraint).(*desc.Type); ok && t.NotNullConstraint() != "" {
+		return t
+	}
+	return nil
+}
+
+// listsNotNull reports whether the catalogs show a NOT NULL constraint for a domain.
+func listsNotNull(s *Source, t *desc.Type) bool {
+	return t.Domain.NotNull && compat.DomainNotNullConstraints.In(s.Level())
 }

@@ -32,6 +32,9 @@ func Marked(kind ExpressionKind, of types.OID, text string) any {
 
 // ReadExpression takes the word off an expression of a catalog.
 func ReadExpression(text string) (kind ExpressionKind, of types.OID, rest string) {
+	if strings.HasPrefix(text, "({VAR ") { // see withVarNodes
+		_, text, _ = strings.Cut(text, "}) ")
+	}
 	parts := strings.SplitN(text, " ", 3)
 	if len(parts) < 3 {
 		return OfRelation, 0, text

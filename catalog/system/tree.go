@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/types"
 )
 
@@ -58,4 +59,19 @@ func treeToken(name string) string {
 		b.WriteRune(c)
 	}
 	return b.String()
+}
+
+// withVarNodes puts before an index expression the VAR nodes of the columns that it reads, by which tools find a column's indexes.
+func withVarNodes(table *desc.Relation, stored string) any {
+	var nodes []string
+	for t := range token.All(stored) {
+		if t.Kind == token.Column && table != nil && t.Number > 0 && int(t.Number) <= len(table.Columns) {
+			c := &table.Columns[t.Number-1]
+			nodes = append(nodes, fmt.Sprintf("{VAR :varno 1 :varattno %d :vartype %d :vartypmod %d}", t.Number, c.Type, c.Mod))
+		}
+	}
+	if nodes == nil {
+		return orNull(stored)
+	}
+	return treeList(nodes) + " " + stored
 }

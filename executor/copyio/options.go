@@ -76,9 +76,6 @@ type Option struct {
 func ReadOptions(list []Option) (*Options, error) {
 	var nodes []*pg.Node
 	for _, o := range list {
-		if slices.Contains([]string{"default", "on_error", "log_verbosity", "reject_limit"}, o.Name) {
-			return nil, pgerr.Unsupported("option \"%s\" outside a COPY statement", o.Name)
-		}
 		arg := pg.MakeStrNode(o.Value)
 		if o.Columns != nil {
 			var names []*pg.Node

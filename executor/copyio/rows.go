@@ -31,16 +31,17 @@ type Source interface {
 // Rows turns lines into batches. Where nothing can tell how far it is, a goroutine reads
 // the next batch while one is inserted.
 type Rows struct {
-	source  Source
-	format  *format.Context
-	reader  *utility.CopyReader
-	binary  *utility.BinaryReader // instead, or nil
-	cols    []logical.Col
-	flags   []logical.Col // see Target.DefaultFlags
-	rejects *Rejects
-	table   string
-	total   int // rows given so far
-	now     *parsedBatch
+	source   Source
+	format   *format.Context
+	reader   *utility.CopyReader
+	binary   *utility.BinaryReader // instead, or nil
+	cols     []logical.Col
+	flags    []logical.Col // see Target.DefaultFlags
+	rejects  *Rejects
+	defaults func(int16, *vector.Vector, int) (bool, error) // see Target.Default
+	table    string
+	total    int // rows given so far
+	now      *parsedBatch
 	// single: triggers see each line before the next is read, and say which one it is.
 	single bool
 	clock  func() datetime.Timestamp
@@ -59,6 +60,8 @@ type Target struct {
 	// DefaultFlags follow Columns in a batch. Each is true where the column with its number has the DEFAULT marker.
 	DefaultFlags []logical.Col
 	Rejects      *Rejects // nil unless rows with invalid values are skipped
+	// Default is an alternative to DefaultFlags. It stores a column's default in row i and reports whether there is one.
+	Default func(number int16, out *vector.Vector, i int) (bool, error)
 }
 
 // NewRows begins to read what a source sends in a character set. Only Next needs the clock.
@@ -68,7 +71,7 @@ func NewRows(source Source, into Target, layout utility.CopyFormat, values *form
 		source, decode = &decoder{Source: source, set: set}, charset.UTF8.Decode
 	}
 	c := &Rows{source: source, format: values, reader: utility.NewCopyReader(source, decode, layout), cols: into.Columns, table: into.Table, single: into.Single, clock: clock}
-	c.flags, c.rejects = into.DefaultFlags, into.Rejects
+	c.flags, c.rejects, c.defaults = into.DefaultFlags, into.Rejects, into.Default
 	if layout.Binary {
 		c.binary = utility.NewBinaryReader(source)
 	}
@@ -127,9 +130,11 @@ func (c *Rows) Next(max int) (*vector.Batch, error) {
 // Fill is an alternative to Next that never reads ahead. It parses up to max lines into cols, which has a vector or nil for each
 // column. It returns the number of rows together with the error that followed them, which is io.EOF at the end.
 func (c *Rows) Fill(cols []*vector.Vector, max int) (n int, err error) {
-	for size := 0; n < max && size < vector.MaxBytes; n++ {
+	for size := 0; n < max && (size < vector.MaxBytes || n == 0); {
 		length, err := c.readRow(cols, n)
-		if err != nil {
+		if err == nil {
+			n++
+		} else if err != errSkipped {
 			return n, err
 		}
 		size += length
@@ -149,7 +154,14 @@ func (c *Rows) readRow(cols []*vector.Vector, i int) (length int, err error) {
 	if err := room.For(int64(length) * memoryFactor); err != nil {
 		return 0, err
 	}
-	return length, c.row(fields, cols, i)
+	if err = c.row(fields, cols, i); err == errSkipped {
+		for _, v := range cols {
+			if v != nil {
+				v.Nulls.Clear(i)
+			}
+		}
+	}
+	return length, err
 }
 
 // independent reports whether the columns' values can be read without the session: no names of
@@ -233,9 +245,6 @@ func (c *Rows) read(b *parsedBatch, max int) *parsedBatch {
 		length, err := c.readRow(b.Cols, b.N)
 		size += length
 		if err == errSkipped {
-			for _, v := range b.Cols {
-				v.Nulls.Clear(b.N)
-			}
 			continue
 		}
 		if err != nil {
@@ -303,6 +312,13 @@ func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 			flag++
 		}
 		var err error
+		if fields[k].Default && c.defaults != nil && cols[k] != nil {
+			if stored, err := c.defaults(col.Number, cols[k], i); err != nil {
+				return err
+			} else if stored {
+				continue
+			}
+		}
 		what := ": null input"
 		switch f := &fields[k]; {
 		case cols[k] == nil:

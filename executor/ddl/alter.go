@@ -80,10 +80,12 @@ func (x *Executor) rewriting(r *desc.Relation, actions []logical.Action) (why in
 				why |= byDefault
 			}
 		case *logical.SetType:
-			from, to := x.Writer.Snapshot().Type(r.Columns[a.Column-1].Type), x.Writer.Snapshot().Type(a.Type)
 			if a.Generated {
 				why |= byDefault
-			} else if a.Using != "" && from != to && !x.Bind("", x.Writer.Snapshot(), nil, false).BinaryCoercible(from, to) {
+				continue
+			}
+			from, to := x.Writer.Snapshot().Type(r.Columns[a.Column-1].Type), x.Writer.Snapshot().Type(a.Type)
+			if a.Using != "" && from != to && !x.Bind("", x.Writer.Snapshot(), nil, false).BinaryCoercible(from, to) {
 				why |= byColumn
 			}
 		}

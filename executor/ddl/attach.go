@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
@@ -47,6 +48,9 @@ func (x *Executor) attach(parent *desc.Relation, a *logical.Attach) error {
 	}
 	for i := range r.Columns {
 		if c := &r.Columns[i]; !c.Dropped {
+			if err := x.checkAttachedIdentity(r, c); err != nil {
+				return err
+			}
 			if n, _ := parent.Column(c.Name); n == 0 {
 				return pgerr.Newf(pgerr.DatatypeMismatch, "table \"%s\" contains column \"%s\" not found in parent \"%s\"", r.Name, c.Name, parent.Name).
 					WithDetail("The new partition may contain only the columns present in parent.")
@@ -98,8 +102,11 @@ func (x *Executor) join(r, parent *desc.Relation, bound *desc.PartitionBound) er
 			return pgerr.Newf(pgerr.DatatypeMismatch, "column \"%s\" in child table must be marked NOT NULL", p.Name)
 		case p.Generated && !have.Generated:
 			return pgerr.Newf(pgerr.DatatypeMismatch, "column \"%s\" in child table must be a generated column", p.Name)
-		case p.Generated && have.Default != ddlbind.RemapExpr(p.Default, numbers):
-			return pgerr.Newf(pgerr.DatatypeMismatch, "column \"%s\" in child table has a conflicting generation expression", p.Name)
+		case have.Generated && !p.Generated:
+			e := pgerr.Newf(pgerr.DatatypeMismatch, "column \"%s\" in child table must not be a generated column", p.Name)
+			if err := x.rejectSince(compat.GeneratedInheritance, e); err != nil {
+				return err
+			}
 		}
 		have.Inherited++
 		have.Foreign = have.Foreign || bound != nil

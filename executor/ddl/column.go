@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -170,8 +171,12 @@ func (x *Executor) serial(r *desc.Relation, number int, s *logical.Serial) error
 			return err
 		}
 	}
+	if s.Logging != 0 && r.Persistence == desc.Temp {
+		return pgerr.New(pgerr.InvalidTableDefinition, "cannot set logged status of a temporary sequence")
+	}
 	err := x.change(s.Made, func(q *desc.Relation) {
-		q.Owner, q.Persistence, q.Owned = r.Owner, r.Persistence, &desc.ID{Class: desc.ClassRelation, OID: r.OID, Sub: int16(number)}
+		q.Owner, q.Persistence = r.Owner, cmp.Or(s.Logging, r.Persistence)
+		q.Owned = &desc.ID{Class: desc.ClassRelation, OID: r.OID, Sub: int16(number)}
 	})
 	if err != nil {
 		return err
@@ -477,12 +482,14 @@ func (x *Executor) setNotNull(r *desc.Relation, a *logical.SetNotNull) error {
 				return pgerr.Newf(pgerr.InvalidTableDefinition, "column \"%s\" is in index used as replica identity", c.Name)
 			}
 		}
-		return x.change(r.OID, func(r *desc.Relation) { r.Columns[a.Column-1].NotNull = false })
+		return x.change(r.OID, func(r *desc.Relation) { r.Columns[a.Column-1].NotNull, r.Columns[a.Column-1].NotNullName = false, "" })
 	}
 	if err := x.noNulls(r, a.Column); err != nil {
 		return err
 	}
-	return x.change(r.OID, func(r *desc.Relation) { r.Columns[a.Column-1].NotNull = true })
+	return x.change(r.OID, func(r *desc.Relation) {
+		r.Columns[a.Column-1].NotNull, r.Columns[a.Column-1].NotNullName = true, cmp.Or(c.NotNullName, a.Name)
+	})
 }
 
 // noNulls reads a column and fails at a null.
@@ -496,12 +503,15 @@ func (x *Executor) noNulls(r *desc.Relation, n int16) error {
 }
 
 func (x *Executor) setIdentity(r *desc.Relation, a *logical.SetIdentity) error {
+	if err := x.invalidatePartitions(r); err != nil {
+		return err
+	}
 	c := r.Columns[a.Column-1]
 	switch {
 	case a.Add:
 		changed := r.Clone()
 		changed.Columns[a.Column-1].Identity = a.Kind
-		if err := x.serial(changed, int(a.Column), &logical.Serial{Def: *a.Def, Identity: true, Name: a.Name}); err != nil {
+		if err := x.serial(changed, int(a.Column), &logical.Serial{Def: *a.Def, Identity: true, Name: a.Name, Logging: a.Logging}); err != nil {
 			return err
 		}
 		return x.Writer.Put(x.Context, changed)

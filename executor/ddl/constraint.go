@@ -120,10 +120,34 @@ func (x *Executor) validate(r *desc.Relation, name string) error {
 				return err
 			}
 		}
+		if f.NotValid && r.Partition != nil {
+			return x.validatePartitions(r, f.OID)
+		}
 		return x.change(r.OID, func(r *desc.Relation) { r.ForeignKeys[i].NotValid = false })
 	}
 	if hasConstraint(r, name) {
 		return pgerr.Newf(pgerr.WrongObjectType, "constraint \"%s\" of relation \"%s\" is not a foreign key or check constraint", name, r.Name)
 	}
 	return noConstraint(name, r)
+}
+
+// validatePartitions validates a foreign key of a partitioned table in each partition, and marks it valid.
+func (x *Executor) validatePartitions(r *desc.Relation, key types.OID) error {
+	for _, oid := range r.Children {
+		if err := x.lock(oid, kv.ShareUpdateExclusive); err != nil {
+			return err
+		}
+		if child := x.Writer.Snapshot().Relation(oid); child != nil && partName(child, key) != "" {
+			if err := x.validate(child, partName(child, key)); err != nil {
+				return err
+			}
+		}
+	}
+	return x.change(r.OID, func(r *desc.Relation) {
+		for i := range r.ForeignKeys {
+			if f := &r.ForeignKeys[i]; guardOf(r, f) == key {
+				f.NotValid = false
+			}
+		}
+	})
 }

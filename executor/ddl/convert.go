@@ -18,6 +18,10 @@ func (x *Executor) actions(oid types.OID, list []logical.Action, only bool) erro
 	var before catalog.Snapshot
 	var retyped []*logical.SetType
 	for i, a := range list {
+		a, err := asDropNotNull(x.Writer.Snapshot().Relation(oid), a)
+		if err != nil {
+			return err
+		}
 		s, retypes := a.(*logical.SetType)
 		if retypes {
 			if retyped == nil {
@@ -28,7 +32,11 @@ func (x *Executor) actions(oid types.OID, list []logical.Action, only bool) erro
 		if err := x.follow(oid, a, only, false); err != nil {
 			return err
 		}
-		if !retypes || slices.ContainsFunc(list[i+1:], setsType) {
+		sameRewrite := func(a logical.Action) bool { // generation expressions read the converted values, so they need another
+			later, ok := a.(*logical.SetType)
+			return ok && later.Generated == s.Generated
+		}
+		if !retypes || slices.ContainsFunc(list[i+1:], sameRewrite) {
 			continue
 		}
 		root := before.Relation(oid)
@@ -36,14 +44,13 @@ func (x *Executor) actions(oid types.OID, list []logical.Action, only bool) erro
 			if err := x.convertColumns(old, ddlbind.MapColumns(root, old), retyped); err != nil {
 				return err
 			}
+			if only {
+				break
+			}
 		}
+		retyped = nil
 	}
 	return nil
-}
-
-func setsType(a logical.Action) bool {
-	_, ok := a.(*logical.SetType)
-	return ok
 }
 
 // converts tells whether a column's values are written anew for its new type.
@@ -94,7 +101,7 @@ func (x *Executor) stillReferring(was *desc.Relation, actions []logical.Action) 
 	for _, a := range actions {
 		if a, ok := a.(*logical.SetType); ok && int(a.Column) <= len(was.Columns) {
 			c := &was.Columns[a.Column-1]
-			changed[c.Name] = converts(c, a) || c.Collation != a.Collation
+			changed[c.Name] = changed[c.Name] || converts(c, a) || c.Collation != a.Collation
 		}
 	}
 	if len(changed) == 0 {

@@ -458,7 +458,7 @@ func (x *Executor) erase(id desc.ID) error {
 	}
 	if t, ok := snapshot.Get(id.Class, id.OID).(*desc.Type); ok {
 		if t.Domain != nil {
-			for _, c := range t.Domain.Checks {
+			for _, c := range append(slices.Clip(t.Domain.Checks), desc.Check{OID: t.OID}) { // the last is NOT NULL
 				if err := x.forget(desc.ID{Class: desc.ClassConstraint, OID: c.OID}); err != nil {
 					return err
 				}

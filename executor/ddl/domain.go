@@ -28,6 +28,9 @@ func (x *Executor) nameChecks(t *desc.Type) error {
 			return err
 		}
 	}
+	if t.Domain.NotNull {
+		return x.nameDomainNotNull(t, t.Domain.NotNullName)
+	}
 	return nil
 }
 
@@ -42,17 +45,15 @@ func (x *Executor) alterDomain(u *logical.AlterDomain) error {
 	return x.changeType(u.Domain, func(t *desc.Type) error {
 		d := t.Domain
 		at := slices.IndexFunc(d.Checks, func(c desc.Check) bool { return c.Name == u.Name })
+		if at < 0 && x.altersDomainNotNull(t, u) {
+			return x.alterDomainNotNull(t, u)
+		}
 		missing := pgerr.Newf(pgerr.UndefinedObject, "constraint \"%s\" of domain \"%s\" does not exist", u.Name, t.Name)
 		switch u.Action {
 		case logical.DomainDefault:
 			d.Default, d.DefaultText = u.Default, u.DefaultText
 		case logical.DomainNotNull:
-			if d.NotNull == u.NotNull {
-				return nil
-			}
-			if d.NotNull = u.NotNull; u.NotNull {
-				return x.checkDomain(t, nil)
-			}
+			return x.setDomainNotNull(t, u.NotNull, u.Name)
 		case logical.AddDomainCheck:
 			c := *u.Check
 			if c.Name == "" {
@@ -62,6 +63,9 @@ func (x *Executor) alterDomain(u *logical.AlterDomain) error {
 			}
 			var err error
 			if c.OID, err = x.Writer.NewOID(x.Context); err != nil {
+				return err
+			}
+			if err := x.yieldNotNullName(t, c.Name); err != nil {
 				return err
 			}
 			d.Checks = append(d.Checks, c)
@@ -93,6 +97,7 @@ func (x *Executor) alterDomain(u *logical.AlterDomain) error {
 				return pgerr.Newf(pgerr.DuplicateObject, "constraint \"%s\" for domain %s already exists", u.New, x.typeNamed(t.OID))
 			}
 			d.Checks[at].Name = u.New
+			return x.yieldNotNullName(t, u.New)
 		}
 		return nil
 	})

@@ -274,7 +274,7 @@ func (x *Executor) mayFollow(r *desc.Relation, a logical.Action, only, below boo
 		switch {
 		case only:
 			return refuse("column must be added to child tables too")
-		case a.Serial != nil && a.Serial.Identity && len(r.Children) > 0:
+		case a.Serial != nil && a.Serial.Identity && len(r.Children) > 0 && r.Partition == nil:
 			return refuse("cannot recursively add identity column to table that has child tables")
 		}
 	case *logical.DropColumn:
@@ -290,6 +290,7 @@ func (x *Executor) mayFollow(r *desc.Relation, a logical.Action, only, below boo
 		}
 	case *logical.SetType:
 		switch c := column(a.Column); {
+		case a.Generated:
 		case c.Inherited > 0 && !below:
 			return refuse("cannot alter inherited column \"%s\"", c.Name)
 		case only:
@@ -323,12 +324,8 @@ func (x *Executor) mayFollow(r *desc.Relation, a logical.Action, only, below boo
 			if k.Target != 0 {
 				target = x.Writer.Snapshot().Relation(k.Target)
 			}
-			switch {
-			case only:
+			if only {
 				return pgerr.Newf(pgerr.WrongObjectType, "cannot use ONLY for foreign key on partitioned table \"%s\" referencing relation \"%s\"", r.Name, target.Name)
-			case k.NotValid:
-				return pgerr.Newf(pgerr.WrongObjectType, "cannot add NOT VALID foreign key on partitioned table \"%s\" referencing relation \"%s\"", r.Name, target.Name).
-					WithDetail("This feature is not yet supported on partitioned tables.")
 			}
 		}
 		if only && a.Constraint.Kind == 'p' && r.Partition != nil {

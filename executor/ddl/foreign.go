@@ -315,7 +315,7 @@ func (x *Executor) partOfForeignKey(parent *desc.Relation, f *desc.ForeignKey, c
 	}
 	for i := range r.ForeignKeys {
 		have := &r.ForeignKeys[i]
-		if have.Parent == 0 && !have.Guard && !have.NotValid && sameReference(have, f) {
+		if have.Parent == 0 && !have.Guard && (!have.NotValid || f.NotValid) && sameReference(have, f) {
 			numbers, err := columnNumbers(r, c.Columns, 'f')
 			if err == nil && slices.Equal(numbers, have.Columns) {
 				return x.attachForeignKey(r, i, f.OID)

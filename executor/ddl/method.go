@@ -30,7 +30,9 @@ func userMethod(oid types.OID) types.OID {
 // setMethod runs SET ACCESS METHOD.
 func (x *Executor) setMethod(table types.OID, a *logical.SetMethod) (err error) {
 	method := userMethod(a.Method)
-	if a.Default {
+	if x.Writer.Snapshot().Relation(table).Partition != nil { // the default for new partitions, or none
+		method = a.Method
+	} else if a.Default {
 		if method, err = x.methodFor(0); err != nil {
 			return err
 		}

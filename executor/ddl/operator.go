@@ -2,6 +2,8 @@ package ddl
 
 import (
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -36,12 +38,19 @@ func (x *Executor) createOperator(u *logical.CreateOperator) error {
 	if err := x.Writer.Put(x.Context, &op); err != nil {
 		return err
 	}
+	return x.linkOperator(&op, u.Commutator, u.Negator, func(e *pgerr.Error) error { return x.rejectSince(compat.ExclusiveOperatorLinks, e) })
+}
+
+// linkOperator sets the commutator and negator of op, unless nil, and links them back to it. taken decides about one that is linked to
+// a third operator.
+func (x *Executor) linkOperator(op, commutator, negator *desc.Operator, taken func(*pgerr.Error) error) error {
 	for _, link := range []struct {
+		name  string
 		other *desc.Operator
 		of    func(*desc.Operator) *types.OID
 	}{
-		{u.Commutator, func(o *desc.Operator) *types.OID { return &o.Commutator }},
-		{u.Negator, func(o *desc.Operator) *types.OID { return &o.Negator }},
+		{"commutator", commutator, func(o *desc.Operator) *types.OID { return &o.Commutator }},
+		{"negator", negator, func(o *desc.Operator) *types.OID { return &o.Negator }},
 	} {
 		if link.other == nil {
 			continue
@@ -49,6 +58,16 @@ func (x *Executor) createOperator(u *logical.CreateOperator) error {
 		other, err := x.shell(link.other)
 		if err != nil {
 			return err
+		}
+		all := x.Bind("", x.Writer.Snapshot(), nil, false).Functions
+		if o := all.Operator(other); o != nil {
+			third := all.Operator(*link.of(&desc.Operator{Commutator: o.Commutator, Negator: o.Negator}))
+			if third != nil && third.OID != op.OID {
+				const text = "%s operator %s is already the %[1]s of operator %[3]s"
+				if err := taken(pgerr.Newf(pgerr.InvalidFunctionDefinition, text, link.name, o.Name, third.Name)); err != nil {
+					return err
+				}
+			}
 		}
 		if err := x.changeOperator(op.OID, func(o *desc.Operator) { *link.of(o) = other }); err != nil {
 			return err
@@ -131,7 +150,19 @@ func (x *Executor) alterOperator(u *logical.AlterOperator) error {
 	if err != nil {
 		return err
 	}
+	for _, other := range []*desc.Operator{u.Commutator, u.Negator} {
+		if other == nil {
+			continue
+		}
+		if _, err := x.operator(other.ID()); err != nil && (other.OID >= desc.FirstUser || !privilege.Superuser(x.Writer.Snapshot(), x.User)) {
+			return err
+		}
+	}
+	if err := x.linkOperator(o, u.Commutator, u.Negator, func(e *pgerr.Error) error { return e }); err != nil {
+		return err
+	}
 	return x.changeOperator(o.OID, func(o *desc.Operator) {
+		o.Hashes, o.Merges = o.Hashes || u.Hashes, o.Merges || u.Merges
 		if u.Restrict != nil {
 			o.Restrict = *u.Restrict
 		}

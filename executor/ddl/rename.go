@@ -185,6 +185,12 @@ func (x *Executor) renameConstraint(r *desc.Relation, old, name string) error {
 			}
 		})
 	}
+	if n := notNullNamed(r, old); n != 0 {
+		if hasConstraint(r, name) || notNullNamed(r, name) != 0 {
+			return pgerr.Newf(pgerr.DuplicateObject, "constraint \"%s\" for relation \"%s\" already exists", name, r.Name)
+		}
+		return x.change(r.OID, func(r *desc.Relation) { r.Columns[n-1].NotNullName = name })
+	}
 	return pgerr.Newf(pgerr.UndefinedObject, "constraint \"%s\" for table \"%s\" does not exist", old, r.Name)
 }
 

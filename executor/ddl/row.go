@@ -120,6 +120,14 @@ func (x *Executor) changeCell(r *row, column string, v *vector.Vector) (bool, er
 			c.Mod = vector.Of[int32](v)[v.Index(0)]
 			return c.Type == types.OIDVarchar || c.Type == types.OIDNumeric
 		})
+	case "pg_attribute.attidentity":
+		if kind, ok := letter("ad"); ok {
+			return x.setAttributeIdentity(r, kind)
+		}
+	case "pg_depend.deptype":
+		if kind, ok := letter("ai"); ok {
+			return x.setSequenceDependency(r, kind == 'i')
+		}
 	case "pg_database.datistemplate":
 		return true, x.changeDatabase(r, func(d *desc.Database) { d.Template = truth() })
 	case "pg_database.datallowconn":

@@ -72,7 +72,7 @@ func (x *Executor) alterSequence(u *logical.AlterSequence) error {
 	r = r.Clone()
 	*r.Sequence = u.Def
 	if u.Owned != nil {
-		if r.Owned = u.Owned; u.Owned.OID == 0 {
+		if r.Owned, r.OwnedInternally = u.Owned, false; u.Owned.OID == 0 {
 			r.Owned = nil
 		}
 	}

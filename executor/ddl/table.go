@@ -83,8 +83,11 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 	if space == 0 && u.Bound != nil {
 		space = u.Parents[0].Space
 	}
+	if r.Method = u.Method; r.Method == 0 && u.Bound != nil && r.Source == nil {
+		r.Method = u.Parents[0].Method
+	}
 	if r.Source == nil && r.Partition == nil {
-		if r.Method, err = x.methodFor(u.Method); err != nil {
+		if r.Method, err = x.methodFor(r.Method); err != nil {
 			return err
 		}
 	}

@@ -66,3 +66,8 @@ func (x *Executor) actionsWithIndexes(oid types.OID, list []logical.Action, only
 	}
 	return x.rebuildIndexes(indexes)
 }
+
+func setsType(a logical.Action) bool {
+	_, ok := a.(*logical.SetType)
+	return ok
+}

@@ -65,7 +65,7 @@ func NewInsert(env *op.Env, node *plan.Insert, in op.Operator, catalog Catalog) 
 		n.values = append(n.values, e)
 	}
 	n.cols = newRow(w.Table.Types)
-	if n.returning, err = newReturning(env, node.Returning, node.Out, w.layout, node.Change, hidden(node.Change.Table), w); err != nil {
+	if n.returning, err = newReturning(env, node.Returning, node.Out, w.layout, node.Change, hidden(node.Change.Table)); err != nil {
 		return nil, err
 	}
 	if c := node.Change.Conflict; c != nil {
@@ -251,7 +251,7 @@ func (n *Insert) inserted(t *target, cols []*vector.Vector, i int) error {
 			return err
 		}
 	}
-	return n.returning.add(n.returned(t, named, i, t.last, false), i)
+	return n.returning.add(n.returned(t, named, i, t.last, false), i, rowVersion{}, rowVersion{named, t.Table.Desc.OID, t.last})
 }
 
 func (w *Writer) count(inserted, updated int64) {
@@ -435,7 +435,7 @@ func (n *Insert) update(t *target, key []byte, i int) (again bool, err error) {
 			return false, err
 		}
 	}
-	return false, n.returning.add(n.returned(t, named, 0, h.Number, true), 0)
+	return false, n.returning.add(n.returned(t, named, 0, h.Number, true), 0, t.version(old, h.Number), t.version(fresh, h.Number))
 }
 
 // hidden are a table's system columns.
@@ -478,65 +478,3 @@ func (n *Insert) returned(t *target, cols []*vector.Vector, i int, number uint64
 
 // Close closes the input.
 func (n *Insert) Close() { n.in.Close() }
-
-// returning collects the rows of RETURNING.
-type returning struct {
-	exprs  []*eval.Eval
-	out    *vector.Batch
-	cols   []plan.Column
-	width  int // columns of the table; then the input's
-	writer *Writer
-}
-
-// newReturning compiles RETURNING over the changed row (by layout) and, after the
-// table's columns, the input's columns.
-func newReturning(env *op.Env, list []expr.Expr, cols []plan.Column, layout eval.Layout, change *logical.Change, input []plan.Column, w *Writer) (*returning, error) {
-	r := &returning{cols: cols, width: len(w.Table.Types), writer: w}
-	if len(list) == 0 {
-		return r, nil
-	}
-	all := eval.Layout{}
-	for id, p := range layout {
-		all[id] = p
-	}
-	for i, c := range input {
-		if _, ok := all[c.ID]; !ok {
-			all[c.ID] = r.width + i
-		}
-	}
-	var err error
-	if r.exprs, err = op.Compile(list, all, env); err != nil {
-		return nil, err
-	}
-	return r, nil
-}
-
-// add computes the row i of b.
-func (r *returning) add(b *vector.Batch, i int) error {
-	if r.exprs == nil {
-		return nil
-	}
-	if r.out == nil {
-		r.out = &vector.Batch{}
-		for _, c := range r.cols {
-			r.out.Cols = append(r.out.Cols, vector.New(c.T, 1))
-		}
-	}
-	for k, e := range r.exprs {
-		v, err := e.Run(b, []int32{int32(i)})
-		if err != nil {
-			return plain(err)
-		}
-		r.out.Cols[k].Grow(r.out.N + 1)
-		r.out.Cols[k].Set(r.out.N, v, i)
-	}
-	r.out.N++
-	return nil
-}
-
-// take gives what was collected.
-func (r *returning) take() *vector.Batch {
-	out := r.out
-	r.out = nil
-	return out
-}

@@ -1,6 +1,8 @@
 package dml
 
 import (
+	"slices"
+
 	"datapunk/catalog/desc"
 	"datapunk/executor/op"
 	"datapunk/executor/table"
@@ -14,24 +16,23 @@ import (
 // Instead gives each row of its input to the INSTEAD OF triggers of a view, or to what changes a system catalog. What they return is
 // the row for RETURNING; a row for which they return nothing was not changed.
 type Instead struct {
-	env     *op.Env
-	node    *plan.Instead
-	in      op.Operator
-	fires   *triggers
-	event   desc.Fires
-	types   []*types.Type
-	old     []*eval.Eval
-	values  []*eval.Eval // of the columns that are assigned
-	columns []int16
-	checks  []*eval.Eval // of views that are written through
-	out     *returning
-	done    bool
+	env                  *op.Env
+	node                 *plan.Instead
+	in                   op.Operator
+	fires                *triggers
+	types                []*types.Type
+	old                  []*eval.Eval
+	whens                clauses // a single one unless the command is MERGE
+	hasSource, hasTarget *eval.Eval
+	checks               []*eval.Eval // of views that are written through
+	out                  *returning
+	done                 bool
 }
 
 // NewInstead opens a change of a view.
 func NewInstead(env *op.Env, node *plan.Instead, in op.Operator, catalog Catalog) (*Instead, error) {
 	view := node.Change.Table.Relation
-	n := &Instead{env: env, node: node, in: in, event: map[logical.Command]desc.Fires{logical.Insert: desc.OnInsert, logical.Update: desc.OnUpdate, logical.Delete: desc.OnDelete}[node.Command]}
+	n := &Instead{env: env, node: node, in: in}
 	var err error
 	if n.fires, err = newTriggers(env, catalog, view); err != nil {
 		return nil, err
@@ -47,16 +48,13 @@ func NewInstead(env *op.Env, node *plan.Instead, in op.Operator, catalog Catalog
 	if n.old, err = op.Compile(node.Old, layout, env); err != nil {
 		return nil, err
 	}
-	if n.columns = node.Change.Columns; node.Command == logical.Insert {
-		n.columns = nil
-		for _, a := range node.Change.Full {
-			e, err := eval.Compile(a.Expr, layout, env.Env)
-			if err != nil {
-				return nil, err
-			}
-			n.columns, n.values = append(n.columns, a.Column), append(n.values, e)
-		}
-	} else if n.values, err = eval.CompileRow(node.Change.Values, layout, env.Env); err != nil {
+	if n.whens, err = compileClauses(env, clausesOf(node), layout); err != nil {
+		return nil, err
+	}
+	if n.hasSource, err = compileCondition(env, node.Change.HasSource, layout); err != nil {
+		return nil, err
+	}
+	if n.hasTarget, err = compileCondition(env, node.Change.HasTarget, layout); err != nil {
 		return nil, err
 	}
 	// RETURNING sees the new row, or the old one of DELETE, and then the input.
@@ -77,25 +75,34 @@ func NewInstead(env *op.Env, node *plan.Instead, in op.Operator, catalog Catalog
 		}
 		n.checks = append(n.checks, e)
 	}
-	for i, c := range input {
-		if _, ok := all[c.ID]; !ok {
-			all[c.ID] = len(n.types) + i
+	n.out, err = newReturning(env, node.Returning, node.Out, all, node.Change, withAction(input, node.Change))
+	return n, err
+}
+
+// clausesOf returns the clauses of MERGE, or expresses another command as a clause that applies to all rows.
+func clausesOf(node *plan.Instead) []logical.When {
+	c, w := node.Change, logical.When{Command: node.Command}
+	switch node.Command {
+	case logical.Merge:
+		return c.Whens
+	case logical.Insert:
+		w.Set = c.Full
+	case logical.Update:
+		for i, e := range c.Values {
+			w.Set = append(w.Set, logical.Assign{Column: c.Columns[i], Expr: e})
 		}
 	}
-	n.out = &returning{cols: node.Out}
-	if len(node.Returning) > 0 {
-		if n.out.exprs, err = op.Compile(node.Returning, all, env); err != nil {
-			return nil, err
-		}
-	}
-	return n, nil
+	return []logical.When{w}
 }
 
 // Open fires the triggers before the statement, and opens the input.
 func (n *Instead) Open() error {
 	n.done = false
-	if err := n.fires.statement(desc.Before, n.event, n.columns, nil); err != nil {
-		return err
+	events, columns := n.whens.events()
+	for _, e := range events {
+		if err := n.fires.statement(desc.Before, e, columns, nil); err != nil {
+			return err
+		}
 	}
 	return n.in.Open()
 }
@@ -109,7 +116,7 @@ func (n *Instead) Next(int) (*vector.Batch, error) {
 		}
 		if b == nil {
 			n.done = true
-			return nil, n.fires.statement(0, n.event, n.columns, nil)
+			return nil, n.whens.fireAfter(n.fires, nil)
 		}
 		for k := range b.Rows() {
 			if err := n.row(table.Constants(b, b.Row(k))); err != nil {
@@ -123,7 +130,28 @@ func (n *Instead) Next(int) (*vector.Batch, error) {
 	return nil, nil
 }
 
+// clause returns the clause that applies to an input row, or nil.
+func (n *Instead) clause(in *vector.Batch) (*when, error) {
+	hasSource, err := satisfies(in, n.hasSource)
+	if err != nil {
+		return nil, err
+	}
+	switch hasTarget, err := satisfies(in, n.hasTarget); {
+	case err != nil:
+		return nil, err
+	case !hasTarget:
+		return n.whens.first(in, logical.NotMatchedByTarget)
+	case !hasSource:
+		return n.whens.first(in, logical.NotMatchedBySource)
+	}
+	return n.whens.first(in, logical.Matched)
+}
+
 func (n *Instead) row(in *vector.Batch) error {
+	w, err := n.clause(in)
+	if w == nil || w.Command == logical.Select || err != nil {
+		return err
+	}
 	compute := func(e *eval.Eval) (*vector.Vector, error) {
 		v, err := e.Run(in, []int32{0})
 		if err != nil {
@@ -131,25 +159,28 @@ func (n *Instead) row(in *vector.Batch) error {
 		}
 		return vector.NewConst(v, 0), nil
 	}
-	c := &change{event: n.event, columns: n.columns}
+	c := &change{event: actions[w.Command].event, columns: w.columns}
 	for _, e := range n.old {
+		if c.event == desc.OnInsert {
+			break
+		}
 		v, err := compute(e)
 		if err != nil {
 			return err
 		}
 		c.old = append(c.old, v)
 	}
-	if n.event != desc.OnDelete {
+	if c.event != desc.OnDelete {
 		c.new = append(c.new, c.old...)
 		for len(c.new) < len(n.types) {
 			c.new = append(c.new, vector.NullConst(n.types[len(c.new)]))
 		}
-		for k, e := range n.values {
+		for k, e := range w.values {
 			v, err := compute(e)
 			if err != nil {
 				return err
 			}
-			c.new[n.columns[k]-1] = v
+			c.new[w.columns[k]-1] = v
 		}
 	}
 	row := c.new
@@ -161,11 +192,11 @@ func (n *Instead) row(in *vector.Batch) error {
 		if !ok {
 			continue
 		}
-		row, err = n.env.Session.Fire(&op.Firing{Trigger: one.TriggerDef, Table: n.fires.table, Event: n.event, Old: c.old, New: c.new})
+		row, err = n.env.Session.Fire(&op.Firing{Trigger: one.TriggerDef, Table: n.fires.table, Event: c.event, Old: c.old, New: c.new})
 		if row == nil || err != nil {
 			return err
 		}
-		if n.event != desc.OnDelete {
+		if c.event != desc.OnDelete {
 			c.new = row
 		}
 	}
@@ -175,12 +206,16 @@ func (n *Instead) row(in *vector.Batch) error {
 		}
 	}
 	n.env.Changed++
-	if n.event == desc.OnDelete {
+	if c.event == desc.OnDelete {
 		row = c.old
 	} else if err := seen(n.env, n.fires.table, n.node.Change, n.checks, row, 0); err != nil {
 		return err
 	}
-	return n.out.add(&vector.Batch{N: 1, Cols: append(row[:len(row):len(row)], in.Cols...)}, 0)
+	cols := slices.Concat(row, in.Cols)
+	if n.node.Change.Action != 0 {
+		cols = append(cols, vector.Value(types.Text, actions[w.Command].name))
+	}
+	return n.out.add(&vector.Batch{N: 1, Cols: cols}, 0, rowVersion{cols: c.old}, rowVersion{cols: c.new})
 }
 
 // Close closes the input.

@@ -11,7 +11,6 @@ import (
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
-	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -24,7 +23,7 @@ import (
 // for rows without a match if it is none any more.
 type Merge struct {
 	*Change
-	whens []when
+	whens clauses
 	did   budget.Counts // inserted, updated, deleted, nothing
 	// tables are the rows that triggers read as such, by event.
 	tables map[desc.Fires]*transition
@@ -33,23 +32,14 @@ type Merge struct {
 	rejoin    *table.Recheck
 }
 
-type when struct {
-	logical.When
-	cond    *eval.Eval
-	columns []int16
-	values  []*eval.Eval
-	strong  bool
-	asked   *guards
-}
-
 // NewMerge opens a merge.
 func NewMerge(env *op.Env, node *plan.Merge, in op.Operator, catalog Catalog) (*Merge, error) {
 	c, err := newChange(env, node.Input, int(node.Mark), node.Old, node.Change, node.Change.NewRow, node.Indexes, node.Recheck, in, catalog)
 	if err != nil {
 		return nil, err
 	}
-	input := append(slices.Clip(c.input), plan.Column{ID: node.Change.Action, Typing: expr.Of(types.Text)})
-	if c.returning, err = newReturning(env, node.Returning, node.Out, c.writer.layout, node.Change, input, c.writer); err != nil {
+	input := withAction(c.input, node.Change)
+	if c.returning, err = newReturning(env, node.Returning, node.Out, c.writer.layout, node.Change, input); err != nil {
 		return nil, err
 	}
 	c.merges = true
@@ -62,44 +52,17 @@ func NewMerge(env *op.Env, node *plan.Merge, in op.Operator, catalog Catalog) (*
 			return nil, err
 		}
 	}
-	for _, clause := range node.Change.Whens {
-		w := when{When: clause, strong: clause.Command == logical.Delete}
-		if clause.Cond != nil {
-			if w.cond, err = eval.Compile(clause.Cond, c.layout, env.Env); err != nil {
-				return nil, err
-			}
-		}
-		if w.columns, w.values, err = assigns(clause.Set, c.layout, env); err != nil {
+	if m.whens, err = compileClauses(env, node.Change.Whens, c.layout); err != nil {
+		return nil, err
+	}
+	for i := range m.whens {
+		w := &m.whens[i]
+		w.strong = w.Command == logical.Delete || c.writer.strong(w.columns)
+		if w.asked, err = newGuards(env, c.writer.Table.Desc, w.Guards, c.layout); err != nil {
 			return nil, err
 		}
-		w.strong = w.strong || c.writer.strong(w.columns)
-		if w.asked, err = newGuards(env, c.writer.Table.Desc, clause.Guards, c.layout); err != nil {
-			return nil, err
-		}
-		m.whens = append(m.whens, w)
 	}
 	return m, nil
-}
-
-// events are what the clauses may do, with the columns that they set.
-func (m *Merge) events() (list []desc.Fires, columns []int16) {
-	for _, e := range []struct {
-		command logical.Command
-		event   desc.Fires
-	}{{logical.Insert, desc.OnInsert}, {logical.Update, desc.OnUpdate}, {logical.Delete, desc.OnDelete}} {
-		there := false
-		for i := range m.whens {
-			if w := &m.whens[i]; w.Command == e.command {
-				if there = true; e.command == logical.Update {
-					columns = append(columns, w.columns...)
-				}
-			}
-		}
-		if there {
-			list = append(list, e.event)
-		}
-	}
-	return list, columns
 }
 
 // Open fires the triggers before the statement, and opens the input.
@@ -107,7 +70,7 @@ func (m *Merge) Open() error {
 	m.done, m.started = false, m.env.Txn.Command()
 	if fires := m.writer.fires; fires != nil {
 		m.tables = map[desc.Fires]*transition{}
-		events, columns := m.events()
+		events, columns := m.whens.events()
 		for _, e := range events {
 			m.tables[e] = fires.newTransition(e)
 			if err := fires.statement(desc.Before, e, columns, nil); err != nil {
@@ -118,20 +81,6 @@ func (m *Merge) Open() error {
 	return m.in.Open()
 }
 
-// end has the triggers fire that do so after the statement.
-func (m *Merge) end() error {
-	if m.writer.fires == nil {
-		return nil
-	}
-	events, columns := m.events()
-	for _, e := range slices.Backward(events) {
-		if err := m.writer.fires.statement(0, e, columns, m.tables[e]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // Next merges rows until RETURNING has a batch or the input ends.
 func (m *Merge) Next(int) (*vector.Batch, error) {
 	for !m.done {
@@ -140,7 +89,7 @@ func (m *Merge) Next(int) (*vector.Batch, error) {
 			return nil, err
 		}
 		if m.done = b == nil; m.done {
-			return nil, m.end()
+			return nil, m.whens.fireAfter(m.writer.fires, m.tables)
 		}
 		for k := range b.Rows() {
 			if err := m.mergeRow(table.Constants(b, b.Row(k))); err != nil {
@@ -172,35 +121,11 @@ func (m *Merge) mergeRow(row *vector.Batch) error {
 	return m.unmatched(row)
 }
 
-// satisfies reports whether a condition is nil or true for the only row of a batch.
-func satisfies(row *vector.Batch, cond *eval.Eval) (bool, error) {
-	if cond == nil {
-		return true, nil
-	}
-	v, err := cond.Run(row, []int32{0})
-	if err != nil {
-		return false, plain(err)
-	}
-	return !v.Null(0) && vector.Of[bool](v)[v.Index(0)], nil
-}
-
 // setAction puts the value of merge_action() after the input's columns.
 func (m *Merge) setAction(row *vector.Batch, action string) {
 	if m.change.Action != 0 {
 		row.Cols = append(row.Cols[:len(m.input)], vector.Value(types.Text, action))
 	}
-}
-
-// first finds the clause for a row, nil if there is none.
-func (m *Merge) first(row *vector.Batch, kind logical.MatchKind) (*when, error) {
-	for i := range m.whens {
-		if w := &m.whens[i]; w.Match == kind {
-			if ok, err := satisfies(row, w.cond); ok || err != nil {
-				return w, err
-			}
-		}
-	}
-	return nil, nil
 }
 
 // changeTarget acts on a row of the table, and reports whether it still matches a source row.
@@ -211,7 +136,7 @@ func (m *Merge) changeTarget(row *vector.Batch, matched bool) (bool, error) {
 		if matched {
 			kind = logical.Matched
 		}
-		w, err := m.first(row, kind)
+		w, err := m.whens.first(row, kind)
 		if err != nil {
 			return matched, err
 		}
@@ -262,7 +187,7 @@ func (m *Merge) changeTarget(row *vector.Batch, matched bool) (bool, error) {
 
 // unmatched does what is to be done for a row without a match.
 func (m *Merge) unmatched(row *vector.Batch) error {
-	w, err := m.first(row, logical.NotMatchedByTarget)
+	w, err := m.whens.first(row, logical.NotMatchedByTarget)
 	if err != nil {
 		return err
 	}
@@ -293,7 +218,8 @@ func (m *Merge) unmatched(row *vector.Batch) error {
 			row.Cols[p] = vector.Value(c.Type, system[c.Name])
 		}
 	}
-	return m.returning.add(&vector.Batch{N: 1, Cols: slices.Concat(stored[:m.returning.width], row.Cols)}, 0)
+	inserted := rowVersion{stored[:len(m.writer.Table.Types)], to.Table.Desc.OID, to.last}
+	return m.returning.add(&vector.Batch{N: 1, Cols: slices.Concat(inserted.cols, row.Cols)}, 0, rowVersion{}, inserted)
 }
 
 // Usage tells EXPLAIN ANALYZE what was done.

@@ -67,7 +67,7 @@ func NewUpdate(env *op.Env, node *plan.Update, in op.Operator, catalog Catalog) 
 	c.strong = c.writer.strong(node.Change.Columns)
 	c.patient = c.strong
 	c.brief = !c.patient && c.writer.fires == nil
-	c.returning, err = newReturning(env, node.Returning, node.Out, c.writer.layout, node.Change, c.input, c.writer)
+	c.returning, err = newReturning(env, node.Returning, node.Out, c.writer.layout, node.Change, c.input)
 	return c, err
 }
 
@@ -79,7 +79,7 @@ func NewDelete(env *op.Env, node *plan.Delete, in op.Operator, catalog Catalog) 
 	}
 	c.strong = true
 	c.brief = c.writer.fires == nil && len(c.writer.Table.Desc.References) == 0
-	c.returning, err = newReturning(env, node.Returning, node.Out, c.writer.layout, node.Change, c.input, c.writer)
+	c.returning, err = newReturning(env, node.Returning, node.Out, c.writer.layout, node.Change, c.input)
 	return c, err
 }
 
@@ -345,7 +345,7 @@ func (c *Change) hold(row *vector.Batch, strong bool) (held, error) {
 // asRead tells that a locked row is as it was read, where that shows without a look at it: nothing else of the row is
 // needed to delete it, and to update it no more than its number, which is its key if the table has no other.
 func (c *Change) asRead(h *held) (bool, error) {
-	if c.merges {
+	if c.merges || c.returning.versions != nil {
 		return false, nil
 	}
 	w, err := c.targetOf(h.key)
@@ -481,7 +481,7 @@ func (c *Change) remove(row *vector.Batch, h held) error {
 	}
 	c.env.Changed++
 	w.counted(0, 0, 1)
-	return c.answer(w.member.Out(old), row)
+	return c.answer(row, w.version(old, h.number), rowVersion{})
 }
 
 // replace gives columns of a held row new values.
@@ -521,11 +521,11 @@ func (c *Change) replace(row *vector.Batch, h held, columns []int16, values []*e
 		if c.targets.route == nil {
 			return w.belongs(fresh, 0)
 		}
-		fresh, err = c.move(w, row, h, old, fresh)
-		if c.touch(h.key); fresh == nil || err != nil {
+		moved, err := c.move(w, row, h, old, fresh)
+		if c.touch(h.key); moved == nil || err != nil {
 			return err
 		}
-		return c.finish(row, fresh)
+		return c.finish(row, w.version(old, h.number), *moved)
 	}
 	if err := w.admit(fresh, 0, c.targets.updated); err != nil {
 		return err
@@ -556,21 +556,21 @@ func (c *Change) store(u updated) error {
 			return err
 		}
 	}
-	return c.finish(u.row, w.member.Out(u.fresh))
+	return c.finish(u.row, w.version(u.old, u.held.number), w.version(u.fresh, u.held.number))
 }
 
 // finish counts and returns an updated row, as one of the named table.
-func (c *Change) finish(row *vector.Batch, fresh []*vector.Vector) error {
-	if err := c.writer.seen(fresh, 0); err != nil {
+func (c *Change) finish(row *vector.Batch, old, fresh rowVersion) error {
+	if err := c.writer.seen(fresh.cols, 0); err != nil {
 		return err
 	}
 	c.env.Changed++
-	return c.answer(fresh, row)
+	return c.answer(row, old, fresh)
 }
 
 // move puts a row whose partition key has changed into the partition where it belongs now, and
 // gives it as one of the named table; nil if a trigger keeps it from there.
-func (c *Change) move(from *target, row *vector.Batch, h held, old, fresh []*vector.Vector) ([]*vector.Vector, error) {
+func (c *Change) move(from *target, row *vector.Batch, h held, old, fresh []*vector.Vector) (*rowVersion, error) {
 	if err := c.targets.movable(from); err != nil {
 		return nil, err
 	}
@@ -622,19 +622,23 @@ func (c *Change) move(from *target, row *vector.Batch, h held, old, fresh []*vec
 	if err := c.changed.add(from.member.Out(old), moved, 0); err != nil {
 		return nil, err
 	}
-	return moved, c.targets.named.referenced(from.member.Out(old), moved, 0)
+	return &rowVersion{moved, to.Table.Desc.OID, to.last}, c.targets.named.referenced(from.member.Out(old), moved, 0)
 }
 
 // answer gives RETURNING the changed row and the input row side by side.
-func (c *Change) answer(changed []*vector.Vector, row *vector.Batch) error {
+func (c *Change) answer(row *vector.Batch, old, fresh rowVersion) error {
 	if c.returning.exprs == nil {
 		return nil
+	}
+	changed := fresh.cols
+	if !c.update {
+		changed = old.cols
 	}
 	cols := slices.Concat(changed, row.Cols)
 	if p, read := c.stamp(); read {
 		cols[len(changed)+p] = vector.Value(types.Xid, int64(uint32(c.env.Txn.XID())))
 	}
-	return c.returning.add(&vector.Batch{N: 1, Cols: cols}, 0)
+	return c.returning.add(&vector.Batch{N: 1, Cols: cols}, 0, old, fresh)
 }
 
 // stamp finds in the input the system column that names this transaction once the row is changed:

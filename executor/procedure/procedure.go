@@ -125,7 +125,8 @@ type Cursor interface {
 // Program is a function made ready for arguments of some types.
 type Program struct {
 	*lang.Function
-	Name   string // as errors call it: f(integer)
+	Name   string    // as errors call it: f(integer)
+	OID    types.OID // 0 for a DO block
 	Return *types.Type
 	// Columns are those of a composite result, nil for any record.
 	Columns  []types.Field

@@ -139,6 +139,8 @@ func (f *frame) diagnostics(s *lang.Diagnostics) error {
 		switch i.Name {
 		case "row_count":
 			v = vector.Value(types.Int8, f.count)
+		case "pg_routine_oid":
+			v = vector.Value(types.Oid, int64(f.OID))
 		case "pg_context":
 			text = f.Where()
 			if around := f.session.Around(); around != "" {

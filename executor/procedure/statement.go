@@ -1,6 +1,7 @@
 package procedure
 
 import (
+	"datapunk/internal/compat"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	lang "datapunk/sql/plpgsql"
@@ -168,7 +169,7 @@ func (f *frame) declare(n int) error {
 		if err := f.set(n, v, 0, v.Type, -1); err != nil {
 			return err
 		}
-	case d.Cursor != nil:
+	case d.Cursor != nil && !compat.UnnamedBoundCursors.In(f.session.Env().Format.Level):
 		f.vars[n].now = vector.Value(types.Refcursor, d.Name)
 	case d.Type.Kind == types.Domain: // which may refuse null
 		if _, err := f.cast(vector.NullConst(types.Unknown), 0, types.Unknown, d.Type, d.Mod); err != nil {

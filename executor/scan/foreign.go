@@ -36,6 +36,7 @@ func NewForeign(env *op.Env, node *plan.ForeignScan, snapshot catalog.Snapshot) 
 	}
 	f := &Foreign{env: env, node: node, wrapper: w, request: fdw.Request{Table: t}, batch: op.NewBatch(node.Out, 1),
 		constants: make([]*vector.Vector, len(node.Out))}
+	f.request.Default = foreignDefaults(env, snapshot, node.Table)
 	for i, c := range node.Out {
 		switch {
 		case i >= len(node.Numbers):

@@ -17,6 +17,9 @@ var validOptions = map[fdw.Object][]string{
 	fdw.OfColumn: {"force_not_null", "force_null"},
 }
 
+// newerOptions are the table options of PostgreSQL 16 and later, which the hint of PostgreSQL 15 does not list.
+var newerOptions = []string{"default", "on_error", "log_verbosity", "reject_limit"}
+
 // sourceRoles maps the options that name a source to the role needed to set them.
 var sourceRoles = map[string]string{"filename": "pg_read_server_files", "program": "pg_execute_server_program"}
 
@@ -26,6 +29,7 @@ func (wrapper) Validate(env *function.Env, object fdw.Object, options fdw.Option
 	for _, o := range options {
 		var err error
 		switch {
+		case object == fdw.OfTable && slices.Contains(newerOptions, o.Name):
 		case !slices.Contains(validOptions[object], o.Name):
 			err = invalidOption(o.Name, validOptions[object])
 		case object == fdw.OfColumn:

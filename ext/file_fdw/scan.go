@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"datapunk/executor/copyio"
+	"datapunk/ext"
 	"datapunk/internal/knob"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -25,6 +26,7 @@ type scan struct {
 	rows    *copyio.Rows
 	fieldOf []int            // the field of each requested column; -1 for a generated one, which the file lacks
 	fields  []*vector.Vector // the destination of each field, nil if it is not needed
+	rejects *copyio.Rejects  // or nil
 	done    bool
 }
 
@@ -34,17 +36,25 @@ func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
 	if err != nil {
 		return nil, err
 	}
-	target := copyio.Target{Table: r.Table.Name}
+	target := copyio.Target{Table: r.Table.Name, Default: r.Default}
+	if options.OnError.Ignore {
+		target.Rejects = &copyio.Rejects{OnError: options.OnError, Notice: func(e *ext.Error) {
+			if session, err := ext.SessionOf(env); err == nil {
+				session.Notice(e)
+			}
+		}}
+	}
 	var names []string
 	for _, c := range r.Table.Columns {
 		if !c.Generated {
-			target.Columns, names = append(target.Columns, logical.Col{Name: c.Name, Type: c.Type, Mod: c.Mod}), append(names, c.Name)
+			target.Columns = append(target.Columns, logical.Col{Name: c.Name, Number: c.Number, Type: c.Type, Mod: c.Mod})
+			names = append(names, c.Name)
 		}
 	}
 	if err := options.Resolve(names, nil); err != nil {
 		return nil, err
 	}
-	s := &scan{env: env, fields: make([]*vector.Vector, len(names))}
+	s := &scan{env: env, rejects: target.Rejects, fields: make([]*vector.Vector, len(names))}
 	for _, i := range r.Columns {
 		s.fieldOf = append(s.fieldOf, slices.Index(names, r.Table.Columns[i].Name))
 	}
@@ -83,12 +93,16 @@ func (s *scan) Next(out []*vector.Vector, max int) (int, error) {
 		}
 	}
 	ctx := s.env.Context
+	if s.rejects != nil {
+		s.rejects.Context = ctx
+	}
 	stop := context.AfterFunc(ctx, func() {
 		s.kill()
 		s.source.Interrupt(true)
 	})
 	n, err := s.rows.Fill(s.fields, max)
 	if err == io.EOF {
+		s.rejects.Report()
 		s.done, err = true, s.finish()
 	}
 	if !stop() {

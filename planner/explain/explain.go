@@ -505,7 +505,8 @@ func (m *maker) describe(n *Node, p plan.Node) {
 		m.parts(n, "Delete", x.Input, x.Change)
 		m.computed(x.Out, x.Returning)
 	case *plan.Instead:
-		m.modify(n, [...]string{logical.Insert: "Insert", logical.Update: "Update", logical.Delete: "Delete"}[x.Command], x.Change)
+		names := [...]string{logical.Insert: "Insert", logical.Update: "Update", logical.Delete: "Delete", logical.Merge: "Merge"}
+		m.modify(n, names[x.Command], x.Change)
 	case *plan.Merge:
 		m.modify(n, "Merge", x.Change)
 	default:

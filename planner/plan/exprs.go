@@ -114,6 +114,12 @@ func Expressions(n Node, fn func(expr.Expr)) {
 		assigns(n.Change.Full)
 		all(n.Change.Values)
 		all(n.Old)
+		one(n.Change.HasSource)
+		one(n.Change.HasTarget)
+		for _, w := range n.Change.Whens {
+			one(w.Cond)
+			assigns(w.Set)
+		}
 		all(n.Returning)
 	case *Merge:
 		one(n.Change.HasSource)

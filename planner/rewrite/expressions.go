@@ -119,6 +119,9 @@ func Expressions(q *logical.Query, fn func(expr.Expr), sub func(*logical.Query))
 		}
 		guards(c.Inserted)
 		guards(c.Updated)
+		if c.HasTarget != nil {
+			fn(c.HasTarget)
+		}
 		if c.HasSource != nil {
 			fn(c.HasSource)
 		}

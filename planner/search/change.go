@@ -243,6 +243,9 @@ func (s *Search) prepare(c *logical.Change) ([]expr.Expr, []plan.Column, error) 
 	if c.HasSource, err = s.expression(c.HasSource); err != nil {
 		return nil, nil, err
 	}
+	if c.HasTarget, err = s.expression(c.HasTarget); err != nil {
+		return nil, nil, err
+	}
 	return s.returning(c)
 }
 

@@ -167,7 +167,7 @@ func (s *Stack) read(c *function.Call, create string, by rules) (*program, error
 	}
 	p := &program{Program: procedure.New(tree, s.session), fn: f, args: args, under: c.Given(), rules: by}
 	p.Name, _ = s.session.Env().Format.Names.RegOut("regprocedure", f.OID)
-	p.Return, p.Set, p.Columns = result, f.ReturnsSet, r.Columns
+	p.OID, p.Return, p.Set, p.Columns = f.OID, result, f.ReturnsSet, r.Columns
 	if len(columns) > 1 || len(columns) == 1 && result == types.Record {
 		p.Columns = columns
 	}

@@ -3,6 +3,7 @@
 package explaincmd
 
 import (
+	"cmp"
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -17,11 +18,13 @@ import (
 // Options are the options of EXPLAIN, with defaults applied.
 type Options struct {
 	explain.Options
-	summary  bool
-	Settings bool
-	Generic  bool                     // GENERIC_PLAN
-	markup   func(json string) string // converts JSON to the output format; nil for text
-	column   *types.Type              // of the result
+	summary   bool
+	memory    bool
+	serialize string // "text", "binary" or ""
+	Settings  bool
+	Generic   bool                     // GENERIC_PLAN
+	markup    func(json string) string // converts JSON to the output format; nil for text
+	column    *types.Type              // of the result
 }
 
 // ParseOptions parses and validates the option list.
@@ -50,11 +53,17 @@ func ParseOptions(sql string, options []*pg.Node) (Options, error) {
 			o.Settings = on
 		case "generic_plan":
 			o.Generic = on
-		case "memory", "serialize":
-			if off := wrong == nil && !on || d.Defname == "serialize" && text == "none"; !off {
-				return o, pgerr.Unsupported("EXPLAIN option %s", strings.ToUpper(d.Defname))
+		case "memory":
+			o.memory = on
+		case "serialize":
+			switch wrong = nil; {
+			case d.Arg == nil || text == "text" || text == "binary":
+				o.serialize = cmp.Or(text, "text")
+			case text == "none" || text == "off" || text == "false" || text == "0":
+				o.serialize = ""
+			default:
+				return o, unrecognizedValue(sql, d)
 			}
-			continue
 		case "timing":
 			timing = &on
 			if on {
@@ -77,7 +86,7 @@ func ParseOptions(sql string, options []*pg.Node) (Options, error) {
 			case "yaml":
 				o.markup, o.column = explain.YAML, types.Text
 			default:
-				return o, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized value for EXPLAIN option \"format\": \"%s\"", parser.ConstText(d.Arg)).At(parser.Position(sql, int(d.Location)))
+				return o, unrecognizedValue(sql, d)
 			}
 		default:
 			return o, pgerr.Newf(pgerr.SyntaxError, "unrecognized EXPLAIN option \"%s\"", d.Defname).At(parser.Position(sql, int(d.Location)))
@@ -85,6 +94,9 @@ func ParseOptions(sql string, options []*pg.Node) (Options, error) {
 		if wrong != nil && d.Defname != "format" {
 			return o, wrong
 		}
+	}
+	if only == "" && o.serialize != "" {
+		only = "SERIALIZE"
 	}
 	if only != "" && !o.Analyze {
 		return o, pgerr.Newf(pgerr.InvalidParameterValue, "EXPLAIN option %s requires ANALYZE", only)
@@ -109,4 +121,9 @@ func Column(sql string, n *pg.ExplainStmt) client.Column {
 		c.Type = o.column
 	}
 	return c
+}
+
+func unrecognizedValue(sql string, d *pg.DefElem) error {
+	return pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized value for EXPLAIN option \"%s\": \"%s\"", d.Defname, parser.ConstText(d.Arg)).
+		At(parser.Position(sql, int(d.Location)))
 }

@@ -50,8 +50,8 @@ func (e *Output) Send(results client.Results, column client.Column) error {
 }
 
 // explainText returns the result in the format text. Times are in ms.
-func explainText(tree *explain.Node, o Options, settings [][2]string, planning, running float64) []string {
-	lines := explain.Text(tree, o.Options)
+func explainText(tree *explain.Node, o *Output, settings [][2]string, planning, running float64) []string {
+	lines := explain.Text(tree, o.Options.Options)
 	if len(settings) > 0 {
 		text := make([]string, len(settings))
 		for i, x := range settings {
@@ -59,8 +59,14 @@ func explainText(tree *explain.Node, o Options, settings [][2]string, planning, 
 		}
 		lines = append(lines, "Settings: "+strings.Join(text, ", "))
 	}
+	if o.memory {
+		lines = append(lines, "Planning:", fmt.Sprintf("  Memory: used=%dkB  allocated=%[1]dkB", kilobytes(o.usage.planning)))
+	}
 	if o.summary {
 		lines = append(lines, fmt.Sprintf("Planning Time: %.3f ms", planning))
+	}
+	if o.serialize != "" {
+		lines = append(lines, o.serializationText())
 	}
 	if o.summary && o.Analyze {
 		lines = append(lines, fmt.Sprintf("Execution Time: %.3f ms", running))
@@ -69,10 +75,10 @@ func explainText(tree *explain.Node, o Options, settings [][2]string, planning, 
 }
 
 // explainJSON returns the same as an element of a list in JSON.
-func explainJSON(tree *explain.Node, o Options, settings [][2]string, planning, running float64) string {
+func explainJSON(tree *explain.Node, o *Output, settings [][2]string, planning, running float64) string {
 	var b strings.Builder
 	b.WriteString("  {\n    \"Plan\": ")
-	b.WriteString(string(explain.JSON(tree, o.Options)))
+	b.WriteString(string(explain.JSON(tree, o.Options.Options)))
 	number := func(name string, value float64) {
 		b.WriteString(",\n    \"" + name + "\": " + string(explain.Decimal(value, 3)))
 	}
@@ -84,19 +90,19 @@ func explainJSON(tree *explain.Node, o Options, settings [][2]string, planning, 
 		}
 		b.WriteString("\n    }")
 	}
-	if o.Buffers {
-		b.WriteString(",\n    \"Planning\": {")
-		for i, name := range explain.BufferCounters {
-			b.WriteString(strings.Repeat(",", min(i, 1)) + "\n      \"" + name + "\": 0")
+	object := func(name string, members []string) {
+		if members != nil {
+			b.WriteString(",\n    \"" + name + "\": {\n      " + strings.Join(members, ",\n      ") + "\n    }")
 		}
-		b.WriteString("\n    }")
 	}
+	object("Planning", o.planningJSON())
 	if o.summary {
 		number("Planning Time", planning)
 	}
 	if o.Analyze {
 		b.WriteString(",\n    \"Triggers\": [\n    ]")
 	}
+	object("Serialization", o.serializationJSON())
 	if o.summary && o.Analyze {
 		number("Execution Time", running)
 	}
@@ -107,15 +113,16 @@ func explainJSON(tree *explain.Node, o Options, settings [][2]string, planning, 
 // Output collects the result of one EXPLAIN. Rules can turn it into several statements.
 type Output struct {
 	Options
+	usage      usage
 	statements [][]string // for each statement its lines of text, or one element of a JSON array
 }
 
 // AddPlan adds the plan of a statement. Times are in milliseconds.
 func (e *Output) AddPlan(tree *explain.Node, settings [][2]string, planning, running float64) {
 	if e.markup != nil {
-		e.statements = append(e.statements, []string{explainJSON(tree, e.Options, settings, planning, running)})
+		e.statements = append(e.statements, []string{explainJSON(tree, e, settings, planning, running)})
 	} else {
-		e.statements = append(e.statements, explainText(tree, e.Options, settings, planning, running))
+		e.statements = append(e.statements, explainText(tree, e, settings, planning, running))
 	}
 }
 

@@ -53,8 +53,8 @@ func TestNewerOptionsRefused(t *testing.T) {
 	conn := connect(t, Start(t))
 	run(t, conn, "CREATE TABLE t (n int, g int GENERATED ALWAYS AS (n) STORED)")
 	for _, sql := range []string{
-		"EXPLAIN (MEMORY) SELECT",
-		"ALTER TABLE t ALTER g SET EXPRESSION AS (n + 1), ALTER g TYPE bigint",
+		"DELETE FROM t RETURNING old.xmin",
+		"CREATE TABLE p (n int) PARTITION BY LIST (n) USING columnar",
 	} {
 		if _, err := conn.Exec(t.Context(), sql); code(err) != "0A000" {
 			t.Errorf("%s: %v", sql, err)

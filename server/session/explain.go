@@ -37,6 +37,7 @@ type explaining struct {
 func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) error {
 	e := &explaining{s: s, answer: explaincmd.Column(sql, n), start: s.engine.Now()}
 	e.Options, e.wrong = explaincmd.ParseOptions(sql, n.Options)
+	e.StartPlanning()
 	e.fragments.Options = e.Options.Options
 	if e.measures = (&explaincmd.Instrumentation{Timing: e.Timing}); e.Analyze {
 		e.measures.Now, e.wrap = s.engine.Now, e.measures.Wrap
@@ -193,12 +194,13 @@ func (e *explaining) follow(ctx context.Context, of *Prepared, snapshot catalog.
 
 // show adds p to the answer, which is a query's plan or a part of it. The query runs first if it is to.
 func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
+	e.EndPlanning()
 	s, o := e.s, e.Options
 	planning, running := float64(x.planned-e.start)/1000, 0.0
 	if runs {
 		defer func(around *distsql.Explain) { s.explained = around }(s.explained)
 		s.explained = &e.fragments
-		if err := drain(x); err != nil {
+		if _, err := x.fetch(0, e.Receiver(x.env.Format, len(x.columns), s.engine.Now)); err != nil {
 			return err
 		}
 		x.root.Close()
@@ -220,6 +222,7 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 		settings = s.vars.ForExplain()
 	}
 	e.AddPlan(tree, settings, planning, running)
+	e.StartPlanning()
 	e.start = s.engine.Now()
 	return nil
 }

@@ -311,6 +311,7 @@ type query struct {
 	need        *logical.Need // on what it names
 	sets        []int32       // where set-returning functions were met
 	volatile    bool
+	versions    [2]*source // old and new of RETURNING, once referenced
 	// sorted is how the items of out.OrderBy are written.
 	sorted []*pg.Node
 }

@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -56,7 +57,8 @@ func (b *Binder) targetRef(q *query, rel *desc.Relation, n *pg.RangeVar, privile
 
 // writable are the system catalogs that superusers may write to by a statement: executor/ddl/row.go knows what it means.
 var writable = map[string][]string{
-	"update":      {"pg_attribute", "pg_cast", "pg_class", "pg_constraint", "pg_database", "pg_enum", "pg_extension", "pg_index", "pg_trigger"},
+	"update": {"pg_attribute", "pg_cast", "pg_class", "pg_constraint", "pg_database", "pg_depend", "pg_enum", "pg_extension", "pg_index",
+		"pg_trigger"},
 	"delete from": {"pg_enum"},
 }
 
@@ -137,7 +139,7 @@ func (b *Binder) assign(e expr.Expr, rel *desc.Relation, column int16, at int32)
 
 // defaultOf is a column's default as an expression.
 func (b *Binder) defaultOf(rel *desc.Relation, column int16) (expr.Expr, error) {
-	c := &rel.Columns[column-1]
+	c := cmp.Or(b.sharedIdentity(rel, column), &rel.Columns[column-1])
 	t := b.Catalog.Type(c.Type)
 	switch {
 	case c.Identity != 0:
@@ -264,15 +266,11 @@ func (b *Binder) changed(parent *scope, with *pg.WithClause, command logical.Com
 	}
 	out := s.q.out
 	if out.Command, out.Change = command, (&logical.Change{Table: t}); t.Relation.Kind == desc.ViewKind && s.q.through == nil {
-		item, err := b.viewRef(s, t.Relation, table)
+		item, err := b.targetViewRef(s, t, table)
 		if err != nil {
 			return nil, nil, err
 		}
-		t.Cols, out.From = item.(*logical.SubqueryRef).Cols, []logical.FromItem{item}
-		for _, c := range t.Cols { // the same mention as the target
-			b.ofRelation.of(c.ID).need.Privilege = 0
-		}
-		b.mentioned(t.Relation, t.Cols, s.q.need)
+		out.From = []logical.FromItem{item}
 		return s, out.Change, b.fromClause(s, sources)
 	}
 	out.From = []logical.FromItem{t}
@@ -281,6 +279,20 @@ func (b *Binder) changed(parent *scope, with *pg.WithClause, command logical.Com
 	}
 	s.items = append(s.items, b.targetSource(s, t, table))
 	return s, out.Change, b.fromClause(s, sources)
+}
+
+// targetViewRef binds the query of a view that triggers or rules change, and gives the target t its columns.
+func (b *Binder) targetViewRef(s *scope, t *logical.TableRef, n *pg.RangeVar) (logical.FromItem, error) {
+	item, err := b.viewRef(s, t.Relation, n)
+	if err != nil {
+		return nil, err
+	}
+	t.Cols = item.(*logical.SubqueryRef).Cols
+	for _, c := range t.Cols { // the same mention as the target
+		b.ofRelation.of(c.ID).need.Privilege = 0
+	}
+	b.mentioned(t.Relation, t.Cols, s.q.need)
+	return item, nil
 }
 
 // whichRows binds WHERE of UPDATE and DELETE, behind the conditions of a view.

@@ -166,6 +166,10 @@ func (b *Binder) rowOf(s, level *scope, item *source, location int32) (expr.Expr
 			r.Typing = expr.Of(t)
 		}
 	}
+	if item.exists != nil {
+		r.Of = item.exists
+		b.noteOuter(r.Of, s)
+	}
 	if item.maybe {
 		r.Of = b.markOf(s, level, item)
 	}

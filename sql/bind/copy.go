@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -82,7 +83,8 @@ func (b *Binder) CopyFrom(n *pg.CopyStmt) (*logical.Query, []logical.Col, error)
 func (b *Binder) copyDefaults(q *query, rel *desc.Relation, cols []logical.Col, assigned map[int16]expr.Expr) ([]logical.Col, error) {
 	var flags []logical.Col
 	for _, col := range cols {
-		if c := &rel.Columns[col.Number-1]; c.Default == "" && c.Identity == 0 && col.Type.Kind != types.Domain && col.Type.Like == nil {
+		c := cmp.Or(b.sharedIdentity(rel, col.Number), &rel.Columns[col.Number-1])
+		if c.Default == "" && c.Identity == 0 && col.Type.Kind != types.Domain && col.Type.Like == nil {
 			continue
 		}
 		value, err := b.defaultOf(rel, col.Number)

@@ -23,6 +23,9 @@ func DomainValue(base *types.Type, mod int32, collation types.OID) []logical.Col
 
 // Default is the value that a column gets where none is given.
 func (b *Binder) Default(r *desc.Relation, number int16) (expr.Expr, error) {
+	if c := r.SharedIdentity(number, b.Catalog.Relation); c != nil {
+		return b.nextValue(c.Sequence, b.Catalog.Type(c.Type))
+	}
 	return b.defaultOf(r, number)
 }
 

@@ -40,6 +40,13 @@ func (b *Binder) expr(s *scope, node *pg.Node) (expr.Expr, error) {
 			return b.call(s, &pg.FuncCall{Funcname: []*pg.Node{pg.MakeStrNode("pg_catalog"), ref.Fields[0]}, Location: ref.Location,
 				Funcformat: pg.CoercionForm_COERCE_SQL_SYNTAX})
 		}
+		if err != nil {
+			if inner, failed := b.versionScope(s, n.ColumnRef, err); failed != nil {
+				return nil, failed
+			} else if inner != nil {
+				return b.columnRef(inner, n.ColumnRef)
+			}
+		}
 		if c, ok := e.(*expr.Column); ok && err == nil && !b.stored && b.viewDepth == 0 && c.Position == 0 {
 			placed := *c
 			placed.Position = n.ColumnRef.Location + 1

@@ -125,7 +125,8 @@ func (b *Binder) insertedRow(s *scope, rel *desc.Relation, override pg.Overridin
 			return nil, pgerr.Newf(pgerr.GeneratedAlways, "cannot insert a non-DEFAULT value into column \"%s\"", c.Name).
 				WithDetail("Column \"%s\" is a generated column.", c.Name)
 		}
-		if c.Identity == 'a' && override != pg.OverridingKind_OVERRIDING_SYSTEM_VALUE {
+		identity := b.IdentityOf(rel, columns[i]).Identity
+		if identity == 'a' && override != pg.OverridingKind_OVERRIDING_SYSTEM_VALUE {
 			if override == pg.OverridingKind_OVERRIDING_USER_VALUE {
 				continue
 			}
@@ -133,7 +134,7 @@ func (b *Binder) insertedRow(s *scope, rel *desc.Relation, override pg.Overridin
 				WithDetail("Column \"%s\" is an identity column defined as GENERATED ALWAYS.", c.Name).
 				WithHint("Use OVERRIDING SYSTEM VALUE to override.")
 		}
-		if c.Identity == 'd' && override == pg.OverridingKind_OVERRIDING_USER_VALUE {
+		if identity == 'd' && override == pg.OverridingKind_OVERRIDING_USER_VALUE {
 			continue
 		}
 		assigned[columns[i]] = e
@@ -254,7 +255,8 @@ func (b *Binder) insertSource(s *scope, n *pg.InsertStmt, rel *desc.Relation, co
 					defaults++
 				}
 			}
-			overridden := d.Identity != 0 && n.Override == pg.OverridingKind_OVERRIDING_USER_VALUE && !b.rule // no row's value is used
+			identity := b.IdentityOf(rel, columns[c]).Identity
+			overridden := identity != 0 && n.Override == pg.OverridingKind_OVERRIDING_USER_VALUE && !b.rule // no row's value is used
 			if defaults == len(rows) || overridden && defaults > 0 {
 				exprs[c] = &expr.Default{Typing: expr.Of(types.Unknown)}
 				for r := range rows {

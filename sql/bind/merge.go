@@ -32,6 +32,10 @@ func (b *Binder) mergeStmt(n *pg.MergeStmt, parent *scope) (*logical.Query, erro
 	if err != nil {
 		return nil, err
 	}
+	rows, err := b.mergeRows(s.q, t, n.Relation)
+	if err != nil {
+		return nil, err
+	}
 	if err := b.mergeSource(s, t, n); err != nil {
 		return nil, err
 	}
@@ -54,7 +58,12 @@ func (b *Binder) mergeStmt(n *pg.MergeStmt, parent *scope) (*logical.Query, erro
 			item.maybe = true
 		}
 	}
-	q.out.From = []logical.FromItem{&logical.Join{Kind: kind, Left: t, Right: q.out.From[0], On: on}}
+	if view, ok := rows.(*logical.SubqueryRef); ok && (kind == logical.Right || kind == logical.Full) {
+		if change.HasTarget, err = b.hasRow(s, view); err != nil {
+			return nil, err
+		}
+	}
+	q.out.From = []logical.FromItem{&logical.Join{Kind: kind, Left: rows, Right: q.out.From[0], On: on}}
 	for _, node := range n.MergeWhenClauses {
 		w, err := b.mergeWhen(s, change, node.GetMergeWhenClause())
 		if err != nil {
@@ -71,7 +80,7 @@ func (b *Binder) mergeStmt(n *pg.MergeStmt, parent *scope) (*logical.Query, erro
 	if err := b.guard(q, change); err != nil {
 		return nil, err
 	}
-	if v := q.through; v != nil { // like policies, the views' conditions filter the table before the join
+	if v := q.through; v != nil && v.old.view == nil { // like policies, the views' conditions filter the table before the join
 		for _, w := range v.old.where {
 			t.Secure = append(t.Secure, expr.Conjuncts(w.Expr)...)
 		}
@@ -177,50 +186,14 @@ func (b *Binder) mergeTarget(s *scope, n *pg.RangeVar, needs desc.Privilege) (*l
 	if err != nil {
 		return nil, err
 	}
-	if rel.Kind == desc.ViewKind && rel.OID >= desc.FirstUser && !b.asIs {
-		return b.mergeView(s.q, rel, needs)
+	if rel.Kind == desc.ViewKind && rel.OID >= desc.FirstUser {
+		return b.mergeView(s.q, rel, n, needs)
 	}
 	if kind := map[desc.RelKind]string{desc.ViewKind: "views", desc.MatView: "materialized views", desc.SequenceKind: "sequences", desc.ForeignTable: "foreign tables"}[rel.Kind]; kind != "" {
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cannot execute MERGE on relation \"%s\"", rel.Name).
 			WithDetail("This operation is not supported for %s.", kind)
 	}
 	return b.target(s, n, "merge into", needs)
-}
-
-// mergeView returns the base table of an automatically updatable view.
-func (b *Binder) mergeView(q *query, view *desc.Relation, needs desc.Privilege) (*logical.TableRef, error) {
-	check := func(r *desc.Relation) error {
-		if len(r.Rules) > 0 || r.Kind == desc.ForeignTable || r.OID < desc.FirstUser ||
-			b.insteadOf(r, "insert into") || b.insteadOf(r, "update") || b.insteadOf(r, "delete from") {
-			return pgerr.Newf(pgerr.FeatureNotSupported, "cannot execute MERGE on relation \"%s\"", r.Name).
-				WithDetail("MERGE is not supported for foreign tables, system catalogs, or relations with rules or INSTEAD OF triggers.")
-		}
-		return nil
-	}
-	if err := check(view); err != nil {
-		return nil, err
-	}
-	verb := "delete from"
-	if needs&desc.Update != 0 {
-		verb = "update"
-	} else if needs&desc.Insert != 0 {
-		verb = "insert into"
-	}
-	v, err := b.writeThrough(q, view, verb, needs)
-	if err != nil {
-		e := pgerr.Of(err)
-		e.Hint = "" // it suggests triggers and rules
-		return nil, e
-	}
-	for _, l := range v.levels[1:] {
-		if err := check(l.rel); err != nil {
-			return nil, err
-		}
-	}
-	if needs&desc.Insert != 0 {
-		err = v.fixedDefault()
-	}
-	return v.old.table, err
 }
 
 // mergeSource binds what USING names, which cannot see the table, and leaves both in scope.

@@ -149,3 +149,8 @@ func (b *Binder) sameOperator(x, y types.OID) bool {
 	p, q := b.Functions.Operator(x), b.Functions.Operator(y)
 	return x == y || p != nil && q != nil && p.Func != nil && q.Func != nil && p.Func.Source == q.Func.Source
 }
+
+// OrdersAsType reports whether c is the default operator class of t, an extension's type, and sorts as the type's Form does.
+func (b *Binder) OrdersAsType(c *desc.OperatorClass, t *types.Type) bool {
+	return c.Default && c.Input == t.Undomained().OID && b.formed(c)
+}

@@ -319,7 +319,7 @@ func (w *rewriting) act(m *meeting, a *desc.RuleAction, cond expr.Expr, kind ori
 			return nil, err
 		}
 		answers = q.Change != nil && len(q.Change.Returning) > 0 && len(m.query.Change.Returning) > 0
-		if err := m.answer(q, answers); err != nil {
+		if err := m.answer(w.Binder, q, answers); err != nil {
 			return nil, err
 		}
 		return q, m.join(q, a.Rows, cond)
@@ -559,7 +559,7 @@ func (m *meeting) restrict(conds []expr.Expr) {
 }
 
 // answer lets RETURNING of a statement read what that of a rule's statement gives for its columns.
-func (m *meeting) answer(q *logical.Query, answers bool) error {
+func (m *meeting) answer(b *Binder, q *logical.Query, answers bool) error {
 	if q.Change == nil {
 		return nil
 	}
@@ -568,8 +568,7 @@ func (m *meeting) answer(q *logical.Query, answers bool) error {
 	if !answers {
 		return nil
 	}
-	var cols []logical.Col
-	var values []expr.Expr
+	cols, values := b.ruleVersions(m.query.Change, q.Change, given)
 	for _, list := range [][]logical.Col{m.query.Change.NewRow, m.query.Change.Table.Cols} {
 		for _, c := range list {
 			if c.Number > 0 {

@@ -40,6 +40,7 @@ type source struct {
 	barred  bool                        // not reachable though LATERAL is written
 	outer   bool                        // barred by a RIGHT or FULL join
 	exprs   map[expr.ColumnID]expr.Expr // merged columns of USING
+	exists  expr.Expr                   // of a row version: null if there is no such row
 }
 
 // column finds a column by its unqualified name.

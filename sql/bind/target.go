@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -147,7 +148,11 @@ func (b *Binder) star(s *scope, c *pg.ColumnRef) ([]logical.Target, error) {
 		}
 	}
 	if item == nil {
-		return nil, b.missingTable(s, parts[len(parts)-1], c.Location)
+		missing := b.missingTable(s, parts[len(parts)-1], c.Location)
+		if level, err = b.versionScope(s, c, missing); level == nil || err != nil {
+			return nil, cmp.Or(err, missing)
+		}
+		item = level.items[0]
 	}
 	add(level, item)
 	return out, nil

@@ -90,7 +90,7 @@ func (b *Binder) setClause(s *scope, nodes []*pg.Node, rel *desc.Relation) ([]lo
 			return nil, pgerr.Newf(pgerr.GeneratedAlways, "column \"%s\" can only be updated to DEFAULT", c.Name).
 				WithDetail("Column \"%s\" is a generated column.", c.Name)
 		}
-		if c.Identity == 'a' && !isDefault && !b.Applying {
+		if b.IdentityOf(rel, number).Identity == 'a' && !isDefault && !b.Applying {
 			return nil, pgerr.Newf(pgerr.GeneratedAlways, "column \"%s\" can only be updated to DEFAULT", c.Name).
 				WithDetail("Column \"%s\" is an identity column defined as GENERATED ALWAYS.", c.Name)
 		}

@@ -18,16 +18,19 @@ type RuleRows struct {
 // printer makes a printer that knows the rows.
 func (r *RuleRows) printer(names Names, pretty bool) *printer {
 	p := newPrinter(names, pretty)
-	for i, name := range []string{"old", "new"} {
-		cols := [][]logical.Col{r.Old, r.New}[i]
-		p.used[name] = true
-		p.noteSource(r.Relation, cols)
-		for _, c := range cols {
-			p.bareNames[c.ID] = p.targetColumn(r.Relation, c)
-			p.columns[c.ID] = p.ident(name) + "." + p.ident(p.bareNames[c.ID])
-		}
-	}
+	p.nameRow("old", r.Relation, r.Old)
+	p.nameRow("new", r.Relation, r.New)
 	return p
+}
+
+// nameRow names the columns of OLD or NEW.
+func (p *printer) nameRow(name string, rel *desc.Relation, cols []logical.Col) {
+	p.used[name] = true
+	p.noteSource(rel, cols)
+	for _, c := range cols {
+		p.bareNames[c.ID] = p.targetColumn(rel, c)
+		p.columns[c.ID] = p.ident(name) + "." + p.ident(p.bareNames[c.ID])
+	}
 }
 
 // targetColumn is the name of a column of OLD, NEW or the table that a statement changes, whose
@@ -152,7 +155,7 @@ func (p *printer) nameTarget(q *logical.Query) {
 	t := q.Change.Table
 	alias := ""
 	if q.Command == logical.Merge {
-		alias = p.alias[t]
+		alias = p.alias[q.From[0].(*logical.Join).Left]
 		if id := q.Change.Action; id != 0 {
 			p.columns[id] = "MERGE_ACTION()"
 		}
@@ -162,6 +165,11 @@ func (p *printer) nameTarget(q *logical.Query) {
 		alias = p.unique(p.storedAlias(t.Alias, t.Aliased))
 	}
 	p.alias[t] = alias
+	for i, version := range q.Change.Versions {
+		if version != nil {
+			p.nameRow(logical.VersionNames[i], t.Relation, version.Cols)
+		}
+	}
 	p.noteSource(t.Relation, t.Cols)
 	p.noteSource(t.Relation, q.Change.NewRow)
 	for _, list := range [][]logical.Col{t.Cols, q.Change.NewRow} {

@@ -67,6 +67,9 @@ type Request struct {
 	Columns []int
 	// Conditions may be used to skip rows, or ignored: the executor rechecks them all.
 	Conditions []Condition
+	// Default evaluates the default of the column with this number into row i of out. It reports whether the column has one.
+	// For ANALYZE it stores null.
+	Default func(number int16, out *vector.Vector, i int) (bool, error)
 }
 
 // Condition compares a column with a value.

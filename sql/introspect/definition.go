@@ -159,6 +159,9 @@ func (n Inspector) definition(class string, object types.OID, column int, pretty
 		if r := snapshot.Holder(object); r != nil {
 			return d.constraint(r, object)
 		}
+		if system.DomainNotNull(snapshot, object) != nil {
+			return "NOT NULL", true, nil
+		}
 		if t, c := system.DomainCheck(snapshot, object); c != nil {
 			text, err := d.domainCheck(t, c.Expr)
 			text = "CHECK (" + text + ")"

@@ -88,7 +88,7 @@ func treeOf(sql, mark string) (*pg.ParseResult, error) {
 		encoded, err = parseSQLJSON(sql, err)
 	}
 	if err != nil {
-		return nil, translate(err)
+		return parseGrammar18(sql, mark, translate(err))
 	}
 	tree := &pg.ParseResult{}
 	if err := (proto.UnmarshalOptions{RecursionLimit: maxDepth}).Unmarshal(encoded, tree); err != nil {

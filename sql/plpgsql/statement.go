@@ -457,7 +457,8 @@ func (p *parse) execute(line Line) (Stmt, error) {
 }
 
 // items are those of GET DIAGNOSTICS, and whether STACKED alone has them.
-var items = map[string]bool{"row_count": false, "pg_context": false, "pg_exception_detail": true, "pg_exception_hint": true, "pg_exception_context": true,
+var items = map[string]bool{"row_count": false, "pg_context": false, "pg_routine_oid": false,
+	"pg_exception_detail": true, "pg_exception_hint": true, "pg_exception_context": true,
 	"returned_sqlstate": true, "message_text": true, "column_name": true, "constraint_name": true, "pg_datatype_name": true, "table_name": true, "schema_name": true}
 
 func (p *parse) diagnostics(first token, line Line) (Stmt, error) {

@@ -132,6 +132,9 @@ func orderActions(nodes []*pg.Node, read []string) []*pg.AlterTableCmd {
 		if c.Subtype == pg.AlterTableType_AT_DropColumn && slices.Contains(read, c.Name) {
 			return 2*retypingPass + 1
 		}
+		if c.Subtype == pg.AlterTableType_AT_SetExpression { // it may read added columns
+			return 2*actionPass(c) + 1
+		}
 		return 2 * actionPass(c)
 	}
 	slices.SortStableFunc(cmds, func(a, b *pg.AlterTableCmd) int { return turn(a) - turn(b) })
@@ -167,14 +170,13 @@ func actionPass(c *pg.AlterTableCmd) int {
 // alteration is an ALTER TABLE being bound: its later actions see the columns that
 // the earlier ones make.
 type alteration struct {
-	b           *Binder
-	rel         *desc.Relation
-	only        bool
-	columns     []desc.Column
-	moved       bool                        // there was a SET ACCESS METHOD
-	typeChanged bool                        // there was an ALTER COLUMN TYPE
-	typed       bool                        // the actions are those on the type of a typed table
-	numbering   map[int16]*desc.SequenceDef // sequences of identity columns as the statement has made them so far
+	b         *Binder
+	rel       *desc.Relation
+	only      bool
+	columns   []desc.Column
+	moved     bool                        // there was a SET ACCESS METHOD
+	typed     bool                        // the actions are those on the type of a typed table
+	numbering map[int16]*desc.SequenceDef // sequences of identity columns as the statement has made them so far
 }
 
 func (t *alteration) column(name string) (int16, *desc.Column, error) {

@@ -92,6 +92,10 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		return one(&logical.SetSource{Source: &s}), err
 	case pg.AlterTableType_AT_AddConstraint:
 		k := c.Def.GetConstraint()
+		if k.Contype == pg.ConstrType_CONSTR_NOTNULL {
+			n, _, err := t.column(k.Keys[0].GetString_().GetSval())
+			return one(&logical.SetNotNull{Column: n, NotNull: true, Name: k.Conname}), err
+		}
 		s := b.TableScope(t.rel.Schema, t.rel.Name, t.columns)
 		x, err := b.constraint(s, k, nil)
 		if err != nil {
@@ -122,14 +126,11 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		role, err := b.role(c.Newowner)
 		return one(&logical.OwnerAction{Owner: role}), err
 	case pg.AlterTableType_AT_SetAccessMethod:
-		if t.rel.Partition != nil {
-			return nil, pgerr.New(pgerr.WrongObjectType, "cannot change access method of a partitioned table")
-		}
 		if t.moved {
 			return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot have multiple SET ACCESS METHOD subcommands")
 		}
 		t.moved = true
-		method, err := b.tableMethod(c.Name, false)
+		method, err := b.tableMethod(c.Name, t.rel.Partition != nil)
 		columns := &logical.SetOptions{Options: []string{columnar + "=on"}, Reset: !b.isColumnar(c.Name)}
 		return append(one(&logical.SetMethod{Method: method, Default: c.Name == ""}), columns), err
 	case pg.AlterTableType_AT_DropOids: // there are none any more
@@ -213,7 +214,6 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		return nil, pgerr.Unsupported("ALTER %s action %s", "TABLE", actionName(c))
 	}
 	if c.Subtype == pg.AlterTableType_AT_AlterColumnType {
-		t.typeChanged = true
 		return t.setType(c)
 	}
 	n, col, err := t.column(c.Name)
@@ -227,7 +227,7 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 	case pg.AlterTableType_AT_ColumnDefault:
 		d := &logical.SetDefault{Column: n}
 		switch {
-		case col.Identity != 0:
+		case t.isIdentity(n):
 			return nil, pgerr.Newf(pgerr.SyntaxError, "column \"%s\" of relation \"%s\" is an identity column", col.Name, t.rel.Name)
 		case col.Generated && c.Def != nil:
 			return nil, pgerr.Newf(pgerr.SyntaxError, "column \"%s\" of relation \"%s\" is a generated column", col.Name, t.rel.Name)
@@ -246,7 +246,7 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		col.NotNull = true
 		return one(&logical.SetNotNull{Column: n, NotNull: true}), nil
 	case pg.AlterTableType_AT_DropNotNull:
-		if col.Identity != 0 {
+		if t.isIdentity(n) {
 			return nil, pgerr.Newf(pgerr.SyntaxError, "column \"%s\" of relation \"%s\" is an identity column", col.Name, t.rel.Name)
 		}
 		return one(&logical.SetNotNull{Column: n}), nil

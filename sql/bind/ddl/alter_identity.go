@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -12,6 +13,9 @@ import (
 )
 
 func (t *alteration) identity(c *pg.AlterTableCmd, n int16, col *desc.Column) ([]logical.Action, error) {
+	if err := t.checkPartitionIdentity(c.Subtype, col); err != nil {
+		return nil, err
+	}
 	b := t.b
 	a := &logical.SetIdentity{Column: n, IfExists: c.MissingOk}
 	switch c.Subtype {
@@ -38,18 +42,13 @@ func (t *alteration) identity(c *pg.AlterTableCmd, n int16, col *desc.Column) ([
 		case col.Default != "":
 			return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "column \"%s\" of relation \"%s\" already has a default value", col.Name, t.rel.Name)
 		}
-		def := sequenceOf(typ)
-		if err := b.sequenceOptions(&def, k.Options); err != nil {
+		s, err := b.identitySequence(typ, k.Options)
+		if err != nil {
 			return nil, err
 		}
-		a.Kind, a.Def, a.Add = k.GeneratedWhen[0], &def, true
-		t.number(n, &def)
+		a.Kind, a.Def, a.Add, a.Name, a.Logging = k.GeneratedWhen[0], &s.Def, true, s.Name, s.Logging
+		t.number(n, a.Def)
 		col.Identity = a.Kind
-		for _, o := range k.Options {
-			if d := o.GetDefElem(); d.Defname == "sequence_name" {
-				a.Name = d.Arg.GetList().Items[len(d.Arg.GetList().Items)-1].GetString_().GetSval()
-			}
-		}
 		return one(a), nil
 	}
 	if col.Identity == 0 {
@@ -130,4 +129,47 @@ func restartOf(d *pg.DefElem, def *desc.SequenceDef) *int64 {
 		v, _ = strconv.ParseInt(optionText(d.Arg), 10, 64)
 	}
 	return &v
+}
+
+// identitySequence parses the sequence options of a new identity column.
+func (b *Binder) identitySequence(t *types.Type, options []*pg.Node) (*logical.Serial, error) {
+	s := &logical.Serial{Def: sequenceOf(t), Identity: true}
+	var rest []*pg.Node
+	for _, o := range options {
+		switch d := o.GetDefElem(); d.Defname {
+		case "logged", "unlogged":
+			if s.Logging != 0 {
+				return nil, b.Errorf(d.Location, pgerr.SyntaxError, "conflicting or redundant options")
+			}
+			if s.Logging = desc.Permanent; d.Defname == "unlogged" {
+				s.Logging = desc.Unlogged
+			}
+			continue
+		case "sequence_name":
+			parts := optionNames(d.Arg)
+			s.Name = parts[len(parts)-1]
+		}
+		rest = append(rest, o)
+	}
+	return s, b.sequenceOptions(&s.Def, rest)
+}
+
+// checkPartitionIdentity rejects a change of identity in a part of a partition tree. An identity that a partition got at an earlier
+// compatibility level can still be changed and dropped.
+func (t *alteration) checkPartitionIdentity(action pg.AlterTableType, col *desc.Column) error {
+	what := map[pg.AlterTableType]string{pg.AlterTableType_AT_AddIdentity: "add identity to a",
+		pg.AlterTableType_AT_SetIdentity: "change identity", pg.AlterTableType_AT_DropIdentity: "drop identity from a"}[action]
+	switch {
+	case t.only && t.rel.Partition != nil:
+		e := pgerr.Newf(pgerr.InvalidTableDefinition, "cannot %s column of only the partitioned table", what)
+		return t.b.rejectSince(compat.PartitionIdentity, e.WithHint("Do not specify the ONLY keyword."))
+	case t.rel.Bound != nil && col.Identity == 0:
+		return t.b.rejectSince(compat.PartitionIdentity, pgerr.Newf(pgerr.InvalidTableDefinition, "cannot %s column of a partition", what))
+	}
+	return nil
+}
+
+// isIdentity reports whether column n has an identity of its own or shares one.
+func (t *alteration) isIdentity(n int16) bool {
+	return t.columns[n-1].Identity != 0 || t.rel.Bound != nil && t.b.IdentityOf(t.rel, n) != &t.rel.Columns[n-1]
 }

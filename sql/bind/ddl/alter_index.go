@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -111,5 +112,9 @@ func (t *alteration) usingIndex(k *pg.Constraint, c *logical.Constraint) error {
 		c.Columns = append(c.Columns, col.Name)
 	}
 	c.Index = x.OID
+	if c.Kind == 'p' && def.NullsEqual {
+		return b.rejectSince(compat.DistinctPrimaryKeys,
+			pgerr.New(pgerr.InvalidTableDefinition, "primary keys cannot use NULLS NOT DISTINCT indexes"))
+	}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
 
@@ -39,7 +40,10 @@ func (b *Binder) checkColumnClauses(t *logical.CreateTable, i int, constraints [
 			}
 			notNull = true
 		case pg.ConstrType_CONSTR_GENERATED:
-			if err = checkStandalone(t, "generated"); err == nil {
+			if !c.Generated { // a partition may override its parent's expression
+				err = checkStandalone(t, "generated")
+			}
+			if err == nil {
 				err = once(&generated, "generation clauses specified")
 			}
 		}
@@ -84,22 +88,39 @@ func checkStandalone(t *logical.CreateTable, kind string) error {
 	return nil
 }
 
-// inheritsGenerated rejects a default, identity or generation clause on a column that is generated in its parent.
-func inheritsGenerated(c *desc.Column, constraints []*pg.Node) error {
-	for _, n := range constraints {
-		what := ""
-		switch n.GetConstraint().Contype {
-		case pg.ConstrType_CONSTR_GENERATED:
-			return pgerr.Newf(pgerr.InvalidColumnDefinition, "child column \"%s\" specifies generation expression", c.Name).
-				WithHint("Omit the generation expression in the definition of the child table column to inherit the generation expression from the parent table.")
-		case pg.ConstrType_CONSTR_DEFAULT:
-			what = "default"
-		case pg.ConstrType_CONSTR_IDENTITY:
-			what = "identity"
-		default:
-			continue
-		}
+// checkInheritedGeneration rejects clauses that would make a column generated in only one of a child and its parent.
+func (b *Binder) checkInheritedGeneration(c *desc.Column, constraints []*pg.Node, partition bool) error {
+	conflict := func(what string) *pgerr.Error {
 		return pgerr.Newf(pgerr.InvalidColumnDefinition, "column \"%s\" inherits from generated column but specifies %s", c.Name, what)
 	}
+	for _, n := range constraints {
+		switch kind := n.GetConstraint().Contype; {
+		case kind == pg.ConstrType_CONSTR_GENERATED && !c.Generated:
+			e := pgerr.Newf(pgerr.InvalidColumnDefinition, "child column \"%s\" specifies generation expression", c.Name).
+				WithHint("A child table column cannot be generated unless its parent column is.")
+			if partition && compat.GeneratedInheritance.In(b.Catalog.Level()) { // no level allows it
+				return e
+			}
+			return b.rejectSince(compat.GeneratedInheritance, e)
+		case !c.Generated:
+		case kind == pg.ConstrType_CONSTR_DEFAULT && partition:
+			return b.rejectSince(compat.GeneratedInheritance, conflict("default"))
+		case kind == pg.ConstrType_CONSTR_DEFAULT:
+			return conflict("default")
+		case kind == pg.ConstrType_CONSTR_IDENTITY && !partition:
+			return conflict("identity")
+		}
+	}
+	return nil
+}
+
+// tableNotNull binds the table constraint NOT NULL column.
+func tableNotNull(t *logical.CreateTable, k *pg.Constraint) error {
+	name := k.Keys[0].GetString_().GetSval()
+	i := slices.IndexFunc(t.Columns, func(c desc.Column) bool { return c.Name == name })
+	if i < 0 {
+		return pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name, t.Name)
+	}
+	t.Columns[i].NotNull, t.Columns[i].NotNullName = true, k.Conname
 	return nil
 }

@@ -189,14 +189,14 @@ func (b *Binder) tableConstraints(t *logical.CreateTable, n *pg.CreateStmt, defs
 	defer func() { b.Creating = nil }()
 	scope := b.TableScope(t.Schema, n.Relation.Relname, t.Columns)
 	for i, d := range defs {
-		if i < inherited && t.Columns[i].Generated && t.Bound == nil {
-			if err := inheritsGenerated(&t.Columns[i], d.Constraints); err != nil {
+		if i < inherited {
+			if err := b.checkInheritedGeneration(&t.Columns[i], d.Constraints, t.Bound != nil); err != nil {
 				return nil, err
 			}
 		}
 		if slices.ContainsFunc(d.Constraints, func(n *pg.Node) bool {
 			k := n.GetConstraint().Contype
-			return i < inherited && (k == pg.ConstrType_CONSTR_DEFAULT || k == pg.ConstrType_CONSTR_IDENTITY)
+			return i < inherited && (k == pg.ConstrType_CONSTR_DEFAULT || k == pg.ConstrType_CONSTR_IDENTITY || k == pg.ConstrType_CONSTR_GENERATED)
 		}) {
 			t.Columns[i].Default = "" // the table's own goes before
 		}
@@ -242,6 +242,12 @@ func (b *Binder) tableConstraints(t *logical.CreateTable, n *pg.CreateStmt, defs
 				if err := b.checkForeignConstraint(k); err != nil {
 					return nil, err
 				}
+			}
+			if k.Contype == pg.ConstrType_CONSTR_NOTNULL {
+				if err := tableNotNull(t, k); err != nil {
+					return nil, err
+				}
+				continue
 			}
 			if k.Indexname != "" {
 				return nil, b.Errorf(k.Location, pgerr.FeatureNotSupported, "cannot use an existing index in CREATE TABLE")
@@ -302,7 +308,9 @@ func (b *Binder) columnConstraint(s *bind.TableScope, t *logical.CreateTable, i 
 	c := &t.Columns[i]
 	switch k.Contype {
 	case pg.ConstrType_CONSTR_NOTNULL, pg.ConstrType_CONSTR_NULL:
-		c.NotNull = k.Contype == pg.ConstrType_CONSTR_NOTNULL
+		if c.NotNull = k.Contype == pg.ConstrType_CONSTR_NOTNULL; c.NotNull {
+			c.NotNullName = k.Conname
+		}
 	case pg.ConstrType_CONSTR_DEFAULT:
 		text, err := b.StoreDefault(c, k.RawExpr)
 		if err != nil {
@@ -335,19 +343,12 @@ func (b *Binder) identity(t *logical.CreateTable, i int, k *pg.Constraint) error
 	if typ := b.Catalog.Type(c.Type); typ != types.Int2 && typ != types.Int4 && typ != types.Int8 {
 		return pgerr.New(pgerr.InvalidParameterValue, "identity column type must be smallint, integer, or bigint")
 	}
-	def := sequenceOf(b.Catalog.Type(c.Type))
-	if err := b.sequenceOptions(&def, k.Options); err != nil {
+	serial, err := b.identitySequence(b.Catalog.Type(c.Type), k.Options)
+	if err != nil {
 		return err
 	}
-	c.Identity, c.NotNull = k.GeneratedWhen[0], true
-	serial := logical.Serial{Column: i, Def: def, Identity: true}
-	for _, o := range k.Options {
-		if d := o.GetDefElem(); d.Defname == "sequence_name" {
-			parts := bind.Names(d.Arg.GetList().Items)
-			serial.Name = parts[len(parts)-1]
-		}
-	}
-	t.Serial = append(t.Serial, serial)
+	c.Identity, c.NotNull, serial.Column = k.GeneratedWhen[0], true, i
+	t.Serial = append(t.Serial, *serial)
 	return nil
 }
 

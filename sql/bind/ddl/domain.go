@@ -65,7 +65,9 @@ func (b *Binder) createDomain(n *pg.CreateDomainStmt) (logical.Utility, error) {
 			if null && notNull {
 				return nil, pgerr.New(pgerr.SyntaxError, "conflicting NULL/NOT NULL constraints")
 			}
-			def.NotNull = notNull
+			if def.NotNull = notNull; notNull {
+				def.NotNullName = k.Conname
+			}
 		default:
 			check, err := b.domainCheck(def, k)
 			if err != nil {
@@ -130,6 +132,10 @@ func (b *Binder) alterDomain(n *pg.AlterDomainStmt) (logical.Utility, error) {
 	case "N", "O":
 		a.Action, a.NotNull = logical.DomainNotNull, n.Subtype == "O"
 	case "C":
+		if k := n.Def.GetConstraint(); k.Contype == pg.ConstrType_CONSTR_NOTNULL {
+			a.Action, a.NotNull, a.Name = logical.DomainNotNull, true, k.Conname
+			break
+		}
 		a.Action = logical.AddDomainCheck
 		a.Check, err = b.domainCheck(d.Domain, n.Def.GetConstraint())
 	case "X":
@@ -146,6 +152,9 @@ func (b *Binder) domainConstraint(d *desc.Type, name string) (*desc.Check, error
 		if c := &d.Domain.Checks[i]; c.Name == name {
 			return c, nil
 		}
+	}
+	if t, ok := b.Catalog.Get(desc.ClassType, d.OID).(*desc.Type); ok && t.NotNullConstraint() == name {
+		return &desc.Check{OID: t.OID, Name: name}, nil
 	}
 	return nil, pgerr.Newf(pgerr.UndefinedObject, "constraint \"%s\" for domain %s does not exist", name, b.FormatType(b.Catalog.Type(d.OID)))
 }

@@ -42,13 +42,8 @@ func (b *Binder) generationExpr(s *bind.TableScope, columns []desc.Column, c *de
 
 // setExpression binds ALTER COLUMN SET EXPRESSION, which rewrites the table as a change of type does.
 func (t *alteration) setExpression(n int16, c *desc.Column, node *pg.Node) ([]logical.Action, error) {
-	switch {
-	case !c.Generated:
+	if !c.Generated {
 		return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "column \"%s\" of relation \"%s\" is not a generated column", c.Name, t.rel.Name)
-	case c.Inherited > 0 || t.only && len(t.rel.Children) > 0:
-		return nil, pgerr.Unsupported("SET EXPRESSION for part of an inheritance tree").WithHint("Alter the topmost parent, without ONLY.")
-	case t.typeChanged || len(t.columns) != len(t.rel.Columns):
-		return nil, pgerr.Unsupported("SET EXPRESSION together with ADD COLUMN or ALTER COLUMN TYPE").WithHint("Use separate statements.")
 	}
 	err := t.b.generationExpr(t.b.TableScope(t.rel.Schema, t.rel.Name, t.columns), t.columns, c, node)
 	return one(&logical.SetType{Column: n, Type: c.Type, Mod: c.Mod, Collation: c.Collation, Using: c.Default, Generated: true}), err

@@ -25,8 +25,8 @@ import (
 // tableMethod rejects the access methods that tables cannot have, all but heap.
 func (b *Binder) tableMethod(name string, partitioned bool) (types.OID, error) {
 	switch {
-	case name != "" && partitioned:
-		return 0, pgerr.New(pgerr.FeatureNotSupported, "specifying a table access method is not supported on a partitioned table")
+	case partitioned && b.isColumnar(name):
+		return 0, pgerr.Unsupported("access method %s for a partitioned table", name).WithHint("Specify it for each partition.")
 	case name == "" || b.isColumnar(name):
 		return 0, nil
 	case access.Methods[name] != nil && b.Catalog.Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}) == nil:

@@ -8,6 +8,7 @@ import (
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 	"datapunk/types"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -225,17 +226,21 @@ func (b *Binder) operatorSignature(op *function.Operator) string {
 	return op.Name + "(" + left + "," + b.FormatType(op.Right) + ")"
 }
 
-// alterOperator binds ALTER OPERATOR … SET, which can change the estimators.
+// alterOperator binds ALTER OPERATOR … SET, which can change the estimators and set the other optimization attributes once.
 func (b *Binder) alterOperator(n *pg.AlterOperatorStmt) (logical.Utility, error) {
 	op, err := b.operatorObject(n.Opername)
 	if err != nil {
 		return nil, err
 	}
 	a := &logical.AlterOperator{Object: desc.ID{Class: desc.ClassOperator, OID: op.OID}}
+	given := map[string][]string{}
 	for _, node := range n.Options {
 		d := node.GetDefElem()
 		var parts []string
-		if d.Arg != nil {
+		if d.Arg != nil && d.Defname != "hashes" && d.Defname != "merges" {
+			if err := checkNames([]*pg.Node{node}); err != nil {
+				return nil, err
+			}
 			parts = optionNames(d.Arg)
 		}
 		var oid types.OID
@@ -246,7 +251,15 @@ func (b *Binder) alterOperator(n *pg.AlterOperatorStmt) (logical.Utility, error)
 		case "join":
 			oid, err = b.estimator("join", parts, types.Internal, types.Oid, types.Internal, types.Int2, types.Internal)
 			a.Join = &oid
-		case "leftarg", "rightarg", "function", "procedure", "commutator", "negator", "hashes", "merges":
+		case "commutator", "negator":
+			if given[d.Defname] = parts; parts == nil {
+				err = pgerr.Newf(pgerr.SyntaxError, "%s requires a parameter", d.Defname)
+			}
+		case "hashes":
+			a.Hashes, err = operatorFlag(d, op.CanHash)
+		case "merges":
+			a.Merges, err = operatorFlag(d, op.CanMerge)
+		case "leftarg", "rightarg", "function", "procedure":
 			err = pgerr.Newf(pgerr.SyntaxError, "operator attribute \"%s\" cannot be changed", d.Defname)
 		default:
 			err = pgerr.Newf(pgerr.SyntaxError, "operator attribute \"%s\" not recognized", d.Defname)
@@ -255,5 +268,51 @@ func (b *Binder) alterOperator(n *pg.AlterOperatorStmt) (logical.Utility, error)
 			return nil, err
 		}
 	}
-	return a, nil
+	if a.Commutator, err = b.operatorLink("commutator", given, op.Commutator, op.Right, op.Left); err != nil {
+		return nil, err
+	}
+	if a.Negator, err = b.operatorLink("negator", given, op.Negator, op.Left, op.Right); err != nil {
+		return nil, err
+	}
+	if a.Negator != nil && a.Negator.OID == op.OID {
+		return nil, invalidFunction("operator cannot be its own negator")
+	}
+	changed := desc.Operator{Hashes: a.Hashes, Merges: a.Merges}
+	if op.Left != nil {
+		changed.Left = op.Left.OID
+	}
+	if op.Result != nil {
+		changed.Result = op.Result.OID
+	}
+	return a, checkOperatorAttributes(&changed, given)
+}
+
+func errAttributeSet(name string) error {
+	return invalidFunction("operator attribute \"%s\" cannot be changed if it has already been set", name)
+}
+
+// operatorFlag parses HASHES or MERGES of ALTER OPERATOR.
+func operatorFlag(d *pg.DefElem, current bool) (bool, error) {
+	on, err := parser.OptionOn(d)
+	if err == nil && current && !on {
+		err = errAttributeSet(d.Defname)
+	}
+	return on, err
+}
+
+// operatorLink finds the commutator or negator of ALTER OPERATOR, which must exist. It returns nil if none is given.
+func (b *Binder) operatorLink(attribute string, given map[string][]string, current types.OID, left, right *types.Type) (*desc.Operator, error) {
+	if given[attribute] == nil || right == nil { // checkOperatorAttributes rejects the commutator of a prefix operator
+		return nil, nil
+	}
+	op, err := b.LookupExactOperator(given[attribute], left, right)
+	switch {
+	case err != nil:
+		return nil, err
+	case op.Func == nil:
+		return nil, pgerr.Newf(pgerr.UndefinedFunction, "operator is only a shell: %s", b.operatorSignature(op))
+	case current != 0 && current != op.OID:
+		return nil, errAttributeSet(attribute)
+	}
+	return &desc.Operator{OID: op.OID}, nil
 }

@@ -85,6 +85,9 @@ func (b *Binder) createRange(n *pg.CreateRangeStmt) (logical.Utility, error) {
 func (b *Binder) rangeClass(t *types.Type, option *pg.Node) (types.OID, error) {
 	const method = "btree"
 	if option == nil {
+		if own := system.OwnDefault(b.Catalog, method, t); own != nil && b.OrdersAsType(own, t) {
+			return own.OID, nil
+		}
 		class := system.OperatorClass(system.AccessMethod(method), t, "")
 		if class == 0 {
 			return 0, pgerr.Newf(pgerr.UndefinedObject, "data type %s has no default operator class for access method \"%s\"", b.FormatType(t), method).
@@ -99,6 +102,9 @@ func (b *Binder) rangeClass(t *types.Type, option *pg.Node) (types.OID, error) {
 	}
 	if k.OpClass == 0 { // the usual one
 		return b.rangeClass(t, nil)
+	}
+	if own, ok := b.Catalog.Get(desc.ClassOpClass, k.OpClass).(*desc.OperatorClass); ok && b.OrdersAsType(own, t) {
+		return own.OID, nil
 	}
 	if name := parts[len(parts)-1]; !desc.Bytewise(k.OpClass) && name != "varchar_ops" && name != "cidr_ops" {
 		return 0, pgerr.Unsupported("a range type with operator class %s", name)

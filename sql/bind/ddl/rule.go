@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
@@ -49,6 +50,16 @@ func (b *Binder) createRule(n *pg.RuleStmt) (logical.Utility, error) {
 
 // selectRule binds a rule on SELECT, which is the query of a view: a table becomes one by it.
 func (b *Binder) selectRule(rel *desc.Relation, n *pg.RuleStmt) (logical.Utility, error) {
+	if rel.View == nil {
+		kind := "tables"
+		if rel.Partition != nil {
+			kind = "partitioned tables"
+		}
+		e := pgerr.Newf(pgerr.WrongObjectType, "relation \"%s\" cannot have ON SELECT rules", rel.Name)
+		if err := b.rejectSince(compat.NoViewsByRule, e.WithDetail("This operation is not supported for %s.", kind)); err != nil {
+			return nil, err
+		}
+	}
 	switch {
 	case len(n.Actions) > 1:
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "multiple actions for rules on SELECT are not implemented")

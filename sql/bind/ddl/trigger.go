@@ -99,8 +99,6 @@ func (b *Binder) checkTriggerRelation(rel *desc.Relation, t *desc.TriggerDef, tr
 		switch {
 		case t.Type&desc.InsteadOf != 0:
 			return wrong("Foreign tables cannot have INSTEAD OF triggers.")
-		case t.Type&desc.OnTruncate != 0:
-			return wrong("Foreign tables cannot have TRUNCATE triggers.")
 		case t.Constraint != 0:
 			return wrong("Foreign tables cannot have constraint triggers.")
 		case transition:

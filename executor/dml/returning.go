@@ -1,0 +1,151 @@
+package dml
+
+import (
+	"slices"
+
+	"datapunk/executor/op"
+	"datapunk/executor/table"
+	"datapunk/internal/pgerr"
+	"datapunk/planner/plan"
+	"datapunk/sql/eval"
+	"datapunk/sql/expr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// returning collects the rows of RETURNING. Its expressions read the columns of old and new that they use, then the changed row,
+// then the input row.
+type returning struct {
+	env      *op.Env
+	exprs    []*eval.Eval
+	out      *vector.Batch
+	cols     []plan.Column
+	versions []versionColumn
+}
+
+// versionColumn is a column of old or new. Number 0 stands for logical.RowVersion.Exists.
+type versionColumn struct {
+	logical.Col
+	old bool
+}
+
+// rowVersion is a row before or after its change, by the columns of the statement's table. cols is nil if there is no such row.
+type rowVersion struct {
+	cols   []*vector.Vector
+	table  types.OID
+	number uint64
+}
+
+// version returns a row of t as RETURNING sees it.
+func (t *target) version(cols []*vector.Vector, number uint64) rowVersion {
+	return rowVersion{t.member.Out(cols), t.Table.Desc.OID, number}
+}
+
+// newReturning compiles RETURNING. row is the layout of the changed row.
+func newReturning(env *op.Env, list []expr.Expr, cols []plan.Column, row eval.Layout, change *logical.Change,
+	input []plan.Column) (r *returning, err error) {
+	r = &returning{env: env, cols: cols}
+	if len(list) == 0 {
+		return r, nil
+	}
+	if r.versions, err = versionColumns(change, list); err != nil {
+		return nil, err
+	}
+	all := eval.Layout{}
+	for i, c := range slices.Backward(input) {
+		all[c.ID] = len(r.versions) + len(change.Table.Relation.Columns) + i
+	}
+	for id, i := range row {
+		all[id] = len(r.versions) + i
+	}
+	for i, c := range r.versions {
+		all[c.ID] = i
+	}
+	r.exprs, err = op.Compile(list, all, env)
+	return r, err
+}
+
+// versionColumns returns the columns of old and new that list reads.
+func versionColumns(change *logical.Change, list []expr.Expr) (cols []versionColumn, err error) {
+	for which, version := range change.Versions {
+		if version == nil {
+			continue
+		}
+		used, old := map[expr.ColumnID]bool{}, which == 0
+		for _, e := range list {
+			expr.Columns(e, used)
+		}
+		for _, c := range append(slices.Clip(version.Cols), logical.Col{ID: version.Exists, Type: types.BoolType}) {
+			if !used[c.ID] {
+				continue
+			}
+			if old && c.Number < 0 && c.Name == "xmin" {
+				return nil, pgerr.Unsupported("old.xmin in RETURNING")
+			}
+			cols = append(cols, versionColumn{c, old})
+		}
+	}
+	return cols, nil
+}
+
+// value returns column c of a row version.
+func (r *returning) value(c versionColumn, row rowVersion) *vector.Vector {
+	var system int64
+	switch {
+	case row.cols == nil:
+		return vector.NullConst(c.Type)
+	case c.Number > 0:
+		return row.cols[c.Number-1]
+	case c.Number == 0:
+		return vector.NewConst(vector.Value(c.Type, true), 0)
+	case c.Name == "ctid":
+		system = table.CTID(row.number)
+	case c.Name == "tableoid":
+		system = int64(row.table)
+	case c.Name == "xmin" || c.Name == "xmax" && c.old:
+		system = int64(uint32(r.env.Txn.XID()))
+	}
+	return vector.NewConst(vector.Value(c.Type, system), 0)
+}
+
+// add computes the row i of b.
+func (r *returning) add(b *vector.Batch, i int, old, new rowVersion) error {
+	if r.exprs == nil {
+		return nil
+	}
+	if r.versions != nil {
+		cols := make([]*vector.Vector, len(r.versions), len(r.versions)+len(b.Cols))
+		for k, c := range r.versions {
+			row := new
+			if c.old {
+				row = old
+			}
+			cols[k] = r.value(c, row)
+		}
+		b = &vector.Batch{N: b.N, Cols: append(cols, b.Cols...)}
+	}
+	if r.out == nil {
+		r.out = &vector.Batch{}
+		for _, c := range r.cols {
+			r.out.Cols = append(r.out.Cols, vector.New(c.T, 1))
+		}
+	}
+	for k, e := range r.exprs {
+		v, err := e.Run(b, []int32{int32(i)})
+		if err != nil {
+			return plain(err)
+		}
+		r.out.Cols[k].Grow(r.out.N + 1)
+		r.out.Cols[k].Set(r.out.N, v, i)
+	}
+	r.out.N++
+	return nil
+}
+
+// take returns what was collected.
+func (r *returning) take() *vector.Batch {
+	out := r.out
+	r.out = nil
+	return out
+}
