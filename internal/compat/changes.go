@@ -49,6 +49,8 @@ var (
 	UnnamedBoundCursors      = change(16, "A bound cursor of PL/pgSQL gets a generated portal name.")
 	DistinctPrimaryKeys      = change(16, "A primary key cannot use a `NULLS NOT DISTINCT` index.")
 	ExclusiveOperatorLinks   = change(17, "`CREATE OPERATOR` rejects a commutator or negator that is already that of another operator.")
+	NoFreezeInCopyTo         = change(17, "`COPY TO` rejects `FREEZE`.")
+	TypeReferenceErrors      = change(17, "`%TYPE` in PL/pgSQL names the missing variable, relation or column instead of raising a syntax error.")
 	NoViewsByRule            = change(16, "An `ON SELECT` rule cannot turn a table into a view.")
 )
 

@@ -763,6 +763,13 @@ func (m *maker) modify(n *Node, operation string, c *logical.Change) {
 	m.on(n, operation, c.Table.Relation, c.Table.Alias)
 	n.Fields[0].Value = "ModifyTable"
 	n.Fields = slices.Insert(n.Fields, 1, Property{Name: "Operation", Value: operation})
+	for i, version := range c.Versions {
+		if version != nil {
+			for _, col := range version.Cols {
+				m.columns[col.ID] = logical.VersionNames[i] + "." + m.ident(col.Name)
+			}
+		}
+	}
 	if len(c.Returning) == 0 {
 		n.Est.Rows, n.Est.Width = 0, 0
 	}

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	ingest "datapunk/ingest/files"
+	"datapunk/internal/compat"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
@@ -158,6 +159,9 @@ func (s *Session) copyRefused(snapshot catalog.Snapshot, query *logical.Query, e
 }
 
 func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *transfer.Copy) (string, error) {
+	if level := s.copyEnv().Values.Level; f.Freeze && compat.NoFreezeInCopyTo.In(level) {
+		return "", compat.NoFreezeInCopyTo.Hint(pgerr.New(pgerr.InvalidParameterValue, "COPY FREEZE cannot be used with COPY TO"), level)
+	}
 	s.begin()
 	var query *logical.Query
 	var snapshot catalog.Snapshot

@@ -1,6 +1,8 @@
 package bind
 
 import (
+	"slices"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
@@ -16,7 +18,7 @@ func (b *Binder) mergeStmt(n *pg.MergeStmt, parent *scope) (*logical.Query, erro
 	if n.WithClause.GetRecursive() {
 		return nil, pgerr.New(pgerr.SyntaxError, "WITH RECURSIVE is not supported for MERGE statement")
 	}
-	if rel, err := b.Relation(n.Relation); err == nil && len(rel.Rules) > 0 {
+	if rel, err := b.Relation(n.Relation); err == nil && !b.asIs && hasEnabledRules(rel) {
 		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cannot execute MERGE on relation \"%s\"", rel.Name).
 			WithDetail("MERGE is not supported for relations with rules.")
 	}
@@ -287,4 +289,8 @@ func (b *Binder) mergeInsert(s *scope, change *logical.Change, n *pg.MergeWhenCl
 		return out, nil
 	}
 	return b.insertedRow(s, rel, n.Override, columns, where, parts, row)
+}
+
+func hasEnabledRules(rel *desc.Relation) bool {
+	return slices.ContainsFunc(rel.Rules, func(r desc.Rule) bool { return r.Enabled != 'D' })
 }

@@ -39,7 +39,7 @@ func (b *Binder) mergeView(q *query, view *desc.Relation, n *pg.RangeVar, needs 
 		return nil, e
 	}
 	for _, l := range v.levels {
-		if len(l.rel.Rules) > 0 || l.rel.Kind == desc.ForeignTable || l.rel.OID < desc.FirstUser {
+		if hasEnabledRules(l.rel) || l.rel.Kind == desc.ForeignTable || l.rel.OID < desc.FirstUser {
 			return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cannot execute MERGE on relation \"%s\"", l.rel.Name).
 				WithDetail("MERGE is not supported for foreign tables, system catalogs, or relations with rules.")
 		}
@@ -50,6 +50,7 @@ func (b *Binder) mergeView(q *query, view *desc.Relation, n *pg.RangeVar, needs 
 					"or drop the existing INSTEAD OF triggers.")
 		}
 	}
+	v.merges = true
 	if needs&desc.Insert != 0 {
 		err = v.fixedDefault()
 	}

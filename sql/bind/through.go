@@ -24,6 +24,7 @@ type through struct {
 	view   *desc.Relation
 	need   *logical.Need // on it
 	verb   string        // of the statement
+	merges bool          // the statement is MERGE, and verb one of its actions
 	levels []level
 	// shape is the table with the names and defaults that the view gives its columns.
 	shape *desc.Relation
@@ -374,6 +375,9 @@ func (v *through) fixedColumn(name, verb string) error {
 	i, _ := v.view.Column(name)
 	if i == 0 {
 		return nil
+	}
+	if v.merges {
+		verb = "merge into"
 	}
 	why := "are not columns of their base relation"
 	if c, ok := v.old.columns[i-1].(*expr.Column); ok && slices.ContainsFunc(v.old.table.Cols, func(col logical.Col) bool { return col.ID == c.ID && col.Number < 0 }) {

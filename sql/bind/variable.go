@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -171,25 +172,38 @@ func Bare(q *logical.Query) expr.Expr {
 	return q.Targets[0].Expr
 }
 
-// ColumnType is the type of a relation's column, nil if there is none: a.b%TYPE.
+// ColumnType resolves name%TYPE where the name is no variable. If it is no column either, the result is nil or an error, by the level.
 func (b *Binder) ColumnType(parts []string) (*types.Type, int32, types.OID, error) {
-	rel := b.relationOf(parts[:len(parts)-1])
-	if rel == nil {
-		return nil, 0, 0, nil
+	table, name := parts[:len(parts)-1], parts[len(parts)-1]
+	var missing error
+	if len(table) == 0 {
+		missing = pgerr.Newf(pgerr.UndefinedObject, "variable \"%s\" does not exist", name)
+	} else if rel := b.relationOf(table); rel == nil {
+		missing = b.missingRelation(table)
+	} else if _, c := rel.Column(name); c == nil {
+		missing = pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", name, rel.Name)
+	} else {
+		return b.Catalog.Type(c.Type), c.Mod, c.Collation, nil
 	}
-	n, _ := rel.Column(parts[len(parts)-1])
-	if n == 0 {
-		return nil, 0, 0, nil
+	if !compat.TypeReferenceErrors.In(b.Catalog.Level()) {
+		missing = nil
 	}
-	c := &rel.Columns[n-1]
-	return b.Catalog.Type(c.Type), c.Mod, c.Collation, nil
+	return nil, 0, 0, missing
+}
+
+// missingRelation returns the error for a name that relationOf does not find.
+func (b *Binder) missingRelation(parts []string) error {
+	if n := len(parts); n > 1 && b.FindSchema(parts[n-2]) == 0 {
+		return pgerr.Newf(pgerr.UndefinedSchema, "schema \"%s\" does not exist", parts[n-2])
+	}
+	return pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", strings.Join(parts, "."))
 }
 
 // RowType is the type of a relation's rows: a%ROWTYPE.
 func (b *Binder) RowType(parts []string) (*types.Type, error) {
 	rel := b.relationOf(parts)
 	if rel == nil {
-		return nil, pgerr.Newf(pgerr.UndefinedTable, "relation \"%s\" does not exist", strings.Join(parts, "."))
+		return nil, b.missingRelation(parts)
 	}
 	t := b.Catalog.Type(rel.RowType)
 	if t == nil {

@@ -43,6 +43,7 @@ var messages = []struct {
 	{"unrecognized row security option", pgerr.SyntaxError, "Only PERMISSIVE or RESTRICTIVE policies are supported currently."},
 	{"a column list with SET NULL is only supported", pgerr.FeatureNotSupported, ""},
 	{"a column list with SET DEFAULT is only supported", pgerr.FeatureNotSupported, ""},
+	{"NOT NULL constraints cannot be marked", pgerr.FeatureNotSupported, ""},
 	{"CHECK constraints cannot be marked", pgerr.FeatureNotSupported, ""},
 	{"UNIQUE constraints cannot be marked", pgerr.FeatureNotSupported, ""},
 	{"PRIMARY KEY constraints cannot be marked", pgerr.FeatureNotSupported, ""},

@@ -2,6 +2,7 @@ package parser
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -10,7 +11,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 )
 
-// The grammar is that of PostgreSQL 17. Of the syntax of 18, this file parses the table constraint NOT NULL, which pg_dump 18 prints
+// The grammar is that of PostgreSQL 17. Of the syntax of 18, this file parses the NOT NULL constraints, which pg_dump 18 prints
 // for ordinary schemas, and names the rest in an error.
 
 // lexeme is a token in lower case, with its offsets.
@@ -44,7 +45,9 @@ func parseGrammar18(sql, mark string, err error) (*pg.ParseResult, error) {
 	if name := feature18(list, at); name != "" {
 		return nil, pgerr.Unsupported("%s", name).WithDetail("This syntax was added in PostgreSQL 18.").At(e.Position)
 	}
-	if !isTableNotNull(list, at) {
+	if isColumnNoInherit(list, at-2) {
+		at -= 2
+	} else if !isTableNotNull(list, at) {
 		return nil, err
 	}
 	// NOT NULL c becomes CHECK (c) in the same space, so that offsets stay valid.
@@ -54,6 +57,9 @@ func parseGrammar18(sql, mark string, err error) (*pg.ParseResult, error) {
 			start, column := list[i].start, list[i+2]
 			copy(text[start:], "CHECK("+strings.Repeat(" ", column.start-start-len("CHECK()"))+sql[column.start:column.end]+")")
 			columns[int32(column.start-1)] = true
+		} else if isColumnNoInherit(list, i) { // the column's name is filled in later
+			copy(text[list[i].start:], fmt.Sprintf("%-*s", list[i+1].end-list[i].start, "CHECK(c)"))
+			columns[int32(list[i].start+len("CHECK("))] = true
 		}
 	}
 	tree, failed := treeOf(string(text), mark)
@@ -61,7 +67,7 @@ func parseGrammar18(sql, mark string, err error) (*pg.ParseResult, error) {
 		return nil, failed
 	}
 	for _, s := range tree.GetStmts() {
-		restoreNotNull(s.Stmt, columns)
+		restoreNotNull(s.Stmt, "", columns)
 	}
 	if len(columns) > 0 {
 		return nil, err
@@ -79,12 +85,18 @@ func isTableNotNull(list []lexeme, i int) bool {
 		slices.Contains([]string{"(", ",", "add"}, before) && slices.Contains([]string{"", ",", ")", ";", "no", "not"}, list[i+3].text)
 }
 
+// isColumnNoInherit reports whether the column constraint NOT NULL NO INHERIT starts at list[i].
+func isColumnNoInherit(list []lexeme, i int) bool {
+	return list[i].text == "not" && list[i+1].text == "null" && list[i+2].text == "no" && list[i+3].text == "inherit"
+}
+
 // restoreNotNull turns the checks on the column references at these offsets into NOT NULL constraints, and removes the offsets.
 // A column cannot be marked NOT NULL with NOT VALID or NO INHERIT, so those become CHECK (column IS NOT NULL).
-func restoreNotNull(n *pg.Node, columns map[int32]bool) {
+// columnDef names the column in whose definition n stands, if any.
+func restoreNotNull(n *pg.Node, columnDef string, columns map[int32]bool) {
 	for _, part := range slices.Concat(n.GetCreateStmt().GetTableElts(), n.GetCreateForeignTableStmt().GetBaseStmt().GetTableElts(),
-		n.GetCreateSchemaStmt().GetSchemaElts(), n.GetAlterTableStmt().GetCmds()) {
-		restoreNotNull(cmp.Or(part.GetAlterTableCmd().GetDef(), part), columns)
+		n.GetCreateSchemaStmt().GetSchemaElts(), n.GetAlterTableStmt().GetCmds(), n.GetColumnDef().GetConstraints()) {
+		restoreNotNull(cmp.Or(part.GetAlterTableCmd().GetDef(), part), n.GetColumnDef().GetColname(), columns)
 	}
 	k := n.GetConstraint()
 	column := k.GetRawExpr().GetColumnRef()
@@ -92,6 +104,9 @@ func restoreNotNull(n *pg.Node, columns map[int32]bool) {
 		return
 	}
 	delete(columns, column.Location)
+	if columnDef != "" {
+		column.Fields[0] = pg.MakeStrNode(columnDef)
+	}
 	if k.SkipValidation || k.IsNoInherit {
 		test := &pg.NullTest{Arg: k.RawExpr, Nulltesttype: pg.NullTestType_IS_NOT_NULL, Location: k.Location}
 		k.RawExpr = &pg.Node{Node: &pg.Node_NullTest{NullTest: test}}
@@ -121,8 +136,6 @@ func feature18(list []lexeme, i int) string {
 		return "NOT ENFORCED"
 	case word == "enforced":
 		return "ENFORCED"
-	case before == "null" && word == "no" && after == "inherit":
-		return "NOT NULL NO INHERIT in a column definition"
 	case word == "inherit" && list[i-2].text == "constraint":
 		return "ALTER CONSTRAINT ... INHERIT"
 	case before == "on" && word == "large" && after == "objects":

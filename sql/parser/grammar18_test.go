@@ -15,7 +15,6 @@ func TestGrammar18IsNamed(t *testing.T) {
 		"alter table t add foreign key (a, period b) references u":           "PERIOD",
 		"create table t (a int check (a > 0) not enforced)":                  "NOT ENFORCED",
 		"alter table t alter constraint c enforced":                          "ENFORCED",
-		"create table t (a int not null no inherit)":                         "NO INHERIT",
 		"select 1; delete from t returning with (old as o) o.*":              "RETURNING WITH",
 		"vacuum (analyze) t, only u":                                         "ONLY",
 		"alter default privileges grant select on large objects to somebody": "LARGE OBJECTS",

@@ -313,12 +313,9 @@ func (p *parse) arraySuffix(elem *types.Type) (*types.Type, error) {
 
 // typeOf is name%TYPE: of a variable, or a column.
 func (p *parse) typeOf(parts []string) (*types.Type, int32, types.OID, error) {
-	if n, used := p.scope.Find(parts, false); n >= 0 && used == len(parts) && p.f.Data[n].Kind == Scalar {
+	if n, used := p.scope.Find(parts, false); n >= 0 && used == len(parts) && (p.f.Data[n].Kind == Scalar || p.f.Data[n].Kind == Record) {
 		d := p.f.Data[n]
 		return d.Type, d.Mod, d.Collation, nil
-	}
-	if len(parts) == 1 {
-		return nil, 0, 0, nil
 	}
 	return p.catalog.ColumnType(parts)
 }

@@ -257,6 +257,9 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		case col.Inherited > 0:
 			return nil, pgerr.New(pgerr.InvalidTableDefinition, "cannot drop generation expression from inherited column")
 		}
+		if col.Generated {
+			col.Generated, col.Default = false, ""
+		}
 		return one(&logical.DropExpression{Column: n, IfExists: c.MissingOk}), nil
 	case pg.AlterTableType_AT_AlterColumnGenericOptions:
 		err := alterColumnOptions(col, c.Def.GetList().Items)

@@ -90,28 +90,39 @@ func checkStandalone(t *logical.CreateTable, kind string) error {
 
 // checkInheritedGeneration rejects clauses that would make a column generated in only one of a child and its parent.
 func (b *Binder) checkInheritedGeneration(c *desc.Column, constraints []*pg.Node, partition bool) error {
-	conflict := func(what string) *pgerr.Error {
-		return pgerr.Newf(pgerr.InvalidColumnDefinition, "column \"%s\" inherits from generated column but specifies %s", c.Name, what)
+	has := func(kind pg.ConstrType) bool {
+		return slices.ContainsFunc(constraints, func(n *pg.Node) bool { return n.GetConstraint().Contype == kind })
 	}
-	for _, n := range constraints {
-		switch kind := n.GetConstraint().Contype; {
-		case kind == pg.ConstrType_CONSTR_GENERATED && !c.Generated:
-			e := pgerr.Newf(pgerr.InvalidColumnDefinition, "child column \"%s\" specifies generation expression", c.Name).
-				WithHint("A child table column cannot be generated unless its parent column is.")
-			if partition && compat.GeneratedInheritance.In(b.Catalog.Level()) { // no level allows it
-				return e
-			}
-			return b.rejectSince(compat.GeneratedInheritance, e)
-		case !c.Generated:
-		case kind == pg.ConstrType_CONSTR_DEFAULT && partition:
-			return b.rejectSince(compat.GeneratedInheritance, conflict("default"))
-		case kind == pg.ConstrType_CONSTR_DEFAULT:
-			return conflict("default")
-		case kind == pg.ConstrType_CONSTR_IDENTITY && !partition:
-			return conflict("identity")
-		}
+	generated, hasDefault := has(pg.ConstrType_CONSTR_GENERATED), has(pg.ConstrType_CONSTR_DEFAULT)
+	switch { // what no level allows
+	case c.Generated && !partition && hasDefault:
+		return errOverridesGeneration(c, "default")
+	case c.Generated && !partition && has(pg.ConstrType_CONSTR_IDENTITY):
+		return errOverridesGeneration(c, "identity")
+	case !c.Generated && partition && generated && compat.GeneratedInheritance.In(b.Catalog.Level()):
+		return errChildGeneration(c)
+	}
+	return b.checkMergedGeneration(c, generated, hasDefault)
+}
+
+// checkMergedGeneration checks a child's own definition of the inherited column c.
+func (b *Binder) checkMergedGeneration(c *desc.Column, generated, hasDefault bool) error {
+	switch {
+	case generated && !c.Generated:
+		return b.rejectSince(compat.GeneratedInheritance, errChildGeneration(c))
+	case !generated && c.Generated && hasDefault:
+		return b.rejectSince(compat.GeneratedInheritance, errOverridesGeneration(c, "default"))
 	}
 	return nil
+}
+
+func errChildGeneration(c *desc.Column) *pgerr.Error {
+	return pgerr.Newf(pgerr.InvalidColumnDefinition, "child column \"%s\" specifies generation expression", c.Name).
+		WithHint("A child table column cannot be generated unless its parent column is.")
+}
+
+func errOverridesGeneration(c *desc.Column, with string) *pgerr.Error {
+	return pgerr.Newf(pgerr.InvalidColumnDefinition, "column \"%s\" inherits from generated column but specifies %s", c.Name, with)
 }
 
 // tableNotNull binds the table constraint NOT NULL column.

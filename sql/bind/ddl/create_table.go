@@ -110,6 +110,9 @@ func (b *Binder) tableColumns(n *pg.CreateStmt) (t *logical.CreateTable, defs []
 				if err := b.mergeColumn(&t.Columns[at], c, at != merged+len(t.Columns)-inherited); err != nil {
 					return nil, nil, 0, err
 				}
+				if err := b.checkMergedGeneration(&t.Columns[at], false, serial != nil); err != nil {
+					return nil, nil, 0, err
+				}
 				merged++
 				if defs[at] = x.ColumnDef; serial != nil {
 					serial.Column = at

@@ -90,14 +90,14 @@ func (b *Binder) like(t *logical.CreateTable, n *pg.TableLikeClause, inherited [
 			}
 		}
 		c := desc.Column{Name: old.Name, Type: old.Type, Mod: old.Mod, Collation: old.Collation, Dims: old.Dims, NotNull: old.NotNull}
-		switch {
+		switch identity := b.IdentityOf(rel, int16(i+1)); {
 		case old.Generated:
 			if n.Options&likeGenerated != 0 {
 				c.Generated, c.Default = true, RemapExpr(old.Default, moved)
 			}
-		case old.Identity != 0:
-			if seq := b.Catalog.Relation(old.Sequence); n.Options&likeIdentity != 0 && seq != nil {
-				c.Identity = old.Identity
+		case identity.Identity != 0:
+			if seq := b.Catalog.Relation(identity.Sequence); n.Options&likeIdentity != 0 && seq != nil {
+				c.Identity = identity.Identity
 				t.Serial = append(t.Serial, logical.Serial{Column: int(moved[int16(i+1)]) - 1, Def: *seq.Sequence, Identity: true})
 			}
 		case n.Options&likeDefaults != 0:
@@ -118,6 +118,9 @@ func (b *Binder) like(t *logical.CreateTable, n *pg.TableLikeClause, inherited [
 		if at >= 0 {
 			own := t.Columns[at]
 			if err := b.mergeColumn(&own, &c, at != merged+len(t.Columns)-len(inherited)); err != nil {
+				return err
+			}
+			if err := b.checkMergedGeneration(&own, c.Generated, c.Default != ""); err != nil {
 				return err
 			}
 			if merged++; c.Default != "" {
