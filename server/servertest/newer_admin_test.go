@@ -67,6 +67,13 @@ func TestSubscriptionOfOrdinaryRole(t *testing.T) {
 	p.sub.refuses(create+"' PUBLICATION p", "password is required")
 	p.sub.refuses(create+"unused' PUBLICATION p", "require_auth") // this node trusts its clients
 	p.sub.refuses(create+"' PUBLICATION p WITH (password_required = false)", "superuser-only")
+	for _, key := range []string{"service", "servicefile", "passfile", "sslrootcert", "sslcert", "sslkey", "sslcrl", "sslcrldir"} {
+		p.sub.refuses(create+"unused&"+key+"=missing' PUBLICATION p", `permission denied to use connection option "`+key+`"`)
+	}
+	p.sub.refuses("CREATE SUBSCRIPTION s CONNECTION 'postgres://u:p@127.0.0.1/d?ssl%72ootcert=missing' PUBLICATION p", `option "sslrootcert"`)
+	p.sub.do("RESET ROLE; GRANT pg_read_server_files TO follower; SET ROLE follower")
+	p.sub.refuses(create+"unused&passfile=missing' PUBLICATION p", "require_auth")
+	p.sub.do("RESET ROLE; REVOKE pg_read_server_files FROM follower; SET ROLE follower")
 	p.subscribe("p", "WITH (origin = none, streaming = parallel, failover)")
 	p.sub.refuses("ALTER SUBSCRIPTION s SET (password_required = false)", "superuser-only")
 	p.pub.do("SELECT pg_replication_origin_create('o')", "SELECT pg_replication_origin_session_setup('o')", "INSERT INTO t VALUES (9, 9)",

@@ -41,10 +41,7 @@ func invalid(name, value string) error {
 func Parse(connection string, now time.Time) (*pgconn.Config, error) {
 	config, err := parseHosts(connection)
 	if err != nil {
-		const after = "`: " // the string itself, which may have a password
-		why := err.Error()
-		why = strings.TrimPrefix(why[max(strings.LastIndex(why, after), 0):], "`")
-		return nil, pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax%s", why)
+		return nil, syntaxError(err)
 	}
 	k := keywords(config.RuntimeParams)
 	for _, name := range inert {
@@ -82,4 +79,12 @@ func parseHosts(connection string) (*pgconn.Config, error) {
 	}
 	delete(config.RuntimeParams, "hostaddr")
 	return config, nil
+}
+
+// syntaxError converts an error of pgconn's parser.
+func syntaxError(err error) error {
+	const after = "`: " // the string itself, which may have a password
+	why := err.Error()
+	why = strings.TrimPrefix(why[max(strings.LastIndex(why, after), 0):], "`")
+	return pgerr.Newf(pgerr.SyntaxError, "invalid connection string syntax%s", why)
 }

@@ -13,11 +13,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/privilege"
-	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
-	"datapunk/server/replication/conninfo"
 	"datapunk/server/replication/sender"
 	"datapunk/types/format"
 )
@@ -33,14 +30,9 @@ type Publisher struct {
 
 // Connect opens one. The publisher knows it by the subscription's name.
 func Connect(ctx context.Context, roles catalog.Snapshot, s *desc.Subscription) (*Publisher, error) {
-	config, err := conninfo.Parse(s.Connection, clock.Wall{}.Now()) // crypto/tls checks certificates by the same clock
+	config, err := ownerConfig(roles, s)
 	if err != nil {
 		return nil, err
-	}
-	if s.PasswordRequired && !privilege.Superuser(roles, s.Owner) {
-		if err := requirePassword(config, s); err != nil {
-			return nil, err
-		}
 	}
 	settings := config.RuntimeParams
 	if settings["application_name"] == "" {

@@ -10,10 +10,28 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
+	"datapunk/server/replication/conninfo"
+	"datapunk/server/serverfile"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/types"
 )
+
+// ownerConfig parses a subscription's connection string, with the restrictions that apply to its owner.
+func ownerConfig(roles catalog.Snapshot, s *desc.Subscription) (*pgconn.Config, error) {
+	restricted := s.PasswordRequired && !privilege.Superuser(roles, s.Owner)
+	if restricted && !privilege.Inherits(roles, s.Owner, serverfile.ReadRole) {
+		if err := conninfo.CheckNoFiles(s.Connection); err != nil {
+			return nil, err
+		}
+	}
+	config, err := conninfo.Parse(s.Connection, clock.Wall{}.Now()) // crypto/tls checks certificates by the same clock
+	if err == nil && restricted {
+		err = requirePassword(config, s)
+	}
+	return config, err
+}
 
 // requirePassword keeps a subscription from using the server's own credentials: the password must come from the connection string,
 // and the publisher must ask for it.
