@@ -14,6 +14,7 @@ type Control struct {
 	Module      string // for which MODULE_PATHNAME stands in scripts
 	Schema      string // the only one for its objects, or ""
 	Requires    []string
+	NoRelocate  []string // required extensions that must stay in their schemas
 	Relocatable bool
 	Superuser   bool
 	Trusted     bool
@@ -55,12 +56,9 @@ func (c *Control) parse(file, text string) error {
 				err = pgerr.Newf(pgerr.UndefinedObject, "\"%s\" is not a valid encoding name", value)
 			}
 		case "requires":
-			c.Requires = nil
-			for _, other := range strings.Split(value, ",") {
-				if other = strings.Trim(strings.TrimSpace(other), `"`); other != "" {
-					c.Requires = append(c.Requires, other)
-				}
-			}
+			c.Requires = extensionNames(value)
+		case "no_relocate":
+			c.NoRelocate = extensionNames(value)
 		default:
 			err = pgerr.Newf(pgerr.SyntaxError, "unrecognized parameter \"%s\" in file \"%s\"", name, file)
 		}
@@ -118,4 +116,14 @@ func truth(name, value string) (bool, error) {
 		return false, nil
 	}
 	return false, pgerr.Newf(pgerr.InvalidParameterValue, "parameter \"%s\" requires a Boolean value", name)
+}
+
+// extensionNames splits a comma-separated list.
+func extensionNames(list string) (names []string) {
+	for _, name := range strings.Split(list, ",") {
+		if name = strings.Trim(strings.TrimSpace(name), `"`); name != "" {
+			names = append(names, name)
+		}
+	}
+	return names
 }

@@ -23,6 +23,8 @@ type Extension struct {
 	Tables []DumpedTable `json:"tables,omitempty"`
 	// Initial are the privileges that its scripts have left on members. A dump has only what differs from these.
 	Initial []InitialGrants `json:"initial,omitempty"`
+	// NoRelocate names the required extensions that must stay in their schemas.
+	NoRelocate []string `json:"norelocate,omitempty"`
 }
 
 // InitialGrants are those on one object or column (pg_init_privs).

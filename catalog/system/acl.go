@@ -87,6 +87,15 @@ var functionGrants = sync.OnceValue(func() map[types.OID][]desc.Grant {
 	return m
 })
 
+// initialGrants returns the privileges on a built-in function before any GRANT or REVOKE.
+func initialGrants(function types.OID, level compat.Level) []desc.Grant {
+	const currentLogfile, currentLogfileOfFormat = 3800, 3801
+	if (function == currentLogfile || function == currentLogfileOfFormat) && compat.MonitorCurrentLogfile.In(level) {
+		return grants("{postgres=X/postgres,pg_monitor=X/postgres}")
+	}
+	return functionGrants()[function]
+}
+
 // extendedFunctions maps newer forms of pg_logical_emit_message and pg_create_logical_replication_slot to the forms of PostgreSQL 15,
 // whose privileges they share, so that an existing REVOKE covers them.
 var extendedFunctions = map[types.OID]types.OID{14762: 3577, 14763: 3578, 14764: 3786}
@@ -103,7 +112,7 @@ func GrantsOn(s catalog.Snapshot, on desc.ID) []desc.Grant {
 		if original := extendedFunctions[on.OID]; original != 0 {
 			return GrantsOn(s, desc.ID{Class: on.Class, OID: original})
 		}
-		return functionGrants()[on.OID]
+		return initialGrants(on.OID, s.Level())
 	}
 	return nil
 }

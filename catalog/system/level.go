@@ -91,7 +91,8 @@ func statisticsTarget[T int16 | int32](target *T) any {
 // addInitialBuiltins adds the rows of pg_init_privs for the functions and relations of pg_catalog.
 func addInitialBuiltins(r *Rows, s *Source) {
 	for _, f := range factRows("proc_acl") {
-		r.Add(types.FactOID(f[0]), desc.ClassProc, 0, byte('i'), aclOf(s, grants(f[1])))
+		oid := types.FactOID(f[0])
+		r.Add(oid, desc.ClassProc, 0, byte('i'), aclOf(s, initialGrants(oid, s.Level())))
 	}
 	for _, rel := range Relations() {
 		if rel = rel.ShapeAt(s.Level()); rel.Level > s.Level() || rel.Schema != types.PgCatalog || rel.Grants == nil {

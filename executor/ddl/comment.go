@@ -13,7 +13,7 @@ import (
 
 // comment sets or removes the comment on an object its owner may change.
 func (x *Executor) comment(u *logical.Comment) error {
-	if u.On.OID == 0 { // a database that is not there
+	if u.On.OID == 0 { // a missing database, or a NOT NULL constraint
 		return nil
 	}
 	if err := x.lockToComment(u.On); err != nil {

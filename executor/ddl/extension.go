@@ -266,6 +266,12 @@ func (x *Executor) moveExtension(u *logical.SetSchema) error {
 	case e.Settled || e.OID == system.PLpgSQL:
 		return pgerr.Newf(pgerr.FeatureNotSupported, "extension \"%s\" does not support SET SCHEMA", e.Name)
 	}
+	for o := range snapshot.All(desc.ClassExtension) {
+		if other := o.(*desc.Extension); slices.Contains(other.Requires, e.OID) && slices.Contains(other.NoRelocate, e.Name) {
+			return pgerr.Newf(pgerr.FeatureNotSupported, `cannot SET SCHEMA of extension "%s" because other extensions prevent it`, e.Name).
+				WithDetail(`Extension "%s" requests no relocation of extension "%s".`, other.Name, e.Name)
+		}
+	}
 	for _, id := range system.MembersOf(snapshot, e) {
 		switch o := x.Writer.Snapshot().Get(id.Class, id.OID).(type) {
 		case nil, *desc.Cast, *desc.Schema, desc.PlainObject:

@@ -56,8 +56,12 @@ var (
 
 // Catalogs and settings.
 var (
-	NoResetOfTxnModes = change(16, "`RESET` rejects `transaction_isolation`, `transaction_read_only`, `transaction_deferrable` and `seed`.")
-	NewSettings       = change(16, "`pg_settings` lists the settings of PostgreSQL 17.")
-	CheckpointerStats = change(17, "Checkpoints are counted in `pg_stat_checkpointer`, and reset separately from `pg_stat_bgwriter`.")
-	NoViewSelfDepends = change(16, "`pg_depend` has no normal dependency of a view's rule on the view itself.")
+	NoResetOfTxnModes         = change(16, "`RESET` rejects `transaction_isolation`, `transaction_read_only`, `transaction_deferrable` and `seed`.")
+	NewSettings               = change(16, "`pg_settings` lists the settings of PostgreSQL 17.")
+	CheckpointerStats         = change(17, "Checkpoints are counted in `pg_stat_checkpointer`, and reset separately from `pg_stat_bgwriter`.")
+	ResetAllOnNull            = change(17, "`pg_stat_reset_shared(NULL)` resets all targets.")
+	MonitorCurrentLogfile     = change(17, "`pg_monitor` may execute `pg_current_logfile`.")
+	SequenceKindError         = change(17, "Using another kind of relation as a sequence reports that kind.")
+	PartitionedParameterError = change(16, "A storage parameter on a partitioned table raises 42809.")
+	NoViewSelfDepends         = change(16, "`pg_depend` has no normal dependency of a view's rule on the view itself.")
 )

@@ -181,7 +181,8 @@ func (in *Installer) install(ctx context.Context, w catalog.Writer, u *logical.C
 	if err != nil {
 		return err
 	}
-	e := &desc.Extension{Name: u.Name, Owner: in.s.User().OID, Schema: schema, Version: steps[0], Settled: !c.Relocatable, Requires: requires}
+	e := &desc.Extension{Name: u.Name, Owner: in.s.User().OID, Schema: schema, Version: steps[0], Settled: !c.Relocatable, Requires: requires,
+		NoRelocate: c.NoRelocate}
 	if err := in.s.DDL(ctx, w).AddExtension(e, c.Comment); err != nil {
 		return err
 	}
@@ -319,6 +320,7 @@ func (in *Installer) updateExtension(ctx context.Context, w catalog.Writer, c *e
 		from := ""
 		if err := in.s.DDL(ctx, w).ChangeExtension(oid, func(e *desc.Extension) error {
 			from, e.Version, e.Settled, e.Requires = e.Version, to, !of.Relocatable, requires
+			e.NoRelocate = of.NoRelocate
 			return nil
 		}); err != nil {
 			return err

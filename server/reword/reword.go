@@ -47,6 +47,9 @@ func At(level compat.Level, e *pgerr.Error) *pgerr.Error {
 		if !r.change.In(level) || !r.pattern.MatchString(e.Message) {
 			continue
 		}
+		if e.Code == pgerr.WrongObjectType && e.Hint != "" { // "Use ALTER TYPE instead": such errors kept their wording
+			break
+		}
 		worded := *e
 		worded.Code, worded.Message = r.code, r.pattern.ReplaceAllString(e.Message, r.message)
 		if r.detail != "" {

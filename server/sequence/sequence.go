@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/sql/bind"
 	"datapunk/types"
 )
 
@@ -68,7 +69,7 @@ func (q *Cache) find(oid types.OID, any desc.Privilege) (*desc.Relation, []byte,
 		return nil, nil, pgerr.Newf(pgerr.UndefinedTable, "could not open relation with OID %d", oid)
 	}
 	if rel.Sequence == nil {
-		return nil, nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a sequence", rel.Name)
+		return nil, nil, bind.NotSequence(rel, snapshot.Level())
 	}
 	if held, _ := privilege.Held(snapshot, q.s.User().OID, rel.Owner, 's', rel.Grants); any != 0 && held&any == 0 {
 		return nil, nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for sequence %s", rel.Name)

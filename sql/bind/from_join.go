@@ -150,6 +150,7 @@ func (b *Binder) join(s *scope, n *pg.JoinExpr) (logical.FromItem, error) {
 	}
 	j.On = expr.Conjoin(conditions)
 	for i, item := range s.items[first:] {
+		item.joined = true
 		if j.Kind == logical.Full || j.Kind == logical.Right && first+i < middle || j.Kind == logical.Left && first+i >= middle {
 			item.maybe = true
 		}

@@ -34,6 +34,7 @@ type source struct {
 	item    logical.FromItem
 	visible bool                        // its columns may be named without the table (not under a JOIN alias)
 	named   bool                        // its columns may be named with the table
+	joined  bool                        // it is an operand of a JOIN
 	lateral bool                        // reachable only from LATERAL items
 	maybe   bool                        // an outer join may give no row of it
 	reach   bool                        // false: there, but not reachable from here (for the error)
@@ -59,7 +60,7 @@ func (b *Binder) column(s *scope, name string, location int32) (expr.Expr, error
 				if item.barred {
 					return nil, b.barredError(item, location)
 				}
-				if !item.reach {
+				if !item.reach || c.Hidden && item.joined && !b.stored && level.hasElsewhere(item, name) {
 					continue
 				}
 				if found != nil {
@@ -82,6 +83,15 @@ func (b *Binder) column(s *scope, name string, location int32) (expr.Expr, error
 		}
 	}
 	return nil, nil
+}
+
+// hasElsewhere reports whether a visible source other than item has a column of this name. PostgreSQL requires the system columns of
+// a JOIN's operands to be qualified; here that is required only if the name is not unique.
+func (s *scope) hasElsewhere(item *source, name string) bool {
+	return slices.ContainsFunc(s.items, func(other *source) bool {
+		return other != item && other.visible && other.reach &&
+			slices.ContainsFunc(other.cols, func(c logical.Col) bool { return c.Name == name })
+	})
 }
 
 // reads tells whether the query's own FROM has a column of some name.

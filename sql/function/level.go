@@ -34,7 +34,11 @@ func (r *Registry) At(level compat.Level) *Registry {
 	return r
 }
 
-const oidDateTruncInZone types.OID = 1284
+// Functions whose attributes depend on the level.
+const (
+	OIDDateTruncInZone types.OID = 1284
+	oidResetShared     types.OID = 3775
+)
 
 func (r *Registry) buildLevel(level compat.Level) *Registry {
 	out := *r
@@ -51,7 +55,12 @@ func (r *Registry) buildLevel(level compat.Level) *Registry {
 	}
 	slices.SortFunc(out.list, func(a, b *Func) int { return cmp.Compare(a.OID, b.OID) })
 	for i, f := range out.list {
-		if f.OID == oidDateTruncInZone && compat.ImmutableDateTrunc.In(level) {
+		if f.OID == oidResetShared && compat.ResetAllOnNull.In(level) {
+			lax := *f
+			lax.Strict = false
+			f, out.list[i], out.funcs[f.OID] = &lax, &lax, &lax
+		}
+		if f.OID == OIDDateTruncInZone && compat.ImmutableDateTrunc.In(level) {
 			immutable := *f
 			immutable.Volatility = Immutable
 			f, out.list[i], out.funcs[f.OID] = &immutable, &immutable, &immutable

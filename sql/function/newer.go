@@ -9,8 +9,8 @@ import (
 
 // The functions of PostgreSQL 16 and later are kept apart from those of 15, because applications define functions of the same names.
 // Func finds them by OID; Named, NamedIn and Funcs list them only at a level that has them (see At).
-// A row is registered only if a table has a kernel under its
-// signature, such as "uuidv7(interval)". The OIDs are PostgreSQL's, except for the two-argument json_strip_nulls and
+// A kernel is registered under its signature,
+// such as "uuidv7(interval)". The OIDs are PostgreSQL's, except for the two-argument json_strip_nulls and
 // jsonb_strip_nulls, which there took over the OIDs of the one-argument forms.
 var (
 	//go:embed facts/newer_proc.tsv
@@ -21,17 +21,19 @@ var (
 	newerArgNameFacts string
 )
 
-// addNewer registers the newer functions that have kernels, and marks those kernels as used.
+// unlisted is the Since of functions that no level lists.
+const unlisted = 99
+
+// addNewer registers the newer functions and marks their kernels as used. One without a kernel is unlisted, and calling it raises 0A000.
 func (r *Registry) addNewer(impls Table, used map[string]bool) {
 	r.newer = map[string][]*Func{}
 	for _, row := range types.Facts(newerProcFacts) {
 		fn := readFunc(row)
-		impl, ok := impls[fn.Signature()]
-		if !ok {
-			continue
+		fn.Since = unlisted
+		if impl, ok := impls[fn.Signature()]; ok {
+			used[fn.Signature()] = true
+			fn.Impl, fn.Since = &impl, uint8(types.FactOID(row[len(row)-1]))
 		}
-		used[fn.Signature()] = true
-		fn.Impl, fn.Since = &impl, uint8(types.FactOID(row[len(row)-1]))
 		r.funcs[fn.OID], r.newer[fn.Name] = fn, append(r.newer[fn.Name], fn)
 	}
 	for _, row := range types.Facts(newerAggregateFacts) {

@@ -202,7 +202,7 @@ func (n Inspector) regIn(class, text string) (types.OID, error) {
 		}
 		switch list := n.functions(snapshot, schema, name); len(list) {
 		case 0:
-			return 0, pgerr.Newf(pgerr.UndefinedFunction, "function \"%s\" does not exist", text)
+			return 0, n.missingFunction(snapshot, text, schema, name, func(*function.Func) bool { return true })
 		case 1:
 			return list[0].OID, nil
 		}
@@ -224,7 +224,7 @@ func (n Inspector) regIn(class, text string) (types.OID, error) {
 			}
 			return f.OID, nil
 		}
-		return 0, pgerr.Newf(pgerr.UndefinedFunction, "function \"%s\" does not exist", text)
+		return 0, n.missingFunction(snapshot, text, schema, name, func(f *function.Func) bool { return slices.Equal(f.Args, args) })
 	case "regoper", "regoperator":
 		return n.operatorIn(snapshot, class, text)
 	case "regcollation":
@@ -591,4 +591,15 @@ func (n Inspector) operatorName(snapshot catalog.Snapshot, o *function.Operator)
 		return n.ident(snapshot.Schema(o.Schema).Name) + "." + text
 	}
 	return text
+}
+
+// missingFunction returns the error for regproc or regprocedure input, with a hint if a later level has a matching function.
+func (n Inspector) missingFunction(s catalog.Snapshot, text string, schema types.OID, name string, match func(*function.Func) bool) error {
+	err := pgerr.Newf(pgerr.UndefinedFunction, "function \"%s\" does not exist", text)
+	for _, f := range n.s.Functions(s).Newer(name) {
+		if (schema == 0 || schema == f.Schema) && match(f) {
+			return compat.Change{Since: int(f.Since)}.Hint(err, s.Level())
+		}
+	}
+	return err
 }

@@ -1,8 +1,12 @@
 package ddl
 
 import (
+	"cmp"
+	"slices"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/bind"
 	"datapunk/sql/logical"
 	"datapunk/types"
 
@@ -23,7 +27,21 @@ func (b *Binder) comment(n *pg.CommentStmt) (logical.Utility, error) {
 		b.Notice(e)
 		return c, nil
 	}
+	if err != nil && n.Objtype == pg.ObjectType_OBJECT_TABCONSTRAINT && pgerr.Is(err, pgerr.UndefinedObject) &&
+		b.namesNotNull(bind.Names(n.Object.GetList().GetItems())) { // a dump of PostgreSQL 18 must restore
+		b.Report("WARNING", pgerr.New(pgerr.FeatureNotSupported, "comments on NOT NULL constraints of tables are not stored"))
+		return c, nil
+	}
 	return c, err
+}
+
+// namesNotNull reports whether a table's name is followed by the given or default name of one of its NOT NULL constraints.
+func (b *Binder) namesNotNull(parts []string) bool {
+	last := len(parts) - 1
+	r, err := b.relationNamed(parts[:last])
+	return err == nil && slices.ContainsFunc(r.Columns, func(c desc.Column) bool {
+		return c.NotNull && parts[last] == cmp.Or(c.NotNullName, r.Name+"_"+c.Name+"_not_null")
+	})
 }
 
 // rangeVar converts a qualified name to a RangeVar.

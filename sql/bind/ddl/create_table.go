@@ -82,7 +82,7 @@ func (b *Binder) tableColumns(n *pg.CreateStmt) (t *logical.CreateTable, defs []
 	if n.Partspec != nil {
 		kind = 'p'
 	}
-	if t.Options, err = storageParameters(kind, n.Options); err != nil {
+	if t.Options, err = b.relationParameters(kind, n.Options); err != nil {
 		return nil, nil, 0, err
 	}
 	if err := b.parents(t, n); err != nil {
@@ -310,10 +310,9 @@ func sequenceOf(t *types.Type) desc.SequenceDef {
 func (b *Binder) columnConstraint(s *bind.TableScope, t *logical.CreateTable, i int, k *pg.Constraint) error {
 	c := &t.Columns[i]
 	switch k.Contype {
-	case pg.ConstrType_CONSTR_NOTNULL, pg.ConstrType_CONSTR_NULL:
-		if c.NotNull = k.Contype == pg.ConstrType_CONSTR_NOTNULL; c.NotNull {
-			c.NotNullName = k.Conname
-		}
+	case pg.ConstrType_CONSTR_NULL: // an inherited NOT NULL stays
+	case pg.ConstrType_CONSTR_NOTNULL:
+		c.NotNull, c.NotNullName = true, k.Conname
 	case pg.ConstrType_CONSTR_DEFAULT:
 		text, err := b.StoreDefault(c, k.RawExpr)
 		if err != nil {

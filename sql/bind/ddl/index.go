@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/expr"
@@ -268,7 +269,7 @@ func (b *Binder) Indexable(method string, k *desc.IndexKey) error {
 // expressionKey fills a key that is an expression, v.
 func (b *Binder) expressionKey(s *bind.TableScope, k *desc.IndexKey, n *pg.Node, v expr.Expr) (err error) {
 	if !s.Immutable(v) {
-		return pgerr.New(pgerr.InvalidObjectDefinition, "functions in index expression must be marked IMMUTABLE")
+		return b.mutableKeyError(v)
 	}
 	k.Type, k.Mod, k.Collation = v.Type().OID, v.Mod(), bind.CollationOf(v)
 	// A column in parentheses, also with COLLATE, is a plain key.
@@ -405,4 +406,21 @@ func (b *Binder) operatorClass(k *desc.IndexKey, method string, parts []string) 
 		k.OpClass, k.OpClassName = class, name
 	}
 	return nil
+}
+
+// mutableKeyError returns the error for an index expression that is not immutable, with a hint if date_trunc is the only cause.
+func (b *Binder) mutableKeyError(key expr.Expr) error {
+	truncates, others := false, false
+	expr.Walk(key, func(e expr.Expr) bool {
+		if call, ok := e.(*expr.Call); ok && call.Func.Volatility != function.Immutable {
+			trunc := call.Func.OID == function.OIDDateTruncInZone
+			truncates, others = truncates || trunc, others || !trunc
+		}
+		return true
+	})
+	err := pgerr.New(pgerr.InvalidObjectDefinition, "functions in index expression must be marked IMMUTABLE")
+	if truncates && !others {
+		return compat.ImmutableDateTrunc.Hint(err, b.Catalog.Level())
+	}
+	return err
 }

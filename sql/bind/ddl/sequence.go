@@ -43,7 +43,7 @@ func (b *Binder) alterSequence(n *pg.AlterSeqStmt) (logical.Utility, error) {
 		return a, err
 	}
 	if rel.Kind != desc.SequenceKind {
-		return nil, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a sequence", rel.Name)
+		return nil, bind.NotSequence(rel, b.Catalog.Level())
 	}
 	if !privilege.Inherits(b.Catalog, b.User, rel.Owner) {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of sequence %s", rel.Name)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/types/term"
 
@@ -185,4 +186,15 @@ func (b *Binder) withMethod(options []string, method string) ([]string, error) {
 		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "parameter \"%s\" cannot be given together with USING %s", columnar, method)
 	}
 	return append(options, columnar+"=on"), nil
+}
+
+// relationParameters is storageParameters for a relation that may be partitioned.
+func (b *Binder) relationParameters(on byte, list []*pg.Node) ([]string, error) {
+	options, err := storageParameters(on, list)
+	if err != nil && on == 'p' && compat.PartitionedParameterError.In(b.Catalog.Level()) &&
+		slices.ContainsFunc(list, func(n *pg.Node) bool { return n.GetDefElem().Defnamespace == "" && n.GetDefElem().Defname != "oids" }) {
+		return nil, pgerr.New(pgerr.WrongObjectType, "cannot specify storage parameters for a partitioned table").
+			WithHint("Specify storage parameters for its leaf partitions instead.")
+	}
+	return options, err
 }

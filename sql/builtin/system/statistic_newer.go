@@ -25,16 +25,20 @@ func newerStatistics(t function.Table) {
 		t[source+"()"] = Listed(source)
 	}
 	t["pg_stat_reset_slru()"] = resetShared("slru")
-	t["pg_stat_reset_shared()"] = resetShared("archiver", "bgwriter", "checkpointer", "io", "recovery_prefetch", "slru", "wal")
+	t["pg_stat_reset_shared()"] = resetShared(sharedTargets...)
 }
 
+var sharedTargets = []string{"archiver", "bgwriter", "checkpointer", "io", "recovery_prefetch", "slru", "wal"}
+
 func resetShared(targets ...string) function.Impl {
-	return void(func(c *function.Call, _ []*vector.Vector, _ int) error {
-		for _, target := range targets {
-			if err := c.Env.State.ResetServer(target); err != nil {
-				return err
-			}
+	return void(func(c *function.Call, _ []*vector.Vector, _ int) error { return resetTargets(c, targets) })
+}
+
+func resetTargets(c *function.Call, targets []string) error {
+	for _, target := range targets {
+		if err := c.Env.State.ResetServer(target); err != nil {
+			return err
 		}
-		return nil
-	})
+	}
+	return nil
 }

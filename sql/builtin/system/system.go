@@ -213,6 +213,9 @@ func sessions(t function.Table) {
 		return nil
 	})
 	t["pg_stat_reset_shared"] = void(func(c *function.Call, args []*vector.Vector, i int) error {
+		if args[0].Null(i) {
+			return resetTargets(c, sharedTargets)
+		}
 		return c.Env.State.ResetServer(args[0].String(i))
 	})
 	t["pg_stat_reset"] = void(func(c *function.Call, _ []*vector.Vector, _ int) error {

@@ -5,6 +5,7 @@ import (
 	"unicode"
 
 	"golang.org/x/text/cases"
+	uca "golang.org/x/text/collate"
 
 	"datapunk/sql/function"
 	"datapunk/types/collate"
@@ -24,6 +25,9 @@ func unicodeProperties(t function.Table) {
 	t["casefold(text)"] = fold
 	t["unicode_version()"] = function.Map0C(func(*function.Call) (string, error) {
 		return unicode.Version[:strings.LastIndexByte(unicode.Version, '.')], nil
+	})
+	t["icu_unicode_version()"] = function.Map0C(func(*function.Call) (string, error) { // of the collation tables that replace ICU
+		return uca.UnicodeVersion[:strings.LastIndexByte(uca.UnicodeVersion, '.')], nil
 	})
 	t["unicode_assigned(text)"] = function.Map1(func(s string) bool {
 		return !strings.ContainsFunc(s, func(r rune) bool {
