@@ -18,6 +18,7 @@ func init() {
 	t := function.Table{
 		"metaphone":                         function.Map2E(metaphoneOf),
 		"soundex":                           function.Map1(soundex),
+		"daitch_mokotoff":                   function.Row(daitchMokotoff),
 		"dmetaphone":                        function.Map1(func(s string) string { p, _ := doubleMetaphone(s); return p }),
 		"dmetaphone_alt":                    function.Map1(func(s string) string { _, a := doubleMetaphone(s); return a }),
 		"levenshtein":                       distances(false, false),

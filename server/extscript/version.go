@@ -9,6 +9,7 @@ import (
 var newerDefaults = map[[2]string]string{
 	{"amcheck", "1.3"}:             "1.4",
 	{"earthdistance", "1.1"}:       "1.2",
+	{"fuzzystrmatch", "1.1"}:       "1.2",
 	{"ltree", "1.2"}:               "1.3",
 	{"pg_stat_statements", "1.10"}: "1.11",
 }
