@@ -129,7 +129,7 @@ func (d *dropping) permitted(id desc.ID, u *logical.Drop) error {
 			return err
 		}
 		if o.Index == nil {
-			return nil
+			return x.checkIdentitySequenceDrop(o, u.Objects)
 		}
 		if whole := snapshot.Relation(o.Index.Parent); whole != nil && !slices.Contains(u.Objects, whole.ID()) {
 			return x.partOfWhole(o)

@@ -1,6 +1,8 @@
 package ddl
 
 import (
+	"slices"
+
 	"datapunk/catalog/desc"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
@@ -31,6 +33,20 @@ func (x *Executor) checkAttachedIdentity(r *desc.Relation, c *desc.Column) error
 	}
 	e := pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "table \"%s\" being attached contains an identity column \"%s\"", r.Name, c.Name)
 	return x.rejectSince(compat.PartitionIdentity, e.WithDetail("The new partition may not contain an identity column."))
+}
+
+// checkIdentitySequenceDrop rejects dropping the sequence of an identity column without its table.
+func (x *Executor) checkIdentitySequenceDrop(r *desc.Relation, dropped []desc.ID) error {
+	if r.Owned == nil {
+		return nil
+	}
+	table := x.Writer.Snapshot().Relation(r.Owned.OID)
+	if !r.NumbersIdentity(table) || slices.Contains(dropped, table.ID()) {
+		return nil
+	}
+	column := "column " + table.Columns[r.Owned.Sub-1].Name + " of table " + table.Name
+	return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot drop sequence %s because %s requires it", r.Name, column).
+		WithHint("You can drop %s instead.", column)
 }
 
 // Migration tools turn a serial column into an identity column by two catalog updates: of pg_depend.deptype, and then of
