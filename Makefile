@@ -78,7 +78,7 @@ race-short: ## run the tests of the most concurrent code under the race detector
 	$(GO) test -race -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
 
 ##@ Long suites (test/)
-.PHONY: nightly try-package long race invariants oracle levels cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz access history
+.PHONY: nightly try-package long race invariants oracle levels sources cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz access history
 
 NIGHTLY ?= long invariants race oracle sqlfuzz access history crash corruption restores replication failover cliffs small fuzz soak
 
@@ -105,6 +105,9 @@ oracle: build ## run testdata/logic against a scratch PostgreSQL 15 too; any dif
 
 levels: quick ## the clients of PostgreSQL 15, 17 and 18 against both compatibility levels, beside real servers (needs micromamba)
 	@test/levels.sh
+
+sources: ## wrappers, imports and sinks against real servers, which it installs and starts (needs micromamba)
+	@test/sources.sh
 
 cliffs: ## ten times the work may not take much more than ten times as long, or as much memory (testdata/cliffs); ONLY=text for some
 	CLIFFS=$${ONLY:-1} $(GO) test -count=1 -timeout 60m -v -run 'TestCliffs$$' ./server/servertest

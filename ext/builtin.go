@@ -9,7 +9,6 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/sql/function"
-	"datapunk/sql/routine"
 	"datapunk/types"
 )
 
@@ -141,20 +140,16 @@ func (p *Procedure) register() {
 	system.DefineProcedure(p.OID, p.Grantee.grants('f', desc.Execute), p.Comment)
 }
 
-// Procedures returns the pg_proc entries of all built-in procedures, for function.Registry.
+// Procedures returns the pg_proc entries of all built-in procedures and functions, for function.Registry.
 func Procedures() (list []*function.Func) {
 	for _, e := range inOrder {
 		for _, p := range e.Procedures {
-			f := &function.Func{OID: p.OID, Name: p.Name, Schema: catalog.BuiltinSchema, Owner: desc.Superuser, Kind: 'p',
-				Language: routine.C, Library: "$libdir/" + e.Name, Source: p.Name, Return: types.VoidType,
-				Volatility: function.Volatile, Parallel: 'u', Cost: 1, Impl: &Uncallable} // CALL uses Run
-			for _, parameter := range p.Parameters {
-				f.Args, f.ArgNames = append(f.Args, parameter.Type), append(f.ArgNames, parameter.Name)
-				if !parameter.Required {
-					f.Defaults = append(f.Defaults, "NULL::"+parameter.Type.Name)
-				}
-			}
+			f := builtinRoutine(e, p.OID, p.Name, p.Parameters)
+			f.Kind, f.Impl = 'p', &Uncallable // CALL uses Run
 			list = append(list, f)
+		}
+		for i := range e.BuiltinFunctions {
+			list = append(list, e.BuiltinFunctions[i].entry(e))
 		}
 	}
 	return list

@@ -48,15 +48,19 @@ type Extension struct {
 	// Settings are what its functions ask function.Settings for. Their names have a prefix and a dot.
 	Settings []Setting
 
-	// Views and Procedures are added to the built-in schema datapunk of every database. An extension that has any needs no Files.
-	Views      []View
-	Procedures []Procedure
+	// Views, Procedures and BuiltinFunctions are added to the built-in schema datapunk of every database. An extension that has any
+	// needs no Files.
+	Views            []View
+	Procedures       []Procedure
+	BuiltinFunctions []BuiltinFunction
 
 	// Start returns the extension's state for one node. It is called once, by the first Host.State that asks for it. If the state is
 	// an io.Closer, it is closed when the node's store is, after all sessions and jobs have ended.
 	Start func(Host) (state any, err error)
 	// Statements observes the statements of all sessions, whether or not their databases have the extension.
 	Statements *StatementHook
+	// Copy extends COPY FROM in all databases.
+	Copy *CopyHook
 	// Routes are served whether or not a database has the extension.
 	Routes []Route
 	// Jobs lists the extension's background jobs in one database that has it. It is called on the primary: when that starts, after
@@ -106,7 +110,7 @@ func Register(e Extension) {
 	if registered[e.Name] != nil {
 		panic(fmt.Sprintf("ext: two extensions are called %q", e.Name))
 	}
-	if _, err := fs.Stat(e.Files, e.Name+suffix); err != nil && (e.Files != embed.FS{} || len(e.Views)+len(e.Procedures) == 0) {
+	if _, err := fs.Stat(e.Files, e.Name+suffix); err != nil && (e.Files != embed.FS{} || len(e.Views)+len(e.Procedures)+len(e.BuiltinFunctions) == 0) {
 		panic(fmt.Sprintf("ext: %q: %v", e.Name, err))
 	}
 	registered[e.Name], inOrder = &e, append(inOrder, &e)
@@ -116,6 +120,9 @@ func Register(e Extension) {
 	}
 	for i := range e.Procedures {
 		e.Procedures[i].register()
+	}
+	for i := range e.BuiltinFunctions {
+		e.BuiltinFunctions[i].register()
 	}
 	for name, form := range e.Types {
 		form.Name = FormName(e.Name, name)

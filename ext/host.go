@@ -2,10 +2,12 @@ package ext
 
 import (
 	"context"
+	"net"
 	"net/http"
 	"time"
 
 	"datapunk/catalog"
+	"datapunk/ingest/files"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -18,6 +20,8 @@ import (
 type Host interface {
 	// Now returns the node's time.
 	Now() time.Time
+	// Sleep waits by that clock, and reports false if ctx has ended.
+	Sleep(ctx context.Context, d time.Duration) bool
 	// Setting returns the node's value of a setting, which has to exist.
 	Setting(name string) string
 	// Logf writes a line to the server log.
@@ -29,6 +33,11 @@ type Host interface {
 	// HTTPClient returns the client for calls to other servers on behalf of a role, or an error if the role may make none. The client
 	// has the node's allow-list and timeout of this moment, so it should not be kept.
 	HTTPClient(role types.OID) (*http.Client, error)
+	// Dial connects to a database server or broker at an address that a role has chosen, such as the owner of a foreign server. A
+	// superuser may reach any, over "tcp" or "unix"; other roles are restricted as by HTTPClient. It ends after Timeout.
+	Dial(ctx context.Context, role types.OID, network, address string) (net.Conn, error)
+	// Timeout returns how long to wait for another server.
+	Timeout() time.Duration
 	// Jobs returns the job runner.
 	Jobs() JobRunner
 }
@@ -50,6 +59,8 @@ type Conn interface {
 	Exec(ctx context.Context, sql string, args ...any) (tag string, err error)
 	// Query is Exec with a function that gets each row. It must not use the Conn.
 	Query(ctx context.Context, sql string, each func(Row) error, args ...any) error
+	// Do runs fn as one statement. Outside a transaction block it commits when fn returns nil.
+	Do(ctx context.Context, fn func(Session) error) error
 	// PID returns the number of the session in pg_stat_activity.
 	PID() int32
 	// InTransaction reports whether a transaction block is open.
@@ -84,6 +95,20 @@ type Session interface {
 	// System runs one query of the extension's own in the current transaction, as the bootstrap superuser and with pg_catalog as
 	// its search path. The text must be constant. Arguments are typed as Row describes, and nil as text.
 	System(sql string, args ...any) ([]Row, error)
+	// Run runs a statement and returns the number of rows that it returned or changed. Prepare returns a function that does so
+	// repeatedly with one plan.
+	Run(Query) (rows int64, err error)
+	Prepare(Query) (run func() (rows int64, err error), err error)
+	// Try runs fn in a subtransaction, which is rolled back if fn fails. Outside Try, a statement's error has to be returned.
+	Try(fn func() error) error
+	// As runs fn as a role, in a security-restricted operation with pg_catalog as its search path.
+	As(role types.OID, fn func() error) error
+	// Install creates an extension as the bootstrap superuser unless the database has it. It is for the tables behind built-in functions.
+	Install(extension string) error
+	// Env returns the environment of the session's functions.
+	Env() *function.Env
+	// Files returns the files and URLs that the current role may read. They stay usable after the statement, until ctx ends.
+	Files(ctx context.Context) (files.Store, error)
 	// OnCommit calls fn once the current transaction has committed, unless it was rolled back to an earlier savepoint. fn runs
 	// on another goroutine, when other sessions see the commit. It must not use the Session.
 	OnCommit(fn func())

@@ -38,6 +38,21 @@ type Schedule interface {
 	String() string
 }
 
+// Every is a Schedule with a fixed interval.
+type Every time.Duration
+
+// Next implements Schedule.
+func (e Every) Next(t time.Time) time.Time { return t.Add(time.Duration(e)) }
+
+func (e Every) String() string { return "every " + time.Duration(e).String() }
+
+// Continuous, with OverlapSkip, starts a job at once, and again whenever it returns. The job has to back off after its own failures.
+var Continuous Schedule = continuous{Every(50 * time.Millisecond)}
+
+type continuous struct{ Every }
+
+func (continuous) String() string { return "continuous" }
+
 // Overlap says what happens when a job becomes due while it runs.
 type Overlap uint8
 

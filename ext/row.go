@@ -115,6 +115,9 @@ func Function(run func(s Session, args Row) (any, error)) function.Impl {
 		if err != nil {
 			return err
 		}
+		if err := checkRequired(c.Func, args, i); err != nil {
+			return err
+		}
 		result, err := run(s, RowOf(c.Env.Format, args, i))
 		if err != nil || c.Return == types.VoidType {
 			return err
@@ -140,6 +143,9 @@ func SetFunction(run func(s Session, args Row) ([]Row, error)) function.Impl {
 	return function.Impl{Set: func(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 		s, err := SessionOf(c.Env)
 		if err != nil {
+			return nil, err
+		}
+		if err := checkRequired(c.Func, args, 0); err != nil {
 			return nil, err
 		}
 		list, err := run(s, RowOf(c.Env.Format, args, 0))

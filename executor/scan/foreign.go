@@ -34,7 +34,7 @@ func NewForeign(env *op.Env, node *plan.ForeignScan, snapshot catalog.Snapshot) 
 	if err != nil {
 		return nil, err
 	}
-	f := &Foreign{env: env, node: node, wrapper: w, request: fdw.Request{Table: t}, batch: op.NewBatch(node.Out, 1),
+	f := &Foreign{env: env, node: node, wrapper: w, request: fdw.Request{Table: t, User: env.Env.Names.CurrentUserOID()}, batch: op.NewBatch(node.Out, 1),
 		constants: make([]*vector.Vector, len(node.Out))}
 	f.request.Default = foreignDefaults(env, snapshot, node.Table)
 	for i, c := range node.Out {

@@ -68,6 +68,9 @@ type Request struct {
 	Interrupt func() error
 	// Notice, if set, is called by Open for lines that are read as rows but may not be data.
 	Notice func(*pgerr.Error)
+	// Reject, if set, is called by Rows.Next for a record that cannot be read, which is skipped unless Reject returns an error. The
+	// parts must then be read in order. Damage that hides where the next record starts remains an error.
+	Reject func(Rejected) error
 }
 
 // Inferred reports whether the type of one of Columns was inferred from files, and not chosen by the user.

@@ -69,7 +69,7 @@ var rules = map[string][]string{
 	"server/client":         {"types", "types/format", "types/vector"},
 	"server/call":           {"catalog", "catalog/desc", "executor/op", "executor/procedure", "executor/spill", "kv", "sql/", "types", "types/"},
 	"server/cursor":         {"executor/flow", "executor/op", "executor/scan", "executor/spill", "kv", "planner/plan", "sql/eval", "sql/expr", "types", "types/datetime", "types/vector"},
-	"server/transfer":       {"catalog/desc", "executor/copyio", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/datetime", "types/format", "types/vector"},
+	"server/transfer":       {"ext", "catalog/desc", "executor/copyio", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/datetime", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
 	"server/backup":         {"kv", "kv/store", "server/config", "server/identity", "types", "types/format"},
 	"server/clusterconf":    {"server/identity", "server/setting"},
@@ -88,7 +88,7 @@ var foreign = map[string][]string{
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/parquet"},
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
 		"server/distsql", "server/explaincmd", "server/guc", "server/maintenance", "server/locking", "server/twophase",
-		"server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
+		"ext/quality", "server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }
 
 // strangers may not import each other, in either direction.
@@ -147,7 +147,7 @@ func TestLattice(t *testing.T) {
 			continue
 		}
 		for _, i := range append(append([]string(nil), p.TestImports...), p.XTestImports...) {
-			if to, ours := strings.CutPrefix(i, "datapunk/"); ours && levels[folder(to)] > level {
+			if to, ours := strings.CutPrefix(i, "datapunk/"); ours && levels[folder(to)] > level && (folder(from) != "ext" || to != "server/nodetest") {
 				t.Errorf("a test of %s imports %s, which lies higher", from, to)
 			}
 		}

@@ -1,6 +1,7 @@
 package exthost
 
 import (
+	"cmp"
 	"context"
 
 	"datapunk/ext"
@@ -19,6 +20,7 @@ type Session interface {
 	Bind(ctx context.Context, portal, statement string, formats []int16, values [][]byte) error
 	Execute(ctx context.Context, portal string, limit int64) (suspended bool, err error)
 	Sync(ctx context.Context) error
+	Do(context.Context, func(ext.Session) error) error
 	Format() *format.Context
 	Status() byte
 	Ended() error
@@ -59,11 +61,17 @@ func (c conn) Query(ctx context.Context, sql string, each func(ext.Row) error, a
 	}}, sql, args)
 }
 
-func (c conn) run(ctx context.Context, results client.Results, sql string, args []any) error {
-	if err := c.Ended(); err != nil {
+func (c conn) Do(ctx context.Context, fn func(ext.Session) error) error {
+	if err := cmp.Or(c.Ended(), context.Cause(ctx)); err != nil {
 		return err
 	}
-	if err := context.Cause(ctx); err != nil {
+	c.Attach(&client.Local{})
+	defer c.Status()
+	return c.Session.Do(ctx, fn)
+}
+
+func (c conn) run(ctx context.Context, results client.Results, sql string, args []any) error {
+	if err := cmp.Or(c.Ended(), context.Cause(ctx)); err != nil {
 		return err
 	}
 	c.Attach(results)

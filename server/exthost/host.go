@@ -45,6 +45,11 @@ func New(o Options) *Host {
 // Now implements ext.Host.
 func (h *Host) Now() time.Time { return h.options.Clock.Now() }
 
+// Sleep implements ext.Host.
+func (h *Host) Sleep(ctx context.Context, d time.Duration) bool {
+	return ctx.Err() == nil && (d <= 0 || clock.Sleep(ctx, h.options.Clock, d) == nil)
+}
+
 // Setting implements ext.Host.
 func (h *Host) Setting(name string) string { return h.options.Setting(name) }
 

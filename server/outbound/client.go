@@ -31,7 +31,7 @@ func NewClient(list AllowList, timeout time.Duration) *http.Client {
 		DisableKeepAlives: true, MaxResponseHeaderBytes: maxHeaderBytes,
 		TLSHandshakeTimeout: timeout, // net/http lets a dial outlive its request
 		DialContext: func(ctx context.Context, _, address string) (net.Conn, error) {
-			return list.dial(ctx, address, timeout)
+			return list.Dial(ctx, address, timeout)
 		}}}
 }
 
@@ -46,7 +46,8 @@ func checkRedirect(next *http.Request, via []*http.Request) error {
 	return nil
 }
 
-func (l AllowList) dial(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
+// Dial opens a TCP connection to an address that the list allows.
+func (l AllowList) Dial(ctx context.Context, address string, timeout time.Duration) (net.Conn, error) {
 	refused := pgerr.Newf(pgerr.InsufficientPrivilege, "connections to %s are not allowed", address).
 		WithHint("Add the host to datapunk.outbound_allow. A private or loopback address has to be listed as an address or network.")
 	host, portText, _ := net.SplitHostPort(address)

@@ -76,7 +76,8 @@ func (x extSession) OnCommit(fn func()) {
 	})
 }
 
-func (x extSession) System(sql string, args ...any) (rows []ext.Row, err error) {
+// parameters converts the arguments of a statement.
+func (x extSession) parameters(args []any) ([]*vector.Vector, error) {
 	params := make([]*vector.Vector, len(args))
 	for i, arg := range args {
 		_, t, _ := ext.TextOf(arg)
@@ -85,6 +86,14 @@ func (x extSession) System(sql string, args ...any) (rows []ext.Row, err error) 
 			return nil, err
 		}
 		params[i].Const = true
+	}
+	return params, nil
+}
+
+func (x extSession) System(sql string, args ...any) (rows []ext.Row, err error) {
+	params, err := x.parameters(args)
+	if err != nil {
+		return nil, err
 	}
 	defer x.s.forConstraint(desc.Superuser)()
 	err = runner(x).kept(ownKey{sql, types.PgCatalog}, params, func(columns []*vector.Vector, i int) error {

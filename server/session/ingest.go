@@ -1,6 +1,7 @@
 package session
 
 import (
+	"context"
 	"encoding/json"
 	"strings"
 
@@ -111,9 +112,9 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 	if err != nil {
 		return nil, err
 	}
-	if !privilege.Inherits(snapshot, s.user.OID, serverfile.ReadRole) {
-		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the %s role to read a file with %s", "pg_read_server_files", x.Function).
-			WithHint("Anyone can COPY from stdin. psql's \\copy command also works for anyone.")
+	store, err := s.fileStore(snapshot, x.Function, interrupt)
+	if err != nil {
+		return nil, err
 	}
 	patterns, err := texts(values[0])
 	if err != nil {
@@ -151,7 +152,24 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 			return nil, err
 		}
 	}
-	return ingest.Open(ingest.Disk{Dir: knob.DataDirectory.In(s), Interrupt: interrupt}, x.Function, patterns, r)
+	return ingest.Open(store, x.Function, patterns, r)
+}
+
+// fileStore returns the files that the current role may read. reader is for the error.
+func (s *Session) fileStore(snapshot catalog.Snapshot, reader string, interrupt func() error) (ingest.Store, error) {
+	if !privilege.Inherits(snapshot, s.user.OID, serverfile.ReadRole) {
+		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the %s role to read a file with %s", "pg_read_server_files", reader).
+			WithHint("Anyone can COPY from stdin. psql's \\copy command also works for anyone.")
+	}
+	return ingest.Disk{Dir: knob.DataDirectory.In(s), Interrupt: interrupt}, nil
+}
+
+func (x extSession) Files(ctx context.Context) (ingest.Store, error) {
+	snapshot, err := x.s.snapshot()
+	if err != nil {
+		return nil, err
+	}
+	return x.s.fileStore(snapshot, "this function", func() error { return context.Cause(ctx) })
 }
 
 // texts are the values of a text or an array of texts.

@@ -93,7 +93,7 @@ var eventNames = map[desc.Fires]string{desc.OnInsert: "INSERT", desc.OnUpdate: "
 
 // fireKernel runs the function of an extension.
 func fireKernel(s Session, fn *function.Func, f *op.Firing) ([]*vector.Vector, error) {
-	firing := &function.Firing{Trigger: f.Trigger.Name, Table: f.Table.Name, Args: f.Trigger.Args, Event: eventNames[f.Event],
+	firing := &function.Firing{Trigger: f.Trigger.Name, Table: f.Table.Name, Relation: f.Table.OID, Args: f.Trigger.Args, Event: eventNames[f.Event],
 		Before: f.Trigger.Type&desc.Before != 0, ForRow: f.Trigger.Type&desc.ForRow != 0, Old: f.Old, New: f.New}
 	for i := range f.Table.Columns {
 		name := f.Table.Columns[i].Name

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/expr"
@@ -37,6 +38,9 @@ func (b *Binder) findFunction(s *scope, parts []string, args []expr.Expr, argNam
 			return nil, candidate{}, b.At(err, n.Location)
 		}
 		all = b.Functions.NamedIn(schema, name)
+		if all == nil && parts[len(parts)-2] == catalog.BuiltinName && b.CheckSchemaUsage(catalog.BuiltinSchema) == nil {
+			all = b.Functions.NamedIn(catalog.BuiltinSchema, name) // a user's schema has taken the name
+		}
 	}
 	if all == nil && len(parts) == 1 {
 		all = b.LookupFunctions(name)

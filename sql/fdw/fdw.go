@@ -63,6 +63,8 @@ type Estimate struct {
 // Request describes a scan.
 type Request struct {
 	Table *Table
+	// User is the role whose user mapping applies.
+	User types.OID
 	// Columns are the columns that the statement needs, as indexes into Table.Columns. There may be none.
 	Columns []int
 	// Conditions may be used to skip rows, or ignored: the executor rechecks them all.

@@ -16,6 +16,7 @@ type Table struct {
 	Columns []Column // without dropped ones
 	// Options are those of the table, and the others those of its server and wrapper.
 	Options, ServerOptions, WrapperOptions Options
+	Server                                 *Server
 	// AnalyzedRows and AnalyzedBytes are the size at the last ANALYZE, or 0.
 	AnalyzedRows  float64
 	AnalyzedBytes int64
@@ -83,7 +84,7 @@ func Open(s catalog.Snapshot, r *desc.Relation) (Wrapper, *Table, error) {
 			WithHint("Run a server that includes the wrapper's extension, or choose another HANDLER.")
 	}
 	t := &Table{Name: r.Name, Options: ParseOptions(r.Source.Options), ServerOptions: ParseOptions(server.Options),
-		WrapperOptions: ParseOptions(def.Options)}
+		WrapperOptions: ParseOptions(def.Options), Server: DescribeServer(s, server)}
 	for i := range r.Columns {
 		if c := &r.Columns[i]; !c.Dropped {
 			t.Columns = append(t.Columns, Column{Name: c.Name, Number: int16(i + 1), Type: s.Type(c.Type), Mod: c.Mod,

@@ -231,14 +231,15 @@ type TriggerKernel func(env *Env, f *Firing) (row []*vector.Vector, err error)
 
 // Firing is a trigger at work, for one row or a whole statement.
 type Firing struct {
-	Trigger string
-	Table   string
-	Args    []string // that CREATE TRIGGER gives it
-	Event   string   // INSERT, UPDATE, DELETE or TRUNCATE
-	Before  bool
-	ForRow  bool
-	Columns []string // of its table, "" for dropped ones
-	Set     []int    // places of those that an UPDATE sets
+	Trigger  string
+	Table    string
+	Relation types.OID // of Table
+	Args     []string  // that CREATE TRIGGER gives it
+	Event    string    // INSERT, UPDATE, DELETE or TRUNCATE
+	Before   bool
+	ForRow   bool
+	Columns  []string // of its table, "" for dropped ones
+	Set      []int    // places of those that an UPDATE sets
 	// Old and New are the row, nil where there is none.
 	Old, New []*vector.Vector
 }

@@ -1,0 +1,94 @@
+package ext
+
+import (
+	"context"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/format"
+	"datapunk/types/vector"
+)
+
+// Query is one statement that an extension runs in the current transaction, as PL/pgSQL's EXECUTE would: with the current role's
+// privileges and search path.
+type Query struct {
+	SQL  string
+	Args []any // typed as for Session.System
+	// Input, if not nil, is a relation that only this statement sees.
+	Input *Input
+	// Columns is called with the result's columns, and then Each with every row or Batches with every batch. All are optional.
+	Columns func([]types.Field) error
+	Each    func(Row) error
+	Batches func(*vector.Batch) error
+}
+
+// Input is an ephemeral named relation, like a trigger's transition table.
+type Input struct {
+	Name    string
+	Columns []types.Field
+	// Scan is called whenever a statement starts to read the relation.
+	Scan func() function.Rows
+}
+
+// Relation returns the relation that the text of a regclass names.
+func Relation(s Session, regclass string) (*desc.Relation, catalog.Snapshot, error) {
+	oid := vector.New(Regclass, 1)
+	if err := SetValue(s.Env().Format, oid, 0, regclass); err != nil {
+		return nil, nil, err
+	}
+	snapshot, err := s.Catalog()
+	if err != nil {
+		return nil, nil, err
+	}
+	if r := snapshot.Relation(types.OID(vector.Of[int64](oid)[0])); r != nil {
+		return r, snapshot, nil
+	}
+	return nil, nil, pgerr.Newf(pgerr.UndefinedTable, "relation with OID %s does not exist", regclass)
+}
+
+// Regclass is the type of parameters that name a relation.
+var Regclass = types.BuiltinNamed("regclass")
+
+// QuoteName quotes an identifier for a statement at any compatibility level.
+func QuoteName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+// QualifiedName returns the name of a relation with its schema, quoted where necessary.
+func QualifiedName(s catalog.Snapshot, r *desc.Relation) string {
+	return format.QuoteIdent(s.Schema(r.Schema).Name) + "." + format.QuoteIdent(r.Name)
+}
+
+// Installed reports whether the session's database has an extension.
+func Installed(s Session, extension string) (bool, error) {
+	snapshot, err := s.Catalog()
+	return err == nil && snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) != nil, err
+}
+
+// Installation returns a text that identifies an extension in this very database. It differs in a restored dump and in a copy made by
+// CREATE DATABASE, where jobs that consume from or write to other systems must not start by themselves.
+func Installation(s Session, extension string) (string, error) {
+	rows, err := s.System(`SELECT concat_ws('/', system_identifier, $1, (SELECT oid FROM pg_extension WHERE extname = $2)) FROM pg_control_system()`,
+		s.Database().OID, extension)
+	if err != nil {
+		return "", err
+	}
+	return rows[0].Text(0), nil
+}
+
+// QuoteLiteral quotes a string, whatever standard_conforming_strings is.
+func QuoteLiteral(text string) string {
+	return "E'" + strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(text) + "'"
+}
+
+// WithSession runs fn in one transaction of a new session.
+func WithSession(ctx context.Context, h Host, login Login, fn func(Session) error) error {
+	conn, err := h.Connect(login)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return conn.Do(ctx, fn)
+}

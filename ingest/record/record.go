@@ -1,0 +1,102 @@
+// Package record converts the self-describing records of streams, document stores and APIs to typed values.
+package record
+
+import (
+	gojson "encoding/json"
+
+	"datapunk/ingest/format"
+	"datapunk/ingest/format/json"
+	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
+	"datapunk/types"
+	pgformat "datapunk/types/format"
+	"datapunk/types/jsonb"
+	"datapunk/types/vector"
+)
+
+// Op is what a record does to a table.
+type Op uint8
+
+// The operations. Upsert, Update and Delete find their row by the primary key.
+const (
+	Insert   Op = iota
+	Upsert      // the record is the whole row
+	Update      // columns without a field keep their values
+	Delete      // only the key's fields count
+	Truncate    // removes all rows; there are no fields
+)
+
+// Record is a message of a stream, or a change of a row.
+type Record struct {
+	format.Origin
+	Op     Op
+	Fields []Field
+	Err    *pgerr.Error // why it could not be decoded, or nil
+}
+
+// Kind says how a field's text is written.
+type Kind uint8
+
+// The kinds.
+const (
+	Null   Kind = iota
+	Input       // in the input syntax of the column's type
+	String      // the content of a JSON string: like Input, except that it remains a string in a json or jsonb column
+	JSON        // any other JSON value
+)
+
+// Field is a named value.
+type Field struct {
+	Name, Text string
+	Kind       Kind
+}
+
+// FromJSON appends the members of a JSON object to fields.
+func FromJSON(fields []Field, object []byte) ([]Field, *pgerr.Error) {
+	err := json.Members(object, func(name, value []byte, quoted bool) {
+		f := Field{Name: string(name), Text: string(value), Kind: JSON}
+		if quoted {
+			f.Kind = String
+		} else if f.Text == "null" {
+			f.Text, f.Kind = "", Null
+		}
+		fields = append(fields, f)
+	})
+	return fields, err
+}
+
+// InputText returns the value of a non-null field in the input syntax of a type.
+func (f Field) InputText(t *types.Type) (string, error) {
+	if err := pgformat.CheckText([]byte(f.Text)); err != nil {
+		return "", err
+	}
+	if err := room.For(int64(format.ParseCost(len(f.Text)))); err != nil {
+		return "", err
+	}
+	root := t.Undomained()
+	switch isJSON := root == types.JSONB || root == types.JSON; {
+	case isJSON && f.Kind == String:
+		quoted, err := gojson.Marshal(f.Text)
+		return string(quoted), err
+	case !isJSON && f.Kind == JSON && (f.Text[0] == '{' || f.Text[0] == '['):
+		nested, err := jsonb.Parse(f.Text)
+		if err != nil {
+			return "", err
+		}
+		return format.Literal(t, nested), nil
+	}
+	return f.Text, nil
+}
+
+// Store converts a field to the type of out with a type modifier, and stores it in row i.
+func (f Field) Store(style *pgformat.Context, mod int32, out *vector.Vector, i int) error {
+	if f.Kind == Null {
+		return pgformat.SetNull(style, out.Type, out, i)
+	}
+	text, err := f.InputText(out.Type)
+	if err != nil {
+		return err
+	}
+	out.Nulls.Clear(i)
+	return pgformat.ParseText(style, out.Type, mod, text, out, i)
+}

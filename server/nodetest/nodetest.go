@@ -1,0 +1,177 @@
+// Package nodetest runs a node for the tests of an extension. The node has only the extensions that the test imports.
+package nodetest
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/server/config"
+	"datapunk/server/node"
+)
+
+// Node is a running node, and a connection of its superuser.
+type Node struct {
+	*Conn
+	Address string // HOST:PORT
+
+	options config.Options
+	stop    func() error
+}
+
+// Start starts a node on an empty directory. settings are written name=value.
+func Start(t testing.TB, settings ...string) *Node {
+	t.Helper()
+	n := &Node{options: config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Log: io.Discard}}
+	for _, s := range settings {
+		Must(t, n.options.Set(s))
+	}
+	n.start(t)
+	return n
+}
+
+func (n *Node) start(t testing.TB) {
+	t.Helper()
+	running, err := node.Start(context.WithoutCancel(t.Context()), n.options)
+	Must(t, err)
+	stop := sync.OnceValue(running.Stop)
+	t.Cleanup(func() { Must(t, stop()) })
+	n.stop, n.Address = stop, running.Addr()
+	n.Conn = Connect(t, n.URL("postgres", "postgres"))
+}
+
+// Restart stops the node and starts it on the same directory, at another port.
+func (n *Node) Restart() {
+	Must(n.t, n.stop())
+	n.start(n.t)
+}
+
+// URL returns a connection string for the node.
+func (n *Node) URL(role, database string) string {
+	return "postgres://" + role + "@" + n.Address + "/" + database + "?sslmode=disable"
+}
+
+// As connects as another role.
+func (n *Node) As(role string) *Conn { return Connect(n.t, n.URL(role, "postgres")) }
+
+// Must fails the test if there is an error.
+func Must(t testing.TB, err error) {
+	if t.Helper(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// NeedPeers skips a test that starts other systems' servers, unless make sources has installed them.
+func NeedPeers(t testing.TB) {
+	if os.Getenv("DATAPUNK_PEERS") == "" {
+		t.Skip("needs outside servers: make sources")
+	}
+}
+
+// Conn is a connection whose methods fail the test.
+type Conn struct {
+	*pgconn.PgConn
+	Notices []string // the messages so far
+
+	t testing.TB
+}
+
+// Connect connects to a node or to PostgreSQL until the test ends.
+func Connect(t testing.TB, url string) *Conn {
+	t.Helper()
+	c := &Conn{t: t}
+	options, err := pgconn.ParseConfig(url)
+	Must(t, err)
+	options.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { c.Notices = append(c.Notices, n.Message) }
+	c.PgConn, err = pgconn.ConnectConfig(t.Context(), options)
+	Must(t, err)
+	t.Cleanup(func() { _ = c.Close(context.WithoutCancel(t.Context())) })
+	return c
+}
+
+// patience is how long a test waits before it gives up.
+const patience = time.Minute
+
+// Try runs statements and returns the rows of the last: a line for each, with | between the values and NULL for null.
+func (c *Conn) Try(sql string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.t.Context()), patience)
+	defer cancel()
+	results, err := c.Exec(ctx, sql).ReadAll()
+	if err != nil || len(results) == 0 {
+		return "", err
+	}
+	var lines []string
+	for _, row := range results[len(results)-1].Rows {
+		values := make([]string, len(row))
+		for i, value := range row {
+			if values[i] = string(value); value == nil {
+				values[i] = "NULL"
+			}
+		}
+		lines = append(lines, strings.Join(values, "|"))
+	}
+	return strings.Join(lines, "\n"), nil
+}
+
+// Run is Try for statements that have to succeed.
+func (c *Conn) Run(sql string) string {
+	c.t.Helper()
+	rows, err := c.Try(sql)
+	if err != nil {
+		c.t.Fatalf("%s: %s", sql, Describe(err))
+	}
+	return rows
+}
+
+// Want checks the rows of a query.
+func (c *Conn) Want(sql string, rows ...string) {
+	c.t.Helper()
+	if got, want := c.Run(sql), strings.Join(rows, "\n"); got != want {
+		c.t.Errorf("%s\ngot\n%s\nwant\n%s", sql, got, want)
+	}
+}
+
+// Await repeats a query until it has the rows.
+func (c *Conn) Await(sql string, rows ...string) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), patience)
+	defer cancel()
+	for want := strings.Join(rows, "\n"); ; time.Sleep(10 * time.Millisecond) {
+		if got, err := c.Try(sql); err == nil && got == want {
+			return
+		} else if ctx.Err() != nil {
+			c.t.Fatalf("%s\ngot\n%s%s\nwant\n%s", sql, got, Describe(err), want)
+		}
+	}
+}
+
+// Fails checks that a statement has an error whose description contains part.
+func (c *Conn) Fails(sql, part string) {
+	c.t.Helper()
+	if _, err := c.Try(sql); err == nil || !strings.Contains(Describe(err), part) {
+		c.t.Errorf("%s: got %q, want an error with %q", sql, Describe(err), part)
+	}
+}
+
+// Copy runs a COPY FROM STDIN and returns its tag, or the description of its error.
+func (c *Conn) Copy(sql, data string) string {
+	tag, err := c.CopyFrom(c.t.Context(), strings.NewReader(data), sql)
+	return tag.String() + Describe(err)
+}
+
+// Describe returns an error's SQLSTATE, message, detail, hint and context, or "" for nil.
+func Describe(err error) string {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return strings.Join([]string{e.Code, e.Message, e.Detail, e.Hint, e.Where}, " ")
+	} else if err != nil {
+		return err.Error()
+	}
+	return ""
+}

@@ -1,0 +1,132 @@
+package session
+
+import (
+	"context"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/procedure"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/bind"
+	"datapunk/sql/function"
+	"datapunk/sql/parser"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// The part of ext.Session that runs statements.
+
+func (x extSession) Env() *function.Env        { return language(x).Env() }
+func (x extSession) Try(fn func() error) error { return language(x).Within(fn) }
+
+func (x extSession) As(role types.OID, fn func() error) error {
+	defer x.s.forOwner(role)()
+	reset, err := x.s.vars.Override("search_path=pg_catalog, pg_temp")
+	if err != nil {
+		return err
+	}
+	defer reset()
+	return fn()
+}
+
+func (x extSession) Install(extension string) error {
+	if installed, err := ext.Installed(x, extension); installed || err != nil {
+		return err
+	}
+	return x.As(desc.Superuser, func() error {
+		if _, err := x.System("SELECT pg_advisory_xact_lock($1::int, hashtext($2))", desc.ClassExtension, extension); err != nil {
+			return err
+		}
+		_, err := x.Run(ext.Query{SQL: "CREATE EXTENSION IF NOT EXISTS " + ext.QuoteName(extension)})
+		return err
+	})
+}
+
+func (x extSession) Run(q ext.Query) (int64, error) {
+	run, err := x.Prepare(q)
+	if err != nil {
+		return 0, err
+	}
+	return run()
+}
+
+func (x extSession) Prepare(q ext.Query) (func() (int64, error), error) {
+	list, err := parser.Parse(q.SQL)
+	if err != nil {
+		return nil, within(err, q.SQL)
+	}
+	if len(list) != 1 || list[0].Node.GetTransactionStmt() != nil {
+		return nil, pgerr.New(pgerr.SyntaxError, "expected one statement that does not control the transaction")
+	}
+	params, err := x.parameters(q.Args)
+	if err != nil {
+		return nil, err
+	}
+	statement := &inner{s: x.s, p: &Prepared{sql: q.SQL, statement: &list[0]}}
+	if q.Input != nil {
+		inputs := map[string]*function.Func{q.Input.Name: inputFunction(q.Input)}
+		statement.p.adjust = func(b *bind.Binder) { b.Transitions = inputs }
+	}
+	return func() (int64, error) {
+		if err := x.s.calls.Deeper(); err != nil {
+			return 0, err
+		}
+		x.s.calls.Enter(text(q.SQL))
+		defer x.s.calls.Leave()
+		running, err := statement.Start(params)
+		if err != nil {
+			return 0, within(language(x).Error(err), q.SQL)
+		}
+		err = x.deliver(running, q)
+		rows := running.Rows()
+		if err = running.Close(err); err != nil {
+			return 0, language(x).Error(err)
+		}
+		return rows, nil
+	}, nil
+}
+
+// deliver passes a statement's result to the callbacks of q.
+func (x extSession) deliver(running procedure.Running, q ext.Query) error {
+	columns := running.Columns()
+	if q.Columns != nil {
+		if err := q.Columns(columns); err != nil {
+			return err
+		}
+	}
+	_, err := running.Fetch(0, func(b *vector.Batch) error {
+		if q.Batches != nil {
+			return q.Batches(b)
+		}
+		for k := 0; q.Each != nil && k < b.Rows(); k++ {
+			if err := q.Each(ext.RowOf(&x.s.format, b.Cols[:len(columns)], b.Row(k))); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return err
+}
+
+// inputFunction returns the set-returning function by which the binder reads an input.
+func inputFunction(in *ext.Input) *function.Func {
+	row := *types.Record
+	row.Fields = slices.Clone(in.Columns)
+	return &function.Func{Name: in.Name, Kind: function.Scalar, Return: &row, ReturnsSet: true, Rows: 1000, Volatility: function.Volatile, Parallel: 'u',
+		Impl: &function.Impl{CanRaise: true, Set: func(*function.Call, []*vector.Vector) (function.Rows, error) { return in.Scan(), nil }}}
+}
+
+// Do implements ext.Conn: it runs fn as one statement.
+func (s *Session) Do(ctx context.Context, fn func(ext.Session) error) error {
+	s.stmtTime = s.engine.Now()
+	s.interrupted.Store(nil)
+	s.reconfigure()
+	s.running("")
+	return s.inOne(ctx, 1, func(context.Context, int) (string, error) {
+		if _, err := s.Txn(); err != nil {
+			return "", err
+		}
+		return "", fn(extSession{s})
+	})
+}
