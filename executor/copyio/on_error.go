@@ -20,7 +20,8 @@ type OnError struct {
 	RejectLimit int64 // 0 for none
 }
 
-func (o *OnError) parse(sql string, d *pg.DefElem, from bool) error {
+// Parse reads one of the options.
+func (o *OnError) Parse(sql string, d *pg.DefElem, from bool) error {
 	text, err := requiredText(d)
 	if err != nil {
 		return err

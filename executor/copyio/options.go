@@ -142,7 +142,7 @@ func ParseOptions(sql string, options []*pg.Node, from bool) (*Options, error) {
 			value, err = requiredText(d)
 			f.Default = &value
 		case "on_error", "log_verbosity", "reject_limit":
-			err = f.OnError.parse(sql, d, from)
+			err = f.OnError.Parse(sql, d, from)
 		default:
 			return nil, pgerr.Newf(pgerr.SyntaxError, "option \"%s\" not recognized", name).At(parser.Position(sql, int(d.Location)))
 		}

@@ -38,6 +38,7 @@ type Rows struct {
 	cols     []logical.Col
 	flags    []logical.Col // see Target.DefaultFlags
 	rejects  *Rejects
+	tolerant *Tolerant
 	defaults func(int16, *vector.Vector, int) (bool, error) // see Target.Default
 	table    string
 	total    int // rows given so far
@@ -59,7 +60,8 @@ type Target struct {
 	Single  bool // triggers are to see each line before the next is read
 	// DefaultFlags follow Columns in a batch. Each is true where the column with its number has the DEFAULT marker.
 	DefaultFlags []logical.Col
-	Rejects      *Rejects // nil unless rows with invalid values are skipped
+	Rejects      *Rejects  // nil unless rows with invalid values are skipped
+	Tolerant     *Tolerant // an alternative to Rejects
 	// Default is an alternative to DefaultFlags. It stores a column's default in row i and reports whether there is one.
 	Default func(number int16, out *vector.Vector, i int) (bool, error)
 }
@@ -72,6 +74,7 @@ func NewRows(source Source, into Target, layout utility.CopyFormat, values *form
 	}
 	c := &Rows{source: source, format: values, reader: utility.NewCopyReader(source, decode, layout), cols: into.Columns, table: into.Table, single: into.Single, clock: clock}
 	c.flags, c.rejects, c.defaults = into.DefaultFlags, into.Rejects, into.Default
+	c.tolerant = into.Tolerant
 	if layout.Binary {
 		c.binary = utility.NewBinaryReader(source)
 	}
@@ -95,7 +98,7 @@ func (c *Rows) Next(max int) (*vector.Batch, error) {
 	switch {
 	case c.now != nil && c.now.err != nil:
 		return nil, nil // the end
-	case c.rejects != nil: // no read-ahead, since only the session may send notices
+	case c.rejects != nil || c.tolerant != nil: // no read-ahead, since only the session may send notices
 		if c.single {
 			max = 1
 		}
@@ -146,7 +149,7 @@ func (c *Rows) Fill(cols []*vector.Vector, max int) (n int, err error) {
 func (c *Rows) readRow(cols []*vector.Vector, i int) (length int, err error) {
 	fields, err := c.next()
 	if err != nil {
-		return 0, err
+		return 0, c.tolerate(err, "")
 	}
 	for k := range fields {
 		length += len(fields[k].Text)
@@ -299,12 +302,12 @@ func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 		return nil // an empty line is a row of no columns
 	}
 	if len(fields) > len(c.cols) {
-		return c.broken("extra data after last expected column")
+		return c.tolerate(c.broken("extra data after last expected column"), "")
 	}
 	flag := 0
 	for k, col := range c.cols {
 		if k >= len(fields) {
-			return c.broken("missing data for column \"" + col.Name + "\"")
+			return c.tolerate(c.broken("missing data for column \""+col.Name+"\""), col.Name)
 		}
 		hasDefault := flag < len(c.flags) && c.flags[flag].Number == col.Number
 		if hasDefault {
@@ -338,7 +341,7 @@ func (c *Rows) row(fields []utility.Field, cols []*vector.Vector, i int) error {
 			}
 		}
 		if err != nil {
-			if err = c.rejects.skip(err, c.line(), col.Name, what); err == errSkipped {
+			if err = c.rejects.skip(c.tolerate(err, col.Name), c.line(), col.Name, what); err == errSkipped {
 				return err
 			}
 			return pgerr.Of(err).WithWhere("COPY %s, line %d, column %s%s", c.table, c.line(), col.Name, what)

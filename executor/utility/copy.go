@@ -50,17 +50,18 @@ type CopySource interface {
 
 // CopyReader cuts a COPY FROM into lines and fields.
 type CopyReader struct {
-	source CopySource
-	decode func([]byte) ([]byte, error)
-	format CopyFormat
-	buffer []byte
-	ended  bool
-	done   bool
-	Line   int
-	text   []byte
-	fields []Field
-	quoted []byte // what quotes stood around, filled and then left
-	ends   string // with what lines end, as the first one did
+	source   CopySource
+	decode   func([]byte) ([]byte, error)
+	format   CopyFormat
+	buffer   []byte
+	ended    bool
+	done     bool
+	Line     int
+	text     []byte
+	consumed []byte // the last data line before decoding, or nil if its end was not found
+	fields   []Field
+	quoted   []byte // what quotes stood around, filled and then left
+	ends     string // with what lines end, as the first one did
 }
 
 // quotedChunk is how much memory is taken at once for quoted fields.
@@ -76,6 +77,14 @@ func NewCopyReader(source CopySource, decode func([]byte) ([]byte, error), forma
 // Raw is the last line as it stood, for error messages; nil if it could not be read.
 func (r *CopyReader) Raw() []byte { return r.text }
 
+// Consumed returns the last line, undecoded if it could not be decoded, and reports whether reading can continue after it.
+func (r *CopyReader) Consumed() (line []byte, whole bool) {
+	if r.text != nil {
+		return r.text, r.consumed != nil
+	}
+	return bytes.TrimRight(r.consumed, "\r\n"), r.consumed != nil
+}
+
 // Next returns the next line's fields, which live until the next call, or io.EOF.
 func (r *CopyReader) Next() ([]Field, error) {
 	for {
@@ -83,6 +92,9 @@ func (r *CopyReader) Next() ([]Field, error) {
 			return nil, io.EOF
 		}
 		line, err := r.line()
+		if r.consumed = line; r.Line == 1 && r.format.Header {
+			r.consumed = nil
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -28,6 +28,8 @@ import (
 	_ "datapunk/ext/pgcrypto"
 	_ "datapunk/ext/pgrowlocks"
 	_ "datapunk/ext/pgstattuple"
+	_ "datapunk/ext/pipeline"
+	_ "datapunk/ext/quality"
 	_ "datapunk/ext/seg"
 	_ "datapunk/ext/tablefunc"
 	_ "datapunk/ext/tsm_system_rows"

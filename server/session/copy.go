@@ -95,7 +95,6 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *t
 		return "", err
 	}
 	var input *plan.Node
-	_, instead := p.Root.(*plan.Instead)
 	if n, ok := p.Root.(*plan.Insert); ok {
 		input = &n.Input
 	} else {
@@ -119,34 +118,47 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *t
 	if err := f.Resolve(columns, snapshot.Relation(query.Uses[0].Relation)); err != nil {
 		return "", err
 	}
+	if f.Hooked() {
+		loaded, err := f.Load(ctx, extSession{s}, s.copyEnv(), query.Change.Table.Relation, cols)
+		return fmt.Sprintf("COPY %d", loaded), err
+	}
 	in, err := f.From(ctx, s.copyEnv(), query.Change.Table.Relation, cols)
 	if err != nil {
 		return "", err
 	}
 	defer in.Close()
 	rows.Rows = in
+	done := f.Observe(extSession{s}, query.Change.Table.Relation, in)
+	loaded, err := s.insertCopied(ctx, snapshot, p, in, query.Where != nil)
+	done(loaded, err)
+	return fmt.Sprintf("COPY %d", loaded), err
+}
+
+// insertCopied runs the plan of a COPY FROM and returns the number of rows.
+func (s *Session) insertCopied(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, in *transfer.Input, filtered bool) (int64, error) {
+	_, instead := p.Root.(*plan.Instead)
 	if line := in.Context(); line != nil {
 		s.calls.Enter(line)
 		defer s.calls.Leave()
 	}
 	x, err := s.execute(ctx, snapshot, p, nil, nil)
 	if err != nil {
-		return "", err
+		return 0, err
 	}
 	defer x.close()
-	if x.env.Row = -1; query.Where != nil && !instead {
+	if x.env.Row = -1; filtered && !instead {
 		in.Inserted = func() int64 { return x.env.Changed }
 	}
 	if _, err = x.fetch(0, func(*vector.Batch) error { return nil }); err != nil {
-		return "", in.Locate(s.translate(ctx, err).(*pgerr.Error), x.env.Row)
+		return 0, in.Locate(s.translate(ctx, err).(*pgerr.Error), x.env.Row)
 	}
 	if err := in.Finish(); err != nil {
-		return "", err
+		return 0, err
 	}
-	if instead && query.Where == nil { // whatever the triggers say
-		return fmt.Sprintf("COPY %d", in.Total()), nil
+	if instead && !filtered { // whatever the triggers say
+		return int64(in.Total()), nil
 	}
-	return fmt.Sprintf("COPY %d", x.env.Changed), nil
+	return x.env.Changed, nil
 }
 
 // copyRefused is the error of a COPY that row-level security is against: that of missing privileges goes

@@ -50,6 +50,7 @@ type Input struct {
 	triggers bool
 	copying  *copying
 	given    int64
+	skipped  int64 // passed to a hook
 	closers  []func()
 }
 
@@ -96,6 +97,9 @@ func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relati
 	}
 	if f.form == nil {
 		target := copyio.Target{Table: table.Name, Columns: cols, Single: in.triggers, DefaultFlags: flags, Rejects: in.rejects}
+		if f.hooked != nil {
+			target.Tolerant = &copyio.Tolerant{Source: f.Source(), Reject: f.hooked.reject}
+		}
 		in.lines = copyio.NewRows(source, target, f.CopyFormat, env.Values, env.Encoding, env.Now)
 		in.rows, in.closers = in.lines, append(in.closers, in.lines.Close)
 		return nil
@@ -111,7 +115,7 @@ func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relati
 // Next gives up to max rows. Those before are done with, and count as progress.
 func (in *Input) Next(max int) (*vector.Batch, error) {
 	in.copying.progress.Note(in.copying.relation, func(w *tally.Work) {
-		w.Skipped = in.rejects.Count()
+		w.Skipped = in.skipped + in.rejects.Count()
 		if w.Rows = in.given; in.Inserted != nil {
 			w.Rows = in.Inserted()
 			w.Excluded = in.given - w.Rows

@@ -111,6 +111,9 @@ func (f *Copy) openForm(env *Env, source client.CopySource, cols []logical.Col) 
 	}
 	r := format.Request{Options: maps.Clone(f.options), Values: env.Values, Interrupt: env.Values.Interrupt}
 	r.Options["hive_partitioning"] = "false" // COPY loads what is in the file, whose name may be a command
+	if f.hooked != nil {
+		r.Reject = f.hooked.reject
+	}
 	out := &formRows{batch: vector.NewBatch(nil, 0)}
 	for i, c := range cols {
 		r.Columns = append(r.Columns, format.Column{Name: c.Name, Type: c.Type, Mod: c.Mod})

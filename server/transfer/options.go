@@ -17,21 +17,26 @@ type Copy struct {
 	form     format.Format
 	formName string
 	options  format.Options
+	hooked   *hooked // or nil
 }
 
 // New parses the options of the statement n, whose text is sql.
 func New(sql string, n *pg.CopyStmt) (*Copy, error) {
-	f, err := formOptions(sql, n.Options, n.IsFrom)
+	hooked, others, err := splitHooked(sql, n)
+	if err != nil {
+		return nil, err
+	}
+	f, err := formOptions(sql, others, n.IsFrom)
 	if err != nil {
 		return nil, err
 	}
 	if f != nil {
-		f.statement = n
+		f.statement, f.hooked = n, hooked
 		return f, nil
 	}
-	options, err := copyio.ParseOptions(sql, n.Options, n.IsFrom)
+	options, err := copyio.ParseOptions(sql, others, n.IsFrom)
 	if err != nil {
 		return nil, err
 	}
-	return &Copy{statement: n, Options: *options}, nil
+	return &Copy{statement: n, Options: *options, hooked: hooked}, nil
 }

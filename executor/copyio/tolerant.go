@@ -1,0 +1,87 @@
+package copyio
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"io"
+
+	"datapunk/executor/utility"
+	ingest "datapunk/ingest/format"
+	"datapunk/internal/pgerr"
+	"datapunk/types/charset"
+)
+
+// Tolerant reads rows and passes the lines that it cannot convert to Reject. Unlike ON_ERROR, it also skips lines with the wrong number of
+// fields or an invalid encoding.
+type Tolerant struct {
+	Source string // for ingest.Origin
+	Reject func(ingest.Rejected) error
+}
+
+// tolerate returns errSkipped if the current line is rejected for an error, and otherwise the error that ends the COPY.
+func (c *Rows) tolerate(err error, column string) error {
+	var e *pgerr.Error
+	if c.tolerant == nil || !errors.As(err, &e) || !invalidInput(e) && e.Code != pgerr.ProgramLimitExceeded {
+		return err
+	}
+	line, whole := c.reader.Consumed()
+	if !whole {
+		return err
+	}
+	origin := ingest.Origin{Source: c.tolerant.Source, Line: int64(c.line()), Text: string(line)}
+	return cmp.Or(c.tolerant.Reject(ingest.Rejected{Origin: origin, Column: column, Err: e}), errSkipped)
+}
+
+// Origins locates the rows of the last batch, until the next is read.
+func (c *Rows) Origins() func(row int) ingest.Origin {
+	return func(row int) ingest.Origin {
+		return ingest.Origin{Source: c.tolerant.Source, Line: int64(c.now.lines[row]), Text: string(c.now.texts[row])}
+	}
+}
+
+// Dialect returns the options that SplitLine needs, in a form that can be stored.
+func Dialect(f utility.CopyFormat) ingest.Options {
+	o := ingest.Options{"delimiter": string(f.Delimiter), "null": f.Null}
+	if f.CSV {
+		o["quote"], o["escape"] = string(f.Quote), string(f.Escape)
+	}
+	for name, columns := range map[string]map[int]bool{"force_null": f.ForceNull, "force_not_null": f.ForceValue} {
+		if len(columns) > 0 {
+			text, _ := json.Marshal(columns)
+			o[name] = string(text)
+		}
+	}
+	return o
+}
+
+// SplitLine returns the fields of one line of a COPY with the given columns.
+func SplitLine(line string, columns []string, dialect ingest.Options) ([]utility.Field, error) {
+	char := func(name string) byte { return (dialect[name] + "\t")[0] }
+	f := utility.CopyFormat{CSV: dialect["quote"] != "", Delimiter: char("delimiter"), Null: dialect["null"], Quote: char("quote"), Escape: char("escape")}
+	for name, into := range map[string]*map[int]bool{"force_null": &f.ForceNull, "force_not_null": &f.ForceValue} {
+		if json.Unmarshal([]byte(cmp.Or(dialect[name], "null")), into) != nil {
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for option \"%s\"", name)
+		}
+	}
+	reader := utility.NewCopyReader(&oneChunk{[]byte(line + "\n")}, charset.UTF8.Decode, f)
+	fields, err := reader.Next()
+	switch {
+	case err != nil && err != io.EOF:
+		return nil, err
+	case len(fields) < len(columns):
+		return nil, pgerr.Newf(pgerr.BadCopyFileFormat, "missing data for column \"%s\"", columns[len(fields)])
+	case len(fields) > len(columns) || len(reader.Raw()) < len(line):
+		return nil, pgerr.New(pgerr.BadCopyFileFormat, "extra data after last expected column")
+	}
+	return fields, nil
+}
+
+type oneChunk struct{ data []byte }
+
+func (c *oneChunk) Next() (data []byte, err error) {
+	if data, c.data = c.data, nil; data == nil {
+		return nil, io.EOF
+	}
+	return data, nil
+}

@@ -1,0 +1,227 @@
+package load
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/ingest/format"
+	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	pgformat "datapunk/types/format"
+	"datapunk/types/vector"
+)
+
+// Records loads self-describing records in order. declared are the source's columns: a transform sees those, and without one they may be
+// missing from the target.
+func (l *Loader) Records(declared []format.Column, records []record.Record) error {
+	b := &batcher{Loader: l, declared: declared, style: l.s.Env().Format, keys: map[string]bool{}}
+	if err := b.resolve(); err != nil {
+		return err
+	}
+	for i := range records {
+		if err := b.add(&records[i]); err != nil {
+			return err
+		}
+	}
+	if err := b.apply(); err != nil {
+		return err
+	}
+	return l.Flush()
+}
+
+// batcher converts consecutive records that one statement can write into a batch.
+type batcher struct {
+	*Loader
+	declared []format.Column
+	style    *pgformat.Context
+
+	columns   []format.Column
+	names     []string
+	places    map[string]int
+	omitted   []string // fields that are dropped without being new
+	defaulted []bool   // by column: a missing field is not the same as null
+	key       []int
+
+	fields  []*record.Field // of the current record, by column
+	batch   Batch
+	written []int // the columns of the batch
+	origins []format.Origin
+	keys    map[string]bool // a statement can change a row only once
+}
+
+// resolve determines the columns from the target as it is now.
+func (b *batcher) resolve() (err error) {
+	if b.columns = b.declared; b.Transform == "" {
+		if b.columns, b.omitted, err = b.targetColumns(); err != nil {
+			return err
+		}
+		b.omitted = append(b.omitted, format.Names(b.declared)...)
+	}
+	b.Describe(b.columns)
+	b.names, b.places, b.key = format.Names(b.columns), map[string]int{}, nil
+	b.fields, b.defaulted = make([]*record.Field, len(b.columns)), make([]bool, len(b.columns))
+	key := PrimaryKey(b.Target)
+	for i, c := range b.columns {
+		if b.places[c.Name] = i; slices.Contains(key, c.Name) {
+			b.key = append(b.key, i)
+		}
+		if _, d := b.Target.Column(c.Name); b.Transform == "" {
+			b.defaulted[i] = d.Default != "" || d.Identity != 0 || c.Type.Kind == types.Domain || b.Target.View != nil
+		}
+	}
+	return nil
+}
+
+// match assigns a record's fields to columns. It returns a field that has a value but no column, or nil.
+func (b *batcher) match(r *record.Record) (unknown *record.Field) {
+	clear(b.fields)
+	for i := range r.Fields {
+		f := &r.Fields[i]
+		place, exact := b.places[f.Name]
+		if !exact {
+			place = format.Find(b.names, f.Name)
+			exact = place >= 0 && !slices.ContainsFunc(r.Fields, func(other record.Field) bool { return other.Name == b.names[place] })
+		}
+		if exact {
+			b.fields[place] = f
+		} else if unknown == nil && f.Kind != record.Null && r.Op != record.Delete && !slices.Contains(b.omitted, f.Name) {
+			unknown = f
+		}
+	}
+	return unknown
+}
+
+func (b *batcher) add(r *record.Record) error {
+	const maxFields = 1600 // a table's limit of columns
+	if len(r.Fields) > maxFields {
+		r.Err = pgerr.Newf(pgerr.TooManyColumns, "a record can have at most %d fields", maxFields)
+	}
+	if r.Err != nil {
+		return b.reject(r.Op, format.Rejected{Origin: r.Origin, Err: r.Err})
+	}
+	for f := b.match(r); f != nil && b.NewColumns != Ignore; f = b.match(r) {
+		switch {
+		case b.NewColumns == Refuse:
+			return errNewColumn(f.Name, r.Origin)
+		case b.NewColumns != Add || !addable(f.Name) || len(b.Target.Columns) == maxFields:
+			return b.rejectRecord(r, f.Name, errNewColumn(f.Name, r.Origin))
+		}
+		if err := b.extend(f); err != nil {
+			return err
+		}
+	}
+	if err := b.makeRoom(r.Op); err != nil {
+		return err
+	}
+	row := len(b.origins)
+	for k, place := range b.written {
+		f := b.fields[place]
+		if f == nil {
+			f = &record.Field{}
+		}
+		b.batch.Values[k].Grow(row + 1)
+		if err := f.Store(b.style, b.columns[place].Mod, b.batch.Values[k], row); err != nil {
+			if e := pgerr.Of(err); causedByRow(e) || e.Code == pgerr.SyntaxError {
+				return b.rejectRecord(r, b.names[place], e)
+			}
+			return err
+		}
+	}
+	b.origins = append(b.origins, r.Origin)
+	return nil
+}
+
+// extend adds a column for a field. One value says little, so numbers become numeric and strings text.
+func (b *batcher) extend(f *record.Field) error {
+	t := types.Text
+	if f.Kind == record.JSON {
+		switch f.Text[0] {
+		case '{', '[':
+			t = types.JSONB
+		case 't', 'f':
+			t = types.BoolType
+		default:
+			t = types.NumericType
+		}
+	}
+	if err := b.apply(); err != nil {
+		return err
+	}
+	if err := b.addColumn(f.Name, t); err != nil {
+		return err
+	}
+	return b.resolve()
+}
+
+// writes reports whether the statement for the current record has a column.
+func (b *batcher) writes(op record.Op, place int) bool {
+	switch {
+	case op == record.Truncate:
+		return false
+	case op == record.Delete:
+		return b.fields[place] != nil && slices.Contains(b.key, place)
+	case b.fields[place] != nil || b.Transform != "":
+		return true
+	}
+	return op == record.Insert && !b.Upsert && !b.defaulted[place]
+}
+
+// makeRoom starts another batch unless the current record fits this one.
+func (b *batcher) makeRoom(op record.Op) error {
+	written := make([]int, 0, len(b.columns))
+	for place := range b.columns {
+		if b.writes(op, place) {
+			written = append(written, place)
+		}
+	}
+	var key strings.Builder
+	for _, place := range b.key {
+		if f := b.fields[place]; f != nil && (op != record.Insert || b.Upsert) {
+			key.WriteString(f.Text + "\x00")
+		}
+	}
+	if b.batch.Values == nil || op != b.batch.Op || !slices.Equal(written, b.written) || len(b.origins) == vector.Size || b.keys[key.String()] {
+		if err := b.apply(); err != nil {
+			return err
+		}
+		b.batch.Op, b.written = op, written
+		for _, place := range written {
+			b.batch.Columns, b.batch.Values = append(b.batch.Columns, b.columns[place]), append(b.batch.Values, vector.New(b.columns[place].Type, 1))
+		}
+	}
+	b.keys[key.String()] = key.Len() > 0
+	return nil
+}
+
+func (b *batcher) apply() error {
+	batch, origins := b.batch, b.origins
+	b.batch, b.origins = Batch{}, nil
+	if clear(b.keys); origins == nil {
+		return nil
+	}
+	batch.Rows, batch.Origin = vector.Sequence(nil, len(origins)), func(row int) format.Origin { return origins[row] }
+	defer func(all *layout) { b.layout = all }(b.layout)
+	return b.Apply(batch)
+}
+
+func (b *batcher) rejectRecord(r *record.Record, column string, e *pgerr.Error) error {
+	fields := map[string]*string{}
+	for i := range r.Fields {
+		f := &r.Fields[i]
+		place, text := slices.Index(b.fields, f), f.Text
+		if place < 0 && (b.NewColumns == Ignore || slices.Contains(b.omitted, f.Name)) {
+			continue
+		}
+		if fields[f.Name] = nil; f.Kind == record.Null {
+			continue
+		}
+		if place >= 0 {
+			if input, err := f.InputText(b.columns[place].Type); err == nil {
+				text = input
+			}
+		}
+		fields[f.Name] = &text
+	}
+	return b.reject(r.Op, format.Rejected{Origin: r.Origin, Fields: fields, Column: column, Err: e})
+}

@@ -1,0 +1,113 @@
+package load
+
+import (
+	"cmp"
+	"encoding/json"
+	"strings"
+
+	"datapunk/executor/copyio"
+	"datapunk/ext"
+	"datapunk/ingest/format"
+	"datapunk/ingest/record"
+	"datapunk/internal/pgerr"
+)
+
+// Retry loads the target's rows in o.Errors again: those of one run, or of all if runID is nil. Rows that fail again remain, with their new
+// error. transformOf returns the current transform of a pipeline.
+func Retry(s ext.Session, o Options, runID any, transformOf func(pipeline string) (string, error)) (loaded, rejected int64, err error) {
+	snapshot, err := s.Catalog()
+	if err != nil {
+		return 0, 0, err
+	}
+	table := ext.QualifiedName(snapshot, o.Errors)
+	var after, last int64
+	_, err = s.Run(ext.Query{SQL: "SELECT pg_catalog.max(id) FROM " + table, Each: func(r ext.Row) error { last = r.Int(0); return nil }})
+	o.Tolerant, o.NewColumns = true, Quarantine
+	l := New(s, o)
+	for err == nil {
+		var page []ext.Row
+		_, err = s.Run(ext.Query{SQL: `WITH taken AS (DELETE FROM ` + table + ` WHERE id IN (SELECT id FROM ` + table + `
+				WHERE id > $1 AND id <= $2 AND target = $3 AND ($4::bigint IS NULL OR run_id = $4::bigint)
+					AND operation IN ('insert', 'upsert') AND sqlstate <> '01000' ORDER BY id LIMIT 256) RETURNING *)
+			SELECT id, run_id, pipeline, source, line_no, raw, fields, layout, sqlstate, msg FROM taken ORDER BY id`,
+			Args: []any{after, last, ext.QualifiedName(snapshot, o.Target), runID},
+			Each: func(r ext.Row) error { page = append(page, r); return nil }})
+		if len(page) == 0 {
+			break
+		}
+		for i := 0; i < len(page) && err == nil; i++ {
+			after, err = page[i].Int(0), l.retry(page[i], transformOf)
+		}
+	}
+	return l.Rows, l.Rejected, err
+}
+
+// retry loads one row of the error table.
+func (l *Loader) retry(row ext.Row, transformOf func(string) (string, error)) (err error) {
+	var stored layout
+	if row[7] != nil && json.Unmarshal([]byte(row.Text(7)), &stored) != nil || stored.Types != nil && len(stored.Types) != len(stored.Columns) {
+		return pgerr.Newf(pgerr.DataException, "row %d of the error table has an invalid layout", row.Int(0))
+	}
+	transform := ""
+	if l.RunID, l.Pipeline = row.Int(1), row.Text(2); stored.Types != nil {
+		if transform, err = transformOf(l.Pipeline); err != nil {
+			return err
+		}
+	}
+	if transform != l.Transform {
+		l.Transform = transform
+		clear(l.statements)
+	}
+	var declared []format.Column
+	for i, name := range stored.Types {
+		t, mod, err := l.s.Env().Names.ParseType(name)
+		if err != nil {
+			return err
+		}
+		declared = append(declared, format.Column{Name: stored.Columns[i], Type: t, Mod: mod})
+	}
+	r := record.Record{Origin: format.Origin{Source: row.Text(3), Line: row.Int(4), Text: row.Text(5)}}
+	previous := pgerr.New(pgerr.Code(row.Text(8)), row.Text(9))
+	r.Fields, r.Err = stored.read(r.Text, row.Text(6), previous)
+	l.retried = &retried{stored, json.RawMessage(cmp.Or(row.Text(6), "null"))}
+	return l.Records(declared, []record.Record{r})
+}
+
+// retried is what a row keeps if it fails again.
+type retried struct {
+	layout layout
+	fields json.RawMessage
+}
+
+// read returns the values of a failed row: from fields if there are any, and otherwise from raw.
+func (stored layout) read(raw, fields string, previous *pgerr.Error) (list []record.Field, e *pgerr.Error) {
+	switch {
+	case stored.Escaped && strings.Contains(cmp.Or(fields, raw), escapeMark):
+		return nil, previous
+	case fields != "":
+		list, e = record.FromJSON(nil, []byte(fields))
+		for i := range list {
+			if list[i].Kind == record.String {
+				list[i].Kind = record.Input
+			}
+		}
+		return list, e
+	case stored.Dialect == nil:
+		if list, e = record.FromJSON(nil, []byte(raw)); e != nil {
+			return nil, previous
+		}
+		return list, nil
+	}
+	values, err := copyio.SplitLine(raw, stored.Columns, stored.Dialect)
+	if err != nil {
+		return nil, pgerr.Of(err)
+	}
+	for i, v := range values {
+		f := record.Field{Name: stored.Columns[i], Text: v.String(), Kind: record.Input}
+		if v.Null {
+			f.Kind = record.Null
+		}
+		list = append(list, f)
+	}
+	return list, nil
+}

@@ -1,0 +1,51 @@
+CREATE SCHEMA datapunk_pipeline;
+
+CREATE TABLE datapunk_pipeline.pipelines (
+  id bigserial PRIMARY KEY,
+  name text NOT NULL UNIQUE,
+  owner regrole NOT NULL,
+  target regclass NOT NULL,
+  source regclass,
+  error_table regclass,
+  definition jsonb NOT NULL,
+  version bigint NOT NULL DEFAULT 1,
+  paused boolean NOT NULL DEFAULT false,
+  installation text NOT NULL,
+  position text,
+  loaded bigint NOT NULL DEFAULT 0,
+  rejected bigint NOT NULL DEFAULT 0,
+  lag bigint,
+  lag_unit text,
+  rate float8,
+  last_commit timestamptz,
+  failures integer NOT NULL DEFAULT 0,
+  last_error text,
+  last_error_at timestamptz
+);
+
+CREATE TABLE datapunk_pipeline.files (
+  pipeline bigint,
+  path text,
+  size bigint NOT NULL,
+  fingerprint bigint NOT NULL,
+  line bigint NOT NULL,
+  done boolean NOT NULL,
+  loaded_at timestamptz NOT NULL DEFAULT now(),
+  PRIMARY KEY (pipeline, path)
+);
+
+CREATE TABLE datapunk_pipeline.requests (
+  digest bytea PRIMARY KEY,
+  body_digest bytea NOT NULL,
+  answer jsonb,
+  received timestamptz NOT NULL DEFAULT now()
+);
+CREATE INDEX ON datapunk_pipeline.requests (received);
+
+-- Whoever writes a definition runs SQL as its owner. Row security without policies keeps pg_write_all_data out.
+ALTER TABLE datapunk_pipeline.pipelines ENABLE ROW LEVEL SECURITY;
+ALTER TABLE datapunk_pipeline.files ENABLE ROW LEVEL SECURITY;
+ALTER TABLE datapunk_pipeline.requests ENABLE ROW LEVEL SECURITY;
+
+SELECT pg_extension_config_dump(('datapunk_pipeline.' || name)::regclass, '')
+FROM unnest('{pipelines, pipelines_id_seq, files, requests}'::text[]) name;
