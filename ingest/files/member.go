@@ -15,6 +15,7 @@ type member struct {
 	t         *table
 	name      string
 	partition map[string]string // the key=value folders in name
+	rowsRead  int64             // with Request.Reject
 
 	mu     sync.Mutex
 	opened format.Table

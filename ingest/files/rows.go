@@ -18,6 +18,7 @@ type rows struct {
 	next, end  int // parts
 	current    format.Rows
 	vectors    []*vector.Vector // one for each of columns
+	origins    func(int) format.Origin
 }
 
 // output says where the values of a requested column come from.
@@ -86,6 +87,16 @@ func (r *rows) addOutput(column int, stored []format.Column) (err error) {
 // Next implements format.Rows.
 func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 	defer r.of.recoverError(&err)
+	for read := 1; n == 0 && read > 0 && err == nil; {
+		if read, err = r.readStored(out, max); read > 0 && err == nil {
+			n, err = r.convert(out, read)
+		}
+	}
+	return n, err
+}
+
+// readStored reads the next rows in the types that the file has.
+func (r *rows) readStored(out []*vector.Vector, max int) (int, error) {
 	r.vectors = r.vectors[:0]
 	for i, o := range r.outputs {
 		if o.buffer != nil {
@@ -95,11 +106,19 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 			r.vectors = append(r.vectors, out[i])
 		}
 	}
-	if n, err = r.read(max); n == 0 || err != nil {
-		return 0, err
+	return r.read(max)
+}
+
+// convert completes n rows, and returns how many were not rejected.
+func (r *rows) convert(out []*vector.Vector, n int) (int, error) {
+	tolerant := r.of.t.request.Reject != nil
+	if tolerant {
+		r.trace(n)
 	}
 	for i, o := range r.outputs {
-		if err := r.complete(o, out[i], n); err != nil {
+		if err := r.complete(o, out[i], n); err != nil && tolerant {
+			return r.rejectUnfit(out, n)
+		} else if err != nil {
 			return 0, r.of.columnError(o.column, err)
 		}
 	}

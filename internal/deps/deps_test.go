@@ -45,9 +45,9 @@ var rules = map[string][]string{
 	"types/charset":         {"types/format"},
 	"ingest/format":         {"types", "types/vector", "types/datetime", "types/format", "types/jsonb", "types/kernel"},
 	"ingest/format/guess":   {"types", "types/vector", "types/numeric", "types/datetime"},
-	"ingest/format/lines":   {"ingest/format", "types/charset"},
-	"ingest/format/csv":     {"ingest/format", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format"},
-	"ingest/format/json":    {"ingest/format", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format", "types/jsonb"},
+	"ingest/format/lines":   {"ingest/format", "ingest/format/tolerate", "types/charset"},
+	"ingest/format/csv":     {"ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format"},
+	"ingest/format/json":    {"ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format", "types/jsonb"},
 	"ingest/format/arrow":   {"ingest/format", "types", "types/"},
 	"ingest/format/parquet": {"ingest/format", "types", "types/"},
 	"ingest/files":          {"ingest/format", "ingest/format/", "types", "types/format", "types/numeric", "types/vector"}, // which formats there are

@@ -32,6 +32,7 @@ type column struct {
 type table struct {
 	dialect
 	lines   *lines.Source
+	tracer  *lines.Tracer // nil without Request.Reject
 	request *format.Request
 	columns []column
 	places  []int // of the columns that are asked for in the file

@@ -14,6 +14,8 @@ type dialect struct {
 	escape byte // before a quote within quotes
 	end    byte // of a line: a newline, or a carriage return where there are no newlines
 	spaced bool // a space after a delimiter belongs to it
+	// tolerant ends a record that has a stray quote at the end of that line.
+	tolerant bool
 }
 
 // ones has 1 in each byte, tops the highest bit.
@@ -79,12 +81,12 @@ func (d *dialect) value(b []byte, i int) (text []byte, q quoting, at int) {
 	}
 	end, doubled := d.close(b, i+1)
 	if end < 0 {
-		return nil, stray, -1
+		return nil, stray, d.strayEnd(b, i, -1)
 	}
 	at = d.stop(b[:cap(b)], end+1)
 	if at > end+1 && len(bytes.TrimSpace(b[end+1:at])) > 0 {
 		if b[end-1] == '\\' || d.stop(b[:cap(b)], i) < at {
-			return b[i:at], stray, at
+			return b[i:at], stray, d.strayEnd(b, i, at)
 		}
 		return b[i:at], bare, at
 	}
@@ -139,6 +141,19 @@ func (d *dialect) cut(b []byte, from, limit int) (int, bool) {
 		if at < 0 {
 			return q, false
 		}
-		i = at + 1
+		if i = at + 1; d.tolerant && (i == len(b) || b[i] != d.delim && b[i] != d.end) {
+			if bytes.IndexByte(b[i:], d.end) < 0 {
+				return q, false
+			}
+			_, _, i = d.value(b, q)
+		}
 	}
+}
+
+// strayEnd returns where the value with a stray quote at i ends.
+func (d *dialect) strayEnd(b []byte, i, strict int) int {
+	if !d.tolerant {
+		return strict
+	}
+	return i + bytes.IndexByte(b[i:], d.end)
 }

@@ -34,6 +34,7 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 	if o.lines, err = lines.Open(f, r.Options["encoding"]); err != nil {
 		return nil, err
 	}
+	o.tracer = o.lines.Trace(r)
 	for size, given := lines.SampleBytes, o.dialect; len(o.head) < 2 && !o.all; size *= 2 {
 		o.dialect = given
 		if err := o.readSample(size, skip); err != nil {
@@ -88,6 +89,7 @@ func (o *opener) readSample(size, skip int) (err error) {
 	} else if !given {
 		o.sniffEscape(o.sample, o.all)
 	}
+	o.tolerant, o.lines.Tolerant = o.tracer != nil, o.tracer != nil
 	o.head = o.dialect.head(o.sample, headRows)
 	return nil
 }

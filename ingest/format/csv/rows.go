@@ -29,7 +29,8 @@ type rows struct {
 	tested []bool  // the columns that these look at
 	memory room.Growing
 	held   error
-	plain  bool // the block is text without faults, so that its values need not be looked at
+	failed *column // whose value was invalid
+	plain  bool    // the block is text without faults, so that its values need not be looked at
 }
 
 // field locates a value in the block. It has no pointer, so storing it needs no write barrier.
@@ -74,6 +75,9 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 			if r.block, r.start, err = r.blocks.Next(); err != nil || r.block == nil {
 				return 0, err
 			}
+			if r.t.tracer != nil {
+				r.traceBlock()
+			}
 			r.at, r.plain = 0, len(r.texts) > 0 && lines.Text(r.block)
 			if err := r.t.request.Interrupt(); err != nil {
 				return 0, err
@@ -84,7 +88,12 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 		}
 		for n < max && r.at < len(r.block) && r.held == nil {
 			var some bool
-			if some, r.held = r.record(out, n); some && r.held == nil {
+			if r.t.tracer != nil {
+				some, r.held = r.tracedRecord(out, n)
+			} else {
+				some, r.held = r.record(out, n)
+			}
+			if some && r.held == nil {
 				n++
 			}
 		}
@@ -109,6 +118,7 @@ func (r *rows) record(out []*vector.Vector, i int) (bool, error) {
 		}
 		value, q, next := t.value(b, at)
 		if q == stray {
+			r.at = next + 1
 			return false, t.strayQuote(r.start + int64(at))
 		}
 		if t.end == '\r' && q == bare && bytes.IndexByte(value, '\n') >= 0 {
@@ -186,6 +196,7 @@ func (r *rows) values(out []*vector.Vector, i int) (bool, error) {
 			continue
 		}
 		if err := r.set(c, out[place], i, &r.fields[place]); err != nil {
+			r.failed = c
 			return false, err
 		}
 	}

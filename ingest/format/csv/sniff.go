@@ -189,6 +189,9 @@ func usual(list []record) (width, times int) {
 
 // narrow removes from the candidate types of each column those that a record's value does not have.
 func (t *table) narrow(kinds []guess.Kinds, r record) {
+	if t.rejects(r, len(kinds)) {
+		return
+	}
 	for c, v := range r.values[:min(len(kinds), len(r.values))] {
 		if kinds[c] != 0 && !t.null(v.text, v.quoting != bare) && (v.quoting == bare || len(v.text) > 0) {
 			kinds[c] &= guess.Of(v.text, t.point)

@@ -45,6 +45,9 @@ type seen struct {
 type table struct {
 	file    *format.File
 	lines   *lines.Source
+	tracer  *lines.Tracer // nil without Request.Reject
+	objects bool          // other records are rejected
+	skipped bool          // the sample has records that will be rejected
 	request *format.Request
 	columns []column
 	byKey   map[string]int // indexes into columns
@@ -80,6 +83,9 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 			t.array, start = true, next
 		}
 	}
+	if t.tracer = t.lines.Trace(r); t.tracer != nil {
+		t.sniffLines(sample[start:])
+	}
 	s := sampler{table: t, most: most, whole: all}
 	more, err := s.visit(sample[start:], t.lines.Offset(start))
 	if err == nil && more && !all && (explicit || s.records == 0) {
@@ -97,7 +103,9 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 	if t.rows = float64(s.records); !complete {
 		t.rows *= max(1, float64(f.Size)/float64(max(1, s.bytes)))
 	}
-	t.byLine = !t.array && !s.multiline && s.records > 0
+	if t.tracer == nil {
+		t.byLine = !t.array && !s.multiline && s.records > 0
+	}
 	if err := t.choose(s.records, complete); err != nil {
 		return nil, err
 	}
@@ -119,19 +127,27 @@ func (s *sampler) enough() bool {
 
 // visit samples the records of a text at an offset, and reports whether more are wanted.
 func (s *sampler) visit(text []byte, at int64) (bool, error) {
+	line := 0
 	for i := s.between(text, 0); i < len(text) && s.records < s.most; i = s.between(text, i) {
 		if s.array && text[i] == ']' {
 			return false, nil
 		}
-		stop := end(text, i)
+		stop, broken := s.extent(text, i, &line)
+		if broken {
+			s.skipped, i = true, stop
+			continue
+		}
 		if stop == cut && !s.whole {
 			break
 		}
 		if stop < 0 {
 			return false, s.invalid(at+int64(i), text[i:])
 		}
-		if err := s.note(text[i:stop], at+int64(i)); err != nil {
+		if valid, err := s.noteValid(text[i:stop], at+int64(i)); err != nil {
 			return false, err
+		} else if !valid {
+			s.skipped, i = true, stop
+			continue
 		}
 		next := skipBlanks(text, stop)
 		s.multiline = s.multiline || bytes.IndexByte(text[i:stop], '\n') >= 0 || next < len(text) && text[next] != '\n'
@@ -225,7 +241,7 @@ func (s *seen) kind() *types.Type {
 // choose sets the table's columns after a sample of n records. complete is set if those were all.
 func (t *table) choose(n int, complete bool) error {
 	r := t.request
-	if n == 0 && r.Columns == nil && !r.Partial {
+	if n == 0 && r.Columns == nil && !r.Partial && !t.skipped {
 		return t.file.Errorf(pgerr.BadCopyFileFormat, "it has no rows, which tells no columns").
 			WithHint("Name them behind the alias, as in t(id bigint, name text).")
 	}

@@ -28,12 +28,15 @@ type rows struct {
 	ended  bool  // the closing bracket of the array has been read
 	memory room.Growing
 	held   error
+	asked  []int  // the columns, by their places
+	line   int    // the end of the current line, for extent
+	failed string // the column whose value was invalid
 }
 
 // Read begins a part.
 func (t *table) Read(part int, columns []int, _ []format.Condition) (format.Rows, error) {
 	r := &rows{t: t, blocks: t.lines.Read(part), places: make([]int, len(t.columns)), filled: make([]int, len(columns))}
-	r.memory.Stop = t.request.Interrupt
+	r.memory.Stop, r.asked = t.request.Interrupt, columns
 	for i := range r.places {
 		r.places[i] = -1
 	}
@@ -62,7 +65,10 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 				}
 				return 0, err
 			}
-			r.at, r.block = 0, append(r.block, '\n') // a number at the end is whole
+			if r.t.tracer != nil {
+				r.t.tracer.Block(r.block, r.start)
+			}
+			r.at, r.line, r.block = 0, 0, append(r.block, '\n') // a number at the end is whole
 			if err := r.t.request.Interrupt(); err != nil {
 				return 0, err
 			}
@@ -80,16 +86,21 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 			r.at, r.ended = len(r.block), true
 			continue
 		}
-		if err := r.record(out, n); err != nil {
-			r.held = err
+		read := true
+		switch stop, broken := r.t.extent(r.block, r.at, &r.line); {
+		case stop < 0:
+			r.held = r.t.invalid(r.start+int64(r.at), r.block[r.at:])
+		case r.t.tracer != nil:
+			read, r.held = r.tracedRecord(out, n, stop, broken)
+		default:
+			r.held = r.record(out, n, stop)
+		}
+		if r.held != nil {
 			break
 		}
-		for i, row := range r.filled {
-			if row != n+1 {
-				out[i].SetNull(n)
-			}
+		if read {
+			n++
 		}
-		n++
 	}
 	if n == 0 {
 		return 0, r.held
@@ -97,21 +108,21 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 	return n, nil
 }
 
-// record reads the record at hand into row i.
-func (r *rows) record(out []*vector.Vector, i int) error {
-	t, start := r.t, r.at
-	stop := end(r.block, start)
-	if stop < 0 {
-		return t.invalid(r.start+int64(start), r.block[start:])
+// record reads the record that ends at stop into row i.
+func (r *rows) record(out []*vector.Vector, i, stop int) (err error) {
+	start, record, wrong := r.at, r.block[r.at:stop], -1
+	if r.at = stop; record[0] != '{' {
+		err = r.member(out, i, []byte(`"`+single+`"`), record)
+	} else {
+		wrong, err = each(record, func(key, value []byte) error { return r.member(out, i, key, value) })
 	}
-	record := r.block[start:stop]
-	r.at = stop
-	if record[0] != '{' {
-		return r.member(out, i, []byte(`"`+single+`"`), record)
-	}
-	wrong, err := each(record, func(key, value []byte) error { return r.member(out, i, key, value) })
 	if err == nil && wrong >= 0 {
-		err = t.invalid(r.start+int64(start+wrong), record[wrong:])
+		err = r.t.invalid(r.start+int64(start+wrong), record[wrong:])
+	}
+	for place, row := range r.filled {
+		if row != i+1 {
+			out[place].SetNull(i)
+		}
 	}
 	return err
 }
@@ -132,6 +143,7 @@ func (r *rows) member(out []*vector.Vector, i int, key, value []byte) error {
 	}
 	r.filled[place] = i + 1
 	if err := r.set(&r.t.columns[c], out[place], i, value); err != nil {
+		r.failed = r.t.columns[c].Name
 		return r.t.lines.At(r.start+int64(r.at), r.t.columns[c].Name, err)
 	}
 	return nil
@@ -174,7 +186,7 @@ func (r *rows) set(c *column, out *vector.Vector, i int, value []byte) error {
 			return err
 		}
 	}
-	if root := c.Type.Undomained(); root == types.JSONB || root == types.JSON {
+	if isJSON(c.Type) {
 		if err := pgformat.CheckText(value); err != nil {
 			return err
 		}
@@ -199,6 +211,9 @@ func (r *rows) set(c *column, out *vector.Vector, i int, value []byte) error {
 		}
 		return pgerr.Newf(pgerr.InvalidTextRepresentation, "%s is no %s as the values before it", short(value), pgformat.TypeName(c.Type, -1)).
 			WithHint("Give the column a type, as in types => '{\"%s\": \"text\"}', or look at all rows first: sample_size => -1.", c.Name)
+	}
+	if c.Mod < 0 && value[0] != '"' && guess.Read(c.Type, '.', content, out, i) {
+		return nil
 	}
 	if err := pgformat.CheckText(content); err != nil {
 		return err
@@ -225,3 +240,5 @@ func short(b []byte) []byte {
 	}
 	return bytes.ToValidUTF8(b, []byte("?"))
 }
+
+func isJSON(t *types.Type) bool { return t.Undomained() == types.JSONB || t.Undomained() == types.JSON }

@@ -99,6 +99,9 @@ func (s *Source) read(part int) ([]byte, error) {
 			text = append(text, s.stop)
 		}
 		next, ok := s.cut(text, 0, int(limit-start))
+		if !ok && end == s.end && s.Tolerant {
+			next, ok = len(text), true
+		}
 		if ok {
 			s.mu.starts = append(s.mu.starts, min(start+int64(next), s.end))
 			return text[:next], nil
@@ -155,7 +158,7 @@ func (b *Blocks) following() ([]byte, int64, error) {
 				return nil, 0, nil
 			}
 			text = append(text, b.s.stop)
-			if at, ok := b.s.cut(text, 0, len(text)); !ok {
+			if at, ok := b.s.cut(text, 0, len(text)); !ok && !b.s.Tolerant {
 				return nil, 0, b.s.unclosed(b.at + int64(at))
 			}
 			return text, b.at, nil

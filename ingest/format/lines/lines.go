@@ -33,6 +33,10 @@ type Source struct {
 	BlockSize int64
 	// Padding has the bytes that are ignored at the end of the file.
 	Padding string
+	// Tolerant passes a value without an end on to the reader, which rejects its line.
+	Tolerant bool
+	// Unlocated omits the file and line from errors. It is set while a record is read that would be rejected with its origin.
+	Unlocated bool
 
 	file   *format.File
 	decode decoder
@@ -151,12 +155,15 @@ func (s *Source) Line(at int64) int {
 
 // Errorf is an error about what is at a place.
 func (s *Source) Errorf(at int64, code pgerr.Code, text string, args ...any) *pgerr.Error {
+	if s.Unlocated {
+		return format.Printable(pgerr.Newf(code, text, args...))
+	}
 	return format.Printable(pgerr.Newf(code, "line %d of file \"%s\": "+text, append([]any{s.Line(at), s.file.Name}, args...)...))
 }
 
 // At says where the value stands that an error is about.
 func (s *Source) At(at int64, column string, err error) error {
-	if format.Interrupted(err) {
+	if format.Interrupted(err) || s.Unlocated {
 		return err
 	}
 	e := *pgerr.Of(err)

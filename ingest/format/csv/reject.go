@@ -1,0 +1,74 @@
+package csv
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"datapunk/ingest/format"
+	"datapunk/ingest/format/lines"
+	"datapunk/ingest/format/tolerate"
+	"datapunk/types/vector"
+)
+
+// Origins implements format.Traced.
+func (r *rows) Origins() func(int) format.Origin { return r.t.tracer.Origins() }
+
+// traceBlock gives the block to the tracer. Values are unescaped in place, so the reader may need a copy.
+func (r *rows) traceBlock() {
+	if r.t.tracer.Block(r.block, r.start); bytes.IndexByte(r.block, r.t.escape) >= 0 {
+		r.block = append(make([]byte, 0, len(r.block)+lines.Room), r.block...)
+	}
+}
+
+// tracedRecord is like record, but rejects a record that cannot be read.
+func (r *rows) tracedRecord(out []*vector.Vector, i int) (bool, error) {
+	t, start := r.t, r.at
+	t.lines.Unlocated, r.failed = true, nil
+	some, err := r.record(out, i)
+	if t.lines.Unlocated = false; some {
+		var place int
+		if place, err = tolerate.CheckNulls(t.request.Values, out, i); err == nil {
+			t.tracer.Row(i, start, r.at)
+			return true, nil
+		}
+		r.failed = r.asked[place]
+	}
+	if err == nil {
+		return false, nil
+	}
+	if r.at == start {
+		return false, t.mixedLineEnds(r.start + int64(start))
+	}
+	var bad format.Rejected
+	if r.failed != nil {
+		bad.Column, bad.Fields = r.failed.Name, r.inputTexts()
+	}
+	tolerate.Discard(out, i)
+	return false, t.tracer.Reject(start, r.at, bad, err)
+}
+
+// inputTexts returns the values of the current record as the input functions of their types take them.
+func (r *rows) inputTexts() map[string]*string {
+	texts := make(map[string]*string, len(r.asked))
+	for place, c := range r.asked {
+		f := r.fields[place]
+		text := string(r.block[f.from:f.to])
+		if r.t.point == ',' && c.Type.Category == 'N' {
+			text = swapSeparators.Replace(text)
+		}
+		if texts[c.Name] = &text; f.null || text == "" && c.Type.Category != 'S' {
+			texts[c.Name] = nil
+		}
+	}
+	return texts
+}
+
+var swapSeparators = strings.NewReplacer(",", ".", ".", ",")
+
+// rejects reports whether a sampled record will be rejected for its shape, so that it says nothing about types.
+func (t *table) rejects(r record, width int) bool {
+	n := len(r.values)
+	return t.tolerant && (n < width && !t.padded || n > width+1 || n > width && len(r.values[width].text) > 0 ||
+		slices.ContainsFunc(r.values, func(v sampled) bool { return v.quoting == stray }))
+}

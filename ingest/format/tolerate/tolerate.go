@@ -1,0 +1,47 @@
+// Package tolerate has what readers share to implement format.Request.Reject.
+package tolerate
+
+import (
+	"strings"
+
+	"datapunk/ingest/format"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	pgformat "datapunk/types/format"
+	"datapunk/types/vector"
+)
+
+// Skippable reports whether an error is the fault of one record, and not of the node or the session.
+func Skippable(err error) bool {
+	code := string(pgerr.Of(err).Code)
+	return !format.Interrupted(err) && !strings.Contains("08 25 40 53 55 57 58 XX", code[:2])
+}
+
+// Reject passes a record to r.Reject if there is one and the cause is skippable. Otherwise it returns the cause.
+func Reject(r *format.Request, bad format.Rejected, cause error) error {
+	if r.Reject == nil || !Skippable(cause) {
+		return cause
+	}
+	bad.Err = pgerr.Of(cause)
+	return r.Reject(bad)
+}
+
+// CheckNulls checks the nulls of a row against their domains, and returns the index of the column that fails.
+func CheckNulls(values *pgformat.Context, out []*vector.Vector, row int) (int, error) {
+	for i, v := range out {
+		if v.Type.Kind != types.Domain || !v.Null(row) {
+			continue
+		}
+		if err := pgformat.CheckDomain(values, v.Type, v, row); err != nil {
+			return i, err
+		}
+	}
+	return 0, nil
+}
+
+// Discard prepares a partly written row for the next record.
+func Discard(out []*vector.Vector, row int) {
+	for _, v := range out {
+		v.Nulls.Clear(row)
+	}
+}
