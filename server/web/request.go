@@ -54,7 +54,7 @@ func (s *Server) authorized(w http.ResponseWriter, r *http.Request, route ext.Ro
 	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // not valid on a Unix socket
 	address := peer.Addr().Unmap()
 	user, password, _ := r.BasicAuth()
-	database := cmp.Or(r.URL.Query().Get("database"), "postgres")
+	database := cmp.Or(r.PathValue("database"), r.URL.Query().Get("database"), "postgres")
 	switch {
 	case !s.rates.allow(address, limits.Rate, s.Clock.Now()):
 		return errTooManyRequests
