@@ -152,7 +152,7 @@ history: ## random transactions for MINUTES (3) a LEVEL (all), the node killed n
 	@test/history.sh
 
 ##@ Benchmarks (bench/)
-.PHONY: bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-files bench-clicks bench-mixed bench-growth bench-orders bench-cluster bench-apps bench-everyday bench-forms bench-depend calibrate profile
+.PHONY: bench bench-oltp bench-tpcc bench-tpch bench-duckdb bench-files bench-clicks bench-mixed bench-growth bench-orders bench-cluster bench-apps bench-everyday bench-forms bench-depend bench-pipeline calibrate profile
 
 bench: ## Go benchmarks
 	$(GO) test -run '^$$' -bench . -benchmem ./...
@@ -195,6 +195,9 @@ bench-everyday: build ## everyday statements, changes and DDL too, on PostgreSQL
 
 bench-forms: build ## COUNT (3000) random queries that need few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
 	@bench/forms.sh
+
+bench-pipeline: build ## a CSV file by a pipeline and by COPY with an error table, beside plain COPY: ratios
+	@bench/pipeline.sh
 
 bench-depend: build ## queries of pg_depend after DDL, on PostgreSQL 15 and Datapunk: ratios
 	@bench/depend.sh

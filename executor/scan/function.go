@@ -146,6 +146,9 @@ func (s *SetCall) Start(b *vector.Batch, i int32) error {
 			return nil
 		}
 	}
+	if s.call.Func.OID == 0 { // an ephemeral relation, whose size is known
+		s.ask = min(max(int(s.call.Func.Rows), firstRows), vector.Size)
+	}
 	rows, err := s.env.StartSet(s.call.Func, &s.run, args)
 	s.rows = rows
 	s.done = rows == nil
@@ -286,6 +289,11 @@ func (f *Function) Next(budget int) (*vector.Batch, error) {
 		for i, c := range f.calls {
 			for k := range c.columns {
 				out := f.batch.Cols[at]
+				if v := parts[i].Cols[k]; parts[i].N == n && v.Type == out.Type && !v.Const { // exchange the buffers instead of copying
+					f.batch.Cols[at], parts[i].Cols[k] = v, out
+					at++
+					continue
+				}
 				out.Init(f.node.Out[at].T, n)
 				for r := range n {
 					if r < parts[i].N {

@@ -29,10 +29,11 @@ type File struct {
 	// Line is the last line that was loaded or rejected. Set before the first Load, it skips the lines up to there.
 	Line int64
 
-	reader  *reader
-	columns []format.Column // named as the target's, followed by those that it lacks
-	known   int             // how many are the target's
-	rest    chunk
+	reader     *reader
+	columns    []format.Column // named as the target's, followed by those that it lacks
+	known      int             // how many are the target's
+	sampledAll bool            // a column without a type has no value in the whole file
+	rest       chunk
 }
 
 // literal makes a store's names stand for themselves.
@@ -50,11 +51,12 @@ func (l *Loader) OpenFile(ctx context.Context, spec FileSpec) (_ *File, err erro
 	f, style := &File{reader: &reader{}}, *l.s.Env().Format
 	style.Interrupt = func() error { return context.Cause(ctx) }
 	r := format.Request{Options: format.Options{"hive_partitioning": "false"}, Types: spec.Types, Values: &style, Interrupt: style.Interrupt,
-		Reject: f.reader.reject}
+		Reject: f.reader.reject, Partial: true}
 	if files.Reader("read_"+spec.Format) == files.Formats["json"] {
 		r.Options["sample_size"] = "-1" // any record may bring a new key
 	}
 	maps.Copy(r.Options, spec.Options)
+	f.sampledAll = r.Options["sample_size"] == "-1"
 	open := func() (format.Table, error) {
 		return files.Open(literal{spec.Store}, "read_"+spec.Format, []string{spec.Name}, r)
 	}
@@ -62,11 +64,12 @@ func (l *Loader) OpenFile(ctx context.Context, spec FileSpec) (_ *File, err erro
 	if err != nil {
 		return nil, err
 	}
-	if f.columns, f.known = table.Columns(), len(table.Columns()); l.Transform == "" {
+	if f.columns, f.known = table.Columns(), len(table.Columns()); l.Transform == "" && f.known > 0 {
 		table.Close()
 		if r.Columns, err = l.matchFile(f); err != nil {
 			return nil, err
 		}
+		r.Partial = false
 		delete(r.Options, "sample_size")
 		if table, err = open(); err != nil {
 			return nil, err
@@ -83,7 +86,7 @@ func (l *Loader) matchFile(f *File) (request []format.Column, err error) {
 		return nil, err
 	}
 	found, last := f.columns, len(f.columns)-1
-	if last >= 0 && last < len(target) && found[0].Name == "column0" && found[last].Name == "column"+strconv.Itoa(last) { // no header
+	if last < len(target) && found[0].Name == "column0" && found[last].Name == "column"+strconv.Itoa(last) { // no header
 		f.columns = target[:len(found)]
 		return f.columns, nil
 	}
@@ -96,7 +99,7 @@ func (l *Loader) matchFile(f *File) (request []format.Column, err error) {
 			as = target[i]
 		case l.NewColumns == Ignore || slices.Contains(generated, c.Name):
 			continue
-		case l.NewColumns == Add && addable(c.Name):
+		case l.NewColumns == Add && addable(c.Name) && !(c.Untyped && f.sampledAll):
 			if err := l.addColumn(c.Name, c.Type); err != nil {
 				return nil, err
 			}
@@ -106,7 +109,7 @@ func (l *Loader) matchFile(f *File) (request []format.Column, err error) {
 		}
 		f.columns, request = append(f.columns, as), append(request, format.Column{Name: c.Name, Type: as.Type, Mod: as.Mod})
 	}
-	if len(f.columns) == 0 && len(found) > 0 {
+	if len(f.columns) == 0 {
 		return nil, pgerr.Newf(pgerr.UndefinedColumn, "none of the columns %q belongs to \"%s\"", format.Names(found[:min(len(found), 5)]), l.Target.Name).
 			WithHint("Columns are matched by name. For a CSV file without a header, set the option header to false.")
 	}

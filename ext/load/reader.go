@@ -113,6 +113,9 @@ func (r *reader) read(table format.Table) error {
 	for i, c := range table.Columns() {
 		places, list = append(places, i), append(list, c.Type)
 	}
+	if list == nil { // an empty file
+		return nil
+	}
 	buffers := &ring{parsed: vector.NewBatch(list, 0), all: vector.Sequence(nil, vector.Size)}
 	for part := range table.Parts() {
 		rows, err := table.Read(part, places, nil)

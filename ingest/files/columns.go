@@ -83,7 +83,7 @@ func (t *table) inferColumns(keys []string) ([]string, error) {
 		if r.Notice = nil; len(t.notices) < maxNotices {
 			r.Notice = func(e *pgerr.Error) { t.notices = append(t.notices, e) }
 		}
-		r.Partial = files > 0 || i < len(t.members)-1 // if all files are empty, the last one says so
+		r.Partial = t.request.Partial || files > 0 || i < len(t.members)-1 // if all files are empty, the last one says so
 		opened, err := m.open(r)
 		if err != nil {
 			return nil, err

@@ -113,7 +113,7 @@ func (x extSession) deliver(running procedure.Running, q ext.Query) error {
 func inputFunction(in *ext.Input) *function.Func {
 	row := *types.Record
 	row.Fields = slices.Clone(in.Columns)
-	return &function.Func{Name: in.Name, Kind: function.Scalar, Return: &row, ReturnsSet: true, Rows: 1000, Volatility: function.Volatile, Parallel: 'u',
+	return &function.Func{Name: in.Name, Kind: function.Scalar, Return: &row, ReturnsSet: true, Rows: vector.Size, Volatility: function.Volatile, Parallel: 'u',
 		Impl: &function.Impl{CanRaise: true, Set: func(*function.Call, []*vector.Vector) (function.Rows, error) { return in.Scan(), nil }}}
 }
 
