@@ -17,6 +17,7 @@ import (
 	_ "datapunk/ext/insert_username"
 	_ "datapunk/ext/intarray"
 	_ "datapunk/ext/isn"
+	_ "datapunk/ext/kafka_fdw"
 	_ "datapunk/ext/lo"
 	_ "datapunk/ext/ltree"
 	_ "datapunk/ext/moddatetime"

@@ -1,0 +1,99 @@
+package connector
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+
+	"datapunk/internal/pgerr"
+)
+
+// HTTPURL accepts an absolute URL without credentials.
+func HTTPURL(value string) error {
+	u, err := url.Parse(value)
+	if err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return errors.New("must be an http or https URL")
+	}
+	if u.User != nil {
+		return errors.New("credentials belong in a user mapping")
+	}
+	return nil
+}
+
+// SameOrigin reports whether two URLs have the same scheme, host and port.
+func SameOrigin(a, b *url.URL) bool {
+	port := "80"
+	if a.Scheme == "https" {
+		port = "443"
+	}
+	return a.Scheme == b.Scheme && strings.EqualFold(a.Hostname(), b.Hostname()) && cmp.Or(a.Port(), port) == cmp.Or(b.Port(), port)
+}
+
+// HTTP makes requests for a foreign server.
+type HTTP struct {
+	*Remote
+	// Origin is the only origin that gets Secret and the TLS options. It comes from the server's options, since those of a table may
+	// be chosen by a role that must not learn the secrets.
+	Origin         *url.URL
+	Header, Secret http.Header
+	MaxBytes       int
+}
+
+// authorizer adds the secrets below the client, so that they are never copied to a redirected request.
+type authorizer struct {
+	*HTTP
+	own, other http.RoundTripper
+}
+
+func (a authorizer) RoundTrip(r *http.Request) (*http.Response, error) {
+	if !SameOrigin(a.Origin, r.URL) {
+		return a.other.RoundTrip(r)
+	}
+	r = r.Clone(r.Context())
+	maps.Copy(r.Header, a.Secret)
+	return a.own.RoundTrip(r)
+}
+
+// Get returns a response of any status, and its body. Errors do not contain the URL.
+func (h *HTTP) Get(ctx context.Context, address string) (response *http.Response, body []byte, err error) {
+	client, err := h.Host.HTTPClient(h.Server.Owner)
+	if err != nil {
+		return nil, nil, err
+	}
+	a := authorizer{h, client.Transport, client.Transport}
+	if transport, ok := client.Transport.(*http.Transport); ok && h.TLS != nil {
+		transport = transport.Clone()
+		transport.TLSClientConfig, a.own = h.TLS, transport
+	}
+	client.Transport, client.Timeout = a, 0 // Call sets the deadline
+	err = h.Call(ctx, func(ctx context.Context) error {
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+		if err == nil {
+			maps.Copy(request.Header, h.Header)
+			response, err = client.Do(request)
+		}
+		if err != nil {
+			return cmp.Or(errors.Unwrap(err), err)
+		}
+		defer response.Body.Close()
+		if body, err = io.ReadAll(io.LimitReader(response.Body, int64(h.MaxBytes)+1)); len(body) > h.MaxBytes {
+			return pgerr.Newf(pgerr.ProgramLimitExceeded, "response of server \"%s\" is larger than %d bytes", h.Server.Name, h.MaxBytes)
+		}
+		return err
+	})
+	return response, body, err
+}
+
+// BasicAuth returns the header for HTTP Basic authentication, which is empty without a user name.
+func BasicAuth(username, password string) http.Header {
+	r := http.Request{Header: http.Header{}}
+	if username != "" {
+		r.SetBasicAuth(username, password)
+	}
+	return r.Header
+}

@@ -1,0 +1,64 @@
+package nodetest
+
+import (
+	"net"
+	"os/exec"
+	"syscall"
+	"testing"
+	"time"
+)
+
+// Daemon is an outside server of one process on a loopback port.
+type Daemon struct {
+	Address, Port string
+
+	t       testing.TB
+	command []string
+	process *exec.Cmd
+}
+
+// StartDaemon runs the command line that command returns for a free port and a temporary directory, until the test ends.
+func StartDaemon(t testing.TB, command func(port, directory string) []string) *Daemon {
+	NeedPeers(t)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	Must(t, err)
+	d := &Daemon{t: t, Address: listener.Addr().String()}
+	_, d.Port, _ = net.SplitHostPort(d.Address)
+	Must(t, listener.Close())
+	d.command = command(d.Port, t.TempDir())
+	t.Cleanup(func() { d.Stop(syscall.SIGKILL) })
+	d.Start()
+	return d
+}
+
+// Start starts a stopped server and waits until it listens.
+func (d *Daemon) Start() {
+	process := exec.Command(d.command[0], d.command[1:]...)
+	Must(d.t, process.Start())
+	d.process = process
+	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
+		if conn, err := net.Dial("tcp", d.Address); err == nil {
+			Must(d.t, conn.Close())
+			return
+		}
+	}
+	d.t.Fatalf("%v does not listen", d.command)
+}
+
+// Signal sends a signal, such as SIGSTOP to stall the server.
+func (d *Daemon) Signal(signal syscall.Signal) { Must(d.t, d.process.Process.Signal(signal)) }
+
+// Stop sends a signal and waits for the server to exit.
+func (d *Daemon) Stop(signal syscall.Signal) {
+	if d.process != nil {
+		d.Signal(signal)
+		_ = d.process.Wait() // reports the signal
+		d.process = nil
+	}
+}
+
+// AwaitFailure waits until the database's only pipeline fails with an error that contains part.
+func (c *Conn) AwaitFailure(part string) {
+	c.t.Helper()
+	c.Await("SELECT state, coalesce(substring(last_error, '"+part+"'), last_error) FROM datapunk.pipelines", "failing|"+part)
+}
