@@ -199,6 +199,10 @@ bench-forms: build ## COUNT (3000) random queries that need few rows, through vi
 bench-pipeline: build ## a CSV file by a pipeline and by COPY with an error table, beside plain COPY: ratios
 	@bench/pipeline.sh
 
+.PHONY: bench-kafka
+bench-kafka: ## JSON messages of a simulated Kafka cluster by a pipeline, beside COPY of the same rows: ratio
+	go test ./ext/kafka_fdw -run '^$$' -bench Pipeline -benchtime 1000000x
+
 bench-depend: build ## queries of pg_depend after DDL, on PostgreSQL 15 and Datapunk: ratios
 	@bench/depend.sh
 

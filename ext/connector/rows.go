@@ -4,10 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"datapunk/ext"
 	"datapunk/ingest/record"
@@ -101,44 +99,4 @@ func (s *rows) find(fields []record.Field, name string) record.Field {
 		}
 	}
 	return record.Field{}
-}
-
-// Range is an inclusive range of integers.
-type Range struct{ Low, High int64 }
-
-// Everything is the range without bounds.
-var Everything = Range{math.MinInt64, math.MaxInt64}
-
-// Contains reports whether n is in the range.
-func (r Range) Contains(n int64) bool { return r.Low <= n && n <= r.High }
-
-// Bounds returns the values of an integer or timestamptz metadata column that a scan's conditions allow. Times are in Unix microseconds.
-func Bounds(env *function.Env, r fdw.Request, metadata string) Range {
-	bounds := Everything
-	for _, c := range r.Conditions {
-		if column := r.Table.Columns[c.Column]; Text(column.Options, "metadata") != metadata || column.Mod >= 0 { // a modifier rounds
-			continue
-		}
-		value := ext.RowOf(env.Format, []*vector.Vector{c.Value}, 0)[0]
-		if t, ok := value.(time.Time); ok && t.Year() < 10000 {
-			value = t.UnixMicro()
-		}
-		n, ok := value.(int64)
-		if !ok {
-			continue
-		}
-		switch c.Op { // an overflow only widens the range
-		case "=":
-			bounds = Range{max(bounds.Low, n), min(bounds.High, n)}
-		case ">":
-			bounds.Low = max(bounds.Low, n+1)
-		case ">=":
-			bounds.Low = max(bounds.Low, n)
-		case "<":
-			bounds.High = min(bounds.High, n-1)
-		case "<=":
-			bounds.High = min(bounds.High, n)
-		}
-	}
-	return bounds
 }

@@ -32,3 +32,9 @@ type wrapper struct{ *connector.Spec }
 func (wrapper) Explain(_ *function.Env, t *fdw.Table, _ bool) []fdw.Property {
 	return []fdw.Property{{Name: "Kafka Topic", Value: connector.Text(t.Options, "topic")}}
 }
+
+func (wrapper) Pushdown() (conditions, limit bool) { return true, false }
+
+func (wrapper) ExplainScan(_ *function.Env, r fdw.Request) []fdw.Property {
+	return connector.ExplainBounds(r, "partition", "offset", "timestamp")
+}

@@ -25,13 +25,17 @@ import (
 
 type fixture struct {
 	*nodetest.Node
-	t        *testing.T
+	t        testing.TB
 	cluster  *kfake.Cluster
 	producer *kgo.Client
 }
 
 func start(t *testing.T, options ...kfake.Opt) *fixture {
 	t.Parallel()
+	return setUp(t, options...)
+}
+
+func setUp(t testing.TB, options ...kfake.Opt) *fixture {
 	f := &fixture{Node: nodetest.Start(t, "datapunk.outbound_allow=127.0.0.1"), t: t,
 		cluster: kfake.MustCluster(append(options, kfake.SeedTopics(2, "events"))...)}
 	t.Cleanup(f.cluster.Close)

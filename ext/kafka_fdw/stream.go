@@ -35,12 +35,10 @@ func (wrapper) Stream(env *function.Env, request fdw.StreamRequest) (fdw.Stream,
 		r.Close()
 		return nil, connector.BadPosition(request.Position, "a list of PARTITION:OFFSET, such as 0:120,1:98")
 	}
-	return s, nil
+	return connector.Prefetch(s), nil
 }
 
 func (wrapper) DropStream(*function.Env, fdw.StreamRequest) error { return nil }
-
-func (*stream) Ack(context.Context, string) error { return nil }
 
 // parse reads PARTITION:OFFSET,...[@TOPIC_ID], and reports whether it is valid.
 func (s *stream) parse(position string) bool {
