@@ -1,0 +1,80 @@
+package http_fdw
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"datapunk/ext/connector"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
+)
+
+// The defaults of options.
+const (
+	defaultRetries   = 3
+	defaultRetryWait = 60 // seconds
+	defaultPages     = 10_000
+	defaultPageBytes = 32 << 20
+)
+
+var transientStatuses = []int{http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway,
+	http.StatusServiceUnavailable, http.StatusGatewayTimeout}
+
+type client struct{ connector.HTTP }
+
+func newClient(remote *connector.Remote, t *fdw.Table) (*client, error) {
+	c := &client{connector.HTTP{Remote: remote, MaxBytes: connector.Int(t.Options, "max_page_bytes", defaultPageBytes),
+		Header: withHeaders(http.Header{"Accept": {"application/json"}, "User-Agent": {"datapunk"}}, t.ServerOptions),
+		Secret: withHeaders(connector.BasicAuth(remote.Username, remote.Password), remote.Mapping)}}
+	if token := connector.Text(remote.Mapping, "token"); token != "" {
+		if c.Secret.Get("Authorization") != "" {
+			return nil, connector.Invalid("option \"token\" cannot be combined with \"username\" or an Authorization header")
+		}
+		c.Secret.Set("Authorization", "Bearer "+token)
+	}
+	if c.Origin, _ = url.Parse(connector.Text(t.ServerOptions, "url")); !c.Origin.IsAbs() && (len(c.Secret) > 0 || c.TLS != nil) {
+		return nil, connector.Invalid("credentials and certificates need option \"url\" on server \"%s\"", remote.Server.Name).
+			WithDetail("They are used only for the origin of that URL.")
+	}
+	return c, nil
+}
+
+// fetch gets a page, and retries transient failures.
+func (c *client) fetch(ctx context.Context, u *url.URL) (*http.Response, []byte, error) {
+	longest := time.Duration(connector.Int(c.Server.Options, "max_retry_wait", defaultRetryWait)) * time.Second
+	for attempt := 0; ; attempt++ {
+		response, body, err := c.Get(ctx, u.String())
+		transient, wait := pgerr.Is(err, pgerr.ConnectionFailure), min(time.Second/4<<attempt, longest)
+		if err == nil {
+			status := response.StatusCode
+			if status/100 == 2 {
+				return response, body, nil
+			}
+			err = pgerr.Newf(pgerr.FdwError, "server \"%s\" returned HTTP status %d %s", c.Server.Name, status, http.StatusText(status))
+			asked, ok := c.retryAfter(response.Header.Get("Retry-After"))
+			if transient = ok || slices.Contains(transientStatuses, status); ok {
+				wait = asked
+			}
+		}
+		switch {
+		case !transient || attempt == connector.Int(c.Server.Options, "retries", defaultRetries):
+			return nil, nil, err
+		case wait > longest:
+			return nil, nil, pgerr.Of(err).WithDetail("Its Retry-After of %v exceeds option max_retry_wait.", wait.Round(time.Second))
+		case !c.Host.Sleep(ctx, wait):
+			return nil, nil, context.Cause(ctx)
+		}
+	}
+}
+
+func (c *client) retryAfter(value string) (time.Duration, bool) {
+	if seconds, err := strconv.ParseFloat(value, 64); err == nil && seconds >= 0 {
+		return time.Duration(min(seconds, 1e9) * float64(time.Second)), true
+	}
+	at, err := http.ParseTime(value)
+	return max(at.Sub(c.Host.Now()), 0), err == nil
+}
