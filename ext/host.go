@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/catalog"
+	"datapunk/executor/spill"
 	"datapunk/ingest/files"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -112,6 +113,12 @@ type Session interface {
 	// OnCommit calls fn once the current transaction has committed, unless it was rolled back to an earlier savepoint. fn runs
 	// on another goroutine, when other sessions see the commit. It must not use the Session.
 	OnCommit(fn func())
+	// State returns the session's state of a name, which create makes on first use. It may be a Participant, and may keep the Session.
+	State(name string, create func() SessionState) SessionState
+	// Depth returns the number of open savepoints and subtransactions.
+	Depth() int
+	// Space returns work memory and temporary files under the session's limits. The caller has to close it.
+	Space() *spill.Space
 }
 
 // SessionOf returns the session in which a kernel runs.

@@ -26,11 +26,13 @@ import (
 //   - Scan is called each time the executor starts to read the table, with the needed columns and the conditions that compare a
 //     column with a value. To rescan, as for a correlated subquery, the executor closes the rows and calls Scan with the new values.
 //
-// A wrapper may also implement [ForeignExplainer] and [ForeignAnalyzer].
+// A wrapper may also implement [ForeignExplainer], [ForeignAnalyzer] and the other interfaces of package fdw: [fdw.Filterer] or
+// [fdw.SQLSource] for pushdown, [fdw.Importer], [fdw.Modifier], [fdw.Truncater] and [fdw.Streamer]. Connections and remote
+// transactions belong in a [Participant].
 //
 // A foreign table can be a partition or an inheritance child; a pruned one is not scanned. The executor supplies system columns.
-// Foreign tables are read-only and their rows are not locked. Writes and IMPORT FOREIGN SCHEMA fail with PostgreSQL's errors for a
-// wrapper that lacks them. To read the formats of COPY, use package executor/copyio, as ext/file_fdw does.
+// Writes and IMPORT FOREIGN SCHEMA fail with PostgreSQL's errors for a wrapper that lacks them.
+// To read the formats of COPY, use package executor/copyio, as ext/file_fdw does.
 type Wrapper = fdw.Wrapper
 
 // ForeignExplainer is called by EXPLAIN for each scan in the plan. Without it a Foreign Scan shows only its filter.

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/catalog"
@@ -8,6 +9,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
+	"datapunk/sql/fdw"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -68,4 +70,32 @@ func (x *Executor) mayBeForeign(u *logical.CreateTable) error {
 // keepsUnique tells a partitioned table with unique indexes, which foreign tables could not keep.
 func (x *Executor) keepsUnique(r *desc.Relation) bool {
 	return slices.ContainsFunc(r.Indexes, func(oid types.OID) bool { return x.Writer.Snapshot().Relation(oid).Index.Unique })
+}
+
+// foreignTruncations are the foreign tables of a TRUNCATE, by server.
+type foreignTruncations []*foreignTruncation
+
+type foreignTruncation struct {
+	wrapper fdw.Truncater
+	tables  []*fdw.Table
+}
+
+// add adds a relation if it is a foreign table.
+func (list *foreignTruncations) add(s catalog.Snapshot, r *desc.Relation) error {
+	if r.Source == nil {
+		return nil
+	}
+	w, t, err := fdw.Open(s, r)
+	truncater, ok := w.(fdw.Truncater)
+	if !ok {
+		return cmp.Or(err, catalog.Unwritable(s, r, "truncate"))
+	}
+	for _, f := range *list {
+		if f.tables[0].Server.OID == t.Server.OID {
+			f.tables = append(f.tables, t)
+			return nil
+		}
+	}
+	*list = append(*list, &foreignTruncation{truncater, []*fdw.Table{t}})
+	return nil
 }

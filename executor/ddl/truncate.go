@@ -3,7 +3,6 @@ package ddl
 import (
 	"slices"
 
-	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
 	"datapunk/catalog/privilege"
@@ -18,6 +17,7 @@ import (
 // truncate gives tables new, empty storages.
 func (x *Executor) truncate(u *logical.Truncate) error {
 	var list []*desc.Relation
+	var foreign foreignTruncations
 	chosen := map[types.OID]bool{}
 	add := func(oid types.OID, named bool) error {
 		if chosen[oid] {
@@ -36,7 +36,7 @@ func (x *Executor) truncate(u *logical.Truncate) error {
 		if rel == nil {
 			return pgerr.Newf(pgerr.UndefinedTable, "relation with OID %d does not exist", oid)
 		}
-		if err := catalog.Unwritable(x.Writer.Snapshot(), rel, "truncate"); err != nil {
+		if err := foreign.add(x.Writer.Snapshot(), rel); err != nil {
 			return err
 		}
 		list = append(list, rel)
@@ -97,6 +97,9 @@ func (x *Executor) truncate(u *logical.Truncate) error {
 	}
 	told := note.Truncation{Database: x.Writer.Snapshot().Database(), Cascade: u.Cascade, Restart: u.Restart}
 	for _, rel := range list {
+		if rel.Source != nil {
+			continue
+		}
 		if rel.Persistence == desc.Permanent {
 			told.Tables = append(told.Tables, rel.OID)
 		}
@@ -108,6 +111,11 @@ func (x *Executor) truncate(u *logical.Truncate) error {
 			if err := x.restart(rel.OID); err != nil {
 				return err
 			}
+		}
+	}
+	for _, f := range foreign {
+		if err := f.wrapper.Truncate(x.Env, f.tables, x.User, u.Cascade, u.Restart); err != nil {
+			return err
 		}
 	}
 	if told.Tables != nil {

@@ -23,7 +23,9 @@ type bulk struct {
 // startBulk tells whether the table and its indexes were made by this transaction and
 // are empty, and prepares to fill them.
 func (w *Writer) startBulk() {
-	w.bulk = nil
+	if w.bulk = nil; w.isForeign() {
+		return
+	}
 	fresh := w.env.Txn.Fresh(kv.StorageID(w.Table.Desc.Storage))
 	for _, x := range w.Table.Indexes {
 		fresh = w.env.Txn.Fresh(kv.StorageID(x.Desc.Storage)) && fresh && x.Later == nil && x.Excludes == nil

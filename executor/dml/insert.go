@@ -210,13 +210,16 @@ func (n *Insert) batch(b *vector.Batch) error {
 			return err
 		}
 	}
-	return nil
+	return n.targets.flush()
 }
 
 // row inserts row i of the new ones.
 func (n *Insert) row(i int) error {
 	t, err := n.targets.place(n.cols, i)
 	if err != nil {
+		return err
+	}
+	if err := n.targets.flushFor(t); err != nil {
 		return err
 	}
 	cols := t.member.In(n.cols, i)
@@ -229,6 +232,9 @@ func (n *Insert) row(i int) error {
 	// In the partitions below the named table a row belongs by the way it came.
 	if err := n.targets.named.belongs(n.cols, i); err != nil {
 		return err
+	}
+	if t.isForeign() {
+		return n.insertForeign(t, cols, i)
 	}
 	if n.conflict != nil {
 		return n.upsert(t, cols, i)
@@ -261,6 +267,9 @@ func (w *Writer) count(inserted, updated int64) {
 
 // counted tells the statistics what became of rows.
 func (w *Writer) counted(inserted, updated, deleted int64) {
+	if w.isForeign() {
+		return
+	}
 	w.env.Session.RowCount(w.Table.Desc.Storage, inserted, updated, deleted)
 	c := w.tally.Now()
 	c.Inserted += inserted

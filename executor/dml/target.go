@@ -22,6 +22,7 @@ type targets struct {
 	list    map[types.OID]*target
 	// inserted and updated are what row-level security asks of new rows, by the named table's columns.
 	inserted, updated *guards
+	queued            []*foreignWriter // those with rows to flush
 }
 
 // target is one of them. Its columns may have other numbers than the named table's.
@@ -30,6 +31,7 @@ type target struct {
 	member   *table.Member
 	within   *table.Route       // of a partition: whether a row belongs there, else nil
 	arbiters map[types.OID]bool // of ON CONFLICT
+	foreign  *foreignWriter     // of a foreign table, from its first row on
 }
 
 func newTargets(env *op.Env, catalog Catalog, named *Writer) (*targets, error) {
@@ -56,7 +58,7 @@ func (t *targets) add(w *Writer, m *table.Member) (*target, error) {
 	out := &target{Writer: w, member: m}
 	t.list[m.Desc.OID] = out
 	var err error
-	if m.Desc.Bound != nil {
+	if m.Desc.Bound != nil && !w.isForeign() {
 		out.within, err = table.NewRoute(t.catalog, m.Desc, t.env.Env, t.env.Session.Stored)
 	}
 	return out, err
@@ -95,6 +97,9 @@ func (t *target) admit(cols []*vector.Vector, i int, asked *guards) error {
 			return err
 		}
 	}
+	if t.isForeign() { // its source enforces the constraints
+		return nil
+	}
 	return t.check(cols, i)
 }
 
@@ -129,6 +134,10 @@ func (t *targets) put(named []*vector.Vector, i int, tables *transition) (*targe
 	to, err := t.place(named, i)
 	if err != nil {
 		return nil, nil, err
+	}
+	if to.isForeign() {
+		return nil, nil, pgerr.Newf(pgerr.FeatureNotSupported, "cannot execute MERGE on relation \"%s\"", to.Table.Desc.Name).
+			WithDetail("This operation is not supported for foreign tables.")
 	}
 	cols := to.member.In(named, i)
 	if skip, err := to.beforeInsert(cols, i); skip || err != nil {

@@ -52,6 +52,8 @@ type Change struct {
 	one            vector.Batch
 	key            []byte
 	brief          bool
+	source         plan.Node     // of in
+	foreign        *foreignInput // see foreignInput
 }
 
 // NewUpdate opens an update.
@@ -91,7 +93,8 @@ func newChange(env *op.Env, input plan.Node, mark int, old []plan.Column, change
 	if err != nil {
 		return nil, err
 	}
-	c := &Change{env: env, in: in, writer: w, change: change, input: input.Output(), mark: -1, tableoid: -1, layout: plan.Layout(input.Output())}
+	c := &Change{env: env, in: in, source: input, writer: w, change: change, input: input.Output(), mark: -1, tableoid: -1,
+		layout: plan.Layout(input.Output())}
 	for i, col := range c.input {
 		if int(col.ID) == mark {
 			c.mark = i
@@ -185,6 +188,9 @@ func (c *Change) Next(int) (*vector.Batch, error) {
 				return nil, err
 			}
 		}
+		if err := c.targets.flush(); err != nil {
+			return nil, err
+		}
 		if err := c.env.Interrupt(); err != nil {
 			return nil, err
 		}
@@ -217,6 +223,9 @@ func (c *Change) row(b *vector.Batch, i int) error {
 	}
 	if b.Cols[c.mark].Null(i) {
 		return nil
+	}
+	if oid := table.ForeignMarked(b.Cols[c.mark].Bytes(i)); oid != 0 {
+		return c.changeForeign(oid, table.Constants(b, i))
 	}
 	// The input row as constants: one row of it may be replaced by the latest.
 	var row *vector.Batch
@@ -605,7 +614,16 @@ func (c *Change) move(from *target, row *vector.Batch, h held, old, fresh []*vec
 	if skip {
 		return nil, from.wentAway(old, 0)
 	}
-	if _, err := to.insert(cols, 0, nil, false); err != nil {
+	if to.isForeign() {
+		if c.merges {
+			return nil, pgerr.Unsupported("moving a row to foreign table \"%s\" by MERGE", to.Table.Desc.Name)
+		}
+		if cols, err = c.moveToForeign(to, cols); err != nil {
+			return nil, err
+		} else if cols == nil {
+			return nil, from.wentAway(old, 0)
+		}
+	} else if _, err := to.insert(cols, 0, nil, false); err != nil {
 		return nil, err
 	}
 	if c.tableoid >= 0 {

@@ -8,7 +8,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
-	"datapunk/types"
+	"datapunk/sql/fdw"
 	"datapunk/types/vector"
 )
 
@@ -114,7 +114,7 @@ func (f *File) Open() error {
 		if err != nil {
 			break // it comes when a row is looked at
 		}
-		if v = as(v, f.node.Rows.Columns[t.Column].Type); v != nil {
+		if v = fdw.ValueAs(v, f.node.Rows.Columns[t.Column].Type); v != nil {
 			f.conditions = append(f.conditions, format.Condition{Column: t.Column, Op: t.Op, Value: v})
 		}
 	}
@@ -131,36 +131,6 @@ func arguments(list []*eval.Eval) ([]*vector.Vector, error) {
 		}
 	}
 	return values, nil
-}
-
-// as is a value as one of a column's type, or nil if it is none: a null, which nothing equals, too.
-func as(v *vector.Vector, t *types.Type) *vector.Vector {
-	if v.Null(0) {
-		return nil
-	}
-	if v.Type.Phys == t.Phys && v.Type.Root() == t.Root() {
-		return vector.NewConst(v, 0)
-	}
-	var n int64
-	switch v.Type {
-	case types.Int2:
-		n = int64(vector.Of[int16](v)[0])
-	case types.Int4:
-		n = int64(vector.Of[int32](v)[0])
-	case types.Int8:
-		n = vector.Of[int64](v)[0]
-	default:
-		return nil
-	}
-	switch {
-	case t == types.Int8:
-		return vector.Value(t, n)
-	case t == types.Int4 && n == int64(int32(n)):
-		return vector.Value(t, int32(n))
-	case t == types.Int2 && n == int64(int16(n)):
-		return vector.Value(t, int16(n))
-	}
-	return nil
 }
 
 // batchValues bounds the batches of very wide files.

@@ -1,24 +1,24 @@
 package scan
 
 import (
+	"slices"
+
 	"datapunk/catalog"
 	"datapunk/executor/op"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
+	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
-	"datapunk/types"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
 // Foreign reads a foreign table through its wrapper, and rechecks all conditions.
 type Foreign struct {
-	env     *op.Env
-	node    *plan.ForeignScan
-	wrapper fdw.Wrapper
-	request fdw.Request
-	pushed  []*eval.Eval // the values of node.Pushed
-	filter  []*eval.Eval
+	env      *op.Env
+	node     *plan.ForeignScan
+	defaults func(int16, *vector.Vector, int) (bool, error)
+	values   map[expr.Expr]*eval.Eval // of node.Pushed and node.Limit
+	filter   []*eval.Eval
 	// constants has the value of each output that is a system column or a row mark, and nil for the others.
 	constants []*vector.Vector
 	batch     *vector.Batch
@@ -29,65 +29,39 @@ type Foreign struct {
 }
 
 // NewForeign returns a scan of a foreign table.
-func NewForeign(env *op.Env, node *plan.ForeignScan, snapshot catalog.Snapshot) (*Foreign, error) {
-	w, t, err := fdw.Open(snapshot, node.Table)
-	if err != nil {
-		return nil, err
-	}
-	f := &Foreign{env: env, node: node, wrapper: w, request: fdw.Request{Table: t, User: env.Env.Names.CurrentUserOID()}, batch: op.NewBatch(node.Out, 1),
-		constants: make([]*vector.Vector, len(node.Out))}
-	f.request.Default = foreignDefaults(env, snapshot, node.Table)
+func NewForeign(env *op.Env, node *plan.ForeignScan, snapshot catalog.Snapshot) (f *Foreign, err error) {
+	f = &Foreign{env: env, node: node, defaults: foreignDefaults(env, snapshot, node.Table), batch: op.NewBatch(node.Out, 1),
+		constants: make([]*vector.Vector, len(node.Out)), values: map[expr.Expr]*eval.Eval{}}
 	for i, c := range node.Out {
-		switch {
-		case i >= len(node.Numbers):
+		if i >= len(node.Numbers) {
 			f.constants[i] = vector.NullConst(c.T)
-		case node.Numbers[i] > 0:
-			f.request.Columns = append(f.request.Columns, t.Index(node.Numbers[i]))
-		default:
-			if f.constants[i], err = f.systemColumn(c.T); err != nil {
-				return nil, err
-			}
+		} else if node.Numbers[i] < 0 {
+			f.constants[i] = node.SystemValue(c.T).Value
 		}
 	}
+	values := slices.Clone(node.Limit)
 	for _, p := range node.Pushed {
-		value, err := eval.Compile(p.Value, nil, env.Env)
-		if err != nil {
+		values = append(values, p.Value)
+	}
+	for _, e := range values {
+		if f.values[e], err = eval.Compile(e, nil, env.Env); err != nil {
 			return nil, err
 		}
-		f.pushed = append(f.pushed, value)
 	}
 	f.filter, err = op.Compile(node.Filter, plan.Layout(node.Out), env)
 	return f, err
-}
-
-// systemColumn returns the value of the system column of a type. All but tableoid are invalid IDs.
-func (f *Foreign) systemColumn(t *types.Type) (*vector.Vector, error) {
-	text := "0"
-	switch t {
-	case types.Oid:
-		return vector.Value(t, int64(f.node.Table.OID)), nil
-	case types.Tid:
-		text = "(4294967295,0)"
-	}
-	v := vector.New(t, 1)
-	return v, format.ParseText(f.env.Format, t, -1, text, v, 0)
 }
 
 // Open starts or restarts the scan with the current values of parameters.
 func (f *Foreign) Open() error {
 	f.Close()
 	f.pending = nil
-	r := f.request
-	for i, p := range f.node.Pushed {
-		v, err := f.pushed[i].Value()
-		if err != nil {
-			break // the filter raises it if a row gets that far
-		}
-		if v = as(v, r.Table.Columns[p.Column].Type); v != nil {
-			r.Conditions = append(r.Conditions, fdw.Condition{Column: p.Column, Op: p.Op, Value: v})
-		}
-	}
-	rows, err := f.wrapper.Scan(f.env.Env.Env, r)
+	r := f.node.Request(func(e expr.Expr) (*vector.Vector, bool) {
+		v, err := f.values[e].Value()
+		return v, err == nil
+	})
+	r.Default = f.defaults
+	rows, err := f.node.Wrapper.Scan(f.env.Env.Env, r)
 	if err == nil {
 		f.rows = rows
 	}

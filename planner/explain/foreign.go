@@ -22,7 +22,7 @@ func (m *maker) foreignScan(n *Node, x *plan.ForeignScan) {
 	if x.Explain == nil {
 		return
 	}
-	for _, p := range x.Explain(m.options.Costs) {
+	for _, p := range x.Explain(x, m.options.Costs) {
 		text := fmt.Sprint(p.Value)
 		if p.Unit != "" {
 			text += " " + p.Unit

@@ -53,7 +53,7 @@ func Expressions(n Node, fn func(expr.Expr)) {
 		}
 		all(n.Filter)
 	case *ForeignScan:
-		all(n.Filter)
+		n.expressions(fn)
 	case *FileScan:
 		all(n.Rows.Args)
 		all(n.Filter)

@@ -62,7 +62,7 @@ func (s *Search) change(q *logical.Query) (plan.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.childrenWritable(q.Command, c.Table, node); err != nil {
+	if err := s.foreignTargets(q.Command, c.Table, node, ofCursor); err != nil {
 		return nil, err
 	}
 	mark, ok := s.mark(node, c.Table)

@@ -69,7 +69,7 @@ func (s *Search) found(items []logical.FromItem, conds []expr.Expr) (best, error
 	}
 	for _, item := range leaves {
 		if f, ok := item.(*logical.TableRef); ok && f.Relation.Source != nil { // even if no row of it is wanted
-			if err := s.foreignTable(f.Relation).err; err != nil {
+			if err := s.foreignRef(f).err; err != nil {
 				return best{}, err
 			}
 		}
@@ -577,6 +577,7 @@ func (s *Search) source(r *relation) (plan.Node, error) {
 		}
 		return s.table(f, r.conds)
 	case *logical.SubqueryRef:
+		s.barriers = s.barriers || f.Barrier
 		q, rest, tried := s.narrowTrying(f, r.conds)
 		node, err := s.query(s.locking(q))
 		if err != nil {

@@ -129,6 +129,8 @@ func (s *Search) seeks(node plan.Node, outer map[expr.ColumnID]bool) bool {
 		switch n := n.(type) {
 		case *plan.Scan:
 			found = found || seeksOuter(n, outer)
+		case *plan.ForeignScan:
+			found = found || seeksRemote(n, outer)
 		case *plan.SystemScan:
 			found = found || s.usesOuter(n, outer)
 		}

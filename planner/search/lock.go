@@ -59,6 +59,9 @@ func (s *Search) lockRows(q *logical.Query, node plan.Node) (plan.Node, error) {
 			if !here[t] {
 				continue // a subquery locks it
 			}
+			if s.foreign != nil {
+				lockForeign(node, t, k)
+			}
 			mark, ok := s.mark(node, t)
 			if !ok {
 				continue
@@ -119,7 +122,7 @@ func (s *Search) direct(item logical.FromItem, tables map[*logical.TableRef]bool
 func (s *Search) mark(node plan.Node, t *logical.TableRef) (expr.ColumnID, bool) {
 	var id expr.ColumnID
 	plan.Walk(node, func(n plan.Node) {
-		if scan, ok := n.(*plan.ForeignScan); ok && scan.Of == t { // all inputs of an Append have the same columns
+		if scan, ok := n.(*plan.ForeignScan); ok && (scan.Of == t || scan.Ref == t && scan.Target) { // all inputs of an Append have the same columns
 			if len(scan.Out) == len(scan.Numbers) {
 				if id == 0 {
 					id = s.newID()

@@ -141,6 +141,7 @@ type Search struct {
 	named       map[plan.Node][]string      // namesOf, kept
 	rel         baseRel                     // whose paths are being collected
 	foreign     map[types.OID]*foreignTable // cache of foreignTable
+	barriers    bool                        // the statement has a security barrier, or row policies on foreign rows
 	leading     *hint.Hint                  // if the statement has all of its relations
 }
 

@@ -123,6 +123,9 @@ func Reopenable(p *plan.Plan) bool {
 	}
 	var each func(n plan.Node) bool
 	each = func(n plan.Node) bool {
+		if insert, ok := n.(*plan.Insert); ok && insert.Change.Table.Relation.Source != nil {
+			return false
+		}
 		switch n.(type) {
 		case *plan.Scan, *plan.RowKeys, *plan.Result, *plan.Values, *plan.Project, *plan.Filter, *plan.Limit, *plan.Insert, *plan.Update, *plan.Delete,
 			*plan.LockRows, *plan.Sort, *plan.Join, *plan.Aggregate, *plan.Nearest:

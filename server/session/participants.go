@@ -54,6 +54,12 @@ func init() { // not an initializer, since the callbacks refer back to the list
 				}
 			},
 		},
+		{ // Extensions commit remote transactions, so they follow all others who may fail.
+			preCommit:  func(s *Session, ctx context.Context) error { return s.extensions().preCommit(ctx) },
+			end:        func(s *Session) { s.extensions().rollbackTo(wholeTxn) },
+			rollbackTo: func(s *Session, sp *savepoint) { s.extensions().rollbackTo(sp.index) },
+			release:    func(s *Session, sp *savepoint) { s.extensions().release(sp.index) },
+		},
 		{ // Large object descriptors.
 			closeViews: func(s *Session, since int) { s.largeObjects.RollbackTo(since) },
 			release:    func(s *Session, _ *savepoint) { s.largeObjects.Release(len(s.savepoints)) },

@@ -242,7 +242,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 		Routines: &a.routines, Large: &s.largeObjects, Files: &a.files, Search: &a.search, Storage: &a.storage,
 		Replication: &s.replication, Aside: e.Aside}
 	if e.Host != nil {
-		s.env.Session = extSession{s}
+		s.env.Session = &extensions{extSession: extSession{s}}
 	}
 	s.format.Notice, s.format.Decode, s.format.Interrupt = s.heard.add, fromEncoding, s.env.Interrupt
 	s.vars.Init(f, e.Configuration, e.Zone, user)
@@ -424,6 +424,7 @@ var clientLevels = []string{"debug5", "debug4", "debug3", "debug2", "debug1", "l
 // may have left anything behind: each step is made though one before it fails.
 func (s *Session) Close() {
 	defer s.leave()
+	defer s.extensions().close()
 	defer s.end()
 	defer s.forgetTemporary()
 	defer s.end()
@@ -623,6 +624,7 @@ func (s *Session) fail(ctx context.Context, err error) error {
 			s.writer = nil
 			s.vars.Rollback()
 		}
+		s.extensions().rollbackTo(len(s.savepoints) - 1)
 	} else {
 		s.closePortals()
 		s.end()

@@ -45,6 +45,9 @@ func (s *Session) leaveTransaction(ctx context.Context, name string) error {
 	if err := s.checks.PreCommit(); err != nil {
 		return err
 	}
+	if err := s.extensions().prePrepare(); err != nil {
+		return err
+	}
 	if err := s.replication.PreCommit(ctx); err != nil {
 		return err
 	}

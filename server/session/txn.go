@@ -32,6 +32,7 @@ type txnState struct {
 // savepoint holds the state of the store and of each participant.
 type savepoint struct {
 	name     string
+	index    int // in savepoints
 	mark     kv.Savepoint
 	readOnly bool
 	writes   int              // of the catalog writer
@@ -202,7 +203,7 @@ func (s *Session) closeViews(since int) {
 
 // mark creates a savepoint.
 func (s *Session) mark(name string) {
-	s.savepoints = append(s.savepoints, savepoint{name: name, mark: s.txn.Savepoint(), readOnly: s.readOnly})
+	s.savepoints = append(s.savepoints, savepoint{name: name, index: len(s.savepoints), mark: s.txn.Savepoint(), readOnly: s.readOnly})
 	for _, p := range participants {
 		if p.savepoint != nil {
 			p.savepoint(s, &s.savepoints[len(s.savepoints)-1])

@@ -113,6 +113,9 @@ func (s *Session) definition(ctx context.Context, sql string, st *parser.Stateme
 	if n := st.Node.GetCreateSchemaStmt(); n != nil && len(n.SchemaElts) > 0 {
 		return s.createSchema(ctx, sql, n)
 	}
+	if n := st.Node.GetImportForeignSchemaStmt(); n != nil {
+		return ddlbind.ImportTag, s.importSchema(ctx, sql, n)
+	}
 	change, err := s.define(ctx, sql, st.Node)
 	if err != nil {
 		if st.Node.GetCreateFunctionStmt() != nil {

@@ -394,9 +394,6 @@ func (o operators) Member(table *desc.Relation) (*logical.Change, []plan.IndexEx
 	if err != nil {
 		return nil, nil, err
 	}
-	if err := catalog.Unwritable(snapshot, table, "insert into"); err != nil {
-		return nil, nil, err
-	}
 	b := o.s.binder("", snapshot, nil, false)
 	b.Inline = true
 	change, err := b.Member(table)

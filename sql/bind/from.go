@@ -143,7 +143,7 @@ func (b *Binder) tableRef(q *query, rel *desc.Relation, n *pg.RangeVar) (*logica
 	if rel.Persistence == desc.Temp && rel.Schema != b.TempSchema && b.Inline {
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot access temporary tables of other sessions")
 	}
-	t := &logical.TableRef{Relation: rel, Alias: rel.Name, Only: n != nil && !n.Inh}
+	t := &logical.TableRef{Relation: rel, Alias: rel.Name, Only: n != nil && !n.Inh, User: b.User}
 	var aliases []string
 	if n != nil && n.Alias != nil {
 		t.Alias, t.Aliased = n.Alias.Aliasname, true

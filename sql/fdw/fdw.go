@@ -25,6 +25,15 @@ type Explainer interface {
 	Explain(env *function.Env, t *Table, costs bool) []Property
 }
 
+// Filterer is an optional interface of a Wrapper that uses Request.Conditions or Request.Limit.
+type Filterer interface {
+	// Pushdown reports which of them it uses, for datapunk.fdw_capabilities.
+	Pushdown() (conditions, limit bool)
+	// ExplainScan returns further lines for EXPLAIN: what the source is asked, and as "Not Pushed Down" which conditions are ignored
+	// and why. The Value of a condition is nil if it is only known at run time; such a Limit is 0.
+	ExplainScan(env *function.Env, r Request) []Property
+}
+
 // Analyzer is an optional interface of a Wrapper.
 type Analyzer interface {
 	// Analyze reports whether a table may be sampled by a full scan, and returns its size.
@@ -63,12 +72,15 @@ type Estimate struct {
 // Request describes a scan.
 type Request struct {
 	Table *Table
-	// User is the role whose user mapping applies.
+	// User is the role whose user mapping applies: the current role, the owner of a view, or for ANALYZE that of the table.
 	User types.OID
 	// Columns are the columns that the statement needs, as indexes into Table.Columns. There may be none.
 	Columns []int
 	// Conditions may be used to skip rows, or ignored: the executor rechecks them all.
 	Conditions []Condition
+	// Limit, if not 0, is how many rows that meet all Conditions the statement reads at most. A scan that applies them all exactly may
+	// end there; others can take it as a batch size.
+	Limit int64
 	// Default evaluates the default of the column with this number into row i of out. It reports whether the column has one.
 	// For ANALYZE it stores null.
 	Default func(number int16, out *vector.Vector, i int) (bool, error)
@@ -86,4 +98,34 @@ type Property struct {
 	Name  string
 	Value any    // a string or an int64
 	Unit  string // follows the value in the text format
+}
+
+// ValueAs returns a value as one of a column's type, or nil if it is null or the type has no equal value.
+func ValueAs(v *vector.Vector, t *types.Type) *vector.Vector {
+	if v.Null(0) {
+		return nil
+	}
+	if v.Type.Phys == t.Phys && v.Type.Root() == t.Root() {
+		return vector.NewConst(v, 0)
+	}
+	var n int64
+	switch v.Type {
+	case types.Int2:
+		n = int64(vector.Of[int16](v)[0])
+	case types.Int4:
+		n = int64(vector.Of[int32](v)[0])
+	case types.Int8:
+		n = vector.Of[int64](v)[0]
+	default:
+		return nil
+	}
+	switch {
+	case t == types.Int8:
+		return vector.Value(t, n)
+	case t == types.Int4 && n == int64(int32(n)):
+		return vector.Value(t, int32(n))
+	case t == types.Int2 && n == int64(int16(n)):
+		return vector.Value(t, int16(n))
+	}
+	return nil
 }

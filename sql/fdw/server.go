@@ -1,6 +1,8 @@
 package fdw
 
 import (
+	"slices"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/sql/function"
@@ -34,6 +36,14 @@ func (s *Server) Mapping(role types.OID) (options Options, found bool) {
 	return options, found
 }
 
+// MappedRole returns the role whose mapping Mapping returns, 0 for PUBLIC.
+func (s *Server) MappedRole(role types.OID) types.OID {
+	if _, own := s.mappings[role]; own {
+		return role
+	}
+	return 0
+}
+
 // Importer is an optional interface of a Wrapper, for IMPORT FOREIGN SCHEMA.
 type Importer interface {
 	// Import returns CREATE FOREIGN TABLE statements with unqualified table names. The server runs them in the local schema.
@@ -48,4 +58,9 @@ type ImportRequest struct {
 	Options Options
 	// LimitTo and Except are the lists of the statement. The server filters the result by them too.
 	LimitTo, Except []string
+}
+
+// Wants reports whether LimitTo and Except admit a table.
+func (r ImportRequest) Wants(table string) bool {
+	return (r.LimitTo == nil || slices.Contains(r.LimitTo, table)) && !slices.Contains(r.Except, table)
 }

@@ -6,13 +6,17 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
 	"datapunk/types"
 )
 
 // Table describes a foreign table. It is immutable.
 type Table struct {
 	Name    string
+	Schema  string
+	Owner   types.OID
 	Columns []Column // without dropped ones
 	// Options are those of the table, and the others those of its server and wrapper.
 	Options, ServerOptions, WrapperOptions Options
@@ -53,6 +57,14 @@ func (list Options) Get(name string) (string, bool) {
 	return "", false
 }
 
+// Or returns the value of an option, or otherwise if it is not set.
+func (list Options) Or(name, otherwise string) string {
+	if value, ok := list.Get(name); ok {
+		return value
+	}
+	return otherwise
+}
+
 // ParseOptions converts the catalog's name=value form.
 func ParseOptions(stored []string) (list Options) {
 	for _, s := range stored {
@@ -69,22 +81,32 @@ var handlers = map[symbol]Wrapper{}
 // Register associates a wrapper with the symbol of its handler function. ext.Register calls it before any node starts.
 func Register(library, handler string, w Wrapper) { handlers[symbol{library, handler}] = w }
 
+// Handler returns the implementation of a wrapper.
+func Handler(s catalog.Snapshot, def *desc.ForeignWrapper) (Wrapper, error) {
+	if def.Handler == 0 {
+		return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "foreign-data wrapper \"%s\" has no handler", def.Name)
+	}
+	if f, ok := s.Get(desc.ClassProc, def.Handler).(*desc.Function); ok {
+		if w := handlers[symbol{strings.TrimSuffix(strings.TrimPrefix(f.Library, "$libdir/"), ".so"), f.Source}]; w != nil {
+			return w, nil
+		}
+	}
+	return nil, pgerr.Newf(pgerr.UndefinedFunction, "the handler of foreign-data wrapper \"%s\" is not built into this server", def.Name).
+		WithHint("Run a server that includes the wrapper's extension, or choose another HANDLER.")
+}
+
 // Open returns the wrapper and the description of a foreign table.
 func Open(s catalog.Snapshot, r *desc.Relation) (Wrapper, *Table, error) {
-	if err := catalog.Unreachable(s, r); err != nil {
+	server, def := catalog.WrapperOf(s, r.Source.Server)
+	w, err := Handler(s, def)
+	if err != nil {
 		return nil, nil, err
 	}
-	server, def := catalog.WrapperOf(s, r.Source.Server)
-	var w Wrapper
-	if f, ok := s.Get(desc.ClassProc, def.Handler).(*desc.Function); ok {
-		w = handlers[symbol{strings.TrimSuffix(strings.TrimPrefix(f.Library, "$libdir/"), ".so"), f.Source}]
-	}
-	if w == nil {
-		return nil, nil, pgerr.Newf(pgerr.UndefinedFunction, "the handler of foreign-data wrapper \"%s\" is not built into this server", def.Name).
-			WithHint("Run a server that includes the wrapper's extension, or choose another HANDLER.")
-	}
-	t := &Table{Name: r.Name, Options: ParseOptions(r.Source.Options), ServerOptions: ParseOptions(server.Options),
+	t := &Table{Name: r.Name, Owner: r.Owner, Options: ParseOptions(r.Source.Options), ServerOptions: ParseOptions(server.Options),
 		WrapperOptions: ParseOptions(def.Options), Server: DescribeServer(s, server)}
+	if schema := s.Schema(r.Schema); schema != nil {
+		t.Schema = schema.Name
+	}
 	for i := range r.Columns {
 		if c := &r.Columns[i]; !c.Dropped {
 			t.Columns = append(t.Columns, Column{Name: c.Name, Number: int16(i + 1), Type: s.Type(c.Type), Mod: c.Mod,
@@ -95,4 +117,12 @@ func Open(s catalog.Snapshot, r *desc.Relation) (Wrapper, *Table, error) {
 		t.AnalyzedRows, t.AnalyzedBytes = stats.Rows, stats.Bytes
 	}
 	return w, t, nil
+}
+
+// CheckUnrestricted fails if the session does not trust foreign tables, as in pg_dump (restrict_nonsystem_relation_kind).
+func CheckUnrestricted(env *function.Env) error {
+	if env != nil && env.Session != nil && strings.Contains(knob.RestrictNonsystemRelationKind.In(env.Settings), "foreign-table") {
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "access to non-system foreign table is restricted")
+	}
+	return nil
 }

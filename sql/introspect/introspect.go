@@ -10,6 +10,7 @@ import (
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
+	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -168,7 +169,13 @@ func (n Inspector) Updatable(relation types.OID, column int16, triggers bool) (i
 	other := func(rel *desc.Relation) (int32, error) {
 		switch {
 		case rel.Source != nil:
-			return 0, catalog.Unreachable(snapshot, rel)
+			var mask int32
+			for i, command := range []fdw.Command{fdw.Update, fdw.Insert, fdw.Delete} {
+				if _, _, err := fdw.OpenModifier(snapshot, rel, command); err == nil {
+					mask |= 4 << i
+				}
+			}
+			return mask, catalog.Unreachable(snapshot, rel)
 		case rel.Kind != desc.Table:
 			return 0, nil
 		}

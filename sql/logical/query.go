@@ -291,6 +291,8 @@ type TableRef struct {
 	// the role that they are for, 0 if there are none.
 	Secure []expr.Expr
 	Reader types.OID
+	// User is the role whose privileges and user mapping apply: the current one, or the owner of a view.
+	User types.OID
 }
 
 // Sample is TABLESAMPLE: a share of the blocks or of the rows, or so many rows as an extension's method says.

@@ -29,6 +29,8 @@ func CommandTag(node *pg.Node) string {
 		return "CREATE " + word
 	}
 	switch n := node.Node.(type) {
+	case *pg.Node_ImportForeignSchemaStmt:
+		return ImportTag
 	case *pg.Node_ReindexStmt:
 		return "REINDEX"
 	case *pg.Node_CreateTableAsStmt:

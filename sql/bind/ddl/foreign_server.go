@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
 	"datapunk/sql/logical"
 	"datapunk/types"
 
@@ -182,25 +183,42 @@ func (b *Binder) mapUser(do string, user *pg.RoleSpec, server string, options []
 	return m, err
 }
 
-// importSchema checks IMPORT FOREIGN SCHEMA and rejects it: no wrapper supports it.
-func (b *Binder) importSchema(n *pg.ImportForeignSchemaStmt) (logical.Utility, error) {
+// ImportTag is the command tag of IMPORT FOREIGN SCHEMA.
+const ImportTag = "IMPORT FOREIGN SCHEMA"
+
+// ImportSchema checks IMPORT FOREIGN SCHEMA and returns what to ask of which wrapper.
+func (b *Binder) ImportSchema(n *pg.ImportForeignSchemaStmt) (_ fdw.Importer, r fdw.ImportRequest, err error) {
 	id, err := b.plainNamed(desc.ClassForeignServer, n.ServerName)
 	if err == nil {
 		err = b.checkForeignUsage(id)
 	}
 	if err != nil {
-		return nil, err
+		return nil, r, err
 	}
 	into, err := b.LookupSchema(n.LocalSchema, -1)
 	if err != nil {
-		return nil, err
+		return nil, r, err
 	}
 	if err := privilege.Schema(b.Catalog.Schema(into)).Allows(b.Catalog, b.User, desc.Create); err != nil {
-		return nil, err
+		return nil, r, err
 	}
-	_, w := catalog.WrapperOf(b.Catalog, id.OID)
-	if w.Handler != 0 {
-		return nil, pgerr.Newf(pgerr.FdwNoSchemas, "foreign-data wrapper \"%s\" does not support IMPORT FOREIGN SCHEMA", w.Name)
+	server, def := catalog.WrapperOf(b.Catalog, id.OID)
+	w, err := fdw.Handler(b.Catalog, def)
+	if err != nil {
+		return nil, r, err
 	}
-	return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "foreign-data wrapper \"%s\" has no handler", w.Name)
+	importer, ok := w.(fdw.Importer)
+	if !ok {
+		return nil, r, pgerr.Newf(pgerr.FdwNoSchemas, "foreign-data wrapper \"%s\" does not support IMPORT FOREIGN SCHEMA", def.Name)
+	}
+	options, err := genericOptions(nil, n.Options)
+	r = fdw.ImportRequest{Server: fdw.DescribeServer(b.Catalog, server), User: b.User, Schema: n.RemoteSchema, Options: fdw.ParseOptions(options)}
+	list := &r.LimitTo
+	if n.ListType == pg.ImportForeignSchemaType_FDW_IMPORT_SCHEMA_EXCEPT {
+		list = &r.Except
+	}
+	for _, table := range n.TableList {
+		*list = append(*list, table.GetRangeVar().Relname)
+	}
+	return importer, r, err
 }

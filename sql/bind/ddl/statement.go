@@ -81,8 +81,6 @@ func (b *Binder) Bind(node *pg.Node) (logical.Utility, error) {
 		return b.mapUser("DROP", m.User, m.Servername, nil, m.MissingOk, false)
 	case *pg.Node_CreateForeignTableStmt:
 		return b.createForeignTable(n.CreateForeignTableStmt)
-	case *pg.Node_ImportForeignSchemaStmt:
-		return b.importSchema(n.ImportForeignSchemaStmt)
 	case *pg.Node_CreateTableSpaceStmt:
 		return b.createTablespace(n.CreateTableSpaceStmt)
 	case *pg.Node_AlterTableSpaceOptionsStmt:

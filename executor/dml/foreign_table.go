@@ -1,0 +1,226 @@
+package dml
+
+import (
+	"fmt"
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
+	"datapunk/planner/plan"
+	"datapunk/sql/fdw"
+	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// foreignWriter writes the rows of one statement to a foreign table. Rows that nothing reads back are queued until the end of
+// their input batch, or until a trigger could look for them.
+type foreignWriter struct {
+	fdw.Modification
+	request fdw.ModifyRequest
+	queued  bool
+	row     []*vector.Vector
+}
+
+func (w *Writer) isForeign() bool { return w.Table.Desc.Source != nil }
+
+// has reports whether there is a trigger of a kind.
+func (t *triggers) has(kind desc.Fires) bool {
+	return t != nil && slices.ContainsFunc(t.list, func(one *trigger) bool { return one.On(kind) })
+}
+
+var foreignCommands = map[desc.Fires]fdw.Command{desc.OnInsert: fdw.Insert, desc.OnUpdate: fdw.Update, desc.OnDelete: fdw.Delete}
+
+func (t *targets) openForeign(to *target, event desc.Fires) (*foreignWriter, error) {
+	change, command := t.named.change, foreignCommands[event]
+	modifier, table, err := fdw.OpenModifier(t.catalog, to.Table.Desc, command)
+	if err != nil {
+		return nil, err
+	}
+	r := fdw.ModifyRequest{Table: table, User: change.Table.User, Command: command, DoNothing: change.Conflict != nil}
+	r.Returning = len(change.Returning) > 0 || to.fires.has(desc.ForRow|event) ||
+		slices.ContainsFunc(change.Checks, func(c logical.CheckExpr) bool { return c.View != nil })
+	all := event == desc.OnInsert || to.fires.has(desc.ForRow|desc.Before|event)
+	for k, c := range table.Columns {
+		assigned := func(n int16) bool { return to.member.Number(n) == c.Number }
+		if event != desc.OnDelete && (all || c.Generated || slices.ContainsFunc(change.Columns, assigned)) {
+			r.Columns = append(r.Columns, k)
+		}
+	}
+	m, err := modifier.Modify(t.env.Env.Env, r)
+	return &foreignWriter{Modification: m, request: r}, err
+}
+
+// writeForeign writes row i of a foreign table. It returns the row as stored, as constants, if that is needed and there is one; the
+// caller then counts it.
+func (t *targets) writeForeign(to *target, event desc.Fires, id []string, cols []*vector.Vector, i int,
+	tables *transition) (stored []*vector.Vector, err error) {
+	if tables != nil {
+		return nil, pgerr.New(pgerr.FeatureNotSupported, "cannot collect transition tuples from child foreign tables")
+	}
+	if to.foreign == nil {
+		if to.foreign, err = t.openForeign(to, event); err != nil {
+			return nil, err
+		}
+	}
+	w := to.foreign
+	if err := w.Add(id, w.live(cols), i); err != nil {
+		return nil, err
+	}
+	if !w.request.Returning {
+		if !w.queued {
+			w.queued, t.queued = true, append(t.queued, w)
+		}
+		return nil, nil
+	}
+	again(&stored, cols, i)
+	if n, err := w.Flush(w.live(stored)); n == 0 || err != nil {
+		return nil, err
+	}
+	return rowAt(stored, 0), nil
+}
+
+// live leaves out dropped columns.
+func (w *foreignWriter) live(cols []*vector.Vector) []*vector.Vector {
+	w.row = w.row[:0]
+	for _, c := range w.request.Table.Columns {
+		w.row = append(w.row, cols[c.Number-1])
+	}
+	return w.row
+}
+
+// flush writes and counts the queued rows of foreign tables.
+func (t *targets) flush() error {
+	for _, w := range t.queued {
+		n, err := w.Flush(nil)
+		if err != nil {
+			return err
+		}
+		t.env.Changed += n
+		w.queued = false
+	}
+	t.queued = t.queued[:0]
+	return nil
+}
+
+// flushFor flushes if a target has triggers.
+func (t *targets) flushFor(to *target) error {
+	if to.fires == nil {
+		return nil
+	}
+	return t.flush()
+}
+
+func (n *Insert) insertForeign(t *target, cols []*vector.Vector, i int) error {
+	stored, err := n.targets.writeForeign(t, desc.OnInsert, nil, cols, i, n.newRows)
+	if stored == nil {
+		return err
+	}
+	return n.inserted(t, stored, i)
+}
+
+// foreignInput describes the foreign rows in the input of an UPDATE or DELETE.
+type foreignInput struct {
+	tables []types.OID
+	// changed has the rows so far if a join may repeat one, and is nil otherwise.
+	changed map[string]bool
+	size    room.Growing
+}
+
+func (c *Change) foreignInput() *foreignInput {
+	if c.foreign == nil {
+		c.foreign = &foreignInput{}
+		plan.Walk(c.source, func(n plan.Node) {
+			switch n := n.(type) {
+			case *plan.Join:
+				c.foreign.changed = map[string]bool{}
+			case *plan.ForeignScan:
+				if n.Target {
+					c.foreign.tables = append(c.foreign.tables, n.Table.OID)
+				}
+			}
+		})
+	}
+	return c.foreign
+}
+
+// repeats reports whether the statement has met a row before.
+func (f *foreignInput) repeats(table types.OID, id []string) (bool, error) {
+	if f.changed == nil {
+		return false, nil
+	}
+	key := fmt.Sprintf("%d%q", table, id)
+	if f.changed[key] {
+		return true, nil
+	}
+	f.changed[key] = true
+	const entryBytes = 32
+	return false, f.size.Add(len(key) + entryBytes)
+}
+
+// changeForeign updates or deletes a row of a foreign table.
+func (c *Change) changeForeign(oid types.OID, row *vector.Batch) error {
+	member, err := c.targets.family.Member(c.targets.catalog.Relation(oid))
+	if err != nil {
+		return err
+	}
+	w, err := c.targets.of(member)
+	if err != nil {
+		return err
+	}
+	old, id := w.Table.ForeignRow(row.Cols[c.mark].Bytes(0))
+	if repeated, err := c.foreignInput().repeats(oid, id); repeated || err != nil {
+		return err
+	}
+	if err := c.targets.flushFor(w); err != nil {
+		return err
+	}
+	if c.update {
+		return c.updateForeign(w, row, id, old)
+	}
+	if _, _, skip, err := w.fires.before(&change{event: desc.OnDelete, old: rowAt(old, 0)}); skip || err != nil {
+		return err
+	}
+	if old, err = c.targets.writeForeign(w, desc.OnDelete, id, old, 0, c.changed); old == nil {
+		return err
+	}
+	if err := w.told(desc.OnDelete, old, nil, 0, 0, nil, nil); err != nil {
+		return err
+	}
+	c.env.Changed++
+	return c.answer(row, w.version(old, 0), rowVersion{})
+}
+
+func (c *Change) updateForeign(w *target, row *vector.Batch, id []string, old []*vector.Vector) error {
+	fresh := again(new([]*vector.Vector), old, 0)
+	for k, e := range c.values {
+		v, err := e.Run(row, []int32{0})
+		if err != nil {
+			return plain(err)
+		}
+		fresh[w.member.Number(c.change.Columns[k])-1].Set(0, v, 0)
+	}
+	fresh, skip, err := w.beforeUpdate(old, fresh, c.change.Columns, 0)
+	if skip || err != nil {
+		return err
+	}
+	if err := w.complete(fresh, 0, c.targets.updated); err != nil {
+		return err
+	}
+	if fresh, err = c.targets.writeForeign(w, desc.OnUpdate, id, fresh, 0, c.changed); fresh == nil {
+		return err
+	}
+	if err := w.told(desc.OnUpdate, old, fresh, 0, 0, c.change.Columns, nil); err != nil {
+		return err
+	}
+	return c.finish(row, w.version(old, 0), w.version(fresh, 0))
+}
+
+// moveToForeign inserts a row that has left a local partition. A partition that the statement scans could return it again.
+func (c *Change) moveToForeign(to *target, cols []*vector.Vector) ([]*vector.Vector, error) {
+	if rel := to.Table.Desc; slices.Contains(c.foreignInput().tables, rel.OID) {
+		return nil, pgerr.Newf(pgerr.FeatureNotSupported, "cannot route tuples into foreign table to be updated \"%s\"", rel.Name)
+	}
+	return c.targets.writeForeign(to, desc.OnInsert, nil, cols, 0, c.changed)
+}

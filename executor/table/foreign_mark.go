@@ -1,0 +1,58 @@
+package table
+
+import (
+	"encoding/binary"
+
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// The row mark of a foreign row holds the row itself, since that cannot be read again: four zero bytes in place of a storage, the
+// table's OID, and for each value a byte that is 0 for null, followed by its datum.
+const foreignMarkHeader = 8
+
+// AppendForeignMark appends the mark of row i. values are the table's live columns and then the texts of the row ID.
+func AppendForeignMark(dst []byte, table types.OID, values []*vector.Vector, i int) []byte {
+	dst = binary.BigEndian.AppendUint64(dst, uint64(table))
+	for _, v := range values {
+		if v.Null(i) {
+			dst = append(dst, 0)
+		} else {
+			dst = vector.AppendDatum(append(dst, 1), v, i)
+		}
+	}
+	return dst
+}
+
+// ForeignMarked returns the foreign table of a row mark, or 0 for a stored row.
+func ForeignMarked(mark []byte) types.OID {
+	if binary.BigEndian.Uint32(mark) != 0 {
+		return 0
+	}
+	return types.OID(binary.BigEndian.Uint64(mark))
+}
+
+// ForeignRow decodes a mark into the row, by column number, and its ID.
+func (t *Table) ForeignRow(mark []byte) (row []*vector.Vector, id []string) {
+	rest := mark[foreignMarkHeader:]
+	next := func(typ *types.Type) *vector.Vector {
+		v, null := vector.New(typ, 1), rest[0] == 0
+		if rest = rest[1:]; null {
+			v.SetNull(0)
+		} else {
+			rest, _ = v.DecodeDatum(0, rest)
+		}
+		return v
+	}
+	for k, typ := range t.Types {
+		if t.Desc.Columns[k].Dropped {
+			row = append(row, vector.NullConst(typ))
+		} else {
+			row = append(row, next(typ))
+		}
+	}
+	for len(rest) > 0 {
+		id = append(id, next(types.Text).String(0))
+	}
+	return row, id
+}
