@@ -3,6 +3,8 @@
 package build
 
 import (
+	"cmp"
+
 	"datapunk/executor/agg"
 	"datapunk/executor/dml"
 	"datapunk/executor/flow"
@@ -128,6 +130,9 @@ func (b *Builder) build(n plan.Node) (op.Operator, error) {
 	case *plan.FunctionScan:
 		return scan.NewFunction(b.Env, n)
 	case *plan.ForeignScan:
+		if r := cmp.Or(n.Remote, n.Fallback); r != nil {
+			return b.remote(r, n.Out)
+		}
 		return scan.NewForeign(b.Env, n, b.Catalog)
 	case *plan.FileScan:
 		return scan.NewFile(b.Env, n)

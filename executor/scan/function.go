@@ -6,6 +6,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
+	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/record"
@@ -98,6 +99,7 @@ func NewSetCall(env *op.Env, e expr.Expr, layout eval.Layout, columns []*types.T
 
 // Start begins the set for row i of a batch (nil for none).
 func (s *SetCall) Start(b *vector.Batch, i int32) error {
+	s.closeRows()
 	s.rows, s.done, s.one, s.ask = nil, false, nil, firstRows
 	at := func(e *eval.Eval) (*vector.Vector, error) {
 		if b == nil {
@@ -357,8 +359,15 @@ func (f *Function) fillFully(c *SetCall, max int) (*vector.Batch, error) {
 // Close closes files that calls have read.
 func (f *Function) Close() {
 	for _, c := range f.calls {
-		if c.files != nil {
+		if c.closeRows(); c.files != nil {
 			c.files.close()
 		}
+	}
+}
+
+// closeRows releases a set that holds resources. Its Close may be called repeatedly.
+func (s *SetCall) closeRows() {
+	if rows, ok := s.rows.(fdw.Rows); ok {
+		rows.Close()
 	}
 }

@@ -1,14 +1,22 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"datapunk/planner/plan"
+	"datapunk/sql/fdw"
+	"datapunk/sql/remotesql"
 )
 
 // foreignScan describes the scan of a foreign table, with the lines that its wrapper adds.
 func (m *maker) foreignScan(n *Node, x *plan.ForeignScan) {
+	if x.Remote != nil {
+		m.remote(n, x)
+		return
+	}
 	alias, several := m.alias(x, x.Alias), m.several
 	m.on(n, "Foreign Scan", x.Table, alias)
 	n.Fields = slices.Insert(n.Fields, 1, Property{Name: "Operation", Value: "Select"})
@@ -19,6 +27,7 @@ func (m *maker) foreignScan(n *Node, x *plan.ForeignScan) {
 		n.add("Filter", m.conds(x.Filter))
 	}
 	m.relation(x.Out, alias)
+	m.kept(n, x)
 	if x.Explain == nil {
 		return
 	}
@@ -27,6 +36,59 @@ func (m *maker) foreignScan(n *Node, x *plan.ForeignScan) {
 		if p.Unit != "" {
 			text += " " + p.Unit
 		}
+		if i := slices.IndexFunc(n.Props, func(have Property) bool { return have.Name == p.Name }); i >= 0 { // JSON has each key once
+			text = n.Props[i].text + "; " + text
+			n.Props, p.Value = slices.Delete(n.Props, i, i+1), text
+		}
 		n.Props = append(n.Props, Property{Name: p.Name, Value: p.Value, text: text})
 	}
+}
+
+// remote describes a scan that runs a remote statement.
+func (m *maker) remote(n *Node, x *plan.ForeignScan) {
+	r := x.Remote
+	operation := map[fdw.Command]string{fdw.Update: "Update", fdw.Delete: "Delete"}[r.Rows.Direct]
+	if len(r.Scans) == 1 {
+		m.on(n, "Foreign "+cmp.Or(operation, "Scan"), x.Table, m.alias(x, x.Alias))
+		n.Fields[0].Value = "Foreign Scan"
+	} else {
+		n.Type = "Foreign Scan"
+		n.field("Node Type", n.Type)
+	}
+	n.Fields = slices.Insert(n.Fields, 1, Property{Name: "Operation", Value: cmp.Or(operation, "Select")})
+	for _, c := range r.Rows.Out {
+		m.columns[c.ID] = remotesql.Substitute(c.Name, func(int) string { return "?" })
+	}
+	var relations []string
+	for _, scan := range r.Scans {
+		m.relation(scan.Out, scan.Alias)
+		relations = append(relations, m.ident(scan.Table.Name))
+	}
+	m.computed(x.Out, r.Exprs)
+	if r.Filter != nil {
+		n.add("Filter", m.conds(r.Filter))
+	}
+	if len(relations) > 1 {
+		n.add("Relations", strings.Join(relations, ", "))
+	}
+	if m.options.Verbose {
+		n.add("Remote SQL", remotesql.Substitute(r.Rows.Query.SQL, func(i int) string { return fmt.Sprint("$", i+1) }))
+	}
+	n.list("Remote Parameters", m.texts(r.Rows.Params))
+	m.kept(n, x)
+}
+
+// kept says under VERBOSE what is not pushed down, and why.
+func (m *maker) kept(n *Node, x *plan.ForeignScan) {
+	if !m.options.Verbose {
+		return
+	}
+	var reasons []string
+	for _, k := range x.Kept {
+		if k.Cond != nil {
+			k.Operation = m.text(k.Cond)
+		}
+		reasons = append(reasons, k.Operation+": "+k.Why)
+	}
+	n.add("Not Pushed Down", strings.Join(reasons, "; "))
 }

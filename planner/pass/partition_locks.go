@@ -41,6 +41,11 @@ func (x *Context) partitionLocks() {
 			mode(n.Table, true)
 		case *plan.ForeignScan:
 			mode(n.Table, true)
+			if n.Remote != nil {
+				for _, scan := range n.Remote.Scans {
+					mode(scan.Table, true)
+				}
+			}
 		case *plan.Append:
 			if n.Prune != nil {
 				n.Mode = mode(n.Prune.Top, false)

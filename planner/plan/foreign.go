@@ -34,6 +34,8 @@ type ForeignScan struct {
 	Limit []expr.Expr
 	// Remote is set by the pushdown pass if there is a Source. Numbers, Filter, Pushed and Limit do not apply then.
 	Remote *Remote
+	// Fallback is set instead within Remote.Local.
+	Fallback *Remote
 	// Kept says what is not pushed down.
 	Kept []Kept
 	// Explain returns the wrapper's lines for EXPLAIN. It may be nil.
@@ -109,8 +111,9 @@ type RemoteRows struct {
 	Params, Counts []expr.Expr
 	// Direct is set if the statement is a whole UPDATE or DELETE, which returns no rows.
 	Direct fdw.Command
-	// Marked, if not 0, is the table for whose rows Out ends in a row mark. The fields are then all its columns and its row ID.
-	Marked types.OID
+	// Marked, if not 0, is the table for whose rows Out ends in a row mark. The first MarkFields are its columns and row ID.
+	Marked     types.OID
+	MarkFields int
 }
 
 func (n *ForeignScan) expressions(fn func(expr.Expr)) {

@@ -240,6 +240,7 @@ type Told struct {
 	Column int
 	Op     string
 	Value  expr.Expr
+	Cond   expr.Expr // the whole comparison
 }
 
 // Fixed is a column with one value.

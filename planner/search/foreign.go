@@ -135,7 +135,7 @@ func pushable(c plan.Column, index int, conds []expr.Expr, own map[expr.ColumnID
 	for _, cond := range conds {
 		op, value, ok := compared(cond, key, own, &desc.IndexKey{})
 		if ok && (!c.T.Collatable() || op == "=" && !estimate.Loose(cond.(*expr.Call)) || collate.Bytewise(uint32(cond.(*expr.Call).Under()))) {
-			list = append(list, plan.Told{Column: index, Op: op, Value: value})
+			list = append(list, plan.Told{Column: index, Op: op, Value: value, Cond: cond})
 		}
 	}
 	return list

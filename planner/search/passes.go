@@ -4,6 +4,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/planner/pass"
 	"datapunk/planner/plan"
+	"datapunk/planner/pushdown"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
@@ -17,6 +18,9 @@ func (s *Search) rewrite(stage rewrite.Stage, q *logical.Query) *logical.Query {
 // runPasses runs the passes over the finished plan.
 func (s *Search) runPasses() {
 	o := &s.opts
+	if s.foreign != nil {
+		(&pushdown.Pass{Catalog: s.catalog, Functions: o.Env.Functions, NewColumn: s.newID, Barriers: s.barriers}).Run(s.plan)
+	}
 	x := pass.Context{Planner: services{s}, Plan: s.plan, Catalog: s.catalog, Cost: s.cost, Hints: o.Hints, Columnar: o.Columnar,
 		MaxCost: s.dearest, Rounds: o.Rounds, Columns: len(s.needed), AllRows: o.Fraction == 0, Modifies: s.changing, Partitioned: s.divided,
 		NoSeqScan: o.NoSeqScan, NoIndexOnlyScan: o.NoIndexOnlyScan, NoHashJoin: o.NoHashJoin, NoMaterial: o.NoMaterial,

@@ -18,8 +18,11 @@ func (s *Session) extensions() *extensions {
 	if x, ok := s.env.Session.(*extensions); ok {
 		return x
 	}
-	return &extensions{} // the session failed to open
+	return &noExtensions
 }
+
+// noExtensions stands in where the engine has no host. It is never written.
+var noExtensions extensions
 
 func (x extSession) Depth() int          { return len(x.s.savepoints) }
 func (x extSession) Space() *spill.Space { return x.s.space() }
@@ -77,5 +80,4 @@ func (x *extensions) close() {
 	for _, state := range x.states {
 		state.Close()
 	}
-	x.states, x.participants = nil, nil
 }

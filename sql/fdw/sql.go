@@ -49,6 +49,8 @@ type RemoteColumn struct {
 	Opaque string
 	// Long values are sorted and grouped by a prefix.
 	Long bool
+	// NotNull reports whether Value is known never to be null.
+	NotNull bool
 	// Indexed reports whether an index begins with the column.
 	Indexed bool
 	// Lookup, if not nil, returns a condition that an index can serve and that "Value op operand" implies, or "". op may be IN.

@@ -1,0 +1,48 @@
+package build
+
+import (
+	"errors"
+
+	"datapunk/executor/flow"
+	"datapunk/executor/op"
+	"datapunk/executor/scan"
+	"datapunk/planner/plan"
+)
+
+// remote builds a remote statement with its local filter and projection.
+func (b *Builder) remote(r *plan.Remote, out []plan.Column) (o op.Operator, err error) {
+	o, err = scan.NewRemote(b.Env, r.Rows)
+	if err == nil && r.Filter != nil {
+		o, err = flow.NewFilter(b.Env, &plan.Filter{Unary: plan.Unary{Base: r.Rows.Base, Input: r.Rows}, Conds: r.Filter}, o)
+	}
+	if err == nil && r.Rows.Direct == "" {
+		o, err = flow.NewProject(b.Env, &plan.Project{Unary: plan.Unary{Base: plan.Base{Out: out}, Input: r.Rows}, Exprs: r.Exprs}, o)
+	}
+	return &fallback{Operator: o, remote: o, build: func() (op.Operator, error) { return b.Build(r.Local) }}, err
+}
+
+// fallback chooses at each Open between a remote statement and the plan that it has replaced.
+type fallback struct {
+	op.Operator
+	remote, local op.Operator
+	build         func() (op.Operator, error)
+}
+
+func (f *fallback) Open() error {
+	if f.Operator != f.remote {
+		f.local.Close()
+		f.Operator = f.remote
+	}
+	if err := f.remote.Open(); !errors.Is(err, scan.ErrLocal) {
+		return err
+	}
+	if f.local == nil {
+		local, err := f.build()
+		if err != nil {
+			return err
+		}
+		f.local = local
+	}
+	f.Operator = f.local
+	return f.local.Open()
+}

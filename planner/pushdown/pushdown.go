@@ -1,0 +1,193 @@
+// Package pushdown moves work to foreign servers. It replaces each largest subtree of a finished plan that reads one SQL source as
+// one user by a single remote query, and records on the scans why the operator above stays local.
+//
+// A replacement has the columns of the subtree and returns the same rows, in the order that its sorts would give them.
+package pushdown
+
+import (
+	"maps"
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+	"datapunk/sql/fdw"
+	"datapunk/sql/function"
+	"datapunk/sql/remotesql"
+)
+
+// Pass is the pushdown of one plan.
+type Pass struct {
+	Catalog   catalog.Snapshot
+	Functions *function.Registry
+	NewColumn func() expr.ColumnID
+	// Barriers reports whether the statement has security barriers or row policies.
+	Barriers bool
+
+	parents map[plan.Node]int
+}
+
+// columnSet has the output columns of a node that its ancestors use. nil stands for all.
+type columnSet map[expr.ColumnID]bool
+
+// Run modifies a plan in place.
+func (p *Pass) Run(statement *plan.Plan) {
+	p.parents = map[plan.Node]int{}
+	for _, tree := range statement.Trees() {
+		plan.Walk(tree, func(n plan.Node) { p.parents[n]++ })
+	}
+	p.visit(&statement.Root, nil)
+	for _, c := range statement.CTEs {
+		p.visit(&c.Root, nil)
+	}
+	for _, sub := range statement.Subplans {
+		if p.visit(&sub.Root, nil); sub.Set != nil {
+			p.visit(&sub.Set.Root, nil)
+			p.visit(&sub.Set.None, nil)
+		}
+	}
+}
+
+func (p *Pass) visit(at *plan.Node, used columnSet) {
+	n := *at
+	if scan, ok := n.(*plan.ForeignScan); n == nil || ok && scan.Remote != nil {
+		return
+	} else if ok && scan.Source == nil {
+		noteConditions(scan)
+		return
+	}
+	t := p.newTranslator()
+	if scan := t.finish(n, t.relation(n, nil), used); t.Refusal == "" {
+		*at = scan
+		return
+	}
+	if p.parents[n] > 1 {
+		used = nil
+	}
+	switch n := n.(type) {
+	case *plan.Update:
+		p.modifyDirectly(&n.Input, fdw.Update, n.Change)
+	case *plan.Delete:
+		p.modifyDirectly(&n.Input, fdw.Delete, n.Change)
+	case *plan.Limit:
+		if p.hintLimit(n) {
+			t.Refusal = ""
+		}
+	}
+	used = usedBelow(n, used)
+	for _, input := range inputs(n) {
+		p.visit(input, used)
+	}
+	note(n, t.Refusal)
+}
+
+func (p *Pass) newTranslator() *translator {
+	return &translator{pass: p, Generator: remotesql.Generator{Catalog: p.Catalog, Functions: p.Functions, Leakproof: p.Barriers}}
+}
+
+func inputs(n plan.Node) (list []*plan.Node) {
+	switch n := n.(type) {
+	case interface{ Below() *plan.Node }:
+		return []*plan.Node{n.Below()}
+	case *plan.Join:
+		return []*plan.Node{&n.Left, &n.Right}
+	case *plan.AsOf:
+		return []*plan.Node{&n.Left, &n.Right}
+	case *plan.SetOp:
+		return []*plan.Node{&n.Left, &n.Right}
+	case *plan.RecursiveUnion:
+		return []*plan.Node{&n.Left, &n.Right}
+	case *plan.Nearest:
+		return []*plan.Node{&n.Within, &n.All}
+	case *plan.Append:
+		for i := range n.List {
+			list = append(list, &n.List[i])
+		}
+	}
+	return list
+}
+
+// usedBelow returns the columns of its inputs that a node or its ancestors use.
+func usedBelow(n plan.Node, above columnSet) columnSet {
+	used := columnSet{}
+	switch n.(type) {
+	case *plan.Project, *plan.Aggregate:
+	case *plan.Filter, *plan.Sort, *plan.Limit, *plan.Join:
+		if used = maps.Clone(above); used == nil {
+			return nil
+		}
+	default:
+		return nil
+	}
+	plan.Expressions(n, func(e expr.Expr) { expr.Columns(e, used) })
+	if j, ok := n.(*plan.Join); ok {
+		for _, id := range j.Params {
+			used[id] = true
+		}
+	}
+	return used
+}
+
+// scanBelow returns the foreign scan that a node is, apart from projections.
+func scanBelow(n plan.Node) *plan.ForeignScan {
+	if p, ok := n.(*plan.Project); ok && !p.Sets {
+		return scanBelow(p.Input)
+	}
+	scan, _ := n.(*plan.ForeignScan)
+	return scan
+}
+
+// hintLimit tells a wrapper without SQL how many rows are read, and reports whether it uses that.
+func (p *Pass) hintLimit(n *plan.Limit) (used bool) {
+	scan := scanBelow(n.Input)
+	if scan == nil || scan.Source != nil || n.Count == nil || n.Ties != nil || p.parents[scan] > p.parents[n] || len(scan.Pushed) < len(scan.Filter) {
+		return false
+	}
+	counts := slices.DeleteFunc([]expr.Expr{n.Count, n.Offset}, func(e expr.Expr) bool { return e == nil })
+	if slices.ContainsFunc(counts, remotesql.Volatile) {
+		return false
+	}
+	scan.Limit = counts
+	if f, ok := scan.Wrapper.(fdw.Filterer); ok {
+		_, used = f.Pushdown()
+	}
+	return used
+}
+
+// noteConditions records the conditions that a fdw.Filterer does not get.
+func noteConditions(scan *plan.ForeignScan) {
+	if _, ok := scan.Wrapper.(fdw.Filterer); !ok || scan.Kept != nil {
+		return
+	}
+	for _, cond := range scan.Filter {
+		if !slices.ContainsFunc(scan.Pushed, func(p plan.Told) bool { return p.Cond == cond }) {
+			scan.Kept = append(scan.Kept, plan.Kept{Cond: cond, Why: "it is not a bytewise comparison of a column with a value"})
+		}
+	}
+}
+
+// note records on the scans below a node why it stays local.
+func note(n plan.Node, why string) {
+	kept := plan.Kept{Why: why}
+	switch n.(type) {
+	case *plan.Filter:
+		kept.Operation = "filter"
+	case *plan.Sort:
+		kept.Operation = "sort"
+	case *plan.Limit:
+		kept.Operation = "limit"
+	case *plan.Aggregate, *plan.Distinct:
+		kept.Operation = "aggregate"
+	case *plan.Join:
+		kept.Operation = "join"
+	default:
+		return
+	}
+	for _, input := range n.Inputs() {
+		if scan := scanBelow(input); scan != nil && why != "" {
+			if _, filters := scan.Wrapper.(fdw.Filterer); (filters || scan.Source != nil) && !slices.Contains(scan.Kept, kept) {
+				scan.Kept = append(scan.Kept, kept)
+			}
+		}
+	}
+}

@@ -1,0 +1,213 @@
+package pushdown
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"datapunk/planner/plan"
+	"datapunk/sql/expr"
+	"datapunk/sql/fdw"
+	"datapunk/sql/remotesql"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// relation is a remote SELECT without its select list, and what is then done locally.
+type relation struct {
+	from           string
+	joined         bool // from needs parentheses as the right side of a join
+	where, groupBy []string
+	grouped        bool
+	order          []plan.SortKey
+	limit, lock    string
+	columns        remotesql.Scope
+
+	// computed defines the outputs that are not among columns. They are translated only if a remote clause needs them.
+	computed map[expr.ColumnID]expr.Expr
+	// kept are the conditions that are tested locally.
+	kept []plan.Kept
+
+	unsorted bool // the subtree's rows have an order that this query does not give them
+	product  bool // it has a join without conditions, whose inputs are cheaper to transfer
+	small    bool // as in fdw.Query
+}
+
+func newRelation() *relation {
+	return &relation{columns: remotesql.Scope{}, computed: map[expr.ColumnID]expr.Expr{}}
+}
+
+// translator translates one subtree. After a refusal its methods still return relations, which mean nothing.
+type translator struct {
+	remotesql.Generator
+	pass    *Pass
+	scans   []*plan.ForeignScan
+	aliases int
+	counts  []expr.Expr
+	// marked are the columns that make up the row mark, if the only scan is a target.
+	marked []expr.ColumnID
+}
+
+func (t *translator) newAlias() string {
+	t.aliases++
+	return "r" + strconv.Itoa(t.aliases)
+}
+
+func reference(c plan.Column) *expr.Column {
+	return &expr.Column{Typing: c.Typing, ID: c.ID, Name: c.Name}
+}
+
+// maxExprNodes bounds the growth of expressions by inline.
+const maxExprNodes = 5000
+
+// inline replaces computed outputs by their definitions.
+func (t *translator) inline(r *relation, e expr.Expr) expr.Expr {
+	inlined := expr.RewriteDown(e, func(e expr.Expr) expr.Expr {
+		switch n := e.(type) {
+		case *expr.Column:
+			return r.computed[n.ID]
+		case *expr.Subquery: // its plan is found by its address
+			if expr.Mentions(n, func(id expr.ColumnID) bool { return r.computed[id] != nil }) {
+				t.Refuse("it has a subquery")
+			}
+			return n
+		}
+		return nil
+	})
+	if inlined != e && expr.Heavier(inlined, maxExprNodes) {
+		t.Refuse("an expression is too large")
+		return e
+	}
+	return inlined
+}
+
+func clause(keyword string, items []string, separator string) string {
+	if len(items) == 0 {
+		return ""
+	}
+	return keyword + strings.Join(items, separator)
+}
+
+func (t *translator) selectSQL(r *relation, list []string, sorted bool) string {
+	var keys []string
+	for _, k := range r.order {
+		if sorted && r.columns.UsedBy(k.Expr) {
+			keys = append(keys, t.SortKey(k.Expr, r.columns, k.Desc, k.NullsFirst))
+		}
+	}
+	nothing := "NULL"
+	if r.grouped {
+		nothing = "count(*)"
+	}
+	return "SELECT " + cmp.Or(strings.Join(list, ", "), nothing) + " FROM " + r.from + clause(" WHERE ", r.where, " AND ") +
+		clause(" GROUP BY ", r.groupBy, ", ") + clause(" ORDER BY ", keys, ", ") + r.limit + r.lock
+}
+
+// nest makes a relation a subquery in FROM.
+func (t *translator) nest(r *relation) {
+	alias, outer := t.newAlias(), remotesql.Scope{}
+	var list []string
+	for i, id := range slices.Sorted(maps.Keys(r.columns)) {
+		c, name := r.columns[id], "c"+strconv.Itoa(i+1)
+		list = append(list, c.Name+" AS "+name)
+		c.Name, c.Lookup = alias+"."+name, nil
+		outer[id] = c
+	}
+	from := "(" + t.selectSQL(r, list, r.limit != "") + ") " + alias
+	r.from, r.columns, r.joined = from, outer, false
+	r.where, r.groupBy, r.grouped, r.limit, r.lock = nil, nil, false, "", ""
+}
+
+// flatten leaves a relation with only FROM, WHERE and ORDER BY.
+func (t *translator) flatten(r *relation) {
+	if r.grouped || r.limit != "" {
+		t.nest(r)
+	}
+}
+
+// derived returns the remote column for a computed value.
+func derived(sql string, e expr.Expr) remotesql.Column {
+	return remotesql.Column{RemoteColumn: fdw.RemoteColumn{Name: sql}, Field: fdw.Field{Type: e.Type(), Mod: -1}}
+}
+
+// finish returns the scan that replaces a node. Unused outputs are null.
+func (t *translator) finish(n plan.Node, r *relation, used columnSet) *plan.ForeignScan {
+	if t.checkOrder(r); r.product {
+		t.Refuse("a cross join would transfer more rows than its inputs")
+	}
+	if t.Refusal != "" {
+		return nil
+	}
+	scan := t.replacement(n)
+	remote, fetched := scan.Remote, columnSet{}
+	for _, c := range n.Output() {
+		var e expr.Expr = expr.NullConst(c.T)
+		if used == nil || used[c.ID] {
+			e = t.inline(r, reference(c))
+		}
+		remote.Exprs = append(remote.Exprs, e)
+		expr.Columns(e, fetched)
+	}
+	for _, k := range r.kept {
+		remote.Filter = append(remote.Filter, k.Cond)
+		expr.Columns(k.Cond, fetched)
+	}
+	for _, id := range t.marked {
+		delete(fetched, id)
+	}
+	rows := remote.Rows
+	var list []string
+	for _, id := range slices.Concat(t.marked, slices.Sorted(maps.Keys(fetched))) {
+		if c, ok := r.columns[id]; ok {
+			list, rows.Query.Fields = append(list, fdw.Expand(c.Fetch, c.Name)), append(rows.Query.Fields, c.Field)
+			rows.Out = append(rows.Out, plan.Column{ID: id, Typing: expr.Of(c.Field.Type), Name: cmp.Or(c.Field.Column, c.Name)})
+		}
+	}
+	if first := t.scans[0]; t.marked != nil {
+		rows.Marked, rows.MarkFields, rows.Out = first.Table.OID, len(t.marked), append(rows.Out, first.Out[len(first.Out)-1])
+	}
+	rows.Query.Small, rows.Query.Locks, scan.Kept = r.small, scan.Lock != nil, r.kept
+	t.setSQL(scan, n, t.selectSQL(r, list, true))
+	return scan
+}
+
+func (t *translator) checkOrder(r *relation) {
+	if r.unsorted {
+		t.Refuse("the plan relies on the order of its input")
+	}
+}
+
+func (t *translator) replacement(n plan.Node) *plan.ForeignScan {
+	scan := *t.scans[0]
+	scan.Out, scan.Est, scan.Filter, scan.Pushed = n.Output(), *n.Estimate(), nil, nil
+	scan.Remote = &plan.Remote{Scans: t.scans, Rows: &plan.RemoteRows{Source: scan.Wrapper.(fdw.SQLSource), Dialect: t.Dialect,
+		Query: fdw.Query{Table: scan.Foreign, User: scan.Ref.User}, Counts: t.counts}}
+	return &scan
+}
+
+// setSQL completes a replacement. If it has parameters, the replaced node is prepared as its fallback.
+func (t *translator) setSQL(scan *plan.ForeignScan, replaced plan.Node, sql string) {
+	rows := scan.Remote.Rows
+	if rows.Query.SQL, rows.Params = t.Parameters(sql); rows.Params == nil || t.Refusal != "" {
+		return
+	}
+	scan.Remote.Local = replaced
+	for _, leaf := range t.scans {
+		whole := t.pass.newTranslator()
+		r := whole.table(leaf)
+		for _, cond := range leaf.Filter {
+			r.kept = append(r.kept, plan.Kept{Cond: cond})
+		}
+		leaf.Fallback = whole.finish(leaf, r, nil).Remote
+	}
+}
+
+// constantCount returns the value of a constant LIMIT or OFFSET.
+func constantCount(e expr.Expr) (int64, bool) {
+	if c, ok := e.(*expr.Const); ok && c.T == types.Int8 && !c.Value.Null(0) {
+		return vector.Of[int64](c.Value)[0], true
+	}
+	return 0, false
+}
