@@ -22,6 +22,7 @@ import (
 	_ "datapunk/ext/lo"
 	_ "datapunk/ext/ltree"
 	_ "datapunk/ext/moddatetime"
+	_ "datapunk/ext/mongo_fdw"
 	_ "datapunk/ext/mqtt_fdw"
 	_ "datapunk/ext/nats_fdw"
 	_ "datapunk/ext/pg_cron"
