@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
 )
 
 // HTTPURL accepts an absolute URL without credentials.
@@ -34,11 +35,21 @@ func SameOrigin(a, b *url.URL) bool {
 	return a.Scheme == b.Scheme && strings.EqualFold(a.Hostname(), b.Hostname()) && cmp.Or(a.Port(), port) == cmp.Or(b.Port(), port)
 }
 
+// TrustedURL returns the URL in a validated option whose origin may get a server's secrets, or an empty one. A table's option counts
+// only if the server's owner chose it, since other roles may use a mapping without being allowed to read it.
+func TrustedURL(t *fdw.Table, option string) *url.URL {
+	text := Text(t.Server.Options, option)
+	if text == "" && t.Owner == t.Server.Owner {
+		text = Text(t.Options, option)
+	}
+	u, _ := url.Parse(text)
+	return u
+}
+
 // HTTP makes requests for a foreign server.
 type HTTP struct {
 	*Remote
-	// Origin is the only origin that gets Secret and the TLS options. It comes from the server's options, since those of a table may
-	// be chosen by a role that must not learn the secrets.
+	// Origin is the only origin that gets Secret and the TLS options.
 	Origin         *url.URL
 	Header, Secret http.Header
 	MaxBytes       int

@@ -12,8 +12,7 @@ import (
 
 // Wanted reports whether IMPORT FOREIGN SCHEMA asks for a table.
 func Wanted(r fdw.ImportRequest, name string) bool {
-	name = pgformat.ClipName(name)
-	return (len(r.LimitTo) == 0 || slices.Contains(r.LimitTo, name)) && !slices.Contains(r.Except, name)
+	return r.Wants(pgformat.ClipName(name))
 }
 
 // ColumnDefinition returns the column for a remote field. If its name is too long or that of a system column, the column gets another,

@@ -79,7 +79,8 @@ func TestSecretsStayAtOrigin(t *testing.T) {
 	n.Want(table("url '/'")+"SELECT q FROM f", "(Bearer tk)", "()")
 	n.Want(table("url '/moved'")+"SELECT q FROM f", "()")
 	n.Want(table("url '"+other.URL+"'")+"SELECT q FROM f", "()")
-	n.Fails("ALTER SERVER api OPTIONS (DROP url); TABLE f", `need option "url"`)
+	n.Want("ALTER SERVER api OPTIONS (DROP url); SELECT q FROM f", "(Bearer tk)")
+	n.Fails("CREATE ROLE app; ALTER TABLE f OWNER TO app; TABLE f", `need option "url"`)
 }
 
 func TestFailures(t *testing.T) {

@@ -36,7 +36,7 @@ func newClient(remote *connector.Remote, t *fdw.Table) (*client, error) {
 		}
 		c.Secret.Set("Authorization", "Bearer "+token)
 	}
-	if c.Origin, _ = url.Parse(connector.Text(t.ServerOptions, "url")); !c.Origin.IsAbs() && (len(c.Secret) > 0 || c.TLS != nil) {
+	if c.Origin = connector.TrustedURL(t, "url"); !c.Origin.IsAbs() && (len(c.Secret) > 0 || c.TLS != nil) {
 		return nil, connector.Invalid("credentials and certificates need option \"url\" on server \"%s\"", remote.Server.Name).
 			WithDetail("They are used only for the origin of that URL.")
 	}

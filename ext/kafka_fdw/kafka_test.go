@@ -20,6 +20,7 @@ import (
 
 	_ "datapunk/ext/kafka_fdw"
 	_ "datapunk/ext/pipeline"
+	_ "datapunk/ext/schema_registry"
 	"datapunk/server/nodetest"
 )
 
@@ -214,6 +215,23 @@ func TestRegistry(t *testing.T) {
 	f.Want("ALTER FOREIGN TABLE source OPTIONS (SET format 'protobuf'); SELECT v FROM source WHERE o = 1",
 		`{"b": {"x": ["\\xff"]}, "s": null, "t": "1970-01-01T00:00:01Z", "id": 8}`)
 	f.Want("ALTER FOREIGN TABLE source OPTIONS (SET format 'json_schema'); SELECT id FROM source WHERE o = 2", "9")
+	f.Run("IMPORT FOREIGN SCHEMA topics FROM SERVER k INTO public OPTIONS (format 'avro')")
+	f.Want("SELECT id, price, tag, day FROM events WHERE _offset = 0", `7|1.25|\x0102|1970-01-02`)
+}
+
+func TestOwnRegistry(t *testing.T) {
+	f := start(t)
+	f.Run(`CREATE EXTENSION schema_registry; CREATE ROLE u LOGIN PASSWORD 'secret' IN ROLE pg_read_all_data;
+		SELECT schema_registry.register('events-value', 'message A { optional int64 id = 1; }', 'PROTOBUF');
+		CREATE USER MAPPING FOR PUBLIC SERVER k OPTIONS (registry_username 'u', registry_password 'secret')`)
+	f.Run("IMPORT FOREIGN SCHEMA topics FROM SERVER k INTO public OPTIONS (format 'protobuf', registry 'http://" + f.Address + "')")
+	f.send(0, "\x00\x00\x00\x00\x01\x00\x08\x07", "\x00\x00\x00\x00\x02")
+	const query = "SELECT id FROM events WHERE _offset = 0 AND id > 1"
+	f.Want(query, "7")
+	f.Fails("TABLE events", "no protobuf schema with ID 2")
+	if plan := f.Run("EXPLAIN VERBOSE " + query); !strings.Contains(plan, "Not Pushed Down: id >") {
+		t.Error(plan)
+	}
 }
 
 func TestKcat(t *testing.T) {

@@ -47,7 +47,7 @@ func newReader(env *function.Env, t *fdw.Table, user types.OID) (*reader, error)
 	if r.decoder, err = connector.NewDecoder(t); err != nil {
 		return nil, err
 	}
-	if r.registry, err = newRegistry(remote, t.Options); err != nil {
+	if r.registry, err = newRegistry(remote, t); err != nil {
 		return nil, err
 	}
 	r.Client, err = newClient(remote)

@@ -56,11 +56,12 @@ type registry struct {
 }
 
 // newRegistry returns nil if the table's format has no schemas.
-func newRegistry(remote *connector.Remote, table fdw.Options) (*registry, error) {
+func newRegistry(remote *connector.Remote, t *fdw.Table) (*registry, error) {
+	table := t.Options
 	ofServer, ofTable := connector.Text(remote.Server.Options, "registry"), connector.Text(table, "registry")
 	r := &registry{url: strings.TrimRight(cmp.Or(ofTable, ofServer), "/"), format: connector.Text(table, "format"), codecs: map[uint32]codec{}}
 	r.Remote, r.MaxBytes = remote, maxSchemaBytes
-	r.Origin, _ = url.Parse(ofServer)
+	r.Origin = connector.TrustedURL(t, "registry")
 	r.Secret = connector.BasicAuth(connector.Text(remote.Mapping, "registry_username"), connector.Text(remote.Mapping, "registry_password"))
 	switch {
 	case schemaTypes[r.format] == "" && ofTable != "":
@@ -69,7 +70,7 @@ func newRegistry(remote *connector.Remote, table fdw.Options) (*registry, error)
 		return nil, nil
 	case r.url == "":
 		return nil, connector.Invalid("format %s needs option \"registry\"", r.format)
-	case len(r.Secret) > 0 && ofServer == "":
+	case len(r.Secret) > 0 && !r.Origin.IsAbs():
 		return nil, connector.Invalid("credentials for a registry need option \"registry\" on server \"%s\"", remote.Server.Name)
 	}
 	return r, nil
