@@ -68,11 +68,16 @@ func TestSelect(t *testing.T) {
 	f.Want(`SELECT "a.b", __doc->'n' FROM c WHERE first = 1`, "{1,2.50}|9007199254740993")
 	f.Want("SELECT whole FROM c WHERE _id = '0123456789abcdef01234567'", "9007199254740993")
 	f.Fails("SELECT whole FROM c", "22P02")
-	for query, part := range map[string]string{"LIMIT 1": `"projection":{"_id":1,"n":1},"limit":1`, "WHERE first = 1": "Not Pushed Down: first"} {
+	for query, part := range map[string]string{"LIMIT '1'": `"projection":{"_id":1,"n":1},"limit":1`, "WHERE first = 1": "Not Pushed Down: first"} {
 		if plan := f.Run("EXPLAIN VERBOSE SELECT n FROM c " + query); !strings.Contains(plan, part) {
 			t.Errorf("plan lacks %s:\n%s", part, plan)
 		}
 	}
+	f.command(`{"profile": 2}`)
+	f.Run("SELECT n FROM c LIMIT 1; SELECT n FROM c WHERE _id = 'z'")
+	f.command(`{"profile": 0}`)
+	f.Want(`CREATE FOREIGN TABLE "system.profile" (op text, "command.limit" int, "docsExamined" int) SERVER m;
+		SELECT * FROM "system.profile" WHERE op = 'query'`, "query|1|1", "query|NULL|1")
 	f.Fails("CREATE FOREIGN TABLE missing () SERVER m; TABLE missing", "HV00R")
 	f.command(`{"createUser": "u", "pwd": "secret", "roles": ["read"]}`)
 	f.Run("CREATE USER MAPPING FOR PUBLIC SERVER m OPTIONS (username 'u', password 'secret')")
