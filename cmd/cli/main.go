@@ -16,6 +16,9 @@ const usage = `usage: datapunk COMMAND [flags]
             --join HOST and --token TOKEN for a new node of a cluster)
   sql       a small SQL shell (sql [URL]; without one it finds a node of
             this machine)
+  import    load files into a new or existing table (import FILE|PATTERN|URL|-
+            [--table NAME])
+  export    write a table or query to a file (export TABLE|QUERY FILE)
   backup    have a running node copy itself (backup DIR [--keep TIME])
   restore   make a node of a backup (restore DIR --data DIR [--at TIME]), or
             bring --database NAME or --table NAME back into a running one
@@ -42,6 +45,10 @@ func Main() {
 		err = start(os.Args[2:])
 	case "sql":
 		err = sql(os.Args[2:])
+	case "import":
+		err = importCommand(os.Args[2:])
+	case "export":
+		err = exportCommand(os.Args[2:])
 	case "backup":
 		err = plainly(makeBackup(os.Args[2:]))
 	case "restore":

@@ -1,4 +1,4 @@
-// Package file_fdw is the extension file_fdw: foreign tables over server files and program output in the formats of COPY.
+// Package file_fdw is the extension file_fdw: foreign tables over server files, URLs and program output in the formats of COPY.
 package file_fdw
 
 import (
@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"datapunk/ext"
+	ingest "datapunk/ingest/files"
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
@@ -44,6 +45,8 @@ func (wrapper) Estimate(env *function.Env, t *fdw.Table) fdw.Estimate {
 		startup = programCost
 	} else if info, err := os.Stat(from.path(env)); err == nil {
 		size = float64(info.Size())
+	} else if t.AnalyzedRows > 0 && t.AnalyzedBytes == 0 {
+		size = t.AnalyzedRows * width
 	}
 	if t.AnalyzedRows > 0 && t.AnalyzedBytes > 0 {
 		width = float64(t.AnalyzedBytes) / t.AnalyzedRows
@@ -56,7 +59,7 @@ func (wrapper) Explain(env *function.Env, t *fdw.Table, costs bool) []fdw.Proper
 	if from.program {
 		return []fdw.Property{{Name: "Foreign Program", Value: from.name}}
 	}
-	lines := []fdw.Property{{Name: "Foreign File", Value: from.name}}
+	lines := []fdw.Property{{Name: "Foreign File", Value: ingest.Redacted(from.name)}}
 	if info, err := os.Stat(from.path(env)); costs && err == nil {
 		lines = append(lines, fdw.Property{Name: "Foreign File Size", Value: info.Size(), Unit: "b"})
 	}
@@ -70,6 +73,9 @@ func (wrapper) Analyze(env *function.Env, t *fdw.Table) (int64, bool, error) {
 		return 0, false, nil
 	}
 	info, err := os.Stat(from.path(env))
+	if err != nil && (ingest.Scheme(from.name) != "" || usesReader(allOptions(t))) { // a URL or a pattern
+		return 0, true, nil
+	}
 	if err != nil {
 		code, why := oserr.Describe(err)
 		return 0, false, pgerr.Newf(code, "could not stat file \"%s\": %s", from.name, why)

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"datapunk/executor/copyio"
+	ingest "datapunk/ingest/files"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
@@ -25,6 +26,9 @@ var sourceRoles = map[string]string{"filename": "pg_read_server_files", "program
 
 // Validate sees all options after any change, so altering any option of a table needs the role for its source.
 func (wrapper) Validate(env *function.Env, object fdw.Object, options fdw.Options) error {
+	if object == fdw.OfTable && usesReader(options) {
+		return validateReader(env, options)
+	}
 	hasSource := false
 	for _, o := range options {
 		var err error
@@ -38,7 +42,7 @@ func (wrapper) Validate(env *function.Env, object fdw.Object, options fdw.Option
 		case hasSource:
 			err = pgerr.New(pgerr.SyntaxError, "conflicting or redundant options")
 		default:
-			hasSource, err = true, checkSourceRole(env.Names, o.Name)
+			hasSource, err = true, checkSource(env, o)
 		}
 		if err != nil {
 			return err
@@ -132,7 +136,7 @@ func sourceOf(t *fdw.Table) source {
 
 // path resolves a relative file name against the data directory.
 func (s source) path(env *function.Env) string {
-	if s.name == "" || filepath.IsAbs(s.name) {
+	if s.name == "" || filepath.IsAbs(s.name) || ingest.Scheme(s.name) != "" {
 		return s.name
 	}
 	return filepath.Join(knob.DataDirectory.In(env.Settings), s.name)

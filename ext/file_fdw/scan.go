@@ -8,6 +8,7 @@ import (
 
 	"datapunk/executor/copyio"
 	"datapunk/ext"
+	ingest "datapunk/ingest/files"
 	"datapunk/internal/knob"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -18,8 +19,11 @@ import (
 
 // scan is one pass over a file or the output of a program.
 type scan struct {
-	env     *function.Env
-	file    *copyio.File // either this or program is set
+	env  *function.Env
+	file interface {
+		copyio.Source
+		io.Closer
+	} // either this or program is set
 	program *copyio.Program
 	source  copyio.Source
 	kill    context.CancelFunc
@@ -30,8 +34,11 @@ type scan struct {
 	done    bool
 }
 
-// Scan ignores conditions, since every line has to be parsed anyway.
+// Scan ignores conditions in the formats of PostgreSQL, since every line has to be parsed anyway.
 func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
+	if usesReader(allOptions(r.Table)) {
+		return scanReader(env, r)
+	}
 	options, err := copyOptions(r.Table)
 	if err != nil {
 		return nil, err
@@ -58,7 +65,7 @@ func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
 	for _, i := range r.Columns {
 		s.fieldOf = append(s.fieldOf, slices.Index(names, r.Table.Columns[i].Name))
 	}
-	if err := s.open(sourceOf(r.Table)); err != nil {
+	if err := s.open(r, sourceOf(r.Table)); err != nil {
 		return nil, err
 	}
 	encoding := cmp.Or(options.Encoding, charset.Find(knob.ClientEncoding.In(env.Settings)), charset.UTF8)
@@ -66,15 +73,18 @@ func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
 	return s, nil
 }
 
-func (s *scan) open(from source) (err error) {
+func (s *scan) open(r fdw.Request, from source) (err error) {
 	// The program of a cursor outlives the statement that starts it.
 	var ctx context.Context
 	ctx, s.kill = context.WithCancel(context.WithoutCancel(s.env.Context))
 	if from.program {
 		s.program, err = copyio.Start(ctx, from.name, knob.DataDirectory.In(s.env.Settings), true)
 		s.source = s.program
+	} else if name := from.path(s.env); ingest.NeedsStream(name) {
+		s.file, err = openStream(s.env, r, name)
+		s.source = s.file
 	} else {
-		s.file, err = copyio.Open(from.path(s.env))
+		s.file, err = copyio.Open(name)
 		s.source = s.file
 	}
 	if err != nil {

@@ -43,7 +43,7 @@ func (literal) List(name string) ([]string, error) { return []string{name}, nil 
 
 // OpenFile opens a file and matches its columns to the target's by name. The file can be read until ctx ends.
 func (l *Loader) OpenFile(ctx context.Context, spec FileSpec) (_ *File, err error) {
-	if spec.Format == "" {
+	if spec.Format == "" || spec.Format == "auto" {
 		if spec.Format, err = files.Detect(spec.Store, spec.Name); err != nil {
 			return nil, err
 		}

@@ -3,17 +3,21 @@ package files
 import (
 	"bytes"
 	"io"
-	"net/url"
 	"path"
 	"slices"
 	"strings"
+
+	"datapunk/ingest/format"
+	"datapunk/internal/pgerr"
 )
 
 // signatures are the first bytes of the binary formats.
-var signatures = []struct{ magic, format string }{{"PAR1\x15", "parquet"}, {"ARROW1\x00", "arrow"}, {"\xff\xff\xff\xff", "arrow"}}
+var signatures = []struct{ magic, format string }{{"PAR1\x15", "parquet"}, {"ARROW1\x00", "arrow"}, {"\xff\xff\xff\xff", "arrow"},
+	{"Obj\x01", "avro"}, {"PK\x03\x04", "xlsx"}, {"\xd0\xcf\x11\xe0", "xlsx"}}
 
 var extensions = map[string]string{"csv": "csv", "tsv": "csv", "tab": "csv", "psv": "csv", "json": "json", "jsonl": "json", "ndjson": "json",
-	"parquet": "parquet", "pq": "parquet", "arrow": "arrow", "arrows": "arrow", "feather": "arrow", "ipc": "arrow"}
+	"parquet": "parquet", "pq": "parquet", "arrow": "arrow", "arrows": "arrow", "feather": "arrow", "ipc": "arrow",
+	"avro": "avro", "xlsx": "xlsx"}
 
 // Detect returns the name of a file's format, for which there is a function read_NAME. It goes by the file's signature, then by its
 // extension, then by its first lines.
@@ -23,6 +27,10 @@ func Detect(store Store, name string) (string, error) {
 		return "", err
 	}
 	defer f.Close()
+	return detect(f)
+}
+
+func detect(f *format.File) (string, error) {
 	in, err := f.Stream()
 	if err != nil {
 		return "", err
@@ -37,7 +45,7 @@ func Detect(store Store, name string) (string, error) {
 			return s.format, nil
 		}
 	}
-	if named := ByExtension(name); named != "" {
+	if named := ByExtension(f.Name); named != "" {
 		return named, nil
 	}
 	if looksLikeJSON(head) {
@@ -47,13 +55,35 @@ func Detect(store Store, name string) (string, error) {
 }
 
 // ByExtension returns the format that a file's name suggests, or "".
-func ByExtension(name string) string {
+func ByExtension(name string) string { return extensions[extension(name)] }
+
+// extension returns the last of a name's extensions that is a format's.
+func extension(name string) string {
 	for _, word := range slices.Backward(strings.Split(strings.ToLower(path.Base(Redacted(name))), ".")[1:]) {
 		if extensions[word] != "" {
-			return extensions[word]
+			return word
 		}
 	}
 	return ""
+}
+
+// CopyToOptions returns the options with which COPY TO writes what a file's name suggests.
+func CopyToOptions(name string) (format.Options, error) {
+	o := format.Options{"format": ByExtension(name)}
+	switch extension(name) {
+	case "":
+		return nil, pgerr.New(pgerr.InvalidParameterValue, "the format cannot be derived from the name of the file").
+			WithHint("Specify it, or end the name with .csv, .tsv, .ndjson, .parquet, .arrow, .avro or .xlsx.")
+	case "csv":
+		o["header"] = "true"
+	case "tsv", "tab":
+		o["header"], o["delimiter"] = "true", "\t"
+	case "psv":
+		o["header"], o["delimiter"] = "true", "|"
+	case "arrows":
+		o["stream"] = "true"
+	}
+	return o, nil
 }
 
 // looksLikeJSON reports whether a text starts with an object or an array of them, or most of its lines do.
@@ -64,10 +94,26 @@ func looksLikeJSON(head []byte) bool {
 		2*bytes.Count(head, []byte("\n{\"")) > bytes.Count(bytes.TrimSpace(head), []byte("\n"))
 }
 
-// Redacted returns a file's name without the secrets that a URL may have in its user information and query.
-func Redacted(name string) string {
-	if u, err := url.Parse(name); err == nil && u.Host != "" {
-		return u.Scheme + "://" + u.Host + u.Path
+// detected is the format "auto", which detects that of each file.
+type detected struct{}
+
+func (detected) Options() (all []string) {
+	for _, f := range Formats {
+		if f != (detected{}) {
+			all = append(all, f.Options()...)
+		}
 	}
-	return name
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+func (detected) Open(f *format.File, r *format.Request) (format.Table, error) {
+	name, err := detect(f)
+	if err == nil {
+		err = r.Options.Check("format "+name, Formats[name].Options())
+	}
+	if err != nil {
+		return nil, err
+	}
+	return Formats[name].Open(f, r)
 }

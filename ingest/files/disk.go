@@ -18,6 +18,7 @@ import (
 type Disk struct {
 	Dir       string       // where relative paths start
 	Interrupt func() error // ends a long search; may be nil
+	Spooler   format.Spooler
 }
 
 func (d Disk) path(name string) string {
@@ -125,7 +126,7 @@ func (d Disk) Open(name string) (*format.File, error) {
 	case !info.Mode().IsRegular():
 		err = pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a regular file", name)
 	default:
-		return &format.File{ReaderAt: file, Closer: file, Name: name, Size: info.Size()}, nil
+		return &format.File{ReaderAt: file, Closer: file, Name: name, Size: info.Size(), Modified: info.ModTime(), Spooler: d.Spooler}, nil
 	}
 	file.Close()
 	return nil, err

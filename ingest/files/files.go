@@ -9,22 +9,31 @@ import (
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/arrow"
+	"datapunk/ingest/format/avro"
 	"datapunk/ingest/format/csv"
 	"datapunk/ingest/format/json"
 	"datapunk/ingest/format/parquet"
+	"datapunk/ingest/format/whole"
+	"datapunk/ingest/format/xlsx"
 	"datapunk/internal/pgerr"
 )
 
 // Formats are those that there are, by the names that COPY and the functions read_… know.
 var Formats = map[string]format.Format{
 	"arrow":   arrow.Format{},
+	"auto":    detected{},
+	"avro":    avro.Format{},
+	"blob":    whole.Format{},
 	"csv":     csv.Format{},
 	"json":    json.Format{},
 	"parquet": parquet.Format{},
+	"text":    whole.Format{Text: true},
+	"xlsx":    xlsx.Format{},
 }
 
-// aliases are other names of functions, as DuckDB has them.
-var aliases = map[string]string{"read_csv_auto": "csv", "read_json_auto": "json", "read_ndjson": "json", "read_ndjson_auto": "json"}
+// aliases are other names of functions, as DuckDB has them. They also name the formats whose own names mean others in COPY.
+var aliases = map[string]string{"read_csv_auto": "csv", "read_json_auto": "json", "read_ndjson": "json", "read_ndjson_auto": "json",
+	"read_text_file": "text"}
 
 // Reader is the format that a function in FROM reads, or nil.
 func Reader(function string) format.Format {
@@ -33,6 +42,17 @@ func Reader(function string) format.Format {
 	}
 	return Formats[aliases[function]]
 }
+
+// CopyFormat returns the format that COPY and foreign tables know by a name. It is nil for PostgreSQL's own.
+func CopyFormat(name string) format.Format {
+	if name == "csv" || name == "text" {
+		return nil
+	}
+	return Reader("read_" + name)
+}
+
+// OptionsOf returns all options with which Open reads a format.
+func OptionsOf(f format.Format) []string { return slices.Concat(f.Options(), shared) }
 
 // Store is where files are.
 type Store interface {

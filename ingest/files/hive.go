@@ -17,7 +17,7 @@ import (
 // partitions returns the values of the key=value folders in a path, still escaped. Of two equal keys the inner one counts.
 func partitions(name string) map[string]string {
 	var values map[string]string
-	for folder := range strings.SplitSeq(path.Dir(name), "/") {
+	for folder := range strings.SplitSeq(path.Dir(Redacted(name)), "/") {
 		key, value, ok := strings.Cut(folder, "=")
 		if key = unescape(key); !ok || key == "" || strings.Contains(value, "=") || !lines.Text([]byte(key)) {
 			continue
@@ -59,7 +59,8 @@ func (t *table) partitionKeys(o format.Options, patterns []string) ([]string, er
 		spans = spans || !maps.Equal(first, m.partition)
 		keys = slices.DeleteFunc(keys, func(key string) bool { _, ok := m.partition[key]; return !ok })
 		if forced && (len(keys) != len(first) || len(keys) != len(m.partition)) {
-			return nil, pgerr.Newf(pgerr.BadCopyFileFormat, "files \"%s\" and \"%s\" have different Hive partition keys", t.members[0].name, m.name).
+			return nil, pgerr.Newf(pgerr.BadCopyFileFormat, "files \"%s\" and \"%s\" have different Hive partition keys",
+				Redacted(t.members[0].name), Redacted(m.name)).
 				WithHint("Narrow the pattern, or use hive_partitioning => false.")
 		}
 	}

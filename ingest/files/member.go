@@ -12,10 +12,11 @@ import (
 
 // member is one of the files of a table. It is opened when it is needed.
 type member struct {
-	t         *table
-	name      string
-	partition map[string]string // the key=value folders in name
-	rowsRead  int64             // with Request.Reject
+	t           *table
+	name        string
+	partition   map[string]string // the key=value folders in name
+	compression string
+	rowsRead    int64 // with Request.Reject
 
 	mu     sync.Mutex
 	opened format.Table
@@ -23,7 +24,7 @@ type member struct {
 }
 
 // file returns a File that serves only to name the member in errors.
-func (m *member) file() *format.File { return &format.File{Name: m.name} }
+func (m *member) file() *format.File { return &format.File{Name: Redacted(m.name)} }
 
 func (m *member) columnError(column int, err error) error {
 	return m.file().Wrap(fmt.Errorf("column \"%s\": %w", m.t.columns[column].Name, err))
@@ -50,6 +51,7 @@ func (m *member) open(r format.Request) (_ format.Table, err error) {
 		}
 	}()
 	defer m.recoverError(&err)
+	m.compression, m.rowsRead = f.Compression(), 0
 	return m.t.format.Open(f, &r)
 }
 
@@ -93,7 +95,7 @@ func (m *member) pathValue(column int) (*vector.Vector, error) {
 	if !ok {
 		return nil, nil
 	}
-	c, text := m.t.columns[column], m.name
+	c, text := m.t.columns[column], Redacted(m.name)
 	v := vector.New(c.Type, 1)
 	if key != wholePath {
 		if text = m.partition[key]; nullPartition(text) || text == "" && c.Type.Category != 'S' {

@@ -1,16 +1,13 @@
 package format
 
 import (
-	"bufio"
-	"compress/gzip"
 	"context"
 	"errors"
 	"io"
 	"strings"
+	"time"
 
 	"datapunk/internal/pgerr"
-
-	"github.com/klauspost/compress/zstd"
 )
 
 // File is a file that is read.
@@ -19,55 +16,12 @@ type File struct {
 	io.Closer
 	Name string // as users know it
 	Size int64  // as it lies
-}
-
-// packings are the beginnings of compressed files.
-var packings = []struct {
-	magic string
-	open  func(io.Reader) (io.ReadCloser, error)
-}{
-	{"\x1f\x8b", func(r io.Reader) (io.ReadCloser, error) { return gzip.NewReader(r) }},
-	{"\x28\xb5\x2f\xfd", openZstd},
-	{"\x50\x2a\x4d\x18", openZstd}, // a skippable frame, with which pzstd begins
-}
-
-func openZstd(r io.Reader) (io.ReadCloser, error) {
-	d, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxMemory(maxWindow))
-	if err != nil {
-		return nil, err
-	}
-	return d.IOReadCloser(), nil
-}
-
-// maxWindow is how much memory a zstd file may ask for: that of its --long=27.
-const maxWindow = 128 << 20
-
-// Packed tells whether the file is compressed, so that it can only be read from its beginning.
-func (f *File) Packed() bool { return f.packing() >= 0 }
-
-func (f *File) packing() int {
-	var head [4]byte
-	n, _ := f.ReadAt(head[:], 0)
-	for i, p := range packings {
-		if n >= len(p.magic) && string(head[:len(p.magic)]) == p.magic {
-			return i
-		}
-	}
-	return -1
-}
-
-// Stream reads what is in the file, from its beginning.
-func (f *File) Stream() (io.ReadCloser, error) {
-	in := io.NewSectionReader(f, 0, f.Size)
-	p := f.packing()
-	if p < 0 {
-		return io.NopCloser(in), nil
-	}
-	out, err := packings[p].open(bufio.NewReaderSize(in, 64<<10))
-	if err != nil {
-		return nil, f.Broken(err)
-	}
-	return unpacked{out, f}, nil
+	// Modified and ETag are set if the store knows them.
+	Modified time.Time
+	ETag     string
+	Spooler  Spooler
+	// Generate, if set, replaces Stream for content that is computed from the file.
+	Generate func() (io.ReadCloser, error)
 }
 
 // unpacked tells the end of what is in a file from that of one which is cut off.
@@ -131,8 +85,8 @@ func (f *File) ReadFull(b []byte, offset int64) error {
 
 // Broken is the error of a file that cannot be read to its end.
 func (f *File) Broken(err error) error {
-	if e, ok := err.(*pgerr.Error); ok {
-		return e
+	if _, ok := err.(*pgerr.Error); ok || Interrupted(err) {
+		return err
 	}
 	if err == io.EOF || err == io.ErrUnexpectedEOF {
 		return f.Errorf(pgerr.BadCopyFileFormat, "it ends too early")

@@ -6,6 +6,7 @@ import (
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog/privilege"
+	"datapunk/ingest/files"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
@@ -29,6 +30,9 @@ func (f Access) CheckCopy(n *pg.CopyStmt) error {
 			return pgerr.New(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the pg_execute_server_program role to COPY to or from an external program").
 				WithHint("Anyone can COPY to stdout or from stdin. psql's \\copy command also works for anyone.")
 		}
+		return nil
+	}
+	if files.Scheme(n.Filename) != "" { // the store checks URLs
 		return nil
 	}
 	role, what, verb := ReadRole, "pg_read_server_files", "from"

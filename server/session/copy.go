@@ -9,9 +9,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	ingest "datapunk/ingest/files"
 	"datapunk/internal/compat"
-	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/planner/plan"
 	"datapunk/server/serverfile"
@@ -46,8 +44,9 @@ func (s *Session) copyStmt(ctx context.Context, sql string, st *parser.Statement
 	return s.copyTo(ctx, sql, n, f)
 }
 
-func (s *Session) copyEnv() *transfer.Env {
-	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: ingest.Disk{Dir: knob.DataDirectory.In(s)},
+func (s *Session) copyEnv(ctx context.Context, snapshot catalog.Snapshot) *transfer.Env {
+	store := s.fileStore(snapshot, "COPY", func() error { return context.Cause(ctx) })
+	return &transfer.Env{Client: s.results, Values: &s.format, Encoding: s.encoding, Files: store,
 		Space: s.space, Progress: &s.backend.Progress, Now: s.engine.Now, Notice: s.notice}
 }
 
@@ -119,10 +118,10 @@ func (s *Session) copyFrom(ctx context.Context, sql string, n *pg.CopyStmt, f *t
 		return "", err
 	}
 	if f.Hooked() {
-		loaded, err := f.Load(ctx, extSession{s}, s.copyEnv(), query.Change.Table.Relation, cols)
+		loaded, err := f.Load(ctx, extSession{s}, s.copyEnv(ctx, snapshot), query.Change.Table.Relation, cols)
 		return fmt.Sprintf("COPY %d", loaded), err
 	}
-	in, err := f.From(ctx, s.copyEnv(), query.Change.Table.Relation, cols)
+	in, err := f.From(ctx, s.copyEnv(ctx, snapshot), query.Change.Table.Relation, cols)
 	if err != nil {
 		return "", err
 	}
@@ -171,7 +170,7 @@ func (s *Session) copyRefused(snapshot catalog.Snapshot, query *logical.Query, e
 }
 
 func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *transfer.Copy) (string, error) {
-	if level := s.copyEnv().Values.Level; f.Freeze && compat.NoFreezeInCopyTo.In(level) {
+	if level := s.format.Level; f.Freeze && compat.NoFreezeInCopyTo.In(level) {
 		return "", compat.NoFreezeInCopyTo.Hint(pgerr.New(pgerr.InvalidParameterValue, "COPY FREEZE cannot be used with COPY TO"), level)
 	}
 	s.begin()
@@ -215,7 +214,7 @@ func (s *Session) copyTo(ctx context.Context, sql string, n *pg.CopyStmt, f *tra
 	if relation != nil {
 		q.Relation = relation.OID
 	}
-	env := s.copyEnv()
+	env := s.copyEnv(ctx, snapshot)
 	env.AppendJSON = json.Writer{Env: x.env.Env.Env}.Append
 	if err := f.To(ctx, env, q); err != nil {
 		return "", err

@@ -3,17 +3,22 @@ package session
 import (
 	"context"
 	"encoding/json"
+	"net/http"
 	"strings"
 
 	"datapunk/catalog"
 	"datapunk/catalog/privilege"
+	"datapunk/executor/spill"
+	"datapunk/ext/filestore"
 	ingest "datapunk/ingest/files"
 	"datapunk/ingest/format"
+	"datapunk/ingest/remote"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/distsql"
 	"datapunk/server/exthost"
 	"datapunk/server/serverfile"
+	"datapunk/server/transfer"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -112,10 +117,7 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 	if err != nil {
 		return nil, err
 	}
-	store, err := s.fileStore(snapshot, x.Function, interrupt)
-	if err != nil {
-		return nil, err
-	}
+	store := s.fileStore(snapshot, x.Function, interrupt)
 	patterns, err := texts(values[0])
 	if err != nil {
 		return nil, err
@@ -155,13 +157,22 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 	return ingest.Open(store, x.Function, patterns, r)
 }
 
-// fileStore returns the files that the current role may read. reader is for the error.
-func (s *Session) fileStore(snapshot catalog.Snapshot, reader string, interrupt func() error) (ingest.Store, error) {
-	if !privilege.Inherits(snapshot, s.user.OID, serverfile.ReadRole) {
-		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the %s role to read a file with %s", "pg_read_server_files", reader).
-			WithHint("Anyone can COPY from stdin. psql's \\copy command also works for anyone.")
-	}
-	return ingest.Disk{Dir: knob.DataDirectory.In(s), Interrupt: interrupt}, nil
+// fileStore returns the files and URLs that the current role may use. It does not refer to the session. reader is for the error.
+func (s *Session) fileStore(snapshot catalog.Snapshot, reader string, interrupt func() error) ingest.Store {
+	role, host := s.user.OID, s.engine.Host
+	spooler := transfer.Spooler(&spill.Space{Files: &spill.Files{Directory: s.engine.Temporary, Limit: s.current().tempFiles}})
+	disk := ingest.Disk{Dir: knob.DataDirectory.In(s), Interrupt: interrupt, Spooler: spooler}
+	mayRead := privilege.Inherits(snapshot, role, serverfile.ReadRole)
+	return &remote.Store{Spooler: spooler, Interrupt: interrupt,
+		HTTP: func() (*http.Client, error) { return host.HTTPClient(role) },
+		S3:   func(url string) (*remote.Endpoint, error) { return filestore.FindEndpoint(host, snapshot, role, url) },
+		Local: func() (ingest.Store, error) {
+			if mayRead {
+				return disk, nil
+			}
+			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be superuser or have privileges of the %s role to read a file with %s",
+				"pg_read_server_files", reader).WithHint("Anyone can COPY from stdin. psql's \\copy command also works for anyone.")
+		}}
 }
 
 func (x extSession) Files(ctx context.Context) (ingest.Store, error) {
@@ -169,7 +180,7 @@ func (x extSession) Files(ctx context.Context) (ingest.Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	return x.s.fileStore(snapshot, "this function", func() error { return context.Cause(ctx) })
+	return x.s.fileStore(snapshot, "this function", func() error { return context.Cause(ctx) }), nil
 }
 
 // texts are the values of a text or an array of texts.

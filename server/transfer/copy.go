@@ -83,6 +83,12 @@ func (in *Input) open(ctx context.Context, f *Copy, env *Env, table *desc.Relati
 		if source, err = env.Client.CopyIn(len(cols), f.Binary); err != nil {
 			return err
 		}
+	case f.form == nil && ingest.NeedsStream(n.Filename):
+		stream, err := ingest.OpenStream(env.Files, n.Filename)
+		if err != nil {
+			return err
+		}
+		source, in.closers = stream, append(in.closers, func() { stream.Close() })
 	case f.form == nil:
 		file, err := copyio.Open(n.Filename)
 		if err != nil {
@@ -187,6 +193,13 @@ func (f *Copy) To(ctx context.Context, env *Env, q Query) error {
 		}
 		defer program.Close()
 		out = program
+	case f.auto || isURL(n):
+		target, err := createTarget(env.Files, n.Filename)
+		if err != nil {
+			return err
+		}
+		defer target.Close()
+		out = target
 	case n.Filename != "":
 		file, err := copyio.Create(n.Filename)
 		if err != nil {
@@ -202,7 +215,7 @@ func (f *Copy) To(ctx context.Context, env *Env, q Query) error {
 	progress, end := f.begin(env.Progress, q.Relation)
 	defer end()
 	out = &countedSink{Sink: out, copying: progress, rows: q.Rows}
-	if f.formName == jsonFormat {
+	if f.form == ingest.Formats[jsonFormat] {
 		return writeJSON(env, q, out)
 	}
 	if f.form != nil {

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"io"
 	"maps"
 
@@ -22,21 +23,21 @@ func formOptions(sql string, options []*pg.Node, from bool) (*Copy, error) {
 	f := &Copy{options: format.Options{}}
 	for _, o := range options {
 		if d := o.GetDefElem(); d.Defname == "format" {
-			if name := parser.ConstText(d.Arg); name != "csv" && ingest.Formats[name] != nil {
-				f.formName, f.form = name, ingest.Formats[name]
+			if name := parser.ConstText(d.Arg); ingest.CopyFormat(name) != nil {
+				f.formName, f.form = name, ingest.CopyFormat(name)
 			}
 		}
 	}
 	if f.form == nil {
 		return nil, nil
 	}
-	if !from && f.formName == jsonFormat {
+	if !from && f.form == ingest.Formats[jsonFormat] {
 		if len(options) > 1 {
 			return nil, pgerr.New(pgerr.SyntaxError, "COPY TO with format json takes no other options")
 		}
 		return f, nil
 	}
-	known := f.form.Options()
+	known := append(f.form.Options(), "union_by_name")
 	if !from {
 		written, ok := f.form.(format.Written)
 		if !ok {
@@ -60,20 +61,22 @@ func formOptions(sql string, options []*pg.Node, from bool) (*Copy, error) {
 	return f, f.options.Check("COPY format "+f.formName, known)
 }
 
-// received has the one file of a COPY: one of the server, or what a client or a program sends (ingest.Store).
+// received is the ingest.Store of what a client or a program has sent.
 type received struct {
-	ingest.Store
-	sent *spill.File // or nil
+	sent  *spill.File
+	space *spill.Space
 }
 
 // List gives the name as it is.
 func (r received) List(name string) ([]string, error) { return []string{name}, nil }
 
 func (r received) Open(name string) (*format.File, error) {
-	if r.sent == nil {
-		return r.Store.Open(name)
-	}
-	return &format.File{ReaderAt: r.sent, Closer: r.sent, Name: name, Size: r.sent.Size()}, nil
+	return &format.File{ReaderAt: r.sent, Closer: io.NopCloser(nil), Name: name, Size: r.sent.Size(), Spooler: Spooler(r.space)}, nil
+}
+
+// Spooler creates temporary files in a space.
+func Spooler(space *spill.Space) format.Spooler {
+	return func() (format.Temporary, error) { return space.Create(spill.Kept) }
 }
 
 // receive keeps all that a source sends.
@@ -99,85 +102,53 @@ func receive(space *spill.Space, source client.CopySource) (*spill.File, error) 
 
 // openForm opens the file of a COPY FROM for the columns that it is to fill. source is nil for a file of the server.
 func (f *Copy) openForm(env *Env, source client.CopySource, cols []logical.Col) (*formRows, error) {
-	from, name := received{Store: env.Files}, f.statement.Filename
+	from, name, out := env.Files, cmp.Or(f.statement.Filename, "stdin"), &formRows{sent: io.NopCloser(nil)}
 	if source != nil {
-		var err error
-		if from.sent, err = receive(env.Space(), source); err != nil {
+		space := env.Space()
+		sent, err := receive(space, source)
+		if err != nil {
 			return nil, err
 		}
-		if name == "" {
-			name = "stdin"
-		}
+		from, out.sent = received{sent, space}, sent
 	}
 	r := format.Request{Options: maps.Clone(f.options), Values: env.Values, Interrupt: env.Values.Interrupt}
 	r.Options["hive_partitioning"] = "false" // COPY loads what is in the file, whose name may be a command
 	if f.hooked != nil {
 		r.Reject = f.hooked.reject
 	}
-	out := &formRows{batch: vector.NewBatch(nil, 0)}
-	for i, c := range cols {
+	for _, c := range cols {
 		r.Columns = append(r.Columns, format.Column{Name: c.Name, Type: c.Type, Mod: c.Mod})
-		out.columns, out.batch.Cols = append(out.columns, i), append(out.batch.Cols, vector.New(c.Type, 1))
 	}
 	table, err := ingest.Open(from, "read_"+f.formName, []string{name}, r)
-	if err != nil && from.sent != nil {
-		from.sent.Close()
-	}
 	if err != nil {
+		out.sent.Close()
 		return nil, err
 	}
-	out.table = table
+	out.Scanner = ingest.Scan(table)
 	return out, nil
 }
 
 // formRows are the rows of a file, for an INSERT (plan.Rows).
 type formRows struct {
-	table   format.Table
-	columns []int
-	part    int // the next one
-	rows    format.Rows
-	batch   *vector.Batch
-	total   int
+	*ingest.Scanner
+	sent  io.Closer
+	total int
 }
 
 // Next reads up to max rows.
 func (r *formRows) Next(max int) (*vector.Batch, error) {
-	for {
-		if r.rows == nil {
-			if r.part == r.table.Parts() {
-				return nil, nil
-			}
-			rows, err := r.table.Read(r.part, r.columns, nil)
-			if err != nil {
-				return nil, err
-			}
-			r.rows = rows
-			r.part++
-		}
-		for _, c := range r.batch.Cols {
-			c.Init(c.Type, max)
-		}
-		n, err := r.rows.Next(r.batch.Cols, max)
-		if err != nil {
-			return nil, err
-		}
-		if n > 0 {
-			r.batch.N = n
-			r.total += n
-			return r.batch, nil
-		}
-		r.rows.Close()
-		r.rows = nil
+	b, err := r.Batch(max)
+	if b != nil {
+		r.total += b.N
 	}
+	return b, err
 }
 
 func (r *formRows) Total() int { return r.total }
 
 func (r *formRows) Close() {
-	if r.rows != nil {
-		r.rows.Close()
-	}
-	r.table.Close()
+	r.Scanner.Close()
+	r.sent.Close()
 }
 
 // copyPieces is a sink for who writes bytes (io.Writer).

@@ -116,9 +116,6 @@ func (f *Copy) Load(ctx context.Context, s ext.Session, env *Env, table *desc.Re
 // Origins implements ext.CopyRows.
 func (in *Input) Origins() func(int) format.Origin { return in.rows.(format.Traced).Origins() }
 
-// Origins implements format.Traced.
-func (r *formRows) Origins() func(int) format.Origin { return r.rows.(format.Traced).Origins() }
-
 // Observe returns a function that tells extensions the outcome of a COPY FROM which starts now.
 func (f *Copy) Observe(s ext.Session, table *desc.Relation, in *Input) func(rows int64, err error) {
 	if s.Host() == nil {

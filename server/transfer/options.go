@@ -18,10 +18,15 @@ type Copy struct {
 	formName string
 	options  format.Options
 	hooked   *hooked // or nil
+	auto     bool    // the name of the file chooses the compression
 }
 
 // New parses the options of the statement n, whose text is sql.
 func New(sql string, n *pg.CopyStmt) (*Copy, error) {
+	n, auto, err := resolveAuto(n)
+	if err != nil {
+		return nil, err
+	}
 	hooked, others, err := splitHooked(sql, n)
 	if err != nil {
 		return nil, err
@@ -31,12 +36,12 @@ func New(sql string, n *pg.CopyStmt) (*Copy, error) {
 		return nil, err
 	}
 	if f != nil {
-		f.statement, f.hooked = n, hooked
+		f.statement, f.hooked, f.auto = n, hooked, auto
 		return f, nil
 	}
 	options, err := copyio.ParseOptions(sql, others, n.IsFrom)
 	if err != nil {
 		return nil, err
 	}
-	return &Copy{statement: n, Options: *options, hooked: hooked}, nil
+	return &Copy{statement: n, Options: *options, hooked: hooked, auto: auto}, nil
 }

@@ -1,5 +1,5 @@
-// Package arrow writes Apache Arrow's IPC format, by arrow-go: as a file (Feather), or as a stream for a pipe. Numbers go out as
-// they lie in the vectors.
+// Package arrow reads and writes Apache Arrow's IPC format: as a file (Feather), or as a stream for a pipe. arrow-go writes it. The
+// reader decodes it itself, for the reasons of decision 028.
 package arrow
 
 import (
@@ -21,11 +21,6 @@ type Format struct{}
 
 // Options is format.Format's.
 func (Format) Options() []string { return nil }
-
-// Open refuses: the format is only written.
-func (Format) Open(*format.File, *format.Request) (format.Table, error) {
-	return nil, pgerr.Unsupported("reading Arrow")
-}
 
 // WriteOptions is format.Written's.
 func (Format) WriteOptions() []string { return []string{"compression", "stream"} }

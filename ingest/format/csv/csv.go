@@ -7,6 +7,7 @@ package csv
 
 import (
 	"encoding/json"
+	"strconv"
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/lines"
@@ -42,6 +43,10 @@ type table struct {
 	texts   bool // all_varchar
 	padded  bool // null_padding
 	rows    float64
+
+	generated bool // by another format
+	hasHeader bool
+	top       int64 // the offset of the header or first row
 }
 
 // null tells whether a value stands for none.
@@ -118,3 +123,18 @@ func (t *table) Parts() int { return t.lines.Parts() }
 
 // Close closes the file.
 func (t *table) Close() error { return t.lines.Close() }
+
+// Dialect returns the options that were given or detected.
+func (t *table) Dialect() format.Options {
+	o := format.Options{"header": strconv.FormatBool(t.hasHeader), "skip": strconv.Itoa(t.lines.Line(t.top) - 1)}
+	if t.generated {
+		return o
+	}
+	o["encoding"] = t.lines.Encoding()
+	for name, c := range map[string]byte{"delimiter": t.delim, "quote": t.quote, "escape": t.escape} {
+		if c != 0 {
+			o[name] = string(rune(c))
+		}
+	}
+	return o
+}

@@ -218,7 +218,7 @@ func TestInference(t *testing.T) {
 		{"a,b\n1,\"x \\\"y\\\" z\"\n", "a:bigint b:text\n" + stray, "escape", `"`},
 		{"a,b\n1,\"C:\\\"\n2,\"D:\\\"\n", "a:bigint b:text\n1|C:\\\n2|D:\\"},
 		{"gr\xf6\xdfe,b\n1,2\n", "ERROR: line 1 of file \"t\": the text is not UTF-8: 0xf6"},
-		{"PK\x03\x04abc", "ERROR: file \"t\": reading a ZIP archive or an Excel workbook as CSV or JSON is not supported"},
+		{"PK\x03\x04abc", "ERROR: file \"t\": zip: not a valid zip file"},
 		{strings.Repeat(",", format.MaxColumns), "ERROR: file \"t\": it has more than 100000 columns"},
 	} {
 		if got := formattest.Text(Format{}, []byte(c[0]), formattest.Request(c[2:]...)); got != c[1] {

@@ -13,6 +13,12 @@ import (
 // Spreadsheets have lines that are valid rows but probably not data. Dropping them could lose data, so they are read, and the first
 // of each kind in the sample gets a notice.
 
+// The messages of some notices end with these.
+const (
+	EmptyLine      = "the line has no values, and is read as a row"
+	RepeatedHeader = "the line repeats the header, and is read as a row"
+)
+
 const filterHint = "If it is not data, remove it from the file or exclude it with WHERE."
 
 // notice reports the line at an offset in the file, unless the same was said of an earlier line.
@@ -31,9 +37,9 @@ func (o *opener) inspect(r record, base int64) {
 	at := base + int64(r.at)
 	switch first := slices.IndexFunc(r.values, func(v sampled) bool { return len(v.text) > 0 }); {
 	case first < 0:
-		o.notice(at, "the line has no values, and is read as a row", filterHint)
+		o.notice(at, EmptyLine, filterHint)
 	case slices.EqualFunc(r.values, o.header, func(a, b sampled) bool { return bytes.Equal(a.text, b.text) }):
-		o.notice(at, "the line repeats the header, and is read as a row", filterHint)
+		o.notice(at, RepeatedHeader, filterHint)
 	case isTotalLabel(r.values[first].text) && areFigures(r.values[first+1:]):
 		o.notice(at, "the line looks like totals, and is read as a row", filterHint)
 	}

@@ -26,7 +26,16 @@ type opener struct {
 
 // Open infers what the options do not say about a file.
 func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
-	o := &opener{table: &table{request: r}, file: f}
+	return (&opener{table: &table{request: r}, file: f}).open()
+}
+
+// OpenRecords opens generated CSV, which has commas, doubled quotes, and lines.RecordSeparator between records.
+func OpenRecords(f *format.File, r *format.Request) (format.Table, error) {
+	return (&opener{table: &table{request: r, generated: true}, file: f}).open()
+}
+
+func (o *opener) open() (format.Table, error) {
+	f, r := o.file, o.request
 	skip, header, err := o.options(r.Options)
 	if err != nil {
 		return nil, err
@@ -50,6 +59,7 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 	if err := o.findHeader(header); err != nil {
 		return nil, err
 	}
+	o.hasHeader = o.header != nil
 	if err := o.lines.Begin(o.offset, o.end, o.cut); err != nil {
 		return nil, err
 	}
@@ -71,7 +81,10 @@ func (o *opener) readSample(size, skip int) (err error) {
 	if o.sample, o.all, err = o.lines.Sample(size); err != nil {
 		return err
 	}
-	if o.sniffLineEnd(o.sample); o.all {
+	if o.sniffLineEnd(o.sample); o.generated {
+		o.delim, o.end = ',', lines.RecordSeparator
+	}
+	if o.all {
 		o.sample = append(o.sample, o.end)
 	}
 	o.sample, o.offset = o.sample[:bytes.LastIndexByte(o.sample, o.end)+1], 0
@@ -120,6 +133,7 @@ func (o *opener) findHeader(declared *bool) error {
 		o.head = o.head[o.titles(o.head, declared != nil):]
 	}
 	first := o.head[0]
+	o.top = o.lines.Offset(o.offset + first.at)
 	if o.width, _ = usual(o.head); max(o.width, len(first.values)) > format.MaxColumns {
 		return o.file.TooWide()
 	}

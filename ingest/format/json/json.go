@@ -327,3 +327,6 @@ func (t *table) Parts() int { return t.lines.Parts() }
 
 // Close closes the file.
 func (t *table) Close() error { return t.lines.Close() }
+
+// Dialect returns the options that were given or detected.
+func (t *table) Dialect() format.Options { return format.Options{"encoding": t.lines.Encoding()} }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"io"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"datapunk/ingest/format"
@@ -28,20 +27,32 @@ var wide = map[string]encoding.Encoding{
 // decoder brings a file to UTF-8; nil leaves it as it is.
 type decoder func(io.Reader) io.Reader
 
-// decoderOf finds the decoder by the name of the encoding, or else by how the file begins.
-func decoderOf(f *format.File, name string, head []byte) (decoder, error) {
-	name = strings.ToLower(name)
-	if name == "" {
-		name = "utf-8"
-		switch {
-		case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("\xfe\xff")):
-			name = "utf-16"
-		case len(head) >= 4 && head[0] != 0 && head[1] == 0 && head[2] != 0 && head[3] == 0:
-			name = "utf-16le"
-		case len(head) >= 4 && head[0] == 0 && head[1] != 0 && head[2] == 0 && head[3] != 0:
-			name = "utf-16be"
-		}
+// Encoding returns the name of the file's encoding.
+func (s *Source) Encoding() string { return s.encoding }
+
+// Decode returns the text of a file in UTF-8.
+func Decode(f *format.File, encoding string) (io.ReadCloser, error) {
+	s, err := Open(f, encoding)
+	if err != nil {
+		return nil, err
 	}
+	return s.stream(0)
+}
+
+func detectEncoding(head []byte) string {
+	switch {
+	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("\xfe\xff")):
+		return "utf-16"
+	case len(head) >= 4 && head[0] != 0 && head[1] == 0 && head[2] != 0 && head[3] == 0:
+		return "utf-16le"
+	case len(head) >= 4 && head[0] == 0 && head[1] != 0 && head[2] == 0 && head[3] != 0:
+		return "utf-16be"
+	}
+	return "utf-8"
+}
+
+// decoderOf finds the decoder of an encoding.
+func decoderOf(f *format.File, name string) (decoder, error) {
 	if e := wide[name]; e != nil {
 		return func(r io.Reader) io.Reader { return transform.NewReader(r, e.NewDecoder()) }, nil
 	}

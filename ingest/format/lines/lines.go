@@ -7,7 +7,9 @@ package lines
 
 import (
 	"bytes"
+	"cmp"
 	"io"
+	"strings"
 	"sync"
 
 	"datapunk/ingest/format"
@@ -21,6 +23,8 @@ const (
 	maxRecord = 512 << 20
 	// Room is how many bytes a block has behind its end, so that eight may be looked at from any place.
 	Room = 8
+	// RecordSeparator ends the lines of generated text, so that line ends within values are not counted.
+	RecordSeparator = 0x1e
 )
 
 // Cut finds where the first record begins at or behind a limit, if one begins at from. It is false if that lies behind the text, and
@@ -38,15 +42,16 @@ type Source struct {
 	// Unlocated omits the file and line from errors. It is set while a record is read that would be rejected with its origin.
 	Unlocated bool
 
-	file   *format.File
-	decode decoder
-	plain  bool  // it is read as it lies
-	marks  int64 // the length of the byte order mark
-	start  int64 // of the records, behind what stands before them
-	end    int64 // of a plain file, without empty lines
-	stop   byte  // that ends a line
-	cut    Cut
-	mu     struct {
+	file     *format.File
+	decode   decoder
+	encoding string
+	plain    bool  // it is read as it lies
+	marks    int64 // the length of the byte order mark
+	start    int64 // of the records, behind what stands before them
+	end      int64 // of a plain file, without empty lines
+	stop     byte  // that ends a line
+	cut      Cut
+	mu       struct {
 		sync.Mutex
 		starts []int64 // of the blocks of a plain file, as far as they are known
 	}
@@ -68,7 +73,8 @@ func Open(f *format.File, encoding string) (*Source, error) {
 	if err := refuseBinary(f, head[:n]); err != nil {
 		return nil, err
 	}
-	s.decode, err = decoderOf(f, encoding, head[:n])
+	s.encoding = cmp.Or(strings.ToLower(encoding), detectEncoding(head[:n]))
+	s.decode, err = decoderOf(f, s.encoding)
 	return s, err
 }
 
@@ -138,10 +144,10 @@ func (s *Source) Line(at int64) int {
 	}
 	defer in.Close()
 	line, buffer, before := 1, make([]byte, 64<<10), byte(0)
-	for at > 0 {
+	for generated := s.file.Generate != nil; at > 0; {
 		n, err := in.Read(buffer[:min(int64(len(buffer)), at)])
 		for _, c := range buffer[:n] {
-			if c == '\n' && before != '\r' || c == '\r' {
+			if generated && c == RecordSeparator || !generated && (c == '\n' && before != '\r' || c == '\r') {
 				line++
 			}
 			before = c

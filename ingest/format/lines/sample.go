@@ -95,12 +95,12 @@ func (s *Source) Scan(interrupt func() error, visit func(block []byte, at int64)
 
 // binaryFormats are the signatures of files that are often mistaken for text.
 var binaryFormats = []struct{ magic, name, hint string }{
-	{"PK\x03\x04", "a ZIP archive or an Excel workbook", "Unpack it, or save the sheet as CSV."},
+	{"PK\x03\x04", "an Excel workbook", "Use read_xlsx."},
 	{"\xd0\xcf\x11\xe0", "an Excel workbook", "Save the sheet as CSV."},
 	{"PAR1\x15", "Parquet", "Use read_parquet."},
-	{"BZh91AY&", "bzip2", "Unpack it, or compress it with gzip or zstd."},
-	{"\xfd7zXZ", "xz", "Unpack it, or compress it with gzip or zstd."},
-	{"\x04\x22\x4d\x18", "LZ4", "Unpack it, or compress it with gzip or zstd."},
+	{"ARROW1\x00", "Arrow", "Use read_arrow."},
+	{"Obj\x01", "Avro", "Use read_avro."},
+	{"%PDF-", "PDF", "Use read_blob and datapunk.extract_text."},
 	{"\xff\xfe\x00\x00", "UTF-32", "Convert it to UTF-8."},
 	{"\x00\x00\xfe\xff", "UTF-32", "Convert it to UTF-8."},
 }
@@ -108,7 +108,7 @@ var binaryFormats = []struct{ magic, name, hint string }{
 func refuseBinary(f *format.File, head []byte) error {
 	for _, b := range binaryFormats {
 		if bytes.HasPrefix(head, []byte(b.magic)) {
-			return f.Errorf(pgerr.FeatureNotSupported, "reading %s as CSV or JSON is not supported", b.name).WithHint("%s", b.hint)
+			return f.Errorf(pgerr.FeatureNotSupported, "reading %s as text is not supported", b.name).WithHint("%s", b.hint)
 		}
 	}
 	return nil

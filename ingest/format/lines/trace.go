@@ -68,7 +68,7 @@ func (t *Tracer) Reject(from, to int, bad format.Rejected, cause error) error {
 }
 
 func (s span) origin(name string, block []byte) format.Origin {
-	return format.Origin{Source: name, Line: s.line, Text: string(bytes.TrimRight(block[s.from:s.to], "\r\n"))}
+	return format.Origin{Source: name, Line: s.line, Text: string(bytes.TrimRight(block[s.from:s.to], "\r\n\x1e"))}
 }
 
 // Origins implements format.Traced.

@@ -3,6 +3,7 @@ package parquet
 import (
 	"fmt"
 
+	"datapunk/ingest/format/decode"
 	"datapunk/types"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -77,10 +78,10 @@ func (l *leaf) choosePhysical(strings bool) {
 	case parquet.Types.Int64:
 		l.kind = types.Int8
 	case parquet.Types.Int96:
-		l.kind, l.set.bytes = types.Timestamp, oldMoment
+		l.kind, l.set.bytes = types.Timestamp, decode.Int96
 	case parquet.Types.ByteArray, parquet.Types.FixedLenByteArray:
-		if l.kind, l.set.bytes = types.Bytea, raw; strings && l.physical == parquet.Types.ByteArray {
-			l.kind, l.set.bytes = types.Text, text
+		if l.kind, l.set.bytes = types.Bytea, decode.Raw; strings && l.physical == parquet.Types.ByteArray {
+			l.kind, l.set.bytes = types.Text, decode.Text
 		}
 	}
 }
@@ -90,16 +91,16 @@ func (l *leaf) integers() {
 	switch t, long := l.logical, l.physical == parquet.Types.Int64; {
 	case t.id == logicalDecimal:
 		l.kind, l.mod = types.NumericType, numericMod(t.precision, t.scale)
-		l.set.integer, l.set.integers = shortDecimal(t.precision, t.scale), decimals(t.precision, t.scale)
+		l.set.integer, l.set.integers = decode.ShortDecimal(t.precision, t.scale), decode.Decimals(t.precision, t.scale)
 	case t.id == logicalDate && !long:
-		l.kind, l.set.integer, l.set.integers = types.Date, date, dates
+		l.kind, l.set.integer, l.set.integers = types.Date, decode.Date, decode.Dates
 	case t.id == logicalTime:
-		l.kind, l.set.integer = types.Time, clock(t.unit)
+		l.kind, l.set.integer = types.Time, decode.Time(t.unit)
 	case t.id == logicalTimestamp && long:
 		if l.kind = types.Timestamp; t.utc {
 			l.kind = types.Timestamptz
 		}
-		l.set.integer, l.set.integers = moment(t.unit), moments(t.unit)
+		l.set.integer, l.set.integers = decode.Timestamp(t.unit), decode.Timestamps(t.unit)
 	case t.id != logicalInteger, long && t.bits != 64, !long && t.bits != 8 && t.bits != 16 && t.bits != 32: // invalid
 	case !t.signed:
 		l.unsigned(t.bits)
@@ -149,17 +150,17 @@ func (l *leaf) unsigned(bits int) {
 func (l *leaf) binaries() {
 	switch t, fixed := l.logical, l.physical == parquet.Types.FixedLenByteArray; {
 	case t.id == logicalDecimal:
-		l.kind, l.mod, l.set.bytes = types.NumericType, numericMod(t.precision, t.scale), decimal(t.precision, t.scale)
+		l.kind, l.mod, l.set.bytes = types.NumericType, numericMod(t.precision, t.scale), decode.Decimal(t.precision, t.scale)
 	case t.id == logicalString, t.id == logicalEnum:
-		l.kind, l.set.bytes = types.Text, text
+		l.kind, l.set.bytes = types.Text, decode.Text
 	case t.id == logicalJSON:
-		l.kind, l.set.bytes = types.JSON, parsed(types.JSON)
+		l.kind, l.set.bytes = types.JSON, decode.Parsed(types.JSON)
 	case t.id == logicalUUID && fixed && l.length == 16:
-		l.kind, l.set.bytes = types.UUID, raw
+		l.kind, l.set.bytes = types.UUID, decode.Raw
 	case t.id == logicalInterval && fixed && l.length == 12:
-		l.kind, l.set.bytes = types.IntervalType, interval
+		l.kind, l.set.bytes = types.IntervalType, decode.Interval
 	case t.id == logicalFloat16 && fixed && l.length == 2:
-		l.kind, l.set.bytes = types.Float4, half
+		l.kind, l.set.bytes = types.Float4, decode.Half
 	}
 }
 
@@ -168,7 +169,7 @@ func (l *leaf) restore(t *types.Type) {
 	if t == nil || !restorable(t) {
 		return
 	}
-	l.kind, l.set.bytes, l.expansion = t, parsed(t), 4<<10
+	l.kind, l.set.bytes, l.expansion = t, decode.Parsed(t), 4<<10
 }
 
 // numericMod is the modifier of numeric(precision, scale).

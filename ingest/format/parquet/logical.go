@@ -1,10 +1,12 @@
 package parquet
 
+import "datapunk/ingest/format/decode"
+
 // logicalType is the annotation that says what the values of a physical type mean.
 type logicalType struct {
 	id               int
-	precision, scale int  // of a decimal
-	unit             unit // of a time or timestamp
+	precision, scale int         // of a decimal
+	unit             decode.Unit // of a time or timestamp
 	utc              bool
 	bits             int // of an integer
 	signed           bool
@@ -32,7 +34,7 @@ const (
 )
 
 // timeUnits are the members of the union TimeUnit.
-var timeUnits = map[int]unit{1: millis, 2: micros, 3: nanos}
+var timeUnits = map[int]decode.Unit{1: decode.Millis, 2: decode.Micros, 3: decode.Nanos}
 
 func decodeLogicalType(d *thrift) (t logicalType) {
 	for t.id = range d.fields {
@@ -53,7 +55,7 @@ func decodeLogicalType(d *thrift) (t logicalType) {
 			}
 		}
 	}
-	unknownUnit := (t.id == logicalTime || t.id == logicalTimestamp) && t.unit == unit{}
+	unknownUnit := (t.id == logicalTime || t.id == logicalTimestamp) && t.unit == decode.Unit{}
 	if t.id <= 0 || t.id > logicalFloat16 || t.id == logicalBSON || unknownUnit {
 		t.id = logicalUnknown
 	}
@@ -63,8 +65,8 @@ func decodeLogicalType(d *thrift) (t logicalType) {
 // convertedTypes has the logical type for each value of the older enum ConvertedType.
 var convertedTypes = []logicalType{
 	{id: logicalString}, {id: logicalMap}, {id: logicalMap}, {id: logicalList}, {id: logicalEnum}, {id: logicalDecimal}, {id: logicalDate},
-	{id: logicalTime, unit: millis}, {id: logicalTime, unit: micros},
-	{id: logicalTimestamp, unit: millis, utc: true}, {id: logicalTimestamp, unit: micros, utc: true},
+	{id: logicalTime, unit: decode.Millis}, {id: logicalTime, unit: decode.Micros},
+	{id: logicalTimestamp, unit: decode.Millis, utc: true}, {id: logicalTimestamp, unit: decode.Micros, utc: true},
 	{id: logicalInteger, bits: 8}, {id: logicalInteger, bits: 16}, {id: logicalInteger, bits: 32}, {id: logicalInteger, bits: 64},
 	{id: logicalInteger, bits: 8, signed: true}, {id: logicalInteger, bits: 16, signed: true},
 	{id: logicalInteger, bits: 32, signed: true}, {id: logicalInteger, bits: 64, signed: true},

@@ -3,13 +3,12 @@ package parquet
 import (
 	"cmp"
 	"errors"
-	"strconv"
 
+	"datapunk/ingest/format/decode"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/types"
 	"datapunk/types/array"
-	"datapunk/types/format"
 	"datapunk/types/jsonb"
 	"datapunk/types/vector"
 )
@@ -214,7 +213,7 @@ func (a *assembler) value(dst []byte, n *node, leaf int) (_ []byte, err error) {
 			return nil, err
 		}
 		c.next++
-		return a.scalar(dst, c.values, c.next-1)
+		return decode.AppendJSON(dst, c.values, c.next-1)
 	case object:
 		for i, field := range n.children {
 			dst = append(dst, ",{"[b2i(i == 0)])
@@ -273,23 +272,4 @@ func (a *assembler) pair(dst []byte, n *node, leaf int) ([]byte, error) {
 		key = jsonb.AppendQuoted(nil, string(key))
 	}
 	return a.value(append(append(dst, key...), ':'), n.children[1], leaf+n.children[0].count)
-}
-
-// scalar appends a value as to_jsonb has it.
-func (a *assembler) scalar(dst []byte, v *vector.Vector, i int) ([]byte, error) {
-	if v.Null(i) {
-		return append(dst, "null"...), nil
-	}
-	text, err := format.Text(nil, nil, v, i)
-	switch {
-	case err != nil:
-		return nil, err
-	case v.Type == types.BoolType:
-		return strconv.AppendBool(dst, vector.Of[bool](v)[i]), nil
-	case v.Type == types.JSON:
-		return append(dst, text...), nil
-	case v.Type.Category == 'N' && (text[len(text)-1]-'0' <= 9):
-		return append(dst, text...), nil
-	}
-	return jsonb.AppendQuoted(dst, string(text)), nil
 }

@@ -44,8 +44,8 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.Packed() {
-		return nil, f.Errorf(pgerr.BadCopyFileFormat, "it is compressed as a whole, which Parquet files are not")
+	if err := f.Unpack(r.Interrupt); err != nil {
+		return nil, err
 	}
 	if t.footer, err = readFooter(f, r.Interrupt); err != nil {
 		return nil, err

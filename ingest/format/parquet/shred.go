@@ -5,6 +5,7 @@ import (
 	"math"
 	"math/big"
 
+	"datapunk/ingest/format/decode"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/array"
@@ -222,7 +223,7 @@ func (s *sink) choose(t *types.Type, mod int32, values *format.Context) (parquet
 			if !vector.Of[datetime.Date](v)[i].IsFinite() {
 				return infinite()
 			}
-			s.small = append(s.small, vector.Of[int32](v)[i]+epochDays)
+			s.small = append(s.small, vector.Of[int32](v)[i]+decode.EpochDays)
 			return nil
 		}
 		return parquet.Types.Int32, schema.DateLogicalType{}, 0
@@ -237,10 +238,10 @@ func (s *sink) choose(t *types.Type, mod int32, values *format.Context) (parquet
 			if !vector.Of[datetime.Timestamp](v)[i].IsFinite() {
 				return infinite()
 			}
-			if vector.Of[int64](v)[i] >= math.MaxInt64-epochMicros {
+			if vector.Of[int64](v)[i] >= math.MaxInt64-decode.EpochMicros {
 				return pgerr.New(pgerr.DatetimeValueOutOfRange, "timestamp out of range for Parquet").WithHint("Write the column as text.")
 			}
-			s.integers = append(s.integers, vector.Of[int64](v)[i]+epochMicros)
+			s.integers = append(s.integers, vector.Of[int64](v)[i]+decode.EpochMicros)
 			return nil
 		}
 		return parquet.Types.Int64, schema.NewTimestampLogicalTypeForce(t.Root() == types.Timestamptz, schema.TimeUnitMicros), 0
@@ -276,7 +277,7 @@ func infinite() error {
 func (s *sink) decimal(precision, scale int) (parquet.Type, schema.LogicalType, int) {
 	logical := schema.NewDecimalLogicalType(int32(precision), int32(scale))
 	const short, long = 9, 18 // digits that always fit into 4 and 8 bytes
-	least, most := digitRange(precision)
+	least, most := decode.DigitRange(precision)
 	s.add = func(v *vector.Vector, i int) error {
 		d := vector.Of[numeric.Decimal](v)[i]
 		if !d.IsFinite() {

@@ -1,0 +1,153 @@
+package fileio
+
+import (
+	"cmp"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+	"sort"
+	"strconv"
+
+	"datapunk/executor/utility"
+	"datapunk/ingest/files"
+	"datapunk/ingest/format"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	pgformat "datapunk/types/format"
+	"datapunk/types/vector"
+)
+
+// One COPY takes about this much, since the origins of its rows are kept until the server has said which it rejects.
+const chunkRows, chunkBytes = 1 << 18, 16 << 20
+
+const errorTable = "pg_temp.datapunk_import_errors"
+
+var copyText = utility.CopyFormat{Delimiter: '\t'}
+
+// loader sends the rows by a series of COPY statements.
+type loader struct {
+	*Import
+	scanner      *files.Scanner
+	sent         []sentBatch // in the current COPY
+	read         int64
+	done         bool
+	skipped      map[string]int64 // lines, by the reason
+	buffer, text []byte
+}
+
+type sentBatch struct {
+	before int // lines of the COPY
+	rows   []int32
+	origin func(int) format.Origin
+}
+
+func (x *Import) load() error {
+	l := &loader{Import: x, scanner: files.Scan(x.source), skipped: map[string]int64{}}
+	defer l.scanner.Close()
+	for x.loading = true; !l.done; {
+		if err := l.copyChunk(); err != nil {
+			return err
+		}
+		if err := cmp.Or(l.fetchRejected(), x.flushRejected()); err != nil {
+			return err
+		}
+	}
+	for _, why := range slices.Sorted(maps.Keys(l.skipped)) {
+		x.console.printf("note: skipped %s %s", counted(l.skipped[why], "line"), why)
+	}
+	if x.Loaded == 0 && x.Rejected > 0 {
+		return errors.New("all lines were rejected")
+	}
+	return nil
+}
+
+func (l *loader) copyChunk() error {
+	in, out := io.Pipe()
+	written := make(chan error)
+	go func() {
+		err := l.writeChunk(out)
+		out.CloseWithError(err)
+		written <- err
+	}()
+	tag, err := l.conn.CopyFrom(l.ctx, in, "COPY "+l.table+" "+l.columnList(false)+" FROM STDIN (error_table '"+errorTable+"', log_verbosity silent)")
+	in.Close()
+	if own := <-written; own != nil && own != io.ErrClosedPipe {
+		return own
+	}
+	l.Loaded += tag.RowsAffected()
+	return cmp.Or(l.interrupt(), err)
+}
+
+func (l *loader) writeChunk(out io.Writer) error {
+	l.sent = nil
+	for lines, size := 0, 0; lines < chunkRows && size < chunkBytes; size += len(l.buffer) {
+		b, err := l.scanner.Batch(vector.Size)
+		if l.done = b == nil; l.done {
+			return err
+		}
+		sent := sentBatch{before: lines, origin: l.scanner.Origins()}
+		l.buffer = l.buffer[:0]
+		for row := range b.N {
+			if why := l.notData(b, row); why != "" {
+				l.skipped[why]++
+				continue
+			}
+			if sent.rows, err = append(sent.rows, int32(row)), l.appendRow(b, row); err != nil {
+				return err
+			}
+		}
+		if _, err := out.Write(l.buffer); err != nil {
+			return err
+		}
+		l.sent, lines, l.read = append(l.sent, sent), lines+len(sent.rows), l.read+int64(b.N)
+		l.console.progress("loading ", l.read, l.total)
+	}
+	return nil
+}
+
+func (l *loader) appendRow(b *vector.Batch, row int) (err error) {
+	for i, c := range l.columns {
+		var text []byte
+		v := b.Cols[c.index]
+		null := v.Null(row)
+		switch {
+		case null:
+		case c.typed:
+			text = c.normalize(v.Bytes(row))
+			null = text == nil
+		case v.Type == types.Text:
+			text = v.Bytes(row)
+			null = len(text) == 0 && l.tabular() && c.category != "" && c.category != "S"
+		case v.Type == types.JSONB && c.category == "A":
+			text = []byte(format.Literal(types.TextArray, v.Bytes(row)))
+		default:
+			if l.text, err = pgformat.Text(l.text[:0], nil, v, row); err != nil {
+				return err
+			}
+			text = l.text
+		}
+		if i > 0 {
+			l.buffer = append(l.buffer, '\t')
+		}
+		if l.buffer = copyText.AppendField(l.buffer, text, i, false); null {
+			l.buffer = append(l.buffer, `\N`...)
+		}
+	}
+	l.buffer = append(l.buffer, '\n')
+	return nil
+}
+
+// fetchRejected traces the lines that the server has rejected to the files.
+func (l *loader) fetchRejected() error {
+	rows, err := l.query("DELETE FROM " + errorTable + " WHERE sqlstate <> '01000' RETURNING line_no, col, sqlstate, msg, detail")
+	for _, r := range rows {
+		bad := format.Rejected{Column: r[1], Err: &pgerr.Error{Code: pgerr.Code(r[2]), Message: r[3], Detail: r[4]}}
+		line, _ := strconv.Atoi(r[0])
+		if i := sort.Search(len(l.sent), func(i int) bool { return l.sent[i].before >= line }) - 1; i >= 0 {
+			bad.Origin = l.sent[i].origin(int(l.sent[i].rows[line-l.sent[i].before-1]))
+		}
+		l.pending = append(l.pending, bad)
+	}
+	return err
+}

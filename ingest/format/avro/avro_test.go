@@ -1,0 +1,42 @@
+package avro
+
+import (
+	"strings"
+	"testing"
+
+	"datapunk/ingest/format/formattest"
+)
+
+// container returns a file with one record.
+func container(schema, record string) []byte {
+	sync := strings.Repeat("s", syncSize)
+	b := appendBytes(appendBytes([]byte(magic+"\x02"), []byte("avro.schema")), []byte(schema))
+	return append(appendBytes(append(b, "\x00"+sync+"\x02"...), []byte(record)), sync...)
+}
+
+var cases = []struct{ schema, record, want string }{
+	{`{"type":"array","items":["null","int"]}`, "\x03\x06\x02\x01\x00\x00", "value:integer[]\n{-1,NULL}"},
+	{`{"type":"map","values":["string","long"]}`, "\x04\x02a\x00\x02x\x02b\x02\x04\x00", `{"a": "x", "b": 2}`},
+	{`{"type":"record","name":"n.L","fields":[{"name":"next","type":["null","L"]}]}`, "\x02\x00", "next:jsonb\n{\"next\": null}"},
+	{`{"type":"record","name":"L","fields":[{"name":"next","type":"L"}]}`, "", "nested too deeply"},
+	{`{"type":"enum","name":"E","symbols":["A","B"]}`, "\x02", "\nB"},
+	{`{"type":"fixed","name":"F","size":1,"logicalType":"decimal","precision":2,"scale":1}`, "\xf1", "-1.5"},
+	{`{"type":"long","logicalType":"local-timestamp-millis"}`, "\x01", "1969-12-31 23:59:59.999"},
+	{`"string"`, "\x08a", "ends within a record"},
+	{`"int"`, "\x02\x02", "after its last record"},
+}
+
+func TestValues(t *testing.T) {
+	for _, c := range cases {
+		if got := formattest.Text(Format{}, container(c.schema, c.record), formattest.Request()); !strings.HasSuffix(got, c.want) {
+			t.Errorf("%s: got %q, want %q", c.schema, got, c.want)
+		}
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	for _, c := range cases {
+		f.Add(container(c.schema, c.record))
+	}
+	formattest.Fuzz(f, Format{})
+}

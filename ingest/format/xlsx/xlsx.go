@@ -1,0 +1,163 @@
+// Package xlsx reads and writes Excel workbooks. A sheet is streamed to the CSV reader, so that titles, headers and types are detected
+// alike in both formats. Only the shared strings are held in memory.
+package xlsx
+
+import (
+	"archive/zip"
+	"bufio"
+	"cmp"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"datapunk/ingest/format"
+	"datapunk/ingest/format/csv"
+	"datapunk/ingest/format/decode"
+	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
+)
+
+// Format is Office Open XML.
+type Format struct{}
+
+// Options implements format.Format.
+func (Format) Options() []string {
+	return []string{"all_varchar", "header", "null", "nullstr", "range", "sample_size", "sheet", "skip"}
+}
+
+type workbook struct {
+	file    *format.File
+	request *format.Request
+	archive *zip.Reader
+	sheet   string // the name of its part
+	area    area
+	epoch04 bool // dates count from 1904
+	styles  []style
+	strings format.Buffer
+	ends    []int32 // of the shared strings, after a 0
+}
+
+// Open implements format.Format.
+func (Format) Open(f *format.File, r *format.Request) (_ format.Table, err error) {
+	if err := f.Unpack(r.Interrupt); err != nil {
+		return nil, err
+	}
+	var head [4]byte
+	if f.ReadFull(head[:], 0) == nil && string(head[:]) == "\xd0\xcf\x11\xe0" {
+		return nil, f.Errorf(pgerr.FeatureNotSupported, "xls files and encrypted workbooks are not supported").
+			WithHint("Save the workbook as xlsx without a password.")
+	}
+	w := &workbook{file: f, request: r, ends: []int32{0}}
+	if w.area, err = parseArea(r.Options["range"]); err != nil {
+		return nil, err
+	}
+	if w.archive, err = f.Archive(); err != nil {
+		return nil, err
+	}
+	if err := decode.Catch(w.load); err != nil {
+		return nil, f.Wrap(err)
+	}
+	records := *f
+	records.Generate = func() (io.ReadCloser, error) { return io.NopCloser(&sheet{workbook: w}), nil }
+	return csv.OpenRecords(&records, r)
+}
+
+// scan opens a part. It holds nothing but memory, and need not be closed.
+func (w *workbook) scan(name string) *scanner {
+	i := slices.IndexFunc(w.archive.File, func(f *zip.File) bool { return strings.EqualFold(strings.ReplaceAll(f.Name, `\`, "/"), name) })
+	if i < 0 {
+		decode.Failf("the workbook has no part \"%s\"", name)
+	}
+	in, err := w.archive.File[i].Open()
+	decode.Must(err)
+	return &scanner{in: bufio.NewReaderSize(in, 32<<10), memory: room.Growing{Stop: w.request.Interrupt}}
+}
+
+// relationships returns the parts that one refers to, by their IDs and by the last segment of their types.
+func (w *workbook) relationships(part string) map[string]string {
+	targets := map[string]string{}
+	dir, name := path.Split(part)
+	for s := w.scan(dir + "_rels/" + name + ".rels"); s.next(); {
+		if !s.starts("Relationship") {
+			continue
+		}
+		target, absolute := strings.CutPrefix(s.attribute("Target"), "/")
+		if !absolute {
+			target = path.Join(dir, target)
+		}
+		targets[s.attribute("Id")], targets["/"+path.Base(s.attribute("Type"))] = target, target
+	}
+	return targets
+}
+
+func (w *workbook) load() {
+	main := cmp.Or(w.relationships("")["/officeDocument"], "xl/workbook.xml")
+	if path.Ext(main) == ".bin" {
+		decode.Must(pgerr.Unsupported("the xlsb format"))
+	}
+	parts := w.relationships(main)
+	w.chooseSheet(w.scan(main), parts)
+	if name := parts["/styles"]; name != "" {
+		w.styles = readStyles(w.scan(name))
+	}
+	if name := parts["/sharedStrings"]; name != "" {
+		w.readStrings(w.scan(name))
+	}
+	if !w.area.given {
+		w.findColumns()
+	}
+}
+
+// chooseSheet selects the requested sheet, or the first visible one.
+func (w *workbook) chooseSheet(s *scanner, parts map[string]string) {
+	wanted := w.request.Options["sheet"]
+	var visible []string
+	for s.next() {
+		if s.starts("workbookPr") && slices.Contains([]string{"1", "true"}, s.attribute("date1904")) {
+			w.epoch04 = true
+		}
+		name, part := s.attribute("name"), parts[s.attribute("id")]
+		if !s.starts("sheet") || strings.Contains(part, "chartsheets/") {
+			continue
+		}
+		if cmp.Or(s.attribute("state"), "visible") == "visible" {
+			visible = append(visible, name)
+		}
+		if w.sheet == "" && (strings.EqualFold(name, wanted) || wanted == "" && visible != nil) {
+			w.sheet = part
+		}
+	}
+	switch {
+	case w.sheet == "" && wanted == "":
+		decode.Failf("it has no visible sheet")
+	case w.sheet == "":
+		decode.Must(pgerr.Newf(pgerr.UndefinedObject, "there is no sheet \"%s\"", wanted).WithDetail("Its sheets are %q.", visible))
+	case wanted == "" && len(visible) > 1 && w.request.Notice != nil:
+		w.request.Notice(w.file.Errorf(pgerr.SuccessfulCompletion, "only the first of the sheets %q is read", visible).
+			WithHint("Choose one with sheet => 'name'."))
+	}
+}
+
+func (w *workbook) readStrings(s *scanner) {
+	for s.next() {
+		if !s.starts("si") {
+			continue
+		}
+		_, err := io.WriteString(&w.strings, s.richText("si"))
+		if decode.Must(err); len(w.ends) == cap(w.ends) {
+			decode.Must(room.For(8 * int64(len(w.ends))))
+		}
+		w.ends = append(w.ends, int32(len(w.strings)))
+	}
+}
+
+// findColumns narrows the area to the columns that have values in the first rows.
+func (w *workbook) findColumns() {
+	const sampleRows = 1000
+	left, right := maxColumns, 0
+	for s, n := (&sheet{workbook: w}), 0; n < sampleRows && s.nextRow(); n++ {
+		left, right = min(left, s.cells[0].column), max(right, s.cells[len(s.cells)-1].column)
+	}
+	w.area.left, w.area.right = left, right
+}
