@@ -57,7 +57,7 @@ func (r *Remote) Open() error {
 		}
 	}
 	r.query.SQL = remotesql.Substitute(r.node.Query.SQL, func(i int) string { return literals[i] })
-	return fdw.CheckUnrestricted(r.env.Env.Env)
+	return nil
 }
 
 // mayHaveEffects reports whether an expression runs statements, whose failure must not be ignored.

@@ -114,7 +114,7 @@ func (t *translator) joinConditions(n *plan.Join, r *relation) (on []string) {
 		on = append(on, t.Condition(&call, r.columns))
 		for _, key := range call.Args {
 			c, plain := r.columns.Plain(key)
-			efficient = efficient || plain && (c.Value == "" || c.Indexed)
+			efficient = efficient || plain && (c.Value == "" || c.Lookup != nil)
 		}
 	}
 	for _, cond := range n.On {

@@ -206,6 +206,7 @@ func (t *translator) limit(r *relation, n *plan.Limit) {
 		t.nest(r)
 	}
 	count := func(e expr.Expr, otherwise int64) string {
+		e = t.Fold(e)
 		value, constant := constantCount(e)
 		switch {
 		case e == nil || expr.IsNullConst(e):
@@ -221,7 +222,7 @@ func (t *translator) limit(r *relation, n *plan.Limit) {
 	if r.limit = " LIMIT " + count(n.Count, math.MaxInt64/2); n.Offset != nil {
 		r.limit += " OFFSET " + count(n.Offset, 0)
 	}
-	rows, constant := constantCount(n.Count)
+	rows, constant := constantCount(t.Fold(n.Count))
 	r.small, r.product = r.small || constant && rows <= smallResult, r.product && n.Count == nil
 }
 

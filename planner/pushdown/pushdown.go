@@ -21,6 +21,8 @@ type Pass struct {
 	Catalog   catalog.Snapshot
 	Functions *function.Registry
 	NewColumn func() expr.ColumnID
+	// Fold evaluates constant subexpressions.
+	Fold func(expr.Expr) expr.Expr
 	// Barriers reports whether the statement has security barriers or row policies.
 	Barriers bool
 
@@ -82,7 +84,14 @@ func (p *Pass) visit(at *plan.Node, used columnSet) {
 }
 
 func (p *Pass) newTranslator() *translator {
-	return &translator{pass: p, Generator: remotesql.Generator{Catalog: p.Catalog, Functions: p.Functions, Leakproof: p.Barriers}}
+	return &translator{pass: p, Generator: remotesql.Generator{Catalog: p.Catalog, Functions: p.Functions, Leakproof: p.Barriers, Fold: p.fold}}
+}
+
+func (p *Pass) fold(e expr.Expr) expr.Expr {
+	if e == nil || expr.HasSubquery(e) {
+		return e
+	}
+	return p.Fold(e)
 }
 
 func inputs(n plan.Node) (list []*plan.Node) {
@@ -143,7 +152,7 @@ func (p *Pass) hintLimit(n *plan.Limit) (used bool) {
 	if scan == nil || scan.Source != nil || n.Count == nil || n.Ties != nil || p.parents[scan] > p.parents[n] || len(scan.Pushed) < len(scan.Filter) {
 		return false
 	}
-	counts := slices.DeleteFunc([]expr.Expr{n.Count, n.Offset}, func(e expr.Expr) bool { return e == nil })
+	counts := slices.DeleteFunc([]expr.Expr{p.fold(n.Count), p.fold(n.Offset)}, func(e expr.Expr) bool { return e == nil })
 	if slices.ContainsFunc(counts, remotesql.Volatile) {
 		return false
 	}

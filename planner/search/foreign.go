@@ -148,7 +148,7 @@ func (s *Search) writable(command logical.Command, rel *desc.Relation) error {
 	}
 	if c, ok := map[logical.Command]fdw.Command{logical.Insert: fdw.Insert, logical.Update: fdw.Update, logical.Delete: fdw.Delete}[command]; ok {
 		_, _, err := fdw.OpenModifier(s.catalog, rel, c)
-		return err
+		return cmp.Or(fdw.CheckUnrestricted(s.opts.Env), err)
 	}
 	return pgerr.Newf(pgerr.FeatureNotSupported, "cannot execute MERGE on relation \"%s\"", rel.Name).
 		WithDetail("This operation is not supported for foreign tables.")

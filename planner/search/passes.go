@@ -19,7 +19,8 @@ func (s *Search) rewrite(stage rewrite.Stage, q *logical.Query) *logical.Query {
 func (s *Search) runPasses() {
 	o := &s.opts
 	if s.foreign != nil {
-		(&pushdown.Pass{Catalog: s.catalog, Functions: o.Env.Functions, NewColumn: s.newID, Barriers: s.barriers}).Run(s.plan)
+		p := pushdown.Pass{Catalog: s.catalog, Functions: o.Env.Functions, NewColumn: s.newID, Fold: s.fold, Barriers: s.barriers}
+		p.Run(s.plan)
 	}
 	x := pass.Context{Planner: services{s}, Plan: s.plan, Catalog: s.catalog, Cost: s.cost, Hints: o.Hints, Columnar: o.Columnar,
 		MaxCost: s.dearest, Rounds: o.Rounds, Columns: len(s.needed), AllRows: o.Fraction == 0, Modifies: s.changing, Partitioned: s.divided,

@@ -54,6 +54,8 @@ type Generator struct {
 	Extensions []string
 	Catalog    catalog.Snapshot
 	Functions  *function.Registry
+	// Fold evaluates constant subexpressions.
+	Fold func(expr.Expr) expr.Expr
 	// Leakproof restricts it to leakproof functions: the server does not keep the order of conditions that a security barrier needs.
 	Leakproof bool
 	// Refusal is the first reason why something could not be written. While it is set, all results are meaningless.
@@ -244,7 +246,7 @@ func (g *Generator) value(e expr.Expr) string {
 		return ""
 	}
 	var sql string
-	if c, ok := e.(*expr.Const); ok {
+	if c, ok := g.Fold(e).(*expr.Const); ok {
 		if sql, ok = Literal(g.Dialect, c.Value, 0); !ok {
 			return g.Refuse("%s has no such value", g.Dialect)
 		}

@@ -88,7 +88,7 @@ func (g *Generator) portableCall(c *expr.Call, s Scope) string {
 	case commuted[op] != "":
 	case (op == "~~" || op == "!~~") && c.Args[0].Type() != types.Bytea:
 		return g.like(c, op == "!~~", s)
-	case (op == "/" || op == "%") && integer(c.T) && positive(c.Args[1]):
+	case (op == "/" || op == "%") && integer(c.T) && g.positive(c.Args[1]):
 		if op == "/" && g.Dialect == fdw.MySQL {
 			op = "DIV"
 		}
@@ -114,15 +114,15 @@ func widens(c *expr.Call) bool {
 }
 
 // constantText returns the text of a constant that is not null.
-func constantText(e expr.Expr) (string, bool) {
-	if c, ok := e.(*expr.Const); ok && !c.Value.Null(0) {
+func (g *Generator) constantText(e expr.Expr) (string, bool) {
+	if c, ok := g.Fold(e).(*expr.Const); ok && !c.Value.Null(0) {
 		return string(format.AppendText(nil, nil, c.Value, 0)), true
 	}
 	return "", false
 }
 
-func positive(e expr.Expr) bool {
-	text, ok := constantText(e)
+func (g *Generator) positive(e expr.Expr) bool {
+	text, ok := g.constantText(e)
 	return ok && text[0] > '0'
 }
 
@@ -136,7 +136,7 @@ func (g *Generator) exactDecimal(e expr.Expr) bool {
 
 // digits bounds the digits of a number before and after its point.
 func (g *Generator) digits(e expr.Expr) (whole, scale int) {
-	if text, ok := constantText(e); ok {
+	if text, ok := g.constantText(e); ok {
 		before, after, _ := strings.Cut(text, ".")
 		return len(before), len(after)
 	}
@@ -161,7 +161,7 @@ func (g *Generator) digits(e expr.Expr) (whole, scale int) {
 
 // like uses SQLite's GLOB, since its LIKE ignores case. MySQL matches bytes, so _ would match a part of a character.
 func (g *Generator) like(c *expr.Call, not bool, s Scope) string {
-	pattern, ok := constantText(c.Args[1])
+	pattern, ok := g.constantText(c.Args[1])
 	if !ok || strings.Contains(pattern, `\`) || g.Dialect == fdw.MySQL && strings.Contains(pattern, "_") {
 		return g.Refuse("%s may match this pattern differently", g.Dialect)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // dialer implements keepalives, keepalives_idle, keepalives_interval, keepalives_count, tcp_user_timeout and requirepeer.
-func (k keywords) dialer() (_ pgconn.DialFunc, err error) {
+func (k keywords) dialer(dial pgconn.DialFunc) (_ pgconn.DialFunc, err error) {
 	number := func(name, otherwise string) int {
 		text := cmp.Or(k.take(name), otherwise)
 		n, e := strconv.ParseInt(strings.TrimSpace(text), 10, 32)
@@ -25,15 +25,18 @@ func (k keywords) dialer() (_ pgconn.DialFunc, err error) {
 		}
 		return int(n)
 	}
-	d := net.Dialer{KeepAlive: -1, KeepAliveConfig: net.KeepAliveConfig{
+	keepalive := net.KeepAliveConfig{
 		Enable:   number("keepalives", "1") != 0,
 		Idle:     time.Duration(number("keepalives_idle", "0")) * time.Second,
 		Interval: time.Duration(number("keepalives_interval", "0")) * time.Second,
 		Count:    number("keepalives_count", "0"),
-	}}
+	}
 	timeout, peer := number("tcp_user_timeout", "0"), k.take("requirepeer")
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := d.DialContext(ctx, network, address)
+		conn, err := dial(ctx, network, address)
+		if tcp, ok := conn.(*net.TCPConn); ok {
+			_ = tcp.SetKeepAliveConfig(keepalive) // net.Dialer ignores this error too
+		}
 		switch {
 		case err != nil:
 			return nil, err

@@ -4,6 +4,7 @@ package conninfo
 
 import (
 	"context"
+	"net"
 	"net/url"
 	"strings"
 	"time"
@@ -39,6 +40,10 @@ func invalid(name, value string) error {
 
 // Parse reads a connection string. Certificate revocation lists must be current at now.
 func Parse(connection string, now time.Time) (*pgconn.Config, error) {
+	return parse(connection, now, (&net.Dialer{}).DialContext)
+}
+
+func parse(connection string, now time.Time, dial pgconn.DialFunc) (*pgconn.Config, error) {
 	config, err := parseHosts(connection)
 	if err != nil {
 		return nil, syntaxError(err)
@@ -52,7 +57,7 @@ func Parse(connection string, now time.Time) (*pgconn.Config, error) {
 			return nil, pgerr.Unsupported("connection option \"%s\"", name).WithHint("Remove it from the connection string.")
 		}
 	}
-	if config.DialFunc, err = k.dialer(); err != nil {
+	if config.DialFunc, err = k.dialer(dial); err != nil {
 		return nil, err
 	}
 	return config, k.configureTLS(config, now)

@@ -1,0 +1,54 @@
+package remote
+
+import (
+	"cmp"
+	"strings"
+
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
+	"datapunk/sql/function"
+)
+
+// Statistics implements Estimate and fdw.Analyzer for a wrapper that embeds it.
+type Statistics struct{}
+
+// Estimate uses the last ANALYZE, and the options fdw_startup_cost and fdw_tuple_cost.
+func (Statistics) Estimate(_ *function.Env, t *fdw.Table) fdw.Estimate {
+	const unknownRows, decodeCost, tupleCostUnit = 1000, 0.4, 10
+	return fdw.Estimate{Rows: cmp.Or(t.AnalyzedRows, unknownRows), Startup: Number(t.ServerOptions, "fdw_startup_cost", 100),
+		PerRow: decodeCost + tupleCostUnit*Number(t.ServerOptions, "fdw_tuple_cost", 0.01)}
+}
+
+// Analyze allows a full scan.
+func (Statistics) Analyze(*function.Env, *fdw.Table) (int64, bool, error) { return 0, true, nil }
+
+// ColumnName returns the remote name of a column.
+func ColumnName(c fdw.Column) string { return c.Options.Or("column_name", c.Name) }
+
+// ColumnDefinition begins a column for CreateTable.
+func ColumnDefinition(name, typ string, notNull bool) string {
+	sql := ext.QuoteName(name) + " " + typ + " OPTIONS (column_name " + ext.QuoteLiteral(name) + ")"
+	if notNull {
+		sql += " NOT NULL"
+	}
+	return sql
+}
+
+// CreateTable returns a statement for fdw.Importer.
+func CreateTable(server *fdw.Server, name string, columns []string, options fdw.Options) string {
+	var list []string
+	for _, o := range options {
+		list = append(list, ext.QuoteName(o.Name)+" "+ext.QuoteLiteral(o.Value))
+	}
+	return "CREATE FOREIGN TABLE " + ext.QuoteName(name) + " (\n  " + strings.Join(columns, ",\n  ") + "\n) SERVER " +
+		ext.QuoteName(server.Name) + " OPTIONS (" + strings.Join(list, ", ") + ")"
+}
+
+// SchemaNotFound returns the error for an import of a missing schema.
+func SchemaNotFound(r fdw.ImportRequest) error {
+	return pgerr.Newf(pgerr.FdwSchemaNotFound, "schema \"%s\" is not present on foreign server \"%s\"", r.Schema, r.Server.Name)
+}
+
+// SameComparison is the fdw.RemoteColumn.Lookup of a column that equals its Value unless that is null.
+func SameComparison(column, op, operand string) string { return column + " " + op + " " + operand }
