@@ -9,37 +9,35 @@ import (
 
 // chosen reads the columns that conditions look at first, and of the others only the values of rows that meet them, unless most do.
 type chosen struct {
-	tests  []test
-	all    []*vector.Vector // the columns with all rows
-	rows   []int32          // those that are wanted
-	wanted []bool           // by row
+	tests   []test
+	all     []*vector.Vector // the columns with all rows
+	rows    []int32          // those that are wanted
+	wanted  []bool           // by row
+	indexed []*chunkReader   // by column: the reader, if it has left the batch as dictionary indexes
 }
 
 // test is a condition on a column that is asked for.
 type test struct {
 	place int
 	met   func(v *vector.Vector, i int) bool
-	of    *vector.Dictionary
-	known []uint8 // by its codes: 0, or one more than how many rows are kept of one with the code
+	of    *vector.Vector // the dictionary
+	known []uint8        // by its codes: 0, or one more than how many rows are kept of one with the code
 }
 
-// choosy is a reader that can leave out the values of rows that are not wanted.
-type choosy interface{ want(rows []bool) }
-
 // keep drops the rows that do not meet the condition. It tests each code once.
-func (t *test) keep(v *vector.Vector, rows []int32) []int32 {
-	d, codes := v.Codes()
-	if d == nil {
+func (t *test) keep(v *vector.Vector, indexed *chunkReader, rows []int32) []int32 {
+	if indexed == nil {
 		return slices.DeleteFunc(rows, func(i int32) bool { return !t.met(v, int(i)) })
 	}
+	d, codes := indexed.dictionary, indexed.at
 	if d != t.of {
-		t.of, t.known = d, make([]uint8, d.Len)
+		t.of, t.known = d, make([]uint8, indexed.size+1)
 	}
 	n, known := 0, t.known
 	for _, i := range rows {
 		k := &known[codes[i]]
 		if *k == 0 {
-			if *k = 1; t.met(v, int(i)) {
+			if *k = 1; t.met(d, int(codes[i])) {
 				*k = 2
 			}
 		}
@@ -58,29 +56,26 @@ func (c *chosen) prepare(t *table, columns []int, conditions []format.Condition)
 	if len(c.tests) == 0 {
 		return
 	}
+	c.indexed = make([]*chunkReader, len(columns))
 	for _, column := range columns {
 		c.all = append(c.all, vector.New(t.columns[column].Type, 1))
 	}
 }
 
 // read reads the next n rows and keeps those that are wanted.
-func (c *chosen) read(columns []reader, out []*vector.Vector, n int) (int, error) {
+func (c *chosen) read(columns []reader, out []*vector.Vector, n int) (_ int, err error) {
 	c.rows = append(c.rows[:0], vector.Sequence(nil, n)...)
 	done := make([]bool, len(columns))
 	for i := range c.tests {
 		t := &c.tests[i]
-		v := c.all[t.place]
 		if !done[t.place] {
-			v.Init(v.Type, n)
-			if err := columns[t.place].read(v, n); err != nil {
+			if err := c.load(t.place, columns[t.place], n, nil); err != nil {
 				return 0, err
 			}
-			done[t.place] = true
 		}
-		c.rows = t.keep(v, c.rows)
+		c.rows, done[t.place] = t.keep(c.all[t.place], c.indexed[t.place], c.rows), true
 	}
-	few := 2*len(c.rows) <= n
-	if !few {
+	if 2*len(c.rows) > n {
 		c.rows = append(c.rows[:0], vector.Sequence(nil, n)...)
 	}
 	c.wanted = slices.Grow(c.wanted[:0], n)[:n]
@@ -89,25 +84,46 @@ func (c *chosen) read(columns []reader, out []*vector.Vector, n int) (int, error
 		c.wanted[i] = true
 	}
 	for place, column := range columns {
-		v := c.all[place]
-		if !done[place] {
-			if l, ok := column.(choosy); ok {
-				l.want(c.wanted)
-			}
-			if !few {
-				if err := column.read(out[place], n); err != nil {
-					return 0, err
-				}
-				continue
-			}
-			v.Init(v.Type, n)
-			if err := column.read(v, n); err != nil {
-				return 0, err
-			}
+		if done[place] {
+			c.emit(place, out[place])
+		} else if len(c.rows) == n {
+			err = column.read(out[place], n)
+		} else if err = c.load(place, column, n, c.wanted); err == nil {
+			c.emit(place, out[place])
 		}
-		if len(c.rows) > 0 { // otherwise out is used for the next batch, and must not keep this one's dictionary
-			out[place].Take(v, c.rows, false)
+		if err != nil {
+			return 0, err
 		}
 	}
 	return len(c.rows), nil
+}
+
+// load reads a column into c.all or c.indexed. It may omit the values of rows that are not wanted.
+func (c *chosen) load(place int, column reader, n int, wanted []bool) error {
+	v := c.all[place]
+	v.Init(v.Type, n)
+	f, flat := column.(*chunkReader)
+	if !flat {
+		return column.read(v, n)
+	}
+	f.wanted = wanted
+	indexed, err := f.fillOrIndex(v, n)
+	if f.wanted, c.indexed[place] = nil, nil; indexed {
+		c.indexed[place] = f
+	}
+	return f.of.wrap(err)
+}
+
+// emit copies the wanted rows of a loaded column.
+func (c *chosen) emit(place int, out *vector.Vector) {
+	switch f := c.indexed[place]; {
+	case len(c.rows) == 0: // out is used for the next batch, and must not keep this one's dictionary
+	case f == nil:
+		out.Take(c.all[place], c.rows, false)
+	default:
+		for k, i := range c.rows {
+			f.at[k] = f.at[i]
+		}
+		f.materialize(out, f.at[:len(c.rows)])
+	}
 }

@@ -1,16 +1,19 @@
 package parquet
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math/bits"
 	"slices"
+	"unicode/utf8"
 
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/types"
+	pgformat "datapunk/types/format"
 	"datapunk/types/vector"
 
 	"github.com/apache/arrow-go/v18/parquet"
@@ -83,8 +86,6 @@ func placed(e parquet.Encoding) bool {
 	return e == parquet.Encodings.PlainDict || e == parquet.Encodings.RLEDict
 }
 
-func (f *chunkReader) want(rows []bool) { f.wanted = rows }
-
 func (f *chunkReader) read(out *vector.Vector, n int) error { return f.of.wrap(f.fill(out, n)) }
 
 func (f *chunkReader) rowBytes() (int, error) {
@@ -95,18 +96,34 @@ func (f *chunkReader) rowBytes() (int, error) {
 // remaining returns how many values have not been read.
 func (f *chunkReader) remaining() int64 { return f.unread + int64(f.left) }
 
-// fill reads n rows. Those that have places wait until it is known whether all have.
+// fill reads n rows.
 func (f *chunkReader) fill(out *vector.Vector, n int) error {
+	indexed, err := f.fillOrIndex(out, n)
+	if indexed {
+		f.materialize(out, f.at)
+	}
+	return err
+}
+
+// materialize sets the first rows to values of the dictionary.
+func (f *chunkReader) materialize(out *vector.Vector, indexes []int32) {
+	if out.Choose(f.dictionary, vector.Sequence(nil, len(indexes)), indexes); f.listed != nil {
+		copy(out.Code(f.listed), indexes)
+	}
+}
+
+// fillOrIndex reads n rows. If all are in the dictionary, it reports true, and leaves their indexes in f.at and out empty.
+func (f *chunkReader) fillOrIndex(out *vector.Vector, n int) (bool, error) {
 	f.at = slices.Grow(f.at[:0], n)[:n]
 	all, waiting := vector.Sequence(nil, n), 0 // the first row that waits
 	for from := 0; from < n; {
 		if err := f.turn(); err != nil {
-			return err
+			return false, err
 		}
 		to := min(from+f.left, n)
 		rows, err := f.present(out, all[from:to])
 		if err != nil {
-			return err
+			return false, err
 		}
 		if f.placed {
 			err = f.find(rows, from, to)
@@ -114,23 +131,21 @@ func (f *chunkReader) fill(out *vector.Vector, n int) error {
 			waiting, err = to, f.decode(out, rows)
 		}
 		if err != nil {
-			return err
+			return false, err
 		}
 		f.left, from = f.left-(to-from), to
 	}
 	if waiting > 0 {
-		return f.copy(out, waiting, n)
+		return false, f.copy(out, waiting, n)
 	}
-	if out.Choose(f.dictionary, all, f.at); f.listed != nil {
-		copy(out.Code(f.listed), f.at)
-	}
-	return nil
+	return true, nil
 }
 
 // copy sets a range of rows to their values in the dictionary.
 func (f *chunkReader) copy(out *vector.Vector, from, to int) error {
 	for i := from; i < to; i++ {
 		if int(f.at[i]) >= f.size {
+			out.SetNull(i)
 			continue
 		}
 		if err := f.memory.Add(f.longest); err != nil {
@@ -167,7 +182,8 @@ func (f *chunkReader) decode(out *vector.Vector, rows []int32) (err error) {
 	return f.values(out, rows)
 }
 
-// present reads the levels of consecutive rows, returns the rows that have values, and makes the others null.
+// present reads the levels of consecutive rows, returns the rows that have values, and makes the others null unless the page has
+// dictionary indexes.
 func (f *chunkReader) present(out *vector.Vector, rows []int32) ([]int32, error) {
 	top, nested := int32(f.of.maxDefinition), f.definitions != nil
 	if top == 0 || !nested && f.levels.skip(len(rows), top) {
@@ -185,19 +201,21 @@ func (f *chunkReader) present(out *vector.Vector, rows []int32) ([]int32, error)
 			return nil, err
 		}
 	}
-	n := 0
-	for k, level := range f.rows {
-		switch {
-		case level == top:
-			f.rows[n] = rows[k]
-			n++
-		case level < top:
+	levels, n := f.rows, 0
+	if !allBelow(levels, int(top)+1) {
+		return nil, errLevels
+	}
+	for k := 0; !f.placed && k < len(levels); k++ {
+		if levels[k] < top {
 			out.SetNull(int(rows[k]))
-		default:
-			return nil, errLevels
 		}
 	}
-	return f.rows[:n], nil
+	for k, level := range levels {
+		if levels[n] = rows[k]; level == top {
+			n++
+		}
+	}
+	return levels[:n], nil
 }
 
 // find reads the places of the rows from one up to another, of which some have values.
@@ -210,15 +228,15 @@ func (f *chunkReader) find(some []int32, from, to int) error {
 	if err := f.places.read(places); err != nil {
 		return err
 	}
-	for _, p := range places {
-		if uint(uint32(p)) >= uint(f.size) {
-			return errors.New("a value is not in the dictionary")
-		}
+	if !allBelow(places, f.size) {
+		return errors.New("a value is not in the dictionary")
 	}
 	if len(some) < to-from {
 		f.dictionary.SetNull(f.size) // not before, since rows are chosen faster from a vector without nulls
-		for i := from; i < to; i++ {
-			f.at[i] = int32(f.size)
+		at := f.at[from:to]
+		at[0] = int32(f.size)
+		for n := 1; n < len(at); n *= 2 {
+			copy(at[n:], at[:n])
 		}
 		for k, i := range some {
 			f.at[i] = places[k]
@@ -325,16 +343,52 @@ func (f *chunkReader) readDictionary(p *page) error {
 	if err := f.memory.Add(valueBytes * f.size); err != nil {
 		return err
 	}
-	if f.dictionary = vector.New(f.of.kind, f.size+1); f.size <= mostListed || f.of.kind.Phys == types.Bytes {
+	if f.dictionary = &f.pages.numbers; f.of.kind.Phys == types.Bytes { // rows keep pointing to its bytes
+		f.dictionary = new(vector.Vector)
+	}
+	if f.dictionary.Init(f.of.kind, f.size+1); f.size <= mostListed || f.of.kind.Phys == types.Bytes {
 		f.listed = &vector.Dictionary{Len: f.size + 1}
 	}
-	entries := plain{of: f.of, data: p.data, memory: f.memory}
-	for from := 0; from < f.size; from += vector.Size {
-		f.scratch = slices.Grow(f.scratch[:0], vector.Size)[:min(vector.Size, f.size-from)]
-		for i := range f.scratch {
-			f.scratch[i] = int32(from + i)
+	if f.of.kind == types.Text && f.of.physical == parquet.Types.ByteArray {
+		return f.viewTexts(p.data)
+	}
+	return f.convertDictionary(p.data)
+}
+
+// viewTexts makes the dictionary's values views of one copy of its page.
+func (f *chunkReader) viewTexts(page []byte) error {
+	if err := f.memory.Add(len(page)); err != nil {
+		return err
+	}
+	data, at := bytes.Clone(page), 0
+	f.dictionary.Lend(data)
+	views := vector.Of[vector.View](f.dictionary)
+	for i := range f.size {
+		if at += 4; at > len(data) {
+			return errRuns
 		}
-		if err := entries.values(f.dictionary, f.scratch); err != nil {
+		size := int(binary.LittleEndian.Uint32(data[at-4:]))
+		if size > len(data)-at {
+			return errRuns
+		}
+		copy(data[at-4:], "    ") // so that the page can be validated as one text
+		views[i].Lent(data, at, at+size)
+		at, f.longest = at+size, max(f.longest, size)
+	}
+	if utf8.Valid(data[:at]) && bytes.IndexByte(data[:at], 0) < 0 {
+		return nil
+	}
+	return pgformat.CheckText(data[:at])
+}
+
+func (f *chunkReader) convertDictionary(page []byte) error {
+	entries, rows := plain{of: f.of, data: page, memory: f.memory}, f.pages.sequence
+	for len(rows) < f.size {
+		rows = append(rows, int32(len(rows)))
+	}
+	f.pages.sequence = rows
+	for some := range slices.Chunk(rows[:f.size], vector.Size) {
+		if err := entries.values(f.dictionary, some); err != nil {
 			return err
 		}
 	}

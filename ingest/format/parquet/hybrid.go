@@ -82,12 +82,18 @@ func (h *hybrid) read(out []int32) error {
 
 // unpack reads numbers of a packed run, which has so many.
 func (h *hybrid) unpack(out []int32) {
-	data, bit, width, mask := h.bits, h.bit, h.width&63, uint64(1)<<h.width-1
-	for ; width <= 14 && len(out) >= 4 && int(bit/8)+8 <= len(data); out, bit = out[4:], bit+4*width { // one load has four numbers
-		x := binary.LittleEndian.Uint64(data[bit/8:]) >> (bit % 8)
-		y := x >> (2 * width & 63)
-		out[0], out[1], out[2], out[3] = int32(x&mask), int32(x>>width&mask), int32(y&mask), int32(y>>width&mask)
+	for ; h.bit%8 != 0 && len(out) > 0; out = out[1:] {
+		h.unpackEach(out[:1])
 	}
+	if int(h.width) < len(unpackers) {
+		n := unpackers[h.width](out, h.bits[h.bit/8:])
+		out, h.bit = out[n:], h.bit+uint(n)*h.width
+	}
+	h.unpackEach(out)
+}
+
+func (h *hybrid) unpackEach(out []int32) {
+	data, bit, width, mask := h.bits, h.bit, h.width&63, uint64(1)<<h.width-1
 	for i := range out {
 		from := data[bit/8:]
 		if len(from) < 8 {

@@ -8,6 +8,7 @@ import (
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
+	"datapunk/types/vector"
 
 	"github.com/apache/arrow-go/v18/parquet"
 	"github.com/apache/arrow-go/v18/parquet/compress"
@@ -112,13 +113,17 @@ type pageReader struct {
 }
 
 // pageBuffers hold a page before and after decompression. Vectors never point into them, so the next row group can reuse them.
-type pageBuffers struct{ buffer, output []byte }
+type pageBuffers struct {
+	buffer, output []byte
+	numbers        vector.Vector // a dictionary of values without bytes
+	sequence       []int32       // 0, 1, 2, ...
+}
 
 var bufferPool = sync.Pool{New: func() any { return new(pageBuffers) }}
 
 // close returns the buffers to the pool, unless they are unusually large.
 func (r *pageReader) close() {
-	if cap(r.buffer)+cap(r.output) <= 4<<20 {
+	if cap(r.buffer)+cap(r.output)+8*len(r.sequence) <= 4<<20 {
 		bufferPool.Put(r.pageBuffers)
 	}
 	r.pageBuffers = nil

@@ -75,8 +75,10 @@ func (p *plain) converted(out *vector.Vector, rows []int32, data []byte, width i
 	numbers := p.numbers
 	if width == 4 {
 		for k := range numbers {
-			numbers[k] = int64(int32(binary.LittleEndian.Uint32(data[4*k:])))
+			numbers[k] = int64(int32(binary.LittleEndian.Uint32(data[4*k : 4*k+4 : 4*k+4])))
 		}
+	} else if !endian.IsBigEndian {
+		copy(arrow.GetBytes(numbers), data)
 	} else {
 		for k := range numbers {
 			numbers[k] = int64(binary.LittleEndian.Uint64(data[8*k:]))

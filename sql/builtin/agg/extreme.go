@@ -135,7 +135,7 @@ func (a *extremeOf[T]) Add(groups []int32, args []*vector.Vector, sel []int32) e
 		if a.some[g] && (a.want > 0 && x < a.best[g] || a.want < 0 && x > a.best[g] || x == a.best[g] && (x != 0 || !a.zeros)) || nulls.Get(j) {
 			continue
 		}
-		if !a.some[g] || a.compare(x, a.best[g])*a.want > 0 {
+		if !a.zeros || !a.some[g] || a.compare(x, a.best[g])*a.want > 0 {
 			a.best[g], a.some[g] = x, true
 		}
 	}
