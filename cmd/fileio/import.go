@@ -3,6 +3,7 @@ package fileio
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -29,6 +30,7 @@ type Import struct {
 	decimalSeparator, dateOrder string
 	allText, keepLines          bool
 	options                     format.Options
+	excluded                    []int64
 
 	session
 	rejects
@@ -46,6 +48,7 @@ var readFlags = []optionFlag{
 	{"delimiter", "the `character` between CSV values (default: detected)", false},
 	{"quote", "the `character` around CSV values", false},
 	{"escape", "the `character` before a quote within quotes", false},
+	{"comment", "the `character` that begins lines to skip", false},
 	{"null", "the `text` that stands for null", false},
 	{"null-padding", "fill short CSV lines with nulls", true},
 	{"skip", "the `number` of lines above the table (default: detected)", false},
@@ -68,6 +71,9 @@ func (x *Import) Flags(flags *flag.FlagSet) {
 	flags.StringVar(&x.dateOrder, "date-order", "", "dmy or mdy where 01/02/2024 is ambiguous")
 	flags.Int64Var(&x.maxErrors, "max-errors", -1, "load nothing if more lines are rejected; -1 is no limit")
 	flags.StringVar(&x.reportPath, "rejects", "", "list all rejected lines in this new CSV `file`")
+	flags.Func("exclude-lines", "the `numbers` of lines of each file that are not data, such as 2,108", func(list string) error {
+		return json.Unmarshal([]byte("["+list+"]"), &x.excluded)
+	})
 	x.options = defineOptions(flags, readFlags)
 	x.store.flags(flags)
 }
@@ -173,12 +179,7 @@ func (x *Import) inspect() (exists bool, err error) {
 	}
 	x.total = x.source.Rows()
 	x.source.Close()
-	_, notices := files.Findings(x.source)
-	for _, e := range notices {
-		if !strings.HasSuffix(e.Message, csv.EmptyLine) && !strings.HasSuffix(e.Message, csv.RepeatedHeader) { // those lines are skipped
-			x.console.printf("note: %s", Describe(e))
-		}
-	}
+	x.showNotices()
 	switch exists, err = x.findColumns(); {
 	case err != nil:
 	case x.tabular():
@@ -212,5 +213,19 @@ func (x *Import) summarize(exists bool) {
 	fmt.Fprintf(x.Stdout, "loaded %s into %s\n", counted(x.Loaded, "row"), x.table)
 	if x.Rejected > 0 {
 		fmt.Fprintf(x.Stdout, "rejected %s\n", counted(x.Rejected, "line"))
+	}
+}
+
+// showNotices prints those of the reader, except for lines that are skipped.
+func (x *Import) showNotices() {
+	_, notices := files.Findings(x.source)
+	for _, e := range notices {
+		var line int64
+		if n, _ := fmt.Sscanf(e.Message, "line %d", &line); n == 1 && strings.HasPrefix(e.Hint, "If it is not data") {
+			e.Hint = fmt.Sprintf("If it is not data, drop the rows and import again with --exclude-lines %d.", line)
+		}
+		if !strings.HasSuffix(e.Message, csv.EmptyLine) && !strings.HasSuffix(e.Message, csv.RepeatedHeader) && !slices.Contains(x.excluded, line) {
+			x.console.printf("note: %s", Describe(e))
+		}
 	}
 }

@@ -89,7 +89,7 @@ func (l *loader) writeChunk(out io.Writer) error {
 		sent := sentBatch{before: lines, origin: l.scanner.Origins()}
 		l.buffer = l.buffer[:0]
 		for row := range b.N {
-			if why := l.notData(b, row); why != "" {
+			if why := l.notData(b, row, sent.origin); why != "" {
 				l.skipped[why]++
 				continue
 			}

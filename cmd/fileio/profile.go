@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
@@ -93,7 +94,7 @@ func (x *Import) profileColumns() error {
 		}
 		origin := scanner.Origins()
 		for row := range b.N {
-			if x.notData(b, row) != "" {
+			if x.notData(b, row, origin) != "" {
 				continue
 			}
 			for _, c := range x.columns {
@@ -115,7 +116,10 @@ func (x *Import) profileColumns() error {
 }
 
 // notData returns why a line of a spreadsheet is skipped, or "".
-func (x *Import) notData(b *vector.Batch, row int) string {
+func (x *Import) notData(b *vector.Batch, row int, origin func(int) format.Origin) string {
+	if x.excluded != nil && slices.Contains(x.excluded, origin(row).Line) {
+		return "by --exclude-lines"
+	}
 	if !x.tabular() || len(b.Cols) < 2 || x.keepLines {
 		return ""
 	}
@@ -133,7 +137,7 @@ func (x *Import) notData(b *vector.Batch, row int) string {
 	return "repeating the header"
 }
 
-var figure = regexp.MustCompile(`^[-+('=" \p{Sc}]*\d[-\d.,'/: \xa0]*[ %)"\p{Sc}]*$`)
+var figure = regexp.MustCompile(`^[-+('=" \p{Sc}]*\d[-\d.,'/: \xa0]*[ %)"\p{Sc}]*( \pL{1,3})?$`)
 
 // decide sets the spelling of a column, and its type unless that is given.
 func (x *Import) decide(c *column) error {

@@ -29,6 +29,9 @@ type rejects struct {
 
 // reject implements format.Request.Reject. A wrong encoding is the fault of the file, and not of a line.
 func (x *Import) reject(bad format.Rejected) error {
+	if slices.Contains(x.excluded, bad.Line) {
+		return nil
+	}
 	if bad.Err.Code == pgerr.CharacterNotInRepertoire && x.options["encoding"] == "" && strings.ToValidUTF8(bad.Text, "") != bad.Text {
 		return pgerr.Newf(bad.Err.Code, "%s:%d: the text is not UTF-8: %.60q", bad.Source, bad.Line, bad.Text).
 			WithHint("Name the encoding, such as --encoding win1252. With --encoding utf8 such lines are rejected.")

@@ -19,8 +19,8 @@ type Format struct{}
 
 // Options are those of DuckDB and of COPY that make sense here.
 func (Format) Options() []string {
-	return []string{"all_varchar", "decimal_separator", "delim", "delimiter", "encoding", "escape", "header", "null", "null_padding", "nullstr",
-		"quote", "sample_size", "sep", "skip"}
+	return []string{"all_varchar", "comment", "decimal_separator", "delim", "delimiter", "encoding", "escape", "header", "null",
+		"null_padding", "nullstr", "quote", "sample_size", "sep", "skip"}
 }
 
 // column is a column, and where its values stand.
@@ -68,6 +68,9 @@ func (t *table) options(o format.Options) (skip int, header *bool, err error) {
 		if t.quote, err = o.Byte('"', "quote"); err == nil {
 			t.escape, err = o.Byte(t.quote, "escape")
 		}
+	}
+	if err == nil {
+		t.comment, err = o.Byte(0, "comment")
 	}
 	if err == nil {
 		t.point, err = o.Byte('.', "decimal_separator")

@@ -247,3 +247,14 @@ func TestBeyondSample(t *testing.T) {
 		}
 	}
 }
+
+func TestCommentsAndSingleRows(t *testing.T) {
+	for content, want := range map[string]string{
+		"# it's 5\",\"x\na,b\n1,\"x\n#y\"\n#,\"\n2,#\n": "a:bigint b:text\n1|x\n#y\n2|#",
+		"17.03.2021": "column0:text\n17.03.2021",
+	} {
+		if got := formattest.Text(Format{}, []byte(content), formattest.Request("comment", "#")); got != want {
+			t.Errorf("%q: got %q, want %q", content, got, want)
+		}
+	}
+}

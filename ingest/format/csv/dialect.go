@@ -9,11 +9,12 @@ import (
 // dialect is how the records of a file are written. A quoted value begins right behind the delimiter or the line's begin; a quote
 // anywhere else is a character as others.
 type dialect struct {
-	delim  byte
-	quote  byte // 0: there is none
-	escape byte // before a quote within quotes
-	end    byte // of a line: a newline, or a carriage return where there are no newlines
-	spaced bool // a space after a delimiter belongs to it
+	delim   byte
+	quote   byte // 0: there is none
+	escape  byte // before a quote within quotes
+	end     byte // of a line: a newline, or a carriage return where there are no newlines
+	comment byte // begins a line that is skipped; 0 if there is none
+	spaced  bool // a space after a delimiter belongs to it
 	// tolerant ends a record that has a stray quote at the end of that line.
 	tolerant bool
 }
@@ -133,7 +134,13 @@ func (d *dialect) cut(b []byte, from, limit int) (int, bool) {
 		if q < 0 {
 			return end + 1, true
 		}
-		if q += i; q != from && b[q-1] != d.delim && b[q-1] != d.end && !(d.spaced && q-2 >= from && b[q-1] == ' ' && b[q-2] == d.delim) {
+		if q += i; d.comment != 0 {
+			if line := i + bytes.LastIndexByte(b[i:q], d.end) + 1; (line > i || i == from) && b[line] == d.comment {
+				i = q + bytes.IndexByte(b[q:], d.end)
+				continue
+			}
+		}
+		if q != from && b[q-1] != d.delim && b[q-1] != d.end && !(d.spaced && q-2 >= from && b[q-1] == ' ' && b[q-2] == d.delim) {
 			i = q + 1
 			continue
 		}

@@ -57,7 +57,10 @@ func isFigure(list []record, c int) bool {
 		return string(digits.ReplaceAll(bytes.TrimLeft(r.values[c].text, "-+"), []byte("0")))
 	}
 	const longest = 40
-	return len(list) > 1 && c < len(list[1].values) && max(len(list[0].values[c].text), len(list[1].values[c].text)) <= longest &&
+	if len(list) == 1 { // as a header it would leave no row
+		return figure.Match(list[0].values[c].text)
+	}
+	return c < len(list[1].values) && max(len(list[0].values[c].text), len(list[1].values[c].text)) <= longest &&
 		figure.Match(list[0].values[c].text) && shape(list[0]) == shape(list[1])
 }
 

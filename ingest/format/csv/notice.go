@@ -31,10 +31,13 @@ func (o *opener) notice(at int64, message, hint string) {
 
 // inspect reports a record that is empty, repeats the header or holds totals. base is the offset of the text that it is from.
 func (o *opener) inspect(r record, base int64) {
-	if o.request.Notice == nil || len(r.values) < 2 {
+	if o.request.Notice == nil {
 		return
 	}
 	at := base + int64(r.at)
+	if o.inspectDialect(r, at); len(r.values) < 2 {
+		return
+	}
 	switch first := slices.IndexFunc(r.values, func(v sampled) bool { return len(v.text) > 0 }); {
 	case first < 0:
 		o.notice(at, EmptyLine, filterHint)
@@ -91,4 +94,21 @@ func (t *table) isUnits(r record, below []record) (units bool) {
 		units = units || kinds[c] != 0 && kinds[c] != guess.Any
 	}
 	return units
+}
+
+const commentHint = "If such lines are comments, use comment => '#'."
+
+// inspectDialect reports signs of the conventions that are never detected, because data can look the same.
+func (o *opener) inspectDialect(r record, at int64) {
+	if o.generated {
+		return
+	}
+	if v := r.values[0]; v.quoting == bare && len(r.values) == o.width && bytes.HasPrefix(v.text, []byte("# ")) {
+		o.notice(at, "the line looks like a comment, and is read as a row", commentHint)
+	}
+	for _, v := range r.values {
+		if n := len(v.text); n > 2 && v.quoting == bare && v.text[0] == '\'' && v.text[n-1] == '\'' && o.request.Options["quote"] == "" {
+			o.notice(at, "a value is in single quotes, which are read as part of it", "To remove them, set the option quote.")
+		}
+	}
 }

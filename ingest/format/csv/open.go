@@ -111,6 +111,9 @@ func (o *opener) advance(n int) { o.sample, o.offset = o.sample[n:], o.offset+n 
 
 // empty sets up the table of a file without a whole record.
 func (o *opener) empty() error {
+	for len(o.sample) > 0 && o.comment != 0 && (o.sample[0] == o.comment || o.sample[0] == o.end) {
+		o.advance(bytes.IndexByte(o.sample, o.end) + 1)
+	}
 	switch {
 	case len(bytes.TrimSpace(o.sample)) > 0:
 		return o.lines.Errorf(o.lines.Offset(o.offset), pgerr.BadCopyFileFormat, "a value from here on has no end")

@@ -107,7 +107,7 @@ func (r *rows) Next(out []*vector.Vector, max int) (n int, err error) {
 // record reads the record at hand into row i, unless it is an empty line between others or does not meet the conditions.
 func (r *rows) record(out []*vector.Vector, i int) (bool, error) {
 	t, b, start := r.t, r.block, r.at
-	if t.width > 1 && (b[start] == t.end || b[start] == '\r' && b[start+1] == t.end) {
+	if t.width > 1 && (b[start] == t.end || b[start] == '\r' && b[start+1] == t.end) || t.comment != 0 && b[start] == t.comment {
 		r.at += bytes.IndexByte(b[start:], t.end) + 1
 		return false, nil
 	}
@@ -206,6 +206,9 @@ func (r *rows) values(out []*vector.Vector, i int) (bool, error) {
 // ragged is the error of a record that has more or fewer values than there are columns.
 func (r *rows) ragged(start, n int) error {
 	e := r.t.lines.Errorf(r.start+int64(start), pgerr.BadCopyFileFormat, "the line has another number of values (%d) than there are columns (%d)", n, len(r.into))
+	if r.block[start] == '#' {
+		return e.WithHint(commentHint)
+	}
 	if n < len(r.into) {
 		return e.WithHint("With null_padding => true the columns that a line lacks are null.")
 	}

@@ -39,6 +39,10 @@ func (d *dialect) records(text []byte) iter.Seq[record] {
 	return func(yield func(record) bool) {
 		var r record
 		for i := 0; i < len(text); {
+			if d.comment != 0 && text[i] == d.comment {
+				i += bytes.IndexByte(text[i:], d.end) + 1
+				continue
+			}
 			r = record{at: i, values: r.values[:0]}
 			for more := true; more; i++ {
 				if d.spaced && i > r.at && text[i] == ' ' {

@@ -48,6 +48,9 @@ func (Format) Open(f *format.File, r *format.Request) (_ format.Table, err error
 		return nil, f.Errorf(pgerr.FeatureNotSupported, "xls files and encrypted workbooks are not supported").
 			WithHint("Save the workbook as xlsx without a password.")
 	}
+	if string(head[:2]) != "PK" {
+		return nil, f.Errorf(pgerr.BadCopyFileFormat, "it is empty, or not an xlsx workbook")
+	}
 	w := &workbook{file: f, request: r, ends: []int32{0}}
 	if w.area, err = parseArea(r.Options["range"]); err != nil {
 		return nil, err
