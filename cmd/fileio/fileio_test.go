@@ -52,6 +52,8 @@ func TestImport(t *testing.T) {
 		{"", "{\"a\":1}\n{\"a\n{\"b\":[1]}\n", "", "stdin:2:", "1|NULL\nNULL|[1]"},
 		{"id int PRIMARY KEY, full_name text", "Full Name,ID\n\"a\nb\",1\n\nshort\nc,1\n\\N,2\n", "", "stdin:6: column \"id\": duplicate key", "1|a\nb\n2|\\N"},
 		{"", "i,n\n,kg\n1,2\nTotal,2\n", "--exclude-lines 2,4", `("i" bigint, "n" bigint)`, "1|2"},
+		{"d date", "d,\n01/02/2024 10:00 CET,\n", "", "the day or the month", ""},
+		{"d date", "d\n01/02/2024 10:00 CET\n", "--date-order dmy", "loaded", "2024-02-01"},
 		{"d date", "d\n01/02/2024\n", "", "ambiguous", ""},
 		{"a text, b text", "x,y\n", "--header false", "loaded", "x|y"},
 		{"a int", "a,b\n1,2\n", "", `no column "b"`, ""},

@@ -95,6 +95,9 @@ func (x *Import) Run(ctx context.Context, conn *pgconn.PgConn, operands []string
 		return err
 	}
 	begin := "BEGIN"
+	if x.dateOrder != "" {
+		begin += "; SET LOCAL datestyle = " + x.dateOrder
+	}
 	if !exists {
 		begin += "; CREATE TABLE " + x.table + " " + x.columnList(true)
 	}

@@ -28,6 +28,7 @@ type profile struct {
 	values             int64
 	fits               [spellings]fit
 	nullWord, twoDigit *example
+	unordered          *example // a date that only the server can read, by its DateStyle
 }
 
 type fit struct {
@@ -67,6 +68,7 @@ func (p *profile) add(text []byte, locate func() *example) {
 			first(&f.ambiguous, kinds[s^1] != 0 && !bytes.Equal(texts[s], texts[s^1]))
 		}
 	}
+	first(&p.unordered, plain|kinds[dayFirst]|kinds[monthFirst] == 0 && len(text) > 4 && text[0] <= '9' && dayOrMonth.Match(text))
 	first(&p.twoDigit, plain == 0 && kinds[dayFirst]|kinds[monthFirst] != 0 && shortYear.Match(text))
 }
 
@@ -161,6 +163,9 @@ func (x *Import) decide(c *column) error {
 	}
 	if c.typed = true; ambiguity != nil {
 		return ambiguity
+	}
+	if c.category == "D" && x.dateOrder == "" && p.unordered != nil {
+		return ambiguous(c, dayFirst, "%s may begin with the day or the month", p.unordered)
 	}
 	if c.spelling = s; f.changed != nil {
 		e := cmp.Or(f.ambiguous, f.changed)

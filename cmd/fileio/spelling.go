@@ -80,6 +80,7 @@ var (
 	timeOfDay   = regexp.MustCompile(`(?i)(?:^|,? +|T)(\d\d?):(\d\d)(:\d\d(?:\.\d+)?)?(?:[ \x{202f}]?([ap])m)?$`)
 	numericDate = regexp.MustCompile(`^(\d\d?)[-./](\d\d?)[-./](\d{4}|\d\d)$`)
 	shortYear   = regexp.MustCompile(`^(\d\d?/\d\d?/|\d\d[-.]\d\d[-.])\d\d\b`)
+	dayOrMonth  = regexp.MustCompile(`^((0?[1-9]|1[0-2])[-./ ]+){2}\d\d`)
 	dateLayouts = []string{"2006-1-2", "2006/1/2", "2006.01.02", "2 Jan 2006", "2 January 2006", "2-Jan-2006", "Jan 2, 2006", "January 2, 2006"}
 )
 
