@@ -49,7 +49,7 @@ var rules = map[string][]string{
 	"ingest/format/csv":     {"ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format"},
 	"ingest/format/json":    {"ingest/format", "ingest/format/tolerate", "ingest/format/guess", "ingest/format/lines", "types", "types/vector", "types/format", "types/jsonb"},
 	"ingest/format/arrow":   {"ingest/format", "ingest/format/decode", "types", "types/"},
-	"ingest/format/parquet": {"ingest/format", "ingest/format/decode", "types", "types/"},
+	"ingest/format/parquet": {"ingest/format/tolerate", "ingest/format", "ingest/format/decode", "types", "types/"},
 	"ingest/files":          {"ingest/format", "ingest/format/", "types", "types/format", "types/numeric", "types/vector"}, // which formats there are
 	"index":                 {"kv", "types", "types/keycodec", "types/term", "types/vector"},
 	"catalog":               {"catalog/desc", "kv", "types"},

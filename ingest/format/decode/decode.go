@@ -109,6 +109,9 @@ func (n *Nested) JSON(out *vector.Vector, row int, write func()) {
 	out.SetBytes(row, b)
 }
 
+// Text returns the JSON that has been written.
+func (n *Nested) Text() []byte { return n.text }
+
 // begin starts a value or key of about a size.
 func (n *Nested) begin(size int) {
 	Must(n.Memory.Add(elementBytes + size))
@@ -121,7 +124,7 @@ func (n *Nested) begin(size int) {
 	}
 }
 
-// Open writes an opening bracket or null.
+// Open writes an opening bracket or a literal.
 func (n *Nested) Open(token string) {
 	n.begin(0)
 	n.text = append(n.text, token...)

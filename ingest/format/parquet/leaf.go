@@ -52,7 +52,7 @@ func (l *leaf) choose(strings bool) error {
 	switch {
 	case l.physical == parquet.Types.FixedLenByteArray && l.length <= 0:
 		return fmt.Errorf("its values have a length of %d", l.length)
-	case t.id == logicalNone || t.id == logicalUnknown || t.id == logicalNull:
+	case t.id == logicalNone || t.id == logicalUnknown || t.id == logicalNull || t.id == logicalVariant:
 		l.choosePhysical(strings)
 	case l.physical == parquet.Types.Int32 || l.physical == parquet.Types.Int64:
 		l.integers()

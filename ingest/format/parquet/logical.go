@@ -31,6 +31,7 @@ const (
 	logicalBSON      = 13
 	logicalUUID      = 14
 	logicalFloat16   = 15
+	logicalVariant   = 16
 )
 
 // timeUnits are the members of the union TimeUnit.
@@ -56,7 +57,7 @@ func decodeLogicalType(d *thrift) (t logicalType) {
 		}
 	}
 	unknownUnit := (t.id == logicalTime || t.id == logicalTimestamp) && t.unit == decode.Unit{}
-	if t.id <= 0 || t.id > logicalFloat16 || t.id == logicalBSON || unknownUnit {
+	if t.id <= 0 || t.id > logicalVariant || t.id == logicalBSON || unknownUnit {
 		t.id = logicalUnknown
 	}
 	return t

@@ -215,6 +215,7 @@ func (a *assembler) value(dst []byte, n *node, leaf int) (_ []byte, err error) {
 		c.next++
 		return decode.AppendJSON(dst, c.values, c.next-1)
 	case object:
+		start := len(dst)
 		for i, field := range n.children {
 			dst = append(dst, ",{"[b2i(i == 0)])
 			dst = append(jsonb.AppendQuoted(dst, field.name), ':')
@@ -223,7 +224,10 @@ func (a *assembler) value(dst []byte, n *node, leaf int) (_ []byte, err error) {
 			}
 			leaf += field.count
 		}
-		return append(dst, '}'), nil
+		if dst = append(dst, '}'); n.variant {
+			return a.decodeVariant(dst, start, n)
+		}
+		return dst, nil
 	}
 	brackets := "[]"
 	if n.kind == pairs {

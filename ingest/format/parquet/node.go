@@ -33,6 +33,8 @@ type node struct {
 	children     []*node
 	leaf         *leaf // of a scalar
 	first, count int   // its leaves, by their numbers
+
+	variant, annotated bool // the group has the fields of a VARIANT, and the schema says that it is one
 }
 
 // column is how a query sees the node: lists of scalars are arrays, what else is nested is jsonb.
@@ -134,6 +136,7 @@ func (b *builder) group(n *node, e *element, definition, repetition int16) (err 
 	default:
 		n.kind = object
 		n.children, err = b.fields(e, definition, repetition)
+		n.variant, n.annotated = hasVariantFields(n), e.logical.id == logicalVariant
 		return err
 	}
 	b.take()
