@@ -29,6 +29,7 @@ var _ interface {
 	fdw.Importer
 	fdw.Modifier
 	fdw.Truncater
+	fdw.Streamer
 } = wrapper{}
 
 func (wrapper) Validate(_ *function.Env, object fdw.Object, options fdw.Options) error {
@@ -53,7 +54,7 @@ func validOptions(object fdw.Object) remote.Valid {
 		return remote.Valid{"username": nil, "password": nil}
 	case fdw.OfTable:
 		return remote.Valid{"fetch_size": remote.IsCount, "updatable": remote.IsBool, "truncatable": remote.IsBool,
-			"max_blob_size": remote.Only()}.With("dbname", "table_name")
+			"ignore_cascades": remote.IsBool, "max_blob_size": remote.Only()}.With("dbname", "table_name")
 	case fdw.OfColumn:
 		return remote.Valid{"column_name": nil}
 	}

@@ -1,0 +1,280 @@
+package binlog
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"datapunk/ingest/mysqllex"
+)
+
+// Request says what to follow.
+type Request struct {
+	Tables     []mysqllex.Name
+	From       Position
+	Consumer   string // unique among the source's readers
+	NewColumns bool   // accept a nullable column that is appended to a table without a default
+}
+
+// Change is an insertion (After), a deletion (Before), an update (both) or a truncation (neither).
+type Change struct {
+	Table         *Table
+	Before, After Row
+	Unchecked     bool // made with foreign_key_checks = 0
+}
+
+// Batch has committed changes in their order.
+type Batch struct {
+	Changes  []Change
+	Partial  bool     // it ends within a transaction
+	Position Position // after the last complete transaction
+	Lag      int64    // in bytes of the log
+}
+
+// Reader follows the log. After an error it can only be closed.
+//
+// It does not use the library's BinlogSyncer, whose read-ahead is not bounded in bytes and whose Close kills a connection ID that may
+// be another session's after a restart of the source.
+type Reader struct {
+	request      Request
+	control, log *Conn
+	parser       *replication.BinlogParser
+	tables       map[mysqllex.Name]*Table
+	foldsNames   bool // lower_case_table_names
+	position     Position
+	transaction  transaction
+	unpacked     []*replication.BinlogEvent // the rest of a compressed transaction
+	ready        []Change
+	bytes        int    // read for this batch
+	clock        uint32 // of the latest event, in seconds
+	err          error
+}
+
+const batchBytes = 4 << 20
+
+// Open starts to read the log.
+func Open(ctx context.Context, config Config, request Request) (_ *Reader, err error) {
+	r := &Reader{request: request, position: request.From}
+	if r.control, err = Connect(ctx, config); err != nil {
+		return nil, err
+	}
+	defer r.control.Watch(ctx)()
+	if _, err = r.control.Head(request.Tables); err == nil {
+		err = r.describe()
+	}
+	if err == nil {
+		err = r.seek(ctx)
+	}
+	if err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+// Close accepts nil.
+func (r *Reader) Close() {
+	if r != nil {
+		r.control.Close()
+		r.closeLog()
+	}
+}
+
+func (r *Reader) closeLog() {
+	if r.log.Close(); r.parser != nil {
+		r.parser.Close()
+	}
+	r.log, r.parser, r.unpacked = nil, nil, nil
+}
+
+func (r *Reader) fold(name mysqllex.Name) mysqllex.Name {
+	if r.foldsNames {
+		return mysqllex.Name{Database: strings.ToLower(name.Database), Table: strings.ToLower(name.Table)}
+	}
+	return name
+}
+
+// describe reads the current definitions, which must extend those at the position.
+func (r *Reader) describe() error {
+	rows, err := r.control.Query("SELECT @@lower_case_table_names")
+	if err != nil {
+		return err
+	}
+	r.foldsNames, r.tables = rows[0][0] != "0", map[mysqllex.Name]*Table{}
+	var list []*Table
+	var width uint32
+	for _, name := range r.request.Tables {
+		t, err := r.control.Describe(name)
+		if err == nil {
+			err = t.checkFollowable()
+		}
+		if err != nil {
+			return err
+		}
+		r.tables[r.fold(name)], list, width = t, append(list, t), max(width, uint32(len(t.Columns)))
+	}
+	if p := r.position; p.width != 0 && (layout(list, p.width) != p.layout || width != p.width && !r.request.NewColumns) {
+		return lost("the definition of a followed table changed after position %s:%d", p.File, p.Offset)
+	}
+	r.position.width, r.position.layout = width, layout(list, width)
+	return nil
+}
+
+// seek has the log sent from the position, and reads the header of its file.
+func (r *Reader) seek(ctx context.Context) (err error) {
+	r.closeLog()
+	if r.log, err = Connect(ctx, r.control.config); err != nil {
+		return err
+	}
+	defer r.log.Watch(ctx)()
+	r.newParser()
+	err = r.log.Exec(fmt.Sprintf(`SET @master_binlog_checksum = 'NONE', @source_binlog_checksum = 'NONE', @mariadb_slave_capability = 4,
+		@master_heartbeat_period = %d, @source_heartbeat_period = %[1]d`, min(time.Second, r.log.config.Timeout/4)))
+	if err != nil {
+		return err
+	}
+	body := append(binary.LittleEndian.AppendUint32(nil, r.position.Offset), 0, 0)
+	body = binary.LittleEndian.AppendUint32(body, crc32.ChecksumIEEE([]byte(r.request.Consumer))|1<<31) // the server ID
+	for err = r.log.send(mysql.COM_BINLOG_DUMP, append(body, r.position.File...)); err == nil; {
+		var e *replication.BinlogEvent
+		if e, err = r.event(); err == nil && e.Header.EventType == replication.FORMAT_DESCRIPTION_EVENT {
+			if r.position.created != 0 && r.position.created != e.Header.Timestamp {
+				return lost("the binary log was reset, or is that of another server: %s is a different file", r.position.File)
+			}
+			r.position.created = e.Header.Timestamp
+			break
+		}
+	}
+	return err
+}
+
+func (r *Reader) newParser() {
+	if r.parser = replication.NewBinlogParser(); r.log.mariaDB {
+		r.parser.SetFlavor(mysql.MariaDBFlavor)
+	}
+	r.parser.SetTimestampStringLocation(time.UTC)
+	r.parser.SetRenderJSONAsMySQLText(true)
+	r.parser.SetVerifyChecksum(true)
+	r.parser.SetPayloadDecoderConcurrency(1)
+	r.parser.SetTableMapOptionalMetaDecodeFunc(func([]byte) error { return nil }) // so integers are always decoded as signed
+	r.parser.SetRowsEventDecodeFunc(func(e *replication.RowsEvent, data []byte) error {
+		at, err := e.DecodeHeader(data)
+		if err != nil || r.tableOf(e) == nil || r.transaction.skimming() {
+			return err
+		}
+		return e.DecodeData(at, data)
+	})
+}
+
+func (r *Reader) tableOf(e *replication.RowsEvent) *Table {
+	return r.tables[r.fold(mysqllex.Name{Database: string(e.Table.Schema), Table: string(e.Table.Table)})]
+}
+
+func (r *Reader) event() (e *replication.BinlogEvent, err error) {
+	defer recoverMalformed(&err)
+	if len(r.unpacked) > 0 {
+		e, r.unpacked = r.unpacked[0], r.unpacked[1:]
+		return e, nil
+	}
+	r.log.packet = nil // events refer to it
+	if more, err := r.log.receive(); err != nil {
+		return nil, err
+	} else if !more {
+		return nil, sourceError(io.EOF)
+	}
+	if e, err = r.parser.Parse(r.log.packet[1:]); err != nil {
+		message, _, _ := strings.Cut(err.Error(), ", Data") // the data may be another table's
+		return nil, lost("cannot decode the binary log after %s:%d: %.300s", r.position.File, r.position.Offset, message)
+	}
+	return e, nil
+}
+
+// Next returns about limit changes at most. It waits about a second for the first. What precedes an error is returned before it.
+func (r *Reader) Next(ctx context.Context, limit int) (b Batch, _ error) {
+	if r.err != nil {
+		return b, r.err
+	}
+	defer r.control.Watch(ctx)()
+	r.ready, r.bytes = nil, 0
+	var files []Position
+	if r.log == nil {
+		r.err = r.seek(ctx)
+	}
+	if r.err == nil {
+		defer r.log.Watch(ctx)()
+		files, r.err = r.fill(limit)
+	}
+	if ctx.Err() != nil {
+		return b, context.Cause(ctx)
+	} else if r.err != nil && r.ready == nil {
+		return b, r.err
+	}
+	b = Batch{Changes: r.ready, Position: r.position, Partial: r.transaction.rereading && r.transaction.events > 0}
+	for _, end := range files {
+		if end.File == r.position.File {
+			b.Lag += max(int64(end.Offset)-int64(r.position.Offset), 0)
+		} else if r.position.Before(end) {
+			b.Lag += int64(end.Offset)
+		}
+	}
+	return b, nil
+}
+
+// fill reads a batch, and returns the end of each file as of its first event.
+func (r *Reader) fill(limit int) (files []Position, _ error) {
+	for started := r.clock; len(r.ready) < limit && r.bytes < batchBytes && r.log != nil; {
+		e, err := r.event()
+		if err != nil {
+			return files, r.skipTornEvent(err)
+		}
+		if _, idle := e.Event.(*replication.HeartbeatEvent); idle {
+			break
+		}
+		if files == nil {
+			if files, err = r.files(); err != nil {
+				return nil, err
+			}
+		}
+		r.bytes, r.clock = r.bytes+len(e.RawData), e.Header.Timestamp
+		if err := r.handle(e); err != nil {
+			return files, err
+		}
+		if !r.position.Before(files[len(files)-1]) && (r.ready != nil || r.clock != started) {
+			break
+		}
+	}
+	return files, nil
+}
+
+func (r *Reader) files() (ends []Position, _ error) {
+	rows, err := r.control.Query("SHOW BINARY LOGS")
+	for _, row := range rows {
+		ends = append(ends, positionOf(row[0], row[1]))
+	}
+	return ends, err
+}
+
+// skipTornEvent moves to the next file if the source crashed while writing an event, whose transaction it has then rolled back.
+// A position that a user chose could cause the same error.
+func (r *Reader) skipTornEvent(cause error) error {
+	trusted := r.request.From.width != 0 || r.request.From.Before(r.position)
+	if !strings.Contains(cause.Error(), "truncated in the middle of event") || !trusted || r.transaction.rereading {
+		return cause
+	}
+	files, _ := r.files()
+	for i := 1; i < len(files); i++ {
+		if files[i-1].File == r.position.File {
+			r.closeLog()
+			r.rotate(files[i].File)
+			return nil
+		}
+	}
+	return cause
+}

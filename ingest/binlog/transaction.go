@@ -1,0 +1,116 @@
+package binlog
+
+import (
+	"slices"
+
+	"github.com/go-mysql-org/go-mysql/replication"
+
+	"datapunk/internal/pgerr"
+)
+
+// transaction is the one being read. The log can contain changes that a crash or a rollback undid, so they are held until the commit.
+// If they are too large for that, the transaction is skimmed for its outcome and then read again.
+type transaction struct {
+	open, rereading bool
+	events, bytes   int        // of followed tables
+	held            [][]Change // by event
+	savepoints      map[string]int
+	undone          [][2]int // ranges of events
+}
+
+const heldBytes = 1 << 20
+
+func (t *transaction) skimming() bool { return t.bytes > heldBytes && !t.rereading }
+
+func (t *transaction) isUndone(event int) bool {
+	return slices.ContainsFunc(t.undone, func(r [2]int) bool { return r[0] <= event && event < r[1] })
+}
+
+func (r *Reader) handle(event *replication.BinlogEvent) (err error) {
+	switch e := event.Event.(type) {
+	case *replication.RotateEvent:
+		r.rotate(string(e.NextLogName))
+		return nil
+	case *replication.FormatDescriptionEvent:
+		r.position.created = event.Header.Timestamp
+	case *replication.TransactionPayloadEvent:
+		r.unpacked = e.Events
+		return nil
+	case *replication.GTIDEvent, *replication.GtidTaggedLogEvent:
+		return nil
+	case *replication.MariadbGTIDEvent:
+		r.transaction.open = !e.IsStandalone()
+		return nil
+	case *replication.RowsEvent:
+		return r.rows(e, len(event.RawData))
+	case *replication.TableMapEvent:
+		r.transaction.open = true
+	case *replication.XIDEvent:
+		r.commit()
+	case *replication.QueryEvent:
+		err = r.statement(string(e.Schema), string(e.Query), event.Header.LogPos)
+	case *replication.ExecuteLoadQueryEvent:
+		err = lost("a LOAD DATA was logged as a statement; every session needs binlog_format = ROW")
+	case *replication.GenericEvent:
+		err = r.other(event.Header.EventType, e.Data)
+	}
+	if end := event.Header.LogPos; err == nil && !r.transaction.open && end != 0 {
+		if end < r.position.Offset && event.Header.EventType == replication.XID_EVENT {
+			return pgerr.Unsupported("a binary log file of more than 4 GB")
+		}
+		r.position.Offset = max(r.position.Offset, end)
+	}
+	return err
+}
+
+// rotate discards an open transaction, which a crash has cut short.
+func (r *Reader) rotate(file string) {
+	r.transaction = transaction{}
+	r.position.File, r.position.Offset, r.position.created = file, 4, 0
+}
+
+func (r *Reader) other(kind replication.EventType, data []byte) error {
+	switch kind {
+	case replication.INCIDENT_EVENT:
+		return lost("the source reports that changes are missing from its binary log")
+	case replication.XA_PREPARE_LOG_EVENT:
+		if onePhase := len(data) > 0 && data[0] != 0; !onePhase && r.transaction.events > 0 {
+			return pgerr.Unsupported("following a prepared XA transaction")
+		}
+		r.commit()
+	}
+	return nil
+}
+
+func (r *Reader) rows(e *replication.RowsEvent, size int) error {
+	table, t := r.tableOf(e), &r.transaction
+	if table == nil {
+		return nil
+	}
+	if t.events, t.bytes = t.events+1, t.bytes+size; t.skimming() {
+		t.held = nil
+		return nil
+	}
+	changes, err := r.changes(table, e)
+	if !t.rereading {
+		t.held = append(t.held, changes)
+	} else if !t.isUndone(t.events - 1) {
+		r.ready = append(r.ready, changes...)
+	}
+	return err
+}
+
+func (r *Reader) commit() {
+	t := r.transaction
+	if t.skimming() {
+		r.transaction = transaction{open: true, rereading: true, undone: t.undone}
+		r.closeLog()
+		return
+	}
+	for i, changes := range t.held {
+		if !t.isUndone(i) {
+			r.ready = append(r.ready, changes...)
+		}
+	}
+	r.transaction = transaction{}
+}
