@@ -203,6 +203,10 @@ bench-pipeline: build ## a CSV file by a pipeline and by COPY with an error tabl
 bench-kafka: ## JSON messages of a simulated Kafka cluster by a pipeline, beside COPY of the same rows: ratio
 	go test ./ext/kafka_fdw -run '^$$' -bench Pipeline -benchtime 1000000x
 
+.PHONY: bench-fdw
+bench-fdw: build ## postgres_fdw in PostgreSQL 15 and in Datapunk, on the same remote PostgreSQL: ratios
+	@bench/fdw.sh
+
 bench-depend: build ## queries of pg_depend after DDL, on PostgreSQL 15 and Datapunk: ratios
 	@bench/depend.sh
 

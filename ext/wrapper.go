@@ -45,14 +45,15 @@ type ForeignAnalyzer = fdw.Analyzer
 // registerWrappers adds the handler and validator functions of the extension's wrappers to its library.
 func (e *Extension) registerWrappers() {
 	for name, w := range e.Wrappers {
-		functions := function.Table{name + "_handler": Uncallable, name + "_validator": validator(w)}
+		functions := function.Table{name + "_handler": Uncallable, name + "_validator": Validator(w.Validate)}
 		maps.Copy(functions, e.Functions)
 		e.Functions = functions
 		fdw.Register(cmp.Or(e.Library, e.Name), name+"_handler", w)
 	}
 }
 
-func validator(w Wrapper) function.Impl {
+// Validator returns the kernel of a validator function.
+func Validator(validate func(*function.Env, fdw.Object, fdw.Options) error) function.Impl {
 	return function.Row(func(c *function.Call, args []*vector.Vector, i int, _ *vector.Vector) error {
 		texts, _, err := array.Texts(args[0], args[0].Index(i))
 		if err != nil {
@@ -65,6 +66,6 @@ func validator(w Wrapper) function.Impl {
 			}
 			options = append(options, *text)
 		}
-		return w.Validate(c.Env, fdw.Object(vector.Of[int64](args[1])[args[1].Index(i)]), fdw.ParseOptions(options))
+		return validate(c.Env, fdw.Object(vector.Of[int64](args[1])[args[1].Index(i)]), fdw.ParseOptions(options))
 	})
 }

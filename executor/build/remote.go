@@ -15,7 +15,7 @@ func (b *Builder) remote(r *plan.Remote, out []plan.Column) (o op.Operator, err 
 	if err == nil && r.Filter != nil {
 		o, err = flow.NewFilter(b.Env, &plan.Filter{Unary: plan.Unary{Base: r.Rows.Base, Input: r.Rows}, Conds: r.Filter}, o)
 	}
-	if err == nil && r.Rows.Direct == "" {
+	if err == nil && !r.Rows.CountsOnly() {
 		o, err = flow.NewProject(b.Env, &plan.Project{Unary: plan.Unary{Base: plan.Base{Out: out}, Input: r.Rows}, Exprs: r.Exprs}, o)
 	}
 	return &fallback{Operator: o, remote: o, build: func() (op.Operator, error) { return b.Build(r.Local) }}, err

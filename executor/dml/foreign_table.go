@@ -136,6 +136,9 @@ func (c *Change) foreignInput() *foreignInput {
 			case *plan.Join:
 				c.foreign.changed = map[string]bool{}
 			case *plan.ForeignScan:
+				if n.Remote != nil && len(n.Remote.Scans) > 1 { // its fallback is a join
+					c.foreign.changed = map[string]bool{}
+				}
 				if n.Target {
 					c.foreign.tables = append(c.foreign.tables, n.Table.OID)
 				}
@@ -170,6 +173,12 @@ func (c *Change) changeForeign(oid types.OID, row *vector.Batch) error {
 		return err
 	}
 	old, id := w.Table.ForeignRow(row.Cols[c.mark].Bytes(0))
+	if id == nil { // the source has done the work, and this is its result
+		if c.env.Changed++; c.update {
+			return c.answer(row, rowVersion{}, w.version(old, 0))
+		}
+		return c.answer(row, w.version(old, 0), rowVersion{})
+	}
 	if repeated, err := c.foreignInput().repeats(oid, id); repeated || err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func mayHaveEffects(e expr.Expr) bool {
 }
 
 func (r *Remote) start() error {
-	if r.node.Direct != "" {
+	if r.node.CountsOnly() {
 		n, err := r.node.Source.(fdw.DirectModifier).Execute(r.env.Env.Env, r.query)
 		r.env.Changed += n
 		return err

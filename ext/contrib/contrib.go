@@ -7,6 +7,7 @@ import (
 	_ "datapunk/ext/btree_gist"
 	_ "datapunk/ext/citext"
 	_ "datapunk/ext/cube"
+	_ "datapunk/ext/dblink"
 	_ "datapunk/ext/dict_int"
 	_ "datapunk/ext/dict_xsyn"
 	_ "datapunk/ext/earthdistance"

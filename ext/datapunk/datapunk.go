@@ -10,7 +10,7 @@ import (
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: "datapunk", Views: views, Procedures: procedures})
+	ext.Register(ext.Extension{Name: "datapunk", Views: append(views, fdwCapabilities), Procedures: procedures})
 }
 
 // Admin performs the operations that need more of the node than ext.Host offers, for one statement. Package server/admin implements

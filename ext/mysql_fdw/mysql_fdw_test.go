@@ -31,7 +31,7 @@ func TestOptions(t *testing.T) {
 
 func TestPushdown(t *testing.T) {
 	n, m := start(t)
-	n.CheckPushdown(2000, func(table, values string) string {
+	n.CheckPushdown(2000, "<query>;<query>;<query>;<update>;<delete> RETURNING x.*", func(table, values string) string {
 		text := map[string]string{"a": "varchar(9) COLLATE utf8mb4_unicode_ci, KEY (s)", "b": "varchar(9) CHARSET latin1, KEY (s)", "c": "text"}[table]
 		m.Run("USE d; SET sql_mode = NO_BACKSLASH_ESCAPES, time_zone = '+00:00'; CREATE TABLE " + table +
 			" (id int unsigned PRIMARY KEY, i tinyint, n decimal(10,2), f double, s " + text + ", d date, t timestamp(1) NULL, KEY (d), KEY (t));" +

@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/ext"
 	"datapunk/ext/remote"
 	"datapunk/ext/remote/pgclient"
 	"datapunk/sql/fdw"
@@ -29,6 +30,45 @@ func (wrapper) Execute(env *function.Env, q fdw.Query) (int64, error) {
 	}
 	result, err := c.query(env.Context, q.SQL)
 	return result.CommandTag.RowsAffected(), err
+}
+
+// returning spools the rows of an UPDATE or DELETE, which cannot be a cursor's query.
+func (c *connection) returning(env *function.Env, q fdw.Query) (fdw.Rows, error) {
+	s, err := ext.SessionOf(env)
+	if err != nil {
+		return nil, err
+	}
+	var result *pgconn.ResultReader
+	var rows *remote.Spool
+	if err = c.wait(env.Context, q.SQL, func() error {
+		c.prepared, result = "", c.ExecParams(c.Quiet, q.SQL, nil, nil, nil, nil)
+		return nil
+	}); err == nil {
+		rows, err = c.Spool(s, result, inputStyle(env), q.Fields)
+		err = commandError(err, q.SQL)
+	}
+	if err != nil && result != nil {
+		_ = c.Wait(c.Quiet, func() error { _, err := result.Close(); return err })
+	}
+	return rows, err
+}
+
+// RowID has tableoid, since partitions repeat each ctid. Datapunk finds rows by their primary key, so the name and value of each of
+// its columns follow.
+func (wrapper) RowID(env *function.Env, t *fdw.Table, user types.OID) ([]fdw.RemoteColumn, error) {
+	id := []fdw.RemoteColumn{{Name: "ctid"}, {Name: "tableoid"}}
+	c, err := connect(env, t.Server, user)
+	if err != nil || !strings.Contains(c.ParameterStatus("server_version"), "Datapunk") {
+		return id, err
+	}
+	key, err := c.query(env.Context, `SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey)
+		WHERE indisprimary AND attnotnull AND atttypid < 16384 AND indrelid = to_regclass(`+format.QuoteLiteral(tableName(t))+`)`)
+	for _, row := range key.Rows {
+		if name := string(row[0]); !strings.Contains(name, "@") {
+			id = append(id, fdw.RemoteColumn{Fetch: format.QuoteLiteral(name)}, fdw.RemoteColumn{Name: quote(name)})
+		}
+	}
+	return id, err
 }
 
 func (w wrapper) Truncate(env *function.Env, tables []*fdw.Table, user types.OID, cascade, restart bool) error {
@@ -57,6 +97,7 @@ type modification struct {
 	conn      *connection
 	style     *format.Context
 	batchSize int
+	key       []string    // the further columns of the row ID
 	fields    []fdw.Field // of RETURNING
 	single    string      // the statement for one row
 	returned  pgclient.Buffer
@@ -76,7 +117,6 @@ func (wrapper) Modify(env *function.Env, r fdw.ModifyRequest) (fdw.Modification,
 	for k := 0; r.Returning && k < len(r.Table.Columns); k++ {
 		m.fields = append(m.fields, r.Table.Fields([]int{k})...)
 	}
-	m.single = m.statement(1)
 	return m, err
 }
 
@@ -115,6 +155,9 @@ func (m *modification) statement(rows int) string {
 	}
 	if m.Command != fdw.Insert {
 		sql += " WHERE ctid = " + param() + " AND tableoid = " + param()
+		for _, name := range m.key {
+			sql += " AND " + quote(name) + " = " + param()
+		}
 	} else if m.DoNothing {
 		sql += " ON CONFLICT DO NOTHING"
 	}
@@ -141,8 +184,15 @@ func (m *modification) Add(id []string, row []*vector.Vector, i int) error {
 			m.params = append(m.params, slices.Clip(m.data[start:]))
 		}
 	}
-	for _, part := range id {
-		m.params = append(m.params, []byte(part))
+	for k, part := range id {
+		if k == 0 || k%2 == 1 {
+			m.params = append(m.params, []byte(part))
+		} else if m.single == "" {
+			m.key = append(m.key, part)
+		}
+	}
+	if m.single == "" {
+		m.single = m.statement(1)
 	}
 	m.queued++
 	return nil

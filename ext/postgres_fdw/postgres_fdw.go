@@ -36,6 +36,7 @@ var _ interface {
 	fdw.Importer
 	fdw.Modifier
 	fdw.DirectModifier
+	fdw.RowIdentifier
 	fdw.Truncater
 } = wrapper{}
 

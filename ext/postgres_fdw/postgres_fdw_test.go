@@ -34,14 +34,15 @@ const importAll = "IMPORT FOREIGN SCHEMA public FROM SERVER s INTO public; "
 
 func TestPushdown(t *testing.T) {
 	withRemotes(t, func(_ *testing.T, n *nodetest.Node, far *nodetest.Conn) {
-		n.CheckPushdown(200, func(table, values string) string {
+		n.CheckPushdown(150, "<query>;<query>;<update> RETURNING x.*;<delete> RETURNING x.*;<update>;<delete>", func(table, values string) string {
 			far.Run("SET timezone = UTC; CREATE TABLE " + table + ` (id int PRIMARY KEY, i int, n numeric(10,2), f float8,
 				s text COLLATE "en-x-icu", d date, t timestamptz); INSERT INTO ` + table + " " + values)
 			return "SERVER s OPTIONS (schema_name 'public'" + map[string]string{"a": ", fetch_size '7'", "b": ", use_remote_estimate 'on'"}[table] + ")"
 		})
 		n.Explains("SELECT count(*) FROM a JOIN b USING (id) JOIN c USING (id) WHERE a.d < current_date", "Remote SQL: SELECT count(*)", "$1::date")
 		n.Explains("SELECT id FROM a WHERE upper(s) = 'A' ORDER BY s LIMIT 1", `COLLATE "C"`, "upper depends on the server's locale", "limit: ")
-		n.Explains("UPDATE a SET i = i + 1 WHERE id = 1", "Remote SQL: UPDATE public.a")
+		n.Explains("UPDATE a SET i = b.i FROM b WHERE a.id = b.id RETURNING *", "Remote SQL: UPDATE public.a")
+		n.Want("SELECT installed, joins, updates FROM datapunk.fdw_capabilities WHERE wrapper = 'postgres_fdw'", "t|t|t")
 	})
 }
 

@@ -17,10 +17,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// Describe identifies rows by tableoid too, since the partitions of a remote table repeat each ctid.
 func (wrapper) Describe(env *function.Env, t *fdw.Table, user types.OID) (*fdw.RemoteTable, error) {
-	r := &fdw.RemoteTable{Dialect: fdw.PostgreSQL, Name: tableName(t), RowID: []fdw.RemoteColumn{{Name: "ctid"}, {Name: "tableoid"}},
-		Extensions: format.SplitNames(t.ServerOptions.Or("extensions", ""))}
+	r := &fdw.RemoteTable{Dialect: fdw.PostgreSQL, Name: tableName(t), Extensions: format.SplitNames(t.ServerOptions.Or("extensions", ""))}
 	for _, c := range t.Columns {
 		r.Columns = append(r.Columns, fdw.RemoteColumn{Name: quote(remote.ColumnName(c))})
 	}
@@ -89,6 +87,9 @@ func (wrapper) Query(env *function.Env, q fdw.Query) (fdw.Rows, error) {
 	c, err := connect(env, q.Table.Server, q.User)
 	if err != nil {
 		return nil, err
+	}
+	if q.Command != "" {
+		return c.returning(env, q)
 	}
 	size := int(remote.Number(remote.Inherited(q.Table), "fetch_size", 0))
 	r := &cursor{env: env, conn: c, query: q, style: inputStyle(env), rollbacks: c.rollbacks, size: cmp.Or(size, firstFetch), fixed: size > 0}

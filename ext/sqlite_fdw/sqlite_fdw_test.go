@@ -26,7 +26,7 @@ func start(t *testing.T) (*nodetest.Node, string, func(string)) {
 
 func TestPushdown(t *testing.T) {
 	n, _, write := start(t)
-	n.CheckPushdown(200, func(table, values string) string {
+	n.CheckPushdown(200, "<query>", func(table, values string) string {
 		collation := map[string]string{"a": "NOCASE", "b": "BINARY", "c": "RTRIM"}[table]
 		write("CREATE TABLE " + table + " (id INTEGER PRIMARY KEY, i INT, n DECIMAL(10,2), f REAL, s TEXT COLLATE " + collation +
 			", d DATE, t DATETIME); INSERT INTO " + table + " " + values + "; CREATE INDEX s" + table + " ON " + table + " (s);" +

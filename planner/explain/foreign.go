@@ -47,8 +47,8 @@ func (m *maker) foreignScan(n *Node, x *plan.ForeignScan) {
 // remote describes a scan that runs a remote statement.
 func (m *maker) remote(n *Node, x *plan.ForeignScan) {
 	r := x.Remote
-	operation := map[fdw.Command]string{fdw.Update: "Update", fdw.Delete: "Delete"}[r.Rows.Direct]
-	if len(r.Scans) == 1 {
+	operation := map[fdw.Command]string{fdw.Update: "Update", fdw.Delete: "Delete"}[r.Rows.Query.Command]
+	if len(r.Scans) == 1 || operation != "" {
 		m.on(n, "Foreign "+cmp.Or(operation, "Scan"), x.Table, m.alias(x, x.Alias))
 		n.Fields[0].Value = "Foreign Scan"
 	} else {

@@ -109,9 +109,8 @@ type RemoteRows struct {
 	// Query has placeholders for Params in its SQL (package remotesql). Counts are the parameters of LIMIT and OFFSET.
 	Query          fdw.Query
 	Params, Counts []expr.Expr
-	// Direct is set if the statement is a whole UPDATE or DELETE, which returns no rows.
-	Direct fdw.Command
 	// Marked, if not 0, is the table for whose rows Out ends in a row mark. The first MarkFields are its columns and row ID.
+	// A row that the statement itself has modified has no ID.
 	Marked     types.OID
 	MarkFields int
 }
@@ -126,3 +125,6 @@ func (n *ForeignScan) expressions(fn func(expr.Expr)) {
 		fn(e)
 	}
 }
+
+// CountsOnly reports whether the statement is an UPDATE or DELETE without RETURNING.
+func (n *RemoteRows) CountsOnly() bool { return n.Query.Command != "" && n.Marked == 0 }

@@ -2,6 +2,7 @@ package pushdown
 
 import (
 	"slices"
+	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/planner/plan"
@@ -9,38 +10,61 @@ import (
 	"datapunk/sql/logical"
 )
 
-// modifyDirectly replaces the scans of an UPDATE or DELETE by remote statements that do the whole work, if nothing local needs the
-// rows. The node above stays for statement triggers and local partitions.
+// modifyDirectly replaces the input of an UPDATE or DELETE by remote statements that do the whole work, if nothing local needs the
+// old rows. The node above stays for statement triggers, RETURNING and local partitions.
 func (p *Pass) modifyDirectly(at *plan.Node, command fdw.Command, change *logical.Change) {
 	if a, ok := (*at).(*plan.Append); ok && a.Family {
 		for _, input := range inputs(a) {
 			p.modifyDirectly(input, command, change)
 		}
-	}
-	n, ok := (*at).(*plan.ForeignScan)
-	if !ok || !n.Target || p.needsRows(n, command, change) {
-		return
-	}
-	if _, ok := n.Wrapper.(fdw.DirectModifier); !ok {
 		return
 	}
 	t := p.newTranslator()
-	r := t.relation(n, nil)
-	t.checkFiltered(r)
-	sql := "DELETE FROM " + r.from
-	if command == fdw.Update {
-		var assignments []string
-		for i, value := range change.Values {
-			number, _ := n.Table.Column(change.Table.Relation.Columns[change.Columns[i]-1].Name)
-			assignments = append(assignments, n.Source.Columns[n.Foreign.Index(number)].Name+" = "+t.Untyped(value, r.columns))
-		}
-		sql = "UPDATE " + r.from + clause(" SET ", assignments, ", ")
+	t.direct = true
+	r := t.relation(*at, nil)
+	if t.checkFiltered(r); t.Refusal != "" || !r.target || r.limit != "" {
+		return
 	}
-	if t.Refusal == "" {
-		scan := t.replacement(n)
-		scan.Remote.Rows.Direct = command
-		t.setSQL(scan, n, sql+clause(" WHERE ", r.where, " AND "))
+	i := slices.IndexFunc(t.scans, func(n *plan.ForeignScan) bool { return n.Target })
+	t.scans[0], t.scans[i] = t.scans[i], t.scans[0]
+	if _, ok := t.scans[0].Wrapper.(fdw.DirectModifier); !ok || p.needsRows(t.scans[0], command, change) {
+		return
+	}
+	scan, sql := t.replacement(*at), t.modifySQL(r, command, change)
+	if len(change.Returning) > 0 {
+		sql += " RETURNING " + strings.Join(t.outputs(scan, r, nil), ", ")
+	}
+	scan.Remote.Rows.Query.Command = command
+	if t.setSQL(scan, *at, sql); t.Refusal == "" {
 		*at = scan
+	}
+}
+
+func (t *translator) modifySQL(r *relation, command fdw.Command, change *logical.Change) string {
+	n, where := t.scans[0], clause(" WHERE ", r.where, " AND ")
+	if command == fdw.Delete {
+		return "DELETE FROM " + r.from + clause(" USING ", r.using, ", ") + where
+	}
+	var assignments []string
+	for i, value := range change.Values {
+		number, _ := n.Table.Column(change.Table.Relation.Columns[change.Columns[i]-1].Name)
+		assignments = append(assignments, n.Source.Columns[n.Foreign.Index(number)].Name+" = "+t.Untyped(t.inline(r, value), r.columns))
+	}
+	return "UPDATE " + r.from + clause(" SET ", assignments, ", ") + clause(" FROM ", r.using, ", ") + where
+}
+
+// joinTarget is joinSQL if one side is the target.
+func (t *translator) joinTarget(r *relation, kind logical.JoinKind, left, right *relation, on []string) {
+	switch r.target, r.using = true, left.using; {
+	case kind == logical.Inner:
+		if r.where = slices.Concat(left.where, on); right.target {
+			left, right = right, left
+		}
+		r.from, r.using = left.from, append(left.using, right.from)
+	case left.target && (kind == logical.Semi || kind == logical.Anti):
+		r.joinSQL(kind, left, right, on)
+	default:
+		t.Refuse("the target is within an outer join")
 	}
 }
 
@@ -52,7 +76,7 @@ func (p *Pass) needsRows(n *plan.ForeignScan, command fdw.Command, change *logic
 			return true
 		}
 	}
-	return len(change.Returning)+len(change.Updated) > 0 ||
+	return change.Versions[0] != nil || len(change.Updated) > 0 || len(n.Foreign.Columns) == 0 ||
 		slices.ContainsFunc(change.Checks, func(c logical.CheckExpr) bool { return c.View != nil }) ||
 		command == fdw.Update && slices.ContainsFunc(n.Foreign.Columns, func(c fdw.Column) bool { return c.Generated })
 }

@@ -51,7 +51,11 @@ func (t *translator) join(n *plan.Join) *relation {
 	} else if left.order != nil || right.order != nil {
 		r.unsorted = true
 	}
-	r.joinSQL(kind, left, right, slices.Concat(on, right.where))
+	if on = slices.Concat(on, right.where); left.target || right.target {
+		t.joinTarget(r, kind, left, right, on)
+	} else {
+		r.joinSQL(kind, left, right, on)
+	}
 	return r
 }
 

@@ -82,6 +82,9 @@ func (t *translator) table(n *plan.ForeignScan) *relation {
 	}
 	alias := t.newAlias()
 	r.from, r.lock = n.Source.Name+" "+alias, t.lockClause(n)
+	if r.target = n.Target && t.direct; r.target {
+		r.lock = ""
+	}
 	add := func(id expr.ColumnID, c fdw.RemoteColumn, f fdw.Field) expr.ColumnID {
 		c.Name, f.Table = alias+"."+c.Name, n.Alias
 		r.columns[id] = remotesql.Column{RemoteColumn: c, Field: f}
@@ -99,7 +102,7 @@ func (t *translator) table(n *plan.ForeignScan) *relation {
 		}
 	}
 	for _, c := range n.Source.RowID {
-		if n.Target {
+		if n.Target && !t.direct {
 			t.marked = append(t.marked, add(t.pass.NewColumn(), c, fdw.Field{Type: types.Text, Mod: -1}))
 		}
 	}
@@ -238,7 +241,7 @@ func (t *translator) input(r *relation) {
 var orderless = []string{"count", "sum", "avg", "min", "max", "bool_and", "bool_or", "every"}
 
 func (t *translator) aggregate(r *relation, n *plan.Aggregate) {
-	if t.input(r); n.Sets != nil || n.Grouping != nil || n.Extra != nil || len(n.Out) == 0 {
+	if t.input(r); r.target || n.Sets != nil || n.Grouping != nil || n.Extra != nil || len(n.Out) == 0 {
 		t.Refuse("this kind of grouping is not translated")
 		return
 	}

@@ -30,6 +30,10 @@ type relation struct {
 	// kept are the conditions that are tested locally.
 	kept []plan.Kept
 
+	// target reports whether from is the table of a direct UPDATE or DELETE. using has what is joined to it.
+	target bool
+	using  []string
+
 	unsorted bool // the subtree's rows have an order that this query does not give them
 	product  bool // it has a join without conditions, whose inputs are cheaper to transfer
 	small    bool // as in fdw.Query
@@ -46,7 +50,8 @@ type translator struct {
 	scans   []*plan.ForeignScan
 	aliases int
 	counts  []expr.Expr
-	// marked are the columns that make up the row mark, if the only scan is a target.
+	direct  bool // for modifyDirectly
+	// marked are the columns that make up the row mark of a target, which is the first scan.
 	marked []expr.ColumnID
 }
 
@@ -107,6 +112,9 @@ func (t *translator) selectSQL(r *relation, list []string, sorted bool) string {
 
 // nest makes a relation a subquery in FROM.
 func (t *translator) nest(r *relation) {
+	if r.target {
+		t.Refuse("the target is within a subquery")
+	}
 	alias, outer := t.newAlias(), remotesql.Scope{}
 	var list []string
 	for i, id := range slices.Sorted(maps.Keys(r.columns)) {
@@ -141,8 +149,16 @@ func (t *translator) finish(n plan.Node, r *relation, used columnSet) *plan.Fore
 		return nil
 	}
 	scan := t.replacement(n)
+	query := &scan.Remote.Rows.Query
+	query.Small, query.Locks, scan.Kept = r.small, scan.Lock != nil, r.kept
+	t.setSQL(scan, n, t.selectSQL(r, t.outputs(scan, r, used), true))
+	return scan
+}
+
+// outputs sets what a replacement fetches and computes, and returns its select list.
+func (t *translator) outputs(scan *plan.ForeignScan, r *relation, used columnSet) []string {
 	remote, fetched := scan.Remote, columnSet{}
-	for _, c := range n.Output() {
+	for _, c := range scan.Out {
 		var e expr.Expr = expr.NullConst(c.T)
 		if used == nil || used[c.ID] {
 			e = t.inline(r, reference(c))
@@ -168,9 +184,7 @@ func (t *translator) finish(n plan.Node, r *relation, used columnSet) *plan.Fore
 	if first := t.scans[0]; t.marked != nil {
 		rows.Marked, rows.MarkFields, rows.Out = first.Table.OID, len(t.marked), append(rows.Out, first.Out[len(first.Out)-1])
 	}
-	rows.Query.Small, rows.Query.Locks, scan.Kept = r.small, scan.Lock != nil, r.kept
-	t.setSQL(scan, n, t.selectSQL(r, list, true))
-	return scan
+	return list
 }
 
 func (t *translator) checkOrder(r *relation) {

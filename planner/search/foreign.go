@@ -164,10 +164,13 @@ func (s *Search) foreignTargets(command logical.Command, target *logical.TableRe
 		if !ok || scan.Of != target && scan.Ref != target || err != nil {
 			return
 		}
+		identifier, asks := scan.Wrapper.(fdw.RowIdentifier)
 		switch scan.Target, err = true, s.writable(command, scan.Table); {
 		case err != nil:
 		case ofCursor:
 			err = pgerr.New(pgerr.FeatureNotSupported, "WHERE CURRENT OF is not supported for this table type")
+		case asks:
+			scan.Source.RowID, err = identifier.RowID(s.opts.Env, scan.Foreign, scan.Ref.User)
 		case scan.Source.RowID == nil:
 			err = pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "cannot identify the rows of foreign table \"%s\"", scan.Table.Name).
 				WithHint("The remote table needs a primary key.")

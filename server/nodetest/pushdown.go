@@ -42,7 +42,10 @@ var pushdownGrammar = map[string]string{
 	"limit":     ";LIMIT 5;LIMIT 7 OFFSET 3;OFFSET 4;LIMIT (SELECT 3);LIMIT (SELECT NULL::int)",
 	"aggregate": "count(*);count(<value>);count(DISTINCT <value>);min(<text>);max(<text>);max(@.t);min(@.d);min(@.n);sum(<int>);avg(<int>);" +
 		"sum(<numeric>);avg(@.n);count(*) FILTER (WHERE <cond>);sum(@.i) FILTER (WHERE <cond>)",
-	"key": "<int>;<text>;@.n;@.f;@.d;@.t",
+	"update": "UPDATE a x SET i = <int>, s = <text> <where>;UPDATE a x SET i = <int> FROM <table> y WHERE <on> AND <cond>;" +
+		"UPDATE a x SET s = z.s FROM b y <join> c z ON z.id = y.i WHERE x.id = y.id AND <cond>",
+	"delete": "DELETE FROM a x <where>;DELETE FROM a x USING <table> y WHERE <on> AND <cond>",
+	"key":    "<int>;<text>;@.n;@.f;@.d;@.t",
 	"query": "SELECT <value>, <value> FROM <from> <where>;SELECT DISTINCT <key> FROM <from> <where>;" +
 		"SELECT <key>, <key> FROM <from> <where> ORDER BY 1 <direction>, 2 <direction> <limit>;" +
 		"SELECT <aggregate>, <aggregate> FROM <from> <where>;SELECT <key>, <aggregate> FROM <from> <where> GROUP BY 1 HAVING count(*) > 1;" +
@@ -68,7 +71,8 @@ func expand(random *rand.Rand, text string, tables int) string {
 // CheckPushdown compares random queries on foreign tables and on local tables with the same rows. create is called for each table.
 // It makes a remote one with the columns id, i (integers), n (decimal), f (double), s (text), d (date) and t (timestamp in UTC) and
 // the given VALUES, and returns what follows the columns in CREATE FOREIGN TABLE. $SEED and $QUERIES override the defaults.
-func (c *Conn) CheckPushdown(queries int, create func(table, values string) (server string)) {
+// statements is the start rule of the grammar.
+func (c *Conn) CheckPushdown(queries int, statements string, create func(table, values string) (server string)) {
 	seed, _ := strconv.ParseUint(os.Getenv("SEED"), 10, 64)
 	if n, err := strconv.Atoi(os.Getenv("QUERIES")); err == nil {
 		queries = n
@@ -89,7 +93,12 @@ func (c *Conn) CheckPushdown(queries int, create func(table, values string) (ser
 	whole := 0
 	for failures, n := 0, 0; n < queries && failures < 5; n++ {
 		c.Run(fmt.Sprintf("SET enable_hashjoin = %t; SET enable_hashagg = %t", random.IntN(4) > 0, random.IntN(4) > 0))
-		sql := expand(random, "<query>", 1+random.IntN(3))
+		choices, tables := strings.Split(statements, ";"), 1
+		start := choices[random.IntN(len(choices))]
+		if start == "<query>" {
+			tables += random.IntN(3)
+		}
+		sql := expand(random, start, tables)
 		want, got := c.answer("near", sql), c.answer("far", sql)
 		plan := c.Run("EXPLAIN (VERBOSE, COSTS OFF) " + sql)
 		if strings.HasPrefix(plan, "Foreign Scan") && !strings.Contains(plan, "Not Pushed Down") {
@@ -107,7 +116,12 @@ func (c *Conn) CheckPushdown(queries int, create func(table, values string) (ser
 
 func (c *Conn) answer(schema, sql string) []string {
 	c.Run("SET search_path = " + schema)
+	c.Run("BEGIN")
+	defer c.Run("ROLLBACK")
 	text, err := c.Try(sql)
+	if err == nil && !strings.HasPrefix(sql, "SELECT") {
+		text += "\n" + c.Run("TABLE a")
+	}
 	rows := strings.Split(text+Describe(err), "\n")
 	if !strings.Contains(sql, "ORDER BY 1") {
 		slices.Sort(rows)

@@ -51,8 +51,14 @@ type Modification interface {
 
 // DirectModifier is an optional interface of a SQLSource with the dialect PostgreSQL.
 type DirectModifier interface {
-	// Execute runs a whole UPDATE or DELETE and returns the number of rows.
+	// Execute runs a whole UPDATE or DELETE and returns the number of rows. One with RETURNING goes to Query.
 	Execute(env *function.Env, q Query) (int64, error)
+}
+
+// RowIdentifier is an optional interface of a SQLSource that has to ask the server for RemoteTable.RowID.
+type RowIdentifier interface {
+	// RowID is called when an UPDATE or DELETE is planned.
+	RowID(env *function.Env, t *Table, user types.OID) ([]RemoteColumn, error)
 }
 
 // Truncater is an optional interface of a Wrapper.

@@ -69,6 +69,8 @@ type Query struct {
 	SQL   string
 	// Fields describes the result. Without any, the result has one column that is ignored.
 	Fields []Field
+	// Command is empty for a SELECT. Only a DirectModifier gets others.
+	Command Command
 	// Small results have at most 1000 rows.
 	Small bool
 	// Locks reports whether it locks the rows that it returns.

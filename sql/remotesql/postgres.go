@@ -147,7 +147,10 @@ func (g *Generator) postgresCall(c *expr.Call, s Scope) string {
 	if len(c.Args) == 1 {
 		return "(" + op + " " + left + ")"
 	}
-	if _, column := c.Args[0].(*expr.Column); column && c.Args[0].Type() == types.Text {
+	textColumn := func(e expr.Expr) bool { _, ok := e.(*expr.Column); return ok && e.Type() == types.Text && s.UsedBy(e) }
+	if textColumn(c.Args[1]) && (op == "=" || op == "<>") {
+		left = g.Untyped(c.Args[0], s)
+	} else if textColumn(c.Args[0]) {
 		return "(" + left + " " + op + " " + g.Untyped(c.Args[1], s) + ")"
 	}
 	return "(" + left + " " + op + " " + g.Expr(c.Args[1], s) + ")"

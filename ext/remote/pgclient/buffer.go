@@ -3,6 +3,7 @@ package pgclient
 import (
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/ext"
 	"datapunk/ext/remote"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
@@ -11,7 +12,7 @@ import (
 	"datapunk/types/vector"
 )
 
-// Buffer holds rows in text form. They are converted when the connection is free again, since checks of domains may use it.
+// Buffer holds rows in text form.
 type Buffer struct {
 	// Rows is the number of rows that were read, and Bytes their size.
 	Rows, Bytes int
@@ -69,4 +70,24 @@ func (b *Buffer) Convert(style *format.Context, fields []fdw.Field, out []*vecto
 		}
 	}
 	return n, nil
+}
+
+// Spool reads a whole result. After an error the caller has to close r.
+func (c *Conn) Spool(s ext.Session, r *pgconn.ResultReader, style *format.Context, fields []fdw.Field) (*remote.Spool, error) {
+	var b Buffer
+	fill := func() error {
+		err := b.Read(r, remote.BatchBytes/16)
+		if err == nil && b.Empty() {
+			_, err = r.Close()
+		}
+		return err
+	}
+	return remote.NewSpool(s, fields, func(out []*vector.Vector, limit int) (int, error) {
+		if b.Empty() {
+			if err := c.Wait(s.Context(), fill); err != nil {
+				return 0, err
+			}
+		}
+		return b.Convert(style, fields, out, limit)
+	})
 }

@@ -55,6 +55,7 @@ type Conn struct {
 	// Quiet is the context for calls of PgConn within Wait. It never ends, so that a cancel leaves the connection usable.
 	Quiet context.Context
 
+	detached     atomic.Bool
 	sentPassword atomic.Bool
 	usedPassword bool // sentPassword at the end of authentication
 }
@@ -83,6 +84,9 @@ func Connect(ctx context.Context, s ext.Session, t Target) (*Conn, error) {
 	c, host := &Conn{Quiet: context.WithoutCancel(ctx)}, s.Host()
 	var names sync.Map // a cancel request goes to the resolved address, but the allow-list may have only the name
 	config, err := conninfo.Explicit(t.keywords(s), host.Now(), func(ctx context.Context, network, address string) (net.Conn, error) {
+		if c.detached.Load() {
+			return nil, net.ErrClosed
+		}
 		conn, err := host.Dial(ctx, t.Owner, network, address)
 		if name, ok := names.Load(address); err != nil && ok {
 			return host.Dial(ctx, t.Owner, network, name.(string))
@@ -133,6 +137,12 @@ func (c *Conn) CheckPasswordUsed() error {
 		return remote.PasswordRequired("Non-superuser cannot connect if the server does not request a password.")
 	}
 	return nil
+}
+
+// Detach closes the socket and prevents the cancel request that pgconn would then send.
+func (c *Conn) Detach() {
+	c.detached.Store(true)
+	c.Sever()
 }
 
 // Close closes the connection, and cancels a command that is under way.
