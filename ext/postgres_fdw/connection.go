@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -20,7 +21,7 @@ import (
 var connections = remote.Kind[*connection]{Name: name,
 	Connect: func(ctx context.Context, s ext.Session, server *fdw.Server, user types.OID) (*connection, error) {
 		conn, err := dial(ctx, s, server, user, nil)
-		return &connection{Conn: conn}, err
+		return &connection{Conn: conn, now: s.Host().Now}, err
 	}}
 
 // connection implements remote.Conn.
@@ -31,6 +32,10 @@ type connection struct {
 	closes    string  // CLOSE statements to send with the next DECLARE
 	rollbacks int     // so far; each may have closed cursors
 	prepared  string  // the text of the unnamed statement
+	begin     string  // START TRANSACTION, to send with the next query
+	began     time.Time
+	now       func() time.Time
+	version   string // of the server, once it is needed
 }
 
 // sessionSettings make names and values unambiguous.
@@ -119,7 +124,7 @@ func commandError(err error, sql string) error {
 
 // send starts a simple query.
 func (c *connection) send(sql string) *pgconn.MultiResultReader {
-	c.prepared = ""
+	sql, c.begin, c.prepared = c.begin+sql, "", ""
 	return c.PgConn.Exec(c.Quiet, sql)
 }
 
@@ -141,12 +146,25 @@ func (c *connection) Exec(ctx context.Context, sql string) error {
 	return err
 }
 
+// Begin saves a round trip if the connection was used a moment ago. Otherwise the pool must learn now whether it still works.
 func (c *connection) Begin(ctx context.Context, serializable bool) error {
 	c.forgetCursors()
-	if serializable {
-		return c.Exec(ctx, "START TRANSACTION ISOLATION LEVEL SERIALIZABLE")
+	if c.begin = "START TRANSACTION ISOLATION LEVEL REPEATABLE READ; "; serializable {
+		c.begin = "START TRANSACTION ISOLATION LEVEL SERIALIZABLE; "
 	}
-	return c.Exec(ctx, "START TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+	last := c.began
+	if c.began = c.now(); c.began.Sub(last) < time.Second && c.Silent() {
+		return nil
+	}
+	return c.sendBegin(ctx)
+}
+
+// sendBegin has to precede the use of the extended protocol.
+func (c *connection) sendBegin(ctx context.Context) error {
+	if c.begin == "" {
+		return nil
+	}
+	return c.Exec(ctx, "")
 }
 
 func (c *connection) forgetCursors() { c.closes, c.rollbacks = "", c.rollbacks+1 }

@@ -3,6 +3,7 @@ package postgres_fdw
 import (
 	"cmp"
 	"math"
+	"math/bits"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,7 +36,7 @@ func (wrapper) Execute(env *function.Env, q fdw.Query) (int64, error) {
 // returning spools the rows of an UPDATE or DELETE, which cannot be a cursor's query.
 func (c *connection) returning(env *function.Env, q fdw.Query) (fdw.Rows, error) {
 	s, err := ext.SessionOf(env)
-	if err != nil {
+	if err = cmp.Or(err, c.sendBegin(env.Context)); err != nil {
 		return nil, err
 	}
 	var result *pgconn.ResultReader
@@ -58,7 +59,13 @@ func (c *connection) returning(env *function.Env, q fdw.Query) (fdw.Rows, error)
 func (wrapper) RowID(env *function.Env, t *fdw.Table, user types.OID) ([]fdw.RemoteColumn, error) {
 	id := []fdw.RemoteColumn{{Name: "ctid"}, {Name: "tableoid"}}
 	c, err := connect(env, t.Server, user)
-	if err != nil || !strings.Contains(c.ParameterStatus("server_version"), "Datapunk") {
+	if err == nil && c.version == "" {
+		var result *pgconn.Result
+		if result, err = c.query(env.Context, "SELECT version()"); len(result.Rows) > 0 {
+			c.version = string(result.Rows[0][0])
+		}
+	}
+	if err != nil || !strings.Contains(c.version, "Datapunk") {
 		return id, err
 	}
 	key, err := c.query(env.Context, `SELECT attname FROM pg_index JOIN pg_attribute ON attrelid = indrelid AND attnum = ANY (indkey)
@@ -90,7 +97,7 @@ func (w wrapper) Truncate(env *function.Env, tables []*fdw.Table, user types.OID
 	return err
 }
 
-// modification sends its queued rows as a pipeline of statements, each for batch_size rows.
+// modification sends its queued rows as a pipeline of statements, each for up to batch_size rows.
 type modification struct {
 	fdw.ModifyRequest
 	env       *function.Env
@@ -110,6 +117,9 @@ type modification struct {
 
 func (wrapper) Modify(env *function.Env, r fdw.ModifyRequest) (fdw.Modification, error) {
 	c, err := connect(env, r.Table.Server, r.User)
+	if err != nil {
+		return nil, err
+	}
 	m := &modification{ModifyRequest: r, env: env, conn: c, style: inputStyle(env), batchSize: 1, data: []byte{}}
 	if r.Command == fdw.Insert && len(r.Columns) > 0 {
 		m.batchSize = max(min(int(remote.Number(remote.Inherited(r.Table), "batch_size", 1)), math.MaxUint16/len(r.Columns)), 1)
@@ -117,7 +127,7 @@ func (wrapper) Modify(env *function.Env, r fdw.ModifyRequest) (fdw.Modification,
 	for k := 0; r.Returning && k < len(r.Table.Columns); k++ {
 		m.fields = append(m.fields, r.Table.Fields([]int{k})...)
 	}
-	return m, err
+	return m, c.sendBegin(env.Context)
 }
 
 // statement returns the SQL for a number of rows. The server computes generated columns itself.
@@ -210,6 +220,9 @@ func (m *modification) Flush(stored []*vector.Vector) (affected int64, err error
 func (m *modification) send() error {
 	for params := m.params; m.queued > 0; {
 		rows, sql := min(m.batchSize, m.queued), m.single
+		if m.queued == vector.Size { // equal batches need no second statement to be parsed
+			rows = 1 << (bits.Len(uint(rows)) - 1)
+		}
 		if rows > 1 {
 			sql = m.statement(rows)
 		}

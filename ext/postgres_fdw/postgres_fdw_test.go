@@ -110,6 +110,7 @@ func TestPrivileges(t *testing.T) {
 		u.Want("SELECT i FROM v WHERE 1 / i = 1", "1")
 		u.Want("UPDATE v SET i = 1 WHERE 1 / i = 1 RETURNING i", "1")
 		u.Fails("TABLE t", `user mapping not found for "u"`)
+		n.Fails("ALTER TABLE t OWNER TO u; ANALYZE t", `user mapping not found for "u"`)
 		u.Fails("CREATE USER MAPPING FOR u SERVER s; TABLE t", "must provide a password")
 		u.Run("CREATE USER MAPPING FOR u SERVER s OPTIONS (user 'postgres', password 'unused')")
 		u.Fails("TABLE t", "does not request a password")

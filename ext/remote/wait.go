@@ -1,11 +1,11 @@
 package remote
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math"
 	"strconv"
-	"sync"
 	"time"
 
 	"datapunk/ext"
@@ -43,32 +43,37 @@ func (w *Watchdog) Timeout() time.Duration { return w.timeout }
 // Grace is how long a server has to act on a cancel request.
 const Grace = time.Second
 
+// quickAnswer is how long a wait goes unwatched, so that most need no goroutine.
+const quickAnswer = 20 * time.Millisecond
+
 // Wait runs a function that waits for the server.
 func (w *Watchdog) Wait(ctx context.Context, wait func() error) (err error) {
 	if ctx = function.Pinned(ctx); ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	var once sync.Once
-	var cause error
-	finished := make(chan struct{})
-	abort := func() {
-		once.Do(func() {
-			if cause = context.Cause(ctx); cause == nil {
-				cause = pgerr.Newf(pgerr.ConnectionFailure, "the remote server did not answer within %s", w.timeout).WithHint("Raise %s.", w.setting)
-			}
-			w.abort(ctx, finished)
-		})
-	}
-	timer, stop := time.AfterFunc(w.timeout, abort), context.AfterFunc(ctx, abort)
+	finished, cause := make(chan struct{}), make(chan error)
+	timer := time.AfterFunc(quickAnswer, func() { cause <- w.watch(ctx, finished) })
 	defer func() {
-		close(finished)
-		timer.Stop()
-		stop()
-		if once.Do(func() {}); cause != nil { // a cancel request must not reach the next command
-			err = cause
+		if !timer.Stop() {
+			close(finished)
+			err = cmp.Or(<-cause, err) // a cancel request must not reach the next command
 		}
 	}()
 	return wait()
+}
+
+// watch returns why it has aborted a wait, or nil.
+func (w *Watchdog) watch(ctx context.Context, finished <-chan struct{}) (cause error) {
+	select {
+	case <-finished:
+		return nil
+	case <-ctx.Done():
+		cause = context.Cause(ctx)
+	case <-time.After(w.timeout):
+		cause = pgerr.Newf(pgerr.ConnectionFailure, "the remote server did not answer within %s", w.timeout).WithHint("Raise %s.", w.setting)
+	}
+	w.abort(ctx, finished)
+	return cause
 }
 
 // abort repeats its request, since a server ignores one that arrives before the command.

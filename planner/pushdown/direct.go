@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/planner/plan"
+	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/logical"
 )
@@ -32,11 +33,31 @@ func (p *Pass) modifyDirectly(at *plan.Node, command fdw.Command, change *logica
 	}
 	scan, sql := t.replacement(*at), t.modifySQL(r, command, change)
 	if len(change.Returning) > 0 {
+		t.skipUnreturned(r, change)
 		sql += " RETURNING " + strings.Join(t.outputs(scan, r, nil), ", ")
 	}
 	scan.Remote.Rows.Query.Command = command
 	if t.setSQL(scan, *at, sql); t.Refusal == "" {
 		*at = scan
+	}
+}
+
+// skipUnreturned fetches null for the columns of the target that RETURNING does not use.
+func (t *translator) skipUnreturned(r *relation, change *logical.Change) {
+	used, names := columnSet{}, map[string]bool{}
+	for _, target := range change.Returning {
+		expr.Columns(target.Expr, used)
+	}
+	for _, c := range slices.Concat(change.Table.Cols, change.NewRow) {
+		if c.Number > 0 && used[c.ID] {
+			names[change.Table.Relation.Columns[c.Number-1].Name] = true
+		}
+	}
+	for _, id := range t.marked {
+		if c := r.columns[id]; !names[c.Field.Column] && change.Versions[1] == nil {
+			c.Fetch = "NULL"
+			r.columns[id] = c
+		}
 	}
 }
 

@@ -4,6 +4,7 @@ package pgclient
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"net"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -137,6 +139,23 @@ func (c *Conn) CheckPasswordUsed() error {
 		return remote.PasswordRequired("Non-superuser cannot connect if the server does not request a password.")
 	}
 	return nil
+}
+
+// Silent reports whether the server has neither closed an idle connection nor sent anything on it. It does not wait.
+func (c *Conn) Silent() (silent bool) {
+	socket := c.PgConn.Conn()
+	if secure, ok := socket.(*tls.Conn); ok {
+		socket = secure.NetConn()
+	}
+	if plain, ok := socket.(syscall.Conn); ok {
+		if raw, err := plain.SyscallConn(); err == nil {
+			_ = raw.Control(func(fd uintptr) {
+				_, _, err := syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK|syscall.MSG_DONTWAIT)
+				silent = err == syscall.EAGAIN
+			})
+		}
+	}
+	return silent
 }
 
 // Detach closes the socket and prevents the cancel request that pgconn would then send.
