@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"datapunk/ext"
+	_ "datapunk/ext/datapunk" // which the server itself imports
 	"datapunk/types"
 )
 
