@@ -196,6 +196,9 @@ bench-everyday: build ## everyday statements, changes and DDL too, on PostgreSQL
 bench-forms: build ## COUNT (3000) random queries that need few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
 	@bench/forms.sh
 
+bench-import-mysql: build ## a MariaDB database by datapunk import, beside pgloader into PostgreSQL: ratios
+	@bench/import-mysql.sh
+
 bench-pipeline: build ## a CSV file by a pipeline and by COPY with an error table, beside plain COPY: ratios
 	@bench/pipeline.sh
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/cmd/dbimport"
 	"datapunk/cmd/fileio"
 )
 
@@ -20,7 +21,7 @@ type importer struct {
 	run     func(args []string) error
 }
 
-var importers []importer
+var importers = []importer{{dbimport.Accepts, importDatabase}}
 
 // exitRejected is the status of an import that has committed, but without some rows.
 const exitRejected = 3

@@ -17,7 +17,8 @@ const usage = `usage: datapunk COMMAND [flags]
   sql       a small SQL shell (sql [URL]; without one it finds a node of
             this machine)
   import    load files into a new or existing table (import FILE|PATTERN|URL|-
-            [--table NAME])
+            [--table NAME]), or copy a database (import postgres://…|mysql://…|
+            DUMP.sql [--follow|--cutover])
   export    write a table or query to a file (export TABLE|QUERY FILE)
   backup    have a running node copy itself (backup DIR [--keep TIME])
   restore   make a node of a backup (restore DIR --data DIR [--at TIME]), or

@@ -1,0 +1,35 @@
+package cli
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+
+	"datapunk/cmd/dbimport"
+	"datapunk/cmd/fileio"
+)
+
+func importDatabase(args []string) error {
+	x := &dbimport.Import{Out: os.Stdout}
+	flags := flag.NewFlagSet("datapunk import postgres://…|mysql://…|FILE.sql[.gz]", flag.ExitOnError)
+	flags.StringVar(&x.Target, "url", nearby(), "the node and database, as psql would find them")
+	x.Flags(flags)
+	operands, _ := fileio.ParseFlags(flags, args) // exits after an error
+	if len(operands) != 1 {
+		return errors.New("import takes one database or dump; --url names the target")
+	}
+	ctx, stop := interruptible()
+	defer stop()
+	switch err := x.Run(ctx, operands[0]); {
+	case err != nil:
+		if _, more, ok := strings.Cut(fileio.Describe(err), "\n"); ok && !strings.Contains(err.Error(), more) {
+			return fmt.Errorf("%w\n%s", err, more)
+		}
+		return err
+	case x.Incomplete():
+		os.Exit(exitRejected)
+	}
+	return nil
+}

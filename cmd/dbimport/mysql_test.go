@@ -1,0 +1,61 @@
+package dbimport_test
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"syscall"
+	"testing"
+
+	"datapunk/server/nodetest"
+)
+
+func startShop(t *testing.T) (m nodetest.MariaDB, url string) {
+	t.Parallel()
+	m = nodetest.StartMariaDB(t, "--log-bin=log", "--binlog-format=ROW", "--default-time-zone=+05:30")
+	script, err := os.ReadFile("testdata/shop.sql")
+	nodetest.Must(t, err)
+	m.Run("CREATE DATABASE shop; USE shop;\n" + string(script))
+	return m, "mysql://root@" + m.Address + "/shop"
+}
+
+func TestMariaDB(t *testing.T) {
+	m, url := startShop(t)
+	n := nodetest.Start(t)
+	d := newTarget(t, n, "live")
+	d.checkShop(d.imports(url))
+	d.refuses("Access denied", "mysql://root:secret@"+m.Address+"/shop")
+	for i, options := range []string{"shop", "--hex-blob --complete-insert --skip-extended-insert --databases shop | gzip"} {
+		dump, err := exec.Command("sh", "-c", "mariadb-dump --no-defaults -h127.0.0.1 -uroot --routines -P"+m.Port+" "+options).Output()
+		nodetest.Must(t, err)
+		d := newTarget(t, n, fmt.Sprint("dump", i))
+		d.checkShop(d.imports(file(t, string(dump))))
+	}
+}
+
+func TestFollowMariaDB(t *testing.T) {
+	m, url := startShop(t)
+	d := newTarget(t, nodetest.Start(t), "d")
+	d.refuses("does not follow", url, "--cutover")
+	stop := d.follow(url, "orders")
+	m.Run("USE shop; INSERT INTO `odd \"one` SELECT * FROM `odd \"one`; UPDATE `odd \"one` SET f = 1.2345678 LIMIT 3;" +
+		"DELETE FROM `odd \"one` LIMIT 1; CALL fill; UPDATE plain SET id = 3; UPDATE Customer SET ID = 3 WHERE ID = 1; DELETE FROM Customer WHERE ID = 2")
+	d.Await("SELECT id, customer FROM orders", "1|3")
+	m.Run("FLUSH TABLES")
+	m.Stop(syscall.SIGKILL)
+	m.Start()
+	m.Run("USE shop; TRUNCATE orders; SET foreign_key_checks = 0; INSERT INTO orders (customer) VALUES (77)")
+	d.Await("SELECT customer FROM orders", "77")
+	d.Run("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = 'datapunk import'")
+	m.Run("UPDATE shop.orders SET customer = 3")
+	d.Await("SELECT customer FROM orders", "3")
+	stop()
+	m.Run("USE shop; INSERT INTO Customer (ID, born) VALUES (90, 0); DELETE FROM Customer WHERE ID = 90; DELETE FROM orders; CREATE TABLE late (a int)")
+	d.follow(url, "orders")
+	d.Await("TABLE orders")
+	d.Run("UPDATE plain SET v = 0")
+	d.refuses("verification of plain failed", url, "--cutover")
+	m.Run("UPDATE shop.plain SET v = 1")
+	d.reports(d.imports(url, "--cutover"), "table late")
+	d.Want("INSERT INTO customer DEFAULT VALUES RETURNING id, to_regclass('datapunk_import')", "91|NULL")
+}

@@ -1,0 +1,222 @@
+package dbimport
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// postgresImport imports a database of a PostgreSQL server.
+type postgresImport struct {
+	*Import
+	address
+	source *session
+	name   string // of the publication, the slot and the subscription
+}
+
+func (x *Import) importPostgres(a address) error {
+	if a.options.Has("sslpassword") {
+		return errors.New("the option sslpassword is not supported, since pg_dump would show it in its arguments")
+	}
+	p := &postgresImport{Import: x, address: a}
+	defer func() { p.source.close() }()
+	if err := p.connectSource(); err != nil {
+		return err
+	} else if x.follow || x.cutover || x.abandon {
+		return p.replicate()
+	}
+	if err := p.source.exec(beginSnapshot); err != nil {
+		return err
+	}
+	return p.copyDatabase("")
+}
+
+const beginSnapshot = "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY"
+
+// conninfo returns the address in libpq's syntax.
+func (a address) conninfo(password string) string {
+	values := map[string]string{"host": a.host, "port": cmp.Or(a.port, "5432"), "user": a.user, "dbname": a.database, "password": password}
+	for key := range a.options {
+		values[key] = a.options.Get(key)
+	}
+	var words []string
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		if values[key] != "" {
+			words = append(words, key+"='"+strings.NewReplacer(`\`, `\\`, `'`, `\'`).Replace(values[key])+"'")
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+// dial uses only the URL's credentials: those of the environment are for the target.
+func (p *postgresImport) dial(options string) (*session, error) {
+	config, err := pgconn.ParseConfig("sslmode=prefer sslcert='' sslkey='' sslrootcert='' options='' passfile=" + os.DevNull + " " +
+		p.conninfo("") + options)
+	if err != nil {
+		return nil, err
+	}
+	config.Password = p.password
+	return p.connect(config)
+}
+
+func (p *postgresImport) connectSource() (err error) {
+	p.source.close()
+	p.source, err = p.dial("")
+	return err
+}
+
+// pgTable is a table that stores rows.
+type pgTable struct {
+	name, columns, condition string
+	// publishable is false if publishing the table would fail, or make the source's updates and deletions fail.
+	publishable bool
+}
+
+func (t pgTable) query() string {
+	return "SELECT " + t.columns + " FROM ONLY " + t.name + " " + t.condition
+}
+
+// userRelations omits those of extensions, unless they are marked as having users' data.
+const userRelations = ` FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace LEFT JOIN pg_extension e ON c.oid = ANY (e.extconfig)
+	WHERE nspname !~ '^pg_' AND nspname <> 'information_schema' AND c.oid >= 16384 AND (e.oid IS NOT NULL
+		OR NOT EXISTS (SELECT FROM pg_depend WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')) `
+
+func (p *postgresImport) tables() (tables []pgTable, _ error) {
+	rows, err := p.source.query(`SELECT format('%I.%I', nspname, relname),
+		(SELECT string_agg('"' || replace(attname, '"', '""') || '"', ', ' ORDER BY attnum) FROM pg_attribute
+			WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped AND attgenerated = ''),
+		e.extcondition[array_position(e.extconfig, c.oid)],
+		relpersistence = 'p' AND e.oid IS NULL AND (
+			relreplident = 'f' AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '')
+			OR EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indimmediate
+				AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)
+				AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' AND attnum = ANY (indkey))))` +
+		userRelations + "AND relkind = 'r' ORDER BY 1")
+	for _, row := range rows {
+		tables = append(tables, pgTable{row[0], row[1], row[2], row[3] == "t"})
+	}
+	return tables, err
+}
+
+// lockTables keeps TRUNCATE and rewrites, which would hide rows from the snapshot, waiting.
+func (p *postgresImport) lockTables() ([]pgTable, error) {
+	tables, err := p.tables()
+	for i := 0; err == nil && i < len(tables); i++ {
+		err = p.source.exec("LOCK TABLE ONLY " + tables[i].name + " IN ACCESS SHARE MODE")
+	}
+	return tables, err
+}
+
+// inOrder runs steps until one fails.
+func inOrder(steps ...func() error) (err error) {
+	for i := 0; i < len(steps) && err == nil; i++ {
+		err = steps[i]()
+	}
+	return err
+}
+
+// copyDatabase copies the source's current snapshot, and commits it together with a last statement.
+func (p *postgresImport) copyDatabase(last string) error {
+	tables, err := p.lockTables()
+	if err != nil {
+		return err
+	}
+	before, after, err := p.dumpSchema()
+	if err != nil {
+		return err
+	}
+	return inOrder(
+		func() error { return p.target.exec("BEGIN") },
+		p.createRoles, p.compareDatabases,
+		func() error { return p.restore(before) },
+		func() (err error) {
+			tables, err = p.existing(tables)
+			for i := 0; err == nil && i < len(tables); i++ {
+				err = p.copyTable(tables[i])
+			}
+			return err
+		},
+		p.copySequences, p.copyLargeObjects,
+		func() error { return cmp.Or(p.source.exec("COMMIT"), p.restore(after), p.target.exec(last)) },
+		func() error { return p.commit(len(tables)) })
+}
+
+// existing returns the tables that the target has, and reports the others.
+func (p *postgresImport) existing(tables []pgTable) (found []pgTable, _ error) {
+	for _, t := range tables {
+		switch oid, err := p.target.value("SELECT to_regclass($1)", t.name); {
+		case err != nil:
+			return nil, err
+		case oid != "":
+			found = append(found, t)
+		case p.follow && t.publishable:
+			p.printFindings("not imported", p.report.omitted)
+			return nil, fmt.Errorf("cannot follow the source, since table %s cannot be created", t.name)
+		default:
+			p.report.Omitted("rows of "+t.name, "the target does not have the table")
+		}
+	}
+	return found, nil
+}
+
+func (p *postgresImport) copyTable(t pgTable) error {
+	var sum checksum
+	in := p.target.startCopy(t.name, t.columns, &sum)
+	if err := in.end(p.source.copyOut(in, t.query())); err != nil {
+		return fmt.Errorf("cannot copy %s: %w", t.name, err)
+	}
+	return p.verify(t.name, t.query(), &sum)
+}
+
+func (p *postgresImport) copySequences() error {
+	rows, err := p.source.query("SELECT format('%I.%I', nspname, relname)" + userRelations + "AND relkind = 'S'")
+	for _, row := range rows {
+		sql, err := p.source.value("SELECT format('SELECT setval(%L, %L, %L)', $1::text, last_value, is_called) FROM "+row[0], row[0])
+		if err := cmp.Or(err, p.optional("value of sequence "+row[0], sql)); err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// createRoles keeps ownership, privileges and policies intact. Without the roles, the importing user would own SECURITY DEFINER functions.
+func (p *postgresImport) createRoles() error {
+	rows, err := p.source.query(`SELECT quote_ident(rolname) FROM pg_roles WHERE oid = 10 OR oid IN
+		(SELECT refobjid FROM pg_shdepend JOIN pg_database d ON d.oid = dbid WHERE datname = current_database())`)
+	for _, row := range rows {
+		found, err := p.target.value("SELECT to_regrole($1)", row[0])
+		if err == nil && found == "" {
+			p.report.Changed("role "+row[0], "a missing role is created without LOGIN, password, attributes or memberships")
+			err = p.optional("role "+row[0], "CREATE ROLE "+row[0])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return err
+}
+
+// compareDatabases reports the properties of the source's database that the target's lacks.
+func (p *postgresImport) compareDatabases() error {
+	const properties = `WITH d AS (SELECT *, to_jsonb(x) AS j FROM pg_database x WHERE datname = current_database())
+		SELECT 'collation ' || coalesce(j->>'datlocale', j->>'daticulocale', datcollate::text) FROM d
+		UNION SELECT 'privileges ' || datacl::text FROM d WHERE datacl IS NOT NULL
+		UNION SELECT 'setting ' || split_part(unnest(setconfig), '=', 1) FROM pg_db_role_setting JOIN d ON d.oid = setdatabase
+		UNION SELECT 'publication ' || pubname FROM pg_publication WHERE pubname !~ '^datapunk_import_'
+		UNION SELECT 'subscription ' || subname FROM pg_subscription JOIN d ON d.oid = subdbid
+		UNION SELECT 'tablespace ' || spcname FROM pg_tablespace t JOIN pg_class ON reltablespace = t.oid WHERE NOT relisshared`
+	theirs, sourceError := p.source.query(properties)
+	ours, targetError := p.target.query(properties)
+	for _, row := range theirs {
+		if !slices.ContainsFunc(ours, func(our []string) bool { return our[0] == row[0] }) {
+			p.report.Changed(row[0], "the target database does not take this over")
+		}
+	}
+	return cmp.Or(sourceError, targetError)
+}

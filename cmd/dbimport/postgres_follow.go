@@ -1,0 +1,219 @@
+package dbimport
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"time"
+
+	"datapunk/ingest/mysqlschema"
+	"datapunk/internal/pgerr"
+)
+
+const atCutover = "not followed, but copied by --cutover, for lack of a usable replica identity or of WAL"
+
+// replicate runs --follow, --cutover or --abandon.
+func (p *postgresImport) replicate() (err error) {
+	// The name is the same in each run, so that one can remove what a killed one has left on the source.
+	const identity = `SELECT left(md5(system_identifier || '/' || oid), 12) FROM pg_control_system(), pg_database WHERE datname = current_database()`
+	ours, targetError := p.target.value(identity)
+	theirs, sourceError := p.source.value(identity)
+	p.name = "datapunk_import_" + ours + theirs
+	if err := cmp.Or(targetError, sourceError); err != nil {
+		return err
+	}
+	if _, err := p.target.query("SELECT pg_advisory_lock(hashtext($1))", p.name); err != nil {
+		return fmt.Errorf("another datapunk import is working on this source: %w", err)
+	}
+	switch subscribed, err := p.subscribed(); {
+	case err != nil:
+		return err
+	case p.abandon:
+		return inOrder(func() error { return p.target.exec(p.unsubscribe(subscribed)) }, p.cleanSource)
+	case p.cutover && !subscribed:
+		return cmp.Or(p.cleanSource(), errNotFollowing)
+	case p.cutover:
+		return p.cutOver()
+	case !subscribed:
+		if err := p.subscribe(); err != nil {
+			return p.undo(err)
+		}
+	}
+	if err := p.target.exec("SELECT pg_advisory_unlock_all()"); err != nil {
+		return err
+	}
+	p.printf("subscription %s runs in the node, also after this command ends", p.name)
+	return p.persist(p.watch)
+}
+
+func (p *postgresImport) subscribed() (bool, error) {
+	found, err := p.target.value("SELECT 1 FROM pg_subscription WHERE subname = $1", p.name)
+	return found != "", err
+}
+
+// unsubscribe returns statements that can run in a transaction, since they leave the slot.
+func (p *postgresImport) unsubscribe(subscribed bool) string {
+	if !subscribed {
+		return ""
+	}
+	return fmt.Sprintf("ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %[1]s SET (slot_name = NONE); DROP SUBSCRIPTION %[1]s", p.name)
+}
+
+// cleanSource removes the slot and the publication, if they exist.
+func (p *postgresImport) cleanSource() error {
+	for deadline := time.Now().Add(p.timeout); ; p.pause(100 * time.Millisecond) {
+		_, err := p.source.query("SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots WHERE slot_name = $1", p.name)
+		if err == nil {
+			return p.source.exec("DROP PUBLICATION IF EXISTS " + p.name)
+		} else if !hasCode(err, pgerr.ObjectInUse) || time.Now().After(deadline) {
+			return fmt.Errorf("slot %s still retains WAL on the source; --abandon removes it: %w", p.name, err)
+		}
+	}
+}
+
+// undo cleans up after a failed or interrupted copy, unless that may have committed.
+func (p *postgresImport) undo(cause error) error {
+	var cancel context.CancelFunc
+	p.ctx, cancel = context.WithTimeout(context.WithoutCancel(p.ctx), p.timeout)
+	defer cancel()
+	if p.committing || inOrder(p.connectSource, p.cleanSource) != nil {
+		return fmt.Errorf("%w\n  Slot %s may retain WAL on the source until you repeat --follow or run --abandon", cause, p.name)
+	}
+	return cause
+}
+
+func (p *postgresImport) publish() error {
+	if level, err := p.source.value("SHOW wal_level"); level != "logical" {
+		return cmp.Or(err, fmt.Errorf("the source needs wal_level = logical, but has %s", level))
+	}
+	tables, err := p.tables()
+	if err := cmp.Or(err, p.cleanSource()); err != nil {
+		return err
+	}
+	sql, separator := "CREATE PUBLICATION "+p.name, " FOR TABLE ONLY "
+	for _, t := range tables {
+		if t.publishable {
+			sql, separator = sql+separator+t.name, ", ONLY "
+		} else {
+			p.report.Changed(t.name, atCutover)
+		}
+	}
+	return p.source.exec(sql)
+}
+
+// subscribe copies the snapshot of a new slot, and commits the subscription with it.
+func (p *postgresImport) subscribe() (err error) {
+	fromNode := p.address
+	if _, err = p.findPgDump(); err == nil && p.subscribeTo != "" {
+		fromNode.host, fromNode.port, err = net.SplitHostPort(p.subscribeTo)
+	}
+	if err == nil {
+		err = p.publish()
+	}
+	if err != nil {
+		return err
+	}
+	sender, err := p.dial(" replication=database")
+	defer sender.close()
+	if err != nil {
+		return err
+	}
+	slot, err := sender.conn.Exec(p.ctx, "CREATE_REPLICATION_SLOT "+p.name+" LOGICAL pgoutput EXPORT_SNAPSHOT").ReadAll()
+	if err == nil {
+		err = p.source.exec(beginSnapshot, "SET TRANSACTION SNAPSHOT "+mysqlschema.Literal(string(slot[0].Rows[0][2])))
+	}
+	if err != nil {
+		return err
+	}
+	sender.close()
+	return p.copyDatabase(fmt.Sprintf("CREATE SUBSCRIPTION %s CONNECTION %s PUBLICATION %[1]s WITH (create_slot = false, copy_data = false)",
+		p.name, mysqlschema.Literal(fromNode.conninfo(p.password))))
+}
+
+// lag shows and returns how many bytes the target is behind a position, or behind the end of the WAL.
+func (p *postgresImport) lag(position string) (string, error) {
+	rows, err := p.source.query(`SELECT greatest(coalesce(nullif($2, '')::pg_lsn, pg_current_wal_flush_lsn()) - confirmed_flush_lsn, 0),
+		CASE WHEN NOT active THEN '; the subscription is not connected (the node''s log has any error)' END
+		FROM pg_replication_slots WHERE slot_name = $1 AND wal_status IS DISTINCT FROM 'lost'`, p.name, position)
+	if rows == nil {
+		return "", cmp.Or(err, errors.New("the source has lost the replication slot; run --abandon and import into an empty database"))
+	}
+	p.showStatus("lag %s bytes%s", rows[0][0], rows[0][1])
+	return rows[0][0], nil
+}
+
+func (p *postgresImport) watch() error {
+	if err := p.connectSource(); err != nil {
+		return err
+	}
+	for ; ; p.pause(time.Second) {
+		_, lagError := p.lag("")
+		if subscribed, err := p.subscribed(); !subscribed {
+			return err
+		} else if lagError != nil {
+			return lagError
+		}
+	}
+}
+
+// catchUp waits until the target has all that the source has committed so far.
+func (p *postgresImport) catchUp() error {
+	// The message flushes asynchronous commits.
+	err := p.source.exec("SET synchronous_commit = local", "SELECT pg_logical_emit_message(true, 'datapunk', '')")
+	end, endError := p.source.value("SELECT pg_current_wal_flush_lsn()")
+	if err := cmp.Or(err, endError); err != nil {
+		return err
+	}
+	for last, since := "", time.Now(); time.Since(since) < p.timeout; p.pause(50 * time.Millisecond) {
+		if lag, err := p.lag(end); err != nil || lag == "0" {
+			return err
+		} else if lag != last {
+			last, since = lag, time.Now()
+		}
+	}
+	return fmt.Errorf("the subscription has made no progress for %s; the node's log has any error", p.timeout)
+}
+
+func (p *postgresImport) cutOver() error {
+	var tables []pgTable
+	err := inOrder(p.catchUp,
+		func() error { return cmp.Or(p.source.exec(beginSnapshot), p.target.exec("BEGIN")) },
+		func() (err error) { tables, err = p.lockTables(); return err },
+		func() (err error) { tables, err = p.existing(tables); return err },
+		func() error { return p.reconcile(tables) },
+		p.copySequences, p.copyLargeObjects, p.refreshViews,
+		func() error { return p.source.exec("COMMIT") },
+		func() error { return p.target.exec(p.unsubscribe(true)) })
+	if err != nil {
+		return cutoverFailed(err)
+	}
+	return inOrder(func() error { return p.commit(len(tables)) }, p.cleanSource)
+}
+
+// reconcile verifies the published tables, and copies the others again.
+func (p *postgresImport) reconcile(tables []pgTable) error {
+	rows, err := p.source.query("SELECT format('%I.%I', schemaname, tablename) FROM pg_publication_tables WHERE pubname = $1", p.name)
+	published := slices.Concat(rows...)
+	err = cmp.Or(err, p.target.exec("SET LOCAL session_replication_role = replica"))
+	for i := 0; err == nil && i < len(tables); i++ {
+		var sum checksum
+		if t := tables[i]; !slices.Contains(published, t.name) {
+			err = cmp.Or(p.target.exec("DELETE FROM ONLY "+t.name+" "+t.condition), p.copyTable(t))
+		} else if !p.noVerify {
+			err = cmp.Or(p.source.copyOut(&sum, t.query()), p.verify(t.name, t.query(), &sum))
+		}
+	}
+	return err
+}
+
+// refreshViews goes by OID, which is the order of their dependencies since the import created them.
+func (p *postgresImport) refreshViews() error {
+	rows, err := p.target.query("SELECT oid::regclass FROM pg_class c WHERE relkind = 'm' AND relispopulated ORDER BY c.oid")
+	for i := 0; err == nil && i < len(rows); i++ {
+		err = p.optional("rows of "+rows[i][0], "REFRESH MATERIALIZED VIEW "+rows[i][0])
+	}
+	return err
+}

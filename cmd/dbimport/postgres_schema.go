@@ -1,0 +1,127 @@
+package dbimport
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"datapunk/internal/pgerr"
+)
+
+// findPgDump returns the oldest installed pg_dump that can read the source.
+func (p *postgresImport) findPgDump() (best string, _ error) {
+	number := regexp.MustCompile(`\d+`)
+	need, _ := strconv.Atoi(number.FindString(p.source.conn.ParameterStatus("server_version")))
+	candidates := []string{cmp.Or(p.pgDump, "pg_dump")}
+	for _, pattern := range []string{"/usr/lib/postgresql/*/bin/pg_dump", "/usr/pgsql-*/bin/pg_dump"} {
+		if paths, _ := filepath.Glob(pattern); p.pgDump == "" {
+			candidates = append(candidates, paths...)
+		}
+	}
+	found, oldest := "none was found", 0
+	for _, program := range candidates {
+		out, _ := exec.CommandContext(p.ctx, program, "--version").Output()
+		if version, _ := strconv.Atoi(string(number.Find(out))); version >= need && (best == "" || version <= oldest) {
+			best, oldest = program, version
+		} else if version > 0 {
+			found = fmt.Sprintf("%s is version %d", program, version)
+		}
+	}
+	if best == "" {
+		return "", fmt.Errorf("reading the schema needs pg_dump %d or later, but %s\n  Install postgresql-client-%[1]d, or use --pg-dump",
+			need, found)
+	}
+	return best, nil
+}
+
+// dumpSchema returns the scripts to run before and after the data, as of the source's snapshot.
+func (p *postgresImport) dumpSchema() (before, after string, err error) {
+	program, err := p.findPgDump()
+	if err != nil {
+		return "", "", err
+	}
+	snapshot, err := p.source.value("SELECT pg_export_snapshot()")
+	if err == nil {
+		before, err = p.runPgDump(program, snapshot, "pre-data")
+	}
+	if err == nil {
+		after, err = p.runPgDump(program, snapshot, "post-data")
+	}
+	return before, after, err
+}
+
+func (p *postgresImport) runPgDump(program, snapshot, section string) (string, error) {
+	command := exec.CommandContext(p.ctx, program, "--section="+section, "--snapshot="+snapshot, "--encoding=UTF8", "--no-password",
+		"--no-blobs", "--no-publications", "--no-subscriptions", "--no-tablespaces", fmt.Sprint("--lock-wait-timeout=", p.timeout.Milliseconds()),
+		"--dbname="+p.conninfo(""))
+	command.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PG") }),
+		"PGPASSWORD="+p.password, "HOME=/nonexistent", fmt.Sprintf("PGCONNECT_TIMEOUT=%.0f", p.timeout.Seconds()),
+		"PGOPTIONS=-c standard_conforming_strings=on")
+	var messages strings.Builder
+	command.Stderr = &messages
+	script, err := command.Output()
+	if err != nil {
+		return "", fmt.Errorf("pg_dump failed: %w\n%s", err, &messages)
+	}
+	return string(script), nil
+}
+
+// scriptStatement is a statement of pg_dump, with the object that the comment above it names.
+type scriptStatement struct{ object, sql string }
+
+// splitScript does not use the SQL parser, which may not know the syntax of the source's version.
+func splitScript(script string) (statements []scriptStatement) {
+	tokens := regexp.MustCompile(`^(?s:--[^\n]*|\\[^\n]*|'[^']*'|"[^"]*"|\$\w*\$|BEGIN ATOMIC|\w[\w$]*|\s+|.)`)
+	header := regexp.MustCompile(`^-- Name: (.*); Type: (.*); Schema: (.*); Owner`)
+	var object string
+	for start, at, depth := 0, 0, 0; at < len(script); {
+		token := tokens.FindString(script[at:])
+		between := start == at
+		switch at += len(token); {
+		case between && (token[0] == '-' || token[0] == '\\' || token[0] <= ' '):
+			if m := header.FindStringSubmatch(token); m != nil {
+				object = strings.ToLower(m[2]) + " " + strings.TrimPrefix(m[3]+".", "-.") + m[1]
+			}
+			start = at
+		case token[0] == '$' && len(token) > 1:
+			_, rest, _ := strings.Cut(script[at:], token)
+			at = len(script) - len(rest)
+		case token == "(" || token == "BEGIN ATOMIC" || token == "CASE":
+			depth++
+		case token == ")" || token == "END":
+			depth--
+		case token == ";" && depth <= 0:
+			statements, start, depth = append(statements, scriptStatement{object, script[start:at]}), at, 0
+		}
+	}
+	return statements
+}
+
+// restore runs a script, and reports the objects that the target refuses.
+func (p *postgresImport) restore(script string) error {
+	failed := "" // the object whose other statements are skipped
+	for _, s := range splitScript(script) {
+		if s.object == failed && failed != "" {
+			continue
+		}
+		switch refusal, err := p.target.attempt(s.sql); {
+		case err != nil:
+			return err
+		case refusal == nil || s.object == "" || refusal.Code == string(pgerr.DuplicateSchema): // the settings at the top vary
+		case refusal.Code == string(pgerr.DuplicateTable):
+			return fmt.Errorf("cannot create %s: %s\n  Import into an empty database", s.object, refusal.Message)
+		case strings.HasPrefix(s.sql, "CREATE"):
+			failed = s.object
+			p.report.Omitted(s.object, refusal.Message)
+		default:
+			p.report.Omitted(fmt.Sprintf("%.200s", strings.Join(strings.Fields(s.sql), " ")), refusal.Message)
+		}
+	}
+	return nil
+}
