@@ -73,7 +73,7 @@ func (x *Import) Run(ctx context.Context, source string) error {
 		return errors.New("--timeout must be at least 1s")
 	}
 	if err := x.connectTarget(); err != nil {
-		return fmt.Errorf("%v\n  Start a node with datapunk start, or name one with --url", err)
+		return fmt.Errorf("%w\n  Start a node with datapunk start, or name one with --url", err)
 	}
 	defer func() { x.target.close() }()
 	if !isServer {

@@ -33,6 +33,26 @@ func TestMariaDB(t *testing.T) {
 	}
 }
 
+// Translated views return what the source's do.
+func TestViews(t *testing.T) {
+	m, url := startShop(t)
+	m.Run(`USE shop; CREATE TABLE t (i smallint, s varchar(9) BINARY, at datetime);
+		INSERT INTO t VALUES (32767, 'aé ', '2024-02-03 04:05'), (-7, 'B%', NULL), (0, '', '2000-01-01'), (NULL, NULL, NULL)`)
+	expressions := []string{"i * i + i", "i DIV 2", "5 % i", "round(i / 2, 1)", "NOT i", "i <=> NULL", "i > 0 XOR at IS NULL", "concat(s, i, at)",
+		"left(s, i)", "substr(s, 2)", "char_length(trim(s))", "date(at)", "year(at)", `s LIKE '_\%'`, "CASE i WHEN 0 THEN 'z' ELSE s END",
+		"i NOT IN (SELECT ID - 1 FROM Customer)", "i NOT BETWEEN -7 AND 0", "(SELECT group_concat(u.i ORDER BY u.i DESC) FROM t u WHERE u.i <= t.i)",
+		"NOT EXISTS (SELECT 1 FROM t u WHERE u.i > t.i)", "cast(i AS decimal(8, 2))", "ifnull(-i, 3)"}
+	for i, e := range expressions {
+		m.Run(fmt.Sprintf("USE shop; CREATE VIEW v%d AS SELECT 1 AS one, %s AS x FROM t ORDER BY i LIMIT 9", i, e))
+	}
+	m.Run("USE shop; CREATE VIEW numbered AS SELECT date(at) + 1 AS x FROM t; CREATE VIEW backward AS SELECT substr(s, -1) AS x FROM t")
+	d := newTarget(t, nodetest.Start(t), "d")
+	d.reports(d.imports(url), "view numbered", "view backward")
+	for i := range expressions {
+		d.Want(fmt.Sprint("TABLE v", i), m.Run(fmt.Sprint("SELECT * FROM shop.v", i)))
+	}
+}
+
 func TestFollowMariaDB(t *testing.T) {
 	m, url := startShop(t)
 	d := newTarget(t, nodetest.Start(t), "d")

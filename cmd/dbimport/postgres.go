@@ -74,7 +74,8 @@ func (p *postgresImport) connectSource() (err error) {
 // pgTable is a table that stores rows.
 type pgTable struct {
 	name, columns, condition string
-	// publishable is false if publishing the table would fail, or make the source's updates and deletions fail.
+	// publishable is false if publishing the table would fail or make the source's updates fail, or if the target would have to find
+	// its rows by a type that may have no equality.
 	publishable bool
 }
 
@@ -94,6 +95,9 @@ func (p *postgresImport) tables() (tables []pgTable, _ error) {
 		e.extcondition[array_position(e.extconfig, c.oid)],
 		relpersistence = 'p' AND e.oid IS NULL AND (
 			relreplident = 'f' AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '')
+				AND (EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indimmediate)
+					OR NOT EXISTS (SELECT FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = c.oid AND attnum > 0
+						AND typcategory IN ('A', 'C', 'G', 'U') AND typname !~ '^_?(uuid|bytea|jsonb|text|varchar|int[248])$'))
 			OR EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisvalid AND indimmediate
 				AND (relreplident = 'd' AND indisprimary OR relreplident = 'i' AND indisreplident)
 				AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' AND attnum = ANY (indkey))))` +

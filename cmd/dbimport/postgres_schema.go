@@ -103,12 +103,35 @@ func splitScript(script string) (statements []scriptStatement) {
 	return statements
 }
 
+// storeGenerated makes the virtual generated columns of a CREATE TABLE stored ones.
+func storeGenerated(sql string) string {
+	const generated = "GENERATED ALWAYS AS ("
+	if !strings.Contains(sql, generated) || !strings.HasPrefix(sql, "CREATE TABLE") && !strings.HasPrefix(sql, "CREATE UNLOGGED TABLE") {
+		return sql
+	}
+	depth := 0 // within the expression
+	return regexp.MustCompile(`'[^']*'|"[^"]*"|GENERATED ALWAYS AS \(|\(|\)( STORED)?`).ReplaceAllStringFunc(sql, func(token string) string {
+		if token == generated || token == "(" && depth > 0 {
+			depth++
+		} else if token[0] == ')' && depth > 0 {
+			if depth--; depth == 0 {
+				return ") STORED"
+			}
+		}
+		return token
+	})
+}
+
 // restore runs a script, and reports the objects that the target refuses.
 func (p *postgresImport) restore(script string) error {
 	failed := "" // the object whose other statements are skipped
 	for _, s := range splitScript(script) {
 		if s.object == failed && failed != "" {
 			continue
+		}
+		if sql := storeGenerated(s.sql); sql != s.sql {
+			s.sql = sql
+			p.report.Changed(s.object, "virtual generated columns become stored ones")
 		}
 		switch refusal, err := p.target.attempt(s.sql); {
 		case err != nil:

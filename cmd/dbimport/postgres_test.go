@@ -18,6 +18,8 @@ func TestPostgres(t *testing.T) {
 		INSERT INTO t DEFAULT VALUES; INSERT INTO empty DEFAULT VALUES; INSERT INTO "no key" VALUES (E'a\n\\.', 1); ALTER TABLE t OWNER TO app;
 		CREATE FUNCTION f() RETURNS text BEGIN ATOMIC SELECT 1; SELECT CASE WHEN true THEN ';' END; END;
 		CREATE FUNCTION g() RETURNS text LANGUAGE plpgsql AS $x$ BEGIN RETURN $$';$$; END $x$;
+		CREATE TABLE whole AS SELECT '1'::json AS j; CREATE TABLE keyed AS SELECT 1 AS id, j FROM whole;
+		ALTER TABLE whole REPLICA IDENTITY FULL; ALTER TABLE keyed REPLICA IDENTITY FULL, ADD PRIMARY KEY (id);
 		CREATE MATERIALIZED VIEW m AS SELECT count(*) FROM t;
 		SELECT lo_from_bytea(7, repeat('ab', 600000)::bytea); GRANT SELECT ON LARGE OBJECT 7 TO app`)
 	const state = `SELECT (TABLE m), (SELECT max(twice) FROM t), nextval('t_id_seq'), length(lo_get(7)), f(), g(),
@@ -44,7 +46,8 @@ func TestPostgres(t *testing.T) {
 	p.Stop(syscall.SIGQUIT)
 	p.Start()
 	source = p.Connect("postgres")
-	source.Run(`SELECT setval('t_id_seq', 9); INSERT INTO t DEFAULT VALUES; UPDATE "no key" SET v = 'b'`)
+	source.Run(`UPDATE whole SET j = '2'; UPDATE keyed SET j = '2';
+		SELECT setval('t_id_seq', 9); INSERT INTO t DEFAULT VALUES; UPDATE "no key" SET v = 'b'`)
 	d.Await("SELECT max(id) FROM t", "10")
 	d.Run("UPDATE t SET at = NULL")
 	d.refuses("verification of public.part failed", url, "--cutover")

@@ -44,7 +44,8 @@ func (t *Table) declare(item mysqllex.Tokens) (c *Column, attributes mysqllex.To
 	c.Type = mysqltype.Parse(cmp.Or(typeAliases[name], name) + "(" + strings.Join(strings.Fields(arguments.String()), "") + ")")
 	c.Type.Unsigned, c.labels = rest.Find("UNSIGNED", "ZEROFILL") >= 0, arguments.Values()
 	for {
-		i, n := rest.Find("UNSIGNED", "SIGNED", "ZEROFILL", "INVISIBLE", "COMPRESSED", "PERSISTENT", "CHARACTER", "CHARSET", "COLLATE", "SRID"), 1
+		i, n := rest.Find("UNSIGNED", "SIGNED", "ZEROFILL", "INVISIBLE", "COMPRESSED", "PERSISTENT", "BINARY",
+			"CHARACTER", "CHARSET", "COLLATE", "SRID"), 1
 		switch word := strings.ToUpper(rest.Value(i)); word {
 		case "":
 			c.ignoresCase = c.Type.Kind == mysqltype.String && (collation == "" || strings.HasSuffix(collation, "_ci"))
@@ -53,6 +54,8 @@ func (t *Table) declare(item mysqllex.Tokens) (c *Column, attributes mysqllex.To
 			collation, n = "", 3
 		case "CHARSET", "SRID":
 			collation, n = "", 2
+		case "BINARY":
+			collation = "binary"
 		case "COLLATE":
 			collation, n = rest.Value(i+1), 2
 		case "ZEROFILL", "INVISIBLE":

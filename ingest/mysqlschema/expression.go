@@ -166,6 +166,8 @@ func (x *translator) value(node ast.ExprNode) string {
 		return "(" + x.query(e.Query) + ")"
 	case *ast.FuncCallExpr:
 		return x.function(e)
+	case *ast.FuncCastExpr:
+		return x.cast(e)
 	case *ast.AggregateFuncExpr:
 		return x.aggregate(e)
 	}
@@ -226,6 +228,8 @@ func (x *translator) function(e *ast.FuncCallExpr) string {
 		return fmt.Sprintf(template, args...)
 	case name == "coalesce":
 		return "coalesce(" + join(e.Args, ", ", x.value) + ")"
+	case (name == "substr" || name == "substring") && len(e.Args) > 1 && allPositive(e.Args[1:]):
+		return "substr(" + join(e.Args, ", ", x.value) + ")"
 	case name == "concat":
 		return "(" + join(e.Args, " || ", x.text) + ")"
 	case name == "concat_ws":
@@ -234,6 +238,23 @@ func (x *translator) function(e *ast.FuncCallExpr) string {
 		return "CASE WHEN " + x.condition(e.Args[0]) + " THEN " + x.value(e.Args[1]) + " ELSE " + x.value(e.Args[2]) + " END"
 	}
 	return x.refuse(e.FnName.O + "()")
+}
+
+func allPositive(list []ast.ExprNode) bool {
+	for _, e := range list {
+		if v, ok := e.(*test_driver.ValueExpr); !ok || v.Kind() != test_driver.KindInt64 || v.GetInt64() <= 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (x *translator) cast(e *ast.FuncCastExpr) string {
+	lenient := x.mayBe(e.Expr, func(c *Column) bool { return c.Type.Kind == mysqltype.String }) // MySQL accepts any text
+	if t := mysqltype.Parse(e.Tp.CompactStr()); !lenient && (t.Name == "date" || t.Kind == mysqltype.Decimal) {
+		return "(" + x.value(e.Expr) + ")::" + t.Postgres()
+	}
+	return x.refuseNode(e)
 }
 
 func (x *translator) text(e ast.ExprNode) string {
