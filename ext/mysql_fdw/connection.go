@@ -43,7 +43,7 @@ const sortBytes = 4096
 // Its subquery cache would take texts that differ in case for the same.
 var sessionSettings = fmt.Sprintf(`SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = 'STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO',
 	sql_auto_is_null = 0, sql_select_limit = 18446744073709551615, max_sort_length = %d, net_write_timeout = 86400
-	/*M! , join_cache_level = 4, join_buffer_size = 16777216, join_buffer_space_limit = 67108864,
+	/*M! , join_cache_level = 8, join_buffer_size = 16777216, join_buffer_space_limit = 67108864,
 		optimizer_switch = 'subquery_cache=off' */`, sortBytes)
 
 func open(ctx context.Context, config *mysql.Config) (driverConn, error) {

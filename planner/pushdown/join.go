@@ -44,7 +44,7 @@ func (t *translator) join(n *plan.Join) *relation {
 		}
 	}
 	r := t.combine(left, right)
-	on := t.joinConditions(n, r)
+	on := t.joinConditions(n, kind, r, right)
 	r.product = r.product || on == nil && outer == nil && !left.small && !right.small
 	if kind == n.Kind && kind != logical.Full && (right.order == nil || n.Method == plan.MergeJoin) {
 		r.order = left.order
@@ -108,8 +108,9 @@ func (t *translator) nullable(r *relation, full bool) (nested bool) {
 	return nested
 }
 
-// joinConditions translates the keys and other conditions of a join.
-func (t *translator) joinConditions(n *plan.Join, r *relation) (on []string) {
+// joinConditions translates the keys and other conditions of a join. MySQL and SQLite must be able to look rows up by a key: in the inner
+// side unless they may swap the sides, and by an existing index for EXISTS.
+func (t *translator) joinConditions(n *plan.Join, kind logical.JoinKind, r, inner *relation) (on []string) {
 	efficient := t.Dialect == fdw.PostgreSQL || n.Equals == nil
 	for i, equal := range n.Equals {
 		left, right := t.inline(r, n.LeftKeys[i]), t.inline(r, n.RightKeys[i])
@@ -118,14 +119,15 @@ func (t *translator) joinConditions(n *plan.Join, r *relation) (on []string) {
 		on = append(on, t.Condition(&call, r.columns))
 		for _, key := range call.Args {
 			c, plain := r.columns.Plain(key)
-			efficient = efficient || plain && (c.Value == "" || c.Lookup != nil)
+			efficient = efficient || plain && (c.Indexed || c.Lookup != nil || c.Value == "" && key.Type().Category == 'N') &&
+				(kind == logical.Inner || inner.columns.UsedBy(key) && (c.Indexed || kind == logical.Left))
 		}
 	}
 	for _, cond := range n.On {
 		on = append(on, t.Condition(t.inline(r, cond), r.columns))
 	}
 	if !efficient {
-		t.Refuse("%s would compare all pairs of rows, since no key is an indexed or numeric column", t.Dialect)
+		t.Refuse("%s would compare all pairs of rows without an index on a key", t.Dialect)
 	}
 	return on
 }

@@ -120,7 +120,7 @@ func (t *translator) nest(r *relation) {
 	for i, id := range slices.Sorted(maps.Keys(r.columns)) {
 		c, name := r.columns[id], "c"+strconv.Itoa(i+1)
 		list = append(list, c.Name+" AS "+name)
-		c.Name, c.Lookup = alias+"."+name, nil
+		c.Name, c.Lookup, c.Indexed = alias+"."+name, nil, false
 		outer[id] = c
 	}
 	from := "(" + t.selectSQL(r, list, r.limit != "") + ") " + alias

@@ -178,3 +178,16 @@ func (s *Search) foreignTargets(command logical.Command, target *logical.TableRe
 	})
 	return err
 }
+
+// onOneServer reports whether a tree reads nothing but tables of one SQL source.
+func onOneServer(node plan.Node) bool {
+	servers := map[types.OID]bool{}
+	plan.Walk(node, func(n plan.Node) {
+		if scan, ok := n.(*plan.ForeignScan); ok && scan.Source != nil {
+			servers[scan.Foreign.Server.OID] = true
+		} else if len(n.Inputs()) == 0 {
+			servers[0] = true
+		}
+	})
+	return len(servers) == 1 && !servers[0]
+}

@@ -22,6 +22,9 @@ func (s *Search) selectQuery(q *logical.Query) (plan.Node, error) {
 			return nil, err
 		}
 		s.dearest = max(s.dearest, node.Estimate().Total)
+		if s.foreign != nil && onOneServer(node) { // which decides itself when to aggregate
+			return node, nil
+		}
 		return s.eager(q, node)
 	})
 }

@@ -29,7 +29,7 @@ var pushdownGrammar = map[string]string{
 	"cond": "<int> <op> <i>;<int> <op> <int>;<text> <op> <s>;<text> <op> <text>;<numeric> <op> <n>;<numeric> <op> <int>;@.f <op> <f>;" +
 		"@.d <op> <d>;@.t <op> <t>;@.d <op> @.t;@.d < (SELECT 'infinity'::date);<value> IS NULL;@.s LIKE <pattern>;@.s NOT LIKE <pattern>;" +
 		"@.s ILIKE <pattern>;@.s IN (<s>, <s>);@.i NOT IN (<i>, <i>);@.i = ANY ('{}');(<cond> OR <cond>);(<cond> AND <cond>);NOT (<cond>);" +
-		"(<cond>) IS NOT TRUE;<exists> (SELECT FROM c e WHERE e.i = @.i AND e.s <op> <s>);@.s IN (SELECT s FROM b WHERE <local>)",
+		"(<cond>) IS NOT TRUE;<exists> (SELECT FROM c e WHERE e.id = @.i AND e.s <op> <s>);@.s IN (SELECT s FROM b WHERE <local>)",
 	"exists":    "EXISTS;NOT EXISTS",
 	"pattern":   "'a%';'_';'%b';'a*';'A_'",
 	"join":      "JOIN;JOIN;LEFT JOIN;RIGHT JOIN;FULL JOIN",
