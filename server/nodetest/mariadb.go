@@ -17,7 +17,8 @@ func StartMariaDB(t testing.TB, options ...string) MariaDB {
 	return MariaDB{StartDaemon(t, func(port, directory string) []string {
 		me, err := user.Current()
 		Must(t, err)
-		shared := []string{"--no-defaults", "--datadir=" + directory, "--user=" + me.Username, "--innodb-log-file-size=16M"}
+		shared := []string{"--no-defaults", "--datadir=" + directory, "--tmpdir=" + t.TempDir(), // a starting server deletes the files of others
+			"--user=" + me.Username, "--innodb-log-file-size=16M"}
 		install := exec.Command("mariadb-install-db", append(shared, "--auth-root-authentication-method=normal", "--skip-test-db")...)
 		if out, err := install.CombinedOutput(); err != nil {
 			t.Fatalf("%v: %s", err, out)
