@@ -41,6 +41,10 @@ func (p *pipeline) sourceRelation(s ext.Session) (*sourceRelation, error) {
 		if err != nil {
 			return nil, err
 		}
+		// SELECT is not enough: a stream also exposes fields that the foreign table does not declare.
+		if may, _, _ := s.Env().Names.Has(s.User().OID, "server", table.Server.OID, 0, "USAGE"); !may {
+			return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for foreign server %s", table.Server.Name)
+		}
 		out.streamer, _ = wrapper.(fdw.Streamer)
 		out.request = fdw.StreamRequest{Table: table, User: p.owner, Consumer: p.Consumer, Position: p.position}
 	}

@@ -148,6 +148,8 @@ func TestOwner(t *testing.T) {
 	app.Fails(create, "42501")
 	app.Fails("SELECT datapunk.create_pipeline('p', '"+t.TempDir()+"/*', 't')", "42501")
 	n.Run("GRANT SELECT ON source TO app")
+	app.Fails(create, "foreign server")
+	n.Run("GRANT USAGE ON FOREIGN SERVER s TO app")
 	app.Fails("SELECT datapunk.create_pipeline('p', 'source', 't', 'SELECT extra FROM batch')", "42703")
 	app.Run(create)
 	q.send(`{"id": 1}`, `{"id": 11}`)
