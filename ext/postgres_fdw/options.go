@@ -18,8 +18,18 @@ func (wrapper) Validate(env *function.Env, object fdw.Object, options fdw.Option
 	if err != nil {
 		return err
 	}
-	if err := validOptions(s, object).Check(options); err != nil || object != fdw.OfUserMapping || s.Superuser() {
+	if err := validOptions(s, object).Check(options); err != nil {
 		return err
+	}
+	// These affect only speed, and an error would keep PostgreSQL's dumps from restoring.
+	if remote.Bool(options, "async_capable", false) {
+		warn(s, pgerr.New(pgerr.FeatureNotSupported, `option "async_capable" has no effect`))
+	}
+	if options.Or("analyze_sampling", "off") != "off" {
+		warn(s, pgerr.New(pgerr.FeatureNotSupported, `option "analyze_sampling" has no effect`))
+	}
+	if object != fdw.OfUserMapping || s.Superuser() {
+		return nil
 	}
 	if !remote.Bool(options, "password_required", true) {
 		return pgerr.New(pgerr.InsufficientPrivilege, "password_required=false is superuser-only")

@@ -125,3 +125,15 @@ func TestPrivileges(t *testing.T) {
 		u.Fails("ALTER SERVER s OPTIONS (passfile '"+t.TempDir()+"/none'); TABLE t", "pg_read_server_files")
 	})
 }
+
+func TestOptionsWithoutEffect(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run(`CREATE EXTENSION postgres_fdw;
+		CREATE SERVER quiet FOREIGN DATA WRAPPER postgres_fdw OPTIONS (async_capable 'false', analyze_sampling 'off');
+		CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw OPTIONS (async_capable 'true');
+		CREATE FOREIGN TABLE t (i int) SERVER s OPTIONS (analyze_sampling 'system')`)
+	if got := strings.Join(n.Notices, "; "); got != `option "async_capable" has no effect; option "analyze_sampling" has no effect` {
+		t.Errorf("warnings: %s", got)
+	}
+}
