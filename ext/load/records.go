@@ -46,6 +46,7 @@ type batcher struct {
 	fields  []*record.Field // of the current record, by column
 	batch   Batch
 	written []int // the columns of the batch
+	scratch []int // reused by makeRoom
 	origins []format.Origin
 	keys    map[string]bool // a statement can change a row only once
 }
@@ -169,12 +170,13 @@ func (b *batcher) writes(op record.Op, place int) bool {
 
 // makeRoom starts another batch unless the current record fits this one.
 func (b *batcher) makeRoom(op record.Op) error {
-	written := make([]int, 0, len(b.columns))
+	written := b.scratch[:0]
 	for place := range b.columns {
 		if b.writes(op, place) {
 			written = append(written, place)
 		}
 	}
+	b.scratch = written
 	var key strings.Builder
 	for _, place := range b.key {
 		if f := b.fields[place]; f != nil && (op != record.Insert || b.Upsert) {
@@ -185,7 +187,7 @@ func (b *batcher) makeRoom(op record.Op) error {
 		if err := b.apply(); err != nil {
 			return err
 		}
-		b.batch.Op, b.written = op, written
+		b.batch.Op, b.written = op, slices.Clone(written)
 		for _, place := range written {
 			b.batch.Columns, b.batch.Values = append(b.batch.Columns, b.columns[place]), append(b.batch.Values, vector.New(b.columns[place].Type, 1))
 		}

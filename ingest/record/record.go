@@ -20,7 +20,7 @@ type Op uint8
 // The operations. Upsert, Update and Delete find their row by the primary key.
 const (
 	Insert   Op = iota
-	Upsert      // the record is the whole row
+	Upsert      // Update if the row exists, else Insert
 	Update      // columns without a field keep their values
 	Delete      // only the key's fields count
 	Truncate    // removes all rows; there are no fields
