@@ -214,6 +214,9 @@ func (m *mysqlImport) checkQuiet(source *binlog.Conn, request binlog.Request) er
 		return err
 	}
 	reader, err := binlog.Open(m.ctx, m.config, request)
+	if err != nil {
+		return err
+	}
 	defer reader.Close()
 	for b := (binlog.Batch{Position: request.From}); err == nil && b.Position.Before(head); {
 		if b, err = reader.Next(m.ctx, 1); b.Changes != nil {
