@@ -106,6 +106,8 @@ type Session interface {
 	As(role types.OID, fn func() error) error
 	// Install creates an extension as the bootstrap superuser unless the database has it. It is for the tables behind built-in functions.
 	Install(extension string) error
+	// ReadChanges reads up to the last commit, and returns the LSN that it has reached. The extension has to check privileges.
+	ReadChanges(ChangeReader) (reached uint64, err error)
 	// Env returns the environment of the session's functions.
 	Env() *function.Env
 	// Files returns the files and URLs that the current role may read. They stay usable after the statement, until ctx ends.

@@ -1,6 +1,7 @@
 package connector
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -72,9 +73,17 @@ func (a authorizer) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // Get returns a response of any status, and its body. Errors do not contain the URL.
 func (h *HTTP) Get(ctx context.Context, address string) (response *http.Response, body []byte, err error) {
+	return h.Do(ctx, http.MethodGet, address, nil)
+}
+
+// Do is Get with any method. Content is not redirected, since most redirects would drop it.
+func (h *HTTP) Do(ctx context.Context, method, address string, content []byte) (response *http.Response, body []byte, err error) {
 	client, err := h.Host.HTTPClient(h.Server.Owner)
 	if err != nil {
 		return nil, nil, err
+	}
+	if content != nil {
+		client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	}
 	a := authorizer{h, client.Transport, client.Transport}
 	if transport, ok := client.Transport.(*http.Transport); ok && h.TLS != nil {
@@ -83,7 +92,7 @@ func (h *HTTP) Get(ctx context.Context, address string) (response *http.Response
 	}
 	client.Transport, client.Timeout = a, 0 // Call sets the deadline
 	err = h.Call(ctx, func(ctx context.Context) error {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+		request, err := http.NewRequestWithContext(ctx, method, address, bytes.NewReader(content))
 		if err == nil {
 			maps.Copy(request.Header, h.Header)
 			response, err = client.Do(request)

@@ -5,6 +5,7 @@ import (
 	_ "datapunk/ext/amcheck" // each for its registration
 	_ "datapunk/ext/btree_gin"
 	_ "datapunk/ext/btree_gist"
+	_ "datapunk/ext/build"
 	_ "datapunk/ext/citext"
 	_ "datapunk/ext/cube"
 	_ "datapunk/ext/dblink"
@@ -44,6 +45,7 @@ import (
 	_ "datapunk/ext/schema_registry"
 	_ "datapunk/ext/seg"
 	_ "datapunk/ext/sqlite_fdw"
+	_ "datapunk/ext/sink"
 	_ "datapunk/ext/tablefunc"
 	_ "datapunk/ext/tsm_system_rows"
 	_ "datapunk/ext/unaccent"

@@ -11,6 +11,8 @@ import (
 	"datapunk/ext/connector"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
+	"datapunk/sql/function"
+	"datapunk/types"
 )
 
 // The defaults of options.
@@ -25,6 +27,20 @@ var transientStatuses = []int{http.StatusRequestTimeout, http.StatusTooManyReque
 	http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 
 type client struct{ connector.HTTP }
+
+// NewClient returns a client with the options of an http_fdw server and of a user's mapping. The caller has to check that the user may
+// use the server.
+func NewClient(env *function.Env, server *fdw.Server, user types.OID) (*connector.HTTP, error) {
+	remote, err := spec.Open(env, server, user)
+	if err != nil {
+		return nil, err
+	}
+	c, err := newClient(remote, &fdw.Table{Server: server, ServerOptions: server.Options})
+	if err != nil {
+		return nil, err
+	}
+	return &c.HTTP, nil
+}
 
 func newClient(remote *connector.Remote, t *fdw.Table) (*client, error) {
 	c := &client{connector.HTTP{Remote: remote, MaxBytes: connector.Int(t.Options, "max_page_bytes", defaultPageBytes),

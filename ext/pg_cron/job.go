@@ -87,7 +87,7 @@ func (j job) run(ctx context.Context, run ext.JobRun) (message string, err error
 	}
 	status := "succeeded"
 	if err != nil {
-		status, message = "failed", errorText(err)
+		status, message = "failed", "ERROR:  "+ext.ErrorText(err)
 	}
 	j.logf("%s: %s", status, message)
 	if runID != 0 {
@@ -113,18 +113,6 @@ func (j job) execute(ctx context.Context, run ext.JobRun, conn ext.Conn) (messag
 		return rows + " rows", err
 	}
 	return tag, err
-}
-
-// errorText formats an error as libpq does.
-func errorText(err error) string {
-	e := pgerr.Of(err)
-	text := "ERROR:  " + e.Message
-	for _, field := range [][2]string{{"DETAIL", e.Detail}, {"HINT", e.Hint}, {"CONTEXT", e.Where}} {
-		if field[1] != "" {
-			text += "\n" + field[0] + ":  " + field[1]
-		}
-	}
-	return text
 }
 
 func (j job) logf(format string, args ...any) {

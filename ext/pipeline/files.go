@@ -247,7 +247,7 @@ func (x *fileSource) finish(_ context.Context, p progress, err error) error {
 	f := x.queue[0]
 	if f.failed = err != nil; f.failed {
 		x.failing, x.waiting = true, x.waiting+1
-		x.postpone(f, maxBackoff)
+		x.postpone(f, ext.MaxBackOff)
 	} else {
 		f.fileVersion, f.line, f.done = f.seen, x.open.Line, x.done
 	}

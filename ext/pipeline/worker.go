@@ -37,7 +37,6 @@ const (
 	commitInterval = time.Second
 	// checkInterval is how often an idle pipeline looks for changes of its definition.
 	checkInterval = time.Second
-	maxBackoff    = 30 * time.Second
 )
 
 // Why a job is paused.
@@ -93,10 +92,7 @@ func run(ctx context.Context, h ext.Host, database, owner string, listed *pipeli
 		return ctx.Err()
 	}
 	w.recordError(ctx, err)
-	end := h.Now().Add(min(time.Second/4<<min(w.failures, 10), maxBackoff))
-	for h.Now().Before(end) && w.system(ctx, w.checkVersion) == nil {
-		h.Sleep(ctx, min(checkInterval, end.Sub(h.Now())))
-	}
+	ext.BackOff(ctx, h, w.failures, func() bool { return w.system(ctx, w.checkVersion) == nil })
 	return err
 }
 
@@ -106,18 +102,10 @@ func (w *worker) system(ctx context.Context, fn func(ext.Session) error) error {
 }
 
 func (w *worker) recordError(ctx context.Context, failure error) {
-	const maxLength = 4000
-	e := pgerr.Of(failure)
-	text := e.Message
-	for _, part := range [][2]string{{"DETAIL", e.Detail}, {"HINT", e.Hint}, {"CONTEXT", e.Where}} {
-		if part[1] != "" {
-			text += "\n" + part[0] + ": " + part[1]
-		}
-	}
 	w.last.failing = true
 	err := w.system(ctx, func(s ext.Session) error {
 		_, err := s.System(`UPDATE datapunk_pipeline.pipelines SET failures = failures + 1, last_error = $3, last_error_at = now()
-			WHERE id = $1 AND version = $2`, w.id, w.version, load.Printable(text[:min(len(text), maxLength)]))
+			WHERE id = $1 AND version = $2`, w.id, w.version, ext.ErrorText(failure))
 		return err
 	})
 	if err != nil && ctx.Err() == nil {
@@ -135,9 +123,7 @@ func (w *worker) checkVersion(s ext.Session) error {
 
 // open reads the current definition and position, and opens the source.
 func (w *worker) open(ctx context.Context) (from source, err error) {
-	const session = `SET default_transaction_isolation = 'read committed'; SET synchronous_commit = on; SET statement_timeout = 0;
-		SET intervalstyle = postgres`
-	if _, err := w.conn.Exec(ctx, session); err != nil {
+	if _, err := w.conn.Exec(ctx, ext.WorkerSettings); err != nil {
 		return nil, err
 	}
 	err = w.conn.Do(ctx, func(s ext.Session) error {

@@ -20,6 +20,10 @@ import (
 func (x extSession) Env() *function.Env        { return language(x).Env() }
 func (x extSession) Try(fn func() error) error { return language(x).Within(fn) }
 
+func (x extSession) ReadChanges(r ext.ChangeReader) (uint64, error) {
+	return x.s.replication.ReadChanges(x.s.env.Context, r)
+}
+
 func (x extSession) As(role types.OID, fn func() error) error {
 	defer x.s.forOwner(role)()
 	reset, err := x.s.vars.Override("search_path=pg_catalog, pg_temp")

@@ -15,6 +15,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
 	"datapunk/catalog/system"
+	"datapunk/ext/remote/logicalrep"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/replication/decode"
@@ -150,14 +151,14 @@ func (o *output) announce(t *decode.Transaction) error {
 		return nil
 	}
 	o.announced = true
-	o.start(KindBegin)
+	o.start(logicalrep.KindBegin)
 	o.int64(uint64(t.Commit))
 	o.int64(uint64(decode.Micros(t.Time)))
 	o.int32(uint32(t.XID))
 	if err := o.send(t, t.Start); err != nil || t.Origin == nil {
 		return err
 	}
-	o.start(KindOrigin)
+	o.start(logicalrep.KindOrigin)
 	o.int64(uint64(t.Origin.Position))
 	o.string(t.Origin.Name)
 	return o.send(t, t.Start)
@@ -168,7 +169,7 @@ func (o *output) Commit(t *decode.Transaction) error {
 		o.session.Debug("skipped replication of an empty transaction with XID: %d", uint32(t.XID))
 		return nil
 	}
-	o.start(KindCommit)
+	o.start(logicalrep.KindCommit)
 	o.byte(0)
 	o.int64(uint64(t.Commit))
 	o.int64(uint64(t.End))
@@ -212,14 +213,14 @@ func (o *output) row(marker byte, r *route, row decode.Row) {
 	for _, n := range r.columns {
 		v := row[n-1]
 		if v.Null(0) || o.failure != nil {
-			o.byte(ValueNull)
+			o.byte(logicalrep.ValueNull)
 			continue
 		}
-		o.buffer = append(o.buffer, ValueText, 0, 0, 0, 0)
+		o.buffer = append(o.buffer, logicalrep.ValueText, 0, 0, 0, 0)
 		from := len(o.buffer)
 		var longer []byte
 		if o.binary && v.Type.Send != 0 {
-			o.buffer[from-5] = ValueBinary
+			o.buffer[from-5] = logicalrep.ValueBinary
 			if longer, o.failure = format.AppendBinary(o.buffer, o.session.Format(), v, 0); o.failure == nil {
 				o.buffer = longer
 			}
@@ -245,7 +246,7 @@ func (o *output) introduce(t *decode.Transaction, r *route) error {
 	o.described[r.as.OID] = description{r.as, bytes.Clone(o.buffer)}
 	for _, n := range r.columns {
 		if typ := t.Catalog.Type(r.as.Columns[n-1].Type); typ.OID >= firstUnknownType {
-			o.start(KindType)
+			o.start(logicalrep.KindType)
 			o.int32(uint32(typ.OID))
 			o.schema(t.Catalog, typ.Undomained().Schema)
 			o.string(typ.Undomained().Name)
@@ -268,7 +269,7 @@ func (o *output) schema(c catalog.Snapshot, oid types.OID) {
 
 // relation makes the message that describes a table.
 func (o *output) relation(c catalog.Snapshot, r *route) {
-	o.start(KindRelation)
+	o.start(logicalrep.KindRelation)
 	o.int32(uint32(r.as.OID))
 	o.schema(c, r.as.Schema)
 	o.string(r.as.Name)
@@ -311,12 +312,12 @@ func (o *output) Truncate(t *decode.Transaction, what *note.Truncation) error {
 	}
 	var flags byte
 	if what.Cascade {
-		flags |= truncateCascade
+		flags |= logicalrep.TruncateCascade
 	}
 	if what.Restart {
-		flags |= truncateRestart
+		flags |= logicalrep.TruncateRestart
 	}
-	o.start(KindTruncate)
+	o.start(logicalrep.KindTruncate)
 	o.int32(uint32(len(tables)))
 	o.byte(flags)
 	for _, oid := range tables {
@@ -336,7 +337,7 @@ func (o *output) Message(t *decode.Transaction, m *note.Message) error {
 		}
 		flags = 1
 	}
-	o.start(KindMessage)
+	o.start(logicalrep.KindMessage)
 	o.byte(flags)
 	o.int64(uint64(t.At))
 	o.string(m.Prefix)

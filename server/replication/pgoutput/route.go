@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
 	"datapunk/catalog/system"
+	"datapunk/ext/remote/logicalrep"
 	"datapunk/internal/pgerr"
 	"datapunk/server/replication/decode"
 )
@@ -177,11 +178,11 @@ func (r *route) publish(c *decode.Change) (kind byte, old, new decode.Row, err e
 	switch {
 	case err != nil:
 	case is && action == desc.Update && (was || old == nil):
-		return KindUpdate, old, new, nil
+		return logicalrep.KindUpdate, old, new, nil
 	case is:
-		return KindInsert, nil, new, nil
+		return logicalrep.KindInsert, nil, new, nil
 	case was:
-		return KindDelete, old, nil, nil
+		return logicalrep.KindDelete, old, nil, nil
 	}
 	return 0, nil, nil, err
 }

@@ -8,18 +8,18 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/ext/remote/logicalrep"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
-	"datapunk/server/replication/pgoutput"
 	"datapunk/types"
 )
 
 // mostShapes is how many statements a table keeps. Updates that leave out other long values have other shapes.
 const mostShapes = 64
 
-var kindWords = map[byte]string{pgoutput.KindBegin: "BEGIN", pgoutput.KindCommit: "COMMIT", pgoutput.KindInsert: "INSERT", pgoutput.KindUpdate: "UPDATE",
-	pgoutput.KindDelete: "DELETE", pgoutput.KindTruncate: "TRUNCATE", pgoutput.KindRelation: "RELATION"}
+var kindWords = map[byte]string{logicalrep.KindBegin: "BEGIN", logicalrep.KindCommit: "COMMIT", logicalrep.KindInsert: "INSERT", logicalrep.KindUpdate: "UPDATE",
+	logicalrep.KindDelete: "DELETE", logicalrep.KindTruncate: "TRUNCATE", logicalrep.KindRelation: "RELATION"}
 
 // applier repeats the messages of pgoutput in a round's session.
 type applier struct {
@@ -33,8 +33,8 @@ type applier struct {
 	commit  kv.Position
 	xid     uint32
 
-	message pgoutput.Message
-	values  []pgoutput.Value
+	message logicalrep.Message
+	values  []logicalrep.Value
 	shape   []byte
 	formats []int16
 	data    [][]byte
@@ -65,40 +65,40 @@ func (a *applier) apply(ctx context.Context, data []byte) error {
 	return e
 }
 
-func (a *applier) act(ctx context.Context, m *pgoutput.Message) (err error) {
+func (a *applier) act(ctx context.Context, m *logicalrep.Message) (err error) {
 	switch m.Kind {
-	case pgoutput.KindRelation:
+	case logicalrep.KindRelation:
 		if old := a.targets[m.Relation.OID]; old != nil {
 			a.forget(old)
 		}
 		a.targets[m.Relation.OID] = &target{remote: m.Relation, name: Name{m.Relation.Schema, m.Relation.Name}}
 		return nil
-	case pgoutput.KindOrigin, pgoutput.KindType, pgoutput.KindMessage:
+	case logicalrep.KindOrigin, logicalrep.KindType, logicalrep.KindMessage:
 		return nil
 	}
-	if a.busy.Swap(true) == (m.Kind == pgoutput.KindBegin) {
+	if a.busy.Swap(true) == (m.Kind == logicalrep.KindBegin) {
 		return pgerr.New(pgerr.ProtocolViolation, "the publisher's message does not fit its transaction")
 	}
 	switch {
-	case m.Kind == pgoutput.KindBegin:
+	case m.Kind == logicalrep.KindBegin:
 		if a.outdated() {
 			return errAgain
 		}
 		a.commit, a.xid = m.Commit, m.XID
 		a.catalog, err = a.Catalog.Latest(a.database)
 		return err
-	case m.Kind == pgoutput.KindCommit:
+	case m.Kind == logicalrep.KindCommit:
 		return a.finish(ctx, m)
 	case a.commit == kv.Position(a.subscription.Skip):
 		return nil
-	case m.Kind == pgoutput.KindTruncate:
+	case m.Kind == logicalrep.KindTruncate:
 		return a.truncate(ctx, m)
 	}
 	return a.change(ctx, m)
 }
 
 // finish commits (B1). The first commit after ALTER SUBSCRIPTION … SKIP ends that, whether it was the one or not.
-func (a *applier) finish(ctx context.Context, m *pgoutput.Message) error {
+func (a *applier) finish(ctx context.Context, m *logicalrep.Message) error {
 	skip := kv.Position(a.subscription.Skip)
 	if skip != 0 {
 		if err := a.amend(ctx, a.session, func(s *desc.Subscription) { s.Skip = 0 }); err != nil {
@@ -149,7 +149,7 @@ func (a *applier) target(remote types.OID) (*target, error) {
 }
 
 // change inserts, updates or deletes a row. As in PostgreSQL, a row that is not there is no error.
-func (a *applier) change(ctx context.Context, m *pgoutput.Message) error {
+func (a *applier) change(ctx context.Context, m *logicalrep.Message) error {
 	t, err := a.target(m.Table)
 	if t == nil || err != nil {
 		return err
@@ -183,7 +183,7 @@ func (a *applier) change(ctx context.Context, m *pgoutput.Message) error {
 		return nil
 	}
 	err = a.execute(ctx, name, a.values)
-	if err == nil && m.Kind != pgoutput.KindInsert && strings.HasSuffix(a.results.Tag, " 0") && a.session.Debugging() {
+	if err == nil && m.Kind != logicalrep.KindInsert && strings.HasSuffix(a.results.Tag, " 0") && a.session.Debugging() {
 		a.missed(t, m.Kind)
 	}
 	return err
@@ -201,7 +201,7 @@ func (a *applier) missed(t *target, kind byte) {
 			table, what = leaf, "relation's partition"
 		}
 	}
-	if kind == pgoutput.KindUpdate {
+	if kind == logicalrep.KindUpdate {
 		a.session.Debug("logical replication did not find row to be updated in replication target %s \"%s\"", what, table.Name)
 	} else {
 		a.session.Debug("logical replication did not find row to be deleted in replication target relation \"%s\"", table.Name)
@@ -221,11 +221,11 @@ func (a *applier) prepare(ctx context.Context, name, sql string, params []*desc.
 	return err
 }
 
-func (a *applier) execute(ctx context.Context, statement string, values []pgoutput.Value) error {
+func (a *applier) execute(ctx context.Context, statement string, values []logicalrep.Value) error {
 	a.formats, a.data = a.formats[:0], a.data[:0]
 	for _, v := range values {
 		format := int16(0)
-		if v.Kind == pgoutput.ValueBinary {
+		if v.Kind == logicalrep.ValueBinary {
 			format = 1
 		}
 		a.formats, a.data = append(a.formats, format), append(a.data, v.Data)
@@ -238,7 +238,7 @@ func (a *applier) execute(ctx context.Context, statement string, values []pgoutp
 }
 
 // truncate empties the tables that the publisher names, and no others: it has followed its own foreign keys already.
-func (a *applier) truncate(ctx context.Context, m *pgoutput.Message) error {
+func (a *applier) truncate(ctx context.Context, m *logicalrep.Message) error {
 	var tables []string
 	var keys []types.OID
 	var targets []*desc.Relation

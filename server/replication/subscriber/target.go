@@ -8,15 +8,15 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/ext/remote/logicalrep"
 	"datapunk/internal/pgerr"
-	"datapunk/server/replication/pgoutput"
 	"datapunk/types"
 	"datapunk/types/format"
 )
 
 // target is a table of the publisher's and the one here that takes its changes. It writes the statements for them.
 type target struct {
-	remote *pgoutput.Relation
+	remote *logicalrep.Relation
 	name   Name
 
 	// The rest is known once a change has come, and holds for one state of the catalog.
@@ -141,7 +141,7 @@ func (t *target) only() string {
 }
 
 // sought is the row of a message that has the key.
-func sought(m *pgoutput.Message) []pgoutput.Value {
+func sought(m *logicalrep.Message) []logicalrep.Value {
 	if len(m.Old) > 0 {
 		return m.Old
 	}
@@ -149,19 +149,19 @@ func sought(m *pgoutput.Message) []pgoutput.Value {
 }
 
 // arguments appends the values that a message's statement takes, and its shape: messages of one shape have one statement.
-func (t *target) arguments(m *pgoutput.Message, values []pgoutput.Value, shape []byte) ([]pgoutput.Value, []byte, error) {
-	if len(sought(m)) != len(t.columns) || m.Kind != pgoutput.KindDelete && len(m.New) != len(t.columns) {
+func (t *target) arguments(m *logicalrep.Message, values []logicalrep.Value, shape []byte) ([]logicalrep.Value, []byte, error) {
+	if len(sought(m)) != len(t.columns) || m.Kind != logicalrep.KindDelete && len(m.New) != len(t.columns) {
 		return nil, nil, pgerr.Newf(pgerr.ProtocolViolation, "a row for logical replication target relation \"%s\" has another number of columns than its table", t.name)
 	}
 	shape = append(shape, m.Kind)
 	for _, v := range m.New {
-		if v.Kind == pgoutput.ValueUnchanged {
+		if v.Kind == logicalrep.ValueUnchanged {
 			shape = append(shape, v.Kind)
 		} else {
 			values, shape = append(values, v), append(shape, '$')
 		}
 	}
-	if m.Kind == pgoutput.KindInsert {
+	if m.Kind == logicalrep.KindInsert {
 		return values, shape, nil
 	}
 	for _, place := range t.key {
@@ -178,17 +178,17 @@ func (t *target) statement(shape []byte) (sql string, params []*desc.Column) {
 	}
 	var names, values, assignments []string
 	for place, mark := range shape[1:] {
-		if c := t.columns[place]; mark != pgoutput.ValueUnchanged {
+		if c := t.columns[place]; mark != logicalrep.ValueUnchanged {
 			name, value := format.QuoteIdent(c.Name), param(c)
 			names, values, assignments = append(names, name), append(values, value), append(assignments, name+" = "+value)
 		}
 	}
 	switch {
-	case shape[0] == pgoutput.KindDelete:
+	case shape[0] == logicalrep.KindDelete:
 		sql = "DELETE FROM " + t.only()
-	case shape[0] == pgoutput.KindUpdate && names == nil:
+	case shape[0] == logicalrep.KindUpdate && names == nil:
 		return "", nil
-	case shape[0] == pgoutput.KindUpdate:
+	case shape[0] == logicalrep.KindUpdate:
 		sql = "UPDATE " + t.only() + " SET " + strings.Join(assignments, ", ")
 	case names == nil:
 		return "INSERT INTO " + t.name.sql() + " DEFAULT VALUES", nil

@@ -1,4 +1,4 @@
-package pgoutput
+package logicalrep
 
 import (
 	"testing"

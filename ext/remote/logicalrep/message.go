@@ -1,4 +1,5 @@
-package pgoutput
+// Package logicalrep decodes the messages of PostgreSQL's logical replication protocol, for subscriptions and postgres_fdw.
+package logicalrep
 
 import (
 	"bytes"
@@ -31,7 +32,8 @@ const (
 	ValueBinary    = 'b'
 )
 
-const truncateCascade, truncateRestart = 1, 2
+// The options of a Truncate message.
+const TruncateCascade, TruncateRestart = 1, 2
 
 // Message is one message as a subscriber reads it. Its kind says which fields count. Values lie in the bytes that were read.
 type Message struct {
@@ -98,7 +100,7 @@ func (m *Message) Read(data []byte) error {
 		r.bad = r.bad || marker != 'N' || m.Kind == KindDelete
 	case KindTruncate:
 		n := r.int32()
-		m.Restart = r.byte()&truncateRestart != 0
+		m.Restart = r.byte()&TruncateRestart != 0
 		for ; n > 0 && !r.bad; n-- {
 			m.Tables = append(m.Tables, types.OID(r.int32()))
 		}

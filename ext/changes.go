@@ -1,0 +1,32 @@
+package ext
+
+import (
+	"time"
+
+	"datapunk/catalog/desc"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// ChangeReader reads the committed changes of a table in commit order (logical decoding).
+type ChangeReader struct {
+	// Table includes the partitions that it had at each change.
+	Table types.OID
+	// From is an LSN that a replication slot retains.
+	From uint64
+	Each func(*Change) error
+	// Committed is called after each transaction of the database, with its end and time. Reading stops if it reports false.
+	Committed func(end uint64, at time.Time) bool
+}
+
+// Change is what happened to a row. It is valid during the call that receives it.
+type Change struct {
+	Op       byte           // 'I', 'U', 'D', or 'T' for TRUNCATE
+	Relation *desc.Relation // the table or partition as it was then
+	// Old and New have a vector of one value for each of its columns, or are nil. Old has the replica identity and nulls; an update that
+	// keeps the identity has no Old unless the identity is FULL.
+	Old, New []*vector.Vector
+	// LSN ascends with each change. End is that of its transaction, from where reading can resume.
+	LSN, End, XID uint64
+	Time          time.Time
+}

@@ -1,0 +1,134 @@
+package sink
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
+	"datapunk/types"
+)
+
+const tracking = "name IS NULL AND source = $1::oid"
+
+func track(s ext.Session, args ext.Row) (any, error) {
+	table, _, err := ext.Relation(s, args.Text(0))
+	if err != nil {
+		return nil, err
+	}
+	retain, given := args[1].(time.Duration)
+	if !given {
+		retain = 24 * time.Hour
+	}
+	found, err := list(s, tracking, table.OID)
+	switch {
+	case retain < 0:
+		return nil, invalid("retain must not be negative")
+	case err != nil || found == nil && retain == 0:
+		return nil, err
+	case found == nil:
+		return nil, (&sink{source: table.OID, schedule: retain}).insert(s)
+	}
+	if err := found[0].mayManage(s); err != nil {
+		return nil, err
+	}
+	if retain == 0 {
+		return s.System("DELETE FROM datapunk_sink.sinks WHERE id = $1", found[0].id)
+	}
+	return s.System("UPDATE datapunk_sink.sinks SET schedule = $2, version = version + 1 WHERE id = $1", found[0].id, retain)
+}
+
+// startTracking answers the first call of datapunk.changes for a table.
+func startTracking(s ext.Session, args ext.Row) error {
+	if may, _, _ := s.Env().Names.Has(s.User().OID, "function", trackFunction, 0, "EXECUTE"); !may || args[1] != nil {
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the changes of %s are not tracked", args.Text(0)).WithHint("Call datapunk.track_changes first.")
+	}
+	_, err := track(s, ext.Row{args[0], nil})
+	if err == nil {
+		e := pgerr.Newf(pgerr.SuccessfulCompletion, "the changes of %s are tracked from now on, and retained for 1 day", args.Text(0))
+		e.Severity = "NOTICE"
+		s.Notice(e)
+	}
+	return err
+}
+
+var operations = map[byte]string{'I': "INSERT", 'U': "UPDATE", 'D': "DELETE", 'T': "TRUNCATE"}
+
+func changes(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
+	table, _, err := ext.Relation(s, args.Text(0))
+	if err != nil {
+		return nil, err
+	}
+	if _, _, err := readable(s, table.OID); err != nil {
+		return nil, err
+	}
+	if s.Env().Activity.Isolated() {
+		return nil, pgerr.Unsupported("datapunk.changes on a follower")
+	}
+	from, err := startOf(s, table.OID, args)
+	if from == 0 || err != nil {
+		return nil, err
+	}
+	var memory room.Growing
+	values := newEncoder(s, false)
+	_, err = s.ReadChanges(ext.ChangeReader{Table: table.OID, From: uint64(from),
+		Committed: func(uint64, time.Time) bool {
+			return args[2] == nil || len(rows) == 0 || int64(len(rows)) < args.Int(2)
+		},
+		Each: func(c *ext.Change) error {
+			before, after := string(values.row(nil, c.Relation, c.Old, nil)), string(values.row(nil, c.Relation, c.New, nil))
+			rows = append(rows, ext.Row{fmt.Sprintf("%X/%X", c.End>>32, uint32(c.End)), c.XID, c.Time, operations[c.Op],
+				ext.NullIf(before, "null"), ext.NullIf(after, "null")})
+			return cmp.Or(values.err, memory.Add(300+len(before)+len(after)))
+		}})
+	return rows, err
+}
+
+// startOf returns the position from which datapunk.changes reads, or 0 if tracking begins only now. A position before the retained
+// ones is valid if no change of the table has expired since.
+func startOf(s ext.Session, table types.OID, args ext.Row) (int64, error) {
+	found, err := list(s, tracking, table)
+	if err != nil {
+		return 0, err
+	} else if found == nil {
+		return 0, startTracking(s, args)
+	}
+	k, since := found[0], found[0].position
+	if args[1] != nil {
+		var high, low int64
+		if _, err := fmt.Sscanf(args.Text(1), "%X/%X", &high, &low); err != nil {
+			return 0, err
+		}
+		since = high<<32 | low
+	}
+	if kept, err := k.retained(s, k.position); !kept || since < k.expired {
+		return 0, cmp.Or[error](err, errLost().WithHint("Read the table again. If the slot was lost, stop and restart datapunk.track_changes."))
+	}
+	return max(since, k.position), nil
+}
+
+// expire returns the position before which a tracked table's changes are older than its retention.
+func (k *sink) expire(s ext.Session) (position uint64, err error) {
+	cutoff, old := s.Host().Now().Add(-k.schedule), true
+	reached, err := s.ReadChanges(ext.ChangeReader{Table: k.source, From: uint64(k.position),
+		Each: func(c *ext.Change) error {
+			if old = c.Time.Before(cutoff); !old {
+				return errRecent
+			}
+			k.expired = int64(c.End)
+			return nil
+		},
+		Committed: func(end uint64, _ time.Time) bool {
+			position = end
+			return true
+		}})
+	if !old {
+		return max(position, uint64(k.position)), nil
+	}
+	return reached, err
+}
+
+var errRecent = errors.New("the change is still retained")

@@ -1,0 +1,31 @@
+CREATE SCHEMA datapunk_sink;
+
+-- A row without a name and URL only retains the changes of its source, for as long as schedule says.
+CREATE TABLE datapunk_sink.sinks (
+  id bigserial PRIMARY KEY,
+  name text UNIQUE,
+  owner regrole NOT NULL,
+  source regclass NOT NULL,
+  url text,
+  server text,
+  format text,
+  schedule interval NOT NULL,
+  version bigint NOT NULL DEFAULT 1,
+  paused boolean NOT NULL DEFAULT false,
+  installation text NOT NULL,
+  slot text NOT NULL,
+  position bigint, -- null until the slot exists
+  expired bigint, -- of a tracked table: the end of its last change that is not retained
+  needs_snapshot boolean NOT NULL,
+  sent bigint NOT NULL DEFAULT 0,
+  last_delivery timestamptz,
+  failures integer NOT NULL DEFAULT 0,
+  last_error text,
+  last_error_at timestamptz
+);
+CREATE UNIQUE INDEX tracked_once ON datapunk_sink.sinks (source) WHERE name IS NULL;
+
+-- Whoever writes a definition reads tables as its owner. Row security without policies keeps pg_write_all_data out.
+ALTER TABLE datapunk_sink.sinks ENABLE ROW LEVEL SECURITY;
+
+SELECT pg_extension_config_dump('datapunk_sink.sinks', 'WHERE name IS NOT NULL'), pg_extension_config_dump('datapunk_sink.sinks_id_seq', '');

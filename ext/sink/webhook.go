@@ -1,0 +1,86 @@
+package sink
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/ext/connector"
+	"datapunk/ext/http_fdw"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
+)
+
+// webhookBatchBytes is below the 100 kB that common web frameworks accept by default.
+const webhookBatchBytes = 64 << 10
+
+// webhookSink posts JSON arrays of events, one request at a time.
+type webhookSink struct {
+	ctx     context.Context
+	client  *connector.HTTP
+	url     string
+	schemas bool
+	body    []byte
+}
+
+func (k *sink) openWebhook(ctx context.Context, s ext.Session, u *url.URL) (destination, error) {
+	server, err := k.foreignServer(s, "http_fdw", fdw.Option{Name: "url", Value: u.Scheme + "://" + u.Host})
+	if err != nil {
+		return nil, err
+	}
+	client, err := http_fdw.NewClient(s.Env(), server, s.User().OID)
+	if err != nil {
+		return nil, err
+	}
+	if !connector.SameOrigin(client.Origin, u) {
+		return nil, invalid("the URL must have the scheme, host and port of server \"%s\"", server.Name)
+	}
+	if _, err := s.Host().HTTPClient(server.Owner); err != nil {
+		return nil, err
+	}
+	client.Header.Set("Content-Type", "application/json")
+	return &webhookSink{ctx: ctx, client: client, url: k.url, schemas: k.format == withSchemas}, nil
+}
+
+func (w *webhookSink) send(from *origin, change *ext.Change) error {
+	for _, c := range from.split(change) {
+		_, event, err := from.event(c, w.client.Host.Now().UnixMilli(), w.schemas)
+		if err == nil && len(w.body)+len(event) > webhookBatchBytes {
+			err = w.flush()
+		}
+		if err != nil {
+			return err
+		}
+		w.body = append(append(w.body, ','), event...)
+	}
+	return nil
+}
+
+// flush repeats a throttled request, since a failure would repeat the whole round.
+func (w *webhookSink) flush() error {
+	const attempts, maxWait = 5, 60
+	if w.body == nil {
+		return nil
+	}
+	body := append(w.body, ']')
+	body[0], w.body = '[', nil
+	for attempt := 1; ; attempt++ {
+		response, _, err := w.client.Do(w.ctx, http.MethodPost, w.url, body)
+		if err != nil || response.StatusCode/100 == 2 {
+			return err
+		}
+		seconds, unstated := strconv.Atoi(response.Header.Get("Retry-After"))
+		if unstated != nil {
+			seconds = attempt
+		}
+		throttled := response.StatusCode == http.StatusTooManyRequests || response.StatusCode == http.StatusServiceUnavailable
+		if !throttled || attempt == attempts || !w.client.Host.Sleep(w.ctx, time.Duration(min(seconds, maxWait))*time.Second) {
+			return pgerr.Newf(pgerr.ConnectionFailure, "the webhook answered with status %d", response.StatusCode)
+		}
+	}
+}
+
+func (w *webhookSink) close() {}
