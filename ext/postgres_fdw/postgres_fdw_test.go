@@ -24,7 +24,7 @@ func withRemotes(t *testing.T, test func(t *testing.T, n *nodetest.Node, far *no
 		run(t, n, n.Address, nodetest.Connect(t, n.URL("postgres", "far")))
 	})
 	t.Run("postgres", func(t *testing.T) {
-		p := nodetest.StartPostgres(t)
+		p := nodetest.StartPostgres(t, "wal_level=logical")
 		p.Connect("postgres").Run("CREATE DATABASE far")
 		run(t, nodetest.Start(t), p.Address, p.Connect("far"))
 	})
