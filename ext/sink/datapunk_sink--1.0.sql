@@ -15,6 +15,7 @@ CREATE TABLE datapunk_sink.sinks (
   installation text NOT NULL,
   slot text NOT NULL,
   position bigint, -- null until the slot exists
+  round_end bigint, -- if beyond position: where the last file of an unfinished round ends
   expired bigint, -- of a tracked table: the end of its last change that is not retained
   needs_snapshot boolean NOT NULL,
   sent bigint NOT NULL DEFAULT 0,

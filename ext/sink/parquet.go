@@ -18,8 +18,8 @@ import (
 // maxFileBytes is about how much uncompressed data a file has.
 const maxFileBytes = 64 << 20
 
-// parquetSink writes files that are named by the LSN of their first change. Where a file ends depends only on the changes, unless they
-// run out. So a repeated round replaces its files by the same or longer ones, and each change is in one file.
+// parquetSink writes files that are named by the LSN of their first change. Where a file ends depends only on the changes and on the
+// stored end of the round. So a repeated round writes the same files, and each change is in one file.
 type parquetSink struct {
 	put   func(name string, data []byte) error
 	style *pgformat.Context

@@ -3,8 +3,10 @@ package sink_test
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -128,4 +130,29 @@ func TestParquet(t *testing.T) {
 	n.Run("ALTER TABLE t ADD note text; INSERT INTO t VALUES (2, 3, 'new'); TRUNCATE t")
 	n.Await("SELECT _op, id, price, note FROM read_parquet('s3://bucket/out/*.parquet', union_by_name => true) ORDER BY _lsn",
 		"r|1|1.50|NULL", "u|1|2.00|NULL", "d|1|NULL|NULL", "c|2|3.00|new", "t|NULL|NULL|NULL")
+}
+
+// A failed upload may still arrive later, so its repetition must have the same rows.
+func TestParquetRepeatsUpload(t *testing.T) {
+	t.Parallel()
+	var accept atomic.Bool
+	var sizes sync.Map
+	store := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		size, _ := io.Copy(io.Discard, r.Body)
+		if first, _ := sizes.LoadOrStore(r.URL.Path, size); first != size {
+			t.Errorf("%s had %d bytes, and then %d", r.URL.Path, first, size)
+		}
+		if !accept.Load() {
+			w.WriteHeader(http.StatusForbidden)
+		}
+	}))
+	t.Cleanup(store.Close)
+	n := nodetest.Start(t, "datapunk.outbound_allow="+store.Listener.Addr().String())
+	n.Run(`CREATE EXTENSION s3_fdw; CREATE SERVER lake FOREIGN DATA WRAPPER s3_fdw OPTIONS (endpoint '` + store.URL + `');
+		CREATE USER MAPPING FOR postgres SERVER lake OPTIONS (access_key_id 'a', secret_access_key 'b'); CREATE TABLE t (id int)`)
+	n.Run("SELECT datapunk.create_sink('s', 't', 's3://bucket/out', schedule => '100ms'); INSERT INTO t VALUES (0)")
+	n.Await("SELECT state FROM datapunk.sinks", "failing")
+	n.Run("INSERT INTO t SELECT generate_series(1, 99)")
+	accept.Store(true)
+	n.Await("SELECT rows_sent FROM datapunk.sinks", "100")
 }

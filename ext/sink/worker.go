@@ -173,20 +173,36 @@ func (w *worker) deliver(s ext.Session) (reached uint64, err error) {
 		return w.expire(s)
 	}
 	from := &origin{sink: w.name, database: s.Database().Name, schema: snapshot.Schema(table.Schema).Name, table: table.Name, values: newEncoder(s, true)}
+	var last uint64 // the end of the last transaction with a change
 	send := func(c *ext.Change) error {
-		w.sent++
+		w.sent, last = w.sent+1, c.End
 		return w.to.send(from, c)
 	}
 	if reached = uint64(w.position); w.needsSnapshot {
 		err = w.sendRows(s, send)
 	} else {
 		reached, err = s.ReadChanges(ext.ChangeReader{Table: w.source, From: reached, Each: send,
-			Committed: func(uint64, time.Time) bool { return w.sent < roundRows }})
+			Committed: func(end uint64, _ time.Time) bool { return w.sent < roundRows && end != uint64(w.roundEnd) }})
 	}
 	if err != nil || w.sent == 0 {
 		return reached, err
 	}
+	if _, files := w.to.(*parquetSink); files {
+		if err := w.storeRoundEnd(s, last); err != nil {
+			return 0, err
+		}
+	}
 	return reached, w.to.flush()
+}
+
+// storeRoundEnd commits where a round ends before its last file is uploaded, so that a repetition writes the same file. An upload
+// can complete after its node has died, and would otherwise replace a longer file.
+func (w *worker) storeRoundEnd(s ext.Session, end uint64) error {
+	return ext.WithSession(s.Context(), w.host, launcher(s.Database().Name), func(other ext.Session) error {
+		_, err := other.System(`UPDATE datapunk_sink.sinks SET round_end = $3 WHERE id = $1 AND slot = $2
+			RETURNING set_config('synchronous_commit', 'on', true)`, w.id, w.slot, int64(end))
+		return err
+	})
 }
 
 // snapshotOp is the operation of a row that existed before the sink.

@@ -154,7 +154,10 @@ func (s *system) killPrimary() {
 
 func (s *system) awaitEqual(a, b string) {
 	s.t.Helper()
-	s.await("WITH a AS (" + a + "), b AS (" + b + ") SELECT NOT EXISTS ((TABLE a EXCEPT ALL TABLE b) UNION ALL (TABLE b EXCEPT ALL TABLE a))")
+	s.await("DO $$ DECLARE difference text := (WITH a AS (" + a + "), b AS (" + b + `)
+		SELECT string_agg(d::text, ' ') FROM (SELECT 'first', * FROM (TABLE a EXCEPT ALL TABLE b) x
+			UNION ALL SELECT 'second', * FROM (TABLE b EXCEPT ALL TABLE a) y LIMIT 20) d);
+		BEGIN ASSERT difference IS NULL, 'only in ' || difference; END $$; SELECT true`)
 	s.t.Log(b+":", s.await("SELECT nullif(count(*), 0) FROM ("+a+") a"), "rows")
 }
 
