@@ -113,11 +113,12 @@ func (x extSession) deliver(running procedure.Running, q ext.Query) error {
 	return err
 }
 
-// inputFunction returns the set-returning function by which the binder reads an input.
+// inputFunction returns the set-returning function by which the binder reads an input. A volatile one would make
+// the statement run one row at a time.
 func inputFunction(in *ext.Input) *function.Func {
 	row := *types.Record
 	row.Fields = slices.Clone(in.Columns)
-	return &function.Func{Name: in.Name, Kind: function.Scalar, Return: &row, ReturnsSet: true, Rows: vector.Size, Volatility: function.Volatile, Parallel: 'u',
+	return &function.Func{Name: in.Name, Kind: function.Scalar, Return: &row, ReturnsSet: true, Rows: vector.Size, Volatility: function.Stable, Parallel: 'u',
 		Impl: &function.Impl{CanRaise: true, Set: func(*function.Call, []*vector.Vector) (function.Rows, error) { return in.Scan(), nil }}}
 }
 
