@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"datapunk/executor/utility"
+	ingest "datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/sql/logical"
@@ -39,6 +40,7 @@ type Rows struct {
 	flags    []logical.Col // see Target.DefaultFlags
 	rejects  *Rejects
 	tolerant *Tolerant
+	rejected []ingest.Rejected                              // by tolerate, for the batch that is being read
 	defaults func(int16, *vector.Vector, int) (bool, error) // see Target.Default
 	table    string
 	total    int // rows given so far
@@ -91,22 +93,39 @@ type parsedBatch struct {
 	texts [][]byte // in text format
 	err   error    // that ended it, of the line after the rows
 	fault string   // a panic's
+
+	rejected []ingest.Rejected
 }
 
 // Next reads up to max lines (plan.Rows).
 func (c *Rows) Next(max int) (*vector.Batch, error) {
+	for c.now == nil || c.now.err == nil {
+		if c.advance(max); c.now.fault != "" {
+			panic(c.now.fault) // ends this session, as if there had been no goroutine
+		}
+		for _, r := range c.now.rejected {
+			if err := c.tolerant.Reject(r); err != nil {
+				return nil, pgerr.Of(err).WithWhere("COPY %s, line %d", c.table, r.Line)
+			}
+		}
+		if err := c.now.err; err != nil && err != io.EOF {
+			return nil, err
+		}
+		if c.now.N > 0 {
+			c.total += c.now.N
+			return &c.now.Batch, nil
+		}
+	}
+	return nil, nil
+}
+
+// advance makes the next batch the current one. It is empty if all its lines were skipped.
+func (c *Rows) advance(max int) {
 	switch {
-	case c.now != nil && c.now.err != nil:
-		return nil, nil // the end
-	case c.rejects != nil || c.tolerant != nil: // no read-ahead, since only the session may send notices
-		if c.single {
-			max = 1
-		}
-		for c.now = c.read(c.now, max); c.now.N == 0 && c.now.err == nil; {
-			c.now = c.read(c.now, max)
-		}
 	case c.single:
 		c.now = c.read(c.now, 1)
+	case c.rejects != nil: // no read-ahead, since only the session may send notices
+		c.now = c.read(c.now, max)
 	case c.ahead == nil && (c.now == nil || !c.independent()):
 		// The first one comes without a goroutine: most are small.
 		c.now = c.read(c.now, max)
@@ -117,17 +136,6 @@ func (c *Rows) Next(max int) (*vector.Batch, error) {
 		c.free <- c.now
 		c.now = <-c.ahead
 	}
-	if c.now.fault != "" {
-		panic(c.now.fault) // ends this session, as if there had been no goroutine
-	}
-	if err := c.now.err; err != nil && err != io.EOF {
-		return nil, err
-	}
-	if c.now.N == 0 {
-		return nil, nil
-	}
-	c.total += c.now.N
-	return &c.now.Batch, nil
 }
 
 // Fill is an alternative to Next that never reads ahead. It parses up to max lines into cols, which has a vector or nil for each
@@ -145,14 +153,15 @@ func (c *Rows) Fill(cols []*vector.Vector, max int) (n int, err error) {
 	return n, nil
 }
 
-// readRow parses the next line into row i and returns the length of its fields.
+// readRow parses the next line into row i and returns its approximate length.
 func (c *Rows) readRow(cols []*vector.Vector, i int) (length int, err error) {
 	fields, err := c.next()
 	if err != nil {
-		return 0, c.tolerate(err, "")
+		line, _ := c.reader.Consumed()
+		return len(line), c.tolerate(err, "")
 	}
 	for k := range fields {
-		length += len(fields[k].Text)
+		length += 1 + len(fields[k].Text)
 	}
 	if err := room.For(int64(length) * memoryFactor); err != nil {
 		return 0, err
@@ -186,6 +195,10 @@ func (c *Rows) independent() bool {
 func (c *Rows) start(max int) {
 	c.ahead, c.free, c.stop = make(chan *parsedBatch, 1), make(chan *parsedBatch, 3), make(chan struct{})
 	c.free <- nil
+	if c.tolerant != nil { // the session restores its settings whenever a batch is rolled back
+		c.format = new(*c.format)
+		c.format.Datetime = new(*c.format.Datetime)
+	}
 	c.done.Go(func() {
 		for used := range c.free {
 			b := c.readSafely(used, max)
@@ -248,6 +261,9 @@ func (c *Rows) read(b *parsedBatch, max int) *parsedBatch {
 		length, err := c.readRow(b.Cols, b.N)
 		size += length
 		if err == errSkipped {
+			if n := len(c.rejected); n >= max || n > 0 && c.clock()-began > maxBatchDelay {
+				break
+			}
 			continue
 		}
 		if err != nil {
@@ -266,6 +282,7 @@ func (c *Rows) read(b *parsedBatch, max int) *parsedBatch {
 			break
 		}
 	}
+	b.rejected, c.rejected = c.rejected, nil
 	return b
 }
 

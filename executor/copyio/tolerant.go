@@ -15,8 +15,8 @@ import (
 // Tolerant reads rows and passes the lines that it cannot convert to Reject. Unlike ON_ERROR, it also skips lines with the wrong number of
 // fields or an invalid encoding.
 type Tolerant struct {
-	Source string // for ingest.Origin
-	Reject func(ingest.Rejected) error
+	Source string                      // for ingest.Origin
+	Reject func(ingest.Rejected) error // called by Rows.Next
 }
 
 // tolerate returns errSkipped if the current line is rejected for an error, and otherwise the error that ends the COPY.
@@ -30,7 +30,8 @@ func (c *Rows) tolerate(err error, column string) error {
 		return err
 	}
 	origin := ingest.Origin{Source: c.tolerant.Source, Line: int64(c.line()), Text: string(line)}
-	return cmp.Or(c.tolerant.Reject(ingest.Rejected{Origin: origin, Column: column, Err: e}), errSkipped)
+	c.rejected = append(c.rejected, ingest.Rejected{Origin: origin, Column: column, Err: e})
+	return errSkipped
 }
 
 // Origins locates the rows of the last batch, until the next is read.

@@ -84,3 +84,13 @@ func TestEveryLineOnce(t *testing.T) {
 	n.Want("SELECT line_no FROM e ORDER BY 1", bad...)
 	n.Want("SELECT generate_series(1, 6000) EXCEPT SELECT id FROM t WHERE name = 'a' ORDER BY 1", bad...)
 }
+
+// Lines that are read ahead are rejected too, even whole batches of them.
+func TestBatchesOfBadLines(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run(schema)
+	data := "1,a,1,1\n" + strings.Repeat("x\n", 7000) + "2,b,1,1\nx\n"
+	copies(t, n.Conn, "error_table e, reject_limit 2500", data, "22P02 skipped more than REJECT_LIMIT")
+	copies(t, n.Conn, "error_table e", data, "COPY 2")
+	n.Want("SELECT count(*), count(DISTINCT line_no), max(line_no) FROM e", "7001|7001|7003")
+}
