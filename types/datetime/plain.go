@@ -1,7 +1,7 @@
 package datetime
 
 // plain reads the form that dumps and drivers write, 2020-01-31 or 2020-01-31 12:34:56.789, with
-// +02 or +05:30 behind if zoned. It means the same in every DateStyle. For any other form,
+// +02, +05:30 or Z behind if zoned. T may replace the space. It means the same in every DateStyle. For any other form,
 // right or wrong, ok is false, and the decoder has to look.
 func plain(s string, zoned bool) (f fields, ok bool) {
 	if len(s) < 10 || s[4] != '-' || s[7] != '-' {
@@ -18,7 +18,7 @@ func plain(s string, zoned bool) (f fields, ok bool) {
 	if len(s) == 10 {
 		return f, !zoned
 	}
-	if len(s) < 19 || s[10] != ' ' || s[13] != ':' || s[16] != ':' {
+	if len(s) < 19 || s[10] != ' ' && s[10] != 'T' || s[13] != ':' || s[16] != ':' {
 		return f, false
 	}
 	f.hour, ok1 = twoDigits(s, 11)
@@ -39,8 +39,8 @@ func plain(s string, zoned bool) (f fields, ok bool) {
 		}
 		rest = rest[n:]
 	}
-	if !zoned {
-		return f, rest == ""
+	if !zoned || rest == "Z" {
+		return f, zoned || rest == ""
 	}
 	if len(rest) != 3 && (len(rest) != 6 || rest[3] != ':') || rest[0] != '+' && rest[0] != '-' {
 		return f, false

@@ -14,13 +14,13 @@ func TestPlain(t *testing.T) {
 		s := fmt.Sprintf("%04d-%02d-%02d", rng.IntN(2200), rng.IntN(14), rng.IntN(33))
 		zoned := rng.IntN(2) == 0
 		if zoned || rng.IntN(3) > 0 {
-			s += fmt.Sprintf(" %02d:%02d:%02d", rng.IntN(25), rng.IntN(61), rng.IntN(61))
+			s += fmt.Sprintf("%c%02d:%02d:%02d", " T"[rng.IntN(2)], rng.IntN(25), rng.IntN(61), rng.IntN(61))
 			if rng.IntN(2) == 0 {
 				s += "." + fmt.Sprint(rng.IntN(10_000_000))
 			}
 		}
 		if zoned {
-			s += []string{"+00", "-07", "+05:30", "-03:30", "+02:60", "+16", "", " BC"}[rng.IntN(8)]
+			s += []string{"+00", "-07", "+05:30", "-03:30", "+02:60", "+16", "", " BC", "Z"}[rng.IntN(9)]
 		}
 		if rng.IntN(10) == 0 {
 			i := rng.IntN(len(s))
