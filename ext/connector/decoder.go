@@ -85,7 +85,11 @@ func (d *Decoder) Decode(source string, line int64, payload []byte, metadata fun
 	case d.format == "csv":
 		r.Fields, r.Err = d.splitCSV(r.Fields, string(payload))
 	default:
-		if r.Fields, r.Err = record.FromJSON(r.Fields, payload); d.derived != nil {
+		object := r.Text
+		if object != string(payload) { // it is not valid text
+			object = string(payload)
+		}
+		if r.Fields, r.Err = record.FromJSONText(r.Fields, object); d.derived != nil {
 			r.Fields = slices.DeleteFunc(r.Fields, d.redundant)
 		}
 	}

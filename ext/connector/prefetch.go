@@ -3,6 +3,7 @@ package connector
 import (
 	"context"
 	"sync"
+	"time"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
@@ -23,16 +24,34 @@ type prefetcher struct {
 	cancel context.CancelFunc // nil unless a batch is being prefetched
 	batch  fdw.StreamBatch
 	err    error
+	done   chan struct{} // closed when batch and err are set
 }
 
 func (p *prefetcher) start(ctx context.Context, limit int) {
 	ctx, p.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	p.done = make(chan struct{})
 	p.work.Go(func() {
+		defer close(p.done)
 		p.err = pgerr.Guard(func() (err error) {
 			p.batch, err = p.from.Next(ctx, limit)
 			return err
 		})
 	})
+}
+
+// readyWait is how long a transaction stays open for a batch that is being prefetched.
+const readyWait = 100 * time.Millisecond
+
+func (p *prefetcher) Ready() bool {
+	if p.cancel == nil {
+		return false
+	}
+	select {
+	case <-p.done:
+		return p.err == nil && len(p.batch.Records) > 0
+	case <-time.After(readyWait):
+		return false
+	}
 }
 
 func (p *prefetcher) Next(ctx context.Context, limit int) (fdw.StreamBatch, error) {

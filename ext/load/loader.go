@@ -48,9 +48,10 @@ type Loader struct {
 	layout     *layout
 	statements map[string]func() (int64, error)
 	window     window
-	retried    *retried  // the row that Retry is loading, or nil
-	dryRun     bool      // it will be rolled back
-	pending    []Failure // not yet in Errors
+	buffers    []*vector.Vector // of Records, by column
+	retried    *retried         // the row that Retry is loading, or nil
+	dryRun     bool             // it will be rolled back
+	pending    []Failure        // not yet in Errors
 }
 
 // New begins a load.

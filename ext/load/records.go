@@ -47,7 +47,7 @@ type batcher struct {
 	batch   Batch
 	written []int // the columns of the batch
 	scratch []int // reused by makeRoom
-	origins []format.Origin
+	origins []*format.Origin
 	keys    map[string]bool // a statement can change a row only once
 }
 
@@ -79,6 +79,10 @@ func (b *batcher) match(r *record.Record) (unknown *record.Field) {
 	clear(b.fields)
 	for i := range r.Fields {
 		f := &r.Fields[i]
+		if i < len(b.names) && b.names[i] == f.Name {
+			b.fields[i] = f
+			continue
+		}
 		place, exact := b.places[f.Name]
 		if !exact {
 			place = format.Find(b.names, f.Name)
@@ -129,7 +133,7 @@ func (b *batcher) add(r *record.Record) error {
 			return err
 		}
 	}
-	b.origins = append(b.origins, r.Origin)
+	b.origins = append(b.origins, &r.Origin)
 	return nil
 }
 
@@ -189,11 +193,22 @@ func (b *batcher) makeRoom(op record.Op) error {
 		}
 		b.batch.Op, b.written = op, slices.Clone(written)
 		for _, place := range written {
-			b.batch.Columns, b.batch.Values = append(b.batch.Columns, b.columns[place]), append(b.batch.Values, vector.New(b.columns[place].Type, 1))
+			b.batch.Columns, b.batch.Values = append(b.batch.Columns, b.columns[place]), append(b.batch.Values, b.buffer(place))
 		}
 	}
-	b.keys[key.String()] = key.Len() > 0
+	if key.Len() > 0 {
+		b.keys[key.String()] = true
+	}
 	return nil
+}
+
+// buffer returns an empty vector for a column, with the memory of the previous batch.
+func (b *batcher) buffer(place int) *vector.Vector {
+	for len(b.buffers) <= place {
+		b.buffers = append(b.buffers, new(vector.Vector))
+	}
+	b.buffers[place].Init(b.columns[place].Type, 1)
+	return b.buffers[place]
 }
 
 func (b *batcher) apply() error {
@@ -202,7 +217,7 @@ func (b *batcher) apply() error {
 	if clear(b.keys); origins == nil {
 		return nil
 	}
-	batch.Rows, batch.Origin = vector.Sequence(nil, len(origins)), func(row int) format.Origin { return origins[row] }
+	batch.Rows, batch.Origin = vector.Sequence(nil, len(origins)), func(row int) format.Origin { return *origins[row] }
 	defer func(all *layout) { b.layout = all }(b.layout)
 	return b.Apply(batch)
 }

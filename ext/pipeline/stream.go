@@ -62,9 +62,10 @@ func (p *pipeline) sourceRelation(s ext.Session) (*sourceRelation, error) {
 // streamSource follows a foreign table whose wrapper is a fdw.Streamer.
 type streamSource struct {
 	*pipeline
-	relation *sourceRelation
-	stream   fdw.Stream
-	batch    fdw.StreamBatch
+	relation   *sourceRelation
+	stream     fdw.Stream
+	batch      fdw.StreamBatch
+	prefetcher fdw.Prefetcher // nil if each batch is committed by itself
 }
 
 func openStream(s ext.Session, p *pipeline) (source, error) {
@@ -73,7 +74,11 @@ func openStream(s ext.Session, p *pipeline) (source, error) {
 		return nil, err
 	}
 	stream, err := r.streamer.Stream(s.Env(), r.request)
-	return &streamSource{pipeline: p, relation: r, stream: stream}, err
+	x := &streamSource{pipeline: p, relation: r, stream: stream}
+	if p.failures == 0 && p.RateLimit == 0 { // a retry has to commit the batches before the one that fails
+		x.prefetcher, _ = stream.(fdw.Prefetcher)
+	}
+	return x, err
 }
 
 func (x *streamSource) wait(ctx context.Context, limit int) (_ bool, err error) {
@@ -94,7 +99,7 @@ func (x *streamSource) load(s ext.Session, l *load.Loader, limit int, more func(
 		if err := l.Records(now.columns, x.batch.Records); err != nil {
 			return p, err
 		}
-		if more(); x.batch.Position != "" {
+		if goOn := more() && x.prefetcher != nil && x.prefetcher.Ready(); !goOn && x.batch.Position != "" {
 			p.position, p.lag, p.lagUnit = x.batch.Position, x.batch.Lag, x.batch.LagUnit
 			return p, nil
 		}

@@ -57,6 +57,12 @@ type memoryStream struct {
 func (*memoryStream) Ack(context.Context, string) error { return nil }
 func (*memoryStream) Close()                            {}
 
+func (s *memoryStream) Ready() bool {
+	s.Lock()
+	defer s.Unlock()
+	return s.at < len(s.messages)
+}
+
 func (s *memoryStream) Next(_ context.Context, limit int) (b fdw.StreamBatch, _ error) {
 	time.Sleep(5 * time.Millisecond)
 	s.Lock()
@@ -126,6 +132,19 @@ func TestNewColumns(t *testing.T) {
 	n.Await(status, "running|4|2|2")
 	n.Want("SELECT * FROM datapunk.retry_errors('t')", "1|1")
 	n.Want("TABLE t ORDER BY 1", "1|none|NULL|NULL", "2|none|1.5|NULL", "3|none|2|[1]")
+}
+
+// A failure late in a backlog does not hold back the batches before it.
+func TestBacklog(t *testing.T) {
+	n, q := startStream(t)
+	for i := range 9000 {
+		q.send(fmt.Sprintf(`{"id": %d}`, i))
+	}
+	q.send(`{"id": -1, "new": 1}`)
+	n.Run("SELECT datapunk.create_pipeline('p', 'source', 't')")
+	n.Await("SELECT state, rows_loaded > 8000, position::int = rows_loaded FROM datapunk.pipelines", "failing|t|t")
+	n.Run("SELECT datapunk.alter_pipeline('p', new_columns => 'add')")
+	n.Await(status, "running|9001|9001|0")
 }
 
 func TestChanges(t *testing.T) {

@@ -3,6 +3,7 @@ package record
 
 import (
 	gojson "encoding/json"
+	"unsafe"
 
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/json"
@@ -53,8 +54,14 @@ type Field struct {
 
 // FromJSON appends the members of a JSON object to fields.
 func FromJSON(fields []Field, object []byte) ([]Field, *pgerr.Error) {
-	err := json.Members(object, func(name, value []byte, quoted bool) {
-		f := Field{Name: string(name), Text: string(value), Kind: JSON}
+	return FromJSONText(fields, string(object))
+}
+
+// FromJSONText is like FromJSON. Names and values without escapes share the object's memory.
+func FromJSONText(fields []Field, object string) ([]Field, *pgerr.Error) {
+	view := func(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) } // Members neither writes to nor reuses bytes
+	err := json.Members(unsafe.Slice(unsafe.StringData(object), len(object)), func(name, value []byte, quoted bool) {
+		f := Field{Name: view(name), Text: view(value), Kind: JSON}
 		if quoted {
 			f.Kind = String
 		} else if f.Text == "null" {
@@ -67,7 +74,7 @@ func FromJSON(fields []Field, object []byte) ([]Field, *pgerr.Error) {
 
 // InputText returns the value of a non-null field in the input syntax of a type.
 func (f Field) InputText(t *types.Type) (string, error) {
-	if err := pgformat.CheckText([]byte(f.Text)); err != nil {
+	if err := pgformat.CheckText(f.Text); err != nil {
 		return "", err
 	}
 	if err := room.For(int64(format.ParseCost(len(f.Text)))); err != nil {

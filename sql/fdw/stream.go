@@ -37,6 +37,12 @@ type Stream interface {
 	Close()
 }
 
+// Prefetcher is an optional interface of a Stream. A pipeline loads the batches that are ready in one transaction.
+type Prefetcher interface {
+	// Ready reports whether Next would return records without waiting or failing. It may itself wait for a moment.
+	Ready() bool
+}
+
 // StreamBatch is the result of Stream.Next.
 type StreamBatch struct {
 	// Records name their fields as the foreign table names its columns. Further fields are new columns of the source.
