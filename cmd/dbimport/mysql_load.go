@@ -16,6 +16,7 @@ type loader struct {
 	*Import
 	translation *mysqlschema.Schema
 	converters  map[*mysqlschema.Table][]*converter // one for each column list
+	empty       map[*mysqlschema.Table]bool         // created by this loader, and not written yet
 	copying     *converter
 	copy        *copyIn
 }
@@ -23,7 +24,8 @@ type loader struct {
 const routineReason = "stored programs are not translated; rewrite them in PL/pgSQL"
 
 func (x *Import) newLoader() *loader {
-	return &loader{Import: x, translation: mysqlschema.New(&x.report), converters: map[*mysqlschema.Table][]*converter{}}
+	return &loader{Import: x, translation: mysqlschema.New(&x.report), converters: map[*mysqlschema.Table][]*converter{},
+		empty: map[*mysqlschema.Table]bool{}}
 }
 
 func (x *Import) createSchema(name string) error {
@@ -51,6 +53,7 @@ func (l *loader) create(t *mysqlschema.Table) error {
 	if err != nil {
 		return fmt.Errorf("cannot create table %s: %w", t.Name, err)
 	}
+	l.empty[t] = true
 	return l.runSteps(t, mysqlschema.BeforeData)
 }
 
@@ -91,7 +94,11 @@ func (l *loader) write(c *converter, row binlog.Row) error {
 		return err
 	}
 	if l.copying != c || c.relax != nil {
-		if err := cmp.Or(l.endCopy(nil), l.target.exec(c.relax...)); err != nil {
+		before := c.relax
+		if l.empty[c.table] { // the server bulk-loads only storage that is newer than the last savepoint
+			before, l.empty[c.table] = append(before, "TRUNCATE "+c.table.Name), false
+		}
+		if err := cmp.Or(l.endCopy(nil), l.target.exec(before...)); err != nil {
 			return err
 		}
 		l.copying, l.copy, c.relax, l.statusAt = c, l.target.startCopy(c.table.Name, c.names, &c.sum), nil, time.Now()
