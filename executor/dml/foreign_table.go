@@ -8,7 +8,9 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/planner/plan"
+	"datapunk/sql/expr"
 	"datapunk/sql/fdw"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -18,9 +20,10 @@ import (
 // their input batch, or until a trigger could look for them.
 type foreignWriter struct {
 	fdw.Modification
-	request fdw.ModifyRequest
-	queued  bool
-	row     []*vector.Vector
+	request  fdw.ModifyRequest
+	queued   bool
+	returner fdw.Returner // not nil if stored rows are read back at the end of their input batch
+	row      []*vector.Vector
 }
 
 func (w *Writer) isForeign() bool { return w.Table.Desc.Source != nil }
@@ -39,8 +42,7 @@ func (t *targets) openForeign(to *target, event desc.Fires) (*foreignWriter, err
 		return nil, err
 	}
 	r := fdw.ModifyRequest{Table: table, User: change.Table.User, Command: command, DoNothing: change.Conflict != nil}
-	r.Returning = len(change.Returning) > 0 || to.fires.has(desc.ForRow|event) ||
-		slices.ContainsFunc(change.Checks, func(c logical.CheckExpr) bool { return c.View != nil })
+	r.Returning = len(change.Returning) > 0 || to.fires.has(desc.ForRow|event) || slices.ContainsFunc(change.Checks, isViewCheck)
 	all := event == desc.OnInsert || to.fires.has(desc.ForRow|desc.Before|event)
 	for k, c := range table.Columns {
 		assigned := func(n int16) bool { return to.member.Number(n) == c.Number }
@@ -49,8 +51,21 @@ func (t *targets) openForeign(to *target, event desc.Fires) (*foreignWriter, err
 		}
 	}
 	m, err := modifier.Modify(t.env.Env.Env, r)
-	return &foreignWriter{Modification: m, request: r}, err
+	w := &foreignWriter{Modification: m, request: r}
+	if r.Returning && event == desc.OnInsert && to == t.named && to.fires == nil && !runsQueries(change) {
+		w.returner, _ = m.(fdw.Returner)
+	}
+	return w, err
 }
+
+// runsQueries reports whether RETURNING or a view's check option could see rows that follow the current one.
+func runsQueries(change *logical.Change) bool {
+	return slices.ContainsFunc(change.Checks, isViewCheck) || slices.ContainsFunc(change.Returning, func(t logical.Target) bool {
+		return expr.HasSubquery(t.Expr) || expr.Calls(t.Expr, func(f *function.Func) bool { return f.OID >= types.FirstUser })
+	})
+}
+
+func isViewCheck(c logical.CheckExpr) bool { return c.View != nil }
 
 // writeForeign writes row i of a foreign table. It returns the row as stored, as constants, if that is needed and there is one; the
 // caller then counts it.
@@ -65,7 +80,7 @@ func (t *targets) writeForeign(to *target, event desc.Fires, id []string, cols [
 		}
 	}
 	w := to.foreign
-	if err := w.Add(id, w.live(cols), i); err != nil {
+	if err := w.Add(id, w.live(cols), i); err != nil || w.returner != nil {
 		return nil, err
 	}
 	if !w.request.Returning {
@@ -118,6 +133,27 @@ func (n *Insert) insertForeign(t *target, cols []*vector.Vector, i int) error {
 		return err
 	}
 	return n.inserted(t, stored, i)
+}
+
+// flushForeign writes the queued rows of an input batch, and computes RETURNING for them.
+func (n *Insert) flushForeign() error {
+	t := n.targets.named
+	if t.foreign == nil || t.foreign.returner == nil {
+		return n.targets.flush()
+	}
+	stored := newRow(t.Table.Types)
+	for {
+		for _, v := range stored {
+			v.Init(v.Type, 1)
+			v.SetNull(0)
+		}
+		if found, err := t.foreign.returner.NextStored(t.foreign.live(stored)); !found || err != nil {
+			return err
+		}
+		if err := n.inserted(t, stored, 0); err != nil {
+			return err
+		}
+	}
 }
 
 // foreignInput describes the foreign rows in the input of an UPDATE or DELETE.

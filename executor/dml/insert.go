@@ -210,7 +210,7 @@ func (n *Insert) batch(b *vector.Batch) error {
 			return err
 		}
 	}
-	return n.targets.flush()
+	return n.flushForeign()
 }
 
 // row inserts row i of the new ones.

@@ -30,12 +30,13 @@ type Remote struct {
 	pending error    // follows the rows already returned
 	batch   *vector.Batch
 	mark    []byte
+	size    int // of the next batch; it starts small, since most queries return few rows
 }
 
 // NewRemote returns the operator of a remote statement.
 func NewRemote(env *op.Env, node *plan.RemoteRows) (*Remote, error) {
 	params, err := op.Compile(node.Params, nil, env)
-	return &Remote{env: env, node: node, params: params, query: node.Query, batch: op.NewBatch(node.Out, 1)}, err
+	return &Remote{env: env, node: node, params: params, query: node.Query, batch: op.NewBatch(node.Out, 1), size: firstRows}, err
 }
 
 // Open evaluates the parameters.
@@ -90,13 +91,16 @@ func (r *Remote) Next(budget int) (*vector.Batch, error) {
 		return nil, r.pending
 	}
 	b, fields := r.batch, len(r.query.Fields)
-	budget, b.Sel = min(budget, vector.Size, 1+batchValues/(1+len(b.Cols))), nil
+	budget, b.Sel = min(budget, r.size, 1+batchValues/(1+len(b.Cols))), nil
 	for i, c := range b.Cols {
 		c.Init(r.node.Out[i].T, budget)
 	}
 	if b.N, r.pending = r.rows.Next(b.Cols[:fields], budget); b.N == 0 {
 		r.Close()
 		return nil, r.pending
+	}
+	if b.N == r.size {
+		r.size = vector.Size
 	}
 	for i := 0; r.node.Marked != 0 && i < b.N; i++ {
 		r.mark = table.AppendForeignMark(r.mark[:0], r.node.Marked, b.Cols[:r.node.MarkFields], i)

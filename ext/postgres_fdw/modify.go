@@ -13,6 +13,7 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/remote"
 	"datapunk/ext/remote/pgclient"
+	"datapunk/internal/room"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -104,10 +105,10 @@ type modification struct {
 	conn      *connection
 	style     *format.Context
 	batchSize int
-	key       []string    // the further columns of the row ID
-	fields    []fdw.Field // of RETURNING
-	single    string      // the statement for one row
-	returned  pgclient.Buffer
+	key       []string          // the further columns of the row ID
+	fields    []fdw.Field       // of RETURNING
+	single    string            // the statement for one row
+	returned  []pgclient.Buffer // one for each stored row that is not converted yet
 
 	params   [][]byte // of the queued rows, within data
 	data     []byte
@@ -121,7 +122,7 @@ func (wrapper) Modify(env *function.Env, r fdw.ModifyRequest) (fdw.Modification,
 		return nil, err
 	}
 	m := &modification{ModifyRequest: r, env: env, conn: c, style: inputStyle(env), batchSize: 1, data: []byte{}}
-	if r.Command == fdw.Insert && len(r.Columns) > 0 {
+	if r.Command == fdw.Insert && len(r.Columns) > 0 && !r.Returning {
 		m.batchSize = max(min(int(remote.Number(remote.Inherited(r.Table), "batch_size", 1)), math.MaxUint16/len(r.Columns)), 1)
 	}
 	for k := 0; r.Returning && k < len(r.Table.Columns); k++ {
@@ -210,10 +211,19 @@ func (m *modification) Add(id []string, row []*vector.Vector, i int) error {
 
 func (m *modification) Flush(stored []*vector.Vector) (affected int64, err error) {
 	if err = m.send(); err == nil && m.Returning {
-		_, err = m.returned.Convert(m.style, m.fields, stored, 1)
+		_, err = m.NextStored(stored)
 	}
 	affected, m.affected = m.affected, 0
 	return affected, err
+}
+
+func (m *modification) NextStored(stored []*vector.Vector) (bool, error) {
+	if err := m.send(); err != nil || len(m.returned) == 0 {
+		return false, err
+	}
+	_, err := m.returned[0].Convert(m.style, m.fields, stored, 1)
+	m.returned = m.returned[1:]
+	return true, err
 }
 
 // send runs the full batches, and then one with the rest.
@@ -245,11 +255,15 @@ func (m *modification) send() error {
 }
 
 func (m *modification) run(batch *pgconn.Batch) (err error) {
+	var held room.Growing
 	results := m.conn.ExecBatch(m.conn.Quiet, batch)
 	for err == nil && results.NextResult() {
-		err = m.returned.Read(results.ResultReader(), 0)
+		var row pgclient.Buffer
+		err = row.Read(results.ResultReader(), 0)
 		tag, _ := results.ResultReader().Close()
-		m.affected += tag.RowsAffected()
+		if m.affected += tag.RowsAffected(); m.Returning && tag.RowsAffected() > 0 {
+			m.returned, err = append(m.returned, row), cmp.Or(err, held.Add(2*row.Bytes))
+		}
 	}
 	return cmp.Or(results.Close(), err)
 }

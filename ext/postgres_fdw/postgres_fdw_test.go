@@ -137,3 +137,33 @@ func TestOptionsWithoutEffect(t *testing.T) {
 		t.Errorf("warnings: %s", got)
 	}
 }
+
+func TestInsertReturning(t *testing.T) {
+	withRemotes(t, func(_ *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE t (gone int, id int PRIMARY KEY, s text); INSERT INTO t (id) VALUES (2), (2049)")
+		n.Run(importAll + "ALTER FOREIGN TABLE t DROP gone, OPTIONS (batch_size '70')")
+		n.Want(`WITH w AS (INSERT INTO t SELECT i, CASE WHEN i % 2 = 0 THEN repeat(i::text, 300) END FROM generate_series(1, 3000) i
+			ON CONFLICT DO NOTHING RETURNING *) SELECT count(*), count(s), bool_and(s = repeat(id::text, 300)) FROM w`, "2998|1499|t")
+		n.Fails("INSERT INTO t VALUES (-1), (1), (-2) RETURNING id", "23505")
+		n.Want("INSERT INTO t VALUES (-1, 'a'), (-2, NULL) RETURNING tableoid::regclass, *", "t|-1|a", "t|-2|NULL")
+		n.Want("INSERT INTO t VALUES (-3), (-4) RETURNING (SELECT count(*) FROM t u WHERE u.id < t.id)", "0", "0")
+	})
+}
+
+// Queries that differ in their literals share a plan, which follows the definitions.
+func TestRepeatedLookups(t *testing.T) {
+	withRemotes(t, func(_ *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE t AS SELECT i, i || '''' AS s FROM generate_series(1, 5) i; CREATE TABLE u (LIKE t)")
+		n.Run(importAll)
+		lookup := func(i string) string { return "SELECT i FROM t WHERE i = " + i + " AND s = '" + i + "'''" }
+		for _, i := range strings.Fields("1 2 3 4 5") {
+			n.Want(lookup(i), i)
+		}
+		n.Run("ALTER FOREIGN TABLE t OPTIONS (SET table_name 'u')")
+		n.Want(lookup("1"))
+		n.Run("ALTER SERVER s OPTIONS (SET dbname 'missing')")
+		n.Fails(lookup("2"), "could not connect")
+		n.Run("DROP USER MAPPING FOR postgres SERVER s")
+		n.Fails(lookup("3"), "user mapping not found")
+	})
+}

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
+	"datapunk/sql/fdw"
 	"datapunk/sql/function"
 	"datapunk/sql/logical"
 )
@@ -47,7 +48,17 @@ func ParamIndependent(p *plan.Plan) bool {
 		}
 		return true
 	}
-	return same(p.Root)
+	return same(p.Root) || p.Command == logical.Select && plannedRemotely(p.Root)
+}
+
+// plannedRemotely reports whether a PostgreSQL server runs a whole query on one table. It receives the parameters as literals.
+func plannedRemotely(n plan.Node) bool {
+	if project, ok := n.(*plan.Project); ok {
+		n = project.Input
+	}
+	scan, ok := n.(*plan.ForeignScan)
+	return ok && scan.Remote != nil && scan.Of == nil && len(scan.Kept) == 0 && len(scan.Remote.Scans) == 1 &&
+		scan.Remote.Rows.Dialect == fdw.PostgreSQL && len(scan.Remote.Rows.Counts) == 0
 }
 
 // Equivalent reports whether two plans of one statement use the same operators and access paths.

@@ -36,7 +36,7 @@ type ModifyRequest struct {
 	Columns []int
 	// DoNothing is ON CONFLICT DO NOTHING.
 	DoNothing bool
-	// Returning asks for each row as it was stored or deleted. Flush then follows every Add.
+	// Returning asks for each row as it was stored or deleted. Flush then follows every Add, unless Returner is used.
 	Returning bool
 }
 
@@ -47,6 +47,13 @@ type Modification interface {
 	// Flush writes the queued rows and returns how many were affected. With Returning, stored holds the added row at index 0, and
 	// Flush replaces its values.
 	Flush(stored []*vector.Vector) (int64, error)
+}
+
+// Returner is an optional interface of a Modification, which saves the round trip for each row of INSERT ... RETURNING.
+type Returner interface {
+	// NextStored replaces Flush after any number of calls of Add. It writes the queued rows, puts the next one that was stored at
+	// index 0 of stored, and reports whether there was one.
+	NextStored(stored []*vector.Vector) (bool, error)
 }
 
 // DirectModifier is an optional interface of a SQLSource with the dialect PostgreSQL.
