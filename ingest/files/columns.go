@@ -154,3 +154,6 @@ func (t *table) storedColumns() []format.Column {
 	}
 	return columns
 }
+
+// StoredColumns returns how many columns of a table from Open are read from its files. Inferred columns from their paths follow these.
+func StoredColumns(t format.Table) int { return len(t.Columns()) - len(t.(*table).fromPath) }

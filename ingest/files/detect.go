@@ -2,8 +2,10 @@ package files
 
 import (
 	"bytes"
+	"encoding/json"
 	"io"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -18,6 +20,8 @@ var signatures = []struct{ magic, format string }{{"PAR1\x15", "parquet"}, {"ARR
 var extensions = map[string]string{"csv": "csv", "tsv": "csv", "tab": "csv", "psv": "csv", "json": "json", "jsonl": "json", "ndjson": "json",
 	"parquet": "parquet", "pq": "parquet", "arrow": "arrow", "arrows": "arrow", "feather": "arrow", "ipc": "arrow",
 	"avro": "avro", "xlsx": "xlsx"}
+
+var markup = regexp.MustCompile(`(?i)^[\s\x{feff}]*<(!doctype html|html[\s>]|\?xml\s)`)
 
 // Detect returns the name of a file's format, for which there is a function read_NAME. It goes by the file's signature, then by its
 // extension, then by its first lines.
@@ -44,6 +48,10 @@ func detect(f *format.File) (string, error) {
 		if bytes.HasPrefix(head, []byte(s.magic)) {
 			return s.format, nil
 		}
+	}
+	if markup.Match(head) {
+		return "", f.Errorf(pgerr.BadCopyFileFormat, "it is an HTML or XML document, not a table").
+			WithHint("A download may have returned a web page instead of the file. To read it anyway, specify the format.")
 	}
 	if named := ByExtension(f.Name); named != "" {
 		return named, nil
@@ -86,12 +94,22 @@ func CopyToOptions(name string) (format.Options, error) {
 	return o, nil
 }
 
-// looksLikeJSON reports whether a text starts with an object or an array of them, or most of its lines do.
+// looksLikeJSON reports whether a text starts with an object or an array, or most of its lines are objects.
 func looksLikeJSON(head []byte) bool {
 	head = bytes.TrimLeft(bytes.ReplaceAll(head, []byte{0}, nil), "\ufeff\xff\xfe") // also in UTF-16
 	start := bytes.Join(bytes.Fields(head), nil)
 	return slices.ContainsFunc([]string{`{"`, "{}", "[{", "[]"}, func(s string) bool { return bytes.HasPrefix(start, []byte(s)) }) ||
+		bytes.HasPrefix(start, []byte("[")) && isJSONPrefix(head) ||
 		2*bytes.Count(head, []byte("\n{\"")) > bytes.Count(bytes.TrimSpace(head), []byte("\n"))
+}
+
+// isJSONPrefix reports whether a text is a series of JSON values, of which the last may be incomplete.
+func isJSONPrefix(text []byte) bool {
+	for d := json.NewDecoder(bytes.NewReader(text)); ; {
+		if err := d.Decode(new(json.RawMessage)); err != nil {
+			return err == io.EOF || err == io.ErrUnexpectedEOF
+		}
+	}
 }
 
 // detected is the format "auto", which detects that of each file.

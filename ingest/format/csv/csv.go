@@ -20,7 +20,7 @@ type Format struct{}
 // Options are those of DuckDB and of COPY that make sense here.
 func (Format) Options() []string {
 	return []string{"all_varchar", "comment", "decimal_separator", "delim", "delimiter", "encoding", "escape", "header", "null",
-		"null_padding", "nullstr", "quote", "sample_size", "sep", "skip"}
+		"null_padding", "nullstr", "quote", "sample_size", "sep", "skip", backslashOption}
 }
 
 // column is a column, and where its values stand.
@@ -88,6 +88,9 @@ func (t *table) options(o format.Options) (skip int, header *bool, err error) {
 		t.padded, err = o.Bool("null_padding", false)
 	}
 	if err == nil {
+		t.backslashes, err = o.Bool(backslashOption, false)
+	}
+	if err == nil {
 		skip, err = o.Int("skip", 0, 0)
 	}
 	if _, given := o["header"]; given && err == nil {
@@ -134,6 +137,9 @@ func (t *table) Dialect() format.Options {
 		return o
 	}
 	o["encoding"] = t.lines.Encoding()
+	if t.backslashes {
+		o[backslashOption] = "true"
+	}
 	for name, c := range map[string]byte{"delimiter": t.delim, "quote": t.quote, "escape": t.escape} {
 		if c != 0 {
 			o[name] = string(rune(c))

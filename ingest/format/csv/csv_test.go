@@ -150,20 +150,14 @@ func word(r *rand.Rand, delim string) string {
 // FuzzRead: whatever a file has, reading it ends, and gives the same in blocks of any size.
 func FuzzRead(f *testing.F) {
 	for _, text := range []string{"id,name\n1,Ann\n2,\"B\"\"ob\"\n", "a;b\r\n1;\"x\r\ny\"\r\n", "\xff\xfea\x00\n\x00", "sep=;\na;b\n1;2\n", "a\rb\r", "a,b\n1,2\n3\n", "\"a\n",
-		"T,\n\na, b\n1, \"x\\\"y\"\n", packed("a\tb\n\"x\" y\t2024-01-31\n")} {
+		"a,b\n1,x\\,\"y\\\nz\n2,\\\\\n", "T,\n\na, b\n1, \"x\\\"y\"\n", packed("a\tb\n\"x\" y\t2024-01-31\n")} {
 		f.Add([]byte(text), uint8(3))
 	}
 	f.Fuzz(func(t *testing.T, text []byte, size uint8) {
 		formattest.CapMemory(t)
-		whole := formattest.Text(Format{}, text, formattest.Request())
-		opened, err := Format{}.Open(formattest.File(text), formattest.Request())
-		if err != nil {
-			return
-		}
-		opened.(*table).lines.BlockSize = int64(size) + 1
-		if got := formattest.All(opened); got != whole && !(strings.Contains(whole, "\nERROR") && strings.Contains(got, "\nERROR")) {
-			t.Fatalf("blocks of %d:\n%q\nall at once:\n%q", int(size)+1, got, whole)
-		}
+		resize := func(opened format.Table) { opened.(*table).lines.BlockSize = int64(size) + 1 }
+		formattest.CompareBlocks(t, Format{}, text, resize)
+		formattest.CompareBlocks(t, Format{}, text, resize, backslashOption, "true")
 	})
 }
 
@@ -217,6 +211,9 @@ func TestInference(t *testing.T) {
 		{"a,b\n1,\"x \\\"y\\\", C:\\d\"\n", "a:bigint b:text\n1|x \"y\", C:\\d"},
 		{"a,b\n1,\"x \\\"y\\\" z\"\n", "a:bigint b:text\n" + stray, "escape", `"`},
 		{"a,b\n1,\"C:\\\"\n2,\"D:\\\"\n", "a:bigint b:text\n1|C:\\\n2|D:\\"},
+		{"a,b\\,c\n1,x\\,\"y\\\nz\n2,\\\\\n3,\\,\n", "a:bigint b,c:text\n1|x,\"y\nz\n2|\\\n3|,"},
+		{"a,b\nC:\\,1\nD:\\,2\n", "a:text b:bigint\nC:\\|1\nD:\\|2"},
+		{"a,b\n1,\\N\n2,\\\\N\n", "a:bigint b:text\n1|NULL\n2|\\N", backslashOption, "true", "null", `\N`},
 		{"gr\xf6\xdfe,b\n1,2\n", "ERROR: line 1 of file \"t\": the text is not UTF-8: 0xf6"},
 		{"PK\x03\x04abc", "ERROR: file \"t\": zip: not a valid zip file"},
 		{strings.Repeat(",", format.MaxColumns), "ERROR: file \"t\": it has more than 100000 columns"},

@@ -17,6 +17,8 @@ type dialect struct {
 	spaced  bool // a space after a delimiter belongs to it
 	// tolerant ends a record that has a stray quote at the end of that line.
 	tolerant bool
+	// backslashes escape delimiters and line ends in unquoted values.
+	backslashes bool
 }
 
 // ones has 1 in each byte, tops the highest bit.
@@ -78,6 +80,9 @@ const (
 func (d *dialect) value(b []byte, i int) (text []byte, q quoting, at int) {
 	if d.quote == 0 || b[i] != d.quote {
 		at = d.stop(b[:cap(b)], i)
+		for d.backslashes && at+1 < len(b) && d.isEscaped(b, i, at) {
+			at = d.stop(b[:cap(b)], at+1)
+		}
 		return b[i:at], bare, at
 	}
 	end, doubled := d.close(b, i+1)
@@ -98,16 +103,7 @@ func (d *dialect) value(b []byte, i int) (text []byte, q quoting, at int) {
 }
 
 // unescape removes escapes in place. As in COPY, the escape character is ordinary unless a quote or another one follows.
-func (d *dialect) unescape(text []byte) []byte {
-	out := text[:0]
-	for i := 0; i < len(text); i++ {
-		if text[i] == d.escape && i+1 < len(text) && (text[i+1] == d.quote || text[i+1] == d.escape) {
-			i++
-		}
-		out = append(out, text[i])
-	}
-	return out
-}
+func (d *dialect) unescape(text []byte) []byte { return removeEscapes(text, d.escape, d.quote) }
 
 // cut is lines.Cut. If a quote is not closed, it says where that is.
 func (d *dialect) cut(b []byte, from, limit int) (int, bool) {
@@ -131,6 +127,10 @@ func (d *dialect) cut(b []byte, from, limit int) (int, bool) {
 		if d.quote != 0 {
 			q = bytes.IndexByte(b[i:end], d.quote)
 		}
+		if q < 0 && d.isEscaped(b, from, end) {
+			i, limit, end = end, end+2, -1
+			continue
+		}
 		if q < 0 {
 			return end + 1, true
 		}
@@ -140,7 +140,7 @@ func (d *dialect) cut(b []byte, from, limit int) (int, bool) {
 				continue
 			}
 		}
-		if q != from && b[q-1] != d.delim && b[q-1] != d.end && !(d.spaced && q-2 >= from && b[q-1] == ' ' && b[q-2] == d.delim) {
+		if q != from && !d.startsValue(b, from, q) {
 			i = q + 1
 			continue
 		}
@@ -163,4 +163,12 @@ func (d *dialect) strayEnd(b []byte, i, strict int) int {
 		return strict
 	}
 	return i + bytes.IndexByte(b[i:], d.end)
+}
+
+// startsValue reports whether b[at] follows a delimiter or a line end, in a text that begins before it at from.
+func (d *dialect) startsValue(b []byte, from, at int) bool {
+	if d.spaced && at-2 >= from && b[at-1] == ' ' && b[at-2] == d.delim {
+		at--
+	}
+	return (b[at-1] == d.delim || b[at-1] == d.end) && !(d.backslashes && d.isEscaped(b, from, at-1))
 }

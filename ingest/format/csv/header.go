@@ -147,6 +147,8 @@ func (d *dialect) names(header []sampled, width int) []string {
 	for i, v := range header {
 		if v.quoting == escaped {
 			v.text = d.unescape(bytes.Clone(v.text))
+		} else if v.quoting == bare && d.backslashes {
+			v.text = d.removeBackslashes(bytes.Clone(v.text))
 		}
 		names[i] = string(bytes.TrimSpace(v.text))
 	}

@@ -17,6 +17,7 @@ import (
 const (
 	EmptyLine      = "the line has no values, and is read as a row"
 	RepeatedHeader = "the line repeats the header, and is read as a row"
+	GuessedHeader  = "the line is read as the header, but could be a row of text"
 )
 
 const filterHint = "If it is not data, remove it from the file or exclude it with WHERE."
@@ -103,6 +104,7 @@ func (o *opener) inspectDialect(r record, at int64) {
 	if o.generated {
 		return
 	}
+	o.inspectBackslashes(r, at)
 	if v := r.values[0]; v.quoting == bare && len(r.values) == o.width && bytes.HasPrefix(v.text, []byte("# ")) {
 		o.notice(at, "the line looks like a comment, and is read as a row", commentHint)
 	}
@@ -111,4 +113,30 @@ func (o *opener) inspectDialect(r record, at int64) {
 			o.notice(at, "a value is in single quotes, which are read as part of it", "To remove them, set the option quote.")
 		}
 	}
+}
+
+// inspectHeader reports a first line that could be either the header or a row.
+func (o *opener) inspectHeader(found evidence) {
+	if o.request.Notice == nil {
+		return
+	}
+	first := o.head[0].values
+	unlikeName := func(v sampled) bool { return len(v.text) > 0 && !columnName.Match(v.text) }
+	switch {
+	case found == likelyHeader && (len(o.head) == 1 || slices.ContainsFunc(first, unlikeName)):
+		o.notice(o.top, GuessedHeader, "Use header => false if it is a row, or header => true to confirm.")
+	case found == noHeader && len(o.head) > 1 && countYears(first) > countYears(o.head[1].values):
+		o.notice(o.top, "the line is read as a row, but could be a header with years", "Use header => true if it has the column names.")
+	}
+}
+
+var year = regexp.MustCompile(`^(19|20)\d\d$`)
+
+func countYears(values []sampled) (n int) {
+	for _, v := range values {
+		if year.Match(v.text) {
+			n++
+		}
+	}
+	return n
 }

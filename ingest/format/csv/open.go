@@ -102,6 +102,9 @@ func (o *opener) readSample(size, skip int) (err error) {
 	} else if !given {
 		o.sniffEscape(o.sample, o.all)
 	}
+	if o.request.Options[backslashOption] == "" && !o.padded && !o.generated {
+		o.sniffBackslashes(o.sample, o.all)
+	}
 	o.tolerant, o.lines.Tolerant = o.tracer != nil, o.tracer != nil
 	o.head = o.dialect.head(o.sample, headRows)
 	return nil
@@ -140,7 +143,12 @@ func (o *opener) findHeader(declared *bool) error {
 	if o.width, _ = usual(o.head); max(o.width, len(first.values)) > format.MaxColumns {
 		return o.file.TooWide()
 	}
-	if declared == nil && o.headerEvidence(o.head) == noHeader || declared != nil && !*declared {
+	if declared == nil {
+		found := o.headerEvidence(o.head)
+		o.inspectHeader(found)
+		declared = new(found != noHeader)
+	}
+	if !*declared {
 		o.advance(first.at)
 		return nil
 	}

@@ -16,7 +16,7 @@ func (r *rows) Origins() func(int) format.Origin { return r.t.tracer.Origins() }
 
 // traceBlock gives the block to the tracer. Values are unescaped in place, so the reader may need a copy.
 func (r *rows) traceBlock() {
-	if r.t.tracer.Block(r.block, r.start); bytes.IndexByte(r.block, r.t.escape) >= 0 {
+	if r.t.tracer.Block(r.block, r.start); r.t.backslashes || bytes.IndexByte(r.block, r.t.escape) >= 0 {
 		r.block = append(make([]byte, 0, len(r.block)+lines.Room), r.block...)
 	}
 }

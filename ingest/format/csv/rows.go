@@ -118,7 +118,9 @@ func (r *rows) record(out []*vector.Vector, i int) (bool, error) {
 		}
 		value, q, next := t.value(b, at)
 		if q == stray {
-			r.at = next + 1
+			if r.at = next + 1; value == nil {
+				return false, t.lines.Errorf(r.start+int64(at), pgerr.BadCopyFileFormat, "a value starts with a quote that is not closed")
+			}
 			return false, t.strayQuote(r.start + int64(at))
 		}
 		if t.end == '\r' && q == bare && bytes.IndexByte(value, '\n') >= 0 {
@@ -160,10 +162,13 @@ func (r *rows) field(value []byte, q quoting, at int) field {
 	if q == escaped {
 		value = r.t.unescape(value)
 	}
+	null := r.t.null(value, q != bare)
 	if q != bare {
 		at++
+	} else if r.t.backslashes {
+		value = r.t.removeBackslashes(value)
 	}
-	return field{from: int32(at), to: int32(at + len(value)), null: r.t.null(value, q != bare)}
+	return field{from: int32(at), to: int32(at + len(value)), null: null}
 }
 
 func (t *table) strayQuote(at int64) error {
@@ -211,6 +216,9 @@ func (r *rows) ragged(start, n int) error {
 	}
 	if n < len(r.into) {
 		return e.WithHint("With null_padding => true the columns that a line lacks are null.")
+	}
+	if !r.t.backslashes && bytes.Contains(r.block[start:r.at], []byte{'\\', r.t.delim}) {
+		return e.WithHint(backslashHint)
 	}
 	return e.WithHint("The delimiter may be another one than delim => '%c', or a value that has it needs quotes. "+
 		"Lines above the header are left out by skip.", r.t.delim)

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"io"
 	"strings"
+	"testing"
 
 	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
@@ -95,4 +96,17 @@ func readPart(t format.Table, part int, places []int, b *vector.Batch, out *stri
 		}
 	}
 	return nil
+}
+
+// CompareBlocks checks that a text file reads the same after resize has changed the size of its blocks.
+func CompareBlocks(t *testing.T, f format.Format, text []byte, resize func(format.Table), options ...string) {
+	opened, err := f.Open(File(text), Request(options...))
+	if err != nil {
+		return
+	}
+	resize(opened)
+	got, whole := All(opened), Text(f, text, Request(options...))
+	if got != whole && !(strings.Contains(whole, "\nERROR") && strings.Contains(got, "\nERROR")) {
+		t.Fatalf("in blocks:\n%q\nall at once:\n%q", got, whole)
+	}
 }

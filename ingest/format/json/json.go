@@ -78,10 +78,8 @@ func (Format) Open(f *format.File, r *format.Request) (format.Table, error) {
 		sample = append(sample, '\n')
 	}
 	start := skipSpace(sample, 0)
-	if start < len(sample) && sample[start] == '[' {
-		if next := skipSpace(sample, start+1); next < len(sample) && (sample[next] == '{' || sample[next] == ']') {
-			t.array, start = true, next
-		}
+	if t.array = isRecordArray(f.Name, sample[start:], all); t.array {
+		start = skipSpace(sample, start+1)
 	}
 	if t.tracer = t.lines.Trace(r); t.tracer != nil {
 		t.sniffLines(sample[start:])

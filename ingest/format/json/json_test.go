@@ -106,20 +106,13 @@ func word(r *rand.Rand) string {
 
 // FuzzRead: whatever a file has, reading it ends, and gives the same in blocks of any size.
 func FuzzRead(f *testing.F) {
-	for _, text := range []string{`{"id":1,"name":"Ann"}` + "\n" + `{"id":2}`, `[{"a":[1,{"b":null}]},{"a":"\u00e4\\"}]`, "1\n2\n", "[", `{"a":`, `[{"a":1}`, `{"a":1]`} {
+	for _, text := range []string{`{"id":1,"name":"Ann"}` + "\n" + `{"id":2}`, `[{"a":[1,{"b":null}]},{"a":"\u00e4\\"}]`, "1\n2\n", "[", `[123456,"a]",[7]]`, `{"a":`, `[{"a":1}`, `{"a":1]`} {
 		f.Add([]byte(text), uint8(3))
 	}
 	f.Fuzz(func(t *testing.T, text []byte, size uint8) {
 		formattest.CapMemory(t)
-		whole := formattest.Text(Format{}, text, formattest.Request())
-		opened, err := Format{}.Open(formattest.File(text), formattest.Request())
-		if err != nil {
-			return
-		}
-		opened.(*table).lines.BlockSize = int64(size) + 1
-		if got := formattest.All(opened); got != whole && !(strings.Contains(whole, "\nERROR") && strings.Contains(got, "\nERROR")) {
-			t.Fatalf("blocks of %d:\n%q\nall at once:\n%q", int(size)+1, got, whole)
-		}
+		resize := func(opened format.Table) { opened.(*table).lines.BlockSize = int64(size) + 1 }
+		formattest.CompareBlocks(t, Format{}, text, resize)
 	})
 }
 
@@ -148,6 +141,10 @@ func TestExtremeRecords(t *testing.T) {
 		`{"a":1,` + strings.Repeat(" ", 5<<20) + `"b":2}` + "\n" + `{"c":3}`: "a:bigint b:bigint c:bigint\n1|2|NULL\nNULL|NULL|3",
 		`{"a":` + strings.Repeat("[", 1e6) + strings.Repeat("]", 1e6) + `}`:  "a:jsonb\nERROR: line 1 of file \"t\": column \"a\": stack depth limit exceeded",
 		`{"":1,"` + strings.Repeat("ä", 40) + `":2}`:                         "column0:bigint " + strings.Repeat("ä", 31) + ":bigint\n1|2",
+		"[1, null,\n3]": "json:bigint\n1\nNULL\n3",
+		"[[1],[2]]":     "json:jsonb\n[1]\n[2]",
+		"[1]\n[2]":      "json:jsonb\n[1]\n[2]",
+		"[1," + strings.Repeat(" ", 5<<20) + "2]": "json:bigint\n1\n2",
 		`{"a\u0000":1}`:       "ERROR: line 1 of file \"t\": there is a zero byte in the text",
 		`{"a":NaN} {"a":1.5}`: "a:double precision\nNaN\n1.5",
 	} {

@@ -14,7 +14,7 @@ import (
 // sniffLines decides for a sample that may have broken records whether each record has one line, and whether they are objects.
 func (t *table) sniffLines(sample []byte) {
 	const enough = 100 // lines
-	t.byLine, t.objects = !t.array, t.array
+	t.byLine, t.objects = !t.array, t.array && t.hasObject(sample)
 	for i, n := 0, 0; t.byLine && i < len(sample) && n < enough; n++ {
 		stop := lineEnd(sample, i)
 		t.objects = t.objects || sample[i] == '{'
