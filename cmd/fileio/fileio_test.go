@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -56,6 +57,18 @@ func TestImport(t *testing.T) {
 		{"d date", "d\n01/02/2024 10:00 CET\n", "--date-order dmy", "loaded", "2024-02-01"},
 		{"d date", "d\n01/02/2024\n", "", "ambiguous", ""},
 		{"a text, b text", "x,y\n", "--header false", "loaded", "x|y"},
+		{"", "hello world\n", "", "--header false if it is a row", ""},
+		{"", "city,2023\nUlm,1\n", "", "a header with years", "city|2023\nUlm|1"},
+		{"", "1,x\\,y\n", "", "--backslash-escapes true", `1|x\|y`},
+		{"", "1,x\\,y\n", "--backslash-escapes true", "loaded", "1|x,y"},
+		{"", "a,b\n1,\"x\n2,y\n", "", "stdin:2: a value starts with a quote that is not closed", "2|y"},
+		{"", "[1, 2]", "", `("json" bigint)`, "1\n2"},
+		{"", `[null, {"a": 1}]`, "", "not a JSON object", "1"},
+		{"", "<!DOCTYPE html>\n<p>Sign in\n", "", "HTML", ""},
+		{"", "My title\na,b\n1,2\n", "", "skipped 1 line above", "1|2"},
+		{"", "a,b\n1,2\n,\na,b\n", "--filename file", "repeating the header", "1|2|stdin"},
+		{"a int, b int, file text", "1,2\n", "--filename file", "loaded", "1|2|stdin"},
+		{"a int", "a\n10.0\n2.5\n", "", "rejected 1 line", "10"},
 		{"a int", "a,b\n1,2\n", "", `no column "b"`, ""},
 		{"a int", "a\n1\nx\n", "--max-errors 0", "Nothing was loaded", ""},
 		{"a int[], j jsonb, s text", `[{"a":[1,2],"j":"x","s":"2024-01-01T10:00:00"}]`, "", "loaded", `{1,2}|"x"|2024-01-01T10:00:00`},
@@ -83,4 +96,42 @@ func TestExport(t *testing.T) {
 			t.Errorf("%s: %q and %d files after\n%s", suffix, got, len(left), said)
 		}
 	}
+}
+
+// checkFolder exports files below a folder, and imports it without its hidden files.
+func checkFolder(t *testing.T, n *nodetest.Node, folder string, flags ...string) {
+	said := ""
+	for _, name := range []string{"_k=1/a b.csv.gz", "_k=2/b.csv", "_k=2/.b.csv", "_temporary/_k=2/b.csv", "_k=2/.checkpoints/b.csv"} {
+		if filepath.IsAbs(folder) {
+			nodetest.Must(t, os.MkdirAll(filepath.Dir(folder+name), 0o700))
+		}
+		said += run(t, n, "", append([]string{"export", "SELECT 7 AS i", folder + name}, flags...)...)
+	}
+	said += run(t, n, "", append([]string{"import", folder}, flags...)...)
+	if rows, _ := n.Try("TABLE sales"); rows != "7|1\n7|2" {
+		t.Errorf("rows %q after\n%s", rows, said)
+	}
+}
+
+func TestFolder(t *testing.T) { checkFolder(t, start(t), t.TempDir()+"/.cache/sales/") }
+
+func TestS3Endpoint(t *testing.T) {
+	endpoint, n := "--s3-endpoint=http://"+nodetest.StartS3(t).Address, nodetest.Start(t)
+	n.Run("CREATE ROLE ann LOGIN; GRANT CREATE ON SCHEMA public TO ann")
+	t.Setenv("AWS_ACCESS_KEY_ID", nodetest.S3AccessKey)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", nodetest.S3SecretKey)
+	t.Setenv("AWS_SESSION_TOKEN", "")
+	t.Setenv("AWS_REGION", "")
+	checkFolder(t, n, "s3://bucket/sales/", endpoint)
+	says := func(want string, args ...string) {
+		if said := run(t, n, "", args...); !strings.Contains(said, want) {
+			t.Errorf("%q: %s", args, said)
+		}
+	}
+	const large = "s3://bucket/large.arrow" // of several parts
+	says("wrote 20000 rows", "export", "SELECT repeat('x', 1000) FROM generate_series(1, 20000)", large, endpoint, "--compression=uncompressed")
+	says("loaded 20000 rows", "import", large, endpoint)
+	says("needs --s3-endpoint", "import", large)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "wrong")
+	says("SignatureDoesNotMatch", "import", large, endpoint)
 }

@@ -48,6 +48,7 @@ var readFlags = []optionFlag{
 	{"delimiter", "the `character` between CSV values (default: detected)", false},
 	{"quote", "the `character` around CSV values", false},
 	{"escape", "the `character` before a quote within quotes", false},
+	{"backslash-escapes", "whether a backslash escapes delimiters outside quotes (default: detected)", true},
 	{"comment", "the `character` that begins lines to skip", false},
 	{"null", "the `text` that stands for null", false},
 	{"null-padding", "fill short CSV lines with nulls", true},
@@ -182,8 +183,9 @@ func (x *Import) inspect() (exists bool, err error) {
 	}
 	x.total = x.source.Rows()
 	x.source.Close()
-	x.showNotices()
-	switch exists, err = x.findColumns(); {
+	exists, err = x.findColumns()
+	x.showNotices(exists)
+	switch {
 	case err != nil:
 	case x.tabular():
 		err = x.profileColumns()
@@ -219,10 +221,13 @@ func (x *Import) summarize(exists bool) {
 	}
 }
 
-// showNotices prints those of the reader, except for lines that are skipped.
-func (x *Import) showNotices() {
+// showNotices prints those of the reader, except for lines that are skipped and for a header that an existing table confirms.
+func (x *Import) showNotices(exists bool) {
 	_, notices := files.Findings(x.source)
 	for _, e := range notices {
+		if exists && strings.HasSuffix(e.Message, csv.GuessedHeader) {
+			continue
+		}
 		var line int64
 		if n, _ := fmt.Sscanf(e.Message, "line %d", &line); n == 1 && strings.HasPrefix(e.Hint, "If it is not data") {
 			e.Hint = fmt.Sprintf("If it is not data, drop the rows and import again with --exclude-lines %d.", line)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
@@ -88,6 +89,9 @@ func (x *Import) profileColumns() error {
 	defer scanner.Close()
 	dialect, err := files.Dialect(x.source)
 	x.semicolons, x.hasHeader = dialect["delimiter"] == ";", dialect["header"] == "true"
+	if above, _ := strconv.ParseInt(dialect["skip"], 10, 64); above > 0 && x.options["skip"]+x.options["range"]+x.options["comment"] == "" {
+		x.console.printf("note: skipped %s above the table; --skip overrides that", counted(above, "line"))
+	}
 	rows := int64(0)
 	for err == nil {
 		var b *vector.Batch
@@ -122,11 +126,12 @@ func (x *Import) notData(b *vector.Batch, row int, origin func(int) format.Origi
 	if x.excluded != nil && slices.Contains(x.excluded, origin(row).Line) {
 		return "by --exclude-lines"
 	}
-	if !x.tabular() || len(b.Cols) < 2 || x.keepLines {
+	stored := b.Cols[:files.StoredColumns(x.source)]
+	if !x.tabular() || len(stored) < 2 || x.keepLines {
 		return ""
 	}
 	empty, header := true, x.hasHeader
-	for i, v := range b.Cols {
+	for i, v := range stored {
 		empty = empty && v.Null(row)
 		header = header && !v.Null(row) && v.Type.Category == 'S' && string(bytes.Trim(v.Bytes(row), " \ufeff")) == x.source.Columns()[i].Name
 		if !empty && !header {
@@ -234,7 +239,12 @@ func (c *column) normalize(text []byte) []byte {
 	}
 	if c.spelling != standard {
 		if converted, kinds := c.spelling.convert(text, guess.Of(text, '.')); kinds != 0 {
-			return converted
+			text = converted
+		}
+	}
+	if c.integer { // pandas writes 1.0 in a column that has nulls
+		if whole, fraction, _ := bytes.Cut(text, []byte(".")); string(fraction) == "0" || string(fraction) == "00" {
+			return whole
 		}
 	}
 	return text

@@ -28,7 +28,10 @@ type column struct {
 	profile  *profile // of a text that may be a number, date or Boolean
 	typed    bool     // it is one
 	spelling spelling
+	integer  bool // the type is given, and is an integer
 }
+
+func isInteger(name string) bool { return name == "smallint" || name == "integer" || name == "bigint" }
 
 // identifier reduces a text to lower-case words with underscores between them.
 func identifier(text string) string {
@@ -94,11 +97,11 @@ func (x *Import) newColumns() error {
 		if i < 0 {
 			return fmt.Errorf("--types names column %q, but the columns are %q", name, names)
 		}
-		rows, err := x.query("SELECT typcategory FROM pg_type WHERE oid = $1::text::regtype", sqlType)
+		rows, err := x.query("SELECT typcategory, format_type(oid, NULL) FROM pg_type WHERE oid = $1::text::regtype", sqlType)
 		if len(rows) == 0 {
 			return cmp.Or(err, fmt.Errorf("type %q does not exist", sqlType))
 		}
-		x.columns[i].sqlType, x.columns[i].category = sqlType, rows[0][0]
+		x.columns[i].sqlType, x.columns[i].category, x.columns[i].integer = sqlType, rows[0][0], isInteger(rows[0][1])
 	}
 	return nil
 }
@@ -110,10 +113,10 @@ func (x *Import) matchColumns(attributes [][]string) error {
 		names = append(names, a[0])
 	}
 	found := format.Names(x.source.Columns())
-	places, last := format.Match(names, found), len(found)-1
+	places, last := format.Match(names, found), max(files.StoredColumns(x.source)-1, 0)
 	positional := found[0] == "column0" && found[last] == "column"+strconv.Itoa(last) && len(found) <= len(names)
 	for i, k := range places {
-		if k < 0 && positional {
+		if k < 0 && positional && i <= last {
 			k = i
 		} else if k < 0 {
 			k = slices.IndexFunc(names, func(name string) bool { return identifier(name) == identifier(found[i]) })
@@ -123,7 +126,7 @@ func (x *Import) matchColumns(attributes [][]string) error {
 				WithHint("Add the column, or choose another --table. If the first line is data, use --header false.")
 		}
 		if a := attributes[k]; a[3] == "" {
-			x.columns = append(x.columns, &column{index: i, name: a[0], sqlType: a[1], category: a[2]})
+			x.columns = append(x.columns, &column{index: i, name: a[0], sqlType: a[1], category: a[2], integer: isInteger(a[1])})
 		} else {
 			x.console.printf("note: column %q is generated, so its values in the file are ignored", a[0])
 		}
