@@ -25,6 +25,7 @@ import (
 
 // An expectation is a row trigger whose WHEN clause is the negated condition. It is therefore dumped, follows renamed columns and applies
 // to partitions, and a row that meets it calls no function. The trigger's arguments are the severity and the error table.
+// It fires after the write, so that it sees the stored row. Only quarantine, which has to prevent the write, fires before it.
 
 const triggerFunction types.OID = 15530
 
@@ -57,7 +58,7 @@ func addExpectation(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	arguments := "reject"
+	timing, arguments := "AFTER", "reject"
 	switch severity := strings.ToLower(args.Text(3)); {
 	case severity == "quarantine" || severity == "warn":
 		errors, err := ownersErrorTable(s, snapshot, table, args.Text(4))
@@ -65,14 +66,17 @@ func addExpectation(s ext.Session, args ext.Row) (any, error) {
 			return nil, err
 		}
 		arguments = severity + ", " + ext.QuoteLiteral(errors)
+		if severity == "quarantine" {
+			timing = "BEFORE"
+		}
 	case severity != "" && severity != "reject":
 		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "invalid severity \"%s\"", severity).WithHint("Available values: reject, quarantine, warn.")
 	case args[4] != nil:
 		return nil, pgerr.New(pgerr.InvalidParameterValue, "error_table needs the severity quarantine or warn")
 	}
 	return s.Run(ext.Query{SQL: fmt.Sprintf(
-		"CREATE TRIGGER %s BEFORE INSERT OR UPDATE ON %s FOR EACH ROW WHEN (NOT (%s\n)) EXECUTE FUNCTION pg_datapunk.expectation_failed(%s)",
-		ext.QuoteName(args.Text(1)), ext.QualifiedName(snapshot, table), condition, arguments)})
+		"CREATE TRIGGER %s %s INSERT OR UPDATE ON %s FOR EACH ROW WHEN (NOT (%s\n)) EXECUTE FUNCTION pg_datapunk.expectation_failed(%s)",
+		ext.QuoteName(args.Text(1)), timing, ext.QualifiedName(snapshot, table), condition, arguments)})
 }
 
 // ownersErrorTable creates an error table that the table's owner can write, and returns its qualified name.
@@ -153,8 +157,8 @@ func failed(env *function.Env, f *function.Firing) ([]*vector.Vector, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !f.Before || f.New == nil {
-		return nil, pgerr.New(pgerr.Code("39P01"), "expectation_failed must be fired before INSERT or UPDATE, for each row")
+	if f.New == nil {
+		return nil, pgerr.New(pgerr.Code("39P01"), "expectation_failed must be fired by INSERT or UPDATE, for each row")
 	}
 	table := declaringTable(snapshot, f)
 	e := pgerr.Newf(pgerr.CheckViolation, "new row for relation \"%s\" violates expectation \"%s\"", table.Name, f.Trigger)
@@ -164,7 +168,7 @@ func failed(env *function.Env, f *function.Firing) ([]*vector.Vector, error) {
 	case len(f.Args) == 2 && f.Args[0] == "warn":
 		e.Code, e.Severity, result = pgerr.Warning, "WARNING", f.New
 		s.Notice(e)
-	case len(f.Args) != 2 || f.Event != "INSERT" || load.Recording(s, table.OID): // a load records the row itself, with its line
+	case len(f.Args) != 2 || !f.Before || f.Event != "INSERT" || load.Recording(s, table.OID): // a load records the row itself, with its line
 		return nil, e
 	}
 	row := format.Rejected{Fields: load.FieldsOf(s, f.Columns, f.New, 0), Err: e}

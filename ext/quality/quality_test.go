@@ -31,6 +31,19 @@ func TestExpectations(t *testing.T) {
 	n.Want("SELECT array_agg(id ORDER BY id) FROM t", "{1,2,3,4,5,6}")
 }
 
+func TestExpectationsSeeStoredRows(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run(`CREATE TABLE t (a int PRIMARY KEY, twice int GENERATED ALWAYS AS (2 * a) STORED);
+		CREATE FUNCTION negate() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN new.a = -new.a; RETURN new; END';
+		CREATE TRIGGER z BEFORE INSERT ON t FOR EACH ROW EXECUTE FUNCTION negate();
+		SELECT datapunk.add_expectation('t', 'positive', 'a > 0'), datapunk.add_expectation('t', 'small', 'twice < 10', 'warn')`)
+	n.Fails("INSERT INTO t VALUES (1)", "23514")
+	n.Run("INSERT INTO t VALUES (-7), (-7) ON CONFLICT DO NOTHING")
+	n.Copy("COPY t FROM STDIN (error_table t_errors)", "-8\n2\n-3\n")
+	n.Want("SELECT a FROM t ORDER BY 1", "3", "7", "8")
+	n.Want("SELECT constraint_name, line_no FROM t_errors ORDER BY 1", "positive|2", "small|NULL", "small|NULL")
+}
+
 func TestProfile(t *testing.T) {
 	n := nodetest.Start(t)
 	n.Run(`CREATE TABLE t AS SELECT nullif(i * i % 17, 0) n, '{}'::json "j'%s", date '2024-01-01' + i v FROM generate_series(1, 101) i;
