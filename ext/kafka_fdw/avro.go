@@ -20,7 +20,7 @@ type avroCodec struct{ schema *avro.Schema }
 func compileAvro(schemas []*schema) (c avroCodec, err error) {
 	var cache avro.SchemaCache
 	for _, s := range schemas {
-		if c.schema, err = cache.Parse(s.Schema); err != nil {
+		if c.schema, err = cache.Parse(s.Schema, avro.WithLaxNames(nil)); err != nil {
 			break
 		}
 	}

@@ -1,6 +1,7 @@
 package pgjsonschema
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"net/url"
@@ -86,8 +87,8 @@ func decodeSchema(text string) (any, error) {
 	return value, err
 }
 
-// Compile compiles a schema that may refer to others by name. draft applies if it has no $schema.
-func Compile(text string, others map[string]string, draft *jsonschema.Draft) (*jsonschema.Schema, error) {
+// Compile compiles a schema that may refer to others by name. draft applies if it has no $schema. interrupt ends long pattern matches.
+func Compile(text string, others map[string]string, draft *jsonschema.Draft, interrupt func() error) (*jsonschema.Schema, error) {
 	const location = "schema:///root"
 	document, err := decodeSchema(text)
 	if err != nil {
@@ -95,6 +96,7 @@ func Compile(text string, others map[string]string, draft *jsonschema.Draft) (*j
 	}
 	c := jsonschema.NewCompiler()
 	c.UseLoader(documents(others))
+	c.UseRegexpEngine(func(text string) (jsonschema.Regexp, error) { return compilePattern(text, interrupt) })
 	c.DefaultDraft(draft)
 	if err := c.AddResource(location, document); err != nil {
 		return nil, err
@@ -121,11 +123,12 @@ type validator struct {
 type stopped struct{ error }
 
 func newValidator(text string) (*validator, error) {
-	schema, err := Compile(text, nil, jsonschema.Draft2020)
+	v := &validator{text: text}
+	schema, err := Compile(text, nil, jsonschema.Draft2020, v.poll)
 	if err != nil {
 		return nil, err
 	}
-	v := &validator{text: text, schema: schema}
+	v.schema = schema
 	v.instrument(reflect.ValueOf(schema), map[*jsonschema.Schema]bool{})
 	return v, nil
 }
@@ -162,11 +165,16 @@ func (v *validator) counting(own *jsonschema.Format) *jsonschema.Format {
 		if v.steps--; v.steps < 0 {
 			panic(stopped{pgerr.New(pgerr.StatementTooComplex, "the JSON Schema is too complex for this document")})
 		}
-		if err := v.interrupt(); err != nil {
-			panic(stopped{err})
-		}
-		return own.Validate(value)
+		return cmp.Or(v.poll(), own.Validate(value))
 	}}
+}
+
+// poll unwinds the validation if the statement is cancelled.
+func (v *validator) poll() error {
+	if err := v.interrupt(); err != nil {
+		panic(stopped{err})
+	}
+	return nil
 }
 
 // validate returns how a document violates the schema, or nil.

@@ -44,7 +44,7 @@ func matches(c *function.Call, args []*vector.Vector, i int, out *vector.Vector)
 }
 
 func isValid(_ *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-	_, err := Compile(args[0].String(i), nil, jsonschema.Draft2020)
+	_, err := Compile(args[0].String(i), nil, jsonschema.Draft2020, nil)
 	if vector.Of[bool](out)[i] = err == nil; pgerr.Is(err, pgerr.InvalidParameterValue) {
 		return nil
 	}

@@ -25,6 +25,15 @@ func TestFunctions(t *testing.T) {
 	nodetest.Must(t, os.WriteFile(file, []byte("{}"), 0o600))
 	n.Want(`SELECT jsonschema_is_valid('{}'), jsonschema_is_valid('{"type": "obj"}'), jsonschema_is_valid('{"$ref": "file://`+file+`"}')`, "t|f|f")
 
+	for _, c := range [][3]string{ // a pattern, a match, a mismatch
+		{`^[\u00e0-\u00ff]\u{1F600}\\u0041$`, `ä😀\u0041`, "ä😀A"},
+		{`^(?=.*\d)(?!\s)[\w.]{3}$`, "a.1", "a.b"},
+		{`(?<!-)\b\x41B.$`, "x ABC", "x AB\n"},
+	} {
+		n.Want(fmt.Sprintf("SELECT json_matches_schema(json_build_object('pattern', '%s'), to_json(s)) FROM unnest(ARRAY['%s', '%s']) s",
+			c[0], c[1], c[2]), "t", "f")
+	}
+
 	doubling := `"d40": {}`
 	for i := range 40 {
 		doubling += fmt.Sprintf(`, "d%d": {"allOf": [{"$ref": "#/$defs/d%[2]d"}, {"$ref": "#/$defs/d%[2]d"}]}`, i, i+1)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/twmb/avro"
@@ -18,12 +19,22 @@ type avroSchema struct {
 func parseAvro(_ context.Context, text string, references []document) (schema, error) {
 	var names avro.SchemaCache
 	for _, d := range references {
-		if _, err := names.Parse(d.text); err != nil {
+		if _, err := names.Parse(d.text, avro.WithLaxNames(checkAvroName)); err != nil {
 			return nil, err
 		}
 	}
-	parsed, err := names.Parse(text)
+	parsed, err := names.Parse(text, avro.WithLaxNames(checkAvroName))
 	return avroSchema{jsonText(text), parsed}, err
+}
+
+var avroName = regexp.MustCompile(`^[\pL_][\pL\p{Nd}_-]*$`)
+
+// checkAvroName goes beyond the specification, since Java producers use all letters, and namespaces with hyphens.
+func checkAvroName(name string) error {
+	if !avroName.MatchString(name) {
+		return fmt.Errorf("invalid name %q", name)
+	}
+	return nil
 }
 
 // avroRules maps words of the library's explanations to the rules of Avro's Java implementation.

@@ -2,6 +2,8 @@ package registry
 
 import (
 	"errors"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -42,7 +44,7 @@ func TestStockClient(t *testing.T) {
 	refused(schemaNotFound, "")(c.SchemaByID(ctx, 1))
 	create(c, "s", record(""), 1, 1)
 	create(reader, "s", record(" "), 1, 1)
-	refused(0, "42501")(reader.CreateSchema(ctx, "s", record(optional)))
+	refused(forbidden, "permission denied")(reader.CreateSchema(ctx, "s", record(optional)))
 	refused(incompatible, "READER_FIELD_MISSING_DEFAULT_VALUE at 'a'")(c.CreateSchema(ctx, "s", record(required)))
 	refused(invalidSchema, "")(c.CreateSchema(ctx, "s", record("{")))
 	create(c, "s", record(optional), 2, 2)
@@ -71,6 +73,17 @@ func TestStockClient(t *testing.T) {
 	}
 	refused(schemaNotFound, "")(c.SchemaByID(ctx, 7))
 	create(c, "k", sr.Schema{Schema: `"int"`}, 8, 1)
+
+	create(c, "java", sr.Schema{Schema: `{"type": "record", "name": "my-db.R", "fields": [{"name": "größe", "type": "int"}]}`}, 9, 1)
+	refused(invalidSchema, "a b")(c.CreateSchema(ctx, "java", record(`{"name": "a b", "type": "int"}`)))
+	for path, want := range map[string]string{"/subjects/s/versions/": "[1,2]", "/subjects/s/x": "404", "/registry/postgres/exporters": "404"} {
+		response, err := http.Get("http://postgres:p@" + n.Address + path)
+		nodetest.Must(t, err)
+		body, _ := io.ReadAll(response.Body)
+		if response.Body.Close(); !strings.Contains(string(body), want) {
+			t.Errorf("%s: %s", path, body)
+		}
+	}
 
 	nodetest.Must(t, c.SetMode(ctx, sr.ModeImport)[0].Err)
 	refused(notPermitted, "")(c.CreateSchemaWithIDAndVersion(ctx, "old", record(required), 1, 5))

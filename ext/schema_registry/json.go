@@ -24,12 +24,12 @@ type jsonSchema struct {
 	root *node
 }
 
-func parseJSON(_ context.Context, text string, references []document) (schema, error) {
+func parseJSON(ctx context.Context, text string, references []document) (schema, error) {
 	others := map[string]string{}
 	for _, d := range references {
 		others[d.name] = d.text
 	}
-	root, err := pgjsonschema.Compile(text, others, jsonschema.Draft7)
+	root, err := pgjsonschema.Compile(text, others, jsonschema.Draft7, ctx.Err)
 	return jsonSchema{jsonText(text), root}, err
 }
 

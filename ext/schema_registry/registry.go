@@ -30,6 +30,7 @@ type failure struct {
 const (
 	badRequest            = 400
 	incompatible          = 409
+	forbidden             = 40301
 	subjectNotFound       = 40401
 	versionNotFound       = 40402
 	schemaNotFound        = 40403

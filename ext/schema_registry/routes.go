@@ -12,8 +12,10 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/ext"
+	"datapunk/internal/pgerr"
 )
 
 // request is a call of the API.
@@ -51,11 +53,15 @@ const registerRoute = "POST /subjects/{subject}/versions"
 // routes serves the API at the root, and below /registry/DATABASE for clients that cannot add a query parameter.
 func routes() (list []ext.Route) {
 	add := func(pattern string, h handler) {
-		serve := h.serve(pattern == registerRoute || strings.HasPrefix(pattern, "PUT"))
+		serve := h.serve(strings.HasPrefix(pattern, registerRoute) || strings.HasPrefix(pattern, "PUT"))
 		list = append(list, ext.Route{Pattern: pattern, Serve: serve}, ext.Route{Pattern: strings.Replace(pattern, "/", "/registry/{database}/", 1), Serve: serve})
 	}
 	for pattern, h := range handlers {
 		add(pattern, h)
+		add(pattern+"/{$}", h)
+	}
+	for _, path := range []string{"/registry/{database}/{unknown}", "/registry/{database}/{unknown}/", "/subjects/", "/schemas/", "/compatibility/"} {
+		list = append(list, ext.Route{Pattern: path, Serve: handler(request.notFound).serve(false)}) // or the health probe would answer 200
 	}
 	for path, k := range map[string]setting{"/config": levelSetting, "/mode": modeSetting} {
 		for _, path := range []string{path, path + "/{subject...}"} {
@@ -83,6 +89,9 @@ func (h handler) serve(adds bool) func(http.ResponseWriter, *http.Request, *pgx.
 			return err
 		})
 		w.Header().Set("Content-Type", "application/vnd.schemaregistry.v1+json")
+		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == string(pgerr.InsufficientPrivilege) {
+			err = fail(forbidden, "%s", e.Message)
+		}
 		if f, ok := errors.AsType[*failure](err); ok {
 			status, _ := strconv.Atoi(strconv.Itoa(f.Code)[:3])
 			w.WriteHeader(status)
@@ -113,6 +122,8 @@ func openStore(r *http.Request, tx pgx.Tx, create bool) (store, error) {
 	}
 	return s, err
 }
+
+func (request) notFound() (any, error) { return nil, fail(http.StatusNotFound, "No such resource.") }
 
 func (r request) parameter(name string) string { return r.http.URL.Query().Get(name) }
 func (r request) flag(name string) bool        { return strings.EqualFold(r.parameter(name), "true") }
@@ -205,7 +216,7 @@ func (r request) getSchema() (any, error) {
 	case "versions":
 		return r.page(versions, err)
 	}
-	return nil, fail(http.StatusNotFound, "No such resource.")
+	return r.notFound()
 }
 
 func (r request) getVersion() (any, error) {
@@ -221,7 +232,7 @@ func (r request) getVersion() (any, error) {
 	case "referencedby":
 		return r.page(r.referrers(e.Subject, e.Version, false))
 	}
-	return nil, fail(http.StatusNotFound, "No such resource.")
+	return r.notFound()
 }
 
 func (r request) addVersion() (any, error) {

@@ -155,5 +155,5 @@ func (s store) compare(e entry, proposed schema, version, level string) (found [
 	}
 	add("BACKWARD", proposed, previous)
 	add("FORWARD", previous, proposed)
-	return found, nil
+	return found, context.Cause(s.ctx) // an interrupted comparison is not reliable
 }
