@@ -1,6 +1,7 @@
 package http_fdw_test
 
 import (
+	"crypto/tls"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
@@ -108,4 +109,22 @@ func TestFailures(t *testing.T) {
 	n.Await("SELECT id FROM t ORDER BY 1", "1", "2")
 	api.Close()
 	n.AwaitFailure("refused")
+}
+
+func TestClientCertificate(t *testing.T) {
+	t.Parallel()
+	server, client := nodetest.NewCertificate(t, "server"), nodetest.NewCertificate(t, "client")
+	pair, err := tls.LoadX509KeyPair(server.File, server.File)
+	nodetest.Must(t, err)
+	api := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		fmt.Fprintf(w, `[{"subject": %q}]`, r.TLS.PeerCertificates[0].Subject)
+	}))
+	api.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequireAnyClientCert}
+	api.StartTLS()
+	t.Cleanup(api.Close)
+	n := nodetest.Start(t, "datapunk.outbound_allow=127.0.0.1")
+	n.Run(`CREATE EXTENSION http_fdw; CREATE SERVER s FOREIGN DATA WRAPPER http_fdw OPTIONS (url '` + api.URL + `', retries '0');
+		CREATE USER MAPPING FOR PUBLIC SERVER s; CREATE FOREIGN TABLE f (subject text) SERVER s`)
+	n.ConfigureTLS(server, client, "TABLE f")
+	n.Want("TABLE f", "CN=client")
 }

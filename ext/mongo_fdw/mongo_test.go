@@ -2,6 +2,7 @@ package mongo_fdw_test
 
 import (
 	"context"
+	"crypto/tls"
 	"fmt"
 	"strings"
 	"syscall"
@@ -68,7 +69,7 @@ func TestSelect(t *testing.T) {
 	f.Want(`SELECT "a.b", __doc->'n' FROM c WHERE first = 1`, "{1,2.50}|9007199254740993")
 	f.Want("SELECT whole FROM c WHERE _id = '0123456789abcdef01234567'", "9007199254740993")
 	f.Fails("SELECT whole FROM c", "22P02")
-	for query, part := range map[string]string{"LIMIT '1'": `"projection":{"_id":1,"n":1},"limit":1`, "WHERE first = 1": "Not Pushed Down: first"} {
+	for query, part := range map[string]string{"LIMIT 1": `"projection":{"_id":1,"n":1},"limit":1`, "WHERE first = 1": "Not Pushed Down: first"} {
 		if plan := f.Run("EXPLAIN VERBOSE SELECT n FROM c " + query); !strings.Contains(plan, part) {
 			t.Errorf("plan lacks %s:\n%s", part, plan)
 		}
@@ -83,6 +84,7 @@ func TestSelect(t *testing.T) {
 	f.Run("CREATE USER MAPPING FOR PUBLIC SERVER m OPTIONS (username 'u', password 'secret')")
 	f.Fails("TABLE c", "Authentication")
 	f.Want("ALTER SERVER m OPTIONS (authentication_database 'test', replica_set 'rs'); SELECT count(*) FROM c", "2")
+	f.Want("ALTER SERVER m OPTIONS (SET address '"+nodetest.StalledAddress(t)+",127.0.0.1'); SELECT count(*) FROM c", "2")
 	f.Fails("CREATE ROLE app; ALTER SERVER m OWNER TO app; TABLE c", "42501")
 }
 
@@ -134,10 +136,39 @@ func TestPipeline(t *testing.T) {
 	f.Await("SELECT extra FROM t WHERE n IS NULL", "x")
 	f.command(`{"update": "c", "updates": [{"q": {"_id": 0}, "u": {"$unset": {"extra": 1}}}]}`)
 	f.Await("SELECT count(extra) FROM t", "0")
+	f.command(`{"update": "c", "updates": [{"q": {"_id": 0}, "u": {"extra": "y"}}]}`)
+	f.Await("SELECT extra FROM t WHERE _id = 0", "y")
+	f.Run("ALTER TABLE t ADD own text; UPDATE t SET own = 'kept' WHERE _id = 0")
+	f.Restart()
+	f.command(`{"update": "c", "updates": [{"q": {"_id": 0}, "u": {"other": 1}}]}`)
+	f.Await("SELECT extra, own FROM t WHERE _id = 0", "NULL|kept")
 	f.Run("SELECT datapunk.pause_pipeline('p')")
 	f.command(`{"delete": "c", "deletes": [{"q": {"_id": 1}, "limit": 1}]}`)
 	f.command(`{"drop": "c"}`)
 	f.Run("SELECT datapunk.resume_pipeline('p')")
 	f.AwaitFailure("dropped or renamed")
 	f.Want(totals, "4999|4998|50")
+}
+
+func TestTLS(t *testing.T) {
+	t.Parallel()
+	server, client := nodetest.NewCertificate(t, "server"), nodetest.NewCertificate(t, "client")
+	d := nodetest.StartDaemon(t, func(port, directory string) []string {
+		return []string{"mongod", "--bind_ip", "127.0.0.1", "--port", port, "--dbpath", directory, "--nounixsocket", "--auth",
+			"--tlsMode", "requireTLS", "--tlsCertificateKeyFile", server.File, "--tlsCAFile", client.File}
+	})
+	pair, err := tls.LoadX509KeyPair(client.File, client.File)
+	nodetest.Must(t, err)
+	config := &tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{pair}}
+	admin, err := mongo.Connect(options.Client().SetHosts([]string{d.Address}).SetTLSConfig(config))
+	nodetest.Must(t, err)
+	user := bson.D{{Key: "createUser", Value: "CN=client"}, {Key: "roles", Value: bson.A{bson.M{"role": "root", "db": "admin"}}}}
+	nodetest.Must(t, admin.Database("$external").RunCommand(t.Context(), user).Err())
+	nodetest.Must(t, admin.Disconnect(t.Context()))
+	n := nodetest.Start(t)
+	n.Run(`CREATE EXTENSION mongo_fdw; CREATE SERVER s FOREIGN DATA WRAPPER mongo_fdw OPTIONS (address '` + d.Address + `');
+		CREATE USER MAPPING FOR PUBLIC SERVER s; CREATE FOREIGN TABLE f (_id text) SERVER s OPTIONS (database 'admin', collection 'system.users')`)
+	n.ConfigureTLS(server, client, "TABLE f")
+	n.Fails("TABLE f", "Unauthorized")
+	n.Want("ALTER SERVER s OPTIONS (authentication_database '$external'); TABLE f", "$external.CN=client")
 }

@@ -2,10 +2,8 @@ package mongo_fdw
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"io"
-	"slices"
 
 	"go.mongodb.org/mongo-driver/v2/bson"
 	"go.mongodb.org/mongo-driver/v2/mongo"
@@ -25,10 +23,13 @@ type stream struct {
 	*scan   // its cursor is nil after the copy
 	changes *mongo.ChangeStream
 	token   string // where the change stream resumes
+	// undeclared are the undeclared fields that were loaded, for which the target may have columns.
+	undeclared map[string]bool
 }
 
 func (wrapper) Stream(env *function.Env, r fdw.StreamRequest) (fdw.Stream, error) {
-	if _, err := hex.DecodeString(r.Position); err != nil {
+	token, undeclared, err := parsePosition(r.Position)
+	if err != nil {
 		return nil, connector.BadPosition(r.Position, "the _data of a resume token")
 	}
 	from, err := open(env, r.Table, r.User)
@@ -40,7 +41,7 @@ func (wrapper) Stream(env *function.Env, r fdw.StreamRequest) (fdw.Stream, error
 	}
 	from.stream = true
 	from.collection = from.collection.Clone(options.Collection().SetReadConcern(readconcern.Majority()).SetReadPreference(readpref.Primary()))
-	return &stream{scan: from, token: r.Position}, nil
+	return &stream{scan: from, token: token, undeclared: undeclared}, nil
 }
 
 func (wrapper) DropStream(*function.Env, fdw.StreamRequest) error { return nil }
@@ -91,7 +92,10 @@ func (s *stream) Next(ctx context.Context, limit int) (b fdw.StreamBatch, err er
 	}
 	if s.cursor != nil {
 		if b.Records, err = s.Read(ctx, limit); err == io.EOF {
-			s.cursor, b.Position, err = nil, s.token, nil
+			s.cursor, b.Position, err = nil, s.position(), nil
+		}
+		for _, r := range b.Records {
+			s.remember(r)
 		}
 		return b, err
 	}
@@ -120,13 +124,13 @@ func (s *stream) readChanges(ctx context.Context, limit int) (b fdw.StreamBatch,
 		key, isChange := event.Lookup("documentKey").DocumentOK()
 		if !isChange && b.Records != nil { // commit the earlier changes, and then read this event again
 			s.release(s.changes.Close)
-			s.changes, b.Position = nil, s.token
+			s.changes, b.Position = nil, s.position()
 			return b, nil
 		} else if !isChange {
 			return b, connector.Lost("collection \"%s\" was dropped or renamed", s.source)
 		}
 		if document, exists := event.Lookup("fullDocument").DocumentOK(); exists {
-			b.Records = append(b.Records, withRemovedFields(s.decode(document, record.Upsert), event))
+			b.Records = append(b.Records, s.complete(s.decode(document, record.Upsert), event))
 		} else if operation, _ := event.Lookup("operationType").StringValueOK(); operation == "delete" {
 			b.Records = append(b.Records, s.decode(key, record.Delete))
 		}
@@ -139,18 +143,6 @@ func (s *stream) readChanges(ctx context.Context, limit int) (b fdw.StreamBatch,
 	if err = s.changes.Err(); err == nil {
 		err = s.takeToken(s.changes)
 	}
-	b.Position, b.LagUnit = s.token, "seconds"
+	b.Position, b.LagUnit = s.position(), "seconds"
 	return b, err
-}
-
-// withRemovedFields adds nulls for the undeclared fields that an update removed, since the target may have columns for them.
-func withRemovedFields(r record.Record, event bson.Raw) record.Record {
-	removed, _ := event.Lookup("updateDescription", "removedFields").ArrayOK()
-	names, _ := removed.Values() // none for other events
-	for _, value := range names {
-		if name, _ := value.StringValueOK(); !slices.ContainsFunc(r.Fields, func(f record.Field) bool { return f.Name == name }) {
-			r.Fields = append(r.Fields, record.Field{Name: name})
-		}
-	}
-	return r
 }

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"os/user"
 	"syscall"
 	"testing"
@@ -86,4 +87,27 @@ func TestLostSession(t *testing.T) {
 	publish(t, broker, 0, 5, false)
 	publish(t, broker, 0, 6, false)
 	n.Await("SELECT (SELECT count(*) FROM t), rows_rejected FROM datapunk.pipelines", "6|0")
+}
+
+func TestTLS(t *testing.T) {
+	t.Parallel()
+	server, client := nodetest.NewCertificate(t, "server"), nodetest.NewCertificate(t, "client")
+	d := nodetest.StartDaemon(t, func(port, directory string) []string {
+		self, err := user.Current()
+		nodetest.Must(t, err)
+		nodetest.Must(t, exec.Command("mosquitto_passwd", "-c", "-b", directory+"/passwords", "u", "secret").Run())
+		config := fmt.Appendf(nil, "listener %s 127.0.0.1\nuser %s\npassword_file %s/passwords\n", port, self.Username, directory)
+		config = fmt.Appendf(config, "require_certificate true\ncafile %s\ncertfile %s\nkeyfile %[2]s\n", client.File, server.File)
+		nodetest.Must(t, os.WriteFile(directory+"/conf", config, 0o600))
+		return []string{"mosquitto", "-c", directory + "/conf"}
+	})
+	n := nodetest.Start(t)
+	n.Run(`CREATE EXTENSION mqtt_fdw; CREATE SERVER s FOREIGN DATA WRAPPER mqtt_fdw OPTIONS (broker '` + d.Address + `');
+		CREATE USER MAPPING FOR PUBLIC SERVER s OPTIONS (username 'u', password 'wrong');
+		CREATE FOREIGN TABLE f (v text) SERVER s OPTIONS (topic '$SYS/broker/version', format 'text')`)
+	n.ConfigureTLS(server, client, "TABLE f")
+	n.Fails("TABLE f", "not Authorized")
+	n.Want("ALTER USER MAPPING FOR PUBLIC SERVER s OPTIONS (SET password 'secret'); SELECT left(v, 9) FROM f", "mosquitto")
+	n.Run("CREATE TABLE t (v text); SELECT datapunk.create_pipeline('p', 'f', 't')")
+	n.Await("SELECT position, rows_loaded FROM datapunk.pipelines", "live|1")
 }

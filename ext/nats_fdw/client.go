@@ -26,12 +26,15 @@ type client struct {
 // dialer interrupts the library's handshake when its context ends.
 type dialer struct {
 	*connector.Remote
-	ctx  context.Context
-	stop func() bool
+	ctx     context.Context
+	timeout time.Duration
+	stop    func() bool
 }
 
 func (d *dialer) Dial(network, address string) (net.Conn, error) {
-	conn, err := d.Host.Dial(d.ctx, d.Server.Owner, network, address)
+	ctx, cancel := context.WithTimeout(d.ctx, d.timeout)
+	defer cancel()
+	conn, err := d.Host.Dial(ctx, d.Server.Owner, network, address)
 	if err == nil {
 		d.stop = context.AfterFunc(d.ctx, func() { _ = conn.Close() })
 	}
@@ -50,7 +53,8 @@ func connect(env *function.Env, t *fdw.Table, user types.OID) (c *client, err er
 		return nil, connector.Invalid("option \"stream\" or \"subject\" is required")
 	}
 	servers := connector.Text(c.Server.Options, "servers")
-	options := []nats.Option{nats.Name("datapunk"), nats.NoReconnect(), nats.SkipHostLookup(), nats.Timeout(c.Timeout),
+	perServer := c.Timeout / time.Duration(len(connector.List(servers))) // a stalled server must leave time for the others
+	options := []nats.Option{nats.Name("datapunk"), nats.NoReconnect(), nats.SkipHostLookup(), nats.Timeout(perServer),
 		nats.FlusherTimeout(c.Timeout), nats.UserInfo(c.Username, c.Password), nats.Token(connector.Text(c.Mapping, "token")),
 		nats.PermissionErrOnSubscribe(true), nats.ErrorHandler(func(*nats.Conn, *nats.Subscription, error) {})} // the default prints
 	if jwt, seed := connector.Text(c.Mapping, "jwt"), connector.Text(c.Mapping, "seed"); jwt+seed != "" {
@@ -60,7 +64,7 @@ func connect(env *function.Env, t *fdw.Table, user types.OID) (c *client, err er
 		options = append(options, nats.Secure(c.TLS))
 	}
 	return c, c.Call(env.Context, func(ctx context.Context) error {
-		d := &dialer{Remote: c.Remote, ctx: ctx}
+		d := &dialer{Remote: c.Remote, ctx: ctx, timeout: perServer}
 		if c.conn, err = nats.Connect(servers, append(options, nats.SetCustomDialer(d))...); err != nil {
 			return cmp.Or(ctx.Err(), err)
 		}

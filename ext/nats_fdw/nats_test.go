@@ -110,3 +110,26 @@ func TestCore(t *testing.T) {
 	f.server.Signal(syscall.SIGCONT)
 	f.Await(status, "running|100|0")
 }
+
+func TestTLS(t *testing.T) {
+	t.Parallel()
+	server, client := nodetest.NewCertificate(t, "server"), nodetest.NewCertificate(t, "client")
+	d := nodetest.StartDaemon(t, func(port, directory string) []string {
+		return []string{"nats-server", "-a", "127.0.0.1", "-p", port, "-js", "-sd", directory, "--user", "u", "--pass", "secret",
+			"--tlsverify", "--tlscert", server.File, "--tlskey", server.File, "--tlscacert", client.File}
+	})
+	n := nodetest.Start(t)
+	n.Run(`CREATE EXTENSION nats_fdw; CREATE SERVER s FOREIGN DATA WRAPPER nats_fdw OPTIONS (servers '` + d.Address + `');
+		CREATE USER MAPPING FOR PUBLIC SERVER s; CREATE FOREIGN TABLE f (id int) SERVER s OPTIONS (stream 'S')`)
+	n.ConfigureTLS(server, client, "TABLE f")
+	n.Fails("TABLE f", "Authorization")
+	n.Fails("ALTER USER MAPPING FOR PUBLIC SERVER s OPTIONS (username 'u', password 'secret'); TABLE f", `stream "S" does not exist`)
+}
+
+func TestStalledServerInList(t *testing.T) {
+	f := start(t)
+	f.Run("ALTER SERVER n OPTIONS (SET servers '" + nodetest.StalledAddress(t) + "," + f.server.Address + "')")
+	for range 5 { // they are tried in random order
+		f.Want("TABLE source")
+	}
+}

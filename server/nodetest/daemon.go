@@ -62,3 +62,11 @@ func (c *Conn) AwaitFailure(part string) {
 	c.t.Helper()
 	c.Await("SELECT state, coalesce(substring(last_error, '"+part+"'), last_error) FROM datapunk.pipelines", "failing|"+part)
 }
+
+// StalledAddress returns an address that accepts connections and never answers.
+func StalledAddress(t testing.TB) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	Must(t, err)
+	t.Cleanup(func() { _ = listener.Close() })
+	return listener.Addr().String()
+}
