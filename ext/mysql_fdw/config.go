@@ -2,16 +2,14 @@ package mysql_fdw
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"net"
-	"os"
 	"strings"
 
 	"github.com/go-sql-driver/mysql"
 
 	"datapunk/ext"
 	"datapunk/ext/remote"
+	"datapunk/ingest/binlog"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/types"
@@ -53,34 +51,10 @@ func configure(s ext.Session, server *fdw.Server, user types.OID) (*mysql.Config
 	config.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		return node.Dial(ctx, server.Owner, network, address)
 	}
-	if err := configureTLS(config, server.Options); err != nil {
+	o := server.Options
+	secure := binlog.TLSOptions{Mode: o.Or("ssl_mode", ""), CA: o.Or("ssl_ca", ""), Cert: o.Or("ssl_cert", ""), Key: o.Or("ssl_key", "")}
+	if config.TLS, config.AllowFallbackToPlaintext, err = secure.Load(host); err != nil {
 		return nil, pgerr.Newf(pgerr.ConfigFileError, "could not load the certificates of server \"%s\": %v", server.Name, err)
 	}
 	return config, nil
-}
-
-func configureTLS(config *mysql.Config, options fdw.Options) error {
-	authorities, certificate, mode := options.Or("ssl_ca", ""), options.Or("ssl_cert", ""), "preferred"
-	if authorities != "" {
-		mode = "verify_identity"
-	}
-	if mode = strings.ToLower(options.Or("ssl_mode", mode)); mode == "disabled" {
-		return nil
-	}
-	config.TLS = &tls.Config{ServerName: options.Or("host", ""), InsecureSkipVerify: mode != "verify_identity"}
-	config.AllowFallbackToPlaintext = mode == "preferred"
-	if authorities != "" {
-		text, err := os.ReadFile(authorities)
-		if err != nil {
-			return err
-		}
-		config.TLS.RootCAs = x509.NewCertPool()
-		config.TLS.RootCAs.AppendCertsFromPEM(text)
-	}
-	if certificate == "" {
-		return nil
-	}
-	pair, err := tls.LoadX509KeyPair(certificate, options.Or("ssl_key", certificate))
-	config.TLS.Certificates = []tls.Certificate{pair}
-	return err
 }

@@ -107,11 +107,7 @@ func connect(env *function.Env, server *fdw.Server, user types.OID) (*connection
 	if _, err := credentials(s, server, user); err != nil { // a superuser may have connected through the mapping for PUBLIC
 		return nil, err
 	}
-	c, err := connections.Get(env, server, user)
-	if err == nil {
-		c.Configure(s, name)
-	}
-	return c, err
+	return connections.Get(env, server, user)
 }
 
 // errorCodes has the errors whose SQLSTATE is more general in MySQL.

@@ -152,7 +152,7 @@ func (c column) textLookup(column, op, operand string) string {
 }
 
 // Import leaves dates nullable, since zero dates are read as null.
-func (wrapper) Import(env *function.Env, r fdw.ImportRequest) (statements []string, err error) {
+func (wrapper) Import(env *function.Env, r fdw.ImportRequest) ([]string, error) {
 	valid := remote.Valid{"import_not_null": remote.IsBool, "import_default": remote.Only("false", "off"),
 		"import_generated": remote.Only("false", "off"), "import_enum_as_text": remote.Only("true", "on")}
 	if err := valid.Check(r.Options); err != nil {
@@ -165,22 +165,15 @@ func (wrapper) Import(env *function.Env, r fdw.ImportRequest) (statements []stri
 	tables, err := c.texts(env.Context, "SHOW TABLES FROM "+quote(r.Schema))
 	if pgerr.Is(err, pgerr.InvalidSchemaName) {
 		return nil, remote.SchemaNotFound(r)
+	} else if err != nil {
+		return nil, err
 	}
-	for _, row := range tables {
-		if !r.Wants(row[0]) {
-			continue
-		}
-		columns, err := c.columns(env.Context, quote(r.Schema)+"."+quote(row[0]))
-		if err != nil {
-			return nil, err
-		}
-		var list []string
+	return remote.ImportTables(r, tables, func(table string) (list []string, _ fdw.Options, _ error) {
+		columns, err := c.columns(env.Context, quote(r.Schema)+"."+quote(table))
 		for _, c := range columns {
 			notNull := c.notNull && c.Kind != mysqltype.Temporal && remote.Bool(r.Options, "import_not_null", true)
 			list = append(list, remote.ColumnDefinition(c.name, c.Postgres(), notNull))
 		}
-		options := fdw.Options{{Name: "dbname", Value: r.Schema}, {Name: "table_name", Value: row[0]}}
-		statements = append(statements, remote.CreateTable(r.Server, row[0], list, options))
-	}
-	return statements, err
+		return list, fdw.Options{{Name: "dbname", Value: r.Schema}, {Name: "table_name", Value: table}}, err
+	})
 }

@@ -100,6 +100,8 @@ func (c column) value(v *vector.Vector, i int) (string, error) {
 		return "NULL", nil
 	case c.Kind == mysqltype.Bit && (t.Category == 'V' || t.Category == 'S'):
 		return "b" + text(), nil
+	case c.Kind == mysqltype.Binary && c.Length == 16 && t == types.UUID:
+		return "X" + strings.ReplaceAll(text(), "-", ""), nil
 	case c.Kind == mysqltype.Spatial && t != types.Bytea:
 		return "ST_GeomFromText(" + text() + ")", nil
 	case c.Name == "time" && t == types.IntervalType:

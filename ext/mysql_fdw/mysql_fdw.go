@@ -6,6 +6,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/remote"
+	"datapunk/ingest/binlog"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -47,7 +48,7 @@ func validOptions(object fdw.Object) remote.Valid {
 	case fdw.OfServer:
 		return remote.Valid{"port": remote.IsCount, "fetch_size": remote.IsCount, "secure_auth": remote.IsBool,
 			"use_remote_estimate": remote.IsBool, "keep_connections": remote.IsBool, "updatable": remote.IsBool, "truncatable": remote.IsBool,
-			"ssl_mode": remote.Only("disabled", "preferred", "required", "verify_identity"), "reconnect": remote.Only("true", "on"),
+			"ssl_mode": remote.Only(binlog.TLSModes...), "reconnect": remote.Only("true", "on"),
 			"character_set": remote.Only("auto", "utf8", "utf8mb4"), "sql_mode": remote.Only(), "ssl_capath": remote.Only(),
 			"ssl_cipher": remote.Only(), "mysql_default_file": remote.Only()}.With("host", "init_command").With(fileOptions...)
 	case fdw.OfUserMapping:

@@ -84,3 +84,26 @@ func TestWritesAndFailures(t *testing.T) {
 	n.Fails("COMMIT", "08006")
 	n.Want("SELECT count(*) FROM heap", "0")
 }
+
+func TestTLS(t *testing.T) {
+	t.Parallel()
+	server, client := nodetest.NewCertificate(t, "server"), nodetest.NewCertificate(t, "client")
+	m := nodetest.StartMariaDB(t, "--ssl-cert="+server.File, "--ssl-key="+server.File, "--ssl-ca="+client.File, "--log-bin=log", "--binlog-format=ROW")
+	m.Run(`CREATE DATABASE d; CREATE TABLE d.f (xmin binary(16) PRIMARY KEY); INSERT INTO d.f VALUES (x'ff');
+		GRANT ALL ON *.* TO u IDENTIFIED BY 'secret' REQUIRE X509`)
+	n := nodetest.Start(t)
+	n.Run(`CREATE EXTENSION mysql_fdw; CREATE SERVER s FOREIGN DATA WRAPPER mysql_fdw OPTIONS (host 'localhost', port '` + m.Port + `');
+		CREATE USER MAPPING FOR PUBLIC SERVER s OPTIONS (username 'u', password 'secret')`)
+	const use, id = "IMPORT FOREIGN SCHEMA d FROM SERVER s INTO public", "ff000000-0000-0000-0000-000000000000"
+	n.Fails(use, "Access denied")
+	n.Fails("ALTER SERVER s OPTIONS (ssl_mode 'verify_ca', ssl_ca '"+client.File+"');"+use, "unknown authority")
+	n.Run("ALTER SERVER s OPTIONS (ssl_ca '" + server.File + "', ssl_cert '" + client.File + "')")
+	n.Fails(use, "wanted to match localhost")
+	n.Want("ALTER SERVER s OPTIONS (ssl_mode 'verify_ca');"+use+"; ALTER TABLE f ALTER xmin_ TYPE uuid; TABLE f", id)
+	n.Run("CREATE TABLE t (xmin_ uuid PRIMARY KEY); SELECT datapunk.create_pipeline('p', 'f', 't')")
+	n.Await("TABLE t", id)
+	n.Run("DELETE FROM f; INSERT INTO f VALUES ('ee" + id[2:] + "')")
+	n.Await("TABLE t", "ee"+id[2:])
+	m.Signal(syscall.SIGSTOP) // the cached connection has to use the new timeout
+	n.Fails("SET mysql_fdw.timeout = 1; SET statement_timeout = '20s'; TABLE f", "timeout expired")
+}

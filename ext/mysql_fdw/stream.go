@@ -3,6 +3,7 @@ package mysql_fdw
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"net"
 	"slices"
 	"strconv"
@@ -198,6 +199,8 @@ func (s *stream) input(t *mysqltype.Type, local *types.Type, raw []byte) (_ stri
 	case local == nil:
 	case local == types.Bytea:
 		return connector.Bytea(raw), nil
+	case local == types.UUID && len(raw) == 16:
+		return hex.EncodeToString(raw), nil
 	case local == types.BoolType && t.Kind == mysqltype.Integer:
 		return strconv.FormatBool(len(bytes.Trim(raw, "0")) > 0), nil
 	case local == types.BoolType && t.Kind == mysqltype.Bit:

@@ -112,6 +112,9 @@ func (p *Pool[C]) begin(ctx context.Context, server *fdw.Server, user types.OID)
 	}
 	if i := slices.IndexFunc(p.Entries, func(e *Entry[C]) bool { return e.serves(server, user) }); i >= 0 {
 		e := p.Entries[i]
+		if watched, ok := any(e.Conn).(interface{ Configure(ext.Session, string) }); ok {
+			watched.Configure(p.Session, p.kind.Name) // the timeout may have changed
+		}
 		if e.InUse || e.matches(server) && start(e) == nil {
 			return e, nil
 		}

@@ -119,6 +119,7 @@ func (r *DriverRows) store(value driver.Value, f *fdw.Field, out *vector.Vector,
 		value = r.Dates(value, base)
 	}
 	n, integer := value.(int64)
+	_, isBytes := value.([]byte)
 	switch {
 	case value == nil:
 		out.SetNull(i)
@@ -128,10 +129,16 @@ func (r *DriverRows) store(value driver.Value, f *fdw.Field, out *vector.Vector,
 		vector.Of[int32](out)[i] = int32(n)
 	case integer && f.Type == types.BoolType:
 		vector.Of[bool](out)[i] = n != 0
-	case base == types.Bytea:
+	case base == types.Bytea, base == types.UUID && len(Text(value)) == 16 && isBytes:
 		return format.ParseBinary(r.Style, f.Type, f.Mod, []byte(Text(value)), out, i)
 	default:
-		return format.ParseText(r.Style, f.Type, f.Mod, Text(value), out, i)
+		text := Text(value)
+		if base != types.Text { // other input functions may assume valid text
+			if err := format.CheckText(text); err != nil {
+				return err
+			}
+		}
+		return format.ParseText(r.Style, f.Type, f.Mod, text, out, i)
 	}
 	return nil
 }

@@ -2,12 +2,14 @@ package remote
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
+	"datapunk/types/format"
 )
 
 // Statistics implements Estimate and fdw.Analyzer for a wrapper that embeds it.
@@ -26,9 +28,32 @@ func (Statistics) Analyze(*function.Env, *fdw.Table) (int64, bool, error) { retu
 // ColumnName returns the remote name of a column.
 func ColumnName(c fdw.Column) string { return c.Options.Or("column_name", c.Name) }
 
+// LocalName returns a valid column name for a remote one, which may be too long, empty or that of a system column.
+func LocalName(name string) string {
+	if slices.Contains([]string{"", "ctid", "xmin", "xmax", "cmin", "cmax", "tableoid"}, name) {
+		return name + "_"
+	}
+	return format.ClipName(name)
+}
+
+// ImportTables returns a statement for each wanted table. The names are in the first column of rows.
+func ImportTables(r fdw.ImportRequest, rows [][]string, define func(table string) ([]string, fdw.Options, error)) (statements []string, _ error) {
+	for _, row := range rows {
+		if !r.Wants(format.ClipName(row[0])) {
+			continue
+		}
+		columns, options, err := define(row[0])
+		if err != nil {
+			return nil, new(*pgerr.Of(err)).WithWhere("importing foreign table \"%s\"", row[0])
+		}
+		statements = append(statements, CreateTable(r.Server, row[0], columns, options))
+	}
+	return statements, nil
+}
+
 // ColumnDefinition begins a column for CreateTable.
 func ColumnDefinition(name, typ string, notNull bool) string {
-	sql := ext.QuoteName(name) + " " + typ + " OPTIONS (column_name " + ext.QuoteLiteral(name) + ")"
+	sql := ext.QuoteName(LocalName(name)) + " " + typ + " OPTIONS (column_name " + ext.QuoteLiteral(name) + ")"
 	if notNull {
 		sql += " NOT NULL"
 	}

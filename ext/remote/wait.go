@@ -110,5 +110,8 @@ func ConnectError(ctx context.Context, message string, err error) error {
 	if e, ok := errors.AsType[*pgerr.Error](err); ok && (e.Code == pgerr.InsufficientPrivilege || e.Code == pgerr.FeatureNotSupported) {
 		return e
 	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = errors.New("timeout expired")
+	}
 	return pgerr.New(pgerr.SqlclientUnableToEstablishSqlconnection, message).WithDetail("%s", Message(err))
 }

@@ -49,6 +49,10 @@ var declaredTypes = []struct{ part, local string }{{"INT", "bigint"}, {"CHAR", "
 	{"REAL", "float8"}, {"FLOA", "float8"}, {"DOUB", "float8"}, {"BOOL", "boolean"}, {"DATETIME", "timestamp"}, {"TIMESTAMP", "timestamp"},
 	{"DATE", "date"}, {"TIME", "time"}, {"NUM", "numeric"}, {"DEC", "numeric"}}
 
+// namedTypes are imported by their names, since their affinity does not describe their values.
+var namedTypes = map[string]string{"POINT": "text", "INTERVAL": "text", "UUID": "uuid",
+	"TIMESTAMPTZ": "timestamptz", "TIMESTAMP WITH TIME ZONE": "timestamptz"}
+
 // localType returns the type that fits the declared one, or "". It has no length, which SQLite does not enforce.
 func (c column) localType() string {
 	for _, t := range declaredTypes {
@@ -118,7 +122,7 @@ func textLookup(column, op, operand string) string {
 }
 
 // Import takes the schema main, or public as its synonym.
-func (wrapper) Import(env *function.Env, r fdw.ImportRequest) (statements []string, err error) {
+func (wrapper) Import(env *function.Env, r fdw.ImportRequest) ([]string, error) {
 	if err := (remote.Valid{"import_not_null": remote.IsBool, "import_default": remote.Only("false", "off")}).Check(r.Options); err != nil {
 		return nil, err
 	}
@@ -130,20 +134,15 @@ func (wrapper) Import(env *function.Env, r fdw.ImportRequest) (statements []stri
 		return nil, err
 	}
 	tables, err := c.texts(env.Context, "SELECT name FROM pragma_table_list WHERE type IN ('table', 'view') AND name NOT GLOB 'sqlite_*' ORDER BY 1")
-	for _, row := range tables {
-		if !r.Wants(row[0]) {
-			continue
-		}
-		columns, err := c.columns(env.Context, row[0])
-		if err != nil {
-			return nil, err
-		}
-		var list []string
+	if err != nil {
+		return nil, err
+	}
+	return remote.ImportTables(r, tables, func(table string) (list []string, _ fdw.Options, _ error) {
+		columns, err := c.columns(env.Context, table)
 		for _, c := range columns {
 			notNull := c.notNull && remote.Bool(r.Options, "import_not_null", true)
-			list = append(list, remote.ColumnDefinition(c.name, cmp.Or(c.localType(), "text"), notNull))
+			list = append(list, remote.ColumnDefinition(c.name, cmp.Or(namedTypes[c.declared], c.localType(), "text"), notNull))
 		}
-		statements = append(statements, remote.CreateTable(r.Server, row[0], list, fdw.Options{{Name: "table", Value: row[0]}}))
-	}
-	return statements, err
+		return list, fdw.Options{{Name: "table", Value: table}}, err
+	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql/driver"
 	"math"
+	"strings"
 	"time"
 
 	"datapunk/ext/remote"
@@ -31,7 +32,7 @@ func (wrapper) Query(env *function.Env, q fdw.Query) (fdw.Rows, error) {
 		return nil, err
 	}
 	ctx, interrupt := context.WithCancel(context.WithoutCancel(env.Context))
-	r := &result{env: env, conn: c, interrupt: interrupt, rows: remote.DriverRows{Fields: q.Fields, Style: remote.Style(env), Dates: dateOfNumber}}
+	r := &result{env: env, conn: c, interrupt: interrupt, rows: remote.DriverRows{Fields: q.Fields, Style: remote.Style(env), Dates: inUTC}}
 	if err = c.wait(env.Context, interrupt, func() (err error) {
 		r.rows.Rows, err = c.QueryContext(ctx, q.SQL, nil)
 		return err
@@ -39,6 +40,20 @@ func (wrapper) Query(env *function.Env, q fdw.Query) (fdw.Rows, error) {
 		r.Close()
 	}
 	return r, err
+}
+
+// inUTC applies the offset of a timestamp, as SQLite's date functions do. The input function of timestamp would ignore it.
+func inUTC(value driver.Value, t *types.Type) driver.Value {
+	text, _ := value.(string)
+	if n := len(time.DateOnly); t == types.Timestamp && len(text) > n && strings.ContainsAny(text[n:], "+-") {
+		compact := text[:n] + "T" + strings.ReplaceAll(text[n+1:], " ", "")
+		for _, layout := range []string{"15:04:05-07:00", "15:04-07:00", "15:04:05-0700", "15:04:05-07"} {
+			if at, err := time.Parse(time.DateOnly+"T"+layout, compact); err == nil {
+				return at.UTC().Format(time.RFC3339Nano)
+			}
+		}
+	}
+	return dateOfNumber(value, t)
 }
 
 // dateOfNumber reads a number as a Julian day if that gives a year from 1 to 9999, and else as Unix time. Other numbers, such as

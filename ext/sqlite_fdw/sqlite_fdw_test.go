@@ -65,3 +65,13 @@ func TestFailures(t *testing.T) {
 	n.Fails("TABLE endless", "file is not a database")
 	n.Fails("ALTER SERVER s OWNER TO u; TABLE endless", "pg_read_server_files")
 }
+
+func TestUnusualColumns(t *testing.T) {
+	n, _, write := start(t)
+	write(`CREATE TABLE t (xmin REAL, p POINT, u UUID, at DATETIME, tz TIMESTAMPTZ); CREATE VIEW broken AS SELECT * FROM gone;
+		INSERT INTO t VALUES (1, '(1,2)', x'ff000000000000000000000000000001', '2020-01-01T01:00:00.5+02:00', '2020-01-01 10:00+02')`)
+	n.Fails("IMPORT FOREIGN SCHEMA main FROM SERVER s INTO public", `table "broken"`)
+	n.Want("IMPORT FOREIGN SCHEMA main EXCEPT (broken) FROM SERVER s INTO public; SET timezone = UTC; SELECT * FROM t WHERE xmin_ = 1",
+		"1|(1,2)|ff000000-0000-0000-0000-000000000001|2019-12-31 23:00:00.5|2020-01-01 08:00:00+00")
+	n.Fails("ALTER TABLE t ALTER u TYPE text[]; TABLE t", "22021")
+}
