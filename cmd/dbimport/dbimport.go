@@ -37,7 +37,7 @@ type Import struct {
 
 // Accepts reports whether an operand names a database or a dump.
 func Accepts(source string) bool {
-	return regexp.MustCompile(`^(postgres|postgresql|mysql|mariadb)://|(?i)\.sql(\.gz)?$`).MatchString(source)
+	return regexp.MustCompile(`^(postgres|postgresql|mysql|mariadb)://|(?i)\.sql(\.gz)?$`).MatchString(source) || hasDumpHeader(source)
 }
 
 // Flags defines the options.

@@ -104,16 +104,17 @@ func TestScripts(t *testing.T) {
 	d.checkShop(d.imports("testdata/shop.sql"))
 	const table = "CREATE TABLE t (a int, b decimal(3, 1));\n"
 	for script, want := range map[string]string{
-		table + "INSERT INTO t VALUES (1, 1), (2, '":      "truncated",
-		table + "INSERT INTO t VALUES (1, 1)":             "truncated",
-		"-- MariaDB dump 10.19\n" + table:                 "truncated",
-		table + "INSERT INTO t VALUES (1, 1), (1);":       "line 2: a row of t has 1 values",
-		table + "INSERT INTO t VALUES (1, now());":        "not a constant",
-		table + "INSERT INTO t VALUES ('x', 1);":          "22P02",
-		table + "INSERT INTO t VALUES (1, 1.25);":         "verification of t failed",
-		table + "INSERT INTO orders VALUES (1);":          "no CREATE TABLE",
-		"DROP TABLE orders; CREATE TABLE orders (a int);": "already exists",
-		"--\n-- PostgreSQL database dump\n--\n" + table:   "psql",
+		table + "INSERT INTO t VALUES (1, 1), (2, '":               "truncated",
+		table + "INSERT INTO t VALUES (1, 1)":                      "truncated",
+		"-- MariaDB dump 10.19\n" + table:                          "truncated",
+		table + "INSERT INTO t VALUES (1, 1), (1);":                "line 2: a row of t has 1 values",
+		"SET sql_mode = NO_BACKSLASH_ESCAPES; INSERT t VALUES (1)": "NO_BACKSLASH_ESCAPES",
+		table + "INSERT INTO t VALUES (1, now());":                 "not a constant",
+		table + "INSERT INTO t VALUES ('x', 1);":                   "22P02",
+		table + "INSERT INTO t VALUES (1, 1.25);":                  "verification of t failed",
+		table + "INSERT INTO orders VALUES (1);":                   "no CREATE TABLE",
+		"DROP TABLE orders; CREATE TABLE orders (a int);":          "already exists",
+		"--\n-- PostgreSQL database dump\n--\n" + table:            "psql",
 	} {
 		d.refuses(want, file(t, script))
 	}
@@ -125,4 +126,23 @@ func TestScripts(t *testing.T) {
 		"ALTER TABLE t MODIFY id int NOT NULL AUTO_INCREMENT, AUTO_INCREMENT = 7; CREATE INDEX i ON t (up); UPDATE t SET up = 1;"+
 		"USE b; CREATE TABLE t (y int)"), "--schema=s"), "NOT VALID", `renamed to "t_2"`, "count only", "UPDATE t SET")
 	d.Want("INSERT INTO s.t DEFAULT VALUES RETURNING id, (SELECT max(s) FROM s.t), 'b.t'::regclass, 's.t_i'::regclass", "7|€|b.t|s.t_i")
+}
+
+func TestANSIQuotes(t *testing.T) {
+	t.Parallel()
+	d := newTarget(t, nodetest.Start(t), "d")
+	d.imports(file(t, `CREATE TABLE "t" ("s" char(3), "g" text AS (concat("s", '"')), PRIMARY KEY ("s"), CHECK ("s" <> 'bad'));
+		CREATE VIEW "v" AS SELECT "g" FROM "t"; INSERT INTO "t" ("s") VALUES ('a');`))
+	d.Want("TABLE v", `a"`)
+	d.Fails("INSERT INTO t VALUES ('a')", "23505")
+	d.Fails("INSERT INTO t VALUES ('bad')", "23514")
+}
+
+func TestAcceptsByContent(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "backup")
+	for content, want := range map[string]bool{"-- MySQL dump 10.13": true, "/*M!999999 */": true, "a\n-- MySQL dump": false, "": false} {
+		if nodetest.Must(t, os.WriteFile(path, []byte(content), 0o600)); dbimport.Accepts(path) != want {
+			t.Errorf("%q: want %t", content, want)
+		}
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -27,7 +28,34 @@ type dump struct {
 	in                      *mysqldump.Reader
 	database, charset, zone string
 	placed                  bool // some database has got the schema of --schema
+	noEscapes               bool // NO_BACKSLASH_ESCAPES is set
 	sequences               []mysqllex.Name
+}
+
+func decompress(file *os.File) (io.Reader, error) {
+	in := bufio.NewReader(file)
+	switch magic, _ := in.Peek(2); string(magic) {
+	case "\x1f\x8b":
+		return gzip.NewReader(in)
+	case "\xff\xfe":
+		return nil, fmt.Errorf("%s is in UTF-16; have mysqldump write it with --result-file", file.Name())
+	}
+	return in, nil
+}
+
+// hasDumpHeader reports whether a file begins like a dump, which would otherwise be loaded as a table of lines.
+func hasDumpHeader(path string) bool {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a pipe can be read only once
+		return false
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	in, err := decompress(file)
+	const header = `^(/\*M?!\d{5}|(--\r?\n)?-- (MySQL dump|MariaDB dump|phpMyAdmin SQL Dump|Adminer \d|PostgreSQL database))`
+	return err == nil && regexp.MustCompile(header).MatchReader(bufio.NewReader(in))
 }
 
 func (x *Import) importDump(path string) error {
@@ -36,14 +64,9 @@ func (x *Import) importDump(path string) error {
 		return err
 	}
 	defer file.Close()
-	buffered := bufio.NewReader(file)
-	var in io.Reader = buffered
-	if magic, _ := buffered.Peek(2); string(magic) == "\x1f\x8b" {
-		if in, err = gzip.NewReader(in); err != nil {
-			return err
-		}
-	} else if string(magic) == "\xff\xfe" {
-		return fmt.Errorf("%s is in UTF-16; have mysqldump write it with --result-file", path)
+	in, err := decompress(file)
+	if err != nil {
+		return err
 	}
 	d := &dump{loader: x.newLoader(), in: mysqldump.NewReader(in)}
 	d.translation.Place("", x.schema)
@@ -76,6 +99,8 @@ func (d *dump) statement() error {
 	switch s := mysqllex.Scan(string(text)); {
 	case err != nil:
 		return err
+	case hasRows && d.noEscapes:
+		return errors.New("rows under the SQL mode NO_BACKSLASH_ESCAPES are not supported")
 	case hasRows:
 		return d.insert(s)
 	case s.Is(0, "USE"):
@@ -117,6 +142,8 @@ func (d *dump) set(assignments mysqllex.Tokens) error {
 			d.charset = strings.ToLower(a.Value(1))
 		} else if a.Is(0, "TIME_ZONE") && !a.Is(2, "@") && !a.Is(2, "'SYSTEM'") {
 			d.zone = a.Value(2)
+		} else if a.Is(0, "SQL_MODE") {
+			d.noEscapes = strings.Contains(strings.ToUpper(a.String()), "NO_BACKSLASH_ESCAPES")
 		}
 	}
 	if _, err := mysqltype.ToUTF8(d.charset, nil); err != nil || d.charset == "gbk" { // whose characters can contain a backslash
@@ -127,6 +154,10 @@ func (d *dump) set(assignments mysqllex.Tokens) error {
 
 func (d *dump) define(s mysqllex.Tokens) error {
 	kind, rest := s.Object()
+	if len(rest) > 0 && rest[0].Text[0] == '"' { // only valid with ANSI_QUOTES
+		s.ReplaceANSIQuotes()
+		d.report.Changed("all tables", "a dump made with --compatible may lack AUTO_INCREMENT, ON UPDATE, collations and comments")
+	}
 	name, actions := rest.Name(d.database)
 	switch command, t := strings.ToLower(s.Value(0))+" "+kind, d.translation.Table(name); {
 	case command == "create table":

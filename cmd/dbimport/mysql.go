@@ -4,12 +4,9 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"strings"
 
@@ -60,23 +57,12 @@ func (m *mysqlImport) configure(a address) error {
 	if strings.HasPrefix(a.host, "/") {
 		network, where = "unix", a.host
 	}
-	secure, mode := &tls.Config{ServerName: a.host}, "preferred"
-	if file := a.take("ssl-ca"); file != "" {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			return err
-		}
-		secure.RootCAs, mode = x509.NewCertPool(), "verify_identity"
-		secure.RootCAs.AppendCertsFromPEM(text)
+	options := binlog.TLSOptions{Mode: a.take("ssl-mode"), CA: a.take("ssl-ca"), Cert: a.take("ssl-cert"), Key: a.take("ssl-key")}
+	secure, optional, err := options.Load(a.host)
+	if err != nil || len(a.options) > 0 {
+		return cmp.Or(err, errors.New("the options of a MySQL URL are ssl-mode, ssl-ca, ssl-cert and ssl-key"))
 	}
-	mode = strings.ToLower(cmp.Or(a.take("ssl-mode"), mode))
-	if len(a.options) > 0 || !slices.Contains([]string{"disabled", "preferred", "required", "verify_identity"}, mode) {
-		return errors.New("the options of a MySQL URL are ssl-ca and ssl-mode (disabled, preferred, required or verify_identity)")
-	}
-	if secure.InsecureSkipVerify = mode != "verify_identity"; mode == "disabled" {
-		secure = nil
-	}
-	m.config = binlog.Config{User: a.user, Password: a.password, TLS: secure, TLSOptional: mode == "preferred", Timeout: m.timeout,
+	m.config = binlog.Config{User: a.user, Password: a.password, TLS: secure, TLSOptional: optional, Timeout: m.timeout,
 		Dial: func(ctx context.Context) (net.Conn, error) { return new(net.Dialer).DialContext(ctx, network, where) }}
 	return nil
 }

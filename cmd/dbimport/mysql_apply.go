@@ -11,6 +11,7 @@ import (
 
 	"datapunk/ingest/binlog"
 	"datapunk/ingest/mysqllex"
+	"datapunk/internal/pgerr"
 )
 
 // applier repeats changes one by one, so that the target's foreign keys cascade as the source's did: the log omits those changes.
@@ -48,7 +49,11 @@ func (a *applier) apply(changes []binlog.Change) error {
 			a.err = fmt.Errorf("the target lacks a row of %s that the source has changed", a.mustMatch[i])
 		}
 	}
-	return cmp.Or(results.Close(), a.err)
+	err := results.Close()
+	if hasCode(err, pgerr.CheckViolation) || hasCode(err, pgerr.ForeignKeyViolation) || hasCode(err, pgerr.UniqueViolation) {
+		return fmt.Errorf("the target rejects a row that the source accepted; drop the constraint and run the command again: %w", err)
+	}
+	return cmp.Or(err, a.err)
 }
 
 func (a *applier) add(c *converter, change binlog.Change) {

@@ -41,7 +41,8 @@ func TestViews(t *testing.T) {
 	expressions := []string{"i * i + i", "i DIV 2", "5 % i", "round(i / 2, 1)", "NOT i", "i <=> NULL", "i > 0 XOR at IS NULL", "concat(s, i, at)",
 		"left(s, i)", "substr(s, 2)", "char_length(trim(s))", "date(at)", "year(at)", `s LIKE '_\%'`, "CASE i WHEN 0 THEN 'z' ELSE s END",
 		"i NOT IN (SELECT ID - 1 FROM Customer)", "i NOT BETWEEN -7 AND 0", "(SELECT group_concat(u.i ORDER BY u.i DESC) FROM t u WHERE u.i <= t.i)",
-		"NOT EXISTS (SELECT 1 FROM t u WHERE u.i > t.i)", "cast(i AS decimal(8, 2))", "ifnull(-i, 3)"}
+		"NOT EXISTS (SELECT 1 FROM t u WHERE u.i > t.i)", "cast(i AS decimal(8, 2))", "ifnull(-i, 3)",
+		"greatest(i, 1)", "datediff(at, '2020-01-01')", "to_days(at)", "reverse(s)", "quarter(at)", "dayofweek(at)"}
 	for i, e := range expressions {
 		m.Run(fmt.Sprintf("USE shop; CREATE VIEW v%d AS SELECT 1 AS one, %s AS x FROM t ORDER BY i LIMIT 9", i, e))
 	}

@@ -34,7 +34,7 @@ func (x *Import) importPostgres(a address) error {
 	if err := p.source.exec(beginSnapshot); err != nil {
 		return err
 	}
-	return p.copyDatabase("")
+	return p.copyDatabase()
 }
 
 const beginSnapshot = "BEGIN ISOLATION LEVEL REPEATABLE READ, READ ONLY"
@@ -125,8 +125,8 @@ func inOrder(steps ...func() error) (err error) {
 	return err
 }
 
-// copyDatabase copies the source's current snapshot, and commits it together with a last statement.
-func (p *postgresImport) copyDatabase(last string) error {
+// copyDatabase copies the source's current snapshot, and commits it together with the last steps.
+func (p *postgresImport) copyDatabase(last ...func() error) error {
 	tables, err := p.lockTables()
 	if err != nil {
 		return err
@@ -147,7 +147,7 @@ func (p *postgresImport) copyDatabase(last string) error {
 			return err
 		},
 		p.copySequences, p.copyLargeObjects,
-		func() error { return cmp.Or(p.source.exec("COMMIT"), p.restore(after), p.target.exec(last)) },
+		func() error { return cmp.Or(p.source.exec("COMMIT"), p.restore(after), inOrder(last...)) },
 		func() error { return p.commit(len(tables)) })
 }
 

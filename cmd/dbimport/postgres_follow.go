@@ -31,8 +31,10 @@ func (p *postgresImport) replicate() (err error) {
 	switch subscribed, err := p.subscribed(); {
 	case err != nil:
 		return err
+	case p.abandon && subscribed:
+		return inOrder(func() error { return p.target.exec("BEGIN") }, p.unsubscribe, func() error { return p.target.exec("COMMIT") }, p.cleanSource)
 	case p.abandon:
-		return inOrder(func() error { return p.target.exec(p.unsubscribe(subscribed)) }, p.cleanSource)
+		return p.cleanSource()
 	case p.cutover && !subscribed:
 		return cmp.Or(p.cleanSource(), errNotFollowing)
 	case p.cutover:
@@ -54,12 +56,10 @@ func (p *postgresImport) subscribed() (bool, error) {
 	return found != "", err
 }
 
-// unsubscribe returns statements that can run in a transaction, since they leave the slot.
-func (p *postgresImport) unsubscribe(subscribed bool) string {
-	if !subscribed {
-		return ""
-	}
-	return fmt.Sprintf("ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %[1]s SET (slot_name = NONE); DROP SUBSCRIPTION %[1]s", p.name)
+// unsubscribe runs in a transaction of the target, and so leaves the slot.
+func (p *postgresImport) unsubscribe() error {
+	const drop = "ALTER SUBSCRIPTION %s DISABLE; ALTER SUBSCRIPTION %[1]s SET (slot_name = NONE); DROP SUBSCRIPTION %[1]s"
+	return cmp.Or(p.target.exec(fmt.Sprintf(drop, p.name)), p.setReplicaTriggers(true))
 }
 
 // cleanSource removes the slot and the publication, if they exist.
@@ -129,8 +129,22 @@ func (p *postgresImport) subscribe() (err error) {
 		return err
 	}
 	sender.close()
-	return p.copyDatabase(fmt.Sprintf("CREATE SUBSCRIPTION %s CONNECTION %s PUBLICATION %[1]s WITH (create_slot = false, copy_data = false)",
-		p.name, mysqlschema.Literal(fromNode.conninfo(p.password))))
+	create := fmt.Sprintf("CREATE SUBSCRIPTION %s CONNECTION %s PUBLICATION %[1]s WITH (create_slot = false, copy_data = false)",
+		p.name, mysqlschema.Literal(fromNode.conninfo(p.password)))
+	return p.copyDatabase(func() error { return cmp.Or(p.setReplicaTriggers(false), p.target.exec(create)) })
+}
+
+// setReplicaTriggers disables the triggers that fire in a subscription, or restores their modes from the source. The source's changes
+// already include their effects.
+func (p *postgresImport) setReplicaTriggers(enabled bool) error {
+	rows, err := p.source.query(`SELECT format('%s.%I', relnamespace::regnamespace, relname), quote_ident(tgname),
+			CASE WHEN NOT $1 THEN 'DISABLE' WHEN tgenabled = 'A' THEN 'ENABLE ALWAYS' ELSE 'ENABLE REPLICA' END
+		FROM pg_trigger JOIN pg_class c ON c.oid = tgrelid WHERE tgenabled IN ('A', 'R') AND relkind = 'r' AND relpersistence <> 't'`, fmt.Sprint(enabled))
+	for i := 0; err == nil && i < len(rows); i++ {
+		table, trigger, action := rows[i][0], rows[i][1], rows[i][2]
+		err = p.optional("mode of trigger "+trigger+" on "+table, "ALTER TABLE "+table+" "+action+" TRIGGER "+trigger)
+	}
+	return err
 }
 
 // lag shows and returns how many bytes the target is behind a position, or behind the end of the WAL.
@@ -186,7 +200,7 @@ func (p *postgresImport) cutOver() error {
 		func() error { return p.reconcile(tables) },
 		p.copySequences, p.copyLargeObjects, p.refreshViews,
 		func() error { return p.source.exec("COMMIT") },
-		func() error { return p.target.exec(p.unsubscribe(true)) })
+		p.unsubscribe)
 	if err != nil {
 		return cutoverFailed(err)
 	}

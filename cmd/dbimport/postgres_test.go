@@ -20,6 +20,9 @@ func TestPostgres(t *testing.T) {
 		CREATE FUNCTION g() RETURNS text LANGUAGE plpgsql AS $x$ BEGIN RETURN $$';$$; END $x$;
 		CREATE TABLE whole AS SELECT '1'::json AS j; CREATE TABLE keyed AS SELECT 1 AS id, j FROM whole;
 		ALTER TABLE whole REPLICA IDENTITY FULL; ALTER TABLE keyed REPLICA IDENTITY FULL, ADD PRIMARY KEY (id);
+		CREATE TABLE audit (id serial PRIMARY KEY);
+		CREATE FUNCTION audit() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO public.audit DEFAULT VALUES; RETURN new; END';
+		CREATE TRIGGER audit AFTER UPDATE ON keyed FOR EACH ROW EXECUTE FUNCTION audit(); ALTER TABLE keyed ENABLE ALWAYS TRIGGER audit;
 		CREATE MATERIALIZED VIEW m AS SELECT count(*) FROM t;
 		SELECT lo_from_bytea(7, repeat('ab', 600000)::bytea); GRANT SELECT ON LARGE OBJECT 7 TO app`)
 	const state = `SELECT (TABLE m), (SELECT max(twice) FROM t), nextval('t_id_seq'), length(lo_get(7)), f(), g(),
@@ -39,6 +42,7 @@ func TestPostgres(t *testing.T) {
 	d = newTarget(t, n, "abandoned")
 	d.follow(url, "t")()
 	d.imports(url, "--abandon")
+	d.Want("SELECT tgenabled FROM pg_trigger WHERE tgname = 'audit'", "A")
 	source.Want(leftovers)
 
 	d = newTarget(t, n, "followed")
@@ -53,6 +57,7 @@ func TestPostgres(t *testing.T) {
 	d.refuses("verification of public.part failed", url, "--cutover")
 	source.Run("SET synchronous_commit = off; UPDATE t SET at = now()")
 	d.imports(url, "--cutover")
+	d.Want("SELECT tgenabled FROM pg_trigger WHERE tgname = 'audit'", "A")
 	d.Want(state, "2|20|11|1200000|;|';|app|b")
 	d.Want("SELECT subname FROM pg_subscription")
 	source.Want(leftovers)

@@ -185,3 +185,12 @@ func (t Tokens) String() string {
 
 // Quote quotes an identifier.
 func Quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+
+// ReplaceANSIQuotes turns double-quoted tokens into names in backticks.
+func (t Tokens) ReplaceANSIQuotes() {
+	for i := range t {
+		if t[i].Text[0] == '"' {
+			t[i].Text = Quote(t.Value(i))
+		}
+	}
+}

@@ -215,6 +215,9 @@ var functions = map[string]string{"abs/1": "abs(%s)", "floor/1": "floor(%s)", "c
 	"date/1": "date(%s)", "curdate/0": "CURRENT_DATE", "current_date/0": "CURRENT_DATE", "now/0": "date_trunc('second', now())",
 	"current_timestamp/0": "date_trunc('second', now())", "now/1": "CURRENT_TIMESTAMP(%s)", "current_timestamp/1": "CURRENT_TIMESTAMP(%s)",
 	"uuid/0": "gen_random_uuid()", "rand/0": "random()", "json_array/0": "'[]'::jsonb", "json_object/0": "'{}'::jsonb",
+	"datediff/2": "(date(%s) - date(%s))", "to_days/1": "(date(%s) - date '0001-01-01' + 366)", "reverse/1": "reverse(%s)",
+	"quarter/1": "extract(quarter FROM %s)::integer", "dayofweek/1": "(extract(dow FROM %s)::integer + 1)",
+	"utc_timestamp/0": "date_trunc('second', now() AT TIME ZONE 'UTC')", "unix_timestamp/0": "floor(extract(epoch FROM now()))::bigint",
 	"json_valid/1": "(%s IS JSON)::integer"}
 
 func (x *translator) function(e *ast.FuncCallExpr) string {
@@ -230,6 +233,8 @@ func (x *translator) function(e *ast.FuncCallExpr) string {
 		return "coalesce(" + join(e.Args, ", ", x.value) + ")"
 	case (name == "substr" || name == "substring") && len(e.Args) > 1 && allPositive(e.Args[1:]):
 		return "substr(" + join(e.Args, ", ", x.value) + ")"
+	case name == "greatest" || name == "least":
+		return fmt.Sprintf("CASE WHEN num_nulls(%[2]s) = 0 THEN %[1]s(%[2]s) END", name, join(e.Args, ", ", x.compared))
 	case name == "concat":
 		return "(" + join(e.Args, " || ", x.text) + ")"
 	case name == "concat_ws":
