@@ -39,10 +39,10 @@ func (g *graph) visit(id desc.ID) bool {
 	if reads, visited := g.reads[id]; visited {
 		return reads
 	}
-	g.reads[id] = id.OID == g.target
+	g.reads[id] = g.inherits(id.OID, g.target) || g.inherits(g.target, id.OID)
 	o := g.Get(id.Class, id.OID)
 	r, _ := o.(*desc.Relation)
-	if o == nil || id.Class != desc.ClassProc && (r == nil || r.View == nil) {
+	if o == nil || id.Class != desc.ClassProc && id.Class != desc.ClassOperator && (r == nil || r.View == nil) {
 		return g.reads[id]
 	}
 	for _, need := range o.Needs() {
@@ -54,6 +54,12 @@ func (g *graph) visit(id desc.ID) bool {
 		g.order = append(g.order, r)
 	}
 	return g.reads[id]
+}
+
+// inherits reports whether a relation is another, or a partition or child of it at any depth.
+func (g *graph) inherits(child, ancestor types.OID) bool {
+	r := g.Relation(child)
+	return r != nil && (child == ancestor || slices.ContainsFunc(r.Parents, func(p types.OID) bool { return g.inherits(p, ancestor) }))
 }
 
 // plan returns the views to refresh.

@@ -22,4 +22,10 @@ func TestBuild(t *testing.T) {
 	n.Want("SELECT * FROM first, last", "2|5")
 	n.As("app").Want("SELECT view FROM datapunk.build()", "apart")
 	n.As("app").Fails("SELECT datapunk.build('first')", "42501")
+
+	n.Run(`CREATE TABLE p (x int) PARTITION BY LIST (x); CREATE TABLE part PARTITION OF p DEFAULT; CREATE MATERIALIZED VIEW whole AS TABLE p;
+		CREATE FUNCTION g(int) RETURNS int RETURN (TABLE part); CREATE OPERATOR ### (function = g, rightarg = int);
+		CREATE MATERIALIZED VIEW operated AS SELECT ### 1`)
+	n.Want("SELECT view FROM datapunk.build('part', downstream => true)", "whole", "operated")
+	n.Want("SELECT view FROM datapunk.build('p', downstream => true)", "whole", "operated")
 }
