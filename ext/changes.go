@@ -21,10 +21,10 @@ type ChangeReader struct {
 
 // Change is what happened to a row. It is valid during the call that receives it.
 type Change struct {
-	Op       byte           // 'I', 'U', 'D', or 'T' for TRUNCATE
+	Op       byte           // 'I', 'U', 'D', 'T' for TRUNCATE, or 'G' for a gap in which the table was unlogged
 	Relation *desc.Relation // the table or partition as it was then
-	// Old and New have a vector of one value for each of its columns, or are nil. Old has the replica identity and nulls; an update that
-	// keeps the identity has no Old unless the identity is FULL.
+	// Old and New have a vector of one value for each of its columns, or are nil. If the replica identity is the primary key, Old has that
+	// and nulls, and is nil for an update that keeps it. Otherwise Old is the whole row, if that was logged.
 	Old, New []*vector.Vector
 	// LSN ascends with each change. End is that of its transaction, from where reading can resume.
 	LSN, End, XID uint64

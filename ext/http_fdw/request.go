@@ -3,7 +3,6 @@ package http_fdw
 import (
 	"context"
 	"net/http"
-	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -26,24 +25,21 @@ const (
 var transientStatuses = []int{http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway,
 	http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 
-type client struct{ connector.HTTP }
+// Client makes requests with the options of a server.
+type Client struct{ connector.HTTP }
 
 // NewClient returns a client with the options of an http_fdw server and of a user's mapping. The caller has to check that the user may
 // use the server.
-func NewClient(env *function.Env, server *fdw.Server, user types.OID) (*connector.HTTP, error) {
+func NewClient(env *function.Env, server *fdw.Server, user types.OID) (*Client, error) {
 	remote, err := spec.Open(env, server, user)
 	if err != nil {
 		return nil, err
 	}
-	c, err := newClient(remote, &fdw.Table{Server: server, ServerOptions: server.Options})
-	if err != nil {
-		return nil, err
-	}
-	return &c.HTTP, nil
+	return newClient(remote, &fdw.Table{Server: server, ServerOptions: server.Options})
 }
 
-func newClient(remote *connector.Remote, t *fdw.Table) (*client, error) {
-	c := &client{connector.HTTP{Remote: remote, MaxBytes: connector.Int(t.Options, "max_page_bytes", defaultPageBytes),
+func newClient(remote *connector.Remote, t *fdw.Table) (*Client, error) {
+	c := &Client{connector.HTTP{Remote: remote, MaxBytes: connector.Int(t.Options, "max_page_bytes", defaultPageBytes),
 		Header: withHeaders(http.Header{"Accept": {"application/json"}, "User-Agent": {"datapunk"}}, t.ServerOptions),
 		Secret: withHeaders(connector.BasicAuth(remote.Username, remote.Password), remote.Mapping)}}
 	if token := connector.Text(remote.Mapping, "token"); token != "" {
@@ -59,11 +55,11 @@ func newClient(remote *connector.Remote, t *fdw.Table) (*client, error) {
 	return c, nil
 }
 
-// fetch gets a page, and retries transient failures.
-func (c *client) fetch(ctx context.Context, u *url.URL) (*http.Response, []byte, error) {
+// Send makes a request, and retries transient failures. A POST has no waiting user, so max_retry_wait shortens its wait instead of failing.
+func (c *Client) Send(ctx context.Context, method, address string, content []byte) (*http.Response, []byte, error) {
 	longest := time.Duration(connector.Int(c.Server.Options, "max_retry_wait", defaultRetryWait)) * time.Second
 	for attempt := 0; ; attempt++ {
-		response, body, err := c.Get(ctx, u.String())
+		response, body, err := c.Do(ctx, method, address, content)
 		transient, wait := pgerr.Is(err, pgerr.ConnectionFailure), min(time.Second/4<<attempt, longest)
 		if err == nil {
 			status := response.StatusCode
@@ -79,15 +75,15 @@ func (c *client) fetch(ctx context.Context, u *url.URL) (*http.Response, []byte,
 		switch {
 		case !transient || attempt == connector.Int(c.Server.Options, "retries", defaultRetries):
 			return nil, nil, err
-		case wait > longest:
+		case wait > longest && method == http.MethodGet:
 			return nil, nil, pgerr.Of(err).WithDetail("Its Retry-After of %v exceeds option max_retry_wait.", wait.Round(time.Second))
-		case !c.Host.Sleep(ctx, wait):
+		case !c.Host.Sleep(ctx, min(wait, longest)):
 			return nil, nil, context.Cause(ctx)
 		}
 	}
 }
 
-func (c *client) retryAfter(value string) (time.Duration, bool) {
+func (c *Client) retryAfter(value string) (time.Duration, bool) {
 	if seconds, err := strconv.ParseFloat(value, 64); err == nil && seconds >= 0 {
 		return time.Duration(min(seconds, 1e9) * float64(time.Second)), true
 	}

@@ -25,7 +25,7 @@ import (
 // scan holds one page at a time.
 type scan struct {
 	paging
-	client     *client
+	client     *Client
 	options    fdw.Options
 	decoder    *connector.Decoder
 	paths      *jsonpath.Runner
@@ -78,7 +78,7 @@ func (s *scan) Read(ctx context.Context, limit int) (out []record.Record, _ erro
 }
 
 func (s *scan) readPage(ctx context.Context) error {
-	response, body, err := s.client.fetch(ctx, s.url)
+	response, body, err := s.client.Send(ctx, http.MethodGet, s.url.String(), nil)
 	if err != nil || response.StatusCode == http.StatusNoContent {
 		s.url = nil
 		return err

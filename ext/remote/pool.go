@@ -99,10 +99,11 @@ func (e *Entry[C]) serves(server *fdw.Server, user types.OID) bool {
 		(e.User == user || mapping.Or("user", mapping.Or("username", "")) != "")
 }
 
-func (e *Entry[C]) matches(server *fdw.Server) bool {
-	then, had := e.Server.Mapping(e.User)
-	now, has := server.Mapping(e.User)
-	return had == has && slices.Equal(then, now) && slices.Equal(e.Server.Options, server.Options) && e.Server.Owner == server.Owner
+// SameOptions reports whether a user connects to two versions of a server in the same way.
+func SameOptions(a, b *fdw.Server, user types.OID) bool {
+	then, had := a.Mapping(user)
+	now, has := b.Mapping(user)
+	return had == has && slices.Equal(then, now) && slices.Equal(a.Options, b.Options) && a.Owner == b.Owner
 }
 
 func (p *Pool[C]) begin(ctx context.Context, server *fdw.Server, user types.OID) (*Entry[C], error) {
@@ -115,7 +116,7 @@ func (p *Pool[C]) begin(ctx context.Context, server *fdw.Server, user types.OID)
 		if watched, ok := any(e.Conn).(interface{ Configure(ext.Session, string) }); ok {
 			watched.Configure(p.Session, p.kind.Name) // the timeout may have changed
 		}
-		if e.InUse || e.matches(server) && start(e) == nil {
+		if e.InUse || SameOptions(e.Server, server, e.User) && start(e) == nil {
 			return e, nil
 		}
 		p.Remove(e) // its options have changed, or it broke while idle
@@ -137,7 +138,7 @@ func (p *Pool[C]) begin(ctx context.Context, server *fdw.Server, user types.OID)
 func (p *Pool[C]) Current(e *Entry[C]) (name string, valid bool) {
 	if snapshot, err := p.Session.Catalog(); err == nil {
 		if server, ok := snapshot.Get(desc.ClassForeignServer, e.Server.OID).(*desc.ForeignServer); ok {
-			return server.Name, e.matches(fdw.DescribeServer(snapshot, server))
+			return server.Name, SameOptions(e.Server, fdw.DescribeServer(snapshot, server), e.User)
 		}
 	}
 	return "", false

@@ -79,6 +79,9 @@ func changes(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 			return args[2] == nil || len(rows) == 0 || int64(len(rows)) < args.Int(2)
 		},
 		Each: func(c *ext.Change) error {
+			if c.Op == gapOp {
+				return errGap().WithHint("Stop and restart datapunk.track_changes, and read the table again.")
+			}
 			before, after := string(values.row(nil, c.Relation, c.Old, nil)), string(values.row(nil, c.Relation, c.New, nil))
 			rows = append(rows, ext.Row{fmt.Sprintf("%X/%X", c.End>>32, uint32(c.End)), c.XID, c.Time, operations[c.Op],
 				ext.NullIf(before, "null"), ext.NullIf(after, "null")})
@@ -103,6 +106,9 @@ func startOf(s ext.Session, table types.OID, args ext.Row) (int64, error) {
 			return 0, err
 		}
 		since = high<<32 | low
+		if rows, err := s.System("SELECT 1 WHERE $1::pg_lsn <= pg_current_wal_lsn()", args.Text(1)); rows == nil {
+			return 0, cmp.Or[error](err, invalid("position %s is beyond the last commit", args.Text(1)))
+		}
 	}
 	if kept, err := k.retained(s, k.position); !kept || since < k.expired {
 		return 0, cmp.Or[error](err, errLost().WithHint("Read the table again. If the slot was lost, stop and restart datapunk.track_changes."))

@@ -29,4 +29,7 @@ CREATE UNIQUE INDEX tracked_once ON datapunk_sink.sinks (source) WHERE name IS N
 -- Whoever writes a definition reads tables as its owner. Row security without policies keeps pg_write_all_data out.
 ALTER TABLE datapunk_sink.sinks ENABLE ROW LEVEL SECURITY;
 
-SELECT pg_extension_config_dump('datapunk_sink.sinks', 'WHERE name IS NOT NULL'), pg_extension_config_dump('datapunk_sink.sinks_id_seq', '');
+SELECT pg_extension_config_dump('datapunk_sink.sinks',
+  -- The OID of a dropped table or role could be that of another after a restore.
+  'WHERE name IS NOT NULL AND source IN (SELECT oid FROM pg_catalog.pg_class) AND owner IN (SELECT oid FROM pg_catalog.pg_roles)');
+SELECT pg_extension_config_dump('datapunk_sink.sinks_id_seq', '');

@@ -125,8 +125,11 @@ func (o *origin) event(c *ext.Change, now int64, withSchema bool) (key, value []
 	value = appendJSON(append(value, `,"source":`...), sourceBlock{"datapunk", "postgresql", o.sink, c.Time.UnixMilli(),
 		fmt.Sprint(c.Op == snapshotOp), o.database, o.schema, o.table, c.XID, c.LSN})
 	value = fmt.Appendf(value, `,"op":"%s","ts_ms":%d,"transaction":null}`, debeziumOps[c.Op], now)
-	if primary != nil && current(c) != nil {
-		if key = e.row(nil, c.Relation, current(c), primary); withSchema {
+	if primary != nil {
+		if key = e.row(nil, c.Relation, current(c), primary); current(c) == nil {
+			key = []byte("{}") // a compacted topic refuses a message without a key
+		}
+		if withSchema {
 			key = wrap(o.rowSchema(c, "Key", primary), key)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/remote"
 	"datapunk/ingest/files"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
@@ -70,7 +71,23 @@ func (k *sink) foreignServer(s ext.Session, wrapper string, address fdw.Option) 
 	if may, _, err := s.Env().Names.Has(s.User().OID, "server", server.OID, 0, "USAGE"); !may {
 		return nil, cmp.Or[error](err, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for foreign server %s", k.server))
 	}
-	return fdw.DescribeServer(snapshot, server), nil
+	k.opened = fdw.DescribeServer(snapshot, server)
+	return k.opened, nil
+}
+
+// checkServer restarts a sink whose server, user mapping or privilege has changed.
+func (k *sink) checkServer(s ext.Session) error {
+	snapshot, err := s.Catalog()
+	if k.opened == nil || err != nil {
+		return err
+	}
+	user := s.User().OID
+	server, exists := snapshot.Get(desc.ClassForeignServer, k.opened.OID).(*desc.ForeignServer)
+	if may, _, _ := s.Env().Names.Has(user, "server", k.opened.OID, 0, "USAGE"); !exists || !may ||
+		!remote.SameOptions(k.opened, fdw.DescribeServer(snapshot, server), user) {
+		return errChanged
+	}
+	return nil
 }
 
 func (k *sink) openS3(ctx context.Context, s ext.Session, u *url.URL) (destination, error) {

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/fdw"
 	"datapunk/types"
 )
 
@@ -21,6 +22,8 @@ type sink struct {
 	owner, source                            types.OID
 	schedule                                 time.Duration
 	paused, restored, needsSnapshot          bool
+
+	opened *fdw.Server // the named server, when the destination was opened
 }
 
 // list returns the sinks that meet a constant condition.
@@ -115,6 +118,9 @@ func (k *sink) insert(s ext.Session) error {
 	if readOnly, _, _ := s.Env().Settings.Get("transaction_read_only", false); readOnly == "on" {
 		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot start to capture changes in a read-only transaction")
 	}
+	if err := checkLogged(s, table); err != nil {
+		return err
+	}
 	switch k.slot = newSlotName(s); {
 	case s.Env().Activity.XID(false) == 0:
 		err = k.startNow(s, ext.QualifiedName(snapshot, table))
@@ -135,6 +141,24 @@ func (k *sink) insert(s ext.Session) error {
 			needs_snapshot, expired)
 		VALUES (nullif($1, ''), $2, $3, nullif($4, ''), nullif($5, ''), nullif($6, ''), $7, $8, $9, nullif($10, 0), $11, $10)`,
 		k.name, s.User().OID, k.source, k.url, k.server, k.format, k.schedule, here, k.slot, k.position, k.needsSnapshot)
+	return err
+}
+
+// checkLogged refuses partitions whose changes are not logged, and warns if updates would not identify their rows.
+func checkLogged(s ext.Session, table *desc.Relation) error {
+	leaves, err := s.System(`SELECT relname::text, relkind = 'r' AND relpersistence = 'p',
+			relreplident = 'f' OR pg_get_replica_identity_index(oid) IS NOT NULL
+		FROM pg_class WHERE relkind <> 'p' AND (oid = $1::oid OR oid IN (SELECT relid FROM pg_partition_tree($1::oid)))
+		ORDER BY 2, 3, 1 LIMIT 1`, table.OID)
+	for _, leaf := range leaves {
+		if name, logged, identified := leaf.Text(0), leaf.Bool(1), leaf.Bool(2); !logged {
+			return pgerr.Newf(pgerr.WrongObjectType, "partition \"%s\" is not a permanent user table", name)
+		} else if !identified {
+			e := pgerr.Newf(pgerr.Warning, "table \"%s\" has no replica identity, so its updates will lack the old row", name)
+			e.Severity = "WARNING"
+			s.Notice(e.WithHint("Add a primary key that is not deferrable, or set REPLICA IDENTITY FULL."))
+		}
+	}
 	return err
 }
 
@@ -243,6 +267,8 @@ func errLost() *pgerr.Error {
 	return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the changes since this position are no longer retained").
 		WithHint("Call datapunk.resume_sink with restart => true to send a new snapshot.")
 }
+
+func errGap() *pgerr.Error { return errLost().WithDetail("The table was unlogged.") }
 
 // retained checks that the sink's slot still has what follows a position.
 func (k *sink) retained(s ext.Session, position int64) (bool, error) {

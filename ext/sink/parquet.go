@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ingest/format"
 	"datapunk/ingest/format/parquet"
@@ -38,13 +40,16 @@ var metadata = []format.Column{{Name: "_op", Type: types.Text, Mod: -1}, {Name: 
 
 func (p *parquetSink) send(from *origin, change *ext.Change) error {
 	columns, numbers := slices.Clone(metadata), columnsOf(change.Relation, nil)
+	if p.writer != nil && change.Relation.Bound != nil { // partitions may order their columns differently, and still share a file
+		p.reorder(change.Relation, numbers)
+	}
 	for _, n := range numbers {
 		c := &change.Relation.Columns[n-1]
 		t := cmp.Or(from.values.Env.Names.TypeByOID(c.Type), types.Text)
 		if row := current(change); row != nil {
 			t = row[n-1].Type
 		}
-		columns = append(columns, format.Column{Name: c.Name, Type: t, Mod: c.Mod})
+		columns = append(columns, format.Column{Name: fileColumn(c.Name), Type: t, Mod: c.Mod})
 	}
 	if p.writer == nil || !slices.Equal(columns, p.columns) || p.bytes >= maxFileBytes {
 		if err := p.begin(change, columns); err != nil {
@@ -57,6 +62,24 @@ func (p *parquetSink) send(from *origin, change *ext.Change) error {
 		}
 	}
 	return nil
+}
+
+// fileColumn returns a column's name in a file, where it must differ from the metadata.
+func fileColumn(name string) string {
+	if slices.ContainsFunc(metadata, func(c format.Column) bool { return c.Name == strings.TrimRight(name, "_") }) {
+		return name + "_"
+	}
+	return name
+}
+
+// reorder sorts column numbers by their places in the open file.
+func (p *parquetSink) reorder(table *desc.Relation, numbers []int16) {
+	places := make(map[string]int, len(p.columns))
+	for i, c := range p.columns {
+		places[c.Name] = i - len(p.columns) // negative, so that new columns come last
+	}
+	place := func(n int16) int { return places[fileColumn(table.Columns[n-1].Name)] }
+	slices.SortStableFunc(numbers, func(a, b int16) int { return place(a) - place(b) })
 }
 
 func (p *parquetSink) begin(first *ext.Change, columns []format.Column) (err error) {

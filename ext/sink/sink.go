@@ -54,7 +54,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "xid", Type: types.Int8, Comment: "The transaction."},
 			{Name: "committed_at", Type: types.Timestamptz, Comment: "Its time."},
 			{Name: "operation", Type: types.Text, Comment: "INSERT, UPDATE, DELETE or TRUNCATE."},
-			{Name: "before", Type: types.JSONB, Comment: "The old row, as far as the replica identity has it."},
+			{Name: "before", Type: types.JSONB, Comment: "The old primary key, or with another replica identity the old row."},
 			{Name: "after", Type: types.JSONB, Comment: "The new row."}}},
 }
 

@@ -67,6 +67,13 @@ func TestKafka(t *testing.T) {
 	n.Restart()
 	n.Run("SELECT datapunk.resume_sink('s')")
 	n.Await("SELECT key::json#>'{payload,id}', payload->>'op' FROM events", "1|r", "1|u", "1|d", "1|NULL", "2|c")
+	n.Run("TRUNCATE t")
+	n.Await("SELECT key::json->'payload' FROM events WHERE payload->>'op' = 't'", "{}")
+	n.Run("ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id) DEFERRABLE, REPLICA IDENTITY FULL; INSERT INTO t VALUES (1); UPDATE t SET id = 2")
+	n.Await("SELECT payload->>'op' FROM events WHERE key IS NULL", "c", "u")
+	n.Run("ALTER TABLE t SET UNLOGGED")
+	n.Run("DELETE FROM t; ALTER TABLE t SET LOGGED")
+	n.Await("SELECT last_error LIKE '%unlogged%' FROM datapunk.sinks", "t")
 	n.Run("DROP EXTENSION datapunk_sink")
 	n.Await(slots, "0")
 }
@@ -104,7 +111,7 @@ func TestWebhook(t *testing.T) {
 	status.Store(http.StatusFound)
 	app.Run(create + ", server => 'h')")
 	n.Run("INSERT INTO t VALUES (1), (2)")
-	app.Await("SELECT state, url, last_error FROM datapunk.sinks", "failing|"+hook.URL+"/hook|the webhook answered with status 302")
+	app.Await("SELECT state, url, last_error FROM datapunk.sinks", "failing|"+hook.URL+"/hook|server \"h\" returned HTTP status 302 Found")
 	status.Store(0)
 	want("Bearer secret[{c {1}} {c {2}}]")
 	app.Await("SELECT state, rows_sent FROM datapunk.sinks", "running|2")
@@ -113,6 +120,9 @@ func TestWebhook(t *testing.T) {
 	app.Await("SELECT last_error LIKE '%no longer retained%' FROM datapunk.sinks", "t")
 	app.Run("SELECT datapunk.resume_sink('s', restart => true)")
 	want("Bearer secret[{r {1}} {r {2}}]")
+	app.Await("SELECT state FROM datapunk.sinks", "running")
+	n.Run("REVOKE USAGE ON FOREIGN SERVER h FROM app")
+	app.Await("SELECT last_error FROM datapunk.sinks", "permission denied for foreign server h")
 	app.Run("SELECT datapunk.drop_sink('s')")
 	n.Await(slots, "0")
 }
@@ -130,6 +140,10 @@ func TestParquet(t *testing.T) {
 	n.Run("ALTER TABLE t ADD note text; INSERT INTO t VALUES (2, 3, 'new'); TRUNCATE t")
 	n.Await("SELECT _op, id, price, note FROM read_parquet('s3://bucket/out/*.parquet', union_by_name => true) ORDER BY _lsn",
 		"r|1|1.50|NULL", "u|1|2.00|NULL", "d|1|NULL|NULL", "c|2|3.00|new", "t|NULL|NULL|NULL")
+	n.Run(`CREATE TABLE p (id int, _op text) PARTITION BY LIST ((id % 2)); CREATE TABLE even PARTITION OF p DEFAULT;
+		CREATE TABLE odd (_op text, id int); ALTER TABLE p ATTACH PARTITION odd FOR VALUES IN (1)`)
+	n.Run("SELECT datapunk.create_sink('p', 'p', 's3://bucket/p', schedule => '100ms'); INSERT INTO p VALUES (1, 'a'); INSERT INTO p VALUES (2, 'b')")
+	n.Await("SELECT sum(id), max(_op_), count(DISTINCT filename) FROM read_parquet('s3://bucket/p/*', filename => true)", "3|b|1")
 }
 
 // A failed upload may still arrive later, so its repetition must have the same rows.
@@ -155,4 +169,43 @@ func TestParquetRepeatsUpload(t *testing.T) {
 	n.Run("INSERT INTO t SELECT generate_series(1, 99)")
 	accept.Store(true)
 	n.Await("SELECT rows_sent FROM datapunk.sinks", "100")
+}
+
+func TestOldRows(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE TABLE t (a int, b int NOT NULL UNIQUE); INSERT INTO t VALUES (0, 0), (1, 1)")
+	n.Run("SELECT datapunk.track_changes('t')")
+	n.Run(`DELETE FROM t WHERE a = 0; ALTER TABLE t ADD PRIMARY KEY (a); UPDATE t SET a = 2;
+		ALTER TABLE t REPLICA IDENTITY USING INDEX t_b_key; UPDATE t SET a = 3; DELETE FROM t`)
+	n.Want("SELECT before->'a' FROM datapunk.changes('t')", "0", "1", "2", "3")
+	n.Fails("SELECT datapunk.changes('t', 'FFFF/0')", "beyond the last commit")
+	n.Run("ALTER TABLE t SET UNLOGGED")
+	n.Fails("ALTER TABLE t SET LOGGED; SELECT datapunk.changes('t')", "was unlogged")
+	n.Run("CREATE TABLE p (LIKE t) PARTITION BY LIST (a); ALTER TABLE p ATTACH PARTITION t DEFAULT")
+	n.Fails("SELECT datapunk.track_changes('p')", `partition "t"`)
+}
+
+// A snapshot survives transient failures, and a pause ends it even while the destination stalls.
+func TestUnreliableWebhook(t *testing.T) {
+	t.Parallel()
+	var requests atomic.Int32
+	stalled := make(chan bool, 10)
+	hook := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if _, _ = io.Copy(io.Discard, r.Body); r.URL.Path == "/stall" {
+			stalled <- true
+			<-r.Context().Done()
+		} else if requests.Add(1)%2 == 0 {
+			w.WriteHeader(http.StatusBadGateway)
+		}
+	}))
+	t.Cleanup(hook.Close)
+	n := nodetest.Start(t, "datapunk.outbound_allow="+hook.Listener.Addr().String())
+	n.Run("CREATE TABLE t AS SELECT generate_series(1, 400); SELECT datapunk.create_sink('s', 't', '" + hook.URL + "')")
+	n.Await("SELECT rows_sent, last_error FROM datapunk.sinks", "400|NULL")
+	n.Run("SELECT datapunk.resume_sink('s', true, '" + hook.URL + "/stall')")
+	<-stalled
+	n.Run("SELECT datapunk.pause_sink('s')")
+	n.Run("SET lock_timeout = '20s'; DROP TABLE t")
+	n.Want("SELECT name FROM datapunk_sink.sinks " + n.Run("SELECT extcondition[1] FROM pg_extension WHERE extname = 'datapunk_sink'"))
 }

@@ -4,13 +4,10 @@ import (
 	"context"
 	"net/http"
 	"net/url"
-	"strconv"
-	"time"
 
 	"datapunk/ext"
 	"datapunk/ext/connector"
 	"datapunk/ext/http_fdw"
-	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 )
 
@@ -20,7 +17,7 @@ const webhookBatchBytes = 64 << 10
 // webhookSink posts JSON arrays of events, one request at a time.
 type webhookSink struct {
 	ctx     context.Context
-	client  *connector.HTTP
+	client  *http_fdw.Client
 	url     string
 	schemas bool
 	body    []byte
@@ -59,28 +56,15 @@ func (w *webhookSink) send(from *origin, change *ext.Change) error {
 	return nil
 }
 
-// flush repeats a throttled request, since a failure would repeat the whole round.
+// flush retries its request, since a failure would repeat the whole round.
 func (w *webhookSink) flush() error {
-	const attempts, maxWait = 5, 60
 	if w.body == nil {
 		return nil
 	}
 	body := append(w.body, ']')
 	body[0], w.body = '[', nil
-	for attempt := 1; ; attempt++ {
-		response, _, err := w.client.Do(w.ctx, http.MethodPost, w.url, body)
-		if err != nil || response.StatusCode/100 == 2 {
-			return err
-		}
-		seconds, unstated := strconv.Atoi(response.Header.Get("Retry-After"))
-		if unstated != nil {
-			seconds = attempt
-		}
-		throttled := response.StatusCode == http.StatusTooManyRequests || response.StatusCode == http.StatusServiceUnavailable
-		if !throttled || attempt == attempts || !w.client.Host.Sleep(w.ctx, time.Duration(min(seconds, maxWait))*time.Second) {
-			return pgerr.Newf(pgerr.ConnectionFailure, "the webhook answered with status %d", response.StatusCode)
-		}
-	}
+	_, _, err := w.client.Send(w.ctx, http.MethodPost, w.url, body)
+	return err
 }
 
 func (w *webhookSink) close() {}

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"datapunk/catalog/desc"
@@ -55,9 +57,10 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 type worker struct {
 	*sink
 	host   ext.Host
-	to     destination // nil for a tracked table
-	sent   int64       // in this round
-	stored time.Time   // when the position last was
+	to     destination               // nil for a tracked table
+	sent   int64                     // in this round
+	stored time.Time                 // when the position last was
+	began  atomic.Pointer[time.Time] // of the running round, or nil
 }
 
 // run runs a sink until it is changed or fails. The job runner then starts it again.
@@ -70,7 +73,7 @@ func run(ctx context.Context, h ext.Host, database, owner string, listed *sink) 
 	}
 	conn, err := h.Connect(ext.Login{Database: database, Role: owner, Application: "sink " + w.name})
 	if err == nil {
-		err = pgerr.Guard(func() error { return w.follow(ctx, conn) })
+		err = pgerr.Guard(func() error { return w.follow(ctx, conn, database) })
 		conn.Close()
 	}
 	if cleanup := system(dropUnusedSlots); errors.Is(err, errChanged) || ctx.Err() != nil { // after DROP EXTENSION nobody else would
@@ -96,7 +99,11 @@ func (w *worker) checkVersion(s ext.Session) error {
 	return nil
 }
 
-func (w *worker) follow(ctx context.Context, conn ext.Conn) error {
+func (w *worker) follow(ctx context.Context, conn ext.Conn, database string) error {
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	ctx, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
 	if _, err := conn.Exec(ctx, ext.WorkerSettings+"; SET timezone = UTC; SET datestyle = ISO; SET extra_float_digits = 1"); err != nil {
 		return err
 	}
@@ -104,6 +111,7 @@ func (w *worker) follow(ctx context.Context, conn ext.Conn) error {
 	if w.to != nil {
 		defer w.to.close()
 	}
+	watcher.Go(func() { stop(w.watch(ctx, database)) })
 	for err == nil {
 		before := w.stored
 		if err = conn.Do(ctx, w.round); err == nil && w.stored != before {
@@ -119,7 +127,19 @@ func (w *worker) follow(ctx context.Context, conn ext.Conn) error {
 			}
 		}
 	}
-	return err
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// watch returns when the sink is changed during a long round, such as a snapshot or one that waits for its destination.
+func (w *worker) watch(ctx context.Context, database string) error {
+	for w.host.Sleep(ctx, time.Second) {
+		if began := w.began.Load(); began != nil && w.host.Now().Sub(*began) > time.Second {
+			if err := ext.WithSession(ctx, w.host, launcher(database), w.checkVersion); errors.Is(err, errChanged) {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
 func (w *worker) start(ctx context.Context, s ext.Session) error {
@@ -143,10 +163,12 @@ func (w *worker) advanceSlot(s ext.Session) error {
 
 // round delivers the snapshot or the next changes, and stores the position.
 func (w *worker) round(s ext.Session) error {
-	if err := w.checkVersion(s); err != nil {
+	if err := cmp.Or(w.checkVersion(s), w.checkServer(s)); err != nil {
 		return err
 	}
 	w.sent = 0
+	w.began.Store(new(w.host.Now()))
+	defer w.began.Store(nil)
 	reached, err := w.deliver(s)
 	if err != nil {
 		return err
@@ -175,6 +197,9 @@ func (w *worker) deliver(s ext.Session) (reached uint64, err error) {
 	from := &origin{sink: w.name, database: s.Database().Name, schema: snapshot.Schema(table.Schema).Name, table: table.Name, values: newEncoder(s, true)}
 	var last uint64 // the end of the last transaction with a change
 	send := func(c *ext.Change) error {
+		if c.Op == gapOp {
+			return errGap()
+		}
 		w.sent, last = w.sent+1, c.End
 		return w.to.send(from, c)
 	}
@@ -208,6 +233,9 @@ func (w *worker) storeRoundEnd(s ext.Session, end uint64) error {
 // snapshotOp is the operation of a row that existed before the sink.
 const snapshotOp = 'R'
 
+// gapOp stands for changes that were not logged.
+const gapOp = 'G'
+
 // sendRows sends the table's rows as of now. The changes since the slot's start follow, so each key ends with its latest version.
 func (w *worker) sendRows(s ext.Session, send func(*ext.Change) error) error {
 	table, snapshot, err := readable(s, w.source)
@@ -239,10 +267,11 @@ func (w *worker) sendRows(s ext.Session, send func(*ext.Change) error) error {
 	return err
 }
 
-// keyColumns returns the numbers of the columns of a table's primary key, or nil.
+// keyColumns returns the numbers of the columns of a table's primary key, or nil. A deferrable one does not identify a row within
+// a transaction.
 func keyColumns(table *desc.Relation) []int16 {
 	for _, u := range table.Uniques {
-		if u.Primary {
+		if u.Primary && !u.Deferrable {
 			return u.Columns
 		}
 	}

@@ -21,6 +21,7 @@ func (b *Backend) ReadChanges(ctx context.Context, r ext.ChangeReader) (reached 
 	if err != nil {
 		return 0, err
 	}
+	d.WholeRows = true
 	d.Done = func(t *decode.Transaction) error {
 		if !r.Committed(uint64(t.End), t.Time) {
 			return errEnoughChanges
@@ -38,8 +39,15 @@ type tableOutput struct{ ext.ChangeReader }
 
 func (tableOutput) Binary() bool                                     { return true }
 func (tableOutput) Begin(*decode.Transaction) error                  { return nil }
-func (tableOutput) Commit(*decode.Transaction) error                 { return nil }
 func (tableOutput) Message(*decode.Transaction, *note.Message) error { return nil }
+
+// Commit reports a gap while the table is unlogged.
+func (o tableOutput) Commit(t *decode.Transaction) error {
+	if table := t.Catalog.Relation(o.Table); table != nil && table.Persistence != desc.Permanent {
+		return o.emit(t, 'G', table, nil, nil)
+	}
+	return nil
+}
 
 var changeOps = map[note.Kind]byte{note.Inserted: 'I', note.Updated: 'U', note.Deleted: 'D'}
 

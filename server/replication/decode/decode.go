@@ -22,6 +22,8 @@ const pulseSteps = 1024
 type Decoder struct {
 	// From is where the reader begins. Earlier commits only move the catalog.
 	From kv.Position
+	// WholeRows reports all that is logged of an old row, unless the replica identity is the primary key.
+	WholeRows bool
 	// Pulse, if not nil, is called now and then, also while nothing is put out.
 	Pulse func() error
 	// Done, if not nil, is called after each transaction that the Output heard of. Its error ends Run.
@@ -153,7 +155,7 @@ func (d *Decoder) table() (t *Table, err error) {
 		return t, nil
 	}
 	if r := d.txn.Catalog.Stored(uint32(d.storage)); r != nil && r.Kind == desc.Table {
-		if t, err = openTable(d.txn.Catalog, r); err != nil {
+		if t, err = openTable(d.txn.Catalog, r, d.WholeRows); err != nil {
 			return nil, err
 		}
 	}

@@ -26,7 +26,7 @@ type Table struct {
 	picked   []*vector.Vector
 }
 
-func openTable(c catalog.Snapshot, r *desc.Relation) (*Table, error) {
+func openTable(c catalog.Snapshot, r *desc.Relation, wholeRows bool) (*Table, error) {
 	opened, err := table.Open(r, c)
 	if err != nil {
 		return nil, err
@@ -37,8 +37,8 @@ func openTable(c catalog.Snapshot, r *desc.Relation) (*Table, error) {
 			t.live = append(t.live, int16(i+1))
 		}
 	}
-	if t.identity, t.full = system.Identity(c, r); t.full {
-		t.identity = t.live
+	if t.identity, t.full = system.Identity(c, r); t.full || wholeRows && (t.identity == nil || r.Replica == 'i') {
+		t.identity, t.full = t.live, true
 	}
 	t.old, _ = opened.Row()
 	t.new, _ = opened.Row()
