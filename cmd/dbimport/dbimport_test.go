@@ -109,6 +109,7 @@ func TestScripts(t *testing.T) {
 		"-- MariaDB dump 10.19\n" + table:                          "truncated",
 		table + "INSERT INTO t VALUES (1, 1), (1);":                "line 2: a row of t has 1 values",
 		"SET sql_mode = NO_BACKSLASH_ESCAPES; INSERT t VALUES (1)": "NO_BACKSLASH_ESCAPES",
+		table + "INSERT INTO t VALUES ('\xe9', 1);":                "SET NAMES",
 		table + "INSERT INTO t VALUES (1, now());":                 "not a constant",
 		table + "INSERT INTO t VALUES ('x', 1);":                   "22P02",
 		table + "INSERT INTO t VALUES (1, 1.25);":                  "verification of t failed",

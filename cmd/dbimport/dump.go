@@ -20,6 +20,7 @@ import (
 	"datapunk/ingest/mysqllex"
 	"datapunk/ingest/mysqlschema"
 	"datapunk/ingest/mysqltype"
+	"datapunk/internal/pgerr"
 )
 
 // dump imports a file of mysqldump.
@@ -76,7 +77,10 @@ func (x *Import) importDump(path string) error {
 	if err == io.EOF {
 		err = nil
 	}
-	if err = d.endCopy(err); err != nil {
+	if err = d.endCopy(err); hasCode(err, pgerr.CharacterNotInRepertoire) {
+		err = fmt.Errorf("%w\n  Dump with --default-character-set=utf8mb4, or begin the file with SET NAMES", err)
+	}
+	if err != nil {
 		return fmt.Errorf("%s, at or before line %d: %w", path, d.in.Line, err)
 	} else if len(d.translation.Tables) == 0 {
 		return fmt.Errorf("%s has no CREATE TABLE of MySQL", path)
