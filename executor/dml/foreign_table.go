@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/planner/plan"
@@ -162,6 +163,8 @@ type foreignInput struct {
 	// changed has the rows so far if a join may repeat one, and is nil otherwise.
 	changed map[string]bool
 	size    room.Growing
+	// old and input are reused for the rows that only RETURNING reads.
+	old, input []*vector.Vector
 }
 
 func (c *Change) foreignInput() *foreignInput {
@@ -199,7 +202,7 @@ func (f *foreignInput) repeats(table types.OID, id []string) (bool, error) {
 }
 
 // changeForeign updates or deletes a row of a foreign table.
-func (c *Change) changeForeign(oid types.OID, row *vector.Batch) error {
+func (c *Change) changeForeign(oid types.OID, b *vector.Batch, i int) error {
 	member, err := c.targets.family.Member(c.targets.catalog.Relation(oid))
 	if err != nil {
 		return err
@@ -208,14 +211,21 @@ func (c *Change) changeForeign(oid types.OID, row *vector.Batch) error {
 	if err != nil {
 		return err
 	}
-	old, id := w.Table.ForeignRow(row.Cols[c.mark].Bytes(0))
+	f := c.foreignInput()
+	if len(f.old) != len(w.Table.Types) || f.old == nil {
+		f.old = newRow(w.Table.Types)
+	}
+	old, id := f.old, w.Table.ForeignRow(b.Cols[c.mark].Bytes(i), f.old)
 	if id == nil { // the source has done the work, and this is its result
+		row := &vector.Batch{N: 1, Cols: again(&f.input, b.Cols, i)}
 		if c.env.Changed++; c.update {
 			return c.answer(row, rowVersion{}, w.version(old, 0))
 		}
 		return c.answer(row, w.version(old, 0), rowVersion{})
 	}
-	if repeated, err := c.foreignInput().repeats(oid, id); repeated || err != nil {
+	f.old = nil
+	row := table.Constants(b, i)
+	if repeated, err := f.repeats(oid, id); repeated || err != nil {
 		return err
 	}
 	if err := c.targets.flushFor(w); err != nil {

@@ -225,7 +225,7 @@ func (c *Change) row(b *vector.Batch, i int) error {
 		return nil
 	}
 	if oid := table.ForeignMarked(b.Cols[c.mark].Bytes(i)); oid != 0 {
-		return c.changeForeign(oid, table.Constants(b, i))
+		return c.changeForeign(oid, b, i)
 	}
 	// The input row as constants: one row of it may be replaced by the latest.
 	var row *vector.Batch

@@ -32,11 +32,11 @@ func ForeignMarked(mark []byte) types.OID {
 	return types.OID(binary.BigEndian.Uint64(mark))
 }
 
-// ForeignRow decodes a mark into the row, by column number, and its ID.
-func (t *Table) ForeignRow(mark []byte) (row []*vector.Vector, id []string) {
+// ForeignRow decodes a mark into row, by column number, and returns the row's ID.
+func (t *Table) ForeignRow(mark []byte, row []*vector.Vector) (id []string) {
 	rest := mark[foreignMarkHeader:]
-	next := func(typ *types.Type) *vector.Vector {
-		v, null := vector.New(typ, 1), rest[0] == 0
+	next := func(v *vector.Vector) *vector.Vector {
+		null := rest[0] == 0
 		if rest = rest[1:]; null {
 			v.SetNull(0)
 		} else {
@@ -45,14 +45,14 @@ func (t *Table) ForeignRow(mark []byte) (row []*vector.Vector, id []string) {
 		return v
 	}
 	for k, typ := range t.Types {
-		if t.Desc.Columns[k].Dropped {
-			row = append(row, vector.NullConst(typ))
+		if row[k].Init(typ, 1); t.Desc.Columns[k].Dropped {
+			row[k].SetNull(0)
 		} else {
-			row = append(row, next(typ))
+			next(row[k])
 		}
 	}
 	for len(rest) > 0 {
-		id = append(id, next(types.Text).String(0))
+		id = append(id, next(vector.New(types.Text, 1)).String(0))
 	}
-	return row, id
+	return id
 }

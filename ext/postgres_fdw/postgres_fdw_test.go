@@ -138,7 +138,7 @@ func TestOptionsWithoutEffect(t *testing.T) {
 	}
 }
 
-func TestInsertReturning(t *testing.T) {
+func TestReturning(t *testing.T) {
 	withRemotes(t, func(_ *testing.T, n *nodetest.Node, far *nodetest.Conn) {
 		far.Run("CREATE TABLE t (gone int, id int PRIMARY KEY, s text); INSERT INTO t (id) VALUES (2), (2049)")
 		n.Run(importAll + "ALTER FOREIGN TABLE t DROP gone, OPTIONS (batch_size '70')")
@@ -147,6 +147,8 @@ func TestInsertReturning(t *testing.T) {
 		n.Fails("INSERT INTO t VALUES (-1), (1), (-2) RETURNING id", "23505")
 		n.Want("INSERT INTO t VALUES (-1, 'a'), (-2, NULL) RETURNING tableoid::regclass, *", "t|-1|a", "t|-2|NULL")
 		n.Want("INSERT INTO t VALUES (-3), (-4) RETURNING (SELECT count(*) FROM t u WHERE u.id < t.id)", "0", "0")
+		n.Want(`WITH w AS (UPDATE t SET s = s || 'x' WHERE id > 0 RETURNING *)
+			SELECT count(*), count(s), bool_and(s = repeat(id::text, 300) || 'x') FROM w`, "3000|1499|t")
 	})
 }
 
