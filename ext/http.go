@@ -1,9 +1,13 @@
 package ext
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"datapunk/types"
 )
 
 // Route is an endpoint of the node's HTTP server.
@@ -17,4 +21,30 @@ type Route struct {
 	// If Serve returns an error before it has written anything, the server sends that as JSON with a fitting status. After that
 	// the server breaks the connection, so that a partial answer cannot pass for a whole one.
 	Serve func(w http.ResponseWriter, r *http.Request, conn *pgx.Conn) error
+	// Public replaces Serve in a route that needs no login, or has its own. The checks, limits and errors are the same.
+	Public func(w http.ResponseWriter, r *http.Request, gate Gate) error
+	// Linkable lets a browser navigate to the route from another site. It is for pages that do nothing when they are opened.
+	Linkable bool
+}
+
+// Gate is the node as the request of a Public route sees it. The server implements it.
+type Gate interface {
+	// Host fails while the node's store is not open.
+	Host() (Host, error)
+	// Login opens a session under the rules of pg_hba.conf for the request's address. It may outlive the request, and the caller has to
+	// close it. A refusal counts against the address's rate.
+	Login(context.Context, Credentials) (*pgx.Conn, error)
+	// Extend returns the request with another limit for its unread body, and with a timeout for each read and write instead of one for
+	// the whole. It is for authenticated requests.
+	Extend(maxBody int64) *http.Request
+}
+
+// Credentials say which session Gate.Login opens.
+type Credentials struct {
+	User, Password, Database string
+	// Verified is the OID of User if the route has authenticated that role by itself. Then no password is needed.
+	Verified types.OID
+	// Settings are sent as start-up parameters. With default_transaction_read_only the session stays on a follower.
+	Settings map[string]string
+	OnNotice pgconn.NoticeHandler
 }

@@ -94,6 +94,13 @@ func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 	default:
 		method = "scram-sha-256"
 	}
+	if o.verified != 0 {
+		if o.verified != o.role {
+			return nil, refused("role \"%s\" was dropped or renamed after it was authenticated", c.User)
+		}
+		o.proven(c.User, "token", rule)
+		return nil, nil
+	}
 	if o.via == viaHTTP && (method == "trust" || method == "peer") {
 		method = "md5" // which takes SCRAM passwords too
 	}

@@ -15,7 +15,7 @@ type via uint8
 
 const (
 	viaListener via = iota
-	viaHTTP         // always needs a password
+	viaHTTP         // needs a password, unless its route has verified it
 	viaDial         // the node's own process, which needs none
 )
 

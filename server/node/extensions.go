@@ -22,3 +22,14 @@ func (s *service) openBackground(login ext.Login) (exthost.Session, error) {
 	}
 	return opened, nil
 }
+
+// Host returns the node as extensions see it. It fails while the store is not open.
+func (n *Node) Host() (ext.Host, error) {
+	if err := n.starting(); err != nil {
+		return nil, err
+	}
+	if s := n.service.Load(); s != nil {
+		return s.extensions, nil
+	}
+	return nil, errNoLeader()
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net"
 	"net/http"
 	"os"
@@ -21,7 +22,7 @@ import (
 // newWebServer is called for the node's first HTTP connection.
 func (n *Node) newWebServer() *web.Server {
 	o := web.Options{Clock: clock.Wall{}, Probes: http.HandlerFunc(n.serveProbe), Limits: n.httpLimits, Login: n.httpLogin,
-		Certificate: n.Certificate, Logf: n.journal.Printf}
+		Host: n.Host, Certificate: n.Certificate, Logf: n.journal.Printf}
 	for _, e := range ext.All() {
 		o.Routes = append(o.Routes, e.Routes...)
 	}
@@ -56,11 +57,11 @@ func (n *Node) httpLimits() web.Limits {
 }
 
 // httpLogin connects as a SQL client at the request's address would, so pg_hba.conf, limits and proxying to the leader all apply.
-func (n *Node) httpLogin(r *http.Request, user, password, database string) (*pgx.Conn, error) {
-	config, err := connConfig(user, database, func(context.Context) (net.Conn, error) {
+func (n *Node) httpLogin(ctx context.Context, r *http.Request, login ext.Credentials) (*pgx.Conn, error) {
+	config, err := connConfig(login.User, login.Database, func(context.Context) (net.Conn, error) {
 		return n.dialPipe(func(conn net.Conn) *caller {
 			c := n.caller(addressedConn{conn, addressOf(r.RemoteAddr), r.Context().Value(http.LocalAddrContextKey).(net.Addr)})
-			if c.via = viaHTTP; r.TLS != nil {
+			if c.via, c.verified = viaHTTP, login.Verified; r.TLS != nil {
 				c.secured = describeTLS(*r.TLS)
 			}
 			return c
@@ -69,8 +70,9 @@ func (n *Node) httpLogin(r *http.Request, user, password, database string) (*pgx
 	if err != nil {
 		return nil, err
 	}
-	config.Password, config.RuntimeParams["application_name"] = password, "http"
-	return pgx.ConnectConfig(r.Context(), config)
+	config.Password, config.OnNotice, config.RuntimeParams["application_name"] = login.Password, login.OnNotice, "http"
+	maps.Copy(config.RuntimeParams, login.Settings)
+	return pgx.ConnectConfig(ctx, config)
 }
 
 // addressedConn is a connection with the addresses of another.

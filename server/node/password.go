@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/catalog/desc"
+	"datapunk/ext"
 	"datapunk/server/auth"
 	"datapunk/server/hba"
 )
@@ -50,4 +51,19 @@ func (n *Node) checkExposure() error {
 	s := n.service.Load()
 	_, _, err := n.options.Addresses(n.rules.Load() != nil || s == nil || s.passwordsRecorded())
 	return err
+}
+
+// TrustsLoopback reports whether a TCP client on this machine may be any role without a password.
+func (n *Node) TrustsLoopback() bool {
+	return n.rules.Load() == nil && !n.requiresPasswords(n.service.Load())
+}
+
+// Superuser returns the bootstrap superuser, unless the store is not open.
+func (n *Node) Superuser() (role ext.Name, ok bool) {
+	if s := n.service.Load(); s != nil {
+		if shared, err := s.engine.Catalog.Latest(0); err == nil && shared.Role(desc.Superuser) != nil {
+			return ext.Name{OID: desc.Superuser, Name: shared.Role(desc.Superuser).Name}, true
+		}
+	}
+	return role, false
 }

@@ -24,11 +24,12 @@ const watchEvery = 50 * time.Millisecond
 // caller is the node as one connection sees it: it knows whose session is opened.
 type caller struct {
 	*Node
-	service *service // from its authentication on
-	conn    net.Conn
-	via     via
-	client  *journal.Client
-	name    string // of the client's machine, if names are looked up and it has one
+	service  *service // from its authentication on
+	conn     net.Conn
+	via      via
+	verified types.OID // the role that an HTTP route has authenticated, or 0
+	client   *journal.Client
+	name     string // of the client's machine, if names are looked up and it has one
 
 	secured    *stats.TLS // nil without TLS
 	proof      string     // how the client proved who he is, "" if he was trusted

@@ -53,7 +53,7 @@ func writeError(w http.ResponseWriter, err error) {
 	status, p := describe(err)
 	switch status {
 	case http.StatusUnauthorized:
-		w.Header().Set("WWW-Authenticate", `Basic realm="Datapunk", charset="UTF-8"`)
+		w.Header().Set("WWW-Authenticate", cmp.Or(w.Header().Get("WWW-Authenticate"), `Basic realm="Datapunk", charset="UTF-8"`))
 	case http.StatusTooManyRequests:
 		w.Header().Set("Retry-After", "1")
 	}

@@ -15,9 +15,6 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-// failedLoginCost is how many requests a refused login counts as.
-const failedLoginCost = 20
-
 // serveRoute checks and authenticates a request, and calls its route.
 func (s *Server) serveRoute(w http.ResponseWriter, r *http.Request, route ext.Route) {
 	defer func() {
@@ -34,47 +31,49 @@ func (s *Server) serveRoute(w http.ResponseWriter, r *http.Request, route ext.Ro
 	last := s.Clock.Now().Add(limits.Timeout + time.Second) // leaves time to say that it is over
 	_ = control.SetReadDeadline(last)
 	_ = control.SetWriteDeadline(last.Add(time.Second)) // also after a stalled body
+	out := &response{ResponseWriter: w}
+	g := &gate{server: s, request: r, response: out, limits: limits}
 	r = r.WithContext(ctx)
 	r.Body = http.MaxBytesReader(w, r.Body, limits.Body)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "no-store")
-	out := &response{ResponseWriter: w}
-	if err := s.authorized(out, r, route, limits); err != nil {
+	if err := g.serve(r, route); err != nil {
 		if out.begun {
 			panic(http.ErrAbortHandler)
 		}
-		writeError(w, err)
+		writeError(out, err)
 	}
 }
 
-func (s *Server) authorized(w http.ResponseWriter, r *http.Request, route ext.Route, limits Limits) error {
-	if err := checkOrigin(r, limits.Hosts); err != nil {
+func (g *gate) serve(r *http.Request, route ext.Route) error {
+	navigates := route.Linkable && r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Dest") == "document"
+	if navigates {
+		r.Header.Del("Sec-Fetch-Site")
+	}
+	if err := checkOrigin(r, g.limits.Hosts); err != nil {
 		return err
 	}
-	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // not valid on a Unix socket
-	address := peer.Addr().Unmap()
-	user, password, _ := r.BasicAuth()
-	database := cmp.Or(r.PathValue("database"), r.URL.Query().Get("database"), "postgres")
-	switch {
-	case !s.rates.allow(address, limits.Rate, s.Clock.Now()):
+	address := g.address()
+	switch exposed := r.TLS == nil && address.IsValid() && !address.IsLoopback(); {
+	case !g.server.rates.allow(address, g.limits.Rate, g.server.Clock.Now()):
 		return errTooManyRequests
-	case r.ContentLength > limits.Body:
-		return &http.MaxBytesError{Limit: limits.Body}
-	case r.TLS == nil && address.IsValid() && !address.IsLoopback():
+	case exposed && route.Linkable:
+		http.Redirect(g.response, r, "https://"+r.Host+r.URL.RequestURI(), http.StatusFound)
+		return nil
+	case exposed:
 		return pgerr.New(pgerr.InsufficientPrivilege, "requests from other machines need HTTPS").WithHint("The same port takes https://.")
-	case user == "" || password == "" || strings.ContainsRune(user+password+database, 0):
-		return pgerr.New(pgerr.InvalidAuthorizationSpecification, "a role name and its password are required").
-			WithHint("Use HTTP Basic authentication. HTTP needs a password even where SQL connections are trusted.")
+	case route.Public != nil:
+		return route.Public(g.response, r, g)
+	case r.ContentLength > g.limits.Body:
+		return &http.MaxBytesError{Limit: g.limits.Body}
 	}
-	conn, err := s.Login(r, user, password, database)
+	user, password, _ := r.BasicAuth()
+	conn, err := g.Login(r.Context(), ext.Credentials{User: user, Password: password, Database: cmp.Or(r.PathValue("database"), r.URL.Query().Get("database"))})
 	if err != nil {
-		if status, _ := describe(err); status == http.StatusUnauthorized {
-			s.rates.charge(address, limits.Rate, s.Clock.Now(), failedLoginCost)
-		}
 		return err
 	}
 	defer conn.Close(r.Context())
-	return route.Serve(w, r, conn)
+	return route.Serve(g.response, r, conn)
 }
 
 // checkOrigin keeps W2. An IP address cannot be rebound, so any is accepted as Host.
@@ -95,7 +94,8 @@ func checkOrigin(r *http.Request, hosts []string) error {
 // response notes whether an answer has begun.
 type response struct {
 	http.ResponseWriter
-	begun bool
+	begun       bool
+	beforeWrite func() // may be nil
 }
 
 func (r *response) WriteHeader(status int) {
@@ -104,7 +104,9 @@ func (r *response) WriteHeader(status int) {
 }
 
 func (r *response) Write(p []byte) (int, error) {
-	r.begun = true
+	if r.begun = true; r.beforeWrite != nil {
+		r.beforeWrite()
+	}
 	return r.ResponseWriter.Write(p)
 }
 

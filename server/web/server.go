@@ -2,8 +2,8 @@
 //
 // Invariants:
 //
-//	W1  Apart from the probes, a request runs in a session of the role whose password it has. No address is trusted, since any
-//	    web page can send requests to loopback.
+//	W1  A request runs in a session of the role whose password it has, or that a public route has verified. No address is trusted,
+//	    since any web page can send requests to loopback.
 //	W2  A request with a foreign Host (DNS rebinding) or Origin (cross-site request forgery) is refused before authentication.
 //	W3  There is no goroutine while there is no connection.
 package web
@@ -33,7 +33,8 @@ type Options struct {
 	// Limits returns the current limits.
 	Limits func() Limits
 	// Login opens a session under the rules for the request's address.
-	Login func(r *http.Request, user, password, database string) (*pgx.Conn, error)
+	Login func(context.Context, *http.Request, ext.Credentials) (*pgx.Conn, error)
+	Host  func() (ext.Host, error)
 	// Certificate returns the node's, or nil if TLS is off.
 	Certificate func() *tls.Certificate
 	Logf        func(format string, args ...any)
