@@ -184,3 +184,15 @@ func (c *connection) Rollback(ctx context.Context, savepoint string) error {
 	_ = c.settle(ctx) // its cursor keeps the error
 	return c.Exec(ctx, remote.RollbackSQL(savepoint))
 }
+
+// row runs a command that returns one row of at least the given width.
+func (c *connection) row(ctx context.Context, width int, sql string) (values []string, err error) {
+	result, err := c.query(ctx, sql)
+	if err != nil || len(result.Rows) != 1 || len(result.Rows[0]) < width {
+		return nil, cmp.Or[error](err, errProtocol())
+	}
+	for _, value := range result.Rows[0] {
+		values = append(values, string(value))
+	}
+	return values, nil
+}

@@ -35,6 +35,9 @@ type feed struct {
 // linger is how long a batch waits for further transactions.
 const linger = 100 * time.Millisecond
 
+// checkInterval is how often a stream checks that its table is still published.
+const checkInterval = 2 * time.Second
+
 func errProtocol() error {
 	return pgerr.New(pgerr.ProtocolViolation, "invalid replication message from the remote server")
 }
@@ -92,6 +95,11 @@ func (x *stream) nextChanges(ctx context.Context, limit int) (batch fdw.StreamBa
 	if err := x.sendStatus(ctx); err != nil {
 		return batch, err
 	}
+	if !x.inTransaction && x.host.Now().Sub(x.checked) >= checkInterval {
+		if err := x.checkSlot(ctx); err != nil {
+			return batch, err
+		}
+	}
 	idle, stop := context.WithTimeout(function.Pinned(ctx), connector.IdleWait)
 	defer stop()
 	waiting, continued := idle, x.inTransaction
@@ -103,8 +111,9 @@ func (x *stream) nextChanges(ctx context.Context, limit int) (batch fdw.StreamBa
 		} else if err != nil {
 			return batch, pgclient.Error(err)
 		}
-		if x.silence, size = 0, size+len(data); !x.decode(&batch, data) {
-			return batch, errProtocol()
+		x.silence, size = 0, size+len(data)
+		if err := x.decode(&batch, data); err != nil {
+			return batch, err
 		}
 		if waiting == idle && batch.Records != nil {
 			waiting, stop = context.WithTimeout(idle, linger)
@@ -117,18 +126,18 @@ func (x *stream) nextChanges(ctx context.Context, limit int) (batch fdw.StreamBa
 	return batch, nil
 }
 
-// decode adds a keepalive or a message of pgoutput to a batch, and reports whether it is valid.
-func (x *stream) decode(batch *fdw.StreamBatch, data []byte) bool {
+// decode adds a keepalive or a message of pgoutput to a batch.
+func (x *stream) decode(batch *fdw.StreamBatch, data []byte) error {
 	const keepaliveSize, headerSize, sendTime = 18, 25, 17
 	if len(data) == keepaliveSize && data[0] == 'k' {
 		if !x.inTransaction {
 			x.position = max(x.position, kv.Position(binary.BigEndian.Uint64(data[1:])))
 		}
-		return true
+		return nil
 	}
 	m := &x.message
 	if len(data) <= headerSize || data[0] != 'w' || m.Read(data[headerSize:]) != nil {
-		return false
+		return errProtocol()
 	}
 	r := record.Record{Op: record.Truncate}
 	r.Source, r.Line = x.table, int64(binary.BigEndian.Uint64(data[1:]))
@@ -144,15 +153,17 @@ func (x *stream) decode(batch *fdw.StreamBatch, data []byte) bool {
 	case logicalrep.KindInsert, logicalrep.KindUpdate, logicalrep.KindDelete:
 		t := x.relations[m.Table]
 		if t == nil || len(m.Old) > 0 && len(m.Old) != len(t.Columns) || m.Kind != logicalrep.KindDelete && len(m.New) != len(t.Columns) {
-			return false
+			return errProtocol()
 		}
-		batch.Records = append(batch.Records, x.change(r, t)...)
+		records, err := x.change(r, t)
+		batch.Records = append(batch.Records, records...)
+		return err
 	}
-	return true
+	return nil
 }
 
 // change converts the current message. A changed key becomes a deletion and an insertion.
-func (x *stream) change(r record.Record, t *logicalrep.Relation) []record.Record {
+func (x *stream) change(r record.Record, t *logicalrep.Relation) ([]record.Record, error) {
 	m, deleted, moved := &x.message, r, false
 	deleted.Op, r.Op = record.Delete, record.Upsert
 	for i, old := range m.Old {
@@ -176,12 +187,12 @@ func (x *stream) change(r record.Record, t *logicalrep.Relation) []record.Record
 	case m.Kind == logicalrep.KindInsert:
 		r.Op = x.insertOp()
 	case m.Kind == logicalrep.KindDelete:
-		return []record.Record{deleted}
+		return []record.Record{deleted}, nil
 	case moved && r.Op == record.Update:
-		r.Text = fmt.Sprint(deleted.Fields, " to ", r.Fields)
-		r.Err = pgerr.Unsupported("a change of the key of a row with TOASTed values, without REPLICA IDENTITY FULL,")
+		return nil, pgerr.Unsupported("a change of the key of a row with TOASTed values").
+			WithHint("Set REPLICA IDENTITY FULL on the source, empty the target, and replay the pipeline.")
 	case moved:
-		return []record.Record{deleted, r}
+		return []record.Record{deleted, r}, nil
 	}
-	return []record.Record{r}
+	return []record.Record{r}, nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -23,6 +24,8 @@ import (
 // publication are named after the consumer.
 type stream struct {
 	*connection
+	side        *connection // for queries while the first connection streams
+	checked     time.Time   // when checkSlot last ran
 	host        ext.Host
 	slot, table string
 	columns     map[string]fdw.Column // by remote name
@@ -44,7 +47,12 @@ func dialReplication(env *function.Env, r fdw.StreamRequest) (*stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &stream{connection: &connection{Conn: conn}, host: s.Host(), slot: r.Consumer, table: tableName(r.Table),
+	side, err := dial(env.Context, s, r.Table.Server, r.User, func(*pgconn.Config) {})
+	if err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return &stream{connection: &connection{Conn: conn}, side: &connection{Conn: side}, host: s.Host(), slot: r.Consumer, table: tableName(r.Table),
 		columns: map[string]fdw.Column{}, feed: feed{relations: map[types.OID]*logicalrep.Relation{}}}, nil
 }
 
@@ -86,27 +94,19 @@ func (x *stream) drop(ctx context.Context) error {
 	return x.Exec(ctx, "DROP PUBLICATION IF EXISTS "+ext.QuoteName(x.slot))
 }
 
-// row runs a command that returns one row of at least the given width.
-func (x *stream) row(ctx context.Context, width int, sql string) (values []string, err error) {
-	result, err := x.query(ctx, sql)
-	if err != nil || len(result.Rows) != 1 || len(result.Rows[0]) < width {
-		return nil, cmp.Or[error](err, errProtocol())
-	}
-	for _, value := range result.Rows[0] {
-		values = append(values, string(value))
-	}
-	return values, nil
-}
-
 // describe checks that publishing the table neither breaks its updates nor omits a column.
 func (x *stream) describe(ctx context.Context) error {
 	table := ext.QuoteLiteral(x.table) + "::regclass"
-	facts, err := x.row(ctx, 2, `SELECT bool_or(relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid)),
-			bool_and(relreplident = 'f' OR relreplident = 'd' AND keyed)
+	facts, err := x.row(ctx, 3, `SELECT bool_or(relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid)),
+			bool_and(relreplident = 'f' OR relreplident = 'd' AND keyed),
+			bool_or(EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate))
 		FROM pg_class c, LATERAL (SELECT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND indimmediate)) k(keyed)
 		WHERE c.oid = `+table+` OR c.oid IN (SELECT relid FROM pg_partition_tree(`+table+`))`)
 	if err != nil {
 		return err
+	}
+	if facts[2] == "t" { // two rows can have one key within a transaction
+		return pgerr.Unsupported("streaming a table with a deferrable primary key")
 	}
 	if facts[1] != "t" {
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "remote relation %s needs a primary key as its replica identity, or REPLICA IDENTITY FULL", x.table).
@@ -175,13 +175,28 @@ func (x *stream) resume(ctx context.Context, position string) error {
 	if err := x.setPosition(position); err != nil {
 		return err
 	}
-	intact, err := x.row(ctx, 1, fmt.Sprintf(`SELECT EXISTS (SELECT FROM pg_replication_slots, pg_publication p, pg_publication_rel
+	if err := x.checkSlot(ctx); err != nil {
+		return err
+	}
+	return x.startFeed(ctx)
+}
+
+// checkSlot also notices a table that was replaced by another of its name, whose changes are not published.
+func (x *stream) checkSlot(ctx context.Context) error {
+	x.checked = x.host.Now()
+	intact, err := x.side.row(ctx, 1, fmt.Sprintf(`SELECT EXISTS (SELECT FROM pg_replication_slots, pg_publication p, pg_publication_rel
 		WHERE slot_name = %[1]s AND confirmed_flush_lsn <= '%[2]v' AND pubname = %[1]s AND prpubid = p.oid AND prrelid = %[3]s::regclass)`,
 		ext.QuoteLiteral(x.slot), x.position, ext.QuoteLiteral(x.table)))
 	if err != nil || intact[0] != "t" {
 		return cmp.Or(err, connector.Lost("the slot and publication \"%s\" no longer have the changes of %s after %v", x.slot, x.table, x.position))
 	}
-	return x.startFeed(ctx)
+	return nil
+}
+
+// Close implements fdw.Stream.
+func (x *stream) Close() {
+	x.side.Close()
+	x.connection.Close()
 }
 
 // appendField adds a remote column's value, which is nil for null.

@@ -1,6 +1,7 @@
 package postgres_fdw_test
 
 import (
+	"strings"
 	"testing"
 
 	_ "datapunk/ext/pipeline"
@@ -30,8 +31,24 @@ func TestStream(t *testing.T) {
 		n.AwaitFailure("no longer have the changes")
 		n.Run("SELECT datapunk.replay_pipeline('p')")
 		n.Await("SELECT id, extra FROM copy", "7|missed")
+		far.Run("ALTER TABLE t RENAME TO old; CREATE TABLE t (LIKE old INCLUDING ALL)")
+		n.AwaitFailure("no longer have the changes")
 		n.Run("SELECT datapunk.drop_pipeline('p')")
 		far.Await("SELECT slot_name FROM pg_replication_slots UNION SELECT pubname FROM pg_publication")
+	})
+}
+
+// Only PostgreSQL omits a value that has not changed.
+func TestStreamMovesToastedRow(t *testing.T) {
+	withRemotes(t, func(t *testing.T, n *nodetest.Node, far *nodetest.Conn) {
+		far.Run("CREATE TABLE t (id int PRIMARY KEY, v text); ALTER TABLE t ALTER v SET STORAGE external; INSERT INTO t VALUES (1, repeat('x', 9000))")
+		n.Run(importAll + "CREATE TABLE copy (LIKE t, PRIMARY KEY (id)); SELECT datapunk.create_pipeline('p', 't', 'copy')")
+		n.Await("SELECT id FROM copy", "1")
+		if far.Run("UPDATE t SET id = 2"); strings.HasSuffix(t.Name(), "postgres") {
+			n.AwaitFailure("TOASTed")
+		} else {
+			n.Await("SELECT id, length(v) FROM copy", "2|9000")
+		}
 	})
 }
 
@@ -42,5 +59,7 @@ func TestStreamNeedsIdentity(t *testing.T) {
 		n.Run(importAll + "CREATE TABLE copy (LIKE t); SELECT datapunk.create_pipeline('p', 't', 'copy')")
 		n.AwaitFailure("needs a primary key")
 		far.Want("UPDATE t SET id = 2 RETURNING id", "2")
+		far.Run("ALTER TABLE t ADD PRIMARY KEY (id) DEFERRABLE, REPLICA IDENTITY FULL")
+		n.AwaitFailure("deferrable")
 	})
 }
