@@ -48,4 +48,7 @@ ALTER TABLE datapunk_pipeline.files ENABLE ROW LEVEL SECURITY;
 ALTER TABLE datapunk_pipeline.requests ENABLE ROW LEVEL SECURITY;
 
 SELECT pg_extension_config_dump(('datapunk_pipeline.' || name)::regclass, '')
-FROM unnest('{pipelines, pipelines_id_seq, files, requests}'::text[]) name;
+FROM unnest('{pipelines_id_seq, files, requests}'::text[]) name;
+-- The OID of a dropped table or role could be that of another after a restore.
+SELECT pg_extension_config_dump('datapunk_pipeline.pipelines', 'WHERE owner IN (SELECT oid FROM pg_catalog.pg_roles) AND NOT EXISTS ('
+  'SELECT r::oid FROM unnest(ARRAY[target, source, error_table]) r WHERE r IS NOT NULL EXCEPT SELECT oid FROM pg_catalog.pg_class)');

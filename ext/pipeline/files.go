@@ -4,6 +4,7 @@ import (
 	"context"
 	"hash/crc32"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -79,11 +80,18 @@ func openFiles(ctx context.Context, s ext.Session, p *pipeline) (_ source, err e
 	return x, err
 }
 
+// unfinished matches the parts of a path by which writers mark a file that they will rename.
+var unfinished = regexp.MustCompile(`/\.|/_temporary/|\.(tmp|part|partial|crdownload)$`)
+
+// list omits the paths that have more such marks than the pattern.
 func (x *fileSource) list() ([]string, error) {
-	if strings.HasSuffix(x.Files, "/") {
-		return x.spec.Store.List(x.Files + "*")
+	pattern := x.Files
+	if strings.HasSuffix(pattern, "/") {
+		pattern += "*"
 	}
-	return x.spec.Store.List(x.Files)
+	marks := func(path string) int { return len(unfinished.FindAllStringIndex("/"+path, -1)) }
+	paths, err := x.spec.Store.List(pattern)
+	return slices.DeleteFunc(paths, func(path string) bool { return marks(path) > marks(pattern) }), err
 }
 
 func (x *fileSource) wait(ctx context.Context, _ int) (bool, error) {

@@ -41,6 +41,8 @@ func TestFiles(t *testing.T) {
 	s.put("b.ndjson", log)
 	s.put("c.csv", "5,e\n6,f\n")
 	s.put("empty.csv", "")
+	s.put(".hidden.csv", "90,x\n")
+	s.put("d.csv.tmp", "91,x\n")
 	s.put("header.csv", "id,name\n")
 	s.put("none.json", "[]")
 	n.Await(counts, "running|5|3|0")
@@ -117,6 +119,12 @@ func TestIngest(t *testing.T) {
 		if response.Body.Close(); !strings.Contains(string(answer), c[3]) {
 			t.Errorf("%q: got %s, %v", c, answer, err)
 		}
+	}
+	form, err := http.Post("http://app:p@"+n.Address+"/ingest/t", "multipart/form-data; boundary=b", strings.NewReader("--b\r\n\r\nid\n3\r\n--b--"))
+	nodetest.Must(t, err)
+	defer form.Body.Close()
+	if answer, _ := io.ReadAll(form.Body); !strings.Contains(string(answer), "multipart") {
+		t.Errorf("a form: got %s", answer)
 	}
 	n.Want("TABLE t ORDER BY 1", "1|{a}", "2|{b}")
 }

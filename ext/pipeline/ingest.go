@@ -9,6 +9,7 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
@@ -38,6 +39,9 @@ func serveIngest(w http.ResponseWriter, r *http.Request, conn *pgx.Conn) error {
 	}
 	take("database")
 	media, parameters, _ := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	if strings.HasPrefix(media, "multipart/") {
+		return pgerr.Unsupported("a multipart body").WithHint("Send the file itself, as by curl --data-binary @FILE.")
+	}
 	if charset := parameters["charset"]; charset != "" && mediaTypes[media] != "" {
 		options["encoding"] = cmp.Or(options["encoding"], charset)
 	}

@@ -23,4 +23,8 @@ CREATE TABLE datapunk_quality.results (
 ALTER TABLE datapunk_quality.checks ENABLE ROW LEVEL SECURITY;
 ALTER TABLE datapunk_quality.results ENABLE ROW LEVEL SECURITY;
 
-SELECT pg_extension_config_dump(('datapunk_quality.' || name)::regclass, '') FROM unnest('{checks, checks_id_seq, results}'::text[]) name;
+-- The OID of a dropped role could be that of another after a restore.
+SELECT pg_extension_config_dump('datapunk_quality.checks', 'WHERE owner IN (SELECT oid FROM pg_catalog.pg_roles)');
+SELECT pg_extension_config_dump('datapunk_quality.checks_id_seq', '');
+SELECT pg_extension_config_dump('datapunk_quality.results',
+  'WHERE check_id IN (SELECT id FROM datapunk_quality.checks JOIN pg_catalog.pg_roles r ON r.oid = owner)');
