@@ -78,7 +78,7 @@ race-short: ## run the tests of the most concurrent code under the race detector
 	$(GO) test -race -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
 
 ##@ Long suites (test/)
-.PHONY: nightly try-package long race invariants oracle levels sources pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz access history
+.PHONY: nightly try-package long race invariants oracle levels sources monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz access history
 
 NIGHTLY ?= long invariants race oracle sqlfuzz access history crash corruption restores replication failover cliffs small fuzz soak
 
@@ -108,6 +108,9 @@ levels: quick ## the clients of PostgreSQL 15, 17 and 18 against both compatibil
 
 sources: ## wrappers, imports and sinks against real servers, which it installs and starts (needs micromamba)
 	@test/sources.sh
+
+monitoring: quick ## metrics, traces and alerts against Prometheus and Alertmanager, which it installs and starts
+	@DATAPUNK=$(abspath $(BIN)) test/monitoring.sh
 
 pipelines: quick ## KILLS (200) kills of nodes and sources under pipelines and sinks: each record takes effect once (needs micromamba)
 	@DATAPUNK=$(abspath $(BIN)) test/sources.sh -v ./test/pipelines

@@ -12,7 +12,7 @@
 //
 //	E1  Extensions are registered before a node starts, and never change.
 //	E2  Types and symbols that a database has stored keep their names and meaning in later versions.
-//	E3  An unused extension costs no start-up time, no goroutine and nothing per statement.
+//	E3  An unused extension without Background costs no start-up time, no goroutine and nothing per statement.
 package ext
 
 import (
@@ -59,6 +59,10 @@ type Extension struct {
 	Start func(Host) (state any, err error)
 	// Statements observes the statements of all sessions, whether or not their databases have the extension.
 	Statements *StatementHook
+	// Metrics are exported by GET /metrics, whether or not a database has the extension.
+	Metrics []MetricSet
+	// Background runs on every node, followers included, until ctx ends. It is called again when a follower becomes the leader.
+	Background func(ctx context.Context, host Host)
 	// Copy extends COPY FROM in all databases.
 	Copy *CopyHook
 	// Routes are served whether or not a database has the extension.

@@ -29,6 +29,8 @@ type Host interface {
 	Logf(format string, args ...any)
 	// State returns what Extension.Start returned for this node. The first call starts the extension.
 	State(extension string) (any, error)
+	// Monitor returns the node's counters.
+	Monitor() Monitor
 	// Connect opens a session without authentication. The caller has to close it.
 	Connect(Login) (Conn, error)
 	// HTTPClient returns the client for calls to other servers on behalf of a role, or an error if the role may make none. The client
@@ -51,6 +53,8 @@ type Login struct {
 	Role string
 	// Application is shown in pg_stat_activity.
 	Application string
+	// Settings are applied as start-up parameters.
+	Settings map[string]string
 }
 
 // Conn is a session that an extension has opened. It is used by one goroutine at a time.

@@ -15,7 +15,7 @@ type Node struct {
 		relations map[ID]*Total
 		databases map[types.OID]*Database
 		functions map[ID]*Calls
-		reset     Database // the Counts and Blocks that ResetDatabase has discarded
+		reset     Database // the transactions, Counts and Blocks that ResetDatabase has discarded
 	}
 }
 
@@ -180,7 +180,7 @@ func (n *Node) Keep(id ID, note func(*Total)) {
 func (n *Node) Reset(id ID, now datetime.Timestamp, live, changed int64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.mu.relations[id] = nil
+	delete(n.mu.relations, id)
 	t := n.total(id)
 	t.Before.Live, t.Before.Changed = live, changed
 	n.database(id.Database).Reset = now
@@ -215,7 +215,7 @@ func (n *Node) Forget(gone func(ID) bool) {
 	maps.DeleteFunc(n.mu.relations, func(id ID, _ *Total) bool { return gone(id) })
 }
 
-// All returns the Counts and Blocks of all databases since the start, regardless of resets.
+// All returns the transactions, Counts and Blocks of all databases since the start, regardless of resets.
 func (n *Node) All() Database {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -227,6 +227,8 @@ func (n *Node) All() Database {
 }
 
 func (d *Database) addAccess(other *Database) {
+	d.Commits += other.Commits
+	d.Rollbacks += other.Rollbacks
 	d.Counts.add(&other.Counts)
 	d.Blocks.add(other.Blocks)
 }

@@ -4,7 +4,6 @@ package statements
 
 import (
 	"embed"
-	"strconv"
 	"strings"
 
 	"datapunk/catalog/privilege"
@@ -27,18 +26,13 @@ func init() {
 		"pg_stat_statements_info":       ext.Function(info),
 		"pg_stat_statements_reset_1_7":  ext.Function(resetOld),
 		"pg_stat_statements_reset_1_11": ext.Function(reset),
-	}, Settings: []ext.Setting{
+	}, Background: preload, Metrics: metrics, Settings: []ext.Setting{
 		{Name: "pg_stat_statements.max", Kind: "integer", Default: "5000", Min: 100, Max: 1073741823, Context: "postmaster", About: "Sets the maximum number of statements tracked by pg_stat_statements."},
 		{Name: "pg_stat_statements.save", Kind: "bool", Default: "on", Context: "sighup", About: "Save pg_stat_statements statistics across server shutdowns."},
 		{Name: "pg_stat_statements.track_planning", Kind: "bool", Default: "off", Context: "superuser", About: "Selects whether planning duration is tracked by pg_stat_statements."},
 		{Name: "pg_stat_statements.track", Kind: "enum", Default: "top", Options: []string{"none", "top", "all"}, Context: "superuser", About: "Selects which statements are tracked by pg_stat_statements."},
 		{Name: "pg_stat_statements.track_utility", Kind: "bool", Default: "on", Context: "superuser", About: "Selects whether utility commands are tracked by pg_stat_statements."},
 	}})
-}
-
-func start(h ext.Host) (any, error) {
-	capacity, err := strconv.Atoi(h.Setting(name + ".max"))
-	return newTable(capacity, h.Now()), err
 }
 
 func preloaded(setting func(string) string) bool {
@@ -61,7 +55,7 @@ func wants(setting func(string) string) ext.StatementKinds {
 
 func count(h ext.Host, s ext.Statement) {
 	if t, err := h.State(name); err == nil {
-		t.(*table).add(s, h.Now)
+		t.(*state).add(s, h.Now)
 	}
 }
 
@@ -73,7 +67,7 @@ func tableOf(s ext.Session) (*table, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.(*table), nil
+	return t.(*state).table, nil
 }
 
 // list implements pg_stat_statements(showtext).

@@ -18,7 +18,8 @@ const extension = "datapunk_sink"
 var scripts embed.FS
 
 func init() {
-	ext.Register(ext.Extension{Name: extension, Files: scripts, Jobs: listJobs, Views: []ext.View{sinksView}, BuiltinFunctions: functions})
+	ext.Register(ext.Extension{Name: extension, Files: scripts, Jobs: listJobs, Views: []ext.View{sinksView}, BuiltinFunctions: functions,
+		Metrics: metrics})
 }
 
 const trackFunction types.OID = 15564

@@ -98,7 +98,14 @@ func (a *archival) established(line string) bool {
 	return a.line == line
 }
 
-// Counts tells what was archived since the start.
+// SetCounts restores or resets the counts.
+func (k *Keeper) SetCounts(c Counts) {
+	k.archival.mu.Lock()
+	defer k.archival.mu.Unlock()
+	k.archival.counts = c
+}
+
+// Counts returns what was archived.
 func (k *Keeper) Counts() Counts {
 	k.archival.mu.Lock()
 	defer k.archival.mu.Unlock()

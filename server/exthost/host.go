@@ -22,6 +22,7 @@ import (
 type Options struct {
 	DB      kv.DB
 	Clock   clock.Clock
+	Monitor ext.Monitor
 	Catalog func(database types.OID) (catalog.Snapshot, error) // the latest one; 0 for the shared objects
 	Setting func(name string) string
 	Logf    func(format string, args ...any)
@@ -49,6 +50,9 @@ func (h *Host) Now() time.Time { return h.options.Clock.Now() }
 func (h *Host) Sleep(ctx context.Context, d time.Duration) bool {
 	return ctx.Err() == nil && (d <= 0 || clock.Sleep(ctx, h.options.Clock, d) == nil)
 }
+
+// Monitor implements ext.Host.
+func (h *Host) Monitor() ext.Monitor { return h.options.Monitor }
 
 // Setting implements ext.Host.
 func (h *Host) Setting(name string) string { return h.options.Setting(name) }

@@ -141,3 +141,6 @@ func report(s consensus.Status, alive map[uint64]gossip.Facts, policy consensus.
 	}
 	return r
 }
+
+// RaftStatus returns what this member knows, without asking others.
+func (m *Member) RaftStatus() consensus.Status { return m.group.Status() }

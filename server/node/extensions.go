@@ -9,7 +9,7 @@ import (
 
 // openExtensions gives the engine its extension host.
 func (s *service) openExtensions() {
-	s.extensions = exthost.New(exthost.Options{DB: s.db, Clock: clock.Wall{}, Catalog: s.engine.Catalog.Latest,
+	s.extensions = exthost.New(exthost.Options{DB: s.db, Clock: clock.Wall{}, Monitor: monitor{s}, Catalog: s.engine.Catalog.Latest,
 		Setting: s.configuration.Setting, Logf: s.journal.Printf, Open: s.openBackground})
 	s.engine.Host = s.extensions
 }

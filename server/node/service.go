@@ -11,6 +11,7 @@ import (
 	"sync"
 	"syscall"
 
+	"datapunk/ext"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -98,6 +99,10 @@ func (s *service) open(follows bool) (err error) {
 	if err := s.openBackups(ctx, o); err != nil {
 		return err
 	}
+	e.Stats().Archive = e.Backups.Keeper
+	if err := e.Stats().Load(o.Data); err != nil {
+		s.journal.Printf("%v", err)
+	}
 	if err := e.Maintenance.ReadSegments(ctx); err != nil || follows {
 		return err
 	}
@@ -125,6 +130,11 @@ func (s *service) startWork() {
 	s.endWork = func() { cancel(); s.work.Wait(); s.extensions.Runner.Wait() }
 	s.work.Go(func() { s.giveBack(ctx, memoryOf(s.options)) })
 	s.work.Go(func() { s.tend(ctx) })
+	for _, e := range ext.All() {
+		if e.Background != nil {
+			s.work.Go(func() { e.Background(ctx, s.extensions) })
+		}
+	}
 	s.work.Go(func() { s.watch(ctx) })
 	s.work.Go(func() { s.superviseCluster(ctx) })
 	if !s.engine.Follows() {
@@ -207,6 +217,9 @@ func (s *service) Close(rest func()) error {
 	s.endArchive()
 	if rest != nil {
 		rest()
+	}
+	if err := s.engine.Stats().Save(s.options.Data); err != nil {
+		s.journal.Printf("could not save statistics: %v", err)
 	}
 	return s.db.Close()
 }

@@ -126,7 +126,7 @@ func (e *Engine) archiverRow() []any {
 	if e.Backups != nil {
 		c = e.Backups.Counts()
 	}
-	row := []any{c.Archived, nil, nil, c.Failed, nil, nil, int64(e.Start)}
+	row := []any{c.Archived, nil, nil, c.Failed, nil, nil, e.stats.ResetTime("archiver")}
 	if c.Archived > 0 {
 		row[1], row[2] = c.LastArchived, c.ArchivedAt.UnixMicro()+unixEpoch
 	}

@@ -115,7 +115,7 @@ func (e *Engine) Init() *Engine {
 		Follows: e.Follows, Loads: make(chan struct{}, 1)}
 	e.DistSQL = distsql.Node{Context: e.Context, DB: e.DB, Catalog: e.Catalog, Entropy: e.Entropy, RunWorker: e.runWorker}
 	e.Replication = replication.Node{DB: e.DB, Catalog: e.Catalog, Start: e.Start, Now: e.Now, Follows: e.Follows, SystemID: e.SystemID,
-		Backends: e.backends, Peers: e.peers}
+		Backends: e.Backends, Peers: e.peers}
 	return e
 }
 

@@ -44,7 +44,7 @@ func (s *Session) translate(ctx context.Context, err error) error {
 	switch {
 	case errors.As(err, &deadlock):
 		d := pgerr.New(pgerr.TRDeadlockDetected, "deadlock detected").WithHint("See server log for query details.")
-		pids := stats.PIDs(s.engine.backends())
+		pids := stats.PIDs(s.engine.Backends())
 		var lines, queries []string
 		for i, l := range deadlock.Cycle {
 			next := deadlock.Cycle[(i+1)%len(deadlock.Cycle)]

@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"datapunk/catalog"
@@ -22,6 +23,7 @@ const (
 // NewBackground opens a session for ext.Host.Connect.
 func (e *Engine) NewBackground(login ext.Login) (*Session, error) {
 	options := map[string]string{"application_name": login.Application, "client_encoding": "UTF8"}
+	maps.Copy(options, login.Settings)
 	if login.Role != "" {
 		return e.open(e.PID(), backgroundWorker, login.Role, login.Database, options)
 	}

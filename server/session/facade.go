@@ -112,7 +112,7 @@ func (f facade) Promote(ctx context.Context, wait bool, seconds int64) (bool, er
 func (f facade) Tally() *tally.Session      { return f.s.tally }
 func (f facade) Random() *rand.Rand         { return f.s.random }
 func (f facade) Backend() *stats.Backend    { return &f.s.backend }
-func (f facade) Backends() []*stats.Backend { return f.s.engine.backends() }
+func (f facade) Backends() []*stats.Backend { return f.s.engine.Backends() }
 func (f facade) Peers() []stats.Peer        { return f.s.engine.peers() }
 func (f facade) CatalogsInUse() []types.OID { return f.s.readsCatalogs() }
 func (f facade) Statistics(snapshot catalog.Snapshot) tablestats.Provider {

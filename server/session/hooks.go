@@ -86,7 +86,7 @@ func (h hooks) report(s *Session, kind ext.StatementKinds, sql string, user type
 
 // rowsOf returns the row count of a command tag.
 func rowsOf(tag string) int64 {
-	if strings.HasPrefix(tag, "MOVE") {
+	if tag == "" || tag[len(tag)-1] > '9' || strings.HasPrefix(tag, "MOVE") {
 		return 0
 	}
 	n, _ := strconv.ParseInt(tag[strings.LastIndexByte(tag, ' ')+1:], 10, 64)

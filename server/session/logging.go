@@ -205,7 +205,7 @@ func (s *Session) QueryID() int64 {
 func (s *Session) waited(w kv.LongWait) {
 	if s.current().logging.lockWaits {
 		s.log.atLock = true
-		s.notice(locking.WaitMessage(w, s.pid, stats.PIDs(s.engine.backends())))
+		s.notice(locking.WaitMessage(w, s.pid, stats.PIDs(s.engine.Backends())))
 		s.log.atLock = false
 	}
 }

@@ -454,8 +454,10 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 	case empty:
 		return false, s.results.Empty()
 	case suspended:
+		s.backend.AddRows(limit)
 		return true, nil
 	}
+	s.backend.AddRows(rowsOf(tag))
 	return false, s.results.Complete(tag)
 }
 

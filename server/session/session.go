@@ -230,6 +230,9 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	s.scripts, s.sequences, s.temp = extscript.New(f), sequence.New(f), tempschema.New(f)
 	s.stats, s.replication = stats.NewReader(f, &e.stats), replication.New(f, &e.Replication)
 	s.backend = stats.Backend{PID: pid, Kind: kind, Database: db.OID, Role: role.OID, Locker: s.kv.ID(), Started: e.Now()}
+	if kind == clientBackend {
+		s.backend.RecordInto(&e.stats.Workload)
+	}
 	s.domains = domain.New(f)
 	s.checks.Init(f)
 	s.notify.Init(f, &e.notifications)
@@ -451,6 +454,7 @@ func (s *Session) leave() {
 		s.engine.mu.Unlock()
 	}()
 	defer s.kv.Close()
+	s.backend.FlushStatements()
 	s.engine.stats.Tally.Note(s.database.OID, func(d *tally.Database) {
 		if d.Times = d.Times.Plus(s.backend.Times(s.engine.Now())); s.Ended() != nil {
 			d.Killed++
@@ -532,6 +536,7 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 				return s.translate(ctx, err)
 			}
 		}
+		s.backend.AddRows(rowsOf(tag))
 		if err := s.results.Complete(tag); err != nil {
 			return err
 		}

@@ -44,7 +44,7 @@ func (x state) List(source string, arg any) ([][]any, error) {
 		return x.s.stats.Progress(arg.(string))
 	case "pg_stat_get_backend_idset":
 		var list [][]any
-		for _, b := range x.s.engine.backends() {
+		for _, b := range x.s.engine.Backends() {
 			list = append(list, []any{b.PID})
 		}
 		return list, nil

@@ -60,8 +60,8 @@ func (s *Session) Connected(client, server net.Addr, hostname, systemUser string
 	s.backend.Connected(client, server, hostname, systemUser, tls)
 }
 
-// backends returns the status of all sessions, ordered by PID.
-func (e *Engine) backends() (list []*stats.Backend) {
+// Backends returns the status of all sessions, ordered by PID.
+func (e *Engine) Backends() (list []*stats.Backend) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	for _, s := range e.mu.sessions {
@@ -79,3 +79,6 @@ func (e *Engine) peers() []stats.Peer {
 	_, committed := e.DB.Stream().Ends()
 	return e.role.processes.Update(e.Cluster.Member().Partners(committed), e.PID, e.Now())
 }
+
+// Stats returns the node's statistics.
+func (e *Engine) Stats() *stats.Node { return &e.stats }

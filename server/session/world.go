@@ -117,7 +117,7 @@ func (a activity) BlockedBy(pid int32) []int32 {
 		return nil
 	}
 	var list []int32
-	backends := stats.PIDs(a.s.engine.backends())
+	backends := stats.PIDs(a.s.engine.Backends())
 	for _, id := range a.s.engine.DB.BlockedBy(other.kv.ID()) {
 		if pid, ok := backends[id]; ok {
 			list = append(list, pid)

@@ -86,6 +86,7 @@ type Backend struct {
 	Sleeping atomic.Int32                  // goroutines in pg_sleep
 	Sender   atomic.Pointer[sender.Sender] // set during START_REPLICATION
 
+	recording
 	mu struct {
 		sync.Mutex
 		Status
@@ -98,6 +99,7 @@ func (b *Backend) ReportActive(now datetime.Timestamp, state, sql, application s
 	defer b.mu.Unlock()
 	m := &b.mu
 	m.account(now)
+	b.endStatement(now, true)
 	m.state, m.Query, m.queryStart, m.changed, m.application = state, sql, now, now, application
 	if m.xactStart == 0 || !inTxn {
 		m.xactStart = now
@@ -110,6 +112,7 @@ func (b *Backend) ReportIdle(now datetime.Timestamp, application string, txnStat
 	defer b.mu.Unlock()
 	m := &b.mu
 	m.account(now)
+	b.endStatement(now, false)
 	m.changed, m.application = now, application
 	switch {
 	case m.state == "disabled":

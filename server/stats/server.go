@@ -7,6 +7,7 @@ import (
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/backup"
 	"datapunk/types/datetime"
 	"datapunk/types/numeric"
 )
@@ -14,24 +15,24 @@ import (
 // reading is the state of the node-wide counters at one time.
 type reading struct {
 	kv.Metrics
-	tables tally.Database
-	at     datetime.Timestamp
+	Tables tally.Database
+	At     datetime.Timestamp
 }
 
 // baseline holds the counters at the last reset of each target of pg_stat_reset_shared.
 type baseline struct{ byTarget sync.Map }
 
-func (e *Node) read() reading { return reading{e.DB.Metrics(), e.Tally.All(), e.Now()} }
+func (e *Node) read() reading { return reading{e.storeCounters(), e.Tally.All(), e.Now()} }
 
 func (e *Node) lastReset(target string) reading {
 	if r, ok := e.baseline.byTarget.Load(target); ok {
 		return r.(reading)
 	}
-	return reading{at: e.Start}
+	return reading{At: e.Start}
 }
 
 // ResetTime returns stats_reset for a target of pg_stat_reset_shared.
-func (e *Node) ResetTime(target string) int64 { return int64(e.lastReset(target).at) }
+func (e *Node) ResetTime(target string) int64 { return int64(e.lastReset(target).At) }
 
 // ResetServer implements pg_stat_reset_shared.
 func (x *Reader) ResetServer(target string) error {
@@ -46,7 +47,11 @@ func (x *Reader) ResetServer(target string) error {
 		if !compat.CheckpointerStats.In(snapshot.Level()) {
 			x.node.baseline.byTarget.Store("checkpointer", now)
 		}
-	case "archiver", "checkpointer", "io", "recovery_prefetch", "slru", "wal":
+	case "archiver":
+		if x.node.Archive != nil {
+			x.node.Archive.SetCounts(backup.Counts{})
+		}
+	case "checkpointer", "io", "recovery_prefetch", "slru", "wal":
 	default:
 		return pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized reset target: \"%s\"", target).
 			WithHint(`Target must be "archiver", "bgwriter", "checkpointer", "io", "recovery_prefetch", "slru", or "wal".`)
@@ -57,7 +62,7 @@ func (x *Reader) ResetServer(target string) error {
 
 // serverCounter reports the store's flushes as PostgreSQL's checkpoint counters.
 func (e *Node) serverCounter(name string) (int64, bool) {
-	before, now := e.lastReset("checkpointer").Flushes, e.DB.Metrics().Flushes
+	before, now := e.lastReset("checkpointer").Flushes, e.storeCounters().Flushes
 	switch name {
 	case "bgwriter_timed_checkpoints":
 		return now.Due - before.Due, true
@@ -81,9 +86,9 @@ func (e *Node) serverCounter(name string) (int64, bool) {
 
 // WALRow returns the row of pg_stat_wal: commits are its records.
 func (e *Node) WALRow() []any {
-	before, now := e.lastReset("wal"), e.DB.Metrics()
+	before, now := e.lastReset("wal"), e.storeCounters()
 	syncs := now.Syncs - before.Syncs
-	return []any{now.Commits - before.Commits, 0, numeric.FromInt64(now.LogBytes - before.LogBytes), 0, syncs, syncs, 0.0, 0.0, int64(before.at)}
+	return []any{now.Commits - before.Commits, 0, numeric.FromInt64(now.LogBytes - before.LogBytes), 0, syncs, syncs, 0.0, 0.0, int64(before.At)}
 }
 
 // IORows implements pg_stat_get_io. All reads of relations count for client backends, and memtable flushes are the checkpointer's writes.
@@ -92,10 +97,10 @@ func (e *Node) IORows() [][]any {
 	const reads, writes, hits, fsyncs, reset = 3, 6, 14, 17, 19 // a count is followed by its bytes and its time in ms
 	e.Collect()
 	before, now := e.lastReset("io"), e.read()
-	row := func(backend string) []any { return []any{backend, "relation", "normal", reset: int64(before.at)} }
+	row := func(backend string) []any { return []any{backend, "relation", "normal", reset: int64(before.At)} }
 	client, checkpointer := row("client backend"), row("checkpointer")
 
-	a, b := before.tables, now.tables
+	a, b := before.Tables, now.Tables
 	read := tally.Blocks{Touched: b.Touched - a.Touched, Disk: b.Disk - a.Disk}
 	copy(client[reads:], []any{(read.Disk + blockSize - 1) / blockSize, numeric.FromInt64(read.Disk), float64(b.Time-a.Time) / 1000})
 	client[hits] = blocks("hit", read, b.Fetched-a.Fetched)

@@ -9,7 +9,9 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/store"
 	"datapunk/executor/tally"
+	"datapunk/internal/workload"
 	"datapunk/kv"
+	"datapunk/server/backup"
 	"datapunk/server/tablestats"
 	"datapunk/types"
 	"datapunk/types/datetime"
@@ -34,15 +36,18 @@ type Session interface {
 
 // Node holds the counters of one node.
 type Node struct {
-	DB      kv.DB
-	Catalog *store.Store
-	Tables  *tablestats.Node
-	Now     func() datetime.Timestamp
-	Start   datetime.Timestamp
-	Tally   tally.Node
+	DB       kv.DB
+	Catalog  *store.Store
+	Tables   *tablestats.Node
+	Now      func() datetime.Timestamp
+	Start    datetime.Timestamp // of counting
+	Tally    tally.Node
+	Workload workload.Totals
+	Archive  *backup.Keeper // nil in offline tools
 
 	owners   owners
 	baseline baseline
+	earlier  kv.Metrics // before the last restart
 }
 
 // Reader reads and resets the statistics for one session.

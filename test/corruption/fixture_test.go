@@ -119,12 +119,12 @@ func awaitHealthy(n *node) {
 	})
 }
 
-// listFiles returns the files below a directory by relative name, except those that only reserve space or are temporary.
+// listFiles returns the files below a directory by relative name, except those that only reserve space, are temporary or hold statistics.
 func listFiles(t *testing.T, dir string) map[string]fs.FileInfo {
 	files := map[string]fs.FileInfo{}
 	must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || strings.HasPrefix(d.Name(), "spare-") || d.Name()[0] == '.' || name == "reserve" ||
-			strings.HasSuffix(name, ".tmp") {
+			strings.HasSuffix(name, ".tmp") || strings.HasSuffix(name, ".stat") {
 			return nil
 		}
 		if info, err := d.Info(); err == nil {

@@ -1,0 +1,72 @@
+// Package statfile stores statistics in the pg_stat folder of a data directory. The files belong to one node: they are neither
+// replicated nor backed up, and a node runs without them. Each is one gob value, compressed and checksummed by gzip.
+package statfile
+
+import (
+	"bytes"
+	"compress/gzip"
+	"encoding/gob"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+)
+
+// Folder is the name of the folder within the data directory.
+const Folder = "pg_stat"
+
+// Path returns the path of a statistics file.
+func Path(data, name string) string { return filepath.Join(data, Folder, name) }
+
+// Save replaces a file atomically.
+func Save(path string, value any) error {
+	if err := os.Mkdir(filepath.Dir(path), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	file, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	out := gzip.NewWriter(file)
+	if err := errors.Join(gob.NewEncoder(out).Encode(value), out.Close(), file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	return os.Rename(file.Name(), path)
+}
+
+// Load returns the value of a file, or nil if there is no such file.
+func Load[T any](path string) (*T, error) {
+	file, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	value := new(T)
+	if err := decode(file, value); err != nil {
+		return nil, fmt.Errorf("ignoring corrupted statistics file %q: %w", path, err)
+	}
+	return value, nil
+}
+
+func decode(file io.Reader, value any) error {
+	in, err := gzip.NewReader(file)
+	if err != nil {
+		return err
+	}
+	data, err := io.ReadAll(in) // verifies the checksum before anything is decoded
+	if err != nil {
+		return err
+	}
+	return gob.NewDecoder(bytes.NewReader(data)).Decode(value)
+}
+
+// Take loads a file and removes it, so that a crash does not bring back outdated counters.
+func Take[T any](path string) (*T, error) {
+	defer os.Remove(path)
+	return Load[T](path)
+}

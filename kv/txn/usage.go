@@ -1,0 +1,16 @@
+package txn
+
+// Usage is the state of the LSM tree.
+type Usage struct {
+	DiskBytes, MemtableBytes, ReadAmplification int64
+	Compactions, CompactionDebtBytes            int64
+	CacheBytes, CacheHits, CacheMisses          int64
+}
+
+// Usage returns the state of the LSM tree.
+func (db *DB) Usage() Usage {
+	m := db.store.Metrics()
+	return Usage{DiskBytes: int64(m.DiskSpaceUsage()), MemtableBytes: int64(m.MemTable.Size), ReadAmplification: int64(m.ReadAmp()),
+		Compactions: m.Compact.Count, CompactionDebtBytes: int64(m.Compact.EstimatedDebt),
+		CacheBytes: m.BlockCache.Size, CacheHits: m.BlockCache.Hits, CacheMisses: m.BlockCache.Misses}
+}

@@ -1,0 +1,95 @@
+package node
+
+import (
+	"fmt"
+	"os"
+	"slices"
+	"syscall"
+	"time"
+
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/internal/workload"
+)
+
+// monitor implements ext.Monitor.
+type monitor struct{ s *service }
+
+// flushed returns the node's workload, up to the last finished statement.
+func (m monitor) flushed() *workload.Totals {
+	for _, b := range m.s.engine.Backends() {
+		b.FlushStatements()
+	}
+	return &m.s.engine.Stats().Workload
+}
+
+func (m monitor) TakeStatements() map[workload.Key]workload.Usage { return m.flushed().Take() }
+
+func (m monitor) Activity() ext.Activity {
+	stats := m.s.engine.Stats()
+	all := stats.Tally.All()
+	a := ext.Activity{Commits: all.Commits, Rollbacks: all.Rollbacks, RowsRead: all.Read, RowsWritten: all.Inserted + all.Updated + all.Deleted,
+		Latency: m.flushed().Latency()}
+	a.Sessions, a.Active, a.Waiting = stats.CountClients(m.s.engine.Backends())
+	var usage syscall.Rusage
+	if syscall.Getrusage(syscall.RUSAGE_SELF, &usage) == nil {
+		a.CPU = time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+	}
+	var virtual, resident int64
+	statm, _ := os.ReadFile("/proc/self/statm") // Linux only
+	if _, err := fmt.Sscan(string(statm), &virtual, &resident); err == nil {
+		a.ResidentBytes = resident * int64(os.Getpagesize())
+	}
+	return a
+}
+
+func (m monitor) Storage() ext.Storage {
+	u := m.s.db.Usage()
+	s := ext.Storage{UsedBytes: u.DiskBytes, MemtableBytes: u.MemtableBytes, ReadAmplification: u.ReadAmplification,
+		Compactions: u.Compactions, CompactionDebtBytes: u.CompactionDebtBytes,
+		CacheBytes: u.CacheBytes, CacheHits: u.CacheHits, CacheMisses: u.CacheMisses}
+	var fs syscall.Statfs_t
+	if syscall.Statfs(m.s.options.Data, &fs) == nil {
+		s.FreeBytes, s.CapacityBytes = int64(fs.Bavail)*int64(fs.Bsize), int64(fs.Blocks)*int64(fs.Bsize)
+	}
+	return s
+}
+
+func (m monitor) Raft() ext.Raft {
+	member := m.s.Member()
+	if member == nil {
+		return ext.Raft{}
+	}
+	s := member.RaftStatus()
+	slowest := min(s.Applied, s.Committed)
+	if s.Leader == s.Self {
+		slowest = s.Committed
+	}
+	for _, peer := range s.Peers {
+		slowest = min(slowest, peer.Applied)
+	}
+	return ext.Raft{Member: true, Leads: s.Leader == s.Self, HasLeader: s.Leader != 0, Term: int64(s.Term),
+		Committed: int64(s.Committed), Applied: int64(s.Applied), LogBytes: s.LogBytes, Lag: int64(s.Committed - slowest)}
+}
+
+func (m monitor) Databases() (names []string) {
+	shared, err := m.s.engine.Catalog.Latest(0)
+	if err != nil {
+		return nil
+	}
+	var templates []string
+	for o := range shared.All(desc.ClassDatabase) {
+		switch d := o.(*desc.Database); {
+		case d.NoConnect:
+		case d.Template:
+			templates = append(templates, d.Name)
+		default:
+			names = append(names, d.Name)
+		}
+	}
+	if names == nil {
+		return templates
+	}
+	slices.Sort(names)
+	return names
+}
