@@ -14,7 +14,8 @@ type MetricSet struct {
 	Labels  []string
 	Metrics []Metric
 	// Query returns the labels and then the values: numbers, booleans, or times and intervals, which become seconds. A null value
-	// has no sample. Rows may take its place.
+	// has no sample. Rows may take its place. It must read no object that a user can define, so it has to call the built-in
+	// schema pg_datapunk.
 	Query string
 	Rows  func(Session) ([]Row, error)
 	// PerDatabase sets are read in every database but templates, and get the label datname before their own.

@@ -12,6 +12,8 @@ import (
 	_ "datapunk/ext/datapunk"
 	_ "datapunk/ext/metrics"
 	_ "datapunk/ext/pg_stat_statements"
+	_ "datapunk/ext/pipeline"
+	_ "datapunk/ext/sink"
 	"datapunk/server/nodetest"
 )
 
@@ -46,6 +48,8 @@ func TestAccess(t *testing.T) {
 	t.Parallel()
 	n := nodetest.Start(t, "datapunk.compatibility=17")
 	n.Run(`CREATE ROLE watcher LOGIN PASSWORD 'w' IN ROLE pg_monitor; CREATE ROLE app LOGIN PASSWORD 'a'`)
+	n.Run(`CREATE SCHEMA datapunk AUTHORIZATION app`) // whose objects a scrape must not read
+	n.As("app").Run(`CREATE TABLE datapunk.pipelines (); CREATE TABLE datapunk.sinks (); CREATE TABLE datapunk.jobs ()`)
 	get(t, n, "", "/metrics", 401)
 	get(t, n, "app:a@", "/metrics", 403, "pg_monitor")
 	get(t, n, "watcher:w@", "/metrics", 200, "pg_up 1\n", "pg_exporter_last_scrape_error 0\n", "pg_settings_work_mem_bytes 4.194304e+06\n",

@@ -27,7 +27,7 @@ var nodeSets = []ext.MetricSet{
 		gauge.Named("applied_index", "The last applied entry."),
 		gauge.Named("log_bytes", "Size of the Raft log."),
 		gauge.Named("lag_entries", "Committed entries that this node, or the leader's slowest follower, has not applied.")}},
-	{Name: "datapunk_quorum", Query: `SELECT voters, alive, may_fail FROM datapunk.quorum_status`, Metrics: []ext.Metric{
+	{Name: "datapunk_quorum", Query: `SELECT voters, alive, may_fail FROM pg_datapunk.quorum_status`, Metrics: []ext.Metric{
 		gauge.Named("voters", "Nodes that vote."),
 		gauge.Named("alive_voters", "Voters that answer."),
 		gauge.Named("failure_tolerance", "Voters that may fail before writes stop.")}},
@@ -36,17 +36,17 @@ var nodeSets = []ext.MetricSet{
 		gauge.Named("failing", "Whether archiving fails."),
 		maxGauge.Named("through_timestamp_seconds", "The time up to which all commits are archived."),
 		maxGauge.Named("last_backup_timestamp_seconds", "The time of the last base backup.")},
-		Query: `SELECT state <> 'off', state = 'failing', archived_through, last_backup FROM datapunk.archive_status`},
+		Query: `SELECT state <> 'off', state = 'failing', archived_through, last_backup FROM pg_datapunk.archive_status`},
 	{Name: "datapunk_health", Labels: []string{"check"},
 		Metrics: []ext.Metric{maxGauge.Named("state", "A check of datapunk.health: 0 ok, 1 warning, 2 failing.")},
-		Query:   `SELECT name, max(CASE state WHEN 'ok' THEN 0 WHEN 'failing' THEN 2 ELSE 1 END) FROM datapunk.health GROUP BY 1`},
+		Query:   `SELECT name, max(CASE state WHEN 'ok' THEN 0 WHEN 'failing' THEN 2 ELSE 1 END) FROM pg_datapunk.health GROUP BY 1`},
 	{Name: "datapunk_jobs", Labels: []string{"datname", "extension"}, Metrics: []ext.Metric{
 		gauge.Named("defined", "Background jobs."),
 		gauge.Named("running", "Jobs that run now."),
 		gauge.Named("paused", "Jobs that are paused."),
 		gauge.Named("failed", "Jobs whose last run failed.")},
 		Query: `SELECT datname, extension, count(*), count(*) FILTER (WHERE state = 'running'), count(*) FILTER (WHERE state = 'paused'),
-			count(*) FILTER (WHERE last_outcome = 'failed') FROM datapunk.jobs GROUP BY 1, 2`},
+			count(*) FILTER (WHERE last_outcome = 'failed') FROM pg_datapunk.jobs GROUP BY 1, 2`},
 }
 
 func sessionRows(s ext.Session) ([]ext.Row, error) {

@@ -11,4 +11,4 @@ var metrics = []ext.MetricSet{{Name: "datapunk_pipeline", Labels: []string{"pipe
 		ext.MaxGauge.Named("lag", "What is not loaded yet, in the lag_unit of datapunk.pipelines."),
 		ext.MaxGauge.Named("last_commit_timestamp_seconds", "When it last loaded anything.")},
 	Query: `SELECT name, state = 'failing', state = 'paused', rows_loaded, rows_rejected, lag, last_commit,
-		CASE state WHEN 'failing' THEN 'Infinity'::float8 ELSE rows_loaded END FROM datapunk.pipelines`}}
+		CASE state WHEN 'failing' THEN 'Infinity'::float8 ELSE rows_loaded END FROM pg_datapunk.pipelines`}}

@@ -10,4 +10,4 @@ var metrics = []ext.MetricSet{{Name: "datapunk_sink", Labels: []string{"sink"}, 
 		ext.MaxGauge.Named("lag_bytes", "Commits that are retained for the sink."),
 		ext.MaxGauge.Named("last_delivery_timestamp_seconds", "When it last sent anything.")},
 	Query: `SELECT name, state = 'failing', state = 'paused', rows_sent, lag_bytes, last_delivery,
-		CASE state WHEN 'failing' THEN 'Infinity'::float8 ELSE rows_sent END FROM datapunk.sinks WHERE name IS NOT NULL`}}
+		CASE state WHEN 'failing' THEN 'Infinity'::float8 ELSE rows_sent END FROM pg_datapunk.sinks WHERE name IS NOT NULL`}}

@@ -37,7 +37,7 @@ func (e *Engine) mayConnect(shared catalog.Snapshot, role *desc.Role, db *desc.D
 		if s.login.OID == role.OID {
 			ofRole++
 		}
-		if s.database.OID == db.OID && s.kind != fragmentWorker {
+		if s.database.OID == db.OID && s.kind != fragmentWorker && s.kind != extensionWorker {
 			ofDatabase++
 		}
 	}

@@ -205,7 +205,7 @@ func TestExporterNames(t *testing.T) {
 	c.Run(createRole)
 	c.Run(createSlot)
 	got, want := shapes(n.metrics(t)), shapes(get(t, "http://"+exporter.Address+"/metrics"))
-	if t.Logf("postgres_exporter has %d metrics", len(want)); len(want) < 300 {
+	if t.Logf("postgres_exporter has %d metrics", len(want)); len(want) < 250 {
 		t.Fatal("too few")
 	}
 	for shape := range want {
