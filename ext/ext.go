@@ -63,6 +63,8 @@ type Extension struct {
 	Metrics []MetricSet
 	// Background runs on every node, followers included, until ctx ends. It is called again when a follower becomes the leader.
 	Background func(ctx context.Context, host Host)
+	// Traces receives the spans of statements in all databases.
+	Traces *TraceHook
 	// Copy extends COPY FROM in all databases.
 	Copy *CopyHook
 	// Routes are served whether or not a database has the extension.
@@ -77,6 +79,7 @@ type Setting struct {
 	Name        string
 	Kind        string // bool, integer, real, string or enum, as pg_settings has it
 	Default     string
+	Unit        string // of an integer: ms, s, kB and so on
 	Min, Max    float64
 	Options     []string
 	Context     string // who may change it and when, as pg_settings has it; "" is user
@@ -114,7 +117,7 @@ func Register(e Extension) {
 	if registered[e.Name] != nil {
 		panic(fmt.Sprintf("ext: two extensions are called %q", e.Name))
 	}
-	if _, err := fs.Stat(e.Files, e.Name+suffix); err != nil && (e.Files != embed.FS{} || len(e.Views)+len(e.Procedures)+len(e.BuiltinFunctions) == 0) {
+	if _, err := fs.Stat(e.Files, e.Name+suffix); err != nil && (e.Files != embed.FS{} || len(e.Views)+len(e.Procedures)+len(e.BuiltinFunctions)+len(e.Settings) == 0) {
 		panic(fmt.Sprintf("ext: %q: %v", e.Name, err))
 	}
 	registered[e.Name], inOrder = &e, append(inOrder, &e)

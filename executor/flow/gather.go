@@ -8,6 +8,7 @@ import (
 
 	"datapunk/executor/op"
 	"datapunk/executor/tally"
+	"datapunk/internal/wait"
 	"datapunk/kv"
 	"datapunk/types/vector"
 )
@@ -101,7 +102,7 @@ func (g *Gather) assemble() error {
 
 // start has goroutines do some parts, each with a twin.
 func (g *Gather) start(parts *op.Parts, twin func(*op.Env) (op.Twin, error)) error {
-	t := &team{parts: make([]part, len(parts.Spans)), stop: make(chan struct{}), release: parts.Release,
+	t := &team{parts: make([]part, len(parts.Spans)), stop: make(chan struct{}), release: parts.Release, waits: wait.From(g.env.Context),
 		free: make(chan *vector.Batch, 4*ahead), permits: make(chan struct{}, waiting*parts.Workers)}
 	g.team = t
 	for range cap(t.permits) {
@@ -137,6 +138,7 @@ type team struct {
 	workers sync.WaitGroup
 	counted []*tally.Session // by each worker
 	release func()
+	waits   *wait.Tracker
 	free    chan *vector.Batch
 	given   found   // the caller's until the next call
 	rest    []int32 // rows of it that were more than asked for
@@ -238,7 +240,9 @@ func (t *team) next(budget int) (*vector.Batch, error) {
 		t.given.into = nil
 	}
 	for t.at < len(t.parts) {
+		receiving := t.waits.Begin(wait.Gather)
 		f, more := <-t.parts[t.at].found
+		receiving.End()
 		if !more {
 			t.at++
 			t.permits <- struct{}{}

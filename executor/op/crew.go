@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"datapunk/executor/tally"
+	"datapunk/internal/wait"
 	"datapunk/kv"
 )
 
@@ -39,7 +40,9 @@ func (p *Parts) Each(env *Env, hire func(env *Env) (Worker, error)) error {
 			c.work(w)
 		})
 	}
+	finishing := wait.Begin(env.Context, wait.ParallelFinish)
 	all.Wait()
+	finishing.End()
 	for _, t := range counted {
 		env.Tally.Add(t)
 	}

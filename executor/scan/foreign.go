@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/executor/op"
+	"datapunk/internal/wait"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -61,6 +62,7 @@ func (f *Foreign) Open() error {
 		return v, err == nil
 	})
 	r.Default = f.defaults
+	defer wait.Begin(f.env.Context, wait.Remote).End()
 	rows, err := f.node.Wrapper.Scan(f.env.Env.Env, r)
 	if err == nil {
 		f.rows = rows
@@ -103,6 +105,7 @@ func (f *Foreign) fetch(max int) {
 			f.fetched = append(f.fetched, c)
 		}
 	}
+	defer wait.Begin(f.env.Context, wait.Remote).End()
 	f.batch.N, f.pending = f.rows.Next(f.fetched, max)
 	for i, v := range f.constants {
 		for row := 0; v != nil && row < f.batch.N; row++ {

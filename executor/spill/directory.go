@@ -9,6 +9,7 @@ import (
 	"syscall"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/wait"
 )
 
 // Directory is where a node's temporary files lie.
@@ -81,7 +82,8 @@ func (d *Directory) Left() ([]string, error) {
 // Files is what one session has on disk.
 type Files struct {
 	Directory *Directory
-	Limit     int64 // bytes, below 0: none (temp_file_limit)
+	Limit     int64         // bytes, below 0: none (temp_file_limit)
+	Waits     *wait.Tracker // may be nil
 	used      atomic.Int64
 	// Removed, if not nil, hears of each file that is removed, and how large it was.
 	Removed func(path string, bytes int64)

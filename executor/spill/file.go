@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"datapunk/internal/wait"
 )
 
 // File is one temporary file: blocks, one after another.
@@ -47,6 +49,7 @@ func (f *File) append(b []byte) (int64, error) {
 	f.size += int64(len(b))
 	f.space.blocks.Add(1)
 	f.meter.add(0, int64(len(b)))
+	defer f.space.Files.Waits.Begin(wait.TempWrite).End()
 	_, err := f.f.WriteAt(b, at)
 	return at, world("write to", "temporary file", err)
 }
@@ -59,7 +62,7 @@ func (f *File) read(at int64, n int, use func([]byte) error) error {
 	b := buffers.Get().(*[]byte)
 	defer buffers.Put(b)
 	*b = slices.Grow((*b)[:0], n)[:n]
-	if _, err := f.f.ReadAt(*b, at); err != nil {
+	if _, err := f.ReadAt(*b, at); err != nil {
 		return world("read", "temporary file", err)
 	}
 	return use(*b)

@@ -1,5 +1,7 @@
 package spill
 
+import "datapunk/internal/wait"
+
 // A File may also hold bytes of any kind, which are read as a whole file: what a client sends that has to be read from its end.
 
 // Write appends bytes (io.Writer).
@@ -9,7 +11,10 @@ func (f *File) Write(b []byte) (int, error) {
 }
 
 // ReadAt is io.ReaderAt's.
-func (f *File) ReadAt(b []byte, at int64) (int, error) { return f.f.ReadAt(b, at) }
+func (f *File) ReadAt(b []byte, at int64) (int, error) {
+	defer f.space.Files.Waits.Begin(wait.TempRead).End()
+	return f.f.ReadAt(b, at)
+}
 
 // Close removes the file.
 func (f *File) Close() error {

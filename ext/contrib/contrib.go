@@ -45,6 +45,7 @@ import (
 	_ "datapunk/ext/s3_fdw"
 	_ "datapunk/ext/schema_registry"
 	_ "datapunk/ext/seg"
+	_ "datapunk/ext/serverlog"
 	_ "datapunk/ext/sink"
 	_ "datapunk/ext/sqlite_fdw"
 	_ "datapunk/ext/tablefunc"

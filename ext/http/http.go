@@ -19,6 +19,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/wait"
 	"datapunk/sql/function"
 	"datapunk/types/charset"
 	"datapunk/types/vector"
@@ -98,6 +99,7 @@ func exchange(ctx context.Context, client *http.Client, m message) (*message, er
 	if m.ContentType != "" {
 		request.Header.Set("Content-Type", m.ContentType)
 	}
+	defer wait.Begin(ctx, wait.Remote).End()
 	response, err := client.Do(request)
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/wait"
 	"datapunk/sql/function"
 )
 
@@ -47,7 +48,8 @@ const Grace = time.Second
 const quickAnswer = 20 * time.Millisecond
 
 // Wait runs a function that waits for the server.
-func (w *Watchdog) Wait(ctx context.Context, wait func() error) (err error) {
+func (w *Watchdog) Wait(ctx context.Context, exchange func() error) (err error) {
+	defer wait.Begin(ctx, wait.Remote).End()
 	if ctx = function.Pinned(ctx); ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
@@ -59,7 +61,7 @@ func (w *Watchdog) Wait(ctx context.Context, wait func() error) (err error) {
 			err = cmp.Or(<-cause, err) // a cancel request must not reach the next command
 		}
 	}()
-	return wait()
+	return exchange()
 }
 
 // watch returns why it has aborted a wait, or nil.

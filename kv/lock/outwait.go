@@ -90,6 +90,7 @@ func (o *Owner) outwait(ctx context.Context, wait kv.Wait, busy func(*Owner) boo
 	}
 	o.outwaits.Store(x)
 	defer o.outwaits.Store(nil)
+	defer beginWait(ctx, kv.TransactionLock).End()
 	var limit <-chan time.Time
 	if wait.Timeout > 0 {
 		c, stop := o.t.opts.Clock.After(time.Duration(wait.Timeout) * time.Millisecond)

@@ -559,6 +559,7 @@ func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait,
 		defer stop()
 		limit = c
 	}
+	defer beginWait(ctx, obj.kind()).End()
 	pause, told := o.patience, o.telling()
 	check, stop := o.t.opts.Clock.After(pause)
 	for {

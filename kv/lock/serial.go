@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"sync"
 
+	"datapunk/internal/wait"
 	"datapunk/kv"
 )
 
@@ -102,6 +103,7 @@ func (x *Serial) Safe(ctx context.Context) (bool, error) {
 	x.s.mu.Lock()
 	x.waits = true
 	x.s.mu.Unlock()
+	defer wait.Begin(ctx, wait.SafeSnapshot).End()
 	select {
 	case <-x.known:
 		return x.safe, nil

@@ -472,7 +472,7 @@ func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
 	t.xid = 0 // Apply has ended it
 	t.s.depend(c.TS)
 	t.release(c.TS)
-	err := set.Wait(c)
+	err := t.awaitDurable(ctx, c)
 	set.Grown(t.ids)
 	t.end(kv.Committed)
 	set.Discard(c.Batch)

@@ -25,6 +25,7 @@ type Options struct {
 	Monitor ext.Monitor
 	Catalog func(database types.OID) (catalog.Snapshot, error) // the latest one; 0 for the shared objects
 	Setting func(name string) string
+	Log     func() []*ext.LogEntry
 	Logf    func(format string, args ...any)
 	Open    func(ext.Login) (Session, error)
 }
@@ -59,6 +60,9 @@ func (h *Host) Setting(name string) string { return h.options.Setting(name) }
 
 // Logf implements ext.Host.
 func (h *Host) Logf(format string, args ...any) { h.options.Logf(format, args...) }
+
+// RecentLog implements ext.LogReader.
+func (h *Host) RecentLog() []*ext.LogEntry { return h.options.Log() }
 
 // Jobs implements ext.Host.
 func (h *Host) Jobs() ext.JobRunner { return h.Runner }

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/wait"
 	"datapunk/server/outbound"
 	"datapunk/types"
 )
@@ -30,6 +31,7 @@ func (h *Host) HTTPClient(role types.OID) (*http.Client, error) {
 
 // Dial implements ext.Host.
 func (h *Host) Dial(ctx context.Context, role types.OID, network, address string) (net.Conn, error) {
+	defer wait.Begin(ctx, wait.Remote).End()
 	list, superuser, err := h.allowed(role)
 	switch {
 	case err != nil:

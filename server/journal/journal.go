@@ -68,7 +68,8 @@ type Journal struct {
 		format Format
 		stderr io.Writer
 		files  *collector // nil: all goes to stderr
-		own    Client     // the server's lines
+		recent recent
+		own    Client // the server's lines
 	}
 }
 
@@ -129,6 +130,7 @@ func (j *Journal) Write(l *Line) {
 	if l.Verbosity == "" {
 		l.Verbosity = j.mu.format.Verbosity
 	}
+	j.mu.recent.add(l, c, now)
 	var text []byte // made once, since its lines are numbered
 	plain := func() []byte {
 		if text == nil {

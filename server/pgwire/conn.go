@@ -22,6 +22,7 @@ import (
 
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
+	"datapunk/internal/wait"
 	"datapunk/server/auth"
 	"datapunk/server/client"
 	"datapunk/types"
@@ -145,6 +146,7 @@ type Conn struct {
 	binary      []bool
 	// copyBinary: the COPY to the client that is under way is in binary format.
 	copyBinary bool
+	waits      *wait.Tracker // the session's, or nil
 	columns    []client.Column
 	told       map[string]string // settings, as the client knows them
 	changed    [][2]string       // since the last ReadyForQuery
@@ -184,6 +186,9 @@ func Serve(ctx context.Context, c net.Conn, backend Backend) error {
 		return err
 	}
 	conn.session.Attach(conn)
+	if s, ok := conn.session.(interface{ Waits() *wait.Tracker }); ok {
+		conn.waits = s.Waits()
+	}
 	conn.session.OnTerminate(func() {
 		c.SetReadDeadline(time.Unix(1, 0))
 		c.SetWriteDeadline(time.Now().Add(lastWords)) // the client may not be reading

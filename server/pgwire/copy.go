@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/wait"
 	"datapunk/server/client"
 )
 
@@ -55,6 +56,9 @@ func (c *Conn) copyHead(columns int, binary bool) {
 func (s *copyIn) Next() ([]byte, error) {
 	if s.done {
 		return nil, io.EOF
+	}
+	if !s.both {
+		defer s.conn.waits.Begin(wait.ClientRead).End()
 	}
 	for {
 		if _, err := s.conn.in.Peek(1); err != nil && s.conn.interrupted.Load() {
@@ -110,6 +114,7 @@ func (c *Conn) CopyData(data []byte) error {
 	if len(data) > flushAt { // too long to be copied
 		binary.BigEndian.PutUint32(c.out[c.start+1:], uint32(4+len(data)))
 		if c.flush(); c.err == nil {
+			defer c.waits.Begin(wait.ClientWrite).End()
 			_, c.err = c.net.Write(data)
 		}
 		return c.err

@@ -8,6 +8,7 @@ import (
 	"unicode/utf8"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/wait"
 	"datapunk/server/client"
 	"datapunk/types/format"
 	"datapunk/types/vector"
@@ -257,6 +258,7 @@ func (c *Conn) flush() {
 	if len(c.out) == 0 || c.err != nil {
 		return
 	}
+	defer c.waits.Begin(wait.ClientWrite).End()
 	_, c.err = c.net.Write(c.out)
 	if c.out = c.out[:0]; cap(c.out) > 1<<20 {
 		c.out = nil

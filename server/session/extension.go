@@ -35,7 +35,7 @@ var DefineSettings = sync.OnceFunc(func() {
 	about := map[string]setting.Description{}
 	for _, s := range ext.Settings() {
 		list = append(list, setting.Setting{Name: s.Name, Kind: setting.KindNamed(s.Kind), Default: s.Default, Min: s.Min, Max: s.Max, Options: s.Options,
-			Context: setting.Context(cmp.Or(s.Context, string(setting.User))), Extension: s.Extension, Check: s.Check})
+			Context: setting.Context(cmp.Or(s.Context, string(setting.User))), Extension: s.Extension, Check: s.Check, Unit: s.Unit})
 		about[s.Name] = setting.Description{Category: "Customized Options", Short: s.About, Extra: s.More}
 	}
 	setting.Define(list, about)

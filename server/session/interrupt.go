@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"datapunk/internal/pgerr"
+	"datapunk/internal/wait"
 	"datapunk/sql/parser"
 )
 
@@ -14,7 +15,8 @@ import (
 // A handler of PL/pgSQL may catch a cancel, and then the statement goes on. So unlike other contexts this one can come back to life.
 // Only the session's goroutine can bear that. Other goroutines and derived contexts take the part that cannot: see function.Pinned.
 type interrupt struct {
-	context.Context // the connection's
+	context.Context                 // parent, with the session's wait.Tracker
+	parent          context.Context // the connection's
 	now             atomic.Pointer[life]
 	detach          func() bool
 }
@@ -81,11 +83,12 @@ func (l language) Resume() {
 
 // statementContext gives the context for a statement, a new one after a cancel.
 func (s *Session) statementContext(parent context.Context) *interrupt {
-	if s.interrupt == nil || s.interrupt.Context != parent || s.interrupt.Err() != nil {
+	if s.interrupt == nil || s.interrupt.parent != parent || s.interrupt.Err() != nil {
 		if s.interrupt != nil {
 			s.interrupt.detach()
 		}
-		s.interrupt = interruptible(parent)
+		s.interrupt = interruptible(wait.With(parent, s.Waits()))
+		s.interrupt.parent = parent
 	}
 	return s.interrupt
 }
@@ -115,4 +118,15 @@ func (s *Session) limit(i *interrupt) (stop func()) {
 			expire()
 		}
 	}
+}
+
+// Waits returns the tracker of the session's wait events.
+func (s *Session) Waits() *wait.Tracker { return &s.backend.Waits }
+
+// withWaits adds the tracker to the connection's context, without allocating.
+func (s *Session) withWaits(ctx context.Context) context.Context {
+	if i := s.interrupt; i != nil && i.parent == ctx {
+		return i.Context
+	}
+	return ctx
 }

@@ -237,6 +237,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	s.checks.Init(f)
 	s.notify.Init(f, &e.notifications)
 	s.kv.OnLongWait(s.waited)
+	s.files.Waits = s.Waits()
 	s.style = datetime.Style{Zone: e.Zone, Now: s.moment}
 	a := &adapters{names{s.inspect(), s}, routines{s: s}, locking.New(f), serverfile.New(f), textsearch.New(f), s.Maintenance()}
 	s.format = format.Context{Datetime: &s.style, ExtraFloatDigits: 1, Names: &a.names, Lax: new(atomic.Bool)}

@@ -101,7 +101,7 @@ func (x state) List(source string, arg any) ([][]any, error) {
 	case "pg_stat_get_io":
 		return x.s.engine.stats.IORows(), nil
 	case "pg_get_wait_events":
-		return stats.WaitEvents(), nil
+		return stats.WaitEvents(x.s.format.Level), nil
 	case "pg_prepared_xact":
 		return twophase.Rows(x.s.engine.DB)
 	case "pg_stat_get_wal":

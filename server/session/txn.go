@@ -123,7 +123,7 @@ func (s *Session) commit(ctx context.Context) error {
 		return nil
 	}
 	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true) // in case it fails
-	err := s.tryCommit(ctx)
+	err := s.tryCommit(s.withWaits(ctx))
 	wrote := len(s.counts) > 0
 	s.end()
 	if err == nil && wrote && s.engine.Maintenance.Segmented {

@@ -15,6 +15,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/index/column"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/wait"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/server/cursor"
@@ -38,8 +39,7 @@ func (c clock) Statement() int64   { return int64(c.s.stmtTime) }
 func (c clock) Now() int64         { return int64(c.s.engine.Now()) }
 
 func (c clock) Sleep(ctx context.Context, micros int64) error {
-	c.s.backend.Sleeping.Add(1)
-	defer c.s.backend.Sleeping.Add(-1)
+	defer c.s.Waits().Begin(wait.Sleep).End()
 	return c.s.engine.sleep(ctx, micros)
 }
 

@@ -510,7 +510,8 @@ var aside = map[string]bool{"application_name": true, "statement_timeout": true,
 
 // Aside tells a setting on which no plan of a statement depends, so that plans outlive its change.
 func (s *Setting) Aside() bool {
-	return aside[s.Name] || strings.HasPrefix(s.Name, "log_") || strings.HasPrefix(s.Name, "track_")
+	return aside[s.Name] || s.Extension == "tracing" || s.Extension == "auto_explain" ||
+		strings.HasPrefix(s.Name, "log_") || strings.HasPrefix(s.Name, "track_")
 }
 
 // unlisted are values that PostgreSQL takes and does not list, for the settings that list another one.

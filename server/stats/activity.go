@@ -3,7 +3,9 @@ package stats
 import (
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
+	"datapunk/internal/wait"
 	"datapunk/kv"
+	"datapunk/kv/lock"
 	"datapunk/types/datetime"
 )
 
@@ -15,19 +17,16 @@ func nullableTime(t datetime.Timestamp) any {
 	return int64(t)
 }
 
-// waitEvents are the wait_event names of lock kinds.
-var waitEvents = map[kv.LockKind]string{kv.RowLock: "tuple", kv.RelationLock: "relation", kv.AdvisoryLock: "advisory", kv.TransactionLock: "virtualxid"}
-
 // Activity implements pg_stat_get_activity. Details of other roles' sessions need pg_read_all_stats.
 func (x *Reader) Activity(arg any) [][]any {
 	snapshot, err := x.s.Catalog()
 	if err != nil {
 		return nil
 	}
-	waiting, numbers := map[kv.SessionID]string{}, map[kv.SessionID]kv.XID{}
+	waiting, numbers := map[kv.SessionID]wait.Event{}, map[kv.SessionID]kv.XID{}
 	for _, l := range x.node.DB.Locks() {
 		if numbers[l.Session] = max(numbers[l.Session], l.XID); !l.Granted {
-			waiting[l.Session] = waitEvents[l.Kind]
+			waiting[l.Session] = lock.WaitEvent(l.Kind)
 		}
 	}
 	snapshots := x.node.DB.Snapshots()
@@ -46,12 +45,10 @@ func (x *Reader) Activity(arg any) [][]any {
 			continue
 		}
 		row[4], row[5] = v.state, v.Query
-		if wait := waiting[b.Locker]; wait != "" {
-			row[6], row[7] = "Lock", wait
-		} else if b.Sleeping.Load() > 0 {
-			row[6], row[7] = "Timeout", "PgSleep"
-		} else if v.state != "active" {
-			row[6], row[7] = "Client", "ClientRead"
+		if e, ok := waiting[b.Locker]; ok { // consistent with pg_locks
+			row[6], row[7] = waitName(e, snapshot.Level())
+		} else if e, ok := b.waitEvent(v.state); ok {
+			row[6], row[7] = waitName(e, snapshot.Level())
 		}
 		row[8], row[9], row[10], row[11] = nullableTime(v.xactStart), nullableTime(v.queryStart), nullableTime(b.Started), nullableTime(v.changed)
 		if row[14] = int32(-1); v.Client.IsValid() {
@@ -77,18 +74,4 @@ func (x *Reader) Activity(arg any) [][]any {
 		}
 	}
 	return list
-}
-
-// WaitEvents implements pg_get_wait_events. It lists the events that pg_stat_activity can show.
-func WaitEvents() [][]any {
-	return [][]any{
-		{"Activity", "WalReceiverMain", "Following the leader of the cluster"},
-		{"Activity", "WalSenderMain", "Sending the Raft log to a follower"},
-		{"Client", "ClientRead", "Waiting for the client's next message"},
-		{"Lock", waitEvents[kv.AdvisoryLock], "Waiting for an advisory lock"},
-		{"Lock", waitEvents[kv.RelationLock], "Waiting for a lock on a relation"},
-		{"Lock", waitEvents[kv.RowLock], "Waiting for a lock on a row"},
-		{"Lock", waitEvents[kv.TransactionLock], "Waiting for another transaction to end"},
-		{"Timeout", "PgSleep", "Sleeping in pg_sleep"},
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"datapunk/executor/tally"
+	"datapunk/internal/wait"
 	"datapunk/kv"
 	"datapunk/server/replication/sender"
 	"datapunk/types"
@@ -83,7 +84,7 @@ type Backend struct {
 	Started        datetime.Timestamp
 
 	Progress tally.Progress
-	Sleeping atomic.Int32                  // goroutines in pg_sleep
+	Waits    wait.Tracker
 	Sender   atomic.Pointer[sender.Sender] // set during START_REPLICATION
 
 	recording
