@@ -3,6 +3,7 @@ package contrib
 
 import (
 	_ "datapunk/ext/amcheck" // each for its registration
+	_ "datapunk/ext/auto_explain"
 	_ "datapunk/ext/btree_gin"
 	_ "datapunk/ext/btree_gist"
 	_ "datapunk/ext/build"
@@ -49,6 +50,7 @@ import (
 	_ "datapunk/ext/sink"
 	_ "datapunk/ext/sqlite_fdw"
 	_ "datapunk/ext/tablefunc"
+	_ "datapunk/ext/tracing"
 	_ "datapunk/ext/tsm_system_rows"
 	_ "datapunk/ext/unaccent"
 )

@@ -25,6 +25,8 @@ type Options struct {
 	Generic   bool                     // GENERIC_PLAN
 	markup    func(json string) string // converts JSON to the output format; nil for text
 	column    *types.Type              // of the result
+
+	noPlanning, noTriggers bool // auto_explain omits these parts
 }
 
 // ParseOptions parses and validates the option list.

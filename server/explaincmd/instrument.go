@@ -1,6 +1,7 @@
 package explaincmd
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -61,6 +62,21 @@ func (m *Instrumentation) Actual() map[plan.Node]*explain.Actual {
 	return all
 }
 
+// Period is the time from the start of an operator's first call to the end of its last.
+type Period struct{ Start, End datetime.Timestamp }
+
+// Periods returns the periods of the timed operators that have run, keyed by the results of Actual.
+func (m *Instrumentation) Periods(actual map[plan.Node]*explain.Actual) map[*explain.Actual]Period {
+	periods := map[*explain.Actual]Period{}
+	for _, o := range m.list {
+		if a := actual[o.node]; o.period.Start != 0 {
+			p := cmp.Or(periods[a], o.period)
+			periods[a] = Period{min(p.Start, o.period.Start), max(p.End, o.period.End)}
+		}
+	}
+	return periods
+}
+
 // instrumented counts and times an operator.
 type instrumented struct {
 	explain.Actual
@@ -70,6 +86,7 @@ type instrumented struct {
 	any    bool          // Next has answered in this run
 	before time.Duration // Total when the run began
 	clone  bool
+	period Period
 }
 
 func (m *instrumented) clock() datetime.Timestamp {
@@ -80,7 +97,8 @@ func (m *instrumented) clock() datetime.Timestamp {
 }
 
 func (m *instrumented) elapsed(since datetime.Timestamp) time.Duration {
-	return time.Duration(m.clock()-since) * time.Microsecond
+	m.period = Period{cmp.Or(m.period.Start, since), m.clock()}
+	return time.Duration(m.period.End-since) * time.Microsecond
 }
 
 // Open begins a run.
@@ -119,6 +137,9 @@ func (m *instrumented) Next(budget int) (*vector.Batch, error) {
 func (m *instrumented) Unseen(run func() error) error {
 	m.all.paused = true
 	defer func() { m.all.paused = false }()
+	if in, ok := m.in.(*instrumented); ok { // EXPLAIN ANALYZE that is itself traced
+		return in.Unseen(run)
+	}
 	return run()
 }
 

@@ -95,11 +95,13 @@ func explainJSON(tree *explain.Node, o *Output, settings [][2]string, planning, 
 			b.WriteString(",\n    \"" + name + "\": {\n      " + strings.Join(members, ",\n      ") + "\n    }")
 		}
 	}
-	object("Planning", o.planningJSON())
+	if !o.noPlanning {
+		object("Planning", o.planningJSON())
+	}
 	if o.summary {
 		number("Planning Time", planning)
 	}
-	if o.Analyze {
+	if o.Analyze && !o.noTriggers {
 		b.WriteString(",\n    \"Triggers\": [\n    ]")
 	}
 	object("Serialization", o.serializationJSON())

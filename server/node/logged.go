@@ -169,7 +169,7 @@ func (l *logged) Told(e *pgerr.Error) {
 		return
 	}
 	statement := ""
-	if !l.idle && severity >= want.Statements {
+	if !l.idle && severity >= want.Statements && !l.HidesStatement() {
 		statement, _ = l.Running()
 	}
 	l.say(e, statement)

@@ -40,6 +40,7 @@ func (s *Session) runPortal(ctx context.Context, name string, q *Portal, limit i
 		if q.run, err = s.reuse(ctx, q.prepared, node, q.params); err != nil {
 			return "", false, err
 		}
+		defer q.run.endProfile() // the portal is closed much later
 		q.run.env.Env.Env.Context = ctx
 		if _, err := q.run.fetch(0, s.results.Batch); err != nil {
 			return "", false, err

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/internal/knob"
 	"datapunk/kv"
+	"datapunk/server/explaincmd"
 )
 
 // current are the settings that every statement looks at, read out of the map once for
@@ -38,6 +39,8 @@ type current struct {
 	stages            stages
 	hintTable         bool // hints are looked for in hint_plan.hints
 	hooks             hooks
+	trace             traceHook
+	autoExplain       *explaincmd.Auto // nil if disabled
 }
 
 func (s *Session) current() *current {
@@ -59,6 +62,7 @@ func (s *Session) current() *current {
 	c.nullEquals = knob.TransformNullEquals.In(s)
 	c.hintTable = knob.HintPlanEnableHintTable.In(s)
 	c.hooks = s.wantedHooks()
+	c.trace, c.autoExplain = s.wantedTraceHook(), s.autoExplain()
 	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))
 	c.noViews = strings.Contains(knob.RestrictNonsystemRelationKind.In(s), "view")
 	c.hashMem = int64(float64(c.workMem) * max(knob.HashMemMultiplier.In(s), 1))

@@ -143,7 +143,7 @@ func (f facade) CheckAsOf(d *setting.Setting, value string) (string, error) {
 	return f.s.asOfValue(d, value)
 }
 func (f facade) Installed(extension string) bool   { return f.s.installed(extension) }
-func (f facade) Loaded(extension string) bool      { return extension == hintPlan && f.s.hearsHints() }
+func (f facade) Loaded(extension string) bool      { return f.s.libraryLoaded(extension) }
 func (f facade) Encoding() *charset.Set            { return f.s.encoding }
 func (f facade) Debug(message string, args ...any) { f.s.Debug(message, args...) }
 func (f facade) Locker() kv.Session                { return f.s.kv }

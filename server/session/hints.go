@@ -2,7 +2,6 @@ package session
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"datapunk/catalog/desc"
@@ -14,7 +13,6 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/parser"
 	"datapunk/types"
-	"datapunk/types/format"
 	"datapunk/types/vector"
 )
 
@@ -31,8 +29,7 @@ type hinting struct {
 
 // hearsHints tells whether the library is loaded, or the database has the extension.
 func (s *Session) hearsHints() bool {
-	preloaded := format.SplitNames(knob.SharedPreloadLibraries.In(s) + "," + knob.SessionPreloadLibraries.In(s))
-	return s.hinting.loaded || slices.Contains(preloaded, hintPlan) || slices.Contains(preloaded, "$libdir/"+hintPlan) || s.installed(hintPlan)
+	return s.hinting.loaded || s.preloaded(hintPlan) || s.installed(hintPlan)
 }
 
 // hintsOf are the hints of a text, nil if it has none or none are heard. Those of the table come before those of its comment.

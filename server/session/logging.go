@@ -230,4 +230,8 @@ type logState struct {
 	tempFilesFrom int64      // log_temp_files in bytes
 	begun         uint32     // transactions so far
 	lost          numbers    // of the transaction that the last error occurred in
+
+	trace             traceState
+	autoExplainLoaded bool // by LOAD
+	hideStatement     bool // see HidesStatement
 }

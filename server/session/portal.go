@@ -46,6 +46,7 @@ type Prepared struct {
 	reruns    int64               // of them, those by a plan that was kept, or made for any values
 	slow      []*vector.Vector    // the parameters of a run that took long, or nil
 	own       int                 // how many runs are planned for their own parameters
+	executed  bool                // by an Execute message since its Parse
 	fromSQL   bool                // made by PREPARE
 	routine   *bind.Routine       // the function that it is a part of, or nil
 	answers   bool                // the client gets all rows, also those of what rules add
@@ -125,6 +126,8 @@ type Portal struct {
 func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.OID) error {
 	return s.step(ctx, func(ctx context.Context) error {
 		s.log.sql, s.log.phase = sql, "PARSE"
+		s.traceExtended(sql, false)
+		defer s.startSpan("parse").Enter().End()
 		if name != "" && s.statements[name] != nil {
 			return pgerr.Newf(pgerr.DuplicatePstatement, "prepared statement \"%s\" already exists", name)
 		}
@@ -133,6 +136,8 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 			return err
 		}
 		if p := s.parsedBefore(name, sql, declared); p != nil {
+			p.setText(sql)
+			s.log.trace.describe(p.statement.Text, p.statement.Node)
 			return s.keep(name, p)
 		}
 		list, err := s.parse(sql)
@@ -149,6 +154,7 @@ func (s *Session) Parse(ctx context.Context, name, sql string, declared []types.
 		p := &Prepared{sql: sql, made: s.stmtTime, told: true}
 		if len(list) == 1 {
 			p.statement = &list[0]
+			s.log.trace.describe(p.statement.Text, p.statement.Node)
 			if s.failed && !stmt.EndsBlock(list[0].Node) {
 				return errAborted()
 			}
@@ -190,7 +196,7 @@ func keyOf(sql string, declared []types.OID) parsedKey {
 	for _, t := range declared {
 		list = binary.LittleEndian.AppendUint32(list, uint32(t))
 	}
-	return parsedKey{sql, string(list)}
+	return parsedKey{maskTraceComment(sql), string(list)}
 }
 
 // parsedBefore finds the unnamed statement that a client prepares again and again, if
@@ -331,6 +337,7 @@ func (s *Session) Bind(ctx context.Context, portal, statement string, formats []
 			return err
 		}
 		s.log.sql, s.log.phase = p.sql, "BIND"
+		s.tracePrepared(p)
 		if len(values) != len(p.Params) {
 			return pgerr.Newf(pgerr.ProtocolViolation, "bind message supplies %d parameters, but prepared statement \"%s\" requires %d", len(values), statement, len(p.Params))
 		}
@@ -437,6 +444,8 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 			empty = true
 			return nil
 		}
+		s.tracePrepared(q.prepared)
+		q.prepared.executed = true
 		s.running(q.prepared.sql)
 		s.log.node = q.prepared.statement.Node
 		if s.failed && !stmt.EndsBlock(q.prepared.statement.Node) {
@@ -448,6 +457,7 @@ func (s *Session) Execute(ctx context.Context, name string, limit int64) (suspen
 		})
 		return s.withParameters(ctx, err, name, q.params)
 	})
+	s.traceResult(tag)
 	switch {
 	case err != nil:
 		return false, err
@@ -582,6 +592,7 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, snapshot catalog.Snapsh
 
 // rerun runs a statement by its kept plan. The error is errMoved if another one is to be made.
 func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params []*vector.Vector) (*execution, error) {
+	defer s.startSpan("plan").Set("datapunk.plan.cached", true).Enter().End()
 	if err := s.lockRelations(ctx, k.plan.Uses); err != nil {
 		return nil, err
 	}
@@ -605,16 +616,17 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if err != nil {
 		return nil, err
 	}
-	x := k.idle
-	if k.idle = nil; x != nil {
+	x, profile := k.idle, s.newProfile(p.sql)
+	if x != nil && !profile.instrumented() {
+		k.idle = nil
 		err = x.prepare(ctx, params)
 	} else {
-		x, err = s.execute(ctx, snapshot, k.plan, params, p.wrap)
+		x, err = s.execute(ctx, snapshot, k.plan, params, profile.wrap(p.wrap))
 	}
 	if err != nil {
 		return nil, err
 	}
-	if x.parts = parts; k.repeats {
+	if x.parts, x.profile = parts, profile; k.repeats && !profile.instrumented() {
 		x.keeper = k
 	}
 	return x, nil

@@ -146,6 +146,7 @@ type execution struct {
 	optional bool      // the statement was planned for its parameters, which decide what conditions it has
 	ruled    *ruled    // what rules have added, or nil
 	fallback *fallback // nil unless other nodes do shares of it, and the client has no row yet
+	profile  *profile  // nil unless traced or under auto_explain
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
 }
@@ -164,6 +165,7 @@ func (s *Session) prepareIn(ctx context.Context, p *Prepared, node *pg.Node, par
 
 func (s *Session) prepareWith(ctx context.Context, p *Prepared, node *pg.Node, params []*vector.Vector, adjust func(*bind.Binder)) (*execution, error) {
 	s.begin()
+	defer s.startSpan("plan").Set("datapunk.plan.cached", false).Enter().End()
 	return untilStill(func() (*execution, error) { return s.prepareOnce(ctx, p, node, params, adjust) })
 }
 
@@ -292,9 +294,10 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 		p.Command = query.Ruled
 	}
 	planned := s.engine.Now()
-	x, err := s.execute(ctx, snapshot, p, params, of.wrap)
+	profile := s.newProfile(of.sql)
+	x, err := s.execute(ctx, snapshot, p, params, profile.wrap(of.wrap))
 	if err == nil {
-		x.parts, x.planned, x.optional = parts, planned, optional
+		x.parts, x.planned, x.optional, x.profile = parts, planned, optional, profile
 	}
 	return x, err
 }
@@ -438,6 +441,10 @@ func (x *execution) first(limit int64, out func(*vector.Batch) error) (ended boo
 }
 
 func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) (ended bool, err error) {
+	if x.profile != nil {
+		pause := x.profile.resume(x.session)
+		defer func() { pause(err) }()
+	}
 	if ended, err = x.pull(limit, whole, out); err != nil && x.retryLocally(err) {
 		return x.pull(limit, whole, out)
 	}
@@ -546,6 +553,7 @@ func (x *execution) shut() {
 }
 
 func (x *execution) close() {
+	x.endProfile()
 	x.shut()
 	if at := slices.Index(x.session.active, x); at >= 0 {
 		x.session.active = slices.Delete(x.session.active, at, at+1)

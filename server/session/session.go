@@ -428,6 +428,7 @@ var clientLevels = []string{"debug5", "debug4", "debug3", "debug2", "debug1", "l
 // may have left anything behind: each step is made though one before it fails.
 func (s *Session) Close() {
 	defer s.leave()
+	defer s.endTrace(nil)
 	defer s.extensions().close()
 	defer s.end()
 	defer s.forgetTemporary()
@@ -486,7 +487,9 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 			return err
 		}
 	}
+	parent := s.commentedParent(sql)
 	if l := s.lifted(sql); l != nil {
+		s.traceSimple(&parser.Statement{Text: sql, Node: l.prepared.statement.Node}, true, parent)
 		s.log.phase = byWord
 		return s.inOne(ctx, 1, func(ctx context.Context, _ int) (string, error) {
 			return s.observed(sql, nil, func() (string, error) { return s.runLifted(ctx, l) })
@@ -498,6 +501,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	}
 	list, err := s.parseFirst(ctx, sql)
 	if err != nil {
+		s.traceSimple(nil, true, parent)
 		return s.fail(ctx, err)
 	}
 	for _, e := range parser.Truncated(sql) {
@@ -508,6 +512,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	}
 	return s.inOne(ctx, len(list), func(ctx context.Context, i int) (string, error) {
 		s.log.node = list[i].Node
+		s.traceSimple(&list[i], i == 0, parent)
 		return s.observed(list[i].Text, list[i].Node, func() (string, error) { return s.run(ctx, sql, &list[i]) })
 	})
 }
@@ -528,13 +533,14 @@ func (s *Session) inOne(ctx context.Context, n int, run func(context.Context, in
 		if err != nil {
 			return s.fail(ctx, err)
 		}
+		s.traceResult(tag)
 		// A commit comes before its answer.
 		if i == n-1 && !s.block {
 			if err := s.windUp(ctx); err != nil {
 				return s.fail(ctx, err)
 			}
 			if err := s.commit(ctx); err != nil {
-				return s.translate(ctx, err)
+				return s.endTrace(s.translate(ctx, err))
 			}
 		}
 		s.backend.AddRows(rowsOf(tag))
@@ -584,6 +590,7 @@ func (s *Session) exit(i *interrupt) {
 // Sync ends an implicit transaction.
 func (s *Session) Sync(ctx context.Context) error {
 	s.positions = parser.Positions{} // which holds on to the text
+	defer s.endTrace(nil)
 	if s.block {
 		return nil
 	}
@@ -593,7 +600,7 @@ func (s *Session) Sync(ctx context.Context) error {
 	s.closePortals()
 	s.passOn() // their temporary files
 	if err := s.commit(ctx); err != nil {
-		return s.translate(ctx, err)
+		return s.endTrace(s.translate(ctx, err))
 	}
 	return nil
 }
@@ -603,7 +610,7 @@ func (s *Session) Refuse(ctx context.Context, why error) error { return s.fail(c
 
 // fail makes an error of the client's and spoils the transaction.
 func (s *Session) fail(ctx context.Context, err error) error {
-	err = s.translate(ctx, err)
+	err = s.endTrace(s.translate(ctx, err))
 	s.replication.DropTemporarySlots() // as PostgreSQL does after any error
 	s.checks.Immediate = agenda.Queue{}
 	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true)

@@ -123,7 +123,9 @@ func (s *Session) commit(ctx context.Context) error {
 		return nil
 	}
 	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true) // in case it fails
+	span := s.startSpan("commit").Enter()
 	err := s.tryCommit(s.withWaits(ctx))
+	span.End()
 	wrote := len(s.counts) > 0
 	s.end()
 	if err == nil && wrote && s.engine.Maintenance.Segmented {

@@ -10,9 +10,11 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
+	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/call"
+	"datapunk/server/explaincmd"
 	"datapunk/server/locking"
 	"datapunk/server/maintenance"
 	"datapunk/server/matview"
@@ -350,13 +352,17 @@ func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (strin
 
 // load is LOAD, which does nothing for the libraries of extensions that are built in: there are no others.
 func (s *Session) load(file string) error {
-	name := strings.TrimSuffix(strings.TrimPrefix(file, "$libdir/"), ".so")
+	name := libraryName(file)
 	_, known := s.engine.Functions.Symbol(file, "")
 	switch {
 	case !s.superuser() && !strings.HasPrefix(file, "$libdir/plugins/"):
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "access to library \"%s\" is not allowed", file)
 	case name == hintPlan:
 		s.hinting.loaded = true
+		s.vars.Invalidate()
+		return nil
+	case name == explaincmd.AutoExplain && ext.Find(name) != nil:
+		s.log.autoExplainLoaded = true
 		s.vars.Invalidate()
 		return nil
 	case known, name == "plpgsql":

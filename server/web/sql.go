@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/parser"
 )
@@ -28,6 +29,9 @@ const heldBytes = 64 << 10
 func serveSQL(w http.ResponseWriter, r *http.Request, conn *pgx.Conn) error {
 	query, params, err := readSQLRequest(r.Body)
 	if err != nil {
+		return err
+	}
+	if err := setTraceparent(r, conn); err != nil {
 		return err
 	}
 	result := conn.PgConn().ExecParams(r.Context(), query, params, nil, nil, nil)
@@ -127,4 +131,14 @@ func jsonValue(oid uint32, text []byte) any {
 		}
 	}
 	return string(text)
+}
+
+// setTraceparent passes a request's traceparent header to its session. A malformed one is ignored, as W3C Trace Context requires.
+func setTraceparent(r *http.Request, conn *pgx.Conn) error {
+	const length = 55 // of the validated fields, which contain only hexadecimal digits and hyphens
+	header := r.Header.Get("traceparent")
+	if !ext.ParseTraceparent(header).Valid() {
+		return nil
+	}
+	return conn.PgConn().Exec(r.Context(), "SET datapunk.traceparent = '"+header[:length]+"'").Close()
 }

@@ -1,0 +1,90 @@
+package tracing
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"datapunk/ext"
+)
+
+const (
+	requestTimeout   = 10 * time.Second
+	maxResponseBytes = 64 << 10
+	maxRetrySeconds  = 30
+	tracesPath       = "/v1/traces"
+)
+
+// newClient returns a client that follows no redirect, which would pass the headers on.
+func newClient() *http.Client {
+	return &http.Client{Timeout: requestTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport: &http.Transport{DialContext: (&net.Dialer{Timeout: requestTimeout}).DialContext, TLSHandshakeTimeout: requestTimeout,
+			IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: maxResponseBytes}}
+}
+
+// outcome is the result of one request.
+type outcome struct {
+	accepted int
+	retry    bool
+	after    time.Duration // Retry-After
+}
+
+func (e *exporter) post(ctx context.Context, batch []ext.Span) (outcome, error) {
+	codec := encodings[e.host.Setting(protocolSetting)]
+	request, err := e.newRequest(ctx, codec, batch)
+	if err != nil {
+		return outcome{}, err
+	}
+	response, err := e.client.Do(request)
+	if err != nil {
+		return outcome{retry: true}, errors.Unwrap(err) // a url.Error, whose URL may hold a secret
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(io.LimitReader(response.Body, maxResponseBytes)) // the status decides
+	if code := response.StatusCode; code/100 != 2 {
+		seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
+		transient := code == http.StatusTooManyRequests || code >= http.StatusBadGateway && code <= http.StatusGatewayTimeout
+		return outcome{retry: transient, after: time.Duration(min(max(seconds, 0), maxRetrySeconds)) * time.Second},
+			fmt.Errorf("the collector returned %d %s", code, http.StatusText(code))
+	}
+	if rejected, why := codec.rejected(body); rejected > 0 {
+		return outcome{accepted: max(len(batch)-int(rejected), 0)}, fmt.Errorf("the collector rejected %d spans: %.200q", rejected, why)
+	}
+	return outcome{accepted: len(batch)}, nil
+}
+
+func (e *exporter) newRequest(ctx context.Context, codec encoding, batch []ext.Span) (*http.Request, error) {
+	target, err := url.Parse(e.host.Setting(endpointSetting))
+	if err != nil {
+		return nil, errors.Unwrap(err)
+	}
+	if !strings.HasSuffix(target.Path, tracesPath) {
+		target = target.JoinPath(tracesPath)
+	}
+	body := codec.encode(nil, exportRequest(e.resource(), batch))
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, target.String(), bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	if request.Header, err = parseHeaders(e.host.Setting(headersSetting)); err != nil {
+		return nil, err
+	}
+	request.Header.Set("Content-Type", codec.contentType)
+	return request, nil
+}
+
+// resource describes the node.
+func (e *exporter) resource() []ext.Attribute {
+	machine, _ := os.Hostname()
+	return []ext.Attribute{{Key: "service.name", Value: e.host.Setting(serviceSetting)}, {Key: "host.name", Value: machine},
+		{Key: "service.instance.id", Value: net.JoinHostPort(machine, e.host.Setting("port"))}}
+}
