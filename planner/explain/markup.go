@@ -3,6 +3,8 @@ package explain
 import (
 	"encoding/json"
 	"strings"
+
+	"datapunk/types/jsonb"
 )
 
 // EXPLAIN's other formats say what JSON says, in the same order, so they are made of it.
@@ -60,8 +62,7 @@ func parseMarkup(text string) *markup {
 			}
 			_, _ = d.Token()
 		case string:
-			quoted, _ := json.Marshal(t)
-			m.scalar, m.text = string(quoted), t
+			m.scalar, m.text = string(jsonb.AppendQuoted(nil, t)), t
 		case json.Number:
 			m.scalar, m.text = t.String(), t.String()
 		case bool:
