@@ -50,7 +50,7 @@ func init() {
 		Views: []ext.View{{OID: 15284, Name: "trace_status", Grantee: ext.ReadAllStats, Rows: statusRows,
 			Comment: "The export of spans from this node.",
 			Columns: []ext.Column{
-				{Name: "enabled", Type: types.Bool, Comment: "Whether datapunk.trace_endpoint is set."},
+				{Name: "enabled", Type: types.BoolType, Comment: "Whether datapunk.trace_endpoint is set."},
 				{Name: "queued", Type: types.Int8, Comment: "Spans that are waiting or being sent."},
 				{Name: "exported", Type: types.Int8, Comment: "Spans that the collector has accepted."},
 				{Name: "dropped", Type: types.Int8, Comment: "Spans lost because the queue was full or the export failed."},
