@@ -9,5 +9,6 @@ packages=(
   ./ext/metrics
   ./test/prometheus
 )
+[ $# -gt 0 ] || (cd test/otlp && go test -count=1 -vet=all .) # a module of its own
 [ $# -gt 0 ] || set -- "${packages[@]}"
 go test -count=1 -timeout 20m "$@"

@@ -47,6 +47,12 @@ func init() {
 				About: "Includes the literals, comments and error messages of queries in spans."},
 			{Name: parentSetting, Kind: "string", Check: checkParent, About: "The W3C traceparent of the following statements."},
 		},
+		Metrics: []ext.MetricSet{{Name: "datapunk_trace_spans", Query: "SELECT queued, exported, dropped FROM datapunk.trace_status",
+			Metrics: []ext.Metric{
+				ext.Gauge.Named("queued", "Spans that are waiting or being sent."),
+				ext.Counter.Named("exported_total", "Spans that the collector has accepted."),
+				ext.Counter.Named("dropped_total", "Spans lost because the queue was full or the export failed."),
+			}}},
 		Views: []ext.View{{OID: 15284, Name: "trace_status", Grantee: ext.ReadAllStats, Rows: statusRows,
 			Comment: "The export of spans from this node.",
 			Columns: []ext.Column{
