@@ -65,7 +65,7 @@ func printStatus(ctx context.Context, s *shell) error {
 			failures = append(failures, fmt.Errorf("%s: %s", row[0], row[2]))
 		}
 	}
-	health := s.conn.ExecParams(ctx, "SELECT name, state, detail FROM datapunk.health", nil, nil, nil, nil).Read()
+	health := s.conn.ExecParams(ctx, "SELECT * FROM datapunk.health WHERE name <> 'quorum'", nil, nil, nil, nil).Read()
 	if e := (*pgconn.PgError)(nil); !errors.As(health.Err, &e) || pgerr.Code(e.Code) != pgerr.UndefinedTable { // older nodes lack the view
 		failures = append(failures, health.Err)
 	}
@@ -74,9 +74,9 @@ func printStatus(ctx context.Context, s *shell) error {
 		case "ok":
 			fmt.Printf("%s: %s\n", row[0], row[2])
 		case "warning":
-			fmt.Printf("%s: warning: %s\n", row[0], row[2])
+			fmt.Printf("%s: warning: %s\n", row[0], withRemedy(row))
 		default:
-			failures = append(failures, fmt.Errorf("%s: %s", row[0], row[2]))
+			failures = append(failures, fmt.Errorf("%s: %s", row[0], withRemedy(row)))
 		}
 	}
 	if err := errors.Join(failures...); err != nil {
@@ -84,6 +84,15 @@ func printStatus(ctx context.Context, s *shell) error {
 	}
 	fmt.Println(summary)
 	return nil
+}
+
+// withRemedy returns the detail of a row of datapunk.health, followed by its remedy. Older nodes have no such column.
+func withRemedy(row [][]byte) string {
+	detail := string(row[2])
+	if len(row) < 4 || strings.Contains(detail, string(row[3])) {
+		return detail
+	}
+	return detail + "\n  " + string(row[3])
 }
 
 // activate puts a restored copy or a fenced standalone node into service.

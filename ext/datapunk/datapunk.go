@@ -10,7 +10,7 @@ import (
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: "datapunk", Views: append(views, fdwCapabilities), Procedures: procedures})
+	ext.Register(ext.Extension{Name: "datapunk", Views: append(views, fdwCapabilities), Procedures: procedures, BuiltinFunctions: functions})
 }
 
 // Admin performs the operations that need more of the node than ext.Host offers, for one statement. Package server/admin implements
@@ -24,6 +24,10 @@ type Admin interface {
 	Activate() error
 	TakeOverArchive(target string) error
 	ArchiveStatus() ([]ext.Row, error)
+	Backups() ([]ext.Row, error)
+
+	SettingsHistory() ([]ext.Row, error)
+	RevertSetting(id int64) error
 
 	Token(valid time.Duration) error
 	RemoveNode(node string) error

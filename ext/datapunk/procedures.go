@@ -137,3 +137,10 @@ func token(s ext.Session, args ext.Row) error {
 	}
 	return admin(s).Token(valid)
 }
+
+var functions = []ext.BuiltinFunction{{
+	OID: 15630, Name: "settings_revert", Grantee: ext.Public,
+	Comment:    "Restores and applies the value that a setting had before a change. It needs the ALTER SYSTEM privilege on the setting.",
+	Parameters: []ext.Parameter{required("id", types.Int8, "The change in settings_history.")},
+	Impl:       ext.Function(func(s ext.Session, args ext.Row) (any, error) { return nil, admin(s).RevertSetting(args.Int(0)) }),
+}}

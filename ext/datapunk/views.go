@@ -35,12 +35,13 @@ var views = []ext.View{
 		},
 	},
 	{
-		OID: 15018, Name: "health", Grantee: ext.ReadAllStats, Rows: adminRows(Admin.Health),
+		OID: 15018, Name: "health", Grantee: ext.ReadAllStats, Rows: healthRows,
 		Comment: "The node's health checks.",
 		Columns: []ext.Column{
 			column("name", types.Text, "What was checked."),
 			column("state", types.Text, "ok, warning or failing."),
 			column("detail", types.Text, "What the check found."),
+			column("remedy", types.Text, "What an operator should do."),
 		},
 	},
 	{
@@ -118,6 +119,32 @@ var views = []ext.View{
 			column("ended", types.Timestamptz, "When it ended."),
 			column("outcome", types.Text, "running, succeeded, failed, cancelled or interrupted."),
 			column("message", types.Text, "Its result or error message."),
+		},
+	},
+	{
+		OID: 15300, Name: "settings_history", Grantee: ext.ReadAllStats, Rows: adminRows(Admin.SettingsHistory),
+		Comment: "The last 1000 changes of this node's configuration.",
+		Columns: []ext.Column{
+			column("id", types.Int8, "The number of the change on this node."),
+			column("changed_at", types.Timestamptz, "When it was made or noticed."),
+			column("changed_by", types.Name, "The role, if it was made in SQL on this node."),
+			column("name", types.Text, "The setting."),
+			column("old_value", types.Text, "Null if it was not set. Secrets are hidden."),
+			column("new_value", types.Text, "Null if it was reset."),
+			column("source", types.Text, "ALTER SYSTEM, configuration file, command line, cluster, or revert of another change."),
+		},
+	},
+	{
+		OID: 15304, Name: "backups", Grantee: ext.ReadAllStats, Rows: adminRows(Admin.Backups),
+		Comment: "The base backups in datapunk.archive. Empty without an archive.",
+		Columns: []ext.Column{
+			column("taken_at", types.Timestamptz, "The time of the backup."),
+			column("bytes", types.Int8, "The size of its files when they are restored."),
+			column("added_bytes", types.Int8, "What it added to the target, after compression and deduplication."),
+			column("archived", types.BoolType, "Whether archiving was on, so that a restore can continue past it."),
+			column("name", types.Text, "Its manifest in the target."),
+			column("target", types.Text, "The value of datapunk.archive."),
+			column("error", types.Text, "Why its manifest cannot be read, if so."),
 		},
 	},
 }

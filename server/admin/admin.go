@@ -14,6 +14,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/client"
+	"datapunk/server/guc"
 	"datapunk/server/maintenance"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -25,6 +26,7 @@ type Session interface {
 	Database() *desc.Database
 	Superuser() bool
 	Setting(name string) string
+	Settings() *guc.Values
 	// PathNames returns the schema names of search_path.
 	PathNames() []string
 	// Notice sends a message to the client and the server log; Results reaches the client alone.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/catalog/privilege"
+	"datapunk/ext"
 	"datapunk/internal/knob"
 	"datapunk/internal/oserr"
 	"datapunk/internal/pgerr"
@@ -57,6 +58,26 @@ func (a *Admin) Backup(target string, keep time.Duration) error {
 		_ = identity.LastBackup.Store(a.ctx, a.node.DB, m.Time) // only for datapunk status; a follower cannot record it
 	}
 	return targetError(a.ctx, t, err)
+}
+
+// Backups implements datapunk.Admin.
+func (a *Admin) Backups() (rows []ext.Row, _ error) {
+	if a.node.Backups == nil || knob.Archive.In(a.node.Settings) == "" {
+		return nil, nil
+	}
+	t, err := a.target("")
+	if err != nil {
+		return nil, err
+	}
+	list, err := a.node.Backups.List(a.ctx, t)
+	for _, b := range list {
+		if b.Err != nil {
+			rows = append(rows, ext.Row{b.Time, nil, nil, nil, b.Name, t.Name, b.Err.Error()})
+		} else {
+			rows = append(rows, ext.Row{b.Time, b.Bytes, b.Added, b.Archived, b.Name, t.Name, nil})
+		}
+	}
+	return rows, targetError(a.ctx, t, err)
 }
 
 // Activate implements datapunk.Admin.

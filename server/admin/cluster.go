@@ -19,8 +19,10 @@ type Cluster interface {
 	Found(ctx context.Context) (*member.Member, error)
 	// ArchiveStatus returns the state of the primary's archive.
 	ArchiveStatus(ctx context.Context) backup.Status
-	// HealthChecks examines all that the cluster's own report does not cover.
+	// HealthChecks examines the node and its cluster.
 	HealthChecks(ctx context.Context) []HealthCheck
+	// ApplySetting brings into effect a setting that was reloaded by itself.
+	ApplySetting(name string) error
 }
 
 // HealthCheck is a row of datapunk.health.
@@ -28,6 +30,7 @@ type HealthCheck struct {
 	Name   string
 	State  string // ok, warning or failing
 	Detail string
+	Remedy string
 }
 
 // member returns the node as a member, or an error that says how it becomes one.
@@ -92,7 +95,7 @@ func (a *Admin) QuorumStatus() (rows []ext.Row, _ error) {
 func (a *Admin) Health() (rows []ext.Row, _ error) {
 	if a.node.Cluster != nil {
 		for _, check := range a.node.Cluster.HealthChecks(a.ctx) {
-			rows = append(rows, ext.Row{check.Name, check.State, check.Detail})
+			rows = append(rows, ext.Row{check.Name, check.State, check.Detail, check.Remedy})
 		}
 	}
 	return rows, nil

@@ -153,9 +153,12 @@ type Keeper struct {
 	Refused func(Owner)
 	// Damaged, if not nil, is called with damage that a backup finds in the node's files.
 	Damaged func(*kv.CorruptionError)
+	// Aside runs work that may outlive its caller. List needs it.
+	Aside func(work func())
 
 	busy     sync.Mutex // held through a backup
 	archival archival
+	listing  listing
 }
 
 // lock takes a mutex whose holder may wait long for a target, unless the context ends first.

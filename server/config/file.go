@@ -174,12 +174,17 @@ func WriteFile(path string, list []Entry) error {
 	for _, e := range list {
 		fmt.Fprintf(&b, "%s = '%s'\n", e.Name, strings.NewReplacer(`'`, `''`, `\`, `\\`).Replace(e.Value))
 	}
+	return ReplaceFile(path, b.String())
+}
+
+// ReplaceFile writes a file atomically and durably, readable only by its owner.
+func ReplaceFile(path, text string) error {
 	temporary := path + ".tmp"
 	file, err := os.OpenFile(temporary, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	_, err = file.WriteString(b.String())
+	_, err = file.WriteString(text)
 	if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return err
 	}

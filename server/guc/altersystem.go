@@ -15,45 +15,59 @@ import (
 
 // AlterSystem changes the file of settings for all sessions, which the next reload or start reads.
 func (g *Values) AlterSystem(n *pg.VariableSetStmt) error {
-	if err := g.s.PreventInBlock("ALTER SYSTEM"); err != nil {
+	const command = "ALTER SYSTEM"
+	if err := g.mayAlterSystem(command, n.Name); err != nil {
 		return err
 	}
-	all := n.Kind == pg.VariableSetKind_VAR_RESET_ALL
+	switch n.Kind {
+	case pg.VariableSetKind_VAR_RESET_ALL:
+		return g.node.writeAuto("", nil, origin{g.s.User().Name, command})
+	case pg.VariableSetKind_VAR_SET_VALUE:
+		return g.alterSystem(n.Name, new(ddlbind.SettingValue(n)), command)
+	}
+	return g.alterSystem(n.Name, nil, command)
+}
+
+// mayAlterSystem checks that the session may change a setting in the file now. An empty name stands for all.
+func (g *Values) mayAlterSystem(command, name string) error {
+	if err := g.s.PreventInBlock(command); err != nil {
+		return err
+	}
 	switch {
 	case !knob.AllowAlterSystem.In(g):
 		return pgerr.New(pgerr.FeatureNotSupported, "ALTER SYSTEM is not allowed in this environment")
 	case g.s.Superuser():
-	case all:
+	case name == "":
 		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to perform ALTER SYSTEM RESET ALL")
-	case !g.granted(n.Name, desc.AlterSystem):
-		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", n.Name)
+	case !g.granted(name, desc.AlterSystem):
+		return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied to set parameter \"%s\"", name)
 	}
-	if all {
-		return g.node.writeAuto("", nil)
-	}
-	d := setting.Find(n.Name)
-	if d == nil && strings.Contains(n.Name, ".") && !strings.HasPrefix(strings.ToLower(n.Name), "datapunk.") {
-		if err := CheckParameter(n.Name); err != nil {
+	return nil
+}
+
+// alterSystem validates and writes one setting. A nil value removes it. source is for the history.
+func (g *Values) alterSystem(name string, value *string, source string) error {
+	d := setting.Find(name)
+	if d == nil && strings.Contains(name, ".") && !strings.HasPrefix(strings.ToLower(name), "datapunk.") {
+		if err := CheckParameter(name); err != nil {
 			return err
 		}
-		d = &setting.Setting{Name: n.Name, Kind: setting.String, Context: setting.User}
+		d = &setting.Setting{Name: name, Kind: setting.String, Context: setting.User}
 	}
 	switch {
 	case d == nil:
-		return pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", n.Name)
+		return pgerr.Newf(pgerr.UndefinedObject, "unrecognized configuration parameter \"%s\"", name)
 	case d.Context == setting.Internal || slices.Contains(notInFile, d.Name) || d.Name == "allow_alter_system":
-		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed", n.Name)
-	case n.Kind != pg.VariableSetKind_VAR_SET_VALUE:
-		return g.node.writeAuto(n.Name, nil)
+		return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be changed", name)
+	case value != nil:
+		if _, err := g.validate(d, *value); err != nil {
+			return err
+		}
+		if strings.Contains(*value, "\n") {
+			return pgerr.New(pgerr.InvalidParameterValue, "parameter value for ALTER SYSTEM must not contain a newline")
+		}
 	}
-	value := ddlbind.SettingValue(n)
-	if _, err := g.validate(d, value); err != nil {
-		return err
-	}
-	if strings.Contains(value, "\n") {
-		return pgerr.New(pgerr.InvalidParameterValue, "parameter value for ALTER SYSTEM must not contain a newline")
-	}
-	return g.node.writeAuto(n.Name, &value)
+	return g.node.writeAuto(name, value, origin{g.s.User().Name, source})
 }
 
 // notInFile are settings that no file may have.

@@ -70,6 +70,7 @@ func (c *Configuration) ApplyCluster(values map[string]string, say func(format s
 	if maps.Equal(values, c.cluster.values) {
 		return
 	}
+	c.record(clusterSource, values, origin{Source: clusterSource})
 	before := c.now.Load()
 	c.cluster.values = values
 	c.now.Store(c.cluster.over(before.local()))

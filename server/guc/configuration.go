@@ -28,7 +28,10 @@ type Configuration struct {
 	now   atomic.Pointer[generation]
 	clock func() datetime.Timestamp
 
-	cluster clusterLayer
+	cluster    clusterLayer
+	flags      map[string]string // start without what Fix adds
+	mainValues map[string]string // of the main file, when it could last be parsed
+	history    *history          // nil until OpenHistory
 }
 
 // generation is the immutable result of one load of the configuration.
@@ -57,6 +60,7 @@ func Configure(given map[string]string, main, data string, clock func() datetime
 		}
 		c.start[strings.ToLower(name)] = normal
 	}
+	c.flags = maps.Clone(c.start)
 	list, err := c.readFiles(nil)
 	if err != nil {
 		return nil, err
@@ -170,12 +174,14 @@ func (c *Configuration) merge(list []fileEntry, before *generation) *generation 
 	}
 	if before != nil {
 		for _, e := range list {
-			now.pendingRestart[e.key] = e.problem != "" && needsRestart(e.key) && c.start[e.key] == ""
+			// The node computes its memory budget only if nothing sets one.
+			overridden := valueIn(c.start, e.key) != nil && (e.key != "datapunk.memory" || c.flags[e.key] != "" || e.normal == "0")
+			now.pendingRestart[e.key] = e.problem != "" && needsRestart(e.key) && !overridden
 		}
 		for key, value := range before.values {
 			if _, stays := now.values[key]; !stays && needsRestart(key) {
 				now.values[key] = value
-				now.pendingRestart[key] = now.pendingRestart[key] || c.start[key] == ""
+				now.pendingRestart[key] = now.pendingRestart[key] || valueIn(c.start, key) == nil
 			}
 		}
 	}
@@ -251,9 +257,10 @@ func (c *Configuration) Reload(say func(format string, args ...any)) {
 	case wrong:
 		say("configuration file \"%s\" contains errors; unaffected changes were applied", c.path)
 	}
-	if slices.ContainsFunc(list, func(e fileEntry) bool { return e.problem != "" && e.problem != notApplied }) {
+	if blocksReload(list) {
 		return
 	}
+	c.recordFiles(origin{Source: fileSource})
 	now := c.merge(list, before)
 	for _, key := range slices.Sorted(maps.Keys(before.values)) {
 		if _, stays := now.values[key]; !stays {
@@ -269,10 +276,33 @@ func (c *Configuration) Reload(say func(format string, args ...any)) {
 	c.now.Store(c.cluster.over(now))
 }
 
+// blocksReload reports whether an entry has an error that keeps all others from being applied.
+func blocksReload(list []fileEntry) bool {
+	return slices.ContainsFunc(list, func(e fileEntry) bool { return e.problem != "" && e.problem != notApplied })
+}
+
+// FilesValid reports whether the node could start with its files as they are now.
+func (c *Configuration) FilesValid() bool {
+	list, err := c.readFiles(nil)
+	return err == nil && !blocksReload(list)
+}
+
+// PendingRestart returns the names of the settings whose reloaded value needs a restart.
+func (c *Configuration) PendingRestart() (names []string) {
+	for name, pending := range c.current().pendingRestart {
+		if pending {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
 // writeAuto rewrites the file of ALTER SYSTEM. A nil value removes the setting, and an empty name removes all.
-func (c *Configuration) writeAuto(name string, value *string) error {
+func (c *Configuration) writeAuto(name string, value *string, by origin) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.recordFiles(origin{Source: fileSource}) // earlier edits are not this role's
 	var list []config.Entry
 	if name != "" {
 		var err error
@@ -289,6 +319,7 @@ func (c *Configuration) writeAuto(name string, value *string) error {
 	if err := config.WriteFile(c.path, list); err != nil {
 		return serverfile.Error(err, "could not write file \"%s\"", c.path)
 	}
+	c.recordFiles(by)
 	c.cluster.noteAltered(strings.ToLower(name))
 	return nil
 }

@@ -37,7 +37,7 @@ func (s *service) openBackups(ctx context.Context, o config.Options) error {
 	}
 	keeper := &backup.Keeper{DB: s.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader,
 		Identity: func() (identity.State, error) { return identity.Load(s.db) }, Leading: s.engine.Sure, Refused: s.targetRefused,
-		Damaged: s.RecordDamage}
+		Damaged: s.RecordDamage, Aside: s.engine.Aside}
 	s.engine.Backups = &admin.Backups{Keeper: keeper, RestoreNode: s.restoreNode}
 	s.keepHistory()
 	return s.openIdentity(ctx)

@@ -19,6 +19,7 @@ import (
 const (
 	askSettings = "merge settings"
 	askArchive  = "report the archive"
+	askTime     = "report its time"
 )
 
 // settingsEvery is how often a member looks for new cluster-wide settings, and retries a report of its own.
@@ -40,6 +41,8 @@ func (h host) Answer(ctx context.Context, question string, body []byte) (any, er
 		return nil, consensus.ErrNotLeader
 	}
 	switch question {
+	case askTime:
+		return time.Now(), nil
 	case askArchive:
 		return s.ownArchiveStatus(), nil
 	case askSettings:

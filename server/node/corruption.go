@@ -70,7 +70,8 @@ func (h *healthChecks) addCorruption(known []kv.CorruptionError) {
 	if len(known) == 0 {
 		h.add("corruption", "ok", "none is known")
 	} else {
-		h.add("corruption", "failing", "%v. The view datapunk.corruption lists all damage, and what to do", &known[0])
+		h.add("corruption", "failing", "%v. The view datapunk.corruption lists all damage, and what to do", &known[0]).
+			Remedy = "Follow the advice in datapunk.corruption, then CALL datapunk.check()."
 	}
 }
 

@@ -16,6 +16,8 @@ const (
 	diskStallAfter = 5 * time.Second
 )
 
+var errDiskStalled = fmt.Errorf("its disk is stalled: a write has not been synced within %v", diskStallAfter)
+
 // diskProbe finds a stalled or failing disk even while nothing is committed. At most one probe runs at a time.
 type diskProbe struct {
 	write func() error
@@ -45,7 +47,7 @@ func (p *diskProbe) poll(maxAge time.Duration) (running <-chan struct{}, err err
 	defer p.mu.Unlock()
 	switch age := time.Since(p.began); {
 	case p.running != nil && age >= diskStallAfter:
-		return nil, fmt.Errorf("its disk is stalled: a write has not been synced within %v", diskStallAfter)
+		return nil, errDiskStalled
 	case p.running == nil && age >= maxAge:
 		p.began, p.running = time.Now(), make(chan struct{})
 		go p.run()

@@ -60,6 +60,20 @@ func (n *Node) health(lag string) health {
 
 // serveProbe answers a health probe, and any request that no route takes.
 func (n *Node) serveProbe(w http.ResponseWriter, request *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	w.Header().Set("Connection", "close")
+	switch strings.TrimSuffix(request.URL.Path, "/") {
+	case "/livez":
+		writeReasons(w, "live", n.notLive())
+	case "/readyz":
+		writeReasons(w, "ready", n.notReady(request.URL.Query().Get("lag")))
+	default:
+		n.serveRoleProbe(w, request)
+	}
+}
+
+// serveRoleProbe answers Patroni's probes.
+func (n *Node) serveRoleProbe(w http.ResponseWriter, request *http.Request) {
 	h, status := n.health(request.URL.Query().Get("lag")), http.StatusServiceUnavailable
 	good := h.State == "running"
 	switch strings.TrimSuffix(request.URL.Path, "/") {
@@ -84,8 +98,6 @@ func (n *Node) serveProbe(w http.ResponseWriter, request *http.Request) {
 	if good {
 		status = http.StatusOK
 	}
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Connection", "close")
 	if w.WriteHeader(status); request.Method != http.MethodOptions {
 		_ = json.NewEncoder(w).Encode(h) // the client may be gone
 	}

@@ -15,6 +15,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -69,6 +70,7 @@ type Node struct {
 	settings      settingsSync
 	fence         fence
 	disk          diskProbe
+	diskChecked   atomic.Pointer[diskCheck]
 
 	web          func() *web.Server
 	httpListener net.Listener // nil unless HTTP has an address of its own
@@ -103,6 +105,7 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 		n.close()
 		return nil, err
 	}
+	configuration.OpenHistory(n.journal.Printf)
 	if n.pidFile = knob.ExternalPIDFile.In(configuration); n.pidFile != "" {
 		if err := os.WriteFile(n.pidFile, fmt.Appendln(nil, os.Getpid()), 0o644); err != nil {
 			n.journal.Printf("could not write external PID file \"%s\": %v", n.pidFile, err)
@@ -157,6 +160,27 @@ func (n *Node) own() (err error) {
 func (n *Node) Reload() error {
 	n.journal.Printf("received SIGHUP, reloading configuration files")
 	n.configuration.Reload(n.journal.Printf)
+	n.applyConfiguration()
+	if rules, err := admission(n.configuration, n.rules.Load() != nil); err != nil {
+		n.journal.Printf("%v", err)
+		n.journal.Printf("pg_hba.conf was not reloaded")
+	} else {
+		n.rules.Store(rules)
+	}
+	return n.certify()
+}
+
+// ApplySetting implements admin.Cluster.
+func (s *service) ApplySetting(name string) error {
+	s.journal.Printf("parameter \"%s\" was reverted", name)
+	if s.applyConfiguration(); strings.HasPrefix(name, "ssl") {
+		return s.certify()
+	}
+	return nil
+}
+
+// applyConfiguration passes reloaded settings to the parts of the node that keep a copy.
+func (n *Node) applyConfiguration() {
 	n.reportSettings(n.living)
 	if s := n.service.Load(); s != nil {
 		s.keepHistory()
@@ -166,16 +190,9 @@ func (n *Node) Reload() error {
 	if err := n.conduct(o); err != nil {
 		n.journal.Printf("%v", err)
 	}
-	if rules, err := admission(n.configuration, n.rules.Load() != nil); err != nil {
-		n.journal.Printf("%v", err)
-		n.journal.Printf("pg_hba.conf was not reloaded")
-	} else {
-		n.rules.Store(rules)
-	}
 	if s := n.service.Load(); s != nil {
 		s.extensions.Runner.Refresh()
 	}
-	return n.certify()
 }
 
 // certify reads the certificate that new connections are shown.

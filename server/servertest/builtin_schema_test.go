@@ -9,7 +9,7 @@ import (
 func TestBuiltinSchemaCatalog(t *testing.T) {
 	db := dialEnd(t, Start(t))
 	db.comes("SELECT string_agg(column_name, ',' ORDER BY ordinal_position) FROM information_schema.columns WHERE table_name = 'health'",
-		"name,state,detail")
+		"name,state,detail,remedy")
 	db.comes("SELECT 'datapunk.nodes'::regclass, 'datapunk.drain'::regproc::regprocedure", "datapunk.nodes|datapunk.drain(text)")
 	db.comes("SELECT col_description('datapunk.health'::regclass, 2)", "ok, warning or failing.")
 	db.comes("SELECT prokind, pronargdefaults FROM pg_proc WHERE proname = 'undrop'", "p|1")
@@ -23,7 +23,7 @@ func TestBuiltinSchemaCatalog(t *testing.T) {
 		"ALTER PROCEDURE datapunk.drain RENAME TO x", "ALTER PROCEDURE datapunk.drain SET SCHEMA public",
 		"CREATE TABLE datapunk.t ()", "CREATE TYPE datapunk.e AS ENUM ()", "ALTER TABLE t SET SCHEMA datapunk",
 		"CREATE EXTENSION pgcrypto SCHEMA datapunk", "CREATE OR REPLACE PROCEDURE datapunk.drain(node text) LANGUAGE sql AS ''",
-		"CREATE OR REPLACE VIEW datapunk.health AS SELECT '' AS name, '' AS state, '' AS detail", "DELETE FROM datapunk.jobs",
+		"CREATE OR REPLACE VIEW datapunk.health AS SELECT '' AS name, '' AS state, '' AS detail, '' AS remedy", "DELETE FROM datapunk.jobs",
 		"CREATE TRIGGER x INSTEAD OF INSERT ON datapunk.nodes FOR EACH ROW EXECUTE FUNCTION f()",
 	} {
 		if _, err := db.try(sql); err == nil || strings.Contains(err.Error(), "XX000") {

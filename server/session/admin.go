@@ -12,6 +12,7 @@ import (
 	"datapunk/server/admin"
 	"datapunk/server/backup"
 	"datapunk/server/client"
+	"datapunk/server/guc"
 	"datapunk/server/integrity"
 	"datapunk/server/maintenance"
 	"datapunk/sql/parser"
@@ -39,6 +40,7 @@ func (e *Engine) Store() admin.Store {
 // adminSession implements admin.Session.
 type adminSession struct{ facade }
 
+func (a adminSession) Settings() *guc.Values                   { return &a.s.vars }
 func (a adminSession) PathNames() []string                     { return a.s.pathNames() }
 func (a adminSession) Maintenance() maintenance.Runner         { return a.s.Maintenance() }
 func (a adminSession) Override(setting string) (func(), error) { return a.s.vars.Override(setting) }

@@ -1,0 +1,3 @@
+package datapunk
+
+func init() { maxTransactionAge, maxPreparedAge = 0, 0 }

@@ -1,0 +1,97 @@
+package datapunk_test
+
+import (
+	"os"
+	"testing"
+
+	_ "datapunk/ext/pg_cron"
+	"datapunk/server/nodetest"
+)
+
+// configure sets a setting for the node.
+func configure(n *nodetest.Node, assignment string) {
+	n.Run("ALTER SYSTEM SET " + assignment)
+	n.Run("SELECT pg_reload_conf()")
+}
+
+// awaitWarning waits for a warning with a remedy, whose detail matches a pattern.
+func awaitWarning(t *testing.T, n *nodetest.Node, name, pattern string) {
+	t.Helper()
+	n.Await("SELECT state, remedy <> 'None needed.', CASE WHEN detail !~ '"+pattern+"' THEN detail END FROM datapunk.health WHERE name = '"+
+		name+"'", "warning|t|NULL")
+}
+
+const problems = "SELECT name, detail FROM datapunk.health WHERE state <> 'ok' AND name <> 'disk' OR coalesce(remedy, '') = ''"
+
+func TestHealthOfSessions(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, "max_connections=5", "superuser_reserved_connections=0", "max_prepared_transactions=1")
+	n.Run("CREATE ROLE monitor LOGIN IN ROLE pg_monitor")
+	n.As("monitor").Await("SET default_transaction_read_only = on;" + problems)
+	other := n.As("postgres")
+	other.Run("BEGIN; CREATE TABLE t ()")
+	awaitWarning(t, n, "transactions", "session "+other.Run("SELECT pg_backend_pid()"))
+	other.Run("PREPARE TRANSACTION 'forgotten'")
+	awaitWarning(t, n, "prepared transactions", "forgotten. in database postgres")
+	other.Run("ROLLBACK PREPARED 'forgotten'")
+	n.Await(problems)
+	n.As("monitor")
+	awaitWarning(t, n, "connections", "4 of 5")
+
+	configure(n, "datapunk.memory = '777MB'")
+	awaitWarning(t, n, "configuration", "pending for datapunk.memory")
+	n.Run("SELECT datapunk.settings_revert(max(id)) FROM datapunk.settings_history")
+	n.Want("SELECT state FROM datapunk.health WHERE name = 'configuration'", "ok")
+	nodetest.Must(t, os.WriteFile(n.Run("SHOW config_file"), []byte("work_mem = lots\n"), 0o600))
+	awaitWarning(t, n, "configuration", "would not start")
+}
+
+func TestHealthOfSlots(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, "max_slot_wal_keep_size=1")
+	const rows = " SELECT md5(g::text) FROM generate_series(1, 1000) g"
+	n.Run("SELECT pg_create_logical_replication_slot('idle', 'pgoutput')")
+	n.Run("CREATE TABLE t AS" + rows)
+	n.Await(problems)
+	n.Await("INSERT INTO t"+rows+"; SELECT safe_wal_size < 500000 FROM pg_replication_slots", "t")
+	awaitWarning(t, n, "slots", "idle retains .* kB")
+	n.Run("INSERT INTO t SELECT t.* FROM t, generate_series(1, 3)")
+	awaitWarning(t, n, "slots", "idle is lost")
+}
+
+func TestHealthOfBackgroundWork(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE SUBSCRIPTION s CONNECTION '" + n.URL("postgres", "missing") + "' PUBLICATION p WITH (connect = false)")
+	n.Await(problems)
+	n.Run("ALTER SUBSCRIPTION s ENABLE; CREATE EXTENSION pg_cron; SELECT cron.schedule('report', '0 0 1 1 *', 'TABLE t')")
+	n.Await("CALL datapunk.run_job(1)")
+	awaitWarning(t, n, "jobs", "report failed")
+	n.Await("SELECT apply_error_count > 0 FROM pg_stat_subscription_stats", "t")
+	awaitWarning(t, n, "subscriptions", "s is not replicating")
+	n.Run("ALTER SUBSCRIPTION s DISABLE; CREATE TABLE t ()")
+	n.Run("CALL datapunk.run_job(1)")
+	n.Await(problems)
+}
+
+func TestBackups(t *testing.T) {
+	t.Parallel()
+	target := t.TempDir()
+	n := nodetest.Start(t)
+	n.Want("TABLE datapunk.backups")
+	configure(n, "datapunk.archive = '"+target+"'")
+	n.Await("SELECT taken_at <= now(), bytes > 0, archived, target FROM datapunk.backups", "t|t|t|"+target)
+	n.Run("CALL datapunk.backup()")
+	nodetest.Must(t, os.WriteFile(target+"/backups/20200601T000000.000000Z", []byte("damaged"), 0o600))
+	n.Want("SELECT taken_at < '2021-01-01', error IS NOT NULL FROM datapunk.backups", "t|t", "f|f", "f|f")
+}
+
+func TestUndropAfterReload(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run("CREATE TABLE t AS SELECT 42")
+	configure(n, "datapunk.history = '1h'")
+	n.Run("DROP TABLE t")
+	n.Run("CALL datapunk.undrop('t')")
+	n.Want("TABLE t", "42")
+}
