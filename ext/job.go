@@ -26,6 +26,8 @@ type Job struct {
 	Retries int
 	// MaxRunning is how many jobs of the extension run at once, 32 if it is 0. The first value holds until the node restarts.
 	MaxRunning int
+	// RunsOnFullDisk lets a run start although a full disk keeps it from being recorded. Such a run may be repeated.
+	RunsOnFullDisk bool
 	// Run does the work and returns a message for the history. It has to return soon after ctx ends.
 	Run func(ctx context.Context, run JobRun) (message string, err error)
 }

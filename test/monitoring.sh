@@ -6,6 +6,7 @@ cd "$(dirname "$0")/.."
 debian postgresql-15 prometheus prometheus-alertmanager prometheus-postgres-exporter
 export PATH=$PATH:/usr/lib/postgresql/15/bin DATAPUNK=${DATAPUNK:-$PWD/bin/datapunk} DATAPUNK_PEERS=1
 packages=(
+  ./ext/alert
   ./ext/metrics
   ./test/prometheus
 )

@@ -2,7 +2,8 @@
 package contrib
 
 import (
-	_ "datapunk/ext/amcheck" // each for its registration
+	_ "datapunk/ext/alert" // each for its registration
+	_ "datapunk/ext/amcheck"
 	_ "datapunk/ext/auto_explain"
 	_ "datapunk/ext/btree_gin"
 	_ "datapunk/ext/btree_gist"

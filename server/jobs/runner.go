@@ -6,7 +6,7 @@
 // Invariants:
 //
 //	J1  An attempt starts only after the commit that records it and advances the job's next time. A deposed leader cannot commit,
-//	    so each due time starts one run in the cluster.
+//	    so each due time starts one run in the cluster. Job.RunsOnFullDisk is the exception.
 //	J2  An attempt that is recorded as running when a worker starts was interrupted, and is resumed.
 //	J3  A checkpoint commits in the job's own transaction, and is removed by the commit that ends its run.
 //	J4  There is no goroutine until a database has an extension with jobs.

@@ -93,7 +93,14 @@ func (w *worker) persist(ctx context.Context, do func() error) bool {
 
 // commit makes a state the durable one, and reports whether it did.
 func (w *worker) commit(ctx context.Context, st state) bool {
-	if st != w.state && !w.persist(ctx, func() error { return w.runner.store.save(ctx, w.key, &st) }) {
+	save := func() error {
+		err := w.runner.store.save(ctx, w.key, &st)
+		if pgerr.Is(err, pgerr.DiskFull) && w.job.Load().RunsOnFullDisk {
+			return nil
+		}
+		return err
+	}
+	if st != w.state && !w.persist(ctx, save) {
 		return false
 	}
 	w.state = st

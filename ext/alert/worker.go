@@ -1,0 +1,190 @@
+package alert
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+)
+
+const (
+	// maxRows and maxRowBytes limit the sample of a result that is stored and sent.
+	maxRows, maxRowBytes = 20, 4000
+	// systemTimeout keeps a locked row or a stalled disk from holding up notifications.
+	systemTimeout = 2 * time.Second
+)
+
+var errStopped = pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the alert was paused or dropped")
+
+func launcher(database string) ext.Login {
+	return ext.Login{Database: database, Application: "alert launcher"}
+}
+
+func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job, err error) {
+	err = ext.WithSession(ctx, h, launcher(database), func(s ext.Session) error {
+		all, err := list(s, "true")
+		for _, a := range all {
+			jobs = append(jobs, ext.Job{ID: a.id, Name: a.name, Owner: a.owner.Name, Paused: a.stopped(), Schedule: ext.Continuous,
+				Overlap: ext.OverlapSkip, MaxRunning: math.MaxInt32, RunsOnFullDisk: true,
+				Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
+					return "", (&worker{alert: *a, host: h, database: database}).run(ctx)
+				}})
+		}
+		return err
+	})
+	return jobs, err
+}
+
+// worker runs one alert. It holds no session between evaluations.
+type worker struct {
+	alert
+	host                         ext.Host
+	database                     string
+	nextEvaluation, nextDelivery time.Time
+	failedDeliveries             int
+}
+
+// run returns when the alert is stopped or its database is renamed.
+func (w *worker) run(ctx context.Context) error {
+	err := w.system(ctx, w.loadStatus)
+	for err == nil {
+		err = w.step(ctx)
+	}
+	running(w.host).Delete(w.alertKey)
+	if w.host.Sleep(ctx, time.Second); errors.Is(err, errStopped) { // the runner would restart the job at once
+		return nil
+	}
+	return err
+}
+
+// step does what is due, and waits until more is.
+func (w *worker) step(ctx context.Context) error {
+	if err := w.system(ctx, w.refresh); errors.Is(err, errStopped) || pgerr.Is(err, pgerr.InvalidCatalogName) {
+		return errStopped
+	} // after any other error the known definition is used
+	if !w.host.Now().Before(w.nextEvaluation) {
+		w.evaluate(ctx)
+		w.save(ctx)
+	}
+	if !w.host.Now().Before(w.nextDelivery) || w.failedDeliveries == 0 && w.status.undelivered() != nil {
+		w.deliver(ctx)
+		w.save(ctx)
+	}
+	now := w.host.Now()
+	w.host.Sleep(ctx, min(w.nextEvaluation.Sub(now), w.nextDelivery.Sub(now)))
+	return ctx.Err()
+}
+
+func (w *worker) system(ctx context.Context, fn func(ext.Session) error) error {
+	ctx, cancel := context.WithTimeout(ctx, systemTimeout)
+	defer cancel()
+	return w.transaction(ctx, launcher(w.database), "READ WRITE", fn)
+}
+
+// transaction runs fn in a new session, with an access mode that does not depend on the configuration.
+func (w *worker) transaction(ctx context.Context, login ext.Login, mode string, fn func(ext.Session) error) error {
+	conn, err := w.host.Connect(login)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	if _, err := conn.Exec(ctx, "BEGIN ISOLATION LEVEL READ COMMITTED, "+mode); err != nil {
+		return err
+	}
+	if err := conn.Do(ctx, fn); err != nil {
+		return err
+	}
+	_, err = conn.Exec(ctx, "COMMIT")
+	return err
+}
+
+// refresh checks that the alert is still wanted, and follows a renaming of its owner.
+func (w *worker) refresh(s ext.Session) error {
+	found, err := list(s, "id = $1 AND installation = $2", w.id, w.installation)
+	if found == nil || found[0].stopped() != "" {
+		return cmp.Or[error](err, errStopped)
+	}
+	w.owner = found[0].owner
+	return nil
+}
+
+// save stores the status if it has changed, and shows it to the views. The next call repeats a failed write.
+func (w *worker) save(ctx context.Context) {
+	if w.status.unsaved {
+		err := w.system(ctx, func(s ext.Session) error {
+			text, err := json.Marshal(w.status)
+			if err == nil {
+				_, err = s.System("UPDATE datapunk_alert.alerts SET status = $3::json WHERE id = $1 AND installation = $2",
+					w.id, w.installation, string(text))
+			}
+			return err
+		})
+		w.status.unsaved = err != nil
+	}
+	shown := w.status
+	shown.Events = slices.Clone(shown.Events)
+	running(w.host).Store(w.alertKey, shown)
+}
+
+func (w *worker) evaluate(ctx context.Context) {
+	limited, cancel := context.WithTimeout(ctx, w.timeout)
+	defer cancel()
+	var rows json.RawMessage
+	login := ext.Login{Database: w.database, Role: w.owner.Name, Application: "alert " + w.name}
+	err := w.transaction(limited, login, "READ ONLY", func(s ext.Session) (err error) {
+		rows, err = w.sample(s)
+		return err
+	})
+	now := w.host.Now()
+	switch {
+	case ctx.Err() != nil:
+	case err == nil:
+		w.status.observe(rows, now, w.forTime)
+	case limited.Err() != nil:
+		w.status.observeFailure(fmt.Sprintf("the query exceeded its timeout of %v", w.timeout), now, w.forTime)
+	default:
+		failure := *pgerr.Of(err)
+		failure.Where = "" // it would quote sampleQuery
+		w.status.observeFailure(ext.ErrorText(&failure), now, w.forTime)
+	}
+	wait := w.schedule
+	if w.status.State == pending && err == nil {
+		wait = min(wait, w.forTime-now.Sub(w.status.Since))
+	}
+	w.nextEvaluation = now.Add(wait)
+}
+
+// sampleQuery returns a statement for the first rows of a parsed query, which may end in a comment.
+func sampleQuery(query string, limit int) string {
+	return fmt.Sprintf("SELECT pg_catalog.to_jsonb(alert.*) FROM (\n%s\n) alert LIMIT %d", query, limit)
+}
+
+// sample runs the query and returns the rows that fit the limits as a JSON array, or nil if there are none at all.
+func (w *worker) sample(s ext.Session) (json.RawMessage, error) {
+	if s.User().OID != w.owner.OID && s.Setting("role") == "none" {
+		return nil, pgerr.New(pgerr.UndefinedObject, "the owner of the alert was renamed")
+	}
+	if err := s.Env().Settings.Set("search_path", w.searchPath, true); err != nil {
+		return nil, err
+	}
+	var kept []string
+	room := maxRowBytes
+	count, err := s.Run(ext.Query{SQL: sampleQuery(w.query, maxRows), Each: func(r ext.Row) error {
+		if row := r.Text(0); len(row) <= room {
+			kept, room = append(kept, row), room-len(row)
+		}
+		return nil
+	}})
+	if count == 0 {
+		return nil, err
+	}
+	return json.RawMessage("[" + strings.Join(kept, ", ") + "]"), err
+}

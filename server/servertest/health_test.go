@@ -1,0 +1,36 @@
+package servertest
+
+import "testing"
+
+// TestHealthThroughFailover follows an alert, a cluster-wide setting and the probes while a cluster loses its nodes.
+func TestHealthThroughFailover(t *testing.T) {
+	t.Parallel()
+	const quorum, events = "SELECT state FROM datapunk.health WHERE name = 'quorum'",
+		"SELECT state FROM datapunk.alert_history WHERE delivered_at IS NOT NULL"
+	a, b, c := three(t, quickElection, "CREATE TABLE t AS SELECT 1; SELECT datapunk.create_alert('a', 'TABLE t', schedule => '50ms')")
+	a.lead().do("ALTER SYSTEM SET datapunk.replace_after = '1h'", "SELECT pg_reload_conf()")
+	c.reader().comes(events, "firing")
+	c.reader().comes("SELECT state FROM datapunk.health WHERE name IN ('quorum', 'clock')", "ok ok")
+	if status := c.status("/readyz"); status != 200 {
+		t.Errorf("/readyz of a follower: %d", status)
+	}
+
+	db := b.lead()
+	a.stop()
+	db.comes(quorum, "warning")
+	db.do("DELETE FROM t")
+	db.comes(events, "firing resolved")
+	const change = " FROM datapunk.settings_history WHERE name = 'datapunk.replace_after'"
+	db.comes("SELECT new_value, source"+change, "1h|cluster")
+	db.do("SELECT datapunk.settings_revert(id)" + change)
+	c.reader().comes("SHOW datapunk.replace_after", "1min")
+
+	b.stop()
+	c.stop() // it may have become the leader
+	db = c.start().anyway()
+	db.comes(quorum, "failing")
+	db.comes("SELECT count(*) FROM datapunk.health WHERE detail LIKE 'could not be checked%'", "0")
+	if live, ready := c.status("/livez"), c.status("/readyz"); live != 200 || ready != 503 {
+		t.Errorf("without a quorum, /livez is %d and /readyz %d", live, ready)
+	}
+}
