@@ -2,7 +2,10 @@
 // its own Recorder, without allocating for a statement that it has seen, and flushes into the node's Totals.
 package workload
 
-import "sync"
+import (
+	"strings"
+	"sync"
+)
 
 // Key identifies a normalized statement.
 type Key struct {
@@ -73,6 +76,11 @@ type Recorder struct {
 	latency        Histogram
 	statements     map[string]*Usage
 	scratch        []byte
+	// verbatim has the first texts of some statements, by length, so that prepared ones are not normalized again.
+	verbatim [32]struct {
+		sql   string
+		usage *Usage
+	}
 }
 
 // NewRecorder returns the Recorder of a session.
@@ -83,18 +91,27 @@ func (t *Totals) NewRecorder(database, role uint32) *Recorder {
 // Record counts one execution. Without a text it counts only the duration.
 func (r *Recorder) Record(sql string, micros, rows int64) {
 	r.latency.Observe(micros)
-	if r.scratch = normalize(r.scratch, sql); len(r.scratch) == 0 {
-		return
+	if u := r.usage(sql); u != nil {
+		*u = u.Plus(Usage{1, micros, rows})
 	}
-	u := r.statements[string(r.scratch)]
-	if u == nil {
-		if len(r.statements) >= maxPerSession {
-			r.Flush()
-		}
-		u = &Usage{}
-		r.statements[string(r.scratch)] = u
+}
+
+// usage returns the entry of a statement, or nil if that is empty.
+func (r *Recorder) usage(sql string) *Usage {
+	slot := &r.verbatim[len(sql)%len(r.verbatim)]
+	if slot.sql == sql {
+		return slot.usage
 	}
-	*u = u.Plus(Usage{1, micros, rows})
+	r.scratch = normalize(r.scratch, sql)
+	if u := r.statements[string(r.scratch)]; u != nil || len(r.scratch) == 0 {
+		return u
+	}
+	if len(r.statements) >= maxPerSession {
+		r.Flush()
+	}
+	slot.sql, slot.usage = strings.Clone(sql), &Usage{}
+	r.statements[string(r.scratch)] = slot.usage
+	return slot.usage
 }
 
 // Flush moves the counts to the node's.
@@ -108,4 +125,5 @@ func (r *Recorder) Flush() {
 	}
 	r.latency = Histogram{}
 	clear(r.statements)
+	clear(r.verbatim[:])
 }

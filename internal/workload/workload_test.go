@@ -48,7 +48,10 @@ func TestHistogram(t *testing.T) {
 func TestRecorder(t *testing.T) {
 	var totals Totals
 	r := totals.NewRecorder(1, 2)
-	if n := testing.AllocsPerRun(99, func() { r.Record("SELECT 1 IN (2, 3)", 10, 1) }); n > 0 {
+	if n := testing.AllocsPerRun(49, func() {
+		r.Record("SELECT 1 IN (2, 3)", 10, 1)
+		r.Record("SELECT 4 IN (5)", 10, 1)
+	}); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
 	for i := range 10000 {
@@ -63,6 +66,7 @@ func TestRecorder(t *testing.T) {
 
 func BenchmarkRecord(b *testing.B) {
 	r := new(Totals).NewRecorder(1, 2)
+	r.Record("UPDATE pgbench_accounts SET abalance = abalance + 1 WHERE aid = 2;", 30, 1)
 	for b.Loop() {
 		r.Record("UPDATE pgbench_accounts SET abalance = abalance + -1234 WHERE aid = 56789;", 30, 1)
 	}

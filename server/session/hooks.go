@@ -2,7 +2,6 @@ package session
 
 import (
 	"cmp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -84,11 +83,13 @@ func (h hooks) report(s *Session, kind ext.StatementKinds, sql string, user type
 	}
 }
 
-// rowsOf returns the row count of a command tag.
-func rowsOf(tag string) int64 {
-	if tag == "" || tag[len(tag)-1] > '9' || strings.HasPrefix(tag, "MOVE") {
+// rowsOf returns the row count of a command tag. It is called for every statement.
+func rowsOf(tag string) (rows int64) {
+	if strings.HasPrefix(tag, "MOVE") {
 		return 0
 	}
-	n, _ := strconv.ParseInt(tag[strings.LastIndexByte(tag, ' ')+1:], 10, 64)
-	return n
+	for i, scale := len(tag)-1, int64(1); i >= 0 && '0' <= tag[i] && tag[i] <= '9'; i, scale = i-1, scale*10 {
+		rows += int64(tag[i]-'0') * scale
+	}
+	return rows
 }
