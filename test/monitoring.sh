@@ -3,10 +3,11 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . test/install.sh
-debian postgresql-15 prometheus prometheus-alertmanager prometheus-postgres-exporter
+debian postgresql-15 pg-activity prometheus prometheus-alertmanager prometheus-postgres-exporter
 export PATH=$PATH:/usr/lib/postgresql/15/bin DATAPUNK=${DATAPUNK:-$PWD/bin/datapunk} DATAPUNK_PEERS=1
 packages=(
   ./ext/alert
+  ./ext/datapunk
   ./ext/metrics
   ./test/prometheus
 )

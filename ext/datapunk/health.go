@@ -53,7 +53,10 @@ var workloadChecks = []workloadCheck{
 			return texts(s, `SELECT s.subname || CASE WHEN subenabled THEN ' is not replicating' ELSE ' is disabled after an error' END
 				FROM pg_subscription s LEFT JOIN pg_stat_subscription_stats e ON e.subid = s.oid
 				WHERE NOT pg_is_in_recovery() AND (subenabled OR subdisableonerr AND apply_error_count + sync_error_count > 0)
-					AND NOT EXISTS (SELECT FROM pg_stat_subscription w WHERE w.subid = s.oid AND pid IS NOT NULL) ORDER BY 1`)
+					AND NOT EXISTS (SELECT FROM pg_stat_subscription w WHERE w.subid = s.oid AND pid IS NOT NULL)
+				UNION ALL SELECT format('%s has had errors, and has not yet copied %s', s.subname, srrelid::regclass)
+				FROM pg_subscription s JOIN pg_stat_subscription_stats e ON e.subid = s.oid JOIN pg_subscription_rel ON srsubid = s.oid
+				WHERE subenabled AND sync_error_count > 0 AND srsubstate IN ('i', 'd') ORDER BY 1`)
 		}},
 	{"jobs", "none is failing", "datapunk.job_runs has the error. Fix its cause, or remove the job.", failingJobs},
 }

@@ -74,6 +74,16 @@ func TestHealthOfBackgroundWork(t *testing.T) {
 	n.Await(problems)
 }
 
+func TestHealthOfTableCopy(t *testing.T) {
+	t.Parallel()
+	const table = "CREATE TABLE t (id int PRIMARY KEY); INSERT INTO t VALUES (1);"
+	publisher, n := nodetest.Start(t), nodetest.Start(t)
+	publisher.Run(table + "CREATE PUBLICATION p FOR TABLE t")
+	n.Run(table)
+	n.Run("CREATE SUBSCRIPTION s CONNECTION '" + publisher.URL("postgres", "postgres") + "' PUBLICATION p")
+	awaitWarning(t, n, "subscriptions", "not yet copied (public.)?t")
+}
+
 func TestBackups(t *testing.T) {
 	t.Parallel()
 	target := t.TempDir()

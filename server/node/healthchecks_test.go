@@ -2,12 +2,17 @@ package node
 
 import (
 	"crypto/rand"
+	"fmt"
+	"io"
+	"net/http/httptest"
+	"syscall"
 	"testing"
 	"time"
 
 	"datapunk/kv"
 	"datapunk/server/auth"
 	"datapunk/server/backup"
+	"datapunk/server/config"
 )
 
 func TestHealthLimits(t *testing.T) {
@@ -46,4 +51,31 @@ func TestHealthLimits(t *testing.T) {
 	h.addArchive(backup.Status{State: "failing"})
 	h.addCorruption([]kv.CorruptionError{{}})
 	want("failing")
+}
+
+func TestProbesOfBrokenDisk(t *testing.T) {
+	n, err := Start(t.Context(), config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0", Log: io.Discard})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer n.Stop()
+	want := func(path, answer string) {
+		t.Helper()
+		w := httptest.NewRecorder()
+		n.diskChecked.Store(nil)
+		n.serveProbe(w, httptest.NewRequest("GET", path, nil))
+		if got := fmt.Sprint(w.Code, " ", w.Body); got != answer+"\n" {
+			t.Errorf("%s: got %s, want %s", path, got, answer)
+		}
+	}
+	n.disk.write = func() error { return syscall.EIO }
+	if rows := n.service.Load().HealthChecks(t.Context()); len(rows) != 1 || rows[0].State != "failing" || rows[0].Remedy == "" {
+		t.Errorf("health: %v", rows)
+	}
+	want("/readyz", `503 {"ready":false,"reasons":["the disk fails"]}`)
+	want("/livez", `200 {"live":true,"reasons":[]}`)
+
+	_ = n.disk.check(t.Context()) // waits for a running probe
+	n.disk.running, n.disk.began = make(chan struct{}), time.Now().Add(-diskStallAfter)
+	want("/livez", `503 {"live":false,"reasons":["the disk is stalled"]}`)
 }
