@@ -17,12 +17,12 @@ import (
 func TestStarting(t *testing.T) {
 	ctx := context.Background()
 	o := config.Options{Data: t.TempDir(), Listen: "127.0.0.1:0"}
-	addresses, _, err := o.Addresses(false)
+	configuration, _, addresses, err := configure(o)
 	if err != nil {
 		t.Fatal(err)
 	}
 	n := newNode(ctx)
-	n.options = o
+	n.configuration, n.options = configuration, o
 	if err := n.conduct(config.Options{Log: io.Discard}); err != nil {
 		t.Fatal(err)
 	}

@@ -606,6 +606,12 @@ func TestFollowerCounts(t *testing.T) {
 	sameOn(db, "SELECT count(*) FROM t", b)
 	b.reader().comes(rows, "5400")
 	b.stop()
+	b.start()
+	b.reader().comes(rows, "5400")
+	b.stop()
+	if err := os.RemoveAll(b.options.Data + "/pg_stat"); err != nil { // as after a crash
+		t.Fatal(err)
+	}
 	db.do("INSERT INTO t VALUES (0)")
 	b.start()
 	db.do("SET synchronous_commit = remote_apply")

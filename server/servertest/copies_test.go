@@ -59,7 +59,7 @@ func TestTwinsArchive(t *testing.T) {
 	db := a.start().writer()
 	db.try("CALL datapunk.undrop('none')") // it flushes the archive
 	time.Sleep(100 * time.Millisecond)
-	b.start().writer().do("INSERT INTO t VALUES ('b')")
+	b.start().writer().do("SELECT pg_stat_reset_shared('archiver')", "INSERT INTO t VALUES ('b')")
 	b.writer().comes("SELECT archived_count > 0 FROM pg_stat_archiver", "t")
 	db.do("INSERT INTO t VALUES ('a')")
 	a.says("another node writes to the archive", 1)
