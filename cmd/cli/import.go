@@ -13,6 +13,7 @@ import (
 
 	"datapunk/cmd/dbimport"
 	"datapunk/cmd/fileio"
+	"datapunk/ext/clientcopy"
 )
 
 // importer imports a kind of source other than data files. It parses all arguments itself.
@@ -78,7 +79,7 @@ func runFileCommand(synopsis string, args []string, command fileCommand) error {
 	}
 	defer conn.Close(ctx)
 	if err := command.Run(ctx, conn, operands); err != nil {
-		return errors.New(fileio.Describe(err))
+		return errors.New(clientcopy.Describe(err))
 	}
 	return nil
 }

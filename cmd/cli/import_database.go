@@ -9,6 +9,7 @@ import (
 
 	"datapunk/cmd/dbimport"
 	"datapunk/cmd/fileio"
+	"datapunk/ext/clientcopy"
 )
 
 func importDatabase(args []string) error {
@@ -24,7 +25,7 @@ func importDatabase(args []string) error {
 	defer stop()
 	switch err := x.Run(ctx, operands[0]); {
 	case err != nil:
-		if _, more, ok := strings.Cut(fileio.Describe(err), "\n"); ok && !strings.Contains(err.Error(), more) {
+		if _, more, ok := strings.Cut(clientcopy.Describe(err), "\n"); ok && !strings.Contains(err.Error(), more) {
 			return fmt.Errorf("%w\n%s", err, more)
 		}
 		return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"datapunk/ext/clientcopy"
 	_ "datapunk/ext/pipeline"
 	"datapunk/server/nodetest"
 )
@@ -26,7 +27,7 @@ func run(t *testing.T, n *nodetest.Node, stdin string, args ...string) string {
 	operands, err := ParseFlags(flags, args[1:])
 	nodetest.Must(t, err)
 	if err := command(t.Context(), conn.PgConn, operands); err != nil {
-		out.WriteString("ERROR " + Describe(err))
+		out.WriteString("ERROR " + clientcopy.Describe(err))
 	}
 	return out.String()
 }

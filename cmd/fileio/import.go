@@ -1,239 +1,52 @@
 package fileio
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"datapunk/ingest/files"
-	"datapunk/ingest/format"
-	"datapunk/ingest/format/csv"
-	"datapunk/types"
+	"datapunk/ext/clientcopy"
 )
 
 // Import is one run of datapunk import.
 type Import struct {
-	Stdin            io.Reader
-	Stdout, Stderr   io.Writer
-	Loaded, Rejected int64
+	clientcopy.Import
+	Stdin          io.Reader
+	Stdout, Stderr io.Writer
 
-	table, format, types        string
-	decimalSeparator, dateOrder string
-	allText, keepLines          bool
-	options                     format.Options
-	excluded                    []int64
-
-	session
-	rejects
-	store                 store
-	console               console
-	patterns              []string
-	source                format.Table
-	total                 float64 // rows, perhaps estimated
-	semicolons, hasHeader bool
-	columns               []*column
-}
-
-var readFlags = []optionFlag{
-	{"header", "whether the first line has the names (default: detected)", true},
-	{"delimiter", "the `character` between CSV values (default: detected)", false},
-	{"quote", "the `character` around CSV values", false},
-	{"escape", "the `character` before a quote within quotes", false},
-	{"backslash-escapes", "whether a backslash escapes delimiters outside quotes (default: detected)", true},
-	{"comment", "the `character` that begins lines to skip", false},
-	{"null", "the `text` that stands for null", false},
-	{"null-padding", "fill short CSV lines with nulls", true},
-	{"skip", "the `number` of lines above the table (default: detected)", false},
-	{"encoding", "the `name` of the encoding, unless it is UTF-8 or UTF-16", false},
-	{"sheet", "the `name` of a workbook's sheet (default: the first)", false},
-	{"range", "the `cells` of a sheet, such as B2:F", false},
-	{"filename", "add a column of this `name` with each row's file", false},
-	{"hive-partitioning", "whether key=value folders are columns (default: detected)", true},
-	{"binary-as-string", "read Parquet bytes without a type as text", true},
+	store    store
+	reporter reporter
 }
 
 // Flags defines the command's flags.
 func (x *Import) Flags(flags *flag.FlagSet) {
-	flags.StringVar(&x.table, "table", "", "the table to create or append to (default: named after the file)")
-	flags.StringVar(&x.format, "format", "auto", "csv, json, parquet, arrow, avro, xlsx, text or blob")
-	flags.StringVar(&x.types, "types", "", `the types of some columns of a new table, as in '{"zip": "text"}'`)
-	flags.BoolVar(&x.allText, "all-varchar", false, "infer no types, and load texts as they are")
-	flags.BoolVar(&x.keepLines, "keep-lines", false, "load lines that have no values or repeat the header")
-	flags.StringVar(&x.decimalSeparator, "decimal-separator", "", ". or , where 1,234 is ambiguous")
-	flags.StringVar(&x.dateOrder, "date-order", "", "dmy or mdy where 01/02/2024 is ambiguous")
-	flags.Int64Var(&x.maxErrors, "max-errors", -1, "load nothing if more lines are rejected; -1 is no limit")
-	flags.StringVar(&x.reportPath, "rejects", "", "list all rejected lines in this new CSV `file`")
-	flags.Func("exclude-lines", "the `numbers` of lines of each file that are not data, such as 2,108", func(list string) error {
-		return json.Unmarshal([]byte("["+list+"]"), &x.excluded)
-	})
-	x.options = defineOptions(flags, readFlags)
+	x.Import.Flags(flags)
 	x.store.flags(flags)
+	flags.StringVar(&x.reporter.reportPath, "rejects", "", "list all rejected lines in this new CSV `file`")
 }
 
 // Run loads the files in one transaction. After an error the connection has to be closed.
 func (x *Import) Run(ctx context.Context, conn *pgconn.PgConn, operands []string) error {
-	x.session, x.console.out = session{ctx, conn}, x.Stderr
-	x.store.start(x.interrupt)
+	x.store.start(ctx)
 	defer x.store.close()
-	defer x.console.clear()
-	if err := x.nameTable(operands); err != nil {
+	x.Store, x.Reporter, x.reporter.out = &x.store, &x.reporter, x.Stderr
+	x.Resolve = func(operand string) (string, error) { return x.store.resolve(operand, x.Stdin) }
+	err := x.Inspect(ctx, conn, operands)
+	if err == nil {
+		err = x.Load()
+	}
+	if x.reporter.clear(); err != nil {
 		return err
 	}
-	if err := x.findFiles(operands); err != nil {
-		return err
+	if !x.Exists {
+		fmt.Fprintf(x.Stdout, "created table %s\n", x.Definition())
 	}
-	exists, err := x.inspect()
-	if err != nil {
-		return err
-	}
-	begin := "BEGIN"
-	if x.dateOrder != "" {
-		begin += "; SET LOCAL datestyle = " + x.dateOrder
-	}
-	if !exists {
-		begin += "; CREATE TABLE " + x.table + " " + x.columnList(true)
-	}
-	if err := x.exec(begin); err != nil {
-		return err
-	}
-	if err := cmp.Or(x.load(), x.closeReport()); err != nil {
-		return fmt.Errorf("%s\n  Nothing was loaded", Describe(err))
-	}
-	if err := x.exec("COMMIT"); err != nil {
-		return err
-	}
-	x.summarize(exists)
-	return nil
-}
-
-// tabular reports whether the files have texts as people write them, whose types the import decides.
-func (x *Import) tabular() bool { return x.format == "csv" || x.format == "xlsx" }
-
-// findFiles sets the patterns and the format.
-func (x *Import) findFiles(operands []string) error {
-	detected := map[string]string{} // a file by its format
-	for _, operand := range operands {
-		pattern, err := x.store.resolve(operand, x.Stdin)
-		if err != nil {
-			return err
-		}
-		names, err := x.store.List(pattern)
-		if len(names) == 0 {
-			return cmp.Or(err, fmt.Errorf("no file matches %q", operand))
-		}
-		for i := 0; i < len(names) && x.format == "auto"; i++ {
-			name, err := files.Detect(&x.store, names[i])
-			if err != nil {
-				return err
-			}
-			detected[name] = files.Redacted(names[i])
-		}
-		x.patterns = append(x.patterns, pattern)
-	}
-	if len(detected) > 1 {
-		return fmt.Errorf("the files %q have different formats", slices.Sorted(maps.Values(detected)))
-	}
-	for name := range detected {
-		x.format = name
-	}
-	return x.checkFlags()
-}
-
-func (x *Import) checkFlags() error {
-	x.format = cmp.Or(files.ByExtension("."+x.format), x.format)
-	switch {
-	case files.Formats[x.format] == nil:
-		return fmt.Errorf("format %q not recognized", x.format)
-	case x.decimalSeparator != "" && x.decimalSeparator != "." && x.decimalSeparator != ",":
-		return errors.New("--decimal-separator takes a point or a comma")
-	case x.dateOrder != "" && x.dateOrder != "dmy" && x.dateOrder != "mdy":
-		return errors.New("--date-order takes dmy or mdy")
-	case x.decimalSeparator+x.dateOrder != "" && (!x.tabular() || x.allText):
-		return errors.New("--decimal-separator and --date-order apply only to CSV and xlsx, without --all-varchar")
-	}
-	return x.options.Check("format "+x.format, files.OptionsOf(files.Formats[x.format]))
-}
-
-func (x *Import) open(columns []format.Column) (err error) {
-	r := format.Request{Columns: columns, Options: maps.Clone(x.options), Interrupt: x.interrupt, Reject: x.reject}
-	if r.Options["union_by_name"] = "true"; x.tabular() {
-		r.Options["all_varchar"] = "true"
-	} else if x.format == "json" && columns == nil {
-		r.Options["sample_size"] = "-1"
-	}
-	if x.source, err = files.Open(&x.store, "read_"+x.format, x.patterns, r); err == nil && len(x.source.Columns()) == 0 {
-		return errors.New("no record with columns could be read")
-	}
-	return err
-}
-
-// inspect decides on the columns and their types, and reports whether the table exists.
-func (x *Import) inspect() (exists bool, err error) {
-	if err := x.open(nil); err != nil {
-		return false, err
-	}
-	x.total = x.source.Rows()
-	x.source.Close()
-	exists, err = x.findColumns()
-	x.showNotices(exists)
-	switch {
-	case err != nil:
-	case x.tabular():
-		err = x.profileColumns()
-	case x.format == "json":
-		err = x.open(x.jsonColumns())
-	}
-	return exists, err
-}
-
-// jsonColumns returns the types in which JSON values reach the server unchanged.
-func (x *Import) jsonColumns() []format.Column {
-	columns := slices.Clone(x.source.Columns())
-	for _, c := range x.columns {
-		switch read := &columns[c.index]; {
-		case c.sqlType == "json" || c.sqlType == "jsonb":
-			read.Type = types.JSON
-		case c.category == "A":
-			read.Type = types.JSONB
-		default:
-			read.Type = types.Text
-		}
-	}
-	return columns
-}
-
-func (x *Import) summarize(exists bool) {
-	if x.console.clear(); !exists {
-		fmt.Fprintf(x.Stdout, "created table %s %s\n", x.table, x.columnList(true))
-	}
-	fmt.Fprintf(x.Stdout, "loaded %s into %s\n", counted(x.Loaded, "row"), x.table)
+	fmt.Fprintf(x.Stdout, "loaded %s into %s\n", clientcopy.Counted(x.Loaded, "row"), x.Table)
 	if x.Rejected > 0 {
-		fmt.Fprintf(x.Stdout, "rejected %s\n", counted(x.Rejected, "line"))
+		fmt.Fprintf(x.Stdout, "rejected %s\n", clientcopy.Counted(x.Rejected, "line"))
 	}
-}
-
-// showNotices prints those of the reader, except for lines that are skipped and for a header that an existing table confirms.
-func (x *Import) showNotices(exists bool) {
-	_, notices := files.Findings(x.source)
-	for _, e := range notices {
-		if exists && strings.HasSuffix(e.Message, csv.GuessedHeader) {
-			continue
-		}
-		var line int64
-		if n, _ := fmt.Sscanf(e.Message, "line %d", &line); n == 1 && strings.HasPrefix(e.Hint, "If it is not data") {
-			e.Hint = fmt.Sprintf("If it is not data, drop the rows and import again with --exclude-lines %d.", line)
-		}
-		if !strings.HasSuffix(e.Message, csv.EmptyLine) && !strings.HasSuffix(e.Message, csv.RepeatedHeader) && !slices.Contains(x.excluded, line) {
-			x.console.printf("note: %s", Describe(e))
-		}
-	}
+	return nil
 }

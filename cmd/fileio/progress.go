@@ -17,7 +17,7 @@ type console struct {
 	drawn time.Time // zero if there is no bar
 }
 
-func (c *console) progress(verb string, rows int64, total float64) {
+func (c *console) Progress(verb string, rows int64, total float64) {
 	if f, ok := c.out.(*os.File); !ok || time.Since(c.drawn) < 100*time.Millisecond || !term.IsTerminal(int(f.Fd())) {
 		return
 	}
@@ -43,11 +43,4 @@ func (c *console) printf(message string, args ...any) {
 		}
 		return r
 	}, fmt.Sprintf(message, args...)))
-}
-
-func counted(n int64, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

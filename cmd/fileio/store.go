@@ -1,6 +1,7 @@
 package fileio
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"datapunk/ext/clientcopy"
 	"datapunk/ingest/files"
 	"datapunk/ingest/format"
 	"datapunk/ingest/remote"
@@ -28,7 +30,8 @@ func (s *store) flags(flags *flag.FlagSet) {
 	flags.StringVar(&s.s3Endpoint, "s3-endpoint", "", "the `URL` of the service for s3://; the keys are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY")
 }
 
-func (s *store) start(interrupt func() error) {
+func (s *store) start(ctx context.Context) {
+	interrupt := func() error { return clientcopy.Interrupted(ctx) }
 	client := &http.Client{Timeout: time.Minute}
 	s.Interrupt, s.Spooler, s.kept = interrupt, temporaryFile, map[string]*format.File{}
 	s.Local = func() (files.Store, error) { return files.Disk{Interrupt: interrupt, Spooler: temporaryFile}, nil }

@@ -1,4 +1,4 @@
-package fileio
+package clientcopy
 
 import (
 	"cmp"
@@ -40,7 +40,7 @@ func identifier(text string) string {
 
 // nameTable derives the table's name from the operands, unless it is given.
 func (x *Import) nameTable(operands []string) (err error) {
-	if x.table == "" {
+	if x.Table == "" {
 		base := path.Base(files.Redacted(operands[0]))
 		if format.CompressionOf(base) != "" {
 			base = strings.TrimSuffix(base, path.Ext(base))
@@ -49,22 +49,22 @@ func (x *Import) nameTable(operands []string) (err error) {
 		if name == "" || len(operands) > 1 {
 			return errors.New("name the table with --table")
 		}
-		x.table = quoteName(name)
+		x.Table = quoteName(name)
 	}
-	x.table, err = x.qualified(x.table)
+	x.Table, err = x.qualified(x.Table)
 	return err
 }
 
 // findColumns sets the columns to load, and reports whether the table exists.
 func (x *Import) findColumns() (exists bool, err error) {
 	attributes, err := x.query(`SELECT attname, format_type(coalesce(nullif(typbasetype, 0), t.oid), NULL), typcategory, attgenerated
-		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = to_regclass($1) AND attnum > 0 ORDER BY attnum`, x.table)
+		FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = to_regclass($1) AND attnum > 0 ORDER BY attnum`, x.Table)
 	switch exists = len(attributes) > 0; {
 	case err != nil:
 	case !exists:
 		err = x.newColumns()
 	case x.types != "":
-		err = fmt.Errorf("--types applies only to a new table, and %s exists", x.table)
+		err = fmt.Errorf("--types applies only to a new table, and %s exists", x.Table)
 	default:
 		err = x.matchColumns(attributes)
 	}
@@ -84,7 +84,7 @@ func (x *Import) newColumns() error {
 	names := format.Names(x.source.Columns())
 	for i, c := range x.source.Columns() {
 		if slices.Contains([]string{"xmin", "xmax", "cmin", "cmax", "ctid", "tableoid"}, c.Name) {
-			x.console.printf("note: %q is the name of a system column, and becomes %q", c.Name, c.Name+"_")
+			x.notef("%q is the name of a system column, and becomes %q", c.Name, c.Name+"_")
 			c.Name += "_"
 		}
 		if x.allText {
@@ -122,13 +122,13 @@ func (x *Import) matchColumns(attributes [][]string) error {
 			k = slices.IndexFunc(names, func(name string) bool { return identifier(name) == identifier(found[i]) })
 		}
 		if k < 0 {
-			return pgerr.Newf(pgerr.UndefinedColumn, "table %s has no column %q", x.table, found[i]).WithDetail("Its columns are %q.", names).
+			return pgerr.Newf(pgerr.UndefinedColumn, "table %s has no column %q", x.Table, found[i]).WithDetail("Its columns are %q.", names).
 				WithHint("Add the column, or choose another --table. If the first line is data, use --header false.")
 		}
 		if a := attributes[k]; a[3] == "" {
 			x.columns = append(x.columns, &column{index: i, name: a[0], sqlType: a[1], category: a[2], integer: isInteger(a[1])})
 		} else {
-			x.console.printf("note: column %q is generated, so its values in the file are ignored", a[0])
+			x.notef("column %q is generated, so its values in the file are ignored", a[0])
 		}
 	}
 	return nil

@@ -1,4 +1,4 @@
-package fileio
+package clientcopy
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 	"strconv"
+	"sync"
 
 	"datapunk/executor/utility"
 	"datapunk/ingest/files"
@@ -54,7 +55,7 @@ func (x *Import) load() error {
 		}
 	}
 	for _, why := range slices.Sorted(maps.Keys(l.skipped)) {
-		x.console.printf("note: skipped %s %s", counted(l.skipped[why], "line"), why)
+		x.notef("skipped %s %s", Counted(l.skipped[why], "line"), why)
 	}
 	if x.Loaded == 0 && x.Rejected > 0 {
 		return errors.New("all lines were rejected")
@@ -64,15 +65,15 @@ func (x *Import) load() error {
 
 func (l *loader) copyChunk() error {
 	in, out := io.Pipe()
-	written := make(chan error)
-	go func() {
-		err := l.writeChunk(out)
-		out.CloseWithError(err)
-		written <- err
-	}()
-	tag, err := l.conn.CopyFrom(l.ctx, in, "COPY "+l.table+" "+l.columnList(false)+" FROM STDIN (error_table '"+errorTable+"', log_verbosity silent)")
+	var writer sync.WaitGroup
+	var own error
+	writer.Go(func() {
+		own = pgerr.Guard(func() error { return l.writeChunk(out) })
+		out.CloseWithError(own)
+	})
+	tag, err := l.conn.CopyFrom(l.ctx, in, "COPY "+l.Table+" "+l.columnList(false)+" FROM STDIN (error_table '"+errorTable+"', log_verbosity silent)")
 	in.Close()
-	if own := <-written; own != nil && own != io.ErrClosedPipe {
+	if writer.Wait(); own != nil && own != io.ErrClosedPipe {
 		return own
 	}
 	l.Loaded += tag.RowsAffected()
@@ -101,31 +102,37 @@ func (l *loader) writeChunk(out io.Writer) error {
 			return err
 		}
 		l.sent, lines, l.read = append(l.sent, sent), lines+len(sent.rows), l.read+int64(b.N)
-		l.console.progress("loading ", l.read, l.total)
+		l.Reporter.Progress("loading ", l.read, l.total)
 	}
 	return nil
 }
 
-func (l *loader) appendRow(b *vector.Batch, row int) (err error) {
+// value returns the text to send, which is valid until the next call.
+func (l *loader) value(c *column, v *vector.Vector, row int) (text []byte, null bool, err error) {
+	switch null = v.Null(row); {
+	case null:
+	case c.typed:
+		text = c.normalize(v.Bytes(row))
+		null = text == nil
+	case v.Type == types.Text:
+		text = v.Bytes(row)
+		null = len(text) == 0 && l.tabular() && c.category != "" && c.category != "S"
+	case v.Type == types.JSONB && c.category == "A":
+		text = []byte(format.Literal(types.TextArray, v.Bytes(row)))
+	default:
+		if l.text, err = pgformat.Text(l.text[:0], nil, v, row); err != nil {
+			return nil, false, err
+		}
+		text = l.text
+	}
+	return text, null, nil
+}
+
+func (l *loader) appendRow(b *vector.Batch, row int) error {
 	for i, c := range l.columns {
-		var text []byte
-		v := b.Cols[c.index]
-		null := v.Null(row)
-		switch {
-		case null:
-		case c.typed:
-			text = c.normalize(v.Bytes(row))
-			null = text == nil
-		case v.Type == types.Text:
-			text = v.Bytes(row)
-			null = len(text) == 0 && l.tabular() && c.category != "" && c.category != "S"
-		case v.Type == types.JSONB && c.category == "A":
-			text = []byte(format.Literal(types.TextArray, v.Bytes(row)))
-		default:
-			if l.text, err = pgformat.Text(l.text[:0], nil, v, row); err != nil {
-				return err
-			}
-			text = l.text
+		text, null, err := l.value(c, b.Cols[c.index], row)
+		if err != nil {
+			return err
 		}
 		if i > 0 {
 			l.buffer = append(l.buffer, '\t')

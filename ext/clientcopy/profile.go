@@ -1,4 +1,4 @@
-package fileio
+package clientcopy
 
 import (
 	"bytes"
@@ -90,7 +90,7 @@ func (x *Import) profileColumns() error {
 	dialect, err := files.Dialect(x.source)
 	x.semicolons, x.hasHeader = dialect["delimiter"] == ";", dialect["header"] == "true"
 	if above, _ := strconv.ParseInt(dialect["skip"], 10, 64); above > 0 && x.options["skip"]+x.options["range"]+x.options["comment"] == "" {
-		x.console.printf("note: skipped %s above the table; --skip overrides that", counted(above, "line"))
+		x.notef("skipped %s above the table; --skip overrides that", Counted(above, "line"))
 	}
 	rows := int64(0)
 	for err == nil {
@@ -110,7 +110,7 @@ func (x *Import) profileColumns() error {
 			}
 		}
 		rows += int64(b.N)
-		x.console.progress("scanning", rows, x.total)
+		x.Reporter.Progress("scanning", rows, x.total)
 	}
 	x.total = float64(rows)
 	for _, c := range x.columns {
@@ -159,7 +159,7 @@ func (x *Import) decide(c *column) error {
 	f := &p.fits[s]
 	if t := (guess.Any &^ f.excluded).Type(); c.category == "" {
 		if f.misfit != nil && (2*f.count >= p.values || figure.MatchString(f.misfit.value)) {
-			x.console.printf("note: column %q is text because of %s; --types gives it a type and rejects what does not fit", c.name, f.misfit)
+			x.notef("column %q is text because of %s; --types gives it a type and rejects what does not fit", c.name, f.misfit)
 		}
 		if f.misfit != nil || t.Category == 'S' {
 			return nil
@@ -174,12 +174,12 @@ func (x *Import) decide(c *column) error {
 	}
 	if c.spelling = s; f.changed != nil {
 		e := cmp.Or(f.ambiguous, f.changed)
-		x.console.printf("note: column %q has %s: %s is read as %s", c.name, spellingNames[s], e, c.normalize([]byte(e.value)))
+		x.notef("column %q has %s: %s is read as %s", c.name, spellingNames[s], e, c.normalize([]byte(e.value)))
 	} else {
 		c.spelling = standard
 	}
 	if p.nullWord != nil {
-		x.console.printf("note: in column %q, %s is read as null", c.name, p.nullWord)
+		x.notef("in column %q, %s is read as null", c.name, p.nullWord)
 	}
 	return nil
 }
