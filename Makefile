@@ -5,7 +5,7 @@ BIN := bin/datapunk
 PREFIX ?= /usr/local
 
 ##@ Build and run
-.PHONY: help build quick compiler demo demo-cluster install package clean
+.PHONY: help build quick console compiler demo demo-cluster install package clean
 
 help: ## print this help
 	@awk -F ':.*## ' '/^##@/ {print "\n" substr($$0, 5)} /^[a-z-]+:.*## / {printf "  make %-19s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -15,6 +15,14 @@ build: compiler ## build bin/datapunk with profile-guided optimization (needs Go
 
 quick: compiler ## build it without that optimization, which takes much less time
 	$(GO) build -trimpath -o $(BIN) ./cmd/datapunk
+
+UI := ext/console/ui
+
+$(UI)/node_modules: $(UI)/package-lock.json
+	cd $(UI) && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline
+
+console: $(UI)/node_modules ## format the console's source and compile it into ext/console/dist, which is committed (needs Node.js 20)
+	cd $(UI) && npm run -s format && npm run -s build
 
 compiler:
 	@command -v $${CC:-cc} >/dev/null || { echo "a C compiler is needed: apt-get install gcc libc6-dev"; exit 1; }
@@ -36,7 +44,7 @@ clean: ## remove what was built
 	rm -rf bin
 
 ##@ Tests and checks (CI runs these)
-.PHONY: test test-server test-packages test-rare test-invariants test-example check race-short
+.PHONY: test test-server test-packages test-rare test-invariants test-example check check-console browser race-short
 
 test: ## run all tests, and count the rare paths that they took
 	$(GO) build ./...
@@ -72,6 +80,13 @@ check: ## vet, staticcheck, format, module tidiness and the package lattice
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); exit 1; }
 	$(GO) mod tidy -diff
 	$(GO) test -count=1 ./internal/deps ./internal/tidy
+
+check-console: $(UI)/node_modules ## lint, type-check and test the console's source; ext/console/dist has to match it
+	cd $(UI) && npm run -s check && npm -s test && npm run -s build -- --check
+
+browser: quick $(UI)/node_modules ## use every page of the console in Chromium, which it installs; SCREENSHOTS=/a/folder for pictures
+	@bash -c '. test/install.sh && debian chromium fonts-dejavu-core postgresql-client-15 unzip'
+	cd $(UI) && npm run -s browser
 
 race-short: ## run the tests of the most concurrent code under the race detector
 	$(GO) test -race ./kv/lock ./kv/mvcc ./cluster/link ./server/jobs ./server/web ./server/outbound
@@ -215,6 +230,10 @@ bench-kafka: ## JSON messages of a simulated Kafka cluster by a pipeline, beside
 .PHONY: bench-fdw
 bench-fdw: build ## postgres_fdw in PostgreSQL 15 and in Datapunk, on the same remote PostgreSQL: ratios
 	@bench/fdw.sh
+
+.PHONY: bench-console
+bench-console: build $(UI)/node_modules ## the time until each page of the console is shown, with TABLES (10000) tables (needs Chromium)
+	@cd $(UI) && npx tsx test/bench.ts
 
 bench-depend: build ## queries of pg_depend after DDL, on PostgreSQL 15 and Datapunk: ratios
 	@bench/depend.sh

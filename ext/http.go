@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/ingest/format"
 	"datapunk/types"
 )
 
@@ -37,6 +38,8 @@ type Gate interface {
 	// Extend returns the request with another limit for its unread body, and with a timeout for each read and write instead of one for
 	// the whole. It is for authenticated requests.
 	Extend(maxBody int64) *http.Request
+	// Spooler creates temporary files of at most limit bytes together, or without a limit of their own if that is negative.
+	Spooler(limit int64) (format.Spooler, error)
 }
 
 // Credentials say which session Gate.Login opens.

@@ -16,6 +16,7 @@ const usage = `usage: datapunk COMMAND [flags]
             --join HOST and --token TOKEN for a new node of a cluster)
   sql       a small SQL shell (sql [URL]; without one it finds a node of
             this machine)
+  console   print a link that logs in to the browser console (--url URL)
   import    load files into a new or existing table (import FILE|PATTERN|URL|-
             [--table NAME]), or copy a database (import postgres://…|mysql://…|
             DUMP.sql [--follow|--cutover])
@@ -46,6 +47,8 @@ func Main() {
 		err = start(os.Args[2:])
 	case "sql":
 		err = sql(os.Args[2:])
+	case "console":
+		err = consoleCommand(os.Args[2:])
 	case "import":
 		err = importCommand(os.Args[2:])
 	case "export":

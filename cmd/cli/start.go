@@ -118,6 +118,7 @@ func start(args []string) error {
 		where = "Unix sockets only"
 	}
 	fmt.Fprintf(os.Stderr, "datapunk: ready on %s (%s)\n", where, n.Trust())
+	announceConsole(n)
 	tell("READY=1")
 	for {
 		select {

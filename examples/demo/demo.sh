@@ -15,5 +15,6 @@ psql -X "$url" -f "$(dirname "$0")/demo.sql"
 echo
 echo "Datapunk serves $url"
 echo "  psql '$url'"
+echo "  or open the console: $("$bin" console --url "$url")"
 echo "Interrupt (Ctrl-C) to stop; the scratch directory goes with it."
 wait $node

@@ -9,6 +9,7 @@ import (
 	_ "datapunk/ext/btree_gist"
 	_ "datapunk/ext/build"
 	_ "datapunk/ext/citext"
+	_ "datapunk/ext/console"
 	_ "datapunk/ext/cube"
 	_ "datapunk/ext/dblink"
 	_ "datapunk/ext/dict_int"

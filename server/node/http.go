@@ -13,16 +13,19 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"datapunk/executor/spill"
 	"datapunk/ext"
+	"datapunk/ingest/format"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
+	"datapunk/server/transfer"
 	"datapunk/server/web"
 )
 
 // newWebServer is called for the node's first HTTP connection.
 func (n *Node) newWebServer() *web.Server {
 	o := web.Options{Clock: clock.Wall{}, Probes: http.HandlerFunc(n.serveProbe), Limits: n.httpLimits, Login: n.httpLogin,
-		Host: n.Host, Certificate: n.Certificate, Logf: n.journal.Printf}
+		Host: n.Host, Spooler: n.spooler, Certificate: n.Certificate, Logf: n.journal.Printf}
 	for _, e := range ext.All() {
 		o.Routes = append(o.Routes, e.Routes...)
 	}
@@ -73,6 +76,14 @@ func (n *Node) httpLogin(ctx context.Context, r *http.Request, login ext.Credent
 	config.Password, config.OnNotice, config.RuntimeParams["application_name"] = login.Password, login.OnNotice, "http"
 	maps.Copy(config.RuntimeParams, login.Settings)
 	return pgx.ConnectConfig(ctx, config)
+}
+
+func (n *Node) spooler(limit int64) (format.Spooler, error) {
+	s := n.service.Load()
+	if s == nil {
+		return nil, errNoLeader()
+	}
+	return transfer.Spooler(&spill.Space{Files: &spill.Files{Directory: s.engine.Temporary, Limit: limit}}), nil
 }
 
 // addressedConn is a connection with the addresses of another.

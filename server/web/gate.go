@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"datapunk/ext"
+	"datapunk/ingest/format"
 	"datapunk/internal/pgerr"
 )
 
@@ -33,6 +34,8 @@ func (g *gate) address() netip.Addr {
 }
 
 func (g *gate) Host() (ext.Host, error) { return g.server.Host() }
+
+func (g *gate) Spooler(limit int64) (format.Spooler, error) { return g.server.Spooler(limit) }
 
 func (g *gate) Login(ctx context.Context, c ext.Credentials) (*pgx.Conn, error) {
 	if c.User == "" || c.Password == "" && c.Verified == 0 || strings.ContainsRune(c.User+c.Password+c.Database, 0) {

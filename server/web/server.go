@@ -20,6 +20,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"datapunk/ext"
+	"datapunk/ingest/format"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 )
@@ -34,7 +35,9 @@ type Options struct {
 	Limits func() Limits
 	// Login opens a session under the rules for the request's address.
 	Login func(context.Context, *http.Request, ext.Credentials) (*pgx.Conn, error)
-	Host  func() (ext.Host, error)
+	// Host and Spooler are those of ext.Gate.
+	Host    func() (ext.Host, error)
+	Spooler func(limit int64) (format.Spooler, error)
 	// Certificate returns the node's, or nil if TLS is off.
 	Certificate func() *tls.Certificate
 	Logf        func(format string, args ...any)

@@ -11,7 +11,7 @@ go build -trimpath -pgo=cmd/datapunk/cpu.pprof -tags netgo,osusergo -ldflags=-ex
 # 0.1+20261224.c5bf48c: a later commit is a later version.
 version=$("$work/datapunk" version | cut -d' ' -f2)
 if stamp=$(git log -1 --date=format:%Y%m%d%H%M --format=%cd.%h 2>/dev/null); then version+=+$stamp; fi
-"$here/licenses.sh" >"$work/LICENSES"
+{ "$here/licenses.sh"; echo; cat ext/console/dist/licences.txt; } >"$work/LICENSES"
 
 name=datapunk-$version-$os-$arch
 mkdir -p bin "$work/$name"

@@ -1,0 +1,108 @@
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { type Message, type Mode, type Row, run } from "../api";
+import { useTask } from "../hooks";
+import { verifier } from "../scram";
+import { refresh } from "../state";
+import { closeDialog, DialogButtons, openDialog } from "./dialog";
+import { Notice, Problem } from "./layout";
+
+export interface Field {
+  label: string;
+  value?: string;
+  placeholder?: string;
+  required?: boolean;
+  options?: string[];
+  type?: "password" | "lines";
+}
+
+export interface ActionProps<K extends string> {
+  label: string;
+  title?: string;
+  about?: ComponentChildren;
+  kind?: "primary" | "danger";
+  fields?: Record<K, Field>;
+  /** Returns the statements. It has to quote the values. */
+  sql: (values: Row<K>) => string;
+  mode?: Mode;
+  onDone?: (values: Row<K>) => void;
+}
+
+function FieldInput({ field, value, onChange }: { field: Field; value: string; onChange: (value: string) => void }) {
+  const { label, required, placeholder, options, type } = field;
+  const shared = {
+    value,
+    required,
+    "aria-label": label,
+    onInput: (event: { currentTarget: { value: string } }) => onChange(event.currentTarget.value),
+  };
+  if (options)
+    return (
+      <select {...shared}>
+        {options.map((option) => (
+          <option key={option} value={option}>
+            {option}
+          </option>
+        ))}
+      </select>
+    );
+  if (type === "lines") return <textarea {...shared} placeholder={placeholder} rows={4} spellcheck={false} />;
+  return type ? <input {...shared} type="password" autocomplete="new-password" /> : <input {...shared} placeholder={placeholder} />;
+}
+
+function ActionForm<K extends string>({ label, about, kind, fields, sql, mode = "catalog", onDone }: ActionProps<K>) {
+  const entries = Object.entries(fields ?? {}) as [K, Field][];
+  const [values, setValues] = useState(Object.fromEntries(entries.map(([key, f]) => [key, f.value ?? f.options?.[0] ?? ""])) as Row<K>);
+  const [notices, setNotices] = useState<Message[]>([]);
+  const task = useTask();
+  const secret = entries.find(([key, field]) => field.type === "password" && values[key])?.[0];
+  const submit = async () => {
+    const result = await run({ mode, sql: sql(secret ? { ...values, [secret]: await verifier(values[secret]) } : values) });
+    if (!result.notices.length) closeDialog();
+    setNotices(result.notices);
+    onDone?.(values);
+    refresh();
+  };
+  if (notices.length)
+    return (
+      <div class="stack">
+        {notices.map((n, i) => (
+          <Notice key={i} message={n} />
+        ))}
+        <DialogButtons />
+      </div>
+    );
+  return (
+    <form
+      class="stack"
+      onSubmit={(event) => {
+        event.preventDefault();
+        task.start(submit);
+      }}
+    >
+      {about && <p>{about}</p>}
+      {entries.map(([key, field]) => (
+        <div key={key} class="field">
+          {field.label}
+          <FieldInput field={field} value={values[key]} onChange={(value) => setValues({ ...values, [key]: value })} />
+        </div>
+      ))}
+      <pre>{sql(secret ? { ...values, [secret]: "••••••" } : values)}</pre>
+      <Problem error={task.error} />
+      <DialogButtons>
+        <button type="submit" class={kind ?? "primary"} disabled={task.busy}>
+          {task.busy ? "Running…" : label}
+        </button>
+      </DialogButtons>
+    </form>
+  );
+}
+
+/** A button that asks for values, shows the resulting SQL, and runs it when the user confirms. */
+export function Action<K extends string = never>(props: ActionProps<K>) {
+  return (
+    <button type="button" class={props.kind} onClick={() => openDialog(props.title ?? props.label, <ActionForm {...props} />)}>
+      {props.label}
+    </button>
+  );
+}

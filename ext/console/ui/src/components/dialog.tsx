@@ -1,0 +1,34 @@
+import type { ComponentChildren } from "preact";
+import { useEffect, useLayoutEffect, useRef } from "preact/hooks";
+import { Store, useStore } from "../store";
+
+/** The open dialog lives outside its page, so that it keeps its subject when the rows beneath it change. */
+const current = new Store<{ title: string; content: ComponentChildren } | undefined>(undefined);
+
+export const openDialog = (title: string, content: ComponentChildren) => current.set({ title, content });
+export const closeDialog = () => document.querySelector("dialog")?.close(); // returns the focus
+
+export function DialogHost() {
+  const shown = useStore(current);
+  const dialog = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => dialog.current?.showModal(), [shown]);
+  useEffect(() => () => current.set(undefined), []);
+  if (!shown) return null;
+  return (
+    <dialog ref={dialog} aria-label={shown.title} onClose={() => current.set(undefined)}>
+      <h2>{shown.title}</h2>
+      {shown.content}
+    </dialog>
+  );
+}
+
+export function DialogButtons({ children }: { children?: ComponentChildren }) {
+  return (
+    <div class="row end">
+      <button type="button" onClick={closeDialog}>
+        {children ? "Cancel" : "Close"}
+      </button>
+      {children}
+    </div>
+  );
+}

@@ -1,0 +1,140 @@
+// biome-ignore-all lint/a11y: a virtual ARIA grid is made of divs, keeps the focus itself and names the active cell
+import { useId, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { number } from "../format";
+import { isNumeric, type Result, type Value } from "../result";
+import { DialogButtons, openDialog } from "./dialog";
+
+const rowHeight = 28;
+/** Browsers limit the height of an element. Beyond this, a pixel of scrolling stands for more. */
+const maxHeight = 8_000_000;
+const maxCellText = 200;
+
+const clamp = (value: number, low: number, high: number) => Math.max(low, Math.min(value, high));
+
+/** Estimates the widths of the columns in characters, from rows throughout the result. */
+function measure({ columns, rows }: Result): number[] {
+  const sample = Array.from({ length: 101 }, (_, i) => rows[Math.round((i * (rows.length - 1)) / 100)]);
+  return columns.map((column, i) => clamp(Math.max(column.name.length, ...sample.map((row) => row?.[i]?.length ?? 4)), 6, 48));
+}
+
+function showRow({ columns }: Result, row: Value[]) {
+  const fields = columns.map(({ name }, i) => (
+    <div key={name} class="field">
+      {name}
+      <pre>{row[i] ?? <i>NULL</i>}</pre>
+    </div>
+  ));
+  openDialog(
+    "Row",
+    <div class="stack">
+      {fields}
+      <DialogButtons />
+    </div>,
+  );
+}
+
+interface GridProps {
+  result: Result /** The number of rows on earlier pages. */;
+  offset?: number;
+  onOpen?: (row: Value[]) => void;
+}
+
+/** Renders only the visible rows of a result. */
+export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row) }: GridProps) {
+  const { columns, rows } = result;
+  const id = useId();
+  const element = useRef<HTMLDivElement>(null);
+  const [view, setView] = useState({ top: 0, height: 0 });
+  const [active, setActive] = useState({ row: 0, column: 0 });
+  const track = () => element.current && setView({ top: element.current.scrollTop, height: element.current.clientHeight });
+  useLayoutEffect(() => {
+    const observer = new ResizeObserver(track);
+    if (element.current) observer.observe(element.current);
+    track();
+    return () => observer.disconnect();
+  }, []);
+
+  const visible = Math.max(1, Math.floor(view.height / rowHeight) - 1);
+  const hidden = Math.max(0, rows.length - visible);
+  const step = Math.min(rowHeight, maxHeight / hidden);
+  const first = clamp(Math.round(view.top / step), 0, hidden);
+  const widths = useMemo(() => [number(offset + rows.length).length, ...measure(result)], [result, rows.length, offset]);
+  const style = { gridTemplateColumns: widths.map((width) => `calc(${width}ch + 24px)`).join(" "), height: `${rowHeight}px` };
+
+  const move = ([down, right]: [number, number]) => {
+    const row = clamp(active.row + down, 0, rows.length - 1);
+    const column = clamp(active.column + right, 0, columns.length - 1);
+    element.current?.querySelectorAll("[role=columnheader]")[column && column + 1]?.scrollIntoView({ block: "nearest", inline: "nearest" });
+    element.current?.scrollTo({ top: clamp(first, row - visible + 1, row) * step });
+    setActive({ row, column });
+  };
+  const onKeyDown = (event: KeyboardEvent) => {
+    const moves: Record<string, [number, number]> = {
+      ArrowUp: [-1, 0],
+      ArrowDown: [1, 0],
+      ArrowLeft: [0, -1],
+      ArrowRight: [0, 1],
+      PageUp: [-visible, 0],
+      PageDown: [visible, 0],
+      Home: [-rows.length, 0],
+      End: [rows.length, 0],
+    };
+    const [by, row] = [moves[event.key], rows[active.row]];
+    if (by) move(by);
+    else if (event.key === "Enter" && row) onOpen(row);
+    else if (event.key === "c" && (event.ctrlKey || event.metaKey) && getSelection()?.isCollapsed)
+      navigator.clipboard.writeText(row?.[active.column] ?? "");
+    else return;
+    event.preventDefault();
+  };
+  const renderRow = (values: Value[], row: number) => (
+    <div key={row} role="row" aria-rowindex={row + 2} style={style} onDblClick={() => onOpen(values)}>
+      <div role="rowheader" class="number">
+        {number(offset + row + 1)}
+      </div>
+      {columns.map((c, column) => (
+        <div
+          key={c.name}
+          role="gridcell"
+          id={row === active.row && column === active.column ? id : undefined}
+          class={isNumeric(c) ? "number" : undefined}
+          onClick={() => setActive({ row, column })}
+        >
+          {values[column]?.slice(0, maxCellText).replaceAll("\n", "↵") ?? <i>NULL</i>}
+        </div>
+      ))}
+    </div>
+  );
+  const inView = active.row >= first && active.row < Math.min(first + visible, rows.length);
+  return (
+    <div class="fill">
+      <div
+        ref={element}
+        class="grid"
+        role="grid"
+        aria-label="Rows"
+        aria-rowcount={rows.length + 1}
+        aria-activedescendant={inView ? id : undefined}
+        tabIndex={0}
+        onScroll={track}
+        onKeyDown={onKeyDown}
+      >
+        <div style={{ height: `calc(100% + ${hidden * step}px)` }}>
+          <div role="rowgroup" style={{ maxHeight: `${view.height}px` }}>
+            <div role="row" aria-rowindex={1} style={style}>
+              <div role="columnheader" class="number">
+                #
+              </div>
+              {columns.map((c) => (
+                <div key={c.name} role="columnheader" class={isNumeric(c) ? "number" : undefined}>
+                  {c.name}
+                </div>
+              ))}
+            </div>
+            {rows.slice(first, first + visible + 1).map((values, i) => renderRow(values, first + i))}
+          </div>
+        </div>
+      </div>
+    </div>
+  );
+}

@@ -1,0 +1,39 @@
+const plain = new Intl.NumberFormat("en", { maximumFractionDigits: 2 });
+const short = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+
+export const number = (value: number) => (Math.abs(value) < 1 ? short : plain).format(value);
+export const compact = (value: number) => short.format(value);
+export const counted = (count: number, noun: string) => `${number(count)} ${noun}${count === 1 ? "" : "s"}`;
+
+function scaled(value: number, smallest: string, steps: [factor: number, unit: string][]): string {
+  let [amount, name] = [value, smallest];
+  for (const [factor, unit] of steps) {
+    if (amount < factor) break;
+    [amount, name] = [amount / factor, unit];
+  }
+  return `${amount < 100 ? compact(amount) : number(Math.round(amount))} ${name}`;
+}
+
+export const bytes = (value: number) =>
+  scaled(
+    value,
+    "B",
+    ["kB", "MB", "GB", "TB"].map((unit) => [1024, unit]),
+  );
+export const milliseconds = (value: number) =>
+  scaled(value, "ms", [
+    [1000, "s"],
+    [60, "min"],
+    [60, "h"],
+    [24, "d"],
+  ]);
+
+/** Converts a date or timestamp in ISO style to milliseconds since 1970, or NaN. Without an offset it is in the browser's time zone. */
+export function parseTime(text: string): number {
+  return Date.parse(text.length === 10 ? `${text}T00:00` : text.replace(" ", "T").replace(/[+-]\d\d$/, "$&:00"));
+}
+
+const isoStyle = new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "medium" });
+
+/** Shows a time in the browser's time zone. */
+export const time = (at: number) => (Number.isNaN(at) ? "" : isoStyle.format(at));

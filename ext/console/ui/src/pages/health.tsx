@@ -1,0 +1,82 @@
+import { useMemo, useState } from "preact/hooks";
+import type { Row } from "../api";
+import { badge } from "../components/cells";
+import { periods, Tabs } from "../components/input";
+import { Await, Card, Empty } from "../components/layout";
+import { Plot } from "../components/plot";
+import { Report } from "../components/report";
+import { bytes, milliseconds } from "../format";
+import { useRows } from "../hooks";
+
+export interface Metric {
+  title: string /** Labels by the names in metric_history. */;
+  series: Record<string, string>;
+  unit?: (value: number) => string;
+}
+
+const metrics: Metric[] = [
+  { title: "Transactions per second", series: { commits_per_second: "commits", rollbacks_per_second: "rollbacks" } },
+  { title: "Statement latency", series: { latency_p50_ms: "median", latency_p99_ms: "99th percentile" }, unit: milliseconds },
+  { title: "Sessions", series: { sessions: "all", active_sessions: "active", waiting_sessions: "waiting" } },
+  { title: "Rows per second", series: { rows_read_per_second: "read", rows_written_per_second: "written" } },
+  { title: "CPU", series: { cpu_cores: "cores" } },
+  { title: "Memory and disk", series: { memory_bytes: "memory", disk_used_bytes: "disk" }, unit: bytes },
+];
+
+type Sample = Row<"at" | "values">;
+
+const samples = `SELECT extract(epoch FROM at) * 1000 AS at, json_object_agg(name, value) AS "values"
+  FROM pg_datapunk.metric_history($1, 240) GROUP BY 1 ORDER BY 1`;
+
+function MetricChart({ metric: { title, series, unit }, rows }: { metric: Metric; rows: Sample[] }) {
+  const data = useMemo(() => {
+    const points: Record<string, number | null>[] = rows.map((row) => JSON.parse(row.values));
+    return {
+      temporal: true,
+      x: rows.map((row) => Number(row.at)),
+      series: Object.entries(series).map(([name, label]) => ({ label, values: points.map((p) => p[name] ?? null) })),
+    };
+  }, [rows, series]);
+  return (
+    <Card title={title}>
+      {rows.length ? <Plot data={data} label={title} xLabel="time" unit={unit} /> : <Empty>No sample has been taken yet.</Empty>}
+    </Card>
+  );
+}
+
+export function MetricCharts({ metrics }: { metrics: Metric[] }) {
+  const [period, setPeriod] = useState("1 hour");
+  return (
+    <>
+      <div class="row apart">
+        <h2>This node over time</h2>
+        <Tabs label="Period" value={period} options={periods} onChange={setPeriod} />
+      </div>
+      <Await value={useRows<keyof Sample>({ sql: samples, params: [period], mode: "node", every: 10 })}>
+        {(rows) => (
+          <div class="panels">
+            {metrics.map((metric) => (
+              <MetricChart key={metric.title} metric={metric} rows={rows} />
+            ))}
+          </div>
+        )}
+      </Await>
+    </>
+  );
+}
+
+export function HealthPage() {
+  return (
+    <>
+      <Report
+        title="Checks"
+        mode="node"
+        every={5}
+        empty="There are no checks."
+        sql="SELECT name, state, detail, CASE WHEN state <> 'ok' THEN remedy END AS remedy FROM pg_datapunk.health ORDER BY state = 'ok', state, name"
+        columns={{ state: ["State", badge], name: "Check", detail: "Finding", remedy: "What to do" }}
+      />
+      <MetricCharts metrics={metrics} />
+    </>
+  );
+}

@@ -1,0 +1,50 @@
+import type { ComponentType } from "preact";
+import { AlertsPage } from "./alerts";
+import { BackupsPage } from "./backups";
+import { DashboardsPage } from "./dashboards";
+import { DiagramPage } from "./diagram";
+import { HealthPage } from "./health";
+import { ImportPage } from "./import";
+import { IndexesPage } from "./indexes";
+import { JobsPage } from "./jobs";
+import { LogPage } from "./log";
+import { NodesPage } from "./nodes";
+import { QueryPage } from "./query";
+import { RolesPage } from "./roles";
+import { SessionsPage } from "./sessions";
+import { SettingsPage } from "./settings";
+import { StatementsPage } from "./statements";
+import { TablesPage } from "./tables";
+
+/** The page at #/title/argument. */
+interface Page {
+  title: string;
+  View: ComponentType<{ argument: string }>;
+}
+
+export const menu: Record<string, Page[]> = {
+  Explore: [
+    { title: "Query", View: QueryPage },
+    { title: "Dashboards", View: DashboardsPage },
+  ],
+  Data: [
+    { title: "Tables", View: TablesPage },
+    { title: "Diagram", View: DiagramPage },
+    { title: "Indexes", View: IndexesPage },
+    { title: "Import", View: ImportPage },
+  ],
+  Activity: [
+    { title: "Sessions", View: SessionsPage },
+    { title: "Statements", View: StatementsPage },
+    { title: "Jobs", View: JobsPage },
+    { title: "Log", View: LogPage },
+  ],
+  Operations: [
+    { title: "Health", View: HealthPage },
+    { title: "Alerts", View: AlertsPage },
+    { title: "Nodes", View: NodesPage },
+    { title: "Backups", View: BackupsPage },
+    { title: "Roles", View: RolesPage },
+    { title: "Settings", View: SettingsPage },
+  ],
+};

@@ -1,0 +1,99 @@
+import { openDialog } from "../components/dialog";
+import { Empty, Problem } from "../components/layout";
+import { useTask } from "../hooks";
+import { Editor, runEditor } from "../query/editor";
+import { Results } from "../query/results";
+import { History, SaveButton } from "../query/saved";
+import { cancel, draft, execute, execution, inTransaction, isRunning, runInEditor, status } from "../query/session";
+import { useStore } from "../store";
+
+const example = `SELECT current_date - n AS day, round(200 - n + 30 * sin(n / 3.0)) AS visitors
+FROM generate_series(0, 89) n`;
+
+function Transaction() {
+  const failed = useStore(status) === "E";
+  if (!inTransaction()) return null;
+  return (
+    <>
+      <span class={`badge ${failed ? "bad" : "warn"}`}>{failed ? "failed" : "open"} transaction</span>
+      {!failed && (
+        <button type="button" onClick={() => execute({ sql: "COMMIT" })}>
+          Commit
+        </button>
+      )}
+      <button type="button" onClick={() => execute({ sql: "ROLLBACK" })}>
+        Roll back
+      </button>
+    </>
+  );
+}
+
+function Toolbar({ running }: { running: boolean }) {
+  const text = useStore(draft);
+  const disabled = running || !text.trim();
+  const task = useTask();
+  return (
+    <div class="foot">
+      <div class="row">
+        <button type="button" class="primary" disabled={disabled} title="Ctrl+Enter" onClick={() => runEditor()}>
+          Run
+        </button>
+        <button type="button" disabled={disabled} onClick={() => runEditor("estimate")}>
+          Explain
+        </button>
+        <button type="button" disabled={disabled} title="Executes the statement and rolls it back" onClick={() => runEditor("analyze")}>
+          Explain analyze
+        </button>
+        {running ? (
+          <button type="button" class="danger" onClick={() => task.start(cancel)}>
+            Cancel
+          </button>
+        ) : (
+          <Transaction />
+        )}
+        {running && <Problem error={task.error} />}
+      </div>
+      <div class="row">
+        {text.trim() && <SaveButton query={text} />}
+        <button type="button" onClick={() => openDialog("History", <History />)}>
+          History
+        </button>
+      </div>
+    </div>
+  );
+}
+
+function Welcome() {
+  return (
+    <Empty>
+      <h2>Start with your data</h2>
+      <p>Drop a CSV, Excel, JSON or Parquet file anywhere on this page, or write a query above.</p>
+      <div class="row">
+        <a class="button primary" href="#/import">
+          Import a file
+        </a>
+        <a class="button" href="#/tables">
+          Browse tables
+        </a>
+        <button type="button" onClick={() => runInEditor({ sql: example, chart: "" })}>
+          Try an example
+        </button>
+      </div>
+    </Empty>
+  );
+}
+
+export function QueryPage() {
+  const current = useStore(execution);
+  return (
+    <>
+      <section class="card" aria-label="Editor">
+        <Editor />
+        <Toolbar running={isRunning()} />
+      </section>
+      <section class="card grow" aria-label="Result">
+        {current ? <Results key={current.started} execution={current} /> : <Welcome />}
+      </section>
+    </>
+  );
+}

@@ -1,0 +1,71 @@
+import { acceptCompletion, autocompletion, closeCompletion, ifNotIn } from "@codemirror/autocomplete";
+import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
+import { keywordCompletionSource, PostgreSQL } from "@codemirror/lang-sql";
+import { bracketMatching, syntaxHighlighting } from "@codemirror/language";
+import { EditorView, keymap, lineNumbers, placeholder } from "@codemirror/view";
+import { classHighlighter } from "@lezer/highlight";
+import { useLayoutEffect, useRef } from "preact/hooks";
+import { ServerError } from "../api";
+import { completeFromCatalog } from "./completion";
+import { type Command, draft, type Execution, execute, execution, origin } from "./session";
+
+let view: EditorView | undefined;
+
+/** Runs the selection, or else the whole text. */
+export function runEditor(explain?: Command["explain"]): boolean {
+  if (!view) return false;
+  const { from, to, empty } = view.state.selection.main;
+  closeCompletion(view);
+  execute({
+    ...(empty ? { sql: draft.value, from: 0 } : { sql: view.state.sliceDoc(from, to), from }),
+    explain,
+    chart: origin.value?.chart || undefined,
+  });
+  return true;
+}
+
+/** Returns where the error of a command is in the editor, unless the text has changed. */
+export function errorOffset({ command, error }: Execution): number | undefined {
+  const position = error instanceof ServerError && error.fields.position;
+  if (!position || command.explain || command.from === undefined || !draft.value.startsWith(command.sql, command.from)) return;
+  return command.from + [...command.sql].slice(0, position - 1).join("").length;
+}
+
+const extensions = [
+  keymap.of([{ key: "Mod-Enter", run: () => runEditor() }, { key: "Tab", run: acceptCompletion }, ...defaultKeymap, ...historyKeymap]),
+  PostgreSQL.language,
+  syntaxHighlighting(classHighlighter),
+  lineNumbers(),
+  history(),
+  bracketMatching(),
+  placeholder("Write SQL here. Ctrl+Enter runs it, or the selection."),
+  autocompletion({
+    icons: false,
+    override: [ifNotIn(["String", "LineComment", "BlockComment"], completeFromCatalog), keywordCompletionSource(PostgreSQL, true)],
+  }),
+  EditorView.contentAttributes.of({ "aria-label": "SQL", tabindex: "0" }),
+  EditorView.updateListener.of((update) => update.docChanged && draft.set(update.state.doc.toString())),
+];
+
+export function Editor() {
+  const parent = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => {
+    const editor = new EditorView({ parent: parent.current ?? undefined, doc: draft.value, extensions });
+    view = editor;
+    editor.focus();
+    const stopDraft = draft.subscribe((insert) => {
+      if (insert !== editor.state.doc.toString()) editor.dispatch({ changes: { from: 0, to: editor.state.doc.length, insert } });
+    });
+    const stopErrors = execution.subscribe((current) => {
+      const anchor = current && errorOffset(current);
+      // A selection stays, or the next run would take the whole text.
+      if (anchor !== undefined && editor.state.selection.main.empty) editor.dispatch({ selection: { anchor }, scrollIntoView: true });
+    });
+    return () => {
+      stopDraft();
+      stopErrors();
+      editor.destroy();
+    };
+  }, []);
+  return <div ref={parent} class="editor" />;
+}

@@ -1,0 +1,59 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { chartData, savedChart, suggestChart } from "./chart";
+import { toCSV, toJSON } from "./export";
+import { parseTime } from "./format";
+import { type Result, types, uniqueNames, type Value } from "./result";
+
+const result = (columns: Record<string, number>, ...rows: Value[][]): Result => ({
+  statement: "",
+  columns: Object.entries(columns).map(([name, type]) => ({ name, type })),
+  rows,
+});
+
+test("CSV has no formula, and tells null from the empty string", () => {
+  const rows = [
+    ["\t=A1", "-1.5e-07"],
+    ['+"x"', "-Infinity"],
+    ["", null],
+  ];
+  assert.deepEqual(toCSV(result({ a: types.text, n: types.float8 }, ...rows)).slice(1), [
+    `"'\t=A1",-1.5e-07\r\n`,
+    `"'+""x""","'-Infinity"\r\n`,
+    `"",\r\n`,
+  ]);
+});
+
+test("JSON keeps all digits", () => {
+  const text = toJSON(result({ n: types.numeric, b: types.bool }, ["9007199254740993", "f"], ["NaN", null])).join("");
+  assert.equal(text, '[\n{"n": 9007199254740993, "b": false},\n{"n": "NaN", "b": null}\n]\n');
+});
+
+test("a chart aggregates as SQL does", () => {
+  const sales = result(
+    { shop: types.text, total: types.int4, id: types.int4 },
+    ["a", "1", "1"],
+    ["a", null, "2"],
+    [null, null, "3"],
+    ["a", "5", "4"],
+  );
+  const spec = suggestChart(sales);
+  assert.deepEqual(spec, { kind: "bar", x: "shop", y: ["total"], aggregate: "sum" });
+  assert.deepEqual(chartData(sales, { ...spec, aggregate: "average" }).series[0]?.values, [3, null]);
+  assert.deepEqual(chartData(sales, { ...spec, aggregate: "count" }).series[0]?.values, [3, 1]);
+  assert.match(chartData(sales, { ...spec, x: "total" }).note ?? "", /not shown/);
+  assert.equal(savedChart(JSON.stringify({ ...spec, y: ["gone"] }), sales), undefined);
+});
+
+test("times keep their offset", () => {
+  for (const text of ["2026-01-31 13:00:00.25+01", "2026-01-31 17:30:00.25+05:30"])
+    assert.equal(parseTime(text), Date.UTC(2026, 0, 31, 12, 0, 0, 250));
+  assert.ok(Number.isNaN(parseTime("infinity")));
+});
+
+test("repeated column names become unique", () => {
+  assert.deepEqual(
+    uniqueNames(["a", "a_2", "a"].map((name) => ({ name, type: types.text }))).map((c) => c.name),
+    ["a", "a_2", "a_3"],
+  );
+});

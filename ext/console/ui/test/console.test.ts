@@ -1,0 +1,228 @@
+// The tests are one user's way through the console, and build on each other.
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { after, afterEach, test } from "node:test";
+import { identifier, literal } from "../src/sql";
+import { launch, Node, User } from "./harness";
+
+const browser = await launch();
+const node = await Node.start();
+const user = await User.open(browser, node.link);
+const { page } = user;
+after(() => Promise.all([browser.close(), node.stop()]));
+afterEach(async () => {
+  await page.keyboard.press("Escape");
+  assert.deepEqual(user.faults.splice(0), []);
+});
+
+const markup = `<img src=x onerror="f('\\')">`;
+
+async function openTable(name: string) {
+  await user.visit("Tables");
+  await page.getByRole("link", { name, exact: true }).click();
+}
+
+async function exported(format: string) {
+  const [download] = await Promise.all([page.waitForEvent("download"), user.click(format)]);
+  return download.path();
+}
+
+test("a dropped file becomes a table, a chart and a dashboard", async () => {
+  await user.inspect("welcome");
+  const lines = Array.from({ length: 270 }, (_, i) => {
+    const day = new Date(Date.UTC(2026, 0, 1 + Math.floor(i / 3))).toISOString().slice(0, 10);
+    return `${day};${["North", "South", "West"][i % 3]};${Math.round(300 + 90 * (i % 3) + i + 70 * Math.sin(i / 3.4) + ((i * i) % 61))},50`;
+  });
+  await user.drop("Sales.csv", ["\uFEFFday;region;revenue", ...lines, "<img src=x onerror=f()>;too;many;values"].join("\r\n"));
+  await page.getByRole("cell", { name: "300.50" }).waitFor();
+  assert.equal(node.sql("SELECT to_regclass('sales')"), "");
+  await user.inspect("import-preview");
+  await user.click("Import");
+  await user.see("Loaded 270 rows into sales");
+  await user.row(/^272.*too;many/s).waitFor();
+  await user.inspect("import-done");
+  await user.click("Chart");
+  await page.getByRole("img", { name: "Chart of revenue by day" }).hover();
+  await page.locator(".u-legend").getByText("2026-02-").waitFor();
+  await user.act("Pin to dashboard", { Name: "Revenue by day" });
+  await page.getByLabel("By", { exact: true }).selectOption("region");
+  await page.getByLabel("Type").selectOption("bar");
+  await user.act("Pin to dashboard", { Name: "Revenue by region" });
+  await user.visit("Dashboards");
+  await page.getByRole("img", { name: "Chart of revenue by region" }).waitFor();
+});
+
+test("rows are edited without overwriting another's change", async () => {
+  await openTable("sales");
+  await user.act("Add primary key");
+  await user.see("Double-click a row");
+  await user.inspect("rows");
+  await page.getByRole("grid").press("Enter");
+  await user.inspect("row-dialog");
+  node.sql("UPDATE sales SET region = 'East' WHERE id = 1");
+  await user.submit({ region: "lost" });
+  await user.see("No row was affected");
+  await user.click("Cancel");
+  await user.row("East").dblclick();
+  await user.submit({ region: markup });
+  await user.row(markup).dblclick();
+  assert.equal(node.sql("SELECT region FROM sales WHERE id = 1"), markup);
+  await user.click("Delete");
+  await user.act("Add row", { day: "2026-01-01", region: "North", revenue: "300" });
+  assert.equal(node.sql("SELECT count(*), min(id), max(id) FROM sales"), "270|2|271");
+  await user.click("Structure");
+  await user.see("USING btree (id)");
+  await user.inspect("structure");
+});
+
+test("a blocking session is found and ended", async () => {
+  const blocker = await node.session("BEGIN; UPDATE sales SET revenue = 0 WHERE id = 2 RETURNING pg_backend_pid()");
+  const waiter = node.session(`UPDATE sales SET revenue = revenue WHERE id = 2 RETURNING revenue > 0 /* ${markup} */`);
+  await user.visit("Sessions");
+  await user.row(`waiting for ${blocker}`).waitFor();
+  await user.inspect("blocking");
+  await user.act("End session", {}, `${blocker} blocking`);
+  assert.equal(await waiter, "t");
+});
+
+test("a dropped table is restored", async () => {
+  const before = node.sql("TABLE sales ORDER BY id");
+  await user.visit("Backups");
+  await user.act("Set history");
+  await openTable("sales");
+  await user.act("Drop");
+  await user.see("no tables yet");
+  await user.visit("Backups");
+  await user.act("Restore dropped table");
+  assert.equal(node.sql("TABLE sales ORDER BY id"), before);
+  await user.act("Set archive", { Target: `${node.directory}/archive` });
+  await user.see("Every commit is archived");
+  await user.act("Back up now");
+});
+
+test("the editor completes, explains, cancels and keeps a transaction", async () => {
+  await user.visit("Query");
+  const editor = page.getByRole("textbox", { name: "SQL" });
+  await editor.fill("SELECT * FROM sales AS s WHERE s");
+  await editor.pressSequentially(".rev");
+  await page.getByRole("listbox").getByRole("option", { name: "revenue" }).click();
+  await editor.pressSequentially(" > 0");
+  await editor.press("Control+Enter");
+  await user.see("270 rows in");
+  await user.run("SELECT '😀';\nSELECT nothing;\nDROP TABLE sales");
+  await user.see("Failed at line 2, after 1 successful statement");
+  await user.run("DELETE FROM sales WHERE day IN (SELECT day FROM sales GROUP BY 1 HAVING sum(revenue) > 900)", "Explain analyze");
+  await user.row(/Seq Scan on sales.*270/).waitFor();
+  await user.inspect("plan");
+  await user.run("SELECT 1; COMMIT; DELETE FROM sales", "Explain");
+  await user.see("only one statement");
+
+  await user.run("BEGIN; DELETE FROM sales");
+  await user.see("open transaction");
+  await editor.fill("DO $$ BEGIN RAISE NOTICE 'step %', 1; PERFORM pg_sleep(600); END $$");
+  await user.click("Run");
+  await user.see("step 1");
+  await user.click("Cancel");
+  await user.see("failed transaction");
+  await user.inspect("error");
+  await user.click("Roll back");
+  assert.equal(node.sql("SELECT count(*) FROM sales"), "270");
+  await user.click("History");
+  await user.row("s.revenue").getByRole("button", { name: "Open" }).click();
+  assert.match(await editor.innerText(), /s.revenue > 0/);
+
+  await user.run(
+    "SELECT day, sum(revenue) AS revenue,\n       avg(sum(revenue)) OVER (ORDER BY day ROWS 6 PRECEDING) AS weekly_average\nFROM sales\nGROUP BY day",
+  );
+  await user.click("Chart");
+  await page.getByRole("checkbox", { name: "revenue" }).check();
+  await user.inspect("chart");
+});
+
+test("the grid scrolls through a million rows", async () => {
+  await user.run("SELECT n, 'row ' || n AS text FROM generate_series(1, 1000000) n");
+  const grid = page.getByRole("grid");
+  await grid.evaluate((element) => element.scrollTo({ top: (element.scrollHeight - element.clientHeight) / 2 }));
+  await user.see("row 500000");
+  await grid.press("End");
+  await user.see("row 1000000");
+  assert.ok((await grid.getByRole("row").count()) < 50);
+  await user.inspect("grid");
+});
+
+test("exported formulas stay text", async () => {
+  await user.run(`SELECT '=1+1' AS "@name", -5 AS n`);
+  assert.equal(readFileSync(await exported("CSV"), "utf8"), `\uFEFF"'@name","n"\r\n"'=1+1",-5\r\n`);
+  const sheet = execFileSync("unzip", ["-p", await exported("XLSX"), "xl/*"], { encoding: "utf8" });
+  assert.match(sheet, /<t[^>]*>=1\+1<\/t>/);
+  assert.doesNotMatch(sheet, /<f[ >]/);
+});
+
+test("a used link is refused, and a role has only its privileges", async () => {
+  await user.visit("Roles");
+  await user.act("Create role", { Name: markup, Password: "it's secret" });
+  const guest = await User.open(browser, node.link);
+  await guest.see("this link has been used");
+  await guest.inspect("login");
+  await guest.submit({ Role: markup, Password: "it's secret" });
+  await guest.run("TABLE sales");
+  await guest.see("permission denied for table sales");
+  await user.act("Grant", { Table: "sales" }, markup);
+  await guest.run("TABLE sales");
+  await guest.see("270 rows in");
+  await user.act("Revoke", {}, "TABLE public.sales");
+  for (const name of await guest.pages()) {
+    await guest.visit(name);
+    for (const text of await guest.page.getByRole("alert").allTextContents()) assert.match(text, /42501/, name);
+  }
+  await guest.visit("Dashboards");
+  await guest.see("Nothing is saved yet");
+  await guest.page.getByRole("button", { name: "Log out" }).click();
+  await guest.see("No password?");
+  await guest.page.goto(node.command("console"));
+  await guest.page.getByRole("button", { name: "Log out postgres" }).waitFor();
+  assert.deepEqual(guest.faults, []);
+  await guest.page.close();
+});
+
+test("a setting is changed and reverted, and an alert fires", async () => {
+  await user.visit("Settings");
+  await page.getByRole("searchbox").fill("lock_timeout");
+  await user.act("Change", { Value: "7s" }, /^lock_timeout/);
+  await user.row("7s").waitFor();
+  await user.click("History");
+  await user.act("Revert", {}, "lock_timeout");
+  assert.equal(node.sql("SHOW lock_timeout"), "0");
+  await user.inspect("settings-history");
+  await user.visit("Alerts");
+  await user.act("Create alert", { Name: markup, Query: "SELECT day FROM sales WHERE revenue < 310" });
+  await user.row("firing").waitFor();
+});
+
+test("every page works in both themes and on a narrow screen, and shows markup as text", async () => {
+  const [name, text] = [identifier(markup), literal(markup)];
+  mkdirSync(`${node.directory}/in`);
+  writeFileSync(`${node.directory}/in/a.csv`, "id,name\n1,tea\n");
+  node.sql(`CREATE TABLE products (id int PRIMARY KEY, name text); CREATE TABLE ${name} (${name} text PRIMARY KEY);
+    CREATE TABLE items (sale bigint REFERENCES sales, product int REFERENCES products, label text REFERENCES ${name}); CREATE INDEX ON items (product);
+    INSERT INTO ${name} VALUES (${text}); COMMENT ON TABLE ${name} IS ${text}; DO $$ BEGIN RAISE LOG '%', ${text}; END $$;
+    CREATE EXTENSION pg_cron; SELECT cron.schedule(${text}, '0 3 * * *', 'ANALYZE');
+    SELECT datapunk.create_pipeline(${text}, '${node.directory}/in/*', 'products')`);
+  await openTable(markup);
+  await user.row(markup).waitFor();
+  await user.click("Chart");
+  await user.act("Pin to dashboard", { Name: markup });
+  for (const title of await user.pages()) {
+    await user.visit(title);
+    await user.inspect(`page-${title.toLowerCase()}`);
+    user.faults.push(...(await page.getByRole("alert").allTextContents()));
+  }
+  await page.setViewportSize({ width: 375, height: 700 });
+  for (const title of await user.pages()) {
+    await user.visit(title);
+    assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 375, title);
+  }
+  await user.visit("Query");
+  await user.inspect("narrow");
+});
