@@ -14,6 +14,7 @@ interface PlotProps {
 }
 
 const colors = 6;
+const legendHeight = 32;
 const color = (name: string) => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 const smallestGap = (x: number[]) =>
   x.length < 2 ? 1 : x.reduce((gap, value, i) => Math.min(gap, value - (x[i - 1] ?? -Infinity)), Infinity);
@@ -63,7 +64,7 @@ function options({ data, xLabel, kind = "line", unit }: PlotProps, width: number
     padding: [12, 24, 0, 0],
     cursor: { y: false },
     scales: {
-      x: { time: temporal, range: (_, min, max) => [min - margin, max + margin] },
+      x: { time: temporal, range: (_, min, max) => [Math.max(min, x[0] ?? 0) - margin, Math.min(max, x.at(-1) ?? 0) + margin] },
       y: { range: (_, min, max) => (min || max ? [Math.min(0, 1.1 * min), Math.max(0, 1.1 * max)] : [0, 1]) },
     },
     axes: [
@@ -83,9 +84,7 @@ export function Plot(props: PlotProps) {
     const box = element.current;
     if (!box) return;
     const plot = new uPlot(options(props, box.clientWidth), [data.x, ...data.series.map((s) => s.values)], box);
-    const observer = new ResizeObserver(() =>
-      plot.setSize({ width: box.clientWidth, height: box.clientHeight - (box.querySelector(".u-legend")?.clientHeight ?? 0) }),
-    );
+    const observer = new ResizeObserver(() => plot.setSize({ width: box.clientWidth, height: box.clientHeight - legendHeight }));
     observer.observe(box);
     return () => {
       observer.disconnect();

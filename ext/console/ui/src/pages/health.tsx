@@ -25,8 +25,9 @@ const metrics: Metric[] = [
 
 type Sample = Row<"at" | "values">;
 
-const samples = `SELECT extract(epoch FROM at) * 1000 AS at, json_object_agg(name, value) AS "values"
-  FROM pg_datapunk.metric_history($1, 240) GROUP BY 1 ORDER BY 1`;
+const samples = `WITH history AS (SELECT * FROM pg_datapunk.metric_history($1, 240))
+  SELECT extract(epoch FROM at) * 1000 AS at, json_object_agg(name, value) AS "values"
+  FROM history WHERE at >= (SELECT min(at) FROM history WHERE value IS NOT NULL) GROUP BY 1 ORDER BY 1`;
 
 function MetricChart({ metric: { title, series, unit }, rows }: { metric: Metric; rows: Sample[] }) {
   const data = useMemo(() => {

@@ -44,7 +44,15 @@ const extensions = [
     override: [ifNotIn(["String", "LineComment", "BlockComment"], completeFromCatalog), keywordCompletionSource(PostgreSQL, true)],
   }),
   EditorView.contentAttributes.of({ "aria-label": "SQL", tabindex: "0" }),
-  EditorView.updateListener.of((update) => update.docChanged && draft.set(update.state.doc.toString())),
+  EditorView.updateListener.of(({ docChanged, changes, startState, state }) => {
+    if (!docChanged) return;
+    let kept = 0;
+    changes.iterGaps((_from, _to, length) => {
+      kept += length;
+    });
+    if (!kept && startState.doc.length) origin.set(undefined); // it is another query now
+    draft.set(state.doc.toString());
+  }),
 ];
 
 export function Editor() {

@@ -22,7 +22,7 @@ function exporters(result: Result): Record<string, () => Blob | Promise<Blob>> {
 }
 
 function Rows({ result, chart }: { result: Result; chart?: string }) {
-  const [tab, setTab] = useState(chart === undefined ? "Table" : "Chart");
+  const [tab, setTab] = useState(chart === "" || savedChart(chart ?? "", result) ? "Chart" : "Table");
   const [chosen, setSpec] = useState<ChartSpec>();
   const drawn = tab === "Chart" && !!result.tag;
   const spec = useMemo(
