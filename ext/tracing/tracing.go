@@ -47,7 +47,7 @@ func init() {
 				About: "Includes the literals, comments and error messages of queries in spans."},
 			{Name: parentSetting, Kind: "string", Check: checkParent, About: "The W3C traceparent of the following statements."},
 		},
-		Metrics: []ext.MetricSet{{Name: "datapunk_trace_spans", Query: "SELECT queued, exported, dropped FROM datapunk.trace_status",
+		Metrics: []ext.MetricSet{{Name: "datapunk_trace_spans", Rows: metricRows,
 			Metrics: []ext.Metric{
 				ext.Gauge.Named("queued", "Spans that are waiting or being sent."),
 				ext.Counter.Named("exported_total", "Spans that the collector has accepted."),
@@ -89,6 +89,11 @@ func statusRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 	}
 	c := exporterOf(s.Host()).status()
 	return []ext.Row{{s.Host().Setting(endpointSetting) != "", c.queued, c.exported, c.dropped, ext.NullIf(c.lastError, "")}}, nil
+}
+
+func metricRows(s ext.Session) ([]ext.Row, error) {
+	c := exporterOf(s.Host()).status()
+	return []ext.Row{{int64(c.queued), int64(c.exported), int64(c.dropped)}}, nil
 }
 
 // invalid does not quote the value, which may be a secret.
