@@ -22,7 +22,7 @@ func init() {
 		Start: func(ext.Host) (any, error) { return new(sync.Map), nil }})
 }
 
-// running returns the statuses of the alerts that run on a node, by alertKey.
+// running returns the statuses of the alerts that run on a node, by alertKey, and the functions that wake them, by wakeKey.
 func running(h ext.Host) *sync.Map {
 	statuses, _ := h.State(extension) // Start cannot fail
 	return statuses.(*sync.Map)
@@ -42,7 +42,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "summary", Type: types.Text, Comment: "A text for the recipient."}}},
 	{OID: 15632, Name: "drop_alert", Grantee: ext.Public, Impl: ext.Function(drop), Comment: "Removes an alert and its history.",
 		Parameters: []ext.Parameter{nameParameter}},
-	{OID: 15633, Name: "pause_alert", Grantee: ext.Public, Impl: ext.Function(pause), Comment: "Stops an alert's evaluations and notifications.",
+	{OID: 15633, Name: "pause_alert", Grantee: ext.Public, Impl: ext.Function(pause), Comment: "Stops an alert's evaluations, and resolves it.",
 		Parameters: []ext.Parameter{nameParameter}},
 	{OID: 15634, Name: "resume_alert", Grantee: ext.Public, Impl: ext.Function(resume), Comment: "Starts a paused or restored alert.",
 		Parameters: []ext.Parameter{nameParameter}},

@@ -179,3 +179,28 @@ func TestDefinitions(t *testing.T) {
 	copied.Run("SELECT datapunk.resume_alert('a')")
 	copied.Await(states, "firing|0")
 }
+
+func TestStoppingResolves(t *testing.T) {
+	t.Parallel()
+	h, n := startWebhook(t), nodetest.Start(t, allowLoopback)
+	define := "SELECT datapunk.create_alert('a', 'SELECT', schedule => '1h', notify => '" + h.URL + "');"
+	n.Run(define)
+	h.next(`"event":1,"state":"firing"`)
+	n.Run("BEGIN; SELECT datapunk.drop_alert('a'); ROLLBACK; SELECT datapunk.pause_alert('a')")
+	h.next(`"event":2,"state":"resolved"`)
+	n.Run("SELECT datapunk.resume_alert('a')")
+	h.next(`"event":3,"state":"firing"`)
+	n.Await(states, "firing|0")
+
+	// The end of a replaced alert survives a restart, and precedes the events of its successor.
+	h.refusal.Store(http.StatusServiceUnavailable)
+	n.Run("SELECT datapunk.drop_alert('a');" + define)
+	n.Await(states, "firing|1")
+	n.Restart()
+	h.refusal.Store(0)
+	h.next(`"event":4,"state":"resolved"`)
+	h.next(`"event":1,"state":"firing"`)
+	n.Run("SELECT datapunk.drop_alert('a')")
+	h.next(`"event":2,"state":"resolved"`)
+	n.Await("SELECT count(*) FROM datapunk_alert.alerts", "0")
+}

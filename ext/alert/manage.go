@@ -26,7 +26,7 @@ type alert struct {
 	owner                                    ext.Name // without a name if the role was dropped
 	forTime, schedule, timeout               time.Duration
 	labels                                   map[string]string
-	paused, restored                         bool
+	paused, dropped, restored                bool
 	status                                   status // set by loadStatus
 }
 
@@ -37,11 +37,14 @@ func (a *alert) stopped() string {
 		return "its owner was dropped"
 	case a.restored:
 		return "it is part of a copy of its database; datapunk.resume_alert starts it"
-	case a.paused:
+	case a.paused || a.dropped:
 		return "the alert is paused"
 	}
 	return ""
 }
+
+// mayNotify reports whether the alert may send anything, even if it is paused or dropped.
+func (a *alert) mayNotify() bool { return a.owner.Name != "" && !a.restored }
 
 // list returns the alerts that meet a constant condition.
 func list(s ext.Session, condition string, args ...any) (found []*alert, err error) {
@@ -53,11 +56,11 @@ func list(s ext.Session, condition string, args ...any) (found []*alert, err err
 		return nil, err
 	}
 	rows, err := s.System(`SELECT installation, id, name, query, search_path, notify, summary, owner::oid, for_time, schedule, timeout,
-		paused, labels FROM datapunk_alert.alerts WHERE `+condition, args...)
+		paused, labels, dropped FROM datapunk_alert.alerts WHERE `+condition, args...)
 	for _, r := range rows {
 		a := &alert{alertKey: alertKey{r.Text(0), r.Int(1)}, name: r.Text(2), query: r.Text(3), searchPath: r.Text(4), notify: r.Text(5),
 			summary: r.Text(6), owner: ext.Name{OID: types.OID(r.Int(7))}, forTime: r[8].(time.Duration), schedule: r[9].(time.Duration),
-			timeout: r[10].(time.Duration), paused: r.Bool(11), restored: r.Text(0) != here}
+			timeout: r[10].(time.Duration), paused: r.Bool(11), dropped: r.Bool(13), restored: r.Text(0) != here}
 		if name, exists := s.Env().Names.RoleName(a.owner.OID); exists {
 			a.owner.Name = name
 		}
@@ -105,7 +108,7 @@ func create(s ext.Session, args ext.Row) (any, error) {
 	s.OnCommit(s.Host().Jobs().Reload)
 	inserted, err := s.System(`INSERT INTO datapunk_alert.alerts
 			(name, owner, query, search_path, for_time, schedule, timeout, notify, labels, summary, installation)
-		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9::jsonb, $10, $11) ON CONFLICT (name) DO NOTHING RETURNING id`,
+		VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9::jsonb, $10, $11) ON CONFLICT (name) WHERE NOT dropped DO NOTHING RETURNING id`,
 		a.name, s.User().OID, a.query, s.Setting("search_path"), a.forTime, a.schedule, a.timeout, a.notify, labels, a.summary, here)
 	if inserted == nil && err == nil {
 		err = pgerr.Newf(pgerr.DuplicateObject, "alert \"%s\" already exists", a.name)
@@ -161,19 +164,23 @@ func (a *alert) check(s ext.Session) error {
 
 // modify runs a statement on the alert of a name, whose ID is $1, if the current role has the privileges of its owner.
 func modify(s ext.Session, name, sql string, args ...any) (any, error) {
-	found, err := list(s, "name = $1", name)
+	found, err := list(s, "name = $1 AND NOT dropped", name)
 	if found == nil {
 		return nil, cmp.Or[error](err, pgerr.Newf(pgerr.UndefinedObject, "alert \"%s\" does not exist", name))
 	}
 	if snapshot, err := s.Catalog(); err != nil || !privilege.Inherits(snapshot, s.User().OID, found[0].owner.OID) {
 		return nil, cmp.Or[error](err, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of alert %s", name))
 	}
-	s.OnCommit(s.Host().Jobs().Reload)
+	host := s.Host()
+	s.OnCommit(func() {
+		host.Jobs().Reload()
+		wake(host, found[0].alertKey)
+	})
 	return s.System(sql, append([]any{found[0].id}, args...)...)
 }
 
 func drop(s ext.Session, args ext.Row) (any, error) {
-	return modify(s, args.Text(0), "DELETE FROM datapunk_alert.alerts WHERE id = $1")
+	return modify(s, args.Text(0), "UPDATE datapunk_alert.alerts SET dropped = true WHERE id = $1")
 }
 
 func pause(s ext.Session, args ext.Row) (any, error) {

@@ -107,3 +107,8 @@ func (s *status) active() (events []event) {
 	}
 	return events
 }
+
+// settled reports whether the alert is inactive and its recipient knows that.
+func (s *status) settled() bool {
+	return s.State != pending && s.active() == nil && s.undelivered() == nil
+}

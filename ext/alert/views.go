@@ -48,7 +48,7 @@ func visibleRows(rowsOf func(a *alert, own bool) []ext.Row) func(ext.Session, fu
 		if err != nil || s.Host() == nil {
 			return nil, err
 		}
-		all, err := list(s, "true ORDER BY name")
+		all, err := list(s, "NOT dropped ORDER BY name")
 		for _, a := range all {
 			own := privilege.Inherits(snapshot, s.User().OID, a.owner.OID)
 			if !own && !privilege.Inherits(snapshot, s.User().OID, system.ReadAllStats) {

@@ -20,6 +20,10 @@ const (
 	maxRows, maxRowBytes = 20, 4000
 	// systemTimeout keeps a locked row or a stalled disk from holding up notifications.
 	systemTimeout = 2 * time.Second
+	// maxFinalAttempts limits the failed deliveries of a dropped alert.
+	maxFinalAttempts = 10
+	// predecessorPoll is how often an alert checks whether the one that it replaces has sent its last notification.
+	predecessorPoll = 250 * time.Millisecond
 )
 
 var errStopped = pgerr.New(pgerr.ObjectNotInPrerequisiteState, "the alert was paused or dropped")
@@ -32,7 +36,12 @@ func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job,
 	err = ext.WithSession(ctx, h, launcher(database), func(s ext.Session) error {
 		all, err := list(s, "true")
 		for _, a := range all {
-			jobs = append(jobs, ext.Job{ID: a.id, Name: a.name, Owner: a.owner.Name, Paused: a.stopped(), Schedule: ext.Continuous,
+			paused := a.stopped()
+			if a.dropped || a.paused && a.mayNotify() && (a.loadStatus(s) != nil || !a.status.settled()) {
+				paused = "" // until worker.finish is done
+			}
+			a.status = status{} // each run loads its own
+			jobs = append(jobs, ext.Job{ID: a.id, Name: a.name, Owner: a.owner.Name, Paused: paused, Schedule: ext.Continuous,
 				Overlap: ext.OverlapSkip, MaxRunning: math.MaxInt32, RunsOnFullDisk: true,
 				Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
 					return "", (&worker{alert: *a, host: h, database: database}).run(ctx)
@@ -50,6 +59,17 @@ type worker struct {
 	database                     string
 	nextEvaluation, nextDelivery time.Time
 	failedDeliveries             int
+	hasPredecessor               bool // a dropped alert of the same name has yet to notify the same recipient
+}
+
+// wakeKey identifies the function that interrupts a worker's evaluation or sleep.
+type wakeKey alertKey
+
+// wake has an alert's worker, if any, read its definition again.
+func wake(h ext.Host, key alertKey) {
+	if cancel, found := running(h).Load(wakeKey(key)); found {
+		cancel.(context.CancelFunc)()
+	}
 }
 
 // run returns when the alert is stopped or its database is renamed.
@@ -59,6 +79,7 @@ func (w *worker) run(ctx context.Context) error {
 		err = w.step(ctx)
 	}
 	running(w.host).Delete(w.alertKey)
+	running(w.host).Delete(wakeKey(w.alertKey))
 	if w.host.Sleep(ctx, time.Second); errors.Is(err, errStopped) { // the runner would restart the job at once
 		return nil
 	}
@@ -67,20 +88,54 @@ func (w *worker) run(ctx context.Context) error {
 
 // step does what is due, and waits until more is.
 func (w *worker) step(ctx context.Context) error {
+	untilWoken, cancel := context.WithCancel(ctx)
+	defer cancel()
+	running(w.host).Store(wakeKey(w.alertKey), cancel)
 	if err := w.system(ctx, w.refresh); errors.Is(err, errStopped) || pgerr.Is(err, pgerr.InvalidCatalogName) {
 		return errStopped
 	} // after any other error the known definition is used
+	if w.stopped() != "" {
+		return w.finish(ctx, untilWoken)
+	}
 	if !w.host.Now().Before(w.nextEvaluation) {
-		w.evaluate(ctx)
+		w.evaluate(untilWoken)
 		w.save(ctx)
 	}
-	if !w.host.Now().Before(w.nextDelivery) || w.failedDeliveries == 0 && w.status.undelivered() != nil {
+	w.deliverIfDue(ctx)
+	now := w.host.Now()
+	w.host.Sleep(untilWoken, min(w.nextEvaluation.Sub(now), w.nextDelivery.Sub(now)))
+	return ctx.Err()
+}
+
+func (w *worker) deliverIfDue(ctx context.Context) {
+	if now := w.host.Now(); w.hasPredecessor {
+		w.nextDelivery = now.Add(predecessorPoll)
+	} else if !now.Before(w.nextDelivery) || w.failedDeliveries == 0 && w.status.undelivered() != nil {
 		w.deliver(ctx)
 		w.save(ctx)
 	}
-	now := w.host.Now()
-	w.host.Sleep(ctx, min(w.nextEvaluation.Sub(now), w.nextDelivery.Sub(now)))
-	return ctx.Err()
+}
+
+// finish is the step of a stopped alert. It resolves the alert, and returns errStopped once the recipient has been told.
+func (w *worker) finish(ctx, untilWoken context.Context) error {
+	if w.mayNotify() {
+		w.status.observe(nil, w.host.Now(), 0)
+		w.status.evaluated, w.nextEvaluation = time.Time{}, time.Time{}
+		w.save(ctx)
+		w.deliverIfDue(ctx)
+		if givenUp := w.dropped && w.failedDeliveries >= maxFinalAttempts; !givenUp && (w.status.unsaved || !w.status.settled()) {
+			w.host.Sleep(untilWoken, w.nextDelivery.Sub(w.host.Now()))
+			return ctx.Err()
+		}
+	}
+	defer w.host.Jobs().Reload()
+	if !w.dropped {
+		return errStopped
+	}
+	return cmp.Or[error](w.system(ctx, func(s ext.Session) error {
+		_, err := s.System("DELETE FROM datapunk_alert.alerts WHERE id = $1 AND dropped", w.id)
+		return err
+	}), errStopped)
 }
 
 func (w *worker) system(ctx context.Context, fn func(ext.Session) error) error {
@@ -106,13 +161,18 @@ func (w *worker) transaction(ctx context.Context, login ext.Login, mode string, 
 	return err
 }
 
-// refresh checks that the alert is still wanted, and follows a renaming of its owner.
+// refresh reads whether the alert is still wanted, and follows a renaming of its owner.
 func (w *worker) refresh(s ext.Session) error {
-	found, err := list(s, "id = $1 AND installation = $2", w.id, w.installation)
-	if found == nil || found[0].stopped() != "" {
+	found, err := list(s, "id <= $1 AND installation = $2 AND name = $3 AND notify = $4 ORDER BY id DESC LIMIT 2",
+		w.id, w.installation, w.name, w.notify)
+	if found == nil || found[0].id != w.id {
 		return cmp.Or[error](err, errStopped)
 	}
-	w.owner = found[0].owner
+	a := found[0]
+	if a.dropped && !w.dropped {
+		w.failedDeliveries = 0
+	}
+	w.owner, w.paused, w.dropped, w.restored, w.hasPredecessor = a.owner, a.paused, a.dropped, a.restored, len(found) > 1
 	return nil
 }
 
@@ -146,6 +206,7 @@ func (w *worker) evaluate(ctx context.Context) {
 	now := w.host.Now()
 	switch {
 	case ctx.Err() != nil:
+		return
 	case err == nil:
 		w.status.observe(rows, now, w.forTime)
 	case limited.Err() != nil:
