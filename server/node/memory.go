@@ -142,23 +142,44 @@ const (
 	giveBackEvery = 15 * time.Second
 )
 
+// heapState is a reading of Go's heap, in bytes.
+type heapState struct {
+	reclaimable int64 // free, or allocated since the last collection
+	scannable   int64 // what a collection has to read
+	allocated   int64 // since the start
+}
+
+func readHeap() heapState {
+	samples := []metrics.Sample{{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/gc/heap/allocs:bytes"}}
+	metrics.Read(samples)
+	value := func(i int) int64 { return int64(samples[i].Value.Uint64()) }
+	return heapState{reclaimable: value(0) + max(value(1)-value(2), 0), scannable: value(3), allocated: value(4)}
+}
+
+// idleGarbage reports whether a nearly idle node has enough garbage for the cost of a collection. Scrapes, probes and alerts
+// would otherwise fill all the headroom that the heap has for the sake of a busy node.
+func (h heapState) idleGarbage(previous heapState) bool {
+	const maxAllocated, minReclaimable = 64 << 20, 4 << 20
+	return h.allocated-previous.allocated < maxAllocated && h.reclaimable > max(minReclaimable, h.scannable/4)
+}
+
 // giveBack returns memory that nobody uses to the system.
 func (s *service) giveBack(ctx context.Context, m memory) {
 	tick := time.NewTicker(giveBackEvery)
 	defer tick.Stop()
-	free := []metrics.Sample{{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/unused:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/objects:bytes"}}
-	for {
+	for previous := readHeap(); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
-		metrics.Read(free)
-		dead := int64(free[3].Value.Uint64()) - int64(free[2].Value.Uint64()) // collected with the next cycle, at the least
-		if int64(free[0].Value.Uint64())+max(dead, 0) > m.all/giveBackShare && s.engine.Memory.Used() < m.all/giveBackShare {
+		heap, share := readHeap(), m.all/giveBackShare
+		if (heap.reclaimable > share || heap.idleGarbage(previous)) && s.engine.Memory.Used() < share {
 			debug.FreeOSMemory()
 			trimC()
 		}
+		previous = heap
 	}
 }
 
