@@ -3,8 +3,10 @@ package tracer
 import (
 	"cmp"
 	"net/netip"
+	"regexp"
 	"strconv"
 	"strings"
+	"sync"
 
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -79,10 +81,15 @@ func (s *Span) describe(st *Statement) {
 	}
 }
 
+// settingValue matches a statement that changes a setting, and captures what precedes the value, which may be written as a name.
+var settingValue = sync.OnceValue(func() *regexp.Regexp {
+	return regexp.MustCompile(`(?is)^((?:ALTER\s+(?:SYSTEM|ROLE|USER|DATABASE)\b.*?)?\bSET\b.*?(?:=|\bTO\b)).*`)
+})
+
 // SetQuery adds the text of a query without its literals and comments.
 func (s *Span) SetQuery(sql string, backslashes bool) {
 	if s != nil {
-		s.Set("db.query.text", parser.Redact(sql, backslashes, maxText))
+		s.Set("db.query.text", settingValue().ReplaceAllString(parser.Redact(sql, backslashes, maxText), "$1 ?"))
 	}
 }
 
