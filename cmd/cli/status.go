@@ -28,7 +28,7 @@ func status(args []string) error {
 		return err
 	}
 	for name, value := range map[string]string{"default_transaction_read_only": "on", "default_transaction_isolation": "read committed",
-		"datapunk.max_staleness": "-1", "application_name": node.AdminApplication} {
+		"datapunk.max_staleness": "-1", "search_path": "pg_catalog", "application_name": node.AdminApplication} {
 		config.RuntimeParams[name] = value
 	}
 	ctx, stop := interruptible()
@@ -65,7 +65,7 @@ func printStatus(ctx context.Context, s *shell) error {
 			failures = append(failures, fmt.Errorf("%s: %s", row[0], row[2]))
 		}
 	}
-	health := s.conn.ExecParams(ctx, "SELECT * FROM datapunk.health WHERE name <> 'quorum'", nil, nil, nil, nil).Read()
+	health := s.conn.ExecParams(ctx, "SELECT * FROM pg_datapunk.health WHERE name <> 'quorum'", nil, nil, nil, nil).Read()
 	if e := (*pgconn.PgError)(nil); !errors.As(health.Err, &e) || pgerr.Code(e.Code) != pgerr.UndefinedTable { // older nodes lack the view
 		failures = append(failures, health.Err)
 	}
