@@ -53,8 +53,8 @@ type Login struct {
 	Role string
 	// Application is shown in pg_stat_activity.
 	Application string
-	// Settings are applied as start-up parameters.
-	Settings map[string]string
+	// Local makes the session read-only, and lets it read this node's data of any age, so that it needs no leader.
+	Local bool
 }
 
 // Conn is a session that an extension has opened. It is used by one goroutine at a time.

@@ -21,7 +21,7 @@ type MetricSet struct {
 	// PerDatabase sets are read in every database but templates, and get the label datname before their own.
 	PerDatabase bool
 	// Ranked sets have a further number at the end of each row. The datapunk.metrics_top rows where it is highest are exported, and
-	// the rest as one. It is for objects that users can create in any number.
+	// the rest as one. It is for objects that users can create in any number. Other sets with the label datname are limited by database.
 	Ranked bool
 }
 

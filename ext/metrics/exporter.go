@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,13 +26,15 @@ type exporter struct {
 	turn    chan struct{} // admits one scrape at a time, and guards the rest
 	sets    []*collector
 	scrapes int
+	merged  map[string]bool // the databases without series of their own
 }
 
 // collector is a MetricSet and its state.
 type collector struct {
 	ext.MetricSet
 	rest   remainder
-	logged string // the last error
+	groups map[string]*remainder // of mergeDatabases
+	logged string                // the last error
 
 	// Of the current scrape:
 	rows []row
@@ -53,33 +56,35 @@ func newExporter(h ext.Host) *exporter {
 }
 
 // scrape returns the current samples. A set that fails is reported by pg_scrape_collector_success, and does not affect the others.
-func (x *exporter) scrape(ctx context.Context, server string) (*samples, error) {
+// After the deadline it starts on no further database.
+func (x *exporter) scrape(ctx context.Context, server string, deadline time.Time) (*samples, error) {
 	select {
 	case x.turn <- struct{}{}:
 		defer func() { <-x.turn }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	began, out, up, failed := x.host.Now(), &samples{server: server}, false, false
+	began, out, up, failed := x.host.Now(), newSamples(server), false, false
 	for _, c := range x.sets {
 		c.rows, c.took, c.err = nil, 0, nil
 	}
-	for _, database := range x.host.Monitor().Databases() {
+	databases := x.host.Monitor().Databases()
+	slices.SortStableFunc(databases, func(a, b string) int { return cmp.Compare(number(x.merged[a]), number(x.merged[b])) }) // the top first
+	for _, database := range databases {
+		if up && x.host.Now().After(deadline) {
+			x.failSets(errors.New("the scrape timeout is too short for all databases"), false)
+			break
+		}
 		err := x.readDatabase(ctx, database, !up, out)
 		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		if up = up || err == nil; err != nil && slices.Contains(x.host.Monitor().Databases(), database) {
-			for _, c := range x.sets {
-				if c.PerDatabase || !up {
-					c.err = err
-				}
-			}
+			x.failSets(err, !up)
 		}
 	}
-	top, _ := strconv.Atoi(x.host.Setting(topSetting))
 	for _, c := range x.sets {
-		x.export(c, top, out)
+		x.export(c, out)
 		failed = failed || c.err != nil
 	}
 	x.scrapes++
@@ -90,14 +95,29 @@ func (x *exporter) scrape(ctx context.Context, server string) (*samples, error) 
 	return out, nil
 }
 
+// failSets gives an error to the sets that are read in each database, and with nodeWide to all.
+func (x *exporter) failSets(err error, nodeWide bool) {
+	for _, c := range x.sets {
+		if c.PerDatabase || nodeWide {
+			c.err = err
+		}
+	}
+}
+
 // readDatabase reads the sets of one database, and with nodeWide also all other metrics.
 func (x *exporter) readDatabase(ctx context.Context, database string, nodeWide bool, out *samples) error {
-	conn, err := x.host.Connect(ext.Login{Database: database, Application: "metrics", Settings: localSettings})
+	conn, err := x.host.Connect(ext.Login{Database: database, Application: "metrics", Local: true})
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
+	if _, err := conn.Exec(ctx, "SET lock_timeout = "+localSettings["lock_timeout"]); err != nil {
+		return err
+	}
 	if nodeWide {
+		if err := x.rankDatabases(ctx, conn); err != nil {
+			return err
+		}
 		if err := x.readSettings(ctx, conn, out); err != nil {
 			return err
 		}
@@ -140,10 +160,17 @@ func (c *collector) read(ctx context.Context, conn ext.Conn, database string) er
 	})
 }
 
+func (x *exporter) top() int {
+	top, _ := strconv.Atoi(x.host.Setting(topSetting))
+	return top
+}
+
 // export turns a collector's rows into samples.
-func (x *exporter) export(c *collector, top int, out *samples) {
+func (x *exporter) export(c *collector, out *samples) {
 	if c.Ranked {
-		c.rows = c.rest.limit(c.Metrics, c.rows, top, c.err == nil)
+		c.rows = c.rest.limit(c.Metrics, c.rows, x.top(), c.err == nil)
+	} else {
+		c.mergeDatabases(x.merged)
 	}
 	out.addSet(&c.MetricSet, c.rows)
 	c.rows = nil

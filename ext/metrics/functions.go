@@ -38,7 +38,7 @@ func window(arg any) (time.Duration, error) {
 // metricHistory implements datapunk.metric_history(since, points).
 func metricHistory(s ext.Session, args ext.Row) ([]ext.Row, error) {
 	since, err := window(args[0])
-	if err != nil {
+	if err != nil || s.Host() == nil {
 		return nil, err
 	}
 	if args[1] != nil && args.Int(1) <= 0 {
@@ -116,7 +116,7 @@ func (s *sampler) statements(since time.Duration) (list []*statementTotal) {
 // topStatements implements datapunk.top_statements(since).
 func topStatements(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	since, err := window(args[0])
-	if err != nil {
+	if err != nil || s.Host() == nil {
 		return nil, err
 	}
 	snapshot, err := s.Catalog()

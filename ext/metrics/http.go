@@ -3,6 +3,7 @@ package metrics
 import (
 	"embed"
 	"net/http"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/prometheus/client_golang/prometheus"
@@ -31,7 +32,7 @@ func serveMetrics(w http.ResponseWriter, r *http.Request, gate ext.Gate) error {
 			return err
 		}
 	}
-	samples, err := stateOf(h).exporter.scrape(r.Context(), r.Host)
+	samples, err := stateOf(h).exporter.scrape(r.Context(), r.Host, h.Now().Add(scrapeTimeout(r)/4*3))
 	if err != nil {
 		return err
 	}
@@ -39,6 +40,14 @@ func serveMetrics(w http.ResponseWriter, r *http.Request, gate ext.Gate) error {
 	registry.MustRegister(samples, collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	promhttp.HandlerFor(registry, promhttp.HandlerOpts{ErrorHandling: promhttp.ContinueOnError, ErrorLog: errorLog{h}}).ServeHTTP(w, r)
 	return nil
+}
+
+// scrapeTimeout returns how long the client waits.
+func scrapeTimeout(r *http.Request) time.Duration {
+	if timeout, err := time.ParseDuration(r.Header.Get("X-Prometheus-Scrape-Timeout-Seconds") + "s"); err == nil && timeout > 0 {
+		return timeout
+	}
+	return 10 * time.Second
 }
 
 // authorize checks that the request has the password of a role with pg_monitor. It needs no leader.

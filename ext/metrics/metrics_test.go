@@ -1,6 +1,7 @@
 package metrics_test
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -14,6 +15,7 @@ import (
 	_ "datapunk/ext/pg_stat_statements"
 	_ "datapunk/ext/pipeline"
 	_ "datapunk/ext/sink"
+	_ "datapunk/ext/tracing"
 	"datapunk/server/nodetest"
 )
 
@@ -26,7 +28,15 @@ func init() {
 // get checks the status of a request and that the body has the parts, apart from the label server.
 func get(t *testing.T, n *nodetest.Node, login, path string, status int, parts ...string) string {
 	t.Helper()
-	response, err := http.Get("http://" + login + n.Address + path)
+	return getWithin(t, n, "600", login, path, status, parts...)
+}
+
+func getWithin(t *testing.T, n *nodetest.Node, seconds, login, path string, status int, parts ...string) string {
+	t.Helper()
+	request, err := http.NewRequest(http.MethodGet, "http://"+login+n.Address+path, nil)
+	nodetest.Must(t, err)
+	request.Header.Set("X-Prometheus-Scrape-Timeout-Seconds", seconds)
+	response, err := http.DefaultClient.Do(request)
 	nodetest.Must(t, err)
 	defer response.Body.Close()
 	data, err := io.ReadAll(response.Body)
@@ -49,7 +59,8 @@ func TestAccess(t *testing.T) {
 	n := nodetest.Start(t, "datapunk.compatibility=17")
 	n.Run(`CREATE ROLE watcher LOGIN PASSWORD 'w' IN ROLE pg_monitor; CREATE ROLE app LOGIN PASSWORD 'a'`)
 	n.Run(`CREATE SCHEMA datapunk AUTHORIZATION app`) // whose objects a scrape must not read
-	n.As("app").Run(`CREATE TABLE datapunk.pipelines (); CREATE TABLE datapunk.sinks (); CREATE TABLE datapunk.jobs ()`)
+	n.As("app").Run(`CREATE TABLE datapunk.pipelines (); CREATE TABLE datapunk.sinks (); CREATE TABLE datapunk.jobs ();
+		CREATE TABLE datapunk.trace_status (); CREATE TABLE datapunk.health ()`)
 	get(t, n, "", "/metrics", 401)
 	get(t, n, "app:a@", "/metrics", 403, "pg_monitor")
 	get(t, n, "watcher:w@", "/metrics", 200, "pg_up 1\n", "pg_exporter_last_scrape_error 0\n", "pg_settings_work_mem_bytes 4.194304e+06\n",
@@ -146,4 +157,38 @@ func TestStatisticsSurviveRestart(t *testing.T) {
 	nodetest.Must(t, os.WriteFile(filepath.Join(folder, "pg_stat_statements.stat"), []byte("damaged"), 0o600))
 	n.Restart()
 	n.Want(statements)
+}
+
+var _ map[ext.Login]bool // extensions may compare logins
+
+func TestManyDatabases(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, "datapunk.metrics_public=on", "datapunk.metrics_top=0")
+	for i := range 12 {
+		n.Run(fmt.Sprint("CREATE DATABASE d", i))
+	}
+	n.Run(`CREATE DATABASE "(other)"`)
+	getWithin(t, n, "0.000000001", "", "/metrics", 200, "pg_up 1\n", `success{collector="shop"} 0`, `success{collector="locks"} 1`)
+	get(t, n, "", "/metrics", 200)
+	body := get(t, n, "", "/metrics", 200, "pg_exporter_last_scrape_error 0\n", `shop_open{datname="(other)"} 4`,
+		`xact_commit{datid="(other)",datname="(other)"}`, `pg_stat_activity_count{datname="(other)",state="idle"} 0`)
+	for _, series := range []string{"pg_database_size_bytes{", `mode="sharelock"`, "confl_lock{"} {
+		if count := strings.Count(body, series); count != 11 {
+			t.Errorf("%d series with %s", count, series)
+		}
+	}
+}
+
+func TestAmbiguousTextsAreNotKept(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Fails(`CREATE ROLE r PASSWORD "secret"`, "42601")
+	n.Fails(`CREATE ROLE r PASSWORD 'it's secret'`, "42601")
+	if n.ExecParams(t.Context(), `CREATE ROLE r PASSWORD secret`, nil, nil, nil, nil).Read().Err == nil {
+		t.Error("no syntax error")
+	}
+	n.Run(`SET standard_conforming_strings = off`)
+	n.Run(`CREATE ROLE r PASSWORD 'it\'s secret'`)
+	n.Run(`DROP ROLE r`)
+	n.Want(`SELECT query FROM datapunk.top_statements() WHERE query ~ 'ROLE'`, "DROP ROLE r")
 }

@@ -54,7 +54,7 @@ var postgresSets = []ext.MetricSet{
 		Query: `SELECT pg_postmaster_start_time()`},
 	{Name: "pg_database", Labels: []string{"datname"}, Metrics: []ext.Metric{
 		gauge.Named("size_bytes", "Size on disk."),
-		gauge.Named("connection_limit", "The most sessions, or -1.")},
+		maxGauge.Named("connection_limit", "The most sessions, or -1.")},
 		Query: `SELECT datname, pg_database_size(oid), datconnlimit FROM pg_database`},
 	{Name: "pg_stat_activity", Labels: []string{"datname", "state"}, Metrics: []ext.Metric{
 		gauge.Named("count", "Sessions in this state."),

@@ -15,6 +15,11 @@ import (
 type samples struct {
 	server string // postgres_exporter's label
 	list   []prometheus.Metric
+	descs  map[string]*prometheus.Desc // by name
+}
+
+func newSamples(server string) *samples {
+	return &samples{server: server, descs: map[string]*prometheus.Desc{}}
 }
 
 func (*samples) Describe(chan<- *prometheus.Desc) {}
@@ -41,7 +46,11 @@ func (s *samples) add(m ext.Metric, value float64, labels, labelValues []string)
 	if math.IsNaN(value) {
 		return
 	}
-	desc := prometheus.NewDesc(m.Name, m.Help, labels, nil)
+	desc := s.descs[m.Name]
+	if desc == nil {
+		desc = prometheus.NewDesc(m.Name, m.Help, labels, nil)
+		s.descs[m.Name] = desc
+	}
 	sample, err := prometheus.NewConstMetric(desc, valueType(m), value, labelValues...)
 	if err != nil {
 		sample = prometheus.NewInvalidMetric(desc, err)

@@ -2,7 +2,6 @@ package session
 
 import (
 	"context"
-	"maps"
 	"time"
 
 	"datapunk/catalog"
@@ -23,7 +22,10 @@ const (
 // NewBackground opens a session for ext.Host.Connect.
 func (e *Engine) NewBackground(login ext.Login) (*Session, error) {
 	options := map[string]string{"application_name": login.Application, "client_encoding": "UTF8"}
-	maps.Copy(options, login.Settings)
+	if login.Local {
+		options["default_transaction_read_only"], options["datapunk.max_staleness"] = "on", "-1"
+		options["default_transaction_isolation"] = "read committed"
+	}
 	if login.Role != "" {
 		return e.open(e.PID(), backgroundWorker, login.Role, login.Database, options)
 	}

@@ -502,6 +502,7 @@ func (s *Session) Simple(ctx context.Context, sql string) error {
 	list, err := s.parseFirst(ctx, sql)
 	if err != nil {
 		s.traceSimple(nil, true, parent)
+		s.backend.OmitText()
 		return s.fail(ctx, err)
 	}
 	for _, e := range parser.Truncated(sql) {

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"strings"
 
 	"datapunk/internal/knob"
 	"datapunk/server/stats"
@@ -20,6 +21,9 @@ func (s *Session) running(sql string) {
 		sql = sql[:c.querySize]
 	}
 	s.backend.ReportActive(s.stmtTime, state, sql, c.application, s.txn != nil)
+	if !c.conforming && strings.Contains(sql, `\'`) {
+		s.backend.OmitText()
+	}
 }
 
 // Busy tells whether some session runs a statement.

@@ -14,8 +14,8 @@ type recording struct {
 	recorder *workload.Recorder // nil for other backends; used under Backend.mu
 
 	// Only the session uses these.
-	running bool
-	rows    int64
+	running, omitText bool
+	rows              int64
 }
 
 // RecordInto has the backend's statements counted. It is called before the backend is published.
@@ -26,12 +26,19 @@ func (b *Backend) RecordInto(totals *workload.Totals) {
 // AddRows counts rows that the current statement has returned or changed.
 func (b *Backend) AddRows(n int64) { b.rows += n }
 
+// OmitText keeps the current statement's text out of the totals. It is for texts whose constants cannot be told from the rest.
+func (b *Backend) OmitText() { b.omitText = true }
+
 // endStatement records the current statement, if any. next reports whether another one starts. The caller holds mu.
 func (b *Backend) endStatement(now datetime.Timestamp, next bool) {
 	if b.running && b.recorder != nil && b.mu.application != consolePage {
-		b.recorder.Record(b.mu.Query, int64(max(now-b.mu.queryStart, 0)), b.rows)
+		text := b.mu.Query
+		if b.omitText {
+			text = ""
+		}
+		b.recorder.Record(text, int64(max(now-b.mu.queryStart, 0)), b.rows)
 	}
-	b.running, b.rows = next, 0
+	b.running, b.omitText, b.rows = next, false, 0
 }
 
 // FlushStatements adds the backend's finished statements to the node's totals.
