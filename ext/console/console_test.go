@@ -93,7 +93,7 @@ func TestLink(t *testing.T) {
 
 	nodetest.Must(t, os.WriteFile(c.Run("SHOW hba_file"), []byte("host postgres all all trust\n"), 0o600))
 	c.Run("SELECT pg_reload_conf()")
-	c.post("query", fields{"sql": "SELECT", "database": "template1"}, "no pg_hba.conf entry")
+	c.post("query", fields{"sql": "SELECT", "database": "template1"}, `"42501","message":"no pg_hba.conf entry`)
 	c.Run("ALTER ROLE app RENAME TO old; CREATE ROLE app LOGIN SUPERUSER")
 	c.post("query", whoAmI, "dropped or renamed")
 }
@@ -104,6 +104,7 @@ func TestEditor(t *testing.T) {
 	c.post("query", fields{"editor": "e", "sql": "CREATE TABLE t (id serial); BEGIN; SELECT pg_sleep(3.1)"}, `{"status":"T"}`) // outlasts all deadlines
 	c.post("export", in("SELECT nextval('t_id_seq')"), "25006")
 	c.post("export", in("TABLE t"), "PAR1")
+	c.post("query", in("SET client_encoding = latin1; SELECT length('é'), chr(233)"), `["1","é"]`)
 	c.post("query", in("COPY t FROM STDIN"), "0A000")
 	c.post("query", in("INSERT INTO t VALUES (1)"), "INSERT 0 1")
 	c.post("query", fields{"mode": "read", "sql": "DELETE FROM t"}, "25006")

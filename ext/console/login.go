@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"errors"
 	"net/http"
 	"strings"
 
@@ -38,7 +39,7 @@ func authenticated(serve func(*request) error) func(http.ResponseWriter, *http.R
 			return err
 		}
 		if r.login = r.state.logins.find(strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "), false); r.login == nil {
-			return pgerr.New(pgerr.InvalidAuthorizationSpecification, "the login has expired, or the node has restarted")
+			return pgerr.New(pgerr.InvalidAuthorizationSpecification, "the login has expired, or the node has restarted or lost the leadership")
 		}
 		return serve(r)
 	}
@@ -99,6 +100,10 @@ func (r *request) connect(database string, m mode, onNotice pgconn.NoticeHandler
 		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unknown mode %q", m)
 	}
 	conn, err := r.gate.Login(r.Context(), c)
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && strings.HasPrefix(e.Code, "28") && c.Database != r.login.Database {
+		// Status 401 would log the browser out, although pg_hba.conf may reject only this database.
+		return nil, pgerr.New(pgerr.InsufficientPrivilege, e.Message).WithHint("Choose another database, or log in again.")
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -122,7 +122,8 @@ type message struct {
 func describe(err error, offset int) *message {
 	e, ok := errors.AsType[*pgconn.PgError](err)
 	if !ok {
-		return &message{Code: string(pgerr.ConnectionFailure), Message: "the session was lost", Detail: err.Error()}
+		return &message{Code: string(pgerr.ConnectionFailure), Message: "the session was lost", Detail: err.Error(),
+			Hint: "It was terminated, or the leader has changed. An open transaction was rolled back; a commit under way may have succeeded."}
 	}
 	m := &message{Severity: e.Severity, Code: e.Code, Message: e.Message, Detail: e.Detail, Hint: e.Hint, Where: e.Where}
 	if e.Position > 0 {
@@ -185,8 +186,20 @@ func (r *response) run(ctx context.Context, s *session, sql string, params []*st
 		r.send(row)
 	}
 	tag, err := result.Close()
+	if err == nil {
+		err = r.restoreEncoding(ctx, s)
+	}
 	if end.Tag = tag.String(); err == nil {
 		r.send(end)
 	}
 	return err
+}
+
+// restoreEncoding undoes SET client_encoding, with which dumps begin. The browser's text is UTF-8 regardless, and would be stored garbled.
+func (r *response) restoreEncoding(ctx context.Context, s *session) error {
+	if s.ParameterStatus("client_encoding") == "UTF8" {
+		return nil
+	}
+	r.notice(&pgconn.Notice{Severity: "WARNING", Message: "client_encoding is always UTF8 in the console"})
+	return s.Exec(ctx, "SET client_encoding = UTF8").Close()
 }
