@@ -20,7 +20,9 @@ function statement(write: (parameter: (value?: Value) => string) => string) {
 function where({ values, key }: Original, checked: Iterable<string>, parameter: (value?: Value) => string): string {
   const same = (name: string) =>
     values.get(name) === null ? `${identifier(name)} IS NULL` : `pg_catalog.concat(${identifier(name)}) = ${parameter(values.get(name))}`;
-  return [...key.map((name) => `${identifier(name)} = ${parameter(values.get(name))}`), ...[...checked].map(same)].join(" AND ");
+  // The planner folds the CASE, which gives the parameter the column's type. The operator's type, such as record, may not accept the text.
+  const typed = (name: string) => `CASE WHEN false THEN ${identifier(name)} ELSE ${parameter(values.get(name))} END`;
+  return [...key.map((name) => `${identifier(name)} = ${typed(name)}`), ...[...checked].map(same)].join(" AND ");
 }
 
 export function insertRow(table: string, values: Values) {
@@ -39,3 +41,6 @@ export function updateRow(table: string, row: Original, changes: Values) {
 
 export const deleteRow = (table: string, row: Original) =>
   statement((p) => `DELETE FROM ${table} WHERE ${where(row, row.values.keys(), p)}`);
+
+/** A textarea converts all line ends to LF. This converts them back to the first one of the original text. */
+export const keepLineEnds = (original: string, edited: string) => edited.replaceAll("\n", original.match(/\r\n?|\n/)?.[0] ?? "\n");

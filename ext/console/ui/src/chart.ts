@@ -1,6 +1,6 @@
 // Turns a result into the series of a chart.
-import { parseTime } from "./format";
-import { type Column, isNumeric, isTemporal, type Result } from "./result";
+import { number, parseTime } from "./format";
+import { isNumeric, isTemporal, type Result } from "./result";
 
 export const chartKinds = ["bar", "line", "points"] as const;
 export const aggregates = ["sum", "average", "count"] as const;
@@ -32,8 +32,11 @@ const maxCategories = 40;
 
 /** Chooses a time, or else the text with the fewest distinct values, and a number that is no identifier. */
 export function suggestChart({ columns, rows }: Result): ChartSpec {
-  const variety = (column: Column) => new Set(rows.slice(0, 1000).map((row) => row[columns.indexOf(column)])).size;
-  const labels = columns.filter((c) => !isNumeric(c) && variety(c) > 1).sort((a, b) => variety(a) - variety(b));
+  const sample = rows.slice(0, 1000);
+  const labels = columns
+    .map((column, i) => ({ ...column, variety: isNumeric(column) ? 0 : new Set(sample.map((row) => row[i])).size }))
+    .filter((c) => c.variety > 1)
+    .sort((a, b) => a.variety - b.variety);
   const x = labels.find(isTemporal) ?? labels[0] ?? columns[0];
   const y = columns.findLast((c) => c !== x && isNumeric(c) && !/(^|[_ ])id$/i.test(c.name));
   return {
@@ -56,31 +59,36 @@ export function chartData({ columns, rows }: Result, spec: ChartSpec): ChartData
   const x = place(spec.x);
   const temporal = !!columns[x] && isTemporal(columns[x]);
   const position = temporal ? parseTime : columns[x] && isNumeric(columns[x]) ? Number : undefined;
-  const groups = new Map<string | number, Result["rows"]>();
-  let note: string | undefined;
-  for (const row of rows) {
+  const groups = new Map<string | number, number>();
+  const groupOfRow = rows.map((row) => {
     const key = position ? position(row[x] ?? "null") : (row[x] ?? "NULL");
-    if (position && !Number.isFinite(key)) note = `Rows without a finite ${spec.x} are not shown.`;
-    else if (!groups.get(key)?.push(row)) groups.set(key, [row]);
-  }
-  const combine = (key: string | number, name: string) => aggregate(groups.get(key) ?? [], place(name), spec.aggregate);
+    if (position && !Number.isFinite(key)) return -1;
+    return groups.get(key) ?? groups.set(key, groups.size).size - 1;
+  });
+  let note = groupOfRow.includes(-1) ? `Rows without a finite ${spec.x} are not shown.` : undefined;
   const labels = spec.aggregate === "count" ? ["rows"] : spec.y;
-  let keys = [...groups.keys()];
-  if (position) keys.sort((a, b) => Number(a) - Number(b));
+  const totals = labels.map((label) => aggregate(rows, groupOfRow, place(label), spec.aggregate));
+  const keys = [...groups.keys()];
+  const order = keys.map((_, group) => group);
+  if (position) order.sort((a, b) => Number(keys[a]) - Number(keys[b]));
   else if (keys.length > maxCategories) {
-    note = `The ${maxCategories} largest of ${keys.length} categories are shown.`;
-    const sized = keys.map((key) => ({ key, size: Math.abs(combine(key, labels[0] ?? "") ?? 0) }));
-    keys = sized
-      .sort((a, b) => b.size - a.size)
-      .slice(0, maxCategories)
-      .map(({ key }) => key);
+    note = `The ${maxCategories} largest of ${number(keys.length)} categories are shown.`;
+    const sizes = order.map((group) => Math.abs(totals[0]?.(group) ?? 0));
+    order.sort((a, b) => (sizes[b] ?? 0) - (sizes[a] ?? 0)).length = maxCategories;
   }
-  const series = labels.map((label) => ({ label, values: keys.map((key) => combine(key, label)) }));
-  return position ? { x: keys.map(Number), temporal, series, note } : { x: [...keys.keys()], categories: keys.map(String), series, note };
+  const series = totals.map((total, i) => ({ label: labels[i] ?? "", values: order.map(total) }));
+  if (position) return { x: order.map((group) => Number(keys[group])), temporal, series, note };
+  return { x: [...order.keys()], categories: order.map((group) => String(keys[group])), series, note };
 }
 
-function aggregate(rows: Result["rows"], column: number, how: ChartSpec["aggregate"]): number | null {
-  if (how === "count") return rows.length;
-  const values = rows.map((row) => Number(row[column] ?? Number.NaN)).filter(Number.isFinite);
-  return values.length ? values.reduce((a, b) => a + b) / (how === "sum" ? 1 : values.length) : null;
+/** Aggregates a column in one pass, and returns a function that looks up a group's value. */
+function aggregate(rows: Result["rows"], groupOfRow: number[], column: number, how: ChartSpec["aggregate"]) {
+  const [sums, counts] = [new Float64Array(rows.length), new Uint32Array(rows.length)];
+  groupOfRow.forEach((group, i) => {
+    const value = how === "count" ? 1 : Number(rows[i]?.[column] ?? Number.NaN);
+    if (group < 0 || !Number.isFinite(value)) return;
+    sums[group] = (sums[group] ?? 0) + value;
+    counts[group] = (counts[group] ?? 0) + 1;
+  });
+  return (group: number) => (counts[group] ? (sums[group] ?? 0) / (how === "average" ? counts[group] : 1) : null);
 }

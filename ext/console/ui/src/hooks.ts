@@ -1,4 +1,4 @@
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useLayoutEffect, useMemo, useState } from "preact/hooks";
 import { asError, type Query, type Row, records, run } from "./api";
 import type { Result } from "./result";
 import { revision } from "./state";
@@ -49,12 +49,14 @@ export function useRows<K extends string>(query: PageQuery): Loaded<Row<K>[]> {
   return useMemo(() => ({ data: data && records<K>(data), error }), [data, error]);
 }
 
-/** Tracks work that the user starts. */
+/** Tracks work that the user starts. Its signal aborts when the component goes away, such as a dialog that is cancelled. */
 export function useTask() {
   const [state, setState] = useState<{ busy: boolean; error?: Error }>({ busy: false });
-  const start = (work: () => Promise<unknown>) => {
+  const [controller] = useState(() => new AbortController());
+  useLayoutEffect(() => () => controller.abort(), [controller]);
+  const start = (work: (signal: AbortSignal) => Promise<unknown>) => {
     setState({ busy: true });
-    work().then(
+    work(controller.signal).then(
       () => setState({ busy: false }),
       (error) => setState({ busy: false, error: asError(error) }),
     );

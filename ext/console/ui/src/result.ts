@@ -2,7 +2,8 @@
 export type Value = string | null;
 
 export interface Column {
-  name: string /** The OID of its type. */;
+  name: string;
+  /** The OID of its type. */
   type: number;
 }
 

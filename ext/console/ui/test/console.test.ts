@@ -60,6 +60,7 @@ test("rows are edited without overwriting another's change", async () => {
   await user.inspect("rows");
   await page.getByRole("grid").press("Enter");
   await user.inspect("row-dialog");
+  assert.equal(await page.locator(":focus").getAttribute("aria-label"), "day");
   node.sql("UPDATE sales SET region = 'East' WHERE id = 1");
   await user.submit({ region: "lost" });
   await user.see("No row was affected");
@@ -74,6 +75,49 @@ test("rows are edited without overwriting another's change", async () => {
   await user.click("Structure");
   await user.see("USING btree (id)");
   await user.inspect("structure");
+});
+
+test("the row form handles defaults, line ends and a key of a composite type", async () => {
+  node.sql(`CREATE TYPE pair AS (a int, b int);
+    CREATE TABLE notes (key pair PRIMARY KEY DEFAULT (1, 2), body text DEFAULT E'a\\r\\nb')`);
+  await openTable("notes");
+  await user.click("Add row");
+  await page.getByLabel("key", { exact: true }).fill("mistake");
+  await user.submit({ key: "" });
+  await user.row("(1,2)").dblclick();
+  node.sql("ALTER TABLE notes RENAME body TO other");
+  await user.submit({ body: "lost" });
+  await user.see("does not exist");
+  node.sql("ALTER TABLE notes RENAME other TO body");
+  await user.submit({ body: "a\nchanged" });
+  await user.row("changed").waitFor();
+  assert.equal(node.sql("SELECT body FROM notes"), "a\r\nchanged");
+});
+
+test("Cancel stops a waiting statement, and an import outlasts its page", async () => {
+  const waiters = (count: number) => node.until(`SELECT count(*) = ${count} FROM pg_stat_activity WHERE wait_event_type = 'Lock'`);
+  const blocker = await node.session("BEGIN; LOCK notes IN SHARE MODE; SELECT pg_backend_pid()");
+  await user.click("Drop");
+  await user.submit();
+  await waiters(1);
+  await user.click("Cancel");
+  await waiters(0);
+  await user.drop("notes.csv", 'key,body\n"(3,4)",new\n');
+  await user.click("Import");
+  await waiters(1);
+  await user.visit("Sessions");
+  await user.visit("Import");
+  assert.ok(await page.getByRole("button", { name: "Import", exact: true }).isDisabled());
+  node.sql(`SELECT pg_terminate_backend(${blocker})`);
+  await user.see("Loaded 1 row into notes");
+  assert.equal(node.sql("SELECT count(*) FROM notes; DROP TABLE notes"), "2");
+});
+
+test("a link does not run another role's view", async () => {
+  node.sql("CREATE ROLE author; CREATE VIEW theirs AS SELECT 1; ALTER VIEW theirs OWNER TO author");
+  await openTable("theirs");
+  await page.getByRole("button", { name: "Structure", pressed: true }).waitFor();
+  node.sql("DROP VIEW theirs");
 });
 
 test("a blocking session is found and ended", async () => {
@@ -140,6 +184,17 @@ test("the editor completes, explains, cancels and keeps a transaction", async ()
   await user.inspect("chart");
 });
 
+test("changing the database ends a session's first statement", async () => {
+  const sleepers = "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)'";
+  await user.run("CREATE DATABASE other");
+  await page.getByLabel("Database").selectOption("other");
+  await page.getByRole("textbox", { name: "SQL" }).fill("SELECT pg_sleep(600)");
+  await user.click("Run");
+  await node.until(`SELECT (${sleepers}) = 1`);
+  await page.getByLabel("Database").selectOption("postgres");
+  await node.until(`SELECT (${sleepers}) = 0`);
+});
+
 test("the grid scrolls through a million rows", async () => {
   await user.run("SELECT n, 'row ' || n AS text FROM generate_series(1, 1000000) n");
   const grid = page.getByRole("grid");
@@ -149,6 +204,13 @@ test("the grid scrolls through a million rows", async () => {
   await user.see("row 1000000");
   assert.ok((await grid.getByRole("row").count()) < 50);
   await user.inspect("grid");
+});
+
+test("the grid renders only the columns in view", async () => {
+  await user.run(`SELECT ${Array.from({ length: 500 }, (_, i) => `${i} AS c${i}`)}`);
+  await page.getByRole("grid").evaluate((element) => element.scrollTo({ left: element.scrollWidth }));
+  await page.getByRole("gridcell", { name: "499" }).waitFor();
+  assert.ok((await page.getByRole("gridcell").count()) < 60);
 });
 
 test("exported formulas stay text", async () => {

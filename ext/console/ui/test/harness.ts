@@ -6,9 +6,11 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { createInterface } from "node:readline";
+import { setTimeout } from "node:timers/promises";
 import axe from "axe-core";
 import { type Browser, chromium, type Page } from "playwright-core";
 
+const patience = Number(process.env.PATIENCE ?? 60) * 1000;
 const binary = process.env.DATAPUNK ?? "../../../bin/datapunk";
 
 export class Node {
@@ -45,6 +47,11 @@ export class Node {
     return String(await once(child.stdout, "data")).trim();
   }
 
+  /** Waits until a query returns true. */
+  async until(sql: string) {
+    for (const deadline = Date.now() + patience; this.sql(sql) !== "t"; await setTimeout(20)) assert.ok(Date.now() < deadline, sql);
+  }
+
   async stop() {
     await Promise.all(this.children.map((child) => child.kill("SIGKILL") && once(child, "exit")));
     rmSync(this.directory, { recursive: true, force: true });
@@ -64,7 +71,7 @@ export class User {
   static async open(browser: Browser, url: string): Promise<User> {
     const page = await browser.newPage({ viewport: { width: 1360, height: 820 }, timezoneId: "UTC" });
     const user = new User(page);
-    page.setDefaultTimeout(Number(process.env.PATIENCE ?? 60) * 1000);
+    page.setDefaultTimeout(patience);
     page.on("pageerror", (error) => user.faults.push(error.stack ?? error.message));
     page.on("console", (m) => m.type() === "error" && !/status of (40[013]|503)/.test(m.text()) && user.faults.push(m.text()));
     page.on("request", (request) => new URL(request.url()).origin !== new URL(url).origin && user.faults.push(request.url()));

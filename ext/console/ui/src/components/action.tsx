@@ -56,8 +56,8 @@ function ActionForm<K extends string>({ label, about, kind, fields, sql, mode = 
   const [notices, setNotices] = useState<Message[]>([]);
   const task = useTask();
   const secret = entries.find(([key, field]) => field.type === "password" && values[key])?.[0];
-  const submit = async () => {
-    const result = await run({ mode, sql: sql(secret ? { ...values, [secret]: await verifier(values[secret]) } : values) });
+  const submit = async (signal: AbortSignal) => {
+    const result = await run({ mode, sql: sql(secret ? { ...values, [secret]: await verifier(values[secret]) } : values) }, signal);
     if (!result.notices.length) closeDialog();
     setNotices(result.notices);
     onDone?.(values);
@@ -88,6 +88,7 @@ function ActionForm<K extends string>({ label, about, kind, fields, sql, mode = 
         </div>
       ))}
       <pre>{sql(secret ? { ...values, [secret]: "••••••" } : values)}</pre>
+      {task.busy && <p class="muted">Closing this dialog cancels the statement, unless it has committed.</p>}
       <Problem error={task.error} />
       <DialogButtons>
         <button type="submit" class={kind ?? "primary"} disabled={task.busy}>

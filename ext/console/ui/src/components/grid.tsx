@@ -17,6 +17,18 @@ function measure({ columns, rows }: Result): number[] {
   return columns.map((column, i) => clamp(Math.max(column.name.length, ...sample.map((row) => row?.[i]?.length ?? 4)), 6, 48));
 }
 
+/** Returns the scroll position, and the range of columns whose headers are in view or nearly so. */
+function viewport(grid: HTMLElement) {
+  const { scrollTop: top, scrollLeft: left, clientHeight: height, clientWidth: width } = grid;
+  const starts = [...grid.querySelectorAll<HTMLElement>("[role=columnheader]")].slice(1).map((header) => header.offsetLeft);
+  const columnAt = (x: number) =>
+    Math.max(
+      0,
+      starts.findLastIndex((start) => start <= x),
+    );
+  return { top, height, from: columnAt(left - width), to: columnAt(left + 2 * width) + 1 };
+}
+
 function showRow({ columns }: Result, row: Value[]) {
   const fields = columns.map(({ name }, i) => (
     <div key={name} class="field">
@@ -34,25 +46,26 @@ function showRow({ columns }: Result, row: Value[]) {
 }
 
 interface GridProps {
-  result: Result /** The number of rows on earlier pages. */;
+  result: Result;
+  /** The number of rows on earlier pages. */
   offset?: number;
   onOpen?: (row: Value[]) => void;
 }
 
-/** Renders only the visible rows of a result. */
+/** Renders only the visible rows and columns of a result. */
 export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row) }: GridProps) {
   const { columns, rows } = result;
   const id = useId();
   const element = useRef<HTMLDivElement>(null);
-  const [view, setView] = useState({ top: 0, height: 0 });
+  const [view, setView] = useState({ top: 0, height: 0, from: 0, to: 0 });
   const [active, setActive] = useState({ row: 0, column: 0 });
-  const track = () => element.current && setView({ top: element.current.scrollTop, height: element.current.clientHeight });
+  const track = () => element.current && setView(viewport(element.current));
   useLayoutEffect(() => {
     const observer = new ResizeObserver(track);
     if (element.current) observer.observe(element.current);
     track();
     return () => observer.disconnect();
-  }, []);
+  }, [columns]);
 
   const visible = Math.max(1, Math.floor(view.height / rowHeight) - 1);
   const hidden = Math.max(0, rows.length - visible);
@@ -79,7 +92,7 @@ export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row
       Home: [-rows.length, 0],
       End: [rows.length, 0],
     };
-    const [by, row] = [moves[event.key], rows[active.row]];
+    const [by, row] = [event.altKey ? undefined : moves[event.key], rows[active.row]];
     if (by) move(by);
     else if (event.key === "Enter" && row) onOpen(row);
     else if (event.key === "c" && (event.ctrlKey || event.metaKey) && getSelection()?.isCollapsed)
@@ -87,15 +100,18 @@ export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row
     else return;
     event.preventDefault();
   };
+  const shownColumns = [...columns.entries()].filter(([i]) => (i >= view.from && i < view.to) || i === active.column);
   const renderRow = (values: Value[], row: number) => (
-    <div key={row} role="row" aria-rowindex={row + 2} style={style} onDblClick={() => onOpen(values)}>
+    <div key={row - first} role="row" aria-rowindex={row + 2} style={style} onDblClick={() => onOpen(values)}>
       <div role="rowheader" class="number">
         {number(offset + row + 1)}
       </div>
-      {columns.map((c, column) => (
+      {shownColumns.map(([column, c]) => (
         <div
           key={c.name}
           role="gridcell"
+          aria-colindex={column + 2}
+          style={{ gridColumn: String(column + 2) }}
           id={row === active.row && column === active.column ? id : undefined}
           class={isNumeric(c) ? "number" : undefined}
           onClick={() => setActive({ row, column })}
@@ -113,6 +129,7 @@ export function Grid({ result, offset = 0, onOpen = (row) => showRow(result, row
         class="grid"
         role="grid"
         aria-label="Rows"
+        aria-colcount={columns.length + 1}
         aria-rowcount={rows.length + 1}
         aria-activedescendant={inView ? id : undefined}
         tabIndex={0}

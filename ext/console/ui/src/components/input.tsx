@@ -49,7 +49,8 @@ export function Checkbox({ label, checked, onChange }: { label: string; checked:
 interface SearchProps {
   label: string;
   placeholder?: string;
-  onChange: (text: string) => void /** Waits for Enter. */;
+  onChange: (text: string) => void;
+  /** Waits for Enter. */
   lazy?: boolean;
 }
 

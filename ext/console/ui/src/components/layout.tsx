@@ -40,7 +40,8 @@ export function Scroll({ label, children }: { label: string; children: Component
 
 export function Notice({ message, failed }: { message: Message; failed?: boolean }) {
   const advice =
-    message.code === "42501" && "The console has only your role's privileges. For monitoring, an administrator can grant pg_monitor.";
+    message.code === "42501" &&
+    "The console has only your role's privileges. Monitoring needs pg_monitor, and the log needs SELECT on datapunk.log.";
   return (
     <div class={`notice ${failed ? "bad" : message.severity === "WARNING" ? "warn" : "info"}`} role={failed ? "alert" : "status"}>
       <b>{message.message}</b> {failed && <code>{message.code}</code>}
@@ -61,6 +62,9 @@ export function Await<T>({ value, children }: { value: Loaded<T>; children: (dat
   ) : (
     <div class="empty" aria-busy="true">
       Loading…
+      <p class="delayed">
+        It may be waiting for a <a href="#/sessions">lock</a>, or in a cluster for a <a href="#/nodes">leader</a>.
+      </p>
     </div>
   );
 }

@@ -28,6 +28,30 @@ function bars({ x, series }: ChartData, n: number) {
   });
 }
 
+/** Beyond this many values, bars are thinner than a pixel, and wide or filled lines take seconds to draw. */
+const dense = 2000;
+
+/** Returns the indexes of the points in view, without those that another one covers. */
+function uncoveredPoints(plot: uPlot, series: number): number[] {
+  const cell = (value: number, scale: string) => Math.round(plot.valToPos(value, scale) / 4);
+  const [first = 0, last = 0] = plot.series[0]?.idxs ?? [];
+  const byCell = new Map<number, number>();
+  for (let i = first; i <= last; i++) {
+    const y = plot.data[series]?.[i];
+    if (typeof y === "number") byCell.set(cell(plot.data[0][i] ?? 0, "x") * 4096 + cell(y, "y"), i);
+  }
+  return [...byCell.values()];
+}
+
+/** Converts a template of uPlot's time axis, which has American dates and a 12-hour clock. */
+const isoTemplate = (template: string) =>
+  template
+    .replace("{M}/{D}/{YY}", "{YYYY}-{MM}-{DD}")
+    .replace("{M}/{D}", "{MMM} {D}")
+    .replace("{h}{aa}", "{HH}:00")
+    .replace("{h}", "{HH}")
+    .replace("{aa}", "");
+
 function categoryAxis(categories: string[], width: number): uPlot.Axis {
   const labels = categories.map((text) => (text.length > 18 ? `${text.slice(0, 17)}…` : text));
   const longest = 7 * Math.max(...labels.map((text) => text.length));
@@ -41,7 +65,7 @@ function categoryAxis(categories: string[], width: number): uPlot.Axis {
   };
 }
 
-function options({ data, xLabel, kind = "line", unit }: PlotProps, width: number): uPlot.Options {
+function options({ data, xLabel, kind = "line", unit }: PlotProps, { width, height }: { width: number; height: number }): uPlot.Options {
   const { x, categories, temporal = false } = data;
   const axis: uPlot.Axis = {
     stroke: color("muted"),
@@ -53,14 +77,21 @@ function options({ data, xLabel, kind = "line", unit }: PlotProps, width: number
   const series = data.series.map(({ label }, n): uPlot.Series => {
     const stroke = color(`series-${n % colors}`);
     const shared: uPlot.Series = { label, stroke, width: 2, value: (_, value) => (value === null ? "–" : (unit ?? number)(value)) };
-    if (kind === "bar") return { ...shared, fill: stroke, width: 0, paths: bars(data, n), points: { show: false } };
-    if (kind === "points") return { ...shared, paths: () => null, points: { show: true, fill: stroke } };
+    if (kind === "bar" && x.length <= dense) return { ...shared, fill: stroke, width: 0, paths: bars(data, n), points: { show: false } };
+    if (kind === "points")
+      return {
+        ...shared,
+        paths: () => null,
+        points: { show: true, fill: stroke, width: 0, size: x.length > dense ? 4 : 7, filter: uncoveredPoints },
+      };
+    if (x.length > dense) return { ...shared, width: 1 / devicePixelRatio };
     return { ...shared, fill: n ? undefined : `${stroke}1c`, points: { fill: stroke, size: 4 } };
   });
   return {
     width,
-    height: 200,
+    height,
     ms: 1,
+    fmtDate: (template) => uPlot.fmtDate(isoTemplate(template)),
     padding: [12, 24, 0, 0],
     cursor: { y: false },
     scales: {
@@ -83,8 +114,9 @@ export function Plot(props: PlotProps) {
   useLayoutEffect(() => {
     const box = element.current;
     if (!box) return;
-    const plot = new uPlot(options(props, box.clientWidth), [data.x, ...data.series.map((s) => s.values)], box);
-    const observer = new ResizeObserver(() => plot.setSize({ width: box.clientWidth, height: box.clientHeight - legendHeight }));
+    const size = () => ({ width: box.clientWidth, height: box.clientHeight - legendHeight });
+    const plot = new uPlot(options(props, size()), [data.x, ...data.series.map((s) => s.values)], box);
+    const observer = new ResizeObserver(() => (size().width !== plot.width || size().height !== plot.height) && plot.setSize(size()));
     observer.observe(box);
     return () => {
       observer.disconnect();

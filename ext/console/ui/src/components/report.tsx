@@ -35,7 +35,7 @@ function Table<K extends string>({ title, columns, actions, rows }: ListProps<K>
   return (
     <>
       <Scroll label={title}>
-        <table>
+        <table class="report">
           <thead>
             <tr>
               {shown.map(({ key, heading, align }) => (
@@ -51,9 +51,9 @@ function Table<K extends string>({ title, columns, actions, rows }: ListProps<K>
           <tbody>
             {sorted.slice(from, to).map((row, i) => (
               <tr key={i}>
-                {shown.map(({ key, show, align }) => (
-                  <td key={key} class={align}>
-                    {show ? show(row[key], row) : row[key]}
+                {shown.map(({ key, heading, show, align }) => (
+                  <td key={key} class={align} data-label={heading}>
+                    {(show ? show(row[key], row) : row[key]) || null}
                   </td>
                 ))}
                 {actions && <td class="actions">{actions(row)}</td>}

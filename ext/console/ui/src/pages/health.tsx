@@ -1,6 +1,7 @@
 import { useMemo, useState } from "preact/hooks";
 import type { Row } from "../api";
 import { badge } from "../components/cells";
+import { FollowerNotice } from "../components/follower";
 import { periods, Tabs } from "../components/input";
 import { Await, Card, Empty } from "../components/layout";
 import { Plot } from "../components/plot";
@@ -9,7 +10,8 @@ import { bytes, milliseconds } from "../format";
 import { useRows } from "../hooks";
 
 export interface Metric {
-  title: string /** Labels by the names in metric_history. */;
+  title: string;
+  /** Labels by the names in metric_history. */
   series: Record<string, string>;
   unit?: (value: number) => string;
 }
@@ -67,14 +69,19 @@ export function MetricCharts({ metrics }: { metrics: Metric[] }) {
 }
 
 export function HealthPage() {
+  const [shown, show] = useState("Problems");
   return (
     <>
+      <FollowerNotice />
       <Report
         title="Checks"
         mode="node"
         every={5}
-        empty="There are no checks."
-        sql="SELECT name, state, detail, CASE WHEN state <> 'ok' THEN remedy END AS remedy FROM pg_datapunk.health ORDER BY state = 'ok', state, name"
+        empty={<p>{badge("ok")} All checks pass.</p>}
+        params={[shown]}
+        tools={<Tabs label="Checks shown" value={shown} options={["Problems", "All"]} onChange={show} />}
+        sql={`SELECT name, state, detail, CASE WHEN state <> 'ok' THEN remedy END AS remedy FROM pg_datapunk.health
+          WHERE state <> 'ok' OR $1 = 'All' ORDER BY state = 'ok', state, name`}
         columns={{ state: ["State", badge], name: "Check", detail: "Finding", remedy: "What to do" }}
       />
       <MetricCharts metrics={metrics} />

@@ -5,10 +5,10 @@ import { Checkbox, Select } from "../components/input";
 import { Await, Card, Notice, Problem, Scroll } from "../components/layout";
 import { List } from "../components/report";
 import { bytes, counted } from "../format";
-import { type Loaded, useTask } from "../hooks";
+import type { Loaded } from "../hooks";
 import { runInEditor } from "../query/session";
 import type { Value } from "../result";
-import { database } from "../state";
+import { database, login } from "../state";
 import { Store, useStore } from "../store";
 
 export const chosenFile = new Store<File | undefined>(undefined);
@@ -36,6 +36,33 @@ async function upload(file: File, flags: Flags, signal?: AbortSignal): Promise<R
   const query = new URLSearchParams(Object.entries({ ...flags, file: file.name, database: database.value }).filter(([, value]) => value));
   return (await post(`import?${query}`, file, { signal })).json();
 }
+
+/** The import in progress and the last one's outcome. Both outlast the page, which would otherwise offer to load the file again. */
+const running = new Store<{ file: File; controller: AbortController } | undefined>(undefined);
+const finished = new Store<(Loaded<Report> & { file: File }) | undefined>(undefined);
+
+async function startImport(file: File, flags: Flags) {
+  const controller = new AbortController();
+  running.set({ file, controller });
+  finished.set(undefined);
+  try {
+    const data = await upload(file, flags, controller.signal);
+    finished.set({ file, data });
+    if (!data.failure && chosenFile.value === file) chosenFile.set(undefined);
+  } catch (error) {
+    const cancelled = new Error("The import was cancelled. Nothing was loaded, unless it had just committed.");
+    finished.set({ file, error: controller.signal.aborted ? cancelled : asError(error) });
+  }
+  running.set(undefined);
+}
+
+database.subscribe(() => finished.set(undefined));
+login.subscribe(() => {
+  running.value?.controller.abort();
+  chosenFile.set(undefined);
+  finished.set(undefined);
+});
+addEventListener("beforeunload", (event) => running.value && event.preventDefault());
 
 const choices: Record<string, [label: string, ...options: string[]]> = {
   header: ["Header", "true", "false"],
@@ -85,7 +112,10 @@ function reword(message: string): string {
   });
 }
 
-const notes = (report: Report) => report.notes?.map((message) => <Notice key={message} message={{ message: reword(message) }} />);
+function notes(report: Report) {
+  const texts = report.notes?.map((text) => (report.sample ? text.replace("drop the rows and import again with", "set the option") : text));
+  return texts?.map((text) => <Notice key={text} message={{ message: reword(text) }} />);
+}
 
 function Preview({ report, flags, set }: FlagProps & { report: Report }) {
   const setType = (name: string, type: string) => set("types", JSON.stringify({ ...JSON.parse(flags.types || "{}"), [name]: type }));
@@ -137,11 +167,10 @@ function Rejected({ report: { errors, rejected } }: { report: Report }) {
   );
 }
 
-function Setup({ file, onDone }: { file: File; onDone: (report: Report) => void }) {
+function Setup({ file, busy }: { file: File; busy: boolean }) {
   const [flags, setFlags] = useState<Flags>({});
   const [table, setTable] = useState("");
   const [preview, setPreview] = useState<Loaded<Report>>({});
-  const task = useTask();
   const set = (flag: string, value: string) => setFlags({ ...flags, ...(flag !== "max-errors" && { types: "" }), [flag]: value });
   useEffect(() => {
     const controller = new AbortController();
@@ -164,13 +193,7 @@ function Setup({ file, onDone }: { file: File; onDone: (report: Report) => void 
         Table
         <input value={table} placeholder={preview.data?.table} onInput={(event) => setTable(event.currentTarget.value)} />
       </label>
-      {task.busy && <progress aria-label="Importing" />}
-      <button
-        type="button"
-        class="primary"
-        disabled={task.busy || !preview.data}
-        onClick={() => task.start(() => upload(file, { ...flags, table }).then(onDone))}
-      >
+      <button type="button" class="primary" disabled={busy || !preview.data} onClick={() => startImport(file, { ...flags, table })}>
         Import
       </button>
     </>
@@ -178,7 +201,6 @@ function Setup({ file, onDone }: { file: File; onDone: (report: Report) => void 
   return (
     <Card title={file.name} about={`${bytes(file.size)}. The first rows are shown; nothing is stored yet.`} tools={tools}>
       <Options flags={flags} set={set} open={!!preview.error || Object.keys(flags).length > 0} />
-      <Problem error={task.error} />
       <Await value={preview}>{(report) => <Preview report={report} flags={flags} set={set} />}</Await>
     </Card>
   );
@@ -206,14 +228,11 @@ function Summary({ report }: { report: Report }) {
 
 export function ImportPage() {
   const file = useStore(chosenFile);
-  const [done, setDone] = useState<{ file: File; report: Report }>();
+  const done = useStore(finished);
+  const current = useStore(running);
   const choose = (input: HTMLInputElement) => {
     chosenFile.set(input.files?.[0]);
     input.value = ""; // so that the same file can be chosen again
-  };
-  const finish = (imported: File, report: Report) => {
-    setDone({ file: imported, report });
-    if (!report.failure && chosenFile.value === imported) chosenFile.set(undefined);
   };
   return (
     <>
@@ -222,13 +241,28 @@ export function ImportPage() {
         <span class="muted">CSV, Excel, JSON, Parquet, Arrow or Avro, compressed or not, up to {bytes(maxBytes)}</span>
         <input type="file" onChange={(event) => choose(event.currentTarget)} />
       </label>
+      {current && (
+        <Card
+          title={`Importing ${current.file.name}`}
+          about="It continues if you visit other pages."
+          tools={
+            <>
+              <progress aria-label="Importing" />
+              <button type="button" onClick={() => current.controller.abort()}>
+                Cancel
+              </button>
+            </>
+          }
+        />
+      )}
       {done && (!file || file === done.file) && (
         <>
-          <Summary report={done.report} />
-          <Rejected report={done.report} />
+          <Problem error={done.error} />
+          {done.data && <Summary report={done.data} />}
+          {done.data && <Rejected report={done.data} />}
         </>
       )}
-      {file && <Setup key={file} file={file} onDone={(report) => finish(file, report)} />}
+      {file && <Setup key={file} file={file} busy={!!current} />}
     </>
   );
 }

@@ -1,6 +1,6 @@
 import { useState } from "preact/hooks";
 import { type Query, type Row, run } from "../api";
-import { deleteRow, insertRow, type Original, updateRow, type Values } from "../change";
+import { deleteRow, insertRow, keepLineEnds, type Original, updateRow, type Values } from "../change";
 import { closeDialog, DialogButtons, openDialog } from "../components/dialog";
 import { Grid } from "../components/grid";
 import { Checkbox, Pager, Search, Select } from "../components/input";
@@ -11,16 +11,17 @@ import type { Value } from "../result";
 import { identifier } from "../sql";
 import { refresh } from "../state";
 
-export type Attribute = Row<"name" | "type" | "required" | "comment" | "key" | "initial" | "generated" | "readable">;
+export type Attribute = Row<"name" | "type" | "required" | "comment" | "key" | "initial" | "generated" | "readable" | "textual">;
 
 interface TableProps {
   table: string;
   attributes: Attribute[];
 }
 
-/** An undefined value stands for the column's default. */
-function ValueInput({ attribute, value, onChange }: { attribute: Attribute; value?: Value; onChange: (value: Value) => void }) {
-  const { name, type, required, generated } = attribute;
+/** An undefined value stands for the column's default. Clearing the field reports it, unless the type has an empty string. */
+function ValueInput({ attribute, value, onChange }: { attribute: Attribute; value?: Value; onChange: (value?: Value) => void }) {
+  const { name, type, required, generated, textual } = attribute;
+  const cleared = textual === "t" ? "" : undefined;
   return (
     <div class="field">
       <div class="row apart">
@@ -28,16 +29,17 @@ function ValueInput({ attribute, value, onChange }: { attribute: Attribute; valu
           {name} <code class="muted">{type}</code>
         </span>
         {required !== "t" && generated !== "t" && (
-          <Checkbox label="NULL" checked={value === null} onChange={(on) => onChange(on ? null : "")} />
+          <Checkbox label="NULL" checked={value === null} onChange={(on) => onChange(on ? null : cleared)} />
         )}
       </div>
       <textarea
         aria-label={name}
         rows={1}
+        autofocus={generated !== "t"} // otherwise the NULL checkbox has the focus, and a typed space erases the value
         readOnly={generated === "t"}
-        value={value ?? ""}
+        value={value?.replace(/\r\n?/g, "\n") ?? ""}
         placeholder={value === undefined ? "DEFAULT" : (value ?? "NULL")}
-        onInput={(event) => onChange(event.currentTarget.value)}
+        onInput={(event) => onChange(event.currentTarget.value || cleared)}
       />
     </div>
   );
@@ -47,13 +49,19 @@ function RowForm({ table, attributes, row }: TableProps & { row?: Original }) {
   const [changes, setChanges] = useState<Values>(new Map());
   const task = useTask();
   const apply = (query: Query) =>
-    task.start(async () => {
-      const { tag } = await run({ ...query, mode: "" });
+    task.start(async (signal) => {
+      const { tag } = await run({ ...query, mode: "" }, signal);
       refresh();
       if (tag?.endsWith(" 0"))
         throw new Error("No row was affected. Someone has changed it since it was read, or a policy or trigger protects it.");
       closeDialog();
     });
+  const change = (name: string, value?: Value) => {
+    const next = new Map(changes);
+    if (value === undefined && !row) next.delete(name);
+    else next.set(name, value === null ? null : keepLineEnds(row?.values.get(name) ?? "", value ?? ""));
+    setChanges(next);
+  };
   const save = (event: Event) => {
     event.preventDefault();
     apply(row ? updateRow(table, row, changes) : insertRow(table, changes));
@@ -65,7 +73,7 @@ function RowForm({ table, attributes, row }: TableProps & { row?: Original }) {
           key={a.name}
           attribute={a}
           value={(changes.has(a.name) ? changes : row?.values)?.get(a.name)}
-          onChange={(value) => setChanges(new Map(changes).set(a.name, value))}
+          onChange={(value) => change(a.name, value)}
         />
       ))}
       <Problem error={task.error} />

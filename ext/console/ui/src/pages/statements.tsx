@@ -1,5 +1,6 @@
 import { useState } from "preact/hooks";
 import { code, milliseconds, number, progress, sparkline } from "../components/cells";
+import { FollowerNotice } from "../components/follower";
 import { periods, Tabs } from "../components/input";
 import { Report } from "../components/report";
 
@@ -10,25 +11,28 @@ const statements = `SELECT query, concat(rolname, ' in ', datname) AS who, calls
 export function StatementsPage() {
   const [period, setPeriod] = useState("1 hour");
   return (
-    <Report
-      title="Top statements"
-      about="By their total time on this node. Constants are replaced by parameters."
-      sql={statements}
-      params={[period]}
-      mode="node"
-      every={10}
-      tools={<Tabs label="Period" value={period} options={periods} onChange={setPeriod} />}
-      empty="No statement was recorded in this period."
-      columns={{
-        query: ["Statement", code],
-        who: "Role",
-        calls: ["Calls", number],
-        mean_ms: ["Mean", milliseconds],
-        total_ms: ["Total", milliseconds],
-        rows: ["Rows", number],
-        share: ["Share", progress],
-        trend: ["Trend", sparkline],
-      }}
-    />
+    <>
+      <FollowerNotice />
+      <Report
+        title="Top statements"
+        about="By their total time on this node. Constants are replaced by parameters."
+        sql={statements}
+        params={[period]}
+        mode="node"
+        every={10}
+        tools={<Tabs label="Period" value={period} options={periods} onChange={setPeriod} />}
+        empty="No statement was recorded in this period."
+        columns={{
+          query: ["Statement", code],
+          who: "Role",
+          calls: ["Calls", number],
+          mean_ms: ["Mean", milliseconds],
+          total_ms: ["Total", milliseconds],
+          rows: ["Rows", number],
+          share: ["Share", progress],
+          trend: ["Trend", sparkline],
+        }}
+      />
+    </>
   );
 }

@@ -16,16 +16,19 @@ export const relationKind =
   "CASE relkind WHEN 'v' THEN 'VIEW' WHEN 'm' THEN 'MATERIALIZED VIEW' WHEN 'f' THEN 'FOREIGN TABLE' ELSE 'TABLE' END";
 
 /** Its name is quoted and qualified. */
-type Relation = Row<"oid" | "name" | "kind" | "comment" | "inherited" | "restorable">;
+type Relation = Row<"oid" | "name" | "kind" | "comment" | "inherited" | "restorable" | "untrusted">;
 
 const relation = `SELECT oid, oid::regclass AS name, ${relationKind} AS kind, obj_description(oid, 'pg_class') AS comment,
     relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = $1) AS inherited,
+    (relkind = 'v' OR row_security_active(oid)) AND EXISTS (SELECT FROM pg_roles r
+      WHERE r.oid = relowner AND NOT rolsuper AND rolname <> current_user) AS untrusted,
     EXISTS (SELECT FROM pg_settings WHERE name IN ('datapunk.history', 'datapunk.archive') AND setting NOT IN ('', '0')) AS restorable
   FROM pg_class WHERE oid = $1`;
 
 const attributes = `SELECT attname AS name, format_type(atttypid, atttypmod) AS type, attnotnull AS required, col_description($1, attnum) AS comment,
     (SELECT array_position(conkey, attnum) FROM pg_constraint WHERE conrelid = $1 AND contype = 'p') AS key,
     (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = $1 AND adnum = attnum) AS initial,
+    (SELECT typcategory = 'S' FROM pg_type WHERE oid = atttypid) AS textual,
     attgenerated <> '' OR attidentity = 'a' AS generated, has_column_privilege(attrelid, attnum, 'SELECT') AS readable
   FROM pg_attribute WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum`;
 
@@ -68,7 +71,8 @@ function AddKeyButton({ table, columns }: { table: string; columns: Attribute[] 
 }
 
 function Details({ table }: { table: Relation }) {
-  const [tab, setTab] = useState("Rows");
+  // Another role's view or policy calls functions with the reader's privileges, so following a link must not read it.
+  const [tab, setTab] = useState(table.untrusted === "t" ? "Structure" : "Rows");
   const columns = useRows<keyof Attribute>({ sql: attributes, params: [table.oid] });
   return (
     <>

@@ -2,7 +2,7 @@ import { login } from "../state";
 import { persisted } from "../store";
 
 const [maxEntries, maxLength] = [200, 10_000];
-const mayHaveSecret = /password|secret|user\s+mapping|:\/\/[^/\s]*@/i;
+const mayHaveSecret = /password|secret|token|bearer|api_?key|crypt|user\s+mapping|:\/\/[^/\s]*@/i;
 
 const entries = persisted<{ user?: string; sql: string; at: number }[]>("history", []);
 

@@ -22,7 +22,8 @@ interface Explained {
 
 interface Step {
   node: PlanNode;
-  depth: number /** Its time, or else its cost, with and without its children's. */;
+  depth: number;
+  /** Its time, or else its cost, with and without its children's. */
   total: number;
   own: number;
 }

@@ -16,7 +16,8 @@ export interface Command {
 
 export interface Execution extends Outcome {
   command: Command;
-  started: number /** Missing while it runs. */;
+  started: number;
+  /** Missing while it runs. */
   duration?: number;
 }
 
@@ -28,21 +29,25 @@ export const status = new Store<Status>("closed");
 
 const newName = () => crypto.getRandomValues(new Uint32Array(2)).join("-");
 let editor = newName();
+/** Whether the node may have the session. It does before the first statement has reported a status. */
+let used = false;
 
 const target = () => ({ editor, database: database.value, resume: status.value !== "closed" });
 export const inTransaction = () => status.value === "T" || status.value === "E";
 export const isRunning = () => !!execution.value && execution.value.duration === undefined;
 export const mayLeaveSession = () =>
-  !(inTransaction() || isRunning()) || confirm("This rolls back the editor's open transaction. Continue?");
+  !(inTransaction() || isRunning()) || confirm("This cancels the editor's statement and rolls back its transaction. Continue?");
 
 function endSession() {
-  if (login.value && status.value !== "closed") post("close", { editor }, { keepalive: true }).catch(() => undefined); // it also expires
+  if (login.value && used) post("close", { editor }, { keepalive: true }).catch(() => undefined); // it also expires
   editor = newName();
+  used = false;
   status.set("closed");
 }
 
 async function send(sql: string, single = false, progress?: (outcome: Outcome) => void): Promise<Outcome> {
   const sender = editor;
+  used = true;
   const outcome = await stream({ ...target(), sql, single }, progress).catch((thrown): Outcome => {
     const ended = thrown instanceof ServerError && thrown.fields.code === "08003";
     return { results: [], notices: [], error: asError(thrown), status: ended ? "closed" : status.value };
