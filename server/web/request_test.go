@@ -1,6 +1,7 @@
 package web
 
 import (
+	"context"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"datapunk/ext"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 )
@@ -18,7 +20,7 @@ func TestGuards(t *testing.T) {
 	now, logins := clock.NewManual(time.Now()), 0
 	s := New(Options{Clock: now, Probes: http.NotFoundHandler(),
 		Limits: func() Limits { return Limits{Hosts: []string{"db.test", ""}, Body: 8, Rate: 30, Timeout: time.Minute} },
-		Login: func(*http.Request, string, string, string) (*pgx.Conn, error) {
+		Login: func(context.Context, *http.Request, ext.Credentials) (*pgx.Conn, error) {
 			logins++
 			return nil, pgerr.New(pgerr.InvalidPassword, "no")
 		}})
