@@ -17,7 +17,7 @@ function CreateButton() {
           label: "Query",
           required: true,
           type: "lines",
-          value: "SELECT name, detail, remedy FROM datapunk.health WHERE state = 'failing'",
+          value: "SELECT name, detail, remedy FROM pg_datapunk.health WHERE state = 'failing'",
         },
         for_time: { label: "Fire after", placeholder: "at once, or an interval such as 5 minutes" },
         notify: { label: "Notify", placeholder: "a webhook's URL; by default NOTIFY datapunk_alerts" },
