@@ -68,7 +68,7 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 	} else {
 		h.add("quorum", "ok", "this node is in no cluster")
 	}
-	if certificate := s.certificate.Load(); certificate != nil && s.configuration.Setting("ssl") == "on" {
+	if certificate := s.certificate.Load(); certificate != nil && !s.manners.Load().plain {
 		h.addCertificate(certificate, time.Now())
 	}
 	h.addConfiguration(s.configuration)
