@@ -93,9 +93,9 @@ race-short: ## run the tests of the most concurrent code under the race detector
 	$(GO) test -race -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
 
 ##@ Long suites (test/)
-.PHONY: nightly try-package long race invariants oracle levels sources monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz access history
+.PHONY: nightly try-package long race invariants oracle levels sources monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz result-cache access history
 
-NIGHTLY ?= long invariants race oracle sqlfuzz access history crash corruption restores replication failover cliffs small fuzz soak
+NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption restores replication failover cliffs small fuzz soak
 
 nightly: ## run the long suites in NIGHTLY one after another, with logs in bin/nightly (hours; needs PostgreSQL 15)
 	@mkdir -p bin/nightly; failed=0; for suite in $(NIGHTLY); do \
@@ -166,6 +166,9 @@ fuzz: ## every fuzzer for FUZZTIME (10m) each: wire, key and row codecs, types' 
 sqlfuzz: ## COUNT (20000) random statements of SEED, and broken ones, and values' texts, against a scratch PostgreSQL 15 too; differences without a reason fail
 	@test/sqlfuzz.sh
 
+result-cache: ## the logic tests with the result cache on, each cacheable query repeated
+	go test ./server/servertest -count=1 -run TestLogicResultCache -args -result-cache
+
 access: ## COUNT (100000) statements by random roles in random worlds of rights, from SEED on, on a scratch PostgreSQL 15 too; differences without a reason fail
 	@test/access.sh
 
@@ -216,6 +219,10 @@ bench-everyday: build ## everyday statements, changes and DDL too, on PostgreSQL
 
 bench-forms: build ## COUNT (3000) random queries that need few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
 	@bench/forms.sh
+
+.PHONY: bench-eviction
+bench-eviction: ## hit ratios of the eviction policies under Zipf load, with and without a scan
+	go test ./internal/evict -run '^$$' -bench HitRatio -benchtime 1x
 
 bench-import-mysql: build ## a MariaDB database by datapunk import, beside pgloader into PostgreSQL: ratios
 	@bench/import-mysql.sh

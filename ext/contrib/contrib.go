@@ -8,6 +8,7 @@ import (
 	_ "datapunk/ext/btree_gin"
 	_ "datapunk/ext/btree_gist"
 	_ "datapunk/ext/build"
+	_ "datapunk/ext/caches"
 	_ "datapunk/ext/citext"
 	_ "datapunk/ext/console"
 	_ "datapunk/ext/cube"

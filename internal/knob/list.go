@@ -26,6 +26,7 @@ var (
 	Advertise                       = Text{"datapunk.advertise"}
 	Archive                         = Text{"datapunk.archive"}
 	AsOf                            = Text{"datapunk.as_of"}
+	CachePolicy                     = Text{"datapunk.cache_policy"}
 	Columnar                        = Flag{"datapunk.columnar"}
 	Compatibility                   = Text{"datapunk.compatibility"}
 	Distribute                      = Text{"datapunk.distribute"}
@@ -41,6 +42,9 @@ var (
 	LogKeepSize                     = Whole{"datapunk.log_keep_size"}
 	MaxStaleness                    = Whole{"datapunk.max_staleness"}
 	ReplaceAfter                    = Whole{"datapunk.replace_after"}
+	ResultCache                     = Flag{"datapunk.result_cache"}
+	ResultCacheSize                 = Whole{"datapunk.result_cache_size"}
+	ResultCacheTTL                  = Whole{"datapunk.result_cache_ttl"}
 	Voters                          = Whole{"datapunk.voters"}
 	Zone                            = Text{"datapunk.zone"}
 	Datestyle                       = Text{"datestyle"}

@@ -298,6 +298,7 @@ type Command struct {
 	Safe       kv.Timestamp
 	Removed    int64           // garbage versions that the batch deletes
 	Runs       []mvcc.RunEntry // whose Commit becomes the timestamp
+	Created    []kv.StorageID
 	Dropped    []kv.StorageID
 	// Worn is where it replaced or deleted rows that are not in Installs; 0 in place of timestamps is its own.
 	Worn    []Stretch
@@ -379,6 +380,7 @@ func (s *Set) Apply(c *Command) error {
 		in.garbage = table.Find(in.Key).Cache.Install(in.Key, &in.Version)
 	}
 	s.countWrites(c)
+	s.countBulkWrites(c)
 	s.holes.fill(c)
 	if len(c.Runs) > 0 {
 		for i := range c.Runs {

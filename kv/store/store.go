@@ -493,3 +493,6 @@ func (s *Store) IngestRuns(ctx context.Context, runs []*Run) error {
 	defer s.imaging.RUnlock()
 	return Wrap("ingest runs", s.DB.Ingest(ctx, paths))
 }
+
+// BlockCacheCapacity returns the size of the block cache, which includes the room that memtables take from it.
+func (s *Store) BlockCacheCapacity() int64 { return s.cache.MaxSize() }

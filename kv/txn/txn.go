@@ -579,7 +579,7 @@ func (t *txn) build(c *partition.Command) error {
 	if err := set.AdoptStorages(b, t.ids); err != nil {
 		return err
 	}
-	c.Dropped = t.dropped()
+	c.Created, c.Dropped = t.ids, t.dropped()
 	if err := set.DropStorages(b, c.Dropped); err != nil {
 		return err
 	}

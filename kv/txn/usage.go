@@ -1,5 +1,7 @@
 package txn
 
+import "datapunk/kv/partition"
+
 // Usage is the state of the LSM tree.
 type Usage struct {
 	DiskBytes, MemtableBytes, ReadAmplification int64
@@ -13,4 +15,14 @@ func (db *DB) Usage() Usage {
 	return Usage{DiskBytes: int64(m.DiskSpaceUsage()), MemtableBytes: int64(m.MemTable.Size), ReadAmplification: int64(m.ReadAmp()),
 		Compactions: m.Compact.Count, CompactionDebtBytes: int64(m.Compact.EstimatedDebt),
 		CacheBytes: m.BlockCache.Size, CacheHits: m.BlockCache.Hits, CacheMisses: m.BlockCache.Misses}
+}
+
+// CacheUsage is the state of a cache.
+type CacheUsage = partition.CacheUsage
+
+// Caches returns the state of the block cache and the row cache.
+func (db *DB) Caches() (blocks, rows CacheUsage) {
+	m := db.store.Metrics().BlockCache
+	blocks = CacheUsage{Entries: m.Count, Bytes: m.Size, Capacity: db.store.BlockCacheCapacity(), Hits: m.Hits, Misses: m.Misses}
+	return blocks, db.set.RowCacheUsage()
 }

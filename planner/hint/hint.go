@@ -28,9 +28,10 @@ const (
 	Rows
 	Parallel
 	Memoize
+	ResultCache
 )
 
-var kindNames = [...]string{"scan method", "join method", "leading", "set", "rows", "parallel", "memoize"}
+var kindNames = [...]string{"scan method", "join method", "leading", "set", "rows", "parallel", "memoize", "result cache"}
 
 // Ways are methods to read a table, or to join.
 type Ways uint8
@@ -77,7 +78,7 @@ type Hint struct {
 	// Workers and Hard are those of Parallel: hard ones work however little there is to do.
 	Workers int
 	Hard    bool
-	// Off tells NoMemoize.
+	// Off is set by NoMemoize and NoResultCache.
 	Off bool
 
 	keyword string
@@ -118,6 +119,11 @@ func (l *List) Find(kind Kind, names ...string) *Hint {
 		}
 	}
 	return nil
+}
+
+// OnlyResultCache reports whether there are hints, but none for the planner. l may be nil.
+func (l *List) OnlyResultCache() bool {
+	return l != nil && len(l.Hints) > 0 && !slices.ContainsFunc(l.Hints, func(h *Hint) bool { return h.Kind != ResultCache })
 }
 
 // Order is the valid Leading, or nil.

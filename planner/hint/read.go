@@ -70,6 +70,7 @@ var forms = []form{
 	{"HashJoin", Join, HashJoin}, {"NoHashJoin", Join, AnyJoin &^ HashJoin},
 	{"MergeJoin", Join, MergeJoin}, {"NoMergeJoin", Join, AnyJoin &^ MergeJoin},
 	{"Leading", Leading, 0}, {"Set", Set, 0}, {"Rows", Rows, 0}, {"Parallel", Parallel, 0}, {"Memoize", Memoize, 0}, {"NoMemoize", Memoize, 0},
+	{"ResultCache", ResultCache, 0}, {"NoResultCache", ResultCache, 0},
 }
 
 type reader struct {
@@ -103,9 +104,12 @@ func (r *reader) hint() bool {
 	if h.Kind == Leading {
 		depth = mostDepth
 	}
-	items, ok := r.list(depth)
-	if !ok {
-		return false
+	var items []item
+	if r.skip(); h.Kind != ResultCache || strings.HasPrefix(r.rest, "(") {
+		var ok bool
+		if items, ok = r.list(depth); !ok {
+			return false
+		}
 	}
 	var words []string
 	for _, x := range items {
@@ -130,6 +134,10 @@ func (r *reader) hint() bool {
 		r.rows(h, words)
 	case Parallel:
 		r.parallel(h, words)
+	case ResultCache:
+		if h.Off = h.keyword == "NoResultCache"; len(words) > 0 {
+			r.refuse(h, h.text, "%s hint accepts no arguments.", h.keyword)
+		}
 	}
 	return true
 }

@@ -52,6 +52,9 @@ func (e *Output) Send(results client.Results, column client.Column) error {
 // explainText returns the result in the format text. Times are in ms.
 func explainText(tree *explain.Node, o *Output, settings [][2]string, planning, running float64) []string {
 	lines := explain.Text(tree, o.Options.Options)
+	if o.ResultCache != "" {
+		lines = append(lines, "Result Cache: "+o.ResultCache)
+	}
 	if len(settings) > 0 {
 		text := make([]string, len(settings))
 		for i, x := range settings {
@@ -81,6 +84,10 @@ func explainJSON(tree *explain.Node, o *Output, settings [][2]string, planning, 
 	b.WriteString(string(explain.JSON(tree, o.Options.Options)))
 	number := func(name string, value float64) {
 		b.WriteString(",\n    \"" + name + "\": " + string(explain.Decimal(value, 3)))
+	}
+	if o.ResultCache != "" {
+		text, _ := json.Marshal(o.ResultCache)
+		b.WriteString(",\n    \"Result Cache\": " + string(text))
 	}
 	if o.Settings {
 		b.WriteString(",\n    \"Settings\": {")
@@ -115,6 +122,9 @@ func explainJSON(tree *explain.Node, o *Output, settings [][2]string, planning, 
 // Output collects the result of one EXPLAIN. Rules can turn it into several statements.
 type Output struct {
 	Options
+	// ResultCache is the status shown with the next plan, or empty.
+	ResultCache string
+
 	usage      usage
 	statements [][]string // for each statement its lines of text, or one element of a JSON array
 }

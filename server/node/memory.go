@@ -16,6 +16,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/internal/budget"
 	"datapunk/server/config"
+	"datapunk/server/resultcache"
 )
 
 // memory is how a node divides the one number that it is given (datapunk.memory): what the caches may fill, what
@@ -77,6 +78,7 @@ func (s *service) limits(o config.Options) (err error) {
 	}
 	s.engine.Memory, s.engine.SpillRows, s.engine.Parts, s.engine.Maintenance.Segmented = budget.New(limit), o.SpillRows, o.ScanParts, o.Segments
 	s.engine.Maintenance.CacheColumns(memoryOf(o).columns)
+	s.engine.Results = resultcache.New(s.engine.Memory, time.Now)
 	if s.engine.Temporary, err = spill.OpenDirectory(filepath.Join(o.Data, "temporary")); err != nil {
 		return err
 	}
@@ -175,7 +177,8 @@ func (s *service) giveBack(ctx context.Context, m memory) {
 		case <-tick.C:
 		}
 		heap, share := readHeap(), m.all/giveBackShare
-		if (heap.reclaimable > share || heap.idleGarbage(previous)) && s.engine.Memory.Used() < share {
+		cached := s.engine.Results.Stats().Bytes
+		if (heap.reclaimable > share || heap.idleGarbage(previous)) && s.engine.Memory.Used()-cached < share {
 			debug.FreeOSMemory()
 			trimC()
 		}

@@ -184,6 +184,7 @@ func (n *Node) applyConfiguration() {
 	n.reportSettings(n.living)
 	if s := n.service.Load(); s != nil {
 		s.keepHistory()
+		s.engine.Results.Configure(n.configuration)
 	}
 	o := n.options
 	o.Settings = n.configuration.Settings()

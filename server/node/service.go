@@ -94,6 +94,7 @@ func (s *service) open(follows bool) (err error) {
 	if err := s.limits(o); err != nil {
 		return err
 	}
+	e.Results.Configure(s.configuration)
 	s.openExtensions()
 	s.openReplication()
 	if err := s.openBackups(ctx, o); err != nil {

@@ -81,6 +81,13 @@ func everyLogicFile() (files []string) {
 }
 
 func logicOf(t *testing.T, url string, settings map[string]string, same func(*Block, []string) bool, patterns ...string) {
+	logicBy(t, url, settings, (*Block).Run, same, patterns)
+}
+
+// blockRunner is Block.Run or a variant of it.
+type blockRunner func(*Block, context.Context, *pgconn.PgConn, *[]string) []string
+
+func logicBy(t *testing.T, url string, settings map[string]string, run blockRunner, same func(*Block, []string) bool, patterns []string) {
 	var files []string
 	for _, pattern := range patterns {
 		found, err := filepath.Glob(pattern)
@@ -112,7 +119,7 @@ func logicOf(t *testing.T, url string, settings map[string]string, same func(*Bl
 			got := make([][]string, len(blocks))
 			for i := range blocks {
 				b := &blocks[i]
-				got[i] = b.Run(ctx, conn, &notices)
+				got[i] = run(b, ctx, conn, &notices)
 				statements++
 				if release(conn.ParameterStatus("server_version")) < b.Since {
 					got[i] = b.Want

@@ -62,7 +62,11 @@ func fuzzNodes(t *testing.T) func(seed uint64) string {
 			if kind == 3 {
 				o.SpillRows = 150
 			}
-			started[kind] = StartWith(t, o)
+			if *resultCache {
+				started[kind] = URL(startCaching(t, o))
+			} else {
+				started[kind] = StartWith(t, o)
+			}
 		}
 		return started[kind]
 	}
@@ -174,7 +178,12 @@ func (d *duel) ask(sql string, change bool) (ours, theirs []string, kind string)
 }
 
 func (d *duel) askWithin(limit time.Duration, sql string, change bool) (ours, theirs []string, kind string) {
-	ours, theirs = d.both(func(s *side) []string { return s.answer(limit, sql, change, d.contents) })
+	ours, theirs = d.both(func(s *side) []string {
+		if *resultCache && s == d.sides[0] && !change && isSingleQuery(sql) {
+			s.answer(limit, sql, change, d.contents) // fills the cache
+		}
+		return s.answer(limit, sql, change, d.contents)
+	})
 	return ours, theirs, kindOf(sql, ours, theirs)
 }
 

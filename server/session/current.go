@@ -7,6 +7,7 @@ import (
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/server/explaincmd"
+	"datapunk/server/resultcache"
 )
 
 // current are the settings that every statement looks at, read out of the map once for
@@ -41,6 +42,8 @@ type current struct {
 	hooks             hooks
 	trace             traceHook
 	autoExplain       *explaincmd.Auto // nil if disabled
+	resultCache       bool
+	digest            *resultcache.Digest // of all settings; nil until it is needed
 }
 
 func (s *Session) current() *current {
@@ -61,6 +64,7 @@ func (s *Session) current() *current {
 	c.txnTimeout = knob.TransactionTimeout.In(s)
 	c.nullEquals = knob.TransformNullEquals.In(s)
 	c.hintTable = knob.HintPlanEnableHintTable.In(s)
+	c.resultCache = knob.ResultCache.In(s)
 	c.hooks = s.wantedHooks()
 	c.trace, c.autoExplain = s.wantedTraceHook(), s.autoExplain()
 	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))

@@ -32,7 +32,7 @@ func (s source) Types() []*types.Type {
 }
 
 func (s source) Restart() {
-	if s.x.opened {
+	if s.x.opened && !s.x.result.access.Hit() {
 		s.x.root.Close()
 	}
 	s.x.opened, s.x.ended = false, false

@@ -21,6 +21,7 @@ import (
 	"datapunk/server/notify"
 	"datapunk/server/parallel"
 	"datapunk/server/replication"
+	"datapunk/server/resultcache"
 	"datapunk/server/sequence"
 	"datapunk/server/stats"
 	"datapunk/server/tablestats"
@@ -67,6 +68,7 @@ type Engine struct {
 	Host      ext.Host
 	Backups   *admin.Backups
 	Integrity admin.Integrity
+	Results   *resultcache.Cache
 
 	// Init sets these up.
 	Maintenance maintenance.Node
@@ -85,7 +87,8 @@ type Engine struct {
 	orphans       tempschema.Orphans
 	mu            struct {
 		sync.Mutex
-		sessions map[int32]*Session
+		sessions    map[int32]*Session
+		closedPlans planCounts // of the sessions that have ended
 	}
 }
 

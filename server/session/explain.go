@@ -203,7 +203,9 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 		if _, err := x.fetch(0, e.Receiver(x.env.Format, len(x.columns), s.engine.Now)); err != nil {
 			return err
 		}
-		x.root.Close()
+		if !x.result.access.Hit() {
+			x.root.Close()
+		}
 		running = float64(s.engine.Now()-x.planned) / 1000
 	}
 	snapshot, err := s.snapshot()
@@ -211,6 +213,7 @@ func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 		return err
 	}
 	if !o.Generic {
+		e.ResultCache = x.cacheStatus()
 		o.Kept = func(a *plan.Append) []types.OID { return s.unpruned(snapshot, a, x.env.Params) }
 	}
 	o.Below = func(n *plan.FileScan) *explain.Node {

@@ -54,7 +54,7 @@ func (s *Session) generic(ctx context.Context, p *Prepared, node *pg.Node, param
 	if x.ruled != nil || x.plan.Fixed || s.behind(x.catalog) != 0 || planshape.WorstCost(x.plan) > p.customs.cost+planCost {
 		p.customs.next = 16 * p.customs.runs
 	} else {
-		s.keepPlan(p, x.plan, x.catalog)
+		s.keepPlan(p, x.plan, x.result.query, x.catalog)
 	}
 	return nil
 }

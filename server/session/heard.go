@@ -2,6 +2,7 @@ package session
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"datapunk/internal/pgerr"
 )
@@ -10,11 +11,14 @@ import (
 type heard struct {
 	sync.Mutex
 	list []*pgerr.Error
+	// raised grows with each notice of the session, whether it is queued here or sent at once.
+	raised atomic.Int64
 }
 
 func (h *heard) add(notice *pgerr.Error) {
 	h.Lock()
 	defer h.Unlock()
+	h.raised.Add(1)
 	h.list = append(h.list, notice)
 }
 

@@ -92,15 +92,20 @@ func (s *Session) hinted(hints *hint.List, search func() (*plan.Plan, error)) (*
 		return nil, err
 	}
 	p.Asked.Gather, p.Asked.Setup, p.Asked.Rows = s.current().gather, s.planning().setup, !s.current().columnar
+	return p, s.reportHints(hints)
+}
+
+// reportHints sends the errors in hints and, if asked, the report on their use.
+func (s *Session) reportHints(hints *hint.List) error {
 	for _, e := range hints.Faults {
 		if err := s.tell(e, knob.HintPlanParseMessages.In(s)); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if len(hints.Hints) > 0 && knob.HintPlanDebugPrint.In(s) != "off" {
-		err = s.tell(pgerr.New(pgerr.SuccessfulCompletion, hints.Report()), knob.HintPlanMessageLevel.In(s))
+		return s.tell(pgerr.New(pgerr.SuccessfulCompletion, hints.Report()), knob.HintPlanMessageLevel.In(s))
 	}
-	return p, err
+	return nil
 }
 
 // tell sends a message at a level, which may be that of an error.

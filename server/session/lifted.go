@@ -10,6 +10,7 @@ import (
 	"datapunk/planner/search"
 	"datapunk/server/planshape"
 	"datapunk/server/replication"
+	"datapunk/server/resultcache"
 	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -36,6 +37,7 @@ type lifts struct {
 	// rested are the plans whose executions are kept, next the place of the one that goes next.
 	rested [mostRested]*cachedPlan
 	next   int
+	counts planCounts
 }
 
 // mostRested is how many executions of joins and their kin a session keeps for statements that it has lifted. Each has
@@ -57,8 +59,9 @@ func (l *lifts) rest(k *cachedPlan) {
 // lift is one of them; without statement, one whose literals have to be what they are, or that has come once.
 type lift struct {
 	prepared *Prepared
-	plan     *plan.Plan // that it got for the literals with which it was learnt, or nil
-	negative []bool     // the literal's minus sign belongs to it
+	plan     *plan.Plan         // that it got for the literals with which it was learnt, or nil
+	result   *resultcache.Query // nil unless the result cache was asked for
+	negative []bool             // the literal's minus sign belongs to it
 	epoch    int
 	params   []*vector.Vector
 	literals []int // of the parameters
@@ -172,7 +175,7 @@ func (s *Session) sameAs(sql string, made *lift) bool {
 	b := s.binder(sql, snapshot, nil, false)
 	b.Inline = true
 	query, err := b.Query(list[0].Node)
-	if err != nil {
+	if err != nil || !made.result.SameShape(s.analyzeForCache(made.prepared, snapshot, query, nil)) { // both must find the same entry
 		return false
 	}
 	own, err := s.planner(snapshot, nil, false).Plan(query)
@@ -256,6 +259,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 	if err != nil {
 		return out, nil
 	}
+	out.result = s.analyzeForCache(p, snapshot, query, nil)
 	for _, t := range p.Params {
 		v := vector.New(t, 1)
 		v.Const = true
@@ -288,7 +292,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 			out.prepared = nil
 		}
 	} else if replication.CheckReplicaIdentity(snapshot, made, nil) == nil && !query.ByRules() {
-		s.keepPlan(p, made, snapshot)
+		s.keepPlan(p, made, out.result, snapshot)
 	}
 	return out, nil
 }

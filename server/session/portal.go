@@ -17,6 +17,7 @@ import (
 	"datapunk/server/cursor"
 	"datapunk/server/planshape"
 	"datapunk/server/replication"
+	"datapunk/server/resultcache"
 	"datapunk/server/tablestats"
 	"datapunk/sql/bind"
 	"datapunk/sql/logical"
@@ -79,6 +80,7 @@ func (p *Prepared) values(given []*vector.Vector) ([]*vector.Vector, error) {
 // state of the session's settings.
 type cachedPlan struct {
 	plan    *plan.Plan
+	result  *resultcache.Query // nil unless the result cache was asked for
 	version uint64
 	epoch   int
 	user    types.OID // whose privileges and policies it goes by
@@ -546,7 +548,7 @@ func (s *Session) again(ctx context.Context, p *Prepared, node *pg.Node, params 
 		return nil, err
 	case x.ruled != nil || s.behind(x.catalog) != 0:
 	case !x.plan.Fixed:
-		s.keepPlan(p, x.plan, x.catalog)
+		s.keepPlan(p, x.plan, x.result.query, x.catalog)
 		p.cached.alone = s.mayDistribute()
 	case x.optional:
 		p.customs.add(x.plan)
@@ -576,7 +578,7 @@ func (s *Session) fitting(p *Prepared) *cachedPlan {
 }
 
 // keepPlan keeps the plan of a statement for its next runs.
-func (s *Session) keepPlan(p *Prepared, made *plan.Plan, snapshot catalog.Snapshot) {
+func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Query, snapshot catalog.Snapshot) {
 	runs := planRuns
 	if k := p.cached; k != nil && planshape.Equivalent(made.Root, k.plan.Root) {
 		runs = min(4*k.runs, mostRuns)
@@ -584,7 +586,8 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, snapshot catalog.Snapsh
 	if k := p.cached; k != nil && !s.suits(k) {
 		p.others = slices.Insert(p.others[:min(len(p.others), mostOthers-1)], 0, k)
 	}
-	p.cached = &cachedPlan{plan: made, version: snapshot.Version(), epoch: s.vars.Epoch(), user: s.user.OID, unforced: s.unforced, runs: runs, left: runs, repeats: planshape.Reopenable(made) && !p.cursor, many: p.many}
+	p.cached = &cachedPlan{plan: made, result: result, version: snapshot.Version(), epoch: s.vars.Epoch(), user: s.user.OID,
+		unforced: s.unforced, runs: runs, left: runs, repeats: planshape.Reopenable(made) && !p.cursor, many: p.many}
 	if !planshape.ParamIndependent(made) {
 		p.cached.measure(s.statistics(snapshot))
 	}
@@ -626,6 +629,8 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if err != nil {
 		return nil, err
 	}
+	s.lifts.counts.hits.Add(1)
+	x.result.query = k.result
 	if x.parts, x.profile = parts, profile; k.repeats && !profile.instrumented() {
 		x.keeper = k
 	}

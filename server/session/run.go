@@ -147,6 +147,7 @@ type execution struct {
 	ruled    *ruled    // what rules have added, or nil
 	fallback *fallback // nil unless other nodes do shares of it, and the client has no row yet
 	profile  *profile  // nil unless traced or under auto_explain
+	result   resultUse
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
 }
@@ -193,12 +194,20 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		return nil, err
 	}
 	s.showParsed(snapshot, query)
+	s.lifts.counts.misses.Add(1)
 	values, err := p.values(params)
 	if err != nil {
 		return nil, err
 	}
 	if query.ByRules() {
 		return s.rewritten(ctx, p, snapshot, query, values, hints)
+	}
+	cacheable := s.analyzeForCache(p, snapshot, query, hints)
+	if hints.OnlyResultCache() { // other hints disable some optimizations
+		if err := s.reportHints(hints); err != nil {
+			return nil, err
+		}
+		hints = nil
 	}
 	var shared func()
 	if hints == nil && !p.cursor && query.Command == logical.Select && s.mayDistribute() {
@@ -210,10 +219,13 @@ func (s *Session) prepareOnce(ctx context.Context, p *Prepared, node *pg.Node, p
 		}
 	}
 	x, err := s.planAs(ctx, p, snapshot, query, values, hints)
-	if err == nil && shared != nil {
+	if err != nil {
+		return nil, err
+	}
+	if x.result.query = cacheable; shared != nil {
 		x.fallback = &fallback{binder: s.runBinder(p, snapshot, params, adjust), written: node, epoch: s.vars.Epoch(), user: s.user.OID}
 	}
-	return x, err
+	return x, nil
 }
 
 // runBinder makes the binder of a statement that is about to run.
@@ -441,6 +453,9 @@ func (x *execution) first(limit int64, out func(*vector.Batch) error) (ended boo
 }
 
 func (x *execution) run(limit int64, whole bool, out func(*vector.Batch) error) (ended bool, err error) {
+	if x.result.query != nil {
+		defer x.stopRecording() // settings may change before the next fetch
+	}
 	if x.profile != nil {
 		pause := x.profile.resume(x.session)
 		defer func() { pause(err) }()
@@ -462,7 +477,7 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 			return false, x.unreadable
 		}
 		x.opened, x.env.Whole = true, whole
-		if err := x.root.Open(); err != nil {
+		if err := x.open(); err != nil {
 			return false, err
 		}
 	}
@@ -477,7 +492,7 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 		if err := x.env.Context.Err(); err != nil { // joins of rows that were read before look at no context
 			return false, err
 		}
-		b, err := x.root.Next(int(budget))
+		b, err := x.next(int(budget))
 		if err != nil {
 			return false, err
 		}
@@ -544,11 +559,12 @@ func (x *execution) shut() {
 		set.end()
 	}
 	x.inner = nil
-	if x.opened {
+	if x.opened && !x.result.access.Hit() {
 		x.root.Close()
 		x.builder.Close()
 	}
-	x.opened = false
+	x.stopRecording()
+	x.opened, x.result.access = false, nil
 	x.env.Resting.Release()
 }
 

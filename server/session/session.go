@@ -397,6 +397,7 @@ func (s *Session) IdleTimeout() int64 {
 
 // notice passes a notice on if client_min_messages lets it through.
 func (s *Session) notice(e *pgerr.Error) {
+	s.heard.raised.Add(1)
 	if s.lifts.learning {
 		s.lifts.momentary = true
 		return
@@ -453,6 +454,7 @@ func (s *Session) leave() {
 	defer func() {
 		s.engine.mu.Lock()
 		delete(s.engine.mu.sessions, s.pid)
+		s.engine.mu.closedPlans.add(&s.lifts.counts)
 		s.engine.mu.Unlock()
 	}()
 	defer s.kv.Close()

@@ -1,6 +1,7 @@
 import type { ComponentType } from "preact";
 import { AlertsPage } from "./alerts";
 import { BackupsPage } from "./backups";
+import { CachesPage } from "./caches";
 import { DashboardsPage } from "./dashboards";
 import { DiagramPage } from "./diagram";
 import { HealthPage } from "./health";
@@ -36,6 +37,7 @@ export const menu: Record<string, Page[]> = {
   Activity: [
     { title: "Sessions", View: SessionsPage },
     { title: "Statements", View: StatementsPage },
+    { title: "Caches", View: CachesPage },
     { title: "Jobs", View: JobsPage },
     { title: "Log", View: LogPage },
   ],

@@ -1,0 +1,73 @@
+// Package caches provides the view datapunk.cache_stats and the metrics of a node's caches.
+package caches
+
+import (
+	"datapunk/ext"
+	"datapunk/types"
+)
+
+func init() {
+	ext.Register(ext.Extension{Name: "caches", Views: []ext.View{view}, Metrics: []ext.MetricSet{metrics}})
+}
+
+// Stats describe one cache. A nil field is not tracked by that cache.
+type Stats struct {
+	Name                               string
+	Policy                             *string
+	Hits, Misses                       int64
+	Entries, Bytes, Capacity           *int64
+	Evictions, Invalidations, Bypasses *int64
+}
+
+// Monitor is implemented by the server's ext.Monitor.
+type Monitor interface {
+	Caches() []Stats
+}
+
+var view = ext.View{OID: 15360, Name: "cache_stats", Grantee: ext.ReadAllStats, Rows: rows,
+	Comment: "The caches of this node, with counters since its store was opened. A value that a cache does not track is null.",
+	Columns: []ext.Column{
+		{Name: "cache", Type: types.Text, Comment: "block, row, plan or result."},
+		{Name: "policy", Type: types.Text, Comment: "The eviction policy."},
+		{Name: "entries", Type: types.Int8, Comment: "Cached blocks, keys or results."},
+		{Name: "bytes", Type: types.Int8, Comment: "Their size."},
+		{Name: "capacity_bytes", Type: types.Int8, Comment: "The size at which eviction begins."},
+		{Name: "hits", Type: types.Int8, Comment: "Lookups that the cache answered."},
+		{Name: "misses", Type: types.Int8, Comment: "Lookups that it did not answer."},
+		{Name: "hit_ratio", Type: types.Float8, Comment: "The share of hits, from 0 to 1; null before the first lookup."},
+		{Name: "evictions", Type: types.Int8, Comment: "Entries removed for space or age."},
+		{Name: "invalidations", Type: types.Int8, Comment: "Misses that found an outdated entry."},
+		{Name: "bypasses", Type: types.Int8, Comment: "Queries that asked for the cache and could not use it."},
+	}}
+
+var metrics = ext.MetricSet{Name: "datapunk_cache", Labels: []string{"cache"},
+	Query: `SELECT cache, entries, bytes, capacity_bytes, hits, misses, evictions, invalidations, bypasses FROM pg_datapunk.cache_stats`,
+	Metrics: []ext.Metric{
+		ext.Gauge.Named("entries", "Cached blocks, keys or results."),
+		ext.Gauge.Named("bytes", "Size of the entries."),
+		ext.Gauge.Named("capacity_bytes", "The size at which eviction begins."),
+		ext.Counter.Named("hits_total", "Lookups that the cache answered."),
+		ext.Counter.Named("misses_total", "Lookups that the cache did not answer."),
+		ext.Counter.Named("evictions_total", "Entries removed for space or age."),
+		ext.Counter.Named("invalidations_total", "Misses that found an outdated entry."),
+		ext.Counter.Named("bypasses_total", "Queries that asked for the cache and could not use it."),
+	}}
+
+func rows(s ext.Session, _ func(string) bool) (list []ext.Row, _ error) {
+	for _, c := range s.Host().Monitor().(Monitor).Caches() {
+		var ratio any
+		if lookups := c.Hits + c.Misses; lookups > 0 {
+			ratio = float64(c.Hits) / float64(lookups)
+		}
+		list = append(list, ext.Row{c.Name, orNull(c.Policy), orNull(c.Entries), orNull(c.Bytes), orNull(c.Capacity), c.Hits, c.Misses,
+			ratio, orNull(c.Evictions), orNull(c.Invalidations), orNull(c.Bypasses)})
+	}
+	return list, nil
+}
+
+func orNull[T any](p *T) any {
+	if p == nil {
+		return nil
+	}
+	return *p
+}

@@ -1,0 +1,28 @@
+package txn
+
+import (
+	"bytes"
+	"slices"
+
+	"datapunk/kv"
+)
+
+// StorageVersion returns an upper bound on the last commit that changed a storage, and reports whether the transaction itself may
+// have written to it. Without own writes, all snapshots from lastCommit up to now see the same rows there.
+func (v *view) StorageVersion(id kv.StorageID) (lastCommit kv.Timestamp, ownWrites bool) {
+	return v.t.db().set.StorageVersion(id), v.t.mayHaveWritten(id)
+}
+
+func (t *txn) mayHaveWritten(id kv.StorageID) bool {
+	switch {
+	case slices.ContainsFunc(t.events, func(e event) bool { return e.created == id }):
+		return true
+	case t.position() == 0:
+		return false
+	case t.base > 0 || t.buf.large: // the keys are spilled or unordered
+		return true
+	}
+	prefix := kv.StoragePrefix(nil, id)
+	n := t.buf.seekGE(prefix)
+	return n != noNode && bytes.HasPrefix(t.buf.key(n), prefix)
+}
