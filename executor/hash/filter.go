@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"datapunk/internal/simd"
 	"datapunk/types"
 	"datapunk/types/kernel"
 	"datapunk/types/vector"
@@ -91,6 +92,10 @@ func keepNumbers[T int16 | int32 | int64](f *Filter, v *vector.Vector, sel, out 
 	values, mask := vector.Of[T](v), v.Mask()
 	least, beyond, words, n := uint64(f.least), f.span+1, f.words, 0
 	out = slices.Grow(out[:0], len(sel))[:len(sel)]
+	if vector.IsSequence(sel) && !v.Const {
+		done, selected := simd.SelectMembers(out, values[:len(sel)], words, f.least, beyond)
+		sel, n = sel[done:], selected
+	}
 	if vector.IsSequence(sel) && !v.Const && oneSided(values[:len(sel)], least, beyond) {
 		for i, x := range values[:len(sel)] {
 			if d := uint64(int64(x)) - least; d < beyond {

@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"sort"
+
+	"datapunk/internal/simd"
 )
 
 // Most blocks have the distance of each number from their least one. Two other kinds take much less where they fit:
@@ -122,7 +124,8 @@ func (b *packedBlock) run(i int) int {
 func readBlock[T number](b *packedBlock, at int, out []T) {
 	if b.ends == nil {
 		if unpack(b, at, out); b.slope != 0 {
-			for i, rise := 0, b.slope*int64(at); i < len(out); i, rise = i+1, rise+b.slope {
+			done := simd.AddRamp(out, at, b.slope, slopeBits)
+			for i, rise := done, b.slope*int64(at+done); i < len(out); i, rise = i+1, rise+b.slope {
 				out[i] += T(rise >> slopeBits)
 			}
 		}

@@ -3,6 +3,8 @@ package column
 import (
 	"encoding/binary"
 	"unsafe"
+
+	"datapunk/internal/simd"
 )
 
 // Whole numbers are kept in blocks. Each has its least and its greatest number, and the distances from the
@@ -167,6 +169,13 @@ func read[T number](p *packed, from int, out []T) {
 
 // unpack is packedAt for the distances from one on.
 func unpack[T number](b *packedBlock, at int, out []T) {
+	done := min(-at&7, len(out)) // every eighth value starts a byte
+	unpackPortable(b, at, out[:done])
+	done += simd.Unpack(out[done:], b.data[uint(at+done)*b.width/8:], b.width, b.base)
+	unpackPortable(b, at+done, out[done:])
+}
+
+func unpackPortable[T number](b *packedBlock, at int, out []T) {
 	least := b.base
 	switch b.width {
 	case 0:

@@ -1,6 +1,10 @@
 package column
 
 import (
+	"math/bits"
+	"unsafe"
+
+	"datapunk/internal/simd"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -22,6 +26,9 @@ func (p *Place) of(i int32) int {
 // worthAll is of how many rows that follow each other one must be wanted for all to be read: that takes a fraction of finding each.
 const worthAll = 4
 
+// worthUnpacking is the same for SIMD unpacking alone, which also spares the cache misses of scattered reads.
+const worthUnpacking = 12
+
 // Read reads those of the first n rows of out that sel names, and maybe others. out is empty (vector.Init). Choices and words
 // come with their codes.
 func (c *Column) Read(out *vector.Vector, at Place, n int, sel []int32) error {
@@ -37,6 +44,10 @@ func (c *Column) Read(out *vector.Vector, at Place, n int, sel []int32) error {
 	if err := c.values(out, codes, at, n, sel, dense); err != nil || c.nulls == nil {
 		return err
 	}
+	if at.List == nil && at.From%64 == 0 && vector.IsSequence(sel) {
+		c.copyNulls(out, codes, at.From, len(sel))
+		return nil
+	}
 	for _, i := range sel {
 		if c.nulls.Get(at.of(i)) {
 			if out.SetNull(int(i)); codes != nil {
@@ -45,6 +56,21 @@ func (c *Column) Read(out *vector.Vector, at Place, n int, sel []int32) error {
 		}
 	}
 	return nil
+}
+
+// copyNulls reads the nulls of n rows by whole words. from is a multiple of 64.
+func (c *Column) copyNulls(out *vector.Vector, codes []int32, from, n int) {
+	for row := 0; row < n && (from+row)/64 < len(c.nulls); row += 64 {
+		word := c.nulls[(from+row)/64] & (1<<min(n-row, 64) - 1)
+		if word == 0 {
+			continue
+		}
+		out.SetNull(row + bits.TrailingZeros64(word)) // grows the bitmap
+		out.Nulls[row/64] |= word
+		for ; codes != nil && word != 0; word &= word - 1 {
+			codes[row+bits.TrailingZeros64(word)] = int32(c.listed.Len - 1)
+		}
+	}
 }
 
 // values reads what stands in the rows, null or not. codes are their places in the column's list, if it has one.
@@ -86,7 +112,7 @@ func numbersInto[T number](c *Column, out []T, codes []int32, at Place, n int, s
 // some reads the numbers of sel, or of all n rows if they are dense.
 func some[T number](p *packed, out []T, at Place, n int, sel []int32, dense bool) {
 	switch {
-	case dense:
+	case dense, at.List == nil && unsafe.Sizeof(T(0)) >= 4 && simd.Enabled && worthUnpacking*len(sel) >= n:
 		read(p, at.From, out[:n])
 	case at.List == nil && at.From/blockRows == (at.From+n-1)/blockRows:
 		pick(&p.blocks[at.From/blockRows], at.From%blockRows, n, sel, out)

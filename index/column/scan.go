@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sort"
 
+	"datapunk/internal/simd"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -35,6 +36,7 @@ type Scan struct {
 	place        []byte
 	arena        []byte
 	mixed        []int32
+	unpacked     []int64  // for Between
 	ends         []int    // of the changed rows in the arena
 	rowsAt       [][]byte // the memory of Changed
 }
@@ -433,6 +435,19 @@ func (s *Scan) Range(ctx context.Context, column int, t *types.Type) (least, gre
 
 // Nulls tells whether a column that Range has spoken of has any in the segment.
 func (s *Scan) Nulls(column int) bool { return s.columns[column].column.nulls != nil }
+
+// Between selects the rows of the window from low to high, in a column for which Range has succeeded. It may include nulls.
+func (s *Scan) Between(column int, low, high int64, sel []int32) []int32 {
+	s.unpacked, sel = slices.Grow(s.unpacked[:0], s.N)[:s.N], slices.Grow(sel[:0], s.N)
+	read(&s.columns[column].column.packed, s.at.From, s.unpacked)
+	row, selected := simd.SelectRange(sel[:s.N], s.unpacked, low, high)
+	for sel = sel[:selected]; row < s.N; row++ {
+		if x := s.unpacked[row]; low <= x && x <= high {
+			sel = append(sel, int32(row))
+		}
+	}
+	return sel
+}
 
 // Extremes makes the least and the greatest number that a column has in the window the first two rows of out, if these are known
 // without reading: the window is a whole block, and the column has no nulls.

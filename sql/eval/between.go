@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/simd"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -89,7 +90,10 @@ func alikeInOrder(a, b *types.Type) bool {
 // inSpan puts the rows whose values lie in a span into out, which may share sel's memory. It has no branch, which would be guessed wrong often.
 func inSpan[T int16 | int32 | int64](values []T, s span, sel, out []int32) []int32 {
 	low, width, n := uint64(s.low), uint64(s.high)-uint64(s.low), 0
-	out = out[:len(sel)]
+	if out = out[:len(sel)]; vector.IsSequence(sel) {
+		done, selected := simd.SelectRange(out, values[:len(sel)], s.low, s.high)
+		sel, n = sel[done:], selected
+	}
 	for _, i := range sel {
 		out[n] = i
 		if uint64(int64(values[i]))-low <= width {

@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"math"
 
+	"datapunk/internal/simd"
 	"datapunk/sql/function"
 	"datapunk/types/vector"
 )
@@ -112,8 +113,9 @@ func Against[A Integer](op Op, a []A, b int64, sel []int32, out []bool) {
 	from, width := uint64(low), uint64(high)-uint64(low)
 	if vector.IsSequence(sel) {
 		n := len(sel)
-		out = out[:n]
-		for i, x := range a[:n] {
+		done := simd.InRange(out, a[:n], low, high, not)
+		out = out[done:n]
+		for i, x := range a[done:n] {
 			out[i] = (uint64(int64(x))-from <= width) != not
 		}
 		return
