@@ -75,7 +75,7 @@ test-example:
 check: ## vet, staticcheck, format, module tidiness and the package lattice
 	$(GO) vet ./...
 	$(GO) tool staticcheck ./...
-	staticcheck=$$($(GO) tool -n staticcheck) && for module in examples/extension bench/tpch bench/duckdb; do \
+	staticcheck=$$($(GO) tool -n staticcheck) && for module in examples/extension bench/tpch bench/duckdb internal/simd/gen; do \
 		(cd $$module && $(GO) vet ./... && $$staticcheck ./...) || exit 1; done
 	@test -z "$$(gofmt -l $$(git ls-files '*.go'))" || { gofmt -l $$(git ls-files '*.go'); exit 1; }
 	$(GO) mod tidy -diff
@@ -198,6 +198,10 @@ bench-files: build ## counts, sums, groups and filters over a CSV and a Parquet 
 
 bench-clicks: build ## forty queries on a wide log of ROWS (5000000) hits, against DuckDB with two threads: ratios
 	@SUITE=clicks bench/duckdb.sh
+
+.PHONY: bench-events
+bench-events: build ## 25 dashboard queries on ROWS (3000000) events with uuid keys, floats and jsonb, against DuckDB: ratios
+	@SUITE=events bench/duckdb.sh
 
 bench-mixed: build ## pgbench alone and beside a client that adds up all balances: its share of the rate; every sum has to balance
 	@bench/mixed.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # DuckDB, which is asked inside a program of its own with two threads, against Datapunk, through psql: each query of one, then
 # of the other. Both have the tables in memory after the first time; the answers must be equal. SUITE is tpch, operators (other
-# questions about its tables), or clicks: a wide log (bench/clicks) of ROWS (5000000).
+# questions about its tables), clicks: a wide log (bench/clicks) of ROWS (5000000), or events: dashboards (bench/events) over ROWS (3000000).
 # SF (1), RUNS (3), DATA and QUERIES as for bench-tpch.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -19,6 +19,11 @@ if [ "${SUITE:-tpch}" = clicks ]; then
   "$dir/clicks" -schema >"$schema"
   apart bench/clicks/questions.sql
   [ -e "$rows/hits.tsv" ] || "$dir/clicks" -rows "${ROWS:-5000000}" "$rows"
+elif [ "${SUITE:-}" = events ]; then
+  schema=bench/events/schema.sql tables=events kept=events
+  export TZ=UTC PGTZ=UTC
+  apart bench/events/queries.sql
+  [ -e "$rows/events.tsv" ] || go run ./bench/events -rows "${ROWS:-3000000}" >"$rows/events.tsv"
 else
   schema=bench/tpch/schema.sql kept='part partsupp customer orders lineitem'
   if [ "${SUITE:-}" = operators ]; then apart bench/tpch/operators.sql; else queries=bench/tpch/queries; fi

@@ -32,6 +32,9 @@ func main() {
 	}
 }
 
+// prelude defines the PostgreSQL names that DuckDB lacks.
+const prelude = `CREATE TYPE jsonb AS json; CREATE MACRO date_bin(stride, t, origin) AS time_bucket(stride, t, origin);`
+
 func run(schema, rows string, threads int) error {
 	db, err := sql.Open("duckdb", fmt.Sprintf("?threads=%d", threads))
 	if err != nil {
@@ -43,7 +46,7 @@ func run(schema, rows string, threads int) error {
 		return err
 	}
 	begun := time.Now()
-	if _, err := db.Exec(string(text)); err != nil {
+	if _, err := db.Exec(prelude + string(text)); err != nil {
 		return err
 	}
 	for _, m := range regexp.MustCompile(`(?i)create table (\w+)`).FindAllStringSubmatch(string(text), -1) {
