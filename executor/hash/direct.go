@@ -2,6 +2,7 @@ package hash
 
 import (
 	"math"
+	"math/bits"
 
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -24,8 +25,9 @@ type direct struct {
 type axis struct {
 	of    *vector.Dictionary // nil: numbers
 	least int64
-	scale int // of numerics
-	size  int // places; of numbers, NULL has the last one
+	step  uint64 // between neighbouring numbers, such as the length of a time bucket
+	scale int    // of numerics
+	size  int    // places; of numbers, NULL has the last one
 }
 
 const (
@@ -90,9 +92,7 @@ func (d *direct) fit(keys []*vector.Vector, sel []int32) bool {
 		switch {
 		case a.of != nil:
 			if ok = of == a.of; ok {
-				for _, i := range sel {
-					d.at[i] = d.at[i]*before + codes[i]
-				}
+				alongCodes(codes, sel, d.at, before)
 			}
 		case !whole(v):
 		case v.Phys() == types.Numeric:
@@ -114,13 +114,25 @@ func (d *direct) fit(keys []*vector.Vector, sel []int32) bool {
 	return true
 }
 
+// alongCodes is along for dictionary codes.
+func alongCodes(codes, sel, at []int32, before int32) {
+	if before == 0 && vector.IsSequence(sel) {
+		copy(at, codes[:len(sel)])
+		return
+	}
+	for _, i := range sel {
+		at[i] = at[i]*before + codes[i]
+	}
+}
+
 type integer interface{ uint8 | int16 | int32 | int64 }
 
 // along adds the places of numbers on their axis to those on the axes before, times before.
 func along[T integer](a *axis, values []T, nulls vector.Bitmap, sel, at []int32, before int32) bool {
 	least, null := uint64(a.least), uint64(a.size-1)
+	inverse, shift := exactDivisor(a.step)
 	for _, i := range sel {
-		p := uint64(int64(values[i])) - least
+		p := bits.RotateLeft64((uint64(int64(values[i]))-least)*inverse, -shift)
 		if len(nulls) > 0 && nulls.Get(int(i)) {
 			p = null
 		} else if p >= null {
@@ -129,6 +141,27 @@ func along[T integer](a *axis, values []T, nulls vector.Bitmap, sel, at []int32,
 		at[i] = at[i]*before + int32(p)
 	}
 	return true
+}
+
+// exactDivisor returns a factor and a right rotation that divide the multiples of step by it. They permute the 64-bit integers, so no
+// other number gets the same result.
+func exactDivisor(step uint64) (inverse uint64, shift int) {
+	if step <= 1 {
+		return 1, 0
+	}
+	shift = bits.TrailingZeros64(step)
+	odd := step >> shift
+	for inverse = odd; odd*inverse != 1; { // Newton's method modulo 2^64
+		inverse *= 2 - odd*inverse
+	}
+	return inverse, shift
+}
+
+func gcd(a, b uint64) uint64 {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a
 }
 
 // lay makes new axes for the keys, and an empty array of no more than some places.
@@ -172,32 +205,36 @@ func axisOf(v *vector.Vector, sel []int32, old *axis) axis {
 	if of, _ := v.Codes(); of != nil {
 		return axis{of: of, size: of.Len}
 	}
-	var least, greatest int64
-	var scale int
 	switch v.Phys() {
 	case types.Numeric:
-		var values []int64
-		values, scale, _ = v.Scaled()
-		least, greatest = ends(values, v.Nulls, sel)
+		values, scale, _ := v.Scaled()
+		return numberAxis(values, scale, v.Nulls, sel, old)
 	case types.Bool:
 		return axis{size: 3}
 	case types.Int16:
-		least, greatest = ends(vector.Of[int16](v), v.Nulls, sel)
+		return numberAxis(vector.Of[int16](v), 0, v.Nulls, sel, old)
 	case types.Int32:
-		least, greatest = ends(vector.Of[int32](v), v.Nulls, sel)
-	default:
-		least, greatest = ends(vector.Of[int64](v), v.Nulls, sel)
+		return numberAxis(vector.Of[int32](v), 0, v.Nulls, sel, old)
 	}
+	return numberAxis(vector.Of[int64](v), 0, v.Nulls, sel, old)
+}
+
+func numberAxis[T integer](values []T, scale int, nulls vector.Bitmap, sel []int32, old *axis) axis {
+	least, greatest := ends(values, nulls, sel)
+	var step uint64
 	if old != nil && old.of == nil && old.size > 1 && old.scale == scale {
-		least, greatest = min(least, old.least), max(greatest, old.least+int64(old.size-2))
+		least, greatest = min(least, old.least), max(greatest, old.least+int64(old.size-2)*int64(old.step))
+		step = gcd(old.step, uint64(old.least-least))
 	}
-	switch {
-	case least > greatest: // only nulls
+	if least > greatest { // only nulls
 		return axis{scale: scale, size: 1}
-	case uint64(greatest)-uint64(least) > mostPlaces:
-		return axis{size: mostPlaces + 1}
 	}
-	return axis{least: least, scale: scale, size: int(greatest-least) + 2}
+	for k := 0; k < len(sel) && step != 1; k++ {
+		if !nulls.Get(int(sel[k])) {
+			step = gcd(uint64(int64(values[sel[k]])-least), step)
+		}
+	}
+	return axis{least: least, step: step, scale: scale, size: int(min(uint64(greatest-least)/max(step, 1), mostPlaces)) + 2}
 }
 
 func ends[T integer](values []T, nulls vector.Bitmap, sel []int32) (least, greatest int64) {
@@ -217,15 +254,27 @@ const asked = -1
 func (d *direct) find(sel, out []int32) (left []int32) {
 	rows, at := d.rows, d.at
 	left, out = d.left[:0], out[:len(sel)]
-	for k, i := range sel {
-		row := rows[at[i]]
-		if row == 0 {
-			rows[at[i]], left = asked, append(left, i)
+	if !lookUp(rows, at, sel, out) {
+		for k, i := range sel {
+			if out[k] < 0 && rows[at[i]] == 0 {
+				rows[at[i]], left = asked, append(left, i)
+			}
 		}
-		out[k] = row - 1
 	}
 	d.left = left
 	return left
+}
+
+// lookUp writes the row of each place or -1, and reports whether all were known. Without a branch, its cache misses overlap.
+//
+//go:noinline
+func lookUp(rows, at, sel, out []int32) bool {
+	out, all := out[:len(sel)], int32(0)
+	for k, i := range sel {
+		row := rows[at[i]] - 1
+		out[k], all = row, all|row
+	}
+	return all >= 0
 }
 
 // learn takes the rows that the table has found for those left, and writes all to out.

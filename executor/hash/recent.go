@@ -120,6 +120,10 @@ func (r *recent) find(keys []*vector.Vector, n int, sel, out []int32) (left, pla
 		at += r.widths[k]
 	}
 	r.left, r.places = r.left[:0], r.places[:0]
+	if r.words <= 2 && r.few() && r.alike < r.asked/4*3 {
+		r.findShort(sel, out)
+		return r.left, r.places
+	}
 	few, last := r.few(), []uint64(nil)
 	for p, i := range sel {
 		key := r.here[int(i)*r.words:][:r.words]
@@ -139,6 +143,19 @@ func (r *recent) find(keys []*vector.Vector, n int, sel, out []int32) (left, pla
 	}
 	r.asked += len(sel)
 	return r.left, r.places
+}
+
+// findShort is find for keys of one or two words that seldom come in runs. It has no branch that is often mispredicted.
+func (r *recent) findShort(sel, out []int32) {
+	here, slots, words := r.here, (*[1 << recentBits]recentRow)(r.slots), r.words
+	for p, i := range sel {
+		key := here[int(i)*words:][:words]
+		slot := &slots[place(key)]
+		if out[p] = slot.row - 1; slot.row == 0 || slot.key[0] != key[0] || slot.key[words-1] != key[words-1] {
+			r.left, r.places = append(r.left, i), append(r.places, int32(p))
+		}
+	}
+	r.asked, r.known = r.asked+len(sel), r.known+len(sel)-len(r.left)
 }
 
 func lay[T uint8 | int16 | int32 | int64](r *recent, values []T, sel []int32, at int) {

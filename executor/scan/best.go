@@ -2,6 +2,7 @@ package scan
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"datapunk/index/column"
@@ -67,6 +68,25 @@ func (s *Table) beaten() (bool, error) {
 	}
 	first, _, _, ok, err := s.ranked()
 	return ok && (known && first.compare(rank{value: worst}) > 0 || g.foreseen && first.compare(g.reached) > 0), err
+}
+
+// dropBeaten selects the rows of the window that reach the sort's cutoff, before any column is decoded. Zone maps cannot do that when
+// the rows are stored in another order.
+func (s *Table) dropBeaten(buffer []int32) {
+	g := &s.segments
+	if g.table == nil || g.worst == nil || s.batch.Sel != nil {
+		return
+	}
+	worst, known := g.worst.Get()
+	if first, _, _, ok, _ := s.ranked(); !known || !ok || first.scale != 0 { // reading the column meets the error too
+		return
+	}
+	low, high := int64(math.MinInt64), worst
+	if s.node.Best.Desc {
+		low, high = worst, math.MaxInt64
+	}
+	s.sel = g.scan.Between(int(s.node.Numbers[s.node.Best.Place]), low, high, writable(buffer))
+	s.batch.Sel = s.sel
 }
 
 // block is a window with unchanged rows, which come between two places of the sort's order.

@@ -626,6 +626,7 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 		s.sel = m.selection(s.segments.scan)
 		s.batch.Sel = s.sel
 	}
+	s.dropBeaten(buffer)
 	if err := s.sift(true, buffer); err != nil {
 		return err
 	}
