@@ -503,6 +503,9 @@ func (s *cast) one(v *vector.Vector, i int) error {
 	case expr.Relabel: // between layouts that hold the same number (int4 and oid) or bits
 		relayout(&s.out, i, v)
 	case expr.ByIO:
+		if s.from == types.Text && s.parseNumber(v.Bytes(i), i) {
+			return nil
+		}
 		if v.Phys() == types.Bytes { // its text, and what is made of that
 			if err := room.For(grows * int64(v.Len(i))); err != nil {
 				return err

@@ -21,6 +21,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
+	"datapunk/internal/simd"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -255,7 +256,10 @@ func whereTrue(v *vector.Vector, sel []int32, out []int32) []int32 {
 	if len(v.Nulls) == 0 && !v.Const && cap(out) >= len(sel) {
 		// Without a branch, which would be guessed wrong half of the time. out may be in the memory of sel, of which it has no more.
 		ones, n := vector.Of[uint8](v), 0
-		out = out[:len(sel)]
+		if out = out[:len(sel)]; vector.IsSequence(sel) {
+			done, selected := simd.SelectTrue(out, values[:len(sel)])
+			sel, n = sel[done:], selected
+		}
 		for _, i := range sel {
 			out[n] = i
 			n += int(ones[i])
@@ -535,6 +539,12 @@ func (c *compiler) call(n *expr.Call) (step, error) {
 	args, err := c.compileAll(n.Args)
 	if err != nil {
 		return nil, err
+	}
+	if len(args) == 1 && n.Func.Own() {
+		if inner, ok := args[0].(*call); ok && inner.fn.Impl.Within[n.Func.Name] != nil {
+			fused := *inner.fn
+			fused.Impl, inner.fn = inner.fn.Impl.Within[n.Func.Name], &fused
+		}
 	}
 	return c.callOn(n, args...)
 }

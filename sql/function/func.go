@@ -148,6 +148,9 @@ type Impl struct {
 	Sample func(argument int64) (rows int64, err error)
 	// Revision replaces this kernel at later compatibility levels, or is nil.
 	Revision *Revision
+	// Within has cheaper kernels for a call that is the only argument of a built-in function, by the name of that function. They may
+	// return any value for which it has the same result.
+	Within map[string]*Impl
 	// Nondeterministic replaces this kernel under a nondeterministic collation, or is nil.
 	Nondeterministic *Impl
 	// Exact is what the function does, if it asks which characters a text has: that cannot be said under a nondeterministic

@@ -155,6 +155,14 @@ type LastZone struct {
 	zone *Zone // nil: none, or one that an abbreviation stands for at some time
 }
 
+// Constant returns the zone that a name stands for at all times, or nil.
+func (l *LastZone) Constant(name string) *Zone {
+	if _, err := l.Zone(name, 0, false); err != nil {
+		return nil
+	}
+	return l.zone
+}
+
 // Zone is ZoneArgument.
 func (l *LastZone) Zone(name string, t Timestamp, local bool) (*Zone, error) {
 	if l.zone != nil && l.name == name {

@@ -204,6 +204,9 @@ func Lookup(b []byte, key string) ([]byte, bool) {
 	if KindOf(b) != Object {
 		return nil, false
 	}
+	if b[0] == byte(Object) && b[1] <= fewKeys {
+		return lookupSmall(b, key)
+	}
 	c := open(b)
 	low, high := 0, c.n
 	for low < high {
@@ -216,6 +219,25 @@ func Lookup(b []byte, key string) ([]byte, bool) {
 		default:
 			high = mid
 		}
+	}
+	return nil, false
+}
+
+// fewKeys is the most keys for which a linear search is faster.
+const fewKeys = 16
+
+// lookupSmall is Lookup in an object whose count and ends take one byte each.
+func lookupSmall(b []byte, key string) ([]byte, bool) {
+	n := int(b[1])
+	ends, data, start := b[2:2+2*n], b[2+2*n:], byte(0)
+	for i, end := range ends[:n] {
+		if int(end-start) == len(key) && view(data[start:end]) == key {
+			if start, end = 0, ends[n+i]; i > 0 {
+				start = ends[n+i-1]
+			}
+			return data[ends[n-1]:][start:end:end], true
+		}
+		start = end
 	}
 	return nil, false
 }

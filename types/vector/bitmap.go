@@ -11,6 +11,14 @@ func (b Bitmap) Get(i int) bool {
 	return word < len(b) && b[word]&(1<<(i&63)) != 0
 }
 
+// Bit returns bit i as 0 or 1, for loops that must not branch on it.
+func (b Bitmap) Bit(i int) int {
+	if word := uint(i) >> 6; word < uint(len(b)) {
+		return int(b[word] >> (i & 63) & 1)
+	}
+	return 0
+}
+
 // Set sets bit i, growing the map.
 func (b *Bitmap) Set(i int) {
 	word := i >> 6

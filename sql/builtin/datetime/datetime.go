@@ -4,8 +4,8 @@
 // Package types/datetime has the arithmetic; what is here fits it to vectors and
 // takes the zone and the three clocks from the call's Env.
 //
-// Invariant: the zone is the session's at the time of the call; a kernel keeps
-// nothing of it.
+// Invariant: the zone is the session's at the time of the call; what a kernel
+// caches is dropped when it changes.
 package datetime
 
 import (
@@ -34,6 +34,7 @@ func Table() function.Table {
 	zones(t)
 	makers(t)
 	overlaps(t)
+	timeBuckets(t)
 	return t
 }
 

@@ -69,11 +69,4 @@ func zones(t function.Table) {
 }
 
 // argument remembers the zone that a call was last given by its name.
-func argument(c *function.Call) *datetime.LastZone {
-	a, ok := c.State.(*datetime.LastZone)
-	if !ok {
-		a = new(datetime.LastZone)
-		c.State = a
-	}
-	return a
-}
+func argument(c *function.Call) *datetime.LastZone { return &bucketsOf(c).named }

@@ -1,6 +1,8 @@
 package json
 
 import (
+	"strconv"
+
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types/array"
@@ -25,6 +27,10 @@ func putB(out *vector.Vector, i int, b []byte, ok, asText bool) {
 	switch {
 	case !ok:
 		out.SetNull(i)
+	case asText && jsonb.KindOf(b) == jsonb.String:
+		out.SetString(i, jsonb.Text(b))
+	case asText && jsonb.KindOf(b) == jsonb.Number:
+		putNumberText(out, i, b)
 	case asText:
 		text, some := jsonb.AsText(nil, b)
 		if !some {
@@ -34,6 +40,37 @@ func putB(out *vector.Vector, i int, b []byte, ok, asText bool) {
 		}
 	default:
 		out.SetBytes(i, b)
+	}
+}
+
+// putNumberText prints a jsonb number, and an integer without allocating.
+func putNumberText(out *vector.Vector, i int, b []byte) {
+	if n, scale, ok := jsonb.Num(b).Scaled(); ok && scale == 0 {
+		out.SetBytes(i, strconv.AppendInt(make([]byte, 0, 20), n, 10))
+	} else {
+		out.SetBytes(i, jsonb.AppendText(nil, b))
+	}
+}
+
+// extractPath is the kernel of #> and #>> for jsonb. It decodes a constant path once per batch.
+func extractPath(asText bool) function.Kernel {
+	return func(_ *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) (err error) {
+		var path []*string
+		for k, i := range sel {
+			if k == 0 || !args[1].Const {
+				if path, _, err = array.Texts(args[1], int(i)); err != nil {
+					return loop.Fail(i, err)
+				}
+			}
+			b, ok := args[0].Bytes(int(i)), true
+			for _, step := range path {
+				if ok = ok && step != nil; ok {
+					b, ok = jsonb.At(b, []string{*step})
+				}
+			}
+			putB(out, int(i), b, ok, asText)
+		}
+		return nil
 	}
 }
 
@@ -124,23 +161,6 @@ func fields(t function.Table) {
 			putB(out, i, b, ok, asText)
 			return nil
 		})
-		t["jsonb_extract_path"+suffix] = function.Row(func(_ *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-			path, _, err := array.Texts(args[1], i)
-			if err != nil {
-				return err
-			}
-			b, ok := args[0].Bytes(i), true
-			for _, step := range path {
-				if step == nil {
-					ok = false
-					break
-				}
-				if b, ok = jsonb.At(b, []string{*step}); !ok {
-					break
-				}
-			}
-			putB(out, i, b, ok, asText)
-			return nil
-		})
+		t["jsonb_extract_path"+suffix] = function.Impl{CanRaise: true, Eval: extractPath(asText)}
 	}
 }

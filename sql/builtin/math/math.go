@@ -21,6 +21,7 @@ func Table() function.Table {
 	specialFunctions(t)
 	casts(t)
 	scaledFirst(t)
+	quotients(t)
 	hashes(t)
 	money(t)
 	return t
