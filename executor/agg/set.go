@@ -72,6 +72,9 @@ func (a *Aggregate) reset(s *set) error {
 		if err != nil {
 			return err
 		}
+		if a.node.Reproducible && len(c.order) == 0 {
+			g = function.Reproducible(g)
+		}
 		s.aggs = append(s.aggs, g)
 		s.held[i] = keeperOf(space, c, g, s)
 	}

@@ -22,10 +22,15 @@ type aggregate struct {
 	refused           bool // the state could not take a row of this partition out
 	sel, groups       []int32
 	added             int // rows, since it was last asked for an interrupt
+	reproducible      bool
+	movingFloats
 }
 
 // Partition begins a partition.
 func (a *aggregate) Partition(function.Partition) error {
+	if a.long != nil {
+		a.long.state = nil // until a frame is long
+	}
 	a.valueOf, a.tails, a.refused = [2]int{-1, -1}, tails{}, false
 	return a.restart(0)
 }
@@ -41,6 +46,9 @@ func (a *aggregate) restart(from int) (err error) {
 func (a *aggregate) fresh(groups int) (function.Aggregator, error) {
 	site := a.call.site
 	state, err := a.call.node.Func.Impl.Agg(&site)
+	if a.reproducible {
+		state = function.Reproducible(state)
+	}
 	if err == nil {
 		state.Grow(groups)
 	}
@@ -59,6 +67,9 @@ func (a *aggregate) Row(f *function.Frame, out *vector.Vector, at int) error {
 			}
 		}
 		return a.result(a.state, f, out, at)
+	}
+	if done, err := a.floatRow(f, out, at); done {
+		return err
 	}
 	if a.valueOf == [2]int{f.Start, f.End} {
 		out.Set(at, a.value, 0)

@@ -32,7 +32,9 @@ func newCall(w *Window, n *expr.Window, first int) (*call, error) {
 		c.run, err = impl.Window(&c.site)
 		c.ahead = !impl.Behind
 	case impl != nil && impl.Agg != nil:
-		c.run = &aggregate{call: c}
+		a := &aggregate{call: c}
+		a.movingFloats, err = newMovingFloats(c)
+		c.run = a
 	default:
 		err = pgerr.Unsupported("window function %s", n.Func.Name)
 	}
@@ -41,7 +43,7 @@ func newCall(w *Window, n *expr.Window, first int) (*call, error) {
 
 func (c *call) open(w *Window) {
 	c.other = w.cursor()
-	if a, ok := c.run.(*aggregate); ok {
+	for a, _ := c.run.(*aggregate); a != nil; a = a.long {
 		a.entering, a.leaving = w.cursor(), w.cursor()
 	}
 }

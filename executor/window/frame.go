@@ -2,6 +2,7 @@ package window
 
 import (
 	"math"
+	"slices"
 
 	"datapunk/internal/pgerr"
 	"datapunk/sql/eval"
@@ -17,6 +18,7 @@ type frames struct {
 	w          *Window
 	keys       keys   // of the order
 	peers      *group // of the row
+	noPeers    bool   // nothing depends on peer groups, or on Parts
 	start, end int64  // offsets of ROWS and GROUPS
 	// Ends that an offset decides: GROUPS walks to a group, RANGE to a value.
 	startGroup, endGroup *group
@@ -34,6 +36,8 @@ func newFrames(w *Window) (*frames, error) {
 	}
 	f.keys = newKeys(w.layout.partition, order)
 	f.peers = newGroup(w, &f.keys)
+	f.noPeers = frame.Mode == logical.RowsMode && frame.Exclude == logical.ExcludeNone &&
+		!slices.ContainsFunc(w.calls, func(c *call) bool { return c.node.Func.Impl.Window != nil })
 	if frame.Mode == logical.Groups {
 		f.startGroup, f.endGroup = newGroup(w, &f.keys), newGroup(w, &f.keys)
 	}
@@ -111,7 +115,7 @@ func (f *frames) last() (int, error) {
 func (f *frames) of(row int) (*function.Frame, error) {
 	f.Row = row
 	frame, n := &f.w.node.Frame, f.w.rows.Len()
-	fresh := row == f.peers.end
+	fresh := row == f.peers.end && !f.noPeers
 	if fresh {
 		if _, err := f.peers.next(); err != nil {
 			return nil, err
@@ -132,7 +136,9 @@ func (f *frames) of(row int) (*function.Frame, error) {
 	}
 	f.Start = max(0, min(f.Start, n))
 	f.End = max(f.Start, min(f.End, n))
-	f.exclude()
+	if !f.noPeers {
+		f.exclude()
+	}
 	return &f.Frame, nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
+	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
 
@@ -20,6 +21,9 @@ type edge struct {
 	args  *vector.Batch
 	at    int
 	look  *spill.Cursor // on that row
+	// With fixed, the bound is shift microseconds from a timestamp, and less asks for values up to it.
+	fixed, less bool
+	shift       int64
 }
 
 func newEdge(w *Window, offset *vector.Vector, start bool) (*edge, error) {
@@ -45,9 +49,27 @@ func newEdge(w *Window, offset *vector.Vector, start bool) (*edge, error) {
 	// sub moves the current value down; less asks for value ≤ bound, else value ≥ bound.
 	sub, less := (bound == logical.Preceding) != desc, start == desc
 	call.Args = append(call.Args, expr.NewConst(types.BoolType, sub), expr.NewConst(types.BoolType, less))
+	if t := fn.Args[0]; fn.Own() && (t == types.Timestamp || t == types.Timestamptz) {
+		e.shift, e.fixed = w.fixedLength(vector.Of[datetime.Interval](offset)[0], t)
+		if e.less = less; sub {
+			e.shift = -e.shift
+		}
+	}
 	var err error
 	e.run, err = eval.Compile(call, layout, w.env.Env)
 	return e, err
+}
+
+// safeMicros is about a thousand years. Sums of a few times and lengths below it are valid timestamps.
+const safeMicros = 1 << 55
+
+// fixedLength returns the length of an offset, if that is the same at all times of type t.
+func (w *Window) fixedLength(v datetime.Interval, t *types.Type) (micros int64, ok bool) {
+	const day = 86400e6
+	f := w.env.Format
+	equalDays := t == types.Timestamp || f != nil && f.Datetime != nil && f.Datetime.Zone != nil && f.Datetime.Zone.Name() == "UTC"
+	ok = v.Months == 0 && (v.Days == 0 || equalDays) && uint64(v.Days) < safeMicros/uint64(day) && uint64(v.Micros) < safeMicros
+	return int64(v.Days)*day + v.Micros, ok
 }
 
 // begin begins a partition.
@@ -89,6 +111,11 @@ func (e *edge) passed(v *vector.Vector, i int, key *vector.Vector, current int) 
 }
 
 func (e *edge) inRange(v *vector.Vector, i int, key *vector.Vector, current int) (bool, error) {
+	if e.fixed {
+		if x, base := vector.Of[int64](v)[v.Index(i)], vector.Of[int64](key)[key.Index(current)]; -safeMicros < base && base < safeMicros {
+			return x == base+e.shift || (x < base+e.shift) == e.less, nil
+		}
+	}
 	for k, from := range []*vector.Vector{v, key} {
 		to := e.args.Cols[k]
 		to.Init(to.Type, 1)

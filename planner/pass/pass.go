@@ -29,6 +29,7 @@ var List = []Pass{
 	{Name: "group-limit", run: (*Context).groupLimits},
 	{Name: "top-n", run: (*Context).topN},
 	{Name: "min-max", run: (*Context).minMax},
+	{Name: "reproducible-sums", run: (*Context).reproducibleSums},
 	{Name: "parallel", run: (*Context).parallelize},
 	{Name: "column-pruning", run: (*Context).pruneColumns},
 	{Name: "predicate-transfer", run: (*Context).predicateTransfer}, // refers to column positions, which pruning changes

@@ -39,6 +39,7 @@ func TestPasses(t *testing.T) {
 		"group-limit":        {"SELECT DISTINCT ON (a) * FROM t ORDER BY a, b", has(func(n *plan.Sort) bool { return n.Firsts != nil })},
 		"top-n":              {"SELECT * FROM t ORDER BY a LIMIT 3", has(func(n *plan.Scan) bool { return n.Best != nil })},
 		"min-max":            {"SELECT min(a), max(b) FROM t", has(func(n *plan.Scan) bool { return n.Extremes })},
+		"reproducible-sums":  {"SELECT sum(a::float8) FROM t", has(func(n *plan.Aggregate) bool { return n.Reproducible })},
 		"parallel":           {"SELECT * FROM t WHERE a > 1", has(func(n *plan.Scan) bool { return n.Parallel })},
 		"column-pruning":     {"SELECT count(*) FROM t JOIN u USING (c) WHERE t.b > 1", has(func(n *plan.Scan) bool { return n.Hidden == 1 })},
 		"predicate-transfer": {"SELECT * FROM t JOIN u USING (c)", has(func(n *plan.Scan) bool { return len(n.Narrow) == 1 })},

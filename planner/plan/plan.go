@@ -497,6 +497,8 @@ type (
 		// Together, if not 0, is of how many columns the key of a table begins with that all keys make up, so that whole groups
 		// lie together.
 		Together int
+		// Reproducible makes float aggregates without ORDER BY use exact sums.
+		Reproducible bool
 	}
 
 	// Window computes window functions of one window over a sorted input.

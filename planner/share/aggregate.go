@@ -38,7 +38,7 @@ func (s *Split) aggregate(a *expr.Aggregate) expr.Expr {
 		count := slices.IndexFunc(counts, func(f *function.Func) bool { return (len(f.Args) == 0) == all })
 		return s.call("numeric_div", s.sum(part(s.builtin("sum", a.Func.Args...))), s.sum(part(counts[count])))
 	}
-	return nil
+	return s.floatAggregate(a)
 }
 
 // neverNull tells a column that has a value in each row that the share groups.

@@ -11,7 +11,7 @@
 // Invariants:
 //
 //	H1  Each row of the divided table gives the same rows to be grouped, whichever other rows of that mention are there.
-//	H2  The rest gives exactly what the query would. Sums of floats depend on their order, and are not split.
+//	H2  The rest gives exactly what the query would. Sums of floats are split only where they are exact (float.go).
 //	H3  A share calls nothing that depends on who runs it or where, and nothing that a user has written.
 //	H4  A share gets no column that nobody reads, and no group that a condition on its keys leaves out (guard.go).
 package share
@@ -33,6 +33,7 @@ type Split struct {
 	rest  logical.Query
 	cols  []logical.Col // of Share, as the rest reads them
 
+	exactSums bool // the share returns states of float aggregates
 	functions *function.Registry
 	newID     func() expr.ColumnID
 }

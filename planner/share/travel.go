@@ -65,6 +65,9 @@ func nodeTravels(e expr.Expr) bool {
 	case *expr.Subquery:
 		return e.Kind != expr.ArrayOf && travels(e.Query.(*logical.Query))
 	case *expr.Aggregate: // in a subquery: the order of its rows must not matter
+		if e.Func.OID >= function.OIDSumState && e.Func.OID <= function.OIDRegressionState {
+			return true
+		}
 		float := e.T.Phys == types.Float32 || e.T.Phys == types.Float64
 		return e.Func.OID < desc.FirstUser && slices.Contains([]string{"count", "min", "max", "bool_and", "bool_or", "every", "sum", "avg"}, e.Func.Name) &&
 			(!float || e.Func.Name == "min" || e.Func.Name == "max")

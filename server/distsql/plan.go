@@ -201,7 +201,7 @@ func (h *planner) best(q *logical.Query) *candidate {
 		if c.Apart && whole != nil {
 			split = whole
 		}
-		if split == nil || best != nil && h.gains(best, goodCostRatio) {
+		if split == nil || !split.Allows(c) || best != nil && h.gains(best, goodCostRatio) {
 			continue
 		}
 		w := h.costCandidate(q, split, c)

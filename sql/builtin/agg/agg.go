@@ -29,6 +29,7 @@ func Table() function.Table {
 	documents(t)
 	hypotheticals(t)
 	states(t)
+	partialStates(t)
 	return t
 }
 

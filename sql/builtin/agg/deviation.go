@@ -37,7 +37,7 @@ type exactSpread struct {
 
 func (a *exactSpread) Grow(n int) { a.state = grow(a.state, n) }
 
-func exact(v *vector.Vector, i int) numeric.Decimal {
+func decimalAt(v *vector.Vector, i int) numeric.Decimal {
 	switch v.Phys() {
 	case types.Int16:
 		return numeric.FromInt64(int64(loop.At[int16](v, i)))
@@ -52,7 +52,7 @@ func exact(v *vector.Vector, i int) numeric.Decimal {
 func (a *exactSpread) Add(groups []int32, args []*vector.Vector, sel []int32) error {
 	for k, i := range sel {
 		if !args[0].Null(int(i)) {
-			a.state[groups[k]].Add(exact(args[0], int(i)))
+			a.state[groups[k]].Add(decimalAt(args[0], int(i)))
 		}
 	}
 	return nil
@@ -158,26 +158,27 @@ func (a *floatSpread) Merge(other function.Aggregator, from, to int) error {
 func (a *floatSpread) Result(first, n int, out *vector.Vector) error {
 	for i := range n {
 		g := first + i
-		count := a.n[g]
-		if count < 1 || a.want.sample && count < 2 {
+		if r, ok := a.final(a.n[g], a.sum[g], a.sqr[g]); ok {
+			loop.Put(out, i, r)
+		} else {
 			out.SetNull(i)
-			continue
 		}
-		var r float64
-		switch {
-		case a.avg:
-			r = a.sum[g] / count
-		case a.want.sample:
-			r = a.sqr[g] / (count - 1)
-		default:
-			r = a.sqr[g] / count
-		}
-		if a.want.root {
-			r = math.Sqrt(r)
-		}
-		loop.Put(out, i, r)
 	}
 	return nil
+}
+
+// final computes the result from the count, the sum and the sum of squared deviations. ok is false for null.
+func (a *floatSpread) final(n, sum, squares float64) (r float64, ok bool) {
+	if a.want.sample {
+		n--
+	}
+	switch {
+	case a.avg:
+		return sum / n, n > 0
+	case a.want.root:
+		return math.Sqrt(squares / n), n > 0
+	}
+	return squares / n, n > 0
 }
 
 func (a *floatSpread) Size() int { return 24 * len(a.n) }

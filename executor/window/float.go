@@ -1,0 +1,55 @@
+package window
+
+import (
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+	"datapunk/types/vector"
+)
+
+// longFrame is the length beyond which the moving frames of function.ReproducibleRows rows use exact sums, from which rows can be
+// removed. With fewer rows the frames must be longer in proportion.
+const longFrame = 128
+
+// movingFloats speeds up float aggregates over frames whose start moves. Otherwise they would build a state for each row.
+type movingFloats struct {
+	framer function.Framer // or nil
+	long   *aggregate      // for frames of more than limit rows, or nil
+	limit  int
+}
+
+func newMovingFloats(c *call) (m movingFloats, err error) {
+	node := c.w.node
+	if !c.site.Moving || !c.node.Func.Own() || node.Frame.Exclude != logical.ExcludeNone {
+		return m, nil
+	}
+	state, err := (&aggregate{call: c}).fresh(0)
+	if c.node.Filter == nil {
+		m.framer, _ = state.(function.Framer)
+	}
+	if _, ok := state.(function.Inexact); ok {
+		m.limit = int(longFrame * max(1, function.ReproducibleRows/max(1, node.Input.Estimate().Rows)))
+		m.long = &aggregate{call: c, reproducible: true}
+	}
+	return m, err
+}
+
+// floatRow computes a row by movingFloats, if they apply.
+func (a *aggregate) floatRow(f *function.Frame, out *vector.Vector, at int) (done bool, err error) {
+	if a.long != nil && f.End-f.Start > a.limit {
+		if a.long.state == nil {
+			if err := a.long.Partition(a.call); err != nil {
+				return true, err
+			}
+		}
+		err := a.long.Row(f, out, at)
+		a.value, a.valueOf = a.long.value, [2]int{-1, -1} // Window.repeat reads value; frames never return to an earlier one
+		return true, err
+	}
+	rows := a.call.w.current
+	if a.framer == nil || a.call.w.node.Frame.Mode != logical.RowsMode && f.PeerEnd > f.Peer+1 || // peers share one value
+		f.Start < rows.First || f.End > rows.End || f.End-f.Start > vector.Size {
+		return false, nil
+	}
+	v, offset := a.call.args(rows)[0], at-f.Row
+	return !v.Const && a.framer.Frame(v, f.Start+offset, f.End+offset, out, at), nil
+}

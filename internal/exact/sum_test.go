@@ -1,0 +1,51 @@
+package exact
+
+import (
+	"math"
+	"math/big"
+	"math/rand/v2"
+	"testing"
+)
+
+// TestAgainstBig splits random values among partial sums, merges these, and compares with arbitrary precision.
+func TestAgainstBig(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 4))
+	wide := func(x float64) *big.Float { return big.NewFloat(x).SetPrec(20000) }
+	for round := range 3000 {
+		parts, n := 1+r.IntN(3), 1+r.IntN(1<<r.IntN(10))
+		center, spread := []int{0, 0, 0, 450, 1020, -500, -1060}[r.IntN(7)], 1<<r.IntN(12)
+		values, groups, sum, squares := make([]float64, n), make([]int32, n), wide(0), wide(0)
+		for i := range values {
+			x := math.Ldexp([]float64{r.Float64(), 0.5}[round%2], min(center+r.IntN(spread)-spread/2, 1024))
+			if r.IntN(3) == 0 && i > 0 {
+				x = -values[r.IntN(i)]
+			}
+			values[i], groups[i] = x, int32(r.IntN(parts))
+			sum.Add(sum, wide(x))
+			squares.Add(squares, wide(0).Mul(wide(x), wide(x)))
+		}
+		partial := [3][]Sum{make([]Sum, parts), make([]Sum, parts), make([]Sum, parts)}
+		AddGrouped(partial[0], groups, values)
+		AddProducts(partial[1], partial[2], groups, values, values)
+		var total [3]Sum
+		for k, list := range partial {
+			for i := range list {
+				if r.IntN(2) == 0 {
+					total[k].Merge(&list[i])
+				} else if rest, ok := total[k].MergeEncoded(list[i].Append(nil)); !ok || len(rest) > 0 {
+					t.Fatalf("round %d: the encoding is not read back", round)
+				}
+			}
+		}
+		if want, _ := sum.Float64(); total[0].Float64() != want {
+			t.Fatalf("round %d: sum %v, want %v", round, total[0].Float64(), want)
+		}
+		want, _ := squares.Mul(squares, wide(float64(n))).Sub(squares, sum.Mul(sum, sum)).Float64()
+		if want /= float64(n); math.IsInf(want, 0) {
+			want, _ = squares.Quo(squares, wide(float64(n))).Float64()
+		}
+		if got := Comoment(float64(n), &total[0], &total[0], &total[1], &total[2]); got != want {
+			t.Fatalf("round %d: comoment %v, want %v", round, got, want)
+		}
+	}
+}

@@ -1,0 +1,44 @@
+package agg
+
+import (
+	"math"
+
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// Floats cannot be removed from a sum without changing PostgreSQL's digits, so each moving frame is added up anew (function.Framer).
+
+func (a *sumFloat[T]) Frame(v *vector.Vector, from, to int, out *vector.Vector, at int) bool {
+	sum, n, _ := sumFrame[T, T](v, from, to)
+	vector.Of[T](out)[at] = sum
+	return n > 0 && sum-sum == 0
+}
+
+func (a *floatSpread) Frame(v *vector.Vector, from, to int, out *vector.Vector, at int) bool {
+	if !a.avg {
+		return false
+	}
+	add := sumFrame[float64, float64]
+	if v.Phys() == types.Float32 {
+		add = sumFrame[float32, float64]
+	}
+	sum, n, squares := add(v, from, to)
+	if sum == 0 {
+		sum = 0 // a mean starts from positive zero
+	}
+	vector.Of[float64](out)[at] = sum / float64(n)
+	return n > 0 && squares < ordinary
+}
+
+// sumFrame adds the values that are not null, and their squares, in order.
+func sumFrame[T, S float32 | float64](v *vector.Vector, from, to int) (sum S, n int, squares S) {
+	sum = S(math.Copysign(0, -1))
+	nulls := v.Nulls
+	for i, x := range vector.Of[T](v)[from:to] {
+		if len(nulls) == 0 || !nulls.Get(from+i) {
+			sum, n, squares = sum+S(x), n+1, squares+S(x)*S(x)
+		}
+	}
+	return sum, n, squares
+}
