@@ -184,6 +184,13 @@ bench: ## Go benchmarks
 bench-oltp: build ## pgbench against PostgreSQL 15 and Datapunk, interleaved: ratios, and server CPU per transaction
 	@bench/oltp.sh
 
+.PHONY: bench-rows bench-cold
+bench-rows: build ## rows with large values, four GIN indexes or uuid keys, on PostgreSQL 15 and Datapunk: equal answers, and ratios
+	@bench/rows.sh
+
+bench-cold: build ## pgbench at SCALE (100), far larger than the caches of PostgreSQL 15 and Datapunk: ratios
+	@bench/cold.sh
+
 bench-tpcc: build ## TPC-C against PostgreSQL 15 and Datapunk, interleaved: new orders per minute, ratios, CPU per transaction, and its checks
 	@bench/tpcc.sh
 

@@ -1,6 +1,7 @@
 # What the benchmarks against PostgreSQL 15 begin with: one at port 5491 and a node at 5492, on one file
 # system, their sockets in $dir. Both, and the directory, are gone at the end. The array options has more flags for the node,
-# pg_options for PostgreSQL.
+# pg_options for PostgreSQL. A script may set other ports in pg_port and dp_port.
+pg_port=${pg_port:-5491} dp_port=${dp_port:-5492}
 pg=/usr/lib/postgresql/15/bin
 dir=$(mktemp -d) node=
 chmod 755 "$dir"
@@ -13,18 +14,18 @@ stop() {
 }
 trap stop EXIT
 sql() { PGOPTIONS='' psql -X -q -v ON_ERROR_STOP=1 -h "$dir" -p "$1" -U postgres "${@:2}"; }
-name() { [ "$1" = 5491 ] && echo PostgreSQL || echo Datapunk; }
+name() { [ "$1" = "$pg_port" ] && echo PostgreSQL || echo Datapunk; }
 "${as[@]}" "$pg/initdb" -D "$dir/pg" -A trust --no-locale -E UTF8 >/dev/null
-"${as[@]}" "$pg/pg_ctl" -D "$dir/pg" -w -l "$dir/pg.log" -o "-p 5491 -k $dir -c listen_addresses= -c max_connections=200 ${pg_options:-}" start >/dev/null
+"${as[@]}" "$pg/pg_ctl" -D "$dir/pg" -w -l "$dir/pg.log" -o "-p $pg_port -k $dir -c listen_addresses= -c max_connections=200 ${pg_options:-}" start >/dev/null
 cp bin/datapunk "$dir/datapunk"
-"${as[@]}" "$dir/datapunk" start --data "$dir/dp" --listen 127.0.0.1:5492 --socket "$dir" ${options[@]+"${options[@]}"} 2>"$dir/dp.log" &
-for _ in $(seq 100); do sql 5492 -c '' 2>/dev/null && break; sleep 0.05; done
+"${as[@]}" "$dir/datapunk" start --data "$dir/dp" --listen "127.0.0.1:$dp_port" --socket "$dir" ${options[@]+"${options[@]}"} 2>"$dir/dp.log" &
+for _ in $(seq 100); do sql "$dp_port" -c '' 2>/dev/null && break; sleep 0.05; done
 node=$(pgrep -f "$dir/datapunk start" | tail -1)
 master=$(head -1 "$dir/pg/postmaster.pid")
 # CPU in clock ticks: of the node, and of the postmaster with its children, gone ones too.
 ticks() { { cat "$@" 2>/dev/null || true; } | awk '{ sum += $14 + $15 + $16 + $17 } END { print sum }'; }
 cpu() {
-  if [ "$1" = 5492 ]; then ticks "/proc/$node/stat"; return; fi
+  if [ "$1" = "$dp_port" ]; then ticks "/proc/$node/stat"; return; fi
   # shellcheck disable=SC2046
   ticks "/proc/$master/stat" $(pgrep -P "$master" | sed 's|.*|/proc/&/stat|')
 }
