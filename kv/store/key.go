@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 
@@ -80,7 +81,30 @@ func Version(encoded []byte) (ts kv.Timestamp, kind Kind, ok bool) {
 	return kv.Timestamp(^binary.BigEndian.Uint64(encoded[n-SuffixLen:])), Kind(encoded[n-2]), true
 }
 
+// compare orders by prefix, then by suffix. It runs some thirty times for each key that enters a memtable, so short prefixes are
+// compared word by word, without a call.
 func compare(a, b []byte) int {
+	const word, short = 8, 64
+	i, j := Split(a), Split(b)
+	n := min(i, j)
+	if n < word || n > short {
+		return compareBytes(a, b)
+	}
+	for at := 0; at < n; at += word {
+		p := min(at, n-word) // the last word overlaps the previous one
+		if x, y := binary.BigEndian.Uint64(a[p:p+word]), binary.BigEndian.Uint64(b[p:p+word]); x < y {
+			return -1
+		} else if x > y {
+			return 1
+		}
+	}
+	if i != j {
+		return cmp.Compare(i, j)
+	}
+	return bytes.Compare(a[i:], b[j:])
+}
+
+func compareBytes(a, b []byte) int {
 	i, j := Split(a), Split(b)
 	if c := bytes.Compare(a[:i], b[:j]); c != 0 {
 		return c

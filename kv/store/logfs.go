@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -280,7 +281,11 @@ func (f *fs) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &tableFile{file, blockFile{name: rowsDir + "/" + f.PathBase(name), r: file, size: info.Size()}, f.damage}, nil
+	blocks := blockFile{name: rowsDir + "/" + f.PathBase(name), r: file, size: info.Size()}
+	if slices.Contains(opts, vfs.SequentialReadsOption) {
+		blocks.r = &readAhead{file: file}
+	}
+	return &tableFile{file, blocks, f.damage}, nil
 }
 
 func (f *fs) Remove(name string) error {

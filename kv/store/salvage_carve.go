@@ -30,7 +30,7 @@ const (
 // carvedBlocks returns the decompressed blocks at the start of a file.
 func (f *blockFile) carvedBlocks() iter.Seq[[]byte] {
 	return func(yield func([]byte) bool) {
-		in := bufio.NewReaderSize(io.NewSectionReader(f.r, 0, f.size), blockBytes)
+		in := bufio.NewReaderSize(io.NewSectionReader(f.r, 0, f.size), readAheadBytes)
 		var raw []byte
 		for crc := ^uint32(0); len(raw) < maxCarvedBlock; {
 			next, err := in.Peek(block.TrailerLen)

@@ -74,8 +74,9 @@ type Store struct {
 // Options for Pebble; the limits are named here.
 const (
 	defaultMemtable  = 32 << 20
-	blockBytes       = 32 << 10
-	indexBlockBytes  = 256 << 10
+	blockBytes       = 8 << 10  // a point read decompresses a whole block; smaller ones slow down scans
+	squeezedBytes    = 32 << 10 // the block size of runs that are compressed with zstd
+	indexBlockBytes  = 1 << 20  // one level is enough for a full run
 	bloomBits        = 10
 	l0CompactFiles   = 8
 	l0StopFiles      = 1 << 20 // never stop under a lock: commits are slowed before
@@ -192,6 +193,7 @@ func (s *Store) open(o Options) error {
 		l.BlockSize = blockBytes
 		l.IndexBlockSize = indexBlockBytes
 		l.FilterPolicy = bloom.FilterPolicy(bloomBits)
+		l.Compression = func() *sstable.CompressionProfile { return sstable.FastestCompression }
 		l.FilterType = pebble.TableFilter
 	}
 	s.opts.TargetFileSizes[0] = targetFileBytes
@@ -370,8 +372,8 @@ type Run struct {
 // compressed now: quickly, or with zstd if it is to be squeezed.
 func (s *Store) NewRun(squeezed bool) (*Run, error) {
 	options := s.opts.MakeWriterOptions(0, s.DB.TableFormat())
-	if options.Compression = sstable.FastestCompression; squeezed {
-		options.Compression = sstable.BalancedCompression
+	if squeezed {
+		options.Compression, options.BlockSize = sstable.BalancedCompression, squeezedBytes
 	}
 	return s.newRun(options)
 }
@@ -380,7 +382,7 @@ func (s *Store) NewRun(squeezed bool) (*Run, error) {
 // written in two thirds of the time, and searched more slowly.
 func (s *Store) passing() sstable.WriterOptions {
 	options := s.opts.MakeWriterOptions(0, sstable.TableFormatPebblev4)
-	options.Compression, options.DisableValueBlocks = sstable.FastestCompression, true
+	options.DisableValueBlocks = true
 	return options
 }
 
