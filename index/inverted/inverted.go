@@ -7,6 +7,8 @@
 package inverted
 
 import (
+	"slices"
+
 	"datapunk/index"
 	"datapunk/types"
 	"datapunk/types/term"
@@ -59,8 +61,15 @@ type terms struct {
 func (x *terms) Entry(e index.Entry, keys, _ []*vector.Vector, i int, rowKey []byte) index.Entry {
 	e = index.Entry{More: e.More[:0], Value: index.AppendRowKey(e.Value[:0], rowKey)}
 	for k, kind := range x.kinds {
-		for _, t := range kind.Of(keys[k], i) {
-			e.More = append(e.More, append(x.posted(k, t), rowKey...))
+		list, size := kind.Of(keys[k], i), 0
+		for _, t := range list {
+			size += len(x.prefix) + 1 + len(t) + len(rowKey)
+		}
+		e.More = slices.Grow(e.More, len(list))
+		free := make([]byte, 0, size)
+		for _, t := range list {
+			key := append(x.appendPosted(free, k, t), rowKey...)
+			e.More, free = append(e.More, slices.Clip(key)), key[len(key):]
 		}
 	}
 	return e
@@ -73,5 +82,9 @@ func (x *terms) Equality(int, int) bool { return false }
 
 // posted is what the entries of a term begin with.
 func (x *terms) posted(k int, term []byte) []byte {
-	return append(append(append(make([]byte, 0, len(x.prefix)+len(term)+17), x.prefix...), byte(k)), term...)
+	return x.appendPosted(make([]byte, 0, len(x.prefix)+1+len(term)), k, term)
+}
+
+func (x *terms) appendPosted(dst []byte, k int, term []byte) []byte {
+	return append(append(append(dst, x.prefix...), byte(k)), term...)
 }

@@ -70,12 +70,14 @@ func Beginning(s string) Query { return beginning('x', s) }
 func Without() Query { return Query{Term: []byte{nothing}} }
 
 // of gives the terms of a value, not in order.
-func (c *Class) of(v *vector.Vector, i int) (terms [][]byte) {
-	for _, t := range c.Terms(v, i) {
-		terms = append(terms, text('x', t))
-	}
-	if terms == nil {
+func (c *Class) of(v *vector.Vector, i int) [][]byte {
+	texts := c.Terms(v, i)
+	if len(texts) == 0 {
 		return [][]byte{{nothing}}
+	}
+	terms := make([][]byte, len(texts))
+	for n, t := range texts {
+		terms[n] = text('x', t)
 	}
 	return terms
 }

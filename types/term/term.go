@@ -90,7 +90,9 @@ func (k *Kind) Of(v *vector.Vector, i int) [][]byte {
 	} else if k.value.Type != nil {
 		return [][]byte{k.whole(v, i)}
 	} else if k.words {
-		for _, l := range textsearch.Decode(v.String(i)) {
+		lexemes := textsearch.Decode(v.String(i))
+		terms = slices.Grow(terms, len(lexemes))
+		for _, l := range lexemes {
 			terms = append(terms, text('w', l.Word))
 		}
 	} else if k.elem.Type == nil {

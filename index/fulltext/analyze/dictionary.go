@@ -94,9 +94,7 @@ func Stemmer(language string, stop map[string]bool) *Dictionary {
 			return to, true
 		}
 		if len(word) <= longestStem {
-			env := snowballstem.NewEnv(word)
-			stem(env)
-			word = env.Current()
+			word = cachedStem(language, word, stem)
 		}
 		return append(to, Lexeme{Word: word}), true
 	}}

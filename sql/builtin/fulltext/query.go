@@ -1,6 +1,8 @@
 package fulltext
 
 import (
+	"slices"
+
 	"datapunk/index/fulltext/analyze"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/builtin/loop"
@@ -174,6 +176,7 @@ func Document(env *function.Env, config types.OID, gap int, texts []string) (tex
 	after := 0
 	for _, text := range texts {
 		before := len(found)
+		found = slices.Grow(found, min(len(text)/6, 1024)) // about one for each word
 		after = words(env, analyzer, text, after, func(w analyze.Word) {
 			found = append(found, textsearch.Occurrence{Word: w.Word, Place: textsearch.NewPlace(w.Position, 0), Placed: true})
 		})
