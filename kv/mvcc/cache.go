@@ -286,24 +286,24 @@ func (c *Cache) Room(key []byte) (marks *Marks, room bool) {
 	return marks, true
 }
 
-// Add installs the newest version of a key, read since Room; floor is as of Fill. It tells whether the key
-// was not here and the cache still has room.
-func (c *Cache) Add(key []byte, marks *Marks, v *Version, floor kv.Timestamp) bool {
+// Add installs the newest version of a key, read since Room; floor is as of Fill. It reports whether the key
+// was missing, and whether the cache still has room.
+func (c *Cache) Add(key []byte, marks *Marks, v *Version, floor kv.Timestamp) (missing, room bool) {
 	if headerLen+len(key)+len(v.Value) > maxCached {
-		return true
+		return true, true
 	}
 	s, hash := c.shard(key)
 	s.Lock()
 	defer s.Unlock()
 	i, place := s.find(key, hash)
 	if place != 0 || s.size >= c.limit {
-		return false
+		return place == 0, s.size < c.limit
 	}
 	if s.commits != marks[hash%cacheShards] {
-		return true
+		return true, true
 	}
 	s.put(hash, i, 0, s.append(key, v, end(floor)))
-	return true
+	return true, true
 }
 
 // append writes a record to the end of the log.

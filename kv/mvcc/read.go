@@ -104,10 +104,11 @@ func (r *Reader) Chain(key []byte, snap kv.Timestamp) (chain []Version, floor kv
 			err = store.WrapRead(storageOf(key), e)
 		}
 	}()
-	return r.chain(it, bare, snap)
+	return r.chain(nil, it, bare, snap)
 }
 
 // Chains does the same for several keys of one storage, in ascending order, and gives the chains that are sure to found.
+// A chain is valid only during the call.
 func (r *Reader) Chains(keys [][]byte, snap kv.Timestamp, found func(i int, chain []Version, floor kv.Timestamp)) (err error) {
 	it, bare, err := r.point(keys[0])
 	if err != nil {
@@ -119,21 +120,24 @@ func (r *Reader) Chains(keys [][]byte, snap kv.Timestamp, found func(i int, chai
 			err = store.WrapRead(storageOf(keys[0]), e)
 		}
 	}()
+	var spare []Version
 	for i, key := range keys {
 		bare = store.AppendBare(bare[:0], key)
-		chain, floor, sure, err := r.chain(it, bare, snap)
+		chain, floor, sure, err := r.chain(spare, it, bare, snap)
 		if err != nil {
 			return err
 		}
 		if sure {
 			found(i, chain, floor)
 		}
+		spare = chain
 	}
 	return nil
 }
 
-func (r *Reader) chain(it *pebble.Iterator, bare []byte, snap kv.Timestamp) (chain []Version, floor kv.Timestamp, sure bool, err error) {
-	sure = true
+// chain reuses the memory of spare and of its values.
+func (r *Reader) chain(spare []Version, it *pebble.Iterator, bare []byte, snap kv.Timestamp) ([]Version, kv.Timestamp, bool, error) {
+	chain, sure := spare[:0], true
 	for ok := it.SeekPrefixGE(bare); ok; ok = it.Next() {
 		ts, kind, versioned := store.Version(it.Key())
 		if !versioned {
@@ -155,7 +159,11 @@ func (r *Reader) chain(it *pebble.Iterator, bare []byte, snap kv.Timestamp) (cha
 		if err != nil {
 			return nil, 0, false, err
 		}
-		chain = append(chain, Version{TS: at, Flags: flags&^HasCommand | cached(kind, ts, at), Value: append([]byte{}, payload...)})
+		value := []byte{}
+		if len(chain) < len(spare) {
+			value = spare[len(chain)].Value[:0]
+		}
+		chain = append(chain, Version{TS: at, Flags: flags&^HasCommand | cached(kind, ts, at), Value: append(value, payload...)})
 		if at <= snap {
 			if !it.Next() && it.Error() == nil {
 				at = 0

@@ -108,6 +108,7 @@ type Set struct {
 	freed    freed
 	loose    loose
 	far      far
+	preloads [preloadSlots]preloader
 	holes    holes
 	kept     kept
 	member   member

@@ -64,7 +64,7 @@ func (m *Misses) Reset() {
 const together = 64
 
 // Expect takes keys of one storage into the cache that are about to be read. In the store's order each costs a fraction of a miss.
-func (s *Set) Expect(keys [][]byte, snap kv.Timestamp) error {
+func (s *Set) Expect(keys [][]byte, snap kv.Timestamp, misses *Misses) error {
 	var missing [][]byte
 	for _, key := range keys {
 		if c := s.Find(key).Cache; c.Marked(key) && !c.Has(key) {
@@ -88,7 +88,10 @@ func (s *Set) Expect(keys [][]byte, snap kv.Timestamp) error {
 			return unlessDamage(err)
 		}
 	}
-	return nil
+	if len(missing) == 0 || misses.Count() > 1 { // a statement preloads only for its first batch
+		return nil
+	}
+	return unlessDamage(s.preload(missing[0], len(missing)))
 }
 
 // far is, by storage, what looks ahead have cost that passed many entries of rows that are gone: as long as it is not
@@ -138,7 +141,8 @@ func (s *Set) warm(p *Partition, key []byte) error {
 			return false
 		}
 		rows, size = rows+1, size+len(v.Value)
-		return p.Cache.Add(next, marks, &v, floor) && rows < warmRows && size < warmBytes
+		missing, room := p.Cache.Add(next, marks, &v, floor)
+		return missing && room && rows < warmRows && size < warmBytes
 	})
 	s.far.passed(key, passed)
 	return err

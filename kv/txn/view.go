@@ -79,10 +79,13 @@ func (v *view) GetEach(ctx context.Context, keys [][]byte, found func(key, value
 	before, expected := v.t.misses.Count(), false
 	for i, key := range keys {
 		if !expected && len(keys)-i >= worthExpecting && v.t.misses.Count() != before {
-			if err := v.t.s.db.set.Expect(keys[i:], v.snap); err != nil {
+			if err := v.t.s.db.set.Expect(keys[i:], v.snap, &v.t.misses); err != nil {
 				return err
 			}
 			expected = true
+		}
+		if !expected && i%mvcc.PrefetchKeys == 0 && len(keys)-i >= worthExpecting {
+			v.t.s.db.set.Find(key).Cache.Prefetch(keys[i:])
 		}
 		value, ok, err := v.Get(ctx, key)
 		if err != nil {

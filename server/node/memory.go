@@ -54,7 +54,7 @@ const (
 
 func divide(all int64) memory {
 	all = max(all, leastMemory)
-	m := memory{all: all, blocks: all / 8, rows: all / 16, columns: all / 12, memtable: min(max(all/48, leastMemtable), mostMemtable),
+	m := memory{all: all, blocks: all / 10, rows: all / 10, columns: all / 12, memtable: min(max(all/48, leastMemtable), mostMemtable),
 		sorting: min(max(all/48, leastSort), mostSort), buffer: min(max(all/48, leastBuffer), mostBuffer)}
 	m.heap = all - m.blocks - 3*m.memtable - min(all/5, unmanaged+m.blocks/gapShare)
 	m.statements = min(all/2, (m.heap-m.rows-m.columns)*3/4) // the rest is the collector's headroom

@@ -1,0 +1,67 @@
+package partition
+
+import (
+	"sync"
+
+	"datapunk/kv"
+	"datapunk/kv/mvcc"
+)
+
+const (
+	preloadSlots = 64
+	// preloadAfter is the number of misses in a storage before a pass begins.
+	preloadAfter = 2048
+	// A miss pays for this much sequential reading, which takes about twice as long as the miss did.
+	preloadRows, preloadBytes = 32, 8 << 10
+	// The bounds of a step, in misses. The lower one ends a pass when misses have become rare; the upper one limits latency.
+	minPreloadStep, maxPreloadStep = 16, 64
+)
+
+// preloader is the state of a sequential pass that copies a storage into the row cache.
+type preloader struct {
+	sync.Mutex
+	storage kv.StorageID
+	wait    int    // misses until the pass begins
+	last    []byte // the key that it has reached
+	passed  int    // entries of the store that it has read
+}
+
+// preload advances the pass over a key's storage in proportion to a number of misses, while the row cache has room. Under a
+// random primary key, index scans would otherwise fetch every row of the table by a seek of its own.
+func (s *Set) preload(key []byte, misses int) error {
+	id := storageOf(key)
+	l := &s.preloads[id%preloadSlots]
+	if !l.TryLock() {
+		return nil
+	}
+	defer l.Unlock()
+	if l.storage != id {
+		l.restart(id, preloadAfter)
+	}
+	if l.wait > 0 {
+		l.wait -= misses
+		return nil
+	}
+	p := s.Find(key)
+	marks, room := p.Cache.Room(key)
+	if !room || s.young.has(key) || !s.far.worth(key) {
+		return nil
+	}
+	step, rows, size := min(max(misses, minPreloadStep), maxPreloadStep), 0, 0
+	passed, err := s.Reader.Behind(l.last, step*preloadRows+warmSteps, func(next []byte, v mvcc.Version, floor kv.Timestamp) bool {
+		l.last, rows, size = append(l.last[:0], next...), rows+1, size+len(v.Value)
+		if s.Find(next) == p {
+			_, room = p.Cache.Add(next, marks, &v, floor)
+		}
+		return room && rows < step*preloadRows && size < step*preloadBytes
+	})
+	s.far.passed(key, passed-rows)
+	if l.passed += passed; rows == 0 || err != nil {
+		l.restart(id, preloadAfter+l.passed) // keeps repeated passes to a small share of the misses' cost
+	}
+	return err
+}
+
+func (l *preloader) restart(id kv.StorageID, wait int) {
+	l.storage, l.wait, l.passed, l.last = id, wait, 0, kv.StoragePrefix(l.last[:0], id)
+}
