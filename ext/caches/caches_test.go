@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	_ "datapunk/ext/file_fdw"
+	_ "datapunk/ext/isn"
 	_ "datapunk/ext/pg_hint_plan"
 	"datapunk/server/nodetest"
 )
@@ -294,4 +295,47 @@ func TestPortals(t *testing.T) {
 	fetch(3000, 1, 0)
 	fetch(3000, 0)
 	n.Want(stats("misses, hits"), "2|3")
+}
+
+// TestSessionState covers a compiled function that is declared IMMUTABLE, but reads and changes the session.
+func TestSessionState(t *testing.T) {
+	n := start(t)
+	n.Run("CREATE EXTENSION isn")
+	for _, on := range []string{"t", "f", "t"} {
+		n.Run("SELECT isn_weak('" + on + "')")
+		n.As("postgres").Want("SELECT isn_weak()", "f")
+		n.Want("SELECT isn_weak() FROM t WHERE id = 1 -- "+on, on)
+	}
+	const wrongCheckDigit = "SELECT isbn_in('0-11-000322-0')"
+	n.Run(wrongCheckDigit)
+	n.As("postgres").Fails(wrongCheckDigit, "invalid check digit")
+	cached(t, n.Conn, "SELECT is_valid('0-11-000322-0'::isbn)", "f")
+}
+
+// TestSuspendedHits checks that portals keep only a bounded amount of outdated results, and release it.
+func TestSuspendedHits(t *testing.T) {
+	n := start(t, "datapunk.result_cache_size=1MB")
+	const query = "SELECT repeat(s, 100) FROM t, generate_series(1, 400)"
+	c := n.As("postgres")
+	c.Run("BEGIN")
+	for i := range 15 {
+		n.Run("UPDATE t SET v = v + 1")
+		n.Run(query)
+		f, portal := c.Frontend(), fmt.Sprint("p", i)
+		f.Send(&pgproto3.Parse{Query: query})
+		f.Send(&pgproto3.Bind{DestinationPortal: portal})
+		f.Send(&pgproto3.Execute{Portal: portal, MaxRows: 1})
+		f.Send(&pgproto3.Sync{})
+		nodetest.Must(t, f.Flush())
+		for ready := false; !ready; {
+			message, err := f.Receive()
+			nodetest.Must(t, err)
+			_, ready = message.(*pgproto3.ReadyForQuery)
+		}
+	}
+	status(t, n.Conn, "ANALYZE "+query, "miss, not stored (too many large results are in use)")
+	cached(t, n.Conn, sum, "33")
+	c.Run("ROLLBACK")
+	n.Run(query)
+	status(t, n.Conn, "ANALYZE "+query, "hit")
 }

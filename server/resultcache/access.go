@@ -12,6 +12,7 @@ type Access struct {
 	Status string
 
 	hit    bool
+	pinned *result // nil once it has been read
 	unread result
 
 	cache           *Cache
@@ -43,7 +44,9 @@ func (a *Access) Next(limit int) (*vector.Batch, error) {
 			}
 		}
 	}
-	r.rows -= b.N
+	if r.rows -= b.N; r.rows == 0 {
+		a.Close()
+	}
 	return b, nil
 }
 
@@ -80,13 +83,11 @@ const resultTooLarge = "the result is too large"
 
 // reserve charges the recorded rows to the node's memory. If they do not fit, it abandons them and returns false.
 func (a *Access) reserve() bool {
-	size := int64(entryOverhead + 8*cap(a.recorded.columns) + cap(a.recorded.data))
-	switch {
-	case size > a.limit:
+	if size := a.recorded.size(); size > a.limit {
 		a.Abandon(resultTooLarge)
-	case a.cache.memory.Reserve(size-a.reserved) != nil:
-		a.Abandon("out of memory")
-	default:
+	} else if reason := a.cache.resize(a.reserved, size); reason != "" {
+		a.Abandon(reason)
+	} else {
 		a.reserved = size
 	}
 	return a.recorded != nil
@@ -95,13 +96,24 @@ func (a *Access) reserve() bool {
 // Abandon stops recording.
 func (a *Access) Abandon(reason string) {
 	if a.recorded != nil {
-		a.cache.memory.Release(a.reserved)
+		a.cache.resize(a.reserved, 0)
 		a.recorded, a.Status = nil, statusMiss+", not stored ("+reason+")"
 	}
 }
 
-// Close discards an incomplete recording. A hit stays readable.
-func (a *Access) Close() { a.Abandon("the result is incomplete") }
+// Suspend discards an incomplete recording. A hit stays readable.
+func (a *Access) Suspend() { a.Abandon("the result is incomplete") }
+
+// Close releases the memory of a recording or a hit. a may be nil or closed.
+func (a *Access) Close() {
+	if a == nil {
+		return
+	}
+	if a.Suspend(); a.pinned != nil {
+		a.cache.unpin(a.pinned)
+		a.pinned, a.unread = nil, result{}
+	}
+}
 
 // appendValue appends a null flag and the datum. It leaves the vector's representation alone.
 func appendValue(dst []byte, v *vector.Vector, i int) []byte {

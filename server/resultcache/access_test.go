@@ -44,3 +44,31 @@ func TestMemoryAccounting(t *testing.T) {
 		t.Errorf("%d bytes in use, %+v", memory.Used(), c.Stats())
 	}
 }
+
+// TestConcurrentRecordings checks that unfinished recordings leave most of the memory to statements.
+func TestConcurrentRecordings(t *testing.T) {
+	memory := budget.New(8 << 20)
+	c := New(memory, time.Now)
+	c.Configure(settings{"datapunk.result_cache_size": "2048"})
+	var open []*Access
+	for i := range 100 {
+		a := &Access{cache: c, key: Digest{byte(i)}, recorded: &result{}}
+		_, a.limit = c.get(a.key, version{})
+		for range 4 {
+			a.Record(&vector.Batch{N: 1, Cols: []*vector.Vector{vector.Value(types.Text, string(make([]byte, 40<<10)))}})
+		}
+		open = append(open, a)
+	}
+	if used := memory.Used(); used < 1<<20 || used > 2<<20 {
+		t.Errorf("recordings take %d bytes", used)
+	}
+	for i, a := range open {
+		if i%2 == 0 {
+			a.Record(nil)
+		}
+		a.Close()
+	}
+	if memory.Used() != c.Stats().Bytes || c.inUse != 0 {
+		t.Errorf("%d bytes reserved, %d in use, %+v", memory.Used(), c.inUse, c.Stats())
+	}
+}

@@ -115,10 +115,12 @@ func (a *analyzer) checkJSONCasts() {
 }
 
 // allowedFunction reports whether a function depends only on its arguments, the role, the settings and the catalog. IMMUTABLE is
-// trusted only for compiled code: nothing keeps a user's function from reading a table.
+// trusted only for compiled code: nothing keeps a user's function from reading a table. A function that is not PARALLEL SAFE may use the
+// session's state, and so may a type's input function.
 func allowedFunction(f *function.Func) bool {
 	if f.OID >= desc.FirstUser {
-		return f.Language == routine.C && f.Volatility == function.Immutable
+		typeInput := len(f.Args) > 0 && f.Args[0] == types.Cstring
+		return f.Language == routine.C && f.Volatility == function.Immutable && f.Parallel == 's' && !typeInput
 	}
 	if f.Volatility == function.Stable {
 		return slices.Contains(stableFunctions, f.Name) || isTimestampOperator(f.Name)

@@ -44,6 +44,8 @@ type result struct {
 	data    []byte // the values by row, as appendValue writes them
 }
 
+func (r *result) size() int64 { return int64(entryOverhead + 8*cap(r.columns) + cap(r.data)) }
+
 // Cache is a node's result cache.
 type Cache struct {
 	memory   *budget.Account
@@ -53,11 +55,13 @@ type Cache struct {
 	entries                     *evict.Cache[Digest, *result]
 	reserved                    int64 // of memory, for the entries
 	hits, misses, invalidations int64
+	inUse                       int64           // bytes of the large results that are being recorded or read
+	readers                     map[*result]int // of large results
 }
 
 // New returns a cache that charges its entries to an account. It has no capacity until it is configured.
 func New(memory *budget.Account, now func() time.Time) *Cache {
-	return &Cache{memory: memory, entries: evict.New[Digest, *result](evict.Options{}, now)}
+	return &Cache{memory: memory, entries: evict.New[Digest, *result](evict.Options{}, now), readers: map[*result]int{}}
 }
 
 // Configure applies the node's settings.
@@ -81,16 +85,16 @@ func (c *Cache) unlock() {
 	c.mu.Unlock()
 }
 
-// get returns a result, or nil and the size limit for a new one.
+// get returns a pinned result, or nil and the size limit for a new one.
 func (c *Cache) get(key Digest, v version) (r *result, limit int64) {
 	c.mu.Lock()
 	defer c.unlock()
 	r, found := c.entries.Get(key)
-	if found && r.version == v {
+	if found && r.version == v && c.pin(r) {
 		c.hits++
 		return r, 0
 	}
-	if c.misses++; found {
+	if c.misses++; found && r.version != v {
 		c.invalidations++
 		c.entries.Delete(key)
 	}
@@ -109,6 +113,7 @@ func (c *Cache) put(key Digest, r *result, reserved int64) {
 	c.mu.Lock()
 	defer c.unlock()
 	c.reserved += reserved
+	c.inUse -= ifLarge(reserved)
 	c.entries.Put(key, r, reserved)
 }
 

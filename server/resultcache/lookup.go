@@ -58,7 +58,7 @@ func (c *Cache) Open(r *Request) *Access {
 	}
 	found, limit := c.get(key, v)
 	if found != nil {
-		return &Access{Status: statusHit, hit: true, unread: *found}
+		return &Access{Status: statusHit, cache: c, hit: true, pinned: found, unread: *found}
 	}
 	return &Access{Status: statusMiss, cache: c, key: key, limit: limit, recorded: &result{version: v}}
 }

@@ -74,6 +74,7 @@ func TestResultCacheInCluster(t *testing.T) {
 		}
 	}
 	const fill = "INSERT INTO t SELECT g, g FROM generate_series(1, 100) g"
+	check(a.writer(), "ALTER TABLE t ADD s text", "INSERT INTO t SELECT g, g, repeat('x', 1000) FROM generate_series(1001, 9000) g") // spills
 	check(a.writer(), fill, "UPDATE t SET v = 0 WHERE id = 70", "DELETE FROM t WHERE id = 1", "TRUNCATE t; "+fill,
 		"BEGIN; UPDATE t SET v = v + 1; PREPARE TRANSACTION 'p'")
 	check(b.lead(), "SELECT 1", "COMMIT PREPARED 'p'", "UPDATE t SET v = 5 WHERE id = 2", "ALTER TABLE t DETACH PARTITION t1")

@@ -44,7 +44,7 @@ func (s *Session) cacheBypass() string {
 	switch o := s.txn.Options(); {
 	case o.Isolation == kv.Serializable: // a hit would take no predicate locks
 		return "serializable transaction"
-	case o.Past != 0: // table versions do not reach back before the start
+	case o.Past != 0: // its results would displace those of the present
 		return "datapunk.as_of is set"
 	case s.writer != nil && s.writer.Dirty():
 		return "uncommitted DDL"
@@ -71,6 +71,7 @@ func (x *execution) cacheRequest() *resultcache.Request {
 // open opens the operators, unless the result is cached.
 func (x *execution) open() error {
 	if r := &x.result; r.query != nil {
+		r.access.Close() // of a scan that is restarted
 		r.access, r.notices = x.session.engine.Results.Open(x.cacheRequest()), x.session.heard.raised.Load()
 		if r.access.Hit() {
 			return nil
@@ -98,7 +99,7 @@ func (x *execution) next(limit int) (*vector.Batch, error) {
 // stopRecording discards a result that was not read to its end.
 func (x *execution) stopRecording() {
 	if x.result.access != nil {
-		x.result.access.Close()
+		x.result.access.Suspend()
 	}
 }
 

@@ -563,7 +563,7 @@ func (x *execution) shut() {
 		x.root.Close()
 		x.builder.Close()
 	}
-	x.stopRecording()
+	x.result.access.Close()
 	x.opened, x.result.access = false, nil
 	x.env.Resting.Release()
 }
