@@ -115,6 +115,8 @@ func (d *direct) fit(keys []*vector.Vector, sel []int32) bool {
 }
 
 // alongCodes is along for dictionary codes.
+//
+//go:noinline
 func alongCodes(codes, sel, at []int32, before int32) {
 	if before == 0 && vector.IsSequence(sel) {
 		copy(at, codes[:len(sel)])
@@ -131,6 +133,9 @@ type integer interface{ uint8 | int16 | int32 | int64 }
 func along[T integer](a *axis, values []T, nulls vector.Bitmap, sel, at []int32, before int32) bool {
 	least, null := uint64(a.least), uint64(a.size-1)
 	inverse, shift := exactDivisor(a.step)
+	if len(nulls) == 0 && vector.IsSequence(sel) {
+		return alongAll(values[:len(sel)], at, least, inverse, -shift, before) < null
+	}
 	for _, i := range sel {
 		p := bits.RotateLeft64((uint64(int64(values[i]))-least)*inverse, -shift)
 		if len(nulls) > 0 && nulls.Get(int(i)) {
@@ -141,6 +146,18 @@ func along[T integer](a *axis, values []T, nulls vector.Bitmap, sel, at []int32,
 		at[i] = at[i]*before + int32(p)
 	}
 	return true
+}
+
+// alongAll is along for consecutive rows without nulls. It returns the highest place.
+//
+//go:noinline
+func alongAll[T integer](values []T, at []int32, least, inverse uint64, rotation int, before int32) (highest uint64) {
+	at = at[:len(values)]
+	for i, x := range values {
+		p := bits.RotateLeft64((uint64(int64(x))-least)*inverse, rotation)
+		at[i], highest = at[i]*before+int32(p), max(highest, p)
+	}
+	return highest
 }
 
 // exactDivisor returns a factor and a right rotation that divide the multiples of step by it. They permute the 64-bit integers, so no

@@ -71,7 +71,7 @@ func (s *Sorter) Add(cols []*vector.Vector, sel []int32) error {
 		}
 		s.rows.AppendRows(cols, sel[:n])
 		sel = sel[n:]
-		if s.limit >= 0 && s.rows.N > max(4*s.limit, s.slack()) {
+		if s.limit >= 0 && s.rows.N > 4*s.limit && (s.rows.N > s.slack() || s.worst != nil && s.rows.N > cutoffRows) {
 			if err := s.shorten(); err != nil {
 				return err
 			}
@@ -122,6 +122,9 @@ func (s *Sorter) sort() (err error) {
 	}
 	return err
 }
+
+// cutoffRows is after how many rows a scan that prunes by the cutoff gets a new one.
+const cutoffRows = 256
 
 // shorten keeps the rows that are wanted of those read so far (top-N).
 func (s *Sorter) shorten() error {

@@ -46,6 +46,7 @@ type Column struct {
 	packed packed        // numbers, places in choices, or where texts end in bytes
 	choice []int64       // of numbers
 	views  []vector.View // of words
+	inline bool          // all words fit in their views
 	bytes  []byte        // of words, texts and datums
 	// listed stands for the choices or the words; NULL has the place behind them.
 	listed *vector.Dictionary
@@ -116,9 +117,11 @@ func (c *Column) open(src []byte) (ok bool) {
 			return false
 		}
 		c.bytes, c.views = rest, make([]vector.View, max(ends.count, limit))
+		c.inline = true
 		for i := range ends.count {
 			start, end := piece(&ends, i, len(rest))
 			c.views[i].Lent(rest, start, end)
+			c.inline = c.inline && c.views[i].Inline()
 		}
 		return true
 	case texts, datums:

@@ -142,13 +142,15 @@ func stretches[T number](p *packed, out []T, list, sel []int32) {
 
 // bytesInto makes views of the column's own memory.
 func (c *Column) bytesInto(out *vector.Vector, codes []int32, at Place, n int, sel []int32, dense bool) {
-	out.Lend(c.bytes)
+	if c.inline || len(sel) == 0 {
+		out.Lend(nil) // spares the next batch from clearing the views
+	} else {
+		out.Lend(c.bytes)
+	}
 	views := vector.Of[vector.View](out)
 	switch {
 	case c.form == words && dense:
-		for i, w := range codes[:n] {
-			views[i] = c.views[w]
-		}
+		decode(views, c.views, codes[:n])
 	case c.form == words:
 		for _, i := range sel {
 			views[i] = c.views[codes[i]]
@@ -169,6 +171,16 @@ func (c *Column) bytesInto(out *vector.Vector, codes []int32, at Place, n int, s
 			start, end := piece(&c.packed, at.of(i), len(c.bytes))
 			views[i].Lent(c.bytes, start, end)
 		}
+	}
+}
+
+// decode looks codes up in a dictionary.
+//
+//go:noinline
+func decode(out, dictionary []vector.View, codes []int32) {
+	out = out[:len(codes)]
+	for i, code := range codes {
+		out[i] = dictionary[code]
 	}
 }
 

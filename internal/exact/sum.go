@@ -66,15 +66,26 @@ func AddGrouped(sums []Sum, groups []int32, values []float64) {
 	if groups = groups[:len(values)]; len(sums) > cachedSums {
 		prefetch(sums, groups)
 	}
+	for i := 0; i < len(values); i++ {
+		if i += addFitting(sums, groups[i:], values[i:]); i < len(values) {
+			sums[groups[i]].Add(values[i])
+		}
+	}
+}
+
+// addFitting adds values until one needs a remainder, and returns their number. A loop without calls keeps its variables in registers.
+func addFitting(sums []Sum, groups []int32, values []float64) int {
+	groups = groups[:len(values)]
 	for i, x := range values {
 		s := &sums[groups[i]]
 		hi, err := twoSum(s.hi, x)
-		if lo, lost := twoSum(s.lo, err); lost == 0 {
-			s.hi, s.lo = hi, lo
-		} else {
-			s.Add(x)
+		lo := s.lo + err
+		if lo-s.lo != err || lo-err != s.lo { // subtracting the larger operand is exact, and reveals any rounding
+			return i
 		}
+		s.hi, s.lo = hi, lo
 	}
+	return len(values)
 }
 
 // cachedSums is about how many sums fit in the processor's cache.

@@ -69,6 +69,10 @@ func addInts[T int16 | int32 | int64](a *sumNumeric, groups []int32, values []T,
 			return
 		}
 	}
+	if mask != 0 {
+		done := addShort(a.short, groups, values, sel)
+		groups, sel = groups[done:], sel[done:]
+	}
 	short := a.short
 	for k, i := range sel {
 		x, p := int64(values[int(i)&mask]), &short[groups[k]]
@@ -78,6 +82,23 @@ func addInts[T int16 | int32 | int64](a *sumNumeric, groups []int32, values []T,
 			a.whole(groups[k]).AddScaled(x, scale)
 		}
 	}
+}
+
+// addShort adds rows until one overflows, and returns their number. A loop without calls keeps its variables in registers.
+//
+//go:noinline
+func addShort[T int16 | int32 | int64](sums []shortSum, groups []int32, values []T, sel []int32) int {
+	groups = groups[:len(sel)]
+	for k, i := range sel {
+		x, p := int64(values[i]), &sums[groups[k]]
+		sum := p.sum + x
+		if (sum^x)&(sum^p.sum) < 0 {
+			return k
+		}
+		p.sum = sum
+		p.n++
+	}
+	return len(sel)
 }
 
 func (a *sumNumeric) addDecimal(g int32, d numeric.Decimal) {

@@ -79,6 +79,9 @@ func add(a, b numbers, sign int64, sel []int32, out *vector.Vector) bool {
 		return false
 	}
 	la, lb, fb = la/2, lb/2, fb*sign
+	if addDense(a, b, fa, fb, sel, r) {
+		return true
+	}
 	for _, i := range sel {
 		x, y := a.values[int(i)&a.mask], b.values[int(i)&b.mask]
 		if x > la || x < -la || y > lb || y < -lb {
@@ -93,6 +96,9 @@ func mulScaled(a, b numbers, sel []int32, out *vector.Vector) bool {
 	r := out.Scale(a.scale + b.scale)
 	if r == nil {
 		return false
+	}
+	if mulDense(a, b, sel, r) {
+		return true
 	}
 	for _, i := range sel {
 		x, y := a.values[int(i)&a.mask], b.values[int(i)&b.mask]

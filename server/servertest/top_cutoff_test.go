@@ -1,0 +1,21 @@
+package servertest
+
+import "testing"
+
+// TestTopCutoff compares top-N queries on scattered values, with ties and nulls, between segments and the row store.
+func TestTopCutoff(t *testing.T) {
+	t.Parallel()
+	db := startWithSettings(t, "", nil)
+	db.do(`CREATE TABLE scattered USING columnar AS SELECT id, nullif(hashint4(id) % 3000, 7) AS v, 'k' || id % 3 AS k FROM generate_series(1, 40000) id`)
+	db.do("VACUUM ANALYZE scattered")
+	db.do("UPDATE scattered SET v = 5000 WHERE id = 39000")
+	for _, order := range []string{"v", "v DESC", "v NULLS FIRST", "v DESC NULLS LAST"} {
+		sql := "SELECT string_agg(t::text, ' ') FROM (SELECT * FROM scattered WHERE k <> 'k1' ORDER BY " + order + ", id DESC LIMIT 9) t"
+		db.do("SET datapunk.columnar = off")
+		want := db.do(sql)
+		db.do("RESET datapunk.columnar")
+		if got := db.do(sql); got != want {
+			t.Errorf("ORDER BY %s: %s, want %s", order, got, want)
+		}
+	}
+}
