@@ -64,4 +64,6 @@ var (
 	SequenceKindError         = change(17, "Using another kind of relation as a sequence reports that kind.")
 	PartitionedParameterError = change(16, "A storage parameter on a partitioned table raises 42809.")
 	NoViewSelfDepends         = change(16, "`pg_depend` has no normal dependency of a view's rule on the view itself.")
+	WaitEventNames            = change(17, "Wait events have their newer spelling, such as `WalSync` for `WALSync`.")
+	AutoExplainParameters     = change(16, "`auto_explain` logs the values of parameters by default.")
 )

@@ -37,7 +37,7 @@ func (s *Session) autoExplain() *explaincmd.Auto {
 	if auto == nil || !s.libraryLoaded(explaincmd.AutoExplain) {
 		return nil
 	}
-	if _, set := s.vars.Lookup("auto_explain.log_parameter_max_length"); !set && s.format.Level == compat.PG15 {
+	if _, set := s.vars.Lookup("auto_explain.log_parameter_max_length"); !set && !compat.AutoExplainParameters.In(s.format.Level) {
 		auto.ParameterLength = 0
 	}
 	return auto

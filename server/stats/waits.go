@@ -29,7 +29,7 @@ var waitEvents = [wait.NumEvents]struct{ class, name, since17, description strin
 // waitName returns wait_event_type and wait_event.
 func waitName(e wait.Event, level compat.Level) (class, name string) {
 	w := &waitEvents[e]
-	if level >= compat.PG17 {
+	if compat.WaitEventNames.In(level) {
 		return w.class, cmp.Or(w.since17, w.name)
 	}
 	return w.class, w.name
