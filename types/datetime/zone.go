@@ -20,6 +20,7 @@ type Zone struct {
 	loc    *time.Location // nil for a fixed offset
 	offset int            // seconds east, when loc is nil
 	abbrev string         // when loc is nil
+	rule   bool           // loc is a POSIX rule
 }
 
 // UTC is the zone of that name.
@@ -278,7 +279,7 @@ func posixZone(upper string) *Zone {
 	if err != nil {
 		return nil
 	}
-	return &Zone{name: upper, loc: loc}
+	return &Zone{name: upper, loc: loc, rule: true}
 }
 
 func posixOffset(west int) string {
@@ -384,13 +385,23 @@ func (z *Zone) Location() *time.Location {
 	return z.loc
 }
 
+// equivalent returns a Unix time at which the zone behaves the same. Before 1970, package time applies POSIX rules up to a day late,
+// so those times move forward by whole cycles of the calendar.
+func (z *Zone) equivalent(unix int64) int64 {
+	const cycle = 146097 * secondsPerDay // 400 years
+	if z.rule && unix < 0 {
+		return unix%cycle + cycle
+	}
+	return unix
+}
+
 // At returns the offset in seconds east, the abbreviation and whether daylight
 // saving is on at a Unix time.
 func (z *Zone) At(unix int64) (east int, abbrev string, dst bool) {
 	if z.loc == nil {
 		return z.offset, z.abbrev, false
 	}
-	t := time.Unix(unix, 0).In(z.loc)
+	t := time.Unix(z.equivalent(unix), 0).In(z.loc)
 	abbrev, east = t.Zone()
 	return east, abbrev, t.IsDST()
 }
@@ -402,6 +413,7 @@ func (z *Zone) FromLocal(local int64) (east int) {
 	if z.loc == nil {
 		return z.offset
 	}
+	local = z.equivalent(local-secondsPerDay) + secondsPerDay
 	prev := time.Unix(local-secondsPerDay, 0).In(z.loc)
 	_, before := prev.Zone()
 	_, end := prev.ZoneBounds()
