@@ -55,4 +55,10 @@ func TestReproducibleSums(t *testing.T) {
 	if got := db.do(moving); got != "10" {
 		t.Errorf("%s of 10 moving frames are right", got)
 	}
+	// A frame that has only -0 sums to -0, whether the other values left before or after it entered.
+	const zeros = `SELECT count(*) FROM (SELECT sum(CASE WHEN id IN (1, 2000) THEN 1 WHEN id IN (1000, 2010) THEN float8 '-0' END)
+		OVER (ORDER BY id ROWS 300 PRECEDING) FROM m) f WHERE sum::text = '-0'`
+	if got := db.do(zeros); got != "311" {
+		t.Errorf("%s frames sum to -0, want 311", got)
+	}
 }

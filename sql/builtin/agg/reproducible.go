@@ -59,6 +59,7 @@ type reproducible struct {
 	sums     [][]exact.Sum // by ofX and its kin, then by group
 	// large sums the squares of values beyond ordinary, since avg fails where the variance overflows. It grows on demand.
 	large []exact.Sum
+	last  float64 // the value added last, for Remove
 
 	line         line
 	rows, groups []int32
@@ -92,6 +93,9 @@ func (a *reproducible) Add(groups []int32, args []*vector.Vector, sel []int32) e
 		}
 	}
 	x := denseFloats(&a.values[0], args[len(args)-1], sel)
+	if len(x) > 0 {
+		a.last = x[len(x)-1]
+	}
 	exact.AddGrouped(a.sums[ofX], groups, x)
 	switch {
 	case len(a.sums) == regressionWidth:
@@ -155,18 +159,24 @@ func gatherFloats[T float32 | float64](dst []float64, v *vector.Vector, sel []in
 	return dst[:len(sel)]
 }
 
-// Remove subtracts a finite value from a sum, mean or variance.
+// Remove subtracts the oldest value from a sum, mean or variance.
 func (a *reproducible) Remove(group int32, args []*vector.Vector, row int32) error {
 	if args[0].Null(int(row)) {
 		return nil
 	}
 	x := denseFloats(&a.values[0], args[0], []int32{row})[0]
-	if len(a.sums) == regressionWidth || x != x || isLarge(x) || x == 0 && math.Signbit(x) {
+	if len(a.sums) == regressionWidth || x != x || isLarge(x) {
 		return function.ErrStartAgain
 	}
 	a.n[group]--
-	if a.sums[ofX][group].Add(-x); len(a.sums) == varianceWidth {
+	sum := &a.sums[ofX][group]
+	switch sum.Add(-x); {
+	case len(a.sums) == varianceWidth:
 		a.sums[ofXX][group].AddProduct(-x, x)
+	case a.plainSum && a.n[group] == 0:
+		*sum = exact.NegativeZero()
+	case a.plainSum && a.last == 0 && math.Signbit(a.last) && sum.Float64() == 0: // only -0 may remain, which subtraction never yields
+		return function.ErrStartAgain
 	}
 	return nil
 }
