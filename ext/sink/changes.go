@@ -9,7 +9,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
-	"datapunk/types"
+	"datapunk/kv"
 )
 
 const tracking = "name IS NULL AND source = $1::oid"
@@ -68,13 +68,37 @@ func changes(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	if s.Env().Activity.Isolated() {
 		return nil, pgerr.Unsupported("datapunk.changes on a follower")
 	}
-	from, err := startOf(s, table.OID, args)
-	if from == 0 || err != nil {
+	found, err := list(s, tracking, table.OID)
+	if err != nil {
+		return nil, err
+	} else if found == nil {
+		return nil, startTracking(s, args)
+	}
+	for { // the job may have advanced the slot since the statement's snapshot
+		k := found[0]
+		if rows, err = k.readChanges(s, args); errors.Is(err, kv.ErrGone) {
+			err = errLost()
+		} else if !pgerr.Is(err, errLost().Code) {
+			return rows, err
+		}
+		failure := ext.WithSession(s.Context(), s.Host(), launcher(s.Database().Name), func(latest ext.Session) (err error) {
+			found, err = list(latest, "id = $1 AND position > $2", k.id, k.position)
+			return err
+		})
+		if failure != nil || found == nil {
+			return nil, cmp.Or(failure, err)
+		}
+	}
+}
+
+func (k *sink) readChanges(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
+	from, err := k.startOf(s, args)
+	if err != nil {
 		return nil, err
 	}
 	var memory room.Growing
 	values := newEncoder(s, false)
-	_, err = s.ReadChanges(ext.ChangeReader{Table: table.OID, From: uint64(from),
+	_, err = s.ReadChanges(ext.ChangeReader{Table: k.source, From: uint64(from),
 		Committed: func(uint64, time.Time) bool {
 			return args[2] == nil || len(rows) == 0 || int64(len(rows)) < args.Int(2)
 		},
@@ -90,16 +114,10 @@ func changes(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	return rows, err
 }
 
-// startOf returns the position from which datapunk.changes reads, or 0 if tracking begins only now. A position before the retained
-// ones is valid if no change of the table has expired since.
-func startOf(s ext.Session, table types.OID, args ext.Row) (int64, error) {
-	found, err := list(s, tracking, table)
-	if err != nil {
-		return 0, err
-	} else if found == nil {
-		return 0, startTracking(s, args)
-	}
-	k, since := found[0], found[0].position
+// startOf returns the position from which datapunk.changes reads. A position before the retained ones is valid if no change of the
+// table has expired since.
+func (k *sink) startOf(s ext.Session, args ext.Row) (int64, error) {
+	since := k.position
 	if args[1] != nil {
 		var high, low int64
 		if _, err := fmt.Sscanf(args.Text(1), "%X/%X", &high, &low); err != nil {

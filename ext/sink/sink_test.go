@@ -40,7 +40,12 @@ func TestChanges(t *testing.T) {
 	n.Run("ALTER TABLE t ENABLE ROW LEVEL SECURITY")
 	app.Fails("SELECT datapunk.changes('t')", "row-level security")
 
+	old := n.As("postgres")
+	old.Run("BEGIN ISOLATION LEVEL REPEATABLE READ; SELECT 1")
 	n.Run("SELECT datapunk.track_changes('t', '1ms')")
+	n.Await("SELECT confirmed_flush_lsn >= '"+last+"' FROM pg_replication_slots", "t")
+	old.Want("SELECT datapunk.changes('t', '" + last + "')")
+	old.Run("COMMIT")
 	n.Await("SELECT count(*) FROM datapunk.changes('t')", "0")
 	n.Fails("SELECT datapunk.changes('t', '"+first+"')", "no longer retained")
 	n.Want("SELECT datapunk.changes('t', '" + last + "')")
