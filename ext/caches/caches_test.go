@@ -96,7 +96,8 @@ func TestAllowList(t *testing.T) {
 	status(t, n.Conn, "ANALYZE SELECT to_tsquery('english', s) FROM t", "miss, not stored (the query raised a notice)")
 	for range 3 {
 		n.Fails("SELECT 1 / (v - 2) FROM t", "division by zero")
-		if query := "SELECT timestamptz 'now'"; n.Run(query) == n.Run(query) {
+		query := "SELECT timestamptz 'now'"
+		if first := n.Run(query); first == n.Run(query) {
 			t.Error("the literal 'now' was cached")
 		}
 	}
@@ -125,7 +126,8 @@ func TestKey(t *testing.T) {
 	cached(t, c, hour, "9|9|t")
 	n.Run("COMMIT")
 	cached(t, c, hour, "0|1|t")
-	if query := "SELECT date_trunc('microsecond', now())"; n.Run(query) == n.Run(query) {
+	query := "SELECT date_trunc('microsecond', now())"
+	if first := n.Run(query); first == n.Run(query) {
 		t.Error("the time is not part of the key")
 	}
 }
