@@ -595,7 +595,9 @@ func (s *Session) keepPlan(p *Prepared, made *plan.Plan, result *resultcache.Que
 
 // rerun runs a statement by its kept plan. The error is errMoved if another one is to be made.
 func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params []*vector.Vector) (*execution, error) {
-	defer s.startSpan("plan").Set("datapunk.plan.cached", true).Enter().End()
+	if s.log.trace.Trace != nil {
+		defer s.startSpan("plan").Set("datapunk.plan.cached", true).Enter().End()
+	}
 	if err := s.lockRelations(ctx, k.plan.Uses); err != nil {
 		return nil, err
 	}

@@ -110,7 +110,7 @@ func (s *Session) traceExtended(sql string, executed bool) {
 
 // tracePrepared is traceExtended for Bind and Execute.
 func (s *Session) tracePrepared(p *Prepared) {
-	if p.statement != nil {
+	if (s.log.trace.Trace != nil || s.tracingEnabled()) && p.statement != nil {
 		s.traceExtended(p.sql, p.executed)
 		s.log.trace.describe(p.statement.Text, p.statement.Node)
 	}
@@ -126,21 +126,25 @@ func (s *Session) traceResult(tag string) {
 
 // endTrace exports the open trace, if any, and returns err, which is the statement's.
 func (s *Session) endTrace(err error) error {
-	t := &s.log.trace
-	if t.Trace != nil {
-		if err != nil {
-			t.statement.End = s.engine.Now()
-		} else if t.pending != "" {
-			t.statement.Operation = "PREPARE"
-		}
-		for _, x := range s.active {
-			x.profile.detach()
-		}
-		t.hook.Export(s.engine.Context, s.engine.Host, t.Finish(t.statement, err))
-		*t = traceState{}
+	if s.log.trace.Trace != nil {
+		s.exportTrace(err)
 	}
-	t.pending = ""
+	s.log.trace.pending = ""
 	return err
+}
+
+func (s *Session) exportTrace(err error) {
+	t := &s.log.trace
+	if err != nil {
+		t.statement.End = s.engine.Now()
+	} else if t.pending != "" {
+		t.statement.Operation = "PREPARE"
+	}
+	for _, x := range s.active {
+		x.profile.detach()
+	}
+	t.hook.Export(s.engine.Context, s.engine.Host, t.Finish(t.statement, err))
+	*t = traceState{}
 }
 
 // startSpan starts a span of the current statement, or returns nil.

@@ -10,6 +10,7 @@ import (
 	"datapunk/server/guc"
 	"datapunk/server/notify"
 	"datapunk/server/tablestats"
+	"datapunk/server/tracer"
 )
 
 // txnState is the state of the open transaction. It is zero between transactions.
@@ -123,7 +124,10 @@ func (s *Session) commit(ctx context.Context) error {
 		return nil
 	}
 	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true) // in case it fails
-	span := s.startSpan("commit").Enter()
+	var span *tracer.Span
+	if s.log.trace.Trace != nil {
+		span = s.startSpan("commit").Enter()
+	}
 	err := s.tryCommit(s.withWaits(ctx))
 	span.End()
 	wrote := len(s.counts) > 0
