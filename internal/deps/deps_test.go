@@ -159,7 +159,8 @@ func TestLattice(t *testing.T) {
 						t.Errorf("%s imports %s, which only %v may", from, lib, users)
 					}
 				}
-				if folder(from) == "internal" && strings.Contains(i, ".") {
+				detectsCPU := from == "internal/simd" && i == "golang.org/x/sys/cpu" // the standard library does not export that
+				if folder(from) == "internal" && strings.Contains(i, ".") && !detectsCPU {
 					t.Errorf("%s imports %s: internal packages import the standard library alone", from, i)
 				}
 				continue
