@@ -1,11 +1,12 @@
 package desc
 
-// Tablespace is one of the user's own (pg_tablespace). It says what belongs together: everything lies in the data directory,
-// as in PostgreSQL what is in a tablespace without a location does.
+// Tablespace is one of the user's own (pg_tablespace).
 type Tablespace struct {
 	Plain
 	Options  []string `json:"options,omitempty"`  // name=value
-	Location string   `json:"location,omitempty"` // recorded for dumps; no rows are stored there
+	Location string   `json:"location,omitempty"` // a directory or an s3:// URL
+	// Stores says that files move to Location. Without it the tablespace is only a label, as all were in earlier versions.
+	Stores bool `json:"stores,omitempty"`
 }
 
 // ID names the tablespace.
