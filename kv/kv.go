@@ -238,6 +238,8 @@ type Cell struct{ Value, Kept []byte }
 // Txn is one transaction. Any error of a write leaves the transaction usable
 // for RollbackTo and Rollback only.
 type Txn interface {
+	Overflow
+
 	Options() TxnOptions
 	// SetOptions changes the options; the isolation only before the first View.
 	SetOptions(TxnOptions)
@@ -425,6 +427,9 @@ type Batch struct {
 	Keys, Values       []byte
 	KeyEnds, ValueEnds []uint32
 	Versions           []Timestamp // own uncommitted rows have 0
+	// Expansion, if not nil, returns how many more bytes a value takes once it is decoded. They count towards Full.
+	Expansion func(value []byte) int
+	expanded  int
 }
 
 // batchBytes ends a batch before it has as many rows as were asked for: long values would take much memory, and
@@ -432,7 +437,10 @@ type Batch struct {
 const batchBytes = 4 << 20
 
 // Full tells whether a scan that may give limit rows is to stop.
-func (b *Batch) Full(limit int) bool { return len(b.KeyEnds) >= limit || len(b.Values) >= batchBytes }
+func (b *Batch) Full(limit int) bool { return len(b.KeyEnds) >= limit || b.Size() >= batchBytes }
+
+// Size returns the bytes of the values, with their Expansion.
+func (b *Batch) Size() int { return len(b.Values) + b.expanded }
 
 // Len is the number of rows.
 func (b *Batch) Len() int { return len(b.KeyEnds) }
@@ -441,7 +449,7 @@ func (b *Batch) Len() int { return len(b.KeyEnds) }
 func (b *Batch) Reset() {
 	b.Keys, b.Values = b.Keys[:0], b.Values[:0]
 	b.KeyEnds, b.ValueEnds = b.KeyEnds[:0], b.ValueEnds[:0]
-	b.Versions = b.Versions[:0]
+	b.Versions, b.expanded = b.Versions[:0], 0
 }
 
 // Append copies one row to the end.
@@ -450,6 +458,9 @@ func (b *Batch) Append(key, value []byte) {
 	b.Values = append(b.Values, value...)
 	b.KeyEnds = append(b.KeyEnds, uint32(len(b.Keys)))
 	b.ValueEnds = append(b.ValueEnds, uint32(len(b.Values)))
+	if b.Expansion != nil {
+		b.expanded += b.Expansion(b.Values[len(b.Values)-len(value):])
+	}
 }
 
 // Key returns the key of row i.

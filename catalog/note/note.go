@@ -20,6 +20,9 @@ const (
 	Deleted  Kind = 'D' // the row as it was follows
 	Replaced Kind = 'R' // a descriptor was written or deleted; what it was follows, nothing if it is new
 
+	// Value has the id and the stored form of a large value that the next row written, or its previous version, points to.
+	Value Kind = 'V'
+
 	Truncated Kind = 'T'
 	Said      Kind = 'M'
 	Relayed   Kind = 'O'

@@ -29,7 +29,7 @@ func (b *builder) checkExclusion(x *Runner, env *eval.Env, t *table.Table) error
 		for i, typ := range t.Types {
 			values[i].Init(typ, 1)
 		}
-		if err := t.Decode(row, numbers, values, 0); err != nil {
+		if err := t.Decode(x.Txn, row, numbers, values, 0); err != nil {
 			return err
 		}
 		e, ok, err := b.entries.Entry(values, 0, key[len(t.Prefix):])

@@ -51,8 +51,12 @@ func (x *Runner) newConcurrentBuild(rel *desc.Relation, session kv.Session) (*co
 		}
 	}
 	cols, layout := x.Columns(t)
-	f.builder.entries, err = x.Encoder(f.builder.index, cols, layout)
-	return f, err
+	if f.builder.entries, err = x.Encoder(f.builder.index, cols, layout); err != nil {
+		return nil, err
+	}
+	needed, _ := neededColumns(to, to, []*builder{f.builder}, false)
+	t.Deferred = slices.DeleteFunc(slices.Clone(f.numbers), func(n int16) bool { return slices.Contains(needed, n) })
+	return f, nil
 }
 
 // run goes through the table; last is the newest commit of entries.
@@ -152,7 +156,7 @@ func (f *concurrentBuild) row(tx kv.Txn, key, row []byte) (busy []byte, err erro
 	for i, t := range f.table.Types {
 		f.cols[i].Init(t, 1)
 	}
-	if err := f.table.Decode(row, f.numbers, f.cols, 0); err != nil {
+	if err := f.table.Decode(tx, row, f.numbers, f.cols, 0); err != nil {
 		return nil, err
 	}
 	rowKey := key[len(f.table.Prefix):]

@@ -45,7 +45,7 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 		}
 	}()
 	if rows {
-		b := &builder{rel: to, primary: true, index: target.Primary, load: x.Txn.NewLoad(kv.StorageID(to.Storage))}
+		b := &builder{rel: to, primary: true, index: target.Primary, load: target.NewLoad(x.Txn)}
 		if to.Primary != 0 {
 			b.rel = snapshot.Relation(to.Primary)
 		}
@@ -79,12 +79,13 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 	if err != nil {
 		return err
 	}
-	next, done := x.reader(source, order)
-	if how == nil && !slices.ContainsFunc(builds, func(b *builder) bool { return b.entries != nil && b.entries.hasExprs }) {
+	numbers, notNull := neededColumns(from, to, builds, how != nil)
+	next, done := x.reader(source, order, numbers)
+	// Expressions and large values use the transaction, which rules out a reader in another goroutine.
+	if how == nil && !x.Txn.HasOverflow(source.Storage()) && !slices.ContainsFunc(builds, func(b *builder) bool { return b.entries != nil && b.entries.hasExprs }) {
 		next, done = prefetch(next, done)
 	}
 	defer done()
-	numbers, notNull := neededColumns(from, to, builds, how != nil)
 	old, decoded := make([]*vector.Vector, len(source.Types)), make([]*vector.Vector, len(numbers))
 	for i, n := range numbers {
 		decoded[i] = vector.New(source.Types[n-1], readRows)
@@ -116,7 +117,7 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 		for _, v := range decoded {
 			v.Init(v.Type, len(read))
 		}
-		if err := source.DecodeRows(read, all, numbers, decoded); err != nil {
+		if err := source.DecodeRows(x.Txn, read, all, numbers, decoded); err != nil {
 			return err
 		}
 		changed.begin(old, target, len(read))
@@ -131,7 +132,9 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 				if how != nil {
 					written = target.Codec.Encode(written[:0], h, values, k)
 				} else {
-					written = append(written[:0], row...)
+					if written, err = source.AppendInline(written[:0], x.Txn, row); err != nil {
+						return err
+					}
 					rowcodec.Renumber(written, h.Number)
 				}
 			}

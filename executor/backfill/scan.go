@@ -36,6 +36,18 @@ func (x *Runner) ForEach(scan kv.Scanner, fn func(key, value []byte) error) erro
 
 // CopyStorage copies all entries of a storage into a new one. Within one store they keep their timestamps.
 func (x *Runner) CopyStorage(source kv.Txn, from, to kv.StorageID) error {
+	if source.HasOverflow(from) {
+		if !x.Txn.CanOverflow(to) && source != x.Txn {
+			return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "cannot copy large values before all nodes of the cluster are upgraded")
+		}
+		if err := x.copyEntries(source, from.Overflow(), to.Overflow()); err != nil {
+			return err
+		}
+	}
+	return x.copyEntries(source, from, to)
+}
+
+func (x *Runner) copyEntries(source kv.Txn, from, to kv.StorageID) error {
 	old, prefix := kv.StoragePrefix(nil, from), kv.StoragePrefix(nil, to)
 	load := x.Txn.NewLoad(to)
 	defer load.Abandon()
@@ -67,8 +79,8 @@ const (
 )
 
 // reader returns the latest rows of a table in batches, in index or storage order. A batch is valid until the next; the last is
-// empty.
-func (x *Runner) reader(t *table.Table, order []byte) (next func() (*kv.Batch, error), done func()) {
+// empty. columns are those that will be decoded.
+func (x *Runner) reader(t *table.Table, order []byte, columns []int16) (next func() (*kv.Batch, error), done func()) {
 	prefix := t.Prefix
 	if order != nil {
 		prefix = order
@@ -76,6 +88,9 @@ func (x *Runner) reader(t *table.Table, order []byte) (next func() (*kv.Batch, e
 	scan := x.Txn.LatestScan(kv.Span{Start: prefix, End: keycodec.Successor(prefix)}, kv.ScanOptions{})
 	var given int
 	var batches [readAhead + 2]kv.Batch // one is read, one is looked at, the others wait
+	for i := range batches {
+		batches[i].Expansion = t.Expansion(columns)
+	}
 	free := func() *kv.Batch {
 		given++
 		return &batches[given%len(batches)]
@@ -87,14 +102,18 @@ func (x *Runner) reader(t *table.Table, order []byte) (next func() (*kv.Batch, e
 		}, scan.Close
 	}
 	var entries kv.Batch
+	var at int // in entries
 	return func() (*kv.Batch, error) {
 		b := free()
 		b.Reset()
-		if err := scan.Next(x.Context, &entries, readRows); err != nil {
-			return nil, err
+		if at == entries.Len() {
+			if err := scan.Next(x.Context, &entries, readRows); err != nil {
+				return nil, err
+			}
+			at = 0
 		}
-		for i := range entries.Len() {
-			rowKey, _, ok := index.RowKeyOf(entries.Value(i))
+		for ; at < entries.Len() && !b.Full(readRows); at++ {
+			rowKey, _, ok := index.RowKeyOf(entries.Value(at))
 			if !ok {
 				return nil, kv.ErrCorrupt
 			}
@@ -168,7 +187,7 @@ func (x *Runner) EachRow(r *desc.Relation, fn func([]*vector.Vector) error) erro
 			for i, typ := range t.Types {
 				values[i].Init(typ, 1)
 			}
-			if err := t.Decode(rows.Value(k), numbers, values, 0); err != nil {
+			if err := t.Decode(x.Txn, rows.Value(k), numbers, values, 0); err != nil {
 				return err
 			}
 			if err := fn(values); err != nil {

@@ -33,7 +33,7 @@ func (w *Writer) startBulk() {
 	if !fresh || w.fires != nil || len(w.keys) > 0 || len(w.Table.Desc.References) > 0 || w.change.Conflict != nil || len(w.change.Returning) > 0 {
 		return
 	}
-	w.bulk = &bulk{rows: w.env.Txn.NewLoad(kv.StorageID(w.Table.Desc.Storage))}
+	w.bulk = &bulk{rows: w.Table.NewLoad(w.env.Txn)}
 	for _, x := range w.Table.Indexes {
 		w.bulk.indexes = append(w.bulk.indexes, w.env.Txn.NewLoad(kv.StorageID(x.Desc.Storage)))
 	}

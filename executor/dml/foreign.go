@@ -119,7 +119,7 @@ func (k *foreignKey) still(key []byte, vals []*vector.Vector) (bool, error) {
 	for n, c := range k.def.Columns {
 		now[n] = vector.New(k.from.Types[c-1], 1)
 	}
-	if err := k.from.Decode(latest.Value, k.def.Columns, now, 0); err != nil {
+	if err := k.from.Decode(k.env.Txn, latest.Value, k.def.Columns, now, 0); err != nil {
 		return false, err
 	}
 	return sameData(now, vals), nil

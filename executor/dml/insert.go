@@ -371,7 +371,7 @@ func (n *Insert) update(t *target, key []byte, i int) (again bool, err error) {
 		return false, kv.ErrWriteConflict
 	}
 	k := n.conflict
-	old, err := t.member.Whole(key, latest.Value)
+	old, err := t.member.Whole(t.env.Txn, latest.Value)
 	if err != nil {
 		return false, err
 	}

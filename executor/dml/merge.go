@@ -157,7 +157,7 @@ func (m *Merge) changeTarget(row *vector.Batch, matched bool) (bool, error) {
 			case err != nil || h.state == same:
 			case h.state == newer:
 				if matched && m.rejoin != nil {
-					if matched, err = m.rejoin.Row(row, h.key, h.value); err != nil {
+					if matched, err = m.rejoin.Row(m.env.Txn, row, h.key, h.value); err != nil {
 						return false, err
 					}
 				}

@@ -18,7 +18,8 @@ import (
 // then the input row.
 type returning struct {
 	env      *op.Env
-	exprs    []*eval.Eval
+	list     []expr.Expr
+	exprs    []*eval.Eval // list, compiled
 	out      *vector.Batch
 	cols     []plan.Column
 	versions []versionColumn
@@ -45,7 +46,7 @@ func (t *target) version(cols []*vector.Vector, number uint64) rowVersion {
 // newReturning compiles RETURNING. row is the layout of the changed row.
 func newReturning(env *op.Env, list []expr.Expr, cols []plan.Column, row eval.Layout, change *logical.Change,
 	input []plan.Column) (r *returning, err error) {
-	r = &returning{env: env, cols: cols}
+	r = &returning{env: env, list: list, cols: cols}
 	if len(list) == 0 {
 		return r, nil
 	}

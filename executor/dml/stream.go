@@ -3,6 +3,7 @@ package dml
 import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/note"
+	"datapunk/types/rowcodec"
 )
 
 // streamed tells whether the stream is to hear what the writes to the table mean.
@@ -10,14 +11,21 @@ func (w *Writer) streamed() bool {
 	return w.env.Txn.Streamed() && w.Table.Desc.Persistence == desc.Permanent
 }
 
-// remember keeps the row under a key for the note of its change. The row is locked, and about to be written.
+// remember keeps the row under a key, if the stream or its large values need it. The row is locked, and about to be written.
 func (w *Writer) remember(key []byte, moves bool) error {
-	w.former = nil
-	if by := w.Table.Desc.Replica; !w.streamed() || by == 'n' || !moves && by != 'f' && by != 'i' {
+	w.former, w.previous = nil, nil
+	by := w.Table.Desc.Replica
+	logged := w.streamed() && by != 'n' && (moves || by == 'f' || by == 'i')
+	if !logged && !w.env.Txn.HasOverflow(w.Table.Storage()) {
 		return nil
 	}
 	latest, err := w.env.Txn.Latest(w.env.Context, key)
-	w.former = latest.Value
+	if logged {
+		w.former = latest.Value
+	}
+	if rowcodec.HasPointers(latest.Value) {
+		w.previous = latest.Value
+	}
 	return err
 }
 

@@ -32,6 +32,7 @@ type target struct {
 	within   *table.Route       // of a partition: whether a row belongs there, else nil
 	arbiters map[types.OID]bool // of ON CONFLICT
 	foreign  *foreignWriter     // of a foreign table, from its first row on
+	usage    *usage             // from its first row with large values on
 }
 
 func newTargets(env *op.Env, catalog Catalog, named *Writer) (*targets, error) {

@@ -2,6 +2,7 @@ package dml
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"slices"
 
@@ -333,7 +334,7 @@ func (c *Change) hold(row *vector.Batch, strong bool) (held, error) {
 				continue
 			}
 			c.env.Overtaken.Rechecked.Add(1)
-			pass, err := c.recheck.Row(row, h.key, latest.Value)
+			pass, err := c.recheck.Row(c.env.Txn, row, h.key, latest.Value)
 			if err != nil {
 				return h, err
 			}
@@ -363,7 +364,7 @@ func (c *Change) asRead(h *held) (bool, error) {
 	}
 	t := w.Table
 	numbered := c.update || c.writer.fires != nil // triggers may ask for the number
-	if len(t.Key) > 0 && numbered || !c.env.View.Unchanged(h.key) {
+	if len(t.Key) > 0 && numbered || c.env.Txn.HasOverflow(t.Storage()) || !c.env.View.Unchanged(h.key) {
 		return false, nil
 	}
 	if len(t.Key) == 0 {
@@ -443,7 +444,7 @@ func (c *Change) target(row *vector.Batch, h held) (*target, []*vector.Vector, e
 		return nil, nil, err
 	}
 	if !c.given(w) {
-		old, err := w.member.Whole(h.key, h.value)
+		old, err := w.member.Whole(c.env.Txn, h.value)
 		return w, old, err
 	}
 	old := c.was
@@ -458,7 +459,10 @@ func (c *Change) target(row *vector.Batch, h held) (*target, []*vector.Vector, e
 			old[n] = vector.NullConst(w.Table.Types[n])
 		}
 	}
-	return w, old, nil
+	if rowcodec.HasPointers(h.value) {
+		err = w.fetchDeferred(c.usageOf(w, h.value), h.value, old)
+	}
+	return w, old, err
 }
 
 // remove deletes a held row.
@@ -521,12 +525,15 @@ func (c *Change) replace(row *vector.Batch, h held, columns []int16, values []*e
 	if err := c.untouched(h.key); err != nil {
 		return err
 	}
-	if err := w.compute(fresh, 0); err != nil {
+	if err := w.compute(fresh, 0, c.usageOf(w, h.value).unchanged...); err != nil {
 		return err
 	}
 	if fits, err := w.fits(fresh, 0); err != nil {
 		return err
 	} else if !fits {
+		if err := w.fetchRest(h.value, old, fresh); err != nil {
+			return err
+		}
 		if c.targets.route == nil {
 			return w.belongs(fresh, 0)
 		}
@@ -537,6 +544,9 @@ func (c *Change) replace(row *vector.Batch, h held, columns []int16, values []*e
 		return c.finish(row, w.version(old, h.number), *moved)
 	}
 	if err := w.admit(fresh, 0, c.targets.updated); err != nil {
+		if showsRow(err) && !c.usageOf(w, h.value).all && w.fetchRest(h.value, old, fresh) == nil {
+			return cmp.Or(w.check(fresh, 0), err)
+		}
 		return err
 	}
 	u := updated{w, row, h, old, fresh, columns}

@@ -31,7 +31,6 @@ import (
 	"datapunk/sql/logical"
 	"datapunk/types"
 	"datapunk/types/format"
-	"datapunk/types/rowcodec"
 	"datapunk/types/vector"
 )
 
@@ -71,11 +70,13 @@ type Writer struct {
 	actions     map[actionOf]*chore
 	// For the stream: the row that is being changed, as it was, and the memory of notes.
 	former, noted []byte
+	previous      []byte // the same row if it has pointers to large values, else nil
 }
 
 type indexExprs struct {
 	keys      []*eval.Eval
 	predicate *eval.Eval
+	inputs    []int16 // the columns that they mention
 }
 
 // NewWriter opens a table for writing. cols are the columns by which expressions
@@ -93,7 +94,7 @@ func NewWriter(env *op.Env, catalog Catalog, change *logical.Change, cols []logi
 		}
 	}
 	for _, x := range indexes {
-		e := &indexExprs{keys: make([]*eval.Eval, len(x.Keys))}
+		e := &indexExprs{inputs: append(w.columnsIn(x.Keys...), w.columnsIn(x.Predicate)...)}
 		if e.keys, err = op.Compile(x.Keys, w.layout, env); err != nil {
 			return nil, err
 		}
@@ -175,13 +176,16 @@ func (w *Writer) one(cols []*vector.Vector, i int) (*vector.Batch, []int32) {
 	return &w.row, w.sel[:]
 }
 
-// compute fills in the generated columns of row i; cols are by column number.
-func (w *Writer) compute(cols []*vector.Vector, i int) error {
+// compute fills in the generated columns of row i, except some; cols are by column number.
+func (w *Writer) compute(cols []*vector.Vector, i int, except ...int16) error {
 	if len(w.gen) == 0 {
 		return nil
 	}
 	b, sel := w.one(cols, i)
 	for k, g := range w.gen {
+		if slices.Contains(except, w.change.Generated[k].Column) {
+			continue
+		}
 		v, err := g.Run(b, sel)
 		if err != nil {
 			return plain(err)
@@ -433,12 +437,7 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 			return nil, err
 		}
 	}
-	w.buffer = w.Table.Codec.Encode(w.buffer[:0], rowcodec.Header{XMin: uint32(w.env.Txn.XID()), Number: number}, cols[:len(w.Table.Types)], i)
-	kind := note.Inserted
-	if old != nil {
-		kind = note.Updated
-	}
-	if err := w.note(kind, w.env.Txn.Put(key, w.buffer)); err != nil {
+	if err := w.putRow(key, old, cols, i, number); err != nil {
 		return nil, err
 	}
 	for _, e := range entries {
@@ -607,6 +606,9 @@ func (w *Writer) remove(key []byte, old []*vector.Vector, i int, moved []byte) e
 	if len(moved) > kv.StorageLen { // it stays in the table, and put tells the stream
 		return w.env.Txn.Delete(key, moved)
 	}
+	if err := w.releaseValues(nil); err != nil {
+		return err
+	}
 	return w.note(note.Deleted, w.env.Txn.Delete(key, moved))
 }
 
@@ -743,19 +745,18 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 	} else if err := w.mayIndex(); err != nil {
 		return err
 	}
-	w.buffer = w.Table.Codec.Encode(w.buffer[:0], rowcodec.Header{XMin: uint32(w.env.Txn.XID()), Number: number}, cols[:len(w.Table.Types)], i)
 	if err := w.remember(key, false); err != nil {
 		return err
 	}
-	return w.note(note.Updated, w.env.Txn.Put(key, w.buffer))
+	return w.putRow(key, old, cols, i, number)
 }
 
 // spares tells, without making entries, that an update of row i changes none of an index.
 func (w *Writer) spares(x *table.Index, old, cols []*vector.Vector, i int) bool {
-	if e := w.exprs[x.Desc.OID]; e != nil && e.predicate != nil || x.Desc.Index.Unready {
+	differs := func(n int16) bool { return n > 0 && !sameDatum(old[n-1], i, cols[n-1], i) }
+	if e := w.exprs[x.Desc.OID]; x.Desc.Index.Unready || e != nil && slices.ContainsFunc(e.inputs, differs) {
 		return false
 	}
-	differs := func(n int16) bool { return n <= 0 || !sameDatum(old[n-1], i, cols[n-1], i) }
 	return !slices.ContainsFunc(x.Keys, func(k table.KeyColumn) bool { return differs(k.Number) }) && !slices.ContainsFunc(x.Include, differs)
 }
 

@@ -166,7 +166,7 @@ func (l *LockRows) lock(b *vector.Batch, r int) (row *vector.Batch, keep bool, e
 					if err != nil {
 						return nil, false, err
 					}
-					if same, err := t.SameKeys(key, seen, latest.Value); err != nil {
+					if same, err := t.SameKeys(l.env.Txn, seen, latest.Value); err != nil {
 						return nil, false, err
 					} else if same {
 						break
@@ -191,7 +191,7 @@ func (l *LockRows) lock(b *vector.Batch, r int) (row *vector.Batch, keep bool, e
 				row = table.Constants(b, r)
 			}
 			l.env.Overtaken.Rechecked.Add(1)
-			if pass, err := l.recheck[i].Row(row, key, latest.Value); !pass || err != nil {
+			if pass, err := l.recheck[i].Row(l.env.Txn, row, key, latest.Value); !pass || err != nil {
 				return nil, false, err
 			}
 			break

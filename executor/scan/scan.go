@@ -124,6 +124,7 @@ func NewTable(env *op.Env, node *plan.Scan, catalog table.Catalog, found op.Oper
 	if err != nil {
 		return nil, err
 	}
+	t.Deferred = node.Deferred
 	return newTable(env, node, t, found)
 }
 
@@ -448,6 +449,9 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 		}
 		n := len(s.entries.left)
 		if n == 0 {
+			if s.index == nil && s.rows.Expansion == nil && s.env.Txn.HasOverflow(s.table.Storage()) {
+				s.rows.Expansion = s.table.Expansion(s.node.Numbers)
+			}
 			if err := s.scanner.Next(ctx, &s.rows, size); err != nil {
 				return nil, err
 			}
@@ -606,9 +610,9 @@ func (s *Table) lookup(budget int) (*vector.Batch, error) {
 // columnsOf reads columns of the rows at hand that sel names: those of raw, or of a window of a segment.
 func (s *Table) columnsOf(sel []int32, numbers []int16, out []*vector.Vector) error {
 	if s.segments.table != nil {
-		return s.table.DecodeWindow(s.env.Context, s.segments.scan, sel, numbers, out)
+		return s.table.DecodeWindow(s.env.Context, s.env.Txn, s.segments.scan, sel, numbers, out)
 	}
-	return s.table.DecodeRows(s.raw, sel, numbers, out)
+	return s.table.DecodeRows(s.env.Txn, s.raw, sel, numbers, out)
 }
 
 // narrow decodes and filters n rows: the columns that are in no condition only of those that are kept.

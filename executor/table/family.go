@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -119,12 +120,12 @@ func (m *Member) Out(cols []*vector.Vector) []*vector.Vector {
 }
 
 // Whole reads all columns of a row.
-func (m *Member) Whole(key, row []byte) ([]*vector.Vector, error) {
+func (m *Member) Whole(from kv.OverflowReader, row []byte) ([]*vector.Vector, error) {
 	cols, numbers := make([]*vector.Vector, len(m.Types)), make([]int16, len(m.Types))
 	for i, t := range m.Types {
 		cols[i], numbers[i] = vector.New(t, 1), int16(i+1)
 	}
-	return cols, m.Decode(row, numbers, cols, 0)
+	return cols, m.Decode(from, row, numbers, cols, 0)
 }
 
 // Elsewhere is the error of whoever waited for a row that went to another partition: moved, where it

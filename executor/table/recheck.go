@@ -1,6 +1,7 @@
 package table
 
 import (
+	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
@@ -65,7 +66,7 @@ func NewRecheck(f *Family, node *plan.Recheck, layout eval.Layout, mark int, env
 
 // Row puts the latest version (key and value) into a one-row batch of constants, and
 // tells whether the row still meets the conditions.
-func (r *Recheck) Row(row *vector.Batch, key, value []byte) (bool, error) {
+func (r *Recheck) Row(from kv.OverflowReader, row *vector.Batch, key, value []byte) (bool, error) {
 	out := make([]*vector.Vector, len(r.cols))
 	for i, c := range r.cols {
 		out[i] = vector.New(c.T, 1)
@@ -81,7 +82,7 @@ func (r *Recheck) Row(row *vector.Batch, key, value []byte) (bool, error) {
 			numbers[i] = m.Number(n)
 		}
 	}
-	if err := m.Decode(value, numbers, out, 0); err != nil {
+	if err := m.Decode(from, value, numbers, out, 0); err != nil {
 		return false, err
 	}
 	for i, p := range r.places {

@@ -4,12 +4,13 @@ import (
 	"context"
 
 	"datapunk/index/column"
+	"datapunk/kv"
 	"datapunk/types/vector"
 )
 
 // DecodeWindow reads columns of those rows of a window that sel names: from the segment, or from where rows are kept if they
 // have changed since.
-func (t *Table) DecodeWindow(ctx context.Context, w *column.Scan, sel []int32, numbers []int16, out []*vector.Vector) error {
+func (t *Table) DecodeWindow(ctx context.Context, from kv.OverflowReader, w *column.Scan, sel []int32, numbers []int16, out []*vector.Vector) error {
 	within, changed := w.Part(sel)
 	for k, n := range numbers {
 		there, err := w.Read(ctx, int(n), out[k], within)
@@ -26,7 +27,7 @@ func (t *Table) DecodeWindow(ctx context.Context, w *column.Scan, sel []int32, n
 	for _, v := range out[:len(numbers)] {
 		v.Uncode()
 	}
-	return t.DecodeRows(w.Changed, changed, numbers, out)
+	return t.DecodeRows(from, w.Changed, changed, numbers, out)
 }
 
 // addMissing gives rows that are older than a column its value for them.

@@ -35,7 +35,11 @@ type Table struct {
 	Key     []KeyColumn // of the primary key, none if rows go by number
 	Indexes []*Index    // secondary ones, being built included
 	Primary *Index      // the primary key's definition, or nil
-	missing []*vector.Vector
+	// Deferred lists columns whose large values are not fetched, but decoded as empty (plan.Scan.Deferred).
+	Deferred []int16
+
+	missing   []*vector.Vector
+	rowTarget int
 }
 
 // KeyColumn is one key column: a column of the table, or an expression.
@@ -65,7 +69,7 @@ type Index struct {
 
 // Open reads a table's descriptors.
 func Open(rel *desc.Relation, catalog Catalog) (*Table, error) {
-	t := &Table{Desc: rel, Prefix: kv.StoragePrefix(nil, kv.StorageID(rel.Storage))}
+	t := &Table{Desc: rel, Prefix: kv.StoragePrefix(nil, kv.StorageID(rel.Storage)), rowTarget: rowTarget(rel.Options)}
 	for i := range rel.Columns {
 		c := &rel.Columns[i]
 		ct := catalog.Type(c.Type)
@@ -159,8 +163,8 @@ func (t *Table) RowKey(dst []byte, cols []*vector.Vector, i int, number uint64) 
 }
 
 // Decode reads columns of a row by number into row i of out; a negative number is
-// a system column.
-func (t *Table) Decode(row []byte, numbers []int16, out []*vector.Vector, i int) error {
+// a system column. Large values are fetched from the reader.
+func (t *Table) Decode(from kv.OverflowReader, row []byte, numbers []int16, out []*vector.Vector, i int) error {
 	for k, n := range numbers {
 		v := out[k]
 		if n < 0 {
@@ -176,15 +180,19 @@ func (t *Table) Decode(row []byte, numbers []int16, out []*vector.Vector, i int)
 			} else {
 				v.SetNull(i)
 			}
+		case rowcodec.External:
+			if err := t.decodeExternal(from, row, n, v, i); err != nil {
+				return err
+			}
 		case rowcodec.Corrupt:
-			return pgerr.Newf(pgerr.DataCorrupted, "row of table \"%s\" is corrupt", t.Desc.Name)
+			return t.corruptRow()
 		}
 	}
 	return nil
 }
 
 // DecodeRows is Decode for the rows that sel names, column by column.
-func (t *Table) DecodeRows(rows [][]byte, sel []int32, numbers []int16, out []*vector.Vector) error {
+func (t *Table) DecodeRows(from kv.OverflowReader, rows [][]byte, sel []int32, numbers []int16, out []*vector.Vector) error {
 	var rest []int32
 	for k, n := range numbers {
 		rest = rest[:0]
@@ -194,7 +202,7 @@ func (t *Table) DecodeRows(rows [][]byte, sel []int32, numbers []int16, out []*v
 			rest = t.Codec.DecodeColumn(rows, sel, int(n)-1, out[k], rest)
 		}
 		for _, i := range rest {
-			if err := t.Decode(rows[i], numbers[k:k+1], out[k:k+1], int(i)); err != nil {
+			if err := t.Decode(from, rows[i], numbers[k:k+1], out[k:k+1], int(i)); err != nil {
 				return err
 			}
 		}
@@ -223,7 +231,7 @@ func RowFrom(ctid int64, behind bool) uint64 {
 // SameKeys tells whether two versions of a row agree in the columns of every unique
 // index, so that a lock on its key does not mind the change. Those of the primary key do:
 // the versions have one key.
-func (t *Table) SameKeys(key, a, b []byte) (bool, error) {
+func (t *Table) SameKeys(from kv.OverflowReader, a, b []byte) (bool, error) {
 	for _, x := range t.Indexes {
 		if !x.Unique {
 			continue
@@ -233,7 +241,7 @@ func (t *Table) SameKeys(key, a, b []byte) (bool, error) {
 				return false, nil
 			}
 			old, now := vector.New(k.Type, 1), vector.New(k.Type, 1)
-			if err := errors.Join(t.Decode(a, []int16{k.Number}, []*vector.Vector{old}, 0), t.Decode(b, []int16{k.Number}, []*vector.Vector{now}, 0)); err != nil {
+			if err := errors.Join(t.Decode(from, a, []int16{k.Number}, []*vector.Vector{old}, 0), t.Decode(from, b, []int16{k.Number}, []*vector.Vector{now}, 0)); err != nil {
 				return false, err
 			}
 			if old.Null(0) != now.Null(0) || !old.Null(0) && !bytes.Equal(vector.AppendDatum(nil, old, 0), vector.AppendDatum(nil, now, 0)) {
@@ -248,7 +256,7 @@ func (t *Table) SameKeys(key, a, b []byte) (bool, error) {
 func (t *Table) system(row []byte, number int16, v *vector.Vector, i int) error {
 	h, ok := rowcodec.ReadHeader(row)
 	if !ok {
-		return pgerr.Newf(pgerr.DataCorrupted, "row of table \"%s\" is corrupt", t.Desc.Name)
+		return t.corruptRow()
 	}
 	out := vector.Of[int64](v)
 	switch number {

@@ -62,11 +62,28 @@ type observed struct {
 // and parts of a histogram are kept.
 func Analyze(ctx context.Context, txn kv.Txn, t *table.Table, computed []Computed, objects []*desc.StatisticsObject, target int, random *rand.Rand,
 	progress *tally.Progress) (*desc.Statistics, error) {
+	if len(computed)+len(objects) == 0 {
+		t = withoutLargeValues(t)
+	}
 	s, err := take(ctx, txn, t, SampleSize(t.Desc, target), random, progress)
 	if err != nil {
 		return nil, err
 	}
 	return s.statistics(t, computed, objects, target)
+}
+
+// tooWide stands for a large value in a sample. It is only counted.
+var tooWide [widest + 1]byte
+
+// withoutLargeValues defers the columns whose wide values contribute nothing to the statistics.
+func withoutLargeValues(t *table.Table) *table.Table {
+	lazy := *t
+	for i, typ := range t.Types {
+		if typ = typ.Root(); typ.Category == 'S' || typ == types.Bytea || typ == types.JSONB || typ.Form != nil {
+			lazy.Deferred = append(lazy.Deferred, int16(i+1))
+		}
+	}
+	return &lazy
 }
 
 // statistics computes what Analyze returns from the sample.
@@ -204,8 +221,13 @@ func take(ctx context.Context, txn kv.Txn, t *table.Table, most int, random *ran
 		s.cols, numbers[i] = append(s.cols, vector.New(typ, len(kept))), int16(i+1)
 	}
 	for i := range kept {
-		if err := t.Decode(kept[i].value, numbers, s.cols, i); err != nil {
+		if err := t.Decode(txn, kept[i].value, numbers, s.cols, i); err != nil {
 			return nil, err
+		}
+		for _, n := range t.Deferred {
+			if _, large := t.Pointer(kept[i].value, n); large {
+				s.cols[n-1].SetBytes(i, tooWide[:])
+			}
 		}
 		kept[i].value = nil
 	}

@@ -40,7 +40,7 @@ func (s *Segmenting) Run(ctx context.Context) (*column.Table, error) {
 	made := &column.Table{Since: s.View.Snapshot(), Numbered: len(t.Key) == 0}
 	w := column.NewWriter(made, s.Storage, load, kept)
 	w.MostBytes = s.MostBytes
-	var batch kv.Batch
+	batch := kv.Batch{Expansion: t.Expansion(some)}
 	rows := make([][]byte, 0, vector.Size)
 	err := made.Renew(ctx, s.Old, s.View, t.Prefix, w, func(span kv.Span) error {
 		scan := s.View.Scan(span, kv.ScanOptions{})
@@ -50,7 +50,7 @@ func (s *Segmenting) Run(ctx context.Context) (*column.Table, error) {
 				return err
 			}
 			n := batch.Len()
-			if err := s.Memory.Hold(w.Held() + copies*int64(len(batch.Values))); err != nil {
+			if err := s.Memory.Hold(w.Held() + copies*int64(batch.Size())); err != nil {
 				return err
 			}
 			rows = rows[:0]
@@ -60,7 +60,7 @@ func (s *Segmenting) Run(ctx context.Context) (*column.Table, error) {
 			for _, v := range read {
 				v.Init(v.Type, n)
 			}
-			if err := t.DecodeRows(rows, vector.Sequence(nil, n), some, read); err != nil {
+			if err := t.DecodeRows(s.Txn, rows, vector.Sequence(nil, n), some, read); err != nil {
 				return err
 			}
 			if err := w.Add(ctx, cols, n, func(i int) []byte { return batch.Key(i)[len(t.Prefix):] }); err != nil {
@@ -89,7 +89,7 @@ func columns(t *table.Table) (all, there []*vector.Vector, numbers []int16) {
 }
 
 // CheckSegments compares a table's rows with what its segments say, and tells the first row that differs, counted from 0; -1: none does.
-func CheckSegments(ctx context.Context, view kv.View, t *table.Table, segments *column.Table) (row int, err error) {
+func CheckSegments(ctx context.Context, txn kv.Txn, view kv.View, t *table.Table, segments *column.Table) (row int, err error) {
 	if len(segments.Segments) == 0 { // the table was empty then, and is read row by row
 		return -1, nil
 	}
@@ -123,7 +123,7 @@ func CheckSegments(ctx context.Context, view kv.View, t *table.Table, segments *
 			other[k].Init(own[k].Type, n)
 		}
 		sel := vector.Sequence(nil, both)
-		if err := errors.Join(t.DecodeRows(raw, sel, numbers, own), t.DecodeWindow(ctx, scan, sel, numbers, other)); err != nil {
+		if err := errors.Join(t.DecodeRows(txn, raw, sel, numbers, own), t.DecodeWindow(ctx, txn, scan, sel, numbers, other)); err != nil {
 			return row, err
 		}
 		for i := range both {

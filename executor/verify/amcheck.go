@@ -20,14 +20,15 @@ import (
 // storedRow is a decoded row of a table.
 type storedRow struct {
 	*table.Table
+	txn     kv.Txn
 	cols    []*vector.Vector
 	numbers []int16
 	header  rowcodec.Header
 	key     []byte // where the row belongs
 }
 
-func newStoredRow(t *table.Table) *storedRow {
-	s := &storedRow{Table: t}
+func newStoredRow(txn kv.Txn, t *table.Table) *storedRow {
+	s := &storedRow{Table: t, txn: txn}
 	s.cols, s.numbers = t.Row()
 	return s
 }
@@ -39,7 +40,7 @@ func (s *storedRow) decode(row []byte) (ok bool, column int16) {
 	}
 	for i, typ := range s.Types {
 		s.cols[i].Init(typ, 1)
-		if s.Decode(row, s.numbers[i:i+1], s.cols[i:i+1], 0) != nil {
+		if s.Decode(s.txn, row, s.numbers[i:i+1], s.cols[i:i+1], 0) != nil {
 			return false, s.numbers[i]
 		}
 	}
@@ -67,7 +68,7 @@ func (x *Checker) CheckIndex(r *desc.Relation, index *desc.Relation, how functio
 		return err
 	}
 	defer view.Close()
-	c := &comparison{x: x, view: view, row: newStoredRow(t), index: index}
+	c := &comparison{x: x, view: view, row: newStoredRow(x.Txn, t), index: index}
 	for _, i := range t.Indexes {
 		if i.Desc.OID == index.OID {
 			cols, layout := x.Columns(t)
@@ -183,7 +184,7 @@ func (x *Checker) CheckTable(r *desc.Relation, how function.CheckTable) ([][]any
 		return nil, err
 	}
 	defer view.Close()
-	c := &comparison{x: x, view: view, row: newStoredRow(t)}
+	c := &comparison{x: x, view: view, row: newStoredRow(x.Txn, t)}
 	if how.First != nil || how.Last != nil {
 		last := int64(-1)
 		err := c.scan(t.Prefix, func(_, value []byte) error {

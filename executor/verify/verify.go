@@ -38,8 +38,11 @@ func (x *Checker) Check(r *desc.Relation, online bool, report func(format string
 	}
 	defer view.Close()
 	scan := (&comparison{x: x, view: view}).scan
-	s := newStoredRow(t)
+	s, pointers := newStoredRow(x.Txn, t), 0
 	err = scan(t.Prefix, func(key, row []byte) error {
+		for range t.Pointers(row) {
+			pointers++
+		}
 		if ok, _ := s.decode(row); !ok {
 			report("table %s: the row at %x cannot be read", x.QualifiedName(r), key)
 			return nil
@@ -56,6 +59,13 @@ func (x *Checker) Check(r *desc.Relation, online bool, report func(format string
 	})
 	if err != nil {
 		return err
+	}
+	values := 0
+	if err := x.ForEach(view.Scan(t.Storage().Overflow().Span(), kv.ScanOptions{KeysOnly: true}), func(_, _ []byte) error { values++; return nil }); err != nil {
+		return err
+	}
+	if values != pointers {
+		report("table %s has %d large values, and its rows point to %d", x.QualifiedName(r), values, pointers)
 	}
 	for _, c := range checks {
 		entries := 0

@@ -47,9 +47,11 @@ type Window struct {
 	// Fresh of them are in no segment. Changed has these at their places, as they are kept; it is nil if nothing has changed.
 	Fresh   int
 	Changed [][]byte
-	at      Place
-	within  []int32 // places of rows that the segment has, if there are others
-	beside  []int32 // of the others
+	// Expansion is kv.Batch.Expansion for the changed rows of a window.
+	Expansion func(row []byte) int
+	at        Place
+	within    []int32 // places of rows that the segment has, if there are others
+	beside    []int32 // of the others
 }
 
 // opened is a column of a segment.
@@ -262,7 +264,7 @@ func (s *Scan) mix(ctx context.Context, limit int) error {
 		return err
 	}
 	s.mixed, s.arena, s.ends = s.mixed[:0], s.arena[:0], s.ends[:0]
-	merged := 0
+	merged, expanded := 0, 0
 	for len(s.mixed) < limit {
 		key, err := s.changed(ctx)
 		if err != nil {
@@ -285,10 +287,13 @@ func (s *Scan) mix(ctx context.Context, limit int) error {
 		}
 		if value := s.batch.Value(s.change); len(value) > 0 {
 			s.arena = append(s.arena, value...)
+			if s.Expansion != nil {
+				expanded += s.Expansion(value)
+			}
 			s.mixed, s.ends = append(s.mixed, -1), append(s.ends, len(s.arena))
 		}
 		s.change++
-		if merged++; len(s.arena) > vector.MaxBytes {
+		if merged++; len(s.arena)+expanded > vector.MaxBytes {
 			break
 		}
 	}

@@ -118,7 +118,12 @@ func RaiseCeilings(st *store.Store, newest kv.Timestamp, storages map[kv.Storage
 		if id >= firstOwnStorage {
 			tag = tagLocal
 		}
-		floors[tag] = max(floors[tag], uint64(id))
+		floors[tag] = max(floors[tag], uint64(id.Owner()))
+		if id != id.Owner() {
+			if err := st.Set(storageKey(tagOverflow, id), nil, pebble.NoSync); err != nil {
+				return err
+			}
+		}
 	}
 	for tag, skip := range map[byte]uint64{tagTime: 1, tagXID: lostXIDs, tagStorage: lostStorages, tagLocal: lostStorages} {
 		ceiling, err := (&Set{Store: st}).readMeta(tag)

@@ -147,6 +147,9 @@ func (s *Set) CreateStorage(local bool) (kv.StorageID, error) {
 		c = &a.ownStorage
 	}
 	id := kv.StorageID(c.next)
+	if id != id.Owner() {
+		return 0, errors.New("kv: all storage ids are used up")
+	}
 	return id, s.createStorage(c, id)
 }
 
@@ -206,8 +209,7 @@ func (s *Set) ForgetStorages(ids []kv.StorageID) error {
 		return nil
 	}
 	defer s.Grown(ids)
-	defer func() { s.freed.add(s.clock.Now(), storageSpans(ids)...) }()
-	return s.write(func(b *pebble.Batch) error { return removeStorages(b, tagCreated, ids) })
+	return s.purge(tagCreated, ids)
 }
 
 // DropStorages adds to a commit's batch that storages will be removed.
@@ -253,10 +255,9 @@ func (s *Set) recoverStorages() error {
 			return err
 		}
 		if len(ids) > 0 {
-			if err := s.write(func(b *pebble.Batch) error { return removeStorages(b, tag, ids) }); err != nil {
+			if err := s.purge(tag, ids); err != nil {
 				return err
 			}
-			s.freed.add(s.clock.Now(), storageSpans(ids)...)
 		}
 	}
 	return nil
@@ -277,13 +278,12 @@ func (s *Set) removeDropped(safe kv.Timestamp) error {
 	if len(ids) == 0 {
 		return nil
 	}
-	defer func() { s.freed.add(s.clock.Now(), storageSpans(ids)...) }()
 	for _, id := range ids {
 		if err := s.Forget(id); err != nil {
 			return err
 		}
 	}
-	return s.write(func(b *pebble.Batch) error { return removeStorages(b, tagDropped, ids) })
+	return s.purge(tagDropped, ids)
 }
 
 // scanMeta calls fn with the user keys and values of one tag.

@@ -45,6 +45,7 @@ const (
 	tagLocal    = 'S' // ceiling of the ids of storages that are one member's own
 	tagMark     = 'm' // a member's last record
 	tagResume   = 'n' // where it goes on with the log
+	tagOverflow = 'o' // overflow storages in use
 	tagUndo     = 'u' // what a leader's commits have replaced
 	// Package stream has 'l'.
 )
@@ -114,6 +115,8 @@ type Set struct {
 	member   member
 	backoff  backoff
 
+	overflows overflows
+
 	prepared []*Prepared // found by the start, until they are asked for
 }
 
@@ -156,6 +159,9 @@ func Open(o Options) (*Set, error) {
 		s.member.following.Store(true)
 	}
 	if err := s.recoverRuns(); err != nil {
+		return nil, err
+	}
+	if err := s.recoverOverflows(); err != nil {
 		return nil, err
 	}
 	if err := s.recoverStorages(); err != nil {
@@ -375,6 +381,10 @@ func (s *Set) Apply(c *Command) error {
 		in := &c.Installs[i]
 		if in.Forget {
 			table.Find(in.Key).Cache.Forget(in.Key)
+			continue
+		}
+		if kv.IsOverflow(in.Key) { // never cached
+			in.garbage = in.Version.Flags&mvcc.Deleted != 0
 			continue
 		}
 		in.Version.TS = ts

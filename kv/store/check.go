@@ -144,5 +144,5 @@ func Shadow(dir, shadow string, folders ...string) error {
 			return err
 		}
 	}
-	return writeFormat(vfs.Default, shadow)
+	return writeFormat(vfs.Default, shadow, FormatVersion)
 }

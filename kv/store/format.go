@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"datapunk/kv"
 
@@ -17,9 +18,12 @@ import (
 // The file FORMAT holds one line; it is the first thing read and the last
 // thing written when a directory is made.
 const (
-	formatFile    = "FORMAT"
-	formatName    = "datapunk kv "
-	FormatVersion = 1
+	formatFile = "FORMAT"
+	formatName = "datapunk kv "
+	// A directory has baseFormat until it first holds something that programs of that version cannot read.
+	baseFormat = 1
+	// FormatVersion adds overflow storages and files in tablespaces.
+	FormatVersion = 2
 )
 
 func exists(fs vfs.FS, path string) bool {
@@ -32,48 +36,73 @@ func Configures(name string) bool {
 	return name == "conf.d" || slices.Contains([]string{".conf", ".crt", ".key", ".pem"}, path.Ext(name))
 }
 
-// checkFormat returns whether the directory is new.
-func checkFormat(fs vfs.FS, dir string) (fresh bool, err error) {
+// checkFormat returns the version of a directory, or 0 if it is new.
+func checkFormat(fs vfs.FS, dir string) (version int, err error) {
 	if exists(fs, fs.PathJoin(dir, "PG_VERSION")) {
-		return false, fmt.Errorf("%w: %s", kv.ErrPostgresDirectory, dir)
+		return 0, fmt.Errorf("%w: %s", kv.ErrPostgresDirectory, dir)
 	}
 	file, err := fs.Open(fs.PathJoin(dir, formatFile))
 	if oserror.IsNotExist(err) {
 		names, err := fs.List(dir)
 		if err != nil {
-			return false, fmt.Errorf("list %s: %w", dir, err)
+			return 0, fmt.Errorf("list %s: %w", dir, err)
 		}
 		for _, name := range names {
 			if name != "LOCK" && name != "rows" && name != formatFile+".tmp" && !strings.HasPrefix(name, ".") && name != "lost+found" && !Configures(name) {
-				return false, fmt.Errorf("%w: %s has no file %s and is not empty", kv.ErrFormat, dir, formatFile)
+				return 0, fmt.Errorf("%w: %s has no file %s and is not empty", kv.ErrFormat, dir, formatFile)
 			}
 		}
-		return true, nil
+		return 0, nil
 	}
 	if err != nil {
-		return false, fmt.Errorf("open %s: %w", formatFile, err)
+		return 0, fmt.Errorf("open %s: %w", formatFile, err)
 	}
 	text, err := io.ReadAll(io.LimitReader(file, 256))
 	if err = errors.Join(err, file.Close()); err != nil {
-		return false, fmt.Errorf("read %s: %w", formatFile, err)
+		return 0, fmt.Errorf("read %s: %w", formatFile, err)
 	}
-	var version int
 	if _, err := fmt.Sscanf(string(text), formatName+"%d\n", &version); err != nil {
-		return false, fmt.Errorf("%w in %s: %w", kv.ErrFormat, dir, corrupt(formatFile, -1, "it contains %q", text))
-	} else if version != FormatVersion {
-		return false, fmt.Errorf("%w: %q in %s, this program knows %d", kv.ErrFormat, strings.TrimSpace(string(text)),
+		return 0, fmt.Errorf("%w in %s: %w", kv.ErrFormat, dir, corrupt(formatFile, -1, "it contains %q", text))
+	} else if version < baseFormat || version > FormatVersion {
+		return 0, fmt.Errorf("%w: %q in %s, this program knows %d", kv.ErrFormat, strings.TrimSpace(string(text)),
 			fs.PathJoin(dir, formatFile), FormatVersion)
 	}
-	return false, nil
+	return version, nil
 }
 
-func writeFormat(fs vfs.FS, dir string) error {
+// directoryFormat is the version of an open directory.
+type directoryFormat struct {
+	sync.Mutex
+	version int
+}
+
+func (f *directoryFormat) get() int {
+	f.Lock()
+	defer f.Unlock()
+	return f.version
+}
+
+// UpgradeFormat durably raises the directory's version to FormatVersion, so that older programs refuse it.
+func (s *Store) UpgradeFormat() error {
+	s.format.Lock()
+	defer s.format.Unlock()
+	if s.format.version == FormatVersion {
+		return nil
+	}
+	if err := writeFormat(s.fs.FS, s.dir, FormatVersion); err != nil {
+		return fmt.Errorf("write %s: %w", formatFile, err)
+	}
+	s.format.version = FormatVersion
+	return nil
+}
+
+func writeFormat(fs vfs.FS, dir string, version int) error {
 	name := fs.PathJoin(dir, formatFile)
 	file, err := fs.Create(name+".tmp", vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(file, "%s%d\n", formatName, FormatVersion)
+	_, err = fmt.Fprintf(file, "%s%d\n", formatName, version)
 	if err == nil {
 		err = file.Sync()
 	}

@@ -74,7 +74,7 @@ func (s *Store) finishImage(dir string, synced syncedLengths) error {
 	if err := w.open(fs, rows, copied); err != nil {
 		return err
 	}
-	return writeFormat(fs, dir)
+	return writeFormat(fs, dir, s.format.get())
 }
 
 // moveLog moves the copy of a WAL to its place, cuts it after its last complete record, and returns its length. A WAL is written

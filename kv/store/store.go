@@ -53,6 +53,7 @@ type Options struct {
 type Store struct {
 	*pebble.DB
 	dir     string
+	format  directoryFormat
 	damage  damageList
 	jobs    containment
 	fs      *fs
@@ -137,10 +138,12 @@ func syncDir(fs vfs.FS, dir string) error {
 }
 
 func (s *Store) open(o Options) error {
-	fresh, err := checkFormat(o.FS, o.Dir)
+	version, err := checkFormat(o.FS, o.Dir)
 	if err != nil {
 		return err
 	}
+	fresh := version == 0
+	s.format.version = max(version, baseFormat)
 	rows := o.FS.PathJoin(o.Dir, rowsDir)
 	logs := o.FS.PathJoin(rows, logsDir)
 	for _, dir := range []string{rows, logs} {
@@ -211,7 +214,7 @@ func (s *Store) open(o Options) error {
 	}
 	s.DB = db
 	if fresh {
-		if err := writeFormat(o.FS, o.Dir); err != nil {
+		if err := writeFormat(o.FS, o.Dir, baseFormat); err != nil {
 			return errors.Join(fmt.Errorf("write %s: %w", formatFile, err), s.closeDB())
 		}
 	}

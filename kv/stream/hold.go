@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"slices"
+	"strings"
 
 	"datapunk/kv"
 
@@ -219,4 +220,19 @@ func (s *Stream) Trim(sync func() error) (freed *kv.Span, err error) {
 	}
 	start := append([]byte(prefix), tagEntry)
 	return &kv.Span{Start: start, End: binary.BigEndian.AppendUint64(bytes.Clone(start), uint64(to))}, err
+}
+
+// HeldBySlot reports whether a replication slot holds the stream.
+func (s *Stream) HeldBySlot() bool {
+	if !s.Held() {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for name, h := range s.mu.holds {
+		if !h.Lost && strings.HasPrefix(name, kv.SlotHoldPrefix) {
+			return true
+		}
+	}
+	return false
 }

@@ -238,7 +238,7 @@ func (p *spilling) write() (err error) {
 		if p.unwanted.Load() {
 			return errUnwanted
 		}
-		if out == nil || out.Full() {
+		if out == nil || out.Full() || kv.IsOverflow(buf.key(n)) != kv.IsOverflow(last) {
 			if out != nil {
 				if err = out.Finish(); err != nil {
 					return err
@@ -271,7 +271,7 @@ func (p *spilling) write() (err error) {
 	}
 	spans[len(spans)-1].End = append(slices.Clone(last), 0)
 	entry := mvcc.RunEntry{First: first, Last: first + kv.Timestamp(len(buf.ops)-1), State: mvcc.InProgress, Owner: p.owner,
-		Spans: []kv.Span{{Start: slices.Clone(buf.key(buf.head[0])), End: append(slices.Clone(last), 0)}}}
+		Spans: coalesce(spans)}
 	p.run = run{from: p.base, entry: entry, worn: left.end(), spans: spans}
 	for i := range p.run.worn {
 		p.run.worn[i].From, p.run.worn[i].To = entry.First, entry.Last

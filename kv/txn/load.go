@@ -44,10 +44,12 @@ func (t *txn) NewLoad(id kv.StorageID) kv.Load {
 		l.at = t.s.db.set.Oracle.Visible()
 	}
 	switch {
-	case !slices.Contains(t.created(0), id):
+	case !slices.Contains(t.created(0), id.Owner()):
 		l.err = errors.New("kv: load of a storage that the transaction did not create")
 	case t.writable() != nil:
 		l.err = t.writable()
+	case id != id.Owner():
+		l.err = t.db().set.UseOverflow(id)
 	}
 	t.loads = append(t.loads, l)
 	return l
@@ -55,7 +57,7 @@ func (t *txn) NewLoad(id kv.StorageID) kv.Load {
 
 func (t *txn) abandonLoads(ids []kv.StorageID) {
 	t.loads = slices.DeleteFunc(t.loads, func(l *load) bool {
-		if !slices.Contains(ids, l.id) {
+		if !slices.Contains(ids, l.id.Owner()) {
 			return false
 		}
 		l.Abandon()

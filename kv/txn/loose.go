@@ -41,8 +41,8 @@ const (
 
 var hashSeed = maphash.MakeSeed()
 
-// tableOf is the number of a key's table.
-func tableOf(key []byte) int { return int(key[kv.StorageLen-1] % 16) }
+// tableOf is the number of a key's table. A storage and its overflow storage get different ones.
+func tableOf(key []byte) int { return int((key[kv.StorageLen-1] ^ key[0]>>3) % 16) }
 
 // enlist begins with the nodes that are in the list.
 func (b *buffer) enlist() {

@@ -23,6 +23,7 @@ type txn struct {
 	options kv.TxnOptions
 	xid     kv.XID
 	command uint32
+	values  uint32 // ids of large values handed out
 
 	fixed  kv.Timestamp // RepeatableRead: the snapshot; 0 before the first View
 	serial *lock.Serial // of Serializable, from the first View on
@@ -73,7 +74,7 @@ func (t *txn) begin(o kv.TxnOptions) {
 	if o.Past != 0 {
 		o.Isolation, o.ReadOnly = kv.RepeatableRead, true
 	}
-	t.open, t.options, t.command = true, o, 0
+	t.open, t.options, t.command, t.values = true, o, 0, 0
 	t.s.owner.SetPatience(o.DeadlockAfter)
 	t.buf.reset()
 	t.gap.reset()
@@ -288,6 +289,9 @@ func (t *txn) write(key []byte, f mvcc.Flags, payload []byte) error {
 	}
 	if len(key) < 4 || len(key) > store.MaxKey {
 		return fmt.Errorf("kv: key of %d bytes", len(key))
+	}
+	if err := t.useOverflow(key); err != nil {
+		return err
 	}
 	if t.serial != nil && !t.options.Observes {
 		if err := t.serial.Write(key); err != nil {

@@ -331,6 +331,9 @@ type (
 		// RowMark adds the row's key, for locking and changing it, as the last
 		// output column (bytea).
 		RowMark bool
+		// Deferred lists the columns of an UPDATE's or DELETE's target that the query only passes on. Their large values come
+		// as empty ones, and the writer fetches those that it needs.
+		Deferred []int16
 		// Hidden is how many of the last columns of Out are for Filter alone.
 		Hidden int
 	}

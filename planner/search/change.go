@@ -49,7 +49,7 @@ func (s *Search) change(q *logical.Query) (plan.Node, error) {
 		n.Out, n.Est = out, *in.Estimate()
 		return n, nil
 	}
-	s.needAll(&c)
+	unused := s.needAll(&c)
 	current, ofCursor := q.Where.(*expr.CurrentOf)
 	if ofCursor {
 		all := *q
@@ -66,6 +66,9 @@ func (s *Search) change(q *logical.Query) (plan.Node, error) {
 		return nil, err
 	}
 	mark, ok := s.mark(node, c.Table)
+	if q.Command != logical.Merge && len(unused) > 0 {
+		deferLargeValues(node, c.Table, unused)
+	}
 	if ofCursor {
 		plan.Walk(node, func(n plan.Node) {
 			if scan, is := n.(*plan.Scan); is && scan.RowMark {
@@ -162,13 +165,32 @@ func (s *Search) Member(c *logical.Change) (*logical.Change, []plan.IndexExprs, 
 }
 
 // needAll makes the scan of a changed table read every column: the new row is made
-// of the old one.
-func (s *Search) needAll(c *logical.Change) {
+// of the old one. It returns the variable-width columns that no expression uses.
+func (s *Search) needAll(c *logical.Change) (unused []expr.ColumnID) {
 	for _, col := range c.Table.Cols {
-		if col.Number > 0 {
-			s.needed[col.ID] = true
+		if col.Number <= 0 || s.needed[col.ID] {
+			continue
+		}
+		if s.needed[col.ID] = true; col.Type.Len < 0 {
+			unused = append(unused, col.ID)
 		}
 	}
+	return unused
+}
+
+// deferLargeValues sets plan.Scan.Deferred in the scans of a statement's target.
+func deferLargeValues(input plan.Node, target *logical.TableRef, unused []expr.ColumnID) {
+	plan.Walk(input, func(n plan.Node) {
+		scan, ok := n.(*plan.Scan)
+		if !ok || scan.Bare || scan.Of != target && scan.Ref != target {
+			return
+		}
+		for i, number := range scan.Numbers {
+			if slices.Contains(unused, scan.Out[i].ID) {
+				scan.Deferred = append(scan.Deferred, number)
+			}
+		}
+	})
 }
 
 // prepare brings a change's expressions into planned form, and gives those of RETURNING

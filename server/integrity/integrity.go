@@ -138,7 +138,10 @@ func storageOf(bound []byte) kv.StorageID {
 
 // Between returns the objects of a range of storages, both ends included.
 func (all Objects) Between(first, last kv.StorageID) Objects {
-	return slices.DeleteFunc(slices.Clone(all), func(o Object) bool { return o.Storage < first || o.Storage > last })
+	outside := func(id kv.StorageID) bool { return id < first || id > last }
+	return slices.DeleteFunc(slices.Clone(all), func(o Object) bool {
+		return outside(o.Storage) && (o.Kind != Table || outside(o.Storage.Overflow()))
+	})
 }
 
 // Affected returns the objects that may have keys in a damaged part of an sstable. It returns none if its bounds are unknown.

@@ -55,7 +55,7 @@ func (m Runner) checkSegments(ctx context.Context, r *desc.Relation, report func
 	if segments != m.node.Segments.Newest(kv.StorageID(r.Storage)) {
 		return nil // replaced before the view could keep them
 	}
-	row, err := utility.CheckSegments(ctx, view, t, segments)
+	row, err := utility.CheckSegments(ctx, m.s.Txn(), view, t, segments)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	} else if err != nil {

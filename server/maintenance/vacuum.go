@@ -285,6 +285,9 @@ func (m Runner) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, rel 
 			spans = append(spans, whole(x.Storage))
 		}
 	}
+	if id := kv.StorageID(rel.Storage); m.s.Txn().HasOverflow(id) {
+		spans = append(spans, id.Overflow().Span())
+	}
 	if found, err = m.node.DB.Vacuum(ctx, spans[0]); err != nil {
 		return found, err
 	}

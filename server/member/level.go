@@ -14,8 +14,10 @@ const (
 	Relays Level = 1
 	// SharesSettings: it obeys cluster-wide settings and the owner of an archive, and stops when its cluster is retired.
 	SharesSettings Level = 2
+	// ReadsFormat2: it reads rows with large values stored out of line.
+	ReadsFormat2 Level = 3
 
-	ownLevel = SharesSettings
+	ownLevel = ReadsFormat2
 )
 
 // Below gives a node that is known to be below a level, or 0. A node that is down counts by its last word.
@@ -28,6 +30,12 @@ func below(known map[uint64]gossip.Facts, l Level) (first uint64) {
 		}
 	}
 	return first
+}
+
+// AllAt reports whether every member is known to have reached a level.
+func (m *Member) AllAt(l Level) bool {
+	known := m.gossip.Known()
+	return below(known, l) == 0 && len(known) >= len(m.group.Status().Roster.Members)
 }
 
 // Alone tells whether the cluster has no other member.

@@ -209,7 +209,7 @@ func strays(ctx context.Context, db kv.DB, known map[kv.StorageID]string, report
 			return nil
 		}
 		id := kv.StorageID(binary.BigEndian.Uint32(b.Key(0)))
-		if _, ok := known[id]; !ok {
+		if _, ok := known[id.Owner()]; !ok {
 			report("storage %d has rows and belongs to no object", id)
 		}
 		next = id + 1

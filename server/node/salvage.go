@@ -13,6 +13,9 @@ import (
 	"strings"
 	"time"
 
+	"datapunk/catalog/desc"
+	"datapunk/executor/table"
+	"datapunk/executor/verify"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/txn"
@@ -70,6 +73,7 @@ type salvage struct {
 	from, dir string
 	report    func(format string, args ...any)
 
+	tables   integrity.Objects // the damaged ones
 	lost     bool
 	readOnly bool // counters may be lost, and new rows or objects could overwrite old ones
 	forked   bool // the copy does not continue the original's history
@@ -101,6 +105,11 @@ func (v *salvage) finish(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	for _, o := range v.tables {
+		if err := v.pruneLargeValues(ctx, db, engine, o); err != nil {
+			inconsistent("the large values of %s could not be checked: %v", o.Qualified(), err)
+		}
+	}
 	for _, o := range stale {
 		v.rebuild(ctx, engine, o)
 	}
@@ -126,6 +135,9 @@ func (v *salvage) reportLosses(objects integrity.Objects) (stale integrity.Objec
 		v.lost = true
 		v.report("%v\n  lost: the commits in the damaged part, and %d readable WAL records after it", v.WAL.CorruptionError, v.WAL.Records)
 		for _, id := range slices.Sorted(maps.Keys(v.WAL.Writes)) {
+			if id != id.Owner() {
+				continue
+			}
 			if owner := objects.Between(id, id); len(owner) == 0 {
 				v.report("  lost: %d row changes of a relation that those commits created", v.WAL.Writes[id])
 			} else if !owner[0].Derived() {
@@ -138,6 +150,9 @@ func (v *salvage) reportLosses(objects integrity.Objects) (stale integrity.Objec
 		damaged = append(damaged, v.reportBlock(objects, b)...)
 	}
 	for _, o := range objects {
+		if o.Kind == integrity.Table && slices.Contains(damaged, o) {
+			v.tables = append(v.tables, o)
+		}
 		source := func(d integrity.Object) bool {
 			return d == o || d.Kind == integrity.Table && d.Database == o.Database && (d.Name == o.Table || d.Relation == o.Relation)
 		}
@@ -173,6 +188,34 @@ func (v *salvage) reportBlock(objects integrity.Objects, b store.LostBlock) (aff
 	return affected
 }
 
+func (v *salvage) pruneLargeValues(ctx context.Context, db kv.DB, engine *session.Engine, o integrity.Object) error {
+	shared, err := engine.Catalog.Latest(0)
+	if err != nil {
+		return err
+	}
+	snapshot, err := engine.Catalog.Latest(shared.Find(desc.Lookup{Class: desc.ClassDatabase, Name: o.Database}).ID().OID)
+	if err != nil {
+		return err
+	}
+	t, err := table.Open(snapshot.Relation(o.Relation), snapshot)
+	if err != nil {
+		return err
+	}
+	s := db.NewSession()
+	defer s.Close()
+	tx := s.Begin(kv.TxnOptions{})
+	defer tx.Rollback()
+	rows, err := verify.PruneLargeValues(ctx, tx, t)
+	if err != nil {
+		return err
+	}
+	if rows > 0 {
+		v.report("lost: %d rows of %s, whose large values are gone", rows, o.Qualified())
+	}
+	_, err = tx.Commit(ctx)
+	return err
+}
+
 func (v *salvage) rebuild(ctx context.Context, engine *session.Engine, o integrity.Object) {
 	s, err := superuserSession(engine, o.Database)
 	if err == nil {
@@ -193,7 +236,7 @@ func (v *salvage) fork(ctx context.Context, db *txn.DB) error {
 		if err := db.Stream().Release(hold.Name); err != nil {
 			return err
 		}
-		if slot, is := strings.CutPrefix(hold.Name, "slot/"); is {
+		if slot, is := strings.CutPrefix(hold.Name, kv.SlotHoldPrefix); is {
 			v.report("dropped: replication slot %s", slot)
 		}
 	}

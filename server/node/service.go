@@ -17,6 +17,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/txn"
 	"datapunk/server/exthost"
+	"datapunk/server/member"
 	"datapunk/server/session"
 )
 
@@ -59,6 +60,10 @@ func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image f
 		options.OnFlush = (&checkpoints{Journal: n.journal, memory: memoryOf(o).all}).flushed
 	}
 	options.Waiting = waiting
+	options.Upgraded = func() bool {
+		m := n.Member()
+		return m != nil && m.AllAt(member.ReadsFormat2)
+	}
 	switch s.db, err = txn.Join(ctx, options, log); {
 	case errors.Is(err, kv.ErrInUse):
 		return nil, fmt.Errorf("the directory %s is used by another node", o.Data)

@@ -80,7 +80,9 @@ func (r *redone) Step(step *kv.Step) (err error) {
 			return r.catalog.Step(step)
 		}
 	case kv.StepLoad:
-		add(step.Storage(), 1)
+		if !kv.IsOverflow(step.Key) {
+			add(step.Storage(), 1)
+		}
 	case kv.StepNote:
 		switch kind, body := note.Split(step.Value); kind {
 		case note.Moment:

@@ -10,6 +10,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/kv"
 	"datapunk/types/keycodec"
+	"datapunk/types/rowcodec"
 	"datapunk/types/vector"
 )
 
@@ -43,12 +44,12 @@ func (e *Node) CommonRows(ctx context.Context, snapshot catalog.Snapshot, rel *d
 	b := vector.NewBatch(t.Types, len(found.rows))
 	b.N = len(found.rows)
 	for i, row := range found.rows {
-		if row != nil {
+		if row != nil && !rowcodec.HasPointers(row) {
 			b.Sel = append(b.Sel, int32(i))
 		}
 	}
 	_, numbers := t.Row()
-	if b.Sel == nil || t.DecodeRows(found.rows, b.Sel, numbers, b.Cols) != nil {
+	if b.Sel == nil || t.DecodeRows(nil, found.rows, b.Sel, numbers, b.Cols) != nil {
 		return nil
 	}
 	return b

@@ -31,7 +31,7 @@ func (e *Node) Size(snapshot catalog.Snapshot, class string, object types.OID) (
 	size := e.relationSize(rel)
 	switch class {
 	case "relation":
-		return size, true
+		return e.inlineSize(rel), true
 	case "indexes":
 		size = 0
 	}
@@ -47,7 +47,16 @@ func (e *Node) Size(snapshot catalog.Snapshot, class string, object types.OID) (
 	return size, true
 }
 
+// relationSize includes large values.
 func (e *Node) relationSize(r *desc.Relation) int64 {
+	size := e.inlineSize(r)
+	if size > 0 {
+		size += RoundToPages(e.DB.ApproximateSize(kv.StorageID(r.Storage).Overflow().Span()), false)
+	}
+	return size
+}
+
+func (e *Node) inlineSize(r *desc.Relation) int64 {
 	if r.Storage == 0 || r.Source != nil { // a view or a foreign table
 		return 0
 	}

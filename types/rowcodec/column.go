@@ -11,7 +11,7 @@ import (
 
 // DecodeColumn reads column k of those of the rows that sel names into the same rows of out, as
 // Decode does with one; rest gets the rows that are not plainly there: nulls, rows older than the
-// column, corrupt ones. Rows of a table have mostly the same columns, so where a value lies is
+// column, pointers, corrupt ones. Rows of a table have mostly the same columns, so where a value lies is
 // found out once.
 func (c *Codec) DecodeColumn(rows [][]byte, sel []int32, k int, out *vector.Vector, rest []int32) []int32 {
 	if len(sel) == 0 {
@@ -21,12 +21,12 @@ func (c *Codec) DecodeColumn(rows [][]byte, sel []int32, k int, out *vector.Vect
 	if len(first) < headerSize {
 		return append(rest, sel...)
 	}
-	n := binary.LittleEndian.Uint16(first[12:])
-	if k >= int(n) || int(n) > len(c.columns) {
+	n, mask := columnCount(first)
+	if k >= n || n > len(c.columns) {
 		return append(rest, sel...)
 	}
-	fixed := headerSize + (int(n)+7)/8
-	f := field{columns: n, null: headerSize + k/8, bit: 1 << (k % 8), ends: fixed + c.fixed[n]}
+	fixed := headerSize + (n+7)/8
+	f := field{columns: binary.LittleEndian.Uint16(first[12:]), mask: mask, null: headerSize + k/8, bit: 1 << (k % 8), ends: fixed + c.fixed[n]}
 	f.body = f.ends + 4*c.variable[n]
 	slot := c.slots[k]
 	if slot < 0 {
@@ -60,7 +60,8 @@ func (c *Codec) DecodeColumn(rows [][]byte, sel []int32, k int, out *vector.Vect
 // field is where a column lies in rows of so many columns.
 type field struct {
 	columns           uint16
-	null              int // byte of the bitmap
+	mask              uint32 // of end offsets
+	null              int    // byte of the bitmap
 	bit               byte
 	ends, body, place int // place: of a fixed value; or the number among the others
 }
@@ -89,7 +90,7 @@ func (f *field) bytes(row []byte) ([]byte, bool) {
 	}
 	start, at := uint32(0), f.ends+4*f.place
 	if f.place > 0 {
-		start = binary.LittleEndian.Uint32(row[at-4:])
+		start = binary.LittleEndian.Uint32(row[at-4:]) & f.mask
 	}
 	end := binary.LittleEndian.Uint32(row[at:])
 	if start > end || int(end) > len(row)-f.body {

@@ -141,6 +141,7 @@ const (
 	Null           // the null bit of the row is set in out
 	Missing        // the row is older than the column
 	Corrupt
+	External // the value is stored out of line; Field returns the pointer
 )
 
 // Decode reads column k (from 0) of a row into row i of out. Bytes are copied.
@@ -148,7 +149,7 @@ func (c *Codec) Decode(row []byte, k int, out *vector.Vector, i int) Result {
 	if len(row) < headerSize {
 		return Corrupt
 	}
-	n := int(binary.LittleEndian.Uint16(row[12:]))
+	n, mask := columnCount(row)
 	if k >= n {
 		return Missing
 	}
@@ -171,9 +172,12 @@ func (c *Codec) Decode(row []byte, k int, out *vector.Vector, i int) Result {
 		place := ^slot
 		start := uint32(0)
 		if place > 0 {
-			start = binary.LittleEndian.Uint32(row[ends+4*place-4:])
+			start = binary.LittleEndian.Uint32(row[ends+4*place-4:]) & mask
 		}
 		end := binary.LittleEndian.Uint32(row[ends+4*place:])
+		if end&mask != end {
+			return External
+		}
 		if start > end || int(end) > len(row)-body {
 			return Corrupt
 		}

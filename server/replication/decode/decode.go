@@ -42,6 +42,7 @@ type Decoder struct {
 	change  Change
 	storage kv.StorageID // of the last write
 	written []byte       // its value
+	values  largeValues
 }
 
 // New makes a decoder at a position that somebody holds.
@@ -77,6 +78,7 @@ func (d *Decoder) entry(ctx context.Context, e *kv.Entry) error {
 	if err := d.each(ctx, e, d.step); err != nil {
 		return err
 	}
+	d.values = largeValues{}
 	if d.begun {
 		d.txn.At = e.End
 		if err := d.out.Commit(&d.txn); err != nil {
@@ -127,6 +129,13 @@ func (d *Decoder) step(step *kv.Step) error {
 			return d.note(note.Split(step.Value))
 		}
 	case kv.StepPut, kv.StepDelete, kv.StepLoad:
+		if kv.IsOverflow(step.Key) {
+			if step.Kind == kv.StepDelete || !wanted {
+				return nil
+			}
+			return d.values.add(step.Key[kv.StorageLen:], step.Value)
+		}
+		d.values.stale = true
 		if d.storage = step.Storage(); d.storage == store.Storage {
 			return d.descriptor(step, wanted)
 		}
@@ -155,7 +164,7 @@ func (d *Decoder) table() (t *Table, err error) {
 		return t, nil
 	}
 	if r := d.txn.Catalog.Stored(uint32(d.storage)); r != nil && r.Kind == desc.Table {
-		if t, err = openTable(d.txn.Catalog, r, d.WholeRows); err != nil {
+		if t, err = openTable(d.txn.Catalog, r, &d.values, d.WholeRows); err != nil {
 			return nil, err
 		}
 	}
@@ -185,6 +194,9 @@ func (d *Decoder) note(kind note.Kind, body []byte) error {
 			return err
 		}
 		return d.out.Change(&d.txn, &d.change)
+	case note.Value:
+		n := min(len(body), len(kv.ValueID{}))
+		return d.values.add(body[:n], body[n:])
 	case note.Truncated:
 		t, err := note.ReadTruncation(body)
 		if err != nil || t.Database != d.txn.Catalog.Database() {

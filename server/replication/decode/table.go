@@ -19,6 +19,7 @@ type Table struct {
 	Types []*types.Type // by column
 
 	opened   *table.Table
+	values   *largeValues
 	live     []int16 // the numbers of the columns that are not dropped
 	identity []int16
 	full     bool // the replica identity is the whole row
@@ -26,12 +27,12 @@ type Table struct {
 	picked   []*vector.Vector
 }
 
-func openTable(c catalog.Snapshot, r *desc.Relation, wholeRows bool) (*Table, error) {
+func openTable(c catalog.Snapshot, r *desc.Relation, values *largeValues, wholeRows bool) (*Table, error) {
 	opened, err := table.Open(r, c)
 	if err != nil {
 		return nil, err
 	}
-	t := &Table{Relation: r, Types: opened.Types, opened: opened}
+	t := &Table{Relation: r, Types: opened.Types, opened: opened, values: values}
 	for i := range r.Columns {
 		if !r.Columns[i].Dropped {
 			t.live = append(t.live, int16(i+1))
@@ -56,7 +57,7 @@ func (t *Table) read(into Row, stored []byte, columns []int16) (Row, error) {
 		into[n-1].Init(t.Types[n-1], 1)
 		t.picked = append(t.picked, into[n-1])
 	}
-	return into, t.opened.Decode(stored, columns, t.picked, 0)
+	return into, t.opened.Decode(t.values, stored, columns, t.picked, 0)
 }
 
 // change makes c of a row's bytes before and after.

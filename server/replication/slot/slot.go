@@ -22,7 +22,7 @@ import (
 )
 
 // holdPrefix sets the names of slots apart from those of other holds.
-const holdPrefix = "slot/"
+const holdPrefix = kv.SlotHoldPrefix
 
 // Definition is what a slot is for. It is stored as the note of its hold.
 type Definition struct {

@@ -1,0 +1,62 @@
+package dml
+
+import (
+	"datapunk/catalog/note"
+	"datapunk/executor/table"
+	"datapunk/types/rowcodec"
+	"datapunk/types/vector"
+)
+
+// putRow writes row i of cols under key. For an update, old has the previous values, and remember has been called.
+func (w *Writer) putRow(key []byte, old, cols []*vector.Vector, i int, number uint64) error {
+	txn, kind := w.env.Txn, note.Updated
+	if old == nil {
+		kind, w.previous = note.Inserted, nil
+	}
+	w.buffer = w.Table.Codec.Encode(w.buffer[:0], rowcodec.Header{XMin: uint32(txn.XID()), Number: number}, cols[:len(w.Table.Types)], i)
+	if w.previous == nil && !w.Table.Oversized(w.buffer) {
+		return w.note(kind, txn.Put(key, w.buffer))
+	}
+	kept := map[int16]table.Pointer{}
+	for n, p := range w.Table.Pointers(w.previous) {
+		if !w.Table.Desc.Columns[n-1].Dropped && sameDatum(old[n-1], i, cols[n-1], i) {
+			kept[n] = p
+		}
+	}
+	if err := w.releaseValues(kept); err != nil {
+		return err
+	}
+	row, err := w.Table.Externalize(txn, w.buffer, kept, txn.Put)
+	if err != nil {
+		return err
+	}
+	return w.note(kind, txn.Put(key, row))
+}
+
+// releaseValues deletes the large values of the row's previous version, except those that are kept. Logical decoding may run after
+// garbage collection, so those that it will need are copied to the commit stream.
+func (w *Writer) releaseValues(kept map[int16]table.Pointer) error {
+	if w.previous == nil {
+		return nil
+	}
+	t, txn := w.Table, w.env.Txn
+	decoded := w.streamed() && txn.Decoded()
+	wholeOldRow := w.former != nil && (t.Desc.Replica == 'f' || t.Desc.Replica == 'i' || t.Primary == nil || t.Primary.Later != nil)
+	for n, p := range t.Pointers(w.previous) {
+		_, keep := kept[n]
+		if decoded && (keep || wholeOldRow) {
+			err := t.ReadStored(txn, n, p, func(stored []byte) error {
+				return txn.Note(append(note.Append(nil, note.Value, p.ID[:]), stored...), false)
+			})
+			if err != nil {
+				return err
+			}
+		}
+		if !keep {
+			if err := txn.Delete(t.ValueKey(p.ID), nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

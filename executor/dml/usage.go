@@ -1,0 +1,146 @@
+package dml
+
+import (
+	"errors"
+	"slices"
+
+	"datapunk/executor/table"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/expr"
+	"datapunk/types/rowcodec"
+	"datapunk/types/vector"
+)
+
+// usage is what an UPDATE or DELETE needs of a row beyond what its query reads. The scan gives other large values as empty ones
+// (plan.Scan.Deferred); since these are equal in the old and the new row, putRow keeps their pointers.
+type usage struct {
+	all       bool
+	columns   []int16
+	unchanged []int16 // generated columns of which no input is assigned
+}
+
+var useAll = &usage{all: true}
+
+// fetchDeferred completes the columns of a stored row that u names.
+func (w *Writer) fetchDeferred(u *usage, stored []byte, cols []*vector.Vector) error {
+	for n := range w.Table.Pointers(stored) {
+		if v := cols[n-1]; v.Null(0) || len(v.Bytes(0)) > 0 || !u.all && !slices.Contains(u.columns, n) {
+			continue
+		}
+		cols[n-1] = vector.New(w.Table.Types[n-1], 1)
+		if err := w.Table.Decode(w.env.Txn, stored, []int16{n}, cols[n-1:n], 0); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fetchRest completes both versions of an updated row, for an error message or a move to another partition.
+func (w *Writer) fetchRest(stored []byte, old, fresh []*vector.Vector) error {
+	before := slices.Clone(old)
+	if err := w.fetchDeferred(useAll, stored, old); err != nil {
+		return err
+	}
+	for k, v := range old {
+		if v != before[k] {
+			fresh[k].Set(0, v, 0)
+		}
+	}
+	return nil
+}
+
+// usageOf returns the usage for a stored row of w.
+func (c *Change) usageOf(w *target, stored []byte) *usage {
+	if !rowcodec.HasPointers(stored) || c.merges || !c.given(w) || w.fires != nil || c.changed != nil || c.returning.versions != nil {
+		return useAll
+	}
+	if w.usage == nil {
+		w.usage = c.analyzeUsage(w)
+	}
+	return w.usage
+}
+
+// analyzeUsage requires that w numbers its columns as the named table does.
+func (c *Change) analyzeUsage(w *target) *usage {
+	u := &usage{columns: c.writer.columnsIn(c.returning.list...)}
+	use := func(columns []int16) { u.columns = append(u.columns, columns...) }
+	changed := slices.Clone(c.change.Columns)
+	changes := func(n int16) bool { return slices.Contains(changed, n) }
+	if c.update {
+		for _, g := range w.change.Generated {
+			if inputs := w.columnsIn(g.Expr); changes(g.Column) || slices.ContainsFunc(inputs, changes) {
+				changed = append(changed, g.Column)
+				use(inputs)
+			} else {
+				u.unchanged = append(u.unchanged, g.Column)
+			}
+		}
+		use(changed)
+		for _, k := range w.change.Checks {
+			use(w.columnsIn(k.Expr))
+		}
+		for _, k := range c.change.Checks {
+			u.all = u.all || k.View != nil // its error shows the row
+		}
+		for _, g := range c.change.Updated {
+			use(c.writer.columnsIn(g.Expr))
+		}
+		for _, k := range w.keys {
+			use(k.def.Columns)
+		}
+		for r := w.Table.Desc; r.Bound != nil; {
+			r = w.catalog.Relation(r.Parents[0])
+			for _, k := range r.Partition.Keys {
+				if k.Column == 0 {
+					return useAll
+				}
+				n, _ := w.Table.Desc.Column(r.Columns[k.Column-1].Name)
+				use([]int16{n})
+			}
+		}
+	}
+	rekeyed := !c.update || slices.ContainsFunc(w.Table.Key, func(k table.KeyColumn) bool { return changes(k.Number) })
+	for _, x := range w.Table.Indexes {
+		// Unique indexes also cover the columns that foreign keys refer to.
+		if inputs := w.indexInputs(x); rekeyed || x.Desc.Index.Unique || x.Desc.Index.Unready || slices.ContainsFunc(inputs, changes) {
+			use(inputs)
+		}
+	}
+	return u
+}
+
+// columnsIn returns the numbers of the table's columns that expressions mention.
+func (w *Writer) columnsIn(list ...expr.Expr) (columns []int16) {
+	ids := map[expr.ColumnID]bool{}
+	for _, e := range list {
+		if e != nil {
+			expr.Columns(e, ids)
+		}
+	}
+	for id := range ids {
+		if place, ok := w.layout[id]; ok {
+			columns = append(columns, int16(place+1))
+		}
+	}
+	return columns
+}
+
+// indexInputs returns the columns that the entries of an index depend on.
+func (w *Writer) indexInputs(x *table.Index) []int16 {
+	columns := slices.Clone(x.Include)
+	for _, k := range x.Keys {
+		if k.Number > 0 {
+			columns = append(columns, k.Number)
+		}
+	}
+	if e := w.exprs[x.Desc.OID]; e != nil {
+		columns = append(columns, e.inputs...)
+	}
+	return columns
+}
+
+// showsRow reports whether an error has "Failing row contains" as its detail.
+func showsRow(err error) bool {
+	e, ok := errors.AsType[*pgerr.Error](err)
+	return ok && (e.Code == pgerr.CheckViolation || e.Code == pgerr.NotNullViolation)
+}

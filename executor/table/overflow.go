@@ -1,0 +1,173 @@
+package table
+
+import (
+	"encoding/binary"
+	"iter"
+	"slices"
+	"sync"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types/rowcodec"
+	"datapunk/types/vector"
+
+	"github.com/pierrec/lz4/v4"
+)
+
+// Pointer refers to a value in the table's overflow storage (docs/format/row.md).
+type Pointer struct {
+	ID         kv.ValueID
+	Size       int // uncompressed
+	Compressed bool
+}
+
+const (
+	idSize      = len(kv.ValueID{})
+	pointerSize = idSize + 4 + 1
+	methodNone  = 0
+	methodLZ4   = 1
+)
+
+func (p Pointer) field() rowcodec.Field {
+	method := byte(methodNone)
+	if p.Compressed {
+		method = methodLZ4
+	}
+	return rowcodec.Field{Bytes: append(binary.LittleEndian.AppendUint32(p.ID[:], uint32(p.Size)), method), Pointer: true}
+}
+
+// Pointer returns the pointer in a column of a row, if it has one.
+func (t *Table) Pointer(row []byte, column int16) (Pointer, bool) {
+	if column <= 0 || !rowcodec.HasPointers(row) {
+		return Pointer{}, false
+	}
+	f, _ := t.Codec.Field(row, int(column)-1)
+	if !f.Pointer || len(f.Bytes) != pointerSize || f.Bytes[pointerSize-1] > methodLZ4 {
+		return Pointer{}, false
+	}
+	return Pointer{kv.ValueID(f.Bytes), int(binary.LittleEndian.Uint32(f.Bytes[idSize:])), f.Bytes[pointerSize-1] == methodLZ4}, true
+}
+
+// Pointers yields the pointers of a row by column number, those of dropped columns too.
+func (t *Table) Pointers(row []byte) iter.Seq2[int16, Pointer] {
+	return func(yield func(int16, Pointer) bool) {
+		for n := int16(1); int(n) <= len(t.Types) && rowcodec.HasPointers(row); n++ {
+			if p, ok := t.Pointer(row, n); ok && !yield(n, p) {
+				return
+			}
+		}
+	}
+}
+
+// Storage returns the storage of the table's rows.
+func (t *Table) Storage() kv.StorageID { return kv.StorageID(t.Desc.Storage) }
+
+// ValueKey returns the key of a large value.
+func (t *Table) ValueKey(id kv.ValueID) []byte {
+	return append(kv.StoragePrefix(make([]byte, 0, kv.StorageLen+idSize), t.Storage().Overflow()), id[:]...)
+}
+
+// Expansion returns the kv.Batch.Expansion of a reader of some columns.
+func (t *Table) Expansion(columns []int16) func(row []byte) int {
+	return func(row []byte) (size int) {
+		if !rowcodec.HasPointers(row) {
+			return 0
+		}
+		for _, n := range columns {
+			if p, ok := t.Pointer(row, n); ok && !t.skips(n) {
+				size += p.Size
+			}
+		}
+		return size
+	}
+}
+
+// skips reports whether the large values of a column are decoded as empty.
+func (t *Table) skips(column int16) bool {
+	return t.Desc.Columns[column-1].Dropped || slices.Contains(t.Deferred, column)
+}
+
+// ReadStored calls use with a large value as it is stored.
+func (t *Table) ReadStored(from kv.OverflowReader, column int16, p Pointer, use func([]byte) error) error {
+	found, err := from.ReadOverflow(t.ValueKey(p.ID), use)
+	if err == nil && !found {
+		return t.badValue(column, "missing")
+	}
+	return err
+}
+
+func (t *Table) badValue(column int16, problem string) error {
+	return pgerr.Newf(pgerr.DataCorrupted, "large value in column \"%s\" of table \"%s\" is %s", t.Desc.Columns[column-1].Name, t.Desc.Name, problem)
+}
+
+func (t *Table) corruptRow() error {
+	return pgerr.Newf(pgerr.DataCorrupted, "row of table \"%s\" is corrupt", t.Desc.Name)
+}
+
+// maxPooled is the size of the largest buffer that is kept for reuse.
+const maxPooled = 4 << 20
+
+var buffers = sync.Pool{New: func() any { return new([]byte) }}
+
+// withBuffer lends use a buffer.
+func withBuffer(size int, use func([]byte) error) error {
+	if size > maxPooled {
+		return use(make([]byte, size))
+	}
+	b := buffers.Get().(*[]byte)
+	defer buffers.Put(b)
+	*b = slices.Grow((*b)[:0], size)
+	return use((*b)[:size])
+}
+
+// fetch calls use with the value that a column points to, which is valid only during the call.
+func (t *Table) fetch(from kv.OverflowReader, row []byte, column int16, use func([]byte)) error {
+	p, ok := t.Pointer(row, column)
+	switch {
+	case !ok:
+		return t.corruptRow()
+	case t.skips(column):
+		use(nil)
+		return nil
+	}
+	return t.ReadStored(from, column, p, func(stored []byte) error {
+		if !p.Compressed {
+			if len(stored) != p.Size {
+				return t.badValue(column, "corrupt")
+			}
+			use(stored)
+			return nil
+		}
+		return withBuffer(p.Size, func(value []byte) error {
+			if n, err := lz4.UncompressBlock(stored, value); err != nil || n != p.Size {
+				return t.badValue(column, "corrupt")
+			}
+			use(value)
+			return nil
+		})
+	})
+}
+
+func (t *Table) decodeExternal(from kv.OverflowReader, row []byte, column int16, out *vector.Vector, i int) error {
+	return t.fetch(from, row, column, func(value []byte) { out.SetBytes(i, value) })
+}
+
+// AppendInline appends a copy of a row in which the values take the place of the pointers.
+func (t *Table) AppendInline(dst []byte, from kv.OverflowReader, row []byte) ([]byte, error) {
+	if !rowcodec.HasPointers(row) {
+		return append(dst, row...), nil
+	}
+	fields, ok := t.Codec.Fields(nil, row)
+	if !ok {
+		return nil, t.corruptRow()
+	}
+	for k, f := range fields {
+		if !f.Pointer {
+			continue
+		}
+		if err := t.fetch(from, row, int16(k+1), func(value []byte) { fields[k] = rowcodec.Field{Bytes: slices.Clone(value)} }); err != nil {
+			return nil, err
+		}
+	}
+	return t.Codec.Replace(dst, row, fields), nil
+}

@@ -1,0 +1,157 @@
+package table
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+	"datapunk/types/rowcodec"
+
+	"github.com/pierrec/lz4/v4"
+)
+
+const (
+	defaultRowTarget = 4080 // toast_tuple_target: two rows fit a block
+	mainRowTarget    = 8160 // columns with STORAGE MAIN leave only longer rows
+	minExternal      = 256  // a shorter value is not worth a lookup
+)
+
+func rowTarget(options []string) int {
+	for _, o := range options {
+		if text, ok := strings.CutPrefix(o, "toast_tuple_target="); ok {
+			if n, err := strconv.Atoi(text); err == nil {
+				return n
+			}
+		}
+	}
+	return defaultRowTarget
+}
+
+// Oversized reports whether Externalize may shorten a row.
+func (t *Table) Oversized(row []byte) bool { return len(row) > t.rowTarget }
+
+// strategy returns attstorage of column k. The primary key always stays in the row.
+func (t *Table) strategy(k int) byte {
+	if t.Types[k].Phys != types.Bytes || slices.ContainsFunc(t.Key, func(c KeyColumn) bool { return int(c.Number) == k+1 }) {
+		return 'p'
+	}
+	return cmp.Or(t.Desc.Columns[k].Storage, t.Types[k].Storage)
+}
+
+// Externalize returns a row whose largest values are replaced by pointers, until it is no longer Oversized. It stores those values by
+// put. The columns in kept get the pointers of the row's previous version instead.
+func (t *Table) Externalize(txn kv.Overflow, row []byte, kept map[int16]Pointer, put func(key, value []byte) error) ([]byte, error) {
+	if len(kept) == 0 && !txn.CanOverflow(t.Storage()) {
+		return row, nil
+	}
+	fields, ok := t.Codec.Fields(make([]rowcodec.Field, 0, len(t.Types)), row)
+	if !ok {
+		return nil, t.corruptRow()
+	}
+	size, changed := len(row), false
+	point := func(k int, p Pointer) {
+		size += pointerSize - len(fields[k].Bytes)
+		fields[k], changed = p.field(), true
+	}
+	for n, p := range kept {
+		point(int(n)-1, p)
+	}
+	for _, pass := range [...]struct {
+		strategies string
+		target     int
+	}{{"xe", t.rowTarget}, {"m", mainRowTarget}} {
+		for size > pass.target {
+			k := t.largest(fields, pass.strategies)
+			if k < 0 {
+				break
+			}
+			p, err := t.store(txn.NewValueID(), fields[k].Bytes, t.strategy(k) != 'e', put)
+			if err != nil {
+				return nil, err
+			}
+			point(k, p)
+		}
+	}
+	switch {
+	case !changed:
+		return row, nil
+	case size > rowcodec.MaxWithPointers:
+		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "row is too big: size %d, maximum size %d", size, rowcodec.MaxWithPointers)
+	}
+	return t.Codec.Replace(make([]byte, 0, size), row, fields), nil
+}
+
+// largest returns the column with the longest value among those of some strategies, or -1.
+func (t *Table) largest(fields []rowcodec.Field, strategies string) int {
+	best, size := -1, minExternal-1
+	for k, f := range fields {
+		if !f.Pointer && len(f.Bytes) > size && strings.IndexByte(strategies, t.strategy(k)) >= 0 {
+			best, size = k, len(f.Bytes)
+		}
+	}
+	return best
+}
+
+// store writes a value, compressed if that saves an eighth.
+func (t *Table) store(id kv.ValueID, value []byte, compress bool, put func(key, value []byte) error) (Pointer, error) {
+	p := Pointer{ID: id, Size: len(value)}
+	if !compress {
+		return p, put(t.ValueKey(id), value)
+	}
+	err := withBuffer(len(value)-len(value)/8, func(packed []byte) error {
+		// Output that does not fit is reported as length 0 or as an error.
+		if n, err := lz4.CompressBlock(value, packed, nil); err == nil && n > 0 {
+			value, p.Compressed = packed[:n], true
+		}
+		return put(t.ValueKey(id), value)
+	})
+	return p, err
+}
+
+// NewLoad returns a load of the table's storage that takes rows without pointers and externalizes them.
+func (t *Table) NewLoad(txn kv.Txn) kv.Load {
+	return &rowLoad{Load: txn.NewLoad(t.Storage()), table: t, txn: txn}
+}
+
+type rowLoad struct {
+	kv.Load
+	table  *Table
+	txn    kv.Txn
+	values kv.Load // nil before the first large value
+}
+
+func (l *rowLoad) Add(ctx context.Context, key, row []byte, version kv.Timestamp) (err error) {
+	if l.table.Oversized(row) {
+		row, err = l.table.Externalize(l.txn, row, nil, func(key, value []byte) error {
+			if l.values == nil {
+				l.values = l.txn.NewLoad(l.table.Storage().Overflow())
+			}
+			return l.values.Add(ctx, key, value, version)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return l.Load.Add(ctx, key, row, version)
+}
+
+func (l *rowLoad) Finish(ctx context.Context) error {
+	if l.values != nil {
+		if err := l.values.Finish(ctx); err != nil {
+			return err
+		}
+	}
+	return l.Load.Finish(ctx)
+}
+
+func (l *rowLoad) Abandon() {
+	if l.values != nil {
+		l.values.Abandon()
+	}
+	l.Load.Abandon()
+}

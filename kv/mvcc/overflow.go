@@ -1,0 +1,32 @@
+package mvcc
+
+import "datapunk/kv/store"
+
+// ReadOverflow implements kv.OverflowReader for stored values. It bypasses the row cache.
+func (r *Reader) ReadOverflow(key []byte, use func([]byte) error) (found bool, err error) {
+	it, bare, err := r.point(key)
+	if err != nil {
+		return false, err
+	}
+	storage := storageOf(key)
+	defer func() {
+		r.touched.note(it, storage.Owner(), true)
+		if e := it.Close(); err == nil {
+			err = store.WrapRead(storage, e)
+		}
+	}()
+	for ok := it.SeekPrefixGE(bare); ok; ok = it.Next() {
+		stored, err := it.ValueAndErr()
+		if err != nil {
+			return false, store.WrapRead(storage, err)
+		}
+		flags, _, value, err := ParseValue(stored)
+		if err != nil {
+			return false, err
+		}
+		if flags&Deleted == 0 {
+			return true, use(value)
+		}
+	}
+	return false, store.WrapRead(storage, it.Error())
+}

@@ -1,0 +1,58 @@
+package txn
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/mvcc"
+)
+
+func (t *txn) ReadOverflow(key []byte, use func([]byte) error) (bool, error) {
+	b, o := t.written(key, noLimit)
+	if o != nil && o.flags&mvcc.Deleted != 0 { // a view of an earlier command still sees the row
+		b, o = t.written(key, o.command)
+	}
+	switch {
+	case o != nil:
+		return true, use(b.value(o))
+	case t.fault != nil:
+		return false, t.fault
+	}
+	return t.db().set.Reader.ReadOverflow(key, use)
+}
+
+func (t *txn) HasOverflow(id kv.StorageID) bool { return t.db().set.HasOverflow(id) }
+
+func (t *txn) CanOverflow(id kv.StorageID) bool {
+	db := t.db()
+	return t.HasOverflow(id) || !db.set.InCluster() || db.opts.Upgraded != nil && db.opts.Upgraded()
+}
+
+func (t *txn) NewValueID() kv.ValueID {
+	t.values++
+	return kv.MakeValueID(t.db().set.Oracle.Visible(), t.XID(), t.values)
+}
+
+func (t *txn) Decoded() bool { return t.Streamed() && t.db().set.Stream.HeldBySlot() }
+
+// useOverflow precedes the write of a key.
+func (t *txn) useOverflow(key []byte) error {
+	if !kv.IsOverflow(key) {
+		return nil
+	}
+	return t.db().set.UseOverflow(kv.StorageID(binary.BigEndian.Uint32(key)))
+}
+
+// coalesce joins ascending spans, but none across the many storages between rows and their large values.
+func coalesce(spans []kv.Span) []kv.Span {
+	out := slices.Clone(spans[:1])
+	for _, span := range spans[1:] {
+		if last := &out[len(out)-1]; kv.IsOverflow(last.Start) == kv.IsOverflow(span.Start) {
+			last.End = span.End
+		} else {
+			out = append(out, span)
+		}
+	}
+	return out
+}
