@@ -9,7 +9,7 @@ import (
 	"datapunk/types"
 )
 
-// Long values lie in their rows here, so there are no TOAST relations. But pg_dump and psql look for a table's parameters
+// Overflow storages have no descriptors, so there are no TOAST relations. But pg_dump and psql look for a table's parameters
 // "toast.…" in the row of one. So pg_class has such a row for each table that was given some, and for no other.
 
 // toastMark makes the OID of that row of the table's.

@@ -278,7 +278,7 @@ func (db *DB) Fate(x kv.XID) kv.Fate { return db.set.Fate(x) }
 
 // ApproximateSize estimates the bytes on disk of a span.
 func (db *DB) ApproximateSize(span kv.Span) int64 {
-	if db.store.Failed() != nil {
+	if db.store.Failed() != nil || db.unusedOverflow(span) {
 		return 0
 	}
 	n, err := db.store.EstimateDiskUsage(store.AppendBare(nil, span.Start), store.AppendBare(nil, span.End))

@@ -56,3 +56,8 @@ func coalesce(spans []kv.Span) []kv.Span {
 	}
 	return out
 }
+
+// unusedOverflow reports whether a span begins in an overflow storage without values. The block around it is no part of its size.
+func (db *DB) unusedOverflow(span kv.Span) bool {
+	return kv.IsOverflow(span.Start) && !db.set.HasOverflow(kv.StorageID(binary.BigEndian.Uint32(span.Start)))
+}

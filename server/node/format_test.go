@@ -58,10 +58,30 @@ var fixtureWant = [][2]string{
 	{"SELECT obj_description('item'::regclass) || ' ' || has_table_privilege('reader', 'summary', 'select')", "things true"},
 	{"SELECT n_distinct::text FROM pg_stats WHERE tablename = 'item' AND attname = 'k'", "7"},
 	{"SELECT string_agg(datname, ' ' ORDER BY datname) FROM pg_database", "other postgres template0 template1"},
+	{"SELECT pg_read_file('FORMAT')", "datapunk kv 1\n"},
+	{"UPDATE types SET t = repeat('t', 9000) RETURNING 'moved'", "moved"},
+	{"SELECT length(t) || pg_read_file('FORMAT') FROM types", "9000datapunk kv 2\n"},
 }
 
-// TestFormat opens the fixture, asks it and checks it.
-func TestFormat(t *testing.T) {
+func TestFormat(t *testing.T) { testFixture(t, fixture, fixtureSQL, fixtureWant) }
+
+// TestFormat2 has large values: compressed and not, in sstables and in the WAL.
+func TestFormat2(t *testing.T) {
+	testFixture(t, "testdata/format-2.tar.gz", []string{
+		"CREATE TABLE doc (id int PRIMARY KEY, body text, raw text STORAGE EXTERNAL, n int)",
+		"INSERT INTO doc SELECT g, repeat(g::text, 9000), repeat('r', 5000 + g), 0 FROM generate_series(1, 4) g",
+		"CHECKPOINT",
+		"UPDATE doc SET body = repeat('x', 7000) WHERE id = 2",
+		"DELETE FROM doc WHERE id = 3",
+	}, [][2]string{
+		{"UPDATE doc SET n = n + 1 RETURNING n::text", "1"},
+		{"SELECT string_agg(concat_ws(' ', right(body, 2), length(body), length(raw)), ', ' ORDER BY id) FROM doc", "11 9000 5001, xx 7000 5002, 44 9000 5004"},
+		{"SELECT pg_read_file('FORMAT')", "datapunk kv 2\n"},
+	})
+}
+
+// testFixture opens a directory that fixtureSQL has made, queries it and checks it.
+func testFixture(t *testing.T, fixture string, fixtureSQL []string, fixtureWant [][2]string) {
 	ctx := context.Background()
 	o := config.Options{Data: filepath.Join(t.TempDir(), "data"), Listen: "127.0.0.1:0"}
 	with := func(fn func(*pgx.Conn)) {
