@@ -231,6 +231,10 @@ bench-everyday: build ## everyday statements, changes and DDL too, on PostgreSQL
 bench-forms: build ## COUNT (3000) random queries that need few rows, through views, joins and partitions: those that take much longer than on PostgreSQL 15
 	@bench/forms.sh
 
+.PHONY: bench-caches
+bench-caches: ## hit ratios of the row cache: by policy, predicted against measured, and cold against warmed
+	go test ./kv/warming -run '^$$' -bench . -benchtime 1x
+
 .PHONY: bench-eviction
 bench-eviction: ## hit ratios of the eviction policies under Zipf load, with and without a scan
 	go test ./internal/evict -run '^$$' -bench HitRatio -benchtime 1x

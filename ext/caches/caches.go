@@ -1,13 +1,16 @@
-// Package caches provides the view datapunk.cache_stats and the metrics of a node's caches.
+// Package caches provides the settings, views, functions and metrics of a node's caches.
 package caches
 
 import (
 	"datapunk/ext"
+	"datapunk/kv/mvcc"
+	"datapunk/kv/warming"
 	"datapunk/types"
 )
 
 func init() {
-	ext.Register(ext.Extension{Name: "caches", Views: []ext.View{view}, Metrics: []ext.MetricSet{metrics}})
+	ext.Register(ext.Extension{Name: "caches", Views: []ext.View{view, warmingView, forecastView}, BuiltinFunctions: functions,
+		Settings: settings, Metrics: []ext.MetricSet{metrics, warmingMetrics}})
 }
 
 // Stats describe one cache. A nil field is not tracked by that cache.
@@ -15,14 +18,19 @@ type Stats struct {
 	Name                               string
 	Policy                             *string
 	Hits, Misses                       int64
-	Entries, Bytes, Capacity           *int64
+	Entries, Bytes, Capacity, Pinned   *int64
 	Evictions, Invalidations, Bypasses *int64
 }
 
 // Monitor is implemented by the server's ext.Monitor.
 type Monitor interface {
 	Caches() []Stats
+	RowCache() *mvcc.Cache
+	Warmer() *warming.Warmer
 }
+
+// MonitorOf returns the Monitor of a session's node.
+func MonitorOf(s ext.Session) Monitor { return s.Host().Monitor().(Monitor) }
 
 var view = ext.View{OID: 15360, Name: "cache_stats", Grantee: ext.ReadAllStats, Rows: rows,
 	Comment: "The caches of this node, with counters since its store was opened. A value that a cache does not track is null.",
@@ -38,10 +46,11 @@ var view = ext.View{OID: 15360, Name: "cache_stats", Grantee: ext.ReadAllStats, 
 		{Name: "evictions", Type: types.Int8, Comment: "Entries removed for space or age."},
 		{Name: "invalidations", Type: types.Int8, Comment: "Misses that found an outdated entry."},
 		{Name: "bypasses", Type: types.Int8, Comment: "Queries that asked for the cache and could not use it."},
+		{Name: "pinned_bytes", Type: types.Int8, Comment: "The size of the entries that are pinned."},
 	}}
 
 var metrics = ext.MetricSet{Name: "datapunk_cache", Labels: []string{"cache"},
-	Query: `SELECT cache, entries, bytes, capacity_bytes, hits, misses, evictions, invalidations, bypasses FROM pg_datapunk.cache_stats`,
+	Query: `SELECT cache, entries, bytes, capacity_bytes, hits, misses, evictions, invalidations, bypasses, pinned_bytes FROM pg_datapunk.cache_stats`,
 	Metrics: []ext.Metric{
 		ext.Gauge.Named("entries", "Cached blocks, keys or results."),
 		ext.Gauge.Named("bytes", "Size of the entries."),
@@ -51,16 +60,17 @@ var metrics = ext.MetricSet{Name: "datapunk_cache", Labels: []string{"cache"},
 		ext.Counter.Named("evictions_total", "Entries removed for space or age."),
 		ext.Counter.Named("invalidations_total", "Misses that found an outdated entry."),
 		ext.Counter.Named("bypasses_total", "Queries that asked for the cache and could not use it."),
+		ext.Gauge.Named("pinned_bytes", "Size of the pinned entries."),
 	}}
 
 func rows(s ext.Session, _ func(string) bool) (list []ext.Row, _ error) {
-	for _, c := range s.Host().Monitor().(Monitor).Caches() {
+	for _, c := range MonitorOf(s).Caches() {
 		var ratio any
 		if lookups := c.Hits + c.Misses; lookups > 0 {
 			ratio = float64(c.Hits) / float64(lookups)
 		}
 		list = append(list, ext.Row{c.Name, orNull(c.Policy), orNull(c.Entries), orNull(c.Bytes), orNull(c.Capacity), c.Hits, c.Misses,
-			ratio, orNull(c.Evictions), orNull(c.Invalidations), orNull(c.Bypasses)})
+			ratio, orNull(c.Evictions), orNull(c.Invalidations), orNull(c.Bypasses), orNull(c.Pinned)})
 	}
 	return list, nil
 }

@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"datapunk/ext"
+	"datapunk/ext/caches"
 	"datapunk/internal/pgerr"
+	"datapunk/kv/warming"
 	"datapunk/sql/builtin/loop"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -18,7 +20,7 @@ var files embed.FS
 
 func init() {
 	ext.Register(ext.Extension{Name: "pg_prewarm", Files: files, Functions: function.Table{
-		"pg_prewarm": function.Row(warm), "autoprewarm_start_worker": function.Row(automatic), "autoprewarm_dump_now": function.Row(automatic)}})
+		"pg_prewarm": function.Row(warm), "autoprewarm_start_worker": ext.Function(startWorker), "autoprewarm_dump_now": ext.Function(dumpNow)}})
 }
 
 const blockSize = 8192
@@ -71,6 +73,28 @@ func warm(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) er
 	return c.Env.Storage.Warm(relation, first, last, blocks)
 }
 
-func automatic(*function.Call, []*vector.Vector, int, *vector.Vector) error {
-	return pgerr.New(pgerr.FeatureNotSupported, "autoprewarm is not supported")
+func checkEnabled(s ext.Session) error {
+	if caches.ReadSettings(s.Host()).Warming.Mode == warming.Off {
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "autoprewarm is disabled").WithHint("Set datapunk.warming.")
+	}
+	return nil
+}
+
+// startWorker fails as it does in a PostgreSQL that has preloaded the library.
+func startWorker(s ext.Session, _ ext.Row) (any, error) {
+	if err := checkEnabled(s); err != nil {
+		return nil, err
+	}
+	return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "autoprewarm worker is already running")
+}
+
+// dumpNow saves the row cache's hot keys and returns their number.
+func dumpNow(s ext.Session, _ ext.Row) (any, error) {
+	if !s.Superuser() {
+		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to save the cache's keys")
+	}
+	if err := checkEnabled(s); err != nil {
+		return nil, err
+	}
+	return caches.MonitorOf(s).Warmer().Save(s.Host().Now())
 }

@@ -19,6 +19,9 @@ const (
 	TTL     Policy = "ttl" // evicts the entry that expires first
 )
 
+// Policies lists them all.
+func Policies() []Policy { return []Policy{S3FIFO, TinyLFU, LFU, LRU, TTL} }
+
 // Options configure a Cache.
 type Options struct {
 	Policy   Policy

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-var policies = []Policy{TTL, LRU, LFU, S3FIFO, TinyLFU}
+var policies = Policies()
 
 func stoppedClock() time.Time { return time.Time{} }
 

@@ -10,7 +10,7 @@ import (
 type tinyLFU struct {
 	capacity                     *int64
 	window, probation, protected queue
-	sketch                       sketch
+	sketch                       Sketch
 }
 
 func (p *tinyLFU) windowSize() int64 { return *p.capacity / 100 }
@@ -36,7 +36,7 @@ func (p *tinyLFU) touch(it *item) {
 }
 
 func (p *tinyLFU) record(it *item) {
-	p.sketch.add(it.hash, p.window.count+p.probation.count+p.protected.count)
+	p.sketch.Add(it.hash, p.window.count+p.probation.count+p.protected.count)
 }
 
 func (p *tinyLFU) victim() *item {
@@ -44,15 +44,15 @@ func (p *tinyLFU) victim() *item {
 	if candidate == nil || resident == nil || p.window.size < p.windowSize() {
 		return cmp.Or(resident, candidate)
 	}
-	if p.sketch.estimate(candidate.hash) <= p.sketch.estimate(resident.hash) {
+	if p.sketch.Estimate(candidate.hash) <= p.sketch.Estimate(resident.hash) {
 		return candidate
 	}
 	p.probation.push(candidate)
 	return resident
 }
 
-// sketch is a count-min sketch of recent accesses.
-type sketch struct {
+// Sketch is a count-min sketch of recent accesses.
+type Sketch struct {
 	counters []uint8 // the length is a power of two
 	accesses int
 }
@@ -62,15 +62,15 @@ const (
 	countersPerItem = 16
 )
 
-// add counts an access in a cache that has the given number of items.
-func (s *sketch) add(hash uint64, items int) {
+// Add counts an access in a cache that has the given number of items.
+func (s *Sketch) Add(hash uint64, items int) {
 	if s.counters == nil {
 		s.counters = make([]uint8, 64*countersPerItem)
 	}
 	for len(s.counters) < items*countersPerItem {
 		s.counters = slices.Repeat(s.counters, 2) // preserves the estimates
 	}
-	least := s.estimate(hash)
+	least := s.Estimate(hash)
 	for i := range sketchHashes {
 		if c := s.counter(hash, i); *c == least && least < maxFrequency {
 			*c++
@@ -84,7 +84,11 @@ func (s *sketch) add(hash uint64, items int) {
 	}
 }
 
-func (s *sketch) estimate(hash uint64) uint8 {
+// Estimate returns the number of recent accesses, up to 15.
+func (s *Sketch) Estimate(hash uint64) uint8 {
+	if s.counters == nil {
+		return 0
+	}
 	least := uint8(maxFrequency)
 	for i := range sketchHashes {
 		least = min(least, *s.counter(hash, i))
@@ -92,6 +96,6 @@ func (s *sketch) estimate(hash uint64) uint8 {
 	return least
 }
 
-func (s *sketch) counter(hash uint64, i int) *uint8 {
+func (s *Sketch) counter(hash uint64, i int) *uint8 {
 	return &s.counters[(hash+uint64(i)*(hash>>32|1))&uint64(len(s.counters)-1)]
 }

@@ -6,7 +6,9 @@ import (
 	"hash/maphash"
 	"sync"
 	"sync/atomic"
+	"time"
 
+	"datapunk/internal/evict"
 	"datapunk/kv"
 	"datapunk/kv/store"
 )
@@ -20,11 +22,9 @@ type Version struct {
 
 // Cache keeps short chains of committed versions by key.
 //
-// A shard is a log of records in chunks, and a hash table that names the newest
+// A shard has logs of records in chunks, and a hash table that names the newest
 // record of each key; a record names the next older one. Neither holds pointers,
-// so that millions of rows cost the garbage collector nothing. The oldest chunk
-// goes when the log is too long, or mostly superseded; entries that were read since
-// the last time around are written to its end again.
+// so that millions of rows cost the garbage collector nothing. Eviction is in cache_evict.go.
 //
 // Invariants:
 //
@@ -39,44 +39,80 @@ type Version struct {
 //	    commits pass by: rows that nobody reads by key cost no memory.
 type Cache struct {
 	seed     maphash.Seed
-	limit    int // per shard
 	shards   [cacheShards]cacheShard
 	storages [cacheStorages / 64]atomic.Uint64 // the marks, by id modulo their number
+	trace    trace
 }
 
 const (
 	cacheShards   = 64
 	cacheStorages = 1 << 16
 	maxCached     = 128 << 10 // longer values are not cached
-	firstChunk    = 4 << 10
+	firstChunk    = 1 << 10
 	lastChunk     = 256 << 10
 	maxWalk       = 64 // versions of a key
 )
 
 type cacheShard struct {
 	sync.RWMutex
-	slots   []uint64 // open addressing; see slot
+	hits    atomic.Int64 // in the cache line of the lock
+	slots   []uint64     // open addressing
+	maxUses uint64       // at which a slot's use counter saturates
+	logs    [logCount]recordLog
 	hashes  []uint32 // of the slots' keys, so that moving a slot reads no record
 	keys    int
-	chunks  [][]byte
-	gone    uint64 // chunks before the first
-	size    int    // bytes of the chunks
-	live    int    // bytes of the newest records of keys
+	size    int // bytes of the chunks
 	commits uint64
-	hits    atomic.Int64
 	misses  atomic.Int64
-	_       [40]byte // shards share no cache line
+	eviction
+	_ [64]byte // shards share no cache line
 }
 
-// A slot is a place and 15 bits of the key's hash, and the bit of those that were
-// read; 0 is free. A place is a chunk's number, counted from 1 and never used again,
-// and an offset in units of 8 bytes.
+// recordLog is a FIFO queue of records.
+type recordLog struct {
+	chunks  [][]byte
+	gone    uint64          // chunks before the first
+	created []time.Duration // of each chunk, by the shard's clock
+	size    int             // bytes of the chunks
+	live    int             // bytes of the newest records of keys
+}
+
+// The logs of a shard.
 const (
-	slotUsed   = 1 << 63
-	tagShift   = 48
-	placeMask  = 1<<tagShift - 1
-	offsetBits = 16
+	mainLog      = iota
+	probationLog // S3-FIFO's small queue, or W-TinyLFU's window
+	pinnedLog
+	logCount
 )
+
+// A slot has, from the top: a use counter (3 bits), a state (2), a part of the key's hash (10) and a place (49); 0 is free.
+// A place is a chunk's number, counted from 1 and never used again, a log, and an offset in units of 8 bytes.
+const (
+	usesShift  = 61
+	stateShift = 59
+	tagShift   = 49
+	chunkShift = 17
+	offsetBits = 15
+
+	oneUse    = 1 << usesShift
+	stateMask = 3 << stateShift
+	tagMask   = 1<<stateShift - 1<<tagShift
+	placeMask = 1<<tagShift - 1
+)
+
+// The states of a slot. The first read of an entry that was loaded ahead is not a reuse, or every scan would look popular.
+const (
+	stateIdle     uint64 = iota << stateShift
+	stateRecent          // read since the last TakeRecent
+	stateUnread          // written or loaded ahead, and not read yet
+	stateExpected        // like stateUnread, and the coming read has been counted as a miss
+)
+
+func logOf(place uint64) int { return int(place >> offsetBits & 3) }
+
+func placeOf(log int, chunk uint64, offset int) uint64 {
+	return chunk<<chunkShift | uint64(log)<<offsetBits | uint64(offset)>>3
+}
 
 // The places where a chain ends.
 const (
@@ -99,7 +135,12 @@ const absent Flags = 1 << 6
 
 // NewCache makes a cache of about so many bytes.
 func NewCache(limit int64) *Cache {
-	return &Cache{seed: maphash.MakeSeed(), limit: int(limit / cacheShards)}
+	c := &Cache{seed: maphash.MakeSeed()}
+	for i := range c.shards {
+		c.shards[i].seed = c.seed
+	}
+	c.Configure(CacheOptions{Options: evict.Options{Policy: evict.S3FIFO, Capacity: limit}})
+	return c
 }
 
 func (c *Cache) shard(key []byte) (*cacheShard, uint64) {
@@ -107,14 +148,15 @@ func (c *Cache) shard(key []byte) (*cacheShard, uint64) {
 	return &c.shards[h%cacheShards], h
 }
 
-func tag(hash uint64) uint64 { return hash >> 49 << tagShift }
+func tag(hash uint64) uint64 { return hash & tagMask }
 
 func (s *cacheShard) record(place uint64) []byte {
-	return s.chunks[place>>offsetBits-s.gone-1][place&(1<<offsetBits-1)<<3:]
+	l := &s.logs[logOf(place)]
+	return l.chunks[place>>chunkShift-l.gone-1][place&(1<<offsetBits-1)<<3:]
 }
 
 // here tells whether a place is a record that has not gone.
-func (s *cacheShard) here(place uint64) bool { return place>>offsetBits > s.gone }
+func (s *cacheShard) here(place uint64) bool { return place>>chunkShift > s.logs[logOf(place)].gone }
 
 func recordKey(r []byte) []byte {
 	return r[headerLen : headerLen+binary.LittleEndian.Uint32(r[atKeyLen:])]
@@ -149,7 +191,7 @@ func (s *cacheShard) find(key []byte, hash uint64) (i int, place uint64) {
 		if slot == 0 {
 			return i, 0
 		}
-		if slot&^(slotUsed|placeMask) == tag(hash) {
+		if slot&tagMask == tag(hash) {
 			if place = slot & placeMask; bytes.Equal(recordKey(s.record(place)), key) {
 				return i, place
 			}
@@ -187,25 +229,54 @@ func (c *Cache) Get(key []byte, snap kv.Timestamp) (v Version, found, known bool
 	s, hash := c.shard(key)
 	s.RLock()
 	i, place := s.find(key, hash)
-	if place != 0 && atomic.LoadUint64(&s.slots[i])&slotUsed == 0 {
-		atomic.OrUint64(&s.slots[i], slotUsed)
+	counted := place != 0 && s.use(i)
+	v, found, known = s.visible(place, snap)
+	s.RUnlock()
+	if known && !counted {
+		s.hits.Add(1)
+		if c.trace.samples(hash) {
+			c.sample(accessHit, key, hash, len(v.Value))
+		}
 	}
+	return v, found, known
+}
+
+// Newest is Get of the newest version for background work. It does not count as an access.
+func (c *Cache) Newest(key []byte) (v Version, found, known bool) {
+	s, hash := c.shard(key)
+	s.RLock()
+	defer s.RUnlock()
+	_, place := s.find(key, hash)
+	return s.visible(place, All)
+}
+
+// use records a read of a slot, and reports whether that has been counted as a miss. It needs only the read lock, and writes nothing
+// for a hot key.
+func (s *cacheShard) use(i int) (counted bool) {
+	old := atomic.LoadUint64(&s.slots[i])
+	slot := old&^stateMask | stateRecent
+	if old&stateMask < stateUnread && old>>usesShift < s.maxUses {
+		slot += oneUse
+	}
+	if slot != old {
+		atomic.StoreUint64(&s.slots[i], slot) // may lose a concurrent use
+	}
+	return old&stateMask == stateExpected
+}
+
+// visible returns the version of a chain that a snapshot sees.
+func (s *cacheShard) visible(place uint64, snap kv.Timestamp) (v Version, found, known bool) {
 	for range maxWalk {
 		if !s.here(place) {
 			break
 		}
 		r := s.record(place)
 		if recordTS(r) <= snap {
-			v, found, known = recordVersion(r), recordFlags(r)&absent == 0, true
-			break
+			return recordVersion(r), recordFlags(r)&absent == 0, true
 		}
 		place = recordOlder(r)
 	}
-	s.RUnlock()
-	if known = known || place == nothing; known {
-		s.hits.Add(1)
-	}
-	return v, found, known
+	return v, false, place == nothing
 }
 
 // Has tells whether some version of a key is here.
@@ -217,11 +288,17 @@ func (c *Cache) Has(key []byte) bool {
 	return place != 0
 }
 
-// Begin notes a shard's state before a fill reads the store.
+// Begin counts a miss, and notes a shard's state before a fill reads the store.
 func (c *Cache) Begin(key []byte) uint64 {
-	c.mark(key)
 	s, _ := c.shard(key)
 	s.misses.Add(1)
+	return c.BeginWarm(key)
+}
+
+// BeginWarm is Begin for Warm. It counts no miss.
+func (c *Cache) BeginWarm(key []byte) uint64 {
+	c.mark(key)
+	s, _ := c.shard(key)
 	s.RLock()
 	defer s.RUnlock()
 	return s.commits
@@ -230,30 +307,41 @@ func (c *Cache) Begin(key []byte) uint64 {
 // Fill installs what was read since Begin: versions newest first, complete down to
 // floor, and with floor 0 to the last that a view can need.
 func (c *Cache) Fill(key []byte, begun uint64, versions []Version, floor kv.Timestamp) {
+	c.fill(key, begun, versions, floor, stateRecent)
+}
+
+// FillExpected is Fill for a key that the caller is about to Get.
+func (c *Cache) FillExpected(key []byte, begun uint64, versions []Version, floor kv.Timestamp) {
+	c.fill(key, begun, versions, floor, stateExpected)
+}
+
+func (c *Cache) fill(key []byte, begun uint64, versions []Version, floor kv.Timestamp, state uint64) {
+	if len(versions) == 0 {
+		versions = []Version{{Flags: absent}}
+	}
 	size := 0
 	for i := range versions {
 		size += headerLen + len(key) + len(versions[i].Value)
 	}
-	if size > maxCached || size > c.limit || len(key) > maxCached {
-		return
-	}
 	s, hash := c.shard(key)
+	if c.trace.samples(hash) {
+		c.sample(accessMiss, key, hash, size-headerLen-len(key))
+	}
 	s.Lock()
 	defer s.Unlock()
-	if s.commits != begun {
+	if s.commits != begun || !s.fits(size) {
 		return
 	}
-	older := end(floor)
-	if len(versions) == 0 {
-		older = s.append(key, &Version{Flags: absent}, older)
-	}
-	for i := len(versions) - 1; i >= 0; i-- {
-		older = s.append(key, &versions[i], older)
-	}
 	i, old := s.find(key, hash)
-	s.put(hash, i, old, older)
-	s.trim(c)
+	log, older := s.admit(key, hash, old), end(floor)
+	for i := len(versions) - 1; i >= 0; i-- {
+		older = s.append(log, key, &versions[i], older)
+	}
+	s.put(hash, i, old, older, state)
+	s.trim()
 }
+
+func (s *cacheShard) fits(size int) bool { return size <= min(maxCached, s.limit) }
 
 // end is the place where a chain down to floor ends.
 func end(floor kv.Timestamp) uint64 {
@@ -271,7 +359,7 @@ func (c *Cache) Room(key []byte) (marks *Marks, room bool) {
 	c.mark(key)
 	s, _ := c.shard(key)
 	s.RLock()
-	room = s.size < c.limit/4*3
+	room = s.size < s.limit/4*3
 	s.RUnlock()
 	if !room {
 		return nil, false
@@ -296,29 +384,32 @@ func (c *Cache) Add(key []byte, marks *Marks, v *Version, floor kv.Timestamp) (m
 	s.Lock()
 	defer s.Unlock()
 	i, place := s.find(key, hash)
-	if place != 0 || s.size >= c.limit {
-		return place == 0, s.size < c.limit
+	if place != 0 || s.size >= s.limit {
+		return place == 0, s.size < s.limit
 	}
 	if s.commits != marks[hash%cacheShards] {
 		return true, true
 	}
-	s.put(hash, i, 0, s.append(key, v, end(floor)))
+	s.put(hash, i, 0, s.append(s.admit(key, hash, 0), key, v, end(floor)), stateUnread)
 	return true, true
 }
 
-// append writes a record to the end of the log.
-func (s *cacheShard) append(key []byte, v *Version, older uint64) uint64 {
+// append writes a record to the end of a log.
+func (s *cacheShard) append(log int, key []byte, v *Version, older uint64) uint64 {
 	need := headerLen + (len(key)+len(v.Value)+7)&^7
-	last := len(s.chunks) - 1
-	if last < 0 || cap(s.chunks[last])-len(s.chunks[last]) < need {
-		grow := min(max(s.size/8, firstChunk), lastChunk)
-		s.chunks = append(s.chunks, make([]byte, 0, max(grow, need)))
+	l := &s.logs[log]
+	last := len(l.chunks) - 1
+	if last < 0 || cap(l.chunks[last])-len(l.chunks[last]) < need {
+		grow := min(max(l.size/8, 4*firstChunk), s.chunkSize())
+		l.created = append(l.created, s.clock)
+		l.chunks = append(l.chunks, make([]byte, 0, max(grow, need)))
 		last++
-		s.size += cap(s.chunks[last])
+		s.size += cap(l.chunks[last])
+		l.size += cap(l.chunks[last])
 	}
-	at := len(s.chunks[last])
-	r := s.chunks[last][at : at+need]
-	s.chunks[last] = s.chunks[last][:at+need]
+	at := len(l.chunks[last])
+	r := l.chunks[last][at : at+need]
+	l.chunks[last] = l.chunks[last][:at+need]
 	binary.LittleEndian.PutUint64(r[atTS:], uint64(v.TS))
 	setOlder(r, older)
 	binary.LittleEndian.PutUint32(r[atKeyLen:], uint32(len(key)))
@@ -326,13 +417,15 @@ func (s *cacheShard) append(key []byte, v *Version, older uint64) uint64 {
 	r[atFlags] = byte(v.Flags &^ First)
 	copy(r[headerLen:], key)
 	copy(r[headerLen+len(key):], v.Value)
-	return (s.gone+uint64(len(s.chunks)))<<offsetBits | uint64(at)>>3
+	return placeOf(log, l.gone+uint64(len(l.chunks)), at)
 }
 
 // put makes a place the newest record of its key, whose slot is i as find gave it with the place before.
-func (s *cacheShard) put(hash uint64, i int, old, place uint64) {
+// A new key gets the given use counter and state.
+func (s *cacheShard) put(hash uint64, i int, old, place, usage uint64) {
 	if old != 0 {
-		s.live -= recordSize(s.record(old))
+		s.logs[logOf(old)].live -= recordSize(s.record(old))
+		usage = s.slots[i] &^ (tagMask | placeMask)
 	} else {
 		if s.keys++; s.keys*4 > len(s.slots)*3 {
 			s.grow()
@@ -340,8 +433,8 @@ func (s *cacheShard) put(hash uint64, i int, old, place uint64) {
 		}
 		s.hashes[i] = short(hash)
 	}
-	s.live += recordSize(s.record(place))
-	s.slots[i] = s.slots[i]&slotUsed | tag(hash) | place
+	s.logs[logOf(place)].live += recordSize(s.record(place))
+	s.slots[i] = usage | tag(hash) | place
 }
 
 // free is the free slot where a key belongs that has none.
@@ -368,7 +461,7 @@ func (s *cacheShard) grow() {
 // remove frees a slot, and moves those behind it that are found past it.
 func (s *cacheShard) remove(i int) {
 	s.keys--
-	s.live -= recordSize(s.record(s.slots[i] & placeMask))
+	s.logs[logOf(s.slots[i])].live -= recordSize(s.record(s.slots[i] & placeMask))
 	mask := len(s.slots) - 1
 	for j := (i + 1) & mask; s.slots[j] != 0; j = (j + 1) & mask {
 		if (j-int(s.hashes[j]))&mask >= (j-i)&mask {
@@ -377,41 +470,6 @@ func (s *cacheShard) remove(i int) {
 		}
 	}
 	s.slots[i] = 0
-}
-
-// trim lets the oldest chunk go if the log is too long, or mostly superseded. It is
-// called for every record.
-func (s *cacheShard) trim(c *Cache) {
-	full := s.size > c.limit
-	if len(s.chunks) < 2 || !full && s.size < 2*s.live+lastChunk {
-		return
-	}
-	chunk := s.chunks[0]
-	for at := 0; at < len(chunk); {
-		r := chunk[at:]
-		place := (s.gone+1)<<offsetBits | uint64(at)>>3
-		at += recordSize(r)
-		key := recordKey(r)
-		hash := maphash.Bytes(c.seed, key)
-		i, newest := s.find(key, hash)
-		if newest != place {
-			continue
-		}
-		if full && s.slots[i]&slotUsed == 0 {
-			s.remove(i)
-			continue
-		}
-		older := recordOlder(r)
-		if older != nothing {
-			older = unknown
-		}
-		v := recordVersion(r)
-		s.slots[i] = tag(hash) | s.append(key, &v, older)
-	}
-	s.gone++
-	s.size -= cap(chunk)
-	s.chunks[0] = nil
-	s.chunks = s.chunks[1:]
 }
 
 // Install puts a committed version in front of its key's chain, and tells whether
@@ -444,8 +502,11 @@ func (c *Cache) Install(key []byte, v *Version) (replaces bool) {
 	} else if v.Flags&First != 0 {
 		place = nothing
 	}
-	s.put(hash, i, newest, s.append(key, v, place))
-	s.trim(c)
+	if c.trace.samples(hash) {
+		c.sample(accessWrite, key, hash, len(v.Value))
+	}
+	s.put(hash, i, newest, s.append(s.admit(key, hash, newest), key, v, place), stateUnread)
+	s.trim()
 	return replaces
 }
 

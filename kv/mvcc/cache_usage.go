@@ -1,12 +1,20 @@
 package mvcc
 
-// Usage returns the number of cached keys, and the bytes of the chunks that hold their versions.
-func (c *Cache) Usage() (keys, bytes int64) {
+// CacheUsage is the state of a cache, and its counters since the start.
+type CacheUsage struct{ Entries, Bytes, PinnedBytes, Capacity, Hits, Misses, Evictions int64 }
+
+// AddUsage adds the cache's figures to u.
+func (c *Cache) AddUsage(u *CacheUsage) {
+	u.Capacity += c.Options().Capacity
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.RLock()
-		keys, bytes = keys+int64(s.keys), bytes+int64(s.size)
+		u.Entries += int64(s.keys)
+		u.Bytes += int64(s.size)
+		u.PinnedBytes += int64(s.logs[pinnedLog].live)
+		u.Hits += s.hits.Load()
+		u.Misses += s.misses.Load()
+		u.Evictions += s.evictions
 		s.RUnlock()
 	}
-	return keys, bytes
 }

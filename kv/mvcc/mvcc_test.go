@@ -129,7 +129,10 @@ func TestCacheAgainstList(t *testing.T) {
 		value := func() []byte { return make([]byte, r.IntN(300)) }
 		ts, safe := kv.Timestamp(1), kv.Timestamp(0)
 		known, taken := 0, 0
-		for range 400_000 {
+		for step := range 400_000 {
+			if step%10_000 == 0 {
+				reconfigure(c, r, limit)
+			}
 			key := keys[min(r.IntN(len(keys)), r.IntN(len(keys)))]
 			row := rows[string(key)]
 			switch r.IntN(6) {
@@ -213,9 +216,7 @@ func TestCacheAgainstList(t *testing.T) {
 			t.Fatalf("the cache answered %d times, and knew %d versions to be garbage", known, taken)
 		}
 		for i := range c.shards {
-			if s := &c.shards[i]; s.size > int(limit)/cacheShards*2+lastChunk || s.live < 0 {
-				t.Fatalf("a shard has %d bytes, %d of them live", s.size, s.live)
-			}
+			checkShard(t, &c.shards[i])
 		}
 	}
 }
@@ -223,6 +224,7 @@ func TestCacheAgainstList(t *testing.T) {
 // TestCacheKeepsAnswers: a value that was handed out never changes (R3).
 func TestCacheKeepsAnswers(t *testing.T) {
 	c := NewCache(64 * 16 << 10)
+	c.mark(nil)
 	var stop atomic.Bool
 	var wg sync.WaitGroup
 	wg.Go(func() {
@@ -261,6 +263,7 @@ func BenchmarkCacheGet(b *testing.B) {
 	keys := make([][]byte, 1<<20)
 	for i := range keys {
 		keys[i] = binary.BigEndian.AppendUint64(nil, uint64(i))
+		c.mark(keys[i])
 		c.Install(keys[i], &Version{TS: 1, Value: make([]byte, 100)})
 	}
 	r := rand.New(rand.NewPCG(1, 1))

@@ -68,7 +68,7 @@ func (s *cacheShard) candidate(hash uint64) []byte {
 		if slot == 0 {
 			break
 		}
-		if slot&^(slotUsed|placeMask) == tag(hash) {
+		if slot&tagMask == tag(hash) {
 			return s.record(slot & placeMask)
 		}
 	}

@@ -130,7 +130,7 @@ func (s *Set) collectTrash(safe kv.Timestamp) (err error) {
 			continue // vacuumed
 		}
 		cache := s.Find(key).Cache
-		head, found, known := cache.Get(key, mvcc.All)
+		head, found, known := cache.Newest(key)
 		if known && found && head.TS != at {
 			continue // replaced again: its own entry comes later
 		}

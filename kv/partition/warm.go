@@ -81,7 +81,7 @@ func (s *Set) Expect(keys [][]byte, snap kv.Timestamp, misses *Misses) error {
 		}
 		err := s.Reader.Chains(keys, snap, func(i int, chain []mvcc.Version, floor kv.Timestamp) {
 			if !s.young.has(keys[i]) {
-				parts[i].Cache.Fill(keys[i], begun[i], chain, floor)
+				parts[i].Cache.FillExpected(keys[i], begun[i], chain, floor)
 			}
 		})
 		if err != nil {

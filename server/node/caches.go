@@ -1,19 +1,56 @@
 package node
 
 import (
+	"context"
+
 	"datapunk/ext/caches"
+	"datapunk/kv/mvcc"
 	"datapunk/kv/txn"
+	"datapunk/kv/warming"
+	"datapunk/server/cachecontrol"
 	"datapunk/server/resultcache"
 )
+
+// askHotKeys is a follower's question for a page of the leader's hot keys.
+const askHotKeys = "list its hot keys"
+
+func (s *service) openCaches() {
+	initial := storeOptions(s.options, nil, nil)
+	s.caches = &cachecontrol.Controller{DB: s.db, Catalog: s.engine.Catalog, Settings: s.configuration, Memory: s.engine.Memory,
+		Initial: cachecontrol.Sizes{Rows: initial.RowCacheBytes, Blocks: initial.CacheBytes},
+		Warmer:  warming.New(s.db.RowCache(), s.options.Data), Logf: s.journal.Printf}
+	s.caches.Apply()
+}
+
+func (s *service) controlCaches(ctx context.Context) {
+	if !s.engine.Follows() {
+		s.caches.Run(ctx, nil)
+		return
+	}
+	s.caches.Run(ctx, func(ctx context.Context, offset int) (page warming.Page, err error) {
+		if m := s.Member(); m != nil {
+			err = m.AskLeader(ctx, askHotKeys, offset, &page)
+		}
+		return page, err
+	})
+}
+
+// RowCache and Warmer implement caches.Monitor.
+func (m monitor) RowCache() *mvcc.Cache   { return m.s.db.RowCache().Cache }
+func (m monitor) Warmer() *warming.Warmer { return m.s.caches.Warmer }
 
 // Caches implements caches.Monitor.
 func (m monitor) Caches() []caches.Stats {
 	blocks, rows := m.s.db.Caches()
+	growth, _ := m.s.caches.Growth()
+	blocks.Capacity += growth
+	row := storeCache("row", string(m.RowCache().Options().Policy), rows)
+	row.Evictions, row.Pinned = &rows.Evictions, &rows.PinnedBytes
 	hits, misses := m.s.engine.PlanCacheCounts()
 	r := m.s.engine.Results.Stats()
 	return []caches.Stats{
 		storeCache("block", "clockpro", blocks),
-		storeCache("row", "clock", rows),
+		row,
 		{Name: "plan", Hits: hits, Misses: misses},
 		{Name: "result", Policy: new(string(r.Policy)), Hits: r.Hits, Misses: r.Misses, Entries: &r.Entries, Bytes: &r.Bytes,
 			Capacity: &r.Capacity, Evictions: &r.Evictions, Invalidations: &r.Invalidations, Bypasses: &r.Bypasses},

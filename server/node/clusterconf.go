@@ -43,6 +43,10 @@ func (h host) Answer(ctx context.Context, question string, body []byte) (any, er
 	switch question {
 	case askTime:
 		return time.Now(), nil
+	case askHotKeys:
+		var offset int
+		err := json.Unmarshal(body, &offset)
+		return s.caches.Warmer.Page(offset), err
 	case askArchive:
 		return s.ownArchiveStatus(), nil
 	case askSettings:

@@ -177,7 +177,8 @@ func (s *service) giveBack(ctx context.Context, m memory) {
 		case <-tick.C:
 		}
 		heap, share := readHeap(), m.all/giveBackShare
-		cached := s.engine.Results.Stats().Bytes
+		_, borrowed := s.caches.Growth()
+		cached := borrowed + s.engine.Results.Stats().Bytes
 		if (heap.reclaimable > share || heap.idleGarbage(previous)) && s.engine.Memory.Used()-cached < share {
 			debug.FreeOSMemory()
 			trimC()

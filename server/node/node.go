@@ -185,6 +185,7 @@ func (n *Node) applyConfiguration() {
 	if s := n.service.Load(); s != nil {
 		s.keepHistory()
 		s.engine.Results.Configure(n.configuration)
+		s.caches.Apply()
 	}
 	o := n.options
 	o.Settings = n.configuration.Settings()

@@ -16,6 +16,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/txn"
+	"datapunk/server/cachecontrol"
 	"datapunk/server/exthost"
 	"datapunk/server/member"
 	"datapunk/server/session"
@@ -28,6 +29,7 @@ type service struct {
 	db         *txn.DB
 	engine     *session.Engine
 	extensions *exthost.Host
+	caches     *cachecontrol.Controller
 	watcher    kv.Watcher // of a member
 
 	cancelWork func()
@@ -100,6 +102,7 @@ func (s *service) open(follows bool) (err error) {
 		return err
 	}
 	e.Results.Configure(s.configuration)
+	s.openCaches()
 	s.openExtensions()
 	s.openReplication()
 	if err := s.openBackups(ctx, o); err != nil {
@@ -136,6 +139,7 @@ func (s *service) startWork() {
 	s.endWork = func() { cancel(); s.work.Wait(); s.extensions.Runner.Wait() }
 	s.work.Go(func() { s.giveBack(ctx, memoryOf(s.options)) })
 	s.work.Go(func() { s.tend(ctx) })
+	s.work.Go(func() { s.controlCaches(ctx) })
 	for _, e := range ext.All() {
 		if e.Background != nil {
 			s.work.Go(func() { e.Background(ctx, s.extensions) })
@@ -227,6 +231,7 @@ func (s *service) Close(rest func()) error {
 	if err := s.engine.Stats().Save(s.options.Data); err != nil {
 		s.journal.Printf("could not save statistics: %v", err)
 	}
+	s.caches.Close()
 	return s.db.Close()
 }
 

@@ -9,7 +9,7 @@ var summaries = map[string]string{
 	"datapunk.advertise":          "The address at which other nodes reach this one.",
 	"datapunk.archive":            "The directory or s3://BUCKET/PREFIX that receives every commit, for point-in-time recovery. Cluster-wide.",
 	"datapunk.as_of":              "The point in time that the session's transactions read.",
-	"datapunk.cache_policy":       "The eviction policy of the result cache.",
+	"datapunk.cache_policy":       "The eviction policy of the row cache and the result cache.",
 	"datapunk.columnar":           "Allows queries to read column segments.",
 	"datapunk.compatibility":      "Sets the major version of PostgreSQL that new sessions present.",
 	"datapunk.distribute":         "Distributes queries over the cluster: when that is cheaper (auto), whenever possible (always), or never.",

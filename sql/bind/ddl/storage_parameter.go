@@ -48,6 +48,7 @@ var parameters = []parameter{
 	{'t', "autovacuum_vacuum_insert_scale_factor", false, 0, 100},
 	{'t', "autovacuum_analyze_scale_factor", false, 0, 100},
 	{'t', columnar, false, 0, 0},
+	{'t', cachePolicy, false, 0, 0},
 	{'i', "fillfactor", false, 10, 100},
 	{'i', "deduplicate_items", true, 0, 0},
 	{'h', "fillfactor", false, 10, 100},
@@ -79,6 +80,9 @@ const (
 	columnar  = "datapunk.columnar"
 )
 
+// cachePolicy pins a table in the row cache.
+const cachePolicy = "datapunk.cache_policy"
+
 // parameterName is a parameter's name with its namespace, which pg_dump writes as one word.
 func parameterName(d *pg.DefElem) string {
 	if d.Defnamespace == "datapunk" || d.Defnamespace == "toast" {
@@ -95,7 +99,7 @@ func storageParameters(on byte, list []*pg.Node) ([]string, error) {
 		value := optionText(d.Arg)
 		name := parameterName(d)
 		toast := d.Defnamespace == "toast" && (on == 't' || on == 'p')
-		if d.Defnamespace != "" && name != columnar && !toast {
+		if d.Defnamespace != "" && name != columnar && name != cachePolicy && !toast {
 			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized parameter namespace \"%s\"", d.Defnamespace)
 		}
 		if name == "oids" && (on == 't' || on == 'p') {
@@ -138,6 +142,13 @@ func (p *parameter) check(value string) error {
 		if value = strings.ToLower(value); !slices.Contains([]string{"on", "off", "auto"}, value) && (p.name != cleanup || !slices.Contains(booleans, value)) {
 			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for enum option \"%s\": %s", p.name, value).
 				WithDetail("Valid values are \"on\", \"off\", and \"auto\".")
+		}
+		return nil
+	}
+	if p.name == cachePolicy {
+		if !strings.EqualFold(value, "pin") {
+			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for enum option \"%s\": %s", p.name, value).
+				WithDetail("The only valid value is \"pin\".")
 		}
 		return nil
 	}

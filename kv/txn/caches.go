@@ -1,0 +1,9 @@
+package txn
+
+import "datapunk/kv/partition"
+
+// RowCache returns the row cache, to configure and warm it.
+func (db *DB) RowCache() partition.RowCache { return db.set.RowCache() }
+
+// GrowBlockCache changes the size of the block cache by some bytes, which may be negative.
+func (db *DB) GrowBlockCache(bytes int64) { db.store.GrowBlockCache(bytes) }
