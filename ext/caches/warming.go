@@ -26,7 +26,7 @@ var warmingView = ext.View{OID: 15390, Name: "warming", Grantee: ext.ReadAllStat
 var forecastView = ext.View{OID: 15394, Name: "warming_forecast", Grantee: ext.ReadAllStats, Rows: forecastRows,
 	Comment: "The reads by key that this node expects in the current database, in this time slot and the next. Needs datapunk.warming = predictive.",
 	Columns: []ext.Column{
-		{Name: "relid", Type: types.OIDType, Comment: "The table or index."},
+		{Name: "relid", Type: types.Oid, Comment: "The table or index."},
 		{Name: "relname", Type: types.Text, Comment: "Its name."},
 		{Name: "starts_at", Type: types.Timestamptz, Comment: "The start of the slot."},
 		{Name: "period", Type: types.IntervalType, Comment: "The learned period of the relation's load."},

@@ -165,6 +165,9 @@ func (m *model) period(keys map[string]*history) int {
 
 // probability estimates whether a key is read some slots ahead, by seasonal exponential smoothing.
 func (m *model) probability(h *history, period, ahead int) float64 {
+	if count, _ := h.summary(); count < 2 {
+		return 0 // one read is no pattern
+	}
 	read, total, weight := 0.0, 0.0, 1.0
 	for season := 1; season <= seasons; season++ {
 		if age := season*period - ahead; m.Observed.has(age) {

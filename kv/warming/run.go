@@ -39,11 +39,15 @@ func (r *run) finish(now time.Time, state string) {
 
 // allowance returns how many bytes of a cache the run may fill, and the use count that its rows get. Forecast rows have to outlast the
 // present load, and leave room for it.
-func (r *run) allowance(capacity int) (bytes, uses int) {
+func (w *Warmer) allowance(r *run) (bytes, uses int) {
 	if r.Reason == byForecast {
-		return capacity / 2, 3
+		return w.capacity() / 2, 3
 	}
-	return capacity / 8 * 7, 1
+	bytes = w.capacity() / 8 * 7
+	if last := w.runs[len(w.runs)-1]; last != r {
+		bytes -= last.Bytes // else the end of the list would evict its hot beginning
+	}
+	return bytes, 1
 }
 
 // Runs returns the latest runs, oldest first.
@@ -76,7 +80,7 @@ func (w *Warmer) start(now time.Time, reason string, keys [][]byte) {
 func (w *Warmer) load(ctx context.Context, now time.Time, quota int) {
 	for _, r := range slices.Backward(w.runs) {
 		for r.State == running && quota > 0 && ctx.Err() == nil {
-			limit, uses := r.allowance(w.capacity())
+			limit, uses := w.allowance(r)
 			fitting := (limit - r.Bytes) * r.Rows / max(r.Bytes, 1) // at the mean size so far
 			n := min(max(fitting/2, minBatch), maxBatch, quota, len(r.keys))
 			rows, bytes, err := w.cache.Load(r.keys[:n], uses)
