@@ -22,6 +22,7 @@ var functions = []ext.BuiltinFunction{
 	{OID: 15681, Name: "cache_simulate", Grantee: ext.ReadAllStats, Columns: curveColumns, Impl: ext.SetFunction(comparePolicies),
 		Comment:    "Predicts the hit ratio of this node's row cache under each eviction policy.",
 		Parameters: []ext.Parameter{{Name: "size", Type: types.Text, Comment: "A size such as '1 GB'; by default the current one."}}},
+	pinnedTables,
 }
 
 func curve(s ext.Session, _ ext.Row) ([]ext.Row, error) {

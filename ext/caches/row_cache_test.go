@@ -29,7 +29,8 @@ CREATE TABLE t (id int PRIMARY KEY, v int) WITH (datapunk.cache_policy = pin); I
 	n.Want("SELECT pinned_bytes > 1e6"+row, "t")
 
 	plain, watcher := n.As("plain"), n.As("watcher")
-	for source, rows := range map[string]string{"miss_ratio_curve()": "8", "cache_simulate('4 MB')": "5", "warming": "0", "warming_forecast": "0"} {
+	for source, rows := range map[string]string{"miss_ratio_curve()": "8", "cache_simulate('4 MB')": "5", "pinned_tables()": "1",
+		"warming": "0", "warming_forecast": "0"} {
 		plain.Fails("SELECT FROM datapunk."+source, "permission denied")
 		watcher.Want("SELECT count(*) FROM datapunk."+source, rows)
 	}

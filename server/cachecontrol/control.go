@@ -4,7 +4,6 @@ package cachecontrol
 import (
 	"context"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -108,17 +107,13 @@ func (c *Controller) pinnedStorages() []kv.StorageID {
 			continue // dropped meanwhile
 		}
 		for o := range snapshot.Own() {
-			if r, ok := o.(*desc.Relation); ok && r.Storage != 0 && (isPinned(r) || r.Index != nil && isPinned(snapshot.Relation(r.Index.Table))) {
+			if r, ok := o.(*desc.Relation); ok && r.Storage != 0 && (caches.Pinned(r) || r.Index != nil && caches.Pinned(snapshot.Relation(r.Index.Table))) {
 				list = append(list, kv.StorageID(r.Storage))
 			}
 		}
 	}
 	slices.Sort(list)
 	return list
-}
-
-func isPinned(r *desc.Relation) bool {
-	return r != nil && slices.ContainsFunc(r.Options, func(o string) bool { return strings.EqualFold(o, "datapunk.cache_policy=pin") })
 }
 
 // Leader returns a page of the leader's hot keys.
