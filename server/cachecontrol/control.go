@@ -30,6 +30,7 @@ type Controller struct {
 	Memory   *budget.Account // of statements; pays for growth beyond Initial
 	Initial  Sizes
 	Warmer   *warming.Warmer
+	Clock    clock.Clock
 	Logf     func(format string, args ...any)
 
 	mu      sync.Mutex
@@ -121,12 +122,12 @@ type Leader func(ctx context.Context, offset int) (warming.Page, error)
 
 // Run does a step at every full second, where the model's time slots begin, until ctx ends. leader is nil unless the node is a follower.
 func (c *Controller) Run(ctx context.Context, leader Leader) {
-	last := time.Now()
+	last := c.Clock.Now()
 	if leader == nil {
 		c.Warmer.Promote(last)
 	}
 	for {
-		now, options := time.Now(), caches.ReadSettings(c.Settings).Warming
+		now, options := c.Clock.Now(), caches.ReadSettings(c.Settings).Warming
 		c.Apply()
 		c.DB.RowCache().Expire(now.Sub(last))
 		c.report(c.Warmer.Step(ctx, now, options))
@@ -135,7 +136,7 @@ func (c *Controller) Run(ctx context.Context, leader Leader) {
 			c.Warmer.Follow(now, options, func(offset int) (warming.Page, error) { return leader(limited, offset) })
 			cancel()
 		}
-		if clock.Sleep(ctx, clock.Wall{}, time.Second-time.Duration(time.Now().Nanosecond())) != nil {
+		if clock.Sleep(ctx, c.Clock, time.Second-time.Duration(c.Clock.Now().Nanosecond())) != nil {
 			return
 		}
 	}
@@ -146,7 +147,7 @@ func (c *Controller) Close() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.closed = true
-	c.report(c.Warmer.Close(time.Now()))
+	c.report(c.Warmer.Close(c.Clock.Now()))
 }
 
 func (c *Controller) report(err error) {
