@@ -46,6 +46,27 @@ func AddProducts(high, low []Sum, groups []int32, x, y []float64) {
 	}
 }
 
+// AddMoments is AddGrouped of x to sums and AddProducts of its squares, in one pass where the processor allows.
+func AddMoments(sums, high, low []Sum, groups []int32, x []float64) {
+	var squares, errs [256]float64
+	for len(sums) > 1 && len(sums) <= cachedSums { // AddGrouped has better methods for other sizes
+		n := simd.ExactProducts(squares[:], errs[:], x[:min(len(x), len(squares))], x, tiny, huge)
+		if n == 0 {
+			break
+		}
+		for i := 0; i < n; i++ {
+			if i += simd.ExactAddThree(sums, high, low, groups[i:], x[i:n], squares[i:], errs[i:]); i < n {
+				sums[groups[i]].Add(x[i])
+				high[groups[i]].Add(squares[i])
+				low[groups[i]].Add(errs[i])
+			}
+		}
+		groups, x = groups[n:], x[n:]
+	}
+	AddGrouped(sums, groups, x)
+	AddProducts(high, low, groups, x, x)
+}
+
 // Comoment returns the sum of the products of deviations from the means, given the sums of n pairs and of their products.
 // It is NaN if a value was not finite, and infinite if it overflows.
 func Comoment(n float64, x, y, high, low *Sum) float64 {

@@ -13,7 +13,7 @@ import (
 
 // Sum is an exact sum. The zero value is 0. A copy shares memory with the original: use Merge.
 type Sum struct {
-	hi, lo float64 // finite
+	hi, lo float64 // finite; simd.ExactAddThree needs them first
 	rest   *remainder
 }
 

@@ -25,8 +25,7 @@ func TestAgainstBig(t *testing.T) {
 			squares.Add(squares, wide(0).Mul(wide(x), wide(x)))
 		}
 		partial := [3][]Sum{make([]Sum, parts), make([]Sum, parts), make([]Sum, parts)}
-		AddGrouped(partial[0], groups, values)
-		AddProducts(partial[1], partial[2], groups, values, values)
+		AddMoments(partial[0], partial[1], partial[2], groups, values)
 		var total [3]Sum
 		for k, list := range partial {
 			for i := range list {

@@ -34,3 +34,15 @@ func twoSum(dst *byte, src *byte, n int) uint64
 
 //go:noescape
 func twoProduct(products *byte, errs *byte, x *byte, y *byte, n int, abs uint64, tiny uint64, huge uint64) uint32
+
+//go:noescape
+func hash32(dst *byte, src *byte, n int)
+
+//go:noescape
+func hash64(dst *byte, src *byte, n int)
+
+//go:noescape
+func combineHashes(dst *byte, src *byte, n int)
+
+//go:noescape
+func addThree(a *byte, b *byte, c *byte, x *byte, y *byte, z *byte, groups *byte, n int, size int, stride int) int

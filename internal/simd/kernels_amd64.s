@@ -456,3 +456,280 @@ loop:
 	MOVL        AX, ret+64(FP)
 	VZEROUPPER
 	RET
+
+// func hash32(dst *byte, src *byte, n int)
+// Requires: AVX, AVX2
+TEXT ·hash32(SB), NOSPLIT, $0-24
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         $0xbf58476d1ce4e5b9, DX
+	VMOVQ        DX, X0
+	VPBROADCASTQ X0, Y0
+	MOVQ         $0x00000000bf58476d, DX
+	VMOVQ        DX, X1
+	VPBROADCASTQ X1, Y1
+	MOVQ         $0x94d049bb133111eb, DX
+	VMOVQ        DX, X2
+	VPBROADCASTQ X2, Y2
+	MOVQ         $0x0000000094d049bb, DX
+	VMOVQ        DX, X3
+	VPBROADCASTQ X3, Y3
+	MOVQ         n+16(FP), DX
+
+loop:
+	VPMOVSXDQ (CX), Y4
+	VPMOVSXDQ 16(CX), Y5
+	VPSRLQ    $0x1e, Y4, Y6
+	VPXOR     Y6, Y4, Y4
+	VPSRLQ    $0x1e, Y5, Y6
+	VPXOR     Y6, Y5, Y5
+	VPSHUFD   $0xb1, Y4, Y6
+	VPMULUDQ  Y0, Y6, Y6
+	VPMULUDQ  Y1, Y4, Y7
+	VPMULUDQ  Y0, Y4, Y4
+	VPADDQ    Y7, Y6, Y6
+	VPSLLQ    $0x20, Y6, Y6
+	VPADDQ    Y6, Y4, Y4
+	VPSHUFD   $0xb1, Y5, Y6
+	VPMULUDQ  Y0, Y6, Y6
+	VPMULUDQ  Y1, Y5, Y7
+	VPMULUDQ  Y0, Y5, Y5
+	VPADDQ    Y7, Y6, Y6
+	VPSLLQ    $0x20, Y6, Y6
+	VPADDQ    Y6, Y5, Y5
+	VPSRLQ    $0x1b, Y4, Y6
+	VPXOR     Y6, Y4, Y4
+	VPSRLQ    $0x1b, Y5, Y6
+	VPXOR     Y6, Y5, Y5
+	VPSHUFD   $0xb1, Y4, Y6
+	VPMULUDQ  Y2, Y6, Y6
+	VPMULUDQ  Y3, Y4, Y7
+	VPMULUDQ  Y2, Y4, Y4
+	VPADDQ    Y7, Y6, Y6
+	VPSLLQ    $0x20, Y6, Y6
+	VPADDQ    Y6, Y4, Y4
+	VPSHUFD   $0xb1, Y5, Y6
+	VPMULUDQ  Y2, Y6, Y6
+	VPMULUDQ  Y3, Y5, Y7
+	VPMULUDQ  Y2, Y5, Y5
+	VPADDQ    Y7, Y6, Y6
+	VPSLLQ    $0x20, Y6, Y6
+	VPADDQ    Y6, Y5, Y5
+	VPSRLQ    $0x1f, Y4, Y6
+	VPXOR     Y6, Y4, Y4
+	VPSRLQ    $0x1f, Y5, Y6
+	VPXOR     Y6, Y5, Y5
+	VMOVDQU   Y4, (AX)
+	VMOVDQU   Y5, 32(AX)
+	ADDQ      $0x20, CX
+	ADDQ      $0x40, AX
+	DECQ      DX
+	JNZ       loop
+	VZEROUPPER
+	RET
+
+// func hash64(dst *byte, src *byte, n int)
+// Requires: AVX, AVX2
+TEXT ·hash64(SB), NOSPLIT, $0-24
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         $0xbf58476d1ce4e5b9, DX
+	VMOVQ        DX, X0
+	VPBROADCASTQ X0, Y0
+	MOVQ         $0x00000000bf58476d, DX
+	VMOVQ        DX, X1
+	VPBROADCASTQ X1, Y1
+	MOVQ         $0x94d049bb133111eb, DX
+	VMOVQ        DX, X2
+	VPBROADCASTQ X2, Y2
+	MOVQ         $0x0000000094d049bb, DX
+	VMOVQ        DX, X3
+	VPBROADCASTQ X3, Y3
+	MOVQ         n+16(FP), DX
+
+loop:
+	VMOVDQU  (CX), Y4
+	VMOVDQU  32(CX), Y5
+	VPSRLQ   $0x1e, Y4, Y6
+	VPXOR    Y6, Y4, Y4
+	VPSRLQ   $0x1e, Y5, Y6
+	VPXOR    Y6, Y5, Y5
+	VPSHUFD  $0xb1, Y4, Y6
+	VPMULUDQ Y0, Y6, Y6
+	VPMULUDQ Y1, Y4, Y7
+	VPMULUDQ Y0, Y4, Y4
+	VPADDQ   Y7, Y6, Y6
+	VPSLLQ   $0x20, Y6, Y6
+	VPADDQ   Y6, Y4, Y4
+	VPSHUFD  $0xb1, Y5, Y6
+	VPMULUDQ Y0, Y6, Y6
+	VPMULUDQ Y1, Y5, Y7
+	VPMULUDQ Y0, Y5, Y5
+	VPADDQ   Y7, Y6, Y6
+	VPSLLQ   $0x20, Y6, Y6
+	VPADDQ   Y6, Y5, Y5
+	VPSRLQ   $0x1b, Y4, Y6
+	VPXOR    Y6, Y4, Y4
+	VPSRLQ   $0x1b, Y5, Y6
+	VPXOR    Y6, Y5, Y5
+	VPSHUFD  $0xb1, Y4, Y6
+	VPMULUDQ Y2, Y6, Y6
+	VPMULUDQ Y3, Y4, Y7
+	VPMULUDQ Y2, Y4, Y4
+	VPADDQ   Y7, Y6, Y6
+	VPSLLQ   $0x20, Y6, Y6
+	VPADDQ   Y6, Y4, Y4
+	VPSHUFD  $0xb1, Y5, Y6
+	VPMULUDQ Y2, Y6, Y6
+	VPMULUDQ Y3, Y5, Y7
+	VPMULUDQ Y2, Y5, Y5
+	VPADDQ   Y7, Y6, Y6
+	VPSLLQ   $0x20, Y6, Y6
+	VPADDQ   Y6, Y5, Y5
+	VPSRLQ   $0x1f, Y4, Y6
+	VPXOR    Y6, Y4, Y4
+	VPSRLQ   $0x1f, Y5, Y6
+	VPXOR    Y6, Y5, Y5
+	VMOVDQU  Y4, (AX)
+	VMOVDQU  Y5, 32(AX)
+	ADDQ     $0x40, CX
+	ADDQ     $0x40, AX
+	DECQ     DX
+	JNZ      loop
+	VZEROUPPER
+	RET
+
+// func combineHashes(dst *byte, src *byte, n int)
+// Requires: AVX, AVX2
+TEXT ·combineHashes(SB), NOSPLIT, $0-24
+	MOVQ         dst+0(FP), AX
+	MOVQ         src+8(FP), CX
+	MOVQ         $0xbf58476d1ce4e5b9, DX
+	VMOVQ        DX, X0
+	VPBROADCASTQ X0, Y0
+	MOVQ         $0x00000000bf58476d, DX
+	VMOVQ        DX, X1
+	VPBROADCASTQ X1, Y1
+	MOVQ         $0x94d049bb133111eb, DX
+	VMOVQ        DX, X2
+	VPBROADCASTQ X2, Y2
+	MOVQ         $0x0000000094d049bb, DX
+	VMOVQ        DX, X3
+	VPBROADCASTQ X3, Y3
+	MOVQ         n+16(FP), DX
+
+loop:
+	VMOVDQU  (AX), Y4
+	VPSLLQ   $0x05, Y4, Y4
+	VPSUBQ   (AX), Y4, Y4
+	VPADDQ   (CX), Y4, Y4
+	VMOVDQU  32(AX), Y5
+	VPSLLQ   $0x05, Y5, Y5
+	VPSUBQ   32(AX), Y5, Y5
+	VPADDQ   32(CX), Y5, Y5
+	VPSRLQ   $0x1e, Y4, Y6
+	VPXOR    Y6, Y4, Y4
+	VPSRLQ   $0x1e, Y5, Y6
+	VPXOR    Y6, Y5, Y5
+	VPSHUFD  $0xb1, Y4, Y6
+	VPMULUDQ Y0, Y6, Y6
+	VPMULUDQ Y1, Y4, Y7
+	VPMULUDQ Y0, Y4, Y4
+	VPADDQ   Y7, Y6, Y6
+	VPSLLQ   $0x20, Y6, Y6
+	VPADDQ   Y6, Y4, Y4
+	VPSHUFD  $0xb1, Y5, Y6
+	VPMULUDQ Y0, Y6, Y6
+	VPMULUDQ Y1, Y5, Y7
+	VPMULUDQ Y0, Y5, Y5
+	VPADDQ   Y7, Y6, Y6
+	VPSLLQ   $0x20, Y6, Y6
+	VPADDQ   Y6, Y5, Y5
+	VPSRLQ   $0x1b, Y4, Y6
+	VPXOR    Y6, Y4, Y4
+	VPSRLQ   $0x1b, Y5, Y6
+	VPXOR    Y6, Y5, Y5
+	VPSHUFD  $0xb1, Y4, Y6
+	VPMULUDQ Y2, Y6, Y6
+	VPMULUDQ Y3, Y4, Y7
+	VPMULUDQ Y2, Y4, Y4
+	VPADDQ   Y7, Y6, Y6
+	VPSLLQ   $0x20, Y6, Y6
+	VPADDQ   Y6, Y4, Y4
+	VPSHUFD  $0xb1, Y5, Y6
+	VPMULUDQ Y2, Y6, Y6
+	VPMULUDQ Y3, Y5, Y7
+	VPMULUDQ Y2, Y5, Y5
+	VPADDQ   Y7, Y6, Y6
+	VPSLLQ   $0x20, Y6, Y6
+	VPADDQ   Y6, Y5, Y5
+	VPSRLQ   $0x1f, Y4, Y6
+	VPXOR    Y6, Y4, Y4
+	VPSRLQ   $0x1f, Y5, Y6
+	VPXOR    Y6, Y5, Y5
+	VMOVDQU  Y4, (AX)
+	VMOVDQU  Y5, 32(AX)
+	ADDQ     $0x40, CX
+	ADDQ     $0x40, AX
+	DECQ     DX
+	JNZ      loop
+	VZEROUPPER
+	RET
+
+// func addThree(a *byte, b *byte, c *byte, x *byte, y *byte, z *byte, groups *byte, n int, size int, stride int) int
+// Requires: AVX
+TEXT ·addThree(SB), NOSPLIT, $0-88
+	MOVQ a+0(FP), AX
+	MOVQ b+8(FP), CX
+	MOVQ c+16(FP), DX
+	MOVQ x+24(FP), BX
+	MOVQ y+32(FP), SI
+	MOVQ z+40(FP), DI
+	MOVQ groups+48(FP), R8
+	MOVQ size+64(FP), R9
+	MOVQ stride+72(FP), R10
+	XORQ R11, R11
+	MOVQ n+56(FP), R12
+
+loop:
+	MOVLQSX        (R8)(R11*4), R13
+	CMPQ           R13, R9
+	JAE            done
+	IMULQ          R10, R13
+	VMOVUPD        (AX)(R13*1), X0
+	VINSERTF128    $0x01, (DX)(R13*1), Y0, Y0
+	VBROADCASTF128 (CX)(R13*1), Y1
+	VUNPCKLPD      Y1, Y0, Y2
+	VUNPCKHPD      Y1, Y0, Y0
+	VBROADCASTSD   (SI)(R11*8), Y3
+	VBROADCASTSD   (BX)(R11*8), Y4
+	VBLENDPD       $0x01, Y4, Y3, Y3
+	VBROADCASTSD   (DI)(R11*8), Y4
+	VBLENDPD       $0x04, Y4, Y3, Y3
+	VADDPD         Y3, Y2, Y1
+	VSUBPD         Y2, Y1, Y4
+	VSUBPD         Y4, Y3, Y3
+	VSUBPD         Y4, Y1, Y4
+	VSUBPD         Y4, Y2, Y4
+	VADDPD         Y3, Y4, Y3
+	VADDPD         Y3, Y0, Y2
+	VSUBPD         Y0, Y2, Y4
+	VSUBPD         Y3, Y2, Y5
+	VCMPPD         $0x04, Y3, Y4, Y4
+	VCMPPD         $0x04, Y0, Y5, Y5
+	VORPD          Y4, Y5, Y4
+	VTESTPD        Y4, Y4
+	JNZ            done
+	VUNPCKLPD      Y2, Y1, Y0
+	VUNPCKHPD      Y2, Y1, Y1
+	VMOVUPD        X0, (AX)(R13*1)
+	VMOVUPD        X1, (CX)(R13*1)
+	VEXTRACTF128   $0x01, Y0, (DX)(R13*1)
+	INCQ           R11
+	DECQ           R12
+	JNZ            loop
+
+done:
+	MOVQ R11, ret+80(FP)
+	VZEROUPPER
+	RET

@@ -165,3 +165,33 @@ func AddRamp[T Integer](dst []T, first int, slope int64, shift uint) (done int) 
 	addRamp(address(dst), address(rises[:]), n, uint64(8*slope), uint64(shift))
 	return 8 * n
 }
+
+// Hash writes mix(src[i]), or with combine mix(31*dst[i] + mix(src[i])), where mix is the finalizer of SplitMix64.
+func Hash[T int32 | int64](dst []uint64, src []T, combine bool) (done int) {
+	switch done = len(src) &^ 7; {
+	case !Enabled || done == 0:
+		return 0
+	case combine:
+		var own [256]uint64
+		for from := 0; from < done; from += len(own) {
+			n := Hash(own[:], src[from:min(from+len(own), done)], false)
+			combineHashes(address(dst[from:from+n]), address(own[:]), n/8)
+		}
+	case unsafe.Sizeof(T(0)) == 4:
+		hash32(address(dst[:done]), address(src), done/8)
+	default:
+		hash64(address(dst[:done]), address(src), done/8)
+	}
+	return done
+}
+
+// ExactAddThree adds x[i], y[i] and z[i] to element groups[i] of a, b and c. S must begin with two float64, the high and the low term
+// of a sum. It stops at the first row for which two terms are not exact.
+func ExactAddThree[S any](a, b, c []S, groups []int32, x, y, z []float64) (done int) {
+	n := len(x)
+	if !Enabled || n == 0 {
+		return 0
+	}
+	return addThree(address(a), address(b), address(c), address(x), address(y[:n]), address(z[:n]), address(groups[:n]),
+		n, min(len(a), len(b), len(c)), int(unsafe.Sizeof(a[0])))
+}

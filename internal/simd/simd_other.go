@@ -17,3 +17,5 @@ func AddRamp[T Integer](dst []T, first int, slope int64, shift uint) (done int) 
 func SelectMembers[T Integer](dst []int32, src []T, set []uint64, low int64, size uint64) (done, selected int) {
 	return 0, 0
 }
+func Hash[T int32 | int64](dst []uint64, src []T, combine bool) (done int)           { return 0 }
+func ExactAddThree[S any](a, b, c []S, groups []int32, x, y, z []float64) (done int) { return 0 }

@@ -263,12 +263,12 @@ func Hash(v *vector.Vector, sel []int32, hashes []uint64, first bool, collation 
 		}
 	case types.Int32:
 		values := vector.Of[int32](v)
-		for _, i := range sel {
+		for _, i := range hashIntegers[int32](v, sel, hashes, first) {
 			put(i, mix(uint64(int64(values[int(i)&mask]))))
 		}
 	case types.Int64:
 		values := vector.Of[int64](v)
-		for _, i := range sel {
+		for _, i := range hashIntegers[int64](v, sel, hashes, first) {
 			put(i, mix(uint64(values[int(i)&mask])))
 		}
 	case types.Float32:

@@ -37,6 +37,8 @@ func main() {
 	addRamp()
 	twoSum()
 	twoProduct()
+	hashes()
+	addThree()
 	Generate()
 }
 
@@ -283,5 +285,122 @@ func addRamp() {
 		VPADDD(step, rises, rises)
 		ADDQ(U8(32), dst.Base)
 	})
+	finish()
+}
+
+// constant fills a vector with a 64-bit value.
+func constant(x uint64) VecVirtual {
+	r, v := GP64(), YMM()
+	MOVQ(U64(x), r)
+	VMOVQ(r, v.AsX())
+	VPBROADCASTQ(v.AsX(), v)
+	return v
+}
+
+// multiplier returns a function that multiplies 64-bit lanes by a factor. AVX2 needs three 32-bit products for that.
+func multiplier(factor uint64) func(VecVirtual) {
+	low, high := constant(factor), constant(factor>>32)
+	return func(v VecVirtual) {
+		a, b := YMM(), YMM()
+		VPSHUFD(U8(0xb1), v, a)
+		VPMULUDQ(low, a, a)
+		VPMULUDQ(high, v, b)
+		VPMULUDQ(low, v, v)
+		VPADDQ(b, a, a)
+		VPSLLQ(U8(32), a, a)
+		VPADDQ(a, v, v)
+	}
+}
+
+// hash writes the SplitMix64 finalizer of what load reads from src and dst. A value of src has the given bits.
+func hash(name string, bits int, load func(src, dst Mem, v VecVirtual)) {
+	function(name, "func(dst, src *byte, n int)")
+	dst, src := pointer("dst"), pointer("src")
+	xorShift := func(by uint8) func(VecVirtual) {
+		return func(v VecVirtual) {
+			shifted := YMM()
+			VPSRLQ(U8(by), v, shifted)
+			VPXOR(shifted, v, v)
+		}
+	}
+	steps := []func(VecVirtual){xorShift(30), multiplier(0xbf58476d1ce4e5b9), xorShift(27), multiplier(0x94d049bb133111eb), xorShift(31)}
+	loop(func() {
+		a, b := YMM(), YMM()
+		load(src, dst, a)
+		load(src.Offset(bits/2), dst.Offset(32), b)
+		for _, step := range steps {
+			step(a)
+			step(b)
+		}
+		VMOVDQU(a, dst)
+		VMOVDQU(b, dst.Offset(32))
+		ADDQ(U8(bits), src.Base)
+		ADDQ(U8(64), dst.Base)
+	})
+	finish()
+}
+
+func hashes() {
+	hash("hash32", 32, func(src, _ Mem, v VecVirtual) { VPMOVSXDQ(src, v) })
+	hash("hash64", 64, func(src, _ Mem, v VecVirtual) { VMOVDQU(src, v) })
+	hash("combineHashes", 64, func(src, dst Mem, v VecVirtual) { // 31*dst + src
+		VMOVDQU(dst, v)
+		VPSLLQ(U8(5), v, v)
+		VPSUBQ(dst, v, v)
+		VPADDQ(src, v, v)
+	})
+}
+
+// addThree adds x[i], y[i] and z[i] to the two-term sums at byte stride*groups[i] of a, b and c, each in a lane of its own. It handles
+// n single rows, and returns early at a group beyond size or a sum that would round.
+func addThree() {
+	const notEqual = U8(4)
+	function("addThree", "func(a, b, c, x, y, z, groups *byte, n, size, stride int) int")
+	a, b, c, x, y, z, groups := pointer("a"), pointer("b"), pointer("c"), pointer("x"), pointer("y"), pointer("z"), pointer("groups")
+	size, stride, i := Load(Param("size"), GP64()), Load(Param("stride"), GP64()), GP64()
+	XORQ(i, i)
+	loop(func() {
+		at, ac, bb, hi, lo, v, sum, t := GP64(), YMM(), YMM(), YMM(), YMM(), YMM(), YMM(), YMM()
+		MOVLQSX(groups.Idx(i, 4), at)
+		CMPQ(at, size)
+		JAE(LabelRef("done"))
+		IMULQ(stride, at)
+		VMOVUPD(a.Idx(at, 1), ac.AsX())
+		VINSERTF128(U8(1), c.Idx(at, 1), ac, ac)
+		VBROADCASTF128(b.Idx(at, 1), bb)
+		VUNPCKLPD(bb, ac, hi) // the lanes are a, b, c, b
+		VUNPCKHPD(bb, ac, lo)
+		VBROADCASTSD(y.Idx(i, 8), v)
+		VBROADCASTSD(x.Idx(i, 8), t)
+		VBLENDPD(U8(1), t, v, v)
+		VBROADCASTSD(z.Idx(i, 8), t)
+		VBLENDPD(U8(4), t, v, v)
+
+		VADDPD(v, hi, sum) // TwoSum, which leaves the rounding error in v
+		VSUBPD(hi, sum, t)
+		VSUBPD(t, v, v)
+		VSUBPD(t, sum, t)
+		VSUBPD(t, hi, t)
+		VADDPD(v, t, v)
+
+		low, u := YMM(), YMM()
+		VADDPD(v, lo, low)
+		VSUBPD(lo, low, t)
+		VSUBPD(v, low, u)
+		VCMPPD(notEqual, v, t, t)
+		VCMPPD(notEqual, lo, u, u)
+		VORPD(t, u, t)
+		VTESTPD(t, t)
+		JNZ(LabelRef("done"))
+
+		VUNPCKLPD(low, sum, ac)
+		VUNPCKHPD(low, sum, bb)
+		VMOVUPD(ac.AsX(), a.Idx(at, 1))
+		VMOVUPD(bb.AsX(), b.Idx(at, 1))
+		VEXTRACTF128(U8(1), ac, c.Idx(at, 1))
+		INCQ(i)
+	})
+	Label("done")
+	Store(i, ReturnIndex(0))
 	finish()
 }

@@ -96,16 +96,17 @@ func (a *reproducible) Add(groups []int32, args []*vector.Vector, sel []int32) e
 	if len(x) > 0 {
 		a.last = x[len(x)-1]
 	}
-	exact.AddGrouped(a.sums[ofX], groups, x)
+	if len(a.sums) == sumWidth {
+		exact.AddGrouped(a.sums[ofX], groups, x)
+	}
 	switch {
 	case len(a.sums) == regressionWidth:
 		y := denseFloats(&a.values[1], args[0], sel)
-		exact.AddGrouped(a.sums[ofY], groups, y)
-		exact.AddProducts(a.sums[ofYY], a.sums[ofYY+1], groups, y, y)
+		exact.AddMoments(a.sums[ofY], a.sums[ofYY], a.sums[ofYY+1], groups, y)
 		exact.AddProducts(a.sums[ofXY], a.sums[ofXY+1], groups, x, y)
 		fallthrough
 	case len(a.sums) == varianceWidth:
-		exact.AddProducts(a.sums[ofXX], a.sums[ofXX+1], groups, x, x)
+		exact.AddMoments(a.sums[ofX], a.sums[ofXX], a.sums[ofXX+1], groups, x)
 	case !a.plainSum && slices.ContainsFunc(x, isLarge):
 		for k, value := range x {
 			if isLarge(value) {
