@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes cmd/datapunk/cpu.pprof anew, by which `make build` inlines and lays out what runs often
-# (https://go.dev/doc/pgo): loading, pgbench in its three protocols, TPC-C, TPC-H and planning, SECONDS_EACH (20) of each;
+# (https://go.dev/doc/pgo): loading, pgbench in its three protocols, TPC-C, TPC-H, dashboard queries and planning, SECONDS_EACH (20) of each;
 # DATA: a directory with rows of TPC-H made before; BIN: a binary that was built with -trimpath.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -38,6 +38,10 @@ tpch() {
     for q in bench/tpch/queries/*.sql; do psql -qAt -f "$q"; done
   done
 }
+events() {
+  local end=$((SECONDS + seconds))
+  while [ $SECONDS -lt $end ]; do PGTZ=UTC psql -qAt -f bench/events/queries.sql; done
+}
 planning() {
   (cd server/servertest && "$dir/planning" -test.run XXX -test.bench Planning -test.benchtime "$((seconds * 70))ms" -oracle "postgres:///postgres?host=$dir&port=5492&user=postgres")
 }
@@ -58,5 +62,9 @@ done
 profile tpch tpch
 profile planning planning
 profile tpcc tpcc -time "${seconds}s" -seed 1 run
+psql -q -f bench/events/schema.sql
+"${GO:-go}" run ./bench/events -rows 1000000 | psql -q -c 'copy events from stdin'
+psql -q -c 'alter table events set (datapunk.columnar = on)' -c 'vacuum analyze events'
+profile events events
 # A profile names its binary. Dots take the place of the scratch directory, as many, since the length is written beside it.
 "${GO:-go}" tool pprof -proto "$dir"/*.pprof | gzip -d | LC_ALL=C sed "s|$dir|${dir//?/.}|g" | gzip -9n >cmd/datapunk/cpu.pprof
