@@ -78,7 +78,7 @@ const several = 8
 // decode decodes and filters the rows found.
 func (s *Table) decode() error {
 	f := &s.fetching
-	if len(f.rows) >= several {
+	if len(f.rows) >= several || s.node.Paths != nil {
 		s.raw = append(s.raw[:0], f.rows...)
 		return s.narrow(len(f.rows), func(i int) []byte { return f.keys[i] })
 	}

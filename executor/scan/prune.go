@@ -199,12 +199,16 @@ func (s *Table) hopeless() (bool, error) {
 	return false, nil
 }
 
-// sure tells whether every row of the window meets the conditions of a test, as those in the middle of a long range do.
+// sure tells whether every selected row of the window meets the conditions of a test, as those in the middle of a long range do.
 func (s *Table) sure(t *test) bool {
 	met := 0
 	for i := range s.segments.bounds {
 		b := &s.segments.bounds[i]
 		if b.at < t.from || b.at >= t.to {
+			continue
+		}
+		if s.segments.answered(b) {
+			met++
 			continue
 		}
 		least, greatest, ok, _ := s.against(b) // reading the column meets the error too

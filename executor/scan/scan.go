@@ -49,6 +49,7 @@ type Table struct {
 	rows      kv.Batch
 	segments  segments
 	stretches stretches
+	paths     *pathReader
 	bitmaps   *bitmaps // nil: none answer
 	bounded   []bound  // nil: nobody has looked for them
 	raw       [][]byte // their values
@@ -450,7 +451,7 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 		n := len(s.entries.left)
 		if n == 0 {
 			if s.index == nil && s.rows.Expansion == nil && s.env.Txn.HasOverflow(s.table.Storage()) {
-				s.rows.Expansion = s.table.Expansion(s.node.Numbers)
+				s.rows.Expansion = s.table.Expansion(s.node.StoredNumbers())
 			}
 			if err := s.scanner.Next(ctx, &s.rows, size); err != nil {
 				return nil, err
@@ -607,8 +608,8 @@ func (s *Table) lookup(budget int) (*vector.Batch, error) {
 	return nil, nil
 }
 
-// columnsOf reads columns of the rows at hand that sel names: those of raw, or of a window of a segment.
-func (s *Table) columnsOf(sel []int32, numbers []int16, out []*vector.Vector) error {
+// storedColumns reads columns of the rows at hand that sel names: those of raw, or of a window of a segment.
+func (s *Table) storedColumns(sel []int32, numbers []int16, out []*vector.Vector) error {
 	if s.segments.table != nil {
 		return s.table.DecodeWindow(s.env.Context, s.env.Txn, s.segments.scan, sel, numbers, out)
 	}
@@ -630,6 +631,7 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 		s.sel = m.selection(s.segments.scan)
 		s.batch.Sel = s.sel
 	}
+	s.dropOutOfRange(buffer)
 	s.dropBeaten(buffer)
 	if err := s.sift(true, buffer); err != nil {
 		return err

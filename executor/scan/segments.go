@@ -22,6 +22,7 @@ type segments struct {
 	worst *op.Worst     // of a sort above, or nil
 	foresight
 	bounds  []bound
+	ranged  rangeFilter
 	needles []needle
 	asked   int           // one more than the segment that they were looked for in,
 	lacks   bool          // and whether it lacks one
@@ -116,10 +117,10 @@ func (s *Table) window(limit int) (int, error) {
 			if len(s.spans) == 0 {
 				return 0, nil
 			}
-			g.begun, g.last = true, 0
+			g.begun, g.last, g.ranged.segment, g.ranged.number = true, 0, 0, 0
 			if s.span, s.spans = s.spans[0], s.spans[1:]; g.scan == nil {
 				g.scan = column.NewScan(g.table, s.env.View, s.table.Prefix, s.span)
-				g.scan.Expansion = s.table.Expansion(s.node.Numbers)
+				g.scan.Expansion = s.table.Expansion(s.node.StoredNumbers())
 			} else {
 				g.scan.Again(s.span)
 			}
@@ -155,6 +156,9 @@ func (s *Table) passes() (pass bool, err error) {
 	}
 	if !pass && err == nil && s.bitmaps != nil {
 		return s.bitmaps.answer(s)
+	}
+	if !pass && err == nil {
+		return s.outOfRange()
 	}
 	return pass, err
 }

@@ -99,6 +99,7 @@ func CheckSegments(ctx context.Context, txn kv.Txn, view kv.View, t *table.Table
 	defer scan.Close()
 	_, own, numbers := columns(t)
 	_, other, _ := columns(t)
+	paths := pathChecker{view: view, table: segments}
 	var batch kv.Batch
 	for {
 		if err := scan.Next(ctx, vector.Size); err != nil {
@@ -134,8 +135,12 @@ func CheckSegments(ctx context.Context, txn kv.Txn, view kv.View, t *table.Table
 				}
 			}
 		}
-		if row += both; n != len(raw) {
-			return row, nil
+		if n != len(raw) {
+			return row + both, nil
 		}
+		if i, err := paths.firstDifference(ctx, scan, numbers, own); i >= 0 || err != nil {
+			return row + i, err
+		}
+		row += n
 	}
 }

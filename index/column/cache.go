@@ -25,6 +25,13 @@ type columnName struct {
 	segment int
 	column  int
 	kind    Derivation
+	path    string // the joined keys of a Path
+
+	sortedBy, chunk int // of clusteredValues
+}
+
+func (s *Segment) name(column int, kind Derivation) columnName {
+	return columnName{storage: s.Storage, segment: s.Number, column: column, kind: kind}
 }
 
 type cached struct {

@@ -14,6 +14,10 @@ const (
 	none Derivation = iota
 	Bitmaps
 	Bloom
+	sortedRows
+	clusteredValues
+	pathValues
+	pathTexts
 )
 
 // Derived gives what derive makes of a column of the segment at hand, and keeps it as columns are kept. derive tells its bytes too.
@@ -23,7 +27,7 @@ func (s *Scan) Derived(ctx context.Context, kind Derivation, column int, t *type
 	if column > segment.Columns {
 		return nil, nil
 	}
-	name := columnName{segment.Storage, segment.Number, column, kind}
+	name := segment.name(column, kind)
 	if made := s.table.cache.get(name); made != nil {
 		return made, nil
 	}

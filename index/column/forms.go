@@ -2,7 +2,6 @@ package column
 
 import (
 	"context"
-	"encoding/binary"
 	"slices"
 
 	"datapunk/kv"
@@ -14,8 +13,8 @@ func (s *Segment) Span() kv.Span {
 	return kv.Span{Start: s.place(nil, 0), End: next.place(nil, 0)}
 }
 
-// Forms reads the segment, and tells of each column how many bytes it has and how it is encoded. Column 0 is the keys of the rows.
-func (s *Segment) Forms(ctx context.Context, view kv.View, tell func(column, bytes int, encoding string)) error {
+// Forms reads the segment, and tells of each column and stored path how many bytes it has and how it is encoded. Column 0 is the keys of the rows.
+func (s *Segment) Forms(ctx context.Context, view kv.View, tell func(p Path, bytes int, encoding string)) error {
 	scan := view.Scan(s.Span(), kv.ScanOptions{})
 	defer scan.Close()
 	var batch kv.Batch
@@ -24,11 +23,12 @@ func (s *Segment) Forms(ctx context.Context, view kv.View, tell func(column, byt
 			return err
 		}
 		key, value := batch.Key(0), batch.Value(0)
+		p, valid := s.parseKey(key)
 		var c Column
-		if _, ok := c.openHead(value); !ok {
+		if _, ok := c.openHead(value); !ok || !valid {
 			return kv.ErrCorrupt
 		}
-		tell(int(binary.BigEndian.Uint16(key[len(key)-2:])), len(value), c.encoding())
+		tell(p, len(value), c.encoding())
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 type Place struct {
 	From int
 	List []int32
+
+	selection *Selection // if set, no other rows are read
 }
 
 func (p *Place) of(i int32) int {
@@ -41,12 +43,21 @@ func (c *Column) Read(out *vector.Vector, at Place, n int, sel []int32) error {
 	if dense && c.form != datums {
 		sel = vector.Sequence(nil, n)
 	}
-	if err := c.values(out, codes, at, n, sel, dense); err != nil || c.nulls == nil {
+	if err := c.values(out, codes, at, n, sel, dense); err != nil {
 		return err
+	}
+	c.readNulls(out, codes, at, sel)
+	return nil
+}
+
+// readNulls marks the selected rows that are NULL.
+func (c *Column) readNulls(out *vector.Vector, codes []int32, at Place, sel []int32) {
+	if c.nulls == nil {
+		return
 	}
 	if at.List == nil && at.From%64 == 0 && vector.IsSequence(sel) {
 		c.copyNulls(out, codes, at.From, len(sel))
-		return nil
+		return
 	}
 	for _, i := range sel {
 		if c.nulls.Get(at.of(i)) {
@@ -55,7 +66,6 @@ func (c *Column) Read(out *vector.Vector, at Place, n int, sel []int32) error {
 			}
 		}
 	}
-	return nil
 }
 
 // copyNulls reads the nulls of n rows by whole words. from is a multiple of 64.

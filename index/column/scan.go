@@ -2,6 +2,7 @@ package column
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"slices"
@@ -32,6 +33,7 @@ type Scan struct {
 	knows        bool     // the keys of all changed rows,
 	known        [][]byte // which are these
 	columns      []opened // by number
+	paths        map[*Path]opened
 	reader       kv.Scanner
 	place        []byte
 	arena        []byte
@@ -183,7 +185,7 @@ func (s *Scan) Left(ctx context.Context) (span kv.Span, some bool, err error) {
 
 // Next moves to the next window; N is 0 at the end.
 func (s *Scan) Next(ctx context.Context, limit int) error {
-	s.N, s.Fresh, s.Changed, s.at.List = 0, 0, nil, nil
+	s.N, s.Fresh, s.Changed, s.at.List, s.at.selection = 0, 0, nil, nil, nil
 	for s.N == 0 && s.segment < s.end {
 		if s.rows == 0 {
 			if err := s.begin(ctx); err != nil {
@@ -320,12 +322,13 @@ func (s *Scan) open(ctx context.Context, column int, t *types.Type) (*Column, er
 		return o.column, nil
 	}
 	segment := &s.table.Segments[s.segment]
-	name := columnName{segment.Storage, segment.Number, column, none}
+	name := segment.name(column, none)
 	c, _ := s.table.cache.get(name).(*Column)
 	if c == nil {
 		var err error
-		if c, err = s.fetch(ctx, segment, column, t); err != nil {
-			return nil, err
+		s.place = segment.place(s.place[:0], column)
+		if c, err = s.fetch(ctx, segment, t); c == nil {
+			return nil, cmp.Or(err, error(kv.ErrCorrupt))
 		}
 		s.table.cache.put(name, c, c.size)
 	}
@@ -333,9 +336,8 @@ func (s *Scan) open(ctx context.Context, column int, t *types.Type) (*Column, er
 	return c, nil
 }
 
-// fetch reads a column of a segment from the store.
-func (s *Scan) fetch(ctx context.Context, segment *Segment, column int, t *types.Type) (*Column, error) {
-	s.place = segment.place(s.place[:0], column)
+// fetch reads the column whose key is s.place from the store. It returns nil if there is none.
+func (s *Scan) fetch(ctx context.Context, segment *Segment, t *types.Type) (*Column, error) {
 	span := kv.Span{Start: s.place, End: append(bytes.Clone(s.place), 0)}
 	if s.reader == nil || !s.reader.Again(span) {
 		if s.reader != nil {
@@ -348,7 +350,7 @@ func (s *Scan) fetch(ctx context.Context, segment *Segment, column int, t *types
 		return nil, err
 	}
 	if own.Len() == 0 {
-		return nil, kv.ErrCorrupt
+		return nil, nil
 	}
 	c, err := Open(t, own.Value(0))
 	if err != nil || c.count != segment.Rows {
@@ -417,9 +419,16 @@ func (s *Scan) Read(ctx context.Context, column int, out *vector.Vector, sel []i
 	if column > s.table.Segments[s.segment].Columns {
 		return false, nil
 	}
+	if len(sel) == 0 && out.Type == types.JSONB { // the paths of changed rows need no stored documents
+		return true, nil
+	}
 	c, err := s.open(ctx, column, out.Type)
 	if err != nil {
 		return false, err
+	}
+	if s.at.selection.worthClustering(c) {
+		s.readClustered(column, c, out, sel)
+		return true, nil
 	}
 	return true, c.Read(out, s.at, s.N, sel)
 }

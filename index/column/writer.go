@@ -122,6 +122,17 @@ func (w *Writer) Flush(ctx context.Context) error {
 		if err := w.load.Add(ctx, w.key, w.value, w.table.Since); err != nil {
 			return err
 		}
+	}
+	w.keys.Reset()
+	for i, b := range w.cols { // the keys of paths follow those of all columns
+		if b == nil {
+			continue
+		}
+		if b.t == types.JSONB {
+			if err := w.shred(ctx, &segment, i+1); err != nil {
+				return err
+			}
+		}
 		b.Reset()
 	}
 	return nil

@@ -522,6 +522,7 @@ func (m *maker) families(a *plan.Append) {
 	plan.Walk(a, func(n plan.Node) {
 		if s, ok := n.(*plan.Scan); ok && s.Of != nil {
 			m.relation(s.Out, s.Of.Alias)
+			m.paths(s, s.Of.Alias)
 		}
 		if s, ok := n.(*plan.ForeignScan); ok && s.Of != nil {
 			m.relation(s.Out, s.Of.Alias)
@@ -586,11 +587,15 @@ func (m *maker) scan(n *Node, x *plan.Scan) {
 		})
 	}
 	// Its own columns need no name of the relation here, but above.
-	if m.relation(own, alias); !m.options.Verbose {
+	m.relation(own, alias)
+	paths := m.paths(x, alias)
+	if !m.options.Verbose {
 		several := m.several
 		m.several = false
 		m.relation(own, "")
+		paths = m.paths(x, "")
 		m.several = several
+		defer m.paths(x, alias)
 		defer m.relation(own, alias)
 	}
 	switch {
@@ -635,6 +640,7 @@ func (m *maker) scan(n *Node, x *plan.Scan) {
 	if filter := x.Unindexed(); len(filter) > 0 {
 		n.add("Filter", m.conds(filter))
 	}
+	n.list("Path Columns", paths)
 }
 
 func (m *maker) sortKeys(keys []plan.SortKey) []string {

@@ -21,11 +21,12 @@ type Pass struct {
 	run      func(*Context)
 }
 
-// List has the passes in order. The first three add nodes; the others annotate them.
+// List has the passes in order. The first four add or replace nodes; the others annotate them.
 var List = []Pass{
 	{Name: "common-subplans", run: (*Context).commonSubplans},
 	{Name: "subplan-memoization", run: (*Context).memoizeSubplans},
 	{Name: "loop-invariants", run: (*Context).loopInvariants},
+	{Name: "jsonb-paths", run: (*Context).pushPaths},
 	{Name: "group-limit", run: (*Context).groupLimits},
 	{Name: "top-n", run: (*Context).topN},
 	{Name: "min-max", run: (*Context).minMax},
@@ -56,6 +57,8 @@ type Planner interface {
 	Correlated(plan.Node) bool
 	// Repeatable reports whether a node returns the same rows whenever those columns have the same values.
 	Repeatable(plan.Node) bool
+	// DependsOn records that the plan would be better for known values of the parameters in an expression.
+	DependsOn(expr.Expr)
 	// Memoize puts a cache above a correlated subplan, if that pays off for the number of runs.
 	Memoize(sub *expr.Subquery, p *plan.Subplan, runs float64)
 }

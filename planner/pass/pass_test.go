@@ -37,6 +37,7 @@ func TestPasses(t *testing.T) {
 		"loop-invariants": {"WITH RECURSIVE r(n) AS (SELECT 1 UNION SELECT b FROM r JOIN t ON a = n) TABLE r",
 			has(func(n *plan.Join) bool { return n.Kept })},
 		"group-limit":        {"SELECT DISTINCT ON (a) * FROM t ORDER BY a, b", has(func(n *plan.Sort) bool { return n.Firsts != nil })},
+		"jsonb-paths":        {"SELECT j->'a'->>'b' FROM v", has(func(n *plan.Scan) bool { return len(n.Paths) == 1 && len(n.Out) == 1 })},
 		"top-n":              {"SELECT * FROM t ORDER BY a LIMIT 3", has(func(n *plan.Scan) bool { return n.Best != nil })},
 		"min-max":            {"SELECT min(a), max(b) FROM t", has(func(n *plan.Scan) bool { return n.Extremes })},
 		"reproducible-sums":  {"SELECT sum(a::float8) FROM t", has(func(n *plan.Aggregate) bool { return n.Reproducible })},
@@ -50,7 +51,7 @@ func TestPasses(t *testing.T) {
 		"skip-scan":       {"SELECT DISTINCT a FROM u ORDER BY a LIMIT 3", has(func(n *plan.Scan) bool { return n.Heads == 1 })},
 		"partition-locks": {"SELECT * FROM p", func(p *plan.Plan) bool { return len(p.Parts) == 1 }},
 	}
-	w := sqltest.New(t, "t(a int4, b int4, c int4)", "u(a int4, b int4, c int4)", "index u_ab(a, b)", "v(a int4, b int4)", "unique v_a(a)",
+	w := sqltest.New(t, "t(a int4, b int4, c int4)", "u(a int4, b int4, c int4)", "index u_ab(a, b)", "v(a int4, b int4, j jsonb)", "unique v_a(a)",
 		"p(a int4)", "p1(a int4)")
 	parent, child := w.Snapshot.RelationNamed(types.Public, "p"), w.Snapshot.RelationNamed(types.Public, "p1")
 	parent.Partition = &desc.PartitionDef{Strategy: 'l', Keys: []desc.PartitionKey{{Column: 1, Type: types.Int4.OID}}}

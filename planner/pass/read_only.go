@@ -19,7 +19,7 @@ type readOnlyPart struct {
 	once      []plan.Node
 	initPlans int
 	// What the part contains. Passes with nothing to do skip their walk.
-	userFunctions, joins, topN, perGroup, ungrouped, prunable bool
+	userFunctions, joins, topN, perGroup, ungrouped, prunable, documents bool
 }
 
 // readOnly analyzes the plan on its first call. Passes that add or replace nodes must come before that.
@@ -54,6 +54,7 @@ func findReadOnly(p *plan.Plan) readOnlyPart {
 		case *plan.Aggregate:
 			r.ungrouped = r.ungrouped || len(n.Keys) == 0
 		}
+		r.documents = r.documents || scansDocuments(n)
 		r.prunable = r.prunable || prunable(n)
 		plan.Expressions(n, inspect)
 	}

@@ -336,6 +336,8 @@ type (
 		Deferred []int16
 		// Hidden is how many of the last columns of Out are for Filter alone.
 		Hidden int
+		// Paths are the columns whose Numbers count from FirstPath.
+		Paths []Path
 	}
 
 	// RowKeys gives the keys of a table's rows that any (or All) of its inputs give, each once and in their

@@ -40,6 +40,8 @@ func (v services) CanPullUp(q *logical.Query) bool           { return v.s.simple
 func (v services) Correlated(n plan.Node) bool               { return len(v.s.outsideOf(n).columns) > 0 }
 func (v services) Repeatable(n plan.Node) bool               { return v.s.outsideOf(n).steady }
 
+func (v services) DependsOn(e expr.Expr) { v.s.weigh(e) }
+
 func (v services) UpperBound(e expr.Expr) (*expr.Column, int64, bool) { return v.s.upTo(e) }
 
 func (v services) Groups(keys []plan.SortKey, rows float64) float64 { return v.s.groupsOf(keys, rows) }

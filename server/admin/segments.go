@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog/privilege"
 	"datapunk/executor/table"
 	"datapunk/ext"
+	"datapunk/index/column"
 	"datapunk/kv"
 )
 
@@ -56,9 +57,10 @@ func (a *Admin) segmentRows(view kv.View, snapshot catalog.Snapshot, r *desc.Rel
 			}
 		}
 		if wanted("bytes") || wanted("encodings") {
-			err := segment.Forms(a.ctx, view, func(column, bytes int, form string) {
-				if size += bytes; column > 0 && !r.Columns[column-1].Dropped {
-					encodings = append(encodings, r.Columns[column-1].Name+": "+form)
+			err := segment.Forms(a.ctx, view, func(p column.Path, bytes int, form string) {
+				if size += bytes; p.Column > 0 && !r.Columns[p.Column-1].Dropped {
+					name := append([]string{r.Columns[p.Column-1].Name}, p.Keys...)
+					encodings = append(encodings, strings.Join(name, "->")+": "+form)
 				}
 			})
 			if err != nil {

@@ -1,0 +1,73 @@
+package scan
+
+import (
+	"datapunk/index/column"
+	"datapunk/planner/plan"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// pathReader reads the columns of a scan that has jsonb paths among them (plan.Scan.Paths).
+type pathReader struct {
+	paths     []column.Path
+	stored    columns // scratch: the table's own columns in a request
+	documents *vector.Vector
+}
+
+func newPathReader(paths []plan.Path) *pathReader {
+	r := &pathReader{documents: vector.New(types.JSONB, 1)}
+	for _, p := range paths {
+		r.paths = append(r.paths, column.Path{Column: int(p.Number), Keys: p.Keys, Text: p.Text})
+	}
+	return r
+}
+
+// columnsOf reads the table columns and paths of the selected rows.
+func (s *Table) columnsOf(sel []int32, numbers []int16, out []*vector.Vector) error {
+	if s.node.Paths == nil {
+		return s.storedColumns(sel, numbers, out)
+	}
+	if s.paths == nil {
+		s.paths = newPathReader(s.node.Paths)
+	}
+	r := s.paths
+	r.stored.numbers, r.stored.out = r.stored.numbers[:0], r.stored.out[:0]
+	decodedColumn, decodedRows := 0, 0 // what r.documents holds
+	for k, number := range numbers {
+		if number < plan.FirstPath {
+			r.stored.numbers, r.stored.out = append(r.stored.numbers, number), append(r.stored.out, out[k])
+			continue
+		}
+		p := &r.paths[number-plan.FirstPath]
+		rest, err := s.readShredded(p, out[k], sel)
+		if err != nil {
+			return err
+		}
+		if len(rest) == 0 {
+			continue
+		}
+		if decodedColumn != p.Column || decodedRows < len(rest) {
+			decodedColumn, decodedRows = p.Column, len(rest)
+			r.documents.Init(types.JSONB, s.batch.N)
+			if err := s.storedColumns(rest, []int16{int16(p.Column)}, []*vector.Vector{r.documents}); err != nil {
+				return err
+			}
+		}
+		out[k].Uncode()
+		p.Extract(out[k], r.documents, rest)
+	}
+	return s.storedColumns(sel, r.stored.numbers, r.stored.out)
+}
+
+// readShredded reads what the segment has of a path, and returns the remaining rows: the changed ones, or all.
+func (s *Table) readShredded(p *column.Path, out *vector.Vector, sel []int32) (rest []int32, err error) {
+	if s.segments.table == nil {
+		return sel, nil
+	}
+	within, changed := s.segments.scan.Part(sel)
+	there, err := s.segments.scan.ReadPath(s.env.Context, p, out, within)
+	if !there {
+		return sel, err
+	}
+	return changed, err
+}

@@ -1,0 +1,100 @@
+package scan
+
+import (
+	"math"
+	"slices"
+
+	"datapunk/index/column"
+	"datapunk/internal/budget"
+)
+
+// rangeFilter holds the rows of the current segment that a range index has selected.
+type rangeFilter struct {
+	segment int   // one more than the segment that was looked up
+	number  int16 // of the column whose index is used; 0 if none is
+	rows    *column.Selection
+	sel     []int32 // those in the current window
+}
+
+// integer reports whether the bound has a value in x.
+func (b *bound) integer() bool { return b.known && b.value != nil }
+
+// intersect returns the inclusive range that the bounds on a column leave. It is exact for precise bounds.
+func intersect(bounds []bound, number int16) (low, high int64) {
+	low, high = math.MinInt64, math.MaxInt64
+	for i := range bounds {
+		b, step := &bounds[i], int64(0)
+		if b.number != number || !b.integer() {
+			continue
+		}
+		if b.precise && b.strict {
+			if step = 1; b.most && b.x == math.MaxInt64 || b.least && b.x == math.MinInt64 {
+				return math.MaxInt64, math.MinInt64
+			}
+		}
+		if b.most {
+			low = max(low, b.x+step)
+		}
+		if b.least {
+			high = min(high, b.x-step)
+		}
+	}
+	return low, high
+}
+
+// chooseRange looks up the most selective range in the current segment.
+func (s *Table) chooseRange() error {
+	g, f := &s.segments, &s.segments.ranged
+	f.segment, f.number = g.scan.Segment()+1, 0
+	var best column.Match
+	for i := range g.bounds {
+		b := &g.bounds[i]
+		if !b.integer() || slices.ContainsFunc(g.bounds[:i], func(earlier bound) bool { return earlier.number == b.number }) {
+			continue
+		}
+		low, high := intersect(g.bounds, b.number)
+		rows, ok, err := g.scan.RowsBetween(s.env.Context, int(b.number), b.t, low, high)
+		if err != nil {
+			return err
+		}
+		if ok && (f.number == 0 || rows.Len() < best.Len()) {
+			f.number, best = b.number, rows
+		}
+	}
+	if f.number != 0 {
+		if f.rows == nil {
+			f.rows = new(column.Selection)
+		}
+		f.rows.Reset(best)
+	}
+	return nil
+}
+
+// outOfRange selects the rows of the window by a range index, if one applies, and reports whether none is left.
+func (s *Table) outOfRange() (bool, error) {
+	g, f := &s.segments, &s.segments.ranged
+	if f.segment != g.scan.Segment()+1 {
+		if err := s.chooseRange(); err != nil {
+			return false, err
+		}
+	}
+	if f.number == 0 {
+		return false, nil
+	}
+	f.sel = g.scan.Select(f.sel, f.rows)
+	return len(f.sel) == 0, nil
+}
+
+// dropOutOfRange makes these rows the selection of the batch, before any column is decoded.
+func (s *Table) dropOutOfRange(buffer []int32) {
+	if g := &s.segments; g.table != nil && g.ranged.number != 0 {
+		s.sel = append(writable(buffer), g.ranged.sel...)
+		s.batch.Sel = s.sel
+		g.met[budget.Passed] += int64(g.scan.N - len(s.sel))
+	}
+}
+
+// answered reports whether the range index has selected only rows that meet a bound.
+func (g *segments) answered(b *bound) bool {
+	return b.number == g.ranged.number && b.integer() && b.precise && g.scan.Fresh == 0
+}
