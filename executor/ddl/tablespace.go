@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -21,12 +22,22 @@ import (
 
 // Where a relation is, desc.Relation.Space says: in a tablespace, or where the database's own things are (0).
 
+// Tablespaces is the part of a node that moves files. It follows the committed catalog by itself.
+type Tablespaces interface {
+	// Probe checks that files can be stored in a new tablespace.
+	Probe(context.Context, *desc.Tablespace) error
+	// Vacate returns once the node needs no file in a tablespace that has no relations.
+	Vacate(context.Context, *desc.Tablespace) error
+}
+
+const bucketScheme = "s3://"
+
 func (x *Executor) createTablespace(u *logical.CreateTablespace) error {
 	switch {
 	case u.Location == "" && knob.AllowInPlaceTablespaces.In(x.Env.Settings):
 	case strings.Contains(u.Location, "'"):
 		return pgerr.New(pgerr.InvalidName, "tablespace location cannot contain single quotes")
-	case !strings.HasPrefix(u.Location, "/"):
+	case !strings.HasPrefix(u.Location, "/") && !strings.HasPrefix(u.Location, bucketScheme):
 		return pgerr.New(pgerr.InvalidObjectDefinition, "tablespace location must be an absolute path")
 	}
 	if err := spaceNamed(u.Name); err != nil {
@@ -41,17 +52,44 @@ func (x *Executor) createTablespace(u *logical.CreateTablespace) error {
 	}
 	t := u.Tablespace
 	if u.Location != "" {
-		t.Location = path.Clean(u.Location)
-		if err := x.checkLocation(t.Location); err != nil {
+		if err := x.setLocation(&t, u.Location); err != nil {
 			return err
 		}
-		x.notice(pgerr.SuccessfulCompletion, "the contents of tablespace \"%s\" are stored in the data directory, not in \"%s\"", t.Name, t.Location)
 	}
 	t.Owner = cmp.Or(t.Owner, x.User)
 	if t.OID, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
 	}
 	return x.Writer.Put(x.Context, &t)
+}
+
+// setLocation checks the location of a new tablespace, and stores it in its canonical form.
+func (x *Executor) setLocation(t *desc.Tablespace, location string) (err error) {
+	if rest, inBucket := strings.CutPrefix(location, bucketScheme); inBucket {
+		t.Location = bucketScheme + strings.TrimRight(rest, "/")
+		err = x.checkBucket(t.Location)
+	} else {
+		t.Location = path.Clean(location)
+		err = x.checkLocation(t.Location)
+	}
+	if err != nil || x.Tablespaces == nil {
+		return err
+	}
+	t.Stores = true
+	return x.Tablespaces.Probe(x.Context, t)
+}
+
+func (x *Executor) checkBucket(url string) error {
+	if rest := url[len(bucketScheme):]; !fs.ValidPath(rest) || strings.ContainsAny(rest, "@?#") {
+		return pgerr.New(pgerr.InvalidObjectDefinition, "tablespace location must have the form s3://BUCKET/PREFIX").
+			WithHint("The endpoint and the keys come from the server's environment.")
+	}
+	for o := range x.Writer.Snapshot().All(desc.ClassTablespace) {
+		if o.(*desc.Tablespace).Location == url {
+			return pgerr.Newf(pgerr.ObjectInUse, "location \"%s\" already in use as a tablespace", url)
+		}
+	}
+	return nil
 }
 
 // checkLocation checks that the location of a new tablespace is a directory that no other tablespace has.
@@ -115,6 +153,11 @@ func (x *Executor) dropTablespace(u *logical.DropTablespace) error {
 	}
 	if full {
 		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "tablespace \"%s\" is not empty", t.Name)
+	}
+	if t.Stores && x.Tablespaces != nil {
+		if err := x.Tablespaces.Vacate(x.Context, t); err != nil {
+			return err
+		}
 	}
 	if err := x.forget(t.ID()); err != nil {
 		return err

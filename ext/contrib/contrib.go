@@ -53,6 +53,7 @@ import (
 	_ "datapunk/ext/sink"
 	_ "datapunk/ext/sqlite_fdw"
 	_ "datapunk/ext/tablefunc"
+	_ "datapunk/ext/tiering"
 	_ "datapunk/ext/tracing"
 	_ "datapunk/ext/tsm_system_rows"
 	_ "datapunk/ext/unaccent"

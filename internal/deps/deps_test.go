@@ -22,7 +22,8 @@ var levels = map[string]int{
 // level allows.
 var rules = map[string][]string{
 	"kv":                    {},
-	"kv/store":              {"kv"},
+	"kv/tier":               {},
+	"kv/store":              {"kv", "kv/tier"},
 	"kv/mvcc":               {"kv", "kv/store"},
 	"kv/lock":               {"kv"},
 	"kv/partition":          {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/router", "kv/stream"},
@@ -30,7 +31,7 @@ var rules = map[string][]string{
 	"cluster/trust":         {},
 	"cluster/link":          {"cluster/trust"},
 	"cluster/gossip":        {"cluster/link"},
-	"server/member":         {"cluster/", "kv", "kv/store", "kv/stream"},
+	"server/member":         {"cluster/", "kv", "kv/tier", "kv/store", "kv/stream"},
 	"kv/router":             {"kv"},
 	"kv/txn":                {"kv", "kv/store", "kv/mvcc", "kv/lock", "kv/partition", "kv/stream"}, // Open wires them
 	"cluster/consensus":     {"cluster/consensus/"},
@@ -71,7 +72,7 @@ var rules = map[string][]string{
 	"server/cursor":         {"executor/flow", "executor/op", "executor/scan", "executor/spill", "kv", "planner/plan", "sql/eval", "sql/expr", "types", "types/datetime", "types/vector"},
 	"server/transfer":       {"ext", "catalog/desc", "executor/copyio", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/datetime", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
-	"server/backup":         {"kv", "kv/store", "server/config", "server/identity", "types", "types/format"},
+	"server/backup":         {"kv", "kv/store", "kv/tier", "server/config", "server/identity", "types", "types/format"},
 	"server/clusterconf":    {"server/identity", "server/setting"},
 	"server/probe":          {"sql/parser"},
 	"server/identity":       {"catalog/desc", "catalog/store", "kv", "types"},
@@ -83,7 +84,7 @@ var foreign = map[string][]string{
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
 	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
-	"github.com/minio/minio-go/v7":        {"server/backup", "ingest/remote"},
+	"github.com/minio/minio-go/v7":        {"internal/bucket", "ingest/remote"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/decode", "ingest/format/parquet"},
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",

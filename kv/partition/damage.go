@@ -54,7 +54,7 @@ func (s *Set) aroundDamage(ctx context.Context) error {
 		return nil
 	}
 	err := s.sweepRuns(ctx)
-	if errors.Is(err, kv.ErrCorrupt) {
+	if errors.Is(err, kv.ErrCorrupt) || store.Unavailable(err) {
 		s.backoff.sweep = now.Add(damagePause)
 	}
 	return err
@@ -96,9 +96,10 @@ func (s *Set) exciseEmpty(ctx context.Context, span kv.Span) error {
 	return s.Store.ExciseSpan(ctx, span)
 }
 
-// unlessDamage drops a corruption error. It is for work that a statement can do without, such as reading ahead.
+// unlessDamage drops the error of a damaged file or an unavailable tablespace.
+// It is for work that a statement can do without, such as reading ahead.
 func unlessDamage(err error) error {
-	if errors.Is(err, kv.ErrCorrupt) {
+	if errors.Is(err, kv.ErrCorrupt) || store.Unavailable(err) {
 		return nil
 	}
 	return err

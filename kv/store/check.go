@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"datapunk/kv"
+	"datapunk/kv/tier"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -17,7 +18,7 @@ import (
 // CheckFiles verifies every checksum of the store in a directory, and returns the damage. It only reads, and a node may be
 // running there. progress gets the share done, 0 to 1.
 func CheckFiles(ctx context.Context, dir string, progress func(float64)) ([]*kv.CorruptionError, error) {
-	return checkFiles(ctx, vfs.Default, dir, progress)
+	return checkFiles(ctx, tier.NewReader(ctx), dir, progress)
 }
 
 func checkFiles(ctx context.Context, disk vfs.FS, dir string, progress func(float64)) (found []*kv.CorruptionError, err error) {
@@ -99,7 +100,11 @@ func checkTable(ctx context.Context, disk vfs.FS, dir string, number uint64) (fo
 // CheckFiles checks the files of the open store, and brings the known damage up to date.
 func (s *Store) CheckFiles(ctx context.Context) ([]*kv.CorruptionError, error) {
 	began := s.damage.clock.Now()
-	found, err := checkFiles(ctx, s.fs.FS, s.dir, func(float64) {})
+	disk := s.fs.FS
+	if s.tiers.InUse() {
+		disk = tier.NewReader(ctx) // bypasses the cache
+	}
+	found, err := checkFiles(ctx, disk, s.dir, func(float64) {})
 	if err != nil {
 		return nil, err
 	}

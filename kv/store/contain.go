@@ -22,6 +22,7 @@ import (
 const (
 	holdStep       = 100 * time.Millisecond
 	holdCompaction = time.Minute
+	holdOutage     = 3 * time.Second
 	holdStatistics = 2 * time.Second
 	manualPatience = 500 * time.Millisecond
 	maxHeld        = 8 // compactions that do not count against the concurrency limit
@@ -29,10 +30,11 @@ const (
 
 type containment struct {
 	opened     atomic.Bool
-	stuck      chan error   // gets the error of a flush that pebble.Open would retry for ever
-	held       atomic.Int32 // compactions
-	statistics atomic.Bool  // their loading has been held
-	releases   atomic.Int32 // an increment lets the held jobs go
+	stuck      chan error            // gets the error of a flush that pebble.Open would retry for ever
+	held       atomic.Int32          // compactions
+	statistics atomic.Bool           // their loading has been held
+	outage     atomic.Pointer[error] // of the tablespace for which a compaction was last held
+	releases   atomic.Int32          // an increment lets the held jobs go
 }
 
 // containDamage replaces Pebble's reaction to a damaged block, which is fatal.
@@ -47,6 +49,9 @@ func (s *Store) containDamage(o *pebble.Options) {
 		}
 	}
 	o.EventListener.BackgroundError = func(err error) {
+		if Unavailable(err) {
+			return // reported once, by the file system
+		}
 		if !pebble.IsCorruptionError(err) {
 			o.Logger.Errorf("background error: %s", err)
 		} else if calledFrom(".scanReadStateTableStats") {
@@ -60,9 +65,19 @@ func (s *Store) containDamage(o *pebble.Options) {
 		held := min(int(s.jobs.held.Load()), maxHeld)
 		return 1 + held, compactions + held
 	}
-	// An ingestion reads the block into which its first key falls. If it were queued behind the memtables, damage there would
-	// fail every later flush.
-	o.Experimental.DisableIngestAsFlushable = s.damaged
+	// An ingestion reads the block into which its first key falls. If it were queued behind the memtables, damage there or an
+	// unavailable tablespace would fail every later flush.
+	o.Experimental.DisableIngestAsFlushable = func() bool { return s.damaged() || s.tiers.boundaryAfter(0) != 0 }
+}
+
+// holdUnavailable holds a compaction that has failed to read from a tablespace.
+func (s *Store) holdUnavailable(err error) {
+	if s.jobs.opened.Load() && calledFrom(".compactAndWrite") {
+		s.jobs.outage.Store(&err)
+		s.jobs.held.Add(1)
+		defer s.jobs.held.Add(-1)
+		s.hold(holdOutage)
+	}
 }
 
 // flushFailed stops the store. A flush reads files only for an ingestion that was queued before the damage came about, and no
@@ -129,11 +144,13 @@ func (s *Store) compactUnlessHeld(ctx context.Context, from, to []byte) error {
 		for clock.Sleep(ctx, s.damage.clock, manualPatience) == nil {
 			if known := s.Damage(); len(known) > 0 && s.jobs.held.Load() > 0 {
 				cancel(&known[0])
+			} else if outage := s.jobs.outage.Load(); outage != nil && s.jobs.held.Load() > 0 && s.tiers.anyDown() {
+				cancel(*outage)
 			}
 		}
 	})
 	err := s.Compact(ctx, from, to, false)
-	if cause := context.Cause(ctx); err != nil && errors.Is(cause, kv.ErrCorrupt) {
+	if cause := context.Cause(ctx); err != nil && (errors.Is(cause, kv.ErrCorrupt) || Unavailable(cause)) {
 		return cause
 	}
 	return err

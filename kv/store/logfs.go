@@ -31,9 +31,10 @@ type fs struct {
 	limit int64        // spare logs grow up to this size
 	files descriptors
 
-	rows   string // Pebble's directory
-	synced syncedWriter
-	damage *damageList
+	rows        string // Pebble's directory
+	synced      syncedWriter
+	damage      *damageList
+	unavailable func(error) // is called by a read that a tablespace has failed
 
 	wake chan struct{}
 	done chan struct{}
@@ -285,7 +286,7 @@ func (f *fs) Open(name string, opts ...vfs.OpenOption) (vfs.File, error) {
 	if slices.Contains(opts, vfs.SequentialReadsOption) {
 		blocks.r = &readAhead{file: file}
 	}
-	return &tableFile{file, blocks, f.damage}, nil
+	return &tableFile{file, blocks, f.damage, f.unavailable}, nil
 }
 
 func (f *fs) Remove(name string) error {

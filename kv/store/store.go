@@ -56,6 +56,7 @@ type Store struct {
 	format  directoryFormat
 	damage  damageList
 	jobs    containment
+	tiers   Tiers
 	fs      *fs
 	lock    io.Closer
 	cache   *pebble.Cache
@@ -154,6 +155,9 @@ func (s *Store) open(o Options) error {
 	if err := syncDir(o.FS, o.Dir); err != nil {
 		return err
 	}
+	if o.FS, err = s.tiers.open(s, o); err != nil {
+		return err
+	}
 	synced, err := s.admit(o.FS, o.Dir, fresh)
 	if err != nil {
 		return err
@@ -161,7 +165,7 @@ func (s *Store) open(o Options) error {
 	s.tmp = o.FS.PathJoin(o.Dir, "runs")
 	_ = o.FS.RemoveAll(s.tmp)
 	s.fs = newFS(vfs.OnDiskFull(o.FS, s.volume.Release), logs, int64(o.Memtable), s.Fail)
-	s.fs.rows, s.fs.damage = rows, &s.damage
+	s.fs.rows, s.fs.damage, s.fs.unavailable = rows, &s.damage, s.holdUnavailable
 	if err := s.fs.synced.open(s.fs.FS, rows, synced); full(err) {
 		s.report("could not write %s: %v", syncedFile, err)
 	} else if err != nil {
@@ -203,6 +207,7 @@ func (s *Store) open(o Options) error {
 	// An update writes a deletion of the version that it replaces, so half the entries of a busy table are
 	// deletions. Only where little else is left do they call for a compaction of their own.
 	s.opts.Experimental.NumDeletionsThreshold = math.MaxInt
+	s.opts.Experimental.SpanPolicyFunc = s.tiers.spanPolicy
 	s.containDamage(s.opts)
 	s.opts.EnsureDefaults()
 	s.fs.start()
@@ -247,7 +252,10 @@ func (s *Store) Close() error {
 }
 
 // Stop makes every later call fail, before Close.
-func (s *Store) Stop() { s.failure.CompareAndSwap(nil, &errClosing) }
+func (s *Store) Stop() {
+	s.failure.CompareAndSwap(nil, &errClosing)
+	s.tiers.stop()
+}
 
 var errClosing = errors.New("closed by its owner")
 
@@ -344,8 +352,8 @@ func (s *Store) EstimateDiskUsage(start, end []byte) (uint64, error) {
 func (s *Store) Behind() bool {
 	m := s.Metrics()
 	deep := m.Levels[0].Sublevels > 24 || m.Levels[0].TablesCount > 600
-	// Waiting is of no use if damage is what keeps level 0 from being compacted.
-	return deep && !s.damaged() || m.MemTable.Size >= (stopMemtables-1)*s.opts.MemTableSize
+	// Waiting is of no use if damage or an unavailable tablespace is what keeps level 0 from being compacted.
+	return deep && !s.damaged() && s.jobs.held.Load() == 0 || m.MemTable.Size >= (stopMemtables-1)*s.opts.MemTableSize
 }
 
 // fatalLogger makes Pebble's fatal errors ours.
@@ -369,6 +377,11 @@ type Run struct {
 	path string
 	w    *sstable.Writer
 	size int64
+
+	// A run continues in another file at each boundary of a tablespace's storage.
+	options  sstable.WriterOptions
+	boundary []byte // the next one, or nil
+	earlier  []*Run // finished files
 }
 
 // NewRun begins a file; keys must be set in order. A file that meets no other in the store is never written again, so it is
@@ -414,17 +427,23 @@ func (s *Store) newRun(options sstable.WriterOptions) (*Run, error) {
 	// The disk writes while there is more to come, so that Finish need not wait for all of it.
 	file = vfs.NewSyncingFile(file, vfs.SyncingFileOptions{BytesPerSync: 1 << 20})
 	w := sstable.NewWriter(objstorageprovider.NewFileWritable(file), options)
-	return &Run{s: s, path: path, w: w}, nil
+	return &Run{s: s, path: path, w: w, options: options}, nil
 }
 
 // Set adds one encoded key.
 func (r *Run) Set(key, value []byte) error {
+	if err := r.splitBefore(key); err != nil {
+		return err
+	}
 	r.size += int64(len(key) + len(value))
 	return r.w.Set(key, value)
 }
 
 // Remove removes one encoded key from what the store has when it takes the file in.
 func (r *Run) Remove(key []byte) error {
+	if err := r.splitBefore(key); err != nil {
+		return err
+	}
 	r.size += int64(len(key))
 	return r.w.Delete(key)
 }
@@ -443,7 +462,7 @@ type RunReader struct {
 	Next func() (key, value []byte, ok bool, err error)
 }
 
-// Read opens a finished run, to be read from a key (without a version) on.
+// Read opens a finished run of one storage, to be read from a key (without a version) on.
 func (r *Run) Read(ctx context.Context, from []byte) (*RunReader, error) {
 	file, err := r.s.fs.Open(r.path, vfs.SequentialReadsOption)
 	if err != nil {
@@ -479,6 +498,9 @@ func (r *RunReader) Close() error { return errors.Join(r.it.Close(), r.r.Close()
 
 // Abandon removes the file.
 func (r *Run) Abandon() {
+	for _, part := range r.earlier {
+		_ = r.s.fs.Remove(part.path)
+	}
 	_ = r.w.Close()
 	_ = r.s.fs.Remove(r.path)
 }
@@ -489,10 +511,12 @@ func (s *Store) IngestRuns(ctx context.Context, runs []*Run) error {
 	if len(runs) == 0 {
 		return nil
 	}
-	paths := make([]string, len(runs))
-	for i, r := range runs {
-		paths[i] = r.path
-		s.probe(r)
+	var paths []string
+	for _, r := range runs {
+		for _, part := range append(r.earlier, r) {
+			paths = append(paths, part.path)
+			s.probe(part)
+		}
 	}
 	s.imaging.RLock()
 	defer s.imaging.RUnlock()

@@ -18,8 +18,9 @@ import (
 // tableFile is an sstable as Pebble reads it. Each block is checked first (see blockFile), and damage is recorded.
 type tableFile struct {
 	vfs.File
-	blocks blockFile
-	damage *damageList
+	blocks      blockFile
+	damage      *damageList
+	unavailable func(error)
 }
 
 func (t *tableFile) ReadAt(p []byte, offset int64) (int, error) {
@@ -30,6 +31,8 @@ func (t *tableFile) ReadAt(p []byte, offset int64) (int, error) {
 	if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
 		t.blocks.locate(uncancelled, damage)
 		t.damage.record(damage)
+	} else if Unavailable(err) {
+		t.unavailable(err)
 	}
 	return 0, err
 }

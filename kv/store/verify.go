@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"datapunk/kv"
+	"datapunk/kv/tier"
 
 	crdberrors "github.com/cockroachdb/errors"
 	"github.com/cockroachdb/pebble/v2"
@@ -95,6 +96,8 @@ func (f *blockFile) ReadAt(_ context.Context, p []byte, offset int64) error {
 	switch {
 	case n < len(p) && errors.Is(err, io.EOF):
 		reason = "the file is truncated"
+	case errors.Is(err, tier.ErrLost):
+		reason = err.Error()
 	case n < len(p) && unreadable(err):
 		reason = "the disk cannot read the block"
 	case n < len(p):

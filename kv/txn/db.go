@@ -189,7 +189,7 @@ func (f spilledLocks) Close() error {
 // worthLogging reports whether an error of the background work is news. The store logs each damaged block once.
 func (db *DB) worthLogging(err error) bool {
 	_, damage := errors.AsType[*kv.CorruptionError](err)
-	return err != nil && !damage && db.opts.Logger != nil && db.store.Failed() == nil
+	return err != nil && !damage && !store.Unavailable(err) && db.opts.Logger != nil && db.store.Failed() == nil
 }
 
 // background syncs asynchronous commits and collects garbage.

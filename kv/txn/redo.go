@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"datapunk/kv"
+	"datapunk/kv/store"
 )
 
 // Redo commits asynchronously; Flush makes it durable.
@@ -73,7 +74,7 @@ func (r *redoing) entry(ctx context.Context, e *kv.Entry) error {
 func (r *redoing) step(ctx context.Context, step *kv.Step) error {
 	t, id := r.t, step.Storage()
 	if r.looks && step.Kind <= kv.StepDelete && slices.Contains(t.met, id) {
-		if _, _, _, _, err := t.db().set.Get(step.Key, t.db().set.Oracle.Visible(), &t.misses); err != nil {
+		if _, _, _, _, err := t.db().set.Get(step.Key, t.db().set.Oracle.Visible(), &t.misses); err != nil && !store.Unavailable(err) {
 			return err
 		}
 	}

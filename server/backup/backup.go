@@ -34,6 +34,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/store"
+	"datapunk/kv/tier"
 	"datapunk/server/identity"
 )
 
@@ -193,7 +194,7 @@ func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Ma
 	}
 	m.Time = k.Clock.Now().UTC()
 	m.Name = backupName(m.Time)
-	c := copying{Keeper: k, target: t, manifest: m}
+	c := copying{Keeper: k, target: t, manifest: m, files: tier.NewReader(ctx)}
 	if _, local := t.shelf.(directory); local && keep > 0 {
 		c.reread = map[string]bool{}
 	}
@@ -222,6 +223,7 @@ type copying struct {
 	*Keeper
 	target   *Target
 	manifest *Manifest
+	files    *tier.FS        // a backup has the contents of tablespaces, not references to them
 	there    map[string]bool // the target's chunks
 	before   map[string]File // the files of the last backup
 	buffer   []byte
@@ -308,7 +310,7 @@ func (c *copying) has(path string) bool {
 
 // file adds one. A file of rows never changes, so one that the last backup has is not read again.
 func (c *copying) file(ctx context.Context, dir, path string) error {
-	in, err := os.Open(filepath.Join(dir, path))
+	in, err := c.files.Open(filepath.Join(dir, path))
 	if err != nil {
 		return err
 	}
@@ -352,7 +354,7 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 }
 
 // verify checks the block checksums of a file before it is copied, so that damage does not displace sound backups.
-func (c *copying) verify(ctx context.Context, path string, in *os.File, size int64) error {
+func (c *copying) verify(ctx context.Context, path string, in io.ReaderAt, size int64) error {
 	rest := c.throttle(ctx)
 	err := store.VerifyFile(path, in, size)
 	if damage, ok := errors.AsType[*kv.CorruptionError](err); ok && c.Damaged != nil {

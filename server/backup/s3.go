@@ -2,174 +2,19 @@ package backup
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"crypto/tls"
-	"errors"
-	"fmt"
-	"io"
-	"io/fs"
-	"net"
-	"net/http"
-	"net/url"
-	"os"
-	"slices"
-	"strings"
-	"time"
 
-	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
-
-	"datapunk/internal/clock"
+	"datapunk/internal/bucket"
 )
 
-// The client library retries a request only until the response header arrives, and has no timeout for a body in either
-// direction. So connections time out when they stall, and whole operations are retried here.
-const (
-	s3StallTimeout     = 20 * time.Second // without a byte in either direction
-	s3OperationTimeout = 10 * time.Minute // for one attempt, however steadily bytes trickle
-	s3RequestAttempts  = 3                // by the library
-	s3Attempts         = 5                // of an operation
-	s3RetryWindow      = time.Minute      // no third attempt begins later than this after the first
-	s3FirstBackoff     = 200 * time.Millisecond
-)
+// s3 implements shelf for a prefix in an S3-compatible store.
+type s3 struct{ *bucket.Bucket }
 
-// bucket is a prefix in an S3-compatible store.
-type bucket struct {
-	client       *minio.Client
-	name, prefix string
-	clock        clock.Clock
-	stallTimeout time.Duration
+func (b s3) put(ctx context.Context, name string, data []byte) error {
+	return b.Put(ctx, name, bytes.NewReader(data), int64(len(data)), "")
 }
 
-// openBucket takes the endpoint and the keys from the environment variables of AWS's own tools. It never asks an instance
-// metadata service.
-func openBucket(target string) (*bucket, error) {
-	name, prefix, _ := strings.Cut(strings.TrimPrefix(target, "s3://"), "/")
-	endpoint, err := url.Parse(cmp.Or(os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "https://s3.amazonaws.com"))
-	if err != nil || endpoint.Host == "" || name == "" {
-		return nil, errors.New("it needs a bucket, and AWS_ENDPOINT_URL has to be a URL")
-	}
-	if prefix = strings.Trim(prefix, "/"); prefix != "" {
-		prefix += "/"
-	}
-	b, secure := &bucket{name: name, prefix: prefix, clock: clock.Wall{}, stallTimeout: s3StallTimeout}, endpoint.Scheme != "http"
-	transport, err := minio.DefaultTransport(secure)
-	if err != nil {
-		return nil, err
-	}
-	transport.DialContext, transport.IdleConnTimeout = b.dial, s3StallTimeout/2
-	b.client, err = minio.New(endpoint.Host, &minio.Options{Creds: credentials.NewEnvAWS(), Secure: secure,
-		Region: os.Getenv("AWS_REGION"), Transport: transport, MaxRetries: s3RequestAttempts})
-	return b, err
-}
-
-func (b *bucket) dial(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: b.stallTimeout}).DialContext(ctx, network, address)
-	if err != nil {
-		return nil, err
-	}
-	return stallConn{conn, b}, nil
-}
-
-// stallConn fails when no bytes move. Traffic in one direction extends both deadlines, because HTTP waits for the response
-// while it sends the request.
-type stallConn struct {
-	net.Conn
-	bucket *bucket
-}
-
-func (c stallConn) extend() { _ = c.SetDeadline(c.bucket.clock.Now().Add(c.bucket.stallTimeout)) }
-
-func (c stallConn) Read(p []byte) (int, error) {
-	c.extend()
-	return c.Conn.Read(p)
-}
-
-func (c stallConn) Write(p []byte) (int, error) {
-	defer c.extend()
-	c.extend()
-	return c.Conn.Write(p)
-}
-
-// retry runs an idempotent operation until it succeeds, fails permanently or has used up its attempts.
-func (b *bucket) retry(ctx context.Context, verb, name string, operation func(context.Context) error) error {
-	began := b.clock.Now()
-	for attempt := 1; ; attempt++ {
-		limited, cancel := context.WithTimeout(ctx, s3OperationTimeout)
-		err := operation(limited)
-		if cancel(); err == nil {
-			return nil
-		}
-		spent := attempt == s3Attempts || attempt > 1 && b.clock.Now().Sub(began) > s3RetryWindow
-		if spent || permanent(err) || clock.Sleep(ctx, b.clock, s3FirstBackoff<<(attempt-1)) != nil {
-			if minio.ToErrorResponse(err).Code == minio.NoSuchKey {
-				err = fs.ErrNotExist
-			}
-			return fmt.Errorf("%s s3://%s/%s%s: %w", verb, b.name, b.prefix, name, err)
-		}
-	}
-}
-
-// permanent reports whether another attempt would fail in the same way.
-func permanent(err error) bool {
-	switch r := minio.ToErrorResponse(err); {
-	case r.StatusCode == http.StatusRequestTimeout, r.StatusCode == http.StatusTooManyRequests:
-		return false
-	case r.Code == "RequestTimeout", r.Code == "BadDigest", r.Code == "IncompleteBody":
-		return false
-	case r.Code == "OperationAborted": // 409: another request for the object, such as an abandoned attempt, is in progress
-		return false
-	default:
-		return r.StatusCode >= 300 && r.StatusCode < 500 || errors.As(err, new(*tls.CertificateVerificationError))
-	}
-}
-
-func (b *bucket) put(ctx context.Context, name string, data []byte) error {
-	return b.retry(ctx, "write", name, func(ctx context.Context) error {
-		options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true}
-		_, err := b.client.PutObject(ctx, b.name, b.prefix+name, bytes.NewReader(data), int64(len(data)), options)
-		return err
-	})
-}
-
-func (b *bucket) get(ctx context.Context, name string) (data []byte, err error) {
-	err = b.retry(ctx, "read", name, func(ctx context.Context) error {
-		body, _, _, err := minio.Core{Client: b.client}.GetObject(ctx, b.name, b.prefix+name, minio.GetObjectOptions{})
-		if err != nil {
-			return err
-		}
-		defer body.Close()
-		data, err = io.ReadAll(io.LimitReader(body, maxObject))
-		return err
-	})
-	return data, err
-}
-
-func (b *bucket) find(ctx context.Context, name string) error {
-	return b.retry(ctx, "find", name, func(ctx context.Context) error {
-		_, err := b.client.StatObject(ctx, b.name, b.prefix+name, minio.StatObjectOptions{})
-		return err
-	})
-}
-
-func (b *bucket) list(ctx context.Context, folder string) (names []string, err error) {
-	err = b.retry(ctx, "list", folder, func(ctx context.Context) error {
-		names = nil
-		for object := range b.client.ListObjectsIter(ctx, b.name, minio.ListObjectsOptions{Prefix: b.prefix + folder + "/", Recursive: true}) {
-			if object.Err != nil {
-				return object.Err
-			}
-			names = append(names, strings.TrimPrefix(object.Key, b.prefix))
-		}
-		return ctx.Err() // the iterator ends silently when it is cancelled
-	})
-	slices.Sort(names)
-	return names, err
-}
-
-func (b *bucket) remove(ctx context.Context, name string) error {
-	return b.retry(ctx, "remove", name, func(ctx context.Context) error {
-		return b.client.RemoveObject(ctx, b.name, b.prefix+name, minio.RemoveObjectOptions{})
-	})
-}
+func (b s3) get(ctx context.Context, name string) ([]byte, error)      { return b.Get(ctx, name, maxObject) }
+func (b s3) find(ctx context.Context, name string) error               { return b.Find(ctx, name) }
+func (b s3) list(ctx context.Context, folder string) ([]string, error) { return b.List(ctx, folder) }
+func (b s3) remove(ctx context.Context, name string) error             { return b.Remove(ctx, name) }

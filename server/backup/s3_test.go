@@ -29,7 +29,7 @@ func testBucket(t *testing.T, handle func(n int32, w http.ResponseWriter, r *htt
 	if err != nil {
 		t.Fatal(err)
 	}
-	target.shelf.(*bucket).stallTimeout = 200 * time.Millisecond
+	target.shelf.(s3).StallTimeout = 200 * time.Millisecond
 	return target
 }
 

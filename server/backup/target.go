@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"datapunk/internal/bucket"
 	"datapunk/internal/pgerr"
 )
 
@@ -46,11 +47,11 @@ func Open(name string) (*Target, error) {
 		}
 		return &Target{name, directory(filepath.Clean(name))}, nil
 	}
-	b, err := openBucket(name)
+	b, err := bucket.Open(name)
 	if err != nil {
 		return nil, pgerr.Newf(pgerr.InvalidName, "invalid backup target \"%s\": %v", name, err)
 	}
-	return &Target{name, b}, nil
+	return &Target{name, s3{b}}, nil
 }
 
 // ownName matches the names of the objects that are found by listing.

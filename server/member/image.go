@@ -18,6 +18,7 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/stream"
+	"datapunk/kv/tier"
 )
 
 // An image is a copy of a store, for a member that the log cannot bring up to date. It travels as the index up to which it
@@ -79,8 +80,8 @@ func (x *images) waiting() bool {
 }
 
 // verify checks the checksums in a file of a snapshot, so that damage does not spread to another member.
-func verify(dir, name string) error {
-	f, err := os.Open(filepath.Join(dir, name))
+func verify(files *tier.FS, dir, name string) error {
+	f, err := files.Open(filepath.Join(dir, name))
 	if err != nil {
 		return err
 	}
@@ -122,7 +123,7 @@ func (x *images) discard() error {
 }
 
 // send is that of consensus.Options.
-func (x *images) send(_ context.Context, w io.Writer) error {
+func (x *images) send(ctx context.Context, w io.Writer) error {
 	passing, err := os.MkdirTemp(x.dir, passingPrefix)
 	if err != nil {
 		return err
@@ -140,19 +141,19 @@ func (x *images) send(_ context.Context, w io.Writer) error {
 	if _, err := w.Write(binary.BigEndian.AppendUint64(nil, index)); err != nil {
 		return err
 	}
-	archive := tar.NewWriter(w)
+	archive, files := tar.NewWriter(w), tier.NewReader(ctx) // the receiver gets the contents of tablespaces too
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
 		name := strings.TrimPrefix(path, dir+string(filepath.Separator))
-		err = verify(dir, name)
+		err = verify(files, dir, name)
 		if damage, ok := errors.AsType[*kv.CorruptionError](err); ok {
 			return damagedImage{damage}
 		} else if err != nil {
 			return err
 		}
-		return pack(archive, path, name)
+		return pack(files, archive, path, name)
 	})
 	if err != nil {
 		return err
@@ -161,8 +162,8 @@ func (x *images) send(_ context.Context, w io.Writer) error {
 }
 
 // pack adds a file as long as it is now. That of a transaction under way may grow, and is of no use to the receiver.
-func pack(archive *tar.Writer, path, name string) error {
-	f, err := os.Open(path)
+func pack(files *tier.FS, archive *tar.Writer, path, name string) error {
+	f, err := files.Open(path)
 	if err != nil {
 		return err
 	}
@@ -179,7 +180,7 @@ func pack(archive *tar.Writer, path, name string) error {
 }
 
 // receive is that of consensus.Options.
-func (x *images) receive(_ context.Context, r io.Reader) error {
+func (x *images) receive(ctx context.Context, r io.Reader) error {
 	dir, err := os.MkdirTemp(x.dir, passingPrefix)
 	if err != nil {
 		return err
@@ -189,7 +190,7 @@ func (x *images) receive(_ context.Context, r io.Reader) error {
 	if err := binary.Read(r, binary.BigEndian, &index); err != nil {
 		return err
 	}
-	if err := unpack(tar.NewReader(r), dir); err != nil {
+	if err := unpack(tier.NewReader(ctx), tar.NewReader(r), dir); err != nil {
 		return err
 	}
 	if _, err := io.Copy(io.Discard, r); err != nil { // the checksum is at its end
@@ -217,7 +218,7 @@ func (x *images) receive(_ context.Context, r io.Reader) error {
 	return syncDirectory(x.dir)
 }
 
-func unpack(archive *tar.Reader, dir string) error {
+func unpack(files *tier.FS, archive *tar.Reader, dir string) error {
 	for {
 		h, err := archive.Next()
 		if err == io.EOF {
@@ -235,7 +236,7 @@ func unpack(archive *tar.Reader, dir string) error {
 		if err := writeFile(path, archive); err != nil {
 			return err
 		}
-		if err := verify(dir, h.Name); err != nil {
+		if err := verify(files, dir, h.Name); err != nil {
 			return err
 		}
 	}

@@ -94,7 +94,7 @@ func (s *service) open(follows bool) (err error) {
 	}
 	e := s.engine
 	e.Configuration, e.Reload, e.RotateLog, e.Cluster, e.PIDs = s.configuration, s.Reload, s.journal.Rotate, s, &s.pids
-	e.Integrity = s
+	e.Integrity, e.Tablespaces = s, tablespaces{s}
 	if follows {
 		s.watcher = e.Follow()
 	}
@@ -140,6 +140,7 @@ func (s *service) startWork() {
 	s.work.Go(func() { s.giveBack(ctx, memoryOf(s.options)) })
 	s.work.Go(func() { s.tend(ctx) })
 	s.work.Go(func() { s.controlCaches(ctx) })
+	s.work.Go(func() { tablespaces{s}.run(ctx) })
 	for _, e := range ext.All() {
 		if e.Background != nil {
 			s.work.Go(func() { e.Background(ctx, s.extensions) })

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/store"
 	"datapunk/catalog/system"
+	"datapunk/executor/ddl"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/ext"
@@ -68,7 +69,9 @@ type Engine struct {
 	Host      ext.Host
 	Backups   *admin.Backups
 	Integrity admin.Integrity
-	Results   *resultcache.Cache
+	// Tablespaces is nil without a node.
+	Tablespaces ddl.Tablespaces
+	Results     *resultcache.Cache
 
 	// Init sets these up.
 	Maintenance maintenance.Node

@@ -67,6 +67,7 @@ var parameters = []parameter{
 	{'M', "values_per_range", false, 8, 256},
 	{'b', "pages_per_range", false, 1, 131072},
 	{'b', "autosummarize", true, 0, 0},
+	{'T', storageClass, false, 0, 0},
 	{'T', "random_page_cost", false, 0, math.MaxFloat64},
 	{'T', "seq_page_cost", false, 0, math.MaxFloat64},
 	{'T', "effective_io_concurrency", false, 0, 1000},
@@ -137,6 +138,9 @@ func (p *parameter) toast() bool {
 }
 
 func (p *parameter) check(value string) error {
+	if p.name == storageClass {
+		return nil // see checkStorageClass
+	}
 	booleans := []string{"true", "false", "on", "off", "yes", "no", "1", "0"}
 	if p.name == buffering || p.name == columnar || p.name == cleanup {
 		if value = strings.ToLower(value); !slices.Contains([]string{"on", "off", "auto"}, value) && (p.name != cleanup || !slices.Contains(booleans, value)) {

@@ -35,8 +35,27 @@ func (b *Binder) createTablespace(n *pg.CreateTableSpaceStmt) (logical.Utility, 
 			return nil, err
 		}
 	}
-	c.Options, err = storageParameters('T', n.Options)
-	return c, err
+	if c.Options, err = storageParameters('T', n.Options); err != nil {
+		return nil, err
+	}
+	return c, checkStorageClass(c.Location, c.Options)
+}
+
+const storageClass = "storage_class"
+
+// checkStorageClass accepts the S3 storage classes whose objects can be read without being restored first.
+func checkStorageClass(location string, options []string) error {
+	classes := []string{"STANDARD", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR", "REDUCED_REDUNDANCY"}
+	for _, o := range options {
+		switch class, ok := strings.CutPrefix(o, storageClass+"="); {
+		case ok && !strings.HasPrefix(location, "s3://"):
+			return pgerr.New(pgerr.InvalidParameterValue, "parameter \"storage_class\" requires an s3:// location")
+		case ok && !slices.Contains(classes, strings.ToUpper(class)):
+			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for enum option \"storage_class\": %s", class).
+				WithDetail("Valid values are %s.", strings.Join(classes, ", "))
+		}
+	}
+	return nil
 }
 
 func (b *Binder) alterTablespace(n *pg.AlterTableSpaceOptionsStmt) (logical.Utility, error) {
@@ -70,7 +89,7 @@ func (b *Binder) alterTablespace(n *pg.AlterTableSpaceOptionsStmt) (logical.Util
 				t.Options = append(t.Options, o)
 			}
 		}
-		return nil
+		return checkStorageClass(t.Location, t.Options)
 	}}, nil
 }
 

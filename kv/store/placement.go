@@ -1,0 +1,222 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"datapunk/kv"
+	"datapunk/kv/tier"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/sstable/block"
+)
+
+// Placement says where the files of a store belong.
+type Placement struct {
+	// Storages has all that are in use. Any other that has relocated files has been dropped.
+	Storages  map[kv.StorageID]tier.Target
+	Locations []string      // of all tablespaces
+	Retention time.Duration // of unreferenced objects
+}
+
+// round is one pass over the files. A location that fails is left out for the rest of it.
+type round struct {
+	*Tiers
+	Placement
+	failed map[string]error // by location
+	moved  bool             // something has changed, or was compacted before it could be moved
+}
+
+// maxPasses bounds a thorough round under continuous writes.
+const maxPasses = 4
+
+// Place moves files to where they belong, and deletes garbage. It asks for the placement when earlier calls have ended.
+// A thorough call also moves what is only in the memtables.
+func (t *Tiers) Place(ctx context.Context, placement func() Placement, thorough bool) error {
+	select {
+	case t.turn <- struct{}{}:
+		defer func() { <-t.turn }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	r := &round{Tiers: t, Placement: placement(), failed: map[string]error{}}
+	if err := r.isolate(ctx, thorough); err != nil {
+		return err
+	}
+	var err error
+	for pass := 0; pass == 0 || thorough && r.moved && err == nil && pass < maxPasses; pass++ {
+		r.moved = false
+		err = cmp.Or(r.splitFiles(ctx), r.moveFiles(ctx))
+	}
+	for _, location := range r.Locations {
+		if r.failed[location] == nil && t.Traffic(location).Down != nil {
+			r.failed[location] = t.Claim(ctx, location)
+		}
+		if failure := r.failed[location]; failure != nil && ctx.Err() == nil {
+			t.failures.Store(location, failure)
+		} else {
+			t.failures.Delete(location)
+		}
+	}
+	return cmp.Or(err, t.Sweep(ctx, r.Retention, thorough && err == nil, r.Locations))
+}
+
+// isolate sets the boundaries of new files, and flushes if a storage has newly been placed.
+func (r *round) isolate(ctx context.Context, flush bool) error {
+	placed := slices.DeleteFunc(slices.Collect(maps.Keys(r.Storages)), func(id kv.StorageID) bool { return r.Storages[id].Location == "" })
+	slices.Sort(placed)
+	if r.setBoundaries(placed); flush || !slices.Equal(placed, r.placed) {
+		if err := r.s.FlushRows(ctx); err != nil {
+			return err
+		}
+	}
+	r.placed = placed
+	return r.s.Failed()
+}
+
+// splitFiles compacts the files that cross a boundary.
+func (r *round) splitFiles(ctx context.Context) error {
+	levels, err := r.s.SSTables()
+	for _, table := range slices.Concat(levels...) {
+		first, last := storagesOf(table)
+		if boundary := r.boundaryAfter(first); boundary != 0 && boundary <= last {
+			err = cmp.Or(err, r.splitAt(ctx, boundary))
+		}
+	}
+	return err
+}
+
+// splitAt deletes a key that never exists on each side of a boundary, and compacts those deletions through all levels.
+func (r *round) splitAt(ctx context.Context, boundary kv.StorageID) error {
+	below, above := append(kv.StoragePrefix(nil, boundary-1), bytes.Repeat([]byte{0xff}, 16)...), kv.StoragePrefix(nil, boundary)
+	for _, key := range [][]byte{below, above} {
+		if err := r.s.Delete(AppendVersion(nil, key, 0, Intent), pebble.NoSync); err != nil {
+			return err
+		}
+	}
+	r.moved = true
+	return r.s.CompactSpan(ctx, below, append(above, 0))
+}
+
+func (r *round) moveFiles(ctx context.Context) error {
+	levels, err := r.s.SSTables()
+	stubs := r.Stubs()
+	for _, table := range slices.Concat(levels...) {
+		if first, last := storagesOf(table); first == last && ctx.Err() == nil {
+			name := tablePath(uint64(table.BackingSSTNum))
+			err = cmp.Or(err, r.placeFile(ctx, name, first, table.Virtual, stubs[r.PathJoin(r.s.dir, name)]))
+		}
+	}
+	return cmp.Or(ctx.Err(), err)
+}
+
+// placeFile does what one file needs. stub is zero if the file is local.
+func (r *round) placeFile(ctx context.Context, name string, id kv.StorageID, virtual bool, stub tier.Stub) error {
+	to, live := r.Storages[id]
+	span := kv.Span{Start: kv.StoragePrefix(nil, id), End: kv.StoragePrefix(nil, id+1)}
+	switch {
+	case to.Location == stub.Location && (to.Location == "" || r.Owns(stub)):
+		return nil
+	case !live && r.s.Empty(span):
+		return r.s.ExciseSpan(ctx, span)
+	case !live && slices.Contains(r.Locations, stub.Location): // old snapshots still read it
+		return nil
+	case virtual && stub.Location == "": // the file may have other storages too
+		r.moved = true
+		return r.s.RewriteFile(ctx, name)
+	}
+	if err := cmp.Or(r.failed[to.Location], r.failed[stub.Location]); Unavailable(err) {
+		return err
+	}
+	err := r.moveFile(ctx, name, id, to)
+	if r.moved = true; errors.Is(err, os.ErrNotExist) {
+		return nil
+	} else if err != nil && (to.Location == "" || stub.Location != "" && r.Traffic(stub.Location).Down != nil) {
+		r.failed[stub.Location] = err
+	} else if err != nil {
+		r.failed[to.Location] = err
+	}
+	return err
+}
+
+func (r *round) moveFile(ctx context.Context, name string, id kv.StorageID, to tier.Target) error {
+	for _, damage := range r.s.Damage() {
+		if damage.File == name {
+			return &damage
+		}
+	}
+	if to.Location != "" {
+		if err := cmp.Or(r.Claim(ctx, to.Location), r.s.UpgradeFormat()); err != nil {
+			return err
+		}
+	}
+	path := r.PathJoin(r.s.dir, name)
+	file, err := r.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err == nil {
+		err = r.s.RecordDamage(VerifyFile(name, file, info.Size()))
+	}
+	if err != nil {
+		return err
+	}
+	keep, err := (&blockFile{name: name, r: file, size: info.Size()}).metadata(ctx)
+	if err != nil {
+		return err
+	}
+	return r.Move(ctx, path, to, uint32(id), keep)
+}
+
+// metadata returns the extents of an sstable that are neither data blocks nor value blocks. With them Pebble can open the file,
+// estimate sizes and consult its Bloom filter. The first data block is included: a lookup in the preceding storage reads it when
+// the filter has a false positive.
+func (f *blockFile) metadata(ctx context.Context) (extents []tier.Extent, err error) {
+	reader, err := sstable.NewReader(ctx, f, readerOptions())
+	if err != nil {
+		return nil, err
+	}
+	defer reader.Close()
+	layout, err := reader.Layout()
+	if err != nil {
+		return nil, err
+	}
+	var blocks []block.Handle
+	for _, b := range layout.Data[min(1, len(layout.Data)):] {
+		blocks = append(blocks, b.Handle)
+	}
+	var end uint64
+	for _, b := range slices.Concat(blocks, layout.ValueBlock, []block.Handle{{Offset: uint64(f.size)}}) {
+		if b.Offset > end {
+			extents = append(extents, tier.Extent{Offset: int64(end), Length: int64(b.Offset - end)})
+		}
+		end = b.Offset + b.Length + block.TrailerLen
+	}
+	return extents, nil
+}
+
+// Relocated returns the stubs of the current files. Those of obsolete files may exist a little longer.
+func (t *Tiers) Relocated() (list []tier.Stub, err error) {
+	if err := t.s.Failed(); err != nil {
+		return nil, err
+	}
+	stubs := t.Stubs()
+	levels, err := t.s.SSTables()
+	for _, table := range slices.Concat(levels...) {
+		path := t.PathJoin(t.s.dir, tablePath(uint64(table.BackingSSTNum)))
+		if stub, ok := stubs[path]; ok {
+			list = append(list, stub)
+			delete(stubs, path)
+		}
+	}
+	return list, err
+}

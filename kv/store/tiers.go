@@ -1,0 +1,143 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"datapunk/kv"
+	"datapunk/kv/tier"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Tiers keeps the sstables of some storages in tablespaces. No file crosses the bounds of such a storage, so each of its files can
+// be relocated, and compactions of other data do not read them.
+type Tiers struct {
+	*tier.FS   // nil unless the store is on the operating system's file system
+	s          *Store
+	stop       func()
+	boundaries atomic.Pointer[[]kv.StorageID] // sorted; a new file begins at each
+	failures   sync.Map                       // location → why the last round could not move a file to or from it
+
+	turn   chan struct{}  // held during Place
+	placed []kv.StorageID // whose earlier writes have been flushed
+}
+
+// Tiers returns the store's tablespaces.
+func (s *Store) Tiers() *Tiers { return &s.tiers }
+
+// Unavailable reports whether an error is that of a tablespace which cannot be reached.
+func Unavailable(err error) bool { return errors.Is(err, tier.ErrUnavailable) }
+
+// open returns the file system for Pebble.
+func (t *Tiers) open(s *Store, o Options) (_ vfs.FS, err error) {
+	ctx, stop := context.WithCancel(uncancelled)
+	t.s, t.stop, t.turn = s, stop, make(chan struct{}, 1)
+	if o.FS != vfs.Default {
+		return o.FS, nil
+	}
+	if t.FS, err = tier.New(ctx, tier.Options{Dir: o.Dir, Tables: o.FS.PathJoin(o.Dir, rowsDir), Room: s.Room, Log: s.report}); err != nil {
+		return nil, err
+	}
+	t.setBoundaries(nil) // recovery flushes before the catalog can be read
+	return t.FS, nil
+}
+
+// InUse reports whether the store has anything in a tablespace.
+func (t *Tiers) InUse() bool { return t.FS != nil && t.FS.InUse() }
+
+func (t *Tiers) anyDown() bool {
+	for _, stub := range t.Stubs() {
+		if t.Traffic(stub.Location).Down != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// setBoundaries isolates the given storages, and those that have relocated files.
+func (t *Tiers) setBoundaries(storages []kv.StorageID) {
+	var list []kv.StorageID
+	for _, id := range storages {
+		list = append(list, id, id+1)
+	}
+	for _, stub := range t.Stubs() {
+		list = append(list, kv.StorageID(stub.Storage), kv.StorageID(stub.Storage+1))
+	}
+	slices.Sort(list)
+	t.boundaries.Store(new(slices.Compact(list)))
+}
+
+// boundaryAfter returns the first boundary above a storage, or 0.
+func (t *Tiers) boundaryAfter(id kv.StorageID) kv.StorageID {
+	if list := t.boundaries.Load(); list != nil && id+1 != 0 {
+		if i, _ := slices.BinarySearch(*list, id+1); i < len(*list) {
+			return (*list)[i]
+		}
+	}
+	return 0
+}
+
+// fileLimit returns the encoded key before which a file has to end, given its first one, or nil.
+func (t *Tiers) fileLimit(first []byte) []byte {
+	if next := t.boundaryAfter(storageAt(first)); next != 0 {
+		return storageStart(next)
+	}
+	return nil
+}
+
+// spanPolicy implements pebble.SpanPolicyFunc.
+func (t *Tiers) spanPolicy(first []byte) (pebble.SpanPolicy, []byte, error) {
+	return pebble.SpanPolicy{}, t.fileLimit(first), nil
+}
+
+func storageStart(id kv.StorageID) []byte { return AppendBare(nil, kv.StoragePrefix(nil, id)) }
+
+// storageAt is storageOf for a bound, which may be shorter than a storage's prefix.
+func storageAt(key []byte) kv.StorageID {
+	var prefix [kv.StorageLen]byte
+	copy(prefix[:], key)
+	return storageOf(prefix[:])
+}
+
+// storagesOf returns the first and the last storage within a table's bounds.
+func storagesOf(table pebble.SSTableInfo) (first, last kv.StorageID) {
+	first, last = storageAt(table.Smallest.UserKey), storageAt(table.Largest.UserKey)
+	if last > first && table.Largest.IsExclusiveSentinel() && bytes.Equal(table.Largest.UserKey, storageStart(last)) {
+		last--
+	}
+	return first, last
+}
+
+// splitBefore begins another file if a key lies beyond the next boundary.
+func (r *Run) splitBefore(key []byte) error {
+	if r.size > 0 {
+		if r.boundary == nil || compare(key, r.boundary) < 0 {
+			return nil
+		}
+		if err := r.Finish(); err != nil {
+			return err
+		}
+		next, err := r.s.newRun(r.options)
+		if err != nil {
+			return err
+		}
+		r.earlier = append(r.earlier, &Run{path: r.path, w: r.w})
+		r.path, r.w = next.path, next.w
+	}
+	r.boundary = r.s.tiers.fileLimit(key)
+	return nil
+}
+
+// Failure returns why a location cannot be read, or files could not be moved to or from it; otherwise nil.
+func (t *Tiers) Failure(location string) error {
+	if err, failed := t.failures.Load(location); failed {
+		return err.(error)
+	}
+	return t.Traffic(location).Down
+}

@@ -1,0 +1,203 @@
+package tier
+
+import (
+	"container/list"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"sync"
+	"sync/atomic"
+)
+
+const (
+	chunkBytes   = 1 << 20 // the unit of downloads and of eviction
+	pageBytes    = 8 << 10 // the unit of checksums
+	memoryChunks = 8
+)
+
+// cache keeps chunks of objects in local files, with LRU eviction. Its index and checksums are in memory: a damaged file is a
+// miss, and a start begins with an empty cache.
+type cache struct {
+	dir          string
+	room         func(bytes int) error
+	files        atomic.Int64 // numbers them
+	hits, misses atomic.Int64
+
+	mu     sync.Mutex
+	stats  CacheStats
+	chunks map[chunkKey]*list.Element
+	lru    list.List // of *chunk, the most recently used first
+	// downloads are under way, so that concurrent misses share one request, or the last few that the disk did not take.
+	downloads []*download
+}
+
+// CacheStats describe the disk cache.
+type CacheStats struct{ Entries, Bytes, Capacity, Hits, Misses, Evictions int64 }
+
+// CacheStats returns the state of the disk cache.
+func (f *FS) CacheStats() CacheStats {
+	c := &f.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s := c.stats
+	s.Entries, s.Hits, s.Misses = int64(len(c.chunks)), c.hits.Load(), c.misses.Load()
+	return s
+}
+
+type chunkKey struct {
+	object string
+	start  int64
+}
+
+type chunk struct {
+	key  chunkKey
+	path string
+	size int64
+	sums []uint32
+}
+
+type download struct {
+	key  chunkKey
+	once sync.Once
+	data []byte
+	err  error
+}
+
+// read is location.read through the cache. The range must lie within the size that the stub states.
+func (c *cache) read(l *location, s *Stub, p []byte, offset int64) (n int, err error) {
+	for n < len(p) {
+		at := (offset + int64(n)) % chunkBytes
+		key, part := chunkKey{s.Object, offset + int64(n) - at}, p[n:min(len(p), n+int(chunkBytes-at))]
+		if k := c.find(key); k != nil && k.read(part, at) {
+			c.hits.Add(1)
+		} else if data, err := c.fetch(l, key, min(chunkBytes, s.Size-key.start)); err != nil || int(at)+len(part) > len(data) {
+			return n, err
+		} else {
+			copy(part, data[at:])
+		}
+		n += len(part)
+	}
+	return n, nil
+}
+
+func (c *cache) find(key chunkKey) *chunk {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.chunks[key]
+	if e == nil {
+		return nil
+	}
+	c.lru.MoveToFront(e)
+	return e.Value.(*chunk)
+}
+
+// read reports whether it could fill p with verified bytes.
+func (k *chunk) read(p []byte, offset int64) bool {
+	file, err := os.Open(k.path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	first, end := offset/pageBytes, (offset+int64(len(p))+pageBytes-1)/pageBytes
+	pages := make([]byte, min(end*pageBytes, k.size)-first*pageBytes)
+	if _, err := file.ReadAt(pages, first*pageBytes); err != nil || !slices.Equal(checksums(pages), k.sums[first:end]) {
+		return false
+	}
+	copy(p, pages[offset%pageBytes:])
+	return true
+}
+
+func checksums(data []byte) (sums []uint32) {
+	for page := range slices.Chunk(data, pageBytes) {
+		sums = append(sums, crc32.ChecksumIEEE(page))
+	}
+	return sums
+}
+
+func (c *cache) fetch(l *location, key chunkKey, size int64) ([]byte, error) {
+	d := c.join(key)
+	d.once.Do(func() {
+		c.misses.Add(1)
+		data := make([]byte, size)
+		n, err := l.read(key.object, data, key.start)
+		if d.data, d.err = data[:n], err; err != nil || n < len(data) || c.store(key, data) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.downloads = slices.DeleteFunc(c.downloads, func(other *download) bool { return other == d })
+		}
+	})
+	return d.data, d.err
+}
+
+func (c *cache) join(key chunkKey) *download {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := slices.IndexFunc(c.downloads, func(d *download) bool { return d.key == key }); i >= 0 {
+		return c.downloads[i]
+	}
+	if len(c.downloads) == memoryChunks {
+		c.downloads = slices.Delete(c.downloads, 0, 1)
+	}
+	d := &download{key: key}
+	c.downloads = append(c.downloads, d)
+	return d
+}
+
+// store reports whether it has written a chunk to the disk.
+func (c *cache) store(key chunkKey, data []byte) bool {
+	c.mu.Lock()
+	fits := int64(len(data)) <= c.stats.Capacity
+	c.mu.Unlock()
+	if !fits || c.room(len(data)) != nil || os.MkdirAll(c.dir, 0o700) != nil {
+		return false
+	}
+	k := &chunk{key, filepath.Join(c.dir, strconv.FormatInt(c.files.Add(1), 10)), int64(len(data)), checksums(data)}
+	if os.WriteFile(k.path, data, 0o600) != nil {
+		_ = os.Remove(k.path)
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if old := c.chunks[key]; old != nil {
+		c.remove(old)
+	} else if c.chunks == nil {
+		c.chunks = map[chunkKey]*list.Element{}
+	}
+	c.chunks[key] = c.lru.PushFront(k)
+	c.stats.Bytes += k.size
+	c.evict()
+	return true
+}
+
+func (c *cache) resize(capacity int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stats.Capacity = capacity
+	c.evict()
+}
+
+// forget removes the chunks of an object that is no longer read.
+func (c *cache) forget(s Stub) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for start := int64(0); start < s.Size; start += chunkBytes {
+		if e := c.chunks[chunkKey{s.Object, start}]; e != nil {
+			c.remove(e)
+		}
+	}
+}
+
+func (c *cache) evict() {
+	for ; c.stats.Bytes > c.stats.Capacity; c.stats.Evictions++ {
+		c.remove(c.lru.Back())
+	}
+}
+
+func (c *cache) remove(e *list.Element) {
+	k := c.lru.Remove(e).(*chunk)
+	delete(c.chunks, k.key)
+	c.stats.Bytes -= k.size
+	_ = os.Remove(k.path)
+}

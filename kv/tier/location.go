@@ -1,0 +1,144 @@
+package tier
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"datapunk/internal/bucket"
+	"datapunk/internal/pgerr"
+)
+
+// ErrUnavailable matches the error of a location that did not answer, or refused.
+var ErrUnavailable = errors.New("tablespace is unavailable")
+
+// ErrLost matches the error for an object that is missing from a folder which is otherwise there.
+var ErrLost = errors.New("the object is missing from its tablespace")
+
+// unavailableError hides its cause from errors.Is, so that it passes for neither a missing file, a bad sector nor a cancellation.
+type unavailableError struct{ error }
+
+func (e unavailableError) Unwrap() []error { return []error{ErrUnavailable, e.error} }
+
+// objectStore is a directory or a *bucket.Bucket, which describes the methods.
+type objectStore interface {
+	Put(ctx context.Context, name string, data io.ReaderAt, size int64, class string) error
+	ReadAt(ctx context.Context, name string, p []byte, offset int64) (int, error)
+	List(ctx context.Context, folder string) ([]string, error)
+	Remove(ctx context.Context, name string) error
+}
+
+// IsBucket reports whether a location is in an object store.
+func IsBucket(location string) bool { return strings.HasPrefix(location, "s3://") }
+
+// While a bucket is down, one read in each probeEvery is tried, for at most probeTimeout. The others fail at once.
+const probeEvery, probeTimeout = 3 * time.Second, time.Second
+
+// location is the store of a tablespace behind a circuit breaker.
+type location struct {
+	fs    *FS
+	url   string
+	store func() (objectStore, error)
+
+	down      atomic.Pointer[error] // why the last read failed
+	nextProbe atomic.Int64          // in ns since 1970
+
+	readBytes, writtenBytes, failures atomic.Int64
+}
+
+func (f *FS) location(url string) *location {
+	l, ok := f.locations.Load(url)
+	if !ok {
+		l, _ = f.locations.LoadOrStore(url, &location{fs: f, url: url, store: sync.OnceValues(func() (objectStore, error) {
+			if IsBucket(url) {
+				return bucket.Open(url)
+			}
+			return directory(url), nil
+		})})
+	}
+	return l.(*location)
+}
+
+// do makes requests within a deadline.
+func (l *location) do(ctx context.Context, timeout time.Duration, request func(context.Context, objectStore) error) error {
+	limited, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	store, err := l.store()
+	if err == nil {
+		err = request(limited, store)
+	}
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case errors.Is(err, context.DeadlineExceeded):
+		err = fmt.Errorf("no answer within %v", timeout)
+	}
+	l.failures.Add(1)
+	return unavailableError{pgerr.Newf(pgerr.IoError, "tablespace location \"%s\" is unavailable: %v", l.url, err)}
+}
+
+func (f *FS) deadline() time.Duration { return time.Duration(f.timeout.Load()) }
+
+// observe opens or closes the circuit breaker by the outcome of a read.
+func (l *location) observe(err error) error {
+	if errors.Is(err, ErrUnavailable) && l.down.Swap(new(err)) == nil {
+		l.fs.options.Log("%v", err)
+	} else if err == nil && l.down.Load() != nil && l.down.Swap(nil) != nil {
+		l.fs.options.Log("tablespace location \"%s\" is available again", l.url)
+	}
+	return err
+}
+
+// read is objectStore.ReadAt.
+func (l *location) read(object string, p []byte, offset int64) (n int, err error) {
+	timeout := l.fs.deadline()
+	if down := l.down.Load(); down != nil && IsBucket(l.url) {
+		now, next := l.fs.clock.Now().UnixNano(), l.nextProbe.Load()
+		if now < next || !l.nextProbe.CompareAndSwap(next, now+int64(probeEvery)) {
+			return 0, *down
+		}
+		timeout = min(timeout, probeTimeout)
+	}
+	var lost bool
+	err = l.observe(l.do(l.fs.ctx, timeout, func(ctx context.Context, store objectStore) (err error) {
+		if n, err = store.ReadAt(ctx, object, p, offset); errors.Is(err, fs.ErrNotExist) {
+			if _, err = readToken(ctx, store, path.Dir(object)); err == nil { // the disk may have been mounted just now
+				n, err = store.ReadAt(ctx, object, p, offset)
+				if lost = errors.Is(err, fs.ErrNotExist); lost {
+					return nil
+				}
+			}
+		}
+		return err
+	}))
+	if lost {
+		return 0, fmt.Errorf("%w: %s/%s", ErrLost, l.url, object)
+	}
+	l.readBytes.Add(int64(n))
+	return n, err
+}
+
+// Traffic describes the requests to a location since the directory was opened.
+type Traffic struct {
+	ReadBytes, WrittenBytes, Failures int64
+	Down                              error // why the last read failed
+}
+
+// Traffic returns the counters of a location.
+func (f *FS) Traffic(url string) Traffic {
+	l := f.location(url)
+	t := Traffic{ReadBytes: l.readBytes.Load(), WrittenBytes: l.writtenBytes.Load(), Failures: l.failures.Load()}
+	if down := l.down.Load(); down != nil {
+		t.Down = *down
+	}
+	return t
+}

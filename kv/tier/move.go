@@ -1,0 +1,100 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+)
+
+const (
+	movingFile    = "moving.tmp"
+	uploadTimeout = 15 * time.Minute // a stalled upload ends much sooner
+)
+
+// Target is where files belong. The zero value is the data directory.
+type Target struct {
+	Location string
+	Class    string // S3 storage class
+}
+
+// Move relocates an sstable, from wherever it is. The target must have been claimed. keep are the extents that stay local.
+// If the file is removed meanwhile, the error is fs.ErrNotExist.
+func (f *FS) Move(ctx context.Context, path string, to Target, storage uint32, keep []Extent) error {
+	file, err := f.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	info, _ := file.Stat() // a handle's cannot fail
+	var stub *Stub
+	write := copyOf(file, info.Size())
+	if to.Location == "" {
+		err = f.options.Room(int(info.Size()))
+	} else {
+		stub = &Stub{to.Location, f.owner.Folder + "/" + rand.Text() + "-" + filepath.Base(path), info.Size(), storage, keep}
+		write = func(w io.Writer) error { return stub.write(w, file) }
+		err = f.upload(ctx, stub, file, to.Class)
+	}
+	if err != nil {
+		return err
+	}
+	moving := f.statePath(movingFile)
+	defer os.Remove(moving)
+	// By the modification time an incremental backup knows that it has the file already.
+	if err := cmp.Or(writeSynced(moving, write), os.Chtimes(moving, time.Time{}, info.ModTime())); err != nil {
+		return err
+	}
+	return cmp.Or(f.replace(path, moving, stub), syncDirectory(filepath.Dir(path)))
+}
+
+func (f *FS) upload(ctx context.Context, s *Stub, data io.ReaderAt, class string) error {
+	l := f.location(s.Location)
+	return l.do(ctx, uploadTimeout, func(ctx context.Context, store objectStore) error {
+		if _, err := readToken(ctx, store, f.owner.Folder); err != nil { // the disk is no longer mounted
+			return err
+		}
+		err := store.Put(ctx, s.Object, data, s.Size, class)
+		if err == nil {
+			l.writtenBytes.Add(s.Size)
+		}
+		return err
+	})
+}
+
+// replace renames a file over path and switches its handles, or does neither.
+func (f *FS) replace(path, with string, stub *Stub) error {
+	contents := map[*handle]*content{}
+	defer func() {
+		for _, unused := range contents {
+			if unused != nil {
+				_ = unused.Close()
+			}
+		}
+	}()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	_, err := os.Stat(path)
+	for h := range f.handles {
+		if h.path == path && err == nil {
+			contents[h], err = openContent(with)
+		}
+	}
+	if err == nil {
+		err = os.Rename(with, path)
+	}
+	if err != nil {
+		return err
+	}
+	for h, c := range contents {
+		contents[h] = h.content.Swap(c)
+	}
+	f.cache.forget(f.stubs[path])
+	if delete(f.stubs, path); stub != nil {
+		f.stubs[path] = *stub
+	}
+	return nil
+}

@@ -1,0 +1,143 @@
+package tier
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+)
+
+const (
+	ownerFile  = "owner.json"
+	tokenName  = "OWNER"
+	tokenLen   = 26 // of rand.Text
+	renewEvery = time.Minute
+)
+
+// owner is the identity under which a data directory writes objects. A copy of the directory must take another one. A copy of the
+// files is recognized by its inode number. A block-level clone is recognized by a fencing token in each location, which the owner
+// keeps replacing: of two clones, one soon finds a token that it did not write.
+type owner struct {
+	Folder string            `json:"folder"`
+	Inode  uint64            `json:"inode"`  // of the state folder
+	Claims map[string]*claim `json:"claims"` // by location
+}
+
+type claim struct {
+	Tokens []string `json:"tokens"` // the last one that was read, and the one that replaces it
+
+	renewed, swept time.Time
+	garbage        map[string]time.Time // unreferenced objects, and since when
+}
+
+func (f *FS) stateInode() (uint64, error) {
+	info, err := os.Stat(f.statePath(""))
+	if err != nil {
+		return 0, err
+	}
+	return info.Sys().(*syscall.Stat_t).Ino, nil
+}
+
+func (f *FS) loadOwner() error {
+	text, err := os.ReadFile(f.statePath(ownerFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	if inode, _ := f.stateInode(); json.Unmarshal(text, &f.owner) != nil || f.owner.Inode != inode || f.owner.Claims == nil || f.owner.Folder == "" {
+		f.newOwner()
+	}
+	f.claimed.Store(len(f.owner.Claims) > 0)
+	return nil
+}
+
+func (f *FS) newOwner() {
+	if len(f.owner.Claims) > 0 {
+		f.options.Log("this data directory has been copied: it leaves the folder %s of its tablespaces alone, and copies its files from there", f.owner.Folder)
+	}
+	f.owner = owner{Folder: "datapunk-" + rand.Text(), Claims: map[string]*claim{}}
+}
+
+func (f *FS) saveOwner() (err error) {
+	f.claimed.Store(len(f.owner.Claims) > 0)
+	if err := makeFolder(f.statePath("")); err != nil {
+		return err
+	}
+	if f.owner.Inode, err = f.stateInode(); err != nil {
+		return err
+	}
+	text, err := json.Marshal(f.owner)
+	if err != nil {
+		return err
+	}
+	return writeAtomically(f.statePath(ownerFile), bytes.NewReader(text), int64(len(text)))
+}
+
+// Owns reports whether a stub's object is this directory's. Another's may be deleted, so the file should be moved.
+// It must not run concurrently with Claim or Sweep.
+func (f *FS) Owns(s Stub) bool { return path.Dir(s.Object) == f.owner.Folder }
+
+func (f *FS) ownsFilesIn(url string) bool {
+	for _, s := range f.Stubs() {
+		if s.Location == url && f.Owns(s) {
+			return true
+		}
+	}
+	return false
+}
+
+func readToken(ctx context.Context, store objectStore, folder string) (string, error) {
+	var token [tokenLen]byte
+	n, err := store.ReadAt(ctx, folder+"/"+tokenName, token[:], 0)
+	return string(token[:n]), err
+}
+
+// Claim makes sure that the directory has a folder of its own in a location. It also notices when a location is back.
+func (f *FS) Claim(ctx context.Context, url string) error {
+	if c := f.owner.Claims[url]; c != nil && f.clock.Now().Sub(c.renewed) < renewEvery && f.location(url).down.Load() == nil {
+		return nil
+	}
+	return f.renew(ctx, url)
+}
+
+// renew checks and replaces the fencing token.
+func (f *FS) renew(ctx context.Context, url string) error {
+	l, found := f.location(url), ""
+	err := l.observe(l.do(ctx, f.deadline(), func(ctx context.Context, store objectStore) (err error) {
+		if found, err = readToken(ctx, store, f.owner.Folder); errors.Is(err, fs.ErrNotExist) && !f.ownsFilesIn(url) {
+			return nil
+		}
+		return err
+	}))
+	if err != nil {
+		return err
+	}
+	if c := f.owner.Claims[url]; found != "" && (c == nil || !slices.Contains(c.Tokens, found)) {
+		f.newOwner()
+	}
+	c := f.owner.Claims[url]
+	if c == nil {
+		c = new(claim)
+		f.owner.Claims[url] = c
+	}
+	if len(c.Tokens) != 2 || c.Tokens[0] != found { // otherwise the last write failed, and may still arrive
+		c.Tokens = []string{found, rand.Text()[:tokenLen]}
+	}
+	if err := f.saveOwner(); err != nil {
+		return err
+	}
+	err = l.do(ctx, f.deadline(), func(ctx context.Context, store objectStore) error {
+		return store.Put(ctx, f.owner.Folder+"/"+tokenName, strings.NewReader(c.Tokens[1]), tokenLen, "")
+	})
+	if err == nil {
+		c.renewed = f.clock.Now()
+	}
+	return err
+}

@@ -1,0 +1,102 @@
+package tier
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"maps"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Sweep is a mark-and-sweep collection of the objects that have been unreferenced for the retention time. Unless forced, it visits
+// a location once a minute. It gives up an empty folder whose location is no longer a tablespace's.
+func (f *FS) Sweep(ctx context.Context, retention time.Duration, force bool, tablespaces []string) (err error) {
+	for _, url := range slices.Sorted(maps.Keys(f.owner.Claims)) {
+		c := f.owner.Claims[url]
+		if c == nil || !force && f.clock.Now().Sub(c.swept) < renewEvery {
+			continue
+		}
+		c.swept = f.clock.Now()
+		empty, failed := f.sweep(ctx, url, retention)
+		if slices.Contains(tablespaces, url) {
+			err = cmp.Or(err, failed)
+		} else if !f.ownsFilesIn(url) && (errors.Is(failed, ErrUnavailable) || empty && f.delete(ctx, url, f.owner.Folder+"/"+tokenName) == nil) {
+			delete(f.owner.Claims, url)
+			err = cmp.Or(err, f.saveOwner())
+		}
+	}
+	return err
+}
+
+func (f *FS) sweep(ctx context.Context, url string, retention time.Duration) (empty bool, err error) {
+	if err := f.renew(ctx, url); err != nil {
+		return false, err
+	}
+	var objects []string
+	err = f.location(url).do(ctx, max(f.deadline(), readerTimeout), func(ctx context.Context, store objectStore) (err error) {
+		objects, err = store.List(ctx, f.owner.Folder)
+		return err
+	})
+	if err != nil {
+		return false, err
+	}
+	live, err := f.mark()
+	if err != nil {
+		return false, err
+	}
+	c, now, garbage, left := f.owner.Claims[url], f.clock.Now(), map[string]time.Time{}, len(objects)
+	for _, object := range objects {
+		if _, file, ok := strings.Cut(path.Base(object), "-"); ok && !live[object] && !live[file] {
+			garbage[object] = cmp.Or(c.garbage[object], now)
+		}
+	}
+	c.garbage = garbage
+	for object, since := range garbage {
+		if now.Sub(since) >= retention {
+			if err := f.delete(ctx, url, object); err != nil {
+				return false, err
+			}
+			left--
+		}
+	}
+	return left <= 1, nil // the token
+}
+
+// mark returns the objects that stubs name, also in checkpoints and in the quarantine, and the names of damaged files, which may
+// have been stubs. Links are made from the store's own folder, so that is read first.
+func (f *FS) mark() (map[string]bool, error) {
+	live := map[string]bool{}
+	for _, s := range f.Stubs() {
+		live[s.Object] = true
+	}
+	visit := func(path string, c *content) {
+		if c.stub != nil {
+			live[c.stub.Object] = true
+		} else if !c.table {
+			live[filepath.Base(path)] = true
+		}
+	}
+	// The sync keeps a removed or replaced stub from returning after a power failure.
+	return live, cmp.Or(walkTables(f.options.Tables, visit), walkTables(f.options.Dir, visit), syncDirectory(f.options.Tables))
+}
+
+func (f *FS) delete(ctx context.Context, url, object string) error {
+	return f.location(url).do(ctx, f.deadline(), func(ctx context.Context, store objectStore) error { return store.Remove(ctx, object) })
+}
+
+// Probe checks that objects can be written to a target, read and deleted.
+func (f *FS) Probe(ctx context.Context, to Target) error {
+	folder := "datapunk-" + rand.Text()
+	return f.location(to.Location).do(ctx, f.deadline(), func(ctx context.Context, store objectStore) error {
+		if err := store.Put(ctx, folder+"/"+tokenName, strings.NewReader(folder), tokenLen, to.Class); err != nil {
+			return err
+		}
+		_, err := readToken(ctx, store, folder)
+		return cmp.Or(err, store.Remove(ctx, folder+"/"+tokenName))
+	})
+}

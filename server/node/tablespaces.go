@@ -1,0 +1,140 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext/tiering"
+	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/kv/store"
+	"datapunk/kv/tier"
+	"datapunk/types"
+)
+
+// placeEvery is the pause between two rounds of moving files.
+const placeEvery = time.Second
+
+// tablespaces moves this node's files to where the catalog wants them. It implements ddl.Tablespaces and tiering.Node.
+type tablespaces struct{ s *service }
+
+// Tiering implements tiering.Monitor.
+func (m monitor) Tiering() tiering.Node { return tablespaces{m.s} }
+
+// run works until ctx ends. Without tablespaces it only waits for the catalog to change.
+func (t tablespaces) run(ctx context.Context) {
+	for failing := false; ctx.Err() == nil; {
+		if version := t.s.engine.Catalog.Version(); len(t.targets()) == 0 && !t.Tiers().InUse() {
+			_ = t.s.engine.Catalog.Await(ctx, version)
+			continue
+		}
+		t.configure()
+		err := t.Tiers().Place(ctx, t.placement, false)
+		if err != nil && !failing && ctx.Err() == nil {
+			t.s.journal.Printf("could not move files between tablespaces, will retry: %v", err)
+		}
+		failing = err != nil
+		_ = clock.Sleep(ctx, clock.Wall{}, placeEvery)
+	}
+}
+
+func (t tablespaces) setting(name string) int64 {
+	n, _ := strconv.ParseInt(t.s.extensions.Setting(name), 10, 64) // validated when it was set
+	return n
+}
+
+func (t tablespaces) configure() {
+	t.Tiers().Configure(t.setting(tiering.CacheSize)<<10, time.Duration(t.setting(tiering.Timeout))*time.Millisecond)
+}
+
+func (t tablespaces) shared() catalog.Snapshot {
+	snapshot, _ := t.s.engine.Catalog.Latest(0) // only a database can be missing
+	return snapshot
+}
+
+func targetOf(space *desc.Tablespace) tier.Target {
+	target := tier.Target{Location: space.Location}
+	for _, option := range space.Options {
+		if class, ok := strings.CutPrefix(option, "storage_class="); ok {
+			target.Class = strings.ToUpper(class)
+		}
+	}
+	return target
+}
+
+// targets returns the tablespaces that store files.
+func (t tablespaces) targets() map[types.OID]tier.Target {
+	targets := map[types.OID]tier.Target{}
+	for o := range t.shared().All(desc.ClassTablespace) {
+		if space := o.(*desc.Tablespace); space.Stores {
+			targets[space.OID] = targetOf(space)
+		}
+	}
+	return targets
+}
+
+func (t tablespaces) placement() store.Placement {
+	p := store.Placement{Storages: map[kv.StorageID]tier.Target{}, Retention: time.Duration(t.setting(tiering.Retention)) * time.Second}
+	targets := t.targets()
+	for _, target := range targets {
+		p.Locations = append(p.Locations, target.Location)
+	}
+	for d := range t.shared().All(desc.ClassDatabase) {
+		snapshot, err := t.s.engine.Catalog.Latest(d.ID().OID)
+		if err != nil {
+			continue // dropped meanwhile
+		}
+		for o := range snapshot.All(desc.ClassRelation) {
+			if r := o.(*desc.Relation); tiering.Movable(snapshot, r) {
+				for _, id := range t.Storages(r).All() {
+					p.Storages[id] = targets[cmp.Or(r.Space, d.(*desc.Database).Space)]
+				}
+			}
+		}
+	}
+	return p
+}
+
+func (t tablespaces) Tiers() *store.Tiers { return t.s.db.Tiers() }
+func (t tablespaces) DB() kv.DB           { return t.s.db }
+
+func (t tablespaces) Storages(r *desc.Relation) tiering.Storages {
+	s := tiering.Storages{Main: kv.StorageID(r.Storage)}
+	if segments := t.s.engine.Maintenance.Segments.Of(s.Main, math.MaxInt64); segments != nil {
+		s.Segments = segments.Storages()
+	}
+	return s
+}
+
+func (t tablespaces) Sync(ctx context.Context) error {
+	t.configure()
+	_ = t.s.db.Collect() // otherwise the files of dropped relations go later
+	return t.Tiers().Place(ctx, t.placement, true)
+}
+
+func (t tablespaces) Probe(ctx context.Context, space *desc.Tablespace) error {
+	t.configure()
+	return t.Tiers().Probe(ctx, targetOf(space))
+}
+
+func (t tablespaces) Vacate(ctx context.Context, space *desc.Tablespace) error {
+	_ = t.s.db.Collect()
+	failure := t.Tiers().Place(ctx, func() store.Placement {
+		p := t.placement()
+		p.Locations = slices.DeleteFunc(p.Locations, func(location string) bool { return location == space.Location })
+		return p
+	}, true)
+	stubs, err := t.Tiers().Relocated()
+	if slices.ContainsFunc(stubs, func(s tier.Stub) bool { return s.Location == space.Location }) {
+		return cmp.Or[error](failure, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "tablespace \"%s\" is not empty", space.Name))
+	}
+	return cmp.Or(err, ctx.Err())
+}
