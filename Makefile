@@ -136,11 +136,17 @@ cliffs: ## ten times the work may not take much more than ten times as long, or 
 small: build ## TPC-H, ten big sorts at once and an UPDATE of all rows with the memory of a 2 GB machine: what is resident
 	@test/small.sh
 
+WITH_TIERS = $(if $(TIERS),$(CURDIR)/test/seaweedfs.sh)
+
+tiers: ## S3 tablespaces on SeaweedFS: outages, then crash and corruption with TIERS=1
+	@test/seaweedfs.sh $(GO) test -count=1 ./server/servertest -run Tablespace
+	@$(MAKE) crash corruption TIERS=1 ROUNDS=$(or $(ROUNDS),24)
+
 crash: build ## kill -9 under pgbench, DDL, COPY and large transactions, ROUNDS times (10), the machine in distress every second time; nothing acknowledged may be lost
-	@test/crash.sh
+	@$(WITH_TIERS) test/crash.sh
 
 corruption: ## ROUNDS (1000) bit flips, truncations and zeroed sectors in the files of nodes, clusters and backups, from SEED (1)
-	@cd test/corruption && ROUNDS=$(or $(ROUNDS),1000) $(GO) test -count=1 -timeout 0
+	@cd test/corruption && ROUNDS=$(or $(ROUNDS),1000) $(WITH_TIERS) $(GO) test -count=1 -timeout 0
 
 replication: build ## subscriptions from and to PostgreSQL 15 under pgbench, either server killed ROUNDS (6) times: equal tables; then their speed
 	@test/replication.sh

@@ -5,9 +5,10 @@
 # each kill the stopped directory is checked, and after the restart the books must balance,
 # every acknowledged transaction be there, and every batch whole or absent. With
 # ONLY=segments there are pgbench and the making of column segments alone, and rounds are short.
+# With TIER_LOCATION (make crash TIERS=1) tables also move between S3, another directory and the data directory.
 set -euo pipefail
 cd "$(dirname "$0")/.."
-bin=bin/datapunk
+bin=${DATAPUNK:-bin/datapunk}
 rounds=${ROUNDS:-10}
 port=${PORT:-5499}
 pgbench=$(command -v pgbench || echo /usr/lib/postgresql/15/bin/pgbench)
@@ -20,7 +21,8 @@ export PGHOST=127.0.0.1 PGPORT=$port PGUSER=postgres PGDATABASE=postgres PGSSLMO
 up() {
   local from
   from=$(date +%s%N)
-  (ulimit -n 200; exec "$bin" start --data "$dir/disk/data" --listen "127.0.0.1:$port" --socket "" 2>>"$dir/log") &
+  (ulimit -n 200; exec "$bin" start --data "$dir/disk/data" --listen "127.0.0.1:$port" --socket "" \
+    -c datapunk.tablespace_retention=0 -c datapunk.tablespace_cache_size=16MB 2>>"$dir/log") &
   node=$!
   for _ in $(seq 200); do
     psql -qAtc 'select 1' >/dev/null 2>&1 && { restart=$((($(date +%s%N) - from) / 1000000)); return; }
@@ -73,6 +75,24 @@ segments() {
     psql -qc "vacuum pgbench_accounts" -c "vacuum pgbench_history" -c "vacuum bulk" || alive || return 0
   done
 }
+# Values of 5 kB to 1 MB are inserted, replaced, kept while another column changes, and deleted. The ledger counts the changes.
+documents() {
+  for i in $(seq 100000); do
+    psql -q -v ON_ERROR_STOP=1 -1 -c "insert into document select $((RANDOM % 30)), 0, md5(b), b from body($((5000 << RANDOM % 8 | RANDOM * 12 * (i % 3 == 0))), $((i % 2)) = 0) b
+        on conflict (id) do update set sum = excluded.sum, body = excluded.body" -c "update document set n = n + 1 where id % 3 = $((i % 3))" \
+      -c "delete from document where id = $((RANDOM % 60))" -c "update digest set sum = ($digest)" \
+      -c "insert into ledger values ('$1-document$i', null)" || { alive || return 0; continue; }
+    echo "$1-document$i" >>"$dir/batches"
+  done
+}
+digest="select md5(string_agg(concat_ws(' ', id, n, sum), ',' order by id)) from document"
+# Tables change their tablespaces, and obsolete objects are deleted at once.
+moves() {
+  local tables=(pgbench_accounts pgbench_history bulk document) spaces=(cold cold other pg_default)
+  while alive; do
+    psql -qc "set lock_timeout = 200" -c "alter table ${tables[RANDOM % 4]} set tablespace ${spaces[RANDOM % 4]}" -c "call datapunk.sync_tablespaces()" || true
+  done
+}
 # When the distress is over the node writes again, by itself.
 recovers() {
   kill $distress; wait $distress 2>/dev/null || true
@@ -88,6 +108,16 @@ up
 "$pgbench" -iq -s 2 >/dev/null 2>&1
 one "create table ledger (batch text primary key, n int); create table bulk (batch text, n int); create index on bulk (batch)"
 for t in pgbench_accounts pgbench_history bulk; do one "alter table $t set (datapunk.columnar = on)"; done
+one "create table document (id int primary key, n int, sum text, body text); create table digest as select null::text as sum;
+  create function body(bytes int, compressible bool) returns text return case when compressible then repeat(md5(random()::text), bytes / 32)
+    else (select string_agg(encode(sha512(random()::text::bytea), 'base64'), '') from generate_series(1, bytes / 88)) end"
+if [ -n "${TIER_LOCATION:-}" ]; then
+  mkdir "$dir/other"
+  one "create tablespace cold location '$TIER_LOCATION'"
+  one "create tablespace other location '$dir/other'"
+  one "alter table all in tablespace pg_default set tablespace cold; alter index bulk_batch_idx set tablespace cold"
+  one "call datapunk.sync_tablespaces()"
+fi
 touch "$dir/batches"
 for round in $(seq "$rounds"); do
   while alive; do "$pgbench" -n -c 8 -T 60 --log --log-prefix="$dir/r$round" || sleep 0.1; done >/dev/null 2>&1 & loads=$!
@@ -97,6 +127,8 @@ for round in $(seq "$rounds"); do
     ddl >/dev/null 2>&1 & loads="$loads $!"
     copies "$round" >/dev/null 2>&1 & loads="$loads $!"
     large "$round" >/dev/null 2>&1 & loads="$loads $!"
+    documents "$round" >/dev/null 2>&1 & loads="$loads $!"
+    [ -z "${TIER_LOCATION:-}" ] || { moves >/dev/null 2>&1 & loads="$loads $!"; }
     beside >/dev/null 2>&1 & loads="$loads $!"
     seconds=$((1 + RANDOM % 2))
     if [ $((round % 2)) = 0 ]; then
@@ -118,7 +150,9 @@ for round in $(seq "$rounds"); do
   [ "$broken" = 0 ] || { echo "$broken batches are half there"; exit 1; }
   lost=$(one "select batch from ledger" | sort | comm -13 - <(sort "$dir/batches") | wc -l)
   [ "$lost" = 0 ] || { echo "$lost acknowledged batches are lost"; exit 1; }
-  echo "round $round: $n transactions ($acknowledged acknowledged), $(one 'select count(*) from ledger') batches, balance $a, $(du -sm "$dir/disk" | cut -f1) MB, up in $restart ms${distress:+, in distress: $(met 'No space left') times without room, $(met 'too many open files') without descriptors, $(met 'terminating connection') clients ended}"
+  intact=$(one "select sum is not distinct from ($digest) and not exists (select from document where md5(body) <> sum) from digest")
+  [ "$intact" = t ] || { echo "large values are wrong or lost"; exit 1; }
+  echo "round $round: $n transactions ($acknowledged acknowledged), $(one 'select count(*) from ledger') batches, $(one 'select count(*) from document') large values, ${TIER_LOCATION:+$(one 'select sum(files) from datapunk.tablespaces') files in tablespaces, }balance $a, $(du -sm "$dir/disk" | cut -f1) MB, up in $restart ms${distress:+, in distress: $(met 'No space left') times without room, $(met 'too many open files') without descriptors, $(met 'terminating connection') clients ended}"
   one "truncate bulk, ledger; $(one "select 'drop table ' || quote_ident(relname) || ';' from pg_class where relname ~ '^d[0-9]+$' and relkind = 'r'" | tr '\n' ' ')"
   : >"$dir/batches"
 done

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -108,7 +107,7 @@ func (t tablespaces) DB() kv.DB           { return t.s.db }
 
 func (t tablespaces) Storages(r *desc.Relation) tiering.Storages {
 	s := tiering.Storages{Main: kv.StorageID(r.Storage)}
-	if segments := t.s.engine.Maintenance.Segments.Of(s.Main, math.MaxInt64); segments != nil {
+	if segments := t.s.engine.Maintenance.Segments.Newest(s.Main); segments != nil {
 		s.Segments = segments.Storages()
 	}
 	return s

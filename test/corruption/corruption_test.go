@@ -60,9 +60,13 @@ func TestCorruption(t *testing.T) {
 	f, counts := buildFixtures(t), &tally{rows: map[string]map[string]int{}}
 	rounds, first := envInt("ROUNDS", 8), envInt("SEED", 1)
 	clustered, others := make(chan func(), rounds+1), make(chan func(), rounds+2)
-	clustered <- func() { t.Run("members", f.repairsMembers) }
-	others <- func() { t.Run("derived", f.repairsDerivedData) }
-	others <- func() { t.Run("salvage", f.salvagesTable) }
+	if tierLocation != "" {
+		scenarios = append(scenarios, "object", "object", "object", "object")
+	} else { // these choose files by their local size
+		clustered <- func() { t.Run("members", f.repairsMembers) }
+		others <- func() { t.Run("derived", f.repairsDerivedData) }
+		others <- func() { t.Run("salvage", f.salvagesTable) }
+	}
 	for seed := first; seed < first+rounds; seed++ {
 		scenario, queue := cmp.Or(os.Getenv("ONLY"), scenarios[uint(seed)%uint(len(scenarios))]), others
 		if scenario == "cluster" { // one at a time: the copies have the same addresses
@@ -98,6 +102,8 @@ func (f *fixtures) round(t *testing.T, scenario string, seed int, counts *tally)
 	switch random := rand.New(rand.NewPCG(uint64(seed), 0)); scenario {
 	case "cluster":
 		d, outcome = f.cluster(t, random)
+	case "object":
+		d, outcome = f.object(t, random)
 	case "backup":
 		d, outcome = f.backup(t, random)
 	case "stopped", "killed":

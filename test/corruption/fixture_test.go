@@ -27,6 +27,15 @@ var queries = []string{
 	"SELECT count(*), sum(id), sum(hashtext(tag)) FROM event",
 	byRows + "SELECT count(*), sum(id), sum(hashtext(tag)) FROM event",
 	"SELECT count(*), sum(id), sum(hashtext(body)) FROM note",
+	"SELECT count(*), sum(n), sum(hashtext(body)), bool_and(md5(body) = sum) FROM document",
+}
+
+// writeDocuments inserts or replaces values of 5 kB to 1 MB. Those with an even id are incompressible.
+func writeDocuments(first, last int) string {
+	return fmt.Sprintf(`INSERT INTO document SELECT id, 0, md5(body), body FROM generate_series(%d, %d) id,
+		LATERAL (SELECT string_agg(encode(sha512(int4send(%[2]d + g * (1 - id %% 2))), 'base64'), '') body
+			FROM generate_series(1, (ARRAY[60, 60, 200, 200, 1000, 1500, 11500])[id]) g) b
+		ON CONFLICT (id) DO UPDATE SET sum = excluded.sum, body = excluded.body`, first, last)
 }
 
 // slotQuery reads a transaction that is large enough to have a file in stream/.
@@ -49,6 +58,7 @@ func buildFixtures(t *testing.T) *fixtures {
 		"CREATE TABLE note (id serial PRIMARY KEY, body text)", "CREATE TABLE scratch (a int)", "ALTER SYSTEM SET work_mem = '8MB'", "CHECKPOINT",
 		"INSERT INTO account SELECT g, md5(g::text), g FROM generate_series(1, 6000) g", "CHECKPOINT",
 		"INSERT INTO event SELECT g, md5(g::text) FROM generate_series(1, 9000) g", "CHECKPOINT")
+	n.run("CREATE TABLE document (id int PRIMARY KEY, n int, sum text, body text)", writeDocuments(1, 7))
 	n.run("UPDATE account SET balance = -balance WHERE id % 3 = 0", "DELETE FROM account WHERE id % 50 = 0", "CHECKPOINT",
 		"SELECT pg_create_logical_replication_slot('s', 'test_decoding')",
 		fmt.Sprintf("ALTER SYSTEM SET datapunk.archive = '%s'", f.dir("backup")), "SELECT pg_reload_conf()")
@@ -56,6 +66,11 @@ func buildFixtures(t *testing.T) *fixtures {
 	n.run("INSERT INTO note (body) SELECT repeat(md5(g::text), 400) FROM generate_series(1, 100) g", "CHECKPOINT")
 	f.derive(n, "sstable: index", "CREATE INDEX by_name ON account (name)")
 	f.derive(n, "sstable: column segments", "ALTER TABLE event SET (datapunk.columnar = on)", "VACUUM event")
+	if tierLocation != "" {
+		moveToTier(n)
+	}
+	n.run(writeDocuments(2, 3), "UPDATE document SET n = n + 1 WHERE id < 7", "DELETE FROM document WHERE id = 4")
+	wantText(t, n.run("SELECT count(*) FROM document WHERE md5(body) = sum"), "[[6]]")
 	for i := range 60 {
 		n.run(fmt.Sprintf("INSERT INTO note (body) VALUES (repeat('%d', 400)); UPDATE account SET balance = 0 WHERE id = %[1]d", i))
 	}

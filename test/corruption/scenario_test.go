@@ -43,8 +43,12 @@ func (f *fixtures) standalone(t *testing.T, random *rand.Rand, fixture string) (
 	dir := filepath.Join(t.TempDir(), "node")
 	copyTree(t, f.dir(fixture), dir)
 	d := f.damageRandomFile(t, random, dir)
+	return d, f.examine(t, random, d, dir)
+}
+
+func (f *fixtures) examine(t *testing.T, random *rand.Rand, d damage, dir string) string {
 	if random.IntN(3) > 0 {
-		return d, f.serve(t, d, dir)
+		return f.serve(t, d, dir)
 	}
 	verify := unchanged(t, dir)
 	report, sound := command(t, "check", dir)
@@ -55,7 +59,7 @@ func (f *fixtures) standalone(t *testing.T, random *rand.Rand, fixture string) (
 	if outcome != right && d.name != "postgresql.auto.conf" && (sound || !d.named(report)) {
 		t.Errorf("check has missed the damage: %s", report)
 	}
-	return d, outcome
+	return outcome
 }
 
 func (f *fixtures) serve(t *testing.T, d damage, dir string) string {
@@ -119,7 +123,7 @@ func (f *fixtures) salvage(t *testing.T, dir string) string {
 		reported := func(table string) bool {
 			return strings.Contains(sql, table) && strings.Contains(report, "versions of table public."+table)
 		}
-		if n.run(sql) != f.answers[sql] && !slices.ContainsFunc([]string{"account", "event", "note"}, reported) &&
+		if n.run(sql) != f.answers[sql] && !slices.ContainsFunc([]string{"account", "event", "note", "document"}, reported) &&
 			!strings.Contains(report, "lost: the commits") {
 			t.Errorf("a loss is not reported: %s", sql)
 		}

@@ -15,6 +15,7 @@ import { RolesPage } from "./roles";
 import { SessionsPage } from "./sessions";
 import { SettingsPage } from "./settings";
 import { StatementsPage } from "./statements";
+import { StoragePage } from "./storage";
 import { TablesPage } from "./tables";
 
 /** The page at #/title/argument. */
@@ -32,6 +33,7 @@ export const menu: Record<string, Page[]> = {
     { title: "Tables", View: TablesPage },
     { title: "Diagram", View: DiagramPage },
     { title: "Indexes", View: IndexesPage },
+    { title: "Storage", View: StoragePage },
     { title: "Import", View: ImportPage },
   ],
   Activity: [

@@ -1,0 +1,74 @@
+import { Action } from "../components/action";
+import { badge, bytes, number } from "../components/cells";
+import { Report } from "../components/report";
+import { builtin } from "../sql";
+
+function AddPolicyButton() {
+  return (
+    <Action
+      label="Add policy"
+      kind="primary"
+      mode=""
+      sql={(values) => `SELECT ${builtin("add_tiering_policy", values)}`}
+      fields={{
+        relation: { label: "Partitioned table", required: true },
+        after: { label: "Move partitions after", required: true, value: "90 days" },
+        tablespace: { label: "Tablespace", required: true },
+      }}
+    />
+  );
+}
+
+export function StoragePage() {
+  return (
+    <>
+      <Report
+        title="Storage by table"
+        about="The 200 largest tables on this node. Recent writes count once they are flushed."
+        mode="node"
+        every={10}
+        empty="This database has no tables."
+        sql="SELECT * FROM pg_datapunk.storage_report ORDER BY total_bytes DESC LIMIT 200"
+        columns={{
+          relation: "Table",
+          tablespace: "Tablespace",
+          live_bytes: ["Live", bytes],
+          dead_bytes: ["Dead", bytes],
+          large_value_bytes: ["Large values", bytes],
+          index_bytes: ["Indexes", bytes],
+          segment_bytes: ["Segments", bytes],
+          local_bytes: ["Local", bytes],
+          cold_bytes: ["Cold", bytes],
+          pending_bytes: ["To move", bytes],
+        }}
+      />
+      <Report
+        title="Tablespaces"
+        mode="node"
+        every={10}
+        empty="All data is in the data directory. CREATE TABLESPACE adds a disk or an S3 bucket."
+        sql="SELECT * FROM pg_datapunk.tablespaces ORDER BY name"
+        columns={{
+          state: ["State", badge],
+          name: "Name",
+          location: "Location",
+          files: ["Files", number],
+          bytes: ["Size", bytes],
+          read_bytes: ["Read", bytes],
+          written_bytes: ["Written", bytes],
+          error: "Error",
+        }}
+      />
+      <Report
+        title="Tiering policies"
+        tools={<AddPolicyButton />}
+        empty="No policy moves old partitions in this database."
+        sql="SELECT * FROM pg_datapunk.tiering_policies"
+        columns={{ relation: "Table", after: "After", tablespace: "Tablespace", schedule: "Runs every", owner: "Owner" }}
+        actions={({ relation }) => (
+          <Action label="Remove" kind="danger" sql={() => `SELECT ${builtin("remove_tiering_policy", { relation })}`} />
+        )}
+      />
+    </>
+  );
+}
