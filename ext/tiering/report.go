@@ -115,7 +115,7 @@ func (r report) table(t *desc.Relation, liveRows int64) ext.Row {
 	var u usage
 	var indexes, dead int64
 	storages := r.node.Storages(t)
-	rows, large, segments := r.measure(&u, t, storages.Main), r.measure(&u, t, storages.Overflow...), r.measure(&u, t, storages.Segments...)
+	rows, large, segments := r.measure(&u, t, storages.Main), r.measure(&u, t, storages.Main.Overflow()), r.measure(&u, t, storages.Segments...)
 	for _, oid := range t.Indexes {
 		if index := r.snapshot.Relation(oid); index != nil && Movable(r.snapshot, index) {
 			indexes += r.measure(&u, index, kv.StorageID(index.Storage))
@@ -152,7 +152,7 @@ func (r report) measure(u *usage, of *desc.Relation, storages ...kv.StorageID) (
 				u.pending += stub.Size
 			}
 		}
-		local := max(r.node.DB().ApproximateSize(kv.Span{Start: kv.StoragePrefix(nil, id), End: kv.StoragePrefix(nil, id+1)})-cold, 0)
+		local := max(r.node.DB().ApproximateSize(id.Span())-cold, 0)
 		if location != "" {
 			u.pending += local
 		}

@@ -60,13 +60,13 @@ func nodeOf(s ext.Session) Node { return s.Host().Monitor().(Monitor).Tiering() 
 
 // Storages are the key ranges that move with a relation.
 type Storages struct {
-	Main               kv.StorageID   // rows or index entries
-	Overflow, Segments []kv.StorageID // large values, column segments
+	Main     kv.StorageID   // rows or index entries
+	Segments []kv.StorageID // column segments
 }
 
-// All lists them.
+// All lists them, with that of the large values.
 func (s Storages) All() []kv.StorageID {
-	return slices.Concat([]kv.StorageID{s.Main}, s.Overflow, s.Segments)
+	return slices.Concat([]kv.StorageID{s.Main, s.Main.Overflow()}, s.Segments)
 }
 
 // Movable reports whether a relation has files of its own that follow its tablespace. A primary key is part of its table.

@@ -120,12 +120,11 @@ func (r *round) moveFiles(ctx context.Context) error {
 // placeFile does what one file needs. stub is zero if the file is local.
 func (r *round) placeFile(ctx context.Context, name string, id kv.StorageID, virtual bool, stub tier.Stub) error {
 	to, live := r.Storages[id]
-	span := kv.Span{Start: kv.StoragePrefix(nil, id), End: kv.StoragePrefix(nil, id+1)}
 	switch {
 	case to.Location == stub.Location && (to.Location == "" || r.Owns(stub)):
 		return nil
-	case !live && r.s.Empty(span):
-		return r.s.ExciseSpan(ctx, span)
+	case !live && r.s.Empty(id.Span()):
+		return r.s.ExciseSpan(ctx, id.Span())
 	case !live && slices.Contains(r.Locations, stub.Location): // old snapshots still read it
 		return nil
 	case virtual && stub.Location == "": // the file may have other storages too

@@ -49,13 +49,13 @@ func (m monitor) Caches() []caches.Stats {
 	row.Evictions, row.Pinned = &rows.Evictions, &rows.PinnedBytes
 	hits, misses := m.s.engine.PlanCacheCounts()
 	r := m.s.engine.Results.Stats()
-	return []caches.Stats{
+	return append([]caches.Stats{
 		storeCache("block", "clockpro", blocks),
 		row,
 		{Name: "plan", Hits: hits, Misses: misses},
 		{Name: "result", Policy: new(string(r.Policy)), Hits: r.Hits, Misses: r.Misses, Entries: &r.Entries, Bytes: &r.Bytes,
 			Capacity: &r.Capacity, Evictions: &r.Evictions, Invalidations: &r.Invalidations, Bypasses: &r.Bypasses},
-	}
+	}, tablespaces{m.s}.cacheStats()...)
 }
 
 func storeCache(name, policy string, u txn.CacheUsage) caches.Stats {

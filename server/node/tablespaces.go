@@ -10,12 +10,14 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/ext/caches"
 	"datapunk/ext/tiering"
 	"datapunk/internal/clock"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/tier"
+	"datapunk/server/member"
 	"datapunk/types"
 )
 
@@ -86,6 +88,9 @@ func (t tablespaces) placement() store.Placement {
 	for _, target := range targets {
 		p.Locations = append(p.Locations, target.Location)
 	}
+	if !t.mayUpgrade() {
+		return p
+	}
 	for d := range t.shared().All(desc.ClassDatabase) {
 		snapshot, err := t.s.engine.Catalog.Latest(d.ID().OID)
 		if err != nil {
@@ -100,6 +105,12 @@ func (t tablespaces) placement() store.Placement {
 		}
 	}
 	return p
+}
+
+// mayUpgrade reports whether the directory may have format 2, whose Raft snapshots older members would refuse.
+func (t tablespaces) mayUpgrade() bool {
+	m := t.s.Member()
+	return t.Tiers().InUse() || m == nil && !t.s.engine.Follows() || m != nil && m.AllAt(member.ReadsFormat2)
 }
 
 func (t tablespaces) Tiers() *store.Tiers { return t.s.db.Tiers() }
@@ -136,4 +147,14 @@ func (t tablespaces) Vacate(ctx context.Context, space *desc.Tablespace) error {
 		return cmp.Or[error](failure, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "tablespace \"%s\" is not empty", space.Name))
 	}
 	return cmp.Or(err, ctx.Err())
+}
+
+// cacheStats describes the disk cache while tablespaces are in use.
+func (t tablespaces) cacheStats() []caches.Stats {
+	if !t.Tiers().InUse() {
+		return nil
+	}
+	c := t.Tiers().CacheStats()
+	return []caches.Stats{{Name: "tablespace", Policy: new("lru"), Hits: c.Hits, Misses: c.Misses, Entries: &c.Entries, Bytes: &c.Bytes,
+		Capacity: &c.Capacity, Evictions: &c.Evictions}}
 }
