@@ -22,7 +22,8 @@ var levels = map[string]int{
 // level allows.
 var rules = map[string][]string{
 	"kv":                    {},
-	"kv/tier":               {},
+	"kv/bucket":             {},
+	"kv/tier":               {"kv/bucket"},
 	"kv/store":              {"kv", "kv/tier"},
 	"kv/mvcc":               {"kv", "kv/store"},
 	"kv/lock":               {"kv"},
@@ -72,7 +73,7 @@ var rules = map[string][]string{
 	"server/cursor":         {"executor/flow", "executor/op", "executor/scan", "executor/spill", "kv", "planner/plan", "sql/eval", "sql/expr", "types", "types/datetime", "types/vector"},
 	"server/transfer":       {"ext", "catalog/desc", "executor/copyio", "executor/spill", "executor/tally", "executor/utility", "ingest/", "server/client", "sql/logical", "sql/parser", "types", "types/charset", "types/datetime", "types/format", "types/vector"},
 	"server/pgwire":         {"server/auth", "server/client", "types", "types/charset", "types/format", "types/vector"},
-	"server/backup":         {"kv", "kv/store", "kv/tier", "server/config", "server/identity", "types", "types/format"},
+	"server/backup":         {"kv", "kv/store", "kv/bucket", "kv/tier", "server/config", "server/identity", "types", "types/format"},
 	"server/clusterconf":    {"server/identity", "server/setting"},
 	"server/probe":          {"sql/parser"},
 	"server/identity":       {"catalog/desc", "catalog/store", "kv", "types"},
@@ -84,7 +85,7 @@ var foreign = map[string][]string{
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
 	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
-	"github.com/minio/minio-go/v7":        {"internal/bucket", "ingest/remote"},
+	"github.com/minio/minio-go/v7":        {"kv/bucket", "ingest/remote"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/decode", "ingest/format/parquet"},
 	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",

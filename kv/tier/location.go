@@ -12,8 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"datapunk/internal/bucket"
 	"datapunk/internal/pgerr"
+	"datapunk/kv/bucket"
 )
 
 // ErrUnavailable matches the error of a location that did not answer, or refused.
@@ -23,9 +23,10 @@ var ErrUnavailable = errors.New("tablespace is unavailable")
 var ErrLost = errors.New("the object is missing from its tablespace")
 
 // unavailableError hides its cause from errors.Is, so that it passes for neither a missing file, a bad sector nor a cancellation.
-type unavailableError struct{ error }
+type unavailableError struct{ report *pgerr.Error }
 
-func (e unavailableError) Unwrap() []error { return []error{ErrUnavailable, e.error} }
+func (e unavailableError) Error() string   { return e.report.Message }
+func (e unavailableError) Unwrap() []error { return []error{ErrUnavailable, e.report} }
 
 // objectStore is a directory or a *bucket.Bucket, which describes the methods.
 type objectStore interface {

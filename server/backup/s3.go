@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 
-	"datapunk/internal/bucket"
+	"datapunk/kv/bucket"
 )
 
 // s3 implements shelf for a prefix in an S3-compatible store.

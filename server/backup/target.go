@@ -13,8 +13,8 @@ import (
 	"strings"
 	"sync"
 
-	"datapunk/internal/bucket"
 	"datapunk/internal/pgerr"
+	"datapunk/kv/bucket"
 )
 
 // shelf keeps objects by name: a directory or a bucket. A name is a folder, a slash and a word.

@@ -106,7 +106,7 @@ func (m Runner) Autovacuum(ctx context.Context, around func(table *Report, do fu
 		if errors.As(err, &e) && e.Code == pgerr.LockNotAvailable {
 			continue // in use: next time
 		}
-		if errors.Is(err, kv.ErrCorrupt) || pgerr.Is(err, pgerr.DataCorrupted) { // the next rounds get to the other tables
+		if errors.Is(err, kv.ErrCorrupt) || pgerr.Is(err, pgerr.DataCorrupted) || pgerr.Is(err, pgerr.IoError) { // the next rounds get to the other tables
 			m.node.Tables.Rows.BackOff(r.Storage, m.node.Now()+failureBackoff)
 		}
 		if err != nil {

@@ -51,6 +51,7 @@ func (s *service) HealthChecks(ctx context.Context) []admin.HealthCheck {
 		h.addFreeSpace(int64(volume.Bavail)*int64(volume.Bsize), int64(volume.Blocks)*int64(volume.Bsize))
 	}
 	h.addCorruption(s.Damage())
+	h.addTablespaces(tablespaces{s})
 	archive := s.ArchiveStatus(ctx)
 	h.addArchive(archive)
 	h.addBackup(archive.LastBackup)

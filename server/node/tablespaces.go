@@ -158,3 +158,17 @@ func (t tablespaces) cacheStats() []caches.Stats {
 	return []caches.Stats{{Name: "tablespace", Policy: new("lru"), Hits: c.Hits, Misses: c.Misses, Entries: &c.Entries, Bytes: &c.Bytes,
 		Capacity: &c.Capacity, Evictions: &c.Evictions}}
 }
+
+// addTablespaces adds a check if there are any. It only warns, since the node still serves its other data.
+func (h *healthChecks) addTablespaces(t tablespaces) {
+	targets := t.targets()
+	for _, target := range targets {
+		if err := t.Tiers().Failure(target.Location); err != nil {
+			h.add("tablespaces", "warning", "%v", err).Remedy = "Check the mount, or the S3 endpoint and keys. datapunk.tablespaces lists all."
+			return
+		}
+	}
+	if len(targets) > 0 {
+		h.add("tablespaces", "ok", "the last requests succeeded")
+	}
+}

@@ -38,6 +38,7 @@ func checkOutage(n *nodetest.Node, sum string, end func()) {
 	n.Run("CHECKPOINT")
 	n.Run("VACUUM below, above")
 	n.Want("SELECT state, (SELECT count(*) FROM datapunk.corruption) FROM datapunk.tablespaces", "failing|0")
+	n.Want("SELECT state FROM datapunk.health WHERE name = 'tablespaces'", "warning")
 	n.Run("ALTER TABLE trips SET TABLESPACE pg_default")
 	n.Fails("DROP TABLESPACE cold", "is unavailable")
 	n.Run("ALTER TABLE trips SET TABLESPACE cold")

@@ -139,7 +139,7 @@ func listFiles(t *testing.T, dir string) map[string]fs.FileInfo {
 	files := map[string]fs.FileInfo{}
 	must(t, fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || strings.HasPrefix(d.Name(), "spare-") || d.Name()[0] == '.' || name == "reserve" ||
-			strings.HasSuffix(name, ".tmp") || strings.HasSuffix(name, ".stat") {
+			strings.HasSuffix(name, ".tmp") || strings.HasSuffix(name, ".stat") || strings.HasPrefix(name, "tiers/cache/") {
 			return nil
 		}
 		if info, err := d.Info(); err == nil {

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"datapunk/internal/bucket"
+	"datapunk/kv/bucket"
 )
 
 // tierLocation is an S3 prefix for the fixtures' tables, or "".
