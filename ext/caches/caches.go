@@ -35,7 +35,7 @@ func MonitorOf(s ext.Session) Monitor { return s.Host().Monitor().(Monitor) }
 var view = ext.View{OID: 15360, Name: "cache_stats", Grantee: ext.ReadAllStats, Rows: rows,
 	Comment: "The caches of this node, with counters since its store was opened. A value that a cache does not track is null.",
 	Columns: []ext.Column{
-		{Name: "cache", Type: types.Text, Comment: "block, row, plan or result."},
+		{Name: "cache", Type: types.Text, Comment: "block, row, plan, result or tablespace."},
 		{Name: "policy", Type: types.Text, Comment: "The eviction policy."},
 		{Name: "entries", Type: types.Int8, Comment: "Cached blocks, keys or results."},
 		{Name: "bytes", Type: types.Int8, Comment: "Their size."},
