@@ -85,7 +85,13 @@ func (t *Tiers) boundaryAfter(id kv.StorageID) kv.StorageID {
 
 // fileLimit returns the encoded key before which a file has to end, given its first one, or nil.
 func (t *Tiers) fileLimit(first []byte) []byte {
-	if next := t.boundaryAfter(storageAt(first)); next != 0 {
+	id := storageAt(first)
+	next := t.boundaryAfter(id)
+	// A file with rows and large values would span all storages that are created later.
+	if overflows := kv.StorageID(0).Overflow(); id < overflows && (next == 0 || next > overflows) {
+		next = overflows
+	}
+	if next != 0 {
 		return storageStart(next)
 	}
 	return nil

@@ -238,7 +238,7 @@ func (p *spilling) write() (err error) {
 		if p.unwanted.Load() {
 			return errUnwanted
 		}
-		if out == nil || out.Full() || kv.IsOverflow(buf.key(n)) != kv.IsOverflow(last) {
+		if out == nil || out.Full() {
 			if out != nil {
 				if err = out.Finish(); err != nil {
 					return err
