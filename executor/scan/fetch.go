@@ -1,8 +1,12 @@
 package scan
 
 import (
+	"bytes"
+	"slices"
+
 	"datapunk/index"
 	"datapunk/kv"
+	"datapunk/types/rowcodec"
 )
 
 // fetching reads rows by their keys.
@@ -13,6 +17,8 @@ type fetching struct {
 	keys   [][]byte // of these
 	run    run
 	note   func(key, row []byte) // found, which is made a value once
+
+	pendingRows, pendingKeys [][]byte // found, but their large values did not fit the batch
 }
 
 // want notes a key that begins so.
@@ -75,8 +81,37 @@ func (s *Table) fetchEntries(n, budget int) error {
 // are kept.
 const several = 8
 
-// decode decodes and filters the rows found.
+// decode decodes and filters the rows found, or as many as fit a batch.
 func (s *Table) decode() error {
+	f := &s.fetching
+	if n := len(f.rows); n < 2 || !slices.ContainsFunc(f.rows, rowcodec.HasPointers) || s.table.Fitting(f.rows, s.node.StoredNumbers()) == n {
+		return s.decodeFound()
+	}
+	for i, row := range f.rows {
+		f.pendingRows, f.pendingKeys = append(f.pendingRows, bytes.Clone(row)), append(f.pendingKeys, bytes.Clone(f.keys[i]))
+	}
+	return s.decodePending(len(f.rows))
+}
+
+// decodePending decodes batches of up to budget pending rows, until the conditions keep a row or none is left.
+func (s *Table) decodePending(budget int) error {
+	for f := &s.fetching; len(f.pendingRows) > 0; {
+		if err := s.env.Interrupt(); err != nil {
+			return err
+		}
+		n := min(budget, s.table.Fitting(f.pendingRows, s.node.StoredNumbers()))
+		f.rows, f.pendingRows = append(f.rows[:0], f.pendingRows[:n]...), f.pendingRows[n:]
+		f.keys, f.pendingKeys = append(f.keys[:0], f.pendingKeys[:n]...), f.pendingKeys[n:]
+		s.last = append(s.last[:0], f.keys[n-1]...)
+		s.reset(n)
+		if err := s.decodeFound(); err != nil || len(s.sel) > 0 || s.held != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *Table) decodeFound() error {
 	f := &s.fetching
 	if len(f.rows) >= several || s.node.Paths != nil {
 		s.raw = append(s.raw[:0], f.rows...)

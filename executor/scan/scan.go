@@ -230,6 +230,7 @@ func (s *Table) Open() error {
 	}
 	s.gathered()
 	s.spans, s.points, s.held, s.ahead, s.begun, s.entries.left, s.seen = s.made[:0], false, nil, nil, false, nil, 0
+	s.fetching.pendingRows, s.fetching.pendingKeys = nil, nil
 	s.eager = s.env.Whole && s.steady
 	s.heads = heads{size: fewHeads}
 	defer func() { s.made = s.spans }()
@@ -391,6 +392,14 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 	}
 	s.begin()
 	budget = min(budget, vector.Size)
+	if len(s.fetching.pendingRows) > 0 {
+		if err := s.decodePending(budget); err != nil {
+			return nil, err
+		}
+		if b, err := s.left(); b != nil || err != nil {
+			return b, err
+		}
+	}
 	ctx := s.env.Context
 	if s.points {
 		return s.lookup(budget)

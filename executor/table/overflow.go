@@ -82,6 +82,17 @@ func (t *Table) Expansion(columns []int16) func(row []byte) int {
 	}
 }
 
+// Fitting returns how many of the rows fill a batch with the large values of some columns.
+func (t *Table) Fitting(rows [][]byte, columns []int16) int {
+	expansion, size := t.Expansion(columns), 0
+	for i, row := range rows {
+		if size += expansion(row); size >= vector.MaxBytes {
+			return i + 1
+		}
+	}
+	return len(rows)
+}
+
 // skips reports whether the large values of a column are decoded as empty.
 func (t *Table) skips(column int16) bool {
 	return t.Desc.Columns[column-1].Dropped || slices.Contains(t.Deferred, column)

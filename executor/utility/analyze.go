@@ -34,6 +34,10 @@ type sample struct {
 	cols []*vector.Vector
 	size int
 	rows int64 // of the whole table
+
+	stored [][]byte // the encoded rows; after decode, nil unless some have large values
+	table  *table.Table
+	values kv.OverflowReader
 }
 
 // Computed is an expression that is looked at as columns are.
@@ -43,6 +47,7 @@ type Computed struct {
 	Type      *types.Type
 	Collation types.OID
 	Target    *int16
+	Inputs    []int16 // the columns that Values and Where read
 	// Values computes it for rows of the table, those in sel.
 	Values func(rows *vector.Batch, sel []int32) (*vector.Vector, error)
 	// Where is true for the rows that a partial index has; nil for all.
@@ -62,28 +67,16 @@ type observed struct {
 // and parts of a histogram are kept.
 func Analyze(ctx context.Context, txn kv.Txn, t *table.Table, computed []Computed, objects []*desc.StatisticsObject, target int, random *rand.Rand,
 	progress *tally.Progress) (*desc.Statistics, error) {
-	if len(computed)+len(objects) == 0 {
-		t = withoutLargeValues(t)
+	scan := txn.LatestScan(kv.Span{Start: t.Prefix, End: keycodec.Successor(t.Prefix)}, kv.ScanOptions{})
+	defer scan.Close() // until then the sample's large values are not garbage collected
+	s, err := take(ctx, scan, t, SampleSize(t.Desc, target), random, progress)
+	if err == nil {
+		err = s.decode(txn, t, objects)
 	}
-	s, err := take(ctx, txn, t, SampleSize(t.Desc, target), random, progress)
 	if err != nil {
 		return nil, err
 	}
 	return s.statistics(t, computed, objects, target)
-}
-
-// tooWide stands for a large value in a sample. It is only counted.
-var tooWide [widest + 1]byte
-
-// withoutLargeValues defers the columns whose wide values contribute nothing to the statistics.
-func withoutLargeValues(t *table.Table) *table.Table {
-	lazy := *t
-	for i, typ := range t.Types {
-		if typ = typ.Root(); typ.Category == 'S' || typ == types.Bytea || typ == types.JSONB || typ.Form != nil {
-			lazy.Deferred = append(lazy.Deferred, int16(i+1))
-		}
-	}
-	return &lazy
 }
 
 // statistics computes what Analyze returns from the sample.
@@ -160,9 +153,14 @@ func SampleSize(rel *desc.Relation, target int) int {
 
 // compute is a sample of an expression's values.
 func (s *sample) compute(c *Computed) (*sample, error) {
-	rows, all := &vector.Batch{Cols: s.cols, N: s.size}, vector.Sequence(nil, s.size)
 	part := &sample{cols: []*vector.Vector{vector.New(c.Type, s.size)}}
-	for sel := range slices.Chunk(all, vector.Size) {
+	shorten := s.stored != nil && c.Number > 0 && onlyCountsWide(c.Type) // statistics objects compare wide values too
+	for rest := vector.Sequence(nil, s.size); len(rest) > 0; {
+		rows, sel, err := s.batch(rest[:min(len(rest), vector.Size)], c.Inputs)
+		if err != nil {
+			return nil, err
+		}
+		rest = rest[len(sel):]
 		if c.Where != nil {
 			there, err := c.Where(rows, sel)
 			if err != nil {
@@ -178,7 +176,11 @@ func (s *sample) compute(c *Computed) (*sample, error) {
 			return nil, err
 		}
 		for _, row := range sel {
-			part.cols[0].Set(part.size, v, int(row))
+			if i := int(row); shorten && !v.Null(i) && len(v.Bytes(v.Index(i))) > widest {
+				part.cols[0].SetBytes(part.size, tooWide[:])
+			} else {
+				part.cols[0].Set(part.size, v, i)
+			}
 			part.size++
 		}
 	}
@@ -187,15 +189,13 @@ func (s *sample) compute(c *Computed) (*sample, error) {
 }
 
 // take reads a table once and keeps that many of its rows (Vitter's algorithm R), in their order.
-func take(ctx context.Context, txn kv.Txn, t *table.Table, most int, random *rand.Rand, progress *tally.Progress) (*sample, error) {
+func take(ctx context.Context, scan kv.Scanner, t *table.Table, most int, random *rand.Rand, progress *tally.Progress) (*sample, error) {
 	s := &sample{}
 	type row struct {
 		place int64 // in the table
 		value []byte
 	}
 	var kept []row
-	scan := txn.LatestScan(kv.Span{Start: t.Prefix, End: keycodec.Successor(t.Prefix)}, kv.ScanOptions{})
-	defer scan.Close()
 	var batch kv.Batch
 	for {
 		if err := scan.Next(ctx, &batch, 1024); err != nil {
@@ -216,20 +216,8 @@ func take(ctx context.Context, txn kv.Txn, t *table.Table, most int, random *ran
 	}
 	slices.SortFunc(kept, func(a, b row) int { return cmp.Compare(a.place, b.place) })
 	s.size = len(kept)
-	numbers := make([]int16, len(t.Types))
-	for i, typ := range t.Types {
-		s.cols, numbers[i] = append(s.cols, vector.New(typ, len(kept))), int16(i+1)
-	}
-	for i := range kept {
-		if err := t.Decode(txn, kept[i].value, numbers, s.cols, i); err != nil {
-			return nil, err
-		}
-		for _, n := range t.Deferred {
-			if _, large := t.Pointer(kept[i].value, n); large {
-				s.cols[n-1].SetBytes(i, tooWide[:])
-			}
-		}
-		kept[i].value = nil
+	for _, r := range kept {
+		s.stored = append(s.stored, r.value)
 	}
 	return s, nil
 }

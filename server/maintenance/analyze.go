@@ -2,6 +2,7 @@ package maintenance
 
 import (
 	"context"
+	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -15,6 +16,7 @@ import (
 	"datapunk/server/tablestats"
 	"datapunk/sql/bind"
 	"datapunk/sql/eval"
+	"datapunk/sql/expr"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -101,11 +103,18 @@ func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objec
 	for i, c := range cols {
 		layout[c.ID] = i
 	}
-	compile := func(text string) func(*vector.Batch, []int32) (*vector.Vector, error) {
+	compile := func(c *utility.Computed, text string) func(*vector.Batch, []int32) (*vector.Vector, error) {
 		defer m.s.ForMaintenance(t.Desc.Owner)()
 		e, fault := m.s.Binder("", snapshot).Running(text, cols)
 		var x *eval.Eval
 		if fault == nil {
+			used := map[expr.ColumnID]bool{}
+			expr.Columns(e, used)
+			for i := range t.Types {
+				if n := int16(i + 1); used[cols[i].ID] && !slices.Contains(c.Inputs, n) {
+					c.Inputs = append(c.Inputs, n)
+				}
+			}
 			x, fault = eval.Compile(e, layout, &eval.Env{Env: m.s.Env()})
 		}
 		denied := pgerr.Is(fault, pgerr.InsufficientPrivilege) // an error only if there are rows
@@ -121,8 +130,10 @@ func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objec
 		}
 	}
 	add := func(of types.OID, number int16, text string, typ, collation types.OID) *utility.Computed {
-		list = append(list, utility.Computed{Of: of, Number: number, Type: snapshot.Type(typ), Collation: collation, Values: compile(text)})
-		return &list[len(list)-1]
+		list = append(list, utility.Computed{Of: of, Number: number, Type: snapshot.Type(typ), Collation: collation})
+		c := &list[len(list)-1]
+		c.Values = compile(c, text)
+		return c
 	}
 	for _, oid := range t.Desc.Indexes {
 		def := snapshot.Relation(oid).Index
@@ -132,7 +143,7 @@ func (m Runner) statisticsExprs(snapshot catalog.Snapshot, t *table.Table, objec
 			}
 			c := add(oid, int16(i+1), k.Expr, k.Type, k.Collation)
 			if c.Target = k.Statistics; def.Predicate != "" {
-				c.Where = compile(def.Predicate)
+				c.Where = compile(c, def.Predicate)
 			}
 		}
 	}
