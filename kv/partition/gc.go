@@ -97,6 +97,7 @@ func (s *Set) Collect() error {
 	if s.slow.Load() {
 		return nil
 	}
+	defer s.compactCollected()
 	return s.collectTrash(safe)
 }
 
@@ -154,8 +155,12 @@ func (s *Set) collectTrash(safe kv.Timestamp) (err error) {
 		}
 		bare = store.AppendBare(bare[:0], key)
 		if c.it.SeekPrefixGE(bare) {
+			before := c.bytes
 			if _, err := c.key(); err != nil {
 				return err
+			}
+			if kv.IsOverflow(key) {
+				s.overflows.collect(storageOf(key), c.bytes-before)
 			}
 		}
 	}

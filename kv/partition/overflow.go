@@ -14,6 +14,33 @@ import (
 type overflows struct {
 	some atomic.Bool
 	ids  sync.Map
+
+	// Bytes of garbage collected values since the last request for a compaction, under Set.collecting.
+	collected map[kv.StorageID]int64
+	total     int64
+}
+
+// worthCompaction keeps updates of a small table from forcing one flush after another.
+const worthCompaction = 32 << 20
+
+func (o *overflows) collect(id kv.StorageID, bytes int64) {
+	if o.collected == nil {
+		o.collected = map[kv.StorageID]int64{}
+	}
+	o.collected[id] += bytes
+	o.total += bytes
+}
+
+// compactCollected requests the compaction of deleted large values. Their tombstones are too few to trigger one.
+func (s *Set) compactCollected() {
+	o := &s.overflows
+	if o.total < worthCompaction {
+		return
+	}
+	for id, bytes := range o.collected {
+		s.loosen(id.Span(), bytes)
+	}
+	o.collected, o.total = nil, 0
 }
 
 func (o *overflows) add(id kv.StorageID) {
