@@ -512,7 +512,9 @@ func (s *Store) IngestRuns(ctx context.Context, runs []*Run) error {
 		return nil
 	}
 	var paths []string
+	var size int64
 	for _, r := range runs {
+		size += r.size
 		for _, part := range append(r.earlier, r) {
 			paths = append(paths, part.path)
 			s.probe(part)
@@ -520,7 +522,15 @@ func (s *Store) IngestRuns(ctx context.Context, runs []*Run) error {
 	}
 	s.imaging.RLock()
 	defer s.imaging.RUnlock()
-	return Wrap("ingest runs", s.DB.Ingest(ctx, paths))
+	// A failed ingestion uses up sequence numbers. Before the WAL's first record, checkWALs would take that gap for lost writes.
+	if err := s.LogData(nil, pebble.NoSync); err != nil {
+		return Wrap("ingest runs", err)
+	}
+	err := s.DB.Ingest(ctx, paths)
+	if Unavailable(err) && size <= maxBatchedRuns {
+		err = s.commitRuns(ctx, runs)
+	}
+	return Wrap("ingest runs", err)
 }
 
 // BlockCacheCapacity returns the size of the block cache, which includes the room that memtables take from it.

@@ -133,7 +133,7 @@ func (r *Run) splitBefore(key []byte) error {
 		if err != nil {
 			return err
 		}
-		r.earlier = append(r.earlier, &Run{path: r.path, w: r.w})
+		r.earlier = append(r.earlier, &Run{s: r.s, path: r.path, w: r.w})
 		r.path, r.w = next.path, next.w
 	}
 	r.boundary = r.s.tiers.fileLimit(key)
