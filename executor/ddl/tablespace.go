@@ -24,6 +24,8 @@ import (
 
 // Tablespaces is the part of a node that moves files. It follows the committed catalog by itself.
 type Tablespaces interface {
+	// InDataDirectory reports whether a location is within the node's data directory.
+	InDataDirectory(location string) bool
 	// Probe checks that files can be stored in a new tablespace.
 	Probe(context.Context, *desc.Tablespace) error
 	// Vacate returns once the node needs no file in a tablespace that has no relations.
@@ -74,6 +76,10 @@ func (x *Executor) setLocation(t *desc.Tablespace, location string) (err error) 
 	}
 	if err != nil || x.Tablespaces == nil {
 		return err
+	}
+	if x.Tablespaces.InDataDirectory(t.Location) { // which may be renamed, and parts of which are erased at a start
+		x.notice(pgerr.SuccessfulCompletion, "tablespace \"%s\" stores no files, because its location is inside the data directory", t.Name)
+		return nil
 	}
 	t.Stores = true
 	return x.Tablespaces.Probe(x.Context, t)

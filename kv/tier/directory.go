@@ -44,6 +44,17 @@ func (d directory) Remove(_ context.Context, name string) error {
 	return os.Remove(path)
 }
 
+// InDataDirectory reports whether a directory is the data directory or below it, after symbolic links are resolved.
+func (f *FS) InDataDirectory(dir string) bool {
+	data, _ := os.Stat(f.options.Dir) // SameFile is false for nil
+	for dir, err := filepath.EvalSymlinks(dir); err == nil && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if info, _ := os.Stat(dir); os.SameFile(info, data) {
+			return true
+		}
+	}
+	return false
+}
+
 // writeAtomically writes a file durably, whole or not at all.
 func writeAtomically(path string, data io.ReaderAt, size int64) error {
 	defer os.Remove(path + ".tmp")

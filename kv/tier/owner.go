@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -33,6 +34,8 @@ type owner struct {
 
 type claim struct {
 	Tokens []string `json:"tokens"` // the last one that was read, and the one that replaces it
+	// Established: the folder has been seen since the tablespace was created.
+	Established bool `json:"established,omitempty"`
 
 	renewed, swept time.Time
 	garbage        map[string]time.Time // unreferenced objects, and since when
@@ -107,12 +110,43 @@ func (f *FS) Claim(ctx context.Context, url string) error {
 	return f.renew(ctx, url)
 }
 
+// establish records whether a location must have the folder. That of a dropped tablespace may be erased and used again.
+func (f *FS) establish(c *claim, established bool) error {
+	if c.Established == established {
+		return nil
+	}
+	c.Established = established
+	return f.saveOwner()
+}
+
+// checkFolder returns nil if a missing token may be written anew. It may not if the location looks like an empty mount point:
+// the next mount would hide the files that were moved there.
+func (f *FS) checkFolder(ctx context.Context, store objectStore, url string) error {
+	if c := f.owner.Claims[url]; !f.ownsFilesIn(url) && (c == nil || !c.Established || IsBucket(url)) {
+		return nil
+	}
+	objects, err := store.List(ctx, f.owner.Folder)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("this node's folder %s is missing", f.owner.Folder)
+	} else if err != nil {
+		return err
+	}
+	// A folder that is being copied back must not get a token: its missing objects would count as lost.
+	slices.Sort(objects)
+	for _, s := range f.Stubs() {
+		if _, there := slices.BinarySearch(objects, s.Object); s.Location == url && f.Owns(s) && !there {
+			return fmt.Errorf("%s and %s are missing", tokenName, s.Object)
+		}
+	}
+	return nil
+}
+
 // renew checks and replaces the fencing token.
 func (f *FS) renew(ctx context.Context, url string) error {
 	l, found := f.location(url), ""
 	err := l.observe(l.do(ctx, f.deadline(), func(ctx context.Context, store objectStore) (err error) {
-		if found, err = readToken(ctx, store, f.owner.Folder); errors.Is(err, fs.ErrNotExist) && !f.ownsFilesIn(url) {
-			return nil
+		if found, err = readToken(ctx, store, f.owner.Folder); errors.Is(err, fs.ErrNotExist) {
+			return f.checkFolder(ctx, store, url)
 		}
 		return err
 	}))

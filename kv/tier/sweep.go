@@ -17,14 +17,17 @@ import (
 // a location once a minute. It gives up an empty folder whose location is no longer a tablespace's.
 func (f *FS) Sweep(ctx context.Context, retention time.Duration, force bool, tablespaces []string) (err error) {
 	for _, url := range slices.Sorted(maps.Keys(f.owner.Claims)) {
-		c := f.owner.Claims[url]
+		c, dropped := f.owner.Claims[url], !slices.Contains(tablespaces, url)
+		if c != nil && dropped {
+			err = cmp.Or(err, f.establish(c, false))
+		}
 		if c == nil || !force && f.clock.Now().Sub(c.swept) < renewEvery {
 			continue
 		}
 		c.swept = f.clock.Now()
 		empty, failed := f.sweep(ctx, url, retention)
-		if slices.Contains(tablespaces, url) {
-			err = cmp.Or(err, failed)
+		if !dropped {
+			err = cmp.Or(err, failed, f.establish(c, c.Established || failed == nil))
 		} else if !f.ownsFilesIn(url) && (errors.Is(failed, ErrUnavailable) || empty && f.delete(ctx, url, f.owner.Folder+"/"+tokenName) == nil) {
 			delete(f.owner.Claims, url)
 			err = cmp.Or(err, f.saveOwner())

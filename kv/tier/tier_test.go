@@ -156,6 +156,35 @@ func TestLossIsNotAnOutage(t *testing.T) {
 	}
 }
 
+func TestEmptyMountPointIsNotClaimed(t *testing.T) {
+	f, disk := newFixture(t, 1000), t.TempDir()
+	must(t, f.Claim(f.ctx, disk))
+	must(t, f.Sweep(f.ctx, 0, true, []string{disk}))
+	folder := filepath.Join(disk, f.owner.Folder)
+	must(t, os.RemoveAll(folder))
+	f = f.open(f.options.Dir)
+	if err := f.Claim(f.ctx, disk); !errors.Is(err, ErrUnavailable) {
+		t.Fatal(err)
+	}
+	must(t, os.Mkdir(folder, 0o700)) // a replaced disk
+	f.move(disk)
+	f.move("")
+	must(t, f.Sweep(f.ctx, time.Hour, true, nil)) // dropped, erased and created again
+	must(t, os.RemoveAll(folder))
+	f.open(f.options.Dir).move(disk)
+}
+
+func TestLostTokenIsReplacedInACompleteFolder(t *testing.T) {
+	f := newFixture(t, 1000)
+	token := filepath.Join(f.bucket, f.owner.Folder, tokenName)
+	must(t, os.Remove(token))
+	object := f.sweepLeaves(0, 1)[0]
+	must(t, errors.Join(os.Remove(token), os.Remove(object)))
+	if err := f.renew(f.ctx, testBucket); !errors.Is(err, ErrUnavailable) {
+		t.Error(err)
+	}
+}
+
 func TestDamagedStubs(t *testing.T) {
 	var b bytes.Buffer
 	must(t, Stub{Location: "/a", Object: "b/c", Size: 9}.write(&b, nil))

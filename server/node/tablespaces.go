@@ -130,6 +130,10 @@ func (t tablespaces) Sync(ctx context.Context) error {
 	return t.Tiers().Place(ctx, t.placement, true)
 }
 
+func (t tablespaces) InDataDirectory(location string) bool {
+	return t.Tiers().InDataDirectory(location)
+}
+
 func (t tablespaces) Probe(ctx context.Context, space *desc.Tablespace) error {
 	t.configure()
 	return t.Tiers().Probe(ctx, targetOf(space))

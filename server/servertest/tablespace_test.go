@@ -89,6 +89,10 @@ func TestTablespacePolicy(t *testing.T) {
 	n := nodetest.Start(t)
 	n.Run("CREATE TABLESPACE cold LOCATION '" + t.TempDir() + "'")
 	n.Fails("ALTER TABLESPACE cold SET (storage_class = 'STANDARD')", "requires an s3:// location")
+	link := filepath.Join(t.TempDir(), "link")
+	nodetest.Must(t, os.Symlink(filepath.Join(n.Run("SHOW data_directory"), "rows"), link))
+	n.Run("CREATE TABLESPACE inside LOCATION '" + link + "'")
+	n.Want("SELECT name, state FROM datapunk.tablespaces ORDER BY 1", "cold|ok", "inside|label")
 	n.Run("CREATE ROLE al LOGIN; CREATE ROLE bo LOGIN; GRANT CREATE ON SCHEMA public TO al")
 	al, bo := n.As("al"), n.As("bo")
 	al.Run(`CREATE TABLE t (at date, k text) PARTITION BY RANGE (at); CREATE INDEX ON t (k);
