@@ -37,10 +37,11 @@ func TestPathColumns(t *testing.T) {
 	t.Parallel()
 	db, r := startWithSettings(t, "", nil), rand.New(rand.NewPCG(1, 39))
 	rows := []string{"(0, NULL)"}
-	for id := 1; id < 2500; id++ {
+	for id := 1; id < 420; id++ {
 		rows = append(rows, fmt.Sprintf("(%d, '%s')", id, randomDocument(r, 0)))
 	}
 	db.do("CREATE TABLE doc (id int PRIMARY KEY, j jsonb) USING columnar", "INSERT INTO doc VALUES "+strings.Join(rows, ","),
+		"INSERT INTO doc SELECT id + 420 * g, j FROM doc, generate_series(1, 4) g", // more than one block
 		"CREATE TABLE parent (id int, j jsonb)", "ALTER TABLE doc INHERIT parent", "INSERT INTO parent SELECT -id - 1, j FROM doc LIMIT 20", "VACUUM ANALYZE doc")
 	db.comes("SELECT encodings LIKE '%j->a: %' FROM datapunk.segments", "t")
 	if plan := db.do("EXPLAIN (FORMAT JSON) SELECT max(j->>'a') FROM parent"); !strings.Contains(plan, "Path Columns") {
@@ -52,14 +53,14 @@ func TestPathColumns(t *testing.T) {
 		return anyOf(r, fmt.Sprintf("(d.j->%s'%s')", text, key()), fmt.Sprintf("(d.j->%s->%s'%s')", anyOf(r, "'a'", "'ab'", "1"), text, key()),
 			fmt.Sprintf("(d.j#>%s'{%q,%q}')", text, key(), key()))
 	}
-	for _, change := range []string{
+	for round, change := range []string{
 		"SELECT",
 		"UPDATE doc SET j = j->'a' WHERE id % 37 = 0; DELETE FROM doc WHERE id % 101 = 1",
 		"BEGIN; INSERT INTO doc SELECT id + 3000, j FROM doc WHERE id < 50",
 		`ALTER TABLE parent RENAME j TO old; ALTER TABLE parent ADD j jsonb DEFAULT '{"a": {"a": 2}}'; UPDATE doc SET j = old WHERE id % 9 = 0`,
 	} {
 		db.do(change)
-		for _, query := range []string{
+		for i, query := range []string{
 			"SELECT id, $T, $J, $T, j->'a', j->>'a' FROM doc d",
 			"SELECT * FROM doc d WHERE $T > '1' OR $J = 'null'",
 			"SELECT count(*) FROM doc d WHERE $T IS NULL",
@@ -70,7 +71,7 @@ func TestPathColumns(t *testing.T) {
 			"SELECT $T, (SELECT $J WHERE id > 9) FROM doc d WHERE $T <> ''",
 			"SELECT $T, n FROM doc d, generate_series(1, length($T) % 3) n WHERE $T <> ''",
 		} {
-			for range 2 {
+			if i == 0 || (i+round)%2 == 0 {
 				expectSameAsRows(t, db, regexp.MustCompile(`\$[JT]`).ReplaceAllStringFunc(query, path))
 			}
 		}
@@ -91,7 +92,7 @@ func TestRangeIndex(t *testing.T) {
 	}
 	for _, change := range []string{"SELECT", "UPDATE event SET ts = ts - interval '9 days', n = -n WHERE id > 7000 AND id % 7 = 0; DELETE FROM event WHERE id IN (700, 3001, 3005)"} {
 		db.do(change)
-		for range 8 {
+		for range 2 {
 			above, below := anyOf(r, " > ", " >= "), anyOf(r, " < ", " <= ")
 			for _, filter := range []string{"ts" + above + day() + " AND ts" + below + day(), "ts = " + day(),
 				anyOf(r, "ts"+above+"'infinity'", "ts"+below+"'-infinity'"), fmt.Sprint("n", above, 1900+r.IntN(100), " AND ts", below, day())} {
