@@ -25,6 +25,8 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog/access"
+	"datapunk/index/ranked"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -43,6 +45,8 @@ type Extension struct {
 	// Types are the forms of its base types, by the types' names; those of a type that PostgreSQL's own functions read and
 	// write, and that compares as PostgreSQL's does, need none.
 	Types map[string]*types.Form
+	// IndexMethods are its index access methods, by the names that its script gives to CREATE ACCESS METHOD.
+	IndexMethods map[string]*ranked.Method
 	// Wrappers are its foreign data wrappers, by name. Each adds the symbols NAME_handler and NAME_validator.
 	Wrappers map[string]Wrapper
 	// Settings are what its functions ask function.Settings for. Their names have a prefix and a dot.
@@ -122,6 +126,9 @@ func Register(e Extension) {
 	}
 	registered[e.Name], inOrder = &e, append(inOrder, &e)
 	e.registerWrappers()
+	for name, method := range e.IndexMethods {
+		access.Register(name, method)
+	}
 	for i := range e.Views {
 		e.Views[i].register()
 	}
@@ -193,7 +200,11 @@ func (r *rows) Next(out []*vector.Vector, limit int) (int, error) {
 // InOut adds the functions that read and write the values of a base type: in, out, recv and send behind a prefix.
 func InOut(t function.Table, prefix string) {
 	t[prefix+"in"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
-		return format.ParseText(c.Env.Format, c.Return, -1, args[0].String(i), out, i)
+		mod := int32(-1)
+		if len(args) == 3 {
+			mod = vector.Of[int32](args[2])[args[2].Index(i)]
+		}
+		return format.ParseText(c.Env.Format, c.Return, mod, args[0].String(i), out, i)
 	})
 	t[prefix+"out"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 		out.SetBytes(i, format.AppendText(nil, c.Env.Format, args[0], i))

@@ -70,6 +70,7 @@ type Storage struct {
 	MemtableBytes, ReadAmplification    int64
 	Compactions, CompactionDebtBytes    int64
 	CacheBytes, CacheHits, CacheMisses  int64
+	MergedIndexEntries                  int64 // pending entries of ranked indexes
 }
 
 // Raft is a node's view of its cluster. It is zero outside one.

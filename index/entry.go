@@ -13,6 +13,8 @@ type Entry struct {
 	Key, Value []byte
 	// HasNull: a key column is null, so that a unique index does not compare it.
 	HasNull bool
+	// Pending: it belongs to a ranked index, and is written under the lock of its key.
+	Pending bool
 	// Bare is the length of the key without the row key.
 	Bare int
 	// More are the keys, in order, where a row has several entries. Then there is no Key, and all have the same Value.

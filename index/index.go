@@ -21,6 +21,7 @@ type Key struct {
 	keycodec.Column
 	// Class is by what the operator class is known that says how values are looked at; "" is the type's default.
 	Class string
+	Mod   int32
 }
 
 // Kind is one way to keep entries and to find them.
@@ -77,6 +78,8 @@ type Def struct {
 	Covered    []int // other columns that the entries are to have: places among those that Entry gets
 	Unique     bool  // one entry for a key
 	NullsEqual bool  // NULL is a value as others
+	Name       string
+	Options    []string // storage parameters, name=value
 }
 
 // Index is an opened index. It holds no transaction and may be shared.

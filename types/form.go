@@ -1,6 +1,9 @@
 package types
 
-import "sync"
+import (
+	"strconv"
+	"sync"
+)
 
 // Form is how the values of an extension's own base type are read, written and compared. They are bytes, in vectors
 // and in rows; what they mean the extension alone knows.
@@ -24,6 +27,11 @@ type Form struct {
 	// bytes. Values with the same key are equal. nil: they have no order, and are equal if their bytes are.
 	Key      func(value string) string
 	Collated bool
+	// ReadMod parses the arguments of a type name into a modifier, and ApplyMod checks or adapts a value to one; nil: the type has
+	// none. WriteMod appends one with its parentheses; nil: as a number.
+	ReadMod  func(args []string) (int32, error)
+	ApplyMod func(value string, mod int32) (string, error)
+	WriteMod func(dst []byte, mod int32) []byte
 	// Fetch and Store do value['key'], and the assignment to it; a nil text is null, as value may be for Store. nil: there are no
 	// subscripts.
 	Fetch func(value, key string) *string
@@ -66,4 +74,23 @@ func (f *Form) Compared(value string) string {
 // RecodeAll is a Form's Recode.
 func RecodeAll(wire []byte, convert func([]byte) ([]byte, error)) ([]byte, error) {
 	return convert(wire)
+}
+
+// Fit applies a modifier, unless it is -1.
+func (f *Form) Fit(value string, mod int32) (string, error) {
+	if mod < 0 || f.ApplyMod == nil {
+		return value, nil
+	}
+	return f.ApplyMod(value, mod)
+}
+
+// AppendMod appends a modifier, unless it is -1.
+func (f *Form) AppendMod(dst []byte, mod int32) []byte {
+	switch {
+	case mod < 0:
+		return dst
+	case f.WriteMod != nil:
+		return f.WriteMod(dst, mod)
+	}
+	return append(strconv.AppendInt(append(dst, '('), int64(mod), 10), ')')
 }

@@ -12,6 +12,7 @@ import (
 	"datapunk/index/extent"
 	"datapunk/index/hash"
 	"datapunk/index/inverted"
+	"datapunk/index/ranked"
 	"datapunk/kv"
 	"datapunk/types"
 	"datapunk/types/keycodec"
@@ -48,10 +49,27 @@ var Methods = map[string]*Method{
 	"bitmap": {OID: 9901, Kind: bitmap.Kind{}, Own: true, Options: 'm', Several: true, Nulls: true},
 }
 
+// Register adds an extension's method, before any node starts. A database has it after CREATE ACCESS METHOD, which gives it its OID.
+func Register(name string, m *ranked.Method) {
+	if Methods[name] != nil {
+		panic("access: two methods are called " + name)
+	}
+	Methods[name] = &Method{Kind: ranked.Kind{Method: m}, Scans: true}
+}
+
+// Ranked returns the extension's method of a name, or nil.
+func Ranked(name string) *ranked.Method {
+	if name == "btree" || Methods[name] == nil {
+		return nil
+	}
+	kind, _ := Methods[name].Kind.(ranked.Kind)
+	return kind.Method
+}
+
 // Numbered finds a method by its OID; nil if there is none.
 func Numbered(oid types.OID) *Method {
 	for _, m := range Methods {
-		if m.OID == oid {
+		if m.OID == oid && oid != 0 {
 			return m
 		}
 	}
@@ -84,7 +102,7 @@ const bytewise types.OID = 950
 // Key is a key of an index, whose type is given, and as whose values it is ordered (nil: its own).
 func Key(x *desc.IndexDef, place int, t, as *types.Type) index.Key {
 	k := &x.Keys[place]
-	key := index.Key{Column: keycodec.Column{Type: t, As: as, Collation: k.Order(), Desc: k.Desc, NullsFirst: k.NullsFirst}, Class: k.Class()}
+	key := index.Key{Column: keycodec.Column{Type: t, As: as, Collation: k.Order(), Desc: k.Desc, NullsFirst: k.NullsFirst}, Class: k.Class(), Mod: k.Mod}
 	switch {
 	case x.Method == "spgist" && t.Collatable():
 		key.Collation = bytewise
@@ -100,7 +118,8 @@ func Open(x *desc.Relation, keys []index.Key, excludes bool) index.Index {
 	if _, finds := kind.(index.Finder); excludes && !finds {
 		kind = btree.Kind{}
 	}
-	d := index.Def{Prefix: kv.StoragePrefix(nil, kv.StorageID(x.Storage)), Keys: keys, Unique: x.Index.Unique && x.Index.Immediate, NullsEqual: x.Index.NullsEqual}
+	d := index.Def{Prefix: kv.StoragePrefix(nil, kv.StorageID(x.Storage)), Keys: keys, Unique: x.Index.Unique && x.Index.Immediate, NullsEqual: x.Index.NullsEqual,
+		Name: x.Name, Options: x.Options}
 	for _, n := range x.Index.Include {
 		d.Covered = append(d.Covered, int(n)-1)
 	}

@@ -50,23 +50,24 @@ func (p *SearchParser) Duplicate() PlacedObject {
 	return &c
 }
 
-// TableMethod is an access method for tables, which keeps them as heap does (pg_am).
-type TableMethod struct {
+// AccessMethod is a row of pg_am: a method for tables, which keeps them as heap does, or an extension's for indexes.
+type AccessMethod struct {
 	Plain
 	Handler types.OID `json:"handler"`
+	Index   bool      `json:"index,omitempty"`
 }
 
 // ID names the access method.
-func (m *TableMethod) ID() ID { return ID{Class: ClassAccessMethod, OID: m.OID} }
+func (m *AccessMethod) ID() ID { return ID{Class: ClassAccessMethod, OID: m.OID} }
 
 // Lookup is its name.
-func (m *TableMethod) Lookup() Lookup { return Lookup{Class: ClassAccessMethod, Name: m.Name} }
+func (m *AccessMethod) Lookup() Lookup { return Lookup{Class: ClassAccessMethod, Name: m.Name} }
 
-// Needs is empty.
-func (m *TableMethod) Needs() []Need { return nil }
+// Needs returns the handler.
+func (m *AccessMethod) Needs() []Need { return appendUsers(nil, ClassProc, m.Handler) }
 
 // Copy makes a descriptor that may be changed.
-func (m *TableMethod) Copy() PlainObject {
+func (m *AccessMethod) Copy() PlainObject {
 	c := *m
 	return &c
 }

@@ -250,7 +250,8 @@ type IndexKey struct {
 	OpClass   types.OID `json:"opclass"`
 	// OpClassName is that of an operator class that is not the type's default.
 	OpClassName string `json:"opclassname,omitempty"`
-	// Support is the function by which the operator class of an extension for gin or gist is known (types/term).
+	// Support is the function by which the operator class of an extension for gin or gist is known (types/term). For a ranked
+	// index it is the name that the class had when the index was created.
 	Support string `json:"support,omitempty"`
 	// Space is so the one by which values are measured (types/extent).
 	Space        string   `json:"space,omitempty"`

@@ -37,6 +37,9 @@ type BaseDef struct {
 	Send    types.OID `json:"send,omitempty"`
 	// Subscript is that of a type whose Form has subscripts.
 	Subscript types.OID `json:"subscript,omitempty"`
+	// ModIn and ModOut are those of a type whose Form has modifiers.
+	ModIn  types.OID `json:"modin,omitempty"`
+	ModOut types.OID `json:"modout,omitempty"`
 
 	Length     int16   `json:"length"`
 	ByValue    bool    `json:"byvalue,omitempty"`
@@ -121,7 +124,7 @@ func (t *Type) Needs() []Need {
 		return appendUsers(needs, ClassOpClass, r.OpClass)
 	}
 	if b := t.Base; b != nil {
-		return appendUsers(needs, ClassProc, b.Input, b.Output, b.Receive, b.Send, b.Subscript)
+		return appendUsers(needs, ClassProc, b.Input, b.Output, b.Receive, b.Send, b.Subscript, b.ModIn, b.ModOut)
 	}
 	d := t.Domain
 	if d == nil {

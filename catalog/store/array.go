@@ -18,7 +18,7 @@ func (s *snapshot) arrayOf(elem *types.Type) *types.Type {
 		align = 'd'
 	}
 	return &types.Type{OID: elem.Array, Name: s.arrayName(elem), Schema: elem.Schema, Owner: elem.Owner, Kind: types.Base, Phys: types.Bytes,
-		Len: -1, Category: 'A', Delim: elem.Delim, Align: align, Storage: 'x', Elem: elem, Collation: elem.Collation}
+		Len: -1, Category: 'A', Delim: elem.Delim, Align: align, Storage: 'x', Elem: elem, Collation: elem.Collation, ModIn: elem.ModIn, ModOut: elem.ModOut}
 }
 
 // arrayName lets the types whose names differ in leading underscores choose one after another, the oldest first.

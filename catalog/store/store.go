@@ -192,7 +192,7 @@ func decode(class types.OID, value []byte) (desc.Object, error) {
 	case desc.ClassTSParser:
 		object = &desc.SearchParser{}
 	case desc.ClassAccessMethod:
-		object = &desc.TableMethod{}
+		object = &desc.AccessMethod{}
 	case desc.ClassEventTrigger:
 		object = &desc.EventTrigger{}
 	case desc.ClassParameter:

@@ -89,7 +89,7 @@ func (s *snapshot) baseType(d *desc.Type) *types.Type {
 	}
 	t := &types.Type{OID: d.OID, Name: d.Name, Schema: d.Schema, Owner: d.Owner, Kind: types.Base, Phys: like.Phys, Like: like, Array: d.Array,
 		Len: def.Length, ByVal: def.ByValue, Category: def.Category, Preferred: def.Preferred, Delim: def.Delimiter, Align: def.Align, Storage: def.Storage,
-		Input: def.Input, Output: def.Output, Receive: def.Receive, Send: def.Send, Subscript: def.Subscript}
+		Input: def.Input, Output: def.Output, Receive: def.Receive, Send: def.Send, Subscript: def.Subscript, ModIn: def.ModIn, ModOut: def.ModOut}
 	if def.Collatable {
 		t.Collation = types.DefaultCollation
 	}

@@ -34,7 +34,25 @@ var methods = sync.OnceValue(func() map[string]types.OID {
 })
 
 // method is the access method whose operator classes an index has.
-func method(name string) types.OID { return cmp.Or(methods()[name], btree) }
+func method(name string) types.OID {
+	if access.Ranked(name) != nil {
+		return 0 // which has no built-in classes
+	}
+	return cmp.Or(methods()[name], btree)
+}
+
+// IndexMethod returns the OID of an index access method, or 0 if the database has none of the name.
+func IndexMethod(s catalog.Snapshot, name string) types.OID {
+	if m := access.Methods[name]; m == nil {
+		return 0
+	} else if m.OID != 0 {
+		return m.OID
+	}
+	if m, ok := s.Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}).(*desc.AccessMethod); ok && m.Index {
+		return m.OID
+	}
+	return 0
+}
 
 // frozen is what stands where PostgreSQL has the transaction before which all rows
 // are visible: there is no such bound here, and this is its first one.
@@ -74,7 +92,7 @@ func addClass(r *Rows, s *Source, c *desc.Relation) {
 			replica = 'n'
 		}
 	case desc.Index:
-		am, rows = access.Methods[c.Index.Method].OID, 0
+		am, rows = IndexMethod(s, c.Index.Method), 0
 	case desc.SequenceKind:
 		pages, rows = 1, 1
 	}

@@ -135,7 +135,7 @@ func addMembers(r *Rows, s *Source, table string) {
 				if m.Order != 0 {
 					purpose = 'o'
 				}
-				r.Add(m.OID, family, m.Left, m.Right, m.Number, purpose, m.Object, method(f.Method), m.Order)
+				r.Add(m.OID, family, m.Left, m.Right, m.Number, purpose, m.Object, IndexMethod(s, f.Method), m.Order)
 			}
 		}
 		if table == "pg_amproc" {
@@ -147,13 +147,13 @@ func addMembers(r *Rows, s *Source, table string) {
 	for o := range s.All(desc.ClassOpFamily) {
 		f := o.(*desc.OperatorFamily)
 		if add(f, f.OID); table == "pg_opfamily" {
-			r.Add(f.OID, method(f.Method), f.Name, f.Schema, f.Owner)
+			r.Add(f.OID, IndexMethod(s, f.Method), f.Name, f.Schema, f.Owner)
 		}
 	}
 	for o := range s.All(desc.ClassOpClass) {
 		c := o.(*desc.OperatorClass)
 		if add(&c.OperatorFamily, c.Family); table == "pg_opclass" {
-			r.Add(c.OID, method(c.Method), c.Name, c.Schema, c.Owner, c.Family, c.Input, c.Default, c.Key)
+			r.Add(c.OID, IndexMethod(s, c.Method), c.Name, c.Schema, c.Owner, c.Family, c.Input, c.Default, c.Key)
 		}
 	}
 }

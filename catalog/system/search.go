@@ -89,8 +89,12 @@ func addSearch(r *Rows, s *Source, table string) {
 		}
 	case "pg_am":
 		for o := range s.All(desc.ClassAccessMethod) {
-			m := o.(*desc.TableMethod)
-			r.Add(m.OID, m.Name, m.Handler, byte('t'))
+			m := o.(*desc.AccessMethod)
+			kind := byte('t')
+			if m.Index {
+				kind = 'i'
+			}
+			r.Add(m.OID, m.Name, m.Handler, kind)
 		}
 		listed := map[string]bool{}
 		for o := range s.All(desc.ClassRelation) {

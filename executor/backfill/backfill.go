@@ -29,6 +29,7 @@ type Runner struct {
 	// ForOwner makes functions run as the owner of a table until restore is called.
 	ForOwner    func(owner types.OID) (restore func())
 	LockTimeout int64 // ms
+	MemoryLimit int64 // of all the node's statements
 	Tally       *tally.Session
 	Progress    *tally.Progress
 	Indexing    int // the command that pg_stat_progress_create_index shows

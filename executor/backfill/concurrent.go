@@ -20,7 +20,11 @@ func (x *Runner) BuildConcurrently(index *desc.Relation, session kv.Session) (kv
 	if err != nil {
 		return 0, err
 	}
-	return f.run()
+	last, err := f.run()
+	if ranked := f.builder.index.Ranked; ranked != nil && err == nil {
+		_, err = x.MergePending(ranked, session)
+	}
+	return last, err
 }
 
 // concurrentBuild adds the entries of a table's rows to an index that others write to.

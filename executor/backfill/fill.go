@@ -56,13 +56,16 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 			continue
 		}
 		rel := snapshot.Relation(oid)
-		b := &builder{rel: rel, load: x.Txn.NewLoad(kv.StorageID(rel.Storage))}
-		builds = append(builds, b)
+		b := &builder{rel: rel}
 		for _, i := range target.Indexes {
 			if i.Desc.OID == oid {
 				b.index = i
 			}
 		}
+		if b.load, err = x.newLoad(b.index); err != nil {
+			return err
+		}
+		builds = append(builds, b)
 		if b.entries, err = x.Encoder(b.index, cols, layout); err != nil {
 			return err
 		}
@@ -81,8 +84,8 @@ func (x *Runner) fill(from, to *desc.Relation, rows bool, indexes []types.OID, h
 	}
 	numbers, notNull := neededColumns(from, to, builds, how != nil)
 	next, done := x.reader(source, order, numbers)
-	// Expressions and large values use the transaction, which rules out a reader in another goroutine.
-	if how == nil && !x.Txn.HasOverflow(source.Storage()) && !slices.ContainsFunc(builds, func(b *builder) bool { return b.entries != nil && b.entries.hasExprs }) {
+	// Expressions, large values and ranked indexes use the transaction, which rules out a reader in another goroutine.
+	if how == nil && !x.Txn.HasOverflow(source.Storage()) && !slices.ContainsFunc(builds, func(b *builder) bool { return b.entries != nil && (b.entries.hasExprs || b.index.Ranked != nil) }) {
 		next, done = prefetch(next, done)
 	}
 	defer done()

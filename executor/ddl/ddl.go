@@ -23,11 +23,12 @@ import (
 
 // Executor runs one utility statement.
 type Executor struct {
-	Context  context.Context
-	Txn      kv.Txn
-	Writer   catalog.Writer
-	Database types.OID
-	User     types.OID
+	Context     context.Context
+	Txn         kv.Txn
+	MemoryLimit int64 // of all the node's statements
+	Writer      catalog.Writer
+	Database    types.OID
+	User        types.OID
 	// SessionUser is who he was before SET ROLE, OuterUser who he is outside of functions that run as
 	// somebody else.
 	SessionUser, OuterUser types.OID

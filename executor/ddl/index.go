@@ -97,6 +97,9 @@ func (x *Executor) addIndex(r *desc.Relation, name string, def desc.IndexDef, op
 	}
 	index.Index, index.Owner, index.Persistence, index.Options, index.Space = &def, r.Owner, r.Persistence, options, space
 	index.Depends = x.extendedNeeds(&def)
+	if err := x.backfill().ValidateRanked(index); err != nil {
+		return 0, err
+	}
 	if fresh && r.Kind == desc.Table { // PostgreSQL reads an empty table as any other
 		scanned := x.Tally.Of(r.OID)
 		scanned.Now().Scans++

@@ -13,7 +13,7 @@ func (x *Executor) methodFor(named types.OID) (types.OID, error) {
 		return userMethod(named), nil
 	}
 	name := knob.DefaultTableAccessMethod.In(x.Env.Settings)
-	if m, ok := x.Writer.Snapshot().Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}).(*desc.TableMethod); ok {
+	if m, ok := x.Writer.Snapshot().Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}).(*desc.AccessMethod); ok && !m.Index {
 		return m.OID, nil
 	}
 	return 0, nil

@@ -64,7 +64,9 @@ func (w *Writer) load(cols []*vector.Vector, i int, number uint64) error {
 		if err != nil {
 			return err
 		}
-		w.bulk.entry = e
+		if w.bulk.entry = e; e.Pending {
+			w.wakeMerger()
+		}
 		if err := e.Each(func(key []byte) error { return w.bulk.indexes[k].Add(ctx, key, e.Value, 0) }); err != nil {
 			return err
 		}

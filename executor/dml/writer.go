@@ -68,6 +68,7 @@ type Writer struct {
 	// What is left to the end of the statement or transaction, made when the first row needs it.
 	entryChecks map[entryCheck]*chore
 	actions     map[actionOf]*chore
+	wakesMerger kv.XID // the transaction that has the hook of wakeMerger
 	// For the stream: the row that is being changed, as it was, and the memory of notes.
 	former, noted []byte
 	previous      []byte // the same row if it has pointers to large values, else nil
@@ -441,11 +442,18 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 		return nil, err
 	}
 	for _, e := range entries {
-		if err := w.each(&e, func(key []byte) error { return w.env.Txn.Put(key, e.Value) }); err != nil {
+		if err := w.putEntry(e); err != nil {
 			return nil, err
 		}
 	}
 	return nil, nil
+}
+
+func (w *Writer) putEntry(e index.Entry) error {
+	if e.Pending {
+		return w.putPending(e)
+	}
+	return w.each(&e, func(key []byte) error { return w.env.Txn.Put(key, e.Value) })
 }
 
 // there tells, for ON CONFLICT, whether a key of an index is there for certain. Unlike the lock of an insertion,
@@ -625,6 +633,9 @@ func (w *Writer) oldEntry(x *table.Index, old []*vector.Vector, i int, rowKey []
 // removeEntry deletes a row's entry. A unique index that is being built may not have
 // it yet, and under its key have that of another row.
 func (w *Writer) removeEntry(x *table.Index, e index.Entry, rowKey []byte) error {
+	if e.Pending {
+		return w.putPending(x.Ranked.Removal(rowKey))
+	}
 	ctx := w.env.Context
 	if x.Desc.Index.Unique || x.Excludes != nil {
 		if err := w.env.Txn.LockRow(ctx, e.Key, kv.Exclusive, kv.Wait{Timeout: w.env.LockTimeout}); err != nil {
@@ -695,7 +706,7 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 			}
 		}
 		if x.Several {
-			changed, err := w.exchange(oldEntry, entry)
+			changed, err := w.exchange(x, oldEntry, entry, rowKey)
 			if err != nil {
 				return err
 			}
@@ -761,7 +772,10 @@ func (w *Writer) spares(x *table.Index, old, cols []*vector.Vector, i int) bool 
 }
 
 // exchange gives a row other entries of an index that has several for it.
-func (w *Writer) exchange(old, next index.Entry) (changed bool, err error) {
+func (w *Writer) exchange(x *table.Index, old, next index.Entry, rowKey []byte) (changed bool, err error) {
+	if x.Ranked != nil {
+		return w.replacePending(x, old, next, rowKey)
+	}
 	gone, fresh := index.Changes(old, next)
 	if err := w.each(&index.Entry{More: gone}, func(key []byte) error { return w.env.Txn.Delete(key, nil) }); err != nil {
 		return false, err

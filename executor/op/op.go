@@ -63,6 +63,8 @@ type Env struct {
 	Resting *Resting
 	// Tally counts what happens to tables and indexes; nil if nobody asks.
 	Tally *tally.Session
+	// WakeMerger is the commit hook of a transaction that writes to a ranked index, or nil.
+	WakeMerger func(kv.Timestamp)
 	// Changed counts changed rows, for the command tag.
 	Changed int64
 	// Row is that of its input that an INSERT or a filter failed at: COPY tells the line.

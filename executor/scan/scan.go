@@ -12,6 +12,7 @@ import (
 	"datapunk/executor/table"
 	"datapunk/executor/tally"
 	"datapunk/index"
+	"datapunk/index/ranked"
 	"datapunk/kv"
 	"datapunk/planner/plan"
 	"datapunk/sql/eval"
@@ -262,7 +263,7 @@ func (s *Table) Open() error {
 	for _, l := range s.ranges {
 		s.points = s.points && l.equal() == len(cols)
 	}
-	if s.searched != nil {
+	if s.searched != nil || s.node.Ranking != nil {
 		return s.ask()
 	}
 	for i := range s.ranges {
@@ -445,7 +446,14 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 			if len(s.spans) == 0 {
 				return nil, nil
 			}
-			if s.searched != nil {
+			if s.node.Ranking != nil {
+				env := &ranked.Env{Context: ctx, Setting: s.env.Settings.Setting, Functions: s.env.Env.Env}
+				scanner, err := s.index.Ranked.Scan(env, s.env.View, s.asked[0][0])
+				if err != nil {
+					return nil, err
+				}
+				s.scanner = scanner
+			} else if s.searched != nil {
 				if s.scanner = s.search(); s.scanner == nil {
 					s.spans = nil
 					return nil, nil

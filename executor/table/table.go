@@ -18,6 +18,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/index"
+	"datapunk/index/ranked"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types"
@@ -60,6 +61,7 @@ type Index struct {
 	covered []*types.Type // of Include
 	Unique  bool          // and not deferrable: there is one entry for a key
 	Several bool          // a row has any number of entries
+	Ranked  *ranked.Index // the same index, if it is such a one
 	// Later is the deferrable constraint that the index keeps, or nil.
 	Later *desc.Unique
 	// Excludes is the exclusion constraint that the index keeps, or nil.
@@ -116,6 +118,18 @@ func Open(rel *desc.Relation, catalog Catalog) (*Table, error) {
 	return t, nil
 }
 
+// OpenRanked opens a ranked index without its table. It returns nil for any other relation.
+func OpenRanked(x *desc.Relation, catalog Catalog) (*ranked.Index, error) {
+	if x == nil || x.Index == nil || access.Ranked(x.Index.Method) == nil {
+		return nil, nil
+	}
+	i, err := openIndex(x, nil, catalog)
+	if err != nil {
+		return nil, err
+	}
+	return i.Ranked, nil
+}
+
 func openIndex(x *desc.Relation, excludes *desc.Unique, catalog Catalog) (*Index, error) {
 	i := &Index{Desc: x, Prefix: kv.StoragePrefix(nil, kv.StorageID(x.Storage)), Include: x.Index.Include, Unique: x.Index.Unique && x.Index.Immediate, Excludes: excludes, Several: access.Ability(x.Index).Several}
 	keys := make([]index.Key, len(x.Index.Keys))
@@ -135,6 +149,7 @@ func openIndex(x *desc.Relation, excludes *desc.Unique, catalog Catalog) (*Index
 		}
 	}
 	i.Index = access.Open(x, keys, excludes != nil)
+	i.Ranked, _ = i.Index.(*ranked.Index)
 	for n := range i.Keys {
 		i.Keys[n].Place = i.Place(n)
 	}

@@ -8,6 +8,8 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/backfill"
 	"datapunk/executor/table"
+	"datapunk/index"
+	"datapunk/index/ranked"
 	"datapunk/kv"
 	"datapunk/sql/eval"
 	"datapunk/types/vector"
@@ -69,7 +71,12 @@ func (x *Checker) Check(r *desc.Relation, online bool, report func(format string
 	}
 	for _, c := range checks {
 		entries := 0
-		if err := scan(c.Index.Prefix, func([]byte, []byte) error { entries++; return nil }); err != nil {
+		if c.structure != nil {
+			entries, err = c.ranked(x, view).Count()
+		} else {
+			err = scan(c.Index.Prefix, func([]byte, []byte) error { entries++; return nil })
+		}
+		if err != nil {
 			return err
 		}
 		if entries != c.count && !c.reported {
@@ -94,10 +101,11 @@ func (x *Checker) Check(r *desc.Relation, online bool, report func(format string
 // indexCheck follows one index through the rows of its table.
 type indexCheck struct {
 	*backfill.Encoder
-	excludes *table.Exclusion
-	count    int // of entries, as there should be
-	reported bool
-	report   func(format string, args ...any)
+	excludes  *table.Exclusion
+	structure ranked.Structure // of a ranked index
+	count     int              // of entries, as there should be
+	reported  bool
+	report    func(format string, args ...any)
 }
 
 func (x *Checker) indexChecks(t *table.Table, online bool, report func(string, ...any)) ([]*indexCheck, error) {
@@ -117,9 +125,27 @@ func (x *Checker) indexChecks(t *table.Table, online bool, report func(string, .
 				return nil, err
 			}
 		}
+		if index.Ranked != nil {
+			if c.structure, err = index.Ranked.Structure(x.RankedEnv()); err != nil {
+				return nil, err
+			}
+		}
 		list = append(list, c)
 	}
 	return list, nil
+}
+
+func (c *indexCheck) ranked(x *Checker, view kv.View) ranked.Checker {
+	return ranked.Checker{Snapshot: c.Index.Ranked.At(x.Context, view), Structure: c.structure}
+}
+
+// holds is ranked.Checker.Holds for one key of an entry of any index.
+func (c *indexCheck) holds(x *Checker, view kv.View, key []byte, e index.Entry) (correct, indexed bool, err error) {
+	if e.Pending {
+		return c.ranked(x, view).Holds(e)
+	}
+	value, found, err := view.Get(x.Context, key)
+	return found && bytes.Equal(value, e.Value), true, err
 }
 
 // row looks for the entry of one row.
@@ -129,9 +155,11 @@ func (c *indexCheck) row(x *Checker, view kv.View, cols []*vector.Vector, rowKey
 		return err
 	}
 	err = e.Each(func(key []byte) error {
-		c.count++
-		value, found, err := view.Get(x.Context, key)
-		if err == nil && !c.reported && (!found || !bytes.Equal(value, e.Value)) {
+		correct, indexed, err := c.holds(x, view, key, e)
+		if indexed {
+			c.count++
+		}
+		if err == nil && !c.reported && !correct {
 			c.reported = true
 			c.report("index %s lacks the entry of the row at %x of its table, or has another", x.QualifiedName(c.Index.Desc), rowKey)
 		}

@@ -18,7 +18,8 @@ var nodeSets = []ext.MetricSet{
 		gauge.Named("compaction_debt_bytes", "Estimated bytes that are waiting for compaction."),
 		gauge.Named("block_cache_bytes", "Size of the cached blocks."),
 		counter.Named("block_cache_hits_total", "Blocks found in the cache."),
-		counter.Named("block_cache_misses_total", "Blocks read from files.")}},
+		counter.Named("block_cache_misses_total", "Blocks read from files."),
+		counter.Named("merged_index_entries_total", "Changes merged into vector and BM25 indexes.")}},
 	{Name: "datapunk_raft", Rows: raftRows, Metrics: []ext.Metric{
 		gauge.Named("is_leader", "Whether this node leads."),
 		gauge.Named("has_leader", "Whether this node knows a leader."),
@@ -57,7 +58,7 @@ func sessionRows(s ext.Session) ([]ext.Row, error) {
 func storageRows(s ext.Session) ([]ext.Row, error) {
 	x := s.Host().Monitor().Storage()
 	return []ext.Row{{x.UsedBytes, x.FreeBytes, x.CapacityBytes, x.MemtableBytes, x.ReadAmplification, x.Compactions, x.CompactionDebtBytes,
-		x.CacheBytes, x.CacheHits, x.CacheMisses}}, nil
+		x.CacheBytes, x.CacheHits, x.CacheMisses, x.MergedIndexEntries}}, nil
 }
 
 func raftRows(s ext.Session) ([]ext.Row, error) {

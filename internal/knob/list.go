@@ -126,6 +126,7 @@ var (
 	LogTruncateOnRotation           = Flag{"log_truncate_on_rotation"}
 	LoggingCollector                = Flag{"logging_collector"}
 	MaxConnections                  = Whole{"max_connections"}
+	MaxParallelMaintenanceWorkers   = Whole{"max_parallel_maintenance_workers"}
 	MaxParallelWorkers              = Whole{"max_parallel_workers"}
 	MaxParallelWorkersPerGather     = Whole{"max_parallel_workers_per_gather"}
 	MaxPreparedTransactions         = Whole{"max_prepared_transactions"}

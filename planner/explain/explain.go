@@ -578,7 +578,7 @@ func (m *maker) scan(n *Node, x *plan.Scan) {
 		of = m.bare[x]
 	}
 	// Index conditions may mention columns that are not read.
-	for _, c := range x.Conds {
+	for _, c := range append(slices.Clip(x.Conds), x.Ranking) {
 		expr.Walk(c, func(e expr.Expr) bool {
 			if c, ok := e.(*expr.Column); ok && (m.columns[c.ID] == "" || of != nil && slices.ContainsFunc(of.Cols, func(own logical.Col) bool { return own.ID == c.ID })) {
 				own = append(own[:len(own):len(own)], plan.Column{ID: c.ID, Name: c.Name})
@@ -635,6 +635,9 @@ func (m *maker) scan(n *Node, x *plan.Scan) {
 		n.Fields = slices.Insert(n.Fields, 1, Property{Name: "Scan Direction", Value: direction}, Property{Name: "Index Name", Value: x.Index.Name})
 		if len(x.Conds) > 0 {
 			n.add("Index Cond", m.conds(x.Conds))
+		}
+		if x.Ranking != nil {
+			n.add("Order By", m.conds([]expr.Expr{x.Ranking}))
 		}
 	}
 	if filter := x.Unindexed(); len(filter) > 0 {

@@ -302,6 +302,8 @@ type (
 		// Conds are the conditions that the index is asked, for EXPLAIN: what the ranges stand for, and
 		// Entries. Those of a gist index are in Filter too.
 		Conds []expr.Expr
+		// Ranking, if set, is the call of an operator by which a ranked index orders the rows. Sought has its right operand.
+		Ranking expr.Expr
 		// Given are all conditions for which the scan was planned.
 		Given []expr.Expr
 		// Found, if set, gives the keys of the rows to be read, a RowKeys: Filter has all conditions then.

@@ -177,6 +177,9 @@ func (s *Search) orderedLeaf(node plan.Node) plan.Node {
 	if !ok {
 		return chosen
 	}
+	if n := s.rankedPath(scan); n != nil && s.wants(n) {
+		chosen = s.sooner(chosen, n)
+	}
 	for n := range s.indexed(scan, s.wanted.over(scan)) {
 		if s.wants(n) {
 			chosen = s.sooner(chosen, n)

@@ -30,6 +30,8 @@ type ordering struct {
 	equal  []class           // columns that are equal in the rows of all relations together
 	// replaced is how many columns were replaced when the keys were looked at last.
 	replaced int
+	ranking  ranking
+	from     []logical.FromItem
 }
 
 // unknownLimit is the share of the rows that a LIMIT is thought to take whose value is not known, as in PostgreSQL.
@@ -40,7 +42,7 @@ func (s *Search) want(q *logical.Query) *ordering {
 	if len(q.From) == 0 || q.SetReturning && !orderedFirst(q) {
 		return nil
 	}
-	o := &ordering{top: s.firstRows(q), share: q.Soon.Share}
+	o := &ordering{top: s.firstRows(q), share: q.Soon.Share, from: q.From}
 	if o.on = len(q.On); o.on > 0 && (o.on > len(q.OrderBy) || q.Grouped || len(q.Windows) > 0) {
 		o.top = 0
 	}
@@ -94,7 +96,10 @@ func (s *Search) want(q *logical.Query) *ordering {
 		}
 		o.pieces = len(o.keys) > 1 && o.top > 0 && !s.opts.NoIncrementalSort
 	}
-	if (len(o.keys) == 0 && o.groups) || slices.ContainsFunc(o.keys, func(k plan.SortKey) bool { return volatile(k.Expr) || expr.HasSubquery(k.Expr) }) {
+	o.ranking = s.rankingOf(q, o)
+	if (len(o.keys) == 0 && o.groups) || slices.ContainsFunc(o.keys, func(k plan.SortKey) bool {
+		return volatile(k.Expr) || expr.HasSubquery(k.Expr) && !o.ranksBySubquery(k.Expr)
+	}) {
 		return nil
 	}
 	return o
@@ -263,7 +268,7 @@ func (s *Search) prefer(node, ordered plan.Node) plan.Node {
 	case s.wanted.on > 0:
 		otherwise = n.Total + s.sortCost(n.Rows, 0)
 	case len(s.wanted.keys) > 0:
-		otherwise = n.Total + s.sortCost(n.Rows, s.wanted.top)
+		otherwise = n.Total + s.sortCost(n.Rows, s.wanted.top) + n.Rows*s.wanted.ranking.operatorCost
 	}
 	if gain := otherwise - s.part(ordered); gain > 0 && ordered.Estimate().Total <= max(n.Total, otherwise)+gain*mostBet {
 		return ordered
@@ -526,6 +531,9 @@ func orderOf(n *plan.Scan, order []orderKey) (_ []orderKey, bound int, unique bo
 
 // scanSorted tells whether a scan gives its rows in an order: keys bound to one value do not count.
 func scanSorted(n *plan.Scan, keys []plan.SortKey, nulls bool) bool {
+	if n.Ranking != nil {
+		return len(keys) == 1 && !keys[0].Desc && !keys[0].NullsFirst && expr.Equal(keys[0].Expr, n.Ranking)
+	}
 	order, bound, unique := orderOf(n, make([]orderKey, 0, 8))
 	if len(order) == 0 {
 		return false

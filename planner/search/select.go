@@ -35,6 +35,9 @@ func (s *Search) joinedSelect(q *logical.Query) (plan.Node, error) {
 	around, apart, locks := s.wanted, s.apart, s.locks
 	s.wanted, s.apart, s.locks = s.want(q), len(q.Sets) > 0, q.Locks
 	node, once, err := s.behind(q.From, expr.Conjuncts(q.Where))
+	if err == nil {
+		node, err = s.rerank(q, s.wanted, node)
+	}
 	s.wanted, s.apart, s.locks = around, apart, locks
 	if err != nil {
 		return nil, err

@@ -94,6 +94,9 @@ type Node struct {
 	Follows func() bool
 	// Loads is signalled, without blocking, after a commit has added many rows to a table.
 	Loads chan struct{}
+	// Pending is signalled when a ranked index may have pending entries. Merged counts those merged since the start.
+	Pending chan struct{}
+	Merged  atomic.Int64
 	// Segmented builds segments for every table as soon as it has rows, for tests.
 	Segmented bool
 	Segments  column.Tables

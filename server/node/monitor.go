@@ -47,7 +47,7 @@ func (m monitor) Storage() ext.Storage {
 	u := m.s.db.Usage()
 	s := ext.Storage{UsedBytes: u.DiskBytes, MemtableBytes: u.MemtableBytes, ReadAmplification: u.ReadAmplification,
 		Compactions: u.Compactions, CompactionDebtBytes: u.CompactionDebtBytes,
-		CacheBytes: u.CacheBytes, CacheHits: u.CacheHits, CacheMisses: u.CacheMisses}
+		CacheBytes: u.CacheBytes, CacheHits: u.CacheHits, CacheMisses: u.CacheMisses, MergedIndexEntries: m.s.engine.Maintenance.Merged.Load()}
 	var fs syscall.Statfs_t
 	if syscall.Statfs(m.s.options.Data, &fs) == nil {
 		s.FreeBytes, s.CapacityBytes = int64(fs.Bavail)*int64(fs.Bsize), int64(fs.Blocks)*int64(fs.Bsize)

@@ -141,6 +141,7 @@ func (s *service) startWork() {
 	s.work.Go(func() { s.tend(ctx) })
 	s.work.Go(func() { s.controlCaches(ctx) })
 	s.work.Go(func() { tablespaces{s}.run(ctx) })
+	s.work.Go(func() { s.mergeIndexes(ctx) })
 	for _, e := range ext.All() {
 		if e.Background != nil {
 			s.work.Go(func() { e.Background(ctx, s.extensions) })

@@ -345,7 +345,8 @@ func (s *Session) lockRelations(ctx context.Context, uses []logical.Use) error {
 func (s *Session) execute(ctx context.Context, snapshot catalog.Snapshot, p *plan.Plan, params []*vector.Vector, wrap wrapping) (*execution, error) {
 	x := &execution{session: s, plan: p, catalog: snapshot, unreadable: populated(p, snapshot)}
 	x.calls = routines{s, caller{x}}
-	x.env = &op.Env{Env: &eval.Env{Env: new(function.Env)}, Session: operators{s}, Overtaken: &s.engine.Overtaken, Tally: s.tally, Resting: new(op.Resting)}
+	x.env = &op.Env{Env: &eval.Env{Env: new(function.Env)}, Session: operators{s}, Overtaken: &s.engine.Overtaken, Tally: s.tally, Resting: new(op.Resting),
+		WakeMerger: s.engine.Maintenance.WakeMerger}
 	if p.Asked != nil {
 		x.env.Session = steered{operators{s}, p.Asked}
 	}

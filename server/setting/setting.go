@@ -175,7 +175,7 @@ var table = []Setting{
 	{Name: "max_prepared_transactions", Kind: Int, Default: "0", Context: Startup, Min: 0, Max: 262143},
 	{Name: "max_identifier_length", Kind: Int, Default: "63", Context: Internal, Min: 63, Max: 63},
 	{Name: "max_index_keys", Kind: Int, Default: "32", Context: Internal, Min: 32, Max: 32},
-	{Name: "max_parallel_maintenance_workers", Kind: Int, Default: "2", Context: User, Max: 1024, Harmless: true},
+	{Name: "max_parallel_maintenance_workers", Kind: Int, Default: "2", Context: User, Max: 1024},
 	{Name: "max_parallel_workers", Kind: Int, Default: "8", Context: User, Max: 1024},
 	{Name: "max_parallel_workers_per_gather", Kind: Int, Default: "2", Context: User, Max: 1024},
 	{Name: "min_parallel_index_scan_size", Kind: Int, Default: "64", Context: User, Unit: "8kB", Max: 715827882, Harmless: true},

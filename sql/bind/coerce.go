@@ -593,6 +593,9 @@ func (b *Binder) FormatTypeMod(t *types.Type, mod int32) string {
 	if t.IsArray() {
 		base, suffix = t.Elem, "[]"
 	}
+	if base.ModIn != 0 {
+		suffix = string(format.AppendMod(nil, base, mod)) + suffix
+	}
 	name, path := format.QuoteIdent(base.Name), b.SearchPath
 	if b.shownPath != nil {
 		path = b.shownPath

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
@@ -21,11 +22,16 @@ import (
 // MethodLimits are the most operators and functions of the access methods' classes; 0 operators: any number.
 var MethodLimits = map[string][2]int32{"btree": {5, 5}, "hash": {1, 3}, "gist": {0, 11}, "gin": {0, 7}, "spgist": {0, 7}, "brin": {0, 15}}
 
+// HasClasses reports whether a method exists that users may define operator classes for.
+func (b *Binder) HasClasses(method string) bool {
+	return MethodLimits[method] != [2]int32{} || access.Ranked(method) != nil && system.IndexMethod(b.Catalog, method) != 0
+}
+
 var OpClassWords = map[pg.ObjectType]string{pg.ObjectType_OBJECT_OPCLASS: "operator class", pg.ObjectType_OBJECT_OPFAMILY: "operator family"}
 
 // LookupOperatorFamily finds an operator class or family by name; of those of the system only the OID is known.
 func (b *Binder) LookupOperatorFamily(kind pg.ObjectType, method string, parts []string) (*desc.OperatorFamily, error) {
-	if MethodLimits[method] == [2]int32{} {
+	if !b.HasClasses(method) {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "access method \"%s\" does not exist", method)
 	}
 	name, path := parts[len(parts)-1], b.SearchPath
@@ -62,6 +68,10 @@ func (b *Binder) SetOperatorClass(k *desc.IndexKey, c *desc.OperatorClass) error
 	name := c.Name
 	if system.OwnDefault(b.Catalog, c.Method, t) == c {
 		name = ""
+	}
+	if access.Ranked(c.Method) != nil {
+		k.OpClass, k.OpClassName, k.Support = c.OID, name, c.Name
+		return nil
 	}
 	if b.formed(c) {
 		k.OpClass, k.OpClassName = c.OID, name

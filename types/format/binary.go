@@ -318,6 +318,9 @@ func ParseBinary(ctx *Context, t *types.Type, mod int32, b []byte, out *vector.V
 	case t.Form != nil:
 		value, err := t.Form.Receive(string(b))
 		if err == nil {
+			value, err = t.Form.Fit(value, mod)
+		}
+		if err == nil {
 			out.SetString(i, value)
 		}
 		return err

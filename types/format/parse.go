@@ -190,6 +190,9 @@ func ParseText(ctx *Context, t *types.Type, mod int32, text string, out *vector.
 		}
 		value, err := t.Form.Read(text)
 		if err == nil {
+			value, err = t.Form.Fit(value, mod)
+		}
+		if err == nil {
 			out.SetString(i, value)
 		}
 		return err

@@ -78,6 +78,9 @@ func AppendMod(dst []byte, t *types.Type, mod int32) []byte {
 	if t.IsArray() {
 		t = t.Elem
 	}
+	if form := t.Root().Form; form != nil {
+		return form.AppendMod(dst, mod)
+	}
 	switch t.OID {
 	case types.OIDVarchar, types.OIDBPChar:
 		if mod < header {

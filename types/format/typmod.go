@@ -21,6 +21,9 @@ func ParseMod(t *types.Type, args []string) (int32, error) {
 	if t.IsArray() {
 		t = t.Elem
 	}
+	if form := t.Root().Form; form != nil && form.ReadMod != nil && t.ModIn != 0 {
+		return form.ReadMod(args)
+	}
 	n := make([]int32, len(args))
 	for i, a := range args {
 		v, err := ParseInt(a, 32, "integer")

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
@@ -147,8 +146,10 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 			o.Options = append(o.Options, text)
 		}
 		kind := map[desc.RelKind]byte{desc.Table: 't', desc.MatView: 't'}[t.rel.Kind]
-		if t.rel.Index != nil {
-			kind = access.Methods[t.rel.Index.Method].Options
+		if t.rel.Index != nil && !o.Reset {
+			var err error
+			o.Options, err = indexParameters(t.rel.Index.Method, c.Def.GetList().Items)
+			return one(o), err
 		}
 		if t.rel.Partition != nil {
 			kind = 'p'

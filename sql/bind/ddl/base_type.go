@@ -59,7 +59,7 @@ func (b *Binder) baseType(shell *types.Type, form string, list []*pg.Node) (*des
 		case "like", "internallength", "input", "output", "receive", "send", "category", "preferred", "delimiter", "default", "passedbyvalue",
 			"alignment", "storage", "collatable":
 		case "typmod_in", "typmod_out", "analyze", "analyse", "subscript", "element":
-			if name != "subscript" || form == "" {
+			if form == "" || name != "subscript" && (!strings.HasPrefix(name, "typmod_") || types.FormNamed(form).Form.ReadMod == nil) {
 				return nil, pgerr.Unsupported("type attribute \"%s\"", name)
 			}
 		default:
@@ -154,6 +154,8 @@ func (b *Binder) typeFunctions(t *desc.BaseDef, shell *types.Type, given map[str
 		{"receive", &t.Receive, nil, nil},
 		{"send", &t.Send, nil, nil},
 		{"subscript", &t.Subscript, nil, nil},
+		{"typmod_in", &t.ModIn, nil, nil},
+		{"typmod_out", &t.ModOut, nil, nil},
 	} {
 		if given[f.what] == nil {
 			continue
@@ -183,7 +185,8 @@ func (b *Binder) typeFunctions(t *desc.BaseDef, shell *types.Type, given map[str
 // typeFunction finds the function that an attribute of a base type names.
 func (b *Binder) typeFunction(t *types.Type, what string, parts []string) (*function.Func, error) {
 	signature := map[string][2]*types.Type{"input": {types.Cstring, t}, "output": {t, types.Cstring}, "receive": {types.Internal, t},
-		"send": {t, types.Bytea}, "subscript": {types.Internal, types.Internal}}[what]
+		"send": {t, types.Bytea}, "subscript": {types.Internal, types.Internal},
+		"typmod_in": {types.Builtin(types.Cstring.Array), types.Int4}, "typmod_out": {types.Int4, types.Cstring}}[what]
 	takes, gives := signature[0], signature[1]
 	fn, err := b.LookupExactFunction(parts, []*types.Type{takes})
 	if err != nil && what != "output" && what != "send" {

@@ -30,7 +30,7 @@ func (b *Binder) tableMethod(name string, partitioned bool) (types.OID, error) {
 		return 0, pgerr.Unsupported("access method %s for a partitioned table", name).WithHint("Specify it for each partition.")
 	case name == "" || b.isColumnar(name):
 		return 0, nil
-	case access.Methods[name] != nil && b.Catalog.Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}) == nil:
+	case system.IndexMethod(b.Catalog, name) != 0 && (access.Ranked(name) != nil || b.Catalog.Find(desc.Lookup{Class: desc.ClassAccessMethod, Name: name}) == nil):
 		return 0, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "access method \"%s\" is not of type %s", name, "TABLE")
 	}
 	id, err := b.builtinNamed(desc.ClassAccessMethod, []string{name})
@@ -40,7 +40,7 @@ func (b *Binder) tableMethod(name string, partitioned bool) (types.OID, error) {
 // method finds an index access method and checks that it has the required capabilities.
 func (b *Binder) method(name string, unique, include, several, excludes bool) (*access.Method, error) {
 	m := access.Methods[name]
-	if m == nil {
+	if system.IndexMethod(b.Catalog, name) == 0 {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "access method \"%s\" does not exist", name)
 	}
 	what := ""
@@ -131,7 +131,7 @@ func (b *Binder) newIndex(n *pg.IndexStmt, rel *desc.Relation, s *bind.TableScop
 	if err != nil {
 		return nil, err
 	}
-	if x.Options, err = storageParameters(method.Options, n.Options); err != nil {
+	if x.Options, err = indexParameters(n.AccessMethod, n.Options); err != nil {
 		return nil, err
 	}
 	x.Def = desc.IndexDef{Table: rel.OID, Method: n.AccessMethod, Unique: n.Unique, Immediate: n.Unique, NullsEqual: n.NullsNotDistinct}

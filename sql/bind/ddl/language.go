@@ -3,6 +3,7 @@ package ddl
 import (
 	"strings"
 
+	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
@@ -50,10 +51,11 @@ func (b *Binder) createAccessMethod(n *pg.CreateAmStmt) (logical.Utility, error)
 	if fn.Return == nil || fn.Return.Name != want {
 		return nil, pgerr.Newf(pgerr.WrongObjectType, "function %s must return type %s", strings.Join(bind.Names(n.HandlerName), "."), want)
 	}
-	if fn.Source != "heap_tableam_handler" {
+	index := n.Amtype == "i" && b.Extension != "" && access.Ranked(n.Amname) != nil
+	if fn.Source != "heap_tableam_handler" && !index {
 		return nil, pgerr.Unsupported("an access method for indexes")
 	}
-	return &logical.CreatePlain{What: "ACCESS METHOD", Object: &desc.TableMethod{Plain: desc.Plain{Name: n.Amname}, Handler: fn.OID}}, nil
+	return &logical.CreatePlain{What: "ACCESS METHOD", Object: &desc.AccessMethod{Plain: desc.Plain{Name: n.Amname}, Handler: fn.OID, Index: index}}, nil
 }
 
 // createConversion binds CREATE CONVERSION: one by the function that the system's own conversion between the encodings has.

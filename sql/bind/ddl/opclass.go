@@ -53,7 +53,7 @@ func (b *Binder) newFamily(f *desc.OperatorFamily, name []*pg.Node, method, what
 		return err
 	}
 	f.Name, f.Method = parts[len(parts)-1], method
-	if bind.MethodLimits[method] == [2]int32{} {
+	if !b.HasClasses(method) {
 		return pgerr.Newf(pgerr.UndefinedObject, "access method \"%s\" does not exist", method)
 	}
 	if !privilege.Superuser(b.Catalog, b.User) {
@@ -68,7 +68,7 @@ func (b *Binder) createOperatorFamily(n *pg.CreateOpFamilyStmt) (logical.Utility
 }
 
 func (b *Binder) alterOperatorFamily(n *pg.AlterOpFamilyStmt) (logical.Utility, error) {
-	if bind.MethodLimits[n.Amname] == [2]int32{} {
+	if !b.HasClasses(n.Amname) {
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "access method \"%s\" does not exist", n.Amname)
 	}
 	family, err := b.LookupOperatorFamily(pg.ObjectType_OBJECT_OPFAMILY, n.Amname, bind.Names(n.Opfamilyname))
@@ -210,7 +210,8 @@ func numbered(method string, n *pg.CreateOpClassItem) error {
 		return nil
 	case n.Itemtype == functionItem:
 		what, limit = "function", bind.MethodLimits[method][1]
-	case limit == 0:
+	}
+	if limit == 0 {
 		limit = most
 	}
 	if n.Number <= 0 || n.Number > limit {
@@ -289,7 +290,7 @@ func (b *Binder) dropClasses(d *logical.Drop, n *pg.DropStmt) (logical.Utility, 
 		parts := bind.Names(o.GetList().GetItems())
 		id, err := b.classObject(n.RemoveType, o.GetList().GetItems())
 		switch {
-		case err != nil && n.MissingOk && bind.MethodLimits[parts[0]] != [2]int32{}:
+		case err != nil && n.MissingOk && b.HasClasses(parts[0]):
 			d.Missing = append(d.Missing, pgerr.Of(err).Message)
 		case err != nil:
 			return nil, err

@@ -6,7 +6,9 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/index/ranked"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	"datapunk/types/term"
@@ -132,6 +134,33 @@ func storageParameters(on byte, list []*pg.Node) ([]string, error) {
 	return out, nil
 }
 
+// indexParameters is storageParameters for an index of a method.
+func indexParameters(method string, list []*pg.Node) ([]string, error) {
+	m := access.Ranked(method)
+	if m == nil {
+		return storageParameters(access.Methods[method].Options, list)
+	}
+	var out []string
+	for _, node := range list {
+		d := node.GetDefElem()
+		name, value := parameterName(d), optionText(d.Arg)
+		i := slices.IndexFunc(m.Options, func(o ranked.Option) bool { return o.Name == name && d.Defnamespace == "" })
+		if i < 0 {
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized parameter \"%s\"", name)
+		}
+		if slices.ContainsFunc(out, func(o string) bool { return strings.HasPrefix(o, name+"=") }) {
+			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "parameter \"%s\" specified more than once", name)
+		}
+		if o := m.Options[i]; o.Kind != "string" {
+			if err := (&parameter{name: name, min: o.Min, max: o.Max}).checkNumber(value, o.Kind == "real"); err != nil {
+				return nil, err
+			}
+		}
+		out = append(out, name+"="+value)
+	}
+	return out, nil
+}
+
 // toast reports whether the parameter also applies to TOAST tables.
 func (p *parameter) toast() bool {
 	return strings.HasPrefix(strings.TrimPrefix(p.name, "log_"), "autovacuum_") && !strings.Contains(p.name, "_analyze_") || strings.HasPrefix(p.name, "vacuum_")
@@ -162,15 +191,19 @@ func (p *parameter) check(value string) error {
 		}
 		return nil
 	}
+	return p.checkNumber(value, strings.HasSuffix(p.name, "_factor") && p.name != "fillfactor" || strings.HasSuffix(p.name, "_delay") || strings.HasSuffix(p.name, "_page_cost") || p.on == 'c' || p.on == 'B')
+}
+
+func (p *parameter) checkNumber(value string, real bool) error {
 	kind := "integer"
-	if strings.HasSuffix(p.name, "_factor") && p.name != "fillfactor" || strings.HasSuffix(p.name, "_delay") || strings.HasSuffix(p.name, "_page_cost") || p.on == 'c' || p.on == 'B' {
+	if real {
 		kind = "floating point"
 	}
 	n, err := strconv.ParseFloat(value, 64)
 	if kind == "integer" {
 		n = math.RoundToEven(n)
 	}
-	if err != nil {
+	if err != nil || math.IsNaN(n) {
 		return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for %s option \"%s\": %s", kind, p.name, value)
 	}
 	if n < p.min || n > p.max {

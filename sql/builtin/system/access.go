@@ -12,10 +12,10 @@ import (
 
 // accessMethods has what index access methods can do (manual, 9.26: pg_indexam_has_property and its kin).
 func accessMethods(t function.Table) {
-	t["pg_indexam_has_property"] = maybe(func(_ *function.Call, args []*vector.Vector, i int) (bool, bool, error) {
-		m := access.Numbered(oid(args[0], i))
+	t["pg_indexam_has_property"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (bool, bool, error) {
+		m, err := indexMethod(c, oid(args[0], i))
 		if m == nil {
-			return false, false, nil
+			return false, false, err
 		}
 		has, known := map[string]bool{"can_order": m.Ordered, "can_unique": m.Unique, "can_multi_col": m.Several, "can_exclude": m.Excludes,
 			"can_include": m.Include}[strings.ToLower(args[1].String(i))]
@@ -32,7 +32,10 @@ func accessMethods(t function.Table) {
 	})
 	method := func(c *function.Call, index *vector.Vector, i int) (*access.Method, error) { // nil of what is no index
 		am, _, err := lookup(c, "SELECT relam::int8 FROM pg_catalog.pg_class WHERE oid = $1 AND relkind IN ('i', 'I')", oidParam(oid(index, i)))
-		return access.Numbered(types.OID(am)), err
+		if err != nil {
+			return nil, err
+		}
+		return indexMethod(c, types.OID(am))
 	}
 	t["pg_index_has_property"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (bool, bool, error) {
 		m, err := method(c, args[0], i)
@@ -91,4 +94,17 @@ func accessMethods(t function.Table) {
 		loop.Put(out, i, true)
 		return nil
 	})
+}
+
+// indexMethod returns nil if there is none with the OID.
+func indexMethod(c *function.Call, am types.OID) (m *access.Method, err error) {
+	if am < types.FirstUser {
+		return access.Numbered(am), nil
+	}
+	err = c.Env.Runner.Query("SELECT amname FROM pg_catalog.pg_am WHERE oid = $1 AND amtype = 'i'", []*vector.Vector{oidParam(am)},
+		func(row []*vector.Vector, k int) error {
+			m = access.Methods[row[0].String(k)]
+			return nil
+		})
+	return m, err
 }

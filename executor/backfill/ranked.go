@@ -1,0 +1,53 @@
+package backfill
+
+import (
+	"runtime"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/table"
+	"datapunk/index/ranked"
+	"datapunk/internal/knob"
+	"datapunk/kv"
+)
+
+// RankedEnv returns the environment for building or merging a ranked index.
+func (x *Runner) RankedEnv() *ranked.Env {
+	const leastMemory = 16 << 20
+	workers := 1 + int(knob.MaxParallelMaintenanceWorkers.In(x.Env.Settings))
+	return &ranked.Env{Context: x.Context, Setting: x.Env.Settings.Setting, Functions: x.Env,
+		Memory: max(x.MemoryLimit/3, leastMemory), Workers: min(workers, runtime.GOMAXPROCS(0))}
+}
+
+// newLoad returns the load of an empty index.
+func (x *Runner) newLoad(index *table.Index) (kv.Load, error) {
+	if index.Ranked != nil {
+		return index.Ranked.Build(x.RankedEnv(), x.Txn)
+	}
+	return x.Txn.NewLoad(kv.StorageID(index.Desc.Storage)), nil
+}
+
+// ValidateRanked lets the method of a ranked index check its definition.
+func (x *Runner) ValidateRanked(rel *desc.Relation) error {
+	index, err := table.OpenRanked(rel, x.Writer.Snapshot())
+	if index != nil {
+		env := x.RankedEnv()
+		env.Creating = true
+		_, err = index.Structure(env)
+	}
+	return err
+}
+
+// MergePending makes one pass over the pending entries of a ranked index, in transactions of a second session. It returns their number.
+func (x *Runner) MergePending(index *ranked.Index, session kv.Session) (total int, err error) {
+	const rows = 50_000
+	for from := []byte{}; from != nil && err == nil; {
+		var merged int
+		tx := session.Begin(kv.TxnOptions{Durability: kv.Async, Local: x.Txn.Options().Local})
+		if merged, from, err = index.Merge(x.RankedEnv(), tx, from, rows, kv.Wait{Timeout: x.LockTimeout}); err == nil {
+			_, err = tx.Commit(x.Context)
+		}
+		tx.Rollback()
+		total += merged
+	}
+	return total, err
+}

@@ -1,0 +1,130 @@
+package ranked
+
+import (
+	"context"
+	"slices"
+
+	"datapunk/index"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// Kind is a Method as an index.Finder that answers no conditions.
+type Kind struct{ *Method }
+
+// Ability implements index.Kind.
+func (Kind) Ability() index.Ability { return index.Ability{Several: true} }
+
+// Supports implements index.Kind.
+func (Kind) Supports(k index.Key) error {
+	if k.Type.Phys != types.Bytes {
+		return pgerr.Unsupported("a ranked index on type %s", k.Type.Name)
+	}
+	return nil
+}
+
+// First implements index.Finder.
+func (Kind) First([]index.Key) int { return -1 }
+
+// Answers implements index.Finder.
+func (Kind) Answers(index.Key, int, *types.Type, *vector.Vector) index.Answer { return index.Answer{} }
+
+// Nears implements index.Finder.
+func (Kind) Nears(index.Key, *types.Type) bool { return false }
+
+// Open implements index.Kind.
+func (k Kind) Open(d index.Def) index.Index { return &Index{k.Method, d} }
+
+// Index is an opened index. Its entries are the pending ones.
+type Index struct {
+	method *Method
+	def    index.Def
+}
+
+// The byte after the storage id, and the one after the row key in a pending entry.
+const (
+	tagPending, tagStructure = 0, 1
+	markRemoved, markLive    = 0, 1
+)
+
+func (x *Index) tagged(tag byte) []byte { return append(slices.Clip(x.def.Prefix), tag) }
+
+func (x *Index) pendingSpan() kv.Span {
+	return kv.Span{Start: x.tagged(tagPending), End: x.tagged(tagStructure)}
+}
+
+// Entry implements index.Index. A null has no entry.
+func (x *Index) Entry(e index.Entry, keys, _ []*vector.Vector, i int, rowKey []byte) index.Entry {
+	if keys[0].Null(i) {
+		return index.Entry{}
+	}
+	return x.entry(e, rowKey, markLive, keys[0].Bytes(i))
+}
+
+func (x *Index) entry(e index.Entry, rowKey []byte, mark byte, value []byte) index.Entry {
+	return index.Entry{
+		Key:     append(append(append(e.Key[:0], x.def.Prefix...), tagPending), rowKey...),
+		Value:   append(append(index.AppendRowKey(e.Value[:0], rowKey), mark), value...),
+		Pending: true,
+	}
+}
+
+// Removal returns the entry that takes a row out of the index.
+func (x *Index) Removal(rowKey []byte) index.Entry {
+	return x.entry(index.Entry{}, rowKey, markRemoved, nil)
+}
+
+// Place implements index.Index.
+func (*Index) Place(int) index.Place { return index.Nowhere }
+
+// Structure calls Method.Open.
+func (x *Index) Structure(env *Env) (Structure, error) {
+	key := x.def.Keys[0]
+	return x.method.Open(env, &Def{Name: x.def.Name, Prefix: slices.Clip(x.tagged(tagStructure)), Type: key.Type, Mod: key.Mod, Class: key.Class,
+		Options: x.method.options(x.def.Options)})
+}
+
+// At returns the index as a view sees it.
+func (x *Index) At(ctx context.Context, view kv.View) Snapshot { return Snapshot{ctx, view, x} }
+
+// Scan returns entries without keys, in the order of the operator of c.
+func (x *Index) Scan(env *Env, view kv.View, c index.Condition) (kv.Scanner, error) {
+	s, err := x.Structure(env)
+	if err != nil {
+		return nil, err
+	}
+	q := &Query{Snapshot: x.At(env.Context, view), Strategy: c.Strategy, Type: c.Value.Type, Null: c.Value.Null(0)}
+	if !q.Null {
+		q.Value = slices.Clone(c.Value.Bytes(0))
+	}
+	cursor, err := s.Search(q)
+	return &scanner{cursor: cursor}, err
+}
+
+type scanner struct {
+	cursor   Cursor // nil at the end
+	returned int
+	entry    []byte
+}
+
+// firstRows is the size of the first batch. Rows are expensive, and a join asks for many more than its query may want.
+const firstRows = 20
+
+func (s *scanner) Next(ctx context.Context, batch *kv.Batch, limit int) error {
+	batch.Reset()
+	for limit = min(limit, max(firstRows, s.returned/4)); s.cursor != nil && batch.Len() < limit; s.returned++ {
+		rowKey, err := s.cursor.Next()
+		if rowKey == nil || err != nil {
+			s.cursor = nil
+			return err
+		}
+		s.entry = index.AppendRowKey(s.entry[:0], rowKey)
+		batch.Append(nil, s.entry)
+	}
+	return ctx.Err()
+}
+
+func (*scanner) Again(kv.Span) bool { return false }
+func (s *scanner) Close()           { s.cursor = nil }

@@ -1,0 +1,101 @@
+// Package ranked is the base of extensions' index methods that return rows by distance or score, such as HNSW and BM25.
+//
+// A graph or a posting list is shared by many rows, so writers would conflict in it. They write only a pending entry under the row's
+// key: the indexed value, or a mark that the row has none any more. One merger at a time moves pending entries into the method's
+// structure, in transactions of its own. Both parts are ordinary versioned keys (docs/decision/040-ranked-indexes.md).
+//
+// Invariants:
+//
+//	R1  In any snapshot, a row's pending entry overrides what the structure has for the row.
+//	R2  A pending entry is written and deleted under the lock of its key. The merger deletes it only if it has merged that value.
+//	R3  The structure is written under the lock of the index's prefix, or by the transaction that created the storage.
+package ranked
+
+import (
+	"context"
+
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// Method is an index access method. Its operator classes have operators FOR ORDER BY, with the indexed value on the left.
+type Method struct {
+	Options []Option
+	// Open prepares one index for one goroutine. It is called by CREATE INDEX, which reports its errors, and for each scan and merge.
+	Open func(*Env, *Def) (Structure, error)
+	// Approximate says that a Cursor's order may differ from the operator's. The plan then reads extra rows and sorts them.
+	Approximate bool
+	// Costs in microseconds: of the first row, of each further one, and of evaluating the operator once.
+	StartupCost, RowCost, OperatorCost float64
+}
+
+// Def describes an index.
+type Def struct {
+	Name string
+	// Prefix begins all keys of the structure.
+	Prefix  []byte
+	Type    *types.Type
+	Mod     int32
+	Class   string // the name of the operator class
+	Options Options
+}
+
+// Key returns a new key of the structure.
+func (d *Def) Key(tag byte, rest ...byte) []byte {
+	return append(append(append(make([]byte, 0, len(d.Prefix)+1+len(rest)), d.Prefix...), tag), rest...)
+}
+
+// Span returns the keys with a tag, which is below 255.
+func (d *Def) Span(tag byte) kv.Span { return kv.Span{Start: d.Key(tag), End: d.Key(tag + 1)} }
+
+// Env is the context of a scan, a build or a merge.
+type Env struct {
+	Context context.Context
+	Setting func(name string) string
+	// Functions is the session's *function.Env.
+	Functions any
+	// Creating is set when CREATE INDEX validates the definition.
+	Creating bool
+	// Memory, in bytes, and Workers limit an Updater.
+	Memory  int64
+	Workers int
+}
+
+// Structure is the method's part of an index. An empty storage is an empty index. Values are passed in their stored form, and are
+// never null.
+type Structure interface {
+	// Update begins a build or a merge.
+	Update(Store) (Updater, error)
+	// Search returns the rows in ascending order of the operator. It must take pending entries into account (R1).
+	Search(*Query) (Cursor, error)
+	// Holds reports whether the structure has what it should for a row with a value, and whether that is anything.
+	Holds(r Reader, rowKey, value []byte) (correct, indexed bool, err error)
+	// Rows calls fn for each row of the structure.
+	Rows(r Reader, fn func(rowKey []byte) error) error
+}
+
+// Updater changes a structure. It gets each row at most once, and must copy the arguments that it keeps. It may be abandoned at any
+// time, so it has no goroutines between calls. A value that it cannot index is left out: its transaction has committed already.
+type Updater interface {
+	// Delete removes a row, if it is there. In a merge it precedes each Insert.
+	Delete(rowKey []byte) error
+	Insert(rowKey, value []byte) error
+	// Finish writes what is buffered.
+	Finish() error
+}
+
+// Query is one search.
+type Query struct {
+	Snapshot
+	Strategy int
+	// Value is the right operand, of the given type. If it is Null, any order will do.
+	Value []byte
+	Type  *types.Type
+	Null  bool
+}
+
+// Cursor returns the rows of a search. It keeps no scanner open between calls.
+type Cursor interface {
+	// Next returns the key of the next row, or nil after the last. No row comes twice.
+	Next() ([]byte, error)
+}

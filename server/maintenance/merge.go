@@ -1,0 +1,143 @@
+package maintenance
+
+import (
+	"context"
+	"errors"
+
+	"datapunk/catalog"
+	"datapunk/catalog/access"
+	"datapunk/catalog/desc"
+	"datapunk/executor/backfill"
+	"datapunk/executor/table"
+	"datapunk/kv"
+	"datapunk/types"
+	"datapunk/types/datetime"
+)
+
+// WakeMerger signals Pending without blocking.
+func (e *Node) WakeMerger(kv.Timestamp) {
+	select {
+	case e.Pending <- struct{}{}:
+	default:
+	}
+}
+
+// Unmerged returns the ranked indexes of a database that have pending entries.
+func (e *Node) Unmerged(ctx context.Context, database types.OID) (list []*desc.Relation) {
+	snapshot, err := e.Catalog.Latest(database)
+	if err != nil || e.Follows() || snapshot.Count(desc.ClassAccessMethod) == 0 {
+		return nil
+	}
+	s := e.DB.NewSession()
+	defer s.Close()
+	txn := s.Begin(kv.TxnOptions{ReadOnly: true})
+	defer txn.Rollback()
+	for o := range snapshot.All(desc.ClassRelation) {
+		r := o.(*desc.Relation)
+		if !mergeable(r) || r.Persistence == desc.Temp || e.Now() < e.Tables.Rows.RetryAt(r.Storage) {
+			continue
+		}
+		if x, _ := table.OpenRanked(r, snapshot); x != nil && x.MayHavePending(ctx, txn) {
+			list = append(list, r)
+		}
+	}
+	return list
+}
+
+// mergeable leaves out an index that is being built concurrently, since that writes pending entries without their locks.
+func mergeable(r *desc.Relation) bool {
+	return r != nil && r.Index != nil && access.Ranked(r.Index.Method) != nil && !r.Index.Invalid && r.Storage != 0
+}
+
+// MergeState is the progress of a pass over one index's pending entries.
+type MergeState struct {
+	from []byte
+	rows int // in the next step
+}
+
+// Done reports whether the pass has ended.
+func (s *MergeState) Done() bool { return s.from == nil }
+
+const (
+	firstMergeRows = 1000
+	// mergeTime is what a step should take, in microseconds: DDL on the table waits for it.
+	mergeTime datetime.Timestamp = 1e6
+)
+
+// MergeStep merges some pending entries in a transaction of its own. It gives up if the index is locked.
+func (m Runner) MergeStep(ctx context.Context, index *desc.Relation, state *MergeState) error {
+	begun := m.node.Now()
+	state.rows = max(state.rows, firstMergeRows)
+	err := m.s.RunStatement(ctx, func(ctx context.Context) error {
+		m.s.Begin()
+		defer m.s.Rollback()
+		if err := m.mergeStep(ctx, index.OID, state); !errors.Is(err, kv.ErrLockNotAvailable) {
+			return err
+		}
+		return nil
+	})
+	switch took := m.node.Now() - begun; {
+	case err != nil:
+		m.node.Tables.Rows.BackOff(index.Storage, m.node.Now()+failureBackoff)
+	case took < mergeTime/2:
+		state.rows = min(2*state.rows, 64*firstMergeRows)
+	case took > mergeTime:
+		state.rows /= 2
+	}
+	return err
+}
+
+func (m Runner) mergeStep(ctx context.Context, oid types.OID, state *MergeState) error {
+	txn, noWait, from := m.s.Txn(), kv.Wait{Policy: kv.NoWait}, state.from
+	state.from = nil
+	w, err := m.s.CatalogWriter()
+	if err != nil || w.Snapshot().Relation(oid) == nil {
+		return err
+	}
+	rel := w.Snapshot().Relation(oid)
+	for _, r := range []*desc.Relation{w.Snapshot().Relation(rel.Index.Table), rel} {
+		if err := txn.LockRelation(ctx, m.s.LockID(r), kv.AccessShare, noWait); err != nil {
+			return err
+		}
+	}
+	if err := w.Refresh(); err != nil || w.Snapshot().Relation(oid) != rel || !mergeable(rel) {
+		return err
+	}
+	index, err := table.OpenRanked(rel, w.Snapshot())
+	if err != nil {
+		return err
+	}
+	restore := m.s.ForMaintenance(rel.Owner)
+	env := m.backfill(ctx).RankedEnv()
+	env.Workers = max(env.Workers-1, 1)
+	merged, next, err := index.Merge(env, txn, from, state.rows, noWait)
+	restore()
+	if err == nil {
+		err = m.s.Commit(ctx)
+	}
+	if err == nil {
+		state.from = next
+		m.node.Merged.Add(int64(merged))
+	}
+	return err
+}
+
+func (m Runner) backfill(ctx context.Context) *backfill.Runner {
+	return &backfill.Runner{Context: ctx, Txn: m.s.Txn(), Env: m.s.Env(), LockTimeout: m.s.LockTimeout(), MemoryLimit: m.s.MemoryLimit()}
+}
+
+// MergePending merges the committed pending entries of a ranked index, whose table the caller has locked. It ignores other indexes.
+func (m Runner) MergePending(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation) error {
+	if !mergeable(rel) || m.node.Follows() {
+		return nil
+	}
+	index, err := table.OpenRanked(rel, snapshot)
+	if err != nil {
+		return err
+	}
+	s := m.node.DB.NewSession()
+	defer s.Close()
+	merged, err := m.backfill(ctx).MergePending(index, s)
+	m.node.Merged.Add(int64(merged))
+	return err
+}

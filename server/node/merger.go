@@ -1,0 +1,64 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"datapunk/catalog/desc"
+	"datapunk/server/maintenance"
+)
+
+// mergeDelay lets the pending entries of several commits be merged together.
+const mergeDelay = 200 * time.Millisecond
+
+// mergeIndexes merges the pending entries of ranked indexes whenever it is woken.
+func (s *service) mergeIndexes(ctx context.Context) {
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-s.engine.Maintenance.Pending:
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(mergeDelay):
+		}
+		for passes := s.mergeRound(ctx, nil); len(passes) > 0 && ctx.Err() == nil; {
+			passes = s.mergeRound(ctx, passes)
+		}
+	}
+}
+
+// mergePasses are unfinished passes, by the storage of the index.
+type mergePasses map[uint32]maintenance.MergeState
+
+// mergeRound takes one step for each index, so that the backlog of one does not hold up the others.
+func (s *service) mergeRound(ctx context.Context, passes mergePasses) mergePasses {
+	shared, err := s.engine.Catalog.Latest(0)
+	if err != nil {
+		return nil
+	}
+	unfinished := mergePasses{}
+	for o := range shared.All(desc.ClassDatabase) {
+		d := o.(*desc.Database)
+		if d.NoConnect {
+			continue
+		}
+		for _, index := range s.engine.Maintenance.Unmerged(ctx, d.OID) {
+			own, err := s.engine.New(shared.Role(desc.Superuser).Name, d.Name, map[string]string{"application_name": "index merger",
+				"statement_timeout": "0", "default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
+			if err != nil {
+				break // the database is being dropped
+			}
+			state := passes[index.Storage]
+			if err := own.Maintenance().MergeStep(ctx, index, &state); err != nil && ctx.Err() == nil {
+				s.journal.Printf("merging index %s of database %s: %v", index.Name, d.Name, err)
+			}
+			if own.Close(); !state.Done() {
+				unfinished[index.Storage] = state
+			}
+		}
+	}
+	return unfinished
+}
