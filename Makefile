@@ -216,6 +216,10 @@ bench-clicks: build ## forty queries on a wide log of ROWS (5000000) hits, again
 bench-events: build ## 25 dashboard queries on ROWS (3000000) events with uuid keys, floats and jsonb, against DuckDB: ratios
 	@SUITE=events bench/duckdb.sh
 
+.PHONY: bench-vector
+bench-vector: build ## HNSW on 200,000 vectors against pgvector: build, queries at equal recall, a filter, updates (needs micromamba)
+	@bench/vector.sh
+
 bench-mixed: build ## pgbench alone and beside a client that adds up all balances: its share of the rate; every sum has to balance
 	@bench/mixed.sh
 

@@ -1,8 +1,8 @@
 # What the benchmarks against PostgreSQL 15 begin with: one at port 5491 and a node at 5492, on one file
 # system, their sockets in $dir. Both, and the directory, are gone at the end. The array options has more flags for the node,
-# pg_options for PostgreSQL. A script may set other ports in pg_port and dp_port.
+# pg_options for PostgreSQL. A script may set other ports in pg_port and dp_port, and another PostgreSQL's programs in pg.
 pg_port=${pg_port:-5491} dp_port=${dp_port:-5492}
-pg=/usr/lib/postgresql/15/bin
+pg=${pg:-/usr/lib/postgresql/15/bin}
 dir=$(mktemp -d) node=
 chmod 755 "$dir"
 as=()

@@ -57,4 +57,5 @@ import (
 	_ "datapunk/ext/tracing"
 	_ "datapunk/ext/tsm_system_rows"
 	_ "datapunk/ext/unaccent"
+	_ "datapunk/ext/vector"
 )

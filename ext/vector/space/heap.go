@@ -1,0 +1,37 @@
+package space
+
+// Scored is an item with its distance.
+type Scored[T any] struct {
+	Distance float32
+	Item     T
+}
+
+// Heap is a binary min-heap by distance. It avoids the interface calls of container/heap.
+type Heap[T any] []Scored[T]
+
+// Push adds an item.
+func (h *Heap[T]) Push(distance float32, item T) {
+	*h = append(*h, Scored[T]{})
+	s, i := *h, len(*h)-1
+	for ; i > 0 && s[(i-1)/2].Distance > distance; i = (i - 1) / 2 {
+		s[i] = s[(i-1)/2]
+	}
+	s[i] = Scored[T]{distance, item}
+}
+
+// Pop removes the nearest item.
+func (h *Heap[T]) Pop() Scored[T] {
+	s, n := *h, len(*h)-1
+	top, last, i := s[0], s[n], 0
+	for child := 1; child < n; i, child = child, 2*child+1 {
+		if child+1 < n && s[child+1].Distance < s[child].Distance {
+			child++
+		}
+		if s[child].Distance >= last.Distance {
+			break
+		}
+		s[i] = s[child]
+	}
+	s[i], *h = last, s[:n]
+	return top
+}

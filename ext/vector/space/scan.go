@@ -1,0 +1,87 @@
+package space
+
+import (
+	"datapunk/index/ranked"
+	"datapunk/internal/room"
+)
+
+// Scan is a ranked.Cursor that merges pending rows with successive rounds of candidates from a structure.
+type Scan struct {
+	// Point is nil for a null operand, from which all rows are equally far.
+	Point *Point
+	// Round adds the next candidates, and reports whether more may follow.
+	Round func() (more bool, err error)
+
+	space          Space
+	pending, found Heap[string]
+	excluded       map[string]bool // rows that are pending or were returned
+}
+
+// NewScan reads the pending entries. The caller sets Round.
+func NewScan(space Space, q *ranked.Query) (s *Scan, err error) {
+	s = &Scan{space: space, excluded: map[string]bool{}}
+	if !q.Null {
+		if s.Point, err = space.Query(q.Value); err != nil {
+			return nil, err
+		}
+	}
+	return s, q.Pending(func(rowKey, value []byte, live bool) error {
+		row := string(rowKey)
+		if s.excluded[row] = true; !live {
+			return nil
+		}
+		if code := space.Encode(value); code != nil {
+			return push(&s.pending, s.Distance(code), row)
+		}
+		return nil
+	})
+}
+
+// push checks that there is memory before a heap grows.
+func push(h *Heap[string], distance float32, row string) error {
+	const bytesPerRow = 64
+	if len(*h) == cap(*h) {
+		if err := room.For(bytesPerRow * int64(len(*h))); err != nil {
+			return err
+		}
+	}
+	h.Push(distance, row)
+	return nil
+}
+
+// Distance returns that of a code from the operand.
+func (s *Scan) Distance(code []byte) float32 {
+	if s.Point == nil {
+		return 0
+	}
+	return s.space.Distance(s.Point, code)
+}
+
+// Add adds a candidate. It may repeat one of an earlier round.
+func (s *Scan) Add(distance float32, rowKey []byte) error {
+	if s.excluded[string(rowKey)] {
+		return nil
+	}
+	return push(&s.found, distance, string(rowKey))
+}
+
+// Next implements ranked.Cursor.
+func (s *Scan) Next() ([]byte, error) {
+	for len(s.found) == 0 && s.Round != nil {
+		if more, err := s.Round(); err != nil {
+			return nil, err
+		} else if !more {
+			s.Round = nil
+		}
+	}
+	from := &s.found
+	if len(s.found) == 0 || len(s.pending) > 0 && s.pending[0].Distance < s.found[0].Distance {
+		from = &s.pending
+	}
+	if len(*from) == 0 {
+		return nil, nil
+	}
+	row := from.Pop().Item
+	s.excluded[row] = true
+	return []byte(row), nil
+}

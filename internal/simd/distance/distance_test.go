@@ -1,0 +1,38 @@
+package distance
+
+import (
+	"encoding/binary"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/x448/float16"
+)
+
+// TestKernels uses small integers, whose sums are exact in any order.
+func TestKernels(t *testing.T) {
+	r := rand.New(rand.NewPCG(1, 2))
+	for n := range 140 {
+		q, halves := Quantized{Low: -128, Step: 1}, []byte(nil)
+		var x, y []float32
+		for i := range n {
+			q.Codes = append(q.Codes, byte(r.IntN(256)))
+			x, y = append(x, float32(r.IntN(41)-20)), append(y, q.at(i))
+			halves = binary.LittleEndian.AppendUint16(halves, float16.Fromfloat32(y[i]).Bits())
+		}
+		for _, s := range []Sum{Dot, SquaredL2, L1} {
+			var want float32
+			for i := range x {
+				want += s.Term(x[i], y[i])
+			}
+			if a, b := s.Floats(x, y), s.Quantized(x, q); a != want || b != want {
+				t.Fatalf("sum %d of %d elements: %v and %v, want %v", s, n, a, b, want)
+			}
+		}
+		a, b := make([]float32, n), make([]float32, n)
+		q.Decode(a)
+		if DecodeHalves(b, halves); !slices.Equal(a, y) || !slices.Equal(b, y) {
+			t.Fatalf("decoded %v and %v, want %v", a, b, y)
+		}
+	}
+}
