@@ -1,0 +1,4 @@
+package postgis
+
+// library collects the declarations of functions.
+type library struct{}

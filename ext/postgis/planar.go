@@ -1,0 +1,5 @@
+package postgis
+
+// planar declares the functions that compute in the plane.
+func (l *library) planar() {
+}
