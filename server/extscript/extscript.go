@@ -103,7 +103,7 @@ func isDirectMember(o desc.Object) bool {
 	case *desc.StatisticsObject:
 		return false
 	case *desc.Type, *desc.Function, *desc.Operator, *desc.Cast, *desc.OperatorClass, *desc.OperatorFamily, *desc.Schema, *desc.EventTrigger, desc.PlacedObject,
-		*desc.ForeignWrapper, *desc.ForeignServer:
+		*desc.ForeignWrapper, *desc.ForeignServer, *desc.AccessMethod:
 		return true
 	}
 	return false

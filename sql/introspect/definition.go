@@ -104,7 +104,12 @@ func (n Names) Schema(r *desc.Relation) string {
 // Type prints a type of which the modifier is known: character without one is bpchar.
 func (n Names) Type(t *types.Type, mod int32) string {
 	if elem := t.Elem; t.OID >= catalog.BuiltinSchema || t.Schema == system.InformationSchema || elem != nil && elem.Schema != types.PgCatalog {
-		return Inspector{n.s}.TypeName(t)
+		if t.ModIn == 0 || mod < 0 {
+			return Inspector{n.s}.TypeName(t)
+		} else if t.IsArray() {
+			return n.Type(elem, mod) + "[]"
+		}
+		return string(format.AppendMod([]byte(Inspector{n.s}.TypeName(t)), t, mod))
 	}
 	return n.s.Format().Quoting().ColumnTypeName(t, mod)
 }

@@ -39,8 +39,11 @@ func Open(env *ranked.Env, def *ranked.Def, s space.Space) (ranked.Structure, er
 	return x, nil
 }
 
-// Search returns ef_search rows per round. Once the graph is exhausted, or after max_scan_tuples rows, a last round reads all
-// nodes, so that no row is missed.
+// lookupCost is the cost of visiting a node, relative to that of reading it in a scan of all.
+const lookupCost = 4
+
+// Search returns ef_search rows per round, and more later on. Once the graph is exhausted or has cost as much as a scan, or after
+// max_scan_tuples rows, a last round reads all nodes, so that no row is missed.
 func (x *structure) Search(q *ranked.Query) (ranked.Cursor, error) {
 	scan, err := space.NewScan(x.space, q)
 	if err != nil {
@@ -55,11 +58,14 @@ func (x *structure) Search(q *ranked.Query) (ranked.Cursor, error) {
 	}
 	returned := 0
 	scan.Round = func() (bool, error) {
-		nearest := s.next(0, max(ef, returned/2))
+		var nearest []candidate
+		if returned == 0 || returned < budget && uint64(len(g.byID)) < g.lastID/lookupCost {
+			nearest = s.next(0, max(ef, returned/2))
+		}
 		if g.err != nil {
 			return false, g.err
 		}
-		if len(nearest) == 0 || returned >= budget {
+		if len(nearest) == 0 {
 			return false, x.eachNode(q, func(rowKey, code []byte) error { return scan.Add(scan.Distance(code), rowKey) })
 		}
 		returned += len(nearest)

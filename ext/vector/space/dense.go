@@ -72,7 +72,7 @@ func quantized(code []byte) distance.Quantized {
 
 func (s *dense) Query(v []byte) (*Point, error) {
 	x, _ := s.floats(v)
-	return &Point{floats: x}, s.t.SameDims(s.dims, len(x))
+	return &Point{floats: x}, s.t.SameDims(len(x), s.dims)
 }
 
 func (s *dense) Decode(p *Point, code []byte) {

@@ -25,7 +25,7 @@ func (s *sparse) Encode(v []byte) []byte {
 
 func (s *sparse) Query(v []byte) (*Point, error) {
 	x := s.decode(v)
-	return &Point{code: x.Encode()}, value.Sparsevec.SameDims(s.dims, x.Dims)
+	return &Point{code: x.Encode()}, value.Sparsevec.SameDims(x.Dims, s.dims)
 }
 
 func (*sparse) Decode(p *Point, code []byte) { p.code = code }
@@ -48,7 +48,7 @@ func (s *bits) Encode(v []byte) []byte {
 }
 
 func (s *bits) Query(v []byte) (*Point, error) {
-	return &Point{code: s.Encode(v)}, value.SameLength(s.dims, bitstring.Len(v))
+	return &Point{code: s.Encode(v)}, value.SameLength(bitstring.Len(v), s.dims)
 }
 
 func (*bits) Decode(p *Point, code []byte) { p.code = code }
