@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { chartData, savedChart, suggestChart } from "./chart";
 import { toCSV, toJSON } from "./export";
 import { parseTime } from "./format";
+import { parseGeometry } from "./geometry";
 import { type Result, types, uniqueNames, type Value } from "./result";
 
 const result = (columns: Record<string, number>, ...rows: Value[][]): Result => ({
@@ -56,4 +57,10 @@ test("repeated column names become unique", () => {
     uniqueNames(["a", "a_2", "a"].map((name) => ({ name, type: types.text }))).map((c) => c.name),
     ["a", "a_2", "a_3"],
   );
+});
+
+test("geometries are read from EWKB", () => {
+  const pointZ = "01010000A0E6100000000000000000F03F00000000000000400000000000000840";
+  assert.deepEqual(parseGeometry(`010700000002000000${pointZ}010200000000000000`), [{ kind: "point", rings: [[[1, 2]]] }]);
+  for (const text of [pointZ.slice(0, -2), `${pointZ}00`, "0102000000FFFFFFFF", "[1,2]"]) assert.equal(parseGeometry(text), undefined);
 });

@@ -184,6 +184,19 @@ test("the editor completes, explains, cancels and keeps a transaction", async ()
   await user.inspect("chart");
 });
 
+test("geometries are drawn", async () => {
+  node.sql("CREATE EXTENSION postgis");
+  await user.run(
+    "SELECT '<b>' AS name, unnest(ARRAY['POINT(1 1)', 'LINESTRING(0 3,6 1)', 'POLYGON((2 0,5 0,4 3,2 0))']::geometry[]) AS shape",
+  );
+  await user.click("Map");
+  const map = page.getByRole("img", { name: "Map of shape" });
+  assert.equal(await map.locator("path").count(), 3);
+  assert.equal(await map.locator("title").first().textContent(), "name: <b>");
+  await user.inspect("map");
+  node.sql("DROP EXTENSION postgis");
+});
+
 test("changing the database ends a session's first statement", async () => {
   const sleepers = "SELECT count(*) FROM pg_stat_activity WHERE query = 'SELECT pg_sleep(600)'";
   await user.run("CREATE DATABASE other");

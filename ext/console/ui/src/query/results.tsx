@@ -5,10 +5,12 @@ import { Select, Tabs } from "../components/input";
 import { Empty, Notice, Problem, Scroll } from "../components/layout";
 import { download, toCSV, toJSON } from "../export";
 import { counted, milliseconds, number } from "../format";
+import { geometryColumns } from "../geometry";
 import { useTask } from "../hooks";
 import type { Result } from "../result";
 import { Chart, ChartControls } from "./chart";
 import { errorOffset } from "./editor";
+import { GeometryMap } from "./map";
 import { Plan } from "./plan";
 import { SaveButton } from "./saved";
 import { draft, type Execution, exportFile } from "./session";
@@ -29,11 +31,12 @@ function Rows({ result, chart }: { result: Result; chart?: string }) {
     () => (drawn ? (chosen ?? savedChart(chart ?? "", result) ?? suggestChart(result)) : undefined),
     [drawn, chosen, chart, result],
   );
+  const geometries = useMemo(() => (result.tag ? geometryColumns(result) : []), [result, result.tag]);
   const task = useTask();
   return (
     <>
       <div class="card-head">
-        <Tabs label="View" value={tab} options={["Table", "Chart"]} onChange={setTab} />
+        <Tabs label="View" value={tab} options={["Table", "Chart", ...(geometries.length ? ["Map"] : [])]} onChange={setTab} />
         {result.tag && (
           <div class="row">
             <span class="muted">Export</span>
@@ -54,7 +57,8 @@ function Rows({ result, chart }: { result: Result; chart?: string }) {
       <Problem error={task.error} />
       <Omitted result={result} />
       {spec && <ChartControls result={result} spec={spec} onChange={setSpec} />}
-      {spec ? <Chart result={result} spec={spec} /> : <Grid result={result} />}
+      {spec && <Chart result={result} spec={spec} />}
+      {!spec && (tab === "Map" && geometries.length ? <GeometryMap result={result} columns={geometries} /> : <Grid result={result} />)}
     </>
   );
 }
