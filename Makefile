@@ -216,7 +216,10 @@ bench-clicks: build ## forty queries on a wide log of ROWS (5000000) hits, again
 bench-events: build ## 25 dashboard queries on ROWS (3000000) events with uuid keys, floats and jsonb, against DuckDB: ratios
 	@SUITE=events bench/duckdb.sh
 
-.PHONY: bench-vector
+.PHONY: bench-bm25 bench-vector
+bench-bm25: build ## the ten best of ROWS (1000000) documents by BM25, against PostgreSQL 15's ts_rank: ratios
+	@bench/bm25.sh
+
 bench-vector: build ## HNSW on 200,000 vectors against pgvector: build, queries at equal recall, a filter, updates (needs micromamba)
 	@bench/vector.sh
 

@@ -39,6 +39,7 @@ import (
 	_ "datapunk/ext/pg_jsonschema"
 	_ "datapunk/ext/pg_prewarm"
 	_ "datapunk/ext/pg_stat_statements"
+	_ "datapunk/ext/pg_textsearch"
 	_ "datapunk/ext/pg_trgm"
 	_ "datapunk/ext/pgcrypto"
 	_ "datapunk/ext/pgrowlocks"

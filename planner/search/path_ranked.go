@@ -55,7 +55,7 @@ func (s *Search) rankedPath(scan *plan.Scan) *plan.Scan {
 			continue
 		}
 		strategy, value := s.member(order, key, index.Index.Keys[0].OpClass, system.OrderingIn)
-		if strategy == 0 || volatile(value) || mentionsAny(value, own) || mentionsAny(value, s.wanted.columns()) || s.subplans(value) != nil {
+		if strategy == 0 || !s.serves(index, value) || volatile(value) || mentionsAny(value, own) || mentionsAny(value, s.wanted.columns()) || s.subplans(value) != nil {
 			continue
 		}
 		known, _, fits, err := s.implied(index, scan.Ref, scan.Given)
@@ -71,6 +71,9 @@ func (s *Search) rankedPath(scan *plan.Scan) *plan.Scan {
 		if len(s.allowed(s.scanHint(scan.Ref), []*plan.Scan{n}, false)) > 0 && (best == nil || n.Est.Total < best.Est.Total) {
 			best, r.operatorCost, r.approximate = n, method.OperatorCost, r.approximate || method.Approximate
 		}
+	}
+	if best != nil && s.opts.NoSeqScan && !scan.Bounded() && scan.Ranges == nil && scan.Found == nil {
+		r.operatorCost += best.Est.Total // a whole scan by the primary key is a sequential scan too
 	}
 	return best
 }

@@ -175,6 +175,9 @@ func (s *Search) Plan(q *logical.Query) (*plan.Plan, error) {
 
 func (s *Search) statement(q *logical.Query) (*plan.Plan, error) {
 	s.plan = &plan.Plan{Command: q.Command, Subplans: map[*expr.Subquery]*plan.Subplan{}, Uses: q.Uses, Needs: q.Needs, Fixed: s.opts.Fixed, Handed: s.cost.HandedRow}
+	if err := s.bindIndexes(q); err != nil {
+		return nil, err
+	}
 	q = s.rewrite(rewrite.OnStatement, s.placed(q))
 	s.collect(q, s.needed)
 	s.listen(q)

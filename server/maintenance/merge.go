@@ -126,18 +126,35 @@ func (m Runner) backfill(ctx context.Context) *backfill.Runner {
 	return &backfill.Runner{Context: ctx, Txn: m.s.Txn(), Env: m.s.Env(), LockTimeout: m.s.LockTimeout(), MemoryLimit: m.s.MemoryLimit()}
 }
 
-// MergePending merges the committed pending entries of a ranked index, whose table the caller has locked. It ignores other indexes.
-func (m Runner) MergePending(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation) error {
+// LockAndMerge is mergePending for a function. It leaves an index alone that the transaction has created or changed.
+func (m Runner) LockAndMerge(ctx context.Context, rel *desc.Relation) (int, error) {
+	if err := m.s.PreventOnStandby("an index merge"); err != nil {
+		return 0, err
+	}
+	for _, oid := range []types.OID{rel.Index.Table, rel.OID} {
+		if _, _, _, err := m.open(oid, kv.AccessShare); err != nil {
+			return 0, err
+		}
+	}
+	committed, err := m.node.Catalog.Latest(m.s.Database().OID)
+	if err != nil || committed.Relation(rel.OID) == nil || committed.Relation(rel.OID).Storage != rel.Storage {
+		return 0, err
+	}
+	return m.mergePending(ctx, committed, committed.Relation(rel.OID))
+}
+
+// mergePending merges the committed pending entries of a ranked index, whose table the caller has locked. It ignores other indexes.
+func (m Runner) mergePending(ctx context.Context, snapshot catalog.Snapshot, rel *desc.Relation) (int, error) {
 	if !mergeable(rel) || m.node.Follows() {
-		return nil
+		return 0, nil
 	}
 	index, err := table.OpenRanked(rel, snapshot)
 	if err != nil {
-		return err
+		return 0, err
 	}
 	s := m.node.DB.NewSession()
 	defer s.Close()
 	merged, err := m.backfill(ctx).MergePending(index, s)
 	m.node.Merged.Add(int64(merged))
-	return err
+	return merged, err
 }

@@ -282,7 +282,7 @@ func (m Runner) vacuumTable(ctx context.Context, snapshot catalog.Snapshot, rel 
 	spans := []kv.Span{whole(rel.Storage)}
 	for _, oid := range rel.Indexes {
 		if x := snapshot.Relation(oid); x != nil && x.Storage != rel.Storage {
-			if err := m.MergePending(ctx, snapshot, x); err != nil {
+			if _, err := m.mergePending(ctx, snapshot, x); err != nil {
 				return found, err
 			}
 			spans = append(spans, whole(x.Storage))

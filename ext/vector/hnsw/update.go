@@ -9,9 +9,9 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"datapunk/ext/vector/space"
 	"datapunk/index"
 	"datapunk/index/ranked"
+	"datapunk/internal/parallel"
 )
 
 // updater changes the graph in memory, and writes it back at the end and whenever it outgrows its budget.
@@ -66,7 +66,7 @@ func (x *structure) levelsOf(id uint64) int {
 func (u *updater) linkQueue() error {
 	queue := u.queue
 	u.queue = queue[:0]
-	err := space.Parallel(u.env, len(queue), func(worker, i int) { u.workers[worker].link(queue[i]) })
+	err := parallel.For(u.env.Context, u.env.Workers, len(queue), func(worker, i int) { u.workers[worker].link(queue[i]) })
 	return cmp.Or(err, u.err)
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"datapunk/ext/vector/space"
+	"datapunk/internal/parallel"
 )
 
 const iterations = 8
@@ -76,7 +77,7 @@ func draw(weights []float64, r *rand.Rand) int {
 // assign returns the nearest centroid of each code, or list 0 if there are none.
 func (x *structure) assign(centroids, codes [][]byte) ([]listID, error) {
 	lists, points := make([]listID, len(codes)), make([]space.Point, x.env.Workers)
-	return lists, space.Parallel(x.env, len(codes), func(worker, i int) {
+	return lists, parallel.For(x.env.Context, x.env.Workers, len(codes), func(worker, i int) {
 		p, least := &points[worker], float32(math.Inf(1))
 		x.space.Decode(p, codes[i])
 		for list, centroid := range centroids {

@@ -1,0 +1,30 @@
+// Package parallel runs the iterations of a loop on several goroutines.
+package parallel
+
+import (
+	"cmp"
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"datapunk/internal/pgerr"
+)
+
+// For calls do for each i below n, until ctx ends. A panic becomes an error.
+func For(ctx context.Context, workers, n int, do func(worker, i int)) error {
+	var next atomic.Int64
+	var group sync.WaitGroup
+	errs := make([]error, workers)
+	for worker := range errs {
+		group.Go(func() {
+			errs[worker] = pgerr.Guard(func() error {
+				for i := int(next.Add(1)) - 1; i < n && ctx.Err() == nil; i = int(next.Add(1)) - 1 {
+					do(worker, i)
+				}
+				return ctx.Err()
+			})
+		})
+	}
+	group.Wait()
+	return cmp.Or(errs...)
+}

@@ -1,0 +1,45 @@
+package session
+
+import (
+	"datapunk/catalog/desc"
+	"datapunk/kv"
+	"datapunk/sql/function"
+)
+
+// These methods serve extensions whose functions read their indexes.
+
+// executionOf returns the running plan that a function is called by, or nil.
+func (s *Session) executionOf(env *function.Env) *execution {
+	for _, x := range s.active {
+		if x.env.Env.Env == env {
+			return x
+		}
+	}
+	return nil
+}
+
+// Execution numbers the runs of the plan that env belongs to. It is 0 if there is none.
+func (x extSession) Execution(env *function.Env) uint64 {
+	if running := x.s.executionOf(env); running != nil {
+		return uint64(running.env.Execution)
+	}
+	return 0
+}
+
+// WithView calls read with the snapshot of that run, or else with a new one.
+func (x extSession) WithView(env *function.Env, read func(kv.View) error) error {
+	if running := x.s.executionOf(env); running != nil && running.view != nil {
+		return read(running.view)
+	}
+	view, err := x.s.txn.View(env.Context)
+	if err != nil {
+		return err
+	}
+	defer view.Close()
+	return read(view)
+}
+
+// MergePending merges the committed pending entries of a ranked index, and returns their number.
+func (x extSession) MergePending(index *desc.Relation) (int, error) {
+	return x.s.Maintenance().LockAndMerge(x.Context(), index)
+}
