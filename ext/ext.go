@@ -42,6 +42,10 @@ type Extension struct {
 	Files embed.FS
 	// Functions are the kernels of its functions in LANGUAGE C, by symbol.
 	Functions function.Table
+	// Symbol replaces Functions in a large library that builds its kernels on first use. It returns nil for an unknown symbol.
+	Symbol func(name string) *function.Impl
+	// Expand, if not nil, rewrites a script of Files whenever it is read, for example to insert generated statements.
+	Expand func(script string) string
 	// Types are the forms of its base types, by the types' names; those of a type that PostgreSQL's own functions read and
 	// write, and that compares as PostgreSQL's does, need none.
 	Types map[string]*types.Form
@@ -156,13 +160,27 @@ func Libraries() map[string]function.Table {
 	return all
 }
 
+// AddLibraries gives a new registry the kernels of all extensions.
+func AddLibraries(r *function.Registry) {
+	r.Extend(Libraries())
+	for name, e := range registered {
+		if e.Symbol != nil {
+			r.SetLibrary(cmp.Or(e.Library, name), e.Symbol)
+		}
+	}
+}
+
 // builtIn are the files of the registered extensions, as one directory.
 type builtIn struct{}
 
 func (builtIn) read(name string) ([]byte, error) {
 	of, _, _ := strings.Cut(strings.TrimSuffix(name, suffix), "--")
 	if e := registered[of]; e != nil {
-		return e.Files.ReadFile(name)
+		text, err := e.Files.ReadFile(name)
+		if err == nil && e.Expand != nil && strings.HasSuffix(name, ".sql") {
+			text = []byte(e.Expand(string(text)))
+		}
+		return text, err
 	}
 	return nil, fs.ErrNotExist
 }

@@ -110,6 +110,10 @@ func (x *extents) Equality(key, strategy int) bool {
 
 // Search is that of index.Searched.
 func (x *extents) Search(r index.Reading, lists [][]index.Condition) kv.Scanner {
+	if len(lists) == 1 && !r.Each && x.inPlane(lists[0]) {
+		return &skipScan{open: r.Open, region: region(x.spaces[x.order[0]], lists[0]), prefix: x.Prefix,
+			rest: kv.Span{Start: x.Prefix, End: keycodec.Successor(x.Prefix)}}
+	}
 	var spans []span
 	for _, conds := range lists {
 		spans = append(spans, x.spans(conds)...)
@@ -125,6 +129,13 @@ func (x *extents) Search(r index.Reading, lists [][]index.Condition) kv.Scanner 
 		l.sieve = sieveOf(spans)
 	}
 	return l
+}
+
+// inPlane reports whether conditions ask only for a region of a plane that is the first column.
+func (x *extents) inPlane(conds []index.Condition) bool {
+	first := x.order[0]
+	return len(conds) > 0 && x.spaces[first] != nil && x.spaces[first].Plane() &&
+		!slices.ContainsFunc(conds, func(c index.Condition) bool { return c.Key != first || c.Value.Null(0) })
 }
 
 // span is a part of the index.
@@ -210,18 +221,23 @@ const (
 	greater
 )
 
+// region is where the extents lie that may meet all conditions.
+func region(space *extent.Space, conds []index.Condition) extent.Region {
+	r := extent.Everywhere()
+	for _, c := range conds {
+		if c.Within != nil {
+			r = r.And(space.Near(c.Value, 0, vector.Of[float64](c.Within)[0]))
+		} else {
+			r = r.And(space.Region(c.Strategy, space.Of(c.Value, 0)))
+		}
+	}
+	return r
+}
+
 // stretches are where a key's values lie that may meet conditions on it.
 func (x *extents) stretches(k int, conds []index.Condition) []extent.Stretch {
 	if space := x.spaces[k]; space != nil {
-		r := extent.Everywhere()
-		for _, c := range conds {
-			if c.Within != nil {
-				r = r.And(space.Near(c.Value, 0, vector.Of[float64](c.Within)[0]))
-			} else {
-				r = r.And(space.Region(c.Strategy, space.Of(c.Value, 0)))
-			}
-		}
-		return space.Stretches(r)
+		return space.Stretches(region(space, conds))
 	}
 	// Bounds that do not belong to the stretch are in it all the same: the operator is asked again.
 	present, _ := keycodec.NotNull()

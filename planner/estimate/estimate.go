@@ -173,6 +173,9 @@ func call(n *expr.Call, find Lookup) float64 {
 	if share, ok := asking(n); ok {
 		return share
 	}
+	if distance, ok := Spatial(n); ok {
+		return spatialSelectivity(n, distance, find)
+	}
 	if len(n.Args) != 2 {
 		return DefaultRange
 	}

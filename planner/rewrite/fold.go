@@ -23,7 +23,7 @@ func Fold(env *function.Env, e expr.Expr) expr.Expr {
 		var args []expr.Expr
 		switch n := e.(type) {
 		case *expr.Call:
-			if n.Func.Volatility != function.Immutable || n.Func.ReturnsSet || n.Func.OID >= desc.FirstUser {
+			if n.Func.Volatility != function.Immutable || n.Func.ReturnsSet || n.Func.OID >= desc.FirstUser && (n.Func.Impl == nil || !n.Func.Impl.Foldable) {
 				return e
 			}
 			args = n.Args

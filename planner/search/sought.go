@@ -12,6 +12,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/types"
+	"datapunk/types/extent"
 	"datapunk/types/vector"
 )
 
@@ -31,7 +32,11 @@ func (s *Search) sought(def *desc.IndexDef, keys, conds []expr.Expr, own map[exp
 			if class == 0 {
 				class = system.OperatorClass(system.AccessMethod(def.Method), keys[place].Type(), "")
 			}
-			if at, ok := s.within(c, def, place, keys[place], class); ok && !mentionsAny(at.Value, own) && !mentionsAny(at.Within, own) && !volatile(at.Value) {
+			at, ok := s.within(c, def, place, keys[place], class)
+			if !ok {
+				at, ok = spatial(c, def, place, keys[place])
+			}
+			if ok && !mentionsAny(at.Value, own) && !volatile(c) && (at.Within == nil || !mentionsAny(at.Within, own)) {
 				r.Sought, used, leads = append(r.Sought, at), append(used, i), leads || place == first || first < 0
 				break
 			}
@@ -130,6 +135,21 @@ func (s *Search) within(c expr.Expr, def *desc.IndexDef, place int, key expr.Exp
 		return at, false
 	}
 	return plan.Sought{Key: place, Strategy: strategy, Value: value, Within: radius}, true
+}
+
+// spatial turns a function call such as ST_Intersects(key, value) or ST_DWithin(key, value, distance) into a search for extents.
+func spatial(c expr.Expr, def *desc.IndexDef, place int, key expr.Expr) (at plan.Sought, ok bool) {
+	call, ok := c.(*expr.Call)
+	if !ok || call.Operator != 0 || def.Keys[place].Space == "" {
+		return at, false
+	}
+	distance, ok := estimate.Spatial(call)
+	for side := 0; ok && side < 2; side++ {
+		if value := call.Args[1-side]; sameKey(call.Args[side], key) && value.Type().Root() == key.Type().Root() {
+			return plan.Sought{Key: place, Strategy: extent.Overlaps, Value: value, Within: distance}, true
+		}
+	}
+	return at, false
 }
 
 // member finds the number that a class has for the operator of a call between the key and a value.

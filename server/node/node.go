@@ -241,7 +241,7 @@ func newEngine(ctx context.Context, db kv.DB) (*session.Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	functions.Extend(ext.Libraries())
+	ext.AddLibraries(functions)
 	functions.Add(ext.Procedures())
 	zone, err := datetime.LoadZone(localZone())
 	if err != nil {

@@ -77,7 +77,7 @@ func (b *Binder) SetOperatorClass(k *desc.IndexKey, c *desc.OperatorClass) error
 		k.OpClass, k.OpClassName = c.OID, name
 		return nil
 	}
-	if fn := b.Functions.Func(c.Function(1)); c.Method == "gist" && fn != nil && extent.Registered(fn.Source) {
+	if fn := b.Functions.Func(c.Function(1)); (c.Method == "gist" || c.Method == "spgist" || c.Method == "brin") && fn != nil && extent.Registered(fn.Source) {
 		k.OpClass, k.OpClassName, k.Space = c.OID, name, fn.Source
 		return nil
 	}

@@ -131,7 +131,8 @@ func (f *Func) Results() []types.Field {
 	return out
 }
 
-// Impl is what a function does: exactly one of the first four kinds.
+// Impl is what a function does: exactly one of the first four kinds. An extension's transition function may have Agg besides Eval,
+// which then implements the aggregates that name it.
 type Impl struct {
 	Eval     Kernel
 	CanRaise bool // Eval may return an error for some arguments
@@ -161,6 +162,11 @@ type Impl struct {
 	// Compares says that a function of an extension compares two values as their types.Form does, and how: =, <>, <, <=, >, >=, or
 	// cmp, which gives a number. Indexes, joins and sorts count on it.
 	Compares string
+	// Near marks a spatial predicate, which is true only if the extents of its first two arguments meet, or lie within the distance
+	// that a third argument of type float8 gives. GiST indexes serve it (types/extent). Near tests the extents alone, for estimates.
+	Near func(a, b string, within float64) bool
+	// Foldable lets the planner evaluate an immutable function of an extension on constants.
+	Foldable bool
 }
 
 // Table is kernels by pg_proc.prosrc, or by signature such as "sum(int4)" for

@@ -71,7 +71,7 @@ type Registry struct {
 	list      []*Func
 	opList    []*Operator
 	bySource  map[string]*Impl
-	libraries map[string]map[string]*Impl // of functions in LANGUAGE C: by library and symbol
+	libraries map[string]func(symbol string) *Impl // of functions in LANGUAGE C
 	users     *users
 	// Lately is what package routine remembers of each database's last catalog.
 	Lately *sync.Map
@@ -209,15 +209,18 @@ func (r *Registry) Internal(source string) (impl *Impl, known bool) {
 
 // Extend adds the kernels of extensions, by the names of their libraries. It is for who has just made the registry.
 func (r *Registry) Extend(libraries map[string]Table) {
-	r.libraries = map[string]map[string]*Impl{}
+	r.libraries = map[string]func(string) *Impl{}
 	for name, table := range libraries {
 		symbols := map[string]*Impl{}
 		for symbol, impl := range table {
 			symbols[symbol] = &impl
 		}
-		r.libraries[name] = symbols
+		r.SetLibrary(name, func(symbol string) *Impl { return symbols[symbol] })
 	}
 }
+
+// SetLibrary adds or replaces a library after Extend. find returns nil for an unknown symbol.
+func (r *Registry) SetLibrary(name string, find func(symbol string) *Impl) { r.libraries[name] = find }
 
 // Add adds built-in functions outside pg_catalog, whose OIDs follow PostgreSQL's. It must be called before the registry is used.
 func (r *Registry) Add(list []*Func) {
@@ -230,8 +233,11 @@ func (r *Registry) Add(list []*Func) {
 // Symbol finds what a function of LANGUAGE C does, by its library's name, perhaps with PostgreSQL's directory, and the symbol
 // in it; known tells whether there is such a library at all.
 func (r *Registry) Symbol(library, symbol string) (impl *Impl, known bool) {
-	symbols, known := r.libraries[strings.TrimSuffix(strings.TrimPrefix(library, "$libdir/"), ".so")]
-	return symbols[symbol], known
+	find, known := r.libraries[strings.TrimSuffix(strings.TrimPrefix(library, "$libdir/"), ".so")]
+	if !known {
+		return nil, false
+	}
+	return find(symbol), true
 }
 
 // Func returns the function of an OID, or nil.

@@ -32,6 +32,9 @@ func aggregateImpl(own *function.Registry, d *desc.Function) *function.Impl {
 		}
 	}
 	return &function.Impl{Agg: func(c *function.Call) (function.Aggregator, error) {
+		if f := c.Env.Functions.Func(a.Func); f != nil && f.Library != "" && f.Impl != nil && f.Impl.Agg != nil {
+			return f.Impl.Agg(c)
+		}
 		if a.Moving != nil && c.Moving {
 			return newMoving(c, a)
 		}

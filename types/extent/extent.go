@@ -42,28 +42,40 @@ type Space struct {
 	key   *types.Type
 	bound keycodec.Column // of ranges
 	kind  *ranges.Kind
-	box   Box // of extensions
+	class Class // of extensions
 }
 
 // Box measures a value of an extension's type by two of its dimensions; ok is false if it cannot be measured.
 type Box func(value string) (low, high [2]float64, ok bool)
 
-var boxes = map[string]Box{}
+// Class describes an extension's operator class. Only Box is required.
+type Class struct {
+	Box Box
+	// Around returns a box that meets the Box of every value within a distance, if distances are not in the units of Box.
+	Around func(value string, distance float64) (low, high [2]float64, ok bool)
+	// Slack returns by how much operators may be off when they compare with a side of the value's Box.
+	Slack func(value string) float64
+}
+
+var classes = map[string]Class{}
+
+// RegisterClass is Register with more than a Box.
+func RegisterClass(function string, c Class) { classes[function] = c }
 
 // Register lets a gist operator class of an extension find values by where they lie. It is known by the symbol of its first
 // support function, which tells what is consistent; the strategies of its operators must be those that boxes have, and the
 // distances by which it orders no smaller than those in either of the two dimensions. It is for init functions.
-func Register(function string, b Box) { boxes[function] = b }
+func Register(function string, b Box) { RegisterClass(function, Class{Box: b}) }
 
 // Registered tells whether there is such a class.
-func Registered(function string) bool { return boxes[function] != nil }
+func Registered(function string) bool { return classes[function].Box != nil }
 
 // For is the space of a type whose values have extents, nil for others. class names the operator class if it is not the type's
 // default for gist, or the function by which that of an extension is registered. Networks have extents by classes of their own.
 func For(t *types.Type, class string) *Space {
 	t = t.Root()
-	if b := boxes[class]; b != nil {
-		return &Space{dims: 2, key: t, box: b}
+	if c := classes[class]; c.Box != nil {
+		return &Space{dims: 2, key: t, class: c}
 	}
 	switch {
 	case t.Subtype != nil:
@@ -91,18 +103,23 @@ type Extent struct {
 	low, high    [2]uint64
 	empty        bool
 	unmeasurable bool
+	slack        float64 // see Class.Slack
 }
 
 // Of measures a value of the key's type, or one that its operators take.
 func (s *Space) Of(v *vector.Vector, i int) Extent {
 	t := v.Type.Root()
 	switch {
-	case s.box != nil:
-		low, high, ok := s.box(v.String(i))
+	case s.class.Box != nil:
+		low, high, ok := s.class.Box(v.String(i))
 		if !ok {
 			return Extent{unmeasurable: true}
 		}
-		return boxed(geometry.Point{X: low[0], Y: low[1]}, geometry.Point{X: high[0], Y: high[1]})
+		e := boxed(geometry.Point{X: low[0], Y: low[1]}, geometry.Point{X: high[0], Y: high[1]})
+		if s.class.Slack != nil {
+			e.slack = s.class.Slack(v.String(i))
+		}
+		return e
 	case s.kind != nil && t.Subtype != nil:
 		k := s.kind
 		if t != s.key {

@@ -88,9 +88,9 @@ func (s *Space) Region(strategy int, q Extent) Region {
 		return r
 	}
 	// Each end is allowed to miss by as much as the operators forgive.
-	from := func(n uint64) ends { return ends{s.less(n), math.MaxUint64} }
-	to := func(n uint64) ends { return ends{0, s.more(n)} }
-	at := func(n uint64) ends { return ends{s.less(n), s.more(n)} }
+	from := func(n uint64) ends { return ends{s.less(n, q.slack), math.MaxUint64} }
+	to := func(n uint64) ends { return ends{0, s.more(n, q.slack)} }
+	at := func(n uint64) ends { return ends{s.less(n, q.slack), s.more(n, q.slack)} }
 	each := func(fn func(d int)) {
 		for d := range s.dims {
 			fn(d)
@@ -133,35 +133,42 @@ func (s *Space) Region(strategy int, q Extent) Region {
 }
 
 // Nears tells whether Near is of use.
-func (s *Space) Nears() bool { return s.box != nil }
+func (s *Space) Nears() bool { return s.class.Box != nil }
 
 // Near is where the values lie that are no farther than so from row i of v.
 func (s *Space) Near(v *vector.Vector, i int, within float64) Region {
-	low, high, ok := s.box(v.String(i))
+	low, high, ok := s.class.around(v.String(i), within)
 	if !ok {
 		return Everywhere()
 	}
+	return s.Region(Overlaps, boxed(geometry.Point{X: low[0], Y: low[1]}, geometry.Point{X: high[0], Y: high[1]}))
+}
+
+func (c *Class) around(value string, within float64) (low, high [2]float64, ok bool) {
+	if c.Around != nil {
+		return c.Around(value, within)
+	}
+	low, high, ok = c.Box(value)
 	const lost = 1e-12 // of each number in computing distances
 	for d := range low {
 		low[d] -= within + lost*(within+math.Abs(low[d]))
 		high[d] += within + lost*(within+math.Abs(high[d]))
 	}
-	e := boxed(geometry.Point{X: low[0], Y: low[1]}, geometry.Point{X: high[0], Y: high[1]})
-	return s.Region(Overlaps, e)
+	return low, high, ok
 }
 
-func (s *Space) less(n uint64) uint64 {
+func (s *Space) less(n uint64, slack float64) uint64 {
 	if s.dims == 1 {
 		return n
 	}
-	return ordered(number(n) - tolerance)
+	return ordered(number(n) - tolerance - slack)
 }
 
-func (s *Space) more(n uint64) uint64 {
+func (s *Space) more(n uint64, slack float64) uint64 {
 	if s.dims == 1 {
 		return n
 	}
-	return ordered(number(n) + tolerance)
+	return ordered(number(n) + tolerance + slack)
 }
 
 // Stretch is the forms from one to another, both included with all that begins with them.
@@ -192,9 +199,8 @@ func (s *Stretch) Has(form []byte) bool {
 	if !s.plane {
 		return true
 	}
-	high, low := binary.BigEndian.Uint64(form[1:]), binary.BigEndian.Uint64(form[9:])
-	x, y := gather(high>>1)<<32|gather(low>>1), gather(high)<<32|gather(low)
-	return s.x.from <= x && x <= s.x.to && s.y.from <= y && y <= s.y.to
+	x, y := cornerOf(form)
+	return s.x.has(x) && s.y.has(y)
 }
 
 // sizes are how many there are: from 0 to 64 bits.
@@ -240,8 +246,7 @@ func (s *Space) Stretches(r Region) []Stretch {
 			}
 			continue
 		}
-		x := low.and(ends{minus(high.from, longest), high.to})
-		y := r.low[1].and(ends{minus(r.high[1].from, longest), r.high[1].to})
+		x, y := r.corners(size)
 		if x.from <= x.to && y.from <= y.to {
 			out = append(out, between(b, x, y))
 		}
