@@ -45,6 +45,7 @@ import (
 	_ "datapunk/ext/pgrowlocks"
 	_ "datapunk/ext/pgstattuple"
 	_ "datapunk/ext/pipeline"
+	_ "datapunk/ext/postgis"
 	_ "datapunk/ext/postgres_fdw"
 	_ "datapunk/ext/quality"
 	_ "datapunk/ext/s3_fdw"

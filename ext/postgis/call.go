@@ -3,6 +3,7 @@ package postgis
 import (
 	"strings"
 
+	"datapunk/ext/postgis/codec"
 	"datapunk/ext/postgis/geo"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
@@ -163,7 +164,7 @@ func (c *call) setGeometry(out *vector.Vector, i int, g *geo.Geometry) error {
 		return nil
 	}
 	if g.Depth() > geo.MaxDepth {
-		return pgerr.Newf(pgerr.ProgramLimitExceeded, "geometry is nested more than %d levels deep", geo.MaxDepth)
+		return codec.TooDeep()
 	}
 	c.buffer = g.AppendStored(c.buffer[:0])
 	return setBytes(out, i, c.buffer)
@@ -204,4 +205,47 @@ func (c *call) setColumns(out []*vector.Vector, i int, values row) error {
 		}
 	}
 	return nil
+}
+
+// valueIf is the result of a kernel that returns null unless a condition holds.
+func valueIf(ok bool, value any) (any, error) {
+	if !ok {
+		return nil, nil
+	}
+	return value, nil
+}
+
+// intOr and textOr return an optional argument, or a default if it is absent or null.
+func (c *call) intOr(k, otherwise int) int {
+	if c.has(k) {
+		return c.int(k)
+	}
+	return otherwise
+}
+
+func (c *call) textOr(k int, otherwise string) string {
+	if c.has(k) {
+		return c.text(k)
+	}
+	return otherwise
+}
+
+// srid returns an optional argument as an SRID.
+func (c *call) srid(k int) int32 {
+	given := c.intOr(k, 0)
+	srid := codec.ClampSRID(given)
+	if given < 0 {
+		c.noticef("SRID value %d converted to the officially unknown SRID value 0", given)
+	} else if given != int(srid) {
+		c.noticef("SRID value %d > SRID_MAXIMUM converted to %d", given, srid)
+	}
+	return srid
+}
+
+// reservePoints refuses a result of about n positions that is too large for a value or for the memory.
+func (c *call) reservePoints(n float64) error {
+	if !(n < room.Longest/32) {
+		return pgerr.Newf(pgerr.ProgramLimitExceeded, "%s: the result would have too many points", c.Func.Name)
+	}
+	return room.For(int64(n) * 16 * decodedSize)
 }

@@ -247,3 +247,22 @@ func (g *Geometry) SetLayout(l Layout) *Geometry {
 	}
 	return g
 }
+
+// Ends returns the first and the last position.
+func (g *Geometry) Ends() (first, last Coord) {
+	found := false
+	for path := range g.Paths() {
+		if last = path[len(path)-1]; !found {
+			first, found = path[0], true
+		}
+	}
+	return first, last
+}
+
+// RingCurves returns the rings of a Polygon, Triangle or CurvePolygon as geometries.
+func (g *Geometry) RingCurves() []*Geometry {
+	if g.Type == CurvePolygon {
+		return g.Parts
+	}
+	return convert(g.Rings, g.NewLine)
+}
