@@ -1,0 +1,290 @@
+package plane
+
+import (
+	"cmp"
+	"math"
+	"slices"
+)
+
+// edge is a segment of the linework of one or two operands. One with equal ends marks a node.
+type edge struct {
+	a, b   coord
+	of     [2]label
+	shared bool // several input segments coincide here
+	noded  bool // it needs no test against other noded edges
+}
+
+// label is what an edge means to one operand.
+type label struct {
+	weight            int32 // the winding number on the right less that on the left
+	ends              int32 // the number of lines that end at this node
+	ring, line, point bool
+}
+
+func (l *label) merge(o label, direction int32) {
+	*l = label{l.weight + direction*o.weight, l.ends + o.ends, l.ring || o.ring, l.line || o.line, l.point || o.point}
+}
+
+func edgeBox(e edge) rect { return span(e.a, e.b) }
+
+// linework is the input of an arrangement. An unknown Z is NaN.
+type linework []edge
+
+func (w *linework) addEdge(a, b coord, operand int, l label) {
+	e := edge{a: a, b: b}
+	e.of[operand] = l
+	*w = append(*w, e)
+}
+
+func (w *linework) addPath(path []coord, operand int, l label) {
+	if len(path) == 0 {
+		return
+	}
+	*w = slices.Grow(*w, len(path)+1)
+	for i, c := range path[1:] {
+		if !c.Same2D(path[i]) {
+			w.addEdge(path[i], c, operand, l)
+		}
+	}
+	if l.line {
+		l.ends = 1
+		w.addEdge(last(path), last(path), operand, l)
+	}
+	w.addEdge(path[0], path[0], operand, l)
+}
+
+func (w *linework) add(g *geometry, operand int) *linework {
+	start := len(*w)
+	for p := range g.Leaves() {
+		w.addPath(p.Points, operand, label{line: len(p.Points) > 1, point: len(p.Points) == 1})
+		for i, ring := range p.Rings {
+			if len(ring) > 0 && finite(ring[0]) && !closed(ring) {
+				failf("Points of LinearRing do not form a closed linestring")
+			}
+			w.addPath(ring, operand, label{weight: int32(ringWeight(ring, i)), ring: true})
+		}
+	}
+	for i := start; i < len(*w) && !g.Z; i++ {
+		(*w)[i].a.Z, (*w)[i].b.Z = math.NaN(), math.NaN()
+	}
+	return w
+}
+
+func lineworkOf(g *geometry) *linework { return new(linework).add(g, 0) }
+
+// cut is a position at which an edge has to be divided.
+type cut struct {
+	edge int
+	at   coord
+}
+
+const (
+	exactRounds  = 4
+	maxRounds    = 24
+	maxMagnitude = 1e100 // lineCrossing multiplies three ordinates
+)
+
+// node divides edges until they meet only at their ends, or coincide (iterated noding). Rounding a crossing bends its edges, which
+// can make new crossings. If that does not settle, close vertices are merged, with a growing tolerance.
+func (j *Job) node(w linework) linework {
+	for round := range maxRounds {
+		j.Reserve(2 * float64(len(w)))
+		if round > 0 {
+			w = w.dissolve()
+		}
+		t := newTree(w, edgeBox)
+		if !(t.magnitude() < maxMagnitude) {
+			failf("Geometry contains invalid coordinates")
+		}
+		if round >= exactRounds {
+			j.mergeVertices(w, math.Ldexp(t.magnitude(), round-52))
+			t = newTree(w, edgeBox)
+		}
+		cuts, bent := j.findCuts(w, t)
+		if w = w.divide(cuts); !bent {
+			return w
+		}
+	}
+	failf("TopologyException: noding did not converge")
+	return nil
+}
+
+func (j *Job) findCuts(w linework, t *tree) (cuts []cut, bent bool) {
+	touch := func(i int, p coord) {
+		if e := &w[i]; !p.Same2D(e.a) && !p.Same2D(e.b) && onSegment(p, e.a, e.b) {
+			if math.IsNaN(p.Z) {
+				p.Z = project(p, e.a, e.b).Z
+			}
+			j.Reserve(1)
+			cuts = append(cuts, cut{i, p})
+		}
+	}
+	j.anyPair(t, t, func(i, k int) bool {
+		switch e, f := &w[i], &w[k]; {
+		case e.noded && f.noded:
+		case !e.a.Same2D(e.b) && !e.b.Same2D(f.a) && !e.a.Same2D(f.b) && crosses(e.a, e.b, f.a, f.b):
+			p := crossing(e.a, e.b, f.a, f.b)
+			p.Z = meanZ(project(p, e.a, e.b).Z, project(p, f.a, f.b).Z)
+			j.Reserve(2)
+			cuts, bent = append(cuts, cut{i, p}, cut{k, p}), true
+		default:
+			touch(i, f.a)
+			touch(i, f.b)
+			touch(k, e.a)
+			touch(k, e.b)
+		}
+		return false
+	})
+	j.Reserve(float64(len(cuts)))
+	return cuts, bent
+}
+
+func meanZ(a, b float64) float64 {
+	switch {
+	case math.IsNaN(a):
+		return b
+	case math.IsNaN(b):
+		return a
+	}
+	return (a + b) / 2
+}
+
+// compareAlong orders two positions in the direction of an edge.
+func (e *edge) compareAlong(p, q coord) int {
+	dx, dy := e.b.X-e.a.X, e.b.Y-e.a.Y
+	x, y := sign(dx)*sign(p.X-q.X), sign(dy)*sign(p.Y-q.Y)
+	if math.Abs(dx) >= math.Abs(dy) {
+		return cmp.Or(x, y)
+	}
+	return cmp.Or(y, x)
+}
+
+func (w linework) divide(cuts []cut) linework {
+	if len(cuts) == 0 {
+		return w
+	}
+	slices.SortFunc(cuts, func(p, q cut) int {
+		if p.edge != q.edge {
+			return p.edge - q.edge
+		}
+		return w[p.edge].compareAlong(p.at, q.at)
+	})
+	out := make(linework, 0, len(w)+len(cuts))
+	for i, e := range w {
+		for e.noded = true; len(cuts) > 0 && cuts[0].edge == i; cuts = cuts[1:] {
+			e.noded = false
+			if p := cuts[0].at; !p.Same2D(e.a) && !p.Same2D(e.b) {
+				out = append(out, e)
+				out[len(out)-1].b, e.a = p, p
+			}
+		}
+		out = append(out, e)
+	}
+	return out
+}
+
+func (e *edge) absorb(o *edge) {
+	direction := int32(1)
+	if !e.a.Same2D(o.a) {
+		direction = -1
+	}
+	e.of[0].merge(o.of[0], direction)
+	e.of[1].merge(o.of[1], direction)
+	e.shared = true
+}
+
+// dissolve merges the new edges that coincide.
+func (w linework) dissolve() linework {
+	seen, out := map[[2]xy]int{}, w[:0]
+	for _, e := range w {
+		if !e.noded {
+			ends := [2]xy{key(e.a), key(e.b)}
+			if compareXY(e.a, e.b) > 0 {
+				ends[0], ends[1] = ends[1], ends[0]
+			}
+			if i, ok := seen[ends]; ok {
+				out[i].absorb(&e)
+				continue
+			}
+			seen[ends] = len(out)
+		}
+		out = append(out, e)
+	}
+	return out
+}
+
+func (w linework) vertices() []coord {
+	points := make([]coord, 0, 2*len(w))
+	for _, e := range w {
+		points = append(points, e.a, e.b)
+	}
+	return points
+}
+
+func sortedSet(points []coord) []coord {
+	slices.SortFunc(points, compareXY)
+	return slices.CompactFunc(points, coord.Same2D)
+}
+
+// representatives maps the points that are within tolerance of an earlier one to that one.
+func (j *Job) representatives(points []coord, tolerance float64) map[xy]coord {
+	t, moved := newTree(points, spot), map[xy]coord{}
+	for i, p := range points {
+		if _, ok := moved[key(p)]; !ok {
+			j.each(t, spot(p).grow(tolerance), func(k int) {
+				if k > i && Dist(p, points[k]) < tolerance {
+					moved[key(points[k])] = p
+				}
+			})
+		}
+	}
+	return moved
+}
+
+func (j *Job) mergeVertices(w linework, tolerance float64) {
+	moved := j.representatives(sortedSet(w.vertices()), tolerance)
+	for i := range w {
+		for _, end := range [2]*coord{&w[i].a, &w[i].b} {
+			if p, ok := moved[key(*end)]; ok {
+				*end, w[i].noded = p, false
+			}
+		}
+	}
+}
+
+// snapRound multiplies linework by scale and puts it on the integer grid by Hobby's snap rounding: each edge is routed through the
+// center of every pixel on its way that has a vertex or a crossing.
+func (j *Job) snapRound(w linework, scale float64) linework {
+	round := func(c coord) coord { return coord{X: math.Floor(c.X + .5), Y: math.Floor(c.Y + .5), Z: c.Z} }
+	for i := range w {
+		e := &w[i]
+		e.a.X, e.a.Y, e.b.X, e.b.Y = e.a.X*scale, e.a.Y*scale, e.b.X*scale, e.b.Y*scale
+	}
+	edges, hot := newTree(w, edgeBox), w.vertices()
+	cuts, _ := j.findCuts(w, edges)
+	for _, c := range cuts {
+		hot = append(hot, c.at)
+	}
+	hot, cuts = sortedSet(mapped(hot, round)), nil
+	j.anyPair(edges, newTree(hot, func(c coord) rect { return spot(c).grow(.5) }), func(i, k int) bool {
+		if entersPixel(w[i].a, w[i].b, spot(hot[k]).grow(.5)) {
+			j.Reserve(1)
+			cuts = append(cuts, cut{i, hot[k]})
+		}
+		return false
+	})
+	for i := range w {
+		w[i].a, w[i].b = round(w[i].a), round(w[i].b)
+	}
+	return w.divide(cuts)
+}
+
+// entersPixel tests a segment whose box meets a pixel. The top and right sides are not part of the pixel.
+func entersPixel(a, b coord, pixel rect) bool {
+	if min(a.X, b.X) == pixel.x1 || min(a.Y, b.Y) == pixel.y1 {
+		return false
+	}
+	side := func(x, y float64) int { return orient(a, b, coord{X: x, Y: y}) }
+	corner := side(pixel.x0, pixel.y0)
+	return corner == 0 || side(pixel.x0, pixel.y1) == -corner || side(pixel.x1, pixel.y0) == -corner || side(pixel.x1, pixel.y1) == -corner
+}
