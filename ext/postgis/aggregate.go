@@ -16,11 +16,12 @@ func (l *library) aggregate(declaration string, k kernel) {
 
 // rowCollector keeps the arguments of each group as a null flag and a datum each.
 type rowCollector struct {
-	site   *function.Call
-	final  kernel
-	groups []collectedRows
-	size   int
-	memory room.Growing
+	site      *function.Call
+	final     kernel
+	evenEmpty bool // final also runs for a group without rows
+	groups    []collectedRows
+	size      int
+	memory    room.Growing
 }
 
 type collectedRows struct {
@@ -59,7 +60,7 @@ func (a *rowCollector) Merge(other function.Aggregator, from, to int) error {
 
 func (a *rowCollector) Result(first, n int, out *vector.Vector) error {
 	for i, g := range a.groups[first : first+n] {
-		if g.n == 0 {
+		if g.n == 0 && !a.evenEmpty {
 			out.SetNull(i)
 			continue
 		}

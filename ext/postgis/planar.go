@@ -11,6 +11,19 @@ func (l *library) planar() {
 	l.predicates()
 	l.measures()
 	l.distances()
+	l.overlays()
+	l.linework()
+	l.buffers()
+	l.hulls()
+	l.validity()
+	l.simplifiers()
+	l.affineTransforms()
+	l.editors()
+	l.linearReferencing()
+	l.trajectories()
+	l.clustering()
+	l.grids()
+	l.vectorTiles()
 }
 
 // planarCall is a call site of a planar function.
@@ -51,4 +64,39 @@ func (c *planarCall) floatOr(k int, absent float64) float64 {
 		return c.float(k)
 	}
 	return absent
+}
+
+// editFn declares a function of a geometry that returns an empty one unchanged.
+func (l *library) editFn(signature string, edit func(c *planarCall, g *geo.Geometry) (any, error)) {
+	l.planarFn(signature, func(c *planarCall) (any, error) {
+		if s := c.stored(0); s.Empty() {
+			return s, nil
+		}
+		return edit(c, c.geom(0))
+	})
+}
+
+// overList makes the kernel of an aggregate and its array variant. It yields null if there are no geometries.
+func overList(k func(c *planarCall, all *geo.Geometry) (any, error)) kernel {
+	return withJob(func(c *planarCall) (any, error) {
+		list, err := c.geoms(0)
+		if len(list) == 0 {
+			return nil, err
+		}
+		all := list[0].New(geo.Collection, list...)
+		for _, g := range list {
+			all.Z = all.Z || g.Z
+		}
+		return k(c, all)
+	})
+}
+
+func withoutM(g *geo.Geometry) geo.Layout { return geo.Layout{SRID: g.SRID, Z: g.Z} }
+
+// vertex returns all ordinates of an argument, if it is a Point that is not empty.
+func (c *planarCall) vertex(k int) (geo.Coord, bool) {
+	if !c.has(k) || c.stored(k).Type() != geo.Point || c.stored(k).Empty() {
+		return geo.Coord{}, false
+	}
+	return c.geom(k).Points[0], true
 }

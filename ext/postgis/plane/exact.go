@@ -81,3 +81,32 @@ func lineCrossing(a, b, c, d coord) coord {
 	}
 	return coord{X: at(a.X, b.X), Y: at(a.Y, b.Y)}
 }
+
+// Sincos is math.Sincos, but nearly always correctly rounded, so that coordinates have the digits that the C library gives them.
+func Sincos(angle float64) (sin, cos float64) {
+	if !(math.Abs(angle) < 1000) {
+		return math.Sincos(angle)
+	}
+	const halfPiLow, halfPiLower = 6.123233995736766e-17, -1.4973849048591698e-33
+	quadrant := math.Round(angle / (math.Pi / 2))
+	x := wide{hi: angle}.sub(twoProduct(quadrant, math.Pi/2)).sub(wide{halfPiLow, halfPiLower}.mul(wide{hi: quadrant}))
+	square := x.mul(x)
+	// The Taylor series by Horner's rule. Only the three leading terms need double-double precision.
+	series := func(n float64, factor wide) float64 {
+		tail := 1.0
+		for ; n > 7; n -= 2 {
+			tail = 1 - tail*(square.hi/(n*(n-1)))
+		}
+		sum, scale := wide{hi: tail}, 1.0
+		for ; n > 1; n -= 2 {
+			scale *= n * (n - 1)
+			sum = wide{hi: scale}.sub(sum.mul(square))
+		}
+		return sum.mul(factor).div(wide{hi: scale})
+	}
+	sin, cos = series(19, x), series(18, wide{hi: 1})
+	for range int(quadrant) & 3 {
+		sin, cos = cos, -sin
+	}
+	return sin, cos
+}
