@@ -223,6 +223,13 @@ bench-bm25: build ## the ten best of ROWS (1000000) documents by BM25, against P
 bench-vector: build ## HNSW on 200,000 vectors against pgvector: build, queries at equal recall, a filter, updates (needs micromamba)
 	@bench/vector.sh
 
+.PHONY: bench-postgis postgis-clients
+bench-postgis: build ## point-in-polygon joins and nearest neighbours against PostGIS (POINTS=500000)
+	@bench/postgis.sh
+
+postgis-clients: quick ## ogr2ogr, osm2pgsql, GeoDjango and dumps, compared with PostGIS
+	@test/postgis/clients.sh
+
 bench-mixed: build ## pgbench alone and beside a client that adds up all balances: its share of the rate; every sum has to balance
 	@bench/mixed.sh
 
