@@ -42,8 +42,10 @@ func (l *library) accessors() {
 	})
 	l.fn("ST_Dimension(geometry) int4", func(c *call) (any, error) {
 		g := c.geom(0)
-		if g.Type == geo.PolyhedralSurface && geometryClosed(g) {
-			return 3, nil
+		for p := range g.All() {
+			if p.Type == geo.PolyhedralSurface && geometryClosed(p) {
+				return 3, nil
+			}
 		}
 		return g.Dimension(), nil
 	})

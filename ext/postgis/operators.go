@@ -46,11 +46,7 @@ func (l *library) operators() {
 		}
 		return c.geodeticDistance(spheroidOf(c.stored(0).SRID()).Sphere())
 	}))
-	if distance := l.symbols["st_distance_geometry_geometry"]; distance != nil {
-		l.operator("geometry", "<->", "<->", "distance_centroid", "float8", "", *distance)
-	} else {
-		l.operator("geometry", "<->", "<->", "distance_centroid", "float8", "", ext.Uncallable)
-	}
+	l.operator("geometry", "<->", "<->", "distance_centroid", "float8", "", *l.symbols["st_distance_geometry_geometry"])
 	l.operator("geometry", "<#>", "<#>", "distance_box", "float8", "", function.Map2(func(a, b string) float64 {
 		if geo.Stored(a).Empty() || geo.Stored(b).Empty() {
 			return math.MaxFloat32

@@ -177,7 +177,9 @@ func (r *jsonReader) coordinates(t geo.Type, list []any) *geo.Geometry {
 				return g
 			}
 		default:
-			g.Parts = append(g.Parts, r.coordinates(t.Member(), r.array(item, tooFlat)))
+			if part := r.coordinates(t.Member(), r.array(item, tooFlat)); !part.Empty() || t == geo.MultiLineString {
+				g.Parts = append(g.Parts, part)
+			}
 		}
 	}
 	return g

@@ -13,8 +13,11 @@ func Normalize(g *geo.Geometry) (changed bool) {
 	for c := range g.Coords() {
 		if math.Abs(c.X) > 180 || math.Abs(c.Y) > 90 {
 			changed = true
-			if math.Abs(c.X)-180 < 1e-10 { // a rounding error does not cross the antimeridian
+			if math.Abs(c.X)-180 < 1e-10 { // a rounding error does not cross the antimeridian or a pole
 				c.X = min(max(c.X, -180), 180)
+			}
+			if math.Abs(c.Y)-90 < 1e-10 {
+				c.Y = min(max(c.Y, -90), 90)
 			}
 			if c.X, c.Y = math.Remainder(c.X, 360), math.Remainder(c.Y, 360); math.Abs(c.Y) > 90 {
 				c.Y = math.Copysign(180, c.Y) - c.Y

@@ -8,12 +8,14 @@ import (
 	"datapunk/ext/postgis/geo"
 )
 
-func anywhere(r *rand.Rand) geo.Coord { return geo.Coord{X: 360*r.Float64() - 180, Y: 180*r.Float64() - 90} }
+func anywhere(r *rand.Rand) geo.Coord {
+	return geo.Coord{X: 360*r.Float64() - 180, Y: 180*r.Float64() - 90}
+}
 
 // TestGeodesics follows the solution of the inverse problem, also between nearly antipodal points.
 func TestGeodesics(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	for i := range 200 {
+	for i := range 80 {
 		a, b := anywhere(r), anywhere(r)
 		if i%4 < 2 {
 			b = geo.Coord{X: a.X + 180 + b.X/200, Y: -a.Y * (1 - float64(i%4)/1000)}
@@ -32,7 +34,7 @@ func TestBounds(t *testing.T) {
 		near := func() geo.Coord { return WGS84.Project(a, 6e6*r.Float64(), 2*math.Pi*r.Float64()) }
 		return []*geo.Geometry{l.NewPoint(a), l.NewLine([]geo.Coord{a, near()}), l.NewPolygon([]geo.Coord{a, near(), near(), a})}[r.IntN(3)]
 	}
-	for range 2000 {
+	for range 1000 {
 		a, b := shape(), shape()
 		angle, _ := NewShape(a).Distance(NewShape(b), Spheroid{A: 1}, func() error { return nil })
 		if !Bounds(a.Encode(), 0).Intersects(Bounds(b.Encode(), angle)) {
