@@ -141,10 +141,14 @@ func (l *library) boxFunctions() {
 	})
 	l.fn("ST_BoundingDiagonal(geom geometry, fits bool = false) geometry", func(c *call) (any, error) {
 		g := c.geom(0)
-		if b := g.Box(); !b.Empty() { // always the best fit
-			return g.NewLine([]geo.Coord{b.Min, b.Max}), nil
+		b := g.Box()
+		if b.Empty() {
+			return g.NewLine(nil), nil
 		}
-		return g.NewLine(nil), nil
+		if !c.bool(1) {
+			b = floatBox(b)
+		}
+		return g.NewLine([]geo.Coord{b.Min, b.Max}), nil
 	})
 }
 

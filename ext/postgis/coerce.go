@@ -50,7 +50,7 @@ func (l *library) coercions() {
 	})
 	l.fn("ST_CollectionExtract(geometry) geometry", (*call).collectionExtract)
 	l.fn("ST_CollectionExtract(geometry, int4) geometry", (*call).collectionExtract)
-	l.fn("ST_CollectionHomogenize(geometry) geometry", (*call).homogenize)
+	l.fn("ST_CollectionHomogenize(geometry) geometry", func(c *call) (any, error) { return homogenized(c.geom(0)), nil })
 	l.fn("ST_CurveToLine(geom geometry, tol float8 = 32, toltype int4 = 0, flags int4 = 0) geometry", (*call).curveToLine)
 }
 
@@ -90,13 +90,13 @@ func (c *call) collectionExtract() (any, error) {
 	return g.New(want.Multi(), slices.DeleteFunc(leaves, func(p *geo.Geometry) bool { return p.Type != want || p.Empty() })...), nil
 }
 
-func (c *call) homogenize() (any, error) {
-	g := c.geom(0)
+// homogenized returns the simplest representation of a collection.
+func homogenized(g *geo.Geometry) *geo.Geometry {
 	if g.Empty() {
-		return g.New(g.Type), nil
+		return g.New(g.Type)
 	}
 	if g.Type != geo.Collection && len(g.Parts) != 1 {
-		return g, nil
+		return g
 	}
 	var byType [geo.TIN + 1][]*geo.Geometry
 	var gather func(*geo.Geometry)
@@ -122,7 +122,7 @@ func (c *call) homogenize() (any, error) {
 			groups = append(groups, simplest(list))
 		}
 	}
-	return simplest(groups), nil
+	return simplest(groups)
 }
 
 func (c *call) curveToLine() (_ any, err error) {

@@ -1,10 +1,12 @@
 package postgis
 
 import (
+	"strconv"
 	"strings"
 
 	"datapunk/ext/postgis/codec"
 	"datapunk/ext/postgis/geo"
+	"datapunk/ext/postgis/plane"
 )
 
 func (c *call) fromWKB() (*geo.Geometry, error) { return codec.ParseWKB(c.args[0].Bytes(c.i), true) }
@@ -49,6 +51,15 @@ func (l *library) inputFormats() {
 		path, err := codec.ParsePolyline(c.text(0), c.polylinePlaces())
 		return geo.Layout{SRID: wgs84}.NewLine(path), err
 	})
+	l.fn("ST_GeomFromGML|ST_GMLToSQL(text) geometry LOOKUP", (*call).fromGML)
+	l.fn("ST_GeomFromGML|ST_GMLToSQL(text, int4) geometry LOOKUP", (*call).fromGML)
+	l.fn("ST_GeomFromKML(text) geometry", func(c *call) (any, error) {
+		g, _, err := codec.ParseXML(c.text(0), "KML")
+		if err != nil {
+			return nil, err
+		}
+		return homogenized(g).Encode().WithSRID(wgs84), nil
+	})
 	geohash := func(name, result string, convert func(box) any) {
 		l.fn(name+"(text, int4 = NULL) "+result+" NULLS", func(c *call) (any, error) {
 			if !c.has(0) {
@@ -68,4 +79,25 @@ func (c *call) polylinePlaces() int {
 		return 5
 	}
 	return c.int(1)
+}
+
+func (c *call) fromGML() (any, error) {
+	g, crs, err := codec.ParseXML(c.text(0), "GML")
+	if err != nil {
+		return nil, err
+	}
+	if g.SRID = c.srid(1); crs == "" {
+		return g, nil
+	}
+	code, _ := strconv.ParseInt(crs[strings.LastIndexAny(crs, ":#/")+1:], 10, 32) // 0 is not found
+	system, err := c.systemRow(int32(code))
+	if err == nil && (!system.found || !strings.Contains(strings.ToUpper(crs), "EPSG")) {
+		err = failf("unknown spatial reference system")
+	}
+	// These names imply EPSG's order of axes.
+	if (strings.HasPrefix(crs, "urn:") || strings.Contains(crs, "/def/crs/")) && system.northFirst {
+		swapAxes(g, plane.X, plane.Y)
+	}
+	g.SRID = int32(code)
+	return g, err
 }

@@ -7,7 +7,9 @@ import (
 	"datapunk/ext"
 	"datapunk/ext/postgis/geo"
 	"datapunk/ext/postgis/sphere"
+	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
+	"datapunk/types/vector"
 )
 
 // floatBox rounds a box outwards to float4, the precision of PostGIS's box operators.
@@ -47,12 +49,34 @@ func (l *library) operators() {
 		return c.geodeticDistance(spheroidOf(c.stored(0).SRID()).Sphere())
 	}))
 	l.operator("geometry", "<->", "<->", "distance_centroid", "float8", "", *l.symbols["st_distance_geometry_geometry"])
+	l.operator("geometry", "|=|", "|=|", "distance_cpa", "float8", "", *l.symbols["st_distancecpa_geometry_geometry"])
+	l.operator("geometry", "<<->>", "<<->>", "distance_centroid_nd", "float8", "", l.distanceND())
 	l.operator("geometry", "<#>", "<#>", "distance_box", "float8", "", function.Map2(func(a, b string) float64 {
 		if geo.Stored(a).Empty() || geo.Stored(b).Empty() {
 			return math.MaxFloat32
 		}
 		return floatBox(geo.Stored(a).Box()).Distance(floatBox(geo.Stored(b).Box()))
 	}))
+}
+
+// distanceND measures in three dimensions if both geometries have a Z.
+func (l *library) distanceND() function.Impl {
+	flat, solid := l.symbols["st_distance_geometry_geometry"], l.symbols["st_3ddistance_geometry_geometry"]
+	return function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+		a, b, impl := geo.Stored(args[0].String(i)).Layout(), geo.Stored(args[1].String(i)).Layout(), flat
+		if a.M && b.M {
+			return pgerr.Unsupported("<<->> between geometries with measures")
+		}
+		if a.Z && b.Z {
+			impl = solid
+		}
+		c.State = nil // the two kernels must not share it
+		err := impl.Eval(c, args, []int32{int32(i)}, out)
+		if at, ok := err.(*vector.RowError); ok {
+			return at.Err
+		}
+		return err
+	})
 }
 
 func (l *library) comparisons(t string) {

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/ext/postgis/codec"
 	"datapunk/ext/postgis/geo"
+	"datapunk/ext/postgis/plane"
 	"datapunk/ext/postgis/proj"
 	"datapunk/sql/builtin/json"
 	"datapunk/types/jsonb"
@@ -169,9 +170,7 @@ func (c *call) asGML(version, k int) (any, error) {
 		return nil, err
 	}
 	if options&latitudeFirst != 0 && version == 3 {
-		for p := range g.Coords() {
-			p.X, p.Y = p.Y, p.X
-		}
+		swapAxes(g, plane.X, plane.Y)
 	}
 	return codec.XML{Places: c.intOr(k+1, 15), Prefix: c.textOr(k+3, "gml"), ID: c.textOr(k+4, ""), CRS: crs,
 		NoDimension: options&noDimension != 0, LineStrings: options&lineStrings != 0}.GML(g, version, options&envelope != 0)

@@ -136,6 +136,33 @@ END $$;
 CREATE FUNCTION UpdateGeometrySRID(varchar, varchar, varchar, int4) RETURNS text LANGUAGE sql STRICT AS $$SELECT @extschema@.UpdateGeometrySRID('', $1, $2, $3, $4)$$;
 CREATE FUNCTION UpdateGeometrySRID(varchar, varchar, int4) RETURNS text LANGUAGE sql STRICT AS $$SELECT @extschema@.UpdateGeometrySRID('', '', $1, $2, $3)$$;
 
+-- Gives each geometry column without a type modifier that of its values, if they all agree. Returns the number of such columns.
+CREATE FUNCTION Populate_Geometry_Columns(tbl_oid oid, use_typmod bool = true) RETURNS int4 LANGUAGE plpgsql STRICT AS $$
+DECLARE
+  column_name name;
+  modifiers text[];
+  changed int4 := 0;
+BEGIN
+  IF NOT use_typmod THEN
+    RAISE feature_not_supported USING MESSAGE = 'Populate_Geometry_Columns with constraints is not supported';
+  END IF;
+  FOR column_name IN SELECT attname FROM pg_catalog.pg_attribute JOIN pg_catalog.pg_class c ON c.oid = attrelid
+    WHERE c.oid = tbl_oid AND relkind IN ('r', 'p') AND atttypid = '@extschema@.geometry'::regtype AND atttypmod < 0 AND attinhcount = 0
+  LOOP
+    EXECUTE format('SELECT array_agg(DISTINCT @extschema@.postgis_type_name(@extschema@.GeometryType(%I), @extschema@.ST_NDims(%1$I)) || '','' || @extschema@.ST_SRID(%1$I))
+      FROM %2$s WHERE %1$I IS NOT NULL', column_name, tbl_oid::regclass) INTO modifiers;
+    IF cardinality(modifiers) = 1 THEN
+      EXECUTE format('ALTER TABLE %s ALTER %I TYPE @extschema@.geometry(%s)', tbl_oid::regclass, column_name, modifiers[1]);
+      changed := changed + 1;
+    END IF;
+  END LOOP;
+  RETURN changed;
+END $$;
+CREATE FUNCTION Populate_Geometry_Columns(use_typmod bool = true) RETURNS text LANGUAGE sql STRICT AS $$
+  SELECT format('probed:%s inserted:%s', count(*), coalesce(sum(@extschema@.Populate_Geometry_Columns(t, use_typmod)), 0))
+  FROM (SELECT DISTINCT format('%I.%I', f_table_schema, f_table_name)::regclass AS t FROM @extschema@.geometry_columns) tables
+$$;
+
 -- The statistics have no extent, so this scans the table and is exact.
 CREATE FUNCTION ST_EstimatedExtent(text, text, text, bool) RETURNS box2d LANGUAGE plpgsql STABLE STRICT AS $$
 DECLARE

@@ -15,7 +15,7 @@ import (
 
 // systemRow is a row of spatial_ref_sys.
 type systemRow struct {
-	found                       bool
+	found, northFirst           bool
 	authority, code, definition string
 }
 
@@ -51,10 +51,12 @@ func (c *call) systemRow(srid int32) (systemRow, error) {
 		return r, pgerr.Unsupported("%s outside a session", c.Func.Name)
 	}
 	schema, _ := c.Env.Names.SchemaName(c.Func.Schema)
-	query := `SELECT coalesce(auth_name, ''), coalesce(auth_srid::pg_catalog.text, ''), coalesce(proj4text, '') FROM "` +
+	query := `SELECT coalesce(auth_name, ''), coalesce(auth_srid::pg_catalog.text, ''), coalesce(proj4text, ''), coalesce(srtext, '') FROM "` +
 		strings.ReplaceAll(schema, `"`, `""`) + `".spatial_ref_sys WHERE srid OPERATOR(pg_catalog.=) $1`
 	err := c.Env.Runner.Query(query, []*vector.Vector{vector.Value(types.Int4, srid)}, func(v []*vector.Vector, i int) error {
-		r = systemRow{true, string(v[0].Bytes(i)), string(v[1].Bytes(i)), string(v[2].Bytes(i))}
+		wkt := v[3].String(i)
+		r = systemRow{true, strings.HasPrefix(wkt, "GEOGCS") || strings.Contains(wkt, `AXIS["Northing",NORTH],AXIS["Easting"`),
+			string(v[0].Bytes(i)), string(v[1].Bytes(i)), string(v[2].Bytes(i))}
 		return nil
 	})
 	if err == nil {

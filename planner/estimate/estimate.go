@@ -35,6 +35,8 @@ type Column struct {
 	Rows  float64      // of its table
 	// Unique: a unique index has this column alone.
 	Unique bool
+	// Radius: it is the search radius of a plan.Nearest, which is chosen so that few rows lie within it.
+	Radius bool
 	// Part: the values in Stats are those of one of several partitions.
 	Part bool
 	// Keys are the columns of its table's unique indexes of several.
@@ -180,6 +182,9 @@ func call(n *expr.Call, find Lookup) float64 {
 		return DefaultRange
 	}
 	left, right := n.Args[0], n.Args[1]
+	if withinRadius(n, find) {
+		return radiusSelectivity
+	}
 	op := Operator(n)
 	if r := Comparison(n); r != "" {
 		op = r

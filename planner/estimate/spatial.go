@@ -62,3 +62,16 @@ func sampleSelectivity(s *stat.Column, matches func(v *vector.Vector, row int) b
 	// A single hit says little: any small window may happen to contain a bound.
 	return max(selectivity+rest*(hits-1)/float64(max(s.B-1, 1)), selectivity, defaultSpatial)
 }
+
+// radiusSelectivity is low enough for the index that serves a nearest-neighbour search to beat a scan of column segments.
+const radiusSelectivity = 1e-4
+
+// withinRadius reports whether a call with two arguments compares a distance with a Column.Radius.
+func withinRadius(n *expr.Call, find Lookup) bool {
+	c, ok := n.Args[1].(*expr.Column)
+	if !ok || c.T != types.Float8 {
+		return false
+	}
+	k, _ := find(c.ID)
+	return k.Radius
+}

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/system"
+	"datapunk/planner/estimate"
 	"datapunk/planner/plan"
 	"datapunk/sql/expr"
 	"datapunk/sql/function"
@@ -307,6 +308,8 @@ func (s *Search) alike(distance expr.Expr, t *logical.TableRef, n *plan.Nearest)
 		}
 		if access.Ability(x.Index).ByRow {
 			n.Farthest = 1
+		} else {
+			s.columns[n.Radius] = estimate.Column{Radius: true}
 		}
 		return []expr.Expr{operation(functions, compared, distance, &expr.Column{Typing: expr.Of(types.Float8), ID: n.Radius, Name: "radius"})}
 	}

@@ -80,3 +80,18 @@ func FuzzWKB(f *testing.F) {
 		}
 	})
 }
+
+func FuzzXML(f *testing.F) {
+	for i, s := range samples {
+		g, _ := Parse(s)
+		text, _ := XML{}.GML(g, 2+i%2, false)
+		f.Add(string(text))
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		for _, format := range []string{"GML", "KML"} {
+			if g, _, err := ParseXML(text, format); err == nil {
+				exercise(t, g)
+			}
+		}
+	})
+}

@@ -84,6 +84,9 @@ func parseHexWKB(text string) (*geo.Geometry, error) {
 
 // ParseWKB reads well-known binary in either dialect. If strict, it rejects short lines and open rings.
 func ParseWKB(b []byte, strict bool) (*geo.Geometry, error) {
+	if len(b) == 0 {
+		return nil, failf("Unable to parse WKB")
+	}
 	r := wkbReader{rest: b, strict: strict}
 	g := r.geometry(1)
 	if r.err != nil {

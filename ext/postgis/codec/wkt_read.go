@@ -219,7 +219,7 @@ func (r *wktReader) check(g *geo.Geometry) {
 	}
 	for _, ring := range g.Rings {
 		r.require(len(ring) >= 4, morePoints)
-		r.require(closed(ring), openRing)
+		r.require(closed(ring) && (g.Type == geo.Polygon || r.suffix == "M" || ring[0].Z == ring[len(ring)-1].Z), openRing)
 	}
 }
 

@@ -17,7 +17,7 @@ def export(function, system):
 
 
 def with_datum_shift(proj, authority, code):
-    """GDAL omits +towgs84 if a datum has several Helmert transformations. Takes the most accurate of those for the largest area."""
+    """GDAL omits +towgs84 if a datum has several Helmert transformations, or one only to ETRS89. Takes the most accurate of those for the largest area."""
     if any(word in proj for word in ("+towgs84", "+datum", "+nadgrids")):
         return proj
     crs = (authority, code)
@@ -40,7 +40,7 @@ for shift in database.execute("""
       LEFT JOIN unit_of_measure m ON (m.auth_name, m.code) = (rotation_uom_auth_name, rotation_uom_code)) h
     JOIN usage ON (object_table_name, object_auth_name, object_code) = ('helmert_transformation', h.auth_name, h.code)
     JOIN extent e ON (e.auth_name, e.code) = (extent_auth_name, extent_code)
-    WHERE target_crs_code = 4326 AND method_code IN (9603, 9606, 9607) AND NOT h.deprecated AND h.auth_name = 'EPSG'
+    WHERE target_crs_code IN (4326, 4258) AND method_code IN (9603, 9606, 9607) AND NOT h.deprecated AND h.auth_name = 'EPSG'
       AND translation_uom_code = 9001 AND ifnull(scale_difference_uom_code, 9202) = 9202"""):
     shifts.setdefault(shift[:2], []).append(shift[2:])
 rows = {}
