@@ -54,15 +54,20 @@ func (c *call) systemRow(srid int32) (systemRow, error) {
 	query := `SELECT coalesce(auth_name, ''), coalesce(auth_srid::pg_catalog.text, ''), coalesce(proj4text, ''), coalesce(srtext, '') FROM "` +
 		strings.ReplaceAll(schema, `"`, `""`) + `".spatial_ref_sys WHERE srid OPERATOR(pg_catalog.=) $1`
 	err := c.Env.Runner.Query(query, []*vector.Vector{vector.Value(types.Int4, srid)}, func(v []*vector.Vector, i int) error {
-		wkt := v[3].String(i)
-		r = systemRow{true, strings.HasPrefix(wkt, "GEOGCS") || strings.Contains(wkt, `AXIS["Northing",NORTH],AXIS["Easting"`),
-			string(v[0].Bytes(i)), string(v[1].Bytes(i)), string(v[2].Bytes(i))}
+		r = systemRow{true, northFirst(v[3].String(i)), string(v[0].Bytes(i)), string(v[1].Bytes(i)), string(v[2].Bytes(i))}
 		return nil
 	})
 	if err == nil {
 		cache.rows[srid] = r
 	}
 	return r, err
+}
+
+// northFirst reports whether the first axis of an EPSG system in WKT 1 is the latitude or northing. Older definitions omit the axes if so.
+func northFirst(wkt string) bool {
+	_, axis, _ := strings.Cut(wkt[max(strings.Index(wkt, "PROJECTION["), 0):], "AXIS[")
+	axis, _, _ = strings.Cut(axis, "]")
+	return wkt != "" && !strings.Contains(wkt, "GEOCCS[") && !strings.Contains(strings.ToUpper(axis), "EAST")
 }
 
 // systemName returns a name such as EPSG:4326 or its URN, or "" if there is none.

@@ -112,6 +112,8 @@ func elementType(name string) geo.Type {
 	switch name {
 	case "LinearRing", "PolygonPatch", "Surface":
 		return geo.Polygon
+	case "TriangulatedSurface":
+		return geo.TIN
 	}
 	named := func(n gmlNames) bool { return n.element == name }
 	return geo.Type(max(slices.IndexFunc(gml2Names[:], named), slices.IndexFunc(gml3Names[:], named), 0))
@@ -161,7 +163,7 @@ func (r *xmlReader) members(e *element) []*element {
 func (r *xmlReader) curve(e *element) (path []geo.Coord) {
 	for _, segment := range e.find("segments", "*") {
 		next := r.path(segment)
-		if r.require(segment.name() == "LineStringSegment" && len(next) > 1 && (path == nil || path[len(path)-1] == next[0])); r.err == nil {
+		if r.require(segment.name() == "LineStringSegment" && len(next) > 1 && (path == nil || path[len(path)-1].Same2D(next[0]))); r.err == nil {
 			path = append(path, next[min(len(path), 1):]...)
 		}
 	}
@@ -199,7 +201,9 @@ func (r *xmlReader) path(e *element) (path []geo.Coord) {
 			}
 			path = append(path, r.position(ordinates))
 		case "pointProperty", "pointRep":
-			for _, point := range c.find("Point") {
+			points := c.find("Point")
+			r.require(len(points) == 1)
+			for _, point := range points {
 				path = append(path, r.path(point)...)
 			}
 		}

@@ -1,0 +1,13 @@
+package servertest
+
+import "testing"
+
+// TestPostGIS runs the logic files of ext/postgis in one configuration only, since the extension is slow to create.
+// With -oracle it needs a server that has PostGIS 3.3.
+func TestPostGIS(t *testing.T) {
+	url := *oracle
+	if url == "" {
+		url = Start(t)
+	}
+	logicOf(t, url, nil, asWanted, "../../ext/postgis/testdata/sql/*.slt")
+}
