@@ -118,6 +118,10 @@ invariants: ## run all tests with expensive checks: batches of four rows, and me
 oracle: build ## run testdata/logic against a scratch PostgreSQL 15 too; any difference fails
 	@test/oracle.sh
 
+.PHONY: vector-clients
+vector-clients: quick ## pgvector's clients for Go and Node.js, and dumps to and from the real pgvector (needs micromamba)
+	@test/vector-clients/run.sh
+
 levels: quick ## the clients of PostgreSQL 15, 17 and 18 against both compatibility levels, beside real servers (needs micromamba)
 	@test/levels.sh
 
