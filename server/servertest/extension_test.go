@@ -60,6 +60,7 @@ func TestExtensions(t *testing.T) {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {
+			skipIfOracleLacks(t, filepath.Dir(control))
 			got := catalogOf(t, url, name)
 			file := filepath.Join(filepath.Dir(control), "testdata", "catalog.txt")
 			if *rewrite {
@@ -78,6 +79,24 @@ func TestExtensions(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// skipIfOracleLacks skips a test if it runs against an oracle that cannot install the extensions of a folder.
+func skipIfOracleLacks(t *testing.T, folder string) {
+	if *oracle == "" {
+		return
+	}
+	controls, _ := filepath.Glob(filepath.Join(folder, "*.control"))
+	for _, control := range controls {
+		name := strings.TrimSuffix(filepath.Base(control), ".control")
+		found := plainConn(t, *oracle).ExecParams(t.Context(), "SELECT 1 FROM pg_available_extensions WHERE name = $1", [][]byte{[]byte(name)}, nil, nil, nil).Read()
+		if found.Err != nil {
+			t.Fatal(found.Err)
+		}
+		if len(found.Rows) == 0 {
+			t.Skipf("the oracle lacks the extension %s", name)
+		}
 	}
 }
 

@@ -109,6 +109,9 @@ func logicBy(t *testing.T, url string, settings map[string]string, run blockRunn
 				t.Fatal(err)
 			}
 			known += len(blocks)
+			if folder == "ext" {
+				skipIfOracleLacks(t, filepath.Dir(filepath.Dir(file)))
+			}
 			ctx := context.Background()
 			var notices []string
 			conn := fileSession(t, url, settings, name, &notices)
