@@ -49,6 +49,16 @@ func mergeable(r *desc.Relation) bool {
 	return r != nil && r.Index != nil && access.Ranked(r.Index.Method) != nil && !r.Index.Invalid && r.Storage != 0
 }
 
+// mergeLock is held in ROW EXCLUSIVE mode by each step of the background merger.
+func mergeLock(database types.OID) kv.ObjectID {
+	return kv.ObjectID{Database: uint32(database), Class: uint32(desc.ClassAccessMethod)}
+}
+
+// PauseMerges waits for the merger's current step in a database, and keeps it out until the transaction ends.
+func (m Runner) PauseMerges(ctx context.Context, database types.OID) error {
+	return m.s.Txn().LockRelation(ctx, mergeLock(database), kv.ShareMode, kv.Wait{Timeout: m.s.LockTimeout()})
+}
+
 // MergeState is the progress of a pass over one index's pending entries.
 type MergeState struct {
 	from []byte
@@ -90,6 +100,9 @@ func (m Runner) MergeStep(ctx context.Context, index *desc.Relation, state *Merg
 func (m Runner) mergeStep(ctx context.Context, oid types.OID, state *MergeState) error {
 	txn, noWait, from := m.s.Txn(), kv.Wait{Policy: kv.NoWait}, state.from
 	state.from = nil
+	if err := txn.LockRelation(ctx, mergeLock(m.s.Database().OID), kv.RowExclusive, noWait); err != nil {
+		return err
+	}
 	w, err := m.s.CatalogWriter()
 	if err != nil || w.Snapshot().Relation(oid) == nil {
 		return err

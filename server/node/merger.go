@@ -46,8 +46,7 @@ func (s *service) mergeRound(ctx context.Context, passes mergePasses) mergePasse
 			continue
 		}
 		for _, index := range s.engine.Maintenance.Unmerged(ctx, d.OID) {
-			own, err := s.engine.New(shared.Role(desc.Superuser).Name, d.Name, map[string]string{"application_name": "index merger",
-				"statement_timeout": "0", "default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
+			own, err := s.engine.NewMerger(shared.Role(desc.Superuser).Name, d.Name)
 			if err != nil {
 				break // the database is being dropped
 			}

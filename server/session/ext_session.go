@@ -37,6 +37,12 @@ func (e *Engine) NewBackground(login ext.Login) (*Session, error) {
 	return e.open(e.PID(), extensionWorker, shared.Role(desc.Superuser).Name, login.Database, options)
 }
 
+// NewMerger opens a session for merging ranked indexes. It does not log in, so the settings of roles and databases do not apply.
+func (e *Engine) NewMerger(superuser, database string) (*Session, error) {
+	return e.open(e.PID(), extensionWorker, superuser, database, map[string]string{"application_name": "index merger",
+		"statement_timeout": "0", "default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
+}
+
 // Txn returns the transaction in which the next statement will run.
 func (s *Session) Txn() (kv.Txn, error) {
 	if s.failed {

@@ -28,6 +28,9 @@ func (o others) in(database types.OID) []*Session {
 // Count counts those of a database that are still there after up to 5 s, since one
 // that is about to go is no hindrance, and its prepared transactions.
 func (o others) Count(ctx context.Context, database types.OID) (sessions, prepared int, err error) {
+	if err := o.s.Maintenance().PauseMerges(ctx, database); err != nil {
+		return 0, 0, err
+	}
 	for range 500 {
 		sessions, prepared = len(o.in(database)), twophase.Count(o.s.engine.DB, database)
 		if sessions == 0 && prepared == 0 {
