@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"datapunk/catalog"
+	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
 	"datapunk/types"
 )
@@ -446,6 +447,8 @@ func OwnDefault(s catalog.Snapshot, method string, t *types.Type) (found *desc.O
 		case c.Input == t.OID:
 			return c
 		case c.Input == types.OIDAnyEnum && t.Kind == types.Enum:
+			found = c
+		case c.Input == types.OIDText && t == types.Varchar && access.Ranked(method) != nil: // binary coercible, and no class is built in
 			found = c
 		}
 	}

@@ -108,10 +108,22 @@ func detectLanguage(_ *function.Call, args []*vector.Vector, i int, out *vector.
 	const sample = 4096
 	text := args[0].Bytes(i)
 	info := whatlanggo.Detect(string(text[:min(len(text), sample)]))
-	if code := cmp.Or(info.Lang.Iso6391(), info.Lang.Iso6393()); code != "" && info.Confidence >= vector.Of[float64](args[1])[args[1].Index(i)] {
+	// Confidence 0 is a tie, which the library breaks at random.
+	if code := languageCode(info.Lang); code != "" && info.Confidence > 0 && info.Confidence >= vector.Of[float64](args[1])[args[1].Index(i)] {
 		out.SetString(i, code)
 	} else {
 		out.SetNull(i)
 	}
 	return nil
+}
+
+// languageCode prefers ISO 639-1, which the library does not give for members of a macrolanguage.
+func languageCode(l whatlanggo.Lang) string {
+	switch l {
+	case whatlanggo.Pes:
+		return "fa"
+	case whatlanggo.Ydd:
+		return "yi"
+	}
+	return cmp.Or(l.Iso6391(), l.Iso6393())
 }

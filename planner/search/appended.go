@@ -29,7 +29,9 @@ func (s *Search) orderedFamily(a *plan.Append) plan.Node {
 	if at := slices.IndexFunc(o.Order[1:], func(k plan.SortKey) bool { return loud(k) || foreign(k) }); at >= 0 && s.wanted.pieces {
 		o.Order = o.Order[:1+at]
 	}
-	if slices.ContainsFunc(o.Order, foreign) {
+	if (len(o.Order) == 1 || s.wanted.pieces) && slices.ContainsFunc(a.List, s.hasRankedPath) {
+		o.Order = o.Order[:1] // a ranked index gives no further key, and its operand may come from an outer query
+	} else if slices.ContainsFunc(o.Order, foreign) {
 		return nil
 	}
 	quiet := !slices.ContainsFunc(o.Order, loud)

@@ -55,6 +55,9 @@ func (s *Search) bindIndexes(q *logical.Query) error {
 
 func (b *indexBinder) visit(q *logical.Query) {
 	b.visitItems(q.From...)
+	if q.Change != nil {
+		b.visitChange(q.Change)
+	}
 	rewrite.Expressions(q, func(e expr.Expr) {
 		expr.Walk(e, func(e expr.Expr) bool {
 			if sub, ok := e.(*expr.Subquery); ok {
@@ -78,6 +81,23 @@ func (b *indexBinder) visitItems(items ...logical.FromItem) {
 			b.addSources(f.Cols, f.Query)
 		case *logical.CTERef:
 			b.addSources(f.Cols, f.CTE.Query)
+		}
+	}
+}
+
+// visitChange lets all versions of a target row stand for its table.
+func (b *indexBinder) visitChange(c *logical.Change) {
+	b.tables = append(b.tables, c.Table)
+	add := func(cols []logical.Col) {
+		b.tables = append(b.tables, &logical.TableRef{Relation: c.Table.Relation, Cols: cols})
+	}
+	add(c.NewRow)
+	if c.Conflict != nil && c.Conflict.Excluded != nil {
+		add(c.Conflict.Excluded.Cols)
+	}
+	for _, v := range c.Versions {
+		if v != nil {
+			add(v.Cols)
 		}
 	}
 }

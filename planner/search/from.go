@@ -131,7 +131,7 @@ func (s *Search) flatten(item logical.FromItem, leaves []logical.FromItem, conds
 			}
 		}
 	case *logical.CTERef:
-		if f.CTE.Inlined() && s.simple(f.CTE.Query) && (s.nullable == 0 || plainTargets(f.CTE.Query) && f.Mark == 0) && s.few(f.CTE.Query, f.Cols) {
+		if f.CTE.Inlined() && (s.simple(f.CTE.Query) || s.mayHoldOperand(f.CTE.Query)) && (s.nullable == 0 || plainTargets(f.CTE.Query) && f.Mark == 0) && s.few(f.CTE.Query, f.Cols) {
 			s.pullUp(f.CTE.Query, f.Cols, f.Mark)
 			for _, inner := range f.CTE.Query.From {
 				leaves, conds = s.flatten(inner, leaves, conds)

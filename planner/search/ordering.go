@@ -429,7 +429,7 @@ func sortedWithin(node plan.Node, keys []plan.SortKey, nulls bool, most int) boo
 		moved := make([]plan.SortKey, len(keys))
 		for i, k := range keys {
 			moved[i] = k
-			if moved[i].Expr = leftKey(n, k.Expr); !gives(n.Left, moved[i].Expr) {
+			if moved[i].Expr = leftKey(n, k.Expr); !gives(n.Left, moved[i].Expr) && !rankedBy(n.Left, k.Expr) {
 				return false
 			}
 		}

@@ -78,6 +78,34 @@ func (s *Search) rankedPath(scan *plan.Scan) *plan.Scan {
 	return best
 }
 
+// hasRankedPath reports whether a node is a scan with a rankedPath.
+func (s *Search) hasRankedPath(node plan.Node) bool {
+	scan, ok := node.(*plan.Scan)
+	return ok && s.rankedPath(scan) != nil
+}
+
+// rankedBy reports whether the outermost input of some joins is a ranked scan by a key, whose operand may come from an outer query.
+func rankedBy(node plan.Node, key expr.Expr) bool {
+	switch n := node.(type) {
+	case *plan.Scan:
+		return n.Ranking != nil && expr.Equal(key, n.Ranking)
+	case *plan.Join:
+		return rankedBy(n.Left, key)
+	case *plan.Filter:
+		return rankedBy(n.Input, key)
+	case *plan.Append:
+		return len(n.List) > 0 && rankedBy(n.List[0], key)
+	}
+	return false
+}
+
+// mayHoldOperand reports whether a CTE should be pulled up even if it has no FROM, since a ranked scan needs its operand first:
+//
+//	WITH q AS (SELECT $1::vector AS v) SELECT … FROM t, q ORDER BY t.v <-> q.v
+func (s *Search) mayHoldOperand(q *logical.Query) bool {
+	return s.wanted != nil && s.wanted.ranking.allowed && s.nullable == 0 && s.plain(q)
+}
+
 // columns returns those of the query's FROM clause. An operand that depends on one has no single value.
 func (o *ordering) columns() map[expr.ColumnID]bool {
 	all := map[expr.ColumnID]bool{}
@@ -90,6 +118,10 @@ func (o *ordering) columns() map[expr.ColumnID]bool {
 				add(f.Left, f.Right)
 			case *logical.SubqueryRef: // it may be pulled up
 				add(f.Query.From...)
+			case *logical.CTERef:
+				if f.CTE.Inlined() {
+					add(f.CTE.Query.From...)
+				}
 			}
 		}
 	}
@@ -112,7 +144,11 @@ func (s *Search) rerank(q *logical.Query, o *ordering, node plan.Node) (plan.Nod
 		if n, ok := s.count(count); ok && n < est.Rows {
 			est.Total, est.Rows = est.Startup+(est.Total-est.Startup)*n/est.Rows, n
 		}
-		node = &plan.Limit{Unary: plan.Unary{Base: plan.Base{Out: node.Output(), Est: est}, Input: node}, Count: count}
+		limit := &plan.Limit{Unary: plan.Unary{Base: plan.Base{Out: node.Output(), Est: est}, Input: node}, Count: count}
+		if len(o.keys) > 1 || len(q.Windows) > 0 { // further keys and window frames need all rows at the last distance
+			limit.Ties = o.keys[:1:1]
+		}
+		node = limit
 	}
 	est.Total += s.sortCost(est.Rows, 0)
 	est.Startup = est.Total

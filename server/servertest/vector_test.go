@@ -36,3 +36,56 @@ func TestVectorIndexes(t *testing.T) {
 	b.writer().do("UPDATE t SET id = -3 WHERE id = 3", "VACUUM t", "CALL datapunk.check()")
 	expect(c.reader(), "true", "9 700 -3")
 }
+
+// TestRankedQueries covers the forms of queries that a ranked index must serve, and what the peers do not have.
+func TestRankedQueries(t *testing.T) {
+	t.Parallel()
+	db := dialEnd(t, Start(t))
+	db.do("CREATE EXTENSION vector", "CREATE EXTENSION pg_textsearch",
+		"CREATE TABLE p (id int PRIMARY KEY, v vector(1), body text) PARTITION BY RANGE (id)",
+		"CREATE TABLE t PARTITION OF p FOR VALUES FROM (0) TO (100)", "CREATE TABLE u PARTITION OF p DEFAULT",
+		"INSERT INTO p SELECT g, ARRAY[g % 5], 'w' || g % 5 FROM generate_series(0, 199) g",
+		"CREATE INDEX ON p USING ivfflat (v) WITH (lists = 1)", "CREATE INDEX ON p USING bm25 (body) WITH (text_config = simple)",
+		"ANALYZE", "SET enable_seqscan = off")
+	const each = "SELECT s.v FROM unnest('{[1],[3]}'::vector[]) q, LATERAL "
+	for sql, want := range map[string]string{
+		"SELECT id FROM t ORDER BY v <-> '[0]', id LIMIT 3":                              "0 5 10",
+		"SELECT id FROM p ORDER BY v <-> '[0]', id DESC LIMIT 3":                         "195 190 185",
+		"SELECT id FROM p ORDER BY body <@> 'w1', id DESC LIMIT 2":                       "196 191",
+		"SELECT count(*) OVER (ORDER BY v <-> '[0]') FROM t LIMIT 1":                     "20",
+		"WITH q AS (SELECT '[2]'::vector e) SELECT v FROM t, q ORDER BY v <-> e LIMIT 1": "[2]",
+		each + "(SELECT v FROM p ORDER BY v <-> q LIMIT 1) s":                            "[1] [3]",
+		each + "(SELECT t.v FROM t JOIN u ON u.id > t.id ORDER BY t.v <-> q LIMIT 1) s":  "[1] [3]",
+	} {
+		if got, plan := db.do(sql), db.do("EXPLAIN "+sql); got != want || !strings.Contains(plan, "Order By") {
+			t.Errorf("%s: %s, want %s from the index\n%s", sql, got, want, plan)
+		}
+	}
+	for sql, want := range map[string]string{
+		"WITH q AS (SELECT v e FROM u WHERE id = 102) SELECT v FROM t, q ORDER BY v <-> e LIMIT 1": "[2]",
+		"UPDATE t SET body = 'w2' WHERE id = 1 RETURNING body <@> 'w2' < 0, old.body <@> 'w2'":     "t|0",
+		"INSERT INTO t VALUES (3, NULL, 'w4') ON CONFLICT (id) DO UPDATE SET v = NULL " +
+			"WHERE excluded.body <@> 'w4' < t.body <@> 'w4' RETURNING id": "3",
+		"SELECT detect_language('این یک جمله فارسی است که برای آزمایش نوشته شده')": "fa",
+	} {
+		if got := db.do(sql); got != want {
+			t.Errorf("%s: %s, want %s", sql, got, want)
+		}
+	}
+}
+
+// TestMerger checks that merges need no login, and that statements which need a database for themselves keep them out.
+func TestMerger(t *testing.T) {
+	t.Parallel()
+	server := Start(t)
+	admin, db := dialEnd(t, server), freshEnd(t, server, "merged")
+	db.do("CREATE EXTENSION pg_textsearch", "CREATE TABLE t (body text)", "CREATE INDEX i ON t USING bm25 (body) WITH (text_config = simple)",
+		"ALTER ROLE postgres NOLOGIN", "INSERT INTO t VALUES ('cat')")
+	db.comes("SELECT bm25_summarize_index('i') LIKE '%pending_changes: 0'", "t")
+	db.conn.Close(t.Context())
+	got := admin.do("BEGIN", "ALTER DATABASE merged RENAME TO renamed", "SELECT mode FROM pg_locks WHERE classid = 'pg_am'::regclass")
+	admin.do("ROLLBACK")
+	if got != "ShareLock" {
+		t.Errorf("the merger's lock is held as %q", got)
+	}
+}
