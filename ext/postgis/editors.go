@@ -20,6 +20,9 @@ func (l *library) editors() {
 	edit("ST_ShiftLongitude(geometry)", func(g *geo.Geometry) *geo.Geometry { return plane.Move(g, shiftLongitude) })
 	l.fn("ST_IsPolygonCW(geometry) bool", func(c *call) (any, error) { return plane.Orient(c.geom(0), true), nil })
 	l.fn("ST_IsPolygonCCW(geometry) bool", func(c *call) (any, error) { return plane.Orient(c.geom(0), false), nil })
+	l.editFn("ST_WrapX(geom geometry, wrap float8, move float8) geometry COST 500", func(c *planarCall, g *geo.Geometry) (any, error) {
+		return c.job.WrapX(g.Linear(), c.float(1), c.float(2)), nil
+	})
 	l.planarFn("ST_SwapOrdinates(geom geometry, ords cstring) geometry", (*planarCall).swapOrdinates)
 	l.lineFn("ST_AddPoint"+twoGeometries+") geometry MIXED", (*planarCall).addPoint)
 	l.lineFn("ST_AddPoint"+twoGeometries+", int4) geometry MIXED", (*planarCall).addPoint)
@@ -116,6 +119,9 @@ func (c *planarCall) removePoint(line *geo.Geometry) (any, error) {
 func (c *planarCall) scroll(line *geo.Geometry) (any, error) {
 	p, ok := c.vertex(1)
 	at := slices.Index(line.Points, p)
+	if at < 0 {
+		at = slices.IndexFunc(line.Points, p.Same2D)
+	}
 	switch first, last := line.Ends(); {
 	case !ok:
 		return nil, failf("Second argument must be a point")

@@ -38,7 +38,7 @@ func hexagonTiling() tiling {
 			return ring
 		},
 		columns: func(low, high float64) (float64, float64) {
-			return math.Ceil((low - 1) / 1.5), math.Ceil((high+1)/1.5) - 1
+			return math.Ceil((low - 1) / 1.5), math.Floor((high + 1) / 1.5)
 		},
 		rows: func(i, low, high float64) (float64, float64) {
 			return math.Floor(low/height + .5 - lift(i)), math.Floor(high/height + .5 - lift(i))

@@ -57,7 +57,13 @@ func overlayKernel(op plane.Op) planarKernel {
 		case c.eitherEmpty():
 			return a, nil
 		}
-		return c.job.Overlay(op, c.linear(0), c.linear(1), c.floatOr(2, 0)), nil
+		a, b, grid := c.linear(0), c.linear(1), c.floatOr(2, -1)
+		if (op == plane.Union || op == plane.SymDifference) && grid < 0 {
+			if both := plane.Combine(a, b); both != nil {
+				return both, nil
+			}
+		}
+		return c.job.Overlay(op, a, b, grid), nil
 	}
 }
 

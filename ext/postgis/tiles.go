@@ -1,6 +1,7 @@
 package postgis
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -87,6 +88,8 @@ func (c *planarCall) addFeature(layer *mvt.Layer) error {
 		}
 	}
 	switch {
+	case shape < 0 && c.has(3) && isNullField(values, slices.Index(names, c.text(3))):
+		return nil
 	case shape < 0:
 		return failf("ST_AsMVT: no geometry column found")
 	case idColumn < 0 && c.has(4):
@@ -107,6 +110,8 @@ func (c *planarCall) addFeature(layer *mvt.Layer) error {
 	layer.Add(id, g)
 	return nil
 }
+
+func isNullField(values []*vector.Vector, k int) bool { return k >= 0 && values[k].Null(0) }
 
 func integerField(v *vector.Vector) (int64, bool) {
 	switch v.Type.Root().OID {

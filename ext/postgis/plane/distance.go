@@ -158,7 +158,7 @@ func (j *Job) Clearance(s *Shape) Link {
 	j.nearPairs(newTree(points, spot), s.tree, &best.Length, func(i, k int) {
 		p, a, b := points[i], *s.segments[k].a, *s.segments[k].b
 		for _, q := range [3]coord{a, b, project(p, a, b)} {
-			if !p.Same2D(q) {
+			if !p.Same2D(q) || !p.Same2D(a) && !p.Same2D(b) {
 				best.shorten(p, q, Dist(p, q))
 			}
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // Rewrite replaces each LineString (ring -1) and ring of g that is not empty, and returns g. An empty result removes the path, and
-// the part that it leaves empty.
+// empty parts are removed too.
 func Rewrite(g *geometry, edit func(path []coord, ring int) []coord) *geometry {
 	if g.Type == geo.LineString && len(g.Points) > 0 {
 		g.Points = edit(g.Points, -1)
@@ -25,7 +25,7 @@ func Rewrite(g *geometry, edit func(path []coord, ring int) []coord) *geometry {
 			break
 		}
 	}
-	g.Rings, g.Parts = rings, slices.DeleteFunc(g.Parts, func(p *geometry) bool { return !p.Empty() && Rewrite(p, edit).Empty() })
+	g.Rings, g.Parts = rings, slices.DeleteFunc(g.Parts, func(p *geometry) bool { return Rewrite(p, edit).Empty() })
 	return g
 }
 

@@ -122,9 +122,14 @@ func BoundaryOf(g *geometry) *geometry {
 		return g.New(g.Type)
 	}
 	n := newNetwork(g)
-	for end := range 2 * len(n.paths) {
-		if ends := n.ends[key(n.at(end))]; len(ends)%2 == 1 && ends[0] == end {
-			parts = append(parts, g.NewPoint(n.at(end)))
+	ends, unpaired := mapped(indexes(2*len(n.paths)), n.at), map[coord]bool{}
+	place := func(c coord) coord { c.M = 0; return c }
+	for _, c := range ends {
+		unpaired[place(c)] = !unpaired[place(c)]
+	}
+	for _, c := range ends {
+		if unpaired[place(c)] {
+			parts, unpaired[place(c)] = append(parts, g.NewPoint(c)), false
 		}
 	}
 	return g.New(geo.MultiPoint, parts...)

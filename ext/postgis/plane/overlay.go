@@ -20,6 +20,15 @@ const (
 
 func (op Op) keeps(a, b bool) bool { return [...]bool{a && b, a || b, a && !b, a != b}[op] }
 
+// Combine is the union of two geometries whose boxes are apart, which is just their parts. For others it returns nil.
+func Combine(a, b *geometry) *geometry {
+	if bounds(a).meets(bounds(b)) {
+		return nil
+	}
+	l := geo.Layout{SRID: a.SRID, Z: a.Z || b.Z}
+	return l.Collect(slices.AppendSeq(slices.Collect(a.Leaves()), b.Leaves()))
+}
+
 // overlay returns the polygons, lines and points of a set operation. Rings start where PostGIS starts them.
 func (g *graph) overlay(op Op) []*geometry {
 	face := func(d depth) bool { return op.keeps(d[0] != 0, d[1] != 0) }
@@ -60,10 +69,7 @@ func (j *Job) Overlay(op Op, a, b *geometry, grid float64) *geometry {
 	w := lineworkOf(a).add(b, 1)
 	var parts []*geometry
 	if grid > 0 {
-		scale := 1 / grid
-		*w = j.snapRound(*w, scale)
-		parts = j.arrange(w).overlay(op)
-		Move(collection(parts), func(c coord) coord { return coord{X: c.X / scale, Y: c.Y / scale, Z: c.Z} })
+		parts = j.gridOverlay(op, *w, 1/grid)
 	} else {
 		parts = j.overlay(op, w)
 	}
@@ -74,6 +80,17 @@ func (j *Job) Overlay(op Op, a, b *geometry, grid float64) *geometry {
 		fillZ(out, b)
 	}
 	return out
+}
+
+// gridOverlay keeps the parts of polygons that collapse as lines.
+func (j *Job) gridOverlay(op Op, w linework, scale float64) []*geometry {
+	w = j.snapRound(w, scale)
+	for i := range w {
+		for k, l := range w[i].of {
+			w[i].of[k].line = l.line || l.ring
+		}
+	}
+	return Move(collection(j.overlay(op, &w)), func(c coord) coord { return coord{X: c.X / scale, Y: c.Y / scale, Z: c.Z} }).Parts
 }
 
 // overlay keeps isolated points from dividing the lines of the result.
@@ -119,7 +136,10 @@ func (j *Job) UnaryUnion(g *geometry, grid float64) *geometry {
 	if len(polygons) > 1 {
 		polygons = j.cascade(polygons, newTree(polygons, bounds))
 	}
-	if len(others) == 0 && !(grid > 0) {
+	if len(others) == 0 {
+		if grid > 0 {
+			polygons = Extract(j.Overlay(Union, g.Collect(polygons), g.New(geo.Polygon), grid), geo.Polygon)
+		}
 		return assemble(layoutXYZ(g), polygons, geo.Point+geo.Type(g.Dimension()))
 	}
 	return j.Overlay(Union, g.Collect(others), g.Collect(polygons), grid)
@@ -153,7 +173,7 @@ func (j *Job) ReducePrecision(g *geometry, grid float64) *geometry {
 		parts := mapped(g.Parts, func(p *geometry) *geometry { return j.ReducePrecision(p, grid) })
 		return layoutXYZ(g).New(g.Type, slices.DeleteFunc(parts, (*geometry).Empty)...)
 	case Polygonal(g.Type):
-		return j.Overlay(Union, g, g.New(geo.Polygon), grid)
+		return j.UnaryUnion(g, grid)
 	}
 	scale := 1 / grid
 	Move(g, func(c coord) coord {

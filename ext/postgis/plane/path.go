@@ -14,25 +14,25 @@ func RingArea(ring []coord) (sum float64) {
 	return sum / 2
 }
 
-// clockwise is exact for a simple ring, however thin: it looks at the turn at the leftmost vertex.
+// clockwise is exact for a simple ring, however thin: it looks at the turn at the highest vertex.
 func clockwise(ring []coord) bool {
-	n, low := len(ring), 0
+	n, top := len(ring), 0
 	if n < 4 {
 		return false
 	}
 	for i, c := range ring {
-		if c.X <= ring[low].X && compareXY(c, ring[low]) < 0 {
-			low = i
+		if c.Y > ring[top].Y || c.Y == ring[top].Y && i > 0 && ring[i-1].Y < c.Y {
+			top = i
 		}
 	}
 	neighbor := func(step int) coord {
-		i := (low + step) % n
-		for i != low && ring[i].Same2D(ring[low]) {
+		i := (top + step) % n
+		for i != top && ring[i].Same2D(ring[top]) {
 			i = (i + step) % n
 		}
 		return ring[i]
 	}
-	if turn := orient(neighbor(n-1), ring[low], neighbor(1)); turn != 0 {
+	if turn := orient(neighbor(n-1), ring[top], neighbor(1)); turn != 0 {
 		return turn < 0
 	}
 	return RingArea(ring) > 0

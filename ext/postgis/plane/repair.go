@@ -17,13 +17,16 @@ func (j *Job) MakeValid(g *geometry, how Repair) *geometry {
 	if g.Type == geo.Collection {
 		return layoutXYZ(g).New(g.Type, mapped(g.Parts, func(p *geometry) *geometry { return j.MakeValid(p, how) })...)
 	}
+	for p := range g.Leaves() {
+		p.Points = slices.DeleteFunc(p.Points, func(c coord) bool { return !finite(c) })
+	}
 	Rewrite(g, func(path []coord, ring int) []coord {
 		if path = slices.DeleteFunc(path, func(c coord) bool { return !finite(c) }); ring >= 0 && len(path) > 0 && !closed(path) {
 			return append(path, path[0])
 		}
 		return path
 	})
-	if j.Validate(g, false) == nil || g.Dimension() == 0 {
+	if j.Validate(g, false) == nil {
 		return g.SetLayout(layoutXYZ(g))
 	}
 	var parts []*geometry

@@ -145,3 +145,26 @@ func (j *Job) splitAtPoints(path, points []coord) [][]coord {
 	}
 	return pieces
 }
+
+// WrapX cuts g at x, and shifts what is left of x by a positive amount, or what is right of it by a negative one.
+func (j *Job) WrapX(g *geometry, x, amount float64) *geometry {
+	shift := func(p *geometry) *geometry {
+		if r := bounds(p); ((r.x0+r.x1)/2-x)*amount < 0 {
+			Move(p, func(c coord) coord { c.X += amount; return c })
+		}
+		return p
+	}
+	r := bounds(g)
+	switch {
+	case amount == 0 || !(r.x0 < x && x < r.x1) && !g.Type.HasParts():
+		return shift(g)
+	case g.Type.HasParts():
+		g.Parts = mapped(g.Parts, func(p *geometry) *geometry { return j.WrapX(p, x, amount) })
+		if slices.ContainsFunc(g.Parts, func(p *geometry) bool { return !g.Type.Allows(p.Type) }) {
+			g.Type = geo.Collection
+		}
+		return g
+	}
+	blade := layoutXY(g).NewLine([]coord{{X: x, Y: r.y0 - 1}, {X: x, Y: r.y1 + 1}})
+	return j.UnaryUnion(g.Collect(mapped(j.Split(g, blade).Parts, shift)), 0)
+}

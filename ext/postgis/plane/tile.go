@@ -12,7 +12,7 @@ func (j *Job) ToTile(g *geometry, tile geo.Box, extent, buffer float64, clip boo
 	}
 	round := func(g *geometry) *geometry { return SnapToGrid(g, coord{}, coord{X: 1, Y: 1}) }
 	g = Move(l.Collect(Extract(g, t)), func(c coord) coord { return coord{X: c.X*fx - tile.Min.X*fx, Y: c.Y*fy - tile.Max.Y*fy} })
-	g = j.Simplify(round(g), 0, false)
+	g = j.Simplify(j.RemoveRepeated(round(g), 0), 0, false)
 	frame := rect{0, 0, extent, extent}.grow(buffer)
 	if !clip {
 		frame = bounds(g)
