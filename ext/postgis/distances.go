@@ -31,10 +31,13 @@ func (l *library) distances() {
 	l.planarFn("ST_3DIntersects"+twoGeometries+") bool INDEXED COST 10000", near3D.within)
 	l.planarFn("ST_DWithin"+test+" TEXT", func(c *planarCall) (any, error) {
 		a, b, limit := c.stored(0), c.stored(1), c.float(2)
-		if limit < 0 || a.Type() == geo.Point && b.Type() == geo.Point {
+		if limit >= 0 && a.Box().Distance(b.Box()) > limit {
+			return false, nil
+		}
+		if limit < 0 || a.Type() == geo.Point || b.Type() == geo.Point {
 			return near.within(c)
 		}
-		return a.Box().Distance(b.Box()) <= limit && c.job.Within(c.shape(0), c.shape(1), limit), nil
+		return c.job.Within(c.shape(0), c.shape(1), limit), nil
 	})
 	l.planarFn("ST_HausdorffDistance"+number, func(c *planarCall) (any, error) { return c.similarity(c.job.Hausdorff, 1) })
 	l.planarFn("ST_HausdorffDistance"+twoGeometries+", float8) float8 COST 10000", func(c *planarCall) (any, error) {
@@ -57,10 +60,20 @@ func (l *library) distances() {
 }
 
 func (c *planarCall) nearest() (plane.Link, bool) {
-	if a, ok := c.stored(0).XY(); ok {
-		if b, ok := c.stored(1).XY(); ok {
-			return plane.Link{From: a, To: b, Length: plane.Dist(a, b)}, false
-		}
+	a, b := c.stored(0), c.stored(1)
+	p, fromPoint := a.XY()
+	q, toPoint := b.XY()
+	scan := func(s geo.Stored) bool {
+		return (plane.Lineal(s.Type()) || plane.Polygonal(s.Type())) && !c.worthIndexing(s)
+	}
+	switch {
+	case fromPoint && toPoint:
+		return plane.Link{From: p, To: q, Length: plane.Dist(p, q)}, false
+	case fromPoint && scan(b):
+		return plane.NearestStored(p, b), false
+	case toPoint && scan(a):
+		back := plane.NearestStored(q, a)
+		return plane.Link{From: back.To, To: q, Length: back.Length}, false
 	}
 	return c.job.Nearest(c.shape(0), c.shape(1)), false
 }

@@ -103,7 +103,7 @@ func (c *planarCall) voronoi(t geo.Type) (any, error) {
 	}
 	extent := c.flat().NewPolygon()
 	if c.has(2) {
-		extent = c.geom(2)
+		extent = c.linear(2)
 	}
 	return c.flat().New(t, c.job.Triangulate(c.geom(0), c.float(1)).Voronoi(extent, t == geo.Collection)...), nil
 }

@@ -30,7 +30,7 @@ func (l *library) planar() {
 type planarCall struct {
 	*call
 	job     *plane.Job
-	lastBox geo.Box // of the polygon in the previous rows
+	lastBox geo.Box // for worthIndexing
 	repeats int
 }
 
@@ -99,4 +99,16 @@ func (c *planarCall) vertex(k int) (geo.Coord, bool) {
 		return geo.Coord{}, false
 	}
 	return c.geom(k).Points[0], true
+}
+
+// worthIndexing reports whether a geometry is large and has come in many consecutive rows. Others are faster to scan in place.
+func (c *planarCall) worthIndexing(s geo.Stored) bool {
+	const largeBytes, manyRows = 2048, 16
+	if len(s) < largeBytes {
+		return false
+	}
+	if c.repeats++; s.Box() != c.lastBox {
+		c.lastBox, c.repeats = s.Box(), 0
+	}
+	return c.repeats > manyRows
 }

@@ -77,12 +77,7 @@ func (c *planarCall) holds(r relation, first int) bool {
 	if b.Type() != geo.Point || !plane.Polygonal(a.Type()) {
 		return r.test(c.job, c.shape(first), c.shape(1-first))
 	}
-	// An index pays only for a large polygon that comes many times in a row.
-	const largeBytes, manyRows = 1024, 16
-	if c.repeats++; outer != c.lastBox {
-		c.lastBox, c.repeats = outer, 0
-	}
-	if len(a) > largeBytes && c.repeats > manyRows {
+	if c.worthIndexing(a) {
 		return r.point[c.shape(first).Locate(inner.Min)]
 	}
 	return r.point[plane.LocateStored(inner.Min, a)]

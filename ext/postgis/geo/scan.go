@@ -1,7 +1,7 @@
 package geo
 
-// StoredRing is a ring that is read in place.
-type StoredRing struct {
+// StoredPath is a line or ring that is read in place.
+type StoredPath struct {
 	data   Stored
 	stride int
 	Len    int
@@ -9,25 +9,29 @@ type StoredRing struct {
 }
 
 // XY returns position i.
-func (r *StoredRing) XY(i int) (x, y float64) {
+func (r *StoredPath) XY(i int) (x, y float64) {
 	s := r.data[i*r.stride:][:16]
 	return s.float(), s[8:].float()
 }
 
-// EachRing visits the rings of a Polygon or MultiPolygon that is not empty, without allocating.
-func (s Stored) EachRing(visit func(StoredRing)) {
-	d, polygons := decoder{s.Layout(), s[headerSize+boxSize:]}, uint32(1)
-	if s.Type() == MultiPolygon {
-		polygons = d.take(4).uint32()
+// EachPath visits the paths of a LineString, Polygon, MultiLineString or MultiPolygon that is not empty, without allocating.
+func (s Stored) EachPath(visit func(StoredPath)) {
+	d, parts := decoder{s.Layout(), s[headerSize+boxSize:]}, uint32(1)
+	if s.Type().HasParts() {
+		parts = d.take(4).uint32()
 	}
 	stride := 8 * d.Dims()
-	for range polygons {
-		if s.Type() == MultiPolygon {
+	for range parts {
+		if s.Type().HasParts() {
 			d.take(1)
 		}
-		for i := range d.take(4).uint32() {
+		paths := uint32(1)
+		if s.Type() == Polygon || s.Type() == MultiPolygon {
+			paths = d.take(4).uint32()
+		}
+		for i := range paths {
 			n := int(d.take(4).uint32())
-			visit(StoredRing{d.take(n * stride), stride, n, i == 0})
+			visit(StoredPath{d.take(n * stride), stride, n, i == 0})
 		}
 	}
 }

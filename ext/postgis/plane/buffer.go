@@ -32,16 +32,7 @@ func (j *Job) Buffer(g *geometry, distance float64, style Style) *geometry {
 	var polygons []*geometry
 	sources := 0
 	for p := range g.Leaves() {
-		curves := j.newPen(distance, style).outline(p, distance)
-		if sources++; p.Type == geo.Point && len(curves) == 1 && len(curves[0]) > 3 {
-			polygons = append(polygons, polygon(curves...))
-			continue
-		}
-		w := new(linework)
-		for _, curve := range curves {
-			w.addPath(curve, 0, label{weight: 1})
-		}
-		polygons = append(polygons, j.arrange(w).region(positive)...)
+		polygons, sources = append(polygons, j.bufferPart(p, distance, style)...), sources+1
 	}
 	if sources > 1 {
 		polygons = j.cascade(polygons, newTree(polygons, bounds))
@@ -50,6 +41,43 @@ func (j *Job) Buffer(g *geometry, distance float64, style Style) *geometry {
 		polygons = dropSlivers(polygons)
 	}
 	return assemble(layoutXY(g), polygons, geo.Polygon)
+}
+
+func (j *Job) bufferPart(g *geometry, distance float64, style Style) []*geometry {
+	p := j.newPen(distance, style)
+	curves := p.outline(g, distance)
+	if len(curves) == 1 && p.detours == 0 && clockwise(curves[0]) && (g.Type == geo.Point || j.IsSimple(line(curves[0]))) {
+		return []*geometry{polygon(curves...)}
+	}
+	length, perimeter := Lengths(g, Dist)
+	jagged := p.detours > 4*sectionSize && float64(p.detours)*p.radius > 4*(length+perimeter)
+	if jagged && style.Cap == Round && style.Join == Round && !style.OneSided {
+		return j.bufferBySections(g, distance, style)
+	}
+	w := new(linework)
+	for _, curve := range curves {
+		w.addPath(curve, 0, label{weight: 1})
+	}
+	return j.arrange(w).region(positive)
+}
+
+const sectionSize = 8
+
+// bufferBySections unites the buffers of short sections. The raw curve of a jagged path would cross itself quadratically often.
+func (j *Job) bufferBySections(g *geometry, distance float64, style Style) []*geometry {
+	var sections []*geometry
+	for path := range g.Paths() {
+		for i := 0; i < len(path)-1; i += sectionSize {
+			sections = append(sections, line(path[i:min(i+sectionSize+1, len(path))]))
+		}
+	}
+	band := j.Buffer(collection(sections), math.Abs(distance), style)
+	if g.Type == geo.Polygon && distance < 0 {
+		band = j.Overlay(Difference, g, band, 0)
+	} else if g.Type == geo.Polygon {
+		band = j.Overlay(Union, g, band, 0)
+	}
+	return Extract(band, geo.Polygon)
 }
 
 // dropSlivers removes the rings that are no wider than a rounding error.
@@ -106,7 +134,10 @@ func (p *pen) polygonOutline(g *geometry, distance float64) (curves [][]coord) {
 		if shrinks := (i == 0) == (distance < 0); len(ring) < 4 || shrinks && min(r.x1-r.x0, r.y1-r.y0) <= 2*p.radius {
 			continue
 		}
-		weight := ringWeight(ring, i)
+		weight := -1 // by area, so that the larger loop of a self-crossing ring counts
+		if (RingArea(ring) > 0) == (i == 0) {
+			weight = 1
+		}
 		if p.hand = weight; distance < 0 {
 			p.hand = -weight
 		}

@@ -3,6 +3,8 @@ package plane
 import (
 	"math"
 	"slices"
+
+	"datapunk/ext/postgis/geo"
 )
 
 // Link joins a point of one geometry to a point of another.
@@ -51,6 +53,39 @@ func (j *Job) Nearest(a, b *Shape) Link {
 		return Link{p, p, 0}
 	}
 	return j.nearestSegments(a, b, segmentLink)
+}
+
+// NearestStored is Nearest for a point and a lineal or polygonal geometry that is not empty, without decoding it.
+func NearestStored(p coord, s geo.Stored) Link {
+	if Polygonal(s.Type()) && s.Box().Covers(geo.Box{Min: p, Max: p}) && LocateStored(p, s) != Exterior {
+		return Link{p, p, 0}
+	}
+	var from, to coord
+	least := math.Inf(1)
+	s.EachPath(func(path geo.StoredPath) {
+		var ax, ay float64
+		for i := range path.Len {
+			x, y := path.XY(i)
+			if i == 0 {
+				ax, ay = x, y
+			}
+			dx, dy, px, py := x-ax, y-ay, p.X-ax, p.Y-ay
+			if t, square := px*dx+py*dy, dx*dx+dy*dy; t >= square {
+				px, py = p.X-x, p.Y-y
+			} else if t > 0 {
+				px, py = px-t/square*dx, py-t/square*dy
+			}
+			if d := px*px + py*py; d < least {
+				least, from, to = d, coord{X: ax, Y: ay}, coord{X: x, Y: y}
+			}
+			ax, ay = x, y
+		}
+	})
+	if math.IsInf(least, 0) {
+		return noLink()
+	}
+	q, length := foot(p, from, to)
+	return Link{p, q, length}
 }
 
 // nearestSegments prefers the earliest segments among those at the same distance.

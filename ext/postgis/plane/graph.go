@@ -43,15 +43,16 @@ func (g *graph) from(h int32) *node { return &g.nodes[g.halves[h].from] }
 
 // connect numbers the nodes, and merges edges that coincide.
 func (g *graph) connect(w linework) {
-	ids, seen := make(map[xy]int32, len(w)), make(map[[2]int32]int32, len(w))
+	ids, seen := make(map[[2]uint64]int32, len(w)), make(map[[2]int32]int32, len(w))
 	g.edges, g.nodes, g.halves = w[:0], make([]node, 0, len(w)), make([]half, 0, 2*len(w))
 	var id int32
 	visit := func(c coord, e *edge) int32 {
 		if len(g.nodes) == 0 || !g.nodes[id].Same2D(c) {
 			var ok bool
-			if id, ok = ids[key(c)]; !ok {
+			bits := [2]uint64{math.Float64bits(c.X + 0), math.Float64bits(c.Y + 0)} // faster to hash; adding 0 turns -0 into 0
+			if id, ok = ids[bits]; !ok {
 				id = int32(len(g.nodes))
-				ids[key(c)], g.nodes = id, append(g.nodes, node{coord: c, first: -1})
+				ids[bits], g.nodes = id, append(g.nodes, node{coord: c, first: -1})
 			}
 		}
 		n := &g.nodes[id]

@@ -73,7 +73,7 @@ func (n *network) merge(directed bool) (lines []*geometry) {
 
 // LineMerge joins lines wherever exactly two end.
 func LineMerge(g *geometry, directed bool) *geometry {
-	return assemble(layoutXYZ(g), newNetwork(g).merge(directed), geo.Collection)
+	return assemble(layoutXYZ(g), newNetwork(collection(Extract(g, geo.LineString))).merge(directed), geo.Collection)
 }
 
 // Node divides lines where they meet, and removes duplicates.

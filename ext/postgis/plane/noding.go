@@ -30,8 +30,19 @@ func edgeBox(e edge) rect { return span(e.a, e.b) }
 // linework is the input of an arrangement. An unknown Z is NaN.
 type linework []edge
 
+// flush sets ordinates to zero whose products would underflow, and make orient inexact.
+func flush(c coord) coord {
+	if math.Abs(c.X) < 1/maxMagnitude {
+		c.X = 0
+	}
+	if math.Abs(c.Y) < 1/maxMagnitude {
+		c.Y = 0
+	}
+	return c
+}
+
 func (w *linework) addEdge(a, b coord, operand int, l label) {
-	e := edge{a: a, b: b}
+	e := edge{a: flush(a), b: flush(b)}
 	e.of[operand] = l
 	*w = append(*w, e)
 }
@@ -55,6 +66,7 @@ func (w *linework) addPath(path []coord, operand int, l label) {
 
 func (w *linework) add(g *geometry, operand int) *linework {
 	start := len(*w)
+	*w = slices.Grow(*w, g.NumPoints()+1)
 	for p := range g.Leaves() {
 		w.addPath(p.Points, operand, label{line: len(p.Points) > 1, point: len(p.Points) == 1})
 		for i, ring := range p.Rings {
@@ -92,10 +104,11 @@ func (j *Job) node(w linework) linework {
 		if round > 0 {
 			w = w.dissolve()
 		}
-		t := newTree(w, edgeBox)
-		if !(t.magnitude() < maxMagnitude) {
-			failf("Geometry contains invalid coordinates")
+		for i := range w {
+			requireInRange(w[i].a)
+			requireInRange(w[i].b)
 		}
+		t := newTree(w, edgeBox)
 		if round >= exactRounds {
 			j.mergeVertices(w, math.Ldexp(t.magnitude(), round-52))
 			t = newTree(w, edgeBox)
@@ -121,9 +134,9 @@ func (j *Job) findCuts(w linework, t *tree) (cuts []cut, bent bool) {
 	}
 	j.anyPair(t, t, func(i, k int) bool {
 		switch e, f := &w[i], &w[k]; {
-		case e.noded && f.noded:
-		case !e.a.Same2D(e.b) && !e.b.Same2D(f.a) && !e.a.Same2D(f.b) && crosses(e.a, e.b, f.a, f.b):
-			p := crossing(e.a, e.b, f.a, f.b)
+		case e.noded && f.noded, e.leadsTo(f), f.leadsTo(e):
+		case !e.a.Same2D(e.b) && crosses(e.a, e.b, f.a, f.b):
+			p := flush(crossing(e.a, e.b, f.a, f.b))
 			p.Z = meanZ(project(p, e.a, e.b).Z, project(p, f.a, f.b).Z)
 			j.Reserve(2)
 			cuts, bent = append(cuts, cut{i, p}, cut{k, p}), true
@@ -137,6 +150,11 @@ func (j *Job) findCuts(w linework, t *tree) (cuts []cut, bent bool) {
 	})
 	j.Reserve(float64(len(cuts)))
 	return cuts, bent
+}
+
+// leadsTo is a quick test for the commonest pair: f continues e, and does not turn back.
+func (e *edge) leadsTo(f *edge) bool {
+	return e.b.Same2D(f.a) && (e.b.X-e.a.X)*(f.b.X-f.a.X)+(e.b.Y-e.a.Y)*(f.b.Y-f.a.Y) >= 0
 }
 
 func meanZ(a, b float64) float64 {

@@ -101,7 +101,7 @@ func (j *Job) overlay(op Op, w *linework) []*geometry {
 	}
 	rest := slices.DeleteFunc(slices.Clone(*w), isPoint)
 	parts := slices.DeleteFunc(j.arrange(&rest).overlay(op), func(p *geometry) bool { return p.Type == geo.Point })
-	return append(Extract(collection(j.arrange(w).overlay(op)), geo.Point), parts...)
+	return append(parts, Extract(collection(j.arrange(w).overlay(op)), geo.Point)...)
 }
 
 // fillZ replaces each unknown Z by the mean of the source's vertices in the same cell of a 3 by 3 grid, or else of all cells.
@@ -134,6 +134,7 @@ func (j *Job) UnaryUnion(g *geometry, grid float64) *geometry {
 	polygons := Extract(g, geo.Polygon)
 	others := append(Extract(g, geo.Point), Extract(g, geo.LineString)...)
 	if len(polygons) > 1 {
+		polygons = Extract(collection(mapped(polygons, j.untangle)), geo.Polygon)
 		polygons = j.cascade(polygons, newTree(polygons, bounds))
 	}
 	if len(others) == 0 {
@@ -143,6 +144,14 @@ func (j *Job) UnaryUnion(g *geometry, grid float64) *geometry {
 		return assemble(layoutXYZ(g), polygons, geo.Point+geo.Type(g.Dimension()))
 	}
 	return j.Overlay(Union, g.Collect(others), g.Collect(polygons), grid)
+}
+
+// untangle applies the nonzero rule to an invalid polygon, whose inverted loops would cancel the polygons that they overlap.
+func (j *Job) untangle(p *geometry) *geometry {
+	if j.Validate(p, false) == nil {
+		return p
+	}
+	return collection(j.arrange(lineworkOf(p)).region(nonzero))
 }
 
 // cascade unites neighbors first (cascaded union), so that inner edges vanish before they can cross many others.

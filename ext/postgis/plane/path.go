@@ -1,6 +1,7 @@
 package plane
 
 import (
+	"math"
 	"slices"
 
 	"datapunk/ext/postgis/geo"
@@ -94,9 +95,13 @@ func Lineal(t geo.Type) bool { return t == geo.LineString || t == geo.MultiLineS
 
 func requireFinite(g *geometry) {
 	for c := range g.Coords() {
-		if !(spot(*c).magnitude() < maxMagnitude) {
-			failf("Geometry contains invalid coordinates")
-		}
+		requireInRange(*c)
+	}
+}
+
+func requireInRange(c coord) {
+	if !(math.Abs(c.X) < maxMagnitude && math.Abs(c.Y) < maxMagnitude) {
+		failf("Geometry contains invalid coordinates")
 	}
 }
 

@@ -9,9 +9,10 @@ import (
 type pen struct {
 	*Job
 	Style
-	radius float64
-	hand   int // 1 for the left side, -1 for the right
-	curve  []coord
+	radius  float64
+	hand    int // 1 for the left side, -1 for the right
+	curve   []coord
+	detours int
 }
 
 func (j *Job) newPen(distance float64, style Style) *pen {
@@ -138,6 +139,7 @@ func (p *pen) joins(path []coord) {
 		case Dist(from, to) < p.radius*1e-3:
 			p.add(from)
 		case turn == p.hand:
+			p.detours++
 			p.add(from, b, to) // the detour keeps the winding numbers right
 		case p.Join == Sharp:
 			p.mitre(a, b, c)

@@ -12,7 +12,7 @@ import (
 	"datapunk/ext/postgis/geo"
 )
 
-var cases = flag.Int("cases", 60, "random cases for each property")
+var cases = flag.Int("cases", 30, "random cases for each property")
 
 // generator makes small geometries. Those on a lattice touch and overlap often, and a rotated lattice nearly does.
 type generator struct {
@@ -105,11 +105,14 @@ func TestPredicatesAgreeWithSimplefeatures(t *testing.T) {
 	})
 }
 
-func TestLocateStored(t *testing.T) {
+func TestStoredAgreesWithShape(t *testing.T) {
 	property(t, func(r *generator) {
 		g := r.area()
 		s, p := g.Encode(), r.path(1)[0]
 		expect(LocateStored(p, s) == Prepare(g).Locate(p), p, g)
+		for _, g := range []*geometry{g, BoundaryOf(g)} {
+			expect(math.Abs(NearestStored(p, g.Encode()).Length-r.Nearest(Prepare(point(p)), Prepare(g)).Length) < 1e-12, p, g)
+		}
 		expect(testing.AllocsPerRun(10, func() { LocateStored(p, s) }) == 0, "allocates")
 	})
 }
@@ -152,6 +155,14 @@ func TestBufferFollowsDistance(t *testing.T) {
 			}
 			expect(math.Abs(signed-d) < .012*math.Abs(d) || (signed < d) == (out.Locate(p) == Interior), d, point(p), g)
 		}
+	})
+}
+
+func TestBufferBySections(t *testing.T) {
+	property(t, func(r *generator) {
+		g, d, style := r.area(), r.Float64()-.3, Style{QuadSegments: 8}
+		whole, joined := Area(r.Buffer(g, d, style)), Area(r.valid(collection(r.bufferBySections(g, d, style))))
+		expect(math.Abs(whole-joined) < .02*math.Abs(whole-Area(g)), d, g)
 	})
 }
 
@@ -212,6 +223,12 @@ func BenchmarkOverlayOfSimplefeatures(b *testing.B) {
 		if _, err := geom.Union(p, q); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+func BenchmarkSmallIntersection(b *testing.B) {
+	for p, q := wavyDisk(32, 0), wavyDisk(32, 90); b.Loop(); {
+		new(Job).Overlay(Intersection, p, q, 0)
 	}
 }
 

@@ -95,7 +95,7 @@ func (j *Job) Equals(a, b *Shape) bool { return j.related(a, b, "T*F**FFF*") }
 
 // Touches reports whether two shapes meet, but not their interiors.
 func (j *Job) Touches(a, b *Shape) bool {
-	return j.anySegments(a, b, meets) && j.related(a, b, "F********")
+	return j.anySegments(a, b, meets) && !j.outlinesCross(a, b) && j.related(a, b, "F********")
 }
 
 // Crosses reports whether the interiors meet in a lower dimension, and neither shape covers the other.
@@ -112,12 +112,17 @@ func (j *Job) Crosses(a, b *Shape) bool {
 // Overlaps reports whether the shapes and their intersection have the same dimension, and neither covers the other.
 func (j *Job) Overlaps(a, b *Shape) bool {
 	d := a.Dimension()
-	return d == b.Dimension() && j.Intersects(a, b) && j.related(a, b, "012"[d:d+1]+"*T***T**")
+	return d == b.Dimension() && j.Intersects(a, b) && (j.outlinesCross(a, b) || j.related(a, b, "012"[d:d+1]+"*T***T**"))
+}
+
+// outlinesCross is a quick proof that two polygons of one ring each overlap.
+func (j *Job) outlinesCross(a, b *Shape) bool {
+	return a.hasArea && b.hasArea && len(a.starts)+len(b.starts) == 2 && j.anySegments(a, b, crosses)
 }
 
 // trim drops vertices of large rings that are far from r. Within r, the result is the same as g.
 func trim(g *geometry, r rect) *geometry {
-	const largeRing = 64
+	const largeRing = 20
 	if !Polygonal(g.Type) {
 		return g
 	}

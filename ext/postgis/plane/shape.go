@@ -80,7 +80,7 @@ func location(boundary, inside bool) Location {
 // LocateStored finds a point relative to a Polygon or MultiPolygon that is not empty, without decoding it.
 func LocateStored(p coord, s geo.Stored) Location {
 	depth, boundary := 0, false
-	s.EachRing(func(ring geo.StoredRing) {
+	s.EachPath(func(ring geo.StoredPath) {
 		var ax, ay float64
 		sum := 0
 		for i := range ring.Len {

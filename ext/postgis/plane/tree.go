@@ -15,9 +15,16 @@ func span(a, b coord) rect {
 }
 
 func bounds(g *geometry) rect {
-	b := g.Box()
-	return rect{b.Min.X, b.Min.Y, b.Max.X, b.Max.Y}
+	r := noRect()
+	for path := range g.Paths() {
+		for i := range path {
+			r = r.union(spot(path[i]))
+		}
+	}
+	return r
 }
+
+func noRect() rect { return rect{math.Inf(1), math.Inf(1), math.Inf(-1), math.Inf(-1)} }
 
 func spot(c coord) rect    { return rect{c.X, c.Y, c.X, c.Y} }
 func leftRay(c coord) rect { return rect{math.Inf(-1), c.Y, c.X, c.Y} }
@@ -28,8 +35,23 @@ func (r rect) grow(d float64) rect { return rect{r.x0 - d, r.y0 - d, r.x1 + d, r
 func (r rect) size() float64       { return max(r.x1-r.x0, r.y1-r.y0) }
 func (r rect) magnitude() float64  { return max(-r.x0, r.x1, -r.y0, r.y1) }
 
+// lesser and greater ignore a NaN in b, which makes them cheaper than min and max.
+func lesser(a, b float64) float64 {
+	if b < a {
+		return b
+	}
+	return a
+}
+
+func greater(a, b float64) float64 {
+	if b > a {
+		return b
+	}
+	return a
+}
+
 func (r rect) union(o rect) rect {
-	return rect{min(r.x0, o.x0), min(r.y0, o.y0), max(r.x1, o.x1), max(r.y1, o.y1)}
+	return rect{lesser(r.x0, o.x0), lesser(r.y0, o.y0), greater(r.x1, o.x1), greater(r.y1, o.y1)}
 }
 
 func (r rect) clamp(c coord) coord {
@@ -38,7 +60,7 @@ func (r rect) clamp(c coord) coord {
 }
 
 func (r rect) dist(o rect) float64 {
-	dx, dy := max(0, r.x0-o.x1, o.x0-r.x1), max(0, r.y0-o.y1, o.y0-r.y1)
+	dx, dy := greater(greater(0, r.x0-o.x1), o.x0-r.x1), greater(greater(0, r.y0-o.y1), o.y0-r.y1)
 	return math.Sqrt(dx*dx + dy*dy)
 }
 
@@ -76,7 +98,7 @@ func newTree[T any](list []T, box func(T) rect) *tree {
 }
 
 func subtree(items []item, depth int) tree {
-	r := rect{math.Inf(1), math.Inf(1), math.Inf(-1), math.Inf(-1)}
+	r := noRect()
 	for i := range items {
 		r = r.union(items[i].rect)
 	}
@@ -174,6 +196,9 @@ func (j *Job) nearPairs(a, b *tree, limit *float64, visit func(i, k int)) {
 	default:
 		j.step(leafSize)
 		for _, p := range a.items {
+			if p.dist(b.rect) > *limit {
+				continue
+			}
 			for _, q := range b.items {
 				if p.dist(q.rect) <= *limit {
 					visit(p.id, q.id)
