@@ -35,6 +35,7 @@ type call struct {
 type memo struct {
 	of    geo.Stored
 	value any
+	seen  geo.Stored // the same bytes in the current batch, which compare in constant time
 }
 
 func failf(format string, args ...any) error { return pgerr.Newf(pgerr.InternalError, format, args...) }
@@ -103,10 +104,11 @@ func (c *call) checkSRID(a, b geo.Stored) error {
 func prepared[T any](c *call, k int, build func(*geo.Geometry) T) T {
 	m, s := &c.memos[k], c.stored(k)
 	value, ok := m.value.(T)
-	if !ok || m.of != s {
+	if !ok || m.seen != s && m.of != s {
 		value = build(s.Decode())
-		*m = memo{geo.Stored(strings.Clone(string(s))), value}
+		*m = memo{of: geo.Stored(strings.Clone(string(s))), value: value}
 	}
+	m.seen = s
 	return value
 }
 

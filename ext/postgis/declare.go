@@ -177,7 +177,7 @@ func (s signature) guard(k kernel) kernel {
 }
 
 func scalarImpl(k kernel) function.Impl {
-	return function.Row(func(site *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
+	impl := function.Row(func(site *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {
 		c, ok := site.State.(*call)
 		if !ok || c.Call != site {
 			c = &call{Call: site}
@@ -193,6 +193,14 @@ func scalarImpl(k kernel) function.Impl {
 		}
 		return c.set(out, i, result)
 	})
+	eachRow := impl.Eval
+	impl.Eval = func(site *function.Call, args []*vector.Vector, sel []int32, out *vector.Vector) error {
+		if c, ok := site.State.(*call); ok && c.Call == site {
+			c.memos[0].seen, c.memos[1].seen = "", "" // the previous batch's memory may be reused
+		}
+		return eachRow(site, args, sel, out)
+	}
+	return impl
 }
 
 func setImpl(k kernel) function.Impl {

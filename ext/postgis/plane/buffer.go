@@ -46,11 +46,11 @@ func (j *Job) Buffer(g *geometry, distance float64, style Style) *geometry {
 func (j *Job) bufferPart(g *geometry, distance float64, style Style) []*geometry {
 	p := j.newPen(distance, style)
 	curves := p.outline(g, distance)
-	if len(curves) == 1 && p.detours == 0 && clockwise(curves[0]) && (g.Type == geo.Point || j.IsSimple(line(curves[0]))) {
+	if len(curves) == 1 && len(p.detours) == 0 && clockwise(curves[0]) && (g.Type == geo.Point || j.IsSimple(line(curves[0]))) {
 		return []*geometry{polygon(curves...)}
 	}
 	length, perimeter := Lengths(g, Dist)
-	jagged := p.detours > 4*sectionSize && float64(p.detours)*p.radius > 4*(length+perimeter)
+	jagged := len(p.detours) > 4*sectionSize && float64(len(p.detours))*p.radius > 4*(length+perimeter)
 	if jagged && style.Cap == Round && style.Join == Round && !style.OneSided {
 		return j.bufferBySections(g, distance, style)
 	}
@@ -72,9 +72,9 @@ func (j *Job) bufferBySections(g *geometry, distance float64, style Style) []*ge
 		}
 	}
 	band := j.Buffer(collection(sections), math.Abs(distance), style)
-	if g.Type == geo.Polygon && distance < 0 {
+	if distance < 0 {
 		band = j.Overlay(Difference, g, band, 0)
-	} else if g.Type == geo.Polygon {
+	} else if Polygonal(g.Type) {
 		band = j.Overlay(Union, g, band, 0)
 	}
 	return Extract(band, geo.Polygon)
@@ -172,12 +172,9 @@ func (p *pen) offsetLines(path []coord) []*geometry {
 	p.add(p.offset(path[0], path[0], path[1]))
 	p.side(path)
 	w := new(linework)
-	on := map[xy]bool{}
-	for _, c := range path {
-		on[key(c)] = true
-	}
+	onPath := func(i int) bool { _, found := slices.BinarySearch(p.detours, i); return found }
 	for i, c := range p.curve[1:] {
-		w.addEdge(p.curve[i], c, 1, label{line: !on[key(c)] && !on[key(p.curve[i])]})
+		w.addEdge(p.curve[i], c, 1, label{line: !onPath(i) && !onPath(i+1)})
 	}
 	p.cap(path[len(path)-2], last(path))
 	p.side(reversed(path))

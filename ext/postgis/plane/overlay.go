@@ -62,7 +62,7 @@ func (j *Job) Overlay(op Op, a, b *geometry, grid float64) *geometry {
 	ifEmpty := geo.Point + geo.Type([...]int{min(da, db), max(da, db), da, max(da, db)}[op])
 	if ra, rb := bounds(a), bounds(b); !(grid > 0) && op == Intersection {
 		if !ra.meets(rb) {
-			return l.New(ifEmpty)
+			return layoutXY(a).New(ifEmpty)
 		}
 		a, b = trim(a, rb), trim(b, ra)
 	}
@@ -73,6 +73,7 @@ func (j *Job) Overlay(op Op, a, b *geometry, grid float64) *geometry {
 	} else {
 		parts = j.overlay(op, w)
 	}
+	l.Z = l.Z && len(parts) > 0
 	out := assemble(l, parts, ifEmpty)
 	if a.Z && !b.Z {
 		fillZ(out, a)

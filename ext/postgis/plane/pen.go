@@ -12,7 +12,7 @@ type pen struct {
 	radius  float64
 	hand    int // 1 for the left side, -1 for the right
 	curve   []coord
-	detours int
+	detours []int // where the curve returns to the path
 }
 
 func (j *Job) newPen(distance float64, style Style) *pen {
@@ -139,8 +139,8 @@ func (p *pen) joins(path []coord) {
 		case Dist(from, to) < p.radius*1e-3:
 			p.add(from)
 		case turn == p.hand:
-			p.detours++
 			p.add(from, b, to) // the detour keeps the winding numbers right
+			p.detours = append(p.detours, len(p.curve)-2)
 		case p.Join == Sharp:
 			p.mitre(a, b, c)
 		case p.Join == Flat:

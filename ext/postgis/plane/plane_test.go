@@ -132,6 +132,14 @@ func TestOverlayIsPointwise(t *testing.T) {
 	})
 }
 
+func TestNearlyCollinearEdgesSettle(t *testing.T) {
+	property(t, func(r *generator) {
+		g := r.area()
+		copies := mapped(indexes(4), func(int) *geometry { return r.Segmentize(g.Clone(), .3+r.Float64()) })
+		expect(math.Abs(Area(r.valid(r.UnaryUnion(collection(copies), 0)))-Area(g)) < 1e-9, "area", g)
+	})
+}
+
 func TestUnionUndoesSubdivide(t *testing.T) {
 	property(t, func(r *generator) {
 		g := r.Buffer(r.area(), .2, Style{QuadSegments: 2})
