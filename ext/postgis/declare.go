@@ -23,7 +23,7 @@ type library struct {
 //
 //	STABLE, VOLATILE, WINDOW, COST n   as in SQL
 //	NULLS     not strict
-//	LOOKUP    may read spatial_ref_sys, so it runs only in the session
+//	LOOKUP    may read spatial_ref_sys or draw random numbers, so it runs only in the session
 //	MIXED     the first two arguments may have different SRIDs
 //	INDEXED   a spatial predicate (function.Impl.Near); the same name after an underscore does not use indexes
 //	TEXT      has an overload on text, which resolves untyped literals

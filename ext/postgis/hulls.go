@@ -37,8 +37,8 @@ func (l *library) hulls() {
 	const diagram = "(g1 geometry, tolerance float8 = 0, extend_to geometry = NULL) geometry NULLS COST 10000"
 	l.planarFn("ST_VoronoiPolygons"+diagram, func(c *planarCall) (any, error) { return c.voronoi(geo.Collection) })
 	l.planarFn("ST_VoronoiLines"+diagram, func(c *planarCall) (any, error) { return c.voronoi(geo.MultiLineString) })
-	l.planarFn("ST_GeneratePoints(area geometry, npoints int4) geometry VOLATILE COST 500", func(c *planarCall) (any, error) {
-		return c.generatePoints(rand.Uint64())
+	l.planarFn("ST_GeneratePoints(area geometry, npoints int4) geometry VOLATILE LOOKUP COST 500", func(c *planarCall) (any, error) {
+		return c.generatePoints(c.Env.Random.Uint64())
 	})
 	l.planarFn("ST_GeneratePoints(area geometry, npoints int4, seed int4) geometry COST 500", func(c *planarCall) (any, error) {
 		if c.int(2) < 1 {
