@@ -12,8 +12,10 @@ for flag in {s3,master,volume,filer}.port{,.grpc}; do ports+=("-$flag=$((port++)
 export TIER_PID=$! TIER_LOCATION=s3://tiers
 disown
 trap 'kill -9 $TIER_PID; rm -rf "$dir"' EXIT
-put() { curl -sf -m 20 --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 -u test:scratch -X PUT "$AWS_ENDPOINT_URL_S3/$1" >/dev/null; }
-until put tiers; do
+put() { curl -sf -m 20 --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 -u test:scratch -X PUT "$AWS_ENDPOINT_URL_S3/$1" "${@:2}" >/dev/null; }
+# The bucket can be created, and one object stored, before the volumes are ready.
+store() { put "tiers/$1" --data-binary ready -H 'Content-Type: text/plain' -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD'; }
+until put tiers; store first && store second; do
   [ $SECONDS -lt 300 ] && kill -0 $TIER_PID || { tail "$dir/log"; exit 1; }
   sleep 0.2
 done

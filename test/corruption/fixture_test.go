@@ -88,7 +88,7 @@ func buildFixtures(t *testing.T) *fixtures {
 	return f
 }
 
-// derive runs statements that load a new storage, and notes the kind of its sstable, which is the one with the highest keys.
+// derive runs statements that load a new storage, and notes the kind of its sstable, which is the one with the highest keys before the large values.
 // Nothing may be written to that storage afterwards, so that no compaction merges the file with another.
 func (f *fixtures) derive(n *node, kind string, statements ...string) {
 	n.run(append(statements, "CHECKPOINT")...)
@@ -97,7 +97,7 @@ func (f *fixtures) derive(n *node, kind string, statements ...string) {
 		if data, _ := os.ReadFile(filepath.Join(n.dir, name)); strings.HasSuffix(name, ".sst") && len(data) > 50_000 {
 			data[0]++ // the error then has the keys of the first block
 			d, ok := errors.AsType[*kv.CorruptionError](store.VerifyFile(name, bytes.NewReader(data), int64(len(data))))
-			if ok && len(d.End) >= kv.StorageLen && bytes.Compare(d.End, highest.End) > 0 {
+			if ok && len(d.End) >= kv.StorageLen && !kv.IsOverflow(d.End) && bytes.Compare(d.End, highest.End) > 0 {
 				highest = *d
 			}
 		}
