@@ -86,6 +86,16 @@ documents() {
   done
 }
 digest="select md5(string_agg(concat_ws(' ', id, n, sum), ',' order by id)) from document"
+# Rows change under search indexes, which are also rebuilt. The check of the directory compares them with the rows.
+searches() {
+  local how=("" concurrently)
+  for i in $(seq 100000); do
+    psql -qc "insert into searched select g, array[random(), random(), random()], 'all w' || (random() * 50)::int
+        from generate_series($((RANDOM % 10)), 3000, 10) g on conflict (id) do update set v = excluded.v, body = excluded.body" \
+      -c "delete from searched where id % 20 = $((RANDOM % 20))" || alive || return 0
+    [ $((i % 3)) != 0 ] || psql -qc "reindex table ${how[i % 2]} searched" || alive || return 0
+  done
+}
 # Tables change their tablespaces, and obsolete objects are deleted at once.
 moves() {
   local tables=(pgbench_accounts pgbench_history bulk document) spaces=(cold cold other pg_default)
@@ -111,6 +121,9 @@ for t in pgbench_accounts pgbench_history bulk; do one "alter table $t set (data
 one "create table document (id int primary key, n int, sum text, body text); create table digest as select null::text as sum;
   create function body(bytes int, compressible bool) returns text return case when compressible then repeat(md5(random()::text), bytes / 32)
     else (select string_agg(encode(sha512(random()::text::bytea), 'base64'), '') from generate_series(1, bytes / 88)) end"
+one "set client_min_messages = warning; create extension vector; create extension pg_textsearch; create table searched (id int primary key, v vector(3), body text);
+  create index on searched using hnsw (v vector_l2_ops); create index on searched using ivfflat (v vector_ip_ops) with (lists = 10);
+  create index on searched using bm25 (body) with (text_config = 'simple')"
 if [ -n "${TIER_LOCATION:-}" ]; then
   mkdir "$dir/other"
   one "create tablespace cold location '$TIER_LOCATION'"
@@ -129,6 +142,7 @@ for round in $(seq "$rounds"); do
     large "$round" >/dev/null 2>&1 & loads="$loads $!"
     documents "$round" >/dev/null 2>&1 & loads="$loads $!"
     [ -z "${TIER_LOCATION:-}" ] || { moves >/dev/null 2>&1 & loads="$loads $!"; }
+    searches >/dev/null 2>&1 & loads="$loads $!"
     beside >/dev/null 2>&1 & loads="$loads $!"
     seconds=$((1 + RANDOM % 2))
     if [ $((round % 2)) = 0 ]; then
@@ -152,7 +166,11 @@ for round in $(seq "$rounds"); do
   [ "$lost" = 0 ] || { echo "$lost acknowledged batches are lost"; exit 1; }
   intact=$(one "select sum is not distinct from ($digest) and not exists (select from document where md5(body) <> sum) from digest")
   [ "$intact" = t ] || { echo "large values are wrong or lost"; exit 1; }
-  echo "round $round: $n transactions ($acknowledged acknowledged), $(one 'select count(*) from ledger') batches, $(one 'select count(*) from document') large values, ${TIER_LOCATION:+$(one 'select sum(files) from datapunk.tablespaces') files in tablespaces, }balance $a, $(du -sm "$dir/disk" | cut -f1) MB, up in $restart ms${distress:+, in distress: $(met 'No space left') times without room, $(met 'too many open files') without descriptors, $(met 'terminating connection') clients ended}"
+  for scan in "order by v <-> '[1,1,1]'" "order by v <#> '[1,1,1]'" "order by body <@> 'all'"; do
+    same=$(one "set enable_seqscan = off; select array(select id from searched order by id) = array(select * from (select id from searched $scan limit 9999) s order by id)")
+    [ "$same" = t ] || { echo "an index has other rows than its table: $scan"; exit 1; }
+  done
+  echo "round $round: $n transactions ($acknowledged acknowledged), $(one 'select count(*) from ledger') batches, $(one 'select count(*) from document') large values, $(one 'select count(*) from searched') searched rows, ${TIER_LOCATION:+$(one 'select sum(files) from datapunk.tablespaces') files in tablespaces, }balance $a, $(du -sm "$dir/disk" | cut -f1) MB, up in $restart ms${distress:+, in distress: $(met 'No space left') times without room, $(met 'too many open files') without descriptors, $(met 'terminating connection') clients ended}"
   one "truncate bulk, ledger; $(one "select 'drop table ' || quote_ident(relname) || ';' from pg_class where relname ~ '^d[0-9]+$' and relkind = 'r'" | tr '\n' ' ')"
   : >"$dir/batches"
 done
