@@ -54,7 +54,7 @@ func (x *structure) Search(q *ranked.Query) (ranked.Cursor, error) {
 	g := openGraph(x, q)
 	s := &searcher{graph: g, resumable: true}
 	if scan.Point != nil && g.entry != nil {
-		s.start(scan.Point, s.descend(scan.Point, g.entry, 0))
+		s.start(scan.Point, s.descend(scan.Point, g.entry, 0, ef))
 	}
 	returned := 0
 	scan.Round = func() (bool, error) {

@@ -82,7 +82,7 @@ func (l *linker) byDistance(n *node, list []*node) []candidate {
 func (l *linker) connect(from, to *node, level int) bool {
 	l.lock(from)
 	defer from.mu.Unlock()
-	if level >= len(from.edges) || slices.Contains(from.edges[level], to) {
+	if from == to || level >= len(from.edges) || slices.Contains(from.edges[level], to) {
 		return false
 	}
 	list := append(from.edges[level], to)
@@ -111,6 +111,10 @@ func (l *linker) unlink(n *node) {
 			heir = sources[0]
 		}
 		sources = slices.DeleteFunc(sources, func(from *node) bool { return !l.disconnect(from, n, level) })
+		if level > 0 {
+			l.contract(around[level], sources, targets, level)
+			continue
+		}
 		for _, from := range sources {
 			l.toNearest(from, targets, func(to *node) bool { return l.connect(from, to, level) })
 		}
@@ -120,6 +124,21 @@ func (l *linker) unlink(n *node) {
 	}
 	if l.entry == n {
 		l.entry = heir
+	}
+}
+
+// contract hands the edges of a deleted node to its nearest neighbours in turn. That keeps long edges long, which the upper levels need.
+func (l *linker) contract(around []candidate, sources, targets []*node, level int) {
+	const maxHeirs = 4
+	heirs := slices.DeleteFunc(around, func(c candidate) bool { return c.Item.deleted() })
+	if heirs = heirs[:min(len(heirs), maxHeirs)]; len(heirs) == 0 {
+		return
+	}
+	for i, from := range sources {
+		l.connect(from, heirs[i%len(heirs)].Item, level)
+	}
+	for i, to := range targets {
+		l.connect(heirs[i%len(heirs)].Item, to, level)
 	}
 }
 

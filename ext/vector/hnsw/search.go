@@ -22,15 +22,13 @@ type searcher struct {
 	list     []*node
 }
 
-// upperBeam is the beam's width above the target level. The paper's greedy descent often ends in the wrong one of many distant clusters.
-const upperBeam = 6
-
-// descend searches the levels above one, and returns where to enter that.
-func (s *searcher) descend(p *space.Point, entry *node, target int) []candidate {
+// descend searches the levels above one, and returns where to enter that with a beam of some width. It keeps a narrower beam itself,
+// since the paper's greedy descent often ends in the wrong one of many distant clusters.
+func (s *searcher) descend(p *space.Point, entry *node, target, width int) []candidate {
 	nearest := []candidate{{Distance: s.space.Distance(p, entry.code), Item: entry}}
 	for level := s.levels(entry) - 1; level > target; level-- {
 		s.start(p, nearest)
-		nearest = s.next(level, upperBeam)
+		nearest = s.next(level, max(width/4, 6))
 	}
 	return nearest
 }
@@ -38,10 +36,14 @@ func (s *searcher) descend(p *space.Point, entry *node, target int) []candidate 
 // surroundings returns the ef_construction nearest nodes at each of the lowest levels.
 func (s *searcher) surroundings(p *space.Point, entry *node, levels int) [][]candidate {
 	all := make([][]candidate, levels)
-	nearest := s.descend(p, entry, levels-1)
+	nearest := s.descend(p, entry, levels-1, s.efConstruction*3/4)
 	for level := min(levels, s.levels(entry)) - 1; level >= 0; level-- {
 		s.start(p, nearest)
-		nearest = s.next(level, s.efConstruction)
+		width := s.efConstruction
+		if level > 0 { // few nodes are there, and their edges have to reach other clusters
+			width *= 4
+		}
+		nearest = s.next(level, width)
 		all[level] = nearest
 	}
 	return all

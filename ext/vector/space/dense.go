@@ -32,11 +32,19 @@ func (s *dense) floats(v []byte) (x []float32, ok bool) {
 }
 
 func (s *dense) Encode(v []byte) []byte {
+	if code := s.exact(v); code != nil {
+		return quantize(value.View[float32](code))
+	}
+	return nil
+}
+
+// exact returns a code that is not quantized, and may share the memory of v.
+func (s *dense) exact(v []byte) []byte {
 	x, ok := s.floats(v)
 	if !ok || len(x) != s.dims {
 		return nil
 	}
-	return quantize(x)
+	return value.Bytes(x)
 }
 
 func quantize(x []float32) []byte {

@@ -25,12 +25,16 @@ func NewScan(space Space, q *ranked.Query) (s *Scan, err error) {
 			return nil, err
 		}
 	}
+	encode := space.Encode
+	if d, ok := space.(*dense); ok { // quantizing costs far more than one distance
+		encode = d.exact
+	}
 	return s, q.Pending(func(rowKey, value []byte, live bool) error {
 		row := string(rowKey)
 		if s.excluded[row] = true; !live {
 			return nil
 		}
-		if code := space.Encode(value); code != nil {
+		if code := encode(value); code != nil {
 			return push(&s.pending, s.Distance(code), row)
 		}
 		return nil

@@ -86,7 +86,9 @@ func (t *Type) Floats(scratch *[]float32, v []byte) []float32 {
 	n := t.Dims(v)
 	x := slices.Grow((*scratch)[:0], n)[:n]
 	if *scratch = x; t == Halfvec {
-		distance.DecodeHalves(x, v)
+		for i := distance.DecodeHalves(x, v); i < n; i++ {
+			x[i] = float16.Frombits(le.Uint16(v[2*i:])).Float32()
+		}
 		return x
 	}
 	clear(x)

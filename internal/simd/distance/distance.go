@@ -4,12 +4,6 @@ package distance
 
 //go:generate go run -C ../gen ./distance -out ../distance/kernels_amd64.s -stubs ../distance/kernels_amd64.go -pkg distance
 
-import (
-	"encoding/binary"
-
-	"github.com/x448/float16"
-)
-
 // Sum is a sum over the pairs of elements of two vectors.
 type Sum uint8
 
@@ -67,9 +61,5 @@ func (q Quantized) Decode(dst []float32) {
 	}
 }
 
-// DecodeHalves fills dst from little-endian half-precision floats.
-func DecodeHalves(dst []float32, src []byte) {
-	for i := wideHalves(dst, src[:2*len(dst)]); i < len(dst); i++ {
-		dst[i] = float16.Frombits(binary.LittleEndian.Uint16(src[2*i:])).Float32()
-	}
-}
+// DecodeHalves fills the start of dst from little-endian half-precision floats, and returns how far the processor has done so.
+func DecodeHalves(dst []float32, src []byte) int { return wideHalves(dst, src[:2*len(dst)]) }

@@ -31,7 +31,7 @@ func TestKernels(t *testing.T) {
 		}
 		a, b := make([]float32, n), make([]float32, n)
 		q.Decode(a)
-		if DecodeHalves(b, halves); !slices.Equal(a, y) || !slices.Equal(b, y) {
+		if done := DecodeHalves(b, halves); !slices.Equal(a, y) || !slices.Equal(b[:done], y[:done]) {
 			t.Fatalf("decoded %v and %v, want %v", a, b, y)
 		}
 	}
