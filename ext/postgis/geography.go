@@ -31,7 +31,18 @@ func makeGeography(g *geo.Geometry) (moved bool, err error) {
 	if !sphere.Finite(g) {
 		return false, invalidParameter("coordinates of a geography must be finite")
 	}
-	return sphere.Normalize(g), nil
+	moved = sphere.Normalize(g)
+	return moved, checkEdges(g, 3) // PostGIS stores any line of two points, so dumps may have them
+}
+
+// checkEdges refuses antipodal edges in the paths that have at least minPoints positions.
+func checkEdges(g *geo.Geometry, minPoints int) error {
+	for path := range g.Paths() {
+		if len(path) >= minPoints && sphere.HasAntipodalEdge(path) {
+			return failf("Antipodal (180 degrees long) edge detected!")
+		}
+	}
+	return nil
 }
 
 // geography returns a kernel's result as a geography.
@@ -165,13 +176,18 @@ func (c *call) geodeticSegmentize() (any, error) {
 	if !(length > 0) {
 		return nil, failf("ptarray_segmentize_sphere: maximum segment length must be positive")
 	}
-	if err := c.reservePoints(2 * s.Length(g) / length); err != nil {
+	err := cmp.Or(checkEdges(g, 2), c.reservePoints(2*s.Length(g)/length))
+	if err != nil {
 		return nil, err
 	}
 	for p := range g.Leaves() {
-		p.Points = sphere.Segmentize(p.Points, length/s.A)
+		if p.Points, err = sphere.Segmentize(p.Points, length/s.A, c.Env.Interrupt); err != nil {
+			return nil, err
+		}
 		for i, ring := range p.Rings {
-			p.Rings[i] = sphere.Segmentize(ring, length/s.A)
+			if p.Rings[i], err = sphere.Segmentize(ring, length/s.A, c.Env.Interrupt); err != nil {
+				return nil, err
+			}
 		}
 	}
 	return g, nil

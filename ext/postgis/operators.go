@@ -39,7 +39,9 @@ func (l *library) operators() {
 	l.comparisons("geography")
 	l.boxOperators()
 	l.boxOperatorsND()
-	overlaps := scalarImpl(func(c *call) (any, error) { return geographiesNear(c.text(0), c.text(1), 0), nil })
+	overlaps := scalarImpl(func(c *call) (any, error) {
+		return geographiesNear(c.text(0), c.text(1), 0) && prepared(c, 0, sphere.Longitudes).Intersects(prepared(c, 1, sphere.Longitudes)), nil
+	})
 	overlaps.Near = geographiesNear
 	l.operator("geography", "&&", "&&", "overlaps", "bool", "", overlaps)
 	l.operator("geography", "<->", "<->", "distance_knn", "float8", "", scalarImpl(func(c *call) (any, error) {

@@ -111,13 +111,25 @@ func (c *call) system(k int) (*proj.System, error) {
 	case types.Int4:
 		return c.systemBySRID(c.srid(k))
 	case types.Text:
-		_, code, _ := strings.Cut(c.text(k), ":")
-		if srid, err := strconv.ParseInt(code, 10, 32); err == nil {
-			return c.systemBySRID(int32(srid))
-		}
-		return c.parseSystem(c.text(k))
+		return c.systemByText(c.text(k))
 	}
 	return c.systemBySRID(c.stored(k).SRID())
+}
+
+// systemByText reads a PROJ string, or an authority's code that is also the SRID of its row.
+func (c *call) systemByText(text string) (*proj.System, error) {
+	name := strings.TrimPrefix(strings.TrimPrefix(text, "+init="), "urn:ogc:def:crs:")
+	authority, _, _ := strings.Cut(name, ":")
+	if srid, err := strconv.ParseInt(name[strings.LastIndex(name, ":")+1:], 10, 32); err == nil {
+		r, err := c.systemRow(int32(srid))
+		if err != nil {
+			return nil, err
+		}
+		if strings.EqualFold(r.authority, authority) {
+			return c.systemBySRID(int32(srid))
+		}
+	}
+	return c.parseSystem(text)
 }
 
 // transformTo returns the first argument in another reference system.

@@ -3,6 +3,7 @@ package sphere
 import (
 	"math"
 
+	"github.com/golang/geo/s1"
 	"github.com/golang/geo/s2"
 
 	"datapunk/ext/postgis/geo"
@@ -59,6 +60,15 @@ func Bounds(s geo.Stored, angle float64) geo.Box {
 		b.Min.X, b.Max.X = -180, 180
 	}
 	return b
+}
+
+// Longitudes returns the range of longitudes of a geography. Unlike Bounds, it may wrap around the antimeridian.
+func Longitudes(g *geo.Geometry) s1.Interval {
+	if g.Empty() {
+		return s1.EmptyInterval()
+	}
+	r := rect(g)
+	return r.Lng.Expanded(tolerance / math.Cos(max(-r.Lat.Lo, r.Lat.Hi)))
 }
 
 func rect(g *geo.Geometry) s2.Rect {

@@ -254,17 +254,40 @@ func (s Spheroid) Centroid(g *geo.Geometry) geo.Coord {
 	return coord(sums[d])
 }
 
+// HasAntipodalEdge reports whether consecutive positions are opposite each other, so that no shortest path between them is unique.
+func HasAntipodalEdge(path []geo.Coord) bool {
+	for i := 1; i < len(path); i++ {
+		if a, b := path[i-1], path[i]; math.Abs(a.Y+b.Y) < tolerance && point(a).Add(point(b).Vector).Norm() < 1e-14 {
+			return true
+		}
+	}
+	return false
+}
+
 // Segmentize bisects edges until none spans more than an angle.
-func Segmentize(path []geo.Coord, angle float64) (out []geo.Coord) {
+func Segmentize(path []geo.Coord, angle float64, interrupt func() error) ([]geo.Coord, error) {
+	pieces, total := make([]int, len(path)), 0
+	for i, b := range path {
+		pieces[i] = 1
+		for span := Angle(path[max(i-1, 0)], b); span > max(angle, tolerance); span /= 2 {
+			pieces[i] *= 2
+		}
+		total += pieces[i]
+	}
+	out := make([]geo.Coord, 0, total)
 	for i, b := range path {
 		a := path[max(i-1, 0)]
-		n := math.Exp2(math.Ceil(math.Log2(Angle(a, b) / angle)))
-		for k := 1.0; k < n; k++ {
-			c, on := geo.Lerp(a, b, k/n), coord(s2.Interpolate(k/n, point(a), point(b)))
+		from, to := point(a), point(b)
+		for k := 1; k < pieces[i]; k++ {
+			if err := interrupt(); err != nil {
+				return nil, err
+			}
+			t := float64(k) / float64(pieces[i])
+			c, on := geo.Lerp(a, b, t), coord(s2.Interpolate(t, from, to))
 			c.X, c.Y = on.X, on.Y
 			out = append(out, c)
 		}
 		out = append(out, b)
 	}
-	return out
+	return out, nil
 }

@@ -1,6 +1,7 @@
 package sphere
 
 import (
+	"context"
 	"math"
 	"math/rand/v2"
 	"testing"
@@ -40,5 +41,14 @@ func TestBounds(t *testing.T) {
 		if !Bounds(a.Encode(), 0).Intersects(Bounds(b.Encode(), angle)) {
 			t.Fatalf("%v and %v at %g", a, b, angle)
 		}
+		if angle == 0 && !Longitudes(a).Intersects(Longitudes(b)) {
+			t.Fatalf("%v and %v intersect, but not their longitudes", a, b)
+		}
+	}
+}
+
+func TestSegmentizeIsCancellable(t *testing.T) {
+	if _, err := Segmentize([]geo.Coord{{}, {X: 90}}, 1e-3, func() error { return context.Canceled }); err != context.Canceled {
+		t.Fatalf("got %v", err)
 	}
 }
