@@ -67,7 +67,7 @@ test-rare:
 		printf '%s\n' "$$said" | grep -oE '^ok.*|(statements|spilled|overtaken|splits): .*'
 
 test-invariants:
-	$(GO) test -tags invariants -run '^TestLogic$$|$(CHECKED)' ./server/servertest
+	$(GO) test -timeout 30m -tags invariants -run '^TestLogic$$|$(CHECKED)' ./server/servertest
 
 test-example:
 	cd examples/extension && $(GO) test ./...

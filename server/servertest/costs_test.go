@@ -108,7 +108,7 @@ func TestFarLookups(t *testing.T) {
 	t.Parallel()
 	db := dialEnd(t, Start(t))
 	db.do(`CREATE TABLE owner AS SELECT g AS id FROM generate_series(1, 20) g;
-		CREATE TABLE small (owner int, n int, body bytea, PRIMARY KEY (owner, n)); CREATE TABLE large (LIKE small INCLUDING ALL);
+		CREATE TABLE small (owner int, n int, body bytea STORAGE PLAIN, PRIMARY KEY (owner, n)); CREATE TABLE large (LIKE small INCLUDING ALL);
 		INSERT INTO small SELECT g / 2, g % 2 FROM generate_series(1, 4000) g`)
 	body := make([]byte, 40_000) // which cannot be compressed
 	_, _ = rand.NewChaCha8([32]byte{}).Read(body)
