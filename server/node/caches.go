@@ -55,7 +55,7 @@ func (m monitor) Caches() []caches.Stats {
 		{Name: "plan", Hits: hits, Misses: misses},
 		{Name: "result", Policy: new(string(r.Policy)), Hits: r.Hits, Misses: r.Misses, Entries: &r.Entries, Bytes: &r.Bytes,
 			Capacity: &r.Capacity, Evictions: &r.Evictions, Invalidations: &r.Invalidations, Bypasses: &r.Bypasses},
-	}, tablespaces{m.s}.cacheStats()...)
+	}, tablespaces(m).cacheStats()...)
 }
 
 func storeCache(name, policy string, u txn.CacheUsage) caches.Stats {

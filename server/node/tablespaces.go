@@ -28,7 +28,7 @@ const placeEvery = time.Second
 type tablespaces struct{ s *service }
 
 // Tiering implements tiering.Monitor.
-func (m monitor) Tiering() tiering.Node { return tablespaces{m.s} }
+func (m monitor) Tiering() tiering.Node { return tablespaces(m) }
 
 // run works until ctx ends. Without tablespaces it only waits for the catalog to change.
 func (t tablespaces) run(ctx context.Context) {
