@@ -199,7 +199,7 @@ func (s *Table) hopeless() (bool, error) {
 	return false, nil
 }
 
-// sure tells whether every selected row of the window meets the conditions of a test, as those in the middle of a long range do.
+// sure reports whether every selected row of the window meets the conditions of a test, as those in the middle of a long range do.
 func (s *Table) sure(t *test) bool {
 	met := 0
 	for i := range s.segments.bounds {

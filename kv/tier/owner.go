@@ -119,7 +119,7 @@ func (f *FS) establish(c *claim, established bool) error {
 	return f.saveOwner()
 }
 
-// checkFolder returns nil if a missing token may be written anew. It may not if the location looks like an empty mount point:
+// checkFolder returns nil if a missing token may be recreated. It may not if the location looks like an empty mount point:
 // the next mount would hide the files that were moved there.
 func (f *FS) checkFolder(ctx context.Context, store objectStore, url string) error {
 	if c := f.owner.Claims[url]; !f.ownsFilesIn(url) && (c == nil || !c.Established || IsBucket(url)) {

@@ -49,7 +49,7 @@ func (j *Job) bendToVertices(w linework, tolerance float64) linework {
 	var cuts []cut
 	points := sortedSet(w.vertices())
 	j.anyPair(newTree(w, edgeBox), newTree(points, func(c coord) rect { return spot(c).grow(tolerance) }), func(i, k int) bool {
-		if segmentDist(points[k], w[i].a, w[i].b) <= tolerance { // true of its own ends, so every edge is tested anew
+		if segmentDist(points[k], w[i].a, w[i].b) <= tolerance { // true of its own ends, so every edge is tested again
 			j.Reserve(1)
 			cuts = append(cuts, cut{i, points[k]})
 		}
