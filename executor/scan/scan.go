@@ -447,7 +447,7 @@ func (s *Table) next(budget int) (*vector.Batch, error) {
 				return nil, nil
 			}
 			if s.node.Ranking != nil {
-				env := &ranked.Env{Context: ctx, Setting: s.env.Settings.Setting, Functions: s.env.Env.Env}
+				env := &ranked.Env{Context: ctx, Setting: s.env.Settings.Setting, Functions: s.env.Env.Env, Memory: s.env.Space.WorkMem}
 				scanner, err := s.index.Ranked.Scan(env, s.env.View, s.asked[0][0])
 				if err != nil {
 					return nil, err

@@ -23,17 +23,18 @@ var methods = map[string]*ranked.Method{
 		ranked.Option{Name: "lists", Kind: "integer", Default: "100", Min: 1, Max: maxLists}),
 }
 
-const alwaysIterative = "Scans always go on until the query has its rows, and these come in strict order."
-
 var settings = []ext.Setting{
 	{Name: "hnsw.ef_search", Kind: "integer", Default: "40", Min: 1, Max: 1000, About: "The number of candidates that a search keeps."},
 	{Name: "hnsw.max_scan_tuples", Kind: "integer", Default: "20000", Min: 1, Max: math.MaxInt32,
 		About: "The number of rows after which a scan leaves the graph and compares all vectors."},
-	{Name: "hnsw.iterative_scan", Kind: "enum", Default: "off", Options: []string{"off", "relaxed_order", "strict_order"}, About: alwaysIterative},
-	{Name: "hnsw.scan_mem_multiplier", Kind: "real", Default: "1", Min: 1, Max: 1000, About: alwaysIterative},
+	{Name: "hnsw.iterative_scan", Kind: "enum", Default: "strict_order", Options: []string{"off", "relaxed_order", "strict_order"},
+		About: "Whether a scan goes on after hnsw.ef_search candidates, until the query has its rows."},
+	{Name: "hnsw.scan_mem_multiplier", Kind: "real", Default: "1", Min: 1, Max: 1000,
+		About: "The multiple of work_mem for the candidates of one pass over all vectors."},
 	{Name: "ivfflat.probes", Kind: "integer", Default: "1", Min: 1, Max: maxLists, About: "The number of lists that a search reads at a time."},
 	{Name: "ivfflat.max_probes", Kind: "integer", Default: "32768", Min: 1, Max: maxLists, About: "The number of lists after which a scan ends."},
-	{Name: "ivfflat.iterative_scan", Kind: "enum", Default: "off", Options: []string{"off", "relaxed_order"}, About: alwaysIterative},
+	{Name: "ivfflat.iterative_scan", Kind: "enum", Default: "relaxed_order", Options: []string{"off", "relaxed_order"},
+		About: "Whether a scan goes on after ivfflat.probes lists, until the query has its rows."},
 }
 
 // maxIndexedDims are pgvector's limits, which keep a dump restorable there.

@@ -22,11 +22,12 @@ import (
 // model is an index beside a map of what it should have.
 type model struct {
 	*testing.T
-	index  *ranked.Index
-	env    *ranked.Env
-	txn    kv.Txn
-	rows   map[string][]float32
-	random *rand.Rand
+	index    *ranked.Index
+	env      *ranked.Env
+	txn      kv.Txn
+	rows     map[string][]float32
+	random   *rand.Rand
+	settings map[string]string
 }
 
 const testDims = 100
@@ -85,10 +86,7 @@ func (m *model) search(view kv.View, q []float32) (rows []string) {
 
 // compare checks that a scan returns each row once, and the nearest ones among the first.
 func (m *model) compare(generation int) {
-	m.txn.NextCommand()
-	view, err := m.txn.View(m.Context())
-	m.check(err)
-	defer view.Close()
+	view := m.view()
 	missed := 0
 	for range 10 {
 		q, want := m.vector(generation), slices.Sorted(maps.Keys(m.rows))
@@ -118,16 +116,100 @@ func (m *model) compare(generation int) {
 	}
 }
 
-// TestIndexesUnderChanges replaces and deletes rows, with less memory than the index takes.
+// newModel returns an empty index, with less memory than it will take.
+func newModel(t *testing.T, method *ranked.Method) *model {
+	given := map[string]string{}
+	for _, s := range settings {
+		given[s.Name] = s.Default
+	}
+	given["hnsw.max_scan_tuples"], given["ivfflat.probes"] = "300", "4"
+	def := index.Def{Prefix: kv.StoragePrefix(nil, kv.FirstStorage), Options: []string{"lists=10"},
+		Keys: []index.Key{{Column: keycodec.Column{Type: types.Bytea}, Class: "vector_l2_ops", Mod: testDims}}}
+	return &model{T: t, index: ranked.Kind{Method: method}.Open(def).(*ranked.Index), rows: map[string][]float32{}, random: rand.New(rand.NewPCG(1, 2)),
+		env: &ranked.Env{Context: t.Context(), Setting: func(name string) string { return given[name] }, Memory: 150_000, Workers: 2},
+		txn: kvtest.New().NewSession().Begin(kv.TxnOptions{}), settings: given}
+}
+
+// view returns one of all changes so far.
+func (m *model) view() kv.View {
+	m.txn.NextCommand()
+	view, err := m.txn.View(m.Context())
+	m.check(err)
+	m.Cleanup(view.Close)
+	return view
+}
+
+// TestDuplicates checks that the graph alone finds all rows with one vector, while rows join and leave large and small groups.
+func TestDuplicates(t *testing.T) {
+	m := newModel(t, methods["hnsw"])
+	m.settings["hnsw.iterative_scan"], m.env.Memory = "off", 50_000
+	var shared [][]float32
+	for range 8 {
+		shared = append(shared, m.vector(0))
+	}
+	for round := range 6 {
+		for range 600 {
+			x := shared[min(int(m.random.ExpFloat64()), len(shared)-1)]
+			m.set(strconv.Itoa(m.random.IntN(500)), [][]float32{x, x, x, m.vector(0), nil}[m.random.IntN(5)])
+		}
+		m.merge(1000 - 800*(round%2)) // at times some stay pending
+		for _, x := range shared {
+			want := slices.DeleteFunc(slices.Sorted(maps.Keys(m.rows)), func(row string) bool { return !slices.Equal(m.rows[row], x) })
+			got := m.search(m.view(), x)
+			if len(got) < len(want) || !slices.Equal(slices.Sorted(slices.Values(got[:len(want)])), want) {
+				t.Fatalf("round %d: a scan of %d rows does not begin with the %d duplicates", round, len(got), len(want))
+			}
+		}
+	}
+	for row := range m.rows {
+		m.set(row, nil)
+	}
+	m.merge(1000)
+	keys, all := 0, kv.Span{Start: kv.StoragePrefix(nil, kv.FirstStorage), End: kv.StoragePrefix(nil, kv.FirstStorage+1)}
+	m.check(m.index.At(t.Context(), m.view()).Each(all, func(_, _ []byte) error { keys++; return nil }))
+	if keys != 1 {
+		t.Errorf("an emptied index has %d keys, not just its header", keys)
+	}
+}
+
+// countingView counts scans.
+type countingView struct {
+	kv.View
+	scans int
+}
+
+func (v *countingView) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
+	v.scans++
+	return v.View.Scan(span, opts)
+}
+
+func TestScanSettings(t *testing.T) {
+	const rows = 300
+	for name, method := range methods {
+		m := newModel(t, method)
+		for row := range rows {
+			m.set(strconv.Itoa(row), m.vector(0))
+		}
+		m.merge(rows)
+		m.env.Memory = 1000
+		q, small, large := m.vector(0), &countingView{View: m.view()}, &countingView{View: m.view()}
+		all := m.search(small, q)
+		m.settings["hnsw.scan_mem_multiplier"] = "100"
+		if len(all) != rows || !slices.Equal(m.search(large, q), all) || name == "hnsw" && large.scans >= small.scans {
+			t.Errorf("%s: %d rows in %d scans; more memory must give the same in fewer, and took %d", name, len(all), small.scans, large.scans)
+		}
+		m.settings[name+".iterative_scan"] = "off"
+		if first := m.search(large, q); len(first) < 40 || len(first) == rows || !slices.Equal(first, all[:len(first)]) {
+			t.Errorf("%s: the %d rows without iteration are not those of the first round", name, len(first))
+		}
+	}
+}
+
+// TestIndexesUnderChanges replaces and deletes rows.
 func TestIndexesUnderChanges(t *testing.T) {
-	given := map[string]string{"hnsw.ef_search": "40", "hnsw.max_scan_tuples": "300", "ivfflat.probes": "4", "ivfflat.max_probes": "99"}
 	for name, method := range methods {
 		t.Run(name, func(t *testing.T) {
-			def := index.Def{Prefix: kv.StoragePrefix(nil, kv.FirstStorage), Options: []string{"lists=10"},
-				Keys: []index.Key{{Column: keycodec.Column{Type: types.Bytea}, Class: "vector_l2_ops", Mod: testDims}}}
-			m := &model{T: t, index: ranked.Kind{Method: method}.Open(def).(*ranked.Index), rows: map[string][]float32{}, random: rand.New(rand.NewPCG(1, 2)),
-				env: &ranked.Env{Context: t.Context(), Setting: func(name string) string { return given[name] }, Memory: 150_000, Workers: 2},
-				txn: kvtest.New().NewSession().Begin(kv.TxnOptions{})}
+			m := newModel(t, method)
 			for generation := range 3 {
 				for range 800 {
 					m.set(strconv.Itoa(m.random.IntN(700)), m.vector(generation))

@@ -56,7 +56,7 @@ type Env struct {
 	Functions any
 	// Creating is set when CREATE INDEX validates the definition.
 	Creating bool
-	// Memory, in bytes, and Workers limit an Updater.
+	// Memory, in bytes, and Workers limit an Updater. In a scan, Memory is work_mem.
 	Memory  int64
 	Workers int
 }

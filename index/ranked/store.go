@@ -32,6 +32,11 @@ type Snapshot struct {
 // Get implements Reader.
 func (s Snapshot) Get(key []byte) ([]byte, bool, error) { return s.view.Get(s.ctx, key) }
 
+// GetEach calls found for those of some keys that exist, in the same order. It is faster than a Get for each.
+func (s Snapshot) GetEach(keys [][]byte, found func(key, value []byte)) error {
+	return s.view.GetEach(s.ctx, keys, found)
+}
+
 // Each implements Reader.
 func (s Snapshot) Each(span kv.Span, fn func(key, value []byte) error) error {
 	scan := s.view.Scan(span, kv.ScanOptions{})

@@ -21,6 +21,7 @@ type node struct {
 
 	mu           sync.Mutex // comes before graph.mu
 	edges        [][]*node  // by level; nil if not read yet
+	chain        chain      // read with the edges
 	added, dirty bool       // the vector or the edges have to be written
 }
 
@@ -44,7 +45,7 @@ func newGraph(x *structure, r ranked.Reader) *graph {
 
 // openGraph reads the header.
 func openGraph(x *structure, r ranked.Reader) *graph {
-	g := &graph{structure: x, reader: r, byID: make(map[uint64]*node, 800)}
+	g := newGraph(x, r)
 	switch header := g.get(x.Key(tagHeader)); len(header) {
 	case 0:
 	case 16:
@@ -73,17 +74,17 @@ func (g *graph) get(key []byte) (value []byte) {
 
 // keyOf returns a key that is valid until the next call.
 func (g *graph) keyOf(tag byte, n *node) []byte {
-	g.key = binary.BigEndian.AppendUint64(append(append(g.key[:0], g.Prefix...), tag), n.id)
+	g.key = g.appendKey(g.key[:0], tag, n.id)
 	return g.key
 }
 
 // node returns the node with an id, without reading it.
 func (g *graph) node(id uint64) *node {
-	const slabNodes, nodeBytes = 128, 150
+	const slabNodes, nodeBytes = 128, 170
 	n := g.byID[id]
 	if n == nil {
 		if len(g.slab) == 0 {
-			g.slab = make([]node, slabNodes)
+			g.slab = make([]node, min(len(g.byID)+1, slabNodes))
 		}
 		n, g.slab = &g.slab[0], g.slab[1:]
 		n.id, n.slot = id, int32(len(g.byID))
@@ -94,8 +95,11 @@ func (g *graph) node(id uint64) *node {
 }
 
 // nodeOf returns the stored node of a row, or nil.
-func (g *graph) nodeOf(rowKey []byte) *node {
-	id, size := binary.Uvarint(g.get(g.Key(tagRow, rowKey...)))
+func (g *graph) nodeOf(rowKey []byte) *node { return g.nodeAt(g.Key(tagRow, rowKey...)) }
+
+// nodeAt returns the node whose id is stored under a key, or nil.
+func (g *graph) nodeAt(key []byte) *node {
+	id, size := binary.Uvarint(g.get(key))
 	if size <= 0 || !g.exists(g.node(id)) {
 		return nil
 	}
@@ -130,7 +134,8 @@ func (g *graph) lock(n *node) {
 	defer g.mu.Unlock()
 	n.edges = [][]*node{make([]*node, 0, g.capacity(0))}
 	g.bytes += 8 * int64(g.capacity(0))
-	for rest := g.get(g.keyOf(tagEdges, n)); len(rest) > 0; {
+	var rest []byte
+	for n.chain, rest = cutChain(g.get(g.keyOf(tagEdges, n))); len(rest) > 0; {
 		id, size := binary.Uvarint(rest)
 		if size <= 0 {
 			g.corrupt()
@@ -145,8 +150,9 @@ func (g *graph) lock(n *node) {
 	}
 }
 
-// appendEdges appends the stored form: the ids of each level, with a zero between levels.
+// appendEdges appends the stored form: the chain, then the ids of each level, with a zero between levels.
 func (n *node) appendEdges(dst []byte) []byte {
+	dst = n.chain.appendTo(dst)
 	for level, list := range n.edges {
 		if level > 0 {
 			dst = append(dst, 0)

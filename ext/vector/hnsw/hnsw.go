@@ -6,7 +6,7 @@ package hnsw
 
 import (
 	"bytes"
-	"strconv"
+	"encoding/binary"
 
 	"datapunk/ext/vector/space"
 	"datapunk/index"
@@ -17,6 +17,7 @@ import (
 
 // The tags of keys.
 const (
+	tagCode   = 'c'
 	tagEdges  = 'e'
 	tagHeader = 'h'
 	tagNode   = 'n'
@@ -39,58 +40,26 @@ func Open(env *ranked.Env, def *ranked.Def, s space.Space) (ranked.Structure, er
 	return x, nil
 }
 
-// lookupCost is the cost of visiting a node, relative to that of reading it in a scan of all.
-const lookupCost = 4
-
-// Search returns ef_search rows per round, and more later on. Once the graph is exhausted or has cost as much as a scan, or after
-// max_scan_tuples rows, a last round reads all nodes, so that no row is missed.
-func (x *structure) Search(q *ranked.Query) (ranked.Cursor, error) {
-	scan, err := space.NewScan(x.space, q)
-	if err != nil {
-		return nil, err
-	}
-	ef, _ := strconv.Atoi(x.env.Setting("hnsw.ef_search"))
-	budget, _ := strconv.Atoi(x.env.Setting("hnsw.max_scan_tuples"))
-	g := openGraph(x, q)
-	s := &searcher{graph: g, resumable: true}
-	if scan.Point != nil && g.entry != nil {
-		s.start(scan.Point, s.descend(scan.Point, g.entry, 0, ef))
-	}
-	returned := 0
-	scan.Round = func() (bool, error) {
-		var nearest []candidate
-		if returned == 0 || returned < budget && uint64(len(g.byID)) < g.lastID/lookupCost {
-			nearest = s.next(0, max(ef, returned/2))
-		}
-		if g.err != nil {
-			return false, g.err
-		}
-		if len(nearest) == 0 {
-			return false, x.eachNode(q, func(rowKey, code []byte) error { return scan.Add(scan.Distance(code), rowKey) })
-		}
-		returned += len(nearest)
-		for _, c := range nearest {
-			if err := scan.Add(c.Distance, c.Item.rowKey); err != nil {
-				return false, err
-			}
-		}
-		return true, x.env.Context.Err()
-	}
-	return scan, g.err
+// appendKey appends a key of a node.
+func (x *structure) appendKey(dst []byte, tag byte, id uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(append(dst, x.Prefix...), tag), id)
 }
 
-func (x *structure) eachNode(r ranked.Reader, fn func(rowKey, code []byte) error) error {
-	return r.Each(x.Span(tagNode), func(_, value []byte) error {
+// idOf is the inverse of appendKey.
+func idOf(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }
+
+func (x *structure) eachNode(r ranked.Reader, fn func(id uint64, rowKey, code []byte) error) error {
+	return r.Each(x.Span(tagNode), func(key, value []byte) error {
 		rowKey, code, ok := index.RowKeyOf(value)
 		if !ok {
 			return kv.ErrCorrupt
 		}
-		return fn(rowKey, code)
+		return fn(idOf(key), rowKey, code)
 	})
 }
 
 func (x *structure) Rows(r ranked.Reader, fn func(rowKey []byte) error) error {
-	return x.eachNode(r, func(rowKey, _ []byte) error { return fn(rowKey) })
+	return x.eachNode(r, func(_ uint64, rowKey, _ []byte) error { return fn(rowKey) })
 }
 
 func (x *structure) Holds(r ranked.Reader, rowKey, value []byte) (correct, indexed bool, err error) {

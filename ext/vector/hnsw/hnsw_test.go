@@ -24,11 +24,32 @@ func (m memory) Get(key []byte) ([]byte, bool, error) {
 	return value, found, nil
 }
 
+func (m memory) GetEach(keys [][]byte, found func(key, value []byte)) error {
+	for _, key := range keys {
+		if value, ok := m.keys[string(key)]; ok {
+			found(key, value)
+		}
+	}
+	return nil
+}
+
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
 	}
 	return v
+}
+
+func TestIDSet(t *testing.T) {
+	r, set, want := rand.New(rand.NewPCG(1, 2)), newIDSet(), map[uint64]bool{}
+	for range 20_000 {
+		id := r.Uint64N(1 << r.IntN(40))
+		if set.has(id) != want[id] {
+			t.Fatalf("has(%d) is not %v", id, want[id])
+		}
+		set.add(id)
+		want[id] = true
+	}
 }
 
 // BenchmarkNavigation reports how often a search ends in the wrong one of many clusters, before and after the older half of the rows is
@@ -58,11 +79,12 @@ func BenchmarkNavigation(b *testing.B) {
 		const queries = 1600
 		lost, visited := 0, 0
 		for q := range queries {
-			s, p := &searcher{graph: openGraph(x, store)}, must(x.space.Query(vector(q)))
-			if must(strconv.Atoi(string(s.descend(p, s.entry, 0, 40)[0].Item.rowKey)))%clusters != q%clusters {
+			s, entry := newTraversal(x, store, must(x.space.Query(vector(q)))), openGraph(x, store).entry.id
+			s.descend(entry, x.levelsOf(entry), 40)
+			if must(strconv.Atoi(string(s.rowKey(s.reserve[0].Item))))%clusters != q%clusters {
 				lost++
 			}
-			visited += len(s.byID)
+			visited += len(s.vertices)
 		}
 		b.ReportMetric(100*float64(lost)/queries, "%lost-"+name)
 		b.ReportMetric(float64(visited)/queries, "nodes-"+name)

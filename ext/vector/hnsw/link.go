@@ -54,7 +54,7 @@ func (l *linker) diverse(chosen []*node, candidates []candidate, level int) []*n
 		l.space.Decode(&l.other, c.Item.code)
 		covers := func(n *node) bool {
 			d := l.space.Distance(&l.other, n.code)
-			return d < c.Distance || d == c.Distance && bytes.Equal(n.code, c.Item.code) // duplicates would form a closed clique
+			return d < c.Distance || d == c.Distance && bytes.Equal(n.code, c.Item.code) // older indexes have duplicates, which would form a closed clique
 		}
 		if slices.ContainsFunc(chosen, covers) {
 			l.pruned = append(l.pruned, c.Item)

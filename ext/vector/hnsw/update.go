@@ -48,6 +48,9 @@ func (u *updater) Insert(rowKey, value []byte) error {
 	n.rowKey, n.code, n.edges, n.added, n.dirty = bytes.Clone(rowKey), code, make([][]*node, u.levelsOf(n.id)), true, true
 	n.loaded.Store(true)
 	u.bytes += int64(len(rowKey) + len(code) + 8*u.capacity(0))
+	if isHead, err := u.joinChain(n); err != nil || !isHead {
+		return cmp.Or(err, u.trim())
+	}
 	if u.queue = append(u.queue, n); len(u.queue) < queuePerWorker*len(u.workers) && len(u.byID) > queuePerWorker {
 		return nil
 	}
@@ -75,18 +78,26 @@ func (u *updater) Delete(rowKey []byte) error {
 	if n == nil {
 		return u.err
 	}
-	u.workers[0].unlink(n)
-	err := cmp.Or(u.err, u.env.Context.Err(), u.store.Delete(u.Key(tagRow, rowKey...)), u.store.Delete(u.keyOf(tagNode, n)), u.store.Delete(u.keyOf(tagEdges, n)))
+	var err error
+	if *u.editChain(n.id) != (chain{}) {
+		n, err = u.leaveChain(n)
+	} else {
+		if key := u.codeKey(n.code); u.nodeAt(key) == n {
+			err = u.store.Delete(key)
+		}
+		u.workers[0].unlink(n)
+	}
+	err = cmp.Or(err, u.err, u.env.Context.Err(), u.store.Delete(u.Key(tagRow, rowKey...)), u.store.Delete(u.keyOf(tagNode, n)), u.store.Delete(u.keyOf(tagEdges, n)))
 	if err == nil && u.entry == nil {
 		err = u.findEntry()
 	}
 	return cmp.Or(err, u.trim())
 }
 
-// findEntry takes any stored node, after the deletion of an entry point without neighbours.
+// findEntry takes the first stored node, which is the head of its chain, after the deletion of an entry point without neighbours.
 func (u *updater) findEntry() error {
 	err := u.store.Each(u.Span(tagNode), func(key, _ []byte) error {
-		if n := u.node(binary.BigEndian.Uint64(key[len(key)-8:])); u.exists(n) {
+		if n := u.node(idOf(key)); u.exists(n) {
 			u.entry = n
 		}
 		return io.EOF

@@ -59,7 +59,7 @@ func (x *structure) find(r ranked.Reader, rowKey []byte) ([]byte, error) {
 	return append(x.Key(tagList, list...), rowKey...), nil
 }
 
-// Search reads ivfflat.probes lists per round.
+// Search reads ivfflat.probes lists per round. Only an iterative scan has several rounds.
 func (x *structure) Search(q *ranked.Query) (ranked.Cursor, error) {
 	scan, err := space.NewScan(x.space, q)
 	if err != nil {
@@ -72,6 +72,9 @@ func (x *structure) Search(q *ranked.Query) (ranked.Cursor, error) {
 	})
 	probes, _ := strconv.Atoi(x.env.Setting("ivfflat.probes"))
 	limit, _ := strconv.Atoi(x.env.Setting("ivfflat.max_probes"))
+	if x.env.Setting("ivfflat.iterative_scan") == "off" {
+		limit = probes
+	}
 	left := min(max(limit, probes), len(lists))
 	scan.Round = func() (bool, error) {
 		for range min(probes, left) {

@@ -1,5 +1,7 @@
 package space
 
+import "datapunk/internal/room"
+
 // Scored is an item with its distance.
 type Scored[T any] struct {
 	Distance float32
@@ -17,6 +19,18 @@ func (h *Heap[T]) Push(distance float32, item T) {
 		s[i] = s[(i-1)/2]
 	}
 	s[i] = Scored[T]{distance, item}
+}
+
+// PushChecked is Push for a heap of rows. It checks that there is memory before the heap grows.
+func (h *Heap[T]) PushChecked(distance float32, item T) error {
+	const bytesPerRow = 64
+	if len(*h) == cap(*h) {
+		if err := room.For(bytesPerRow * int64(len(*h))); err != nil {
+			return err
+		}
+	}
+	h.Push(distance, item)
+	return nil
 }
 
 // Pop removes the nearest item.

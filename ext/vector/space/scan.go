@@ -1,9 +1,6 @@
 package space
 
-import (
-	"datapunk/index/ranked"
-	"datapunk/internal/room"
-)
+import "datapunk/index/ranked"
 
 // Scan is a ranked.Cursor that merges pending rows with successive rounds of candidates from a structure.
 type Scan struct {
@@ -14,7 +11,7 @@ type Scan struct {
 
 	space          Space
 	pending, found Heap[string]
-	excluded       map[string]bool // rows that are pending or were returned
+	excluded       map[string]bool // rows that are pending
 }
 
 // NewScan reads the pending entries. The caller sets Round.
@@ -35,22 +32,10 @@ func NewScan(space Space, q *ranked.Query) (s *Scan, err error) {
 			return nil
 		}
 		if code := encode(value); code != nil {
-			return push(&s.pending, s.Distance(code), row)
+			return s.pending.PushChecked(s.Distance(code), row)
 		}
 		return nil
 	})
-}
-
-// push checks that there is memory before a heap grows.
-func push(h *Heap[string], distance float32, row string) error {
-	const bytesPerRow = 64
-	if len(*h) == cap(*h) {
-		if err := room.For(bytesPerRow * int64(len(*h))); err != nil {
-			return err
-		}
-	}
-	h.Push(distance, row)
-	return nil
 }
 
 // Distance returns that of a code from the operand.
@@ -61,12 +46,12 @@ func (s *Scan) Distance(code []byte) float32 {
 	return s.space.Distance(s.Point, code)
 }
 
-// Add adds a candidate. It may repeat one of an earlier round.
+// Add adds a candidate, which must not repeat an earlier one.
 func (s *Scan) Add(distance float32, rowKey []byte) error {
 	if s.excluded[string(rowKey)] {
 		return nil
 	}
-	return push(&s.found, distance, string(rowKey))
+	return s.found.PushChecked(distance, string(rowKey))
 }
 
 // Next implements ranked.Cursor.
@@ -85,7 +70,5 @@ func (s *Scan) Next() ([]byte, error) {
 	if len(*from) == 0 {
 		return nil, nil
 	}
-	row := from.Pop().Item
-	s.excluded[row] = true
-	return []byte(row), nil
+	return []byte(from.Pop().Item), nil
 }
