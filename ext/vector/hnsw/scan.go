@@ -26,7 +26,7 @@ type scan struct {
 }
 
 // lookupCost is the cost of visiting a node, relative to that of reading it in a scan of all.
-const lookupCost = 3
+const lookupCost = 2
 
 func (x *structure) Search(q *ranked.Query) (ranked.Cursor, error) {
 	rows, err := space.NewScan(x.space, q)

@@ -124,8 +124,9 @@ func (t *traversal) expand(batch []*vertex, level int) {
 	}
 }
 
+// addUnseen follows the edges of a level and of those above it. The latter lead a resumed search to other clusters.
 func (t *traversal) addUnseen(edges []byte, level int) {
-	for len(edges) > 0 && level >= 0 {
+	for len(edges) > 0 {
 		id, size := binary.Uvarint(edges)
 		if size <= 0 {
 			t.corrupt()
@@ -133,7 +134,7 @@ func (t *traversal) addUnseen(edges []byte, level int) {
 		}
 		if edges = edges[size:]; id == 0 {
 			level--
-		} else if level == 0 && !t.seen.has(id) {
+		} else if level <= 0 && !t.seen.has(id) {
 			t.seen.add(id)
 			t.ids = append(t.ids, id)
 		}
