@@ -143,6 +143,7 @@ func (m *model) view() kv.View {
 func TestDuplicates(t *testing.T) {
 	m := newModel(t, methods["hnsw"])
 	m.settings["hnsw.iterative_scan"], m.env.Memory = "off", 50_000
+	m.settings["hnsw.ef_search"] = "300" // wider than any group, so that only unreachable rows can be missed
 	var shared [][]float32
 	for range 8 {
 		shared = append(shared, m.vector(0))
