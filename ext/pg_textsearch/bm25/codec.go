@@ -71,6 +71,11 @@ func (d *decoder) impact() impact { return impact{uint32(d.number()), uint32(d.n
 func (d *decoder) postings() []posting {
 	list := make([]posting, 0, len(d.rest)/3)
 	for id := uint64(0); d.more(); {
+		if r := d.rest; len(r) >= 3 && r[0]|r[1]|r[2] < 0x80 { // three one-byte varints, as is usual in a long list
+			id += uint64(r[0])
+			list, d.rest = append(list, posting{id, impact{uint32(r[1]), uint32(r[2])}}), r[3:]
+			continue
+		}
 		id += d.number()
 		list = append(list, posting{id, d.impact()})
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"container/heap"
+	"math"
 
 	"datapunk/index/ranked"
 	"datapunk/internal/room"
@@ -24,9 +25,10 @@ type search struct {
 	pending    [][]byte // row keys of the ids after lastID
 	overridden map[string]bool
 
-	bounds []float32
-	found  [][]posting
-	scores map[uint64]float32
+	bounds    []float32
+	found     [][]posting
+	positions []int // in found
+	scored    []item
 }
 
 type item struct {
@@ -39,6 +41,7 @@ type item struct {
 const (
 	document = iota
 	window
+	scoredWindow // its score is that of its best document
 )
 
 // queue has the highest score first, and of equal ones the lowest id.
@@ -66,7 +69,7 @@ func (x *Index) Top(r Snapshot, scorer *Scorer) (ranked.Cursor, error) {
 		return nil, err
 	}
 	s := &search{Index: x, reader: r, scorer: scorer, lastID: h.lastID, overridden: map[string]bool{},
-		bounds: make([]float32, len(scorer.terms)), found: make([][]posting, len(scorer.terms)), scores: map[uint64]float32{}}
+		bounds: make([]float32, len(scorer.terms)), positions: make([]int, len(scorer.terms)), found: make([][]posting, len(scorer.terms))}
 	var postings uint64
 	for _, term := range scorer.terms {
 		l, err := x.list(r, term.lexeme)
@@ -154,7 +157,7 @@ func (s *search) open(w item) (err error) {
 		if s.found[t], err = l.appendRange(s.found[t][:0], w.id, w.id+s.width); err != nil {
 			return err
 		}
-		if t >= maxTightenings || len(s.queue) == 0 {
+		if t >= maxTightenings || w.state == scoredWindow || len(s.queue) == 0 {
 			continue
 		}
 		if bound := s.tighten(t); bound < s.queue[0].score {
@@ -162,7 +165,7 @@ func (s *search) open(w item) (err error) {
 			return nil
 		}
 	}
-	return s.score()
+	return s.enqueue(w)
 }
 
 // tighten replaces a term's bound by its greatest score in the window, and returns the sum of the bounds.
@@ -177,21 +180,43 @@ func (s *search) tighten(t int) (sum float32) {
 	return sum
 }
 
-// score queues the documents of a window whose postings have been found.
-func (s *search) score() error {
-	clear(s.scores)
-	for t, postings := range s.found {
-		for _, p := range postings {
-			s.scores[p.id] += s.scorer.term(t, p.impact)
+// score merges the postings that were found, document at a time, and returns the highest score.
+func (s *search) score() (best float32) {
+	s.scored = s.scored[:0]
+	clear(s.positions)
+	for id := uint64(0); id != math.MaxUint64; {
+		next, score := uint64(math.MaxUint64), float32(0)
+		for t, postings := range s.found {
+			at := s.positions[t]
+			if at < len(postings) && postings[at].id == id {
+				score += s.scorer.term(t, postings[at].impact)
+				at++
+			}
+			if s.positions[t] = at; at < len(postings) {
+				next = min(next, postings[at].id)
+			}
 		}
+		if score > 0 {
+			s.scored, best = append(s.scored, item{id, score, document}), max(best, score)
+		}
+		id = next
 	}
-	if n := len(s.queue) + len(s.scores); n > cap(s.queue) {
+	return best
+}
+
+// enqueue replaces a window by its documents. If none of them is the next result, one item stands for all: most are never needed.
+func (s *search) enqueue(w item) error {
+	if best := s.score(); len(s.scored) > 1 && len(s.queue) > 0 && best < s.queue[0].score {
+		s.queue.push(item{w.id, best, scoredWindow})
+		return nil
+	}
+	if n := len(s.queue) + len(s.scored); n > cap(s.queue) {
 		if err := room.For(int64(n) * postingBytes); err != nil {
 			return err
 		}
 	}
-	for id, score := range s.scores {
-		s.queue.push(item{id, score, document})
+	for _, d := range s.scored {
+		s.queue.push(d)
 	}
 	return nil
 }
