@@ -199,8 +199,8 @@ func (s *Table) hopeless() (bool, error) {
 	return false, nil
 }
 
-// sure reports whether every selected row of the window meets the conditions of a test, as those in the middle of a long range do.
-func (s *Table) sure(t *test) bool {
+// allMatch reports whether every selected row of the window meets the conditions of a test, as those in the middle of a long range do.
+func (s *Table) allMatch(t *test) bool {
 	met := 0
 	for i := range s.segments.bounds {
 		b := &s.segments.bounds[i]

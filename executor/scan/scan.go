@@ -655,14 +655,14 @@ func (s *Table) narrow(n int, key func(int) []byte) error {
 	}
 	for i := range r.early {
 		t := &r.early[i]
-		sure := s.segments.table != nil && r == &s.sieve && s.sure(t)
-		if t.waits = sure && !t.lent; t.waits {
+		all := s.segments.table != nil && r == &s.sieve && s.allMatch(t)
+		if t.waits = all && !t.lent; t.waits {
 			continue
 		}
 		if err := s.columnsOf(s.sel, t.numbers, t.of(s.batch)); err != nil {
 			return err
 		}
-		if sure {
+		if all {
 			continue
 		}
 		if s.batch.Sel != nil {
