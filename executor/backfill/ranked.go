@@ -2,6 +2,7 @@ package backfill
 
 import (
 	"runtime"
+	"slices"
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
@@ -26,13 +27,20 @@ func (x *Runner) newLoad(index *table.Index) (kv.Load, error) {
 	return x.Txn.NewLoad(kv.StorageID(index.Desc.Storage)), nil
 }
 
-// ValidateRanked lets the method of a ranked index check its definition.
-func (x *Runner) ValidateRanked(rel *desc.Relation) error {
+// ValidateRanked lets the method of a ranked index check its definition, and records in rel the text search configuration that it uses.
+func (x *Runner) ValidateRanked(rel *desc.Relation, creating bool) error {
 	index, err := table.OpenRanked(rel, x.Writer.Snapshot())
-	if index != nil {
-		env := x.RankedEnv()
-		env.Creating = true
-		_, err = index.Structure(env)
+	if index == nil {
+		return err
+	}
+	env := x.RankedEnv()
+	env.Creating = creating
+	structure, err := index.Structure(env)
+	if text, ok := structure.(ranked.TextStructure); ok && err == nil {
+		rel.Depends = slices.DeleteFunc(rel.Depends, func(n desc.Need) bool { return n.On.Class == desc.ClassTSConfig })
+		if oid := text.Configuration(); oid >= desc.FirstUser {
+			rel.Depends = append(rel.Depends, desc.Need{On: desc.ID{Class: desc.ClassTSConfig, OID: oid}})
+		}
 	}
 	return err
 }

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strings"
@@ -254,7 +255,13 @@ func (x *Executor) action(oid types.OID, a logical.Action) error {
 		}
 		return noConstraint(a.Name, r)
 	case *logical.SetOptions:
-		return x.change(oid, func(r *desc.Relation) { r.Options = changedOptions(r.Options, a) })
+		var invalid error
+		err := x.change(oid, func(r *desc.Relation) {
+			if r.Options = changedOptions(r.Options, a); r.Index != nil {
+				invalid = x.backfill().ValidateRanked(r, false)
+			}
+		})
+		return cmp.Or(invalid, err)
 	case *logical.EnableTriggers:
 		return x.enableTriggers(r, a)
 	case *logical.SetMark:

@@ -97,7 +97,7 @@ func (x *Executor) addIndex(r *desc.Relation, name string, def desc.IndexDef, op
 	}
 	index.Index, index.Owner, index.Persistence, index.Options, index.Space = &def, r.Owner, r.Persistence, options, space
 	index.Depends = x.extendedNeeds(&def)
-	if err := x.backfill().ValidateRanked(index); err != nil {
+	if err := x.backfill().ValidateRanked(index, true); err != nil {
 		return 0, err
 	}
 	if fresh && r.Kind == desc.Table { // PostgreSQL reads an empty table as any other

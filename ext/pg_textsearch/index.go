@@ -32,6 +32,8 @@ func open(env *ranked.Env, def *ranked.Def) (_ ranked.Structure, err error) {
 	return x, err
 }
 
+func (x *structure) Configuration() types.OID { return x.configOID }
+
 // findConfig ignores search_path, since all sessions must analyze alike.
 func findConfig(env *function.Env, name string) (types.OID, error) {
 	if name == "" {

@@ -99,3 +99,8 @@ type Cursor interface {
 	// Next returns the key of the next row, or nil after the last. No row comes twice.
 	Next() ([]byte, error)
 }
+
+// TextStructure is a Structure that uses a text search configuration, on which its index then depends.
+type TextStructure interface {
+	Configuration() types.OID
+}
