@@ -116,7 +116,7 @@ func (s *Search) valued(conds []expr.Expr) []expr.Expr {
 			return e
 		})
 		if valued[i] != c {
-			if !s.slight(c) {
+			if !s.slight(c) && !s.comparesRadius(c) {
 				s.weigh(c)
 			}
 			valued[i] = s.fold(valued[i])

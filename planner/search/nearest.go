@@ -316,6 +316,16 @@ func (s *Search) alike(distance expr.Expr, t *logical.TableRef, n *plan.Nearest)
 	return nil
 }
 
+// comparesRadius reports whether a condition is the one that alike makes. Its selectivity is the same around every point.
+func (s *Search) comparesRadius(e expr.Expr) bool {
+	call, ok := e.(*expr.Call)
+	if !ok || len(call.Args) != 2 {
+		return false
+	}
+	radius, ok := call.Args[1].(*expr.Column)
+	return ok && s.columns[radius.ID].Radius
+}
+
 // nears tells whether an index finds what is near by an operator.
 func (s *Search) nears(def *desc.IndexDef, operator *function.Operator) bool {
 	finder := access.Finder(def)

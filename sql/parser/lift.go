@@ -231,6 +231,9 @@ func (p *parameters) walk(m protoreflect.Message, operand bool) {
 			}
 			return
 		}
+		for _, c := range searchPointConstants(n.GetAExpr()) {
+			p.walk(c.ProtoReflect(), true)
+		}
 		if n.GetTypeCast() != nil || n.GetFuncCall() != nil || n.GetSortBy() != nil || n.GetTypeName() != nil {
 			operand = false
 		}
@@ -261,6 +264,36 @@ func (p *parameters) walk(m protoreflect.Message, operand bool) {
 		}
 		return true
 	})
+}
+
+// searchPointConstants returns the constants from which an operand of a distance operator is built, as in geom <-> ST_Point(1, 2).
+// They differ in each nearest-neighbour search, whereas other function arguments tend to repeat and may decide the plan.
+func searchPointConstants(e *pg.A_Expr) (constants []*pg.Node) {
+	if len(e.GetName()) != 1 || e.Name[0].GetString_().GetSval() != "<->" {
+		return nil
+	}
+	for _, side := range []*pg.Node{e.Lexpr, e.Rexpr} {
+		if more, ok := appendConstants(constants, side); ok {
+			constants = more
+		}
+	}
+	return constants
+}
+
+// appendConstants appends the leaves of n, and reports whether it consists only of constants, calls and casts without modifiers.
+func appendConstants(list []*pg.Node, n *pg.Node) (_ []*pg.Node, ok bool) {
+	if n.GetAConst() != nil {
+		return append(list, n), true
+	}
+	if cast := n.GetTypeCast(); cast != nil && len(cast.TypeName.Typmods) == 0 {
+		return appendConstants(list, cast.Arg)
+	}
+	for _, arg := range n.GetFuncCall().GetArgs() {
+		if list, ok = appendConstants(list, arg); !ok {
+			break
+		}
+	}
+	return list, ok
 }
 
 // hasGroupingSets tells such a SELECT. Its keys have to be spelled alike wherever they stand: a + $1 is not the key a + $2, and would

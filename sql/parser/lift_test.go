@@ -38,6 +38,38 @@ func TestLift(t *testing.T) {
 	}
 }
 
+func deparse(list []Statement) (string, error) {
+	tree, err := pg.Parse("") // has the version that Deparse requires
+	if err != nil {
+		return "", err
+	}
+	for _, s := range list {
+		tree.Stmts = append(tree.Stmts, &pg.RawStmt{Stmt: s.Node})
+	}
+	return pg.Deparse(tree)
+}
+
+func TestParameterizeSearchPoint(t *testing.T) {
+	for operands, want := range map[string]string{
+		"g <-> f(h(-1.5, 2), 3)::geography": "g <-> f(h($1, $2), $3)::geography",
+		"'a'::geometry <-> f(1, g)":         "$1::geometry <-> f(1, g)",
+		"g <-> '1'::bit(2)":                 "g <-> '1'::bit(2)",
+		"g + f(1)":                          "g + f(1)",
+	} {
+		const prefix = "SELECT g FROM t ORDER BY "
+		var l Lifted
+		list, err := Parse(prefix + operands)
+		if err != nil || !l.Lift(prefix+operands) {
+			t.Fatal(operands, err)
+		}
+		l.Parameterize(&list[0], make([]bool, len(l.Literals)))
+		got, err := deparse(list)
+		if strings.ReplaceAll(got, "pg_catalog.", "") != prefix+want {
+			t.Errorf("%s became %s, %v", operands, got, err)
+		}
+	}
+}
+
 // FuzzLift puts the literals back into the key. To the grammar that has to be what the text is, an error too.
 func FuzzLift(f *testing.F) {
 	for text := range liftedKeys {
@@ -48,11 +80,7 @@ func FuzzLift(f *testing.F) {
 		if err != nil {
 			return "error"
 		}
-		tree := &pg.ParseResult{}
-		for _, s := range list {
-			tree.Stmts = append(tree.Stmts, &pg.RawStmt{Stmt: s.Node})
-		}
-		printed, _ := pg.Deparse(tree)
+		printed, _ := deparse(list)
 		return printed
 	}
 	f.Fuzz(func(t *testing.T, text string) {
