@@ -15,7 +15,7 @@ import (
 
 // systemRow is a row of spatial_ref_sys.
 type systemRow struct {
-	found, northFirst           bool
+	found, northFirst, grads    bool
 	authority, code, definition string
 }
 
@@ -23,7 +23,14 @@ type systemRow struct {
 type systemCache struct {
 	statement int64
 	rows      map[int32]systemRow
-	parsed    map[string]*proj.System
+	parsed    map[systemKey]*proj.System
+	warned    bool // of a missing datum shift
+}
+
+// systemKey is a PROJ string, and the SRID of the row that has it, if any.
+type systemKey struct {
+	srid       int32
+	definition string
 }
 
 const maxCachedSystems = 512
@@ -35,7 +42,7 @@ func (c *call) systems() *systemCache {
 		now = c.Env.Clock.Statement()
 	}
 	if cache == nil || cache.statement != now || len(cache.rows)+len(cache.parsed) > maxCachedSystems {
-		cache = &systemCache{now, map[int32]systemRow{}, map[string]*proj.System{}}
+		cache = &systemCache{statement: now, rows: map[int32]systemRow{}, parsed: map[systemKey]*proj.System{}}
 		c.state = cache
 	}
 	return cache
@@ -54,7 +61,8 @@ func (c *call) systemRow(srid int32) (systemRow, error) {
 	query := `SELECT coalesce(auth_name, ''), coalesce(auth_srid::pg_catalog.text, ''), coalesce(proj4text, ''), coalesce(srtext, '') FROM "` +
 		strings.ReplaceAll(schema, `"`, `""`) + `".spatial_ref_sys WHERE srid OPERATOR(pg_catalog.=) $1`
 	err := c.Env.Runner.Query(query, []*vector.Vector{vector.Value(types.Int4, srid)}, func(v []*vector.Vector, i int) error {
-		r = systemRow{true, northFirst(v[3].String(i)), string(v[0].Bytes(i)), string(v[1].Bytes(i)), string(v[2].Bytes(i))}
+		wkt := v[3].String(i)
+		r = systemRow{true, northFirst(wkt), strings.Contains(wkt, `UNIT["grad"`), string(v[0].Bytes(i)), string(v[1].Bytes(i)), string(v[2].Bytes(i))}
 		return nil
 	})
 	if err == nil {
@@ -92,15 +100,15 @@ func (c *call) systemBySRID(srid int32) (*proj.System, error) {
 	case r.definition == "":
 		return nil, pgerr.Unsupported("SRID %d without proj4text", srid)
 	}
-	return c.parseSystem(r.definition)
+	return c.parseSystem(srid, r.definition, r.grads)
 }
 
-func (c *call) parseSystem(definition string) (s *proj.System, err error) {
+func (c *call) parseSystem(srid int32, definition string, grads bool) (s *proj.System, err error) {
 	cache := c.systems()
-	if s = cache.parsed[definition]; s == nil {
+	if s = cache.parsed[systemKey{srid, definition}]; s == nil {
 		definition = strings.Clone(definition)
-		s, err = proj.Parse(definition)
-		cache.parsed[definition] = s
+		s, err = proj.ParseRow(srid, definition, grads)
+		cache.parsed[systemKey{srid, definition}] = s
 	}
 	return s, err
 }
@@ -129,7 +137,20 @@ func (c *call) systemByText(text string) (*proj.System, error) {
 			return c.systemBySRID(int32(srid))
 		}
 	}
-	return c.parseSystem(text)
+	return c.parseSystem(0, text, false)
+}
+
+// transform converts g in place, and warns once for each statement if it had to omit a datum shift.
+func (c *call) transform(g *geo.Geometry, from, to *proj.System) error {
+	unshifted, err := proj.Transform(g, from, to)
+	if unshifted != "" && !c.systems().warned {
+		c.systems().warned = true
+		warning := pgerr.Newf("01000", "no transformation of the datum %q is known at this position", unshifted).
+			WithHint("The result has no datum shift and may be off by hundreds of metres. Set +towgs84 in spatial_ref_sys.proj4text.")
+		warning.Severity = "WARNING"
+		c.Env.Format.Tell(warning)
+	}
+	return err
 }
 
 // transformTo returns the first argument in another reference system.
@@ -152,7 +173,7 @@ func (c *call) transformTo(caller string, srid int32) (*geo.Geometry, error) {
 		return nil, err
 	}
 	g.SRID = srid
-	return g, proj.Transform(g, from, to)
+	return g, c.transform(g, from, to)
 }
 
 // transformByText converts between the systems of the last two arguments.
@@ -169,7 +190,7 @@ func (c *call) transformByText() (any, error) {
 	if g.SRID = 0; c.Func.Args[last] == types.Int4 {
 		g.SRID = c.srid(last)
 	}
-	return g, proj.Transform(g, from, to)
+	return g, c.transform(g, from, to)
 }
 
 func (l *library) referenceSystems() {

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"compress/gzip"
 	_ "embed" // for systems
+	"iter"
 	"strconv"
 	"strings"
 	"sync"
@@ -22,14 +23,24 @@ type Definition struct {
 	Authority, WKT, Proj string
 }
 
+// records yields the fields of each line of an embedded .tsv.gz file.
+func records(file string) iter.Seq[[]string] {
+	return func(yield func([]string) bool) {
+		text, err := gzip.NewReader(strings.NewReader(file))
+		if err != nil {
+			panic(err)
+		}
+		for lines := bufio.NewScanner(text); lines.Scan(); {
+			if !yield(strings.Split(lines.Text(), "\t")) {
+				return
+			}
+		}
+	}
+}
+
 // Definitions yields the built-in reference systems.
 func Definitions(yield func(Definition) bool) {
-	text, err := gzip.NewReader(strings.NewReader(systems))
-	if err != nil {
-		panic(err)
-	}
-	for lines := bufio.NewScanner(text); lines.Scan(); {
-		fields := strings.Split(lines.Text(), "\t")
+	for fields := range records(systems) {
 		srid, _ := strconv.Atoi(fields[0])
 		if !yield(Definition{int32(srid), fields[1], fields[2], fields[3]}) {
 			return

@@ -4,6 +4,7 @@
 package proj
 
 import (
+	"cmp"
 	"math"
 
 	"datapunk/ext/postgis/geo"
@@ -12,10 +13,13 @@ import (
 
 const degree = math.Pi / 180
 
-// System is a coordinate reference system.
+// System is a coordinate reference system. It is not safe for concurrent use.
 type System struct {
 	datum             datum
-	projection        projection // none in a geographic or geocentric system
+	regional          *regionalDatum // overrides the transformation of datum
+	areas             []geo.Box      // cached by projectedAreas
+	projection        projection     // none in a geographic or geocentric system
+	grads             bool
 	geocentric        bool
 	ownHeights        bool    // it has a geoid or a unit for Z, which are not implemented
 	meridian          float64 // degrees east of Greenwich
@@ -58,17 +62,26 @@ func Parse(text string) (*System, error) {
 }
 
 // Transform converts the positions of g in place. Z changes only from or to a geocentric system.
-func Transform(g *geo.Geometry, from, to *System) error {
+// If a datum has no transformation at some position, that position gets no shift, and unshifted is the datum's name.
+func Transform(g *geo.Geometry, from, to *System) (unshifted string, err error) {
 	if g.Z && (from.ownHeights || to.ownHeights) {
-		return pgerr.Unsupported("transforming heights between vertical datums")
+		return "", pgerr.Unsupported("transforming heights between vertical datums")
 	}
+	sameDatum := from.sharesDatum(to)
 	for c := range g.Coords() {
-		*c = to.project(from.datum.convert(from.unproject(*c), &to.datum))
+		if *c = from.unproject(*c); !sameDatum {
+			var name string
+			if *c, name, err = shiftDatum(*c, from, to); err != nil {
+				return "", err
+			}
+			unshifted = cmp.Or(unshifted, name)
+		}
+		*c = to.project(*c)
 		if sum := c.X + c.Y; math.IsNaN(sum) || math.IsInf(sum, 0) {
-			return pgerr.New(pgerr.InternalError, "transform: Invalid coordinate (2049)")
+			return "", pgerr.New(pgerr.InternalError, "transform: Invalid coordinate (2049)")
 		}
 	}
-	return nil
+	return unshifted, nil
 }
 
 // wrap brings a longitude into its range, unless it is outside by a rounding error.
@@ -79,12 +92,20 @@ func wrap(longitude float64) float64 {
 	return math.Remainder(longitude, 360)
 }
 
+// angularUnit returns the degrees in a unit of a geographic system.
+func (s *System) angularUnit() float64 {
+	if s.grads {
+		return 0.9
+	}
+	return 1
+}
+
 func (s *System) unproject(c geo.Coord) geo.Coord {
 	switch {
 	case s.geocentric:
 		c.X, c.Y, c.Z = s.datum.geodetic(c.X*s.unit, c.Y*s.unit, c.Z*s.unit)
 	case s.projection.inverse == nil:
-		c.X += s.meridian
+		c.X, c.Y = c.X*s.angularUnit()+s.meridian, c.Y*s.angularUnit()
 	default:
 		lon, lat := s.projection.inverse((c.X*s.unit-s.easting)*(1/s.radius), (c.Y*s.unit-s.northing)*(1/s.radius))
 		c.X, c.Y = wrap(lon/degree+s.meridian), lat/degree
@@ -98,7 +119,7 @@ func (s *System) project(c geo.Coord) geo.Coord {
 		x, y, z := s.datum.cartesian(c.X, c.Y, c.Z)
 		c.X, c.Y, c.Z = x/s.unit, y/s.unit, z/s.unit
 	case s.projection.forward == nil:
-		c.X -= s.meridian
+		c.X, c.Y = (c.X-s.meridian)/s.angularUnit(), c.Y/s.angularUnit()
 	case math.Abs(c.Y) > 90:
 		c.Y = math.NaN()
 	default:
