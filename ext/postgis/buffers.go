@@ -27,7 +27,7 @@ func (l *library) buffers() {
 		case g.Dimension() != 1:
 			return nil, failf("ST_OffsetCurve: input is not linear")
 		}
-		return c.job.OffsetCurve(g.Linear(), c.float(1), style.Style), nil
+		return c.job.OffsetCurve(c.job.Linear(g), c.float(1), style.Style), nil
 	})
 }
 

@@ -93,6 +93,8 @@ func (c *call) geoms(k int) (list []*geo.Geometry, err error) {
 // decodedSize estimates the memory that a kernel needs for each byte of an argument.
 const decodedSize = 6
 
+func reserveDecoded(s geo.Stored) error { return room.For(decodedSize * int64(len(s))) }
+
 func (c *call) checkSRID(a, b geo.Stored) error {
 	if a.SRID() == b.SRID() {
 		return nil

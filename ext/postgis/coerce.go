@@ -29,7 +29,7 @@ func (l *library) coercions() {
 	l.fn("ST_Force3D|ST_Force3DZ(geom geometry, zvalue float8 = 0.0) geometry", force(true, false))
 	l.fn("ST_Force3DM(geom geometry, mvalue float8 = 0.0) geometry", force(false, true))
 	l.fn("ST_Force4D(geom geometry, zvalue float8 = 0.0, mvalue float8 = 0.0) geometry", force(true, true))
-	l.fn("ST_ForceSFS(geometry) geometry", func(c *call) (any, error) { return c.geom(0).Linear(), nil })
+	l.planarFn("ST_ForceSFS(geometry) geometry", func(c *planarCall) (any, error) { return c.linear(0), nil })
 	l.fn("ST_ForceCurve(geometry) geometry", (*call).forceCurve)
 	l.fn("ST_ForceCollection(geometry) geometry", func(c *call) (any, error) {
 		g := c.geom(0)

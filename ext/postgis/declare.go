@@ -162,7 +162,7 @@ func (s signature) guard(k kernel) kernel {
 	return func(c *call) (any, error) {
 		for _, i := range spatial {
 			if c.has(i) && c.args[i].Len(c.i) >= room.Large {
-				if err := room.For(decodedSize * int64(c.args[i].Len(c.i))); err != nil {
+				if err := reserveDecoded(c.stored(i)); err != nil {
 					return nil, err
 				}
 			}

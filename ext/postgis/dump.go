@@ -47,7 +47,11 @@ func (l *library) dumps() {
 		l.fn(name+"(geometry) SETOF geometry_dump", func(c *call) (any, error) {
 			var d dumper
 			g := c.geom(0)
-			err := room.For(int64(g.NumPoints()) * int64(200+8*g.Depth()))
+			rows := g.NumPoints()
+			for range g.All() { // empty parts are rows too
+				rows++
+			}
+			err := room.For(int64(rows) * int64(200+8*g.Depth()))
 			if err == nil && !g.Empty() {
 				d.leaves(g, nil, visit)
 			}

@@ -13,7 +13,9 @@ func (l *library) editors() {
 		l.editFn(signature+" geometry", func(_ *planarCall, g *geo.Geometry) (any, error) { return f(g), nil })
 	}
 	edit("ST_Reverse(geometry)", plane.Reverse)
-	edit("ST_Normalize(geom geometry)", func(g *geo.Geometry) *geo.Geometry { return plane.Normalize(g.Linear()).SetLayout(withoutM(g)) })
+	l.editFn("ST_Normalize(geom geometry) geometry", func(c *planarCall, g *geo.Geometry) (any, error) {
+		return plane.Normalize(c.job.Linear(g)).SetLayout(withoutM(g)), nil
+	})
 	edit("ST_ForcePolygonCW|ST_ForceRHR(geometry)", func(g *geo.Geometry) *geo.Geometry { plane.Orient(g, true); return g })
 	edit("ST_ForcePolygonCCW(geometry)", func(g *geo.Geometry) *geo.Geometry { plane.Orient(g, false); return g })
 	edit("ST_FlipCoordinates(geometry)", func(g *geo.Geometry) *geo.Geometry { return swapAxes(g, plane.X, plane.Y) })
@@ -21,7 +23,7 @@ func (l *library) editors() {
 	l.fn("ST_IsPolygonCW(geometry) bool", func(c *call) (any, error) { return plane.Orient(c.geom(0), true), nil })
 	l.fn("ST_IsPolygonCCW(geometry) bool", func(c *call) (any, error) { return plane.Orient(c.geom(0), false), nil })
 	l.editFn("ST_WrapX(geom geometry, wrap float8, move float8) geometry COST 500", func(c *planarCall, g *geo.Geometry) (any, error) {
-		return c.job.WrapX(g.Linear(), c.float(1), c.float(2)), nil
+		return c.job.WrapX(c.job.Linear(g), c.float(1), c.float(2)), nil
 	})
 	l.planarFn("ST_SwapOrdinates(geom geometry, ords cstring) geometry", (*planarCall).swapOrdinates)
 	l.lineFn("ST_AddPoint"+twoGeometries+") geometry MIXED", (*planarCall).addPoint)

@@ -9,6 +9,7 @@ import (
 	"datapunk/ext/postgis/proj"
 	"datapunk/ext/postgis/sphere"
 	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
 )
 
 const wgs84, webMercator = 4326, 3857
@@ -66,12 +67,32 @@ func (c *call) spheroid(k int) sphere.Spheroid {
 	return s
 }
 
-// sphericalShape returns nil for a geometry that has no place on the globe.
-func sphericalShape(g *geo.Geometry) *sphere.Shape {
-	if g = g.Linear(); g.Empty() || !sphere.Finite(g) {
-		return nil
+// sphericalShape is a prepared argument. Its shape is nil after an error, and for a geometry that has no place on the globe.
+type sphericalShape struct {
+	shape *sphere.Shape
+	err   error
+}
+
+func (c *call) prepareSpherical(g *geo.Geometry) sphericalShape {
+	if err := c.reservePoints(g.ChordPoints()); err != nil {
+		return sphericalShape{err: err}
 	}
-	return sphere.NewShape(g)
+	if g = g.Linear(); g.Empty() || !sphere.Finite(g) {
+		return sphericalShape{}
+	}
+	if err := room.For(sphere.BytesPerPoint * int64(g.NumPoints())); err != nil {
+		return sphericalShape{err: err}
+	}
+	return sphericalShape{shape: sphere.NewShape(g)}
+}
+
+// sphericalShapes prepares argument k, which is 0 or 1, and the other one.
+func (c *call) sphericalShapes(k int) (_, _ *sphere.Shape, err error) {
+	a, b := prepared(c, k, c.prepareSpherical), prepared(c, 1-k, c.prepareSpherical)
+	if err = cmp.Or(a.err, b.err); err != nil {
+		clear(c.memos[:]) // a later call may find memory
+	}
+	return a.shape, b.shape, err
 }
 
 // geodeticDistance returns the distance of the first two arguments as a float64, or nil if one is empty.
@@ -81,9 +102,9 @@ func (c *call) geodeticDistance(s sphere.Spheroid) (any, error) {
 			return s.Distance(a, b), nil
 		}
 	}
-	a, b := prepared(c, 0, sphericalShape), prepared(c, 1, sphericalShape)
+	a, b, err := c.sphericalShapes(0)
 	if a == nil || b == nil {
-		return nil, nil
+		return nil, err
 	}
 	return a.Distance(b, s, c.Env.Interrupt)
 }
@@ -111,9 +132,9 @@ func (l *library) geographyFunctions() {
 	l.fn("ST_Intersects"+pair+") bool INDEXED COST 100", func(c *call) (any, error) { return c.geodeticWithin(c.spheroid(2), 0) })
 	for k, name := range []string{"ST_Covers", "ST_CoveredBy"} {
 		l.fn(name+pair+") bool INDEXED COST 100", func(c *call) (any, error) {
-			a, b := prepared(c, k, sphericalShape), prepared(c, 1-k, sphericalShape)
+			a, b, err := c.sphericalShapes(k)
 			if a == nil || b == nil {
-				return false, nil
+				return false, err
 			}
 			return a.Covers(b, c.Env.Interrupt)
 		})

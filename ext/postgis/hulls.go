@@ -10,7 +10,7 @@ import (
 
 // hulls declares the shapes around, between and inside the vertices of a geometry.
 func (l *library) hulls() {
-	l.editFn("ST_ConvexHull(geometry) geometry COST 10000", func(_ *planarCall, g *geo.Geometry) (any, error) { return plane.ConvexHull(g.Linear()), nil })
+	l.editFn("ST_ConvexHull(geometry) geometry COST 10000", func(c *planarCall, g *geo.Geometry) (any, error) { return plane.ConvexHull(c.job.Linear(g)), nil })
 	l.planarFn("ST_ConcaveHull(param_geom geometry, param_pctconvex float8, param_allow_holes bool = false) geometry COST 10000", (*planarCall).concaveHull)
 	l.planarFn("ST_OrientedEnvelope(geometry) geometry COST 10000", func(c *planarCall) (any, error) {
 		if c.stored(0).Empty() {

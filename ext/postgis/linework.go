@@ -16,7 +16,7 @@ func (l *library) linework() {
 	})
 	for _, directed := range []string{"", ", bool"} {
 		l.editFn("ST_LineMerge(geometry"+directed+") geometry COST 10000", func(c *planarCall, g *geo.Geometry) (any, error) {
-			return plane.LineMerge(g.Linear(), c.has(1) && c.bool(1)), nil
+			return plane.LineMerge(c.job.Linear(g), c.has(1) && c.bool(1)), nil
 		})
 	}
 	l.planarFn("ST_SharedPaths"+twoGeometries+") geometry COST 10000", func(c *planarCall) (any, error) {
@@ -27,7 +27,7 @@ func (l *library) linework() {
 		return c.job.SharedPaths(a, b), nil
 	})
 	polygonize := overList(func(c *planarCall, all *geo.Geometry) (any, error) {
-		return withoutM(all).New(geo.Collection, c.job.Polygonize(all.Linear())...), nil
+		return withoutM(all).New(geo.Collection, c.job.Polygonize(c.job.Linear(all))...), nil
 	})
 	l.fn("ST_Polygonize(geometry[]) geometry COST 10000", polygonize)
 	l.aggregate("ST_Polygonize(geometry) geometry", polygonize)

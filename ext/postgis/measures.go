@@ -8,7 +8,7 @@ import (
 )
 
 func (l *library) measures() {
-	l.fn("ST_Area|ST_Area2D(geometry) float8 TEXT COST 50", func(c *call) (any, error) { return plane.Area(c.geom(0).Linear()), nil })
+	l.planarFn("ST_Area|ST_Area2D(geometry) float8 TEXT COST 50", func(c *planarCall) (any, error) { return plane.Area(c.linear(0)), nil })
 	lengths := func(length, perimeter string, dist plane.Metric) {
 		l.fn(length, func(c *call) (any, error) { x, _ := plane.Lengths(c.geom(0), dist); return x, nil })
 		l.fn(perimeter, func(c *call) (any, error) { _, x := plane.Lengths(c.geom(0), dist); return x, nil })

@@ -40,7 +40,8 @@ func (l *library) operators() {
 	l.boxOperators()
 	l.boxOperatorsND()
 	overlaps := scalarImpl(func(c *call) (any, error) {
-		return geographiesNear(c.text(0), c.text(1), 0) && prepared(c, 0, sphere.Longitudes).Intersects(prepared(c, 1, sphere.Longitudes)), nil
+		// PostGIS compares only the geocentric boxes. The first test keeps the answer equal to that of an index.
+		return geographiesNear(c.text(0), c.text(1), 0) && prepared(c, 0, sphere.GeocentricBox).Intersects3D(prepared(c, 1, sphere.GeocentricBox)), nil
 	})
 	overlaps.Near = geographiesNear
 	l.operator("geography", "&&", "&&", "overlaps", "bool", "", overlaps)

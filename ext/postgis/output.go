@@ -129,7 +129,11 @@ func (c *call) asFeature() (any, error) {
 			if shape = []byte(`{"type": null}`); v.Null(0) {
 				continue
 			}
-			g := geo.Stored(v.String(0)).Decode()
+			stored := geo.Stored(v.String(0))
+			if err := reserveDecoded(stored); err != nil {
+				return nil, err
+			}
+			g := stored.Decode()
 			if g.SRID == wgs84 {
 				g.SRID = 0
 			}

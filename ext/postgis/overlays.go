@@ -22,17 +22,17 @@ func (l *library) overlays() {
 	l.aggregate("ST_Union|ST_MemUnion(geometry) geometry", union)
 	l.aggregate("ST_Union(geometry, gridsize float8) geometry", union)
 	l.editFn("ST_UnaryUnion(geometry, gridsize float8 = -1) geometry COST 10000", func(c *planarCall, g *geo.Geometry) (any, error) {
-		return c.job.UnaryUnion(g.Linear(), c.float(1)), nil
+		return c.job.UnaryUnion(c.job.Linear(g), c.float(1)), nil
 	})
 	l.editFn("ST_ReducePrecision(geom geometry, gridsize float8) geometry COST 10000", func(c *planarCall, g *geo.Geometry) (any, error) {
-		return c.job.ReducePrecision(g.Linear(), math.Abs(c.float(1))), nil
+		return c.job.ReducePrecision(c.job.Linear(g), math.Abs(c.float(1))), nil
 	})
 	l.editFn("ST_ClipByBox2D(geom geometry, box box2d) geometry COST 10000", func(c *planarCall, g *geo.Geometry) (any, error) {
 		switch frame, own := c.box(1).Box, c.stored(0).Box(); {
 		case frame.Covers(own):
 			return g, nil
 		case frame.Intersects(own):
-			return c.job.Clip(g.Linear(), frame), nil
+			return c.job.Clip(c.job.Linear(g), frame), nil
 		}
 		return g.New(g.Type), nil
 	})
@@ -71,5 +71,5 @@ func (c *planarCall) unionAll(all *geo.Geometry) (any, error) {
 	if all.Empty() || len(all.Parts) == 1 && c.rows == 0 {
 		return slices.MaxFunc(all.Parts, func(a, b *geo.Geometry) int { return cmp.Compare(a.Type, b.Type) }), nil
 	}
-	return c.job.UnaryUnion(all.Linear(), c.floatOr(1, 0)), nil
+	return c.job.UnaryUnion(c.job.Linear(all), c.floatOr(1, 0)), nil
 }

@@ -103,9 +103,9 @@ func (c *planarCall) locateBetween(axis plane.Axis) (any, error) {
 	case axis == plane.Z && !g.Z:
 		return nil, failf("This function only accepts geometries with Z dimensions.")
 	case axis == plane.M && from == to:
-		return plane.LocateAlong(g.Linear(), from, offset), nil
+		return plane.LocateAlong(c.job.Linear(g), from, offset), nil
 	case !g.Empty():
-		g = g.Linear()
+		g = c.job.Linear(g)
 	}
 	if g = plane.Between(g, axis, min(from, to), max(from, to)); offset == 0 || g.Empty() {
 		return g, nil

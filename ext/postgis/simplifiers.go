@@ -22,7 +22,7 @@ func (l *library) simplifiers() {
 		if g.Type == geo.TIN || g.Type == geo.Triangle {
 			return g, nil
 		}
-		if g = c.job.SimplifyPreservingTopology(g, c.float(1)); len(g.Parts) == 1 && g.Type != geo.Collection {
+		if g = c.job.SimplifyPreservingTopology(c.job.Linear(g), c.float(1)); len(g.Parts) == 1 && g.Type != geo.Collection {
 			return g.Parts[0], nil
 		}
 		return g, nil
@@ -34,7 +34,7 @@ func (l *library) simplifiers() {
 			return nil, failf("Number of iterations must be between 1 and 5")
 		}
 		for range c.int(1) {
-			g = c.job.Chaikin(g.Linear(), c.bool(2))
+			g = c.job.Chaikin(c.job.Linear(g), c.bool(2))
 		}
 		return g, nil
 	})
@@ -51,7 +51,7 @@ func (l *library) simplifiers() {
 		return c.job.Segmentize(g, c.float(1)), nil
 	})
 	l.editFn("ST_Snap"+twoGeometries+", float8) geometry COST 10000", func(c *planarCall, g *geo.Geometry) (any, error) {
-		return c.job.Snap(g.Linear(), c.linear(1), c.float(2)), nil
+		return c.job.Snap(c.job.Linear(g), c.linear(1), c.float(2)), nil
 	})
 	l.snapToGrid()
 }

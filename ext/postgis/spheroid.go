@@ -61,6 +61,6 @@ func (l *library) spheroidFunctions() {
 	l.fn("ST_DistanceSphere(geom1 geometry, geom2 geometry, radius float8) float8", func(c *call) (any, error) {
 		return c.geodeticDistance(sphere.Spheroid{A: c.float(2)})
 	})
-	l.fn("ST_LengthSpheroid(geometry, spheroid) float8", func(c *call) (any, error) { return given(c, 1).Length(c.geom(0).Linear()), nil })
+	l.planarFn("ST_LengthSpheroid(geometry, spheroid) float8", func(c *planarCall) (any, error) { return given(c.call, 1).Length(c.linear(0)), nil })
 	l.wrap("ST_Length2DSpheroid(geometry, spheroid) float8", "@ST_LengthSpheroid(@ST_Force2D($1), $2)")
 }

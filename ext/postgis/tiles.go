@@ -97,7 +97,11 @@ func (c *planarCall) addFeature(layer *mvt.Layer) error {
 	case values[shape].Null(0):
 		return nil
 	}
-	g := geo.Stored(values[shape].String(0)).Decode().Linear()
+	stored := geo.Stored(values[shape].String(0))
+	if err := reserveDecoded(stored); err != nil {
+		return err
+	}
+	g := c.job.Linear(stored.Decode())
 	if g.Type == geo.Collection {
 		return failf("ST_AsMVT: '%s' geometry type not supported", g.Type)
 	}

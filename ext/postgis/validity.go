@@ -78,5 +78,5 @@ func (c *planarCall) makeValid(g *geo.Geometry, options string) (any, error) {
 		}
 	}
 	how.DropCollapsed = how.Structure && !keep
-	return c.job.MakeValid(g.Linear(), how), nil
+	return c.job.MakeValid(c.job.Linear(g), how), nil
 }

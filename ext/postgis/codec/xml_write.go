@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"datapunk/ext/postgis/geo"
+	"datapunk/internal/room"
 )
 
 // XML holds the options of GML and KML output.
@@ -33,6 +34,21 @@ func attribute(name, value string) string {
 		return ""
 	}
 	return " " + name + `="` + html.EscapeString(value) + `"`
+}
+
+// print checks the size of the output, which has the caller's prefix and ID in every element.
+func (w *xmlWriter) print(texts ...string) {
+	for _, t := range texts {
+		if w.err == nil {
+			w.err = room.Value(len(w.out) + len(t))
+		}
+		if w.err == nil {
+			w.out, w.err = room.Grow(w.out, len(t))
+		}
+		if w.err == nil {
+			w.out = append(w.out, t...)
+		}
+	}
 }
 
 // open starts an element, and returns the function that ends it.
@@ -145,6 +161,9 @@ func (w *xmlWriter) gml2(g *geo.Geometry, crs string) {
 }
 
 func (w *xmlWriter) gml3(g *geo.Geometry, crs string) {
+	if w.err != nil {
+		return
+	}
 	names, attributes := gml3Names[g.Type], crs+attribute(w.Prefix+"id", w.ID)
 	if g.Type == geo.LineString && w.LineStrings {
 		defer w.open("LineString", attributes)()

@@ -55,12 +55,29 @@ func (g *Geometry) HasArc() bool {
 	return !g.walk(func(p *Geometry) bool { return p.Type != CircularString })
 }
 
-// Linear returns g in the seven basic types, with 32 segments for a quarter circle. The result may share memory with g.
+// linearStep is the angle of the chords of Linear: 32 for a quarter circle.
+const linearStep = math.Pi / 64
+
+// ChordPoints returns an upper bound of the number of positions that Linear adds.
+func (g *Geometry) ChordPoints() (n float64) {
+	for _, p := range g.Parts {
+		n += p.ChordPoints()
+	}
+	for i := 2; g.Type == CircularString && i < len(g.Points); i += 2 {
+		if arc, ok := ArcThrough(g.Points[i-2], g.Points[i-1], g.Points[i]); ok {
+			n += math.Ceil(math.Abs(arc.Sweep) / linearStep)
+		}
+	}
+	return n
+}
+
+// Linear returns g in the seven basic types. The result may share memory with g. It can be 64 times as large, so callers first
+// reserve memory for ChordPoints.
 func (g *Geometry) Linear() *Geometry {
 	if g.Type < Collection {
 		return g
 	}
-	out := g.Stroke(func(Arc) float64 { return math.Pi / 64 })
+	out := g.Stroke(func(Arc) float64 { return linearStep })
 	for p := range out.All() {
 		switch p.Type {
 		case Triangle:

@@ -39,6 +39,11 @@ func (b Box) Intersects(o Box) bool {
 	return b.Min.X <= o.Max.X && o.Min.X <= b.Max.X && b.Min.Y <= o.Max.Y && o.Min.Y <= b.Max.Y
 }
 
+// Intersects3D reports whether two boxes share a point in X, Y and Z.
+func (b Box) Intersects3D(o Box) bool {
+	return b.Intersects(o) && b.Min.Z <= o.Max.Z && o.Min.Z <= b.Max.Z
+}
+
 // Covers reports whether o is not empty and lies in b, in X and Y.
 func (b Box) Covers(o Box) bool {
 	return !o.Empty() && b.Min.X <= o.Min.X && o.Max.X <= b.Max.X && b.Min.Y <= o.Min.Y && o.Max.Y <= b.Max.Y

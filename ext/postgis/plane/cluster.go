@@ -12,7 +12,7 @@ const Noise = -1
 func (j *Job) DBSCAN(list []*geometry, eps float64, minPoints int) []int {
 	j.Reserve(2 * float64(len(list)))
 	requireFinite(collection(list))
-	shapes := mapped(list, Prepare)
+	shapes := mapped(mapped(list, j.Linear), Prepare)
 	t := newTree(shapes, func(s *Shape) rect { return s.tree.rect })
 	near := func(i, k int) bool {
 		if a, b := list[i].Points, list[k].Points; len(a) == 1 && len(b) == 1 {

@@ -71,6 +71,12 @@ func (j *Job) Reserve(n float64) {
 	}
 }
 
+// Linear is geo.Geometry.Linear within the limits of the job.
+func (j *Job) Linear(g *geometry) *geometry {
+	j.Reserve(g.ChordPoints())
+	return g.Linear()
+}
+
 func mapped[A, B any](list []A, f func(A) B) []B {
 	out := make([]B, len(list))
 	for i, a := range list {

@@ -185,6 +185,18 @@ func TestResultsStayValid(t *testing.T) {
 	})
 }
 
+func TestLinearReservesMemory(t *testing.T) {
+	circles := geo.Layout{}.New(geo.CircularString)
+	for i := range 401 {
+		circles.Points = append(circles.Points, coord{X: float64(i % 2)})
+	}
+	var reserved int64
+	j := Job{Room: func(n int64) error { reserved += n; return nil }}
+	if n := j.Linear(circles).NumPoints(); reserved < 32*int64(n) {
+		t.Errorf("%d bytes for %d points", reserved, n)
+	}
+}
+
 func TestMesh(t *testing.T) {
 	property(t, func(r *generator) {
 		g := collection(mapped(r.path(5+r.IntN(20)), point))

@@ -3,7 +3,7 @@ package sphere
 import (
 	"math"
 
-	"github.com/golang/geo/s1"
+	"github.com/golang/geo/r3"
 	"github.com/golang/geo/s2"
 
 	"datapunk/ext/postgis/geo"
@@ -62,13 +62,37 @@ func Bounds(s geo.Stored, angle float64) geo.Box {
 	return b
 }
 
-// Longitudes returns the range of longitudes of a geography. Unlike Bounds, it may wrap around the antimeridian.
-func Longitudes(g *geo.Geometry) s1.Interval {
-	if g.Empty() {
-		return s1.EmptyInterval()
+// GeocentricBox returns the bounding box in X, Y and Z of a geography on the unit sphere.
+func GeocentricBox(g *geo.Geometry) geo.Box {
+	axes := [...]r3.Vector{{X: 1}, {X: -1}, {Y: 1}, {Y: -1}, {Z: 1}, {Z: -1}}
+	box := geo.NoBox()
+	add := func(v r3.Vector) { box.Add(geo.Coord{X: v.X, Y: v.Y, Z: v.Z}) }
+	for path := range g.Paths() {
+		list := points(path)
+		add(list[0].Vector)
+		for i, b := range list[1:] {
+			add(b.Vector)
+			normal := list[i].PointCross(b).Normalize()
+			leaving, arriving := normal.Cross(list[i].Vector), normal.Cross(b.Vector)
+			for _, axis := range axes {
+				if leaving.Dot(axis) > tolerance && arriving.Dot(axis) < -tolerance { // the edge has a maximum between its ends
+					add(normal.Cross(axis).Cross(normal).Normalize())
+				}
+			}
+		}
 	}
-	r := rect(g)
-	return r.Lng.Expanded(tolerance / math.Cos(max(-r.Lat.Lo, r.Lat.Hi)))
+	for p := range g.Leaves() {
+		if len(p.Rings) == 0 {
+			continue
+		}
+		shell := loop(p.Rings[0])
+		for _, axis := range axes {
+			if shell.ContainsPoint(s2.Point{Vector: axis}) {
+				add(axis)
+			}
+		}
+	}
+	return box.Expand(geo.Coord{X: tolerance, Y: tolerance, Z: tolerance})
 }
 
 func rect(g *geo.Geometry) s2.Rect {

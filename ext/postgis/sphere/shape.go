@@ -67,6 +67,9 @@ type node struct {
 	edge        s2.Edge // of a leaf
 }
 
+// BytesPerPoint estimates the memory that NewShape needs for each position.
+const BytesPerPoint = 350
+
 // NewShape prepares a geography that is Finite and not empty.
 func NewShape(g *geo.Geometry) *Shape {
 	s := &Shape{}

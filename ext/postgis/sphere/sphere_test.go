@@ -41,8 +41,8 @@ func TestBounds(t *testing.T) {
 		if !Bounds(a.Encode(), 0).Intersects(Bounds(b.Encode(), angle)) {
 			t.Fatalf("%v and %v at %g", a, b, angle)
 		}
-		if angle == 0 && !Longitudes(a).Intersects(Longitudes(b)) {
-			t.Fatalf("%v and %v intersect, but not their longitudes", a, b)
+		if angle == 0 && !GeocentricBox(a).Intersects3D(GeocentricBox(b)) {
+			t.Fatalf("%v and %v intersect, but not their geocentric boxes", a, b)
 		}
 	}
 }
