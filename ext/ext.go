@@ -67,6 +67,8 @@ type Extension struct {
 	Start func(Host) (state any, err error)
 	// Statements observes the statements of all sessions, whether or not their databases have the extension.
 	Statements *StatementHook
+	// Planner wraps the planning of queries in all databases.
+	Planner *PlannerHook
 	// Metrics are exported by GET /metrics, whether or not a database has the extension.
 	Metrics []MetricSet
 	// Background runs on every node, followers included, until ctx ends. It is called again when a follower becomes the leader.

@@ -138,6 +138,8 @@ type Plan struct {
 	Still bool
 	// Asked is what hints want of its runs, nil without hints.
 	Asked *Asked
+	// Observers are added by planner hooks.
+	Observers []Observer
 }
 
 // Changes tells whether the statement changes rows, itself or by a WITH query.

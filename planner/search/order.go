@@ -509,6 +509,11 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 	}
 	ask := s.askedOf(left, right)
 	rows = ask.rows(math.Max(rows, 1))
+	if s.opts.RowFactor != nil {
+		if references := plan.References(left, right); len(references) > 1 {
+			rows = max(rows*s.opts.RowFactor(references), 1)
+		}
+	}
 	unread := 0.0
 	if l.Rows <= 1 && r.Total > worthDoubt && l.Total*worthGlance < r.Total && kind != logical.Full { // there may be no left row, and then the right side is not read
 		unread = perhapsUnread

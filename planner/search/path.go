@@ -93,6 +93,9 @@ func (s *Search) accessPaths(f *logical.TableRef, predicates []expr.Expr, outer 
 	rel.hint, rel.table = s.scanHint(f), f.Relation.At(s.opts.Snapshot)
 	rel.columns, rel.numbers = s.readColumns(f)
 	rel.places, rel.selected = s.places(rel.table), s.selected(rel.rows, predicates)
+	if s.opts.RowFactor != nil && f.Of == nil {
+		rel.selected = max(min(rel.selected*s.opts.RowFactor([]string{f.Alias}), rel.rows), 1)
+	}
 	if err := rel.collect(tableProviders, predicates, nil); err != nil {
 		return nil, err
 	}

@@ -91,6 +91,8 @@ type Options struct {
 	Rewritten func(*logical.Query)
 	// Hints are those of the statement, or nil.
 	Hints *hint.List
+	// RowFactor, if set, corrects the cardinality estimate of a table or a join, given as by plan.References.
+	RowFactor func(references []string) float64
 	// Disabled names entries of rewrite.Rules and pass.List that are skipped. It is for tests.
 	Disabled []string
 }

@@ -136,7 +136,7 @@ func (e *explaining) query(ctx context.Context, sql string, node *pg.Node, runs 
 	case !parser.IsQuery(node):
 		return pgerr.Unsupported("EXPLAIN of this statement")
 	}
-	of.sql, of.explained, of.idle, of.wrap = sql, e, !runs, e.wrap
+	of.sql, of.ownText, of.explained, of.idle, of.wrap = sql, sql, e, !runs, e.wrap
 	if of.anyValues = e.Generic; e.Generic && len(params) == 0 && of.variables == nil {
 		if _, err := e.s.analyzeQuery(of, node, nil); err != nil {
 			return err

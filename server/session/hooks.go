@@ -13,10 +13,11 @@ import (
 	"datapunk/types/datetime"
 )
 
-// hooks are the statement hooks that a session's settings turn on.
+// hooks are the statement and planner hooks that a session's settings turn on.
 type hooks struct {
-	kinds ext.StatementKinds // that any of them wants
-	list  []hook
+	kinds    ext.StatementKinds // that any of them wants
+	list     []hook
+	planners []*ext.PlannerHook
 }
 
 type hook struct {
@@ -26,6 +27,9 @@ type hook struct {
 
 func (s *Session) wantedHooks() (h hooks) {
 	for _, e := range ext.All() {
+		if e.Planner != nil && s.engine.Host != nil && e.Planner.Wants(s.Setting) {
+			h.planners = append(h.planners, e.Planner)
+		}
 		if e.Statements == nil || s.engine.Host == nil {
 			continue
 		}
@@ -38,11 +42,10 @@ func (s *Session) wantedHooks() (h hooks) {
 
 // observed runs a client's statement and reports it to the hooks. node is nil for a query that was not parsed.
 func (s *Session) observed(sql string, node *pg.Node, run func() (string, error)) (string, error) {
-	hooks := s.current().hooks
-	if hooks.kinds == 0 || node.GetDeallocateStmt() != nil {
+	if s.current().hooks.kinds == 0 || node.GetDeallocateStmt() != nil {
 		return run()
 	}
-	kind := ext.Queries
+	hooks, kind := s.current().hooks, ext.Queries
 	if n := node.GetExecuteStmt(); n != nil {
 		if p := s.statements[n.Name]; p != nil && p.statement != nil {
 			sql = cmp.Or(p.statement.Text, p.sql)

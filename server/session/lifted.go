@@ -291,7 +291,7 @@ func (s *Session) learn(sql string, l *parser.Lifted, stay []bool) (out *lift, m
 		if out.plan, err = s.planner(snapshot, params, true).Plan(query); err != nil {
 			out.prepared = nil
 		}
-	} else if replication.CheckReplicaIdentity(snapshot, made, nil) == nil && !query.ByRules() {
+	} else if replication.CheckReplicaIdentity(snapshot, made, nil) == nil && !query.ByRules() && s.current().hooks.planners == nil {
 		s.keepPlan(p, made, out.result, snapshot)
 	}
 	return out, nil

@@ -32,6 +32,7 @@ import (
 // Prepared is a prepared statement.
 type Prepared struct {
 	sql       string
+	ownText   string            // its part of sql, if statement has no text
 	statement *parser.Statement // nil: an empty text
 	Params    []*types.Type
 	mods      []int32         // by which the parameters are read, or nil
@@ -621,7 +622,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if err != nil {
 		return nil, err
 	}
-	x, profile := k.idle, s.newProfile(p.sql)
+	x, profile := k.idle, s.newProfile(p.sql, k.plan)
 	if x != nil && !profile.instrumented() {
 		k.idle = nil
 		err = x.prepare(ctx, params)

@@ -19,7 +19,7 @@ import (
 )
 
 // prepareStatement runs PREPARE; EXECUTE and the protocol's messages share the names.
-func (s *Session) prepareStatement(ctx context.Context, sql string, n *pg.PrepareStmt) (string, error) {
+func (s *Session) prepareStatement(ctx context.Context, sql, own string, n *pg.PrepareStmt) (string, error) {
 	if s.statements[n.Name] != nil {
 		return "", pgerr.Newf(pgerr.DuplicatePstatement, "prepared statement \"%s\" already exists", n.Name)
 	}
@@ -37,7 +37,7 @@ func (s *Session) prepareStatement(ctx context.Context, sql string, n *pg.Prepar
 		}
 		declared = append(declared, t.OID)
 	}
-	p := &Prepared{sql: sql, statement: &parser.Statement{Node: stmt.SelectInto(n.Query)}, made: s.stmtTime, fromSQL: true, told: true}
+	p := &Prepared{sql: sql, ownText: own, statement: &parser.Statement{Node: stmt.SelectInto(n.Query)}, made: s.stmtTime, fromSQL: true, told: true}
 	inner := stmt.InnerQuery(p.statement.Node)         // of SELECT … INTO
 	if s.txn.Options().Isolation != kv.ReadCommitted { // it counts as the transaction's first query
 		s.keptSnapshot()

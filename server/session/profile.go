@@ -2,6 +2,8 @@ package session
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -16,7 +18,7 @@ import (
 	"datapunk/types/datetime"
 )
 
-// profile measures one execution for auto_explain and for the statement's trace.
+// profile measures one execution for auto_explain, the statement's trace and the plan's observers.
 type profile struct {
 	sql      string
 	auto     *explaincmd.Auto // nil: the plan is not logged
@@ -25,7 +27,7 @@ type profile struct {
 	sampled  bool                       // by auto_explain.sample_rate; nested queries inherit it
 	elapsed  datetime.Timestamp
 
-	ran, running, failed bool
+	ran, running, failed, cancelled bool
 }
 
 // autoExplain returns the settings of auto_explain if it is loaded and enabled, or nil.
@@ -44,9 +46,9 @@ func (s *Session) autoExplain() *explaincmd.Auto {
 }
 
 // newProfile returns the profile for an execution that is about to be built, or nil if nothing observes it.
-func (s *Session) newProfile(sql string) *profile {
+func (s *Session) newProfile(sql string, of *plan.Plan) *profile {
 	auto := s.current().autoExplain
-	if auto == nil && s.log.trace.Trace == nil {
+	if auto == nil && s.log.trace.Trace == nil && of.Observers == nil {
 		return nil
 	}
 	p := &profile{sql: sql}
@@ -65,6 +67,8 @@ func (s *Session) newProfile(sql string) *profile {
 	traced := s.log.trace.Trace != nil && !(s.calls.Inside() && s.log.trace.Full())
 	if traced || p.auto != nil && auto.Analyze {
 		p.measures.Now, p.measures.Timing = s.engine.Now, traced || auto.Timing
+	} else if slices.ContainsFunc(of.Observers, plan.Observer.CountsRows) {
+		p.measures.Now = s.engine.Now
 	}
 	return p
 }
@@ -94,6 +98,7 @@ func (p *profile) resume(s *Session) (pause func(error)) {
 	p.span.Enter()
 	return func(err error) {
 		p.span.Leave()
+		p.cancelled = err != nil && (errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) || pgerr.Is(err, pgerr.QueryCanceled))
 		p.running, p.failed, p.elapsed = false, p.failed || err != nil, p.elapsed+s.engine.Now()-start
 	}
 }
@@ -112,8 +117,12 @@ func (x *execution) endProfile() {
 	if x.profile = nil; p == nil || !p.ran {
 		return
 	}
+	cached := x.result.access.Hit()
 	x.shut()
 	actual := p.measures.Actual()
+	if x.plan.Observers != nil && !cached {
+		x.notifyObservers(p, actual)
+	}
 	if p.span != nil {
 		p.span.End()
 		p.span.AddOperators(explain.Tree(x.plan, s.inspect().Names(x.catalog), explain.Options{Analyze: true}, actual), p.measures.Periods(actual))

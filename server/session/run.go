@@ -46,7 +46,7 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 	case *pg.Node_CreateTableAsStmt:
 		return s.events.Run(ctx, node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
 	case *pg.Node_SelectStmt, *pg.Node_InsertStmt, *pg.Node_UpdateStmt, *pg.Node_DeleteStmt, *pg.Node_MergeStmt:
-		x, err := s.prepareWith(ctx, &Prepared{sql: sql, answers: true}, st.Node, nil, func(*bind.Binder) {})
+		x, err := s.prepareWith(ctx, &Prepared{sql: sql, ownText: st.Text, answers: true}, st.Node, nil, func(*bind.Binder) {})
 		if err != nil {
 			return "", err
 		}
@@ -146,7 +146,7 @@ type execution struct {
 	optional bool      // the statement was planned for its parameters, which decide what conditions it has
 	ruled    *ruled    // what rules have added, or nil
 	fallback *fallback // nil unless other nodes do shares of it, and the client has no row yet
-	profile  *profile  // nil unless traced or under auto_explain
+	profile  *profile  // nil unless traced, observed or under auto_explain
 	result   resultUse
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
@@ -289,7 +289,8 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 		if of.cursor {
 			o.Fraction = s.planning().fraction
 		}
-		return search.New(snapshot, s.statistics(snapshot), o).With(hints).Plan(query)
+		o.Hints = hints
+		return s.search(of, snapshot, query, o)
 	})
 	if err != nil {
 		return nil, err
@@ -306,7 +307,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 		p.Command = query.Ruled
 	}
 	planned := s.engine.Now()
-	profile := s.newProfile(of.sql)
+	profile := s.newProfile(of.sql, p)
 	x, err := s.execute(ctx, snapshot, p, params, profile.wrap(of.wrap))
 	if err == nil {
 		x.parts, x.planned, x.optional, x.profile = parts, planned, optional, profile

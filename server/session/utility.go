@@ -55,7 +55,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 		delete(s.statements, name)
 		return "DEALLOCATE", nil
 	case *pg.Node_PrepareStmt:
-		return s.prepareStatement(ctx, sql, n.PrepareStmt)
+		return s.prepareStatement(ctx, sql, st.Text, n.PrepareStmt)
 	case *pg.Node_ExecuteStmt:
 		return s.executeStatement(ctx, sql, n.ExecuteStmt)
 	case *pg.Node_CallStmt:

@@ -1,0 +1,64 @@
+package session
+
+import (
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/ext"
+	"datapunk/planner/explain"
+	"datapunk/planner/plan"
+	"datapunk/planner/search"
+	"datapunk/sql/logical"
+)
+
+// search plans a query through the planner hooks.
+func (s *Session) search(of *Prepared, snapshot catalog.Snapshot, query *logical.Query, o search.Options) (*plan.Plan, error) {
+	hooks := s.current().hooks.planners
+	if len(hooks) == 0 {
+		return search.New(snapshot, s.statistics(snapshot), o).Plan(query)
+	}
+	planner := s.standardPlanner(o)
+	for _, hook := range hooks {
+		next := planner
+		planner = func(p ext.Planning) (*plan.Plan, error) { return hook.Plan(s.extensions(), p, next) }
+	}
+	return planner(ext.Planning{Text: of.text(), Query: query, Catalog: snapshot, Hints: o.Hints, Explained: of.explained != nil,
+		ExplainOnly: of.idle, Nested: s.calls.Inside(), Client: s.kind == clientBackend && !s.newest && !s.unforced})
+}
+
+func (s *Session) standardPlanner(given search.Options) ext.Planner {
+	return func(p ext.Planning) (*plan.Plan, error) {
+		o := given
+		o.Hints, o.RowFactor = p.Hints, p.RowFactor
+		made, err := search.New(p.Catalog, s.statistics(p.Catalog), o).Plan(p.Query)
+		if err == nil && given.Hints == nil {
+			made.Asked = nil // only a user's hints steer the execution
+		}
+		return made, err
+	}
+}
+
+// text returns the statement without others that were sent with it, or "" if that is unknown.
+func (p *Prepared) text() string {
+	if p.statement != nil && p.statement.Text != "" {
+		return p.statement.Text
+	}
+	return p.ownText
+}
+
+// notifyObservers reports a closed execution, and discards its cached plan if an observer asks for that.
+func (x *execution) notifyObservers(p *profile, actual map[plan.Node]*explain.Actual) {
+	e := plan.Execution{Params: x.env.Params, Duration: time.Duration(p.elapsed) * time.Microsecond,
+		Complete: !p.failed && (x.ended || x.stopped && x.env.Whole), Cancelled: p.cancelled}
+	if actual != nil && x.ended {
+		e.Actual = make(map[plan.Node]plan.Actual, len(actual))
+		for n, a := range actual {
+			e.Actual[n] = plan.Actual{Loops: a.Loops, Rows: a.Rows}
+		}
+	}
+	for _, o := range x.plan.Observers {
+		if o.Executed(&e) && x.of != nil && x.of.cached != nil && x.of.cached.plan == x.plan {
+			x.of.cached.left = 0
+		}
+	}
+}
