@@ -5,6 +5,7 @@ import (
 	_ "datapunk/ext/alert" // each for its registration
 	_ "datapunk/ext/amcheck"
 	_ "datapunk/ext/auto_explain"
+	_ "datapunk/ext/baseline"
 	_ "datapunk/ext/btree_gin"
 	_ "datapunk/ext/btree_gist"
 	_ "datapunk/ext/build"
