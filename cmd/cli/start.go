@@ -91,11 +91,7 @@ func start(args []string) error {
 	} else {
 		runtime.MemProfileRate = 0 // nobody can ask for the samples, and each costs a walk through the stack
 	}
-	// Whoever waits for the disk keeps one of Go's processors until the runtime takes it back, which is
-	// about as long as an fdatasync takes: the log, a flush and a compaction may do so at once.
-	if os.Getenv("GOMAXPROCS") == "" {
-		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 3)
-	}
+	setProcessors(runtime.GOMAXPROCS(0))
 	// A small heap is collected many times a second, and while that runs every pointer costs more to
 	// write. This part of it counts for the pace but takes no memory, since nobody touches it.
 	ballast := make([]byte, ballastBytes)
@@ -107,9 +103,7 @@ func start(args []string) error {
 	if n == nil {
 		return node.WithRemedy(err, options.Data)
 	}
-	if os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetMemoryLimit(n.Heap() + ballastBytes)
-	}
+	setHeapLimit(n.Heap())
 	if said["token"] && n.Member() == nil {
 		fmt.Fprintln(os.Stderr, "datapunk: --token does nothing without --join: this node runs alone. Only an empty directory can join a cluster.")
 	}
@@ -132,6 +126,9 @@ func start(args []string) error {
 			if n == nil || err != nil {
 				return node.WithRemedy(err, options.Data)
 			}
+		case <-n.Resized():
+			setProcessors(n.Cores())
+			setHeapLimit(n.Heap())
 		case <-signals.reload:
 			if err := n.Reload(); err != nil {
 				fmt.Fprintln(os.Stderr, "datapunk: the certificate stays as it was:", err)
@@ -143,5 +140,19 @@ func start(args []string) error {
 			tell("STOPPING=1")
 			return stop(n)
 		}
+	}
+}
+
+// setProcessors gives Go's scheduler three more processors than there are cores. A goroutine that waits for the disk keeps its
+// processor for about as long as an fdatasync takes, and the WAL, a flush and a compaction may all do so at once.
+func setProcessors(cores int) {
+	if os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(cores + 3)
+	}
+}
+
+func setHeapLimit(bytes int64) {
+	if os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(bytes + ballastBytes)
 	}
 }

@@ -38,8 +38,8 @@ func TestHealthOfSessions(t *testing.T) {
 	n.As("monitor")
 	awaitWarning(t, n, "connections", "4 of 5")
 
-	configure(n, "datapunk.memory = '777MB'")
-	awaitWarning(t, n, "configuration", "pending for datapunk.memory")
+	configure(n, "max_wal_senders = 7")
+	awaitWarning(t, n, "configuration", "pending for max_wal_senders")
 	n.Run("SELECT datapunk.settings_revert(max(id)) FROM datapunk.settings_history")
 	n.Want("SELECT state FROM datapunk.health WHERE name = 'configuration'", "ok")
 	nodetest.Must(t, os.WriteFile(n.Run("SHOW config_file"), []byte("work_mem = lots\n"), 0o600))

@@ -9,7 +9,7 @@ import (
 // Cache keeps opened columns, so that a query neither copies them out of the store nor makes their lists again. When it is full, it
 // forgets columns at random: scans go round and round, and would find nothing of a table a little too large if the oldest went first.
 type Cache struct {
-	// Limit is the most bytes that it holds. It is set before the first scan.
+	// Limit is the most bytes that it holds. After the first scan, only Resize may change it.
 	Limit int64
 
 	mu struct {
@@ -62,7 +62,7 @@ func (c *Cache) get(name columnName) any {
 
 func (c *Cache) put(name columnName, value any, bytes int) {
 	size := int64(bytes) + entryBytes
-	if c == nil || size > c.Limit/4 {
+	if c == nil {
 		return
 	}
 	c.mu.Lock()
@@ -70,17 +70,36 @@ func (c *Cache) put(name columnName, value any, bytes int) {
 	if c.mu.of == nil {
 		c.mu.of = map[columnName]*cached{}
 	}
-	if c.mu.of[name] != nil {
+	if c.mu.of[name] != nil || size > c.Limit/4 {
 		return
 	}
-	for other := range c.mu.of { // from anywhere on
-		if c.mu.size+size <= c.Limit {
-			break
-		}
-		c.forget(other)
-	}
+	c.evictTo(c.Limit - size)
 	c.mu.of[name] = &cached{value: value, size: size}
 	c.mu.size += size
+}
+
+func (c *Cache) limit() int64 {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.Limit
+}
+
+// Resize changes the limit.
+func (c *Cache) Resize(limit int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.Limit = limit
+	c.evictTo(limit)
+}
+
+// evictTo needs the lock.
+func (c *Cache) evictTo(size int64) {
+	for name := range c.mu.of { // from a random start
+		if c.mu.size <= size {
+			return
+		}
+		c.forget(name)
+	}
 }
 
 // forget needs the lock.

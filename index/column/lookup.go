@@ -43,5 +43,5 @@ func (s *Scan) unchanged(span kv.Span) bool {
 
 // Stays tells whether so many bytes of each row would stay in memory once they are read.
 func (t *Table) Stays(bytes int) bool {
-	return t.cache != nil && int64(t.Rows())*int64(bytes) <= t.cache.Limit/2
+	return t.cache != nil && int64(t.Rows())*int64(bytes) <= t.cache.limit()/2
 }

@@ -10,7 +10,7 @@
 // Invariants:
 //
 //	B1  What an account uses is the sum of what its leases and its child accounts hold.
-//	B2  An account with a limit never uses more: the reservation that would is refused,
+//	B2  An account never grows beyond its limit: the reservation that would is refused,
 //	    and leaves all accounts as they were.
 //	B3  A closed account holds nothing, whatever its leases do later.
 //
@@ -28,13 +28,24 @@ import (
 // Account counts the bytes in use below one node of the tree.
 type Account struct {
 	parent *Account
-	limit  int64 // 0: none
+	name   string
+	limit  atomic.Int64 // 0: none
 	used   atomic.Int64
 	closed atomic.Bool
 }
 
 // New makes the root of a tree; a limit of 0 is none.
-func New(limit int64) *Account { return &Account{limit: limit} }
+func New(limit int64) *Account {
+	a := &Account{}
+	a.SetLimit(limit)
+	return a
+}
+
+// SetLimit changes the limit. What is in use beyond a lower one stays until it is released.
+func (a *Account) SetLimit(limit int64) { a.limit.Store(limit) }
+
+// NamedChild is Child for an account whose refusals carry a name.
+func (a *Account) NamedChild(name string) *Account { return &Account{parent: a, name: name} }
 
 // Child makes an account below a, which may be nil: then it is a root without limit.
 func (a *Account) Child() *Account { return &Account{parent: a} }
@@ -47,11 +58,14 @@ func (a *Account) Limit() int64 {
 	if a == nil {
 		return 0
 	}
-	return a.limit
+	return a.limit.Load()
 }
 
 // Exceeded is a reservation refused.
-type Exceeded struct{ Wanted, Used, Limit int64 }
+type Exceeded struct {
+	Wanted, Used, Limit int64
+	Name                string // of the account, if it has one
+}
 
 func (e *Exceeded) Error() string {
 	return fmt.Sprintf("out of memory: %d bytes wanted, %d of %d in use", e.Wanted, e.Used, e.Limit)
@@ -63,11 +77,11 @@ func (a *Account) Reserve(n int64) error {
 		return nil
 	}
 	for x := a; x != nil; x = x.parent {
-		if used := x.used.Add(n); x.limit > 0 && used > x.limit && n > 0 {
+		if used, limit := x.used.Add(n), x.limit.Load(); limit > 0 && used > limit && n > 0 {
 			for y := a; ; y = y.parent {
 				y.used.Add(-n)
 				if y == x {
-					return &Exceeded{Wanted: n, Used: used - n, Limit: x.limit}
+					return &Exceeded{Wanted: n, Used: used - n, Limit: limit, Name: x.name}
 				}
 			}
 		}
@@ -134,8 +148,8 @@ const (
 func (l *Lease) share() int64 {
 	least := int64(math.MaxInt64)
 	for a := l.account; a != nil; a = a.parent {
-		if a.limit > 0 {
-			least = min(least, (a.limit-a.used.Load()+l.held)/shares)
+		if limit := a.limit.Load(); limit > 0 {
+			least = min(least, (limit-a.used.Load()+l.held)/shares)
 		}
 	}
 	return least
@@ -144,7 +158,7 @@ func (l *Lease) share() int64 {
 // scarce tells whether an account, or one above it, has given away half of what it may.
 func (a *Account) scarce() bool {
 	for ; a != nil; a = a.parent {
-		if a.limit > 0 && a.used.Load() > a.limit/2 {
+		if limit := a.limit.Load(); limit > 0 && a.used.Load() > limit/2 {
 			return true
 		}
 	}

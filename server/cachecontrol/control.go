@@ -27,15 +27,16 @@ type Controller struct {
 	DB       *txn.DB
 	Catalog  *store.Store
 	Settings knob.Source
-	Memory   *budget.Account // of statements; pays for growth beyond Initial
-	Initial  Sizes
+	Memory   *budget.Account // of statements; pays for growth beyond Defaults
+	Defaults Sizes           // at first, the sizes with which the store was opened
 	Warmer   *warming.Warmer
 	Clock    clock.Clock
 	Logf     func(format string, args ...any)
 
 	mu      sync.Mutex
 	closed  bool
-	growth  Sizes  // relative to Initial; may be negative
+	resized int64  // by how much Defaults.Blocks has changed
+	growth  Sizes  // relative to Defaults; may be negative
 	version uint64 // of the catalog that pinned is from
 	pinned  []kv.StorageID
 }
@@ -52,7 +53,18 @@ func (growth Sizes) borrowed() int64 { return max(growth.Rows, 0) + max(growth.B
 func (c *Controller) Growth() (blocks, borrowed int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.growth.Blocks, c.growth.borrowed()
+	return c.resized + c.growth.Blocks, c.growth.borrowed()
+}
+
+// SetDefaults follows a change of the node's memory. It is to be followed by Apply.
+func (c *Controller) SetDefaults(sizes Sizes) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if more := sizes.Blocks - c.Defaults.Blocks; !c.closed && more != 0 {
+		c.DB.GrowBlockCache(more)
+		c.resized += more
+	}
+	c.Defaults = sizes
 }
 
 // Apply brings the caches in line with the settings and the catalog.
@@ -67,7 +79,7 @@ func (c *Controller) Apply() {
 	if version := c.Catalog.Version(); c.pinned == nil || version != c.version {
 		c.version, c.pinned = version, c.pinnedStorages()
 	}
-	settings.Rows.Capacity = c.Initial.Rows + c.growth.Rows
+	settings.Rows.Capacity = max(c.Defaults.Rows+c.growth.Rows, minRows)
 	if old := c.DB.RowCache().Options(); old.Options != settings.Rows || !slices.Equal(old.Pinned, c.pinned) {
 		c.DB.RowCache().Configure(mvcc.CacheOptions{Options: settings.Rows, Pinned: c.pinned})
 	}
@@ -78,10 +90,10 @@ func (c *Controller) resize(settings caches.Settings) {
 	var growth Sizes
 	spare := c.Memory.Limit() / 2
 	if settings.Rows.Capacity > 0 {
-		growth.Rows = min(max(settings.Rows.Capacity, minRows)-c.Initial.Rows, spare)
+		growth.Rows = min(max(settings.Rows.Capacity, minRows)-c.Defaults.Rows, spare)
 	}
 	if settings.BlockBytes > 0 {
-		growth.Blocks = min(max(settings.BlockBytes, minBlocks)-max(c.Initial.Blocks, minBlocks), spare-growth.borrowed())
+		growth.Blocks = min(max(settings.BlockBytes, minBlocks)-max(c.Defaults.Blocks, minBlocks), spare-growth.borrowed())
 	}
 	if growth == c.growth {
 		return

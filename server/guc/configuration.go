@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,10 +29,11 @@ type Configuration struct {
 	now   atomic.Pointer[generation]
 	clock func() datetime.Timestamp
 
-	cluster    clusterLayer
-	flags      map[string]string // start without what Fix adds
-	mainValues map[string]string // of the main file, when it could last be parsed
-	history    *history          // nil until OpenHistory
+	defaultMemory string
+	cluster       clusterLayer
+	flags         map[string]string // start without what Fix adds
+	mainValues    map[string]string // of the main file, when it could last be parsed
+	history       *history          // nil until OpenHistory
 }
 
 // generation is the immutable result of one load of the configuration.
@@ -40,6 +42,7 @@ type generation struct {
 	lines  map[string]config.Entry // of the files, where values come from them
 	// pendingRestart marks the settings whose new value needs a restart.
 	pendingRestart map[string]bool
+	defaultMemory  bool // nothing sets datapunk.memory
 	at             datetime.Timestamp
 	below          *generation // the node's own settings, if these include the cluster's
 }
@@ -174,9 +177,10 @@ func (c *Configuration) merge(list []fileEntry, before *generation) *generation 
 	}
 	if before != nil {
 		for _, e := range list {
-			// The node computes its memory budget only if nothing sets one.
-			overridden := valueIn(c.start, e.key) != nil && (e.key != "datapunk.memory" || c.flags[e.key] != "" || e.normal == "0")
-			now.pendingRestart[e.key] = e.problem != "" && needsRestart(e.key) && !overridden
+			if line, was := before.lines[e.key]; was && e.problem != "" && !needsRestart(e.key) { // an invalid value leaves the old one
+				now.values[e.key], now.lines[e.key] = before.values[e.key], line
+			}
+			now.pendingRestart[e.key] = e.problem != "" && needsRestart(e.key) && valueIn(c.start, e.key) == nil
 		}
 		for key, value := range before.values {
 			if _, stays := now.values[key]; !stays && needsRestart(key) {
@@ -189,7 +193,24 @@ func (c *Configuration) merge(list []fileEntry, before *generation) *generation 
 		now.values[key] = value
 		delete(now.lines, key)
 	}
+	if now.defaultMemory = now.value(memoryKey) == "0"; now.defaultMemory && c.defaultMemory != "" {
+		now.values[memoryKey] = c.defaultMemory
+	}
 	return now
+}
+
+const memoryKey = "datapunk.memory"
+
+// SetDefaultMemory gives datapunk.memory the value that it has while nothing sets one.
+func (c *Configuration) SetDefaultMemory(megabytes int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.defaultMemory = strconv.FormatInt(megabytes, 10)
+	if now := *c.now.Load().local(); now.defaultMemory && now.values[memoryKey] != c.defaultMemory {
+		now.values = maps.Clone(now.values)
+		now.values[memoryKey] = c.defaultMemory
+		c.now.Store(c.cluster.over(&now))
+	}
 }
 
 // Fix overrides a setting for the life of the node. Call it only during startup.

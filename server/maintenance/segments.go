@@ -322,7 +322,7 @@ func (e *Node) NoteLoad(rows int64) {
 }
 
 // CacheColumns sets the size of the column cache.
-func (e *Node) CacheColumns(bytes int64) { e.Segments.Cache.Limit = bytes }
+func (e *Node) CacheColumns(bytes int64) { e.Segments.Cache.Resize(bytes) }
 
 // EvictSegments discards the segments that no snapshot can ask for, and the columns that nobody reads.
 func (e *Node) EvictSegments() { e.Segments.Tidy(e.DB.Horizon()) }

@@ -18,8 +18,8 @@ const askHotKeys = "list its hot keys"
 func (s *service) openCaches() {
 	initial := storeOptions(s.options, nil, nil)
 	s.caches = &cachecontrol.Controller{DB: s.db, Catalog: s.engine.Catalog, Settings: s.configuration, Memory: s.engine.Memory,
-		Initial: cachecontrol.Sizes{Rows: initial.RowCacheBytes, Blocks: initial.CacheBytes},
-		Warmer:  warming.New(s.db.RowCache(), s.options.Data), Clock: clock.Wall{}, Logf: s.journal.Printf}
+		Defaults: cachecontrol.Sizes{Rows: initial.RowCacheBytes, Blocks: initial.CacheBytes},
+		Warmer:   warming.New(s.db.RowCache(), s.options.Data), Clock: clock.Wall{}, Logf: s.journal.Printf}
 	s.caches.Apply()
 }
 

@@ -2,14 +2,11 @@ package node
 
 import (
 	"context"
-	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"runtime/debug"
 	"runtime/metrics"
 	"strconv"
-	"strings"
 	"time"
 
 	"datapunk/executor/op"
@@ -53,9 +50,15 @@ const (
 )
 
 func divide(all int64) memory {
+	part := max(all, leastMemory) / 48
+	return memory{memtable: min(max(part, leastMemtable), mostMemtable), sorting: min(max(part, leastSort), mostSort),
+		buffer: min(max(part, leastBuffer), mostBuffer)}.resized(all)
+}
+
+// resized divides another total, and keeps the sizes that an open store cannot change.
+func (m memory) resized(all int64) memory {
 	all = max(all, leastMemory)
-	m := memory{all: all, blocks: all / 10, rows: all / 10, columns: all / 12, memtable: min(max(all/48, leastMemtable), mostMemtable),
-		sorting: min(max(all/48, leastSort), mostSort), buffer: min(max(all/48, leastBuffer), mostBuffer)}
+	m.all, m.blocks, m.rows, m.columns = all, all/10, all/10, all/12
 	m.heap = all - m.blocks - 3*m.memtable - min(all/5, unmanaged+m.blocks/gapShare)
 	m.statements = min(all/2, (m.heap-m.rows-m.columns)*3/4) // the rest is the collector's headroom
 	return m
@@ -66,7 +69,7 @@ func memoryOf(o config.Options) memory {
 	if mb, err := strconv.ParseInt(o.Settings["datapunk.memory"], 10, 64); err == nil && mb > 0 {
 		return divide(mb << 20)
 	}
-	return divide(machine() / 2)
+	return divide(defaultMemory(os.DirFS("/")))
 }
 
 // limits gives the engine its memory and its directory of temporary files, which is
@@ -84,57 +87,6 @@ func (s *service) limits(o config.Options) (err error) {
 	}
 	s.engine.Temporary.Room = s.db.Room
 	return nil
-}
-
-// machine is the bytes of memory there are: the machine's, or fewer if a control group
-// says so; 0 if neither tells.
-func machine() int64 {
-	all := total(os.DirFS("/"))
-	if group := groupLimit(os.DirFS("/")); group > 0 && (all == 0 || group < all) {
-		all = group
-	}
-	return all
-}
-
-func total(root fs.FS) int64 {
-	text, _ := fs.ReadFile(root, "proc/meminfo")
-	for _, line := range strings.Split(string(text), "\n") {
-		if f := strings.Fields(line); len(f) > 1 && f[0] == "MemTotal:" {
-			kb, _ := strconv.ParseInt(f[1], 10, 64)
-			return kb << 10
-		}
-	}
-	return 0
-}
-
-// groupLimit is the least limit of this process's control group and those above it, 0 if there is none. A container may
-// show its own group as the root.
-func groupLimit(root fs.FS) int64 {
-	text, _ := fs.ReadFile(root, "proc/self/cgroup")
-	least := int64(0)
-	for _, line := range strings.Split(string(text), "\n") {
-		f := strings.SplitN(line, ":", 3) // number:controllers:path
-		if len(f) != 3 {
-			continue
-		}
-		mount, file := "sys/fs/cgroup", "memory.max"
-		if f[1] != "" {
-			mount, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
-			if !strings.Contains(","+f[1]+",", ",memory,") {
-				continue
-			}
-		}
-		for group := path.Clean("/" + f[2]); ; group = path.Dir(group) {
-			text, _ := fs.ReadFile(root, path.Join(mount, group, file))
-			if n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64); err == nil && n > 0 && (least == 0 || n < least) {
-				least = n
-			}
-			if group == "/" {
-				break
-			}
-		}
-	}
-	return least
 }
 
 // Memory that a large statement has left behind goes back to the system when this much of the heap is free, no
@@ -167,7 +119,7 @@ func (h heapState) idleGarbage(previous heapState) bool {
 }
 
 // giveBack returns memory that nobody uses to the system.
-func (s *service) giveBack(ctx context.Context, m memory) {
+func (s *service) giveBack(ctx context.Context) {
 	tick := time.NewTicker(giveBackEvery)
 	defer tick.Stop()
 	for previous := readHeap(); ; {
@@ -176,7 +128,7 @@ func (s *service) giveBack(ctx context.Context, m memory) {
 			return
 		case <-tick.C:
 		}
-		heap, share := readHeap(), m.all/giveBackShare
+		heap, share := readHeap(), s.budget().all/giveBackShare
 		_, borrowed := s.caches.Growth()
 		cached := borrowed + s.engine.Results.Stats().Bytes
 		if (heap.reclaimable > share || heap.idleGarbage(previous)) && s.engine.Memory.Used()-cached < share {
@@ -188,7 +140,7 @@ func (s *service) giveBack(ctx context.Context, m memory) {
 }
 
 // Heap is how large Go's heap should be at most.
-func (n *Node) Heap() int64 { return memoryOf(n.options).heap }
+func (n *Node) Heap() int64 { return n.budget().heap }
 
 // Temporary is where temporary files lie, and how often they were needed.
 func (n *Node) Temporary() *spill.Directory { return n.service.Load().engine.Temporary }

@@ -13,8 +13,6 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"runtime"
-	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -69,6 +67,7 @@ type Node struct {
 	closedService atomic.Pointer[service] // the last one, while no store is open; only its roles are used
 	settings      settingsSync
 	fence         fence
+	capacity      capacity
 	disk          diskProbe
 	diskChecked   atomic.Pointer[diskCheck]
 
@@ -88,8 +87,7 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	o.Settings = configuration.Settings()
-	configuration.Fix("datapunk.memory", strconv.FormatInt(memoryOf(o).all>>20, 10))
+	configuration.SetDefaultMemory(defaultMemory(os.DirFS("/")) >> 20)
 	o.Settings = configuration.Settings()
 	n := newNode(ctx)
 	n.configuration, n.options, n.web = configuration, o, sync.OnceValue(n.newWebServer)
@@ -119,6 +117,8 @@ func Start(ctx context.Context, o config.Options) (*Node, error) {
 func newNode(ctx context.Context) *Node {
 	n := &Node{failed: make(chan error, 1), founding: make(chan struct{}, 1), ctx: ctx, opened: make(chan struct{})}
 	n.living, n.die = context.WithCancel(context.WithoutCancel(ctx))
+	n.capacity.changed = make(chan struct{}, 1)
+	n.capacity.cores.Store(int64(usableCores(os.DirFS("/"))))
 	n.conns.of = map[net.Conn]bool{}
 	n.joined, n.fence.calls = make(chan struct{}), make(chan clusterCall, 1)
 	n.disk.write = func() error { return syncScratchFile(n.options.Data) }
@@ -185,7 +185,7 @@ func (n *Node) applyConfiguration() {
 	if s := n.service.Load(); s != nil {
 		s.keepHistory()
 		s.engine.Results.Configure(n.configuration)
-		s.caches.Apply()
+		s.resize(os.DirFS("/"))
 	}
 	o := n.options
 	o.Settings = n.configuration.Settings()
@@ -248,7 +248,7 @@ func newEngine(ctx context.Context, db kv.DB) (*session.Engine, error) {
 		zone = datetime.UTC
 	}
 	e := &session.Engine{Context: ctx, DB: db, Catalog: catalog, Functions: functions, Now: moment, Zone: zone, Start: moment(), Entropy: rand.Reader, Aside: func(work func()) { go work() },
-		Cores: min(runtime.NumCPU(), runtime.GOMAXPROCS(0)), PIDs: new(atomic.Int32),
+		PIDs: new(atomic.Int32),
 		Verifier: func(role, password string, iterations int) (string, error) {
 			return auth.IteratedVerifier(role, password, iterations, rand.Reader)
 		},

@@ -137,7 +137,8 @@ func (s *service) startWork() {
 	ctx, cancel := context.WithCancel(s.ctx)
 	s.cancelWork = cancel
 	s.endWork = func() { cancel(); s.work.Wait(); s.extensions.Runner.Wait() }
-	s.work.Go(func() { s.giveBack(ctx, memoryOf(s.options)) })
+	s.work.Go(func() { s.giveBack(ctx) })
+	s.work.Go(func() { s.followMachine(ctx) })
 	s.work.Go(func() { s.tend(ctx) })
 	s.work.Go(func() { s.controlCaches(ctx) })
 	s.work.Go(func() { tablespaces{s}.run(ctx) })

@@ -44,7 +44,7 @@ func TestAlterSystem(t *testing.T) {
 	a, b := connect(URL(n)), connect(URL(n))
 	run(b, "SET work_mem = '4MB'") // which it is already
 	run(a, "ALTER SYSTEM SET work_mem = '8MB'")
-	run(a, "ALTER SYSTEM SET max_connections = 77")
+	run(a, "ALTER SYSTEM SET max_wal_senders = 77")
 	run(a, "ALTER SYSTEM SET statement_timeout = 5")
 	show(a, "work_mem", "4MB")
 	run(a, "SELECT pg_reload_conf()")
@@ -52,11 +52,11 @@ func TestAlterSystem(t *testing.T) {
 	show(b, "work_mem", "4MB")
 	run(b, "RESET work_mem")
 	show(b, "work_mem", "8MB")
-	show(a, "max_connections", "1000")
+	show(a, "max_wal_senders", "10")
 	show(a, "statement_timeout", "70s") // that of the start counts more
 	var waits bool
-	if err := a.QueryRow(ctx, "SELECT pending_restart FROM pg_settings WHERE name = 'max_connections'").Scan(&waits); err != nil || !waits {
-		t.Errorf("max_connections waits for a start: %t, %v", waits, err)
+	if err := a.QueryRow(ctx, "SELECT pending_restart FROM pg_settings WHERE name = 'max_wal_senders'").Scan(&waits); err != nil || !waits {
+		t.Errorf("max_wal_senders waits for a start: %t, %v", waits, err)
 	}
 	a.Close(ctx)
 	b.Close(ctx)
@@ -66,9 +66,9 @@ func TestAlterSystem(t *testing.T) {
 	c := connect(StartWith(t, o))
 	defer c.Close(ctx)
 	show(c, "work_mem", "8MB")
-	show(c, "max_connections", "77")
+	show(c, "max_wal_senders", "77")
 	run(c, "ALTER SYSTEM RESET ALL")
 	run(c, "SELECT pg_reload_conf()")
 	show(c, "work_mem", "4MB")
-	show(c, "max_connections", "77")
+	show(c, "max_wal_senders", "77")
 }

@@ -60,7 +60,7 @@ type Engine struct {
 	// PIDs counts the sessions of the process.
 	PIDs *atomic.Int32
 	// Cores is how many goroutines can run at once.
-	Cores int
+	Cores atomic.Int64
 	// Parts, if not 0, is into how many parts everything goes that several goroutines may do, for tests.
 	Parts int
 
@@ -91,7 +91,8 @@ type Engine struct {
 	mu            struct {
 		sync.Mutex
 		sessions    map[int32]*Session
-		closedPlans planCounts // of the sessions that have ended
+		counts      map[string]int64 // of sessions, by kind
+		closedPlans planCounts       // of the sessions that have ended
 	}
 }
 

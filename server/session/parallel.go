@@ -13,7 +13,7 @@ import (
 func (o operators) Spread(span kv.Span, cost float64) (parts, workers int, release func()) {
 	gather := o.s.current().gather
 	if e := o.s.engine; e.Parts == 0 && cost >= o.s.planning().setup && e.writers.Busy(e.Now) {
-		if gather = min(gather, int64(e.Cores/2)); gather < 2 { // one helper would work while the session waits
+		if gather = min(gather, e.Cores.Load()/2); gather < 2 { // one helper would work while the session waits
 			return 0, 0, nil
 		}
 	}
@@ -28,6 +28,6 @@ func (o operators) spread(span kv.Span, cost float64, gather int64, setup float6
 // GiveWay is op.Session's.
 func (o operators) GiveWay(ctx context.Context, since datetime.Timestamp) datetime.Timestamp {
 	e := o.s.engine
-	return parallel.Throttle(since, e.Now, func() bool { return e.writers.Busy(e.Now) && parallel.Saturated(e.Cores) },
+	return parallel.Throttle(since, e.Now, func() bool { return e.writers.Busy(e.Now) && parallel.Saturated(int(e.Cores.Load())) },
 		func(micros int64) { _ = e.sleep(ctx, micros) }) // the scan finds out itself that its statement is to stop
 }

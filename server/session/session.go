@@ -278,7 +278,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.mu.sessions == nil {
-		e.mu.sessions = map[int32]*Session{}
+		e.mu.sessions, e.mu.counts = map[int32]*Session{}, map[string]int64{}
 	}
 	full := s.noRoom()
 	if full != "" {
@@ -286,6 +286,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.TooManyConnections, Message: full}
 	}
 	e.mu.sessions[s.pid] = s
+	e.mu.counts[kind]++
 	s.tally.Began()
 	s.Status()
 	return s, nil
@@ -298,12 +299,7 @@ func configsOf(shared catalog.Snapshot, role *desc.Role, db *desc.Database) [][]
 
 // noRoom tells why there may be no further session of this one's kind, "" if there may. The engine is locked.
 func (s *Session) noRoom() string {
-	var same int64
-	for _, other := range s.engine.mu.sessions {
-		if other.kind == s.kind {
-			same++
-		}
-	}
+	same := s.engine.mu.counts[s.kind]
 	switch free := knob.MaxConnections.In(s) - same; {
 	case s.kind == walSender && same >= knob.MaxWALSenders.In(s):
 		return "number of requested standby connections exceeds max_wal_senders (currently " + strconv.FormatInt(knob.MaxWALSenders.In(s), 10) + ")"
@@ -453,6 +449,9 @@ func (s *Session) forgetTemporary() {
 func (s *Session) leave() {
 	defer func() {
 		s.engine.mu.Lock()
+		if s.engine.mu.sessions[s.pid] == s {
+			s.engine.mu.counts[s.kind]--
+		}
 		delete(s.engine.mu.sessions, s.pid)
 		s.engine.mu.closedPlans.add(&s.lifts.counts)
 		s.engine.mu.Unlock()

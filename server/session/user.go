@@ -28,7 +28,7 @@ func (e *Engine) mayConnect(shared catalog.Snapshot, role *desc.Role, db *desc.D
 	if held, _ := privilege.Held(shared, role.OID, db.Owner, 'd', db.Grants); held&desc.Connect == 0 {
 		return refuse(pgerr.InsufficientPrivilege, "permission denied for database \""+db.Name+"\"", "User does not have CONNECT privilege.")
 	}
-	if role.Superuser {
+	if role.Superuser || role.ConnLimit == nil && db.ConnLimit == nil {
 		return nil
 	}
 	ofRole, ofDatabase := int32(0), int32(0)

@@ -1,0 +1,70 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"io/fs"
+	"os"
+	"runtime"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"datapunk/internal/clock"
+	"datapunk/server/cachecontrol"
+)
+
+// machinePollInterval is how often the machine's memory and processors are read.
+const machinePollInterval = 5 * time.Second
+
+// capacity is the memory and the processors that a node has now.
+type capacity struct {
+	mu      sync.Mutex // serializes resizing
+	bytes   int64
+	cores   atomic.Int64
+	changed chan struct{}
+}
+
+// Resized receives a value after Heap or Cores has changed. The process may then adjust Go's runtime, which a node leaves alone.
+func (n *Node) Resized() <-chan struct{} { return n.capacity.changed }
+
+// Cores returns the number of processors that the machine and the control group allow.
+func (n *Node) Cores() int { return int(n.capacity.cores.Load()) }
+
+// budget returns the division of the current datapunk.memory.
+func (n *Node) budget() memory {
+	mb, _ := strconv.ParseInt(n.configuration.Setting("datapunk.memory"), 10, 64)
+	return memoryOf(n.options).resized(mb << 20)
+}
+
+func (s *service) followMachine(ctx context.Context) {
+	for {
+		s.resize(os.DirFS("/"))
+		if clock.Sleep(ctx, clock.Wall{}, machinePollInterval) != nil {
+			return
+		}
+	}
+}
+
+// resize applies the machine's limits and datapunk.memory.
+func (s *service) resize(root fs.FS) {
+	c := &s.capacity
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	s.configuration.SetDefaultMemory(defaultMemory(root) >> 20)
+	m, cores := s.budget(), int64(usableCores(root))
+	s.engine.Cores.Store(min(cores, int64(runtime.GOMAXPROCS(0))))
+	s.engine.Memory.SetLimit(cmp.Or(s.options.Memory, m.statements))
+	s.engine.Maintenance.CacheColumns(m.columns)
+	s.caches.SetDefaults(cachecontrol.Sizes{Rows: m.rows, Blocks: cmp.Or(s.options.Cache, m.blocks)})
+	s.caches.Apply()
+	if before := c.cores.Swap(cores); c.bytes != 0 && (before != cores || c.bytes != m.all) {
+		s.journal.Printf("resized to %d MB of memory and %d processors", m.all>>20, cores)
+		select {
+		case c.changed <- struct{}{}:
+		default:
+		}
+	}
+	c.bytes = m.all
+}
