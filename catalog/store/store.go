@@ -39,6 +39,9 @@ type Store struct {
 	db      kv.DB
 	system  []desc.Object // in every database, never stored
 	builtin builtin
+	// OnSharedChange, if set before the store is used, is called when a role, database or other shared object changes. It must not
+	// block or call the store.
+	OnSharedChange func()
 
 	mu struct {
 		sync.RWMutex
@@ -311,7 +314,9 @@ func (s *Store) publish(database types.OID, changes []change) {
 		st := own
 		switch {
 		case shared(c.id.Class):
-			st = all
+			if st = all; s.OnSharedChange != nil {
+				s.OnSharedChange()
+			}
 		case c.database != database:
 			st = s.mu.databases[c.database]
 			if st == nil {

@@ -69,6 +69,9 @@ func (f *concurrentBuild) run() (last kv.Timestamp, err error) {
 	var batch kv.Batch
 	span := kv.Span{Start: f.table.Prefix, End: keycodec.Successor(f.table.Prefix)}
 	for {
+		if err := f.x.Env.Interrupt(); err != nil {
+			return last, err
+		}
 		scan := f.x.Txn.LatestScan(span, kv.ScanOptions{KeysOnly: true, Limit: rows})
 		err := scan.Next(f.x.Context, &batch, rows)
 		scan.Close()

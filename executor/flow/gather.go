@@ -120,7 +120,7 @@ func (g *Gather) start(parts *op.Parts, twin func(*op.Env) (op.Twin, error)) err
 		t.counted = append(t.counted, env.Tally)
 		t.workers.Go(func() {
 			defer env.Resting.Release()
-			t.work(w)
+			t.work(w, env)
 		})
 	}
 	return nil
@@ -166,7 +166,7 @@ const (
 )
 
 // work does part after part.
-func (t *team) work(w op.Twin) {
+func (t *team) work(w op.Twin, env *op.Env) {
 	defer w.Close()
 	rows := vector.Size
 	var p *part
@@ -198,7 +198,7 @@ func (t *team) work(w op.Twin) {
 			default:
 			}
 			into = w.Into(into)
-			b, err := w.Next(rows)
+			b, err := nextPaced(w, env, rows)
 			if b == nil && err == nil {
 				break
 			}
@@ -222,6 +222,15 @@ func (t *team) work(w op.Twin) {
 		}
 		close(p.found)
 	}
+}
+
+// nextPaced runs a worker's CPU meter only while it produces a batch, not while it waits for the consumer.
+func nextPaced(w op.Twin, env *op.Env, rows int) (*vector.Batch, error) {
+	if env.Pacer != nil {
+		env.Pacer.Pace(env.Context)
+		defer env.Pacer.Pause()
+	}
+	return w.Next(rows)
 }
 
 // next gives the next batch, with no more rows than asked for.

@@ -124,6 +124,9 @@ func (m *Memory) Hold(bytes int64) error {
 	err := m.lease.Set(bytes)
 	var e *budget.Exceeded
 	if errors.As(err, &e) {
+		if e.Name != "" {
+			return pgerr.Newf(pgerr.ConfigurationLimitExceeded, "%s exceeded", e.Name).WithDetail("Failed on request of size %d, with %d of %d bytes in use.", e.Wanted, e.Used, e.Limit)
+		}
 		return pgerr.New(pgerr.OutOfMemory, "out of memory").WithDetail("Failed on request of size %d.", e.Wanted)
 	}
 	return err

@@ -28,6 +28,7 @@ import (
 // Account counts the bytes in use below one node of the tree.
 type Account struct {
 	parent *Account
+	quota  *Account // counts in place of this one, or nil
 	name   string
 	limit  atomic.Int64 // 0: none
 	used   atomic.Int64
@@ -44,8 +45,18 @@ func New(limit int64) *Account {
 // SetLimit changes the limit. What is in use beyond a lower one stays until it is released.
 func (a *Account) SetLimit(limit int64) { a.limit.Store(limit) }
 
-// NamedChild is Child for an account whose refusals carry a name.
-func (a *Account) NamedChild(name string) *Account { return &Account{parent: a, name: name} }
+// Through returns a link below a that also charges quota, the root of another tree. So limits may overlap without being nested.
+// The link only serves as a parent. Refusals by quota carry the name.
+func (a *Account) Through(quota *Account, name string) *Account {
+	return &Account{parent: a, quota: quota, name: name}
+}
+
+func (a *Account) counter() *Account {
+	if a.quota != nil {
+		return a.quota
+	}
+	return a
+}
 
 // Child makes an account below a, which may be nil: then it is a root without limit.
 func (a *Account) Child() *Account { return &Account{parent: a} }
@@ -77,9 +88,9 @@ func (a *Account) Reserve(n int64) error {
 		return nil
 	}
 	for x := a; x != nil; x = x.parent {
-		if used, limit := x.used.Add(n), x.limit.Load(); limit > 0 && used > limit && n > 0 {
+		if used, limit := x.counter().used.Add(n), x.counter().limit.Load(); limit > 0 && used > limit && n > 0 {
 			for y := a; ; y = y.parent {
-				y.used.Add(-n)
+				y.counter().used.Add(-n)
 				if y == x {
 					return &Exceeded{Wanted: n, Used: used - n, Limit: limit, Name: x.name}
 				}
@@ -95,7 +106,7 @@ func (a *Account) Release(n int64) {
 		return
 	}
 	for x := a; x != nil; x = x.parent {
-		x.used.Add(-n)
+		x.counter().used.Add(-n)
 	}
 }
 
@@ -148,8 +159,8 @@ const (
 func (l *Lease) share() int64 {
 	least := int64(math.MaxInt64)
 	for a := l.account; a != nil; a = a.parent {
-		if limit := a.limit.Load(); limit > 0 {
-			least = min(least, (limit-a.used.Load()+l.held)/shares)
+		if limit := a.counter().limit.Load(); limit > 0 {
+			least = min(least, (limit-a.counter().used.Load()+l.held)/shares)
 		}
 	}
 	return least
@@ -158,7 +169,7 @@ func (l *Lease) share() int64 {
 // scarce tells whether an account, or one above it, has given away half of what it may.
 func (a *Account) scarce() bool {
 	for ; a != nil; a = a.parent {
-		if limit := a.limit.Load(); limit > 0 && a.used.Load() > limit/2 {
+		if limit := a.counter().limit.Load(); limit > 0 && a.counter().used.Load() > limit/2 {
 			return true
 		}
 	}

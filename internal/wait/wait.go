@@ -19,6 +19,9 @@ const (
 	SafeSnapshot
 	WALSync
 	Raft
+	Admission
+	RateLimit
+	CPUShare
 	Sleep
 	Remote
 	ClientWrite
@@ -36,13 +39,15 @@ type Observer func(Event) (end func())
 // Tracker counts the waiting goroutines of one session.
 type Tracker struct {
 	Observer atomic.Pointer[Observer]
-	waiting  [NumEvents]atomic.Int32
+	// Scheduler is a second observer, for admission control.
+	Scheduler atomic.Pointer[Observer]
+	waiting   [NumEvents]atomic.Int32
 }
 
 // Wait is a wait in progress.
 type Wait struct {
-	count *atomic.Int32
-	end   func()
+	count       *atomic.Int32
+	end, resume func()
 }
 
 // Begin starts a wait. A nil Tracker ignores it.
@@ -55,6 +60,9 @@ func (t *Tracker) Begin(e Event) (w Wait) {
 	if observe := t.Observer.Load(); observe != nil {
 		w.end = (*observe)(e)
 	}
+	if suspend := t.Scheduler.Load(); suspend != nil {
+		w.resume = (*suspend)(e)
+	}
 	return w
 }
 
@@ -65,6 +73,9 @@ func (w Wait) End() {
 	}
 	if w.end != nil {
 		w.end()
+	}
+	if w.resume != nil {
+		w.resume()
 	}
 }
 

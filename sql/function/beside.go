@@ -20,6 +20,9 @@ func (e *Env) Beside() *Env {
 	}
 	env := *e
 	env.Context = Pinned(e.Context)
+	if e.Pacer != nil {
+		env.Pacer = e.Pacer.Fork()
+	}
 	if env.Format = e.Format.Copy(); env.Format.Datetime != nil && e.Clock != nil {
 		began := datetime.Timestamp(e.Clock.Transaction())
 		env.Format.Datetime.Now = func() datetime.Timestamp { return began }

@@ -38,12 +38,28 @@ type Env struct {
 	Session any
 	// Aside runs work in a goroutine that may outlive the statement; nil: there is none.
 	Aside func(work func())
+	// Pacer is nil unless the session is under resource control.
+	Pacer Pacer
+}
+
+// Pacer meters and throttles one goroutine of a statement. Concurrent calls are safe, but count as one goroutine's.
+type Pacer interface {
+	// Pace charges the time since the last call, and may sleep until ctx ends.
+	Pace(ctx context.Context)
+	// Pause stops the meter until the next Pace.
+	Pause()
+	// Fork returns the Pacer for a parallel worker.
+	Fork() Pacer
 }
 
 // Interrupt returns an error if the statement is to stop. Between statements there is no context, and no reason.
+// It may sleep, so the caller must hold no mutex that other sessions need.
 func (e *Env) Interrupt() error {
 	if e == nil || e.Context == nil {
 		return nil
+	}
+	if e.Pacer != nil {
+		e.Pacer.Pace(e.Context)
 	}
 	return context.Cause(e.Context)
 }
