@@ -216,6 +216,10 @@ bench-files: build ## counts, sums, groups and filters over a CSV and a Parquet 
 bench-clicks: build ## forty queries on a wide log of ROWS (5000000) hits, against DuckDB with two threads: ratios
 	@SUITE=clicks bench/duckdb.sh
 
+.PHONY: bench-resources
+bench-resources: build ## the accuracy of a rate limit, and the p99 of pgbench beside heavy queries with and without a resource group
+	@bench/resources.sh
+
 .PHONY: bench-events
 bench-events: build ## 25 dashboard queries on ROWS (3000000) events with uuid keys, floats and jsonb, against DuckDB: ratios
 	@SUITE=events bench/duckdb.sh

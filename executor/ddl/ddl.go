@@ -26,9 +26,11 @@ type Executor struct {
 	Context     context.Context
 	Txn         kv.Txn
 	MemoryLimit int64 // of all the node's statements
-	Writer      catalog.Writer
-	Database    types.OID
-	User        types.OID
+	// InheritedSettings, if not nil, returns the settings of a role that no superuser creates.
+	InheritedSettings func() []string
+	Writer            catalog.Writer
+	Database          types.OID
+	User              types.OID
 	// SessionUser is who he was before SET ROLE, OuterUser who he is outside of functions that run as
 	// somebody else.
 	SessionUser, OuterUser types.OID

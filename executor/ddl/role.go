@@ -48,6 +48,9 @@ func (x *Executor) createRole(u *logical.CreateRole) error {
 		return pgerr.Newf(pgerr.DuplicateObject, "role \"%s\" already exists", u.Role.Name)
 	}
 	r := u.Role
+	if x.InheritedSettings != nil && !x.me().Superuser {
+		r.Config = x.InheritedSettings()
+	}
 	if r.OID, err = x.Writer.NewOID(x.Context); err != nil {
 		return err
 	}

@@ -193,7 +193,7 @@ func (f *frame) guarded(b *lang.Block) (how flow, err error) {
 	f.loops = f.loops[:open]
 	e := f.session.Error(err)
 	h := handlerOf(b, e)
-	if h == nil {
+	if h == nil || pgerr.Is(f.env.Interrupt(), pgerr.ConfigurationLimitExceeded) { // a runaway statement must end
 		return next, e
 	}
 	if e.Code == pgerr.QueryCanceled {

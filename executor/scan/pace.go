@@ -20,7 +20,12 @@ func (s *Table) giveWay(rows int) {
 	if p.rows += rows; p.rows < paceRows {
 		return
 	}
-	if p.rows = 0; s.yields() {
+	p.rows = 0
+	if pacer := s.env.Pacer; pacer != nil {
+		pacer.Pause() // GiveWay may sleep
+		defer pacer.Pace(s.env.Context)
+	}
+	if s.yields() {
 		p.since = s.env.Session.GiveWay(s.env.Context, p.since)
 	}
 }

@@ -49,6 +49,7 @@ import (
 	_ "datapunk/ext/postgis"
 	_ "datapunk/ext/postgres_fdw"
 	_ "datapunk/ext/quality"
+	_ "datapunk/ext/resource"
 	_ "datapunk/ext/s3_fdw"
 	_ "datapunk/ext/schema_registry"
 	_ "datapunk/ext/seg"

@@ -18,7 +18,7 @@ func Level(settings knob.Source) compat.Level {
 
 // settableAtStart checks that the user may choose the value with which sessions start.
 func (g *Values) settableAtStart(d *setting.Setting) error {
-	if d.Name == LevelSetting {
+	if d.Name == LevelSetting || d.Extension != "" && d.Context == setting.SuperuserBackend {
 		return g.privileged(d)
 	}
 	return g.settable(d)
@@ -29,6 +29,8 @@ func errAfterStart(d *setting.Setting) error {
 	e := pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" cannot be set after connection start", d.Name)
 	if d.Name == LevelSetting {
 		e.WithHint("Use ALTER DATABASE ... SET and reconnect, or pass -c %s=17 in the connection's options.", d.Name)
+	} else if d.Extension != "" && d.Context == setting.SuperuserBackend {
+		e.WithHint("A superuser can use ALTER ROLE ... SET or ALTER DATABASE ... SET.")
 	}
 	return e
 }

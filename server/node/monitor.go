@@ -5,7 +5,6 @@ import (
 	"os"
 	"slices"
 	"syscall"
-	"time"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
@@ -31,10 +30,7 @@ func (m monitor) Activity() ext.Activity {
 	a := ext.Activity{Commits: all.Commits, Rollbacks: all.Rollbacks, RowsRead: all.Read, RowsWritten: all.Inserted + all.Updated + all.Deleted,
 		Latency: m.flushed().Latency()}
 	a.Sessions, a.Active, a.Waiting = stats.CountClients(m.s.engine.Backends())
-	var usage syscall.Rusage
-	if syscall.Getrusage(syscall.RUSAGE_SELF, &usage) == nil {
-		a.CPU = time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
-	}
+	a.CPU = processCPU()
 	var virtual, resident int64
 	statm, _ := os.ReadFile("/proc/self/statm") // Linux only
 	if _, err := fmt.Sscan(string(statm), &virtual, &resident); err == nil {

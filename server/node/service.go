@@ -104,6 +104,7 @@ func (s *service) open(follows bool) (err error) {
 	e.Results.Configure(s.configuration)
 	s.openCaches()
 	s.openExtensions()
+	s.openGovernor()
 	s.openReplication()
 	if err := s.openBackups(ctx, o); err != nil {
 		return err
@@ -143,6 +144,9 @@ func (s *service) startWork() {
 	s.work.Go(func() { s.controlCaches(ctx) })
 	s.work.Go(func() { tablespaces{s}.run(ctx) })
 	s.work.Go(func() { s.mergeIndexes(ctx) })
+	if g := s.engine.Governor; g != nil {
+		s.work.Go(func() { g.Run(ctx) })
+	}
 	for _, e := range ext.All() {
 		if e.Background != nil {
 			s.work.Go(func() { e.Background(ctx, s.extensions) })

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/ext/resource/governor"
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/server/explaincmd"
@@ -40,6 +41,7 @@ type current struct {
 	stages            stages
 	hintTable         bool // hints are looked for in hint_plan.hints
 	hooks             hooks
+	priority          string
 	trace             traceHook
 	autoExplain       *explaincmd.Auto // nil if disabled
 	resultCache       bool
@@ -65,6 +67,7 @@ func (s *Session) current() *current {
 	c.nullEquals = knob.TransformNullEquals.In(s)
 	c.hintTable = knob.HintPlanEnableHintTable.In(s)
 	c.resultCache = knob.ResultCache.In(s)
+	c.priority = s.Setting(governor.Priority)
 	c.hooks = s.wantedHooks()
 	c.trace, c.autoExplain = s.wantedTraceHook(), s.autoExplain()
 	c.functions = slices.Index([]string{"none", "pl", "all"}, knob.TrackFunctions.In(s))

@@ -27,7 +27,8 @@ func (s *Session) distsql() distsql.Coordinator { return s.engine.DistSQL.Coordi
 // mayDistribute reports whether other nodes can see what the next statement will: it has its own snapshot, and the transaction has
 // not written.
 func (s *Session) mayDistribute() bool {
-	if s.engine.role.sure.Load() == nil || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 || s.calls.Lent() != nil || s.newest {
+	if s.engine.role.sure.Load() == nil || s.kind != clientBackend || s.calls.Inside() || len(s.active) > 0 || s.calls.Lent() != nil || s.newest ||
+		s.task().Confined() {
 		return false
 	}
 	o := s.txn.Options()

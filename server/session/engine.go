@@ -13,6 +13,7 @@ import (
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/ext"
+	"datapunk/ext/resource/governor"
 	"datapunk/internal/budget"
 	"datapunk/kv"
 	"datapunk/server/admin"
@@ -72,6 +73,7 @@ type Engine struct {
 	// Tablespaces is nil without a node.
 	Tablespaces ddl.Tablespaces
 	Results     *resultcache.Cache
+	Governor    *governor.Governor
 
 	// Init sets these up.
 	Maintenance maintenance.Node

@@ -132,6 +132,6 @@ func (s *Session) Do(ctx context.Context, fn func(ext.Session) error) error {
 		if _, err := s.Txn(); err != nil {
 			return "", err
 		}
-		return "", fn(extSession{s})
+		return s.admitted(nil, func() (string, error) { return "", fn(extSession{s}) })
 	})
 }

@@ -91,7 +91,7 @@ func (f facade) PreventOnStandby(command string) error    { return f.s.notOnStan
 func (f facade) Restricted() bool                         { return f.s.acting == restricted }
 func (f facade) AsOwner(owner types.OID) (restore func()) { return f.s.forOwner(owner) }
 func (f facade) RunStatement(ctx context.Context, run func(context.Context) error) error {
-	return f.s.statement(ctx, run)
+	return f.s.runStatement(f.s.statementContext(ctx), run)
 }
 func (f facade) EventTriggers() bool                  { return knob.EventTriggers.In(f.s) }
 func (f facade) Replica() bool                        { return f.s.current().replica }

@@ -43,7 +43,7 @@ func (s *Session) wantedHooks() (h hooks) {
 // observed runs a client's statement and reports it to the hooks. node is nil for a query that was not parsed.
 func (s *Session) observed(sql string, node *pg.Node, run func() (string, error)) (string, error) {
 	if s.current().hooks.kinds == 0 || node.GetDeallocateStmt() != nil {
-		return run()
+		return s.admitted(node, run)
 	}
 	hooks, kind := s.current().hooks, ext.Queries
 	if n := node.GetExecuteStmt(); n != nil {
@@ -54,7 +54,7 @@ func (s *Session) observed(sql string, node *pg.Node, run func() (string, error)
 		kind = ext.Utilities
 	}
 	user, began := s.user.OID, s.engine.Now()
-	tag, err := run()
+	tag, err := s.admitted(node, run)
 	if err != nil {
 		return tag, err
 	}

@@ -69,7 +69,7 @@ func (l language) Resume() {
 	s, i := l.s, l.s.interrupt
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if i == nil || i.Err() == nil {
+	if i == nil || i.Err() == nil || pgerr.Is(i.Err(), pgerr.ConfigurationLimitExceeded) {
 		return
 	}
 	if last := s.interrupted.Load(); last != nil && pgerr.Of(*last).Code != pgerr.QueryCanceled || s.mu.ended != nil {

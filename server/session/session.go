@@ -214,6 +214,9 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if db.NoConnect && logsIn {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectNotInPrerequisiteState, Message: "database \"" + database + "\" is not currently accepting connections"}
 	}
+	if err := refuseQuotaOptions(options); err != nil {
+		return nil, err
+	}
 	var seed [16]byte
 	if _, err := io.ReadFull(e.Entropy, seed[:]); err != nil {
 		return nil, err
@@ -472,6 +475,7 @@ func (s *Session) leave() {
 		s.standby.aside.Close()
 	}
 	s.memory.Close()
+	s.task().Close()
 }
 
 // Simple runs a simple-protocol message: all its statements in one transaction,
@@ -564,6 +568,9 @@ func (s *Session) windUp(ctx context.Context) error {
 		ctx = i
 		s.enter(i)
 		defer s.exit(i)
+		if t := s.govern(i); t != nil {
+			defer t.End()
+		}
 	}
 	if err := s.checks.PreCommit(); err != nil {
 		return s.translate(ctx, err)
@@ -647,10 +654,18 @@ func (s *Session) fail(ctx context.Context, err error) error {
 	return err
 }
 
-// statement gives a statement its context: cancel and timeout.
+// statement gives a statement its context: cancel, timeout and resource control.
 func (s *Session) statement(ctx context.Context, run func(context.Context) error) error {
 	i := s.statementContext(ctx)
-	ctx = i
+	if t := s.govern(i); t != nil {
+		defer t.End()
+	}
+	return s.runStatement(i, run)
+}
+
+// runStatement is statement without resource control.
+func (s *Session) runStatement(i *interrupt, run func(context.Context) error) error {
+	ctx := context.Context(i)
 	if s.txn == nil {
 		s.log.sampled = s.luck(s.current().logging.Transactions)
 	}

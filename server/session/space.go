@@ -1,6 +1,10 @@
 package session
 
-import "datapunk/executor/spill"
+import (
+	"cmp"
+
+	"datapunk/executor/spill"
+)
 
 // spareShare is the part of the memory of all statements that one operator may hold while half of it is free, where nobody has
 // set work_mem.
@@ -10,7 +14,7 @@ const spareShare = 8
 func (s *Session) space() *spill.Space {
 	c := s.current()
 	s.files.Limit, s.log.tempFilesFrom = c.tempFiles, c.logging.tempFiles
-	space := &spill.Space{Memory: s.memory.Child(), WorkMem: c.workMem, HashMem: c.hashMem, Helpers: int(c.gather), Rows: s.engine.SpillRows, Files: &s.files}
+	space := &spill.Space{Memory: cmp.Or(s.task().Memory(), s.memory).Child(), WorkMem: c.workMem, HashMem: c.hashMem, Helpers: int(c.gather), Rows: s.engine.SpillRows, Files: &s.files}
 	if !c.limited {
 		space.Spare = s.engine.Memory.Limit() / spareShare
 	}

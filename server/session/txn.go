@@ -54,7 +54,7 @@ func (s *Session) begin() {
 	s.readOnly, options.ReadOnly, options.Observes = options.ReadOnly, false, options.ReadOnly
 	s.standby.on = s.engine.Follows()
 	s.past.at, s.readOnly = options.Past, s.readOnly || options.Past != 0 || s.standby.on
-	s.txn = s.kv.Begin(options)
+	s.txn = s.task().Meter(s.kv.Begin(options))
 	s.txnTime = s.stmtTime
 	s.log.begun++
 	s.setTxnTimeout(c.txnTimeout)

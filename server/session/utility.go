@@ -300,10 +300,11 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 		Notice: s.notice, Bind: s.binder, Env: &env, Session: operators{s}, Tally: s.tally, Progress: &s.backend.Progress, Indexing: stmt.IndexCommand(s.log.node), SearchPath: func() []types.OID { return s.searchPath(w.Snapshot(), true) },
 		ForOwner: s.forOwner, ForMaintenance: s.forMaintenance, Tablespaces: s.engine.Tablespaces,
 		Sequences: &s.sequences, Catalog: s.engine.Catalog, Verifier: s.verifier, Sessions: others{s},
-		CheckSetting: s.vars.CheckStored, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
-		Under:       func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
-		PinSequence: s.sequences.Pin,
-		CopyCells:   func(source kv.Txn, from, to uint32) error { return s.sequences.CopyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.temp.Create(ctx) }, Temporary: s.temp.Find(w.Snapshot().Schema)})).Careful()
+		CheckSetting: s.checkStoredSetting, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
+		Under:             func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
+		InheritedSettings: s.loginQuotas,
+		PinSequence:       s.sequences.Pin,
+		CopyCells:         func(source kv.Txn, from, to uint32) error { return s.sequences.CopyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.temp.Create(ctx) }, Temporary: s.temp.Find(w.Snapshot().Schema)})).Careful()
 }
 
 func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (string, error) {

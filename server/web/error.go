@@ -28,6 +28,7 @@ var errTooManyRequests = errors.New("too many requests from this address")
 var statuses = map[string]int{
 	"28": http.StatusUnauthorized, "42501": http.StatusForbidden, "3D": http.StatusNotFound, "23": http.StatusConflict, "40": http.StatusConflict,
 	"08": http.StatusServiceUnavailable, "08P01": http.StatusBadRequest, "53": http.StatusServiceUnavailable, "57": http.StatusServiceUnavailable,
+	"53400": http.StatusTooManyRequests,
 	"57014": http.StatusGatewayTimeout, "58": http.StatusInternalServerError, "XX": http.StatusInternalServerError,
 }
 

@@ -1,0 +1,120 @@
+package governor
+
+import (
+	"context"
+	"sync"
+
+	"datapunk/internal/wait"
+)
+
+// slots are those of a running statement. It lends all of them out while it waits for a lock (G2), and the node's during any wait of
+// unbounded length. A wait may end under a mutex, so the slots are taken back by force; requeue makes up for that.
+type slots struct {
+	mu               sync.Mutex
+	pools            []*pool
+	lockWaits, waits int // in progress; waits includes lockWaits
+	overdrawn        bool
+	generation       int // counts releases
+}
+
+// holds reports whether the statement occupies its slot of a pool now.
+func (s *slots) holds(p *pool) bool {
+	return s.lockWaits == 0 && (s.waits == 0 || p.scope.Kind != OfNode)
+}
+
+// hold records slots that were acquired.
+func (s *slots) hold(pools []*pool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.holdLocked(pools)
+}
+
+func (s *slots) holdLocked(pools []*pool) {
+	s.pools = pools
+	for _, p := range pools {
+		if !s.holds(p) {
+			p.gate.leave()
+		}
+	}
+}
+
+func (s *slots) release() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.releaseLocked()
+}
+
+func (s *slots) releaseLocked() {
+	for _, p := range s.pools {
+		if s.holds(p) {
+			p.gate.leave()
+		}
+	}
+	s.pools, s.overdrawn = nil, false
+	s.generation++
+}
+
+// count adds to the waits in progress.
+func (s *slots) count(lockWaits, waits int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	before := slots{lockWaits: s.lockWaits, waits: s.waits}
+	s.lockWaits, s.waits = s.lockWaits+lockWaits, s.waits+waits
+	for _, p := range s.pools {
+		switch had, has := before.holds(p), s.holds(p); {
+		case had && !has:
+			p.gate.leave()
+		case has && !had:
+			s.overdrawn = p.gate.force() && p.scope.Kind != OfNode || s.overdrawn
+		}
+	}
+}
+
+// suspend implements wait.Observer.
+func (t *Task) suspend(e wait.Event) (resume func()) {
+	if !t.running.Load() || e == wait.Admission || e == wait.TempRead || e == wait.TempWrite {
+		return nil
+	}
+	lockWaits, waits := 0, 1
+	switch e {
+	case wait.RowLock, wait.RelationLock, wait.AdvisoryLock, wait.TransactionLock, wait.SafeSnapshot:
+		lockWaits = 1
+	case wait.Gather, wait.ParallelFinish:
+		waits = 0
+	}
+	pauses := e != wait.CPUShare && e != wait.RateLimit // for these the goroutine has paused its own pacer
+	if pauses {
+		t.Pause()
+	}
+	t.slots.count(lockWaits, waits)
+	return func() {
+		if t.slots.count(-lockWaits, -waits); pauses {
+			t.resume()
+		}
+	}
+}
+
+// requeue makes a statement wait for its turn again if it has taken back a slot beyond a quota.
+func (t *Task) requeue(ctx context.Context) {
+	s := &t.slots
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.overdrawn {
+		return
+	}
+	pools, b := s.pools, t.binding.Load()
+	s.releaseLocked()
+	generation := s.generation
+	s.mu.Unlock()
+	err := t.acquire(ctx, b, pools, true, true)
+	s.mu.Lock()
+	switch {
+	case err != nil: // ctx has ended
+	case s.generation == generation:
+		s.holdLocked(pools)
+	default: // the caller is a cursor's worker, and the statement has ended
+		for _, p := range pools {
+			p.gate.leave()
+		}
+	}
+}

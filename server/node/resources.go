@@ -1,0 +1,31 @@
+package node
+
+import (
+	"syscall"
+	"time"
+
+	"datapunk/ext/resource/governor"
+	"datapunk/internal/clock"
+	"datapunk/server/setting"
+)
+
+// openGovernor gives the engine its resource control, unless the binary lacks ext/resource.
+func (s *service) openGovernor() {
+	if setting.Find(governor.Priority) == nil {
+		return
+	}
+	e := s.engine
+	e.Governor = governor.New(governor.Options{Clock: clock.Wall{}, DB: s.db, Memory: e.Memory, Catalog: e.Catalog.Latest,
+		Setting: s.configuration.Setting, Cores: e.Cores.Load, ProcessCPU: processCPU,
+		Normalize: func(name, value string) (string, error) { return setting.Find(name).Normalize(value) }})
+	e.Catalog.OnSharedChange = e.Governor.Invalidate
+}
+
+// Governor is for ext/resource.
+func (m monitor) Governor() *governor.Governor { return m.s.engine.Governor }
+
+func processCPU() time.Duration {
+	var usage syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // it fails only for invalid arguments
+	return time.Duration(usage.Utime.Nano() + usage.Stime.Nano())
+}

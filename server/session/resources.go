@@ -1,0 +1,116 @@
+package session
+
+import (
+	"strings"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog/desc"
+	"datapunk/ext/resource/governor"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+)
+
+// task returns the session's state in the governor, or nil if it has never been under resource control.
+func (s *Session) task() *governor.Task {
+	t, _ := s.env.Pacer.(*governor.Task)
+	return t
+}
+
+// govern puts a message under resource control, if there is any. The caller has to end the Task that it returns.
+func (s *Session) govern(i *interrupt) *governor.Task {
+	g, t, low := s.engine.Governor, s.task(), s.current().priority == "low"
+	if low {
+		g.Request()
+	}
+	switch {
+	case t.Running():
+		return nil
+	case !g.Active() || s.kind == extensionWorker || s.kind == restoreWorker || s.kind == fragmentWorker:
+		if t != nil {
+			t.Detach()
+		}
+		return nil
+	case t == nil:
+		t = g.NewTask(s.Waits())
+		s.env.Pacer = t
+	}
+	t.Begin(i, governor.Identity{Login: s.login.OID, Role: s.user.OID, Database: s.database.OID}, low)
+	return t
+}
+
+// Cancel implements governor.Context.
+func (i *interrupt) Cancel(cause error) { i.cancel(cause) }
+
+// admitted runs a statement once its limits allow it. node is nil for a query that was not parsed, and for an extension's work.
+func (s *Session) admitted(node *pg.Node, run func() (string, error)) (string, error) {
+	t := s.task()
+	if !t.Running() || s.failed {
+		return run()
+	}
+	statement := governor.Statement{InTransaction: s.block || s.queried, Job: s.kind == backgroundWorker || s.kind == applyWorker,
+		Reclaims: node.GetVacuumStmt() != nil || node.GetClusterStmt() != nil || node.GetReindexStmt() != nil}
+	if n := node.GetTransactionStmt(); n != nil {
+		if statement.Begins = n.Kind == pg.TransactionStmtKind_TRANS_STMT_BEGIN || n.Kind == pg.TransactionStmtKind_TRANS_STMT_START; !statement.Begins {
+			return run()
+		}
+	}
+	statement.Bulk = s.current().priority == "auto" && (s.kind == backgroundWorker || isBulk(node))
+	if err := t.Admit(statement); err != nil {
+		return "", err
+	}
+	tag, err := run()
+	if err == nil {
+		err = t.Finish()
+	}
+	return tag, err
+}
+
+// isBulk reports whether a statement has low priority by default. Those that lock readers out do not.
+func isBulk(node *pg.Node) bool {
+	return node.GetCopyStmt() != nil || node.GetIndexStmt() != nil || node.GetReindexStmt() != nil || node.GetCreateTableAsStmt() != nil ||
+		node.GetRefreshMatViewStmt().GetConcurrent()
+}
+
+// checkStoredSetting is guc.Values.CheckStored. An unknown resource group is no error, since a dump may define it later.
+func (s *Session) checkStoredSetting(name string, value *string) (string, error) {
+	name, err := s.vars.CheckStored(name, value)
+	if g := s.engine.Governor; err == nil && g != nil && name == governor.ResourceGroup && value != nil && *value != "" {
+		if snapshot, err := s.snapshot(); err == nil && g.Group(snapshot, *value) == nil {
+			missing := governor.UndefinedGroup(*value).WithDetail("The assignment takes effect when the group is created.")
+			missing.Severity = "WARNING"
+			s.notice(missing)
+		}
+	}
+	return name, err
+}
+
+// loginQuotas returns the quota settings of the login role. The roles that it creates get them too.
+func (s *Session) loginQuotas() (quotas []string) {
+	shared, err := s.engine.Catalog.Latest(0)
+	if err != nil || shared.Role(s.login.OID) == nil {
+		return nil
+	}
+	for _, entry := range shared.Role(s.login.OID).Config {
+		if name, _, _ := strings.Cut(entry, "="); governor.IsQuota(name) {
+			quotas = append(quotas, entry)
+		}
+	}
+	return quotas
+}
+
+// refuseQuotaOptions rejects quotas in a startup message, where they would have no effect.
+func refuseQuotaOptions(options map[string]string) error {
+	for name := range options {
+		if governor.IsQuota(name) {
+			return pgerr.Newf(pgerr.CantChangeRuntimeParam, "parameter \"%s\" can only be set by ALTER ROLE, ALTER DATABASE or ALTER SYSTEM", name)
+		}
+	}
+	return nil
+}
+
+// LockResourceGroups serializes changes of resource groups in all databases, until the transaction ends.
+func (x extSession) LockResourceGroups() error {
+	holder := kv.ObjectID{Class: uint32(desc.ClassRole), Object: uint32(desc.Superuser)}
+	return x.s.txn.LockRelation(x.Context(), holder, kv.ShareUpdateExclusive, kv.Wait{Timeout: x.s.current().lockTimeout})
+}
