@@ -238,6 +238,10 @@ bench-postgis: build ## point-in-polygon joins and nearest neighbours against Po
 postgis-clients: quick ## ogr2ogr, osm2pgsql, GeoDjango and dumps, compared with PostGIS
 	@test/postgis/clients.sh
 
+.PHONY: bench-connections
+bench-connections: build ## CLIENTS (5000) connections against PgBouncer with PostgreSQL 15: ratios and memory; then 10,000 sessions
+	@bench/connections.sh
+
 bench-mixed: build ## pgbench alone and beside a client that adds up all balances: its share of the rate; every sum has to balance
 	@bench/mixed.sh
 

@@ -50,7 +50,7 @@ func (c *Conn) handshake(conn net.Conn, cert *tls.Certificate) error {
 	if err := secured.Handshake(); err != nil {
 		return errDone
 	}
-	c.tls, c.net, c.in = cert, secured, bufio.NewReaderSize(secured, 16<<10)
+	c.tls, c.net, c.in = cert, secured, bufio.NewReaderSize(secured, readBuffer)
 	return nil
 }
 

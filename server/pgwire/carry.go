@@ -32,7 +32,7 @@ type Far struct {
 
 // Greet opens a session at the other end of a link, which asks for no password. A refusal there is a *pgerr.Error.
 func Greet(link net.Conn, user, database string, options map[string]string) (*Far, error) {
-	c := &Conn{net: link, in: bufio.NewReaderSize(link, 16<<10), out: make([]byte, 4)}
+	c := &Conn{net: link, in: bufio.NewReaderSize(link, readBuffer), out: make([]byte, 4)}
 	c.int32(protocol3)
 	for name, value := range options {
 		c.string(settingPrefix + name)

@@ -113,6 +113,7 @@ type Terms struct {
 const (
 	maxStartup = 10000
 	maxMessage = 1 << 30
+	readBuffer = 8 << 10 // of each connection, as in PostgreSQL
 	flushAt    = 64 << 10
 	// lastWords is how long a client has to take what is sent after the session was terminated.
 	lastWords = 500 * time.Millisecond
@@ -167,7 +168,7 @@ func (c *Conn) initSession(ctx context.Context) error {
 
 // Serve talks to one client until it goes.
 func Serve(ctx context.Context, c net.Conn, backend Backend) error {
-	conn := &Conn{net: c, backend: backend, in: bufio.NewReaderSize(c, 16<<10), told: map[string]string{}}
+	conn := &Conn{net: c, backend: backend, in: bufio.NewReaderSize(c, readBuffer), told: map[string]string{}}
 	defer c.Close()
 	c.SetReadDeadline(time.Now().Add(backend.Terms().Startup))
 	if err := conn.startup(); err != nil {

@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# CLIENTS (5000) pgbench clients connected directly to a node with --memory 900MB, and through PgBouncer in transaction mode to
+# PostgreSQL 15, for DURATION (40) seconds each. Then 10,000 sessions at once, each with its own setting, prepared statement,
+# advisory lock and LISTEN.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+. test/install.sh
+debian pgbouncer
+ulimit -n 12000
+options=(--memory 900MB) pg_options="-c shared_buffers=256MB" pool_port=5493
+. bench/servers.sh
+cat >"$dir/pool.ini" <<END
+[databases]
+postgres = host=$dir port=$pg_port user=postgres
+[pgbouncer]
+listen_port = $pool_port
+unix_socket_dir = $dir
+auth_type = any
+pool_mode = transaction
+default_pool_size = 20
+max_client_conn = 11000
+log_connections = 0
+log_disconnections = 0
+logfile = $dir/pool.log
+pidfile = $dir/pool.pid
+END
+"${as[@]}" /usr/sbin/pgbouncer -q -d "$dir/pool.ini"
+trap 'kill "$(cat "$dir/pool.pid")"; stop' EXIT
+sql "$dp_port" -o /dev/null -c "ALTER SYSTEM SET max_connections = 11000" -c "SELECT pg_reload_conf()"
+bench() { "$pg/pgbench" -h "$dir" -U postgres -p "$@"; }
+for port in "$pg_port" "$dp_port"; do bench "$port" -q -i -s 10 2>/dev/null; done
+
+# A thread of pgbench polls all its clients for each result, so it gets few.
+rate() { bench "$1" -n -b "$2" -c "${CLIENTS:-5000}" -j 100 -T "${DURATION:-40}" | awk '/^tps/ { print $3 }'; }
+peak() { awk '/^VmHWM/ { printf "%d", $2 / 1024 }' "/proc/$node/status"; }
+for script in select-only tpcb-like; do
+  echo "$script $(rate "$pool_port" $script) $(rate "$dp_port" $script) $(peak)" |
+    awk '{ printf "%-12s PgBouncer %6.0f/s  Datapunk %6.0f/s  ratio %.2f  peak RSS %d MB\n", $1, $2, $3, $3 / $2, $4 }'
+done
+
+cat >"$dir/session.sql" <<'END'
+SET app.client = :client_id;
+PREPARE mine AS SELECT 1 / (current_setting('app.client')::int = :client_id AND pg_advisory_unlock(:client_id))::int;
+SELECT pg_advisory_lock(:client_id);
+LISTEN channel_:client_id;
+\sleep 5 s
+EXECUTE mine;
+SELECT 1 / count(*) FROM pg_listening_channels() c WHERE c = 'channel_:client_id';
+END
+bench "$dp_port" -n -f "$dir/session.sql" -c 10000 -j 100 -t 1 | grep processed
+echo "peak RSS $(peak) MB"
