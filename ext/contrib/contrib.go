@@ -2,7 +2,8 @@
 package contrib
 
 import (
-	_ "datapunk/ext/alert" // each for its registration
+	_ "datapunk/ext/advice" // each for its registration
+	_ "datapunk/ext/alert"
 	_ "datapunk/ext/amcheck"
 	_ "datapunk/ext/auto_explain"
 	_ "datapunk/ext/baseline"

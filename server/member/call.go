@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"time"
@@ -24,6 +25,7 @@ type (
 		ID      consensus.ID    `json:",omitempty"`
 		Address string          `json:",omitempty"`
 		Body    json.RawMessage `json:",omitempty"` // for Host.Answer
+		Anyone  bool            `json:",omitempty"` // a follower answers too
 	}
 	reply struct {
 		NotLeader bool   `json:",omitempty"`
@@ -106,8 +108,27 @@ func (m *Member) AskLeader(ctx context.Context, question string, body, answer an
 	return json.Unmarshal(r.Body, answer)
 }
 
+// AskAll has the Host of every member answer a question. It fails unless all do so in time.
+func (m *Member) AskAll(ctx context.Context, question string, body any) ([]json.RawMessage, error) {
+	text, err := json.Marshal(body)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, m.Patience())
+	defer cancel()
+	var answers []json.RawMessage
+	for _, to := range m.group.Status().Roster.Members {
+		r, err := m.askOne(ctx, to, request{Do: question, Body: text, Anyone: true})
+		if err != nil || r.NotLeader || r.Refusal != "" {
+			return nil, fmt.Errorf("node %d does not answer, or runs an older version", to.ID)
+		}
+		answers = append(answers, r.Body)
+	}
+	return answers, nil
+}
+
 func (m *Member) askHost(ctx context.Context, q request) ([]byte, error) {
-	if m.State() != Leading {
+	if !q.Anyone && m.State() != Leading {
 		return nil, consensus.ErrNotLeader
 	}
 	answer, err := m.Host.Answer(ctx, q.Do, q.Body)
@@ -144,7 +165,7 @@ func (m *Member) do(ctx context.Context, q request) (r reply) {
 		return reply{Address: m.ownAddress(), Peers: m.peerAddresses()}
 	}
 	var err error
-	if r.Status = m.group.Status(); r.Status.Leader != m.self {
+	if r.Status = m.group.Status(); r.Status.Leader != m.self && !q.Anyone {
 		return reply{NotLeader: true}
 	}
 	switch q.Do {

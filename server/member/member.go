@@ -72,7 +72,7 @@ type Host interface {
 	ComparedSettings() string
 	// SystemDigest returns link.Expectation.System.
 	SystemDigest() string
-	// Answer handles a member's AskLeader on the leader.
+	// Answer handles a member's AskLeader on the leader, and AskAll on any member.
 	Answer(ctx context.Context, question string, body []byte) (any, error)
 	// Fatal takes an error after which the member cannot go on.
 	Fatal(error)

@@ -13,6 +13,7 @@ import (
 	"datapunk/cluster/consensus"
 	"datapunk/server/clusterconf"
 	"datapunk/server/member"
+	"datapunk/types"
 )
 
 // The requests that a node sends to the leader's host.
@@ -47,6 +48,12 @@ func (h host) Answer(ctx context.Context, question string, body []byte) (any, er
 		var offset int
 		err := json.Unmarshal(body, &offset)
 		return s.caches.Warmer.Page(offset), err
+	case askIndexUsage:
+		var database types.OID
+		if err := json.Unmarshal(body, &database); err != nil {
+			return nil, err
+		}
+		return s.ownIndexUsage(database)
 	case askArchive:
 		return s.ownArchiveStatus(), nil
 	case askSettings:

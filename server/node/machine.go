@@ -9,10 +9,12 @@ import (
 	"strings"
 )
 
-// defaultMemory returns half of the machine's memory, or of the control group's limit if that is lower.
-func defaultMemory(root fs.FS) int64 {
+func defaultMemory(root fs.FS) int64 { return max(machineMemory(root)/2, leastMemory) }
+
+// machineMemory returns the machine's memory, or the control group's limit if that is lower; 0 if neither is known.
+func machineMemory(root fs.FS) int64 {
 	kB, _ := strconv.ParseInt(procField(root, "proc/meminfo", "MemTotal:"), 10, 64)
-	return max(lowerLimit(kB<<10, groupLimit(root))/2, leastMemory)
+	return lowerLimit(kB<<10, groupLimit(root))
 }
 
 // lowerLimit returns the lower of two limits. One that is not positive is no limit.

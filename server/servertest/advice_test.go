@@ -1,0 +1,57 @@
+package servertest
+
+import (
+	"strings"
+	"testing"
+
+	"datapunk/server/nodetest"
+)
+
+func TestIndexAdvice(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	n.Run(`CREATE ROLE plain LOGIN; CREATE EXTENSION pg_cron;
+		CREATE TABLE t (id int PRIMARY KEY, a int, b text, c int, d int, e int);
+		CREATE INDEX of_key ON t (id); CREATE INDEX a ON t (a); CREATE INDEX ab ON t (a, b); CREATE INDEX "AB" ON t (a, b);
+		CREATE INDEX pattern ON t (a, b text_pattern_ops); CREATE INDEX partial ON t (a) WHERE c > 0; CREATE INDEX incl ON t (a) INCLUDE (c);
+		CREATE UNIQUE INDEX referenced ON t (c); CREATE UNIQUE INDEX d ON t (d); CREATE UNIQUE INDEX de ON t (d, e);
+		CREATE TABLE p (k int, "T" int REFERENCES t, c int REFERENCES t (c)) PARTITION BY LIST (k); CREATE TABLE p1 PARTITION OF p DEFAULT;
+		ALTER TABLE t ADD UNIQUE (c); CREATE INDEX pc ON p (c); CREATE INDEX pk ON p (k)`)
+	const advice = "SELECT kind, string_agg(name, ' ' ORDER BY lower(name)) FROM datapunk.index_advice GROUP BY 1 ORDER BY 1"
+	n.Want(advice, "covered|a", "duplicate|AB of_key", "unindexed_foreign_key|p_T_fkey")
+	n.As("plain").Want(advice)
+	for ddl := range strings.Lines(n.Run("SELECT ddl FROM datapunk.index_advice ORDER BY size_bytes")) {
+		n.Run(ddl)
+	}
+	n.Want(advice)
+	n.Run("SET datapunk.unused_index_age = 0; SET enable_seqscan = off; SELECT FROM p WHERE k = 1")
+	n.Await(advice, "unused|ab incl partial pattern")
+}
+
+func TestIndexUsedOnFollower(t *testing.T) {
+	a, _, c := three(t, map[string]string{"datapunk.unused_index_age": "0", "enable_seqscan": "off"},
+		"CREATE TABLE t (x int, y int); CREATE INDEX x ON t (x); CREATE INDEX y ON t (y)")
+	db := a.writer()
+	c.reader().do("SELECT FROM t WHERE x = 1")
+	db.comes("SELECT name, reason ~ '3 nodes' FROM datapunk.index_advice", "y|t")
+	c.stop()
+	db.comes("SELECT count(*) FROM datapunk.index_advice", "0")
+}
+
+func TestAutotune(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t)
+	for _, setting := range []string{"work_mem = 64", "autovacuum = off", "enable_hashjoin = off", "max_connections = 1", "datapunk.memory = '900TB'"} {
+		n.Run("ALTER SYSTEM SET " + setting)
+	}
+	n.Run("SELECT pg_reload_conf()")
+	n.Await("SHOW work_mem", "64kB")
+	n.Run("CREATE TABLE t AS SELECT md5(g::text) FROM generate_series(1, 40000) g ORDER BY 1")
+	n.Await("SELECT setting FROM datapunk.autotune() WHERE setting !~ 'parallel' ORDER BY 1",
+		"autovacuum", "datapunk.memory", "enable_hashjoin", "max_connections", "work_mem")
+	for statement := range strings.Lines(n.Run("SELECT statement FROM datapunk.autotune()")) {
+		n.Run(statement)
+	}
+	n.Run("SELECT pg_reload_conf()")
+	n.Await("SELECT count(*) FROM datapunk.autotune()", "0")
+}
