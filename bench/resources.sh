@@ -36,9 +36,9 @@ start_heavy() {
   sleep 1
 }
 stop_heavy() {
-  kill "${clients[@]}"
-  [ "$(sql "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE usename = 'bi'")" -gt 0 ]
-  sleep 0.3
+  [ "$(sql "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE usename = 'bi'")" = 8 ] ||
+    { echo 'a heavy query has failed'; exit 1; }
+  wait "${clients[@]}" || true
 }
 measure() { pgbench -n -M prepared -c "${CLIENTS:-4}" -T "$each" -l --log-prefix "$dir/$1" >/dev/null; }
 used() { sql "SELECT extract(epoch FROM now()) || ' ' || sum(cpu_seconds) FROM datapunk.resource_usage WHERE resource_group = 'bi'"; }

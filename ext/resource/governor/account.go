@@ -22,7 +22,7 @@ type accountKey struct {
 type account struct {
 	statements, refused, runaways, written atomic.Int64
 	running, queued, throttled             atomic.Int64 // nanoseconds; running is the time between waits, summed over goroutines
-	messages                               atomic.Int64 // since the last tick
+	messages, committing                   atomic.Int64 // a count and nanoseconds, since the last tick
 
 	// These belong to Governor.mu.
 	binding *binding

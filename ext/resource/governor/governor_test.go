@@ -150,6 +150,21 @@ func TestCPUShares(t *testing.T) {
 	}
 }
 
+// TestCPUShareOnBusyMachine gives half of the processors to another process. The starved client's small usage must not pass for a small demand.
+func TestCPUShareOnBusyMachine(t *testing.T) {
+	simulate(t, map[Scope]Limits{role(1): {CPUShare: 10}}, func(t *testing.T, s *simulation) {
+		for range simulatedCores / 2 {
+			s.processors <- struct{}{}
+		}
+		var heavy, light atomic.Int64
+		var all sync.WaitGroup
+		all.Go(func() { s.clients(16, 1, 5*time.Second, func(task *Task) { s.compute(task, &heavy) }) })
+		s.clients(1, 2, 5*time.Second, func(task *Task) { s.compute(task, &light) })
+		all.Wait()
+		wantNear(t, "milliseconds", float64(light.Load()), 5000, 0.25)
+	})
+}
+
 func TestQueue(t *testing.T) {
 	simulate(t, map[Scope]Limits{role(1): {MaxConcurrency: 1, MaxQueued: 3, QueueTimeout: 2500 * time.Millisecond}}, func(t *testing.T, s *simulation) {
 		var all sync.WaitGroup

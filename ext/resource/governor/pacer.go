@@ -37,7 +37,11 @@ func (p *pacer) Pause() {
 	}
 }
 
-func (p *pacer) resume() { p.since.CompareAndSwap(0, int64(p.task.g.now())) }
+func (p *pacer) resume() {
+	if t := p.task; p != &t.pacer || t.running.Load() {
+		p.since.CompareAndSwap(0, int64(t.g.now()))
+	}
+}
 
 func (p *pacer) Pace(ctx context.Context) {
 	t := p.task

@@ -72,6 +72,14 @@ func (s *slots) count(lockWaits, waits int) {
 
 // suspend implements wait.Observer.
 func (t *Task) suspend(e wait.Event) (resume func()) {
+	if b := t.binding.Load(); b != nil && (e == wait.WALSync || e == wait.Raft) {
+		t.Pause()
+		began := t.g.now()
+		return func() {
+			b.account.committing.Add(int64(t.g.now() - began))
+			t.resume()
+		}
+	}
 	if !t.running.Load() || e == wait.Admission || e == wait.TempRead || e == wait.TempWrite {
 		return nil
 	}
