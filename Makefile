@@ -95,7 +95,7 @@ race-short: ## run the tests of the most concurrent code under the race detector
 ##@ Long suites (test/)
 .PHONY: nightly try-package long race invariants oracle levels sources monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz result-cache access history
 
-NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption restores replication failover cliffs small fuzz soak
+NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption restores replication failover resume-builds cliffs small fuzz soak
 
 nightly: ## run the long suites in NIGHTLY one after another, with logs in bin/nightly (hours; needs PostgreSQL 15)
 	@mkdir -p bin/nightly; failed=0; for suite in $(NIGHTLY); do \
@@ -166,6 +166,10 @@ chaos: ## three nodes killed, paused, cut off, with full disks and wrong clocks 
 
 failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (10) times, under pgbench: writes are back within 5 s, 2 s in the median
 	@test/failover.sh
+
+.PHONY: resume-builds
+resume-builds: build ## kill -9 during concurrent index builds on ROWS (100000) rows under writes: they resume, and agree with the table
+	@test/resume-builds.sh
 
 soak: build ## CLIENTS (32) do everything at once for MINUTES (60); no trace may stay: memory, goroutines, locks, disk, errors
 	@test/soak.sh

@@ -32,6 +32,8 @@ const (
 	CellStorage kv.StorageID = 2 // the OID counter, sequences, row numbers
 	// OriginStorage has how far each replication origin is.
 	OriginStorage kv.StorageID = 5
+	// BuildStorage has the checkpoints of concurrent index builds.
+	BuildStorage kv.StorageID = 9
 )
 
 // Store is the catalogs of a node.

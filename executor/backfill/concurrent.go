@@ -7,20 +7,31 @@ import (
 
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
+	"datapunk/executor/tally"
 	"datapunk/index"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/types/keycodec"
 	"datapunk/types/vector"
 )
 
-// BuildConcurrently adds the missing entries to an index that writers already maintain. It commits them in small transactions of
-// a second session, and returns the timestamp of the last commit.
-func (x *Runner) BuildConcurrently(index *desc.Relation, session kv.Session) (kv.Timestamp, error) {
+// Checkpoint is how far a concurrent build has come.
+type Checkpoint struct {
+	Next []byte `json:"next,omitempty"` // all rows with a lower row key have their entries
+	Rows int64  `json:"rows,omitempty"`
+	// Committed is no earlier than the commits of those entries.
+	Committed kv.Timestamp `json:"-"`
+}
+
+// BuildConcurrently adds the missing entries to an index that writers already maintain, from a checkpoint on. It commits them in small
+// transactions of a second session, calls reached after each, and returns the timestamp of the last commit.
+func (x *Runner) BuildConcurrently(index *desc.Relation, session kv.Session, from Checkpoint, reached func(Checkpoint) error) (kv.Timestamp, error) {
 	f, err := x.newConcurrentBuild(index, session)
 	if err != nil {
 		return 0, err
 	}
-	last, err := f.run()
+	last, err := f.run(from, reached)
+	x.Progress.Note(f.to.OID, func(w *tally.Work) { w.Read = true })
 	if ranked := f.builder.index.Ranked; ranked != nil && err == nil {
 		_, err = x.MergePending(ranked, session)
 	}
@@ -54,6 +65,9 @@ func (x *Runner) newConcurrentBuild(rel *desc.Relation, session kv.Session) (*co
 			f.builder.index = i
 		}
 	}
+	if f.builder.index == nil {
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "index with OID %d was dropped meanwhile", rel.OID)
+	}
 	cols, layout := x.Columns(t)
 	if f.builder.entries, err = x.Encoder(f.builder.index, cols, layout); err != nil {
 		return nil, err
@@ -64,10 +78,10 @@ func (x *Runner) newConcurrentBuild(rel *desc.Relation, session kv.Session) (*co
 }
 
 // run goes through the table; last is the newest commit of entries.
-func (f *concurrentBuild) run() (last kv.Timestamp, err error) {
+func (f *concurrentBuild) run(at Checkpoint, reached func(Checkpoint) error) (last kv.Timestamp, err error) {
 	const rows = 512
 	var batch kv.Batch
-	span := kv.Span{Start: f.table.Prefix, End: keycodec.Successor(f.table.Prefix)}
+	span := kv.Span{Start: slices.Concat(f.table.Prefix, at.Next), End: keycodec.Successor(f.table.Prefix)}
 	for {
 		if err := f.x.Env.Interrupt(); err != nil {
 			return last, err
@@ -76,7 +90,7 @@ func (f *concurrentBuild) run() (last kv.Timestamp, err error) {
 		err := scan.Next(f.x.Context, &batch, rows)
 		scan.Close()
 		if err != nil || batch.Len() == 0 {
-			return last, err
+			return at.Committed, err
 		}
 		keys := make([][]byte, batch.Len())
 		for i := range keys {
@@ -89,13 +103,18 @@ func (f *concurrentBuild) run() (last kv.Timestamp, err error) {
 			if keys, busy, ts, err = f.rows(keys); err != nil {
 				return 0, err
 			}
-			last = max(last, ts)
+			at.Committed = max(at.Committed, ts)
 			if busy != nil {
 				if err := f.await(busy); err != nil {
 					return 0, err
 				}
 			}
 		}
+		at.Next, at.Rows = span.Start[len(f.table.Prefix):], at.Rows+int64(batch.Len())
+		if err := reached(at); err != nil {
+			return 0, err
+		}
+		f.x.Progress.Note(f.to.OID, func(w *tally.Work) { w.Rows = at.Rows })
 	}
 }
 

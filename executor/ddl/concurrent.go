@@ -2,6 +2,8 @@ package ddl
 
 import (
 	"datapunk/catalog/desc"
+	"datapunk/executor/backfill"
+	"datapunk/executor/tally"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
@@ -49,13 +51,15 @@ func (x *Executor) KeepIndex(index types.OID) error {
 	return x.Writer.Put(x.Context, c)
 }
 
-// FinishIndex fills the index, in transactions of the session beside, and makes it valid.
-func (x *Executor) FinishIndex(index types.OID, beside kv.Session) error {
+// FinishIndex fills the index from a checkpoint on, in transactions of the session beside, and makes it valid.
+func (x *Executor) FinishIndex(index types.OID, beside kv.Session, from backfill.Checkpoint, reached func(backfill.Checkpoint) error) error {
 	rel, err := x.reopen(index, kv.ShareMode)
 	if err != nil {
 		return err
 	}
-	last, err := x.backfill().BuildConcurrently(rel, beside)
+	table := x.Writer.Snapshot().Relation(rel.Index.Table)
+	defer x.Progress.Begin(tally.Work{Command: "CREATE INDEX", Variant: x.Indexing, Relation: table.OID, Index: index, Storage: table.Storage, Rows: from.Rows})()
+	last, err := x.backfill().BuildConcurrently(rel, beside, from, reached)
 	if err != nil {
 		return err
 	}

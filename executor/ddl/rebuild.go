@@ -79,8 +79,11 @@ func (x *Executor) Twin(index types.OID) (types.OID, error) {
 // the old ones.
 func (x *Executor) Exchange(index, twin types.OID) error {
 	a, b := x.Writer.Snapshot().Relation(index), x.Writer.Snapshot().Relation(twin)
-	if a == nil || b == nil {
+	if b == nil {
 		return ErrChanged
+	}
+	if a == nil { // it was dropped, so the twin is to go too
+		return x.change(twin, func(r *desc.Relation) { r.Index.Invalid = true })
 	}
 	if err := x.change(twin, func(r *desc.Relation) { r.Storage, r.Index.Invalid = a.Storage, true }); err != nil {
 		return err

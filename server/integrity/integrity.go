@@ -86,6 +86,7 @@ var SystemObjects = Objects{
 	{Storage: largeobject.Storage, Kind: System, Name: "the large objects"},
 	{Storage: column.Directory, Kind: System, Name: "the directory of column segments"},
 	{Storage: store.OriginStorage, Kind: System, Name: "the replication origins"},
+	{Storage: store.BuildStorage, Kind: System, Name: "the checkpoints of index builds"},
 }
 
 // List returns the objects of all databases.

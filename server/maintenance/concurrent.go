@@ -6,7 +6,6 @@ import (
 	"datapunk/catalog"
 	"datapunk/executor/ddl"
 	"datapunk/sql/logical"
-	"datapunk/types"
 )
 
 // CreateConcurrently runs CREATE INDEX CONCURRENTLY. An error after the first commit
@@ -16,22 +15,15 @@ func (m Runner) CreateConcurrently(ctx context.Context, w catalog.Writer, u *log
 	if err != nil || index == 0 {
 		return err
 	}
-	return m.finishIndex(ctx, index)
-}
-
-// finishIndex builds and validates a started index without blocking writers.
-func (m Runner) finishIndex(ctx context.Context, index types.OID) error {
-	if err := m.InNewTxn(ctx, func(x *ddl.Executor) error { return x.KeepIndex(index) }); err != nil {
-		return err
-	}
-	beside := m.node.DB.NewSession()
-	defer beside.Close()
-	return m.InNewTxn(ctx, func(x *ddl.Executor) error { return x.FinishIndex(index, beside) })
+	return m.buildIndex(ctx, index, 0)
 }
 
 // DropConcurrently runs DROP INDEX CONCURRENTLY.
 func (m Runner) DropConcurrently(ctx context.Context, w catalog.Writer, u *logical.Drop) error {
 	if err := m.s.DDL(ctx, w).RetireIndex(u); err != nil {
+		return err
+	}
+	if err := (&Build{Database: m.s.Database().OID, Index: u.Objects[0].OID}).delete(ctx, m.s.Txn()); err != nil {
 		return err
 	}
 	if err := m.InNewTxn(ctx, func(x *ddl.Executor) error { return x.DetachIndex(u.Objects[0].OID) }); err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -100,8 +101,11 @@ type Node struct {
 	// Segmented builds segments for every table as soon as it has rows, for tests.
 	Segmented bool
 	Segments  column.Tables
+	// Closing is set before a shutdown or the loss of the leadership ends the sessions.
+	Closing atomic.Bool
 
 	segmentScans atomic.Int64
+	building     sync.Map // the OIDs of the indexes that clients are building concurrently
 }
 
 // Runner runs maintenance commands in a session. It implements function.Storage.

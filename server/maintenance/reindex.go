@@ -14,7 +14,6 @@ import (
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
 	ddlbind "datapunk/sql/bind/ddl"
-	"datapunk/sql/logical"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
@@ -253,17 +252,7 @@ func (r reindexRun) swapConcurrently(ctx context.Context, index types.OID) error
 	}); err != nil || replacement == 0 {
 		return err
 	}
-	if err := r.finishIndex(ctx, replacement); err != nil {
-		return err
-	}
-	if err := r.InNewTxn(ctx, func(x *ddl.Executor) error { return x.Exchange(index, replacement) }); err != nil {
-		return err
-	}
-	drop := &logical.Drop{What: "INDEX", Objects: []desc.ID{{Class: desc.ClassRelation, OID: replacement}}, Concurrently: true}
-	if err := r.InNewTxn(ctx, func(x *ddl.Executor) error { return x.DetachIndex(replacement) }); err != nil {
-		return err
-	}
-	return r.InNewTxn(ctx, func(x *ddl.Executor) error { return authorized(x).DropDetached(drop) })
+	return r.buildIndex(ctx, replacement, index)
 }
 
 // authorized lets an executor create and drop the replacement of an index, for which the checked right to maintain it suffices.

@@ -303,6 +303,9 @@ func (n *Node) Cancel(pid int32, secret uint32) {
 // close ends all connections, and closes what is open. A member listens until its store is closed, since the others call it
 // while it hands over.
 func (n *Node) close() (err error) {
+	if s := n.service.Load(); s != nil {
+		s.engine.Maintenance.Closing.Store(true)
+	}
 	n.die()
 	select {
 	case n.founding <- struct{}{}:

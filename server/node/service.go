@@ -155,6 +155,7 @@ func (s *service) startWork() {
 	s.work.Go(func() { s.watch(ctx) })
 	s.work.Go(func() { s.superviseCluster(ctx) })
 	if !s.engine.Follows() {
+		s.work.Go(func() { s.resumeBuilds(ctx) })
 		s.replicate(ctx)
 		s.extensions.Runner.Lead(ctx)
 		s.endArchive = s.archive(s.ctx)
@@ -225,6 +226,7 @@ func (s *service) Close(rest func()) error {
 			why = &pgerr.Error{Severity: "FATAL", Code: pgerr.AdminShutdown, Message: "terminating connection because this node was too far behind or damaged, and starts anew from a copy"}
 		}
 	}
+	s.engine.Maintenance.Closing.Store(true)
 	s.cancelWork() // first, so that jobs count as interrupted and not as failed
 	var ended sync.WaitGroup
 	ended.Go(s.endWork)

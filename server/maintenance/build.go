@@ -1,0 +1,110 @@
+package maintenance
+
+import (
+	"context"
+	"time"
+
+	"datapunk/catalog/desc"
+	"datapunk/executor/backfill"
+	"datapunk/executor/ddl"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/logical"
+	"datapunk/types"
+)
+
+const (
+	checkpointInterval = 250 * time.Millisecond
+	// maxAttempts ends a crash loop that the build itself causes.
+	maxAttempts = 3
+
+	// The commands, as pg_stat_progress_create_index numbers them.
+	createConcurrently, reindexConcurrently = 2, 4
+)
+
+// buildIndex records and runs the build of an index that the open transaction has created.
+func (m Runner) buildIndex(ctx context.Context, index, replaces types.OID) error {
+	snapshot, err := m.s.Catalog()
+	if err != nil {
+		return err
+	}
+	restore := m.s.ForMaintenance(snapshot.Relation(index).Owner)
+	b := &Build{Database: m.s.Database().OID, Index: index, Replaces: replaces, SearchPath: knob.SearchPath.In(m.s)}
+	restore()
+	m.node.building.Store(index, true)
+	defer m.node.building.Delete(index)
+	if err := b.put(m.s.Txn()); err != nil {
+		return err
+	}
+	if err = m.runBuild(ctx, b); err != nil {
+		m.s.Rollback() // it may have locked the record
+		m.node.AbandonBuild(ctx, b)
+	}
+	return err
+}
+
+// ResumeBuild finishes an interrupted build. The session must have its database and search path.
+func (m Runner) ResumeBuild(ctx context.Context, b *Build) error {
+	if b.Attempts++; b.Attempts > maxAttempts {
+		return pgerr.Newf(pgerr.ProgramLimitExceeded, "the build was resumed %d times without progress", maxAttempts)
+	}
+	if err := m.node.commitSeparately(ctx, b.update); err != nil {
+		return err
+	}
+	b.Committed = m.node.DB.Visible()
+	return m.runBuild(ctx, b)
+}
+
+// runBuild takes the remaining steps, each in a transaction, and leaves the last one open. All but the exchange are idempotent.
+func (m Runner) runBuild(ctx context.Context, b *Build) error {
+	var steps []func(*ddl.Executor) error
+	if !b.Exchanged {
+		steps = append(steps,
+			func(x *ddl.Executor) error { return x.KeepIndex(b.Index) },
+			func(x *ddl.Executor) error { return m.fillIndex(x, b) })
+	}
+	if b.Replaces != 0 {
+		drop := &logical.Drop{What: "INDEX", Objects: []desc.ID{{Class: desc.ClassRelation, OID: b.Index}}, Concurrently: true}
+		steps = append(steps, b.exchange,
+			func(x *ddl.Executor) error { return x.DetachIndex(b.Index) },
+			func(x *ddl.Executor) error { return authorized(x).DropDetached(drop) })
+	}
+	for _, step := range steps {
+		if err := m.InNewTxn(ctx, step); err != nil {
+			return err
+		}
+	}
+	return b.delete(ctx, m.s.Txn())
+}
+
+// fillIndex adds the entries from the checkpoint on. A checkpoint follows its entries in the WAL, so it never survives without them.
+func (m Runner) fillIndex(x *ddl.Executor, b *Build) error {
+	beside := m.node.DB.NewSession()
+	defer beside.Close()
+	if x.Indexing = createConcurrently; b.Replaces != 0 {
+		x.Indexing = reindexConcurrently
+	}
+	saved := m.node.Now()
+	err := x.FinishIndex(b.Index, beside, b.Checkpoint, func(reached backfill.Checkpoint) error {
+		if int64(m.node.Now()-saved) < checkpointInterval.Microseconds() {
+			return nil
+		}
+		b.Checkpoint, b.Attempts, saved = reached, 0, m.node.Now()
+		return m.node.commitSeparately(x.Context, b.update)
+	})
+	if err != nil {
+		return err
+	}
+	return b.update(x.Context, x.Txn) // an index that is being dropped must not become valid
+}
+
+func (b *Build) exchange(x *ddl.Executor) error {
+	if b.Exchanged {
+		return nil
+	}
+	if err := x.Exchange(b.Replaces, b.Index); err != nil {
+		return err
+	}
+	b.Exchanged = true
+	return b.update(x.Context, x.Txn)
+}

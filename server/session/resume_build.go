@@ -1,0 +1,28 @@
+package session
+
+import (
+	"context"
+
+	"datapunk/catalog/desc"
+	"datapunk/server/client"
+	"datapunk/server/maintenance"
+)
+
+// ResumeBuild finishes an interrupted index build in a new session. As in any build, the index's expressions run as its owner.
+func (e *Engine) ResumeBuild(ctx context.Context, b *maintenance.Build, database, description string) error {
+	shared, err := e.Catalog.Latest(0)
+	if err != nil {
+		return err
+	}
+	s, err := e.open(e.PID(), extensionWorker, shared.Role(desc.Superuser).Name, database, map[string]string{
+		"application_name": "index builder", "search_path": b.SearchPath, "statement_timeout": "0", "lock_timeout": "0",
+		"default_transaction_isolation": "read committed", "default_transaction_read_only": "off"})
+	if err != nil {
+		return err
+	}
+	defer s.Close()
+	s.Attach(&client.Local{})
+	s.stmtTime = e.Now()
+	s.running(description)
+	return s.inOne(ctx, 1, func(ctx context.Context, _ int) (string, error) { return "", s.Maintenance().ResumeBuild(ctx, b) })
+}
