@@ -199,6 +199,15 @@ func (s *Stack) Check(f *function.Func, create string) error {
 	return err
 }
 
+// Compile parses a routine for static analysis.
+func (s *Stack) Compile(c *function.Call) (*procedure.Program, error) {
+	p, err := s.read(c, "", s.rules())
+	if err != nil {
+		return nil, err
+	}
+	return p.Program, nil
+}
+
 // CheckExtra refuses a wrong value of plpgsql.extra_errors or plpgsql.extra_warnings.
 func CheckExtra(name, value string) error {
 	if strings.EqualFold(value, "all") || strings.EqualFold(value, "none") {

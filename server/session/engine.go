@@ -83,6 +83,7 @@ type Engine struct {
 	tables      tablestats.Node
 	stats       stats.Node
 
+	dryRun  *dryRun // set in the private engine of one
 	role    role
 	writers parallel.WriteLoad
 	rows    sequence.RowNumbers

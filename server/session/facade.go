@@ -93,7 +93,7 @@ func (f facade) AsOwner(owner types.OID) (restore func()) { return f.s.forOwner(
 func (f facade) RunStatement(ctx context.Context, run func(context.Context) error) error {
 	return f.s.runStatement(f.s.statementContext(ctx), run)
 }
-func (f facade) EventTriggers() bool                  { return knob.EventTriggers.In(f.s) }
+func (f facade) EventTriggers() bool                  { return knob.EventTriggers.In(f.s) && f.s.engine.dryRun == nil }
 func (f facade) Replica() bool                        { return f.s.current().replica }
 func (f facade) Calls() *call.Stack                   { return f.s.calls }
 func (f facade) Space() *spill.Space                  { return f.s.space() }

@@ -43,7 +43,8 @@ func (s *Session) generic(ctx context.Context, p *Prepared, node *pg.Node, param
 	blind := p.trial()
 	blind.anyValues = true
 	x, err := s.prepareIn(ctx, blind, node, params)
-	if err != nil && pgerr.Of(err).Code == pgerr.InvalidColumnReference { // only the values tell which index ON CONFLICT means
+	// Only the values tell which index ON CONFLICT means, or keep the plan below datapunk.max_plan_cost.
+	if pgerr.Is(err, pgerr.InvalidColumnReference) || pgerr.Is(err, pgerr.ConfigurationLimitExceeded) {
 		p.customs.refused = true
 		return nil
 	}

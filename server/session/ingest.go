@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/spill"
+	"datapunk/ext/dryrun"
 	"datapunk/ext/filestore"
 	ingest "datapunk/ingest/files"
 	"datapunk/ingest/format"
@@ -112,6 +113,9 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 	}
 	if view := exthost.ViewOf(x.Function); view != nil {
 		return exthost.OpenView(view, extSession{s}, &s.format), nil
+	}
+	if s.engine.dryRun != nil {
+		return nil, dryrun.Skip("read files")
 	}
 	snapshot, err := s.snapshot()
 	if err != nil {

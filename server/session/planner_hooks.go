@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/ext"
+	"datapunk/planner/cost"
 	"datapunk/planner/explain"
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
@@ -17,10 +18,10 @@ func (s *Session) search(of *Prepared, snapshot catalog.Snapshot, query *logical
 	if len(hooks) == 0 {
 		return search.New(snapshot, s.statistics(snapshot), o).Plan(query)
 	}
-	planner := s.standardPlanner(o)
+	planner, session := s.standardPlanner(o), &planningSession{s.extensions(), o}
 	for _, hook := range hooks {
 		next := planner
-		planner = func(p ext.Planning) (*plan.Plan, error) { return hook.Plan(s.extensions(), p, next) }
+		planner = func(p ext.Planning) (*plan.Plan, error) { return hook.Plan(session, p, next) }
 	}
 	return planner(ext.Planning{Text: of.text(), Query: query, Catalog: snapshot, Hints: o.Hints, Explained: of.explained != nil,
 		ExplainOnly: of.idle, Nested: s.calls.Inside(), Client: s.kind == clientBackend && !s.newest && !s.unforced})
@@ -36,6 +37,23 @@ func (s *Session) standardPlanner(given search.Options) ext.Planner {
 		}
 		return made, err
 	}
+}
+
+// planningSession is the ext.Session of planner hooks.
+type planningSession struct {
+	*extensions
+	options search.Options
+}
+
+// DefaultCosts reports whether the settings that scale costs have their default values.
+func (x *planningSession) DefaultCosts() bool { return *x.options.Costs == *cost.New(cost.Defaults) }
+
+// PlanWithDefaults plans without hints, with the default costs, and with the methods enabled that would otherwise be penalized.
+func (x *planningSession) PlanWithDefaults(p ext.Planning) (*plan.Plan, error) {
+	o := x.options
+	o.NoSeqScan, o.NoSort, o.NoNestLoop, o.NoHashJoin, o.NoMergeJoin = false, false, false, false, false
+	o.Costs, o.Rewritten, p.Hints = nil, nil, nil
+	return x.s.standardPlanner(o)(p)
 }
 
 // text returns the statement without others that were sent with it, or "" if that is unknown.

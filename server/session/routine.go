@@ -67,7 +67,13 @@ func (l language) Setting(name string) string            { return l.s.Setting(na
 
 // Assume lets a function run as its owner with SECURITY DEFINER, and under its own settings.
 func (l language) Assume(f *function.Func) (leave func(), err error) {
-	s := l.s
+	if l.s.engine.dryRun != nil {
+		return nil, errSkippedRoutine()
+	}
+	return l.s.assume(f)
+}
+
+func (s *Session) assume(f *function.Func) (leave func(), err error) {
 	level := s.current().functions
 	if !f.Definer && f.Config == nil && level == 0 {
 		return nil, nil

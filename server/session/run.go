@@ -478,6 +478,10 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 		if x.unreadable != nil {
 			return false, x.unreadable
 		}
+		if d := s.engine.dryRun; d != nil {
+			d.skipExecution(x)
+			return true, nil
+		}
 		x.opened, x.env.Whole = true, whole
 		if err := x.open(); err != nil {
 			return false, err

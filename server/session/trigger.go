@@ -51,4 +51,9 @@ func (o operators) Lasting(columns []*types.Type) *spill.Rows {
 }
 
 // Fire implements op.Session.
-func (o operators) Fire(f *op.Firing) ([]*vector.Vector, error) { return trigger.Fire(facade(o), f) }
+func (o operators) Fire(f *op.Firing) ([]*vector.Vector, error) {
+	if o.s.engine.dryRun != nil {
+		return nil, nil
+	}
+	return trigger.Fire(facade(o), f)
+}

@@ -32,6 +32,11 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 	if err := s.unrestricted(st.Node); err != nil {
 		return "", err
 	}
+	if d := s.engine.dryRun; d != nil {
+		if handled, err := d.intercept(sql, st.Node); handled {
+			return "", err
+		}
+	}
 	switch n := st.Node.Node.(type) {
 	case *pg.Node_VariableSetStmt:
 		return s.variableSet(ctx, n.VariableSetStmt)

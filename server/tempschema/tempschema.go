@@ -44,6 +44,9 @@ type Schema struct {
 // New returns the Schema of a session, without creating it.
 func New(s Session) Schema { return Schema{s: s} }
 
+// For returns the same schema for a dry run of the session.
+func (t *Schema) For(s Session) Schema { return Schema{s: s, oid: t.oid} }
+
 // OID returns the OID reserved for the schema, or 0 if it was never created.
 func (t *Schema) OID() types.OID { return t.oid }
 
