@@ -261,6 +261,10 @@ bench-cluster: build ## three nodes against one: processor time of a commit over
 bench-apps: build ## queries of applications on PostgreSQL 15 and Datapunk in turn: equal answers, ratios, estimates
 	@bench/apps.sh
 
+.PHONY: bench-autoindex
+bench-autoindex: build ## the same queries with automatic indexes against the designed ones; fails above 1.5 times
+	@bench/autoindex.sh
+
 bench-everyday: build ## everyday statements, changes and DDL too, on PostgreSQL 15 and Datapunk in turn: ratios
 	@bench/everyday.sh
 

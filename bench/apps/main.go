@@ -29,6 +29,7 @@ var (
 	only = flag.String("only", "", "questions with this text alone")
 	some = flag.Int("random", 0, "ask so many random questions, and print those alone that take more than three times as long")
 	seed = flag.Uint64("seed", 1, "which random questions")
+	auto = flag.Bool("autoindex", false, "both servers are Datapunk; replace the second one's secondary indexes by automatic ones")
 	most = flag.Duration("most", 30*time.Second, "after which a question is given up")
 )
 
@@ -67,6 +68,10 @@ func main() {
 		if _, err := c.Exec(ctx, fmt.Sprintf("set statement_timeout = %d", most.Milliseconds())); err != nil {
 			log.Fatal(err)
 		}
+	}
+	if *auto {
+		compareAutomatic(ctx, servers[0], servers[1], read("queries.sql"))
+		return
 	}
 	fmt.Printf("%10s %10s %7s %8s  %s\n", "first ms", "second ms", "ratio", "q-error", "question")
 	sum, n, slow, wrong := 0.0, 0, 0, 0

@@ -246,7 +246,9 @@ func (x *Executor) partOfIndex(index *desc.Relation, child types.OID, fresh, inv
 	if err != nil {
 		return err
 	}
-	made, err := x.addIndex(r.Clone(), name, def, index.Options, space, fresh, nil)
+	// Without a visibility of its own, the new index follows its parent's.
+	options := slices.DeleteFunc(slices.Clone(index.Options), func(o string) bool { return strings.HasPrefix(o, "datapunk.visible=") })
+	made, err := x.addIndex(r.Clone(), name, def, options, space, fresh, nil)
 	if err != nil || r.Partition == nil {
 		return err
 	}

@@ -122,7 +122,7 @@ func (s *Search) mayOrder(t *logical.TableRef, value expr.Expr) bool {
 		return true
 	}
 	i := slices.IndexFunc(t.Cols, func(own logical.Col) bool { return own.ID == c.ID })
-	return i < 0 || t.Cols[i].Number < 0 || slices.ContainsFunc(t.Relation.Indexes, func(oid types.OID) bool {
+	return i < 0 || t.Cols[i].Number < 0 || slices.ContainsFunc(s.indexesOf(t.Relation), func(oid types.OID) bool {
 		x := s.catalog.Relation(oid)
 		return x != nil && slices.ContainsFunc(x.Index.Keys, func(k desc.IndexKey) bool { return k.Column == t.Cols[i].Number })
 	})

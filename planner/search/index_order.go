@@ -61,7 +61,7 @@ func (s *Search) appendIndexOrders(list []*plan.Scan, scan *plan.Scan, values []
 		known = nil
 	}
 	wanted, asked := numbersIn(values, scan.Out, scan.Numbers), numbersIn(scan.Given, scan.Out, scan.Numbers)
-	for _, oid := range scan.Table.Indexes {
+	for _, oid := range s.indexesOf(scan.Table) {
 		if at := slices.IndexFunc(known, func(n *plan.Scan) bool { return n.Index.OID == oid }); at >= 0 {
 			list = append(list, known[at])
 			continue

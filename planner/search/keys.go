@@ -38,7 +38,7 @@ const worthKeys = 60
 
 // scan reads a table by the keys that several indexes find, if that costs less than the best other way does.
 func (k *keyFinder) scan(base func() *plan.Scan, best float64) (*plan.Scan, error) {
-	if !k.asked() && (best < worthKeys || len(k.table.Indexes) < 2 || k.opts.NoBitmapScan) {
+	if !k.asked() && (best < worthKeys || len(k.indexesOf(k.table)) < 2 || k.opts.NoBitmapScan) {
 		return nil, nil
 	}
 	sets, err := k.sets()
@@ -145,7 +145,7 @@ func (k *keyFinder) sets() (sets []keySet, err error) {
 
 // leaves are the indexes that conditions bound, some of which must be among mine.
 func (k *keyFinder) leaves(conds, mine []expr.Expr) (leaves []keySet, err error) {
-	for _, oid := range k.table.Indexes {
+	for _, oid := range k.indexesOf(k.table) {
 		index := k.catalog.Relation(oid)
 		if !k.usable(index) || k.hint != nil && !k.allowsIndex(k.hint, index) {
 			continue

@@ -301,9 +301,9 @@ func (s *Search) alike(distance expr.Expr, t *logical.TableRef, n *plan.Nearest)
 	}
 	functions := s.opts.Env.Functions
 	operator := functions.Operator(call.Operator)
-	for _, oid := range t.Relation.Indexes {
+	for _, oid := range s.indexesOf(t.Relation) {
 		x := s.catalog.Relation(oid)
-		if x == nil || !s.nears(x.Index, operator) {
+		if !s.usable(x) || !s.nears(x.Index, operator) {
 			continue
 		}
 		if access.Ability(x.Index).ByRow {

@@ -122,7 +122,7 @@ func (s *Search) accessPaths(f *logical.TableRef, predicates []expr.Expr, outer 
 // orderedPaths returns the alternatives to a scan that may be ordered by some values, read forwards. They are shared, and must be
 // copied before they enter a plan.
 func (s *Search) orderedPaths(scan *plan.Scan, order []expr.Expr) []*plan.Scan {
-	if len(scan.Table.Indexes) == 0 {
+	if len(s.indexesOf(scan.Table)) == 0 {
 		return nil
 	}
 	if order == nil {

@@ -41,7 +41,7 @@ func (s *Search) rankedPath(scan *plan.Scan) *plan.Scan {
 	s.resolve()
 	order, own := s.wanted.keys[0].Expr, s.ownColumns(scan.Ref)
 	var best *plan.Scan
-	for _, oid := range scan.Table.Indexes {
+	for _, oid := range s.indexesOf(scan.Table) {
 		index := s.catalog.Relation(oid)
 		if !s.usable(index) {
 			continue

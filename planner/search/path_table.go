@@ -70,7 +70,7 @@ func (indexPaths) Paths(rel *baseRel, predicates, order []expr.Expr, _ float64) 
 		return nil
 	}
 	restricted, plain := numbersIn(predicates, rel.columns, rel.numbers), rel.outer == nil
-	for _, oid := range table.Indexes {
+	for _, oid := range s.indexesOf(table) {
 		index := s.catalog.Relation(oid)
 		if !s.usable(index) {
 			continue

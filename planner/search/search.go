@@ -50,6 +50,8 @@ type Options struct {
 	NoHashAgg, NoIncrementalSort, NoPruning, NoIndexOnlyScan, NoMaterial, NoMemoize, NoTidScan bool
 	PartitionJoin, PartitionAggregate                                                          bool
 	NoGatherMerge, NoParallelAppend, NoParallelHash                                            bool
+	// UseInvisible allows indexes with datapunk.visible = false.
+	UseInvisible bool
 	// Checks says whose CHECK constraints conditions are compared with.
 	Checks Checks
 	// FromLimit is how many relations a FROM clause may have with those of the subqueries that are taken apart in it, 0: any number.

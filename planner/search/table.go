@@ -102,7 +102,7 @@ func (s *Search) uniqueKeys(f *logical.TableRef) (keys [][]int16) {
 	if len(f.Relation.Children) > 0 && !f.Only {
 		return nil
 	}
-	for _, oid := range f.Relation.Indexes {
+	for _, oid := range s.indexesOf(f.Relation) {
 		x := s.catalog.Relation(oid)
 		if x == nil || !x.Index.Unique || !x.Index.Immediate || x.Index.Invalid || x.Index.Predicate != "" {
 			continue
@@ -127,7 +127,7 @@ func (s *Search) describe(f *logical.TableRef, conds []expr.Expr) {
 	t := s.stats.Table(f.Relation.OID)
 	unique := make([]int16, 0, 8)
 	var keys [][]int16
-	for _, oid := range f.Relation.Indexes {
+	for _, oid := range s.indexesOf(f.Relation) {
 		x := s.catalog.Relation(oid)
 		if x == nil || !x.Index.Unique || x.Index.Invalid || x.Index.Predicate != "" {
 			continue
@@ -310,7 +310,7 @@ func (s *Search) throughout(f *logical.TableRef, rows float64, columns, conds in
 
 // usable tells an index that has entries for all that the snapshot sees.
 func (s *Search) usable(index *desc.Relation) bool {
-	return index != nil && !index.Index.Invalid && !index.Index.Unused && index.Since <= s.opts.Snapshot &&
+	return index != nil && !index.Index.Invalid && !index.Index.Unused && index.Since <= s.opts.Snapshot && s.visible(index) &&
 		!slices.ContainsFunc(index.Index.Keys, func(k desc.IndexKey) bool { return k.As != 0 }) // its order is not that of the type's operators
 }
 

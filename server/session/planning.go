@@ -30,6 +30,7 @@ func (s *Session) planning() *planning {
 		setup:   max(1, parallel.DefaultSetupCost*knob.ParallelSetupCost.In(s)/1000),
 		options: s.vars.PlannerOptions()}
 	s.plans.options.Columnar = s.engine.Maintenance.HasSegments(s.current().columnar)
+	s.plans.options.UseInvisible = s.usesInvisibleIndexes()
 	return &s.plans
 }
 

@@ -281,6 +281,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 		return nil, err
 	}
 	optional := len(params) > 0 && !of.anyValues && search.Custom(snapshot, query)
+	assumed, hypothetical := s.assumedCatalog(of, snapshot)
 	p, err := s.hinted(hints, func() (*plan.Plan, error) {
 		o := s.planOptions(snapshot, params, optional)
 		if of.anyValues {
@@ -290,7 +291,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 			o.Fraction = s.planning().fraction
 		}
 		o.Hints = hints
-		return s.search(of, snapshot, query, o)
+		return s.search(of, assumed, query, o)
 	})
 	if err != nil {
 		return nil, err
@@ -305,6 +306,9 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	s.showPlanned(snapshot, p)
 	if query.Ruled != logical.Select {
 		p.Command = query.Ruled
+	}
+	if hypothetical {
+		return s.explainOnly(ctx, snapshot, p, params)
 	}
 	planned := s.engine.Now()
 	profile := s.newProfile(of.sql, p)

@@ -426,6 +426,11 @@ func (d printer) index(r *desc.Relation, column int) (string, error) {
 	return "CREATE " + unique + "INDEX " + d.ident(r.Name) + " ON " + on + rest, err
 }
 
+// IndexClauses prints an index from USING on. It need not be in the catalog.
+func (n Names) IndexClauses(index *desc.Relation) (string, error) {
+	return printer{Names: n}.indexRest(n.snapshot.Relation(index.Index.Table), index, nil)
+}
+
 // indexKey prints a key column and returns its default collation.
 func (d printer) indexKey(t *desc.Relation, k desc.IndexKey) (string, types.OID, error) {
 	if k.Column > 0 {

@@ -149,6 +149,9 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		if t.rel.Index != nil && !o.Reset {
 			var err error
 			o.Options, err = indexParameters(t.rel.Index.Method, c.Def.GetList().Items)
+			if err == nil && t.rel.Index.Primary && slices.Contains(o.Options, visible+"=false") {
+				err = pgerr.New(pgerr.InvalidObjectDefinition, "the index of a primary key cannot be invisible")
+			}
 			return one(o), err
 		}
 		if t.rel.Partition != nil {

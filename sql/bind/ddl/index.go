@@ -83,6 +83,37 @@ func (b *Binder) createIndex(n *pg.IndexStmt) (logical.Utility, error) {
 	return index, err
 }
 
+// HypotheticalIndex binds an index that will not be built. That takes the right to read a column of the table, not to own it.
+func (b *Binder) HypotheticalIndex(n *pg.IndexStmt) (*logical.CreateIndex, error) {
+	rel, err := b.Named(n.Relation)
+	if err != nil {
+		return nil, err
+	}
+	if rel.OID < desc.FirstUser {
+		return nil, pgerr.Unsupported("a hypothetical index on a system catalog")
+	}
+	if !slices.ContainsFunc(slices.Collect(rel.Numbers()), func(c int16) bool { return privilege.Reads(b.Catalog, b.User, rel, c) }) {
+		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for table %s", rel.Name)
+	}
+	s := b.TableScope(rel.Schema, rel.Name, rel.Columns)
+	x, err := b.indexExprs(s, n.IndexParams, n.WhereClause)
+	if err != nil {
+		return nil, err
+	}
+	n.Concurrent = false
+	bound, err := b.newIndex(n, rel, s, x)
+	if err != nil {
+		return nil, err
+	}
+	index := bound.(*logical.CreateIndex)
+	for i, k := range index.Def.Keys {
+		if err := access.Kind(&index.Def).Supports(access.Key(&index.Def, i, b.Catalog.Type(k.Type), nil)); err != nil {
+			return nil, err
+		}
+	}
+	return index, nil
+}
+
 // indexExprs are the expressions of an index, which are bound before anything else of it is looked at.
 type indexExprs struct {
 	keys  map[*pg.Node]expr.Expr

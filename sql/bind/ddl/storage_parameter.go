@@ -134,8 +134,29 @@ func storageParameters(on byte, list []*pg.Node) ([]string, error) {
 	return out, nil
 }
 
-// indexParameters is storageParameters for an index of a method.
+// visible is a parameter of all indexes. The planner ignores those where it is false.
+const visible = "datapunk.visible"
+
+// indexParameters is storageParameters for an index of a method. It normalizes the value of datapunk.visible.
 func indexParameters(method string, list []*pg.Node) ([]string, error) {
+	isVisible := func(n *pg.Node) bool { return parameterName(n.GetDefElem()) == visible }
+	others := slices.DeleteFunc(slices.Clone(list), isVisible)
+	out, err := methodParameters(method, others)
+	switch {
+	case err != nil || len(others) == len(list):
+		return out, err
+	case len(list)-len(others) > 1:
+		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "parameter \"%s\" specified more than once", visible)
+	case access.Methods[method].Kind.Ability().Columnar: // scans use it without asking the planner
+		return nil, pgerr.Unsupported("parameter \"%s\" for access method \"%s\"", visible, method)
+	}
+	value := optionText(list[slices.IndexFunc(list, isVisible)].GetDefElem().Arg)
+	on := slices.Contains([]string{"true", "on", "yes", "1"}, strings.ToLower(value))
+	return append(out, visible+"="+strconv.FormatBool(on)), (&parameter{name: visible, boolean: true}).check(value)
+}
+
+// methodParameters parses the parameters that an index method defines.
+func methodParameters(method string, list []*pg.Node) ([]string, error) {
 	m := access.Ranked(method)
 	if m == nil {
 		return storageParameters(access.Methods[method].Options, list)

@@ -1,0 +1,75 @@
+package whatif
+
+import (
+	"math"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/stat"
+	"datapunk/catalog/token"
+)
+
+// Sizes in bytes.
+const (
+	pageSize      = 8192
+	entryOverhead = 8 // prefix and timestamp, after block compression
+	rowIDWidth    = 4 // likewise
+	unknownWidth  = 16
+	hashWidth     = 8
+	termWidth     = 8 // of an element or a word
+)
+
+// Footprint is the estimated content of an index.
+type Footprint struct{ Rows, EntriesPerRow, EntryBytes float64 }
+
+// Bytes returns the size in whole pages.
+func (f Footprint) Bytes() int64 {
+	return int64(max(1, math.Ceil(f.Rows*f.EntriesPerRow*f.EntryBytes/pageSize))) * pageSize
+}
+
+// Estimate returns the footprint of an index over all rows of a stored table. Every entry ends with the key of its row.
+func Estimate(c catalog.Snapshot, stats stat.Source, def *desc.IndexDef) Footprint {
+	analyzed := stats.Table(def.Table)
+	f := Footprint{Rows: max(stats.Rows(def.Table), 0), EntriesPerRow: 1}
+	if f.Rows == 0 && analyzed != nil {
+		f.Rows = analyzed.Rows
+	}
+	width := keyWidth(analyzed, def.Keys) + columnWidth(analyzed, def.Include...)
+	switch def.Method {
+	case "bitmap": // a roaring bitmap takes at most two bytes for a row
+		f.EntryBytes = 2 * float64(len(def.Keys))
+		return f
+	case "gin":
+		f.EntriesPerRow, width = max(1, width/termWidth), 0 // the entries of a term share their prefix
+	case "hash":
+		width = hashWidth
+	}
+	f.EntryBytes = entryOverhead + width + rowIDWidth
+	if primary := c.Relation(def.Table).Primary; primary != 0 {
+		f.EntryBytes = entryOverhead + width + keyWidth(analyzed, c.Relation(primary).Index.Keys)
+	}
+	return f
+}
+
+// keyWidth takes an expression to be as wide as its columns.
+func keyWidth(t *stat.Table, keys []desc.IndexKey) (width float64) {
+	for _, k := range keys {
+		if k.Column != 0 {
+			width += columnWidth(t, k.Column)
+		} else {
+			width += columnWidth(t, token.Columns(k.Expr)...)
+		}
+	}
+	return width
+}
+
+func columnWidth(t *stat.Table, numbers ...int16) (width float64) {
+	for _, n := range numbers {
+		if t != nil && t.Columns[n] != nil {
+			width += t.Columns[n].Width * (1 - t.Columns[n].NullFraction)
+		} else {
+			width += unknownWidth
+		}
+	}
+	return width
+}
