@@ -7,6 +7,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/backfill"
 	"datapunk/executor/ddl"
+	"datapunk/ext/resource/governor"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/logical"
@@ -79,7 +80,7 @@ func (m Runner) runBuild(ctx context.Context, b *Build) error {
 
 // fillIndex adds the entries from the checkpoint on. A checkpoint follows its entries in the WAL, so it never survives without them.
 func (m Runner) fillIndex(x *ddl.Executor, b *Build) error {
-	beside := m.node.DB.NewSession()
+	beside := governor.MeterBuild(m.s.Env().Pacer, m.node.DB.NewSession())
 	defer beside.Close()
 	if x.Indexing = createConcurrently; b.Replaces != 0 {
 		x.Indexing = reindexConcurrently

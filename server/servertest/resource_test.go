@@ -140,7 +140,8 @@ func TestStorageQuota(t *testing.T) {
 	app.Run("CREATE TABLE t (id int PRIMARY KEY, v bytea); CREATE TABLE small (x) AS VALUES (1)")
 	app.Run("INSERT INTO t " + rows)
 	n.Run("ALTER ROLE app SET datapunk.max_storage = '1MB'")
-	for _, sql := range []string{"INSERT INTO small VALUES (1)", "CREATE TABLE u AS SELECT 1", "CREATE INDEX ON t (id)"} {
+	for _, sql := range []string{"INSERT INTO small VALUES (1)", "CREATE TABLE u AS SELECT 1", "CREATE INDEX ON t (id)",
+		"CREATE INDEX CONCURRENTLY ON small (x)"} {
 		app.Fails(sql, `53100 datapunk.max_storage of role "app"`)
 	}
 	n.Fails("UPDATE small SET x = 2", "53100")
