@@ -34,7 +34,7 @@ func compareAutomatic(ctx context.Context, designed, automatic *pgx.Conn, worklo
 		pass := time.Since(start) / passesPerPeriod
 		fmt.Printf("period %d: %.0f ms a pass; %s\n", period+1, ms(pass), indexingRound(ctx, automatic, queries[0]))
 	}
-	fmt.Println(mustRun(ctx, automatic, "select string_agg(concat_ws(' ', action, index, reason), E'\\n') from datapunk.auto_index_log where action <> 'created'"))
+	fmt.Println(mustRun(ctx, automatic, "select string_agg(concat_ws(' ', action, index, reason), E'\\n') from datapunk.auto_index_log where action not in ('created', 'kept')"))
 	const space = "select count(*) || ' in ' || pg_size_pretty(sum(pg_relation_size(indexrelid))) from pg_index where indrelid >= 16384 and not indisunique"
 	fmt.Printf("indexes: designed %s, automatic %s\n", mustRun(ctx, designed, space), mustRun(ctx, automatic, space))
 	compareTimes(ctx, [2]*pgx.Conn{designed, automatic}, queries)
@@ -44,11 +44,11 @@ func compareAutomatic(ctx context.Context, designed, automatic *pgx.Conn, worklo
 func indexingRound(ctx context.Context, c *pgx.Conn, query string) (outcome string) {
 	since := mustRun(ctx, c, "select now()")
 	configure(ctx, c, "auto_index = 'create'")
+	ask(ctx, c, query) // the job starts with a database's first statement
 	for deadline := time.Now().Add(15 * time.Minute); outcome == ""; time.Sleep(200 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			log.Fatal("automatic indexing did not finish a round")
 		}
-		ask(ctx, c, query) // the job starts with a database's first statement
 		outcome = mustRun(ctx, c, "select min(message || ' in ' || (ended - started)) from datapunk.job_runs where message <> '' and started > '"+since+"'")
 	}
 	configure(ctx, c, "auto_index = recommend")

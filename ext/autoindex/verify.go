@@ -67,7 +67,8 @@ type effect struct {
 	medianBefore, medianAfter float64
 }
 
-// add compares a statement's latest plan with the index to its latest well-measured one without.
+// add compares a statement's latest plan, if that has the index, to the one before it without. A statement that has moved on to a
+// better index does not count against this one.
 func (f *effect) add(st *statement, index types.OID) {
 	var with, without *variant
 	for _, v := range st.variants {
@@ -77,7 +78,7 @@ func (f *effect) add(st *statement, index types.OID) {
 		case uses:
 			with = v
 		default:
-			without = v
+			with, without = nil, v
 		}
 	}
 	if with != nil && without != nil {

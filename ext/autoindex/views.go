@@ -82,8 +82,8 @@ var logView = ext.View{OID: 15724, Name: "auto_index_log", Grantee: ext.ReadAllS
 	}}
 
 var indexesView = ext.View{OID: 15728, Name: "auto_indexes", Grantee: ext.ReadAllStats,
-	Rows: stored(`SELECT relid::regclass::text, name, ddl, state, pg_relation_size(indexrelid) FROM datapunk_auto_index.indexes
-		WHERE state <> 'retired' AND relid IN (SELECT oid FROM pg_class) ORDER BY 1, 2`),
+	Rows: stored(`SELECT (pg_identify_object('pg_catalog.pg_class'::regclass, relid, 0)).identity, name, ddl, state, pg_relation_size(indexrelid)
+		FROM datapunk_auto_index.indexes WHERE state <> 'retired' AND relid IN (SELECT oid FROM pg_class) ORDER BY 1, 2`),
 	Comment: "The indexes that automatic indexing manages in this database, as of its last round.",
 	Columns: []ext.Column{relationColumn, indexColumn, ddlColumn,
 		{Name: "state", Type: types.Text, Comment: "building, verifying or kept."},

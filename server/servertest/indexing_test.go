@@ -159,6 +159,7 @@ func TestAutoIndexBuildsWhatHelps(t *testing.T) {
 	n.awaitLog("item", "created")
 	n.search("item", 9)
 	n.awaitLog("item", "kept")
+	n.Want("SELECT relation, state FROM datapunk.auto_indexes", "public.item|kept")
 	n.Want(secondaryIndexes, "item")
 }
 
