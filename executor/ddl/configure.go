@@ -68,13 +68,26 @@ func (x *Executor) configure(u *logical.Configure) error {
 	return x.put(&c, err)
 }
 
-// configured changes a list of name=value. Who resets all keeps what he may not change.
+func (x *Executor) storesObject(entry string) bool {
+	return x.StoredObject != nil && x.StoredObject(entry) != ""
+}
+
+// warnOfStoredObjects reports the objects that are lost when a superuser is dropped or demoted.
+func (x *Executor) warnOfStoredObjects(r *desc.Role) {
+	for _, entry := range r.Config {
+		if r.Superuser && x.storesObject(entry) {
+			x.warning(pgerr.Warning, `%s is lost, because superuser "%s" stored it`, x.StoredObject(entry), r.Name)
+		}
+	}
+}
+
+// configured changes a list of name=value. RESET ALL keeps stored objects, and what the user may not change.
 func (x *Executor) configured(list []string, u *logical.Configure) ([]string, error) {
 	if u.Name == "" {
 		return slices.DeleteFunc(slices.Clone(list), func(o string) bool {
 			name, _, _ := strings.Cut(o, "=")
 			_, err := x.CheckSetting(name, nil)
-			return x.me().Superuser || err == nil
+			return (x.me().Superuser || err == nil) && !x.storesObject(o)
 		}), nil
 	}
 	if u.Current {

@@ -28,9 +28,11 @@ type Executor struct {
 	MemoryLimit int64 // of all the node's statements
 	// InheritedSettings, if not nil, returns the settings of a role that no superuser creates.
 	InheritedSettings func() []string
-	Writer            catalog.Writer
-	Database          types.OID
-	User              types.OID
+	// StoredObject, if not nil, describes the object that a superuser's name=value defines. It returns "" for an ordinary setting.
+	StoredObject func(entry string) string
+	Writer       catalog.Writer
+	Database     types.OID
+	User         types.OID
 	// SessionUser is who he was before SET ROLE, OuterUser who he is outside of functions that run as
 	// somebody else.
 	SessionUser, OuterUser types.OID

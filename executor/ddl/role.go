@@ -99,6 +99,9 @@ func (x *Executor) alterRole(u *logical.AlterRole) error {
 		return pgerr.New(pgerr.FeatureNotSupported, "permission denied to alter role").
 			WithDetail("The bootstrap superuser must have the SUPERUSER attribute.")
 	}
+	if !c.Superuser {
+		x.warnOfStoredObjects(r)
+	}
 	if c.NoInherit != r.NoInherit && x.follows(compat.MembershipOptions) {
 		c.MemberOf = pinInheritance(r)
 	}
@@ -170,6 +173,7 @@ func (x *Executor) dropRole(u *logical.DropRole) error {
 		if err := x.mayDropRole(r); err != nil {
 			return err
 		}
+		x.warnOfStoredObjects(r)
 		if err := x.dropMemberships(r); err != nil {
 			return err
 		}

@@ -41,11 +41,13 @@ func TestResourceGroups(t *testing.T) {
 	second := waitingFor(t, n, n.As("postgres"), "SELECT datapunk.alter_resource_group('g', max_concurrency => 3)", "relation")
 	first.Run("COMMIT")
 	second("")
+	n.Run("ALTER ROLE postgres RESET ALL")
 	n.Restart()
 	n.Want("SELECT name, members, cpu_share, max_memory, max_concurrency, max_qps FROM datapunk.resource_groups", `g|role "app"|20|1048576|3|NULL`)
 	n.Fails("SELECT datapunk.create_resource_group('g')", "42710")
 	n.Fails("SELECT datapunk.drop_resource_group('g')", "2BP01")
 
+	n.Run("ALTER ROLE app IN DATABASE postgres SET datapunk.resource_group = misspelt")
 	app := n.As("app")
 	app.Fails("SELECT cardinality(array_agg(repeat('x', 1000) || g)) FROM generate_series(1, 9000) g", `53400 datapunk.max_memory of resource group "g"`)
 	n.Want("SELECT memory_bytes, active FROM datapunk.quota_usage WHERE name = 'g'", "0|0")
@@ -95,6 +97,9 @@ func TestQuotasCannotBeLifted(t *testing.T) {
 	if response.Body.Close(); response.StatusCode != http.StatusTooManyRequests {
 		t.Errorf("HTTP: %s", response.Status)
 	}
+
+	n.Run("ALTER ROLE app RESET ALL; ALTER ROLE ALL SET datapunk.max_memory = '1MB'; ALTER ROLE app NOLOGIN")
+	app.Fails("SELECT hog()", "53400")
 }
 
 func TestAdmission(t *testing.T) {
@@ -151,6 +156,13 @@ func TestStorageQuota(t *testing.T) {
 	app.Run("INSERT INTO t VALUES (0)")
 	app.Fails("CREATE TABLE u AS "+rows, "53100")
 	app.Run("INSERT INTO t VALUES (-1)")
+	app.Run(`CREATE FUNCTION fill() RETURNS int LANGUAGE plpgsql AS $$BEGIN CREATE TABLE public.u AS ` + rows + `; RETURN 1; END$$;
+		CREATE FUNCTION f(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'; CREATE INDEX i ON t (f(id));
+		CREATE OR REPLACE FUNCTION f(int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS 'BEGIN RETURN public.fill(); END'`)
+	app.Fails("ANALYZE t", "53100")
+	n.Run("DROP INDEX i; ALTER DATABASE postgres OWNER TO app")
+	app.Run("TRUNCATE t; ALTER TABLE t OWNER TO pg_database_owner")
+	app.Fails("INSERT INTO t "+rows, "53100")
 	n.Run("ALTER DATABASE postgres SET datapunk.max_storage = 0")
 	n.Fails("SELECT lo_from_bytea(0, 'x')", `53100 datapunk.max_storage of database "postgres"`)
 }

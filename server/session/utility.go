@@ -11,6 +11,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/ddl"
 	"datapunk/ext"
+	"datapunk/ext/resource/governor"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/call"
@@ -299,6 +300,9 @@ func (s *Session) change(ctx context.Context, x *ddl.Executor, w catalog.Writer,
 
 // ddl makes an executor of changes to the catalog.
 func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
+	if s.calls.Depth() > 0 {
+		s.task().StopReclaiming() // an index expression may create and fill tables
+	}
 	env := s.env
 	env.Context, env.Functions = ctx, s.functions(w.Snapshot())
 	return s.events.Observe(ctx, s.scripts.Observe(&ddl.Executor{MemoryLimit: s.engine.Memory.Limit(), Context: ctx, Txn: s.txn, Writer: w, Database: s.database.OID, User: s.user.OID, SessionUser: s.sessionUser().OID, OuterUser: s.outerUser().OID, LockTimeout: s.current().lockTimeout,
@@ -308,6 +312,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 		CheckSetting: s.checkStoredSetting, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
 		Under:             func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
 		InheritedSettings: s.loginQuotas,
+		StoredObject:      governor.DescribeGroup,
 		PinSequence:       s.sequences.Pin,
 		CopyCells:         func(source kv.Txn, from, to uint32) error { return s.sequences.CopyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.temp.Create(ctx) }, Temporary: s.temp.Find(w.Snapshot().Schema)})).Careful()
 }

@@ -39,6 +39,14 @@ type binding struct {
 	gates, rate, ingest, cpu, memory, runaway []*pool
 }
 
+// quotaGates returns the gates other than the node's, which is the last.
+func (b *binding) quotaGates() []*pool {
+	if n := len(b.gates); n > 0 && b.gates[n-1].scope.Kind == OfNode {
+		return b.gates[:n-1]
+	}
+	return b.gates
+}
+
 // bind returns the binding under the current policy. The caller holds mu.
 func (g *Governor) bind(id Identity, low bool) *binding {
 	p := g.policy.Load()

@@ -11,9 +11,22 @@ import (
 type Statement struct {
 	Begins        bool // it is BEGIN, which only passes the node's queue
 	InTransaction bool // earlier statements may have taken locks
-	Job           bool // no client has sent it, so it skips the node's queue
+	Job           bool // no client has sent it, so it skips the node's queue and waits longer in the others
 	Bulk          bool // it runs at low priority if anything is configured
 	Reclaims      bool // it rewrites relations to free space, and may do so at a storage limit
+
+	started bool // it queues in the middle of its execution
+}
+
+// timeout returns how long a statement may wait for a pool.
+func (s Statement) timeout(l *Limits) time.Duration {
+	switch {
+	case s.Job: // a refusal restarts it, so a job of several statements might never end
+		return max(l.QueueTimeout, time.Minute)
+	case s.started:
+		return max(l.QueueTimeout, time.Second)
+	}
+	return l.QueueTimeout
 }
 
 // superuserPatience is how long a superuser waits in the node's queue before it runs anyway.
@@ -22,13 +35,11 @@ const superuserPatience = time.Second
 // Admit waits for the rate limits and then for a slot of each concurrency limit.
 func (t *Task) Admit(s Statement) error {
 	b := t.binding.Load()
-	if t.reclaiming = s.Reclaims; s.Bulk && b.policy.configured {
+	t.unadmitted.Store(0)
+	if t.reclaiming.Store(s.Reclaims); s.Bulk && b.policy.configured {
 		b = t.rebind(b.Identity, true)
 	}
-	rate, gates, quotas := b.rate, b.gates, len(b.gates)
-	if quotas > 0 && gates[quotas-1].scope.Kind == OfNode {
-		quotas--
-	}
+	rate, gates, quotas := b.rate, b.gates, len(b.quotaGates())
 	if s.Job {
 		gates = gates[:quotas]
 	}
@@ -37,10 +48,11 @@ func (t *Task) Admit(s Statement) error {
 	}
 	if len(rate)+len(gates) > 0 {
 		t.unwatch()
-		if err := t.awaitRate(b, rate); err != nil {
+		t.slots.release() // requeue may have taken some
+		if err := t.awaitRate(b, rate, s); err != nil {
 			return err
 		}
-		if err := t.acquire(t.ctx, b, gates, s.InTransaction, false); err != nil {
+		if err := t.acquire(t.ctx, b, gates, s); err != nil {
 			return err
 		}
 		t.slots.hold(gates)
@@ -53,14 +65,14 @@ func (t *Task) Admit(s Statement) error {
 }
 
 // awaitRate takes a token from one pool after the other, so that the backlog of a narrow pool does not occupy a wider one.
-func (t *Task) awaitRate(b *binding, pools []*pool) error {
+func (t *Task) awaitRate(b *binding, pools []*pool, s Statement) error {
 	for _, p := range pools {
 		l, now := p.limits.Load(), t.g.now()
 		ticket := p.statements.take(1, now)
-		if delay := p.statements.delay(ticket, now); delay > l.QueueTimeout {
+		if delay := p.statements.delay(ticket, now); delay > s.timeout(l) {
 			p.statements.take(-1, now)
 			return b.refuse(p, MaxQPS).WithDetail("The limit is %v statements a second.", l.MaxQPS).
-				WithHint("Retry in %v.", (delay - l.QueueTimeout + time.Millisecond).Truncate(time.Millisecond))
+				WithHint("Retry in %v.", (delay - s.timeout(l) + time.Millisecond).Truncate(time.Millisecond))
 		}
 		if t.await(t.ctx, b, p, &p.statements, ticket, wait.RateLimit); t.ctx.Err() != nil {
 			p.statements.take(-1, t.g.now())
@@ -70,10 +82,10 @@ func (t *Task) awaitRate(b *binding, pools []*pool) error {
 	return nil
 }
 
-// acquire takes a slot of all pools or of none. A statement that has already started is never refused.
-func (t *Task) acquire(ctx context.Context, b *binding, pools []*pool, inTransaction, started bool) error {
+// acquire takes a slot of all pools or of none.
+func (t *Task) acquire(ctx context.Context, b *binding, pools []*pool, s Statement) error {
 	for i, p := range pools {
-		if err := t.acquireOne(ctx, b, p, inTransaction, started); err != nil {
+		if err := t.acquireOne(ctx, b, p, s); err != nil {
 			for _, held := range pools[:i] {
 				held.gate.leave()
 			}
@@ -83,13 +95,13 @@ func (t *Task) acquire(ctx context.Context, b *binding, pools []*pool, inTransac
 	return nil
 }
 
-func (t *Task) acquireOne(ctx context.Context, b *binding, p *pool, inTransaction, started bool) error {
+func (t *Task) acquireOne(ctx context.Context, b *binding, p *pool, s Statement) error {
 	l := p.limits.Load()
-	setting, maxQueued, timeout, insists := MaxConcurrency, l.MaxQueued, l.QueueTimeout, started
-	if started {
+	setting, maxQueued, timeout, insists := MaxConcurrency, l.MaxQueued, s.timeout(l), false
+	if s.started {
 		maxQueued = Unbounded
 	}
-	w, ok := p.gate.enter(inTransaction, maxQueued)
+	w, ok := p.gate.enter(s.InTransaction, maxQueued)
 	if !ok {
 		return b.refuse(p, setting).WithDetail("The limit is %d, and the queue is full (%s is %d).", l.MaxConcurrency, MaxQueued, maxQueued).
 			WithHint("Retry later.")
@@ -97,7 +109,7 @@ func (t *Task) acquireOne(ctx context.Context, b *binding, p *pool, inTransactio
 		return nil
 	}
 	if p.scope.Kind == OfNode {
-		if setting = MaxActive; b.policy.superusers[b.Login] {
+		if setting, insists = MaxActive, s.started; b.policy.superusers[b.Login] {
 			timeout, insists = min(timeout, superuserPatience), true
 		}
 	}

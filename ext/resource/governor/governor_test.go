@@ -219,6 +219,62 @@ func TestSlotsUnderRandomWaits(t *testing.T) {
 	})
 }
 
+// TestLateAdmission checks that neither a lock wait nor a message without admission evades a concurrency limit.
+func TestLateAdmission(t *testing.T) {
+	for _, admitted := range []bool{false, true} {
+		simulate(t, map[Scope]Limits{role(1): {MaxConcurrency: 1}}, func(t *testing.T, s *simulation) {
+			var all sync.WaitGroup
+			var ms, refused atomic.Int64
+			deadline, stop := context.WithTimeout(s.ctx, 3*time.Second)
+			defer stop()
+			for range 3 {
+				all.Go(func() {
+					ctx, cancel := context.WithCancelCause(deadline)
+					task := s.NewTask(new(wait.Tracker))
+					task.Begin(cancellable{ctx, cancel}, Identity{1, 1, 1}, false)
+					defer task.End()
+					if admitted && task.Admit(Statement{}) == nil {
+						waiting := task.waits.Begin(wait.AdvisoryLock)
+						time.Sleep(time.Millisecond)
+						waiting.End()
+					}
+					if s.compute(task, &ms); pgerr.Is(context.Cause(ctx), pgerr.ConfigurationLimitExceeded) {
+						refused.Add(1)
+					}
+				})
+				synctest.Wait()
+			}
+			all.Wait()
+			wantNear(t, "milliseconds", float64(ms.Load()), 3000, 0.1)
+			wantNear(t, "refused", float64(refused.Load()), 2, 0)
+			wantNear(t, "active", float64(s.Quotas(Identity{})[0].Active), 0, 0)
+		})
+	}
+}
+
+func TestRunawayWithStalledClient(t *testing.T) {
+	simulate(t, map[Scope]Limits{role(1): {MaxConcurrency: 1, Runaway: time.Second}}, func(t *testing.T, s *simulation) {
+		_ = s.statement(s.ctx, 1, func(task *Task) {
+			defer task.waits.Begin(wait.ClientWrite).End()
+			time.Sleep(2 * time.Second)
+			if err := s.statement(s.ctx, 1, func(*Task) {}); err != nil {
+				t.Error(err)
+			}
+		})
+		wantNear(t, "active", float64(s.Quotas(Identity{})[0].Active), 0, 0)
+	})
+}
+
+func TestJobsWait(t *testing.T) {
+	simulate(t, map[Scope]Limits{role(1): {MaxQPS: 1}}, func(t *testing.T, s *simulation) {
+		_ = s.statement(s.ctx, 1, func(task *Task) {
+			if client, job := task.Admit(Statement{}), task.Admit(Statement{Job: true}); client == nil || job != nil {
+				t.Errorf("the client got %v, and the job %v", client, job)
+			}
+		})
+	})
+}
+
 func TestCooldown(t *testing.T) {
 	limits := map[Scope]Limits{role(1): {Runaway: time.Second, RunawayAction: "cooldown"}, {Kind: OfBackground}: {CPUShare: 5}}
 	simulate(t, limits, func(t *testing.T, s *simulation) {

@@ -116,6 +116,16 @@ func (g *Governor) defaults(shared catalog.Snapshot) (roles, all Limits) {
 // GroupPrefix and a group's name are the setting of a superuser that stores the group. Its value is Group.Config, joined by spaces.
 const GroupPrefix = "datapunk_group."
 
+// DescribeGroup names the group that a role's name=value stores, or returns "".
+func DescribeGroup(entry string) string {
+	rest, isGroup := strings.CutPrefix(entry, GroupPrefix)
+	if !isGroup {
+		return ""
+	}
+	name, _, _ := strings.Cut(rest, "=")
+	return `resource group "` + name + `"`
+}
+
 // Group is the definition of a resource group.
 type Group struct {
 	Name   string

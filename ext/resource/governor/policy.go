@@ -43,6 +43,8 @@ func (s Scope) compare(o Scope) int {
 type policy struct {
 	roles, databases map[types.OID]string
 	superusers       map[types.OID]bool
+	logins           map[types.OID]bool      // the roles that may have sessions, which outlive NOLOGIN
+	owners           map[types.OID]types.OID // of databases
 	limits           map[Scope]*Limits
 	assigned         map[Scope]string // to groups
 	defaultGroup     string
@@ -53,16 +55,18 @@ type policy struct {
 
 func newPolicy() *policy {
 	return &policy{roles: map[types.OID]string{}, databases: map[types.OID]string{}, superusers: map[types.OID]bool{},
+		logins: map[types.OID]bool{}, owners: map[types.OID]types.OID{},
 		limits: map[Scope]*Limits{}, assigned: map[Scope]string{}, pools: map[Scope]*pool{}}
 }
 
 func (g *Governor) readPolicy(shared catalog.Snapshot) *policy {
-	p := newPolicy()
+	p, previous := newPolicy(), g.policy.Load()
 	ofRoles, base := g.defaults(shared)
 	p.defaultGroup, ofRoles.Group = ofRoles.Group, ""
 	for o := range shared.All(desc.ClassRole) {
 		role, inherited := o.(*desc.Role), base
-		if role.Login && !role.Superuser {
+		p.logins[role.OID] = role.Login || previous != nil && previous.logins[role.OID]
+		if p.logins[role.OID] && !role.Superuser {
 			inherited = ofRoles
 		}
 		p.roles[role.OID], p.superusers[role.OID] = role.Name, role.Superuser
@@ -70,7 +74,7 @@ func (g *Governor) readPolicy(shared catalog.Snapshot) *policy {
 	}
 	for o := range shared.All(desc.ClassDatabase) {
 		db := o.(*desc.Database)
-		p.databases[db.OID] = db.Name
+		p.databases[db.OID], p.owners[db.OID] = db.Name, db.Owner
 		p.add(Scope{Kind: OfDatabase, Database: db.OID}, g.overlay(base, db.Config))
 		for key, config := range db.RoleConfig {
 			if role, _ := strconv.ParseUint(key, 10, 32); p.roles[types.OID(role)] != "" {
@@ -100,17 +104,18 @@ func (p *policy) add(scope Scope, l Limits) {
 	}
 }
 
-// groupOf returns the group of a role in a database, by the precedence of settings, or "" if there is no such group.
+// groupOf returns the group of a role in a database, by the precedence of settings, or "". It skips groups that do not exist.
 func (p *policy) groupOf(role, database types.OID) string {
-	name := cmp.Or(p.assigned[Scope{Kind: OfRoleInDatabase, Role: role, Database: database}], p.assigned[Scope{Kind: OfRole, Role: role}],
-		p.assigned[Scope{Kind: OfDatabase, Database: database}])
-	if name == "" && !p.superusers[role] {
-		name = p.defaultGroup
+	exists := func(name string) bool { return p.limits[Scope{Kind: OfGroup, Group: name}] != nil }
+	for _, scope := range []Scope{{Kind: OfRoleInDatabase, Role: role, Database: database}, {Kind: OfRole, Role: role}, {Kind: OfDatabase, Database: database}} {
+		if name := p.assigned[scope]; exists(name) {
+			return name
+		}
 	}
-	if p.limits[Scope{Kind: OfGroup, Group: name}] == nil {
-		return ""
+	if !p.superusers[role] && exists(p.defaultGroup) {
+		return p.defaultGroup
 	}
-	return name
+	return ""
 }
 
 func (p *policy) scopesOf(role, database types.OID) []Scope {

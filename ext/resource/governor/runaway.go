@@ -45,6 +45,7 @@ func (g *Governor) stopRunaways(now time.Duration) {
 				t.binding.Store(g.bind(b.Identity, true))
 			} else {
 				r.ctx.Cancel(b.exceeded(p, Runaway).WithDetail("The statement ran for more than %v.", l.Runaway))
+				t.slots.releaseIfWaiting()
 			}
 		}
 	}

@@ -3,6 +3,7 @@ package governor
 import (
 	"context"
 	"sync"
+	"time"
 
 	"datapunk/internal/wait"
 )
@@ -42,6 +43,22 @@ func (s *slots) release() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.releaseLocked()
+}
+
+// releaseIfWaiting is for a cancelled statement, which does not notice that while it waits for its client.
+func (s *slots) releaseIfWaiting() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.waits > 0 {
+		s.releaseLocked()
+	}
+}
+
+// clearOverdrawn keeps a statement that has done its work from queueing again.
+func (s *slots) clearOverdrawn() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.overdrawn = false
 }
 
 func (s *slots) releaseLocked() {
@@ -102,22 +119,33 @@ func (t *Task) suspend(e wait.Event) (resume func()) {
 	}
 }
 
-// requeue makes a statement wait for its turn again if it has taken back a slot beyond a quota.
+// unadmittedGrace is how long a message may run without slots. Bind and COMMIT are not admitted, but can run any code: by constant
+// folding, deferred triggers and holdable cursors.
+const unadmittedGrace = 100 * time.Millisecond
+
+// requeue makes a statement wait for its turn if it has taken back a slot beyond a quota, or has run too long without one. If the wait
+// times out, it cancels the statement.
 func (t *Task) requeue(ctx context.Context) {
 	s := &t.slots
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.overdrawn {
+	pools, b := s.pools, t.binding.Load()
+	if since := t.unadmitted.Load(); since != 0 && t.g.now()-time.Duration(since) > unadmittedGrace && b != nil {
+		t.unadmitted.Store(0)
+		pools = b.quotaGates()
+	} else if !s.overdrawn {
 		return
 	}
-	pools, b := s.pools, t.binding.Load()
 	s.releaseLocked()
 	generation := s.generation
 	s.mu.Unlock()
-	err := t.acquire(ctx, b, pools, true, true)
+	err := t.acquire(ctx, b, pools, Statement{InTransaction: true, started: true})
 	s.mu.Lock()
 	switch {
-	case err != nil: // ctx has ended
+	case err != nil:
+		if s.generation == generation && ctx.Err() == nil {
+			t.ctx.Cancel(err)
+		}
 	case s.generation == generation:
 		s.holdLocked(pools)
 	default: // the caller is a cursor's worker, and the statement has ended

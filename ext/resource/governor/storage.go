@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/executor/largeobject"
 	"datapunk/internal/clock"
 	"datapunk/kv"
@@ -52,6 +53,9 @@ type storedRelation struct {
 }
 
 func (p *policy) storagePools(owner, database types.OID) []*pool {
+	if owner == privilege.DatabaseOwner {
+		owner = p.owners[database]
+	}
 	return p.poolsOf(p.scopesOf(owner, database), func(l *Limits) bool { return l.MaxStorage >= 0 })
 }
 

@@ -19,13 +19,14 @@ type Task struct {
 	binding     atomic.Pointer[binding] // nil while the governor is not active
 	running     atomic.Bool
 	unpaidBytes atomic.Int64 // written, and not yet charged
+	unadmitted  atomic.Int64 // when the message began; 0 once it has asked for slots
+	reclaiming  atomic.Bool
 	slots       slots
 
 	// These are written by the session's goroutine, between statements.
-	ctx        Context
-	watched    bool
-	reclaiming bool
-	memory     []memoryChain
+	ctx     Context
+	watched bool
+	memory  []memoryChain
 }
 
 // Context is the context of a statement, which the governor can end.
@@ -56,11 +57,14 @@ func (t *Task) rebind(id Identity, low bool) *binding {
 
 // Begin starts the meter and the runaway limit. The governor has to be active.
 func (t *Task) Begin(ctx Context, id Identity, low bool) {
-	t.ctx, t.reclaiming = ctx, false
+	t.ctx = ctx
+	t.reclaiming.Store(false)
 	b := t.rebind(id, low)
 	b.account.messages.Add(1)
 	t.running.Store(true)
-	t.since.Store(int64(t.g.now()))
+	now := int64(t.g.now())
+	t.since.Store(now)
+	t.unadmitted.Store(now)
 	t.watch(b)
 }
 
@@ -69,6 +73,7 @@ func (t *Task) Running() bool { return t != nil && t.running.Load() }
 
 // Finish pays for a statement that has run, so that short ones and short sessions are throttled too.
 func (t *Task) Finish() error {
+	t.slots.clearOverdrawn()
 	t.Pace(t.ctx)
 	b := t.binding.Load()
 	if t.payIngest(t.ctx, b); len(b.ingest)+len(b.cpu) == 0 {
@@ -80,9 +85,17 @@ func (t *Task) Finish() error {
 // End releases what the statement holds.
 func (t *Task) End() {
 	t.running.Store(false)
+	t.unadmitted.Store(0)
 	t.Pause()
 	t.unwatch()
 	t.slots.release()
+}
+
+// StopReclaiming applies storage limits to the rest of a statement that Reclaims. t may be nil.
+func (t *Task) StopReclaiming() {
+	if t != nil {
+		t.reclaiming.Store(false)
+	}
 }
 
 // Detach lifts all limits until the next Begin.

@@ -171,7 +171,7 @@ func (m *meteredTxn) Rollback() {
 
 func (m *meteredTxn) NewLoad(id kv.StorageID) kv.Load {
 	l := &meteredLoad{Load: m.Txn.NewLoad(id), txn: m, id: id, kind: load}
-	if m.task.reclaiming {
+	if m.task.reclaiming.Load() {
 		l.kind = rewrite
 	}
 	return l
