@@ -1,7 +1,9 @@
 package advice
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 
 	"datapunk/catalog/desc"
 )
@@ -32,10 +34,23 @@ func hasKey(keys []desc.IndexKey, column int16) bool {
 }
 
 // supports reports whether an index finds the rows that reference a key: it begins with the foreign key's columns in any order, or is
-// unique on some of them. A partial index counts, since its predicate usually just leaves out nulls.
+// unique on some of them. It ignores the predicate.
 func supports(index *desc.IndexDef, fk *desc.ForeignKey) bool {
 	if len(index.Keys) < len(fk.Columns) {
 		return index.Unique && !slices.ContainsFunc(index.Keys, func(k desc.IndexKey) bool { return !slices.Contains(fk.Columns, k.Column) })
 	}
 	return !slices.ContainsFunc(fk.Columns, func(column int16) bool { return !hasKey(index.Keys[:len(fk.Columns)], column) })
+}
+
+// hasAllReferences reports whether an index's predicate leaves out only rows in which the foreign key is null.
+func hasAllReferences(index *desc.IndexDef, fk *desc.ForeignKey) bool {
+	for conjunct := range strings.SplitSeq(index.Predicate, " AND ") {
+		notNull := func(column int16) bool {
+			return strings.Trim(conjunct, "()") == fmt.Sprintf(`"@c%d" IS NOT NULL`, column)
+		}
+		if conjunct != "" && !slices.ContainsFunc(fk.Columns, notNull) {
+			return false
+		}
+	}
+	return true
 }

@@ -173,7 +173,9 @@ func (a *indexAdvisor) size(s ext.Session, index *desc.Relation) (bytes int64, _
 // checkForeignKeys takes the widest first, since its index may serve others.
 func (a *indexAdvisor) checkForeignKeys(table *desc.Relation, indexes []*desc.Relation) {
 	for _, fk := range slices.SortedStableFunc(slices.Values(table.ForeignKeys), func(a, b desc.ForeignKey) int { return len(b.Columns) - len(a.Columns) }) {
-		if fk.Parent != 0 || slices.ContainsFunc(indexes, func(index *desc.Relation) bool { return supports(index.Index, &fk) }) {
+		if fk.Parent != 0 || slices.ContainsFunc(indexes, func(index *desc.Relation) bool {
+			return supports(index.Index, &fk) && hasAllReferences(index.Index, &fk)
+		}) {
 			continue
 		}
 		var names []string

@@ -16,7 +16,8 @@ func TestIndexAdvice(t *testing.T) {
 		CREATE INDEX pattern ON t (a, b text_pattern_ops); CREATE INDEX partial ON t (a) WHERE c > 0; CREATE INDEX incl ON t (a) INCLUDE (c);
 		CREATE UNIQUE INDEX referenced ON t (c); CREATE UNIQUE INDEX d ON t (d); CREATE UNIQUE INDEX de ON t (d, e);
 		CREATE TABLE p (k int, "T" int REFERENCES t, c int REFERENCES t (c)) PARTITION BY LIST (k); CREATE TABLE p1 PARTITION OF p DEFAULT;
-		ALTER TABLE t ADD UNIQUE (c); CREATE INDEX pc ON p (c); CREATE INDEX pk ON p (k)`)
+		ALTER TABLE t ADD UNIQUE (c); CREATE INDEX pc ON p (c) WHERE c IS NOT NULL;
+		CREATE INDEX few ON p ("T") WHERE c > 0; CREATE INDEX pk ON p (k)`)
 	const advice = "SELECT kind, string_agg(name, ' ' ORDER BY lower(name)) FROM datapunk.index_advice GROUP BY 1 ORDER BY 1"
 	n.Want(advice, "covered|a", "duplicate|AB of_key", "unindexed_foreign_key|p_T_fkey")
 	n.As("plain").Want(advice)
