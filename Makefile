@@ -93,7 +93,7 @@ race-short: ## run the tests of the most concurrent code under the race detector
 	$(GO) test -race -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
 
 ##@ Long suites (test/)
-.PHONY: nightly try-package long race invariants oracle levels sources monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz result-cache access history
+.PHONY: nightly try-package long race invariants oracle levels sources monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz result-cache plan-baselines access history
 
 NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption restores replication failover resume-builds cliffs small fuzz soak
 
@@ -182,6 +182,9 @@ sqlfuzz: ## COUNT (20000) random statements of SEED, and broken ones, and values
 
 result-cache: ## the logic tests with the result cache on, each cacheable query repeated
 	go test ./server/servertest -count=1 -run TestLogicResultCache -args -result-cache
+
+plan-baselines: ## the logic tests with plan baselines and cardinality feedback on
+	go test ./server/servertest -count=1 -run TestLogicPlanBaselines -args -plan-baselines
 
 access: ## COUNT (100000) statements by random roles in random worlds of rights, from SEED on, on a scratch PostgreSQL 15 too; differences without a reason fail
 	@test/access.sh

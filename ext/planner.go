@@ -29,6 +29,8 @@ type Planning struct {
 	Explained, ExplainOnly, Nested bool
 	// Client is false in the sessions of background workers, and for the server's own queries, such as checks of foreign keys.
 	Client bool
+	// ByRole is set for all that a role runs, including its jobs and the triggers that foreign key actions fire.
+	ByRole bool
 
 	// A hook may change the following.
 
@@ -36,4 +38,6 @@ type Planning struct {
 	Hints *hint.List
 	// RowFactor, if set, corrects the cardinality estimate of a table or a join, given as by plan.References.
 	RowFactor func(references []string) float64
+	// LeafName, if set, names the leaves of the plan for Hints, and returns "" for other nodes. A subquery then stands for its leaves.
+	LeafName func(plan.Node) string
 }

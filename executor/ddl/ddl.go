@@ -86,6 +86,8 @@ type Executor struct {
 	Made      func(desc.ID) bool
 
 	care *careful // see Careful
+	// VolatileError, if set, is returned instead of evaluating a volatile partition bound.
+	VolatileError error
 }
 
 // Sessions are those of a database, the own one apart.

@@ -68,6 +68,9 @@ func (x *Executor) newBound(r, parent *desc.Relation, b *logical.PartitionBound)
 				data = append(data, desc.Datum{Edge: v.Edge})
 				continue
 			}
+			if x.VolatileError != nil && eval.Volatile(v.Expr) {
+				return nil, x.VolatileError
+			}
 			e, err := eval.Compile(v.Expr, nil, &eval.Env{Env: x.Env})
 			if err != nil {
 				return nil, err

@@ -69,18 +69,19 @@ func planQuery(s ext.Session, p ext.Planning, next ext.Planner) (*plan.Plan, err
 	if o.generation, p.RowFactor = st.corrections(); !o.policy.feedback {
 		p.RowFactor = nil
 	}
+	leaves := leafNamesOf(p.Query)
 	if o.plan, err = next(p); err != nil {
 		return nil, err
 	}
-	chosen := outlineOf(o.plan, p.Catalog)
+	chosen := outlineOf(o.plan, p.Catalog, leaves)
 	if earlier := st.replacementOf(chosen); earlier != "" {
-		p.Hints = earlier.hints()
+		p.Hints, p.LeafName = earlier.hints(), leaves.of
 		forced, err := next(p)
 		if err != nil {
 			return nil, err
 		}
 		// The outline may differ in details, since hints disable some optimizations.
-		if got := outlineOf(forced, p.Catalog); got == earlier || got != chosen && forced.Root.Estimate().Total < cost.Disabled {
+		if got := outlineOf(forced, p.Catalog, leaves); got == earlier || got != chosen && forced.Root.Estimate().Total < cost.Disabled {
 			o.plan, o.replaced = forced, true
 		} else if !p.Explained {
 			st.unreproducible(chosen, earlier)

@@ -17,14 +17,19 @@ type outline string
 // outliner collects the hints of a plan.
 type outliner struct {
 	catalog catalog.Snapshot
-	scans   map[string][]*plan.Scan // by reference; several for partitions, and for an alias that subqueries repeat
+	leaves  leafNames
+	scans   map[string][]*plan.Scan // by name; several for partitions
 	hints   []string
 }
 
-func outlineOf(p *plan.Plan, c catalog.Snapshot) outline {
-	o := outliner{catalog: c, scans: map[string][]*plan.Scan{}}
-	for _, tree := range p.Trees() {
-		o.addLeading(o.visit(tree))
+func outlineOf(p *plan.Plan, c catalog.Snapshot, leaves leafNames) outline {
+	o := outliner{catalog: c, leaves: leaves, scans: map[string][]*plan.Scan{}}
+	o.addLeading(o.visit(p.Root).text)
+	for _, cte := range p.CTEs {
+		o.addLeading(o.visit(cte.Root).text)
+	}
+	for _, sub := range p.Subplans { // without the hashed alternative, which scans the same tables by other methods
+		o.addLeading(o.visit(sub.Root).text)
 	}
 	for reference, scans := range o.scans {
 		o.addScan(reference, scans)
@@ -48,33 +53,33 @@ func (o *outliner) addLeading(order string) {
 
 var joinKeywords = [...]string{plan.HashJoin: "HashJoin", plan.NestLoop: "NestLoop", plan.MergeJoin: "MergeJoin"}
 
-// visit returns a tree's join order as Leading writes it, or "" if the tree is more than a join of distinctly named tables.
-func (o *outliner) visit(n plan.Node) string {
-	switch n := n.(type) {
-	case *plan.Scan:
-		o.scans[n.Reference()] = append(o.scans[n.Reference()], n)
-		return format.QuoteIdent(n.Reference())
-	case *plan.Join:
-		left, right, references := o.visit(n.Left), o.visit(n.Right), plan.References(n)
-		if left == "" || right == "" || len(references) < len(plan.References(n.Left))+len(plan.References(n.Right)) {
-			o.addLeading(left)
-			o.addLeading(right)
-			return ""
+// joinOrder is a tree as Leading writes it, and the sorted names of its leaves.
+type joinOrder struct {
+	text  string
+	names []string
+}
+
+func (o *outliner) visit(n plan.Node) (order joinOrder) {
+	if name := o.leaves.of(n); name != "" {
+		if scan, ok := n.(*plan.Scan); ok {
+			o.scans[name] = append(o.scans[name], scan)
 		}
-		o.add(joinKeywords[n.Method], references...)
-		return "(" + left + " " + right + ")"
+		return joinOrder{format.QuoteIdent(name), []string{name}}
 	}
-	var orders []string
-	for _, input := range n.Inputs() {
-		orders = append(orders, o.visit(input))
+	for _, input := range n.Inputs() { // the branches of a set operation are paired like the sides of a join
+		next := o.visit(input)
+		names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(order.names, next.names))))
+		switch {
+		case order.names == nil:
+			order = next
+		case next.names != nil && len(names) == len(order.names)+len(next.names): // partitions repeat their names
+			order = joinOrder{"(" + order.text + " " + next.text + ")", names}
+			if join, ok := n.(*plan.Join); ok {
+				o.add(joinKeywords[join.Method], slices.Clone(names)...)
+			}
+		}
 	}
-	if orders = slices.Compact(orders); len(orders) == 1 {
-		return orders[0]
-	}
-	for _, order := range orders {
-		o.addLeading(order)
-	}
-	return ""
+	return order
 }
 
 // addScan adds the method of the most expensive among the scans of a reference, and the indexes of them all.

@@ -49,6 +49,7 @@ func (*Store) NextXID() kv.XID                           { return 4 }
 func (*Store) Stream() kv.Stream                         { return nil }
 func (*Store) Prepared() []kv.Prepared                   { return nil }
 func (*Store) Snapshots() map[kv.SessionID]kv.XID        { return nil }
+func (*Store) Touched() map[kv.StorageID]kv.Touched      { return nil }
 func (*Store) Metrics() kv.Metrics                       { return kv.Metrics{} }
 func (*Store) ApproximateSize(kv.Span) int64             { return 0 }
 func (*Store) Dead(kv.StorageID) int64                   { return 0 }

@@ -91,7 +91,7 @@ func (l *Loader) text(op record.Op, columns []format.Column) (string, error) {
 	matches := each(key, " AND ", "t.%[1]s = b.%[1]s")
 	switch {
 	case op == record.Truncate:
-		return "DELETE FROM " + target, nil
+		return "DELETE FROM " + target + " WHERE true", nil // as datapunk.safe_updates requires
 	case op == record.Upsert && key == nil, (op == record.Update || op == record.Delete) && !keyed:
 		return "", pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "table \"%s\" needs the primary key of its source", l.Target.Name).
 			WithDetail("Updates and deletions find their rows by it.")

@@ -14,11 +14,11 @@ func wantsGuard(setting func(string) string) bool {
 }
 
 func guard(s ext.Session, p ext.Planning, next ext.Planner) (*plan.Plan, error) {
-	if !p.Client || p.ExplainOnly {
+	if !p.ByRole || p.ExplainOnly {
 		return next(p)
 	}
 	if s.Setting(safeUpdatesSetting) == "on" {
-		if command := unfilteredQuery(p); command != "" {
+		if command := unfilteredQuery(s, p); command != "" {
 			refusalsOf(s).unfiltered.Add(1)
 			return nil, errNoWhere(command)
 		}

@@ -44,7 +44,7 @@ func unfilteredStatement(node *pg.Node) (command string) {
 }
 
 // unfilteredQuery is unfilteredStatement for a bound query. Views and rules add conditions to that, so with those the text decides.
-func unfilteredQuery(p ext.Planning) string {
+func unfilteredQuery(s ext.Session, p ext.Planning) string {
 	queries, changes := []*logical.Query{p.Query}, false
 	for _, cte := range p.Query.CTEs {
 		queries = append(queries, cte.Query)
@@ -64,6 +64,9 @@ func unfilteredQuery(p ext.Planning) string {
 	}) {
 		if list, err := parser.ParseAt(p.Text, p.Catalog.Level()); err == nil && len(list) == 1 {
 			return unfilteredStatement(queryOf(list[0].Node))
+		}
+		if of, ok := s.(interface{ Parsed() *parser.Statement }); ok && of.Parsed() != nil { // BEGIN ATOMIC keeps no text
+			return unfilteredStatement(queryOf(of.Parsed().Node))
 		}
 	}
 	return ""

@@ -34,7 +34,8 @@ func (s *Search) listen(q *logical.Query) {
 	}
 	s.named, s.plan.Asked = map[plan.Node][]string{}, &plan.Asked{}
 	h := s.opts.Hints.Order()
-	if h == nil {
+	if h == nil || s.opts.LeafName != nil {
+		s.leading = h
 		return
 	}
 	there := map[string]bool{anySubquery: true}
@@ -89,7 +90,7 @@ func itemNames(items ...logical.FromItem) (names []string) {
 
 // ambiguous refuses hints about a name that several of the relations of one join have.
 func (s *Search) ambiguous(leaves []logical.FromItem) {
-	if s.opts.Hints == nil {
+	if s.opts.Hints == nil || s.opts.LeafName != nil {
 		return
 	}
 	names := itemNames(leaves...)
@@ -105,7 +106,7 @@ func (s *Search) ambiguous(leaves []logical.FromItem) {
 
 // name notes that a node is the plan of an item, whatever it is made of.
 func (s *Search) name(item logical.FromItem, node plan.Node) {
-	if s.opts.Hints == nil || node == nil {
+	if s.opts.Hints == nil || s.opts.LeafName != nil || node == nil {
 		return
 	}
 	if names := itemNames(item); names != nil {
@@ -118,6 +119,10 @@ func (s *Search) namesOf(node plan.Node) []string {
 	names, known := s.named[node]
 	if known {
 		return names
+	}
+	if s.opts.LeafName != nil {
+		s.named[node] = s.leafNames(node)
+		return s.named[node]
 	}
 	switch n := node.(type) {
 	case *plan.Scan:
@@ -142,6 +147,18 @@ func (s *Search) namesOf(node plan.Node) []string {
 	return names
 }
 
+// leafNames is namesOf under Options.LeafName.
+func (s *Search) leafNames(node plan.Node) (names []string) {
+	if name := s.opts.LeafName(node); name != "" {
+		return []string{name}
+	}
+	for _, in := range node.Inputs() {
+		names = append(names, s.namesOf(in)...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // scanHint is the hint about how a table is read, or nil. That about a table holds for those that inherit from it.
 func (s *Search) scanHint(f *logical.TableRef) *hint.Hint {
 	if s.opts.Hints == nil {
@@ -149,6 +166,9 @@ func (s *Search) scanHint(f *logical.TableRef) *hint.Hint {
 	}
 	if f.Of != nil {
 		f = f.Of
+	}
+	if s.opts.LeafName != nil {
+		return s.opts.Hints.Find(hint.Scan, s.opts.LeafName(&plan.Scan{Alias: f.Alias, Ref: f}))
 	}
 	return s.opts.Hints.Find(hint.Scan, f.Alias)
 }
@@ -227,6 +247,9 @@ func (s *Search) askedOf(left, right plan.Node) joinAsk {
 		return ask
 	}
 	l, r := s.namesOf(left), s.namesOf(right)
+	if s.opts.LeafName != nil && (len(l) == 0 || len(r) == 0) {
+		return ask
+	}
 	all := union(l, r)
 	if h := hints.Find(hint.Join, all...); h != nil {
 		ask.ways, ask.insists = h.Ways, true

@@ -610,7 +610,9 @@ func (s *Search) joinPair(kind logical.JoinKind, left, right plan.Node, on []exp
 			if kind == logical.Inner || kind == logical.Semi {
 				j.Est.Startup += (j.Est.Total - l.Startup) * s.unmatched(left, on, leftCols, rightCols)
 			}
-			keep(j)
+			if keep(j); ask.insists && s.opts.LeafName != nil {
+				ask.ways &^= hint.NestLoop // an outline's loop is a lookup, even where wrong estimates favour a loop over all pairs
+			}
 		}
 	}
 	merge()

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -130,7 +131,7 @@ func (s *Search) orderedPaths(scan *plan.Scan, order []expr.Expr) []*plan.Scan {
 	}
 	rel := &s.rel
 	*rel = baseRel{search: s, ref: scan.Ref, table: scan.Table, columns: scan.Out, numbers: scan.Numbers, places: scan.Places,
-		selected: scan.Est.Rows, unordered: scan, hint: s.scanHint(&logical.TableRef{Alias: scan.Alias, Of: scan.Of})}
+		selected: scan.Est.Rows, unordered: scan, hint: s.scanHint(&logical.TableRef{Alias: scan.Alias, Of: cmp.Or(scan.Of, scan.Ref)})}
 	if rel.collect(tableProviders, scan.Given, order) != nil {
 		return nil // the caller sorts instead
 	}

@@ -95,6 +95,8 @@ type Options struct {
 	Hints *hint.List
 	// RowFactor, if set, corrects the cardinality estimate of a table or a join, given as by plan.References.
 	RowFactor func(references []string) float64
+	// LeafName, if set, names the leaves of the plan for Hints, and returns "" for other nodes. A subquery then stands for its leaves.
+	LeafName func(plan.Node) string
 	// Disabled names entries of rewrite.Rules and pass.List that are skipped. It is for tests.
 	Disabled []string
 }

@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"flag"
 	"fmt"
 	"testing"
 
@@ -39,6 +40,29 @@ func TestPlanBaselines(t *testing.T) {
 	n.Want("SELECT datapunk.reset_plan_baselines()", "1")
 }
 
+// TestBaselinesOfSubqueries checks that outlines reproduce joins with all kinds of FROM items. The regressed plans sleep until the timeout.
+func TestBaselinesOfSubqueries(t *testing.T) {
+	t.Parallel()
+	n := nodetest.Start(t, "datapunk.plan_baselines=on")
+	n.Run(`CREATE TABLE a (id int PRIMARY KEY, v int); INSERT INTO a SELECT g, g FROM generate_series(1, 3000) g; ANALYZE a;
+		CREATE FUNCTION pause() RETURNS int LANGUAGE plpgsql AS $$BEGIN PERFORM pg_sleep(current_setting('test.sleep')::int); RETURN 0; END$$`)
+	const query = `WITH w AS MATERIALIZED (SELECT v FROM a WHERE id = 7) SELECT pause() +
+		(SELECT sum(a.v) FROM w JOIN a ON id = w.v) + (SELECT sum(v) FROM unnest('{1,2}'::int[]) u JOIN a ON id = u) +
+		(SELECT sum(a.v) FROM (SELECT max(v) FROM a WHERE id < 3 UNION SELECT v FROM a WHERE id = 9) s JOIN a ON id = max)`
+	n.Run("SET test.sleep = 0")
+	for range 3 {
+		n.Want(query, "21")
+	}
+	earlier := n.Run("EXPLAIN (COSTS OFF) " + query)
+	n.Run("SET enable_nestloop = off; SET test.sleep = 99; SET statement_timeout = 200")
+	for range 3 {
+		n.Fails(query, "statement timeout")
+	}
+	n.Run("RESET statement_timeout; SET test.sleep = 0")
+	n.Want("EXPLAIN (COSTS OFF) "+query, earlier)
+	n.Want(query, "21")
+}
+
 func TestCardinalityFeedback(t *testing.T) {
 	t.Parallel()
 	n := nodetest.Start(t, "datapunk.plan_baselines=on", "datapunk.plan_regression_min_time=0", "datapunk.plan_regression_ratio=1e6")
@@ -56,4 +80,14 @@ func TestCardinalityFeedback(t *testing.T) {
 	n.Explains(query, "Hash Join")
 	n.Run("SET datapunk.cardinality_feedback = off")
 	n.Explains(query, "Nested Loop")
+}
+
+var planBaselines = flag.Bool("plan-baselines", false, "run TestLogicPlanBaselines")
+
+// TestLogicPlanBaselines checks that baselines and feedback change no result.
+func TestLogicPlanBaselines(t *testing.T) {
+	if !*planBaselines {
+		t.Skip("make plan-baselines")
+	}
+	logic(t, Start(t), map[string]string{"datapunk.plan_baselines": "on", "datapunk.plan_regression_min_time": "0"}, asWanted)
 }

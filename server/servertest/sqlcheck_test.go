@@ -29,7 +29,9 @@ func TestCheckSQL(t *testing.T) {
 	holder.Run("BEGIN; LOCK a, b, parent")
 	for script, want := range map[string]string{
 		"; -- nothing": "",
-		"SELEC (1; SELECT z FROM a; SELECT s + 1 FROM a; SELECT 'x'::int": "1syntax 2name 3type 4type",
+		"SELEC (1; SELECT z FROM a; SELECT s + 1 FROM a; SELECT 'x'::int":                                                                       "1syntax 2name 3type 4type",
+		"PREPARE q AS SELECT $1, $2; EXECUTE q (pg_reload_conf(), pg_sleep(99)); SELECT FROM a WHERE s = pg_stat_get_last_vacuum_time(1)::text": "",
+		"CREATE TABLE c PARTITION OF parent FOR VALUES IN (pg_reload_conf()::int)":                                                              "1unchecked",
 		"SELECT 'open": "1syntax",
 		"SELECT loud(), nextval('b_id_seq'), pg_sleep(99) FROM a WHERE id = $1":                                                      "",
 		"DELETE FROM positive; WITH w AS (UPDATE a SET v = 1) SELECT; DELETE FROM a WHERE true":                                      "1missing_where 2missing_where",
@@ -105,7 +107,10 @@ func TestStatementGuards(t *testing.T) {
 		CREATE RULE r AS ON UPDATE TO b WHERE old.a < 0 DO INSTEAD NOTHING; ALTER ROLE plain SET datapunk.max_plan_cost = 5000`)
 	n.Run("PREPARE q AS DELETE FROM part; EXECUTE q; SET datapunk.safe_updates = on")
 	for _, sql := range []string{"UPDATE a SET v = 1", "EXECUTE q", "DELETE FROM positive", "UPDATE b SET a = 1", "WITH w AS (DELETE FROM a) SELECT",
-		"EXPLAIN ANALYZE DELETE FROM a", "DO 'BEGIN DELETE FROM a; END'", "COPY (DELETE FROM a RETURNING id) TO STDOUT", "SET ROLE plain; DELETE FROM b"} {
+		"EXPLAIN ANALYZE DELETE FROM a", "DO 'BEGIN DELETE FROM a; END'", "COPY (DELETE FROM a RETURNING id) TO STDOUT", "SET ROLE plain; DELETE FROM b",
+		"CREATE PROCEDURE p() BEGIN ATOMIC DELETE FROM positive; END; CALL p()",
+		`CREATE FUNCTION f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN DELETE FROM part; RETURN old; END';
+			CREATE TRIGGER t BEFORE DELETE ON b FOR EACH ROW EXECUTE FUNCTION f(); DELETE FROM a WHERE id = 1`} {
 		n.Fails(sql, "requires a WHERE clause")
 	}
 	n.Run(`EXPLAIN DELETE FROM a; DELETE FROM a WHERE id = 1; UPDATE a SET s = '' WHERE true; REFRESH MATERIALIZED VIEW CONCURRENTLY m;
@@ -117,7 +122,7 @@ func TestStatementGuards(t *testing.T) {
 	plain := n.As("plain")
 	for _, form := range []string{"%s", "EXPLAIN ANALYZE %s", "SELECT (%s)", "WITH w AS MATERIALIZED (%s) TABLE w", "CREATE TEMP TABLE c AS %s",
 		"WITH w AS (INSERT INTO b (id) %s) SELECT", "SELECT 1 FROM a WHERE id = (%s)", "UPDATE a SET v = (%s) WHERE id = 5", "SET enable_nestloop = off; %s",
-		"SET cpu_tuple_cost = 0; SET cpu_operator_cost = 0; SET seq_page_cost = 0; %s"} {
+		"SELECT query_to_xml('%s', true, true, '')", "SET cpu_tuple_cost = 0; SET cpu_operator_cost = 0; SET seq_page_cost = 0; %s"} {
 		plain.Fails(fmt.Sprintf(form, costly), "exceeds datapunk.max_plan_cost (5000)")
 	}
 	const correlated = "SELECT (SELECT count(*) FROM a y WHERE x.v + y.v = 7) FROM a x"
@@ -125,6 +130,10 @@ func TestStatementGuards(t *testing.T) {
 	plain.Run(correlated + " LIMIT 2")
 	plain.Fails("SET datapunk.max_plan_cost = 0", "42501")
 	plain.Run("EXPLAIN " + costly + "; SET enable_seqscan = off; SET enable_sort = off; TABLE b; SELECT * FROM a WHERE s = '' LIMIT 7; TABLE a ORDER BY s")
+
+	n.Run("CREATE EXTENSION pg_cron; GRANT USAGE ON SCHEMA cron TO plain; ALTER ROLE plain SET datapunk.safe_updates = on")
+	plain.Run("SELECT cron.schedule('1 second', 'DELETE FROM a'), cron.schedule('1 second', '" + costly + "')")
+	n.Await("SELECT count(DISTINCT jobid) FROM cron.job_run_details WHERE return_message ~ 'WHERE clause|max_plan_cost'", "2")
 }
 
 func TestPLpgSQLCheckDifferences(t *testing.T) {

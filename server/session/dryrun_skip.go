@@ -18,6 +18,14 @@ import (
 
 func errSkippedRoutine() error { return dryrun.Skip("run routines or DO blocks") }
 
+// volatileError returns nil outside a dry run.
+func (d *dryRun) volatileError() error {
+	if d == nil {
+		return nil
+	}
+	return dryrun.Skip("call volatile functions")
+}
+
 // intercept handles the utility statements that have effects outside the store.
 func (d *dryRun) intercept(sql string, node *pg.Node) (handled bool, err error) {
 	switch n := node.Node.(type) {

@@ -10,6 +10,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/planner/search"
 	"datapunk/sql/logical"
+	"datapunk/sql/parser"
 )
 
 // search plans a query through the planner hooks.
@@ -18,19 +19,20 @@ func (s *Session) search(of *Prepared, snapshot catalog.Snapshot, query *logical
 	if len(hooks) == 0 {
 		return search.New(snapshot, s.statistics(snapshot), o).Plan(query)
 	}
-	planner, session := s.standardPlanner(o), &planningSession{s.extensions(), o}
+	planner, session := s.standardPlanner(o), &planningSession{s.extensions(), o, of.statement}
 	for _, hook := range hooks {
 		next := planner
 		planner = func(p ext.Planning) (*plan.Plan, error) { return hook.Plan(session, p, next) }
 	}
 	return planner(ext.Planning{Text: of.text(), Query: query, Catalog: snapshot, Hints: o.Hints, Explained: of.explained != nil,
-		ExplainOnly: of.idle, Nested: s.calls.Inside(), Client: s.kind == clientBackend && !s.newest && !s.unforced})
+		ExplainOnly: of.idle, Nested: s.calls.Inside(), Client: s.kind == clientBackend && !s.newest && !s.unforced,
+		ByRole: (s.kind == clientBackend || s.kind == backgroundWorker) && !of.internal})
 }
 
 func (s *Session) standardPlanner(given search.Options) ext.Planner {
 	return func(p ext.Planning) (*plan.Plan, error) {
 		o := given
-		o.Hints, o.RowFactor = p.Hints, p.RowFactor
+		o.Hints, o.RowFactor, o.LeafName = p.Hints, p.RowFactor, p.LeafName
 		made, err := search.New(p.Catalog, s.statistics(p.Catalog), o).Plan(p.Query)
 		if err == nil && given.Hints == nil {
 			made.Asked = nil // only a user's hints steer the execution
@@ -42,8 +44,12 @@ func (s *Session) standardPlanner(given search.Options) ext.Planner {
 // planningSession is the ext.Session of planner hooks.
 type planningSession struct {
 	*extensions
-	options search.Options
+	options   search.Options
+	statement *parser.Statement
 }
+
+// Parsed returns the statement that is being planned, or nil if only its text is known.
+func (x *planningSession) Parsed() *parser.Statement { return x.statement }
 
 // DefaultCosts reports whether the settings that scale costs have their default values.
 func (x *planningSession) DefaultCosts() bool { return *x.options.Costs == *cost.New(cost.Defaults) }

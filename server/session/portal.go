@@ -49,6 +49,7 @@ type Prepared struct {
 	slow      []*vector.Vector    // the parameters of a run that took long, or nil
 	own       int                 // how many runs are planned for their own parameters
 	executed  bool                // by an Execute message since its Parse
+	internal  bool                // the server's own, such as the check of a foreign key
 	fromSQL   bool                // made by PREPARE
 	routine   *bind.Routine       // the function that it is a part of, or nil
 	answers   bool                // the client gets all rows, also those of what rules add

@@ -85,6 +85,10 @@ func (s *Session) executing(ctx context.Context, sql string, n *pg.ExecuteStmt) 
 		if err != nil {
 			return nil, nil, err
 		}
+		if s.engine.dryRun != nil && eval.Volatile(e) { // it may have side effects
+			params = append(params, vector.NullConst(p.Params[i]))
+			continue
+		}
 		compiled, err := eval.Compile(e, nil, &eval.Env{Env: &env})
 		if err != nil {
 			return nil, nil, err

@@ -279,7 +279,7 @@ func (r runner) kept(key ownKey, params []*vector.Vector, fn func(row []*vector.
 		if err != nil {
 			return err
 		}
-		p = &Prepared{sql: key.sql, statement: &list[0], adjust: func(b *bind.Binder) {
+		p = &Prepared{sql: key.sql, statement: &list[0], internal: true, adjust: func(b *bind.Binder) {
 			if b.Own = true; key.schema != 0 {
 				b.SearchPath = []types.OID{key.schema}
 				b.Unchecked()
