@@ -275,6 +275,26 @@ test("a setting is changed and reverted, and an alert fires", async () => {
   await user.row("firing").waitFor();
 });
 
+test("index advice is applied, and a resource group is made", async () => {
+  node.sql(`CREATE TABLE visit AS SELECT g AS id, g AS page FROM generate_series(1, 50000) g;
+    CREATE INDEX first ON visit (id); CREATE INDEX second ON visit (id); ANALYZE visit`);
+  node.sql("ALTER SYSTEM SET datapunk.auto_index = recommend");
+  node.sql("SELECT pg_reload_conf()");
+  await node.until("SELECT current_setting('datapunk.auto_index') = 'recommend'");
+  node.sql("SELECT id FROM visit WHERE page = 7;".repeat(50));
+  await user.visit("Tuning");
+  await user.row("(page)").waitFor();
+  await user.inspect("tuning");
+  await user.act("Create index", {}, "(page)");
+  await user.act("Drop index", {}, "duplicate");
+  await node.until("SELECT array_agg(indexname ORDER BY indexname) = '{first,visit_page_idx}' FROM pg_indexes WHERE tablename = 'visit'");
+  node.sql("DROP TABLE visit");
+  await user.visit("Resources");
+  await user.act("Create group", { Name: "reports", "CPU share in percent": "20" });
+  await user.act("Change", { Memory: "1GB" });
+  await node.until("SELECT cpu_share = 20 AND max_memory = 2 ^ 30 FROM datapunk.resource_groups");
+});
+
 test("every page works in both themes and on a narrow screen, and shows markup as text", async () => {
   const [name, text] = [identifier(markup), literal(markup)];
   mkdirSync(`${node.directory}/in`);

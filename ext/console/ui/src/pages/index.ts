@@ -11,12 +11,14 @@ import { JobsPage } from "./jobs";
 import { LogPage } from "./log";
 import { NodesPage } from "./nodes";
 import { QueryPage } from "./query";
+import { ResourcesPage } from "./resources";
 import { RolesPage } from "./roles";
 import { SessionsPage } from "./sessions";
 import { SettingsPage } from "./settings";
 import { StatementsPage } from "./statements";
 import { StoragePage } from "./storage";
 import { TablesPage } from "./tables";
+import { TuningPage } from "./tuning";
 
 /** The page at #/title/argument. */
 interface Page {
@@ -39,6 +41,8 @@ export const menu: Record<string, Page[]> = {
   Activity: [
     { title: "Sessions", View: SessionsPage },
     { title: "Statements", View: StatementsPage },
+    { title: "Tuning", View: TuningPage },
+    { title: "Resources", View: ResourcesPage },
     { title: "Caches", View: CachesPage },
     { title: "Jobs", View: JobsPage },
     { title: "Log", View: LogPage },
