@@ -19,6 +19,8 @@ const patience = 100 * time.Millisecond
 type watch struct {
 	goroutine uintptr
 	interrupt func() error
+	index     int // in watches.all
+	due       atomic.Bool
 	old       bool // a tick has seen it
 }
 
@@ -27,7 +29,9 @@ var watches struct {
 	sync.Mutex
 	all     []*watch
 	ticking bool
-	due     atomic.Pointer[[]*watch] // whose goroutines are to ask; mostly nil
+	// due has the watches that the last tick made due, by goroutine, until none of them is. An overloaded node has thousands.
+	due      atomic.Pointer[map[uintptr][]*watch]
+	dueCount int
 }
 
 // unwinding is the panic that carries the error of a watch to its Interruptible.
@@ -59,6 +63,7 @@ func Interruptible[T any](interrupt func() error, work func() (T, error)) (resul
 func (w *watch) begin() {
 	watches.Lock()
 	defer watches.Unlock()
+	w.index = len(watches.all)
 	if watches.all = append(watches.all, w); !watches.ticking {
 		watches.ticking = true
 		time.AfterFunc(patience, tick)
@@ -68,24 +73,28 @@ func (w *watch) begin() {
 func (w *watch) end() {
 	watches.Lock()
 	defer watches.Unlock()
-	watches.all = slices.DeleteFunc(watches.all, w.is)
+	last := len(watches.all) - 1
+	watches.all[w.index], watches.all[last].index = watches.all[last], w.index
+	watches.all = slices.Delete(watches.all, last, last+1)
 	w.excuse()
 }
-
-func (w *watch) is(other *watch) bool { return other == w }
 
 // tick makes the watches due that were there at the tick before.
 func tick() {
 	watches.Lock()
 	defer watches.Unlock()
-	var due []*watch
+	due := map[uintptr][]*watch{}
 	for _, w := range watches.all {
 		if w.old {
-			due = append(due, w)
+			if due[w.goroutine] = append(due[w.goroutine], w); !w.due.Swap(true) {
+				watches.dueCount++
+			}
 		}
 		w.old = true
 	}
-	setDue(due)
+	if len(due) > 0 {
+		watches.due.Store(&due)
+	}
 	if watches.ticking = len(watches.all) > 0; watches.ticking {
 		time.AfterFunc(patience, tick)
 	}
@@ -93,16 +102,12 @@ func tick() {
 
 // excuse takes a watch from those that are due. The lock is held.
 func (w *watch) excuse() {
-	if due := watches.due.Load(); due != nil {
-		setDue(slices.DeleteFunc(slices.Clone(*due), w.is))
+	if !w.due.Load() {
+		return
 	}
-}
-
-func setDue(list []*watch) {
-	if len(list) == 0 {
+	w.due.Store(false)
+	if watches.dueCount--; watches.dueCount == 0 {
 		watches.due.Store(nil)
-	} else {
-		watches.due.Store(&list)
 	}
 }
 
@@ -113,9 +118,9 @@ func Poll() {
 	}
 }
 
-func ask(due []*watch) {
-	for _, w := range due {
-		if w.goroutine != self() {
+func ask(due map[uintptr][]*watch) {
+	for _, w := range due[self()] {
+		if !w.due.Load() {
 			continue
 		}
 		err := w.interrupt()

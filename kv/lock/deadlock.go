@@ -57,6 +57,9 @@ func (t *Table) detect(o *Owner) []kv.LockInfo {
 			t.shards[i].Unlock()
 		}
 	}()
+	if !mayDeadlock(o) {
+		return nil
+	}
 	for range softTries {
 		cycle := findCycle(o)
 		if cycle == nil {
@@ -86,6 +89,29 @@ func (t *Table) detect(o *Owner) []kv.LockInfo {
 		t.shard(obj.hash).drop(obj)
 	}
 	return infos
+}
+
+// mayDeadlock rules out a cycle through an owner without reading any queue, whose soft edges are quadratic in its length. All
+// waiters for an object lead to its holders, so a cycle must come from a holder back to the owner or into the owner's queue.
+func mayDeadlock(o *Owner) bool {
+	seen := map[*object]bool{}
+	for pending := []*Owner{o}; len(pending) > 0; pending = pending[1:] {
+		if pending[0].outwaits.Load() != nil {
+			return true
+		}
+		obj := pending[0].wait.obj
+		if obj == nil || seen[obj] {
+			continue
+		}
+		seen[obj] = true
+		for _, h := range obj.holders {
+			if h.owner.wait.obj == o.wait.obj {
+				return true
+			}
+			pending = append(pending, h.owner)
+		}
+	}
+	return false
 }
 
 func findCycle(o *Owner) []edge {

@@ -88,10 +88,12 @@ func (t *Table) NewOwner(id kv.SessionID, reads func() kv.Timestamp) *Owner {
 	o.wait.ch = make(chan struct{}, 1)
 	t.owners.Lock()
 	defer t.owners.Unlock()
-	seats := slices.Clone(*t.owners.seats.Load())
+	seats := *t.owners.seats.Load()
 	free := slices.Index(seats, nil)
 	if free < 0 {
-		free, seats = len(seats), append(seats, nil)
+		free, seats = len(seats), append(seats, nil) // readers do not look beyond their length
+	} else {
+		seats = slices.Clone(seats)
 	}
 	o.seat, seats[free] = uint32(free), o
 	t.owners.seats.Store(&seats)

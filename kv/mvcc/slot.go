@@ -47,7 +47,7 @@ func (s *Slots) Add() *Slot {
 	slot := &Slot{}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	list := append(slices.Clone(*s.mu.list.Load()), slot)
+	list := append(*s.mu.list.Load(), slot) // readers do not look beyond their length
 	s.mu.list.Store(&list)
 	return slot
 }
