@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# CLIENTS (5000) pgbench clients connected directly to a node with --memory 900MB, and through PgBouncer in transaction mode to
-# PostgreSQL 15, for DURATION (40) seconds each. Then 10,000 sessions at once, each with its own setting, prepared statement,
+# CLIENTS (5000) pgbench clients connected directly to a node with 1000 MB of memory, and through PgBouncer in transaction mode to
+# PostgreSQL 15, for DURATION (60) seconds each; the rates are those of the last third, when all sessions have their plans.
+# Then 10,000 sessions at once in 2 GB, each with its own setting, prepared statement,
 # advisory lock and LISTEN.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . test/install.sh
 debian pgbouncer
 ulimit -n 12000
-options=(--memory 900MB) pg_options="-c shared_buffers=256MB" pool_port=5493
+pg_options="-c shared_buffers=256MB" pool_port=5493
 . bench/servers.sh
 cat >"$dir/pool.ini" <<END
 [databases]
@@ -24,20 +25,28 @@ log_disconnections = 0
 logfile = $dir/pool.log
 pidfile = $dir/pool.pid
 END
-"${as[@]}" /usr/sbin/pgbouncer -q -d "$dir/pool.ini"
+"${as[@]}" prlimit --nofile=12000 /usr/sbin/pgbouncer -q -d "$dir/pool.ini"
 trap 'kill "$(cat "$dir/pool.pid")"; stop' EXIT
-sql "$dp_port" -o /dev/null -c "ALTER SYSTEM SET max_connections = 11000" -c "SELECT pg_reload_conf()"
+configure() { sql "$dp_port" -o /dev/null -c "ALTER SYSTEM SET $1" -c "SELECT pg_reload_conf()"; }
+configure "max_connections = 11000"
+configure "datapunk.memory = '1000MB'"
 bench() { "$pg/pgbench" -h "$dir" -U postgres -p "$@"; }
 for port in "$pg_port" "$dp_port"; do bench "$port" -q -i -s 10 2>/dev/null; done
 
 # A thread of pgbench polls all its clients for each result, so it gets few.
-rate() { bench "$1" -n -b "$2" -c "${CLIENTS:-5000}" -j 100 -T "${DURATION:-40}" | awk '/^tps/ { print $3 }'; }
+rate() {
+  bench "$1" -n -b "$2" -c "${CLIENTS:-5000}" -j 100 -T "${DURATION:-60}" -P $((${DURATION:-60} / 3)) 2>&1 |
+    awk '/error/ { print >"/dev/stderr" } /^progress/ && ++n == 3 { last = $4 } /^tps/ { print last + 0, $3 }'
+}
 peak() { awk '/^VmHWM/ { printf "%d", $2 / 1024 }' "/proc/$node/status"; }
 for script in select-only tpcb-like; do
   echo "$script $(rate "$pool_port" $script) $(rate "$dp_port" $script) $(peak)" |
-    awk '{ printf "%-12s PgBouncer %6.0f/s  Datapunk %6.0f/s  ratio %.2f  peak RSS %d MB\n", $1, $2, $3, $3 / $2, $4 }'
+    awk '{ printf "%-12s PgBouncer %6.0f/s  Datapunk %6.0f/s  ratio %.2f (whole run %.2f)  peak RSS %d MB\n", $1, $2, $4, $4 / $2, $5 / $3, $6 }'
 done
 
+configure "datapunk.memory = '2GB'"
+configure "datapunk.max_active_statements = 64"
+sql "$dp_port" -c "CREATE ROLE app LOGIN"
 cat >"$dir/session.sql" <<'END'
 SET app.client = :client_id;
 PREPARE mine AS SELECT 1 / (current_setting('app.client')::int = :client_id AND pg_advisory_unlock(:client_id))::int;
@@ -47,5 +56,5 @@ LISTEN channel_:client_id;
 EXECUTE mine;
 SELECT 1 / count(*) FROM pg_listening_channels() c WHERE c = 'channel_:client_id';
 END
-bench "$dp_port" -n -f "$dir/session.sql" -c 10000 -j 100 -t 1 | grep processed
+bench "$dp_port" -U app -n -f "$dir/session.sql" -c 10000 -j 100 -t 1 | grep processed
 echo "peak RSS $(peak) MB"

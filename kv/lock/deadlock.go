@@ -95,7 +95,7 @@ func (t *Table) detect(o *Owner) []kv.LockInfo {
 // waiters for an object lead to its holders, so a cycle must come from a holder back to the owner or into the owner's queue.
 func mayDeadlock(o *Owner) bool {
 	seen := map[*object]bool{}
-	for pending := []*Owner{o}; len(pending) > 0; pending = pending[1:] {
+	for pending := append(make([]*Owner, 0, 16), o); len(pending) > 0; pending = pending[1:] {
 		if pending[0].outwaits.Load() != nil {
 			return true
 		}

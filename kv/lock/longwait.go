@@ -44,6 +44,7 @@ func (l *telling) look(sh *shard, obj *object) {
 		}
 		l.wait.Holders = append(l.wait.Holders, h.owner.ID())
 	}
+	l.wait.Queue = make([]kv.SessionID, 0, len(obj.queue))
 	for _, q := range obj.queue {
 		l.wait.Queue = append(l.wait.Queue, q.owner.ID())
 	}

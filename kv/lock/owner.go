@@ -89,14 +89,13 @@ func (t *Table) NewOwner(id kv.SessionID, reads func() kv.Timestamp) *Owner {
 	t.owners.Lock()
 	defer t.owners.Unlock()
 	seats := *t.owners.seats.Load()
-	free := slices.Index(seats, nil)
-	if free < 0 {
-		free, seats = len(seats), append(seats, nil) // readers do not look beyond their length
+	if n := len(t.owners.free); n > 0 {
+		o.seat, t.owners.free = t.owners.free[n-1], t.owners.free[:n-1]
 	} else {
-		seats = slices.Clone(seats)
+		o.seat, seats = uint32(len(seats)), append(seats, new(atomic.Pointer[Owner])) // readers do not look beyond their length
+		t.owners.seats.Store(&seats)
 	}
-	o.seat, seats[free] = uint32(free), o
-	t.owners.seats.Store(&seats)
+	seats[o.seat].Store(o)
 	return o
 }
 
@@ -110,9 +109,9 @@ func (o *Owner) Close(dep kv.Timestamp) {
 	t := o.t
 	t.owners.Lock()
 	defer t.owners.Unlock()
-	seats := slices.Clone(*t.owners.seats.Load())
-	seats[o.seat] = nil
-	t.owners.seats.Store(&seats)
+	if (*t.owners.seats.Load())[o.seat].CompareAndSwap(o, nil) {
+		t.owners.free = append(t.owners.free, o.seat)
+	}
 }
 
 // SetPatience says after how many ms of waiting it looks for a deadlock; 0: as Options do.
@@ -547,6 +546,10 @@ func (o *Owner) victim(cycle []kv.LockInfo) error {
 // Deadlocks is how many the owner has ended by its errors.
 func (o *Owner) Deadlocks() int64 { return o.victims }
 
+// recheckSpacing bounds the rate of repeated deadlock checks among all waiters, since each locks all shards. The first check of the
+// waiter that closes a cycle is not delayed.
+const recheckSpacing = 2 * time.Millisecond
+
 // await waits until granted, or leaves the queue; with sure there is a deadlock already.
 func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait, sure bool) error {
 	w := &o.wait
@@ -562,6 +565,8 @@ func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait,
 		limit = c
 	}
 	defer beginWait(ctx, obj.kind()).End()
+	o.t.waiters.Add(1)
+	defer o.t.waiters.Add(-1)
 	pause, told := o.patience, o.telling()
 	check, stop := o.t.opts.Clock.After(pause)
 	for {
@@ -581,7 +586,7 @@ func (o *Owner) await(ctx context.Context, sh *shard, obj *object, wait kv.Wait,
 			if cycle == nil {
 				told.say(kv.StillWaiting)
 				pause = min(2*pause, deadlockMax)
-				check, stop = o.t.opts.Clock.After(pause)
+				check, stop = o.t.opts.Clock.After(max(pause, time.Duration(o.t.waiters.Load())*recheckSpacing))
 				continue
 			}
 			told.say(kv.Deadlocked)

@@ -71,8 +71,10 @@ type Table struct {
 	deadlocks atomic.Int64
 	owners    struct {
 		sync.Mutex
-		seats atomic.Pointer[[]*Owner] // nil: a free one
+		seats atomic.Pointer[[]*atomic.Pointer[Owner]]
+		free  []uint32 // seats without an owner
 	}
+	waiters atomic.Int64
 	shelves struct {
 		sync.Mutex
 		list atomic.Pointer[[]*shelf] // of all owners, nil if there is none
@@ -166,14 +168,14 @@ func NewTable(o Options) *Table {
 	for i := range t.shards {
 		t.shards[i].objects = map[uint64]*object{}
 	}
-	t.owners.seats.Store(&[]*Owner{})
+	t.owners.seats.Store(&[]*atomic.Pointer[Owner]{})
 	return t
 }
 
 // all is every owner.
 func (t *Table) all(yield func(*Owner) bool) {
-	for _, o := range *t.owners.seats.Load() {
-		if o != nil && !yield(o) {
+	for _, seat := range *t.owners.seats.Load() {
+		if o := seat.Load(); o != nil && !yield(o) {
 			return
 		}
 	}

@@ -138,7 +138,7 @@ func (t *Table) lone(asker *Owner, l *thinLock, hash uint64, key []byte) (h hold
 	h.owner, h.mask, err = t.shelved(asker, hash, key)
 	h.shelved = h.mask &^ writes
 	if l != nil {
-		h.owner = (*t.owners.seats.Load())[l.seat]
+		h.owner = (*t.owners.seats.Load())[l.seat].Load()
 		h.mask |= uint16(l.mask)
 	}
 	return h, err

@@ -11,9 +11,10 @@ import (
 // Slot announces the oldest snapshot one session reads; 0 is none. It has a
 // cache line of its own.
 type Slot struct {
-	_    [64]byte
-	snap atomic.Uint64
-	_    [56]byte
+	_       [64]byte
+	snap    atomic.Uint64
+	removed bool // guarded by Slots.mu
+	_       [55]byte
 }
 
 // Snapshot is what it announces.
@@ -30,7 +31,8 @@ type Slots struct {
 	safe    atomic.Uint64
 	mu      struct {
 		sync.Mutex
-		list atomic.Pointer[[]*Slot]
+		list    atomic.Pointer[[]*Slot]
+		removed int // of those in list
 	}
 }
 
@@ -52,12 +54,17 @@ func (s *Slots) Add() *Slot {
 	return slot
 }
 
-// Remove takes a slot out.
+// Remove empties a slot for good. The list is copied once half of it is removed.
 func (s *Slots) Remove(slot *Slot) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	list := slices.DeleteFunc(slices.Clone(*s.mu.list.Load()), func(x *Slot) bool { return x == slot })
-	s.mu.list.Store(&list)
+	s.Leave(slot)
+	slot.removed = true
+	if s.mu.removed++; 2*s.mu.removed > len(*s.mu.list.Load()) {
+		list := slices.DeleteFunc(slices.Clone(*s.mu.list.Load()), func(x *Slot) bool { return x.removed })
+		s.mu.list.Store(&list)
+		s.mu.removed = 0
+	}
 }
 
 // Enter announces a snapshot of at least min and returns it.

@@ -18,8 +18,8 @@ import (
 	"datapunk/types"
 )
 
-// watchEvery is how often the connections of busy sessions are looked at.
-const watchEvery = 50 * time.Millisecond
+// watchEvery is how often the connections of busy sessions are looked at. Each session adds watchSpacing.
+const watchEvery, watchSpacing = 50 * time.Millisecond, 200 * time.Microsecond
 
 // caller is the node as one connection sees it: it knows whose session is opened.
 type caller struct {
@@ -159,6 +159,7 @@ func (s *service) watch(ctx context.Context) {
 		}
 		var busy []*entry
 		s.mu.Lock()
+		tick.Reset(watchEvery + time.Duration(len(s.mu.sessions))*watchSpacing)
 		for _, e := range s.mu.sessions {
 			if e.conn != nil && e.session.Busy() {
 				busy = append(busy, e)
