@@ -41,6 +41,7 @@ var (
 	OutboundTimeout                 = Whole{"datapunk.outbound_timeout"}
 	LogKeepSize                     = Whole{"datapunk.log_keep_size"}
 	MaxStaleness                    = Whole{"datapunk.max_staleness"}
+	Memory                          = Whole{"datapunk.memory"}
 	ReplaceAfter                    = Whole{"datapunk.replace_after"}
 	ResultCache                     = Flag{"datapunk.result_cache"}
 	ResultCacheSize                 = Whole{"datapunk.result_cache_size"}
@@ -154,6 +155,7 @@ var (
 	RecursiveWorktableFactor        = Real{"recursive_worktable_factor"}
 	ReservedConnections             = Whole{"reserved_connections"}
 	RestrictNonsystemRelationKind   = Text{"restrict_nonsystem_relation_kind"}
+	Role                            = Text{"role"}
 	RowSecurity                     = Flag{"row_security"}
 	ScramIterations                 = Whole{"scram_iterations"}
 	SearchPath                      = Text{"search_path"}

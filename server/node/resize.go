@@ -6,12 +6,12 @@ import (
 	"io/fs"
 	"os"
 	"runtime"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"datapunk/internal/clock"
+	"datapunk/internal/knob"
 	"datapunk/server/cachecontrol"
 )
 
@@ -34,8 +34,7 @@ func (n *Node) Cores() int { return int(n.capacity.cores.Load()) }
 
 // budget returns the division of the current datapunk.memory.
 func (n *Node) budget() memory {
-	mb, _ := strconv.ParseInt(n.configuration.Setting("datapunk.memory"), 10, 64)
-	return memoryOf(n.options).resized(mb << 20)
+	return memoryOf(n.options).resized(knob.Memory.In(n.configuration) << 20)
 }
 
 func (s *service) followMachine(ctx context.Context) {

@@ -10,6 +10,7 @@ import (
 	"datapunk/executor/procedure"
 	"datapunk/ext"
 	"datapunk/ext/dryrun"
+	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/server/client"
 	"datapunk/sql/bind"
@@ -60,7 +61,7 @@ func (d *dryRun) inherit(caller *Session) {
 			set(name, value)
 		}
 	}
-	_ = s.vars.Set("role", caller.Setting("role"), false) // after session_authorization, which resets it
+	_ = s.vars.Set("role", knob.Role.In(caller), false) // after session_authorization, which resets it
 	set("default_transaction_read_only", "off")
 	s.vars.Commit()
 	s.user, s.acting = caller.user, caller.acting
