@@ -1,6 +1,10 @@
 package catalog
 
-import "datapunk/types"
+import (
+	"strings"
+
+	"datapunk/types"
+)
 
 // The built-in schema holds the views and procedures that PostgreSQL does not have (decision 029).
 const (
@@ -14,3 +18,9 @@ const (
 
 // IsBuiltin reports whether an OID is that of the built-in schema or of one of its objects.
 func IsBuiltin(oid types.OID) bool { return oid >= BuiltinSchema && oid < types.FirstUser }
+
+// FoundUnqualified reports whether an object of the built-in schema is found without its schema, provided that nothing in the
+// search path has its name. That holds for the names that other systems have established.
+func FoundUnqualified(name string) bool {
+	return strings.HasPrefix(name, "dolt_") || strings.HasPrefix(name, "pg_")
+}

@@ -87,6 +87,11 @@ type Store interface {
 	// Clone copies the objects of one database for CREATE DATABASE, each as renew makes
 	// it, which gives relations storages of their own. The snapshot may be of another store.
 	Clone(ctx context.Context, txn kv.Txn, from Snapshot, to types.OID, renew func(desc.Object) (desc.Object, error)) error
+	// HoldCommits waits for the transactions that are committing changes to a database's catalog, and keeps others from
+	// starting to do so until txn ends.
+	HoldCommits(ctx context.Context, txn kv.Txn, database types.OID) error
+	// Then returns the catalog of a database as a view of the past or of a pin shows it.
+	Then(ctx context.Context, view kv.View, database types.OID) (Snapshot, error)
 	// Forget removes a dropped database's objects.
 	Forget(ctx context.Context, txn kv.Txn, database types.OID) error
 }
@@ -123,6 +128,8 @@ type Writer interface {
 	// Mark and RollbackTo go with the transaction's savepoints.
 	Mark() int
 	RollbackTo(mark int)
+	// Since returns Snapshot without the changes after a mark, and the objects that these wrote or deleted, each once.
+	Since(mark int) (before Snapshot, changed []desc.ID)
 	// Touches tells whether anything in a schema was changed, or the schema.
 	Touches(schema types.OID) bool
 	// Changes writes the changes down for Store.Publisher, when the transaction is prepared.

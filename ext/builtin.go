@@ -58,6 +58,8 @@ type Parameter struct {
 	Comment string
 	// Required parameters refuse null. The others default to it.
 	Required bool
+	// Variadic is for the last parameter of a BuiltinFunction, whose Type is then an array.
+	Variadic bool
 	// CheckLiteral, if not nil, is called with an argument that is written as a string literal, before that is converted.
 	CheckLiteral func(s Session, text string) error
 }

@@ -61,12 +61,16 @@ type Extension struct {
 	Views            []View
 	Procedures       []Procedure
 	BuiltinFunctions []BuiltinFunction
+	// TableFunctions returns the function in FROM that has a name, or nil.
+	TableFunctions func(name string) *TableFunction
 
 	// Start returns the extension's state for one node. It is called once, by the first Host.State that asks for it. If the state is
 	// an io.Closer, it is closed when the node's store is, after all sessions and jobs have ended.
 	Start func(Host) (state any, err error)
 	// Statements observes the statements of all sessions, whether or not their databases have the extension.
 	Statements *StatementHook
+	// DDL is called after each statement that has changed the catalog, in all databases.
+	DDL DDLHook
 	// Planner wraps the planning of queries in all databases.
 	Planner *PlannerHook
 	// Metrics are exported by GET /metrics, whether or not a database has the extension.

@@ -2,6 +2,7 @@ package ext
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"datapunk/catalog"
@@ -44,6 +45,9 @@ func builtinRoutine(e *Extension, oid types.OID, name string, parameters []Param
 		if !p.Required {
 			f.Defaults = append(f.Defaults, "NULL::"+p.Type.Name)
 		}
+		if p.Variadic {
+			f.Variadic, f.AllArgs, f.Modes = p.Type.Elem, slices.Clone(f.Args), strings.Repeat("i", len(f.Args)-1)+"v"
+		}
 	}
 	return f
 }
@@ -55,8 +59,8 @@ func (b *BuiltinFunction) entry(e *Extension) *function.Func {
 		f.Volatility, f.Parallel = function.Immutable, 's'
 	}
 	if b.Columns != nil {
-		f.Return, f.ReturnsSet, f.Rows, f.AllArgs = types.Record, true, 100, append(f.AllArgs, f.Args...)
-		f.Modes = strings.Repeat("i", len(f.Args)) + strings.Repeat("o", len(b.Columns))
+		f.Return, f.ReturnsSet, f.Rows, f.AllArgs = types.Record, true, 100, slices.Clone(f.Args)
+		f.Modes = cmp.Or(f.Modes, strings.Repeat("i", len(f.Args))) + strings.Repeat("o", len(b.Columns))
 		for _, c := range b.Columns {
 			f.AllArgs, f.ArgNames = append(f.AllArgs, c.Type), append(f.ArgNames, c.Name)
 		}

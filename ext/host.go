@@ -10,6 +10,7 @@ import (
 	"datapunk/executor/spill"
 	"datapunk/ingest/files"
 	"datapunk/internal/pgerr"
+	"datapunk/kv"
 	"datapunk/sql/function"
 	"datapunk/types"
 )
@@ -123,6 +124,9 @@ type Session interface {
 	State(name string, create func() SessionState) SessionState
 	// Depth returns the number of open savepoints and subtransactions.
 	Depth() int
+	// Store returns the current transaction of the key-value store. It is for bundled extensions, whose records in a fixed
+	// storage are replicated and backed up, but neither dumped nor copied with a database.
+	Store() kv.Txn
 	// Space returns work memory and temporary files under the session's limits. The caller has to close it.
 	Space() *spill.Space
 }

@@ -319,6 +319,8 @@ type Txn interface {
 	// Fresh tells, once, that a storage was created by this transaction, since its
 	// last savepoint, and not loaded: a NewLoad of it cannot meet or lose anything.
 	Fresh(StorageID) bool
+	// Forks returns nil if the store has no pins and forks.
+	Forks() Forks
 
 	// UpdateCell changes a non-transactional cell: fn gets it as it is and returns it anew.
 	// It stays whether or not the transaction commits, and Commit (also of a transaction without

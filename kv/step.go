@@ -17,10 +17,12 @@ const (
 	StepNote     StepKind = 3 // Value is what Txn.Note was given
 	StepCreate   StepKind = 4 // Key is a storage, for this and the next two
 	StepDrop     StepKind = 5
-	StepLoaded   StepKind = 6 // the storage's load is finished
-	StepLoad     StepKind = 7 // a row of a load
-	StepCell     StepKind = 8 // Value is what a crash leaves of the cell
-	lastStepKind          = StepCell
+	StepLoaded   StepKind = 6  // the storage's load is finished
+	StepLoad     StepKind = 7  // a row of a load
+	StepCell     StepKind = 8  // Value is what a crash leaves of the cell
+	StepPin      StepKind = 9  // Key is the new pin, Value its storages
+	StepFork     StepKind = 10 // Key is the new fork, Value the pin and the parent
+	lastStepKind          = StepFork
 )
 
 // Step is one thing that a transaction did. What it took back by a savepoint is no step.

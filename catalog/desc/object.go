@@ -190,6 +190,8 @@ type Database struct {
 	Config     []string            `json:"config,omitempty"`
 	RoleConfig map[string][]string `json:"roleconfig,omitempty"` // by role OID in decimal
 	Space      types.OID           `json:"space,omitempty"`      // its tablespace, 0: pg_default
+	// Root is set in a branch. It is the database whose name, with a slash, begins the branch's.
+	Root types.OID `json:"root,omitempty"`
 }
 
 // Schema is a namespace.

@@ -96,6 +96,18 @@ func (w *writer) Dirty() bool { return len(w.changes) > 0 }
 
 func (w *writer) Mark() int { return len(w.changes) }
 
+func (w *writer) Since(mark int) (catalog.Snapshot, []desc.ID) {
+	mark = min(mark, len(w.changes))
+	var changed []desc.ID
+	for i := range lastOfEach(w.changes[mark:]) {
+		changed = append(changed, w.changes[mark+i].id)
+	}
+	slices.Reverse(changed)
+	before := writer{store: w.store, database: w.database, base: w.base, changes: w.changes[:mark], level: w.level}
+	before.rebuild()
+	return before.Snapshot(), changed
+}
+
 func (w *writer) RollbackTo(mark int) {
 	if mark < len(w.changes) {
 		w.changes = w.changes[:mark]
@@ -234,7 +246,20 @@ func (w *writer) Flush(ctx context.Context) error {
 			c.waits = false
 		}
 	}
-	return nil
+	if !w.Dirty() {
+		return nil
+	}
+	return w.txn.LockRow(ctx, commitKey(w.database), kv.KeyShare, kv.Wait{})
+}
+
+// commitKey is locked in shared mode by a transaction that commits changes to a database's catalog. It is never written.
+func commitKey(database types.OID) []byte {
+	return binary.BigEndian.AppendUint32(append(kv.StoragePrefix(nil, Storage), 'c'), uint32(database))
+}
+
+// HoldCommits implements catalog.Store.
+func (s *Store) HoldCommits(ctx context.Context, txn kv.Txn, database types.OID) error {
+	return txn.LockRow(ctx, commitKey(database), kv.Exclusive, kv.Wait{})
 }
 
 // lastOfEach gives the places of the changes that no later one replaces, from the end.

@@ -131,6 +131,7 @@ func (t *txn) RollbackTo(mark kv.Savepoint) error {
 	return nil
 }
 
+func (*txn) Forks() kv.Forks                           { return nil }
 func (t *txn) Rollback()                               { t.hooks = nil }
 func (t *txn) Savepoint() kv.Savepoint                 { return kv.Savepoint{Hooks: len(t.hooks)} }
 func (t *txn) OnCommit(hook func(kv.Timestamp))        { t.hooks = append(t.hooks, hook) }

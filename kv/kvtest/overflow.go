@@ -9,4 +9,7 @@ func (*txn) HasOverflow(kv.StorageID) bool { return false }
 func (*txn) Decoded() bool                 { return false }
 func (*txn) NewValueID() kv.ValueID        { panic("kvtest: NewValueID without CanOverflow") }
 
+// Forks implements kv.Txn. The store in memory has none.
+func (*txn) Forks() kv.Forks { return nil }
+
 func (*txn) ReadOverflow([]byte, func([]byte) error) (bool, error) { return false, nil }

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/executor/spill"
 	"datapunk/ext"
+	"datapunk/kv"
 )
 
 // extensions is the value of function.Env.Session: the ext.Session, and what extensions keep in it.
@@ -26,6 +27,11 @@ var noExtensions extensions
 
 func (x extSession) Depth() int          { return len(x.s.savepoints) }
 func (x extSession) Space() *spill.Space { return x.s.space() }
+
+func (x extSession) Store() kv.Txn {
+	x.s.begin()
+	return x.s.txn
+}
 
 func (x extSession) State(name string, create func() ext.SessionState) ext.SessionState {
 	all := x.s.extensions()

@@ -9,6 +9,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/privilege"
 	"datapunk/executor/spill"
+	"datapunk/ext"
 	"datapunk/ext/dryrun"
 	"datapunk/ext/filestore"
 	ingest "datapunk/ingest/files"
@@ -38,7 +39,15 @@ type readers struct {
 }
 
 func (r readers) Reads(function string) bool {
-	return ingest.Reader(function) != nil || exthost.ViewOf(function) != nil
+	return ingest.Reader(function) != nil || exthost.ViewOf(function) != nil || ext.FindTableFunction(function) != nil
+}
+
+// Arity implements bind.Files.
+func (readers) Arity(function string) (least, most int, ok bool) {
+	if f := ext.FindTableFunction(function); f != nil {
+		return f.MinArgs, f.MaxArgs, true
+	}
+	return 0, 0, false
 }
 
 // Find puts in the columns that the files of a call have now.
@@ -116,6 +125,9 @@ func (s *Session) openFiles(interrupt func() error, x *expr.FileRows, values []*
 	}
 	if s.engine.dryRun != nil {
 		return nil, dryrun.Skip("read files")
+	}
+	if f := ext.FindTableFunction(x.Function); f != nil {
+		return exthost.OpenFunction(f, extSession{s}, ext.RowOf(&s.format, values, 0), x.Columns)
 	}
 	snapshot, err := s.snapshot()
 	if err != nil {

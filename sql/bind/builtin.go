@@ -26,10 +26,12 @@ func (b *Binder) mayShadow(owner types.OID) bool {
 // its name, and must not hide that table's rows.
 var reservedViews = []string{"nodes", "quorum_status", "segments"}
 
-// fromRelation is Relation for an item of FROM, where datapunk.NAME also finds a built-in view behind a user's schema datapunk.
+// fromRelation is Relation for an item of FROM, where datapunk.NAME also finds a built-in view behind a user's schema datapunk,
+// and some built-in views need no schema.
 func (b *Binder) fromRelation(n *pg.RangeVar) (*desc.Relation, error) {
 	rel, err := b.Relation(n)
-	if n.Schemaname != catalog.BuiltinName || pgerr.Is(err, pgerr.FeatureNotSupported) {
+	unqualified := n.Schemaname == "" && err != nil && catalog.FoundUnqualified(n.Relname)
+	if n.Schemaname != catalog.BuiltinName && !unqualified || pgerr.Is(err, pgerr.FeatureNotSupported) {
 		return rel, err
 	}
 	view := b.Catalog.RelationNamed(catalog.BuiltinSchema, n.Relname)

@@ -125,6 +125,9 @@ func (b *Binder) LookupFunctions(name string) []*function.Func {
 			}
 		}
 	}
+	if len(all) == 0 && catalog.FoundUnqualified(name) {
+		return b.Functions.NamedIn(catalog.BuiltinSchema, name)
+	}
 	return all
 }
 

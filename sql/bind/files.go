@@ -16,6 +16,8 @@ import (
 // give depends on the files.
 type Files interface {
 	Reads(function string) bool
+	// Arity returns how many positional arguments the table function of an extension takes. ok is false for other functions.
+	Arity(function string) (least, most int, ok bool)
 	// Find puts in the columns that the files have. Arguments that depend on what is not known yet are an error.
 	// It returns how many of the last columns are Hive partition keys that no option asked for.
 	Find(*expr.FileRows) (keys int, err error)
@@ -48,8 +50,11 @@ func (b *Binder) misplaced(call *pg.FuncCall, err error) error {
 	if !pgerr.Is(err, pgerr.UndefinedFunction) || call == b.tried || !b.readsFiles(call) {
 		return err
 	}
-	name := Names(call.Funcname)[0]
-	return b.Errorf(call.Location, pgerr.FeatureNotSupported, "function %s reads files as a table, which stands in FROM", name).
+	name, problem := Names(call.Funcname)[0], "reads files as a table, which stands in FROM"
+	if _, _, ok := b.Files.Arity(name); ok {
+		problem = "can only be called in FROM"
+	}
+	return b.Errorf(call.Location, pgerr.FeatureNotSupported, "function %s %s", name, problem).
 		WithHint("Write SELECT … FROM %s(…).", name)
 }
 
@@ -57,10 +62,18 @@ func (b *Binder) misplaced(call *pg.FuncCall, err error) error {
 func (b *Binder) fileRows(s *scope, call *pg.FuncCall, coldefs []*pg.Node) (expr.Expr, error) {
 	x := &expr.FileRows{Typing: expr.Of(types.Record), Function: Names(call.Funcname)[0]}
 	view, own := strings.CutPrefix(x.Function, catalog.BuiltinName+".")
-	if (len(call.Args) == 0) != own || call.AggOrder != nil || call.AggFilter != nil || call.AggDistinct || call.AggStar || call.Over != nil || call.FuncVariadic {
+	args := call.Args
+	least, most, positional := b.Files.Arity(x.Function)
+	if positional {
+		if err := b.positionalArguments(s, x, call, least, most); err != nil {
+			return nil, err
+		}
+		args = nil
+	}
+	if !positional && (len(args) == 0) != own || call.AggOrder != nil || call.AggFilter != nil || call.AggDistinct || call.AggStar || call.Over != nil || call.FuncVariadic {
 		return nil, b.Errorf(call.Location, pgerr.SyntaxError, "function %s takes a file, or an array of them, and options", x.Function)
 	}
-	for i, a := range call.Args {
+	for i, a := range args {
 		named := a.GetNamedArgExpr()
 		if named != nil {
 			a = named.Arg

@@ -92,6 +92,9 @@ func (b *Binder) rangeVar(s *scope, n *pg.RangeVar) (logical.FromItem, error) {
 	}
 	rel, err := b.fromRelation(n)
 	if err != nil {
+		if call := b.tableAsFunction(n); call != nil {
+			return b.rangeFunction(s, call)
+		}
 		for level := s; level != nil; level = level.parent {
 			if e, ok := err.(*pgerr.Error); ok && n.Schemaname == "" && level.later[n.Relname] {
 				return nil, e.WithDetail("There is a WITH item named \"%s\", but it cannot be referenced from this part of the query.", n.Relname).

@@ -1,0 +1,22 @@
+package ext
+
+import (
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+)
+
+// DDLHook is called in the transaction of a statement that has changed the catalog, before the event triggers of
+// ddl_command_end. It may run SQL, and its error fails the statement. It is not called in dry runs.
+type DDLHook func(s Session, c *DDLCommand) error
+
+// DDLCommand is a statement that has changed the catalog.
+type DDLCommand struct {
+	// Tag is the command tag. Text is the query string, which may have further statements.
+	Tag, Text string
+	// Before and After are the catalog without and with the statement's changes.
+	Before, After catalog.Snapshot
+	// Changed lists the descriptors that it created, altered or dropped, temporary ones included.
+	Changed []desc.ID
+	// Nested is set within a routine, and Scripted within the script of an extension.
+	Nested, Scripted bool
+}
