@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
-# CLIENTS (5000) pgbench clients connected directly to a node with 1000 MB of memory, and through PgBouncer in transaction mode to
+# CLIENTS (5000) pgbench clients connected directly to a node, and through PgBouncer in transaction mode to
 # PostgreSQL 15, for DURATION (60) seconds each; the rates are those of the last third, when all sessions have their plans.
-# Then 10,000 sessions at once in 2 GB, each with its own setting, prepared statement,
+# RUNS lists pgbench's scripts, each with the node's memory. Then 10,000 sessions at once in 2 GB, each with its own setting, prepared statement,
 # advisory lock and LISTEN.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . test/install.sh
 debian pgbouncer
 ulimit -n 12000
+export PGDATABASE=postgres
 pg_options="-c shared_buffers=256MB" pool_port=5493
 . bench/servers.sh
 cat >"$dir/pool.ini" <<END
@@ -29,7 +30,6 @@ END
 trap 'kill "$(cat "$dir/pool.pid")"; stop' EXIT
 configure() { sql "$dp_port" -o /dev/null -c "ALTER SYSTEM SET $1" -c "SELECT pg_reload_conf()"; }
 configure "max_connections = 11000"
-configure "datapunk.memory = '1000MB'"
 bench() { "$pg/pgbench" -h "$dir" -U postgres -p "$@"; }
 for port in "$pg_port" "$dp_port"; do bench "$port" -q -i -s 10 2>/dev/null; done
 
@@ -39,7 +39,9 @@ rate() {
     awk '/error/ { print >"/dev/stderr" } /^progress/ && ++n == 3 { last = $4 } /^tps/ { print last + 0, $3 }'
 }
 peak() { awk '/^VmHWM/ { printf "%d", $2 / 1024 }' "/proc/$node/status"; }
-for script in select-only tpcb-like; do
+for run in ${RUNS:-select-only:1000MB tpcb-like:2GB}; do
+  script=${run%:*}
+  configure "datapunk.memory = '${run#*:}'"
   echo "$script $(rate "$pool_port" $script) $(rate "$dp_port" $script) $(peak)" |
     awk '{ printf "%-12s PgBouncer %6.0f/s  Datapunk %6.0f/s  ratio %.2f (whole run %.2f)  peak RSS %d MB\n", $1, $2, $4, $4 / $2, $5 / $3, $6 }'
 done
