@@ -52,14 +52,7 @@ func (c coster) tree(root plan.Node, fraction float64) float64 {
 }
 
 func (c coster) subqueries(n plan.Node, fraction float64) (highest float64) {
-	plan.Expressions(n, func(e expr.Expr) {
-		expr.Walk(e, func(e expr.Expr) bool {
-			if sub, ok := e.(*expr.Subquery); ok && c.plan.Subplans[sub] != nil {
-				highest = max(highest, c.subquery(sub, max(fraction*n.Estimate().Rows, 1)))
-			}
-			return true
-		})
-	})
+	rows := max(fraction*n.Estimate().Rows, 1) // filters, aggregates and sorts evaluate their expressions for each input row
 	for _, input := range n.Inputs() {
 		if input == nil {
 			continue
@@ -71,7 +64,16 @@ func (c coster) subqueries(n plan.Node, fraction float64) (highest float64) {
 			read = 1
 		}
 		highest = max(highest, c.subqueries(input, read))
+		rows = max(rows, read*input.Estimate().Rows)
 	}
+	plan.Expressions(n, func(e expr.Expr) {
+		expr.Walk(e, func(e expr.Expr) bool {
+			if sub, ok := e.(*expr.Subquery); ok && c.plan.Subplans[sub] != nil {
+				highest = max(highest, c.subquery(sub, rows))
+			}
+			return true
+		})
+	})
 	return highest
 }
 

@@ -92,7 +92,7 @@ func (c *checker) checkStatement(sql string, st *parser.Statement) error {
 	if err != nil {
 		return err
 	}
-	if query := queryOf(st.Node); query != nil && st.Node.GetExplainStmt() == nil {
+	if query := queryOf(st.Node); query != nil && executes(st.Node) {
 		c.lint(sql, query)
 	}
 	effects, err := c.run.Run(sql, st)

@@ -26,6 +26,16 @@ func queryOf(node *pg.Node) *pg.Node {
 	return cmp.Or(stmt.InnerQuery(node), node.GetPrepareStmt().GetQuery(), node.GetCopyStmt().GetQuery(), node.GetViewStmt().GetQuery())
 }
 
+// executes reports false for EXPLAIN without ANALYZE.
+func executes(node *pg.Node) bool {
+	explain := node.GetExplainStmt()
+	return explain == nil || slices.ContainsFunc(explain.Options, func(option *pg.Node) bool {
+		d := option.GetDefElem()
+		value := d.Arg.GetString_().GetSval()
+		return d.Defname == "analyze" && value != "false" && value != "off" && (d.Arg.GetInteger() == nil || d.Arg.GetInteger().Ival != 0)
+	})
+}
+
 // unfilteredStatement returns UPDATE or DELETE if a query or one of its WITH queries is that without WHERE, and otherwise "".
 func unfilteredStatement(node *pg.Node) (command string) {
 	update, remove := node.GetUpdateStmt(), node.GetDeleteStmt()

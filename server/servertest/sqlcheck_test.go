@@ -34,6 +34,7 @@ func TestCheckSQL(t *testing.T) {
 		"CREATE TABLE c PARTITION OF parent FOR VALUES IN (pg_reload_conf()::int)":                                                              "1unchecked",
 		"SELECT 'open": "1syntax",
 		"SELECT loud(), nextval('b_id_seq'), pg_sleep(99) FROM a WHERE id = $1":                                                      "",
+		"EXPLAIN DELETE FROM a; EXPLAIN ANALYZE DELETE FROM a; EXPLAIN (ANALYZE off) DELETE FROM a":                                  "2missing_where",
 		"DELETE FROM positive; WITH w AS (UPDATE a SET v = 1) SELECT; DELETE FROM a WHERE true":                                      "1missing_where 2missing_where",
 		"SELECT FROM a, b; SELECT (SELECT 1 FROM a JOIN b ON a.id = a.v); UPDATE a SET v = 1 FROM b WHERE v = 2":                     "1cross_join 2cross_join 3cross_join",
 		"SELECT FROM a CROSS JOIN b; SELECT FROM a, b WHERE a.id = 1; SELECT FROM a, (SELECT max(a) FROM b) x":                       "",
@@ -128,6 +129,8 @@ func TestStatementGuards(t *testing.T) {
 	const correlated = "SELECT (SELECT count(*) FROM a y WHERE x.v + y.v = 7) FROM a x"
 	plain.Fails(correlated, "53400")
 	plain.Run(correlated + " LIMIT 2")
+	plain.Fails("SELECT max((SELECT count(*) FROM a y WHERE x.v + y.v = 7)) FROM a x", "53400")
+	plain.Fails("SELECT id FROM a x ORDER BY (SELECT count(*) FROM a y WHERE x.v + y.v = 7) LIMIT 1", "53400")
 	plain.Fails("SET datapunk.max_plan_cost = 0", "42501")
 	plain.Run("EXPLAIN " + costly + "; SET enable_seqscan = off; SET enable_sort = off; TABLE b; SELECT * FROM a WHERE s = '' LIMIT 7; TABLE a ORDER BY s")
 
