@@ -76,6 +76,9 @@ func isBulk(node *pg.Node) bool {
 func (s *Session) checkStoredSetting(name string, value *string) (string, error) {
 	name, err := s.vars.CheckStored(name, value)
 	if g := s.engine.Governor; err == nil && g != nil && name == governor.ResourceGroup && value != nil && *value != "" {
+		if err := s.lockResourceGroups(kv.ShareMode); err != nil { // against a concurrent drop
+			return name, err
+		}
 		if snapshot, err := s.snapshot(); err == nil && g.Group(snapshot, *value) == nil {
 			missing := governor.UndefinedGroup(*value).WithDetail("The assignment takes effect when the group is created.")
 			missing.Severity = "WARNING"
@@ -111,6 +114,10 @@ func refuseQuotaOptions(options map[string]string) error {
 
 // LockResourceGroups serializes changes of resource groups in all databases, until the transaction ends.
 func (x extSession) LockResourceGroups() error {
+	return x.s.lockResourceGroups(kv.ShareUpdateExclusive)
+}
+
+func (s *Session) lockResourceGroups(mode kv.Mode) error {
 	holder := kv.ObjectID{Class: uint32(desc.ClassRole), Object: uint32(desc.Superuser)}
-	return x.s.txn.LockRelation(x.Context(), holder, kv.ShareUpdateExclusive, kv.Wait{Timeout: x.s.current().lockTimeout})
+	return s.txn.LockRelation(s.env.Context, holder, mode, kv.Wait{Timeout: s.current().lockTimeout})
 }
