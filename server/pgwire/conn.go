@@ -113,7 +113,7 @@ type Terms struct {
 const (
 	maxStartup = 10000
 	maxMessage = 1 << 30
-	readBuffer = 8 << 10 // of each connection, as in PostgreSQL
+	readBuffer = 4 << 10 // of each connection; larger messages bypass it
 	flushAt    = 64 << 10
 	// lastWords is how long a client has to take what is sent after the session was terminated.
 	lastWords = 500 * time.Millisecond

@@ -88,6 +88,7 @@ type Engine struct {
 	writers parallel.WriteLoad
 	rows    sequence.RowNumbers
 
+	sessionCount  atomic.Int64
 	notifications notify.Hub
 	exports       exports
 	orphans       tempschema.Orphans
@@ -131,3 +132,13 @@ func (e *Engine) Init() *Engine {
 
 // Setting returns the node's value of a setting.
 func (e *Engine) Setting(name string) string { return e.Configuration.Setting(name) }
+
+// sessionBytes is about what a session takes that keeps the operators of a few cached plans.
+const sessionBytes = 128 << 10
+
+// crowded reports whether sessions are so many that they have to build their operators for each execution, to save memory.
+func (e *Engine) crowded() bool {
+	const few = 500
+	n := e.sessionCount.Load()
+	return n > few && n*sessionBytes > e.Memory.Limit()
+}

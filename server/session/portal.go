@@ -635,7 +635,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	}
 	s.lifts.counts.hits.Add(1)
 	x.result.query = k.result
-	if x.parts, x.profile = parts, profile; k.repeats && !profile.instrumented() {
+	if x.parts, x.profile = parts, profile; k.repeats && !profile.instrumented() && !s.engine.crowded() {
 		x.keeper = k
 	}
 	return x, nil

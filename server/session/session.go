@@ -290,6 +290,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	}
 	e.mu.sessions[s.pid] = s
 	e.mu.counts[kind]++
+	e.sessionCount.Store(int64(len(e.mu.sessions)))
 	s.tally.Began()
 	s.Status()
 	return s, nil
@@ -454,6 +455,7 @@ func (s *Session) leave() {
 		s.engine.mu.Lock()
 		if s.engine.mu.sessions[s.pid] == s {
 			s.engine.mu.counts[s.kind]--
+			s.engine.sessionCount.Add(-1)
 		}
 		delete(s.engine.mu.sessions, s.pid)
 		s.engine.mu.closedPlans.add(&s.lifts.counts)
