@@ -8,13 +8,15 @@ import (
 // Forks is a transaction's access to pins and forks (decision 046).
 //
 // A pin is a durable snapshot of some storages. A fork is a writable, copy-on-write copy of a pinned storage. Both are
-// storages themselves: they vanish unless their transaction commits, and DropStorage releases what they retain. A storage that is
+// storages themselves: they vanish unless their transaction commits, and dropping them releases what they retain. A storage that is
 // dropped keeps its rows for as long as a pin or a fork needs them. A transaction that creates either cannot be prepared.
 type Forks interface {
 	// Pin creates a pin of the storages as the transaction's commit leaves them. Until then it is pending.
 	Pin(ctx context.Context, storages []StorageID) (StorageID, error)
 	// Fork creates a fork of a storage as a pin has it. A fork of a pending pin must not be used before the commit.
 	Fork(ctx context.Context, pin, parent StorageID) (StorageID, error)
+	// Unpin drops a pin. It waits for the transactions that have forked from it.
+	Unpin(ctx context.Context, pin StorageID) error
 	// Pinned returns a View of a pin, which is valid for the pin's storages only. It shows no writes of the transaction.
 	Pinned(ctx context.Context, pin StorageID) (View, error)
 	// Depth returns the number of a storage's ancestors, which is 0 unless it is a fork.
