@@ -12,6 +12,7 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"
 	"datapunk/sql/function"
+	"datapunk/sql/logical"
 	"datapunk/sql/plpgsql"
 	"datapunk/types"
 )
@@ -68,6 +69,29 @@ type Report struct {
 	Issues       []Issue
 	Dependencies map[types.OID]Dependency
 	Notices      []*pgerr.Error // of pragmas
+
+	// Program is nil if the routine does not parse. Statements lists its statements, nested ones included, and Queries the SQL that
+	// could be bound. They are for analyses of data flow.
+	Program    *procedure.Program
+	Statements []plpgsql.Stmt
+	Queries    []Query
+}
+
+// Query is a bound expression or SQL statement of a routine.
+type Query struct {
+	// Source is the expression or statement. For dynamic SQL it is the expression that has given the text, which is listed before.
+	Source *plpgsql.Expr
+	Bound  *logical.Query
+	// Parameters are what $1, $2 … read. Those of dynamic SQL are not listed.
+	Parameters []Reference
+	// Creates is the table of CREATE TABLE AS, or nil.
+	Creates *desc.Relation
+}
+
+// Reference is a variable, by its index in Program.Data, or a field of one.
+type Reference struct {
+	Variable int
+	Field    string
 }
 
 type analyzer struct {
@@ -111,6 +135,7 @@ func (a *analyzer) analyze() (err error) {
 	}
 	a.initVariables()
 	p := a.program
+	a.Program = p
 	end := a.visit(p.Body)
 	a.line, a.statement, a.context = 0, "", ""
 	if end != returns && !p.Set && p.Result < 0 && p.Return != types.VoidType && p.Return != types.EventTrigger {

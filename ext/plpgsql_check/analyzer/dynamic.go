@@ -42,7 +42,7 @@ func (a *analyzer) dynamicQuery(source *plpgsql.Expr, using []*plpgsql.Expr) (la
 		whole.fail(pgerr.Of(err))
 	}
 	for _, st := range list {
-		last = (&resolver{analyzer: a, source: &plpgsql.Expr{Text: st.Text}, using: params}).bindQuery()
+		last = (&resolver{analyzer: a, source: &plpgsql.Expr{Text: st.Text}, using: params, dynamic: source}).bindQuery()
 	}
 	if last != nil && !slices.ContainsFunc(whole.words(), func(w word) bool { return strings.HasPrefix(w.name, "$") }) {
 		a.report(Performance, warning("immutable expression without parameters found").

@@ -8,6 +8,7 @@ import (
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/ext/dryrun"
 	"datapunk/internal/pgerr"
@@ -107,11 +108,13 @@ func (r *resolver) bindQuery() (result *logical.Query) {
 		if err != nil {
 			return err
 		}
+		bound := Query{Source: cmp.Or(r.dynamic, r.source), Bound: q, Parameters: r.parameters}
 		if r.inspect(b, q); node.GetCreateTableAsStmt() != nil {
-			r.createAs(node.GetCreateTableAsStmt().Into, columnsOf(q))
+			bound.Creates = r.createAs(node.GetCreateTableAsStmt().Into, columnsOf(q))
 		} else if query == node {
 			result = q
 		}
+		r.Queries = append(r.Queries, bound)
 		if tag := bind.ChangeTag(node); q.Change != nil && tag != "" && r.routine.Volatility != function.Volatile {
 			return pgerr.Newf(pgerr.FeatureNotSupported, "%s is not allowed in a non volatile function", tag).At(1)
 		}
@@ -156,8 +159,8 @@ func (a *analyzer) define(sql string) error {
 	return err
 }
 
-// createAs defines the table of CREATE TABLE AS, whose query may refer to variables.
-func (a *analyzer) createAs(into *pg.IntoClause, columns []types.Field) {
+// createAs defines the table of CREATE TABLE AS, whose query may refer to variables. It returns nil if that fails.
+func (a *analyzer) createAs(into *pg.IntoClause, columns []types.Field) *desc.Relation {
 	var list []string
 	for i, c := range columns {
 		if i < len(into.ColNames) {
@@ -168,6 +171,12 @@ func (a *analyzer) createAs(into *pg.IntoClause, columns []types.Field) {
 	a.dropEarlier(into.Rel)
 	name := ext.QuoteName(cmp.Or(into.Rel.Schemaname, "pg_temp")) + "." + ext.QuoteName(into.Rel.Relname)
 	_ = a.define("CREATE TABLE " + name + " (" + strings.Join(list, ", ") + ")") // as in utility
+	b, err := a.run.Binder("")
+	if err != nil {
+		return nil
+	}
+	created, _ := b.Named(into.Rel)
+	return created
 }
 
 // columnsOf returns the result columns of a query, or nil if there is no result or no query.

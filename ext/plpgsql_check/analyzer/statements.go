@@ -49,7 +49,7 @@ func (a *analyzer) visitLoop(body []plpgsql.Stmt) flow { return join(a.visitList
 
 // visit handles the statements that affect the control flow.
 func (a *analyzer) visit(s plpgsql.Stmt) flow {
-	a.line, a.statement = s.At(), s.Word()
+	a.line, a.statement, a.Statements = s.At(), s.Word(), append(a.Statements, s)
 	switch s := s.(type) {
 	case *plpgsql.Block:
 		return a.visitBlock(s)

@@ -89,6 +89,8 @@ type resolver struct {
 	source     *plpgsql.Expr
 	using      []*types.Type // the parameters of dynamic SQL
 	references []int         // the variable of each parameter
+	parameters []Reference   // the same, with fields
+	dynamic    *plpgsql.Expr // the expression whose value is source, or nil
 }
 
 func (r *resolver) Part(e expr.Expr) expr.Expr { return e }
@@ -98,7 +100,7 @@ func (r *resolver) First() byte {
 }
 
 func (r *resolver) param(n int, f types.Field) expr.Expr {
-	r.references = append(r.references, n)
+	r.references, r.parameters = append(r.references, n), append(r.parameters, Reference{n, f.Name})
 	return &expr.Param{Typing: expr.Typing{T: f.Type, M: f.Mod, C: f.Collation()}, N: len(r.references)}
 }
 
