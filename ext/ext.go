@@ -26,6 +26,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/access"
+	"datapunk/catalog/label"
 	"datapunk/index/ranked"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -71,6 +72,8 @@ type Extension struct {
 	Statements *StatementHook
 	// DDL is called after each statement that has changed the catalog, in all databases.
 	DDL DDLHook
+	// LabelProviders validate SECURITY LABEL in all databases.
+	LabelProviders []LabelProvider
 	// Planner wraps the planning of queries in all databases.
 	Planner *PlannerHook
 	// Metrics are exported by GET /metrics, whether or not a database has the extension.
@@ -138,6 +141,9 @@ func Register(e Extension) {
 	e.registerWrappers()
 	for name, method := range e.IndexMethods {
 		access.Register(name, method)
+	}
+	for _, p := range e.LabelProviders {
+		label.Register(p.Name)
 	}
 	for i := range e.Views {
 		e.Views[i].register()

@@ -203,10 +203,12 @@ type Schema struct {
 	Temp   bool      `json:"temp,omitempty"` // a session's own
 }
 
-// Comment is the text of COMMENT ON.
+// Comment is the text of COMMENT ON, and the security labels of the same object. Text is empty if there is no comment.
 type Comment struct {
 	On   ID     `json:"on"`
 	Text string `json:"text"`
+	// Labels are by provider.
+	Labels map[string]string `json:"labels,omitempty"`
 }
 
 // DefaultGrants are the privileges that a role's new objects of a class get: in any schema

@@ -88,8 +88,9 @@ func shdescriptions() Table {
 		own := map[types.OID]bool{}
 		for o := range s.All(desc.ClassSharedComment) {
 			c := o.(*desc.Comment)
-			r.Add(c.On.OID, c.On.Class, c.Text)
-			own[c.On.OID] = true
+			if own[c.On.OID] = true; c.Text != "" {
+				r.Add(c.On.OID, c.On.Class, c.Text)
+			}
 		}
 		for _, oid := range sorted(databaseComments) {
 			if !own[oid] && s.Get(desc.ClassDatabase, oid) != nil {

@@ -74,7 +74,7 @@ func relations(name, column string, add func(r *Rows, s *Source, rel *desc.Relat
 // functions, say) come from whoever knows.
 func Tables() []Table {
 	list := []Table{classes(), attributes(), typesTable(), enums(), namespaces(), indexes(), constraints(), attrdefs(),
-		sequences(), defaultGrants(), parameterGrants(), rewrites(), policies(), triggers(), eventTriggers(), publications(), publicationTables(), publicationSchemas(), subscriptions(), origins(), depends(), shdepends(), descriptions(), shdescriptions(), roles(), members(),
+		sequences(), defaultGrants(), parameterGrants(), rewrites(), policies(), triggers(), eventTriggers(), publications(), publicationTables(), publicationSchemas(), subscriptions(), origins(), depends(), shdepends(), descriptions(), shdescriptions(), securityLabels(), sharedSecurityLabels(), roles(), members(),
 		databases(), roleSettings(), extensions(), collations(), casts(), ranges(), statistics(), statisticsObjects(), extendedStatistics(), inherits(), partitioned()}
 	return append(append(list, foreignTables()...), fixed()...)
 }

@@ -100,7 +100,7 @@ func (x *Executor) RestoreDatabase(name string, source Source, roles []types.OID
 	if err := x.copyDatabase(&d, source); err != nil || comment == nil {
 		return err
 	}
-	return x.Writer.Put(x.Context, &desc.Comment{On: d.ID(), Text: comment.Text})
+	return x.Writer.Put(x.Context, &desc.Comment{On: d.ID(), Text: comment.Text, Labels: comment.Labels})
 }
 
 // RestoreGrants gives a relation that was made again the grants of the one of then, each with its grantor. Roles are found by

@@ -1,6 +1,7 @@
 package ddl
 
 import (
+	"maps"
 	"slices"
 
 	"datapunk/catalog/desc"
@@ -16,23 +17,68 @@ func (x *Executor) comment(u *logical.Comment) error {
 	if u.On.OID == 0 { // a missing database, or a NOT NULL constraint
 		return nil
 	}
-	if err := x.lockToComment(u.On); err != nil {
-		return err
-	}
-	owners, what, err := x.mayComment(u)
+	c, err := x.commentToChange(u)
 	if err != nil {
 		return err
 	}
-	if !slices.ContainsFunc(owners, x.isOwner) {
-		return pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s", what)
+	if c.Text = ""; u.Text != nil {
+		c.Text = *u.Text
 	}
-	if u.Text == nil || *u.Text == "" {
-		if _, given := system.Comment(u.On); given { // an empty one hides it
-			return x.Writer.Put(x.Context, &desc.Comment{On: u.On})
-		}
+	if _, builtin := system.Comment(u.On); c.Text == "" && len(c.Labels) == 0 && !builtin { // an empty comment hides a built-in one
 		return x.forget(u.On)
 	}
-	return x.Writer.Put(x.Context, &desc.Comment{On: u.On, Text: *u.Text})
+	return x.Writer.Put(x.Context, c)
+}
+
+// securityLabel sets or removes a label, which is stored with the object's comment.
+func (x *Executor) securityLabel(u *logical.SecurityLabel) error {
+	c, err := x.commentToChange(&u.Comment)
+	if err != nil {
+		return err
+	}
+	if err := x.CheckLabel(u.Provider, u.On, u.Text); err != nil {
+		return err
+	}
+	if u.Text != nil {
+		c.Labels[u.Provider] = *u.Text
+	} else if delete(c.Labels, u.Provider); len(c.Labels) == 0 && c.Text == builtinComment(u.On) {
+		return x.forget(u.On)
+	}
+	return x.Writer.Put(x.Context, c)
+}
+
+// builtinComment returns the comment that an object has while none is stored.
+func builtinComment(on desc.ID) string {
+	text, _ := system.Comment(on)
+	if on.Class == desc.ClassDatabase {
+		text, _ = system.DatabaseComment(on.OID)
+	}
+	return text
+}
+
+// commentToChange checks that the user owns an object, and returns a copy of its comment and labels, which are locked.
+func (x *Executor) commentToChange(u *logical.Comment) (*desc.Comment, error) {
+	if err := x.lockToComment(u.On); err != nil {
+		return nil, err
+	}
+	owners, what, err := x.mayComment(u)
+	if err != nil {
+		return nil, err
+	}
+	if !slices.ContainsFunc(owners, x.isOwner) {
+		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "must be owner of %s", what)
+	}
+	if err := x.Writer.Lock(x.Context, desc.CommentID(u.On)); err != nil {
+		return nil, err
+	}
+	c := &desc.Comment{On: u.On, Labels: map[string]string{}}
+	if old := x.Writer.Snapshot().Comment(u.On); old != nil {
+		c.Text = old.Text
+		maps.Copy(c.Labels, old.Labels)
+	} else {
+		c.Text = builtinComment(u.On)
+	}
+	return c, nil
 }
 
 // lockToComment locks an object, or the table that it is a part of.

@@ -52,6 +52,8 @@ type Executor struct {
 	// CheckSetting refuses a setting that there is not or that the user may not change, or a value that it
 	// cannot have (nil: any), and gives the name's usual form.
 	CheckSetting func(name string, value *string) (string, error)
+	// CheckLabel lets a provider refuse a security label, or with nil its removal.
+	CheckLabel func(provider string, on desc.ID, label *string) error
 	// Under gives settings the values of a function's SET clauses, until leave is called.
 	Under func(config []string) (leave func(), err error)
 	// CheckProcedure reads the text of a function in PL/pgSQL.
@@ -149,6 +151,8 @@ func (x *Executor) Run(u logical.Utility) error {
 		return x.reassignOwned(u)
 	case *logical.Comment:
 		return x.comment(u)
+	case *logical.SecurityLabel:
+		return x.securityLabel(u)
 	case *logical.CreateDatabase:
 		return x.createDatabase(u)
 	case *logical.AlterDatabase:

@@ -260,6 +260,9 @@ func (ev *State) Record(change logical.Utility, tag string) {
 		return
 	case *logical.Drop, *logical.DropOwned, *logical.ReassignOwned:
 		return
+	case *logical.SecurityLabel:
+		add(u.On, tag)
+		return
 	case *logical.Comment:
 		add(u.On, tag)
 		return

@@ -313,6 +313,7 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 		Under:             func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
 		InheritedSettings: s.loginQuotas,
 		StoredObject:      governor.DescribeGroup,
+		CheckLabel:        s.checkLabel,
 		PinSequence:       s.sequences.Pin,
 		CopyCells:         func(source kv.Txn, from, to uint32) error { return s.sequences.CopyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.temp.Create(ctx) }, Temporary: s.temp.Find(w.Snapshot().Schema)})).Careful()
 }

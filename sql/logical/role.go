@@ -109,6 +109,12 @@ type (
 		Text *string
 	}
 
+	// SecurityLabel sets or removes the label of a provider, which is the Text.
+	SecurityLabel struct {
+		Comment
+		Provider string
+	}
+
 	// CreateDatabase makes a database out of a template.
 	CreateDatabase struct {
 		Database desc.Database
@@ -169,6 +175,9 @@ func (*ReassignOwned) Tag() string { return "REASSIGN OWNED" }
 
 // Tag is the command tag.
 func (*Comment) Tag() string { return "COMMENT" }
+
+// Tag is the command tag.
+func (*SecurityLabel) Tag() string { return "SECURITY LABEL" }
 
 // Tag is the command tag.
 func (*CreateDatabase) Tag() string { return "CREATE DATABASE" }

@@ -55,6 +55,8 @@ func CommandTag(node *pg.Node) string {
 		return "REASSIGN OWNED"
 	case *pg.Node_CommentStmt:
 		return ofDatabase(n.CommentStmt.Objtype, "COMMENT")
+	case *pg.Node_SecLabelStmt:
+		return ofDatabase(n.SecLabelStmt.Objtype, "SECURITY LABEL")
 	case *pg.Node_GrantStmt:
 		if n.GrantStmt.IsGrant {
 			return ofDatabase(n.GrantStmt.Objtype, "GRANT")

@@ -135,11 +135,3 @@ func (b *Binder) dropBuiltin(d *logical.Drop, n *pg.DropStmt) (logical.Utility, 
 	}
 	return d, nil
 }
-
-// securityLabel rejects SECURITY LABEL, whose providers are libraries.
-func securityLabel(n *pg.SecLabelStmt) error {
-	if n.Provider != "" {
-		return pgerr.Newf(pgerr.InvalidParameterValue, "security label provider \"%s\" is not loaded", n.Provider)
-	}
-	return pgerr.New(pgerr.InvalidParameterValue, "no security label providers have been loaded")
-}

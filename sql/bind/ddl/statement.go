@@ -98,7 +98,7 @@ func (b *Binder) Bind(node *pg.Node) (logical.Utility, error) {
 	case *pg.Node_CreateTransformStmt:
 		return b.createTransform(n.CreateTransformStmt)
 	case *pg.Node_SecLabelStmt:
-		return nil, securityLabel(n.SecLabelStmt)
+		return b.securityLabel(n.SecLabelStmt)
 	case *pg.Node_CreatePublicationStmt:
 		return b.createPublication(n.CreatePublicationStmt)
 	case *pg.Node_AlterPublicationStmt:
