@@ -34,6 +34,8 @@ const (
 	OriginStorage kv.StorageID = 5
 	// BuildStorage has the checkpoints of concurrent index builds.
 	BuildStorage kv.StorageID = 9
+	// HistoryStorage has the DDL history and the required lint rules.
+	HistoryStorage kv.StorageID = 11
 )
 
 // Store is the catalogs of a node.

@@ -39,6 +39,13 @@ type writer struct {
 	hooked   bool
 	putsOff  bool
 	level    compat.Level
+	marked   markedView
+}
+
+// markedView is the view at the last Mark. It saves Since from replaying all earlier changes of a long transaction.
+type markedView struct {
+	mark int
+	view *snapshot
 }
 
 // Begin starts a change set on top of the latest version.
@@ -65,7 +72,7 @@ func (w *writer) Refresh() error {
 }
 
 func (w *writer) rebuild() {
-	w.view = w.base
+	w.view, w.marked = w.base, markedView{}
 	if len(w.changes) == 0 {
 		return
 	}
@@ -94,7 +101,10 @@ func (w *writer) apply(c change) {
 
 func (w *writer) Dirty() bool { return len(w.changes) > 0 }
 
-func (w *writer) Mark() int { return len(w.changes) }
+func (w *writer) Mark() int {
+	w.marked = markedView{len(w.changes), w.view}
+	return len(w.changes)
+}
 
 func (w *writer) Since(mark int) (catalog.Snapshot, []desc.ID) {
 	mark = min(mark, len(w.changes))
@@ -103,6 +113,9 @@ func (w *writer) Since(mark int) (catalog.Snapshot, []desc.ID) {
 		changed = append(changed, w.changes[mark+i].id)
 	}
 	slices.Reverse(changed)
+	if w.marked.view != nil && w.marked.mark == mark {
+		return w.marked.view.At(w.level), changed
+	}
 	before := writer{store: w.store, database: w.database, base: w.base, changes: w.changes[:mark], level: w.level}
 	before.rebuild()
 	return before.Snapshot(), changed

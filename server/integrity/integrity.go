@@ -87,6 +87,7 @@ var SystemObjects = Objects{
 	{Storage: column.Directory, Kind: System, Name: "the directory of column segments"},
 	{Storage: store.OriginStorage, Kind: System, Name: "the replication origins"},
 	{Storage: store.BuildStorage, Kind: System, Name: "the checkpoints of index builds"},
+	{Storage: store.HistoryStorage, Kind: System, Name: "the DDL history"},
 }
 
 // List returns the objects of all databases.

@@ -68,7 +68,7 @@ func (a adminSession) RunScript(ctx context.Context, sql string, owner types.OID
 		if node := list[i].Node; node.GetCopyStmt() != nil || parser.IsQuery(node) { // refill, and setval
 			_, err = s.run(ctx, sql, &list[i])
 		} else {
-			_, err = s.runDDL(ctx, sql, node, func() (string, error) {
+			_, err = s.runDDL(ctx, list[i].Text, node, func() (string, error) {
 				_, err := s.defineFor(ctx, sql, node, owner)
 				return "", err
 			})

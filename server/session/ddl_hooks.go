@@ -3,15 +3,18 @@ package session
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
 	"datapunk/ext"
 	ddlbind "datapunk/sql/bind/ddl"
 )
 
 // runDDL runs a statement that may change the catalog, with its event triggers and the DDL hooks of extensions.
-func (s *Session) runDDL(ctx context.Context, sql string, node *pg.Node, run func() (string, error)) (string, error) {
+func (s *Session) runDDL(ctx context.Context, text string, node *pg.Node, run func() (string, error)) (string, error) {
 	return s.events.Run(ctx, node, func() (string, error) {
 		if s.engine.Host == nil || s.engine.dryRun != nil {
 			return run()
@@ -20,6 +23,13 @@ func (s *Session) runDDL(ctx context.Context, sql string, node *pg.Node, run fun
 		if writer != nil {
 			mark = writer.Mark()
 		}
+		var start catalog.Snapshot
+		if commitsOnItsWay(node) {
+			var err error
+			if start, err = s.snapshot(); err != nil {
+				return "", err
+			}
+		}
 		tag, err := run()
 		if err != nil || s.writer == nil {
 			return tag, err
@@ -27,10 +37,13 @@ func (s *Session) runDDL(ctx context.Context, sql string, node *pg.Node, run fun
 		if s.writer != writer {
 			mark = 0
 		}
-		c := &ext.DDLCommand{Tag: cmp.Or(ddlbind.CommandTag(node), tag), Text: sql, After: s.writer.Snapshot(),
+		c := &ext.DDLCommand{Tag: cmp.Or(ddlbind.CommandTag(node), tag), Text: text, After: s.writer.Snapshot(),
 			Nested: s.calls.Depth() > 0, Scripted: facade{s}.InExtensionScript()}
 		if c.Before, c.Changed = s.writer.Since(mark); len(c.Changed) == 0 {
 			return tag, nil
+		}
+		if start != nil {
+			c.Before, c.Changed = start, withIndexedTables(c)
 		}
 		s.env.Context = ctx
 		for _, e := range ext.All() {
@@ -42,4 +55,25 @@ func (s *Session) runDDL(ctx context.Context, sql string, node *pg.Node, run fun
 		}
 		return tag, nil
 	})
+}
+
+// commitsOnItsWay reports whether a statement runs in several transactions.
+func commitsOnItsWay(node *pg.Node) bool {
+	return node.GetIndexStmt().GetConcurrent() || node.GetDropStmt().GetConcurrent() ||
+		slices.ContainsFunc(node.GetAlterTableStmt().GetCmds(), func(c *pg.Node) bool {
+			return c.GetAlterTableCmd().GetDef().GetPartitionCmd().GetConcurrent()
+		})
+}
+
+// withIndexedTables adds the tables of changed indexes, which an earlier transaction of the statement has changed.
+func withIndexedTables(c *ext.DDLCommand) []desc.ID {
+	changed := c.Changed
+	for _, id := range c.Changed {
+		if r := cmp.Or(c.After.Relation(id.OID), c.Before.Relation(id.OID)); id.Class == desc.ClassRelation && r != nil && r.Index != nil {
+			if table := (desc.ID{Class: desc.ClassRelation, OID: r.Index.Table}); !slices.Contains(changed, table) {
+				changed = append(changed, table)
+			}
+		}
+	}
+	return changed
 }

@@ -44,7 +44,7 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 	case *pg.Node_TransactionStmt:
 		return s.transaction(ctx, n.TransactionStmt)
 	case *pg.Node_CreateTableAsStmt:
-		return s.runDDL(ctx, sql, node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
+		return s.runDDL(ctx, st.Text, node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
 	case *pg.Node_SelectStmt, *pg.Node_InsertStmt, *pg.Node_UpdateStmt, *pg.Node_DeleteStmt, *pg.Node_MergeStmt:
 		x, err := s.prepareWith(ctx, &Prepared{sql: sql, ownText: st.Text, answers: true}, st.Node, nil, func(*bind.Binder) {})
 		if err != nil {

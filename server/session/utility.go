@@ -112,7 +112,7 @@ func (s *Session) utility(ctx context.Context, sql string, st *parser.Statement)
 			return "", err
 		}
 	}
-	return s.runDDL(ctx, sql, st.Node, func() (string, error) { return s.definition(ctx, sql, st) })
+	return s.runDDL(ctx, st.Text, st.Node, func() (string, error) { return s.definition(ctx, sql, st) })
 }
 
 // definition runs a statement that changes the catalog.

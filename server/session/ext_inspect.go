@@ -1,0 +1,51 @@
+package session
+
+import (
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/sql/introspect"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// portableSettings make printed definitions independent of the session.
+var portableSettings = []string{"DateStyle=ISO, MDY", "IntervalStyle=postgres", "TimeZone=UTC", "extra_float_digits=1", "bytea_output=hex",
+	"standard_conforming_strings=on", "quote_all_identifiers=off"}
+
+// Inspect implements schemadiff.Session.
+func (x extSession) Inspect(of catalog.Snapshot, fn func(introspect.Inspector) error) error {
+	s := x.s
+	var overrides []string
+	for _, setting := range portableSettings {
+		if name, value, _ := strings.Cut(setting, "="); s.Setting(name) != value {
+			overrides = append(overrides, setting)
+		}
+	}
+	leave, err := s.vars.OverrideAll(overrides, nil)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	inspector, usual := introspect.New(fixedCatalog{facade{s}, of}), s.format.Names
+	s.format.Names = uncheckedNames{inspector}
+	defer func() { s.format.Names = usual }()
+	return fn(inspector)
+}
+
+// fixedCatalog is a session that sees a given snapshot, with only pg_catalog in its search path.
+type fixedCatalog struct {
+	facade
+	snapshot catalog.Snapshot
+}
+
+func (f fixedCatalog) Catalog() (catalog.Snapshot, error) { return f.snapshot, nil }
+
+func (fixedCatalog) SearchPath(catalog.Snapshot, bool) []types.OID {
+	return []types.OID{types.PgCatalog}
+}
+
+// uncheckedNames reads stored constants without running the constraints of domains, which may be another database's code.
+type uncheckedNames struct{ introspect.Inspector }
+
+func (uncheckedNames) CheckDomain(*types.Type, *vector.Vector, []int32) error { return nil }
