@@ -55,6 +55,7 @@ import (
 	_ "datapunk/ext/quality"
 	_ "datapunk/ext/resource"
 	_ "datapunk/ext/s3_fdw"
+	_ "datapunk/ext/schema"
 	_ "datapunk/ext/schema_registry"
 	_ "datapunk/ext/seg"
 	_ "datapunk/ext/serverlog"

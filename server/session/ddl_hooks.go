@@ -15,46 +15,49 @@ import (
 
 // runDDL runs a statement that may change the catalog, with its event triggers and the DDL hooks of extensions.
 func (s *Session) runDDL(ctx context.Context, text string, node *pg.Node, run func() (string, error)) (string, error) {
-	return s.events.Run(ctx, node, func() (string, error) {
-		if s.engine.Host == nil || s.engine.dryRun != nil {
-			return run()
+	return s.events.Run(ctx, node, func() (string, error) { return s.withDDLHooks(ctx, text, node, run) })
+}
+
+// withDDLHooks runs a statement, and then the DDL hooks if it has changed the catalog.
+func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, run func() (string, error)) (string, error) {
+	if s.engine.Host == nil || s.engine.dryRun != nil {
+		return run()
+	}
+	writer, mark := s.writer, 0
+	if writer != nil {
+		mark = writer.Mark()
+	}
+	var start catalog.Snapshot
+	if commitsOnItsWay(node) {
+		var err error
+		if start, err = s.snapshot(); err != nil {
+			return "", err
 		}
-		writer, mark := s.writer, 0
-		if writer != nil {
-			mark = writer.Mark()
-		}
-		var start catalog.Snapshot
-		if commitsOnItsWay(node) {
-			var err error
-			if start, err = s.snapshot(); err != nil {
+	}
+	tag, err := run()
+	if err != nil || s.writer == nil {
+		return tag, err
+	}
+	if s.writer != writer {
+		mark = 0
+	}
+	c := &ext.DDLCommand{Tag: cmp.Or(ddlbind.CommandTag(node), tag), Text: text, After: s.writer.Snapshot(),
+		Nested: s.calls.Depth() > 0, Scripted: facade{s}.InExtensionScript()}
+	if c.Before, c.Changed = s.writer.Since(mark); len(c.Changed) == 0 {
+		return tag, nil
+	}
+	if start != nil {
+		c.Before, c.Changed = start, withIndexedTables(c)
+	}
+	s.env.Context = ctx
+	for _, e := range ext.All() {
+		if e.DDL != nil {
+			if err := e.DDL(extSession{s}, c); err != nil {
 				return "", err
 			}
 		}
-		tag, err := run()
-		if err != nil || s.writer == nil {
-			return tag, err
-		}
-		if s.writer != writer {
-			mark = 0
-		}
-		c := &ext.DDLCommand{Tag: cmp.Or(ddlbind.CommandTag(node), tag), Text: text, After: s.writer.Snapshot(),
-			Nested: s.calls.Depth() > 0, Scripted: facade{s}.InExtensionScript()}
-		if c.Before, c.Changed = s.writer.Since(mark); len(c.Changed) == 0 {
-			return tag, nil
-		}
-		if start != nil {
-			c.Before, c.Changed = start, withIndexedTables(c)
-		}
-		s.env.Context = ctx
-		for _, e := range ext.All() {
-			if e.DDL != nil {
-				if err := e.DDL(extSession{s}, c); err != nil {
-					return "", err
-				}
-			}
-		}
-		return tag, nil
-	})
+	}
+	return tag, nil
 }
 
 // commitsOnItsWay reports whether a statement runs in several transactions.

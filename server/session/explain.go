@@ -50,7 +50,7 @@ func (s *Session) explain(ctx context.Context, sql string, n *pg.ExplainStmt) er
 	case made == nil:
 		err = e.query(ctx, sql, node, e.Analyze)
 	case e.Analyze && e.wrong == nil:
-		err = e.createAs(ctx, sql, made)
+		_, err = s.withDDLHooks(ctx, sql, node, func() (string, error) { return "", e.createAs(ctx, sql, made) })
 	default:
 		err = e.unmade(ctx, sql, made)
 	}

@@ -49,3 +49,8 @@ func (fixedCatalog) SearchPath(catalog.Snapshot, bool) []types.OID {
 type uncheckedNames struct{ introspect.Inspector }
 
 func (uncheckedNames) CheckDomain(*types.Type, *vector.Vector, []int32) error { return nil }
+
+// CatalogOf implements schema.Catalogs.
+func (x extSession) CatalogOf(database types.OID) (catalog.Snapshot, error) {
+	return x.s.engine.Catalog.Latest(database)
+}

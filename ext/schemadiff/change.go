@@ -1,0 +1,134 @@
+package schemadiff
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/types"
+)
+
+// Change describes the effect of one statement. Its texts hide all that may be a secret.
+type Change struct {
+	// Object is the main object that has changed, and Owner its owner, or 0.
+	Object string
+	Owner  types.OID
+	// Before and After are the scripts of the changed objects.
+	Before, After string
+	// Undo restores the definitions. It is empty if that takes a secret.
+	Undo string
+}
+
+// Affected lists the permanent objects that a statement has changed.
+func Affected(c *ext.DDLCommand) (scope []desc.ID) {
+	seen := map[desc.ID]bool{}
+	for _, changed := range c.Changed {
+		for _, snapshot := range []catalog.Snapshot{c.After, c.Before} {
+			id := holder(snapshot, changed)
+			if !seen[id] && (slices.Contains(ownClasses, id.Class) || slices.Contains(unmergedClasses, id.Class)) && Tracked(snapshot, id) {
+				seen[id], scope = true, append(scope, id)
+			}
+		}
+	}
+	return scope
+}
+
+// Describe compares some descriptors before and after a statement. Its cost depends on them and their dependents, not on the catalog.
+func Describe(s ext.Session, c *ext.DDLCommand, scope []desc.ID) (change Change, err error) {
+	source, inScope := reader{session: s, redact: true}, map[desc.ID]bool{}
+	for _, id := range scope {
+		inScope[id] = true
+	}
+	for first := true; ; first = false {
+		before, err := source.read(c.Before, scope)
+		if err != nil {
+			return change, err
+		}
+		after, err := source.read(c.After, scope)
+		if err != nil {
+			return change, err
+		}
+		if first {
+			change = summarize(before, after)
+		}
+		undo, err := compare(after, before, true)
+		if err != nil {
+			return change, err
+		}
+		size := len(scope)
+		for _, id := range undo.dependentsOfRebuilt() {
+			if id = holder(c.After, id); !inScope[id] && Tracked(c.After, id) {
+				inScope[id], scope = true, append(scope, id)
+			}
+		}
+		if len(scope) == size {
+			if change.Undo = Join(undo.steps()); strings.Contains(change.Undo, literal(hidden)) {
+				change.Undo = ""
+			}
+			return change, nil
+		}
+	}
+}
+
+// dependentsOfRebuilt lists the descriptors that may be in the way of the plan's drops and changes of type.
+func (p *planner) dependentsOfRebuilt() (ids []desc.ID) {
+	c := p.from.catalog
+	for _, o := range p.from.objects {
+		if !p.retyped[o] && (!p.dropped[o] || p.to.byKey[p.originalLabel(o)] == nil) {
+			continue
+		}
+		ids = append(ids, c.Dependents(o.source.ID())...)
+		switch d := o.source.(type) {
+		case *desc.Type:
+			ids = append(ids, c.Dependents(desc.ID{Class: desc.ClassType, OID: d.Array})...)
+		case *desc.Relation:
+			ids = append(ids, c.Dependents(desc.ID{Class: desc.ClassType, OID: d.RowType})...)
+		}
+	}
+	return ids
+}
+
+// summarize finds the descriptors whose objects differ, and the main one among them.
+func summarize(before, after *model) (change Change) {
+	differs := map[desc.ID]bool{}
+	var main *object
+	best := 0
+	for _, pair := range [][2]*model{{after, before}, {before, after}} {
+		for _, o := range pair[0].objects {
+			other := pair[1].byID[o.id]
+			if other != nil && other.key == o.key && other.fingerprint() == o.fingerprint() {
+				continue
+			}
+			id := o.source.ID()
+			differs[id] = true
+			if whole := pair[0].byID[id]; whole != nil && (main == nil || prominence(whole) > best) {
+				main, best = whole, prominence(whole)
+			}
+		}
+	}
+	if main != nil {
+		change.Object, change.Owner = main.label, main.owner
+	}
+	change.Before, change.After = before.only(differs).script(""), after.only(differs).script("")
+	return change
+}
+
+// prominence ranks objects by how likely a statement that changes several of them has named them.
+func prominence(o *object) int {
+	switch o.rank {
+	case schemaRank, extensionRank, sharedRank:
+		return 3
+	case tableRank:
+		return 2
+	case sequenceRank, indexRank, triggerRank:
+		return 0
+	}
+	return 1
+}
+
+// only returns a copy of the model with the objects of some descriptors.
+func (m *model) only(descriptors map[desc.ID]bool) *model {
+	return m.filtered(func(o *object) bool { return descriptors[o.source.ID()] })
+}

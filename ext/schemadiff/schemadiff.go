@@ -1,0 +1,162 @@
+// Package schemadiff prints catalog objects as DDL, and computes the DDL that turns one catalog into another
+// (docs/guide/schema-history.md). It registers nothing, and checks no privileges except those on secrets.
+//
+// A diff has four stages:
+//
+//  1. Both snapshots become models: flat lists of objects with their statements and dependencies (model.go).
+//  2. Renames are found by OID and applied to a copy of the first snapshot, so that they change no other definition (rename.go).
+//  3. Objects are paired by name. What cannot be altered is dropped and created again, with its dependents (plan.go).
+//  4. The resulting actions are sorted topologically (order.go).
+package schemadiff
+
+import (
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
+	"datapunk/ext"
+	"datapunk/sql/introspect"
+)
+
+// Session is implemented by the server's ext.Session.
+type Session interface {
+	// Inspect calls fn with an Inspector of any snapshot. It qualifies all names outside pg_catalog, and ignores the session's
+	// output settings.
+	Inspect(of catalog.Snapshot, fn func(introspect.Inspector) error) error
+}
+
+// Step is one statement. Object identifies what it changes, by kind and qualified name in `from` (in `to` if it is created), such as
+// "column public.t.a" or "index public.t_a". It is empty for a SET LOCAL that later steps need.
+type Step struct {
+	Object, SQL string
+	// Destructive steps may lose stored data.
+	Destructive bool
+}
+
+// Diff returns the statements that turn one catalog into another. The snapshots may be of any databases of the node, also past ones.
+// The statements are fully qualified, and run under search_path = pg_catalog in one transaction.
+//
+// Temporary objects, members of extensions, subscriptions and shared objects are ignored, as are the options of user mappings
+// that the session's role may not read.
+func Diff(s ext.Session, from, to catalog.Snapshot) ([]Step, error) {
+	source := reader{session: s}
+	before, err := source.read(from, ownObjects(from))
+	if err != nil {
+		return nil, err
+	}
+	after, err := source.read(to, ownObjects(to))
+	if err != nil {
+		return nil, err
+	}
+	p, err := compare(before, after, false)
+	if err != nil {
+		return nil, err
+	}
+	return p.steps(), nil
+}
+
+// Definitions maps each Object of a snapshot to a text that is equal exactly if the object is. Columns and constraints are objects
+// of their own. A text includes the owner, privileges and comment, and the names of the objects that it refers to.
+func Definitions(s ext.Session, of catalog.Snapshot) (map[string]string, error) {
+	m, err := reader{session: s}.read(of, ownObjects(of))
+	if err != nil {
+		return nil, err
+	}
+	texts := make(map[string]string, len(m.objects))
+	for _, o := range m.objects {
+		texts[o.label] += o.fingerprint()
+	}
+	return texts, nil
+}
+
+// Script returns the statements that create an object with its parts: a table's constraints, indexes, triggers, policies, rules,
+// statistics objects and sequences. For a part that has no descriptor of its own, id is its holder and label names it.
+func Script(s ext.Session, of catalog.Snapshot, id desc.ID, label string) (string, error) {
+	m, err := reader{session: s}.read(of, withParts(of, holder(of, id)))
+	if err != nil {
+		return "", err
+	}
+	if label == "" && holder(of, id) != id && m.byID[id] != nil {
+		label = m.byID[id].label
+	}
+	return m.script(label), nil
+}
+
+// Find returns the descriptor that holds the first of some Objects that exists, and the label to pass to Script.
+func Find(s ext.Session, of catalog.Snapshot, names []string) (id desc.ID, label string, found bool, err error) {
+	scope := ownObjects(of)
+	for _, class := range unmergedClasses {
+		for o := range of.All(class) {
+			scope = append(scope, o.ID())
+		}
+	}
+	m, err := reader{session: s, namesOnly: true}.read(of, scope)
+	if err != nil {
+		return id, "", false, err
+	}
+	for _, name := range names {
+		if o := m.byKey[name]; o != nil && o.label == name {
+			if o.id != o.source.ID() {
+				label = name
+			}
+			return o.source.ID(), label, true, nil
+		}
+	}
+	return id, "", false, nil
+}
+
+// Join returns steps as a script.
+func Join(steps []Step) string {
+	lines := make([]string, len(steps))
+	for i, step := range steps {
+		lines[i] = step.SQL + ";"
+	}
+	return strings.Join(lines, "\n")
+}
+
+// script returns the statements that create a model's objects, or only those of a label.
+func (m *model) script(label string) string {
+	p := newPlanner(&model{}, m)
+	if label != "" {
+		p.from = m.filtered(func(o *object) bool { return o.label != label })
+	}
+	var steps []Step
+	for _, step := range p.plan().steps() {
+		if step.Object != "" {
+			steps = append(steps, step)
+		}
+	}
+	return Join(steps)
+}
+
+// Tracked reports whether a descriptor exists, and is permanent and a user's own.
+func Tracked(c catalog.Snapshot, id desc.ID) bool {
+	o := c.Get(id.Class, id.OID)
+	if o == nil || id.OID < desc.FirstUser && id.OID != publicSchema && id.Class != desc.ClassRole && id.Class != desc.ClassDatabase {
+		return false
+	}
+	switch o := o.(type) {
+	case *desc.Schema:
+		if o.Temp {
+			return false
+		}
+	case *desc.TriggerDef:
+		return !isTemporary(c, o.Table) && system.ExtensionOf(c, relationID(o.Table)) == nil
+	case *desc.StatisticsObject:
+		if isTemporary(c, o.Relation) {
+			return false
+		}
+	case *desc.Relation:
+		if o.Index != nil {
+			return Tracked(c, relationID(o.Index.Table))
+		}
+		if o.Persistence == desc.Temp || o.RowType != 0 && system.ExtensionOf(c, desc.ID{Class: desc.ClassType, OID: o.RowType}) != nil {
+			return false
+		}
+	}
+	if schema := c.Schema(o.Lookup().Namespace); schema != nil && schema.Temp {
+		return false
+	}
+	return system.ExtensionOf(c, id) == nil
+}
