@@ -91,7 +91,7 @@ func (m *model) column(r *desc.Relation, number int16, of *object) (o *object, d
 	}
 	if !o.column.derived {
 		o.create = alter + " ADD COLUMN " + when(c.Inherited > 0, "IF NOT EXISTS ") + definition + added
-		o.drop = "ALTER TABLE " + when(r.Partition == nil && r.Children != nil, "ONLY ") + table + " DROP COLUMN " + name
+		o.drop = "ALTER TABLE " + when(r.Partition == nil && len(r.Children) > 0, "ONLY ") + table + " DROP COLUMN " + name
 	}
 	o.alter = func(old *object) ([]string, bool) {
 		return o.column.alterFrom(old.column, alter+" ALTER COLUMN "+name, name, r.Kind == desc.Table)

@@ -23,7 +23,7 @@ func (m *model) addConstraint(r *desc.Relation, oid types.OID, name string, rank
 	table, name := m.relationName(r.OID), m.ident(name)
 	o.definition = m.printed("constraint", oid)
 	o.create = "ALTER TABLE " + when(!recurses && r.Partition != nil, "ONLY ") + table + " ADD CONSTRAINT " + name + " " + o.definition
-	o.drop = "ALTER TABLE " + when(r.Partition == nil && r.Children != nil, "ONLY ") + table + " DROP CONSTRAINT " + name
+	o.drop = "ALTER TABLE " + when(r.Partition == nil && len(r.Children) > 0, "ONLY ") + table + " DROP CONSTRAINT " + name
 	o.naming.rename = "ALTER TABLE " + table + " RENAME CONSTRAINT " + name + " TO "
 	o.validating("ALTER TABLE "+table, name)
 	return o

@@ -92,7 +92,7 @@ func (m *model) publishedTable(p *desc.PublicationTable) {
 	o := m.add(p.ID(), "publication table "+publication+"."+m.relationName(p.Relation), publicationRank)
 	alter, member := "ALTER PUBLICATION "+publication, " TABLE ONLY "+m.relationName(p.Relation)
 	o.create, o.drop, o.needs = alter+" ADD"+member, alter+" DROP"+member, needed(p.Needs())
-	if p.Columns != nil {
+	if len(p.Columns) > 0 {
 		o.create += " (" + list(each(p.Columns, func(n int16) string { return m.ident(table.ColumnName(n)) })...) + ")"
 	}
 	if p.Where != "" {

@@ -135,7 +135,7 @@ func (m *model) transition(prefix string, t *desc.Transition) []string {
 
 func (m *model) eventTrigger(t *desc.EventTrigger) {
 	o := m.addPlain(t, "EVENT TRIGGER", t.Name, eventTriggerRank, t.Owner)
-	o.create = "CREATE " + o.target + " ON " + m.ident(t.Event) + when(t.Tags != nil, " WHEN TAG IN ("+list(each(t.Tags, literal)...)+")") +
+	o.create = "CREATE " + o.target + " ON " + m.ident(t.Event) + when(len(t.Tags) > 0, " WHEN TAG IN ("+list(each(t.Tags, literal)...)+")") +
 		" EXECUTE FUNCTION " + m.signature(t.Function)
 	if word := enabledWords[t.Enabled]; word != "" {
 		o.set("enabled", "ALTER "+o.target+" "+word, "ALTER "+o.target+" ENABLE")

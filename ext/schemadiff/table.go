@@ -63,7 +63,7 @@ func (m *model) table(r *desc.Relation) {
 		o.setInline("type", alter+body, alter+" NOT OF")
 		o.after = append(o.after, desc.ID{Class: desc.ClassType, OID: r.OfType})
 	}
-	if r.Bound == nil && r.Parents != nil {
+	if r.Bound == nil && len(r.Parents) > 0 {
 		body += " INHERITS (" + list(each(r.Parents, m.relationName)...) + ")"
 	}
 	var fixed string
