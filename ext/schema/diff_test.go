@@ -99,7 +99,7 @@ func TestEachKindOfObject(t *testing.T) {
 	}
 	c.copy("template0", "fresh")
 	c.migrate("fresh", "app")
-	c.migrate("fresh", "template0")
+	c.migrate("fresh", "template1")
 }
 
 func TestDiffKeepsData(t *testing.T) {

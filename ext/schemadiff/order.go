@@ -55,14 +55,8 @@ func (p *planner) addEdges() {
 		for _, id := range o.after {
 			precede(p.drops[o], p.drops[p.from.find(id)])
 		}
-		if o.lineage != nil && p.staysLinked(o) {
-			for _, id := range o.lineage.origins {
-				if origin := p.drops[p.from.find(id)]; o.lineage.partition {
-					precede(p.drops[o], origin)
-				} else { // the parent's ONLY leaves the child's
-					precede(origin, p.drops[o])
-				}
-			}
+		if o.lineage != nil {
+			p.addLineageEdges(o)
 		}
 	}
 	for _, n := range p.to.objects {
@@ -79,6 +73,22 @@ func (p *planner) addEdges() {
 		precede(p.changes[p.to.byID[n.with]], p.changes[n])
 		precede(p.changes[p.changes[n].follows], p.changes[n])
 		precede(p.drops[p.from.byKey[n.key]], p.changes[host])
+	}
+}
+
+// addLineageEdges orders the drop of an inherited part and those of its origins.
+func (p *planner) addLineageEdges(o *object) {
+	for _, id := range o.lineage.origins {
+		switch origin := p.drops[p.from.find(id)]; {
+		case !p.staysLinked(o): // the table leaves its parent first
+			unlink := p.drops[p.from.byID[linkID(o.lineage.table, 0)]]
+			precede(unlink, origin)
+			precede(unlink, p.drops[o])
+		case o.lineage.partition:
+			precede(p.drops[o], origin)
+		default: // the parent's ONLY leaves the child's
+			precede(origin, p.drops[o])
+		}
 	}
 }
 

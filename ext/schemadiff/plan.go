@@ -141,7 +141,7 @@ func (p *planner) droppedWith(o *object) *object {
 
 func (p *planner) planDrop(o *object) {
 	// A part that needs another dropped object goes first, since tables may refer to each other in circles.
-	if outer := p.droppedWith(o); outer != o && (o.holdsData || p.parentIndex(o) != nil || !slices.ContainsFunc(o.needs, func(id desc.ID) bool {
+	if outer := p.droppedWith(o); outer != o && (o.holdsData || o.lineage != nil || !slices.ContainsFunc(o.needs, func(id desc.ID) bool {
 		on := p.from.find(id)
 		return p.dropped[on] && p.droppedWith(on) != outer
 	})) {

@@ -71,6 +71,9 @@ func (r *renamer) isRenamed(o, n *object) bool {
 		o.naming.rename == "" || o.naming.evidence != n.naming.evidence {
 		return false
 	}
+	if o.id.Class == desc.ClassRelation && o.rank == defaultRank { // an identity's sequence stays with its column
+		return r.from.byID[o.with].key == r.to.byID[n.with].key || o.with == n.with && r.isRenamed(r.from.byID[o.with], r.to.byID[n.with])
+	}
 	if o.column == nil || r.related || o.column.typeClause == n.column.typeClause || o.column.DefaultOID != 0 && o.column.DefaultOID == n.column.DefaultOID {
 		return true
 	}
@@ -93,20 +96,38 @@ func (r *renamer) add(o *object, sql string) {
 
 // rename gives an object the name and the schema of its counterpart.
 func (r *renamer) rename(o, n *object) {
-	schema, name := o.naming.schema, o.naming.name
+	schema := o.naming.schema
 	if schema != 0 {
 		schema = r.schemaNamed(r.to.catalog.Schema(n.naming.schema))
 	}
-	if name != n.naming.name {
+	if o.naming.name != n.naming.name {
 		r.vacate(o, o.source.Lookup().Namespace, n.naming.name)
 		r.add(o, o.naming.rename+r.from.ident(n.naming.name)+when(o.column != nil && o.rank == typeRank, " CASCADE"))
 		r.apply(o, o.naming.schema, n.naming.name)
 	}
 	if schema != o.naming.schema {
 		r.vacate(o, schema, n.naming.name)
-		target := strings.Replace(o.target, r.from.qualified(o.naming.schema, name), r.from.qualified(o.naming.schema, n.naming.name), 1)
-		r.add(o, "ALTER "+target+" SET SCHEMA "+r.from.ident(r.catalog.Schema(schema).Name))
+		r.prepareMove(o, schema)
+		r.add(o, "ALTER "+o.target+" SET SCHEMA "+r.from.ident(r.catalog.Schema(schema).Name))
 		r.apply(o, schema, n.naming.name)
+	}
+}
+
+// prepareMove removes what keeps a relation from moving to a schema: a sequence's owning column, or the holders of the names that
+// a table's indexes and sequences have.
+func (r *renamer) prepareMove(o *object, schema types.OID) {
+	d, ok := r.catalog.Get(o.id.Class, o.id.OID).(*desc.Relation)
+	if !ok {
+		return
+	}
+	if d.Owned != nil {
+		r.add(o, "ALTER "+o.target+" OWNED BY NONE")
+		r.catalog = store.Amend(r.catalog, edited(d, func(c *desc.Relation) { c.Owned = nil })...)
+	}
+	for _, id := range withParts(r.catalog, o.id)[1:] {
+		if id.Class == desc.ClassRelation {
+			r.vacate(o, schema, r.catalog.Relation(id.OID).Name)
+		}
 	}
 }
 
@@ -244,6 +265,10 @@ func (r *renamer) apply(o *object, schema types.OID, name string) {
 		c.Common().Name, changed = name, []desc.Object{c}
 	}
 	r.catalog = store.Amend(r.catalog, changed...)
+	if in := o.source.Lookup().Namespace; o.id == o.source.ID() && r.from.catalog.Schema(in) != nil { // for a second statement in this stage
+		respell := strings.NewReplacer(r.from.qualified(in, o.naming.name), r.from.qualified(in, name)).Replace
+		o.target, o.naming.rename, o.naming.name = respell(o.target), respell(o.naming.rename), name
+	}
 }
 
 // edited returns a changed copy of a descriptor.
