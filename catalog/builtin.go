@@ -22,5 +22,5 @@ func IsBuiltin(oid types.OID) bool { return oid >= BuiltinSchema && oid < types.
 // FoundUnqualified reports whether an object of the built-in schema is found without its schema, provided that nothing in the
 // search path has its name. That holds for the names that other systems have established.
 func FoundUnqualified(name string) bool {
-	return strings.HasPrefix(name, "dolt_") || strings.HasPrefix(name, "pg_")
+	return strings.HasPrefix(name, "dolt_") || strings.HasPrefix(name, "pg_") || name == "active_branch"
 }

@@ -85,7 +85,7 @@ type Store interface {
 	// it returns is to be called as the transaction is committed.
 	Publisher(database types.OID, changes []byte) (func(kv.Timestamp), error)
 	// Clone copies the objects of one database for CREATE DATABASE, each as renew makes
-	// it, which gives relations storages of their own. The snapshot may be of another store.
+	// it, which gives relations storages of their own, or nil to leave an object out. The snapshot may be of another store.
 	Clone(ctx context.Context, txn kv.Txn, from Snapshot, to types.OID, renew func(desc.Object) (desc.Object, error)) error
 	// HoldCommits waits for the transactions that are committing changes to a database's catalog, and keeps others from
 	// starting to do so until txn ends.

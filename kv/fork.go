@@ -13,7 +13,7 @@ import (
 type Forks interface {
 	// Pin creates a pin of the storages as the transaction's commit leaves them. Until then it is pending.
 	Pin(ctx context.Context, storages []StorageID) (StorageID, error)
-	// Fork creates a fork of a storage as a pin has it. A fork of a pending pin must not be used before the commit.
+	// Fork creates a fork of a storage as a committed pin has it.
 	Fork(ctx context.Context, pin, parent StorageID) (StorageID, error)
 	// Unpin drops a pin. It waits for the transactions that have forked from it.
 	Unpin(ctx context.Context, pin StorageID) error
@@ -22,7 +22,7 @@ type Forks interface {
 	// Depth returns the number of a storage's ancestors, which is 0 unless it is a fork.
 	Depth(StorageID) int
 	// Compare returns the keys whose values differ. It costs about what has changed if the storages are the same or have a common
-	// ancestor, and otherwise reads both.
+	// ancestor, and otherwise reads both. In overflow storages it sees only committed writes.
 	Compare(from, to Revision) (Differences, error)
 }
 

@@ -323,6 +323,8 @@ func (s *Store) Clone(ctx context.Context, txn kv.Txn, from catalog.Snapshot, to
 		o, err := renew(o)
 		if err != nil {
 			return err
+		} else if o == nil {
+			continue
 		}
 		value, err := json.Marshal(storedForm(o))
 		if err != nil {

@@ -23,7 +23,7 @@ func openReader(t testing.TB, o store.Options) *Reader {
 	s, err := store.Open(o)
 	must(t, err)
 	t.Cleanup(func() { must(t, s.Close()) })
-	return &Reader{Store: s, Runs: NewRuns()}
+	return &Reader{Store: s, Runs: NewRuns(), Retention: &Retention{}, Slots: &Slots{}}
 }
 
 func numberedKey(n int) []byte {

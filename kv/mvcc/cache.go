@@ -519,8 +519,8 @@ type Stored struct {
 // Garbage takes the versions that no view at or above safe can need out of a key's
 // chain, and appends their names to dst: they can go from the store. all tells
 // whether there are no others; what is left, also by a commit that fails after it took
-// them, Vacuum finds.
-func (c *Cache) Garbage(dst []Stored, key []byte, safe kv.Timestamp) (list []Stored, all bool) {
+// them, Vacuum finds. Inherited and retained versions leave the chain, but are not listed.
+func (c *Cache) Garbage(dst []Stored, key []byte, safe kv.Timestamp, retention *Retention) (list []Stored, all bool) {
 	if !c.Marked(key) {
 		return dst, false
 	}
@@ -538,17 +538,19 @@ func (c *Cache) Garbage(dst []Stored, key []byte, safe kv.Timestamp) (list []Sto
 			continue
 		}
 		all = true
-		for s.here(place) {
+		for successor := recordTS(needed); s.here(place); {
 			r := s.record(place)
 			switch flags := recordFlags(r); {
 			case flags&unresolved != 0:
 				all = false
+			case recordTS(r) == Inherited && retention.IsFork(storageOf(key)):
+			case retention.Moments(storageOf(key)).Needs(recordTS(r), successor):
 			case flags&provisional != 0:
 				dst = append(dst, Stored{recordTS(r), store.Provisional})
 			default:
 				dst = append(dst, Stored{recordTS(r), store.Committed})
 			}
-			place = recordOlder(r)
+			place, successor = recordOlder(r), recordTS(r)
 		}
 		if all = all && place == nothing; !all {
 			place = unknown

@@ -18,7 +18,7 @@ func TestVisibleOrder(t *testing.T) {
 	c := clock.NewManual(time.UnixMilli(1_000_000))
 	o := NewOracle(c, 5)
 	apply := func(sync bool) kv.Timestamp {
-		ts, _ := o.Next()
+		ts := o.Next(o.Now(), 1)
 		o.Applied(ts, sync)
 		return ts
 	}
@@ -52,9 +52,9 @@ func TestCeiling(t *testing.T) {
 	for range 10_000 {
 		var ts, fresh kv.Timestamp
 		if r.IntN(3) == 0 {
-			ts, fresh = o.Reserve(10)
+			ts, fresh = o.Next(o.Now(), 10), o.Ceiling(false)
 		} else {
-			ts, fresh = o.Next()
+			ts, fresh = o.Next(o.Now(), 1), o.Ceiling(false)
 		}
 		if fresh != 0 {
 			ceiling = fresh
@@ -69,7 +69,7 @@ func TestCeiling(t *testing.T) {
 	}
 	// A restart begins at the ceiling, even if the clock is behind.
 	again := NewOracle(clock.NewManual(time.UnixMilli(1)), ceiling)
-	if ts, _ := again.Next(); ts <= last {
+	if ts := again.Next(again.Now(), 1); ts <= last {
 		t.Fatal("time went back")
 	}
 }
@@ -84,7 +84,7 @@ func TestHorizon(t *testing.T) {
 	var safe atomic.Uint64 // what the collector acts upon
 	wg.Go(func() {
 		for !stop.Load() {
-			ts, _ := o.Next()
+			ts := o.Next(o.Now(), 1)
 			o.Applied(ts, false)
 		}
 	})
@@ -173,7 +173,7 @@ func TestCacheAgainstList(t *testing.T) {
 				safe = min(ts, safe+kv.Timestamp(r.IntN(8)))
 			case 3:
 				// What is taken is garbage, and with all there is no more of it.
-				old, all := c.Garbage(nil, key, safe)
+				old, all := c.Garbage(nil, key, safe, &Retention{})
 				taken += len(old)
 				needed := len(row.versions) - 1
 				for needed > 0 && row.versions[needed].TS > safe {
@@ -231,7 +231,7 @@ func TestCacheKeepsAnswers(t *testing.T) {
 		for ts := kv.Timestamp(1); ts < 300_000; ts++ {
 			key := []byte{byte(ts), byte(ts >> 8 % 4)}
 			c.Install(key, &Version{TS: ts, Value: bytes.Repeat(key[:1], 50)})
-			c.Garbage(nil, key, ts)
+			c.Garbage(nil, key, ts, &Retention{})
 		}
 		stop.Store(true)
 	})

@@ -46,30 +46,32 @@ func NewOracle(c clock.Clock, ceiling kv.Timestamp) *Oracle {
 	return o
 }
 
-// Next returns a new timestamp, and a new ceiling if one must be persisted with
-// the write that uses the timestamp, or before. Under the commit mutex.
-func (o *Oracle) Next() (ts, newCeiling kv.Timestamp) {
-	ts = kv.Timestamp(o.clock.Now().UnixMilli()) << logicalBits
-	if ts <= o.last {
-		ts = o.last + 1
+// Now returns the clock's time as a timestamp.
+func (o *Oracle) Now() kv.Timestamp { return kv.Timestamp(o.clock.Now().UnixMilli()) << logicalBits }
+
+// Next returns the first of n consecutive new timestamps, which is least if that is free. Under the commit mutex.
+func (o *Oracle) Next(least kv.Timestamp, n int) kv.Timestamp {
+	first := max(least, o.last+1)
+	o.last = first + kv.Timestamp(n-1)
+	return first
+}
+
+// Ceiling returns a new ceiling if one must be persisted with the write that uses the last timestamp, or before; else 0.
+// An exact ceiling lets the next start continue without a gap. Under the commit mutex.
+func (o *Oracle) Ceiling(exact bool) kv.Timestamp {
+	switch {
+	case exact:
+		o.ceiling = o.last
+	case o.last+ceilingAhead/2 > o.ceiling:
+		o.ceiling = o.last + ceilingAhead
+	default:
+		return 0
 	}
-	o.last = ts
-	if ts+ceilingAhead/2 > o.ceiling {
-		o.ceiling = ts + ceilingAhead
-		return ts, o.ceiling
-	}
-	return ts, 0
+	return o.ceiling
 }
 
 // Last is the greatest timestamp that was handed out. Under the commit mutex.
 func (o *Oracle) Last() kv.Timestamp { return o.last }
-
-// Reserve returns the first of n consecutive timestamps. Under the commit mutex.
-func (o *Oracle) Reserve(n int) (first, newCeiling kv.Timestamp) {
-	first, newCeiling = o.Next()
-	o.last += kv.Timestamp(n - 1)
-	return first, newCeiling
-}
 
 // Applied notes that a commit can be read. Under the commit mutex.
 func (o *Oracle) Applied(ts kv.Timestamp, sync bool) {

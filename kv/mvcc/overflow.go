@@ -28,5 +28,8 @@ func (r *Reader) ReadOverflow(key []byte, use func([]byte) error) (found bool, e
 			return true, use(value)
 		}
 	}
+	if origin, ok := r.Retention.Origin(storage); ok && it.Error() == nil {
+		return r.ReadOverflow(Rekey(nil, key, origin.Storage), use)
+	}
 	return false, store.WrapRead(storage, it.Error())
 }

@@ -25,8 +25,10 @@ const All = ^kv.Timestamp(0)
 
 // Reader reads versions from the store.
 type Reader struct {
-	Store *store.Store
-	Runs  *Runs
+	Store     *store.Store
+	Runs      *Runs
+	Retention *Retention
+	Slots     *Slots
 
 	touched touched
 }
@@ -87,7 +89,10 @@ func (r *Reader) Get(key []byte, sight Sight) (f Found, err error) {
 		}
 		return Found{OK: true, Flags: flags, Value: bytes.Clone(payload), TS: at, Own: own, Command: command}, nil
 	}
-	return f, store.WrapRead(storageOf(key), it.Error())
+	if err := it.Error(); err != nil {
+		return f, store.WrapRead(storageOf(key), err)
+	}
+	return r.GetInherited(key)
 }
 
 // Chain reads a key's versions, newest first, down to the first that the
@@ -165,13 +170,31 @@ func (r *Reader) chain(spare []Version, it *pebble.Iterator, bare []byte, snap k
 		}
 		chain = append(chain, Version{TS: at, Flags: flags&^HasCommand | cached(kind, ts, at), Value: append(value, payload...)})
 		if at <= snap {
-			if !it.Next() && it.Error() == nil {
-				at = 0
-			}
-			return chain, at, sure, nil
+			return chain, r.floor(it, storageOf(bare), at), sure, nil
 		}
 	}
-	return chain, 0, sure, store.WrapRead(storageOf(bare), it.Error())
+	if err := it.Error(); err != nil {
+		return nil, 0, false, store.WrapRead(storageOf(bare), err)
+	}
+	f, err := r.GetInherited(bare[:len(bare)-1])
+	if f.OK {
+		chain = append(chain, Version{TS: Inherited, Value: f.Value})
+	}
+	return chain, 0, sure, err
+}
+
+// floor returns the floor of a chain whose oldest version has the timestamp at, and on which the iterator stands. Inherited and
+// retained versions do not count once the horizon has passed that: no view reads them, and they are no garbage.
+func (r *Reader) floor(it *pebble.Iterator, id kv.StorageID, at kv.Timestamp) kv.Timestamp {
+	passed := at <= r.Slots.Safe()
+	if it.Next() {
+		if older, _, _ := store.Version(it.Key()); passed && r.Retention.Moments(id).Needs(older, at) {
+			return 0
+		}
+	} else if it.Error() == nil && (passed || !r.Retention.IsFork(id)) {
+		return 0
+	}
+	return at
 }
 
 // Behind gives the newest versions of the keys behind one, in the same storage, until add says that it is enough:
@@ -180,6 +203,9 @@ func (r *Reader) chain(spare []Version, it *pebble.Iterator, bare []byte, snap k
 func (r *Reader) Behind(key []byte, most int, add func(key []byte, v Version, floor kv.Timestamp) bool) (passed int, err error) {
 	if err := r.Store.Failed(); err != nil {
 		return 0, err
+	}
+	if origin, ok := r.Retention.Origin(storageOf(key)); ok {
+		return r.inheritedBehind(key, origin, most, add)
 	}
 	it, err := r.Store.NewIter(&pebble.IterOptions{KeyTypes: pebble.IterKeyTypePointsOnly,
 		LowerBound: store.AppendBare(nil, key), UpperBound: store.AppendBare(nil, NextStorage(key))})
@@ -194,7 +220,7 @@ func (r *Reader) Behind(key []byte, most int, add func(key []byte, v Version, fl
 			held, more = false, add(last, row, floor)
 		}
 	}
-	n := 0
+	n, safe, retained := 0, r.Slots.Safe(), r.Retention.Moments(storageOf(key))
 	for ok := it.First(); ok && more; ok = it.Next() {
 		if n++; n > most {
 			held = false // there may be an older one
@@ -206,6 +232,9 @@ func (r *Reader) Behind(key []byte, most int, add func(key []byte, v Version, fl
 		}
 		at, _, seen, sure := r.Runs.resolve(ts, kind, 0)
 		if user := it.Key()[:store.Split(it.Key())-1]; bytes.Equal(user, last) {
+			if held && row.TS <= safe && retained.Needs(ts, row.TS) { // as in floor
+				give(0)
+			}
 			give(row.TS) // there is an older one
 			continue
 		} else if give(0); !more {
@@ -268,7 +297,12 @@ func (r *Reader) After(dst, key, end []byte) (first []byte, passed int, err erro
 	} else {
 		dst = append(dst, end...)
 	}
-	return dst, steps(it), store.WrapRead(storageOf(key), it.Close())
+	passed, err = steps(it), store.WrapRead(storageOf(key), it.Close())
+	if origin, ok := r.Retention.Origin(storageOf(key)); ok && err == nil {
+		dst, more, err := r.inheritedAfter(dst, key, origin)
+		return dst, passed + more, err
+	}
+	return dst, passed, err
 }
 
 // NextStorage is the first key of the storage after a key's.
@@ -298,7 +332,9 @@ type Iter struct {
 	Before int          // entries of the store that were passed before the first row, in the first span
 	TooNew int          // versions that were passed, going forward, because they came after the snapshot
 
-	since kv.Timestamp // only what is newer, deleted rows too; 0: all that is there
+	since      kv.Timestamp // only what is newer, deleted rows too; 0: all that is there
+	tombstones bool         // nextOwn stops at them
+	overlay    *overlay     // of a fork, unless since is set
 
 	// Context, if not nil, ends a move that passes many dead versions.
 	Context context.Context
@@ -318,7 +354,12 @@ func (i *Iter) ended() error {
 }
 
 // Passed is how many entries of the store the iterator has passed, dead ones too.
-func (i *Iter) Passed() int { return steps(i.it) }
+func (i *Iter) Passed() int {
+	if i.overlay != nil {
+		return steps(i.it) + i.overlay.parent.Passed()
+	}
+	return steps(i.it)
+}
 
 // Reached is the key at which the iterator is, nil at an end.
 func (i *Iter) Reached() []byte {
@@ -359,7 +400,13 @@ func (r *Reader) open(span kv.Span, sight Sight, reverse bool, since kv.Timestam
 	if err != nil {
 		return nil, store.Wrap("open iterator", err)
 	}
-	return &Iter{r: r, it: it, sight: sight, reverse: reverse, since: since, storage: storageOf(span.Start)}, nil
+	i := &Iter{r: r, it: it, sight: sight, reverse: reverse, since: since, tombstones: since != 0, storage: storageOf(span.Start)}
+	if origin, ok := r.Retention.Origin(i.storage); ok && since == 0 {
+		if err := i.openOverlay(span, origin); err != nil {
+			return nil, errors.Join(err, i.Close())
+		}
+	}
+	return i, nil
 }
 
 // Again stands before the first row of another span.
@@ -377,12 +424,20 @@ func (i *Iter) Again(span kv.Span) {
 	}
 	i.it.SetBounds(low, high) // copies them
 	i.started, i.placed, i.again = false, false, true
+	if o := i.overlay; o != nil {
+		o.parent.Again(rekeySpan(span, o.parent.storage))
+		o.restart()
+	}
 }
 
 // Close closes the iterator.
 func (i *Iter) Close() error {
 	i.r.touched.note(i.it, i.storage, false)
-	return store.WrapRead(i.storage, i.it.Close())
+	err := store.WrapRead(i.storage, i.it.Close())
+	if i.overlay != nil {
+		err = errors.Join(err, i.overlay.parent.Close())
+	}
+	return err
 }
 
 // Row returns the key and version the iterator stands on.
@@ -390,6 +445,14 @@ func (i *Iter) Row() (key []byte, row *Found) { return i.key, &i.row }
 
 // Next moves to the next row in the iterator's direction.
 func (i *Iter) Next() (bool, error) {
+	if i.overlay != nil {
+		return i.nextMerged()
+	}
+	return i.nextOwn()
+}
+
+// nextOwn is Next without inherited rows.
+func (i *Iter) nextOwn() (bool, error) {
 	if i.reverse {
 		return i.prev()
 	}
@@ -439,7 +502,7 @@ func (i *Iter) Next() (bool, error) {
 			ok = i.it.Next()
 			continue
 		}
-		if i.since == 0 && flags&Deleted != 0 || i.since != 0 && !own && at <= i.since {
+		if !i.tombstones && flags&Deleted != 0 || i.since != 0 && !own && at <= i.since {
 			ok = i.skip()
 			continue
 		}
@@ -454,6 +517,9 @@ func (i *Iter) Next() (bool, error) {
 // loop, but that a row of another key with one plain version, as most are, goes straight from the
 // store to the batch, whose last key says what another key is.
 func (i *Iter) Fill(b *kv.Batch, limit int) (end bool, err error) {
+	if i.overlay != nil {
+		return i.fillMerged(b, limit)
+	}
 	for first := true; !b.Full(limit); first = false {
 		if !first {
 			if !i.it.Next() {
@@ -488,7 +554,7 @@ func (i *Iter) Fill(b *kv.Batch, limit int) (end bool, err error) {
 			}
 			i.placed = true // on what Next is to look at
 		}
-		ok, err := i.Next()
+		ok, err := i.nextOwn()
 		if err != nil || !ok {
 			return !ok, err
 		}
@@ -588,7 +654,7 @@ func (i *Iter) prev() (bool, error) {
 		if !ok && i.it.Error() != nil {
 			break // a newer version of the key may be in the block that cannot be read
 		}
-		if i.found.OK && i.found.Flags&Deleted == 0 {
+		if i.found.OK && (i.found.Flags&Deleted == 0 || i.tombstones) {
 			i.key, i.row = i.prefix[:n-1:n-1], i.found
 			i.row.Value = i.value
 			return true, nil
@@ -599,6 +665,10 @@ func (i *Iter) prev() (bool, error) {
 
 // SeekAfter puts the iterator behind a key in its direction, for the next Next.
 func (i *Iter) SeekAfter(key []byte) {
+	if o := i.overlay; o != nil {
+		o.parent.SeekAfter(Rekey(nil, key, o.parent.storage))
+		o.restart()
+	}
 	i.bare = store.AppendBare(i.bare[:0], key)
 	i.started = true
 	if i.reverse {

@@ -23,6 +23,14 @@ type cleaner struct {
 	steps int
 
 	prefix []byte
+	// pending are a tombstone and the garbage below it, until it is known whether the tombstone hides a retained version.
+	pending []removal
+}
+
+// removal is a version that is garbage.
+type removal struct {
+	key      []byte
+	valueLen int
 }
 
 const stopEvery = 1 << 10 // versions between two questions to stop
@@ -75,6 +83,9 @@ func (c *cleaner) key() (more bool, err error) {
 	c.prefix = append(c.prefix[:0], full[:n]...)
 	seen := false // a version at or below the safe horizon was met
 	newest := true
+	retained, hides := c.set.Retention.Moments(storageOf(c.prefix)), false
+	var successor kv.Timestamp
+	c.pending = c.pending[:0]
 	for more = true; more; more = c.it.Next() {
 		if c.steps++; c.steps%stopEvery == 0 {
 			if err := c.stop(); err != nil {
@@ -94,7 +105,15 @@ func (c *cleaner) key() (more bool, err error) {
 			newest = false
 			continue
 		}
-		if seen || fate == mvcc.Aborted {
+		needed := fate != mvcc.Aborted && (!seen || retained.Needs(at, successor))
+		if fate != mvcc.Aborted {
+			successor = at
+		}
+		if needed && seen {
+			hides = true
+			continue
+		}
+		if !needed {
 			c.stats.Dead++
 			c.stats.Removed++
 			if err := c.remove(key, valueLen(c.it)); err != nil {
@@ -119,7 +138,7 @@ func (c *cleaner) key() (more bool, err error) {
 		if at <= c.safe {
 			seen = true
 			if newest && flags&mvcc.Deleted != 0 && !c.set.kept.has(c.prefix, at) { // what it hides goes with it
-				if err := c.remove(key, 0); err != nil {
+				if err := c.removeTombstone(key, retained != nil); err != nil {
 					return false, err
 				}
 			}
@@ -129,7 +148,38 @@ func (c *cleaner) key() (more bool, err error) {
 	if err := c.it.Error(); err != nil {
 		return false, store.Wrap("vacuum", err)
 	}
+	if err := c.removePending(hides); err != nil {
+		return false, err
+	}
 	return more, c.waste.full()
+}
+
+// removeTombstone removes the newest version of a key, unless it hides an inherited row. If it may hide a retained version, the
+// decision is left to removePending.
+func (c *cleaner) removeTombstone(version []byte, mayHide bool) error {
+	inherited, err := c.set.Reader.GetInherited(store.UserKey(version))
+	switch {
+	case err != nil || inherited.OK:
+		return err
+	case mayHide:
+		c.pending = append(c.pending, removal{key: bytes.Clone(version)})
+		return nil
+	}
+	return c.remove(version, 0)
+}
+
+func (c *cleaner) removePending(keepTombstone bool) error {
+	list := c.pending
+	c.pending = c.pending[:0]
+	for i, r := range list {
+		if i == 0 && keepTombstone {
+			continue
+		}
+		if err := c.remove(r.key, r.valueLen); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func valueLen(it *pebble.Iterator) int {
@@ -138,6 +188,10 @@ func valueLen(it *pebble.Iterator) int {
 }
 
 func (c *cleaner) remove(version []byte, valueLen int) error {
+	if len(c.pending) > 0 { // the waste takes versions in order
+		c.pending = append(c.pending, removal{bytes.Clone(version), valueLen})
+		return nil
+	}
 	c.bytes += int64(len(version) + valueLen)
 	return c.waste.add(version)
 }

@@ -137,7 +137,7 @@ func (s *Set) collectTrash(safe kv.Timestamp) (err error) {
 		}
 		if known && found && head.Flags&mvcc.Deleted == 0 {
 			var all bool
-			if old, all = cache.Garbage(old[:0], key, safe); all {
+			if old, all = cache.Garbage(old[:0], key, safe, &s.Retention); all {
 				for _, v := range old {
 					versioned = store.AppendVersion(versioned[:0], key, v.TS, v.Kind)
 					if err := w.add(versioned); err != nil {

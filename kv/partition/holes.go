@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -87,6 +88,9 @@ func (s *Set) Dig(ctx context.Context, span kv.Span) error {
 	}
 	// Commits from here on tell the hole; the iterator sees those before.
 	end, err := s.emptyUpTo(ctx, known, span.End)
+	if err == nil && s.Retention.IsFork(storageOf(span.Start)) {
+		end, err = s.emptyInFork(ctx, known.key, end)
+	}
 	s.holes.dugTo(x, end, err == nil)
 	return unlessDamage(err)
 }
@@ -128,6 +132,21 @@ func (s *Set) emptyUpTo(ctx context.Context, from holeEnd, end []byte) (holeEnd,
 		ok = it.NextPrefix()
 	}
 	return to, store.Wrap("read", it.Error())
+}
+
+// emptyInFork lowers the end of a hole to the first inherited row.
+func (s *Set) emptyInFork(ctx context.Context, from []byte, end holeEnd) (holeEnd, error) {
+	it, err := s.Reader.NewIter(kv.Span{Start: from, End: end.key}, mvcc.Sight{Snapshot: max(end.since, s.Slots.Safe())}, false)
+	if err != nil {
+		return end, err
+	}
+	it.Context = ctx
+	found, err := it.Next()
+	if found {
+		key, _ := it.Row()
+		end.key = bytes.Clone(key)
+	}
+	return end, errors.Join(err, it.Close())
 }
 
 func counterOf(key []byte) uint32 { return binary.BigEndian.Uint32(key) % writeCounters }

@@ -246,6 +246,9 @@ func (s *Set) recoverStorages() error {
 				return kv.ErrCorrupt
 			}
 			id := kv.StorageID(binary.BigEndian.Uint32(key[len(key)-4:]))
+			if tag == tagDropped && s.keepIfRetained(id) {
+				return nil
+			}
 			if tag == tagDropped || !slices.ContainsFunc(s.prepared, func(p *Prepared) bool { return slices.Contains(p.Created, id) }) {
 				ids = append(ids, id)
 			}
@@ -271,7 +274,9 @@ func (s *Set) removeDropped(safe kv.Timestamp) error {
 		if d.at > safe {
 			return false
 		}
-		ids = append(ids, d.id)
+		if !s.keepIfRetained(d.id) {
+			ids = append(ids, d.id)
+		}
 		return true
 	})
 	s.mu.Unlock()

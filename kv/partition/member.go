@@ -18,7 +18,7 @@ import (
 )
 
 // member is a set's part in a cluster (decision 023). The leader applies a commit as one node does, and then proposes its
-// record. A follower redoes the records that are committed. Timestamps are each node's own; positions are the same on all.
+// record. A follower redoes the records that are committed. Positions are the same on all nodes, and so are timestamps (stamp.go).
 //
 // Invariants:
 //
@@ -246,8 +246,13 @@ func (s *Set) Depose() {
 
 // applyOwn applies a batch of the node's own, not synced. In a cluster it has a record: the one to be proposed, or the one
 // that is redone. fill may be nil.
-func (s *Set) applyOwn(r stream.Record, fill func(*pebble.Batch) error) (err error) {
-	c := Command{Batch: s.Store.NewBatch(), Durability: kv.Async, Entry: stream.Draft{Record: r}}
+func (s *Set) applyOwn(r stream.Record, fill func(*pebble.Batch) error) error {
+	return s.applyOwnAfter(0, r, fill)
+}
+
+// applyOwnAfter is applyOwn for a record that stands for a number of writes.
+func (s *Set) applyOwnAfter(writes int, r stream.Record, fill func(*pebble.Batch) error) (err error) {
+	c := Command{Batch: s.Store.NewBatch(), Durability: kv.Async, Entry: stream.Draft{Record: r}, Writes: writes}
 	defer s.Discard(c.Batch)
 	if fill != nil {
 		if err := fill(c.Batch); err != nil {

@@ -1,11 +1,13 @@
 package partition
 
 import (
+	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
 
 	"datapunk/kv"
+	"datapunk/kv/store"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -53,16 +55,24 @@ func (s *Set) HasOverflow(id kv.StorageID) bool {
 	if !s.overflows.some.Load() {
 		return false
 	}
+	if s.ownsOverflow(id) {
+		return true
+	}
+	origin, ok := s.Retention.Origin(id)
+	return ok && s.HasOverflow(origin.Storage)
+}
+
+func (s *Set) ownsOverflow(id kv.StorageID) bool {
 	_, ok := s.overflows.ids.Load(id.Overflow())
 	return ok
 }
 
 // UseOverflow must be called before a write to an overflow storage. The record precedes that write's commit in the WAL.
 func (s *Set) UseOverflow(id kv.StorageID) error {
-	if s.HasOverflow(id) {
+	if s.ownsOverflow(id) {
 		return nil
 	}
-	if err := s.Store.UpgradeFormat(); err != nil {
+	if err := s.Store.UpgradeFormat(store.FormatOverflow); err != nil {
 		return err
 	}
 	if err := s.write(func(b *pebble.Batch) error { return b.Set(storageKey(tagOverflow, id), nil, nil) }); err != nil {
@@ -80,7 +90,7 @@ func (s *Set) recoverOverflows() error {
 	if err != nil || !s.overflows.some.Load() {
 		return err
 	}
-	return s.Store.UpgradeFormat() // of a salvaged copy
+	return s.Store.UpgradeFormat(store.FormatOverflow) // of a salvaged copy
 }
 
 // takeOverflows returns the overflow storages of storages that are being removed, and forgets them.
@@ -98,7 +108,7 @@ func (s *Set) purge(tag byte, ids []kv.StorageID) error {
 	overflows := s.takeOverflows(ids)
 	defer func() { s.freed.add(s.clock.Now(), storageSpans(slices.Concat(ids, overflows))...) }()
 	return s.write(func(b *pebble.Batch) error {
-		if err := removeStorages(b, tag, ids); err != nil {
+		if err := errors.Join(removeStorages(b, tag, ids), s.release(b, ids)); err != nil {
 			return err
 		}
 		return removeStorages(b, tagOverflow, overflows)

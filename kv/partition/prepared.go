@@ -37,7 +37,7 @@ func pieceKey(x kv.XID, i uint32) []byte {
 }
 
 // KeepPrepared makes a prepared transaction durable. A leader proposes the record with the last piece.
-func (s *Set) KeepPrepared(p *Prepared, r stream.Record) error {
+func (s *Set) KeepPrepared(p *Prepared, r stream.Record, writes int) error {
 	data := p.encode()
 	for last := false; !last; p.pieces++ {
 		n := min(pieceBytes, len(data))
@@ -49,7 +49,7 @@ func (s *Set) KeepPrepared(p *Prepared, r stream.Record) error {
 		value = append(value, data[:n]...)
 		write := s.write
 		if last {
-			write = func(fill func(*pebble.Batch) error) error { return s.applyOwn(r, fill) }
+			write = func(fill func(*pebble.Batch) error) error { return s.applyOwnAfter(writes, r, fill) }
 		}
 		if err := write(func(b *pebble.Batch) error { return b.Set(pieceKey(p.XID, p.pieces), value, nil) }); err != nil {
 			return err

@@ -125,7 +125,7 @@ func (s *Set) collectRuns(safe kv.Timestamp) error {
 	for _, e := range s.Runs.List() {
 		switch e.State {
 		case mvcc.RunCommitted:
-			if e.Commit <= safe {
+			if e.Commit <= safe && !s.Retention.Within(e.First, e.Commit) { // else a pin would come to see the run
 				gone = append(gone, e.First)
 			}
 		case mvcc.Aborted:

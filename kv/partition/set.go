@@ -47,6 +47,7 @@ const (
 	tagResume   = 'n' // where it goes on with the log
 	tagOverflow = 'o' // overflow storages in use
 	tagUndo     = 'u' // what a leader's commits have replaced
+	tagRetainer = 'h' // pins and forks
 	// Package stream has 'l'.
 )
 
@@ -69,14 +70,15 @@ type Partition struct {
 
 // Set is the partitions of a node.
 type Set struct {
-	Store  *store.Store
-	Oracle *mvcc.Oracle
-	Slots  *mvcc.Slots
-	Runs   *mvcc.Runs
-	Reader mvcc.Reader
-	Stream *stream.Stream
-	clock  clock.Clock
-	table  atomic.Pointer[router.Table[*Partition]]
+	Store     *store.Store
+	Oracle    *mvcc.Oracle
+	Slots     *mvcc.Slots
+	Runs      *mvcc.Runs
+	Reader    mvcc.Reader
+	Retention mvcc.Retention
+	Stream    *stream.Stream
+	clock     clock.Clock
+	table     atomic.Pointer[router.Table[*Partition]]
 
 	// writes is, by storage, the timestamp of the last commit that wrote to it, once it is applied;
 	// the last one is of runs, of any storage.
@@ -91,9 +93,10 @@ type Set struct {
 
 	mu struct { // the commit mutex
 		sync.Mutex
-		nextPart uint64
-		dropped  []droppedStorage
-		swept    []sweptRun
+		nextPart  uint64
+		dropped   []droppedStorage
+		swept     []sweptRun
+		retainers retainers
 	}
 	collecting sync.Mutex // held through a round of Collect; before every other lock
 	// loading is held shared by who writes rows without the commit mutex. It comes before that.
@@ -133,13 +136,13 @@ type Options struct {
 // Open reads the node's own keys and cleans up after a crash.
 func Open(o Options) (*Set, error) {
 	s := &Set{Store: o.Store, clock: o.Clock, cacheBytes: o.RowCacheBytes, Runs: mvcc.NewRuns()}
-	s.Reader = mvcc.Reader{Store: o.Store, Runs: s.Runs}
 	ceiling, err := s.readMeta(tagTime)
 	if err != nil {
 		return nil, err
 	}
 	s.Oracle = mvcc.NewOracle(o.Clock, kv.Timestamp(max(ceiling, 1)))
 	s.Slots = mvcc.NewSlots(s.Oracle)
+	s.Reader = mvcc.Reader{Store: o.Store, Runs: s.Runs, Retention: &s.Retention, Slots: s.Slots}
 	s.mu.nextPart = 1
 	s.table.Store(router.New(s.newPartition()))
 	s.cells.init()
@@ -162,6 +165,9 @@ func Open(o Options) (*Set, error) {
 		return nil, err
 	}
 	if err := s.recoverOverflows(); err != nil {
+		return nil, err
+	}
+	if err := s.recoverRetainers(); err != nil {
 		return nil, err
 	}
 	if err := s.recoverStorages(); err != nil {
@@ -312,10 +318,17 @@ type Command struct {
 	Applied func(kv.Timestamp) // under the commit mutex, before a snapshot can have it
 	Entry   stream.Draft       // of the stream, in the batch
 	Undo    []byte             // of a member: see Set.Undo
-	TS      kv.Timestamp
-	cells   uint64  // writes of cells that are in the log before it
-	tenure  *tenure // in which it was proposed, or nil
-	ticket  uint64
+	// Writes is how many keys the transaction has written, counting repetitions.
+	Writes int
+	// Redone has the leader's timestamps of the commits that a follower redoes with the command. If there are several, Merged has
+	// for each of Patch and Installs the index of its commit.
+	Redone    []kv.Timestamp
+	Merged    []uint32
+	TS        kv.Timestamp
+	retainers []*Retainer // that wait for TS
+	cells     uint64      // writes of cells that are in the log before it
+	tenure    *tenure     // in which it was proposed, or nil
+	ticket    uint64
 }
 
 // awaited tells whether others see the command only once it is durable.
@@ -329,8 +342,8 @@ type Install struct {
 	Version mvcc.Version
 	// Forget: the version is not to be kept, the cache forgets the key.
 	Forget bool
-	// garbage: older versions may be removed later.
-	garbage bool
+	// Replaces is set if older versions may be removed later. Apply sets it where the cache knows of some.
+	Replaces bool
 }
 
 // MaxInstall is the largest commit whose versions enter the cache.
@@ -366,8 +379,8 @@ func (s *Set) Apply(c *Command) error {
 	}
 	ts := c.TS
 	data := c.Batch.Repr()
-	for _, end := range c.Patch {
-		store.PatchTimestamp(data[:end], ts)
+	for i, end := range c.Patch {
+		store.PatchTimestamp(data[:end], c.timestampOf(i))
 	}
 	for _, end := range c.Values {
 		binary.BigEndian.PutUint64(data[end-8:end], uint64(ts))
@@ -379,16 +392,16 @@ func (s *Set) Apply(c *Command) error {
 	table := s.table.Load()
 	for i := range c.Installs {
 		in := &c.Installs[i]
+		in.Version.TS = c.timestampOf(i)
 		if in.Forget {
 			table.Find(in.Key).Cache.Forget(in.Key)
 			continue
 		}
 		if kv.IsOverflow(in.Key) { // never cached
-			in.garbage = in.Version.Flags&mvcc.Deleted != 0
+			in.Replaces = in.Version.Flags&mvcc.Deleted != 0
 			continue
 		}
-		in.Version.TS = ts
-		in.garbage = table.Find(in.Key).Cache.Install(in.Key, &in.Version)
+		in.Replaces = table.Find(in.Key).Cache.Install(in.Key, &in.Version) || in.Replaces
 	}
 	s.countWrites(c)
 	s.countBulkWrites(c)
@@ -399,6 +412,7 @@ func (s *Set) Apply(c *Command) error {
 		}
 		s.Runs.Update(c.Runs...)
 	}
+	s.applyRetainers(c)
 	for _, id := range c.Dropped {
 		s.mu.dropped = append(s.mu.dropped, droppedStorage{id, ts})
 	}
@@ -417,15 +431,6 @@ func (s *Set) Apply(c *Command) error {
 		s.removed.Add(c.Removed)
 	}
 	return nil
-}
-
-// stamp gives a command its timestamp. Under the commit mutex.
-func (s *Set) stamp(c *Command) error {
-	var ceiling kv.Timestamp
-	if c.TS, ceiling = s.Oracle.Next(); ceiling == 0 {
-		return nil
-	}
-	return store.Wrap("commit", c.Batch.Set(metaKey(tagTime), metaValue(uint64(ceiling)), nil))
 }
 
 // Written is the timestamp of the last commit that may have written to a key's storage.
@@ -499,13 +504,13 @@ func (s *Set) Wait(c *Command) error {
 		s.Slots.Advance()
 	}
 	for i := range c.Installs {
-		if in := &c.Installs[i]; in.garbage && !s.trash.add(in.Key, c.TS) {
-			s.worn.add(Stretch{Span: kv.Span{Start: bytes.Clone(in.Key), End: append(bytes.Clone(in.Key), 0)}, From: c.TS, To: c.TS, At: c.TS, Rows: 1})
+		if in := &c.Installs[i]; in.Replaces && !s.trash.add(in.Key, in.Version.TS) {
+			s.worn.add(Stretch{Span: kv.Span{Start: bytes.Clone(in.Key), End: append(bytes.Clone(in.Key), 0)}, From: in.Version.TS, To: c.TS, At: c.TS, Rows: 1})
 		}
 	}
 	for _, x := range c.Worn {
 		if x.At = c.TS; x.To == 0 {
-			x.From, x.To = c.TS, c.TS
+			x.From, x.To = c.firstTimestamp(), c.TS
 		}
 		s.worn.add(x)
 	}
@@ -560,18 +565,4 @@ func (s *Set) write(fill func(b *pebble.Batch) error) error {
 		s.Store.Fail(fmt.Errorf("apply: %w", err))
 	}
 	return s.Store.Failed()
-}
-
-// Snapshot reserves provisional timestamps for a run, and makes the ceiling
-// they need durable with the next sync.
-func (s *Set) Reserve(n int) (first kv.Timestamp, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	first, ceiling := s.Oracle.Reserve(n)
-	if ceiling == 0 {
-		return first, nil
-	}
-	return first, s.write(func(b *pebble.Batch) error {
-		return b.Set(metaKey(tagTime), metaValue(uint64(ceiling)), nil)
-	})
 }

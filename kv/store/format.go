@@ -22,8 +22,12 @@ const (
 	formatName = "datapunk kv "
 	// A directory has baseFormat until it first holds something that programs of that version cannot read.
 	baseFormat = 1
-	// FormatVersion adds overflow storages and files in tablespaces.
-	FormatVersion = 2
+	// FormatOverflow adds overflow storages and files in tablespaces.
+	FormatOverflow = 2
+	// FormatForks adds pins and forks.
+	FormatForks = 3
+	// FormatVersion is the latest.
+	FormatVersion = FormatForks
 )
 
 func exists(fs vfs.FS, path string) bool {
@@ -82,17 +86,17 @@ func (f *directoryFormat) get() int {
 	return f.version
 }
 
-// UpgradeFormat durably raises the directory's version to FormatVersion, so that older programs refuse it.
-func (s *Store) UpgradeFormat() error {
+// UpgradeFormat durably raises the directory's version, so that older programs refuse it.
+func (s *Store) UpgradeFormat(version int) error {
 	s.format.Lock()
 	defer s.format.Unlock()
-	if s.format.version == FormatVersion {
+	if s.format.version >= version {
 		return nil
 	}
-	if err := writeFormat(s.fs.FS, s.dir, FormatVersion); err != nil {
+	if err := writeFormat(s.fs.FS, s.dir, version); err != nil {
 		return fmt.Errorf("write %s: %w", formatFile, err)
 	}
-	s.format.version = FormatVersion
+	s.format.version = version
 	return nil
 }
 

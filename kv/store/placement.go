@@ -152,7 +152,7 @@ func (r *round) moveFile(ctx context.Context, name string, id kv.StorageID, to t
 		}
 	}
 	if to.Location != "" {
-		if err := cmp.Or(r.Claim(ctx, to.Location), r.s.UpgradeFormat()); err != nil {
+		if err := cmp.Or(r.Claim(ctx, to.Location), r.s.UpgradeFormat(FormatOverflow)); err != nil {
 			return err
 		}
 	}

@@ -67,8 +67,8 @@ type Options struct {
 	Scratch bool
 	// Member: the directory is that of a member of a cluster. Only Join opens it for more than a look.
 	Member bool
-	// Upgraded reports whether all members of the cluster read store.FormatVersion.
-	Upgraded func() bool
+	// Upgraded reports whether all members of the cluster read a version of the format.
+	Upgraded func(format int) bool
 	// Waiting, if not nil, is given what makes images while Join waits for the log, and nil when that is over. The log may not
 	// get on before another member has an image.
 	Waiting func(image func(dir string) error)

@@ -206,7 +206,9 @@ func (r *replica) steps(ctx context.Context, record *stream.Record, w kv.Watcher
 		}
 	} else {
 		r.also = append(r.also, record.XID)
+		t.NextCommand()
 	}
+	t.stamps = append(t.stamps, record.At)
 	set.RedoXID(record.XID)
 	r.last = stream.Record{Kind: record.Kind, Kept: record.Kept, End: record.End, Time: record.Time}
 	if record.Kept || record.Kind == stream.Prepare {

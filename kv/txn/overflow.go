@@ -6,6 +6,7 @@ import (
 
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
+	"datapunk/kv/store"
 )
 
 func (t *txn) ReadOverflow(key []byte, use func([]byte) error) (bool, error) {
@@ -26,8 +27,11 @@ func (t *txn) HasOverflow(id kv.StorageID) bool { return t.db().set.HasOverflow(
 
 func (t *txn) CanOverflow(id kv.StorageID) bool {
 	db := t.db()
-	return t.HasOverflow(id) || !db.set.InCluster() || db.opts.Upgraded != nil && db.opts.Upgraded()
+	return t.HasOverflow(id) || !db.set.InCluster() || db.allRead(store.FormatOverflow)
 }
+
+// allRead reports whether all members of the cluster read a version of the format.
+func (db *DB) allRead(format int) bool { return db.opts.Upgraded != nil && db.opts.Upgraded(format) }
 
 func (t *txn) NewValueID() kv.ValueID {
 	t.values++

@@ -3,6 +3,7 @@ package txn
 import (
 	"cmp"
 	"context"
+	"errors"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -98,6 +99,9 @@ func (t *txn) Prepare(ctx context.Context, name string, note []byte) (err error)
 	if t.follows() {
 		return kv.ErrReadOnly
 	}
+	if t.hasRetainers() {
+		return errors.New("kv: a transaction with pins or forks cannot be prepared")
+	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
@@ -164,7 +168,7 @@ func (t *txn) keep(ctx context.Context, h *holding, a about) error {
 	if err == nil {
 		r := t.log.Record(stream.Prepare)
 		r.XID, r.Met = t.xid, t.met
-		err = db.set.KeepPrepared(record, r)
+		err = db.set.KeepPrepared(record, r, t.writes())
 	}
 	if err != nil {
 		shipped.scrap()

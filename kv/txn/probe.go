@@ -1,6 +1,8 @@
 package txn
 
 import (
+	"encoding/binary"
+
 	"datapunk/kv"
 	"datapunk/kv/mvcc"
 )
@@ -22,6 +24,9 @@ const probeAfter = 16
 // lacks tells that the store certainly has no version of a key. It may say no where it has none.
 func (p *probing) lacks(t *txn, key []byte) (bool, error) {
 	if p.streak < probeAfter || t.pinned == 0 { // the end of the statement's view is that of the probe
+		return false, nil
+	}
+	if t.db().set.Retention.IsFork(kv.StorageID(binary.BigEndian.Uint32(key))) {
 		return false, nil
 	}
 	if written := t.s.db.set.Written(key); p.probe == nil || written > p.writes {

@@ -104,6 +104,8 @@ func (r *redoing) step(ctx context.Context, step *kv.Step) error {
 			delete(r.loads, id)
 			return l.Finish(ctx)
 		}
+	case kv.StepPin, kv.StepFork:
+		return t.redoRetainer(step)
 	case kv.StepCell:
 		return t.UpdateCell(ctx, step.Key, func(kv.Cell) (kv.Cell, error) { return kv.Cell{Value: cloneBytes(step.Value)}, nil })
 	}

@@ -283,7 +283,7 @@ func (s *scanner) fillMerged(batch *kv.Batch, limit int) error {
 // Again is kv.Scanner's. What the transaction wrote since the scan was opened, without anything
 // written before, is of commands that it does not see.
 func (s *scanner) Again(span kv.Span) bool {
-	if s.it == nil || s.err != nil || s.merge || s.runs != len(s.t.runs) {
+	if s.it == nil || s.err != nil || s.merge || s.runs != len(s.t.runs) || !s.it.CanMove(span) {
 		return false
 	}
 	s.span, s.done, s.read, s.again = span, false, nil, true

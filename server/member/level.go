@@ -2,6 +2,7 @@ package member
 
 import (
 	"datapunk/cluster/gossip"
+	"datapunk/kv/store"
 )
 
 // Level is what a node's program does in a cluster. During an upgrade the nodes have different ones, which gossip tells. Each level
@@ -16,9 +17,19 @@ const (
 	SharesSettings Level = 2
 	// ReadsFormat2: it reads rows with large values stored out of line.
 	ReadsFormat2 Level = 3
+	// ReadsFormat3: it redoes pins and forks.
+	ReadsFormat3 Level = 4
 
-	ownLevel = ReadsFormat2
+	ownLevel = ReadsFormat3
 )
+
+// Reads returns the first level that reads a version of the format.
+func Reads(format int) Level {
+	if format >= store.FormatForks {
+		return ReadsFormat3
+	}
+	return ReadsFormat2
+}
 
 // Below gives a node that is known to be below a level, or 0. A node that is down counts by its last word.
 func (m *Member) Below(l Level) uint64 { return below(m.gossip.Known(), l) }

@@ -62,9 +62,9 @@ func (n *Node) openService(ctx context.Context, log kv.Log, waiting func(image f
 		options.OnFlush = (&checkpoints{Journal: n.journal, memory: memoryOf(o).all}).flushed
 	}
 	options.Waiting = waiting
-	options.Upgraded = func() bool {
+	options.Upgraded = func(format int) bool {
 		m := n.Member()
-		return m != nil && m.AllAt(member.ReadsFormat2)
+		return m != nil && m.AllAt(member.Reads(format))
 	}
 	switch s.db, err = txn.Join(ctx, options, log); {
 	case errors.Is(err, kv.ErrInUse):

@@ -1,0 +1,195 @@
+package mvcc
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+
+	"datapunk/kv"
+	"datapunk/kv/store"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// A fork is an overlay: its own versions, tombstones included, hide the rows that its parent had at the fork's origin.
+// Readers get those rows under the fork's keys, as versions with the timestamp Inherited.
+
+// Rekey appends a key with another storage id.
+func Rekey(dst, key []byte, id kv.StorageID) []byte {
+	return append(kv.StoragePrefix(dst, id), key[kv.StorageLen:]...)
+}
+
+// rekeySpan returns the part of a span that lies in its first storage, with another storage id.
+func rekeySpan(span kv.Span, id kv.StorageID) kv.Span {
+	out := kv.Span{Start: Rekey(nil, span.Start, id), End: kv.StoragePrefix(nil, id+1)}
+	if len(span.End) >= kv.StorageLen && storageOf(span.End) == storageOf(span.Start) {
+		out.End = Rekey(out.End[:0], span.End, id)
+	}
+	return out
+}
+
+// GetInherited returns the row that the parent of a key's storage has. It finds nothing if the storage is no fork.
+func (r *Reader) GetInherited(key []byte) (Found, error) {
+	origin, ok := r.Retention.Origin(storageOf(key))
+	if !ok {
+		return Found{}, nil
+	}
+	f, err := r.Get(Rekey(make([]byte, 0, len(key)), key, origin.Storage), Sight{Snapshot: origin.At})
+	if err != nil || !f.OK || f.Flags&Deleted != 0 {
+		return Found{}, err
+	}
+	return Found{OK: true, Value: f.Value, TS: Inherited}, nil
+}
+
+// inheritedBehind is Behind for a fork. It gives the inherited rows of which the fork has no version.
+func (r *Reader) inheritedBehind(key []byte, origin Point, most int, add func([]byte, Version, kv.Timestamp) bool) (passed int, err error) {
+	id := storageOf(key)
+	span := kv.Span{Start: append(bytes.Clone(key), 0), End: NextStorage(key)}
+	own, err := r.Store.NewIter(&pebble.IterOptions{KeyTypes: pebble.IterKeyTypePointsOnly,
+		LowerBound: store.AppendBare(nil, span.Start), UpperBound: store.AppendBare(nil, span.End)})
+	if err != nil {
+		return 0, store.Wrap("open iterator", err)
+	}
+	defer func() { err = errors.Join(err, store.WrapRead(id, own.Close())) }()
+	base, err := r.NewIter(rekeySpan(span, origin.Storage), Sight{Snapshot: origin.At}, false)
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, base.Close()) }()
+	var bare []byte
+	ownLeft := own.First()
+	for range most {
+		if ok, err := base.Next(); err != nil || !ok {
+			return base.Passed(), err
+		}
+		parentKey, row := base.Row()
+		bare = append(Rekey(bare[:0], parentKey, id), 0)
+		if ownLeft && store.Comparer.Compare(own.Key(), bare) < 0 {
+			ownLeft = own.SeekGE(bare)
+		}
+		if err := own.Error(); err != nil {
+			return 0, store.WrapRead(id, err)
+		}
+		if ownLeft && bytes.Equal(own.Key()[:store.Split(own.Key())], bare) {
+			continue
+		}
+		if !add(bare[:len(bare)-1], Version{TS: Inherited, Value: row.Value}, 0) {
+			break
+		}
+	}
+	return base.Passed(), nil
+}
+
+// inheritedAfter lowers first, the result of After in a fork itself, to the first key of which an ancestor has a version.
+func (r *Reader) inheritedAfter(first, key []byte, origin Point) ([]byte, int, error) {
+	span := rekeySpan(kv.Span{Start: key, End: first}, origin.Storage)
+	found, passed, err := r.After(nil, span.Start, span.End)
+	if err == nil && !bytes.Equal(found, span.End) {
+		first = Rekey(first[:0], found, storageOf(key))
+	}
+	return first, passed, err
+}
+
+// overlay is the state of an Iter that merges a fork with its parent.
+type overlay struct {
+	parent         *Iter
+	own, inherited mergeInput
+	key            []byte // of the inherited row, in the fork
+}
+
+// mergeInput is the next row of one side of the merge.
+type mergeInput struct {
+	read, ok bool
+	key      []byte
+	row      Found
+}
+
+// openOverlay makes a new iterator over a fork give the inherited rows too.
+func (i *Iter) openOverlay(span kv.Span, origin Point) error {
+	parent, err := i.r.NewIter(rekeySpan(span, origin.Storage), Sight{Snapshot: origin.At}, i.reverse)
+	if err == nil {
+		i.overlay, i.tombstones = &overlay{parent: parent}, true
+	}
+	return err
+}
+
+func (o *overlay) restart() { o.own.read, o.inherited.read = false, false }
+
+// advance reads the sides whose row has been consumed.
+func (i *Iter) advance() (err error) {
+	o := i.overlay
+	if !o.own.read {
+		if o.own.ok, err = i.nextOwn(); err != nil {
+			return err
+		}
+		o.own.read, o.own.key, o.own.row = true, i.key, i.row
+	}
+	if !o.inherited.read {
+		o.parent.Context = i.Context
+		if o.inherited.ok, err = o.parent.Next(); err != nil {
+			return err
+		}
+		o.inherited.read, o.inherited.key = true, o.parent.key
+	}
+	return nil
+}
+
+// nextMerged is Next for a fork.
+func (i *Iter) nextMerged() (bool, error) {
+	for o := i.overlay; ; {
+		if err := i.advance(); err != nil || !o.own.ok && !o.inherited.ok {
+			return false, err
+		}
+		order := -1 // of the own row against the inherited one
+		if !o.own.ok {
+			order = 1
+		} else if o.inherited.ok {
+			if order = bytes.Compare(o.own.key[kv.StorageLen:], o.inherited.key[kv.StorageLen:]); i.reverse {
+				order = -order
+			}
+		}
+		o.own.read, o.inherited.read = order > 0, order < 0
+		switch {
+		case order > 0:
+			o.key = Rekey(o.key[:0], o.inherited.key, i.storage)
+			i.key, i.row = o.key, Found{OK: true, Value: o.parent.row.Value, TS: Inherited}
+			return true, nil
+		case o.own.row.Flags&Deleted == 0:
+			i.key, i.row = o.own.key, o.own.row
+			return true, nil
+		}
+	}
+}
+
+// fillMerged is Fill for a fork. Past the fork's last own key it uses the parent's fast path.
+func (i *Iter) fillMerged(b *kv.Batch, limit int) (end bool, err error) {
+	o := i.overlay
+	for !b.Full(limit) {
+		if o.own.read && !o.own.ok && !o.inherited.read {
+			first := len(b.Keys)
+			rows := b.Len()
+			o.parent.Context = i.Context
+			end, err = o.parent.Fill(b, limit)
+			for _, next := range b.KeyEnds[rows:] {
+				binary.BigEndian.PutUint32(b.Keys[first:], uint32(i.storage))
+				first = int(next)
+			}
+			o.inherited.read, o.inherited.ok = end, false
+			return end, err
+		}
+		if ok, err := i.nextMerged(); err != nil || !ok {
+			return !ok, err
+		}
+		if !i.row.Own {
+			i.newest = max(i.newest, i.row.TS)
+		}
+		b.Append(i.key, i.row.Value)
+	}
+	return false, nil
+}
+
+// CanMove reports whether Again accepts a span. An iterator cannot move into or out of a fork.
+func (i *Iter) CanMove(span kv.Span) bool {
+	id := storageOf(span.Start)
+	return id == i.storage || i.overlay == nil && !i.r.Retention.IsFork(id)
+}

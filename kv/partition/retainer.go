@@ -1,0 +1,200 @@
+package partition
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/mvcc"
+	"datapunk/kv/store"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// Retainer is a pin or a fork: a storage that keeps others readable at a timestamp until it is removed (kv.Forks).
+type Retainer struct {
+	ID       kv.StorageID
+	Fork     bool
+	Storages []kv.StorageID // in ascending order; of a fork, its parent
+	// At is 0 while a pin waits for the timestamp of its commit. Each store that redoes that commit uses its own.
+	At kv.Timestamp
+
+	dropped kv.Timestamp // the commit that dropped it, or 0
+}
+
+// retainers is guarded by the commit mutex.
+type retainers struct {
+	byID map[kv.StorageID]*Retainer
+	// kept are the storages that have been dropped, but are retained.
+	kept map[kv.StorageID]bool
+}
+
+// AppendStorages appends a list of storage ids.
+func AppendStorages(dst []byte, ids ...kv.StorageID) []byte {
+	for _, id := range ids {
+		dst = kv.StoragePrefix(dst, id)
+	}
+	return dst
+}
+
+// ReadStorages is the inverse of AppendStorages.
+func ReadStorages(data []byte) (ids []kv.StorageID, err error) {
+	if len(data)%kv.StorageLen != 0 {
+		return nil, kv.ErrCorrupt
+	}
+	for id := range slices.Chunk(data, kv.StorageLen) {
+		ids = append(ids, storageOf(id))
+	}
+	return ids, nil
+}
+
+// Record adds a retainer to the commit that creates it.
+func (c *Command) Record(r *Retainer) error {
+	value := []byte{0}
+	if r.Fork {
+		value[0] = 1
+	}
+	value = binary.BigEndian.AppendUint64(AppendStorages(value, r.Storages...), uint64(r.At))
+	if err := c.Batch.Set(storageKey(tagRetainer, r.ID), value, nil); err != nil {
+		return store.Wrap("commit", err)
+	}
+	if r.At == 0 {
+		c.Values, c.retainers = append(c.Values, c.Batch.Len()), append(c.retainers, r)
+	}
+	return nil
+}
+
+func (s *Set) recoverRetainers() error {
+	s.mu.retainers = retainers{map[kv.StorageID]*Retainer{}, map[kv.StorageID]bool{}}
+	err := s.scanMeta(tagRetainer, func(key, value []byte) (err error) {
+		n := len(value) - 8
+		if n < 1 || value[0] > 1 || value[0] == 1 && n != 1+kv.StorageLen {
+			return kv.ErrCorrupt
+		}
+		r := &Retainer{ID: storageOf(key[len(key)-kv.StorageLen:]), Fork: value[0] == 1, At: kv.Timestamp(binary.BigEndian.Uint64(value[n:]))}
+		r.Storages, err = ReadStorages(value[1:n])
+		s.retain(r)
+		return err
+	})
+	if err != nil || len(s.mu.retainers.byID) == 0 {
+		return err
+	}
+	return s.Store.UpgradeFormat(store.FormatForks) // of a salvaged copy
+}
+
+// retain makes a retainer effective. The caller holds the commit mutex.
+func (s *Set) retain(r *Retainer) {
+	s.mu.retainers.byID[r.ID] = r
+	for _, id := range r.Storages {
+		s.Retention.Retain(mvcc.Point{Storage: id, At: r.At})
+	}
+	if r.Fork {
+		s.Retention.SetOrigin(r.ID, mvcc.Point{Storage: r.Storages[0], At: r.At})
+	}
+}
+
+// applyRetainers starts the pending retainers of a commit, and notes those that it drops. The caller holds the commit mutex.
+func (s *Set) applyRetainers(c *Command) {
+	for _, r := range c.retainers {
+		r.At = c.TS
+		s.retain(r)
+	}
+	for _, id := range c.Dropped {
+		if r := s.mu.retainers.byID[id]; r != nil {
+			r.dropped = c.TS
+		}
+	}
+}
+
+// pin returns a committed pin that exists for a snapshot. The caller holds the commit mutex.
+func (s *Set) pin(id kv.StorageID, snap kv.Timestamp) (*Retainer, error) {
+	if r := s.mu.retainers.byID[id]; r != nil && !r.Fork && (r.dropped == 0 || r.dropped > snap) {
+		return r, nil
+	}
+	return nil, kv.ErrNotPinned
+}
+
+// PinnedAt returns the timestamp of a pin. The pin stays readable for as long as the snapshot is announced.
+func (s *Set) PinnedAt(id kv.StorageID, snap kv.Timestamp) (kv.Timestamp, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r, err := s.pin(id, snap)
+	if err != nil {
+		return 0, err
+	}
+	return r.At, nil
+}
+
+// StartFork makes a new storage a fork of a storage of a committed pin, at once.
+func (s *Set) StartFork(id, pin, parent kv.StorageID) (*Retainer, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	p, err := s.pin(pin, mvcc.All)
+	if err != nil {
+		return nil, err
+	}
+	if _, found := slices.BinarySearch(p.Storages, parent); !found {
+		return nil, kv.ErrNotPinned
+	}
+	r := &Retainer{ID: id, Fork: true, Storages: []kv.StorageID{parent}, At: p.At}
+	s.retain(r)
+	return r, nil
+}
+
+// keepIfRetained reports whether a dropped storage has to stay. release schedules its removal again. The caller holds the commit mutex.
+func (s *Set) keepIfRetained(id kv.StorageID) bool {
+	if s.Retention.Moments(id) == nil {
+		return false
+	}
+	s.mu.retainers.kept[id] = true
+	return true
+}
+
+// release ends the retainers among storages that are being removed, and schedules the collection of what only they kept.
+func (s *Set) release(b *pebble.Batch, ids []kv.StorageID) error {
+	var freed []mvcc.Point
+	s.mu.Lock()
+	all, now := &s.mu.retainers, s.Oracle.NewestApplied()
+	for _, id := range ids {
+		r := all.byID[id]
+		if r == nil {
+			continue
+		}
+		if err := b.Delete(storageKey(tagRetainer, id), nil); err != nil {
+			s.mu.Unlock()
+			return err
+		}
+		delete(all.byID, id)
+		s.Retention.ForgetOrigin(id)
+		for _, storage := range r.Storages {
+			switch p := (mvcc.Point{Storage: storage, At: r.At}); {
+			case !s.Retention.Release(p):
+			case all.kept[storage] && s.Retention.Moments(storage) == nil:
+				delete(all.kept, storage)
+				s.mu.dropped = append(s.mu.dropped, droppedStorage{storage, now})
+			default:
+				freed = append(freed, p)
+			}
+		}
+	}
+	s.mu.Unlock()
+	for _, p := range freed {
+		since := s.ChangedSince(p.At)
+		if s.unkept(p.Storage, since, now); s.HasOverflow(p.Storage) {
+			s.unkept(p.Storage.Overflow(), since, now)
+		}
+	}
+	return nil
+}
+
+// ChangedSince returns a timestamp below the stored versions of all commits after a snapshot. It is lower than the snapshot if a large
+// transaction was in progress then.
+func (s *Set) ChangedSince(snap kv.Timestamp) kv.Timestamp {
+	since := snap
+	for _, e := range s.Runs.List() {
+		if e.State == mvcc.RunCommitted && e.Commit > snap {
+			since = min(since, e.First-1)
+		}
+	}
+	return since
+}

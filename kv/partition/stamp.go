@@ -1,0 +1,69 @@
+package partition
+
+import (
+	"datapunk/kv"
+	"datapunk/kv/store"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// A follower gives each commit its leader's timestamp. Its own commits and the runs of the large transactions that it redoes take
+// the timestamps that directly follow the last one, so a leader leaves a gap before each commit. Where that does not suffice, as
+// after a leader of an earlier version, commits get the next free timestamps until the leader's are ahead again.
+
+// followerGap is the number of timestamps before each commit that a leader leaves for the followers' own commits.
+const followerGap = 64
+
+// earliest returns the least timestamp of something new, before which a follower may need some for a number of writes.
+// Under the commit mutex.
+func (s *Set) earliest(writes int) kv.Timestamp {
+	switch {
+	case s.member.recording:
+		return max(s.Oracle.Now(), s.Oracle.Last()+kv.Timestamp(followerGap+writes))
+	case s.Following():
+		return 0
+	}
+	return s.Oracle.Now()
+}
+
+// stamp gives a command its timestamps. Under the commit mutex.
+func (s *Set) stamp(c *Command) error {
+	if len(c.Redone) == 0 {
+		c.TS = s.Oracle.Next(s.earliest(c.Writes), 1)
+	}
+	for i, at := range c.Redone {
+		c.TS = s.Oracle.Next(at, 1)
+		c.Redone[i] = c.TS
+	}
+	return store.Wrap("commit", s.writeCeiling(c.Batch))
+}
+
+func (s *Set) writeCeiling(b *pebble.Batch) error {
+	if ceiling := s.Oracle.Ceiling(s.InCluster()); ceiling != 0 {
+		return b.Set(metaKey(tagTime), metaValue(uint64(ceiling)), nil)
+	}
+	return nil
+}
+
+// timestampOf returns the timestamp of the version with an index in Patch and Installs.
+func (c *Command) timestampOf(version int) kv.Timestamp {
+	if len(c.Merged) == 0 {
+		return c.TS
+	}
+	return c.Redone[c.Merged[version]]
+}
+
+func (c *Command) firstTimestamp() kv.Timestamp {
+	if len(c.Redone) == 0 {
+		return c.TS
+	}
+	return c.Redone[0]
+}
+
+// Reserve reserves n provisional timestamps for a run, and makes the ceiling they need durable with the next sync.
+func (s *Set) Reserve(n int) (first kv.Timestamp, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	first = s.Oracle.Next(s.earliest(0), n)
+	return first, s.write(s.writeCeiling)
+}

@@ -1,0 +1,265 @@
+package txn
+
+import (
+	"context"
+	"encoding/binary"
+	"slices"
+
+	"datapunk/kv"
+	"datapunk/kv/mvcc"
+	"datapunk/kv/partition"
+	"datapunk/kv/store"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+func (t *txn) Commit(ctx context.Context) (kv.Timestamp, error) {
+	if !t.open {
+		return 0, kv.ErrClosed
+	}
+	if err := ctx.Err(); err != nil {
+		return 0, err
+	}
+	if err := t.lastRun(); err != nil {
+		return 0, err
+	}
+	if t.serial != nil {
+		if err := t.serial.Prepare(); err != nil {
+			return 0, err
+		}
+	}
+	set := t.s.db.set
+	if len(t.buf.ops) == 0 && len(t.runs) == 0 && !t.changesMore() {
+		if t.serial != nil {
+			t.serial.Committed(set.Oracle.Visible())
+		}
+		t.runHooks(set.Oracle.Visible())
+		cells := t.cells && t.options.Durability != kv.Async
+		t.finish(t.s.handOver(), kv.Committed)
+		if cells {
+			return 0, set.SyncLog()
+		}
+		return 0, nil
+	}
+	if err := set.Store.Room(len(t.buf.data)); err != nil {
+		return 0, err
+	}
+	if err := set.Admit(ctx); err != nil {
+		return 0, err
+	}
+	c := &t.cmd
+	if err := t.apply(ctx, c); err != nil {
+		return 0, err
+	}
+	if len(t.runs) > 0 {
+		t.db().large.Add(1)
+	}
+	t.xid = 0 // Apply has ended it
+	t.s.depend(c.TS)
+	t.release(c.TS)
+	err := t.awaitDurable(ctx, c)
+	set.Grown(t.ids)
+	t.end(kv.Committed)
+	set.Discard(c.Batch)
+	c.Batch = nil
+	clear(c.Installs)
+	if err != nil {
+		return 0, err
+	}
+	return c.TS, nil
+}
+
+// apply makes the commit readable.
+func (t *txn) apply(ctx context.Context, c *partition.Command) error {
+	shipped, err := t.ship(ctx)
+	if err == nil {
+		if err = t.build(c); err == nil {
+			err = t.db().set.Apply(c)
+		}
+		if err != nil {
+			t.db().set.Discard(c.Batch)
+			c.Batch = nil
+		}
+	}
+	if err != nil || !c.Proposed() {
+		shipped.scrap()
+	}
+	return err
+}
+
+// changesMore tells whether a commit without rows has something to write.
+func (t *txn) changesMore() bool {
+	if t.record != nil || t.redone != nil || t.log.Size() > 0 {
+		return true
+	}
+	for _, e := range t.events {
+		if e.hook == nil {
+			return true
+		}
+	}
+	return false
+}
+
+func (t *txn) db() *DB { return t.s.db }
+
+// build makes the commit's batch, outside every lock.
+func (t *txn) build(c *partition.Command) error {
+	set := t.s.db.set
+	*c = partition.Command{
+		Batch: t.batch(), XID: t.xid, Also: t.also, Durability: t.options.Durability, Safe: set.Slots.Safe(),
+		Patch: c.Patch[:0], Values: c.Values[:0], Installs: c.Installs[:0], Runs: c.Runs[:0],
+		Writes: t.writes(), Redone: t.stamps, Merged: c.Merged[:0],
+	}
+	if len(t.events) > 0 || t.serial != nil {
+		c.Applied = t.applied
+	}
+	if n := len(t.buf.nodes); n > partition.MaxInstall {
+		c.Patch, c.Installs = slices.Grow(c.Patch, n), slices.Grow(c.Installs, n)
+	}
+	b := c.Batch
+	large := len(t.buf.nodes) > partition.MaxInstall || len(t.runs) > 0
+	left := traces{met: t.met}
+	merged := len(t.stamps) > 1 && len(t.runs) == 0 // runs count at the last timestamp
+	t.buf.arrange(noLimit)
+	for n := t.buf.head[0]; n != noNode; n = t.buf.next(n) {
+		o := t.buf.seen(n, noLimit)
+		if o == nil {
+			continue
+		}
+		var err error
+		if merged {
+			err = t.addMerged(c, o, large, &left)
+		} else {
+			err = t.addVersion(c, o, large, &left)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	c.Worn = left.end()
+	for i := range t.runs {
+		c.Worn = append(c.Worn, t.runs[i].worn...)
+		e := t.runs[i].entry
+		e.State = mvcc.RunCommitted
+		value := e.Encode()
+		if err := b.Set(mvcc.RunKey(e.First), value, nil); err != nil {
+			return store.Wrap("commit", err)
+		}
+		c.Values = append(c.Values, b.Len())
+		c.Runs = append(c.Runs, e)
+	}
+	for _, e := range t.events {
+		if e.retainer != nil {
+			if err := c.Record(e.retainer); err != nil {
+				return err
+			}
+		}
+	}
+	t.ids = t.created(0)
+	if err := set.AdoptStorages(b, t.ids); err != nil {
+		return err
+	}
+	c.Created, c.Dropped = t.ids, t.dropped()
+	if err := set.DropStorages(b, c.Dropped); err != nil {
+		return err
+	}
+	if t.record != nil {
+		if err := set.ForgetPrepared(b, t.record); err != nil {
+			return err
+		}
+	}
+	return t.draft(c)
+}
+
+// addVersion adds an operation to a commit's batch, with the removal of the key's garbage. large commits bypass the cache.
+func (t *txn) addVersion(c *partition.Command, o *op, large bool, left *traces) error {
+	set, b := t.s.db.set, c.Batch
+	key, payload := t.buf.key(o.node), t.buf.value(o)
+	d := b.SetDeferred(len(key)+store.SuffixLen+1, len(payload)+1)
+	store.AppendVersion(d.Key[:0], key, 0, store.Committed)
+	mvcc.AppendValue(d.Value[:0], o.flags, payload)
+	if err := d.Finish(); err != nil {
+		return store.Wrap("commit", err)
+	}
+	c.Patch = append(c.Patch, b.Len()-len(d.Value)-uvarintLen(len(d.Value)))
+	if large {
+		left.add(key, o.flags)
+		c.Installs = append(c.Installs, partition.Install{Key: key, Forget: true})
+		return nil
+	}
+	c.Installs = append(c.Installs, partition.Install{Key: key, Version: mvcc.Version{Flags: o.flags, Value: payload}})
+	if o.flags&mvcc.First != 0 {
+		return nil
+	}
+	t.garbage, _ = set.Find(key).Cache.Garbage(t.garbage[:0], key, c.Safe, &set.Retention)
+	for _, old := range t.garbage {
+		t.key = store.AppendVersion(t.key[:0], key, old.TS, old.Kind)
+		_ = b.SingleDelete(t.key, nil)
+		c.Removed++
+	}
+	return nil
+}
+
+// addMerged is addVersion for a follower that redoes several commits at once. It adds the key's last operation of each, oldest first.
+func (t *txn) addMerged(c *partition.Command, o *op, large bool, left *traces) error {
+	earlier := o.older
+	for earlier >= 0 && t.buf.ops[earlier].command == o.command {
+		earlier = t.buf.ops[earlier].older
+	}
+	if earlier >= 0 {
+		if err := t.addMerged(c, &t.buf.ops[earlier], large, left); err != nil {
+			return err
+		}
+	}
+	if err := t.addVersion(c, o, large, left); err != nil {
+		return err
+	}
+	c.Merged, c.Installs[len(c.Installs)-1].Replaces = append(c.Merged, o.command), earlier >= 0
+	return nil
+}
+
+// writes returns the number of the transaction's writes.
+func (t *txn) writes() int {
+	n := len(t.buf.ops)
+	for i := range t.runs {
+		n += int(t.runs[i].entry.Last-t.runs[i].entry.First) + 1
+	}
+	return n
+}
+
+// draft adds what the stream and a cluster need of the commit.
+func (t *txn) draft(c *partition.Command) (err error) {
+	set := t.s.db.set
+	if r := t.redone; r != nil {
+		c.Entry, err = t.log.Draft(c.Batch, r.Kept)
+		c.Entry.End, c.Entry.Time = r.End, r.Time
+		return err
+	}
+	if (len(t.runs)+len(t.ids)+len(c.Dropped) > 0 || t.record != nil) && set.InCluster() {
+		if c.Undo, err = set.Undo(c.Batch); err != nil {
+			return err
+		}
+	}
+	if c.Entry, err = t.log.Draft(c.Batch, set.Stream.Held()); t.record != nil {
+		c.Entry.XID = t.xid // also without steps: the others have it prepared
+	}
+	c.Entry.Met = t.met
+	return err
+}
+
+// batch has room for a large buffer at once.
+func (t *txn) batch() *pebble.Batch {
+	n := len(t.buf.nodes)
+	if n <= partition.MaxInstall {
+		return t.db().store.NewBatch()
+	}
+	return t.db().store.DB.NewBatchWithSize(len(t.buf.data) + n*(store.SuffixLen+entryBytes))
+}
+
+// entryBytes is what a batch adds to a key, its suffix and its value, at least: the kind and two lengths.
+const entryBytes = 5
+
+func uvarintLen(n int) int {
+	var b [binary.MaxVarintLen64]byte
+	return binary.PutUvarint(b[:], uint64(n))
+}
