@@ -38,7 +38,7 @@ func rows(ctx context.Context, scan kv.Scanner, fn func(b *kv.Batch, i int) erro
 // Then is the catalog of a database as a view of the past sees it. Roles and the other shared objects are those of now, and
 // beside them those that are gone since, since objects of then may name them.
 func (s *Store) Then(ctx context.Context, view kv.View, database types.OID) (catalog.Snapshot, error) {
-	now, err := s.latest(database)
+	now, err := s.latest(0) // the database may be gone
 	if err != nil {
 		return nil, err
 	}

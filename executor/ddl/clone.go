@@ -72,7 +72,7 @@ func (x *Executor) copyDatabase(d *desc.Database, source Source) (err error) {
 // RestoreDatabase makes a database of a restored store here, under a name. roles are those that its objects name.
 func (x *Executor) RestoreDatabase(name string, source Source, roles []types.OID) error {
 	d := *source.Catalog.Get(desc.ClassDatabase, source.Catalog.Database()).(*desc.Database)
-	d.Name = name
+	d.Name, d.Root = name, 0
 	if taken, err := x.claim(d.Lookup()); err != nil {
 		return err
 	} else if taken {

@@ -110,6 +110,9 @@ func (x *Executor) dropDatabase(u *logical.DropDatabase) error {
 	case d.OID == x.Database:
 		return pgerr.New(pgerr.ObjectInUse, "cannot drop the currently open database")
 	}
+	if err := x.withoutBranches(d, "drop"); err != nil {
+		return err
+	}
 	if err := x.Sessions.Follows(d); err != nil {
 		return err
 	}
@@ -124,6 +127,12 @@ func (x *Executor) dropDatabase(u *logical.DropDatabase) error {
 		return err
 	}
 	if err := x.Sessions.DropSlots(x.Context, d.OID); err != nil {
+		return err
+	}
+	if err := x.Writer.Refresh(); err != nil { // the last session may have created one
+		return err
+	}
+	if err := x.withoutBranches(d, "drop"); err != nil {
 		return err
 	}
 	source, err := x.Catalog.Latest(d.OID)

@@ -235,15 +235,13 @@ func (x *Executor) renameShared(u *logical.Rename) error {
 			return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to rename database")
 		case taken:
 			return pgerr.Newf(pgerr.DuplicateDatabase, "database \"%s\" already exists", u.New)
-		case o.OID == x.Database:
-			return pgerr.New(pgerr.FeatureNotSupported, "current database cannot be renamed")
+		case o.Root != 0:
+			return pgerr.Newf(pgerr.WrongObjectType, "database \"%s\" is a branch", o.Name).WithHint("Use dolt_branch('-m', OLD, NEW).")
 		}
-		if err := x.unused(o, "database"); err != nil {
+		if err := x.withoutBranches(o, "rename"); err != nil {
 			return err
 		}
-		c := *o
-		c.Name = u.New
-		return x.Writer.Put(x.Context, &c)
+		return x.RenameDatabase(o, u.New)
 	}
 	return pgerr.Internal("cannot rename object of class %d", u.Object.Class)
 }

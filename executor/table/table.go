@@ -156,6 +156,9 @@ func openIndex(x *desc.Relation, excludes *desc.Unique, catalog Catalog) (*Index
 	return i, nil
 }
 
+// Missing returns the value that a column has in the rows which are older than it, or nil for null.
+func (t *Table) Missing(number int16) *vector.Vector { return t.missing[number-1] }
+
 // Row gives room for a row's columns, and their numbers.
 func (t *Table) Row() ([]*vector.Vector, []int16) {
 	values, numbers := make([]*vector.Vector, len(t.Types)), make([]int16, len(t.Types))

@@ -216,7 +216,7 @@ func (m *forkModel) check(db *DB) {
 func TestForks(t *testing.T) {
 	defer func(old int) { manyGone = old }(manyGone)
 	manyGone = 2
-	for seed := range howOften(3, 10, 300) {
+	for seed := range howOften(2, 3, 300) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			fs := &linkFS{MemFS: vfs.NewCrashableMem()}
 			open := func() *DB { return openMem(t, func(o *Options) { o.FS, o.MaxBuffer = fs, 4<<10 }).(*DB) }

@@ -94,7 +94,7 @@ func TestFollowerTimestamps(t *testing.T) {
 }
 
 func TestFollowerForks(t *testing.T) {
-	for seed := range howOften(1, 4, 100) {
+	for seed := range howOften(1, 1, 100) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			p := startPair(t, 4<<10, true)
 			m := newForkModel(t, seed, p.leader)

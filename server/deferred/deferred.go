@@ -50,6 +50,7 @@ type Checks struct {
 	s        Session
 	deferred agenda.Queue
 	timing   timing
+	within   bool         // see Within
 	store    agenda.Store // backs both queues
 }
 
@@ -105,7 +106,7 @@ func (d *Checks) isDeferred(c op.Constraint) bool {
 func (d *Checks) Add(duty *op.Duty, note []byte) error {
 	switch {
 	case !d.isDeferred(duty.Constraint):
-	case d.s.Restricted() && d.s.Replica(): // a subscription defers the keys of a table while it acts as its owner
+	case d.s.Restricted() && (d.s.Replica() || d.within): // a subscription defers the keys of a table while it acts as its owner
 		asOwner, owner := *duty, d.s.User().OID
 		run := duty.Run
 		asOwner.Run = func(note []byte) error {
@@ -125,6 +126,20 @@ func (d *Checks) Add(duty *op.Duty, note []byte) error {
 
 // PreCommit runs the deferred checks.
 func (d *Checks) PreCommit() error { return d.drain(&d.deferred, true) }
+
+// Within runs fn with a queue of deferred checks of its own and the default timing, and then runs those checks.
+func (d *Checks) Within(fn func() error) error {
+	outer, within := d.Mark(), d.within
+	d.deferred, d.timing, d.within = agenda.Queue{}, timing{}, true
+	defer func() {
+		d.RollbackTo(outer)
+		d.within = within
+	}()
+	if err := fn(); err != nil {
+		return err
+	}
+	return d.PreCommit()
+}
 
 // drain runs a queue, including the checks added meanwhile. With old, it skips those of dropped constraints.
 func (d *Checks) drain(q *agenda.Queue, old bool) error {

@@ -101,7 +101,7 @@ func (h *Host) jobSources() (list []jobs.Source, err error) {
 	restored := sync.OnceValues(func() (identity.State, error) { return identity.Load(h.options.DB) })
 	for o := range shared.All(desc.ClassDatabase) {
 		db := o.(*desc.Database)
-		if db.Template || db.NoConnect {
+		if db.Template || db.NoConnect || db.Root != 0 { // a branch must not repeat the effects of its parent's jobs
 			continue
 		}
 		snapshot, err := h.options.Catalog(db.OID)

@@ -2,6 +2,7 @@
 package hba
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -54,7 +55,9 @@ type Client struct {
 	Address        netip.Addr // zero of a unix socket
 	Encrypted      bool
 	User, Database string
-	Member         func(role string) bool // whether the user is in a role, or is it
+	// Root is the database that Database is a branch of, or "". Its rules apply too.
+	Root   string
+	Member func(role string) bool // whether the user is in a role, or is it
 }
 
 // Find is the first rule that fits, nil if there is none.
@@ -81,11 +84,11 @@ func (c *Client) asks(w word) bool {
 	case w.is("all"):
 		return true
 	case w.is("sameuser"):
-		return c.User == c.Database
+		return c.User == cmp.Or(c.Root, c.Database)
 	case w.is("samerole"), w.is("samegroup"):
-		return c.Member(c.Database)
+		return c.Member(cmp.Or(c.Root, c.Database))
 	}
-	return w.matches(c.Database) && !w.is("replication")
+	return (w.matches(c.Database) || c.Root != "" && w.matches(c.Root)) && !w.is("replication")
 }
 
 // named tells whether a word of a rule means the client's role.

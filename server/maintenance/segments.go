@@ -240,7 +240,9 @@ func (e *Node) wantsSegments(snapshot catalog.Snapshot, r *desc.Relation) bool {
 	case wanted == "off" || rows == 0 || have != nil && int64(e.Now()) < have.Rests:
 		return false
 	case have == nil:
-		return wanted == "on" || rows >= segmentRows || rows >= scannedRows && e.scanned(snapshot, r) >= scannedTimes*rows || e.Segmented
+		d, _ := snapshot.Get(desc.ClassDatabase, snapshot.Database()).(*desc.Database)
+		eager := d != nil && d.Root == 0 // a branch takes no disk space for the tables that nobody scans there
+		return eager && (wanted == "on" || rows >= segmentRows) || (rows >= scannedRows || wanted == "on") && e.scanned(snapshot, r) >= scannedTimes*rows || e.Segmented
 	case e.Segmented: // so that some of the rows are changed ones
 		return float64(e.Tables.Rows.Written(r.Storage)) > 2*rows
 	}

@@ -247,7 +247,11 @@ func peer(c *net.UnixConn) (int, error) {
 
 // hbaClient describes a client, whose role r may be nil, without its address.
 func hbaClient(c pgwire.Client, encrypted bool, shared catalog.Snapshot, r *desc.Role) hba.Client {
-	return hba.Client{Encrypted: encrypted, User: c.User, Database: c.Database, Member: func(name string) bool {
+	var root string
+	if d := catalog.DatabaseNamed(shared, c.Database); d != nil && (d.Root != 0 || d.Name != c.Database) {
+		root = catalog.RootOf(shared, d).Name
+	}
+	return hba.Client{Encrypted: encrypted, User: c.User, Database: c.Database, Root: root, Member: func(name string) bool {
 		of, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: name}).(*desc.Role)
 		return r != nil && of != nil && privilege.Reaches(shared, r.OID, of.OID)
 	}}

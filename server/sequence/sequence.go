@@ -108,6 +108,13 @@ func (q *Cache) Read(rel *desc.Relation) (last int64, called bool, ahead int64, 
 	return last, called, ahead, nil
 }
 
+// Stored returns last_value and is_called of a sequence of any database, without a lock or a check of privileges.
+func Stored(txn kv.Txn, rel *desc.Relation) (last int64, called bool, err error) {
+	cell, err := txn.ReadCell(sequenceKey(rel))
+	last, called = sequenceState(cell.Value, rel.Sequence)
+	return last, called, err
+}
+
 // A sequence's cell holds last_value and is_called.
 func sequenceState(cell []byte, d *desc.SequenceDef) (last int64, called bool) {
 	if len(cell) != 9 {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
@@ -48,7 +49,7 @@ func (e *Engine) OnlyReads(user, database string, options map[string]string) (re
 	}
 	var lists [][]string // later ones count more
 	role, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: user}).(*desc.Role)
-	if db, _ := shared.Find(desc.Lookup{Class: desc.ClassDatabase, Name: database}).(*desc.Database); role != nil && db != nil {
+	if db := catalog.DatabaseNamed(shared, database); role != nil && db != nil {
 		lists = configsOf(shared, role, db)
 	}
 	for name, value := range options {

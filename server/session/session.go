@@ -207,7 +207,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if kind == walSender && !role.Superuser && !role.Replication {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InsufficientPrivilege, Message: "must be superuser or replication role to start walsender"}
 	}
-	db, _ := shared.Find(desc.Lookup{Class: desc.ClassDatabase, Name: database}).(*desc.Database)
+	db := catalog.DatabaseNamed(shared, database)
 	if db == nil {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidCatalogName, Message: "database \"" + database + "\" does not exist"}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -63,6 +64,7 @@ type redone struct {
 	counts  map[kv.StorageID]tablestats.Delta
 	moment  *distsql.Snapshot  // that the commit is, or nil
 	written kv.StorageID       // by the last step
+	forks   []uint32           // the new storages that are not empty
 	unseen  []tablestats.Delta // of commits that readers do not see yet
 
 	notified []note.Notification // by commits that readers do not see yet
@@ -79,6 +81,8 @@ func (r *redone) Step(step *kv.Step) (err error) {
 		if r.written = step.Storage(); r.written == store.Storage {
 			return r.catalog.Step(step)
 		}
+	case kv.StepFork:
+		r.forks = append(r.forks, uint32(step.Storage()))
 	case kv.StepLoad:
 		if !kv.IsOverflow(step.Key) {
 			add(step.Storage(), 1)
@@ -105,7 +109,13 @@ func (r *redone) Step(step *kv.Step) (err error) {
 func (r *redone) Applied(at kv.Timestamp) {
 	e := r.engine
 	r.applied = len(r.notified)
-	r.catalog.Sizes(e.tables.Rows.Create, func(storage uint32, rows float64) {
+	made := func(storage uint32) {
+		if !slices.Contains(r.forks, storage) {
+			e.tables.Rows.Create(storage)
+		}
+	}
+	defer func() { r.forks = nil }()
+	r.catalog.Sizes(made, func(storage uint32, rows float64) {
 		if r.counts[kv.StorageID(storage)].Changed == 0 { // else the commit may have written more after it counted
 			e.tables.Rows.Set(storage, int64(rows))
 		}

@@ -25,8 +25,10 @@ func (e *Engine) mayConnect(shared catalog.Snapshot, role *desc.Role, db *desc.D
 	refuse := func(code pgerr.Code, message, detail string) error {
 		return &pgerr.Error{Severity: "FATAL", Code: code, Message: message, Detail: detail}
 	}
-	if held, _ := privilege.Held(shared, role.OID, db.Owner, 'd', db.Grants); held&desc.Connect == 0 {
-		return refuse(pgerr.InsufficientPrivilege, "permission denied for database \""+db.Name+"\"", "User does not have CONNECT privilege.")
+	for _, d := range []*desc.Database{db, catalog.RootOf(shared, db)} {
+		if held, _ := privilege.Held(shared, role.OID, d.Owner, 'd', d.Grants); held&desc.Connect == 0 {
+			return refuse(pgerr.InsufficientPrivilege, "permission denied for database \""+d.Name+"\"", "User does not have CONNECT privilege.")
+		}
 	}
 	if role.Superuser || role.ConnLimit == nil && db.ConnLimit == nil {
 		return nil

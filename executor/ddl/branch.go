@@ -1,0 +1,82 @@
+package ddl
+
+import (
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// CreateBranch stores a copy of a database's descriptor as an empty branch of root, and gives it its OID.
+func (x *Executor) CreateBranch(d *desc.Database, root types.OID) (err error) {
+	if me := x.me(); !me.Superuser && !me.CreateDB {
+		return pgerr.New(pgerr.InsufficientPrivilege, "permission denied to create database").WithDetail("A branch requires the CREATEDB attribute.")
+	}
+	if err := x.claimDatabase(d.Name); err != nil {
+		return err
+	}
+	if d.OID, err = x.Writer.NewOID(x.Context); err != nil {
+		return err
+	}
+	d.Root, d.Template = root, false
+	return x.Writer.Put(x.Context, d)
+}
+
+func (x *Executor) claimDatabase(name string) error {
+	taken, err := x.claim(desc.Lookup{Class: desc.ClassDatabase, Name: name})
+	if err == nil && taken {
+		err = pgerr.Newf(pgerr.DuplicateDatabase, "database \"%s\" already exists", name)
+	}
+	return err
+}
+
+// RenameDatabase renames a database that no session uses.
+func (x *Executor) RenameDatabase(d *desc.Database, name string) error {
+	if err := x.claimDatabase(name); err != nil {
+		return err
+	}
+	if d.OID == x.Database {
+		return pgerr.New(pgerr.FeatureNotSupported, "current database cannot be renamed")
+	}
+	if err := x.unused(d, "database"); err != nil {
+		return err
+	}
+	renamed := *d
+	renamed.Name = name
+	return x.Writer.Put(x.Context, &renamed)
+}
+
+// withoutBranches refuses to drop or rename a database that has branches.
+func (x *Executor) withoutBranches(d *desc.Database, verb string) error {
+	if branches := catalog.Branches(x.Writer.Snapshot(), d); len(branches) > 0 {
+		return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot %s database \"%s\" because it has branches", verb, d.Name).
+			WithHint("Drop database \"%s\" first.", branches[0].Name)
+	}
+	return nil
+}
+
+// LockToReplace locks an object exclusively.
+func (x *Executor) LockToReplace(id desc.ID) error { return x.lockObject(id, kv.AccessExclusive) }
+
+// LockToMerge checks that the user owns a table, and keeps other writers out of it.
+func (x *Executor) LockToMerge(r *desc.Relation) error {
+	if err := x.owns(r); err != nil {
+		return err
+	}
+	return x.lock(r.OID, kv.ExclusiveMode)
+}
+
+// Replace stores a descriptor, or deletes it if o is nil, without any check of privileges or dependencies. The caller has locked
+// a relation; other objects are locked here.
+func (x *Executor) Replace(id desc.ID, o desc.Object) error {
+	if id.Class != desc.ClassRelation && id.Class != desc.ClassStatistics && id.Class != desc.ClassTrigger {
+		if err := x.lockObject(id, kv.ShareUpdateExclusive); err != nil {
+			return err
+		}
+	}
+	if o == nil {
+		return x.care.Writer.Delete(x.Context, id)
+	}
+	return x.care.Writer.Put(x.Context, o)
+}

@@ -1,0 +1,107 @@
+package session
+
+import (
+	"slices"
+
+	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/ddl"
+	"datapunk/kv"
+	"datapunk/server/sequence"
+	"datapunk/sql/parser"
+	"datapunk/types"
+)
+
+// These methods implement branch.Session.
+
+func (x extSession) Node() (kv.DB, catalog.Store) { return x.s.engine.DB, x.s.engine.Catalog }
+
+func (x extSession) DDL() (*ddl.Executor, error) {
+	w, err := x.s.changes()
+	if err != nil {
+		return nil, err
+	}
+	return x.s.ddl(x.Context(), w), nil
+}
+
+func (x extSession) Uncommitted() bool {
+	s := x.s
+	if len(s.counts) > 0 || s.writer == nil {
+		return len(s.counts) > 0
+	}
+	_, changed := s.writer.Since(0)
+	return slices.ContainsFunc(changed, func(id desc.ID) bool { return id.Class != desc.ClassDatabase })
+}
+
+func (x extSession) CopyRowCount(from, to uint32) {
+	if rows := &x.s.engine.tables.Rows; rows.Known(from) > 0 {
+		rows.Set(to, rows.Known(from))
+	}
+}
+
+func (x extSession) SequenceState(rel *desc.Relation) (last int64, called bool, err error) {
+	return sequence.Stored(x.s.txn, rel)
+}
+
+func (x extSession) AsTableOwner(owner types.OID, fn func() error) error {
+	defer x.s.forConstraint(owner)()
+	return x.As(owner, fn)
+}
+
+func (x extSession) CheckAfter(fn func() error) error { return x.s.checks.Within(fn) }
+
+func (x extSession) WithSettings(settings []string, fn func() error) error {
+	restore, err := x.s.vars.OverrideAll(settings, nil)
+	if err != nil {
+		return err
+	}
+	defer restore()
+	return fn()
+}
+
+func (x extSession) RunDDL(sql string) error {
+	return x.WithSettings([]string{"search_path=pg_catalog, pg_temp", "check_function_bodies=off"}, func() error {
+		list, err := parser.Parse(sql)
+		if err != nil {
+			return err
+		}
+		x.s.calls.Enter(text(sql))
+		defer x.s.calls.Leave()
+		for i := range list {
+			node := list[i].Node
+			if owner := x.s.ownerOfAltered(node); owner == 0 {
+				err = x.s.runPart(sql, &list[i])
+			} else {
+				_, err = x.s.runDDL(x.Context(), sql, node, func() (string, error) {
+					_, err := x.s.defineFor(x.Context(), sql, node, owner)
+					return "", err
+				})
+			}
+			if err != nil {
+				return language(x).Error(err)
+			}
+		}
+		return nil
+	})
+}
+
+// ownerOfAltered returns the owner of the table or domain that an ALTER TABLE or ALTER DOMAIN names, and otherwise 0.
+func (s *Session) ownerOfAltered(node *pg.Node) types.OID {
+	snapshot, err := s.snapshot()
+	if err != nil {
+		return 0
+	}
+	b := s.binder("", snapshot, nil, false)
+	if n := node.GetAlterTableStmt(); n != nil {
+		if r, _ := b.FindRelation(n.Relation); r != nil {
+			return r.Owner
+		}
+	} else if n := node.GetAlterDomainStmt(); n != nil {
+		if t, _, err := b.TypeName(&pg.TypeName{Names: n.TypeName, Typemod: -1}); err == nil {
+			return t.Owner
+		}
+	}
+	return 0
+}
