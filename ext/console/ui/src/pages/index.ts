@@ -1,6 +1,7 @@
 import type { ComponentType } from "preact";
 import { AlertsPage } from "./alerts";
 import { BackupsPage } from "./backups";
+import { BranchesPage } from "./branches";
 import { CachesPage } from "./caches";
 import { DashboardsPage } from "./dashboards";
 import { DiagramPage } from "./diagram";
@@ -34,6 +35,7 @@ export const menu: Record<string, Page[]> = {
   Data: [
     { title: "Tables", View: TablesPage },
     { title: "Diagram", View: DiagramPage },
+    { title: "Branches", View: BranchesPage },
     { title: "Indexes", View: IndexesPage },
     { title: "Storage", View: StoragePage },
     { title: "Import", View: ImportPage },
