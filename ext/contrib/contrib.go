@@ -8,6 +8,7 @@ import (
 	_ "datapunk/ext/auto_explain"
 	_ "datapunk/ext/autoindex"
 	_ "datapunk/ext/baseline"
+	_ "datapunk/ext/branch"
 	_ "datapunk/ext/btree_gin"
 	_ "datapunk/ext/btree_gist"
 	_ "datapunk/ext/build"

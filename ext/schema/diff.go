@@ -5,6 +5,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/branch"
 	"datapunk/ext/schemadiff"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -12,8 +13,8 @@ import (
 
 var diffFunction = ext.BuiltinFunction{OID: 15854, Name: "schema_diff", Grantee: ext.Public, Impl: ext.SetFunction(diff),
 	Comment: "The statements that give one database the schema of another. Run them in order, in one transaction.",
-	Parameters: []ext.Parameter{{Name: "source", Type: types.Text, Required: true, Comment: "The database to change."},
-		{Name: "target", Type: types.Text, Required: true, Comment: "The database with the wanted schema."}},
+	Parameters: []ext.Parameter{{Name: "source", Type: types.Text, Required: true, Comment: "The database to change, or a branch or commit of the current one."},
+		{Name: "target", Type: types.Text, Required: true, Comment: "The one with the wanted schema."}},
 	Columns: []ext.Column{{Name: "step", Type: types.Int4}, {Name: "object", Type: types.Text}, {Name: "ddl", Type: types.Text},
 		{Name: "destructive", Type: types.BoolType}}}
 
@@ -42,13 +43,19 @@ type Catalogs interface {
 
 // resolve returns the catalog that an argument of schema_diff names, and checks the CONNECT privilege.
 func resolve(s ext.Session, name string) (catalog.Snapshot, error) {
+	if revision, err := branch.Catalog(s, name); revision != nil || err != nil {
+		return revision, err
+	}
 	own, err := s.Catalog()
 	if err != nil {
 		return nil, err
 	}
-	d, ok := own.Find(desc.Lookup{Class: desc.ClassDatabase, Name: name}).(*desc.Database)
-	if !ok {
+	d := catalog.DatabaseNamed(own, name)
+	if d == nil {
 		return nil, pgerr.Newf(pgerr.UndefinedDatabase, "database \"%s\" does not exist", name)
+	}
+	if err := privilege.Database(catalog.RootOf(own, d)).Allows(own, s.User().OID, desc.Connect); err != nil && d.Root != 0 {
+		return nil, err
 	}
 	if err := privilege.Database(d).Allows(own, s.User().OID, desc.Connect); err != nil || d.OID == s.Database().OID {
 		return own, err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	_ "datapunk/ext/branch"
 	"datapunk/server/config"
 )
 
@@ -77,6 +78,29 @@ func TestFormat2(t *testing.T) {
 		{"UPDATE doc SET n = n + 1 RETURNING n::text", "1"},
 		{"SELECT string_agg(concat_ws(' ', right(body, 2), length(body), length(raw)), ', ' ORDER BY id) FROM doc", "11 9000 5001, xx 7000 5002, 44 9000 5004"},
 		{"SELECT pg_read_file('FORMAT')", "datapunk kv 2\n"},
+	})
+}
+
+// TestFormat3 has pins and forks: of live and dropped storages, with large values, in sstables and in the WAL.
+func TestFormat3(t *testing.T) {
+	testFixture(t, "testdata/format-3.tar.gz", []string{
+		"CREATE TABLE doc (id int PRIMARY KEY, body text); CREATE TABLE gone AS SELECT 7 AS a",
+		"INSERT INTO doc SELECT g, repeat(g::text, 9000) FROM generate_series(1, 4) g",
+		"SELECT dolt_commit('-m', 'first'), dolt_tag('v1')",
+		"SELECT dolt_branch('old')",
+		"UPDATE doc SET body = 'short' WHERE id = 2; DROP TABLE gone",
+		"CHECKPOINT",
+		"SELECT dolt_commit('-m', 'second')",
+		"DELETE FROM doc WHERE id = 3",
+		"SELECT dolt_reset('--hard')",
+		"DELETE FROM doc WHERE id = 4",
+		"VACUUM",
+	}, [][2]string{
+		{"SELECT string_agg(id || ' ' || length(body), ', ' ORDER BY id) FROM doc", "1 9000, 2 5, 3 9000"},
+		{"SELECT string_agg(from_id || ' ' || length(from_body) || ' ' || diff_type, ', ') FROM dolt_diff('old', 'main', 'doc')", "2 9000 modified, 4 9000 removed"},
+		{"SELECT from_a::text FROM dolt_diff('v1', 'HEAD', 'gone')", "7"},
+		{"SELECT string_agg(message, ' ') FROM dolt_log", "second first"},
+		{"SELECT pg_read_file('FORMAT')", "datapunk kv 3\n"},
 	})
 }
 

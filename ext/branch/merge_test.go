@@ -1,0 +1,114 @@
+package branch_test
+
+import (
+	"testing"
+
+	_ "datapunk/ext/schema"
+)
+
+const mergeF = "SELECT conflicts, message FROM dolt_merge('f')"
+
+func TestMergeRows(t *testing.T) {
+	n, f := start(t, `CREATE FUNCTION note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO event VALUES (tg_op); RETURN NULL; END';
+		CREATE TRIGGER note AFTER DELETE ON item FOR EACH ROW EXECUTE FUNCTION note()`)
+	n.Want(mergeF, "0|Everything up-to-date")
+	f.Run(`UPDATE item SET price = 30 WHERE id = 3; DELETE FROM item WHERE id = 2; INSERT INTO item (name) VALUES ('new'); INSERT INTO sale (item) VALUES (21);
+		UPDATE item SET name = 'x' WHERE id = 7; UPDATE item SET name = 'item 7' WHERE id = 8; UPDATE item SET name = 'item 8' WHERE id = 7;
+		UPDATE event SET what = 'c' WHERE what = 'b'`)
+	n.Run("UPDATE item SET note = 'ours' WHERE id = 3; INSERT INTO event VALUES ('d')")
+	n.Run("BEGIN; " + mergeF + "; ROLLBACK")
+	n.Want("SELECT price FROM item WHERE id = 3", "3.00")
+	n.Want(mergeF, "0|merge successful")
+	n.Want("SELECT * FROM item WHERE id IN (2, 3, 7, 8, 21) ORDER BY id", "3|item 3|30.00|ours", "7|item 8|7.00|NULL", "8|item 7|8.00|NULL", "21|new|NULL|NULL")
+	n.Want("SELECT string_agg(what, ' ' ORDER BY what), (SELECT string_agg(item::text, ' ' ORDER BY id) FROM sale), nextval('item_id_seq') FROM event", "DELETE a a c d|1 21|22")
+	n.Want(mergeF, "0|Everything up-to-date")
+	n.Want("SELECT tgenabled, confdeltype, condeferrable FROM pg_trigger, pg_constraint WHERE tgname = 'note' AND contype = 'f'", "O|c|f")
+
+	f.Run("DELETE FROM event WHERE what = 'DELETE'; UPDATE item SET price = 31 WHERE id = 3")
+	n.Want(mergeF, "0|merge successful")
+	f.Want("SELECT message FROM dolt_merge('main')", "merge successful")
+	n.Want("SELECT count(*) FROM dolt_diff_summary('main', 'f')", "0")
+	n.Want("SELECT message FROM dolt_log", "Merge 'f' into main", "Merge 'f' into main")
+}
+
+func TestMergeConflicts(t *testing.T) {
+	n, f := start(t, "ALTER TABLE event ADD day int DEFAULT 1")
+	f.Run("UPDATE item SET price = 11, note = 'theirs' WHERE id IN (5, 6, 9); DELETE FROM item WHERE id = 7; INSERT INTO item (name) VALUES ('f'); UPDATE event SET what = 'f' WHERE what = 'b'")
+	n.Run("UPDATE item SET price = 12 WHERE id IN (5, 7, 9); DELETE FROM item WHERE id = 6; INSERT INTO item (name) VALUES ('m'); UPDATE event SET what = 'm' WHERE what = 'b'")
+	n.Want("SELECT * FROM dolt_preview_merge_conflicts_summary('main', 'f')", "event|1|0", "item|5|0")
+	n.Want(mergeF, "1|conflicts found")
+	n.Want("SELECT count(note) FROM item", "0")
+	n.Restart()
+	n.Run("UPDATE item SET price = 11 WHERE id = 9")
+	n.Want("TABLE dolt_conflicts", "event|1", "item|4")
+	n.Want("SELECT base_price, our_price, our_diff_type, their_price, their_diff_type FROM dolt_conflicts_item",
+		"5.00|12.00|modified|11.00|modified", "6.00|NULL|removed|11.00|modified", "7.00|12.00|modified|NULL|removed", "NULL|NULL|added|NULL|added")
+	n.Fails("SELECT dolt_commit('-m', 'early')", "unresolved conflicts")
+	const rows = "SELECT id, name, price, note FROM item WHERE id IN (5, 6, 7, 21) UNION ALL SELECT 99, max(what), NULL, NULL FROM event ORDER BY 1"
+	n.Run("BEGIN; SELECT dolt_conflicts_resolve('--ours', '.'); SELECT dolt_commit()")
+	n.Want(rows, "5|item 5|12.00|theirs", "7|item 7|12.00|NULL", "21|m|NULL|NULL", "99|m|NULL|NULL")
+	n.Run("ROLLBACK; SELECT dolt_conflicts_resolve('--theirs', 'item', 'event')")
+	n.Want("SELECT is_merging, (SELECT count(*) FROM dolt_conflicts) FROM dolt_merge_status", "t|0")
+	n.Run("SELECT dolt_commit('-m', 'resolved')")
+	n.Want(rows, "5|item 5|11.00|theirs", "6|item 6|11.00|theirs", "21|f|NULL|NULL", "99|f|NULL|NULL")
+	n.Fails("SELECT dolt_merge('--abort')", "no merge to abort")
+}
+
+func TestMergeChecksConstraints(t *testing.T) {
+	n, f := start(t, "ALTER TABLE item ADD CHECK (note IS NULL OR price < 100)", "SELECT dolt_commit('-m', 'base')")
+	for _, c := range [][3]string{
+		{"INSERT INTO sale VALUES (50, 9)", "DELETE FROM item WHERE id = 9", "23503"},
+		{"DELETE FROM item WHERE id = 9", "INSERT INTO sale VALUES (50, 9)", "23503"},
+		{"INSERT INTO item VALUES (50, 'same')", "INSERT INTO item VALUES (51, 'same')", "23505"},
+		{"UPDATE item SET note = 'n' WHERE id = 1", "UPDATE item SET price = 500 WHERE id = 1", "23514"},
+		{"INSERT INTO item VALUES (50, 'free')", "ALTER TABLE item ALTER price SET NOT NULL", "23502"},
+		{"ALTER TABLE item ADD c int", "ALTER TABLE item ADD c text", "both sides have changed column public.item.c"},
+		{"INSERT INTO event VALUES ('x')", "DROP TABLE event", "both sides have changed table event"},
+		{"DROP TABLE event", "INSERT INTO event VALUES ('x')", "both sides have changed table event"},
+		{"SELECT", "SELECT lo_create(0)", "0A000"},
+	} {
+		n.Run(c[0])
+		f.Run(c[1])
+		n.Fails(mergeF, c[2])
+		n.Run("SELECT dolt_reset('--hard')")
+		f.Run("SELECT dolt_reset('--hard')")
+	}
+}
+
+func TestMergeSchema(t *testing.T) {
+	n, f := start(t, `CREATE TYPE mood AS ENUM ('ok'); ALTER TABLE item ADD mood mood; CREATE TABLE bare AS SELECT 1 a, 'x' b;
+		CREATE TABLE part (id int PRIMARY KEY, item int REFERENCES item, n int GENERATED ALWAYS AS IDENTITY, twice int GENERATED ALWAYS AS (id * 2) STORED) PARTITION BY RANGE (id);
+		CREATE TABLE low PARTITION OF part FOR VALUES FROM (0) TO (10); CREATE TABLE high PARTITION OF part DEFAULT; INSERT INTO part VALUES (1, 1), (2, 2);
+		CREATE TABLE ref (id int PRIMARY KEY, part int REFERENCES part); INSERT INTO ref VALUES (1, 2)`)
+	f.Run("ALTER TYPE mood ADD VALUE 'good'")
+	f.Run(`CREATE TYPE size AS ENUM ('s'); CREATE TABLE fresh (id serial PRIMARY KEY, item int REFERENCES item, sizes size[]); INSERT INTO fresh (item, sizes) VALUES (4, '{s}');
+		ALTER TABLE item ADD code text, ADD level int DEFAULT 1; ALTER TABLE item ALTER level SET DEFAULT 2; UPDATE item SET code = 'c' || id; ALTER TABLE item ALTER code SET NOT NULL;
+		UPDATE item SET mood = 'good' WHERE id = 1; ALTER TABLE item RENAME note TO remark; ALTER TABLE sale ALTER id TYPE bigint; UPDATE sale SET item = 5 WHERE id = 2;
+		DELETE FROM event WHERE ctid = (SELECT min(ctid) FROM event); ALTER TABLE event ALTER what TYPE char(1), ADD UNIQUE (what);
+		ALTER TABLE bare ADD PRIMARY KEY (a); INSERT INTO bare VALUES (2, 'y');
+		UPDATE part SET id = 11 WHERE id = 1; UPDATE part SET item = 6 WHERE id = 2; CREATE VIEW codes AS SELECT code FROM item`)
+	n.Run("ALTER TABLE item ADD own int DEFAULT 9; UPDATE item SET note = 'ours' WHERE id = 1; INSERT INTO sale (item) VALUES (3)")
+	n.Want("SELECT from_id, to_id FROM dolt_diff('main', 'f', 'part') ORDER BY 1", "1|NULL", "2|2", "NULL|11")
+	n.Want("SELECT ddl FROM datapunk.schema_diff('f~0', 'f') WHERE ddl ~ 'remark'", "ALTER TABLE public.item RENAME COLUMN note TO remark;")
+	n.Want(mergeF, "0|merge successful")
+	n.Want("SELECT remark, mood, code, level, own FROM item WHERE id < 3 ORDER BY id", "ours|good|c1|1|9", "NULL|NULL|c2|1|9")
+	n.Want("SELECT *, nextval('fresh_id_seq'), (SELECT count(*) FROM codes) FROM fresh", "1|4|{s}|2|20")
+	n.Want("SELECT id, item, pg_typeof(id) FROM sale ORDER BY id", "1|1|bigint", "2|5|bigint", "3|3|bigint")
+	n.Want("TABLE part ORDER BY id", "2|6|2|4", "11|1|1|22")
+	n.Want("TABLE bare ORDER BY a", "1|x", "2|y")
+	n.Fails("INSERT INTO event VALUES ('a')", "23505")
+	n.Fails("INSERT INTO item (name) VALUES ('no code')", "23502")
+	f.Run("ALTER TABLE fresh RENAME TO newer; UPDATE newer SET item = 5; UPDATE item SET code = 'z' WHERE id = 2")
+	n.Want(mergeF, "0|merge successful")
+	n.Want("SELECT item, (SELECT code FROM item WHERE id = 2) FROM newer", "5|z")
+}
+
+// The functions of a table run as its owner, and not as the superuser who merges.
+func TestMergeRunsAsOwner(t *testing.T) {
+	n, f := start(t, `CREATE ROLE clerk; CREATE FUNCTION unprivileged() RETURNS bool LANGUAGE sql AS $$SELECT current_user = 'clerk'$$;
+		CREATE TABLE own (id int PRIMARY KEY CHECK (public.unprivileged())); ALTER TABLE own OWNER TO clerk; SET ROLE clerk; INSERT INTO own VALUES (1); RESET ROLE;
+		ALTER TABLE own ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY; CREATE POLICY add ON own FOR INSERT WITH CHECK (true)`)
+	f.Run("SET ROLE clerk; INSERT INTO own VALUES (2); ALTER TABLE own ADD CONSTRAINT again CHECK (unprivileged())")
+	n.Want(mergeF, "0|merge successful")
+	n.Want("SELECT count(*) FROM own", "2")
+}

@@ -1,0 +1,271 @@
+package branch
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
+	"datapunk/catalog/system"
+	"datapunk/executor/largeobject"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+func resetCommand(r *repository, words []string) (any, error) {
+	line, err := parseOptions("dolt_reset", words, option{long: "hard"}, option{long: "soft"})
+	if err != nil {
+		return nil, err
+	} else if len(line.operands) > 1 || len(line.values) > 1 {
+		return nil, errInvalid("dolt_reset takes either --hard or --soft, and one commit")
+	}
+	rev, err := r.resolve(append(line.operands, "HEAD")[0])
+	if err != nil {
+		return nil, err
+	}
+	target := rev.commit
+	if rev.database != nil && rev.database != r.current && rev.moment.IsZero() {
+		target, err = r.snapshot(rev.database, "Reset to "+rev.text)
+	} else {
+		target, err = r.commitOf(rev)
+	}
+	if err != nil {
+		return nil, err
+	}
+	b := r.branch(r.current.OID)
+	if !line.has("hard") { // the rows still descend from the old head
+		*b = branchState{Head: target.Hash, Snapshots: slices.DeleteFunc(b.tips(), func(hash string) bool { return hash == target.Hash })}
+		for _, c := range r.ancestors(b.Snapshots...) {
+			c.Automatic = c.Automatic || c.Database == r.current.OID && c.Time.After(target.Time)
+		}
+		return 0, nil
+	}
+	*b = branchState{Head: target.Hash}
+	return 0, r.restore(target)
+}
+
+// restore replaces the objects and rows of the current branch by those of a commit. A relation whose entries differ becomes a fork.
+func (r *repository) restore(target *commit) error {
+	slots, err := r.s.System("SELECT slot_name::text FROM pg_replication_slots WHERE datoid = $1::oid", r.current.OID)
+	if err != nil {
+		return err
+	} else if len(slots) > 0 {
+		return errState("cannot reset a branch that has replication slot \"%s\"", slots[0].Text(0)).WithDetail("Its consumer would not see the changes.")
+	}
+	want, err := r.open(commitRevision(target))
+	if err != nil {
+		return err
+	}
+	if err := r.lockAllRelations(); err != nil {
+		return err
+	}
+	have, err := r.open(r.working())
+	if err != nil {
+		return err
+	}
+	p := &restoration{r: r, want: want, have: have, replaced: map[uint32]bool{}}
+	if err := p.plan(); err != nil {
+		return err
+	}
+	before, mark := r.x.Writer.Snapshot(), r.x.Writer.Mark()
+	if err := p.apply(); err != nil {
+		return err
+	}
+	return r.announce("RESET BRANCH", "dolt_reset", before, mark)
+}
+
+// lockAllRelations locks the permanent relations of the current branch exclusively, including those created meanwhile.
+func (r *repository) lockAllRelations() error {
+	for locked, more := map[types.OID]bool{}, true; more; {
+		more = false
+		c := r.x.Writer.Snapshot()
+		for o := range c.All(desc.ClassRelation) {
+			rel := o.(*desc.Relation)
+			if rel.OID < desc.FirstUser || locked[rel.OID] || c.Schema(rel.Schema).Temp {
+				continue
+			}
+			if err := r.x.LockToReplace(rel.ID()); err != nil {
+				return err
+			}
+			locked[rel.OID], more = true, true
+		}
+	}
+	return nil
+}
+
+// restoration is a hard reset.
+type restoration struct {
+	r                *repository
+	want, have       state
+	wanted, existing map[desc.ID]desc.Object
+	changed          []desc.ID
+	replaced         map[uint32]bool // the wanted storages that have to be forked
+	sameLargeObjects bool
+}
+
+// plan finds the objects to change, and checks that the user owns them.
+func (p *restoration) plan() (err error) {
+	if p.wanted, err = versioned(p.want.catalog); err != nil {
+		return err
+	}
+	if p.existing, err = versioned(p.have.catalog); err != nil {
+		return err
+	}
+	if err := checkRoles(p.wanted, p.want.catalog, p.have.catalog); err != nil {
+		return err
+	}
+	all := maps.Clone(p.existing)
+	maps.Copy(all, p.wanted)
+	for _, id := range slices.SortedFunc(maps.Keys(all), func(a, b desc.ID) int {
+		return cmp.Or(cmp.Compare(a.Class, b.Class), cmp.Compare(a.OID, b.OID), cmp.Compare(a.Sub, b.Sub))
+	}) {
+		same, err := p.sameEntries(id)
+		if err != nil {
+			return err
+		}
+		if same && sameDefinition(p.wanted[id], p.existing[id]) {
+			continue
+		}
+		if err := p.checkOwner(id); err != nil {
+			return err
+		}
+		p.changed = append(p.changed, id)
+	}
+	if p.sameLargeObjects, err = p.r.sameLargeObjects(p.want, p.have); err == nil && !p.sameLargeObjects && !p.r.s.Superuser() {
+		err = pgerr.New(pgerr.InsufficientPrivilege, "must be superuser to reset large objects")
+	}
+	return cmp.Or(err, p.checkTemporary())
+}
+
+// sameEntries reports whether an object can keep its storage. Sequences are not rewound, nor are the tables of extensions.
+func (p *restoration) sameEntries(id desc.ID) (same bool, err error) {
+	want, _ := p.wanted[id].(*desc.Relation)
+	have, _ := p.existing[id].(*desc.Relation)
+	switch {
+	case want == nil || want.Storage == 0 || id.OID < desc.FirstUser:
+		return true, nil
+	case have == nil || have.Storage == 0:
+	case !slices.EqualFunc(want.Columns, have.Columns, sameSlot): // column segments would not fit
+	case want.Kind == desc.SequenceKind, p.extensionState(want):
+		return true, nil
+	default:
+		differences, err := p.r.txn.Forks().Compare(kv.Revision{View: p.want.view, Storage: kv.StorageID(want.Storage)},
+			kv.Revision{View: p.have.view, Storage: kv.StorageID(have.Storage)})
+		if err != nil {
+			return false, err
+		}
+		defer differences.Close()
+		if d, err := differences.Next(p.r.ctx); err != nil || d == nil && p.sharesAlike(want, have) {
+			return err == nil, err
+		}
+	}
+	p.replaced[want.Storage] = true
+	return false, nil
+}
+
+func sameSlot(a, b desc.Column) bool { return a.Type == b.Type && a.Dropped == b.Dropped }
+
+// sharesAlike reports whether an index shares the storage of its table in both states or in neither.
+func (p *restoration) sharesAlike(want, have *desc.Relation) bool {
+	return want.Index == nil || want.Index.Primary == have.Index.Primary
+}
+
+// extensionState reports whether a relation belongs to a table of an extension that has not changed.
+func (p *restoration) extensionState(rel *desc.Relation) bool {
+	table := rel.ID()
+	if rel.Index != nil {
+		table.OID = rel.Index.Table
+	}
+	return system.ExtensionOf(p.want.catalog, table) != nil && sameDefinition(p.wanted[table], p.existing[table])
+}
+
+func (p *restoration) checkOwner(id desc.ID) error {
+	if id.Class == desc.ClassStatistics {
+		return nil
+	}
+	for c, o := range map[catalog.Snapshot]desc.Object{p.want.catalog: p.wanted[id], p.have.catalog: p.existing[id]} {
+		if o != nil && !privilege.Inherits(p.have.catalog, p.r.s.User().OID, ownerOf(c, o)) {
+			return pgerr.New(pgerr.InsufficientPrivilege, "must be owner of every object that the reset changes").
+				WithDetail("Object %d of class %d, \"%s\", belongs to another role.", id.OID, id.Class, o.Lookup().Name)
+		}
+	}
+	return nil
+}
+
+// checkTemporary refuses to change what a temporary object depends on.
+func (p *restoration) checkTemporary() error {
+	temporary := temporaryObjects(p.have.catalog)
+	for _, id := range p.changed {
+		if sameDefinition(p.wanted[id], p.existing[id]) && p.have.catalog.Relation(id.OID) == nil {
+			continue
+		}
+		for _, dependent := range p.have.catalog.Dependents(id) {
+			if dependent.Sub = 0; temporary[dependent] {
+				return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot reset \"%s\" because a temporary object depends on it", p.existing[id].Lookup().Name)
+			}
+		}
+	}
+	return nil
+}
+
+func (p *restoration) apply() error {
+	r, f := p.r, p.r.newForker(p.want, p.want)
+	inUse := map[uint32]bool{}
+	for id, o := range p.wanted {
+		want, ok := o.(*desc.Relation)
+		switch have, _ := p.existing[id].(*desc.Relation); {
+		case !ok || id.OID < desc.FirstUser || want.Storage == 0:
+		case !p.replaced[want.Storage]:
+			want.Storage, inUse[have.Storage] = have.Storage, true
+		default:
+			if err := f.renew(want); err != nil {
+				return err
+			}
+			if !slices.Contains(p.changed, id) { // it shares a storage that is replaced
+				p.changed = append(p.changed, id)
+			}
+		}
+	}
+	for _, o := range p.existing {
+		if have, ok := o.(*desc.Relation); ok && have.OID >= desc.FirstUser && have.Storage != 0 && !inUse[have.Storage] {
+			inUse[have.Storage] = true
+			r.txn.DropStorage(kv.StorageID(have.Storage))
+		}
+	}
+	for _, id := range p.changed {
+		if p.wanted[id] == nil && id.Class != desc.ClassStatistics { // waits for those who are making something depend on it
+			if err := r.x.LockToReplace(id); err != nil {
+				return err
+			}
+		}
+		if err := r.x.Replace(id, p.wanted[id]); err != nil {
+			return err
+		}
+	}
+	if p.sameLargeObjects {
+		return nil
+	}
+	if err := (largeobject.Objects{Txn: r.txn, Database: r.current.OID, Wait: r.lockWait()}).Forget(r.ctx); err != nil {
+		return err
+	}
+	return r.copyLargeObjects(p.want, r.current.OID)
+}
+
+// announce reports catalog changes that no DDL statement has made to the other extensions, which may refuse them.
+func (r *repository) announce(tag, function string, before catalog.Snapshot, mark int) error {
+	r.txn.NextCommand()
+	c := &ext.DDLCommand{Tag: tag, Text: "SELECT " + function + "(…)", Before: before, After: r.x.Writer.Snapshot(), Nested: true}
+	_, c.Changed = r.x.Writer.Since(mark)
+	for _, e := range ext.All() {
+		if e.DDL != nil && e.Name != extension && len(c.Changed) > 0 {
+			if err := e.DDL(r.s, c); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
