@@ -95,7 +95,7 @@ race-short: ## run the tests of the most concurrent code under the race detector
 ##@ Long suites (test/)
 .PHONY: nightly try-package long race invariants oracle levels sources monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz result-cache plan-baselines access history
 
-NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption restores replication failover resume-builds cliffs small fuzz soak
+NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption restores replication failover branches resume-builds cliffs small fuzz soak
 
 nightly: ## run the long suites in NIGHTLY one after another, with logs in bin/nightly (hours; needs PostgreSQL 15)
 	@mkdir -p bin/nightly; failed=0; for suite in $(NIGHTLY); do \
@@ -166,6 +166,10 @@ chaos: ## three nodes killed, paused, cut off, with full disks and wrong clocks 
 
 failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (10) times, under pgbench: writes are back within 5 s, 2 s in the median
 	@test/failover.sh
+
+.PHONY: branches
+branches: quick ## STEPS (1500) random changes, branches and merges from SEED (1) on three nodes, the leader killed between and during them
+	@cd test/branches && DATAPUNK=$(abspath $(BIN)) STEPS=$(or $(STEPS),1500) $(GO) test -count=1 -timeout 0
 
 .PHONY: resume-builds
 resume-builds: build ## kill -9 during concurrent index builds on ROWS (100000) rows under writes: they resume, and agree with the table
@@ -244,6 +248,10 @@ bench-postgis: build ## point-in-polygon joins and nearest neighbours against Po
 
 postgis-clients: quick ## ogr2ogr, osm2pgsql, GeoDjango and dumps, compared with PostGIS
 	@test/postgis/clients.sh
+
+.PHONY: bench-branches
+bench-branches: build ## time and size of a branch of TPC-H; pgbench on a branch, and on a database with 100 of them
+	@bench/branches.sh
 
 .PHONY: bench-connections
 bench-connections: build ## CLIENTS (5000) connections against PgBouncer with PostgreSQL 15: ratios and memory; then 10,000 sessions
