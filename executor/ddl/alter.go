@@ -52,6 +52,9 @@ func (x *Executor) alter(u *logical.Alter) error {
 			return ErrChanged
 		}
 	}
+	if err := x.saveDependents(retypedColumns(x.Writer.Snapshot(), r, u.Actions)); err != nil {
+		return err
+	}
 	if why := x.rewriting(r, u.Actions); why != 0 && x.Rewriting != nil {
 		if err := x.Rewriting(r.OID, why); err != nil {
 			return err
@@ -61,6 +64,9 @@ func (x *Executor) alter(u *logical.Alter) error {
 		if err := x.actionsWithIndexes(change.Bound.OID, change.Actions, u.Only); err != nil {
 			return err
 		}
+	}
+	if err := x.rebuildDependents(); err != nil {
+		return err
 	}
 	return x.stillReferring(u.Bound, u.Actions)
 }
@@ -86,7 +92,7 @@ func (x *Executor) rewriting(r *desc.Relation, actions []logical.Action) (why in
 				continue
 			}
 			from, to := x.Writer.Snapshot().Type(r.Columns[a.Column-1].Type), x.Writer.Snapshot().Type(a.Type)
-			if a.Using != "" && from != to && !x.Bind("", x.Writer.Snapshot(), nil, false).BinaryCoercible(from, to) {
+			if a.Using != "" && !a.InPlace && from != to && !x.Bind("", x.Writer.Snapshot(), nil, false).BinaryCoercible(from, to) {
 				why |= byColumn
 			}
 		}

@@ -28,16 +28,16 @@ func (x *Executor) attributeNamed(r *desc.Relation, column int16) error {
 		case *desc.Function:
 			return refuse("by a function or procedure", d.describe(doomed{id: id}))
 		case *desc.TriggerDef:
-			if names(o.When, on) || slices.Contains(o.Depends, desc.Need{On: on}) {
+			if (names(o.When, on) || slices.Contains(o.Depends, desc.Need{On: on})) && !x.rebuilds(o.ID()) {
 				return refuse("in a trigger definition", d.describe(doomed{id: id}))
 			}
 		case *desc.Type:
 			return pgerr.Unsupported("altering the type of an attribute that a domain uses")
 		case *desc.Relation:
-			if o.View != nil {
+			if o.View != nil && !x.rebuilds(o.ID()) {
 				return refuse("by a view or rule", "rule _RETURN on "+d.describe(doomed{id: id}))
 			}
-			if parts := partsNaming(o, on); len(parts) > 0 {
+			if parts := x.partsRefusing(o, on); len(parts) > 0 {
 				by := "by a view or rule"
 				if parts[0].id.Class == desc.ClassPolicy {
 					by = "in a policy definition"

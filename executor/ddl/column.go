@@ -337,16 +337,7 @@ func (x *Executor) setType(r *desc.Relation, a *logical.SetType) (err error) {
 			return err
 		}
 	}
-	for _, d := range snapshot.Dependents(desc.ID{Class: desc.ClassRelation, OID: r.OID}) {
-		if v := snapshot.Relation(d.OID); d.Class == desc.ClassRelation && v != nil && v.View != nil && needsColumn(v, r.OID, a.Column) {
-			return pgerr.New(pgerr.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
-				WithDetail("rule _RETURN on %s depends on column \"%s\"", x.dropping().describe(doomed{id: v.ID()}), c.Name)
-		}
-	}
-	if err := x.namedColumn(r, a.Column); err != nil {
-		return err
-	}
-	if err := x.attributeNamed(r, a.Column); err != nil {
+	if err := x.mayRetype(r, a.Column); err != nil {
 		return err
 	}
 	for i := range r.Columns {
@@ -374,6 +365,21 @@ func (x *Executor) setType(r *desc.Relation, a *logical.SetType) (err error) {
 		return err
 	}
 	return x.Writer.Put(x.Context, r)
+}
+
+// mayRetype refuses another type for a column if an object depends on it that will not be rebuilt.
+func (x *Executor) mayRetype(r *desc.Relation, column int16) error {
+	snapshot := x.Writer.Snapshot()
+	for _, d := range snapshot.Dependents(desc.ID{Class: desc.ClassRelation, OID: r.OID}) {
+		if v := snapshot.Relation(d.OID); d.Class == desc.ClassRelation && v != nil && v.View != nil && needsColumn(v, r.OID, column) && !x.rebuilds(v.ID()) {
+			return pgerr.New(pgerr.FeatureNotSupported, "cannot alter type of a column used by a view or rule").
+				WithDetail("rule _RETURN on %s depends on column \"%s\"", x.dropping().describe(doomed{id: v.ID()}), r.Columns[column-1].Name)
+		}
+	}
+	if err := x.namedColumn(r, column); err != nil {
+		return err
+	}
+	return x.attributeNamed(r, column)
 }
 
 // retype gives the new type of a column to r's checks and index keys; expressions over
@@ -492,8 +498,13 @@ func (x *Executor) setNotNull(r *desc.Relation, a *logical.SetNotNull) error {
 	})
 }
 
-// noNulls reads a column and fails at a null.
+// noNulls reads a column and fails at a null, unless a valid check constraint rules that out.
 func (x *Executor) noNulls(r *desc.Relation, n int16) error {
+	if slices.ContainsFunc(r.Checks, func(k desc.Check) bool {
+		return !k.NotValid && strings.Trim(k.Expr, "()") == token.ColumnText(n)+" IS NOT NULL"
+	}) {
+		return nil
+	}
 	return x.backfill().EachRow(r, func(values []*vector.Vector) error {
 		if values[n-1].Null(0) {
 			return x.containsNull(&r.Columns[n-1], r)

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/token"
 	"datapunk/executor/backfill"
 	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
@@ -54,7 +55,9 @@ func (x *Executor) actions(oid types.OID, list []logical.Action, only bool) erro
 }
 
 // converts tells whether a column's values are written anew for its new type.
-func converts(c *desc.Column, a *logical.SetType) bool { return a.Using != "" || c.Type != a.Type }
+func converts(c *desc.Column, a *logical.SetType) bool {
+	return !a.InPlace && (a.Using != "" || c.Type != a.Type)
+}
 
 // convertColumns writes a table anew whose columns have other types than in old. numbers are its columns by those of the actions.
 func (x *Executor) convertColumns(old *desc.Relation, numbers map[int16]int16, retyped []*logical.SetType) error {
@@ -72,6 +75,8 @@ func (x *Executor) convertColumns(old *desc.Relation, numbers map[int16]int16, r
 				index := x.Writer.Snapshot().Relation(oid)
 				return index != nil && indexMentions(index.Index, n)
 			})
+		case old.Columns[n-1].Type != a.Type: // the values stay, but expressions may now call other functions
+			changed[n] = true
 		}
 	}
 	var how *backfill.Changes
@@ -82,11 +87,34 @@ func (x *Executor) convertColumns(old *desc.Relation, numbers map[int16]int16, r
 		if err := x.backfill().Rewrite(old, x.Writer.Snapshot().Relation(old.OID).Clone(), how, nil); err != nil {
 			return err
 		}
+	} else if err := x.reindexExpressions(old.OID, changed); err != nil {
+		return err
 	}
 	r := x.Writer.Snapshot().Relation(old.OID)
 	for i := range r.Checks {
 		if k := &r.Checks[i]; !k.NotValid && slices.ContainsFunc(k.Columns, func(n int16) bool { return changed[n] || n == 0 && len(changed) > 0 }) {
 			if err := x.backfill().ValidateCheck(r, k); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// reindexExpressions rebuilds the indexes of a table whose expressions or predicates mention some columns.
+func (x *Executor) reindexExpressions(table types.OID, columns map[int16]bool) error {
+	snapshot := x.Writer.Snapshot()
+	r := snapshot.Relation(table)
+	if r.Partition != nil {
+		return nil
+	}
+	mentions := func(stored string) bool {
+		return slices.ContainsFunc(token.Columns(stored), func(n int16) bool { return columns[n] })
+	}
+	for _, oid := range r.Indexes {
+		index := snapshot.Relation(oid)
+		if index != nil && (mentions(index.Index.Predicate) || slices.ContainsFunc(index.Index.Keys, func(k desc.IndexKey) bool { return mentions(k.Expr) })) {
+			if _, err := x.Reindex(table, oid); err != nil {
 				return err
 			}
 		}

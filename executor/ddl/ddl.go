@@ -87,7 +87,11 @@ type Executor struct {
 	Extension types.OID
 	Made      func(desc.ID) bool
 
-	care *careful // see Careful
+	// RefreshView runs REFRESH MATERIALIZED VIEW on a qualified name.
+	RefreshView func(schema, name string) error
+
+	care       *careful    // see Careful
+	dependents *dependents // see saveDependents
 	// VolatileError, if set, is returned instead of evaluating a volatile partition bound.
 	VolatileError error
 }

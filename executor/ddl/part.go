@@ -121,7 +121,7 @@ func (x *Executor) namedColumn(r *desc.Relation, column int16) error {
 		if d.Class != desc.ClassRelation || other == nil {
 			continue
 		}
-		for _, o := range partsNaming(other, on) {
+		for _, o := range x.partsRefusing(other, on) {
 			by := "by a view or rule"
 			if o.id.Class == desc.ClassPolicy {
 				by = "in a policy definition"

@@ -81,11 +81,17 @@ func (x *Executor) replaceView(old *desc.Relation, u *logical.CreateView) error 
 	if len(u.Columns) < len(old.Columns) {
 		return pgerr.New(pgerr.InvalidTableDefinition, "cannot drop columns from view")
 	}
+	if err := x.saveDependents(changedColumns(old, u.Columns)); err != nil {
+		return err
+	}
 	for i := range old.Columns {
 		a, b := &old.Columns[i], &u.Columns[i]
 		if a.Name != b.Name {
 			return pgerr.Newf(pgerr.InvalidTableDefinition, "cannot change name of view column \"%s\" to \"%s\"", a.Name, b.Name).
 				WithHint("Use ALTER VIEW ... RENAME COLUMN ... to change name of view column instead.")
+		}
+		if x.dependents != nil {
+			continue
 		}
 		if a.Type != b.Type || a.Mod != b.Mod {
 			s := x.Writer.Snapshot()
@@ -97,13 +103,20 @@ func (x *Executor) replaceView(old *desc.Relation, u *logical.CreateView) error 
 			return pgerr.Newf(pgerr.InvalidTableDefinition, "cannot change collation of view column \"%s\" from \"%s\" to \"%s\"", a.Name, collationName(s, a.Collation), collationName(s, b.Collation))
 		}
 	}
-	return x.change(old.OID, func(r *desc.Relation) {
+	if err := x.retypeView(old, u.Columns); err != nil {
+		return err
+	}
+	err := x.change(old.OID, func(r *desc.Relation) {
 		columns := u.Columns
 		for i := range r.Columns {
 			columns[i].Default, columns[i].DefaultOID, columns[i].Grants = r.Columns[i].Default, r.Columns[i].DefaultOID, r.Columns[i].Grants
 		}
 		r.View.Query, r.View.Origins, r.Columns, r.Options, r.Depends = u.Query, u.Origins, columns, u.Options, u.Needs
 	})
+	if err != nil {
+		return err
+	}
+	return x.rebuildDependents()
 }
 
 // selectRule gives a view another query. A table that has no rows and takes part in nothing becomes a view.

@@ -44,6 +44,7 @@ var (
 	Memory                          = Whole{"datapunk.memory"}
 	ReplaceAfter                    = Whole{"datapunk.replace_after"}
 	ResultCache                     = Flag{"datapunk.result_cache"}
+	RebuildDependents               = Flag{"datapunk.rebuild_dependents"}
 	ResultCacheSize                 = Whole{"datapunk.result_cache_size"}
 	ResultCacheTTL                  = Whole{"datapunk.result_cache_ttl"}
 	Voters                          = Whole{"datapunk.voters"}

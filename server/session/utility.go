@@ -312,10 +312,14 @@ func (s *Session) ddl(ctx context.Context, w catalog.Writer) *ddl.Executor {
 		CheckSetting: s.checkStoredSetting, CheckProcedure: s.calls.Check, CheckDictionary: textsearch.New(facade{s}).Check,
 		Under:             func(config []string) (func(), error) { return s.vars.OverrideAll(config, nil) },
 		InheritedSettings: s.loginQuotas,
-		StoredObject:      governor.DescribeGroup,
-		CheckLabel:        s.checkLabel,
-		PinSequence:       s.sequences.Pin,
-		CopyCells:         func(source kv.Txn, from, to uint32) error { return s.sequences.CopyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.temp.Create(ctx) }, Temporary: s.temp.Find(w.Snapshot().Schema)})).Careful()
+		RefreshView: func(schema, name string) error {
+			_, err := matview.Refresh(ctx, facade{s}, "", &pg.RefreshMatViewStmt{Relation: &pg.RangeVar{Schemaname: schema, Relname: name, Location: -1}})
+			return err
+		},
+		StoredObject: governor.DescribeGroup,
+		CheckLabel:   s.checkLabel,
+		PinSequence:  s.sequences.Pin,
+		CopyCells:    func(source kv.Txn, from, to uint32) error { return s.sequences.CopyCells(ctx, source, from, to) }, TempSchema: func() (types.OID, error) { return s.temp.Create(ctx) }, Temporary: s.temp.Find(w.Snapshot().Schema)})).Careful()
 }
 
 func (s *Session) variableSet(ctx context.Context, n *pg.VariableSetStmt) (string, error) {

@@ -98,6 +98,7 @@ var table = []Setting{
 	{Name: "datapunk.outbound_allow", Kind: String, Context: Reload},
 	{Name: "datapunk.outbound_timeout", Kind: Int, Default: "30000", Context: Reload, Unit: "ms", Min: 1, Max: math.MaxInt32},
 	{Name: "datapunk.replace_after", Kind: Int, Default: "60", Context: Reload, Unit: "s", Max: math.MaxInt32},
+	{Name: "datapunk.rebuild_dependents", Kind: Bool, Default: "off", Context: User},
 	{Name: "datapunk.result_cache", Kind: Bool, Default: "off", Context: User},
 	{Name: "datapunk.result_cache_size", Kind: Int, Default: "65536", Context: Reload, Unit: "kB", Max: math.MaxInt32},
 	{Name: "datapunk.result_cache_ttl", Kind: Int, Default: "0", Context: Reload, Unit: "ms", Max: math.MaxInt32},

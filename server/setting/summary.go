@@ -26,6 +26,7 @@ var summaries = map[string]string{
 	"datapunk.outbound_allow":     "The servers that SQL may call.",
 	"datapunk.outbound_timeout":   "The maximum duration of a call to another server.",
 	"datapunk.replace_after":      "How long a voter may be silent before a learner replaces it; 0 means never. Cluster-wide.",
+	"datapunk.rebuild_dependents": "Lets a column change its type under views, rules, policies and triggers.",
 	"datapunk.result_cache":       "Answers repeated queries from the result cache while their tables are unchanged.",
 	"datapunk.result_cache_size":  "The capacity of the result cache, limited to a quarter of the memory for statements.",
 	"datapunk.result_cache_ttl":   "How long a result stays cached; 0 is no limit.",

@@ -119,6 +119,7 @@ type (
 		Collation types.OID
 		Using     string
 		Explicit  bool // the statement has USING
+		InPlace   bool // Using changes no stored value, so the table is not rewritten
 		Generated bool // SET EXPRESSION: the type stays, and Using becomes the generation expression
 	}
 

@@ -134,6 +134,7 @@ func (t *alteration) setType(c *pg.AlterTableCmd) ([]logical.Action, error) {
 	if err != nil {
 		return nil, err
 	}
+	a.InPlace = b.preservesColumn(e, s, col.Name)
 	if _, same := e.(*expr.Column); !same || d.RawDefault != nil {
 		if a.Using, _, err = s.Store(e); err != nil {
 			return nil, err

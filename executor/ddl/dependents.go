@@ -1,0 +1,317 @@
+package ddl
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/knob"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	ddlbind "datapunk/sql/bind/ddl"
+	"datapunk/sql/logical"
+	"datapunk/sql/parser"
+	"datapunk/types"
+	"datapunk/types/format"
+)
+
+// With datapunk.rebuild_dependents, a column may change its type under views, rules, policies and triggers. Their definitions are
+// printed before the change and bound again after it. The descriptors are updated in place, so that OIDs, owners, privileges,
+// comments and options stay. The current role has to own what is rebuilt, as it would to drop and create it.
+
+// dependents is the state of that for one statement.
+type dependents struct {
+	before  catalog.Snapshot
+	saved   map[desc.ID]bool
+	views   []dependent // each before those that it reads
+	parts   []dependent // rules, policies and triggers
+	retyped map[desc.ID]bool
+	emptied []types.OID // materialized views to refresh, in order
+}
+
+// dependent is an object that may have to be rebuilt.
+type dependent struct {
+	id       desc.ID
+	relation types.OID // the view itself, or the relation that has the part
+	needs    []desc.Need
+	sql      string
+}
+
+// rebuildSettings make a definition mean the same when it is printed and when it is read.
+var rebuildSettings = []string{"search_path=pg_catalog, pg_temp", "standard_conforming_strings=on", "extra_float_digits=3",
+	"DateStyle=ISO", "IntervalStyle=postgres", "array_nulls=on", "transform_null_equals=off"}
+
+func columnID(relation types.OID, n int16) desc.ID {
+	return desc.ID{Class: desc.ClassRelation, OID: relation, Sub: n}
+}
+
+// retypedColumns lists the columns of a table and its descendants to which actions give a type.
+func retypedColumns(s catalog.Snapshot, r *desc.Relation, actions []logical.Action) (list []desc.ID) {
+	for _, a := range actions {
+		if a, ok := a.(*logical.SetType); ok && !a.Generated && int(a.Column) <= len(r.Columns) {
+			for _, member := range r.Family(s) {
+				n, _ := member.Column(r.Columns[a.Column-1].Name)
+				list = append(list, columnID(member.OID, n))
+			}
+		}
+	}
+	return list
+}
+
+// changedColumns lists the columns of a view whose types differ in a new list of columns.
+func changedColumns(view *desc.Relation, columns []desc.Column) (list []desc.ID) {
+	for i, c := range view.Columns {
+		if !sameValues(c, columns[i]) || c.Collation != columns[i].Collation {
+			list = append(list, columnID(view.OID, int16(i+1)))
+		}
+	}
+	return list
+}
+
+// rebuilds reports whether an object follows a change of type.
+func (x *Executor) rebuilds(id desc.ID) bool { return x.dependents != nil && x.dependents.saved[id] }
+
+// partsRefusing lists the rules and policies of a relation that need a column and will not be rebuilt.
+func (x *Executor) partsRefusing(r *desc.Relation, column desc.ID) []doomed {
+	return slices.DeleteFunc(partsNaming(r, column), func(part doomed) bool { return x.rebuilds(part.id) })
+}
+
+// saveDependents prints the definitions of all that depends on some columns, directly or through views, if the setting is on.
+func (x *Executor) saveDependents(columns []desc.ID) error {
+	if x.dependents = nil; len(columns) == 0 || x.Under == nil || !knob.RebuildDependents.In(x.Env.Settings) {
+		return nil
+	}
+	leave, err := x.Under(rebuildSettings)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	x.dependents = &dependents{before: x.Writer.Snapshot(), saved: map[desc.ID]bool{}, retyped: map[desc.ID]bool{}}
+	for _, column := range columns {
+		x.dependents.retyped[column] = true
+		if err := x.saveDependentsOf(column); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// saveDependentsOf searches depth first from a column, or from a whole view if on.Sub is 0.
+func (x *Executor) saveDependentsOf(on desc.ID) error {
+	d := x.dependents
+	isNew := func(id desc.ID, needs []desc.Need) bool {
+		found := !d.saved[id] && slices.ContainsFunc(needs, func(n desc.Need) bool {
+			return n.On == on || on.Sub == 0 && n.On.Class == on.Class && n.On.OID == on.OID
+		})
+		d.saved[id] = d.saved[id] || found
+		return found
+	}
+	save := func(list *[]dependent, r *desc.Relation, id desc.ID, needs []desc.Need) error {
+		sql, err := x.redefinition(r, id)
+		*list = append(*list, dependent{id, r.OID, needs, sql})
+		return err
+	}
+	whole := columnID(on.OID, 0)
+	for _, id := range slices.Concat(d.before.Dependents(on), d.before.Dependents(whole), []desc.ID{whole}) {
+		var err error
+		switch o := d.before.Get(id.Class, id.OID).(type) {
+		case *desc.TriggerDef:
+			if o.Table == on.OID && isNew(o.ID(), o.Depends) {
+				err = save(&d.parts, d.before.Relation(o.Table), o.ID(), o.Depends)
+			}
+		case *desc.Relation:
+			if o.View != nil && o.OID != on.OID && isNew(o.ID(), o.Depends) {
+				err = cmp.Or(x.saveDependentsOf(o.ID()), save(&d.views, o, o.ID(), o.Depends))
+			}
+			for part, needs := range o.Dependent() {
+				if isNew(part, needs) {
+					err = cmp.Or(err, save(&d.parts, o, part, needs))
+				}
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// redefinition returns a statement that gives a view, or a part of a relation, its present definition.
+func (x *Executor) redefinition(r *desc.Relation, id desc.ID) (string, error) {
+	name := format.QuoteIdent(x.Writer.Snapshot().Schema(r.Schema).Name) + "." + format.QuoteIdent(r.Name)
+	switch id.Class {
+	case desc.ClassRelation:
+		query, _, err := x.Env.Names.Definition("view", id.OID, 0, false)
+		return "CREATE VIEW " + name + " AS " + query, err
+	case desc.ClassRewrite:
+		rule, _, err := x.Env.Names.Definition("rule", id.OID, 0, false)
+		return "CREATE OR REPLACE" + strings.TrimPrefix(rule, "CREATE"), err
+	case desc.ClassPolicy:
+		p := r.Policies[slices.IndexFunc(r.Policies, func(p desc.Policy) bool { return p.OID == id.OID })]
+		sql := "ALTER POLICY " + format.QuoteIdent(p.Name) + " ON " + name
+		for _, clause := range [][2]string{{" USING (", p.Using}, {" WITH CHECK (", p.Check}} {
+			if clause[1] != "" {
+				text, _, err := x.Env.Names.Expression(clause[1], r.OID, 0)
+				if err != nil {
+					return "", err
+				}
+				sql += clause[0] + text + ")"
+			}
+		}
+		return sql, nil
+	}
+	trigger, _, err := x.Env.Names.Definition("trigger", id.OID, 0, false)
+	return trigger, err
+}
+
+// rebuildDependents binds the saved definitions that use a retyped column, and refreshes the materialized views that need it.
+func (x *Executor) rebuildDependents() error {
+	d := x.dependents
+	if d == nil {
+		return nil
+	}
+	slices.Reverse(d.views)
+	for _, o := range slices.Concat(d.views, d.parts) {
+		if !slices.ContainsFunc(o.needs, func(n desc.Need) bool { return d.retyped[n.On] }) {
+			continue
+		}
+		if err := x.rebuildDependent(o); err != nil {
+			e, what := *pgerr.Of(err), doomed{id: o.id, table: x.Writer.Snapshot().Relation(o.relation)}
+			if what.table == nil || err == ErrChanged {
+				return err
+			}
+			e.Position = 0 // in a text that the user has not written
+			return e.WithWhere("while rebuilding %s", x.dropping().describe(what))
+		}
+	}
+	x.dependents = nil
+	for _, oid := range d.emptied {
+		snapshot := x.Writer.Snapshot()
+		view := snapshot.Relation(oid)
+		x.Txn.NextCommand()
+		if err := x.RefreshView(snapshot.Schema(view.Schema).Name, view.Name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x *Executor) rebuildDependent(o dependent) error {
+	r := x.Writer.Snapshot().Relation(o.relation)
+	if r == nil { // the statement has also dropped a column, with CASCADE
+		return nil
+	}
+	if err := x.owns(r); err != nil {
+		return err
+	}
+	if err := x.lock(r.OID, kv.AccessExclusive); err != nil {
+		return err
+	}
+	now, saved := storedDefinition(x.Writer.Snapshot(), o), storedDefinition(x.dependents.before, o)
+	if now == "" { // dropped, or a trigger without WHEN
+		return nil
+	} else if now != saved {
+		return catalog.Overtaken()
+	}
+	leave, err := x.Under(rebuildSettings)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	statements, err := parser.Parse(o.sql)
+	if err != nil {
+		return err
+	}
+	binder := x.Bind(o.sql, x.Writer.Snapshot(), nil, false)
+	binder.Notice = func(*pgerr.Error) {}
+	bound, err := ddlbind.New(binder).Bind(statements[0].Node)
+	if err != nil {
+		return err
+	}
+	switch u := bound.(type) {
+	case *logical.CreateView:
+		if err := x.retypeView(x.Writer.Snapshot().Relation(r.OID), u.Columns); err != nil {
+			return err
+		}
+		return x.change(r.OID, func(r *desc.Relation) { r.View.Query, r.View.Origins, r.Depends = u.Query, u.Origins, u.Needs })
+	case *logical.CreateTrigger:
+		trigger := *x.object(o.id).(*desc.TriggerDef)
+		trigger.When = u.Trigger.When
+		return x.Writer.Put(x.Context, &trigger)
+	case *logical.ChangeParts:
+		changed := x.Writer.Snapshot().Relation(r.OID).Clone()
+		if err := u.Change(changed); err != nil {
+			return err
+		}
+		for i, rule := range x.Writer.Snapshot().Relation(r.OID).Rules {
+			changed.Rules[i].Enabled = rule.Enabled
+		}
+		return x.Writer.Put(x.Context, changed)
+	}
+	return pgerr.Internal("cannot rebuild %T", bound)
+}
+
+// storedDefinition returns the stored expressions of a dependent, by which a concurrent change shows. It is empty if there are none.
+func storedDefinition(s catalog.Snapshot, o dependent) (text string) {
+	if trigger, ok := s.Get(o.id.Class, o.id.OID).(*desc.TriggerDef); ok {
+		return trigger.When
+	}
+	r := s.Relation(o.relation)
+	switch {
+	case r == nil:
+		return ""
+	case r.ID() == o.id:
+		return r.View.Query
+	}
+	for _, rule := range r.Rules {
+		if rule.OID == o.id.OID {
+			text = rule.Cond
+			for _, action := range rule.Actions {
+				text += ";" + action.Query
+			}
+		}
+	}
+	for _, p := range r.Policies {
+		if p.OID == o.id.OID {
+			text = p.Using + ";" + p.Check
+		}
+	}
+	return text
+}
+
+// retypeView gives the columns of a view the types of its new query. A materialized view whose rows do not fit them is emptied.
+func (x *Executor) retypeView(view *desc.Relation, columns []desc.Column) error {
+	changed := changedColumns(view, columns)
+	if len(changed) == 0 {
+		return nil
+	}
+	if err := x.notHeld(view); err != nil {
+		return err
+	}
+	snapshot := x.Writer.Snapshot()
+	binder, keepsRows, rebound := x.Bind("", snapshot, nil, false), true, map[int16]bool{}
+	for _, id := range changed {
+		from, to := view.Columns[id.Sub-1], columns[id.Sub-1]
+		rebound[id.Sub] = from.Type != to.Type
+		keepsRows = keepsRows && from.Collation == to.Collation && ddlbind.New(binder).Widens(snapshot.Type(from.Type), from.Mod, snapshot.Type(to.Type), to.Mod)
+	}
+	if view.Kind == desc.MatView && !keepsRows {
+		if err := x.Empty(view.OID); err != nil {
+			return err
+		}
+		if !view.View.Empty {
+			x.dependents.emptied = append(x.dependents.emptied, view.OID)
+		}
+	}
+	for _, id := range changed {
+		x.dependents.retyped[id] = true
+		to := columns[id.Sub-1]
+		action := &logical.SetType{Column: id.Sub, Type: to.Type, Mod: to.Mod, Collation: to.Collation}
+		if err := x.setType(x.Writer.Snapshot().Relation(view.OID), action); err != nil {
+			return err
+		}
+	}
+	return x.reindexExpressions(view.OID, rebound)
+}
