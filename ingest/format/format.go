@@ -48,6 +48,8 @@ type Column struct {
 	Mod  int32
 	// Untyped is set if the file has no value from which to infer Type. Other files then decide.
 	Untyped bool
+	// FieldID and ElementID, unless they are 0, are written to Parquet as the ids of the column and of an array's elements.
+	FieldID, ElementID int32
 }
 
 // Request is how a file is to be read or written.

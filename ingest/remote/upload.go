@@ -105,3 +105,12 @@ func (u *upload) Close() {
 	_ = u.attempt(request{method: http.MethodDelete, query: url.Values{"uploadId": {u.id}}, handle: ignoreResponse})
 	u.id = ""
 }
+
+// Remove deletes an object of S3. It is no error if there is none.
+func (s *Store) Remove(name string) error {
+	r, err := s.locateObject(name, true)
+	if err != nil {
+		return err
+	}
+	return r.do(request{method: http.MethodDelete, handle: ignoreResponse})
+}

@@ -1,10 +1,12 @@
 package parquet
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/big"
 
+	ingest "datapunk/ingest/format"
 	"datapunk/ingest/format/decode"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -55,7 +57,8 @@ type shredder struct {
 }
 
 // part makes that of a type, and its place in the schema. Everything may be null.
-func (b *shredder) part(name string, t *types.Type, mod int32, definition, repetition int16) (*part, schema.Node, error) {
+func (b *shredder) part(c ingest.Column, definition, repetition int16) (*part, schema.Node, error) {
+	name, t, mod, id := c.Name, c.Type, c.Mod, cmp.Or(c.FieldID, -1)
 	p := &part{definition: definition + 1, first: len(b.sinks), shredder: b}
 	root := t
 	for root.Kind == types.Domain {
@@ -65,24 +68,24 @@ func (b *shredder) part(name string, t *types.Type, mod int32, definition, repet
 	switch {
 	case root.IsArray():
 		p.array, p.again = root, repetition+1
-		element, field, err := b.part("element", root.Elem, mod, definition+2, repetition+1)
+		element, field, err := b.part(ingest.Column{Name: "element", Type: root.Elem, Mod: mod, FieldID: c.ElementID}, definition+2, repetition+1)
 		if err != nil {
 			return nil, nil, err
 		}
 		p.fields, p.end = []*part{element}, len(b.sinks)
-		list, err := schema.ListOfWithName(name, field, optional, -1)
+		list, err := schema.ListOfWithName(name, field, optional, id)
 		return p, list, err
 	case root.Kind == types.Composite && len(root.Fields) > 0:
 		var fields schema.FieldList
 		for _, f := range root.Fields {
-			child, field, err := b.part(f.Name, f.Type, f.Mod, definition+1, repetition)
+			child, field, err := b.part(ingest.Column{Name: f.Name, Type: f.Type, Mod: f.Mod}, definition+1, repetition)
 			if err != nil {
 				return nil, nil, err
 			}
 			p.fields, fields = append(p.fields, child), append(fields, field)
 		}
 		p.end = len(b.sinks)
-		group, err := schema.NewGroupNode(name, optional, fields, -1)
+		group, err := schema.NewGroupNode(name, optional, fields, id)
 		return p, group, err
 	}
 	p.sink = &sink{top: definition + 1}
@@ -92,7 +95,7 @@ func (b *shredder) part(name string, t *types.Type, mod int32, definition, repet
 	if definition == 0 && physical == parquet.Types.ByteArray && restorable(root) {
 		b.named[name] = root.OID
 	}
-	field, err := schema.NewPrimitiveNodeLogical(name, optional, logical, physical, size, -1)
+	field, err := schema.NewPrimitiveNodeLogical(name, optional, logical, physical, size, id)
 	return p, field, err
 }
 

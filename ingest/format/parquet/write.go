@@ -77,7 +77,8 @@ func (Format) Write(to io.Writer, columns []format.Column, r *format.Request) (_
 	var fields schema.FieldList
 	names := format.UniqueNames(format.Names(columns)) // readers find columns by name
 	for i, c := range columns {
-		p, field, err := b.part(names[i], c.Type, c.Mod, 0, 0)
+		c.Name = names[i]
+		p, field, err := b.part(c, 0, 0)
 		if err != nil {
 			return nil, err
 		}
