@@ -1,0 +1,168 @@
+package pgroll
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Two BEFORE ROW triggers keep the versions of a row in step. Their names make them fire before and after all others, so that the
+// table's own triggers, which know only the original columns, see the writes of both versions and may change them.
+//
+// The first decides which version writes. For the new one it computes the down expressions. It then leaves in the state column, for
+// each up expression, the inputs for which its target is right. The last computes the up expressions whose inputs differ from those.
+// So a value that one version has written stays until the other changes what it is computed from, even if up and down lose precision.
+//
+// Between statements the state column is empty, or null in a row that the backfill has yet to reach.
+
+const (
+	stateColumn               = "_pgroll_state"
+	firstTrigger, lastTrigger = "!pgroll_down", "~pgroll_up"
+)
+
+// assignment is an up or down expression.
+type assignment struct {
+	target   *column
+	function string
+	inputs   []string // physical columns
+}
+
+// helperSchema holds the functions of an active migration.
+func (m *migration) helperSchema() string { return fmt.Sprintf("_pgroll_%d", m.id) }
+
+// createFunction creates a function in the helper schema, which every writer of the table has to call, and returns its name.
+func (p *planner) createFunction(signature string) string {
+	if schema := quote(p.m.helperSchema()); !p.HasHelpers {
+		p.HasHelpers = true
+		p.exec("CREATE SCHEMA "+schema, "GRANT USAGE ON SCHEMA "+schema+" TO PUBLIC")
+	}
+	name := qualified(p.m.helperSchema(), p.temporaryName("function"))
+	p.exec("CREATE FUNCTION "+name+signature, "GRANT EXECUTE ON FUNCTION "+name+" TO PUBLIC")
+	return name
+}
+
+// assignment turns an expression into a function. Its body is bound now, so errors show at once and a writer's search path has no
+// effect. The explicit cast is to the bare type: a value that is too long is an error.
+func (p *planner) assignment(target *column, text string, columns columnList) assignment {
+	e, a := p.expression(text), assignment{target: target}
+	var parameters []string
+	for _, c := range columns {
+		if slices.ContainsFunc(e.columns, func(ref reference) bool { return ref.name == c.name }) {
+			a.inputs, parameters = append(a.inputs, c.physical), append(parameters, quote(c.name)+" "+c.parameterType())
+		}
+	}
+	a.function = p.createFunction("(" + strings.Join(parameters, ", ") + ") RETURNS " + target.parameterType() + " LANGUAGE sql RETURN " + cast(e.over(nil), target.bareType))
+	return a
+}
+
+func (c *column) parameterType() string {
+	if c.bareType != "" {
+		return c.bareType
+	}
+	domain, _, _ := strings.Cut(c.typ, " COLLATE ")
+	return domain
+}
+
+func fields(row string, columns []string) string {
+	return joined(columns, func(name string) string { return row + "." + quote(name) })
+}
+
+// image returns an expression that is never null and shows whether some columns have changed, even if their types lack equality.
+func image(row string, columns []string) string {
+	return "ROW(" + fields(row, columns) + ")::pg_catalog.text"
+}
+
+func differ(columns []string) string {
+	return image("NEW", columns) + " OPERATOR(pg_catalog.<>) " + image("OLD", columns)
+}
+
+func (a assignment) statement() string {
+	return "NEW." + quote(a.target.physical) + " := " + a.function + "(" + fields("NEW", a.inputs) + ");"
+}
+
+// synchronize creates the triggers of a table, and plans its backfill.
+func (p *planner) synchronize(t *table) {
+	if len(t.ups)+len(t.downs) == 0 {
+		return
+	}
+	table := p.physical(t)
+	p.exec("ALTER TABLE " + table + " ADD " + stateColumn + " pg_catalog.text[]")
+	p.atRollback("ALTER TABLE IF EXISTS " + table + " DROP IF EXISTS " + stateColumn)
+	for _, trigger := range [][2]string{{firstTrigger, t.firstTrigger(p.m.versionSchema)}, {lastTrigger, t.lastTrigger()}} {
+		function := p.createFunction("() RETURNS trigger LANGUAGE plpgsql AS " + literal(trigger[1]))
+		p.exec("CREATE TRIGGER "+quote(trigger[0])+" BEFORE INSERT OR UPDATE ON "+table+" FOR EACH ROW EXECUTE FUNCTION "+function+"()",
+			"ALTER TABLE "+table+" ENABLE ALWAYS TRIGGER "+quote(trigger[0]))
+	}
+	if t.ups == nil {
+		return
+	}
+	backfill := step{Table: table}
+	for _, row := range p.catalog(`SELECT attname::text, format_type(atttypid, atttypmod)
+			FROM pg_constraint, unnest(conkey) WITH ORDINALITY k(number, place), pg_attribute
+			WHERE conrelid = $1::regclass AND contype = 'p' AND attrelid = conrelid AND attnum = number ORDER BY place`, table) {
+		backfill.Key, backfill.KeyTypes = append(backfill.Key, row.Text(0)), append(backfill.KeyTypes, row.Text(1))
+	}
+	if backfill.Key == nil {
+		backfill.Key, backfill.KeyTypes = []string{"ctid"}, []string{"tid"}
+	}
+	p.Steps = append(p.Steps, backfill)
+}
+
+// firstTrigger returns the body of the first trigger. A write belongs to the version whose own columns it sets. If it sets none, the
+// search path decides.
+func (t *table) firstTrigger(versionSchema string) string {
+	var newOnly, oldOnly, oldWithoutDefault []string
+	var inputsNow, inputsBefore, downs []string
+	for _, a := range t.ups {
+		newOnly = append(newOnly, a.target.physical)
+		now := image("NEW", a.inputs)
+		if a.target.identity { // the original column has drawn the value
+			now = "CASE WHEN NEW." + quote(a.target.physical) + " IS NOT NULL THEN " + now + " END"
+		}
+		inputsNow, inputsBefore = append(inputsNow, now), append(inputsBefore, image("OLD", a.inputs))
+	}
+	for _, a := range slices.Backward(t.downs) {
+		oldOnly = append(oldOnly, a.target.physical)
+		if a.target.deflt == "" && !a.target.identity {
+			oldWithoutDefault = append(oldWithoutDefault, a.target.physical)
+		}
+		condition := "inserting OR " + differ(a.inputs)
+		if a.target.identity {
+			condition = "(" + condition + ") AND NOT ROW(" + fields("NEW", a.inputs) + ") IS NULL"
+		}
+		downs = append(downs, "IF "+condition+" THEN "+a.statement()+" END IF;")
+	}
+	anySet := func(columns []string) string {
+		if columns == nil {
+			return "false"
+		}
+		return "NOT ROW(" + fields("NEW", columns) + ") IS NULL"
+	}
+	return `DECLARE
+  inserting pg_catalog.bool := TG_OP OPERATOR(pg_catalog.=) 'INSERT';
+  sets_new pg_catalog.bool := CASE WHEN inserting THEN ` + anySet(newOnly) + ` ELSE ` + differ(newOnly) + ` END;
+  sets_old pg_catalog.bool := CASE WHEN inserting THEN ` + anySet(oldWithoutDefault) + ` ELSE ` + differ(oldOnly) + ` END;
+BEGIN
+  IF NOT inserting AND OLD.` + stateColumn + ` IS NULL AND ` + fmt.Sprint(t.ups != nil) + ` THEN
+    NEW.` + stateColumn + ` := '{}';
+  ELSIF sets_new OR NOT sets_old AND ` + literal(versionSchema) + `::pg_catalog.name OPERATOR(pg_catalog.=) ANY (pg_catalog.current_schemas(false)) THEN
+    IF NOT sets_old THEN
+      ` + strings.Join(downs, "\n      ") + `
+    END IF;
+    NEW.` + stateColumn + ` := ARRAY[` + strings.Join(inputsNow, ", ") + `]::pg_catalog.text[];
+  ELSIF inserting THEN
+    NEW.` + stateColumn + ` := '{}';
+  ELSE
+    NEW.` + stateColumn + ` := ARRAY[` + strings.Join(inputsBefore, ", ") + `]::pg_catalog.text[];
+  END IF;
+  RETURN NEW;
+END`
+}
+
+func (t *table) lastTrigger() string {
+	body := "BEGIN\n"
+	for i, a := range t.ups {
+		body += fmt.Sprintf("  IF (NEW.%s[%d] OPERATOR(pg_catalog.=) %s) IS NOT TRUE THEN %s END IF;\n", stateColumn, i+1, image("NEW", a.inputs), a.statement())
+	}
+	return body + "  NEW." + stateColumn + " := '{}';\n  RETURN NEW;\nEND"
+}
