@@ -1,0 +1,189 @@
+package pgmeta
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"io"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+
+	"datapunk/ext"
+)
+
+var quote, literal = ext.QuoteName, ext.QuoteLiteral
+
+func qualified(schema, name string) string { return quote(schema) + "." + quote(name) }
+
+// joined converts the items of a list, and separates them by commas.
+func joined[T any](list []T, text func(T) string) string {
+	parts := make([]string, len(list))
+	for i, x := range list {
+		parts[i] = text(x)
+	}
+	return strings.Join(parts, ", ")
+}
+
+// when returns text if a condition holds.
+func when(condition bool, text string) string {
+	if condition {
+		return text
+	}
+	return ""
+}
+
+// object is a JSON object.
+type object map[string]json.RawMessage
+
+// text returns a string's value, or the JSON of any other value but null.
+func (o object) text(key string) (text string) {
+	if json.Unmarshal(o[key], &text) != nil {
+		return string(o[key])
+	}
+	return text
+}
+
+func readBody(r *http.Request, into any) error {
+	text, err := io.ReadAll(r.Body)
+	if err != nil {
+		return err
+	}
+	if err := json.Unmarshal(text, into); err != nil {
+		return invalid("invalid body: %v", err)
+	}
+	if bytes.Contains(bytes.ReplaceAll(text, []byte(`\\`), nil), []byte(`\u0000`)) {
+		return invalid("invalid body: a string contains a null character")
+	}
+	return nil
+}
+
+// change collects the statements for a request. It keeps the first error in the body, and knows which fields were read.
+type change struct {
+	*request
+	body       object
+	read       []string
+	statements []string
+	err        error
+}
+
+func (c *change) add(sql string) { c.statements = append(c.statements, sql) }
+
+func (c *change) fail(err error) { c.err = cmp.Or(c.err, err) }
+
+// field returns a field of the body, and whether it is there and not null.
+func field[T any](c *change, key string) (value T, given bool) {
+	c.read = append(c.read, key)
+	if given = c.body[key] != nil && string(c.body[key]) != "null"; given && json.Unmarshal(c.body[key], &value) != nil {
+		c.fail(invalid("field \"%s\" has the wrong type", key))
+	}
+	return value, given
+}
+
+func (c *change) text(key string) string { x, _ := field[string](c, key); return x }
+
+func (c *change) flag(key string) bool { x, _ := field[bool](c, key); return x }
+
+func (c *change) texts(key string) []string { x, _ := field[[]string](c, key); return x }
+
+func (c *change) required(key string) string {
+	if c.text(key) == "" {
+		c.fail(invalid("field \"%s\" is required", key))
+	}
+	return c.text(key)
+}
+
+// name returns the name for a new object, which the server must not truncate.
+func (c *change) name() string {
+	if len(c.required("name")) > 63 {
+		c.fail(invalid("the name is longer than 63 bytes"))
+	}
+	return c.text("name")
+}
+
+// schema returns a field with a schema's name.
+func (c *change) schema(key string) string { return cmp.Or(c.text(key), "public") }
+
+// keyword returns a field that is one of some keywords, or the first of them.
+func (c *change) keyword(key string, allowed ...string) string {
+	return c.oneOf(key, cmp.Or(c.text(key), allowed[0]), allowed...)
+}
+
+func (c *change) oneOf(key, value string, allowed ...string) string {
+	if value = strings.ToUpper(value); !slices.Contains(allowed, value) {
+		c.fail(invalid("field \"%s\" must be one of %s", key, strings.Join(allowed, ", ")))
+	}
+	return value
+}
+
+// choose returns one of two texts for a boolean field, and nothing without it.
+func (c *change) choose(key, ifTrue, ifFalse string) string {
+	value, given := field[bool](c, key)
+	return when(given && value, ifTrue) + when(given && !value, ifFalse)
+}
+
+// clause returns a field as SQL in parentheses after some keywords, or nothing.
+func (c *change) clause(keywords, key string) string {
+	return when(c.text(key) != "", " "+keywords+" ("+c.text(key)+"\n)")
+}
+
+// alter adds a statement unless its action is empty.
+func (c *change) alter(target, action string) {
+	if action != "" {
+		c.add("ALTER " + target + " " + action)
+	}
+}
+
+// changed returns an action that ends in a name, if the body's differs from the object's.
+func (c *change) changed(old object, key, action string) string {
+	return when(c.text(key) != "" && c.text(key) != old.text(key), action+" "+quote(c.text(key)))
+}
+
+func (c *change) comment(target string) {
+	if text := c.text("comment"); c.body["comment"] != nil {
+		c.add("COMMENT ON " + target + " IS " + literal(text))
+	}
+}
+
+func (c *change) cascade() string { return when(c.URL.Query().Get("cascade") == "true", " CASCADE") }
+
+// lookUp returns the first column of a query of the catalogs.
+func (c *change) lookUp(sql string, args ...any) []string {
+	if c.err != nil {
+		return nil
+	}
+	rows, _ := c.tx.Query(c.ctx, sql, args...) // CollectRows reports the error
+	list, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	c.fail(err)
+	return list
+}
+
+// apply runs the statements under the role's own search path. A field that was not read has to repeat the old object's.
+func (c *change) apply(old object) error {
+	for _, key := range slices.Sorted(maps.Keys(c.body)) {
+		var given, had any
+		if !slices.Contains(c.read, key) && (json.Unmarshal(c.body[key], &given) != nil || json.Unmarshal(old[key], &had) != nil || !reflect.DeepEqual(given, had)) {
+			c.fail(invalid("field \"%s\" is unknown or cannot be changed", key))
+		}
+	}
+	for _, sql := range slices.Concat([]string{"SET LOCAL search_path TO DEFAULT"}, c.statements, []string{catalogPath}) {
+		if c.err == nil {
+			_, c.err = c.tx.Conn().PgConn().ExecParams(c.ctx, sql, nil, nil, nil, nil).Close() // which refuses several statements
+		}
+	}
+	return c.err
+}
+
+func named(schema, name string) string {
+	return "schema = " + literal(schema) + " AND name = " + literal(name)
+}
+
+func removeNamed(kind string) func(*change, object) {
+	return func(c *change, old object) {
+		c.add("DROP " + kind + " " + quote(old.text("name")) + when(kind != "ROLE", c.cascade()))
+	}
+}
