@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"datapunk/ext"
 	"datapunk/ingest/files"
@@ -138,14 +139,14 @@ func (p *publication) writeSnapshot(s ext.Session) error {
 	if err != nil {
 		return err
 	}
-	remove, err := remover(s, p.location)
+	remove, err := remover(s, p.location, time.Second) // a stalled server must not delay the error for long
 	if err != nil {
 		return err
 	}
 	w := &snapshotWriter{store: store, location: p.location}
 	err = p.writeFiles(s, w)
 	if written := w.close(); err != nil {
-		go remove(written) // a stalled server must not delay the error
+		remove(written)
 	}
 	return err
 }
@@ -243,9 +244,9 @@ func (p *publication) expire(s ext.Session, keep int) error {
 	}
 	m.Snapshots, m.SnapshotLog = m.Snapshots[expired:], m.SnapshotLog[expired:]
 	m.Schemas = slices.DeleteFunc(m.Schemas, func(old schema) bool { return keep == 0 || old.ID < m.Snapshots[0].SchemaID })
-	remove, err := remover(s, p.location)
+	remove, err := remover(s, p.location, time.Minute)
 	if err == nil {
-		s.OnCommit(func() { go remove(unused) })
+		s.OnCommit(func() { remove(unused) })
 	}
 	return err
 }

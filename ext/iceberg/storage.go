@@ -53,9 +53,8 @@ func openStorage(ctx context.Context, s ext.Session, location string) (storage, 
 }
 
 // remover returns a function that deletes files as the current role, even after the statement. It logs what it has to leave behind.
-func remover(s ext.Session, location string) (func(names []string), error) {
-	const timeout = time.Minute
-	ctx, cancel := context.WithCancel(context.Background())
+func remover(s ext.Session, location string, timeout time.Duration) (func(names []string), error) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(s.Context()))
 	store, err := openStorage(ctx, s, location)
 	host := s.Host()
 	return func(names []string) {
