@@ -1,0 +1,202 @@
+package contract
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	"datapunk/types/format"
+)
+
+// promises are what DDL is checked against: a contract's schema with its names resolved. They are stored as JSON.
+type promises struct {
+	Relations []relationPromise `json:"relations"` // in the order of the document
+	Consumers []string          `json:"consumers,omitempty"`
+}
+
+type relationPromise struct {
+	Schema  string          `json:"schema"`
+	Name    string          `json:"name"`
+	Columns []columnPromise `json:"columns,omitempty"`
+}
+
+type columnPromise struct {
+	Name string `json:"name"`
+	// Logical is the logicalType, or if the contract names no type, that which the column had.
+	Logical string `json:"logical,omitempty"`
+	// Exact keeps the type, and Modifier its length or precision too.
+	Exact    bool `json:"exact,omitempty"`
+	Modifier bool `json:"modifier,omitempty"`
+	Required bool `json:"required,omitempty"`
+}
+
+func (p *relationPromise) find(s catalog.Snapshot) *desc.Relation {
+	schema, ok := s.Find(desc.Lookup{Class: desc.ClassSchema, Name: p.Schema}).(*desc.Schema)
+	if !ok {
+		return nil
+	}
+	return s.RelationNamed(schema.OID, p.Name)
+}
+
+func (p *relationPromise) qualified() string {
+	return format.QuoteIdent(p.Schema) + "." + format.QuoteIdent(p.Name)
+}
+
+func named(names ...string) func(*types.Type) bool {
+	return func(t *types.Type) bool { return t.OID < desc.FirstUser && slices.Contains(names, t.Name) }
+}
+
+// logicalTypes tell which types a logicalType allows.
+var logicalTypes = map[string]func(*types.Type) bool{
+	"string": func(t *types.Type) bool {
+		return t.Category == 'S' || t.Category == 'E' || named("uuid", "inet", "cidr", "macaddr", "xml", "bytea")(t)
+	},
+	"integer":   named("int2", "int4", "int8"),
+	"number":    named("int2", "int4", "int8", "numeric", "float4", "float8", "money"),
+	"boolean":   named("bool"),
+	"date":      named("date", "timestamp", "timestamptz"), // before version 3.1 it was also for timestamps
+	"timestamp": named("timestamp", "timestamptz"),
+	"time":      named("time", "timetz"),
+	"array":     func(t *types.Type) bool { return t.IsArray() || named("json", "jsonb")(t) },
+	"object":    func(t *types.Type) bool { return t.Kind == types.Composite || named("json", "jsonb")(t) },
+}
+
+// logicalTypeOf returns the narrowest logical type of a type, or "".
+func logicalTypeOf(t *types.Type) string {
+	for _, name := range []string{"string", "integer", "number", "boolean", "timestamp", "date", "time", "object"} {
+		if logicalTypes[name](t.Root()) {
+			return name
+		}
+	}
+	return ""
+}
+
+// notNull reports whether the catalog keeps nulls out of a column, or out of the table's column that a view shows unchanged. known is
+// false for a computed column.
+func notNull(s catalog.Snapshot, r *desc.Relation, number int16) (guaranteed, known bool) {
+	for depth := 0; r != nil && number > 0 && int(number) <= len(r.Columns) && depth < 500; depth++ {
+		if r.View == nil {
+			return r.Columns[number-1].NotNull || domainNotNull(s, r.Columns[number-1].Type), true
+		}
+		if int(number) > len(r.View.Origins) {
+			break
+		}
+		origin := r.View.Origins[number-1]
+		r, number = s.Relation(origin.Relation), origin.Column
+	}
+	return false, false
+}
+
+func domainNotNull(s catalog.Snapshot, oid types.OID) bool {
+	t, ok := s.Get(desc.ClassType, oid).(*desc.Type)
+	return ok && t.Domain != nil && (t.Domain.NotNull || domainNotNull(s, t.Domain.Base))
+}
+
+// breach returns how a statement breaks a promise, or "". It compares the catalogs, so that the statement's form does not matter,
+// and so that a promise that was broken already blocks nothing.
+func (p *relationPromise) breach(before, after catalog.Snapshot) string {
+	old := p.find(before)
+	if old == nil {
+		return ""
+	}
+	name, r := ext.QualifiedName(before, old), p.find(after)
+	switch {
+	case r == nil && after.Relation(old.OID) != nil:
+		return name + " would be renamed or moved"
+	case r == nil:
+		return name + " would be dropped"
+	}
+	for _, promise := range p.Columns {
+		if what := promise.breach(before, after, old, r); what != "" {
+			return fmt.Sprintf("column \"%s\" of %s would %s", promise.Name, name, what)
+		}
+	}
+	return ""
+}
+
+func (p *columnPromise) breach(before, after catalog.Snapshot, old, r *desc.Relation) string {
+	oldNumber, was := old.Column(p.Name)
+	number, c := r.Column(p.Name)
+	switch {
+	case was == nil:
+		return ""
+	case c == nil && int(oldNumber) <= len(r.Columns) && !r.Columns[oldNumber-1].Dropped:
+		return "be renamed"
+	case c == nil:
+		return "be dropped"
+	case p.Exact && c.Type != was.Type, p.Modifier && c.Mod != was.Mod:
+		return "change its physical type"
+	case c.Type != was.Type && p.Logical != "" && !logicalTypes[p.Logical](after.Type(c.Type).Root()):
+		return "no longer be of the logical type " + p.Logical
+	}
+	wasGuaranteed, _ := notNull(before, old, oldNumber)
+	if guaranteed, known := notNull(after, r, number); p.Required && wasGuaranteed && known && !guaranteed {
+		return "lose NOT NULL"
+	}
+	return ""
+}
+
+// mismatch returns how a column differs from its property, or "".
+func mismatch(s ext.Session, snapshot catalog.Snapshot, r *desc.Relation, p *property) (string, error) {
+	number, c := r.Column(p.physical())
+	if c == nil {
+		return "the column does not exist", nil
+	}
+	same := p.LogicalType == "" || logicalTypes[p.LogicalType](snapshot.Type(c.Type).Root())
+	if same && p.PhysicalType != "" {
+		t, err := physicalType(s, p.PhysicalType)
+		if err != nil {
+			return "", err
+		}
+		same = t.Type.OID == c.Type && (t.Mod < 0 || t.Mod == c.Mod)
+	}
+	if !same {
+		rows, err := s.System("SELECT format_type($1::oid, $2::int)", c.Type, c.Mod)
+		if err != nil {
+			return "", err
+		}
+		return "its type is " + rows[0].Text(0), nil
+	}
+	if guaranteed, _ := notNull(snapshot, r, number); (p.Required || p.PrimaryKey) && r.IsTable() && !guaranteed {
+		return "it is not declared NOT NULL", nil
+	}
+	return "", nil
+}
+
+// physicalType resolves the name of a type with the session's search path.
+func physicalType(s ext.Session, name string) (t types.Field, err error) {
+	if _, err := s.Run(ext.Query{SQL: "SELECT $1::pg_catalog.regtype", Args: []any{name}}); err != nil { // it has to be a type's name and no more
+		return t, err
+	}
+	_, err = s.Run(ext.Query{SQL: "SELECT NULL::" + name + "\nLIMIT 0", Columns: func(columns []types.Field) error { t = columns[0]; return nil }})
+	if !strings.Contains(name, "(") {
+		t.Mod = -1
+	}
+	return t, err
+}
+
+// promise returns the promises of an object, which its relation has to keep already.
+func promise(s ext.Session, snapshot catalog.Snapshot, r *desc.Relation, o *object) (relationPromise, error) {
+	made := relationPromise{Schema: snapshot.Schema(r.Schema).Name, Name: r.Name}
+	for _, p := range o.Properties {
+		problem, err := mismatch(s, snapshot, r, &p)
+		if err != nil {
+			return made, err
+		} else if problem != "" {
+			return made, pgerr.Newf(pgerr.InvalidObjectDefinition, "column \"%s\" of \"%s\" does not match the data contract: %s", p.physical(), r.Name, problem)
+		}
+		c := columnPromise{Name: p.physical(), Logical: p.LogicalType, Exact: p.PhysicalType != "", Modifier: strings.Contains(p.PhysicalType, "("),
+			Required: p.Required || p.PrimaryKey}
+		if _, column := r.Column(c.Name); c.Logical == "" && !c.Exact {
+			c.Logical = logicalTypeOf(snapshot.Type(column.Type))
+			c.Exact = c.Logical == ""
+		}
+		made.Columns = append(made.Columns, c)
+	}
+	return made, nil
+}
