@@ -3,12 +3,14 @@ import { AlertsPage } from "./alerts";
 import { BackupsPage } from "./backups";
 import { BranchesPage } from "./branches";
 import { CachesPage } from "./caches";
+import { CatalogPage } from "./catalog";
 import { DashboardsPage } from "./dashboards";
 import { DiagramPage } from "./diagram";
 import { HealthPage } from "./health";
 import { ImportPage } from "./import";
 import { IndexesPage } from "./indexes";
 import { JobsPage } from "./jobs";
+import { LineagePage } from "./lineage";
 import { LogPage } from "./log";
 import { NodesPage } from "./nodes";
 import { QueryPage } from "./query";
@@ -36,6 +38,8 @@ export const menu: Record<string, Page[]> = {
     { title: "Tables", View: TablesPage },
     { title: "Diagram", View: DiagramPage },
     { title: "Branches", View: BranchesPage },
+    { title: "Catalog", View: CatalogPage },
+    { title: "Lineage", View: LineagePage },
     { title: "Indexes", View: IndexesPage },
     { title: "Storage", View: StoragePage },
     { title: "Import", View: ImportPage },
