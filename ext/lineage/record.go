@@ -169,13 +169,13 @@ func (r *recorder) add(w *write) {
 	}
 }
 
-func (r *recorder) PreCommit(context.Context) error {
+func (r *recorder) PreCommit(ctx context.Context) error {
 	var runs []run
 	for _, p := range r.pending {
 		runs = append(runs, p.run)
 	}
 	if host := r.session.Host(); runs != nil {
-		r.session.OnCommit(func() { stateOf(host).committed(runs) })
+		r.session.OnCommit(func() { stateOf(host).committed(ctx, runs) })
 	}
 	return nil
 }

@@ -35,13 +35,14 @@ type run struct {
 // state is a node's. Its goroutines run only while there is something to store or to send.
 type state struct {
 	host    ext.Host
-	ctx     context.Context
+	ctx     context.Context // of the workers; made before the first starts
 	stop    context.CancelFunc
 	workers sync.WaitGroup
 
 	mu       sync.Mutex // guards the following, and the start of workers
 	pending  map[runKey]run
 	flushing bool
+	closed   bool
 	outbox
 
 	added map[ext.Name]int // edges since each database was last pruned; only flush uses it
@@ -51,17 +52,13 @@ type state struct {
 }
 
 func start(host ext.Host) (any, error) {
-	n := &state{host: host, pending: map[runKey]run{}, added: map[ext.Name]int{}}
-	n.ctx, n.stop = context.WithCancel(context.Background())
-	return n, nil
+	return &state{host: host, pending: map[runKey]run{}, added: map[ext.Name]int{}}, nil
 }
 
 func stateOf(host ext.Host) *state {
 	n, err := host.State(extension)
 	if err != nil { // the store is closing
-		closed, _ := start(host)
-		n = closed
-		n.(*state).stop()
+		return &state{closed: true}
 	}
 	return n.(*state)
 }
@@ -69,7 +66,9 @@ func stateOf(host ext.Host) *state {
 // Close implements io.Closer.
 func (n *state) Close() error {
 	n.mu.Lock()
-	n.stop()
+	if n.closed = true; n.stop != nil {
+		n.stop()
+	}
 	n.mu.Unlock()
 	n.workers.Wait()
 	return nil
@@ -77,16 +76,23 @@ func (n *state) Close() error {
 
 // ensure starts a worker unless it is running. The caller holds mu.
 func (n *state) ensure(running *bool, work func()) {
-	if !*running && n.ctx.Err() == nil {
+	if !*running && !n.closed {
 		*running = true
 		n.workers.Go(work)
 	}
 }
 
-func (n *state) committed(runs []run) {
-	now := n.host.Now()
+// committed queues the runs of a transaction. The workers outlive ctx.
+func (n *state) committed(ctx context.Context, runs []run) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if n.closed {
+		return
+	}
+	if n.ctx == nil {
+		n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
+	}
+	now := n.host.Now()
 	for _, r := range runs {
 		if _, merged := n.pending[r.runKey]; merged || len(n.pending) < maxPendingRuns {
 			r.at = now
