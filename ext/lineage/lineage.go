@@ -26,7 +26,7 @@ import (
 )
 
 const (
-	extension        = "datapunk_lineage"
+	extension        = "lineage"
 	trackSetting     = "datapunk.track_lineage"
 	urlSetting       = "datapunk.openlineage_url"
 	tokenSetting     = "datapunk.openlineage_token"
