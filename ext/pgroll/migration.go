@@ -79,7 +79,7 @@ func start(s ext.Session, args ext.Row) (any, error) {
 		p.compile(list)
 		m.plan, m.state, m.step, m.lastKey, m.rows = p.plan, backfilling, 0, nil, 0
 		r.catalog("UPDATE pgroll.migrations SET plan = $2::jsonb WHERE id = $1", m.id, jsonText(m.plan))
-		for small := m.isSmall(r); small && m.state == backfilling && r.err == nil; {
+		for inline := inBranch(r) || m.isSmall(r); inline && m.state == backfilling && r.err == nil; {
 			m.advance(r)
 		}
 	})
@@ -125,6 +125,17 @@ func register(s ext.Session, schema string, d document, text string) (*migration
 	r.catalog(`INSERT INTO pgroll.migrations (id, schema, name, version_schema, owner, state, migration) VALUES ($1, $2, $3, $4, $5, 'backfilling', $6::json)`,
 		m.id, schema, m.name, m.versionSchema, m.owner, text)
 	return m, r.err
+}
+
+// inBranch reports whether the database is a branch, where no jobs run.
+func inBranch(r *runner) bool {
+	snapshot, err := r.s.Catalog()
+	if err != nil {
+		r.fail(err)
+		return false
+	}
+	database, ok := snapshot.Get(desc.ClassDatabase, r.s.Database().OID).(*desc.Database)
+	return ok && database.Root != 0
 }
 
 // isSmall reports whether each table of the plan's steps has less than a batch of rows, so that start needs no job. A snapshot

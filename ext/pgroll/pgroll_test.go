@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	_ "datapunk/ext/branch"
 	"datapunk/server/nodetest"
 )
 
@@ -152,6 +153,15 @@ func TestBackfillResumesAndFails(t *testing.T) {
 	n.Run("SELECT pgroll.rollback()")
 	n.Want("SELECT state FROM pgroll.history ORDER BY id", "rolled back", "failed", "failed", "failed", "rolled back")
 	n.Want(leftovers, "0")
+}
+
+func TestInBranch(t *testing.T) {
+	n := startNode(t, "CREATE TABLE account (id int PRIMARY KEY, cents int); INSERT INTO account SELECT i, 1 FROM generate_series(1, 50) i")
+	n.Run("SELECT dolt_branch('trial')")
+	branch := nodetest.Connect(t, n.URL(n.Run("SELECT current_user"), "postgres%2Ftrial"))
+	branch.Run("SET pgroll.batch_size = 10;" + startSQL("v2", renameAndRetype))
+	branch.Want("SELECT pgroll.complete(); SELECT sum(balance) FROM account", "0.50")
+	n.Want("SELECT sum(cents), (SELECT count(*) FROM pgroll.history) FROM account", "50|0")
 }
 
 func TestWaitsBrieflyForLocks(t *testing.T) {
