@@ -20,7 +20,12 @@ var rulesView = ext.View{OID: 15848, Name: "lint_rules", Grantee: ext.Public, Co
 		{Name: "required", Type: types.BoolType, Comment: "Whether this database refuses new violations."},
 	},
 	Rows: func(s ext.Session, _ func(string) bool) (rows []ext.Row, err error) {
-		required, err := requiredRules(s)
+		view, err := s.Store().View(s.Context())
+		if err != nil {
+			return nil, err
+		}
+		defer view.Close()
+		required, err := requiredRules(s, view.Scan)
 		for _, r := range rules {
 			rows = append(rows, ext.Row{r.name, r.level, r.description, slices.Contains(required, r)})
 		}
@@ -69,10 +74,10 @@ func setRequired(s ext.Session, name string, required bool) error {
 	return s.Store().Put(key, []byte("{}"))
 }
 
-// requiredRules reads the latest rules of the session's database, whatever the isolation level.
-func requiredRules(s ext.Session) (required []*rule, err error) {
+// requiredRules reads the rules of the session's database.
+func requiredRules(s ext.Session, scan func(kv.Span, kv.ScanOptions) kv.Scanner) (required []*rule, err error) {
 	span := tagSpan(s.Database().OID, ruleTag)
-	err = each(s.Context(), s.Store().LatestScan(span, kv.ScanOptions{}), len(rules), func(key, _ []byte) bool {
+	err = each(s.Context(), scan(span, kv.ScanOptions{}), len(rules), func(key, _ []byte) bool {
 		if r := findRule(string(key[len(span.Start):])); r != nil {
 			required = append(required, r)
 		}
@@ -93,8 +98,8 @@ type guard struct {
 }
 
 func noteForRules(s ext.Session, c *ext.DDLCommand, scope []desc.ID) error {
-	required, err := requiredRules(s)
-	if len(required) == 0 {
+	required, err := requiredRules(s, s.Store().LatestScan) // an old snapshot does not escape a new rule
+	if err != nil || len(required) == 0 {
 		return err
 	}
 	g := s.State(name, func() ext.SessionState { return &guard{session: s} }).(*guard)

@@ -30,8 +30,8 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) error {
 	if err := forgetDroppedDatabases(s, c); err != nil {
 		return err
 	}
-	scope := schemadiff.Affected(c)
-	if len(scope) == 0 {
+	scope, permanent := schemadiff.Affected(c)
+	if !permanent {
 		return nil
 	}
 	if err := noteForRules(s, c, scope); err != nil {

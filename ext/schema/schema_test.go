@@ -34,8 +34,9 @@ func TestDefinitionsHideSecrets(t *testing.T) {
 		CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w OPTIONS (api_key 'sesame', url 'https://me:sesame@example.invalid');
 		CREATE USER MAPPING FOR alice SERVER s OPTIONS (word 'sesame'); ALTER USER MAPPING FOR alice SERVER s OPTIONS (SET word 'open sesame');
 		CREATE SUBSCRIPTION sub CONNECTION 'password=sesame' PUBLICATION p WITH (connect = false, slot_name = NONE);
+		CREATE VIEW v AS SELECT 'host=h password=sesame' a, 'https://me:sesame@example.invalid' b; DROP VIEW v;
 		ALTER ROLE carol PASSWORD 'sesame 2'; DO $$BEGIN ALTER USER carol PASSWORD 'sesame 3'; END$$`)
-	c.Want("SELECT count(*), count(*) FILTER (WHERE h::text ~* 'sesame|scram') FROM datapunk.ddl_history h", "11|0")
+	c.Want("SELECT count(*), count(*) FILTER (WHERE h::text ~* 'sesame|scram') FROM datapunk.ddl_history h", "13|0")
 	c.Want("SELECT statement, undo FROM datapunk.ddl_history ORDER BY id DESC LIMIT 1", "ALTER USER carol PASSWORD ?|NULL")
 	const shown = "SELECT datapunk.ddl('user mapping s.alice') ~ 'sesame', datapunk.ddl('subscription sub') ~ 'sesame', datapunk.ddl('role carol') ~ 'PASSWORD'"
 	c.Want(shown, "t|t|f")
@@ -65,6 +66,9 @@ func TestHistory(t *testing.T) {
 	c.Want("SELECT definition_before ~ 'a integer', definition_after ~ 'b integer' FROM datapunk.ddl_history WHERE command = 'ALTER TABLE'", "t|t")
 	c.Want("SELECT object FROM datapunk.ddl_history WHERE statement ~ 'citext' OR command ~ 'FUNCTION'", "extension citext")
 	c.As("bob").Want("SELECT count(*) FROM datapunk.ddl_history", "0")
+	c.Want(`GRANT EXECUTE ON FUNCTION pg_reload_conf TO bob; GRANT SET ON PARAMETER log_statement TO bob;
+		SELECT object, undo FROM datapunk.ddl_history WHERE command = 'GRANT' AND statement ~ 'bob' ORDER BY id`,
+		"NULL|NULL", "parameter log_statement|REVOKE SET ON PARAMETER log_statement FROM bob;")
 }
 
 func TestUndoOfEachKind(t *testing.T) {
@@ -99,6 +103,8 @@ func TestRules(t *testing.T) {
 	c.Fails("BEGIN READ ONLY; SELECT datapunk.require('jsonb')", "25006")
 	c.Run("ROLLBACK; SELECT datapunk.unrequire('primary_key')")
 	c.Run("CREATE TABLE u ()")
+	c.Want("BEGIN; SELECT datapunk.require('jsonb'); SELECT count(*) FROM datapunk.lint_rules WHERE required", "2")
+	c.Fails("CREATE TABLE w (j json); COMMIT", "42P17")
 }
 
 func TestLint(t *testing.T) {

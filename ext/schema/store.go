@@ -153,6 +153,7 @@ func appendEntry(s ext.Session, value []byte, size uint64) error {
 	if err := s.Store().Put(entryKey(database, number), value); err != nil {
 		return err
 	}
+	s.Store().NextCommand()
 	st.recorded.Add(1)
 	if number <= size || !first && number%trimInterval != 0 {
 		return nil

@@ -21,18 +21,24 @@ type Change struct {
 	Undo string
 }
 
-// Affected lists the permanent objects that a statement has changed.
-func Affected(c *ext.DDLCommand) (scope []desc.ID) {
+// Affected lists the tracked descriptors that a statement has changed. permanent reports whether it has changed any that is not
+// temporary, which may also be built in or an extension's.
+func Affected(c *ext.DDLCommand) (scope []desc.ID, permanent bool) {
 	seen := map[desc.ID]bool{}
 	for _, changed := range c.Changed {
 		for _, snapshot := range []catalog.Snapshot{c.After, c.Before} {
 			id := holder(snapshot, changed)
-			if !seen[id] && (slices.Contains(ownClasses, id.Class) || slices.Contains(unmergedClasses, id.Class)) && Tracked(snapshot, id) {
+			if seen[id] || !slices.Contains(ownClasses, id.Class) && !slices.Contains(unmergedClasses, id.Class) {
+				continue
+			}
+			if Tracked(snapshot, id) {
 				seen[id], scope = true, append(scope, id)
 			}
+			o := snapshot.Get(id.Class, id.OID)
+			permanent = permanent || id.OID < desc.FirstUser || o != nil && !isTemporary(snapshot, o)
 		}
 	}
-	return scope
+	return scope, permanent
 }
 
 // Describe compares some descriptors before and after a statement. Its cost depends on them and their dependents, not on the catalog.
@@ -64,7 +70,7 @@ func Describe(s ext.Session, c *ext.DDLCommand, scope []desc.ID) (change Change,
 			}
 		}
 		if len(scope) == size {
-			if change.Undo = Join(undo.steps()); strings.Contains(change.Undo, literal(hidden)) {
+			if change.Undo = mask(Join(undo.steps())); strings.Contains(change.Undo, hidden) {
 				change.Undo = ""
 			}
 			return change, nil
@@ -111,7 +117,7 @@ func summarize(before, after *model) (change Change) {
 	if main != nil {
 		change.Object, change.Owner = main.label, main.owner
 	}
-	change.Before, change.After = before.only(differs).script(""), after.only(differs).script("")
+	change.Before, change.After = mask(before.only(differs).script("")), mask(after.only(differs).script(""))
 	return change
 }
 

@@ -97,3 +97,8 @@ func (m *model) tablespace(t *desc.Tablespace) {
 	o.create, o.acl = "CREATE "+o.target+" LOCATION "+literal(location), m.acl('t', t.Owner, t.Grants, o.target)
 	m.storageParameters(o, "ALTER "+o.target, t.Options, false)
 }
+
+func (m *model) parameter(p *desc.Parameter) {
+	name := m.dotted(p.Name)
+	m.add(p.ID(), "parameter "+name, sharedRank).acl = m.acl('p', desc.Superuser, p.Grants, "PARAMETER "+name)
+}

@@ -131,6 +131,8 @@ func (m *model) readDescriptor() {
 		m.database(d)
 	case *desc.Tablespace:
 		m.tablespace(d)
+	case *desc.Parameter:
+		m.parameter(d)
 	}
 }
 

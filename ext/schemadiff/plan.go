@@ -160,7 +160,7 @@ func (p *planner) dropAction(o *object) *action {
 	if o.lineage == nil || !o.lineage.partition || !p.staysLinked(o) {
 		a.add(o.lossy, o.drop)
 	}
-	if o.rank == defaultGrantsRank {
+	if o.id.Class == desc.ClassDefaultGrants || o.id.Class == desc.ClassParameter { // these are nothing but privileges
 		initial := *o.acl
 		initial.grants = o.initialGrants()
 		a.add(false, initial.from(o.acl.grants, nil)...)

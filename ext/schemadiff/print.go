@@ -15,16 +15,21 @@ const hidden = "<hidden>"
 
 var (
 	secretName  = regexp.MustCompile(`(?i)pass|pwd|secret|token|credential|auth|header|(^|[_.]|api|ssl)key($|_id)`)
-	secretValue = regexp.MustCompile(`(?i)://[^/]*@|://.*\?|(password|pwd|secret|token)\s*=`)
+	secretValue = regexp.MustCompile(`(?i)(://[^\s'/@:]*:)[^\s'/@]+(@)|((?:password|pwd|secret|token|signature|api_?key)=)(?:''[^']*''|'[^']*'|[^\s'&;]+)`)
 )
 
 // MayBeSecret reports whether a text has a URL or a connection string with credentials.
 func MayBeSecret(text string) bool { return secretValue.MatchString(text) }
 
+// mask hides the credentials in the URLs and connection strings of a script.
+func mask(script string) string {
+	return secretValue.ReplaceAllString(script, "${1}${3}"+hidden+"${2}")
+}
+
 // splitOption takes name=value apart, and hides a value that looks like a secret if the reader redacts.
 func (m *model) splitOption(option string) (name, value string) {
 	name, value, _ = strings.Cut(option, "=")
-	if m.redact && (secretName.MatchString(name) || MayBeSecret(value)) {
+	if m.redact && (secretName.MatchString(name) || MayBeSecret(value) || strings.Contains(value, "://") && strings.ContainsAny(value, "@?")) {
 		value = hidden
 	}
 	return name, value
@@ -33,6 +38,11 @@ func (m *model) splitOption(option string) (name, value string) {
 func literal(text string) string { return format.QuoteLiteral(text) }
 
 func (m *model) ident(name string) string { return m.quoting.Ident(name) }
+
+// dotted quotes the name of a setting or storage parameter.
+func (m *model) dotted(name string) string {
+	return strings.Join(each(strings.Split(name, "."), m.ident), ".")
+}
 
 func (m *model) qualified(schema types.OID, name string) string {
 	return m.ident(m.catalog.Schema(schema).Name) + "." + m.ident(name)
@@ -118,7 +128,7 @@ func (m *model) storageParameters(o *object, alter string, options []string, inl
 	var all []string
 	for _, option := range options {
 		name, value, _ := strings.Cut(option, "=")
-		name = strings.Join(each(strings.Split(name, "."), m.ident), ".")
+		name = m.dotted(name)
 		all = append(all, name+" = "+literal(value))
 		o.attributes = append(o.attributes, attribute{name: "parameter " + name, inlined: inlined,
 			set: alter + " SET (" + all[len(all)-1] + ")", reset: alter + " RESET (" + name + ")"})
@@ -133,7 +143,7 @@ func (m *model) setClause(setting string) (name, clause string) {
 	if names := format.SplitNames(value); format.NamesSetting(name) && len(names) > 0 {
 		values = names
 	}
-	name = strings.Join(each(strings.Split(name, "."), m.ident), ".")
+	name = m.dotted(name)
 	return name, "SET " + name + " TO " + strings.Join(each(values, literal), ", ")
 }
 

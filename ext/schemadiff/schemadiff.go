@@ -14,7 +14,6 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/system"
 	"datapunk/ext"
 	"datapunk/sql/introspect"
 )
@@ -128,35 +127,4 @@ func (m *model) script(label string) string {
 		}
 	}
 	return Join(steps)
-}
-
-// Tracked reports whether a descriptor exists, and is permanent and a user's own.
-func Tracked(c catalog.Snapshot, id desc.ID) bool {
-	o := c.Get(id.Class, id.OID)
-	if o == nil || id.OID < desc.FirstUser && id.OID != publicSchema && id.Class != desc.ClassRole && id.Class != desc.ClassDatabase {
-		return false
-	}
-	switch o := o.(type) {
-	case *desc.Schema:
-		if o.Temp {
-			return false
-		}
-	case *desc.TriggerDef:
-		return !isTemporary(c, o.Table) && system.ExtensionOf(c, relationID(o.Table)) == nil
-	case *desc.StatisticsObject:
-		if isTemporary(c, o.Relation) {
-			return false
-		}
-	case *desc.Relation:
-		if o.Index != nil {
-			return Tracked(c, relationID(o.Index.Table))
-		}
-		if o.Persistence == desc.Temp || o.RowType != 0 && system.ExtensionOf(c, desc.ID{Class: desc.ClassType, OID: o.RowType}) != nil {
-			return false
-		}
-	}
-	if schema := c.Schema(o.Lookup().Namespace); schema != nil && schema.Temp {
-		return false
-	}
-	return system.ExtensionOf(c, id) == nil
 }

@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/system"
 	"datapunk/types"
 )
 
@@ -18,14 +19,56 @@ var (
 		desc.ClassTSTemplate, desc.ClassTSDictionary, desc.ClassTSConfig, desc.ClassForeignWrapper, desc.ClassForeignServer,
 		desc.ClassUserMapping, desc.ClassRelation, desc.ClassTrigger, desc.ClassStatisticsObject, desc.ClassPublication,
 		desc.ClassPublicationTable, desc.ClassPublicationSchema, desc.ClassDefaultGrants, desc.ClassEventTrigger}
-	unmergedClasses = []types.OID{desc.ClassRole, desc.ClassDatabase, desc.ClassTablespace, desc.ClassSubscription}
+	unmergedClasses = []types.OID{desc.ClassRole, desc.ClassDatabase, desc.ClassTablespace, desc.ClassParameter, desc.ClassSubscription}
 )
 
 func relationID(oid types.OID) desc.ID { return desc.ID{Class: desc.ClassRelation, OID: oid} }
 
-func isTemporary(c catalog.Snapshot, relation types.OID) bool {
-	r := c.Relation(relation)
-	return r == nil || r.Persistence == desc.Temp
+// tableOf returns the relation that an index, trigger or statistics object is on, or 0.
+func tableOf(o desc.Object) types.OID {
+	switch o := o.(type) {
+	case *desc.TriggerDef:
+		return o.Table
+	case *desc.StatisticsObject:
+		return o.Relation
+	case *desc.Relation:
+		if o.Index != nil {
+			return o.Index.Table
+		}
+	}
+	return 0
+}
+
+func isTemporary(c catalog.Snapshot, o desc.Object) bool {
+	if table := c.Relation(tableOf(o)); table != nil {
+		o = table
+	}
+	schema, ok := o.(*desc.Schema)
+	if !ok {
+		schema = c.Schema(o.Lookup().Namespace)
+	}
+	return schema != nil && schema.Temp
+}
+
+// Tracked reports whether a descriptor exists, and is neither temporary, built in, nor an extension's.
+func Tracked(c catalog.Snapshot, id desc.ID) bool {
+	o := c.Get(id.Class, id.OID)
+	if o == nil || isTemporary(c, o) {
+		return false
+	}
+	if id.OID < desc.FirstUser {
+		return id.OID == publicSchema || id.Class == desc.ClassRole || id.Class == desc.ClassDatabase
+	}
+	if table := tableOf(o); table != 0 && !Tracked(c, relationID(table)) {
+		return false
+	}
+	if r, ok := o.(*desc.Relation); ok && r.Kind == desc.CompositeRel && system.ExtensionOf(c, desc.ID{Class: desc.ClassType, OID: r.RowType}) != nil {
+		return false
+	}
+	if r, ok := o.(*desc.Relation); ok && r.Owned != nil && r.NumbersIdentity(c.Relation(r.Owned.OID)) {
+		return Tracked(c, relationID(r.Owned.OID))
+	}
+	return system.ExtensionOf(c, id) == nil
 }
 
 // ownObjects lists the descriptors that Diff compares.
@@ -95,14 +138,11 @@ func constraintOf(table *desc.Relation, index types.OID) *desc.Unique {
 func withParts(c catalog.Snapshot, id desc.ID) []desc.ID {
 	scope := []desc.ID{id}
 	for _, d := range c.Dependents(id) {
-		part := false
-		switch o := c.Get(d.Class, d.OID).(type) {
+		o := c.Get(d.Class, d.OID)
+		part := tableOf(o) == id.OID
+		switch o := o.(type) {
 		case *desc.Relation:
-			part = o.Index != nil && o.Index.Table == id.OID || o.Owned != nil && o.Owned.OID == id.OID
-		case *desc.TriggerDef:
-			part = o.Table == id.OID
-		case *desc.StatisticsObject:
-			part = o.Relation == id.OID
+			part = part || o.Owned != nil && o.Owned.OID == id.OID
 		case *desc.PublicationTable, *desc.PublicationSchema:
 			part = id.Class == desc.ClassPublication
 		}

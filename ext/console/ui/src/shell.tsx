@@ -62,7 +62,7 @@ export function Shell({ user }: { user: string }) {
   const [, name, argument = ""] = path.split("/");
   const page = Object.values(menu)
     .flat()
-    .find((p) => p.title.toLowerCase() === (name || "query"));
+    .find((p) => encodeURI(p.title.toLowerCase()) === (name || "query"));
   const title = page?.title ?? "Not found";
   const [menuOpen, setMenuOpen] = useState(false);
   const main = useRef<HTMLElement>(null);

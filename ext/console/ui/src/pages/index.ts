@@ -7,6 +7,7 @@ import { CatalogPage } from "./catalog";
 import { DashboardsPage } from "./dashboards";
 import { DiagramPage } from "./diagram";
 import { HealthPage } from "./health";
+import { HistoryPage } from "./history";
 import { ImportPage } from "./import";
 import { IndexesPage } from "./indexes";
 import { JobsPage } from "./jobs";
@@ -40,6 +41,7 @@ export const menu: Record<string, Page[]> = {
     { title: "Branches", View: BranchesPage },
     { title: "Catalog", View: CatalogPage },
     { title: "Lineage", View: LineagePage },
+    { title: "Schema history", View: HistoryPage },
     { title: "Indexes", View: IndexesPage },
     { title: "Storage", View: StoragePage },
     { title: "Import", View: ImportPage },

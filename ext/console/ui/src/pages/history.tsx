@@ -1,0 +1,95 @@
+import { useState } from "preact/hooks";
+import { Action } from "../components/action";
+import { badge, code, flag, number, time } from "../components/cells";
+import { Search, Tabs } from "../components/input";
+import { Card, Empty } from "../components/layout";
+import { Report } from "../components/report";
+import { builtin } from "../sql";
+
+function History() {
+  return (
+    <Report
+      title="Latest changes"
+      about="The last 500 statements that changed this database's schema. Undo restores definitions, but not lost data."
+      every={10}
+      empty="No schema changes are recorded."
+      sql={`SELECT executed_at, role_name, object, statement, definition_before, definition_after, undo
+        FROM pg_datapunk.ddl_history ORDER BY id DESC LIMIT 500`}
+      columns={{
+        executed_at: ["Time", time],
+        role_name: "Role",
+        object: "Object",
+        statement: ["Statement", code],
+        definition_before: ["Before", code],
+        definition_after: ["After", code],
+        undo: null,
+      }}
+      actions={({ undo }) => undo && <Action label="Undo" kind="danger" sql={() => undo} />}
+    />
+  );
+}
+
+function Lint() {
+  return (
+    <>
+      <Report
+        title="Findings"
+        empty="No object breaks a rule."
+        sql={`SELECT level, rule, object, detail, remedy FROM pg_datapunk.lint
+          ORDER BY level <> 'error', level <> 'warning', rule, object`}
+        columns={{ level: ["Level", badge], rule: "Rule", object: "Object", detail: "Detail", remedy: "Remedy" }}
+      />
+      <Report
+        title="Rules"
+        about="A transaction that adds a violation of a required rule fails."
+        empty="There are no rules."
+        sql="SELECT rule, level, description, required FROM pg_datapunk.lint_rules"
+        columns={{ rule: "Rule", level: ["Level", badge], description: "Description", required: ["Required", flag] }}
+        actions={({ rule, required }) => (
+          <Action
+            label={required === "t" ? "Lift" : "Require"}
+            sql={() => `SELECT ${builtin(required === "t" ? "unrequire" : "require", { rule })}`}
+          />
+        )}
+      />
+    </>
+  );
+}
+
+function Diff() {
+  const [target, setTarget] = useState("");
+  return (
+    <>
+      <Card
+        title="Compare"
+        about="Lists the statements that give this database the schema of another."
+        tools={<Search label="Database or branch" placeholder="Database or branch" onChange={setTarget} lazy />}
+      >
+        {!target && <Empty>Enter the name of a database or branch.</Empty>}
+      </Card>
+      {target && (
+        <Report
+          title="Statements"
+          empty="The schemas are equal."
+          sql="SELECT step, object, ddl, destructive FROM pg_datapunk.schema_diff(current_database(), $1) ORDER BY step"
+          params={[target]}
+          columns={{ step: ["Step", number], object: "Object", ddl: ["Statement", code], destructive: ["Loses data", flag] }}
+        />
+      )}
+    </>
+  );
+}
+
+const views = { History, Lint, Diff };
+type View = keyof typeof views;
+
+export function HistoryPage() {
+  const [view, setView] = useState<View>("History");
+  const Shown = views[view];
+  return (
+    <>
+      <Tabs label="View" value={view} options={Object.keys(views) as View[]} onChange={setView} />
+      <Shown />
+    </>
+  );
+}
