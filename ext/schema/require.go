@@ -136,7 +136,9 @@ func withReferrers(c *ext.DDLCommand, scope []desc.ID) []desc.ID {
 }
 
 // PreCommit implements ext.Participant.
-func (g *guard) PreCommit(context.Context) error {
+func (g *guard) PreCommit(context.Context) error { return g.check() }
+
+func (g *guard) check() error {
 	if g.touched == nil {
 		return nil
 	}
@@ -158,7 +160,7 @@ func (g *guard) PreCommit(context.Context) error {
 }
 
 // PrePrepare implements ext.Participant.
-func (g *guard) PrePrepare() error { return g.PreCommit(context.Background()) }
+func (g *guard) PrePrepare() error { return g.check() }
 
 // End implements ext.Participant.
 func (g *guard) End(context.Context) { *g = guard{session: g.session} }
