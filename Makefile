@@ -164,6 +164,11 @@ replication: build ## subscriptions from and to PostgreSQL 15 under pgbench, eit
 subscription-tests: $(if $(filter file,$(origin BIN)),build) ## PostgreSQL's own tests of subscriptions between nodes; TESTS=its src/test/subscription, ONLY=name for some
 	@test/subscription-tests.sh
 
+.PHONY: schema-diff
+schema-diff: quick ## schema_diff over 200 random histories, and over the migrations in the directory MIGRATIONS against pg_dump
+	@go test ./ext/schema -run Random -seeds 200
+	@[ -z "$(MIGRATIONS)" ] || test/schema-diff.sh $(MIGRATIONS)
+
 restores: build ## RESTORES (100) restores to random moments under pgbench, a kill among them; with weed also from an S3 store; then costs and sizes
 	@test/restores.sh
 

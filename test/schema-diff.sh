@@ -4,8 +4,8 @@
 #
 #   test/schema-diff.sh DIRECTORY [SETUP.sql]
 #
-# The migrations are the .sql files below DIRECTORY in the order of their paths, except those named *down.sql. SETUP.sql runs first.
-# KEEP names a directory for the diffs and dumps of failures.
+# The migrations are the .sql files below DIRECTORY in the order of their paths without hyphens, except those named *down.sql.
+# SETUP.sql runs first. KEEP names a directory for the diffs of failures.
 set -euo pipefail
 migrations=$(realpath "$1") setup=${2:+$(realpath "$2")}
 cd "$(dirname "$0")/.."
@@ -46,7 +46,7 @@ while read -r file; do
     refused=$((refused + 1))
     echo "the migration itself failed: $file"
   fi
-done < <(find "$migrations" -name '*.sql' ! -name '*down.sql' -printf '%P\n' | LC_ALL=C sort)
+done < <(find "$migrations" -name '*.sql' ! -name '*down.sql' -printf '%P\n' | awk '{ key = $0; gsub(/-/, "", key); print key "\t" $0 }' | LC_ALL=C sort | cut -f2)
 sql -c 'DROP DATABASE IF EXISTS previous' -c 'CREATE DATABASE previous'
 check "from an empty database"
 echo "$equal equal, $reordered equal but for column order, $failed different, $refused migrations failed"

@@ -206,9 +206,9 @@ func TestRandomDiffs(t *testing.T) {
 				c.copy(pair[0], "scratch")
 				c.migrate("scratch", pair[1])
 			}
-			undo := c.run("a", "SELECT undo FROM datapunk.ddl_history WHERE undo IS NOT NULL ORDER BY id DESC")
+			undo := c.run("a", "SELECT undo || '--' FROM datapunk.ddl_history WHERE undo IS NOT NULL ORDER BY id DESC")
 			c.in("a", func(conn *nodetest.Conn) {
-				for _, script := range strings.Split(conn.Run("SELECT undo || '--' FROM datapunk.ddl_history WHERE undo IS NOT NULL ORDER BY id DESC"), "--") {
+				for _, script := range strings.Split(undo, "--") {
 					conn.Run(script)
 				}
 			})

@@ -41,9 +41,20 @@ func TestDefinitionsHideSecrets(t *testing.T) {
 	const shown = "SELECT datapunk.ddl('user mapping s.alice') ~ 'sesame', datapunk.ddl('subscription sub') ~ 'sesame', datapunk.ddl('role carol') ~ 'PASSWORD'"
 	c.Want(shown, "t|t|f")
 	c.As("bob").Want(shown, "f|f|f")
-	role := c.Run("SELECT datapunk.ddl('role carol')")
-	c.Run("DROP ROLE carol;" + role)
-	c.Want("SELECT datapunk.ddl('role carol')", role)
+
+	c.Run("CREATE DATABASE d OWNER alice CONNECTION LIMIT 3")
+	c.Run("ALTER DATABASE d SET search_path = a, \"B\"; ALTER ROLE bob IN DATABASE d SET work_mem = '1MB'; REVOKE TEMP ON DATABASE d FROM PUBLIC")
+	for object, query := range map[string]string{
+		"role carol":       "SELECT rolcanlogin, rolvaliduntil, rolconfig, pg_has_role('carol', 'alice', 'usage') FROM pg_roles WHERE rolname = 'carol'",
+		"subscription sub": "SELECT subconninfo, subslotname, subpublications, substream FROM pg_subscription",
+		"database d":       "SELECT datdba, datconnlimit, datacl, setrole, setconfig FROM pg_database d JOIN pg_db_role_setting ON setdatabase = d.oid ORDER BY setrole",
+	} {
+		want, script := c.Run(query), c.Run("SELECT datapunk.ddl('"+object+"')")
+		for _, statement := range strings.Split("DROP "+object+";\n"+script, ";\n") {
+			c.Run(statement)
+		}
+		c.Want(query, want)
+	}
 }
 
 func TestHistory(t *testing.T) {

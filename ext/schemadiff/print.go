@@ -19,10 +19,16 @@ var (
 )
 
 // MayBeSecret reports whether a text has a URL or a connection string with credentials.
-func MayBeSecret(text string) bool { return secretValue.MatchString(text) }
+func MayBeSecret(text string) bool {
+	// Printed operators have spaces around them, so most texts need no regular expression.
+	return (strings.Contains(text, "://") || strings.Count(text, "=") > strings.Count(text, " =")) && secretValue.MatchString(text)
+}
 
 // mask hides the credentials in the URLs and connection strings of a script.
 func mask(script string) string {
+	if !MayBeSecret(script) {
+		return script
+	}
 	return secretValue.ReplaceAllString(script, "${1}${3}"+hidden+"${2}")
 }
 

@@ -27,7 +27,7 @@ WITH acl (id, kind, owner, acl) AS (
   UNION ALL SELECT pg_get_functiondef(oid) FROM pg_proc WHERE oid >= 16384 AND prokind <> 'a' AND prolang > 13
   UNION ALL SELECT concat_ws(' ', aggfnoid, aggtransfn, aggfinalfn, agginitval) FROM pg_aggregate WHERE aggfnoid::oid >= 16384
   UNION ALL SELECT concat_ws(' ', oid::regtype, typtype, format_type(typbasetype, typtypmod), typnotnull, pg_get_expr(typdefaultbin, 0),
-    (SELECT array_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid)) FROM pg_type t WHERE oid >= 16384 AND typtype IN ('e', 'd', 'r', 'm')
+    (SELECT array_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = t.oid)) FROM pg_type t WHERE oid >= 16384 AND typtype IN ('e', 'd', 'r', 'm', 'b')
   UNION ALL SELECT concat_ws(' ', pg_describe_object(classoid, objoid, objsubid), description) FROM pg_description WHERE objoid >= 16384
   UNION ALL SELECT DISTINCT pg_describe_object(classid, objid, 0) FROM pg_depend WHERE objid >= 16384 AND classid::regclass::text IN
     ('pg_operator', 'pg_cast', 'pg_opclass', 'pg_opfamily', 'pg_amop', 'pg_amproc', 'pg_collation', 'pg_conversion', 'pg_extension', 'pg_statistic_ext', 'pg_event_trigger')
