@@ -156,7 +156,7 @@ var changes = []string{
 	"ALTER TABLE $t ADD CONSTRAINT k$n CHECK ($c IS NOT NULL)", "ALTER TABLE $t ADD CONSTRAINT k$n FOREIGN KEY ($c) REFERENCES $t NOT VALID",
 	"ALTER TABLE $t VALIDATE CONSTRAINT k$n", "ALTER TABLE $t DROP CONSTRAINT k$n", "ALTER TABLE $t RENAME CONSTRAINT k$n TO k$n",
 	"CREATE INDEX i$n ON $t ($c)", "CREATE INDEX i$n ON $t ($f(id)) WHERE $c IS NULL", "DROP INDEX i$n", "ALTER INDEX i$n RENAME TO i$n",
-	"CREATE OR REPLACE VIEW v$n AS SELECT * FROM $t", "CREATE OR REPLACE VIEW v$n AS SELECT id, $f(id) FROM v$n", "DROP VIEW v$n CASCADE",
+	"CREATE OR REPLACE VIEW v$n AS SELECT * FROM $t", "CREATE VIEW v$n AS SELECT id, $f(id) FROM v$n", "DROP VIEW v$n CASCADE",
 	"CREATE MATERIALIZED VIEW m$n AS SELECT id, $c FROM $t", "ALTER VIEW v$n RENAME TO v$n",
 	"CREATE OR REPLACE FUNCTION $f(x int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT $n'", "DROP FUNCTION $f CASCADE",
 	"CREATE FUNCTION $f(y int) RETURNS bigint IMMUTABLE RETURN y + $n", "ALTER FUNCTION $f RENAME TO $f",
@@ -166,6 +166,10 @@ var changes = []string{
 	"CREATE POLICY p$n ON $t USING ($c IS NULL)", "DROP POLICY p$n ON $t",
 	"CREATE TRIGGER g$n BEFORE UPDATE OF $c ON $t FOR EACH ROW EXECUTE FUNCTION suppress_redundant_updates_trigger()", "DROP TRIGGER g$n ON $t",
 }
+
+// refuseNullableChild fails a transaction after which a child's column lacks its parent's NOT NULL, since INHERIT would refuse that.
+const refuseNullableChild = `; SELECT 1 / (count(*) = 0)::int FROM pg_inherits JOIN pg_attribute p ON p.attrelid = inhparent
+	JOIN pg_attribute c ON c.attrelid = inhrelid AND c.attname = p.attname WHERE p.attnotnull AND NOT c.attnotnull`
 
 func randomChange(r *rand.Rand) string {
 	choices := [][]string{{"$type", "int", "bigint", "text", "varchar(9)", "numeric(6,2)", "e", "e[]", "dom"}, {"$t", "t0", "t1", "t2", "t3", "s.t0"},
@@ -188,7 +192,7 @@ func TestRandomDiffs(t *testing.T) {
 				c.in(database, func(conn *nodetest.Conn) {
 					for count > 0 {
 						sql := randomChange(r)
-						if _, err := conn.Try(sql); err == nil {
+						if _, err := conn.Try(sql + refuseNullableChild); err == nil {
 							t.Log(database, sql)
 							count--
 						}
