@@ -167,3 +167,6 @@ func (v *pinnedView) Scan(span kv.Span, opts kv.ScanOptions) kv.Scanner {
 	}
 	return s
 }
+
+// Retains reports whether a pin or a fork needs a storage, whose rows then outlive its object.
+func (db *DB) Retains(id kv.StorageID) bool { return len(db.set.Retention.Moments(id)) > 0 }

@@ -104,7 +104,7 @@ func openOffline(ctx context.Context, dir string, shadow bool) (*txn.DB, *sessio
 }
 
 // checkContents verifies a store that nobody else uses. Damaged files have been reported already.
-func checkContents(ctx context.Context, db kv.DB, engine *session.Engine, step func(string, float64), report func(string, ...any)) error {
+func checkContents(ctx context.Context, db *txn.DB, engine *session.Engine, step func(string, float64), report func(string, ...any)) error {
 	unreported := func(err error) error {
 		if _, inFile := errors.AsType[*kv.CorruptionError](err); inFile {
 			return nil
@@ -191,8 +191,8 @@ func ownedStorages(db kv.DB, engine *session.Engine) (map[kv.StorageID]string, e
 	return known, nil
 }
 
-// strays finds storages that no object has, by a seek to the end of each.
-func strays(ctx context.Context, db kv.DB, known map[kv.StorageID]string, report func(format string, args ...any)) error {
+// strays finds storages that no object has and no commit or branch retains, by a seek to the end of each.
+func strays(ctx context.Context, db *txn.DB, known map[kv.StorageID]string, report func(format string, args ...any)) error {
 	s := db.NewSession()
 	defer s.Close()
 	t := s.Begin(kv.TxnOptions{ReadOnly: true})
@@ -209,7 +209,7 @@ func strays(ctx context.Context, db kv.DB, known map[kv.StorageID]string, report
 			return nil
 		}
 		id := kv.StorageID(binary.BigEndian.Uint32(b.Key(0)))
-		if _, ok := known[id.Owner()]; !ok {
+		if _, ok := known[id.Owner()]; !ok && !db.Retains(id) {
 			report("storage %d has rows and belongs to no object", id)
 		}
 		next = id + 1
