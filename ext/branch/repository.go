@@ -131,7 +131,7 @@ func lockRepository(s ext.Session, command string) (*repository, error) {
 	if r.txn.Forks() == nil {
 		return nil, pgerr.Unsupported("%s in a dry run", command)
 	}
-	if readOnly, _, _ := s.Env().Settings.Get("transaction_read_only", false); readOnly == "on" {
+	if s.Setting("transaction_read_only") == "on" {
 		return nil, pgerr.Newf(pgerr.ReadOnlySqlTransaction, "cannot execute %s() in a read-only transaction", command)
 	}
 	if err := r.locate(s.Database().OID); err != nil {

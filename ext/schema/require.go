@@ -61,7 +61,7 @@ func setRequired(s ext.Session, name string, required bool) error {
 	if err := privilege.Database(c.Get(desc.ClassDatabase, s.Database().OID).(*desc.Database)).Owned(c, s.User().OID); err != nil {
 		return err
 	}
-	if readOnly, _, _ := s.Env().Settings.Get("transaction_read_only", false); readOnly == "on" {
+	if s.Setting("transaction_read_only") == "on" {
 		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot change required rules in a read-only transaction")
 	}
 	key := append(tagSpan(s.Database().OID, ruleTag).Start, name...)

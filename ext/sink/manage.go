@@ -115,7 +115,7 @@ func (k *sink) insert(s ext.Session) error {
 	if !snapshot.Role(s.User().OID).Login {
 		return pgerr.New(pgerr.InsufficientPrivilege, "the owner of a sink must be able to log in")
 	}
-	if readOnly, _, _ := s.Env().Settings.Get("transaction_read_only", false); readOnly == "on" {
+	if s.Setting("transaction_read_only") == "on" {
 		return pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot start to capture changes in a read-only transaction")
 	}
 	if err := checkLogged(s, table); err != nil {

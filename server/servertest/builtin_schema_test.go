@@ -128,7 +128,9 @@ func TestBuiltinSchemaJobs(t *testing.T) {
 	db.do(`CREATE EXTENSION pg_cron; CREATE ROLE al LOGIN; CREATE ROLE bo; CREATE ROLE watcher IN ROLE pg_read_all_stats;
 		GRANT USAGE ON SCHEMA cron TO al`, "SET ROLE al", "SELECT cron.schedule('slow', '0 0 29 2 *', 'SELECT pg_sleep(100)')")
 	db.comes("SELECT extension, job_id, name, owner, state, next_run > now() FROM datapunk.jobs", "pg_cron|1|slow|al|scheduled|t")
-	db.do("CALL datapunk.run_job(1)")
+	db.do("BEGIN READ ONLY")
+	db.refuses("CALL datapunk.run_job(1)", "read-only transaction")
+	db.do("ROLLBACK", "CALL datapunk.run_job(1)")
 	db.comes("SELECT state FROM datapunk.jobs", "running")
 	db.comes("SET ROLE bo; SELECT job_id FROM datapunk.jobs UNION SELECT job_id FROM datapunk.job_runs", "")
 	db.refuses("CALL datapunk.cancel_job(1)", "belongs to another role")

@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"datapunk/catalog"
@@ -9,6 +10,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/setting"
 	"datapunk/types"
 	"datapunk/types/vector"
 )
@@ -66,8 +68,15 @@ func (x extSession) Database() ext.Name {
 }
 func (x extSession) Superuser() bool                    { return x.s.superuser() }
 func (x extSession) Catalog() (catalog.Snapshot, error) { return x.s.snapshot() }
-func (x extSession) Setting(name string) string         { return x.s.Setting(name) }
 func (x extSession) Notice(e *pgerr.Error)              { x.s.notice(e) }
+
+// Setting implements ext.Session. The transaction's modes are not among the session's variables.
+func (x extSession) Setting(name string) string {
+	if strings.HasPrefix(name, "transaction_") {
+		return x.s.valueNow(setting.Find(name))
+	}
+	return x.s.Setting(name)
+}
 
 // OnCommit implements ext.Session. The store calls back before the commit is durable and visible, so fn waits for that.
 func (x extSession) OnCommit(fn func()) {
