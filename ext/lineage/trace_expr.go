@@ -30,7 +30,7 @@ func (s scope) expr(to sources, k kind, list ...expr.Expr) {
 
 func (s scope) node(to sources, k kind, e expr.Expr) {
 	computed := k.over(transformation)
-	switch e := uncast(e).(type) {
+	switch e := expr.AsWritten(e).(type) {
 	case *expr.Column:
 		b := s.columns[e.ID]
 		if s.add(to, b.sources, k); b.stored {
@@ -81,20 +81,6 @@ func (s scope) node(to sources, k kind, e expr.Expr) {
 		}
 	default:
 		expr.Children(e, func(operand expr.Expr) { s.expr(to, computed, operand) })
-	}
-}
-
-// uncast removes the casts that nobody wrote. The binder also implies calls without arguments, which stay.
-func uncast(e expr.Expr) expr.Expr {
-	for {
-		if call, ok := e.(*expr.Call); ok && len(call.Args) == 0 {
-			return e
-		}
-		under := expr.UnderImplied(e)
-		if under == nil {
-			return e
-		}
-		e = under
 	}
 }
 
@@ -180,7 +166,7 @@ func (s scope) tableFunction(f logical.FunctionCall) []sources {
 			if len(e.Args) == 0 { // a built-in view
 				continue
 			}
-			if path, ok := uncast(e.Args[0]).(*expr.Const); ok && path.T == types.Text && !path.Value.Null(0) && i < len(e.Columns) {
+			if path, ok := expr.AsWritten(e.Args[0]).(*expr.Const); ok && path.T == types.Text && !path.Value.Null(0) && i < len(e.Columns) {
 				columns[i] = only(node{Class: fileClass, Name: files.Redacted(path.Value.String(0)), Field: e.Columns[i].Name}, identity)
 			}
 		case *expr.Call:

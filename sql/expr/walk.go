@@ -416,7 +416,7 @@ func UnderImplied(e Expr) Expr {
 			return n.Arg
 		}
 	case *Call:
-		if n.Form == Implied && n.Operator == 0 {
+		if n.Form == Implied && n.Operator == 0 && len(n.Args) > 0 {
 			return n.Args[0]
 		}
 	}
