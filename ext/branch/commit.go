@@ -2,7 +2,6 @@ package branch
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/base32"
 	"encoding/json"
 	"errors"
@@ -32,7 +31,7 @@ var (
 // newCommit returns a commit without a pin. Its hash is random, and looks like Dolt's.
 func (r *repository) newCommit(database types.OID, parents []string, message string) *commit {
 	id := make([]byte, 20)
-	_, _ = rand.Read(id) // it never fails
+	r.s.Env().Random.Bytes(id)
 	c := &commit{Hash: strings.ToLower(base32.HexEncoding.EncodeToString(id)), Parents: parents, Database: database, Committer: r.s.User().Name,
 		Time: r.s.Host().Now().UTC().Truncate(time.Microsecond), Message: message}
 	for _, hash := range parents {

@@ -53,7 +53,7 @@ func (m *merge) planSchema() error {
 	if same, err := sameDescriptors(m.base, m.theirs); same || err != nil {
 		return err
 	}
-	steps, err := schemadiff.Diff(m.r.s, m.base.catalog, m.theirs.catalog)
+	steps, err := schemadiff.Since(m.r.s, m.base.catalog, m.theirs.catalog)
 	if err != nil || len(steps) == 0 {
 		return err
 	}

@@ -112,3 +112,11 @@ func TestMergeRunsAsOwner(t *testing.T) {
 	n.Want(mergeF, "0|merge successful")
 	n.Want("SELECT count(*) FROM own", "2")
 }
+
+func TestMergeOfRenamedAndRetypedColumn(t *testing.T) {
+	n, f := start(t, "CREATE TABLE reading (id int PRIMARY KEY, value int); INSERT INTO reading VALUES (1, 10), (2, 20)")
+	f.Run("ALTER TABLE reading RENAME value TO amount; ALTER TABLE reading ALTER amount TYPE bigint")
+	n.Run("INSERT INTO reading VALUES (3, 30)")
+	n.Want(mergeF, "0|merge successful")
+	n.Want("SELECT id, amount, pg_typeof(amount) FROM reading ORDER BY id", "1|10|bigint", "2|20|bigint", "3|30|bigint")
+}

@@ -39,6 +39,15 @@ type Step struct {
 // Temporary objects, members of extensions, subscriptions and shared objects are ignored, as are the options of user mappings
 // that the session's role may not read.
 func Diff(s ext.Session, from, to catalog.Snapshot) ([]Step, error) {
+	return diff(s, from, to, false)
+}
+
+// Since is Diff for a catalog that descends from base. It also recognizes a column that was both renamed and retyped.
+func Since(s ext.Session, base, to catalog.Snapshot) ([]Step, error) {
+	return diff(s, base, to, true)
+}
+
+func diff(s ext.Session, from, to catalog.Snapshot, related bool) ([]Step, error) {
 	source := reader{session: s}
 	before, err := source.read(from, ownObjects(from))
 	if err != nil {
@@ -48,7 +57,7 @@ func Diff(s ext.Session, from, to catalog.Snapshot) ([]Step, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := compare(before, after, false)
+	p, err := compare(before, after, related)
 	if err != nil {
 		return nil, err
 	}
