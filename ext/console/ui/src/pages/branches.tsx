@@ -83,7 +83,12 @@ function Conflicts() {
           </>
         )}
       />
-      {table && <Rows title={`Conflicts in ${table}`} sql={`SELECT * FROM dolt_preview_merge_conflicts('WORKING', 'MERGE_HEAD', ${literal(table)})`} />}
+      {table && (
+        <Rows
+          title={`Conflicts in ${table}`}
+          sql={`SELECT * FROM dolt_preview_merge_conflicts('WORKING', 'MERGE_HEAD', ${literal(table)})`}
+        />
+      )}
     </>
   );
 }
