@@ -295,6 +295,47 @@ test("index advice is applied, and a resource group is made", async () => {
   await node.until("SELECT cpu_share = 20 AND max_memory = 2 ^ 30 FROM datapunk.resource_groups");
 });
 
+test("a branch is compared and merged, and its conflict resolved", async () => {
+  node.sql("CREATE TABLE price (id int PRIMARY KEY, amount int); INSERT INTO price VALUES (1, 10), (2, 20)");
+  await user.visit("Branches");
+  await user.act("Create branch", { Name: "trial" });
+  await user.row("postgres/trial").waitFor();
+  node.sql(`UPDATE price SET amount = 11 WHERE id = 1;
+    \\connect postgres/trial
+    UPDATE price SET amount = amount + 77; ALTER TABLE price ADD note text`);
+  await page.getByRole("link", { name: "trial", exact: true }).click();
+  await user.click("Show rows");
+  await user.see("97");
+  await user.see("note text");
+  await user.inspect("branch-changes");
+  await user.visit("Branches");
+  await user.act("Merge", {}, "trial");
+  await user.click("Show rows");
+  await user.see("87");
+  await user.inspect("branch-conflicts");
+  await user.act("Take theirs");
+  await user.act("Commit", { Message: markup });
+  await user.see("There are no conflicts");
+  assert.equal(node.sql("SELECT array_agg(amount ORDER BY id), count(note) FROM price"), "{87,97}|0");
+  await user.act("Delete", {}, "trial");
+});
+
+test("a column is found, traced, and its change undone", async () => {
+  node.sql("CREATE VIEW gross AS SELECT id, amount * 1.2 AS total FROM price; COMMENT ON COLUMN price.amount IS 'Net of tax'");
+  await user.visit("Catalog");
+  await page.getByRole("searchbox").fill("tax");
+  await page.keyboard.press("Enter");
+  await user.row("Net of tax").getByRole("link").click();
+  await page.getByLabel("Lineage graph").getByText("total").waitFor();
+  await user.inspect("lineage");
+  await user.visit("Schema history");
+  await user.act("Undo", {}, "Net of tax");
+  await node.until("SELECT col_description('price'::regclass, 2) IS NULL");
+  await user.click("Lint");
+  await user.row("Require").waitFor();
+  await user.inspect("lint");
+});
+
 test("every page works in both themes and on a narrow screen, and shows markup as text", async () => {
   const [name, text] = [identifier(markup), literal(markup)];
   mkdirSync(`${node.directory}/in`);

@@ -89,7 +89,7 @@ export class User {
 
   async visit(name: string) {
     if (await this.page.getByRole("button", { name: "Menu" }).isVisible()) await this.click("Menu");
-    await this.page.getByRole("navigation").getByRole("link", { name }).click();
+    await this.page.getByRole("navigation").getByRole("link", { name, exact: true }).click();
     await this.page.getByRole("heading", { name, level: 1 }).waitFor();
     await this.settle();
   }
