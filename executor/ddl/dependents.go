@@ -226,8 +226,9 @@ func (x *Executor) rebuildDependent(o dependent) error {
 	}
 	binder := x.Bind(o.sql, x.Writer.Snapshot(), nil, false)
 	binder.Notice = func(*pgerr.Error) {}
+	restore := x.ForOwner(r.Owner) // the binder keeps the current role's privileges, but reading a constant may run a domain's checks
 	bound, err := ddlbind.New(binder).Bind(statements[0].Node)
-	if err != nil {
+	if restore(); err != nil {
 		return err
 	}
 	switch u := bound.(type) {
