@@ -69,6 +69,19 @@ func TestCatalogShowsWhatARoleMayReadInFull(t *testing.T) {
 	reader.Fails("SELECT datapunk.publish_iceberg('t', '"+directory+"')", "row-level security")
 }
 
+func TestOwnersCodeRunsAsOwner(t *testing.T) {
+	n, directory := start(t)
+	n.Run("GRANT CREATE ON SCHEMA public TO reader; ALTER TABLE t OWNER TO reader; SELECT datapunk.publish_iceberg('t', '" + directory + "', keep_snapshots => 1)")
+	n.As("reader").Run(`CREATE TYPE pair AS (a int); CREATE FUNCTION who(pair) RETURNS text RETURN current_user::text;
+		CREATE CAST (pair AS text) WITH FUNCTION who; ALTER TABLE t ADD p pair DEFAULT '(1)'; SELECT datapunk.refresh_iceberg('t')`)
+	n.Await("SELECT count(*) FROM pg_ls_dir('"+directory+"/data')", "1")
+	n.Want("SELECT DISTINCT p FROM read_parquet('"+directory+"/data/*')", "reader")
+
+	n.Run("GRANT EXECUTE ON FUNCTION datapunk.publish_iceberg TO reader; GRANT pg_write_server_files TO reader")
+	n.As("reader").Run("SELECT datapunk.publish_iceberg('t', '" + directory + "')")
+	n.Fails("ALTER TABLE t OWNER TO CURRENT_USER; SELECT datapunk.refresh_iceberg('t')", "must be owner")
+}
+
 func TestHistoryAndFiles(t *testing.T) {
 	n, directory := start(t)
 	publish := "SELECT datapunk.publish_iceberg('t', '" + directory + "', keep_snapshots => 2"
@@ -116,6 +129,7 @@ func TestS3(t *testing.T) {
 		}
 	}
 	const publish = "SELECT datapunk.publish_iceberg('t', 's3://bucket/t/')"
+	n.Run("ALTER TABLE t OWNER TO reader") // who may not use the server
 	n.Fails(publish, "no foreign server")
 	n.Run("CREATE EXTENSION s3_fdw; CREATE SERVER s FOREIGN DATA WRAPPER s3_fdw OPTIONS (endpoint '" + s3.URL + "');" + publish)
 	n.Want("SELECT metadata_location LIKE 's3://bucket/t/metadata/00001-%' FROM datapunk.iceberg_tables", "t")

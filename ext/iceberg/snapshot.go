@@ -112,24 +112,28 @@ func (w *snapshotWriter) writeData(s ext.Session, id int64, query string, column
 	return data, err
 }
 
-// lockSource locks the table against changes of its definition, and returns its name.
-func (p *publication) lockSource(s ext.Session) (string, error) {
-	for locked := ""; ; {
-		table, snapshot, err := ext.Relation(s, fmt.Sprint(uint32(p.source)))
+// lockSource locks the table against changes of its definition, and returns its name and owner. All queries of the table run as that
+// owner, who could otherwise have the publisher call a function, such as a cast to text.
+func (p *publication) lockSource(s ext.Session) (name string, owner types.OID, err error) {
+	for {
+		table, err := ownedTable(s, fmt.Sprint(uint32(p.source)))
 		if err != nil {
-			return "", err
+			return "", 0, err
 		}
-		name := ext.QualifiedName(snapshot, table)
-		switch {
-		case s.Env().Names.Secured(p.source):
-			return "", pgerr.Newf(pgerr.InsufficientPrivilege, "row-level security would hide rows of table \"%s\" from its snapshot", table.Name)
-		case name == locked:
-			return name, nil
+		snapshot, err := s.Catalog()
+		if err != nil || name == ext.QualifiedName(snapshot, table) && owner == table.Owner {
+			return name, owner, err
 		}
-		if _, err := s.Run(ext.Query{SQL: "SELECT FROM " + name + " LIMIT 0"}); err != nil {
-			return "", err
+		name, owner = ext.QualifiedName(snapshot, table), table.Owner
+		if err := s.As(owner, func() error {
+			_, err := s.Run(ext.Query{SQL: "SELECT FROM " + name + " LIMIT 0"})
+			if err == nil && s.Env().Names.Secured(p.source) {
+				return pgerr.Newf(pgerr.InsufficientPrivilege, "row-level security would hide rows of table \"%s\" from its snapshot", table.Name)
+			}
+			return err
+		}); err != nil {
+			return "", 0, err
 		}
-		locked = name
 	}
 }
 
@@ -152,7 +156,7 @@ func (p *publication) writeSnapshot(s ext.Session) error {
 }
 
 func (p *publication) writeFiles(s ext.Session, w *snapshotWriter) error {
-	name, err := p.lockSource(s)
+	name, owner, err := p.lockSource(s)
 	if err != nil {
 		return err
 	}
@@ -172,8 +176,11 @@ func (p *publication) writeFiles(s ext.Session, w *snapshotWriter) error {
 	}
 	next := snapshot{Parent: m.CurrentSnapshotID, SequenceNumber: m.LastSequenceNumber + 1, SchemaID: current.ID,
 		logEntry: logEntry{ID: int64(binary.BigEndian.Uint64(random[16:])>>1) | 1, Time: max(s.Host().Now().UnixMilli(), m.LastUpdated+1)}}
-	data, err := w.writeData(s, next.ID, "SELECT "+selectList+" FROM "+name, columns)
-	if err != nil {
+	var data []*file
+	if err := s.As(owner, func() (err error) {
+		data, err = w.writeData(s, next.ID, "SELECT "+selectList+" FROM "+name, columns)
+		return err
+	}); err != nil {
 		return err
 	}
 	if err := w.writeManifests(&next, current, data); err != nil {
