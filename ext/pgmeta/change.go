@@ -162,15 +162,28 @@ func (c *change) lookUp(sql string, args ...any) []string {
 	return list
 }
 
-// apply runs the statements under the role's own search path. A field that was not read has to repeat the old object's.
-func (c *change) apply(old object) error {
-	for _, key := range slices.Sorted(maps.Keys(c.body)) {
+// qualifiers has the fields that give another field its meaning.
+var qualifiers = map[string]string{"default_value": "default_value_format", "replica_identity": "replica_identity_index"}
+
+// dropUnchanged removes the fields that repeat the object's, so that a client may send back what it has read. Applying them would not
+// be harmless: default_value is read as SQL but written as a literal, and check shows one constraint but replaces all.
+func (c *change) dropUnchanged(old object) {
+	maps.DeleteFunc(c.body, func(key string, value json.RawMessage) bool {
 		var given, had any
-		if !slices.Contains(c.read, key) && (json.Unmarshal(c.body[key], &given) != nil || json.Unmarshal(old[key], &had) != nil || !reflect.DeepEqual(given, had)) {
+		return c.body[qualifiers[key]] == nil && json.Unmarshal(value, &given) == nil && json.Unmarshal(old[key], &had) == nil && reflect.DeepEqual(given, had)
+	})
+}
+
+const rolePath = "SET LOCAL search_path TO DEFAULT"
+
+// apply runs the statements under the role's own search path. It refuses a field that was not read.
+func (c *change) apply() error {
+	for _, key := range slices.Sorted(maps.Keys(c.body)) {
+		if !slices.Contains(c.read, key) {
 			c.fail(invalid("field \"%s\" is unknown or cannot be changed", key))
 		}
 	}
-	for _, sql := range slices.Concat([]string{"SET LOCAL search_path TO DEFAULT"}, c.statements, []string{catalogPath}) {
+	for _, sql := range slices.Concat([]string{rolePath}, c.statements, []string{catalogPath}) {
 		if c.err == nil {
 			_, c.err = c.tx.Conn().PgConn().ExecParams(c.ctx, sql, nil, nil, nil, nil).Close() // which refuses several statements
 		}

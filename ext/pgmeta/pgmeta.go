@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -21,7 +22,16 @@ import (
 	"datapunk/internal/pgerr"
 )
 
-func init() { ext.Register(ext.Extension{Name: "pgmeta", Routes: routes(), Settings: settings}) }
+func init() {
+	ext.Register(ext.Extension{Name: "pgmeta", Routes: routes(), Settings: settings, Metrics: metrics})
+}
+
+// The counters are the process's, since a route has no access to its node.
+var requests, failures atomic.Int64
+
+var metrics = []ext.MetricSet{{Name: "datapunk_pg_meta",
+	Metrics: []ext.Metric{ext.Counter.Named("requests_total", "Authenticated requests to /pg-meta."), ext.Counter.Named("errors_total", "Those that ended in an error.")},
+	Rows:    func(ext.Session) ([]ext.Row, error) { return []ext.Row{{requests.Load(), failures.Load()}}, nil }}}
 
 const maxResultSetting = "datapunk.pg_meta_max_result"
 
@@ -114,6 +124,9 @@ var errNotFound = pgerr.New(pgerr.UndefinedObject, "the object does not exist")
 func reportingErrors(h func(*http.Request, *pgx.Conn) (any, error)) func(http.ResponseWriter, *http.Request, *pgx.Conn) error {
 	return func(w http.ResponseWriter, r *http.Request, conn *pgx.Conn) error {
 		result, err := h(r, conn)
+		if requests.Add(1); err != nil {
+			failures.Add(1)
+		}
 		if text, ok := result.(string); ok && err == nil {
 			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 			_, err = w.Write([]byte(text))
@@ -254,7 +267,7 @@ func (r *resource) post(q *request) (any, error) {
 		return nil, err
 	}
 	condition := r.create(c)
-	if err := c.apply(nil); err != nil {
+	if err := c.apply(); err != nil {
 		return nil, err
 	}
 	rows, err := q.rows("SELECT "+r.keyColumn()+" AS key FROM ("+r.query+") r WHERE "+condition, "true ORDER BY key DESC LIMIT 1")
@@ -274,8 +287,9 @@ func (r *resource) patch(q *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.dropUnchanged(old)
 	r.update(c, old)
-	if err := c.apply(old); err != nil {
+	if err := c.apply(); err != nil {
 		return nil, err
 	}
 	return r.find(q, q.PathValue("id"))
@@ -288,5 +302,5 @@ func (r *resource) delete(q *request) (any, error) {
 	}
 	c := &change{request: q}
 	r.remove(c, old)
-	return old, c.apply(old)
+	return old, c.apply()
 }

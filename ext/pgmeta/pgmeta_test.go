@@ -209,3 +209,26 @@ func TestDump(t *testing.T) {
 	a.want("GET generators/go", "", 200, "Insert struct")
 	a.compile("", "")
 }
+
+func TestPatchLosesNothing(t *testing.T) {
+	a := start(t)
+	a.Run(`CREATE DOMAIN code AS varchar(3); CREATE TABLE t (id serial PRIMARY KEY, a text DEFAULT 'x' CHECK (a <> '') CHECK (a <> 'b'), b text, c text[]);
+		CREATE TABLE child (id int REFERENCES t); INSERT INTO t (b, c) VALUES ('10101', '{abcde}'); ALTER ROLE guest SET work_mem = '1MB'`)
+	table, role := a.Run("SELECT 't'::regclass::oid"), a.Run("SELECT 'guest'::regrole::oid")
+	for _, path := range []string{"columns/" + table + ".1", "columns/" + table + ".2", "tables/" + table, "roles/" + role} {
+		a.want("PATCH "+path, a.want("GET "+path, "", 200), 200)
+	}
+	a.Want("INSERT INTO t DEFAULT VALUES RETURNING id, a", "2|x")
+	a.Want("SELECT count(*) FROM pg_constraint WHERE conrelid = 't'::regclass AND contype = 'c'", "2")
+	a.Want("SELECT rolconnlimit FROM pg_roles WHERE rolname = 'guest'", "-1")
+
+	for _, typ := range []string{"code", "char", "varchar(3)", `varchar(3) COLLATE \"C\"`, "bit(3)", "varbit(3)"} {
+		a.want("PATCH columns/"+table+".3", `{"type": "`+typ+`"}`, 400, `"code":"220`)
+	}
+	a.want("PATCH columns/"+table+".4", `{"type": "code[]"}`, 400, "too long")
+	a.want("PATCH columns/"+table+".3", `{"type": "bit(5)"}`, 200)
+	a.Want("SELECT b, c FROM t WHERE id = 1", "10101|{abcde}")
+	if failures.Load() < 7 || requests.Load() <= failures.Load() {
+		t.Errorf("counted %d errors in %d requests", failures.Load(), requests.Load())
+	}
+}

@@ -3,6 +3,7 @@ package pgmeta
 import (
 	"cmp"
 	"encoding/json"
+	"regexp"
 	"strings"
 )
 
@@ -51,6 +52,23 @@ func (c *change) columnType() string {
 	return c.text("type") + "\n"
 }
 
+var collateClause = regexp.MustCompile(`(?is)\sCOLLATE\s.*`)
+
+// castType returns the type to which values are cast before they are assigned to a column of type typ. That is typ itself, unless it
+// is a string type or a domain over one: an explicit cast would cut values to its length, where assignment refuses them.
+func (c *change) castType(typ string) string {
+	c.lookUp(rolePath)
+	oids := c.lookUp("SELECT $1::pg_catalog.text::pg_catalog.regtype::pg_catalog.oid::pg_catalog.text", collateClause.ReplaceAllString(typ, ""))
+	c.lookUp(catalogPath)
+	for _, unlimited := range c.lookUp(`WITH RECURSIVE under(type, suffix) AS (SELECT $1::text::oid, '' UNION ALL
+			SELECT coalesce(nullif(typbasetype, 0), typelem), CASE WHEN typbasetype = 0 THEN '[]' ELSE suffix END FROM under JOIN pg_type ON oid = type)
+		SELECT 'pg_catalog.' || CASE typcategory WHEN 'S' THEN 'text' ELSE 'varbit' END || suffix FROM under JOIN pg_type ON oid = type
+		WHERE type::regtype IN ('varchar', 'bpchar', 'varbit', 'bit')`, strings.Join(oids, "")) {
+		return unlimited
+	}
+	return typ
+}
+
 // columnDefault returns the default as SQL, or nothing.
 func (c *change) columnDefault() string {
 	format := c.keyword("default_value_format", "LITERAL", "EXPRESSION")
@@ -97,15 +115,9 @@ func updateColumn(c *change, old object) {
 	if c.text("check"); c.body["check"] != nil {
 		dropConstraints("c")
 	}
-	if c.text("type") != "" { // without an explicit cast to a length, which would truncate
+	if c.text("type") != "" {
 		typ := c.columnType()
-		bare, _, limited := strings.Cut(typ, "(")
-		if lower := strings.ToLower(bare); limited && strings.Contains(lower, "char") {
-			bare = "pg_catalog.text" + when(strings.Contains(typ, "["), "[]")
-		} else {
-			bare = typ
-		}
-		c.alter(column, "TYPE "+typ+" USING "+name+"::"+bare)
+		c.alter(column, "TYPE "+typ+" USING "+name+"::"+c.castType(typ))
 	}
 	c.alter(column, c.choose("is_nullable", "DROP NOT NULL", "SET NOT NULL"))
 	if deflt := c.columnDefault(); deflt != "" && !c.flag("drop_default") {
@@ -217,7 +229,7 @@ func (r *resource) changePrivileges(q *request) (any, error) {
 		} else {
 			c.add("REVOKE " + privilege + " FROM " + grantee(c.required("grantee")))
 		}
-		if err := c.apply(nil); err != nil {
+		if err := c.apply(); err != nil {
 			return nil, err
 		}
 		keys = append(keys, literal(item.text(r.key)))
