@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 	"time"
 
@@ -107,6 +108,26 @@ func invalid(detail string, args ...any) error {
 	return pgerr.New(pgerr.InvalidParameterValue, "invalid data contract").WithDetail(detail, args...)
 }
 
+// numberMark begins a string that stands for a number. No text that can be stored has it.
+const numberMark = "\x00"
+
+var leadingZero = regexp.MustCompile(`^0\d+$`)
+
+// keepDigits has numbers keep their spelling, which matters where they are compared with text. The decoder would read the version 1.10
+// as 1.1, and the postal code 01234 as an octal number.
+func keepDigits(n *yaml.Node) {
+	for i, child := range n.Content {
+		switch isNumber := child.Kind == yaml.ScalarNode && (child.Tag == "!!int" || child.Tag == "!!float"); {
+		case !isNumber || n.Kind == yaml.MappingNode && i%2 == 0:
+			keepDigits(child)
+		case leadingZero.MatchString(child.Value):
+			child.Tag = "!!str"
+		case json.Valid([]byte(child.Value)):
+			child.Tag, child.Value = "!!str", numberMark+child.Value
+		}
+	}
+}
+
 // toJSON converts one YAML document, of which JSON is a subset.
 func toJSON(text string) ([]byte, error) {
 	if len(text) > maxDocumentBytes {
@@ -115,9 +136,15 @@ func toJSON(text string) ([]byte, error) {
 	if json.Valid([]byte(text)) { // YAML lacks some of JSON's escapes
 		return []byte(text), nil
 	}
+	var root yaml.Node
 	var tree any
 	decoder := yaml.NewDecoder(strings.NewReader(text))
-	if err := decoder.Decode(&tree); err != nil {
+	err := decoder.Decode(&root)
+	if err == nil {
+		keepDigits(&root)
+		err = root.Decode(&tree)
+	}
+	if err != nil {
 		return nil, invalid("It is neither YAML nor JSON: %v.", err)
 	}
 	if err := decoder.Decode(new(any)); !errors.Is(err, io.EOF) {
@@ -140,6 +167,9 @@ func toJSON(text string) ([]byte, error) {
 			}
 		case string:
 			size += len(v)
+			if digits, ok := strings.CutPrefix(v, numberMark); ok {
+				return json.Number(digits)
+			}
 		case time.Time:
 			return strings.TrimSuffix(v.Format(time.RFC3339Nano), "T00:00:00Z")
 		}

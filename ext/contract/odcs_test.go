@@ -2,6 +2,13 @@ package contract
 
 import "testing"
 
+func TestNumbersKeepTheirSpelling(t *testing.T) {
+	const want = `{"a":1.10,"b":["01234","089",12345678901234567890123,16,-2,1.10]}`
+	if got, err := toJSON("a: &v 1.10\nb: [01234, 089, 12345678901234567890123, 0x10, -2, *v]"); string(got) != want {
+		t.Errorf("got %s (%v), want %s", got, err, want)
+	}
+}
+
 // FuzzDocument checks that any text is either refused or compiled, without a panic.
 func FuzzDocument(f *testing.F) {
 	f.Add("schema: [{name: t, properties: [{name: a, unique: true, quality: [{metric: missingValues, arguments: {missingValues: [null, 1]}, mustBe: 0}]}]}]")
