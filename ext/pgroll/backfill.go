@@ -67,11 +67,15 @@ func (m *migration) fillBatch(r *runner, s step) {
 
 func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job, err error) {
 	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: "pgroll launcher"}, func(s ext.Session) error {
+		here, err := ext.Installation(s, "pgroll")
+		if err != nil {
+			return err
+		}
 		list, err := active(s, "state = 'backfilling'")
 		for _, m := range list {
 			owner, exists := s.Env().Names.RoleName(m.owner)
 			jobs = append(jobs, ext.Job{ID: m.id, Name: m.versionSchema, Owner: owner, Schedule: ext.Continuous, Overlap: ext.OverlapSkip,
-				Paused: when(!exists, "the migration has lost its owner"),
+				Paused: cmp.Or(when(!exists, "the migration has lost its owner"), when(m.isPaused(here), "the migration is part of a copy of its database")),
 				Run: func(ctx context.Context, run ext.JobRun) (string, error) {
 					err := runJob(ctx, h, ext.Login{Database: database, Role: owner, Application: "pgroll " + m.name}, m.id, run)
 					if h.Jobs().Reload(); err != nil {
@@ -113,6 +117,9 @@ func runJob(ctx context.Context, h ext.Host, login ext.Login, id int64, run ext.
 		return err
 	}); m == nil {
 		return err
+	}
+	if steps := m.plan.Steps[m.step:]; len(steps) > 0 && slices.Equal(steps[0].Key, []string{"ctid"}) {
+		m.lastKey = nil // a restore renumbers the rows
 	}
 	transaction := func(fn func(*migration, *runner)) error {
 		var next migration

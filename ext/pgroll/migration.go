@@ -70,12 +70,17 @@ func start(s ext.Session, args ext.Row) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	here, err := ext.Installation(s, "pgroll")
+	if err != nil {
+		return nil, err
+	}
 	searchPath := quote(m.schema)
 	if m.schema != "public" {
 		searchPath += ", public" // where extensions usually are
 	}
 	err = withBriefLocks(s, searchPath, func(r *runner) {
-		p := &planner{runner: r, m: m, plan: plan{SearchPath: searchPath, BatchSize: integerSetting(s, "pgroll.batch_size"), BatchDelay: integerSetting(s, "pgroll.batch_delay")}}
+		p := &planner{runner: r, m: m, plan: plan{Installation: here, SearchPath: searchPath,
+			BatchSize: integerSetting(s, "pgroll.batch_size"), BatchDelay: integerSetting(s, "pgroll.batch_delay")}}
 		p.compile(list)
 		m.plan, m.state, m.step, m.lastKey, m.rows = p.plan, backfilling, 0, nil, 0
 		r.catalog("UPDATE pgroll.migrations SET plan = $2::jsonb WHERE id = $1", m.id, jsonText(m.plan))
@@ -175,6 +180,30 @@ func finish(s ext.Session, schema string, check func(*migration) error, fn func(
 	return m.name, s.As(m.owner, run)
 }
 
+// isPaused reports whether the migration is a copy of one that was backfilling elsewhere. The view pgroll.history has the same test.
+func (m *migration) isPaused(here string) bool {
+	return m.state == backfilling && m.plan.Installation != "" && m.plan.Installation != here
+}
+
+func resume(s ext.Session, args ext.Row) (any, error) {
+	here, err := ext.Installation(s, "pgroll")
+	if err != nil {
+		return nil, err
+	}
+	return finish(s, args.Text(0), func(m *migration) error {
+		if !m.isPaused(here) {
+			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "migration \"%s\" is not paused", m.name)
+		}
+		return nil
+	}, func(m *migration, r *runner) {
+		if inBranch(r) {
+			r.fail(pgerr.Unsupported("resuming a migration in a branch").WithHint("Roll it back, and start it again."))
+		}
+		m.plan.Installation = here
+		r.catalog("UPDATE pgroll.migrations SET plan = $2::jsonb WHERE id = $1", m.id, jsonText(m.plan))
+	})
+}
+
 func complete(s ext.Session, args ext.Row) (any, error) {
 	return finish(s, args.Text(0), func(m *migration) error {
 		if m.state == backfilling {
@@ -196,17 +225,25 @@ func (m *migration) complete(r *runner) {
 	}
 	for _, w := range m.plan.Swaps { // before any work, which a failed attempt would repeat
 		r.exec("LOCK TABLE " + w.Table)
+		checkTriggers(r, w.Table)
 	}
+	m.checkMerges(r)
 	m.dropHelpers(r)
-	for _, w := range m.plan.Swaps {
-		w.run(r)
-	}
+	runSwaps(r, m.plan.Swaps)
 	r.exec(m.plan.Complete...)
 	if m.plan.OnComplete != nil {
 		r.exec(m.plan.OnComplete...)
 		r.exec(viewStatements(m, loadTables(r, m.schema))...)
 	}
 	m.end(r, completed, "")
+}
+
+// checkMerges fails if a branch has been merged since start. A merge fires no triggers, so the new columns lack its changes.
+func (m *migration) checkMerges(r *runner) {
+	if m.plan.HasHelpers && r.catalog("SELECT 1 WHERE to_regclass('pg_datapunk.dolt_log') IS NOT NULL") != nil &&
+		r.catalog("SELECT 1 FROM pg_datapunk.dolt_log, pgroll.migrations WHERE id = $1 AND date >= started_at AND parents LIKE '%,%'", m.id) != nil {
+		r.fail(pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "a branch was merged during migration \"%s\"", m.name).WithHint("Roll the migration back, and start it again."))
+	}
 }
 
 // dropHelpers drops the functions, and the triggers with them.
@@ -240,9 +277,15 @@ func (m *migration) rollback(r *runner, state, message string) {
 	if r.catalog("SELECT 1 FROM pgroll.migrations WHERE id = $1 AND state = 'in progress'", m.id) != nil {
 		dropVersion(r, m.versionSchema)
 	}
+	// The plan misses a table that has been renamed, whose constraints would refuse all writes without the triggers.
+	columns := r.texts(`SELECT format('ALTER TABLE IF EXISTS %s DROP IF EXISTS %I', tgrelid::regclass, attname)
+		FROM pg_trigger JOIN pg_proc p ON p.oid = tgfoid JOIN pg_namespace n ON n.oid = pronamespace JOIN pg_attribute ON attrelid = tgrelid
+		WHERE nspname = $1 AND tgname = $2 AND tgparentid = 0 AND (attname = $3 OR attname ~ ('^_pgroll_.*_' || $4 || '_[0-9]+$'))
+			AND pg_has_role($5::oid, (SELECT relowner FROM pg_class WHERE oid = tgrelid), 'USAGE')`, m.helperSchema(), firstTrigger, stateColumn, m.id, m.owner)
 	m.dropHelpers(r)
 	for _, sql := range slices.Backward(m.plan.Rollback) {
 		r.exec(sql)
 	}
+	r.exec(columns...)
 	m.end(r, state, message)
 }

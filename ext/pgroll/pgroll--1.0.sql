@@ -26,7 +26,10 @@ SELECT pg_extension_config_dump('pgroll.migrations_id_seq', '');
 
 -- Definitions and errors may quote data, so only their owners see them.
 CREATE VIEW pgroll.history WITH (security_barrier) AS
-  SELECT id, schema, name, version_schema, owner, state, CASE WHEN own THEN migration END AS migration,
+  SELECT id, schema, name, version_schema, owner,
+    CASE WHEN state = 'backfilling' AND plan->>'installation' <> (SELECT concat_ws('/', system_identifier, d.oid, e.oid)
+      FROM pg_control_system(), pg_database d, pg_extension e WHERE datname = current_database() AND extname = 'pgroll') THEN 'paused' ELSE state END AS state,
+    CASE WHEN own THEN migration END AS migration,
     CASE WHEN own THEN rows_backfilled END AS rows_backfilled, started_at, ended_at, CASE WHEN own THEN error END AS error
   FROM pgroll.migrations, pg_has_role(owner::oid, 'USAGE') own
   WHERE own OR schema IN (SELECT nspname FROM pg_namespace WHERE has_schema_privilege(oid, 'USAGE'));
@@ -38,6 +41,8 @@ CREATE FUNCTION pgroll.complete(schema text DEFAULT 'public') RETURNS text
   STRICT LANGUAGE C AS 'MODULE_PATHNAME', 'pgroll_complete';
 CREATE FUNCTION pgroll.rollback(schema text DEFAULT 'public') RETURNS text
   STRICT LANGUAGE C AS 'MODULE_PATHNAME', 'pgroll_rollback';
+CREATE FUNCTION pgroll.resume(schema text DEFAULT 'public') RETURNS text
+  STRICT LANGUAGE C AS 'MODULE_PATHNAME', 'pgroll_resume';
 
 CREATE FUNCTION pgroll.status(schema text DEFAULT 'public')
   RETURNS TABLE (name text, version_schema text, state text, rows_backfilled bigint, error text)
@@ -62,5 +67,7 @@ BEGIN
   END LOOP;
   IF latest.state = 'failed' THEN
     RAISE 'migration "%" failed and was rolled back', latest.name USING ERRCODE = '55000', DETAIL = coalesce(latest.error, '');
+  ELSIF latest.state = 'paused' THEN
+    RAISE 'migration "%" is paused', latest.name USING ERRCODE = '55000', HINT = 'The database is a copy. Call pgroll.resume() or pgroll.rollback().';
   END IF;
 END $$;

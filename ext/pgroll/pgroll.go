@@ -25,7 +25,8 @@ var scripts embed.FS
 
 func init() {
 	ext.Register(ext.Extension{Name: "pgroll", Files: scripts, Jobs: listJobs, Settings: settings, Metrics: metrics,
-		Functions: function.Table{"pgroll_start": ext.Function(start), "pgroll_complete": ext.Function(complete), "pgroll_rollback": ext.Function(rollback)}})
+		Functions: function.Table{"pgroll_start": ext.Function(start), "pgroll_complete": ext.Function(complete), "pgroll_rollback": ext.Function(rollback),
+			"pgroll_resume": ext.Function(resume)}})
 }
 
 var settings = []ext.Setting{

@@ -162,6 +162,15 @@ func TestInBranch(t *testing.T) {
 	branch.Run("SET pgroll.batch_size = 10;" + startSQL("v2", renameAndRetype))
 	branch.Want("SELECT pgroll.complete(); SELECT sum(balance) FROM account", "0.50")
 	n.Want("SELECT sum(cents), (SELECT count(*) FROM pgroll.history) FROM account", "50|0")
+
+	n.Run("SELECT dolt_branch('rows')")
+	nodetest.Connect(t, n.URL(n.Run("SELECT current_user"), "postgres%2Frows")).Run("UPDATE account SET cents = 2")
+	begin(n.Conn, "v2", renameAndRetype)
+	n.Run("SELECT dolt_merge('rows')")
+	n.Fails("SELECT pgroll.complete()", "a branch was merged")
+	n.Run("SELECT pgroll.rollback()")
+	begin(n.Conn, "v2", renameAndRetype)
+	n.Want("SELECT pgroll.complete(); SELECT sum(balance) FROM account", "1.00")
 }
 
 func TestWaitsBrieflyForLocks(t *testing.T) {

@@ -15,6 +15,8 @@ type plan struct {
 	BatchSize  int64  `json:"batch_size"`
 	BatchDelay int64  `json:"batch_delay_ms"`
 	HasHelpers bool   `json:"has_helpers,omitempty"` // see helperSchema
+	// Installation is where the job may run. In a dump's restore it would otherwise begin before the rows and triggers are there.
+	Installation string `json:"installation,omitempty"`
 	// Steps run in order in the background, and then Publish creates the new version.
 	Steps   []step   `json:"steps,omitempty"`
 	Publish []string `json:"publish,omitempty"`

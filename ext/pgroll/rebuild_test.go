@@ -63,3 +63,33 @@ func TestWideningKeepsStorage(t *testing.T) {
 		n.Run("SELECT * FROM pg_stats WHERE tablename = 't'; DROP TABLE t")
 	}
 }
+
+func TestNotNullTrustsOnlyAValidCheck(t *testing.T) {
+	n := startNode(t, "CREATE TYPE pair AS (x int, y int)")
+	const child = "; CREATE TABLE child () INHERITS (t); INSERT INTO child VALUES (NULL)"
+	for _, setup := range []string{
+		"CREATE TABLE t (a int); INSERT INTO t VALUES (NULL); ALTER TABLE t ADD CHECK (a IS NOT NULL) NOT VALID",
+		"CREATE TABLE t (a int CHECK (a IS NOT NULL) NO INHERIT)" + child,
+		"CREATE TABLE t (a int)" + child + "; ALTER TABLE t ADD CHECK (a IS NOT NULL) NOT VALID",
+		"CREATE TABLE t (a int, b int CHECK (b IS NOT NULL), CHECK (a IS NOT NULL OR b IS NOT NULL)); INSERT INTO t VALUES (NULL, 1)",
+		"CREATE TABLE t (a pair CHECK (((a).x IS NULL) IS NOT NULL)); INSERT INTO t VALUES (NULL)",
+	} {
+		n.Run(setup)
+		n.Fails("ALTER TABLE t ALTER a SET NOT NULL -- "+setup, "contains null values")
+		n.Run("DROP TABLE t CASCADE")
+	}
+	n.Run("CREATE TABLE t (a int CHECK (a IS NOT NULL), p pair CHECK (p IS NOT NULL)); INSERT INTO t VALUES (1, '(1,2)')")
+	n.Fails("INSERT INTO t VALUES (1, NULL)", "t_p_check")
+	n.Fails("ALTER TABLE t ALTER a TYPE bigint USING NULL, ALTER a SET NOT NULL", "")
+	n.Want("ALTER TABLE t ALTER a SET NOT NULL, ALTER p SET NOT NULL; SELECT count(*) FROM pg_attribute WHERE attrelid = 't'::regclass AND attnum > 0 AND attnotnull", "2")
+}
+
+func TestDefinitionsAreBoundAsTheirOwner(t *testing.T) {
+	n := startNode(t, "CREATE ROLE dev LOGIN; CREATE SCHEMA own AUTHORIZATION dev; CREATE TABLE t (a int); GRANT SELECT ON t TO dev")
+	n.As("dev").Run(`CREATE FUNCTION own.only_dev() RETURNS bool LANGUAGE plpgsql AS 'BEGIN ASSERT current_user = ''dev''; RETURN true; END';
+		CREATE DOMAIN own.d AS int CHECK (own.only_dev()); CREATE VIEW own.v AS SELECT a, '{1}'::own.d[] FROM t`)
+	n.Run("CREATE ROLE plain; CREATE VIEW w AS TABLE t; ALTER VIEW w OWNER TO plain") // who has no privileges
+	n.Run("SET datapunk.rebuild_dependents = on; ALTER TABLE t ALTER a TYPE bigint; DROP VIEW w")
+	begin(n.Conn, "v2", `{"alter_column": {"table": "t", "column": "a", "type": "numeric"}}`)
+	n.Want("SELECT pgroll.complete(); SELECT atttypid::regtype FROM pg_attribute WHERE attrelid = 'own.v'::regclass AND attname = 'a'", "numeric")
+}

@@ -80,7 +80,7 @@ func (r *runner) query(sql string, args ...any) (rows []ext.Row) {
 	return rows
 }
 
-// catalog runs a constant query of the system catalogs. Definitions that it prints have qualified names.
+// catalog runs a constant query of the system catalogs. Definitions that it prints are for the session's search path.
 func (r *runner) catalog(sql string, args ...any) (rows []ext.Row) {
 	if r.err == nil {
 		rows, r.err = r.s.System(sql, args...)

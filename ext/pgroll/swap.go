@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"datapunk/internal/pgerr"
+	"datapunk/types"
 )
 
 // swap is how complete puts a table's shadow columns in place of the originals.
@@ -112,7 +113,11 @@ func (p *planner) duplicateDependents(t *table) {
 		}
 		if c.isNew() && c.notNull { // the valid check spares SET NOT NULL its scan
 			name := p.temporaryName("not_null")
-			p.addNotValid(t, name, "CONSTRAINT "+quote(name)+" CHECK ("+quote(c.physical)+" IS NOT NULL)", true)
+			test := " IS NOT NULL"
+			if p.isRow(w.Table, c.physical) { // for which that would test each field
+				test = " IS DISTINCT FROM NULL"
+			}
+			p.addNotValid(t, name, "CONSTRAINT "+quote(name)+" CHECK ("+quote(c.physical)+test+")", true)
 			w.Before = append(w.Before, alter+" ALTER "+quote(c.physical)+" SET NOT NULL", alter+" DROP CONSTRAINT "+quote(name))
 		}
 	}
@@ -123,6 +128,11 @@ func (p *planner) duplicateDependents(t *table) {
 		}
 	}
 	p.Swaps = append(p.Swaps, w)
+}
+
+// isRow reports whether a column has a composite type, or a domain over one.
+func (p *planner) isRow(table, column string) bool {
+	return p.catalog("SELECT 1 FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = $1::regclass AND attname = $2 AND typcategory = 'C'", table, column) != nil
 }
 
 func columnGrants(r *runner, table, from, to string) []string {
@@ -172,6 +182,8 @@ func (p *planner) duplicate(t *table, w *swap, d dependent) {
 	switch isKey := d.kind == "p" || d.kind == "u"; {
 	case d.incoming || d.kind == "x" || isKey && (d.deferrable || t.kind == "p") || d.kind != "i" && slices.Contains(w.Dropped, d.name):
 		return
+	case d.kind == "f" && p.referencesShadowed(w.Table, d.name): // the copy would compare new values with old ones
+		return
 	case d.kind == "i":
 		p.buildIndex(t, name, index)
 		w.After = append(w.After, "ALTER INDEX "+qualified(p.m.schema, name)+" RENAME TO "+quote(d.name))
@@ -185,78 +197,136 @@ func (p *planner) duplicate(t *table, w *swap, d dependent) {
 	w.Replaced, w.After = append(w.Replaced, d.name), append(w.After, d.attributes()...)
 }
 
-// redefinitions lists the statements that bind the views, rules, policies and triggers on some columns again.
+// referencesShadowed reports whether the migration replaces a column that a foreign key references.
+func (p *planner) referencesShadowed(table, constraint string) bool {
+	for _, row := range p.catalog(`SELECT relname::text, attname::text FROM pg_constraint JOIN pg_attribute ON attrelid = confrelid AND attnum = ANY (confkey)
+			JOIN pg_class c ON c.oid = confrelid WHERE conrelid = $1::regclass AND conname = $2 AND relnamespace = connamespace`, table, constraint) {
+		for _, t := range p.tables {
+			if t.physical == row.Text(0) && slices.ContainsFunc(t.all, func(c *column) bool { return c.isShadow() && c.original == row.Text(1) }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// redefinitions lists the statements that bind the views, rules, policies and triggers on some columns again, each with the
+// relation whose owner has written the definition.
 const redefinitions = dependsOnColumns + `
-	SELECT format('CREATE OR REPLACE VIEW %s %s AS %s', c.oid::regclass, 'WITH (' || array_to_string(reloptions, ', ') || ')', pg_get_viewdef(c.oid))
+	SELECT format('CREATE OR REPLACE VIEW %s %s AS %s', c.oid::regclass, 'WITH (' || array_to_string(reloptions, ', ') || ')', pg_get_viewdef(c.oid)), c.oid
 	FROM pg_rewrite r JOIN pg_class c ON c.oid = ev_class JOIN dependent ON classid = 'pg_rewrite'::regclass AND objid = r.oid WHERE rulename = '_RETURN'
 	UNION ALL
 	SELECT unnest((ARRAY['CREATE OR REPLACE' || substr(pg_get_ruledef(oid), 7), format('ALTER TABLE %s %s RULE %I', ev_class::regclass,
-		CASE ev_enabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA' WHEN 'A' THEN 'ENABLE ALWAYS' END, rulename)])[:1 + (ev_enabled <> 'O')::int])
+		CASE ev_enabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA' WHEN 'A' THEN 'ENABLE ALWAYS' END, rulename)])[:1 + (ev_enabled <> 'O')::int]), ev_class
 	FROM pg_rewrite JOIN dependent ON classid = 'pg_rewrite'::regclass AND objid = oid WHERE rulename <> '_RETURN'
 	UNION ALL
 	SELECT format('ALTER POLICY %I ON %s %s %s', polname, polrelid::regclass, 'USING (' || pg_get_expr(polqual, polrelid) || ')',
-		'WITH CHECK (' || pg_get_expr(polwithcheck, polrelid) || ')')
+		'WITH CHECK (' || pg_get_expr(polwithcheck, polrelid) || ')'), polrelid
 	FROM pg_policy JOIN dependent ON classid = 'pg_policy'::regclass AND objid = oid
 	UNION ALL
-	SELECT s FROM pg_trigger JOIN dependent ON classid = 'pg_trigger'::regclass AND objid = oid, unnest(ARRAY[
+	SELECT s, NULL FROM pg_trigger JOIN dependent ON classid = 'pg_trigger'::regclass AND objid = oid, unnest(ARRAY[
 		format('DROP TRIGGER %I ON %s', tgname, tgrelid::regclass), pg_get_triggerdef(oid),
 		format('COMMENT ON TRIGGER %I ON %s IS %L', tgname, tgrelid::regclass, obj_description(oid, 'pg_trigger')),
 		format('ALTER TABLE %s %s TRIGGER %I', tgrelid::regclass,
 			CASE tgenabled WHEN 'D' THEN 'DISABLE' WHEN 'R' THEN 'ENABLE REPLICA' WHEN 'A' THEN 'ENABLE ALWAYS' ELSE 'ENABLE' END, tgname)]) s
 	UNION ALL
-	SELECT s FROM pg_statistic_ext JOIN dependent ON classid = 'pg_statistic_ext'::regclass AND objid = oid,
+	SELECT s, NULL FROM pg_statistic_ext JOIN dependent ON classid = 'pg_statistic_ext'::regclass AND objid = oid,
 		unnest(ARRAY[format('DROP STATISTICS %s.%I', stxnamespace::regnamespace, stxname), pg_get_statisticsobjdef(oid)]) s`
 
-// columnProperties lists the statements that move the comment, statistics target and sequence of column $2 of table $1 to the column
-// that will have its name, when it is called $3.
-const columnProperties = `SELECT s FROM pg_attribute
+// columnProperties lists the statements that move the comment, labels, options and sequence of column $2 of table $1 to the column
+// that will have its name, when it is called $3. That column is $4 now. An identity stays only with an integer without a default.
+const columnProperties = `WITH shadow AS (SELECT atttypid::regtype AS type, atttypid::regtype IN ('int2', 'int4', 'int8') AS counts, atthasdef AS has_default
+		FROM pg_attribute WHERE attrelid = $1::regclass AND attname = $4)
+	SELECT s FROM shadow, pg_attribute
 		LEFT JOIN pg_sequence q ON seqrelid = pg_get_serial_sequence($1, $2)::regclass, format('ALTER TABLE %s ALTER %I ', $1, $2) alter_column, unnest(ARRAY[
 		format('COMMENT ON COLUMN %s.%I IS %L', $1, $2, col_description(attrelid, attnum)),
 		alter_column || 'SET STATISTICS ' || nullif(attstattarget, -1),
+		alter_column || 'SET (' || array_to_string(attoptions, ', ') || ')',
+		CASE WHEN attidentity = '' AND counts AND seqtypid = atttypid THEN 'ALTER SEQUENCE ' || seqrelid::regclass || ' AS ' || type END,
 		CASE WHEN attidentity = '' THEN 'ALTER SEQUENCE ' || seqrelid::regclass || format(' OWNED BY %s.%I', $1, $2) END,
 		CASE WHEN attidentity <> '' THEN format('ALTER TABLE %s ALTER %I DROP IDENTITY', $1, $3) END,
-		CASE WHEN attidentity <> '' THEN alter_column || format('ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s START %s INCREMENT %s CACHE %s %s %s %s)',
+		CASE WHEN attidentity <> '' AND counts AND NOT has_default THEN alter_column || format('ADD GENERATED %s AS IDENTITY (SEQUENCE NAME %s START %s INCREMENT %s CACHE %s %s %s %s)',
 			CASE attidentity WHEN 'a' THEN 'ALWAYS' ELSE 'BY DEFAULT' END, seqrelid::regclass, seqstart, seqincrement, seqcache,
 			CASE WHEN seqmin NOT IN (-32768, -2147483648, -9223372036854775808) THEN 'MINVALUE ' || seqmin END,
-			CASE WHEN seqmax NOT IN (32767, 2147483647, 9223372036854775807) THEN 'MAXVALUE ' || seqmax END, CASE WHEN seqcycle THEN 'CYCLE' END) END,
-		CASE WHEN attidentity <> '' THEN format('SELECT pg_catalog.setval(%L, ', seqrelid::regclass) || pg_sequence_last_value(seqrelid) || ')' END]) s
+			CASE WHEN seqmax NOT IN (32767, 2147483647, 9223372036854775807) THEN 'MAXVALUE ' || seqmax END, CASE WHEN seqcycle THEN 'CYCLE' END) END]
+		|| ARRAY(SELECT format('SECURITY LABEL FOR %I ON COLUMN %s.%I IS %L', provider, $1, $2, label) FROM pg_seclabel
+			WHERE objoid = attrelid AND classoid = 'pg_class'::regclass AND objsubid = attnum)) s
 	WHERE attrelid = $1::regclass AND attname = $2 AND s IS NOT NULL`
 
-// run swaps the columns. It looks for dependents again, and so also moves those that were created since start.
-func (w swap) run(r *runner) {
-	r.exec(w.Before...)
-	for _, name := range w.Dropped {
-		r.exec("ALTER TABLE " + w.Table + " DROP CONSTRAINT " + quote(name))
+// identityPosition returns the statement, if any, that has the new sequence of an identity column continue where the present one is.
+func identityPosition(r *runner, table, column string) (list []string) {
+	for _, sequence := range r.texts("SELECT pg_get_serial_sequence($1, $2) FROM pg_attribute WHERE attrelid = $1::regclass AND attname = $2 AND attidentity <> ''", table, column) {
+		for _, row := range r.query("SELECT last_value, is_called FROM " + sequence) {
+			list = append(list, fmt.Sprintf("SELECT pg_catalog.setval(pg_catalog.to_regclass(%s), %d, %t)", literal(sequence), row.Int(0), row.Bool(1)))
+		}
 	}
-	if w.Columns == nil {
+	return list
+}
+
+// redefine runs a statement as the owner of a relation if the current role has that owner's privileges, and more. Binding it may call
+// the owner's functions, through the checks of a domain.
+func redefine(r *runner, sql string, relation types.OID) {
+	owners := r.catalog("SELECT relowner FROM pg_class WHERE oid = $1::oid AND relowner <> $2::oid AND pg_has_role($2::oid, relowner, 'USAGE')", relation, r.s.User().OID)
+	if owners == nil {
+		r.exec(sql)
 		return
 	}
+	searchPath := r.s.Setting("search_path")
+	r.fail(r.s.As(types.OID(owners[0].Int(0)), func() error {
+		r.withSettings(func() { r.exec(sql) }, "search_path", searchPath)
+		return nil
+	}))
+}
+
+// runSwaps gives all tables their new columns. Foreign keys come last, since both of their sides may change.
+func runSwaps(r *runner, swaps []swap) {
+	for _, w := range swaps {
+		r.exec(w.Before...)
+		for _, name := range w.Dropped {
+			r.exec("ALTER TABLE " + w.Table + " DROP CONSTRAINT " + quote(name))
+		}
+	}
+	var foreignKeys []string
+	for _, w := range swaps {
+		if w.Columns != nil {
+			foreignKeys = append(foreignKeys, w.run(r)...)
+		}
+	}
+	r.exec(foreignKeys...)
+}
+
+// run swaps the columns, and returns the statements that restore their foreign keys. It looks for dependents again, and so also moves
+// those that were created since start.
+func (w swap) run(r *runner) (foreignKeys []string) {
 	originals, _ := w.names()
-	rebind, after := r.texts(redefinitions, w.Table, jsonText(originals)), slices.Clone(w.After)
+	definitions, after := r.catalog(redefinitions, w.Table, jsonText(originals)), slices.Clone(w.After)
 	for _, d := range slices.Backward(loadDependents(r, w.Table, originals)) {
+		add := append([]string{"ALTER TABLE " + d.table + " ADD CONSTRAINT " + quote(d.name) + " " + d.definition}, d.attributes()...)
 		switch {
 		case slices.Contains(w.Replaced, d.name) && !d.incoming:
-			continue
 		case d.kind == "i":
-			after = append(after, d.indexDefinition)
+			after = append(append(after, d.indexDefinition), d.attributes()...)
+		case d.kind == "f":
+			r.exec("ALTER TABLE " + d.table + " DROP CONSTRAINT " + quote(d.name))
+			foreignKeys = append(foreignKeys, add...)
 		default:
-			after = append(after, "ALTER TABLE "+d.table+" ADD CONSTRAINT "+quote(d.name)+" "+d.definition)
-			if d.incoming {
-				r.exec("ALTER TABLE " + d.table + " DROP CONSTRAINT " + quote(d.name))
-			}
+			after = append(after, add...)
 		}
-		after = append(after, d.attributes()...)
 	}
-	var drops []string
+	var drops, properties []string
 	for i, c := range w.Columns {
-		rebind = append(rebind, r.texts(columnProperties, w.Table, c.Original, retiredName(i))...)
+		properties = slices.Concat(properties, r.texts(columnProperties, w.Table, c.Original, retiredName(i), c.Shadow), identityPosition(r, w.Table, c.Original))
 		r.exec("REVOKE ALL (" + quote(c.Shadow) + ") ON " + w.Table + " FROM " + strings.Join(r.texts(`SELECT 'PUBLIC' UNION
 			SELECT grantee::regrole::text FROM pg_attribute, aclexplode(attacl) WHERE attrelid = $1::regclass AND attname = $2 AND grantee <> 0`, w.Table, c.Shadow), ", ") + " CASCADE")
 		r.exec(columnGrants(r, w.Table, c.Original, c.Shadow)...)
 		r.exec(renameColumnSQL(w.Table, c.Original, retiredName(i)), renameColumnSQL(w.Table, c.Shadow, c.Original))
 		drops = append(drops, "DROP "+retiredName(i))
 	}
-	r.exec(rebind...)
+	for _, d := range definitions {
+		redefine(r, d.Text(0), types.OID(d.Int(1)))
+	}
+	r.exec(properties...)
 	r.exec("ALTER TABLE " + w.Table + " " + strings.Join(drops, ", "))
 	r.exec(after...)
+	return foreignKeys
 }

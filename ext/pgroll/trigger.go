@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"datapunk/internal/pgerr"
 )
 
 // Two BEFORE ROW triggers keep the versions of a row in step. Their names make them fire before and after all others, so that the
@@ -76,8 +78,10 @@ func differ(columns []string) string {
 	return image("NEW", columns) + " OPERATOR(pg_catalog.<>) " + image("OLD", columns)
 }
 
+func (a assignment) call() string { return a.function + "(" + fields("NEW", a.inputs) + ")" }
+
 func (a assignment) statement() string {
-	return "NEW." + quote(a.target.physical) + " := " + a.function + "(" + fields("NEW", a.inputs) + ");"
+	return "NEW." + quote(a.target.physical) + " := " + a.call() + ";"
 }
 
 // synchronize creates the triggers of a table, and plans its backfill.
@@ -106,13 +110,28 @@ func (p *planner) synchronize(t *table) {
 		backfill.Key, backfill.KeyTypes = []string{"ctid"}, []string{"tid"}
 	}
 	p.Steps = append(p.Steps, backfill)
+	name := p.temporaryName("all_rows_filled") // proves R2, and refuses rows that pass by the triggers
+	p.addNotValid(t, name, "CONSTRAINT "+quote(name)+" CHECK ("+stateColumn+" IS NOT NULL)", true)
+}
+
+// checkTriggers fails if a table's triggers may have missed a write. ENABLE TRIGGER ALL does not restore ALWAYS, so an earlier
+// DISABLE shows too.
+func checkTriggers(r *runner, table string) {
+	if r.catalog(`SELECT 1 FROM (SELECT $1::regclass UNION SELECT relid FROM pg_partition_tree($1::regclass)) t(relid)
+			WHERE EXISTS (SELECT FROM pg_attribute WHERE attrelid = relid AND attname = $2)
+				AND (SELECT count(*) FROM pg_trigger WHERE tgrelid = relid AND tgname IN ($3, $4) AND tgenabled = 'A') < 2`,
+		table, stateColumn, firstTrigger, lastTrigger) != nil {
+		r.fail(pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "the triggers of the migration on table %s have been disabled or dropped", table).
+			WithHint("Roll the migration back. If no row was changed meanwhile, you may instead restore them with ENABLE ALWAYS TRIGGER."))
+	}
 }
 
 // firstTrigger returns the body of the first trigger. A write belongs to the version whose own columns it sets. If it sets none, the
-// search path decides.
+// search path decides. If it sets both, as when a row moves to another partition, a shadow column keeps its value only if that gives the
+// original's: policies and the table's own triggers have checked no other.
 func (t *table) firstTrigger(versionSchema string) string {
 	var newOnly, oldOnly, oldWithoutDefault []string
-	var inputsNow, inputsBefore, downs []string
+	var inputsNow, inputsBefore, downs, doubts []string
 	for _, a := range t.ups {
 		newOnly = append(newOnly, a.target.physical)
 		now := image("NEW", a.inputs)
@@ -131,6 +150,12 @@ func (t *table) firstTrigger(versionSchema string) string {
 			condition = "(" + condition + ") AND NOT ROW(" + fields("NEW", a.inputs) + ") IS NULL"
 		}
 		downs = append(downs, "IF "+condition+" THEN "+a.statement()+" END IF;")
+		for i, up := range t.ups {
+			if up.target.isShadow() && up.target.original == a.target.physical {
+				doubts = append(doubts, fmt.Sprintf("IF ROW(%s)::pg_catalog.text OPERATOR(pg_catalog.<>) %s THEN NEW.%s[%d] := NULL; END IF;",
+					a.call(), image("NEW", []string{a.target.physical}), stateColumn, i+1))
+			}
+		}
 	}
 	anySet := func(columns []string) string {
 		if columns == nil {
@@ -141,7 +166,7 @@ func (t *table) firstTrigger(versionSchema string) string {
 	return `DECLARE
   inserting pg_catalog.bool := TG_OP OPERATOR(pg_catalog.=) 'INSERT';
   sets_new pg_catalog.bool := CASE WHEN inserting THEN ` + anySet(newOnly) + ` ELSE ` + differ(newOnly) + ` END;
-  sets_old pg_catalog.bool := CASE WHEN inserting THEN ` + anySet(oldWithoutDefault) + ` ELSE ` + differ(oldOnly) + ` END;
+  sets_old pg_catalog.bool := CASE WHEN inserting THEN ` + anySet(append(oldWithoutDefault, stateColumn)) + ` ELSE ` + differ(oldOnly) + ` END;
 BEGIN
   IF NOT inserting AND OLD.` + stateColumn + ` IS NULL AND ` + fmt.Sprint(t.ups != nil) + ` THEN
     NEW.` + stateColumn + ` := '{}';
@@ -150,6 +175,9 @@ BEGIN
       ` + strings.Join(downs, "\n      ") + `
     END IF;
     NEW.` + stateColumn + ` := ARRAY[` + strings.Join(inputsNow, ", ") + `]::pg_catalog.text[];
+    IF sets_old THEN
+      ` + strings.Join(doubts, "\n      ") + `
+    END IF;
   ELSIF inserting THEN
     NEW.` + stateColumn + ` := '{}';
   ELSE
