@@ -47,6 +47,22 @@ func (x *Executor) RenameDatabase(d *desc.Database, name string) error {
 	return x.Writer.Put(x.Context, &renamed)
 }
 
+// BranchLock is held exclusively by a transaction that deletes a branch. No session can begin in the branch meanwhile.
+func BranchLock(database types.OID) kv.ObjectID {
+	return kv.ObjectID{Class: uint32(desc.ClassDatabase), Object: uint32(database)}
+}
+
+// CloseBranch keeps new sessions out of a branch until the transaction ends, and fails if it has any.
+func (x *Executor) CloseBranch(d *desc.Database) error {
+	if err := x.owned(d.ID()); err != nil {
+		return err
+	}
+	if err := x.Txn.LockRelation(x.Context, BranchLock(d.OID), kv.AccessExclusive, kv.Wait{Timeout: x.LockTimeout}); err != nil {
+		return err
+	}
+	return x.unused(d, "database")
+}
+
 // withoutBranches refuses to drop or rename a database that has branches.
 func (x *Executor) withoutBranches(d *desc.Database, verb string) error {
 	if branches := catalog.Branches(x.Writer.Snapshot(), d); len(branches) > 0 {

@@ -245,12 +245,27 @@ func peer(c *net.UnixConn) (int, error) {
 	return uid, err
 }
 
+// rootName returns the database that a name means a branch of, or "". The branch need not exist: it may be created while the client
+// authenticates.
+func rootName(shared catalog.Snapshot, name string) string {
+	for prefix := name[:min(len(name), 128)]; ; { // no database has a longer name
+		if d := catalog.DatabaseNamed(shared, prefix); d != nil {
+			if root := catalog.RootOf(shared, d).Name; root != name {
+				return root
+			}
+			return ""
+		}
+		slash := strings.LastIndexByte(prefix, '/')
+		if slash < 0 {
+			return ""
+		}
+		prefix = prefix[:slash]
+	}
+}
+
 // hbaClient describes a client, whose role r may be nil, without its address.
 func hbaClient(c pgwire.Client, encrypted bool, shared catalog.Snapshot, r *desc.Role) hba.Client {
-	var root string
-	if d := catalog.DatabaseNamed(shared, c.Database); d != nil && (d.Root != 0 || d.Name != c.Database) {
-		root = catalog.RootOf(shared, d).Name
-	}
+	root := rootName(shared, c.Database)
 	return hba.Client{Encrypted: encrypted, User: c.User, Database: c.Database, Root: root, Member: func(name string) bool {
 		of, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: name}).(*desc.Role)
 		return r != nil && of != nil && privilege.Reaches(shared, r.OID, of.OID)

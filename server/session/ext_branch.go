@@ -1,6 +1,7 @@
 package session
 
 import (
+	"errors"
 	"slices"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
@@ -13,6 +14,14 @@ import (
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
+
+// beingDeleted reports whether an open transaction has deleted a branch.
+func (e *Engine) beingDeleted(branch *desc.Database) bool {
+	locker := e.DB.NewSession()
+	defer locker.Close()
+	err := locker.Begin(kv.TxnOptions{}).LockRelation(e.Context, ddl.BranchLock(branch.OID), kv.AccessShare, kv.Wait{Policy: kv.Skip})
+	return errors.Is(err, kv.ErrSkipped)
+}
 
 // These methods implement branch.Session.
 

@@ -211,7 +211,7 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	if db == nil {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidCatalogName, Message: "database \"" + database + "\" does not exist"}
 	}
-	if db.NoConnect && logsIn {
+	if (db.NoConnect || catalog.RootOf(shared, db).NoConnect) && logsIn {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectNotInPrerequisiteState, Message: "database \"" + database + "\" is not currently accepting connections"}
 	}
 	if err := refuseQuotaOptions(options); err != nil {
@@ -223,6 +223,9 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	}
 	if err := e.mayConnect(shared, role, db); err != nil {
 		return nil, err
+	}
+	if logsIn && db.Root != 0 && e.beingDeleted(db) {
+		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.ObjectInUse, Message: "database \"" + database + "\" is being dropped"}
 	}
 	s := &Session{engine: e, tally: e.stats.Tally.Session(db.OID), kv: e.DB.NewSession(), pid: pid, kind: kind, login: role, user: role, database: db, encoding: charset.UTF8,
 		statements: map[string]*Prepared{}, portals: map[string]*Portal{},
