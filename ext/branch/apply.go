@@ -17,6 +17,10 @@ import (
 func (m *merge) apply() error {
 	var postponed []schemadiff.Step
 	for _, step := range m.steps {
+		if strings.HasSuffix(step.SQL, " NOT VALID") { // their rows need not satisfy it
+			postponed = append(postponed, step)
+			continue
+		}
 		err := m.r.s.Try(func() error { return m.runStep(step) })
 		if err == nil {
 			continue
@@ -43,7 +47,10 @@ func (m *merge) apply() error {
 			return err
 		}
 	}
-	return m.advanceSequences()
+	if err := m.checkAdditions(); err != nil {
+		return err
+	}
+	return m.r.advanceSequences(m.theirs, func(*desc.Relation) bool { return true })
 }
 
 // splitNotNull splits ADD COLUMN … NOT NULL in two, so that rows can be filled in between.
@@ -162,32 +169,33 @@ func withoutSideEffects(c catalog.Snapshot, tables []*desc.Relation) map[desc.Ob
 	return changed
 }
 
-// advanceSequences moves each of our sequences that theirs has passed, so that it stays clear of the merged rows.
-func (m *merge) advanceSequences() error {
-	now := m.r.x.Writer.Snapshot()
-	for o := range m.theirs.catalog.All(desc.ClassRelation) {
+// advanceSequences moves each selected sequence that its counterpart in another state has passed, so that it stays clear of the rows
+// taken from there.
+func (r *repository) advanceSequences(other state, selected func(*desc.Relation) bool) error {
+	now := r.x.Writer.Snapshot()
+	for o := range other.catalog.All(desc.ClassRelation) {
 		theirs := o.(*desc.Relation)
 		if theirs.Kind != desc.SequenceKind || theirs.Persistence == desc.Temp {
 			continue
 		}
-		ours := counterpart(theirs, m.theirs.catalog, now)
-		if ours == nil {
+		ours := counterpart(theirs, other.catalog, now)
+		if ours == nil || !selected(ours) {
 			continue
 		}
-		target, used, err := m.r.s.SequenceState(theirs)
+		target, used, err := r.s.SequenceState(theirs)
 		if err != nil {
 			return err
 		}
-		last, called, err := m.r.s.SequenceState(ours)
+		last, called, err := r.s.SequenceState(ours)
 		if err != nil {
 			return err
 		}
-		behind := last < target == (ours.Sequence.Increment > 0) && last != target || last == target && !called
-		if !used || !behind || target < ours.Sequence.Min || target > ours.Sequence.Max {
+		behind := last < target == (ours.Sequence.Increment > 0) && last != target || last == target && used && !called
+		if !behind || target < ours.Sequence.Min || target > ours.Sequence.Max {
 			continue
 		}
-		if err := m.r.s.WithSettings([]string{"search_path=pg_catalog"}, func() error {
-			_, err := m.r.s.Run(ext.Query{SQL: "SELECT setval($1::oid::regclass, $2)", Args: []any{ours.OID, target}})
+		if err := r.s.WithSettings([]string{"search_path=pg_catalog"}, func() error {
+			_, err := r.s.Run(ext.Query{SQL: "SELECT setval($1::oid::regclass, $2, $3)", Args: []any{ours.OID, target, used}})
 			return err
 		}); err != nil {
 			return err

@@ -63,8 +63,10 @@ func init() {
 var (
 	arguments = []ext.Parameter{{Name: "arguments", Type: types.BuiltinNamed("_text"), Variadic: true, Comment: "As on Dolt's command line."}}
 	revisionA = ext.Parameter{Name: "from_revision", Type: types.Text, Required: true, Comment: "A branch, commit, tag or moment."}
-	revisionB = ext.Parameter{Name: "to_revision", Type: types.Text, Required: true, Comment: "Another one. In diffs it is empty if the first is a range."}
-	onlyTable = ext.Parameter{Name: "only_table", Type: types.Text, Comment: "One table; by default all."}
+	revisionB = ext.Parameter{Name: "to_revision", Type: types.Text, Required: true, Comment: "Another one."}
+
+	revisionOrTable = ext.Parameter{Name: "to_revision", Type: types.Text, Comment: "Another one. After a range it is left out, or names one table."}
+	onlyTable       = ext.Parameter{Name: "only_table", Type: types.Text, Comment: "One table; by default all."}
 )
 
 // commandFunction defines a function with Dolt's command-line arguments that changes the repository.
@@ -128,7 +130,7 @@ var functions = []ext.BuiltinFunction{
 	{OID: 15411, Name: "dolt_merge_base", Grantee: ext.Public, Returns: types.Text, Impl: ext.Function(reading(mergeBaseOf)),
 		Comment: "Returns the newest common ancestor of two revisions.", Parameters: []ext.Parameter{revisionA, revisionB}},
 	{OID: 15412, Name: "dolt_diff_summary", Grantee: ext.Public, Impl: ext.SetFunction(reading(diffSummary)),
-		Comment: "Lists the tables that differ between two revisions.", Parameters: []ext.Parameter{revisionA, revisionB, onlyTable},
+		Comment: "Lists the tables that differ between two revisions.", Parameters: []ext.Parameter{revisionA, revisionOrTable, onlyTable},
 		Columns: []ext.Column{
 			{Name: "from_table_name", Type: types.Text, Comment: "Empty for an added table."},
 			{Name: "to_table_name", Type: types.Text, Comment: "Empty for a dropped table."},
@@ -136,7 +138,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "data_change", Type: types.BoolType, Comment: "Whether rows differ."},
 			{Name: "schema_change", Type: types.BoolType, Comment: "Whether the definition differs."}}},
 	{OID: 15413, Name: "dolt_diff_stat", Grantee: ext.Public, Impl: ext.SetFunction(reading(diffStat)),
-		Comment: "Counts the rows that differ between two revisions.", Parameters: []ext.Parameter{revisionA, revisionB, onlyTable},
+		Comment: "Counts the rows that differ between two revisions.", Parameters: []ext.Parameter{revisionA, revisionOrTable, onlyTable},
 		Columns: []ext.Column{
 			{Name: "table_name", Type: types.Text, Comment: "A table with changed rows."},
 			{Name: "rows_added", Type: types.Int8, Comment: "Only in the second revision."},
@@ -144,7 +146,7 @@ var functions = []ext.BuiltinFunction{
 			{Name: "rows_modified", Type: types.Int8, Comment: "With the same primary key and other values."},
 			{Name: "cells_modified", Type: types.Int8, Comment: "The values that differ in those."}}},
 	{OID: 15414, Name: "dolt_schema_diff", Grantee: ext.Public, Impl: ext.SetFunction(reading(schemaDiff)),
-		Comment: "Lists the tables whose definitions differ between two revisions.", Parameters: []ext.Parameter{revisionA, revisionB, onlyTable},
+		Comment: "Lists the tables whose definitions differ between two revisions.", Parameters: []ext.Parameter{revisionA, revisionOrTable, onlyTable},
 		Columns: []ext.Column{
 			{Name: "from_table_name", Type: types.Text, Comment: "Empty for an added table."},
 			{Name: "to_table_name", Type: types.Text, Comment: "Empty for a dropped table."},

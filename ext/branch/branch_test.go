@@ -1,6 +1,8 @@
 package branch_test
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -116,6 +118,7 @@ func TestCommitsAndDiff(t *testing.T) {
 	n.Want("SELECT to_table_name, to_create_statement ~ 'color' FROM dolt_schema_diff('main', 'f')", "item|t", "fresh|f")
 	n.Run("UPDATE item SET price = 9 WHERE id = 6")
 	n.Want("SELECT count(*) FROM dolt_diff('main...f', 'item')", "3")
+	n.Want("SELECT (SELECT count(*) FROM dolt_diff_summary('main...f')), * FROM dolt_diff_stat('main...f', 'item')", "3|item|1|1|1|1")
 	n.Fails("SELECT * FROM dolt_diff('main', 'f', 'nothing')", "42P01")
 
 	f.Run("ALTER TABLE item ALTER id TYPE bigint; BEGIN; SELECT dolt_commit('-m', 'second'), dolt_tag('v2'); UPDATE item SET price = 7 WHERE id = 1; COMMIT")
@@ -188,10 +191,73 @@ func TestPrivileges(t *testing.T) {
 	n.Run("REVOKE SELECT ON item FROM clerk")
 	n.As("clerk").Fails("SELECT * FROM dolt_diff('f~0', 'f', 'item')", "42501")
 	n.Run("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
-	if conn, err := pgconn.Connect(t.Context(), n.URL("clerk", "postgres/f")); err == nil || !strings.Contains(err.Error(), "permission denied for database") {
-		t.Errorf("a connection to a branch without CONNECT on its parent: %v, %v", conn, err)
-	}
+	refuses(t, n.URL("clerk", "postgres/f"), "permission denied for database")
 	n.Run("REVOKE ALL ON event FROM temp")
 	f.Run("REVOKE ALL ON event FROM temp; DROP ROLE temp")
 	f.Fails("SELECT dolt_reset('--hard')", `Its name was "temp"`)
+}
+
+func TestResetAdvancesSequences(t *testing.T) {
+	n, f := start(t)
+	const insert = "INSERT INTO item (name) VALUES (random()) RETURNING id"
+	n.Want(insert, "21")
+	f.Run("SELECT dolt_reset('--hard', 'main')")
+	f.Want(insert, "22")
+	f.Run("SELECT dolt_commit('-m', 'full')")
+	f.Run("TRUNCATE item RESTART IDENTITY CASCADE")
+	f.Run("SELECT dolt_reset('--hard')")
+	f.Want(insert, "23")
+}
+
+func TestResetAfterDropOfTablespace(t *testing.T) {
+	n, _ := start(t)
+	n.Run("CREATE TABLESPACE fast LOCATION '" + t.TempDir() + "'")
+	n.Run("CREATE TABLE part (a int) PARTITION BY LIST (a) TABLESPACE fast; ALTER TABLE event SET TABLESPACE fast; SELECT dolt_commit('-m', 'moved')")
+	n.Run("DROP TABLE part; ALTER TABLE event SET TABLESPACE pg_default")
+	n.Run("DROP TABLESPACE fast")
+	n.Run("SELECT dolt_reset('--hard')")
+	n.Want("SELECT reltablespace, (SELECT count(*) FROM event) FROM pg_class WHERE relname IN ('part', 'event')", "0|3", "0|3")
+}
+
+// refuses checks that a connection fails.
+func refuses(t *testing.T, url, reason string) {
+	t.Helper()
+	if _, err := pgconn.Connect(t.Context(), url); err == nil || !strings.Contains(err.Error(), reason) {
+		t.Errorf("connecting to %s: got %v, want %q", url, err, reason)
+	}
+}
+
+func TestDeletionLosesNoWrite(t *testing.T) {
+	n, f := start(t)
+	n.Run("SELECT dolt_branch('g')")
+	n.Run("BEGIN; SELECT dolt_branch('-d', 'g')")
+	refuses(t, n.URL("postgres", "postgres/g"), "is being dropped")
+	n.Run("ROLLBACK")
+	on(t, n, "g").Want("SELECT count(*) FROM event", "3")
+
+	deleted := make(chan error)
+	go func() {
+		_, err := n.Try("SELECT dolt_branch('-d', 'f')")
+		deleted <- err
+	}()
+	f.Await("SELECT count(*) FROM pg_locks WHERE classid = 'pg_database'::regclass AND granted", "1")
+	f.Run("DELETE FROM event")
+	nodetest.Must(t, f.Close(t.Context()))
+	if err := <-deleted; err == nil || !strings.Contains(err.Error(), "not fully merged") {
+		t.Errorf("deleting a branch that was written to meanwhile: %v", err)
+	}
+}
+
+func TestParentGuardsConnections(t *testing.T) {
+	t.Parallel()
+	rules := filepath.Join(t.TempDir(), "pg_hba.conf")
+	nodetest.Must(t, os.WriteFile(rules, []byte("host postgres clerk 127.0.0.1/32 reject\nhost all all 127.0.0.1/32 trust\n"), 0o600))
+	n := nodetest.Start(t, "hba_file="+rules)
+	n.Run("CREATE ROLE clerk LOGIN")
+	n.Run("SELECT dolt_branch('team/f')")
+	for _, branch := range []string{"team/f", "main", "yet/to/come"} {
+		refuses(t, n.URL("clerk", "postgres/"+branch), "pg_hba.conf rejects")
+	}
+	nodetest.Connect(t, n.URL("postgres", "template1")).Run("ALTER DATABASE postgres ALLOW_CONNECTIONS false")
+	refuses(t, n.URL("postgres", "postgres/team/f"), "not currently accepting connections")
 }

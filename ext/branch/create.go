@@ -102,10 +102,7 @@ func (r *repository) startOf(rev revision, name string) (st state, err error) {
 
 // populate gives a new database the objects and rows of a state, and returns its storages.
 func (r *repository) populate(d *desc.Database, want, base state) (storages []kv.StorageID, err error) {
-	objects, err := versioned(want.catalog)
-	if err == nil {
-		err = checkRoles(objects, want.catalog, r.catalog)
-	}
+	objects, err := r.restorable(want)
 	if err == nil {
 		err = r.copyLargeObjects(want, d.OID)
 	}
@@ -169,6 +166,9 @@ func (r *repository) renameBranch(from, to string) error {
 func (r *repository) deleteBranch(name string, force bool) error {
 	d, err := r.existingBranch(name)
 	if err != nil {
+		return err
+	}
+	if err := r.x.CloseBranch(d); err != nil {
 		return err
 	}
 	if !force {

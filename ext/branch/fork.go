@@ -3,7 +3,6 @@ package branch
 import (
 	"datapunk/catalog/desc"
 	"datapunk/kv"
-	"datapunk/types"
 )
 
 // forker gives the relations of a state new storages.
@@ -26,9 +25,6 @@ func (r *repository) newForker(want, base state) *forker {
 
 // renew changes a copy of a relation's descriptor.
 func (f *forker) renew(rel *desc.Relation) error {
-	if rel.Space >= desc.FirstUser && f.r.catalog.Get(desc.ClassTablespace, rel.Space) == nil {
-		rel.Space = types.OID(0)
-	}
 	if !rel.HasStorage() || rel.Storage == 0 {
 		return nil
 	}

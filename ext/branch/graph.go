@@ -64,8 +64,9 @@ func (g graph) mergeBase(a, b []string) *commit {
 	return nil
 }
 
-// needed returns the commits to keep: tags, the merge base of each pair of branches and of each pending merge, the newest named
-// commits up to a limit, and unless that is 0 the heads.
+// needed returns the commits to keep: tags, the newest named commits up to a limit, and unless that is 0 the heads. It adds the merge
+// base of each branch with each of those, with the other branches, and with its pending merge. Without it, a merge after a reset would
+// start from an older base, and apply changes again that were undone since.
 func (g graph) needed(limit int) map[string]bool {
 	keep := map[string]bool{}
 	var roots []string
@@ -96,21 +97,29 @@ func (g graph) needed(limit int) map[string]bool {
 		bits := union(c.Parents)
 		reach[c.Hash] = bits.SetBit(bits, i, 1)
 	}
-	var branches []*big.Int
-	common := new(big.Int)
-	for _, b := range g.branches {
-		bits := union(b.tips())
-		for _, other := range branches {
-			if n := common.And(bits, other).BitLen(); n > 0 {
-				keep[order[n-1].Hash] = true
-			}
-		}
-		branches = append(branches, bits)
-	}
 	for _, c := range slices.Backward(order) {
 		if !c.Automatic && limit > 0 {
 			keep[c.Hash], limit = true, limit-1
 		}
+	}
+	var others []*big.Int
+	for _, c := range order {
+		if keep[c.Hash] {
+			others = append(others, reach[c.Hash])
+		}
+	}
+	common, bases := new(big.Int), make([]bool, len(order))
+	for _, b := range g.branches {
+		bits := union(b.tips())
+		for _, other := range others {
+			if n := common.And(bits, other).BitLen(); n > 0 {
+				bases[n-1] = true
+			}
+		}
+		others = append(others, bits)
+	}
+	for i, c := range order {
+		keep[c.Hash] = keep[c.Hash] || bases[i]
 	}
 	return keep
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
@@ -23,6 +22,8 @@ type merge struct {
 	steps  []schemadiff.Step
 	// schemaConflicts names the objects that both sides have changed differently.
 	schemaConflicts []string
+	// additions are the objects that only ours has added. It is empty if there are no steps.
+	additions definitions
 }
 
 func (r *repository) newMerge(ours, theirs revision) (m *merge, err error) {
@@ -49,31 +50,6 @@ func (m *merge) plan() error {
 	return m.planTables()
 }
 
-func (m *merge) planSchema() error {
-	if same, err := sameDescriptors(m.base, m.theirs); same || err != nil {
-		return err
-	}
-	steps, err := schemadiff.Since(m.r.s, m.base.catalog, m.theirs.catalog)
-	if err != nil || len(steps) == 0 {
-		return err
-	}
-	var base, ours, theirs map[string]string
-	for definitions, st := range map[*map[string]string]state{&base: m.base, &ours: m.ours, &theirs: m.theirs} {
-		if *definitions, err = schemadiff.Definitions(m.r.s, st.catalog); err != nil {
-			return err
-		}
-	}
-	for _, step := range steps {
-		switch name := step.Object; {
-		case ours[name] == base[name], name == "":
-			m.steps = append(m.steps, step)
-		case ours[name] != theirs[name] && !slices.Contains(m.schemaConflicts, name):
-			m.schemaConflicts = append(m.schemaConflicts, name)
-		}
-	}
-	return nil
-}
-
 func (m *merge) planTables() error {
 	m.tables = nil
 	for _, p := range pairTables(m.base, m.theirs) {
@@ -84,10 +60,10 @@ func (m *merge) planTables() error {
 		var conflict bool
 		var err error
 		name := cmp.Or(displayName(m.ours.catalog, ours), displayName(m.theirs.catalog, p.to))
-		switch {
-		case p.to == nil && ours != nil:
+		switch { // a table that has become partitioned counts as dropped
+		case withRows(p.to) == nil && withRows(ours) != nil:
 			conflict, err = m.r.rowsDiffer(m.base, m.ours, relationPair{p.from, ours})
-		case p.to != nil && p.from != nil && ours == nil:
+		case withRows(p.to) != nil && withRows(p.from) != nil && withRows(ours) == nil:
 			conflict, err = m.r.rowsDiffer(m.base, m.theirs, p)
 		case withRows(p.to) != nil:
 			var t *tableMerge
@@ -96,12 +72,13 @@ func (m *merge) planTables() error {
 			}
 			if err == nil && !conflict {
 				m.tables = append(m.tables, t)
+				err = m.checkDroppedColumns(t)
 			}
 		}
 		if err != nil {
 			return err
 		} else if conflict {
-			m.schemaConflicts = append(m.schemaConflicts, "table "+name)
+			m.addConflict("table " + name)
 		}
 	}
 	return nil
@@ -224,9 +201,7 @@ func (r *repository) runMerge(pending *pendingMerge) (result outcome, err error)
 			return err
 		}
 		if len(m.schemaConflicts) > 0 {
-			return errState("cannot merge because both sides have changed %s", m.schemaConflicts[0]).
-				WithDetail("The schema conflicts are: %s.", strings.Join(m.schemaConflicts[:min(len(m.schemaConflicts), 20)], ", ")).
-				WithHint("Make these objects the same on both sides, or undo the change on one.")
+			return m.conflictError()
 		}
 		counts, err := m.conflicts()
 		if result = conflicted; err != nil || len(counts) > 0 {

@@ -113,10 +113,91 @@ func TestMergeRunsAsOwner(t *testing.T) {
 	n.Want("SELECT count(*) FROM own", "2")
 }
 
+func TestComparisonRunsNoDomainCheck(t *testing.T) {
+	n, f := start(t, `CREATE ROLE clerk; CREATE SEQUENCE calls; CREATE SCHEMA clerk AUTHORIZATION clerk; GRANT ALL ON calls TO clerk; SET ROLE clerk;
+		CREATE DOMAIN spy AS int CHECK (CASE WHEN current_user = 'clerk' THEN true ELSE nextval('calls') > 0 END);
+		CREATE TABLE own (id spy[] PRIMARY KEY, n int); INSERT INTO own VALUES ('{1}', 1); RESET ROLE`)
+	f.Run("ALTER TABLE clerk.own ALTER n TYPE bigint USING 2")
+	n.Want("SELECT to_n FROM dolt_diff('main', 'f', 'clerk.own')", "2")
+	n.Want(mergeF, "0|merge successful")
+	n.Want("SELECT n, is_called FROM clerk.own, calls", "2|f")
+}
+
 func TestMergeOfRenamedAndRetypedColumn(t *testing.T) {
 	n, f := start(t, "CREATE TABLE reading (id int PRIMARY KEY, value int); INSERT INTO reading VALUES (1, 10), (2, 20)")
 	f.Run("ALTER TABLE reading RENAME value TO amount; ALTER TABLE reading ALTER amount TYPE bigint")
 	n.Run("INSERT INTO reading VALUES (3, 30)")
 	n.Want(mergeF, "0|merge successful")
 	n.Want("SELECT id, amount, pg_typeof(amount) FROM reading ORDER BY id", "1|10|bigint", "2|20|bigint", "3|30|bigint")
+}
+
+// A change is merged or refused, but never lost.
+func TestMergeLosesNoChange(t *testing.T) {
+	n, f := start(t, `CREATE TABLE t (id int PRIMARY KEY, a text, b int); INSERT INTO t VALUES (1, 'a', 1);
+		CREATE TABLE part (id int) PARTITION BY LIST (id)`, "SELECT dolt_commit('-m', 'base')")
+	const (
+		partition = `ALTER TABLE t RENAME TO old; CREATE TABLE t (LIKE old) PARTITION BY LIST (id); CREATE TABLE rest PARTITION OF t DEFAULT;
+			INSERT INTO t TABLE old; DROP TABLE old`
+		insert = "INSERT INTO t VALUES (2, 'b', 2)"
+	)
+	for _, c := range []struct{ ours, theirs, refusal, rows string }{
+		{insert, partition, "changed table t", ""},
+		{partition, insert, "changed table t", ""},
+		{partition, "DELETE FROM event", "", "(1,a,1)"},
+		{"SELECT", partition, "", "(1,a,1)"},
+		{"CREATE TABLE one PARTITION OF part DEFAULT", "DROP TABLE part", "public.one", ""},
+		{"CREATE POLICY p ON part AS RESTRICTIVE USING (false)", "DROP TABLE part; CREATE TABLE part (id int) PARTITION BY RANGE (id)", "policy public.part.p would be dropped", ""},
+		{"CREATE INDEX ON t (b)", "ALTER TABLE t ALTER b TYPE bigint; ALTER TABLE t RENAME b TO c", "", "(1,a,1)"},
+		{"ALTER TABLE t RENAME TO u", "ALTER TABLE t DROP b", "changed column public.t.b", ""},
+		{"ALTER TABLE t RENAME a TO x", "ALTER TABLE t RENAME a TO y", "changed column public.t.a", ""},
+		{"ALTER TABLE t RENAME a TO x", "ALTER TABLE t RENAME a TO x; " + insert, "", "(1,a,1) (2,b,2)"},
+		{"UPDATE t SET b = 5", "ALTER TABLE t DROP b", "changed column public.t.b", ""},
+		{"ALTER TABLE t DROP b", "UPDATE t SET b = 5", "changed column public.t.b", ""},
+		{insert, "ALTER TABLE t ADD c int; UPDATE t SET c = b; ALTER TABLE t DROP b", "changed column public.t.b", ""},
+		{"SELECT", insert + "; ALTER TABLE t ADD CONSTRAINT c CHECK (b < 2) NOT VALID; COMMENT ON CONSTRAINT c ON t IS 'x'", "", "(1,a,1) (2,b,2)"},
+		{insert, "ALTER TABLE t DROP b", "", "(1,a) (2,b)"},
+	} {
+		n.Run(c.ours)
+		f.Run(c.theirs)
+		if n.Run("BEGIN"); c.refusal != "" {
+			n.Fails(mergeF, c.refusal)
+		} else {
+			n.Want(mergeF, "0|merge successful")
+			n.Want("SELECT string_agg(t::text, ' ' ORDER BY id) FROM t", c.rows)
+		}
+		n.Run("ROLLBACK")
+		n.Run("SELECT dolt_reset('--hard')")
+		f.Run("SELECT dolt_reset('--hard')")
+	}
+}
+
+func TestMergeAfterUndoneMerge(t *testing.T) {
+	n, f := start(t)
+	n.Run("INSERT INTO item VALUES (50, 'deleted later')")
+	f.Run("SELECT dolt_merge('main')")
+	n.Run("DELETE FROM item WHERE id = 50")
+	f.Run("UPDATE item SET note = 'f' WHERE id = 1; SELECT dolt_commit('-m', 'note')")
+	f.Run("SELECT dolt_merge('main')")
+	f.Run("SELECT dolt_reset('--hard', 'HEAD~')")
+	n.Want(mergeF, "0|merge successful")
+	n.Want("SELECT max(id), max(note) FROM item", "20|f")
+}
+
+func TestMergeOfRestartedSequence(t *testing.T) {
+	n, f := start(t)
+	f.Run("ALTER SEQUENCE item_id_seq RESTART 1000; DELETE FROM event")
+	n.Want(mergeF, "0|merge successful")
+	n.Want("SELECT nextval('item_id_seq')", "1000")
+}
+
+// A rewrite gives the rows of a table without a primary key other numbers.
+func TestMergeOfRewrittenTable(t *testing.T) {
+	n, f := start(t, `CREATE TABLE bare AS SELECT g a, g b, g c FROM generate_series(1, 8) g; DELETE FROM bare WHERE a = 1;
+		CREATE TABLE keyed AS TABLE bare; DELETE FROM keyed WHERE a < 7`)
+	n.Run("DELETE FROM bare WHERE a = 2")
+	f.Run(`ALTER TABLE bare ALTER a TYPE bigint; UPDATE bare SET b = 0 WHERE a = 5; DELETE FROM bare WHERE a = 4;
+		ALTER TABLE keyed ALTER a TYPE bigint, ADD PRIMARY KEY (a)`)
+	n.Want(mergeF, "0|merge successful")
+	n.Want("SELECT a, b FROM bare ORDER BY a", "3|3", "5|0", "6|6", "7|7", "8|8")
+	n.Want("SELECT a FROM keyed ORDER BY a", "7", "8")
 }

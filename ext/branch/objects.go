@@ -97,6 +97,21 @@ func sameDefinition(a, b desc.Object) bool {
 	return bytes.Equal(encode(a), encode(b))
 }
 
+// restorable returns the versioned objects of a state for use now. Relations of a dropped tablespace move to the default one.
+func (r *repository) restorable(st state) (map[desc.ID]desc.Object, error) {
+	objects, err := versioned(st.catalog)
+	if err != nil {
+		return nil, err
+	}
+	now := r.x.Writer.Snapshot()
+	for _, o := range objects {
+		if rel, ok := o.(*desc.Relation); ok && rel.Space >= desc.FirstUser && now.Get(desc.ClassTablespace, rel.Space) == nil {
+			rel.Space = 0
+		}
+	}
+	return objects, checkRoles(objects, st.catalog, now)
+}
+
 // checkRoles refuses objects of the past that name a role which has been dropped since.
 func checkRoles(objects map[desc.ID]desc.Object, then, now catalog.Snapshot) error {
 	for _, o := range objects {
@@ -144,8 +159,6 @@ func ownerOf(c catalog.Snapshot, o desc.Object) types.OID {
 		return o.Place().Owner
 	case *desc.TriggerDef:
 		return on(desc.ID{Class: desc.ClassRelation, OID: o.Table})
-	case *desc.StatisticsObject:
-		return on(desc.ID{Class: desc.ClassRelation, OID: o.Relation})
 	case *desc.Comment:
 		return on(o.On)
 	case *desc.ObjectGrants:

@@ -27,7 +27,7 @@ func resetCommand(r *repository, words []string) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	target := rev.commit
+	var target *commit
 	if rev.database != nil && rev.database != r.current && rev.moment.IsZero() {
 		target, err = r.snapshot(rev.database, "Reset to "+rev.text)
 	} else {
@@ -75,7 +75,12 @@ func (r *repository) restore(target *commit) error {
 	if err := p.apply(); err != nil {
 		return err
 	}
-	return r.announce("RESET BRANCH", "dolt_reset", before, mark)
+	if err := r.announce("RESET BRANCH", "dolt_reset", before, mark); err != nil || len(p.replaced) == 0 {
+		return err
+	}
+	return r.advanceSequences(want, func(sequence *desc.Relation) bool {
+		return privilege.Inherits(have.catalog, r.s.User().OID, sequence.Owner)
+	})
 }
 
 // lockAllRelations locks the permanent relations of the current branch exclusively, including those created meanwhile.
@@ -109,13 +114,10 @@ type restoration struct {
 
 // plan finds the objects to change, and checks that the user owns them.
 func (p *restoration) plan() (err error) {
-	if p.wanted, err = versioned(p.want.catalog); err != nil {
+	if p.wanted, err = p.r.restorable(p.want); err != nil {
 		return err
 	}
 	if p.existing, err = versioned(p.have.catalog); err != nil {
-		return err
-	}
-	if err := checkRoles(p.wanted, p.want.catalog, p.have.catalog); err != nil {
 		return err
 	}
 	all := maps.Clone(p.existing)

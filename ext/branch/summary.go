@@ -2,6 +2,7 @@ package branch
 
 import (
 	"maps"
+	"strings"
 
 	"datapunk/catalog/desc"
 	"datapunk/ext"
@@ -96,7 +97,7 @@ func (r *repository) statesDiffer(from, to state) (bool, error) {
 		return false, err
 	}
 	b, err := schemadiff.Definitions(r.s, to.catalog)
-	return !maps.Equal(a, b), err
+	return !maps.EqualFunc(a, b, func(a, b schemadiff.Definition) bool { return a.Text == b.Text }), err
 }
 
 // sameDescriptors is a sufficient condition for equal schemas, which is cheap to test.
@@ -123,6 +124,9 @@ func (r *repository) dirty(d *desc.Database) (bool, error) {
 
 // eachTable calls fn for the tables that the arguments of a summary select. Unless one is named, it skips those that the role cannot read.
 func (r *repository) eachTable(args ext.Row, fn func(from, to state, p relationPair) (ext.Row, error)) ([]ext.Row, error) {
+	if strings.Contains(args.Text(0), "..") && args.Text(1) != "" && args[2] == nil {
+		args = ext.Row{args[0], nil, args[1]}
+	}
 	from, to, err := r.openPair(args.Text(0), args.Text(1))
 	if err != nil {
 		return nil, err

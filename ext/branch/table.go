@@ -53,6 +53,9 @@ type namesIn struct {
 
 func (n namesIn) TypeByOID(oid types.OID) *types.Type { return n.catalog.Type(oid) }
 
+// CheckDomain accepts all values. A key that is looked up needs no check, which would run another role's code as the session's.
+func (namesIn) CheckDomain(*types.Type, *vector.Vector, []int32) error { return nil }
+
 func (r *repository) openTable(st state, rel *desc.Relation) (t *tableState, err error) {
 	if rel == nil {
 		return nil, nil

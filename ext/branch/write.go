@@ -28,6 +28,7 @@ type tableWriter struct {
 	columns, keys []targetColumn
 	// reinserts turns updates into a deletion and an insertion.
 	reinserts bool
+	numbers   renumbering
 }
 
 // targetColumn is a column of the target, with its positions in ours before the DDL and in theirs, or -1.
@@ -60,6 +61,9 @@ func (m *merge) newTableWriter(t *tableMerge) (*tableWriter, error) {
 		return nil, err
 	}
 	for _, err := range t.edits() {
+		if err == nil {
+			err = w.renumber()
+		}
 		return w, err
 	}
 	return nil, nil
@@ -194,7 +198,7 @@ func (in *input) add(typ *types.Type, value func(*edit) cell) string {
 func (w *tableWriter) identify(in *input) string {
 	if len(w.keys) == 0 || slices.ContainsFunc(w.keys, func(c targetColumn) bool { return c.Dropped }) {
 		return "target.ctid = " + in.add(types.BuiltinNamed("tid"), func(e *edit) cell {
-			ctid := table.CTID(e.number)
+			ctid := table.CTID(w.numbers.of(e.number))
 			return cell{fmt.Sprintf("(%d,%d)", ctid>>16, ctid&0xffff), true}
 		})
 	}
@@ -215,6 +219,10 @@ func (w *tableWriter) equalitySchema(typ *types.Type) string {
 }
 
 func (w *tableWriter) delete() error {
+	if w.replaces {
+		_, err := w.r.s.Run(ext.Query{SQL: "DELETE FROM ONLY " + w.name})
+		return err
+	}
 	var in input
 	sql := fmt.Sprintf("DELETE FROM ONLY %s target USING edits WHERE %s", w.name, w.identify(&in))
 	return w.execute(sql, &in, func(a action) bool { return a == deleteRow || a == updateRow && w.reinserts })

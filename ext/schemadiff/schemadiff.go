@@ -64,18 +64,29 @@ func diff(s ext.Session, from, to catalog.Snapshot, related bool) ([]Step, error
 	return p.steps(), nil
 }
 
-// Definitions maps each Object of a snapshot to a text that is equal exactly if the object is. Columns and constraints are objects
-// of their own. A text includes the owner, privileges and comment, and the names of the objects that it refers to.
-func Definitions(s ext.Session, of catalog.Snapshot) (map[string]string, error) {
+// Definition describes an Object.
+type Definition struct {
+	// ID stays the same when the object is renamed.
+	ID desc.ID
+	// Text is equal exactly if the object is. It includes the owner, privileges and comment, and the names that the object refers to.
+	Text string
+}
+
+// Definitions describes each Object of a snapshot. Columns and constraints are objects of their own.
+func Definitions(s ext.Session, of catalog.Snapshot) (map[string]Definition, error) {
 	m, err := reader{session: s}.read(of, ownObjects(of))
 	if err != nil {
 		return nil, err
 	}
-	texts := make(map[string]string, len(m.objects))
+	definitions := make(map[string]Definition, len(m.objects))
 	for _, o := range m.objects {
-		texts[o.label] += o.fingerprint()
+		d := definitions[o.label]
+		if d.Text += o.fingerprint(); o.key == o.label {
+			d.ID = o.id
+		}
+		definitions[o.label] = d
 	}
-	return texts, nil
+	return definitions, nil
 }
 
 // Script returns the statements that create an object with its parts: a table's constraints, indexes, triggers, policies, rules,
