@@ -201,3 +201,13 @@ func TestMergeOfRewrittenTable(t *testing.T) {
 	n.Want("SELECT a, b FROM bare ORDER BY a", "3|3", "5|0", "6|6", "7|7", "8|8")
 	n.Want("SELECT a FROM keyed ORDER BY a", "7", "8")
 }
+
+// Long runs of changed rows are read by scans, and isolated ones by point reads.
+func TestMergeOfDenseAndSparseChanges(t *testing.T) {
+	n, f := start(t, "CREATE TABLE reading (id int PRIMARY KEY, value int); INSERT INTO reading SELECT 2 * g, 0 FROM generate_series(1, 20000) g")
+	f.Run(`UPDATE reading SET value = 1 WHERE id <= 2000 OR id % 200 = 0; DELETE FROM reading WHERE id > 39000;
+		INSERT INTO reading SELECT g, 2 FROM generate_series(20001, 21000, 2) g`)
+	n.Want("SELECT rows_added, rows_deleted, rows_modified FROM dolt_diff_stat('main', 'f', 'reading')", "500|500|1185")
+	n.Want(mergeF, "0|merge successful")
+	n.Want("SELECT count(*), sum(value) FROM reading", "20000|2185")
+}

@@ -9,8 +9,12 @@ import (
 	"datapunk/kv/mvcc"
 )
 
-// compareBatch is how many rows each scan of a comparison reads at once.
-const compareBatch = 256
+const (
+	// compareBatch is how many rows each scan of a comparison reads at once.
+	compareBatch = 256
+	// After this many point reads a lookup tries a scan, and it gives that up when it has to skip as many rows for one key.
+	lookupRun = 64
+)
 
 // Compare finds the nearest common ancestor of the storages. A key can only differ if a fork below that has a version of it, or
 // if the ancestor changed between the two timestamps at which the revisions read it.
@@ -52,6 +56,7 @@ type comparison struct {
 	// If whole is set there is a cursor over all rows of each side. Otherwise the cursors give candidate keys.
 	whole    bool
 	cursors  []*cursor
+	lookups  [2]lookup
 	fullKey  []byte
 	result   kv.Difference
 	advanced []*cursor // stand on the last key
@@ -118,7 +123,7 @@ func (c *comparison) value(ctx context.Context, side int, key []byte) (value []b
 	var found bool
 	if !c.whole {
 		c.fullKey = append(kv.StoragePrefix(c.fullKey[:0], c.sides[side].Storage), key...)
-		value, found, err = c.sides[side].View.Get(ctx, c.fullKey)
+		value, found, err = c.lookups[side].get(ctx, c.sides[side], c.fullKey)
 	} else if in := c.cursors[side]; slices.Contains(c.advanced, in) {
 		value, found = in.batch.Value(in.row), true
 	}
@@ -129,12 +134,36 @@ func (c *comparison) value(ctx context.Context, side int, key []byte) (value []b
 }
 
 func (c *comparison) Close() {
-	for _, in := range c.cursors {
-		if in.scan != nil {
-			in.scan.Close()
-		}
+	for _, in := range append(c.cursors, &c.lookups[0].cursor, &c.lookups[1].cursor) {
+		in.close()
 	}
 	c.cursors = nil
+}
+
+// lookup reads ascending keys: by point reads where they are sparse, and by a scan where they are dense.
+type lookup struct {
+	cursor
+	pointReads int
+}
+
+func (l *lookup) get(ctx context.Context, of kv.Revision, key []byte) (value []byte, found bool, err error) {
+	if l.scan == nil && l.pointReads == lookupRun {
+		l.scan, l.pointReads = of.View.Scan(kv.Span{Start: bytes.Clone(key), End: of.Storage.Span().End}, kv.ScanOptions{}), 0
+	}
+	for skipped := 0; l.scan != nil && skipped < lookupRun; skipped++ {
+		if err := l.load(ctx); err != nil || l.done {
+			return nil, false, err
+		}
+		if order := bytes.Compare(l.batch.Key(l.row), key); order > 0 {
+			return nil, false, nil
+		} else if order == 0 {
+			return l.batch.Value(l.row), true, nil
+		}
+		l.row++
+	}
+	l.close()
+	l.pointReads++
+	return of.View.Get(ctx, key)
 }
 
 // cursor reads a scan row by row.
@@ -153,4 +182,11 @@ func (in *cursor) load(ctx context.Context) error {
 	err := in.scan.Next(ctx, &in.batch, compareBatch)
 	in.row, in.done = 0, in.batch.Len() == 0
 	return err
+}
+
+func (in *cursor) close() {
+	if in.scan != nil {
+		in.scan.Close()
+		*in = cursor{}
+	}
 }
