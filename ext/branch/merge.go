@@ -197,6 +197,9 @@ func (r *repository) runMerge(pending *pendingMerge) (result outcome, err error)
 		if err := m.lock(); err != nil {
 			return err
 		}
+		if err := m.checkMigrations(); err != nil {
+			return err
+		}
 		if err := m.plan(); err != nil {
 			return err
 		}
@@ -211,6 +214,20 @@ func (r *repository) runMerge(pending *pendingMerge) (result outcome, err error)
 		return m.apply()
 	})
 	return result, err
+}
+
+// checkMigrations refuses tables under a pgroll migration (docs/format/evolution.md). Its triggers keep old and new columns equal,
+// and a merge fires none.
+func (m *merge) checkMigrations() error {
+	for _, st := range []state{m.ours, m.theirs} {
+		for _, rel := range tablesOf(st.catalog) {
+			if _, column := rel.Column("_pgroll_state"); column != nil {
+				return errState("cannot merge while a migration of table %s is active", ext.QualifiedName(st.catalog, rel)).
+					WithHint("Call pgroll.complete() or pgroll.rollback() first.")
+			}
+		}
+	}
+	return nil
 }
 
 func (m *merge) checkLargeObjects() error {

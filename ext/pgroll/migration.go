@@ -227,7 +227,6 @@ func (m *migration) complete(r *runner) {
 		r.exec("LOCK TABLE " + w.Table)
 		checkTriggers(r, w.Table)
 	}
-	m.checkMerges(r)
 	m.dropHelpers(r)
 	runSwaps(r, m.plan.Swaps)
 	r.exec(m.plan.Complete...)
@@ -236,14 +235,6 @@ func (m *migration) complete(r *runner) {
 		r.exec(viewStatements(m, loadTables(r, m.schema))...)
 	}
 	m.end(r, completed, "")
-}
-
-// checkMerges fails if a branch has been merged since start. A merge fires no triggers, so the new columns lack its changes.
-func (m *migration) checkMerges(r *runner) {
-	if m.plan.HasHelpers && r.catalog("SELECT 1 WHERE to_regclass('pg_datapunk.dolt_log') IS NOT NULL") != nil &&
-		r.catalog("SELECT 1 FROM pg_datapunk.dolt_log, pgroll.migrations WHERE id = $1 AND date >= started_at AND parents LIKE '%,%'", m.id) != nil {
-		r.fail(pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "a branch was merged during migration \"%s\"", m.name).WithHint("Roll the migration back, and start it again."))
-	}
 }
 
 // dropHelpers drops the functions, and the triggers with them.

@@ -166,9 +166,10 @@ func TestInBranch(t *testing.T) {
 	n.Run("SELECT dolt_branch('rows')")
 	nodetest.Connect(t, n.URL(n.Run("SELECT current_user"), "postgres%2Frows")).Run("UPDATE account SET cents = 2")
 	begin(n.Conn, "v2", renameAndRetype)
-	n.Run("SELECT dolt_merge('rows')")
-	n.Fails("SELECT pgroll.complete()", "a branch was merged")
+	n.Fails("SELECT dolt_merge('rows')", "while a migration of table public.account is active")
+	nodetest.Connect(t, n.URL(n.Run("SELECT current_user"), "postgres%2Frows")).Fails("SELECT dolt_merge('main')", "is active")
 	n.Run("SELECT pgroll.rollback()")
+	n.Run("SELECT dolt_merge('rows')")
 	begin(n.Conn, "v2", renameAndRetype)
 	n.Want("SELECT pgroll.complete(); SELECT sum(balance) FROM account", "1.00")
 }
