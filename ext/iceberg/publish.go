@@ -143,6 +143,9 @@ func (p *publication) refresh(s ext.Session) (int64, error) {
 	if s.Setting("transaction_read_only") == "on" {
 		return 0, pgerr.New(pgerr.ReadOnlySqlTransaction, "cannot write a snapshot in a read-only transaction")
 	}
+	if err := p.checkOriginal(s); err != nil {
+		return 0, err
+	}
 	if err := s.As(p.owner, func() error { return p.writeSnapshot(s) }); err != nil {
 		return 0, err
 	}
@@ -155,12 +158,27 @@ func (p *publication) refresh(s ext.Session) (int64, error) {
 	return p.metadata.CurrentSnapshotID, err
 }
 
+// checkOriginal keeps a restored backup from changing files that the original node may still use.
+func (p *publication) checkOriginal(s ext.Session) error {
+	restored, err := s.(interface {
+		OnRestoredCopy(types.OID) (bool, error)
+	}).OnRestoredCopy(p.source)
+	if restored && len(p.state.Files) > 0 {
+		return pgerr.New(pgerr.ObjectNotInPrerequisiteState, "a restored copy cannot change the files of a published table").
+			WithHint("CALL datapunk.activate() if it replaces the original. Otherwise unpublish the table with keep_files.")
+	}
+	return err
+}
+
 func unpublish(s ext.Session, args ext.Row) (any, error) {
 	p, err := locked(s, args.Text(0))
 	if err != nil {
 		return nil, err
 	}
 	if !args.Bool(1) && !p.restored {
+		if err := p.checkOriginal(s); err != nil {
+			return nil, err
+		}
 		if err := s.As(p.owner, func() error { return p.expire(s, 0) }); err != nil {
 			return nil, err
 		}

@@ -10,6 +10,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
+	"datapunk/server/identity"
 	"datapunk/server/setting"
 	"datapunk/types"
 	"datapunk/types/vector"
@@ -120,4 +121,10 @@ func (x extSession) System(sql string, args ...any) (rows []ext.Row, err error) 
 		return nil
 	})
 	return rows, err
+}
+
+// OnRestoredCopy reports whether an object came with a restored copy that has not been activated.
+func (x extSession) OnRestoredCopy(object types.OID) (bool, error) {
+	state, err := identity.Load(x.s.engine.DB)
+	return state.Paused(object), err
 }
