@@ -116,5 +116,7 @@ step (rank, level, kind, owner, statement, source) AS (
   FROM own m JOIN pg_description d ON d.classoid = 'pg_class'::regclass AND d.objoid = m.oid LEFT JOIN col c ON c.attrelid = m.oid AND c.attnum = d.objsubid
   UNION ALL SELECT 13, 0, 'o', 0, format('COMMENT ON %s IS %L', p.what, d.description), CASE p.class WHEN 'pg_class'::regclass THEN p.oid::regclass::text END
   FROM part p JOIN pg_description d ON d.classoid = p.class AND d.objoid = p.oid
+  UNION ALL SELECT 13, 0, 'o', 0, format('SECURITY LABEL FOR %I ON %s IS %L', l.provider, coalesce('COLUMN ' || m.name || '.' || c.word, 'TABLE ' || m.name), l.label), NULL
+  FROM own m JOIN pg_seclabel l ON l.classoid = 'pg_class'::regclass AND l.objoid = m.oid LEFT JOIN col c ON c.attrelid = m.oid AND c.attnum = l.objsubid
 )
 SELECT kind, owner::text, statement, source FROM step ORDER BY rank, level, statement

@@ -234,6 +234,7 @@ const film = `CREATE ROLE owner; CREATE ROLE guest; CREATE TABLE studio (id int 
 	CREATE UNIQUE INDEX by_title ON film (lower("Title")) WHERE id > 0; CREATE TRIGGER touch BEFORE UPDATE ON film FOR EACH ROW EXECUTE FUNCTION touch();
 	ALTER TABLE film OWNER TO owner, ENABLE ROW LEVEL SECURITY, DISABLE TRIGGER touch; CREATE POLICY few ON film FOR SELECT TO guest USING (id < 2);
 	GRANT SELECT, UPDATE ("Title") ON film TO guest; COMMENT ON COLUMN film.no IS 'number';
+	SECURITY LABEL FOR datapunk ON TABLE film IS 'owner=a'; SECURITY LABEL FOR datapunk ON COLUMN film.no IS 'tags=b';
 	INSERT INTO film ("Title", studio) VALUES (E'tab\there', 1), ('é', NULL);
 	CREATE TABLE log (at int PRIMARY KEY, v text) PARTITION BY RANGE (at); CREATE TABLE log1 PARTITION OF log FOR VALUES FROM (0) TO (10);
 	CREATE TABLE log2 PARTITION OF log DEFAULT; CREATE INDEX ON log (v); INSERT INTO log VALUES (1, 'a'), (20, 'b');
@@ -266,6 +267,7 @@ func TestUndrop(t *testing.T) {
 			db.do("DROP TABLE film, log", "CALL datapunk.undrop('film')", "CALL datapunk.undrop('public.log')")
 			db.comes(filmNow, want)
 			db.comes("INSERT INTO film DEFAULT VALUES RETURNING id > 2, no", "t|70")
+			db.comes("SELECT label FROM pg_seclabel WHERE objoid = 'film'::regclass ORDER BY objsubid", "owner=a tags=b")
 			db.refuses("CALL datapunk.undrop('film')", "already exists")
 			db.refuses("CALL datapunk.restore_table('film', now() + '1 day', 'later')", "in the future")
 			db.refuses("CALL datapunk.undrop('never')", "no dropped table")
