@@ -48,7 +48,7 @@ func TestCheckSQL(t *testing.T) {
 		"ALTER TABLE a ADD CHECK (v > 0) NOT VALID; ALTER TABLE b ADD FOREIGN KEY (a) REFERENCES a":                                  "1lock 2lock 2scan 2lock 2scan",
 		"CREATE FUNCTION f() RETURNS int BEGIN ATOMIC SELECT CASE WHEN true THEN 1 END; END; SELECT f()":                             "",
 		"CREATE PROCEDURE p() LANGUAGE plpgsql AS 'BEGIN PERFORM x FROM c; PERFORM y FROM c; END'; CREATE TABLE c (x int); CALL p()": "1plpgsql 3unchecked",
-		"DO 'BEGIN DELETE FROM z; END'; ALTER SYSTEM SET work_mem = 99; EXPLAIN ANALYZE DELETE FROM a":                               "1unchecked 1plpgsql 2unchecked",
+		"DO 'BEGIN DELETE FROM z; END'; ALTER SYSTEM SET work_mem = 99; EXPLAIN ANALYZE DELETE FROM a":                               "1unchecked 1plpgsql 2unchecked 3missing_where",
 		"COPY a TO '" + directory + "/a'; DROP TABLE IF EXISTS z":                                                                    "2notice",
 	} {
 		n.Want(checkSQL("coalesce(string_agg(statement || rule, ' '), '')", script), want)
