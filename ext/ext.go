@@ -70,6 +70,8 @@ type Extension struct {
 	Start func(Host) (state any, err error)
 	// Statements observes the statements of all sessions, whether or not their databases have the extension.
 	Statements *StatementHook
+	// Audit observes statements before they take effect, in all databases.
+	Audit AuditHook
 	// DDL is called after each statement that has changed the catalog, in all databases.
 	DDL DDLHook
 	// LabelProviders validate SECURITY LABEL in all databases.

@@ -47,7 +47,7 @@ type Session interface {
 // State tracks the DDL commands that one session is running.
 type State struct {
 	s       Session
-	current *command // nil unless there are event triggers
+	current *command // nil unless there are event triggers or an Observer
 }
 
 // New returns the State of a session.
@@ -111,7 +111,8 @@ func (ev *State) Run(ctx context.Context, node *pg.Node, run func() (string, err
 	}
 	ev.s.Begin()
 	snapshot, err := ev.s.Catalog()
-	if err != nil || snapshot.Count(desc.ClassEventTrigger) == 0 {
+	observe := ev.observer()
+	if err != nil || snapshot.Count(desc.ClassEventTrigger) == 0 && observe == nil {
 		return run()
 	}
 	h := &command{outer: ev.current, tag: tag, before: snapshot}
@@ -123,6 +124,11 @@ func (ev *State) Run(ctx context.Context, node *pg.Node, run func() (string, err
 	result, err := run()
 	if err != nil {
 		return "", err
+	}
+	if observe != nil {
+		if err := ev.report(h, observe); err != nil {
+			return "", err
+		}
 	}
 	if len(h.dropped) > 0 {
 		if err := ev.fire(ctx, h, "sql_drop"); err != nil {

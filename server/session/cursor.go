@@ -64,7 +64,10 @@ func (s *Session) declare(ctx context.Context, sql string, n *pg.DeclareCursorSt
 		return "", err
 	}
 	c.Watch(x.plan.Root)
-	if err := c.Fits(x.plan.Root); err != nil {
+	if err = c.Fits(x.plan.Root); err == nil {
+		err = x.startAudit(false)
+	}
+	if err != nil {
 		x.close()
 		return "", err
 	}

@@ -195,6 +195,9 @@ func (e *explaining) follow(ctx context.Context, of *Prepared, snapshot catalog.
 // show adds p to the answer, which is a query's plan or a part of it. The query runs first if it is to.
 func (e *explaining) show(x *execution, p *plan.Plan, runs bool) error {
 	e.EndPlanning()
+	if err := x.startAudit(!runs); err != nil {
+		return err
+	}
 	s, o := e.s, e.Options
 	planning, running := float64(x.planned-e.start)/1000, 0.0
 	if runs {

@@ -132,6 +132,9 @@ func (s *Session) Do(ctx context.Context, fn func(ext.Session) error) error {
 		if _, err := s.Txn(); err != nil {
 			return "", err
 		}
+		if a := s.auditor(); a != nil {
+			defer s.auditStatement(a, "", false)()
+		}
 		return s.admitted(nil, func() (string, error) { return "", fn(extSession{s}) })
 	})
 }

@@ -13,6 +13,7 @@ type extensions struct {
 	extSession
 	states       map[string]ext.SessionState
 	participants []ext.Participant
+	audit        auditFrame
 }
 
 func (s *Session) extensions() *extensions {

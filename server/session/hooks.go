@@ -18,6 +18,7 @@ type hooks struct {
 	kinds    ext.StatementKinds // that any of them wants
 	list     []hook
 	planners []*ext.PlannerHook
+	auditor  ext.Auditor
 }
 
 type hook struct {
@@ -29,6 +30,9 @@ func (s *Session) wantedHooks() (h hooks) {
 	for _, e := range ext.All() {
 		if e.Planner != nil && s.engine.Host != nil && e.Planner.Wants(s.Setting) {
 			h.planners = append(h.planners, e.Planner)
+		}
+		if e.Audit != nil && s.engine.Host != nil && h.auditor == nil {
+			h.auditor = e.Audit(s.Setting)
 		}
 		if e.Statements == nil || s.engine.Host == nil {
 			continue
@@ -42,6 +46,9 @@ func (s *Session) wantedHooks() (h hooks) {
 
 // observed runs a client's statement and reports it to the hooks. node is nil for a query that was not parsed.
 func (s *Session) observed(sql string, node *pg.Node, run func() (string, error)) (string, error) {
+	if a := s.auditor(); a != nil {
+		defer s.auditStatement(a, sql, node == nil)()
+	}
 	if s.current().hooks.kinds == 0 || node.GetDeallocateStmt() != nil {
 		return s.admitted(node, run)
 	}

@@ -30,5 +30,5 @@ func (s *Session) libraryLoaded(name string) bool {
 		return s.log.autoExplainLoaded || s.preloaded(name)
 	}
 	e := ext.Find(name)
-	return e != nil && e.Files == embed.FS{}
+	return e != nil && (e.Files == embed.FS{} || e.Audit != nil)
 }

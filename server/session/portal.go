@@ -634,7 +634,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 		return nil, err
 	}
 	s.lifts.counts.hits.Add(1)
-	x.result.query = k.result
+	x.result.query, x.audit.source = k.result, p
 	if x.parts, x.profile = parts, profile; k.repeats && !profile.instrumented() && !s.engine.crowded() {
 		x.keeper = k
 	}

@@ -70,6 +70,9 @@ func (l language) Assume(f *function.Func) (leave func(), err error) {
 	if l.s.engine.dryRun != nil {
 		return nil, errSkippedRoutine()
 	}
+	if err := l.s.auditCall(f); err != nil {
+		return nil, err
+	}
 	return l.s.assume(f)
 }
 

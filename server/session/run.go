@@ -40,11 +40,7 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 		return "", errAborted()
 	}
 	node := stmt.SelectInto(st.Node)
-	switch n := node.Node.(type) {
-	case *pg.Node_TransactionStmt:
-		return s.transaction(ctx, n.TransactionStmt)
-	case *pg.Node_CreateTableAsStmt:
-		return s.runDDL(ctx, st.Text, node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
+	switch node.Node.(type) {
 	case *pg.Node_SelectStmt, *pg.Node_InsertStmt, *pg.Node_UpdateStmt, *pg.Node_DeleteStmt, *pg.Node_MergeStmt:
 		x, err := s.prepareWith(ctx, &Prepared{sql: sql, ownText: st.Text, answers: true}, st.Node, nil, func(*bind.Binder) {})
 		if err != nil {
@@ -53,7 +49,15 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 		defer x.close()
 		return x.answer()
 	}
-	return s.utility(ctx, sql, st)
+	return s.auditUtility(sql, st, func() (string, error) {
+		switch n := node.Node.(type) {
+		case *pg.Node_TransactionStmt:
+			return s.transaction(ctx, n.TransactionStmt)
+		case *pg.Node_CreateTableAsStmt:
+			return s.runDDL(ctx, st.Text, node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
+		}
+		return s.utility(ctx, sql, st)
+	})
 }
 
 // binder makes a binder for a text over a snapshot.
@@ -148,6 +152,7 @@ type execution struct {
 	fallback *fallback // nil unless other nodes do shares of it, and the client has no row yet
 	profile  *profile  // nil unless traced, observed or under auto_explain
 	result   resultUse
+	audit    queryAudit
 	// unreadable is why the plan can be explained but not run, or nil.
 	unreadable error
 }
@@ -314,7 +319,7 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	profile := s.newProfile(of.sql, p)
 	x, err := s.execute(ctx, snapshot, p, params, profile.wrap(of.wrap))
 	if err == nil {
-		x.parts, x.planned, x.optional, x.profile = parts, planned, optional, profile
+		x.parts, x.planned, x.optional, x.profile, x.audit.source = parts, planned, optional, profile, of
 	}
 	return x, err
 }
@@ -486,6 +491,9 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 			d.skipExecution(x)
 			return true, nil
 		}
+		if err := x.startAudit(false); err != nil {
+			return false, err
+		}
 		x.opened, x.env.Whole = true, whole
 		if err := x.open(); err != nil {
 			return false, err
@@ -537,9 +545,12 @@ func (x *execution) pull(limit int64, whole bool, out func(*vector.Batch) error)
 		return false, err
 	}
 	if x.stopped = !x.ended; x.stopped { // nobody may ask for more, and a WITH query changes its rows whether it is read or not
-		return false, x.builder.Finish()
+		if err := x.builder.Finish(); err != nil || !whole {
+			return false, err
+		}
+		return false, x.endAudit()
 	}
-	return true, nil
+	return true, x.endAudit()
 }
 
 // drain runs a query to its end, for what it does.
@@ -579,6 +590,8 @@ func (x *execution) shut() {
 }
 
 func (x *execution) close() {
+	_ = x.endAudit() // the auditor reports its own failure
+	x.audit = queryAudit{}
 	x.endProfile()
 	x.shut()
 	if at := slices.Index(x.session.active, x); at >= 0 {

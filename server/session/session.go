@@ -411,7 +411,7 @@ func (s *Session) notice(e *pgerr.Error) {
 		e.Where = s.calls.Where()
 	}
 	if s.log.onNotice != nil {
-		s.log.onNotice(e)
+		s.log.onNotice(unforged(e))
 	}
 	if e.Severity == "INFO" || loudness(e.Severity) >= loudness(knob.ClientMinMessages.In(s)) {
 		s.results.Notice(e)

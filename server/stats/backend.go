@@ -136,3 +136,13 @@ func PIDs(backends []*Backend) map[kv.SessionID]int32 {
 	}
 	return m
 }
+
+// ClientAddress returns the client's address and port, or "" if the connection is local.
+func (b *Backend) ClientAddress() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if !b.mu.Client.IsValid() {
+		return ""
+	}
+	return b.mu.Client.String()
+}
