@@ -118,6 +118,10 @@ invariants: ## run all tests with expensive checks: batches of four rows, and me
 oracle: build ## run testdata/logic against a scratch PostgreSQL 15 too; any difference fails
 	@test/oracle.sh
 
+.PHONY: pgaudit
+pgaudit: quick ## the regression suite of pgAudit 1.7.0, which it clones unless SOURCE is a checkout: the share of records that match
+	@test/pgaudit.sh
+
 .PHONY: vector-clients
 vector-clients: quick ## pgvector's clients for Go and Node.js, and dumps to and from the real pgvector (needs micromamba)
 	@test/vector-clients/run.sh

@@ -50,6 +50,7 @@ import (
 	_ "datapunk/ext/pg_stat_statements"
 	_ "datapunk/ext/pg_textsearch"
 	_ "datapunk/ext/pg_trgm"
+	_ "datapunk/ext/pgaudit"
 	_ "datapunk/ext/pgcrypto"
 	_ "datapunk/ext/pgmeta"
 	_ "datapunk/ext/pgroll"
