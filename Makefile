@@ -93,7 +93,7 @@ race-short: ## run the tests of the most concurrent code under the race detector
 	$(GO) test -race -run '^Test(Cron|CronFailover|HTTPSessions)$$' ./server/servertest
 
 ##@ Long suites (test/)
-.PHONY: nightly try-package long race invariants oracle levels sources iceberg pg-meta monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz result-cache plan-baselines access history
+.PHONY: nightly try-package long race invariants oracle levels sources logins iceberg pg-meta monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz result-cache plan-baselines access history
 
 NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption restores replication failover branches resume-builds cliffs small fuzz soak
 
@@ -131,6 +131,9 @@ levels: quick ## the clients of PostgreSQL 15, 17 and 18 against both compatibil
 
 sources: ## wrappers, imports and sinks against real servers, which it installs and starts (needs micromamba)
 	@test/sources.sh
+
+logins: ## authentication against slapd, krb5-kdc, psql, JDBC and libpq 18, which it installs (needs micromamba)
+	@test/logins.sh
 
 iceberg: ## the Iceberg catalog against PyIceberg, which it installs (needs micromamba)
 	@test/schema-apis.sh iceberg

@@ -62,6 +62,13 @@ type Activity struct {
 	Latency                                   workload.Histogram
 	CPU                                       time.Duration
 	ResidentBytes                             int64
+	Logins                                    []Logins // ordered by method
+}
+
+// Logins counts the authentications by one method of pg_hba.conf.
+type Logins struct {
+	Method            string
+	Succeeded, Failed int64
 }
 
 // Storage is the state of a node's LSM tree and file system.

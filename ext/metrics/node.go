@@ -8,6 +8,9 @@ var nodeSets = []ext.MetricSet{
 		gauge.Named("open", "Sessions of clients."),
 		gauge.Named("active", "Sessions that run a statement."),
 		gauge.Named("waiting", "Sessions that wait for a lock.")}},
+	{Name: "datapunk_logins", Labels: []string{"method"}, Rows: loginRows, Metrics: []ext.Metric{
+		counter.Named("succeeded_total", "Clients that this node has authenticated."),
+		counter.Named("failed_total", "Clients that this node has refused.")}},
 	{Name: "datapunk_storage", Rows: storageRows, Metrics: []ext.Metric{
 		gauge.Named("used_bytes", "Size of the LSM tree and its WAL."),
 		gauge.Named("free_bytes", "Free space of the file system."),
@@ -53,6 +56,13 @@ var nodeSets = []ext.MetricSet{
 func sessionRows(s ext.Session) ([]ext.Row, error) {
 	a := s.Host().Monitor().Activity()
 	return []ext.Row{{a.Sessions, a.Active, a.Waiting}}, nil
+}
+
+func loginRows(s ext.Session) (rows []ext.Row, err error) {
+	for _, l := range s.Host().Monitor().Activity().Logins {
+		rows = append(rows, ext.Row{l.Method, l.Succeeded, l.Failed})
+	}
+	return rows, nil
 }
 
 func storageRows(s ext.Session) ([]ext.Row, error) {

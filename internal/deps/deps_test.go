@@ -84,6 +84,8 @@ var rules = map[string][]string{
 var foreign = map[string][]string{
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
+	"github.com/go-ldap/ldap/v3":          {"server/auth/ldap"},
+	"github.com/jcmturner/gokrb5/v8":      {"server/auth/gss"},
 	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 	"github.com/minio/minio-go/v7":        {"kv/bucket", "ingest/remote"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},

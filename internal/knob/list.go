@@ -6,6 +6,7 @@ var (
 	AllowInPlaceTablespaces         = Flag{"allow_in_place_tablespaces"}
 	ApplicationName                 = Text{"application_name"}
 	ArrayNulls                      = Flag{"array_nulls"}
+	AuthDelay                       = Whole{"auth_delay.milliseconds"}
 	AuthenticationTimeout           = Whole{"authentication_timeout"}
 	Autovacuum                      = Flag{"autovacuum"}
 	AutovacuumAnalyzeScaleFactor    = Real{"autovacuum_analyze_scale_factor"}
@@ -96,6 +97,8 @@ var (
 	Intervalstyle                   = Text{"intervalstyle"}
 	IsSuperuser                     = Flag{"is_superuser"}
 	JoinCollapseLimit               = Whole{"join_collapse_limit"}
+	KrbCaseinsUsers                 = Flag{"krb_caseins_users"}
+	KrbServerKeyfile                = Text{"krb_server_keyfile"}
 	LoCompatPrivileges              = Flag{"lo_compat_privileges"}
 	LockTimeout                     = Whole{"lock_timeout"}
 	LogAutovacuumMinDuration        = Whole{"log_autovacuum_min_duration"}
@@ -164,6 +167,9 @@ var (
 	SessionPreloadLibraries         = Text{"session_preload_libraries"}
 	SessionReplicationRole          = Text{"session_replication_role"}
 	SharedPreloadLibraries          = Text{"shared_preload_libraries"}
+	SSLCAFile                       = Text{"ssl_ca_file"}
+	SSLCRLDir                       = Text{"ssl_crl_dir"}
+	SSLCRLFile                      = Text{"ssl_crl_file"}
 	SSLMaxProtocolVersion           = Text{"ssl_max_protocol_version"}
 	SSLMinProtocolVersion           = Text{"ssl_min_protocol_version"}
 	EscapeStringWarning             = Flag{"escape_string_warning"}

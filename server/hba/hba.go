@@ -58,6 +58,8 @@ type Client struct {
 	// Root is the database that Database is a branch of, or "". Its rules apply too.
 	Root   string
 	Member func(role string) bool // whether the user is in a role, or is it
+	// IgnoreCase applies to user name maps, except for their regular expressions.
+	IgnoreCase bool
 }
 
 // Find is the first rule that fits, nil if there is none.

@@ -50,18 +50,19 @@ func ReadMaps(path string) (list []*Mapping, err error) {
 // May reports whether a system user may connect as the client's role: that of the same name, or one that the rule's map allows.
 func (r *Rules) May(rule *Rule, system string, c Client) bool {
 	if rule.mapped == "" {
-		return system == c.User
+		return system == c.User || c.IgnoreCase && strings.EqualFold(system, c.User)
 	}
 	for _, m := range r.Maps {
 		if m.Problem != "" || m.Map != rule.mapped {
 			continue
 		}
 		group, found := m.system.find(system)
+		found = found || c.IgnoreCase && m.system.pattern == nil && strings.EqualFold(m.System, system)
 		role := m.role
 		if m.system.pattern != nil && role.pattern == nil && strings.Contains(role.text, `\1`) {
 			role = word{text: strings.Replace(role.text, `\1`, group, 1), quoted: true} // a name, never a keyword
 		}
-		if found && c.named(role) {
+		if found && (c.named(role) || c.IgnoreCase && role.pattern == nil && strings.EqualFold(role.text, c.User)) {
 			return true
 		}
 	}

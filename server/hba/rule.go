@@ -14,7 +14,7 @@ import (
 type Rule struct {
 	File      string
 	Line      int
-	Text      string   // as it is written
+	Text      string   // as it is written, but for a password
 	Kind      string   // local, host, hostssl …
 	Databases []string // as they are written; nil of a line that cannot be read
 	Users     []string
@@ -24,6 +24,12 @@ type Rule struct {
 	Options   []string // as NAME=VALUE
 	Problem   string   // why the line cannot be used, "" if it can
 
+	ClientCert string // VerifyCA, VerifyFull or ""
+	ClientDN   bool   // a certificate's name is its whole subject, not the common name
+	LDAP       *LDAP  // nil unless that is the method, as are the next two
+	OAuth      *OAuth
+	GSS        *GSS
+
 	databases, users []word
 	network, mask    netip.Addr // of an address in numbers
 	mapped           string     // the user name map by which system users are told
@@ -31,15 +37,15 @@ type Rule struct {
 
 // The ways to prove who one is. Those of the second list are PostgreSQL's too, but not there.
 var (
-	methods = []string{"trust", "reject", "scram-sha-256", "md5", "password", "peer", "ident"}
-	absent  = []string{"gss", "sspi", "pam", "bsd", "ldap", "cert", "radius"}
+	methods = []string{"trust", "reject", "scram-sha-256", "md5", "password", "peer", "ident", "cert", "ldap", "oauth", "gss"}
+	absent  = []string{"sspi", "pam", "bsd", "radius"}
 )
 
 // rule reads a line.
 func rule(l line) *Rule {
-	r := &Rule{File: l.file, Line: l.number, Text: l.text}
+	r := &Rule{File: l.file, Line: l.number, Text: l.redacted()}
 	if err := cmp.Or(l.problem, r.read(l.file, l.fields)); err != nil {
-		*r = Rule{File: l.file, Line: l.number, Text: l.text, Problem: err.Error()}
+		*r = Rule{File: l.file, Line: l.number, Problem: err.Error()}
 	}
 	return r
 }
@@ -108,17 +114,14 @@ func (r *Rule) read(path string, fields [][]word) (err error) {
 		return fmt.Errorf("invalid authentication method \"%s\"", r.Method)
 	case r.Method == "peer" && r.Kind != "local":
 		return errors.New("peer authentication is only supported on local sockets")
+	case r.Method == "cert" && r.Kind != "hostssl":
+		return errors.New("cert authentication is only supported on hostssl connections")
+	case r.Method == "gss" && r.Kind == "local":
+		return errors.New("gssapi authentication is not supported on local sockets")
 	case r.Method == "ident":
 		r.Method = "peer"
 	}
-	for _, f := range fields {
-		for _, w := range f {
-			if err := r.option(w.text); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	return r.readOptions(slices.Concat(fields...))
 }
 
 // address reads who may come, a network in numbers with the mask that follows, if it has none itself.
@@ -176,22 +179,4 @@ func (r *Rule) contains(client netip.Addr) bool {
 		}
 	}
 	return true
-}
-
-func (r *Rule) option(text string) error {
-	name, value, ok := strings.Cut(text, "=")
-	switch {
-	case !ok:
-		return fmt.Errorf("authentication option not in name=value format: %s", text)
-	case name == "map" && r.Method != "peer":
-		return errors.New("authentication option \"map\" is only valid for authentication methods ident, peer, gssapi, sspi, and cert")
-	case name == "map":
-		r.mapped = value
-	case name == "clientcert":
-		return errors.New("client certificates can only be checked if a root certificate store is available")
-	default:
-		return fmt.Errorf("unrecognized authentication option name: \"%s\"", name)
-	}
-	r.Options = append(r.Options, text)
-	return nil
 }

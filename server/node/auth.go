@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -27,20 +26,6 @@ import (
 	"datapunk/server/pgwire"
 )
 
-// Certificate is that for TLS; a client that asks for it while the node starts waits
-// (pgwire.Backend).
-func (n *Node) Certificate() *tls.Certificate {
-	select {
-	case <-n.opened:
-		if n.manners.Load().plain {
-			return nil
-		}
-		return n.certificate.Load()
-	case <-n.living.Done():
-		return nil
-	}
-}
-
 // admission reads the rules of who may connect. Without the file there are none (nil), unless there has to be one.
 func admission(c *guc.Configuration, wanted bool) (*hba.Rules, error) {
 	files := [2]string{knob.HBAFile.In(c), knob.IdentFile.In(c)}
@@ -59,17 +44,17 @@ func admission(c *guc.Configuration, wanted bool) (*hba.Rules, error) {
 
 // Authenticate asks who wants to connect to prove that he may, as the rules of pg_hba.conf say (pgwire.Backend). Where there are
 // none, the unix socket trusts root and the user who runs the node, and TCP asks for a password if the database was ever given one.
-func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
+func (o *caller) Authenticate(c pgwire.Client) error {
 	if conn, ok := c.Conn.(*tls.Conn); ok {
-		o.secured = describeTLS(conn.ConnectionState())
+		o.secure(conn.ConnectionState())
 	}
 	if err := o.arrive(c); err != nil || o.carried {
-		return nil, err
+		return err
 	}
 	n := o.service
 	shared, err := n.engine.Catalog.Latest(0)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r, _ := shared.Find(desc.Lookup{Class: desc.ClassRole, Name: c.User}).(*desc.Role)
 	if r != nil {
@@ -83,7 +68,8 @@ func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 	case o.via == viaDial:
 	case rules != nil:
 		if rule, err = n.ruled(rules, c, o.secured != nil, shared, r); err != nil {
-			return nil, err
+			n.logins.count("reject", false)
+			return err
 		}
 		method = rule.Method
 	case local:
@@ -94,42 +80,8 @@ func (o *caller) Authenticate(c pgwire.Client) (*auth.Exchange, error) {
 	default:
 		method = "scram-sha-256"
 	}
-	if o.verified != 0 {
-		if o.verified != o.role {
-			return nil, refused("role \"%s\" was dropped or renamed after it was authenticated", c.User)
-		}
-		o.proven(c.User, "token", rule)
-		return nil, nil
-	}
-	if o.via == viaHTTP && (method == "trust" || method == "peer") {
-		method = "md5" // which takes SCRAM passwords too
-	}
-	switch method {
-	case "trust":
-		return nil, nil
-	case "peer":
-		if !trusted(c.Conn, func(system string) bool {
-			return rule != nil && rules.May(rule, system, hbaClient(c, false, shared, r))
-		}) {
-			err := refused("Peer authentication failed for user \"%s\"", c.User)
-			err.ForLog = matched(rule)
-			return nil, err
-		}
-		o.proven(systemName(c.Conn), method, rule)
-		return nil, nil
-	}
-	o.proven(c.User, method, rule)
-	verifier, hopeless := n.verifier(c.User, r, method)
-	var x *auth.Exchange
-	if auth.IsMD5(verifier) {
-		x, err = auth.NewMD5Exchange(verifier, rand.Reader)
-	} else {
-		x, err = auth.NewExchange(c.User, verifier, n.secret[:], c.Certificate)
-	}
-	if err == nil {
-		x.ForLog = strings.Trim(hopeless+"\n"+matched(rule), "\n")
-	}
-	return x, err
+	l := &login{caller: o, request: c, method: method, account: r, who: hbaClient(c, false, shared, r), maps: rules, rule: rule}
+	return l.finish(l.run())
 }
 
 // matched tells the log by which rule a client had to prove himself, "" if there are none.

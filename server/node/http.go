@@ -25,7 +25,7 @@ import (
 // newWebServer is called for the node's first HTTP connection.
 func (n *Node) newWebServer() *web.Server {
 	o := web.Options{Clock: clock.Wall{}, Probes: http.HandlerFunc(n.serveProbe), Limits: n.httpLimits, Login: n.httpLogin,
-		Host: n.Host, Spooler: n.spooler, Certificate: n.Certificate, Logf: n.journal.Printf}
+		Host: n.Host, Spooler: n.spooler, Certificate: n.Certificate, RequestCertificate: n.RequestCertificate, Logf: n.journal.Printf}
 	for _, e := range ext.All() {
 		o.Routes = append(o.Routes, e.Routes...)
 	}
@@ -65,7 +65,7 @@ func (n *Node) httpLogin(ctx context.Context, r *http.Request, login ext.Credent
 		return n.dialPipe(func(conn net.Conn) *caller {
 			c := n.caller(addressedConn{conn, addressOf(r.RemoteAddr), r.Context().Value(http.LocalAddrContextKey).(net.Addr)})
 			if c.via, c.verified = viaHTTP, login.Verified; r.TLS != nil {
-				c.secured = describeTLS(*r.TLS)
+				c.secure(*r.TLS)
 			}
 			return c
 		})

@@ -57,7 +57,8 @@ type Node struct {
 	manners       atomic.Pointer[manners]
 	certificate   atomic.Pointer[tls.Certificate]
 	rules         atomic.Pointer[hba.Rules] // who may connect, nil: see Authenticate
-	secret        [32]byte                  // by which verifiers for unknown roles are made up
+	logins        logins
+	secret        [32]byte // by which verifiers for unknown roles are made up
 	owning        sync.Once
 	owns          atomic.Bool // the directory is this node's
 	pids          atomic.Int32
@@ -166,8 +167,14 @@ func (n *Node) Reload() error {
 		n.journal.Printf("pg_hba.conf was not reloaded")
 	} else {
 		n.rules.Store(rules)
+		n.logins.validators.Clear()
 	}
-	return n.certify()
+	err := n.certify()
+	if err != nil {
+		n.journal.Printf("%v", err)
+		n.journal.Printf("SSL configuration was not reloaded")
+	}
+	return err
 }
 
 // ApplySetting implements admin.Cluster.
@@ -196,21 +203,6 @@ func (n *Node) applyConfiguration() {
 	if s := n.service.Load(); s != nil {
 		s.extensions.Runner.Refresh()
 	}
-}
-
-// certify reads the certificate that new connections are shown.
-func (n *Node) certify() error {
-	cert, key := n.options.TLSCert, n.options.TLSKey
-	if get := n.configuration.Setting; cert == "" && n.configuration.Given("ssl_cert_file") {
-		cert, key = within(n.options.Data, get("ssl_cert_file")), within(n.options.Data, get("ssl_key_file"))
-	}
-	certificate, err := auth.Certificate(n.options.Data, cert, key, time.Now(), rand.Reader)
-	if err == nil {
-		n.certificate.Store(certificate)
-	} else if damage := checkCertificate(n.options.Data); cert == "" && damage != nil {
-		return damage
-	}
-	return err
 }
 
 // fatal takes an error after which nothing can be acknowledged any more.

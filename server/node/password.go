@@ -18,7 +18,7 @@ import (
 // nodes of a cluster, which may have neither the password nor this node's pg_hba.conf.
 func (s *service) setPassword(ctx context.Context, replace bool) error {
 	password, rules := s.options.Password, s.rules.Load()
-	trustsTCP := func(r *hba.Rule) bool { return r.Kind != "local" && r.Method == "trust" }
+	trustsTCP := func(r *hba.Rule) bool { return r.Kind != "local" && r.Method == "trust" && r.ClientCert == "" }
 	if password == "" && (rules == nil || slices.ContainsFunc(rules.List, trustsTCP)) {
 		return nil
 	}

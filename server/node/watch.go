@@ -3,10 +3,9 @@ package node
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
+	"crypto/x509"
 	"fmt"
 	"net"
-	"strings"
 	"syscall"
 	"time"
 
@@ -31,10 +30,11 @@ type caller struct {
 	client   *journal.Client
 	name     string // of the client's machine, if names are looked up and it has one
 
-	secured    *stats.TLS // nil without TLS
-	proof      string     // how the client proved who he is, "" if he was trusted
-	systemUser string     // the same as method:identity
-	role       types.OID  // that the client authenticated as, or 0
+	secured      *stats.TLS          // nil without TLS
+	certificates []*x509.Certificate // that the client sent, its own first
+	proof        string              // how the client proved who he is, "" if he was trusted
+	systemUser   string              // the same as method:identity
+	role         types.OID           // that the client authenticated as, or 0
 
 	statusOnly  bool // service is closed, and the client gets statusWithoutStore
 	beyondProbe bool // its first statements do more than ask what this node is
@@ -132,18 +132,6 @@ func (c *caller) welcome(application string) {
 		text += fmt.Sprintf(" SSL enabled (protocol=%s, cipher=%s, bits=%d)", t.Version, t.Cipher, t.Bits)
 	}
 	c.say("authentication", text)
-}
-
-// describeTLS says how a connection is secured, in OpenSSL's words.
-func describeTLS(state tls.ConnectionState) *stats.TLS {
-	t := &stats.TLS{Version: strings.ReplaceAll(tls.VersionName(state.Version), " ", "v"), Cipher: tls.CipherSuiteName(state.CipherSuite), Bits: 256}
-	if strings.Contains(t.Cipher, "AES_128") {
-		t.Bits = 128
-	}
-	if state.Version < tls.VersionTLS13 {
-		t.Cipher = strings.NewReplacer("TLS_", "", "_WITH", "", "AES_", "AES", "_", "-").Replace(t.Cipher)
-	}
-	return t
 }
 
 // watch cancels the statements of clients that have gone, which would keep their locks

@@ -3,7 +3,6 @@ package pgwire
 import (
 	"bufio"
 	"crypto/tls"
-	"encoding/binary"
 	"net"
 	"slices"
 
@@ -14,11 +13,17 @@ import (
 // The kinds of authentication request.
 const (
 	authOK           = 0
+	authPassword     = 3
 	authMD5          = 5
+	authGSS          = 7
+	authGSSContinue  = 8
 	authSASL         = 10
 	authSASLContinue = 11
 	authSASLFinal    = 12
 )
+
+// maxAuthMessage leaves room for Kerberos tickets and JWTs that list many groups.
+const maxAuthMessage = 65535
 
 // secure answers a request for TLS.
 func (c *Conn) secure() error {
@@ -45,6 +50,7 @@ func (c *Conn) handshake(conn net.Conn, cert *tls.Certificate) error {
 		if slices.Contains(hello.SupportedProtos, alpnProtocol) { // after an SSLRequest, other offers are ignored
 			config.NextProtos = []string{alpnProtocol}
 		}
+		c.backend.RequestCertificate(config)
 		return config, nil
 	}})
 	if err := secured.Handshake(); err != nil {
@@ -54,34 +60,62 @@ func (c *Conn) handshake(conn net.Conn, cert *tls.Certificate) error {
 	return nil
 }
 
-// authenticate lets a client prove that it is a role, where that is asked for.
-func (c *Conn) authenticate(user, database string, options map[string]string) error {
-	x, err := c.backend.Authenticate(Client{c.net, user, database, options, c.tls})
-	if err != nil || x == nil {
-		return err
+// Dialog asks a client for its credentials. An error that is no *pgerr.Error means that the client has gone. The message that ends
+// a successful exchange is not sent before Backend.Authenticate returns.
+type Dialog struct{ c *Conn }
+
+// Retract drops that last message, so that the client does not learn whether it has succeeded.
+func (d Dialog) Retract() { d.c.out = d.c.out[:0] }
+
+// Password asks for a password in clear text. It is not empty.
+func (d Dialog) Password() (string, error) {
+	d.c.authRequest(authPassword, nil)
+	password, err := d.c.passwordResponse()
+	if err == nil && password == "" {
+		return "", fatal(pgerr.InvalidPassword, "empty password returned by client")
 	}
-	if x.MD5 != nil {
-		return c.authenticateMD5(user, x)
-	}
+	return password, err
+}
+
+// GSSToken asks for the first token of GSSAPI.
+func (d Dialog) GSSToken() ([]byte, error) {
+	d.c.authRequest(authGSS, nil)
+	return d.c.authResponse("GSS")
+}
+
+// GSSReply answers it.
+func (d Dialog) GSSReply(token []byte) { d.c.authRequest(authGSSContinue, token) }
+
+// startSASL offers mechanisms of a family, and returns the client's choice and first message.
+func (c *Conn) startSASL(family string, mechanisms ...string) (mechanism string, message []byte, err error) {
 	c.begin('R')
 	c.int32(authSASL)
-	for _, m := range x.Mechanisms() {
+	for _, m := range mechanisms {
 		c.string(m)
 	}
 	c.out = append(c.out, 0)
 	c.end()
 	body, err := c.authResponse("SASL")
 	if err != nil {
-		return err
+		return "", nil, err
 	}
 	r := reader{body}
-	mechanism, ok := r.string()
-	if !ok || len(r.b) < 4 {
-		return fatal(pgerr.ProtocolViolation, "malformed SCRAM message")
+	mechanism, named := r.string()
+	if n, sized := r.int32(); !named || !sized || n >= 0 && int(n) != len(r.b) {
+		return "", nil, fatal(pgerr.ProtocolViolation, "malformed %s message", family)
 	}
-	message := r.b[4:]
-	if n := int32(binary.BigEndian.Uint32(r.b)); n >= 0 && int(n) != len(message) {
-		return fatal(pgerr.ProtocolViolation, "malformed SCRAM message")
+	return mechanism, r.b, nil
+}
+
+// Exchange runs SCRAM or the md5 challenge.
+func (d Dialog) Exchange(user string, x *auth.Exchange) error {
+	c := d.c
+	if x.MD5 != nil {
+		return c.authenticateMD5(user, x)
+	}
+	mechanism, message, err := c.startSASL("SCRAM", x.Mechanisms()...)
+	if err != nil {
+		return err
 	}
 	answer, err := x.Start(mechanism, message)
 	if pgerr.Is(err, pgerr.InvalidAuthorizationSpecification) {
@@ -91,10 +125,10 @@ func (c *Conn) authenticate(user, database string, options map[string]string) er
 		return wrongPassword(user, x.ForLog)
 	}
 	c.authRequest(authSASLContinue, answer)
-	if body, err = c.authResponse("SASL"); err != nil {
+	if message, err = c.authResponse("SASL"); err != nil {
 		return err
 	}
-	answer, done, err := x.Next(body)
+	answer, done, err := x.Next(message)
 	if err != nil || !done {
 		return wrongPassword(user, x.ForLog)
 	}
@@ -104,19 +138,24 @@ func (c *Conn) authenticate(user, database string, options map[string]string) er
 
 func (c *Conn) authenticateMD5(user string, x *auth.Exchange) error {
 	c.authRequest(authMD5, x.MD5.Salt[:])
+	response, err := c.passwordResponse()
+	if err == nil && !x.MD5.Accepts(response) {
+		return wrongPassword(user, x.ForLog)
+	}
+	return err
+}
+
+func (c *Conn) passwordResponse() (string, error) {
 	body, err := c.authResponse("password")
 	if err != nil {
-		return err
+		return "", err
 	}
 	r := reader{body}
 	response, ok := r.string()
 	if !ok || len(r.b) > 0 {
-		return fatal(pgerr.ProtocolViolation, "invalid password packet size")
+		return "", fatal(pgerr.ProtocolViolation, "invalid password packet size")
 	}
-	if !x.MD5.Accepts(response) {
-		return wrongPassword(user, x.ForLog)
-	}
-	return nil
+	return response, nil
 }
 
 func (c *Conn) authRequest(kind int32, data []byte) {
@@ -131,7 +170,7 @@ func (c *Conn) authResponse(expected string) ([]byte, error) {
 	if c.flush(); c.err != nil {
 		return nil, errDone
 	}
-	kind, body, err := c.readUpTo(maxStartup)
+	kind, body, err := c.readUpTo(maxAuthMessage)
 	if err != nil {
 		return nil, errDone
 	}

@@ -23,7 +23,6 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
 	"datapunk/internal/wait"
-	"datapunk/server/auth"
 	"datapunk/server/client"
 	"datapunk/types"
 	"datapunk/types/charset"
@@ -82,9 +81,10 @@ type Backend interface {
 	Terms() Terms
 	// Certificate is that for TLS, nil for none.
 	Certificate() *tls.Certificate
-	// Authenticate begins the conversation by which a client proves that it is a
-	// role; nil trusts the connection.
-	Authenticate(c Client) (*auth.Exchange, error)
+	// RequestCertificate adds the verification of clients' certificates to the configuration of a handshake.
+	RequestCertificate(*tls.Config)
+	// Authenticate returns nil if the client is trusted, or proves through its Dialog that it is the role.
+	Authenticate(c Client) error
 	// Secret is the cancel key of a session.
 	Secret(pid int32) uint32
 	// Carry opens the session of a client that may come in on another node, or gives nil if Open is to do so here.
@@ -101,6 +101,7 @@ type Client struct {
 	User, Database string
 	Options        map[string]string
 	Certificate    *tls.Certificate // that it was shown, nil if the connection is not encrypted
+	Dialog         Dialog
 }
 
 // Terms are what the node's settings say of connections.

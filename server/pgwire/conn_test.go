@@ -11,7 +11,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"datapunk/internal/pgerr"
-	"datapunk/server/auth"
 	"datapunk/server/client"
 	"datapunk/types/charset"
 )
@@ -29,7 +28,8 @@ type doomed struct {
 func (*doomed) Received()                                                {}
 func (*doomed) Terms() Terms                                             { return Terms{Startup: time.Minute} }
 func (*doomed) Certificate() *tls.Certificate                            { return nil }
-func (*doomed) Authenticate(Client) (*auth.Exchange, error)              { return nil, nil }
+func (*doomed) RequestCertificate(*tls.Config)                           {}
+func (*doomed) Authenticate(Client) error                                { return nil }
 func (*doomed) Carry(string, string, map[string]string) (*Far, error)    { return nil, nil }
 func (*doomed) Secret(int32) uint32                                      { return 0 }
 func (d *doomed) Open(_, _ string, _ map[string]string) (Session, error) { return d, nil }

@@ -129,7 +129,7 @@ func (c *Conn) open(code uint32, body []byte) error {
 		}
 		c.end()
 	}
-	if err := c.authenticate(user, database, options); err != nil {
+	if err := c.backend.Authenticate(Client{c.net, user, database, options, c.tls, Dialog{c}}); err != nil {
 		return err
 	}
 	far, err := c.backend.Carry(user, database, options)

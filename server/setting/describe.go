@@ -55,7 +55,8 @@ var acting = strings.Fields(`allow_in_place_tablespaces array_nulls authenticati
 	debug_print_parse debug_print_plan debug_print_rewritten port restrict_nonsystem_relation_kind ssl ssl_cert_file ssl_key_file ssl_max_protocol_version ssl_min_protocol_version tcp_keepalives_count tcp_keepalives_idle
 	tcp_keepalives_interval tcp_user_timeout temp_tablespaces track_activities track_activity_query_size track_counts track_functions unix_socket_directories
 	log_replication_commands max_logical_replication_workers max_replication_slots max_slot_wal_keep_size max_wal_senders output_plugin_libraries wal_receiver_status_interval wal_receiver_timeout
-	wal_retrieve_retry_interval wal_sender_timeout password_encryption quote_all_identifiers stats_fetch_consistency transform_null_equals`)
+	wal_retrieve_retry_interval wal_sender_timeout password_encryption quote_all_identifiers stats_fetch_consistency transform_null_equals
+	krb_caseins_users krb_server_keyfile ssl_ca_file ssl_crl_dir ssl_crl_file`)
 
 // fixed are those that would have to act, since somebody relies on it: on what statements give or the log says, on copies
 // and restores of the log, on who may connect.
@@ -64,8 +65,7 @@ var fixed = strings.Fields(`exit_on_error timezone_abbreviations
 	archive_cleanup_command archive_command archive_library archive_mode primary_conninfo primary_slot_name promote_trigger_file recovery_end_command
 	recovery_min_apply_delay recovery_target recovery_target_lsn recovery_target_name recovery_target_time recovery_target_xid restore_command
 	synchronous_standby_names track_commit_timestamp summarize_wal sync_replication_slots synchronized_standby_slots gss_accept_delegation
-	bonjour db_user_namespace krb_caseins_users krb_server_keyfile
-	ssl_ca_file ssl_ciphers ssl_crl_dir ssl_crl_file ssl_dh_params_file ssl_ecdh_curve ssl_passphrase_command unix_socket_group`)
+	bonjour db_user_namespace ssl_ciphers ssl_dh_params_file ssl_ecdh_curve ssl_passphrase_command unix_socket_group`)
 
 // setting makes a setting that is known to PostgreSQL's facts alone.
 func (d Description) setting(name string) Setting {

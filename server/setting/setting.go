@@ -185,6 +185,7 @@ var table = []Setting{
 	{Name: "parallel_setup_cost", Kind: Real, Default: "1000", Context: User, Max: math.MaxFloat64},
 	{Name: "parallel_tuple_cost", Kind: Real, Default: "0.1", Context: User, Max: math.MaxFloat64},
 	{Name: "plan_cache_mode", Kind: Enum, Default: "auto", Context: User, Options: []string{"auto", "force_generic_plan", "force_custom_plan"}},
+	{Name: "auth_delay.milliseconds", Kind: Int, Default: "0", Context: Reload, Unit: "ms", Max: math.MaxInt32 / 1000},
 	{Name: "plpgsql.check_asserts", Kind: Bool, Default: "on", Context: User},
 	{Name: "plpgsql.extra_errors", Kind: String, Default: "none", Context: User},
 	{Name: "plpgsql.extra_warnings", Kind: String, Default: "none", Context: User},

@@ -6,6 +6,7 @@ import "cmp"
 func Summary(name string) string { return cmp.Or(summaries[name], Describe(name).Short) }
 
 var summaries = map[string]string{
+	"auth_delay.milliseconds":     "How long a failed login waits for its error, and delays further logins of that role from that address.",
 	"datapunk.advertise":          "The address at which other nodes reach this one.",
 	"datapunk.archive":            "The directory or s3://BUCKET/PREFIX that receives every commit, for point-in-time recovery. Cluster-wide.",
 	"datapunk.as_of":              "The point in time that the session's transactions read.",

@@ -1,12 +1,15 @@
 package stats
 
 import (
+	"strings"
+
 	"datapunk/catalog/privilege"
 	"datapunk/catalog/system"
 	"datapunk/internal/wait"
 	"datapunk/kv"
 	"datapunk/kv/lock"
 	"datapunk/types/datetime"
+	"datapunk/types/numeric"
 )
 
 // nullableTime returns a time, or null.
@@ -66,6 +69,12 @@ func (x *Reader) Activity(arg any) [][]any {
 		row[18], row[25], row[27] = false, false, false
 		if t := v.tls; t != nil {
 			row[18], row[19], row[20], row[21] = true, t.Version, t.Cipher, t.Bits
+			if serial, err := numeric.Parse(t.ClientSerial); err == nil { // else there is no certificate
+				row[22], row[23], row[24] = t.ClientDN, serial, t.IssuerDN
+			}
+		}
+		if principal, ok := strings.CutPrefix(v.SystemUser, "gss:"); ok {
+			row[25], row[26] = true, principal
 		}
 	}
 	for _, p := range x.s.Peers() {

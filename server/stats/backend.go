@@ -35,6 +35,8 @@ type Status struct {
 type TLS struct {
 	Version, Cipher string
 	Bits            int32
+	// The subject, decimal serial number and issuer of the client's certificate, or "".
+	ClientDN, ClientSerial, IssuerDN string
 }
 
 // Connected records the ends of the session's connection, the name of the client's machine if it is known, and its TLS if it has

@@ -19,12 +19,11 @@ type connListener struct {
 	closed chan struct{}
 }
 
-func newConnListener(c net.Conn, in io.Reader, certificate func() *tls.Certificate) *connListener {
+func newConnListener(c net.Conn, in io.Reader, configure func(*tls.ClientHelloInfo) (*tls.Config, error)) *connListener {
 	l, buffered := &connListener{addr: c.LocalAddr(), closed: make(chan struct{})}, bufio.NewReader(in)
 	l.next = &bufferedConn{c, buffered, sync.OnceFunc(func() { close(l.closed) })}
 	if first, err := buffered.Peek(1); err == nil && first[0] == tlsHandshake {
-		l.next = tls.Server(l.next, &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"},
-			GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return certificate(), nil }})
+		l.next = tls.Server(l.next, &tls.Config{GetConfigForClient: configure})
 	} else {
 		allowMissingHost(buffered)
 	}

@@ -40,7 +40,9 @@ type Options struct {
 	Spooler func(limit int64) (format.Spooler, error)
 	// Certificate returns the node's, or nil if TLS is off.
 	Certificate func() *tls.Certificate
-	Logf        func(format string, args ...any)
+	// RequestCertificate adds the verification of clients' certificates to the configuration of a handshake.
+	RequestCertificate func(*tls.Config)
+	Logf               func(format string, args ...any)
 }
 
 // Limits hold for the requests to routes.
@@ -89,11 +91,20 @@ func (s *Server) Serve(ctx context.Context, c net.Conn, in io.Reader, routes boo
 		handler = http.HandlerFunc(s.serveBusy)
 	}
 	_ = c.SetDeadline(s.Clock.Now().Add(headerTimeout))
-	l := newConnListener(c, in, s.Certificate)
+	l := newConnListener(c, in, s.configureTLS)
 	server := &http.Server{Handler: handler, MaxHeaderBytes: maxHeaderBytes, ReadTimeout: headerTimeout, WriteTimeout: headerTimeout,
 		IdleTimeout: idleTimeout, BaseContext: func(net.Listener) context.Context { return ctx },
 		ErrorLog: log.New(io.Discard, "", 0)} // failed handshakes would fill the log; serveRoute logs panics
 	_ = server.Serve(l)
+}
+
+func (s *Server) configureTLS(*tls.ClientHelloInfo) (*tls.Config, error) {
+	config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}}
+	if certificate := s.Certificate(); certificate != nil { // without one the handshake fails
+		config.Certificates = []tls.Certificate{*certificate}
+	}
+	s.RequestCertificate(config)
+	return config, nil
 }
 
 func (s *Server) serveBusy(w http.ResponseWriter, r *http.Request) {
