@@ -3,6 +3,6 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . test/install.sh
-DEBIAN_FRONTEND=noninteractive debian slapd krb5-kdc krb5-admin-server krb5-user postgresql-client default-jdk-headless libpostgresql-jdbc-java
+DEBIAN_FRONTEND=noninteractive debian slapd krb5-kdc krb5-admin-server krb5-user postgresql-client-15 default-jdk-headless libpostgresql-jdbc-java
 libpq=$(conda libpq18 libpq=18)
 PATH=$PATH:/usr/sbin LIBPQ18=${libpq%/bin} DATAPUNK_PEERS=1 go test -count=1 ./test/logins "$@"
