@@ -42,7 +42,10 @@ func (n *Node) certify() error {
 	}
 	var verifier *clientcert.Verifier
 	if ca := n.pathOf(knob.SSLCAFile); ca != "" {
-		if verifier, err = clientcert.Load(ca, n.pathOf(knob.SSLCRLFile), n.pathOf(knob.SSLCRLDir)); err != nil {
+		verifier, err = clientcert.Load(ca, n.pathOf(knob.SSLCRLFile), n.pathOf(knob.SSLCRLDir))
+		if starting := n.certificate.Load() == nil; err != nil && starting { // earlier versions ignored these settings, and started
+			n.journal.Printf("%v; logins that need a client certificate are refused", err)
+		} else if err != nil {
 			return err
 		}
 	}

@@ -158,3 +158,10 @@ func TestForwardedLogin(t *testing.T) {
 	}
 	follower.refuses(client{user: "bob", certificate: ann.certificate}, "28000", "")
 }
+
+func TestStartsWithoutItsRootCertificates(t *testing.T) {
+	s := start(t, "ssl_ca_file=missing.crt")
+	s.awaitLog("could not load root certificate file")
+	s.rule("hostssl all all all cert")
+	s.refuses(client{user: "ann", certificate: issue(t, nil, "ann", 1, time.Hour)}, "root certificate store is available", "")
+}
