@@ -95,7 +95,7 @@ race-short: ## run the tests of the most concurrent code under the race detector
 ##@ Long suites (test/)
 .PHONY: nightly try-package long race invariants oracle levels sources logins iceberg pg-meta monitoring pipelines cliffs small crash corruption replication subscription-tests restores chaos failover soak fuzz sqlfuzz result-cache plan-baselines access history
 
-NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption restores replication failover branches resume-builds cliffs small fuzz soak
+NIGHTLY ?= long invariants race oracle sqlfuzz result-cache access history crash corruption encryption restores replication failover branches resume-builds cliffs small fuzz soak
 
 nightly: ## run the long suites in NIGHTLY one after another, with logs in bin/nightly (hours; needs PostgreSQL 15)
 	@mkdir -p bin/nightly; failed=0; for suite in $(NIGHTLY); do \
@@ -189,6 +189,10 @@ failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (1
 branches: quick ## STEPS (1500) random changes, branches and merges from SEED (1) on three nodes, the leader killed between and during them
 	@cd test/branches && DATAPUNK=$(abspath $(BIN)) STEPS=$(or $(STEPS),1500) $(GO) test -count=1 -timeout 0
 
+.PHONY: encryption
+encryption: ## ROUNDS (100) of kill -9 during a conversion to encryption and during key rotations: nothing is lost or left readable
+	@$(GO) test ./cmd/cli -run TestEncryptionKills -count=1 -timeout 0 -kills $(or $(ROUNDS),100)
+
 .PHONY: resume-builds
 resume-builds: build ## kill -9 during concurrent index builds on ROWS (100000) rows under writes: they resume, and agree with the table
 	@test/resume-builds.sh
@@ -248,6 +252,10 @@ bench-clicks: build ## forty queries on a wide log of ROWS (5000000) hits, again
 .PHONY: bench-resources
 bench-resources: build ## the accuracy of a rate limit, and the p99 of pgbench beside heavy queries with and without a resource group
 	@bench/resources.sh
+
+.PHONY: bench-encryption
+bench-encryption: build ## pgbench with encryption at rest, and with audited writes, against a plain node: ratios
+	@bench/encryption.sh
 
 .PHONY: bench-events
 bench-events: build ## 25 dashboard queries on ROWS (3000000) events with uuid keys, floats and jsonb, against DuckDB: ratios

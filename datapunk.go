@@ -58,6 +58,26 @@ func WithLog(w io.Writer) Option {
 	}
 }
 
+// WithEncryptionKeyFile encrypts the directory with the master key in a file, as --encryption-key-file does.
+func WithEncryptionKeyFile(path string) Option {
+	return func(o *options) error {
+		if o.node.Encryption.File = path; path == "" {
+			return errors.New("the name of the encryption key file is empty")
+		}
+		return nil
+	}
+}
+
+// WithEncryptionKeyCommand encrypts the directory with the master key that a shell command prints.
+func WithEncryptionKeyCommand(command string) Option {
+	return func(o *options) error {
+		if o.node.Encryption.Command = command; command == "" {
+			return errors.New("the encryption key command is empty")
+		}
+		return nil
+	}
+}
+
 // WithLogin connects as a role to a database, in place of postgres and postgres. Both have to exist.
 func WithLogin(user, database string) Option {
 	return func(o *options) error {

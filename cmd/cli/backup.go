@@ -15,6 +15,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"datapunk/internal/crypt"
 	"datapunk/internal/pgerr"
 	"datapunk/server/backup"
 	"datapunk/server/identity"
@@ -115,6 +116,7 @@ func restore(args []string) error {
 	database := flags.String("database", "", "restore this database into a running node")
 	table := flags.String("table", "", "restore this table into the database that --url names")
 	newName := flags.String("as", "", "the new `name` of the database or table")
+	key := keyFlags(flags, new(crypt.Source))
 	moment := flags.String("at", "", "the `time`, such as '2026-03-01 14:30:00+01'; without it the latest")
 	url := flags.String("url", nearby(), "the running node, as psql would find it")
 	t, err := targetOf(flags, args)
@@ -137,6 +139,8 @@ func restore(args []string) error {
 		*moment = at.Time.Format(time.RFC3339Nano)
 	}
 	switch {
+	case *database+*table != "" && key.Given():
+		return errKeyUnused
 	case *database != "" && *data+*table == "":
 		return call(*url, "restore_database", *database, *moment, *newName, t.Name)
 	case *table != "" && *data+*database == "":
@@ -146,6 +150,9 @@ func restore(args []string) error {
 	}
 	ctx, stop := interruptible()
 	defer stop()
+	if t.Keys, err = crypt.New(ctx, *key, time.Now()); err != nil {
+		return err
+	}
 	r, err := node.Restore(ctx, t, at, *data)
 	if err != nil {
 		return err
@@ -162,12 +169,17 @@ func shown(t time.Time) string { return t.Local().Format("2006-01-02 15:04:05.00
 
 // verify reads all that a target has, and lists its backups.
 func verify(args []string) error {
-	t, err := targetOf(flag.NewFlagSet("verify", flag.ContinueOnError), args)
+	flags := flag.NewFlagSet("verify", flag.ContinueOnError)
+	key := keyFlags(flags, new(crypt.Source))
+	t, err := targetOf(flags, args)
 	if err != nil {
 		return err
 	}
 	ctx, stop := interruptible()
 	defer stop()
+	if t.Keys, err = crypt.New(ctx, *key, time.Now()); err != nil {
+		return err
+	}
 	faults := 0
 	err = t.Verify(ctx, func(m *backup.Manifest, until time.Time) {
 		if until.IsZero() {

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/term"
 
+	"datapunk/internal/crypt"
 	"datapunk/server/node"
 )
 
@@ -16,18 +17,30 @@ import (
 func check(args []string) error {
 	flags := flag.NewFlagSet("check", flag.ContinueOnError)
 	url := flags.String("url", "", "check this running node, as psql would find it")
+	key := keyFlags(flags, new(crypt.Source))
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	if *url != "" && flags.NArg() == 0 {
-		return checkRunning(*url)
-	}
-	if *url != "" || flags.NArg() != 1 {
-		return errors.New("check wants the data directory, or --url for a running node")
-	}
-	if _, err := os.Stat(flags.Arg(0)); err != nil {
+	dir := flags.Arg(0)
+	if err := flags.Parse(flags.Args()[min(1, flags.NArg()):]); err != nil {
 		return err
 	}
+	if *url != "" && key.Given() {
+		return errKeyUnused
+	} else if *url != "" && dir == "" {
+		return checkRunning(*url)
+	}
+	if *url != "" || dir == "" || flags.NArg() > 0 {
+		return errors.New("check wants the data directory, or --url for a running node")
+	}
+	if _, err := os.Stat(dir); err != nil {
+		return err
+	}
+	mounted, err := mount(dir, *key)
+	if err != nil {
+		return err
+	}
+	defer mounted.Unmount()
 	terminal := term.IsTerminal(int(os.Stderr.Fd()))
 	step := func(what string, share float64) {
 		if !terminal {
@@ -49,7 +62,7 @@ func check(args []string) error {
 	}
 	ctx, stop := interruptible()
 	defer stop()
-	err := node.Check(ctx, flags.Arg(0), step, report)
+	err = node.Check(ctx, dir, step, report)
 	if terminal {
 		fmt.Fprint(os.Stderr, "\r\x1b[K")
 	}
@@ -61,9 +74,9 @@ func check(args []string) error {
 	case err != nil:
 		return err
 	case found > 0:
-		return fmt.Errorf("%d faults found in %s", found, flags.Arg(0))
+		return fmt.Errorf("%d faults found in %s", found, dir)
 	}
-	fmt.Println("no faults found in", flags.Arg(0))
+	fmt.Println("no faults found in", dir)
 	return nil
 }
 

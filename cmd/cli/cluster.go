@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 
+	"datapunk/internal/crypt"
 	"datapunk/server/node"
 )
 
@@ -26,6 +27,7 @@ func token(args []string) error {
 func recoverCluster(args []string) error {
 	flags := flag.NewFlagSet("recover", flag.ContinueOnError)
 	data := flags.String("data", "", "the `directory` of the member that is left")
+	key := keyFlags(flags, new(crypt.Source))
 	force := flags.Bool("accept-loss", false, "do it; without this it only says what may be lost")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -33,6 +35,11 @@ func recoverCluster(args []string) error {
 	if *data == "" || flags.NArg() > 0 {
 		return errors.New("recover wants --data DIR")
 	}
+	mounted, err := mount(*data, *key)
+	if err != nil {
+		return err
+	}
+	defer mounted.Unmount()
 	found, err := node.Recover(*data, !*force)
 	if err != nil {
 		return err

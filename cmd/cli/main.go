@@ -33,6 +33,9 @@ const usage = `usage: datapunk COMMAND [flags]
             for a running node)
   salvage   copy what can be read of a damaged directory (salvage DIR --to DIR)
   version   print the version
+
+For encryption at rest, start, restore, verify, recover, check and salvage take
+--encryption-key-file FILE or --encryption-key-command COMMAND.
 `
 
 // Main runs the subcommand that os.Args names, and exits if it fails.

@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 
+	"datapunk/internal/crypt"
 	"datapunk/server/node"
 )
 
@@ -12,6 +13,7 @@ import (
 func salvage(args []string) error {
 	flags := flag.NewFlagSet("salvage", flag.ContinueOnError)
 	to := flags.String("to", "", "the new `directory`, which must be empty or absent")
+	key := keyFlags(flags, new(crypt.Source))
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -22,6 +24,11 @@ func salvage(args []string) error {
 	if from == "" || *to == "" || flags.NArg() > 0 {
 		return errors.New("usage: datapunk salvage DAMAGED_DIR --to NEW_DIR")
 	}
+	mounted, err := mount(from, *key)
+	if err != nil {
+		return err
+	}
+	defer mounted.Unmount()
 	ctx, stop := interruptible()
 	defer stop()
 	lost, err := node.Salvage(ctx, from, *to, func(format string, args ...any) { fmt.Printf(format+"\n", args...) })

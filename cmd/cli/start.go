@@ -51,6 +51,7 @@ func startFlags(o *config.Options, g *given) *flag.FlagSet {
 	flags.StringVar(&o.Join, "join", "", "HOST or HOST:PORT of a node whose cluster a new directory joins, or several with commas")
 	flags.StringVar(&o.Token, "token", "", "what datapunk token has printed (or DATAPUNK_TOKEN)")
 	flags.BoolVar(&o.NoCreate, "no-create", false, "fail instead of creating a new database if the directory has none")
+	keyFlags(flags, &o.Encryption)
 	flags.Func("c", "name=value: a setting, for all sessions; may be repeated", o.Set)
 	flags.Func("memory", "how much the node may use of the machine's memory, as 2GB (half of it)", func(text string) error { return o.Set("datapunk.memory=" + text) })
 	flags.Func("http", "HOST:PORT for HTTP instead of the SQL port, or off; the health probes stay", func(text string) error { return o.Set("datapunk.http=" + text) })

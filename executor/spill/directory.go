@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"datapunk/internal/crypt"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/wait"
 )
@@ -105,10 +106,10 @@ func (f *Files) take(n int64) error {
 }
 
 // create makes a file.
-func (d *Directory) create(k Kind) (*os.File, error) {
+func (d *Directory) create(k Kind) (*crypt.File, error) {
 	d.counts[k].Add(1)
 	d.files.Add(1)
-	f, err := os.OpenFile(filepath.Join(d.path, fmt.Sprintf("%d.run", d.next.Add(1))), os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := crypt.Create(filepath.Join(d.path, fmt.Sprintf("%d.run", d.next.Add(1))), os.O_EXCL)
 	return f, world("create", "temporary file", err)
 }
 

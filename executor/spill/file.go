@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"datapunk/internal/crypt"
 	"datapunk/internal/wait"
 )
 
@@ -14,7 +15,7 @@ import (
 type File struct {
 	space *Space
 	meter *Meter // or nil
-	f     *os.File
+	f     *crypt.File
 	size  int64
 	runs  atomic.Int32 // not released
 	buf   []byte       // of its writers

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"datapunk/internal/crypt"
 )
 
 const (
@@ -38,9 +40,9 @@ type chain struct {
 	segments []segment // oldest first
 	bytes    int64     // of all segments
 	head     head
-	oldest   int64     // the first record that retention has kept
-	file     *os.File  // of the last segment; nil until this process has begun one
-	begun    time.Time // when it did
+	oldest   int64       // the first record that retention has kept
+	file     *crypt.File // of the last segment; nil until this process has begun one
+	begun    time.Time   // when it did
 	timer    *time.Timer
 }
 
@@ -97,6 +99,9 @@ func (c *chain) surplus(more int64, now time.Time, l limits) (drop int, _ error)
 func (c *chain) write(lines []byte, next head, now time.Time) error {
 	s := c.last()
 	if _, err := c.file.WriteAt(lines, s.size); err != nil {
+		if c.file.Encrypted() {
+			c.begun = time.Time{} // ends the segment, so that other records do not reuse its keystream
+		}
 		return errors.Join(err, c.file.Truncate(s.size))
 	}
 	s.size, s.modified, c.bytes, c.head = s.size+int64(len(lines)), now, c.bytes+int64(len(lines)), next

@@ -14,6 +14,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"datapunk/internal/crypt"
 )
 
 // The files of the chain are described in docs/format/audit.md.
@@ -65,12 +67,12 @@ func (s segment) path(directory string) string {
 }
 
 // createSegment durably creates a file with its first line.
-func createSegment(path string, line []byte) (*os.File, error) {
+func createSegment(path string, line []byte) (*crypt.File, error) {
 	directory := filepath.Dir(path)
 	if err := os.MkdirAll(directory, 0o700); err != nil {
 		return nil, err
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	file, err := crypt.Create(path, os.O_EXCL)
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +110,11 @@ func (c *chain) load() error {
 		if err != nil {
 			return err
 		}
-		c.segments = append(c.segments, segment{first, info.Size(), info.ModTime()})
+		size, err := crypt.Size(filepath.Join(c.directory, e.Name()))
+		if err != nil {
+			return err
+		}
+		c.segments = append(c.segments, segment{first, size, info.ModTime()})
 	}
 	for len(c.segments) > 0 && c.head.id == 0 {
 		if err := c.recoverLast(); err != nil {
@@ -156,7 +162,7 @@ func (c *chain) recoverLast() error {
 	}
 	c.logf("removing an incomplete record of %d bytes from %s", s.size-complete, path)
 	s.size = complete
-	return os.Truncate(path, complete)
+	return crypt.Truncate(path, complete)
 }
 
 // entry is a line of a segment.
@@ -197,7 +203,7 @@ func (r *reader) next() (*entry, error) {
 func (r *reader) fill() error {
 	const batchBytes = 256 << 10
 	s := r.rest[0]
-	file, err := os.Open(s.path(r.chain.directory))
+	file, err := crypt.Open(s.path(r.chain.directory))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	} else if err != nil {

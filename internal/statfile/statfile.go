@@ -12,6 +12,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"datapunk/internal/crypt"
 )
 
 // Folder is the name of the folder within the data directory.
@@ -25,7 +27,7 @@ func Save(path string, value any) error {
 	if err := os.Mkdir(filepath.Dir(path), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	file, err := os.OpenFile(path+".tmp", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	file, err := crypt.Create(path+".tmp", os.O_TRUNC)
 	if err != nil {
 		return err
 	}
@@ -39,7 +41,7 @@ func Save(path string, value any) error {
 
 // Load returns the value of a file, or nil if there is no such file.
 func Load[T any](path string) (*T, error) {
-	file, err := os.Open(path)
+	file, err := crypt.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {

@@ -25,7 +25,7 @@ func (f Folder) Create(name string) (vfs.File, error) {
 	if err := f.fs.MkdirAll(f.path, 0o700); err != nil {
 		return nil, fmt.Errorf("make %s: %w", f.path, err)
 	}
-	return f.fs.Create(f.fs.PathJoin(f.path, name), vfs.WriteCategoryUnspecified)
+	return f.fs.Create(f.fs.PathJoin(f.path, name), rewindable)
 }
 
 // Open opens a file for reading.

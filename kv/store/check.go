@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"datapunk/kv"
-	"datapunk/kv/tier"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -18,7 +17,7 @@ import (
 // CheckFiles verifies every checksum of the store in a directory, and returns the damage. It only reads, and a node may be
 // running there. progress gets the share done, 0 to 1.
 func CheckFiles(ctx context.Context, dir string, progress func(float64)) ([]*kv.CorruptionError, error) {
-	return checkFiles(ctx, tier.NewReader(ctx), dir, progress)
+	return checkFiles(ctx, NewReader(ctx), dir, progress)
 }
 
 func checkFiles(ctx context.Context, disk vfs.FS, dir string, progress func(float64)) (found []*kv.CorruptionError, err error) {
@@ -102,7 +101,7 @@ func (s *Store) CheckFiles(ctx context.Context) ([]*kv.CorruptionError, error) {
 	began := s.damage.clock.Now()
 	disk := s.fs.FS
 	if s.tiers.InUse() {
-		disk = tier.NewReader(ctx) // bypasses the cache
+		disk = NewReader(ctx) // bypasses the cache
 	}
 	found, err := checkFiles(ctx, disk, s.dir, func(float64) {})
 	if err != nil {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"datapunk/internal/crypt"
 )
 
 // The file FORMAT holds one line; it is the first thing read and the last
@@ -26,6 +28,8 @@ const (
 	FormatOverflow = 2
 	// FormatForks adds pins and forks.
 	FormatForks = 3
+	// FormatEncryption adds encrypted files.
+	FormatEncryption = 3
 	// FormatVersion is the latest.
 	FormatVersion = FormatForks
 )
@@ -52,7 +56,8 @@ func checkFormat(fs vfs.FS, dir string) (version int, err error) {
 			return 0, fmt.Errorf("list %s: %w", dir, err)
 		}
 		for _, name := range names {
-			if name != "LOCK" && name != "rows" && name != formatFile+".tmp" && !strings.HasPrefix(name, ".") && name != "lost+found" && !Configures(name) {
+			if name != "LOCK" && name != "rows" && name != formatFile+".tmp" && !strings.HasPrefix(name, ".") && name != "lost+found" && !Configures(name) &&
+				!strings.HasPrefix(name, crypt.KeyringFile) {
 				return 0, fmt.Errorf("%w: %s has no file %s and is not empty", kv.ErrFormat, dir, formatFile)
 			}
 		}

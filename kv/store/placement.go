@@ -157,7 +157,7 @@ func (r *round) moveFile(ctx context.Context, name string, id kv.StorageID, to t
 		}
 	}
 	path := r.PathJoin(r.s.dir, name)
-	file, err := r.Open(path)
+	file, err := (&Files{FS: r.FS}).Open(path)
 	if err != nil {
 		return err
 	}
@@ -173,7 +173,7 @@ func (r *round) moveFile(ctx context.Context, name string, id kv.StorageID, to t
 	if err != nil {
 		return err
 	}
-	return r.Move(ctx, path, to, uint32(id), keep)
+	return r.Move(ctx, path, to, uint32(id), storedExtents(file, keep))
 }
 
 // metadata returns the extents of an sstable that are neither data blocks nor value blocks. With them Pebble can open the file,

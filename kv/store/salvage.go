@@ -12,7 +12,6 @@ import (
 	"slices"
 
 	"datapunk/kv"
-	"datapunk/kv/tier"
 )
 
 // Salvaged is what Salvage has found.
@@ -73,7 +72,7 @@ type salvager struct {
 
 // Salvage fills a new store with what can be read of the store in another directory, which it does not change.
 func (s *Store) Salvage(ctx context.Context, from string) (*Salvaged, error) {
-	v := &salvager{ctx: ctx, cut: math.MaxUint64, fs: &correctingFS{FS: tier.NewReader(ctx), dir: from, flips: map[string]map[int64]byte{}}}
+	v := &salvager{ctx: ctx, cut: math.MaxUint64, fs: &correctingFS{FS: NewReader(ctx), dir: from, flips: map[string]map[int64]byte{}}}
 	x, err := inspect(v.fs, from)
 	for err == nil && slices.ContainsFunc(x.fatal, v.fs.correctLog) {
 		x, err = inspect(v.fs, from)

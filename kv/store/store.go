@@ -29,6 +29,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"datapunk/internal/crypt"
 )
 
 // Logger gets what an operator should read.
@@ -103,18 +105,7 @@ func Open(o Options) (*Store, error) {
 	}
 	s := &Store{dir: o.Dir, onFatal: o.OnFatal, log: o.Logger, flushes: flushes{hear: o.OnFlush}}
 	s.damage.clock, s.damage.report = clock.Wall{}, s.report
-	if !exists(o.FS, o.Dir) {
-		if err := o.FS.MkdirAll(o.Dir, 0o700); err != nil {
-			return nil, fmt.Errorf("make %s: %w", o.Dir, err)
-		}
-		if err := syncDir(o.FS, o.FS.PathDir(o.Dir)); err != nil {
-			return nil, err
-		}
-	}
-	if exists(o.FS, o.FS.PathJoin(o.Dir, "PG_VERSION")) {
-		return nil, fmt.Errorf("%w: %s", kv.ErrPostgresDirectory, o.Dir)
-	}
-	lock, err := takeLock(o.FS, o.Dir)
+	lock, err := claimDirectory(o.FS, o.Dir)
 	if err != nil {
 		return nil, err
 	}
@@ -128,6 +119,22 @@ func Open(o Options) (*Store, error) {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return s, nil
+}
+
+// claimDirectory locks a directory, which it creates if it is missing.
+func claimDirectory(disk vfs.FS, dir string) (io.Closer, error) {
+	if !exists(disk, dir) {
+		if err := disk.MkdirAll(dir, 0o700); err != nil {
+			return nil, fmt.Errorf("make %s: %w", dir, err)
+		}
+		if err := syncDir(disk, disk.PathDir(dir)); err != nil {
+			return nil, err
+		}
+	}
+	if exists(disk, disk.PathJoin(dir, "PG_VERSION")) {
+		return nil, fmt.Errorf("%w: %s", kv.ErrPostgresDirectory, dir)
+	}
+	return takeLock(disk, dir)
 }
 
 func syncDir(fs vfs.FS, dir string) error {
@@ -157,6 +164,9 @@ func (s *Store) open(o Options) error {
 	}
 	if o.FS, err = s.tiers.open(s, o); err != nil {
 		return err
+	}
+	if mounted := crypt.Of(o.Dir); mounted.Keys() != nil {
+		o.FS, s.format.version = &Files{o.FS, mounted}, max(version, FormatEncryption)
 	}
 	synced, err := s.admit(o.FS, o.Dir, fresh)
 	if err != nil {
@@ -218,8 +228,8 @@ func (s *Store) open(o Options) error {
 		return Wrap("open "+rows, err)
 	}
 	s.DB = db
-	if fresh {
-		if err := writeFormat(o.FS, o.Dir, baseFormat); err != nil {
+	if version < s.format.version {
+		if err := writeFormat(o.FS, o.Dir, s.format.version); err != nil {
 			return errors.Join(fmt.Errorf("write %s: %w", formatFile, err), s.closeDB())
 		}
 	}
@@ -274,7 +284,7 @@ func (s *Store) Spill() (file vfs.File, path string, err error) {
 		return nil, "", fmt.Errorf("make %s: %w", s.tmp, err)
 	}
 	path = s.fs.PathJoin(s.tmp, fmt.Sprintf("%d.sort", s.runs.Add(1)))
-	file, err = s.fs.FS.Create(path, vfs.WriteCategoryUnspecified)
+	file, err = s.fs.FS.Create(path, rewindable)
 	return file, path, err
 }
 

@@ -78,3 +78,22 @@ func (h *handle) Close() error {
 	}
 	return os.ErrClosed
 }
+
+// Local returns a reader of what the data directory has of an open file: the file itself, or its stub.
+func Local(file vfs.File) io.ReaderAt {
+	if h, ok := file.(*handle); ok {
+		return localReader{h}
+	}
+	return file
+}
+
+type localReader struct{ h *handle }
+
+func (r localReader) ReadAt(p []byte, offset int64) (int, error) {
+	for {
+		c := r.h.content.Load()
+		if n, err := c.ReadAt(p, offset); err == nil || r.h.content.Load() == c {
+			return n, err
+		}
+	}
+}

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"datapunk/internal/crypt"
 )
 
 // A stub and an sstable differ in their last eight bytes.
@@ -133,4 +135,24 @@ func walkTables(dir string, visit func(path string, c *content)) error {
 		}
 		return err
 	})
+}
+
+// IsStub reports whether a file is a valid stub.
+func IsStub(path string) bool {
+	c, err := openContent(path)
+	if err != nil {
+		return false
+	}
+	defer c.Close()
+	return c.stub != nil
+}
+
+// encryptedTable reports whether a file is encrypted, and its contents end like an sstable.
+func (c *content) encryptedTable(path string) (table bool) {
+	if keys := crypt.For(path); keys != nil {
+		if stream, _ := keys.OpenStream(c, c); stream != nil {
+			_, table = parseStub(stream, c.info.Size()-crypt.HeaderBytes)
+		}
+	}
+	return table
 }

@@ -80,7 +80,7 @@ func (f *FS) mark() (map[string]bool, error) {
 	visit := func(path string, c *content) {
 		if c.stub != nil {
 			live[c.stub.Object] = true
-		} else if !c.table {
+		} else if !c.table && !c.encryptedTable(path) {
 			live[filepath.Base(path)] = true
 		}
 	}

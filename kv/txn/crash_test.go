@@ -19,6 +19,8 @@ import (
 	"datapunk/kv/kvtest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"datapunk/internal/crypt"
 )
 
 // crew writes in several sessions and notes what was acknowledged. Worker w owns
@@ -315,15 +317,22 @@ func TestCrash(t *testing.T) {
 		name   string
 		rows   int
 		buffer int
-	}{{"small", 0, 1 << 20}, {"runs", 20, 600}} {
+	}{{"small", 0, 1 << 20}, {"runs", 20, 600}, {"encrypted", 20, 600}} {
 		t.Run(mode.name, func(t *testing.T) {
+			if mode.name == "encrypted" {
+				keys, err := crypt.New(t.Context(), crypt.Source{Command: "printf %064d 1"}, time.Now())
+				if err != nil {
+					t.Fatal(err)
+				}
+				defer crypt.Mount(mode.name, keys).Unmount()
+			}
 			r := rand.New(rand.NewPCG(1, 1))
 			fs := &linkFS{MemFS: vfs.NewCrashableMem()}
 			var c *crew
 			var w witness
 			from := make([]int64, 4)
 			for round := range rounds {
-				db, err := Open(Options{Dir: "db", FS: fs, MemtableBytes: 64 << 10, MaxBuffer: mode.buffer,
+				db, err := Open(Options{Dir: mode.name, FS: fs, MemtableBytes: 64 << 10, MaxBuffer: mode.buffer,
 					RowCacheBytes: 1 << 20, Logger: testLog{t}})
 				if err != nil {
 					t.Fatalf("round %d: %v", round, err)

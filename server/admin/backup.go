@@ -31,7 +31,7 @@ func (a *Admin) target(name string) (*backup.Target, error) {
 	if name = cmp.Or(name, knob.Archive.In(a.node.Settings)); name == "" {
 		return nil, pgerr.New(pgerr.ObjectNotInPrerequisiteState, "no backup target is named, and datapunk.archive is not set")
 	}
-	return backup.Open(name)
+	return a.node.Backups.Open(name)
 }
 
 // targetError translates an I/O error of a target.

@@ -190,7 +190,7 @@ func (k *Keeper) follow(ctx context.Context, wanted string, say func(string, ...
 	if wanted == "" || open || err != nil {
 		return err
 	}
-	target, err := Open(wanted)
+	target, err := k.Open(wanted)
 	if err != nil {
 		return err
 	}
@@ -497,7 +497,7 @@ func (k *Keeper) baseLine(ctx context.Context, say func(string, ...any)) error {
 	if a.Line == "" || a.Based || !x.established(a.Line) {
 		return nil
 	}
-	target, err := Open(a.Target)
+	target, err := k.Open(a.Target)
 	if err != nil {
 		return err
 	}

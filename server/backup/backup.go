@@ -31,10 +31,10 @@ import (
 	"time"
 
 	"datapunk/internal/clock"
+	"datapunk/internal/crypt"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/store"
-	"datapunk/kv/tier"
 	"datapunk/server/identity"
 )
 
@@ -65,6 +65,8 @@ type Manifest struct {
 	Added int64       `json:"added"` // bytes that it added to the target
 	// Owner is the database that made the backup. It is zero in backups of older versions, which did not verify block checksums.
 	Owner identity.ID `json:"owner,omitzero"`
+	// Key identifies the master key by which its chunks are named. It is empty without encryption.
+	Key string `json:"key,omitempty"`
 	// Expired is the number of older backups that were removed after this one was made.
 	Expired int `json:"-"`
 }
@@ -146,6 +148,7 @@ type Keeper struct {
 	Scratch string // a directory within it, which a start empties
 	Clock   clock.Clock
 	Entropy io.Reader
+	Keys    *crypt.Keyring // nil without encryption
 	// Identity returns the database's current identity.
 	Identity func() (identity.State, error)
 	// Leading fails if another member may have become the leader, and so may have commits that this one lacks.
@@ -194,7 +197,8 @@ func (k *Keeper) Backup(ctx context.Context, t *Target, keep time.Duration) (*Ma
 	}
 	m.Time = k.Clock.Now().UTC()
 	m.Name = backupName(m.Time)
-	c := copying{Keeper: k, target: t, manifest: m, files: tier.NewReader(ctx)}
+	c := copying{Keeper: k, target: t, manifest: m, files: store.NewReader(ctx)}
+	m.Key, c.digest = t.digester()
 	if _, local := t.shelf.(directory); local && keep > 0 {
 		c.reread = map[string]bool{}
 	}
@@ -223,10 +227,11 @@ type copying struct {
 	*Keeper
 	target   *Target
 	manifest *Manifest
-	files    *tier.FS        // a backup has the contents of tablespaces, not references to them
+	files    *store.Files    // a backup has the contents of tablespaces, not references to them
 	there    map[string]bool // the target's chunks
 	before   map[string]File // the files of the last backup
 	buffer   []byte
+	digest   func([]byte) string
 	// reread, if not nil, has the chunks that were read back before being reused. A backup that expires others must not depend
 	// on a chunk that has rotted in a directory. An object store checks its own data, and reading from it costs money.
 	reread map[string]bool
@@ -278,7 +283,7 @@ func (c *copying) all(ctx context.Context, image string) error {
 		return err
 	} else if len(names) > 0 {
 		// A damaged manifest only makes this backup slower. Files of a backup without an owner were never verified.
-		if last, err := c.target.manifest(ctx, names[len(names)-1]); err == nil && last.Owner == c.manifest.Owner {
+		if last, err := c.target.manifest(ctx, names[len(names)-1]); err == nil && last.Owner == c.manifest.Owner && last.Key == c.manifest.Key {
 			for _, f := range last.Files {
 				c.before[f.Path] = f
 			}
@@ -337,7 +342,7 @@ func (c *copying) file(ctx context.Context, dir, path string) error {
 		} else if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
 			return err
 		}
-		chunk := digest(c.buffer[:n])
+		chunk := c.digest(c.buffer[:n])
 		if c.needsWrite(ctx, chunk) {
 			added, err := c.target.write(ctx, chunksFolder+"/"+chunk, c.buffer[:n])
 			if err != nil {

@@ -39,7 +39,7 @@ func (forgetful) put(context.Context, string, []byte) error { return nil }
 func TestChunksVanish(t *testing.T) {
 	k := &Keeper{DB: tiny{}, Data: t.TempDir(), Scratch: t.TempDir(), Clock: clock.Wall{}}
 	k.Identity = func() (identity.State, error) { return identity.State{}, nil }
-	if _, err := k.Backup(t.Context(), &Target{"lossy", forgetful{directory(t.TempDir())}}, 0); !pgerr.Is(err, pgerr.DataCorrupted) {
+	if _, err := k.Backup(t.Context(), &Target{Name: "lossy", shelf: forgetful{directory(t.TempDir())}}, 0); !pgerr.Is(err, pgerr.DataCorrupted) {
 		t.Errorf("the backup: %v", err)
 	}
 }

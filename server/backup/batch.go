@@ -61,6 +61,7 @@ type batchWriter struct {
 
 func (w *batchWriter) Write(data []byte) (int, error) {
 	for w.tail = append(w.tail, data...); len(w.tail) >= chunkBytes; w.tail = w.tail[chunkBytes:] {
+		_, digest := w.target.digester()
 		chunk := digest(w.tail[:chunkBytes])
 		if _, err := w.target.write(w.ctx, w.part(chunk), w.tail[:chunkBytes]); err != nil {
 			return 0, err
@@ -141,7 +142,7 @@ func (t *Target) entriesOf(ctx context.Context, b batch, own []byte, scratch str
 			return t.damaged(b.name(), "has an entry out of order")
 		}
 		if at = e.End; e.Size() > chunkBytes {
-			err = throughFile(in, &e, scratch, fn)
+			err = t.throughFile(in, &e, scratch, fn)
 		} else if _, err = io.CopyN(&steps, in, e.Size()); err == nil {
 			e.Steps = bytes.NewReader(steps.Bytes())
 			err = fn(&e)
@@ -156,13 +157,17 @@ func (t *Target) entriesOf(ctx context.Context, b batch, own []byte, scratch str
 	return err
 }
 
-func throughFile(in io.Reader, e *kv.Entry, scratch string, fn func(*kv.Entry) error) error {
-	f, err := os.CreateTemp(scratch, ".steps-*")
+func (t *Target) throughFile(in io.Reader, e *kv.Entry, scratch string, fn func(*kv.Entry) error) error {
+	file, err := os.CreateTemp(scratch, ".steps-*")
 	if err != nil {
 		return err
 	}
-	defer f.Close()
-	if err := os.Remove(f.Name()); err != nil { // it goes when it is closed
+	defer file.Close()
+	if err := os.Remove(file.Name()); err != nil { // it goes when it is closed
+		return err
+	}
+	f, err := t.Keys.NewFile(file)
+	if err != nil {
 		return err
 	}
 	if _, err := io.CopyN(f, in, e.Size()); err != nil {

@@ -48,7 +48,10 @@ func (t *Target) write(ctx context.Context, name string, data []byte) (int64, er
 	if err := ctx.Err(); err != nil {
 		return 0, err
 	}
-	packed := packer().EncodeAll(data, make([]byte, 0, len(data)/2))
+	packed, err := t.encrypt(ctx, name, packer().EncodeAll(data, make([]byte, 0, len(data)/2)))
+	if err != nil {
+		return 0, err
+	}
 	packed = append(packed, seal(name, packed)...)
 	return int64(len(packed)), t.put(ctx, name, packed)
 }
@@ -68,7 +71,11 @@ func (t *Target) read(ctx context.Context, name string) ([]byte, error) {
 	if end < 0 || !bytes.Equal(stored[end:], seal(name, stored[:end])) {
 		return nil, t.damaged(name, "does not have its checksum")
 	}
-	data, err := unpacker().DecodeAll(stored[:end], nil)
+	packed, err := t.decrypt(ctx, name, stored[:end])
+	if err != nil {
+		return nil, err
+	}
+	data, err := unpacker().DecodeAll(packed, nil)
 	if err != nil {
 		return nil, t.damaged(name, "cannot be unpacked")
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"datapunk/internal/crypt"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 )
@@ -88,7 +89,7 @@ func (t *Target) unpackAll(ctx context.Context, dir string, r *Restored) error {
 		return nil
 	}
 	for _, f := range r.Backup.Files {
-		in, err := os.Open(filepath.Join(dir, f.Path))
+		in, err := crypt.Open(filepath.Join(dir, f.Path))
 		if err == nil {
 			err = cmp.Or(t.checkBlocks(r.Backup, f, in), in.Close())
 		}
@@ -149,7 +150,7 @@ func (t *Target) unpack(ctx context.Context, f File, dir string) error {
 	if err := makeDirectory(filepath.Dir(path)); err != nil {
 		return err
 	}
-	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	out, err := crypt.Create(path, os.O_EXCL)
 	if err != nil {
 		return err
 	}

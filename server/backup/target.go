@@ -12,7 +12,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 
+	"datapunk/internal/crypt"
 	"datapunk/internal/pgerr"
 	"datapunk/kv/bucket"
 )
@@ -35,8 +37,10 @@ const maxObject = 256 << 20
 
 // Target is where backups and the archive of the stream are kept.
 type Target struct {
-	Name string // as the user gave it
+	Name string         // as the user gave it
+	Keys *crypt.Keyring // encrypts what is written; may be nil
 	shelf
+	linked atomic.Value // the ID of the last master key whose links were written
 }
 
 // Open finds a target: s3://BUCKET/PREFIX, or the absolute path of a directory. It makes nothing yet.
@@ -45,19 +49,19 @@ func Open(name string) (*Target, error) {
 		if !filepath.IsAbs(name) {
 			return nil, pgerr.Newf(pgerr.InvalidName, "backup target \"%s\" is neither an absolute path nor s3://BUCKET/PREFIX", name)
 		}
-		return &Target{name, directory(filepath.Clean(name))}, nil
+		return &Target{Name: name, shelf: directory(filepath.Clean(name))}, nil
 	}
 	b, err := bucket.Open(name)
 	if err != nil {
 		return nil, pgerr.Newf(pgerr.InvalidName, "invalid backup target \"%s\": %v", name, err)
 	}
-	return &Target{name, s3{b}}, nil
+	return &Target{Name: name, shelf: s3{b}}, nil
 }
 
 // ownName matches the names of the objects that are found by listing.
 var ownName = sync.OnceValue(func() *regexp.Regexp {
 	return regexp.MustCompile(`^(backups/\d{8}T\d{6}\.\d{6}Z|chunks/[0-9a-f]{64}|stream/[0-9a-f]{16}(-[0-9A-F]{16}){2}|` +
-		`parts/[0-9a-f]{16}-[0-9A-F]{16}-[0-9a-f]{64}|writers/end-[0-9a-f]{16})$`)
+		`parts/[0-9a-f]{16}-[0-9A-F]{16}-[0-9a-f]{64}|keys/[0-9a-f]{16}-[0-9a-f]{16}|writers/end-[0-9a-f]{16})$`)
 })
 
 // names lists the objects of a folder in order, without foreign ones such as folder markers and other people's files.

@@ -6,6 +6,8 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"datapunk/internal/crypt"
 )
 
 // Options are what a node is started with.
@@ -42,6 +44,8 @@ type Options struct {
 	NoCreate bool
 	// TLSCert and TLSKey replace the certificate in the data directory.
 	TLSCert, TLSKey string
+	// Encryption names the master key. With it the directory is encrypted, and an unencrypted one is converted.
+	Encryption crypt.Source
 }
 
 // Defaults are the options without flags.

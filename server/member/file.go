@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 
 	"golang.org/x/sys/unix"
+
+	"datapunk/internal/crypt"
 )
 
 // lock makes a member's folder this process's. The store has a lock too, but is not always open.
@@ -28,9 +30,12 @@ func lock(data string) (io.Closer, error) {
 	return f, nil
 }
 
+// Lock keeps nodes from starting on the directory of a member.
+func Lock(data string) (io.Closer, error) { return lock(data) }
+
 // writeFile makes a file whose bytes are durable.
 func writeFile(path string, content io.Reader) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	f, err := crypt.Create(path, os.O_TRUNC)
 	if err != nil {
 		return err
 	}

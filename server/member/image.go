@@ -18,7 +18,6 @@ import (
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/stream"
-	"datapunk/kv/tier"
 )
 
 // An image is a copy of a store, for a member that the log cannot bring up to date. It travels as the index up to which it
@@ -80,7 +79,7 @@ func (x *images) waiting() bool {
 }
 
 // verify checks the checksums in a file of a snapshot, so that damage does not spread to another member.
-func verify(files *tier.FS, dir, name string) error {
+func verify(files *store.Files, dir, name string) error {
 	f, err := files.Open(filepath.Join(dir, name))
 	if err != nil {
 		return err
@@ -141,7 +140,7 @@ func (x *images) send(ctx context.Context, w io.Writer) error {
 	if _, err := w.Write(binary.BigEndian.AppendUint64(nil, index)); err != nil {
 		return err
 	}
-	archive, files := tar.NewWriter(w), tier.NewReader(ctx) // the receiver gets the contents of tablespaces too
+	archive, files := tar.NewWriter(w), store.NewReader(ctx) // the receiver gets the contents of tablespaces too
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -162,7 +161,7 @@ func (x *images) send(ctx context.Context, w io.Writer) error {
 }
 
 // pack adds a file as long as it is now. That of a transaction under way may grow, and is of no use to the receiver.
-func pack(files *tier.FS, archive *tar.Writer, path, name string) error {
+func pack(files *store.Files, archive *tar.Writer, path, name string) error {
 	f, err := files.Open(path)
 	if err != nil {
 		return err
@@ -190,7 +189,7 @@ func (x *images) receive(ctx context.Context, r io.Reader) error {
 	if err := binary.Read(r, binary.BigEndian, &index); err != nil {
 		return err
 	}
-	if err := unpack(tier.NewReader(ctx), tar.NewReader(r), dir); err != nil {
+	if err := unpack(store.NewReader(ctx), tar.NewReader(r), dir); err != nil {
 		return err
 	}
 	if _, err := io.Copy(io.Discard, r); err != nil { // the checksum is at its end
@@ -218,7 +217,7 @@ func (x *images) receive(ctx context.Context, r io.Reader) error {
 	return syncDirectory(x.dir)
 }
 
-func unpack(files *tier.FS, archive *tar.Reader, dir string) error {
+func unpack(files *store.Files, archive *tar.Reader, dir string) error {
 	for {
 		h, err := archive.Next()
 		if err == io.EOF {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"datapunk/internal/clock"
+	"datapunk/internal/crypt"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
@@ -37,7 +38,7 @@ func (s *service) openBackups(ctx context.Context, o config.Options) error {
 	}
 	keeper := &backup.Keeper{DB: s.db, Data: o.Data, Scratch: scratch, Clock: clock.Wall{}, Entropy: rand.Reader,
 		Identity: func() (identity.State, error) { return identity.Load(s.db) }, Leading: s.engine.Sure, Refused: s.targetRefused,
-		Damaged: s.RecordDamage, Aside: s.engine.Aside}
+		Damaged: s.RecordDamage, Aside: s.engine.Aside, Keys: s.directory.Keys()}
 	s.engine.Backups = &admin.Backups{Keeper: keeper, RestoreNode: s.restoreNode}
 	s.keepHistory()
 	return s.openIdentity(ctx)
@@ -130,10 +131,11 @@ func Restore(ctx context.Context, t *backup.Target, at backup.Moment, dir string
 		return r, err
 	}
 	defer os.RemoveAll(work)
+	defer crypt.Mount(work, t.Keys).Unmount()
 	if r, err = t.Restore(ctx, at, work, offline(config.Defaults())); err != nil {
 		return r, err
 	}
-	if err := markRestored(ctx, t, r, work); err != nil {
+	if err := cmp.Or(markRestored(ctx, t, r, work), t.Keys.Save(work)); err != nil {
 		return r, err
 	}
 	// The copy must not write to the archive of the original, where its backups would pass for the original's.

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"datapunk/catalog/desc"
+	"datapunk/internal/crypt"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/stream"
@@ -26,7 +27,7 @@ var ErrRunning = errors.New("a node is running on the directory, so only its fil
 // foreign keys, and that each storage belongs to an object of a catalog. step gets what is being done and how far it is, 0 to 1.
 // report is called for each fault.
 func Check(ctx context.Context, data string, step func(what string, share float64), report func(format string, args ...any)) error {
-	if err := isDataDirectory(data); err != nil {
+	if err := cmp.Or(isDataDirectory(data), crypt.CheckMounted(ctx, data)); err != nil {
 		return err
 	}
 	release, err := store.LockShared(data)
@@ -55,6 +56,7 @@ func Check(ctx context.Context, data string, step func(what string, share float6
 		return err
 	}
 	defer os.RemoveAll(shadow)
+	defer crypt.Mount(shadow, crypt.Of(data).Keys()).Unmount()
 	if err := store.Shadow(data, shadow, stream.Folder); err != nil {
 		return err
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	_ "datapunk/ext/branch"
+	_ "datapunk/ext/encryption"
+	"datapunk/internal/crypt"
 	"datapunk/server/config"
 )
 
@@ -104,10 +106,29 @@ func TestFormat3(t *testing.T) {
 	})
 }
 
+// TestFormatEncrypted has files with two data keys.
+func TestFormatEncrypted(t *testing.T) {
+	testFixtureWith(t, crypt.Source{Command: "printf %064d 7"}, "testdata/format-3-encrypted.tar.gz", []string{
+		"CREATE TABLE doc AS SELECT g AS id, md5(g::text) AS body FROM generate_series(1, 100) g",
+		"CHECKPOINT",
+		"CALL datapunk.rotate_encryption_key()",
+		"DELETE FROM doc WHERE id > 90",
+		"CHECKPOINT",
+		"DELETE FROM doc WHERE id > 80",
+	}, [][2]string{
+		{"SELECT count(*)::text FROM doc WHERE body = md5(id::text)", "80"},
+		{"SELECT concat_ws(' ', plaintext_files, pg_read_file('FORMAT')) FROM datapunk.encryption_status", "0 datapunk kv 3\n"},
+	})
+}
+
 // testFixture opens a directory that fixtureSQL has made, queries it and checks it.
 func testFixture(t *testing.T, fixture string, fixtureSQL []string, fixtureWant [][2]string) {
+	testFixtureWith(t, crypt.Source{}, fixture, fixtureSQL, fixtureWant)
+}
+
+func testFixtureWith(t *testing.T, key crypt.Source, fixture string, fixtureSQL []string, fixtureWant [][2]string) {
 	ctx := context.Background()
-	o := config.Options{Data: filepath.Join(t.TempDir(), "data"), Listen: "127.0.0.1:0"}
+	o := config.Options{Data: filepath.Join(t.TempDir(), "data"), Listen: "127.0.0.1:0", Encryption: key}
 	with := func(fn func(*pgx.Conn)) {
 		n, err := Start(ctx, o)
 		if err != nil {
@@ -149,7 +170,12 @@ func testFixture(t *testing.T, fixture string, fixtureSQL []string, fixtureWant 
 			}
 		}
 	})
-	err := Check(ctx, o.Data, func(string, float64) {}, func(format string, args ...any) { t.Errorf(format, args...) })
+	keys, err := crypt.Load(ctx, o.Data, key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer crypt.Mount(o.Data, keys).Unmount()
+	err = Check(ctx, o.Data, func(string, float64) {}, func(format string, args ...any) { t.Errorf(format, args...) })
 	if err != nil {
 		t.Fatal(err)
 	}

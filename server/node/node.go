@@ -21,6 +21,7 @@ import (
 	"datapunk/catalog/store"
 	"datapunk/catalog/system"
 	"datapunk/ext"
+	"datapunk/internal/crypt"
 	"datapunk/internal/knob"
 	"datapunk/kv"
 	"datapunk/server/auth"
@@ -51,6 +52,7 @@ type Node struct {
 	die       func()
 
 	options       config.Options
+	directory     *crypt.Directory
 	journal       *journal.Journal
 	logger        *logger // of the system
 	configuration *guc.Configuration
@@ -129,6 +131,9 @@ func newNode(ctx context.Context) *Node {
 
 // open opens the directory.
 func (n *Node) open(ctx context.Context) error {
+	if err := n.mount(ctx); err != nil {
+		return err
+	}
 	if err := member.LostAuthority(n.options.Data); err != nil {
 		return err
 	}
@@ -324,6 +329,7 @@ func (n *Node) close() (err error) {
 		err = m.Close()
 	}
 	n.wait.Wait()
+	n.directory.Unmount()
 	return err
 }
 

@@ -16,6 +16,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/table"
 	"datapunk/executor/verify"
+	"datapunk/internal/crypt"
 	"datapunk/kv"
 	"datapunk/kv/store"
 	"datapunk/kv/txn"
@@ -30,7 +31,7 @@ import (
 // Salvage copies what can be read of a stopped node's directory into a new one, for a standalone node. The original is not
 // changed. report gets the lines of the report. lost says whether data is, or may be, missing.
 func Salvage(ctx context.Context, from, to string, report func(format string, args ...any)) (lost bool, err error) {
-	if err := cmp.Or(isDataDirectory(from), mayHoldSalvage(from, to)); err != nil {
+	if err := cmp.Or(isDataDirectory(from), mayHoldSalvage(from, to), crypt.CheckMounted(ctx, from)); err != nil {
 		return false, err
 	}
 	release, err := store.LockShared(from)
@@ -42,6 +43,8 @@ func Salvage(ctx context.Context, from, to string, report func(format string, ar
 	defer release()
 	work := filepath.Join(to, "salvaging") // a node refuses to start while its files are still in here
 	defer os.RemoveAll(work)
+	keys := crypt.Of(from).Keys()
+	defer crypt.Mount(work, keys).Unmount()
 	v := &salvage{from: from, dir: work, report: report}
 	if v.Salvaged, err = txn.Salvage(ctx, from, work); err != nil {
 		return false, err
@@ -49,7 +52,7 @@ func Salvage(ctx context.Context, from, to string, report func(format string, ar
 	if err := v.finish(ctx); err != nil {
 		return false, err
 	}
-	if err := v.copyConfiguration(); err != nil {
+	if err := cmp.Or(v.copyConfiguration(), keys.Save(work)); err != nil {
 		return false, err
 	}
 	return v.lost, moveUp(work)

@@ -32,13 +32,17 @@ func (m monitor) Tiering() tiering.Node { return tablespaces(m) }
 
 // run works until ctx ends. Without tablespaces it only waits for the catalog to change.
 func (t tablespaces) run(ctx context.Context) {
-	for failing := false; ctx.Err() == nil; {
+	for failing, converted := false, false; ctx.Err() == nil; {
 		if version := t.s.engine.Catalog.Version(); len(t.targets()) == 0 && !t.Tiers().InUse() {
 			_ = t.s.engine.Catalog.Await(ctx, version)
 			continue
 		}
 		t.configure()
 		err := t.Tiers().Place(ctx, t.placement, false)
+		if err == nil && !converted { // the conversion of a directory leaves out the files in tablespaces
+			err = t.Tiers().Reencrypt(ctx, t.placement, func(dataKey string) bool { return dataKey == "" })
+			converted = err == nil
+		}
 		if err != nil && !failing && ctx.Err() == nil {
 			t.s.journal.Printf("could not move files between tablespaces, will retry: %v", err)
 		}

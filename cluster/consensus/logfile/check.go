@@ -4,17 +4,15 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+
+	"datapunk/internal/crypt"
 )
 
 // readOnly is a directory that is not locked, and whose files are opened for reading.
 type readOnly struct{ *Directory }
 
 func (d readOnly) Open(name string, _ bool) (File, error) {
-	f, err := os.Open(d.Path(name))
-	if err != nil {
-		return nil, err
-	}
-	return osFile{f}, nil
+	return asFile(crypt.Open(d.Path(name)))
 }
 
 // Check reads the log in a directory without changing it, and returns the highest index in it. Damage is ErrDamaged.

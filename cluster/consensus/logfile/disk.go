@@ -6,7 +6,10 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
+
+	"datapunk/internal/crypt"
 )
 
 // Disk is the directory of a log. A simulation has one of its own.
@@ -93,9 +96,18 @@ func (d *Directory) Open(name string, create bool) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return osFile{f}, nil
+	keys := crypt.For(f.Name())
+	if create || strings.HasPrefix(name, sparePrefix) { // a spare is about to be overwritten, so it needs a new key
+		return asFile(keys.NewFile(f))
+	}
+	return asFile(keys.OpenFile(f))
 }
 
-type osFile struct{ *os.File }
+type osFile struct{ *crypt.File }
 
-func (f osFile) Size() (int64, error) { return f.Seek(0, io.SeekEnd) }
+func asFile(f *crypt.File, err error) (File, error) {
+	if err != nil {
+		return nil, err
+	}
+	return osFile{f}, nil
+}

@@ -27,9 +27,10 @@ type Log struct {
 	o Options
 
 	// These are Write's.
-	file  File // of the last segment
-	begun bool // a write failed, and may have left its record whole: the next try goes to the same place
-	buf   []byte
+	file   File // of the last segment
+	begun  bool // a write failed, and may have left its record whole: the next try goes to the same place
+	sealed bool // the last segment takes no more: it is encrypted, and a torn record may have used its keystream
+	buf    []byte
 
 	synced    File // may be nil
 	syncedBuf [syncedBytes]byte

@@ -51,6 +51,9 @@ func Open(o Options, replay func(*Batch) error) (*Log, error) {
 		_ = o.Disk.Remove(name)
 	}
 	last := l.mu.segments[len(l.mu.segments)-1]
+	if f, ok := l.file.(osFile); ok {
+		l.sealed = f.Encrypted()
+	}
 	l.openSynced()
 	l.recordSynced(position{last.number, last.end})
 	return l, nil

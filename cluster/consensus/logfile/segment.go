@@ -36,7 +36,7 @@ func (l *Log) segmentFor(size int64) (*segment, error) {
 	m := &l.mu
 	m.Lock()
 	s := m.segments[len(m.segments)-1]
-	if l.begun || s.end+size <= s.size || s.end == headBytes || len(m.spares) == 0 && s.end < l.o.SegmentBytes {
+	if !l.sealed && (l.begun || s.end+size <= s.size || s.end == headBytes || len(m.spares) == 0 && s.end < l.o.SegmentBytes) {
 		m.Unlock()
 		return s, nil
 	}
@@ -52,7 +52,7 @@ func (l *Log) segmentFor(size int64) (*segment, error) {
 		return nil, err
 	}
 	_ = l.file.Close() // all of it is synced
-	l.file, s = file, &segment{head: h, end: headBytes, size: max(next.size, headBytes)}
+	l.file, l.sealed, s = file, false, &segment{head: h, end: headBytes, size: max(next.size, headBytes)}
 	m.Lock()
 	defer m.Unlock()
 	m.spares, m.segments = m.spares[1:], append(m.segments, s)
