@@ -207,6 +207,7 @@ func TestEncryptionOfCluster(t *testing.T) {
 	wantLeaks(t, leaks(root), "cluster/log/")
 
 	members := []*process{first.start(keys[0].flag())}
+	newProcess(t, root+"/keyless").launch("the cluster is encrypted", join...)
 	for i, key := range keys[1:] {
 		members = append(members, newProcess(t, fmt.Sprint(root, "/", i+1)).start(append(join, key.flag())...))
 	}
@@ -244,7 +245,7 @@ func TestEncryptionKills(t *testing.T) {
 			p.stop(syscall.SIGKILL)
 			for range 3 {
 				p.launch("LOG", key.flag()) // the first line is that of the conversion, unless it is complete
-				time.Sleep(rand.N(20 * time.Millisecond))
+				time.Sleep(rand.N(40 * time.Millisecond))
 				p.stop(syscall.SIGKILL)
 				t.Logf("killed with %d files left to convert", len(leaks(root)))
 			}

@@ -105,6 +105,9 @@ var (
 // holdsData reports whether a file, named relative to its data directory, may contain users' values.
 func holdsData(name string) bool {
 	in := func(folder string) bool { return strings.HasPrefix(name, folder+"/") }
+	if strings.HasPrefix(name, "rows/wal/spare-") { // zeros, until it is renamed
+		return false
+	}
 	return (slices.ContainsFunc(dataFolders, in) || slices.ContainsFunc(imageFolders, in) && inImage().MatchString(name)) &&
 		!bookkeeping().MatchString(filepath.Base(name))
 }

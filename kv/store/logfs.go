@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"datapunk/internal/crypt"
 )
 
 // fs wraps the file system given to Pebble, for three ends.
@@ -243,7 +245,7 @@ func (f *fs) ReuseForWrite(oldname, newname string, category vfs.DiskWriteCatego
 	f.mu.Lock()
 	want := f.mu.want
 	f.mu.Unlock()
-	if err == nil && info.Size() < want {
+	if err == nil && info.Size()+crypt.HeaderBytes < want { // an encrypted log has given that much of its spare to a header
 		if file := f.takeSpare(newname, category); file != nil {
 			_ = f.FS.Remove(oldname)
 			return f.watch(file, newname), nil

@@ -15,6 +15,7 @@ import (
 	"datapunk/cluster/link"
 	"datapunk/cluster/trust"
 	"datapunk/internal/clock"
+	"datapunk/internal/crypt"
 )
 
 // How a directory becomes a member's: as the first of a cluster, or by a token.
@@ -78,8 +79,11 @@ func (m *Member) Token(life time.Duration) string { return m.authority.Token(m.C
 
 // application and admission are what is said on a link for Join.
 type (
-	application struct{ Token, Address string }
-	admission   struct {
+	application struct {
+		Token, Address string
+		Encrypted      bool `json:",omitempty"`
+	}
+	admission struct {
 		Refusal   string `json:",omitempty"`
 		Passing   bool   `json:",omitempty"` // it is worth trying again
 		ID        consensus.ID
@@ -146,7 +150,7 @@ func apply(ctx context.Context, end *link.End, host, token string, o Options) (a
 		own, _, _ := net.SplitHostPort(c.LocalAddr().String())
 		o.Address = net.JoinHostPort(own, port)
 	}
-	if err := link.Send(c, application{token, o.Address}); err != nil {
+	if err := link.Send(c, application{token, o.Address, crypt.Of(o.Data).Keys() != nil}); err != nil {
 		return a, err
 	}
 	return a, link.Receive(c, &a)
@@ -165,6 +169,9 @@ func (m *Member) letIn(c *link.Conn) {
 	err := m.authority.Check(asked.Token, m.Clock.Now())
 	if err == nil {
 		err = m.reachable(ctx, asked.Address)
+	}
+	if err == nil && !asked.Encrypted && crypt.Of(m.Data).Keys() != nil {
+		err = errors.New("the cluster is encrypted: give the new node --encryption-key-file or --encryption-key-command")
 	}
 	if err == nil {
 		var r reply
