@@ -32,9 +32,11 @@ const (
 	Packets Purpose = "datapunk-packets/1"
 	Repair  Purpose = "datapunk-repair/1"
 	Gossip  Purpose = "datapunk-gossip/1"
+	// Keys works across a rotation of the authority, so it accepts any certificate. Its user must check Conn.Peer or Conn.NodeKey.
+	Keys Purpose = "datapunk-keys/1"
 )
 
-var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair)}
+var purposes = []string{string(Join), string(Log), string(Call), string(Session), string(Share), string(Packets), string(Gossip), string(Repair), string(Keys)}
 
 // The answers to the startup packet.
 const (
@@ -49,7 +51,7 @@ const patience = 5 * time.Second
 type Conn struct {
 	*tls.Conn
 	Purpose Purpose
-	Peer    uint64 // 0 for a node that wants to join
+	Peer    uint64 // 0 for a node that wants to join, and on a link for Keys with another authority
 }
 
 // Close does not say goodbye by TLS, which could wait for a node that does not read. What is said on a link marks its own end.
@@ -57,8 +59,9 @@ func (c *Conn) Close() error { return c.NetConn().Close() }
 
 // End is one node's end of all its links.
 type End struct {
-	Cluster trust.Fingerprint
-	Own     []tls.Certificate // none for a node that wants to join
+	Cluster  trust.Fingerprint
+	Own      []tls.Certificate // none for a node that wants to join
+	Identity []tls.Certificate // with the node key; shown in place of Own on a link for Keys
 	// Stranger, if not nil, is called with the proofs that a node of another cluster shows.
 	Stranger func(trust.Retirements)
 	// System, if not nil, returns Expectation.System.
@@ -78,9 +81,9 @@ func (e *End) Dial(ctx context.Context, address string, peer uint64, p Purpose) 
 	}
 	c := &Conn{Purpose: p}
 	// The chain is checked against the cluster's fingerprint, in place of the machine's authorities and a host's name.
-	c.Conn = tls.Client(raw, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{string(p)}, Certificates: e.Own, InsecureSkipVerify: true,
+	c.Conn = tls.Client(raw, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{string(p)}, Certificates: e.certificates(p), InsecureSkipVerify: true,
 		VerifyConnection: func(s tls.ConnectionState) (err error) {
-			if c.Peer, err = e.member(s.PeerCertificates); err == nil && peer != 0 && c.Peer != peer {
+			if c.Peer, err = e.member(s.PeerCertificates, c.Purpose); err == nil && peer != 0 && c.Peer != peer {
 				err = fmt.Errorf("node %d answers in place of node %d", c.Peer, peer)
 			}
 			return err
@@ -128,10 +131,10 @@ func (e *End) Accept(ctx context.Context, raw net.Conn) (*Conn, error) {
 		return nil, err
 	}
 	c := &Conn{}
-	c.Conn = tls.Server(raw, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: purposes, Certificates: e.Own, ClientAuth: tls.RequestClientCert,
+	c.Conn = tls.Server(raw, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: purposes, GetCertificate: e.serverCertificate, ClientAuth: tls.RequestClientCert,
 		SessionTicketsDisabled: true, VerifyConnection: func(s tls.ConnectionState) (err error) {
 			if c.Purpose = Purpose(s.NegotiatedProtocol); c.Purpose != Join {
-				c.Peer, err = e.member(s.PeerCertificates)
+				c.Peer, err = e.member(s.PeerCertificates, c.Purpose)
 			}
 			return err
 		}})

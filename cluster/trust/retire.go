@@ -23,10 +23,14 @@ const (
 // retirementsOID names the certificate extension. These certificates never leave a cluster, so it lies in the example arc.
 var retirementsOID = asn1.ObjectIdentifier{2, 999, 17488, 1}
 
-// Succeed returns the authority of the cluster that a member starts by a forced recovery.
-func (a *Authority) Succeed(member uint64, entropy io.Reader) (*Authority, error) {
+// Succeed returns the authority of the cluster that a member starts by a forced recovery. The member's node key signs too, for
+// old members whose authority is of another epoch.
+func (a *Authority) Succeed(member uint64, entropy io.Reader, nodeKeys ...ed25519.PrivateKey) (*Authority, error) {
 	id := binary.BigEndian.AppendUint64(nil, member)
-	all := slices.Concat(a.Retirements(), id, ed25519.Sign(a.key, append([]byte(retiredPrefix), id...)))
+	all := a.Retirements()
+	for _, key := range append([]ed25519.PrivateKey{a.key}, nodeKeys...) {
+		all = slices.Concat(all, id, ed25519.Sign(key, append([]byte(retiredPrefix), id...)))
+	}
 	return newAuthority(entropy, all[max(len(all)-maxRetirements*retirementLen, 0):])
 }
 
@@ -47,7 +51,11 @@ func RetirementsOf(chain []*x509.Certificate) Retirements {
 
 // RetiredBy returns the member that has replaced this authority, or 0 if the proofs do not show one.
 func (a *Authority) RetiredBy(proofs Retirements) (member uint64) {
-	public := a.key.Public().(ed25519.PublicKey)
+	return proofs.SignedBy(a.key.Public().(ed25519.PublicKey))
+}
+
+// SignedBy returns the member in the first proof that a key has signed, or 0.
+func (proofs Retirements) SignedBy(public ed25519.PublicKey) (member uint64) {
 	for proof := range slices.Chunk(proofs, retirementLen) {
 		if len(proof) == retirementLen && ed25519.Verify(public, append([]byte(retiredPrefix), proof[:8]...), proof[8:]) {
 			return binary.BigEndian.Uint64(proof)

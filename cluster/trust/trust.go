@@ -1,7 +1,8 @@
 // Package trust is how the nodes of a cluster know each other: an authority that the first node makes, a certificate for
 // each member, and tokens by which new nodes get in.
 //
-// Every member has the authority's key, so that any of them can let a node in. Certificates do not expire, and nobody
+// Every member has the authority's key, so that any of them can let a node in. It is therefore replaced when a member
+// is removed (decision 047). Certificates do not expire, and nobody
 // looks at the clock to check one: a node whose clock is wrong must not fall out of its cluster.
 package trust
 
@@ -19,14 +20,16 @@ import (
 	"errors"
 	"io"
 	"math/big"
+	"slices"
 	"strings"
 	"time"
 )
 
 // Authority signs the certificates of one cluster.
 type Authority struct {
-	cert *x509.Certificate
-	key  ed25519.PrivateKey
+	cert  *x509.Certificate
+	key   ed25519.PrivateKey
+	epoch Epoch
 }
 
 func template(serial uint64, name string) *x509.Certificate {
@@ -52,13 +55,14 @@ func newAuthority(entropy io.Reader, retired Retirements) (*Authority, error) {
 		return nil, err
 	}
 	cert, err := x509.ParseCertificate(der)
-	return &Authority{cert, key}, err
+	return &Authority{cert: cert, key: key}, err
 }
 
 // PEM writes the certificate and the key down.
 func (a *Authority) PEM() ([]byte, error) {
 	key, err := x509.MarshalPKCS8PrivateKey(a.key)
-	return append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.cert.Raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})...), err
+	return slices.Concat(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: a.cert.Raw}),
+		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}), a.encodeEpoch()), err
 }
 
 // Parse reads what PEM wrote.
@@ -74,16 +78,22 @@ func Parse(text []byte) (*Authority, error) {
 	if err := pair.Leaf.CheckSignatureFrom(pair.Leaf); err != nil { // a damaged certificate would be another cluster's
 		return nil, err
 	}
-	return &Authority{pair.Leaf, key}, nil
+	a := &Authority{cert: pair.Leaf, key: key}
+	return a, a.decodeEpoch(text)
 }
 
 // Issue makes the certificate of a member, whose ID is its serial number. The authority's own is the second of the chain.
 func (a *Authority) Issue(id uint64, entropy io.Reader) (tls.Certificate, error) {
-	public, key, err := ed25519.GenerateKey(entropy)
+	_, key, err := ed25519.GenerateKey(entropy)
 	if err != nil {
 		return tls.Certificate{}, err
 	}
-	der, err := x509.CreateCertificate(entropy, template(id, "Datapunk node"), a.cert, public, a.key)
+	return a.Certify(id, key, entropy)
+}
+
+// Certify is Issue for a key that the member already has.
+func (a *Authority) Certify(id uint64, key ed25519.PrivateKey, entropy io.Reader) (tls.Certificate, error) {
+	der, err := x509.CreateCertificate(entropy, template(id, "Datapunk node"), a.cert, key.Public(), a.key)
 	return tls.Certificate{Certificate: [][]byte{der, a.cert.Raw}, PrivateKey: key}, err
 }
 

@@ -31,6 +31,7 @@ type Admin interface {
 
 	Token(valid time.Duration) error
 	RemoveNode(node string) error
+	RotateCertificates() error
 	Drain(node string) error
 	Undrain(node string) error
 	Nodes() ([]ext.Row, error)

@@ -76,7 +76,11 @@ var procedures = []ext.Procedure{
 	},
 	{
 		OID: 15509, Name: "remove_node", Parameters: []ext.Parameter{node}, Run: withText(Admin.RemoveNode),
-		Comment: "Removes a node from the cluster.",
+		Comment: "Removes a node from the cluster, and rotates the cluster's certificates.",
+	},
+	{
+		OID: 15190, Name: "rotate_certificates", Run: func(s ext.Session, _ ext.Row) error { return admin(s).RotateCertificates() },
+		Comment: "Replaces the cluster's authority and the certificates between its nodes. Earlier join tokens become invalid.",
 	},
 	{
 		OID: 15510, Name: "drain", Parameters: []ext.Parameter{node}, Run: withText(Admin.Drain),

@@ -55,7 +55,25 @@ func (a *Admin) Token(valid time.Duration) error {
 }
 
 // RemoveNode implements datapunk.Admin.
-func (a *Admin) RemoveNode(node string) error { return a.changeMember((*member.Member).Remove, node) }
+func (a *Admin) RemoveNode(node string) error {
+	if err := a.changeMember((*member.Member).Remove, node); err != nil {
+		return err
+	}
+	if err := a.node.Cluster.Member().RotateIfDue(a.ctx); err != nil {
+		a.s.Results().Notice(&pgerr.Error{Severity: "WARNING", Code: pgerr.Warning, Message: "the removed node's keys are still valid",
+			Detail: pgerr.Of(err).Message, Hint: "The leader rotates the certificates as soon as it can."})
+	}
+	return nil
+}
+
+// RotateCertificates implements datapunk.Admin.
+func (a *Admin) RotateCertificates() error {
+	m, err := a.member()
+	if err != nil {
+		return err
+	}
+	return m.Rotate(a.ctx)
+}
 
 // Drain implements datapunk.Admin.
 func (a *Admin) Drain(node string) error { return a.changeMember((*member.Member).Drain, node) }

@@ -26,6 +26,8 @@ type (
 		Address string          `json:",omitempty"`
 		Body    json.RawMessage `json:",omitempty"` // for Host.Answer
 		Anyone  bool            `json:",omitempty"` // a follower answers too
+
+		rejoining bool // the caller has no ID
 	}
 	reply struct {
 		NotLeader bool   `json:",omitempty"`
@@ -50,6 +52,9 @@ const (
 	doGreet     = "greet" // any member answers it
 	doReport    = "report"
 	doRoles     = "tell its roles"
+
+	doRotate      = "rotate certificates"
+	doRotateIfDue = "rotate certificates after a removal"
 )
 
 var errNoLeader = errors.New("the cluster has no leader that this node can reach")
@@ -155,6 +160,7 @@ func (m *Member) answer(c *link.Conn) {
 	defer context.AfterFunc(ctx, func() { c.Close() })()
 	var q request
 	if link.Receive(c, &q) == nil {
+		q.rejoining = c.Peer == anonymous
 		_ = link.Send(c, m.do(ctx, q)) // else it asks again
 	}
 }
@@ -172,7 +178,13 @@ func (m *Member) do(ctx context.Context, q request) (r reply) {
 	case doAdmit:
 		r.ID, r.Roster, err = m.group.Admit(ctx, q.Address)
 	case doRemove:
-		err = m.group.Remove(ctx, q.ID)
+		if q.rejoining {
+			err = m.removeRejoining(ctx, q.ID)
+		} else {
+			err = m.group.Remove(ctx, q.ID)
+		}
+	case doRotate, doRotateIfDue:
+		err = m.rotate(ctx, q.Do == doRotate)
 	case doDrain, doUndrain:
 		err = m.group.Drain(ctx, q.ID, q.Do == doDrain)
 	case doReaddress:

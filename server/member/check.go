@@ -48,6 +48,8 @@ func CheckFiles(data string) (found []*kv.CorruptionError, err error) {
 	if _, err := trust.Parse(text); err != nil {
 		add(corruptAuthority(err.Error()))
 	}
+	_, err = readNodeKeys(dir)
+	add(err)
 	_, err = readPeers(dir)
 	add(err)
 	if _, err = logfile.Check(filepath.Join(dir, logFolder)); errors.Is(err, ErrLogDamaged) {

@@ -112,7 +112,7 @@ func (m *Member) discover() {
 func (m *Member) greet(address string) []string {
 	ctx, cancel := context.WithTimeout(m.life, m.Election+againAfter)
 	defer cancel()
-	c, err := m.end.Dial(ctx, address, 0, link.Call)
+	c, err := m.end().Dial(ctx, address, 0, link.Call)
 	if err != nil {
 		return nil
 	}

@@ -75,7 +75,9 @@ func Found(ctx context.Context, o Options, store Store) (*Member, error) {
 }
 
 // Token lets nodes in for a while.
-func (m *Member) Token(life time.Duration) string { return m.authority.Token(m.Clock.Now().Add(life)) }
+func (m *Member) Token(life time.Duration) string {
+	return m.authority().Token(m.Clock.Now().Add(life))
+}
 
 // application and admission are what is said on a link for Join.
 type (
@@ -117,7 +119,7 @@ func Join(ctx context.Context, o Options, hosts []string, token string) error {
 		a, err := apply(ctx, &link.End{Cluster: cluster}, host, token, o)
 		switch {
 		case errors.Is(err, trust.ErrStranger):
-			return fmt.Errorf("cannot join %s: the token is of another cluster", host)
+			return fmt.Errorf("cannot join %s: the token is of another cluster, or older than the last removal of a node or rotation of certificates", host)
 		case err == nil && a.Refusal == "":
 			authority, err := trust.Parse(a.Authority)
 			if err != nil {
@@ -166,7 +168,7 @@ func (m *Member) letIn(c *link.Conn) {
 		return
 	}
 	var a admission
-	err := m.authority.Check(asked.Token, m.Clock.Now())
+	err := m.authority().Check(asked.Token, m.Clock.Now())
 	if err == nil {
 		err = m.reachable(ctx, asked.Address)
 	}
@@ -179,7 +181,7 @@ func (m *Member) letIn(c *link.Conn) {
 		a.ID, a.Roster, a.Passing = r.ID, r.Roster, errors.Is(err, errNoLeader)
 	}
 	if err == nil {
-		a.Authority, err = m.authority.PEM()
+		a.Authority, err = m.authority().PEM()
 	}
 	if err != nil {
 		a = admission{Refusal: err.Error(), Passing: a.Passing}

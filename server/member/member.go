@@ -8,7 +8,6 @@ package member
 import (
 	"cmp"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -98,8 +97,8 @@ type Member struct {
 	Options
 	dir        string
 	lock       io.Closer
-	authority  *trust.Authority
-	end        link.End
+	keys       *keyring
+	rotation   rotation
 	self       consensus.ID
 	group      *consensus.Group
 	gossip     *gossip.Gossip
@@ -176,13 +175,14 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 	if err != nil {
 		return nil, err
 	}
-	if m.authority, err = trust.Parse(text); err != nil {
+	authority, err := trust.Parse(text)
+	if err != nil {
 		return nil, corruptAuthority(err.Error())
 	}
 	if err := m.images.open(o.Data); err != nil {
 		return nil, err
 	}
-	m.group, err = m.openLog(ctx, consensus.Options{Dir: filepath.Join(m.dir, logFolder), Clock: o.Clock, Election: o.Election, Policy: m.policy, Log: o.Log,
+	m.group, err = m.openLog(ctx, authority, consensus.Options{Dir: filepath.Join(m.dir, logFolder), Clock: o.Clock, Election: o.Election, Policy: m.policy, Log: o.Log,
 		SendImage: m.sendImage, ReceiveImage: m.images.receive,
 		Room:    func(int) error { return o.Host.Room(0) }, // as long as small commits go on: they are how room is made
 		Cramped: func() bool { return o.Host.Room(largeWrite) != nil || m.repair.cause.Load() != nil },
@@ -197,12 +197,13 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 		return nil, err
 	}
 	m.self = m.group.Status().Self
-	own, err := m.authority.Issue(uint64(m.self), o.Entropy)
-	if err != nil {
+	if m.keys != nil { // it has rejoined
+		authority = m.authority()
+	}
+	m.retired, m.rotation.removed = make(chan consensus.ID, 1), make(chan struct{}, 1)
+	if m.keys, err = openKeyring(m.dir, m.self, authority, link.End{Stranger: m.CheckRetired, System: o.Host.SystemDigest}, o.Entropy); err != nil {
 		return nil, err
 	}
-	m.retired = make(chan consensus.ID, 1)
-	m.end = link.End{Cluster: m.authority.Fingerprint(), Own: []tls.Certificate{own}, Stranger: m.CheckRetired, System: o.Host.SystemDigest}
 	close(m.ready)
 	m.gossip, err = gossip.Start(ctx, gossip.Options{Self: uint64(m.self), Clock: o.Clock, Dial: m.dial, Members: m.Members, Facts: m.facts})
 	m.gossips.Store(err == nil)
@@ -236,20 +237,24 @@ func (m *Member) start(s *serving) {
 	m.running.Go(m.readdress)
 	m.running.Go(m.discover)
 	m.running.Go(m.awaitRetirement)
+	m.running.Go(m.maintainKeys)
 	m.announceRecovery()
 	m.running.Go(func() {
+		err := consensus.ErrRemoved
 		select {
-		case err := <-m.group.Failed():
-			if errors.Is(err, consensus.ErrRemoved) {
-				err = fmt.Errorf("node %d was removed from its cluster: its directory is of no more use, and a new one can join", m.self)
-			} else if errors.Is(err, consensus.ErrSetBack) {
-				err = fmt.Errorf("node %[1]d has lost commits that it had confirmed to its cluster: %[2]s is an older copy of its directory, or its disk has lost writes. "+
-					"The other nodes go on. Put the newest directory back, or replace the node: CALL datapunk.remove_node('%[1]d') on another one, "+
-					"then start this one with an empty directory, --join and a new token", m.self, m.Data)
-			}
-			m.Host.Fatal(err)
+		case err = <-m.group.Failed():
+		case <-m.rotation.removed:
 		case <-m.life.Done():
+			return
 		}
+		if errors.Is(err, consensus.ErrRemoved) {
+			err = fmt.Errorf("node %d was removed from its cluster: its directory is of no more use, and a new one can join", m.self)
+		} else if errors.Is(err, consensus.ErrSetBack) {
+			err = fmt.Errorf("node %[1]d has lost commits that it had confirmed to its cluster: %[2]s is an older copy of its directory, or its disk has lost writes. "+
+				"The other nodes go on. Put the newest directory back, or replace the node: CALL datapunk.remove_node('%[1]d') on another one, "+
+				"then start this one with an empty directory, --join and a new token", m.self, m.Data)
+		}
+		m.Host.Fatal(err)
 	})
 }
 
@@ -315,7 +320,7 @@ func (m *Member) dial(ctx context.Context, id uint64, p link.Purpose) (*link.Con
 func (m *Member) dialAt(ctx context.Context, to consensus.Member, p link.Purpose) (*link.Conn, error) {
 	select {
 	case <-m.ready:
-		return m.end.Dial(ctx, m.addresses.resolve(to), uint64(to.ID), p)
+		return m.end().Dial(ctx, m.addresses.resolve(to), uint64(to.ID), p)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -324,7 +329,7 @@ func (m *Member) dialAt(ctx context.Context, to consensus.Member, p link.Purpose
 // Serve takes a connection whose startup packet was that of a link, until it ends. session takes the link of a session that
 // another node carries here.
 func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
-	c, err := m.end.Accept(m.life, raw)
+	c, err := m.end().Accept(m.life, raw)
 	if err != nil {
 		return // who dials learns why
 	}
@@ -333,6 +338,8 @@ func (m *Member) Serve(raw net.Conn, session func(*link.Conn)) {
 	switch {
 	case c.Purpose == link.Join:
 		m.letIn(c)
+	case c.Purpose == link.Keys:
+		m.serveKeys(c)
 	case c.Purpose == link.Log: // also of a member that was removed, which is told so
 		m.group.Serve(from, c)
 	case !m.group.Status().Roster.Knows(from):

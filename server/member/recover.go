@@ -3,7 +3,6 @@ package member
 import (
 	"bytes"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -58,53 +57,62 @@ func Isolate(ctx context.Context, o Options, dry bool) (x Isolated, err error) {
 	if x.Last, x.Committed, err = consensus.Isolate(filepath.Join(dir, logFolder), true); err != nil || dry {
 		return x, err
 	}
-	if err := retireAuthority(ctx, o, dir); err != nil {
+	next, err := retireAuthority(ctx, o, dir)
+	if err != nil {
 		return x, err
 	}
 	if _, _, err := consensus.Isolate(filepath.Join(dir, logFolder), false); err != nil {
 		return x, err
 	}
-	return x, errors.Join(os.RemoveAll(filepath.Join(dir, fencedFile)), syncDirectory(dir))
+	_, roster, err := consensus.Membership(filepath.Join(dir, logFolder))
+	if err == nil {
+		err = writeAuthority(dir, next.Advance(epochOf(roster))) // the old members never had it, so no rotation is due
+	}
+	return x, errors.Join(err, os.RemoveAll(filepath.Join(dir, fencedFile)), syncDirectory(dir))
 }
 
 // retireAuthority replaces the authority in a member's folder, unless the cluster still has a leader.
-func retireAuthority(ctx context.Context, o Options, dir string) error {
+func retireAuthority(ctx context.Context, o Options, dir string) (*trust.Authority, error) {
 	self, roster, err := consensus.Membership(filepath.Join(dir, logFolder))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	text, err := os.ReadFile(filepath.Join(dir, authorityFile))
 	if err != nil {
-		return err
+		return nil, err
 	}
 	old, err := trust.Parse(text)
 	if err != nil { // the key is damaged, so the old members cannot be told
 		if old, err = trust.New(o.Entropy); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	own, err := old.Issue(uint64(self), o.Entropy)
+	keys, err := openKeyring(dir, self, old, link.End{}, o.Entropy)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	end := &link.End{Cluster: old.Fingerprint(), Own: []tls.Certificate{own}}
+	keys.catchUp(ctx, roster)
+	current := keys.Load()
 	former := formerMembers{Until: o.Clock.Now().Add(announceFor)}
 	for _, x := range roster.Members {
-		if leads(ctx, end, x.Address) {
-			return fmt.Errorf("the cluster still has a leader at %s, which a recovery would shut down. "+
+		if leads(ctx, &current.end, x.Address) {
+			return nil, fmt.Errorf("the cluster still has a leader at %s, which a recovery would shut down. "+
 				"Start this node as usual, or stop the others first", x.Address)
 		}
 		former.Addresses = append(former.Addresses, x.Address)
 	}
-	next, err := old.Succeed(uint64(self), o.Entropy)
+	next, err := current.authority.Succeed(uint64(self), o.Entropy, current.Own)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	text, _ = json.Marshal(former)
 	if err := writeFile(filepath.Join(dir, formerFile), bytes.NewReader(text)); err != nil {
-		return err
+		return nil, err
 	}
-	return writeAuthority(dir, next)
+	if err := os.RemoveAll(filepath.Join(dir, nodeKeyFile)); err != nil { // so that old members are not given the new authority
+		return nil, err
+	}
+	return next, writeAuthority(dir, next)
 }
 
 // leads reports whether the cluster's leader answers at an address.
@@ -130,7 +138,7 @@ func (m *Member) announceRecovery() {
 		m.running.Go(func() {
 			for m.Clock.Now().Before(former.Until) {
 				if !slices.ContainsFunc(m.group.Status().Roster.Members, func(x consensus.Member) bool { return x.Address == address }) {
-					_ = m.end.Announce(m.life, address) // usually nobody is there
+					_ = m.end().Announce(m.life, address) // usually nobody is there
 				}
 				if clock.Sleep(m.life, m.Clock, m.Election/2) != nil { // sooner than they can elect a leader
 					return
@@ -141,12 +149,18 @@ func (m *Member) announceRecovery() {
 }
 
 // Retirements returns the proofs of the forced recoveries that led to this cluster.
-func (m *Member) Retirements() []byte { return m.authority.Retirements() }
+func (m *Member) Retirements() []byte { return m.authority().Retirements() }
 
 // CheckRetired fences this member if the proofs show that its cluster was replaced. A node that had been removed from the
 // cluster does not speak for it.
 func (m *Member) CheckRetired(proofs trust.Retirements) {
-	if by := consensus.ID(m.authority.RetiredBy(proofs)); m.group.Status().Roster.Knows(by) {
+	by := consensus.ID(m.authority().RetiredBy(proofs))
+	for id, key := range m.keys.Load().Pinned {
+		if by == 0 && proofs.SignedBy(key) == id {
+			by = consensus.ID(id)
+		}
+	}
+	if m.group.Status().Roster.Knows(by) {
 		select {
 		case m.retired <- by:
 		default:

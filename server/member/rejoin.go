@@ -17,6 +17,7 @@ import (
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/consensus/logfile"
 	"datapunk/cluster/link"
+	"datapunk/cluster/trust"
 	"datapunk/internal/clock"
 	"datapunk/internal/quarantine"
 )
@@ -76,7 +77,7 @@ func (m *Member) recordPeers() {
 }
 
 // openLog opens the Raft log, or a new one if it is damaged.
-func (m *Member) openLog(ctx context.Context, o consensus.Options) (*consensus.Group, error) {
+func (m *Member) openLog(ctx context.Context, a *trust.Authority, o consensus.Options) (*consensus.Group, error) {
 	if err := os.MkdirAll(o.Dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -85,15 +86,15 @@ func (m *Member) openLog(ctx context.Context, o consensus.Options) (*consensus.G
 		return group, damage
 	}
 	m.Log("%v; this node rejoins its cluster under a new ID", damage)
-	if err := m.rejoin(ctx, damage); err != nil {
+	if err := m.rejoin(ctx, a, damage); err != nil {
 		return nil, fmt.Errorf("%w; this node could not rejoin its cluster: %v. Start it again when a majority of the members runs without it. "+
 			"If there is none, run datapunk recover on another member, or datapunk salvage on this one", damage, err)
 	}
 	return consensus.Open(o)
 }
 
-// rejoin changes nothing here until the cluster has admitted the new ID. After a crash all of it can be done again.
-func (m *Member) rejoin(ctx context.Context, damage error) error {
+// rejoin changes only keys here until the cluster has admitted the new ID. After a crash all of it can be done again.
+func (m *Member) rejoin(ctx context.Context, a *trust.Authority, damage error) error {
 	old, err := readPeers(m.dir)
 	if err != nil {
 		return fmt.Errorf("its members are unknown (%w), so remove this node and let it join with an empty directory", err)
@@ -103,6 +104,10 @@ func (m *Member) rejoin(ctx context.Context, damage error) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, joinPatience)
 	defer cancel()
+	if m.keys, err = openKeyring(m.dir, old.Self, a, link.End{}, m.Entropy); err != nil {
+		return err
+	}
+	m.keys.catchUp(ctx, old.Roster)
 	if _, err := m.askAnonymously(ctx, old, request{Do: doRemove, ID: old.Self}); err != nil {
 		return err
 	}
@@ -146,11 +151,11 @@ func (m *Member) quarantineLog(damage error) (kept string, err error) {
 
 // askAnonymously asks the other members in turn until the leader has done what is asked, or the context ends.
 func (m *Member) askAnonymously(ctx context.Context, p peers, q request) (reply, error) {
-	own, err := m.authority.Issue(anonymous, m.Entropy)
+	own, err := m.authority().Issue(anonymous, m.Entropy)
 	if err != nil {
 		return reply{}, err
 	}
-	end := link.End{Cluster: m.authority.Fingerprint(), Own: []tls.Certificate{own}}
+	end := link.End{Cluster: m.authority().Fingerprint(), Own: []tls.Certificate{own}}
 	addresses := slices.Clone(m.Seeds)
 	for _, x := range p.Roster.Members {
 		if x.ID != p.Self {

@@ -120,6 +120,9 @@ func (h *healthChecks) addIdentity(s *service) {
 	case state.Restored != nil:
 		h.add("identity", "warning", "%s", identity.RestoredAdvice).Remedy = "If it replaces the original, CALL datapunk.activate()."
 	}
+	if m := s.Member(); m != nil && m.RotationDue() {
+		h.add("cluster certificates", "warning", "a removed node's keys are still valid").Remedy = "CALL datapunk.rotate_certificates(), which names the obstacle."
+	}
 	if call := s.fence.last.Load(); s.Member() == nil && call != nil && time.Since(call.at) < expectedFor && s.fenced() == nil {
 		h.add("identity", "warning", "%s, but this node is in no cluster", call).Remedy = "CALL datapunk.remove_node() in that cluster."
 	}
