@@ -132,7 +132,7 @@ levels: quick ## the clients of PostgreSQL 15, 17 and 18 against both compatibil
 sources: ## wrappers, imports and sinks against real servers, which it installs and starts (needs micromamba)
 	@test/sources.sh
 
-logins: ## authentication against slapd, krb5-kdc, psql, JDBC and libpq 18, which it installs (needs micromamba)
+logins: ## authentication against slapd, krb5-kdc, oidc-provider, psql, JDBC and libpq 18, which it installs (needs micromamba and npm)
 	@test/logins.sh
 
 iceberg: ## the Iceberg catalog against PyIceberg, which it installs (needs micromamba)

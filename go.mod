@@ -13,6 +13,7 @@ require (
 	github.com/prometheus/client_golang v1.16.0
 	github.com/xdg-go/scram v1.4.0
 	golang.org/x/crypto v0.60.0
+	golang.org/x/oauth2 v0.38.0
 	golang.org/x/sys v0.50.0
 	golang.org/x/term v0.48.0
 	golang.org/x/text v0.44.0

@@ -40,6 +40,16 @@ type Gate interface {
 	Extend(maxBody int64) *http.Request
 	// Spooler creates temporary files of at most limit bytes together, or without a limit of their own if that is negative.
 	Spooler(limit int64) (format.Spooler, error)
+	// SignOn returns the provider of the first rule of pg_hba.conf that has a client_id, or nil.
+	SignOn() SignOn
+}
+
+// SignOn is the authorization code flow of an OpenID Connect provider, which sends the browser back to the URL redirect.
+type SignOn interface {
+	// Begin returns where the browser goes, and a secret that it has to keep for Finish.
+	Begin(ctx context.Context, redirect string) (url, verifier string, err error)
+	// Finish returns credentials with an IDToken and the user's default role. Gate.Login decides whether they are accepted.
+	Finish(ctx context.Context, redirect, verifier, state, code string) (Credentials, error)
 }
 
 // Credentials say which session Gate.Login opens.
@@ -47,6 +57,8 @@ type Credentials struct {
 	User, Password, Database string
 	// Verified is the OID of User if the route has authenticated that role by itself. Then no password is needed.
 	Verified types.OID
+	// IDToken, from SignOn.Finish, takes the place of Password.
+	IDToken func(context.Context) (string, error)
 	// Settings are sent as start-up parameters. With default_transaction_read_only the session stays on a follower.
 	Settings map[string]string
 	OnNotice pgconn.NoticeHandler

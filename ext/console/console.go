@@ -35,6 +35,8 @@ func init() {
 		Routes: []ext.Route{
 			{Pattern: "GET /ui/", Public: serveAsset, Linkable: true},
 			{Pattern: "POST /ui/api/login", Public: serveLogin},
+			{Pattern: "POST /ui/api/methods", Public: serveMethods},
+			{Pattern: "POST /ui/api/signon", Public: serveSignOn},
 			{Pattern: "POST /ui/api/logout", Public: authenticated((*request).logout)},
 			{Pattern: "POST /ui/api/query", Public: authenticated((*request).query)},
 			{Pattern: "POST /ui/api/cancel", Public: authenticated((*request).cancel)},

@@ -47,17 +47,24 @@ func authenticated(serve func(*request) error) func(http.ResponseWriter, *http.R
 
 const maxLoginBytes = 16 << 10
 
-// serveLogin exchanges a password or a link's token for a bearer token.
+// serveLogin exchanges a password, an authorization code or a link's token for a bearer token.
 func serveLogin(w http.ResponseWriter, incoming *http.Request, gate ext.Gate) error {
 	r, err := newRequest(w, incoming, gate)
 	if err != nil {
 		return err
 	}
-	var body struct{ User, Password, Database, Link string }
+	var body struct{ User, Password, Database, Link, Code, State, Verifier string }
 	if err := readJSON(http.MaxBytesReader(w, r.Body, maxLoginBytes), &body); err != nil {
 		return err
 	}
-	if body.Link == "" {
+	if body.Code != "" {
+		c, err := r.finishSignOn(body.Verifier, body.State, body.Code)
+		if err != nil {
+			return err
+		}
+		c.User, c.Database = cmp.Or(body.User, c.User), cmp.Or(body.Database, "postgres")
+		r.login = &login{Credentials: c}
+	} else if body.Link == "" {
 		r.login = &login{Credentials: ext.Credentials{User: body.User, Password: body.Password, Database: cmp.Or(body.Database, "postgres")}}
 	} else if r.login = r.state.links.find(body.Link, true); r.login == nil {
 		return pgerr.New(pgerr.InvalidAuthorizationSpecification, "this link has been used or has expired").WithHint("datapunk console prints a new one.")

@@ -84,13 +84,13 @@ var rules = map[string][]string{
 var foreign = map[string][]string{
 	"go.etcd.io/raft/v3":                  {"cluster/consensus/core"},
 	"github.com/cockroachdb/pebble/v2":    {"kv/"},
-	"github.com/go-ldap/ldap/v3":          {"server/auth/ldap"},
+	"github.com/go-ldap/ldap/v3":          {"server/auth/ldap", "ext/ldapsync"},
 	"github.com/jcmturner/gokrb5/v8":      {"server/auth/gss"},
 	"github.com/hashicorp/memberlist":     {"cluster/gossip"},
 	"github.com/minio/minio-go/v7":        {"kv/bucket", "ingest/remote"},
 	"github.com/RoaringBitmap/roaring/v2": {"index/bitmap"},
 	"github.com/apache/arrow-go/v18":      {"ingest/format/arrow", "ingest/format/decode", "ingest/format/parquet"},
-	"github.com/pganalyze/pg_query_go/v6": {"sql/", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
+	"github.com/pganalyze/pg_query_go/v6": {"sql/", "ext/credcheck", "server/probe", "server/session", "server/deferred", "server/eventtrigger", "server/matview", "server/serverfile",
 		"server/distsql", "server/explaincmd", "server/guc", "server/maintenance", "server/locking", "server/twophase",
 		"ext/pgroll", "ext/quality", "ext/sqlcheck", "ext/lineage", "ext/plpgsql_check/analyzer", "server/cursor", "server/transfer", "executor/copyio", "executor/procedure"}, // the last keeps parsed SQL for the session,
 }

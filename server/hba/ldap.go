@@ -23,6 +23,10 @@ type LDAP struct {
 	BaseDN, BindDN, BindPassword string
 	Filter                       string // with $username
 	Scope                        int    // as in RFC 4511: 0 base, 1 one level, 2 subtree
+
+	Groups      bool   // the user's groups are wanted
+	GroupBaseDN string // where they are searched; "" for the user's attribute memberOf
+	GroupFilter string // with $dn and $username
 }
 
 func readLDAP(o options, file string) (_ *LDAP, err error) {
@@ -38,6 +42,8 @@ func readLDAP(o options, file string) (_ *LDAP, err error) {
 	if !strings.HasPrefix(l.Filter, "(") {
 		l.Filter = "(" + l.Filter + ")"
 	}
+	l.Groups, l.GroupBaseDN = o["group_map"] != "", o["ldapgroupbasedn"]
+	l.GroupFilter = cmp.Or(o["ldapgroupfilter"], "(|(member=$dn)(uniqueMember=$dn)(memberUid=$username))")
 	port := "389"
 	if l.LDAPS {
 		port = "636"
@@ -63,6 +69,8 @@ func readLDAP(o options, file string) (_ *LDAP, err error) {
 		return nil, errors.New("authentication method \"ldap\" requires argument \"ldapbasedn\", \"ldapprefix\", or \"ldapsuffix\" to be set")
 	case o.has("ldapsearchattribute") && o.has("ldapsearchfilter"):
 		return nil, errors.New("cannot use ldapsearchattribute together with ldapsearchfilter")
+	case o.has("ldapgroupfilter") && l.GroupBaseDN == "":
+		return nil, errors.New("ldapgroupfilter requires ldapgroupbasedn")
 	case l.LDAPS && l.StartTLS:
 		return nil, errors.New("cannot use ldaptls together with the scheme ldaps")
 	case o.has("ldapcafile") && !l.LDAPS && !l.StartTLS:

@@ -68,3 +68,33 @@ func (r *Rules) May(rule *Rule, system string, c Client) bool {
 	}
 	return false
 }
+
+// Target is a role that a map gives for an external name.
+type Target struct {
+	Role    string
+	Derived bool // by \1 from the external name, so no administrator has spelled it out
+}
+
+// Targets returns the roles that a map gives for a name. Lines that stand for many roles give none.
+func (r *Rules) Targets(mapName, external string, ignoreCase bool) (list []Target) {
+	for _, m := range r.Maps {
+		if m.Problem != "" || m.Map != mapName || m.role.pattern != nil || m.role.is("all") || !m.role.quoted && strings.HasPrefix(m.Role, "+") {
+			continue
+		}
+		switch group, found := m.system.find(external); {
+		case found && m.system.pattern != nil && strings.Contains(m.Role, `\1`):
+			list = append(list, Target{strings.Replace(m.Role, `\1`, group, 1), true})
+		case found, ignoreCase && m.system.pattern == nil && strings.EqualFold(m.System, external):
+			list = append(list, Target{Role: m.Role})
+		}
+	}
+	return list
+}
+
+// DefaultRole returns the first role that a rule's map gives for an external name, or else that name.
+func (r *Rules) DefaultRole(rule *Rule, external string) string {
+	if list := r.Targets(rule.mapped, external, false); list != nil {
+		return list[0].Role
+	}
+	return external
+}

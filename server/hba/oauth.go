@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/netip"
 	"net/url"
+	"os"
 	"strings"
 )
 
@@ -21,6 +22,10 @@ type OAuth struct {
 	// RolesClaim lists the roles that a token may log in as. It is "" without delegate_ident_mapping.
 	RolesClaim string
 	AsPassword bool // the token is requested as a password, not by SASL
+
+	GroupsClaim string
+	// ClientID is the console's at the issuer, or "". A public client has no ClientSecret.
+	ClientID, ClientSecret string
 }
 
 const openIDPath, oauthPath = "/.well-known/openid-configuration", "/.well-known/oauth-authorization-server"
@@ -40,6 +45,8 @@ func readOAuth(o options, file string) (_ *OAuth, err error) {
 		return nil, fmt.Errorf("invalid value for issuer: \"%s\" must use HTTPS", o["issuer"])
 	case delegates && o.has("map"):
 		return nil, errors.New("map cannot be used in combination with delegate_ident_mapping")
+	case o.has("client_secret_file") && o["client_id"] == "":
+		return nil, errors.New("client_secret_file requires client_id")
 	case !delegates && o.has("roles_claim"):
 		return nil, errors.New("roles_claim requires delegate_ident_mapping=1")
 	}
@@ -50,6 +57,14 @@ func readOAuth(o options, file string) (_ *OAuth, err error) {
 	}
 	if delegates {
 		a.RolesClaim = cmp.Or(o["roles_claim"], "roles")
+	}
+	a.GroupsClaim, a.ClientID = cmp.Or(o["groups_claim"], "groups"), o["client_id"]
+	if o.has("client_secret_file") {
+		secret, err := os.ReadFile(optionPath(o["client_secret_file"], file))
+		if err != nil {
+			return nil, fmt.Errorf("could not load client_secret_file: %w", err)
+		}
+		a.ClientSecret = strings.TrimSpace(string(secret))
 	}
 	a.Roots, err = readRoots(o["issuer_ca_file"], file)
 	return a, err

@@ -31,6 +31,7 @@ var optionMethods = map[string]string{
 	"ldapsearchattribute": "ldap", "ldapsearchfilter": "ldap", "ldapbasedn": "ldap", "ldapprefix": "ldap", "ldapsuffix": "ldap", "ldapcafile": "ldap",
 	"issuer": "oauth", "scope": "oauth", "validator": "oauth", "delegate_ident_mapping": "oauth", "audience": "oauth", "user_claim": "oauth",
 	"roles_claim": "oauth", "token_as_password": "oauth", "issuer_ca_file": "oauth",
+	"client_id": "oauth", "client_secret_file": "oauth", "groups_claim": "oauth", "ldapgroupbasedn": "ldap", "ldapgroupfilter": "ldap",
 	"krb_realm": "gss", "include_realm": "gss",
 }
 
@@ -57,6 +58,9 @@ func (r *Rule) readOptions(words []word) (err error) {
 		r.Options = append(r.Options, name+"="+value)
 	}
 	r.mapped, r.ClientCert, r.ClientDN = all["map"], all["clientcert"], all["clientname"] == "DN"
+	if r.GroupMap = all["group_map"]; r.GroupMap == "" && all.has("groups_claim", "ldapgroupbasedn", "ldapgroupfilter") {
+		return errors.New("groups_claim, ldapgroupbasedn and ldapgroupfilter require group_map")
+	}
 	switch r.Method {
 	case "cert":
 		if r.ClientCert == "" {
@@ -73,7 +77,7 @@ func (r *Rule) readOptions(words []word) (err error) {
 }
 
 var (
-	commonOptions = []string{"map", "clientcert", "clientname"}
+	commonOptions = []string{"map", "group_map", "clientcert", "clientname"}
 	flagOptions   = []string{"ldaptls", "delegate_ident_mapping", "token_as_password", "include_realm"}
 )
 
@@ -86,6 +90,8 @@ func (r *Rule) checkOption(name, value string) error {
 		return fmt.Errorf("authentication option \"%s\" is only valid for authentication methods %s", name, strings.Replace(method, "gss", "gssapi and sspi", 1))
 	case name == "map" && !slices.Contains([]string{"peer", "cert", "gss", "oauth"}, r.Method):
 		return errors.New("authentication option \"map\" is only valid for authentication methods ident, peer, gssapi, sspi, and cert")
+	case name == "group_map" && r.Method != "ldap" && r.Method != "oauth":
+		return errors.New("authentication option \"group_map\" is only valid for authentication methods ldap and oauth")
 	case (name == "clientcert" || name == "clientname") && r.Kind != "hostssl":
 		return fmt.Errorf("%s can only be configured for \"hostssl\" rows", name)
 	case name == "clientcert" && value == VerifyCA && r.Method == "cert":
@@ -107,14 +113,20 @@ func errRequires(method, name string) error {
 	return fmt.Errorf("authentication method \"%s\" requires argument \"%s\" to be set", method, name)
 }
 
+// optionPath resolves a file name in an option of the file from.
+func optionPath(file, from string) string {
+	if filepath.IsAbs(file) {
+		return file
+	}
+	return filepath.Join(filepath.Dir(from), file)
+}
+
 // readRoots reads the certificates in a file that an option in the file from names. Without a name it returns nil, for the system's.
 func readRoots(file, from string) (*x509.CertPool, error) {
 	if file == "" {
 		return nil, nil
 	}
-	if !filepath.IsAbs(file) {
-		file = filepath.Join(filepath.Dir(from), file)
-	}
+	file = optionPath(file, from)
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("could not load root certificate file \"%s\": %w", file, errors.Unwrap(err))

@@ -26,6 +26,7 @@ type Rule struct {
 
 	ClientCert string // VerifyCA, VerifyFull or ""
 	ClientDN   bool   // a certificate's name is its whole subject, not the common name
+	GroupMap   string // the map of pg_ident.conf from groups to roles, or ""
 	LDAP       *LDAP  // nil unless that is the method, as are the next two
 	OAuth      *OAuth
 	GSS        *GSS

@@ -81,7 +81,10 @@ func (o *caller) Authenticate(c pgwire.Client) error {
 		method = "scram-sha-256"
 	}
 	l := &login{caller: o, request: c, method: method, account: r, who: hbaClient(c, false, shared, r), maps: rules, rule: rule}
-	return l.finish(l.run())
+	if err := l.finish(l.run()); err != nil {
+		return err
+	}
+	return l.applyGroups()
 }
 
 // matched tells the log by which rule a client had to prove himself, "" if there are none.

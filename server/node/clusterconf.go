@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"datapunk/cluster/consensus"
+	"datapunk/ext/provision"
 	"datapunk/server/clusterconf"
 	"datapunk/server/member"
 	"datapunk/types"
@@ -54,6 +55,12 @@ func (h host) Answer(ctx context.Context, question string, body []byte) (any, er
 			return nil, err
 		}
 		return s.ownIndexUsage(database)
+	case askMemberships:
+		var m provision.Memberships
+		if err := json.Unmarshal(body, &m); err != nil {
+			return nil, err
+		}
+		return nil, s.setMemberships(ctx, m)
 	case askArchive:
 		return s.ownArchiveStatus(), nil
 	case askSettings:

@@ -24,7 +24,7 @@ import (
 
 // newWebServer is called for the node's first HTTP connection.
 func (n *Node) newWebServer() *web.Server {
-	o := web.Options{Clock: clock.Wall{}, Probes: http.HandlerFunc(n.serveProbe), Limits: n.httpLimits, Login: n.httpLogin,
+	o := web.Options{Clock: clock.Wall{}, Probes: http.HandlerFunc(n.serveProbe), Limits: n.httpLimits, Login: n.httpLogin, SignOn: n.signOn,
 		Host: n.Host, Spooler: n.spooler, Certificate: n.Certificate, RequestCertificate: n.RequestCertificate, Logf: n.journal.Printf}
 	for _, e := range ext.All() {
 		o.Routes = append(o.Routes, e.Routes...)
@@ -64,7 +64,7 @@ func (n *Node) httpLogin(ctx context.Context, r *http.Request, login ext.Credent
 	config, err := connConfig(login.User, login.Database, func(context.Context) (net.Conn, error) {
 		return n.dialPipe(func(conn net.Conn) *caller {
 			c := n.caller(addressedConn{conn, addressOf(r.RemoteAddr), r.Context().Value(http.LocalAddrContextKey).(net.Addr)})
-			if c.via, c.verified = viaHTTP, login.Verified; r.TLS != nil {
+			if c.via, c.verified, c.signedOn = viaHTTP, login.Verified, login.IDToken != nil; r.TLS != nil {
 				c.secure(*r.TLS)
 			}
 			return c
@@ -74,6 +74,11 @@ func (n *Node) httpLogin(ctx context.Context, r *http.Request, login ext.Credent
 		return nil, err
 	}
 	config.Password, config.OnNotice, config.RuntimeParams["application_name"] = login.Password, login.OnNotice, "http"
+	if login.IDToken != nil {
+		if config.Password, err = login.IDToken(ctx); err != nil {
+			return nil, n.signOnFailed(err)
+		}
+	}
 	maps.Copy(config.RuntimeParams, login.Settings)
 	return pgx.ConnectConfig(ctx, config)
 }

@@ -33,6 +33,9 @@ type login struct {
 	rule    *hba.Rule
 
 	discovery bool // an OAuth client only asked for the issuer, which is no failure
+
+	groups []string  // of the user, according to the directory or the token
+	issued time.Time // of the token
 }
 
 // methodTitles name the methods in errors.
@@ -65,6 +68,9 @@ func (l *login) run() error {
 		l.method = "token"
 		l.proven(l.request.User, l.method, l.rule)
 		return nil
+	}
+	if l.signedOn && !offersSignOn(l.rule) {
+		return refused("pg_hba.conf does not allow single sign-on for user \"%s\", database \"%s\"", l.request.User, l.request.Database)
 	}
 	if l.via == viaHTTP && (l.method == "trust" || l.method == "peer" || l.method == "cert") { // a browser sends certificates unasked
 		l.method = "md5" // which takes SCRAM passwords too
@@ -154,10 +160,12 @@ func (l *login) byLDAP() (dn string, err error) {
 	if err != nil {
 		return "", err
 	}
-	if dn, err = ldap.Authenticate(l.living, l.rule.LDAP, l.request.User, password, l.Terms().Startup); err != nil {
+	user, err := ldap.Authenticate(l.living, l.rule.LDAP, l.request.User, password, l.Terms().Startup)
+	if err != nil {
 		return "", l.failed(err)
 	}
-	return dn, nil
+	l.groups = user.Groups
+	return user.DN, nil
 }
 
 func (l *login) byOAuth() (string, error) {
@@ -172,7 +180,11 @@ func (l *login) byOAuth() (string, error) {
 	}
 	ctx, cancel := context.WithTimeout(l.living, l.Terms().Startup)
 	defer cancel()
-	identity, cause := validator.Validate(ctx, token)
+	validate := validator.Validate
+	if l.signedOn {
+		validate = validator.ValidateID
+	}
+	identity, cause := validate(ctx, token)
 	switch l.discovery = token == ""; {
 	case l.discovery:
 		cause = errors.New("the client asked for the issuer")
@@ -183,6 +195,7 @@ func (l *login) byOAuth() (string, error) {
 		cause = fmt.Errorf("the claim \"%s\" of \"%s\" does not list the role", l.rule.OAuth.RolesClaim, identity.User)
 	}
 	if cause == nil {
+		l.groups, l.issued = identity.Groups, identity.Issued
 		return identity.User, nil
 	}
 	if sasl {

@@ -27,6 +27,7 @@ type caller struct {
 	conn     net.Conn
 	via      via
 	verified types.OID // the role that an HTTP route has authenticated, or 0
+	signedOn bool      // its password is an ID token of ext.SignOn
 	client   *journal.Client
 	name     string // of the client's machine, if names are looked up and it has one
 

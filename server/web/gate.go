@@ -35,10 +35,12 @@ func (g *gate) address() netip.Addr {
 
 func (g *gate) Host() (ext.Host, error) { return g.server.Host() }
 
+func (g *gate) SignOn() ext.SignOn { return g.server.SignOn() }
+
 func (g *gate) Spooler(limit int64) (format.Spooler, error) { return g.server.Spooler(limit) }
 
 func (g *gate) Login(ctx context.Context, c ext.Credentials) (*pgx.Conn, error) {
-	if c.User == "" || c.Password == "" && c.Verified == 0 || strings.ContainsRune(c.User+c.Password+c.Database, 0) {
+	if c.User == "" || c.Password == "" && c.Verified == 0 && c.IDToken == nil || strings.ContainsRune(c.User+c.Password+c.Database, 0) {
 		return nil, pgerr.New(pgerr.InvalidAuthorizationSpecification, "a role name and its password are required").
 			WithHint("Use HTTP Basic authentication. HTTP needs a password even where SQL connections are trusted.")
 	}

@@ -35,7 +35,8 @@ type Options struct {
 	Limits func() Limits
 	// Login opens a session under the rules for the request's address.
 	Login func(context.Context, *http.Request, ext.Credentials) (*pgx.Conn, error)
-	// Host and Spooler are those of ext.Gate.
+	// SignOn, Host and Spooler are those of ext.Gate.
+	SignOn  func() ext.SignOn
 	Host    func() (ext.Host, error)
 	Spooler func(limit int64) (format.Spooler, error)
 	// Certificate returns the node's, or nil if TLS is off.

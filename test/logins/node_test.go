@@ -18,8 +18,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	_ "datapunk/ext/console"
+	_ "datapunk/ext/credcheck"
 	_ "datapunk/ext/datapunk"
+	_ "datapunk/ext/ldapsync"
 	_ "datapunk/ext/metrics"
+	_ "datapunk/ext/scim"
 	"datapunk/server/config"
 	"datapunk/server/node"
 	"datapunk/server/nodetest"
@@ -33,6 +36,9 @@ type server struct {
 	t    *testing.T
 	node *node.Node
 	dir  string
+
+	options config.Options
+	stop    func() error
 
 	mu  sync.Mutex
 	log strings.Builder
@@ -53,15 +59,26 @@ func startWith(t *testing.T, o config.Options, settings ...string) *server {
 	for _, setting := range append(settings, "datapunk.http_rate_limit=100000", "log_connections=on") {
 		must(t, o.Set(setting))
 	}
-	s.node, err = node.Start(context.WithoutCancel(t.Context()), o)
-	must(t, err)
-	t.Cleanup(func() {
-		if must(t, s.node.Stop()); t.Failed() {
-			t.Log(s.logged())
+	s.options = o
+	s.launch()
+	s.connect()
+	return s
+}
+
+// launch starts the node, or starts it again after stop.
+func (s *server) launch() {
+	running, err := node.Start(context.WithoutCancel(s.t.Context()), s.options)
+	must(s.t, err)
+	s.node, s.stop = running, sync.OnceValue(running.Stop)
+	s.t.Cleanup(func() {
+		if must(s.t, s.stop()); s.t.Failed() {
+			s.t.Log(s.logged())
 		}
 	})
-	s.Conn = nodetest.Connect(t, "postgres://postgres@"+s.node.Addr()+"/postgres?sslmode=disable")
-	return s
+}
+
+func (s *server) connect() {
+	s.Conn = nodetest.Connect(s.t, "postgres://postgres@"+s.node.Addr()+"/postgres?sslmode=disable")
 }
 
 func (s *server) Write(p []byte) (int, error) {

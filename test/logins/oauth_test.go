@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -28,14 +29,21 @@ type provider struct {
 	t       *testing.T
 	key     atomic.Pointer[jose.JSONWebKey]
 	fetches atomic.Int32
+	grants  sync.Map // a code or refresh token → the token endpoint's answer
 }
 
 func newProvider(t *testing.T, listen func(http.Handler) *httptest.Server) *provider {
 	p := &provider{t: t}
 	p.rotate("first")
 	p.Server = listen(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/token" {
+			answer, _ := p.grants.LoadAndDelete(r.FormValue("code") + r.FormValue("refresh_token"))
+			w.Header().Set("Content-Type", "application/json")
+			json.NewEncoder(w).Encode(answer)
+			return
+		}
 		if r.URL.Path != "/keys" {
-			json.NewEncoder(w).Encode(claims{"issuer": p.URL, "jwks_uri": p.URL + "/keys"})
+			json.NewEncoder(w).Encode(claims{"issuer": p.URL, "jwks_uri": p.URL + "/keys", "authorization_endpoint": p.URL + "/auth", "token_endpoint": p.URL + "/token"})
 			return
 		}
 		p.fetches.Add(1)

@@ -71,6 +71,10 @@ rootpw "reader secret"
 	s.rule("host all all all ldap ldapserver=%s"+simpleBind, slapd.Address)
 	s.psql("ldap:"+annDN, "user=ann&password=ann-secret")
 	s.jdbc("ldap:"+annDN, "user=ann&password=ann-secret")
+	s.jdbc("password", "user=ann&password=")
+	s.psql("no password supplied", "user=ann&password=")
+	s.jdbc("LDAP authentication failed", "user=a*&password=ann-secret")
+	s.psql("LDAP authentication failed", "user=a*&password=ann-secret")
 	slapd.Stop(syscall.SIGKILL)
 	s.psql("LDAP authentication failed", "user=ann&password=ann-secret")
 }

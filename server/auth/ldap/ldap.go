@@ -20,37 +20,44 @@ import (
 const (
 	serverTimeout = 10 * time.Second // for all requests of a login to one server
 	maxAnswers    = 1 << 20          // bytes
+	noAttributes  = "1.1"
 )
 
 // errUnavailable marks the errors after which the next server is tried.
 var errUnavailable = errors.New("could not use LDAP server")
 
-// Authenticate returns the DN of a user whose password is right. The servers share the timeout. Errors are meant for the log.
-func Authenticate(ctx context.Context, o *hba.LDAP, user, password string, timeout time.Duration) (dn string, err error) {
+// User is an authenticated entry of the directory.
+type User struct {
+	DN     string
+	Groups []string // their DNs, if the rule asks for them
+}
+
+// Authenticate returns a user whose password is right. The servers share the timeout. Errors are meant for the log.
+func Authenticate(ctx context.Context, o *hba.LDAP, user, password string, timeout time.Duration) (found User, err error) {
 	if password == "" { // many servers take it for an anonymous bind, which succeeds
-		return "", errors.New("empty password")
+		return User{}, errors.New("empty password")
 	}
 	if strings.ContainsAny(user, `*()\/,+"<>;=#`) || strings.ContainsFunc(user, unicode.IsControl) || strings.TrimSpace(user) != user {
-		return "", errors.New("invalid character in user name for LDAP authentication")
+		return User{}, errors.New("invalid character in user name for LDAP authentication")
 	}
 	var failures []error
 	for _, server := range o.Servers {
 		attempt, cancel := context.WithTimeout(ctx, min(serverTimeout, timeout/time.Duration(len(o.Servers))))
-		dn, err = askServer(attempt, o, server, user, password)
+		found, err = askServer(attempt, o, server, user, password)
 		if cancel(); !errors.Is(err, errUnavailable) {
-			return dn, err
+			return found, err
 		}
 		failures = append(failures, err)
 	}
-	return "", errors.Join(failures...)
+	return User{}, errors.Join(failures...)
 }
 
-func askServer(ctx context.Context, o *hba.LDAP, server, user, password string) (string, error) {
-	unavailable := func(err error) (string, error) {
+func askServer(ctx context.Context, o *hba.LDAP, server, user, password string) (User, error) {
+	unavailable := func(err error) (User, error) {
 		if ctx.Err() != nil {
 			err = ctx.Err()
 		}
-		return "", fmt.Errorf("%w \"%s\": %v", errUnavailable, server, err)
+		return User{}, fmt.Errorf("%w \"%s\": %v", errUnavailable, server, err)
 	}
 	socket, err := new(net.Dialer).DialContext(ctx, "tcp", server)
 	if err != nil {
@@ -72,11 +79,14 @@ func askServer(ctx context.Context, o *hba.LDAP, server, user, password string) 
 			return unavailable(fmt.Errorf("could not start LDAP TLS session: %w", err))
 		}
 	}
-	dn, err := bind(conn, o, user, password)
+	var found User
+	if found.DN, err = bind(conn, o, user, password); err == nil && o.Groups {
+		found.Groups, err = groups(conn, o, user, found.DN)
+	}
 	if err != nil && !isVerdict(err) {
 		return unavailable(err)
 	}
-	return dn, err
+	return found, err
 }
 
 var errNoSuchUser, errNotUnique = errors.New("does not exist"), errors.New("is not unique")
@@ -105,7 +115,6 @@ func search(conn *ldap.Conn, o *hba.LDAP, user string) (dn string, err error) {
 	if _, err := conn.SimpleBind(&ldap.SimpleBindRequest{Username: o.BindDN, Password: o.BindPassword, AllowEmptyPassword: true}); err != nil {
 		return "", fmt.Errorf("could not perform initial LDAP bind for ldapbinddn \"%s\": %w", o.BindDN, err)
 	}
-	const noAttributes = "1.1"
 	filter := strings.ReplaceAll(o.Filter, "$username", ldap.EscapeFilter(user))
 	found, err := conn.Search(&ldap.SearchRequest{BaseDN: o.BaseDN, Scope: o.Scope, SizeLimit: 2, Filter: filter, Attributes: []string{noAttributes}})
 	switch {

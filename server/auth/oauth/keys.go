@@ -30,7 +30,16 @@ type Validator struct {
 	fetching chan struct{} // a lock for which waiting can be cancelled
 }
 
+// metadata is the issuer's discovery document.
+type metadata struct {
+	Issuer        string `json:"issuer"`
+	Keys          string `json:"jwks_uri"`
+	Authorization string `json:"authorization_endpoint"`
+	Token         string `json:"token_endpoint"`
+}
+
 type keyCache struct {
+	metadata       metadata
 	keys           []jose.JSONWebKey
 	fetched, tried time.Time
 	err            error // of the last try
@@ -66,9 +75,10 @@ func (v *Validator) keysFor(ctx context.Context, id string) ([]jose.JSONWebKey, 
 	}
 	c := *v.cache.Load()
 	if v.now().Sub(c.tried) >= fetchInterval {
-		keys, err := v.fetch(ctx)
+		var found metadata
+		keys, err := v.fetch(ctx, &found)
 		if c.tried, c.err = v.now(), err; err == nil {
-			c.keys, c.fetched = keys, c.tried
+			c.metadata, c.keys, c.fetched = found, keys, c.tried
 		}
 		v.cache.Store(&c)
 	}
@@ -79,14 +89,10 @@ func (v *Validator) keysFor(ctx context.Context, id string) ([]jose.JSONWebKey, 
 	return keys, nil
 }
 
-func (v *Validator) fetch(ctx context.Context) (keys []jose.JSONWebKey, err error) {
+func (v *Validator) fetch(ctx context.Context, metadata *metadata) (keys []jose.JSONWebKey, err error) {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
-	var metadata struct {
-		Issuer string `json:"issuer"`
-		Keys   string `json:"jwks_uri"`
-	}
-	switch err := v.get(ctx, v.options.Discovery, &metadata); {
+	switch err := v.get(ctx, v.options.Discovery, metadata); {
 	case err != nil:
 		return nil, err
 	case metadata.Issuer != v.options.Issuer:
@@ -113,9 +119,7 @@ func (v *Validator) get(ctx context.Context, url string, into any) error {
 	if err != nil {
 		return err
 	}
-	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: v.options.Roots},
-		TLSHandshakeTimeout: fetchTimeout, DisableKeepAlives: true}
-	response, err := transport.RoundTrip(request)
+	response, err := v.transport().RoundTrip(request)
 	if err != nil {
 		return fmt.Errorf("%s: %w", url, err)
 	}
@@ -127,4 +131,9 @@ func (v *Validator) get(ctx context.Context, url string, into any) error {
 		return fmt.Errorf("%s: %w", url, err)
 	}
 	return nil
+}
+
+func (v *Validator) transport() *http.Transport {
+	return &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: &tls.Config{RootCAs: v.options.Roots},
+		TLSHandshakeTimeout: fetchTimeout, DisableKeepAlives: true}
 }

@@ -26,12 +26,25 @@ var identityScopes = []string{"openid", "profile", "email", "offline_access"}
 
 // Identity is what a valid token says of its bearer.
 type Identity struct {
-	User  string
-	Roles []string // nil unless the rule has a roles claim
+	User            string
+	Roles           []string // nil unless the rule has a roles claim
+	Groups          []string
+	Issued, Expires time.Time // Issued is zero if the token does not say
+
+	nonce string
 }
 
 // Validate checks a token. Errors are meant for the log, and have nothing of a token whose signature is not valid.
 func (v *Validator) Validate(ctx context.Context, token string) (Identity, error) {
+	return v.validate(ctx, token, false)
+}
+
+// ValidateID is Validate for an ID token that was issued to the console.
+func (v *Validator) ValidateID(ctx context.Context, token string) (Identity, error) {
+	return v.validate(ctx, token, true)
+}
+
+func (v *Validator) validate(ctx context.Context, token string, isID bool) (Identity, error) {
 	parsed, err := jwt.ParseSigned(token, algorithms)
 	if err != nil {
 		return Identity{}, errors.New("the token is not a JWT with an RSA, ECDSA or EdDSA signature")
@@ -45,25 +58,28 @@ func (v *Validator) Validate(ctx context.Context, token string) (Identity, error
 		var standard jwt.Claims
 		var all map[string]any
 		if (key.Algorithm == "" || key.Algorithm == header.Algorithm) && parsed.Claims(key.Key, &standard, &all) == nil {
-			return v.checkClaims(standard, all)
+			return v.checkClaims(standard, all, isID)
 		}
 	}
 	return Identity{}, errors.New("the token is not signed by a key of the issuer, or its claims are malformed")
 }
 
-func (v *Validator) checkClaims(standard jwt.Claims, all map[string]any) (Identity, error) {
-	o := v.options
+func (v *Validator) checkClaims(standard jwt.Claims, all map[string]any, isID bool) (Identity, error) {
+	o := *v.options
+	if isID {
+		if party, stated := all["azp"]; (stated || len(standard.Audience) > 1) && party != o.ClientID {
+			return Identity{}, errors.New("the ID token was issued to another client")
+		}
+		o.Audience, o.Scope = o.ClientID, "" // SignIn.accept checks the scopes, which an ID token does not have
+	}
 	if standard.Expiry == nil {
 		return Identity{}, errors.New("the token has no expiration time")
 	}
 	if err := standard.ValidateWithLeeway(jwt.Expected{Issuer: o.Issuer, AnyAudience: jwt.Audience{o.Audience}, Time: v.now()}, leeway); err != nil {
 		return Identity{}, err
 	}
-	granted := strings.Fields(strings.Join(append(texts(all["scope"]), texts(all["scp"])...), " "))
-	for _, scope := range strings.Fields(o.Scope) {
-		if !slices.Contains(granted, scope) && !slices.Contains(identityScopes, scope) {
-			return Identity{}, fmt.Errorf("the token lacks the scope \"%s\"", scope)
-		}
+	if err := checkScopes(o.Scope, strings.Join(append(texts(all["scope"]), texts(all["scp"])...), " ")); err != nil {
+		return Identity{}, err
 	}
 	user, _ := all[o.UserClaim].(string)
 	if user == "" || strings.ContainsFunc(user, unicode.IsControl) {
@@ -72,10 +88,21 @@ func (v *Validator) checkClaims(standard jwt.Claims, all map[string]any) (Identi
 	if verified, stated := all["email_verified"]; o.UserClaim == "email" && stated && verified != true && verified != "true" {
 		return Identity{}, errors.New("the token's email address is not verified")
 	}
-	if o.RolesClaim == "" {
-		return Identity{User: user}, nil
+	identity := Identity{User: user, Groups: texts(all[o.GroupsClaim]), Issued: standard.IssuedAt.Time(), Expires: standard.Expiry.Time()}
+	identity.nonce, _ = all["nonce"].(string)
+	if o.RolesClaim != "" {
+		identity.Roles = texts(all[o.RolesClaim])
 	}
-	return Identity{user, texts(all[o.RolesClaim])}, nil
+	return identity, nil
+}
+
+func checkScopes(required, granted string) error {
+	for _, scope := range strings.Fields(required) {
+		if !slices.Contains(strings.Fields(granted), scope) && !slices.Contains(identityScopes, scope) {
+			return fmt.Errorf("the token lacks the scope \"%s\"", scope)
+		}
+	}
+	return nil
 }
 
 // texts returns the strings of a claim that is a string or an array.

@@ -2,6 +2,7 @@ import { render } from "preact";
 import { logIn } from "./api";
 import { LoginPage } from "./pages/login";
 import { Shell } from "./shell";
+import { finishSignOn } from "./signon";
 import { login, route, theme } from "./state";
 import { useStore } from "./store";
 
@@ -23,5 +24,6 @@ const applyTheme = () => document.documentElement.setAttribute("data-theme", the
 theme.subscribe(applyTheme);
 applyTheme();
 route.subscribe(followLink);
+await finishSignOn();
 await followLink();
 render(<Console />, document.getElementById("console") ?? document.body);

@@ -1,0 +1,54 @@
+package node
+
+import (
+	"context"
+
+	"datapunk/ext"
+	"datapunk/server/hba"
+)
+
+// signOn implements ext.SignOn for a rule of pg_hba.conf.
+type signOn struct {
+	node  *Node
+	rules *hba.Rules
+	rule  *hba.Rule
+}
+
+func offersSignOn(r *hba.Rule) bool { return r != nil && r.OAuth != nil && r.OAuth.ClientID != "" }
+
+func (n *Node) signOn() ext.SignOn {
+	if rules := n.rules.Load(); rules != nil {
+		for _, r := range rules.List {
+			if offersSignOn(r) {
+				return signOn{n, rules, r}
+			}
+		}
+	}
+	return nil
+}
+
+// signOnFailed logs the cause, and returns the error for the browser.
+func (n *Node) signOnFailed(cause error) error {
+	n.logins.count("oauth", false)
+	n.journal.Printf("single sign-on failed: %.500q", cause)
+	return refused("single sign-on failed").WithHint("Try again. The server log has the cause.")
+}
+
+func (s signOn) Begin(ctx context.Context, redirect string) (url, verifier string, err error) {
+	if url, verifier, err = s.node.logins.validator(s.rule.OAuth).Begin(ctx, redirect); err != nil {
+		err = s.node.signOnFailed(err)
+	}
+	return url, verifier, err
+}
+
+func (s signOn) Finish(ctx context.Context, redirect, verifier, state, code string) (ext.Credentials, error) {
+	tokens, identity, err := s.node.logins.validator(s.rule.OAuth).Finish(ctx, redirect, verifier, state, code)
+	if err != nil {
+		return ext.Credentials{}, s.node.signOnFailed(err)
+	}
+	c := ext.Credentials{User: s.rules.DefaultRole(s.rule, identity.User), IDToken: tokens.Token}
+	if len(identity.Roles) > 0 {
+		c.User = identity.Roles[0]
+	}
+	return c, nil
+}
