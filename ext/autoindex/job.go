@@ -112,6 +112,7 @@ func (r *round) load() error {
 			return err
 		}
 		list, err := readEntries(s)
+		countRemoteScans(s, list)
 		for _, e := range list {
 			r.entries[entryKey{e.table, e.definition}] = e
 		}

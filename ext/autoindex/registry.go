@@ -6,6 +6,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/ext"
+	"datapunk/ext/advice"
 	"datapunk/types"
 )
 
@@ -32,6 +33,8 @@ type entry struct {
 	retryAt                      time.Time
 	// These are read from the index.
 	bytes, scans int64
+	// uncounted is set if a node has not reported its scans.
+	uncounted bool
 }
 
 func readEntries(s ext.Session) (list []*entry, _ error) {
@@ -43,6 +46,17 @@ func readEntries(s ext.Session) (list []*entry, _ error) {
 			state: r.Text(5), estimated: r.Int(6), failures: r.Int(7), retryAt: retryAt, bytes: r.Int(9), scans: r.Int(10)})
 	}
 	return list, err
+}
+
+// countRemoteScans replaces this node's counts by those of the cluster.
+func countRemoteScans(s ext.Session, list []*entry) {
+	if len(list) == 0 {
+		return
+	}
+	usage, err := s.Host().Monitor().(advice.Monitor).IndexUsage(s.Context(), s.Database().OID)
+	for _, e := range list {
+		e.scans, e.uncounted = max(e.scans, usage.Scans[e.oid]), err != nil
+	}
 }
 
 func (e *entry) save(s ext.Session) error {

@@ -144,7 +144,7 @@ func (r *round) verify(s ext.Session, c catalog.Snapshot, e *entry, index *desc.
 		w = newWatch(now, &leaf{})
 		r.db.watched[e.oid] = w
 	}
-	if e.scans != w.scans || s.Setting("track_counts") != "on" {
+	if e.scans != w.scans || e.uncounted || s.Setting("track_counts") != "on" {
 		w.scans, w.lastUsed = e.scans, now
 	}
 	var f effect
