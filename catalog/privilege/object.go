@@ -16,6 +16,8 @@ type Object struct {
 	Name   string
 	Owner  types.OID
 	Grants []desc.Grant // nil: the default of the class
+	// table is set for a table or view, to which grants by tag apply.
+	table types.OID
 }
 
 // words are what PostgreSQL calls the kinds of relation.
@@ -24,34 +26,33 @@ var words = map[desc.RelKind]string{desc.Table: "table", desc.Index: "index", de
 
 // Relation is a table, view, sequence …
 func Relation(r *desc.Relation) Object {
-	class := byte('r')
 	if r.Kind == desc.SequenceKind {
-		class = 's'
+		return Object{'s', words[r.Kind], r.Name, r.Owner, r.Grants, 0}
 	}
-	return Object{class, words[r.Kind], r.Name, r.Owner, r.Grants}
+	return Object{'r', words[r.Kind], r.Name, r.Owner, r.Grants, r.OID}
 }
 
 // Schema is a schema.
-func Schema(s *desc.Schema) Object { return Object{'n', "schema", s.Name, s.Owner, s.Grants} }
+func Schema(s *desc.Schema) Object { return Object{'n', "schema", s.Name, s.Owner, s.Grants, 0} }
 
 // Database is a database.
-func Database(d *desc.Database) Object { return Object{'d', "database", d.Name, d.Owner, d.Grants} }
+func Database(d *desc.Database) Object { return Object{'d', "database", d.Name, d.Owner, d.Grants, 0} }
 
 // Plain is a foreign-data wrapper, a server or a tablespace.
 func Plain(o desc.PlainObject) Object {
 	p := o.Common()
 	switch o.ID().Class {
 	case desc.ClassForeignServer:
-		return Object{'S', "foreign server", p.Name, p.Owner, p.Grants}
+		return Object{'S', "foreign server", p.Name, p.Owner, p.Grants, 0}
 	case desc.ClassTablespace:
-		return Object{'t', "tablespace", p.Name, p.Owner, p.Grants}
+		return Object{'t', "tablespace", p.Name, p.Owner, p.Grants, 0}
 	}
-	return Object{'F', "foreign-data wrapper", p.Name, p.Owner, p.Grants}
+	return Object{'F', "foreign-data wrapper", p.Name, p.Owner, p.Grants, 0}
 }
 
 // Parameter is a setting.
 func Parameter(s catalog.Snapshot, name string) Object {
-	o := Object{'p', "parameter", name, desc.Superuser, nil}
+	o := Object{'p', "parameter", name, desc.Superuser, nil, 0}
 	if p, ok := s.Find(desc.Lookup{Class: desc.ClassParameter, Name: strings.ToLower(name)}).(*desc.Parameter); ok {
 		o.Grants = p.Grants
 	}
@@ -60,7 +61,11 @@ func Parameter(s catalog.Snapshot, name string) Object {
 
 // Held is what a role has on it, and what of that it may grant.
 func (o Object) Held(s catalog.Snapshot, role types.OID) (held, grantable desc.Privilege) {
-	return Held(s, role, o.Owner, o.Class, o.Grants)
+	held, grantable = Held(s, role, o.Owner, o.Class, o.Grants)
+	if o.table != 0 && held&RowPrivileges != RowPrivileges {
+		held |= ByTag(s, role, o.table, 0)
+	}
+	return held, grantable
 }
 
 // Allows refuses a role that has none of some privileges.
@@ -94,17 +99,17 @@ func Reads(s catalog.Snapshot, role types.OID, r *desc.Relation, column int16) b
 
 // HasColumn is what a role has on a column alone.
 func HasColumn(s catalog.Snapshot, role types.OID, r *desc.Relation, column int16) desc.Privilege {
-	grants := r.ColumnGrants(column)
-	if grants == nil {
-		return 0
+	held := ByTag(s, role, r.OID, column) &^ desc.Delete
+	if grants := r.ColumnGrants(column); grants != nil {
+		granted, _ := Held(s, role, r.Owner, 'c', grants)
+		held |= granted
 	}
-	held, _ := Held(s, role, r.Owner, 'c', grants)
 	return held
 }
 
-// ReadsAll reports whether a role may read all columns and rows of a table.
+// ReadsAll reports whether a role may read all columns and rows of a table. It is false for any masked role.
 func ReadsAll(s catalog.Snapshot, role types.OID, r *desc.Relation) bool {
-	return Reads(s, role, r, 0) && !Secured(s, role, r, false)
+	return Reads(s, role, r, 0) && !Secured(s, role, r, false) && !Masked(s, role)
 }
 
 // CheckPasswordOption checks that only a superuser creates or changes a subscription that needs no password.

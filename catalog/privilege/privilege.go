@@ -114,9 +114,9 @@ func Inherits(s catalog.Snapshot, role, of types.OID) bool {
 	return Superuser(s, role) || reaches(s, role, of, withInherit)
 }
 
-// CanSet reports whether a role may SET ROLE to another.
+// CanSet reports whether a role may SET ROLE to another. A masked role cannot become an unmasked one.
 func CanSet(s catalog.Snapshot, role, to types.OID) bool {
-	return Superuser(s, role) || reaches(s, role, to, withSet)
+	return Superuser(s, role) || reaches(s, role, to, withSet) && (!Masked(s, role) || Masked(s, to))
 }
 
 // Admin reports whether a role may grant another.

@@ -151,6 +151,11 @@ func (x *Executor) mayCreate(schema types.OID) error {
 // are there, and keep them from being deleted.
 func (x *Executor) mayReference(r *desc.Relation, columns []int16) error {
 	snapshot := x.Writer.Snapshot()
+	if r.Owner != x.User {
+		if err := privilege.CheckUnmasked(snapshot, x.User, "reference another role's table"); err != nil {
+			return err
+		}
+	}
 	if held, _ := privilege.Relation(r).Held(snapshot, x.User); held&desc.References != 0 {
 		return nil
 	}

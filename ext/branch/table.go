@@ -224,6 +224,9 @@ func (r *repository) checkRead(c catalog.Snapshot, rel *desc.Relation) error {
 		return nil
 	}
 	role := r.s.User().OID
+	if err := privilege.CheckUnmasked(r.catalog, role, "compare the rows of revisions"); err != nil {
+		return err
+	}
 	for in, rel := range map[catalog.Snapshot]*desc.Relation{c: rel, r.catalog: counterpart(rel, c, r.catalog)} {
 		if rel == nil {
 			continue

@@ -11,9 +11,9 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/visible"
 	"datapunk/ext"
 	"datapunk/ext/datacatalog"
-	"datapunk/ext/datacatalog/visible"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 )

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/label"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -132,7 +133,7 @@ func (f finding) evidence(sampled int) string {
 
 // suggestion returns the statement that tags a column and keeps the rest of its label, or nil.
 func suggestion(s catalog.Snapshot, r *desc.Relation, number int, category string) any {
-	l := LabelOf(s, columnID(r, number))
+	l := label.PropertiesOf(s, columnID(r, number))
 	before := len(l["tags"])
 	for _, tag := range []string{"pii", category} {
 		if !slices.Contains(l["tags"], tag) {

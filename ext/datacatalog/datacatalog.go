@@ -6,8 +6,8 @@ import (
 	"iter"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/visible"
 	"datapunk/ext"
-	"datapunk/ext/datacatalog/visible"
 )
 
 func init() {

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"testing"
 
-	"datapunk/ext/datacatalog"
+	"datapunk/catalog/label"
 	"datapunk/server/nodetest"
 )
 
@@ -13,11 +13,11 @@ func FuzzLabel(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		l, err := datacatalog.ParseLabel(text)
+		l, err := label.ParseProperties(text)
 		if err != nil || len(l.String()) > 4096 {
 			return
 		}
-		if again, err := datacatalog.ParseLabel(l.String()); err != nil || !reflect.DeepEqual(l, again) {
+		if again, err := label.ParseProperties(l.String()); err != nil || !reflect.DeepEqual(l, again) {
 			t.Errorf("%q became %q, and then %v, %v", text, l, again, err)
 		}
 	})

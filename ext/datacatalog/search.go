@@ -9,8 +9,9 @@ import (
 	"unicode"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/label"
+	"datapunk/catalog/visible"
 	"datapunk/ext"
-	"datapunk/ext/datacatalog/visible"
 	"datapunk/index/fulltext/analyze"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -41,7 +42,7 @@ var searchFunction = ext.BuiltinFunction{OID: 15904, Name: "search_catalog", Gra
 type entry struct {
 	typ, name, qualified, comment, owner string
 	parents                              string // the names of its schema and table
-	label                                Label
+	label                                label.Properties
 	relation                             types.OID
 	rank                                 float64
 }
@@ -53,7 +54,7 @@ func entries(v visible.To, list []*desc.Relation) (all []*entry) {
 		if c := s.Comment(ids[0]); c != nil {
 			e.comment = c.Text
 		}
-		e.label, e.owner = LabelOf(s, ids[0]), ownerOf(s, s.Role(role), ids...)
+		e.label, e.owner = label.PropertiesOf(s, ids[0]), ownerOf(s, s.Role(role), ids...)
 		all = append(all, e)
 	}
 	for o := range s.All(desc.ClassSchema) {

@@ -65,7 +65,8 @@ func tableRows(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
 		WHERE metadata IS NOT NULL AND has_schema_privilege($1::oid, n.oid, 'USAGE') AND has_table_privilege($1::oid, c.oid, 'SELECT') ORDER BY 1, 2`, s.User().OID)
 	var visible []ext.Row
 	for _, r := range rows {
-		if last := len(r) - 1; !s.Env().Names.Secured(types.OID(r.Int(last))) {
+		last := len(r) - 1
+		if table := types.OID(r.Int(last)); !s.Env().Names.Secured(table) && s.Env().Names.Readable(table, 0) {
 			visible = append(visible, r[:last])
 		}
 	}

@@ -10,8 +10,8 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/visible"
 	"datapunk/ext"
-	"datapunk/ext/datacatalog/visible"
 	"datapunk/ext/dryrun"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/bind"

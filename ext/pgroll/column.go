@@ -69,6 +69,13 @@ func (p *planner) isVolatile(expression string) bool {
 	})
 }
 
+// copyLabels gives the new version of a column the masks and tags of the old one.
+func (p *planner) copyLabels(t *table, from, to *column) {
+	p.exec(p.texts(`SELECT format('SECURITY LABEL FOR %I ON COLUMN %s.%I IS %L', provider, $1, $3, label)
+		FROM pg_seclabel JOIN pg_attribute ON (attrelid, attnum) = (objoid, objsubid)
+		WHERE objoid = $1::regclass AND attname = $2 AND provider IN ('anon', 'datapunk')`, p.physical(t), from.physical, to.physical)...)
+}
+
 // addPhysical adds a column under a temporary name.
 func (p *planner) addPhysical(t *table, name, definition string) *column {
 	name = p.temporaryName(name)
@@ -115,6 +122,7 @@ func (p *planner) shadow(t *table, changes ...shadowing) {
 			}
 		} else {
 			old, added := new(*c), p.addPhysical(t, change.name, p.typeName(cmp.Or(change.typ, c.typ)))
+			p.copyLabels(t, old, added)
 			c.physical, c.typ, c.bareType = added.physical, added.typ, added.bareType
 			t.all = append(t.all, old)
 			downs = append(downs, func() { t.downs = append(t.downs, p.assignment(old, down, t.columns)) })

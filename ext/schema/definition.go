@@ -5,6 +5,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/visible"
 	"datapunk/ext"
 	"datapunk/ext/schemadiff"
 	"datapunk/internal/pgerr"
@@ -44,6 +45,9 @@ func ddl(s ext.Session, args ext.Row) (any, error) {
 }
 
 func script(s ext.Session, c catalog.Snapshot, id desc.ID, label string) (string, error) {
+	if hidden(s, c, id) {
+		return "", errHidden()
+	}
 	text, err := schemadiff.Script(s, c, id, label)
 	if err == nil && text == "" {
 		err = pgerr.New(pgerr.WrongObjectType, "the object has no definition of its own").WithDetail("It is built in, invalid, or created by another object.")
@@ -92,4 +96,13 @@ func spellings(s ext.Session, c catalog.Snapshot, text string) []string {
 		}
 	}
 	return names
+}
+
+// hidden reports whether datapunk.catalog_visibility hides an object from the current role.
+func hidden(s ext.Session, c catalog.Snapshot, id desc.ID) bool {
+	return s.Setting(visible.Setting) == "own" && !visible.To{Catalog: c, Role: s.User().OID}.Object(id.OID)
+}
+
+func errHidden() error {
+	return pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied under %s", visible.Setting)
 }

@@ -4,6 +4,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
+	"datapunk/catalog/visible"
 	"datapunk/ext"
 	"datapunk/ext/branch"
 	"datapunk/ext/schemadiff"
@@ -19,6 +20,9 @@ var diffFunction = ext.BuiltinFunction{OID: 15854, Name: "schema_diff", Grantee:
 		{Name: "destructive", Type: types.BoolType}}}
 
 func diff(s ext.Session, args ext.Row) ([]ext.Row, error) {
+	if s.Setting(visible.Setting) == "own" && !s.Superuser() {
+		return nil, errHidden()
+	}
 	from, err := resolve(s, args.Text(0))
 	if err != nil {
 		return nil, err

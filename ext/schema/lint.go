@@ -3,6 +3,7 @@ package schema
 import (
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/label"
 	"datapunk/ext"
 	"datapunk/ext/schemadiff"
 	"datapunk/types"
@@ -41,8 +42,9 @@ type linter struct {
 // lint applies rules to descriptors. Those that the catalog lacks are skipped.
 func lint(c catalog.Snapshot, rules []*rule, ids ...desc.ID) []finding {
 	l := linter{catalog: c}
+	_, policies := label.Policies(c)
 	for _, id := range ids {
-		if !schemadiff.Tracked(c, id) {
+		if !schemadiff.Tracked(c, id) || policies != nil && id == policies.ID() {
 			continue
 		}
 		o := c.Get(id.Class, id.OID)
@@ -73,7 +75,9 @@ func lintRows(s ext.Session, _ func(string) bool) (rows []ext.Row, err error) {
 	var ids []desc.ID
 	for _, class := range []types.OID{desc.ClassRelation, desc.ClassProc, desc.ClassExtension} {
 		for o := range c.All(class) {
-			ids = append(ids, o.ID())
+			if !hidden(s, c, o.ID()) {
+				ids = append(ids, o.ID())
+			}
 		}
 	}
 	for _, f := range lint(c, rules, ids...) {

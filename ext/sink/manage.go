@@ -64,6 +64,8 @@ func readable(s ext.Session, oid types.OID) (*desc.Relation, catalog.Snapshot, e
 		err = pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a permanent user table", table.Name)
 	case !may:
 		err = pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for table %s", table.Name)
+	case !names.Readable(oid, 0):
+		err = pgerr.Newf(pgerr.InsufficientPrivilege, "the changes of table \"%s\" would bypass its masks", table.Name)
 	case names.Secured(oid):
 		err = pgerr.Newf(pgerr.InsufficientPrivilege, "the changes of table \"%s\" would bypass its row-level security", table.Name)
 	}

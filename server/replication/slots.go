@@ -9,6 +9,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
 	"datapunk/internal/room"
@@ -38,6 +39,9 @@ func (b *Backend) slotFunction(ctx context.Context, source string, args argument
 	}
 	if me := snapshot.Role(b.s.User().OID); me == nil || !me.Superuser && !me.Replication {
 		return nil, pgerr.New(pgerr.InsufficientPrivilege, "must be superuser or replication role to use replication slots")
+	}
+	if err := privilege.CheckUnmasked(snapshot, b.s.User().OID, "use replication slots"); err != nil {
+		return nil, err
 	}
 	if b.node.Follows() {
 		return nil, pgerr.New(pgerr.FeatureNotSupported, "logical decoding cannot be used while in recovery")

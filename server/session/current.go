@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/catalog/mask"
+	"datapunk/catalog/visible"
 	"datapunk/ext/resource/governor"
 	"datapunk/internal/knob"
 	"datapunk/kv"
@@ -31,7 +33,10 @@ type current struct {
 	workers, gather   int64         // goroutines that may read for others: of all, and of one scan
 	replica           bool          // session_replication_role
 	unsecured         bool          // row_security is off
-	custom            bool          // plan_cache_mode asks for a plan for each run
+	unmasked          bool          // dynamic masking is off
+	maskByDefault     bool
+	ownCatalog        bool // datapunk.catalog_visibility is own
+	custom            bool // plan_cache_mode asks for a plan for each run
 	logging           Logging
 	activities        bool // track_activities
 	querySize         int  // bytes of a statement that others see
@@ -67,6 +72,8 @@ func (s *Session) current() *current {
 	c.nullEquals = knob.TransformNullEquals.In(s)
 	c.hintTable = knob.HintPlanEnableHintTable.In(s)
 	c.resultCache = knob.ResultCache.In(s)
+	c.unmasked, c.maskByDefault = s.Setting(mask.EnabledSetting) == "off", s.Setting(mask.ByDefaultSetting) == "on"
+	c.ownCatalog = s.Setting(visible.Setting) == "own"
 	c.priority = s.Setting(governor.Priority)
 	c.hooks = s.wantedHooks()
 	c.trace, c.autoExplain = s.wantedTraceHook(), s.autoExplain()

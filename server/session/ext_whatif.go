@@ -99,6 +99,11 @@ func (x extSession) PlanAs(role types.OID, c catalog.Snapshot, q *logical.Query,
 	if err := x.s.inspect().CheckPrivileges(real, q.Needs); err != nil {
 		return nil, err
 	}
+	for _, need := range q.Needs { // the query has no masks, so its costs would reveal raw statistics
+		if len(facade{x.s}.MaskPolicy(real).For(x.s.user.OID, real.Relation(need.Relation))) > 0 {
+			return nil, pgerr.New(pgerr.InsufficientPrivilege, "a masked role cannot get advice on a table with masks")
+		}
+	}
 	o := x.s.planOptions(real, params, len(params) > 0 && search.Custom(real, q))
 	return search.New(c, x.s.statistics(real), o).Plan(q)
 }

@@ -607,7 +607,7 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if err != nil {
 		return nil, err
 	}
-	if snapshot.Version() != k.version || s.behind(snapshot) != 0 || s.barred(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) {
+	if snapshot.Version() != k.version || s.masksOutdated(snapshot) || s.behind(snapshot) != 0 || s.barred(snapshot, k.plan.Needs) || k.outgrown(s.statistics(snapshot)) {
 		return nil, errMoved
 	}
 	if err := s.inspect().CheckPrivileges(snapshot, k.plan.Needs); err != nil {

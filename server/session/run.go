@@ -78,7 +78,7 @@ func (s *Session) binder(sql string, snapshot catalog.Snapshot, params []*types.
 		TempFirst:    func() bool { return s.tempFirst(snapshot) },
 		TempSchema:   s.temp.Find(snapshot.Schema), User: s.user.OID, SessionUser: s.sessionUser().OID,
 		Database: s.database.Name, Params: params, Infer: infer, Notice: s.notice, CheckSetting: s.vars.CheckStored, CheckParameter: guc.CheckParameter, CheckLargeObject: s.largeObjects.Exists, Interrupt: s.env.Interrupt, Replica: s.current().replica, Applying: s.kind == applyWorker && s.calls.Depth() == 0 && s.calls.Triggers() == 0, Unsecured: s.current().unsecured, Unforced: s.unforced,
-		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions, Settings: s})
+		Backslashes: !s.current().conforming, NullEquals: s.current().nullEquals, Positions: positions, Settings: s, Masking: facade{s}})
 }
 
 // latestRoutine is a function with its types as they are in a snapshot: another session may have changed the catalog since the

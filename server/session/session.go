@@ -26,6 +26,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/executor/agenda"
 	"datapunk/executor/op"
 	"datapunk/executor/spill"
@@ -206,6 +207,9 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 	}
 	if kind == walSender && !role.Superuser && !role.Replication {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InsufficientPrivilege, Message: "must be superuser or replication role to start walsender"}
+	}
+	if kind == walSender && privilege.Masked(shared, role.OID) {
+		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InsufficientPrivilege, Message: "a masked role cannot start walsender"}
 	}
 	db := catalog.DatabaseNamed(shared, database)
 	if db == nil {

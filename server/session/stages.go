@@ -22,6 +22,10 @@ func (s *Session) stagesNow() stages {
 
 // stage says what a statement has become.
 func (s *Session) stage(title, text string) {
+	// The statements of a mask's function have raw values as constants.
+	if snapshot, err := s.snapshot(); err != nil || s.clientMasked(facade{s}.MaskPolicy(snapshot)) {
+		return
+	}
 	s.notice(&pgerr.Error{Severity: "LOG", Message: title, Detail: text})
 }
 

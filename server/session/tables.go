@@ -47,7 +47,13 @@ func (t tables) Rows(rel *desc.Relation, numbers []int16, env *op.Env) (*vector.
 			return nil
 		})
 	}
-	return t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, t.s.engine.System.Rows(t.snapshot, rel), nil), nil
+	batch := t.s.engine.System.Rows(t.snapshot, rel)
+	if f := t.filter(rel); f != nil {
+		all := batch
+		batch = all.Like()
+		batch.AppendRows(all.Cols, f.apply(all, vector.Sequence(nil, all.N)))
+	}
+	return t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, batch, nil), nil
 }
 
 // Find looks rows up.
@@ -62,7 +68,14 @@ func (t tables) Find(rel *desc.Relation, numbers, columns []int16, keys []*vecto
 	if tablestats.HasSizeColumns(rel, numbers) {
 		numbers = append(slices.Clone(numbers), 1, tablestats.RelPages, tablestats.RelTuples)
 	}
+	f := t.filter(rel)
+	if f != nil {
+		numbers = slices.Concat(numbers, f.columns)
+	}
 	batch, rows := t.s.engine.System.Find(t.snapshot, rel, numbers, columns, keys)
+	if f != nil {
+		rows = f.apply(batch, rows)
+	}
 	return t.s.engine.tables.FillSizeColumns(t.snapshot, rel, numbers, batch, rows), rows, nil
 }
 

@@ -33,7 +33,7 @@ var private = sync.OnceValue(func() map[string]bool {
 })
 
 // Private tells a setting that only superusers and pg_read_all_settings may read.
-func Private(name string) bool { return private()[name] }
+func Private(name string) bool { return private()[name] || name == "anon.salt" }
 
 // Flags are the flags of a setting that pg_settings_get_flags shows; none for most.
 func Flags(name string) []string { return flags()[name] }

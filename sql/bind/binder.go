@@ -28,6 +28,8 @@ import (
 	"datapunk/types/format"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
+
+	"datapunk/catalog/mask"
 )
 
 // Options is what the binder may know of the session.
@@ -88,6 +90,10 @@ type Options struct {
 	Unsecured bool
 	// Unforced: policies hold for no owner of a table, as in the statements of foreign keys.
 	Unforced bool
+	// Masking supplies the column masks. It may be nil.
+	Masking interface {
+		MaskPolicy(catalog.Snapshot) mask.Policy
+	}
 	// Extension is the one whose script the statement is of, "" for none.
 	Extension string
 	// Own: the statement is the server's own; pg_catalog's operators stand for those of the types'
@@ -372,6 +378,7 @@ const (
 	inTriggerWhen
 	InStatistics
 	InTransform // USING of ALTER … TYPE
+	inMask
 )
 
 // names are PostgreSQL's words for the clauses.
@@ -385,14 +392,14 @@ var clauseNames = [...]string{
 	inExecuteParam: "EXECUTE parameters", inPolicy: "policy expressions", inColumnDef: "DEFAULT expressions",
 	inCopyWhere: "COPY FROM WHERE conditions", inCall: "CALL arguments", InPartitionKey: "partition key expressions", inPartitionBound: "partition bound",
 	inMergeWhen: "MERGE WHEN conditions", inMergeInsert: "VALUES", inTriggerWhen: "trigger WHEN conditions",
-	InStatistics: "statistics expressions", InTransform: "transform expressions",
+	InStatistics: "statistics expressions", InTransform: "transform expressions", inMask: "masking rules",
 }
 
 // withoutSubqueries are the clauses that take none, as the error for one has them.
 var withoutSubqueries = map[Clause]string{InCheck: "check constraint", inDefault: "DEFAULT expression", inColumnDef: "DEFAULT expression",
 	InIndexExpr: "index expression", InIndexPredicate: "index predicate", InGenerated: "column generation expression", inExecuteParam: "EXECUTE parameter",
 	inTriggerWhen: "trigger WHEN condition", inPartitionBound: "partition bound", InPartitionKey: "partition key expression", inCall: "CALL argument",
-	inCopyWhere: "COPY FROM WHERE condition", InStatistics: "statistics expression", InTransform: "transform expression"}
+	inCopyWhere: "COPY FROM WHERE condition", InStatistics: "statistics expression", InTransform: "transform expression", inMask: "masking rule"}
 
 func (b *Binder) newQuery(parent *scope) *query {
 	q := &query{out: &logical.Query{}, outer: map[expr.ColumnID]bool{}}

@@ -47,6 +47,9 @@ func (b *Binder) target(s *scope, n *pg.RangeVar, verb string, privilege desc.Pr
 }
 
 func (b *Binder) targetRef(q *query, rel *desc.Relation, n *pg.RangeVar, privilege desc.Privilege) (*logical.TableRef, error) {
+	if len(b.masksOf(rel)) > 0 && rel.OID != b.Fills {
+		return nil, maskedWrite(rel)
+	}
 	q.need = b.need(rel, privilege)
 	t, err := b.tableRef(q, rel, n)
 	if err == nil {

@@ -30,6 +30,9 @@ func (b *Binder) CopyFrom(n *pg.CopyStmt) (*logical.Query, []logical.Col, error)
 		}
 		return nil, nil, e
 	}
+	if b.Masking != nil && len(b.Masking.MaskPolicy(b.Catalog).For(b.User, rel)) > 0 {
+		return nil, nil, maskedWrite(rel)
+	}
 	q := b.newQuery(nil)
 	q.out.Command = logical.Insert
 	s := &scope{q: q}
@@ -203,9 +206,13 @@ func (b *Binder) CopyTo(n *pg.CopyStmt) (*logical.Query, error) {
 	if err != nil {
 		return nil, err
 	}
-	q.out.From = []logical.FromItem{t}
+	src := &source{item: t, cols: t.Cols}
+	if err := b.applyMasks(q, rel, src, need); err != nil {
+		return nil, err
+	}
+	q.out.From = []logical.FromItem{src.item}
 	for _, number := range numbers {
-		for _, c := range t.Cols {
+		for _, c := range src.cols {
 			if c.Number == number {
 				needColumn(need, number, desc.Select)
 				q.out.Targets = append(q.out.Targets, logical.Target{ID: b.newColumn(q), Name: c.Name,

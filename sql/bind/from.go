@@ -130,7 +130,8 @@ func (b *Binder) rangeVar(s *scope, n *pg.RangeVar) (logical.FromItem, error) {
 		src.schema = 0
 	}
 	s.items = append(s.items, src)
-	return t, nil
+	err = b.applyMasks(s.q, rel, src, need)
+	return src.item, err
 }
 
 // scopeName is how other parts of the query name a relation in FROM.
@@ -270,7 +271,8 @@ func (b *Binder) viewRef(s *scope, rel *desc.Relation, n *pg.RangeVar) (logical.
 		src.schema = 0
 	}
 	s.items = append(s.items, src)
-	return ref, nil
+	err = b.applyMasks(s.q, rel, src, need)
+	return src.item, err
 }
 
 // View binds the query of a view to be shown. Of the views that it reads the columns are enough.

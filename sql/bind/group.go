@@ -405,7 +405,7 @@ func (c *groupCheck) dependent(col *expr.Column) bool {
 	}
 	found, constraint := false, types.OID(0)
 	eachSource(c.q.out.From, func(item logical.FromItem, cols []logical.Col) {
-		t, ok := item.(*logical.TableRef)
+		t, ok := c.b.beneathMasks(item).(*logical.TableRef)
 		if !ok {
 			return
 		}

@@ -16,6 +16,8 @@ type needs struct {
 	open   []int                // those of with that are being bound, each within the one before
 	// policies are what those of a table need, by the mention of the table.
 	policies map[*logical.Need][]*logical.Need
+	// masked maps the subqueries that compute masks to their relations.
+	masked map[logical.FromItem]*desc.Relation
 	// query: the statement is one, whose needs are checked when it runs.
 	query bool
 }

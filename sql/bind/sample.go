@@ -20,7 +20,7 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 	if err != nil {
 		return nil, err
 	}
-	t, ok := item.(*logical.TableRef)
+	t, ok := b.beneathMasks(item).(*logical.TableRef)
 	if ok && t.Relation.OID < desc.FirstUser {
 		return nil, pgerr.Unsupported("TABLESAMPLE of system catalogs")
 	}
@@ -47,6 +47,9 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 		if err != nil {
 			return nil, err
 		}
+		if b.needs.masked[item] != nil && readsRows(e) {
+			return nil, pgerr.Unsupported("TABLESAMPLE of a masked table with a column or subquery as argument")
+		}
 		return b.specific(e, want, what, Location(node))
 	}
 	size := types.Float4
@@ -54,13 +57,13 @@ func (b *Binder) tableSample(s *scope, n *pg.RangeTableSample) (logical.FromItem
 		size = types.Int8
 	}
 	if t.Sample.Size, err = value(n.Args[0], size, "TABLESAMPLE"); err != nil || n.Repeatable == nil {
-		return t, err
+		return item, err
 	}
 	if t.Sample.Method != nil {
 		return nil, b.Errorf(n.Location, pgerr.FeatureNotSupported, "tablesample method %s does not support REPEATABLE", method)
 	}
 	t.Sample.Seed, err = value(n.Repeatable, types.Float8, "REPEATABLE")
-	return t, err
+	return item, err
 }
 
 // sampleMethod finds one of the two methods that every server has, or that of an extension.
@@ -83,4 +86,10 @@ func (b *Binder) sampleMethod(n *pg.RangeTableSample) (*logical.Sample, error) {
 		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "function %s must return type %s", strings.Join(parts, "."), "tsm_handler")
 	}
 	return &logical.Sample{Method: f}, nil
+}
+
+func readsRows(e expr.Expr) bool {
+	columns := map[expr.ColumnID]bool{}
+	expr.Columns(e, columns)
+	return len(columns) > 0 || expr.HasSubquery(e)
 }

@@ -126,6 +126,12 @@ func (b *Binder) face(q *query, v *through, verb string) (*face, error) {
 
 // behind descends from a view's query to its table, and gives the view's columns over it.
 func (b *Binder) behind(f *face, v *through, l level, query *logical.Query, verb string) ([]expr.Expr, error) {
+	if len(b.masksOf(l.rel)) > 0 {
+		return nil, maskedWrite(l.rel)
+	}
+	if len(query.From) == 1 && b.needs.masked[query.From[0]] != nil {
+		return nil, maskedWrite(b.needs.masked[query.From[0]])
+	}
 	if why := NotUpdatable(query, verb != "delete from"); why != "" {
 		return nil, unwritable(l.rel, verb, why)
 	}

@@ -552,6 +552,9 @@ func (c *compiler) call(n *expr.Call) (step, error) {
 // callOn is a call whose arguments are compiled already: who needs the value of one too holds it for the call, so
 // that it is computed once, however deep such expressions lie in each other.
 func (c *compiler) callOn(n *expr.Call, args ...step) (step, error) {
+	if n.Func == expr.Masked {
+		return &masked{args[0], args[1]}, nil
+	}
 	if n.Func.Impl == nil || n.Func.Impl.Eval == nil {
 		if n.Func.ReturnsSet {
 			return nil, pgerr.Newf(pgerr.FeatureNotSupported, "set-valued function called in context that cannot accept a set")

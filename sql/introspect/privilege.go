@@ -57,7 +57,8 @@ func (n Inspector) Has(role types.OID, class string, object types.OID, column in
 		if class == "sequence" && rel.Kind != desc.SequenceKind {
 			return false, false, pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a sequence", rel.Name)
 		}
-		return n.hasColumn(snapshot, rel, class, column, test)
+		has, found, err = n.hasColumn(snapshot, rel, class, column, test)
+		return has || found && !option && heldByTag(snapshot, role, rel, class, column)&bit != 0, found, err
 	case "database":
 		if d, ok := snapshot.Get(desc.ClassDatabase, object).(*desc.Database); ok {
 			return test(d.Owner, 'd', d.Grants), true, nil
@@ -99,6 +100,20 @@ func (n Inspector) Has(role types.OID, class string, object types.OID, column in
 		}
 	}
 	return false, false, nil
+}
+
+// heldByTag returns what grants by tag add to the answer of hasColumn.
+func heldByTag(snapshot catalog.Snapshot, role types.OID, rel *desc.Relation, class string, column int16) desc.Privilege {
+	if rel.Kind == desc.SequenceKind {
+		return 0
+	}
+	held := privilege.ByTag(snapshot, role, rel.OID, 0)
+	for n := range rel.Numbers() {
+		if class == "any_column" || class == "column" && n == column {
+			held |= privilege.ByTag(snapshot, role, rel.OID, n)
+		}
+	}
+	return held
 }
 
 // hasColumn tests a relation's own privileges, then those of its columns.

@@ -53,6 +53,11 @@ func (b *Binder) createTrigger(n *pg.CreateTrigStmt) (logical.Utility, error) {
 	if held, _ := privilege.Held(b.Catalog, b.User, rel.Owner, 'r', rel.Grants); held&desc.Trigger == 0 {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for %s %s", strings.TrimPrefix(strings.TrimPrefix(relationKinds[rel.Kind], "a "), "an "), rel.Name)
 	}
+	if rel.Owner != b.User {
+		if err := privilege.CheckUnmasked(b.Catalog, b.User, "create a trigger on another role's table"); err != nil {
+			return nil, err
+		}
+	}
 	if err := checkTriggerDefinition(t, n.WhenClause != nil, len(n.Columns) > 0); err != nil {
 		return nil, err
 	}

@@ -100,6 +100,11 @@ func registers(t function.Table) {
 		if given {
 			mod = loop.At[int32](args[1], i)
 		}
+		if t := oid(args[0], i); t >= types.FirstUser {
+			if _, shown := c.Env.Format.Names.RegOut("regtype", t); !shown { // missing, or hidden from the role
+				return "???", true, nil
+			}
+		}
 		return typeName(c, oid(args[0], i), mod, given), true, nil
 	})
 	t["oidvectortypes"] = function.Row(func(c *function.Call, args []*vector.Vector, i int, out *vector.Vector) error {

@@ -19,7 +19,7 @@ import (
 func routines(t function.Table) {
 	print := func(f func(c *function.Call, fn *function.Func) (string, bool)) function.Impl {
 		return maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-			fn := c.Env.Functions.Func(oid(args[0], i))
+			fn := shownFunction(c, oid(args[0], i))
 			if fn == nil {
 				return "", false, nil
 			}
@@ -33,7 +33,7 @@ func routines(t function.Table) {
 		return result(c, fn), fn.Kind != function.Procedure
 	})
 	t["pg_get_function_sqlbody"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-		fn := c.Env.Functions.Func(oid(args[0], i))
+		fn := shownFunction(c, oid(args[0], i))
 		if fn == nil || fn.Body == nil {
 			return "", false, nil
 		}
@@ -41,7 +41,7 @@ func routines(t function.Table) {
 		return text, err == nil, err
 	})
 	t["pg_get_function_arg_default"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-		fn, n := c.Env.Functions.Func(oid(args[0], i)), int(loop.At[int32](args[1], i))
+		fn, n := shownFunction(c, oid(args[0], i)), int(loop.At[int32](args[1], i))
 		if fn == nil {
 			return "", false, nil
 		}
@@ -61,7 +61,7 @@ func routines(t function.Table) {
 		return text, err == nil, err
 	})
 	t["pg_get_functiondef"] = maybe(func(c *function.Call, args []*vector.Vector, i int) (string, bool, error) {
-		fn := c.Env.Functions.Func(oid(args[0], i))
+		fn := shownFunction(c, oid(args[0], i))
 		switch {
 		case fn == nil:
 			return "", false, nil
@@ -71,6 +71,16 @@ func routines(t function.Table) {
 		text, err := functionDefinition(c, fn)
 		return text, err == nil, err
 	})
+}
+
+// shownFunction returns a function, or nil if it is missing or hidden from the current role.
+func shownFunction(c *function.Call, oid types.OID) *function.Func {
+	if oid >= types.FirstUser {
+		if _, shown := c.Env.Format.Names.RegOut("regproc", oid); !shown {
+			return nil
+		}
+	}
+	return c.Env.Functions.Func(oid)
 }
 
 // arguments prints parameters; table asks for those of RETURNS TABLE alone.

@@ -1,5 +1,5 @@
-// Package visible decides which objects a role sees in the data catalog and in lineage. As in information_schema, it needs some
-// privilege on an object. It also needs USAGE on the schema.
+// Package visible decides which objects a role sees in the data catalog, in lineage and under datapunk.catalog_visibility.
+// As in information_schema, it needs some privilege on an object. It also needs USAGE on the schema.
 package visible
 
 import (
@@ -35,7 +35,7 @@ func (v To) Column(r *desc.Relation, column int16) bool {
 	if r == nil || column < 0 || int(column) > len(r.Columns) || column > 0 && r.Columns[column-1].Dropped || !v.Schema(r.Schema) {
 		return false
 	}
-	if v.holds(r.Owner, 'r', r.Grants) {
+	if held, _ := privilege.Relation(r).Held(v.Catalog, v.Role); held != 0 || privilege.Inherits(v.Catalog, v.Role, r.Owner) {
 		return true
 	}
 	for i := range r.Columns {

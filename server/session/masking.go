@@ -1,0 +1,59 @@
+package session
+
+import (
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/mask"
+	"datapunk/types"
+)
+
+// MaskPolicy returns the column masks that apply when the session reads a catalog.
+func (f facade) MaskPolicy(snapshot catalog.Snapshot) mask.Policy {
+	s := f.s
+	if s.current().unmasked {
+		return mask.Policy{}
+	}
+	p := mask.Policy{Catalog: snapshot, ByDefault: s.current().maskByDefault}
+	add := func(database types.OID) {
+		if present, err := s.engine.Catalog.Latest(database); err == nil {
+			p.Present = append(p.Present, present)
+		}
+	}
+	if s.isOld(snapshot) {
+		add(s.database.OID)
+	}
+	if s.database.Root != 0 {
+		add(s.database.Root)
+	}
+	return p
+}
+
+// isOld reports whether the session reads a catalog that a newer one has replaced.
+func (s *Session) isOld(read catalog.Snapshot) bool {
+	return s.past.at != 0 || s.standby.on && s.engine.Catalog.Version() != read.Version()
+}
+
+// masksOutdated reports whether a cached plan may lack masks although its catalog is the one that the session reads.
+func (s *Session) masksOutdated(read catalog.Snapshot) bool {
+	return s.isOld(read) && facade{s}.MaskPolicy(read).Masks(s.user.OID)
+}
+
+// clientMasked reports whether messages reach a masked role, although the current role may be the owner of a routine or table.
+func (s *Session) clientMasked(p mask.Policy) bool {
+	if p.Masks(s.user.OID) || p.Masks(s.sessionUser().OID) {
+		return true
+	}
+	name, _ := s.vars.Lookup("role")
+	role, _ := s.roleNamed(name)
+	return role != nil && p.Masks(role.OID)
+}
+
+// Readable implements function.Names. Its callers show raw values, so a masked column is not readable.
+func (n names) Readable(relation types.OID, column int16) bool {
+	snapshot, err := n.s.snapshot()
+	if err != nil || !n.Inspector.Readable(relation, column) {
+		return false
+	}
+	p, rel := facade{n.s}.MaskPolicy(snapshot), snapshot.Relation(relation)
+	return relation < desc.FirstUser || !n.s.clientMasked(p) || rel != nil && !p.Of(rel).Covers(column)
+}
