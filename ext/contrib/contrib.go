@@ -5,6 +5,7 @@ import (
 	_ "datapunk/ext/advice" // each for its registration
 	_ "datapunk/ext/alert"
 	_ "datapunk/ext/amcheck"
+	_ "datapunk/ext/anon"
 	_ "datapunk/ext/auto_explain"
 	_ "datapunk/ext/autoindex"
 	_ "datapunk/ext/baseline"
@@ -61,6 +62,7 @@ import (
 	_ "datapunk/ext/pgstattuple"
 	_ "datapunk/ext/pipeline"
 	_ "datapunk/ext/plpgsql_check"
+	_ "datapunk/ext/policy"
 	_ "datapunk/ext/postgis"
 	_ "datapunk/ext/postgres_fdw"
 	_ "datapunk/ext/provision"
