@@ -32,6 +32,8 @@ const usage = `usage: datapunk COMMAND [flags]
   check     look for corruption, without writing (check DIR, or check --url URL
             for a running node)
   salvage   copy what can be read of a damaged directory (salvage DIR --to DIR)
+  compliance
+            sign or verify an evidence bundle (compliance keygen|export|verify)
   version   print the version
 
 For encryption at rest, start, restore, verify, recover, check and salvage take
@@ -74,6 +76,8 @@ func Main() {
 		err = check(os.Args[2:])
 	case "salvage":
 		err = plainly(salvage(os.Args[2:]))
+	case "compliance":
+		err = complianceCommand(os.Args[2:])
 	case "version":
 		fmt.Printf("datapunk %s (PostgreSQL %s)\n", setting.Product, setting.ServerVersion)
 	default:

@@ -107,6 +107,9 @@ func (m *merge) writeRows() error {
 		if err := m.r.x.LockToMerge(w.target); err != nil {
 			return err
 		}
+		if err := m.checkProtection(w); err != nil {
+			return err
+		}
 		writers, tables = append(writers, w), append(tables, w.target)
 	}
 	originals := withoutSideEffects(m.r.x.Writer.Snapshot(), tables)

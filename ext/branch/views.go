@@ -170,3 +170,12 @@ func metricRows(s ext.Session) (rows []ext.Row, err error) {
 	}
 	return rows, nil
 }
+
+// Count returns the number of a database's branches, and of the commits that it and they retain.
+func Count(s ext.Session, database types.OID) (branches, commits int, err error) {
+	r, err := openRepositoryOf(s, database)
+	if err != nil {
+		return 0, 0, err
+	}
+	return len(r.databases) - 1, len(r.commits), nil
+}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"datapunk/ext/vault/secret"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -58,6 +59,11 @@ type Spec struct {
 // Validate implements fdw.Wrapper.
 func (s *Spec) Validate(_ *function.Env, object fdw.Object, options fdw.Options) error {
 	checks := map[fdw.Object]Checks{fdw.OfServer: s.Server, fdw.OfUserMapping: s.Mapping, fdw.OfTable: s.Table, fdw.OfColumn: s.Column}[object]
+	for _, o := range options {
+		if object == fdw.OfUserMapping && checks[o.Name] != nil && secret.IsReference(o) {
+			checks = checks.With(Checks{o.Name: nil}) // Open checks the secret itself
+		}
+	}
 	if err := checks.Validate(options); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/ext/vault/secret"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/sql/function"
@@ -65,8 +66,11 @@ type Remote struct {
 // Open validates the options of a server and a user's mapping. It does not connect.
 func (s *Spec) Open(env *function.Env, server *fdw.Server, user types.OID) (*Remote, error) {
 	session, err := ext.SessionOf(env)
-	mapping, _ := server.Mapping(user)
-	if err := cmp.Or(err, s.Validate(env, fdw.OfServer, server.Options), s.Validate(env, fdw.OfUserMapping, mapping)); err != nil {
+	if err != nil {
+		return nil, err
+	}
+	mapping, err := secret.Mapping(session.Host(), session.Database().Name, server, user)
+	if err := cmp.Or(err, s.Validate(env, fdw.OfServer, server.Options), s.Validate(env, fdw.OfUserMapping, mapping), s.Mapping.Validate(mapping)); err != nil {
 		return nil, err
 	}
 	timeout, _ := time.ParseDuration(Text(server.Options, "timeout"))

@@ -15,6 +15,7 @@ import (
 	_ "datapunk/ext/build"
 	_ "datapunk/ext/caches"
 	_ "datapunk/ext/citext"
+	_ "datapunk/ext/compliance"
 	_ "datapunk/ext/console"
 	_ "datapunk/ext/contract"
 	_ "datapunk/ext/credcheck"
@@ -82,5 +83,6 @@ import (
 	_ "datapunk/ext/tracing"
 	_ "datapunk/ext/tsm_system_rows"
 	_ "datapunk/ext/unaccent"
+	_ "datapunk/ext/vault"
 	_ "datapunk/ext/vector"
 )

@@ -8,6 +8,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/vault/secret"
 	"datapunk/ingest/remote"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
@@ -34,7 +35,7 @@ func FindEndpoint(host ext.Host, s catalog.Snapshot, role types.OID, url string)
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "no foreign server is available for \"%s\"", url).
 			WithHint("Create a server of the extension s3_fdw, and grant USAGE on it.")
 	case 1:
-		return EndpointOf(host, fdw.DescribeServer(s, best[0]), role, url)
+		return EndpointOf(host, s.Get(desc.ClassDatabase, s.Database()).(*desc.Database).Name, fdw.DescribeServer(s, best[0]), role, url)
 	}
 	return nil, pgerr.Newf(pgerr.DuplicateObject, "servers \"%s\" and \"%s\" both apply to \"%s\"", best[0].Name, best[1].Name, url).
 		WithHint("Give them different values of the option scope.")
@@ -58,12 +59,15 @@ func scopeLength(server fdw.Options, url string) int {
 }
 
 // EndpointOf returns how a role accesses a URL through a server of s3_fdw.
-func EndpointOf(host ext.Host, server *fdw.Server, role types.OID, url string) (e *remote.Endpoint, err error) {
+func EndpointOf(host ext.Host, database string, server *fdw.Server, role types.OID, url string) (e *remote.Endpoint, err error) {
 	if scopeLength(server.Options, url) < 0 {
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "\"%s\" is outside the scope of server \"%s\"", url, server.Name)
 	}
 	style, _ := server.Options.Get("url_style")
-	mapping, _ := server.Mapping(role)
+	mapping, err := secret.Mapping(host, database, server, role)
+	if err != nil {
+		return nil, err
+	}
 	e = &remote.Endpoint{VirtualHost: style == "vhost"}
 	e.URL, _ = server.Options.Get("endpoint")
 	e.Region, _ = server.Options.Get("region")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"datapunk/ext"
+	"datapunk/ext/vault/secret"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
@@ -60,6 +61,9 @@ func (t *table) add(s ext.Statement, now func() time.Time) {
 	t.mu.Unlock()
 	if !cached {
 		n.text, n.id = parser.Likeness(s.Text, s.Kind != ext.Utilities)
+		if secret.Mentioned(n.text) {
+			n.text = secret.Redact(n.text)
+		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/ext"
+	"datapunk/ext/vault/secret"
 	"datapunk/sql/function"
 	"datapunk/types"
 	"datapunk/types/format"
@@ -103,7 +104,11 @@ func (c *config) utility(s ext.AuditSession, u *ext.AuditedUtility) error {
 	if list == nil {
 		return nil
 	}
-	return c.emit(s, list, redact(u.Tag, u.Text, c.backslashes), nil, 0)
+	text := redact(u.Tag, u.Text, c.backslashes)
+	if u.Tag == "EXECUTE" && executesSecret(s, text) {
+		text = secret.Redact(text)
+	}
+	return c.emit(s, list, text, nil, 0)
 }
 
 // classOf returns the class of a utility statement.

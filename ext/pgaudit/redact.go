@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 
+	"datapunk/ext"
+	"datapunk/ext/vault/secret"
 	"datapunk/sql/parser"
 )
 
@@ -34,12 +36,12 @@ func redact(tag, text string, backslashes bool) string {
 	if at := strings.Index(lower, "password"); at >= 0 && (tag == "CREATE ROLE" || tag == "ALTER ROLE") {
 		return text[:at+len("password")] + " " + redacted
 	}
-	secret := strings.HasSuffix(tag, "USER MAPPING") || strings.HasSuffix(tag, "SUBSCRIPTION")
-	if !secret && mentionsSecret(lower) {
+	hide := strings.HasSuffix(tag, "USER MAPPING") || strings.HasSuffix(tag, "SUBSCRIPTION")
+	if !hide && mentionsSecret(lower) {
 		anywhere, assigned := secretPatterns()
-		secret = anywhere.MatchString(lower) || tag != "" && assigned.MatchString(lower)
+		hide = secret.Mentioned(lower) || anywhere.MatchString(lower) || tag != "" && assigned.MatchString(lower)
 	}
-	if secret {
+	if hide {
 		return parser.Redact(text, backslashes, len(text))
 	}
 	return text
@@ -51,6 +53,17 @@ func redactParameters(text string, values []string) []string {
 		return slices.Repeat([]string{redacted}, len(values))
 	}
 	return values
+}
+
+// executesSecret reports whether an EXECUTE may pass its arguments to the vault.
+func executesSecret(s ext.Session, text string) bool {
+	if installed, _ := ext.Installed(s, secret.Extension); !installed {
+		return false
+	}
+	rows, err := s.System("SELECT name, statement FROM pg_prepared_statements")
+	return err != nil || slices.ContainsFunc(rows, func(r ext.Row) bool {
+		return secret.Mentioned(r.Text(1)) && strings.Contains(asciiLower(text), asciiLower(r.Text(0)))
+	})
 }
 
 // asciiLower keeps byte offsets, which strings.ToLower does not.

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
+	"datapunk/ext/vault/secret"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
 	"datapunk/types"
@@ -126,12 +127,11 @@ func CheckTruncatable(t *fdw.Table) error {
 
 // Mapping returns a user's mapping for a server.
 func Mapping(s ext.Session, server *fdw.Server, user types.OID) (fdw.Options, error) {
-	options, found := server.Mapping(user)
-	if !found {
+	if _, found := server.Mapping(user); !found {
 		name, _ := s.Env().Names.RoleName(user)
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "user mapping not found for \"%s\"", name)
 	}
-	return options, nil
+	return secret.Mapping(s.Host(), s.Database().Name, server, user)
 }
 
 // Superuser reports whether a role is one.

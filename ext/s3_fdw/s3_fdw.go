@@ -84,8 +84,13 @@ func (wrapper) Scan(env *function.Env, r fdw.Request) (fdw.Rows, error) {
 	if err != nil {
 		return nil, err
 	}
+	s, err := ext.SessionOf(env)
+	if err != nil {
+		return nil, err
+	}
+	database := s.Database().Name
 	store.S3 = func(url string) (*remote.Endpoint, error) {
-		return filestore.EndpointOf(host, r.Table.Server, r.User, url)
+		return filestore.EndpointOf(host, database, r.Table.Server, r.User, url)
 	}
 	return t.Scan(env, store, r)
 }

@@ -14,6 +14,7 @@ import (
 	"datapunk/catalog/system"
 	"datapunk/ext"
 	"datapunk/ext/schemadiff"
+	"datapunk/ext/vault/secret"
 	"datapunk/kv"
 	"datapunk/sql/parser"
 	"datapunk/types"
@@ -100,7 +101,7 @@ var secretTags = []string{"ROLE", "USER MAPPING", "SERVER", "FOREIGN", "SUBSCRIP
 
 func statementText(s ext.Session, c *ext.DDLCommand) string {
 	text := c.Text
-	if slices.ContainsFunc(secretTags, func(part string) bool { return strings.Contains(c.Tag, part) }) || schemadiff.MayBeSecret(text) ||
+	if slices.ContainsFunc(secretTags, func(part string) bool { return strings.Contains(c.Tag, part) }) || schemadiff.MayBeSecret(text) || secret.Mentioned(text) ||
 		c.Tag == "ALTER TABLE" && strings.Contains(strings.ToUpper(text), "OPTIONS") {
 		text = parser.Redact(text, s.Setting("standard_conforming_strings") == "off", maxText)
 	}

@@ -172,7 +172,7 @@ func (l *logged) Told(e *pgerr.Error) {
 	if !l.idle && severity >= want.Statements && !l.HidesStatement() {
 		statement, _ = l.Running()
 	}
-	l.say(e, statement)
+	l.say(l.redactError(e, statement))
 }
 
 // run does one step of a client's, and logs it where that is wanted: a statement before it runs by its kind, and all
@@ -191,6 +191,7 @@ func (l *logged) run(what string, runs bool, text func() (sql, detail string), d
 	sql, detail := text()
 	shown := runs && want.Kind > stmt.None && l.Kind(sql) <= want.Kind
 	if shown {
+		sql, detail := redactStatement(sql, detail)
 		l.say(&pgerr.Error{Severity: "LOG", Message: what + ": " + sql, Detail: detail}, "")
 	}
 	l.idle = false
@@ -214,6 +215,7 @@ func (l *logged) timed(what string, shown bool, took time.Duration, sql, detail 
 	}
 	e := &pgerr.Error{Severity: "LOG", Message: fmt.Sprintf("duration: %.3f ms", float64(took.Microseconds())/1000)}
 	if whole && !shown {
+		sql, detail := redactStatement(sql, detail)
 		e.Message += "  " + what + ": " + sql
 		e.Detail = detail
 	}

@@ -336,6 +336,31 @@ test("a column is found, traced, and its change undone", async () => {
   await user.inspect("lint");
 });
 
+test("audit records are verified, a control is repaired, and rows are held", async () => {
+  await user.visit("Audit");
+  await user.act("Install pgaudit");
+  await user.see("There are none");
+  node.sql(`SET pgaudit.log_destination = 'table'; SET pgaudit.log = ddl; CREATE TABLE person (id int PRIMARY KEY);
+    INSERT INTO person VALUES (1), (2); SELECT datapunk.erase_subject('person', 2)`);
+  await user.visit("Compliance");
+  await user.row("public.person").waitFor();
+  await page.getByLabel("Framework").selectOption("HIPAA");
+  await user.row("Idle sessions").waitFor();
+  await user.act("Repair", {}, "The ends of sessions are logged");
+  await node.until("SELECT current_setting('log_disconnections') = 'on'");
+  await user.act("Place hold", { Name: markup, Table: "person", Key: "1" });
+  await user.row(markup).waitFor();
+  await user.inspect("compliance");
+  await user.act("Release", {}, markup);
+  await user.see("No rows are held");
+  node.sql("DROP TABLE person");
+  await user.visit("Audit");
+  await user.row("CREATE TABLE person").first().waitFor();
+  await user.click("Verify chain");
+  await page.getByRole("cell", { name: "ok", exact: true }).waitFor();
+  await user.inspect("audit");
+});
+
 test("every page works in both themes and on a narrow screen, and shows markup as text", async () => {
   const [name, text] = [identifier(markup), literal(markup)];
   mkdirSync(`${node.directory}/in`);

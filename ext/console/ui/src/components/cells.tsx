@@ -2,9 +2,9 @@
 import * as format from "../format";
 
 const tones = {
-  good: /^(ok|resolved|ready|active|running|succeeded|passed|loaded|leader|healthy|archiving)$/,
+  good: /^(ok|resolved|ready|active|running|succeeded|pass|passed|loaded|leader|healthy|archiving)$/,
   warn: /^(warning|pending|paused|retrying|waiting|idle in transaction.*|unused|restart needed)$/,
-  bad: /^(failing|failed|firing|error|fatal|panic|down|dead|invalid|blocking)$/,
+  bad: /^(fail|failing|failed|firing|error|fatal|panic|down|dead|invalid|blocking)$/,
 };
 
 export function badge(state: string) {

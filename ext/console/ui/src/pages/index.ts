@@ -1,9 +1,11 @@
 import type { ComponentType } from "preact";
 import { AlertsPage } from "./alerts";
+import { AuditPage } from "./audit";
 import { BackupsPage } from "./backups";
 import { BranchesPage } from "./branches";
 import { CachesPage } from "./caches";
 import { CatalogPage } from "./catalog";
+import { CompliancePage } from "./compliance";
 import { DashboardsPage } from "./dashboards";
 import { DiagramPage } from "./diagram";
 import { HealthPage } from "./health";
@@ -61,6 +63,8 @@ export const menu: Record<string, Page[]> = {
     { title: "Nodes", View: NodesPage },
     { title: "Backups", View: BackupsPage },
     { title: "Roles", View: RolesPage },
+    { title: "Audit", View: AuditPage },
+    { title: "Compliance", View: CompliancePage },
     { title: "Settings", View: SettingsPage },
   ],
 };

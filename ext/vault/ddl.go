@@ -1,0 +1,214 @@
+package vault
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/label"
+	"datapunk/catalog/privilege"
+	"datapunk/ext"
+	"datapunk/ext/vault/secret"
+	"datapunk/internal/pgerr"
+	"datapunk/types/format"
+)
+
+// triggerName sorts late, so that other BEFORE triggers see and set plaintext.
+const triggerName = "zz_vault_seal"
+
+// afterDDL applies changed labels, and keeps other DDL from invalidating them.
+func afterDDL(s ext.Session, c *ext.DDLCommand) error {
+	if c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: secret.Extension}) == nil {
+		return nil
+	}
+	if c.Tag == "SECURITY LABEL" {
+		for _, snapshot := range []catalog.Snapshot{c.After, c.Before} {
+			for on := range label.All(snapshot, provider) {
+				if slices.Contains(c.Changed, desc.CommentID(on)) {
+					return relabel(s, c, c.After.Relation(on.OID), int(on.Sub)-1)
+				}
+			}
+		}
+	}
+	for _, id := range c.Changed {
+		t := c.After.Relation(id.OID)
+		if id.Class != desc.ClassRelation || t == nil {
+			continue
+		}
+		if err := validateRules(c.After, t); err != nil {
+			return err
+		}
+		if names := sealTriggers(c.After, t); c.Tag == "CREATE TRIGGER" && len(names) > 1 {
+			return dropTriggers(s, c.After, t, sealTriggers(c.Before, c.Before.Relation(t.OID)))
+		}
+	}
+	return nil
+}
+
+func validateRules(c catalog.Snapshot, t *desc.Relation) error {
+	for _, r := range rulesOf(c, t) {
+		if err := r.validate(c, t); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func run(s ext.Session, statements ...string) error {
+	for _, sql := range statements {
+		if _, err := s.Run(ext.Query{SQL: sql}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoring reports whether the label probably comes from a dump, which has the trigger, the view and the keys further on.
+// The column is encrypted in either case.
+func restoring(s ext.Session) bool { return s.Setting("check_function_bodies") == "off" }
+
+// relabel brings a table's trigger, rows and view in line with the label of a column.
+func relabel(s ext.Session, c *ext.DDLCommand, t *desc.Relation, column int) error {
+	before, after := ruleOf(c.Before, t, column), ruleOf(c.After, t, column)
+	if err := validateRules(c.After, t); err != nil {
+		return err
+	}
+	if after != nil && after.key != "" && !restoring(s) {
+		if _, err := grantedKey(s, after.key, t.Owner); err != nil {
+			return err
+		}
+	}
+	path := s.Setting("search_path")
+	return s.As(t.Owner, func() error {
+		if err := run(s, "LOCK "+ext.QualifiedName(c.After, t)); err != nil {
+			return err
+		}
+		if err := syncTrigger(s, c.After, t); err != nil {
+			return err
+		}
+		if !restoring(s) {
+			if err := syncView(s, c.After, t); err != nil {
+				return err
+			}
+		}
+		if reflect.DeepEqual(before, after) {
+			return nil
+		}
+		if err := s.Env().Settings.Set("search_path", path, true); err != nil { // for the table's triggers
+			return err
+		}
+		return unforced(s, c.After, t, func() error { return convert(s, c.After, t, t.Columns[column].Name, before) })
+	})
+}
+
+// unforced runs fn while a table's owner sees all of its rows.
+func unforced(s ext.Session, c catalog.Snapshot, t *desc.Relation, fn func() error) error {
+	if !privilege.Secured(c, t.Owner, t, false) {
+		return fn()
+	}
+	alter := "ALTER TABLE " + ext.QualifiedName(c, t)
+	if err := run(s, alter+" NO FORCE ROW LEVEL SECURITY"); err != nil {
+		return err
+	}
+	if err := fn(); err != nil {
+		return err
+	}
+	return run(s, alter+" FORCE ROW LEVEL SECURITY")
+}
+
+// convert writes a column's plaintext, which the trigger encrypts if there is a new rule. A restored table has ciphertext already.
+func convert(s ext.Session, c catalog.Snapshot, t *desc.Relation, column string, before *rule) error {
+	if err := needReadCommitted(s, "changing the encryption of a column"); err != nil {
+		return err
+	}
+	table, name := ext.QualifiedName(c, t), ext.QuoteName(column)
+	plain, where := name, " WHERE NOT vault.is_encrypted("+name+")"
+	if before != nil {
+		plain, where = "CASE WHEN vault.is_encrypted("+name+") THEN "+before.decryption()+" ELSE "+name+" END", " WHERE "+name+" IS NOT NULL"
+	}
+	values, err := s.Run(ext.Query{SQL: "SELECT FROM " + table + where})
+	if err != nil || values == 0 {
+		return err
+	}
+	changed, err := s.Run(ext.Query{SQL: "UPDATE " + table + " SET " + name + " = " + plain + where})
+	if err != nil {
+		return err
+	}
+	if changed != values {
+		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "could not convert all rows of \"%s\"", t.Name).
+			WithDetail("A trigger or a rule keeps its owner from updating them.")
+	}
+	return run(s, "ANALYZE "+table) // the statistics have samples of the old values
+}
+
+func sealTriggers(c catalog.Snapshot, t *desc.Relation) (names []string) {
+	for _, oid := range t.Triggers {
+		if d := c.Get(desc.ClassTrigger, oid).(*desc.TriggerDef); d.Parent == 0 && strings.HasPrefix(d.Name, triggerName) {
+			names = append(names, d.Name)
+		}
+	}
+	return names
+}
+
+func dropTriggers(s ext.Session, c catalog.Snapshot, t *desc.Relation, names []string) error {
+	for _, name := range names {
+		if err := run(s, "DROP TRIGGER "+ext.QuoteName(name)+" ON "+ext.QualifiedName(c, t)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// syncTrigger creates or drops the trigger. During a restore it takes a random name, and afterDDL drops it when the dumped one arrives.
+func syncTrigger(s ext.Session, c catalog.Snapshot, t *desc.Relation) error {
+	present, table, name := sealTriggers(c, t), ext.QualifiedName(c, t), triggerName
+	switch {
+	case rulesOf(c, t) == nil:
+		return dropTriggers(s, c, t, present)
+	case present != nil:
+		name = ext.QuoteName(present[0])
+	case restoring(s):
+		name += fmt.Sprintf("_%x", randomBytes(4))
+	}
+	return run(s, "CREATE OR REPLACE TRIGGER "+name+" BEFORE INSERT OR UPDATE ON "+table+" FOR EACH ROW EXECUTE FUNCTION vault.seal_row()",
+		"ALTER TABLE "+table+" ENABLE ALWAYS TRIGGER "+name)
+}
+
+// syncView creates or drops decrypted_TABLE. It is public, since it applies the reader's privileges, row policies and keys.
+func syncView(s ext.Session, c catalog.Snapshot, t *desc.Relation) error {
+	name := format.ClipName("decrypted_" + t.Name)
+	view := ext.QuoteName(c.Schema(t.Schema).Name) + "." + ext.QuoteName(name)
+	var columns []string
+	for i, column := range t.Columns {
+		if !column.Dropped {
+			columns = append(columns, ext.QuoteName(column.Name))
+		}
+		if r := ruleOf(c, t, i); r != nil {
+			columns = append(columns, r.decryption()+" AS "+ext.QuoteName("decrypted_"+column.Name))
+		}
+	}
+	definition := "VIEW " + view + " WITH (security_invoker = true) AS SELECT " + strings.Join(columns, ", ") + " FROM " + ext.QualifiedName(c, t)
+	wanted := rulesOf(c, t) != nil
+	if old := c.RelationNamed(t.Schema, name); old != nil {
+		ours, err := s.System(`SELECT true FROM pg_rewrite r JOIN pg_depend d ON d.objid = r.oid
+			WHERE ev_class = $1::oid AND refobjid = $2::oid AND pg_get_viewdef(ev_class) LIKE '%vault.decrypt(%' LIMIT 1`, old.OID, t.OID)
+		if err != nil {
+			return err
+		}
+		if ours != nil {
+			if wanted && s.Try(func() error { return run(s, "CREATE OR REPLACE "+definition) }) == nil {
+				return nil
+			}
+			if err := run(s, "DROP VIEW "+view); err != nil {
+				return err
+			}
+		}
+	}
+	if !wanted {
+		return nil
+	}
+	return run(s, "CREATE "+definition, "GRANT SELECT ON "+view+" TO PUBLIC")
+}
