@@ -26,7 +26,7 @@ CREATE TABLE datapunk_compliance.holds (
 
 -- A row is held if the digest of its values in some held columns is among the held keys. No columns means the whole table.
 CREATE TABLE datapunk_compliance.held_columns (relation regclass, columns text, PRIMARY KEY (relation, columns));
-CREATE TABLE datapunk_compliance.held_keys (relation regclass, digest bytea, hold bigint, PRIMARY KEY (relation, digest, hold));
+CREATE TABLE datapunk_compliance.held_keys (relation regclass, digest bytea, hold bigint, PRIMARY KEY (digest, hold, relation));
 
 -- Every change of holds updates this row, by which transactions with an older snapshot notice it.
 CREATE TABLE datapunk_compliance.hold_version (version bigint NOT NULL);

@@ -61,6 +61,9 @@ func addPolicyKernel(c *function.Call, values []*vector.Vector, i int, _ *vector
 		return err
 	}
 	args := ext.RowOf(c.Env.Format, values, i)
+	if slices.Contains(args[:3], nil) {
+		return pgerr.New(pgerr.NullValueNotAllowed, "relation, drop_after and time_column must not be null")
+	}
 	age, _ := args[1].(time.Duration)
 	every, given := args[3].(time.Duration)
 	if age <= 0 || given && every < time.Second {
