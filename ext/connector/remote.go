@@ -69,7 +69,7 @@ func (s *Spec) Open(env *function.Env, server *fdw.Server, user types.OID) (*Rem
 	if err != nil {
 		return nil, err
 	}
-	mapping, err := secret.Mapping(session.Host(), session.Database().Name, server, user)
+	mapping, err := secret.Mapping(env.Context, session.Host(), session.Database().Name, server, user)
 	if err := cmp.Or(err, s.Validate(env, fdw.OfServer, server.Options), s.Validate(env, fdw.OfUserMapping, mapping), s.Mapping.Validate(mapping)); err != nil {
 		return nil, err
 	}

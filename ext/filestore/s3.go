@@ -2,6 +2,7 @@
 package filestore
 
 import (
+	"context"
 	"strings"
 
 	"datapunk/catalog"
@@ -64,7 +65,7 @@ func EndpointOf(host ext.Host, database string, server *fdw.Server, role types.O
 		return nil, pgerr.Newf(pgerr.InsufficientPrivilege, "\"%s\" is outside the scope of server \"%s\"", url, server.Name)
 	}
 	style, _ := server.Options.Get("url_style")
-	mapping, err := secret.Mapping(host, database, server, role)
+	mapping, err := secret.Mapping(context.Background(), host, database, server, role) // a store outlives its statement
 	if err != nil {
 		return nil, err
 	}

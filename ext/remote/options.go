@@ -131,7 +131,7 @@ func Mapping(s ext.Session, server *fdw.Server, user types.OID) (fdw.Options, er
 		name, _ := s.Env().Names.RoleName(user)
 		return nil, pgerr.Newf(pgerr.UndefinedObject, "user mapping not found for \"%s\"", name)
 	}
-	return secret.Mapping(s.Host(), s.Database().Name, server, user)
+	return secret.Mapping(s.Context(), s.Host(), s.Database().Name, server, user)
 }
 
 // Superuser reports whether a role is one.

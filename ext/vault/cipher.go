@@ -68,7 +68,7 @@ func (k *key) seal(s ext.Session, m mode, plain, associated []byte) ([]byte, err
 	}
 	header := append(parseUUID(k.id), byte(m))
 	if m == randomized {
-		header = append(header, randomBytes(nonceSize)...)
+		header = append(header, randomBytes(s, nonceSize)...)
 	}
 	body, err := k.cipher.EncryptDeterministically(plain, slices.Concat(header, associated))
 	return base64.StdEncoding.AppendEncode([]byte(marker), append(header, body...)), err

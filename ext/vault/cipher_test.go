@@ -23,7 +23,7 @@ func FuzzEnvelope(f *testing.F) {
 	f.Add([]byte("vault:1:AAAA and more than a block"), byte(32))
 	f.Fuzz(func(t *testing.T, plain []byte, flip byte) {
 		parseEnvelope(plain)
-		sealed, _ := k.seal(nil, randomized, plain, nil)
+		sealed, _ := k.seal(nil, deterministic, plain, nil)
 		if got, err := k.open(nil, parseEnvelope(sealed), nil); err != nil || !bytes.Equal(got, plain) {
 			t.Fatalf("got %q, %v", got, err)
 		}

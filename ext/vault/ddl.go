@@ -171,7 +171,7 @@ func syncTrigger(s ext.Session, c catalog.Snapshot, t *desc.Relation) error {
 	case present != nil:
 		name = ext.QuoteName(present[0])
 	case restoring(s):
-		name += fmt.Sprintf("_%x", randomBytes(4))
+		name += fmt.Sprintf("_%x", randomBytes(s, 4))
 	}
 	return run(s, "CREATE OR REPLACE TRIGGER "+name+" BEFORE INSERT OR UPDATE ON "+table+" FOR EACH ROW EXECUTE FUNCTION vault.seal_row()",
 		"ALTER TABLE "+table+" ENABLE ALWAYS TRIGGER "+name)

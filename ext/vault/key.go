@@ -1,7 +1,6 @@
 package vault
 
 import (
-	"crypto/rand"
 	"encoding/hex"
 	"fmt"
 	"strings"
@@ -22,9 +21,9 @@ type key struct {
 	cipher   *siv.AESSIV // set by unlock
 }
 
-func randomBytes(n int) []byte {
+func randomBytes(s ext.Session, n int) []byte {
 	b := make([]byte, n)
-	rand.Read(b)
+	s.Env().Random.Bytes(b)
 	return b
 }
 
@@ -40,8 +39,8 @@ func parseUUID(text string) []byte {
 	return nil
 }
 
-func newUUID() string {
-	b := randomBytes(16)
+func newUUID(s ext.Session) string {
+	b := randomBytes(s, 16)
 	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
 	return formatUUID(b)
 }
@@ -129,7 +128,7 @@ func storeKey(s ext.Session, id string, name any) error {
 	if err != nil {
 		return err
 	}
-	wrapped, err := roots[0].EncryptDeterministically(randomBytes(siv.AESSIVKeySize), []byte(id))
+	wrapped, err := roots[0].EncryptDeterministically(randomBytes(s, siv.AESSIVKeySize), []byte(id))
 	if err == nil {
 		_, err = s.System("INSERT INTO vault.keys VALUES ($1::uuid, $2, $3, $4) ON CONFLICT (id) DO NOTHING", id, name, roots[0].id, wrapped)
 	}
@@ -140,7 +139,7 @@ func createKey(s ext.Session, args ext.Row) (any, error) {
 	if args[0] == "" || parseUUID(args.Text(0)) != nil {
 		return nil, pgerr.New(pgerr.InvalidName, "the name of a key cannot be empty or a UUID")
 	}
-	id := newUUID()
+	id := newUUID(s)
 	if err := storeKey(s, id, args[0]); err != nil {
 		return nil, err
 	}

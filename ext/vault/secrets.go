@@ -28,7 +28,7 @@ func sealSecret(s ext.Session, id, plain, chosen, present string) (ext.Row, erro
 	if err != nil {
 		return nil, err
 	}
-	nonce := randomBytes(nonceSize)
+	nonce := randomBytes(s, nonceSize)
 	sealed, err := k.seal(s, ofSecret, []byte(plain), associatedData(ext.Row{id, nonce}))
 	return ext.Row{string(sealed), k.id, nonce}, err
 }
@@ -37,7 +37,7 @@ func createSecret(s ext.Session, args ext.Row) (any, error) {
 	if args[0] == nil {
 		return nil, pgerr.New(pgerr.NotNullViolation, "new_secret must not be null")
 	}
-	id := newUUID()
+	id := newUUID(s)
 	sealed, err := sealSecret(s, id, args.Text(0), args.Text(3), secretsKey)
 	if err != nil {
 		return nil, err

@@ -97,10 +97,14 @@ func TestSecretsAreNotRecorded(t *testing.T) {
 
 func TestUserMappings(t *testing.T) {
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost && r.Header.Get("Authorization") != "Bearer app" {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
 		http.ServeContent(w, r, "", time.Time{}, strings.NewReader(`[{"got": "`+r.Header.Get("Authorization")+`"}]`))
 	}))
 	defer api.Close()
-	n, _ := start(t, "datapunk.outbound_allow="+api.Listener.Addr().String())
+	n, _ := start(t, "wal_level=logical", "datapunk.outbound_allow="+api.Listener.Addr().String())
 	host, port, _ := strings.Cut(n.Address, ":")
 	n.Run(`CREATE EXTENSION http_fdw; CREATE EXTENSION s3_fdw; CREATE EXTENSION postgres_fdw; SELECT vault.create_secret('app', 's');
 		CREATE SERVER api FOREIGN DATA WRAPPER http_fdw OPTIONS (url '` + api.URL + `'); CREATE USER MAPPING FOR PUBLIC SERVER api OPTIONS (token 'vault:s');
@@ -112,6 +116,9 @@ func TestUserMappings(t *testing.T) {
 		CREATE FOREIGN TABLE far (name text) SERVER pg OPTIONS (table_name 'me')`)
 	n.Want("TABLE far", "app")
 	n.Want("SELECT got LIKE '%Credential=app/%' FROM read_json('s3://bucket/a.json')", "t")
+	n.Run("CREATE TABLE sent (id int PRIMARY KEY); INSERT INTO sent VALUES (1)")
+	n.Run("SELECT datapunk.create_sink('s', 'sent', '" + api.URL + "', server => 'api')")
+	n.Await("SELECT rows_sent, last_error FROM datapunk.sinks", "1|NULL")
 	app := n.As("app")
 	app.Want("TABLE echo", "Bearer app")
 	n.Fails("ALTER SERVER api OWNER TO app; TABLE echo", "was not granted")

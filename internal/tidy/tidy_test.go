@@ -94,7 +94,7 @@ var passedIn = []struct {
 	banned, instead string
 	allowed         []string
 }{
-	{`context\.(Background|TODO)\(\)`, "take the context", []string{"kv/store/verify.go", "server/pgwire/"}},
+	{`context\.(Background|TODO)\(\)`, "take the context", []string{"ext/filestore/s3.go", "kv/store/verify.go", "server/pgwire/"}},
 	{`time\.(Now|Sleep)\(`, "take the clock", []string{"server/pgwire/"}},
 	{`(?m)^\s*go (func|[a-z])`, "the owner of the loop starts it", []string{"kv/txn/db.go", "kv/store/logfs.go", "kv/store/contain.go"}},
 	{`"crypto/rand"`, "take the source of entropy", []string{"ext/console/token.go", "kv/tier/", "internal/crypt/"}},

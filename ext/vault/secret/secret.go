@@ -10,6 +10,7 @@ import (
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/fdw"
+	"datapunk/sql/function"
 	"datapunk/sql/parser"
 	"datapunk/types"
 )
@@ -41,7 +42,7 @@ func IsReference(o fdw.Option) bool { return strings.HasPrefix(o.Value, prefix) 
 // are ordinary values. It uses a session of its own, since jobs and parallel scans call it outside theirs.
 //
 // The server's owner decides where a secret is sent, and a role can edit its own mapping, so both need the right to use it.
-func Mapping(host ext.Host, database string, server *fdw.Server, role types.OID) (fdw.Options, error) {
+func Mapping(ctx context.Context, host ext.Host, database string, server *fdw.Server, role types.OID) (fdw.Options, error) {
 	options, _ := server.Mapping(role)
 	if !slices.ContainsFunc(options, IsReference) {
 		return options, nil
@@ -50,7 +51,7 @@ func Mapping(host ext.Host, database string, server *fdw.Server, role types.OID)
 		role = server.Owner
 	}
 	options = slices.Clone(options)
-	ctx, cancel := context.WithTimeout(context.Background(), host.Timeout())
+	ctx, cancel := context.WithTimeout(function.Pinned(ctx), host.Timeout())
 	defer cancel()
 	return options, ext.WithSession(ctx, host, ext.Login{Database: database, Application: "vault", Local: true}, func(s ext.Session) error {
 		installed, err := ext.Installed(s, Extension)
