@@ -7,7 +7,6 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
-	"datapunk/catalog/label"
 	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
@@ -118,10 +117,8 @@ func (g *graph) visit(t *table, lock string) error {
 
 // checkUnfiltered refuses a role that could miss rows or values of a table.
 func checkUnfiltered(c catalog.Snapshot, role types.OID, r *desc.Relation) error {
-	for on := range label.All(c, "anon") {
-		if on.Class == desc.ClassRole && (role == on.OID || !privilege.Superuser(c, role) && privilege.Inherits(c, role, on.OID)) {
-			return pgerr.New(pgerr.InsufficientPrivilege, "a masked role cannot export, erase or hold rows")
-		}
+	if err := privilege.CheckUnmasked(c, role, "export, erase, expire or hold rows"); err != nil {
+		return err
 	}
 	if privilege.Secured(c, role, r, false) {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "row-level security of table \"%s\" could hide some of the rows", r.Name).

@@ -48,6 +48,7 @@ func TestExportAndErase(t *testing.T) {
 	app.Fails(erase, "42501")
 	n.Run("GRANT ALL ON ALL TABLES IN SCHEMA public TO app")
 	n.Fails("ALTER TABLE payment ENABLE ROW LEVEL SECURITY; SET ROLE app;"+exported("'customer', 1"), "could hide")
+	n.Fails("CREATE EXTENSION anon; SECURITY LABEL FOR anon ON ROLE app IS 'MASKED'; SET ROLE app;"+exported("'customer', 1"), "a masked role cannot export")
 	n.Run("SELECT dolt_commit('-m', 'before')")
 	app.Run(erase)
 	n.Restart()

@@ -167,6 +167,9 @@ func TestColumns(t *testing.T) {
 	app.Want("TABLE decrypted_own")
 	n.Want("SELECT decrypted_x FROM decrypted_own", "a")
 	app.Run("DROP TABLE own CASCADE")
+	n.Want(`BEGIN; CREATE EXTENSION anon; SECURITY LABEL FOR anon ON ROLE app IS 'MASKED'; SECURITY LABEL FOR anon ON COLUMN p.ssn IS 'MASKED WITH VALUE NULL';
+		SET ROLE app;`+plain, `2|NULL|\x`)
+	n.Run("ROLLBACK")
 	n.Run("SELECT vault.revoke_key('k', 'app')")
 	app.Fails(plain, "42501")
 
