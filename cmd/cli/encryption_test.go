@@ -155,6 +155,7 @@ func TestEncryptionOfNodeAndBackups(t *testing.T) {
 		p.launch(message, flags...)
 		<-p.exited
 		wantError(t, check(append(flags, p.data)), message)
+		wantError(t, verify(append(flags, root+"/archive")), message)
 		wantError(t, restore(append(flags, root+"/archive", "--data", root+"/restored")), message)
 	}
 	if !maps.EqualFunc(before, readTree(root), bytes.Equal) {
@@ -169,6 +170,11 @@ func TestEncryptionOfNodeAndBackups(t *testing.T) {
 	wantLeaks(t, leaks(root))
 	wantScattered(newProcess(t, root+"/salvaged").start(key.flag()))
 
+	for name, data := range readTree(p.data + "/stream") {
+		clear(data[:4096])
+		must(t, os.WriteFile(p.data+"/stream/"+name, data, 0o600))
+	}
+	wantError(t, check([]string{p.data, key.flag()}), "faults found")
 	must(t, os.Remove(p.data+"/KEYRING"))
 	p.launch("KEYRING is missing", key.flag())
 }

@@ -1,10 +1,13 @@
 package store
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"datapunk/kv"
 )
 
 // Folder is a directory beside Pebble's, whose files outlive a restart. It is made with its first file.
@@ -83,6 +86,9 @@ func (f Folder) CopyFrom(dir string) error {
 	for _, name := range names {
 		if err == nil {
 			err = vfs.Copy(f.fs, f.fs.PathJoin(from.path, name), f.fs.PathJoin(f.path, name))
+		}
+		if errors.Is(err, kv.ErrCorrupt) { // a check of the copy reports it as missing
+			err = nil
 		}
 	}
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -79,7 +80,7 @@ func (f *Files) Open(path string, options ...vfs.OpenOption) (vfs.File, error) {
 	if err != nil || keys == nil {
 		return file, err
 	}
-	stream, err := keys.OpenStream(file, tier.Local(file)) // a stub begins as its original does
+	stream, err := openStream(keys, file, path)
 	if err != nil {
 		_ = file.Close()
 		return nil, &os.PathError{Op: "decrypt", Path: path, Err: err}
@@ -87,6 +88,20 @@ func (f *Files) Open(path string, options ...vfs.OpenOption) (vfs.File, error) {
 		return file, nil
 	}
 	return &encryptedFile{File: file, stream: stream}, nil
+}
+
+// openStream returns nil for a file without a header, whose own checksums then decide. Those of the commit stream are optional,
+// so there ciphertext would pass for data.
+func openStream(keys *crypt.Keyring, file vfs.File, path string) (*crypt.Stream, error) {
+	info, err := file.Stat() // first, since the file may be new
+	if err != nil {
+		return nil, err
+	}
+	stream, err := keys.OpenStream(file, tier.Local(file)) // a stub begins as its original does
+	if folder := filepath.Base(filepath.Dir(path)); stream == nil && err == nil && folder == "stream" && info.Size() > crypt.HeaderBytes {
+		return nil, corrupt(folder+"/"+filepath.Base(path), -1, "the encryption header is damaged")
+	}
+	return stream, err
 }
 
 // Stat implements vfs.FS.

@@ -17,6 +17,9 @@ import (
 // Verify reads all that a restore from a target could need. It calls wrong for each fault, and found for each backup with the
 // last time that can be restored from it. That time is zero if the backup itself is damaged.
 func (t *Target) Verify(ctx context.Context, found func(m *Manifest, until time.Time), wrong func(error)) error {
+	if _, err := t.ownership(ctx); pgerr.Is(err, pgerr.ObjectNotInPrerequisiteState) { // a missing key is no fault of the target
+		return err
+	}
 	inv, err := t.inventory(ctx)
 	if err != nil {
 		return err
