@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -133,7 +134,13 @@ func TestEncryptionOfNodeAndBackups(t *testing.T) {
 	p := newProcess(t, root+"/data").start(key.flag())
 	wantLeaks(t, scatter(p, root))
 
-	wantScattered(p.start("--encryption-key-command", "cat "+string(key)))
+	wantScattered(p.start("--encryption-key-command", "cat "+string(key), "-c", "datapunk.metrics_public=on"))
+	response, err := http.Get("http://" + p.address + "/metrics")
+	must(t, err)
+	defer response.Body.Close()
+	if text, _ := io.ReadAll(response.Body); !regexp.MustCompile(`(?s)\ndatapunk_encryption_enabled 1.*\ndatapunk_encryption_key_age_seconds \d`).Match(text) {
+		t.Error("the metrics do not report encryption")
+	}
 	p.Run("CREATE ROLE monitor; GRANT pg_read_all_stats TO monitor; SET ROLE monitor")
 	old := p.Run("SELECT key_id FROM datapunk.encryption_status")
 	p.Fails(rotateSQL, "42501")
