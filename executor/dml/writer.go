@@ -299,6 +299,7 @@ func (w *Writer) appendKeys(keys []*vector.Vector, x *table.Index, cols []*vecto
 // makeEntry makes what an index has for row i, in the memory of e. The millions of terms of a long value take seconds, and are left behind if
 // the statement ends first.
 func (w *Writer) makeEntry(x *table.Index, e index.Entry, keys, cols []*vector.Vector, i int, rowKey []byte) (index.Entry, error) {
+	e.Pending = false // e may have been the entry of a ranked index
 	if !x.Several || !slices.ContainsFunc(keys, func(v *vector.Vector) bool { return function.IsLong(v, i) }) {
 		return x.Entry(e, keys, cols, i, rowKey), nil
 	}
