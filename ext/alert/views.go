@@ -42,6 +42,7 @@ var views = []ext.View{
 }
 
 // visibleRows returns the Rows function of a view. own says whether the current role has the privileges of the alert's owner.
+// A masked role has to be the owner itself, since the results of its groups may have raw values.
 func visibleRows(rowsOf func(a *alert, own bool) []ext.Row) func(ext.Session, func(string) bool) ([]ext.Row, error) {
 	return func(s ext.Session, _ func(string) bool) (rows []ext.Row, err error) {
 		snapshot, err := s.Catalog()
@@ -59,7 +60,7 @@ func visibleRows(rowsOf func(a *alert, own bool) []ext.Row) func(ext.Session, fu
 			} else if err := a.loadStatus(s); err != nil {
 				return nil, err
 			}
-			rows = append(rows, rowsOf(a, own)...)
+			rows = append(rows, rowsOf(a, own && (!privilege.Masked(snapshot, s.User().OID) || a.owner.OID == s.User().OID))...)
 		}
 		return rows, err
 	}

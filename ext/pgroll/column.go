@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 
+	"datapunk/catalog/mask"
+	"datapunk/ext"
 	"datapunk/internal/pgerr"
 )
 
@@ -30,7 +32,7 @@ func (o *addColumn) start(p *planner) {
 		p.fail(invalid("column \"%s\" is not nullable, so it needs up or a default", d.Name))
 	}
 	if up != "" {
-		t.ups = append(t.ups, p.assignment(c, up, t.columns))
+		p.addUp(t, p.assignment(c, up, t.columns))
 		if d.Default != nil {
 			p.withhold(t, c, p.expression(*d.Default).over(nil))
 		}
@@ -74,6 +76,25 @@ func (p *planner) copyLabels(t *table, from, to *column) {
 	p.exec(p.texts(`SELECT format('SECURITY LABEL FOR %I ON COLUMN %s.%I IS %L', provider, $1, $3, label)
 		FROM pg_seclabel JOIN pg_attribute ON (attrelid, attnum) = (objoid, objsubid)
 		WHERE objoid = $1::regclass AND attname = $2 AND provider IN ('anon', 'datapunk')`, p.physical(t), from.physical, to.physical)...)
+}
+
+// addUp adds the expression that fills a new column. If it reads a masked column, a target without a mask is masked with null.
+func (p *planner) addUp(t *table, a assignment) {
+	if t.ups = append(t.ups, a); p.err != nil {
+		return
+	}
+	rel, c, err := ext.Relation(p.s, p.physical(t))
+	if err != nil {
+		p.fail(err)
+		return
+	}
+	masked := map[string]bool{}
+	for n := range (mask.Policy{Catalog: c}).Of(rel) {
+		masked[rel.Columns[n-1].Name] = true
+	}
+	if !masked[a.target.physical] && slices.ContainsFunc(a.inputs, func(name string) bool { return masked[name] }) {
+		p.exec("SECURITY LABEL FOR anon ON COLUMN " + p.physical(t) + "." + quote(a.target.physical) + " IS 'MASKED WITH VALUE NULL'")
+	}
 }
 
 // addPhysical adds a column under a temporary name.
@@ -130,7 +151,7 @@ func (p *planner) shadow(t *table, changes ...shadowing) {
 				p.withhold(t, c, when(c.deflt != "", cast(c.deflt, when(change.typ != "", c.bareType))))
 			}
 		}
-		t.ups = append(t.ups, p.assignment(c, up, before))
+		p.addUp(t, p.assignment(c, up, before))
 		if change.deflt.present {
 			p.withhold(t, c, "")
 			if change.deflt.value != nil {

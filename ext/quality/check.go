@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/types"
@@ -174,18 +175,29 @@ var resultColumns = []ext.Column{
 	{Name: "error", Type: types.Text, Comment: "Why the query failed."},
 }
 
+// ownsCheck is the condition of ownResults. A masked role does not see the checks of its groups, whose samples may have raw values.
+const ownsCheck = "(owner::oid = $1::oid OR NOT $2 AND pg_has_role($1::oid, owner, 'USAGE'))"
+
+func ownResults(s ext.Session, query string) ([]ext.Row, error) {
+	c, err := s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	return stored(s, query, s.User().OID, privilege.Masked(c, s.User().OID))
+}
+
 var checksView = ext.View{OID: 15116, Name: "quality_checks", Grantee: ext.Public, Comment: "The current role's quality checks, with their latest results.",
 	Columns: append(resultColumns, ext.Column{Name: "owner", Type: types.Text, Comment: "The role as which it runs."},
 		ext.Column{Name: "query", Type: types.Text, Comment: "Its query."}, ext.Column{Name: "schedule", Type: types.IntervalType, Comment: "How often it runs."}),
 	Rows: func(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-		return stored(s, `SELECT name, checked_at, status, failed_rows, sample, error, pg_get_userbyid(owner), query, schedule FROM datapunk_quality.checks
+		return ownResults(s, `SELECT name, checked_at, status, failed_rows, sample, error, pg_get_userbyid(owner), query, schedule FROM datapunk_quality.checks
 			LEFT JOIN LATERAL (SELECT * FROM datapunk_quality.results WHERE check_id = id ORDER BY checked_at DESC LIMIT 1) r ON true
-			WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1`, s.User().OID)
+			WHERE `+ownsCheck+` ORDER BY 1`)
 	}}
 
 var resultsView = ext.View{OID: 15120, Name: "quality_results", Grantee: ext.Public, Comment: "The last 100 results of each of those checks.",
 	Columns: resultColumns,
 	Rows: func(s ext.Session, _ func(string) bool) ([]ext.Row, error) {
-		return stored(s, `SELECT name, checked_at, status, failed_rows, sample, error FROM datapunk_quality.checks
-			JOIN datapunk_quality.results ON check_id = id WHERE pg_has_role($1::oid, owner, 'USAGE') ORDER BY 1, 2`, s.User().OID)
+		return ownResults(s, `SELECT name, checked_at, status, failed_rows, sample, error FROM datapunk_quality.checks
+			JOIN datapunk_quality.results ON check_id = id WHERE `+ownsCheck+` ORDER BY 1, 2`)
 	}}

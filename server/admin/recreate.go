@@ -102,6 +102,9 @@ func (a *Admin) recreateTable(from Reader, table types.OID, newName string) erro
 			return err
 		}
 	}
+	if err := m.keepMasked(r, newName); err != nil {
+		return err
+	}
 	for _, statement := range m.last {
 		if err := m.run(statement); err != nil {
 			return err
