@@ -25,10 +25,7 @@ func sealRow(env *function.Env, f *function.Firing) ([]*vector.Vector, error) {
 	if err != nil {
 		return nil, err
 	}
-	table := snapshot.Relation(f.Relation)
-	for table.Bound != nil && len(table.Parents) > 0 {
-		table = snapshot.Relation(table.Parents[0])
-	}
+	table := rootOf(snapshot, snapshot.Relation(f.Relation))
 	row := slices.Clone(f.New)
 	for _, r := range rulesOf(snapshot, table) {
 		at := slices.Index(f.Columns, r.column)
@@ -80,6 +77,9 @@ func (r *rule) seal(s ext.Session, owner types.OID, f *function.Firing) ([]byte,
 		return nil, pgerr.Newf(pgerr.NotNullViolation, "column \"%s\" has no key for column \"%s\"", r.keyColumn, r.column)
 	}
 	switch e := parseEnvelope(now.value); {
+	case e == nil && derivesFrom(now.value, old.value):
+		return nil, pgerr.Newf(pgerr.DataException, "the new value of column \"%s\" was computed from its ciphertext", r.column).
+			WithHint("Use vault.decrypt in the statement or trigger.")
 	case e == nil:
 	case e.mode != r.mode:
 		return nil, invalidCiphertext()
@@ -101,6 +101,11 @@ func (r *rule) seal(s ext.Session, owner types.OID, f *function.Firing) ([]byte,
 		return nil, err
 	}
 	return k.seal(s, r.mode, now.value, now.associated)
+}
+
+// derivesFrom recognizes the likes of upper(column) and column || 'x' by the start of the ciphertext.
+func derivesFrom(value, old []byte) bool {
+	return parseEnvelope(old) != nil && bytes.Contains(bytes.ToLower(value), bytes.ToLower(old[:len(marker)+2]))
 }
 
 // verify checks that a ciphertext belongs in the cell. A restore or a subscriber may store it without having the key.

@@ -1,18 +1,21 @@
 package vault
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/catalog/label"
-	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/ext/vault/secret"
 	"datapunk/internal/pgerr"
+	"datapunk/sql/parser"
 	"datapunk/types/format"
 )
 
@@ -33,19 +36,76 @@ func afterDDL(s ext.Session, c *ext.DDLCommand) error {
 			}
 		}
 	}
+	checked := map[*desc.Relation]bool{}
 	for _, id := range c.Changed {
+		if trigger, ok := c.After.Get(id.Class, id.OID).(*desc.TriggerDef); ok {
+			id = desc.ID{Class: desc.ClassRelation, OID: trigger.Table}
+		}
 		t := c.After.Relation(id.OID)
 		if id.Class != desc.ClassRelation || t == nil {
 			continue
 		}
-		if err := validateRules(c.After, t); err != nil {
-			return err
+		for _, r := range []*desc.Relation{t, rootOf(c.After, t)} {
+			if !checked[r] {
+				checked[r] = true
+				if err := cmp.Or(validateRules(c.After, r), refuseRewrite(c, r)); err != nil {
+					return err
+				}
+			}
 		}
 		if names := sealTriggers(c.After, t); c.Tag == "CREATE TRIGGER" && len(names) > 1 {
 			return dropTriggers(s, c.After, t, sealTriggers(c.Before, c.Before.Relation(t.OID)))
 		}
 	}
+	return sealAttached(s, c)
+}
+
+// rootOf returns the table whose labels apply to a partition.
+func rootOf(c catalog.Snapshot, t *desc.Relation) *desc.Relation {
+	for t.Bound != nil && len(t.Parents) > 0 {
+		t = c.Relation(t.Parents[0])
+	}
+	return t
+}
+
+// sealAttached encrypts the rows of a table that has become a partition.
+func sealAttached(s ext.Session, c *ext.DDLCommand) error {
+	for _, id := range c.Changed {
+		before, t := c.Before.Relation(id.OID), c.After.Relation(id.OID)
+		if id.Class != desc.ClassRelation || before == nil || t == nil || before.Bound != nil || t.Bound == nil || t.Kind == desc.ForeignTable {
+			continue
+		}
+		for _, r := range rulesOf(c.After, rootOf(c.After, t)) {
+			if err := convertAsOwner(s, c.After, t, nil, r); err != nil {
+				return err
+			}
+		}
+	}
 	return nil
+}
+
+// refuseRewrite refuses DDL that replaces the values of a rule's columns, since it fires no trigger.
+func refuseRewrite(c *ext.DDLCommand, t *desc.Relation) error {
+	if c.Tag != "ALTER TABLE" || rulesOf(c.After, t) == nil {
+		return nil
+	}
+	statements, err := parser.Parse(c.Text)
+	for _, statement := range statements {
+		alter := statement.Node.GetAlterTableStmt()
+		for _, node := range alter.GetCmds() {
+			command := node.GetAlterTableCmd()
+			name, kind := command.GetName(), command.GetSubtype()
+			uses := func(r *rule) bool {
+				return name == r.column || name == r.keyColumn || slices.Contains(r.associated, name)
+			}
+			if (kind == pg.AlterTableType_AT_AlterColumnType || kind == pg.AlterTableType_AT_DropColumn) &&
+				alter.GetRelation().GetRelname() == t.Name && slices.ContainsFunc(rulesOf(c.After, t), uses) {
+				return pgerr.Newf(pgerr.DependentObjectsStillExist, "cannot rewrite column \"%s\" because encrypted values depend on it", name).
+					WithHint("Change or remove the security label first.")
+			}
+		}
+	}
+	return err
 }
 
 func validateRules(c catalog.Snapshot, t *desc.Relation) error {
@@ -81,67 +141,25 @@ func relabel(s ext.Session, c *ext.DDLCommand, t *desc.Relation, column int) err
 			return err
 		}
 	}
-	path := s.Setting("search_path")
-	return s.As(t.Owner, func() error {
+	err := s.As(t.Owner, func() error {
 		if err := run(s, "LOCK "+ext.QualifiedName(c.After, t)); err != nil {
 			return err
 		}
 		if err := syncTrigger(s, c.After, t); err != nil {
 			return err
 		}
-		if !restoring(s) {
-			if err := syncView(s, c.After, t); err != nil {
-				return err
-			}
-		}
-		if reflect.DeepEqual(before, after) {
+		if restoring(s) {
 			return nil
 		}
-		if err := s.Env().Settings.Set("search_path", path, true); err != nil { // for the table's triggers
-			return err
-		}
-		return unforced(s, c.After, t, func() error { return convert(s, c.After, t, t.Columns[column].Name, before) })
+		return syncView(s, c.After, t)
 	})
-}
-
-// unforced runs fn while a table's owner sees all of its rows.
-func unforced(s ext.Session, c catalog.Snapshot, t *desc.Relation, fn func() error) error {
-	if !privilege.Secured(c, t.Owner, t, false) {
-		return fn()
-	}
-	alter := "ALTER TABLE " + ext.QualifiedName(c, t)
-	if err := run(s, alter+" NO FORCE ROW LEVEL SECURITY"); err != nil {
-		return err
-	}
-	if err := fn(); err != nil {
-		return err
-	}
-	return run(s, alter+" FORCE ROW LEVEL SECURITY")
-}
-
-// convert writes a column's plaintext, which the trigger encrypts if there is a new rule. A restored table has ciphertext already.
-func convert(s ext.Session, c catalog.Snapshot, t *desc.Relation, column string, before *rule) error {
-	if err := needReadCommitted(s, "changing the encryption of a column"); err != nil {
-		return err
-	}
-	table, name := ext.QualifiedName(c, t), ext.QuoteName(column)
-	plain, where := name, " WHERE NOT vault.is_encrypted("+name+")"
-	if before != nil {
-		plain, where = "CASE WHEN vault.is_encrypted("+name+") THEN "+before.decryption()+" ELSE "+name+" END", " WHERE "+name+" IS NOT NULL"
-	}
-	values, err := s.Run(ext.Query{SQL: "SELECT FROM " + table + where})
-	if err != nil || values == 0 {
-		return err
-	}
-	changed, err := s.Run(ext.Query{SQL: "UPDATE " + table + " SET " + name + " = " + plain + where})
 	if err != nil {
 		return err
 	}
-	if changed != values {
-		return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "could not convert all rows of \"%s\"", t.Name).
-			WithDetail("A trigger or a rule keeps its owner from updating them.")
+	if reflect.DeepEqual(before, after) {
+		before = nil // only plaintext that has got past the trigger is left to encrypt
 	}
-	return run(s, "ANALYZE "+table) // the statistics have samples of the old values
+	return convertAsOwner(s, c.After, t, before, after)
 }
 
 func sealTriggers(c catalog.Snapshot, t *desc.Relation) (names []string) {

@@ -1,6 +1,7 @@
 package vault
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -108,7 +109,7 @@ func (r *rule) validate(c catalog.Snapshot, t *desc.Relation) error {
 	refuse := func(detail string, args ...any) error {
 		return pgerr.Newf(pgerr.InvalidTableDefinition, "column \"%s\" of \"%s\" cannot be encrypted with this definition", r.column, t.Name).WithDetail(detail, args...)
 	}
-	number, column := t.Column(r.column)
+	_, column := t.Column(r.column)
 	switch {
 	case t.Kind != desc.Table && t.Partition == nil, len(t.Parents) > 0, len(t.Children) > 0 && t.Partition == nil:
 		return refuse("It must belong to a table without inheritance, or to the root of a partitioned table.")
@@ -123,14 +124,35 @@ func (r *rule) validate(c catalog.Snapshot, t *desc.Relation) error {
 			return refuse("Column \"%s\" must exist, be neither encrypted nor generated, and have one of the types %s.", name, strings.Join(stable, ", "))
 		}
 	}
+	for _, member := range t.Family(c) {
+		if conflict := r.conflict(c, member); conflict != "" {
+			return refuse("%s", conflict)
+		}
+	}
+	return nil
+}
+
+// conflict describes the partition key, trigger or index of a table or partition that cannot work with the rule, if there is one.
+func (r *rule) conflict(c catalog.Snapshot, t *desc.Relation) string {
+	number, _ := t.Column(r.column)
+	if t.Partition != nil && slices.ContainsFunc(t.Partition.Keys, func(k desc.PartitionKey) bool { return k.Column == number }) {
+		return "It must not be in a partition key."
+	}
+	for _, oid := range t.Triggers {
+		d := c.Get(desc.ClassTrigger, oid).(*desc.TriggerDef)
+		changesRows := d.Type&desc.Before != 0 && d.Type&desc.ForRow != 0 && d.Type&(desc.OnInsert|desc.OnUpdate) != 0
+		if changesRows && d.Name > triggerName && !strings.HasPrefix(d.Name, triggerName) {
+			return fmt.Sprintf("Trigger \"%s\" could change rows after their encryption. Its name must sort before %s.", d.Name, triggerName)
+		}
+	}
 	for _, oid := range t.Indexes {
 		index := c.Relation(oid)
 		if index.Index.Unique && slices.ContainsFunc(index.Index.Keys, func(k desc.IndexKey) bool { return k.Column == number }) &&
 			(r.mode != deterministic || r.keyColumn != "" || r.associated != nil) {
-			return refuse("Unique index \"%s\" needs DETERMINISTIC, one key and no associated columns.", index.Name)
+			return fmt.Sprintf("Unique index \"%s\" needs DETERMINISTIC, one key and no associated columns.", index.Name)
 		}
 	}
-	return nil
+	return ""
 }
 
 // decryption returns the SQL expression for the column's plaintext.

@@ -186,6 +186,32 @@ func TestColumns(t *testing.T) {
 	n.Fails("INSERT INTO r VALUES ('c', NULL)", "has no key")
 }
 
+func TestValuesStayReadable(t *testing.T) {
+	n, _ := start(t)
+	n.Run(people + `; SELECT vault.create_key('k2');
+		CREATE FUNCTION keep() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN old; END'`)
+	const keep = "CREATE TRIGGER keep BEFORE UPDATE ON p1 FOR EACH ROW EXECUTE FUNCTION keep();"
+	n.Fails(keep+label+"p.ssn IS 'ENCRYPT WITH KEY k2 DETERMINISTIC'", "could not convert")
+	n.Fails(keep+label+"p.ssn IS NULL", "could not convert")
+	n.Fails(keep+label+"p.photo IS 'ENCRYPT WITH KEY k'", "invalid ciphertext")
+	n.Fails(keep+"ALTER TRIGGER keep ON p1 RENAME TO zzz", "must sort before")
+	n.Fails("UPDATE p SET ssn = upper(ssn)", "computed from its ciphertext")
+	n.Fails("DROP VIEW decrypted_p; ALTER TABLE p ALTER ssn TYPE text USING upper(ssn)", "cannot rewrite")
+	n.Fails("CREATE UNIQUE INDEX ON p1 (photo)", "needs DETERMINISTIC")
+	n.Fails("CREATE TABLE q (x text) PARTITION BY LIST (x);"+label+"q.x IS 'ENCRYPT WITH KEY k'", "partition key")
+
+	n.Run("CREATE TABLE p3 (LIKE p); INSERT INTO p3 VALUES (20, 'attached', 'a'); ALTER TABLE p ATTACH PARTITION p3 FOR VALUES FROM (20) TO (30)")
+	n.Want(plain+" DESC LIMIT 1", `20|attached|\x61`)
+	n.Run("ALTER TABLE p DISABLE TRIGGER USER; UPDATE p SET ssn = 'loaded' WHERE id = 2;" + label + "p.ssn IS 'ENCRYPT WITH KEY k DETERMINISTIC'")
+	n.Run(label + "p.photo IS 'ENCRYPT WITH KEY k2'")
+	n.Want(plain, `1|one|\x00ff`, `2|loaded|\x`, `20|attached|\x61`)
+
+	n.Run("CREATE TABLE u (id serial, name text UNIQUE, x text);" + label + "u.x IS 'ENCRYPT WITH KEY k ASSOCIATED (id)'; INSERT INTO u VALUES (9, 'a', 'old')")
+	n.Run("INSERT INTO u (name, x) VALUES ('a', 'new') ON CONFLICT (name) DO UPDATE SET x = vault.decrypt(excluded.x, excluded.id)")
+	n.Want("SELECT id, decrypted_x FROM decrypted_u", "9|new")
+	n.Fails("DROP VIEW decrypted_u; ALTER TABLE u DROP id, ADD id int", "cannot rewrite")
+}
+
 func TestUndropAndMerge(t *testing.T) {
 	n, _ := start(t, "datapunk.history=1h")
 	n.Run("CREATE TABLE t (id int PRIMARY KEY, x text)")
