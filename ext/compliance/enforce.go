@@ -209,3 +209,23 @@ func guardHeldTable(s ext.Session, c *ext.DDLCommand, before *desc.Relation) err
 	}
 	return nil
 }
+
+// guardHeldEnum refuses to rename a value of an enum by which rows are held, since their digests have its name.
+func guardHeldEnum(s ext.Session, c *ext.DDLCommand, before *desc.Type) error {
+	after, _ := c.After.Get(desc.ClassType, before.OID).(*desc.Type)
+	if after == nil || len(after.Labels) != len(before.Labels) ||
+		slices.EqualFunc(before.Labels, after.Labels, func(a, b types.Label) bool { return a.Name == b.Name }) {
+		return nil
+	}
+	if _, err := s.System("SELECT version FROM datapunk_compliance.hold_version FOR SHARE"); err != nil {
+		return err
+	}
+	rows, err := s.System(`SELECT atttypid, relname FROM datapunk_compliance.held_columns JOIN pg_class c ON c.oid = relation
+		JOIN pg_attribute ON attrelid = c.oid AND columns::jsonb ? attname`)
+	for _, r := range rows {
+		if t := c.After.Type(types.OID(r.Int(0))); t != nil && t.Undomained().OID == before.OID {
+			return errHeld(c.Tag, r.Text(1))
+		}
+	}
+	return err
+}

@@ -31,6 +31,9 @@ func TestHold(t *testing.T) {
 	}
 	n.Run("ALTER TABLE customer ADD x int; CREATE INDEX ON payment (id); SELECT datapunk.erase_subject('customer', 2)")
 	n.Run("VACUUM FULL payment")
+	n.Run(`CREATE TYPE region AS ENUM ('a'); CREATE TABLE office (id region PRIMARY KEY); ALTER TYPE region RENAME VALUE 'a' TO 'b';
+		INSERT INTO office VALUES ('b'); SELECT datapunk.legal_hold('case', 'office', 'b'); ALTER TYPE region ADD VALUE 'c'`)
+	n.Fails("ALTER TYPE region RENAME VALUE 'b' TO 'a'", "legal hold")
 	if _, err := exec.LookPath("pg_dump"); err == nil {
 		n.Run("CREATE DATABASE copy")
 		out, err := exec.Command("sh", "-c", `pg_dump "$0" | psql -Xq -vON_ERROR_STOP=1 "$1"`, n.URL("postgres", "postgres"), n.URL("postgres", "copy")).CombinedOutput()
@@ -44,7 +47,7 @@ func TestHold(t *testing.T) {
 	n.Run(release)
 	n.Fails(erase, `"invoice" is blocked`)
 	n.Run("SELECT datapunk.release_legal_hold('all');" + erase)
-	n.Want("SELECT count(released_at), (SELECT count(*) FROM pg_trigger WHERE NOT tgisinternal) FROM datapunk.legal_holds", "2|0")
+	n.Want("SELECT count(released_at), (SELECT count(*) FROM pg_trigger WHERE NOT tgisinternal) FROM datapunk.legal_holds", "3|0")
 }
 
 func TestConcurrentWriters(t *testing.T) {
