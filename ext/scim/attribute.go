@@ -2,6 +2,7 @@ package scim
 
 import (
 	"encoding/json"
+	"maps"
 	"strings"
 )
 
@@ -64,4 +65,19 @@ func valuesAt(o object, path []string) (values []any) {
 		values = append(values, valuesAt(asObject(element), path[1:])...)
 	}
 	return values
+}
+
+// unqualified gives plain names to the attributes that are prefixed with the URN of a core schema, or nested under it.
+func unqualified(o object) object {
+	plain := object{}
+	for name, value := range o {
+		if len(name) < len(core) || !strings.EqualFold(name[:len(core)], core) {
+			plain[name] = value
+		} else if _, attribute, found := strings.Cut(name[len(core):], ":"); found {
+			plain[attribute] = value
+		} else {
+			maps.Copy(plain, asObject(value))
+		}
+	}
+	return plain
 }

@@ -30,6 +30,7 @@ func patch(o object, operations []any) error {
 		case path == "":
 			changes = asObject(value)
 		}
+		changes = unqualified(changes)
 		for _, path := range slices.Sorted(maps.Keys(changes)) {
 			if err := patchPath(o, op, path, changes[path]); err != nil {
 				return err

@@ -25,6 +25,7 @@ type writer struct {
 }
 
 func (w writer) write() error {
+	w.body = unqualified(w.body)
 	if w.method == http.MethodPost {
 		return w.create()
 	}
@@ -35,13 +36,30 @@ func (w writer) write() error {
 	case w.method == http.MethodDelete:
 		return w.remove(x)
 	case w.method == http.MethodPut:
-		return w.replace(x, w.body)
+		return w.update(x, w.body)
 	}
 	o := x.render(w.base)
 	if err := patch(o, elements(get(w.body, "Operations"))); err != nil {
 		return err
 	}
-	return w.replace(x, o)
+	return w.update(x, o)
+}
+
+// update is replace, except that a refused name or password does not keep a user active. Entra ID deletes a user by deactivating it
+// and adding 32 characters to its name.
+func (w writer) update(x *resource, o object) error {
+	if active, err := strconv.ParseBool(fmt.Sprint(get(o, "active"))); x.kind != user || !x.Login || active || err != nil {
+		return w.replace(x, o)
+	}
+	var refusal error
+	err := w.session.Try(func() error {
+		refusal = w.replace(x, o)
+		return refusal
+	})
+	if refusal == nil || problemOf(refusal).status == http.StatusServiceUnavailable {
+		return err
+	}
+	return w.Alter(x.Name, "NOLOGIN")
 }
 
 // nameIn returns the role name of a representation. SCIM's names are unique without regard to case.

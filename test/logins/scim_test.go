@@ -84,6 +84,14 @@ func TestSCIM(t *testing.T) {
 	do("PUT", cy, `{"userName": "cy", "active": true}`, 200)
 	leader.hasGroups(login, "crew")
 
+	const schema = "urn:ietf:params:scim:schemas:core:2.0:User"
+	patch(cy, `{"op": "replace", "value": {"active": "False", "userName": "`+strings.Repeat("0", 64)+`"}}`, 200, `"active":false`, `"userName":"cy"`)
+	do("PUT", cy, `{"userName": "cy", "`+schema+`:active": true}`, 200, `"active":true`)
+	patch(cy, `{"op": "replace", "value": {"active": false, "userName": "gone", "password": "weak"}}`, 200, `"active":false`, `"userName":"cy"`)
+	patch(cy, `{"op": "replace", "value": {"`+schema+`": {"active": true, "password": "it's \\ secret"}}}`, 200)
+	s.Want("SELECT label FROM pg_shseclabel WHERE label LIKE '%secret%'")
+	leader.hasGroups(login, "crew")
+
 	s.Run("GRANT postgres TO crew; CREATE TABLE t (); ALTER TABLE t OWNER TO cy")
 	patch(cy, `{"op": "replace", "value": {"password": "another"}}`, 403)
 	patch(team, `{"op": "remove", "path": "members"}`, 200, `"members":[]`)
