@@ -27,6 +27,7 @@ type load struct {
 	sorting  *sorting
 	squeezed bool
 	streamed bool
+	redone   bool // it repeats a commit, in which an earlier version may have accepted keys above store.MaxKey
 	over     bool
 	err      error
 }
@@ -68,6 +69,9 @@ func (t *txn) abandonLoads(ids []kv.StorageID) {
 func (l *load) Add(ctx context.Context, key, value []byte, version kv.Timestamp) error {
 	if l.err == nil && l.over {
 		l.err = kv.ErrClosed
+	}
+	if l.err == nil && len(key) > store.MaxKey && !l.redone {
+		l.err = keyTooLong(key)
 	}
 	if l.err == nil && l.streamed {
 		l.err = l.t.log.Add(kv.StepLoad, key, value)

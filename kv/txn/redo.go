@@ -96,7 +96,8 @@ func (r *redoing) step(ctx context.Context, step *kv.Step) error {
 		t.DropStorage(id)
 	case kv.StepLoad:
 		if r.loads[id] == nil {
-			r.loads[id] = t.NewLoad(id)
+			l := t.NewLoad(id).(*load)
+			l.redone, r.loads[id] = true, l
 		}
 		return r.loads[id].Add(ctx, step.Key, step.Value, 0)
 	case kv.StepLoaded:

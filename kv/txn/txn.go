@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/kv/lock"
 	"datapunk/kv/mvcc"
@@ -283,12 +284,19 @@ func (t *txn) Delete(key, moved []byte) error {
 	return t.write(key, f, moved)
 }
 
+func keyTooLong(key []byte) error {
+	return pgerr.Newf(pgerr.ProgramLimitExceeded, "index row requires %d bytes, maximum size is %d", len(key), store.MaxKey).
+		WithHint("Index a hash of the value instead.")
+}
+
 func (t *txn) write(key []byte, f mvcc.Flags, payload []byte) error {
 	if err := t.writable(); err != nil {
 		return err
 	}
-	if len(key) < 4 || len(key) > store.MaxKey {
+	if len(key) < 4 {
 		return fmt.Errorf("kv: key of %d bytes", len(key))
+	} else if len(key) > store.MaxKey {
+		return keyTooLong(key)
 	}
 	if err := t.useOverflow(key); err != nil {
 		return err
