@@ -100,3 +100,39 @@ func BenchmarkOpen(b *testing.B) {
 		b.StartTimer()
 	}
 }
+
+func TestEncryptionOptions(t *testing.T) {
+	dir, key := t.TempDir(), t.TempDir()+"/key"
+	if err := os.WriteFile(key, []byte(strings.Repeat("ab", 32)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for i, option := range []datapunk.Option{datapunk.WithEncryptionKeyFile(key), datapunk.WithEncryptionKeyCommand("cat " + key)} {
+		db, err := datapunk.Open(dir, option)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var rows int
+		_, err = db.Exec("CREATE TABLE IF NOT EXISTS t (); INSERT INTO t DEFAULT VALUES")
+		if err = errors.Join(err, db.QueryRow("SELECT count(*) FROM t").Scan(&rows), db.Close()); err != nil || rows != i+1 {
+			t.Errorf("%d rows, %v", rows, err)
+		}
+		if _, err := datapunk.Open(dir); err == nil || !strings.Contains(err.Error(), "is encrypted") {
+			t.Fatalf("without a key: %v", err)
+		}
+	}
+}
+
+func TestIndexKeyTooLong(t *testing.T) {
+	db, err := datapunk.Open("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	const insert = "INSERT INTO t VALUES (repeat('x', 1100000));"
+	for _, sql := range []string{"CREATE INDEX ON t (v);" + insert, insert + "CREATE INDEX ON t (v)",
+		"ALTER TABLE t ADD PRIMARY KEY (v);" + insert, insert + "ALTER TABLE t ADD PRIMARY KEY (v)"} {
+		if _, err := db.Exec("CREATE TABLE t (v text);" + sql); err == nil || !strings.Contains(err.Error(), "54000") {
+			t.Errorf("%s: %v", sql, err)
+		}
+	}
+}

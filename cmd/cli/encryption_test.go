@@ -245,6 +245,53 @@ func TestEncryptionOfCluster(t *testing.T) {
 	wantLeaks(t, leaks(root))
 }
 
+// sealedWithMaster waits until both of a member's key files are sealed with its current master key.
+func sealedWithMaster(p *process) {
+	p.t.Helper()
+	local := nodetest.Connect(p.t, p.url()+"&default_transaction_read_only=on")
+	local.Await(`SELECT count(*) FROM datapunk.encryption_status, unnest('{authority,node}'::text[]) name
+		WHERE pg_read_binary_file('cluster/' || name || '.key', 0, 16, true) = 'dpsealed' || decode(key_id, 'hex')`, "2")
+}
+
+func TestEncryptionOfClusterKeys(t *testing.T) {
+	t.Parallel()
+	root, key, other := t.TempDir(), newKeyFile(t, 1), newKeyFile(t, 2)
+	a := newProcess(t, root+"/a").start()
+	a.Run("CALL datapunk.token()")
+	join := []string{"--join", a.address, "--token", a.Notices[0]}
+	b, c := newProcess(t, root+"/b").start(append(join, key.flag())...), newProcess(t, root+"/c").start(join...)
+	a.Await("SELECT count(*) FROM datapunk.nodes WHERE role <> 'spare' AND state = 'ready'", "3")
+	a.Await("CALL datapunk.rotate_certificates()")
+	c.stop(syscall.SIGKILL)
+	a.Run("CALL datapunk.rotate_certificates()")
+	sealedWithMaster(b)
+	sealedWithMaster(c.start(other.flag()))
+
+	must(t, key.write(3, 1))
+	nodetest.Connect(t, b.url()+"&default_transaction_read_only=on").Run(rotateSQL)
+	sealedWithMaster(b)
+
+	// The file of another member needs that member's master key once.
+	c.stop(syscall.SIGKILL)
+	must(t, os.WriteFile(c.data+"/cluster/authority.key", readTree(b.data + "/cluster")["authority.key"], 0o600))
+	c.launch("authority.key is encrypted with key", other.flag())
+	<-c.exited
+	must(t, other.write(2, 3))
+	sealedWithMaster(c.start(other.flag()))
+
+	for _, p := range []*process{c, b, a} {
+		p.stop(syscall.SIGKILL)
+	}
+	must(t, other.write(2))
+	must(t, recoverCluster([]string{"--data", c.data, other.flag(), "--accept-loss"}))
+	for name, data := range readTree(c.data + "/cluster") {
+		if bytes.Contains(data, []byte("PRIVATE KEY")) {
+			t.Errorf("%s has a key in clear text", name)
+		}
+	}
+	c.start(other.flag()).Run("CREATE TABLE t ()")
+}
+
 func TestEncryptionKills(t *testing.T) {
 	t.Parallel()
 	for round := range *kills {

@@ -2,11 +2,9 @@ package member
 
 import (
 	"errors"
-	"os"
 	"path/filepath"
 
 	"datapunk/cluster/consensus/logfile"
-	"datapunk/cluster/trust"
 	"datapunk/kv"
 )
 
@@ -16,6 +14,10 @@ func corruptFile(name, reason string) *kv.CorruptionError {
 
 func corruptAuthority(reason string) *kv.CorruptionError {
 	return corruptFile(authorityFile, reason+"; all members have the same file, so copy it from another")
+}
+
+func corruptNodeKeys(reason string) *kv.CorruptionError {
+	return corruptFile(nodeKeyFile, reason+"; the node replaces it at its next start")
 }
 
 // LostAuthority returns an error if a directory has the Raft log of a member, but not the file that makes it a member's.
@@ -41,13 +43,10 @@ func CheckFiles(data string) (found []*kv.CorruptionError, err error) {
 		return found, nil
 	}
 	dir := filepath.Join(data, folder)
-	text, err := os.ReadFile(filepath.Join(dir, authorityFile))
-	if err != nil {
+	if _, err = readAuthority(dir); err != nil && !errors.Is(err, kv.ErrCorrupt) {
 		return nil, err
 	}
-	if _, err := trust.Parse(text); err != nil {
-		add(corruptAuthority(err.Error()))
-	}
+	add(err)
 	_, err = readNodeKeys(dir)
 	add(err)
 	_, err = readPeers(dir)

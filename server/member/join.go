@@ -1,7 +1,6 @@
 package member
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -33,18 +32,6 @@ func create(data string, authority *trust.Authority, log func(dir string) error)
 		return err
 	}
 	return syncDirectory(data)
-}
-
-func writeAuthority(dir string, a *trust.Authority) error {
-	text, err := a.PEM()
-	path := filepath.Join(dir, authorityFile)
-	if err == nil {
-		err = writeFile(path+".new", bytes.NewReader(text))
-	}
-	if err != nil {
-		return err
-	}
-	return errors.Join(os.Rename(path+".new", path), syncDirectory(dir))
 }
 
 // Found makes a running node the first of a cluster. Its sessions go on. Found waits for the transactions that write now;

@@ -9,8 +9,6 @@ import (
 	"errors"
 	"io"
 	"maps"
-	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 
@@ -33,20 +31,16 @@ type nodeKeys struct {
 }
 
 func readNodeKeys(dir string) (keys nodeKeys, err error) {
-	text, err := os.ReadFile(filepath.Join(dir, nodeKeyFile))
+	text, err := readSecret(dir, nodeKeyFile, corruptNodeKeys)
 	if err == nil && (len(text) < 8 || !bytes.Equal(text, sealPeers(text[8:])) || json.Unmarshal(text[8:], &keys) != nil || len(keys.Own) != ed25519.PrivateKeySize) {
-		err = corruptFile(nodeKeyFile, "checksum mismatch; the node replaces it at its next start")
+		err = corruptNodeKeys("checksum mismatch")
 	}
 	return keys, err
 }
 
 func writeNodeKeys(dir string, keys nodeKeys) error {
 	body, _ := json.Marshal(keys)
-	path := filepath.Join(dir, nodeKeyFile)
-	if err := writeFile(path+".new", bytes.NewReader(sealPeers(body))); err != nil {
-		return err
-	}
-	return errors.Join(os.Rename(path+".new", path), syncDirectory(dir))
+	return writeSecret(dir, nodeKeyFile, sealPeers(body))
 }
 
 // credentials are an immutable state of a keyring.
@@ -63,6 +57,8 @@ type keyring struct {
 	self     consensus.ID
 	entropy  io.Reader
 	changing sync.Mutex
+
+	sealedWith string // the ID of the master key at the last reseal
 }
 
 // openKeyring makes a node key if the folder has no valid one. That is stored with the first pin. end has the callbacks for links.

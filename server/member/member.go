@@ -22,7 +22,6 @@ import (
 	"datapunk/cluster/consensus"
 	"datapunk/cluster/gossip"
 	"datapunk/cluster/link"
-	"datapunk/cluster/trust"
 	"datapunk/internal/clock"
 	"datapunk/kv"
 )
@@ -167,17 +166,14 @@ func open(ctx context.Context, o Options) (_ *Member, err error) {
 			m.shut()
 		}
 	}()
-	if err := m.checkFenced(); err != nil {
-		return nil, err
+	authority, err := readAuthority(m.dir)
+	if err == nil {
+		if err := sealSecrets(m.dir, authority); err != nil { // a full disk must not prevent the start; maintainKeys tries again
+			m.Log("could not encrypt the cluster's keys: %v", err)
+		}
 	}
-	path := filepath.Join(m.dir, authorityFile)
-	text, err := os.ReadFile(path)
-	if err != nil {
+	if err := cmp.Or(m.checkFenced(), err); err != nil {
 		return nil, err
-	}
-	authority, err := trust.Parse(text)
-	if err != nil {
-		return nil, corruptAuthority(err.Error())
 	}
 	if err := m.images.open(o.Data); err != nil {
 		return nil, err

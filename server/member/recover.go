@@ -16,6 +16,7 @@ import (
 	"datapunk/cluster/link"
 	"datapunk/cluster/trust"
 	"datapunk/internal/clock"
+	"datapunk/kv"
 )
 
 // A forced recovery makes one member a new cluster, and fences the members of the old one (decision 027).
@@ -77,15 +78,12 @@ func retireAuthority(ctx context.Context, o Options, dir string) (*trust.Authori
 	if err != nil {
 		return nil, err
 	}
-	text, err := os.ReadFile(filepath.Join(dir, authorityFile))
+	old, err := readAuthority(dir)
+	if errors.Is(err, kv.ErrCorrupt) { // the old members cannot be told
+		old, err = trust.New(o.Entropy)
+	}
 	if err != nil {
 		return nil, err
-	}
-	old, err := trust.Parse(text)
-	if err != nil { // the key is damaged, so the old members cannot be told
-		if old, err = trust.New(o.Entropy); err != nil {
-			return nil, err
-		}
 	}
 	keys, err := openKeyring(dir, self, old, link.End{}, o.Entropy)
 	if err != nil {
@@ -105,7 +103,7 @@ func retireAuthority(ctx context.Context, o Options, dir string) (*trust.Authori
 	if err != nil {
 		return nil, err
 	}
-	text, _ = json.Marshal(former)
+	text, _ := json.Marshal(former)
 	if err := writeFile(filepath.Join(dir, formerFile), bytes.NewReader(text)); err != nil {
 		return nil, err
 	}

@@ -108,6 +108,7 @@ func (m *Member) maintainKeys() {
 		if m.group.Status().Leader == m.self {
 			_ = m.replaceAuthority(false) // tried again in the next round; datapunk.health reports a rotation that stays due
 		}
+		_ = m.keys.reseal() // tried again in the next round
 		m.spreadKeys(m.life)
 		if clock.Sleep(m.life, m.Clock, m.Election) != nil {
 			return
