@@ -29,9 +29,9 @@ const (
 	// FormatForks adds pins and forks.
 	FormatForks = 3
 	// FormatEncryption adds encrypted files.
-	FormatEncryption = 3
+	FormatEncryption = 4
 	// FormatVersion is the latest.
-	FormatVersion = FormatForks
+	FormatVersion = FormatEncryption
 )
 
 func exists(fs vfs.FS, path string) bool {

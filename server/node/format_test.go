@@ -117,7 +117,7 @@ func TestFormatEncrypted(t *testing.T) {
 		"DELETE FROM doc WHERE id > 80",
 	}, [][2]string{
 		{"SELECT count(*)::text FROM doc WHERE body = md5(id::text)", "80"},
-		{"SELECT concat_ws(' ', plaintext_files, pg_read_file('FORMAT')) FROM datapunk.encryption_status", "0 datapunk kv 3\n"},
+		{"SELECT concat_ws(' ', plaintext_files, pg_read_file('FORMAT')) FROM datapunk.encryption_status", "0 datapunk kv 4\n"},
 	})
 }
 
