@@ -233,3 +233,12 @@ func TestAccessHistory(t *testing.T) {
 		"al|public.contact|{email}|2", "al|public.customer|{id,email}|2", "al|public.customer|{}|1", "al|public.customer|{id,email,card}|1",
 		"al|public.customer|{email}|3", "al|public.customer|{card}|0")
 }
+
+func TestRowsAreRecordedAfterTriggers(t *testing.T) {
+	n, al := start(t, "access_history = on", "log_rows = on")
+	n.Run(`CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM card FROM customer; RAISE 'refused'; END$$;
+		CREATE TRIGGER refuse AFTER DELETE ON customer EXECUTE FUNCTION refuse()`)
+	al.Fails("DELETE FROM customer RETURNING email", "refused")
+	al.Run("DO $$BEGIN DELETE FROM customer WHERE id = 1; EXCEPTION WHEN OTHERS THEN END$$")
+	n.Want("SELECT columns FROM datapunk.access_history ORDER BY access_time", "{card}", "{email}", "{card}", "{id}")
+}

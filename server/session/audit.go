@@ -2,12 +2,14 @@ package session
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	pg "github.com/pganalyze/pg_query_go/v6"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/executor/op"
 	"datapunk/ext"
 	"datapunk/internal/knob"
 	"datapunk/internal/pgerr"
@@ -181,10 +183,37 @@ func (x *execution) endAudit() error {
 	if done == nil {
 		return nil
 	}
+	rows := x.rows
 	if x.audit.done = nil; writes(x.plan.Command) {
-		return done(x.env.Changed)
+		rows = x.env.Changed
 	}
-	return done(x.rows)
+	if !x.ended || x.session.checks.Immediate.Empty() {
+		return done(rows)
+	}
+	return x.session.afterTriggers(x.env, func() error { return done(rows) })
+}
+
+// afterTriggers has report run after the statement's pending triggers. If one of them fails, it runs when the client's statement ends.
+func (s *Session) afterTriggers(env *op.Env, report func() error) error {
+	x, duty := s.extensions(), &op.Duty{Env: env}
+	duty.Run = func([]byte) error {
+		at := slices.Index(x.unreported, duty)
+		if at < 0 {
+			return nil
+		}
+		x.unreported = slices.Delete(x.unreported, at, at+1)
+		return report()
+	}
+	x.unreported = append(x.unreported, duty)
+	return s.checks.Add(duty, nil)
+}
+
+// reportRemaining runs what afterTriggers has queued behind a trigger that failed.
+func (s *Session) reportRemaining() (err error) {
+	for x := s.extensions(); len(x.unreported) > 0; {
+		err = cmp.Or(x.unreported[0].Run(nil), err)
+	}
+	return err
 }
 
 // Origin implements ext.AuditSession.

@@ -10,7 +10,12 @@ import (
 )
 
 // finishStatement does what was left to the end of the statement.
-func (s *Session) finishStatement() error { return s.checks.EndStatement() }
+func (s *Session) finishStatement() error {
+	if err := s.checks.EndStatement(); err != nil || s.calls.Depth() > 0 {
+		return err
+	}
+	return s.reportRemaining()
+}
 
 // uses tells whether a query reads or changes a relation.
 func (x *execution) uses(oid types.OID) bool {

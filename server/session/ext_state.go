@@ -3,6 +3,7 @@ package session
 import (
 	"context"
 
+	"datapunk/executor/op"
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/kv"
@@ -14,6 +15,7 @@ type extensions struct {
 	states       map[string]ext.SessionState
 	participants []ext.Participant
 	audit        auditFrame
+	unreported   []*op.Duty // see afterTriggers
 }
 
 func (s *Session) extensions() *extensions {

@@ -631,6 +631,7 @@ func (s *Session) fail(ctx context.Context, err error) error {
 	err = s.endTrace(s.translate(ctx, err))
 	s.replication.DropTemporarySlots() // as PostgreSQL does after any error
 	s.checks.Immediate = agenda.Queue{}
+	_ = s.reportRemaining() // the auditor reports its own failure
 	s.log.lost.xid, s.log.lost.virtual = s.Transaction(false, true)
 	if s.block {
 		if !s.failed {
