@@ -242,3 +242,12 @@ func TestRowsAreRecordedAfterTriggers(t *testing.T) {
 	al.Run("DO $$BEGIN DELETE FROM customer WHERE id = 1; EXCEPTION WHEN OTHERS THEN END$$")
 	n.Want("SELECT columns FROM datapunk.access_history ORDER BY access_time", "{card}", "{email}", "{card}", "{id}")
 }
+
+func TestEventTriggersSeeRareCommands(t *testing.T) {
+	n, _ := start(t)
+	n.Run(`CREATE FUNCTION refuse() RETURNS event_trigger LANGUAGE plpgsql AS $$BEGIN RAISE 'saw %', tg_tag; END$$;
+		CREATE EVENT TRIGGER refuse ON ddl_command_start EXECUTE FUNCTION refuse()`)
+	n.Fails("CREATE FOREIGN TABLE f () SERVER s", "saw CREATE FOREIGN TABLE")
+	n.Fails("CREATE CONVERSION c FOR 'latin1' TO 'utf8' FROM iso8859_1_to_utf8", "saw CREATE CONVERSION")
+	n.Fails("CREATE ACCESS METHOD m TYPE TABLE HANDLER heap_tableam_handler", "saw CREATE ACCESS METHOD")
+}

@@ -110,6 +110,12 @@ func created(node *pg.Node) string {
 		return "DOMAIN"
 	case *pg.Node_DefineStmt:
 		return objectWord(n.DefineStmt.Kind)
+	case *pg.Node_CreateForeignTableStmt:
+		return "FOREIGN TABLE"
+	case *pg.Node_CreateConversionStmt:
+		return "CONVERSION"
+	case *pg.Node_CreateAmStmt:
+		return "ACCESS METHOD"
 	case *pg.Node_CreateCastStmt:
 		return "CAST"
 	case *pg.Node_CreateStatsStmt:
