@@ -1,9 +1,7 @@
 package pgaudit
 
 import (
-	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -71,9 +69,10 @@ func (c *chain) append(list []record, now time.Time, l limits) error {
 func encode(list []record, h head, now time.Time) (lines []byte, _ head) {
 	for _, r := range list {
 		r.ID, r.Time = h.id+1, now
-		body, _ := json.Marshal(&r) // it has only strings, numbers and the clock's time
+		body := r.appendJSON(make([]byte, 0, 512))
 		h = head{r.ID, link(h.hash, body)}
-		lines = fmt.Appendf(lines, "%s %s\n", h.hash, body)
+		lines = slices.Grow(lines, len(h.hash)+len(body)+2)
+		lines = append(append(append(append(lines, h.hash...), ' '), body...), '\n')
 	}
 	return lines, h
 }
