@@ -77,7 +77,6 @@ func TestInvisibleIndexes(t *testing.T) {
 	n.Explains("SELECT * FROM part WHERE code = 1", "Index Scan")
 	n.Fails("ALTER INDEX i SET (datapunk.visible = maybe)", "invalid value")
 	n.Fails("ALTER INDEX item_pkey SET (datapunk.visible = false)", "cannot be invisible")
-	n.Fails("CREATE TABLE tag (name text UNIQUE); ALTER INDEX tag_name_key SET (datapunk.visible = false)", "cannot be invisible")
 }
 
 const recommendedIndexes = "SELECT split_part(ddl, ' ON ', 2) FROM datapunk.index_recommendations ORDER BY 1"

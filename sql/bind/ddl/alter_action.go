@@ -149,10 +149,8 @@ func (t *alteration) action(c *pg.AlterTableCmd) ([]logical.Action, error) {
 		if t.rel.Index != nil && !o.Reset {
 			var err error
 			o.Options, err = indexParameters(t.rel.Index.Method, c.Def.GetList().Items)
-			// pg_dump would write the parameter into the constraint, whose syntax has no qualified names.
-			constraint := slices.ContainsFunc(b.Catalog.Relation(t.rel.Index.Table).Uniques, func(u desc.Unique) bool { return u.Index == t.rel.OID })
-			if err == nil && constraint && slices.Contains(o.Options, visible+"=false") {
-				err = pgerr.New(pgerr.InvalidObjectDefinition, "the index of a constraint cannot be invisible")
+			if err == nil && t.rel.Index.Primary && slices.Contains(o.Options, visible+"=false") {
+				err = pgerr.New(pgerr.InvalidObjectDefinition, "the index of a primary key cannot be invisible")
 			}
 			return one(o), err
 		}
