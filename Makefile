@@ -186,6 +186,10 @@ failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (1
 	@test/failover.sh
 
 .PHONY: branches
+.PHONY: incremental
+incremental: quick ## SEEDS (200) worlds of random incremental views under concurrent changes; then with kills, failovers and restored dumps
+	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/incremental -count=1 -timeout 0 -seeds $(or $(SEEDS),200)
+
 branches: quick ## STEPS (1500) random changes, branches and merges from SEED (1) on three nodes, the leader killed between and during them
 	@cd test/branches && DATAPUNK=$(abspath $(BIN)) STEPS=$(or $(STEPS),1500) $(GO) test -count=1 -timeout 0
 
@@ -254,6 +258,10 @@ bench-resources: build ## the accuracy of a rate limit, and the p99 of pgbench b
 	@bench/resources.sh
 
 .PHONY: bench-encryption
+.PHONY: bench-incremental
+bench-incremental: build ## the cost of a one-row change under incremental views, over 1 and 10 million rows
+	@bench/incremental.sh
+
 bench-encryption: build ## pgbench with encryption at rest, and with audited writes, against a plain node: ratios
 	@bench/encryption.sh
 

@@ -24,6 +24,7 @@ const (
 	CompositeRel RelKind = 'c'
 	MatView      RelKind = 'm'
 	ForeignTable RelKind = 'f'
+	StateKind    RelKind = 't' // see Dataflow
 )
 
 // Persistence is pg_class.relpersistence.
@@ -67,6 +68,7 @@ type Relation struct {
 	Policies    []Policy        `json:"policies,omitempty"`
 	Secured     bool            `json:"secured,omitempty"` // ROW LEVEL SECURITY: the policies hold
 	Forced      bool            `json:"forced,omitempty"`  // for the owner too
+	Dataflow    *Dataflow       `json:"dataflow,omitempty"`
 	Sequence    *SequenceDef    `json:"sequence,omitempty"`
 	Method      types.OID       `json:"method,omitempty"`      // a user's access method, or 0; heap too if partitioned
 	Space       types.OID       `json:"space,omitempty"`       // its tablespace, 0: the database's
@@ -505,7 +507,7 @@ func (r *Relation) HasRows() bool { return r.Kind == Table || r.Kind == MatView 
 // HasStorage tells relations that keep rows, entries or a cell, or have room for them: foreign tables leave it empty.
 func (r *Relation) HasStorage() bool {
 	switch r.Kind {
-	case Table, ForeignTable, Index, SequenceKind, MatView:
+	case Table, ForeignTable, Index, SequenceKind, MatView, StateKind:
 		return true
 	}
 	return false

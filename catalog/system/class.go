@@ -291,10 +291,12 @@ func sorted[K cmp.Ordered, V any](m map[K]V) []K {
 	return keys
 }
 
-// portable are the storage parameters that PostgreSQL knows too: dumps have them, which are to be read there.
+// portable are the storage parameters that PostgreSQL knows too: dumps have them, which are to be read there. Those of
+// incremental views stay, since a restored view would otherwise silently stop being maintained.
 func portable(options []string) (out []string) {
 	for _, o := range options {
-		if !strings.HasPrefix(o, "datapunk.") && !strings.HasPrefix(o, "toast.") {
+		name, _, _ := strings.Cut(o, "=")
+		if !strings.HasPrefix(o, "datapunk.") && !strings.HasPrefix(o, "toast.") || name == desc.IncrementalParameter || name == desc.KeepDroppedParameter {
 			out = append(out, o)
 		}
 	}

@@ -52,6 +52,8 @@ type Executor struct {
 	// CheckSetting refuses a setting that there is not or that the user may not change, or a value that it
 	// cannot have (nil: any), and gives the name's usual form.
 	CheckSetting func(name string, value *string) (string, error)
+	// Emptying is called before a table loses all its rows. It may be nil.
+	Emptying func(catalog.Snapshot, *desc.Relation) error
 	// CheckLabel lets a provider refuse a security label, or with nil its removal.
 	CheckLabel func(provider string, on desc.ID, label *string) error
 	// Under gives settings the values of a function's SET clauses, until leave is called.

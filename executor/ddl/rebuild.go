@@ -2,6 +2,7 @@ package ddl
 
 import (
 	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
 	"datapunk/types"
@@ -109,6 +110,9 @@ func (x *Executor) Cluster(on, index types.OID) error {
 	}
 	r = x.Writer.Snapshot().Relation(on)
 	by := x.Writer.Snapshot().Relation(index)
+	if r.Maintenance() != desc.Manual { // its state has the numbers of its rows
+		return pgerr.Unsupported("CLUSTER of an incremental materialized view")
+	}
 	if r.Primary != 0 || by == nil {
 		return nil
 	}

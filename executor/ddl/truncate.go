@@ -154,6 +154,11 @@ func (x *Executor) truncating(list []*desc.Relation, kind desc.Fires) error {
 
 // Empty swaps the storages of a table and its indexes.
 func (x *Executor) Empty(oid types.OID) error {
+	if x.Emptying != nil {
+		if err := x.Emptying(x.Writer.Snapshot(), x.Writer.Snapshot().Relation(oid)); err != nil {
+			return err
+		}
+	}
 	rel := x.Writer.Snapshot().Relation(oid).Clone()
 	swap := func(r *desc.Relation) error {
 		x.Txn.DropStorage(kv.StorageID(r.Storage))

@@ -23,6 +23,7 @@ type triggers struct {
 	// early tells that some fire before foreign keys act; waiting is what these have to do for the row at hand (early.go).
 	early   bool
 	waiting []func() error
+	capture *capturing // or nil
 }
 
 type trigger struct {
@@ -229,6 +230,11 @@ func (t *triggers) statement(kind desc.Fires, event desc.Fires, columns []int16,
 	if t == nil {
 		return nil
 	}
+	if t.capture != nil && kind&desc.Before != 0 {
+		if err := t.capture.Lock(); err != nil {
+			return err
+		}
+	}
 	level := t.env.Session.Level(t.table.OID, event, false)
 	if kind&desc.Before != 0 {
 		if level.Before {
@@ -360,7 +366,7 @@ func (t *target) computed(row []*vector.Vector) []*vector.Vector {
 
 // beforeInsert fires the triggers for row i, and writes what they make of it in its place.
 func (t *target) beforeInsert(cols []*vector.Vector, i int) (skip bool, err error) {
-	if t.fires == nil {
+	if t.fires == nil || t.fires.list == nil {
 		return false, nil
 	}
 	c := &change{event: desc.OnInsert, new: t.computed(rowAt(cols, i))}
@@ -420,7 +426,7 @@ func (t *target) told(event desc.Fires, old, fresh []*vector.Vector, i int, numb
 			return err
 		}
 	}
-	if t.fires == nil {
+	if t.fires == nil || t.fires.list == nil {
 		return nil
 	}
 	c := &change{event: event, number: number}

@@ -124,6 +124,9 @@ func NewWriter(env *op.Env, catalog Catalog, change *logical.Change, cols []logi
 	if w.fires, err = newTriggers(env, catalog, t.Desc); err != nil {
 		return nil, err
 	}
+	if err := w.startCapture(); err != nil {
+		return nil, err
+	}
 	for i := range t.Desc.ForeignKeys {
 		def := &t.Desc.ForeignKeys[i]
 		inserts, updates := t.Desc.KeyFires(def.OID, desc.KeyInserted, env.Replica), t.Desc.KeyFires(def.OID, desc.KeyUpdated, env.Replica)
@@ -447,7 +450,7 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 			return nil, err
 		}
 	}
-	return nil, nil
+	return nil, w.capture(nil, cols, i)
 }
 
 func (w *Writer) putEntry(e index.Entry) error {
@@ -609,6 +612,9 @@ func (w *Writer) remove(key []byte, old []*vector.Vector, i int, moved []byte) e
 			return err
 		}
 	}
+	if err := w.capture(old, nil, i); err != nil {
+		return err
+	}
 	if err := w.remember(key, true); err != nil {
 		return err
 	}
@@ -760,7 +766,10 @@ func (w *Writer) replace(key []byte, old, cols []*vector.Vector, i int, number u
 	if err := w.remember(key, false); err != nil {
 		return err
 	}
-	return w.putRow(key, old, cols, i, number)
+	if err := w.putRow(key, old, cols, i, number); err != nil {
+		return err
+	}
+	return w.capture(old, cols, i)
 }
 
 // spares tells, without making entries, that an update of row i changes none of an index.

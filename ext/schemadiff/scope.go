@@ -59,6 +59,9 @@ func Tracked(c catalog.Snapshot, id desc.ID) bool {
 	if id.OID < desc.FirstUser {
 		return id.OID == publicSchema || id.Class == desc.ClassRole || id.Class == desc.ClassDatabase
 	}
+	if r, ok := o.(*desc.Relation); ok && r.Kind == desc.StateKind {
+		return false
+	}
 	if table := tableOf(o); table != 0 && !Tracked(c, relationID(table)) {
 		return false
 	}

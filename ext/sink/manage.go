@@ -60,7 +60,7 @@ func readable(s ext.Session, oid types.OID) (*desc.Relation, catalog.Snapshot, e
 	switch may, _, _ := names.Has(s.User().OID, "table", oid, 0, "SELECT"); {
 	case table == nil:
 		err = pgerr.New(pgerr.UndefinedTable, "the sink's table was dropped")
-	case table.Kind != desc.Table || table.Persistence != desc.Permanent || oid < desc.FirstUser:
+	case table.Kind != desc.Table && table.Maintenance() == desc.Manual || table.Persistence != desc.Permanent || oid < desc.FirstUser:
 		err = pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a permanent user table", table.Name)
 	case !may:
 		err = pgerr.Newf(pgerr.InsufficientPrivilege, "permission denied for table %s", table.Name)
@@ -148,6 +148,9 @@ func (k *sink) insert(s ext.Session) error {
 
 // checkLogged refuses partitions whose changes are not logged, and warns if updates would not identify their rows.
 func checkLogged(s ext.Session, table *desc.Relation) error {
+	if table.Kind == desc.MatView { // an incremental one only inserts and deletes whole rows
+		return nil
+	}
 	leaves, err := s.System(`SELECT relname::text, relkind = 'r' AND relpersistence = 'p',
 			relreplident = 'f' OR pg_get_replica_identity_index(oid) IS NOT NULL
 		FROM pg_class WHERE relkind <> 'p' AND (oid = $1::oid OR oid IN (SELECT relid FROM pg_partition_tree($1::oid)))

@@ -42,6 +42,12 @@ type Session interface {
 	RecordCommand(id desc.ID, tag string)
 }
 
+// Incremental is a Session that maintains views incrementally.
+type Incremental interface {
+	// RefreshIncremental reports false for a view that is not maintained so.
+	RefreshIncremental(snapshot catalog.Snapshot, view *desc.Relation, empty, concurrently bool) (bool, error)
+}
+
 type refresher struct{ s Session }
 
 // Refresh runs the statement and returns its command tag.
@@ -75,6 +81,12 @@ func (m refresher) run(ctx context.Context, sql string, n *pg.RefreshMatViewStmt
 		view, err := m.lookup(sql, w.Snapshot(), n.Relation)
 		if err != nil {
 			return "", err
+		}
+		if s, ok := m.s.(Incremental); ok {
+			if done, err := s.RefreshIncremental(w.Snapshot(), view, n.SkipData, n.Concurrent); done {
+				m.s.RecordCommand(view.ID(), tag)
+				return tag, err
+			}
 		}
 		indexes, err := m.s.DDL(ctx, w).Refresh(view.OID, n.SkipData, n.Concurrent)
 		if err == ddl.ErrChanged && ctx.Err() == nil {

@@ -101,7 +101,11 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 		return tag, nil
 	}
 	rows := int64(0)
-	if t.View != nil && !n.Into.SkipData {
+	if s.maintains(taken()) && !n.Into.SkipData {
+		if rows, err = s.incremental().Refresh(taken().OID, false); err != nil {
+			return "", err
+		}
+	} else if t.View != nil && !n.Into.SkipData {
 		made := taken()
 		if rows, err = s.fillView(ctx, made, matview.FillQuery(w.Snapshot(), made.OID, made.OID), made.OID, how); err != nil {
 			return "", err

@@ -46,10 +46,13 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 	if c.Before, c.Changed = s.writer.Since(mark); len(c.Changed) == 0 {
 		return tag, nil
 	}
+	s.env.Context = ctx
+	if err := s.incremental().AfterDDL(c.Before, c.After, c.Changed); err != nil {
+		return "", err
+	}
 	if start != nil {
 		c.Before, c.Changed = start, withIndexedTables(c)
 	}
-	s.env.Context = ctx
 	for _, e := range ext.All() {
 		if e.DDL != nil {
 			if err := e.DDL(extSession{s}, c); err != nil {

@@ -407,7 +407,9 @@ func (b *Binder) Relation(n *pg.RangeVar) (*desc.Relation, error) {
 			return nil, pgerr.Internal("stored query reads relation %d, which is gone", oid)
 		}
 	}
-	if r, err := b.FindRelation(n); r != nil || err != nil {
+	if r, err := b.FindRelation(n); r != nil && r.Kind == desc.StateKind {
+		return nil, b.Errorf(n.Location, pgerr.WrongObjectType, "\"%s\" is the state of a materialized view", r.Name)
+	} else if r != nil || err != nil {
 		return r, b.At(err, n.Location)
 	}
 	name := n.Relname

@@ -108,3 +108,13 @@ func (b *Binder) ViewDefinition(node *pg.Node) (*logical.Query, error) {
 	defer func() { b.outline = false }()
 	return b.Query(node)
 }
+
+// MaintainedQuery binds the query of an incremental view to be run, with the privileges that it needs.
+func (b *Binder) MaintainedQuery(view *desc.Relation) (*logical.Query, error) {
+	b.Inline, b.needs.query = true, true
+	q, err := b.openView(view)
+	if err == nil {
+		q.Needs = b.needed()
+	}
+	return q, err
+}

@@ -63,7 +63,7 @@ var classNames = map[types.OID]string{desc.ClassRelation: "relation", desc.Class
 
 // RelKindNames are the names of relation kinds in messages.
 var RelKindNames = map[desc.RelKind]string{desc.Table: "table", desc.Index: "index", desc.SequenceKind: "sequence", desc.ViewKind: "view",
-	desc.MatView: "materialized view", desc.CompositeRel: "composite type", desc.ForeignTable: "foreign table"}
+	desc.MatView: "materialized view", desc.CompositeRel: "composite type", desc.ForeignTable: "foreign table", desc.StateKind: "toast table"}
 
 // Describe returns the names of an object, or nil if it does not exist.
 func (n Inspector) Describe(class, object types.OID, sub int32) (*function.Object, error) {

@@ -154,9 +154,9 @@ func (p *player) write(op *operation) {
 
 func (p *player) check(name string, followers bool) {
 	p.t.Helper()
-	urls := []string{p.system.url("postgres/" + name)}
+	urls := []string{p.system.URL("postgres/" + name)}
 	if followers {
-		urls = append(urls, p.system.followers("postgres/"+name)...)
+		urls = append(urls, p.system.Followers("postgres/"+name)...)
 	}
 	for _, url := range urls {
 		if got, err := query(p.t, url, "SET enable_seqscan = off; "+dump); err != nil || got != p.model.branches[name].String() {
@@ -168,7 +168,7 @@ func (p *player) check(name string, followers bool) {
 // play runs an operation. If interrupted is set the leader is killed meanwhile, and a marker tells whether it has committed.
 func (p *player) play(op operation, interrupted bool) {
 	p.t.Logf("%s: %s", op.branch, op.sql)
-	url := p.system.url("postgres/" + op.branch)
+	url := p.system.URL("postgres/" + op.branch)
 	if !interrupted {
 		if got, err := query(p.t, url, op.sql); err != nil || op.result != "" && got != op.result {
 			p.t.Fatalf("got %q, %s; want %q", got, nodetest.Describe(err), op.result)
@@ -176,16 +176,16 @@ func (p *player) play(op operation, interrupted bool) {
 		p.model = op.after
 		return
 	}
-	c, done := p.system.(*cluster), make(chan error, 1)
+	c, done := p.system.(*nodetest.Cluster), make(chan error, 1)
 	p.serial++
-	leader, marker := c.leader(), p.serial
+	leader, marker := c.Leader(), p.serial
 	go func() {
 		_, err := query(p.t, url, fmt.Sprintf("%s; ALTER ROLE marker CONNECTION LIMIT %d", op.sql, marker))
 		done <- err
 	}()
-	c.failAfter(leader, time.Duration(p.r.IntN(15000))*time.Microsecond)
+	c.FailAfter(leader, time.Duration(p.r.IntN(15000))*time.Microsecond)
 	failure := <-done
-	got, err := query(p.t, p.system.url("postgres"), "SELECT rolconnlimit FROM pg_roles WHERE rolname = 'marker'")
+	got, err := query(p.t, p.system.URL("postgres"), "SELECT rolconnlimit FROM pg_roles WHERE rolname = 'marker'")
 	if nodetest.Must(p.t, err); got == strconv.Itoa(marker) {
 		p.model = op.after
 		p.counts["interrupted and committed"]++
@@ -206,7 +206,7 @@ func TestModel(t *testing.T) {
 	if binary == "" {
 		p.system = oneNode{nodetest.Start(t)}
 	} else {
-		p.system = startCluster(t, binary)
+		p.system = nodetest.StartCluster(t, binary)
 	}
 	p.play(operation{branch: "main", after: p.model,
 		sql: "CREATE TABLE keyed (id int PRIMARY KEY, a int, b int); CREATE INDEX ON keyed (a); CREATE TABLE bag (v int); CREATE ROLE marker"}, false)
@@ -217,7 +217,7 @@ func TestModel(t *testing.T) {
 		p.play(op, binary != "" && failure < 8 && kind != "maintenance" && kind != "write")
 		if failure == 8 {
 			p.counts["failure"]++
-			p.system.fail()
+			p.system.Fail()
 		}
 		p.check(op.branch, false)
 		p.check(p.anyBranch(), true)

@@ -146,7 +146,11 @@ func (g *Governor) measureDatabase(c *census, database types.OID, sizes map[*poo
 		if table.Storage == 0 || table.Index != nil {
 			continue
 		}
-		for _, oid := range append([]types.OID{table.OID}, table.Indexes...) {
+		parts := append([]types.OID{table.OID}, table.Indexes...)
+		if table.Dataflow != nil { // it counts as a part of its view
+			table = snapshot.Relation(table.Dataflow.View)
+		}
+		for _, oid := range parts {
 			if r := snapshot.Relation(oid); r != nil && r.Storage != 0 && (oid == table.OID || r.Storage != table.Storage) {
 				id := kv.StorageID(r.Storage)
 				c.relations[id] = storedRelation{table.Owner, r.Index != nil}

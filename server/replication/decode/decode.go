@@ -22,7 +22,7 @@ const pulseSteps = 1024
 type Decoder struct {
 	// From is where the reader begins. Earlier commits only move the catalog.
 	From kv.Position
-	// WholeRows reports all that is logged of an old row, unless the replica identity is the primary key.
+	// WholeRows reports all that is logged of an old row, unless the replica identity is the primary key. It includes incremental views.
 	WholeRows bool
 	// Pulse, if not nil, is called now and then, also while nothing is put out.
 	Pulse func() error
@@ -163,7 +163,7 @@ func (d *Decoder) table() (t *Table, err error) {
 	if known {
 		return t, nil
 	}
-	if r := d.txn.Catalog.Stored(uint32(d.storage)); r != nil && r.Kind == desc.Table {
+	if r := d.txn.Catalog.Stored(uint32(d.storage)); r != nil && (r.Kind == desc.Table || d.WholeRows && r.Maintenance() != desc.Manual) {
 		if t, err = openTable(d.txn.Catalog, r, &d.values, d.WholeRows); err != nil {
 			return nil, err
 		}

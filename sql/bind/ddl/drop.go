@@ -145,7 +145,7 @@ func (b *Binder) dropObjects(n *pg.DropStmt) (logical.Utility, error) {
 			d.Missing = append(d.Missing, userDefined(word, rel.Name))
 			continue
 		}
-		if rel.Kind != want {
+		if rel.Kind != want && (want != desc.Table || rel.Maintenance() == desc.Manual) { // in pg_ivm an incremental view is a table
 			e := pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not %s %s", rel.Name, article(word), word)
 			for _, other := range relationKeywords {
 				if other.kind == rel.Kind {

@@ -51,6 +51,8 @@ var parameters = []parameter{
 	{'t', "autovacuum_analyze_scale_factor", false, 0, 100},
 	{'t', columnar, false, 0, 0},
 	{'t', cachePolicy, false, 0, 0},
+	{'t', desc.IncrementalParameter, true, 0, 0},
+	{'t', desc.KeepDroppedParameter, true, 0, 0},
 	{'i', "fillfactor", false, 10, 100},
 	{'i', "deduplicate_items", true, 0, 0},
 	{'h', "fillfactor", false, 10, 100},
@@ -102,7 +104,7 @@ func storageParameters(on byte, list []*pg.Node) ([]string, error) {
 		value := optionText(d.Arg)
 		name := parameterName(d)
 		toast := d.Defnamespace == "toast" && (on == 't' || on == 'p')
-		if d.Defnamespace != "" && name != columnar && name != cachePolicy && !toast {
+		if d.Defnamespace != "" && !toast && (d.Defnamespace != "datapunk" || !slices.ContainsFunc(parameters, func(p parameter) bool { return p.name == name })) {
 			return nil, pgerr.Newf(pgerr.InvalidParameterValue, "unrecognized parameter namespace \"%s\"", d.Defnamespace)
 		}
 		if name == "oids" && (on == 't' || on == 'p') {
@@ -197,6 +199,9 @@ func (p *parameter) check(value string) error {
 			return pgerr.Newf(pgerr.InvalidParameterValue, "invalid value for enum option \"%s\": %s", p.name, value).
 				WithDetail("Valid values are \"on\", \"off\", and \"auto\".")
 		}
+		return nil
+	}
+	if p.name == desc.IncrementalParameter && strings.EqualFold(value, "deferred") {
 		return nil
 	}
 	if p.name == cachePolicy {

@@ -1,0 +1,32 @@
+package ddl
+
+import (
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// SetDataflow defines the state relation of an incremental view, or with nil drops it. With fresh, the state starts empty.
+func (x *Executor) SetDataflow(view types.OID, d *desc.Dataflow, fresh bool) error {
+	if err := x.lock(view, kv.AccessExclusive); err != nil {
+		return err
+	}
+	if old := catalog.DataflowState(x.Writer.Snapshot(), view); old != nil && d != nil && !fresh {
+		return x.change(old.OID, func(r *desc.Relation) { r.Dataflow = d })
+	} else if old != nil {
+		if err := x.erase(old.ID()); err != nil {
+			return err
+		}
+	}
+	if d == nil {
+		return nil
+	}
+	state, err := x.relation(types.PgToast, catalog.DataflowName(view), desc.StateKind)
+	if err != nil {
+		return err
+	}
+	state.Owner, state.Dataflow, state.Replica = desc.Superuser, d, 'n'
+	state.Depends = []desc.Need{{On: desc.ID{Class: desc.ClassRelation, OID: view}, Kind: desc.Internal}}
+	return x.Writer.Put(x.Context, state)
+}

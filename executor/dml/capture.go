@@ -1,0 +1,126 @@
+package dml
+
+import (
+	"datapunk/catalog/desc"
+	"datapunk/executor/op"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types/vector"
+)
+
+// Capture receives the changes of a table for its incremental views.
+type Capture interface {
+	// Lock is called before a statement locks rows, so that writers queue up instead of deadlocking.
+	Lock() error
+	// Add reports row i, with vectors by column number. before is nil for an insertion, and after for a deletion.
+	Add(before, after []*vector.Vector, i int) error
+	// Flush is called at the end of the statement. Reset discards the changes of a statement that failed.
+	Flush() error
+	Reset()
+}
+
+// Capturer is an op.Session that maintains incremental views.
+type Capturer interface {
+	// Capture returns nil if no view needs the changes of a table.
+	Capture(table *desc.Relation) (Capture, error)
+}
+
+// capturing is a Capture with the execution for which its Flush is queued, or 0.
+type capturing struct {
+	Capture
+	execution uint64
+}
+
+// startCapture treats a captured table as one with triggers, whose old rows are read in full.
+func (w *Writer) startCapture() error {
+	session, ok := w.env.Session.(Capturer)
+	if !ok {
+		return nil
+	}
+	c, err := session.Capture(w.Table.Desc)
+	if c == nil || err != nil {
+		return err
+	}
+	if w.fires == nil {
+		w.fires = &triggers{env: w.env, table: w.Table.Desc}
+	}
+	w.fires.capture = &capturing{Capture: c}
+	return nil
+}
+
+// capture reports a row that the writer changes.
+func (w *Writer) capture(before, after []*vector.Vector, i int) error {
+	if w.fires == nil || w.fires.capture == nil {
+		return nil
+	}
+	c, env := w.fires.capture, w.env
+	if c.execution != env.Execution {
+		c.Reset()
+		c.execution = env.Execution
+		err := env.Session.Deferred(&op.Duty{Env: env, Run: func([]byte) error {
+			c.execution = 0
+			defer env.Txn.NextCommand()
+			return c.Flush()
+		}}, nil)
+		if err != nil {
+			return err
+		}
+	}
+	return c.Add(before, after, i)
+}
+
+// RowWriter changes single rows of a materialized view, outside a statement of its own.
+type RowWriter struct {
+	// Inserted counts the rows inserted less those deleted.
+	Inserted int64
+	w        *Writer
+}
+
+// NewRowWriter opens a view that the transaction has locked.
+func NewRowWriter(env *op.Env, catalog Catalog, view *desc.Relation) (*RowWriter, error) {
+	change, indexes, err := env.Session.Member(view)
+	if err != nil {
+		return nil, err
+	}
+	w, err := NewWriter(env, catalog, change, change.NewRow, indexes)
+	if err == nil && w.fires != nil {
+		w.fires.capture.execution = env.Execution // Close flushes
+	}
+	return &RowWriter{w: w}, err
+}
+
+// Insert stores row i, and returns its number.
+func (r *RowWriter) Insert(cols []*vector.Vector, i int) (uint64, error) {
+	if err := r.w.env.Interrupt(); err != nil {
+		return 0, err
+	}
+	_, err := r.w.insert(cols, i, nil, false)
+	r.w.counted(1, 0, 0)
+	r.Inserted++
+	return r.w.last, err
+}
+
+// Delete removes the row of a number, whose values are those of row i.
+func (r *RowWriter) Delete(number uint64, cols []*vector.Vector, i int) error {
+	w := r.w
+	key := w.Table.RowKey(append([]byte(nil), w.Table.Prefix...), cols, i, number)
+	if err := w.env.Txn.LockRow(w.env.Context, key, kv.Exclusive, kv.Wait{Timeout: w.env.LockTimeout}); err != nil {
+		return err
+	}
+	if latest, err := w.env.Txn.Latest(w.env.Context, key); err != nil {
+		return err
+	} else if !latest.Found {
+		return pgerr.Newf(pgerr.DataCorrupted, "materialized view \"%s\" has lost a row", w.Table.Desc.Name).WithHint("Use REFRESH MATERIALIZED VIEW.")
+	}
+	w.counted(0, 0, 1)
+	r.Inserted--
+	return w.remove(key, cols, i, nil)
+}
+
+// Close passes the changes on to the views over this one.
+func (r *RowWriter) Close() error {
+	if r.w.fires == nil {
+		return nil
+	}
+	return r.w.fires.capture.Flush()
+}

@@ -1,0 +1,1 @@
+-- The extension has no objects. It makes the job runner look for deferred views in its database.

@@ -1,0 +1,182 @@
+package incremental
+
+import (
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/note"
+	"datapunk/catalog/privilege"
+	"datapunk/executor/op"
+	"datapunk/executor/table"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/incremental/dataflow"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// checkSource refuses a relation whose rows can change without a writer that captures it.
+func checkSource(r *desc.Relation) error {
+	if r.OID < desc.FirstUser || !r.HasRows() || r.Persistence != desc.Permanent {
+		return pgerr.Newf(pgerr.FeatureNotSupported, "relation \"%s\" is not supported on incrementally maintainable materialized view", r.Name).
+			WithDetail("Only permanent tables and materialized views report their changes.")
+	}
+	return nil
+}
+
+// checkFeed requires the TRIGGER privilege, since a view slows the writers of its tables, and can make them fail.
+func checkFeed(s catalog.Snapshot, view, source *desc.Relation) error {
+	if err := checkSource(source); err != nil {
+		return err
+	}
+	if err := privilege.Relation(source).Allows(s, view.Owner, desc.Trigger); err != nil {
+		return pgerr.Of(err).WithHint("The owner of an incremental view needs the TRIGGER privilege on its tables.")
+	}
+	return nil
+}
+
+func membersOf(s catalog.Snapshot, f desc.Feed) []*desc.Relation {
+	if f.Only {
+		return []*desc.Relation{s.Relation(f.Table)}
+	}
+	members := s.Relation(f.Table).Family(s)
+	for _, r := range members {
+		if r.Leaving != 0 { // it counts until its DETACH CONCURRENTLY is complete
+			members = append(members, s.Relation(r.Leaving).Family(s)...)
+		}
+	}
+	return members
+}
+
+// describe compiles a view, and returns the definition of its state.
+func (m Maintainer) describe(s catalog.Snapshot, view *desc.Relation) (d *desc.Dataflow, err error) {
+	err = m.s.AsViewOwner(s, view.Owner, func(env *op.Env) error {
+		c, err := m.compile(s, view, env)
+		if err == nil {
+			d = &desc.Dataflow{View: view.OID, Feeds: c.Feeds, Fingerprint: c.Fingerprint(), Deferred: view.Maintenance() == desc.Deferred}
+		}
+		return err
+	})
+	return d, err
+}
+
+// Check reports why a view's query cannot be maintained. Privileges are left to Refresh, since a restore grants them later.
+func (m Maintainer) Check(s catalog.Snapshot, view *desc.Relation) error {
+	if _, err := m.describe(s, view); !pgerr.Is(err, pgerr.InsufficientPrivilege) {
+		return err
+	}
+	return nil
+}
+
+// excludeWriters locks the tables of a view (M3), and returns the definition that holds under those locks.
+func (m Maintainer) excludeWriters(view types.OID) (*desc.Dataflow, error) {
+	for locked := map[types.OID]bool{}; ; {
+		s, err := m.s.Catalog()
+		if err != nil {
+			return nil, err
+		} else if s.Relation(view) == nil {
+			return nil, catalog.Overtaken()
+		}
+		d, err := m.describe(s, s.Relation(view))
+		if err != nil {
+			return nil, err
+		}
+		before := len(locked)
+		for _, f := range d.Feeds {
+			for _, r := range membersOf(s, f) {
+				if locked[r.OID] = true; r.View != nil && r.View.Empty {
+					return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "materialized view \"%s\" has not been populated", r.Name)
+				} else if err := checkSource(r); err != nil {
+					return nil, err
+				} else if err := m.s.LockRelation(r.OID, kv.ShareMode); err != nil {
+					return nil, err
+				}
+			}
+		}
+		if len(locked) == before {
+			return d, nil
+		}
+	}
+}
+
+// Refresh computes a view and its state from the tables, and returns the number of its rows. With empty it removes both.
+func (m Maintainer) Refresh(view types.OID, empty bool) (rows int64, err error) {
+	w, err := m.s.CatalogWriter()
+	if err != nil {
+		return 0, err
+	}
+	var d *desc.Dataflow
+	if !empty {
+		if d, err = m.excludeWriters(view); err != nil {
+			return 0, err
+		} else if feedsOn(w.Snapshot(), d, view) {
+			return 0, pgerr.New(pgerr.InvalidObjectDefinition, "an incremental view cannot depend on itself")
+		}
+	}
+	x := m.s.DDL(m.s.Context(), w)
+	indexes, err := x.Refresh(view, empty, false)
+	if err == nil {
+		err = x.SetDataflow(view, d, true)
+	}
+	if err == nil {
+		err = m.s.Txn().Note((&note.Truncation{Database: w.Snapshot().Database(), Tables: []types.OID{view}}).Note(), false)
+	}
+	if err == nil && !empty {
+		rows, err = m.run(view, func(c *dataflow.Circuit) error { return m.fill(w.Snapshot(), c) })
+	}
+	if m.s.Txn().NextCommand(); err != nil {
+		return 0, err
+	}
+	return rows, m.s.DDL(m.s.Context(), w).Indexed(view, indexes)
+}
+
+// feedsOn reports whether the changes of a view reach a dataflow.
+func feedsOn(s catalog.Snapshot, d *desc.Dataflow, view types.OID) bool {
+	return slices.ContainsFunc(d.Feeds, func(f desc.Feed) bool {
+		state := catalog.DataflowState(s, f.Table)
+		return f.Table == view || state != nil && feedsOn(s, state.Dataflow, view)
+	})
+}
+
+// fill pushes all rows. It starts with the last feed, so that a left join does not pad rows whose partners are still to come.
+func (m Maintainer) fill(s catalog.Snapshot, c *dataflow.Circuit) error {
+	if err := c.Start(); err != nil {
+		return err
+	}
+	for i, f := range slices.Backward(c.Feeds) {
+		for _, r := range membersOf(s, f) {
+			if err := m.eachRow(s, r, tapsOf(s, c.Feeds[i:i+1], r)[0], func(row []byte) error { return c.Push(i, row, 1) }); err != nil {
+				return err
+			}
+		}
+		if err := c.Propagate(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachRow reads the rows that a table has itself, encoded for a feed.
+func (m Maintainer) eachRow(s catalog.Snapshot, rel *desc.Relation, from tap, fn func(row []byte) error) error {
+	t, err := table.Open(rel, s)
+	if err != nil || rel.Partition != nil {
+		return err
+	}
+	numbers := slices.DeleteFunc(slices.Sorted(slices.Values(from.columns)), func(n int16) bool { return n == 0 })
+	decoded, byNumber := make([]*vector.Vector, len(numbers)), make([]*vector.Vector, len(rel.Columns))
+	var row []byte
+	return m.scan(t.Storage().Span(), &kv.Batch{Expansion: t.Expansion(numbers)}, func(b *kv.Batch) (err error) {
+		for k, n := range numbers {
+			decoded[k] = vector.New(t.Types[n-1], b.Len())
+			byNumber[n-1] = decoded[k]
+		}
+		for i := 0; i < b.Len() && err == nil; i++ {
+			if err = t.Decode(m.s.Txn(), b.Value(i), numbers, decoded, i); err == nil {
+				row = from.encode(row[:0], byNumber, i)
+				err = fn(row)
+			}
+		}
+		return err
+	})
+}

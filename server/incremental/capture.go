@@ -1,0 +1,180 @@
+package incremental
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/dml"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/incremental/dataflow"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// A statement passes its changes on in chunks of these sizes.
+const (
+	immediateChunkBytes = 2 << 20
+	deferredChunkBytes  = 64 << 10
+)
+
+// tap is a feed that a table supplies, with the numbers that its columns have in that table; 0 for one that is gone.
+type tap struct {
+	feed    int
+	columns []int16
+}
+
+// inherits reports whether a table is another or one of its descendants.
+func inherits(s catalog.Snapshot, table *desc.Relation, from types.OID) bool {
+	return table != nil && (table.OID == from || slices.ContainsFunc(table.Parents, func(p types.OID) bool { return inherits(s, s.Relation(p), from) }))
+}
+
+// tapsOf returns the feeds that include the rows of a table, which may be nil.
+func tapsOf(s catalog.Snapshot, feeds []desc.Feed, table *desc.Relation) (list []tap) {
+	for i, f := range feeds {
+		if !inherits(s, table, f.Table) || f.Only && f.Table != table.OID {
+			continue
+		}
+		t := tap{feed: i}
+		for _, n := range f.Columns {
+			own, _ := table.Column(s.Relation(f.Table).Columns[n-1].Name)
+			t.columns = append(t.columns, own)
+		}
+		list = append(list, t)
+	}
+	return list
+}
+
+// encode appends the feed's columns of a row whose vectors are by column number.
+func (t tap) encode(dst []byte, row []*vector.Vector, i int) []byte {
+	for _, n := range t.columns {
+		if n == 0 || row == nil {
+			dst = dataflow.AppendValue(dst, nil, 0)
+		} else {
+			dst = dataflow.AppendValue(dst, row[n-1], i)
+		}
+	}
+	return dst
+}
+
+// subscriber collects a table's changes for one view.
+type subscriber struct {
+	state   *desc.Relation
+	taps    []tap
+	pending chunk
+}
+
+// capture implements dml.Capture.
+type capture struct {
+	m             Maintainer
+	subscribers   []subscriber
+	affected      []types.OID // the immediate views that a change can reach, in the order in which they are locked
+	before, after []byte
+}
+
+// Capture returns what a writer of a table reports its changes to, or nil if no view needs them.
+func (m Maintainer) Capture(table *desc.Relation) (dml.Capture, error) {
+	snapshot, err := m.s.Catalog()
+	if err != nil || len(catalog.DataflowStates(snapshot)) == 0 {
+		return nil, err
+	}
+	c, affected := &capture{m: m}, map[types.OID]bool{}
+	for _, state := range catalog.DataflowStates(snapshot) {
+		if taps := tapsOf(snapshot, state.Dataflow.Feeds, table); taps != nil {
+			c.subscribers = append(c.subscribers, subscriber{state: state, taps: taps})
+		}
+	}
+	if c.subscribers == nil {
+		return nil, nil
+	}
+	findAffected(snapshot, table, affected)
+	c.affected = slices.Sorted(maps.Keys(affected))
+	return c, nil
+}
+
+func findAffected(s catalog.Snapshot, table *desc.Relation, found map[types.OID]bool) {
+	for _, state := range catalog.DataflowStates(s) {
+		if d := state.Dataflow; !d.Deferred && !found[d.View] && tapsOf(s, d.Feeds, table) != nil {
+			found[d.View] = true
+			findAffected(s, s.Relation(d.View), found)
+		}
+	}
+}
+
+func (c *capture) Lock() error {
+	for _, view := range c.affected {
+		if _, _, err := c.m.lock(view); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *capture) Reset() {
+	for i := range c.subscribers {
+		c.subscribers[i].pending = nil
+	}
+}
+
+func (c *capture) Add(before, after []*vector.Vector, i int) error {
+	for k := range c.subscribers {
+		s := &c.subscribers[k]
+		for _, t := range s.taps {
+			c.before, c.after = t.encode(c.before[:0], before, i), t.encode(c.after[:0], after, i)
+			if before != nil && after != nil && bytes.Equal(c.before, c.after) {
+				continue
+			}
+			if before != nil {
+				s.pending = s.pending.append(t.feed, c.before, -1)
+			}
+			if after != nil {
+				s.pending = s.pending.append(t.feed, c.after, 1)
+			}
+		}
+		if err := s.deliverIfFull(c.m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *capture) Flush() (err error) {
+	for i := 0; i < len(c.subscribers) && err == nil; i++ {
+		err = c.subscribers[i].deliver(c.m)
+	}
+	return err
+}
+
+func (s *subscriber) deliverIfFull(m Maintainer) error {
+	if len(s.pending) < deferredChunkBytes || len(s.pending) < immediateChunkBytes && !s.state.Dataflow.Deferred {
+		return nil
+	}
+	return s.deliver(m)
+}
+
+func (s *subscriber) deliver(m Maintainer) error {
+	changes, view := s.pending, s.state.Dataflow.View
+	if s.pending = nil; len(changes) == 0 {
+		return nil
+	}
+	if err := m.s.LockRelation(view, kv.AccessShare); err != nil { // against DROP
+		return err
+	}
+	snapshot, err := m.s.Catalog()
+	if err != nil {
+		return err
+	}
+	switch state := catalog.DataflowState(snapshot, view); {
+	case state == nil:
+		return nil
+	case state.Storage != s.state.Storage:
+		return pgerr.Newf(pgerr.ObjectInUse, "materialized view \"%s\" was refreshed within a statement that changes its tables", snapshot.Relation(view).Name)
+	case state.Dataflow.Deferred:
+		return m.enqueue(state, changes)
+	}
+	_, err = m.run(view, changes.push)
+	return err
+}

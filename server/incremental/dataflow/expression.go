@@ -1,0 +1,188 @@
+package dataflow
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"datapunk/sql/eval"
+	"datapunk/sql/expr"
+	"datapunk/sql/function"
+	"datapunk/sql/logical"
+	"datapunk/types"
+	"datapunk/types/keycodec"
+	"datapunk/types/vector"
+)
+
+// columnSet has the columns that the operators further up need.
+type columnSet map[expr.ColumnID]bool
+
+func (s columnSet) with(list ...expr.Expr) columnSet {
+	out := columnSet{}
+	maps.Copy(out, s)
+	for _, e := range list {
+		if e != nil {
+			expr.Columns(e, out)
+		}
+	}
+	return out
+}
+
+func (s columnSet) among(cols []logical.Col) []logical.Col {
+	return slices.DeleteFunc(slices.Clone(cols), func(c logical.Col) bool { return !s[c.ID] })
+}
+
+func columnOf(id expr.ColumnID, e expr.Expr) logical.Col {
+	return logical.Col{ID: id, Name: "value", Type: e.Type(), Mod: e.Mod(), Collation: e.Collation()}
+}
+
+func reference(c logical.Col) expr.Expr {
+	return &expr.Column{Typing: expr.Typing{T: c.Type, M: c.Mod, C: c.Collation}, ID: c.ID, Name: c.Name}
+}
+
+func references(cols []logical.Col) (list []expr.Expr) {
+	for _, c := range cols {
+		list = append(list, reference(c))
+	}
+	return list
+}
+
+func targetsOf(cols []logical.Col) (list []logical.Target) {
+	for _, c := range cols {
+		list = append(list, logical.Target{ID: c.ID, Expr: reference(c)})
+	}
+	return list
+}
+
+func split(targets []logical.Target) (cols []logical.Col, values []expr.Expr) {
+	for _, t := range targets {
+		cols, values = append(cols, columnOf(t.ID, t.Expr)), append(values, t.Expr)
+	}
+	return cols, values
+}
+
+// substitute replaces the outermost nodes for which by returns an expression.
+func substitute(e expr.Expr, by func(expr.Expr) expr.Expr) expr.Expr {
+	if e == nil {
+		return nil
+	}
+	if other := by(e); other != nil {
+		return other
+	}
+	return expr.Map(e, func(child expr.Expr) expr.Expr { return substitute(child, by) })
+}
+
+// admit refuses an expression whose value for a row could change, and adds it to the fingerprint.
+func (c *Circuit) admit(e expr.Expr, cols []logical.Col) {
+	e = substitute(e, func(e expr.Expr) expr.Expr { // always the view's owner; row policies use it
+		if call, ok := e.(*expr.Call); ok && call.Func.Own() && call.Func.Source == "current_user" {
+			return expr.NewConst(call.T, c.env.Eval.Names.CurrentUser())
+		}
+		return nil
+	})
+	var mutable string
+	expr.Walk(e, func(e expr.Expr) bool {
+		c.describeNode(e, cols)
+		expr.CallsItself(e, func(f *function.Func) bool {
+			if c.describe(f.Source, f.Body, f.Strict); f.Volatility != function.Immutable {
+				mutable = f.Name
+			}
+			return false
+		})
+		return true
+	})
+	if !c.env.Immutable(e) {
+		refusal := c.refuse("mutable function").WithHint("functions must be marked IMMUTABLE")
+		if mutable != "" {
+			refusal.WithDetail("Function %s is not. If it depends on the time zone, convert its argument by AT TIME ZONE.", mutable)
+		}
+	}
+}
+
+func (c *Circuit) describeNode(e expr.Expr, cols []logical.Col) {
+	operands := 0
+	expr.Children(e, func(expr.Expr) { operands++ })
+	c.describe(fmt.Sprintf("%T", e), operands, e.Type().Phys)
+	switch e := e.(type) {
+	case *expr.Column:
+		c.describe(place(cols, e.ID))
+	case *expr.Const:
+		c.describe(AppendValue(nil, e.Value, 0))
+	case *expr.IsNull:
+		c.describe(e.Not)
+	case *expr.BoolTest:
+		c.describe(e.Want, e.Not)
+	case *expr.Distinct:
+		c.describe(e.Not)
+	case *expr.AnyAll:
+		c.describe(e.All)
+	case *expr.MinMax:
+		c.describe(e.Greatest)
+	case *expr.Field:
+		c.describe(e.Index)
+	case *expr.Aggregate:
+		c.describe(e.Func.Name, e.Distinct)
+	case *expr.Window:
+		c.describe(e.Func.Name)
+	case *expr.FileRows:
+		c.refuse("function " + e.Function)
+	case *expr.Subquery:
+		c.refuse("this subquery").WithHint("Subqueries can stand in FROM, and in WHERE as EXISTS, NOT EXISTS or IN, combined by AND.")
+	}
+}
+
+// evaluator computes expressions for a batch of changes. The vectors are valid until its next call.
+type evaluator func([]change) ([]*vector.Vector, error)
+
+func (c *Circuit) evaluator(cols []logical.Col, list ...expr.Expr) evaluator {
+	layout, compiled := eval.Layout{}, make([]*eval.Eval, len(list))
+	for i, col := range cols {
+		layout[col.ID] = i
+	}
+	for i, e := range list {
+		if c.admit(e, cols); !covers(cols, e) {
+			c.refuse("this correlated subquery").WithHint("Only the WHERE clause of a plain EXISTS or IN can refer to the outer query.")
+		}
+		if c.err == nil {
+			compiled[i], c.err = eval.Compile(e, layout, c.env.Eval)
+		}
+	}
+	var sel []int32
+	return func(changes []change) ([]*vector.Vector, error) {
+		batch, err := decodeAll(cols, changes)
+		sel = vector.Sequence(sel, len(changes))
+		values := make([]*vector.Vector, len(compiled))
+		for i := 0; i < len(compiled) && err == nil; i++ {
+			values[i], err = compiled[i].Run(batch, sel)
+		}
+		if row, ok := err.(*vector.RowError); ok {
+			err = row.Err
+		}
+		return values, err
+	}
+}
+
+func isTrue(v *vector.Vector, i int) bool { return !v.Null(i) && vector.Of[bool](v)[v.Index(i)] }
+
+// keyFormat encodes values so that their bytes compare as they do.
+type keyFormat []keycodec.Column
+
+func keyable(t *types.Type) bool { return keycodec.Supported(t) == nil }
+
+func (c *Circuit) keyFormat(list ...expr.Expr) (f keyFormat) {
+	for _, e := range list {
+		if !keyable(e.Type()) {
+			c.refuse("grouping or sorting by type " + e.Type().Name)
+		}
+		f = append(f, keycodec.Column{Type: e.Type(), Collation: e.Collation()})
+	}
+	return f
+}
+
+func (f keyFormat) encode(values []*vector.Vector, i int) string {
+	key := make([]byte, 0, 64)
+	for k, column := range f {
+		key = keycodec.Append(key, column, values[k], i)
+	}
+	return string(key)
+}

@@ -1,0 +1,167 @@
+package incremental
+
+import (
+	"maps"
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+)
+
+// Retract reports the deletion of all rows that a table has itself, before it is emptied.
+func (m Maintainer) Retract(s catalog.Snapshot, table *desc.Relation) error {
+	for _, state := range catalog.DataflowStates(s) {
+		if err := m.deliverTable(s, state, table, tapsOf(s, state.Dataflow.Feeds, table), -1); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m Maintainer) deliverTable(s catalog.Snapshot, state, table *desc.Relation, taps []tap, weight int64) error {
+	to := subscriber{state: state}
+	for _, t := range taps {
+		err := m.eachRow(s, table, t, func(row []byte) error {
+			to.pending = to.pending.append(t.feed, row, weight)
+			return to.deliverIfFull(m)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return to.deliver(m)
+}
+
+// AfterDDL adapts the views to a statement that has changed some descriptors.
+func (m Maintainer) AfterDDL(before, after catalog.Snapshot, changed []desc.ID) error {
+	for _, state := range catalog.DataflowStates(after) {
+		if old := before.Relation(state.OID); old == nil || old.Storage != state.Storage { // the statement has built it
+			continue
+		}
+		if err := m.followMembers(before, after, state, changed); err != nil {
+			return err
+		}
+	}
+	for _, id := range changed {
+		if r := after.Relation(id.OID); id.Class == desc.ClassRelation && r != nil {
+			if err := m.followParameters(after, r); err != nil {
+				return err
+			}
+		}
+	}
+	for _, state := range catalog.DataflowStates(after) {
+		if slices.ContainsFunc(changed, func(id desc.ID) bool { return mayRedefine(before, state.Dataflow, id) }) {
+			if err := m.followDefinition(state.Dataflow.View); err != nil {
+				return err
+			}
+		}
+	}
+	m.s.Txn().NextCommand()
+	return nil
+}
+
+// followMembers delivers the rows of tables that were attached to, detached from or dropped from those of a view.
+func (m Maintainer) followMembers(before, after catalog.Snapshot, state *desc.Relation, changed []desc.ID) error {
+	feeds, moved := state.Dataflow.Feeds, map[types.OID]bool{}
+	for _, id := range changed {
+		old, now := before.Relation(id.OID), after.Relation(id.OID)
+		if id.Class != desc.ClassRelation {
+			continue
+		}
+		if moved[id.OID] = true; old != nil && now != nil && !slices.Equal(old.Parents, now.Parents) {
+			for _, r := range old.Family(before) {
+				moved[r.OID] = true
+			}
+		}
+	}
+	without := func(taps, others []tap) []tap {
+		return slices.DeleteFunc(slices.Clone(taps), func(t tap) bool { return slices.ContainsFunc(others, func(o tap) bool { return o.feed == t.feed }) })
+	}
+	for _, oid := range slices.Sorted(maps.Keys(moved)) {
+		old, now := before.Relation(oid), after.Relation(oid)
+		had, has := tapsOf(before, feeds, old), tapsOf(after, feeds, now)
+		var err error
+		if has != nil {
+			err = checkSource(now)
+		}
+		if err == nil && old != nil { // the rows of a new table were captured
+			err = m.deliverTable(after, state, now, without(has, had), 1)
+		}
+		if err == nil && !after.Relation(state.Dataflow.View).KeepsDropped() {
+			err = m.deliverTable(before, state, old, without(had, has), -1)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// followParameters starts, stops or changes the maintenance of a relation.
+func (m Maintainer) followParameters(s catalog.Snapshot, r *desc.Relation) error {
+	mode := r.Maintenance()
+	if r.Kind != desc.MatView {
+		if mode != desc.Manual || r.KeepsDropped() {
+			return pgerr.Newf(pgerr.WrongObjectType, "\"%s\" is not a materialized view", r.Name)
+		}
+		return nil
+	}
+	state := catalog.DataflowState(s, r.OID)
+	var d *desc.Dataflow
+	switch {
+	case state == nil && mode == desc.Manual:
+		return nil
+	case state == nil && r.View.Empty:
+		return m.Check(s, r)
+	case state == nil:
+		_, err := m.Refresh(r.OID, false)
+		return err
+	case mode == desc.Manual:
+	case state.Dataflow.Deferred == (mode == desc.Deferred):
+		return nil
+	default:
+		if _, err := m.excludeWriters(r.OID); err != nil {
+			return err
+		} else if err := m.CatchUp(r.OID); err != nil {
+			return err
+		}
+		d = new(*state.Dataflow)
+		d.Deferred = !d.Deferred
+	}
+	w, err := m.s.CatalogWriter()
+	if err != nil {
+		return err
+	}
+	return m.s.DDL(m.s.Context(), w).SetDataflow(r.OID, d, false)
+}
+
+// mayRedefine reports whether a changed object can alter what a view's query means or may read.
+func mayRedefine(before catalog.Snapshot, d *desc.Dataflow, id desc.ID) bool {
+	old := before.Get(id.Class, id.OID)
+	if r, ok := old.(*desc.Relation); ok {
+		return r.OID == d.View || r.Kind == desc.ViewKind || r.Kind == desc.CompositeRel || slices.ContainsFunc(d.Feeds, func(f desc.Feed) bool { return f.Table == r.OID })
+	}
+	return desc.CommentedClass(id.Class) != 0 || old != nil && (id.Class == desc.ClassProc || id.Class == desc.ClassRole)
+}
+
+// followDefinition rebuilds a view whose circuit has changed, unless that would lose the rows of dropped partitions.
+func (m Maintainer) followDefinition(oid types.OID) error {
+	s, err := m.s.Catalog()
+	if err != nil || catalog.DataflowState(s, oid) == nil {
+		return err
+	}
+	view, state := s.Relation(oid), catalog.DataflowState(s, oid)
+	d, err := m.describe(s, view)
+	switch {
+	case err != nil:
+		return m.Invalidate(oid, err)
+	case d.Fingerprint == state.Dataflow.Fingerprint:
+	case view.KeepsDropped():
+		return m.Invalidate(oid, errRedefined)
+	default:
+		_, err = m.Refresh(oid, false)
+	}
+	return err
+}

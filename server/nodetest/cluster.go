@@ -1,0 +1,110 @@
+package nodetest
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// Cluster is three nodes in processes of their own.
+type Cluster struct {
+	t           *testing.T
+	binary, dir string
+	addresses   [3]string
+	processes   [3]*exec.Cmd
+}
+
+// StartCluster starts a cluster of a binary.
+func StartCluster(t *testing.T, binary string) *Cluster {
+	c := &Cluster{t: t, binary: binary, dir: t.TempDir()}
+	for i := range c.addresses {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		Must(t, err)
+		c.addresses[i] = l.Addr().String()
+		Must(t, l.Close())
+	}
+	t.Cleanup(func() {
+		for i := range c.processes {
+			c.kill(i)
+		}
+	})
+	c.start(0, "")
+	token := c.command(0, "token")
+	c.start(1, token, "--join", c.addresses[0])
+	c.start(2, token, "--join", c.addresses[0])
+	c.awaitHealth()
+	return c
+}
+
+func (c *Cluster) start(i int, token string, flags ...string) {
+	p := exec.Command(c.binary, append([]string{"start", "--data", filepath.Join(c.dir, fmt.Sprint(i)), "--listen", c.addresses[i], "--socket", ""}, flags...)...)
+	if token != "" {
+		p.Env = append(os.Environ(), "DATAPUNK_TOKEN="+token)
+	}
+	Must(c.t, p.Start())
+	c.processes[i] = p
+}
+
+func (c *Cluster) kill(i int) {
+	if p := c.processes[i]; p != nil {
+		_, _ = p.Process.Kill(), p.Wait() // it reports the signal
+	}
+}
+
+// command repeats a subcommand for a node until it succeeds, and returns its output.
+func (c *Cluster) command(i int, name string) string {
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		out, err := exec.Command(c.binary, name, "--url", urlOf(c.addresses[i], "postgres")).Output()
+		if err == nil {
+			return strings.TrimSpace(string(out))
+		} else if time.Now().After(deadline) {
+			c.t.Fatalf("%s at node %d: %v\n%s", name, i, err, out)
+		}
+	}
+}
+
+func (c *Cluster) awaitHealth() {
+	for i := range c.addresses {
+		c.command(i, "status")
+	}
+}
+
+func urlOf(hosts, database string) string {
+	return "postgres://postgres@" + hosts + "/" + database + "?sslmode=disable"
+}
+
+// URL connects to a database by any node that is up.
+func (c *Cluster) URL(database string) string {
+	return urlOf(strings.Join(c.addresses[:], ","), database)
+}
+
+// Followers connects to it at each node, without going through the leader.
+func (c *Cluster) Followers(database string) (urls []string) {
+	for _, address := range c.addresses {
+		urls = append(urls, urlOf(address, database)+"&default_transaction_read_only=on&datapunk.max_staleness=0")
+	}
+	return urls
+}
+
+// Leader returns the number of the leader.
+func (c *Cluster) Leader() int {
+	address := Connect(c.t, c.URL("postgres")).Run("SELECT address FROM datapunk.nodes WHERE role = 'leader'")
+	return slices.Index(c.addresses[:], address)
+}
+
+// Fail kills and restarts the leader, and returns when writes work again.
+func (c *Cluster) Fail() { c.FailAfter(c.Leader(), 0) }
+
+// FailAfter is Fail with a delay.
+func (c *Cluster) FailAfter(leader int, delay time.Duration) {
+	time.Sleep(delay)
+	c.kill(leader)
+	c.start(leader, "")
+	c.awaitHealth()
+}
