@@ -125,3 +125,13 @@ func TestEventTimeWindows(t *testing.T) {
 	n.Want("SELECT pgivm.refresh_immv('hops', false), pgivm.refresh_immv('sessions', true)", "0|1")
 	n.Want("SELECT immvrelid, ispopulated FROM pgivm.pg_ivm_immv", "hops|f", "sessions|t")
 }
+
+func TestBuildWithSortedBacklog(t *testing.T) {
+	n := nodetest.Start(t, "work_mem=64kB")
+	const query = "SELECT a.k % 7 k, count(b.k), max(a.n), sum(b.n) FROM t a FULL JOIN t b ON a.n = b.k GROUP BY 1"
+	n.Run("CREATE TABLE t AS SELECT i % 2500 k, i * 7 % 5000 n FROM generate_series(1, 6000) i;" + view("v", "on", query))
+	for _, change := range []string{"SELECT", "DELETE FROM t WHERE n % 3 > 0", "DELETE FROM t"} {
+		n.Run(change)
+		n.Want("TABLE v ORDER BY 1", n.Run(query+" ORDER BY 1"))
+	}
+}

@@ -61,7 +61,7 @@ func (m Maintainer) compile(snapshot catalog.Snapshot, view *desc.Relation, env 
 	if err != nil {
 		return nil, err
 	}
-	c, err := dataflow.Compile(dataflow.Env{Eval: env.Env, Txn: env.Txn, NewColumn: b.NewColumn, Immutable: b.TableScope(0, "", nil).Immutable,
+	c, err := dataflow.Compile(dataflow.Env{Eval: env.Env, Txn: env.Txn, Space: env.Space, NewColumn: b.NewColumn, Immutable: b.TableScope(0, "", nil).Immutable,
 		Plan: func(q *logical.Query) (dataflow.Runner, error) { return m.s.PlanFragment(snapshot, q) }}, query)
 	for i := 0; i < len(c.Feeds) && err == nil; i++ {
 		err = checkFeed(snapshot, view, snapshot.Relation(c.Feeds[i].Table))

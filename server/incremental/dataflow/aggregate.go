@@ -140,7 +140,7 @@ func (a *aggregation) add(ch change, values []*vector.Vector, i int) error {
 		}
 	}
 	if a.recompute != nil && err == nil {
-		_, err = a.rows.add(key+identity(ch.row), ch, 0)
+		err = a.rows.adjust(key+identity(ch.row), ch, 0)
 	}
 	if a.bytes > bufferBytes && err == nil {
 		return a.flush()
@@ -151,8 +151,7 @@ func (a *aggregation) add(ch change, values []*vector.Vector, i int) error {
 func (acc *accumulator) add(group string, s *sum, input []*vector.Vector, i int, weight int64) error {
 	if acc.method >= smallest {
 		value := encode(input, i)
-		_, err := acc.values.add(group+acc.format.encode(input, i)+identity(value), change{value, weight}, 0)
-		return err
+		return acc.values.adjust(group+acc.format.encode(input, i)+identity(value), change{value, weight}, 0)
 	}
 	value := input[0]
 	if acc.Distinct { // only the first and last of equal values count

@@ -18,6 +18,7 @@ import (
 	"hash"
 
 	"datapunk/catalog/desc"
+	"datapunk/executor/spill"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/eval"
@@ -32,6 +33,7 @@ const bufferBytes = 8 << 20
 type Env struct {
 	Eval      *eval.Env
 	Txn       kv.Txn
+	Space     *spill.Space
 	NewColumn func() expr.ColumnID
 	Immutable func(expr.Expr) bool
 	// Plan plans a query that reads no table.
@@ -59,6 +61,7 @@ type Circuit struct {
 	starts   []func() error // see Start
 	flushes  []func() error // in topological order
 	streams  []func() error // those of flushes that belong to streams
+	bulk     *bulkLoad      // after Start
 	sections uint16
 	shape    hash.Hash
 	// bounds has the largest value that a filter further up accepts for a column.
@@ -78,7 +81,10 @@ func Compile(env Env, q *logical.Query) (*Circuit, error) {
 func (c *Circuit) Fingerprint() string { return hex.EncodeToString(c.shape.Sum(nil)[:12]) }
 
 // Start produces the result over empty tables. It is called once for a new state.
-func (c *Circuit) Start() error { return inTurn(c.starts) }
+func (c *Circuit) Start() error {
+	c.bulk = newBulkLoad()
+	return inTurn(c.starts)
+}
 
 // Push adds a change of a feed. The row has the feed's columns, as AppendValue writes them.
 func (c *Circuit) Push(feed int, row []byte, weight int64) error {
@@ -89,7 +95,13 @@ func (c *Circuit) Push(feed int, row []byte, weight int64) error {
 func (c *Circuit) Propagate() error { return inTurn(c.streams) }
 
 // Flush brings the state and the output up to date with what was pushed.
-func (c *Circuit) Flush() error { return inTurn(c.flushes) }
+func (c *Circuit) Flush() error {
+	err := inTurn(c.flushes)
+	for section := c.sections; section > QueueSection && err == nil; section-- {
+		err = multiset{c, section}.settle()
+	}
+	return err
+}
 
 func inTurn(steps []func() error) error {
 	for _, step := range steps {

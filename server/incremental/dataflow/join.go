@@ -143,7 +143,7 @@ func (s *joinSide) apply(key string, changes []change) error {
 	delete(s.cache, key)
 	for i := 0; i < len(changes) && err == nil; i++ {
 		ch := changes[i]
-		if _, err = s.rows.add(key+identity(ch.row), ch, partners[i]); err == nil {
+		if err = s.rows.adjust(key+identity(ch.row), ch, partners[i]); err == nil {
 			err = s.emitAlone(ch.row, ch.weight*s.shows(partners[i]))
 		}
 	}

@@ -53,7 +53,7 @@ func (c *Circuit) partition(in *stream, how partitioning) *stream {
 	c.forEach(in, list, func(ch change, values []*vector.Vector, i int) error {
 		key := identity(keys.encode(values, i))
 		p.dirty[key] = true
-		if _, err := p.input.add(key+order.encode(values[len(keys):], i)+identity(ch.row), ch, 0); err != nil || len(p.dirty) < bufferBytes/64 {
+		if err := p.input.adjust(key+order.encode(values[len(keys):], i)+identity(ch.row), ch, 0); err != nil || len(p.dirty) < bufferBytes/64 {
 			return err
 		}
 		return p.flush()

@@ -62,7 +62,11 @@ func parseEntry(key string, value []byte) (entry, error) {
 }
 
 func (m multiset) get(key string) (entry, error) {
-	latest, err := m.c.env.Txn.Latest(m.c.env.Eval.Context, m.storedKey(key))
+	stored := m.storedKey(key)
+	if m.c.bulk.lacks(stored) {
+		return entry{key: key}, nil
+	}
+	latest, err := m.c.env.Txn.Latest(m.c.env.Eval.Context, stored)
 	if err != nil || !latest.Found {
 		return entry{key: key}, err
 	}
@@ -73,8 +77,13 @@ func (m multiset) put(e entry) error {
 	if e.weight == 0 {
 		return m.c.env.Txn.Delete(m.storedKey(e.key), nil)
 	}
-	value := binary.AppendVarint(binary.AppendVarint(make([]byte, 0, 20+len(e.row)), e.weight), e.extra)
-	return m.c.env.Txn.Put(m.storedKey(e.key), append(value, e.row...))
+	stored := m.storedKey(e.key)
+	m.c.bulk.note(stored)
+	return m.c.env.Txn.Put(stored, e.value())
+}
+
+func (e entry) value() []byte {
+	return append(binary.AppendVarint(binary.AppendVarint(make([]byte, 0, 20+len(e.row)), e.weight), e.extra), e.row...)
 }
 
 // add changes the weight of the entry of a key, and returns the entry. One that exists keeps its row.
@@ -107,6 +116,9 @@ func (m multiset) scan(prefix string) *cursor {
 func (c *cursor) nextPage() (page []entry, err error) {
 	env := &c.m.c.env
 	if err := env.Eval.Interrupt(); err != nil || c.rest.Start == nil {
+		return nil, err
+	}
+	if err := c.m.settle(); err != nil {
 		return nil, err
 	}
 	scanner := env.Txn.LatestScan(c.rest, kv.ScanOptions{Limit: c.size})
