@@ -74,6 +74,8 @@ type Extension struct {
 	Audit AuditHook
 	// DDL is called after each statement that has changed the catalog, in all databases.
 	DDL DDLHook
+	// Utility takes over utility statements in all databases.
+	Utility *UtilityHook
 	// LabelProviders validate SECURITY LABEL in all databases.
 	LabelProviders []LabelProvider
 	// Planner wraps the planning of queries in all databases.

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/sql/logical"
@@ -101,12 +102,17 @@ func (x *Executor) rewriting(r *desc.Relation, actions []logical.Action) (why in
 }
 
 // exclusiveOptions are the storage parameters of tables and indexes that are changed under ACCESS EXCLUSIVE.
-var exclusiveOptions = []string{"user_catalog_table", "fastupdate", "gin_pending_list_limit", "buffering", "pages_per_range", "autosummarize"}
+var exclusiveOptions = []string{"user_catalog_table", "fastupdate", "gin_pending_list_limit", "buffering", "pages_per_range", "autosummarize", partition.ByParameter}
 
 // strength is the lock an action needs (PostgreSQL manual, ALTER TABLE).
 func strength(r *desc.Relation, a logical.Action) kv.Mode {
 	switch a := a.(type) {
-	case *logical.ValidateConstraint, *logical.Attach:
+	case *logical.Attach:
+		if partition.Automatic(r) || partition.AllowsGlobal(r) { // writers add partitions, or check keys in all of them
+			return kv.ExclusiveMode
+		}
+		return kv.ShareUpdateExclusive
+	case *logical.ValidateConstraint:
 		return kv.ShareUpdateExclusive
 	case *logical.SetColumnOption:
 		if a.Statistics != nil || a.Options != nil {
@@ -265,6 +271,8 @@ func (x *Executor) action(oid types.OID, a logical.Action) error {
 		err := x.change(oid, func(r *desc.Relation) {
 			if r.Options = changedOptions(r.Options, a); r.Index != nil {
 				invalid = x.backfill().ValidateRanked(r, false)
+			} else {
+				invalid = x.applyPartitioning(r)
 			}
 		})
 		return cmp.Or(invalid, err)

@@ -27,6 +27,8 @@ func (x *Executor) attach(parent *desc.Relation, a *logical.Attach) error {
 		return ErrChanged
 	case r.Bound != nil:
 		return wrong("\"%s\" is already a partition", r.Name)
+	case partition.AllowsGlobal(r):
+		return pgerr.Unsupported("attaching a table with %s as a partition", partition.GlobalParameter)
 	case r.OfType != 0:
 		return wrong("cannot attach a typed table as partition")
 	case len(r.Parents) > 0:
@@ -78,7 +80,15 @@ func (x *Executor) attach(parent *desc.Relation, a *logical.Attach) error {
 			return err
 		}
 	}
-	return x.partitioned(r.OID, false)
+	if err := x.partitioned(r.OID, false); err != nil {
+		return err
+	}
+	for _, index := range parent.Indexes {
+		if err := x.validateGlobal(index); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // join makes a table that has all that a parent has its child.
@@ -316,6 +326,9 @@ func (x *Executor) complete(whole types.OID) error {
 			}
 		}
 		if err := x.change(at, func(i *desc.Relation) { i.Index.Invalid = false }); err != nil {
+			return err
+		}
+		if err := x.validateGlobal(at); err != nil {
 			return err
 		}
 		at = i.Index.Parent

@@ -213,6 +213,12 @@ func (x *Executor) lockNew(r *desc.Relation) error {
 
 // lockObject locks an object of any class, and moves on to the latest catalog.
 func (x *Executor) lockObject(id desc.ID, mode kv.Mode) error {
+	if x.extending != 0 {
+		if id.OID == x.extending {
+			return nil
+		}
+		mode = kv.AccessShare
+	}
 	object := kv.ObjectID{Database: uint32(x.Database), Class: uint32(id.Class), Object: uint32(id.OID)}
 	if id.Class == desc.ClassRole { // of all databases
 		object.Database = 0

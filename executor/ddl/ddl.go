@@ -93,6 +93,7 @@ type Executor struct {
 	RefreshView func(schema, name string) error
 
 	care       *careful    // see Careful
+	extending  types.OID   // see BeginPartition
 	dependents *dependents // see saveDependents
 	// VolatileError, if set, is returned instead of evaluating a volatile partition bound.
 	VolatileError error

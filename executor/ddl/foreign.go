@@ -52,6 +52,9 @@ func (x *Executor) foreignConstraint(r *desc.Relation, c *logical.Constraint, nu
 	if err != nil {
 		return err
 	}
+	if err := x.checkReferable(target, index); err != nil {
+		return err
+	}
 	if err := x.mayReference(target, keys); err != nil {
 		return err
 	}

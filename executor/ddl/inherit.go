@@ -272,7 +272,7 @@ func (x *Executor) spreadIndex(index types.OID, fresh bool) error {
 			return err
 		}
 	}
-	return nil
+	return x.validateGlobal(index)
 }
 
 // moved is an index of a table as one of a child, whose columns may have other numbers.
@@ -407,7 +407,7 @@ func (x *Executor) spread(table types.OID, c *logical.Constraint, fresh bool) er
 
 // coversPartitionKey refuses a unique constraint that could not be kept by the partitions alone.
 func coversPartitionKey(r *desc.Relation, def *desc.IndexDef) error {
-	if r.Partition == nil || !def.Unique {
+	if r.Partition == nil || !def.Unique || def.Immediate && r.Bound == nil && partition.AllowsGlobal(r) {
 		return nil
 	}
 	what := "UNIQUE"

@@ -73,6 +73,16 @@ func (x *Executor) createTable(u *logical.CreateTable) error {
 	if err := x.inherit(r, u); err != nil {
 		return err
 	}
+	if err := x.applyPartitioning(r); err != nil {
+		return err
+	}
+	if x.extending != 0 {
+		parent := u.Parents[0]
+		r.Owner, r.Grants, r.Persistence = parent.Owner, nil, parent.Persistence
+		if parent.Replica == 'f' || parent.Replica == 'i' {
+			r.Replica = 'f'
+		}
+	}
 	if u.Unlogged {
 		r.Persistence = desc.Unlogged
 	}

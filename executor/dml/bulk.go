@@ -30,7 +30,7 @@ func (w *Writer) startBulk() {
 	for _, x := range w.Table.Indexes {
 		fresh = w.env.Txn.Fresh(kv.StorageID(x.Desc.Storage)) && fresh && x.Later == nil && x.Excludes == nil
 	}
-	if !fresh || w.fires != nil || len(w.keys) > 0 || len(w.Table.Desc.References) > 0 || w.change.Conflict != nil || len(w.change.Returning) > 0 {
+	if !fresh || w.globals != nil || w.fires != nil || len(w.keys) > 0 || len(w.Table.Desc.References) > 0 || w.change.Conflict != nil || len(w.change.Returning) > 0 {
 		return
 	}
 	w.bulk = &bulk{rows: w.Table.NewLoad(w.env.Txn)}

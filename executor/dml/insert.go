@@ -322,7 +322,11 @@ func (n *Insert) upsert(t *target, cols []*vector.Vector, i int) error {
 		if !n.node.Change.Conflict.Update {
 			return n.ignored(hit.key)
 		}
-		again, err := n.update(t, hit.key, i)
+		holder, err := n.targets.holder(t, hit)
+		if err != nil {
+			return err
+		}
+		again, err := n.update(holder, hit.key, i)
 		if err != nil || !again {
 			return err
 		}

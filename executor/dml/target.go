@@ -109,7 +109,7 @@ func (t *targets) place(cols []*vector.Vector, i int) (*target, error) {
 	if t.route == nil {
 		return t.named, nil
 	}
-	leaf, at, err := t.route.Find(cols, i)
+	leaf, at, err := t.route.FindOrCreate(cols, i)
 	if err != nil {
 		return nil, err
 	}

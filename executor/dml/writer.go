@@ -61,6 +61,8 @@ type Writer struct {
 	fires   *triggers // or nil
 	tally   tally.Relation
 	bulk    *bulk // of an INSERT into a table made by the transaction, or nil
+	// globals are the global indexes that the indexes of a partition are part of.
+	globals map[types.OID]*desc.Relation
 	// goneKeys are the key columns of gone.
 	goneKeys []*vector.Vector
 	// exclusions are the EXCLUDE constraints that rows were checked by, by index.
@@ -106,7 +108,7 @@ func NewWriter(env *op.Env, catalog Catalog, change *logical.Change, cols []logi
 		}
 		w.exprs[x.Index] = e
 	}
-	w.unasked = indexes
+	w.unasked, w.globals = indexes, globalIndexes(catalog, t.Desc)
 	for _, c := range change.Checks {
 		e, err := eval.Compile(c.Expr, w.layout, env.Env)
 		if err != nil {
@@ -334,8 +336,8 @@ func (w *Writer) each(e *index.Entry, write func(key []byte) error) error {
 
 // conflict is a unique index that a new row collides with.
 type conflict struct {
-	index *table.Index // nil: the primary key
-	key   []byte       // of the row it collides with
+	partition *desc.Relation // that has the row, if the index is global
+	key       []byte         // of the row it collides with
 }
 
 // insert writes row i. With arbiters (ON CONFLICT), a collision with one of them is
@@ -367,7 +369,14 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 		w.key = key
 	}
 	var taken error // the primary key; the arbiters and the indexes that are older than it are asked first
-	if w.Table.Primary != nil {
+	if x := w.Table.Primary; x != nil && w.globals != nil {
+		if hit, err := w.claimGlobal(x, key, wait); err != nil || hit != nil && (any || arbiters[x.Desc.OID]) {
+			return hit, err
+		} else if hit != nil {
+			taken = w.taken(x, cols, cols, i, key)
+		}
+	}
+	if w.Table.Primary != nil && taken == nil {
 		if any || arbiters[w.Table.Primary.Desc.OID] {
 			if there, err := w.there(w.Table.Primary, key, wait); there || err != nil {
 				return &conflict{nil, key}, err
@@ -498,6 +507,11 @@ func (w *Writer) unique(ctx context.Context, x *table.Index, e index.Entry, keys
 	if !x.Unique || e.HasNull && !x.Desc.Index.NullsEqual {
 		return nil, w.later(x, e, keys, i)
 	}
+	if hit, err := w.claimGlobal(x, e.Key, wait); err != nil || hit != nil && (any || arbiters[x.Desc.OID]) {
+		return hit, err
+	} else if hit != nil {
+		return nil, w.taken(x, keys, cols, i, e.Key)
+	}
 	there := false
 	if any || arbiters[x.Desc.OID] {
 		var err error
@@ -519,7 +533,7 @@ func (w *Writer) unique(ctx context.Context, x *table.Index, e index.Entry, keys
 		return nil, kv.ErrCorrupt
 	}
 	if any || arbiters[x.Desc.OID] {
-		return &conflict{x, append(append([]byte(nil), w.Table.Prefix...), other...)}, nil
+		return &conflict{nil, append(append([]byte(nil), w.Table.Prefix...), other...)}, nil
 	}
 	own, _, _ := index.RowKeyOf(e.Value)
 	return nil, w.taken(x, keys, cols, i, e.Key, append(append([]byte(nil), w.Table.Prefix...), own...))

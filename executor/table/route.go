@@ -20,6 +20,8 @@ type Stored func(text string, table *desc.Relation) (expr.Expr, []logical.Col, e
 // and from then on seen as its last holder left it: then the catalog has moved on.
 type Entered interface {
 	Enter(partition types.OID) (moved bool, err error)
+	// Extend creates the automatic partition of a table for a key, and moves on to a catalog that has it.
+	Extend(table *desc.Relation, key int64) error
 }
 
 // Route finds the partition of a row, level by level.
@@ -42,6 +44,8 @@ type level struct {
 	keys   []*eval.Eval // of the keys that are expressions
 	hashes []*eval.Eval // of HASH: that of each key
 	values []*vector.Vector
+	row    vector.Batch
+	sel    [1]int32
 }
 
 // NewRoute makes the way into a partitioned table, or the ways that lead to a partition.
@@ -72,10 +76,27 @@ func (r *Route) Find(cols []*vector.Vector, i int) (leaf, at *desc.Relation, err
 			}
 		}
 		next := r.catalog.Relation(oid)
-		numbers = within(r.table, next)
+		if next.Partition != nil {
+			numbers = within(r.table, next)
+		}
 		t = next
 	}
 	return t, t, nil
+}
+
+// FindOrCreate is Find for a row that is to be stored. It creates a missing automatic partition.
+func (r *Route) FindOrCreate(cols []*vector.Vector, i int) (leaf, at *desc.Relation, err error) {
+	for {
+		leaf, at, err = r.Find(cols, i)
+		if leaf != nil || err != nil || r.entered == nil || !partition.Automatic(at) || r.Values(at)[0].Null(i) {
+			return leaf, at, err
+		}
+		searched := r.levels[at.OID].scheme
+		if err := r.entered.Extend(at, partition.Integer(r.Values(at)[0], i)); err != nil || partition.Of(r.catalog, at) == searched {
+			return nil, at, err
+		}
+		clear(r.levels)
+	}
 }
 
 // Fits tells whether row i of a partition belongs there, and not to another one.
@@ -128,8 +149,8 @@ func (r *Route) step(t *desc.Relation, numbers map[int16]int16, cols []*vector.V
 		}
 		r.levels[t.OID] = l
 	}
-	b := &vector.Batch{Cols: cols, N: i + 1}
-	sel := []int32{int32(i)}
+	l.row.Cols, l.row.N, l.sel[0] = cols, i+1, int32(i)
+	b, sel := &l.row, l.sel[:]
 	for k, key := range l.scheme.Def.Keys {
 		if key.Column == 0 {
 			v, err := l.keys[k].Run(b, sel)

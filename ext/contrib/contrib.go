@@ -82,6 +82,7 @@ import (
 	_ "datapunk/ext/sqlite_fdw"
 	_ "datapunk/ext/tablefunc"
 	_ "datapunk/ext/tiering"
+	_ "datapunk/ext/timescaledb"
 	_ "datapunk/ext/tracing"
 	_ "datapunk/ext/tsm_system_rows"
 	_ "datapunk/ext/unaccent"

@@ -10,6 +10,7 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/types"
 	"datapunk/types/array"
+	"datapunk/types/datetime"
 	"datapunk/types/vector"
 )
 
@@ -216,6 +217,10 @@ func periods(k expr.Expr, find Lookup) (float64, bool) {
 		}
 		of = k.Arg
 	case *expr.Call:
+		if width := bucketWidth(k); width > 0 {
+			length, of = width, k.Args[1]
+			break
+		}
 		unit, ok := constantText(k)
 		if !ok || len(k.Args) < 2 {
 			return 0, false
@@ -254,6 +259,19 @@ func periods(k expr.Expr, find Lookup) (float64, bool) {
 		return 0, false
 	}
 	return min(f.given(find), (last-first)*All(f.own(), find)/length+1), true
+}
+
+// bucketWidth returns the constant interval of a call of time_bucket, or 0.
+func bucketWidth(k *expr.Call) float64 {
+	if k.Func.Name != "time_bucket" || len(k.Args) < 2 {
+		return 0
+	}
+	c, ok := k.Args[0].(*expr.Const)
+	if !ok || c.T != types.IntervalType || c.Value.Null(0) {
+		return 0
+	}
+	v := vector.Of[datetime.Interval](c.Value)[0]
+	return float64(v.Months)*lengths["month"] + float64(v.Days)*day + float64(v.Micros)
 }
 
 // constantText is the first argument of a call, if it is known.

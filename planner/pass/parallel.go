@@ -361,5 +361,8 @@ func ParallelSafe(conds []expr.Expr) bool {
 
 // needsSession reports whether only the session's goroutine may call a function.
 func needsSession(f *function.Func) bool {
-	return f.OID >= desc.FirstUser || f.Volatility != function.Immutable && !f.OfTime()
+	if f.OID >= desc.FirstUser {
+		return f.Impl == nil || !f.Impl.Concurrent || f.Parallel != 's' || f.Definer || f.Config != nil
+	}
+	return f.Volatility != function.Immutable && !f.OfTime()
 }

@@ -633,6 +633,10 @@ func (s *Session) rerun(ctx context.Context, p *Prepared, k *cachedPlan, params 
 	if err != nil {
 		return nil, err
 	}
+	if x.missesPartition() {
+		x.close()
+		return nil, errMoved
+	}
 	s.lifts.counts.hits.Add(1)
 	x.result.query, x.audit.source = k.result, p
 	if x.parts, x.profile = parts, profile; k.repeats && !profile.instrumented() && !s.engine.crowded() {

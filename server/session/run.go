@@ -50,13 +50,10 @@ func (s *Session) run(ctx context.Context, sql string, st *parser.Statement) (st
 		return x.answer()
 	}
 	return s.auditUtility(sql, st, func() (string, error) {
-		switch n := node.Node.(type) {
-		case *pg.Node_TransactionStmt:
-			return s.transaction(ctx, n.TransactionStmt)
-		case *pg.Node_CreateTableAsStmt:
-			return s.runDDL(ctx, st.Text, node, func() (string, error) { return s.createAs(ctx, sql, n.CreateTableAsStmt, plainly) })
+		if n := node.GetTransactionStmt(); n != nil {
+			return s.transaction(ctx, n)
 		}
-		return s.utility(ctx, sql, st)
+		return s.withUtilityHooks(ctx, sql, st)
 	})
 }
 
@@ -318,6 +315,10 @@ func (s *Session) planAs(ctx context.Context, of *Prepared, snapshot catalog.Sna
 	planned := s.engine.Now()
 	profile := s.newProfile(of.sql, p)
 	x, err := s.execute(ctx, snapshot, p, params, profile.wrap(of.wrap))
+	if err == nil && x.missesPartition() {
+		x.close()
+		return nil, errMoved
+	}
 	if err == nil {
 		x.parts, x.planned, x.optional, x.profile, x.audit.source = parts, planned, optional, profile, of
 	}

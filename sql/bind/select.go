@@ -37,7 +37,7 @@ func (b *Binder) selectStmt(n *pg.SelectStmt, parent *scope) (*logical.Query, er
 		return nil, err
 	}
 	b.finish(q)
-	return q.out, nil
+	return q.out, b.rewriteGroups(q)
 }
 
 // finish copies what was learned while binding to the result.

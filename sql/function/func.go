@@ -167,6 +167,8 @@ type Impl struct {
 	Near func(a, b string, within float64) bool
 	// Foldable lets the planner evaluate an immutable function of an extension on constants.
 	Foldable bool
+	// Concurrent lets parallel workers run an extension's function, or the aggregates of its transition function. It must not use the session.
+	Concurrent bool
 }
 
 // Table is kernels by pg_proc.prosrc, or by signature such as "sum(int4)" for

@@ -101,6 +101,11 @@ func Func(own *function.Registry, d *desc.Function, c catalog.Snapshot) *functio
 	switch {
 	case d.Aggregate != nil:
 		f.Agg, f.Impl = facts(d), aggregateImpl(own, d)
+		if step, ok := c.Get(desc.ClassProc, d.Aggregate.Func).(*desc.Function); ok && step.Library != "" {
+			if impl, _ := own.Symbol(step.Library, step.Source); impl != nil && impl.Agg != nil && impl.Concurrent {
+				f.Impl = &function.Impl{Agg: impl.Agg, Concurrent: true}
+			}
+		}
 	case d.Library != "":
 		f.Impl, _ = own.Symbol(d.Library, d.Source)
 	case d.Extension != 0: // installed without a script, as pgcrypto was by earlier versions

@@ -8,6 +8,7 @@ import (
 
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/index/ranked"
 	"datapunk/internal/compat"
 	"datapunk/internal/pgerr"
@@ -71,6 +72,9 @@ var parameters = []parameter{
 	{'M', "values_per_range", false, 8, 256},
 	{'b', "pages_per_range", false, 1, 131072},
 	{'b', "autosummarize", true, 0, 0},
+	{'t', partition.ByParameter, false, 0, 0},
+	{'p', partition.AutoParameter, false, 0, 0},
+	{'p', partition.GlobalParameter, true, 0, 0},
 	{'T', storageClass, false, 0, 0},
 	{'T', "random_page_cost", false, 0, math.MaxFloat64},
 	{'T', "seq_page_cost", false, 0, math.MaxFloat64},
@@ -192,6 +196,9 @@ func (p *parameter) toast() bool {
 func (p *parameter) check(value string) error {
 	if p.name == storageClass {
 		return nil // see checkStorageClass
+	}
+	if value != "" && (p.name == partition.ByParameter || p.name == partition.AutoParameter) {
+		return nil // the executor checks them against the table
 	}
 	booleans := []string{"true", "false", "on", "off", "yes", "no", "1", "0"}
 	if p.name == buffering || p.name == columnar || p.name == cleanup {

@@ -1,0 +1,198 @@
+package partition
+
+import (
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	"datapunk/types/datetime"
+	"datapunk/types/vector"
+)
+
+// The storage parameters of partitioning.
+const (
+	AutoParameter   = "datapunk.auto_partition" // the width of the partitions that are created on demand
+	GlobalParameter = "datapunk.global_unique"  // unique keys may lack the partition key
+	ByParameter     = "datapunk.partition_by"   // partitions an empty table by a column; never stored
+)
+
+// Parameter returns the value of a storage parameter, or "".
+func Parameter(options []string, name string) string {
+	for _, o := range options {
+		if n, value, _ := strings.Cut(o, "="); n == name {
+			return value
+		}
+	}
+	return ""
+}
+
+// Automatic reports whether a table gets its partitions on demand.
+func Automatic(r *desc.Relation) bool {
+	return r.Partition != nil && Parameter(r.Options, AutoParameter) != ""
+}
+
+const day = 86400e6
+
+// Width is the size of automatic partitions: calendar months in UTC, or else units of the key (microseconds, days or integers).
+type Width struct {
+	Type          *types.Type
+	Months, Units int64
+}
+
+// WidthOf parses and validates the AutoParameter of a table.
+func WidthOf(r *desc.Relation) (Width, error) {
+	key, text := r.Partition.Keys[0], Parameter(r.Options, AutoParameter)
+	w := Width{Type: types.Builtin(key.Type)}
+	if r.Partition.Strategy != 'r' || len(r.Partition.Keys) > 1 || key.Column == 0 || key.OpClassName != "" {
+		w.Type = nil
+	}
+	switch w.Type {
+	case types.Int2, types.Int4, types.Int8:
+		if n, err := strconv.ParseInt(text, 10, 62); err == nil {
+			w.Units = n
+		}
+	case types.Date, types.Timestamp, types.Timestamptz:
+		v, err := datetime.ParseInterval(text, -1, &datetime.Style{})
+		if err != nil || v.Months > 1e5 || v.Days > 1e7 || v.Days < 0 || v.Micros > 1e7*day {
+			break
+		}
+		w.Months, w.Units = int64(v.Months), int64(v.Days)*day+v.Micros
+		if w.Type == types.Date && w.Units > 0 {
+			w.Units = (w.Units + day - 1) / day
+		}
+	default:
+		return w, pgerr.New(pgerr.InvalidParameterValue, "automatic partitions need range partitioning by one column of an integer, date or timestamp type")
+	}
+	if min(w.Months, w.Units) != 0 || max(w.Months, w.Units) == 0 {
+		return w, pgerr.Newf(pgerr.InvalidParameterValue, "invalid partition width \"%s\"", text).
+			WithHint("Use a positive integer for an integer column, and otherwise a positive interval that does not mix months with shorter units.")
+	}
+	return w, nil
+}
+
+// Integer returns row i of a vector of integers, dates or timestamps as it is stored.
+func Integer(v *vector.Vector, i int) int64 {
+	switch i = v.Index(i); v.Type.Phys {
+	case types.Int2.Phys:
+		return int64(vector.Of[int16](v)[i])
+	case types.Int4.Phys:
+		return int64(vector.Of[int32](v)[i])
+	}
+	return vector.Of[int64](v)[i]
+}
+
+// SetInteger is the inverse of Integer.
+func SetInteger(v *vector.Vector, i int, n int64) {
+	switch v.Type.Phys {
+	case types.Int2.Phys:
+		vector.Of[int16](v)[i] = int16(n)
+	case types.Int4.Phys:
+		vector.Of[int32](v)[i] = int32(n)
+	default:
+		vector.Of[int64](v)[i] = n
+	}
+}
+
+// Limits returns the least and greatest finite value of such a type. For dates, those are the ones that timestamps can have.
+func Limits(t *types.Type) (least, greatest int64) {
+	const firstDay, endDay = -2451545, 106751983
+	switch t {
+	case types.Int2:
+		return math.MinInt16, math.MaxInt16
+	case types.Int4:
+		return math.MinInt32, math.MaxInt32
+	case types.Int8:
+		return math.MinInt64, math.MaxInt64
+	case types.Date:
+		return firstDay, endDay - 1
+	}
+	return firstDay * day, endDay*day - 1
+}
+
+// Range holds the keys from First to Last inclusive. The extremes of int64 stand for MINVALUE and MAXVALUE.
+type Range struct{ First, Last int64 }
+
+// RangeOf returns the keys of a partition, other than the default one, of a table with automatic partitions.
+func RangeOf(t *types.Type, b *desc.PartitionBound) Range {
+	r, v := Range{math.MinInt64, math.MaxInt64}, vector.New(t, 1)
+	if b.From[0].Edge == 0 {
+		v.DecodeDatum(0, b.From[0].Value)
+		r.First = Integer(v, 0)
+	}
+	if b.To[0].Edge == 0 {
+		v.DecodeDatum(0, b.To[0].Value)
+		r.Last = Integer(v, 0) - 1
+	}
+	return r
+}
+
+// aligned returns the range of full width around a key. Fixed widths count from the Unix epoch.
+func (w Width) aligned(key int64) Range {
+	least, greatest := Limits(w.Type)
+	key = min(max(key, least), greatest)
+	var perDay, before, after int64
+	if w.Type == types.Date {
+		perDay = 1
+	} else if w.Type.Category == 'D' {
+		perDay = day
+	}
+	mod := func(a, b int64) int64 { return (a%b + b) % b }
+	if w.Months > 0 {
+		within := mod(key, perDay)
+		today := datetime.Timestamp((key - within) / perDay * day).GoTime().UTC()
+		start := today.AddDate(0, -int(mod(int64(today.Year())*12+int64(today.Month())-1, w.Months)), 1-today.Day())
+		before = (today.Unix()-start.Unix())/86400*perDay + within
+		after = (start.AddDate(0, int(w.Months), 0).Unix()-today.Unix())/86400*perDay - within - 1
+	} else {
+		const epochDays = 10957
+		before = mod(key%w.Units+epochDays*perDay, w.Units)
+		after = w.Units - before - 1
+	}
+	r := Range{math.MinInt64, math.MaxInt64}
+	if key > least+before {
+		r.First = key - before
+	}
+	if key < greatest-after {
+		r.Last = key + after
+	}
+	return r
+}
+
+// Missing returns the range of a new partition for a key, shortened to fit between the others. ok is false if one has the key.
+func (w Width) Missing(c catalog.Snapshot, table *desc.Relation, key int64) (r Range, ok bool) {
+	r, s := w.aligned(key), WithLeaving(c, table)
+	rangeOf := func(p span) Range { return RangeOf(w.Type, c.Relation(p.partition).Bound) }
+	at, found := slices.BinarySearchFunc(s.ranges, key, func(p span, key int64) int {
+		if have := rangeOf(p); have.Last < key {
+			return -1
+		} else if have.First > key {
+			return 1
+		}
+		return 0
+	})
+	if at > 0 {
+		r.First = max(r.First, rangeOf(s.ranges[at-1]).Last+1)
+	}
+	if at < len(s.ranges) {
+		r.Last = min(r.Last, rangeOf(s.ranges[at]).First-1)
+	}
+	return r, !found && s.Default == 0
+}
+
+// Suffix returns the end of the name of a partition, such as p20240131.
+func (w Width) Suffix(r Range) string {
+	switch {
+	case r.First == math.MinInt64:
+		return "pmin"
+	case w.Type == types.Date:
+		r.First *= day
+	case w.Type.Category != 'D':
+		return "p" + strings.Replace(strconv.FormatInt(r.First, 10), "-", "m", 1)
+	}
+	return "p" + strings.TrimSuffix(datetime.Timestamp(r.First).GoTime().UTC().Format("20060102_150405"), "_000000")
+}

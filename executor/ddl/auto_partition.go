@@ -1,0 +1,110 @@
+package ddl
+
+import (
+	"slices"
+	"strings"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/catalog/system"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+	"datapunk/types/vector"
+)
+
+// BeginPartition prepares the executor to create an automatic partition of a table, which the inserting statement has locked.
+// It locks the descriptors that will change. From then on it takes no lock that blocks a reader or a writer, and the new
+// table belongs to the owner of its parent.
+func (x *Executor) BeginPartition(table *desc.Relation) error {
+	x.User, x.extending = desc.Superuser, table.OID
+	changed := append([]types.OID{table.OID}, table.References...)
+	for _, f := range table.ForeignKeys {
+		changed = append(changed, f.Target)
+	}
+	slices.Sort(changed)
+	for _, oid := range changed {
+		if err := x.Writer.Lock(x.Context, desc.ID{Class: desc.ClassRelation, OID: oid}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// PartitionName returns an unused name for a partition of a table.
+func (x *Executor) PartitionName(table *desc.Relation, suffix string) string {
+	return x.freeName(table.Schema, table.Name, "", suffix, func(name string) bool { return x.Writer.Snapshot().TypeNamed(table.Schema, name) != nil })
+}
+
+// applyPartitioning validates the partitioning parameters of a new or changed descriptor, and carries out partition.ByParameter.
+func (x *Executor) applyPartitioning(r *desc.Relation) error {
+	if column := partition.Parameter(r.Options, partition.ByParameter); column != "" {
+		if err := x.partitionBy(r, column); err != nil {
+			return err
+		}
+	}
+	if r.Partition == nil {
+		return nil
+	}
+	for _, oid := range r.Indexes {
+		if err := coversPartitionKey(r, x.Writer.Snapshot().Relation(oid).Index); err != nil {
+			return err
+		}
+	}
+	if !partition.Automatic(r) {
+		return nil
+	}
+	_, err := partition.WidthOf(r)
+	return err
+}
+
+// partitionBy turns an empty table into one that is partitioned by range. It keeps its OID, and so its views, grants and policies.
+func (x *Executor) partitionBy(r *desc.Relation, column string) error {
+	c := x.Writer.Snapshot()
+	number, col := r.Column(column)
+	if col == nil {
+		return pgerr.Newf(pgerr.UndefinedColumn, "column \"%s\" does not exist", column)
+	}
+	class, obstacle := system.OperatorClass(system.AccessMethod("btree"), c.Type(col.Type), ""), ""
+	switch {
+	case r.Kind != desc.Table || c.Relation(r.OID) == nil:
+		obstacle = "Only an existing table can be converted."
+	case len(r.Parents)+len(r.Children) > 0:
+		obstacle = "It takes part in inheritance or partitioning."
+	case col.Generated || class == 0 || col.Type >= desc.FirstUser:
+		obstacle = "The column is generated, or its type has no built-in order."
+	case slices.ContainsFunc(r.Uniques, func(u desc.Unique) bool { return u.Operators != nil }):
+		obstacle = "It has an exclusion constraint."
+	case slices.ContainsFunc(r.Checks, func(k desc.Check) bool { return k.NoInherit }):
+		obstacle = "It has a NO INHERIT constraint."
+	case slices.ContainsFunc(r.ForeignKeys, func(f desc.ForeignKey) bool { return f.NotValid }):
+		obstacle = "It has a NOT VALID foreign key."
+	case x.mayJoin(r, "") != nil:
+		obstacle = "It has a row trigger with a transition table."
+	}
+	if obstacle != "" {
+		return pgerr.Newf(pgerr.FeatureNotSupported, "cannot partition \"%s\"", r.Name).WithDetail("%s", obstacle)
+	}
+	if err := x.backfill().EachRow(r, func([]*vector.Vector) error {
+		return pgerr.Newf(pgerr.FeatureNotSupported, "table \"%s\" is not empty", r.Name)
+	}); err != nil {
+		return err
+	}
+	for _, o := range r.Options {
+		if !strings.HasPrefix(o, partition.ByParameter) {
+			x.notice(pgerr.SuccessfulCompletion, "dropping storage parameter %s, which a partitioned table cannot have", o)
+		}
+	}
+	r.Options = []string{partition.GlobalParameter + "=on"}
+	r.Partition = &desc.PartitionDef{Strategy: 'r', Keys: []desc.PartitionKey{{Column: number, Type: col.Type, Collation: col.Collation, OpClass: class}}}
+	for _, oid := range r.References {
+		for _, f := range c.Relation(oid).ForeignKeys {
+			if f.Target != r.OID {
+				continue
+			}
+			if err := x.checkReferable(r, f.Index); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,115 @@
+package dml
+
+import (
+	"slices"
+
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/executor/table"
+	"datapunk/index"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/types"
+)
+
+// globalIndexes maps the indexes of a partition to the global indexes that they are part of.
+func globalIndexes(c Catalog, r *desc.Relation) (globals map[types.OID]*desc.Relation) {
+	if r.Bound == nil {
+		return nil
+	}
+	for _, oid := range r.Indexes {
+		if global := partition.GlobalIndex(c, c.Relation(oid)); global != nil {
+			if globals == nil {
+				globals = map[types.OID]*desc.Relation{}
+			}
+			globals[oid] = global
+		}
+	}
+	return globals
+}
+
+// claimGlobal locks a new key of x in all partitions, if x is part of a global index, or returns the row that has the key.
+func (w *Writer) claimGlobal(x *table.Index, key []byte, wait kv.Wait) (*conflict, error) {
+	global := w.globals[x.Desc.OID]
+	if global == nil {
+		return nil, nil
+	}
+	ctx, txn := w.env.Context, w.env.Txn
+	key = slices.Clone(key)
+	in := func(storage uint32) []byte {
+		kv.StoragePrefix(key[:0], kv.StorageID(storage))
+		return key
+	}
+	if _, err := w.env.Session.LockReferenced(global.Index.Table); err != nil { // against ATTACH, which validates the keys
+		return nil, err
+	}
+retry:
+	for {
+		mark := txn.Savepoint()
+		if err := txn.LockRow(ctx, in(global.Storage), kv.Exclusive, wait); err != nil {
+			return nil, err
+		}
+		now, err := w.env.Session.LockReferenced(global.Index.Table) // the last holder may have added a partition
+		if err != nil {
+			return nil, err
+		}
+		for _, part := range partition.LeafIndexes(now, global) {
+			latest, err := txn.Latest(ctx, in(part.Storage))
+			if err != nil {
+				return nil, err
+			} else if !latest.Found {
+				continue
+			}
+			// Wait for a transaction that deletes the row. It needs the global lock if it moves the row.
+			if err := txn.RollbackTo(mark); err != nil {
+				return nil, err
+			}
+			if err := txn.LockRow(ctx, key, kv.KeyShare, wait); err != nil {
+				return nil, err
+			}
+			if latest, err = txn.Latest(ctx, key); err != nil {
+				return nil, err
+			} else if latest.Found {
+				return conflictIn(now.Relation(part.Index.Table), part.OID, key, latest.Value)
+			}
+			if err := txn.RollbackTo(mark); err != nil {
+				return nil, err
+			}
+			continue retry
+		}
+		return nil, nil
+	}
+}
+
+// conflictIn returns the row that an entry of a partition's index belongs to.
+func conflictIn(leaf *desc.Relation, of types.OID, key, value []byte) (*conflict, error) {
+	if of != leaf.Primary {
+		row, _, ok := index.RowKeyOf(value)
+		if !ok {
+			return nil, kv.ErrCorrupt
+		}
+		key = append(kv.StoragePrefix(nil, kv.StorageID(leaf.Storage)), row...)
+	}
+	return &conflict{leaf, key}, nil
+}
+
+// holder returns the target that has a conflicting row, which with a global index need not be that of the new row.
+func (t *targets) holder(own *target, hit *conflict) (*target, error) {
+	if hit.partition == nil || hit.partition.OID == own.Table.Desc.OID {
+		return own, nil
+	}
+	if entered, ok := t.catalog.(table.Entered); ok {
+		if _, err := entered.Enter(hit.partition.OID); err != nil {
+			return nil, err
+		}
+		if leaf := t.catalog.Relation(hit.partition.OID); slices.Contains(partition.Under(t.catalog, t.named.Table.Desc).Leaves, leaf) {
+			m, err := t.family.Member(leaf)
+			if err != nil {
+				return nil, err
+			}
+			return t.of(m)
+		}
+	}
+	return nil, pgerr.Newf(pgerr.UniqueViolation, "ON CONFLICT DO UPDATE cannot update a row outside partition \"%s\"", t.named.Table.Desc.Name).
+		WithHint("Insert into the partitioned table.")
+}

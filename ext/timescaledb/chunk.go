@@ -1,0 +1,152 @@
+package timescaledb
+
+import (
+	"math"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
+	"datapunk/catalog/privilege"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/datetime"
+	"datapunk/types/vector"
+)
+
+// chunkRanges lists the chunks of a hypertable with their bounds, as timestamps and as integers. An open end is null.
+func chunkRanges(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
+	c, err := s.Catalog()
+	if err != nil {
+		return nil, err
+	}
+	r := c.Relation(types.OID(args.Int(0)))
+	if r == nil || !partition.Automatic(r) {
+		return nil, nil
+	}
+	g := grid{t: keyType(r)}
+	for _, oid := range partition.Of(c, r).Ranges() {
+		row, keys := ext.Row{oid, nil, nil, nil, nil}, partition.RangeOf(g.t, c.Relation(oid).Bound)
+		for k, n := range []int64{keys.First, keys.Last + 1} {
+			switch {
+			case n == math.MinInt64:
+			case isTime(g.t):
+				row[1+k] = string(datetime.AppendJSONTimestampTZ(nil, datetime.Timestamp(n*g.unit()), datetime.FixedZone(0)))
+			default:
+				row[3+k] = n
+			}
+		}
+		rows = append(rows, row)
+	}
+	return rows, nil
+}
+
+// selection is the chunks of a hypertable that lie entirely within some keys.
+type selection struct {
+	table   *desc.Relation
+	keys    partition.Range
+	bounded bool
+}
+
+func (x selection) chunks(c catalog.Snapshot) (names []ext.Row) {
+	for _, oid := range partition.Of(c, x.table).Ranges() {
+		if keys := partition.RangeOf(keyType(x.table), c.Relation(oid).Bound); x.keys.First <= keys.First && keys.Last <= x.keys.Last {
+			names = append(names, ext.Row{ext.QualifiedName(c, c.Relation(oid))})
+		}
+	}
+	return names
+}
+
+// withCutoffs makes the kernel of a function (relation, older_than, newer_than, …, created_before, created_after).
+func withCutoffs(fn func(ext.Session, catalog.Snapshot, selection, ext.Row) ([]ext.Row, error)) function.SetKernel {
+	return func(call *function.Call, args []*vector.Vector) (function.Rows, error) {
+		return ext.SetFunction(func(s ext.Session, row ext.Row) ([]ext.Row, error) {
+			if row[len(row)-2] != nil || row[len(row)-1] != nil {
+				return nil, pgerr.Unsupported("selecting chunks by created_before or created_after")
+			}
+			r, c, err := hypertable(s, row.Text(0))
+			if err != nil {
+				return nil, err
+			}
+			x := selection{r, partition.Range{First: math.MinInt64, Last: math.MaxInt64}, row[1] != nil || row[2] != nil}
+			if row[1] != nil {
+				x.keys.Last, err = cutoff(s, args[1], keyType(r))
+				x.keys.Last = max(x.keys.Last, math.MinInt64+1) - 1
+			}
+			if row[2] != nil && err == nil {
+				x.keys.First, err = cutoff(s, args[2], keyType(r))
+			}
+			if err != nil {
+				return nil, err
+			}
+			if x.keys.First > x.keys.Last {
+				return nil, invalid("invalid time range").WithHint("older_than must be later than newer_than.")
+			}
+			return fn(s, c, x, row)
+		}).Set(call, args)
+	}
+}
+
+// cutoff converts a time, or an interval before now, to a key.
+func cutoff(s ext.Session, v *vector.Vector, key *types.Type) (n int64, err error) {
+	if v.Type != types.IntervalType || !isTime(key) {
+		return timeAs(s.Env(), v, 0, key)
+	}
+	age := intervalAt(v, 0)
+	rows, err := s.System("SELECT (now() - (make_interval(0, $1::int, 0, $2::int) + $3 * interval '1 microsecond'))::text", age.Months, age.Days, age.Micros)
+	if err != nil {
+		return 0, err
+	}
+	out := vector.New(key, 1)
+	err = ext.SetValue(s.Env().Format, out, 0, rows[0][0])
+	return partition.Integer(out, 0), err
+}
+
+func showChunks(_ ext.Session, c catalog.Snapshot, x selection, _ ext.Row) ([]ext.Row, error) {
+	return x.chunks(c), nil
+}
+
+func dropChunks(s ext.Session, c catalog.Snapshot, x selection, args ext.Row) (names []ext.Row, err error) {
+	if !x.bounded {
+		return nil, invalid("invalid time range for dropping chunks").WithHint("Pass older_than or newer_than.")
+	}
+	if len(x.chunks(c)) == 0 { // most runs of a policy need no lock
+		return nil, privilege.Relation(x.table).Owned(c, s.User().OID)
+	}
+	if x.table, c, err = lockOwned(s, c, x.table); err != nil {
+		return nil, err
+	}
+	names = x.chunks(c)
+	for _, name := range names {
+		if args.Bool(3) {
+			notice(s, "dropping chunk %s", name.Text(0))
+		}
+		steps := []string{"ALTER TABLE " + ext.QualifiedName(c, x.table) + " DETACH PARTITION " + name.Text(0), "DROP TABLE " + name.Text(0)}
+		if len(x.table.References) == 0 { // otherwise DETACH checks that no row is referenced
+			steps = steps[1:]
+		}
+		if err := run(s, steps...); err != nil {
+			return nil, err
+		}
+	}
+	return names, nil
+}
+
+// followOwner gives the chunks of a hypertable to its new owner.
+func followOwner(s ext.Session, c catalog.Snapshot, before, after *desc.Relation) error {
+	if before.Owner == after.Owner || !partition.Automatic(after) {
+		return nil
+	}
+	for _, chunk := range partition.Under(c, after).All[1:] {
+		if chunk.Owner != before.Owner {
+			continue
+		}
+		if err := run(s, "ALTER TABLE "+ext.QualifiedName(c, chunk)+" OWNER TO "+ext.QuoteName(c.Role(after.Owner).Name)); err != nil {
+			return err
+		}
+	}
+	_, err := s.System(`UPDATE _timescaledb_config.bgw_job SET owner = $1::oid WHERE relation::oid = $2::oid AND owner::oid = $3::oid
+		AND proc_schema = '_timescaledb_functions'`, after.Owner, after.OID, before.Owner)
+	return err
+}

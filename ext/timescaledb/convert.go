@@ -1,0 +1,29 @@
+package timescaledb
+
+import (
+	"datapunk/catalog/partition"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/format"
+	"datapunk/types/vector"
+)
+
+func isInteger(t *types.Type) bool { return t == types.Int2 || t == types.Int4 || t == types.Int8 }
+
+func isTime(t *types.Type) bool {
+	return t == types.Date || t == types.Timestamp || t == types.Timestamptz
+}
+
+// timeAs converts row i of an integer, a date, a timestamp or a literal to the type of a time column, in the session's zone.
+func timeAs(env *function.Env, v *vector.Vector, i int, to *types.Type) (int64, error) {
+	from := v.Type.Undomained()
+	if from == to || isInteger(from) && isInteger(to) {
+		return partition.Integer(v, i), nil
+	}
+	if !(isTime(from) && isTime(to)) && from != types.Text && from != types.Unknown {
+		return 0, invalid("invalid time argument type \"%s\"", from.Name).WithHint("Cast the argument to \"%s\".", to.Name)
+	}
+	out := vector.New(to, 1)
+	err := format.ParseText(env.Format, to, -1, string(format.AppendText(nil, env.Format, v, v.Index(i))), out, 0)
+	return partition.Integer(out, 0), err
+}

@@ -1,0 +1,150 @@
+package timescaledb
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/function"
+	"datapunk/types"
+	"datapunk/types/datetime"
+	"datapunk/types/vector"
+)
+
+// schedule is due at start and at every multiple of an interval after it, in UTC.
+type schedule struct {
+	start  time.Time
+	months int
+	every  time.Duration // with months of 30 days
+}
+
+func (s schedule) Next(t time.Time) time.Time {
+	if t.Before(s.start) {
+		return s.start
+	}
+	if s.months == 0 {
+		return t.Add(s.every - time.Duration((t.UnixMicro()-s.start.UnixMicro())%s.every.Microseconds())*time.Microsecond).Truncate(time.Microsecond)
+	}
+	for months := s.months; ; months += s.months {
+		next, err := datetime.TimestampOf(s.start).Add(datetime.Interval{Months: int32(months)})
+		if err != nil {
+			return time.Time{}
+		} else if next.GoTime().After(t) {
+			return next.GoTime()
+		}
+	}
+}
+
+func (s schedule) String() string {
+	if s.months > 0 {
+		return fmt.Sprintf("every %d months from %s", s.months, s.start.Format(time.RFC3339))
+	}
+	return fmt.Sprintf("every %s from %s", s.every, s.start.Format(time.RFC3339))
+}
+
+func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job, err error) {
+	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: "timescaledb launcher"}, func(s ext.Session) error {
+		rows, err := s.System(`SELECT id, application_name, rolname, initial_start,
+				(extract(year FROM schedule_interval) * 12 + extract(month FROM schedule_interval))::int, schedule_interval, max_runtime, max_retries, scheduled,
+				_timescaledb_functions.job_command(j)
+			FROM _timescaledb_config.bgw_job j JOIN pg_roles r ON r.oid = owner`)
+		for _, r := range rows {
+			job := ext.Job{ID: r.Int(0), Name: r.Text(1), Owner: r.Text(2), Overlap: ext.OverlapSkip, Retries: int(r.Int(7)), MaxRunning: 8,
+				Schedule: schedule{r[3].(time.Time), int(r.Int(4)), r[5].(time.Duration)},
+				Run: func(ctx context.Context, _ ext.JobRun) (string, error) {
+					return runJob(ctx, h, ext.Login{Database: database, Role: r.Text(2), Application: r.Text(1)}, r.Text(9), r[6].(time.Duration))
+				}}
+			if !r.Bool(8) {
+				job.Paused = "not scheduled"
+			}
+			jobs = append(jobs, job)
+		}
+		return err
+	})
+	return jobs, err
+}
+
+func runJob(ctx context.Context, h ext.Host, login ext.Login, command string, limit time.Duration) (string, error) {
+	if limit > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, limit)
+		defer cancel()
+	}
+	conn, err := h.Connect(login)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	return conn.Exec(ctx, command)
+}
+
+func reloadJobs(env *function.Env, _ *function.Firing) ([]*vector.Vector, error) {
+	s, err := ext.SessionOf(env)
+	if err == nil {
+		s.OnCommit(s.Host().Jobs().Reload)
+	}
+	return nil, err
+}
+
+// jobStatus returns a row for each recent run of the jobs that the current role sees, or one without a run.
+func jobStatus(s ext.Session, _ ext.Row) (rows []ext.Row, err error) {
+	visible := map[int64]bool{}
+	if _, err := s.Run(ext.Query{SQL: "SELECT id FROM _timescaledb_config.bgw_job", Each: func(r ext.Row) error {
+		visible[r.Int(0)] = true
+		return nil
+	}}); err != nil {
+		return nil, err
+	}
+	jobs, err := s.Host().Jobs().Status(s.Context(), true)
+	for _, j := range jobs {
+		if j.Extension != extension || j.Key.Database != uint32(s.Database().OID) || !visible[j.Key.ID] {
+			continue
+		}
+		if len(j.History) == 0 {
+			j.History = []ext.JobAttempt{j.Last}
+		}
+		for _, a := range j.History {
+			rows = append(rows, ext.Row{j.Key.ID, j.State, j.Next, a.Run, a.Started, a.Ended, ext.NullIf(a.Outcome, ""), a.Message})
+		}
+	}
+	return rows, err
+}
+
+// afterDDL removes the policies of dropped relations, and keeps chunks with the owner of their hypertable.
+func afterDDL(s ext.Session, c *ext.DDLCommand) (err error) {
+	if c.Scripted || c.After.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
+		return nil
+	}
+	for _, id := range c.Changed {
+		switch before, after := c.Before.Relation(id.OID), c.After.Relation(id.OID); {
+		case id.Class != desc.ClassRelation || before == nil || before.Partition == nil && before.Kind != desc.MatView:
+		case after == nil:
+			_, err = s.System("DELETE FROM _timescaledb_config.bgw_job WHERE relation::oid = $1::oid", id.OID)
+		default:
+			err = followOwner(s, c.After, before, after)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runJobNow is run_job, which runs a job as its owner in the caller's transaction.
+func runJobNow(s ext.Session, args ext.Row) (any, error) {
+	rows, err := s.System(`SELECT owner::oid, _timescaledb_functions.job_command(j) FROM _timescaledb_config.bgw_job j
+		WHERE id = $1::int AND pg_has_role($2::oid, owner::oid, 'USAGE')`, args[0], s.User().OID)
+	if err != nil {
+		return nil, err
+	} else if rows == nil {
+		return nil, pgerr.Newf(pgerr.UndefinedObject, "job %d not found", args.Int(0))
+	}
+	job := rows[0]
+	if owner := types.OID(job.Int(0)); owner != s.User().OID {
+		return nil, runAs(s, owner, job.Text(1))
+	}
+	return nil, run(s, job.Text(1))
+}

@@ -1,0 +1,134 @@
+// Package timescaledb provides TimescaleDB's SQL interface.
+//
+// A hypertable is a table with automatic range partitions (catalog/partition), and a continuous aggregate is an incremental
+// materialized view. Storage parameters describe both, so the only table of the extension is that of its jobs.
+package timescaledb
+
+import (
+	"embed"
+	"fmt"
+
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/sql/bind"
+	"datapunk/sql/function"
+	"datapunk/types"
+)
+
+const extension, internalSchema = "timescaledb", "_timescaledb_functions"
+
+//go:embed *.control *.sql
+var files embed.FS
+
+func init() {
+	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
+	ext.Register(ext.Extension{Name: extension, Files: files, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL,
+		Utility: &ext.UtilityHook{Wants: hasParameters, Run: runWithParameters}})
+}
+
+func symbol(name string) *function.Impl {
+	var impl function.Impl
+	switch name {
+	case "ts_bucket":
+		impl = function.Impl{Eval: timeBucket, CanRaise: true, Foldable: true}
+	case gapfillSymbol, "ts_locf", "ts_interpolate":
+		impl = function.Row(misplaced)
+	case "ts_gapfill_series":
+		impl.Set = gapfillSeries
+	case "ts_locf_window":
+		impl.Window = func(*function.Call) (function.Windower, error) { return &locf{}, nil }
+	case "ts_interpolate_window":
+		impl.Window = func(c *function.Call) (function.Windower, error) { return &interpolator{call: c}, nil }
+	case "ts_first":
+		impl.Eval, impl.Agg = ext.Uncallable.Eval, newBookend(-1)
+	case "ts_last":
+		impl.Eval, impl.Agg = ext.Uncallable.Eval, newBookend(1)
+	case "ts_histogram":
+		impl.Eval, impl.Agg = ext.Uncallable.Eval, func(c *function.Call) (function.Aggregator, error) { return &histogram{call: c}, nil }
+	case "ts_final":
+		impl = ext.Uncallable
+	case "ts_create_hypertable":
+		impl = ext.Function(func(s ext.Session, a ext.Row) (any, error) {
+			return createHypertable(s, a.Text(0), hypertableOptions{column: a.Text(1), width: a.Text(2), index: a.Bool(3), ifNotExists: a.Bool(4), migrate: a.Bool(5)})
+		})
+	case "ts_set_chunk_interval":
+		impl = ext.Function(func(s ext.Session, a ext.Row) (any, error) { return nil, setChunkInterval(s, a.Text(0), a.Text(1)) })
+	case "ts_chunk_ranges":
+		impl = ext.SetFunction(chunkRanges)
+	case "ts_show_chunks":
+		impl.Set = withCutoffs(showChunks)
+	case "ts_drop_chunks":
+		impl.Set = withCutoffs(dropChunks)
+	case "ts_reload_jobs":
+		impl = ext.Trigger(reloadJobs)
+	case "ts_job_status":
+		impl = ext.SetFunction(jobStatus)
+	case "ts_run_job":
+		impl = ext.Function(runJobNow)
+	case "ts_refresh":
+		impl = ext.Function(refreshAggregate)
+	default:
+		return nil
+	}
+	impl.Concurrent = impl.Foldable || impl.Agg != nil
+	return &impl
+}
+
+func invalid(format string, args ...any) *pgerr.Error {
+	return pgerr.Newf(pgerr.InvalidParameterValue, format, args...)
+}
+
+func notice(s ext.Session, format string, args ...any) {
+	s.Notice(&ext.Error{Severity: "NOTICE", Code: pgerr.SuccessfulCompletion, Message: fmt.Sprintf(format, args...)})
+}
+
+// run runs statements as the current role.
+func run(s ext.Session, statements ...string) error {
+	for _, sql := range statements {
+		if _, err := s.Run(ext.Query{SQL: sql}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// runAs runs a statement as a role whose privileges the current one has, and keeps the search path for that role's functions.
+func runAs(s ext.Session, role types.OID, sql string) error {
+	setPath := "SELECT set_config('search_path', " + ext.QuoteLiteral(s.Setting("search_path")) + ", true)"
+	return s.As(role, func() error { return run(s, setPath, sql) })
+}
+
+// withOverloads appends the declarations that differ only in their types to the script.
+func withOverloads(script string) string {
+	declare := func(signature, result, symbol, attributes string) {
+		script += fmt.Sprintf("CREATE FUNCTION @extschema@.%s RETURNS %s AS 'MODULE_PATHNAME', '%s' LANGUAGE C PARALLEL SAFE %s;\n", signature, result, symbol, attributes)
+	}
+	for i, t := range []string{"int2", "int4", "int8", "date", "timestamp", "timestamptz", "uuid"} {
+		width, result := "interval", t
+		if i < 3 {
+			width = t
+		} else if t == "uuid" {
+			result = "timestamptz"
+		}
+		head := "(bucket_width " + width + ", ts " + t
+		declare("time_bucket"+head+")", result, "ts_bucket", "IMMUTABLE STRICT")
+		declare("time_bucket"+head+`, "offset" `+width+")", result, "ts_bucket", "IMMUTABLE STRICT")
+		if width != t {
+			declare("time_bucket"+head+", origin "+result+")", result, "ts_bucket", "IMMUTABLE STRICT")
+		}
+		if result == "timestamptz" {
+			declare("time_bucket"+head+`, timezone text, origin timestamptz = NULL, "offset" interval = NULL)`, result, "ts_bucket", "IMMUTABLE")
+		}
+		bounds := ", start " + t + " = NULL, finish " + t + " = NULL)"
+		if t != "uuid" {
+			declare("time_bucket_gapfill"+head+bounds, t, gapfillSymbol, "STABLE")
+		}
+		if t == "timestamptz" {
+			declare("time_bucket_gapfill"+head+", timezone text"+bounds, t, gapfillSymbol, "STABLE")
+		}
+	}
+	for _, t := range []string{"int2", "int4", "int8", "float4", "float8"} {
+		declare("interpolate(value "+t+", prev record = NULL, next record = NULL)", t, "ts_interpolate", "STABLE")
+	}
+	return script
+}
