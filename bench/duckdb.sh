@@ -24,6 +24,9 @@ elif [ "${SUITE:-}" = events ]; then
   export TZ=UTC PGTZ=UTC
   apart bench/events/queries.sql
   [ -e "$rows/events.tsv" ] || go run ./bench/events -rows "${ROWS:-3000000}" >"$rows/events.tsv"
+elif [ "${SUITE:-}" = timeseries ]; then # see bench/timeseries.sh, which makes DATA
+  schema=bench/timeseries/schema.sql tables=readings kept=$(echo readings_p2024010{1..8})
+  apart bench/timeseries/queries.sql
 else
   schema=bench/tpch/schema.sql kept='part partsupp customer orders lineitem'
   if [ "${SUITE:-}" = operators ]; then apart bench/tpch/operators.sql; else queries=bench/tpch/queries; fi
@@ -37,6 +40,7 @@ trap 'kill "$duck_PID" 2>/dev/null || true; stop' EXIT # which waits for all chi
 read -r loaded <&"${duck[0]}"
 start=$(date +%s%N)
 sql 5492 -f "$schema"
+[ "${SUITE:-}" != timeseries ] || sql 5492 -f bench/timeseries/hypertable.sql >/dev/null
 for t in $tables; do sql 5492 -c "\\copy $t from '$rows/$t.tsv'"; done
 sql 5492 -c 'vacuum analyze' -c checkpoint
 for t in $kept; do sql 5492 -c "alter table $t set (datapunk.columnar = on)" -c "vacuum $t"; done

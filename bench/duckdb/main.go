@@ -33,7 +33,8 @@ func main() {
 }
 
 // prelude defines the PostgreSQL names that DuckDB lacks.
-const prelude = `CREATE TYPE jsonb AS json; CREATE MACRO date_bin(stride, t, origin) AS time_bucket(stride, t, origin);`
+const prelude = `CREATE TYPE jsonb AS json; CREATE MACRO date_bin(stride, t, origin) AS time_bucket(stride, t, origin);
+	CREATE MACRO first(v, t) AS arg_min(v, t); CREATE MACRO last(v, t) AS arg_max(v, t);`
 
 func run(schema, rows string, threads int) error {
 	db, err := sql.Open("duckdb", fmt.Sprintf("?threads=%d", threads))

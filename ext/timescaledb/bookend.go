@@ -3,6 +3,7 @@ package timescaledb
 import (
 	"cmp"
 
+	"datapunk/catalog/system"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
 	"datapunk/types"
@@ -70,8 +71,8 @@ func newBookend(sign int) function.NewAggregator {
 		b := &bookend{sign: sign, compare: kernel.Comparer(key, cmp.Or(c.Collation, key.Collation)),
 			int64Keys: key == types.Timestamptz || key == types.Timestamp || key == types.Int8,
 			values:    cells{fixed: vector.New(c.Args[0], 1)}, keys: cells{fixed: vector.New(key, 1)}}
-		if b.compare == nil {
-			return nil, pgerr.Newf(pgerr.UndefinedFunction, "could not identify an ordering operator for type %s", key.Name)
+		if t := key.Undomained(); b.compare == nil || t.OID < types.FirstUser && t != types.Unknown && system.OperatorClass(system.AccessMethod("btree"), t, "") == 0 {
+			return nil, pgerr.Newf(pgerr.UndefinedFunction, "could not find a %c operator for type %s", "<=>"[sign+1], key.Name)
 		}
 		return b, nil
 	}
@@ -98,20 +99,24 @@ func (b *bookend) Add(groups []int32, args []*vector.Vector, sel []int32) error 
 	return nil
 }
 
-// addInt64 reads a batch backwards for last, so that rows in time order replace each group's value only once.
+// addInt64 is Add for 64-bit keys. It copies 64-bit values directly while there are no nulls.
 func (b *bookend) addInt64(groups []int32, values, keys *vector.Vector, sel []int32) {
-	times, mask, best := vector.Of[int64](keys), keys.Mask(), vector.Of[int64](b.keys.fixed)
-	k, flip := 0, int64(0)
-	if b.sign > 0 {
-		k, flip = len(sel)-1, -1
-	}
-	for range sel {
-		i, g := int(sel[k]), groups[k]
-		if t := times[i&mask]; (t^flip < best[g]^flip || !b.seen[g]) && !keys.Null(i) {
-			best[g], b.seen[g] = t, true
-			b.values.set(int(g), values, i)
+	times, mask, best, seen := vector.Of[int64](keys), keys.Mask(), vector.Of[int64](b.keys.fixed), b.seen
+	flip := int64(min(-b.sign, 0)) // all ones reverses the order
+	if p := values.Type.Phys; (p == types.Int64 || p == types.Float64) && !values.Const && len(values.Nulls)+len(keys.Nulls)+len(b.values.fixed.Nulls) == 0 {
+		from, to := vector.Of[int64](values), vector.Of[int64](b.values.fixed)
+		for k, i := range sel {
+			if t, g := times[int(i)&mask], groups[k]; t^flip < best[g]^flip || !seen[g] {
+				best[g], seen[g], to[g] = t, true, from[i]
+			}
 		}
-		k -= b.sign
+		return
+	}
+	for k, i := range sel {
+		if t, g := times[int(i)&mask], groups[k]; (t^flip < best[g]^flip || !seen[g]) && !keys.Null(int(i)) {
+			best[g], seen[g] = t, true
+			b.values.set(int(g), values, int(i))
+		}
 	}
 }
 

@@ -129,7 +129,7 @@ func (g *grid) floor(n int64) (int64, error) {
 		return int64(datetime.TimestampOf(time.Date(0, time.Month(m), 1, 0, 0, 0, 0, time.UTC))) / g.unit(), nil
 	}
 	shift := g.origin % g.width
-	if shift > 0 && n < g.least+shift || shift < 0 && n > g.greatest+shift {
+	if shift > 0 && (n < g.least+shift && isInteger(g.t) || n-shift > n) || shift < 0 && n > g.greatest+shift {
 		return 0, outOfRange()
 	}
 	within := modulo(n-shift, g.width)
@@ -153,27 +153,38 @@ func (g *grid) bucket(n int64) (int64, error) {
 		return 0, outOfRange()
 	case !g.finite(n):
 		return n, nil
-	case g.zone == nil && g.offset == datetime.Interval{}:
-		return g.floor(n)
+	case g.offset == datetime.Interval{}:
+		return g.floorInZone(n)
 	}
+	zone := g.zone
+	if zone == nil {
+		zone = datetime.UTC
+	}
+	t, err := datetime.Timestamp(n*g.unit()).SubIntervalIn(g.offset, zone)
+	if err != nil {
+		return 0, err
+	}
+	start, err := g.floorInZone(int64(t) / g.unit())
+	if err != nil {
+		return 0, err
+	}
+	t, err = datetime.Timestamp(start*g.unit()).AddIn(g.offset, zone)
+	return int64(t) / g.unit(), err
+}
+
+// floorInZone is floor by the local time.
+func (g *grid) floorInZone(n int64) (int64, error) {
 	local, err := g.local(n)
 	if err != nil {
 		return 0, err
 	}
-	t, err := datetime.Timestamp(local * g.unit()).SubInterval(g.offset)
-	if err != nil {
-		return 0, err
+	start, err := g.floor(local)
+	if err != nil || g.zone == nil {
+		return start, err
 	}
-	start, err := g.floor(int64(t) / g.unit())
-	if err != nil {
-		return 0, err
-	}
-	if t, err = datetime.Timestamp(start * g.unit()).Add(g.offset); err != nil || g.zone == nil {
-		return int64(t) / g.unit(), err
-	}
-	utc, err := t.ToUTC(g.zone)
+	utc, err := datetime.Timestamp(start).ToUTC(g.zone)
 	if int64(utc) > n { // the local time occurs twice, and the value is in the first pass
-		return int64(t) - (local - n), err
+		return start - (local - n), err
 	}
 	return int64(utc), err
 }
@@ -195,8 +206,8 @@ func (g *grid) after(start int64) (int64, error) {
 	return math.MaxInt64, nil
 }
 
-// fixedBuckets computes leading rows of a batch of 64-bit values, and returns the others. It divides only where the bucket changes.
-func (g *grid) fixedBuckets(values, out []int64, sel []int32) []int32 {
+// plainBuckets computes leading rows of a batch of 64-bit values, and returns the others. It divides only where the bucket changes.
+func (g *grid) plainBuckets(values, out []int64, sel []int32) []int32 {
 	var start int64
 	var width uint64
 	for k, i := range sel {
@@ -206,7 +217,12 @@ func (g *grid) fixedBuckets(values, out []int64, sel []int32) []int32 {
 			if start, err = g.floor(n); err != nil || n > g.greatest-g.width || n < g.least {
 				return sel[k:]
 			}
-			width = uint64(g.width)
+			if width = uint64(g.width); g.months > 0 {
+				end, err := datetime.Timestamp(start).Add(datetime.Interval{Months: int32(g.months)})
+				if width = uint64(int64(end) - start); err != nil {
+					return sel[k:]
+				}
+			}
 		}
 		out[i] = start
 	}
@@ -229,8 +245,8 @@ func timeBucket(c *function.Call, args []*vector.Vector, sel []int32, out *vecto
 			if g, err = newGrid(c.Return, width, optional, i); err != nil {
 				return &vector.RowError{Row: i, Err: err}
 			}
-			if constant && !values.Const && values.Type.Phys == types.Int8.Phys && g.months == 0 && g.zone == nil && g.offset == (datetime.Interval{}) {
-				if sel = g.fixedBuckets(vector.Of[int64](values), vector.Of[int64](out), sel); len(sel) == 0 {
+			if constant && !values.Const && values.Type.Phys == types.Int8.Phys && g.zone == nil && g.offset == (datetime.Interval{}) {
+				if sel = g.plainBuckets(vector.Of[int64](values), vector.Of[int64](out), sel); len(sel) == 0 {
 					break
 				}
 				i = int(sel[0])

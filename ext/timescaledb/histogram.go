@@ -49,7 +49,7 @@ func (h *histogram) Add(groups []int32, args []*vector.Vector, sel []int32) erro
 		if n < 1 || n > maxBins {
 			return invalid("number of buckets must be between 1 and %d", maxBins)
 		}
-		if !(low < high) || math.IsInf(high-low, 0) || math.IsNaN(value) {
+		if !(low < high) || math.IsInf(high/2-low/2, 0) || math.IsNaN(value) {
 			return pgerr.New(pgerr.InvalidParameterValue, "histogram needs finite bounds in ascending order, and values other than NaN")
 		}
 		bins, err := h.bins(int(groups[k]), n+2)
@@ -61,7 +61,7 @@ func (h *histogram) Add(groups []int32, args []*vector.Vector, sel []int32) erro
 		case value >= high:
 			bins[n+1]++
 		default:
-			bins[min(int(float64(n)*((value-low)/(high-low)))+1, n)]++
+			bins[min(int(float64(n)*((value/2-low/2)/(high/2-low/2)))+1, n)]++
 		}
 	}
 	return nil

@@ -1,6 +1,6 @@
 -- The overloads of time_bucket, time_bucket_gapfill and interpolate are appended by withOverloads.
 -- All routines run with the privileges of their caller.
-SET LOCAL search_path = pg_catalog, pg_temp;
+SELECT pg_catalog.set_config('search_path', 'pg_catalog, pg_temp', true);
 CREATE SCHEMA _timescaledb_functions;
 CREATE SCHEMA _timescaledb_config;
 CREATE SCHEMA timescaledb_information;

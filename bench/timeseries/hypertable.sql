@@ -1,0 +1,2 @@
+CREATE EXTENSION timescaledb;
+SELECT create_hypertable('readings', by_range('ts', interval '1 day'));
