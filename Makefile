@@ -269,6 +269,10 @@ bench-encryption: build ## pgbench with encryption at rest, and with audited wri
 bench-events: build ## 25 dashboard queries on ROWS (3000000) events with uuid keys, floats and jsonb, against DuckDB: ratios
 	@SUITE=events bench/duckdb.sh
 
+.PHONY: bench-timeseries
+bench-timeseries: build ## a hypertable of ROWS (2000000): COPY against partitioned PostgreSQL 15, bucket queries against DuckDB: ratios
+	@bench/timeseries.sh
+
 .PHONY: bench-bm25 bench-vector
 bench-bm25: build ## the ten best of ROWS (1000000) documents by BM25, against PostgreSQL 15's ts_rank: ratios
 	@bench/bm25.sh

@@ -10,6 +10,7 @@ import (
 	"datapunk/catalog"
 	"datapunk/catalog/access"
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/types"
 )
 
@@ -292,11 +293,12 @@ func sorted[K cmp.Ordered, V any](m map[K]V) []K {
 }
 
 // portable are the storage parameters that PostgreSQL knows too: dumps have them, which are to be read there. Those of
-// incremental views stay, since a restored view would otherwise silently stop being maintained.
+// incremental views and partitioning stay, since a restored relation would otherwise behave differently.
 func portable(options []string) (out []string) {
+	kept := []string{desc.IncrementalParameter, desc.KeepDroppedParameter, partition.AutoParameter, partition.GlobalParameter}
 	for _, o := range options {
 		name, _, _ := strings.Cut(o, "=")
-		if !strings.HasPrefix(o, "datapunk.") && !strings.HasPrefix(o, "toast.") || name == desc.IncrementalParameter || name == desc.KeepDroppedParameter {
+		if !strings.HasPrefix(o, "datapunk.") && !strings.HasPrefix(o, "toast.") || slices.Contains(kept, name) {
 			out = append(out, o)
 		}
 	}

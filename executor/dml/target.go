@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/partition"
 	"datapunk/executor/op"
 	"datapunk/executor/table"
 	"datapunk/internal/pgerr"
@@ -23,12 +24,16 @@ type targets struct {
 	// inserted and updated are what row-level security asks of new rows, by the named table's columns.
 	inserted, updated *guards
 	queued            []*foreignWriter // those with rows to flush
+	// recent is the automatic partition of the last row. Time series mostly stay in it.
+	recent    *target
+	recentRun uint64 // the execution that has locked it
 }
 
 // target is one of them. Its columns may have other numbers than the named table's.
 type target struct {
 	*Writer
 	member   *table.Member
+	bounds   *partition.Range   // of an automatic partition of the named table
 	within   *table.Route       // of a partition: whether a row belongs there, else nil
 	arbiters map[types.OID]bool // of ON CONFLICT
 	foreign  *foreignWriter     // of a foreign table, from its first row on
@@ -58,6 +63,10 @@ func newTargets(env *op.Env, catalog Catalog, named *Writer) (*targets, error) {
 func (t *targets) add(w *Writer, m *table.Member) (*target, error) {
 	out := &target{Writer: w, member: m}
 	t.list[m.Desc.OID] = out
+	if parent, b := t.family.Named.Desc, m.Desc.Bound; b != nil && !b.Default && m.Desc.Parents[0] == parent.OID && partition.Automatic(parent) {
+		bounds := partition.RangeOf(types.Builtin(parent.Partition.Keys[0].Type), b)
+		out.bounds = &bounds
+	}
 	var err error
 	if m.Desc.Bound != nil && !w.isForeign() {
 		out.within, err = table.NewRoute(t.catalog, m.Desc, t.env.Env, t.env.Session.Stored)
@@ -109,6 +118,13 @@ func (t *targets) place(cols []*vector.Vector, i int) (*target, error) {
 	if t.route == nil {
 		return t.named, nil
 	}
+	parent := t.named.Table.Desc
+	if t.recent != nil && t.recentRun == uint64(t.env.Execution) {
+		v := cols[parent.Partition.Keys[0].Column-1]
+		if key := partition.Integer(v, i); t.recent.bounds.First <= key && key <= t.recent.bounds.Last && !v.Null(i) {
+			return t.recent, nil
+		}
+	}
 	leaf, at, err := t.route.FindOrCreate(cols, i)
 	if err != nil {
 		return nil, err
@@ -126,7 +142,11 @@ func (t *targets) place(cols []*vector.Vector, i int) (*target, error) {
 	if err != nil {
 		return nil, err
 	}
-	return t.of(m)
+	to, err := t.of(m)
+	if err == nil && to.bounds != nil {
+		t.recent, t.recentRun = to, uint64(t.env.Execution)
+	}
+	return to, err
 }
 
 // put stores row i of the named table where it belongs. It returns that table and the row as stored,

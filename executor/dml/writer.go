@@ -63,6 +63,9 @@ type Writer struct {
 	bulk    *bulk // of an INSERT into a table made by the transaction, or nil
 	// globals are the global indexes that the indexes of a partition are part of.
 	globals map[types.OID]*desc.Relation
+	// spare, by index, and entries are memory that put reuses.
+	spare   []spareEntry
+	entries []index.Entry
 	// goneKeys are the key columns of gone.
 	goneKeys []*vector.Vector
 	// exclusions are the EXCLUDE constraints that rows were checked by, by index.
@@ -74,6 +77,11 @@ type Writer struct {
 	// For the stream: the row that is being changed, as it was, and the memory of notes.
 	former, noted []byte
 	previous      []byte // the same row if it has pointers to large values, else nil
+}
+
+type spareEntry struct {
+	keys  []*vector.Vector
+	entry index.Entry
 }
 
 type indexExprs struct {
@@ -400,10 +408,10 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 	if err := w.mayIndex(); err != nil {
 		return nil, err
 	}
-	var entries []index.Entry
-	if len(w.Table.Indexes) > 0 {
-		entries = make([]index.Entry, 0, len(w.Table.Indexes))
+	if n := len(w.Table.Indexes); len(w.spare) < n {
+		w.spare, w.entries = make([]spareEntry, n), make([]index.Entry, 0, n)
 	}
+	entries := w.entries
 	indexes := w.Table.Indexes
 	if len(arbiters) > 0 && len(indexes) > 1 {
 		indexes = slices.Clone(indexes)
@@ -424,16 +432,20 @@ func (w *Writer) put(cols []*vector.Vector, i int, number uint64, old []*vector.
 			e.Constraint = x.Desc.Name
 			return nil, e
 		}
-		keys, applies, err := w.indexKeys(x, cols, i)
+		spare := &w.spare[slices.Index(w.Table.Indexes, x)]
+		keys, applies, err := w.appendKeys(spare.keys[:0], x, cols, i)
 		if err != nil {
 			return nil, err
 		}
 		if !applies {
 			continue
 		}
-		e, err := w.makeEntry(x, index.Entry{}, keys, cols, i, rowKey)
+		e, err := w.makeEntry(x, spare.entry, keys, cols, i, rowKey)
 		if err != nil {
 			return nil, err
+		}
+		if x.Desc.Index.Method == "btree" && x.Later == nil && x.Excludes == nil { // no check keeps them
+			spare.keys, spare.entry = keys, e
 		}
 		if c, err := w.unique(ctx, x, e, keys, cols, i, wait, arbiters, any); c != nil || err != nil {
 			return c, err

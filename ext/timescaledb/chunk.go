@@ -15,7 +15,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// chunkRanges lists the chunks of a hypertable with their bounds, as timestamps and as integers. An open end is null.
+// chunkRanges lists the chunks of a hypertable with their bounds, as timestamps and as integers (null at an open end), and whether
+// they are columnar.
 func chunkRanges(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	c, err := s.Catalog()
 	if err != nil {
@@ -27,7 +28,8 @@ func chunkRanges(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	}
 	g := grid{t: keyType(r)}
 	for _, oid := range partition.Of(c, r).Ranges() {
-		row, keys := ext.Row{oid, nil, nil, nil, nil}, partition.RangeOf(g.t, c.Relation(oid).Bound)
+		row := ext.Row{oid, nil, nil, nil, nil, partition.Parameter(c.Relation(oid).Options, "datapunk.columnar") == "on"}
+		keys := partition.RangeOf(g.t, c.Relation(oid).Bound)
 		for k, n := range []int64{keys.First, keys.Last + 1} {
 			switch {
 			case n == math.MinInt64:

@@ -3,12 +3,14 @@ package timescaledb
 import (
 	"fmt"
 	"math/rand/v2"
+	"os/exec"
 	"sync"
 	"testing"
 
 	"datapunk/server/nodetest"
 
 	_ "datapunk/ext/compliance"
+	_ "datapunk/ext/incremental"
 )
 
 func start(t *testing.T) (*nodetest.Node, *nodetest.Conn) {
@@ -133,4 +135,63 @@ func TestJobs(t *testing.T) {
 	bob.Fails("CALL run_job("+job+")", "not found")
 	alice.Want("SELECT scheduled FROM alter_job("+job+", scheduled => false)", "f")
 	alice.Want("DROP TABLE m; SELECT proc_name FROM timescaledb_information.jobs", "work")
+}
+
+func TestSerializableSeesNewChunks(t *testing.T) {
+	n, a := start(t)
+	b := n.As("postgres")
+	a.Run("CREATE TABLE m (ts timestamp) WITH (tsdb.hypertable)")
+	a.Run("BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE m")
+	b.Run("BEGIN ISOLATION LEVEL SERIALIZABLE; TABLE m")
+	a.Run("INSERT INTO m VALUES ('2024-01-01'); COMMIT")
+	b.Fails("INSERT INTO m VALUES ('2025-01-01'); COMMIT", "40001")
+}
+
+func TestLegalHold(t *testing.T) {
+	n, c := start(t)
+	c.Run("CREATE TABLE m (id int PRIMARY KEY, ts timestamp) WITH (tsdb.hypertable); INSERT INTO m VALUES (1, '2020-01-02'); GRANT INSERT ON m TO bob")
+	c.Run("SELECT datapunk.legal_hold('case', 'm')")
+	n.As("bob").Run("INSERT INTO m VALUES (2, '2020-01-09')")
+	c.Fails("SELECT drop_chunks('m', now())", "legal hold")
+	c.Fails("TRUNCATE m_p20200109", "legal hold")
+	c.Run("SELECT datapunk.release_legal_hold('case')")
+	c.Want("SELECT count(*) FROM drop_chunks('m', now())", "2")
+}
+
+func TestContinuousAggregates(t *testing.T) {
+	n, _ := start(t)
+	c := n.As("alice")
+	const daily = "SELECT time_bucket('1 day', ts) AS day, count(*), avg(v), last(v, ts) FROM m GROUP BY 1"
+	c.Run("CREATE TABLE m (id serial PRIMARY KEY, ts timestamp, v int) WITH (tsdb.hypertable)")
+	c.Run("CREATE MATERIALIZED VIEW lazy WITH (timescaledb.continuous) AS " + daily + " WITH NO DATA")
+	c.Run("CREATE MATERIALIZED VIEW live WITH (timescaledb.continuous, timescaledb.materialized_only = false) AS " + daily)
+	c.Run("CALL run_job(" + c.Run("SELECT add_continuous_aggregate_policy('lazy', NULL, interval '1 hour', '1 hour')") + ")")
+	change := func(c *nodetest.Conn) {
+		c.Run("INSERT INTO m (ts, v) SELECT timestamp '2024-01-01' + random() * interval '90 days', g FROM generate_series(1, 20) g")
+		c.Run("UPDATE m SET ts = ts - interval '20 days' WHERE random() < 0.1; DELETE FROM m WHERE random() < 0.1")
+		c.Run("CALL refresh_continuous_aggregate('lazy', NULL, '2025-01-01')")
+		for _, view := range []string{"lazy", "live"} {
+			c.Want("TABLE "+view+" ORDER BY 1", c.Run(daily+" ORDER BY 1"))
+		}
+	}
+	for range 3 {
+		change(c)
+	}
+	c.Want("SELECT hypertable_name, view_name, materialized_only FROM timescaledb_information.continuous_aggregates ORDER BY 2", "m|lazy|t", "m|live|f")
+	if _, err := exec.LookPath("pg_dump"); err == nil {
+		n.As("postgres").Run("CREATE DATABASE copy")
+		restore := exec.Command("bash", "-o", "pipefail", "-c", `pg_dump "$0" | psql -Xq -v ON_ERROR_STOP=1 "$1"`, n.URL("postgres", "postgres"), n.URL("postgres", "copy"))
+		if out, err := restore.CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		restored := nodetest.Connect(t, n.URL("alice", "copy"))
+		change(restored)
+		restored.Fails("INSERT INTO m SELECT min(id), '2030-01-01' FROM m", "23505")
+		restored.Want("SELECT hypertable_name FROM timescaledb_information.jobs", "lazy")
+	}
+	rows := c.Run("SELECT count(*) FROM m")
+	c.Run("SELECT drop_chunks('m', date '2030-01-01')")
+	c.Run("CALL refresh_continuous_aggregate('lazy', NULL, NULL)")
+	c.Run("ALTER MATERIALIZED VIEW lazy SET (timescaledb.materialized_only = false)")
+	c.Want("SELECT sum(count) FROM lazy UNION ALL SELECT sum(count) FROM live", rows, rows)
 }

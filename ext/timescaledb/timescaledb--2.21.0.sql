@@ -93,7 +93,7 @@ CREATE FUNCTION @extschema@.set_chunk_time_interval(hypertable regclass, chunk_t
 -- Chunks
 
 CREATE FUNCTION _timescaledb_functions.chunk_ranges(oid)
-RETURNS TABLE (chunk oid, range_start timestamptz, range_end timestamptz, range_start_integer bigint, range_end_integer bigint)
+RETURNS TABLE (chunk oid, range_start timestamptz, range_end timestamptz, range_start_integer bigint, range_end_integer bigint, is_compressed bool)
   AS 'MODULE_PATHNAME', 'ts_chunk_ranges' LANGUAGE C STABLE STRICT;
 CREATE FUNCTION @extschema@.show_chunks(relation regclass, older_than "any" = NULL, newer_than "any" = NULL, created_before "any" = NULL, created_after "any" = NULL)
 RETURNS SETOF regclass
@@ -104,11 +104,12 @@ CREATE FUNCTION @extschema@.drop_chunks(relation regclass, older_than "any" = NU
 
 CREATE FUNCTION _timescaledb_functions.set_columnar(chunk regclass, wanted bool, lenient bool) RETURNS regclass LANGUAGE plpgsql STRICT AS $$
 DECLARE
+  compressed bool := (SELECT is_compressed FROM pg_inherits, _timescaledb_functions.chunk_ranges(inhparent) r WHERE inhrelid = $1 AND r.chunk = $1);
   state text := CASE WHEN wanted THEN 'already' ELSE 'not' END;
 BEGIN
-  IF NOT EXISTS (SELECT FROM pg_inherits JOIN _timescaledb_functions.hypertable h ON h.oid = inhparent WHERE inhrelid = chunk) THEN
+  IF compressed IS NULL THEN
     RAISE '"%" is not a chunk', chunk USING ERRCODE = 'wrong_object_type';
-  ELSIF wanted <> EXISTS (SELECT FROM pg_class WHERE oid = chunk AND 'datapunk.columnar=on' = ANY (reloptions)) THEN
+  ELSIF wanted <> compressed THEN
     EXECUTE format('ALTER TABLE %s SET (datapunk.columnar = %s)', chunk, CASE WHEN wanted THEN 'on' ELSE 'off' END);
   ELSIF lenient THEN
     RAISE NOTICE 'chunk "%" is % compressed', chunk, state;
@@ -243,7 +244,8 @@ CREATE FUNCTION _timescaledb_functions.policy_retention(job_id int, config jsonb
   SELECT count(*) FROM @extschema@.drop_chunks((_timescaledb_functions.job($1)).relation, ($2->>'drop_after')::interval) $$;
 CREATE FUNCTION _timescaledb_functions.policy_compression(job_id int, config jsonb) RETURNS bigint LANGUAGE sql AS $$
   SELECT count(_timescaledb_functions.set_columnar(chunk, true, true))
-  FROM @extschema@.show_chunks((_timescaledb_functions.job($1)).relation, ($2->>'compress_after')::interval) chunk $$;
+  FROM @extschema@.show_chunks((_timescaledb_functions.job($1)).relation, ($2->>'compress_after')::interval) chunk
+  WHERE chunk::oid IN (SELECT r.chunk FROM _timescaledb_functions.chunk_ranges((_timescaledb_functions.job($1)).relation) r WHERE NOT is_compressed) $$;
 CREATE FUNCTION _timescaledb_functions.policy_refresh_continuous_aggregate(job_id int, config jsonb) RETURNS void LANGUAGE plpgsql AS $$
 BEGIN
   PERFORM pg_datapunk.catch_up((_timescaledb_functions.job(job_id)).relation);
@@ -329,7 +331,7 @@ FROM _timescaledb_functions.hypertable;
 CREATE VIEW timescaledb_information.chunks AS
 SELECT h.nspname AS hypertable_schema, h.relname AS hypertable_name, n.nspname AS chunk_schema, c.relname AS chunk_name,
   attname AS primary_dimension, atttypid::regtype AS primary_dimension_type, range_start, range_end, range_start_integer, range_end_integer,
-  ('datapunk.columnar=on' = ANY (reloptions)) IS TRUE AS is_compressed, spcname AS chunk_tablespace
+  is_compressed, spcname AS chunk_tablespace
 FROM _timescaledb_functions.hypertable h CROSS JOIN _timescaledb_functions.chunk_ranges(h.oid) JOIN pg_class c ON c.oid = chunk
   JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_tablespace t ON t.oid = reltablespace;
 

@@ -2,6 +2,8 @@ package session
 
 import (
 	"context"
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -10,6 +12,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/catalog/partition"
 	"datapunk/ext"
+	"datapunk/kv"
 	ddlbind "datapunk/sql/bind/ddl"
 	"datapunk/sql/logical"
 	"datapunk/sql/parser"
@@ -111,6 +114,9 @@ func (s *Session) createPartition(ctx context.Context, oid types.OID, key int64)
 		to = literal(keys.Last + 1)
 	}
 	schema := ext.QuoteName(c.Schema(table.Schema).Name)
+	if table.Persistence == desc.Temp {
+		schema = "pg_temp"
+	}
 	sql := fmt.Sprintf("CREATE TABLE %s.%s PARTITION OF %[1]s.%[3]s FOR VALUES FROM (%s) TO (%s)",
 		schema, ext.QuoteName(x.PartitionName(table, width.Suffix(keys))), ext.QuoteName(table.Name), from, to)
 	list, err := parser.Parse(sql)
@@ -125,4 +131,38 @@ func (s *Session) createPartition(ctx context.Context, oid types.OID, key int64)
 		return change.Tag(), x.Run(change)
 	})
 	return err
+}
+
+// A SERIALIZABLE reader has also read the partitions that do not exist yet. Each partition has a marker key in the empty storage
+// of its parent: a statement reads those after the newest partition, and a writer touches that of its partition.
+func partitionMarker(parent *desc.Relation, child types.OID) []byte {
+	return binary.BigEndian.AppendUint32(kv.StoragePrefix(nil, kv.StorageID(parent.Storage)), uint32(child))
+}
+
+func (x *execution) readFuturePartitions(ctx context.Context) error {
+	for _, u := range x.plan.Uses {
+		r := x.catalog.Relation(u.Relation)
+		if r == nil || !partition.Automatic(r) {
+			continue
+		}
+		var newest types.OID
+		for _, child := range r.Children {
+			newest = max(newest, child)
+		}
+		scan := x.view.Scan(kv.Span{Start: partitionMarker(r, newest+1), End: partitionMarker(r, math.MaxUint32)}, kv.ScanOptions{})
+		err := scan.Next(ctx, new(kv.Batch), 1)
+		if scan.Close(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *entered) touchMarker(child types.OID) error {
+	txn, r := e.x.session.txn, e.Relation(child)
+	if txn.Options().Isolation != kv.Serializable || r.Bound == nil || !partition.Automatic(e.Relation(r.Parents[0])) {
+		return nil
+	}
+	mark := txn.Savepoint()
+	return errors.Join(txn.Put(partitionMarker(e.Relation(r.Parents[0]), child), nil), txn.RollbackTo(mark))
 }

@@ -126,7 +126,7 @@ func (e *entered) Enter(partition types.OID) (moved bool, err error) {
 		return false, err
 	}
 	e.list[partition] = true
-	return moved, s.writable(now, uses)
+	return moved, cmp.Or(s.writable(now, uses), e.touchMarker(partition))
 }
 
 // wholeFamilies adds all partitions to what a query and those that rules have added to it use.

@@ -407,7 +407,12 @@ func (x *execution) prepare(ctx context.Context, params []*vector.Vector) error 
 	x.env.Replica = s.current().replica
 	x.view, x.rows, x.ended, x.stopped, x.opened = view, 0, false, false, false
 	s.queried, s.active = true, append(s.active, x)
-	return nil
+	if s.txn.Options().Isolation == kv.Serializable {
+		if err = x.readFuturePartitions(ctx); err != nil {
+			x.close()
+		}
+	}
+	return err
 }
 
 // populated refuses to read a materialized view without data.
