@@ -1,0 +1,159 @@
+package graph
+
+import (
+	"encoding/binary"
+	"fmt"
+
+	"datapunk/executor/hash"
+	"datapunk/ext"
+	"datapunk/ext/graph/algorithm"
+	"datapunk/internal/pgerr"
+	"datapunk/internal/room"
+	"datapunk/types"
+	"datapunk/types/kernel"
+	"datapunk/types/keycodec"
+	"datapunk/types/vector"
+)
+
+// maxWeight keeps all sums of weights finite.
+const maxWeight = 1e280
+
+// graph is a loaded edge table. A node's number is the row of its key in nodes.
+type graph struct {
+	algorithm.Graph
+	session   ext.Session
+	nodes     *hash.Table
+	keyType   *types.Type
+	collation types.OID
+
+	complete, partial, numbers []int32 // scratch space for a batch
+}
+
+// load reads the edges with the caller's privileges, row policies and snapshot.
+func load(s ext.Session, args arguments) (*graph, error) {
+	relation, snapshot, err := ext.Relation(s, argument(args, "edges", ""))
+	if err != nil {
+		return nil, err
+	}
+	g := &graph{session: s, Graph: algorithm.Graph{Interrupt: s.Env().Interrupt}}
+	for _, c := range relation.Columns {
+		if c.Name == args["source"] {
+			g.collation = c.Collation
+		}
+	}
+	column := func(parameter string) string { return "edges." + ext.QuoteName(argument(args, parameter, "")) }
+	// CASE converts both ends to their common type.
+	list := fmt.Sprintf("CASE WHEN true THEN %[1]s ELSE %[2]s END, CASE WHEN false THEN %[1]s ELSE %[2]s END", column("source"), column("target"))
+	if args["weight"] != nil {
+		list += ", " + column("weight") + "::pg_catalog.float8"
+	}
+	_, err = s.Run(ext.Query{SQL: "SELECT " + list + " FROM " + ext.QualifiedName(snapshot, relation) + " AS edges", Columns: g.begin, Batches: g.add})
+	return g, err
+}
+
+func (g *graph) begin(columns []types.Field) error {
+	if g.keyType = columns[0].Type; keycodec.Supported(g.keyType) != nil {
+		return pgerr.Newf(pgerr.DatatypeMismatch, "type %s cannot identify nodes, because it has no ordering", g.keyType.Name)
+	}
+	g.nodes = hash.New([]*types.Type{g.keyType}, []types.OID{g.collation})
+	return nil
+}
+
+// add appends the edges of a batch.
+func (g *graph) add(b *vector.Batch) (err error) {
+	if max(len(g.From), g.Nodes)+2*b.Rows() > algorithm.MaxEdges {
+		return pgerr.Newf(pgerr.ProgramLimitExceeded, "a graph can have at most %d edges and nodes", algorithm.MaxEdges)
+	}
+	if err := room.For(g.nodes.Grown(2 * b.Rows())); err != nil { // the hash table grows by copying
+		return err
+	}
+	rows := b.Selection(nil)
+	if b.Cols[0].Nulls.Any() || b.Cols[1].Nulls.Any() {
+		rows = g.addIsolated(b, rows)
+	}
+	for end, list := range []*[]int32{&g.From, &g.To} {
+		if *list, err = grow(*list, len(rows)); err != nil {
+			return err
+		}
+		*list = append(*list, g.number(b, end, rows)...)
+	}
+	if len(b.Cols) > 2 {
+		return g.addWeights(b.Cols[2], rows)
+	}
+	return nil
+}
+
+// addIsolated adds the nodes of rows that have only one end, and returns the rows that have both.
+func (g *graph) addIsolated(b *vector.Batch, rows []int32) []int32 {
+	for end := range 2 {
+		g.complete, g.partial = g.complete[:0], g.partial[:0]
+		for _, i := range rows {
+			switch {
+			case b.Cols[end].Null(int(i)):
+			case b.Cols[1-end].Null(int(i)):
+				g.partial = append(g.partial, i)
+			default:
+				g.complete = append(g.complete, i)
+			}
+		}
+		g.number(b, end, g.partial)
+	}
+	return g.complete
+}
+
+// number returns the nodes at one end of some rows, and adds those that are new.
+func (g *graph) number(b *vector.Batch, end int, rows []int32) []int32 {
+	if len(rows) == 0 {
+		return nil
+	}
+	g.numbers = g.nodes.Groups(b.Cols[end:end+1], b.N, rows, g.numbers[:0])
+	g.Nodes = g.nodes.Len()
+	return g.numbers
+}
+
+func (g *graph) addWeights(column *vector.Vector, rows []int32) (err error) {
+	if g.Weights, err = grow(g.Weights, len(rows)); err != nil {
+		return err
+	}
+	values := vector.Of[float64](column)
+	for _, i := range rows {
+		w := values[column.Index(int(i))]
+		if column.Null(int(i)) {
+			return pgerr.New(pgerr.NullValueNotAllowed, "edge weights must not be null")
+		} else if !(w >= 0 && w <= maxWeight) {
+			return pgerr.Newf(pgerr.InvalidParameterValue, "edge weight %g is not between 0 and %g", w, maxWeight)
+		}
+		g.Weights = append(g.Weights, w)
+	}
+	return nil
+}
+
+// grow makes room for n more elements within the memory limit.
+func grow[T int32 | float64](list []T, n int) ([]T, error) {
+	if len(list)+n <= cap(list) {
+		return list, nil
+	}
+	size := 2*len(list) + n
+	memory, err := room.Take(int64(size) * int64(binary.Size(T(0))))
+	if err != nil {
+		return nil, err
+	}
+	defer memory.Release()
+	return append(make([]T, 0, size), list...), nil
+}
+
+// find returns the node of an argument, or algorithm.None.
+func (g *graph) find(value any) (int32, error) {
+	key := vector.New(g.keyType, 1)
+	if err := ext.SetValue(g.session.Env().Format, key, 0, value); err != nil || g.Nodes == 0 {
+		return algorithm.None, err
+	}
+	found, _ := g.nodes.Lookup([]*vector.Vector{key}, 1, []int32{0}, nil)
+	return found[0], nil
+}
+
+// keyOrder returns a comparison of nodes by their keys.
+func (g *graph) keyOrder() func(u, v int32) int {
+	compare, keys := kernel.Comparer(g.keyType, g.collation), g.nodes.Keys.Cols[0]
+	return func(u, v int32) int { return compare(keys, int(u), keys, int(v)) }
+}
