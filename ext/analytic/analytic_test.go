@@ -1,0 +1,84 @@
+package analytic_test
+
+import (
+	"fmt"
+	"testing"
+
+	"datapunk/server/nodetest"
+)
+
+func start(t *testing.T) *nodetest.Node {
+	n := nodetest.Start(t)
+	n.Run(`CREATE EXTENSION timescaledb_toolkit; SET timezone = 'UTC'; SELECT setseed(0.5);
+		CREATE TABLE m AS SELECT i, to_timestamp(1700000000 + 10 * i + i % 7) AS ts, (random() * 4000)::int / 4::float8 - 100 AS v FROM generate_series(1, 6000) i;
+		CREATE TABLE small AS SELECT to_timestamp(s) AS ts, v FROM (VALUES (10, 10), (20, 30), (40, 5), (50, 25), (55, NULL), (70, 45)) x(s, v)`)
+	return n
+}
+
+// The rollup of stored parts, after a round trip through text, has the same bytes as the aggregate of the rows in any order.
+func TestRollup(t *testing.T) {
+	n := start(t)
+	for _, call := range []string{"approx_count_distinct(i)", "hyperloglog(1000, ts)", "percentile_agg(v)", "stats_agg(v)", "stats_agg(v, i)",
+		"counter_agg(ts, v)", "time_weight('Linear', ts, v)", "time_weight('locf', ts, v)", "candlestick_agg(ts, v, i)"} {
+		n.Run("DROP MATERIALIZED VIEW IF EXISTS parts; CREATE MATERIALIZED VIEW parts AS SELECT min(i) AS i, " + call + " AS s FROM m GROUP BY ln(i)::int")
+		whole, typ := n.Run("SELECT "+call+" FROM (SELECT * FROM m ORDER BY random()) r"), n.Run("SELECT DISTINCT pg_typeof(s) FROM parts")
+		n.Want("SELECT rollup(s::text::"+typ+" ORDER BY random()) FROM parts", whole)
+		n.Want("SELECT rollup(s) OVER (ORDER BY i) FROM parts ORDER BY i DESC LIMIT 1", whole)
+		n.Want("SELECT "+call+" OVER (ORDER BY i ROWS 99 PRECEDING) FROM m WHERE i <= 150 ORDER BY i DESC LIMIT 1",
+			n.Run("SELECT "+call+" FROM m WHERE i BETWEEN 51 AND 150"))
+		n.Want("SELECT "+call+" FROM m WHERE false", "NULL")
+		n.Fails("SELECT '"+whole[:8]+"'::"+typ, "22P03")
+	}
+	n.Fails("SELECT rollup(s) FROM (SELECT counter_agg(ts, v) s FROM m GROUP BY i % 2) p", "overlap")
+	n.Fails("SELECT hyperloglog(16 * i, v) FROM m", "cannot combine")
+	n.Fails("SELECT counter_agg('infinity', 1)", "finite")
+}
+
+func TestAgainstSQL(t *testing.T) {
+	n := start(t)
+	n.Run(`CREATE TABLE steps AS SELECT *, extract(epoch FROM ts - lag(ts) OVER w)::float8 AS dt, lag(v) OVER w AS before FROM m WINDOW w AS (ORDER BY ts)`)
+	for _, c := range [][2]string{
+		{"distinct_count(approx_count_distinct(v))", "count(DISTINCT v)"}, {"distinct_count(approx_count_distinct(round(i % 9, i % 2)))", "9"},
+		{"approx_percentile(0.9, uddsketch(9000, 1e-10, v))", "percentile_disc(0.9) WITHIN GROUP (ORDER BY v)"},
+		{"(approx_percentile_array('{0,1}', percentile_agg(v)))[2]", "max(v)"}, {"mean(percentile_agg(v))", "avg(v)"},
+		{"approx_percentile_rank(7.1, uddsketch(9000, 1e-10, v))", "avg((v < 7.1)::int)"},
+		{"stddev(stats_agg(v + 1e12))", "stddev(v)"}, {"variance_x(stats_agg(v, i), 'pop')", "var_pop(i)"}, {"sum(stats_agg(v))", "sum(v)"},
+		{"slope(stats_agg(v, i))", "regr_slope(v, i)"}, {"intercept(stats_agg(v, i))", "regr_intercept(v, i)"}, {"corr(stats_agg(v, i))", "corr(v, i)"},
+		{"covariance(stats_agg(v, i))", "covar_samp(v, i)"}, {"determination_coeff(stats_agg(v, i))", "regr_r2(v, i)"},
+		{"rate(counter_agg(ts, v))", "sum(CASE WHEN v < before THEN v ELSE v - before END) / sum(dt)"},
+		{"num_resets(counter_agg(ts, v))", "count(*) FILTER (WHERE v < before)"},
+		{"average(time_weight('LOCF', ts, v))", "sum(before * dt) / sum(dt)"}, {"integral(time_weight('Linear', ts, v), 'hours')", "sum((before + v) * dt) / 7200"},
+		{"vwap(candlestick_agg(ts, v, i))", "sum(v * i) / sum(i)"}, {"low(candlestick_agg(ts, v, NULL))", "min(v)"}, {"high(candlestick_agg(ts, v, 1))", "max(v)"},
+		{"close(candlestick_agg(ts, v, i))", "(array_agg(v ORDER BY ts DESC))[1]"},
+	} {
+		n.Want(fmt.Sprintf("SELECT abs(%s::float8 / (%s) - 1) < 1e-9 FROM steps", c[0], c[1]), "t")
+	}
+}
+
+func TestTimeSeries(t *testing.T) {
+	n := start(t)
+	n.Want(`SELECT delta(s), idelta_left(s), irate_right(s), extrapolated_delta(with_bounds(s, tstzrange('epoch', to_timestamp(82))), 'prometheus')
+		FROM (SELECT counter_agg(ts, v) s FROM small) x`, "65|20|1|88")
+	n.Want(`SELECT interpolated_delta(c, b, '30 s', lag(c) OVER w, lead(c) OVER w), interpolated_integral(t, b, '30 s', lag(t) OVER w, lead(t) OVER w)
+		FROM (SELECT date_bin('30 s', ts, 'epoch') b, counter_agg(ts, v) c, time_weight('linear', ts, v) t FROM small GROUP BY 1) x WINDOW w AS (ORDER BY b)`,
+		"22.5|437.5", "32.5|562.5", "10|400")
+	n.Want("SELECT count(*), max(value), min(time) = (SELECT min(ts) FROM m) FROM unnest((SELECT lttb(ts, (i = 777)::int, 20) FROM m))", "20|1|t")
+	n.Want("SELECT step, round(forecast) FROM datapunk.forecast('{1,12,3,4,15,6,7,18,9,10,21,12}', 3)", "1|13", "2|24", "3|15")
+	n.Want("SELECT step, value, expected FROM datapunk.anomalies('{5,5,5,NULL,5,5,90,5,5,5}')", "7|90|5")
+	n.Want("SELECT count(*) FROM (VALUES ('{}'::float8[]), (NULL), ('{NULL,1}'), ('{0,0,0,0,0,0}')) v(y), datapunk.anomalies(y)", "0")
+	n.Fails("SELECT datapunk.forecast('{1,2,3}', 1, 7)", "season")
+}
+
+func TestFunnels(t *testing.T) {
+	n := start(t)
+	n.Run("CREATE TABLE e AS SELECT i % 300 AS u, (random() * 12)::int AS t, (random() * 4)::int AS k FROM generate_series(1, 3000) i")
+	for mode, before := range map[string]string{"": "<=", "'strict_increase', ": "<"} {
+		joined := n.Run(fmt.Sprintf(`SELECT u.u, max(num_nonnulls(a.u, b.u, c.u)) FROM generate_series(0, 299) u LEFT JOIN e a ON a.u = u.u AND a.k = 1
+			LEFT JOIN e b ON b.u = a.u AND b.k = 2 AND a.t %[1]s b.t AND b.t <= a.t + 5
+			LEFT JOIN e c ON c.u = b.u AND c.k >= 2 AND b.t %[1]s c.t AND c.t <= a.t + 5 GROUP BY 1 ORDER BY 1`, before))
+		for _, clock := range []string{"5, " + mode + "t", "'5 s', " + mode + "to_timestamp(t)", "'5 days', " + mode + "date '2020-01-01' + t"} {
+			n.Want("SELECT u, windowfunnel("+clock+", k = 1, k = 2, k >= 2) FROM e GROUP BY 1 ORDER BY 1", joined)
+		}
+	}
+	n.Want("SELECT retention(k = 1, k = 9, k = 2, NULL), retention(k = 9, k = 1) FROM e", "{1,0,1,0}|{0,0}")
+}

@@ -1,0 +1,1 @@
+-- The statements are generated from the declarations in Go (library.go).
