@@ -5,6 +5,7 @@ import (
 	_ "datapunk/ext/advice" // each for its registration
 	_ "datapunk/ext/alert"
 	_ "datapunk/ext/amcheck"
+	_ "datapunk/ext/analytic"
 	_ "datapunk/ext/anon"
 	_ "datapunk/ext/auto_explain"
 	_ "datapunk/ext/autoindex"
@@ -29,6 +30,7 @@ import (
 	_ "datapunk/ext/file_fdw"
 	_ "datapunk/ext/fileinfo"
 	_ "datapunk/ext/fuzzystrmatch"
+	_ "datapunk/ext/graph"
 	_ "datapunk/ext/hstore"
 	_ "datapunk/ext/http"
 	_ "datapunk/ext/http_fdw"
@@ -81,6 +83,7 @@ import (
 	_ "datapunk/ext/sqlcheck"
 	_ "datapunk/ext/sqlite_fdw"
 	_ "datapunk/ext/tablefunc"
+	_ "datapunk/ext/telemetry"
 	_ "datapunk/ext/tiering"
 	_ "datapunk/ext/timescaledb"
 	_ "datapunk/ext/tracing"
