@@ -144,6 +144,13 @@ pg-meta: ## generated TypeScript and Go against tsc and go vet, also for the SQL
 monitoring: quick ## metrics, traces and alerts against Prometheus and Alertmanager, which it installs and starts
 	@DATAPUNK=$(abspath $(BIN)) test/monitoring.sh
 
+.PHONY: remote-write graphs
+remote-write: ## Debian's Prometheus, which it installs and starts, writes into a hypertable through an outage
+	@test/monitoring.sh ./ext/telemetry
+
+graphs: quick ## graph algorithms against networkx's results on GRAPHS (40) random graphs
+	@test/graphs.sh
+
 pipelines: quick ## KILLS (200) kills of nodes and sources under pipelines and sinks: each record takes effect once (needs micromamba)
 	@DATAPUNK=$(abspath $(BIN)) test/sources.sh -v ./test/pipelines
 
@@ -272,6 +279,10 @@ bench-events: build ## 25 dashboard queries on ROWS (3000000) events with uuid k
 .PHONY: bench-timeseries
 bench-timeseries: build ## a hypertable of ROWS (2000000): COPY against partitioned PostgreSQL 15, bucket queries against DuckDB: ratios
 	@bench/timeseries.sh
+
+.PHONY: bench-graphs
+bench-graphs: build ## graph algorithms on EDGES (1000000) edges against networkx and PostgreSQL 15's recursive query
+	@bench/graphs.sh
 
 .PHONY: bench-bm25 bench-vector
 bench-bm25: build ## the ten best of ROWS (1000000) documents by BM25, against PostgreSQL 15's ts_rank: ratios

@@ -9,6 +9,7 @@ packages=(
   ./ext/alert
   ./ext/datapunk
   ./ext/metrics
+  ./ext/telemetry
   ./test/prometheus
 )
 [ $# -gt 0 ] || (cd test/otlp && go test -count=1 -vet=all .) # a module of its own

@@ -2,6 +2,8 @@ package analytic_test
 
 import (
 	"fmt"
+	"os"
+	"strings"
 	"testing"
 
 	"datapunk/server/nodetest"
@@ -64,8 +66,9 @@ func TestTimeSeries(t *testing.T) {
 		"22.5|437.5", "32.5|562.5", "10|400")
 	n.Want("SELECT count(*), max(value), min(time) = (SELECT min(ts) FROM m) FROM unnest((SELECT lttb(ts, (i = 777)::int, 20) FROM m))", "20|1|t")
 	n.Want("SELECT step, round(forecast) FROM datapunk.forecast('{1,12,3,4,15,6,7,18,9,10,21,12}', 3)", "1|13", "2|24", "3|15")
-	n.Want("SELECT step, value, expected FROM datapunk.anomalies('{5,5,5,NULL,5,5,90,5,5,5}')", "7|90|5")
+	n.Want("SELECT step, value, expected FROM datapunk.anomalies('{NULL,5,5,NULL,5,5,90,5,5,5}')", "7|90|5")
 	n.Want("SELECT count(*) FROM (VALUES ('{}'::float8[]), (NULL), ('{NULL,1}'), ('{0,0,0,0,0,0}')) v(y), datapunk.anomalies(y)", "0")
+	n.Want("SELECT forecast FROM datapunk.forecast('{NULL,NULL,1,2,3,NULL}', 2)", "5", "6")
 	n.Fails("SELECT datapunk.forecast('{1,2,3}', 1, 7)", "season")
 }
 
@@ -81,4 +84,12 @@ func TestFunnels(t *testing.T) {
 		}
 	}
 	n.Want("SELECT retention(k = 1, k = 9, k = 2, NULL), retention(k = 9, k = 1) FROM e", "{1,0,1,0}|{0,0}")
+}
+
+// Stored summaries are merged with new ones, so neither layouts nor hashes may change.
+func TestStoredFormat(t *testing.T) {
+	stored, err := os.ReadFile("testdata/version1.txt")
+	nodetest.Must(t, err)
+	start(t).Want(`SELECT hyperloglog(16, v), hyperloglog(64, v::text), hyperloglog(64, t), percentile_agg(v), counter_agg(t, v), time_weight('linear', t, v),
+		candlestick_agg(t, v, v), lttb(t, v, 3) FROM generate_series(1, 3) v, to_timestamp(v) t`, strings.Join(strings.Fields(string(stored)), "|"))
 }

@@ -37,37 +37,51 @@ func seriesFunctions() []ext.BuiltinFunction {
 	}
 }
 
-// readSeries returns the first argument with NaN for gaps, or nil if it has too few values, and the season at a position.
-func readSeries(env *function.Env, r row, position int) (y []float64, season int, err error) {
+// observations is a series from its first known value to its last, with NaN for gaps.
+type observations struct {
+	values            []float64
+	leading, trailing int // the gaps that were cut off
+	season            int
+}
+
+// readSeries reads the first argument, and the season at a position. It returns nil if there are too few values.
+func readSeries(env *function.Env, r row, position int) (*observations, error) {
 	if !r.has(0) {
-		return nil, 0, nil
+		return nil, nil
 	}
 	a, err := array.Decode(r.bytes(0), types.Float8)
 	if err == nil {
 		err = room.For(48 * int64(a.N))
 	}
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	} else if len(a.Dims) > 1 {
-		return nil, 0, invalid("a series must have one dimension")
+		return nil, invalid("a series must have one dimension")
 	}
 	y, known := vector.Of[float64](a.Elems)[:a.N], 0
 	for i, x := range y {
 		if a.Elems.Null(i) || math.IsNaN(x) {
 			y[i] = math.NaN()
 		} else if known++; math.Abs(x) > maxMagnitude {
-			return nil, 0, invalid("value %g at position %d of the series is too large", x, i+1)
+			return nil, invalid("value %g at position %d of the series is too large", x, i+1)
 		}
 	}
-	switch season = int(valueOr[int32](r, position, 0)); {
-	case known < minValues:
-		return nil, 0, nil
-	case !r.has(position):
-		season, err = series.DetectSeason(y, env.Interrupt)
-	case season < 1 || season > len(y)/2:
-		err = invalid("season must be between 1 and half the length of the series, which is %d", len(y))
+	if known < minValues {
+		return nil, nil
 	}
-	return y, season, err
+	o := &observations{season: int(valueOr[int32](r, position, 0))}
+	for math.IsNaN(y[o.leading]) {
+		o.leading++
+	}
+	for math.IsNaN(y[len(y)-1-o.trailing]) {
+		o.trailing++
+	}
+	if o.values = y[o.leading : len(y)-o.trailing]; !r.has(position) {
+		o.season, err = series.DetectSeason(o.values, env.Interrupt)
+	} else if o.season < 1 || o.season > len(o.values)/2 {
+		err = invalid("season must be between 1 and %d, half the length of the series", len(o.values)/2)
+	}
+	return o, err
 }
 
 func forecast(c *function.Call, args []*vector.Vector) (function.Rows, error) {
@@ -78,14 +92,14 @@ func forecast(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 	} else if !(confidence > 0 && confidence < 1) {
 		return nil, invalid("confidence must be above 0 and below 1")
 	}
-	y, season, err := readSeries(c.Env, r, 2)
-	if y == nil || err != nil {
+	o, err := readSeries(c.Env, r, 2)
+	if o == nil || err != nil {
 		return ext.Rows(0, nil), err
 	}
-	predictions, err := series.Forecast(y, season, horizon, c.Env.Interrupt)
+	predictions, err := series.Forecast(o.values, o.season, o.trailing+horizon, c.Env.Interrupt)
 	z := math.Sqrt2 * math.Erfinv(confidence)
-	return ext.Rows(len(predictions), func(k int, out []*vector.Vector, i int) {
-		p := predictions[k]
+	return ext.Rows(horizon, func(k int, out []*vector.Vector, i int) {
+		p := predictions[o.trailing+k]
 		setStep(out, i, k, p.Value, p.Value-z*p.Error, p.Value+z*p.Error)
 	}), err
 }
@@ -96,20 +110,20 @@ func anomalies(c *function.Call, args []*vector.Vector) (function.Rows, error) {
 	if !(threshold >= 0) {
 		return nil, invalid("threshold must not be negative")
 	}
-	y, season, err := readSeries(c.Env, r, 1)
-	if y == nil || err != nil {
+	o, err := readSeries(c.Env, r, 1)
+	if o == nil || err != nil {
 		return ext.Rows(0, nil), err
 	}
-	expected, deviation, err := series.Baseline(y, season, c.Env.Interrupt)
+	expected, deviation, err := series.Baseline(o.values, o.season, c.Env.Interrupt)
 	var found []int
 	for k := range expected {
-		if math.Abs(y[k]-expected[k]) >= threshold*deviation {
+		if math.Abs(o.values[k]-expected[k]) >= threshold*deviation {
 			found = append(found, k)
 		}
 	}
 	return ext.Rows(len(found), func(n int, out []*vector.Vector, i int) {
 		k := found[n]
-		setStep(out, i, k, y[k], expected[k], (y[k]-expected[k])/deviation)
+		setStep(out, i, o.leading+k, o.values[k], expected[k], (o.values[k]-expected[k])/deviation)
 	}), err
 }
 

@@ -46,5 +46,6 @@ remote_write:
 	r.Await(`WITH stored AS (SELECT labels || jsonb_build_object('__name__', name), extract(epoch FROM time), value
 			FROM prometheus_metrics WHERE value IS NOT NULL AND extract(epoch FROM time) <= `+end+`)
 		SELECT count(*) FROM ((TABLE stored EXCEPT ALL TABLE expected) UNION ALL (TABLE expected EXCEPT ALL TABLE stored)) d`, "0")
+	r.Want("SELECT hypertable_name FROM timescaledb_information.hypertables", "prometheus_samples")
 	t.Log(r.Run("SELECT count(*) FROM expected"), "samples are equal")
 }

@@ -24,7 +24,7 @@ type receiver struct {
 func start(t *testing.T) receiver {
 	n := nodetest.Start(t, "datapunk.http_rate_limit=10000")
 	n.Run(`CREATE ROLE agent LOGIN PASSWORD 'secret'; CREATE ROLE guest LOGIN PASSWORD 'secret'; GRANT CREATE ON SCHEMA public TO agent;
-		SET timezone = 'UTC'`)
+		CREATE EXTENSION timescaledb; SET timezone = 'UTC'`)
 	return receiver{n, t}
 }
 
@@ -113,6 +113,29 @@ func TestConcurrentFirstWrites(t *testing.T) {
 	}
 	senders.Wait()
 	r.post("/api/v1/write", remoteWrite("\xff", 1), 400, "UTF-8")
+	r.Want("SELECT hypertable_name FROM timescaledb_information.hypertables ORDER BY 1", "m", "prometheus_samples")
 	r.Want("SELECT f0 + f1 + f2 + f3 + f4 + f5 FROM m", "6")
 	r.Want("SELECT time::time, name, labels->>'job', value FROM prometheus_metrics ORDER BY 1", `00:00:00|up|a"b|1.5`, `00:00:01|up|a"b|NaN`, `00:00:02|up|a"b|NULL`)
+}
+
+func TestOrdinaryTables(t *testing.T) {
+	r := start(t)
+	r.Run("DROP EXTENSION timescaledb")
+	r.post("/write", "m x=1", 204, "")
+	r.Want("SELECT x, relkind FROM m JOIN pg_class c ON c.oid = m.tableoid", "1|r")
+}
+
+// Senders create chunks and columns at the same time.
+func TestConcurrentChunks(t *testing.T) {
+	r := start(t)
+	var senders sync.WaitGroup
+	for i := range 4 {
+		senders.Go(func() {
+			for k := range 4 {
+				r.post("/write?precision=h", fmt.Sprintf("m,s=%d f%d=1 %d\nm,s=%[1]d x=1 %[4]d", i, k, 400*k, 200+400*((k+i)%4)), 204, "")
+			}
+		})
+	}
+	senders.Wait()
+	r.Want("SELECT count(*), count(DISTINCT tableoid) FROM m", "32|8")
 }

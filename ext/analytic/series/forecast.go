@@ -86,15 +86,9 @@ func Forecast(y []float64, season, horizon int, interrupt func() error) ([]Predi
 		m, estimated = trending, estimated+1
 	}
 	variance := m.squares / max(n-estimated, 1) * (1 + estimated/n) // with the uncertainty of the initial states
-	unknown := 0
-	for math.IsNaN(y[len(y)-1-unknown]) {
-		unknown++
-	}
 	predictions, growth := make([]Prediction, 0, horizon), 1.0
-	for ahead := 1; ahead <= unknown+horizon; ahead++ {
-		if h := ahead - unknown; h > 0 {
-			predictions = append(predictions, Prediction{m.level + float64(h)*m.trend + m.seasonal[(len(y)+h-1)%season], math.Sqrt(variance * growth)})
-		}
+	for ahead := 1; ahead <= horizon; ahead++ {
+		predictions = append(predictions, Prediction{m.level + float64(ahead)*m.trend + m.seasonal[(len(y)+ahead-1)%season], math.Sqrt(variance * growth)})
 		carried := m.alpha + float64(ahead)*m.beta
 		if ahead%season == 0 {
 			carried += m.gamma

@@ -1,4 +1,4 @@
-// Package series forecasts equally spaced series, and finds anomalies in them. NaN stands for a missing value.
+// Package series forecasts equally spaced series, and finds anomalies in them. NaN stands for a missing value, but not at either end.
 //
 // Long computations poll a function that returns an error if they have to stop.
 package series
@@ -20,18 +20,15 @@ func median(values []float64) float64 {
 	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
-// filled interpolates missing values linearly, and repeats the nearest value at both ends.
+// filled interpolates missing values linearly.
 func filled(y []float64) []float64 {
-	y, known := slices.Clone(y), -1
+	y, known := slices.Clone(y), 0
 	for i, x := range y {
 		if math.IsNaN(x) {
-			y[i] = y[max(known, 0)]
 			continue
 		}
 		for k := known + 1; k < i; k++ {
-			if y[k] = x; known >= 0 {
-				y[k] = y[known] + (x-y[known])*float64(k-known)/float64(i-known)
-			}
+			y[k] = y[known] + (x-y[known])*float64(k-known)/float64(i-known)
 		}
 		known = i
 	}

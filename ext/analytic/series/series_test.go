@@ -24,7 +24,7 @@ func TestSeasonsAndAnomalies(t *testing.T) {
 		detected, found, falseAlarms := 0, 0, 0
 		for range runs {
 			y, spike := generate(random, n, season), 10+random.IntN(n-10)
-			y[0], y[5], y[spike] = math.NaN(), math.NaN(), y[spike]+math.Pow(10, 1+2*random.Float64())
+			y[4], y[5], y[spike] = math.NaN(), math.NaN(), y[spike]+math.Pow(10, 1+2*random.Float64())
 			if got, _ := DetectSeason(y, never); got == season {
 				detected++
 			}
@@ -50,7 +50,7 @@ func TestForecastCoverage(t *testing.T) {
 		covered, squares := 0.0, 0.0
 		for range runs {
 			y := generate(random, n+horizon, season)
-			y[20], y[n-1] = math.NaN(), math.NaN()
+			y[20], y[n-2] = math.NaN(), math.NaN()
 			predictions, _ := Forecast(y[:n], season, horizon, never)
 			for h, p := range predictions {
 				e := y[n+h] - p.Value
