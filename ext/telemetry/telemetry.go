@@ -28,6 +28,7 @@ func init() {
 			{Pattern: "POST /api/v2/write", Public: endpoint{"influxdb", "bucket", writeLines}.serve},
 			{Pattern: "POST /api/v1/write", Public: endpoint{"prometheus", "database", writeSamples}.serve},
 			{Pattern: "GET /ping", Public: func(w http.ResponseWriter, _ *http.Request, _ ext.Gate) error {
+				w.Header().Set("X-Influxdb-Version", "Datapunk") // clients require the header
 				w.WriteHeader(http.StatusNoContent)
 				return nil
 			}}},
