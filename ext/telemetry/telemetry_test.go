@@ -13,6 +13,7 @@ import (
 	"github.com/klauspost/compress/snappy"
 	"google.golang.org/protobuf/encoding/protowire"
 
+	_ "datapunk/ext/timescaledb"
 	"datapunk/server/nodetest"
 )
 
