@@ -21,6 +21,9 @@ const notHypertable, alreadyHypertable pgerr.Code = "TS001", "TS110"
 
 // hypertable returns the hypertable that the text of a regclass names.
 func hypertable(s ext.Session, regclass string) (*desc.Relation, catalog.Snapshot, error) {
+	if regclass == "" {
+		return nil, nil, invalid("hypertable cannot be NULL")
+	}
 	r, c, err := ext.Relation(s, regclass)
 	if err == nil && !partition.Automatic(r) {
 		err = pgerr.Newf(notHypertable, "table \"%s\" is not a hypertable", r.Name)
@@ -153,8 +156,8 @@ func widthStatement(table string, key *types.Type, width string) string {
 func keyType(r *desc.Relation) *types.Type { return types.Builtin(r.Partition.Keys[0].Type) }
 
 func setChunkInterval(s ext.Session, regclass, width string) error {
-	if regclass == "" || width == "" {
-		return invalid("hypertable and interval cannot be NULL")
+	if width == "" {
+		return invalid("interval cannot be NULL")
 	}
 	r, c, err := hypertable(s, regclass)
 	if err != nil {
