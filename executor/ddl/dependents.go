@@ -299,6 +299,10 @@ func (x *Executor) retypeView(view *desc.Relation, columns []desc.Column) error 
 		keepsRows = keepsRows && from.Collation == to.Collation && ddlbind.New(binder).Widens(snapshot.Type(from.Type), from.Mod, snapshot.Type(to.Type), to.Mod)
 	}
 	if view.Kind == desc.MatView && !keepsRows {
+		if view.KeepsDropped() && !view.View.Empty {
+			return pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "materialized view \"%s\" would lose the rows of dropped partitions", view.Name).
+				WithHint("Reset its parameter %s first.", desc.KeepDroppedParameter)
+		}
 		if err := x.Empty(view.OID); err != nil {
 			return err
 		}

@@ -135,3 +135,16 @@ func TestBuildWithSortedBacklog(t *testing.T) {
 		n.Want("TABLE v ORDER BY 1", n.Run(query+" ORDER BY 1"))
 	}
 }
+
+func TestGroupKeyIsOfRemainingRow(t *testing.T) {
+	n := start(t)
+	n.Run(view("v", "on", "SELECT DISTINCT n FROM t"))
+	n.Want("INSERT INTO t VALUES (3, 1.00); DELETE FROM t WHERE id < 3; TABLE v", "1.00")
+}
+
+func TestWriterSettings(t *testing.T) {
+	n := start(t)
+	n.Run("CREATE TABLE e AS SELECT now() at, bytea 'a' b;" + view("v", "on", "SELECT xmlelement(NAME e, at, b), quote_ident(encode(b, 'escape')) FROM e"))
+	n.Run("SET timezone = 'Asia/Tokyo'; SET xmlbinary = hex; SET quote_all_identifiers = on")
+	n.Want("DELETE FROM e; SELECT count(*), current_setting('timezone') FROM v", "0|Asia/Tokyo")
+}

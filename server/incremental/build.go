@@ -82,13 +82,15 @@ func (m Maintainer) excludeWriters(view types.OID) (*desc.Dataflow, error) {
 		if err != nil {
 			return nil, err
 		}
-		before := len(locked)
+		before, state := len(locked), catalog.DataflowState(s, view)
 		for _, f := range d.Feeds {
 			for _, r := range membersOf(s, f) {
 				if locked[r.OID] = true; r.View != nil && r.View.Empty {
 					return nil, pgerr.Newf(pgerr.ObjectNotInPrerequisiteState, "materialized view \"%s\" has not been populated", r.Name)
 				} else if err := checkSource(r); err != nil {
 					return nil, err
+				} else if m.s.RelationInUse(r.OID) && (state == nil || tapsOf(s, state.Dataflow.Feeds, r) == nil) { // its writer would not capture
+					return nil, pgerr.Newf(pgerr.ObjectInUse, "cannot create an incremental view on \"%s\" because it is being used by active queries in this session", r.Name)
 				} else if err := m.s.LockRelation(r.OID, kv.ShareMode); err != nil {
 					return nil, err
 				}
@@ -111,7 +113,7 @@ func (m Maintainer) Refresh(view types.OID, empty bool) (rows int64, err error) 
 		if d, err = m.excludeWriters(view); err != nil {
 			return 0, err
 		} else if feedsOn(w.Snapshot(), d, view) {
-			return 0, pgerr.New(pgerr.InvalidObjectDefinition, "an incremental view cannot depend on itself")
+			return 0, cycleError()
 		}
 	}
 	x := m.s.DDL(m.s.Context(), w)
@@ -129,6 +131,10 @@ func (m Maintainer) Refresh(view types.OID, empty bool) (rows int64, err error) 
 		return 0, err
 	}
 	return rows, m.s.DDL(m.s.Context(), w).Indexed(view, indexes)
+}
+
+func cycleError() error {
+	return pgerr.New(pgerr.InvalidObjectDefinition, "an incremental view cannot depend on itself")
 }
 
 // feedsOn reports whether the changes of a view reach a dataflow.

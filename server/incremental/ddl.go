@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 
+	pg "github.com/pganalyze/pg_query_go/v6"
+
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
 	"datapunk/internal/pgerr"
@@ -35,7 +37,7 @@ func (m Maintainer) deliverTable(s catalog.Snapshot, state, table *desc.Relation
 }
 
 // AfterDDL adapts the views to a statement that has changed some descriptors.
-func (m Maintainer) AfterDDL(before, after catalog.Snapshot, changed []desc.ID) error {
+func (m Maintainer) AfterDDL(statement *pg.Node, before, after catalog.Snapshot, changed []desc.ID) error {
 	for _, state := range catalog.DataflowStates(after) {
 		if old := before.Relation(state.OID); old == nil || old.Storage != state.Storage { // the statement has built it
 			continue
@@ -52,8 +54,9 @@ func (m Maintainer) AfterDDL(before, after catalog.Snapshot, changed []desc.ID) 
 		}
 	}
 	for _, state := range catalog.DataflowStates(after) {
-		if slices.ContainsFunc(changed, func(id desc.ID) bool { return mayRedefine(before, state.Dataflow, id) }) {
-			if err := m.followDefinition(state.Dataflow.View); err != nil {
+		converted := before.Relation(state.OID) != nil && convertsFeed(statement, before, after, state.Dataflow)
+		if converted || slices.ContainsFunc(changed, func(id desc.ID) bool { return mayRedefine(before, state.Dataflow, id) }) {
+			if err := m.followDefinition(state.Dataflow.View, converted); err != nil {
 				return err
 			}
 		}
@@ -137,17 +140,40 @@ func (m Maintainer) followParameters(s catalog.Snapshot, r *desc.Relation) error
 	return m.s.DDL(m.s.Context(), w).SetDataflow(r.OID, d, false)
 }
 
+// convertsFeed reports whether ALTER TABLE has computed new values for a column that a view reads. No writer captures those.
+func convertsFeed(statement *pg.Node, before, after catalog.Snapshot, d *desc.Dataflow) bool {
+	rewritten := func(r *desc.Relation) bool {
+		old := before.Relation(r.OID)
+		return old != nil && old.Storage != r.Storage
+	}
+	for _, node := range statement.GetAlterTableStmt().GetCmds() {
+		command := node.GetAlterTableCmd()
+		if kind := command.GetSubtype(); kind != pg.AlterTableType_AT_AlterColumnType && kind != pg.AlterTableType_AT_SetExpression {
+			continue
+		}
+		for _, f := range d.Feeds {
+			if table := after.Relation(f.Table); table != nil { // a stale view may have lost it
+				if n, _ := table.Column(command.Name); slices.Contains(f.Columns, n) && slices.ContainsFunc(membersOf(after, f), rewritten) {
+					return true
+				}
+			}
+		}
+	}
+	return false
+}
+
 // mayRedefine reports whether a changed object can alter what a view's query means or may read.
 func mayRedefine(before catalog.Snapshot, d *desc.Dataflow, id desc.ID) bool {
 	old := before.Get(id.Class, id.OID)
 	if r, ok := old.(*desc.Relation); ok {
 		return r.OID == d.View || r.Kind == desc.ViewKind || r.Kind == desc.CompositeRel || slices.ContainsFunc(d.Feeds, func(f desc.Feed) bool { return f.Table == r.OID })
 	}
-	return desc.CommentedClass(id.Class) != 0 || old != nil && (id.Class == desc.ClassProc || id.Class == desc.ClassRole)
+	return desc.CommentedClass(id.Class) != 0 || old != nil && slices.Contains([]types.OID{desc.ClassProc, desc.ClassRole, desc.ClassTSConfig, desc.ClassTSDictionary}, id.Class)
 }
 
-// followDefinition rebuilds a view whose circuit has changed, unless that would lose the rows of dropped partitions.
-func (m Maintainer) followDefinition(oid types.OID) error {
+// followDefinition rebuilds a view whose circuit has changed or whose input was converted, unless that would lose the rows of
+// dropped partitions. An error of its query makes it stale, and does not prevent a new policy or mask.
+func (m Maintainer) followDefinition(oid types.OID, converted bool) error {
 	s, err := m.s.Catalog()
 	if err != nil || catalog.DataflowState(s, oid) == nil {
 		return err
@@ -157,11 +183,19 @@ func (m Maintainer) followDefinition(oid types.OID) error {
 	switch {
 	case err != nil:
 		return m.Invalidate(oid, err)
-	case d.Fingerprint == state.Dataflow.Fingerprint:
+	case d.Fingerprint == state.Dataflow.Fingerprint && !converted:
+		return nil
 	case view.KeepsDropped():
 		return m.Invalidate(oid, errRedefined)
-	default:
-		_, err = m.Refresh(oid, false)
+	case feedsOn(s, d, oid):
+		return cycleError()
 	}
-	return err
+	err = m.s.InSubtransaction(func() error {
+		_, err := m.Refresh(oid, false)
+		return err
+	})
+	if err != nil {
+		return m.Invalidate(oid, err)
+	}
+	return nil
 }

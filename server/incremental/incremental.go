@@ -11,6 +11,9 @@ package incremental
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"maps"
+	"slices"
 
 	"datapunk/catalog"
 	"datapunk/catalog/desc"
@@ -39,6 +42,10 @@ type Session interface {
 	Binder(sql string, snapshot catalog.Snapshot) *bind.Binder
 	Inspect() introspect.Inspector
 	LockRelation(oid types.OID, mode kv.Mode) error
+	// RelationInUse reports whether a running statement of the session uses a relation.
+	RelationInUse(oid types.OID) bool
+	// InSubtransaction rolls the work of fn back if it fails.
+	InSubtransaction(fn func() error) error
 	// AsViewOwner runs fn in a security-restricted operation with fixed settings, and gives it an environment for operators.
 	AsViewOwner(snapshot catalog.Snapshot, owner types.OID, fn func(*op.Env) error) error
 	PlanFragment(snapshot catalog.Snapshot, q *logical.Query) (dataflow.Runner, error)
@@ -62,11 +69,28 @@ func (m Maintainer) compile(snapshot catalog.Snapshot, view *desc.Relation, env 
 		return nil, err
 	}
 	c, err := dataflow.Compile(dataflow.Env{Eval: env.Env, Txn: env.Txn, Space: env.Space, NewColumn: b.NewColumn, Immutable: b.TableScope(0, "", nil).Immutable,
-		Plan: func(q *logical.Query) (dataflow.Runner, error) { return m.s.PlanFragment(snapshot, q) }}, query)
+		SearchDefinition: func(oid types.OID) string { return searchDefinition(snapshot, oid) },
+		Plan:             func(q *logical.Query) (dataflow.Runner, error) { return m.s.PlanFragment(snapshot, q) }}, query)
 	for i := 0; i < len(c.Feeds) && err == nil; i++ {
 		err = checkFeed(snapshot, view, snapshot.Relation(c.Feeds[i].Table))
 	}
 	return c, err
+}
+
+// searchDefinition describes a user's text search configuration or dictionary, which immutable functions read.
+func searchDefinition(s catalog.Snapshot, oid types.OID) (text string) {
+	if d, ok := s.Get(desc.ClassTSDictionary, oid).(*desc.SearchDictionary); ok {
+		for _, option := range d.Options {
+			text += fmt.Sprintln(option.Name, option.Value)
+		}
+	} else if c, ok := s.Get(desc.ClassTSConfig, oid).(*desc.SearchConfig); ok {
+		for _, token := range slices.Sorted(maps.Keys(c.Dictionaries)) {
+			for _, dictionary := range c.Dictionaries[token] {
+				text += fmt.Sprintln(token, dictionary, searchDefinition(s, dictionary))
+			}
+		}
+	}
+	return text
 }
 
 // run locks a view, and calls feed with its circuit unless the view is stale or gone. It returns the number of rows inserted.

@@ -15,7 +15,7 @@ import (
 // The header of a state has the time of the last maintenance, and then the reason why the view is stale, if it is.
 const timeBytes = 8
 
-var errRedefined = pgerr.New(pgerr.ObjectNotInPrerequisiteState, "a view, function, policy or mask that its query uses has changed")
+var errRedefined = pgerr.New(pgerr.ObjectNotInPrerequisiteState, "a column, view, function, policy or mask that its query uses has changed")
 
 func headerKey(state *desc.Relation) []byte {
 	return dataflow.Prefix(kv.StorageID(state.Storage), dataflow.HeaderSection)

@@ -47,7 +47,7 @@ func (s *Session) withDDLHooks(ctx context.Context, text string, node *pg.Node, 
 		return tag, nil
 	}
 	s.env.Context = ctx
-	if err := s.incremental().AfterDDL(c.Before, c.After, c.Changed); err != nil {
+	if err := s.incremental().AfterDDL(node, c.Before, c.After, c.Changed); err != nil {
 		return "", err
 	}
 	if start != nil {

@@ -45,7 +45,14 @@ func (f facade) RefreshIncremental(snapshot catalog.Snapshot, view *desc.Relatio
 }
 
 // maintenanceSettings are those on which immutable functions still depend.
-var maintenanceSettings = [][2]string{{"search_path", "pg_catalog, pg_temp"}, {"extra_float_digits", "1"}, {"bytea_output", "hex"}}
+var maintenanceSettings = [][2]string{{"search_path", "pg_catalog, pg_temp"}, {"extra_float_digits", "1"}, {"bytea_output", "hex"},
+	{"TimeZone", "UTC"}, {"DateStyle", "ISO, MDY"}, {"IntervalStyle", "postgres"}, {"xmlbinary", "base64"}, {"quote_all_identifiers", "off"}}
+
+// RelationInUse implements incremental.Session.
+func (f facade) RelationInUse(oid types.OID) bool { return f.s.inUse(oid) != nil }
+
+// InSubtransaction implements incremental.Session.
+func (f facade) InSubtransaction(fn func() error) error { return extSession(f).Try(fn) }
 
 // AsViewOwner implements incremental.Session.
 func (f facade) AsViewOwner(snapshot catalog.Snapshot, owner types.OID, fn func(*op.Env) error) error {

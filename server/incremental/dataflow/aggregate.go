@@ -9,6 +9,8 @@ import (
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
 	"datapunk/types"
+	"datapunk/types/collate"
+	"datapunk/types/keycodec"
 	"datapunk/types/vector"
 )
 
@@ -59,7 +61,8 @@ type aggregation struct {
 	keys         keyFormat
 	accumulators []accumulator
 	groups       multiset
-	rows         multiset // by group, if recompute is not nil
+	spellings    *multiset // the keys as the rows of each group have them; nil if equal keys are identical
+	rows         multiset  // by group, if recompute is not nil
 	recompute    delegated
 	// copies returns how often a group is emitted.
 	copies func(*group) int64
@@ -68,10 +71,12 @@ type aggregation struct {
 }
 
 type group struct {
-	keys   string // of its first row
+	keys   string // of one of its rows
 	count  int64
 	sums   []sum // by accumulator
 	output change
+	// spellings has the changes of aggregation.spellings since the last flush.
+	spellings map[string]int64
 }
 
 // aggregate groups a stream. The Expr of each of aggregates is an *expr.Aggregate.
@@ -79,6 +84,10 @@ func (c *Circuit) aggregate(in *stream, keys, aggregates []logical.Target) *aggr
 	cols, list := split(keys)
 	a := &aggregation{keys: c.keyFormat(list...), groups: c.newMultiset(), dirty: map[string]*group{}}
 	a.copies = func(g *group) int64 { return min(max(g.count, 0), 1) }
+	if slices.ContainsFunc(a.keys, hasSpellings) {
+		c.describe("spellings")
+		a.spellings = new(c.newMultiset())
+	}
 	others := &logical.Query{Grouped: true, Aggregates: true, GroupBy: slices.Clone(list)}
 	for _, t := range aggregates {
 		if call := t.Expr.(*expr.Aggregate); methodOf(call) == recomputed {
@@ -130,8 +139,15 @@ func (a *aggregation) add(ch change, values []*vector.Vector, i int) error {
 	if err != nil {
 		return err
 	}
-	if g.count <= 0 && ch.weight > 0 { // equal keys need not be identical
-		g.keys = encode(values[:len(a.keys)], i)
+	if a.spellings != nil {
+		if g.spellings == nil {
+			g.spellings = map[string]int64{}
+		}
+		keys := encode(values[:len(a.keys)], i)
+		if g.spellings[keys] == 0 {
+			a.bytes += len(keys) + 250
+		}
+		g.spellings[keys] += ch.weight
 	}
 	g.count += ch.weight
 	for k := 0; k < len(a.accumulators) && err == nil; k++ {
@@ -220,6 +236,9 @@ func (a *aggregation) store(key string, g *group) error {
 func (a *aggregation) flush() error {
 	for _, key := range slices.Sorted(maps.Keys(a.dirty)) {
 		g := a.dirty[key]
+		if err := a.chooseSpelling(key, g); err != nil {
+			return err
+		}
 		now, err := a.result(key, g)
 		if err == nil && now != g.output {
 			err = a.out.emitAll([]change{{g.output.row, -g.output.weight}, now})
@@ -257,4 +276,32 @@ func (a *aggregation) result(key string, g *group) (change, error) {
 	})
 	now.row += rest
 	return now, err
+}
+
+// hasSpellings reports whether equal values can differ, like 1.0 and 1.00, or citext in two cases.
+func hasSpellings(key keycodec.Column) bool {
+	if t := key.Type.Root(); t == types.Text || t.OID == types.OIDVarchar {
+		return collate.Loose(uint32(key.Collation))
+	}
+	return keycodec.Lossy(key)
+}
+
+// chooseSpelling gives a group the keys of another row when the last one with its present keys is gone.
+func (a *aggregation) chooseSpelling(key string, g *group) error {
+	if g.spellings == nil {
+		return nil
+	}
+	for _, keys := range slices.Sorted(maps.Keys(g.spellings)) {
+		if _, err := a.spellings.add(key+identity(keys), change{keys, g.spellings[keys]}, 0); err != nil {
+			return err
+		}
+	}
+	if present, err := a.spellings.get(key + identity(g.keys)); present.weight > 0 || g.count <= 0 || err != nil {
+		return err
+	}
+	keys, found, err := a.spellings.scan(key).next()
+	if found {
+		g.keys = keys
+	}
+	return err
 }

@@ -24,6 +24,7 @@ import (
 	"datapunk/sql/eval"
 	"datapunk/sql/expr"
 	"datapunk/sql/logical"
+	"datapunk/types"
 	"datapunk/types/vector"
 )
 
@@ -36,6 +37,8 @@ type Env struct {
 	Space     *spill.Space
 	NewColumn func() expr.ColumnID
 	Immutable func(expr.Expr) bool
+	// SearchDefinition describes a text search configuration or dictionary.
+	SearchDefinition func(types.OID) string
 	// Plan plans a query that reads no table.
 	Plan func(*logical.Query) (Runner, error)
 }

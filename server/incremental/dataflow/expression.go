@@ -1,7 +1,6 @@
 package dataflow
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 
@@ -84,7 +83,7 @@ func (c *Circuit) admit(e expr.Expr, cols []logical.Col) {
 	expr.Walk(e, func(e expr.Expr) bool {
 		c.describeNode(e, cols)
 		expr.CallsItself(e, func(f *function.Func) bool {
-			if c.describe(f.Source, f.Body, f.Strict); f.Volatility != function.Immutable {
+			if c.describeFunction(f); f.Volatility != function.Immutable {
 				mutable = f.Name
 			}
 			return false
@@ -96,38 +95,6 @@ func (c *Circuit) admit(e expr.Expr, cols []logical.Col) {
 		if mutable != "" {
 			refusal.WithDetail("Function %s is not. If it depends on the time zone, convert its argument by AT TIME ZONE.", mutable)
 		}
-	}
-}
-
-func (c *Circuit) describeNode(e expr.Expr, cols []logical.Col) {
-	operands := 0
-	expr.Children(e, func(expr.Expr) { operands++ })
-	c.describe(fmt.Sprintf("%T", e), operands, e.Type().Phys)
-	switch e := e.(type) {
-	case *expr.Column:
-		c.describe(place(cols, e.ID))
-	case *expr.Const:
-		c.describe(AppendValue(nil, e.Value, 0))
-	case *expr.IsNull:
-		c.describe(e.Not)
-	case *expr.BoolTest:
-		c.describe(e.Want, e.Not)
-	case *expr.Distinct:
-		c.describe(e.Not)
-	case *expr.AnyAll:
-		c.describe(e.All)
-	case *expr.MinMax:
-		c.describe(e.Greatest)
-	case *expr.Field:
-		c.describe(e.Index)
-	case *expr.Aggregate:
-		c.describe(e.Func.Name, e.Distinct)
-	case *expr.Window:
-		c.describe(e.Func.Name)
-	case *expr.FileRows:
-		c.refuse("function " + e.Function)
-	case *expr.Subquery:
-		c.refuse("this subquery").WithHint("Subqueries can stand in FROM, and in WHERE as EXISTS, NOT EXISTS or IN, combined by AND.")
 	}
 }
 

@@ -128,6 +128,10 @@ func (c *Circuit) admitQuery(q *logical.Query, cols []logical.Col) {
 	if slices.ContainsFunc(q.From, readsRelation) {
 		c.refuse("LATERAL subquery that reads a table")
 	}
+	c.describe(q.Distinct, q.Limit != nil, q.WithTies)
+	for _, s := range q.OrderBy {
+		c.describe(s.Target, s.Desc, s.NullsFirst, s.Using)
+	}
 	rewrite.Expressions(q, func(e expr.Expr) {
 		if call, ok := e.(*expr.Call); e != nil && (!ok || call.Func.Name != inputName) {
 			c.admit(e, cols)

@@ -79,7 +79,7 @@ func (c *Circuit) newStream(cols []logical.Col) *stream {
 		c.refuse("a query of this size")
 	}
 	for _, col := range cols {
-		c.describe(col.Type.Phys, len(col.Type.Fields))
+		c.describeType(col.Type)
 	}
 	s := &stream{cols: cols, interrupt: c.env.Eval.Interrupt}
 	c.flushes, c.streams = append(c.flushes, s.flush), append(c.streams, s.flush)
