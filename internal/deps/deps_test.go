@@ -62,7 +62,7 @@ var rules = map[string][]string{
 	"catalog/stat":          {"types", "types/vector"},
 	"sql/parser":            {},
 	"sql/expr":              {"sql/function", "types", "types/vector"},
-	"sql/function":          {"types", "types/vector", "types/format", "types/datetime", "types/record", "types/collate", "index/fulltext/analyze"},
+	"sql/function":          {"types", "types/vector", "types/format", "types/datetime", "types/record", "types/collate", "index/fulltext/analyze", "catalog"},
 	"planner/plan":          {"planner/cost", "sql/fdw", "sql/prune", "sql/expr", "sql/logical", "types", "types/vector", "catalog/desc"},
 	"planner/cost":          {},
 	"executor/spill":        {"types", "types/vector"}, // knows rows, not operators: all of them use it

@@ -100,6 +100,10 @@ func (x extSession) OnCommit(fn func()) {
 func (x extSession) parameters(args []any) ([]*vector.Vector, error) {
 	params := make([]*vector.Vector, len(args))
 	for i, arg := range args {
+		if v, ok := arg.(*vector.Vector); ok { // a constant of any type, which the caller may overwrite between runs
+			params[i] = v
+			continue
+		}
 		_, t, _ := ext.TextOf(arg)
 		params[i] = vector.New(t, 1)
 		if err := ext.SetValue(&x.s.format, params[i], 0, arg); err != nil {

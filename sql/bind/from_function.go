@@ -55,7 +55,14 @@ func (b *Binder) rangeFunction(s *scope, n *pg.RangeFunction) (logical.FromItem,
 		}
 		named.give(i, &logical.FunctionCall{Expr: e, Columns: len(these)}, these)
 		if call, ok := e.(*expr.Call); ok && len(functions) == 1 && !n.Ordinality && !n.IsRowsfrom {
-			if q := b.inlinedSet(s, call, these); q != nil {
+			q, err := b.expandedCall(s, call)
+			if err != nil {
+				return nil, err
+			}
+			if q == nil {
+				q = b.inlinedSet(s, call, these)
+			}
+			if q != nil {
 				return b.inPlace(s, q, ref, call.T, these, aliases)
 			}
 		}

@@ -143,6 +143,9 @@ type Impl struct {
 	Agg    NewAggregator
 	Window NewWindower
 	Behind bool // Window looks at no row behind the frame, nor at how many there are
+	// Expand lets the binder replace a call in FROM by a subquery, which is then planned with the statement. It returns the text of
+	// a SELECT in which $1, $2 and so on stand for the arguments, or "" to have Set called.
+	Expand func(*Expansion) (sql string, err error)
 	// Fire is what it does as a trigger.
 	Fire TriggerKernel
 	// Sample is what it does as a method of TABLESAMPLE: it says how many rows are taken for an argument.
