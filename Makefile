@@ -118,7 +118,10 @@ invariants: ## run all tests with expensive checks: batches of four rows, and me
 oracle: build ## run testdata/logic against a scratch PostgreSQL 15 too; any difference fails
 	@test/oracle.sh
 
-.PHONY: pgaudit
+.PHONY: cypher pgaudit
+cypher: quick ## Apache AGE's regression files and the openCypher TCK, which it clones unless AGE and OPENCYPHER are checkouts
+	@test/cypher/run.sh
+
 pgaudit: quick ## the regression suite of pgAudit 1.7.0, which it clones unless SOURCE is a checkout: the share of records that match
 	@test/pgaudit.sh
 

@@ -3,6 +3,7 @@ package contrib
 
 import (
 	_ "datapunk/ext/advice" // each for its registration
+	_ "datapunk/ext/age"
 	_ "datapunk/ext/alert"
 	_ "datapunk/ext/amcheck"
 	_ "datapunk/ext/analytic"

@@ -1,0 +1,141 @@
+package age_test
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+
+	"datapunk/server/nodetest"
+)
+
+// on returns the SQL for a query of one column on the graph g.
+func on(query string) string {
+	return "SELECT * FROM ag_catalog.cypher('g', $$" + query + "$$) AS (x ag_catalog.agtype)"
+}
+
+func start(t *testing.T) *nodetest.Node {
+	n := nodetest.Start(t)
+	n.Run("CREATE EXTENSION age; SELECT ag_catalog.create_graph('g')")
+	n.Run(on("CREATE (a:P {n: 1})-[:K]->(:P {n: 2})-[:K]->(c:P {n: 3})-[:K]->(:Q {n: 4})"))
+	return n
+}
+
+func TestReading(t *testing.T) {
+	n := start(t)
+	for _, c := range [][]string{
+		{"MATCH (a)-[:K]-({n: 2}) RETURN a.n ORDER BY a.n DESC", "3", "1"},
+		{"MATCH p = (a)-[*2]->({n: 4}) RETURN [v IN nodes(p) | v.n]", "[2, 3, 4]"},
+		{"MATCH (a:Q) OPTIONAL MATCH (a)-->(b) RETURN [a.n, b]", "[4, null]"},
+		{"MATCH (a) WITH label(a) AS l, sum(a.n) AS s WHERE s > 4 RETURN l", `"P"`},
+		{"MATCH (a) WITH a ORDER BY a.n DESC RETURN collect(a.n)", "[4, 3, 2, 1]"},
+		{"MATCH (a:Q) CALL { WITH a MATCH (a)<-[*]-(b) RETURN count(b) AS c } RETURN c + COUNT { (a)--() }", "4"},
+		{"MATCH (a) WHERE NOT (a)<--() RETURN a {.n, next: [(a)-->(b) | b.n]}", `{"n": 1, "next": [2]}`},
+		{"MATCH ()-[e]->(:Q) RETURN startNode(e).n UNION RETURN 3.0 LIMIT 0", "3"},
+		{"RETURN [reduce(s = 0, i IN range(1, 600) | s + i), log10(1000), any(i IN [0, null] WHERE i > 0)]", "[180300, 3.0, null]"},
+		{"WITH '\\'); --\\\\' AS `a\"b` RETURN `a\"b`", `"'); --\\"`},
+	} {
+		n.Want(on(c[0]), c[1:]...)
+	}
+	n.Fails(on("MATCH (a RETURN a"), `syntax error at or near "RETURN"`)
+	n.Fails(on("RETURN 9223372036854775807 + 1"), "out of range")
+	n.Fails(on("RETURN "+strings.Repeat("[", 5000)), "stack depth")
+
+	// Views and prepared statements see later labels.
+	n.Run("CREATE VIEW v AS " + on("MATCH (a) RETURN count(a)"))
+	n.Run("PREPARE p AS SELECT * FROM ag_catalog.cypher('g', $$MATCH (a {n: $n}) RETURN label(a)$$, $1) AS (x varchar(9))")
+	for range 7 {
+		n.Want(`EXECUTE p('{"n": 5}')`)
+	}
+	n.Run(on("CREATE (:R {n: 5})"))
+	n.Want(`EXECUTE p('{"n": 5}')`, "R")
+	n.Want("SELECT * FROM v", "5")
+	n.Run("SELECT ag_catalog.age_prepare_cypher('g', 'MATCH (a:R) RETURN a.n')")
+	n.Want("SELECT * FROM ag_catalog.cypher(NULL, NULL) AS (x int)", "5")
+}
+
+func TestWriting(t *testing.T) {
+	n := start(t)
+	n.Want(on("UNWIND [1, 9, 9] AS i MERGE (a:P {n: i}) ON CREATE SET a.c = 0 ON MATCH SET a.c = coalesce(a.c, 5) + 1 RETURN a.c"), "6", "1", "1")
+	n.Want(on("MATCH (a {n: 9}) SET a += {d: [1]} REMOVE a.c RETURN properties(a)"), `{"d": [1], "n": 9}`)
+	n.Want(on("UNWIND [1, 1] AS i MERGE (a:P {n: 7, m: null}) RETURN count(DISTINCT a)"), "1")
+	n.Fails(on("CREATE (:New) WITH 1 AS one MATCH (a {n: 2}) DELETE a"), "DETACH DELETE")
+	n.Want("SELECT name FROM ag_catalog.ag_label WHERE id > 2", "P", "K", "Q")
+	n.Run(on("MATCH (a {n: 2}) DETACH DELETE a"))
+	n.Run("BEGIN READ ONLY")
+	n.Fails(on("CREATE ()"), "read-only")
+	n.Run("ROLLBACK")
+	n.Restart()
+	n.Want(`SELECT count(*) FROM g."K"`, "1")
+	n.Want(on("MATCH (a) RETURN count(a)"), "5")
+}
+
+func TestIndexes(t *testing.T) {
+	n := start(t)
+	n.Run(`SET search_path = ag_catalog; SET enable_seqscan = off;
+		INSERT INTO g."Q"(properties) SELECT agtype_build_map('n', i) FROM generate_series(10, 500) i;
+		INSERT INTO g."K"(start_id, end_id) SELECT id, id FROM g."Q"; ANALYZE g."K";
+		CREATE INDEX by_n ON g."Q" (agtype_access_operator(properties, '"n"')); CREATE INDEX by_all ON g."Q" USING gin (properties); ANALYZE g."Q"`)
+	n.Explains(on("MATCH (a:Q)-[*]->(b) WHERE a.n = 1 RETURN b"), "by_n", "K_start_id")
+	n.Run("DROP INDEX g.by_n")
+	n.Explains(on("MATCH (a:Q {n: 4}) RETURN a"), "by_all")
+	n.Want(on("MATCH (a:Q {n: 4.0}) RETURN a.n"), "4")
+}
+
+func TestPrivilegesAndPolicies(t *testing.T) {
+	n := start(t)
+	n.Run(`CREATE ROLE u LOGIN; GRANT USAGE ON SCHEMA g TO u`)
+	u := n.As("u")
+	u.Fails(on("MATCH (a:P) RETURN a"), "permission denied")
+	u.Fails("SELECT ag_catalog.drop_graph('g', true)", "must be owner")
+	n.Run(`SET search_path = ag_catalog; GRANT ALL ON ALL TABLES IN SCHEMA g TO u;
+		ALTER TABLE g."P" ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON g."P" USING (NOT properties @> '{"n": 2}')`)
+	u.Want(on("MATCH (a) RETURN a.n ORDER BY a.n"), "1", "3", "4")
+	u.Want(on("MATCH ({n: 1})-[*]->(b) RETURN b"))
+	u.Want(on("MATCH p = shortestPath(({n: 1})-[*]->({n: 4})) RETURN p"))
+	u.Fails(on("MATCH (a {n: 1}) SET a.n = 2"), "row-level security")
+	n.Run(`ALTER TABLE g."K" ENABLE ROW LEVEL SECURITY`)
+	u.Fails(on("MATCH (a:Q) DELETE a"), "has edge")
+	u.Fails(on("MATCH (a:Q) DETACH DELETE a"), "protected")
+}
+
+func TestConcurrentWrites(t *testing.T) {
+	n := start(t)
+	first, second := n.As("postgres"), n.As("postgres")
+	// overlap runs b until it waits for a, and returns its error.
+	overlap := func(a, b string) error {
+		first.Run("BEGIN; " + on(a))
+		done := make(chan error)
+		go func() { _, err := second.Try(on(b)); done <- err }()
+		n.Await("SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'", "1")
+		first.Run("COMMIT")
+		return <-done
+	}
+	const increment, link = "MATCH (a:Q) SET a.n = a.n + 1", "MATCH (a:Q), (b:R) CREATE (a)-[:K]->(b)"
+	nodetest.Must(t, overlap(increment, increment))
+	n.Want(on("MATCH (a:Q) RETURN a.n"), "6")
+	nodetest.Must(t, overlap("CREATE (:R)", "CREATE (:R)"))
+	if overlap(link, "MATCH (b:R) DELETE b") == nil || overlap("MATCH (b:R) DETACH DELETE b", link) == nil {
+		t.Error("an edge has lost its vertex")
+	}
+	n.Want(`SELECT count(*) FROM g."K"`, "3")
+}
+
+// The bidirectional search has to find the shortest of the paths that the recursive query enumerates.
+func TestShortestPaths(t *testing.T) {
+	n, random := start(t), rand.New(rand.NewPCG(1, 2))
+	n.Run(on("UNWIND range(0, 9) AS i CREATE (:V {i: i})"))
+	for range 16 {
+		n.Run(on(fmt.Sprintf("MATCH (a:V {i: %d}), (b:V {i: %d}) CREATE (a)-[:E]->(b)", random.IntN(10), random.IntN(10))))
+	}
+	for _, pattern := range []string{"(a:V)-[:E*..5]->(b:V)", "(a:V)-[:E*..3]-(b:V)"} {
+		want := n.Run(on("MATCH p = " + pattern + ` WHERE a <> b WITH a, b, collect(p) AS paths, min(length(p)) AS least
+			UNWIND paths AS p WITH p WHERE length(p) = least RETURN p ORDER BY p`))
+		if got := n.Run(on("MATCH p = allShortestPaths(" + pattern + ") RETURN p ORDER BY p")); got != want || got == "" {
+			t.Errorf("%s:\ngot %s\nwant %s", pattern, got, want)
+		}
+	}
+	n.Run(on("MATCH (a:V), (b:V) CREATE (a)-[:E]->(b)"))
+	n.Run("SET statement_timeout = 50")
+	n.Fails(on("MATCH (:V)-[*]-() RETURN count(*)"), "statement timeout")
+}
