@@ -14,9 +14,10 @@ type Capture interface {
 	Lock() error
 	// Add reports row i, with vectors by column number. before is nil for an insertion, and after for a deletion.
 	Add(before, after []*vector.Vector, i int) error
-	// Flush is called at the end of the statement. Reset discards the changes of a statement that failed.
+	// Flush is called at the end of the statement.
 	Flush() error
-	Reset()
+	// Fork returns an empty Capture for the same views.
+	Fork() Capture
 }
 
 // Capturer is an op.Session that maintains incremental views.
@@ -55,12 +56,14 @@ func (w *Writer) capture(before, after []*vector.Vector, i int) error {
 	}
 	c, env := w.fires.capture, w.env
 	if c.execution != env.Execution {
-		c.Reset()
-		c.execution = env.Execution
+		// Each execution owns its changes: the previous one may have failed, or be a
+		// referential action whose Flush is still queued.
+		changes := c.Fork()
+		c.Capture, c.execution = changes, env.Execution
 		err := env.Session.Deferred(&op.Duty{Env: env, Run: func([]byte) error {
 			c.execution = 0
 			defer env.Txn.NextCommand()
-			return c.Flush()
+			return changes.Flush()
 		}}, nil)
 		if err != nil {
 			return err

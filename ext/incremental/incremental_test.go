@@ -148,3 +148,15 @@ func TestWriterSettings(t *testing.T) {
 	n.Run("SET timezone = 'Asia/Tokyo'; SET xmlbinary = hex; SET quote_all_identifiers = on")
 	n.Want("DELETE FROM e; SELECT count(*), current_setting('timezone') FROM v", "0|Asia/Tokyo")
 }
+
+func TestReferentialActions(t *testing.T) {
+	n := start(t)
+	n.Run(`CREATE TABLE parent (id int PRIMARY KEY); INSERT INTO parent SELECT generate_series(1, 9);
+		CREATE TABLE child (id int CHECK (id <> 13) REFERENCES parent ON DELETE CASCADE ON UPDATE CASCADE); INSERT INTO child TABLE parent`)
+	n.Run(view("v", "on", "SELECT count(*), sum(id) FROM child"))
+	n.Fails("UPDATE parent SET id = id + 10", "check constraint")
+	n.Run("UPDATE parent SET id = id + 20")
+	n.Want("TABLE v", "9|225")
+	n.Run("DELETE FROM parent WHERE id > 22")
+	n.Want("TABLE v", "2|43")
+}

@@ -113,10 +113,12 @@ func (c *capture) Lock() error {
 	return nil
 }
 
-func (c *capture) Reset() {
-	for i := range c.subscribers {
-		c.subscribers[i].pending = nil
+func (c *capture) Fork() dml.Capture {
+	fork := &capture{m: c.m, subscribers: slices.Clone(c.subscribers), affected: c.affected}
+	for i := range fork.subscribers {
+		fork.subscribers[i].pending = nil
 	}
+	return fork
 }
 
 func (c *capture) Add(before, after []*vector.Vector, i int) error {

@@ -100,7 +100,7 @@ func (x extSession) PlanAs(role types.OID, c catalog.Snapshot, q *logical.Query,
 		return nil, err
 	}
 	for _, need := range q.Needs { // the query has no masks, so its costs would reveal raw statistics
-		if len(facade{x.s}.MaskPolicy(real).For(x.s.user.OID, real.Relation(need.Relation))) > 0 {
+		if len(facade(x).MaskPolicy(real).For(x.s.user.OID, real.Relation(need.Relation))) > 0 {
 			return nil, pgerr.New(pgerr.InsufficientPrivilege, "a masked role cannot get advice on a table with masks")
 		}
 	}
