@@ -107,8 +107,12 @@ func TestFormat3(t *testing.T) {
 }
 
 // TestFormatEncrypted has files with two data keys.
-func TestFormatEncrypted(t *testing.T) {
-	testFixtureWith(t, crypt.Source{Command: "printf %064d 7"}, "testdata/format-3-encrypted.tar.gz", []string{
+func TestFormatEncrypted(t *testing.T) { testEncrypted(t, "testdata/format-3-encrypted.tar.gz") }
+
+func TestFormat4(t *testing.T) { testEncrypted(t, "testdata/format-4.tar.gz") }
+
+func testEncrypted(t *testing.T, fixture string) {
+	testFixtureWith(t, crypt.Source{Command: "printf %064d 7"}, fixture, []string{
 		"CREATE TABLE doc AS SELECT g AS id, md5(g::text) AS body FROM generate_series(1, 100) g",
 		"CHECKPOINT",
 		"CALL datapunk.rotate_encryption_key()",
