@@ -99,6 +99,16 @@ func TestPrivilegesAndPolicies(t *testing.T) {
 	u.Fails(on("MATCH (a:Q) DETACH DELETE a"), "protected")
 }
 
+func TestLabelsBelongToGraphOwner(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("CREATE EXTENSION age; CREATE ROLE o LOGIN; GRANT CREATE ON DATABASE postgres TO o")
+	owner := n.As("o")
+	owner.Run("SELECT ag_catalog.create_graph('g')")
+	n.Run(on("CREATE (:P)-[:K]->(:P)"))
+	owner.Run(on("CREATE (:P)-[:K]->(:P)"))
+	owner.Want(on("MATCH ()-[e]->() RETURN count(e)"), "2")
+}
+
 func TestConcurrentWrites(t *testing.T) {
 	n := start(t)
 	first, second := n.As("postgres"), n.As("postgres")

@@ -109,6 +109,11 @@ func (c *connection) ensureLabel(name string, edge bool) bool {
 	}
 	c.createLabel(name, "(PRIMARY KEY (id)) INHERITS ("+c.graph.Table(root)+")", edge)
 	c.open(c.graph.Name)
+	// A label that the graph's owner cannot read would fail all its patterns without a label.
+	if first := c.graph.Vertices[0]; c.graph.Catalog.RelationNamed(first.Schema, name).Owner != first.Owner {
+		c.exec("ALTER TABLE " + c.graph.Table(name) + " OWNER TO " + ext.QuoteName(c.graph.Catalog.Role(first.Owner).Name))
+		c.open(c.graph.Name)
+	}
 	return true
 }
 
