@@ -173,6 +173,7 @@ func TestDefinitions(t *testing.T) {
 	n.Await(states, "firing|0")
 	n.Run("SELECT datapunk.pause_alert('a')")
 	n.Await("SELECT state, last_evaluated FROM datapunk.alerts", "paused|NULL")
+	n.Await(states, "paused|0") // or the copy would have the notification, too
 	n.Run("CREATE DATABASE copy TEMPLATE postgres")
 	copied := nodetest.Connect(t, n.URL("postgres", "copy"))
 	copied.Want("UPDATE datapunk_alert.alerts SET paused = false;"+states, "paused|0")
