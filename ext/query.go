@@ -17,7 +17,10 @@ import (
 // privileges and search path.
 type Query struct {
 	SQL  string
-	Args []any // typed as for Session.System
+	Args []any // typed as for Session.System, or constant vectors
+	// Integrity checks need two options that foreign keys have: Newest reads all that is committed, at any isolation level,
+	// and Unforced ignores FORCE ROW LEVEL SECURITY on the current role's own tables.
+	Newest, Unforced bool
 	// Input, if not nil, is a relation that only this statement sees.
 	Input *Input
 	// Columns is called with the result's columns, and then Each with every row or Batches with every batch. All are optional.

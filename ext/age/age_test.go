@@ -109,6 +109,25 @@ func TestLabelsBelongToGraphOwner(t *testing.T) {
 	owner.Want(on("MATCH ()-[e]->() RETURN count(e)"), "2")
 }
 
+func TestDeleteFindsHiddenEdges(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("CREATE EXTENSION age; CREATE ROLE o LOGIN; GRANT CREATE ON DATABASE postgres TO o")
+	owner, remove := n.As("o"), on("MATCH (a:P) DETACH DELETE a")
+	owner.Run("SELECT ag_catalog.create_graph('g');" + on("CREATE (:P)-[:K]->(:Q)"))
+	for _, level := range []string{"REPEATABLE READ", "SERIALIZABLE"} {
+		begin := "BEGIN ISOLATION LEVEL " + level + "; SELECT;"
+		owner.Run(begin)
+		n.Run(on("MATCH (a:P), (b:Q) CREATE (a)-[:K]->(b)"))
+		owner.Fails(remove, "40001")
+		owner.Run("ROLLBACK")
+		owner.Run(begin + remove + "; ROLLBACK")
+	}
+	owner.Run("ALTER TABLE g._ag_label_edge ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
+	owner.Fails(on("MATCH (a:P) DELETE a"), "has edge")
+	owner.Run(remove)
+	n.Want(`SELECT count(*) FROM g."K"`, "0")
+}
+
 func TestConcurrentWrites(t *testing.T) {
 	n := start(t)
 	first, second := n.As("postgres"), n.As("postgres")

@@ -29,8 +29,9 @@ type connection struct {
 }
 
 type statementKey struct {
-	sql  string
-	args int
+	sql              string
+	args             int
+	newest, unforced bool
 }
 
 // statement is prepared once, and takes and returns agtype.
@@ -98,15 +99,27 @@ func (c *connection) collecting(q ext.Query, rows *[]row) ext.Query {
 
 // query runs a statement whose arguments and results are agtype.
 func (c *connection) query(sql string, args ...string) []row {
+	return c.queryWith(ext.Query{SQL: sql}, args...)
+}
+
+// queryAsOwner runs an integrity check as the graph's owner, from whom no policy hides rows.
+func (c *connection) queryAsOwner(q ext.Query, args ...string) (rows []row) {
+	q.Unforced = true
+	raise.If(c.As(c.graph.Vertices[0].Owner, func() error { return raise.Try(func() { rows = c.queryWith(q, args...) }) }))
+	return rows
+}
+
+func (c *connection) queryWith(q ext.Query, args ...string) []row {
 	c.grow(0)
-	key := statementKey{sql, len(args)}
+	key := statementKey{q.SQL, len(args), q.Newest, q.Unforced}
 	s := c.statements[key]
 	if s == nil {
 		if len(c.statements) >= maxStatements {
 			clear(c.statements)
 		}
 		s = &statement{args: mapList(args, func(string) any { return c.parameter(agtype.Null) })}
-		s.run = raise.Must(c.Prepare(c.collecting(ext.Query{SQL: sql, Args: s.args}, &s.rows)))
+		q.Args = s.args
+		s.run = raise.Must(c.Prepare(c.collecting(q, &s.rows)))
 		c.statements[key] = s
 	}
 	for i, arg := range args {

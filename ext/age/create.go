@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"datapunk/ext"
 	"datapunk/ext/age/agtype"
 	"datapunk/ext/age/compile"
 	"datapunk/ext/age/cypher"
@@ -144,16 +145,11 @@ func (x *execution) insert(e agtype.Entity, edge bool) agtype.Entity {
 // lockEndpoints does for new edges what a foreign key would: as the graph's owner, it keeps their vertices from being deleted.
 func (x *execution) lockEndpoints() {
 	for ids := range slices.Chunk(slices.Sorted(maps.Keys(x.endpoints)), idBatch) {
-		if len(x.queryAsOwner("SELECT FROM "+x.graph.Table("")+" WHERE id"+inIDs+" FOR KEY SHARE", idList(ids))) < len(ids) {
+		if len(x.queryAsOwner(ext.Query{SQL: "SELECT FROM " + x.graph.Table("") + " WHERE id" + inIDs + " FOR KEY SHARE"}, idList(ids))) < len(ids) {
 			raise.Errorf(pgerr.ForeignKeyViolation, "a vertex of the new edge does not exist")
 		}
 	}
 	clear(x.endpoints)
-}
-
-func (c *connection) queryAsOwner(sql string, args ...string) (rows []row) {
-	raise.If(c.As(c.graph.Vertices[0].Owner, func() error { return raise.Try(func() { rows = c.query(sql, args...) }) }))
-	return rows
 }
 
 // merge matches or creates the pattern for each row in turn, so that a row finds what an earlier one has created.

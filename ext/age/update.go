@@ -142,18 +142,21 @@ func (x *execution) delete(c *cypher.Clause) {
 // from the current role, which has to delete them.
 func (x *execution) deleteEdges(column, ids string, detach bool) {
 	find := "SELECT DISTINCT ag_catalog.int8_to_agtype(tableoid::int8) FROM " + x.graph.Table(compile.EdgeRoot) + " WHERE " + column + inIDs
-	tables := x.queryAsOwner(find, ids)
+	tables := x.queryAsOwner(ext.Query{SQL: find}, ids)
 	if detach && tables != nil {
 		snapshot := raise.Must(x.Catalog())
 		for _, r := range tables {
 			table := snapshot.Relation(types.OID(agtype.Integer(agtype.Decode(r[0]))))
 			x.query("DELETE FROM ONLY "+ext.QualifiedName(snapshot, table)+" WHERE "+column+inIDs, ids)
 		}
-		if tables = x.queryAsOwner(find, ids); tables != nil {
+		if tables = x.queryAsOwner(ext.Query{SQL: find}, ids); tables != nil {
 			raise.Errorf(pgerr.InsufficientPrivilege, "cannot delete a vertex whose edges are protected by a row-level security policy or a trigger")
 		}
 	}
 	if tables != nil {
 		raise.Errorf(pgerr.ForeignKeyViolation, "Cannot delete a vertex that has edge(s). Delete the edge(s) first, or try DETACH DELETE.")
+	}
+	if x.Setting("transaction_isolation") != "read committed" && x.queryAsOwner(ext.Query{SQL: find, Newest: true}, ids) != nil {
+		raise.Errorf(pgerr.TRSerializationFailure, "could not serialize access due to a concurrently created edge")
 	}
 }

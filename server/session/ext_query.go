@@ -78,7 +78,7 @@ func (x extSession) Prepare(q ext.Query) (func() (int64, error), error) {
 		}
 		x.s.calls.Enter(text(q.SQL))
 		defer x.s.calls.Leave()
-		running, err := statement.Start(params)
+		running, err := x.start(statement, params, q)
 		if err != nil {
 			return 0, within(language(x).Error(err), q.SQL)
 		}
@@ -89,6 +89,14 @@ func (x extSession) Prepare(q ext.Query) (func() (int64, error), error) {
 		}
 		return rows, nil
 	}, nil
+}
+
+// start starts a statement with the snapshot and row security that q asks for.
+func (x extSession) start(statement *inner, params []*vector.Vector, q ext.Query) (procedure.Running, error) {
+	newest, unforced := x.s.newest, x.s.unforced
+	defer func() { x.s.newest, x.s.unforced = newest, unforced }()
+	x.s.newest, x.s.unforced = newest || q.Newest, unforced || q.Unforced
+	return statement.Start(params)
 }
 
 // deliver passes a statement's result to the callbacks of q.
