@@ -78,6 +78,9 @@ func withCutoffs(fn func(ext.Session, catalog.Snapshot, selection, ext.Row) ([]e
 			}
 			if row[2] != nil && err == nil {
 				x.keys.First, err = cutoff(s, args[2], keyType(r))
+				if keyType(r) == types.Date && afterMidnight(s.Env(), args[2]) {
+					x.keys.First++
+				}
 			}
 			if err != nil {
 				return nil, err
@@ -96,7 +99,8 @@ func cutoff(s ext.Session, v *vector.Vector, key *types.Type) (n int64, err erro
 		return timeAs(s.Env(), v, 0, key)
 	}
 	age := intervalAt(v, 0)
-	rows, err := s.System("SELECT (now() - (make_interval(0, $1::int, 0, $2::int) + $3 * interval '1 microsecond'))::text", age.Months, age.Days, age.Micros)
+	// JSON has the ISO form under every DateStyle.
+	rows, err := s.System("SELECT to_json(now() - (make_interval(0, $1::int, 0, $2::int) + $3 * interval '1 microsecond')) #>> '{}'", age.Months, age.Days, age.Micros)
 	if err != nil {
 		return 0, err
 	}

@@ -4,6 +4,7 @@ import (
 	"datapunk/catalog/partition"
 	"datapunk/sql/function"
 	"datapunk/types"
+	"datapunk/types/datetime"
 	"datapunk/types/format"
 	"datapunk/types/vector"
 )
@@ -23,7 +24,17 @@ func timeAs(env *function.Env, v *vector.Vector, i int, to *types.Type) (int64, 
 	if !(isTime(from) && isTime(to)) && from != types.Text && from != types.Unknown {
 		return 0, invalid("invalid time argument type \"%s\"", from.Name).WithHint("Cast the argument to \"%s\".", to.Name)
 	}
+	iso := env.Format.Copy()
+	if iso.Datetime != nil { // other styles can read back as a different time
+		iso.Datetime.DateStyle = datetime.StyleISO
+	}
 	out := vector.New(to, 1)
-	err := format.ParseText(env.Format, to, -1, string(format.AppendText(nil, env.Format, v, v.Index(i))), out, 0)
+	err := format.ParseText(env.Format, to, -1, string(format.AppendText(nil, iso, v, v.Index(i))), out, 0)
 	return partition.Integer(out, 0), err
+}
+
+// afterMidnight reports whether the first row is a time that the conversion to a date rounds down.
+func afterMidnight(env *function.Env, v *vector.Vector) bool {
+	exact, err := timeAs(env, v, 0, types.Timestamp)
+	return err == nil && exact%day != 0
 }

@@ -66,8 +66,7 @@ func gapfillRange(c *function.Call, pairs []*vector.Vector) (start, finish int64
 		}
 		past := op == ">" || op == "<="
 		if c.Return == types.Date && !past { // a timestamp has been rounded down
-			exact, err := timeAs(c.Env, v, 0, types.Timestamp)
-			past = err == nil && exact%day != 0
+			past = afterMidnight(c.Env, v)
 		}
 		if past && n < math.MaxInt64 {
 			n++

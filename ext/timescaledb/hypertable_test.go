@@ -61,6 +61,17 @@ func TestChunks(t *testing.T) {
 	c.Fails("CREATE TABLE x (ts timestamp) WITH (tsdb.hypertable, tsdb.other = 1)", "0A000")
 }
 
+func TestCutoffs(t *testing.T) {
+	_, c := start(t)
+	c.Run("CREATE TABLE m (ts timestamptz) WITH (tsdb.hypertable, tsdb.chunk_interval = '1 hour'); INSERT INTO m VALUES (now()), ('2024-02-01')")
+	c.Run("CREATE TABLE d (ts date); SELECT create_hypertable('d', by_range('ts', interval '1 day')); INSERT INTO d VALUES ('2024-01-01'), ('2024-01-02')")
+	c.Want("SELECT show_chunks('d', newer_than => timestamp '2024-01-01 12:00')", "d_p20240102")
+	c.Run("SET datestyle = 'German, MDY'")
+	c.Want("SELECT count(*) FROM drop_chunks('m', date '2024-01-03')", "0")
+	c.Run("SET datestyle = 'SQL, MDY'; SET timezone = 'Asia/Shanghai'") // on input, CST is an American zone
+	c.Want("SELECT count(*) FROM drop_chunks('m', interval '3 hours')", "1")
+}
+
 func TestMigrate(t *testing.T) {
 	n, c := start(t)
 	alice := n.As("alice")
