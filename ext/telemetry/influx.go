@@ -3,6 +3,7 @@ package telemetry
 import (
 	"bytes"
 	"cmp"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"datapunk/ext"
@@ -82,7 +84,14 @@ func (r *request) writeMeasurement(table string, points []*wire.Point) error {
 		r.reject(1, lineOf(c.point), c.reason)
 	}
 	sql := l.upsertStatement(table)
-	write := func(batch []*wire.Point) error { return r.upsert(sql, l.arrays(batch)...) }
+	write := func(batch []*wire.Point) error {
+		err := r.upsert(sql, l.arrays(batch)...)
+		// A retry adds a column that was dropped meanwhile. The same error from within a trigger would last.
+		if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42703" && e.Where == "" {
+			return refuse(http.StatusServiceUnavailable, "%v", e)
+		}
+		return err
+	}
 	for batch := range slices.Chunk(mergeDuplicates(l.points), min(batchRows, batchValues/(len(l.used)+1))) {
 		if err := writeBatch(r, batch, write, lineOf); err != nil {
 			return err

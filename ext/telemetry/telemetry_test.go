@@ -69,6 +69,18 @@ func TestLineProtocol(t *testing.T) {
 	r.Want("SELECT * FROM datapunk.telemetry_writes WHERE requests > 0", "influxdb|5|2|7|5")
 }
 
+func TestColumnDroppedDuringWrite(t *testing.T) {
+	r := start(t)
+	r.post("/write", "m v=1,x=1 1", 204, "")
+	r.Run("BEGIN; ALTER TABLE m DROP x")
+	var wg sync.WaitGroup
+	wg.Go(func() { r.post("/write", "m v=1,x=1 2", 503, "42703") })
+	r.Await("SELECT count(*) > 0 FROM pg_locks WHERE NOT granted", "t")
+	r.Run("COMMIT")
+	wg.Wait()
+	r.post("/write", "m v=1,x=1 2", 204, "")
+}
+
 func TestStatuses(t *testing.T) {
 	r := start(t)
 	r.post("/write?u=agent&p=secret", "m x=1 1", 204, "", "Authorization", "")
