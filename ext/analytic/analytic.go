@@ -27,7 +27,9 @@ func init() {
 			l.baseType(name)
 		}
 	}
-	register(ext.Extension{Name: "timescaledb_toolkit", Files: files, Types: forms}, declareTypes, declareDistinct, declarePercentiles,
-		declareStats, declareCandlesticks, declareCounters, declareTimeWeights, declareDownsampling, declareFunnels)
+	register(ext.Extension{Name: "timescaledb_toolkit", Files: files, Types: forms},
+		version("1.0"), declareTypes, declareDistinct, declarePercentiles,
+		declareStats, declareCandlesticks, declareCounters, declareTimeWeights, declareDownsampling, declareFunnels,
+		version("1.1"), declareMissing)
 	ext.Register(ext.Extension{Name: "datapunk_forecast", BuiltinFunctions: seriesFunctions()})
 }

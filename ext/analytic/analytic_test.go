@@ -93,3 +93,27 @@ func TestStoredFormat(t *testing.T) {
 	start(t).Want(`SELECT hyperloglog(16, v), hyperloglog(64, v::text), hyperloglog(64, t), percentile_agg(v), counter_agg(t, v), time_weight('linear', t, v),
 		candlestick_agg(t, v, v), lttb(t, v, 3) FROM generate_series(1, 3) v, to_timestamp(v) t`, strings.Join(strings.Fields(string(stored)), "|"))
 }
+
+func TestUnusualValues(t *testing.T) {
+	n := start(t)
+	n.Want(`SELECT DISTINCT corr(s)::float4, determination_coeff(s)::float4, (x_intercept(s) / k)::float4, (intercept(s) / k)::float4
+		FROM (SELECT k, stats_agg(i * k, (i + 1) * k) s FROM generate_series(1, 5) i, unnest('{1e-120,1,1e120}'::float8[]) k GROUP BY k) x`, "1|1|1|-1")
+	n.Want("SELECT approx_percentile_rank(1000.8, percentile_agg(1000.9)), approx_percentile_rank(1001, percentile_agg(1000.9))", "0|1")
+	n.Want(`SELECT delta(counter_agg(t, v)), counter_agg(t, 'NaN'), low(candlestick_agg(t, v, 1)), high(candlestick_agg(t, v, 1))
+		FROM unnest('{100,NaN,3}'::float8[]) WITH ORDINALITY x(v, i), to_timestamp(i) t`, "3|NULL|3|100")
+	n.Want("SELECT count(*) FROM unnest((SELECT lttb(ts, CASE WHEN i % 100 = 1 THEN float8 'NaN' ELSE (i = 777)::int END, 20) FROM m)) WHERE value = 1", "1")
+}
+
+func TestMissingFunctions(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("CREATE EXTENSION timescaledb_toolkit VERSION '1.0'; CREATE TABLE stored AS SELECT stats_agg(7) AS s")
+	n.Fails("SELECT tdigest(100, 1)", "42883")
+	n.Run("ALTER EXTENSION timescaledb_toolkit UPDATE")
+	n.Want("SELECT average(rollup(s)) FROM stored", "7")
+	for name, call := range map[string]string{"tdigest": "approx_percentile(0.5, tdigest(100, 1))", "gauge_agg": "delta(gauge_agg(now(), 1))",
+		"state_agg": "duration_in(state_agg(now(), 'on'), 'on')", "heartbeat_agg": "uptime(heartbeat_agg(now(), now(), '1 day', '1 min'))",
+		"freq_agg": "topn(freq_agg(0.1, 1), 3)", "max_n": "max_n(1, 3) OVER ()", "skewness": "skewness(s)"} {
+		n.Fails("SELECT "+call+" FROM stored", "0A000")
+		n.Fails("SELECT "+call+" FROM stored", name)
+	}
+}

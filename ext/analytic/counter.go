@@ -17,10 +17,13 @@ func declareCounters(l *library) {
 			if err != nil {
 				return err
 			}
+			if math.IsNaN(r.float(1)) { // it would hide a reset
+				return c.add(b)
+			}
 			return addPoint(c, b, r, 0)
 		}, func(c *collection[sketch.Point, sketch.Bounds], env *function.Env) (any, error) {
 			s := &sketch.Counter{Bounds: c.options}
-			return s, replay(c, env, s.Add)
+			return when(len(c.items) > 0, s), replay(c, env, s.Add)
 		})
 	}
 	declareTimeline[sketch.Counter](l, "countersummary")

@@ -16,21 +16,34 @@ import (
 
 // library collects an extension's kernels by symbol, and the statements that create them.
 type library struct {
-	symbols map[string]*function.Impl
-	script  strings.Builder
+	symbols  map[string]*function.Impl
+	script   *strings.Builder // of the version that is being declared
+	versions map[string]*strings.Builder
+}
+
+// version assigns the declarations after it to the script of a version. Those of a released version must not change.
+func version(name string) func(*library) {
+	return func(l *library) {
+		l.script = new(strings.Builder)
+		l.versions[name] = l.script
+	}
 }
 
 // register registers an extension whose declarations run on first use.
 func register(e ext.Extension, declarations ...func(*library)) {
 	declared := sync.OnceValue(func() *library {
-		l := &library{symbols: map[string]*function.Impl{}}
+		l := &library{symbols: map[string]*function.Impl{}, versions: map[string]*strings.Builder{}}
 		for _, declare := range declarations {
 			declare(l)
 		}
 		return l
 	})
 	e.Symbol = func(name string) *function.Impl { return declared().symbols[name] }
-	e.Expand = func(script string) string { return script + declared().script.String() }
+	e.Expand = func(script string) string {
+		_, rest, _ := strings.Cut(script, "-- Generated statements of version ")
+		name, _, _ := strings.Cut(rest, " ")
+		return script + declared().versions[name].String()
+	}
 	ext.Register(e)
 }
 
@@ -64,7 +77,7 @@ func (l *library) create(declaration string, impl function.Impl) {
 	}
 	symbol := s.name + "_" + strings.Join(s.inputs, "_")
 	l.symbols[symbol] = &impl
-	fmt.Fprintf(&l.script, "CREATE FUNCTION %q(%s) RETURNS %s LANGUAGE C AS 'MODULE_PATHNAME', '%s' IMMUTABLE PARALLEL SAFE%s;\n",
+	fmt.Fprintf(l.script, "CREATE FUNCTION %q(%s) RETURNS %s LANGUAGE C AS 'MODULE_PATHNAME', '%s' IMMUTABLE PARALLEL SAFE%s;\n",
 		s.name, s.parameters, s.result, symbol, strict)
 }
 
@@ -73,7 +86,7 @@ func (l *library) createAggregate(s signature, start function.NewAggregator) {
 	step, final, inputs := "_"+s.name+"_step", "_"+s.name+"_final", "(internal?, "+strings.Join(s.inputs, ", ")+") "
 	l.create(step+inputs+"internal", function.Impl{Eval: ext.Uncallable.Eval, Agg: start})
 	l.create(final+inputs+s.result, ext.Uncallable)
-	fmt.Fprintf(&l.script, "CREATE AGGREGATE %q(%s) (SFUNC = %s, STYPE = internal, FINALFUNC = %s, FINALFUNC_EXTRA, PARALLEL = SAFE);\n",
+	fmt.Fprintf(l.script, "CREATE AGGREGATE %q(%s) (SFUNC = %s, STYPE = internal, FINALFUNC = %s, FINALFUNC_EXTRA, PARALLEL = SAFE);\n",
 		s.name, s.parameters, step, final)
 }
 
@@ -117,12 +130,12 @@ func accessor[S any, P summary[S], R any](l *library, declaration string, get fu
 func (l *library) baseType(name string) {
 	io := function.Table{}
 	ext.InOut(io, "")
-	fmt.Fprintf(&l.script, "CREATE TYPE %s;\n", name)
+	fmt.Fprintf(l.script, "CREATE TYPE %s;\n", name)
 	l.create(name+"_in(cstring) "+name, io["in"])
 	l.create(name+"_out("+name+") cstring", io["out"])
 	l.create(name+"_recv(internal) "+name, io["recv"])
 	l.create(name+"_send("+name+") bytea", io["send"])
-	fmt.Fprintf(&l.script, "CREATE TYPE %[1]s (INPUT = %[1]s_in, OUTPUT = %[1]s_out, RECEIVE = %[1]s_recv, SEND = %[1]s_send, STORAGE = extended);\n", name)
+	fmt.Fprintf(l.script, "CREATE TYPE %[1]s (INPUT = %[1]s_in, OUTPUT = %[1]s_out, RECEIVE = %[1]s_recv, SEND = %[1]s_send, STORAGE = extended);\n", name)
 }
 
 // form returns the I/O functions of a summary. The binary form is the stored one, and the text is its Base64.

@@ -30,8 +30,8 @@ func declareStats(l *library) {
 		if s.Y.Deviations() == 0 {
 			return when(s.X.Deviations() != 0, 1.0)
 		}
-		xy := s.Comoment()
-		return ratio(xy*xy, s.X.Deviations()*s.Y.Deviations())
+		r, defined := correlation(s)
+		return when(defined, r*r)
 	})
 	method(l, "covariance(summary statssummary2d, method text = 'sample') float8", 0, func(s *sketch.Regression, r row) (any, error) {
 		n, err := degreesOfFreedom(&s.X, r)
@@ -45,7 +45,17 @@ func degreesOfFreedom(s *sketch.Stats, r row) (float64, error) {
 }
 
 func xIntercept(s *sketch.Regression) float64 {
-	return s.X.Mean() - s.Y.Mean()*s.X.Deviations()/s.Comoment()
+	return s.X.Mean() - s.Y.Mean()*(s.X.Deviations()/s.Comoment())
+}
+
+// correlation returns Pearson's coefficient, also where the product of the deviations overflows or underflows.
+func correlation(s *sketch.Regression) (r float64, defined bool) {
+	x, y := s.X.Deviations(), s.Y.Deviations()
+	scale := math.Sqrt(x * y)
+	if scale < 1e-150 || scale > 1e150 {
+		scale = math.Sqrt(x) * math.Sqrt(y)
+	}
+	return max(-1, min(s.Comoment()/scale, 1)), x != 0 && y != 0
 }
 
 // declareMoments declares the accessors of one variable.
@@ -67,9 +77,10 @@ func declareLine[S any, P summary[S]](l *library, typ string, of func(P) *sketch
 	accessor(l, "slope("+typ+") float8", func(s P) any { return ratio(of(s).Comoment(), of(s).X.Deviations()) })
 	accessor(l, "intercept("+typ+") float8", func(s P) any {
 		r := of(s)
-		return when(r.X.Deviations() != 0, r.Y.Mean()-r.X.Mean()*r.Comoment()/r.X.Deviations())
+		return when(r.X.Deviations() != 0, r.Y.Mean()-r.X.Mean()*(r.Comoment()/r.X.Deviations()))
 	})
 	accessor(l, "corr("+typ+") float8", func(s P) any {
-		return ratio(of(s).Comoment(), math.Sqrt(of(s).X.Deviations()*of(s).Y.Deviations()))
+		r, defined := correlation(of(s))
+		return when(defined, r)
 	})
 }

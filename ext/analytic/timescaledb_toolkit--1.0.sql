@@ -1,1 +1,1 @@
--- The statements are generated from the declarations in Go (library.go).
+-- Generated statements of version 1.0 follow (library.go).

@@ -15,7 +15,8 @@ type Candlestick struct {
 // Size estimates the bytes held.
 func (*Candlestick) Size() int { return 224 }
 
-// AddPrices includes the prices of a period. Of equal extremes, the earliest counts.
+// AddPrices includes the prices of a period. Of equal extremes, the earliest counts. NaN, which cmp.Compare puts first
+// whatever its sign, is an extreme only if there is no other price.
 func (s *Candlestick) AddPrices(open, high, low, closing Point) {
 	if !s.started || open.Compare(s.Open) < 0 {
 		s.Open = open
@@ -23,7 +24,7 @@ func (s *Candlestick) AddPrices(open, high, low, closing Point) {
 	if !s.started || cmp.Or(cmp.Compare(s.High.Value, high.Value), high.Compare(s.High)) < 0 {
 		s.High = high
 	}
-	if !s.started || cmp.Or(cmp.Compare(low.Value, s.Low.Value), low.Compare(s.Low)) < 0 {
+	if !s.started || cmp.Or(cmp.Compare(-s.Low.Value, -low.Value), low.Compare(s.Low)) < 0 {
 		s.Low = low
 	}
 	if !s.started || closing.Compare(s.Close) > 0 {

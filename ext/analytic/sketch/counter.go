@@ -124,6 +124,8 @@ func (s *Counter) transfer(c *codec) {
 	c.span(&s.Span)
 	c.points(&s.Second, &s.Penultimate)
 	s.Trend.transfer(c)
+	c.require((s.Count() == 1) == (s.First.Time == s.Last.Time))
+	c.require(s.First.Time <= min(s.Second.Time, s.Penultimate.Time) && max(s.Second.Time, s.Penultimate.Time) <= s.Last.Time)
 	c.integer(&s.Changes, 0, s.Count()-1)
 	c.integer(&s.Resets, 0, s.Changes)
 	c.totals(&s.lost)

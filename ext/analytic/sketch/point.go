@@ -86,11 +86,17 @@ func (v Timevector) Downsample(n int) Timevector {
 	}
 	bound := func(i int) int { return min(1+i*(len(v)-2)/(n-2), len(v)) }
 	picked := append(make(Timevector, 0, n), v[0])
+	origin := Point{Time: v[0].Time} // the last picked point that is not NaN
 	for i := range n - 2 {
-		origin, candidates := picked[i], v[bound(i):bound(i+1)]
+		if !math.IsNaN(picked[i].Value) {
+			origin = picked[i]
+		}
+		candidates := v[bound(i):bound(i+1)]
 		var x, y float64 // a multiple of the next bucket's centre, relative to origin
 		for _, p := range v[bound(i+1):bound(i+2)] {
-			x, y = x+Seconds(origin.Time, p.Time), y+(p.Value-origin.Value)
+			if x += Seconds(origin.Time, p.Time); !math.IsNaN(p.Value) {
+				y += p.Value - origin.Value
+			}
 		}
 		best, largest := candidates[0], -1.0
 		for _, p := range candidates {

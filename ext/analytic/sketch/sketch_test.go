@@ -94,3 +94,15 @@ func FuzzDecode(f *testing.F) {
 		exercise(t, data, func(v, o *Timevector) error { *v = append(*v, *o...); return nil }, func(v *Timevector) { *v = v.Downsample(3) })
 	})
 }
+
+func TestInconsistentSummaries(t *testing.T) {
+	u, c := new(UDDSketch), new(Counter)
+	must(t, u.Configure(minBuckets, 0.01))
+	must(t, Decode(Encode(u), new(UDDSketch)))
+	u.Add(1)
+	c.Add(Point{1, 1})
+	u.Min, c.Second.Time = 2, 0
+	if Decode(Encode(u), new(UDDSketch)) == nil || Decode(Encode(c), new(Counter)) == nil {
+		t.Error("an inconsistent summary is accepted")
+	}
+}

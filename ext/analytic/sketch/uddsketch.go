@@ -143,8 +143,13 @@ func (u *UDDSketch) Percentiles(fractions ...float64) ([]float64, error) {
 
 // Rank estimates the fraction of the values that are below x. Half of those in its own bucket count.
 func (u *UDDSketch) Rank(x float64) float64 {
-	if math.IsNaN(x) {
-		return x
+	switch {
+	case math.IsNaN(x) || u.Count == 0:
+		return math.NaN()
+	case x < u.Min:
+		return 0
+	case x > u.Max:
+		return 1
 	}
 	own := u.bucketOf(x)
 	halves := u.counts[own]
@@ -178,4 +183,5 @@ func (u *UDDSketch) transfer(c *codec) {
 		}
 	})
 	c.require(int64(len(buckets)) <= u.limit)
+	c.require(u.Min <= u.Max || u.Count == 0 && math.IsInf(u.Min, 1) && math.IsInf(u.Max, -1))
 }
