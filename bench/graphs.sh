@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Graph algorithms on EDGES (1000000) edges against networkx, and shortest paths against PostgreSQL 15's recursive query.
 # Datapunk's times include reading the table. networkx is shown with and without building its graph from a list in memory.
-# LOUVAIN=1 adds networkx's Louvain, which takes minutes.
+# LOUVAIN=1 adds networkx's Louvain, which takes minutes. PATHS=1 measures only unweighted shortest paths against networkx.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . test/install.sh

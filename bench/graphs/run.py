@@ -49,12 +49,14 @@ def compare(name, measured, work, tolerance=1e-6):
           f"with building {(peer_seconds + building) / seconds:.1f}", flush=True)
 
 
-own, peer = load(own_port), load(peer_port)
+own, peer = load(own_port), None if os.environ.get("PATHS") else load(peer_port)
 graph = nx.DiGraph()
 building, _ = timed(lambda: graph.add_weighted_edges_from(edges))
 hops = call("sum(distance)", "shortest_paths", "0")
-compare("PageRank", call("max(rank)", "pagerank"), lambda: max(nx.pagerank(graph, weight=None, tol=1e-7 / nodes).values()))
 compare("paths", hops, lambda: sum(nx.shortest_path_length(graph, 0).values()))
+if os.environ.get("PATHS"):
+    sys.exit()
+compare("PageRank", call("max(rank)", "pagerank"), lambda: max(nx.pagerank(graph, weight=None, tol=1e-7 / nodes).values()))
 compare("weighted paths", call("sum(distance)", "shortest_paths", "0, 'w'"), lambda: sum(nx.shortest_path_length(graph, 0, weight="weight").values()))
 compare("wcc", call("count(DISTINCT component)", "wcc"), lambda: nx.number_weakly_connected_components(graph))
 compare("scc", call("count(DISTINCT component)", "scc"), lambda: nx.number_strongly_connected_components(graph))

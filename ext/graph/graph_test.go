@@ -23,6 +23,7 @@ func TestAlgorithms(t *testing.T) {
 	n.Want("SELECT * FROM datapunk.shortest_path('e', 'a', 'b', 1, 3, 'w', false)", "0|1|0", "1|2|1", "2|3|2")
 	n.Want("SELECT * FROM datapunk.shortest_paths('e', 'a', 'b', 1, max_distance => 1)", "1|0|NULL", "2|1|1")
 	n.Want("SELECT count(*) FROM (VALUES (4, 1), (9, 1), (1, 9)) v(s, g), datapunk.shortest_path('e', 'a', 'b', s, g)", "0")
+	n.Want("SELECT count(*) FROM datapunk.shortest_paths('e', 'a', 'a', 4294967297)", "0")
 	n.Want("SELECT sum(node) FROM datapunk.wcc('e', 'a', 'b', NULL::bigint)", "28")
 	for _, key := range []string{"md5(%s::text)::uuid", "repeat(%s::text, 30)", "%s / 4.0", "date '2020-01-01' + %s::int", "ARRAY[%s::int]"} {
 		of := func(x string) string { return fmt.Sprintf(key, x) }

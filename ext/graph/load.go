@@ -26,7 +26,7 @@ type graph struct {
 	keyType   *types.Type
 	collation types.OID
 
-	complete, partial, numbers []int32 // scratch space for a batch
+	all, complete, partial, numbers []int32 // scratch space for a batch
 }
 
 // load reads the edges with the caller's privileges, row policies and snapshot.
@@ -36,14 +36,20 @@ func load(s ext.Session, args arguments) (*graph, error) {
 		return nil, err
 	}
 	g := &graph{session: s, Graph: algorithm.Graph{Interrupt: s.Env().Interrupt}}
+	sameType := false
 	for _, c := range relation.Columns {
 		if c.Name == args["source"] {
 			g.collation = c.Collation
+			for _, other := range relation.Columns {
+				sameType = sameType || other.Name == args["target"] && other.Type == c.Type && other.Collation == c.Collation
+			}
 		}
 	}
 	column := func(parameter string) string { return "edges." + ext.QuoteName(argument(args, parameter, "")) }
-	// CASE converts both ends to their common type.
-	list := fmt.Sprintf("CASE WHEN true THEN %[1]s ELSE %[2]s END, CASE WHEN false THEN %[1]s ELSE %[2]s END", column("source"), column("target"))
+	list := column("source") + ", " + column("target")
+	if !sameType { // CASE converts both ends to their common type
+		list = fmt.Sprintf("CASE WHEN true THEN %[1]s ELSE %[2]s END, CASE WHEN false THEN %[1]s ELSE %[2]s END", column("source"), column("target"))
+	}
 	if args["weight"] != nil {
 		list += ", " + column("weight") + "::pg_catalog.float8"
 	}
@@ -67,7 +73,11 @@ func (g *graph) add(b *vector.Batch) (err error) {
 	if err := room.For(g.nodes.Grown(2 * b.Rows())); err != nil { // the hash table grows by copying
 		return err
 	}
-	rows := b.Selection(nil)
+	rows := b.Sel
+	if rows == nil {
+		g.all = b.Selection(g.all)
+		rows = g.all
+	}
 	if b.Cols[0].Nulls.Any() || b.Cols[1].Nulls.Any() {
 		rows = g.addIsolated(b, rows)
 	}
@@ -145,7 +155,9 @@ func grow[T int32 | float64](list []T, n int) ([]T, error) {
 // find returns the node of an argument, or algorithm.None.
 func (g *graph) find(value any) (int32, error) {
 	key := vector.New(g.keyType, 1)
-	if err := ext.SetValue(g.session.Env().Format, key, 0, value); err != nil || g.Nodes == 0 {
+	if err := ext.SetValue(g.session.Env().Format, key, 0, value); pgerr.Is(err, pgerr.NumericValueOutOfRange) {
+		return algorithm.None, nil
+	} else if err != nil || g.Nodes == 0 {
 		return algorithm.None, err
 	}
 	found, _ := g.nodes.Lookup([]*vector.Vector{key}, 1, []int32{0}, nil)

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"math"
+	"math/rand/v2"
 	"runtime/debug"
+	"slices"
 	"testing"
 
 	"datapunk/internal/pgerr"
@@ -36,6 +38,36 @@ func TestCancel(t *testing.T) {
 	for i, err := range runAll(chain, Sequence(n)) {
 		if !errors.Is(err, context.Canceled) {
 			t.Errorf("algorithm %d: %v", i, err)
+		}
+	}
+}
+
+// Breadth-first search agrees with Dijkstra's algorithm on weights of 1, whether or not the edges are grouped by source.
+func TestBreadthFirst(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 1))
+	for round := range 200 {
+		n := 1 + random.Int32N(2000)
+		g, edges := Graph{Nodes: int(n), Interrupt: func() error { return nil }}, map[[2]int32]bool{}
+		for range 1 + random.Int32N(5*n) {
+			g.From, g.To = append(g.From, random.Int32N(n)), append(g.To, random.Int32N(n))
+		}
+		if round%2 == 0 {
+			slices.Sort(g.From)
+		}
+		for i, u := range g.From {
+			edges[[2]int32{u, g.To[i]}] = true
+		}
+		directed, limit := round%3 > 0, float64(random.IntN(30))/2
+		got, err := g.ShortestPaths(directed, 0, None, limit)
+		g.Weights = slices.Repeat([]float64{1}, len(g.From))
+		want, _ := g.ShortestPaths(directed, 0, None, limit)
+		if err != nil || !slices.Equal(got.Distance, want.Distance) || len(got.Reached) != len(want.Reached) {
+			t.Fatalf("round %d: the distances differ: %v", round, err)
+		}
+		for _, v := range got.Reached[1:] {
+			if u := got.Previous[v]; got.Distance[u]+1 != got.Distance[v] || !edges[[2]int32{u, v}] && (directed || !edges[[2]int32{v, u}]) {
+				t.Fatalf("round %d: %d does not precede %d", round, u, v)
+			}
 		}
 	}
 }

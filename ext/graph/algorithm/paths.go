@@ -20,6 +20,9 @@ type Paths struct {
 // ShortestPaths searches from start up to a distance, and stops at goal, which may be None.
 // It uses Dijkstra's algorithm, or breadth-first search if there are no weights.
 func (g *Graph) ShortestPaths(directed bool, start, goal int32, limit float64) (*Paths, error) {
+	if g.Weights == nil {
+		return g.breadthFirst(directed, start, goal, limit)
+	}
 	a, err := g.adjacency(directed)
 	if err != nil {
 		return nil, err
@@ -31,10 +34,7 @@ func (g *Graph) ShortestPaths(directed bool, start, goal int32, limit float64) (
 	defer memory.Release()
 	p := &Paths{make([]int32, 0, g.Nodes), slices.Repeat([]float64{math.Inf(1)}, g.Nodes), make([]int32, g.Nodes)}
 	p.Distance[start], p.Previous[start] = 0, None
-	queue := &frontier{nodes: make([]int32, 0, g.Nodes), distance: p.Distance}
-	if g.Weights != nil {
-		queue.position = slices.Repeat([]int32{None}, g.Nodes)
-	}
+	queue := &frontier{nodes: make([]int32, 0, g.Nodes), position: slices.Repeat([]int32{None}, g.Nodes), distance: p.Distance}
 	for queue.update(start); queue.Len() > 0; {
 		u := queue.next()
 		if p.Reached = append(p.Reached, u); u == goal {
@@ -62,30 +62,23 @@ func (p *Paths) To(goal int32) (path []int32) {
 	return path
 }
 
-// frontier is an indexed binary heap of nodes by distance, or a FIFO queue if position is nil.
+// frontier is an indexed binary heap of nodes by distance.
 type frontier struct {
 	nodes, position []int32
 	distance        []float64
 }
 
 func (f *frontier) update(v int32) {
-	switch {
-	case f.position == nil:
-		f.nodes = append(f.nodes, v)
-	case f.position[v] == None:
+	if f.position[v] == None {
 		heap.Push(f, v)
-	default:
+	} else {
 		heap.Fix(f, int(f.position[v]))
 	}
 }
 
 func (f *frontier) next() int32 {
 	v := f.nodes[0]
-	if f.position == nil {
-		f.nodes = f.nodes[1:]
-	} else {
-		heap.Pop(f)
-	}
+	heap.Pop(f)
 	return v
 }
 
