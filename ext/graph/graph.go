@@ -1,7 +1,7 @@
 // Package graph provides graph algorithms on ordinary edge tables and views, as functions of the built-in schema.
 //
-// A call reads the edges with a query of the caller's, numbers their keys in a hash table (load.go), runs a function of
-// package algorithm, and streams its result (result.go). Nothing is kept between calls.
+// A call reads the edges with a query of the caller's, numbers their keys in a hash table (load.go) or an array (dense.go),
+// runs a function of package algorithm, and streams its result (result.go). Nothing is kept between calls.
 package graph
 
 import (

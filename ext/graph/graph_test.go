@@ -46,3 +46,14 @@ func TestGuards(t *testing.T) {
 	n.Run("CREATE VIEW periodic(a, b) AS VALUES (1, 2), (2, 1), (3, 1); SET statement_timeout = 100")
 	n.Fails("SELECT datapunk.pagerank('periodic', 'a', 'b', damping => 1, max_iterations => 2000000000)", "57014")
 }
+
+// Nodes keep their identity when a late key moves them from the array to the hash table.
+func TestIntegerKeys(t *testing.T) {
+	n := nodetest.Start(t)
+	for _, odd := range []string{"30011", "-1", "2000000000", "30011::int8", "4294967297"} {
+		n.Run(`DROP VIEW IF EXISTS chain; CREATE VIEW chain AS SELECT i, k AS a, lead(k) OVER (ORDER BY i) AS b
+			FROM (SELECT i, CASE i WHEN 25000 THEN ` + odd + ` ELSE i * 7919 % 30011 END AS k FROM generate_series(0, 29999) i) x`)
+		n.Want("SELECT count(*) FROM datapunk.shortest_paths('chain', 'a', 'b', 0::int8) JOIN chain ON a = node AND i = distance", "30000")
+		n.Want("SELECT count(*) FROM datapunk.shortest_paths('chain', 'a', 'b', -2)", "0")
+	}
+}

@@ -3,6 +3,7 @@ package graph
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"datapunk/executor/hash"
 	"datapunk/ext"
@@ -18,11 +19,13 @@ import (
 // maxWeight keeps all sums of weights finite.
 const maxWeight = 1e280
 
-// graph is a loaded edge table. A node's number is the row of its key in nodes.
+// graph is a loaded edge table. A node's number is the row of its key in nodeKeys.
 type graph struct {
 	algorithm.Graph
 	session   ext.Session
 	nodes     *hash.Table
+	dense     *denseKeys // replaces nodes while all keys are small integers
+	nodeKeys  *vector.Vector
 	keyType   *types.Type
 	collation types.OID
 
@@ -54,7 +57,16 @@ func load(s ext.Session, args arguments) (*graph, error) {
 		list += ", " + column("weight") + "::pg_catalog.float8"
 	}
 	_, err = s.Run(ext.Query{SQL: "SELECT " + list + " FROM " + ext.QualifiedName(snapshot, relation) + " AS edges", Columns: g.begin, Batches: g.add})
-	return g, err
+	if err != nil {
+		return nil, err
+	}
+	if g.nodeKeys = g.nodes.Keys.Cols[0]; g.dense != nil {
+		if err := room.For(8 * int64(g.Nodes)); err != nil {
+			return nil, err
+		}
+		g.nodeKeys = integerVector(g.keyType, g.dense.keys)
+	}
+	return g, nil
 }
 
 func (g *graph) begin(columns []types.Field) error {
@@ -62,6 +74,9 @@ func (g *graph) begin(columns []types.Field) error {
 		return pgerr.Newf(pgerr.DatatypeMismatch, "type %s cannot identify nodes, because it has no ordering", g.keyType.Name)
 	}
 	g.nodes = hash.New([]*types.Type{g.keyType}, []types.OID{g.collation})
+	if g.keyType.OID == types.OIDInt4 || g.keyType.OID == types.OIDInt8 {
+		g.dense = new(denseKeys)
+	}
 	return nil
 }
 
@@ -79,13 +94,18 @@ func (g *graph) add(b *vector.Batch) (err error) {
 		rows = g.all
 	}
 	if b.Cols[0].Nulls.Any() || b.Cols[1].Nulls.Any() {
-		rows = g.addIsolated(b, rows)
+		if rows, err = g.addIsolated(b, rows); err != nil {
+			return err
+		}
 	}
 	for end, list := range []*[]int32{&g.From, &g.To} {
 		if *list, err = grow(*list, len(rows)); err != nil {
 			return err
 		}
-		*list = append(*list, g.number(b, end, rows)...)
+		if err := g.number(b, end, rows); err != nil {
+			return err
+		}
+		*list = append(*list, g.numbers...)
 	}
 	if len(b.Cols) > 2 {
 		return g.addWeights(b.Cols[2], rows)
@@ -94,7 +114,7 @@ func (g *graph) add(b *vector.Batch) (err error) {
 }
 
 // addIsolated adds the nodes of rows that have only one end, and returns the rows that have both.
-func (g *graph) addIsolated(b *vector.Batch, rows []int32) []int32 {
+func (g *graph) addIsolated(b *vector.Batch, rows []int32) ([]int32, error) {
 	for end := range 2 {
 		g.complete, g.partial = g.complete[:0], g.partial[:0]
 		for _, i := range rows {
@@ -106,19 +126,42 @@ func (g *graph) addIsolated(b *vector.Batch, rows []int32) []int32 {
 				g.complete = append(g.complete, i)
 			}
 		}
-		g.number(b, end, g.partial)
+		if err := g.number(b, end, g.partial); err != nil {
+			return nil, err
+		}
 	}
-	return g.complete
+	return g.complete, nil
 }
 
-// number returns the nodes at one end of some rows, and adds those that are new.
-func (g *graph) number(b *vector.Batch, end int, rows []int32) []int32 {
-	if len(rows) == 0 {
+// number sets g.numbers to the nodes at one end of some rows, and adds those that are new.
+func (g *graph) number(b *vector.Batch, end int, rows []int32) error {
+	if g.numbers = g.numbers[:0]; len(rows) == 0 {
 		return nil
+	}
+	if g.dense != nil {
+		if numbers, ok := g.dense.number(b.Cols[end], rows, g.numbers); ok {
+			g.numbers, g.Nodes = numbers, len(g.dense.keys)
+			return nil
+		} else if err := g.useHashTable(); err != nil {
+			return err
+		}
 	}
 	g.numbers = g.nodes.Groups(b.Cols[end:end+1], b.N, rows, g.numbers[:0])
 	g.Nodes = g.nodes.Len()
-	return g.numbers
+	return nil
+}
+
+// useHashTable moves the dense keys to the hash table. They are added in order, so the nodes keep their numbers.
+func (g *graph) useHashTable() error {
+	rows := algorithm.Sequence(min(1024, len(g.dense.keys)+1))
+	for keys := range slices.Chunk(g.dense.keys, len(rows)) {
+		if err := room.For(g.nodes.Grown(len(keys))); err != nil {
+			return err
+		}
+		g.numbers = g.nodes.Groups([]*vector.Vector{integerVector(g.keyType, keys)}, len(keys), rows[:len(keys)], g.numbers)
+	}
+	g.dense = nil
+	return nil
 }
 
 func (g *graph) addWeights(column *vector.Vector, rows []int32) (err error) {
@@ -160,12 +203,15 @@ func (g *graph) find(value any) (int32, error) {
 	} else if err != nil || g.Nodes == 0 {
 		return algorithm.None, err
 	}
+	if g.dense != nil {
+		return g.dense.find(key), nil
+	}
 	found, _ := g.nodes.Lookup([]*vector.Vector{key}, 1, []int32{0}, nil)
 	return found[0], nil
 }
 
 // keyOrder returns a comparison of nodes by their keys.
 func (g *graph) keyOrder() func(u, v int32) int {
-	compare, keys := kernel.Comparer(g.keyType, g.collation), g.nodes.Keys.Cols[0]
+	compare, keys := kernel.Comparer(g.keyType, g.collation), g.nodeKeys
 	return func(u, v int32) int { return compare(keys, int(u), keys, int(v)) }
 }

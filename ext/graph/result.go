@@ -40,7 +40,7 @@ func numbers[T int64 | float64](value func(row int) T) column {
 
 // keys is a column of nodes. Keys are converted through their text if the call asks for another type.
 func (g *graph) keys(node func(row int) int32) column {
-	keys, style := g.nodes.Keys.Cols[0], g.session.Env().Format
+	keys, style := g.nodeKeys, g.session.Env().Format
 	var text []byte
 	return func(row int, out *vector.Vector, i int) error {
 		switch v := int(node(row)); {
