@@ -15,6 +15,8 @@ import (
 	"datapunk/internal/pgerr"
 	"datapunk/types"
 	"datapunk/types/datetime"
+
+	_ "datapunk/ext/retained" // for views with keep_dropped
 )
 
 const extension = "datapunk_incremental"

@@ -88,7 +88,7 @@ func TestDeferred(t *testing.T) {
 	n.Fails("INSERT INTO t VALUES (0)", "division by zero")
 	n.Run("ALTER MATERIALIZED VIEW v SET (datapunk.incremental = deferred); INSERT INTO t VALUES (0)")
 	n.Await("SELECT state, error FROM datapunk.incremental_views", "stale|22012: division by zero")
-	n.Want("DELETE FROM t WHERE id = 0; REFRESH MATERIALIZED VIEW v; ALTER MATERIALIZED VIEW v RESET (datapunk.incremental); DELETE FROM t; TABLE v", "4")
+	n.Want("DELETE FROM t WHERE id = 0; REFRESH MATERIALIZED VIEW v; ALTER MATERIALIZED VIEW v RESET (datapunk.incremental); DELETE FROM t; TABLE v", "6")
 }
 
 func TestRedefinition(t *testing.T) {

@@ -28,7 +28,7 @@ func chunkRanges(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 	}
 	g := grid{t: keyType(r)}
 	for _, oid := range partition.Of(c, r).Ranges() {
-		row := ext.Row{oid, nil, nil, nil, nil, partition.Parameter(c.Relation(oid).Options, "datapunk.columnar") == "on"}
+		row := ext.Row{oid, nil, nil, nil, nil, isCompressed(c.Relation(oid))}
 		keys := partition.RangeOf(g.t, c.Relation(oid).Bound)
 		for k, n := range []int64{keys.First, keys.Last + 1} {
 			switch {
@@ -42,6 +42,10 @@ func chunkRanges(s ext.Session, args ext.Row) (rows []ext.Row, err error) {
 		rows = append(rows, row)
 	}
 	return rows, nil
+}
+
+func isCompressed(chunk *desc.Relation) bool {
+	return partition.Parameter(chunk.Options, "datapunk.columnar") == "on"
 }
 
 // selection is the chunks of a hypertable that lie entirely within some keys.

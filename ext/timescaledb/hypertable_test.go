@@ -206,3 +206,21 @@ func TestContinuousAggregates(t *testing.T) {
 	c.Run("ALTER MATERIALIZED VIEW lazy SET (timescaledb.materialized_only = false)")
 	c.Want("SELECT sum(count) FROM lazy UNION ALL SELECT sum(count) FROM live", rows, rows)
 }
+
+func TestJobsNeedSetRole(t *testing.T) {
+	n := nodetest.Start(t, "datapunk.compatibility=17")
+	c := n.As("postgres")
+	c.Run(`CREATE EXTENSION timescaledb; CREATE USER alice; CREATE USER bob; GRANT alice TO bob WITH INHERIT TRUE, SET FALSE;
+		CREATE PROCEDURE work(int, jsonb) LANGUAGE sql AS ''`)
+	bob, job := n.As("bob"), n.As("alice").Run("SELECT add_job('work', '1 day', scheduled => false)")
+	const columns = "application_name, schedule_interval, proc_schema, proc_name, owner, scheduled, initial_start"
+	statements := []string{"SELECT alter_job(" + job + ", config => '1')", "CALL run_job(" + job + ")",
+		"INSERT INTO _timescaledb_config.bgw_job (" + columns + ") SELECT " + columns + " FROM _timescaledb_config.bgw_job"}
+	for _, sql := range statements {
+		bob.Fails(sql, "must be able to SET ROLE")
+	}
+	c.Run("GRANT alice TO bob WITH SET TRUE")
+	for _, sql := range statements {
+		bob.Run(sql)
+	}
+}

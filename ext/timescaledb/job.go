@@ -3,9 +3,11 @@ package timescaledb
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"datapunk/catalog/desc"
+	"datapunk/catalog/privilege"
 	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/sql/function"
@@ -81,12 +83,37 @@ func runJob(ctx context.Context, h ext.Host, login ext.Login, command string, li
 	return conn.Exec(ctx, command)
 }
 
-func reloadJobs(env *function.Env, _ *function.Firing) ([]*vector.Vector, error) {
+// jobChanged is the row trigger of the table of jobs.
+func jobChanged(env *function.Env, f *function.Firing) ([]*vector.Vector, error) {
 	s, err := ext.SessionOf(env)
-	if err == nil {
-		s.OnCommit(s.Host().Jobs().Reload)
+	if err != nil {
+		return nil, err
 	}
-	return nil, err
+	if s.OnCommit(s.Host().Jobs().Reload); f.New == nil {
+		return nil, nil
+	}
+	owner, routine, config := slices.Index(f.Columns, "owner"), slices.Index(f.Columns, "proc_name"), slices.Index(f.Columns, "config")
+	if min(owner, routine, config) < 0 || f.New[owner].Type.OID != types.OIDRegrole || f.New[owner].Null(0) {
+		return nil, invalid("\"%s\" is not the table of jobs", f.Table)
+	}
+	if err := checkSetRole(s, types.OID(vector.Of[int64](f.New[owner])[0])); err != nil {
+		return nil, err
+	}
+	job := ext.RowOf(env.Format, f.New, 0)
+	if job.Text(routine) == "policy_refresh_continuous_aggregate" && (f.Old == nil || ext.RowOf(env.Format, f.Old, 0).Text(config) != job.Text(config)) {
+		warnOfWindow(s, job.Text(config))
+	}
+	return nil, nil
+}
+
+// checkSetRole requires that the current role may become the owner of a job. The row policy only asks for the owner's privileges,
+// but a job also has the owner's attributes, such as CREATEROLE.
+func checkSetRole(s ext.Session, owner types.OID) error {
+	c, err := s.Catalog()
+	if err != nil || s.Superuser() || privilege.CanSet(c, s.User().OID, owner) {
+		return err
+	}
+	return pgerr.New(pgerr.InsufficientPrivilege, "must be able to SET ROLE to the owner of the job")
 }
 
 // jobStatus returns a row for each recent run of the jobs that the current role sees, or one without a run.
@@ -144,6 +171,9 @@ func runJobNow(s ext.Session, args ext.Row) (any, error) {
 	}
 	job := rows[0]
 	if owner := types.OID(job.Int(0)); owner != s.User().OID {
+		if err := checkSetRole(s, owner); err != nil {
+			return nil, err
+		}
 		return nil, runAs(s, owner, job.Text(1))
 	}
 	return nil, run(s, job.Text(1))

@@ -22,7 +22,7 @@ var files embed.FS
 
 func init() {
 	bind.RegisterGroupRewrite(gapfillSymbol, rewriteGapfill)
-	ext.Register(ext.Extension{Name: extension, Files: files, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL,
+	ext.Register(ext.Extension{Name: extension, Files: files, Symbol: symbol, Expand: withOverloads, Jobs: listJobs, DDL: afterDDL, Metrics: []ext.MetricSet{metrics},
 		Utility: &ext.UtilityHook{Wants: hasParameters, Run: runWithParameters}})
 }
 
@@ -60,7 +60,7 @@ func symbol(name string) *function.Impl {
 	case "ts_drop_chunks":
 		impl.Set = withCutoffs(dropChunks)
 	case "ts_reload_jobs":
-		impl = ext.Trigger(reloadJobs)
+		impl = ext.Trigger(jobChanged)
 	case "ts_job_status":
 		impl = ext.SetFunction(jobStatus)
 	case "ts_run_job":

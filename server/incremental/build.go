@@ -102,8 +102,22 @@ func (m Maintainer) excludeWriters(view types.OID) (*desc.Dataflow, error) {
 	}
 }
 
-// Refresh computes a view and its state from the tables, and returns the number of its rows. With empty it removes both.
+// Populate computes a new view and its state from the tables, and returns the number of its rows.
+func (m Maintainer) Populate(view types.OID) (rows int64, err error) {
+	return m.build(view, false, m.fill)
+}
+
+// Refresh is Populate for an existing view, which may have saved contributions. With empty it removes the rows and the state.
 func (m Maintainer) Refresh(view types.OID, empty bool) (rows int64, err error) {
+	return m.build(view, empty, func(s catalog.Snapshot, c *dataflow.Circuit) error {
+		if err := m.fill(s, c); err != nil {
+			return err
+		}
+		return m.mergeRetained(s, s.Relation(view), c)
+	})
+}
+
+func (m Maintainer) build(view types.OID, empty bool, fill func(catalog.Snapshot, *dataflow.Circuit) error) (rows int64, err error) {
 	w, err := m.s.CatalogWriter()
 	if err != nil {
 		return 0, err
@@ -125,7 +139,7 @@ func (m Maintainer) Refresh(view types.OID, empty bool) (rows int64, err error) 
 		err = m.s.Txn().Note((&note.Truncation{Database: w.Snapshot().Database(), Tables: []types.OID{view}}).Note(), false)
 	}
 	if err == nil && !empty {
-		rows, err = m.run(view, func(c *dataflow.Circuit) error { return m.fill(w.Snapshot(), c) })
+		rows, err = m.run(view, func(c *dataflow.Circuit) error { return fill(w.Snapshot(), c) })
 	}
 	if m.s.Txn().NextCommand(); err != nil {
 		return 0, err

@@ -38,6 +38,9 @@ func (m Maintainer) deliverTable(s catalog.Snapshot, state, table *desc.Relation
 
 // AfterDDL adapts the views to a statement that has changed some descriptors.
 func (m Maintainer) AfterDDL(statement *pg.Node, before, after catalog.Snapshot, changed []desc.ID) error {
+	if err := m.followNames(before, after, changed); err != nil {
+		return err
+	}
 	for _, state := range catalog.DataflowStates(after) {
 		if old := before.Relation(state.OID); old == nil || old.Storage != state.Storage { // the statement has built it
 			continue
@@ -92,7 +95,9 @@ func (m Maintainer) followMembers(before, after catalog.Snapshot, state *desc.Re
 		if err == nil && old != nil { // the rows of a new table were captured
 			err = m.deliverTable(after, state, now, without(has, had), 1)
 		}
-		if err == nil && !after.Relation(state.Dataflow.View).KeepsDropped() {
+		if err == nil && after.Relation(state.Dataflow.View).KeepsDropped() {
+			err = m.retain(before, state, old, without(had, has))
+		} else if err == nil {
 			err = m.deliverTable(before, state, old, without(had, has), -1)
 		}
 		if err != nil {

@@ -20,6 +20,7 @@ import (
 	"datapunk/executor/ddl"
 	"datapunk/executor/dml"
 	"datapunk/executor/op"
+	"datapunk/ext"
 	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/incremental/dataflow"
@@ -48,6 +49,7 @@ type Session interface {
 	InSubtransaction(fn func() error) error
 	// AsViewOwner runs fn in a security-restricted operation with fixed settings, and gives it an environment for operators.
 	AsViewOwner(snapshot catalog.Snapshot, owner types.OID, fn func(*op.Env) error) error
+	ExtensionSession() ext.Session
 	PlanFragment(snapshot catalog.Snapshot, q *logical.Query) (dataflow.Runner, error)
 }
 

@@ -27,12 +27,18 @@ func (m Maintainer) putHeader(state *desc.Relation, reason string) error {
 	return m.s.Txn().Put(headerKey(state), append(binary.BigEndian.AppendUint64(nil, uint64(m.s.Now())), reason...))
 }
 
+// isTransient reports whether an error may pass without a change of the view or its data.
+func isTransient(err error) bool {
+	e, ok := err.(*pgerr.Error)
+	return !ok || e.Code == pgerr.LockNotAvailable || slices.Contains([]string{"08", "25", "40", "53", "57", "58"}, string(e.Code[:2]))
+}
+
 // Invalidate stops the maintenance of a view until it is refreshed. If cause may pass by itself, it is returned instead.
 func (m Maintainer) Invalidate(view types.OID, cause error) error {
-	e, ok := cause.(*pgerr.Error)
-	if !ok || e.Code == pgerr.LockNotAvailable || slices.Contains([]string{"08", "25", "40", "53", "57", "58"}, string(e.Code[:2])) {
+	if isTransient(cause) {
 		return cause
 	}
+	e := pgerr.Of(cause)
 	snapshot, state, err := m.lock(view)
 	if state == nil || err != nil {
 		return err

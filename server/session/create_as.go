@@ -102,7 +102,7 @@ func (s *Session) createAs(ctx context.Context, sql string, n *pg.CreateTableAsS
 	}
 	rows := int64(0)
 	if s.maintains(taken()) && !n.Into.SkipData {
-		if rows, err = s.incremental().Refresh(taken().OID, false); err != nil {
+		if rows, err = s.incremental().Populate(taken().OID); err != nil {
 			return "", err
 		}
 	} else if t.View != nil && !n.Into.SkipData {

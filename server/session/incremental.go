@@ -5,6 +5,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/executor/dml"
 	"datapunk/executor/op"
+	"datapunk/ext"
 	"datapunk/server/incremental"
 	"datapunk/server/incremental/dataflow"
 	"datapunk/sql/logical"
@@ -50,6 +51,9 @@ var maintenanceSettings = [][2]string{{"search_path", "pg_catalog, pg_temp"}, {"
 
 // RelationInUse implements incremental.Session.
 func (f facade) RelationInUse(oid types.OID) bool { return f.s.inUse(oid) != nil }
+
+// ExtensionSession implements incremental.Session.
+func (f facade) ExtensionSession() ext.Session { return extSession(f) }
 
 // InSubtransaction implements incremental.Session.
 func (f facade) InSubtransaction(fn func() error) error { return extSession(f).Try(fn) }

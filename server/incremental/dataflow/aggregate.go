@@ -68,6 +68,9 @@ type aggregation struct {
 	copies func(*group) int64
 	dirty  map[string]*group
 	bytes  int
+	// inputs has the types of the keys and of the accumulators' arguments.
+	inputs     []*types.Type
+	summarizer *summarizer // during Summarize
 }
 
 type group struct {
@@ -98,6 +101,12 @@ func (c *Circuit) aggregate(in *stream, keys, aggregates []logical.Target) *aggr
 	}
 	if more, _ := split(others.Targets); more != nil {
 		cols, a.rows, a.recompute = append(cols, more...), c.newMultiset(), c.delegate(in.cols, others, nil)
+	}
+	for _, e := range list {
+		a.inputs = append(a.inputs, e.Type())
+	}
+	if a.groups.section == QueueSection+1 && len(c.starts) == 0 {
+		c.leading = a
 	}
 	c.forEach(in, list, a.add)
 	c.flushes = append(c.flushes, a.flush)
@@ -134,6 +143,9 @@ func (a *aggregation) addAccumulator(c *Circuit, call *expr.Aggregate) expr.Expr
 }
 
 func (a *aggregation) add(ch change, values []*vector.Vector, i int) error {
+	if a.summarizer != nil {
+		return a.summarizer.add(ch.weight, values, i)
+	}
 	key := identity(a.keys.encode(values, i))
 	g, err := a.load(values[:len(a.keys)], i, key)
 	if err != nil {

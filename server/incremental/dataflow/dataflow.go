@@ -67,6 +67,10 @@ type Circuit struct {
 	bulk     *bulkLoad      // after Start
 	sections uint16
 	shape    hash.Hash
+	// feedColumns has the columns of each feed.
+	feedColumns [][]logical.Col
+	// leading is the first operator with state, if that is an aggregation of a table's rows.
+	leading *aggregation
 	// bounds has the largest value that a filter further up accepts for a column.
 	bounds map[expr.ColumnID]int64
 	// err is the first reason why the query cannot be compiled. Compilation continues, so that its steps need no checks.

@@ -52,6 +52,7 @@ func (c *Circuit) table(t *logical.TableRef, need columnSet) *stream {
 	c.describe("table", feed.Table, feed.Only, feed.Columns)
 	s := c.newStream(cols)
 	c.Feeds, c.inputs = append(c.Feeds, feed), append(c.inputs, s)
+	c.feedColumns = append(c.feedColumns, cols)
 	return c.filter(s, t.Secure)
 }
 

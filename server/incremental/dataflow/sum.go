@@ -152,3 +152,14 @@ func (s *sum) read(r *reader) {
 		s.classify(max(r.number(), classMinusInfinity), r.number())
 	}
 }
+
+// merge adds an encoded sum.
+func (s *sum) merge(r *reader) (err error) {
+	count, decimal := s.count, s.decimal
+	if s.read(r); r.err != nil { // which adds to the other fields
+		return r.err
+	}
+	s.count += count
+	s.decimal, err = s.decimal.Add(decimal)
+	return err
+}

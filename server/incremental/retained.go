@@ -1,0 +1,183 @@
+package incremental
+
+import (
+	"encoding/json"
+	"slices"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/executor/op"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/kv"
+	"datapunk/server/incremental/dataflow"
+	"datapunk/types"
+)
+
+// A view with keep_dropped saves the contribution of each table that leaves it in the table of this extension (ext/retained).
+// A refresh, such as the one that ends a restore, merges them back.
+const retainedExtension = "datapunk_retained"
+
+func hasRetained(s catalog.Snapshot) bool {
+	return s.Find(desc.Lookup{Class: desc.ClassExtension, Name: retainedExtension}) != nil
+}
+
+// queryRetained runs a statement on all that is committed, as the bootstrap superuser, and returns its last row or nil.
+func (m Maintainer) queryRetained(sql string, args ...any) (last ext.Row, err error) {
+	x := m.s.ExtensionSession()
+	err = x.As(desc.Superuser, func() error {
+		_, err := x.Run(ext.Query{SQL: sql, Args: args, Newest: true, Each: func(r ext.Row) error {
+			last = r
+			return nil
+		}})
+		return err
+	})
+	return last, err
+}
+
+// retain saves the contribution of a table, as it was before a statement, to the feeds that it has left.
+func (m Maintainer) retain(before catalog.Snapshot, state, table *desc.Relation, taps []tap) error {
+	if len(taps) == 0 {
+		return nil
+	}
+	if err := m.s.ExtensionSession().Install(retainedExtension); err != nil {
+		return err
+	} else if err := m.s.LockRelation(state.Dataflow.View, kv.AccessShare); err != nil { // against a change of its name
+		return err
+	}
+	s, err := m.s.Catalog()
+	if err != nil {
+		return err
+	}
+	view := s.Relation(state.Dataflow.View)
+	if view == nil {
+		return nil
+	}
+	save := func(k *dataflow.Contribution) error {
+		content, err := json.Marshal(k)
+		if err == nil && len(k.Rows)+len(k.Groups) > 0 {
+			_, err = m.queryRetained("INSERT INTO datapunk_retained.contributions (view, content) VALUES ($1, $2)", ext.QualifiedName(s, view), string(content))
+		}
+		return err
+	}
+	summarized := false
+	err = m.s.InSubtransaction(func() error {
+		return m.s.AsViewOwner(s, view.Owner, func(env *op.Env) error {
+			c, err := m.compile(s, view, env)
+			if summarized = err == nil && c.Fingerprint() == state.Dataflow.Fingerprint && c.CanSummarize(); !summarized {
+				return err
+			}
+			return c.Summarize(func() error {
+				return m.eachRow(before, table, taps[0], func(row []byte) error { return c.Push(0, row, 1) })
+			}, save)
+		})
+	})
+	if err == nil && summarized || err != nil && isTransient(err) {
+		return err
+	}
+	// Saving the rows needs no query, so a broken view does not prevent the statement.
+	return m.s.AsViewOwner(s, view.Owner, func(env *op.Env) (err error) {
+		for i := 0; i < len(taps) && err == nil; i++ {
+			err = m.retainRows(before, env, table, taps[i], save)
+		}
+		return err
+	})
+}
+
+func (m Maintainer) retainRows(s catalog.Snapshot, env *op.Env, table *desc.Relation, t tap, save func(*dataflow.Contribution) error) error {
+	columns := slices.Repeat([]*types.Type{types.Text}, len(t.columns))
+	for i, n := range t.columns {
+		if n != 0 {
+			columns[i] = s.Type(table.Columns[n-1].Type)
+		}
+	}
+	k, bytes := &dataflow.Contribution{Feed: t.feed}, 0
+	err := m.eachRow(s, table, t, func(row []byte) error {
+		if bytes += len(row) + 20*(1+len(columns)); bytes > dataflow.ContributionBytes {
+			if err := save(k); err != nil {
+				return err
+			}
+			k.Rows, bytes = nil, len(row)
+		}
+		return k.AddRow(env.Env.Format, columns, row)
+	})
+	if err != nil {
+		return err
+	}
+	return save(k)
+}
+
+// mergeRetained adds the saved contributions of a view to its new state. Each is read by a query of its own, so that the circuit
+// never runs as the superuser.
+func (m Maintainer) mergeRetained(s catalog.Snapshot, view *desc.Relation, c *dataflow.Circuit) error {
+	if !view.KeepsDropped() || !hasRetained(s) {
+		return nil
+	}
+	for id := "00000000-0000-0000-0000-000000000000"; ; {
+		row, err := m.queryRetained("SELECT id, content FROM datapunk_retained.contributions WHERE view = $1 AND id > $2::uuid ORDER BY view, id LIMIT 1",
+			ext.QualifiedName(s, view), id)
+		if row == nil || err != nil {
+			return err
+		}
+		var k dataflow.Contribution
+		if id = row.Text(0); json.Unmarshal([]byte(row.Text(1)), &k) != nil {
+			return pgerr.Newf(pgerr.DataCorrupted, "row %s of datapunk_retained.contributions is invalid", id)
+		}
+		if err := c.Merge(&k); err != nil && !isTransient(err) {
+			return new(*pgerr.Of(err)).WithHint("Resetting the view's parameter %s discards what it has saved of dropped partitions.", desc.KeepDroppedParameter)
+		} else if err != nil {
+			return err
+		}
+	}
+}
+
+// followNames keeps the saved contributions under the names of their views, and discards those that no view keeps any longer.
+func (m Maintainer) followNames(before, after catalog.Snapshot, changed []desc.ID) error {
+	if !hasRetained(after) {
+		return nil
+	}
+	relations := map[types.OID]bool{}
+	for _, id := range changed {
+		if id.Class == desc.ClassRelation {
+			relations[id.OID] = true
+		} else if id.Class == desc.ClassSchema {
+			for o := range after.All(desc.ClassRelation) {
+				if r := o.(*desc.Relation); r.Schema == id.OID {
+					relations[r.OID] = true
+				}
+			}
+		}
+	}
+	for oid := range relations {
+		if from, to := retainedName(before, oid), retainedName(after, oid); from != to {
+			if err := m.moveRetained(oid, from, to); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// retainedName returns "" for a relation that does not exist or keeps nothing.
+func retainedName(s catalog.Snapshot, oid types.OID) string {
+	if r := s.Relation(oid); r != nil && r.KeepsDropped() {
+		return ext.QualifiedName(s, r)
+	}
+	return ""
+}
+
+func (m Maintainer) moveRetained(view types.OID, from, to string) error {
+	const discard = "DELETE FROM datapunk_retained.contributions WHERE view = $1"
+	err := m.s.LockRelation(view, kv.AccessExclusive)
+	switch {
+	case err != nil:
+	case to == "":
+		_, err = m.queryRetained(discard, from)
+	case from == "" && m.s.ExtensionSession().Superuser(): // a restore may load the contributions first
+	default: // what a partial restore has left under the name is another view's
+		if _, err = m.queryRetained(discard, to); err == nil {
+			_, err = m.queryRetained("UPDATE datapunk_retained.contributions SET view = $2 WHERE view = $1", from, to)
+		}
+	}
+	return err
+}
