@@ -14,7 +14,7 @@ import (
 )
 
 // A query that groups by time_bucket_gapfill becomes a stack of ordinary subqueries, which spill and can be cancelled like any other.
-// The original query stays on top, with its windows, DISTINCT, ORDER BY and LIMIT. A series is the rows with equal other group keys.
+// The original query stays on top, with its HAVING, windows, DISTINCT, ORDER BY and LIMIT. A series is the rows with equal other group keys.
 const (
 	grouped   = iota // groups by time_bucket instead
 	neighbors        // adds the previous and next bucket of the series
@@ -74,13 +74,7 @@ func rewriteGapfill(o *bind.Options, q *logical.Query, call *expr.Call, newID fu
 		return pgerr.New(pgerr.UndefinedFunction, "a function that time_bucket_gapfill needs has been renamed or dropped")
 	}
 	g.levels[grouped] = logical.Query{From: q.From, Where: q.Where, GroupBy: append(slices.Clone(g.keys), plain), Grouped: true,
-		Dependent: q.Dependent, Keys: q.Keys, Aggregates: true, Barred: q.Barred, Outer: q.Outer,
-		Having: expr.RewriteDown(q.Having, func(e expr.Expr) expr.Expr {
-			if expr.Equal(e, call) {
-				return plain
-			}
-			return nil
-		})}
+		Dependent: q.Dependent, Keys: q.Keys, Aggregates: true, Barred: q.Barred, Outer: q.Outer}
 	if err := g.expand(series, plain, zone); err != nil {
 		return err
 	}
@@ -101,6 +95,7 @@ func rewriteGapfill(o *bind.Options, q *logical.Query, call *expr.Call, newID fu
 	for i := range q.On {
 		q.On[i] = g.lift(q.On[i], top, windows)
 	}
+	q.Where = g.lift(q.Having, top, windows)
 	g.stack(q)
 	return nil
 }
@@ -246,6 +241,6 @@ func (g *gapfill) stack(q *logical.Query) {
 			from[0] = &logical.Join{Kind: logical.Left, Left: one, Right: ref, On: expr.NewConst(types.BoolType, true), Cols: ref.Cols}
 		}
 	}
-	q.From, q.Where, q.GroupBy, q.Having, q.Dependent, q.Keys = from, nil, nil, nil, nil, nil
+	q.From, q.GroupBy, q.Having, q.Dependent, q.Keys = from, nil, nil, nil, nil
 	q.Grouped, q.Aggregates, q.Barred = false, false, false
 }

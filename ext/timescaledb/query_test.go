@@ -59,3 +59,14 @@ func TestGapfill(t *testing.T) {
 	c.Run("SET statement_timeout = 50")
 	c.Fails("SELECT count(*) FROM (SELECT time_bucket_gapfill(1, t, 0, 1e18::int8) FROM m GROUP BY 1) g", "57014")
 }
+
+func TestGapfillHaving(t *testing.T) {
+	_, c := start(t)
+	const query = "SELECT time_bucket_gapfill(1, ts, 0, 4), locf(sum(v)) FROM (VALUES (0, 5, 1), (2, 9, 1)) m (ts, v, k) GROUP BY 1"
+	for _, keys := range []string{"", ", k"} {
+		c.Want(query+keys+" HAVING max(v) > (SELECT 5)", "2|9")
+		c.Want(query+keys+" HAVING count(*) IS NULL ORDER BY 1", "1|5", "3|9")
+		c.Want(query+keys+" HAVING locf(sum(v)) = 9 ORDER BY 1", "2|9", "3|9")
+		c.Want(query+keys+" HAVING time_bucket_gapfill(1, ts, 0, 4) = 1", "1|5")
+	}
+}
