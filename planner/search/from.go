@@ -11,6 +11,7 @@ import (
 	"datapunk/planner/plan"
 	"datapunk/planner/rewrite"
 	"datapunk/sql/expr"
+	"datapunk/sql/function"
 	"datapunk/sql/logical"
 	"datapunk/types"
 )
@@ -297,6 +298,15 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 		})
 		return mask
 	}
+	if len(semis) > 0 && len(outer) == 0 && slices.ContainsFunc(leaves, hasEffects) { // a semi-join would read the leaves first
+		semis = slices.DeleteFunc(slices.Clone(semis), func(j semi) bool {
+			if j.said == nil || reach(s.replace(j.said)) != 0 {
+				return false
+			}
+			conds = append(slices.Clip(conds), s.replace(j.said))
+			return true
+		})
+	}
 	var joins []condition
 	var late, once []expr.Expr // those that are volatile, and those over no relation at all
 	var equal classes
@@ -322,7 +332,7 @@ func (s *Search) joinAll(leaves []logical.FromItem, conds []expr.Expr, semis []s
 	for _, c := range rewrite.FactorOr(conds) {
 		mask := reach(c)
 		switch {
-		case volatile(c):
+		case volatile(c) && (mask != 0 || callsVolatile(c)): // a subquery that reads no row runs once, even if volatile
 			late = append(late, c)
 		case bits.OnesCount64(mask) == 0:
 			once = append(once, c)
@@ -441,6 +451,22 @@ func (s *Search) filter(node plan.Node, conds []expr.Expr) plan.Node {
 	est.Rows = math.Max(est.Rows, 1)
 	f.Est = est
 	return f
+}
+
+// callsVolatile reports whether an expression calls a volatile function outside its subqueries.
+func callsVolatile(e expr.Expr) bool {
+	return expr.Calls(e, func(f *function.Func) bool { return f.Volatility == function.Volatile })
+}
+
+// hasEffects reports whether an item is a volatile function or subquery.
+func hasEffects(item logical.FromItem) bool {
+	switch f := item.(type) {
+	case *logical.FunctionRef:
+		return slices.ContainsFunc(f.Calls, func(c logical.FunctionCall) bool { return volatile(c.Expr) })
+	case *logical.SubqueryRef:
+		return f.Query.Volatile
+	}
+	return false
 }
 
 // width is about how many columns items have.
