@@ -262,6 +262,9 @@ func (b *Block) Clause(c *cypher.Clause) {
 	case c.Subquery != nil:
 		inner := b.nested()
 		inner.Query(c.Subquery)
+		if part := c.Subquery.Parts[0]; part[len(part)-1].Kind != "RETURN" {
+			raise.Syntax("a CALL subquery must end with RETURN")
+		}
 		for _, v := range columnsOf(b.join("LATERAL ("+inner.Select(Values(inner.Scope)...)+")", ""), inner.Scope) {
 			b.declare(v)
 		}

@@ -3,6 +3,7 @@ package compile
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"datapunk/ext"
@@ -241,6 +242,9 @@ func (b *Block) function(e *cypher.Expr) (string, sqlType) {
 }
 
 func (b *Block) caseExpression(e *cypher.Expr) string {
+	if b.mayBeVolatile(e.Args[0]) {
+		return b.caseByPosition(e)
+	}
 	sql, subject, last := "CASE", "", len(e.Args)-1
 	if e.Args[0] != nil {
 		subject = b.Value(e.Args[0])
@@ -255,4 +259,26 @@ func (b *Block) caseExpression(e *cypher.Expr) string {
 		sql = b.checked(fmt.Sprintf("%s WHEN %s THEN %s", sql, when, b.Value(e.Args[i+1])))
 	}
 	return sql + " ELSE " + b.Value(e.Args[last]) + " END"
+}
+
+// mayBeVolatile reports whether an expression calls rand() or an SQL function.
+func (b *Block) mayBeVolatile(e *cypher.Expr) bool {
+	if e == nil {
+		return false
+	}
+	if name := strings.ToLower(e.Name); e.Op == cypher.Call && !isAggregate(e) && name != "coalesce" &&
+		(e.Schema != "" || name == "rand" || !b.isBuiltin("age_"+name)) {
+		return true
+	}
+	return slices.ContainsFunc(e.Args, b.mayBeVolatile)
+}
+
+// caseByPosition compiles a simple CASE that evaluates its subject once. SQL's own would look for agtype's = in the search path.
+func (b *Block) caseByPosition(e *cypher.Expr) string {
+	candidates, arms, last := []string{null}, "", len(e.Args)-1 // a null subject finds the first, which has no arm
+	for i := 1; i < last; i += 2 {
+		candidates = append(candidates, b.Value(e.Args[i]))
+		arms = b.checked(fmt.Sprintf("%s WHEN %d THEN %s", arms, len(candidates), b.Value(e.Args[i+1])))
+	}
+	return fmt.Sprintf("CASE pg_catalog.array_position(ARRAY[%s], %s)%s ELSE %s END", strings.Join(candidates, ", "), b.Value(e.Args[0]), arms, b.Value(e.Args[last]))
 }

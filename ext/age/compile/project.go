@@ -130,6 +130,9 @@ func (b *Block) describe(e *cypher.Expr) Variable {
 
 // group evaluates the aggregates, with the items that have none as keys.
 func (b *Block) group(items, order []cypher.Item) {
+	if len(b.outer) > 0 { // in SQL, an aggregate of outer columns alone would belong to the outer query
+		b.Scope = columnsOf(b.restart(b.Select(Values(b.Scope)...)), b.Scope)
+	}
 	var expressions []*cypher.Expr
 	var columns []Variable
 	var keys []string
