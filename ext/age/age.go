@@ -25,9 +25,11 @@ var files embed.FS
 func init() {
 	term.Register("gin_extract_agtype", ginClass())
 	ext.Register(ext.Extension{
-		Name:   "age",
-		Files:  files,
-		Symbol: func(name string) *function.Impl { return loadLibrary().symbols[name] },
+		Name:    "age",
+		Files:   files,
+		Symbol:  func(name string) *function.Impl { return loadLibrary().symbols[name] },
+		Start:   func(ext.Host) (any, error) { return &counters{}, nil },
+		Metrics: []ext.MetricSet{metrics},
 		Expand: func(script string) string {
 			return strings.Replace(script, "-- @library@", loadLibrary().script.String(), 1)
 		},

@@ -30,6 +30,10 @@ func TestReading(t *testing.T) {
 		{"MATCH (a) WITH label(a) AS l, sum(a.n) AS s WHERE s > 4 RETURN l", `"P"`},
 		{"MATCH (a) WITH a ORDER BY a.n DESC RETURN collect(a.n)", "[4, 3, 2, 1]"},
 		{"MATCH (a:Q) CALL { WITH a MATCH (a)<-[*]-(b) RETURN count(b) AS c } RETURN c + COUNT { (a)--() }", "4"},
+		{"MATCH (a:P) RETURN COLLECT { UNWIND [1, 2] AS i RETURN sum(a.n) } ORDER BY a.n", "[2]", "[4]", "[6]"},
+		{"MATCH (a:Q) CALL { MATCH (b) RETURN count(a) AS c } RETURN c", "4"},
+		{"UNWIND range(1, 200) AS i RETURN count(CASE rand() < 0.5 WHEN true THEN 1 WHEN false THEN 2 END)", "200"},
+		{"RETURN [CASE rand() + null WHEN null THEN 1 ELSE 2 END, CASE rand() * 0 WHEN 1 THEN 1 WHEN 0 THEN 3 END]", "[2, 3]"},
 		{"MATCH (a) WHERE NOT (a)<--() RETURN a {.n, next: [(a)-->(b) | b.n]}", `{"n": 1, "next": [2]}`},
 		{"MATCH ()-[e]->(:Q) RETURN startNode(e).n UNION RETURN 3.0 LIMIT 0", "3"},
 		{"RETURN [reduce(s = 0, i IN range(1, 600) | s + i), log10(1000), any(i IN [0, null] WHERE i > 0)]", "[180300, 3.0, null]"},
@@ -37,6 +41,7 @@ func TestReading(t *testing.T) {
 	} {
 		n.Want(on(c[0]), c[1:]...)
 	}
+	n.Fails(on("CALL { MATCH (a) } RETURN 1"), "must end with RETURN")
 	n.Fails(on("MATCH (a RETURN a"), `syntax error at or near "RETURN"`)
 	n.Fails(on("RETURN 9223372036854775807 + 1"), "out of range")
 	n.Fails(on("RETURN "+strings.Repeat("[", 5000)), "stack depth")
@@ -167,4 +172,41 @@ func TestShortestPaths(t *testing.T) {
 	n.Run(on("MATCH (a:V), (b:V) CREATE (a)-[:E]->(b)"))
 	n.Run("SET statement_timeout = 50")
 	n.Fails(on("MATCH (:V)-[*]-() RETURN count(*)"), "statement timeout")
+}
+
+// The expected numbers of calls are those of a volatile function in PostgreSQL.
+func TestWhereAroundWrite(t *testing.T) {
+	n := start(t)
+	n.Run("CREATE TABLE one AS SELECT 1 AS i")
+	for condition, calls := range map[string]string{
+		"false":                    "0",
+		"now() < '2000-01-01'":     "0",
+		"5 IN (SELECT i FROM one)": "0",
+		"1 IN (SELECT i FROM one)": "1",
+		"NOT EXISTS (" + on("MATCH (a:Q) RETURN a") + ")": "0",
+		"NOT EXISTS (" + on("MATCH (a:W) RETURN a") + ")": "1",
+		"x IS NULL":                           "1",
+		"random() < 0":                        "1",
+		"random() + 2 IN (SELECT i FROM one)": "1",
+	} {
+		n.Run("BEGIN; " + on("CREATE (:W) RETURN 1") + " WHERE " + condition)
+		n.Want(on("MATCH (a:W) RETURN count(a)")+" -- "+condition, calls)
+		n.Run("ROLLBACK")
+	}
+}
+
+func TestUpdateDeclaresUnsupportedFunctions(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("CREATE EXTENSION age VERSION '1.8.0'; SELECT ag_catalog.create_graph('g')")
+	n.Want(on("CREATE (a) SET a.n = 1 RETURN a.n"), "1")
+	n.Run("ALTER EXTENSION age UPDATE")
+	for name, args := range map[string]string{
+		"load_labels_from_file": "'g', 'P', 'p.csv'", "load_edges_from_file": "'g', 'K', 'k.csv'",
+		"create_complete_graph": "'g', 3, 'K'", "age_create_barbell_graph": "'g', 3, 0", "create_subgraph": "'h', 'g'",
+		"age_vle": "'1', '1', '1', '1', NULL, NULL, '1'", "get_cypher_keywords": "",
+	} {
+		sql := "SELECT * FROM ag_catalog." + name + "(" + args + ")"
+		n.Fails(sql, "0A000")
+		n.Fails(sql, name)
+	}
 }

@@ -139,6 +139,9 @@ func (x *execution) insert(e agtype.Entity, edge bool) agtype.Entity {
 		raise.Errorf(pgerr.TriggeredActionException, "a trigger on %s has skipped a row of CREATE", x.graph.Table(e.Label))
 	}
 	e.ID, e.Properties = agtype.Integer(agtype.Decode(rows[0][0])), mapOf(agtype.Decode(rows[0][1]))
+	if x.checked != nil {
+		x.checked[e.ID] = true
+	}
 	return e
 }
 

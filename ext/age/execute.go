@@ -53,6 +53,7 @@ func (l *library) expand(call *function.Expansion) (sql string, err error) {
 // updating clause then runs statements for each row. So no clause reads what a later one writes.
 type execution struct {
 	*connection
+	conflicts
 	library *library
 	params  string
 	scope   []compile.Variable
@@ -64,30 +65,50 @@ type execution struct {
 	endpoints map[int64]bool
 }
 
-func (l *library) execute(call *function.Call, args []*vector.Vector) (_ function.Rows, err error) {
+func (l *library) execute(call *function.Call, args []*vector.Vector) (rows function.Rows, err error) {
 	defer raise.Catch(&err)
 	if call.Columns == nil {
 		raise.Unsupported("cypher(...) in expressions is not supported")
 	}
-	x := &execution{connection: connect(call), library: l, params: getStored(args[2], 0), rows: []row{nil},
-		changed: map[int64]agtype.Map{}, deleted: map[int64]bool{}, endpoints: map[int64]bool{}}
+	s := raise.Must(ext.SessionOf(call.Env))
 	texts := ext.RowOf(call.Env.Format, args[:2], 0)
-	if p := preparedIn(x); texts[0] == nil && texts[1] == nil && p.args != nil {
+	if p := preparedIn(s); texts[0] == nil && texts[1] == nil && p.args != nil {
 		texts, p.args = p.args, nil
 	}
 	if slices.Contains(texts, nil) {
 		raise.Errorf(pgerr.NullValueNotAllowed, "the graph name and the query must not be null")
 	}
-	x.open(texts.Text(0))
 	q := cypher.Parse(texts.Text(1))
+	start := func() *execution {
+		x := &execution{connection: connect(call), library: l, params: getStored(args[2], 0), rows: []row{nil},
+			changed: map[int64]agtype.Map{}, deleted: map[int64]bool{}, endpoints: map[int64]bool{}}
+		x.open(texts.Text(0))
+		return x
+	}
+	if !q.Writes() {
+		return start().run(q, call.Columns), nil
+	}
+	counts := countersOf(s)
+	counts.writes.Add(1)
+	err = raise.Try(func() { withRetries(q, start, func(x *execution) { rows = x.run(q, call.Columns) }) })
+	if err != nil {
+		counts.failures.Add(1)
+	}
+	return rows, err
+}
+
+// run makes one attempt at a query.
+func (x *execution) run(q *cypher.Query, columns []types.Field) *result {
 	if len(q.Parts) == 1 {
-		if q.Parts[0] = x.runUpdates(q.Parts[0]); len(q.Parts[0]) == 0 {
-			return &result{}, nil
+		rest := x.runUpdates(q.Parts[0])
+		if len(rest) == 0 {
+			return &result{}
 		}
+		q = &cypher.Query{Parts: [][]*cypher.Clause{rest}}
 	}
 	b := x.block()
 	b.Query(q)
-	return x.finish(b.Result(call.Columns), len(call.Columns)), nil
+	return x.finish(b.Result(columns), len(columns))
 }
 
 // runUpdates runs clauses up to the last one that writes, and returns the rest.
@@ -124,6 +145,7 @@ func (x *execution) update(c *cypher.Clause) {
 		assign := x.assigner(c.Kind, c.Set)
 		x.rows = slices.DeleteFunc(x.rows, func(r row) bool { return !assign(r) })
 	}
+	x.retryIfStale()
 	x.lockEndpoints()
 	for _, r := range x.rows {
 		x.refresh(r)

@@ -16,7 +16,8 @@ import (
 	"datapunk/types/vector"
 )
 
-// library has the extension's kernels, and the SQL that declares them. It is built on first use.
+// library has the extension's kernels, and the SQL that declares them. It is built on first use. That SQL is part of the
+// released version 1.8.0, so new functions add only a symbol here, and are declared in an update script.
 type library struct {
 	symbols map[string]*function.Impl
 	script  strings.Builder
@@ -25,7 +26,7 @@ type library struct {
 var loadLibrary = sync.OnceValue(func() *library {
 	l := &library{symbols: map[string]*function.Impl{}}
 	for _, add := range []func(){l.comparisons, l.casts, l.arithmetic, l.containers, l.gin, l.constructors, l.syntax, l.entities,
-		l.lists, l.texts, l.numbers, l.conversions, l.aggregates, l.graphs, l.paths, l.cypher} {
+		l.lists, l.texts, l.numbers, l.conversions, l.aggregates, l.graphs, l.paths, l.cypher, l.unsupported} {
 		add()
 	}
 	return l
@@ -136,4 +137,14 @@ func (l *library) fixed(name string, n int, k kernel) {
 		}
 		return k(args)
 	})
+}
+
+// unsupported adds the kernels of AGE's functions that are declared but not implemented.
+func (l *library) unsupported() {
+	refuse := func(c *function.Call, _ []any) agtype.List {
+		raise.Unsupported("function %s is not supported", c.Func.Name)
+		return nil
+	}
+	scalar, set := withCall(func(c *function.Call, args []any) any { return refuse(c, args) }), setOf(refuse)
+	l.symbols["unsupported"], l.symbols["unsupported_set"] = &scalar, &set
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // assigner returns a function that applies SET or REMOVE to a row. It locks and rereads the targets before it evaluates any
-// value, so that concurrent increments are not lost. It reports false if a policy or a concurrent DELETE withheld a target.
+// value, and only locks them once the attempt is stale (retry.go). It reports false if a policy withheld a target.
 func (x *execution) assigner(clause string, list []cypher.Assignment) func(row) bool {
 	var slots []int
 	var evaluators []func(row) any
@@ -26,6 +26,9 @@ func (x *execution) assigner(clause string, list []cypher.Assignment) func(row) 
 		found := true
 		for _, slot := range slots {
 			found = x.reread(r[slot], "SELECT properties FROM ONLY %s WHERE id"+isID+" FOR NO KEY UPDATE", nil) && found
+		}
+		if x.stale {
+			return false
 		}
 		x.refresh(r)
 		for i, value := range mapList(evaluators, func(evaluate func(row) any) any { return evaluate(r) }) {
@@ -59,10 +62,12 @@ func (x *execution) reread(stored, sql string, patch any) (found bool) {
 	if _, known := x.changed[e.ID]; known && patch == nil || x.deleted[e.ID] {
 		return true
 	}
+	current := ""
 	for _, r := range x.query(fmt.Sprintf(sql, x.graph.Table(e.Label)), agtype.Encode(e.ID), agtype.Encode(patch)) {
-		x.changed[e.ID], found = mapOf(agtype.Decode(r[0])), true
+		x.changed[e.ID], current = mapOf(agtype.Decode(r[0])), r[0]
 	}
-	return found
+	x.check(e, current)
+	return current != ""
 }
 
 // refresh gives all entities in a row their current properties.
@@ -102,7 +107,7 @@ func (x *execution) refreshed(value any) any {
 }
 
 func (x *execution) delete(c *cypher.Clause) {
-	byLabel := map[string][]int64{}
+	byLabel := map[string][]agtype.Entity{}
 	for _, item := range c.Items {
 		if item.Expr.Op == cypher.Variable {
 			x.slotOf(item.Expr.Name, c.Kind)
@@ -116,26 +121,36 @@ func (x *execution) delete(c *cypher.Clause) {
 			}
 			for _, v := range path {
 				e := entityOf(v, "DELETE clause can only delete vertices, edges and paths")
-				byLabel[e.Label] = append(byLabel[e.Label], e.ID)
+				byLabel[e.Label] = append(byLabel[e.Label], e)
 			}
 		}
 	}
 	var vertices []int64
 	for _, label := range slices.Sorted(maps.Keys(byLabel)) {
-		edge := x.graph.Has(label, true)
-		for ids := range slices.Chunk(byLabel[label], idBatch) {
-			for _, r := range x.query("DELETE FROM ONLY "+x.graph.Table(label)+" WHERE id"+inIDs+" RETURNING ag_catalog.graphid_to_agtype(id)", idList(ids)) {
-				id := agtype.Integer(agtype.Decode(r[0]))
-				if x.deleted[id] = true; !edge {
-					vertices = append(vertices, id)
-				}
+		for batch := range slices.Chunk(byLabel[label], idBatch) {
+			if ids := x.deleteFrom(label, batch); !x.graph.Has(label, true) {
+				vertices = append(vertices, ids...)
 			}
 		}
 	}
+	x.retryIfStale()
 	for ids := range slices.Chunk(vertices, idBatch) {
 		x.deleteEdges("start_id", idList(ids), c.Detach)
 		x.deleteEdges("end_id", idList(ids), c.Detach)
 	}
+}
+
+// deleteFrom deletes entities of one label, and returns the ids of those that it has found.
+func (x *execution) deleteFrom(label string, entities []agtype.Entity) (deleted []int64) {
+	ids, current := mapList(entities, func(e agtype.Entity) any { return e.ID }), map[int64]string{}
+	for _, r := range x.query("DELETE FROM ONLY "+x.graph.Table(label)+" WHERE id"+inIDs+" RETURNING ag_catalog.graphid_to_agtype(id), properties", agtype.Encode(ids)) {
+		id := agtype.Integer(agtype.Decode(r[0]))
+		x.deleted[id], current[id], deleted = true, r[1], append(deleted, id)
+	}
+	for _, e := range entities {
+		x.check(e, current[e.ID])
+	}
+	return deleted
 }
 
 // deleteEdges makes sure that no edge refers to deleted vertices. The graph's owner looks for them, since policies may hide some
