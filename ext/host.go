@@ -34,6 +34,11 @@ type Host interface {
 	Monitor() Monitor
 	// Connect opens a session without authentication. The caller has to close it.
 	Connect(Login) (Conn, error)
+	// ConnectClient opens a session for clients that a Route has authenticated. It counts as a client's for max_connections, priorities
+	// and statistics. The role needs CONNECT but not LOGIN, and pg_hba.conf is not consulted.
+	ConnectClient(database string, role Name, application string) (ClientConn, error)
+	// Catalog returns the latest committed catalog of a database.
+	Catalog(database string) (catalog.Snapshot, error)
 	// HTTPClient returns the client for calls to other servers on behalf of a role, or an error if the role may make none. The client
 	// has the node's allow-list and timeout of this moment, so it should not be kept.
 	HTTPClient(role types.OID) (*http.Client, error)
@@ -73,6 +78,23 @@ type Conn interface {
 	InTransaction() bool
 	// Close rolls back what is not committed and ends the session.
 	Close()
+}
+
+// ClientConn is a session that serves the requests of many clients in turn.
+type ClientConn interface {
+	Conn
+	// QueryOne is Query, but always refuses a text with several statements.
+	QueryOne(ctx context.Context, sql string, each func(Row) error, args ...any) error
+	// SetLocal is SET LOCAL. A transaction block has to be open.
+	SetLocal(name, value string) error
+	// Current returns the value of a setting, or "" if there is none.
+	Current(name string) string
+	// SetAddress sets the client's address for inet_client_addr and the audit log.
+	SetAddress(remote, local net.Addr)
+	// Ended returns why the session has been terminated, or nil. A terminated session has to be closed soon, since shutdown and
+	// DROP DATABASE wait for it. OnTerminate sets a function that is then called; it must not block, and may be called without cause.
+	Ended() error
+	OnTerminate(func())
 }
 
 // Name identifies a role or a database.

@@ -26,6 +26,10 @@ type Route struct {
 	Public func(w http.ResponseWriter, r *http.Request, gate Gate) error
 	// Linkable lets a browser navigate to the route from another site. It is for pages that do nothing when they are opened.
 	Linkable bool
+	// CrossOrigin leaves the check of Origin to a Public route, which must not accept cookies or Basic authentication.
+	CrossOrigin bool
+	// OnLeader makes a follower forward the request to the leader, a WebSocket too.
+	OnLeader bool
 }
 
 // Gate is the node as the request of a Public route sees it. The server implements it.

@@ -3,6 +3,7 @@ package exthost
 import (
 	"cmp"
 	"context"
+	"net"
 
 	"datapunk/ext"
 	"datapunk/kv"
@@ -27,6 +28,10 @@ type Session interface {
 	PID() int32
 	Txn() (kv.Txn, error)
 	WrapStore(func(kv.Session) kv.Session)
+	SetLocal(name, value string) error
+	Current(name string) string
+	SetAddress(remote, local net.Addr)
+	OnTerminate(func())
 	Close()
 }
 
@@ -39,26 +44,43 @@ func (h *Host) Connect(login ext.Login) (ext.Conn, error) {
 	return conn{s}, nil
 }
 
-// conn implements ext.Conn and jobs.Transactional.
+// ConnectClient implements ext.Host.
+func (h *Host) ConnectClient(database string, role ext.Name, application string) (ext.ClientConn, error) {
+	s, err := h.options.OpenClient(database, role, application)
+	if err != nil {
+		return nil, err
+	}
+	return conn{s}, nil
+}
+
+// conn implements ext.ClientConn and jobs.Transactional.
 type conn struct{ Session }
 
 func (c conn) InTransaction() bool { return c.Status() != 'I' }
 
 func (c conn) Exec(ctx context.Context, sql string, args ...any) (string, error) {
 	results := &client.Local{}
-	err := c.run(ctx, results, sql, args)
+	err := c.run(ctx, results, sql, args, len(args) == 0)
 	return results.Tag, err
 }
 
 func (c conn) Query(ctx context.Context, sql string, each func(ext.Row) error, args ...any) error {
-	return c.run(ctx, &client.Local{OnBatch: func(b *vector.Batch) error {
+	return c.run(ctx, c.rowsTo(each), sql, args, len(args) == 0)
+}
+
+func (c conn) QueryOne(ctx context.Context, sql string, each func(ext.Row) error, args ...any) error {
+	return c.run(ctx, c.rowsTo(each), sql, args, false)
+}
+
+func (c conn) rowsTo(each func(ext.Row) error) client.Results {
+	return &client.Local{OnBatch: func(b *vector.Batch) error {
 		for k := range b.Rows() {
 			if err := each(ext.RowOf(c.Format(), b.Cols, b.Row(k))); err != nil {
 				return err
 			}
 		}
 		return nil
-	}}, sql, args)
+	}}
 }
 
 func (c conn) Do(ctx context.Context, fn func(ext.Session) error) error {
@@ -70,13 +92,13 @@ func (c conn) Do(ctx context.Context, fn func(ext.Session) error) error {
 	return c.Session.Do(ctx, fn)
 }
 
-func (c conn) run(ctx context.Context, results client.Results, sql string, args []any) error {
+func (c conn) run(ctx context.Context, results client.Results, sql string, args []any, simple bool) error {
 	if err := cmp.Or(c.Ended(), context.Cause(ctx)); err != nil {
 		return err
 	}
 	c.Attach(results)
 	defer c.Status() // publishes the idle state
-	if len(args) == 0 {
+	if simple {
 		return c.Simple(ctx, sql)
 	}
 	values := make([][]byte, len(args))

@@ -12,6 +12,7 @@ import (
 	"datapunk/catalog/desc"
 	"datapunk/ext"
 	"datapunk/internal/clock"
+	"datapunk/internal/pgerr"
 	"datapunk/kv"
 	"datapunk/server/identity"
 	"datapunk/server/jobs"
@@ -28,6 +29,8 @@ type Options struct {
 	Log     func() []*ext.LogEntry
 	Logf    func(format string, args ...any)
 	Open    func(ext.Login) (Session, error)
+
+	OpenClient func(database string, role ext.Name, application string) (Session, error)
 }
 
 // Host implements ext.Host.
@@ -54,6 +57,19 @@ func (h *Host) Sleep(ctx context.Context, d time.Duration) bool {
 
 // Monitor implements ext.Host.
 func (h *Host) Monitor() ext.Monitor { return h.options.Monitor }
+
+// Catalog implements ext.Host.
+func (h *Host) Catalog(database string) (catalog.Snapshot, error) {
+	shared, err := h.options.Catalog(0)
+	if err != nil {
+		return nil, err
+	}
+	db := catalog.DatabaseNamed(shared, database)
+	if db == nil {
+		return nil, pgerr.Newf(pgerr.InvalidCatalogName, "database %q does not exist", database)
+	}
+	return h.options.Catalog(db.OID)
+}
 
 // Setting implements ext.Host.
 func (h *Host) Setting(name string) string { return h.options.Setting(name) }

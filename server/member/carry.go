@@ -102,3 +102,9 @@ func (m *Member) Carry(ctx context.Context) (*Carrier, error) {
 
 // HasLeader tells whether this node knows of one.
 func (m *Member) HasLeader() bool { return m.group.Status().Leader != 0 }
+
+// HasOtherLeader reports whether another node is known to lead.
+func (m *Member) HasOtherLeader() bool {
+	leader := m.group.Status().Leader
+	return leader != 0 && leader != m.self
+}

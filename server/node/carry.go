@@ -37,8 +37,8 @@ func errNoLeader() error {
 }
 
 // patiently calls try until it is done. A client waits through an election.
-func (c *caller) patiently(m *member.Member, try func(context.Context) (done bool, err error)) error {
-	ctx, cancel := context.WithTimeout(c.living, m.Patience())
+func (n *Node) patiently(m *member.Member, try func(context.Context) (done bool, err error)) error {
+	ctx, cancel := context.WithTimeout(n.living, m.Patience())
 	defer cancel()
 	for {
 		if done, err := try(ctx); done {
@@ -97,6 +97,7 @@ type introduction struct {
 	TLS                  *stats.TLS // nil without, and from an older node
 	Role                 types.OID  // that the client authenticated as; 0 from an older node
 	SystemUser           string
+	HTTP                 bool // the link carries HTTP requests instead
 }
 
 // Carry opens a session on the leader, unless it is to run here (pgwire.Backend).
@@ -163,7 +164,7 @@ func (c *caller) dialLeader(ctx context.Context) (*member.Carrier, error) {
 	if carrier == nil {
 		return nil, err
 	}
-	if err := link.Send(carrier, introduction{c.conn.RemoteAddr().String(), c.conn.LocalAddr().String(), c.proof, c.secured, c.role, c.systemUser}); err != nil {
+	if err := link.Send(carrier, introduction{c.conn.RemoteAddr().String(), c.conn.LocalAddr().String(), c.proof, c.secured, c.role, c.systemUser, false}); err != nil {
 		carrier.Close()
 		return nil, err
 	}
@@ -213,6 +214,10 @@ func (n *Node) serveCarried(l *link.Conn) {
 	var who introduction
 	_ = l.SetReadDeadline(time.Now().Add(n.Terms().Startup))
 	if link.Receive(l, &who) != nil {
+		return
+	}
+	if who.HTTP {
+		n.web().ServeForwarded(n.living, l)
 		return
 	}
 	conn := carriedConn{l, addressOf(who.Remote), addressOf(who.Local)}

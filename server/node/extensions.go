@@ -10,7 +10,7 @@ import (
 // openExtensions gives the engine its extension host.
 func (s *service) openExtensions() {
 	s.extensions = exthost.New(exthost.Options{DB: s.db, Clock: clock.Wall{}, Monitor: monitor{s}, Catalog: s.engine.Catalog.Latest,
-		Setting: s.configuration.Setting, Log: s.journal.Recent, Logf: s.journal.Printf, Open: s.openBackground})
+		Setting: s.configuration.Setting, Log: s.journal.Recent, Logf: s.journal.Printf, Open: s.openBackground, OpenClient: s.openForRoute})
 	s.engine.Host = s.extensions
 }
 
@@ -19,6 +19,22 @@ func (s *service) openBackground(login ext.Login) (exthost.Session, error) {
 	opened, err := s.trackSession(func() (*session.Session, error) { return s.engine.NewBackground(login) })
 	if err != nil {
 		return nil, err
+	}
+	return opened, nil
+}
+
+// openForRoute opens a session for ext.Host.ConnectClient.
+func (s *service) openForRoute(database string, role ext.Name, application string) (exthost.Session, error) {
+	if err := s.fenced(); err != nil {
+		return nil, err
+	}
+	opened, err := s.trackSession(func() (*session.Session, error) { return s.engine.NewForRoute(database, role.Name, application) })
+	if err != nil {
+		return nil, err
+	}
+	if opened.LoginRole() != role.OID {
+		opened.Close()
+		return nil, refused("role \"%s\" was dropped or renamed", role.Name)
 	}
 	return opened, nil
 }

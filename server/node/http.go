@@ -9,15 +9,18 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 
+	"datapunk/cluster/link"
 	"datapunk/executor/spill"
 	"datapunk/ext"
 	"datapunk/ingest/format"
 	"datapunk/internal/clock"
 	"datapunk/internal/knob"
+	"datapunk/server/member"
 	"datapunk/server/transfer"
 	"datapunk/server/web"
 )
@@ -25,7 +28,8 @@ import (
 // newWebServer is called for the node's first HTTP connection.
 func (n *Node) newWebServer() *web.Server {
 	o := web.Options{Clock: clock.Wall{}, Probes: http.HandlerFunc(n.serveProbe), Limits: n.httpLimits, Login: n.httpLogin, SignOn: n.signOn,
-		Host: n.Host, Spooler: n.spooler, Certificate: n.Certificate, RequestCertificate: n.RequestCertificate, Logf: n.journal.Printf}
+		Host: n.Host, Spooler: n.spooler, Certificate: n.Certificate, RequestCertificate: n.RequestCertificate, Logf: n.journal.Printf,
+		Leads: n.awaitLeader, DialLeader: n.dialLeaderHTTP}
 	for _, e := range ext.All() {
 		o.Routes = append(o.Routes, e.Routes...)
 	}
@@ -49,9 +53,42 @@ func (n *Node) listenHTTP() (err error) {
 	return nil
 }
 
+// awaitLeader implements web.Options.Leads.
+func (n *Node) awaitLeader(ctx context.Context) (leads bool, err error) {
+	m := n.Member()
+	if m == nil || m.State() == member.Leading {
+		return true, nil
+	}
+	err = n.patiently(m, func(context.Context) (bool, error) {
+		leads = m.State() == member.Leading
+		return leads || m.HasOtherLeader() || ctx.Err() != nil, ctx.Err()
+	})
+	return leads, err
+}
+
+// dialLeaderHTTP implements web.Options.DialLeader. It waits through an election.
+func (n *Node) dialLeaderHTTP(context.Context) (net.Conn, error) {
+	var carrier *member.Carrier
+	m := n.Member()
+	_ = n.patiently(m, func(ctx context.Context) (bool, error) { // every failure means that no leader can be reached
+		carrier, _ = m.Carry(ctx)
+		return carrier != nil || m.State() == member.Leading, nil
+	})
+	if carrier == nil {
+		return nil, errNoLeader()
+	}
+	if err := link.Send(carrier, introduction{HTTP: true}); err != nil {
+		carrier.Close()
+		return nil, err
+	}
+	return carrier, nil
+}
+
+var machineName = sync.OnceValues(os.Hostname)
+
 func (n *Node) httpLimits() web.Limits {
 	c := n.configuration
-	machine, _ := os.Hostname()
+	machine, _ := machineName()
 	own, _, _ := net.SplitHostPort(knob.HTTP.In(c))
 	listened, _, _ := net.SplitHostPort(n.options.Listen)
 	names := strings.Join([]string{machine, own, listened, knob.HTTPHosts.In(c)}, ",")

@@ -2,6 +2,7 @@ package session
 
 import (
 	"context"
+	"net"
 	"strings"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 const (
 	backgroundWorker = "background worker" // logs in as a role
 	extensionWorker  = "extension worker"  // runs an extension's own statements
+	routeClient      = "route client"      // a client backend whose role needs no LOGIN
 )
 
 // NewBackground opens a session for ext.Host.Connect.
@@ -39,6 +41,23 @@ func (e *Engine) NewBackground(login ext.Login) (*Session, error) {
 	options["search_path"], options["default_transaction_isolation"] = "pg_catalog, pg_temp", "read committed"
 	return e.open(e.PID(), extensionWorker, shared.Role(desc.Superuser).Name, login.Database, options)
 }
+
+// NewForRoute opens a session for ext.Host.ConnectClient.
+func (e *Engine) NewForRoute(database, role, application string) (*Session, error) {
+	return e.open(e.PID(), routeClient, role, database, map[string]string{"application_name": application, "client_encoding": "UTF8", "role": role})
+}
+
+// SetLocal implements ext.ClientConn.
+func (s *Session) SetLocal(name, value string) error { return s.vars.Set(name, value, true) }
+
+// Current implements ext.ClientConn.
+func (s *Session) Current(name string) string {
+	value, _, _ := s.vars.Get(name, true) // a setting that the role may not read counts as missing
+	return value
+}
+
+// SetAddress implements ext.ClientConn.
+func (s *Session) SetAddress(remote, local net.Addr) { s.Connected(remote, local, "", "", nil) }
 
 // NewMerger opens a session for merging ranked indexes. It does not log in, so the settings of roles and databases do not apply.
 func (e *Engine) NewMerger(superuser, database string) (*Session, error) {

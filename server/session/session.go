@@ -202,7 +202,9 @@ func (e *Engine) open(pid int32, kind, user, database string, options map[string
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" does not exist"}
 	}
 	logsIn := kind != restoreWorker && kind != fragmentWorker && kind != extensionWorker // these work for a session that has
-	if !role.Login && logsIn {
+	if kind == routeClient {
+		kind = clientBackend
+	} else if !role.Login && logsIn {
 		return nil, &pgerr.Error{Severity: "FATAL", Code: pgerr.InvalidAuthorizationSpecification, Message: "role \"" + user + "\" is not permitted to log in"}
 	}
 	if kind == walSender && !role.Superuser && !role.Replication {

@@ -25,6 +25,7 @@ func (s *Server) serveRoute(w http.ResponseWriter, r *http.Request, route ext.Ro
 			panic(http.ErrAbortHandler)
 		}
 	}()
+	restoreClient(r)
 	limits, control := s.Limits(), http.NewResponseController(w)
 	ctx, cancel := context.WithTimeout(r.Context(), limits.Timeout)
 	defer cancel()
@@ -45,23 +46,46 @@ func (s *Server) serveRoute(w http.ResponseWriter, r *http.Request, route ext.Ro
 	}
 }
 
-func (g *gate) serve(r *http.Request, route ext.Route) error {
+// admit checks where a request comes from, and how often. It may answer with a redirect.
+func (g *gate) admit(r *http.Request, route ext.Route) (admitted bool, err error) {
 	navigates := route.Linkable && r.Method == http.MethodGet && r.Header.Get("Sec-Fetch-Dest") == "document"
 	if navigates {
 		r.Header.Del("Sec-Fetch-Site")
 	}
-	if err := checkOrigin(r, g.limits.Hosts); err != nil {
-		return err
+	check := checkOrigin
+	if route.CrossOrigin && route.Public != nil {
+		check = checkHost
+	}
+	if err := check(r, g.limits.Hosts); err != nil {
+		return false, err
 	}
 	address := g.address()
 	switch exposed := r.TLS == nil && address.IsValid() && !address.IsLoopback(); {
 	case !g.server.rates.allow(address, g.limits.Rate, g.server.Clock.Now()):
-		return errTooManyRequests
+		return false, errTooManyRequests
 	case exposed && route.Linkable:
 		http.Redirect(g.response, r, "https://"+r.Host+r.URL.RequestURI(), http.StatusFound)
-		return nil
+		return false, nil
 	case exposed:
-		return pgerr.New(pgerr.InsufficientPrivilege, "requests from other machines need HTTPS").WithHint("The same port takes https://.")
+		return false, pgerr.New(pgerr.InsufficientPrivilege, "requests from other machines need HTTPS").WithHint("The same port takes https://.")
+	}
+	return true, nil
+}
+
+func (g *gate) serve(r *http.Request, route ext.Route) error {
+	if !forwarded(r) {
+		if admitted, err := g.admit(r, route); !admitted {
+			return err
+		}
+	}
+	if route.OnLeader {
+		if leads, err := g.server.Leads(r.Context()); err != nil {
+			return err
+		} else if !leads {
+			return g.forward()
+		}
+	}
+	switch {
 	case route.Public != nil:
 		return route.Public(g.response, r, g)
 	case r.ContentLength > g.limits.Body:
@@ -76,12 +100,20 @@ func (g *gate) serve(r *http.Request, route ext.Route) error {
 	return route.Serve(g.response, r, conn)
 }
 
-// checkOrigin keeps W2. An IP address cannot be rebound, so any is accepted as Host.
-func checkOrigin(r *http.Request, hosts []string) error {
+// checkHost prevents DNS rebinding. An IP address cannot be rebound, so any is accepted.
+func checkHost(r *http.Request, hosts []string) error {
 	name := strings.TrimSuffix(strings.ToLower((&url.URL{Host: r.Host}).Hostname()), ".")
 	_, notAddress := netip.ParseAddr(name)
 	if notAddress != nil && name != "localhost" && !slices.ContainsFunc(hosts, func(h string) bool { return h != "" && strings.EqualFold(h, name) }) {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "host %q is not a name of this node", name).WithHint("Add it to datapunk.http_hosts.")
+	}
+	return nil
+}
+
+// checkOrigin keeps W2.
+func checkOrigin(r *http.Request, hosts []string) error {
+	if err := checkHost(r, hosts); err != nil {
+		return err
 	}
 	origin, site := r.Header.Get("Origin"), r.Header.Get("Sec-Fetch-Site")
 	own := origin == "" || strings.EqualFold(origin, "https://"+r.Host) || r.TLS == nil && strings.EqualFold(origin, "http://"+r.Host)

@@ -5,6 +5,7 @@
 //	W1  A request runs in a session of the role whose password it has, or that a public route has verified. No address is trusted,
 //	    since any web page can send requests to loopback.
 //	W2  A request with a foreign Host (DNS rebinding) or Origin (cross-site request forgery) is refused before authentication.
+//	    A CrossOrigin route checks Origin by itself.
 //	W3  There is no goroutine while there is no connection.
 package web
 
@@ -39,6 +40,9 @@ type Options struct {
 	SignOn  func() ext.SignOn
 	Host    func() (ext.Host, error)
 	Spooler func(limit int64) (format.Spooler, error)
+	// Leads waits until the cluster has a leader, and reports whether that is this node. DialLeader connects to its ServeForwarded.
+	Leads      func(context.Context) (bool, error)
+	DialLeader func(context.Context) (net.Conn, error)
 	// Certificate returns the node's, or nil if TLS is off.
 	Certificate func() *tls.Certificate
 	// RequestCertificate adds the verification of clients' certificates to the configuration of a handshake.
@@ -66,12 +70,14 @@ type Server struct {
 	Options
 	routes      *http.ServeMux
 	rates       rates
+	toLeader    http.RoundTripper
 	connections chan struct{}
 }
 
 // New returns a server. It panics if the patterns of two routes conflict.
 func New(o Options) *Server {
 	s := &Server{Options: o, routes: http.NewServeMux(), connections: make(chan struct{}, maxConnections)}
+	s.toLeader = newLeaderTransport(o.DialLeader)
 	s.routes.Handle("/", o.Probes)
 	for _, route := range append([]ext.Route{{Pattern: "POST /sql", Serve: serveSQL}}, o.Routes...) {
 		s.routes.HandleFunc(route.Pattern, func(w http.ResponseWriter, r *http.Request) { s.serveRoute(w, r, route) })
