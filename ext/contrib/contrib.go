@@ -8,6 +8,7 @@ import (
 	_ "datapunk/ext/amcheck"
 	_ "datapunk/ext/analytic"
 	_ "datapunk/ext/anon"
+	_ "datapunk/ext/api"
 	_ "datapunk/ext/auto_explain"
 	_ "datapunk/ext/autoindex"
 	_ "datapunk/ext/baseline"

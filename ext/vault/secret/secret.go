@@ -21,7 +21,7 @@ const Extension = "supabase_vault"
 const prefix = "vault:"
 
 // words are the lower-case names by which a statement passes a secret to the vault, or compares with a decrypted value.
-var words = []string{"create_secret", "update_secret", "decrypted_", "vault.secrets", "vault.encrypt"}
+var words = []string{"create_secret", "update_secret", "decrypted_", "vault.secrets", "vault.encrypt", "set_jwt_secret"}
 
 // Mentioned reports whether a statement may have plaintext of the vault.
 func Mentioned(text string) bool {

@@ -1,0 +1,122 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"datapunk/catalog"
+	"datapunk/catalog/desc"
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+)
+
+// configLifetime bounds the age of a configuration whose tables were written directly or by a prepared transaction.
+const configLifetime = 5 * time.Second
+
+// gateway is the extension's state on a node.
+type gateway struct {
+	host       ext.Host
+	pool       *pool
+	generation atomic.Uint64 // counts the changes of all configurations
+	databases  sync.Map      // OID → *database
+}
+
+func start(h ext.Host) (any, error) {
+	size, _ := strconv.Atoi(h.Setting(poolSetting)) // the server has validated it
+	return &gateway{host: h, pool: newPool(h, size)}, nil
+}
+
+func gatewayOf(h ext.Host) *gateway {
+	g, _ := h.State(extension) // start cannot fail
+	return g.(*gateway)
+}
+
+// database is what the gateway keeps for a database that has the extension.
+type database struct {
+	meter   meter
+	loading sync.Mutex
+	cached  atomic.Pointer[cachedConfig]
+}
+
+type cachedConfig struct {
+	Config
+	generation uint64
+	expires    time.Time
+}
+
+func (g *gateway) database(oid types.OID) *database {
+	d, found := g.databases.Load(oid)
+	if !found {
+		d, _ = g.databases.LoadOrStore(oid, new(database))
+	}
+	return d.(*database)
+}
+
+// Endpoint is the API of a database at one moment. A long-lived connection should open it again from time to time, which is cheap,
+// and authenticate again.
+type Endpoint struct {
+	Host     ext.Host
+	Database string
+	Config   *Config
+	// Catalog is the latest committed one. Its Memo is the place for a schema cache.
+	Catalog catalog.Snapshot
+
+	pool  *pool
+	meter *meter
+}
+
+var errNotExposed = &Error{Status: http.StatusNotFound, Code: "PGRST106", Message: "No schema is exposed",
+	Hint: "A superuser can call datapunk.expose_schema in the database."}
+
+// Open fails unless the database exposes a schema.
+func Open(ctx context.Context, h ext.Host, name string) (*Endpoint, error) {
+	snapshot, err := h.Catalog(name)
+	if err != nil && pgerr.Of(err).Code != pgerr.InvalidCatalogName {
+		return nil, err
+	}
+	if err != nil || snapshot.Find(desc.Lookup{Class: desc.ClassExtension, Name: extension}) == nil {
+		return nil, errNotExposed
+	}
+	g := gatewayOf(h)
+	d := g.database(snapshot.Database())
+	config, err := g.config(ctx, d, name)
+	if err != nil {
+		return nil, err
+	}
+	if len(config.Schemas) == 0 {
+		return nil, errNotExposed
+	}
+	return &Endpoint{Host: h, Database: name, Config: config, Catalog: snapshot, pool: g.pool, meter: &d.meter}, nil
+}
+
+func (g *gateway) config(ctx context.Context, d *database, name string) (*Config, error) {
+	generation, now := g.generation.Load(), g.host.Now()
+	valid := func(c *cachedConfig) bool { return c != nil && c.generation >= generation && now.Before(c.expires) }
+	if c := d.cached.Load(); valid(c) {
+		return &c.Config, nil
+	}
+	d.loading.Lock()
+	defer d.loading.Unlock()
+	if c := d.cached.Load(); valid(c) {
+		return &c.Config, nil
+	}
+	c := &cachedConfig{generation: g.generation.Load(), expires: now.Add(configLifetime)}
+	conn, err := g.host.Connect(ext.Login{Database: name, Application: application})
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	if _, err := conn.Exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ"); err != nil {
+		return nil, err
+	}
+	if err := conn.Do(ctx, c.load); err != nil {
+		return nil, err
+	}
+	d.cached.Store(c)
+	return &c.Config, nil
+}

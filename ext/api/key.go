@@ -1,0 +1,103 @@
+package api
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+)
+
+const (
+	keyPrefix = "dp_"
+	maxKeys   = 10000 // of a database; the leader has all in memory
+)
+
+// key is a valid hash of an API key. A rotated key has two.
+type key struct {
+	name    string
+	role    types.OID
+	qps     int
+	expires time.Time
+}
+
+// keyHash needs neither salt nor stretching, since a key has 256 random bits.
+type keyHash = [sha256.Size]byte
+
+func newKey(s ext.Session) (text string, hash []byte) {
+	var random [32]byte
+	s.Env().Random.Bytes(random[:])
+	text = keyPrefix + base64.RawURLEncoding.EncodeToString(random[:])
+	sum := sha256.Sum256([]byte(text))
+	return text, sum[:]
+}
+
+func createKey(s ext.Session, args ext.Row) (any, error) {
+	name := args.Text(0)
+	role, err := delegatedRole(s, args.Text(1))
+	switch lifetime, limited := args[3].(time.Duration); {
+	case err != nil:
+		return nil, err
+	case name == "" || len(name) > 200:
+		return nil, pgerr.New(pgerr.InvalidParameterValue, "the name of an API key must have 1 to 200 bytes")
+	case args[2] != nil && args.Int(2) <= 0, limited && lifetime <= 0:
+		return nil, pgerr.New(pgerr.InvalidParameterValue, "qps and expires must be positive")
+	}
+	text, hash := newKey(s)
+	rows, err := s.System(`INSERT INTO datapunk_api.keys (name, role, hash, qps, expires) VALUES ($1, $2::oid, $3, $4::int, now() + $5::interval)
+		ON CONFLICT DO NOTHING RETURNING (SELECT count(*) FROM datapunk_api.keys)`, name, role, hash, asText(args[2]), asText(args[3]))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(rows) == 0:
+		return nil, pgerr.Newf(pgerr.DuplicateObject, "API key %q already exists", name)
+	case rows[0].Int(0) >= maxKeys:
+		return nil, pgerr.Newf(pgerr.ProgramLimitExceeded, "a database can have at most %d API keys", maxKeys)
+	}
+	return text, nil
+}
+
+// lockKey fails unless the caller could have created the key.
+func lockKey(s ext.Session, name string) error {
+	rows, err := s.System("SELECT pg_get_userbyid(role) FROM datapunk_api.keys WHERE name = $1 FOR UPDATE", name)
+	switch {
+	case err != nil:
+	case len(rows) == 0:
+		err = pgerr.Newf(pgerr.UndefinedObject, "API key %q does not exist", name)
+	case !s.Superuser():
+		_, err = delegatedRole(s, rows[0].Text(0))
+	}
+	return err
+}
+
+func rotateKey(s ext.Session, args ext.Row) (any, error) {
+	if err := lockKey(s, args.Text(0)); err != nil {
+		return nil, err
+	}
+	text, hash := newKey(s)
+	grace, _ := args[1].(time.Duration)
+	_, err := s.System(`UPDATE datapunk_api.keys SET hash = $2, created = now(), expires = now() + (expires - created),
+		previous_hash = hash, previous_expires = least(expires, now() + $3) WHERE name = $1`, args[0], hash, grace)
+	return text, err
+}
+
+func revokeKey(s ext.Session, args ext.Row) (any, error) {
+	if err := lockKey(s, args.Text(0)); err != nil {
+		return nil, err
+	}
+	_, err := s.System("DELETE FROM datapunk_api.keys WHERE name = $1", args[0])
+	return nil, err
+}
+
+func loadKeys(s ext.Session) (map[keyHash]key, error) {
+	rows, err := s.System(`SELECT v.hash, name, role::oid, qps, v.expires
+		FROM datapunk_api.keys, LATERAL (VALUES (hash, expires), (previous_hash, previous_expires)) v (hash, expires) WHERE length(v.hash) = 32`)
+	keys := make(map[keyHash]key, len(rows))
+	for _, row := range rows {
+		expires, _ := row[4].(time.Time)
+		keys[keyHash(row[0].([]byte))] = key{row.Text(1), types.OID(row.Int(2)), int(row.Int(3)), expires}
+	}
+	return keys, err
+}

@@ -1,0 +1,152 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net"
+	"net/http"
+	"net/netip"
+	"strings"
+
+	"datapunk/ext"
+)
+
+// Tx is a transaction in a pooled session of a client's role. It has to be closed, and should be before the response is written,
+// so that a slow client holds no session.
+type Tx struct {
+	// Conn is valid until Commit or Close.
+	Conn ext.ClientConn
+
+	ctx      context.Context
+	endpoint *Endpoint
+	session  *session
+}
+
+// TxOptions describe a transaction.
+type TxOptions struct {
+	ReadOnly bool
+	// Schemas begin the search path.
+	Schemas []string
+	// Settings are set locally before the first statement, such as transaction_isolation.
+	Settings map[string]string
+}
+
+// Begin starts a transaction with the settings request.jwt.claims, request.method, request.path, request.headers and request.cookies,
+// and calls the pre_request function. A long-lived connection can use a copy of its Request with a newer Endpoint and Identity.
+func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
+	s, err := r.pool.acquire(ctx, r.Endpoint, r.Identity.Role)
+	if err != nil {
+		return nil, err
+	}
+	s.setAddress(r.HTTP)
+	tx, begin := &Tx{Conn: s.ClientConn, ctx: ctx, endpoint: r.Endpoint, session: s}, "BEGIN"
+	if o.ReadOnly {
+		begin = "BEGIN READ ONLY"
+	}
+	if _, err = s.Exec(ctx, begin); err == nil {
+		err = tx.Enter(r, o)
+	}
+	if err != nil {
+		tx.Close()
+		return nil, err
+	}
+	return tx, nil
+}
+
+// Enter prepares the transaction for a further request of the same client, as Begin does for the first. ReadOnly cannot change.
+func (tx *Tx) Enter(r *Request, o TxOptions) error {
+	var path []string
+	for _, schemas := range [][]string{o.Schemas, r.Config.ExtraSearchPath} {
+		for _, name := range schemas {
+			path = append(path, ext.QuoteName(name))
+		}
+	}
+	set := tx.Conn.SetLocal
+	err := cmp.Or(set("search_path", strings.Join(path, ", ")), set("request.jwt.claims", r.Identity.Claims), set("request.method", r.HTTP.Method),
+		set("request.path", validText(r.Path)), set("request.headers", headersJSON(r.HTTP)), set("request.cookies", cookiesJSON(r.HTTP)))
+	for name, value := range o.Settings {
+		err = cmp.Or(err, set(name, value))
+	}
+	if err == nil && r.Config.PreRequest != "" {
+		_, err = tx.Query("SELECT " + r.Config.PreRequest)
+	}
+	return err
+}
+
+// Query runs one statement. The types of its parameters are inferred, and the plan of a repeated text is cached.
+func (tx *Tx) Query(sql string, args ...any) (rows []ext.Row, err error) {
+	err = tx.Conn.QueryOne(tx.ctx, sql, func(row ext.Row) error { rows = append(rows, row); return nil }, args...)
+	if err != nil {
+		return nil, cmp.Or(tx.ctx.Err(), err)
+	}
+	return rows, nil
+}
+
+// Commit commits and closes the transaction. It must not follow an error of Query.
+func (tx *Tx) Commit() error {
+	defer tx.Close()
+	_, err := tx.Conn.Exec(tx.ctx, "COMMIT")
+	return err
+}
+
+// Close rolls back what is not committed. It may be repeated.
+func (tx *Tx) Close() {
+	if tx.Conn == nil {
+		return
+	}
+	if tx.Conn.InTransaction() {
+		_, _ = tx.Conn.Exec(tx.ctx, "ROLLBACK") // after a failure, the pool closes the session
+	}
+	tx.Conn = nil
+	tx.endpoint.pool.release(tx.session)
+}
+
+func (s *session) setAddress(r *http.Request) {
+	if s.address == r.RemoteAddr {
+		return
+	}
+	var remote net.Addr = &net.UnixAddr{Net: "unix"}
+	if address, err := netip.ParseAddrPort(r.RemoteAddr); err == nil {
+		remote = net.TCPAddrFromAddrPort(address)
+	}
+	local, _ := r.Context().Value(http.LocalAddrContextKey).(net.Addr)
+	s.address = r.RemoteAddr
+	s.SetAddress(remote, local)
+}
+
+func validText(text string) string {
+	return strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", "\ufffd"), "\ufffd")
+}
+
+// headersJSON leaves out Basic authentication, which a browser may remember from the node's other routes.
+func headersJSON(r *http.Request) string {
+	out := appendJSONString(append(make([]byte, 0, 512), `{"host":`...), r.Host)
+	for name, values := range r.Header {
+		value := strings.Join(values, ", ")
+		if name == "Authorization" && strings.HasPrefix(value, "Basic ") {
+			continue
+		}
+		out = appendJSONString(append(out, ','), strings.ToLower(name))
+		out = appendJSONString(append(out, ':'), value)
+	}
+	return string(append(out, '}'))
+}
+
+func cookiesJSON(r *http.Request) string {
+	var members []string
+	for _, c := range r.Cookies() {
+		members = append(members, string(appendJSONString(append(appendJSONString(nil, c.Name), ':'), c.Value)))
+	}
+	return "{" + strings.Join(members, ",") + "}"
+}
+
+func appendJSONString(out []byte, text string) []byte {
+	for i := range len(text) {
+		if c := text[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
+			quoted, _ := json.Marshal(text) // cannot fail for a string
+			return append(out, quoted...)
+		}
+	}
+	return append(append(append(out, '"'), text...), '"')
+}
