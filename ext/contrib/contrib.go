@@ -57,6 +57,7 @@ import (
 	_ "datapunk/ext/pg_hint_plan"
 	_ "datapunk/ext/pg_ivm"
 	_ "datapunk/ext/pg_jsonschema"
+	_ "datapunk/ext/pg_net"
 	_ "datapunk/ext/pg_prewarm"
 	_ "datapunk/ext/pg_stat_statements"
 	_ "datapunk/ext/pg_textsearch"
@@ -94,4 +95,5 @@ import (
 	_ "datapunk/ext/unaccent"
 	_ "datapunk/ext/vault"
 	_ "datapunk/ext/vector"
+	_ "datapunk/ext/workflow"
 )
