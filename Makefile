@@ -122,6 +122,13 @@ oracle: build ## run testdata/logic against a scratch PostgreSQL 15 too; any dif
 cypher: quick ## Apache AGE's regression files and the openCypher TCK, which it clones unless AGE and OPENCYPHER are checkouts
 	@test/cypher/run.sh
 
+.PHONY: postgrest-js bench-rest
+postgrest-js: quick ## the tests of postgrest-js against the REST API; it clones them unless SOURCE is a checkout
+	@test/postgrest-js.sh
+
+bench-rest: build ## a point read by REST against the same read over the wire protocol: the ratio
+	@bench/rest.sh
+
 pgaudit: quick ## the regression suite of pgAudit 1.7.0, which it clones unless SOURCE is a checkout: the share of records that match
 	@test/pgaudit.sh
 

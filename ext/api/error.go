@@ -27,6 +27,23 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Message }
 
+// Errorf returns an error with an HTTP status and a code of PostgREST or an SQLSTATE.
+func Errorf(status int, code, format string, args ...any) *Error {
+	return &Error{Status: status, Code: code, Message: fmt.Sprintf(format, args...)}
+}
+
+// WithDetails sets the details.
+func (e *Error) WithDetails(format string, args ...any) *Error {
+	e.Details = fmt.Sprintf(format, args...)
+	return e
+}
+
+// WithHint sets the hint.
+func (e *Error) WithHint(format string, args ...any) *Error {
+	e.Hint = fmt.Sprintf(format, args...)
+	return e
+}
+
 func unauthorized(code, message string) error {
 	return &Error{Status: http.StatusUnauthorized, Code: code, Message: message}
 }

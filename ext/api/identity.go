@@ -80,7 +80,7 @@ func (c *claims) withRole(name string) string {
 	if c != nil && c.role != "" {
 		return c.text
 	}
-	quoted := appendJSONString(nil, name)
+	quoted := AppendJSONString(nil, name)
 	if c == nil {
 		return `{"role":` + string(quoted) + "}"
 	}

@@ -121,14 +121,14 @@ func validText(text string) string {
 
 // headersJSON leaves out Basic authentication, which a browser may remember from the node's other routes.
 func headersJSON(r *http.Request) string {
-	out := appendJSONString(append(make([]byte, 0, 512), `{"host":`...), r.Host)
+	out := AppendJSONString(append(make([]byte, 0, 512), `{"host":`...), r.Host)
 	for name, values := range r.Header {
 		value := strings.Join(values, ", ")
 		if name == "Authorization" && strings.HasPrefix(value, "Basic ") {
 			continue
 		}
-		out = appendJSONString(append(out, ','), strings.ToLower(name))
-		out = appendJSONString(append(out, ':'), value)
+		out = AppendJSONString(append(out, ','), strings.ToLower(name))
+		out = AppendJSONString(append(out, ':'), value)
 	}
 	return string(append(out, '}'))
 }
@@ -136,12 +136,13 @@ func headersJSON(r *http.Request) string {
 func cookiesJSON(r *http.Request) string {
 	var members []string
 	for _, c := range r.Cookies() {
-		members = append(members, string(appendJSONString(append(appendJSONString(nil, c.Name), ':'), c.Value)))
+		members = append(members, string(AppendJSONString(append(AppendJSONString(nil, c.Name), ':'), c.Value)))
 	}
 	return "{" + strings.Join(members, ",") + "}"
 }
 
-func appendJSONString(out []byte, text string) []byte {
+// AppendJSONString appends text as a JSON string.
+func AppendJSONString(out []byte, text string) []byte {
 	for i := range len(text) {
 		if c := text[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
 			quoted, _ := json.Marshal(text) // cannot fail for a string

@@ -76,6 +76,7 @@ import (
 	_ "datapunk/ext/provision"
 	_ "datapunk/ext/quality"
 	_ "datapunk/ext/resource"
+	_ "datapunk/ext/rest"
 	_ "datapunk/ext/retained"
 	_ "datapunk/ext/s3_fdw"
 	_ "datapunk/ext/schema"

@@ -1,0 +1,64 @@
+// Package rest serves the API of PostgREST 13 at /rest/v1.
+//
+// A request is parsed (syntax, payload) and resolved (schema) before it takes a session, and runs as one statement (sqlgen). Its
+// response is buffered, because the status depends on the commit and a slow client must not hold a session.
+package rest
+
+import (
+	"io"
+	"net/http"
+
+	"datapunk/ext"
+	"datapunk/ext/api"
+)
+
+func init() {
+	ext.Register(ext.Extension{Name: "datapunk_rest", Routes: api.Service{Name: "rest", Root: "/rest/v1", Serve: serve}.Routes(),
+		Settings: []ext.Setting{{Name: sizeSetting, Kind: "integer", Default: "64", Min: 1, Max: 1024, Context: "sighup",
+			About: "Sets the maximum size of a REST response, in megabytes."}}})
+}
+
+func serve(w http.ResponseWriter, r *api.Request) (err error) {
+	var body []byte
+	if r.HTTP.ContentLength != 0 {
+		if body, err = io.ReadAll(r.HTTP.Body); err != nil {
+			return err
+		}
+	}
+	answer := serveOne
+	if r.Path == "/_tx" && r.HTTP.Method == http.MethodPost {
+		answer = serveBatch
+	}
+	out, err := answer(r, body)
+	if err != nil {
+		return raised(err)
+	}
+	out.write(w)
+	return nil
+}
+
+func serveOne(r *api.Request, body []byte) (*response, error) {
+	o, err := newOperation(r, body)
+	if err != nil {
+		return nil, err
+	}
+	tx, err := r.Begin(r.HTTP.Context(), o.tx)
+	if err != nil {
+		return nil, err
+	}
+	defer tx.Close()
+	out, err := o.run(tx, maxResponse(r))
+	if err != nil {
+		return nil, err
+	}
+	return out, finish(tx, &o.prefer)
+}
+
+// finish commits, or before a requested rollback reports what the commit would have.
+func finish(tx *api.Tx, p *preferences) error {
+	if p.values[preferTx] != "rollback" {
+		return tx.Commit()
+	}
+	_, err := tx.Query("SET CONSTRAINTS ALL IMMEDIATE")
+	return err
+}

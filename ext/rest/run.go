@@ -1,0 +1,219 @@
+package rest
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"datapunk/ext/api"
+	"datapunk/ext/rest/sqlgen"
+	"datapunk/ext/rest/syntax"
+)
+
+// run performs the operation in a transaction that has its settings. limit bounds the body.
+func (o *operation) run(tx *api.Tx, limit int) (out *response, err error) {
+	if zone := o.prefer.values[preferTimezone]; zone != "" && tx.Conn.SetLocal("timezone", zone) != nil {
+		if err := o.prefer.reject("timezone=" + zone); err != nil {
+			return nil, err
+		}
+		o.prefer.values[preferTimezone] = ""
+	}
+	out = &response{status: http.StatusOK, header: http.Header{}}
+	switch {
+	case o.HTTP.Method == http.MethodOptions:
+		err = o.listMethods(tx, out)
+	case o.Path == "/":
+		err = o.describe(tx, out)
+	default:
+		err = o.execute(tx, out, limit)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(o.Config.Schemas) > 1 {
+		out.header.Set("Content-Profile", o.query.Schema.Name)
+	}
+	o.Config.AnnounceDeprecation(out.header, o.query.Schema.Name)
+	o.prefer.announce(out.header)
+	return out, out.applySettings(tx.Conn)
+}
+
+func (o *operation) execute(tx *api.Tx, out *response, limit int) error {
+	if err := o.prepareWrite(tx); err != nil {
+		return err
+	}
+	s, err := sqlgen.Generate(&o.query)
+	if err != nil {
+		return err
+	}
+	if o.media.explain != "" {
+		plan, err := explain(tx, o.media.explain, s)
+		out.setBody(o.media.contentType, plan)
+		return err
+	}
+	e, ctx := newEncoder(o, s, limit), o.HTTP.Context()
+	if err := tx.Conn.QueryOne(ctx, s.SQL, e.add, s.Args...); err != nil {
+		return cmp.Or(e.err, ctx.Err(), err)
+	}
+	if err := o.checkRows(e); err != nil {
+		return err
+	}
+	if o.query.Action.Writes() {
+		o.answerWrite(tx, e, out)
+		return nil
+	}
+	return o.answerRead(tx, e, out)
+}
+
+const defaultsQuery = `SELECT a.attname, CASE
+	WHEN a.attidentity <> '' THEN pg_catalog.format('pg_catalog.nextval(%L)', pg_catalog.pg_get_serial_sequence(a.attrelid::regclass::text, a.attname::text))
+	ELSE coalesce(pg_catalog.pg_get_expr(d.adbin, d.adrelid), pg_catalog.pg_get_expr(t.typdefaultbin, 0)) END
+FROM pg_catalog.pg_attribute a JOIN pg_catalog.pg_type t ON t.oid = a.atttypid
+	LEFT JOIN pg_catalog.pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum
+WHERE a.attrelid = $1 AND a.attnum > 0 AND a.attgenerated = ''`
+
+func (o *operation) prepareWrite(tx *api.Tx) error {
+	q := &o.query
+	if q.MergeDuplicates {
+		if err := tx.Conn.SetLocal(sqlgen.UpdatedSetting, "0"); err != nil {
+			return err
+		}
+	}
+	if o.prefer.values[preferMissing] != "default" {
+		return nil
+	}
+	if q.Defaults = map[string]string{}; q.Payload.CheckRows(nil) == nil { // the same keys in all rows need no expressions
+		return nil
+	}
+	rows, err := tx.Query(defaultsQuery, q.Table.Relation.OID)
+	for _, row := range rows {
+		q.Defaults[row.Text(0)] = row.Text(1)
+	}
+	return err
+}
+
+func explain(tx *api.Tx, command string, s *sqlgen.Statement) (plan []byte, err error) {
+	rows, err := tx.Query(command+s.SQL, s.Args...)
+	for _, row := range rows {
+		plan = append(append(plan, row.Text(0)...), '\n')
+	}
+	return plan, err
+}
+
+// checkRows fails, and so rolls back, if the number of rows is not what the client requires.
+func (o *operation) checkRows(e *encoder) error {
+	rows := e.rows
+	if o.query.Output == sqlgen.Nothing {
+		rows = e.total
+	}
+	switch {
+	case o.query.Action == sqlgen.Put && e.total != 1:
+		return sqlgen.PutMismatch()
+	case o.media.singular && rows != 1:
+		return api.Errorf(http.StatusNotAcceptable, "PGRST116", "Cannot coerce the result to a single JSON object").WithDetails("The result contains %d rows", rows)
+	}
+	return o.prefer.checkAffected(e.total)
+}
+
+func (o *operation) answerWrite(tx *api.Tx, e *encoder, out *response) {
+	q := &o.query
+	created := !q.MergeDuplicates || tx.Conn.Current(sqlgen.UpdatedSetting) != strconv.FormatInt(e.total, 10)
+	switch {
+	case q.Action != sqlgen.Insert && q.Output == sqlgen.Nothing:
+		out.status = http.StatusNoContent
+	case created && (q.Action == sqlgen.Insert || q.Action == sqlgen.Put):
+		out.status = http.StatusCreated
+	}
+	if q.Action == sqlgen.Update {
+		out.header.Set("Content-Range", o.contentRange(0, e.total, e.total))
+	} else if q.Action != sqlgen.Put {
+		out.header.Set("Content-Range", o.contentRange(0, 0, e.total))
+	}
+	if o.prefer.values[preferReturn] == "representation" {
+		out.setBody(o.media.contentType, e.finish())
+	} else if key := e.finish(); len(key) > 0 {
+		out.header.Set("Location", o.HTTP.URL.EscapedPath()+"?"+string(key))
+	}
+}
+
+func (o *operation) answerRead(tx *api.Tx, e *encoder, out *response) (err error) {
+	counted, offset, total := o.prefer.values[preferCount] != "", o.query.Offset, e.total
+	if counted && !o.query.Total {
+		if total, err = o.estimate(tx); err != nil {
+			return err
+		}
+		if e.rows > 0 {
+			total = max(total, offset+e.rows)
+		}
+	}
+	out.header.Set("Content-Range", o.contentRange(offset, e.rows, total))
+	switch {
+	case counted && offset > total:
+		failure := syntax.BadRange().WithDetails("An offset of %d was requested, but there are only %d rows.", offset, total)
+		failure.Header = out.header
+		return failure
+	case o.returnsVoid():
+		out.status = http.StatusNoContent
+		return nil
+	case counted && e.rows < total:
+		out.status = http.StatusPartialContent
+	}
+	if o.query.Action == sqlgen.Read {
+		out.header.Set("Content-Location", o.contentLocation())
+	}
+	out.setBody(o.media.contentType, e.finish())
+	return nil
+}
+
+// contentLocation returns the URL with its parameters sorted, and without the API key.
+func (o *operation) contentLocation() string {
+	parameters := slices.DeleteFunc(strings.Split(o.HTTP.URL.RawQuery, "&"), func(p string) bool { return strings.HasPrefix(p, "apikey=") })
+	slices.Sort(parameters)
+	return strings.TrimSuffix(o.HTTP.URL.EscapedPath()+"?"+strings.Join(parameters, "&"), "?")
+}
+
+func (o *operation) contentRange(offset, rows, total int64) string {
+	span, of := "*", "*"
+	if rows > 0 {
+		span = strconv.FormatInt(offset, 10) + "-" + strconv.FormatInt(offset+rows-1, 10)
+	}
+	if o.prefer.values[preferCount] != "" {
+		of = strconv.FormatInt(total, 10)
+	}
+	return span + "/" + of
+}
+
+// estimate returns the planner's number of rows. For count=estimated it is exact up to max_rows.
+func (o *operation) estimate(tx *api.Tx) (atLeast int64, err error) {
+	s, err := sqlgen.Matching(&o.query)
+	if err != nil {
+		return 0, err
+	}
+	if o.prefer.values[preferCount] == "estimated" {
+		limit, most := "ALL", o.Config.MaxRows
+		if most > 0 {
+			limit = strconv.FormatInt(most+1, 10)
+		}
+		rows, err := tx.Query("SELECT pg_catalog.count(*) FROM ("+s.SQL+" LIMIT "+limit+") matching", s.Args...)
+		if err != nil {
+			return 0, err
+		}
+		if atLeast = rows[0].Int(0); most == 0 || atLeast <= most {
+			return atLeast, nil
+		}
+	}
+	text, err := explain(tx, "EXPLAIN (FORMAT JSON) ", s)
+	if err != nil {
+		return 0, err
+	}
+	var plans [1]struct {
+		Plan struct {
+			Rows float64 `json:"Plan Rows"`
+		}
+	}
+	err = json.Unmarshal(text, &plans)
+	return max(atLeast, int64(plans[0].Plan.Rows)), err
+}
