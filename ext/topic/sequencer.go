@@ -1,0 +1,121 @@
+package topic
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/internal/pgerr"
+	"datapunk/types"
+)
+
+var maintenanceSchedule = ext.Every(10 * time.Second)
+
+// maintain repeats fn, each time in a transaction of its own, while that reports more work. The lock timeout matters when a consumer
+// waits for this, since the deadlock detector does not know of that wait.
+func maintain(ctx context.Context, h ext.Host, database string, table types.OID, fn func(*topic) (more bool, err error)) error {
+	conn, err := h.Connect(ext.Login{Database: database, Application: extension})
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	_, err = conn.Exec(ctx, "SET lock_timeout = '2s'")
+	for more := true; more && err == nil; {
+		err = conn.Do(ctx, func(s ext.Session) error {
+			t, err := open(s, fmt.Sprint(table))
+			if err == nil {
+				more, err = fn(t)
+			}
+			return err
+		})
+	}
+	if pgerr.Is(err, pgerr.UndefinedTable) || pgerr.Is(err, pgerr.LockNotAvailable) { // uncommitted, dropped or busy
+		return nil
+	}
+	return err
+}
+
+// catchUp numbers a batch of committed messages for a consumer.
+func (t *topic) catchUp() error {
+	if pending, err := t.asOwner("SELECT id FROM " + t.table + " WHERE msg_offset IS NULL ORDER BY id LIMIT 1"); len(pending) == 0 {
+		return err
+	}
+	return maintain(t.s.Context(), t.s.Host(), t.s.Database().Name, t.OID, func(other *topic) (bool, error) {
+		_, err := other.sequence()
+		return false, err
+	})
+}
+
+// sequence keeps T1. Messages with the same key go to the same partition, and the others round-robin.
+func (t *topic) sequence() (more bool, err error) {
+	heads, err := t.s.System(`SELECT array_agg(head ORDER BY partition), count(*)
+		FROM (SELECT * FROM datapunk_topic.partitions WHERE topic = $1::oid::regclass ORDER BY partition FOR UPDATE) p`, t.OID)
+	if err != nil {
+		return false, err
+	}
+	numbered, err := t.asOwner(fmt.Sprintf(`WITH pending AS (
+			SELECT id, (coalesce(hashtext(key), id) & 2147483647) %% $2 AS p FROM %[1]s WHERE msg_offset IS NULL ORDER BY id LIMIT $3),
+		numbered AS (UPDATE %[1]s t SET partition = n.p, msg_offset = ($1::bigint[])[n.p + 1] + n.k
+			FROM (SELECT *, row_number() OVER (PARTITION BY p ORDER BY id) AS k FROM pending) n
+			WHERE t.id = n.id AND t.msg_offset IS NULL RETURNING partition, msg_offset)
+		SELECT partition, max(msg_offset), sum(count(*)) OVER () = $3 FROM numbered GROUP BY 1`, t.table), heads[0][0], heads[0][1], maxBatch)
+	for _, p := range numbered {
+		if more = p.Bool(2); err == nil {
+			_, err = t.s.System("UPDATE datapunk_topic.partitions SET head = $3 WHERE topic = $1::oid::regclass AND partition = $2", t.OID, p[0], p[1])
+		}
+	}
+	return more, err
+}
+
+// expire deletes a batch from the beginning of a partition, whether or not all groups have read it.
+func (t *topic) expire(partition int64) (more bool, err error) {
+	limits, err := t.s.System(`SELECT head - max_messages, now() - retention, head
+		FROM datapunk_topic.partitions JOIN datapunk_topic.topics USING (topic) WHERE topic = $1::oid::regclass AND partition = $2`, t.OID, partition)
+	if len(limits) == 0 {
+		return false, err
+	}
+	// Only deleted rows move the mark, since a restore may load the offsets before the messages.
+	deleted, err := t.asOwner(fmt.Sprintf(`WITH deleted AS (DELETE FROM %[1]s WHERE id = ANY (ARRAY(
+			SELECT id FROM %[1]s WHERE partition = $1 AND msg_offset <= least($4, (
+				SELECT msg_offset - 1 FROM %[1]s WHERE partition = $1 AND msg_offset > $2 AND published >= $3 ORDER BY msg_offset LIMIT 1))
+			ORDER BY msg_offset LIMIT $5)) RETURNING msg_offset)
+		SELECT max(msg_offset), count(*) = $5 FROM deleted HAVING count(*) > 0`, t.table), partition, limits[0][0], limits[0][1], limits[0][2], 10*maxBatch)
+	if len(deleted) == 0 {
+		return false, err
+	}
+	_, err = t.s.System("UPDATE datapunk_topic.partitions SET expired = greatest(expired, $3) WHERE topic = $1::oid::regclass AND partition = $2", t.OID, partition, deleted[0][0])
+	return deleted[0].Bool(1), err
+}
+
+// listJobs also forgets the topics whose tables were dropped.
+func listJobs(ctx context.Context, h ext.Host, database string) (jobs []ext.Job, err error) {
+	err = ext.WithSession(ctx, h, ext.Login{Database: database, Application: extension}, func(s ext.Session) error {
+		rows, err := s.System("SELECT topic::oid, count(*) FROM datapunk_topic.partitions JOIN datapunk_topic.topics USING (topic) GROUP BY 1")
+		if err != nil {
+			return err
+		}
+		latest, err := h.Catalog(database) // after the query, so it has all tables that still exist
+		for i := 0; err == nil && i < len(rows); i++ {
+			if r := latest.Relation(types.OID(rows[i].Int(0))); r != nil {
+				jobs = append(jobs, ext.Job{ID: int64(r.OID), Name: ext.QualifiedName(latest, r), Owner: latest.Role(r.Owner).Name, Schedule: maintenanceSchedule,
+					Overlap: ext.OverlapSkip, Run: maintenance(h, database, r.OID, rows[i].Int(1))})
+				continue
+			}
+			_, err = s.System(`WITH g AS (DELETE FROM datapunk_topic.groups WHERE topic = $1::oid), p AS (DELETE FROM datapunk_topic.partitions WHERE topic = $1::oid)
+				DELETE FROM datapunk_topic.topics WHERE topic = $1::oid`, rows[i][0])
+		}
+		return err
+	})
+	return jobs, err
+}
+
+func maintenance(h ext.Host, database string, table types.OID, partitions int64) func(context.Context, ext.JobRun) (string, error) {
+	return func(ctx context.Context, _ ext.JobRun) (string, error) {
+		err := maintain(ctx, h, database, table, (*topic).sequence)
+		for p := int64(0); err == nil && p < partitions; p++ {
+			err = maintain(ctx, h, database, table, func(t *topic) (bool, error) { return t.expire(p) })
+		}
+		return "", err
+	}
+}

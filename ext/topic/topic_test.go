@@ -1,0 +1,71 @@
+package topic
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"datapunk/ext"
+	"datapunk/server/nodetest"
+)
+
+func init() { maintenanceSchedule = ext.Every(100 * time.Millisecond) }
+
+func reading(group string) string {
+	return "SELECT message FROM datapunk.topic_read('t', '" + group + "')"
+}
+
+func TestGroups(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("CREATE ROLE app LOGIN; SELECT datapunk.create_topic('t')")
+	late, slow, app := n.As("postgres"), n.As("postgres"), n.As("app")
+	late.Run("BEGIN; INSERT INTO t VALUES ('1')")
+	n.Run("INSERT INTO t VALUES ('2')")
+	n.Want(reading("a"), "2")
+	late.Run("COMMIT")
+	slow.Want("BEGIN;"+reading("a"), "1")
+	n.Run("INSERT INTO t VALUES ('3', 'app')")
+	n.Want(reading("a"))
+	n.Want(reading("b"), "2", "1", "3")
+	slow.Run("ROLLBACK")
+	n.Want(reading("a"), "1", "3")
+	n.Run("SELECT datapunk.topic_seek('t', 'a', 3), datapunk.topic_seek('t', 'b', since => '-infinity'), datapunk.topic_seek('t', 'c', since => 'infinity')")
+	n.Want("SELECT topic, group_name, lag FROM datapunk.topic_groups", "t|a|1", "t|b|3", "t|c|0")
+
+	app.Fails(reading("own"), "42501")
+	n.Run("GRANT SELECT ON t TO app; ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON t USING (key = user)")
+	app.Want(reading("own"), "3")
+	app.Fails(reading("a"), "another role")
+	app.Fails("SELECT datapunk.alter_topic('t', '1 second')", "must be owner")
+
+	n.Run("SELECT datapunk.alter_topic('t', max_messages => 1)")
+	n.Await("SELECT first_offset FROM datapunk.topics", "3")
+	if n.Want(reading("b"), "3"); !slices.Contains(n.Notices, `2 messages of partition 0 expired before group "b" read them`) {
+		t.Errorf("the notices are %q", n.Notices)
+	}
+	n.Run("SELECT datapunk.alter_topic('t', '1 ms')")
+	n.Await("SELECT count(*) FROM t", "0")
+	n.Run("DROP TABLE t; SELECT datapunk.create_topic('t')")
+	n.Await("SELECT count(*) FROM datapunk_topic.groups", "0")
+}
+
+func TestEachMessageOnceInOrderOfItsKey(t *testing.T) {
+	n := nodetest.Start(t)
+	n.Run("SELECT datapunk.create_topic('t', partitions => 3); CREATE TABLE seen (key text, v int, n serial)")
+	var clients sync.WaitGroup
+	for key := range 4 {
+		publisher, consumer := n.As("postgres"), n.As("postgres")
+		clients.Go(func() {
+			for v := range 50 {
+				publisher.Run(fmt.Sprintf("INSERT INTO t VALUES ('%d', '%d')", v+1, key))
+			}
+		})
+		clients.Go(func() {
+			consumer.Await("INSERT INTO seen SELECT key, message::int FROM datapunk.topic_read('t', 'g', 7, '10 ms'); SELECT count(*) FROM seen", "200")
+		})
+	}
+	clients.Wait()
+	n.Want("SELECT DISTINCT v = row_number() OVER (PARTITION BY key ORDER BY n) FROM seen", "t")
+}
