@@ -336,6 +336,49 @@ test("a column is found, traced, and its change undone", async () => {
   await user.inspect("lint");
 });
 
+test("a schema is exposed, and tried with a new key", async () => {
+  node.sql(`CREATE ROLE web; CREATE SCHEMA shop AUTHORIZATION web CREATE TABLE item (id int PRIMARY KEY); INSERT INTO shop.item VALUES (4711);
+    CREATE EXTENSION pg_graphql`);
+  await user.visit("API");
+  await user.act("Expose schema", { Schema: "shop" });
+  await user.click("Create key");
+  await page.getByRole("dialog").getByLabel("Name").fill("site");
+  await page.getByRole("dialog").getByLabel("Role").fill("web");
+  await page.keyboard.press("Enter");
+  const key = (await page.getByText(/dp_[\w-]{43}/).innerText()).match(/dp_[\w-]{43}/)?.[0] ?? "";
+  await page.keyboard.press("Escape");
+  await page.getByLabel("API key").fill(key);
+  await page.getByLabel("Path").fill("item");
+  await user.click("Send");
+  await page.getByLabel("Response").getByText("4711").waitFor();
+  await user.inspect("api");
+  await user.click("GraphQL");
+  await user.click("Send");
+  await page.getByLabel("Response").getByText("__typename").waitFor();
+  await user.act("Revoke", {}, "site");
+  await user.click("Send");
+  await page.getByLabel("Response").getByText("Invalid API key").waitFor();
+});
+
+test("a failed workflow run is drawn and retried", async () => {
+  node.sql(`CREATE EXTENSION pgmq; SELECT datapunk.create_topic('clicks'), datapunk.create_workflow('billing');
+    SELECT datapunk.add_step('billing', 'list', 'SELECT ARRAY[1, 2, 3]'), datapunk.add_step('billing', 'wait', sleep => '0', after => '{list}');
+    SELECT datapunk.add_step('billing', 'charge', 'INSERT INTO clicks VALUES ($1)', for_each => 'list');
+    SELECT datapunk.add_step('billing', 'notify', 'SELECT pgmq.send(''mail'', $1)', after => '{charge,wait}', retries => 0)`);
+  await user.visit("Workflows");
+  await user.act("Start", {}, "billing");
+  await page.getByRole("link", { name: "Run 1" }).click();
+  await page.getByLabel("Graph of the run").getByText("failed").waitFor();
+  await user.inspect("workflow");
+  node.sql("SELECT pgmq.create('mail')");
+  await user.act("Retry", {}, "billing");
+  await node.until("SELECT state = 'succeeded' FROM datapunk.workflow_runs");
+  await user.visit("Queues");
+  await user.row("mail").waitFor();
+  await user.row("clicks").waitFor();
+  await user.inspect("queues");
+});
+
 test("audit records are verified, a control is repaired, and rows are held", async () => {
   await user.visit("Audit");
   await user.act("Install pgaudit");

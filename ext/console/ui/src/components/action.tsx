@@ -25,10 +25,12 @@ export interface ActionProps<K extends string> {
   /** Returns the statements. It has to quote the values. */
   sql: (values: Row<K>) => string;
   mode?: Mode;
+  /** Shows the value that the statement returns, with this hint. */
+  resultHint?: string;
   onDone?: (values: Row<K>) => void;
 }
 
-function FieldInput({ field, value, onChange }: { field: Field; value: string; onChange: (value: string) => void }) {
+export function FieldInput({ field, value, onChange }: { field: Field; value: string; onChange: (value: string) => void }) {
   const { label, required, placeholder, options, type } = field;
   const shared = {
     value,
@@ -50,7 +52,7 @@ function FieldInput({ field, value, onChange }: { field: Field; value: string; o
   return type ? <input {...shared} type="password" autocomplete="new-password" /> : <input {...shared} placeholder={placeholder} />;
 }
 
-function ActionForm<K extends string>({ label, about, kind, fields, sql, mode = "catalog", onDone }: ActionProps<K>) {
+function ActionForm<K extends string>({ label, about, kind, fields, sql, mode = "catalog", resultHint, onDone }: ActionProps<K>) {
   const entries = Object.entries(fields ?? {}) as [K, Field][];
   const [values, setValues] = useState(Object.fromEntries(entries.map(([key, f]) => [key, f.value ?? f.options?.[0] ?? ""])) as Row<K>);
   const [notices, setNotices] = useState<Message[]>([]);
@@ -58,6 +60,7 @@ function ActionForm<K extends string>({ label, about, kind, fields, sql, mode = 
   const secret = entries.find(([key, field]) => field.type === "password" && values[key])?.[0];
   const submit = async (signal: AbortSignal) => {
     const result = await run({ mode, sql: sql(secret ? { ...values, [secret]: await verifier(values[secret]) } : values) }, signal);
+    if (resultHint) result.notices.push({ message: String(result.rows[0]?.[0]), hint: resultHint });
     if (!result.notices.length) closeDialog();
     setNotices(result.notices);
     onDone?.(values);

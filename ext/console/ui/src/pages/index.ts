@@ -1,5 +1,6 @@
 import type { ComponentType } from "preact";
 import { AlertsPage } from "./alerts";
+import { APIPage } from "./api";
 import { AuditPage } from "./audit";
 import { BackupsPage } from "./backups";
 import { BranchesPage } from "./branches";
@@ -17,6 +18,7 @@ import { LineagePage } from "./lineage";
 import { LogPage } from "./log";
 import { NodesPage } from "./nodes";
 import { QueryPage } from "./query";
+import { QueuesPage } from "./queues";
 import { ResourcesPage } from "./resources";
 import { RolesPage } from "./roles";
 import { SessionsPage } from "./sessions";
@@ -25,6 +27,7 @@ import { StatementsPage } from "./statements";
 import { StoragePage } from "./storage";
 import { TablesPage } from "./tables";
 import { TuningPage } from "./tuning";
+import { WorkflowsPage } from "./workflows";
 
 /** The page at #/title/argument. */
 interface Page {
@@ -47,6 +50,11 @@ export const menu: Record<string, Page[]> = {
     { title: "Indexes", View: IndexesPage },
     { title: "Storage", View: StoragePage },
     { title: "Import", View: ImportPage },
+  ],
+  Applications: [
+    { title: "API", View: APIPage },
+    { title: "Queues", View: QueuesPage },
+    { title: "Workflows", View: WorkflowsPage },
   ],
   Activity: [
     { title: "Sessions", View: SessionsPage },

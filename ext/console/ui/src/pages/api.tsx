@@ -1,0 +1,174 @@
+import { useState } from "preact/hooks";
+import { Action, type Field, FieldInput } from "../components/action";
+import { badge, flag, number, time } from "../components/cells";
+import { Tabs } from "../components/input";
+import { Card, Problem, Scroll } from "../components/layout";
+import { Report } from "../components/report";
+import { useTask } from "../hooks";
+import { builtin } from "../sql";
+import { database } from "../state";
+
+const maxShown = 100_000;
+const keyHint = "Copy this key now. It cannot be shown again.";
+const initial = { key: "", token: "", method: "GET", path: "", headers: "", body: "", query: "{ __typename }", variables: "" };
+
+type Values = typeof initial;
+type Protocol = "REST" | "GraphQL";
+
+const credentials = { key: { label: "API key", type: "password" }, token: { label: "Token", type: "password" } } as const;
+const fields: Record<Protocol, Partial<Record<keyof Values, Field>>> = {
+  REST: {
+    method: { label: "Method", options: ["GET", "POST", "PATCH", "PUT", "DELETE"] },
+    path: { label: "Path", placeholder: "notes?select=id,body&limit=10" },
+    ...credentials,
+    headers: { label: "Headers", type: "lines", placeholder: "Prefer: return=representation" },
+    body: { label: "Body", type: "lines" },
+  },
+  GraphQL: { ...credentials, query: { label: "Query", type: "lines" }, variables: { label: "Variables", type: "lines" } },
+};
+
+function requestOf(protocol: Protocol, values: Values): Request {
+  const root = `/db/${encodeURIComponent(database.value)}`;
+  const headers = new Headers({ "Content-Type": "application/json" });
+  if (values.key) headers.set("apikey", values.key);
+  if (values.token) headers.set("Authorization", `Bearer ${values.token}`);
+  if (protocol === "GraphQL") {
+    // Parsing the variables would round large numbers.
+    const body = `{"query": ${JSON.stringify(values.query)}, "variables": ${values.variables.trim() || "{}"}}`;
+    return new Request(`${root}/graphql/v1`, { method: "POST", headers, body });
+  }
+  for (const line of values.headers.split("\n").filter((text) => text.trim())) {
+    const [name = "", ...value] = line.split(":");
+    headers.set(name.trim(), value.join(":"));
+  }
+  const path = values.path.replace(/^\/?(rest\/v1\/)?/, "").replaceAll("#", "%23");
+  return new Request(`${root}/rest/v1/${path}`, { method: values.method, headers, body: (values.method !== "GET" && values.body) || null });
+}
+
+function Explorer() {
+  const [protocol, setProtocol] = useState<Protocol>("REST");
+  const [values, setValues] = useState(initial);
+  const [answer, setAnswer] = useState<{ response: Response; text: string }>();
+  const task = useTask();
+  const send = async (signal: AbortSignal) => {
+    setAnswer(undefined);
+    const response = await fetch(requestOf(protocol, values), { signal, credentials: "omit" });
+    setAnswer({ response, text: await response.text() });
+  };
+  return (
+    <Card
+      title="Try a request"
+      about="It runs as the role of its token or key, not as yours, and its changes are committed."
+      tools={<Tabs<Protocol> label="Protocol" value={protocol} options={["REST", "GraphQL"]} onChange={setProtocol} />}
+    >
+      <form
+        class="stack request"
+        onSubmit={(event) => {
+          event.preventDefault();
+          task.start(send);
+        }}
+      >
+        <div class="fields">
+          {(Object.entries(fields[protocol]) as [keyof Values, Field][]).map(([key, field]) => (
+            <div key={key} class="field">
+              {field.label}
+              <FieldInput field={field} value={values[key]} onChange={(value) => setValues({ ...values, [key]: value })} />
+            </div>
+          ))}
+        </div>
+        <div class="row">
+          <button type="submit" class="primary" disabled={task.busy}>
+            Send
+          </button>
+          {answer && <span class={`badge ${answer.response.ok ? "good" : "bad"}`}>{answer.response.status}</span>}
+        </div>
+        <Problem error={task.error} />
+        {answer && (
+          <Scroll label="Response">
+            <details>
+              <summary>Response headers</summary>
+              <pre>{[...answer.response.headers].map((header) => header.join(": ")).join("\n")}</pre>
+            </details>
+            <pre>{answer.text.length > maxShown ? `${answer.text.slice(0, maxShown)}…` : answer.text}</pre>
+          </Scroll>
+        )}
+      </form>
+    </Card>
+  );
+}
+
+function Schemas() {
+  return (
+    <Report
+      title="Exposed schemas"
+      empty="Nothing is exposed in this database."
+      sql="SELECT name, CASE WHEN exposed THEN 'active' ELSE 'paused' END AS state, is_default, sunset FROM pg_datapunk.api_schemas"
+      columns={{ name: "Schema", state: ["State", badge], is_default: ["Default", flag], sunset: ["Sunset", time] }}
+      tools={
+        <Action
+          label="Expose schema"
+          about="Clients can then use all of its tables and functions that their role has privileges on."
+          fields={{ schema_name: { label: "Schema", required: true } }}
+          sql={(values) => `SELECT ${builtin("expose_schema", values)}`}
+        />
+      }
+      actions={({ name }) => <Action label="Hide" kind="danger" sql={() => `SELECT ${builtin("hide_schema", { schema_name: name })}`} />}
+    />
+  );
+}
+
+function Keys() {
+  return (
+    <Report
+      title="Keys"
+      about="With their usage in the last 90 days."
+      empty="There are no API keys."
+      every={10}
+      sql={`SELECT name, role_name, qps, expires, sum(requests) AS requests, sum(errors) AS errors, sum(throttled) AS throttled
+        FROM pg_datapunk.api_keys LEFT JOIN pg_datapunk.api_usage ON key = name GROUP BY 1, 2, 3, 4 ORDER BY 1`}
+      columns={{
+        name: "Name",
+        role_name: "Role",
+        expires: ["Expires", time],
+        qps: ["Limit per second", number],
+        requests: ["Requests", number],
+        errors: ["Errors", number],
+        throttled: ["Throttled", number],
+      }}
+      tools={
+        <Action
+          label="Create key"
+          resultHint={keyHint}
+          sql={(values) => `SELECT ${builtin("create_api_key", values)}`}
+          fields={{
+            name: { label: "Name", required: true },
+            role_name: { label: "Role", required: true },
+            qps: { label: "Requests per second", placeholder: "unlimited" },
+            expires: { label: "Expires after", placeholder: "never, or an interval such as 90 days" },
+          }}
+        />
+      }
+      actions={({ name }) => (
+        <>
+          <Action
+            label="Rotate"
+            resultHint={keyHint}
+            fields={{ grace: { label: "The old key stays valid for", value: "1 day" } }}
+            sql={({ grace }) => `SELECT ${builtin("rotate_api_key", { name, grace })}`}
+          />
+          <Action label="Revoke" kind="danger" sql={() => `SELECT ${builtin("revoke_api_key", { name })}`} />
+        </>
+      )}
+    />
+  );
+}
+
+export function APIPage() {
+  return (
+    <>
+      <Schemas />
+      <Keys />
+      <Explorer />
+    </>
+  );
+}
