@@ -129,6 +129,10 @@ postgrest-js: quick ## the tests of postgrest-js against the REST API; it clones
 bench-rest: build ## a point read by REST against the same read over the wire protocol: the ratio
 	@bench/rest.sh
 
+.PHONY: pgmq
+pgmq: quick ## the tests of pgmq 1.5.1, which it clones unless SOURCE is a checkout
+	@test/pgmq.sh
+
 pgaudit: quick ## the regression suite of pgAudit 1.7.0, which it clones unless SOURCE is a checkout: the share of records that match
 	@test/pgaudit.sh
 
@@ -206,6 +210,10 @@ failover: build ## the leader of three killed every EVERY (30) seconds, KILLS (1
 .PHONY: incremental
 incremental: quick ## SEEDS (200) worlds of random incremental views under concurrent changes; then with kills, failovers and restored dumps
 	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/incremental -count=1 -timeout 0 -seeds $(or $(SEEDS),200)
+
+.PHONY: workflows
+workflows: quick ## workflows, queues and topics on three nodes, the leader killed at every step; then in a restored dump
+	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/workflow -run Failover -count=1 -v
 
 branches: quick ## STEPS (1500) random changes, branches and merges from SEED (1) on three nodes, the leader killed between and during them
 	@cd test/branches && DATAPUNK=$(abspath $(BIN)) STEPS=$(or $(STEPS),1500) $(GO) test -count=1 -timeout 0
@@ -291,6 +299,10 @@ bench-timeseries: build ## a hypertable of ROWS (2000000): COPY against partitio
 	@bench/timeseries.sh
 
 .PHONY: bench-graphs
+.PHONY: bench-queues
+bench-queues: build ## send, read and delete against pgmq on PostgreSQL 15
+	@bench/queues.sh
+
 bench-graphs: build ## graph algorithms on EDGES (1000000) edges against networkx and PostgreSQL 15's recursive query
 	@bench/graphs.sh
 

@@ -68,10 +68,15 @@ func cancelStopped(s ext.Session, running map[int64]*outbox.Task) error {
 	return err
 }
 
-// prune keeps as many failed or cancelled runs as successful ones, so that a busy workflow does not push them out.
+// prune keeps as many failed or cancelled runs as successful ones, so that a busy workflow does not push them out. It leaves a copy
+// alone, which may be in the middle of its restore.
 func prune(s ext.Session) error {
-	return exec(s, `WITH d AS (DELETE FROM datapunk_workflow.definitions WHERE workflow NOT IN (SELECT id FROM datapunk_workflow.workflows))
-		DELETE FROM datapunk_workflow.runs WHERE workflow NOT IN (SELECT id FROM datapunk_workflow.workflows) OR ended IS NOT NULL AND id IN (
+	here, err := ext.Installation(s, extension)
+	if err != nil {
+		return err
+	}
+	return exec(s, `DELETE FROM datapunk_workflow.runs WHERE ended IS NOT NULL AND id IN (
 			SELECT id FROM (SELECT id, row_number() OVER (PARTITION BY workflow, state = 'succeeded' ORDER BY ended DESC) AS n
-				FROM datapunk_workflow.runs WHERE ended IS NOT NULL) r WHERE n > $1)`, keptRuns)
+				FROM datapunk_workflow.runs WHERE ended IS NOT NULL AND workflow IN (SELECT id FROM datapunk_workflow.workflows WHERE installation = $2)) r
+			WHERE n > $1)`, keptRuns, here)
 }

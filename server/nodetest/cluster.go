@@ -14,15 +14,16 @@ import (
 
 // Cluster is three nodes in processes of their own.
 type Cluster struct {
+	settings    []string
 	t           *testing.T
 	binary, dir string
 	addresses   [3]string
 	processes   [3]*exec.Cmd
 }
 
-// StartCluster starts a cluster of a binary.
-func StartCluster(t *testing.T, binary string) *Cluster {
-	c := &Cluster{t: t, binary: binary, dir: t.TempDir()}
+// StartCluster starts a cluster of a binary. settings are written name=value.
+func StartCluster(t *testing.T, binary string, settings ...string) *Cluster {
+	c := &Cluster{t: t, binary: binary, settings: settings, dir: t.TempDir()}
 	for i := range c.addresses {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		Must(t, err)
@@ -43,6 +44,9 @@ func StartCluster(t *testing.T, binary string) *Cluster {
 }
 
 func (c *Cluster) start(i int, token string, flags ...string) {
+	for _, setting := range c.settings {
+		flags = append(flags, "-c", setting)
+	}
 	p := exec.Command(c.binary, append([]string{"start", "--data", filepath.Join(c.dir, fmt.Sprint(i)), "--listen", c.addresses[i], "--socket", ""}, flags...)...)
 	if token != "" {
 		p.Env = append(os.Environ(), "DATAPUNK_TOKEN="+token)
