@@ -54,6 +54,7 @@ import (
 	_ "datapunk/ext/mysql_fdw"
 	_ "datapunk/ext/nats_fdw"
 	_ "datapunk/ext/pg_cron"
+	_ "datapunk/ext/pg_graphql"
 	_ "datapunk/ext/pg_hint_plan"
 	_ "datapunk/ext/pg_ivm"
 	_ "datapunk/ext/pg_jsonschema"
