@@ -13,6 +13,7 @@ if [ -z "${SOURCE:-}" ]; then
   git -C "$SOURCE" checkout -q a4bebe1a0c451283e7af4c2b8d48f9ae78d8edf9
 fi
 export PGHOST=127.0.0.1 PGPORT=$port PGUSER=postgres PGTZ=PST8PDT PGDATESTYLE='Postgres, MDY' PGCLIENTENCODING=UTF8
+export PGOPTIONS='-c graphql.max_cost=0' # pg_graphql has no such limit
 for _ in $(seq 200); do psql -Xqc 'CREATE DATABASE contrib_regression' 2>/dev/null && break; sleep 0.1; done
 psql -Xq -v ON_ERROR_STOP=1 -d contrib_regression -f "$SOURCE/test/fixtures.sql"
 rm -rf $out && mkdir -p $out

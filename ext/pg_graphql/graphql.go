@@ -28,7 +28,7 @@ func init() {
 		Functions: function.Table{"resolve": ext.Function(resolve), "comment_directive": ext.Function(commentDirective)},
 		Settings: []ext.Setting{
 			{Name: depthSetting, Kind: "integer", Default: "32", Min: 1, Max: 100, Context: "superuser", About: "Sets how deeply the fields of a GraphQL request may nest."},
-			{Name: costSetting, Kind: "integer", Default: "1000000", Min: 1, Max: 1e9, Context: "superuser", About: "Sets how many values a GraphQL request may ask for."},
+			{Name: costSetting, Kind: "integer", Default: "1000000", Max: 1e9, Context: "superuser", About: "Sets how many values a GraphQL request may ask for.", More: "0 removes the limit."},
 		}})
 }
 

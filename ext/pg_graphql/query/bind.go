@@ -1,6 +1,7 @@
 package query
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -25,6 +26,7 @@ type requested struct {
 	key, name string
 	args      map[string]any
 	set       ast.SelectionSet
+	written   ast.ArgumentList
 }
 
 // collect appends the fields of a selection set that apply to a type.
@@ -59,7 +61,7 @@ func (x *execution) collect(fields []*requested, set ast.SelectionSet, t *schema
 }
 
 func applies(condition string, t *schema.Type) bool {
-	return condition == "" || condition == t.Name || condition == "Node" && t.IsNode()
+	return condition == "" || condition == t.Name || condition == "Node" && t.HasNodeID()
 }
 
 func (x *execution) included(directives ast.DirectiveList) bool {
@@ -80,15 +82,26 @@ func (x *execution) merge(fields []*requested, f *ast.Field) []*requested {
 	args := x.arguments(f.Arguments)
 	switch i := slices.IndexFunc(fields, func(r *requested) bool { return r.key == f.Alias }); {
 	case i < 0:
-		return append(fields, &requested{f.Alias, f.Name, args, slices.Clip(f.SelectionSet)})
+		return append(fields, &requested{f.Alias, f.Name, args, slices.Clip(f.SelectionSet), f.Arguments})
 	case fields[i].name != f.Name:
 		x.fail("Fields `%s` and `%s` are different", f.Name, fields[i].name)
-	case !reflect.DeepEqual(fields[i].args, args):
+	case !reflect.DeepEqual(fields[i].args, args) || !maps.Equal(variablesOf(fields[i].written), variablesOf(f.Arguments)):
 		x.fail("Two fields named `%s` have different arguments", f.Name)
-	case x.countInputs(len(f.SelectionSet)):
+	case x.countInputs(len(f.SelectionSet) + len(fields[i].written)):
 		fields[i].set = append(fields[i].set, f.SelectionSet...)
 	}
 	return fields
+}
+
+// variablesOf maps the arguments that are variables to their names.
+func variablesOf(args ast.ArgumentList) map[string]string {
+	names := map[string]string{}
+	for _, a := range args {
+		if a.Value.Kind == ast.Variable {
+			names[a.Name] = a.Value.Raw
+		}
+	}
+	return names
 }
 
 // bind resolves a field of parent. The result is valid unless x.err is set.
@@ -113,6 +126,9 @@ func (x *execution) bind(r *requested, parent *selection, depth int) *selection 
 			return nil
 		}
 		s.result = table.Node
+	}
+	if s.result.Kind == schema.Object && len(r.set) == 0 {
+		x.fail("Field %q of type %s needs a selection", s.Name, s.result.Name)
 	}
 	for _, child := range x.collect(nil, r.set, s.result) {
 		s.children = append(s.children, x.bind(child, s, depth+1))

@@ -2,8 +2,10 @@ package query
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"datapunk/ext/pg_graphql/schema"
@@ -195,11 +197,25 @@ func aggregates(s *selection, row string) output {
 			call := "pg_catalog." + function.Name + "(" + f.Column.Of(row)
 			switch {
 			case function.Name == "avg":
-				return output{sql: call + "::numeric)"}
+				return output{call + "::numeric)", asFloat}
 			case f.Type.Name == "Boolean":
 				return output{sql: call + "::int)::bool"}
 			}
 			return output{sql: call + ")"}
 		})
 	})
+}
+
+// asFloat rounds an average to double precision, as pg_graphql does.
+func asFloat(value any) any {
+	number, _ := value.(json.Number)
+	f, err := number.Float64()
+	if err != nil {
+		return value
+	}
+	text := strconv.FormatFloat(f, 'f', -1, 64)
+	if !strings.Contains(text, ".") {
+		text += ".0"
+	}
+	return json.Number(text)
 }

@@ -62,9 +62,6 @@ func (x *execution) arguments(list ast.ArgumentList) map[string]any {
 }
 
 func (x *execution) setMember(members map[string]any, name string, v *ast.Value) {
-	if _, repeated := members[name]; repeated {
-		x.fail("Input %q is given twice", name)
-	}
 	if value, given := x.evaluate(v); given {
 		members[name] = value
 	}

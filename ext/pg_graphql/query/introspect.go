@@ -36,6 +36,9 @@ func (x *execution) introspect(s *selection, value any) any {
 		return value
 	}
 	return object(mapped(s.children, func(child *selection) member {
+		if t, ok := value.(*schema.Type); ok && child.typename != "" && t.Name != "" { // pg_graphql names the described type
+			return member{child.key, x.introspect(child, t.Name)}
+		}
 		if child.typename != "" {
 			return member{child.key, x.introspect(child, child.typename)}
 		}
@@ -75,7 +78,7 @@ func (x *execution) typeProperty(t *schema.Type, name string) any {
 		name == "inputFields" && t.Kind == schema.Input,
 		name == "enumValues" && t.Kind == schema.Enum:
 		return t.Fields
-	case name == "interfaces" && t.IsNode():
+	case name == "interfaces" && t.HasNodeID():
 		return []*schema.Type{x.schema.Types["Node"]}
 	case name == "interfaces", name == "enumValues":
 		return []any{}

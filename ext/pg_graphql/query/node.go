@@ -56,6 +56,9 @@ func (x *execution) call(s *selection, args string) output {
 	}
 	result := x.alias()
 	out := x.read(s, result, row, "true")
+	if s.Function.Volatile { // it has to run to its end, whatever is selected
+		out = out.counted(func(any) {}).from(result)
+	}
 	out.sql = fmt.Sprintf("(WITH %s AS (SELECT * FROM %s) SELECT %s)", result, call, out.sql)
 	return out
 }

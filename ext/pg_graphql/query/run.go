@@ -43,7 +43,7 @@ func (x *execution) exceed(format string, args ...any) {
 }
 
 func (x *execution) spend(cost float64) bool {
-	if x.cost += cost; !(x.cost <= float64(x.limits.Cost)) { // also if it is NaN
+	if x.cost += cost; x.limits.Cost > 0 && !(x.cost <= float64(x.limits.Cost)) { // also if it is NaN
 		x.exceed("The request may return more values than graphql.max_cost (%d); ask for fewer with first, last or atMost", x.limits.Cost)
 	}
 	return x.err == nil
@@ -67,6 +67,9 @@ func (r *Request) Run(s ext.Session, schemas []string, limits Limits) (response 
 	})
 	if err == nil || s.Context().Err() != nil || pgerr.Is(err, pgerr.QueryCanceled) {
 		return response, err
+	}
+	if x.schema == nil {
+		return Refusal(err), nil
 	}
 	return appendJSON(nil, object{{"data", nil}, errorList(err)}), nil
 }

@@ -3,10 +3,10 @@ package schema
 import (
 	_ "embed" // for catalog.sql
 	"encoding/json"
-	"fmt"
 	"sync"
 
 	"datapunk/ext"
+	"datapunk/internal/pgerr"
 	"datapunk/types"
 )
 
@@ -130,7 +130,7 @@ func Load(s ext.Session, schemas []string) (*Schema, error) {
 	}
 	var m model
 	if err := json.Unmarshal([]byte(rows[0].Text(0)), &m); err != nil {
-		return nil, fmt.Errorf("could not load the GraphQL schema: %w", err)
+		return nil, pgerr.Newf(pgerr.InvalidParameterValue, "Error while loading schema, check comment directives. %v", err)
 	}
 	built := build(&m)
 	c.mu.Lock()

@@ -13,16 +13,16 @@ type directive struct {
 	Introspection         bool
 	TotalCount, Aggregate struct{ Enabled bool }
 	Mappings              map[string]string
-	Inflect               bool     `json:"inflect_names"`
-	MaxRows               *uint32  `json:"max_rows"`
-	PrimaryKey            []string `json:"primary_key_columns"`
+	Inflect               bool      `json:"inflect_names"`
+	MaxRows               *rowCount `json:"max_rows"`
+	PrimaryKey            nameList  `json:"primary_key_columns"`
 	relationshipNames
 	ForeignKeys []struct {
 		relationshipNames
-		LocalColumns   []string `json:"local_columns"`
+		LocalColumns   nameList `json:"local_columns"`
 		ForeignSchema  string   `json:"foreign_schema"`
 		ForeignTable   string   `json:"foreign_table"`
-		ForeignColumns []string `json:"foreign_columns"`
+		ForeignColumns nameList `json:"foreign_columns"`
 	} `json:"foreign_keys"`
 }
 
@@ -43,11 +43,27 @@ func DirectiveText(comment string) string {
 // UnmarshalText reads a comment.
 func (d *directive) UnmarshalText(comment []byte) error {
 	type options directive
-	text := DirectiveText(string(comment))
-	if err := json.NewDecoder(strings.NewReader(text)).Decode((*options)(d)); err != nil {
-		return fmt.Errorf("invalid comment directive %s: %w", text, err)
+	return json.NewDecoder(strings.NewReader(DirectiveText(string(comment)))).Decode((*options)(d))
+}
+
+// nameList and rowCount report the usual mistakes as pg_graphql does.
+type (
+	nameList []string
+	rowCount int64
+)
+
+func (l *nameList) UnmarshalJSON(text []byte) error {
+	if text[0] == '"' {
+		return fmt.Errorf("invalid type: string %s, expected a sequence", text)
 	}
-	return nil
+	return json.Unmarshal(text, (*[]string)(l))
+}
+
+func (n *rowCount) UnmarshalJSON(text []byte) error {
+	if err := json.Unmarshal(text, (*int64)(n)); err != nil || *n >= 0 {
+		return err
+	}
+	return fmt.Errorf("invalid value: integer `%d`, expected u64", *n)
 }
 
 // typeName converts snake_case to PascalCase if the SQL schema asks for it.

@@ -97,6 +97,9 @@ func (t *Type) IsList() bool { return t.Kind == List || t.Kind == NonNull && t.O
 // IsNode reports whether it is the type of a table's rows.
 func (t *Type) IsNode() bool { return t.Table != nil && t.Table.Node == t }
 
+// HasNodeID reports whether it implements the interface Node.
+func (t *Type) HasNodeID() bool { return t.IsNode() && t.Table.Key != nil }
+
 // IsConnection reports whether it is the type of a page of rows.
 func (t *Type) IsConnection() bool { return t.Table != nil && t.Table.connection == t }
 

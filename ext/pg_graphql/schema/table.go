@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-const defaultMaxRows uint32 = 30
+const defaultMaxRows rowCount = 30
 
 func (b *builder) addTables() {
 	for _, t := range b.sql.Tables {
@@ -26,14 +26,13 @@ func (b *builder) addTables() {
 		if t.Key == nil {
 			t.Key = t.named(t.Directive.PrimaryKey)
 		}
-		name := cmp.Or(t.Directive.Name, b.sql.typeName(t.Schema, t.Name))
-		if t.Key == nil || !validName(name) || b.Types[name] != nil {
+		if t.Key == nil || !b.addNode(t) {
 			continue
 		}
 		t.uniques = append(t.uniques, t.Key)
 		t.MaxRows = int64(*cmp.Or(t.Directive.MaxRows, b.sql.Spaces[t.Schema].Directive.MaxRows, new(defaultMaxRows)))
 		b.Tables, b.byRowType[t.RowType] = append(b.Tables, t), t
-		b.addNode(t, name)
+		b.addFilterAndOrder(t)
 		b.addCollection(t)
 		b.addByKey(t)
 		b.addMutations(t)
@@ -82,11 +81,16 @@ func (b *builder) derive(t *Table, kind Kind, suffix string) *Type {
 	return b.define(&Type{Kind: kind, Name: t.Node.Name + suffix, Table: t, Hidden: t.Node.Hidden})
 }
 
-// addNode defines the types that have a field for each readable column.
-func (b *builder) addNode(t *Table, name string) {
+// addNode defines the type of a table's rows, unless its name is invalid or taken.
+func (b *builder) addNode(t *Table) bool {
+	name := cmp.Or(t.Directive.Name, b.sql.typeName(t.Schema, t.Name))
+	if !validName(name) || b.Types[name] != nil {
+		return false
+	}
 	t.Node = b.define(&Type{Kind: Object, Name: name, Description: t.Directive.Description, Table: t, Hidden: b.hidden(t.Schema)})
-	t.Node.add(field("nodeId", required(b.Types["ID"])))
-	t.filter, t.order = b.derive(t, Input, "Filter"), b.derive(t, Input, "OrderBy")
+	if t.Key != nil {
+		t.Node.add(field("nodeId", required(b.Types["ID"])))
+	}
 	for _, c := range t.Columns {
 		if !c.Selectable || c.typ == nil {
 			continue
@@ -95,18 +99,37 @@ func (b *builder) addNode(t *Table, name string) {
 		if f.Description = c.Directive.Description; c.Required {
 			f.Type = required(c.typ)
 		}
-		t.Node.add(f)
+		t.Node.override(f)
+	}
+	return true
+}
+
+func (b *builder) addFilterAndOrder(t *Table) {
+	t.filter, t.order = b.derive(t, Input, "Filter"), b.derive(t, Input, "OrderBy")
+	for _, f := range t.Node.Fields {
+		c := f.Column
+		if c == nil {
+			continue
+		}
 		operand := c.typ.Name
 		if c.typ.IsList() {
 			operand = c.typ.Of.Name + "List"
 		} else if operand != "JSON" {
 			t.order.add(c.as(b.Types["OrderByDirection"]))
 		}
-		if filter := b.Types[operand+"Filter"]; filter != nil && filter.Table == nil {
+		if c.typ.MaxLength > 0 {
+			t.filter.add(c.as(b.limitedFilter(c.typ)))
+		} else if filter := b.Types[operand+"Filter"]; filter != nil && filter.Table == nil {
 			t.filter.add(c.as(filter))
 		}
 	}
 	t.filter.add(field("nodeId", b.Types["IDFilter"]), field("and", listOf(t.filter)), field("or", listOf(t.filter)), field("not", t.filter))
+}
+
+// limitedFilter returns a StringFilter that checks the length of the operand of eq. Patterns and bounds may be longer.
+func (b *builder) limitedFilter(operand *Type) *Type {
+	t := &Type{Kind: Input, Name: "StringFilter"}
+	return t.add(field("eq", operand)).add(b.Types[t.Name].Fields...)
 }
 
 func (b *builder) addCollection(t *Table) {
