@@ -10,7 +10,7 @@ import (
 
 // ChangeReader reads the committed changes of a table in commit order (logical decoding).
 type ChangeReader struct {
-	// Table includes the partitions that it had at each change.
+	// Table includes the partitions that it had at each change. 0 reads the inserts, updates and deletes of all tables.
 	Table types.OID
 	// From is an LSN that a replication slot retains.
 	From uint64

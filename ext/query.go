@@ -33,6 +33,9 @@ type Query struct {
 type Input struct {
 	Name    string
 	Columns []types.Field
+	// Table, if not 0, makes the rows versions of a table's rows: its privileges, row policies and masks apply to them. Columns then
+	// begins with all its columns that are not dropped.
+	Table types.OID
 	// Scan is called whenever a statement starts to read the relation.
 	Scan func() function.Rows
 }

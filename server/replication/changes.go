@@ -68,7 +68,7 @@ func (o tableOutput) emit(t *decode.Transaction, op byte, table *desc.Relation, 
 	for root != nil && root.OID != o.Table && root.Bound != nil {
 		root = t.Catalog.Relation(root.Parents[0])
 	}
-	if root == nil || root.OID != o.Table {
+	if o.Table != 0 && (root == nil || root.OID != o.Table) {
 		return nil
 	}
 	return o.Each(&ext.Change{Op: op, Relation: table, Old: before, New: after, LSN: uint64(t.At), End: uint64(t.End), XID: uint64(t.XID), Time: t.Time})

@@ -70,7 +70,7 @@ func (x extSession) Prepare(q ext.Query) (func() (int64, error), error) {
 	statement := &inner{s: x.s, p: &Prepared{sql: q.SQL, statement: &list[0]}}
 	if q.Input != nil {
 		inputs := map[string]*function.Func{q.Input.Name: inputFunction(q.Input)}
-		statement.p.adjust = func(b *bind.Binder) { b.Transitions = inputs }
+		statement.p.adjust = func(b *bind.Binder) { b.Transitions, b.VersionsOf = inputs, q.Input.Table }
 	}
 	return func() (int64, error) {
 		if err := x.s.calls.Deeper(); err != nil {

@@ -79,6 +79,8 @@ type Options struct {
 	Variables Variables
 	// Transitions are functions that give the rows of a trigger's transition tables, by name.
 	Transitions map[string]*function.Func
+	// VersionsOf, if not 0, is the table whose privileges, row policies and masks apply to those rows.
+	VersionsOf types.OID
 	// Fills is the relation that the statement may write to without privileges, a materialized
 	// view too; Expands is a materialized view whose query is to stand for it.
 	Fills, Expands types.OID

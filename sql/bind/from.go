@@ -88,6 +88,9 @@ func (b *Binder) rangeVar(s *scope, n *pg.RangeVar) (logical.FromItem, error) {
 		}
 	}
 	if f := b.Transitions[n.Relname]; f != nil && n.Schemaname == "" && !b.stored && b.viewDepth == 0 {
+		if b.VersionsOf != 0 {
+			return b.versionsRef(s, f, n)
+		}
 		return b.transitionRef(s, f, n)
 	}
 	rel, err := b.fromRelation(n)
