@@ -84,6 +84,16 @@ check: ## vet, staticcheck, format, module tidiness and the package lattice
 check-console: $(UI)/node_modules ## lint, type-check and test the console's source; ext/console/dist has to match it
 	cd $(UI) && npm run -s check && npm -s test && npm run -s build -- --check
 
+.PHONY: check-notes example-notes
+examples/notes/node_modules: examples/notes/package-lock.json
+	cd examples/notes && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline
+
+check-notes: examples/notes/node_modules ## type-check examples/notes
+	cd examples/notes && npm run -s check
+
+example-notes: quick examples/notes/node_modules ## two users of supabase-js on a scratch cluster, by REST, GraphQL and WebSocket
+	@examples/notes/run.sh
+
 browser: quick $(UI)/node_modules ## use every page of the console in Chromium, which it installs; SCREENSHOTS=/a/folder for pictures
 	@bash -c '. test/install.sh && debian chromium fonts-dejavu-core postgresql-client-15 unzip'
 	cd $(UI) && npm run -s browser
@@ -118,7 +128,7 @@ invariants: ## run all tests with expensive checks: batches of four rows, and me
 oracle: build ## run testdata/logic against a scratch PostgreSQL 15 too; any difference fails
 	@test/oracle.sh
 
-.PHONY: cypher pgaudit
+.PHONY: cypher graphql pgaudit
 cypher: quick ## Apache AGE's regression files and the openCypher TCK, which it clones unless AGE and OPENCYPHER are checkouts
 	@test/cypher/run.sh
 
@@ -132,6 +142,8 @@ bench-rest: build ## a point read by REST against the same read over the wire pr
 .PHONY: pgmq
 pgmq: quick ## the tests of pgmq 1.5.1, which it clones unless SOURCE is a checkout
 	@test/pgmq.sh
+graphql: quick ## pg_graphql's regression files, which it clones unless SOURCE is a checkout
+	@test/graphql.sh
 
 pgaudit: quick ## the regression suite of pgAudit 1.7.0, which it clones unless SOURCE is a checkout: the share of records that match
 	@test/pgaudit.sh

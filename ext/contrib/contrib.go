@@ -77,6 +77,7 @@ import (
 	_ "datapunk/ext/postgres_fdw"
 	_ "datapunk/ext/provision"
 	_ "datapunk/ext/quality"
+	_ "datapunk/ext/realtime"
 	_ "datapunk/ext/resource"
 	_ "datapunk/ext/rest"
 	_ "datapunk/ext/retained"

@@ -1,0 +1,117 @@
+package realtime
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+
+	"datapunk/types"
+)
+
+type topicKey struct {
+	database types.OID
+	name     string
+}
+
+// members are the channels of a topic, with the presence that each tracks, or nil.
+type members map[*channel]json.RawMessage
+
+// presences is the protocol's form of a set of presences, by key.
+type presences map[string]struct {
+	Metas []json.RawMessage `json:"metas"`
+}
+
+func (p presences) add(c *channel, state json.RawMessage) presences {
+	if state != nil {
+		entry := p[c.config.Presence.Key]
+		entry.Metas = append(entry.Metas, state)
+		p[c.config.Presence.Key] = entry
+	}
+	return p
+}
+
+func (c *channel) key() topicKey   { return topicKey{c.socket.database, c.topic} }
+func (c *channel) post(m *message) { c.socket.post(item{to: c, message: m}) }
+
+func (h *hub) enter(c *channel) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.channels.Add(1)
+	if h.topics[c.key()] == nil {
+		h.topics[c.key()] = members{}
+	}
+	all := h.topics[c.key()]
+	if all[c] = nil; c.config.Presence.Enabled {
+		all.sendState(c)
+	}
+}
+
+func (h *hub) exit(c *channel) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.channels.Add(-1)
+	all := h.topics[c.key()]
+	all.track(c, nil)
+	if delete(all, c); len(all) == 0 {
+		delete(h.topics, c.key())
+	}
+}
+
+// broadcast posts a message to the members of its topic. sender may be nil.
+func (h *hub) broadcast(database types.OID, m *message, sender *channel) {
+	out := new(*m)
+	out.JoinRef, out.Ref = nil, nil
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for c := range h.topics[topicKey{database, m.Topic}] {
+		if c != sender || c.config.Broadcast.Self {
+			c.post(out)
+		}
+	}
+}
+
+func (c *channel) updatePresence(payload json.RawMessage) error {
+	var p struct {
+		Event   string
+		Payload map[string]json.RawMessage
+	}
+	var state json.RawMessage
+	switch {
+	case json.Unmarshal(payload, &p) != nil:
+		return errMalformed
+	case p.Event == "track" && p.Payload != nil:
+		p.Payload["phx_ref"] = toJSON(rand.Text())
+		if state = toJSON(p.Payload); len(state) > maxPresence {
+			return fmt.Errorf("a presence can have at most %d bytes", maxPresence)
+		}
+	case p.Event != "untrack":
+		return errMalformed
+	}
+	h := c.socket.hub
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.topics[c.key()].track(c, state)
+	return nil
+}
+
+func (all members) sendState(to *channel) {
+	present := presences{}
+	for c, state := range all {
+		present.add(c, state)
+	}
+	to.post(&message{Topic: to.topic, Event: "presence_state", Payload: toJSON(present)})
+}
+
+// track replaces a channel's presence, and tells the members that have enabled presence.
+func (all members) track(c *channel, state json.RawMessage) {
+	if state == nil && all[c] == nil {
+		return
+	}
+	diff := c.message("presence_diff", object{"joins": presences{}.add(c, state), "leaves": presences{}.add(c, all[c])})
+	all[c] = state
+	for member := range all {
+		if member.config.Presence.Enabled {
+			member.post(diff)
+		}
+	}
+}
