@@ -142,6 +142,7 @@ bench-rest: build ## a point read by REST against the same read over the wire pr
 .PHONY: pgmq
 pgmq: quick ## the tests of pgmq 1.5.1, which it clones unless SOURCE is a checkout
 	@test/pgmq.sh
+
 graphql: quick ## pg_graphql's regression files, which it clones unless SOURCE is a checkout
 	@test/graphql.sh
 

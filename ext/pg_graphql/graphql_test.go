@@ -163,18 +163,14 @@ func FuzzResolve(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		literal := ext.QuoteLiteral(strings.ToValidUTF8(strings.ReplaceAll(text, "\x00", ""), ""))
-		try := func(sql string) string {
-			got, err := c.Try(sql)
-			nodetest.Must(t, err)
-			return got
-		}
-		try("BEGIN")
-		defer try("ROLLBACK")
-		if got := try(`SELECT graphql.resolve('mutation($v: String) {r: insertIntoBookCollection(objects: {id: -1, title: $v, tags: [$v]}) {records {title tags}}}',
+		conn := nodetest.Connect(t, c.URL("postgres", "postgres"))
+		conn.Run("BEGIN; SET search_path = app")
+		defer conn.Run("ROLLBACK")
+		if got := conn.Run(`SELECT graphql.resolve('mutation($v: String) {r: insertIntoBookCollection(objects: {id: -1, title: $v, tags: [$v]}) {records {title tags}}}',
 			jsonb_build_object('v', v)) #> '{data,r,records,0}' = jsonb_build_object('title', v, 'tags', ARRAY[v]) FROM text(` + literal + `) v`); got != "t" {
 			t.Errorf("the string did not come back: %q", got)
 		}
-		got := try("SELECT graphql.resolve(" + literal + ") -> 'errors'")
+		got := conn.Run("SELECT graphql.resolve(" + literal + ") -> 'errors'")
 		for _, fault := range []string{"syntax error at", "internal error", "runtime error", "does not exist", "interface conversion"} {
 			if strings.Contains(got, fault) && !strings.Contains(text, fault) {
 				t.Error(got)
