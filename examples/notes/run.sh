@@ -19,6 +19,7 @@ retry() {
 }
 
 start "$port"
+disown # the example kills it
 token=$(retry "$datapunk" token --url "$(url "$port")")
 for follower in $((port + 1)) $((port + 2)); do DATAPUNK_TOKEN=$token start $follower --join "127.0.0.1:$port"; done
 for follower in $((port + 1)) $((port + 2)); do retry "$datapunk" status --url "$(url $follower)" >/dev/null; done
@@ -26,4 +27,4 @@ sql -f schema.sql >/dev/null
 
 sign() { sql -c "SELECT datapunk.sign_jwt(jsonb_build_object('role', 'authenticated', 'sub', '$1'))"; }
 API_KEY=$(sql -c "SELECT datapunk.create_api_key('notes', 'anon')") TOKEN_A=$(sign a) TOKEN_B=$(sign b) URLS=${urls[*]} LEADER_PID=${nodes[0]} \
-  node --experimental-websocket --no-warnings dist/main.js
+  node dist/main.js

@@ -2,7 +2,6 @@ package realtime
 
 import (
 	"cmp"
-	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -67,7 +66,7 @@ func (s *socket) newChannel(m *message) (*channel, error) {
 	case len(p.Config.Bindings) > maxBindings:
 		return nil, fmt.Errorf("a channel can have at most %d postgres_changes", maxBindings)
 	}
-	p.Config.Presence.Key = cmp.Or(p.Config.Presence.Key, rand.Text())
+	p.Config.Presence.Key = cmp.Or(p.Config.Presence.Key, s.hub.newRef())
 	return &channel{socket: s, topic: m.Topic, config: p.Config, joinRef: m.Ref, token: cmp.Or(p.Token, s.request.Bearer)}, nil
 }
 

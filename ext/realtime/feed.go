@@ -60,10 +60,14 @@ func (h *hub) follow(c *channel) *feed {
 	defer h.mu.Unlock()
 	f := h.feeds[c.socket.database]
 	if f == nil {
-		ctx, cancel := context.WithCancel(context.Background())
+		ctx, cancel := context.WithCancel(context.WithoutCancel(c.socket.ctx))
 		f = &feed{h, c.socket.database, c.socket.request.Database, map[*channel]bool{}, make(chan struct{}), cancel}
 		h.feeds[f.database] = f
-		go func() { f.fail(pgerr.Guard(func() error { return f.run(ctx) })) }()
+		if h.closed {
+			c.socket.stop(nil)
+		} else {
+			h.running.Go(func() { f.fail(pgerr.Guard(func() error { return f.run(ctx) })) })
+		}
 	}
 	f.subscribers[c] = true
 	return f

@@ -11,6 +11,7 @@
 package realtime
 
 import (
+	"fmt"
 	"net/http"
 	"strconv"
 	"strings"
@@ -54,12 +55,14 @@ func init() {
 // hub is the extension's state on a node.
 type hub struct {
 	host    ext.Host
-	queries chan struct{} // leaves half of the API's sessions to requests
-	serial  atomic.Int64  // for the IDs of bindings
+	queries chan struct{}  // leaves half of the API's sessions to requests
+	serial  atomic.Int64   // for the IDs of bindings and presences
+	running sync.WaitGroup // the feeds
 
 	sockets, channels, sent, slow atomic.Int64
 
 	mu     sync.Mutex
+	closed bool
 	topics map[topicKey]members
 	feeds  map[types.OID]*feed
 }
@@ -69,6 +72,21 @@ func start(host ext.Host) (any, error) {
 	h.queries = make(chan struct{}, max(1, h.setting("datapunk.api_pool_size")/2))
 	return h, nil
 }
+
+// Close waits for the feeds, whose sessions have ended by now.
+func (h *hub) Close() error {
+	h.mu.Lock()
+	for _, f := range h.feeds {
+		f.retire()
+	}
+	h.closed = true
+	h.mu.Unlock()
+	h.running.Wait()
+	return nil
+}
+
+// newRef includes the time, since clients remember the references of an earlier leader.
+func (h *hub) newRef() string { return fmt.Sprintf("%x-%x", h.host.Now().UnixMicro(), h.serial.Add(1)) }
 
 func hubOf(host ext.Host) *hub {
 	h, _ := host.State(extension) // start cannot fail

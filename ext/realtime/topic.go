@@ -1,7 +1,6 @@
 package realtime
 
 import (
-	"crypto/rand"
 	"encoding/json"
 	"fmt"
 
@@ -80,7 +79,7 @@ func (c *channel) updatePresence(payload json.RawMessage) error {
 	case json.Unmarshal(payload, &p) != nil:
 		return errMalformed
 	case p.Event == "track" && p.Payload != nil:
-		p.Payload["phx_ref"] = toJSON(rand.Text())
+		p.Payload["phx_ref"] = toJSON(c.socket.hub.newRef())
 		if state = toJSON(p.Payload); len(state) > maxPresence {
 			return fmt.Errorf("a presence can have at most %d bytes", maxPresence)
 		}

@@ -1,4 +1,9 @@
 import { createClient, type RealtimeChannel, type RealtimePostgresChangesPayload, type SupabaseClient } from '@supabase/supabase-js'
+import type { WebSocketLikeConstructor } from '@supabase/supabase-js'
+import ws from 'ws'
+
+// For Node.js 20. A browser needs no transport.
+const transport = ws as unknown as WebSocketLikeConstructor
 
 export type Note = { id: number; owner: string; body: string }
 export type Change = RealtimePostgresChangesPayload<Note>
@@ -8,7 +13,7 @@ export class Notebook {
   readonly client: SupabaseClient
 
   constructor(private url: string, private key: string, private token: string, vsn = '2.0.0') {
-    this.client = createClient(url, key, { accessToken: async () => token, realtime: { vsn } })
+    this.client = createClient(url, key, { accessToken: async () => token, realtime: { vsn, transport } })
   }
 
   async list(): Promise<Note[]> {
