@@ -21,6 +21,13 @@ type Tx struct {
 	ctx      context.Context
 	endpoint *Endpoint
 	session  *session
+	reader   readOnlyConn // nil unless it began the transaction
+}
+
+// readOnlyConn is an ext.ClientConn that needs no statements to begin and commit a read-only transaction.
+type readOnlyConn interface {
+	BeginReadOnly(context.Context) error
+	CommitReadOnly(context.Context) error
 }
 
 // TxOptions describe a transaction.
@@ -40,11 +47,8 @@ func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
 		return nil, err
 	}
 	s.setAddress(r.HTTP)
-	tx, begin := &Tx{Conn: s.ClientConn, ctx: ctx, endpoint: r.Endpoint, session: s}, "BEGIN"
-	if o.ReadOnly {
-		begin = "BEGIN READ ONLY"
-	}
-	if _, err = s.Exec(ctx, begin); err == nil {
+	tx := &Tx{Conn: s.ClientConn, ctx: ctx, endpoint: r.Endpoint, session: s}
+	if err = tx.begin(o); err == nil {
 		err = tx.Enter(r, o)
 	}
 	if err != nil {
@@ -54,16 +58,42 @@ func (r *Request) Begin(ctx context.Context, o TxOptions) (*Tx, error) {
 	return tx, nil
 }
 
-// Enter prepares the transaction for a further request of the same client, as Begin does for the first. ReadOnly cannot change.
-func (tx *Tx) Enter(r *Request, o TxOptions) error {
+func (tx *Tx) begin(o TxOptions) error {
+	if !tx.session.used { // most requests have the same path, and each change of it makes the session reread its settings
+		tx.session.used = true
+		if _, err := tx.Query("SET search_path = " + cmp.Or(tx.endpoint.searchPath(o), "''")); err != nil {
+			return err
+		}
+		tx.session.path, tx.session.shownPath = tx.endpoint.searchPath(o), tx.Conn.Current("search_path")
+	}
+	sql := "BEGIN"
+	if o.ReadOnly {
+		if tx.reader, _ = tx.Conn.(readOnlyConn); tx.reader != nil {
+			return tx.reader.BeginReadOnly(tx.ctx)
+		}
+		sql = "BEGIN READ ONLY"
+	}
+	_, err := tx.Conn.Exec(tx.ctx, sql)
+	return err
+}
+
+func (e *Endpoint) searchPath(o TxOptions) string {
 	var path []string
-	for _, schemas := range [][]string{o.Schemas, r.Config.ExtraSearchPath} {
+	for _, schemas := range [][]string{o.Schemas, e.Config.ExtraSearchPath} {
 		for _, name := range schemas {
 			path = append(path, ext.QuoteName(name))
 		}
 	}
+	return strings.Join(path, ", ")
+}
+
+// Enter prepares the transaction for a further request of the same client, as Begin does for the first. ReadOnly cannot change.
+func (tx *Tx) Enter(r *Request, o TxOptions) (err error) {
 	set := tx.Conn.SetLocal
-	err := cmp.Or(set("search_path", strings.Join(path, ", ")), set("request.jwt.claims", r.Identity.Claims), set("request.method", r.HTTP.Method),
+	if path := r.searchPath(o); path != tx.session.path || tx.Conn.Current("search_path") != tx.session.shownPath {
+		err = set("search_path", path)
+	}
+	err = cmp.Or(err, set("request.jwt.claims", r.Identity.Claims), set("request.method", r.HTTP.Method),
 		set("request.path", validText(r.Path)), set("request.headers", headersJSON(r.HTTP)), set("request.cookies", cookiesJSON(r.HTTP)))
 	for name, value := range o.Settings {
 		err = cmp.Or(err, set(name, value))
@@ -86,6 +116,9 @@ func (tx *Tx) Query(sql string, args ...any) (rows []ext.Row, err error) {
 // Commit commits and closes the transaction. It must not follow an error of Query.
 func (tx *Tx) Commit() error {
 	defer tx.Close()
+	if tx.reader != nil {
+		return tx.reader.CommitReadOnly(tx.ctx)
+	}
 	_, err := tx.Conn.Exec(tx.ctx, "COMMIT")
 	return err
 }

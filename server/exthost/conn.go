@@ -22,6 +22,8 @@ type Session interface {
 	Execute(ctx context.Context, portal string, limit int64) (suspended bool, err error)
 	Sync(ctx context.Context) error
 	Do(context.Context, func(ext.Session) error) error
+	BeginReadOnly(context.Context) error
+	CommitReadOnly(context.Context) error
 	Format() *format.Context
 	Status() byte
 	Ended() error

@@ -86,13 +86,18 @@ func (n *Node) dialLeaderHTTP(context.Context) (net.Conn, error) {
 
 var machineName = sync.OnceValues(os.Hostname)
 
-func (n *Node) httpLimits() web.Limits {
+func (n *Node) httpHosts() []string {
 	c := n.configuration
 	machine, _ := machineName()
 	own, _, _ := net.SplitHostPort(knob.HTTP.In(c))
 	listened, _, _ := net.SplitHostPort(n.options.Listen)
 	names := strings.Join([]string{machine, own, listened, knob.HTTPHosts.In(c)}, ",")
-	return web.Limits{Hosts: strings.Fields(strings.ReplaceAll(names, ",", " ")), Body: knob.HTTPMaxBody.In(c) << 10,
+	return strings.Fields(strings.ReplaceAll(names, ",", " "))
+}
+
+func (n *Node) httpLimits() web.Limits {
+	c := n.configuration
+	return web.Limits{Hosts: n.httpHosts, Body: knob.HTTPMaxBody.In(c) << 10,
 		Rate: int(knob.HTTPRateLimit.In(c)), Timeout: time.Duration(knob.HTTPTimeout.In(c)) * time.Millisecond}
 }
 

@@ -50,6 +50,29 @@ func (e *Engine) NewForRoute(database, role, application string) (*Session, erro
 // SetLocal implements ext.ClientConn.
 func (s *Session) SetLocal(name, value string) error { return s.vars.Set(name, value, true) }
 
+// BeginReadOnly is BEGIN READ ONLY in an idle session, without the cost of a statement.
+func (s *Session) BeginReadOnly(ctx context.Context) error {
+	s.stmtTime = s.engine.Now()
+	s.interrupted.Store(nil)
+	s.reconfigure()
+	if err := s.assure(ctx); err != nil {
+		return err
+	}
+	s.log.sampled = s.luck(s.current().logging.Transactions)
+	s.begin()
+	s.block = true
+	return s.vars.Set("transaction_read_only", "on", true)
+}
+
+// CommitReadOnly is the COMMIT for BeginReadOnly. It ends the block like an implicit transaction.
+func (s *Session) CommitReadOnly(ctx context.Context) error {
+	if s.failed || len(s.savepoints) > 0 {
+		return s.Simple(ctx, "COMMIT")
+	}
+	s.block = false
+	return s.Sync(ctx)
+}
+
 // Current implements ext.ClientConn.
 func (s *Session) Current(name string) string {
 	value, _, _ := s.vars.Get(name, true) // a setting that the role may not read counts as missing

@@ -101,17 +101,17 @@ func (g *gate) serve(r *http.Request, route ext.Route) error {
 }
 
 // checkHost prevents DNS rebinding. An IP address cannot be rebound, so any is accepted.
-func checkHost(r *http.Request, hosts []string) error {
+func checkHost(r *http.Request, hosts func() []string) error {
 	name := strings.TrimSuffix(strings.ToLower((&url.URL{Host: r.Host}).Hostname()), ".")
 	_, notAddress := netip.ParseAddr(name)
-	if notAddress != nil && name != "localhost" && !slices.ContainsFunc(hosts, func(h string) bool { return h != "" && strings.EqualFold(h, name) }) {
+	if notAddress != nil && name != "localhost" && !slices.ContainsFunc(hosts(), func(h string) bool { return h != "" && strings.EqualFold(h, name) }) {
 		return pgerr.Newf(pgerr.InsufficientPrivilege, "host %q is not a name of this node", name).WithHint("Add it to datapunk.http_hosts.")
 	}
 	return nil
 }
 
 // checkOrigin keeps W2.
-func checkOrigin(r *http.Request, hosts []string) error {
+func checkOrigin(r *http.Request, hosts func() []string) error {
 	if err := checkHost(r, hosts); err != nil {
 		return err
 	}

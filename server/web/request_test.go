@@ -19,7 +19,9 @@ import (
 func TestGuards(t *testing.T) {
 	now, logins := clock.NewManual(time.Now()), 0
 	s := New(Options{Clock: now, Probes: http.NotFoundHandler(),
-		Limits: func() Limits { return Limits{Hosts: []string{"db.test", ""}, Body: 8, Rate: 30, Timeout: time.Minute} },
+		Limits: func() Limits {
+			return Limits{Hosts: func() []string { return []string{"db.test", ""} }, Body: 8, Rate: 30, Timeout: time.Minute}
+		},
 		Login: func(context.Context, *http.Request, ext.Credentials) (*pgx.Conn, error) {
 			logins++
 			return nil, pgerr.New(pgerr.InvalidPassword, "no")

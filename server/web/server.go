@@ -52,9 +52,9 @@ type Options struct {
 
 // Limits hold for the requests to routes.
 type Limits struct {
-	Hosts   []string // names of this node, besides localhost and IP addresses
-	Body    int64    // bytes
-	Rate    int      // requests per second from one address
+	Hosts   func() []string // names of this node, besides localhost and IP addresses
+	Body    int64           // bytes
+	Rate    int             // requests per second from one address
 	Timeout time.Duration
 }
 
