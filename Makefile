@@ -134,6 +134,7 @@ cypher: quick ## Apache AGE's regression files and the openCypher TCK, which it 
 
 .PHONY: postgrest-js bench-rest
 postgrest-js: quick ## the tests of postgrest-js against the REST API; it clones them unless SOURCE is a checkout
+	DATAPUNK=$(abspath $(BIN)) $(GO) test ./ext/rest -count=1 -run Follower
 	@test/postgrest-js.sh
 
 bench-rest: build ## a point read by REST against the same read over the wire protocol: the ratio

@@ -110,7 +110,7 @@ func (o *operation) chooseCustom(name string) bool {
 		q.Handler = q.Table.Handler(name, q.SelectsAll())
 	}
 	switch {
-	case q.Function != nil && name != "" && q.Function.MediaType() == name:
+	case q.Function != nil && !q.Function.Set && name != "" && q.Function.MediaType() == name:
 		q.Output = sqlgen.Raw
 	case q.Handler != nil:
 		q.Output = sqlgen.Handled

@@ -10,6 +10,7 @@ import (
 
 	"datapunk/ext"
 	"datapunk/ext/api"
+	"datapunk/internal/pgerr"
 )
 
 func init() {
@@ -30,11 +31,28 @@ func serve(w http.ResponseWriter, r *api.Request) (err error) {
 		answer = serveBatch
 	}
 	out, err := answer(r, body)
+	for retries := 0; err != nil && retries < maxRetries && refreshCatalog(r, err); retries++ {
+		out, err = answer(r, body)
+	}
 	if err != nil {
 		return raised(err)
 	}
 	out.write(w)
 	return nil
+}
+
+const maxRetries = 3
+
+// refreshCatalog moves a request to a newer catalog if it may have failed because DDL overtook it.
+func refreshCatalog(r *api.Request, cause error) bool {
+	switch pgerr.Code(api.ErrorOf(cause, r.Identity).Code) {
+	case pgerr.UndefinedColumn, pgerr.UndefinedTable, pgerr.UndefinedFunction, pgerr.UndefinedObject:
+		if latest, err := r.Host.Catalog(r.Database); err == nil && latest.Database() == r.Catalog.Database() && latest.Version() != r.Catalog.Version() {
+			r.Catalog = latest
+			return true
+		}
+	}
+	return false
 }
 
 func serveOne(r *api.Request, body []byte) (*response, error) {

@@ -109,8 +109,10 @@ func (o *operation) checkRows(e *encoder) error {
 	if o.query.Output == sqlgen.Nothing {
 		rows = e.total
 	}
-	switch {
-	case o.query.Action == sqlgen.Put && e.total != 1:
+	switch q := &o.query; {
+	case (q.Action == sqlgen.Update || q.Action == sqlgen.Delete) && (q.Offset > 0 || q.Limit != syntax.NoLimit && e.total > q.Limit):
+		return api.Errorf(http.StatusBadRequest, "PGRST124", "limit and offset do not restrict an update or a delete").WithDetails("The query affects %d rows", e.total)
+	case q.Action == sqlgen.Put && e.total != 1:
 		return sqlgen.PutMismatch()
 	case o.media.singular && rows != 1:
 		return api.Errorf(http.StatusNotAcceptable, "PGRST116", "Cannot coerce the result to a single JSON object").WithDetails("The result contains %d rows", rows)

@@ -38,7 +38,7 @@ func fromCSV(body []byte, charset string, table *schema.Table) (*Payload, error)
 		case err == io.EOF && t.names == nil:
 			return nil, Invalid("The CSV has no header")
 		case err == io.EOF:
-			return fromJSON(append(bytes.TrimSuffix(rows, []byte{','}), ']'))
+			return fromRows(append(bytes.TrimSuffix(rows, []byte{','}), ']')), nil
 		case err != nil:
 			return nil, Invalid("Invalid CSV: %v", err)
 		case blank(record) && len(t.names) != 1:

@@ -79,7 +79,14 @@ func fromJSON(body []byte) (*Payload, error) {
 	if !json.Valid(body) {
 		return nil, Invalid("Empty or invalid json")
 	}
-	p := &Payload{Raw: body, Type: "json", Rows: string(body), First: "{}", Keys: map[string]int{}}
+	p := fromRows(body)
+	p.Raw, p.Type = body, "json"
+	return p, nil
+}
+
+// fromRows finds the objects in valid JSON.
+func fromRows(body []byte) *Payload {
+	p := &Payload{Rows: string(body), First: "{}", Keys: map[string]int{}}
 	decoder, start := json.NewDecoder(bytes.NewReader(body)), 0
 	if body[0] == '[' {
 		_, _ = decoder.Token() // the text is valid
@@ -89,7 +96,7 @@ func fromJSON(body []byte) (*Payload, error) {
 	}
 	for row := map[string]skipped{}; decoder.More(); clear(row) {
 		if decoder.Decode(&row) != nil || row == nil || len(row) > maxKeys || len(p.Keys) > maxKeys {
-			return &Payload{Raw: body, Type: "json"}, nil
+			return &Payload{}
 		}
 		if p.Count++; p.Count == 1 {
 			p.First = string(body[start:decoder.InputOffset()])
@@ -98,7 +105,7 @@ func fromJSON(body []byte) (*Payload, error) {
 			p.Keys[key]++
 		}
 	}
-	return p, nil
+	return p
 }
 
 // skipped is a JSON value that is not kept.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"datapunk/ext"
 	"datapunk/ext/rest/schema"
 	"datapunk/ext/rest/syntax"
 )
@@ -97,11 +98,7 @@ func (q *query) page() *query {
 func (q *query) handled() *query {
 	var list []string
 	for _, o := range q.outputs {
-		if c := q.table.Column(o.key); c != nil {
-			list = append(list, o.sql+" AS "+c.SQL)
-		} else {
-			q.refuse("0A000", "a media type handler can only take members that are named like columns, not %q", o.key)
-		}
+		list = append(list, o.sql+" AS "+ext.QuoteName(q.catalogName(o.key)))
 	}
 	outer := q.newQuery(nil, nil, "("+q.selecting(list)+")")
 	row := outer.name + ".*"
@@ -110,6 +107,21 @@ func (q *query) handled() *query {
 	}
 	outer.outputs = []output{{value: value{sql: call(q.Handler.SQL, row)}}, {value: value{sql: "pg_catalog.count(*)"}}}
 	return outer
+}
+
+// catalogName returns the name of a column, computed column or table that equals a key.
+func (q *query) catalogName(key string) string {
+	if c := q.table.Column(key); c != nil {
+		return c.Name
+	}
+	if f := q.table.Computed(key, q.Options.ExtraSearchPath); f != nil {
+		return f.Name
+	}
+	if t, err := q.Schema.Table(key); err == nil {
+		return t.Name
+	}
+	q.refuse("0A000", "the alias %q is not supported with a media type handler", key)
+	return ""
 }
 
 // results returns the select list in the request's Output.

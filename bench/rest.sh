@@ -1,0 +1,24 @@
+#!/usr/bin/env bash
+# A point read by REST, with an API key, against the same read over the wire protocol. The target is half the rate.
+# CLIENTS (8) connections read random rows for DURATION (10s) each way. Further arguments are flags of the node, such as --pprof.
+set -euo pipefail
+cd "$(dirname "$0")/.."
+dir=$(mktemp -d) port=${PORT:-5492}
+go build -o "$dir/client" ./bench/rest
+"${DATAPUNK:-bin/datapunk}" start --data "$dir/data" --listen "127.0.0.1:$port" "$@" 2>"$dir/log" &
+node=$!
+trap 'kill $node; wait $node; rm -rf "$dir"' EXIT
+export PGHOST=127.0.0.1 PGPORT=$port PGUSER=postgres
+for _ in $(seq 200); do pg_isready -q && break; sleep 0.1; done
+psql -Xq -v ON_ERROR_STOP=1 >/dev/null <<'SQL'
+CREATE TABLE items (id int PRIMARY KEY, name text, price numeric, added timestamptz);
+INSERT INTO items SELECT i, md5(i::text), i * 0.01, now() FROM generate_series(0, 99999) i;
+ANALYZE items;
+CREATE ROLE reader LOGIN;
+GRANT SELECT ON items TO reader;
+SELECT datapunk.expose_schema('public');
+ALTER SYSTEM SET datapunk.http_rate_limit = 100000000;
+SELECT pg_reload_conf();
+SQL
+key=$(psql -XAtc "SELECT datapunk.create_api_key('bench', 'reader')")
+"$dir/client" -address "127.0.0.1:$port" -key "$key" -clients "${CLIENTS:-8}" -duration "${DURATION:-10s}"
